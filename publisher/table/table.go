@@ -1,0 +1,165 @@
+// Package table puts the parameters of a job's tasks beside what the tasks printed, one row for each task.
+//
+// Digits stay as they were written, and what a table leaves out it counts (Table.Notes). What tasks print is foreign:
+// the time that it takes to read grows with its size alone, and it never becomes a formula in a spreadsheet. The
+// package opens nothing and has no goroutines.
+package table
+
+import (
+	"encoding/json"
+	"fmt"
+	"strings"
+
+	"github.com/sheafgrid/sheaf/task"
+)
+
+// MaxRows is how many tasks a table may have: it is held in memory.
+const MaxRows = 2_000_000
+
+// State says how far a task is.
+type State uint8
+
+// The states of a row.
+const (
+	Waiting  State = iota // it has no result that the reader may see
+	Accepted              // it ended with 0, and is not released yet
+	Final                 // it ended with 0, and is released
+	Failed                // it ended with an error, or its attempts ran out
+)
+
+// String is the state's word in CSV and JSON.
+func (s State) String() string { return [...]string{"waiting", "accepted", "final", "failed"}[s] }
+
+// Row is one task. Reader.Read fills in what follows its parameters.
+type Row struct {
+	Index      uint64 // its place in the table
+	Job        task.JobID
+	Task       uint64        // its place in that job
+	Spec       *task.JobSpec // of that job, in the rows of a Sweep
+	Parameters Fields
+
+	State   State
+	Exit    task.Exit
+	Why     string   // the attempts ran out
+	Values  Fields   // what it printed
+	Lines   []Fields // the same for each line, with Reader.Lines
+	Skipped int      // printed lines that are in neither
+	Stdout  *string  // with Reader.Stdout
+	Stderr  string   // its end, of a failed task
+}
+
+// Problem says in one line why a task failed; "" for any other.
+func (r *Row) Problem() string {
+	if r.State != Failed {
+		return ""
+	}
+	said := strings.TrimSpace(r.Stderr)
+	said = strings.TrimSpace(said[strings.LastIndexByte(said, '\n')+1:])
+	switch {
+	case r.Why != "":
+		return r.Why
+	case said == "":
+		return r.Exit.String()
+	case r.Exit.Trap():
+		return r.Exit.String() + ": " + said
+	}
+	return said
+}
+
+// MarshalJSON leaves out what a task does not have.
+func (r Row) MarshalJSON() ([]byte, error) {
+	var exit *task.Exit
+	var ended string
+	if r.State != Waiting {
+		exit, ended = &r.Exit, r.Exit.String()
+	}
+	if r.Why != "" {
+		ended += ": " + r.Why
+	}
+	return json.Marshal(struct {
+		Index      uint64     `json:"index"`
+		Job        task.JobID `json:"job"`
+		Task       uint64     `json:"task"`
+		Parameters Fields     `json:"parameters"`
+		State      string     `json:"state"`
+		Exit       *task.Exit `json:"exit,omitempty"`
+		Ended      string     `json:"ended,omitempty"`
+		Values     Fields     `json:"values"`
+		Lines      []Fields   `json:"lines,omitempty"`
+		Skipped    int        `json:"skipped_lines,omitempty"`
+		Stdout     *string    `json:"stdout,omitempty"`
+		Stderr     string     `json:"stderr,omitempty"`
+	}{r.Index, r.Job, r.Task, r.Parameters, r.State.String(), exit, ended, r.Values, r.Lines, r.Skipped, r.Stdout, r.Stderr})
+}
+
+// Table is the tasks of a job, or of a Sweep, in order.
+type Table struct {
+	Rows []Row
+}
+
+// Count is how many rows are in a state.
+func (t Table) Count(s State) (n int) {
+	for i := range t.Rows {
+		if t.Rows[i].State == s {
+			n++
+		}
+	}
+	return n
+}
+
+// Names are those of the parameters and of what was printed, in the order in which they first occur.
+func (t Table) Names() (parameters, printed []string) {
+	p, v := newNames(), newNames()
+	for i := range t.Rows {
+		r := &t.Rows[i]
+		p.add(r.Parameters)
+		for _, line := range r.Lines {
+			v.add(line)
+		}
+		v.add(r.Values)
+	}
+	return p.list, v.list
+}
+
+type names struct {
+	list []string
+	seen map[string]bool
+}
+
+func newNames() *names { return &names{[]string{}, map[string]bool{}} }
+
+func (n *names) add(fields Fields) {
+	for _, f := range fields {
+		if !n.seen[f.Name] {
+			n.seen[f.Name], n.list = true, append(n.list, f.Name)
+		}
+	}
+}
+
+// Notes say what the tasks printed and the table's Sheet does not hold, and how to get it.
+func (t Table) Notes() (notes []string) {
+	skipped := 0
+	for i := range t.Rows {
+		if t.Rows[i].Skipped > 0 {
+			skipped++
+		}
+	}
+	if skipped > 0 {
+		notes = append(notes, fmt.Sprintf("%d of the tasks printed lines that are not in the table. "+
+			"In sheaf job table, --lines gives each line of results a row, --pattern picks values, and --stdout keeps everything.", skipped))
+	}
+	if _, printed := t.Names(); len(printed) > maxColumns {
+		notes = append(notes, fmt.Sprintf("The tasks printed %d columns, and the table has the first %d. sheaf job table --json has all.", len(printed), maxColumns))
+	}
+	return notes
+}
+
+// MarshalJSON puts the names before the rows.
+func (t Table) MarshalJSON() ([]byte, error) {
+	parameters, printed := t.Names()
+	return json.Marshal(struct {
+		Parameters []string `json:"parameters"`
+		Columns    []string `json:"columns"`
+		Rows       []Row    `json:"rows"`
+	}{parameters, printed, t.Rows})
+}
