@@ -69,6 +69,7 @@ type JobView struct {
 	ResultRoot task.Digest   `json:"result_root,omitzero"`     // once level 0 is released
 	ReduceRoot task.Digest   `json:"reduce_root,omitzero"`     // once the last level is released
 	Errata     uint64        `json:"errata,omitempty"`         // released results that turned out to be wrong; the public log corrects them
+	Reused     uint64        `json:"reused,omitempty"`         // results that were taken over from earlier jobs, and not computed
 	WaitsFor   string        `json:"waits_for,omitempty"`      // why it is not further, in a sentence
 	WaitsSince task.Millis   `json:"waits_since_ms,omitempty"` // since when no task was handed out and no result came; for the publisher, and of a job that has not begun
 	Helps      string        `json:"helps,omitempty"`          // what would change that, where somebody can do something
@@ -138,34 +139,6 @@ type Progress struct {
 	WrongAtMost uint32 `json:"wrong_at_most_per_billion,omitempty"`
 	// What all results took; none while nothing is accepted.
 	Energy *Energy `json:"energy,omitempty"`
-}
-
-// ResultPage is GET /v1/jobs/{id}/levels/{level}/results?from=N&limit=M: the results of released tasks, in order.
-type ResultPage struct {
-	Results []ResultView `json:"results"`
-	Next    uint64       `json:"next"` // where the next page begins
-	Done    bool         `json:"done"` // this was the last page
-}
-
-// Verdicts of a ResultView.
-const (
-	VerdictAccepted = "accepted"
-	VerdictFailed   = "failed"
-)
-
-// ResultView is the released result of one task.
-type ResultView struct {
-	Index    uint64          `json:"index"`
-	Verdict  string          `json:"verdict"`
-	Why      string          `json:"why,omitempty"` // of a failed task
-	Exit     task.Exit       `json:"exit"`
-	Ended    string          `json:"ended"`           // the exit in words
-	Output   task.Digest     `json:"output,omitzero"` // digest of the list of files
-	Work     uint64          `json:"work"`
-	Attempts int             `json:"attempts"` // handed out
-	Agreed   int             `json:"agreed"`   // results equal to the accepted one
-	Wrong    int             `json:"wrong"`    // results that were not
-	Files    task.OutputList `json:"files,omitempty"`
 }
 
 // AttemptPage is GET /v1/jobs/{id}/levels/{level}/attempts?from=N&limit=M: attempts at released tasks, in order.

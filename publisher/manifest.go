@@ -175,7 +175,7 @@ func readManifest(root *os.Root) (m *Manifest, damaged, err error) {
 }
 
 // ResultLine is one line of a file of results: a protocol.ResultView in version 1 of the folder's format. A type of its
-// own keeps old folders readable: a new field there stops the conversion in newResultLine from compiling.
+// own keeps old folders readable.
 type ResultLine struct {
 	Index    uint64          `json:"index"`
 	Verdict  string          `json:"verdict"` // accepted, failed
@@ -188,12 +188,16 @@ type ResultLine struct {
 	Agreed   int             `json:"agreed"`
 	Wrong    int             `json:"wrong"`
 	Files    task.OutputList `json:"files,omitempty"`
+
+	ReusedFrom *protocol.TaskName `json:"reused_from,omitempty"`
 }
 
 // newResultLine takes a coordinator's result. What follows from other fields is written anew.
 func newResultLine(v protocol.ResultView) ResultLine {
-	l := ResultLine(v)
-	l.Why = cleanText(l.Why)
+	l := ResultLine{
+		Index: v.Index, Verdict: v.Verdict, Why: cleanText(v.Why), Exit: v.Exit, Output: v.Output, Work: v.Work,
+		Attempts: v.Attempts, Agreed: v.Agreed, Wrong: v.Wrong, Files: v.Files, ReusedFrom: v.ReusedFrom,
+	}
 	if l.Verdict == protocol.VerdictFailed {
 		l.Exit = task.ExitFailed
 	}

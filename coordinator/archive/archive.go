@@ -1,4 +1,4 @@
-// Package archive reads released results, wherever they are: from the state and from single blobs, or, once a chunk is
+// Package archive reads results, wherever they are: from the state and from single blobs, or, once a chunk is
 // sealed, from its sheaf and its pack. It keeps the latest of these in memory.
 package archive
 
@@ -118,6 +118,23 @@ func (a *Archive) Task(ctx context.Context, stage task.StageID, i uint64) (*shea
 	return s.Task(i), nil
 }
 
+// Provisional is the results that only the job's publisher may read, of the tasks from ≤ i < to of one chunk, and
+// perhaps of others; nil if there are none. The sheaf is shared: do not change it.
+func (a *Archive) Provisional(ctx context.Context, stage task.StageID, from, to uint64) (kept *sheaves.Sheaf, err error) {
+	var last state.Part
+	a.node.View(func(s *state.State) {
+		s.KeptParts(stage, from/state.ChunkTasks, from/state.ChunkTasks+1, func(p state.Part) { last = p })
+		kept = s.Work.Provisional(stage, from, to, new(state.SheafRoom))
+	})
+	if !last.Provisional {
+		return kept, nil
+	}
+	if kept, err = a.part(ctx, &last); err != nil {
+		return nil, fmt.Errorf("sheaf %s: %w", last.Sheaf.Short(), err)
+	}
+	return kept, nil
+}
+
 // recent keeps what was read last, by its digest.
 type recent[T any] struct {
 	mu  sync.Mutex
@@ -150,7 +167,7 @@ func (r *recent[T]) keep(digest task.Digest, value *T) {
 	r.all = append(r.all, named[T]{digest, value})
 }
 
-// OpenOutput opens the list of outputs of a released task, one of the outputs, or the trail of one of its attempts: in
+// OpenOutput opens the list of outputs of a decided task, one of the outputs, or the trail of one of its attempts: in
 // the chunk's pack, or as a blob of its own.
 func (a *Archive) OpenOutput(ctx context.Context, stage task.StageID, i uint64, digest task.Digest) (storage.Blob, error) {
 	pack := a.packOf(stage, i)

@@ -107,7 +107,7 @@ func (w *writer) takeOnce(ctx context.Context, src Source, spool *os.File, progr
 	for n := task.JobNumber(1); n <= s.Jobs(); n++ {
 		j, _ := s.Job(n)
 		for _, id := range j.Stages {
-			s.SealedParts(id, 0, s.Stage(id).Cursor, func(state.Part) { t.sheaves++ })
+			s.KeptParts(id, 0, s.Stage(id).Cursor, func(state.Part) { t.sheaves++ })
 		}
 	}
 	err = Walk(ctx, s, t)

@@ -186,7 +186,7 @@ func (w *walker) index(ctx context.Context, list task.Digest, level uint8, what 
 func (w *walker) sealed(ctx context.Context, id task.StageID, what string) error {
 	for c, more := uint64(0), true; more; c++ {
 		var parts []state.Part
-		more = w.state.SealedParts(id, c, c+1, func(p state.Part) { parts = append(parts, p) })
+		more = w.state.KeptParts(id, c, c+1, func(p state.Part) { parts = append(parts, p) })
 		for _, p := range parts {
 			if w.lib.Sealed(p.Sheaf) {
 				continue
@@ -263,7 +263,7 @@ func (w *walker) live(ctx context.Context, n task.JobNumber) error {
 			if chunk.Sealed {
 				continue
 			}
-			if err := w.liveChunk(ctx, id, c, what, j.State != state.JobRunning); err != nil {
+			if err := w.liveChunk(ctx, id, c, what, j.State != state.JobRunning && !j.ShowsProvisional()); err != nil {
 				return err
 			}
 		}
@@ -271,12 +271,12 @@ func (w *walker) live(ctx context.Context, n task.JobNumber) error {
 	return nil
 }
 
-func (w *walker) liveChunk(ctx context.Context, id task.StageID, chunk uint64, what string, ended bool) error {
+func (w *walker) liveChunk(ctx context.Context, id task.StageID, chunk uint64, what string, onlyReleased bool) error {
 	var lists, trails []Needed
 	seen := map[task.Digest]bool{} // within a chunk, each is needed once
 	end := min((chunk+1)*state.ChunkTasks, w.state.Stage(id).Cursor)
 	for i := chunk * state.ChunkTasks; i < end; i++ {
-		spent := ended && !w.state.TaskReleased(id, i)
+		spent := onlyReleased && !w.state.TaskReleased(id, i)
 		w.state.Attempts(id, i, func(attempt task.AttemptID, a *state.Attempt) {
 			if trail := w.state.TrailOf(attempt); !trail.IsZero() && !seen[trail] {
 				seen[trail] = true

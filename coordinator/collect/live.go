@@ -264,7 +264,7 @@ func (c *walk) gatherSealed(ctx context.Context) error {
 		for from, more := uint64(0), true; more; from += chunksAtOnce {
 			var fresh []state.Part
 			c.node.View(func(s *state.State) {
-				more = s.SealedParts(stage, from, from+chunksAtOnce, func(p state.Part) {
+				more = s.KeptParts(stage, from, from+chunksAtOnce, func(p state.Part) {
 					if !c.sealed.has(stage, p) {
 						fresh = append(fresh, p)
 					}

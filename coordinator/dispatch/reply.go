@@ -98,7 +98,7 @@ func (c *contact) attempts(s *state.State, ids []task.AttemptID, r *protocol.Exc
 }
 
 // cancelled adds to out the attempts that a host holds and nobody waits for: the job was cancelled, the task is
-// released, or the host was found out.
+// released, or the host's result would prove nothing.
 func cancelled(s *state.State, host task.HostID, held, out []task.AttemptID) []task.AttemptID {
 	for _, id := range held {
 		a, ok := s.Attempt(id)

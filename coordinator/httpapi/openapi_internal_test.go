@@ -125,6 +125,9 @@ func (c *components) operation(o operation, path string) schema {
 			schema{"name": "from", "in": "query", "description": "where the page begins: what the page before says in next", "schema": schema{"type": "integer", "minimum": 0}},
 			schema{"name": "limit", "in": "query", "description": "how many at most", "schema": schema{"type": "integer", "minimum": 1, "maximum": protocol.MaxPage, "default": protocol.MaxPage}})
 	}
+	for _, name := range o.query {
+		params = append(params, schema{"name": name, "in": "query", "description": queries[name], "schema": schema{"type": "string"}})
+	}
 	id := strings.Trim(strings.NewReplacer(" /", "-", "/", "-", ".", "-", "{", "", "}", "").Replace(strings.ToLower(o.route)), "-")
 	status := "200"
 	if o.answer == nil {
@@ -170,6 +173,7 @@ var texts = map[reflect.Type]*jsonschema.Schema{
 	reflect.TypeFor[task.JobID]():     {Type: "string", Pattern: "^[a-z2-7]{16}$"},
 	reflect.TypeFor[task.Key]():       {Type: "string", Pattern: "^[A-Za-z0-9_-]{43}$"},
 	reflect.TypeFor[charter.Class]():  {Type: "string", Enum: []any{"open", "newcomer", "education", "civic", "guest"}},
+	reflect.TypeFor[[]byte]():         {Type: "string", ContentEncoding: "base64"},
 	reflect.TypeFor[time.Time]():      {Type: "string", Format: "date-time"},
 	reflect.TypeFor[charter.Class]():  {Type: "string", Enum: []any{"open", "newcomer", "education", "civic", "guest"}},
 }

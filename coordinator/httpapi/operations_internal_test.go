@@ -23,11 +23,19 @@ const (
 type operation struct {
 	route   string
 	summary string
-	answer  any    // a value of the type that is answered in JSON; or the media type of anything else, ""  for none
-	page    bool   // it takes from and limit
-	body    string // media type of what is sent
-	signed  string // by whom
-	anyone  bool   // may read it unsigned, too, and the publisher learns more
+	answer  any      // a value of the type that is answered in JSON; or the media type of anything else, ""  for none
+	page    bool     // it takes from and limit
+	query   []string // further parameters, of those in queries
+	body    string   // media type of what is sent
+	signed  string   // by whom
+	anyone  bool     // may read it unsigned, too, and the publisher learns more
+}
+
+// queries say what the optional parameters of operations mean.
+var queries = map[string]string{
+	"accepted": "1: results that are not final, too, if the job's publisher signs the reading",
+	"inline":   "1: with standard outputs and errors of up to 4 KiB each, and 8 MiB together",
+	"known":    "the tag of this page when it was read last: if it is the same now, the results are left out",
 }
 
 // operations are all routes of the clients' port, those of package coordinator last.
@@ -46,10 +54,10 @@ var operations = []operation{
 	{route: "GET /v1/jobs/{job}", summary: "One job", answer: protocol.JobView{}, anyone: true},
 	{route: "GET /v1/jobs/{job}/spec", summary: "A job's specification, in msgpack as it was submitted", answer: frames},
 	{route: "GET /v1/jobs/{job}/errata", summary: "Released results that turned out to be wrong, and those that are right", answer: protocol.ErratumPage{}, page: true},
-	{route: "GET /v1/jobs/{job}/levels/{level}/results", summary: "Results that are final, in the order of the tasks", answer: protocol.ResultPage{}, page: true},
+	{route: "GET /v1/jobs/{job}/levels/{level}/results", summary: "Results that are final, in the order of the tasks", answer: protocol.ResultPage{}, page: true, query: []string{"accepted", "inline", "known"}, anyone: true},
 	{route: "GET /v1/jobs/{job}/levels/{level}/attempts", summary: "Who computed the tasks that are final, and what became of it", answer: protocol.AttemptPage{}, page: true},
 	{route: "GET /v1/jobs/{job}/levels/{level}/sheaves", summary: "The sheaves of a level: bundles of results with their evidence", answer: protocol.SheafPage{}, page: true},
-	{route: "GET /v1/jobs/{job}/levels/{level}/tasks/{index}/files/{file}", summary: "The bytes of one released output", answer: octets},
+	{route: "GET /v1/jobs/{job}/levels/{level}/tasks/{index}/files/{file}", summary: "The bytes of one released output", answer: octets, query: []string{"accepted"}, anyone: true},
 	{route: "GET /v1/hosts", summary: "Machines of the volunteers who want to be listed, and those of the reader's account; the operator sees all", answer: []protocol.HostView{}, anyone: true},
 	{route: "GET /v1/hosts/{key}", summary: "One volunteer's machine: what its results came to, and what it is where its reader may see that", answer: protocol.HostView{}, anyone: true},
 	{route: "GET /v1/policy", summary: "Who gets how much computing power, and what it costs", answer: protocol.PolicyView{}},

@@ -2,9 +2,11 @@ package httpapi
 
 import (
 	"context"
+	"crypto/sha256"
 	"errors"
 	"fmt"
 	"net/http"
+	"strconv"
 
 	"github.com/sheafgrid/sheaf/coordinator/state"
 	"github.com/sheafgrid/sheaf/protocol"
@@ -32,12 +34,20 @@ type level struct {
 
 	from  uint64 // where the page begins that is asked for
 	limit int
+
+	provisional bool        // the job's publisher asks for results that are not final, too
+	inline      bool        // small standard outputs and errors are wanted
+	known       task.Digest // the tag of the page that the reader has
 }
 
 func (s *Server) level(r *http.Request) (l level, err error) {
 	number, err := numberInPath(r, "level", 8)
 	if err != nil {
 		return l, err
+	}
+	var reader task.Key
+	if r.URL.Query().Get("accepted") == "1" {
+		reader = s.reader(r)
 	}
 	err = s.withJob(r, func(v view, n task.JobNumber) error {
 		j, _ := v.Job(n)
@@ -46,6 +56,7 @@ func (s *Server) level(r *http.Request) (l level, err error) {
 		}
 		l.stage = j.Stages[number]
 		l.count = v.Stage(l.stage).Count
+		l.provisional = !reader.IsZero() && reader == v.Account(j.Account).Key
 		return nil
 	})
 	return l, err
@@ -61,31 +72,46 @@ func (s *Server) pageOf(read func(context.Context, level) (any, error)) reading 
 		if err != nil {
 			return nil, err
 		}
-		l.from, l.limit = from, limit
+		l.from, l.limit, l.inline = from, limit, r.URL.Query().Get("inline") == "1"
+		if known := r.URL.Query().Get("known"); known != "" {
+			if l.known, err = task.ParseDigest(known); err != nil {
+				return nil, protocol.Refuse(protocol.CodeMalformed, "known: want the tag of a page: %v", err)
+			}
+		}
 		return read(r.Context(), l)
 	}
 }
 
-// released calls fn for the released tasks of a page, and says where the next page begins (T3).
-func (s *Server) released(ctx context.Context, l level, fn func(uint64, *sheaves.Sheaf, *sheaves.Task)) (next uint64, done bool, err error) {
-	for i := l.from; i < l.count; {
+// decided calls fn for the tasks of a page whose results the reader may see (T3), and says where the next page begins.
+func (s *Server) decided(ctx context.Context, l level, fn func(i uint64, chunk *sheaves.Sheaf, final bool)) (next uint64, done bool, err error) {
+	var begun uint64
+	s.view(func(v view) { begun = v.Stage(l.stage).Cursor })
+	for i := l.from; i < begun; {
 		if i-l.from >= uint64(l.limit) {
 			return i, false, nil
 		}
-		chunk, err := s.cfg.Archive.Chunk(ctx, l.stage, i/state.ChunkTasks)
+		chunkEnd := min((i/state.ChunkTasks+1)*state.ChunkTasks, l.count)
+		end := min(chunkEnd, l.from+uint64(l.limit))
+		var provisional *sheaves.Sheaf
+		if l.provisional { // first, so that a release in between hides nothing
+			if provisional, err = s.cfg.Archive.Provisional(ctx, l.stage, i, end); err != nil {
+				return 0, false, err
+			}
+		}
+		released, err := s.cfg.Archive.Chunk(ctx, l.stage, i/state.ChunkTasks)
 		if err != nil {
 			return 0, false, err
 		}
-		end := min((i/state.ChunkTasks+1)*state.ChunkTasks, l.count)
-		if chunk != nil {
-			end = min(end, l.from+uint64(l.limit))
-			for ; i < end; i++ {
-				if t := chunk.Task(i); t != nil {
-					fn(i, chunk, t)
-				}
+		if released == nil && !l.provisional {
+			i = chunkEnd
+		}
+		for ; i < end; i++ {
+			if released.Task(i) != nil {
+				fn(i, released, true)
+			} else if provisional.Task(i) != nil {
+				fn(i, provisional, false)
 			}
 		}
-		i = end
 	}
 	return l.count, true, nil
 }
@@ -93,12 +119,20 @@ func (s *Server) released(ctx context.Context, l level, fn func(uint64, *sheaves
 func (s *Server) results(ctx context.Context, l level) (any, error) {
 	page := protocol.ResultPage{Results: []protocol.ResultView{}}
 	var err error
-	page.Next, page.Done, err = s.released(ctx, l, func(i uint64, _ *sheaves.Sheaf, t *sheaves.Task) {
-		page.Results = append(page.Results, resultView(i, t))
+	tag := sha256.New()
+	page.Next, page.Done, err = s.decided(ctx, l, func(i uint64, chunk *sheaves.Sheaf, final bool) {
+		r := resultView(i, chunk.Task(i))
+		r.Provisional = !final
+		page.Results = append(page.Results, r)
+		tag.Write(strconv.AppendBool(task.Leaf(i, r.Exit, r.Output), final))
 	})
+	if page.Tag = task.Digest(tag.Sum(nil)); page.Tag == l.known {
+		page.Results, page.Unchanged = page.Results[:0], true
+	}
+	room := int64(protocol.MaxInlinePage)
 	for k := range page.Results {
 		if r := &page.Results[k]; err == nil && r.Verdict == protocol.VerdictAccepted {
-			if r.Files, err = s.outputList(ctx, l, r.Index, r.Output); err != nil {
+			if err = s.addOutputs(ctx, l, r, &room); err != nil {
 				err = fmt.Errorf("task %d: %w", r.Index, err)
 			}
 		}
@@ -106,13 +140,30 @@ func (s *Server) results(ctx context.Context, l level) (any, error) {
 	return page, err
 }
 
+// addOutputs adds to a result its list of outputs, and what is wanted of them inline, as far as there is room.
+func (s *Server) addOutputs(ctx context.Context, l level, r *protocol.ResultView, room *int64) (err error) {
+	if r.Files, err = s.outputList(ctx, l, r.Index, r.Output); err != nil || !l.inline {
+		return err
+	}
+	places := map[string]*[]byte{task.OutputStdout: &r.Stdout, task.OutputStderr: &r.Stderr}
+	for _, f := range r.Files {
+		if into := places[f.Name]; into != nil && f.Size <= min(protocol.MaxInlineOutput, *room) {
+			*room -= f.Size
+			if *into, err = s.cfg.Archive.ReadOutput(ctx, l.stage, r.Index, f.Digest, f.Size); err != nil {
+				return readRefusal("output", f.Digest, err)
+			}
+		}
+	}
+	return nil
+}
+
 func resultView(i uint64, t *sheaves.Task) protocol.ResultView {
-	out := protocol.ResultView{Index: i, Attempts: len(t.Attempts)}
+	out := protocol.ResultView{Index: i, Attempts: len(t.Attempts), Agreed: t.Agreed()}
+	if t.Reused() {
+		out.ReusedFrom = &protocol.TaskName{Job: t.Origin.Job, Task: t.Origin.Index}
+	}
 	for _, a := range t.Attempts {
-		switch {
-		case a.End.Right():
-			out.Agreed++
-		case a.End == sheaves.Wrong:
+		if a.End == sheaves.Wrong {
 			out.Wrong++
 		}
 	}
@@ -136,8 +187,9 @@ func (s *Server) outputList(ctx context.Context, l level, i uint64, digest task.
 func (s *Server) attempts(ctx context.Context, l level) (any, error) {
 	page := protocol.AttemptPage{Attempts: []protocol.AttemptView{}}
 	var err error
-	page.Next, page.Done, err = s.released(ctx, l, func(i uint64, chunk *sheaves.Sheaf, t *sheaves.Task) {
-		for _, a := range t.Attempts {
+	l.provisional = false // who computed what is told with the release
+	page.Next, page.Done, err = s.decided(ctx, l, func(i uint64, chunk *sheaves.Sheaf, _ bool) {
+		for _, a := range chunk.Task(i).Attempts {
 			page.Attempts = append(page.Attempts, attemptView(i, chunk, a))
 		}
 	})
@@ -194,13 +246,17 @@ func (s *Server) serveOutput(w http.ResponseWriter, r *http.Request) error {
 		return err
 	}
 	var t *sheaves.Task
-	if index < l.count {
-		if t, err = s.cfg.Archive.Task(r.Context(), l.stage, index); err != nil {
-			return err
-		}
+	l.from, l.limit = index, 1
+	if _, _, err := s.decided(r.Context(), l, func(_ uint64, chunk *sheaves.Sheaf, _ bool) { t = chunk.Task(index) }); err != nil {
+		return err
+	}
+	want := "released"
+	if l.provisional {
+		want = "accepted"
+		w.Header().Set("Cache-Control", "no-store")
 	}
 	if t == nil || t.Fail != 0 {
-		return protocol.Refuse(protocol.CodeNotFound, "task %d has no released result", index)
+		return protocol.Refuse(protocol.CodeNotFound, "task %d has no %s result", index, want)
 	}
 	list, err := s.outputList(r.Context(), l, index, t.Result.Output)
 	if err != nil {

@@ -57,7 +57,8 @@ type Dispatcher interface {
 type Archive interface {
 	Chunk(ctx context.Context, stage task.StageID, chunk uint64) (*sheaves.Sheaf, error)
 	Task(ctx context.Context, stage task.StageID, i uint64) (*sheaves.Task, error)
-	// OpenOutput opens the list of outputs of a released task, or an output.
+	Provisional(ctx context.Context, stage task.StageID, from, to uint64) (*sheaves.Sheaf, error)
+	// OpenOutput opens the list of outputs of a decided task, or an output.
 	OpenOutput(ctx context.Context, stage task.StageID, i uint64, digest task.Digest) (storage.Blob, error)
 	// ReadOutput returns the bytes of one, limit at most.
 	ReadOutput(ctx context.Context, stage task.StageID, i uint64, digest task.Digest, limit int64) ([]byte, error)

@@ -279,14 +279,14 @@ func (s *Work) extend(stage task.StageID, i uint64, replicate uint8) bool {
 // it anew: one, for a machine that lost its disk.
 const hastyTries = 1
 
-// Taken reports whether the task is not for the account: an attempt of the account's counts there, or it gave the task
-// up too often already, before the deadlines. It must wait for those: else one account could use up all attempts at a
-// task in a moment, and so end it failed.
+// Taken reports whether the task is not for the account: an attempt of the account's counts there, it could read the
+// result (T3), or it gave the task up too often already, before the deadlines. It must wait for those: else one account
+// could use up all attempts at a task in a moment, and so end it failed.
 func (s *Work) Taken(stage task.StageID, i uint64, account task.AccountID) bool {
 	if !s.hasRecord(stage, i) {
 		return false
 	}
-	if s.trust.examinee(stage, i, account) {
+	if s.trust.examinee(stage, i, account) || s.couldCopy(stage, i, account) {
 		return true
 	}
 	hasty := 0

@@ -122,7 +122,7 @@ func (c *checker) stage(id task.StageID) {
 		}
 		if chunk.Sealed {
 			sealed++
-			c.expect(chunk.Released != chunk.Sheaf.IsZero(), "stage %d: chunk %d is sealed without a sheaf, or the wrong way round", id, k)
+			c.expect(s.Work.sheafFits(st, chunk.Released, chunk.Sheaf), "stage %d: chunk %d is sealed without a sheaf, or the wrong way round", id, k)
 		}
 	}
 	c.expect(st.Errors == ended && st.Accepted == accepted && st.Failed == failed && st.Released == released && st.Sealed == sealed,

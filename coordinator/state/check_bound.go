@@ -88,8 +88,8 @@ func flags(all ...bool) (b byte) {
 }
 
 func packAudit(b []byte, x *Audit) []byte {
-	b = append(b, flags(x.First != 0, x.Settled, x.Sampled))
-	if *x == (Audit{Settled: x.Settled, Sampled: x.Sampled}) {
+	b = append(b, flags(x.First != 0, x.Settled, x.Sampled, x.Disclosed))
+	if *x == (Audit{Settled: x.Settled, Sampled: x.Sampled, Disclosed: x.Disclosed}) {
 		return b
 	}
 	b = binary.AppendUvarint(b, uint64(x.First))
@@ -98,8 +98,8 @@ func packAudit(b []byte, x *Audit) []byte {
 }
 
 func unpackAudit(u *unpacker, x *Audit) {
-	f := u.octet(7)
-	x.Settled, x.Sampled = f&2 != 0, f&4 != 0
+	f := u.octet(15)
+	x.Settled, x.Sampled, x.Disclosed = f&2 != 0, f&4 != 0, f&8 != 0
 	if f&1 == 0 {
 		return
 	}

@@ -221,16 +221,20 @@ const (
 
 // few reports whether volunteers of too few accounts were there lately for somebody else to check each result.
 func (s *Trust) few() bool {
-	var accounts []task.AccountID
-	for i := s.registry.hosts.Len() - 1; i > 0 && i+lookedAt >= s.registry.hosts.Len(); i-- {
+	_, n := s.volunteers()
+	return n < enough
+}
+
+// volunteers are the first n accounts, up to enough, whose machines were there lately.
+func (s *Trust) volunteers() (accounts [enough]task.AccountID, n int) {
+	for i := s.registry.hosts.Len() - 1; n < enough && i > 0 && i+lookedAt >= s.registry.hosts.Len(); i-- {
 		h := s.registry.hosts.At(i)
-		if h.Referee == 0 && s.cluster.Now-h.Seen < away && !slices.Contains(accounts, h.Account) {
-			if accounts = append(accounts, h.Account); len(accounts) == enough {
-				return false
-			}
+		if h.Referee == 0 && s.cluster.Now-h.Seen < away && !slices.Contains(accounts[:n], h.Account) {
+			accounts[n] = h.Account
+			n++
 		}
 	}
-	return true
+	return accounts, n
 }
 
 // Examined calls fn for each job whose results are being examined, with the examination.

@@ -202,7 +202,7 @@ type Chunk struct {
 	Sealed   bool        `msgpack:"s,omitempty"` // its tasks' records have gone, all of them
 	Root     task.Digest `msgpack:"t"`           // of the result tree's part, once released
 	Pack     task.Digest `msgpack:"p"`           // holds lists of outputs, small outputs and trails, once sealed; none if there were none
-	Sheaf    task.Digest `msgpack:"h"`           // holds results and evidence, once sealed; none if the job was cancelled
+	Sheaf    task.Digest `msgpack:"h"`           // holds results and evidence, once sealed; of an unreleased chunk, the provisional ones, if any
 	Begun    uint64      `msgpack:"b,omitempty"` // with a bound: the app version's first results (Fleet.Firsts) when the last task was begun
 }
 

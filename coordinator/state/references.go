@@ -70,13 +70,14 @@ func (s *State) ReportedTrails(from, to uint64, fn func(task.Digest)) {
 // Part is what was sealed of a chunk at once: all of it, or, of one that was released without its late tasks, the
 // others or these.
 type Part struct {
-	Chunk uint64
-	Late  bool
-	Sheaf task.Digest
-	Pack  task.Digest // none if the accepted tasks left nothing behind
-	size  uint64      // tasks of the chunk
-	late  []uint16    // places of its late tasks, if there are
-	root  task.Digest // of the chunk, if this is all of it
+	Chunk       uint64
+	Late        bool
+	Provisional bool // its job was cancelled before its release: it has the tasks that were decided, for the publisher
+	Sheaf       task.Digest
+	Pack        task.Digest // none if the accepted tasks left nothing behind
+	size        uint64      // tasks of the chunk
+	late        []uint16    // places of its late tasks, if there are
+	root        task.Digest // of the chunk, if this is all of it
 }
 
 // Fits reports whether the part's sheaf has the tasks that it is to have and, where it has all of its chunk, the
@@ -84,6 +85,9 @@ type Part struct {
 func (p *Part) Fits(kept *sheaves.Sheaf) bool {
 	if kept.First != p.Chunk*ChunkTasks || uint64(len(kept.Tasks)) != p.size {
 		return false
+	}
+	if p.Provisional {
+		return true
 	}
 	for k := range kept.Tasks {
 		if kept.Tasks[k].Missing == (slices.Contains(p.late, uint16(k)) == p.Late) {
@@ -96,9 +100,18 @@ func (p *Part) Fits(kept *sheaves.Sheaf) bool {
 // Completes reports whether a chunk, made whole with its late tasks, has the results that were released.
 func (p *Part) Completes(whole *sheaves.Sheaf) bool { return whole.Root() == p.root }
 
-// SealedParts calls fn for what was sealed of a stage and kept, in the chunks from ≤ chunk < to, and reports whether
-// there are more.
+// SealedParts is KeptParts for what was released, and so is public.
 func (s *State) SealedParts(stage task.StageID, from, to uint64, fn func(Part)) (more bool) {
+	return s.KeptParts(stage, from, to, func(p Part) {
+		if !p.Provisional {
+			fn(p)
+		}
+	})
+}
+
+// KeptParts calls fn for what was sealed of a stage and kept, in the chunks from ≤ chunk < to, and reports whether
+// there are more.
+func (s *State) KeptParts(stage task.StageID, from, to uint64, fn func(Part)) (more bool) {
 	chunks := &s.Work.tasks[stage].chunks
 	for c := from; c < min(to, chunks.Len()); c++ {
 		s.Work.eachPart(stage, c, fn)
@@ -116,7 +129,7 @@ func (s *Work) eachPart(stage task.StageID, c uint64, fn func(Part)) {
 		}
 	}
 	if k.Sealed && !k.Sheaf.IsZero() {
-		fn(Part{Chunk: c, Late: late != nil, Sheaf: k.Sheaf, Pack: k.Pack, size: size, late: late, root: k.Root})
+		fn(Part{Chunk: c, Late: late != nil, Provisional: !k.Released, Sheaf: k.Sheaf, Pack: k.Pack, size: size, late: late, root: k.Root})
 	}
 }
 

@@ -48,9 +48,12 @@ func (s *Work) report(host task.HostID, r Report) protocol.Ack {
 	return protocol.AckAccepted
 }
 
-// Outlived reports whether the host of an open attempt was found out since it was given the task, so that its result
-// would have to be checked in any case.
+// Outlived reports whether the result of an open attempt would prove nothing any more: since its host was given the
+// task, it was found out, or could read the result (T3).
 func (s *Work) Outlived(a *Attempt) bool {
+	if h := s.registry.hosts.At(a.Host); h.Referee == 0 && s.couldCopy(a.Stage, uint64(a.Index), h.Account) {
+		return true
+	}
 	switch s.trust.StandingAt(a.Stage, a.Host) {
 	case validation.Barred, validation.Unfit:
 		return true

@@ -11,7 +11,7 @@ import (
 
 // Seal drops the records of a released chunk; the sheaf that holds its results and their evidence, and the pack of
 // their small outputs, are on a majority of nodes. Of a cancelled job it drops the records of a chunk that will never
-// be released, without a sheaf.
+// be released; its sheaf, if it has one, keeps the provisional results.
 type Seal struct {
 	Stage task.StageID `msgpack:"s"`
 	Chunk uint64       `msgpack:"c"`
@@ -21,7 +21,7 @@ type Seal struct {
 }
 
 // apply drops the records of a chunk. What they said is in its sheaf, and what is needed of it here in the chunk: its
-// root and its counts. A chunk of a cancelled job is not released and has no sheaf: its attempts are ended, and those
+// root and its counts. A chunk of a cancelled job is not released: its attempts are ended, and those
 // with a verdict are paid. A chunk that was released without its late tasks is sealed in two parts: first the others,
 // and the late ones once they too are released, or their job is cancelled.
 func (c *Seal) apply(s *State) (_ Answer) {
@@ -32,7 +32,7 @@ func (c *Seal) apply(s *State) (_ Answer) {
 	chunk, o := s.Work.tasks[c.Stage].chunks.At(c.Chunk), s.Work.overflowed(c.Stage, c.Chunk)
 	before := o != nil && !o.Sealed // the part that does not wait for the late ones
 	released := before || chunk.Released
-	if !s.Work.mayBeSealed(st, chunk) || c.Late != (o != nil && !before) || released == c.Sheaf.IsZero() {
+	if !s.Work.mayBeSealed(st, chunk) || c.Late != (o != nil && !before) || !s.Work.sheafFits(st, released, c.Sheaf) {
 		return
 	}
 	tasks, x := &s.Work.tasks[c.Stage].tasks, &s.Work.index[c.Stage]
@@ -71,6 +71,15 @@ func (c *Seal) apply(s *State) (_ Answer) {
 	s.Work.noteStage(c.Stage)
 	s.Work.gatherEvidence(c.Stage)
 	return
+}
+
+// sheafFits reports whether tasks may be sealed with a sheaf, or without: released ones need one, and others may have
+// one for the publisher to read.
+func (s *Work) sheafFits(st *Stage, released bool, sheaf task.Digest) bool {
+	if sheaf.IsZero() {
+		return !released
+	}
+	return released || s.jobs.At(st.Job).ShowsProvisional()
 }
 
 // dropAround drops the records of a chunk's tasks but for the late ones: whole pages, and what stands beside a late one
@@ -152,7 +161,7 @@ var ends = [...]sheaves.End{
 }
 
 // Collect gathers what a sheaf keeps of what is to be sealed next of a chunk, and says whether that are its late tasks.
-// The sheaf is nil where nothing is released that is not sealed.
+// The sheaf is nil where there is nothing to keep.
 func (s *State) Collect(stage task.StageID, chunk uint64, room *SheafRoom) (kept *sheaves.Sheaf, late bool) {
 	if !s.Work.hasChunk(stage, chunk) {
 		return nil, false
@@ -160,6 +169,9 @@ func (s *State) Collect(stage task.StageID, chunk uint64, room *SheafRoom) (kept
 	o := s.Work.overflowed(stage, chunk)
 	if o != nil && !o.Sealed {
 		return s.Work.gather(stage, chunk, room, func(i uint64) bool { return !o.isLate(i) }), false
+	}
+	if first := chunk * ChunkTasks; !s.Work.tasks[stage].chunks.At(chunk).Released {
+		return s.Work.Provisional(stage, first, first+s.Work.sizeOf(stage, chunk), room), o != nil
 	}
 	return s.Work.Recorded(stage, chunk, room), o != nil
 }
@@ -208,13 +220,16 @@ func (s *Work) Recorded(stage task.StageID, chunk uint64, room *SheafRoom) *shea
 
 // gather is the sheaf of some tasks of a chunk.
 func (s *Work) gather(stage task.StageID, chunk uint64, room *SheafRoom, among func(i uint64) bool) *sheaves.Sheaf {
+	return s.gatherRange(stage, chunk*ChunkTasks, chunk*ChunkTasks+s.sizeOf(stage, chunk), room, among)
+}
+
+func (s *Work) gatherRange(stage task.StageID, from, to uint64, room *SheafRoom, among func(i uint64) bool) *sheaves.Sheaf {
 	st := s.stages.At(stage)
-	n := chunkSize(st.Count, chunk)
-	room.begin(int(n))
+	room.begin(int(to - from))
 	g := gathering{work: s, SheafRoom: room}
-	g.sheaf.Job, g.sheaf.Level, g.sheaf.First = s.jobs.At(st.Job).ID, st.Level, chunk*ChunkTasks
+	g.sheaf.Job, g.sheaf.Level, g.sheaf.First = s.jobs.At(st.Job).ID, st.Level, from
 	g.sheaf.Bound = s.checkOf(stage).Bound
-	for i := g.sheaf.First; i < g.sheaf.First+n; i++ {
+	for i := from; i < to; i++ {
 		t := sheaves.Task{Missing: true}
 		if among(i) {
 			t = g.task(s.tasks[stage].tasks.At(i))

@@ -49,7 +49,7 @@ func (s *Trust) draw(slot uint32, stratum uint8) {
 	if x.Lot < x.Rate {
 		x.Need += b.Steering.Depth[stratum]
 	}
-	*s.editAudit(a.Stage, uint64(a.Index)) = x
+	s.editAudit(a.Stage, uint64(a.Index)).restart(x)
 	b.Steering.Window.Count(stratum)
 	s.registry.versions.Edit(s.work.versionOf(a.Stage)).Fleet.Firsts++
 }
@@ -179,6 +179,7 @@ func (s *Trust) acceptVotes(stage task.StageID, i uint64, votes int) {
 			s.countInland(stage, t)
 		}
 	}
+	s.disclose(stage, i)
 	accepted := s.vote(x.First)
 	for _, a := range s.votesOf(t) {
 		accepted.Work = min(accepted.Work, a.Work) // nobody gains by having counted more
@@ -236,6 +237,14 @@ type Audit struct {
 	Need    uint8           // votes that make the task's result
 	Sampled bool            // the referee looks at it, too, once others have confirmed it
 	Settled bool            // it did: there is nothing more to say
+	// The publisher could read a result of the task (provisional.go).
+	Disclosed bool
+}
+
+// restart has a task checked anew. What the publisher has read cannot be taken back.
+func (x *Audit) restart(with Audit) {
+	with.Disclosed = x.Disclosed
+	*x = with
 }
 
 // Vote is what a result at such a task has beside its attempt.
@@ -398,7 +407,7 @@ func (s *Trust) voidVote(slot uint32) {
 	}
 	switch {
 	case y.First == 0:
-		*y = Audit{}
+		y.restart(Audit{})
 	case votes > 0:
 		others := s.registry.versions.At(s.work.versionOf(stage)).Fleet.hosts() - 1 // in a small fleet nobody else may be left to ask
 		y.Rate, y.Need = validation.Always, max(y.Need, uint8(min(uint64(votes)+1, max(others, 2))))

@@ -71,7 +71,7 @@ func (s *sealing) seal(ctx context.Context) (bool, error) {
 		return false, nil
 	}
 	s.stage, s.chunk = c.Stage, c.Chunk+1
-	if kept != nil { // else its job was cancelled before it was released
+	if kept != nil { // else its job was cancelled, and nothing is kept
 		if err := s.keep(ctx, &c, kept); err != nil {
 			return true, fmt.Errorf("sheaf of chunk %d of level %d of job %s: %w", c.Chunk, kept.Level, kept.Job, err)
 		}

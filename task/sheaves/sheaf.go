@@ -4,7 +4,7 @@
 // A sheaf holds the result of each task and the evidence for it: who was given the task, how that attempt ended, and
 // what was returned that differed. It has one canonical form, so its digest names it wherever it is kept, and anybody
 // can compute the chunk's part of the result tree from it. Where some tasks of a chunk dragged on, they are in a second
-// one, which is made later.
+// one, which is made later. A chunk whose job was cancelled before its release has one of the tasks that were decided.
 //
 // The package is pure: no I/O, no clock, no randomness.
 //
@@ -20,10 +20,12 @@
 //	hosts     how many, and 32 bytes for each, in the order of their first attempt
 //	tasks     how many, and for each:
 //	  verdict   1 byte: 0 accepted, 255 it is in the chunk's other sheaf, and nothing
-//	            follows; otherwise why the task ended failed
+//	            follows; 254 it was reused; otherwise why the task ended failed
 //	  exit      \
 //	  work       | of the accepted result; missing in a task that failed
 //	  output    /  32 bytes
+//	  origin    only of a reused result, and nothing follows: 10 bytes of the job that
+//	            computed it, and the number of the task there
 //	  audit     only with a bound; how it was decided who checks the task:
 //	    first     the place, plus 1, of the attempt whose result came first and counted, or 0
 //	    rate      its result was checked if its lot was below, in parts of 2³⁰
@@ -72,8 +74,28 @@ type Task struct {
 	Missing  bool  // it is in the chunk's other sheaf; there is nothing else
 	Fail     uint8 // why it ended failed; 0: it was accepted
 	Result   Result
+	Origin   Origin // of a result that was reused: it has no audit and no attempts of its own
 	Audit    Audit
 	Attempts []Attempt // the latest first
+}
+
+// Origin names the task, of level 0 of an earlier job, whose sheaf has the evidence for a result.
+type Origin struct {
+	Job   task.JobID
+	Index uint64
+}
+
+// Reused reports whether the task's result was taken over from an earlier job.
+func (t *Task) Reused() bool { return t.Origin != Origin{} }
+
+// Agreed is how many attempts returned what was accepted.
+func (t *Task) Agreed() (n int) {
+	for i := range t.Attempts {
+		if t.Attempts[i].End.Right() {
+			n++
+		}
+	}
+	return n
 }
 
 // Audit is how it was decided who checks a task of a job with a bound: its first result was drawn for that if its lot
@@ -144,6 +166,9 @@ const hasVote End = 0x40
 // missing stands in place of a task's Fail, and of all that would follow.
 const missing = 0xff
 
+// reused stands there, where a result and its origin follow.
+const reused = 0xfe
+
 // Encode is the sheaf's one canonical form.
 func (s *Sheaf) Encode() []byte { return s.Append(nil) }
 
@@ -169,6 +194,10 @@ func (s *Sheaf) Append(b []byte) []byte {
 func (t *Task) append(b []byte, bound bool) []byte {
 	if t.Missing {
 		return append(b, missing)
+	}
+	if t.Reused() {
+		b = t.Result.append(append(b, reused))
+		return binary.AppendUvarint(append(b, t.Origin.Job[:]...), t.Origin.Index)
 	}
 	b = append(b, t.Fail)
 	if t.Fail == 0 {
@@ -236,9 +265,9 @@ func (s *Sheaf) Leaf(i int) []byte {
 	return task.Leaf(index, t.Result.Exit, t.Result.Output)
 }
 
-// Task is what became of a task of the chunk by its number, or nil if it is not here.
+// Task is what became of a task of the chunk by its number, or nil if it is not here, or s is nil.
 func (s *Sheaf) Task(i uint64) *Task {
-	if i < s.First || i-s.First >= uint64(len(s.Tasks)) || s.Tasks[i-s.First].Missing {
+	if s == nil || i < s.First || i-s.First >= uint64(len(s.Tasks)) || s.Tasks[i-s.First].Missing {
 		return nil
 	}
 	return &s.Tasks[i-s.First]
@@ -349,6 +378,11 @@ func (r *reader) task(hosts int, bound bool) (t Task) {
 	switch t.Fail = r.byte(); t.Fail {
 	case missing:
 		return Task{Missing: true}
+	case reused:
+		t = Task{Result: r.result()}
+		copy(t.Origin.Job[:], r.take(len(t.Origin.Job)))
+		t.Origin.Index = r.uvarint(task.MaxTasks)
+		return t
 	case 0:
 		t.Result = r.result()
 	}

@@ -10,6 +10,7 @@ import (
 	"io"
 	"net/http"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/sheafgrid/sheaf/internal/native"
@@ -63,7 +64,8 @@ func (p *Party) TryRead(path string, node int) ([]byte, error) {
 	h := http.Header{}
 	h.Set(protocol.HeaderKey, p.Public().String())
 	h.Set(protocol.HeaderTime, fmt.Sprint(int64(v.Time)))
-	h.Set(protocol.HeaderSignature, protocol.EncodeSignature(protocol.SignRead(p.Key, clusterID, path, v.Time)))
+	signed, _, _ := strings.Cut(path, "?")
+	h.Set(protocol.HeaderSignature, protocol.EncodeSignature(protocol.SignRead(p.Key, clusterID, signed, v.Time)))
 	return p.c.do(http.MethodGet, p.c.Nodes[node%len(p.c.Nodes)].URL+path, nil, h)
 }
 
@@ -213,8 +215,13 @@ type Acked struct {
 // NewHost enrols host n of an account of its own.
 func (c *Cluster) NewHost(n int, compute func(t *task.Task) (task.Exit, map[string]string)) *Host {
 	c.TB.Helper()
+	return c.NewHostOf(c.NewParty(2000+n), n, compute)
+}
+
+// NewHostOf enrols host n as a machine of an account.
+func (c *Cluster) NewHostOf(account *Party, n int, compute func(t *task.Task) (task.Exit, map[string]string)) *Host {
+	c.TB.Helper()
 	h := &Host{Party: c.NewParty(1000 + n), Compute: compute, Facts: facts()}
-	account := c.NewParty(2000 + n)
 	h.Do(protocol.PurposeEnrol, protocol.Enrol{
 		Account: account.Public(), AccountName: fmt.Sprint("account-", n), HostName: fmt.Sprint("host-", n),
 		Certificate: protocol.Certify(account.Key, h.Public()), Facts: facts(),

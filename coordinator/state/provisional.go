@@ -1,0 +1,88 @@
+package state
+
+import (
+	"slices"
+
+	"github.com/sheafgrid/sheaf/task"
+	"github.com/sheafgrid/sheaf/task/sheaves"
+)
+
+// A result is provisional from its verdict to its release, and for good if its job is cancelled in between. The job's
+// publisher may read it. The publisher's machines could then return it without computing, so from that moment on they
+// have no part in the task (T3). A referee is the exception: it casts no vote, and is shown the others' results anyway.
+
+// provisionalSince is the version of the cluster from which on jobs go by these rules.
+const provisionalSince = 2
+
+// ShowsProvisional reports whether the job's publisher may read results before their release.
+func (j *Job) ShowsProvisional() bool { return j.Rules >= provisionalSince && j.Of == 0 }
+
+// disclosed reports whether the publisher can read a result of a task that has a record, or could at some time.
+func (s *Work) disclosed(stage task.StageID, i uint64) bool {
+	st := s.stages.At(stage)
+	known := s.tasks[stage].tasks.At(i).State == TaskAccepted
+	if st.Bound != 0 { // where a verdict may be taken back
+		x := s.tasks[stage].audits.At(i)
+		known = x.Disclosed || x.Settled
+	}
+	return known && s.jobs.At(st.Job).ShowsProvisional()
+}
+
+// couldCopy reports whether an account may know the result of a task without computing it.
+func (s *Work) couldCopy(stage task.StageID, i uint64, account task.AccountID) bool {
+	return account == s.jobs.At(s.stages.At(stage).Job).Account && s.disclosed(stage, i)
+}
+
+// disclose lets the publisher read a result that was accepted at a stage with a bound. It may have to be checked later,
+// so it stays hidden where the publisher's machines may be the only ones left for that.
+func (s *Trust) disclose(stage task.StageID, i uint64) {
+	j := s.work.jobs.At(s.work.stages.At(stage).Job)
+	if j.ShowsProvisional() && (s.dispensable(j.Account) || s.work.returnedBy(stage, i, j.Account)) {
+		s.work.tasks[stage].audits.Edit(i).Disclosed = true
+	}
+}
+
+// dispensable reports whether results can be checked without an account: enough volunteers are there, or at least two,
+// and it is none of them.
+func (s *Trust) dispensable(account task.AccountID) bool {
+	accounts, n := s.volunteers()
+	return n == enough || n >= 2 && !slices.Contains(accounts[:n], account)
+}
+
+// returnedBy reports whether an account has returned a result of a task.
+func (s *Work) returnedBy(stage task.StageID, i uint64, account task.AccountID) bool {
+	for _, a := range s.attemptsAt(stage, i) {
+		if a.hasResult() && s.registry.hosts.At(a.Host).Account == account {
+			return true
+		}
+	}
+	return false
+}
+
+// provisional reports whether a task has a verdict that its publisher may read, and nobody else.
+func (s *Work) provisional(stage task.StageID, i uint64) bool {
+	j := s.jobs.At(s.stages.At(stage).Job)
+	t, ok := s.task(stage, i)
+	switch {
+	case !ok || t.State == TaskLive || !j.ShowsProvisional() || s.taskReleased(stage, i):
+		return false
+	case t.State == TaskFailed:
+		return true
+	}
+	if x, ok := s.trust.Audit(stage, i); ok && !x.Settled && !s.trust.inForce(t.Accepted, s.attempts.At(t.Accepted)) {
+		return false // its host was found out
+	}
+	return j.State == JobCancelled || s.disclosed(stage, i)
+}
+
+// Provisional is the provisional results that have records, of the tasks from ≤ i < to, in the form of a sheaf of these
+// tasks; nil if there is none.
+func (s *Work) Provisional(stage task.StageID, from, to uint64, room *SheafRoom) *sheaves.Sheaf {
+	among := func(i uint64) bool { return s.provisional(stage, i) }
+	for i := from; i < to; i++ {
+		if among(i) {
+			return s.gatherRange(stage, from, to, room, among)
+		}
+	}
+	return nil
+}
