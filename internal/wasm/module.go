@@ -9,6 +9,7 @@
 //   - Check decides whether volunteers can run it, and says what to change.
 //   - Strip drops what only tools read.
 //   - Rewrite builds a meter into it.
+//   - SplitData and StripCode take out what an engine need not read at each start.
 //
 // Check and Rewrite validate a module completely, by the rules of WebAssembly
 // 2.0 (bulk memory, references, several results, 128-bit vectors, sign
@@ -168,14 +169,15 @@ type module struct {
 	memories  []Limits
 	globals   []global // imported ones first
 	exports   []Export
-	start     int         // the function of the start section, or -1
-	elements  []ValueType // by segment
-	filling   int         // elements in them
-	segments  int         // data segments
-	dataBytes int         // in them
-	dataEnd   int64       // where the last data lies that is in memory from the start, or 0
-	misplaced string      // what lies outside of the module's own memory or tables; "": nothing
-	dataCount int         // what the data count section says, or -1
+	start     int           // the function of the start section, or -1
+	elements  []ValueType   // by segment
+	filling   int           // elements in them
+	segments  int           // data segments
+	active    []dataSegment // those of them that are in memory from the start
+	dataBytes int           // in them
+	dataEnd   int64         // where the last data lies that is in memory from the start, or 0
+	misplaced string        // what lies outside of the module's own memory or tables; "": nothing
+	dataCount int           // what the data count section says, or -1
 	bodies    []body
 	declared  []bool // functions that ref.func may name
 	taken     []bool // functions that code may have references to

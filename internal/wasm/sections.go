@@ -306,11 +306,11 @@ func (m *module) readData(r *reader) {
 		if int64(n) > room {
 			m.misplaced = "data outside of the memory that it begins with"
 		}
-		if from >= 0 {
+		if data := r.bytes(n); from >= 0 {
+			m.active = append(m.active, dataSegment{from, data})
 			m.dataEnd = max(m.dataEnd, from+int64(n))
 		}
 		m.dataBytes += n
-		r.bytes(n)
 		if r.err != nil {
 			return
 		}
