@@ -214,7 +214,7 @@ type shares struct {
 	code   int64 // machine code of programs
 }
 
-const mostCode = 256 << 20 // room for the machine code of some hundred programs in C, or a dozen in Go
+const mostCode = 512 << 20 // room for the machine code of a few builds of Python, and of hundreds of programs in C
 
 // shareOut divides the owner's limit. One part of 13 is for the journal, the diary and other small files.
 func shareOut(r *plan.Rules) shares {

@@ -30,8 +30,12 @@ type fakeSandbox struct {
 }
 
 func (s *fakeSandbox) Run(ctx context.Context, q sandbox.Request, onProgress func(sandbox.Progress)) (sandbox.Outcome, error) {
+	module, err := io.ReadAll(q.Stored)
+	if err != nil {
+		return sandbox.Outcome{}, err
+	}
 	s.mu.Lock()
-	s.ran = append(s.ran, string(q.Module)+": "+strings.Join(q.Args, " "))
+	s.ran = append(s.ran, string(module)+": "+strings.Join(q.Args, " "))
 	if s.running == nil {
 		s.running = map[*sandbox.Hold]bool{}
 	}

@@ -50,6 +50,7 @@ type cache struct {
 type cacheEntry struct {
 	size  int64
 	used  time.Time
+	whole time.Time     // when it was last found to match its digest; guarded by ready
 	pins  int           // files that are in use are not dropped
 	ready chan struct{} // closed when nobody fetches or verifies it
 }
@@ -107,7 +108,7 @@ func (c *cache) take(ctx context.Context, d task.Digest, limit int64, fetch func
 	if err != nil {
 		return nil, err
 	}
-	f, err := c.verified(d)
+	f, err := c.verified(d, e)
 	for try := 0; f == nil && err == nil && try < 2; try++ {
 		f, err = c.fetch(d, limit, fetch)
 		if errors.Is(err, errMismatch) && try == 0 && ctx.Err() == nil {
@@ -220,14 +221,23 @@ func (c *cache) evict() {
 	}
 }
 
+// A file of largeFile bytes or more is verified once in verifyEvery: hashing Python takes as long as starting it.
+const (
+	largeFile   = 4 << 20
+	verifyEvery = 5 * time.Second
+)
+
 // verified opens a file that matches its digest; nil: there is none. It removes a damaged one.
-func (c *cache) verified(d task.Digest) (*cached, error) {
+func (c *cache) verified(d task.Digest, e *cacheEntry) (*cached, error) {
 	f, err := os.Open(c.path(d))
 	if errors.Is(err, os.ErrNotExist) {
 		return nil, nil
 	}
 	if err != nil {
 		return nil, diskError(err)
+	}
+	if e.size >= largeFile && time.Since(e.whole) < verifyEvery {
+		return &cached{File: f, size: e.size}, nil
 	}
 	h := sha256.New()
 	n, err := io.Copy(h, f)
@@ -238,8 +248,8 @@ func (c *cache) verified(d task.Digest) (*cached, error) {
 		}
 		return nil, nil
 	}
-	now := time.Now()
-	_ = os.Chtimes(c.path(d), now, now) // only the order after a restart depends on it
+	e.whole = time.Now()
+	_ = os.Chtimes(c.path(d), e.whole, e.whole) // only the order after a restart depends on it
 	return &cached{File: f, size: n}, nil
 }
 

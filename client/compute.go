@@ -64,10 +64,7 @@ type computation struct {
 }
 
 func (c *computation) compute(ctx context.Context) (*journal.Result, error) {
-	q, err := c.request()
-	if err != nil {
-		return nil, err
-	}
+	q := c.request()
 	s := &spool{outputs: c.run.outputs}
 	defer s.discard()
 	q.Output = s.next
@@ -129,12 +126,9 @@ func (r *run) tellWalls(landlock int) {
 	r.cfg.Logger.Debug("walls around programs", "landlock", landlock)
 }
 
-func (c *computation) request() (sandbox.Request, error) {
-	module, err := io.ReadAll(io.NewSectionReader(c.bundle.program, 0, c.bundle.program.size))
-	if err != nil {
-		return sandbox.Request{}, diskError(err)
-	}
-	q := sandbox.ForTask(c.task, module)
+func (c *computation) request() sandbox.Request {
+	q := sandbox.ForTask(c.task, nil)
+	q.Stored = io.NewSectionReader(c.bundle.program, 0, c.bundle.program.size)
 	q.Checkpoint, q.Hold = c.state, c.hold
 	for i := range q.Inputs {
 		file, in := &q.Inputs[i], &c.task.Inputs[i]
@@ -147,7 +141,7 @@ func (c *computation) request() (sandbox.Request, error) {
 			file.Content = has.whole
 		}
 	}
-	return q, nil
+	return q
 }
 
 func (r *run) computed(ctx context.Context, h *held, result *journal.Result, text string, err error) error {

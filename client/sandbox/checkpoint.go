@@ -65,7 +65,7 @@ func (q *Request) identity() task.Digest {
 	for _, in := range q.Inputs {
 		alike.Inputs = append(alike.Inputs, InputFile{Path: in.Path, Size: in.Size})
 	}
-	module := task.Sum(q.Module)
+	module := q.digest()
 	all := append(append([]byte(checkpointMagic), q.Checkpoint.Task[:]...), module[:]...)
 	return task.Sum(append(all, encodeRequest(&alike, 0)...))
 }

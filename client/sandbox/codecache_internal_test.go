@@ -4,19 +4,104 @@ import (
 	"bytes"
 	"encoding/binary"
 	"errors"
+	"hash/crc32"
+	"io"
 	"os"
 	"path/filepath"
 	"reflect"
 	"strings"
+	"sync"
+	"sync/atomic"
 	"testing"
 	"time"
 
+	"github.com/sheafgrid/sheaf/internal/lab/wasmtest"
 	"github.com/sheafgrid/sheaf/task"
 )
 
 func testCodeCache(t *testing.T, limit int64) *CodeCache {
 	t.Helper()
 	return NewCodeCache(filepath.Join(t.TempDir(), "code"), limit)
+}
+
+func (c *CodeCache) get(key string) []byte {
+	f := c.open(key)
+	if f == nil {
+		return nil
+	}
+	defer f.Close()
+	b, _ := io.ReadAll(f)
+	return b[:len(b)-crc32.Size]
+}
+
+// counter is a large program that adds one to the first and the last byte of its data, and exits with their sum: 12.
+func counter(t *testing.T) Request {
+	t.Helper()
+	const at, load8, store8, add = 70_000, 0x2d, 0x3a, 0x6a
+	data := make([]byte, largeModule)
+	data[0], data[largeModule-1] = 3, 7
+	next := func(address int32) []byte {
+		load := wasmtest.Code(wasmtest.I32(address), load8, 0, 0)
+		return wasmtest.Code(wasmtest.I32(address), load, wasmtest.I32(1), add, store8, 0, 0, load)
+	}
+	var m wasmtest.Module
+	exit := m.Import("wasi_snapshot_preview1", "proc_exit", "i:")
+	m.Memory(80)
+	m.Place(at, data)
+	m.Function("_start", ":", "", next(at), next(at+largeModule-1), add, wasmtest.Call(exit))
+	q := *testRequest(t)
+	q.Module, q.Limits.Memory = m.Bytes(), 80*task.WasmPage
+	return q
+}
+
+// Runs that begin together compile once, whatever their limits, and none sees what another wrote to the data they share.
+func TestRunsShareOneTranslation(t *testing.T) {
+	for _, e := range Engines() {
+		var compiled atomic.Int32
+		r := Runner{
+			Command: []string{self(t), "sandbox-child", t.Name()}, Eager: true, Engine: e, Code: testCodeCache(t, 1<<30),
+			Compiling: func() { compiled.Add(1) },
+		}
+		run := func(q Request) {
+			if o, err := r.Run(t.Context(), q, nil); err != nil || o.Exit != 12 {
+				t.Errorf("%s: %v, %v; want exit 12", e, o.Exit, err)
+			}
+		}
+		var all sync.WaitGroup
+		q := counter(t)
+		for i := range 3 {
+			q := q
+			q.Limits.Memory <<= i
+			all.Go(func() { run(q) })
+		}
+		all.Wait()
+		if n := compiled.Load(); n != 1 && e != EngineInterpreter {
+			t.Errorf("%s: compiled %d times", e, n)
+		}
+		small := q
+		small.Limits.Memory -= task.WasmPage
+		if _, err := r.Run(t.Context(), small, nil); !errors.Is(err, ErrBadProgram) {
+			t.Errorf("%s with too little memory: %v, want ErrBadProgram", e, err)
+		}
+		q.Digest, q.Module, q.Stored = task.Sum(q.Module), nil, io.NewSectionReader(strings.NewReader("damaged"), 0, 7)
+		run(q) // it is not read
+		r.Code.Resize(0)
+		if _, err := r.Run(t.Context(), q, nil); !errors.Is(err, ErrInput) {
+			t.Errorf("%s with a damaged module: %v, want ErrInput", e, err)
+		}
+	}
+}
+
+func TestNobodyWaitsForARunThatIsHeld(t *testing.T) {
+	c, first := testCodeCache(t, 1000), &Hold{}
+	_, done := c.await(t.Context(), "a", first)
+	defer done()
+	if !c.worthWaiting("a", nil) || c.worthWaiting("b", nil) {
+		t.Error("runs do not wait for their own program alone")
+	}
+	if first.Pause(); c.worthWaiting("a", nil) {
+		t.Error("a run waits for one that is held")
+	}
 }
 
 // The second run takes what the first one made, and nothing can be seen of it.
@@ -26,7 +111,7 @@ func TestCodeIsKept(t *testing.T) {
 			t.Parallel()
 			r := Runner{Command: []string{self(t), "sandbox-child", t.Name()}, Eager: true, Engine: e, Code: testCodeCache(t, 1<<30)}
 			q := testRequest(t, "write")
-			key, err := codeKey(q, e, r.Command[0])
+			key, err := codeKey(q.digest(), q.Meter, e, r.Command[0])
 			if err != nil {
 				t.Fatal(err)
 			}
@@ -55,8 +140,7 @@ func TestCodeIsKept(t *testing.T) {
 	}
 }
 
-// Code that does not fit this processor is made again, and what breaks a run
-// is not used twice.
+// Code that does not fit this processor is made again, and so is what is malformed.
 func TestCodeThatDoesNotServe(t *testing.T) {
 	for _, e := range Engines() {
 		if e == EngineInterpreter {
@@ -66,7 +150,7 @@ func TestCodeThatDoesNotServe(t *testing.T) {
 			t.Parallel()
 			r := Runner{Command: []string{self(t), "sandbox-child", t.Name()}, Eager: true, Engine: e, Code: testCodeCache(t, 1<<30)}
 			q := testRequest(t, "exit", "3")
-			key, err := codeKey(q, e, r.Command[0])
+			key, err := codeKey(q.digest(), q.Meter, e, r.Command[0])
 			if err != nil {
 				t.Fatal(err)
 			}
@@ -81,7 +165,7 @@ func TestCodeThatDoesNotServe(t *testing.T) {
 			if err != nil {
 				t.Fatal(err)
 			}
-			other := translation{good.module, bytes.Repeat([]byte("another processor's "), 100)}
+			other := translation{module: good.module, code: bytes.Repeat([]byte("another processor's "), 100)}
 			r.Code.put(key, other.encode())
 			if exit, err := run(); exit != 3 || err != nil {
 				t.Errorf("with foreign code: %v, %v", exit, err)
@@ -90,17 +174,14 @@ func TestCodeThatDoesNotServe(t *testing.T) {
 				t.Errorf("%d bytes of code were made in its place, %v; want %d", len(again.code), err, len(good.code))
 			}
 			r.Code.put(key, []byte("nothing that a child sends"))
-			if _, err := run(); !errors.Is(err, ErrEngine) {
-				t.Errorf("with a malformed translation: %v, want ErrEngine", err)
-			}
 			if exit, err := run(); exit != 3 || err != nil {
-				t.Errorf("after it: %v, %v", exit, err)
+				t.Errorf("with a malformed translation: %v, %v", exit, err)
 			}
 		})
 	}
 }
 
-// Another module, another limit on memory, another engine: another key. So a
+// Another module, another meter, another engine: another key. So a
 // module's translation reaches runs of the same module alone.
 func TestCodeKey(t *testing.T) {
 	seen := map[string]string{}
@@ -108,24 +189,23 @@ func TestCodeKey(t *testing.T) {
 		"nothing": func(*Request, *Engine) {},
 		"module":  func(q *Request, _ *Engine) { q.Module = append(bytes.Clone(q.Module), 0) },
 		"meter":   func(q *Request, _ *Engine) { q.Meter++ },
-		"memory":  func(q *Request, _ *Engine) { q.Limits.Memory *= 2 },
 		"engine":  func(_ *Request, e *Engine) { *e = EngineInterpreter },
 	} {
 		q, e := testRequest(t), EngineCompiler
 		change(q, &e)
-		key, err := codeKey(q, e, self(t))
+		key, err := codeKey(q.digest(), q.Meter, e, self(t))
 		if err != nil || seen[key] != "" {
 			t.Errorf("%s changes nothing against %s, %v", name, seen[key], err)
 		}
 		seen[key] = name
 	}
-	if _, err := codeKey(testRequest(t), EngineCompiler, "/no/such/program"); err == nil {
+	if _, err := codeKey(task.Digest{}, 1, EngineCompiler, "/no/such/program"); err == nil {
 		t.Error("a binary that is not there has a key")
 	}
 }
 
 func TestCodeCacheHasRoom(t *testing.T) {
-	c := testCodeCache(t, 1000)
+	c := testCodeCache(t, 900)
 	for i, key := range []string{"a", "b", "c"} {
 		c.put(key, bytes.Repeat([]byte(key), 200))
 		at := time.Now().Add(time.Duration(i-10) * time.Hour)
@@ -136,7 +216,7 @@ func TestCodeCacheHasRoom(t *testing.T) {
 	if c.get("a") == nil { // and is the newest now
 		t.Fatal("a is gone too early")
 	}
-	c.put("huge", make([]byte, 501))
+	c.put("huge", make([]byte, 901))
 	c.put("d", make([]byte, 300))
 	got := ""
 	for _, key := range []string{"a", "b", "c", "d", "huge"} {
@@ -144,7 +224,7 @@ func TestCodeCacheHasRoom(t *testing.T) {
 			got += key
 		}
 	}
-	if got != "acd" { // 232 + 232 + 332 bytes, with their digests
+	if got != "acd" { // 204 + 204 + 304 bytes, with their checksums
 		t.Errorf("%s are kept, want a, c and d", got)
 	}
 	if c.Resize(600); c.get("a") != nil || c.get("c") == nil || c.get("d") == nil { // a was read first
@@ -160,12 +240,16 @@ func TestCodeCacheHasRoom(t *testing.T) {
 }
 
 func FuzzTranslation(f *testing.F) {
-	f.Add((&translation{[]byte("module"), []byte("code")}).encode())
+	f.Add((&translation{module: []byte("module"), code: []byte("code")}).encode())
 	f.Add([]byte{9, 0, 0, 0, 0, 0, 0, 0, 1})
 	f.Add(bytes.Repeat([]byte{0xff}, 20))
 	f.Fuzz(func(t *testing.T, b []byte) {
-		if got, err := decodeTranslation(b); err == nil && !bytes.Equal(got.encode(), b) {
-			t.Errorf("%q became %q", b, got.encode())
+		got, err := decodeTranslation(b)
+		if err != nil {
+			return
+		}
+		if again, err := decodeTranslation(got.encode()); err != nil || !reflect.DeepEqual(again, got) {
+			t.Errorf("%+v became %+v, %v", got, again, err)
 		}
 	})
 }
@@ -189,8 +273,8 @@ func TestOneTranslationIsTaken(t *testing.T) {
 		takes  int
 		err    error
 	}{
-		"none": {true, nil, 0, nil}, "one": {true, []uint64{10}, 1, nil}, "an empty one": {true, []uint64{0}, 0, nil},
-		"two": {true, []uint64{10, 10}, 1, ErrBadReply}, "one after an empty one": {true, []uint64{0, 10}, 0, ErrBadReply},
+		"none": {true, nil, 0, nil}, "one": {true, []uint64{10}, 1, nil}, "an empty one": {true, []uint64{0}, 1, nil},
+		"two": {true, []uint64{10, 10}, 1, ErrBadReply}, "one after an empty one": {true, []uint64{0, 10}, 1, ErrBadReply},
 		"not wanted": {false, []uint64{10}, 0, ErrBadReply}, "endless": {true, []uint64{1 << 62}, 0, ErrBadReply},
 		"too short": {true, []uint64{1000}, 0, errEnded},
 	} {

@@ -86,6 +86,10 @@ func confine() (w walls, err error) {
 	return w, filterCalls(assemble(rules(os.Getpid()), strangeCall()))
 }
 
+// lowerPriority does for a newborn child what it will do itself (stepBack). Its start, which is much of a short task,
+// then does not look like the work of another program.
+func lowerPriority(p *os.Process) { _ = unix.Setpriority(unix.PRIO_PGRP, p.Pid, 19) }
+
 // stepBack lets the rest of the machine go first, unless somebody waits. It is a courtesy, not a wall.
 func stepBack() {
 	if os.Getenv(Urgent) != "" {
@@ -228,6 +232,13 @@ func addressSpace() (uint64, error) {
 		return 0, fmt.Errorf("/proc/self/statm: %w", err)
 	}
 	return pages * uint64(os.Getpagesize()), nil
+}
+
+// hasSpace reports whether a child may take n bytes of address space, beside what Go's runtime reserves.
+func hasSpace(n uint64) bool {
+	const reserved = 2 << 30
+	var limit unix.Rlimit
+	return unix.Getrlimit(unix.RLIMIT_AS, &limit) != nil || n+reserved <= limit.Max
 }
 
 // limitMemory allows this process n bytes of address space beyond what it had, or less where that was the limit.

@@ -4,8 +4,15 @@ package sandbox
 
 import (
 	"io"
+	"os"
 	"os/exec"
 )
+
+// lowerPriority leaves that to the child.
+func lowerPriority(*os.Process) {}
+
+// hasSpace: nobody limits address space here.
+func hasSpace(uint64) bool { return true }
 
 // bearNative does nothing: checkPlatform lets no native program get so far.
 func bearNative(*exec.Cmd) {}

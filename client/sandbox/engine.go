@@ -8,19 +8,21 @@ import (
 	"github.com/sheafgrid/sheaf/task"
 )
 
-// Engine chooses how a program is run. The outcome does not depend on it.
+// Engine chooses how a program is run. The outcome does not depend on it. The zero value is the fastest one that this
+// binary has.
 type Engine uint8
 
 // The engines. Their numbers stand in frames between parent and child, which are the same binary.
 const (
 	// EngineCompiler makes machine code. It interprets where wazero has no compiler or memory cannot be executed.
-	EngineCompiler Engine = iota
+	EngineCompiler Engine = compilerNumber
 	// EngineInterpreter needs no executable memory and is about seventy times slower. Where calls nest deeper than
 	// 2,000, it answers ErrEngine.
-	EngineInterpreter
+	EngineInterpreter Engine = 2
 	// EngineWasmtime makes machine code that is about twice as fast. It needs cgo and the build tag wasmtime.
-	EngineWasmtime
-	engineEnd
+	EngineWasmtime Engine = wasmtimeNumber
+
+	engineEnd Engine = 3
 )
 
 // engineNames are the names by which people choose.

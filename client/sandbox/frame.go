@@ -158,7 +158,7 @@ func bit(v bool) byte {
 func encodeRequest(r *Request, e Engine) []byte {
 	b := newFrame(256)
 	b = appendNumbers(b, uint64(e), uint64(r.Meter), r.Seed, r.Limits.Work, r.Limits.Memory, r.Limits.Output, uint64(r.Limits.Wall),
-		uint64(r.every), uint64(r.state), uint64(len(r.Module)))
+		uint64(r.every), uint64(r.state), uint64(r.moduleSize()))
 	b = append(b, bit(r.prepared), bit(r.wanted), bit(r.passed), bit(r.inspect))
 	b = binary.AppendUvarint(b, uint64(len(r.Args)))
 	for _, a := range r.Args {
@@ -305,7 +305,7 @@ func decodeProgress(payload []byte) (Progress, error) {
 const maxFailureText = 4 << 10
 
 // failures are the errors that the child reports, by their numbers in frames. Numbers are never reused.
-var failures = [...]error{1: ErrBadRequest, 2: ErrBadProgram, 3: ErrMeter, 4: ErrEngine, 5: ErrCheckpoint, 6: ErrNoNative, 7: ErrOutgrown, 8: ErrChildDied, 9: errNotBegun, 10: ErrSpent}
+var failures = [...]error{1: ErrBadRequest, 2: ErrBadProgram, 3: ErrMeter, 4: ErrEngine, 5: ErrCheckpoint, 6: ErrNoNative, 7: ErrOutgrown, 8: ErrChildDied, 9: errNotBegun, 10: ErrSpent, 11: errTranslation}
 
 const engineFailure = 4
 

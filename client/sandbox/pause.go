@@ -222,8 +222,11 @@ func (h *Hold) Paused() bool {
 	return h.held
 }
 
-// Held reports whether the program is to stand still.
+// Held reports whether the program is to stand still. A nil Hold never holds.
 func (h *Hold) Held() bool {
+	if h == nil {
+		return false
+	}
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	return h.held || h.rests

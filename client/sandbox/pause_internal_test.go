@@ -36,7 +36,7 @@ func inProcess(t testing.TB, input string, memory uint64, resume []byte, states 
 		t.Fatal(err)
 	}
 	return &program{
-		module: module, shape: shape, limits: limits, system: testSystem(t, input), work: new(atomic.Uint64), begins: func() {},
+		translation: translation{module: module}, shape: shape, limits: limits, system: testSystem(t, input), work: new(atomic.Uint64), begins: func() {},
 		saver: newSaver(&replies{w: states}, 0), resume: resume,
 	}
 }

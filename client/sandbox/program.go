@@ -25,11 +25,9 @@ const (
 
 // program is a rewritten module and what it is to run with.
 type program struct {
-	module []byte
+	translation
+	wanted bool // the engine adds its machine code to the translation
 	shape  shape
-	code   []byte // what an engine made of module before; it may not fit this machine
-	made   []byte // what it makes now, where that is wanted and code did not serve
-	wanted bool
 	limits task.Limits
 	system *wasi.System
 	work   *atomic.Uint64 // the count as of the last call, for progress
@@ -62,6 +60,11 @@ func (p *program) run(ctx context.Context, e Engine) (ending, error) {
 		return ending{}, err
 	}
 	defer m.close()
+	memory, ok := m.Read(p.image.At, uint32(len(p.image.Bytes)))
+	if !ok {
+		return ending{}, fmt.Errorf("%w: the program's data lies outside of its memory", ErrEngine)
+	}
+	p.place(memory, p.image.Bytes, false)
 	return p.runOn(ctx, m)
 }
 

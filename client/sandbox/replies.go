@@ -49,9 +49,7 @@ func receiveOutcome(replies io.Reader, q *Request, feed *feed, keep *keeper, onP
 			if err != nil {
 				return Outcome{}, err
 			}
-			if len(made) > 0 {
-				q.keep(made)
-			}
+			q.keep(made)
 		case frameProgress:
 			var p Progress
 			if p, err = decodeProgress(payload); err == nil && onProgress != nil {

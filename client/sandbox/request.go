@@ -36,6 +36,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"os"
 	"time"
 
 	"github.com/sheafgrid/sheaf/client/sandbox/wasi"
@@ -65,6 +66,11 @@ type Request struct {
 	Limits task.Limits // Deadline is not looked at
 	Seed   uint64
 
+	// Digest, where it is not zero, is that of Module, and spares hashing it for each run. Stored may then take Module's
+	// place: it is read only where no machine code is kept.
+	Digest task.Digest
+	Stored *io.SectionReader
+
 	// Hold, where it is not nil, lets the program be stopped and go on.
 	Hold *Hold
 
@@ -81,9 +87,12 @@ type Request struct {
 	passed  bool // the parent keeps the states of the trail
 	inspect bool // the program is not run (Inspect)
 
-	prepared bool         // Module is a translation of the publisher's
-	wanted   bool         // the parent wants the child's translation
-	keep     func([]byte) // takes it
+	recompile bool         // the translation that was kept did not serve
+	prepared  bool         // Module is a translation of the publisher's
+	shared    *os.File     // holds that instead, for the child to map
+	mapped    bool         // in the child: Module is that mapping
+	wanted    bool         // the parent wants the child's translation
+	keep      func([]byte) // takes it
 }
 
 // InputFile is a file at /in/Path. Content is read once, up to Size, before the program begins. When an attempt is
@@ -111,10 +120,41 @@ func (f *InputFile) piece(n int64) (from, size int64) {
 	return from, min(task.PieceSize, f.Size-from)
 }
 
+func (r *Request) moduleSize() int {
+	if r.Stored != nil {
+		return int(r.Stored.Size())
+	}
+	return len(r.Module)
+}
+
+func (r *Request) digest() task.Digest {
+	if r.Digest.IsZero() {
+		return task.Sum(r.Module)
+	}
+	return r.Digest
+}
+
+// load reads a stored module, and makes sure of its digest: what a child makes of it is kept under that name.
+func (r *Request) load() error {
+	if r.Stored != nil {
+		r.Module = make([]byte, r.Stored.Size())
+		if n, err := r.Stored.ReadAt(r.Module, 0); n < len(r.Module) {
+			return fmt.Errorf("%w: the program: %w", ErrInput, err)
+		}
+	}
+	if !r.Digest.IsZero() && task.Sum(r.Module) != r.Digest {
+		return fmt.Errorf("%w: the program does not match its digest %s", ErrInput, r.Digest.Short())
+	}
+	return nil
+}
+
 // check refuses what breaks a bound. The paths are checked where the files are laid out.
 func (r *Request) check() error {
-	if len(r.Module) > MaxModule {
-		return badRequest("the program has %d bytes, at most %d are allowed", len(r.Module), MaxModule)
+	if r.moduleSize() > MaxModule {
+		return badRequest("the program has %d bytes, at most %d are allowed", r.moduleSize(), MaxModule)
+	}
+	if r.Stored != nil && r.Digest.IsZero() {
+		return badRequest("a stored program without its digest")
 	}
 	if err := checkLimits(r.Limits); err != nil {
 		return err
@@ -197,29 +237,28 @@ func (r *Request) config(contents [][]byte, pieces *supply, s shape, weights was
 // 50 KiB and 26 times its size for a larger one; the engine's own stack grows by doubling up to 84 MiB, and leaves the
 // smaller ones behind.
 const (
-	processMemory        = 512 << 20
-	memoryPerModule      = 64 // bytes for each byte of the module
-	memoryPerTranslation = 16 // a quarter of it is the module
-	memoryPerInput       = 1 << 10
+	processMemory   = 512 << 20
+	memoryPerModule = 64 // bytes for each byte of the module
+	memoryPerInput  = 1 << 10
 
 	// wasmtimeMemory is reserved for all that 32 bits reach, with guards, so that machine code need not compare
 	// addresses, and for C's threads. The program's own limit decides how much of it gets pages.
 	wasmtimeMemory = 5 << 30
 )
 
-// memoryNeed is the address space that a child may take: a second wall, behind the program's own limit.
-func memoryNeed(r *Request, e Engine, moduleSize int) uint64 {
+// memoryNeed is the memory that a child may take: a second wall, behind the program's own limit.
+func memoryNeed(r *Request, moduleSize int) uint64 {
 	const slack = 2 * 2 // files are held in whole chunks, and /ckpt may have as many as /out
-	perModule := uint64(memoryPerModule)
-	if r.prepared {
-		perModule = memoryPerTranslation
-	}
-	need := r.Limits.Memory + uint64(r.state) + r.inputBytes() + slack*r.Limits.Output + memoryPerInput*uint64(len(r.Inputs)) +
-		perModule*uint64(moduleSize) + processMemory + detectorMemory
+	return r.Limits.Memory + uint64(r.state) + r.inputBytes() + slack*r.Limits.Output + memoryPerInput*uint64(len(r.Inputs)) +
+		memoryPerModule*uint64(min(moduleSize, MaxModule)) + processMemory + detectorMemory
+}
+
+// spaceNeed is the address space that it may take.
+func spaceNeed(r *Request, e Engine, moduleSize int) uint64 {
 	if e == EngineWasmtime {
-		need += wasmtimeMemory
+		return memoryNeed(r, moduleSize) + wasmtimeMemory
 	}
-	return need
+	return memoryNeed(r, moduleSize)
 }
 
 // maxDiagnostic bounds Outcome.Diagnostic.
@@ -274,7 +313,7 @@ type Progress struct {
 // ForTask is the request that runs a task of a job with its program. The caller gives each input that is not empty its
 // Content or Piece.
 func ForTask(t *task.Task, module []byte) Request {
-	q := Request{Module: module, Meter: t.Meter, Args: t.Args, Limits: t.Limits, Seed: t.Seed}
+	q := Request{Module: module, Digest: t.Program, Meter: t.Meter, Args: t.Args, Limits: t.Limits, Seed: t.Seed}
 	for _, in := range t.Inputs {
 		q.Inputs = append(q.Inputs, InputFile{Path: in.Path, Size: in.Length, Content: emptyFile{}})
 	}

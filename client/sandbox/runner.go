@@ -16,7 +16,8 @@ type Runner struct {
 	// Command runs this binary again so that it calls ChildMain: its absolute path, and arguments.
 	Command []string
 
-	// Engine is what runs the programs. The zero value is the compiler.
+	// Engine is what runs the programs. The zero value is the fastest that this binary has. Where wasmtime may not
+	// reserve its address space (ulimit -v), wazero takes its place.
 	Engine Engine
 
 	// Eager is for programs that somebody waits for: on Linux, the rest of the machine does not go first.
@@ -27,6 +28,9 @@ type Runner struct {
 
 	// Code, where it is not nil, keeps machine code from one run to the next.
 	Code *CodeCache
+
+	// Compiling, where it is not nil, is called before a program is compiled for which that takes seconds.
+	Compiling func()
 }
 
 // Run runs one program in a child process and returns its outcome, or one of this package's errors. It calls
@@ -40,6 +44,20 @@ func (r Runner) Run(ctx context.Context, q Request, onProgress func(Progress)) (
 	if q.native() {
 		return r.runNative(ctx, q, onProgress)
 	}
+	if r.Engine == EngineWasmtime && !hasSpace(spaceNeed(&q, r.Engine, q.moduleSize())) {
+		r.Engine = EngineCompiler
+	}
+	q.Digest = q.digest()
+	o, err := r.resume(ctx, q, onProgress)
+	if errors.Is(err, errTranslation) {
+		q.recompile = true
+		return r.resume(ctx, q, onProgress)
+	}
+	return o, err
+}
+
+// resume runs a module from its checkpoint, if it has one that serves.
+func (r Runner) resume(ctx context.Context, q Request, onProgress func(Progress)) (Outcome, error) {
 	if q.Checkpoint == nil {
 		return r.run(ctx, q, nil, nil, onProgress)
 	}
@@ -70,8 +88,11 @@ func (r Runner) Run(ctx context.Context, q Request, onProgress func(Progress)) (
 const nativeTries = 3
 
 func (r Runner) runNative(ctx context.Context, q Request, onProgress func(Progress)) (o Outcome, err error) {
+	if err := q.load(); err != nil {
+		return o, err
+	}
 	for range nativeTries {
-		if o, err = r.run(ctx, q, nil, nil, onProgress); !errors.Is(err, errNotBegun) {
+		if o, err = r.runChild(ctx, q, nil, nil, onProgress); !errors.Is(err, errNotBegun) {
 			return o, err
 		}
 	}
@@ -83,7 +104,17 @@ func (r Runner) run(ctx context.Context, q Request, k *keeper, state *os.File, o
 	if state != nil {
 		defer state.Close()
 	}
-	drop := r.prepare(&q)
+	ended, err := r.prepare(ctx, &q)
+	var o Outcome
+	if err == nil {
+		o, err = r.runChild(ctx, q, k, state, onProgress)
+	}
+	ended(err)
+	return o, err
+}
+
+// runChild starts a child, and gives it a request that has its module or its translation.
+func (r Runner) runChild(ctx context.Context, q Request, k *keeper, state *os.File, onProgress func(Progress)) (Outcome, error) {
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
 	wall := startWall(time.Duration(q.Limits.Wall)*time.Millisecond, func() { cancel(ErrWallLimit) })
@@ -91,7 +122,8 @@ func (r Runner) run(ctx context.Context, q Request, k *keeper, state *os.File, o
 	if ctx.Err() != nil {
 		return Outcome{}, fmt.Errorf("sandbox: %w", context.Cause(ctx))
 	}
-	memory, birth := memoryNeed(&q, r.Engine, len(q.Module)), r.urge
+	defer r.allowCompiling(&q, wall)()
+	memory, birth := memoryNeed(&q, q.moduleSize()), r.urge
 	if q.native() {
 		memory, birth = nativeNeed(&q), r.urgeNative
 	}
@@ -100,11 +132,14 @@ func (r Runner) run(ctx context.Context, q Request, k *keeper, state *os.File, o
 		return Outcome{}, fmt.Errorf("sandbox: %w", err)
 	}
 	defer leave()
-	p, err := startProcess(r.Command, enter, birth)
+	p, err := startProcess(r.Command, enter, birth, q.share)
 	if err != nil {
 		return Outcome{}, q.explainStart(err)
 	}
 	defer p.end()
+	if !r.eager() {
+		lowerPriority(p.cmd.Process)
+	}
 	defer context.AfterFunc(ctx, p.kill)()
 	defer q.Hold.over(p, wall)()
 	go watch(ctx, p, memory, cancel)
@@ -136,26 +171,87 @@ func (r Runner) run(ctx context.Context, q Request, k *keeper, state *os.File, o
 	case errors.Is(err, errEnded):
 		err = fmt.Errorf("%w: %s", ErrChildDied, p.state())
 	}
-	drop()
 	return Outcome{}, err
 }
 
-// prepare takes a module's translation from Code, or has one kept. When a run fails, drop forgets it.
-func (r Runner) prepare(q *Request) (drop func()) {
-	drop = func() {}
-	if r.Code == nil || len(r.Command) == 0 || q.native() {
-		return drop
+// prepare gives a request the translation that Code has, or else its module, and has the child's translation kept. The
+// caller tells how the run ended, also after an error of prepare's.
+func (r Runner) prepare(ctx context.Context, q *Request) (ended func(error), err error) {
+	if r.Code == nil || len(r.Command) == 0 {
+		return func(error) {}, q.load()
 	}
-	key, err := codeKey(q, r.Engine, r.Command[0])
+	key, err := codeKey(q.Digest, q.Meter, r.Engine, r.Command[0])
 	if err != nil {
-		return drop // starting the child will say why
+		return func(error) {}, q.load() // starting the child will say why
 	}
-	q.wanted, q.keep = true, func(made []byte) { r.Code.put(key, made) }
-	if had := r.Code.get(key); had != nil {
-		q.Module, q.prepared = had, true
-		drop = func() { r.Code.drop(key) }
+	var f *os.File
+	done := func() {}
+	if !q.recompile {
+		f, done = r.Code.await(ctx, key, q.Hold)
 	}
-	return drop
+	if f == nil {
+		q.wanted, q.keep = true, func(made []byte) {
+			defer done()
+			if len(made) > 0 {
+				r.Code.put(key, made)
+			}
+		}
+		return func(error) { done() }, q.load()
+	}
+	done()
+	return func(err error) {
+		_ = f.Close() // it was only read
+		if errors.Is(err, ErrChildDied) || errors.Is(err, ErrEngine) || errors.Is(err, ErrBadReply) {
+			r.Code.drop(key) // it may be the cause
+		}
+	}, q.take(f)
+}
+
+// take puts a kept translation in the module's place.
+func (r *Request) take(f *os.File) (err error) {
+	r.prepared = true
+	if sharesFiles {
+		r.shared = f
+		return nil
+	}
+	r.Stored = nil
+	if r.Module, err = os.ReadFile(f.Name()); err != nil {
+		return fmt.Errorf("%w: %w", errTranslation, err)
+	}
+	return nil
+}
+
+// share has a child born with the translation that it is to map.
+func (r *Request) share(cmd *exec.Cmd) {
+	if r.shared != nil {
+		shareFile(cmd, r.shared)
+	}
+}
+
+// Modules of largeModule bytes and more take seconds to compile, and get up to compileTime for each MiB.
+const (
+	largeModule = 4 << 20
+	compileTime = 10 * time.Second
+)
+
+// allowCompiling stops the limit on time while a large module is compiled to be kept. Otherwise short tasks would all
+// end before there is any machine code.
+func (r Runner) allowCompiling(q *Request, wall *wall) (stop func() bool) {
+	if !q.wanted || len(q.Module) < largeModule {
+		return func() bool { return false }
+	}
+	if r.Compiling != nil && r.Engine != EngineInterpreter {
+		r.Compiling()
+	}
+	wall.pause()
+	timer, keep := time.AfterFunc(time.Duration(len(q.Module)>>20)*compileTime, wall.resume), q.keep
+	q.keep = func(made []byte) {
+		keep(made)
+		if timer.Stop() {
+			wall.resume()
+		}
+	}
+	return timer.Stop
 }
 
 // send writes the request, and kills the child when an input fails. Errors but ErrInput are the child's: it has
@@ -164,8 +260,10 @@ func send(p *process, q *Request, e Engine, state *os.File) error {
 	if err := writeFrame(p.requests, frameRequest, encodeRequest(q, e)); err != nil {
 		return err
 	}
-	if _, err := p.requests.Write(q.Module); err != nil {
-		return err
+	if q.shared == nil {
+		if _, err := p.requests.Write(q.Module); err != nil {
+			return err
+		}
 	}
 	for _, in := range q.Inputs {
 		if in.pieced() {
@@ -209,9 +307,11 @@ func (i *inputReader) Read(b []byte) (int, error) {
 	return n, err
 }
 
+func (r Runner) eager() bool { return r.Eager || os.Getenv(Urgent) != "" }
+
 // urge has a child not step back.
 func (r Runner) urge(cmd *exec.Cmd) {
-	if r.Eager || os.Getenv(Urgent) != "" {
+	if r.eager() {
 		cmd.Env = append(cmd.Env, Urgent+"=1")
 	}
 }

@@ -79,6 +79,10 @@ func (r *replies) send(k frameKind, frame []byte) error {
 func serve(ctx context.Context, confine func() (walls, error), stdin io.Reader, replies *replies, prepare preparer) error {
 	// One for the program, which computes without coming back to the scheduler, and one for the rest.
 	runtime.GOMAXPROCS(2)
+	shared, err := mapShared()
+	if err != nil {
+		return err
+	}
 	walls, err := confine()
 	if err != nil {
 		return fmt.Errorf("%w: this process cannot be confined: %w", ErrEngine, err)
@@ -86,7 +90,7 @@ func serve(ctx context.Context, confine func() (walls, error), stdin io.Reader, 
 	if err := replies.send(frameWalls, encodeWalls(walls)); err != nil {
 		return err
 	}
-	r, engine, inputs, state, err := receive(stdin, walls)
+	r, engine, inputs, state, err := receive(stdin, walls, shared)
 	if err != nil {
 		return err
 	}
@@ -109,8 +113,9 @@ func serve(ctx context.Context, confine func() (walls, error), stdin io.Reader, 
 	return nil
 }
 
-// receive reads the request, limits this process's memory, and then reads the module, inputs and state.
-func receive(stdin io.Reader, w walls) (Request, Engine, [][]byte, []byte, error) {
+// receive reads the request, limits this process's memory, and then reads the module, inputs and state. A shared
+// translation takes the module's place.
+func receive(stdin io.Reader, w walls, shared []byte) (Request, Engine, [][]byte, []byte, error) {
 	var buffer []byte
 	kind, payload, err := readFrame(stdin, &buffer)
 	if err == nil && kind != frameRequest {
@@ -123,11 +128,13 @@ func receive(stdin io.Reader, w walls) (Request, Engine, [][]byte, []byte, error
 	if err != nil {
 		return Request{}, 0, nil, nil, fmt.Errorf("%w: %w", ErrBadRequest, err)
 	}
-	if err := w.limitMemory(memoryNeed(&r, engine, moduleSize)); err != nil {
+	if err := w.limitMemory(spaceNeed(&r, engine, moduleSize)); err != nil {
 		return Request{}, 0, nil, nil, fmt.Errorf("%w: memory cannot be limited: %w", ErrEngine, err)
 	}
-	r.Module = make([]byte, moduleSize)
-	_, err = io.ReadFull(stdin, r.Module)
+	if r.Module, r.mapped = shared, shared != nil; !r.mapped {
+		r.Module = make([]byte, moduleSize)
+		_, err = io.ReadFull(stdin, r.Module)
+	}
 	contents := make([][]byte, len(r.Inputs))
 	for i := 0; i < len(contents) && err == nil; i++ {
 		contents[i] = make([]byte, r.Inputs[i].Size) // of what is never touched the system gives no pages
@@ -160,6 +167,11 @@ func execute(ctx context.Context, r Request, e Engine, contents [][]byte, state 
 	if err != nil {
 		return Outcome{}, nil, err
 	}
+	if !r.prepared && !shape.again { // an image is placed only once
+		if ready.module, ready.image, err = wasm.SplitData(ready.module); err != nil {
+			return Outcome{}, nil, fmt.Errorf("%w: %w", ErrEngine, err)
+		}
+	}
 	weights, err := wasm.WeightsOfCalls(r.Meter)
 	if err != nil {
 		return Outcome{}, nil, fmt.Errorf("%w: %w", ErrMeter, err)
@@ -172,15 +184,15 @@ func execute(ctx context.Context, r Request, e Engine, contents [][]byte, state 
 	}
 	r.Module = nil
 	p := &program{
-		module: ready.module, code: ready.code, wanted: r.wanted, shape: shape, limits: r.Limits, system: system, work: &life.work,
+		translation: ready, wanted: r.wanted, shape: shape, limits: r.Limits, system: system, work: &life.work,
 		saver: newSaver(life.replies, r.every), resume: state,
 	}
 	if r.passed {
 		p.passed = &sender{replies: life.replies, kind: framePassed}
 	}
 	p.begins = func() {
-		r.tell(p, life.replies)
-		p.module, p.code, p.made = nil, nil, nil // the program's time may be long
+		r.tell(p.translation, life.replies)
+		p.translation = translation{} // the program's time may be long
 		life.beat()
 	}
 	end, err := p.run(ctx, e)

@@ -15,6 +15,9 @@ import (
 	"github.com/sheafgrid/sheaf/task"
 )
 
+// The faster engine is the default.
+const wasmtimeNumber, compilerNumber = 0, 1
+
 // wasmtimeStack is a program's part of the 8 MiB that a thread of cgo has. The rest is for calls of the system.
 const wasmtimeStack = 6 << 20
 
@@ -111,16 +114,18 @@ func (g *wasmtimeGuest) grow(pages uint32) error {
 // wasmtimeModule takes the machine code that there is, or makes it.
 func (p *program) wasmtimeModule(engine *wasmtime.Engine) (*wasmtime.Module, error) {
 	if len(p.code) > 0 {
-		if m, err := wasmtime.NewModuleDeserialize(engine, p.code); err == nil {
-			return m, nil
-		} // it was made for another processor
+		m, err := wasmtime.NewModuleDeserialize(engine, p.code)
+		if err != nil {
+			return nil, fmt.Errorf("%w: %w", errTranslation, err)
+		}
+		return m, nil
 	}
 	m, err := wasmtime.NewModule(engine, p.module)
 	if err != nil {
 		return nil, fmt.Errorf("%w: it refuses what Sheaf's own check accepted: %w", ErrEngine, err)
 	}
 	if p.wanted {
-		if p.made, err = m.Serialize(); err != nil {
+		if p.code, err = m.Serialize(); err != nil {
 			return nil, fmt.Errorf("%w: %w", ErrEngine, err)
 		}
 	}

@@ -31,7 +31,7 @@ func TestWasmtimeLeavesTheCollectorAlone(t *testing.T) {
 	}
 	begun, ended := make(chan struct{}), make(chan struct{})
 	p := &program{
-		module: ready.module, shape: shape, limits: q.Limits, system: system, work: new(atomic.Uint64),
+		translation: ready, shape: shape, limits: q.Limits, system: system, work: new(atomic.Uint64),
 		saver: &saver{}, begins: func() { close(begun) },
 	}
 	go func() {

@@ -1,13 +1,9 @@
 package sandbox
 
 import (
-	"bytes"
 	"context"
-	"crypto/sha256"
 	"errors"
 	"fmt"
-	"io"
-	"reflect"
 
 	"github.com/tetratelabs/wazero"
 	"github.com/tetratelabs/wazero/api"
@@ -28,7 +24,7 @@ func loadInterpreted(ctx context.Context, p *program) (machine, error) {
 
 // loadWazero lays a program out in wazero. Errors wrap ErrBadProgram or ErrEngine.
 func loadWazero(ctx context.Context, p *program, config wazero.RuntimeConfig) (machine, error) {
-	code := &wazeroCode{program: p}
+	code, kept := &wazeroCode{program: p}, len(p.code) > 0
 	rt := wazero.NewRuntimeWithConfig(ctx, code.serve(config).
 		WithCoreFeatures(api.CoreFeaturesV2).
 		WithMemoryLimitPages(uint32(p.limits.Memory/task.WasmPage)).
@@ -38,7 +34,11 @@ func loadWazero(ctx context.Context, p *program, config wazero.RuntimeConfig) (m
 		return nil, err
 	}
 	var err error
-	if guest.code, err = rt.CompileModule(ctx, p.module); err != nil {
+	guest.code, err = rt.CompileModule(ctx, p.module)
+	if kept && (err != nil || !code.taken) { // it must never run the empty functions
+		return nil, errors.Join(errTranslation, err)
+	}
+	if err != nil {
 		return nil, fmt.Errorf("%w: it refuses what Sheaf's own check accepted: %w", ErrEngine, err)
 	}
 	return guest, guest.layOut(ctx)
@@ -249,45 +249,3 @@ var traps = map[string]task.Exit{
 	"indirect call type mismatch":   task.ExitIndirectType,
 	"stack overflow":                task.ExitStackOverflow,
 }
-
-// wazeroCode stands in for wazero's cache on disk, as this process may use no files: it hands over the code that was
-// made before, and takes what is new.
-type wazeroCode struct{ program *program }
-
-// serve puts c into a field of wazero's cache that no exported function sets. Where a later wazero has no such field,
-// programs are compiled each time, and TestCodeIsKept says so.
-func (c *wazeroCode) serve(config wazero.RuntimeConfig) wazero.RuntimeConfig {
-	if !c.program.wanted {
-		return config
-	}
-	cache := wazero.NewCompilationCache()
-	v := reflect.ValueOf(cache)
-	if v.Kind() != reflect.Pointer || v.Elem().Kind() != reflect.Struct {
-		return config
-	}
-	files := v.Elem().FieldByName("fileCache")
-	if !files.IsValid() || files.Kind() != reflect.Interface || !reflect.TypeOf(c).Implements(files.Type()) {
-		return config
-	}
-	reflect.NewAt(files.Type(), files.Addr().UnsafePointer()).Elem().Set(reflect.ValueOf(c))
-	return config.WithCompilationCache(cache)
-}
-
-// Get is wazero's question for code. Its key is made of the module, and of what the processor can do.
-func (c *wazeroCode) Get(key [sha256.Size]byte) (io.ReadCloser, bool, error) {
-	code, ok := bytes.CutPrefix(c.program.code, key[:])
-	if !ok {
-		return nil, false, nil
-	}
-	return io.NopCloser(bytes.NewReader(code)), true, nil
-}
-
-// Add takes what wazero made.
-func (c *wazeroCode) Add(key [sha256.Size]byte, code io.Reader) error {
-	b, err := io.ReadAll(code)
-	c.program.made = append(key[:], b...)
-	return err
-}
-
-// Delete is called when the code is another wazero's: it makes its own next.
-func (c *wazeroCode) Delete([sha256.Size]byte) error { return nil }

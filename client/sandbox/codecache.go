@@ -1,0 +1,186 @@
+package sandbox
+
+import (
+	"context"
+	"crypto/sha256"
+	"encoding/binary"
+	"fmt"
+	"hash/crc32"
+	"io"
+	"os"
+	"path/filepath"
+	"runtime/debug"
+	"slices"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"golang.org/x/sys/cpu"
+
+	"github.com/sheafgrid/sheaf/internal/fsutil"
+	"github.com/sheafgrid/sheaf/task"
+)
+
+// CodeCache keeps on the disk what children made of programs, so that later runs begin at once. No child can write to
+// its files. Losing them costs time alone. Several processes may share a folder; runs that share a CodeCache also wait
+// for each other, and compile a program once.
+type CodeCache struct {
+	dir   string
+	limit atomic.Int64 // bytes of all files together
+
+	mu        sync.Mutex
+	checked   map[string]time.Time // when a file was last found whole, by key
+	compiling map[string]*Hold     // of the run that makes a translation now, by key; nil if it has none
+}
+
+// NewCodeCache keeps at most limit bytes in a folder, which it makes when there is something to keep.
+func NewCodeCache(dir string, limit int64) *CodeCache {
+	c := &CodeCache{dir: dir, checked: map[string]time.Time{}, compiling: map[string]*Hold{}}
+	c.limit.Store(limit)
+	return c
+}
+
+// Resize changes how many bytes it keeps, and drops at once what is too much. A nil CodeCache keeps nothing.
+func (c *CodeCache) Resize(limit int64) {
+	if c != nil && c.limit.Swap(limit) != limit {
+		c.evict()
+	}
+}
+
+// codeKey names all that decides what a child makes of a module: the module, the meter, the engine, this very binary,
+// and what the processor can do.
+func codeKey(module task.Digest, meter uint16, e Engine, executable string) (string, error) {
+	self, err := os.Stat(executable)
+	if err != nil {
+		return "", err
+	}
+	h := sha256.New()
+	fmt.Fprintln(h, "sheaf code 2", module, meter, e, self.Size(), self.ModTime().UnixNano(), buildAndProcessor())
+	return fmt.Sprintf("%x", h.Sum(nil)), nil
+}
+
+var buildAndProcessor = sync.OnceValue(func() string {
+	info, _ := debug.ReadBuildInfo()
+	return fmt.Sprint(info, cpu.X86, cpu.ARM64)
+})
+
+// compiledEvery is how often a run looks whether another one has compiled its program.
+const compiledEvery = 10 * time.Millisecond
+
+// await opens what is under a key, and waits if another run is making it: not while that one is held, though, which
+// may last for hours. Without a file the caller compiles. It calls done when others need not wait for it any more.
+func (c *CodeCache) await(ctx context.Context, key string, hold *Hold) (f *os.File, done func()) {
+	if f := c.open(key); f != nil {
+		return f, func() {}
+	}
+	if c.claim(key, hold) {
+		done = sync.OnceFunc(func() { c.release(key) })
+		return c.open(key), done // another may have been done just before
+	}
+	for ctx.Err() == nil && c.worthWaiting(key, hold) {
+		time.Sleep(compiledEvery)
+	}
+	return c.open(key), func() {}
+}
+
+func (c *CodeCache) claim(key string, hold *Hold) bool {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	_, taken := c.compiling[key]
+	if !taken {
+		c.compiling[key] = hold
+	}
+	return !taken
+}
+
+func (c *CodeCache) release(key string) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	delete(c.compiling, key)
+}
+
+// worthWaiting reports whether another run compiles, and is not held while this one may go on.
+func (c *CodeCache) worthWaiting(key string, own *Hold) bool {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	other, compiles := c.compiling[key]
+	return compiles && (!other.Held() || own.Held())
+}
+
+// checkEvery is how long a file counts as whole once it was found so: reading Python's takes a good part of a start.
+const checkEvery = time.Minute
+
+// open returns the file under a key, for reading only: a translation, and its CRC-32. A damaged file counts as none.
+func (c *CodeCache) open(key string) *os.File {
+	f, err := os.Open(filepath.Join(c.dir, key))
+	if err != nil {
+		return nil
+	}
+	if !c.check(key, f) {
+		_ = f.Close() // it was only read
+		return nil
+	}
+	now := time.Now()
+	_ = os.Chtimes(f.Name(), now, now) // only evict looks at it
+	return f
+}
+
+// crcResidue is the CRC-32 of any bytes that end with their own.
+const crcResidue = 0x2144df1c
+
+func (c *CodeCache) check(key string, f *os.File) bool {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if time.Since(c.checked[key]) < checkEvery {
+		return true
+	}
+	sum := crc32.NewIEEE()
+	_, err := io.CopyBuffer(sum, io.NewSectionReader(f, 0, maxTranslation), make([]byte, 256<<10))
+	if err != nil || sum.Sum32() != crcResidue {
+		return false
+	}
+	c.checked[key] = time.Now()
+	return true
+}
+
+// put keeps b under a key and makes room for it. No task fails where it cannot. Files are replaced and never changed,
+// since children may have them mapped.
+func (c *CodeCache) put(key string, b []byte) {
+	if int64(len(b)+crc32.Size) > c.limit.Load() || os.MkdirAll(c.dir, 0o700) != nil {
+		return
+	}
+	_ = fsutil.WriteFileAtomic(filepath.Join(c.dir, key), binary.LittleEndian.AppendUint32(b, crc32.ChecksumIEEE(b)), 0o600)
+	c.evict()
+}
+
+// drop forgets what is under a key.
+func (c *CodeCache) drop(key string) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	delete(c.checked, key)
+	_ = os.Remove(filepath.Join(c.dir, key))
+}
+
+// evict drops the files used longest ago until the rest fits, what a process that was killed left unfinished included.
+func (c *CodeCache) evict() {
+	entries, err := os.ReadDir(c.dir)
+	if err != nil {
+		return
+	}
+	var files []os.FileInfo
+	size := int64(0)
+	for _, entry := range entries {
+		if info, err := entry.Info(); err == nil && info.Mode().IsRegular() {
+			files = append(files, info)
+			size += info.Size()
+		}
+	}
+	slices.SortFunc(files, func(a, b os.FileInfo) int { return a.ModTime().Compare(b.ModTime()) })
+	for _, f := range files {
+		if size <= c.limit.Load() {
+			return
+		}
+		c.drop(f.Name())
+		size -= f.Size()
+	}
+}
