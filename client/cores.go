@@ -254,7 +254,13 @@ func (r *room) look(now time.Time, age time.Duration) {
 	if first := r.at.IsZero(); err != nil || first || age <= 0 {
 		r.fit = len(r.tasks) // until it is known
 	} else {
-		r.fit = int((usage.Left(r.last, next) + age/2) / age)
+		left := usage.Left(r.last, next)
+		// Short tasks spend most of their time starting and ending, and must not make way for that. But no low priority
+		// covers it, so where others are at work it may have been taken from them.
+		if usage.Others(r.last, next) < age/2 {
+			left += usage.Own(r.last, next)
+		}
+		r.fit = int((left + age/2) / age)
 	}
 	r.at, r.last = now, next
 }

@@ -128,3 +128,19 @@ func TestTasksGoOnWhereNobodyTells(t *testing.T) {
 		}
 	}
 }
+
+// What starting and ending tasks costs is not the work of another program, but it makes way for one.
+func TestShortTasksMakeNoWayForThemselves(t *testing.T) {
+	for _, test := range []struct {
+		second usage.Machine // of two processors
+		fit    int
+	}{
+		{usage.Machine{Total: 200, Low: 40, Own: 140}, 2},
+		{usage.Machine{Total: 200, Low: 40, Own: 90}, 0},
+	} {
+		r := room{at: time.Unix(1, 0), read: func() (usage.Machine, error) { return test.second, nil }}
+		if r.look(time.Unix(2, 0), time.Second); r.fit != test.fit {
+			t.Errorf("%+v: %d tasks fit, want %d", test.second, r.fit, test.fit)
+		}
+	}
+}

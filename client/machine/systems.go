@@ -23,7 +23,11 @@ type linux struct {
 }
 
 func (l *linux) others(now time.Time) (percent int, known bool) {
-	return l.load.others(now, func() (usage.Machine, error) { return usage.ParseMachine(text(l.sys, "proc/stat")) })
+	return l.load.others(now, func() (usage.Machine, error) {
+		m, err := usage.ParseMachine(text(l.sys, "proc/stat"))
+		m.Own = usage.ParseOwn(text(l.sys, "proc/self/stat"))
+		return m, err
+	})
 }
 
 func (l *linux) power(time.Time) (battery bool, charge int, known bool) { return power(l.sys) }

@@ -28,6 +28,9 @@ type Machine struct {
 	Idle   uint64 // with nothing to do, or waiting for a disk
 	Low    uint64 // by programs at a low priority
 	Total  uint64
+
+	// Own is what tasks cost beside Low: the time of this process, and the kernel's for its children that have ended.
+	Own uint64
 }
 
 // Busy is how long programs had the processors between two readings, all of them together.
@@ -49,30 +52,59 @@ func Left(from, to Machine) time.Duration {
 	return time.Duration(left(to)-left(from)) * ClockTick
 }
 
-// OthersPercent is the part of the processors' time that went to programs at an ordinary priority.
-func OthersPercent(from, to Machine) float64 {
-	had := func(m Machine) uint64 { return m.Total - m.Idle - m.Stolen - m.Low }
-	if to.Total <= from.Total || had(to) < had(from) {
-		return 0
-	}
-	return 100 * float64(had(to)-had(from)) / float64(to.Total-from.Total)
+// Own is how much Machine.Own grew between two readings.
+func Own(from, to Machine) time.Duration {
+	return time.Duration(to.Own-min(from.Own, to.Own)) * ClockTick
 }
 
-// parseUsage reads /proc/PID/stat. Its second field is the program's name, in parentheses, and may hold anything.
+// Others is how long other programs at an ordinary priority had the processors between two readings.
+func Others(from, to Machine) time.Duration {
+	had := func(m Machine) time.Duration { return time.Duration(m.Total-m.Idle-m.Stolen-m.Low) * ClockTick }
+	return max(had(to)-had(from)-Own(from, to), 0)
+}
+
+// OthersPercent is Others as a part of the processors' time.
+func OthersPercent(from, to Machine) float64 {
+	if to.Total <= from.Total {
+		return 0
+	}
+	return 100 * float64(Others(from, to)/ClockTick) / float64(to.Total-from.Total)
+}
+
+// parseUsage reads /proc/PID/stat.
 func parseUsage(stat string, pageSize int) (Usage, error) {
+	n, err := statFields(stat, 14, 15, 24) // utime, stime, rss
+	if err != nil {
+		return Usage{}, err
+	}
+	return Usage{CPU: time.Duration(n[0]+n[1]) * ClockTick, Resident: int64(n[2]) * int64(pageSize)}, nil
+}
+
+// ParseOwn reads Machine.Own from /proc/self/stat; 0 where that says nothing.
+func ParseOwn(stat string) uint64 {
+	n, err := statFields(stat, 14, 15, 17) // utime, stime, cstime
+	if err != nil {
+		return 0
+	}
+	return n[0] + n[1] + n[2]
+}
+
+// statFields reads some of the fields 3 to 24 of /proc/PID/stat. The second is the program's name, in parentheses, and
+// may hold anything.
+func statFields(stat string, wanted ...int) ([]uint64, error) {
 	_, rest, _ := strings.Cut(stat[max(0, strings.LastIndexByte(stat, ')')):], ")")
 	fields := strings.Fields(rest) // from the third on
 	if len(fields) < 22 {
-		return Usage{}, fmt.Errorf("%q is no line of /proc/PID/stat", stat)
+		return nil, fmt.Errorf("%q is no line of /proc/PID/stat", stat)
 	}
-	var n [3]uint64 // utime, stime, rss: the fields 14, 15 and 24
-	for i, at := range []int{14, 15, 24} {
+	n := make([]uint64, len(wanted))
+	for i, at := range wanted {
 		var err error
 		if n[i], err = strconv.ParseUint(fields[at-3], 10, 50); err != nil {
-			return Usage{}, fmt.Errorf("field %d of /proc/PID/stat: %w", at, err)
+			return nil, fmt.Errorf("field %d of /proc/PID/stat: %w", at, err)
 		}
 	}
-	return Usage{CPU: time.Duration(n[0]+n[1]) * ClockTick, Resident: int64(n[2]) * int64(pageSize)}, nil
+	return n, nil
 }
 
 // ParseMachine reads the first line of /proc/stat: user, nice, system, idle, iowait, irq, softirq, steal.

@@ -20,5 +20,8 @@ func Now() (Machine, error) {
 	if err != nil {
 		return Machine{}, fmt.Errorf("%w: %w", errNotThere, err)
 	}
-	return ParseMachine(string(b))
+	m, err := ParseMachine(string(b))
+	own, _ := os.ReadFile("/proc/self/stat") // without it all counts as others'
+	m.Own = ParseOwn(string(own))
+	return m, err
 }
