@@ -27,6 +27,8 @@ type Command struct {
 	Abuse    benchAbuseCommand    `cmd:"" help:"Attack a cluster on this machine with 10,000 connections and bad requests, and measure what others notice."`
 	Client   benchClientCommand   `cmd:"" help:"Measure how fast the client makes way for its owner, and what it uses itself."`
 	Sandbox  benchSandboxCommand  `cmd:"" help:"Compare programs in the sandbox with native ones."`
+	Python   benchPythonCommand   `cmd:"" help:"Measure how fast Python starts in the sandbox, and compare it with native Python."`
+	Short    benchShortCommand    `cmd:"" help:"Measure how many short tasks one volunteer finishes per second."`
 	Trust    benchTrustCommand    `cmd:"" help:"Run a job with twelve volunteers, of whom five return wrong results, and count what gets through."`
 	Attack   benchAttackCommand   `cmd:"" hidden:""`
 	Replace  benchReplaceCommand  `cmd:"" help:"Replace all coordinators of a cluster, one after the other, and count what is lost."`

@@ -233,13 +233,17 @@ func benchRequest(module []byte, memory uint64, args ...string) sandbox.Request 
 func means(figures map[string]map[string]float64) map[string]float64 {
 	all := map[string]float64{}
 	for engine, list := range figures {
-		sum := 0.0
-		for _, v := range list {
-			sum += math.Log(v)
-		}
 		if len(list) > 0 {
-			all[engine] = terminal.Round(math.Exp(sum/float64(len(list))), 3)
+			all[engine] = terminal.Round(geomean(list), 3)
 		}
 	}
 	return all
+}
+
+func geomean(figures map[string]float64) float64 {
+	sum := 0.0
+	for _, v := range figures {
+		sum += math.Log(v)
+	}
+	return math.Exp(sum / float64(len(figures)))
 }

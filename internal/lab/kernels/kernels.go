@@ -55,7 +55,7 @@ var goSource []byte
 // needs nothing but the standard library. The caller may change it.
 func GoSource() []byte { return bytes.Clone(goSource) }
 
-//go:embed *.wasm src/*.c src/*.h
+//go:embed *.wasm src/*.c src/*.h python/*.py
 var files embed.FS
 
 // Module is the kernel as a WebAssembly module. The caller may change it.
@@ -70,13 +70,21 @@ func Guest() []byte { return module("guest") }
 // cannot be compressed.
 func State() []byte { return module("state") }
 
-func module(name string) []byte {
-	b, err := files.ReadFile(name + ".wasm")
+func module(name string) []byte { return file(name + ".wasm") }
+
+func file(name string) []byte {
+	b, err := files.ReadFile(name)
 	if err != nil {
 		panic(err) // every name is in this file, and a test reads each
 	}
 	return b
 }
+
+// PythonPrograms names the programs in Python. Each takes about a second natively, and prints the same everywhere.
+func PythonPrograms() []string { return []string{"nbody", "pi", "objects", "library"} }
+
+// Python is the source of one of PythonPrograms.
+func Python(name string) string { return string(file("python/" + name + ".py")) }
 
 // Sources holds the C sources of all kernels.
 func Sources() fs.FS {
