@@ -175,6 +175,7 @@ func (s *Server) mount() {
 		protocol.PathHosts:            s.hosts,
 		protocol.PathHosts + "/{key}": s.host,
 		protocol.PathProjects:         ofState(s, view.projectViews),
+		protocol.PathPython:           ofState(s, func(v view) protocol.PythonView { return protocol.PythonView{Program: v.Python()} }),
 		protocol.PathPeople:           func(*http.Request) (any, error) { return s.volunteers().PeopleView, nil },
 		protocol.PathMirrors:          ofState(s, func(v view) []protocol.Mirror { return append([]protocol.Mirror{}, v.Cluster().Mirrors...) }),
 		protocol.PathConcentration:    ofState(s, func(v view) protocol.AnnouncedConcentration { return v.Cluster().Spread }),

@@ -1,0 +1,17 @@
+package state
+
+import (
+	"github.com/sheafgrid/sheaf/protocol"
+	"github.com/sheafgrid/sheaf/task"
+)
+
+// Python is the runtime that the operator published last, or zero.
+func (s *State) Python() task.Digest {
+	for id := s.Registry.versions.Len() - 1; id > 0; id-- {
+		v, app := s.ProgramVersion(id)
+		if app.Name == protocol.PythonApp && s.Account(s.Project(app.Project).Owner).Key == s.cluster.Operator {
+			return v.Program
+		}
+	}
+	return task.Digest{}
+}
