@@ -21,6 +21,7 @@ import (
 	"github.com/sheafgrid/sheaf/internal/wasm"
 	"github.com/sheafgrid/sheaf/protocol"
 	"github.com/sheafgrid/sheaf/publisher"
+	"github.com/sheafgrid/sheaf/publisher/cpython"
 	"github.com/sheafgrid/sheaf/publisher/trial"
 	"github.com/sheafgrid/sheaf/task"
 )
@@ -29,6 +30,7 @@ type appCommand struct {
 	Build   appBuildCommand   `cmd:"" help:"Check whether volunteers can run a program."`
 	Check   appCheckCommand   `cmd:"" help:"Try some tasks of a job here, and see whether it is ready for volunteers."`
 	Publish appPublishCommand `cmd:"" help:"Publish a program in a project."`
+	Python  appPythonCommand  `cmd:"" help:"Show the runtime that Python scripts get, or fetch it from a cluster."`
 }
 
 type appPublishCommand struct {
@@ -39,6 +41,9 @@ type appPublishCommand struct {
 }
 
 func (c *appPublishCommand) Run(a *app) error {
+	if cpython.IsScript(c.Program) {
+		return terminal.Usagef("a script is not published, but travels with each job; submit one with: sheaf job submit")
+	}
 	p, err := loadProgram(c.Program, task.MaxMemory)
 	if err != nil {
 		return err
@@ -57,11 +62,7 @@ func (c *appPublishCommand) Run(a *app) error {
 		return err
 	}
 	digest := task.Sum(p.Module)
-	open := func() (io.ReadCloser, error) { return io.NopCloser(bytes.NewReader(p.Module)), nil }
-	if err := s.Remote.Upload(a.Context, s.Key, protocol.PathBlobs, digest, int64(len(p.Module)), open); err != nil {
-		return fmt.Errorf("uploading %s: %w", c.Program, err)
-	}
-	done, err := s.Publish(a.Context, c.Project, c.App, digest, p.Meter)
+	done, err := s.publish(a.Context, c.Project, c.App, c.Program, p)
 	if protocol.HasCode(err, protocol.CodeUnknownKey) || protocol.HasCode(err, protocol.CodeNotFound) {
 		return fmt.Errorf("%w; run: sheaf project create %s --server %s", err, c.Project, s.servers)
 	}
@@ -71,6 +72,16 @@ func (c *appPublishCommand) Run(a *app) error {
 	a.Print(map[string]any{"project": c.Project, "app": c.App, "program": digest, "meter": p.Meter, "existed": done.Existed})
 	a.Say("Published %s of project %s: %s, %s, signed by %s.", c.App, c.Project, digest.Short(), quantity.BytesText(len(p.Module)), s.Name())
 	return nil
+}
+
+// publish uploads and publishes the program that a file holds.
+func (s *session) publish(ctx context.Context, project, app, file string, p *publisher.Program) (*protocol.Done, error) {
+	digest := task.Sum(p.Module)
+	open := func() (io.ReadCloser, error) { return io.NopCloser(bytes.NewReader(p.Module)), nil }
+	if err := s.Remote.Upload(ctx, s.Key, protocol.PathBlobs, digest, int64(len(p.Module)), open); err != nil {
+		return nil, fmt.Errorf("uploading %s: %w", file, err)
+	}
+	return s.Publish(ctx, project, app, digest, p.Meter)
 }
 
 // loadProgram reads a program as volunteers would run it, with memory as its limit, in bytes. What is published, what a
@@ -95,8 +106,9 @@ func explainProgram(path string, err error) error {
 }
 
 type appBuildCommand struct {
-	Program string `arg:"" help:"The program: a WebAssembly module, or an executable for Linux." placeholder:"PROGRAM"`
+	Program string `arg:"" help:"The program: a Python script, a WebAssembly module, or an executable for Linux." placeholder:"PROGRAM"`
 	Out     string `help:"File for the program as volunteers get it." placeholder:"FILE"`
+	scriptFlags
 }
 
 // appBuild is what --json prints.
@@ -120,6 +132,13 @@ type appBuild struct {
 }
 
 func (c *appBuildCommand) Run(a *app) error {
+	script, err := c.script(a, c.Program)
+	if err != nil {
+		return err
+	}
+	if script != nil {
+		return c.buildScript(a, script)
+	}
 	p, err := publisher.BuildProgram(c.Program, task.MaxMemory)
 	if err != nil {
 		return programError(c.Program, err)

@@ -14,6 +14,7 @@ import (
 	"github.com/sheafgrid/sheaf/internal/terminal"
 	"github.com/sheafgrid/sheaf/internal/wasm"
 	"github.com/sheafgrid/sheaf/publisher"
+	"github.com/sheafgrid/sheaf/publisher/cpython"
 	"github.com/sheafgrid/sheaf/publisher/trial"
 	"github.com/sheafgrid/sheaf/task"
 	"github.com/sheafgrid/sheaf/validation"
@@ -319,7 +320,7 @@ func (c *appCheckCommand) Run(a *app) error {
 	if err != nil {
 		return err
 	}
-	command, err := sandbox.ChildCommand()
+	runner, err := userRunner(a)
 	if err != nil {
 		return err
 	}
@@ -331,7 +332,7 @@ func (c *appCheckCommand) Run(a *app) error {
 	a.Say("Trying %d of %s, %d times %s.", tasks, terminal.Plural(plan.Spec.Count(0), "task"), trial.Repeats, how)
 	meter := newTrialMeter(a, &plan.Spec, time.Now())
 	samples, reductions, err := trial.Try(a.Context, trial.Config{
-		Plan: plan, Runner: sandbox.Runner{Command: command, Eager: true, Code: userCode()}, Engines: sandbox.Engines(), Tasks: c.Tasks, Parallel: min(runtime.NumCPU(), maxParallel),
+		Plan: plan, Runner: runner, Engines: sandbox.Engines(), Tasks: c.Tasks, Parallel: min(runtime.NumCPU(), maxParallel),
 		Tell: func(p trial.Progress) { meter.show(time.Now(), p) },
 	})
 	meter.clear()
@@ -339,7 +340,7 @@ func (c *appCheckCommand) Run(a *app) error {
 		return err
 	}
 	f := judge(plan, samples, reductions)
-	f.Advice = append(f.Advice, programHints(file, plan, f.Fit)...)
+	f.Advice = append(f.Advice, programHints(file, plan, f)...)
 	a.Print(f)
 	f.show(a, samples, reductions)
 	switch { // it was told already
@@ -492,7 +493,10 @@ func (s spread) row(name string, text func(float64) string) []string {
 
 // programHints says what the program may gain by other flags of its compiler; of one that is not fit yet, only what may
 // be the cause.
-func programHints(file *publisher.JobFile, plan *publisher.Plan, fit bool) (hints []string) {
+func programHints(file *publisher.JobFile, plan *publisher.Plan, f *fitness) (hints []string) {
+	if cpython.IsScript(file.Program) {
+		return scriptHints(file, f)
+	}
 	i := slices.IndexFunc(plan.Blobs, func(b publisher.Blob) bool { return b.Digest == plan.Spec.Program })
 	if i < 0 {
 		return nil
@@ -508,7 +512,7 @@ func programHints(file *publisher.JobFile, plan *publisher.Plan, fit bool) (hint
 	if hint := stackHint(code); hint != "" {
 		hints = append(hints, hint)
 	}
-	if hint := vectorHint(code); hint != "" && fit {
+	if hint := vectorHint(code); hint != "" && f.Fit {
 		hints = append(hints, hint)
 	}
 	return hints

@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"math"
+	"regexp"
 	"slices"
 	"strings"
 	"time"
@@ -216,11 +217,17 @@ func wrote(r *trial.Run) string {
 // maxErrorLines is how many lines of a standard error are quoted.
 const maxErrorLines = 3
 
+// lastFrame matches the end of a traceback of Python's: the file, the line, and the exception.
+var lastFrame = regexp.MustCompile(`  File "(.+)", line (\d+).*\n(?:    .*\n)*(\S.*)\s*$`)
+
 // errorEnd is the last lines of a program's standard error that say something: there it says why it gave up. Of text
 // that is not whole, the end is not known, and the first such line must do.
 func errorEnd(text string, whole bool) string {
 	if before, _, found := strings.Cut(text, "\n\ngoroutine "); found {
 		text, whole = before, true // where a Go program was comes after why
+	}
+	if m := lastFrame.FindStringSubmatch(text); m != nil && whole {
+		text = fmt.Sprintf("%s:%s: %s", strings.TrimPrefix(m[1], "/in/"), m[2], m[3])
 	}
 	var lines []string
 	for line := range strings.Lines(text) {

@@ -85,6 +85,7 @@ func TestScripts(t *testing.T) {
 				e.Setenv(name, strings.TrimSpace(string(value)))
 			}
 			e.Setenv(sandbox.Urgent, "1")
+			e.Setenv("PYTHON_WASM", os.Getenv("SHEAF_PYTHON"))
 			e.Setenv("GOGC", "400") // hundreds of commands run for a moment each: collecting garbage is a fifth of it
 			e.Setenv("XDG_DATA_HOME", filepath.Join(e.WorkDir, "home"))
 			e.Setenv("XDG_CACHE_HOME", filepath.Join(e.WorkDir, "cache"))
@@ -109,6 +110,8 @@ func TestScripts(t *testing.T) {
 		Condition: func(name string) (bool, error) {
 			switch name {
 			case "namespaces":
+			case "python":
+				return os.Getenv("SHEAF_PYTHON") != "", nil
 			case "long":
 				return *long, nil
 			default:

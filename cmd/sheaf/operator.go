@@ -329,6 +329,7 @@ type operatorCommand struct {
 	Policy     operatorPolicyCommand     `cmd:"" help:"Show or change how computing power is shared, and what it costs."`
 	Admit      operatorAdmitCommand      `cmd:"" help:"Put a project into a class: newcomer, education, civic or open."`
 	Mirror     operatorMirrorCommand     `cmd:"" help:"Announce a mirror, or remove one."`
+	Python     operatorPythonCommand     `cmd:"" help:"Publish the runtime for Python, for publishers who have none."`
 	Backup     operatorBackupCommand     `cmd:"" help:"Back up a running cluster."`
 	Fsck       operatorFsckCommand       `cmd:"" help:"Check a backup, or the data folder of a stopped node."`
 	Restore    operatorRestoreCommand    `cmd:"" help:"Make the first node of a new cluster from a backup."`

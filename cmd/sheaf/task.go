@@ -12,6 +12,7 @@ import (
 	"path/filepath"
 	"runtime"
 	"strings"
+	"sync"
 	"time"
 
 	"github.com/sheafgrid/sheaf/client/sandbox"
@@ -29,17 +30,18 @@ type taskCommand struct {
 }
 
 type taskRunCommand struct {
-	Program string        `arg:"" help:"The program: a WebAssembly module, or an executable for Linux that needs no libraries." placeholder:"PROGRAM"`
+	Program string        `arg:"" help:"The program: a Python script, a WebAssembly module, or an executable for Linux that needs no libraries." placeholder:"PROGRAM"`
 	Args    []string      `arg:"" optional:"" help:"Its arguments, after --." passthrough:""`
 	In      string        `help:"Folder with input files, which the program finds in /in." placeholder:"DIR"`
 	Out     string        `help:"Folder for the files that it writes to /out: a new or empty one." placeholder:"DIR"`
 	Seed    uint64        `help:"Seed for random numbers." default:"0"`
-	Work    workFlag      `help:"Limit on counted instructions, such as 20M or 1G; for a native program, on nanoseconds of processor time. Default: 1T." default:"1T" placeholder:"N"`
+	Work    *workFlag     `help:"Limit on counted instructions, such as 20M or 1G; for a native program, on nanoseconds of processor time. Default: 1T; 20T for a script." placeholder:"N"`
 	Memory  sizeFlag      `help:"Limit on its memory, in MiB or with a unit, such as 64MiB. Default: 1024." default:"1024" placeholder:"SIZE"`
 	Output  sizeFlag      `help:"Limit on its outputs, in MiB or with a unit, such as 10kB. Default: 64." default:"64" placeholder:"SIZE"`
 	Wall    time.Duration `help:"Limit on time." default:"1h"`
-	Engine  engineFlag    `help:"Engine for WebAssembly: ${engines}. All give the same result." default:"wazero" placeholder:"NAME"`
+	Engine  engineFlag    `help:"Engine for WebAssembly: ${engines}. All give the same result. The first is the default." placeholder:"NAME"`
 
+	scriptFlags
 	checkpointFlags
 }
 
@@ -68,14 +70,18 @@ func (c *taskRunCommand) Run(a *app) error {
 	if err := c.check(); err != nil {
 		return err
 	}
-	program, err := c.load()
+	script, err := c.script(a, c.Program)
+	if err != nil {
+		return err
+	}
+	program, err := c.load(script)
 	if err != nil {
 		return err
 	}
 	q := sandbox.Request{
 		Module: program.Module, Meter: program.Meter, Args: c.Args, Seed: c.Seed,
 		Limits: task.Limits{
-			Work: uint64(c.Work), Memory: uint64(c.Memory), Output: uint64(c.Output),
+			Work: c.work(), Memory: uint64(c.Memory), Output: uint64(c.Output),
 			Wall: task.Millis(c.Wall.Milliseconds()), Deadline: task.MaxDeadline,
 		},
 	}
@@ -87,16 +93,21 @@ func (c *taskRunCommand) Run(a *app) error {
 		defer closeAll()
 		q.Inputs = inputs
 	}
-	command, err := sandbox.ChildCommand()
+	if script != nil {
+		q.Inputs = withFiles(q.Inputs, script.Files)
+		q.Args = append([]string{script.Path()}, q.Args...)
+	}
+	runner, err := userRunner(a)
 	if err != nil {
 		return err
 	}
+	runner.Engine = sandbox.Engine(c.Engine)
 	defer c.close()
 	if err := c.keep(a, &q); err != nil {
 		return err
 	}
 	began := time.Now()
-	o, err := sandbox.Runner{Command: command, Eager: true, Code: userCode(), Engine: sandbox.Engine(c.Engine)}.Run(a.Context, q, nil)
+	o, err := runner.Run(a.Context, q, nil)
 	if err != nil {
 		return c.explain(err)
 	}
@@ -110,24 +121,34 @@ func (c *taskRunCommand) Run(a *app) error {
 	return c.show(a, program, o, took)
 }
 
+// work is the limit on it, as a job file's is.
+func (c *taskRunCommand) work() uint64 {
+	if c.Work != nil {
+		return uint64(*c.Work)
+	}
+	return publisher.DefaultWork(c.Program)
+}
+
 // load reads the program, and refuses flags that do not go with it.
-func (c *taskRunCommand) load() (*publisher.Program, error) {
-	p, err := loadProgram(c.Program, task.MaxMemory)
-	if err != nil {
+func (c *taskRunCommand) load(script *loadedScript) (p *publisher.Program, err error) {
+	smaller := ", or make global arrays and the stack (-Wl,-z,stack-size) smaller"
+	if script != nil {
+		p, smaller = script.runtime, ""
+	} else if p, err = loadProgram(c.Program, task.MaxMemory); err != nil {
 		return nil, err
 	}
-	if p.Platform().Native() && c.Engine != engineFlag(sandbox.EngineCompiler) {
+	if p.Platform().Native() && c.Engine != 0 && c.Engine != engineFlag(sandbox.EngineCompiler) {
 		return nil, terminal.Usagef("--engine %s: %s is a native program, which no engine runs; leave that out", sandbox.Engine(c.Engine), c.Program)
 	}
 	if need := startMemory(p); need > uint64(c.Memory) {
-		return nil, fmt.Errorf("%s needs %s of memory to start, and may have %s: give it more with --memory, or make global arrays and the stack (-Wl,-z,stack-size) smaller",
-			c.Program, quantity.BytesText(int64(need)), quantity.BytesText(int64(c.Memory)))
+		return nil, fmt.Errorf("%s needs %s of memory to start, and may have %s: give it more with --memory%s",
+			c.Program, quantity.BytesText(int64(need)), quantity.BytesText(int64(c.Memory)), smaller)
 	}
 	return p, c.canKeep(c.Program, p)
 }
 
 // taskRunFlags are what may have been meant by a word that looks like a flag.
-var taskRunFlags = []string{"--in", "--out", "--seed", "--work", "--memory", "--output", "--wall", "--engine", "--checkpoint", "--checkpoint-every", "--state", "--json", "--help"}
+var taskRunFlags = []string{"--in", "--out", "--seed", "--work", "--memory", "--output", "--wall", "--engine", "--package", "--runtime", "--checkpoint", "--checkpoint-every", "--state", "--json", "--help"}
 
 // arguments takes the -- away from before the program's arguments. Without it, what looks like a flag was hardly meant
 // for the program.
@@ -154,8 +175,8 @@ func (c *taskRunCommand) arguments() error {
 
 // check refuses limits that no task may have.
 func (c *taskRunCommand) check() error {
-	if c.Work == 0 || uint64(c.Work) > task.MaxWork {
-		return terminal.Usagef("--work %d: want 1 to %d instructions", c.Work, task.MaxWork)
+	if c.work() == 0 || c.work() > task.MaxWork {
+		return terminal.Usagef("--work %d: want 1 to %d instructions", c.work(), task.MaxWork)
 	}
 	if most := time.Duration(task.MaxDeadline) * time.Millisecond; c.Wall < time.Millisecond || c.Wall > most {
 		return terminal.Usagef("--wall %s: want 1ms to %.0fh", c.Wall, most.Hours())
@@ -468,8 +489,16 @@ func sumInputs(inputs []sandbox.InputFile) (task.Digest, error) {
 	return task.Digest(all.Sum(nil)), nil
 }
 
-// codeRoom is the most bytes of machine code that are kept: some hundred programs in C, or a dozen in Go.
-const codeRoom = 256 << 20
+// codeRoom is the most bytes of machine code that are kept: a few builds of Python for each engine, and hundreds of programs in C.
+const codeRoom = 1 << 30
+
+// userRunner runs programs for somebody who waits for them.
+func userRunner(a *app) (sandbox.Runner, error) {
+	command, err := sandbox.ChildCommand()
+	return sandbox.Runner{Command: command, Eager: true, Code: userCode(), Compiling: sync.OnceFunc(func() {
+		fmt.Fprintln(a.Stderr, "sheaf: compiling for this machine; this is done once, and may take half a minute")
+	})}, err
+}
 
 // userCode keeps the machine code of programs that are tried by hand in the user's folder for caches. Where there is
 // none, programs are compiled each time.

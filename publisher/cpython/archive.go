@@ -1,0 +1,175 @@
+package cpython
+
+import (
+	"archive/zip"
+	"bytes"
+	"context"
+	_ "embed"
+	"fmt"
+	"maps"
+	"os"
+	"path"
+	"path/filepath"
+	"slices"
+	"time"
+
+	"github.com/sheafgrid/sheaf/internal/fsutil"
+	"github.com/sheafgrid/sheaf/task"
+)
+
+// ArchiveName is the input in which the runtime looks for packages.
+const ArchiveName = "packages.zip"
+
+// maxEntries is what a zip file holds without the extensions that Python 3.11 cannot import from.
+const maxEntries = 1<<16 - 2
+
+// Archive is all packages of a job.
+type Archive struct {
+	Zip     []byte   // nil without packages
+	Modules []string // the top-level ones in it
+}
+
+// Pack makes one archive of packages: folders, .py files and wheels by paths that begin at the absolute path dir, and
+// others by their names, with what they depend on.
+func (t Tools) Pack(ctx context.Context, runtime []byte, dir string, packages []string) (Archive, error) {
+	sources, err := t.sources(ctx, dir, packages)
+	if err != nil || len(sources) == 0 {
+		return Archive{}, err
+	}
+	all := make([]Files, len(sources))
+	for i, s := range sources { // a refusal comes before the wait for the compiler
+		if all[i], err = s.read(); err != nil {
+			return Archive{}, fmt.Errorf("%s cannot be used: %w", s.Name, err)
+		}
+	}
+	c := compiler{t, runtime, task.Sum(runtime)}
+	entries := map[string]*zip.File{}
+	for i, s := range sources {
+		compiled, err := c.compile(ctx, s.Name, all[i])
+		if err != nil {
+			return Archive{}, fmt.Errorf("compiling %s: %w", s.Name, err)
+		}
+		for _, f := range compiled.File {
+			if other := entries[f.Name]; other != nil && other.CRC32 != f.CRC32 && IsScript(f.Name) {
+				return Archive{}, fmt.Errorf("%s and another package both have a file %s; leave one of them out", s.Name, f.Name)
+			}
+			entries[f.Name] = f
+		}
+	}
+	return merge(entries)
+}
+
+// merge writes entries in the order of their names, as they were compressed.
+func merge(entries map[string]*zip.File) (a Archive, err error) {
+	for _, name := range slices.Collect(maps.Keys(entries)) {
+		for dir := path.Dir(name); dir != path.Dir(dir); dir = path.Dir(dir) {
+			entries[dir+"/"] = nil // Python finds a package without __init__.py by its folder's entry
+		}
+	}
+	if len(entries) > maxEntries {
+		return a, fmt.Errorf("they have %d files once they are compiled, and Python reads %d; leave some out", len(entries), maxEntries)
+	}
+	var b bytes.Buffer
+	w := zip.NewWriter(&b)
+	for _, name := range slices.Sorted(maps.Keys(entries)) {
+		if f := entries[name]; f != nil {
+			err = w.Copy(f)
+		} else {
+			_, err = w.CreateHeader(&zip.FileHeader{Name: name})
+		}
+		if err != nil {
+			return a, err
+		}
+		a.Modules = append(a.Modules, TopModule(name))
+	}
+	err = w.Close()
+	return Archive{b.Bytes(), slices.Compact(a.Modules)}, err
+}
+
+// stored is a zip file without compression or times.
+func stored(files Files) ([]byte, error) {
+	var b bytes.Buffer
+	w := zip.NewWriter(&b)
+	for _, name := range slices.Sorted(maps.Keys(files)) {
+		f, err := w.CreateHeader(&zip.FileHeader{Name: name})
+		if err != nil {
+			return nil, err
+		}
+		if _, err := f.Write(files[name]); err != nil {
+			return nil, err
+		}
+	}
+	err := w.Close()
+	return b.Bytes(), err
+}
+
+func openZip(b []byte) (*zip.Reader, error) { return zip.NewReader(bytes.NewReader(b), int64(len(b))) }
+
+//go:embed precompile.py
+var precompileSource string
+
+// slowToCompile is from how many bytes on a package takes seconds.
+const slowToCompile = 1 << 20
+
+// compiler makes bytecode with the runtime that will read it.
+type compiler struct {
+	Tools
+	runtime []byte
+	digest  task.Digest
+}
+
+// compile returns a package with its bytecode. Each is cached by itself, so a change to one's own code does not compile
+// the libraries again.
+func (c compiler) compile(ctx context.Context, name string, files Files) (*zip.Reader, error) {
+	b, err := stored(files)
+	if err != nil {
+		return nil, err
+	}
+	if c.Run == nil {
+		return openZip(b)
+	}
+	key := task.Sum(fmt.Append(nil, c.digest, task.Sum(b), precompileSource)).String()
+	if kept := c.cached(key); kept != nil {
+		return openZip(kept)
+	}
+	if len(b) >= slowToCompile {
+		c.say("compiling %s for the sandbox; this is done once", name)
+	}
+	if b, err = c.Run(ctx, c.runtime, []string{"-c", precompileSource}, Files{"sources.zip": b}); err != nil {
+		return nil, err
+	}
+	c.keep(key, b)
+	return openZip(b)
+}
+
+// keptFor is how long a compiled package stays in the cache.
+const keptFor = 90 * 24 * time.Hour
+
+// cached returns what keep was given, or nil where that is gone or damaged.
+func (c compiler) cached(key string) []byte {
+	const sum = len(task.Digest{})
+	if c.Cache == "" {
+		return nil
+	}
+	b, err := os.ReadFile(filepath.Join(c.Cache, "packages", key))
+	if err != nil || len(b) < sum || task.Sum(b[sum:]) != task.Digest(b) {
+		return nil
+	}
+	return b[sum:]
+}
+
+// keep caches a package behind its digest, and removes old ones. Where it cannot, the package is compiled again.
+func (c compiler) keep(key string, b []byte) {
+	dir := filepath.Join(c.Cache, "packages")
+	if c.Cache == "" || os.MkdirAll(dir, 0o700) != nil {
+		return
+	}
+	old, _ := os.ReadDir(dir)
+	for _, e := range old {
+		if info, err := e.Info(); err == nil && time.Since(info.ModTime()) > keptFor {
+			_ = os.Remove(filepath.Join(dir, e.Name()))
+		}
+	}
+	sum := task.Sum(b)
+	_ = fsutil.WriteFileAtomic(filepath.Join(dir, key), append(sum[:], b...), 0o600)
+}

@@ -1,0 +1,218 @@
+package cpython
+
+import (
+	"archive/zip"
+	"bytes"
+	"cmp"
+	"context"
+	_ "embed"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"io/fs"
+	"maps"
+	"os"
+	"os/exec"
+	"path"
+	"path/filepath"
+	"slices"
+	"strings"
+)
+
+// Bounds on one package. The sandbox holds it in memory while it is compiled.
+const (
+	maxPackageBytes = 256 << 20
+	maxPackageFiles = 20_000
+)
+
+// source is where one package is, as locate.py prints it.
+type source struct {
+	Name   string            `json:"name"`   // for people
+	Wheel  string            `json:"wheel"`  // its path; or else:
+	Places map[string]string `json:"places"` // files and folders, by their names in the archive
+}
+
+// sources finds packages: folders, files and wheels by paths that begin at dir, and others by their names.
+func (t Tools) sources(ctx context.Context, dir string, packages []string) ([]source, error) {
+	var found []source
+	var named []string
+	for _, name := range packages {
+		local := filepath.FromSlash(name)
+		if !filepath.IsAbs(local) {
+			local = filepath.Join(dir, local)
+		}
+		wheel := strings.HasSuffix(name, ".whl")
+		switch {
+		case isDir(local):
+			places, err := folderPlaces(local)
+			if err != nil {
+				return nil, fmt.Errorf("%s: %w", name, err)
+			}
+			found = append(found, source{Name: name, Places: places})
+		case isFile(local) && IsScript(name):
+			found = append(found, source{Name: name, Places: map[string]string{filepath.Base(local): local}})
+		case isFile(local + ".py"):
+			found = append(found, source{Name: name, Places: map[string]string{filepath.Base(local) + ".py": local + ".py"}})
+		case isFile(local) && wheel && hostPython() == "": // nobody can tell what it depends on
+			found = append(found, source{Name: name, Wheel: local})
+		case isFile(local) && wheel:
+			named = append(named, local)
+		case isFile(local):
+			return nil, fmt.Errorf("%s is no package; want a folder, a .py file, a wheel, or a name such as sympy", name)
+		case wheel || IsScript(name) || strings.ContainsAny(name, `/\`):
+			return nil, fmt.Errorf("there is no folder or file %s", local)
+		case name != "numpy": // which is in the runtime
+			named = append(named, name)
+		}
+	}
+	if len(named) == 0 {
+		return found, nil
+	}
+	located, err := t.locate(ctx, named)
+	return append(found, located...), err
+}
+
+// folderPlaces takes a folder as a package, or as a project that holds some.
+func folderPlaces(dir string) (map[string]string, error) {
+	has := func(name ...string) bool { return isFile(filepath.Join(dir, filepath.Join(name...))) }
+	if has("__init__.py") || !has("pyproject.toml") && !has("setup.py") {
+		return map[string]string{filepath.Base(dir): dir}, nil
+	}
+	if src := filepath.Join(dir, "src"); isDir(src) {
+		dir = src
+	}
+	entries, err := os.ReadDir(dir)
+	places := map[string]string{}
+	for _, e := range entries {
+		if name := e.Name(); name != "setup.py" && name != "tests" && (IsScript(name) || has(name, "__init__.py")) {
+			places[name] = filepath.Join(dir, name)
+		}
+	}
+	return places, err
+}
+
+// hostPython is the interpreter whose packages are meant by their names, or "". One beside this program belongs to the
+// virtual environment that both were installed in.
+func hostPython() string {
+	if named := os.Getenv("SHEAF_HOST_PYTHON"); named != "" {
+		return named
+	}
+	names := []string{"python3", "python"}
+	if dir := programDir(); isFile(filepath.Join(dir, "..", "pyvenv.cfg")) && os.Getenv("VIRTUAL_ENV") == "" {
+		names = slices.Insert(names, 0, filepath.Join(dir, "python"))
+	}
+	for _, name := range names {
+		if found, err := exec.LookPath(name); err == nil {
+			return found
+		}
+	}
+	return ""
+}
+
+//go:embed locate.py
+var locateSource string
+
+// locate asks the user's Python where packages and their dependencies are.
+func (t Tools) locate(ctx context.Context, names []string) (found []source, err error) {
+	python := hostPython()
+	if python == "" {
+		return nil, fmt.Errorf("%s is found with python3, which is not installed; install it, or name the package's wheel or folder", names[0])
+	}
+	if t.Cache == "" {
+		return nil, fmt.Errorf("there is no folder for caches to keep %s in; set XDG_CACHE_HOME, or name the package's folder", names[0])
+	}
+	wheels := filepath.Join(t.Cache, "wheels")
+	if err := os.MkdirAll(wheels, 0o700); err != nil {
+		return nil, err
+	}
+	var stderr bytes.Buffer
+	cmd := exec.CommandContext(ctx, python, append([]string{"-"}, names...)...)
+	cmd.Dir = wheels // Python imports from its current folder, and the user's may hold a random.py
+	cmd.Stdin, cmd.Stderr = strings.NewReader(locateSource), &stderr
+	out, err := cmd.Output()
+	if err != nil {
+		return nil, cmp.Or(ctx.Err(), errors.New(cmp.Or(strings.TrimSpace(stderr.String()), err.Error())))
+	}
+	if err := json.Unmarshal(out, &found); err != nil {
+		return nil, fmt.Errorf("%s did not say where the packages are: %w", python, err)
+	}
+	return found, nil
+}
+
+// contents are the files of one package while they are read.
+type contents struct {
+	files Files
+	size  int64
+}
+
+// read returns the files of the package that tasks can use.
+func (s source) read() (Files, error) {
+	c := contents{files: Files{}}
+	if s.Wheel != "" {
+		wheel, err := zip.OpenReader(s.Wheel)
+		if err != nil {
+			return nil, err
+		}
+		defer wheel.Close()
+		if err := c.add(wheel, ".", "."); err != nil {
+			return nil, err
+		}
+	}
+	for _, name := range slices.Sorted(maps.Keys(s.Places)) {
+		if err := c.add(os.DirFS(filepath.Dir(s.Places[name])), filepath.Base(s.Places[name]), name); err != nil {
+			return nil, err
+		}
+	}
+	if len(c.files) == 0 {
+		return nil, errors.New("it holds no files")
+	}
+	return c.files, nil
+}
+
+// add takes the file or folder at root under another name.
+func (c *contents) add(fsys fs.FS, root, as string) error {
+	return fs.WalkDir(fsys, root, func(at string, d fs.DirEntry, err error) error {
+		name := at
+		if root != as {
+			name = as + strings.TrimPrefix(at, root)
+		}
+		switch {
+		case err != nil:
+			return err
+		case d.IsDir() && at != root && leftOut(name):
+			return fs.SkipDir
+		case d.IsDir() || leftOut(name):
+			return nil
+		case slices.Contains([]string{".so", ".pyd", ".dylib", ".dll"}, path.Ext(name)):
+			return fmt.Errorf("it has the compiled extension %s, and only pure Python and numpy run in the sandbox", name)
+		}
+		if info, err := fs.Stat(fsys, at); err != nil || !info.Mode().IsRegular() {
+			return cmp.Or(err, fmt.Errorf("%s is no ordinary file; move it out of the package", name))
+		}
+		f, err := fsys.Open(at)
+		if err != nil {
+			return err
+		}
+		defer f.Close()
+		c.files[name], err = io.ReadAll(io.LimitReader(f, maxPackageBytes-c.size+1))
+		if c.size += int64(len(c.files[name])); c.size > maxPackageBytes || len(c.files) > maxPackageFiles {
+			return fmt.Errorf("it has more than %d MiB or %d files; move its data to the job's inputs", maxPackageBytes>>20, maxPackageFiles)
+		}
+		return err
+	})
+}
+
+// leftOut reports whether a file or folder stays at home: hidden ones may hold secrets, and what Python and installers
+// add differs from one machine to the next.
+func leftOut(name string) bool {
+	base := path.Base(name)
+	top, _, _ := strings.Cut(name, "/")
+	switch {
+	case strings.HasSuffix(top, ".dist-info"):
+		return slices.Contains([]string{"RECORD", "INSTALLER", "REQUESTED", "direct_url.json"}, base)
+	case strings.HasSuffix(top, ".data"): // a wheel's programs and manuals
+		return true
+	}
+	return strings.HasPrefix(base, ".") || base == "__pycache__" || path.Ext(base) == ".pyc"
+}

@@ -1,0 +1,100 @@
+// Package cpython makes Python scripts fit for the sandbox: it finds the runtime, the modules that a script imports, and
+// the packages that a job names.
+//
+// The same files give the same archive of packages on every machine. Scripts and packages are only compiled here, by the
+// runtime in the sandbox that the caller provides, and never run. The package starts no goroutine.
+package cpython
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"os"
+	"path/filepath"
+	"strings"
+
+	"github.com/sheafgrid/sheaf/internal/fsutil"
+)
+
+// RuntimeName is the file that holds the interpreter, its standard library and numpy.
+const RuntimeName = "python.wasm"
+
+// ErrNoRuntime is wrapped by the error about a machine that has no runtime.
+var ErrNoRuntime = errors.New("scripts need Python's runtime, " + RuntimeName + ", which is not on this machine")
+
+// IsScript reports whether a program is Python's source, going by its name.
+func IsScript(program string) bool { return strings.EqualFold(filepath.Ext(program), ".py") }
+
+// Files are contents by their paths, which have forward slashes.
+type Files map[string][]byte
+
+// Tools are what a caller lends to the package. With none of them, the installed runtime is used, scripts are not
+// checked, and packages travel as source, which tasks take longer to import.
+type Tools struct {
+	// Cache is a folder for what is slow to fetch or to compile.
+	Cache string
+
+	// Fetch brings a cluster's runtime to path, unless that file holds it already. It is called where none is installed.
+	Fetch func(ctx context.Context, path string) error
+
+	// Run runs a module in the sandbox and returns its standard output. An exit other than 0 is an error.
+	Run func(ctx context.Context, module []byte, args []string, in Files) ([]byte, error)
+
+	// Say tells a person what takes long.
+	Say func(format string, args ...any)
+}
+
+func (t Tools) say(format string, args ...any) {
+	if t.Say != nil {
+		t.Say(format, args...)
+	}
+}
+
+// Runtime returns the path of the runtime: $SHEAF_PYTHON, the one installed with this program, or the one in the cache.
+func (t Tools) Runtime(ctx context.Context) (string, error) {
+	if path := os.Getenv("SHEAF_PYTHON"); path != "" {
+		if !isFile(path) {
+			return "", fmt.Errorf("SHEAF_PYTHON is %s, which is no file; let it name %s, or unset it", path, RuntimeName)
+		}
+		return filepath.Abs(path)
+	}
+	if dir := programDir(); dir != "" {
+		for _, path := range []string{filepath.Join(dir, RuntimeName), filepath.Join(dir, "..", "share", "sheaf", RuntimeName)} {
+			if isFile(path) {
+				return path, nil
+			}
+		}
+	}
+	if t.Cache == "" {
+		return "", fmt.Errorf("%w; name its file with SHEAF_PYTHON", ErrNoRuntime)
+	}
+	path := filepath.Join(t.Cache, RuntimeName)
+	if t.Fetch != nil {
+		if err := t.Fetch(ctx, path); err != nil {
+			return "", err
+		}
+	}
+	if !isFile(path) {
+		return "", fmt.Errorf("%w. Take it from a cluster with: sheaf app python --server URL (or build it in Sheaf's source: deploy/python/build.sh %s)", ErrNoRuntime, path)
+	}
+	return path, nil
+}
+
+// programDir is the folder of the running program, or "" where the system does not tell.
+func programDir() string {
+	self, err := os.Executable()
+	if err != nil {
+		return ""
+	}
+	return filepath.Dir(fsutil.Follow(self))
+}
+
+func isFile(path string) bool {
+	info, err := os.Stat(path)
+	return err == nil && info.Mode().IsRegular()
+}
+
+func isDir(path string) bool {
+	info, err := os.Stat(path)
+	return err == nil && info.IsDir()
+}

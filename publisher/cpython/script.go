@@ -1,0 +1,143 @@
+package cpython
+
+import (
+	"bytes"
+	"context"
+	_ "embed"
+	"errors"
+	"fmt"
+	"os"
+	"path"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strings"
+
+	"github.com/sheafgrid/sheaf/internal/fsutil"
+	"github.com/sheafgrid/sheaf/task"
+)
+
+// maxSource bounds a script, and each of its modules, in bytes.
+const maxSource = 16 << 20
+
+// Script is a program in Python, as its tasks find it under /in.
+type Script struct {
+	Name  string // of the script itself
+	Files Files  // the script, and the modules beside it that it imports
+}
+
+// Path is the argument that makes the runtime run the script.
+func (s *Script) Path() string { return "/in/" + s.Name }
+
+// ReadScript reads a script and follows its import statements through the folder that it is in. Inputs are public, so
+// no other file is taken. Neither are the top-level modules that are provided already.
+func ReadScript(ctx context.Context, file string, provided []string) (*Script, error) {
+	source, err := fsutil.ReadSmall(ctx, file, maxSource)
+	if err != nil {
+		return nil, err
+	}
+	if bytes.IndexByte(source, 0) >= 0 {
+		return nil, errors.New("it is no text that Python reads; save it as UTF-8")
+	}
+	s := &Script{Name: filepath.Base(file)}
+	if task.CheckPath(s.Name) != nil || strings.ContainsAny(s.Name, "{}") { // braces would be placeholders
+		s.Name = "__main__.py"
+	}
+	s.Files = Files{s.Name: source}
+	dir := filepath.Dir(fsutil.Follow(file))
+	for queue := []string{s.Name}; len(queue) > 0; queue = queue[1:] {
+		for _, module := range imports(s.Files[queue[0]], path.Dir(queue[0])) {
+			if top, _, _ := strings.Cut(module, "/"); slices.Contains(provided, top) {
+				continue
+			}
+			for _, name := range moduleFiles(dir, module) {
+				if _, known := s.Files[name]; known {
+					continue
+				}
+				if s.Files[name], err = fsutil.ReadSmall(ctx, filepath.Join(dir, name), maxSource); err != nil {
+					return nil, err
+				}
+				queue = append(queue, name)
+			}
+		}
+	}
+	return s, nil
+}
+
+// moduleFiles are the files under dir that Python runs to import a module, such as a/b, or all of a package: a/*.
+func moduleFiles(dir, module string) (names []string) {
+	at := ""
+	for part := range strings.SplitSeq(module, "/") {
+		if part == "*" && len(names) > 0 {
+			entries, _ := os.ReadDir(filepath.Join(dir, at)) // what Python cannot list, it cannot import
+			for _, e := range entries {
+				if name := path.Join(at, e.Name()); IsScript(name) && isFile(filepath.Join(dir, name)) {
+					names = append(names, name)
+				}
+			}
+		}
+		at = path.Join(at, part)
+		switch {
+		case isFile(filepath.Join(dir, at, "__init__.py")):
+			names = append(names, at+"/__init__.py")
+		case isFile(filepath.Join(dir, at+".py")):
+			return append(names, at+".py")
+		}
+	}
+	return names
+}
+
+var (
+	// noCode matches comments, strings, and the ends of lines that go on.
+	noCode = regexp.MustCompile(`(?s)#[^\n]*|"""(?:\\.|[^\\])*?"""|'''(?:\\.|[^\\])*?'''|"(?:\\.|[^\\"\n])*"|'(?:\\.|[^\\'\n])*'|\\\n`)
+
+	// statement matches an import: the dots and the module after "from", and the list of names.
+	statement = regexp.MustCompile(`(?m)(?:^|[;:])[ \t]*(?:from\b[ \t]*(\.*)[ \t]*([\pL\pN_.]*?)[ \t]*)?\bimport\b[ \t]*(\([^)]*|[^;\n]*)`)
+
+	dottedName = regexp.MustCompile(`[\pL\pN_.]+|\*`)
+)
+
+// imports lists what may be modules that a source in the folder pkg imports, as paths that stay below the script's folder.
+func imports(source []byte, pkg string) (modules []string) {
+	text := strings.ReplaceAll(strings.TrimPrefix(string(source), "\ufeff"), "\r\n", "\n")
+	for _, m := range statement.FindAllStringSubmatch(noCode.ReplaceAllString(text, " "), -1) {
+		base := "."
+		if dots := len(m[1]); dots > 0 {
+			base = path.Join(pkg, strings.Repeat("../", dots-1))
+		}
+		for item := range strings.SplitSeq(m[3], ",") {
+			name := dottedName.FindString(item)
+			module := path.Join(base, strings.ReplaceAll(m[2]+"."+name, ".", "/"))
+			if name != "" && !strings.HasPrefix(module, ".") {
+				modules = append(modules, module)
+			}
+		}
+	}
+	return modules
+}
+
+//go:embed check.py
+var checkSource string
+
+// Check returns what would stop every task of a script, or "": a syntax error, or the import of a module that is neither
+// in the runtime nor provided.
+func (t Tools) Check(ctx context.Context, runtime []byte, s *Script, provided []string) (string, error) {
+	if t.Run == nil {
+		return "", nil
+	}
+	in := Files{"provided": []byte(strings.Join(provided, "\n"))}
+	for name, source := range s.Files {
+		in["to-check/"+name] = source // where no import finds it
+	}
+	out, err := t.Run(ctx, runtime, []string{"-c", checkSource, s.Name}, in)
+	if err != nil {
+		return "", fmt.Errorf("checking %s: %w", s.Name, err)
+	}
+	return strings.TrimSpace(string(out)), nil
+}
+
+// TopModule is the name by which a file, or the package that it is in, is imported.
+func TopModule(file string) string {
+	top, _, _ := strings.Cut(file, "/")
+	return strings.TrimSuffix(strings.TrimSuffix(top, ".pyc"), ".py")
+}

@@ -1,0 +1,33 @@
+package publisher
+
+import (
+	"os"
+
+	"github.com/sheafgrid/sheaf/internal/wasm"
+	"github.com/sheafgrid/sheaf/publisher/cpython"
+	"github.com/sheafgrid/sheaf/task"
+)
+
+// DefaultWork is the limit on a program's counted instructions where nobody names one. A script needs far more for the
+// same result, and gets about the hour that a task may run.
+func DefaultWork(program string) uint64 {
+	if cpython.IsScript(program) {
+		return 20e12
+	}
+	return 1e12
+}
+
+// ReadRuntime is BuildProgram for Python's runtime. It leaves the check of the instructions, which takes a second, to
+// the sandbox and to coordinators, and so does not know Program.Metered.
+func ReadRuntime(path string) (*Program, error) {
+	if info, err := os.Stat(path); err == nil && info.Mode().IsRegular() && info.Size() <= maxNative {
+		b, err := os.ReadFile(path)
+		if err != nil {
+			return nil, err
+		}
+		if info, err := wasm.Inspect(b); err == nil && len(info.Custom) == 0 {
+			return &Program{Module: b, Meter: wasm.CurrentMeter, Info: info, File: len(b)}, nil
+		}
+	}
+	return BuildProgram(path, task.MaxMemory) // which strips it, or says what is wrong
+}
