@@ -272,7 +272,7 @@ const dutyCycle = 400 * time.Millisecond
 func (a *Agent) makeRoom(ctx context.Context, hold *sandbox.Hold) {
 	a.room.enter(hold)
 	defer a.room.leave(hold)
-	defer hold.Rest(false)
+	defer hold.Throttle(false)
 	timer := time.NewTimer(0)
 	defer timer.Stop()
 	wait := func(d time.Duration) (goesOn bool) {
@@ -288,14 +288,14 @@ func (a *Agent) makeRoom(ctx context.Context, hold *sandbox.Hold) {
 	for goesOn := true; goesOn; {
 		rules := a.Rules()
 		room := a.room.has(hold, rules.When.Load > 0, time.Now()) // 0: the machine is there to compute
-		hold.Rest(!room)
+		hold.Throttle(!room)
 		if share := rules.Share; !room || share == 0 || share == 100 {
 			goesOn = wait(roomEvery) // the owner may change it, too
 			continue
 		}
 		works := dutyCycle * time.Duration(rules.Share) / 100
 		if goesOn = wait(works); goesOn {
-			hold.Rest(true)
+			hold.Throttle(true)
 			goesOn = wait(dutyCycle - works)
 		}
 	}

@@ -180,7 +180,7 @@ func TestOutputCannotBeRead(t *testing.T) {
 			w.net.serve("a:80", w.c)
 			w.start()
 			if !gone {
-				w.until("it rests", func() bool { return w.agent.Status().Reason.Code == plan.CodeTrouble })
+				w.until("it backs off", func() bool { return w.agent.Status().Reason.Code == plan.CodeTrouble })
 				time.Sleep(2 * time.Minute)
 				if w.c.reported(id) != nil {
 					t.Errorf("%s: it was reported", name)

@@ -38,7 +38,7 @@ func TestTasksTakeTheirPartOfTheTime(t *testing.T) {
 			stop()
 			<-done
 			if hold.Held() {
-				t.Error("it still rests")
+				t.Error("it is still throttled")
 			}
 		})
 	}

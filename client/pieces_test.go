@@ -350,7 +350,7 @@ func TestPiecesThatFailForAWhile(t *testing.T) {
 }
 
 // A disk that fails while a piece is stored is this machine's trouble, not the
-// task's: it rests, and then computes it.
+// task's: it backs off, and then computes it.
 func TestADiskThatFailsUnderAPiece(t *testing.T) {
 	story(t, func(w *world) {
 		file := []byte("a small file in one piece")

@@ -38,7 +38,7 @@ func TestWorkThatPassesBy(t *testing.T) {
 	})
 }
 
-// A machine on which everything fails rests, longer and longer, and takes up
+// A machine on which everything fails backs off, longer and longer, and takes up
 // work again by itself.
 func TestRestsWhenTasksFail(t *testing.T) {
 	story(t, func(w *world) {
@@ -47,7 +47,7 @@ func TestRestsWhenTasksFail(t *testing.T) {
 			w.c.task(w.program, nil, "die", "1s")
 		}
 		w.start()
-		w.until("it rests", func() bool { return w.happened(client.EventTrouble) == 1 })
+		w.until("it backs off", func() bool { return w.happened(client.EventTrouble) == 1 })
 		s := w.agent.Status()
 		if s.Reason.Code != plan.CodeTrouble || !strings.Contains(s.Reason.Text, "the sandbox process died") {
 			t.Errorf("status %+v", s.Reason)
@@ -80,7 +80,7 @@ func TestSlowProgramsAreNoTrouble(t *testing.T) {
 }
 
 // The disk fails under a task and under a download: nothing is reported, the
-// machine rests, and goes on when the disk does.
+// machine backs off, and goes on when the disk does.
 func TestDiskFails(t *testing.T) {
 	for folder, args := range map[string][]string{"outputs": {"large", "1s"}, "cache": {"say", "1s", "x"}} {
 		story(t, func(w *world) {
@@ -92,7 +92,7 @@ func TestDiskFails(t *testing.T) {
 				t.Fatal(err)
 			}
 			id := w.c.task(w.program, nil, args...)
-			w.until("it rests", func() bool { return w.happened(client.EventTrouble) == 1 })
+			w.until("it backs off", func() bool { return w.happened(client.EventTrouble) == 1 })
 			if s := w.agent.Status(); s.Reason.Code != plan.CodeTrouble || !strings.Contains(s.Reason.Text, "disk") || len(s.Tasks) != 1 {
 				t.Errorf("status %+v", s)
 			}
@@ -125,7 +125,7 @@ func TestFailuresNotInARow(t *testing.T) {
 			return w.happened(client.EventComputed) == 4 && w.happened(client.EventFailed) == 4
 		})
 		if n := w.happened(client.EventTrouble); n != 0 || w.agent.Status().Counts.Acknowledged != 0 {
-			t.Errorf("it rests %d times; acknowledged are %d reports", n, w.agent.Status().Counts.Acknowledged)
+			t.Errorf("it backs off %d times; acknowledged are %d reports", n, w.agent.Status().Counts.Acknowledged)
 		}
 	})
 }
@@ -138,7 +138,7 @@ func TestRestsWhenResultsAreRefused(t *testing.T) {
 			w.c.task(w.program, nil, "say", "1s", "x")
 		}
 		w.start()
-		w.until("it rests", func() bool { return w.happened(client.EventTrouble) == 1 })
+		w.until("it backs off", func() bool { return w.happened(client.EventTrouble) == 1 })
 		if s := w.agent.Status(); !strings.Contains(s.Reason.Text, "refused") || s.Counts.Refused < 4 {
 			t.Errorf("status %+v", s)
 		}

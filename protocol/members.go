@@ -9,6 +9,7 @@ import (
 	"time"
 	"unicode/utf8"
 
+	"github.com/sheafgrid/sheaf/internal/quantity"
 	"github.com/sheafgrid/sheaf/task"
 )
 
@@ -268,9 +269,4 @@ func (a Address) Hostname() string {
 	return u.Hostname()
 }
 
-func clipAddress(s string) string {
-	if len(s) > 200 {
-		s = s[:200] + "…"
-	}
-	return strings.ToValidUTF8(s, "?")
-}
+func clipAddress(s string) string { return strings.ToValidUTF8(quantity.Clip(s, 200), "?") }

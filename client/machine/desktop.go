@@ -266,8 +266,8 @@ func followLogind(ctx context.Context, s Sleeper) {
 	if bus.AddMatchSignal(dbus.WithMatchInterface(manager), dbus.WithMatchMember("PrepareForSleep")) != nil {
 		return
 	}
-	words := make(chan *dbus.Signal, 4)
-	bus.Signal(words)
+	signals := make(chan *dbus.Signal, 4)
+	bus.Signal(signals)
 	hold := func() *os.File { return delay(ctx, bus.Object(logind, "/org/freedesktop/login1")) }
 	held, asleep := hold(), false
 	defer func() {
@@ -277,19 +277,19 @@ func followLogind(ctx context.Context, s Sleeper) {
 		}
 	}()
 	for {
-		var word *dbus.Signal
+		var signal *dbus.Signal
 		select {
 		case <-ctx.Done():
 			return
-		case word = <-words:
+		case signal = <-signals:
 		}
-		if word == nil {
+		if signal == nil {
 			return // the bus is gone
 		}
-		if len(word.Body) != 1 || word.Name != manager+".PrepareForSleep" {
+		if len(signal.Body) != 1 || signal.Name != manager+".PrepareForSleep" {
 			continue
 		}
-		if asleep = word.Body[0] == true; !asleep {
+		if asleep = signal.Body[0] == true; !asleep {
 			s.Wake()
 			held = hold()
 			continue

@@ -114,21 +114,21 @@ func (c *compositor) subscribe() error {
 	); err != nil {
 		return err
 	}
-	if err := c.until(asking, c.hear); err != nil {
+	if err := c.until(asking, c.handle); err != nil {
 		return err
 	}
 	return c.conn.SetDeadline(time.Time{})
 }
 
 func (c *compositor) listen() {
-	_ = c.until(0, c.hear) // whatever ended it, nothing more is known
+	_ = c.until(0, c.handle) // whatever ended it, nothing more is known
 	c.close()
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.gone = true
 }
 
-func (c *compositor) hear(of uint32, event uint16, _ []byte) {
+func (c *compositor) handle(of uint32, event uint16, _ []byte) {
 	if of != notice {
 		return
 	}
@@ -145,7 +145,7 @@ func (c *compositor) say(messages ...[]byte) error {
 }
 
 // until reads events until one of an object comes.
-func (c *compositor) until(end uint32, hear func(of uint32, event uint16, body []byte)) error {
+func (c *compositor) until(end uint32, handle func(of uint32, event uint16, body []byte)) error {
 	for {
 		of, event, body, err := readEvent(c.conn)
 		switch {
@@ -156,7 +156,7 @@ func (c *compositor) until(end uint32, hear func(of uint32, event uint16, body [
 		case of == end:
 			return nil
 		}
-		hear(of, event, body)
+		handle(of, event, body)
 	}
 }
 

@@ -138,7 +138,7 @@ func FuzzReadEvent(f *testing.F) {
 			if name, known := global(body); known && len(name) > len(body)-8 {
 				t.Errorf("%q is longer than what was said", name)
 			}
-			c.hear(of, event, body)
+			c.handle(of, event, body)
 		}
 	})
 }

@@ -132,10 +132,10 @@ func (p *Power) curve() (c carbon.Curve, trouble string) {
 	if err == nil {
 		return c, "Its source says nothing of now."
 	}
-	return c, fmt.Sprintf("Its source, %s, is not heard: %v.", p.wish.source, err)
+	return c, fmt.Sprintf("Its source, %s, cannot be read: %v.", p.wish.source, err)
 }
 
-// Intensity is what a kilowatt-hour costs now, in grams of CO2e, and who says so. Where no source is heard it is the
+// Intensity is what a kilowatt-hour costs now, in grams of CO2e, and who says so. Where no source answers it is the
 // yearly average of the country. Nobody: the owner names no region.
 func (p *Power) Intensity(now time.Time) (grams int, from string) {
 	p.mu.Lock()

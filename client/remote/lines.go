@@ -33,8 +33,8 @@ type line struct {
 
 var started = time.Now() // a time to count from that no setting of the clock moves
 
-// heard is when something came from an address; zero if that is not known.
-func (l *lines) heard(a protocol.Address) time.Time {
+// lastContact is when something came from an address; zero if that is not known.
+func (l *lines) lastContact(a protocol.Address) time.Time {
 	if last := l.client(a).last.Load(); last != 0 {
 		return started.Add(time.Duration(last))
 	}
@@ -139,7 +139,7 @@ func (r *Remote) monitor(ctx context.Context, at protocol.Address) (_ context.Co
 	ctx, cancel := context.WithCancelCause(ctx)
 	go func() {
 		for next := silentAfter; sleep(ctx, next); next = min(2*next, longestSilence) {
-			if heard := r.lines.heard(at); !heard.IsZero() && time.Since(heard) < next {
+			if last := r.lines.lastContact(at); !last.IsZero() && time.Since(last) < next {
 				next = silentAfter / 2
 				continue
 			}
@@ -166,13 +166,13 @@ func (r *Remote) silent(ctx context.Context, at protocol.Address) bool {
 	for _, o := range others {
 		go func() { other <- r.statusAt(ctx, o) == http.StatusOK }()
 	}
-	for heard := false; !heard; {
+	for answered := false; !answered; {
 		select {
 		case answers := <-own:
 			if answers {
 				return false
 			}
-		case heard = <-other:
+		case answered = <-other:
 		case <-ctx.Done(): // at the latest when nobody answered in time
 			return false
 		}

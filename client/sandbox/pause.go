@@ -200,10 +200,10 @@ func (p *program) restoreMemory(r *dump.Reader) error {
 // Hold stops a program and lets it go on, as often as its owner likes. Its limit on time stands still meanwhile, and it
 // keeps its memory. The zero value holds nothing. It belongs to one run at a time.
 type Hold struct {
-	mu    sync.Mutex
-	held  bool             // its owner wants it to stand still
-	rests bool             // it does for a moment
-	apply func(still bool) // nil while nothing runs
+	mu        sync.Mutex
+	held      bool             // its owner wants it to stand still
+	throttled bool             // it does for a moment
+	apply     func(still bool) // nil while nothing runs
 }
 
 // Pause stops the program, or one that has yet to begin.
@@ -212,8 +212,8 @@ func (h *Hold) Pause() { h.set(&h.held, true) }
 // Resume lets it go on.
 func (h *Hold) Resume() { h.set(&h.held, false) }
 
-// Rest stops the program for a moment, or ends that, so that it takes only a part of a processor's time.
-func (h *Hold) Rest(still bool) { h.set(&h.rests, still) }
+// Throttle stops the program for a moment, or ends that, so that it takes only a part of a processor's time.
+func (h *Hold) Throttle(still bool) { h.set(&h.throttled, still) }
 
 // Paused reports whether its owner wants the program to stand still, for longer than a moment.
 func (h *Hold) Paused() bool {
@@ -229,15 +229,15 @@ func (h *Hold) Held() bool {
 	}
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	return h.held || h.rests
+	return h.held || h.throttled
 }
 
 func (h *Hold) set(which *bool, to bool) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	before := h.held || h.rests
+	before := h.held || h.throttled
 	*which = to
-	if still := h.held || h.rests; still != before && h.apply != nil {
+	if still := h.held || h.throttled; still != before && h.apply != nil {
 		h.apply(still)
 	}
 }
@@ -258,7 +258,7 @@ func (h *Hold) over(p *process, w *wall) (release func()) {
 			p.halt(false)
 		}
 	}
-	if h.held || h.rests {
+	if h.held || h.throttled {
 		h.apply(true)
 	}
 	return func() {

@@ -241,7 +241,7 @@ func vectorHint(code wasm.Survey) string {
 		code.FloatLoops)
 }
 
-// fewFloatLoops is how many such loops are not worth a word: libraries have some that programs never run.
+// fewFloatLoops is how many such loops are not worth a remark: libraries have some that programs never run.
 const fewFloatLoops = 2
 
 type projectCommand struct {

@@ -242,7 +242,7 @@ func engineList(samples []*trial.Sample) (names []string) {
 	return names
 }
 
-// When a trial is worth a word.
+// When a trial is worth a remark.
 const (
 	longRun   = 20 * time.Second // of one program: perhaps it never ends
 	wordEvery = 30 * time.Second // where no line moves

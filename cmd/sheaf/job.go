@@ -87,7 +87,7 @@ func (c *jobShowCommand) Run(a *app) error {
 		}{j, kinds})
 		return nil
 	}
-	spec, _ := s.spec(a.Context, j.Job) // a word beside the rest, and no reason to fail
+	spec, _ := s.spec(a.Context, j.Job) // an extra, and no reason to fail
 	showJob(a, j, spec)
 	showTaskErrors(a, j, kinds, s.servers)
 	return nil

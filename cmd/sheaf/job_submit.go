@@ -63,7 +63,7 @@ func (c *jobSubmitCommand) Run(a *app) error {
 	return nil
 }
 
-// tellGuest says what it means to be a guest, where others have work: else guests have all there is. It is a word
+// tellGuest says what it means to be a guest, where others have work: else guests have all there is. It is a remark
 // beside the submission, and no reason to fail.
 func (s *session) tellGuest(a *app, id task.JobID) {
 	j, err := s.job(a.Context, id)

@@ -196,7 +196,7 @@ type snapshot struct {
 // raft drop the log it stands for.
 func (s *snapshot) Persist(sink raft.SnapshotSink) error {
 	began, counted := time.Now(), &countingSink{SnapshotSink: sink}
-	w := bufio.NewWriterSize(counted, sinkSlice/4) // the sink rests between slices
+	w := bufio.NewWriterSize(counted, sinkSlice/4) // the sink pauses between slices
 	_, err := s.frozen.Write(w)
 	if err == nil {
 		err = w.Flush()

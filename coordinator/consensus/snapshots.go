@@ -211,7 +211,7 @@ func (s *snapshots) reap() error {
 }
 
 // Writing a snapshot takes a processor for as long as exchanges that people wait for, and nobody waits for it: after so
-// many bytes it rests for so long.
+// many bytes it pauses for so long.
 const (
 	sinkSlice = 256 << 10
 	sinkRest  = 4 * time.Millisecond

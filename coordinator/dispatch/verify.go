@@ -5,6 +5,7 @@ import (
 	"fmt"
 
 	"github.com/sheafgrid/sheaf/coordinator/state"
+	"github.com/sheafgrid/sheaf/internal/quantity"
 	"github.com/sheafgrid/sheaf/protocol"
 	"github.com/sheafgrid/sheaf/storage"
 	"github.com/sheafgrid/sheaf/task"
@@ -40,7 +41,7 @@ func (d *Dispatcher) verify(ctx context.Context, c *contact) error {
 		} else if !r.Failure.Valid() {
 			entry = state.Report{Attempt: r.Attempt, Failure: protocol.FailureEngine}
 		} else {
-			d.log.Info("an attempt brought no result", "host", c.request.Key, "attempt", r.Attempt, "failure", r.Failure.String(), "note", clip(r.Note))
+			d.log.Info("an attempt brought no result", "host", c.request.Key, "attempt", r.Attempt, "failure", r.Failure.String(), "note", quantity.Clip(r.Note, protocol.MaxNote))
 		}
 		c.reports = append(c.reports, entry)
 	}
@@ -51,13 +52,6 @@ func (d *Dispatcher) verify(ctx context.Context, c *contact) error {
 // results are of no use: the log stays as short as it was, and is read by nodes that know no nonces yet.
 func (r *returned) byLot() bool {
 	return r.known && r.task.spec.CheckOf(r.task.level).Bound > 0
-}
-
-func clip(s string) string {
-	if len(s) > protocol.MaxNote {
-		return s[:protocol.MaxNote]
-	}
-	return s
 }
 
 // mostBeyond is by how much the work of a program can pass its limit, where that ends it: one call may count four for

@@ -231,7 +231,7 @@ func (o *Overlay) left(j *job) uint64 {
 	return min(tasks*(each+each/4), math.MaxUint64>>20)
 }
 
-// rests reports whether a job waits for cleaner power than some. What was begun to the last task is finished at once.
+// waitsForPower reports whether a job waits for cleaner power than some. What was begun to the last task is finished at once.
 func (j *job) waitsForPower(grams int32) bool {
 	return j.limit < grams && j.Due != 0 && j.next() < j.Count && (j.Results > 0 || j.Open+j.picked.pending >= samples)
 }

@@ -157,7 +157,7 @@ func (c *Exchange) apply(s *State) Answer {
 		return refusal(protocol.Refuse(protocol.CodeUnknownKey, "host %s is not enrolled", c.Request.Key))
 	}
 	h := s.Registry.hosts.Edit(id)
-	s.Registry.hear(h)
+	s.Registry.markSeen(h)
 	if c.Facts != nil {
 		s.Registry.setFacts(h, c.Facts)
 		h.Network, h.Grams = c.Network, c.Grams

@@ -15,7 +15,7 @@ type holding [3]uint64
 
 // The kinds of what is held.
 const (
-	heldHosts = iota // that were heard of on the present day
+	heldHosts = iota // that were seen on the present day
 	heldCredit
 	heldDecisions
 )
@@ -79,7 +79,7 @@ func (x *holdings) move(h *Host, to task.Region, today task.Millis) {
 	}
 }
 
-// newDay forgets who was heard of.
+// newDay forgets who was seen.
 func (x *holdings) newDay() {
 	for i := range x.accounts {
 		x.accounts[i][heldHosts] = 0
@@ -92,8 +92,8 @@ func (x *holdings) newDay() {
 // today is when the present day began.
 func (s *Shares) today() task.Millis { return task.Millis(s.cluster.Day.Number) * charter.Day }
 
-// hear notes that a host was heard of.
-func (s *Registry) hear(h *Host) {
+// markSeen notes that a host was seen.
+func (s *Registry) markSeen(h *Host) {
 	if h.Seen < s.shares.today() {
 		s.shares.holdings.add(h, heldHosts, 1)
 	}

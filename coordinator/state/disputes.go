@@ -15,8 +15,8 @@ func (s *Trust) dispute(stage task.StageID, i uint64) {
 		s.refer(stage, i)
 		return
 	}
-	if word := s.refereeResult(stage, i); word != 0 {
-		s.settleTask(stage, i, word)
+	if ruling := s.refereeResult(stage, i); ruling != 0 {
+		s.settleTask(stage, i, ruling)
 		return
 	}
 	leader, lead, votes := s.leader(stage, i)
@@ -192,13 +192,13 @@ func (s *Trust) isReferees(a *Attempt) bool {
 
 // refereeResult is the slot of the referee's result at a task: of the one that was enrolled first, where several have
 // spoken. 0: none has.
-func (s *Trust) refereeResult(stage task.StageID, i uint64) (word uint32) {
+func (s *Trust) refereeResult(stage task.StageID, i uint64) (ruling uint32) {
 	for slot, a := range s.work.attemptsAt(stage, i) {
-		if s.isReferees(a) && (word == 0 || a.Host < s.work.attempts.At(word).Host) {
-			word = slot
+		if s.isReferees(a) && (ruling == 0 || a.Host < s.work.attempts.At(ruling).Host) {
+			ruling = slot
 		}
 	}
-	return word
+	return ruling
 }
 
 // refereed reports whether a stage has a referee that can be waited for: one with a kind of processor, or, where that
@@ -237,13 +237,13 @@ func (s *Trust) mayRefer(stage task.StageID, i uint64, processor string) bool {
 // nextReferee says which referee a task waits for next: any ("") as long as none has spoken. Then, for each host that
 // found something else on another kind of processor, one with the same, to tell whether it is the host that errs.
 func (s *Trust) nextReferee(stage task.StageID, i uint64) (processor string, more bool) {
-	word := s.refereeResult(stage, i)
-	if word == 0 {
+	ruling := s.refereeResult(stage, i)
+	if ruling == 0 {
 		return "", s.mayRefer(stage, i, "")
 	}
-	truth, spread := s.work.attempts.At(word), s.work.SpreadOf(stage)
+	truth, spread := s.work.attempts.At(ruling), s.work.SpreadOf(stage)
 	for slot, a := range s.work.attemptsAt(stage, i) {
-		if p := s.registry.processor(a.Host); s.inForce(slot, a) && p != s.registry.processor(truth.Host) && !s.vote(slot).Agrees(s.vote(word), spread) &&
+		if p := s.registry.processor(a.Host); s.inForce(slot, a) && p != s.registry.processor(truth.Host) && !s.vote(slot).Agrees(s.vote(ruling), spread) &&
 			!s.refereedOn(stage, i, p) && s.mayRefer(stage, i, p) {
 			return p, true
 		}
@@ -267,7 +267,7 @@ func (s *Trust) awaitsReferee(stage task.StageID, i uint64, host task.HostID) bo
 	return more && s.settles(host, s.work.stages.At(stage).Job) && (processor == "" || processor == s.registry.processor(host))
 }
 
-// refer makes a task wait for a referee's word.
+// refer makes a task wait for a referee's ruling.
 func (s *Trust) refer(stage task.StageID, i uint64) {
 	s.reopen(stage, i)
 	t := s.work.tasks[stage].tasks.Edit(i)
@@ -309,7 +309,7 @@ func (s *Trust) refuted(slot uint32, a *Attempt) bool {
 	return a.State == AttemptVoid && s.votes.Of(slot).Refuted && t.State == TaskAccepted && !s.vote(slot).Agrees(s.vote(t.Accepted), s.work.SpreadOf(a.Stage))
 }
 
-// refute takes a referee's word that results of others at the task are wrong. Their hosts are found out. What is right
+// refute takes a referee's ruling that results of others at the task are wrong. Their hosts are found out. What is right
 // it does not say: the others' votes go on.
 func (s *Trust) refute(slot uint32, wrong []task.AttemptID) protocol.Ack {
 	a := s.work.attempts.At(slot)

@@ -32,7 +32,7 @@ type Examine struct {
 	Index task.Digest  `msgpack:"x"` // of the pages with its tasks (task.EncodeExams)
 }
 
-// Conclude says what an examination has come to. Without a word it is given up: its results are examined again, but for
+// Conclude says what an examination has come to. Without verdicts it is given up: its results are examined again, but for
 // released ones whose examination was cancelled.
 type Conclude struct {
 	Job    task.JobNumber `msgpack:"j"`           // the examination
@@ -105,7 +105,7 @@ func (s *Trust) beginExam(stage task.StageID, program task.VersionID, exams []Ex
 	s.examined = slices.Insert(s.examined, k, number)
 }
 
-// apply takes the word of an examination.
+// apply takes the verdicts of an examination.
 func (c *Conclude) apply(s *State) (_ Answer) {
 	if !s.Work.jobs.Names(c.Job) || s.Work.jobs.At(c.Job).Of == 0 {
 		return
@@ -172,7 +172,7 @@ func (s *Trust) takeProofs(stage task.StageID, exams []Exam, right []byte) {
 	}
 }
 
-// mostUnsaid is how many examinations of a job in a row may bring no word at all: its program does not come to an end,
+// mostUnsaid is how many examinations of a job in a row may bring no verdict at all: its program does not come to an end,
 // or somebody keeps it from that.
 const mostUnsaid = 5
 
@@ -201,7 +201,7 @@ func (s *Trust) refuse(slot uint32, t *Task) {
 }
 
 // examinee reports whether a task of an examination checks a result of the account's. It may not say what is right of
-// it, unless too few others are there, or too few are left (StopWaiting): then nobody's word counts without somebody
+// it, unless too few others are there, or too few are left (StopWaiting): then no verdict counts without somebody
 // else's.
 func (s *Trust) examinee(stage task.StageID, i uint64, account task.AccountID) bool {
 	j := s.work.jobs.At(s.work.stages.At(stage).Job)
@@ -334,7 +334,7 @@ func (s *Trust) hold(stage task.StageID, i uint64) {
 	s.work.noteTask(stage, i, t)
 }
 
-// sorted takes the word of an examination on which results are equal, and goes on with their tasks.
+// sorted takes the verdicts of an examination on which results are equal, and goes on with their tasks.
 func (s *Trust) sorted(stage task.StageID, pairs []Exam, equal []byte) {
 	for k := 0; k < len(pairs); {
 		result, first, said := pairs[k], pairs[k].Attempt, true

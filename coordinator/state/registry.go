@@ -88,7 +88,7 @@ func (c *Enrol) apply(s *State) Answer {
 			return refusal(protocol.Refuse(protocol.CodeConflict, "this host is enrolled already, and a referee is one from the beginning, and for one project; use a new data folder for this one"))
 		}
 		h.Name = c.HostName
-		s.Registry.hear(h)
+		s.Registry.markSeen(h)
 		if c.HostName == "" && c.AccountName == "" {
 			h.Name = fmt.Sprintf("host-%x", h.Key[:4])
 			a := s.Registry.accounts.Edit(h.Account)

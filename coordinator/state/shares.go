@@ -71,9 +71,9 @@ func (s *Shares) use(a *Attempt, j *Job) {
 	class, d := s.ClassOf(j.Project), &s.cluster.Day
 	d.Results++
 	d.Used[class] += used
-	lent := task.Millis(s.cluster.Policy.Lent) * 60_000
+	reclaim := task.Millis(s.cluster.Policy.Lent) * 60_000
 	for c, since := range s.cluster.Asking {
-		if since != 0 && s.cluster.Now-since >= lent { // before, others may still have what it left
+		if since != 0 && s.cluster.Now-since >= reclaim { // before, others may still have what it left
 			d.While[c] += used
 			if charter.Class(c) == class {
 				d.Got[c] += used

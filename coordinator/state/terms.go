@@ -212,7 +212,7 @@ func (s *Shares) ClassFor(project string, account task.AccountID) charter.Class 
 // A job may say how much time it has. While it lasts the job may wait for cleaner power, and what it waits is nobody's
 // debt: no floor is owed to its class, and no wait is counted.
 
-// Due is when a job is to be done by its own word; 0: it has no slack.
+// Due is when a job is to be done, by its slack; 0: it has no slack.
 func (s *Shares) Due(n task.JobNumber) task.Millis {
 	if slack := s.work.specs[n].Slack; slack > 0 {
 		return s.work.jobs.At(n).Submitted + slack

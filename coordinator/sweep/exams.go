@@ -172,7 +172,7 @@ type ended struct {
 	exams []state.Exam
 }
 
-// conclude takes the word of examinations that have ended.
+// conclude takes the verdicts of examinations that have ended.
 func (s *Sweeper) conclude(ctx context.Context) (bool, error) {
 	var all []ended
 	now := s.node.Now()

@@ -183,7 +183,7 @@ const (
 	ShrinkAtMost = time.Second
 )
 
-// Shrink gives back the room of a file that has no name and no reader any more, in steps of ShrinkStep bytes with rests
+// Shrink gives back the room of a file that has no name and no reader any more, in steps of ShrinkStep bytes with pauses
 // for others, until the given time at the latest. Closing the file gives back what is left.
 func Shrink(f interface{ Truncate(size int64) error }, size int64, until time.Time) {
 	for left := size - ShrinkStep; left > 0 && time.Now().Before(until); left -= ShrinkStep {

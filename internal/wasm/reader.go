@@ -8,6 +8,8 @@ import (
 	"strconv"
 	"unicode"
 	"unicode/utf8"
+
+	"github.com/sheafgrid/sheaf/internal/quantity"
 )
 
 // reader takes bytes from at up to end. After the first error everything reads as zero, so callers check err once, at
@@ -264,9 +266,7 @@ func tooLarge(format string, args ...any) error {
 
 // clip keeps an error short and readable whatever a module's author named things.
 func clip(s string) string {
-	if len(s) > 80 {
-		s = s[:77] + "..."
-	}
+	s = quantity.Clip(s, 80)
 	for _, c := range s {
 		if !unicode.IsPrint(c) || c == unicode.ReplacementChar {
 			return strconv.QuoteToASCII(s)

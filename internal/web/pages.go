@@ -252,9 +252,9 @@ func broken(days []protocol.AnnouncedDay) string {
 	return fmt.Sprintf("%d of %d times, a class that had work got less than its guaranteed share of a day.", n, due)
 }
 
-// lent is how long a class's work must wait before what others have counts against its floor, in minutes
+// reclaimText is how long a class's work must wait before what others have counts against its floor, in minutes
 // (charter.Policy), in words.
-func lent(minutes uint16) string {
+func reclaimText(minutes uint16) string {
 	if minutes == 60 {
 		return "an hour"
 	}

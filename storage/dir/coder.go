@@ -22,7 +22,7 @@ type packer struct {
 // packers lends packers, never more than it was made with, and first the one that came back last: the others stay small
 // as long as one is enough.
 type packers struct {
-	free chan struct{} // one for each that is not lent
+	free chan struct{} // one for each that is not in use
 	mu   sync.Mutex
 	back []*packer
 }

@@ -225,7 +225,7 @@ func (s *System) fdPrestatDirName(c call, d *descriptor) error {
 // fdSync(fd), for data alone too: nothing here is ever behind.
 func (s *System) fdSync(call, *descriptor) error { return nil }
 
-// fdAdvise(fd, offset u64, n u64, advice): heard, and not needed.
+// fdAdvise(fd, offset u64, n u64, advice): accepted, and not needed.
 func (s *System) fdAdvise(c call, _ *descriptor) error {
 	if c.u32(3) > 5 {
 		return errInvalid

@@ -170,7 +170,7 @@ func (s *System) checkpointed(call) error {
 	return stop(0)
 }
 
-// progress(done f64): what is no part of 1 is not heard.
+// progress(done f64): what is no part of 1 is ignored.
 func (s *System) progress(c call) error {
 	if done := math.Float64frombits(c.u64(0)); done >= 0 && done <= 1 && s.onProgress != nil {
 		s.onProgress(done)

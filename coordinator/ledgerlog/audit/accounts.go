@@ -201,9 +201,9 @@ func (a *Audit) floor(d *protocol.AnnouncedDay, c *protocol.ClassShare) {
 	}
 	floor := min(c.Floor, a.rules.lowest(c.Class, task.Millis(d.Day)*charter.Day))
 	due := share(c.While, uint64(floor), 1000)
-	lent := share(share(d.Used, uint64(floor), 1000), uint64(p.Lent), 24*60)
+	reclaim := share(share(d.Used, uint64(floor), 1000), uint64(p.Lent), 24*60)
 	missing := due - min(due, c.Got)
-	for _, allowed := range []uint64{due / 100, lent, longTask} {
+	for _, allowed := range []uint64{due / 100, reclaim, longTask} {
 		missing -= min(missing, allowed)
 	}
 	if missing > 0 {

@@ -99,7 +99,7 @@ func (f *Feed) ask(ctx context.Context) error {
 	return err
 }
 
-// Curve is what is known. It may be stale, and then says nothing. err is why the source was not heard last.
+// Curve is what is known. It may be stale, and then says nothing. err is why the source did not answer last.
 func (f *Feed) Curve() (c carbon.Curve, err error) {
 	f.mu.Lock()
 	defer f.mu.Unlock()

@@ -12,20 +12,20 @@ import (
 // in thousandths, with the memory that comes with them (Scenario.weight), and what was
 // computed in thousandths of a core's millisecond.
 type meter struct {
-	now     task.Millis
-	from    task.Millis            // the time before, as of which nothing has changed
-	levels  []int                  // sizes of tasks' memory, in MiB, ascending
-	idle    []int64                // cores that have nothing to do, by how many of the levels fit their machines
-	waiting []int64                // tasks that nobody has had, by level
-	lasting []int64                // such of them as may run for too long to use what a class leaves
-	running int64                  // cores that compute
-	cores   [charter.Classes]int64 // the same, by class
-	speed   [charter.Classes]int64
-	heard   task.Millis            // when all hosts with idle cores have asked since there is work again
-	waits   [charter.Classes]int64 // tasks that nobody has had
-	long    [charter.Classes]int64 // such of them as may run for too long
-	policy  *charter.Policy
-	back    [charter.Classes]back
+	now      task.Millis
+	from     task.Millis            // the time before, as of which nothing has changed
+	levels   []int                  // sizes of tasks' memory, in MiB, ascending
+	idle     []int64                // cores that have nothing to do, by how many of the levels fit their machines
+	waiting  []int64                // tasks that nobody has had, by level
+	lasting  []int64                // such of them as may run for too long to use what a class leaves
+	running  int64                  // cores that compute
+	cores    [charter.Classes]int64 // the same, by class
+	speed    [charter.Classes]int64
+	allAsked task.Millis            // when all hosts with idle cores have asked since there is work again
+	waits    [charter.Classes]int64 // tasks that nobody has had
+	long     [charter.Classes]int64 // such of them as may run for too long
+	policy   *charter.Policy
+	back     [charter.Classes]back
 
 	regions []Region
 	watts   []float64 // that cores take which compute, by region
@@ -64,7 +64,7 @@ func (m *meter) fitting(memory int) int {
 // wait notes that tasks wait, or do not any more.
 func (m *meter) wait(class charter.Class, level int, lasting bool, tasks int64) {
 	if m.waits == [charter.Classes]int64{} {
-		m.heard = m.now + firstPause
+		m.allAsked = m.now + firstPause
 	}
 	m.waiting[level] += tasks
 	m.waits[class] += tasks
@@ -106,7 +106,7 @@ func (m *meter) advance(now task.Millis) {
 			s.kept += m.speed[c] * passed
 		}
 	}
-	if some && m.from >= m.heard {
+	if some && m.from >= m.allAsked {
 		m.worked += m.running * passed
 		needless := m.needless()
 		m.idled += needless * passed

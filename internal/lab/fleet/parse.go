@@ -97,9 +97,9 @@ func (r *reader) policy(k map[string]*yaml.Node, p *charter.Policy) {
 			*c.to = uint16(math.Round(part * 1000))
 		}
 	}
-	lent := int(p.Lent)
-	r.Whole("lent_minutes", k["lent_minutes"], &lent, 1, 24*60)
-	p.Lent = uint16(lent)
+	reclaim := int(p.Lent)
+	r.Whole("lent_minutes", k["lent_minutes"], &reclaim, 1, 24*60)
+	p.Lent = uint16(reclaim)
 	if err := p.Check(); err != nil {
 		r.Fail(k["floors"], "%v", err)
 	}

@@ -96,7 +96,7 @@ func (h *host) exchange(ctx context.Context, diligent bool) error {
 		return nil
 	}
 	h.run.checkTime(r.Exchange.Time)
-	h.hear(call, said, r.Exchange)
+	h.receive(call, said, r.Exchange)
 	same := func(again *protocol.Reply) bool { return sameExchange(r, again) }
 	compare(same)
 	if len(r.Exchange.Acks)+len(r.Exchange.Attempts) > 0 && h.rnd.IntN(5) == 0 {
@@ -155,8 +155,8 @@ func report(a held) protocol.Report {
 	}
 }
 
-// hear takes the answer, and records what it says of each job.
-func (h *host) hear(call int64, said []saying, r *protocol.ExchangeReply) {
+// receive takes the answer, and records what it says of each job.
+func (h *host) receive(call int64, said []saying, r *protocol.ExchangeReply) {
 	about := map[*job]*parts{}
 	var order []*job
 	of := func(j *job) *parts {
