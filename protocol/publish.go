@@ -68,9 +68,11 @@ func DecodeSpec(b []byte) (*task.JobSpec, error) {
 func Counted(s *task.JobSpec) charter.Job {
 	c := charter.Job{Memory: s.Limits.Memory}
 	tasks := max(1, s.Count(0))
+	for _, in := range s.AllInputs() {
+		c.Inputs += uint64(in.Size)
+	}
 	for _, in := range s.Inputs {
 		size := uint64(in.Size)
-		c.Inputs += size
 		if !in.Pieces.IsZero() {
 			size /= tasks
 		}
@@ -78,7 +80,7 @@ func Counted(s *task.JobSpec) charter.Job {
 	}
 	if s.Split.Kind == task.SplitLines {
 		c.Inputs += uint64(s.Split.Lines.Size)
-		c.Reads += uint64(s.Split.Lines.Size) / tasks
+		c.Reads += uint64(s.Split.Lines.Size) / max(1, s.Split.Lines.Tasks)
 	}
 	return c
 }

@@ -52,6 +52,7 @@ type JobFile struct {
 	Collect task.Collect
 	Regions *task.Regions // where its tasks may run; nil: anywhere
 	Slack   task.Millis   // time that the job has, in which cleaner hours may be waited for; 0: none
+	Reuse   bool          // results of equal tasks of earlier jobs are taken over
 
 	lines  map[string]int
 	doubts []yamlfile.Mistake // what its author may have meant otherwise
@@ -69,6 +70,7 @@ type SplitFile struct {
 	Range task.Range
 	Grid  []task.Axis
 	Lines LinesFile
+	Table *TableFile
 }
 
 // LinesFile is a file of which every task gets PerTask lines, at /in/Path, behind the first Header lines.
@@ -130,7 +132,12 @@ func Load(path string) (*JobFile, error) {
 	if err != nil {
 		return nil, fmt.Errorf("%w: %w", ErrJobFile, err)
 	}
-	file, mistakes := parseJobFile(b, path, filepath.Dir(absolute))
+	return Parse(b, path, filepath.Dir(absolute))
+}
+
+// Parse is Load for the text of a job file. Messages call it path; its own paths begin at the absolute folder dir.
+func Parse(text []byte, path, dir string) (*JobFile, error) {
+	file, mistakes := parseJobFile(text, path, dir)
 	return file.unless(append(mistakes, file.missing()...))
 }
 
@@ -180,7 +187,7 @@ const exampleJob = `  project: my-project
 
 func (f *JobFile) read(r *yamlReader, n *yaml.Node) {
 	k := r.keys("", n, "\n"+exampleJob, "name", "project", "app", "program", "args", "inputs", "split", "check", "compare", "limits",
-		"seed", "reduce", "collect", "regions", "slack")
+		"seed", "reduce", "collect", "regions", "slack", "reuse")
 	f.Name = r.Name("name", k["name"], "digits")
 	if k["name"] == nil {
 		f.Name = nameOf(f.Path, f.Dir)
@@ -204,7 +211,7 @@ func (f *JobFile) read(r *yamlReader, n *yaml.Node) {
 	}
 	f.Args = r.Texts("args", k["args"], `["{index}", "--fast"]`)
 	f.Inputs = r.inputs(k["inputs"])
-	f.Split = r.split(k["split"])
+	f.Split = r.split(k["split"], f)
 	f.Limits = r.limits("limits", k["limits"], defaultLimits())
 	r.check(k["check"], f)
 	f.Compare = r.compare(k["compare"], f)
@@ -215,6 +222,7 @@ func (f *JobFile) read(r *yamlReader, n *yaml.Node) {
 	f.Collect = r.collect(k["collect"])
 	f.Regions = r.regions(k["regions"])
 	f.Slack = r.duration("slack", k["slack"], 0)
+	r.Flag("reuse", k["reuse"], &f.Reuse)
 }
 
 // noJobFile says what a job file is to somebody who gave another file: most often the data of a job.
@@ -274,8 +282,10 @@ func (r *yamlReader) collect(n *yaml.Node) task.Collect {
 	case n == nil || yamlfile.Is(n, string(task.CollectFiles)):
 	case yamlfile.Is(n, string(task.CollectConcat)):
 		return task.CollectConcat
+	case yamlfile.Is(n, string(task.CollectTable)):
+		return task.CollectTable
 	default:
-		r.Wrong("collect", n, "files (a folder for each task) or concat (all standard outputs in one file)")
+		r.Wrong("collect", n, "files (a folder for each task), concat (all standard outputs in one file) or table (parameters beside results)")
 	}
 	return task.CollectFiles
 }

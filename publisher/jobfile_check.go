@@ -22,6 +22,9 @@ import (
 // validate checks the whole job by the coordinators' rules before any file is read: nobody should wait for a terabyte
 // to be hashed to hear of a misspelt argument. Lines with known mistakes are not looked at again.
 func (f *JobFile) validate(known []Mistake) (more []Mistake) {
+	if f.Split.Kind == task.SplitTable && f.Split.Table == nil {
+		return nil // it could not be read, so no placeholder is known
+	}
 	spec := f.spec()
 	stand := task.EmptyDigest // for every digest and size that only the files can tell
 	spec.Program, spec.Meter = stand, 1
@@ -79,10 +82,7 @@ func (f *JobFile) missing() (m []Mistake) {
 func (f *JobFile) spec() task.JobSpec {
 	s := task.JobSpec{
 		Name: f.Name, Args: f.Args, Check: f.Check, Limits: f.Limits, Seed: f.Seed, Collect: f.Collect, Regions: f.Regions, Slack: f.Slack,
-		Split: task.Split{Kind: f.Split.Kind, Range: f.Split.Range, Grid: f.Split.Grid},
-	}
-	if f.Split.Kind == task.SplitLines {
-		s.Split.Lines = task.Lines{Path: f.Split.Lines.Path, PerTask: f.Split.Lines.PerTask}
+		Split: f.Split.split(), Reuse: f.Reuse,
 	}
 	if p := f.Proof; p != nil {
 		s.Prove = &task.Prove{Limits: p.Limits}

@@ -3,8 +3,8 @@ package publisher
 import (
 	"fmt"
 	"math"
+	"math/big"
 	"path"
-	"regexp"
 	"strings"
 
 	"go.yaml.in/yaml/v3"
@@ -29,71 +29,6 @@ const DefaultMemory = 256 << 20
 func defaultLimits() task.Limits {
 	const minute = task.Millis(60_000)
 	return task.Limits{Work: 1e12, Memory: DefaultMemory, Output: 16 << 20, Wall: 60 * minute, Deadline: 120 * minute}
-}
-
-const exampleSplit = "range: {from: 0, to: 1000000, step: 10000}"
-
-func (r *yamlReader) split(n *yaml.Node) SplitFile {
-	if n == nil {
-		r.Fail(nil, "it does not say how the job becomes tasks; add one of\n  split:\n    %s\n    %s\n    %s",
-			exampleSplit, "grid: {rate: [0.02, 0.05], seed: [1, 2, 3]}", "lines: {file: data.txt, per_task: 100}")
-		return SplitFile{}
-	}
-	k := r.keys("split", n, exampleSplit, "range", "grid", "lines")
-	if n.Kind != yaml.MappingNode {
-		return SplitFile{}
-	}
-	if len(k) != 1 {
-		r.Fail(n, "split: want exactly one of range, grid and lines, such as %s", exampleSplit)
-		return SplitFile{}
-	}
-	switch {
-	case k["range"] != nil:
-		return SplitFile{Kind: task.SplitRange, Range: r.integers(k["range"])}
-	case k["grid"] != nil:
-		return SplitFile{Kind: task.SplitGrid, Grid: r.grid(k["grid"])}
-	}
-	return SplitFile{Kind: task.SplitLines, Lines: r.lineFile(k["lines"])}
-}
-
-func (r *yamlReader) integers(n *yaml.Node) task.Range {
-	const example = "{from: 0, to: 1000000, step: 10000}"
-	k := r.keys("split.range", n, example, "from", "to", "step")
-	for _, must := range []string{"to", "step"} {
-		if n.Kind == yaml.MappingNode && k[must] == nil {
-			r.Fail(n, "split.range: %s is missing; want %s, where to is not part of the range", must, example)
-		}
-	}
-	return task.Range{
-		From: r.signed("split.range.from", k["from"], 0, "0"),
-		To:   r.signed("split.range.to", k["to"], 1, "1000000"),
-		Step: r.signed("split.range.step", k["step"], 1, "10000"),
-	}
-}
-
-func (r *yamlReader) grid(n *yaml.Node) []task.Axis {
-	var axes []task.Axis
-	for _, f := range r.Fields("split.grid", n, "a mapping, such as {rate: [0.02, 0.05], seed: [1, 2, 3]}") {
-		r.fractions("split.grid."+f.Name, f.Value)
-		axes = append(axes, task.Axis{Name: f.Name, Values: r.Texts("split.grid."+f.Name, f.Value, "[0.02, 0.05]")})
-	}
-	return axes
-}
-
-// decimalComma is a number in which many programs read no further than the comma.
-var decimalComma = regexp.MustCompile(`^-?[0-9]+,[0-9]+$`)
-
-// fractions tells of decimal commas in a grid. They stay: 16,32 may be two numbers for one task.
-func (r *yamlReader) fractions(path string, n *yaml.Node) {
-	if n.Kind != yaml.SequenceNode {
-		return
-	}
-	for _, v := range n.Content {
-		if v.Kind == yaml.ScalarNode && decimalComma.MatchString(v.Value) {
-			r.Doubt(v, "%s: programs get %s with its comma; write %s if it is a fraction", path, clip(v.Value), clip(strings.Replace(v.Value, ",", ".", 1)))
-			return // the others are alike
-		}
-	}
 }
 
 // check is how results are checked: by a number of hosts for every task, by a bound on wrong results, or by a program
@@ -305,4 +240,54 @@ func (f *JobFile) planCompare(p *Plan, second func(key, name, app string, limits
 	p.add(blob)
 	p.Versions = append(p.Versions, Version{App: c.App, Program: blob.Digest, Meter: built.Meter})
 	return nil
+}
+
+// yamlReader reads a job file. Values with mistakes are zero, or what holds where nothing is said.
+type yamlReader struct{ yamlfile.Reader }
+
+// keys are the values of a mapping of which all keys are known.
+func (r *yamlReader) keys(path string, n *yaml.Node, example string, known ...string) map[string]*yaml.Node {
+	if n != nil && n.Kind != yaml.MappingNode {
+		r.Wrong(path, n, "a mapping, such as "+example)
+		return nil
+	}
+	return r.Keys(path, n, known...)
+}
+
+func (r *yamlReader) signed(path string, n *yaml.Node, missing int64, example string) int64 {
+	if n == nil {
+		return missing
+	}
+	if v := r.Integer(path, n, big.NewInt(-1<<63), big.NewInt(1<<63-1), "a whole number, such as "+example); v != nil {
+		return v.Int64()
+	}
+	return 0
+}
+
+func (r *yamlReader) unsigned(path string, n *yaml.Node, missing, high uint64, example string) uint64 {
+	if n == nil {
+		return missing
+	}
+	if v := r.Integer(path, n, new(big.Int), new(big.Int).SetUint64(high), "a whole number, such as "+example); v != nil {
+		return v.Uint64()
+	}
+	return 0
+}
+
+// amount is a number with a unit, read by parse.
+func (r *yamlReader) amount(path string, n *yaml.Node, parse func(string) (uint64, error), missing uint64, want string) uint64 {
+	if n != nil {
+		if v, ok := r.Amount(path, n, parse, want); ok {
+			return v
+		}
+	}
+	return missing
+}
+
+func (r *yamlReader) duration(path string, n *yaml.Node, missing task.Millis) task.Millis {
+	parse := func(s string) (uint64, error) {
+		ms, err := ParseDuration(s)
+		return uint64(ms), err
+	}
+	return task.Millis(r.amount(path, n, parse, uint64(missing), "a time, such as 10m, 1h30m or 2d"))
 }

@@ -53,6 +53,7 @@ func (f *JobFile) PlanTelling(ctx context.Context, tell func(read, all int64)) (
 	if err := f.planPrograms(p); err != nil {
 		return nil, err
 	}
+	p.add(f.Split.blobs()...)
 	// What can be told at once comes before files are read, which may take an hour.
 	lines, err := f.openLines()
 	if err != nil {

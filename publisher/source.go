@@ -5,12 +5,8 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"math/big"
-
-	"go.yaml.in/yaml/v3"
 
 	"github.com/sheafgrid/sheaf/internal/quantity"
-	"github.com/sheafgrid/sheaf/internal/yamlfile"
 	"github.com/sheafgrid/sheaf/protocol"
 	"github.com/sheafgrid/sheaf/task"
 )
@@ -98,6 +94,10 @@ type SpecText struct {
 	Collect task.Collect `json:"collect,omitempty"`
 	Regions *RegionsText `json:"regions,omitempty"`
 	Slack   task.Millis  `json:"slack_ms,omitempty"`
+
+	Continues task.JobID `json:"continues,omitzero"`
+	Only      uint64     `json:"only,omitempty"` // how many points of the split are computed; 0: all
+	Reuse     bool       `json:"reuse,omitempty"`
 }
 
 // InputText is a task.Input.
@@ -114,6 +114,14 @@ type SplitText struct {
 	Range *RangeText     `json:"range,omitempty"`
 	Grid  []AxisText     `json:"grid,omitempty"`
 	Lines *LinesText     `json:"lines,omitempty"`
+	Table *TableText     `json:"table,omitempty"`
+}
+
+// TableText is a task.Table.
+type TableText struct {
+	Columns []string    `json:"columns"`
+	Rows    uint64      `json:"rows"`
+	Index   task.Digest `json:"index"`
 }
 
 // RangeText is a task.Range.
@@ -125,8 +133,9 @@ type RangeText struct {
 
 // AxisText is a task.Axis.
 type AxisText struct {
-	Name   string   `json:"name"`
-	Values []string `json:"values"`
+	Name   string     `json:"name"`
+	Values []string   `json:"values"`
+	Range  *RangeText `json:"range,omitempty"`
 }
 
 // LinesText is a task.Lines.
@@ -160,6 +169,9 @@ type ProveText struct {
 	Program task.Digest `json:"program"`
 	Meter   uint16      `json:"meter"`
 	Limits  LimitsText  `json:"limits"`
+	Inputs  []InputText `json:"inputs,omitempty"`
+	Args    []string    `json:"args,omitempty"`
+	Skip    uint8       `json:"skip,omitempty"`
 }
 
 // CompareText is a task.Compare.
@@ -168,6 +180,7 @@ type CompareText struct {
 	Meter   uint16      `json:"meter"`
 	Args    []string    `json:"args,omitempty"`
 	Limits  LimitsText  `json:"limits"`
+	Inputs  []InputText `json:"inputs,omitempty"`
 }
 
 // ReduceText is a task.Reduce.
@@ -177,6 +190,7 @@ type ReduceText struct {
 	Args    []string    `json:"args,omitempty"`
 	FanIn   uint32      `json:"fan_in"`
 	Limits  LimitsText  `json:"limits"`
+	Inputs  []InputText `json:"inputs,omitempty"`
 }
 
 // RegionsText is a task.Regions.
@@ -189,23 +203,28 @@ func newSpecText(s *task.JobSpec) SpecText {
 	t := SpecText{
 		Name: s.Name, Program: s.Program, Meter: s.Meter, Args: s.Args, Split: newSplitText(&s.Split),
 		Check: CheckText(s.Check), Limits: LimitsText(s.Limits), Seed: s.Seed, Collect: s.Collect, Slack: s.Slack,
-	}
-	for _, in := range s.Inputs {
-		t.Inputs = append(t.Inputs, InputText(in))
+		Inputs: inputTexts(s.Inputs), Continues: s.Continues, Only: s.Only.Count(), Reuse: s.Reuse,
 	}
 	if p := s.Prove; p != nil {
-		t.Prove = &ProveText{Program: p.Program, Meter: p.Meter, Limits: LimitsText(p.Limits)}
+		t.Prove = &ProveText{Program: p.Program, Meter: p.Meter, Limits: LimitsText(p.Limits), Inputs: inputTexts(p.Inputs), Args: p.Args, Skip: p.Skip}
 	}
 	if c := s.Compare; c != nil {
-		t.Compare = &CompareText{Program: c.Program, Meter: c.Meter, Args: c.Args, Limits: LimitsText(c.Limits)}
+		t.Compare = &CompareText{Program: c.Program, Meter: c.Meter, Args: c.Args, Limits: LimitsText(c.Limits), Inputs: inputTexts(c.Inputs)}
 	}
 	if r := s.Reduce; r != nil {
-		t.Reduce = &ReduceText{Program: r.Program, Meter: r.Meter, Args: r.Args, FanIn: r.FanIn, Limits: LimitsText(r.Limits)}
+		t.Reduce = &ReduceText{Program: r.Program, Meter: r.Meter, Args: r.Args, FanIn: r.FanIn, Limits: LimitsText(r.Limits), Inputs: inputTexts(r.Inputs)}
 	}
 	if s.Regions != nil {
 		t.Regions = (*RegionsText)(s.Regions)
 	}
 	return t
+}
+
+func inputTexts(inputs []task.Input) (texts []InputText) {
+	for _, in := range inputs {
+		texts = append(texts, InputText(in))
+	}
+	return texts
 }
 
 func newSplitText(s *task.Split) SplitText {
@@ -216,61 +235,16 @@ func newSplitText(s *task.Split) SplitText {
 		t.Range = &r
 	case task.SplitGrid:
 		for _, a := range s.Grid {
-			t.Grid = append(t.Grid, AxisText(a))
+			t.Grid = append(t.Grid, AxisText{a.Name, a.Values, (*RangeText)(a.Range)})
 		}
 	case task.SplitLines:
 		l := LinesText(s.Lines)
 		t.Lines = &l
-	}
-	return t
-}
-
-// yamlReader reads a job file. Values with mistakes are zero, or what holds where nothing is said.
-type yamlReader struct{ yamlfile.Reader }
-
-// keys are the values of a mapping of which all keys are known.
-func (r *yamlReader) keys(path string, n *yaml.Node, example string, known ...string) map[string]*yaml.Node {
-	if n != nil && n.Kind != yaml.MappingNode {
-		r.Wrong(path, n, "a mapping, such as "+example)
-		return nil
-	}
-	return r.Keys(path, n, known...)
-}
-
-func (r *yamlReader) signed(path string, n *yaml.Node, missing int64, example string) int64 {
-	if n == nil {
-		return missing
-	}
-	if v := r.Integer(path, n, big.NewInt(-1<<63), big.NewInt(1<<63-1), "a whole number, such as "+example); v != nil {
-		return v.Int64()
-	}
-	return 0
-}
-
-func (r *yamlReader) unsigned(path string, n *yaml.Node, missing, high uint64, example string) uint64 {
-	if n == nil {
-		return missing
-	}
-	if v := r.Integer(path, n, new(big.Int), new(big.Int).SetUint64(high), "a whole number, such as "+example); v != nil {
-		return v.Uint64()
-	}
-	return 0
-}
-
-// amount is a number with a unit, read by parse.
-func (r *yamlReader) amount(path string, n *yaml.Node, parse func(string) (uint64, error), missing uint64, want string) uint64 {
-	if n != nil {
-		if v, ok := r.Amount(path, n, parse, want); ok {
-			return v
+	case task.SplitTable:
+		t.Table = &TableText{Rows: s.Table.Rows, Index: s.Table.Index}
+		for _, c := range s.Table.Columns {
+			t.Table.Columns = append(t.Table.Columns, c.Name)
 		}
 	}
-	return missing
-}
-
-func (r *yamlReader) duration(path string, n *yaml.Node, missing task.Millis) task.Millis {
-	parse := func(s string) (uint64, error) {
-		ms, err := ParseDuration(s)
-		return uint64(ms), err
-	}
-	return task.Millis(r.amount(path, n, parse, uint64(missing), "a time, such as 10m, 1h30m or 2d"))
+	return t
 }

@@ -2,10 +2,12 @@ package task
 
 import (
 	"bytes"
+	"cmp"
 	"encoding/binary"
 	"fmt"
 	"slices"
 	"strings"
+	"unicode/utf8"
 )
 
 // An examination is a job of the cluster's own that checks another job's results: a program says whether each is right,
@@ -17,6 +19,11 @@ type Prove struct {
 	Program Digest `msgpack:"p"`
 	Meter   uint16 `msgpack:"m"`
 	Limits  Limits `msgpack:"l"`
+
+	// These let an interpreter run another script than the task's.
+	Inputs []Input  `msgpack:"i,omitempty" since:"2"` // each replaces the task's input of the same path, if there is one
+	Args   []string `msgpack:"a,omitempty" since:"2"` // before the task's arguments, without placeholders
+	Skip   uint8    `msgpack:"s,omitempty" since:"2"` // how many of the task's first arguments are left out
 }
 
 const (
@@ -45,8 +52,32 @@ func (p *Prove) validate(s *JobSpec) error {
 		return refuse("check.proof: the program finds what is to be checked in /in/%s, so no input can have that name", ProofDir)
 	case s.Check.Replicate != 1 || s.Check.Bound != 0:
 		return refuse("check.proof: each result is checked by itself, so a job has neither replicate nor a bound beside it")
+	case int(p.Skip) > len(s.Args) || strings.ContainsAny(strings.Join(p.Args, ""), "{}"):
+		return refuse("check.proof: it leaves out more arguments than tasks have, or its own have braces")
 	}
-	return p.Limits.validate("check.proof")
+	beside := append(s.Split.paths(), ProofDir)
+	for _, in := range s.Inputs {
+		if !p.replaces(in.Path) {
+			beside = append(beside, in.Path)
+		}
+	}
+	err := cmp.Or(validateInputs("check.proof.inputs", p.Inputs, beside...), p.Limits.validate("check.proof"))
+	if err == nil && len(p.Args) > 0 {
+		err = validateArgs("check.proof.args", slices.Concat(p.Args, s.Args[p.Skip:]), s.Split.placeholders())
+	}
+	return err
+}
+
+func (p *Prove) replaces(path string) bool {
+	return slices.ContainsFunc(p.Inputs, func(in Input) bool { return in.Path == path })
+}
+
+// Proof is the task that checks the outputs of a task of level 0.
+func (p *Prove) Proof(t *Task, outputs OutputList) Exam {
+	e := ExamOf(t, outputs)
+	e.Args = slices.Concat(p.Args, e.Args[p.Skip:])
+	e.Inputs = append(slices.DeleteFunc(e.Inputs, func(in InputRange) bool { return p.replaces(in.Path) }), whole(p.Inputs)...)
+	return e
 }
 
 // has reports whether tasks find an input of that name, or one in a folder of it.
@@ -55,6 +86,51 @@ func (s *JobSpec) has(name string) bool {
 		return strings.EqualFold(path, name) || folderOf(strings.ToLower(name), strings.ToLower(path))
 	}
 	return s.Split.Kind == SplitLines && is(s.Split.Lines.Path) || slices.ContainsFunc(s.Inputs, func(in Input) bool { return is(in.Path) })
+}
+
+// Compare is the program that says whether two results of a task are equal enough, where their bytes differ. It finds
+// one of them in the folder ProofDir under /in, the other in ReferenceDir, and ends with 0 where they are. Volunteers
+// run it (JobSpec.Examine): so it is a WebAssembly program, which says the same on every machine.
+type Compare struct {
+	Program Digest   `msgpack:"p"`
+	Meter   uint16   `msgpack:"m"`
+	Args    []string `msgpack:"a,omitempty"`
+	Limits  Limits   `msgpack:"l"`
+	Inputs  []Input  `msgpack:"i,omitempty" since:"2"` // found beside the two results
+}
+
+// ReferenceDir is the folder under /in with the result that came first, of two that are compared.
+const ReferenceDir = "reference"
+
+func (c *Compare) validate(s *JobSpec) error {
+	switch {
+	case c == nil:
+		return nil
+	case c.Program.IsZero():
+		return refuse("compare.program: none is named")
+	case PlatformOf(c.Meter).Native():
+		return refuse("compare.program: a native program may say something else on each machine, so it cannot compare results; build it for WebAssembly")
+	case s.Prove != nil:
+		return refuse("compare: there is nothing to compare, as check.proof has each result checked by itself")
+	case s.Check.Replicate == 1 && s.Check.Bound == 0:
+		return refuse("compare: there is nothing to compare, as replicate: 1 has each task computed once")
+	case len(c.Args) > MaxArgs || len(strings.Join(c.Args, "")) > MaxArgBytes || slices.ContainsFunc(c.Args, func(a string) bool { return !utf8.ValidString(a) || strings.ContainsRune(a, 0) }):
+		return refuse("compare.args: want at most %d arguments with %d bytes of text, without zero bytes", MaxArgs, MaxArgBytes)
+	}
+	return cmp.Or(validateInputs("compare.inputs", c.Inputs, ProofDir, ReferenceDir), c.Limits.validate("compare.limits"))
+}
+
+// Comparison is the task that compares two results.
+func (c *Compare) Comparison(result, reference OutputList) Exam {
+	return Exam{Args: c.Args, Inputs: slices.Concat(outputsIn(ProofDir, result), outputsIn(ReferenceDir, reference), whole(c.Inputs))}
+}
+
+// outputsIn are outputs as inputs that lie in a folder.
+func outputsIn(dir string, outputs OutputList) (in []InputRange) {
+	for _, f := range outputs {
+		in = append(in, InputRange{Path: dir + "/" + f.Name, Blob: f.Digest, Length: f.Size, Digest: f.Digest})
+	}
+	return in
 }
 
 // Exams is the split of an examination: its tasks are listed one by one.

@@ -15,7 +15,6 @@ import (
 	"iter"
 	"slices"
 	"strings"
-	"unicode/utf8"
 
 	"github.com/sheafgrid/sheaf/internal/quantity"
 )
@@ -66,6 +65,10 @@ type JobSpec struct {
 	Collect Collect  `msgpack:"o,omitempty"` // how a fetch lays the outputs out
 	Regions *Regions `msgpack:"w,omitempty"` // where its tasks may run; nil: anywhere
 	Slack   Millis   `msgpack:"k,omitempty"` // time that it has from its submission on, in which cleaner hours may be waited for; 0: none
+
+	Continues JobID     `msgpack:"j,omitempty" since:"2"` // the first job of the sweep that this one adds to, in the same project
+	Only      Selection `msgpack:"y,omitempty" since:"2"` // the points of the split that are computed; empty: all
+	Reuse     bool      `msgpack:"u,omitempty" since:"2"` // results of equal tasks (Task.Key) are taken over, and seeds follow from parameters
 }
 
 // Input is a file that every task of a job finds at /in/Path.
@@ -117,16 +120,6 @@ type Limits struct {
 	Deadline Millis `msgpack:"d"` // time from assignment until the task may go elsewhere
 }
 
-// Reduce is a second program, run as a tree over the accepted outputs: each of its tasks reads up to FanIn outputs of
-// the level below, until one is left.
-type Reduce struct {
-	Program Digest   `msgpack:"p"`
-	Meter   uint16   `msgpack:"m"`
-	Args    []string `msgpack:"a,omitempty"`
-	FanIn   uint32   `msgpack:"f"`
-	Limits  Limits   `msgpack:"l"`
-}
-
 // MeterOf is the meter of the program that computes a level of the job.
 func (s *JobSpec) MeterOf(level uint8) uint16 {
 	if level > 0 {
@@ -150,6 +143,7 @@ type Collect string
 const (
 	CollectFiles  Collect = "files"  // one folder a task
 	CollectConcat Collect = "concat" // standard outputs one after the other, in task order
+	CollectTable  Collect = "table"  // as CollectFiles, and a table of parameters and what each task printed
 )
 
 // Validate reports the first thing wrong with a specification, as a whole sentence for its author. A specification that
@@ -165,7 +159,7 @@ func (s *JobSpec) Validate() error {
 func (s *JobSpec) Mistakes() iter.Seq[error] {
 	return func(yield func(error) bool) {
 		for _, part := range []func() error{
-			s.validateHead, s.Split.validate, s.validateInputs, s.Check.validate,
+			s.validateHead, s.validateSplit, s.validateInputs, s.Check.validate,
 			func() error { return s.Limits.validate("limits") },
 			func() error { return validateArgs("args", s.Args, s.Split.placeholders()) },
 			func() error { return s.Prove.validate(s) },
@@ -185,42 +179,65 @@ func (s *JobSpec) validateHead() error {
 		return refuse("name: at most %d bytes of printable text", MaxNameBytes)
 	case s.Program.IsZero():
 		return refuse("program: none is named")
-	case s.Collect != "" && s.Collect != CollectFiles && s.Collect != CollectConcat:
-		return refuse("collect: %q is neither %q nor %q", clip(string(s.Collect)), CollectFiles, CollectConcat)
+	case s.Collect != "" && s.Collect != CollectFiles && s.Collect != CollectConcat && s.Collect != CollectTable:
+		return refuse("collect: %q is none of %q, %q and %q", clip(string(s.Collect)), CollectFiles, CollectConcat, CollectTable)
 	case s.Slack != 0 && (s.Slack < MinSlack || s.Slack > MaxSlack):
 		return refuse("slack: %d minutes, allowed are 1 hour to 30 days, or none", s.Slack/60_000)
 	}
 	return nil
 }
 
+func (s *JobSpec) validateSplit() error {
+	if err := s.Split.validate(); err != nil {
+		return err
+	}
+	return s.Only.validate(s.Split.count())
+}
+
+// AllInputs are the inputs of all of the job's programs.
+func (s *JobSpec) AllInputs() []Input {
+	all := slices.Clip(s.Inputs)
+	if s.Reduce != nil {
+		all = append(all, s.Reduce.Inputs...)
+	}
+	if s.Prove != nil {
+		all = append(all, s.Prove.Inputs...)
+	}
+	if s.Compare != nil {
+		all = append(all, s.Compare.Inputs...)
+	}
+	return all
+}
+
 func (s *JobSpec) validateInputs() error {
-	if len(s.Inputs) > MaxInputs {
-		return refuse("inputs: %d files, at most %d are allowed; pack them into one", len(s.Inputs), MaxInputs)
+	return validateInputs("inputs", s.Inputs, s.Split.paths()...)
+}
+
+// validateInputs checks files that a program finds beside those with some other paths.
+func validateInputs(field string, inputs []Input, seen ...string) error {
+	if len(inputs) > MaxInputs {
+		return refuse("%s: %d files, at most %d are allowed; pack them into one", field, len(inputs), MaxInputs)
 	}
-	var seen []string
-	if s.Split.Kind == SplitLines {
-		seen = append(seen, s.Split.Lines.Path)
-	}
-	for i, in := range s.Inputs {
+	for i, in := range inputs {
 		if err := CheckPath(in.Path); err != nil {
-			return refuse("inputs[%d]: %v", i, err)
+			return refuse("%s[%d]: %v", field, i, err)
 		}
 		for _, other := range seen {
 			if strings.EqualFold(other, in.Path) {
-				return refuse("inputs[%d]: the path %q is used twice", i, in.Path)
+				return refuse("%s[%d]: the path %q is used twice", field, i, in.Path)
 			}
 			if folderOf(other, in.Path) {
-				return refuse("inputs[%d]: the path %q cannot stand beside %q", i, in.Path, other)
+				return refuse("%s[%d]: the path %q cannot stand beside %q", field, i, in.Path, other)
 			}
 		}
 		if in.Size < 0 || in.Size > MaxInputSize {
-			return refuse("inputs[%d] %q: %d bytes, allowed are 0 to %d", i, in.Path, in.Size, MaxInputSize)
+			return refuse("%s[%d] %q: %d bytes, allowed are 0 to %d", field, i, in.Path, in.Size, MaxInputSize)
 		}
 		if in.Blob.IsZero() {
-			return refuse("inputs[%d] %q: no digest", i, in.Path)
+			return refuse("%s[%d] %q: no digest", field, i, in.Path)
 		}
 		if !in.Pieces.IsZero() && in.Size == 0 {
-			return refuse("inputs[%d] %q: it is empty, and has no pieces to list", i, in.Path)
+			return refuse("%s[%d] %q: it is empty, and has no pieces to list", field, i, in.Path)
 		}
 		seen = append(seen, in.Path)
 	}
@@ -262,22 +279,6 @@ func (l Limits) validate(field string) error {
 	return nil
 }
 
-func (r *Reduce) validate() error {
-	if r == nil {
-		return nil
-	}
-	if r.Program.IsZero() {
-		return refuse("reduce.program: none is named")
-	}
-	if r.FanIn < 2 || r.FanIn > MaxFanIn {
-		return refuse("reduce.fan_in: %d, allowed are 2 to %d", r.FanIn, MaxFanIn)
-	}
-	if err := r.Limits.validate("reduce.limits"); err != nil {
-		return err
-	}
-	return validateArgs("reduce.args", r.Args, []placeholder{{"index", numberWidth}, {"level", numberWidth}})
-}
-
 func refuse(format string, args ...any) error {
 	return fmt.Errorf("%w: %s", ErrBadJob, fmt.Sprintf(format, args...))
 }
@@ -289,48 +290,4 @@ func BoundText(bound uint32) string {
 		bound, among = bound/10, among/10
 	}
 	return quantity.Grouped(uint64(bound)) + " in " + quantity.Grouped(among)
-}
-
-// Compare is the program that says whether two results of a task are equal enough, where their bytes differ. It finds
-// one of them in the folder ProofDir under /in, the other in ReferenceDir, and ends with 0 where they are. Volunteers
-// run it (JobSpec.Examine): so it is a WebAssembly program, which says the same on every machine.
-type Compare struct {
-	Program Digest   `msgpack:"p"`
-	Meter   uint16   `msgpack:"m"`
-	Args    []string `msgpack:"a,omitempty"`
-	Limits  Limits   `msgpack:"l"`
-}
-
-// ReferenceDir is the folder under /in with the result that came first, of two that are compared.
-const ReferenceDir = "reference"
-
-func (c *Compare) validate(s *JobSpec) error {
-	switch {
-	case c == nil:
-		return nil
-	case c.Program.IsZero():
-		return refuse("compare.program: none is named")
-	case PlatformOf(c.Meter).Native():
-		return refuse("compare.program: a native program may say something else on each machine, so it cannot compare results; build it for WebAssembly")
-	case s.Prove != nil:
-		return refuse("compare: there is nothing to compare, as check.proof has each result checked by itself")
-	case s.Check.Replicate == 1 && s.Check.Bound == 0:
-		return refuse("compare: there is nothing to compare, as replicate: 1 has each task computed once")
-	case len(c.Args) > MaxArgs || len(strings.Join(c.Args, "")) > MaxArgBytes || slices.ContainsFunc(c.Args, func(a string) bool { return !utf8.ValidString(a) || strings.ContainsRune(a, 0) }):
-		return refuse("compare.args: want at most %d arguments with %d bytes of text, without zero bytes", MaxArgs, MaxArgBytes)
-	}
-	return c.Limits.validate("compare.limits")
-}
-
-// Comparison is the task that compares two results.
-func (c *Compare) Comparison(result, reference OutputList) Exam {
-	return Exam{Args: c.Args, Inputs: append(outputsIn(ProofDir, result), outputsIn(ReferenceDir, reference)...)}
-}
-
-// outputsIn are outputs as inputs that lie in a folder.
-func outputsIn(dir string, outputs OutputList) (in []InputRange) {
-	for _, f := range outputs {
-		in = append(in, InputRange{Path: dir + "/" + f.Name, Blob: f.Digest, Length: f.Size, Digest: f.Digest})
-	}
-	return in
 }

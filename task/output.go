@@ -176,20 +176,27 @@ const LinesPerPage = 1024
 
 const lineEntrySize = 8 + 8 + len(Digest{}) // offset, length, digest
 
-// HasIndex reports whether tasks of a level need a page of an index: by lines, of examinations and reductions.
+// HasIndex reports whether tasks of a level need a page of an index. Those of ranges and grids do not.
 func (s *JobSpec) HasIndex(level uint8) bool {
-	return level > 0 || s.Split.Kind == SplitLines || s.Split.Kind == SplitExams
+	return level > 0 || s.Split.Kind == SplitLines || s.Split.Kind == SplitTable || s.Split.Kind == SplitExams
 }
 
 // PageOf is the number of the page that describes task i of a level.
 func (s *JobSpec) PageOf(level uint8, i uint64) uint64 {
-	switch {
-	case level > 0:
+	if level > 0 {
 		return i
-	case s.Split.Kind == SplitExams:
-		return i / ExamsPerPage
 	}
-	return i / LinesPerPage
+	return s.Point(i) / s.Split.perPage()
+}
+
+func (s *Split) perPage() uint64 {
+	switch s.Kind {
+	case SplitExams:
+		return ExamsPerPage
+	case SplitTable:
+		return RowsPerPage
+	}
+	return LinesPerPage
 }
 
 // Pages is how many pages the index of a level has.
@@ -200,7 +207,7 @@ func (s *JobSpec) Pages(level uint8) uint64 {
 	case level > 0:
 		return s.Count(level)
 	}
-	return s.PageOf(0, s.Count(0)-1) + 1
+	return (s.Split.count()-1)/s.Split.perPage() + 1
 }
 
 // EncodeIndex is the list of an index's pages: their digests one after the other. Its own digest is what a job names.

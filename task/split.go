@@ -1,10 +1,9 @@
 package task
 
 import (
-	"bytes"
 	"encoding/binary"
 	"fmt"
-	"math/bits"
+	"slices"
 )
 
 // SplitKind says how a job becomes tasks.
@@ -15,6 +14,7 @@ const (
 	SplitRange SplitKind = "range" // a range of integers, Step a task
 	SplitGrid  SplitKind = "grid"  // every combination of named values
 	SplitLines SplitKind = "lines" // a file, so many lines a task
+	SplitTable SplitKind = "table" // a row of named values for each task
 	SplitExams SplitKind = "exams" // results of another job: what coordinators alone submit
 )
 
@@ -25,6 +25,23 @@ type Split struct {
 	Grid  []Axis    `msgpack:"g,omitempty"`
 	Lines Lines     `msgpack:"l,omitempty"`
 	Exams Exams     `msgpack:"x,omitempty"`
+	Table *Table    `msgpack:"t,omitempty" since:"2"`
+}
+
+// Index is the digest of the list of pages that a publisher uploads with a split by lines or by a table.
+func (s *Split) Index() Digest {
+	if s.Kind == SplitTable {
+		return s.Table.Index
+	}
+	return s.Lines.Index
+}
+
+// paths are those of the inputs that the split gives a task.
+func (s *Split) paths() []string {
+	if s.Kind == SplitLines {
+		return []string{s.Lines.Path}
+	}
+	return nil
 }
 
 // Range covers the integers From ≤ x < To. Task i covers Step of them, from From + i·Step; the last one may cover
@@ -35,10 +52,44 @@ type Range struct {
 	Step int64 `msgpack:"s"`
 }
 
+func (r *Range) count() uint64 {
+	width := uint64(r.To) - uint64(r.From) // exact even where the signed difference overflows
+	step := uint64(r.Step)
+	return width/step + min(1, width%step)
+}
+
+func (r *Range) validate(field string) error {
+	switch {
+	case r.Step < 1:
+		return refuse("%s.step: %d, it must be at least 1", field, r.Step)
+	case r.To <= r.From:
+		return refuse("%s: from %d to %d is empty; to must be larger than from", field, r.From, r.To)
+	case r.count() > MaxTasks:
+		return refuse("%s: %d tasks, at most %d are allowed; use a larger step", field, r.count(), MaxTasks)
+	}
+	return nil
+}
+
 // Axis is one parameter of a grid. The last axis varies fastest.
 type Axis struct {
 	Name   string   `msgpack:"n"`
 	Values []string `msgpack:"v"`
+	Range  *Range   `msgpack:"r,omitempty" since:"2"` // in place of more integers than Values can list: From, From + Step, …
+}
+
+// Len is how many values the parameter has.
+func (a *Axis) Len() uint64 {
+	if a.Range != nil {
+		return a.Range.count()
+	}
+	return uint64(len(a.Values))
+}
+
+func (a *Axis) value(k uint64) argValue {
+	if a.Range != nil {
+		return numberValue(a.Range.From + int64(k)*a.Range.Step)
+	}
+	return argValue{text: a.Values[k]}
 }
 
 // Lines is a file cut into consecutive groups of PerTask lines. An index says where they begin.
@@ -54,7 +105,10 @@ type Lines struct {
 // Count is how many tasks a level of the job has; level 0 is the split itself, the levels above it are the reduction's.
 // It is 0 where there is no such level.
 func (s *JobSpec) Count(level uint8) uint64 {
-	n := s.Split.count()
+	n := s.Only.Count()
+	if n == 0 {
+		n = s.Split.count()
+	}
 	if level == 0 {
 		return n
 	}
@@ -85,17 +139,17 @@ func (s *JobSpec) Levels() uint8 {
 func (s *Split) count() uint64 {
 	switch s.Kind {
 	case SplitRange:
-		width := uint64(s.Range.To) - uint64(s.Range.From) // exact even where the signed difference overflows
-		step := uint64(s.Range.Step)
-		return width/step + min(1, width%step)
+		return s.Range.count()
 	case SplitGrid:
 		n := uint64(1)
 		for _, a := range s.Grid {
-			n *= uint64(len(a.Values))
+			n *= a.Len()
 		}
 		return n
 	case SplitLines:
 		return s.Lines.Tasks
+	case SplitTable:
+		return s.Table.Rows
 	case SplitExams:
 		return uint64(s.Exams.Count)
 	}
@@ -105,42 +159,33 @@ func (s *Split) count() uint64 {
 func (s *Split) validate() error {
 	switch s.Kind {
 	case SplitRange:
-		r := s.Range
-		if r.Step < 1 {
-			return refuse("split.range.step: %d, it must be at least 1", r.Step)
-		}
-		if r.To <= r.From {
-			return refuse("split.range: from %d to %d is empty; to must be larger than from", r.From, r.To)
-		}
-		if n := s.count(); n > MaxTasks {
-			return refuse("split.range: %d tasks, at most %d are allowed; use a larger step", n, MaxTasks)
-		}
+		return s.Range.validate("split.range")
+	case SplitTable:
+		return s.Table.validate()
 	case SplitGrid:
 		return validateGrid(s.Grid)
 	case SplitLines:
 		return s.Lines.validate()
 	case SplitExams:
 		return s.Exams.validate()
-	default:
-		return refuse("split: %q is none of range, grid, lines", clip(string(s.Kind)))
 	}
-	return nil
+	return refuse("split: %q is none of range, grid, lines, table", clip(string(s.Kind)))
 }
 
 func validateGrid(grid []Axis) error {
 	if len(grid) == 0 || len(grid) > MaxAxes {
 		return refuse("split.grid: %d parameters, allowed are 1 to %d", len(grid), MaxAxes)
 	}
-	n, bytes, seen := uint64(1), 0, map[string]bool{"index": true}
+	n, bytes, seen := uint64(1), 0, map[string]bool{}
 	for _, a := range grid {
-		if !identifier(a.Name) {
-			return refuse("split.grid: the parameter name %q must be a letter followed by letters, digits or _", clip(a.Name))
+		if err := validateParameter("split.grid", a.Name, seen); err != nil {
+			return err
 		}
-		if seen[a.Name] {
-			return refuse("split.grid: the name %q is used twice (index is taken: it is the task's number)", a.Name)
-		}
-		seen[a.Name] = true
-		if len(a.Values) == 0 || len(a.Values) > MaxAxisValues {
+		if a.Range != nil {
+			if err := a.Range.validate("split.grid." + a.Name); err != nil {
+				return err
+			}
+		} else if len(a.Values) == 0 || len(a.Values) > MaxAxisValues {
 			return refuse("split.grid.%s: %d values, allowed are 1 to %d", a.Name, len(a.Values), MaxAxisValues)
 		}
 		for _, v := range a.Values {
@@ -149,7 +194,7 @@ func validateGrid(grid []Axis) error {
 				return refuse("split.grid.%s: the value %q is not printable text", a.Name, clip(v))
 			}
 		}
-		n *= uint64(len(a.Values))
+		n *= a.Len()
 		if n > MaxTasks {
 			return refuse("split.grid: more than %d tasks", MaxTasks)
 		}
@@ -188,17 +233,27 @@ func (s *Split) placeholders() []placeholder {
 	case SplitGrid:
 		for _, a := range s.Grid {
 			longest := 0
+			if a.Range != nil {
+				longest = numberWidth
+			}
 			for _, v := range a.Values {
 				longest = max(longest, len(v))
 			}
 			known = append(known, placeholder{a.Name, longest})
 		}
+	case SplitTable:
+		if s.Table == nil { // which is refused
+			break
+		}
+		for _, c := range s.Table.Columns {
+			known = append(known, placeholder{c.Name, int(c.Width)})
+		}
 	}
 	return known
 }
 
-// value is what stands for a placeholder in task i. Names were validated before.
-func (s *Split) value(name string, i uint64) argValue {
+// value is what stands for a placeholder at point i, whose row it is given in a table. Names were validated before.
+func (s *Split) value(name string, i uint64, row []string) argValue {
 	if name == "index" {
 		return numberValue(int64(i)) // see MaxTasks
 	}
@@ -216,12 +271,14 @@ func (s *Split) value(name string, i uint64) argValue {
 	case SplitGrid:
 		for k := len(s.Grid) - 1; k >= 0; k-- {
 			a := &s.Grid[k]
-			n := uint64(len(a.Values))
+			n := a.Len()
 			if a.Name == name {
-				return argValue{text: a.Values[i%n]}
+				return a.value(i % n)
 			}
 			i /= n
 		}
+	case SplitTable:
+		return argValue{text: row[slices.IndexFunc(s.Table.Columns, func(c Column) bool { return c.Name == name })]}
 	}
 	return argValue{}
 }
@@ -232,26 +289,50 @@ func (s *JobSpec) Task(job JobID, level uint8, i uint64, page []byte) (Task, err
 	if n := s.Count(level); i >= n {
 		return Task{}, fmt.Errorf("task %d of level %d of job %s: the level has %d tasks", i, level, job, n)
 	}
-	t := Task{Job: job, Level: level, Index: i, Seed: taskSeed(s.Seed, level, i)}
+	t := Task{Job: job, Level: level, Index: i}
 	switch {
 	case level > 0:
 		return s.reduceTask(t, page)
 	case s.Split.Kind == SplitExams:
 		return s.examine(t, page)
 	}
-	t.Program, t.Meter, t.Limits = s.Program, s.Meter, s.Limits
-	t.Args = expandArgs(s.Args, func(name string) argValue { return s.Split.value(name, i) })
-	for _, in := range s.Inputs {
-		t.Inputs = append(t.Inputs, InputRange{Path: in.Path, Blob: in.Blob, Length: in.Size, Digest: in.Blob, Pieces: in.Pieces})
-	}
-	if s.Split.Kind == SplitLines {
-		r, err := lineRange(&s.Split.Lines, i, page)
-		if err != nil {
-			return Task{}, fmt.Errorf("task %d of job %s: %w", i, job, err)
-		}
-		t.Inputs = append(t.Inputs, r)
+	if err := s.splitTask(&t, page); err != nil {
+		return Task{}, fmt.Errorf("task %d of job %s: %w", i, job, err)
 	}
 	return t, nil
+}
+
+func (s *JobSpec) splitTask(t *Task, page []byte) (err error) {
+	point := s.Point(t.Index)
+	t.Program, t.Meter, t.Limits, t.Inputs = s.Program, s.Meter, s.Limits, whole(s.Inputs)
+	var row []string
+	switch s.Split.Kind {
+	case SplitTable:
+		row, err = s.Split.Table.row(point, page)
+	case SplitLines:
+		var lines InputRange
+		lines, err = lineRange(&s.Split.Lines, point, page)
+		t.Inputs = append(t.Inputs, lines)
+	}
+	if err != nil {
+		return err
+	}
+	t.Args = expandArgs(s.Args, func(name string) argValue { return s.Split.value(name, point, row) })
+	if !s.Reuse {
+		t.Seed = taskSeed(s.Seed, 0, point)
+		return nil
+	}
+	identity, err := s.Identity(t.Index, page)
+	t.Seed = identitySeed(s.Seed, identity)
+	return err
+}
+
+// whole is how a task names inputs of which it may read all.
+func whole(inputs []Input) (ranges []InputRange) {
+	for _, in := range inputs {
+		ranges = append(ranges, InputRange{Path: in.Path, Blob: in.Blob, Length: in.Size, Digest: in.Blob, Pieces: in.Pieces})
+	}
+	return ranges
 }
 
 // taskSeed depends on the specification alone: a job submitted twice has the same tasks and result root.
@@ -262,170 +343,4 @@ func taskSeed(seed uint64, level uint8, i uint64) uint64 {
 	b = binary.BigEndian.AppendUint64(b, i)
 	sum := Sum(b)
 	return binary.BigEndian.Uint64(sum[:8])
-}
-
-// ReducePage describes one task of a reduction: the outputs of the level below that it reads, in task order. Tasks that
-// ended failed, or whose program ended with an error, have no outputs to read and are left out.
-type ReducePage struct {
-	Inputs []ReduceInput
-}
-
-// ReduceInput is one accepted output of the level below.
-type ReduceInput struct {
-	Index   uint64
-	Outputs OutputList
-}
-
-// ReduceGroup is the half-open range of tasks of the level below that task i of a level reads.
-func (s *JobSpec) ReduceGroup(level uint8, i uint64) (from, to uint64) {
-	fan := uint64(s.Reduce.FanIn)
-	return i * fan, min((i+1)*fan, s.Count(level-1))
-}
-
-// MaxReduceFiles is how many files a task of a reduction may read: its description must fit into an answer.
-const MaxReduceFiles = 16384
-
-// MaxOutputs is how many outputs a task may leave, with streams: fewer if a reduction reads many tasks' at once.
-func (s *JobSpec) MaxOutputs(level uint8) int {
-	if level+1 >= s.Levels() {
-		return MaxOutputFiles + 2
-	}
-	return min(MaxOutputFiles+2, MaxReduceFiles/int(s.Reduce.FanIn))
-}
-
-const reducePageMagic = "sheaf reduce page 1\n"
-
-// Encode is the page's one canonical form.
-func (p ReducePage) Encode() []byte {
-	b := []byte(reducePageMagic)
-	b = binary.AppendUvarint(b, uint64(len(p.Inputs)))
-	for _, in := range p.Inputs {
-		b = binary.AppendUvarint(b, in.Index)
-		b = appendBytes(b, in.Outputs.Encode())
-	}
-	return b
-}
-
-// DecodeReducePage reads what Encode wrote, and nothing else: another encoding of the same page is refused.
-func DecodeReducePage(b []byte) (ReducePage, error) {
-	r := reader{b: b}
-	if !r.literal(reducePageMagic) {
-		return ReducePage{}, fmt.Errorf("%w: not a page of a reduction", ErrBadIndex)
-	}
-	n := r.uvarint()
-	if n > MaxFanIn {
-		return ReducePage{}, fmt.Errorf("%w: %d inputs, at most %d", ErrBadIndex, n, MaxFanIn)
-	}
-	var p ReducePage
-	for range n {
-		in := ReduceInput{Index: r.uvarint()}
-		list := r.bytes()
-		if r.bad {
-			break
-		}
-		var err error
-		if in.Outputs, err = DecodeOutputList(list); err != nil {
-			return ReducePage{}, fmt.Errorf("%w: %w", ErrBadIndex, err)
-		}
-		p.Inputs = append(p.Inputs, in)
-	}
-	if r.bad || len(r.b) != 0 || !bytes.Equal(p.Encode(), b) {
-		return ReducePage{}, fmt.Errorf("%w: page is cut short or not canonical", ErrBadIndex)
-	}
-	return p, nil
-}
-
-// ReduceInputDir is the folder under /in with the outputs of a task that is reduced. Digits sort as tasks do.
-func ReduceInputDir(index uint64) string { return fmt.Sprintf("%010d", index) }
-
-func (s *JobSpec) reduceTask(t Task, page []byte) (Task, error) {
-	p, err := DecodeReducePage(page)
-	if err != nil {
-		return Task{}, fmt.Errorf("task %d of level %d of job %s: %w", t.Index, t.Level, t.Job, err)
-	}
-	from, to := s.ReduceGroup(t.Level, t.Index)
-	next := from
-	r := s.Reduce
-	t.Program, t.Meter, t.Limits = r.Program, r.Meter, r.Limits
-	t.Args = expandArgs(r.Args, func(name string) argValue {
-		if name == "level" {
-			return numberValue(int64(t.Level))
-		}
-		return numberValue(int64(t.Index))
-	})
-	for _, in := range p.Inputs {
-		if in.Index < next || in.Index >= to {
-			return Task{}, fmt.Errorf("task %d of level %d of job %s: %w: it lists task %d, its group is %d to %d",
-				t.Index, t.Level, t.Job, ErrBadIndex, in.Index, from, to)
-		}
-		next = in.Index + 1
-		t.Inputs = append(t.Inputs, outputsIn(ReduceInputDir(in.Index), in.Outputs)...)
-	}
-	return t, nil
-}
-
-// A pruned tree stands for leaves that are known, of a tree that has gaps: the roots of the largest subtrees without
-// one, in order. With the leaves of the gaps they give the root, and for k gaps among n leaves they are about
-// k·log2(n/k). Gaps are places of leaves, ascending.
-
-// Prune makes the pruned tree of n leaves; it asks for those that are no gaps, in order.
-func Prune(n uint64, gaps []uint16, leaf func(i uint64) []byte) (hashes []Digest) {
-	eachPruned(0, n, gaps, func(from, size uint64) {
-		var t Tree
-		for i := from; i < from+size; i++ {
-			t.Add(leaf(i))
-		}
-		hashes = append(hashes, t.Root())
-	})
-	return hashes
-}
-
-// Graft is the root of the tree of n leaves that Prune made hashes of, with the leaves of the gaps.
-func Graft(n uint64, gaps []uint16, hashes []Digest, leaf func(i uint64) []byte) Digest {
-	var next func(from, size uint64, gaps []uint16) Digest
-	next = func(from, size uint64, gaps []uint16) Digest {
-		switch {
-		case len(gaps) == 0:
-			root := hashes[0]
-			hashes = hashes[1:]
-			return root
-		case size == 1:
-			return LeafHash(leaf(from))
-		}
-		left := splitOf(size)
-		k := gapsBelow(gaps, from+left)
-		root := next(from, left, gaps[:k])
-		return NodeHash(root, next(from+left, size-left, gaps[k:]))
-	}
-	return next(0, n, gaps)
-}
-
-// PrunedSize is how many hashes Prune makes.
-func PrunedSize(n uint64, gaps []uint16) (count int) {
-	eachPruned(0, n, gaps, func(uint64, uint64) { count++ })
-	return count
-}
-
-// eachPruned calls fn for each of the largest subtrees without a gap.
-func eachPruned(from, size uint64, gaps []uint16, fn func(from, size uint64)) {
-	switch {
-	case len(gaps) == 0:
-		fn(from, size)
-	case size > 1:
-		left := splitOf(size)
-		k := gapsBelow(gaps, from+left)
-		eachPruned(from, left, gaps[:k], fn)
-		eachPruned(from+left, size-left, gaps[k:], fn)
-	}
-}
-
-// splitOf is the largest power of two below n, which is above 1 (RFC 6962, section 2.1).
-func splitOf(n uint64) uint64 { return 1 << (bits.Len64(n-1) - 1) }
-
-// gapsBelow is how many gaps lie before a place.
-func gapsBelow(gaps []uint16, place uint64) (k int) {
-	for k < len(gaps) && uint64(gaps[k]) < place {
-		k++
-	}
-	return k
 }

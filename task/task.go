@@ -70,6 +70,14 @@ func (t *Task) Sum() Digest {
 	return Sum(b)
 }
 
+// Key is the checksum without the job and the task's place in it. A program sees neither, so tasks with equal keys have
+// equal results.
+func (t *Task) Key() Digest {
+	anywhere := *t
+	anywhere.Job, anywhere.Index = JobID{}, 0
+	return anywhere.Sum()
+}
+
 // Result is what one attempt at a task returned.
 type Result struct {
 	Task   Digest `msgpack:"t"` // the task's checksum

@@ -204,45 +204,6 @@ func showDecided(a *app, j protocol.JobView) {
 	}
 }
 
-type jobCancelCommand struct {
-	Job task.JobID `arg:"" help:"The job's id."`
-	serverFlags
-}
-
-func (c *jobCancelCommand) Run(a *app) error {
-	s, err := c.connect(a)
-	if err != nil {
-		return err
-	}
-	before, err := s.job(a.Context, c.Job)
-	if err != nil {
-		return err
-	}
-	done, err := s.Call(a.Context, protocol.PurposeCancel, protocol.Cancel{Job: c.Job})
-	if err != nil {
-		return ifNotFound(err, s.seeJobs())
-	}
-	decided, lost := uint64(0), ""
-	if !done.Existed {
-		after, err := s.job(a.Context, c.Job)
-		if err != nil || after.Progress == nil {
-			after = before // a little early, and better than nothing
-		}
-		decided, _ = unreleased(after)
-		lost = lostText(after)
-	}
-	a.Print(map[string]any{"job": c.Job, "had_ended": done.Existed, "not_released": decided})
-	if done.Existed {
-		a.Say("Job %s had ended already.", c.Job)
-		return nil
-	}
-	a.Say("Cancelled job %s.", c.Job)
-	if lost != "" {
-		a.Say("%s", lost)
-	}
-	return nil
-}
-
 // spec reads what a job was submitted with.
 func (s *session) spec(ctx context.Context, job task.JobID) (*task.JobSpec, error) {
 	b, err := s.read(ctx, protocol.SpecPath(job), protocol.MaxSpec)
@@ -283,74 +244,6 @@ func regionsText(all []task.Region) string {
 		names = append(names, string(r))
 	}
 	return strings.Join(names, ", ")
-}
-
-// shortfall is how many tasks of a job did not end with 0.
-type shortfall struct {
-	Tasks  uint64 // with a result
-	Errors uint64 // the program ended with an error or a trap
-	Failed uint64 // the attempts ran out
-	Empty  uint64 // of both: left no output
-
-	Unreduced uint64 // tasks of the reduction that did not end with 0
-}
-
-// tell says how many tasks lack an output and how to see why; nothing where all is well. servers are the cluster's, as
-// --server takes them.
-func (f shortfall) tell(a *app, job task.JobID, servers string) {
-	if f.Errors+f.Failed+f.Unreduced == 0 {
-		return
-	}
-	var kinds []string
-	if f.Errors > 0 {
-		kinds = append(kinds, fmt.Sprintf("%d ended with an error of the program", f.Errors))
-	}
-	if f.Failed > 0 {
-		kinds = append(kinds, fmt.Sprintf("%d failed because the attempts ran out", f.Failed))
-	}
-	if len(kinds) > 0 {
-		text := strings.Join(kinds, " and ")
-		if f.Empty > 0 {
-			text += fmt.Sprintf("; %d of them left no output", f.Empty)
-		}
-		a.Say("Not all tasks ended well: of %s, %s.", terminal.Plural(f.Tasks, "task"), text)
-	}
-	if f.Unreduced > 0 {
-		a.Say("Not all of the reduction ended well: %s of it ended with an error of the program, or failed.", terminal.Plural(f.Unreduced, "task"))
-	}
-	a.Say("See why with:  sheaf job show %s --server %s", job, servers)
-}
-
-// outputsText is a number of outputs, with those of the reduction told apart: otherwise there would be more outputs
-// than results.
-func outputsText(files, reduced uint64) string {
-	text := terminal.Plural(files, "output")
-	if reduced > 0 {
-		text += fmt.Sprintf(", %d of them of the reduction", reduced)
-	}
-	return text
-}
-
-// unreleased is how many tasks of the current level are decided and not released, as far as the view's reader may know.
-func unreleased(j protocol.JobView) (decided, tasks uint64) {
-	if j.Progress == nil || len(j.Levels) == 0 {
-		return 0, 0
-	}
-	l := j.Levels[len(j.Levels)-1]
-	all := j.Progress.Accepted + j.Progress.Failed
-	return all - min(all, l.Released), l.Tasks
-}
-
-// lostText says how many tasks of a cancelled job were decided for nothing; "" where there is none.
-func lostText(j protocol.JobView) string {
-	decided, tasks := unreleased(j)
-	switch {
-	case decided == 0:
-		return ""
-	case j.Progress.Failed == 0:
-		return fmt.Sprintf("%d of %s had an accepted result that was not final, so you cannot fetch it.", decided, terminal.Plural(tasks, "task"))
-	}
-	return fmt.Sprintf("%d of %s were decided but not final, so you cannot fetch them.", decided, terminal.Plural(tasks, "task"))
 }
 
 // checkText says how each task's result is checked.

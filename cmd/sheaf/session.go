@@ -2,7 +2,6 @@ package main
 
 import (
 	"context"
-	"crypto/ed25519"
 	crand "crypto/rand"
 	"encoding/json"
 	"errors"
@@ -13,7 +12,6 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
-	"strconv"
 	"strings"
 	"sync/atomic"
 	"time"
@@ -23,7 +21,6 @@ import (
 	"github.com/sheafgrid/sheaf/internal/fsutil"
 	"github.com/sheafgrid/sheaf/internal/terminal"
 	"github.com/sheafgrid/sheaf/protocol"
-	"github.com/sheafgrid/sheaf/publisher"
 	"github.com/sheafgrid/sheaf/publisher/account"
 	"github.com/sheafgrid/sheaf/task"
 )
@@ -317,131 +314,4 @@ func remember(path string, r *remote.Remote, urls []string) {
 		return
 	}
 	_ = fsutil.WriteFileAtomic(path, append(b, '\n'), 0o600)
-}
-
-// source is where a fetch gets a job from. Each method reads what its name says (publisher.Source).
-type source struct{ *session }
-
-func (s source) Cluster(ctx context.Context) (task.ClusterID, error) {
-	v, err := s.Remote.Cluster(ctx)
-	return v.Cluster, err
-}
-
-func (s source) Job(ctx context.Context, id task.JobID) (protocol.JobView, error) {
-	return s.job(ctx, id)
-}
-
-// Spec returns a job's specification as it was submitted.
-func (s source) Spec(ctx context.Context, id task.JobID) ([]byte, error) {
-	return s.read(ctx, protocol.SpecPath(id), protocol.MaxSpec)
-}
-
-func (s source) Results(ctx context.Context, id task.JobID, level uint8, from uint64, limit int) (page protocol.ResultPage, err error) {
-	err = s.Remote.GetJSON(ctx, protocol.ResultsPath(id, level, from, limit), &page, nil)
-	return page, err
-}
-
-func (s source) Errata(ctx context.Context, id task.JobID, from uint64, limit int) (page protocol.ErratumPage, err error) {
-	err = s.Remote.GetJSON(ctx, protocol.ErrataPath(id, from, limit), &page, nil)
-	return page, err
-}
-
-func (s source) Sheaves(ctx context.Context, id task.JobID, level uint8, from uint64, limit int) (page protocol.SheafPage, err error) {
-	err = s.Remote.GetJSON(ctx, protocol.SheavesPath(id, level, from, limit), &page, nil)
-	return page, err
-}
-
-func (s source) Blob(ctx context.Context, digest task.Digest, limit int64) ([]byte, error) {
-	return s.read(ctx, protocol.PathBlobs+digest.String(), limit)
-}
-
-// Keys returns the keys of epochs that are public, each proved to be in the log.
-func (s source) Keys(ctx context.Context, epochs []uint32) (keys publisher.ProvedKeys, err error) {
-	entries := map[uint32]uint64{}
-	for _, epoch := range epochs {
-		b, err := s.read(ctx, protocol.KeyPath(epoch), 32)
-		if protocol.HasCode(err, protocol.CodeNotFound) {
-			continue
-		}
-		if err == nil {
-			entries[epoch], err = strconv.ParseUint(strings.TrimSpace(string(b)), 10, 64)
-		}
-		if err != nil {
-			return keys, fmt.Errorf("epoch %d: %w", epoch, err)
-		}
-	}
-	log := logFlags{}
-	r, err := log.read(ctx, logFiles(s))
-	if err != nil {
-		return keys, err
-	}
-	keys = publisher.ProvedKeys{Log: log.Key, Proofs: map[uint32][]byte{}}
-	for epoch, entry := range entries {
-		p, err := r.Prove(ctx, entry)
-		if err != nil {
-			return keys, err
-		}
-		keys.Proofs[epoch] = p.Text()
-	}
-	return keys, nil
-}
-
-func (s source) Output(ctx context.Context, id task.JobID, level uint8, index uint64, file int) (io.ReadCloser, error) {
-	b := s.blob(ctx, protocol.OutputPath(id, level, index, file), nil)
-	return b, b.open()
-}
-
-// remoteBlob is a blob, or an output, that is read from whichever coordinator answers: where one breaks off, another
-// goes on.
-type remoteBlob struct {
-	openAt func(at int64) (left int64, body io.ReadCloser, err error)
-	at     int64
-	size   int64
-	vain   int // openings in a row that brought nothing
-	body   io.ReadCloser
-}
-
-// mostVain is how many openings may bring nothing before a reading ends.
-const mostVain = 5
-
-// blob is what is at a path, and never changes. It has to be opened.
-func (s *session) blob(ctx context.Context, path string, key ed25519.PrivateKey) *remoteBlob {
-	return &remoteBlob{openAt: func(at int64) (int64, io.ReadCloser, error) { return s.Remote.Open(ctx, path, at, key) }}
-}
-
-func (b *remoteBlob) open() error {
-	left, body, err := b.openAt(b.at)
-	if err != nil {
-		return err
-	}
-	b.size, b.body = b.at+left, body
-	return nil
-}
-
-func (b *remoteBlob) Read(p []byte) (int, error) {
-	n, err := b.body.Read(p)
-	b.at += int64(n)
-	if n > 0 {
-		b.vain = 0
-	}
-	switch {
-	case err == nil:
-		return n, nil
-	case b.at >= b.size:
-		return n, io.EOF
-	case b.vain == mostVain && errors.Is(err, io.EOF):
-		return n, io.ErrUnexpectedEOF
-	case b.vain == mostVain:
-		return n, err
-	}
-	b.vain++
-	_ = b.body.Close() // it broke off already
-	return n, b.open()
-}
-
-func (b *remoteBlob) Close() error {
-	if b.body == nil {
-		return nil
-	}
-	return b.body.Close()
 }

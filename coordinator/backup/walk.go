@@ -109,13 +109,18 @@ func (w *walker) job(ctx context.Context, n task.JobNumber) error {
 			need = append(need, Needed{Area: Public, Digest: d, Size: size, For: what, Spent: spent})
 		}
 	}
-	for _, in := range spec.Inputs {
+	for _, in := range spec.AllInputs() {
 		add(in.Blob, in.Size, what+"its input "+in.Path)
 		add(in.Pieces, task.PieceListSize(in.Size), what+"the list of the pieces of its input "+in.Path)
 	}
 	if spec.Split.Kind == task.SplitLines {
 		add(spec.Split.Lines.Blob, spec.Split.Lines.Size, what+"its file of lines")
-		if err := w.index(ctx, spec.Split.Lines.Index, 0, what, spent); err != nil {
+		if err := w.index(ctx, spec.Split.Index(), 0, what, spent); err != nil {
+			return err
+		}
+	}
+	if spec.Split.Kind == task.SplitTable { // it is kept as long as the results
+		if err := w.index(ctx, spec.Split.Index(), 0, what, false); err != nil {
 			return err
 		}
 	}

@@ -201,11 +201,14 @@ func (c *walk) gatherJobs(ctx context.Context, l *live, since task.Millis) error
 	})
 	for n := task.JobNumber(1); n <= jobs; n++ {
 		c.node.View(func(s *state.State) {
+			j, spec := s.Job(n)
 			if !s.NeedsInputs(n, since) {
+				if spec.Split.Kind == task.SplitTable { // results mean nothing without their parameters
+					indexes = append(indexes, index{0, spec.Split.Index()})
+				}
 				return
 			}
 			s.InputDigests(n, l.public.add)
-			j, _ := s.Job(n)
 			for _, id := range j.Stages {
 				if st := s.Stage(id); !st.Index.IsZero() {
 					indexes = append(indexes, index{st.Level, st.Index})
@@ -234,7 +237,7 @@ func (c *walk) addIndex(ctx context.Context, l *live, x index) error {
 		}
 		l.public.add(digest)
 		if x.level == 0 {
-			continue // a page of lines names no blob
+			continue // a page of lines or rows names no blob
 		}
 		b, err := c.readAll(ctx, c.read.Public.ReadAll, "index page", digest, maxPageBytes)
 		if err != nil {

@@ -32,7 +32,7 @@ func (s *Server) prepareSubmit(ctx context.Context, q state.Request, p *protocol
 		return nil, err
 	}
 	if spec.Split.Kind == task.SplitExams {
-		return nil, protocol.Refuse(protocol.CodeInvalid, "split: a job is split by a range, a grid or lines; exams are for coordinators alone")
+		return nil, protocol.Refuse(protocol.CodeInvalid, "split: a job is split by a range, a grid, a table or lines; exams are for coordinators alone")
 	}
 	var refused error
 	s.view(func(v view) { refused = v.Registry.MaySubmit(q.Key, p.Project) })
@@ -46,7 +46,7 @@ func (s *Server) prepareSubmit(ctx context.Context, q state.Request, p *protocol
 		return nil, ctx.Err()
 	}
 	job := &submission{Server: s, ctx: ctx, spec: spec}
-	for _, check := range []func() error{job.checkPrograms, job.checkInputs, job.checkLines} {
+	for _, check := range []func() error{job.checkPrograms, job.checkInputs, job.checkLines, job.checkTable} {
 		if err := check(); err != nil {
 			return nil, err
 		}
@@ -82,7 +82,7 @@ func (j *submission) checkPrograms() error {
 func (j *submission) checkInputs() error {
 	type listed struct{ blob, pieces task.Digest }
 	checked := map[listed]bool{}
-	for _, in := range j.spec.Inputs {
+	for _, in := range j.spec.AllInputs() {
 		file, err := j.openInput(in.Path, in.Blob, in.Size)
 		if err != nil {
 			return err
@@ -129,20 +129,56 @@ func (j *submission) checkLines() error {
 		return err
 	}
 	defer file.Close()
-	j.named = append(j.named, l.Index)
-	index, err := j.readPublic(j.ctx, "index", l.Index, maxIndexBytes)
+	page, err := j.openIndex()
 	if err != nil {
 		return err
 	}
-	page := func(k uint64) ([]byte, error) {
+	return unfit(l.Path, "its index", publisher.CheckLineIndex(j.ctx, l, io.NewSectionReader(file, 0, file.Size()), page))
+}
+
+// checkTable reads all rows, so that no task fails to be made.
+func (j *submission) checkTable() error {
+	if j.spec.Split.Kind != task.SplitTable {
+		return nil
+	}
+	page, err := j.openIndex()
+	if err != nil {
+		return err
+	}
+	var pages []task.Digest
+	size := 0
+	for k := range j.spec.Pages(0) {
+		b, err := page(k)
+		if err != nil {
+			return err
+		}
+		if size += len(b); size > task.MaxTableBytes {
+			return protocol.Refuse(protocol.CodeTooLarge, "split.table: more than %d bytes; split a larger file by lines", task.MaxTableBytes)
+		}
+		if err := j.spec.Split.Table.CheckPage(k, b); err != nil {
+			return protocol.Refuse(protocol.CodeInvalid, "split.table: %v", err)
+		}
+		pages = append(pages, task.Sum(b))
+	}
+	if task.Sum(task.EncodeIndex(pages)) != j.spec.Split.Index() {
+		return protocol.Refuse(protocol.CodeInvalid, "split.table: its index lists more than its %d pages", len(pages))
+	}
+	return nil
+}
+
+// openIndex returns what reads the pages of the split's index.
+func (j *submission) openIndex() (page func(k uint64) ([]byte, error), err error) {
+	list := j.spec.Split.Index()
+	j.named = append(j.named, list)
+	index, err := j.readPublic(j.ctx, "index", list, maxIndexBytes)
+	return func(k uint64) ([]byte, error) {
 		digest, err := task.PageDigest(index, k)
 		if err != nil {
-			return nil, protocol.Refuse(protocol.CodeInvalid, "index %s: %v", l.Index.Short(), err)
+			return nil, protocol.Refuse(protocol.CodeInvalid, "index %s: %v", list.Short(), err)
 		}
 		j.named = append(j.named, digest)
 		return j.readPublic(j.ctx, "index page", digest, maxIndexBytes)
-	}
-	return unfit(l.Path, "its index", publisher.CheckLineIndex(j.ctx, l, io.NewSectionReader(file, 0, file.Size()), page))
+	}, err
 }
 
 func unfit(path, description string, err error) error {

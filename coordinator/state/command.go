@@ -266,6 +266,9 @@ func since(c Command, version uint16) uint16 {
 	if job, ok := c.(*SubmitJob); ok && hasLater(reflect.TypeFor[task.JobSpec]()) {
 		if spec, err := protocol.DecodeSpec(job.Spec); err == nil { // Apply refuses the others
 			need = max(need, neededBy(reflect.ValueOf(spec), Newest))
+			if spec.Collect == task.CollectTable { // a new value of an old field
+				need = max(need, 2)
+			}
 		}
 	}
 	return need

@@ -29,7 +29,7 @@ func (s *State) NeedsInputs(n task.JobNumber, since task.Millis) bool {
 // are named by the list that Index is.
 func (s *State) InputDigests(n task.JobNumber, fn func(task.Digest)) {
 	spec := s.Work.specs[n]
-	for _, in := range spec.Inputs {
+	for _, in := range spec.AllInputs() {
 		fn(in.Blob)
 		if !in.Pieces.IsZero() {
 			fn(in.Pieces)

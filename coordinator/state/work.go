@@ -251,6 +251,9 @@ func (c *SubmitJob) apply(s *State) Answer {
 	if _, ok := s.Work.numbers[job.ID]; ok {
 		return refusal(protocol.Refuse(protocol.CodeConflict, "job %s exists", job.ID))
 	}
+	if first, ok := s.Work.numbers[spec.Continues]; !spec.Continues.IsZero() && (!ok || s.Work.jobs.At(first).Project != project) {
+		return refusal(protocol.Refuse(protocol.CodeNotFound, "project %q has no job %s that this one could continue", c.Project, spec.Continues))
+	}
 	var ok bool
 	if job.Map, ok = s.Registry.versionOf[versionKey{project, spec.Program, spec.Meter}]; !ok {
 		return refusal(protocol.Refuse(protocol.CodeNotFound, "the program %s is not published in project %q; publish it first", spec.Program.Short(), c.Project))
@@ -271,7 +274,7 @@ func (c *SubmitJob) apply(s *State) Answer {
 	case c.Within > 0 && spec.Slack >= c.Within:
 		return refusal(protocol.Refuse(protocol.CodeInvalid, "the job may wait %d minutes for cleaner power, its slack, and is to be done within %d; give it less slack, or more time", spec.Slack/60_000, c.Within/60_000))
 	}
-	s.Shares.agree(s.Work.addJob(job, spec, spec.Split.Lines.Index), c)
+	s.Shares.agree(s.Work.addJob(job, spec, spec.Split.Index()), c)
 	return Answer{Job: job.ID}
 }
 

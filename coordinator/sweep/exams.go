@@ -143,6 +143,9 @@ func (s *Sweeper) exam(ctx context.Context, x *examination, k int, read *publica
 	} else {
 		t, err = x.spec.Task(x.job, x.level, x.exams[k].Index, page)
 	}
+	if err == nil && x.level == 0 && x.spec.Prove != nil {
+		return x.spec.Prove.Proof(&t, result), nil
+	}
 	return task.ExamOf(&t, result), err
 }
 

@@ -33,7 +33,7 @@ func (s *source) close() {
 func (s *source) sample(ctx context.Context, level uint8, i uint64, page []byte) (*Sample, error) {
 	spec := &s.plan.Spec
 	if level == 0 && spec.HasIndex(0) {
-		list, err := s.whole(ctx, spec.Split.Lines.Index)
+		list, err := s.whole(ctx, spec.Split.Index())
 		if err != nil {
 			return nil, err
 		}

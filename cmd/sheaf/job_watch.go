@@ -1,0 +1,92 @@
+package main
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"time"
+
+	"github.com/sheafgrid/sheaf/internal/terminal"
+	"github.com/sheafgrid/sheaf/protocol"
+	"github.com/sheafgrid/sheaf/task"
+)
+
+type jobWatchCommand struct {
+	Job task.JobID `arg:"" help:"The job's id."`
+	serverFlags
+}
+
+func (c *jobWatchCommand) Run(a *app) error {
+	s, err := c.reader(a)
+	if err != nil {
+		return err
+	}
+	return s.watch(a, c.Job)
+}
+
+// watchEvery is how often a job is looked at.
+const watchEvery = 500 * time.Millisecond
+
+// watch follows a job until it ends, and tells whom Ctrl-C takes away that the job does not end with it.
+func (s *session) watch(a *app, id task.JobID) error {
+	err := s.follow(a, id)
+	if a.Context.Err() != nil && errors.Is(err, context.Canceled) && !a.JSON {
+		fmt.Fprintf(a.Stderr, "The job continues in the cluster. Watch it with: sheaf job watch %s --server %s; end it with: sheaf job cancel %s --server %s\n",
+			id, s.servers, id, s.servers)
+	}
+	return err
+}
+
+// follow shows a job until it ends: bars on a terminal, a line for each change elsewhere, an object for each change
+// with --json.
+func (s *session) follow(a *app, id task.JobID) error {
+	v := terminal.NewJobMeter(a)
+	tick := time.NewTicker(watchEvery)
+	defer tick.Stop()
+	for {
+		j, err := s.job(a.Context, id)
+		if err != nil {
+			v.End()
+			return err
+		}
+		v.Show(j)
+		if j.State != "running" {
+			v.End()
+			if !a.JSON {
+				kinds, err := s.taskErrors(a.Context, j)
+				if err != nil {
+					return err
+				}
+				showJob(a, j, nil)
+				showTaskErrors(a, j, kinds, s.servers)
+				if j.State == "done" {
+					a.Say("Fetch results with:    sheaf job fetch %s --out DIR --server %s", id, s.servers)
+					a.Say("See its bill with:     sheaf job bill %s --server %s", id, s.servers)
+				}
+			}
+			return verdict(j, s.servers)
+		}
+		select {
+		case <-a.Context.Done():
+			v.End()
+			return a.Context.Err()
+		case <-tick.C:
+		}
+	}
+}
+
+// verdict is nil for a job that is done and of which every task ended with 0. What is less is an error, since a script
+// must be able to tell.
+func verdict(j protocol.JobView, servers string) error {
+	if j.State == "cancelled" {
+		return fmt.Errorf("job %s was cancelled", j.Job)
+	}
+	var bad, all uint64
+	for _, l := range j.Levels {
+		bad, all = bad+l.Errors+l.Failed, all+l.Tasks
+	}
+	if bad > 0 {
+		return terminal.WithExit(fmt.Errorf("job %s is done, but %d of %s ended with an error; see them with: sheaf job show %s --server %s", j.Job, bad, terminal.Plural(all, "task"), j.Job, servers), terminal.ExitTaskErrors)
+	}
+	return nil
+}

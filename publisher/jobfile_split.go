@@ -1,0 +1,196 @@
+package publisher
+
+import (
+	"errors"
+	"fmt"
+	"io"
+	"path/filepath"
+	"regexp"
+	"strings"
+
+	"go.yaml.in/yaml/v3"
+
+	"github.com/sheafgrid/sheaf/internal/quantity"
+	"github.com/sheafgrid/sheaf/publisher/params"
+	"github.com/sheafgrid/sheaf/task"
+)
+
+const exampleSplit = "range: {from: 0, to: 1000000, step: 10000}"
+
+func (r *yamlReader) split(n *yaml.Node, f *JobFile) SplitFile {
+	if n == nil {
+		r.Fail(nil, "it does not say how the job becomes tasks; add one of\n  split:\n    %s\n    %s\n    %s\n    %s",
+			exampleSplit, "grid: {rate: [0.02, 0.05], seed: 1..100}", "table: params.csv", "lines: {file: data.txt, per_task: 100}")
+		return SplitFile{}
+	}
+	k := r.keys("split", n, exampleSplit, "range", "grid", "table", "lines")
+	if n.Kind != yaml.MappingNode {
+		return SplitFile{}
+	}
+	if len(k) != 1 {
+		r.Fail(n, "split: want exactly one of range, grid, table and lines, such as %s", exampleSplit)
+		return SplitFile{}
+	}
+	switch {
+	case k["range"] != nil:
+		return SplitFile{Kind: task.SplitRange, Range: r.integers(k["range"])}
+	case k["table"] != nil:
+		return SplitFile{Kind: task.SplitTable, Table: r.table(k["table"], f)}
+	case k["grid"] != nil:
+		return SplitFile{Kind: task.SplitGrid, Grid: r.grid(k["grid"])}
+	}
+	return SplitFile{Kind: task.SplitLines, Lines: r.lineFile(k["lines"])}
+}
+
+func (r *yamlReader) integers(n *yaml.Node) task.Range {
+	const example = "{from: 0, to: 1000000, step: 10000}"
+	k := r.keys("split.range", n, example, "from", "to", "step")
+	for _, must := range []string{"to", "step"} {
+		if n.Kind == yaml.MappingNode && k[must] == nil {
+			r.Fail(n, "split.range: %s is missing; want %s, where to is not part of the range", must, example)
+		}
+	}
+	return task.Range{
+		From: r.signed("split.range.from", k["from"], 0, "0"),
+		To:   r.signed("split.range.to", k["to"], 1, "1000000"),
+		Step: r.signed("split.range.step", k["step"], 1, "10000"),
+	}
+}
+
+func (r *yamlReader) grid(n *yaml.Node) []task.Axis {
+	var axes []task.Axis
+	for _, f := range r.Fields("split.grid", n, "a mapping, such as {rate: [0.02, 0.05], seed: [1, 2, 3]}") {
+		axis := r.axis("split.grid."+f.Name, f.Value)
+		axis.Name = f.Name
+		axes = append(axes, axis)
+	}
+	return axes
+}
+
+// dashed is what people write for a range, and a grid takes as one value.
+var dashed = regexp.MustCompile(`^(-?[0-9]+) *(?:-|:|\.\.\.?) *([0-9]+)$`)
+
+// axis reads the values of a parameter: a list or a range.
+func (r *yamlReader) axis(path string, n *yaml.Node) task.Axis {
+	var span params.Span
+	switch {
+	case n.Kind == yaml.SequenceNode:
+		r.fractions(path, n)
+		values := r.Texts(path, n, "[0.02, 0.05]")
+		if len(values) == 1 && n.Content[0].Style == 0 && dashed.MatchString(values[0]) {
+			r.Doubt(n, "%s: [%s] is one value; for a range write %s, without brackets", path, clip(values[0]), clip(dashed.ReplaceAllString(values[0], "$1..$2")))
+		}
+		return task.Axis{Values: values}
+	case n.Kind == yaml.MappingNode:
+		span = r.span(path, n)
+	default:
+		var ok bool
+		if span, ok = params.ParseSpan(n.Value); !ok {
+			r.Wrong(path, n, "a list, such as [0.02, 0.05], or a range, such as 1..100")
+			return task.Axis{}
+		}
+	}
+	axis, err := span.Axis()
+	if err != nil {
+		r.Fail(n, "%s: %v", path, err)
+	}
+	return axis
+}
+
+// span reads {from, to, step} or {from, to, count}. For a logarithmic scale that stands under the key log, or beside
+// log: yes; {log: [from, to, count]} is short for it.
+func (r *yamlReader) span(path string, n *yaml.Node) (s params.Span) {
+	const example = "{from: 0, to: 1, step: 0.05}"
+	k := r.keys(path, n, example, "from", "to", "step", "count", "log")
+	switch log := k["log"]; {
+	case log == nil:
+	case len(k) == 1 && log.Kind == yaml.MappingNode:
+		s.Log, k = true, r.keys(path+".log", log, example, "from", "to", "step", "count")
+	case len(k) == 1 && len(log.Content) == 3:
+		s.Log, k = true, map[string]*yaml.Node{"from": log.Content[0], "to": log.Content[1], "count": log.Content[2]}
+	default:
+		var known bool
+		if s.Log, known = quantity.Yes(log.Value); !known {
+			r.Wrong(path+".log", log, "{log: {from: 0.001, to: 10, count: 5}}")
+		}
+	}
+	number := func(key string) string { return r.Text(path+"."+key, k[key], "1") }
+	s.From, s.To, s.Step, s.Count = number("from"), number("to"), number("step"), number("count")
+	return s
+}
+
+// TableFile is a file with a row of parameters for each task.
+type TableFile struct {
+	File string
+
+	read params.Table // with the job file, since arguments name its columns
+}
+
+func (r *yamlReader) table(n *yaml.Node, f *JobFile) *TableFile {
+	if n.Kind == yaml.MappingNode {
+		if n = r.Part("split.table", n, "file"); n == nil {
+			return nil
+		}
+	}
+	name := r.file("split.table", n, "params.csv")
+	if name == "" {
+		return nil
+	}
+	read, err := readTable(f.local(name))
+	if wrong := (*JobFileError)(nil); err != nil && errors.As(f.fileError("split.table", name, err), &wrong) {
+		r.Fail(n, "%s", wrong.Mistakes[0].Text)
+		return nil
+	}
+	for _, note := range read.Notes {
+		r.Doubt(n, "%s: %s", clip(name), note)
+	}
+	return &TableFile{File: name, read: read}
+}
+
+func readTable(path string) (params.Table, error) {
+	file, local, err := openLocal(path)
+	if err != nil {
+		return params.Table{}, err
+	}
+	defer file.Close()
+	if local.size > task.MaxTableBytes {
+		return params.Table{}, fmt.Errorf("it has %s, and a table may have %s; split a larger file by lines", quantity.BytesText(local.size), quantity.BytesText(task.MaxTableBytes))
+	}
+	b, err := io.ReadAll(io.LimitReader(file, task.MaxTableBytes))
+	if err != nil {
+		return params.Table{}, err
+	}
+	return params.ReadTable(filepath.Base(path), b)
+}
+
+// split is the specification's, without what only a file of lines can tell.
+func (s *SplitFile) split() task.Split {
+	split := task.Split{Kind: s.Kind, Range: s.Range, Grid: s.Grid, Lines: task.Lines{Path: s.Lines.Path, PerTask: s.Lines.PerTask}}
+	if s.Table != nil {
+		split.Table = &s.Table.read.Table
+	}
+	return split
+}
+
+// blobs are the pages of a table, and their list.
+func (s *SplitFile) blobs() (blobs []Blob) {
+	if s.Table != nil {
+		for _, b := range s.Table.read.Blobs {
+			blobs = append(blobs, memoryBlob("table "+s.Table.File, "", b))
+		}
+	}
+	return blobs
+}
+
+// decimalComma is a number in which many programs read no further than the comma.
+var decimalComma = regexp.MustCompile(`^-?[0-9]+,[0-9]+$`)
+
+// fractions tells of decimal commas in a grid. They stay: 16,32 may be two numbers for one task.
+func (r *yamlReader) fractions(path string, n *yaml.Node) {
+	for _, v := range n.Content {
+		if v.Kind == yaml.ScalarNode && decimalComma.MatchString(v.Value) {
+			r.Doubt(v, "%s: programs get %s with its comma; write %s if it is a fraction", path, clip(v.Value), clip(strings.Replace(v.Value, ",", ".", 1)))
+			return // the others are alike
+		}
+	}
+}

@@ -1,0 +1,212 @@
+package params
+
+import (
+	"encoding/csv"
+	"errors"
+	"fmt"
+	"io"
+	"regexp"
+	"slices"
+	"strings"
+	"unicode"
+
+	"github.com/sheafgrid/sheaf/internal/quantity"
+	"github.com/sheafgrid/sheaf/internal/textfile"
+	"github.com/sheafgrid/sheaf/task"
+)
+
+// Table is a file of parameters, ready to be submitted.
+type Table struct {
+	task.Table
+	Blobs [][]byte // the pages of its index, and their list
+	Notes []string // what its author should know of how it was read
+}
+
+// ReadTable reads a file whose first row names the columns. Commas, semicolons, tabs or bars stand between values.
+// Empty rows, empty columns without a name, and spaces around values are left out.
+func ReadTable(name string, file []byte) (Table, error) {
+	text, err := textfile.Decode(file)
+	if err != nil {
+		if kind, known := textfile.KindOf(file); known {
+			err = fmt.Errorf("it is %s; %s", kind.Is, kind.Remedy(name))
+		}
+		return Table{}, err
+	}
+	r := newTableReader(string(text))
+	if err := r.header(); err != nil {
+		return Table{}, err
+	}
+	for {
+		row, err := r.next()
+		if err == io.EOF {
+			return r.finish()
+		}
+		if err != nil {
+			return Table{}, err
+		}
+		if err := r.add(row); err != nil {
+			return Table{}, fmt.Errorf("line %d: %w", r.line(), err)
+		}
+	}
+}
+
+type tableReader struct {
+	Table
+	csv     *csv.Reader
+	skipped int      // lines before what csv reads
+	titles  []string // of all columns, as written
+	commas  bool     // a decimal comma was found
+}
+
+var lineEnds = strings.NewReplacer("\r\n", "\n", "\r", "\n")
+
+func newTableReader(text string) *tableReader {
+	const separators = ",;\t|"
+	r := &tableReader{}
+	text = strings.TrimRight(lineEnds.Replace(text), "\x1a")
+	first := ""
+	for text != "" { // remarks and Excel's "sep=;" stand before the header
+		var rest string
+		if first, rest, _ = strings.Cut(text, "\n"); strings.Trim(first, separators+" ") != "" && first[0] != '#' && !strings.HasPrefix(first, "sep=") {
+			break
+		}
+		text = rest
+		r.skipped++
+	}
+	r.csv = csv.NewReader(strings.NewReader(text))
+	r.csv.Comma = slices.MaxFunc([]rune(separators), func(a, b rune) int {
+		return strings.Count(first, string(a)) - strings.Count(first, string(b))
+	})
+	r.csv.FieldsPerRecord, r.csv.TrimLeadingSpace = -1, r.csv.Comma != '\t'
+	return r
+}
+
+func (r *tableReader) line() int {
+	line, _ := r.csv.FieldPos(0)
+	return r.skipped + line
+}
+
+// next is the next row that is not empty.
+func (r *tableReader) next() ([]string, error) {
+	for {
+		row, err := r.csv.Read()
+		if wrong := (*csv.ParseError)(nil); errors.As(err, &wrong) {
+			return nil, fmt.Errorf(`line %d: a quotation mark is not closed, or stands within a value; put the whole value in quotes, and double those inside: "5"" disk"`, r.skipped+wrong.StartLine)
+		}
+		if err != nil {
+			return nil, err
+		}
+		for k := range row {
+			row[k] = strings.TrimSpace(row[k])
+		}
+		if slices.ContainsFunc(row, func(v string) bool { return v != "" }) {
+			return row, nil
+		}
+	}
+}
+
+var notInName = regexp.MustCompile(`[^\pL\pN_]+`)
+
+func (r *tableReader) header() (err error) {
+	if r.titles, err = r.next(); err == io.EOF {
+		return errors.New("it is empty; write the names of the parameters into its first line, and a row for each task below")
+	} else if err != nil {
+		return err
+	}
+	for _, title := range r.titles {
+		if title == "" {
+			continue
+		}
+		if isNumber.MatchString(strings.Replace(title, ",", ".", 1)) {
+			return fmt.Errorf("line %d has the number %s where a column's name belongs; begin the file with a line such as beta,seed", r.line(), quantity.Clip(title, 40))
+		}
+		if len(r.Columns) == task.MaxColumns {
+			return fmt.Errorf("it has more than %d columns; split such a file by lines", task.MaxColumns)
+		}
+		name := strings.Join(strings.Fields(notInName.ReplaceAllString(title, " ")), "_")
+		if name != title {
+			r.Notes = append(r.Notes, fmt.Sprintf("the column %q is called {%s}", quantity.Clip(title, 80), quantity.Clip(name, 80)))
+		}
+		r.Columns = append(r.Columns, task.Column{Name: name})
+	}
+	return nil
+}
+
+func (r *tableReader) add(row []string) error {
+	if slices.Equal(row, r.titles) {
+		return errors.New("it repeats the names of the columns; delete it")
+	}
+	var values []string
+	for k, v := range row {
+		switch {
+		case k < len(r.titles) && r.titles[k] != "":
+			v, err := r.value(v)
+			if err != nil {
+				return fmt.Errorf("%s: %w", r.Columns[len(values)].Name, err)
+			}
+			values = append(values, v)
+		case v == "":
+		case k == 0: // as pandas and R number their rows
+			if r.Rows == 0 {
+				r.Notes = append(r.Notes, "the first column has no name, and is left out")
+			}
+		default:
+			return fmt.Errorf("the value %q is in no column that the first row names; write fractions with a point, put values with a %q in quotes, and delete any title above the names", quantity.Clip(v, 40), r.csv.Comma)
+		}
+	}
+	if len(values) < len(r.Columns) {
+		return fmt.Errorf("it ends before the column %s; give each row all %d values", r.Columns[len(values)].Name, len(r.Columns))
+	}
+	if r.Rows == task.MaxRows {
+		return fmt.Errorf("a table may have %s rows; split a longer file by lines", quantity.Grouped(task.MaxRows))
+	}
+	for k, v := range values {
+		r.Columns[k].Width = max(r.Columns[k].Width, uint16(len(v)))
+	}
+	if r.Rows%task.RowsPerPage == 0 {
+		r.Blobs = append(r.Blobs, nil)
+	}
+	page := &r.Blobs[len(r.Blobs)-1]
+	*page = task.AppendRow(*page, values)
+	r.Rows++
+	return nil
+}
+
+var withComma = regexp.MustCompile(`^[-+]?[0-9]+,[0-9]+(?:[eE][-+]?[0-9]+)?$`)
+
+// value is what a task gets of a cell.
+func (r *tableReader) value(v string) (string, error) {
+	if len(v) > task.MaxRowBytes {
+		return "", fmt.Errorf("a row may have %s; split a file with longer ones by lines", quantity.BytesText(task.MaxRowBytes))
+	}
+	for _, c := range v {
+		if !unicode.IsPrint(c) {
+			return "", fmt.Errorf("%+q has a line break, a tab or another invisible character (%U); take it out", quantity.Clip(v, 40), c)
+		}
+	}
+	if !strings.Contains(v, ",") || !withComma.MatchString(v) {
+		return v, nil
+	}
+	note := "programs get %s with its comma; write %s if it is a fraction"
+	written, pointed := v, strings.Replace(v, ",", ".", 1)
+	if r.csv.Comma == ';' { // which spreadsheets choose where the comma is the decimal sign
+		v, note = pointed, "it has decimal commas, so programs get %s as %s"
+	}
+	if !r.commas {
+		r.commas, r.Notes = true, append(r.Notes, fmt.Sprintf(note, quantity.Clip(written, 40), quantity.Clip(pointed, 40)))
+	}
+	return v, nil
+}
+
+func (r *tableReader) finish() (Table, error) {
+	if r.Rows == 0 {
+		return Table{}, errors.New("it has only the names of the columns; add a row for each task")
+	}
+	var pages []task.Digest
+	for _, page := range r.Blobs {
+		pages = append(pages, task.Sum(page))
+	}
+	list := task.EncodeIndex(pages)
+	r.Blobs, r.Index = append(r.Blobs, list), task.Sum(list)
+	return r.Table, nil
+}

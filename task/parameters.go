@@ -1,0 +1,223 @@
+package task
+
+import (
+	"bytes"
+	"encoding/binary"
+	"fmt"
+	"slices"
+	"sort"
+	"strconv"
+	"strings"
+)
+
+// Bounds of a table of parameters, and of a selection.
+const (
+	MaxColumns    = 64
+	MaxRows       = 1 << 22
+	MaxRowBytes   = 16 << 10 // of the longest values of all columns together
+	MaxTableBytes = 64 << 20
+	RowsPerPage   = 256
+	MaxRuns       = 4096
+)
+
+// Table gives each of its rows a task. The rows are in the pages of an index: a line for each, with tabs between its
+// values.
+type Table struct {
+	Columns []Column `msgpack:"c,omitempty"`
+	Rows    uint64   `msgpack:"n"`
+	Index   Digest   `msgpack:"x"` // digest of the list of the pages' digests
+}
+
+// Column is one parameter of a table.
+type Column struct {
+	Name  string `msgpack:"n"`
+	Width uint16 `msgpack:"w"` // bytes of its longest value, by which arguments are bounded before any page is read
+}
+
+func (t *Table) validate() error {
+	switch {
+	case t == nil || t.Index.IsZero():
+		return refuse("split.table: no digest of its index")
+	case len(t.Columns) == 0 || len(t.Columns) > MaxColumns:
+		return refuse("split.table: %d columns, allowed are 1 to %d", len(t.Columns), MaxColumns)
+	case t.Rows == 0 || t.Rows > MaxRows:
+		return refuse("split.table: %d rows, allowed are 1 to %d; split a longer file by lines", t.Rows, MaxRows)
+	}
+	width, seen := 0, map[string]bool{}
+	for _, c := range t.Columns {
+		if err := validateParameter("split.table", c.Name, seen); err != nil {
+			return err
+		}
+		width += int(c.Width)
+	}
+	if width > MaxRowBytes {
+		return refuse("split.table: up to %d bytes in a row, at most %d are allowed; split a file with longer rows by lines", width, MaxRowBytes)
+	}
+	return nil
+}
+
+// validateParameter checks a name, and adds it to those that were seen.
+func validateParameter(field, name string, seen map[string]bool) error {
+	if !identifier(name) {
+		return refuse("%s: the parameter name %q must be a letter followed by letters, digits or _", field, clip(name))
+	}
+	if seen[name] || name == "index" {
+		return refuse("%s: the name %q is used twice (index is taken: it is the task's number)", field, name)
+	}
+	seen[name] = true
+	return nil
+}
+
+// AppendRow adds a row of printable values to a page of a table.
+func AppendRow(page []byte, values []string) []byte {
+	return append(append(page, strings.Join(values, "\t")...), '\n')
+}
+
+// CheckPage refuses what cannot be page n of the table. Every task of a page that passes can be made.
+func (t *Table) CheckPage(n uint64, page []byte) error {
+	rows := uint64(0)
+	for line := range bytes.Lines(page) {
+		if _, err := t.decodeRow(line); err != nil {
+			return fmt.Errorf("row %d: %w", n*RowsPerPage+rows, err)
+		}
+		rows++
+	}
+	if want := min(RowsPerPage, t.Rows-min(t.Rows, n*RowsPerPage)); rows != want {
+		return fmt.Errorf("%w: page %d has %d rows, want %d", ErrBadIndex, n, rows, want)
+	}
+	return nil
+}
+
+// row reads row i from its page.
+func (t *Table) row(i uint64, page []byte) ([]string, error) {
+	skip := i % RowsPerPage
+	for line := range bytes.Lines(page) {
+		if skip == 0 {
+			return t.decodeRow(line)
+		}
+		skip--
+	}
+	return nil, fmt.Errorf("%w: the page ends before row %d", ErrBadIndex, i)
+}
+
+func (t *Table) decodeRow(line []byte) ([]string, error) {
+	text, whole := strings.CutSuffix(string(line), "\n")
+	values := strings.SplitN(text, "\t", len(t.Columns))
+	if !whole || len(values) != len(t.Columns) {
+		return nil, fmt.Errorf("%w: a row is cut short", ErrBadIndex)
+	}
+	for k, c := range t.Columns {
+		if len(values[k]) > int(c.Width) || !printable(values[k]) {
+			return nil, fmt.Errorf("%w: the value of %s is not printable text of at most %d bytes", ErrBadIndex, c.Name, c.Width)
+		}
+	}
+	return values, nil
+}
+
+// Parameters are the names of what differs between a job's tasks. A job that is split by lines has none.
+func (s *JobSpec) Parameters() (names []string) {
+	switch s.Split.Kind {
+	case SplitRange:
+		names = []string{"from", "to"}
+	case SplitGrid:
+		for _, a := range s.Split.Grid {
+			names = append(names, a.Name)
+		}
+	case SplitTable:
+		for _, c := range s.Split.Table.Columns {
+			names = append(names, c.Name)
+		}
+	}
+	return names
+}
+
+// Values are those of the Parameters in task i of level 0. Only a table needs the page that PageOf names.
+func (s *JobSpec) Values(i uint64, page []byte) (values []string, err error) {
+	if s.Split.Kind == SplitTable {
+		return s.Split.Table.row(s.Point(i), page)
+	}
+	for _, name := range s.Parameters() {
+		v := s.Split.value(name, s.Point(i), nil)
+		if v.isNumber {
+			v.text = strconv.FormatInt(v.number, 10)
+		}
+		values = append(values, v.text)
+	}
+	return values, nil
+}
+
+// Identity tells task i of level 0 from the other points of a sweep, whatever its place and the order of the
+// parameters. It follows from their names and values, or from the task's lines.
+func (s *JobSpec) Identity(i uint64, page []byte) (Digest, error) {
+	if s.Split.Kind == SplitLines {
+		r, err := lineRange(&s.Split.Lines, s.Point(i), page)
+		return r.Digest, err
+	}
+	pairs, err := s.Values(i, page)
+	if err != nil {
+		return Digest{}, err
+	}
+	for k, name := range s.Parameters() {
+		pairs[k] = name + "=" + pairs[k]
+	}
+	slices.Sort(pairs)
+	return Sum(AppendRow(nil, pairs)), nil
+}
+
+// identitySeed is the seed of a task whose result may be reused in another place.
+func identitySeed(seed uint64, identity Digest) uint64 {
+	b := binary.BigEndian.AppendUint64([]byte("sheaf seed 2\n"), seed)
+	sum := Sum(append(b, identity[:]...))
+	return binary.BigEndian.Uint64(sum[:8])
+}
+
+// A Selection is some of the points of a split, as runs of consecutive ones in rising order.
+type Selection []Run
+
+// Run selects points for the tasks from the End of the run before, or 0, up to below its own: task i computes point
+// i + Skipped.
+type Run struct {
+	End     uint32 `msgpack:"e"`
+	Skipped uint32 `msgpack:"s"` // points before it that are not selected
+}
+
+// Add selects a point behind all that are selected.
+func (s *Selection) Add(point uint64) {
+	n := s.Count()
+	run := Run{End: uint32(n + 1), Skipped: uint32(point - n)}
+	if last := len(*s) - 1; last >= 0 && (*s)[last].Skipped == run.Skipped {
+		*s = (*s)[:last]
+	}
+	*s = append(*s, run)
+}
+
+// Count is how many points are selected.
+func (s Selection) Count() uint64 {
+	if len(s) == 0 {
+		return 0
+	}
+	return uint64(s[len(s)-1].End)
+}
+
+func (s Selection) validate(points uint64) error {
+	if len(s) > MaxRuns {
+		return refuse("only: %d runs of points, at most %d are allowed", len(s), MaxRuns)
+	}
+	before := Run{}
+	for k, r := range s {
+		if r.End <= before.End || k > 0 && r.Skipped <= before.Skipped || uint64(r.End)+uint64(r.Skipped) > points {
+			return refuse("only: run %d is empty, out of order, or beyond the split's %d points", k, points)
+		}
+		before = r
+	}
+	return nil
+}
+
+// Point is the place in the split of task i of level 0. It is i unless the job computes Only some.
+func (s *JobSpec) Point(i uint64) uint64 {
+	if len(s.Only) == 0 {
+		return i
+	}
+	k := sort.Search(len(s.Only)-1, func(k int) bool { return i < uint64(s.Only[k].End) })
+	return i + uint64(s.Only[k].Skipped)
+}
