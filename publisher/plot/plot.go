@@ -177,9 +177,10 @@ func (p *Plot) bin() {
 		width = roundStep((x.high - x.low) / min(max(2*math.Cbrt(float64(p.drawn)), 5), 30)) // Rice's rule
 		first = math.Floor(x.low/width) * width
 	}
-	binOf := func(scaled float64) int { return max(0, int((scaled-first)/width+1e-9)) } // 0.3 / 0.1 is below 3
+	last := max(0, int((x.high-first)/width-1e-9))                                                 // which has its upper edge, too
+	binOf := func(scaled float64) int { return min(max(0, int((scaled-first)/width+1e-9)), last) } // 0.3 / 0.1 is below 3
 	edge := func(k int) float64 { return x.unscaled((math.Round(2*first/width)/2 + float64(k)) * width) }
-	heights := make([]int, binOf(x.high)+1)
+	heights := make([]int, last+1)
 	for i := range p.series {
 		s, bases := &p.series[i], slices.Clone(heights)
 		for _, pt := range s.points {
@@ -210,7 +211,7 @@ func (p *Plot) bin() {
 func (p *Plot) Title() string {
 	title := "Histogram of " + p.X
 	if p.Y != "" {
-		title = p.Y + " over " + p.X
+		title = p.Y + " against " + p.X
 	}
 	if p.By != "" {
 		title += ", by " + p.By

@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"unicode"
 
 	"github.com/sheafgrid/sheaf/task"
 )
@@ -97,7 +98,7 @@ func (s *Sheet) addStatus(parameters int) {
 		unlessAll(s.Lines[0].Job.String(), "job", func(l Line) string { return l.Job.String() })
 	}
 	unlessAll("0", "skipped_lines", func(l Line) string { return strconv.Itoa(l.Skipped) })
-	unlessAll("", "stdout", func(l Line) string { return strings.ToValidUTF8(*cmp.Or(l.Stdout, new("")), "\ufffd") })
+	unlessAll("", "stdout", func(l Line) string { return *cmp.Or(l.Stdout, new("")) })
 }
 
 // insert adds a column. Those that came before it keep their names.
@@ -197,8 +198,14 @@ func (s Sheet) WriteCSV(w io.Writer) error {
 }
 
 // csvCell puts an apostrophe before what a spreadsheet would take for a formula. Unlike encoding/csv it quotes
-// semicolons and tabs, at which spreadsheets may begin a new cell.
+// semicolons and tabs, at which spreadsheets may begin a new cell. Escapes are for no terminal to obey.
 func csvCell(s string) string {
+	s = strings.Map(func(c rune) rune {
+		if unicode.IsControl(c) && !unicode.IsSpace(c) {
+			return unicode.ReplacementChar
+		}
+		return c
+	}, s)
 	if strings.IndexAny(strings.TrimSpace(s), "=+-@") == 0 && !isNumber(s) {
 		s = "'" + s
 	}

@@ -35,7 +35,8 @@ type Row struct {
 	Index      uint64 // its place in the table
 	Job        task.JobID
 	Task       uint64        // its place in that job
-	Spec       *task.JobSpec // of that job, in the rows of a Sweep
+	Spec       *task.JobSpec // of that job, set by Rows
+	Identity   task.Digest   // see task.JobSpec.Identity; set by Rows
 	Parameters Fields
 
 	State   State

@@ -1,0 +1,99 @@
+package table
+
+import (
+	"encoding/json"
+	"fmt"
+	"strings"
+	"testing"
+
+	"github.com/sheafgrid/sheaf/task"
+)
+
+func TestEveryTaskHasItsRow(t *testing.T) {
+	rows := make([]Row, 5)
+	for i := range rows {
+		rows[i] = Row{Index: uint64(i), Task: uint64(i), Parameters: Named([]string{"beta", "n", "state"}, []string{"0.10", "9007199254740993", "=A1"})}
+	}
+	for i, r := range []Result{
+		{Stdout: strings.NewReader("beta=1e-1 n=9007199254740992 y=-1.50")},
+		{Stdout: strings.NewReader(`{"y": "-1+2", "@x": "a;=1"}`), Provisional: true},
+		{Exit: 1, Stderr: strings.NewReader("Traceback\nValueError: no\n")},
+		{Exit: task.ExitFailed, Why: "the attempts ran out"},
+	} {
+		if err := (Reader{}).Read(&rows[i], r); err != nil {
+			t.Fatal(err)
+		}
+	}
+	want := `index,beta,n,state,exit,printed_n,y,'@x,task_state,error
+0,0.10,9007199254740993,'=A1,0,9007199254740992,-1.50,,final,
+1,0.10,9007199254740993,'=A1,0,,'-1+2,"a;=1",accepted,
+2,0.10,9007199254740993,'=A1,1,,,,failed,ValueError: no
+3,0.10,9007199254740993,'=A1,,,,,failed,the attempts ran out
+4,0.10,9007199254740993,'=A1,,,,,waiting,
+`
+	if got := csvOf(t, rows...); got != want {
+		t.Errorf("got\n%swant\n%s", got, want)
+	}
+	b, err := json.Marshal(Table{rows})
+	for _, part := range []string{
+		`{"parameters":["beta","n","state"],"columns":["beta","n","y","@x"],"rows":[{"index":0,`,
+		`"parameters":{"beta":"0.10",`, `"y":-1.50}`, `"stderr":"Traceback\nValueError: no\n"`, `"state":"waiting","values":{}}`,
+	} {
+		if !strings.Contains(string(b), part) {
+			t.Errorf("no %s in %s (%v)", part, b, err)
+		}
+	}
+}
+
+func TestWhatIsLeftOutIsTold(t *testing.T) {
+	wide := Table{[]Row{read(t, Reader{}, "hello\n"+strings.Repeat("1 ", maxColumns+1))}}
+	if notes := wide.Notes(); len(notes) != 2 || !strings.Contains(notes[0], "--lines") || !strings.Contains(notes[1], "501 columns") {
+		t.Errorf("got %q", notes)
+	}
+}
+
+func TestSortsNumbersBeforeText(t *testing.T) {
+	var all Table
+	for _, text := range []string{"", "10", "nan", "9", "-inf", "b"} {
+		all.Rows = append(all.Rows, read(t, Reader{}, text))
+	}
+	s := all.Sheet()
+	by := s.Column("value")
+	for descending, want := range map[bool]string{false: "-inf,9,10,b,nan,,", true: "10,9,-inf,nan,b,,"} {
+		got := ""
+		for _, l := range s.Sorted(by, descending).Lines {
+			got += by.Cell(l) + ","
+		}
+		if got != want {
+			t.Errorf("got %s, want %s", got, want)
+		}
+	}
+}
+
+func TestLaterJobsReplaceAndAppend(t *testing.T) {
+	var s Sweep
+	add := func(values string, only []uint64, states ...State) {
+		spec := &task.JobSpec{Split: task.Split{Kind: task.SplitGrid, Grid: []task.Axis{{Name: "p", Values: strings.Fields(values)}}}}
+		for _, point := range only {
+			spec.Only.Add(point)
+		}
+		rows, err := Rows(task.JobID{byte(len(s.jobs) + 1)}, spec, nil)
+		if err != nil {
+			t.Fatal(err)
+		}
+		s.Add(rows)
+		for i, state := range states {
+			rows[i].State = state
+		}
+	}
+	add("a a b c", nil, Final, Failed, Failed, Final)
+	add("a a b c", []uint64{1, 2}, Accepted, Waiting)
+	add("d c c", nil, Waiting, Failed, Final)
+	got := ""
+	for _, r := range s.Table().Rows {
+		got += fmt.Sprintf("%d %s %d/%d %s, ", r.Index, r.Parameters[0].Text, r.Job[0], r.Task, r.State)
+	}
+	if want := "0 a 1/0 final, 1 a 2/0 accepted, 2 b 1/2 failed, 3 c 3/1 failed, 4 d 3/0 waiting, 5 c 3/2 final, "; got != want {
+		t.Errorf("got  %s\nwant %s", got, want)
+	}
+}
