@@ -19,6 +19,7 @@ import (
 	"github.com/sheafgrid/sheaf/internal/fsutil"
 	"github.com/sheafgrid/sheaf/internal/native"
 	"github.com/sheafgrid/sheaf/internal/yamlfile"
+	"github.com/sheafgrid/sheaf/publisher/cpython"
 	"github.com/sheafgrid/sheaf/task"
 )
 
@@ -36,7 +37,7 @@ type JobFile struct {
 	Path    string // of the file itself, as it was given
 	Dir     string // absolute: where paths in the file begin
 	Name    string // for people
-	Project string
+	Project string // "": the one that is named after the publisher's account
 	App     string
 	Program string // path as written, as are all paths of files here
 	Args    []string
@@ -53,6 +54,10 @@ type JobFile struct {
 	Regions *task.Regions // where its tasks may run; nil: anywhere
 	Slack   task.Millis   // time that the job has, in which cleaner hours may be waited for; 0: none
 	Reuse   bool          // results of equal tasks of earlier jobs are taken over
+
+	Packages []string      // for its scripts: paths, or names as pip takes them
+	Runtime  string        // for its scripts; "": the one that Python finds
+	Python   cpython.Tools // what Plan prepares scripts with; the caller sets it
 
 	lines  map[string]int
 	doubts []yamlfile.Mistake // what its author may have meant otherwise
@@ -86,6 +91,7 @@ type ReduceFile struct {
 	Program string
 	App     string
 	Args    []string
+	Inputs  []InputFile
 	FanIn   uint32
 	Limits  task.Limits
 }
@@ -187,7 +193,7 @@ const exampleJob = `  project: my-project
 
 func (f *JobFile) read(r *yamlReader, n *yaml.Node) {
 	k := r.keys("", n, "\n"+exampleJob, "name", "project", "app", "program", "args", "inputs", "split", "check", "compare", "limits",
-		"seed", "reduce", "collect", "regions", "slack", "reuse")
+		"seed", "reduce", "collect", "regions", "slack", "packages", "runtime", "reuse")
 	f.Name = r.Name("name", k["name"], "digits")
 	if k["name"] == nil {
 		f.Name = nameOf(f.Path, f.Dir)
@@ -196,9 +202,6 @@ func (f *JobFile) read(r *yamlReader, n *yaml.Node) {
 		r.Fail(k["name"], "name: %q has the invisible character %U; leave it out", clip(f.Name), odd)
 	}
 	f.Project = r.handle("project", k["project"])
-	if k["project"] == nil {
-		r.Fail(nil, "it does not say which project the job belongs to; add a line such as\n  project: my-project")
-	}
 	f.Program = r.file("program", k["program"], "train.wasm")
 	if k["program"] == nil {
 		r.Fail(nil, "it does not say what to run; add a line such as\n  program: train.wasm")
@@ -210,15 +213,16 @@ func (f *JobFile) read(r *yamlReader, n *yaml.Node) {
 		}
 	}
 	f.Args = r.Texts("args", k["args"], `["{index}", "--fast"]`)
-	f.Inputs = r.inputs(k["inputs"])
+	f.Inputs = r.inputs("inputs", k["inputs"])
 	f.Split = r.split(k["split"], f)
-	f.Limits = r.limits("limits", k["limits"], defaultLimits())
+	f.Limits = r.limits("limits", k["limits"], defaultLimits(f.Program))
 	r.check(k["check"], f)
 	f.Compare = r.compare(k["compare"], f)
 	f.Seed = r.unsigned("seed", k["seed"], 0, 1<<64-1, "1")
 	if k["reduce"] != nil {
 		f.Reduce = r.reduce(k["reduce"], f)
 	}
+	r.python(k, f)
 	f.Collect = r.collect(k["collect"])
 	f.Regions = r.regions(k["regions"])
 	f.Slack = r.duration("slack", k["slack"], 0)
@@ -267,6 +271,9 @@ func (r *yamlReader) file(path string, n *yaml.Node, example string) string {
 
 // appName makes a handle of a program's file name, or "" where nothing is left.
 func appName(program string) string {
+	if cpython.IsScript(program) {
+		return pythonApp
+	}
 	base := strings.ToLower(filepath.Base(filepath.ToSlash(program)))
 	base = strings.TrimSuffix(base, ".wasm")
 	parts := strings.FieldsFunc(base, func(c rune) bool { return (c < 'a' || c > 'z') && (c < '0' || c > '9') })

@@ -62,8 +62,12 @@ func (f *JobFile) missing() (m []Mistake) {
 		}
 	}
 	look("program", f.Program)
+	look("runtime", f.Runtime)
 	if f.Reduce != nil {
 		look("reduce.program", f.Reduce.Program)
+		for i, in := range f.Reduce.Inputs {
+			look(fmt.Sprintf("reduce.inputs[%d]", i), in.File)
+		}
 	}
 	if f.Proof != nil {
 		look("check.proof", f.Proof.Program)
@@ -128,10 +132,10 @@ func (f *JobFile) fail(key, format string, args ...any) error {
 }
 
 // inputs takes each input as a path, which is also its name under /in, or as a mapping of both.
-func (r *yamlReader) inputs(n *yaml.Node) []InputFile {
+func (r *yamlReader) inputs(key string, n *yaml.Node) []InputFile {
 	var out []InputFile
-	for i, c := range r.List("inputs", n, "a list, such as [digits.csv, {path: more.csv, file: ../data/more.csv}]") {
-		at := fmt.Sprintf("inputs[%d]", i)
+	for i, c := range r.List(key, n, "a list, such as [digits.csv, {path: more.csv, file: ../data/more.csv}]") {
+		at := fmt.Sprintf("%s[%d]", key, i)
 		if c.Kind == yaml.MappingNode {
 			k := r.keys(at, c, "{path: more.csv, file: ../data/more.csv}", "path", "file")
 			in := InputFile{Path: r.Text(at+".path", k["path"], "more.csv"), File: r.file(at+".file", k["file"], "../data/more.csv")}

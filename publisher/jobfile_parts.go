@@ -26,9 +26,9 @@ const (
 // DefaultMemory is what a task may take, in bytes, where its job file does not say.
 const DefaultMemory = 256 << 20
 
-func defaultLimits() task.Limits {
+func defaultLimits(program string) task.Limits {
 	const minute = task.Millis(60_000)
-	return task.Limits{Work: 1e12, Memory: DefaultMemory, Output: 16 << 20, Wall: 60 * minute, Deadline: 120 * minute}
+	return task.Limits{Work: DefaultWork(program), Memory: DefaultMemory, Output: 16 << 20, Wall: 60 * minute, Deadline: 120 * minute}
 }
 
 // check is how results are checked: by a number of hosts for every task, by a bound on wrong results, or by a program
@@ -58,11 +58,20 @@ func (r *yamlReader) check(n *yaml.Node, f *JobFile) {
 		f.Check.Replicate = uint8(r.unsigned("check.replicate", k["replicate"], defaultReplicate, task.MaxReplicate, "2"))
 	}
 	if program := k["proof"]; program != nil {
-		f.Proof = &ProofFile{Program: r.file("check.proof", program, "verify.wasm"), Limits: r.limits("check.limits", k["limits"], quick(f.Limits))}
+		f.Proof = &ProofFile{Program: r.file("check.proof", program, "verify.wasm"), Limits: r.limits("check.limits", k["limits"], quick(r.inherited(f, program)))}
 		f.Proof.App = r.secondApp(f.Proof.Program, f, "-proof")
 	} else if k["limits"] != nil {
 		r.Fail(k["limits"], "check.limits: they are those of the program that checks proofs, and there is none")
 	}
+}
+
+// inherited are the job's limits for another of its programs. Where the job names none on work, a script has its own.
+func (r *yamlReader) inherited(f *JobFile, program *yaml.Node) task.Limits {
+	l := f.Limits
+	if program != nil && r.Lines["limits.work"] == 0 {
+		l.Work = DefaultWork(program.Value)
+	}
+	return l
 }
 
 // quick are the limits of a program that checks results: others wait while the volunteer who checks is away.
@@ -116,7 +125,7 @@ func (r *yamlReader) limits(at string, n *yaml.Node, base task.Limits) task.Limi
 }
 
 func (r *yamlReader) reduce(n *yaml.Node, f *JobFile) *ReduceFile {
-	k := r.keys("reduce", n, "{program: sum.wasm, fan_in: 16}", "program", "args", "fan_in", "limits")
+	k := r.keys("reduce", n, "{program: sum.wasm, fan_in: 16}", "program", "args", "inputs", "fan_in", "limits")
 	if n.Kind != yaml.MappingNode {
 		return nil
 	}
@@ -126,8 +135,9 @@ func (r *yamlReader) reduce(n *yaml.Node, f *JobFile) *ReduceFile {
 	d := &ReduceFile{
 		Program: r.file("reduce.program", k["program"], "sum.wasm"),
 		Args:    r.Texts("reduce.args", k["args"], `["{level}", "{index}"]`),
+		Inputs:  r.inputs("reduce.inputs", k["inputs"]),
 		FanIn:   uint32(r.unsigned("reduce.fan_in", k["fan_in"], defaultFanIn, task.MaxFanIn, "16")),
-		Limits:  r.limits("reduce.limits", k["limits"], f.Limits),
+		Limits:  r.limits("reduce.limits", k["limits"], r.inherited(f, k["program"])),
 	}
 	d.App = r.secondApp(d.Program, f, "-reduce")
 	return d
@@ -194,7 +204,7 @@ func (r *yamlReader) compare(n *yaml.Node, f *JobFile) *CompareFile {
 		r.Fail(n, "compare: want one of numeric and program, as in %s", exampleCompare)
 		return nil
 	}
-	c := &CompareFile{Limits: r.limits("compare.limits", k["limits"], quick(f.Limits))}
+	c := &CompareFile{Limits: r.limits("compare.limits", k["limits"], quick(r.inherited(f, k["program"])))}
 	if k["program"] != nil {
 		c.Program, c.Args = r.file("compare.program", k["program"], "compare.wasm"), r.Texts("compare.args", k["args"], `["--strict"]`)
 		c.App = r.secondApp(c.Program, f, "-compare")

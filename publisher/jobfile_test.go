@@ -139,7 +139,7 @@ func TestJobFileMistakes(t *testing.T) {
 		{"a program", "\x00asm\x01\x00\x00\x00", []string{"job.yaml: this is a program, and no job file. A job file names it, and begins like this:\n  project: my-project"}},
 		{"no space behind a colon", "project:p\nprogram: a.wasm\n" + split, []string{"job.yaml:1: a space is missing behind the colon; write project: p"}},
 		{"a list", "- a\n", []string{"job.yaml:1: this is no job file: found a list, want keys with values"}},
-		{"no project", "program: a.wasm\n" + split, []string{"which project", "project: my-project"}},
+		{"packages without Python", head + split + "packages: [sympy]\n", []string{"packages: that is for Python"}},
 		{"no program", "project: p\n" + split, []string{"what to run", "program: train.wasm"}},
 		{"no split", head, []string{"how the job becomes tasks", "grid:", "range:", "lines:"}},
 		{"typo at the top", head + split + "chek: {}\n", []string{`job.yaml:5: "chek" is not known; did you mean "check"?`}},
@@ -161,7 +161,7 @@ func TestJobFileMistakes(t *testing.T) {
 		{"a hole in a grid", head + "split:\n  grid: {rate: [0.1, ]}\n  lines: {}\n", []string{"exactly one of"}},
 		{"null in a grid", head + "split:\n  grid: {rate: [0.1, null]}\n", []string{"split.grid.rate[1]: found nothing, want text"}},
 		{"a decimal comma in brackets", head + split + "check: {bound: 0,1 %}\n", []string{"job.yaml:5: 0,1 %: a comma ends a value here; write 0.1 %"}},
-		{"two splits", head + "split:\n  range: {to: 1, step: 1}\n  grid: {a: [1]}\n", []string{"want exactly one of range, grid and lines"}},
+		{"two splits", head + "split:\n  range: {to: 1, step: 1}\n  grid: {a: [1]}\n", []string{"want exactly one of range, grid, table and lines"}},
 		{"half a range", head + "split:\n  range: {from: 1}\n", []string{"to is missing", "step is missing"}},
 		{"half of lines", head + "split:\n  lines: {file: a.txt}\n", []string{"per_task is missing; want {file: data.txt, per_task: 100}"}},
 		{"an empty range", head + "split:\n  range: {to: 0, step: 1}\n", []string{"job.yaml:4: split.range: from 0 to 0 is empty"}},
@@ -172,7 +172,7 @@ func TestJobFileMistakes(t *testing.T) {
 		{"deadline", head + split + "limits: {wall: 3h}\n", []string{"the deadline (2h) is shorter", "wall (3h)"}},
 		{"handle", "project: My Project\nprogram: a.wasm\n" + split, []string{`job.yaml:1: project: name "My Project": want 1 to 40 of a-z`}},
 		{"app of no letters", "project: p\nprogram: ä.wasm\n" + split, []string{"makes no name for the app", "app: train"}},
-		{"collect", head + split + "collect: concatenate\n", []string{"want files (a folder for each task) or concat"}},
+		{"collect", head + split + "collect: concatenate\n", []string{"want files (a folder for each task), concat"}},
 		{"placeholder", head + split + "args: [\"{hidden}\"]\n", []string{"job.yaml:5: args[0]", "{hidden} is not known", "{from}, {to}"}},
 		{"input upwards", head + split + "inputs: [../a.csv]\n", []string{"job.yaml:5: inputs[0]", "{path: a.csv, file: ../a.csv}"}},
 		{"input of a name that Windows has not", head + split + "inputs: ['que?.csv']\n", []string{"as in {path: que.csv, file: 'que?.csv'}"}},
@@ -205,7 +205,7 @@ func TestJobFileMistakes(t *testing.T) {
 		{"arguments for numbers", head + split + "compare: {numeric: {abs: 1}, args: [a]}\n", []string{"compare.args: they are for a program of yours"}},
 		{"nothing to compare", head + split + "check: {replicate: 1}\ncompare: {numeric: {abs: 1}}\n", []string{"job.yaml:6: compare: there is nothing to compare, as replicate: 1"}},
 		{"limits of no proof", head + split + "check: {replicate: 2, limits: {work: 1G}}\n", []string{"job.yaml:5: check.limits: they are those of the program that checks proofs, and there is none"}},
-		{"all at once", "projekt: p\nprogram: [a]\nseed: x\n" + split, []string{"job.yaml:1: ", "job.yaml:2: ", "job.yaml:3: ", "which project"}},
+		{"all at once", "projekt: p\nprogram: [a]\nseed: x\n" + split, []string{"job.yaml:1: ", "job.yaml:2: ", "job.yaml:3: "}},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			_, err := publisher.ParseJobFile([]byte(c.text), "job.yaml", "/x")

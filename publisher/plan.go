@@ -11,6 +11,7 @@ import (
 
 	"github.com/sheafgrid/sheaf/internal/fsutil"
 	"github.com/sheafgrid/sheaf/protocol"
+	"github.com/sheafgrid/sheaf/publisher/cpython"
 	"github.com/sheafgrid/sheaf/task"
 	"github.com/sheafgrid/sheaf/task/sheaves"
 	"github.com/sheafgrid/sheaf/validation"
@@ -50,7 +51,11 @@ func (f *JobFile) PlanTelling(ctx context.Context, tell func(read, all int64)) (
 	for _, d := range f.doubts {
 		p.Warnings = append(p.Warnings, fmt.Sprintf("%s:%d: %s", f.Path, d.Line, d.Text))
 	}
-	if err := f.planPrograms(p); err != nil {
+	scripts, err := f.scripts(ctx, p)
+	if err != nil {
+		return nil, err
+	}
+	if err := f.planPrograms(p, scripts); err != nil {
 		return nil, err
 	}
 	p.add(f.Split.blobs()...)
@@ -64,10 +69,20 @@ func (f *JobFile) PlanTelling(ctx context.Context, tell func(read, all int64)) (
 	if err != nil {
 		return nil, err
 	}
+	if scripts != nil {
+		if err := scripts.attach(ctx); err != nil {
+			return nil, err
+		}
+	}
 	read := int64(0)
 	count := func(n int) { read += int64(n); tell(read, all+lines.size()) }
-	if err := f.planInputs(ctx, p, count); err != nil {
+	if err := f.planInputs(ctx, p, "inputs", f.Inputs, &p.Spec.Inputs, count); err != nil {
 		return nil, err
+	}
+	if f.Reduce != nil {
+		if err := f.planInputs(ctx, p, "reduce.inputs", f.Reduce.Inputs, &p.Spec.Reduce.Inputs, func(int) {}); err != nil {
+			return nil, err
+		}
 	}
 	if lines != nil {
 		if err := f.planLines(ctx, p, lines, count); err != nil {
@@ -96,8 +111,8 @@ func (p *Plan) add(blobs ...Blob) {
 	}
 }
 
-func (f *JobFile) planPrograms(p *Plan) error {
-	program, meter, err := f.program("program", f.Program, f.Limits)
+func (f *JobFile) planPrograms(p *Plan, scripts *scripts) error {
+	program, meter, err := f.program("program", f.Program, f.Limits, scripts)
 	if err != nil {
 		return err
 	}
@@ -105,12 +120,12 @@ func (f *JobFile) planPrograms(p *Plan) error {
 	p.Spec.Program, p.Spec.Meter = program.Digest, meter
 	p.Versions = []Version{{App: f.App, Program: program.Digest, Meter: meter}}
 	second := func(key, name, app string, limits task.Limits) (task.Digest, uint16, error) {
-		other, meter, err := f.program(key, name, limits)
+		other, meter, err := f.program(key, name, limits, scripts)
 		if err != nil {
 			return task.Digest{}, 0, err
 		}
 		p.add(other)
-		if other.Digest != program.Digest {
+		if !slices.ContainsFunc(p.Versions, func(v Version) bool { return v.Program == other.Digest }) {
 			p.Versions = append(p.Versions, Version{App: app, Program: other.Digest, Meter: meter})
 		}
 		return other.Digest, meter, nil
@@ -130,7 +145,10 @@ func (f *JobFile) planPrograms(p *Plan) error {
 }
 
 // program is a program as it is signed and shipped, and its meter.
-func (f *JobFile) program(key, name string, limits task.Limits) (Blob, uint16, error) {
+func (f *JobFile) program(key, name string, limits task.Limits, scripts *scripts) (Blob, uint16, error) {
+	if cpython.IsScript(name) {
+		return scripts.program(key, limits)
+	}
 	path := f.local(name)
 	p, err := BuildProgram(path, limits.Memory)
 	switch {
@@ -183,24 +201,29 @@ func (f *JobFile) inputSizes() (all int64, err error) {
 	return all, nil
 }
 
-func (f *JobFile) planInputs(ctx context.Context, p *Plan, count func(int)) error {
+func (f *JobFile) planInputs(ctx context.Context, p *Plan, key string, files []InputFile, to *[]task.Input, count func(int)) error {
 	left := f.inputRoom()
-	for i, in := range f.Inputs {
+	for i, in := range files {
 		blob, pieces, err := fileBlob(ctx, "input "+in.File, f.local(in.File), left, count)
 		if err != nil {
-			return f.fileError(fmt.Sprintf("inputs[%d]", i), in.File, err)
+			return f.fileError(fmt.Sprintf("%s[%d]", key, i), in.File, err)
 		}
 		left -= blob.Size
-		p.add(blob)
-		input := task.Input{Path: in.Path, Blob: blob.Digest, Size: blob.Size}
-		if blob.Size >= task.PiecesFrom {
-			list := memoryBlob("list of the pieces of "+in.File, "", pieces)
-			p.add(list)
-			input.Pieces = list.Digest
-		}
-		p.Spec.Inputs = append(p.Spec.Inputs, input)
+		*to = append(*to, p.input(in.Path, blob, pieces))
 	}
 	return nil
+}
+
+// input adds a blob that tasks find at /in/path, with the list of its pieces if it is large.
+func (p *Plan) input(path string, blob Blob, pieces task.PieceList) task.Input {
+	p.add(blob)
+	input := task.Input{Path: path, Blob: blob.Digest, Size: blob.Size}
+	if blob.Size >= task.PiecesFrom {
+		list := memoryBlob("list of the pieces of "+path, "", pieces)
+		p.add(list)
+		input.Pieces = list.Digest
+	}
+	return input
 }
 
 func (f *JobFile) planLines(ctx context.Context, p *Plan, text *list, count func(int)) error {

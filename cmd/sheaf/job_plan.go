@@ -11,9 +11,15 @@ import (
 // drawEvery is how often a bar moves, at most.
 const drawEvery = 100 * time.Millisecond
 
-// plan reads the files that a job names, with a bar while that takes long, and says what their author should know of
+// planOf reads the files that a job names, with a bar while that takes long, and says what their author should know of
 // them.
 func planOf(a *app, file *publisher.JobFile) (*publisher.Plan, error) {
+	return new(serverFlags).planOf(a, file)
+}
+
+// planOf is for a command that works with a cluster, from which scripts get their runtime where none is installed.
+func (f *serverFlags) planOf(a *app, file *publisher.JobFile) (*publisher.Plan, error) {
+	file.Python = pythonTools(a, f)
 	draw, end := a.ProgressIn(func(n uint64) string { return quantity.BytesText(int64(n)) })
 	drawn := time.Now()
 	p, err := file.PlanTelling(a.Context, func(read, all int64) {

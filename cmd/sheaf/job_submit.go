@@ -22,7 +22,7 @@ func (c *jobSubmitCommand) Run(a *app) error {
 	if err != nil {
 		return err
 	}
-	plan, err := planOf(a, file)
+	plan, err := c.planOf(a, file)
 	if err != nil {
 		return err
 	}

@@ -47,8 +47,12 @@ func (a *Account) Publish(ctx context.Context, project, app string, program task
 }
 
 // Submit uploads what a plan names, publishes its programs and submits it, to be done within some time unless that is
-// 0. It tells say what takes long or may surprise. It may be repeated: what is there is left as it is.
+// 0. It tells say what takes long or may surprise. It may be repeated: what is there is left as it is. A plan
+// without a project gets the one that is named after the account.
 func (a *Account) Submit(ctx context.Context, plan *publisher.Plan, within task.Millis, say func(format string, args ...any)) (task.JobID, error) {
+	if plan.Project == "" {
+		plan.Project = a.Name()
+	}
 	if _, err := a.Call(ctx, protocol.PurposeCreateProject, protocol.CreateProject{Name: plan.Project, AccountName: a.Name()}); err != nil {
 		if protocol.HasCode(err, protocol.CodeConflict) {
 			err = fmt.Errorf("%w: change `project:` in the job file, or give the key of the project's owner with --account", err)

@@ -1,0 +1,143 @@
+package publisher
+
+import (
+	"cmp"
+	"context"
+	"maps"
+	"slices"
+	"strings"
+
+	"go.yaml.in/yaml/v3"
+
+	"github.com/sheafgrid/sheaf/internal/quantity"
+	"github.com/sheafgrid/sheaf/publisher/cpython"
+	"github.com/sheafgrid/sheaf/task"
+)
+
+// pythonApp names the runtime in a project. All scripts share it, since it is what is signed.
+const pythonApp = "python"
+
+// hasScripts reports whether any of the job's programs is in Python.
+func (f *JobFile) hasScripts() bool {
+	return cpython.IsScript(f.Program) || f.Reduce != nil && cpython.IsScript(f.Reduce.Program) ||
+		f.Proof != nil && cpython.IsScript(f.Proof.Program) || f.Compare != nil && cpython.IsScript(f.Compare.Program)
+}
+
+// python reads the keys that all scripts of a job share.
+func (r *yamlReader) python(k map[string]*yaml.Node, f *JobFile) {
+	f.Packages = r.Texts("packages", k["packages"], "[./mylib, sympy]")
+	f.Runtime = r.file("runtime", k["runtime"], cpython.RuntimeName)
+	for _, key := range []string{"packages", "runtime"} {
+		if k[key] != nil && f.Program != "" && !f.hasScripts() {
+			r.Fail(k[key], "%s: that is for Python, and none of the job's programs is a .py file", key)
+		}
+	}
+}
+
+// scripts plans a job's programs in Python: each becomes the runtime, with the script as an input and first argument.
+type scripts struct {
+	file     *JobFile
+	plan     *Plan
+	runtime  *Program
+	blob     Blob // of the runtime
+	packages cpython.Archive
+}
+
+// scripts returns nil for a job that has none.
+func (f *JobFile) scripts(ctx context.Context, p *Plan) (s *scripts, err error) {
+	if !f.hasScripts() {
+		return nil, nil
+	}
+	path := f.local(f.Runtime)
+	if f.Runtime == "" {
+		if path, err = f.Python.Runtime(ctx); err != nil {
+			return nil, err
+		}
+	}
+	s = &scripts{file: f, plan: p}
+	if s.runtime, err = ReadRuntime(path); err != nil {
+		return nil, f.fail("runtime", "%s: %w", path, err)
+	}
+	s.blob = memoryBlob("Python's runtime", path, s.runtime.Module)
+	return s, nil
+}
+
+// program is what is signed in a script's place.
+func (s *scripts) program(key string, limits task.Limits) (Blob, uint16, error) {
+	if need := uint64(s.runtime.Info.Memory.Min) * task.WasmPage; need > limits.Memory {
+		return Blob{}, 0, s.file.fail(key, "it %w: Python needs %s of memory to start, and may have %s; raise limits.memory",
+			ErrProgram, quantity.BytesText(int64(need)), quantity.BytesText(int64(limits.Memory)))
+	}
+	return s.blob, s.runtime.Meter, nil
+}
+
+// attach gives each script its arguments and inputs.
+func (s *scripts) attach(ctx context.Context) (err error) {
+	f, spec := s.file, &s.plan.Spec
+	if s.packages, err = f.Python.Pack(ctx, s.runtime.Module, f.Dir, f.Packages); err != nil {
+		return cmp.Or(ctx.Err(), f.fail("packages", "%w", err))
+	}
+	err = s.one(ctx, "program", f.Program, &spec.Args, &spec.Inputs, f.Inputs)
+	if to := spec.Prove; err == nil && to != nil {
+		to.Skip = uint8(len(spec.Args) - len(f.Args)) // the task's script is nothing to its verifier
+		err = s.one(ctx, "check.proof", f.Proof.Program, &to.Args, &to.Inputs, f.Inputs)
+	}
+	if to := spec.Compare; err == nil && to != nil {
+		err = s.one(ctx, "compare.program", f.Compare.Program, &to.Args, &to.Inputs, nil)
+	}
+	if to := spec.Reduce; err == nil && to != nil {
+		err = s.one(ctx, "reduce.program", f.Reduce.Program, &to.Args, &to.Inputs, f.Reduce.Inputs)
+	}
+	return err
+}
+
+// one attaches a program, if it is a script. named are the inputs that the job file gives it.
+func (s *scripts) one(ctx context.Context, key, name string, args *[]string, inputs *[]task.Input, named []InputFile) error {
+	if !cpython.IsScript(name) {
+		return nil
+	}
+	f := s.file
+	script, err := cpython.ReadScript(ctx, f.local(name), s.packages.Modules)
+	if err != nil {
+		return f.fileError(key, name, err)
+	}
+	if err := s.check(ctx, key, script, named); err != nil {
+		return err
+	}
+	if s.packages.Zip != nil {
+		script.Files[cpython.ArchiveName] = s.packages.Zip
+	}
+	for _, in := range named { // a module that the job file names stands in for the one beside the script
+		own := in.Path == script.Name && f.local(in.File) != f.local(name)
+		if own || in.Path == cpython.ArchiveName && s.packages.Zip != nil {
+			return f.fail(key, "it needs the path /in/%s, which an input has; give that input another path", in.Path)
+		}
+		delete(script.Files, in.Path)
+	}
+	if n := len(script.Files) + len(named); n > task.MaxInputs {
+		return f.fail(key, "with the modules that it imports, it has %d inputs, and %d are allowed; name their folder under packages, as in [./mylib]", n, task.MaxInputs)
+	}
+	for _, path := range slices.Sorted(maps.Keys(script.Files)) {
+		var pieces task.PieceLister
+		_, _ = pieces.Write(script.Files[path]) // it only hashes
+		*inputs = append(*inputs, s.plan.input(path, memoryBlob(path, "", script.Files[path]), pieces.List()))
+	}
+	*args = append([]string{script.Path()}, *args...)
+	return nil
+}
+
+func (s *scripts) check(ctx context.Context, key string, script *cpython.Script, named []InputFile) error {
+	provided := slices.Clone(s.packages.Modules)
+	for _, in := range named {
+		provided = append(provided, cpython.TopModule(in.Path))
+	}
+	mistakes, err := s.file.Python.Check(ctx, s.runtime.Module, script, provided)
+	if mistakes == "" {
+		return err
+	}
+	wrong := &JobFileError{Path: s.file.Path}
+	for text := range strings.SplitSeq(mistakes, "\n") {
+		wrong.Mistakes = append(wrong.Mistakes, Mistake{Line: s.file.line(key), Text: text, err: ErrProgram})
+	}
+	return wrong
+}
