@@ -1,0 +1,157 @@
+"""Builds the wheel: the package, the `sheaf` program, and python.wasm. It needs only the standard library.
+
+pip calls it as a build backend (PEP 517), and it compiles the program with Go. A release runs it with a program that is
+built already. The same files give the same wheel.
+"""
+
+from __future__ import annotations
+
+import argparse
+import base64
+import hashlib
+import io
+import os
+import re
+import shutil
+import subprocess
+import sys
+import sysconfig
+import tarfile
+import tempfile
+import zipfile
+from pathlib import Path
+
+HERE = Path(__file__).resolve().parent
+ROOT = HERE.parents[1]
+
+# A static program runs with any C library.
+PLATFORMS = {
+    "linux/amd64": "manylinux2014_x86_64.musllinux_1_1_x86_64",
+    "linux/arm64": "manylinux2014_aarch64.musllinux_1_1_aarch64",
+    "darwin/amd64": "macosx_12_0_x86_64",
+    "darwin/arm64": "macosx_12_0_arm64",
+    "windows/amd64": "win_amd64",
+    "windows/arm64": "win_arm64",
+}
+
+
+def metadata(version: str) -> bytes:
+    return (
+        f"""\
+Metadata-Version: 2.1
+Name: sheaf
+Version: {version}
+Summary: Run Python functions on volunteers' computers, with every result checked
+Home-page: https://github.com/sheafgrid/sheaf
+License: Apache-2.0
+Classifier: Typing :: Typed
+Requires-Python: >=3.9
+Description-Content-Type: text/markdown
+
+""".encode()
+        + (ROOT / "docs/use/python.md").read_bytes()
+    )
+
+
+def source_version() -> str:
+    """What the program calls itself where no release has named it."""
+    sources = b"".join(file.read_bytes() for file in (ROOT / "cmd/sheaf").glob("*.go"))
+    return str(re.findall(r'^var version = "(.+)"', sources.decode(), re.MULTILINE)[0])
+
+
+def python_version(version: str) -> str:
+    """A semantic version as PEP 440 spells it."""
+    number, _, rest = version.removeprefix("v").replace("+", "-").partition("-")
+    if early := re.fullmatch(r"(a|b|rc)(?:lpha|eta)?\.?(\d+)", rest):
+        return number + early[1] + early[2]
+    return f"{number}.dev0+{rest.replace('-', '.')}" if rest else number
+
+
+def write_wheel(out: Path, program: Path, runtime: Path | None, platforms: str, version: str) -> Path:
+    data, info = f"sheaf-{version}.data", f"sheaf-{version}.dist-info"
+    command = f"{data}/scripts/sheaf" + (".exe" if platforms.startswith("win") else "")
+    paths = {f"sheaf/{file.name}": file for file in [*sorted(HERE.glob("sheaf/*.py")), HERE / "sheaf/py.typed"]}
+    paths[command] = program
+    if runtime:
+        paths[f"{data}/data/share/sheaf/python.wasm"] = runtime  # where the program looks for it
+        if (licenses := runtime.with_name("python-licenses.txt")).exists():
+            paths[f"{info}/{licenses.name}"] = licenses
+    paths[f"{info}/LICENSE"] = ROOT / "LICENSE"
+
+    files = {name: path.read_bytes() for name, path in paths.items()}
+    files[f"{info}/METADATA"] = metadata(version)
+    tags = "".join(f"Tag: py3-none-{platform}\n" for platform in platforms.split("."))
+    files[f"{info}/WHEEL"] = f"Wheel-Version: 1.0\nGenerator: sheaf\nRoot-Is-Purelib: false\n{tags}".encode()
+    record = ""
+    for name, content in files.items():
+        digest = base64.urlsafe_b64encode(hashlib.sha256(content).digest()).rstrip(b"=").decode()
+        record += f"{name},sha256={digest},{len(content)}\n"
+    files[f"{info}/RECORD"] = f"{record}{info}/RECORD,,\n".encode()
+
+    out.mkdir(parents=True, exist_ok=True)
+    wheel = out / f"sheaf-{version}-py3-none-{platforms}.whl"
+    with zipfile.ZipFile(wheel, "w") as archive:
+        for name, content in files.items():
+            entry = zipfile.ZipInfo(name)
+            entry.create_system, entry.external_attr = 3, (0o100755 if name == command else 0o100644) << 16  # Unix
+            archive.writestr(entry, content, zipfile.ZIP_DEFLATED)
+    return wheel
+
+
+def find_runtime() -> Path | None:
+    """$SHEAF_PYTHON, or what the recipe has built or can build here."""
+    if named := os.environ.get("SHEAF_PYTHON"):
+        if not os.path.isfile(named):
+            sys.exit(f"SHEAF_PYTHON is {named}, which is no file; give the absolute path of python.wasm, or unset it")
+        return Path(named)
+    if shutil.which("sh"):
+        # pip's isolation of this build would hide pip from the recipe, which downloads with it.
+        env = {name: value for name, value in os.environ.items() if not name.startswith(("PYTHON", "PIP_BUILD"))}
+        recipe = subprocess.run(["sh", ROOT / "deploy/python/build.sh"], stdout=subprocess.PIPE, env=env, check=False)
+        if recipe.returncode == 0:
+            return Path(os.fsdecode(recipe.stdout.strip()))
+    print("This wheel has no python.wasm. sheaf will take it from the first cluster that it uses.", file=sys.stderr)
+    return None
+
+
+def build_wheel(wheel_directory: str, config_settings: object = None, metadata_directory: object = None) -> str:
+    if not shutil.which("go"):
+        sys.exit("Building Sheaf from its source needs Go (https://go.dev/dl). Install that, or a release's wheel.")
+    platform = "/".join(subprocess.check_output(["go", "env", "GOOS", "GOARCH"], text=True).split())
+    tag = PLATFORMS.get(platform) or re.sub(r"\W", "_", sysconfig.get_platform())
+    with tempfile.TemporaryDirectory() as folder:
+        program = Path(folder, "sheaf")
+        build = ["go", "build", "-trimpath", "-buildvcs=false", "-ldflags=-s -w", "-o", str(program), "./cmd/sheaf"]
+        subprocess.run(build, cwd=ROOT, env={**os.environ, "CGO_ENABLED": "0"}, check=True)
+        return write_wheel(Path(wheel_directory), program, find_runtime(), tag, python_version(source_version())).name
+
+
+def build_sdist(sdist_directory: str, config_settings: object = None) -> str:
+    version = python_version(source_version())
+    top = f"sheaf-{version}"
+    with tarfile.open(Path(sdist_directory, top + ".tar.gz"), "w:gz") as archive:
+        for name in subprocess.check_output(["git", "ls-files", "-z"], cwd=ROOT, text=True).split("\0")[:-1]:
+            archive.add(ROOT / name, f"{top}/{name}")
+        entry = tarfile.TarInfo(f"{top}/PKG-INFO")
+        entry.size = len(metadata(version))
+        archive.addfile(entry, io.BytesIO(metadata(version)))
+    return top + ".tar.gz"
+
+
+def main() -> None:
+    parser = argparse.ArgumentParser(description="Make a wheel of a program that is built already, and print its path.")
+    parser.add_argument("--program", type=Path, required=True, help="the program sheaf")
+    parser.add_argument("--runtime", type=Path, help="python.wasm")
+    parser.add_argument("--platform", choices=PLATFORMS, required=True, help="what the program was built for")
+    parser.add_argument("--glibc", help="the version that the program needs, unless it is static")
+    parser.add_argument("--version", default=source_version())
+    parser.add_argument("--out", type=Path, required=True, help="folder for the wheel")
+    args = parser.parse_args()
+    tag = PLATFORMS[args.platform]
+    if args.glibc:
+        tag = tag.partition(".")[0].replace("2014", "_" + args.glibc.replace(".", "_"))
+    print(write_wheel(args.out, args.program, args.runtime, tag, python_version(args.version)))
+
+
+if __name__ == "__main__":
+    main()

@@ -1,0 +1,60 @@
+#!/bin/bash
+# Checks all Python of the repository, installs the package as users do, and tests what was installed.
+#
+#   publisher/python/check.sh [ARGUMENTS OF PYTEST]
+#   SHEAF_SEEDS=1000 publisher/python/check.sh -k notebook     the notebook with 3,000 tasks
+#
+# It needs Go, Python 3.11 or later, and python.wasm: $SHEAF_PYTHON, or what deploy/python/build.sh makes.
+set -euo pipefail
+
+root=$(cd "$(dirname "$0")/../.." && pwd)
+tests=$root/publisher/python/tests
+tools=$root/.ci/tools/python
+runtime=$(realpath "${SHEAF_PYTHON:-$("$root/deploy/python/build.sh")}")
+work=$(mktemp -d)
+trap 'rm -rf "$work"' EXIT
+unset SHEAF_PYTHON SHEAF_PROGRAM SHEAF_SERVER PYTHONPATH # what is installed must find its own
+export PIP_DISABLE_PIP_VERSION_CHECK=1 PIP_QUIET=1
+
+step() { echo "python: $* (at $SECONDS s)"; }
+
+if ! cmp -s "$tests/requirements.txt" "$tools/requirements.txt"; then
+  step "installing the tools"
+  python3 -m venv --clear "$tools"
+  "$tools/bin/pip" install --no-compile -r "$tests/requirements.txt"
+  cp "$tests/requirements.txt" "$tools"
+fi
+
+step "ruff and mypy"
+cd "$root"
+git ls-files -z '*.py' | xargs -0 "$tools/bin/ruff" check --no-cache
+"$tools/bin/ruff" format --no-cache --check publisher
+# Scripts in different folders may share a name, so each folder is checked by itself.
+git ls-files '*.py' ':!*/tests/*' ':!*/testdata/*' | xargs dirname | sort -u | while read -r folder; do
+  "$tools/bin/mypy" --strict --no-error-summary --cache-dir "$tools/mypy" "$folder"/*.py
+done
+
+cd "$work"
+cat >first.py <<'PYTHON'
+import sheaf
+assert sheaf.local().map(lambda n: n * n, n=range(3)).results() == [0, 1, 4]
+PYTHON
+
+# installs NAME WHAT: into a fresh environment, which is not activated
+installs() {
+  step "pip install $2"
+  python3 -m venv --without-pip "$1"
+  SHEAF_PYTHON=$runtime "$tools/bin/pip" --python "$1/bin/python" install --no-index --no-cache-dir "$2"
+  "$1/bin/sheaf" version
+  "$1/bin/python" first.py
+}
+
+installs from-git "git+file://$root@$(git -C "$root" rev-parse HEAD)"
+SHEAF_PYTHON=$runtime "$tools/bin/pip" wheel --no-index "$root/publisher/python"
+installs from-wheel sheaf-*.whl
+
+step "pytest"
+site='import site; print(site.getsitepackages()[0])'
+"$tools/bin/python" -c "$site" >"$(from-wheel/bin/python -c "$site")/tools.pth"
+PATH=$work/from-wheel/bin:$PATH python -m pytest -q -p no:cacheprovider "$tests" "$@"
+step "passed"

@@ -1,0 +1,29 @@
+"""Run Python functions, scripts and WebAssembly programs on a Sheaf cluster, or on this machine's cores.
+
+import sheaf
+
+cluster = sheaf.connect()  # or sheaf.local()
+table = cluster.map(simulate, beta=[0.1, 0.2, 0.3], seed=range(1000))
+table.to_csv("out.csv")
+"""
+
+from concurrent.futures import as_completed, wait
+
+from ._cluster import Cluster, connect, local
+from ._errors import CannotTravel, Error, TaskError
+from ._row import Row
+from ._table import Plot, Table
+
+__all__ = [
+    "CannotTravel",
+    "Cluster",
+    "Error",
+    "Plot",
+    "Row",
+    "Table",
+    "TaskError",
+    "as_completed",
+    "connect",
+    "local",
+    "wait",
+]

@@ -1,0 +1,45 @@
+"""What can go wrong."""
+
+from __future__ import annotations
+
+import builtins
+import re
+from typing import Any
+
+
+class Error(Exception):
+    """The base of this package's exceptions, and what the `sheaf` program refused."""
+
+    __module__ = "sheaf"
+
+
+class CannotTravel(Error, TypeError):
+    """Something that a function uses cannot be sent to other machines."""
+
+    __module__ = "sheaf"
+
+
+class TaskError(Error):
+    """A task failed. If it raised a built-in exception, such as ValueError, this is an instance of that, too."""
+
+    __module__ = "sheaf"
+
+    parameters: dict[str, Any]
+    exit: int | None
+    traceback: str
+
+    def __str__(self) -> str:
+        return str(self.args[0])  # KeyError's own would quote it
+
+
+def task_error(what: str, parameters: dict[str, Any], exit: int | None, stderr: str) -> TaskError:
+    kind: type = TaskError
+    raised = re.findall(r"^  .*\n([\w.]+)(?::|$)", stderr, re.MULTILINE)
+    cause = getattr(builtins, raised[-1], None) if raised else None
+    # StopIteration would end the caller's loop, and the others need more than a message.
+    unfit = (StopIteration, StopAsyncIteration, SyntaxError, UnicodeError, getattr(builtins, "ExceptionGroup", ()))
+    if isinstance(cause, type) and issubclass(cause, Exception) and not issubclass(cause, unfit):
+        kind = type("TaskError", (TaskError, cause), {"__module__": "sheaf"})
+    error: TaskError = kind(f"{what}\n\n{stderr}".rstrip())
+    error.parameters, error.exit, error.traceback = parameters, exit, stderr
+    return error

@@ -1,0 +1,92 @@
+"""Gathers single calls into jobs, and gives each its Future."""
+
+from __future__ import annotations
+
+import concurrent.futures
+import contextlib
+import threading
+import time
+from collections.abc import Callable
+from concurrent.futures import Future
+from typing import Any
+
+from . import _task
+from ._job import Job
+from ._table import Table
+from ._travel import name_of
+
+GATHER = 0.1  # seconds without another call, after which a job starts
+GATHER_AT_MOST = 2.0
+
+
+def calls_of(function: Callable[..., Any]) -> Job:
+    """An empty job in which each task is one call, of this function or another."""
+    if not callable(function):
+        raise TypeError(f"{function!r:.60} is no function; scripts take parameters by name: map(script, seed=range(9))")
+    job = Job(_task.apply, ("function", "args", "kwargs"), grid=False)
+    job.name = name_of(function)
+    return job
+
+
+class Batches:
+    """A job costs far more than a task, so calls that follow one another closely share one."""
+
+    def __init__(self, start: Callable[[Job], Table], at_once: int) -> None:
+        self._start = start
+        self._turn = threading.Semaphore(at_once)
+        self._lock = threading.Lock()  # guards what follows
+        self._open: tuple[Job, list[Future[Any]]] | None = None
+        self._unfinished: set[Future[Any]] = set()
+
+    def submit(self, function: Callable[..., Any], args: tuple[Any, ...], kwargs: dict[str, Any]) -> Future[Any]:
+        future: Future[Any] = Future()
+        with self._lock:
+            job, futures = self._open or (calls_of(function), [])
+            job.add({"function": [function], "args": [args], "kwargs": [kwargs]})
+            futures.append(future)
+            self._unfinished.add(future)
+            if self._open is None:
+                self._open = job, futures
+                threading.Thread(target=self._run, args=self._open, daemon=True).start()
+        return future
+
+    def shutdown(self, wait: bool, cancel: bool) -> None:
+        with self._lock:
+            futures = list(self._unfinished)
+        running = [future for future in futures if not (cancel and future.cancel())]
+        if wait:
+            concurrent.futures.wait(running)
+
+    def _close(self, futures: list[Future[Any]]) -> None:
+        latest, count = time.monotonic() + GATHER_AT_MOST, len(futures)
+        while True:
+            time.sleep(GATHER)
+            with self._lock:
+                if len(futures) == count or time.monotonic() > latest:
+                    self._open = None
+                    return
+                count = len(futures)
+
+    def _run(self, job: Job, futures: list[Future[Any]]) -> None:
+        with self._turn:
+            self._close(futures)
+            wanted = [future.set_running_or_notify_cancel() for future in futures]
+            job.keep(wanted)
+            if any(wanted):
+                self._deliver(job, [future for future in futures if future.running()])
+        with self._lock:
+            self._unfinished.difference_update(futures)
+
+    def _deliver(self, job: Job, futures: list[Future[Any]]) -> None:
+        lost: Exception = concurrent.futures.CancelledError("the job was cancelled")
+        try:
+            for row in self._start(job):
+                if row.ok:
+                    futures[row.index].set_result(row.result())
+                else:
+                    futures[row.index].set_exception(row.exception())
+        except Exception as error:  # noqa: BLE001 - whoever waits for a future hears of it
+            lost = error
+        for future in futures:
+            with contextlib.suppress(concurrent.futures.InvalidStateError):  # it has its result
+                future.set_exception(lost)

@@ -1,0 +1,188 @@
+"""Writes the job file for a function, script or program, and for its parameters."""
+
+from __future__ import annotations
+
+import csv
+import inspect
+import itertools
+import json
+import math
+import os
+import re
+import shutil
+import tempfile
+import weakref
+from collections.abc import Callable, Iterable, Mapping
+from pathlib import Path
+from typing import Any, Union
+
+from . import _task, _values
+from ._travel import Luggage, name_of
+
+Program = Union[Callable[..., Any], str, "os.PathLike[str]"]
+
+MAIN = "import sheaf._task\n\n\ndef steps():\n    yield from sheaf._task.run()\n"
+IN_SANDBOX = ("_rebuild.py", "_task.py", "_values.py")
+MAX_TASKS = 2_000_000  # rows of a table
+MAX_AXES, MAX_AXIS, MAX_GRID_BYTES = 16, 4096, 64 << 10  # of a grid in a job file
+
+
+def axis(name: str, values: Any) -> list[Any]:
+    """The values that a parameter takes. A text, a dictionary, or what cannot be iterated is one value."""
+    single = isinstance(values, (str, bytes, Mapping)) or _values.fields(values) or getattr(values, "ndim", 1) == 0
+    if single or not isinstance(values, Iterable):
+        return [values]
+    listed = list(itertools.islice(values, MAX_TASKS + 1))
+    if not listed:
+        raise ValueError(f"the parameter {name} has no values")
+    return sorted(listed, key=repr) if isinstance(values, (set, frozenset)) else listed
+
+
+class Job:
+    """A program with its parameters: all combinations of them, or else row by row."""
+
+    def __init__(self, program: Program, names: Iterable[str], *, grid: bool) -> None:
+        self.grid = grid
+        self.luggage = Luggage()
+        self.values: dict[str, list[Any]] = {name: [] for name in names}
+        self._texts: dict[str, list[str]] = {name: [] for name in self.values}
+        if not self.values:
+            raise TypeError("there are no parameters; give at least one, as in map(simulate, seed=range(100))")
+        self._function, self._file = "", ""
+        if callable(program):
+            self.name = name_of(program)
+            _check_call(program, self.values)
+            self._function = self.luggage.add(self.name, program)
+        elif isinstance(program, (str, os.PathLike)):
+            self.name, self._file = Path(program).stem, os.path.abspath(program)
+            os.stat(self._file)
+        else:
+            raise TypeError(f"want a function, or the path of a script or a .wasm, not {program!r:.60}")
+        self.folder = Path(tempfile.mkdtemp(prefix="sheaf-"))
+        weakref.finalize(self, shutil.rmtree, self.folder, ignore_errors=True)
+
+    def add(self, columns: Mapping[str, list[Any]]) -> None:
+        """Gives each parameter more values: all of them, or none if one cannot travel."""
+        if self._count(len(self.values[name]) + len(values) for name, values in columns.items()) > MAX_TASKS:
+            raise ValueError(f"a table has at most {MAX_TASKS:,} rows; let each task do more")
+        for name, texts in {name: self._spell(name, values) for name, values in columns.items()}.items():
+            self.values[name] += columns[name]
+            self._texts[name] += texts
+
+    def keep(self, wanted: list[bool]) -> None:
+        """Drops the rows that are not wanted."""
+        for column in (*self.values.values(), *self._texts.values()):
+            column[:] = itertools.compress(column, wanted)
+
+    def _spell(self, name: str, values: list[Any]) -> list[str]:
+        if not self._function:
+            return [str(_values.plain(value)) for value in values]
+        distinct = {id(value): value for value in values}
+        texts = {key: self.luggage.add(name_of(v) if callable(v) else name, v) for key, v in distinct.items()}
+        return [texts[id(value)] for value in values]
+
+    def _count(self, lengths: Iterable[int]) -> int:
+        return math.prod(lengths) if self.grid else min(lengths)
+
+    @property
+    def tasks(self) -> int:
+        return self._count(map(len, self.values.values()))
+
+    def parameters(self, index: int) -> dict[str, Any]:
+        """The user's own objects that a task got. In a grid, the last parameter varies fastest."""
+        places = {}
+        for name, values in reversed(self.values.items()):
+            index, places[name] = divmod(index, len(values)) if self.grid else (index, index)
+        return {name: values[places[name]] for name, values in self.values.items()}
+
+    def column(self, name: str) -> str:
+        """What the job file calls a parameter: Python allows more names."""
+        if name not in self.values or (name != "index" and re.fullmatch(r"[A-Za-z]\w*", name, re.ASCII)):
+            return name
+        return f"parameter_{list(self.values).index(name) + 1}"
+
+    def write(self, options: Mapping[str, Any]) -> str:
+        """Writes the job file with these other keys, and returns its path."""
+        args = [f"{{{self.column(name)}}}" for name in self.values]
+        keys = {"name": self.name, "program": self._file, "args": args, **options, "split": self._split()}
+        if self._function:
+            keys["program"] = self._save("__main__.py", MAIN.encode())
+            keys["args"] = [self._function, *(f"{name}={arg}" for name, arg in zip(self.values, args))]
+            keys["inputs"] = [*keys.get("inputs", ()), self._save(_task.PICKLES, self.luggage.pickles())]
+            keys["packages"] = [*keys.get("packages", ()), *self._packages()]
+        text = json.dumps(keys, indent=1, ensure_ascii=False, default=os.fspath)  # JSON is YAML
+        return str(self.folder / self._save("job.yaml", text.encode()))
+
+    def _split(self) -> dict[str, Any]:
+        texts = {self.column(name): values for name, values in self._texts.items()}
+        size = sum(len(text.encode()) for values in texts.values() for text in values)
+        if (
+            self.grid
+            and len(texts) <= MAX_AXES
+            and max(map(len, texts.values())) <= MAX_AXIS
+            and size <= MAX_GRID_BYTES
+        ):
+            return {"grid": texts}
+        with open(self.folder / "parameters.csv", "w", newline="", encoding="utf-8") as file:
+            writer = csv.writer(file, quoting=csv.QUOTE_ALL)
+            writer.writerow(texts)
+            writer.writerows(itertools.product(*texts.values()) if self.grid else zip(*texts.values()))
+        return {"table": "parameters.csv"}
+
+    def _packages(self) -> list[str]:
+        files = {f"sheaf/{name}": Path(__file__).with_name(name).read_bytes() for name in IN_SANDBOX}
+        files.update({"sheaf/__init__.py": b"", **self.luggage.modules.files()})
+        for name, source in files.items():
+            self._save("own-modules/" + name, source)
+        own = sorted({"own-modules/" + name.partition("/")[0] for name in files})
+        return own + sorted(self.luggage.modules.installed)
+
+    def _save(self, name: str, content: bytes) -> str:
+        (self.folder / name).parent.mkdir(parents=True, exist_ok=True)
+        (self.folder / name).write_bytes(content)
+        return name
+
+
+def _check_call(function: Callable[..., Any], parameters: Mapping[str, Any]) -> None:
+    """Tells of a misspelt parameter once, before a thousand tasks do."""
+    try:
+        inspect.signature(function, follow_wrapped=False).bind(**parameters)
+    except TypeError as error:
+        raise TypeError(f"{name_of(function)}() cannot be called with {', '.join(parameters)}: {error}") from None
+    except ValueError:
+        pass  # a built-in function that does not tell its signature
+
+
+def anchored(options: Mapping[str, Any]) -> dict[str, Any]:
+    """Keys of a job file with absolute paths, as the file is written elsewhere."""
+    out = {}
+    for key, value in options.items():
+        if key in ("inputs", "packages") and isinstance(value, (str, os.PathLike)):
+            value = [value]
+        if key == "inputs":
+            value = [_input(item) for item in value]
+        elif key == "packages":
+            value = [_package(os.fspath(item)) for item in value]
+        elif key in ("check", "compare", "reduce") and isinstance(value, Mapping):
+            value = anchored(value)
+        elif key in ("out", "program", "proof", "runtime"):
+            value = os.path.abspath(value)
+        out[key] = value
+    return out
+
+
+def _package(name: str) -> str:
+    return os.path.abspath(name) if "/" in name or os.path.exists(name) or os.path.exists(name + ".py") else name
+
+
+def _input(item: Any) -> dict[str, str]:
+    given = dict(item) if isinstance(item, Mapping) else {"file": item}
+    file = Path(given["file"])
+    name = file.name if file.is_absolute() or ".." in file.parts else file.as_posix()
+    return {"path": name, **given, "file": os.path.abspath(file)}
+
+
+def reworded(error: str) -> str:
+    """An error about the job file, for somebody who never saw that file."""
+    error = re.sub(r"(?m)^.*sheaf-\w+[/\\]job\.yaml(:\d+)?: ", "", error)
+    return error.replace("`packages:` in the job file", "cluster.options(packages=[...])")

@@ -1,0 +1,92 @@
+"""Drives the `sheaf` program, which does all that concerns keys, the network and the sandbox."""
+
+from __future__ import annotations
+
+import collections
+import contextlib
+import functools
+import json
+import os
+import shutil
+import subprocess
+import sys
+import threading
+import weakref
+from collections.abc import Iterator
+from importlib import metadata
+from typing import Any
+
+from ._errors import Error
+
+
+@functools.cache
+def _installed() -> str | None:
+    """The program that came with this package. A notebook's kernel often does not have it on its PATH."""
+    with contextlib.suppress(metadata.PackageNotFoundError):
+        for file in metadata.files("sheaf") or []:
+            if file.name in ("sheaf", "sheaf.exe") and os.path.isfile(file.locate()):
+                return os.path.normpath(file.locate())
+    return None
+
+
+def _stop(process: subprocess.Popen[str]) -> None:
+    process.terminate()
+    try:
+        process.wait(10)
+    except subprocess.TimeoutExpired:
+        process.kill()
+        process.wait()
+
+
+class Command:
+    """A running command. Iterating gives the objects that it prints, and raises what it refuses."""
+
+    def __init__(self, *args: str) -> None:
+        program = os.environ.get("SHEAF_PROGRAM") or _installed() or shutil.which("sheaf") or "sheaf"
+        try:
+            self._process = subprocess.Popen(
+                [program, "--json", *args],
+                stdin=subprocess.DEVNULL,
+                stdout=subprocess.PIPE,
+                stderr=subprocess.PIPE,
+                encoding="utf-8",
+                errors="replace",
+                env={"SHEAF_HOST_PYTHON": sys.executable, **os.environ},
+                start_new_session=True,  # Ctrl-C ends the waiting, not the work
+                creationflags=getattr(subprocess, "CREATE_NEW_PROCESS_GROUP", 0),
+            )
+        except OSError as error:
+            advice = "install this package with pip, which brings it, or name it with SHEAF_PROGRAM"
+            raise Error(f"{program} cannot be started ({error.strerror}); {advice}") from None
+        self.stop = weakref.finalize(self, _stop, self._process)  # also when Python ends
+        self._said: collections.deque[str] = collections.deque(maxlen=5)
+        self._relay = threading.Thread(target=self._pass_on, daemon=True)
+        self._relay.start()
+
+    def _pass_on(self) -> None:
+        """Notes go through sys.stderr, which is what a notebook shows."""
+        for line in self._process.stderr or ():
+            self._said.append(line)
+            if self.stop.alive:
+                with contextlib.suppress(OSError, ValueError):  # closed
+                    sys.stderr.write(line)
+
+    def __iter__(self) -> Iterator[dict[str, Any]]:
+        with self._process as process:
+            try:
+                for line in process.stdout or ():
+                    answer = json.loads(line)
+                    if answer.get("ok") is False and "error" in answer:
+                        raise Error(answer["error"])
+                    yield answer
+                process.wait()
+            finally:
+                self.stop()
+                self._relay.join()
+        if process.returncode != 0:
+            raise Error(f"the program sheaf ended with exit {process.returncode}\n{''.join(self._said)}".rstrip())
+
+
+def call(*args: str) -> dict[str, Any]:
+    """Runs a command to its end, and returns the last object that it printed."""
+    return [{}, *Command(*args)][-1]

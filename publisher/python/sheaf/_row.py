@@ -1,0 +1,109 @@
+"""One task's parameters and result."""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Iterator, Mapping
+from typing import Any
+
+from . import _values
+from ._errors import TaskError, task_error
+
+ADVICE = {
+    135: 'Allow more with cluster.options(limits={"work": "100T"}), or make tasks smaller.',
+    136: 'Allow more with cluster.options(limits={"output": "256MiB"}), or return less.',
+}
+MORE_MEMORY = 'Allow more with cluster.options(limits={"memory": "1GiB"}).'
+
+
+def printable(text: str) -> str:
+    """What a stranger's machine wrote, without what would steer a terminal."""
+    return re.sub(r"[\x00-\x08\x0b-\x1f\x7f-\x9f]", "\ufffd", text)
+
+
+class Row(Mapping[str, Any]):
+    """One task. As a mapping, it has the parameters and then the columns of the result."""
+
+    __module__ = "sheaf"
+
+    index: int
+    parameters: dict[str, Any]
+    state: str
+    """One of "waiting", "accepted" (checked, and can still be corrected), "final" and "failed"."""
+    exit: int | None
+    stdout: str
+    """What a script or program printed."""
+
+    def __init__(self, line: Mapping[str, Any], parameters: dict[str, Any], classes: Mapping[str, type]) -> None:
+        self.index, self.parameters, self.state, self.exit = line["index"], parameters, line["state"], line.get("exit")
+        self.stdout = line.get("stdout", "")
+        self._stderr = printable(line.get("stderr", "")).rstrip()
+        self._ended = printable(line.get("ended", "it has no result"))
+        self._result: Any = None
+        self._cells = dict(parameters)
+        if self.state in ("accepted", "final"):
+            try:
+                self._read(line.get("values") or {}, classes)
+            except Exception as error:  # noqa: BLE001 - one task's output must not spoil the table
+                self.state, self._ended = "failed", f"its result cannot be read: {error!r}"
+
+    def _read(self, printed: dict[str, Any], classes: Mapping[str, type]) -> None:
+        if _values.HEADER in self.stdout:
+            self._result, self.stdout = _values.loads(self.stdout, classes), ""
+            named = type(self._result) is dict and all(isinstance(key, str) for key in self._result)
+            columns = self._result if named else _values.fields(self._result) or {"value": self._result}
+        else:
+            special = re.compile(r"[+-]?(nan|inf|infinity)", re.IGNORECASE)  # JSON has no such numbers
+            columns = {k: float(v) if isinstance(v, str) and special.fullmatch(v) else v for k, v in printed.items()}
+            self._result = columns["value"] if list(columns) == ["value"] else columns
+        for name, value in columns.items():
+            if name in self.parameters and repr(value) == repr(_values.plain(self.parameters[name])):
+                continue  # the task only repeats a parameter
+            while name in self._cells or name in ("exit", "error"):
+                name += "_"
+            self._cells[name] = value
+
+    @property
+    def ok(self) -> bool:
+        return self.state in ("accepted", "final")
+
+    @property
+    def error(self) -> str | None:
+        """Why the task has no result, in one line."""
+        return None if self.ok else self._stderr.rpartition("\n")[2] or self._ended
+
+    def result(self) -> Any:
+        """What the function returned, or the values that a script printed. Raises TaskError if the task failed."""
+        if error := self.exception():
+            raise error
+        return self._result
+
+    def exception(self) -> TaskError | None:
+        """The task's error with its traceback, or None."""
+        if self.ok:
+            return None
+        given = ", ".join(f"{name}={value!r:.60}" for name, value in self.parameters.items())
+        advice = MORE_MEMORY if "MemoryError" in str(self.error) else ADVICE.get(self.exit or 0, "")
+        what = f"task {self.index} ({given}) failed: {self._ended}. {advice}".rstrip()
+        return task_error(what, self.parameters, self.exit, self._stderr)
+
+    def __getitem__(self, column: str) -> Any:
+        if column not in self._cells:
+            self.result()  # of a failed task, the traceback says more than a KeyError
+        return self._cells[column]
+
+    def __contains__(self, column: object) -> bool:
+        return column in self._cells
+
+    def get(self, column: str, default: Any = None) -> Any:
+        return self._cells.get(column, default)
+
+    def __iter__(self) -> Iterator[str]:
+        return iter(self._cells)
+
+    def __len__(self) -> int:
+        return len(self._cells)
+
+    def __repr__(self) -> str:
+        cells = self._cells if self.ok else {**self._cells, "error": self.error}
+        return f"Row({', '.join(f'{name}={value!r}' for name, value in cells.items())})"

@@ -1,0 +1,5 @@
+"""A user's own package, for the tests."""
+
+from .shapes import Square
+
+__all__ = ["Square"]
