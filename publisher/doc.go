@@ -31,6 +31,10 @@
 //	                       tasks of level 0, one after the other in task
 //	                       order; they are then not under tasks/
 //	reduced/               with a reduction: the outputs of its last level
+//	provisional.ndjson     results of level 0 that were not final, and in
+//	                       provisional/0000000007/ their outputs
+//	index/                 the parameters of a job that is split by a table
+//	table.csv              with "collect: table": what ReadTable gives
 //
 // Of the levels between, only the results are kept. While Fetch runs there are also .lock, .parts/ and stdout.part.
 //
@@ -45,7 +49,7 @@
 // Against somebody who changes the folder on purpose, and computes the checksums anew, it protects only what follows
 // from roots that are known from elsewhere (VerifyOptions). These do not: in the manifest the cluster, the job, its
 // name, project and publisher, its state, and the specification (with spec.bin); in a line of results work, attempts,
-// agreed, wrong and why.
+// agreed, wrong, why and reused_from; and all that is provisional.
 //
 // Files that desktops leave behind (.DS_Store, Thumbs.db, desktop.ini) are neither refused nor verified.
 package publisher

@@ -162,7 +162,7 @@ func (v *verifier) evidenceOf(m *Manifest, spec *task.JobSpec, options *VerifyOp
 // list finds the sheaves that are there, by their names.
 func (e *evidenceCheck) list(root task.Digest) {
 	var tree task.Tree
-	for _, f := range e.files(sheavesName) {
+	for _, f := range e.entries(sheavesName) {
 		name := sheavesName + "/" + f.Name()
 		number, digest, _ := strings.Cut(f.Name(), "-")
 		first, err := strconv.ParseUint(number, 10, 64)
@@ -183,21 +183,21 @@ func (e *evidenceCheck) list(root task.Digest) {
 	}
 }
 
-// files are those of a folder of the evidence; it may be missing.
-func (e *evidenceCheck) files(dir string) []fs.DirEntry {
-	if _, err := e.root.Lstat(dir); err != nil {
+// entries are those of a folder that may be missing.
+func (v *verifier) entries(dir string) []fs.DirEntry {
+	if _, err := v.root.Lstat(dir); err != nil {
 		return nil
 	}
-	files, err := readFolder(e.root, dir)
+	files, err := readFolder(v.root, dir)
 	if err != nil {
-		e.unreadable(dir, err)
+		v.unreadable(dir, err)
 	}
 	return files
 }
 
 // readKeys reads the keys that are here, each with the proof that the log has it.
 func (e *evidenceCheck) readKeys(logKey string, open func(proof []byte, logKey string) ([]byte, error)) {
-	for _, f := range e.files(keysName) {
+	for _, f := range e.entries(keysName) {
 		name := keysName + "/" + f.Name()
 		proof, err := readRegular(e.root, name, maxProof)
 		if err != nil {
@@ -234,7 +234,7 @@ func (e *evidenceCheck) result(r *ResultLine) {
 		}
 	}
 	if e.sheaf == nil {
-		if r.Verdict == protocol.VerdictAccepted {
+		if r.Verdict == protocol.VerdictAccepted && r.ReusedFrom == nil {
 			e.lots.Waiting++
 		}
 		return
@@ -243,6 +243,12 @@ func (e *evidenceCheck) result(r *ResultLine) {
 	t := e.sheaf.Task(r.Index)
 	if t == nil || (t.Fail != 0) != (r.Verdict == protocol.VerdictFailed) || t.Fail == 0 && (t.Result.Exit != r.Exit || t.Result.Output != r.Output) {
 		e.report.add(e.name, "task %d: it has another result than %s", r.Index, resultsName(0))
+		return
+	}
+	if t.Reused() || r.ReusedFrom != nil { // its lot was drawn in the job that computed it
+		if !e.spec.Reuse || !t.Reused() || r.ReusedFrom == nil || *r.ReusedFrom != (protocol.TaskName{Job: t.Origin.Job, Task: t.Origin.Index}) {
+			e.report.add(e.name, "task %d: the job, %s and this file do not agree on where its result came from", r.Index, resultsName(0))
+		}
 		return
 	}
 	if err := e.lots.Check(e.sheaf, r.Index); err != nil {

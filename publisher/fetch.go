@@ -51,6 +51,7 @@ type Fetched struct {
 // not fetched again, so an interrupted fetch is simply repeated.
 //
 // A job that still runs, or was cancelled, is fetched as far as it is released; Manifest.Complete and its Levels tell.
+// A ProvisionalSource also gives the results that are not final; Manifest.Provisional counts them.
 //
 // A folder that holds anything else is ErrFolder; an answer of the coordinator that cannot be right is ErrAnswer. An
 // error leaves the folder as it was, or with a manifest that says that the fetch is not finished; then the same call
@@ -193,6 +194,12 @@ func (f *fetcher) run(ctx context.Context) error {
 	}
 	if m.Errata, err = f.errata(ctx, all); err != nil {
 		return fmt.Errorf("right results of what turned out to be wrong: %w", err)
+	}
+	if m.Provisional, err = f.provisional(ctx); err != nil {
+		return fmt.Errorf("results that are not final: %w", err)
+	}
+	if err := f.table(ctx, &m); err != nil {
+		return fmt.Errorf("the table: %w", err)
 	}
 	m.Finished = true
 	f.manifest = &m

@@ -1,6 +1,7 @@
 package publisher
 
 import (
+	"bufio"
 	"bytes"
 	"context"
 	"crypto/sha256"
@@ -64,6 +65,8 @@ type wanted struct {
 	index uint64
 	place int
 	file  task.OutputFile
+
+	provisional bool
 }
 
 // file brings one output into a file of its own.
@@ -105,7 +108,7 @@ func (f *fetcher) download(ctx context.Context, to io.Writer, w wanted) error {
 	if err := ctx.Err(); err != nil {
 		return err
 	}
-	body, err := f.source.Output(ctx, w.job, w.level, w.index, w.place)
+	body, err := f.open(ctx, w)
 	if err != nil {
 		return err
 	}
@@ -263,16 +266,41 @@ func (f *fetcher) pages(ctx context.Context, level uint8, t *tally, w io.Writer)
 	if int(level) >= len(f.view.Levels) {
 		return nil // not opened yet
 	}
-	var line bytes.Buffer
-	for from := uint64(0); from < t.tasks; {
+	ask := func(from uint64) (protocol.ResultPage, error) {
 		page, err := f.source.Results(ctx, f.job, level, from, protocol.MaxPage)
+		f.meter.count(func(p *Progress) { p.Results += uint64(len(page.Results)) })
+		return page, err
+	}
+	return writeResults(w, func(fn func(*ResultLine) error) error { return readPages(ask, t, fn) })
+}
+
+// writeResults writes results, one a line.
+func writeResults(w io.Writer, results resultWalk) error {
+	out := bufio.NewWriterSize(w, copyBuffer)
+	var line bytes.Buffer
+	err := results(func(l *ResultLine) error {
+		if err := l.encode(&line); err != nil {
+			return err
+		}
+		_, err := line.WriteTo(out)
+		return err
+	})
+	if err != nil {
+		return err
+	}
+	return out.Flush()
+}
+
+// readPages asks for all pages of a level. It checks and counts each result before fn gets it.
+func readPages(ask func(from uint64) (protocol.ResultPage, error), t *tally, fn func(*ResultLine) error) error {
+	for from := uint64(0); from < t.tasks; {
+		page, err := ask(from)
 		if err != nil {
 			return err
 		}
 		if len(page.Results) > protocol.MaxPage {
 			return wrongAnswer("a page of %d results, at most %d were asked for", len(page.Results), protocol.MaxPage)
 		}
-		line.Reset()
 		for i := range page.Results {
 			l := newResultLine(page.Results[i])
 			if l.Index < from {
@@ -281,14 +309,10 @@ func (f *fetcher) pages(ctx context.Context, level uint8, t *tally, w io.Writer)
 			if err := t.add(&l); err != nil {
 				return wrongAnswer("%v", err)
 			}
-			if err := l.encode(&line); err != nil {
+			if err := fn(&l); err != nil {
 				return err
 			}
 		}
-		if _, err := w.Write(line.Bytes()); err != nil {
-			return err
-		}
-		f.meter.count(func(p *Progress) { p.Results += uint64(len(page.Results)) })
 		if page.Done {
 			return nil
 		}
@@ -313,13 +337,18 @@ func (c *counter) Write(b []byte) (int, error) {
 
 // eachResult reads the results of a level that are in the folder.
 func (f *fetcher) eachResult(level uint8, fn func(*ResultLine) error) error {
-	file, err := openRegular(f.dir.root, resultsName(level))
+	return readResults(f.dir.root, resultsName(level), f.spec.Count(level), fn)
+}
+
+// readResults reads a file of results of a level with so many tasks.
+func readResults(root *os.Root, name string, tasks uint64, fn func(*ResultLine) error) error {
+	file, err := openRegular(root, name)
 	if err != nil {
 		return err
 	}
 	defer file.Close()
-	if _, err := tallyResults(file, f.spec.Count(level), fn); err != nil {
-		return fmt.Errorf("%s: %w", resultsName(level), err)
+	if _, err := tallyResults(file, tasks, fn); err != nil {
+		return fmt.Errorf("%s: %w", name, err)
 	}
 	return nil
 }

@@ -87,8 +87,11 @@ func (d *folder) inspect(mine func(*Manifest) error) error {
 	for _, e := range entries {
 		name := e.Name()
 		known := ownName.MatchString(name)
-		if m == nil {
+		switch {
+		case m == nil:
 			known = name == lockName || name == partsName
+		case name == TableName:
+			known = m.Spec.Collect == task.CollectTable
 		}
 		if !known && !litter(name) {
 			return fmt.Errorf("%w: %s holds other files, such as %q; fetch into a new folder", ErrFolder, d.path, clip(name))
@@ -187,6 +190,13 @@ func (d *folder) mkdirs(name string) error {
 	return err
 }
 
+// removeEmpty removes a folder and those above it, as far as they are empty.
+func (d *folder) removeEmpty(dir string) {
+	for dir != "." && d.root.Remove(dir) == nil {
+		dir = path.Dir(dir)
+	}
+}
+
 // holds reports whether a file is there with the right bytes.
 func (d *folder) holds(ctx context.Context, name string, want *task.OutputFile) bool {
 	f, err := openRegular(d.root, name)
@@ -237,18 +247,25 @@ func readRegular(root *os.Root, name string, limit int64) ([]byte, error) {
 	return b, err
 }
 
-// The names in a fetched folder.
+// TableName is the table in a fetched folder, of a job with collect: table.
+const TableName = "table.csv"
+
+// The other names in a fetched folder.
 const (
 	manifestName = "manifest.json"
 	specName     = "spec.bin"
 	tasksName    = "tasks"
 	reducedName  = "reduced"
 	sheavesName  = "sheaves"
+	indexName    = "index" // the parameters of a job that is split by a table
 	keysName     = "keys"
 	errataName   = "errata"          // right outputs of results that turned out to be wrong
 	stdoutName   = task.OutputStdout // of all tasks, with collect: concat
 
 	errataLinesName = errataName + ".ndjson"
+
+	provisionalName      = "provisional" // outputs of results that are not final
+	provisionalLinesName = provisionalName + ".ndjson"
 
 	lockName       = ".lock"
 	partsName      = ".parts"
@@ -268,7 +285,7 @@ func sheafName(first uint64, sheaf task.Digest) string {
 func keyName(epoch uint32) string { return fmt.Sprintf("%s/%d.tlog-proof", keysName, epoch) }
 
 // ownName tells the names that only Fetch uses at the top of a folder.
-var ownName = regexp.MustCompile(`^(manifest\.json|spec\.bin|results-[0-9]{1,3}\.ndjson|tasks|reduced|sheaves|keys|errata|errata\.ndjson|stdout|stdout\.part|\.lock|\.parts)$`)
+var ownName = regexp.MustCompile(`^(manifest\.json|spec\.bin|results-[0-9]{1,3}\.ndjson|tasks|reduced|sheaves|keys|index|table\.csv|(errata|provisional)(\.ndjson)?|stdout|stdout\.part|\.lock|\.parts)$`)
 
 // litter tells what desktops leave in every folder that somebody opens.
 func litter(name string) bool {

@@ -31,22 +31,23 @@ const (
 
 // Manifest says what a fetched folder holds, as JSON in one form: this order, two spaces, a newline at the end.
 type Manifest struct {
-	Format     int               `json:"format"`
-	Finished   bool              `json:"finished"` // false while a fetch is under way, or was interrupted
-	Cluster    task.ClusterID    `json:"cluster"`
-	Job        task.JobID        `json:"job"`
-	Name       string            `json:"name"`
-	Project    string            `json:"project"`
-	Publisher  task.Key          `json:"publisher"`
-	State      string            `json:"state"`   // of the job when it was fetched: running, done, cancelled
-	Outputs    string            `json:"outputs"` // whose outputs are here: OutputsAll, OutputsReduced
-	ResultRoot task.Digest       `json:"result_root,omitzero"`
-	ReduceRoot task.Digest       `json:"reduce_root,omitzero"`
-	Levels     []ManifestLevel   `json:"levels"`             // none before Finished
-	Evidence   *ManifestEvidence `json:"evidence,omitempty"` // of a job with a bound on wrong results
-	Errata     *ManifestErrata   `json:"errata,omitempty"`   // of a job of which some turned out to be wrong since
-	SpecDigest task.Digest       `json:"spec_digest"`
-	Spec       SpecText          `json:"spec"`
+	Format      int                  `json:"format"`
+	Finished    bool                 `json:"finished"` // false while a fetch is under way, or was interrupted
+	Cluster     task.ClusterID       `json:"cluster"`
+	Job         task.JobID           `json:"job"`
+	Name        string               `json:"name"`
+	Project     string               `json:"project"`
+	Publisher   task.Key             `json:"publisher"`
+	State       string               `json:"state"`   // of the job when it was fetched: running, done, cancelled
+	Outputs     string               `json:"outputs"` // whose outputs are here: OutputsAll, OutputsReduced
+	ResultRoot  task.Digest          `json:"result_root,omitzero"`
+	ReduceRoot  task.Digest          `json:"reduce_root,omitzero"`
+	Levels      []ManifestLevel      `json:"levels"`                // none before Finished
+	Evidence    *ManifestEvidence    `json:"evidence,omitempty"`    // of a job with a bound on wrong results
+	Errata      *ManifestErrata      `json:"errata,omitempty"`      // of a job of which some turned out to be wrong since
+	Provisional *ManifestProvisional `json:"provisional,omitempty"` // of a job of which some were decided and not final
+	SpecDigest  task.Digest          `json:"spec_digest"`
+	Spec        SpecText             `json:"spec"`
 
 	// Checksum is the SHA-256 of the manifest with 64 zeros in its place.
 	Checksum string `json:"checksum"`

@@ -34,7 +34,9 @@ type Report struct {
 	Reduced   uint64 // of Files: of the reduction, not of tasks
 	Bytes     int64  // of them
 
-	Errata uint64 // results that turned out to be wrong since: the right ones are here, too
+	Provisional uint64 // results that were not final: they are as they were fetched, and no root covers them
+	TakenOver   uint64 // of Released: reused from earlier jobs, which have the evidence
+	Errata      uint64 // results that turned out to be wrong since: the right ones are here, too
 
 	// Of a job with a bound on wrong results:
 	Checked uint64 // accepted results of level 0 that others confirmed, or that were settled
@@ -87,6 +89,7 @@ type tally struct {
 	failed   uint64
 	errors   uint64 // accepted, and the program ended with an error
 	empty    uint64 // of the failed and the errors: left no output
+	reused   uint64 // taken over from earlier jobs
 	files    uint64
 	bytes    int64
 	stdout   int64 // of bytes, in standard outputs
@@ -111,6 +114,9 @@ func (t *tally) add(l *ResultLine) error {
 	}
 	if l.Exit != 0 && len(l.Files) == 0 || l.Verdict == protocol.VerdictFailed {
 		t.empty++
+	}
+	if l.ReusedFrom != nil {
+		t.reused++
 	}
 	t.files += uint64(len(l.Files))
 	t.bytes += l.Files.Size()
@@ -181,6 +187,13 @@ type ManifestErrata struct {
 
 func errataFolder(level uint8, index uint64) string {
 	return fmt.Sprintf("%s/%d/%010d", errataName, level, index)
+}
+
+func decodeErratum(line []byte, spec *task.JobSpec) (e ErratumLine, err error) {
+	if err := json.Unmarshal(line, &e); err != nil {
+		return e, err
+	}
+	return e, e.check(spec)
 }
 
 // check refuses a line that cannot be.
@@ -283,11 +296,7 @@ func (v *verifier) errata(ctx context.Context, m *Manifest, spec *task.JobSpec, 
 	c := outputCheck{verifier: v}
 	for line := range bytes.Lines(b) {
 		v.report.Errata++
-		var e ErratumLine
-		err := json.Unmarshal(line, &e)
-		if err == nil {
-			err = e.check(spec)
-		}
+		e, err := decodeErratum(line, spec)
 		if err != nil {
 			v.report.add(errataLinesName, "line %d: %v", v.report.Errata, err)
 			return nil

@@ -9,6 +9,7 @@ import (
 	"io"
 	"io/fs"
 	"os"
+	"slices"
 
 	"github.com/sheafgrid/sheaf/internal/fsutil"
 	"github.com/sheafgrid/sheaf/protocol"
@@ -93,15 +94,25 @@ func (v *verifier) run(ctx context.Context, m *Manifest, options VerifyOptions) 
 		if l.Level > 0 {
 			evidence = nil
 		}
-		t, err := v.results(ctx, l, c, evidence)
-		if err != nil {
+		t, whole := v.results(ctx, l, c, evidence)
+		if err := ctx.Err(); err != nil {
 			return err
 		}
+		if whole {
+			v.compare(l, t)
+		}
+		v.report.TakenOver += t.reused
 		if l.Level == 0 {
 			v.report.Released, v.report.Failed, v.report.Errors, v.report.Empty = t.released, t.failed, t.errors, t.empty
 		} else {
 			v.report.Unreduced += t.errors + t.failed
 		}
+	}
+	if err := v.provisional(ctx, m, expected); err != nil {
+		return err
+	}
+	if err := v.table(ctx, m, spec, expected); err != nil {
+		return err
 	}
 	v.known("result", options.ResultRoot, m.ResultRoot)
 	v.known("reduce", options.ReduceRoot, m.ReduceRoot)
@@ -153,16 +164,17 @@ func (v *verifier) specification(m *Manifest) *task.JobSpec {
 	return spec
 }
 
-// results checks one file of results, with c the outputs that it lists, and with e the evidence for them.
-func (v *verifier) results(ctx context.Context, l *ManifestLevel, c *outputCheck, e *evidenceCheck) (*tally, error) {
-	t := &tally{tasks: l.Tasks}
+// results checks one file of results, with c the outputs that it lists, and with e the evidence for them. It
+// reports whether the file could be read to its end.
+func (v *verifier) results(ctx context.Context, l *ManifestLevel, c *outputCheck, e *evidenceCheck) (t *tally, whole bool) {
+	t = &tally{tasks: l.Tasks}
 	f, err := openRegular(v.root, l.Results)
 	if err != nil {
 		v.unreadable(l.Results, err)
 		if c != nil {
 			c.expectAll()
 		}
-		return t, nil
+		return t, false
 	}
 	defer f.Close()
 	sum := sha256.New()
@@ -183,7 +195,7 @@ func (v *verifier) results(ctx context.Context, l *ManifestLevel, c *outputCheck
 		e.finish()
 	}
 	if ctx.Err() != nil {
-		return t, ctx.Err()
+		return t, false
 	}
 	if err != nil {
 		v.report.add(l.Results, "%v", err)
@@ -195,10 +207,7 @@ func (v *verifier) results(ctx context.Context, l *ManifestLevel, c *outputCheck
 	if got := task.Digest(sum.Sum(nil)); got != l.Digest {
 		v.report.add(l.Results, "it was altered: its digest is %s, the manifest says %s", got, l.Digest)
 	}
-	if err == nil {
-		v.compare(l, t)
-	}
-	return t, nil
+	return t, err == nil
 }
 
 // compare checks what the manifest says of a level against its results.
@@ -230,7 +239,7 @@ func (v *verifier) extras(expected map[string]bool) error {
 		case litter(name):
 		case !expected[name]:
 			v.extra(name, e)
-		case (name == tasksName || name == reducedName || name == sheavesName || name == keysName || name == errataName) && !e.IsDir():
+		case !e.IsDir() && slices.Contains([]string{tasksName, reducedName, sheavesName, keysName, errataName, provisionalName, indexName}, name):
 			v.report.add(name, "it is %s, want a folder", kindOf(e.Type()))
 		}
 	}

@@ -24,8 +24,20 @@ type outputCheck struct {
 	offset int64    // of the next standard output in the file of all
 	stdout *os.File // nil before it is needed, and where it cannot be read
 	opened bool
-	seen   []uint64 // one bit for each task that has a folder
+	seen   taskSet // that have a folder
 }
+
+// taskSet has one bit for each task of a level.
+type taskSet []uint64
+
+func (s *taskSet) add(i uint64) {
+	for uint64(len(*s)) <= i/64 {
+		*s = append(*s, 0)
+	}
+	(*s)[i/64] |= 1 << (i % 64)
+}
+
+func (s taskSet) has(i uint64) bool { return i/64 < uint64(len(s)) && s[i/64]&(1<<(i%64)) != 0 }
 
 // result checks the outputs of one result. An error means ctx's end.
 func (c *outputCheck) result(ctx context.Context, l *ResultLine) error {
@@ -46,10 +58,7 @@ func (c *outputCheck) result(ctx context.Context, l *ResultLine) error {
 	top, _, _ := strings.Cut(dir, "/")
 	c.expected[top] = true
 	if c.level == 0 {
-		for uint64(len(c.seen)) <= l.Index/64 {
-			c.seen = append(c.seen, 0)
-		}
-		c.seen[l.Index/64] |= 1 << (l.Index % 64)
+		c.seen.add(l.Index)
 	}
 	return c.files(ctx, dir, files)
 }
@@ -111,10 +120,11 @@ func (c *outputCheck) finish(ctx context.Context) error {
 			}
 		}
 	}
-	if c.level != 0 || !c.expected[tasksName] {
+	top := path.Dir(c.folder(0))
+	if c.level != 0 || !c.expected[top] {
 		return ctx.Err()
 	}
-	dir, err := c.root.Open(tasksName)
+	dir, err := c.root.Open(top)
 	if err != nil {
 		return nil // each of its files was reported
 	}
@@ -123,12 +133,12 @@ func (c *outputCheck) finish(ctx context.Context) error {
 		entries, err := dir.ReadDir(1024)
 		for _, e := range entries {
 			if !c.isTask(e.Name()) && !litter(e.Name()) {
-				c.extra(tasksName+"/"+e.Name(), e)
+				c.extra(top+"/"+e.Name(), e)
 			}
 		}
 		if err != nil || ctx.Err() != nil {
 			if err != nil && err != io.EOF {
-				c.unreadable(tasksName, err)
+				c.unreadable(top, err)
 			}
 			return ctx.Err()
 		}
@@ -138,12 +148,12 @@ func (c *outputCheck) finish(ctx context.Context) error {
 // isTask reports whether a name is that of a task with outputs.
 func (c *outputCheck) isTask(name string) bool {
 	i, err := strconv.ParseUint(name, 10, 64)
-	return err == nil && taskFolder(i) == tasksName+"/"+name && i/64 < uint64(len(c.seen)) && c.seen[i/64]&(1<<(i%64)) != 0
+	return err == nil && path.Base(c.folder(i)) == name && c.seen.has(i)
 }
 
 // expectAll is for results that cannot be read: nobody can tell then which outputs are extra.
 func (c *outputCheck) expectAll() {
-	for _, name := range []string{stdoutName, tasksName, reducedName} {
+	for _, name := range []string{stdoutName, tasksName, reducedName, provisionalName} {
 		c.expected[name] = true
 	}
 }

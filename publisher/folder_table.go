@@ -1,0 +1,236 @@
+package publisher
+
+import (
+	"bytes"
+	"cmp"
+	"context"
+	"crypto/sha256"
+	"fmt"
+	"io"
+	"os"
+
+	"github.com/sheafgrid/sheaf/internal/fsutil"
+	"github.com/sheafgrid/sheaf/publisher/table"
+	"github.com/sheafgrid/sheaf/task"
+)
+
+// ReadTable makes the table of a fetched folder: a row for each task, with provisional results, and with the right ones
+// where there are errata. It believes the outputs; Verify checks them.
+func ReadTable(dir string, r table.Reader) (t table.Table, m *Manifest, err error) {
+	root, err := fsutil.OpenFolder(dir)
+	if err != nil {
+		return t, nil, fmt.Errorf("%w: %w", ErrManifest, err)
+	}
+	defer root.Close()
+	m, damaged, err := readManifest(root)
+	switch err = cmp.Or(err, damaged); {
+	case err != nil:
+		return t, nil, fmt.Errorf("%s is not a folder as sheaf job fetch leaves it: %w", dir, err)
+	case !m.Finished:
+		return t, m, fmt.Errorf("%s is not complete: the command that wrote it was interrupted; run it again", dir)
+	case m.onlyReduced():
+		return t, m, fmt.Errorf("%s has only the output of the reduction; fetch the job again without --only-reduced", dir)
+	case m.Levels[0].Tasks > table.MaxRows:
+		return t, m, fmt.Errorf("%s has %d tasks, and a table at most %d; read %s instead", dir, m.Levels[0].Tasks, table.MaxRows, resultsName(0))
+	}
+	v := verifier{root: root, report: &Report{}}
+	spec := v.specification(m)
+	if err = v.report.err(); err == nil {
+		t, err = tableOf(context.Background(), root, m, spec, r)
+	}
+	if err != nil {
+		err = fmt.Errorf("%s: %w", dir, err)
+	}
+	return t, m, err
+}
+
+// tableReader fills the rows of a table from a folder.
+type tableReader struct {
+	root   *os.Root
+	reader table.Reader
+	rows   []table.Row
+	offset int64 // of the next standard output in the file of all
+}
+
+func tableOf(ctx context.Context, root *os.Root, m *Manifest, spec *task.JobSpec, reader table.Reader) (table.Table, error) {
+	r := tableReader{root: root, reader: reader}
+	results := func(name string, o outputs) error {
+		return readResults(root, name, spec.Count(0), func(l *ResultLine) error {
+			result := table.Result{Exit: l.Exit, Why: l.Why, Provisional: name == provisionalLinesName}
+			return cmp.Or(ctx.Err(), r.fill(l.Index, result, l.Files, o))
+		})
+	}
+	err := r.parameters(m.Job, spec)
+	if err == nil && m.Provisional != nil {
+		err = results(provisionalLinesName, outputs{folder: provisionalFolder})
+	}
+	if err == nil {
+		err = results(resultsName(0), outputsOf(spec.Collect, 1, false)[0])
+	}
+	if err == nil && m.Errata != nil {
+		err = r.correct(spec)
+	}
+	return table.Table{Rows: r.rows}, err
+}
+
+// parameters makes the rows, all waiting.
+func (r *tableReader) parameters(job task.JobID, spec *task.JobSpec) error {
+	pages, err := parameterPages(spec, func(d task.Digest) ([]byte, error) { return readIndex(r.root, d) })
+	if err != nil {
+		return err
+	}
+	names := spec.Parameters()
+	r.rows = make([]table.Row, spec.Count(0))
+	for i := range spec.Count(0) {
+		values, err := spec.Values(i, pages[spec.PageOf(0, i)])
+		if err != nil {
+			return fmt.Errorf("parameters of task %d: %w", i, err)
+		}
+		r.rows[i] = table.Row{Index: i, Task: i, Job: job, Parameters: table.Named(names, values)}
+	}
+	return nil
+}
+
+// fill reads what a task printed into its row.
+func (r *tableReader) fill(index uint64, result table.Result, files task.OutputList, o outputs) error {
+	streams := map[string]*io.Reader{task.OutputStdout: &result.Stdout, task.OutputStderr: &result.Stderr}
+	for _, f := range files {
+		if streams[f.Name] == nil {
+			continue
+		}
+		name, at := o.folder(index)+"/"+f.Name, int64(0)
+		if o.inStdout(&f) {
+			name, at = stdoutName, r.offset
+			r.offset += f.Size
+		}
+		file, err := openRegular(r.root, name)
+		if err != nil {
+			return err
+		}
+		defer file.Close()
+		*streams[f.Name] = io.NewSectionReader(file, at, f.Size)
+	}
+	return r.reader.Read(&r.rows[index], result)
+}
+
+// correct puts right results in the place of those that turned out to be wrong.
+func (r *tableReader) correct(spec *task.JobSpec) error {
+	b, err := readRegular(r.root, errataLinesName, maxErrata)
+	if err != nil {
+		return err
+	}
+	right := outputs{folder: func(i uint64) string { return errataFolder(0, i) }}
+	for line := range bytes.Lines(b) {
+		e, err := decodeErratum(line, spec)
+		if err == nil && e.Level == 0 {
+			err = r.fill(e.Index, table.Result{Exit: e.Now.Exit}, e.Files, right)
+		}
+		if err != nil {
+			return fmt.Errorf("%s: %w", errataLinesName, err)
+		}
+	}
+	return nil
+}
+
+// maxIndexFile bounds the list of an index's pages, and each page, in bytes.
+const maxIndexFile = 64 << 20
+
+func indexFile(d task.Digest) string { return indexName + "/" + d.String() }
+
+func readIndex(root *os.Root, d task.Digest) ([]byte, error) {
+	b, err := readRegular(root, indexFile(d), maxIndexFile)
+	if err == nil && task.Sum(b) != d {
+		err = fmt.Errorf("%s was altered", indexFile(d))
+	}
+	return b, err
+}
+
+// parameterPages reads the pages that have the parameters of a job's tasks, by their numbers. Only a job that is split
+// by a table has any.
+func parameterPages(spec *task.JobSpec, read func(task.Digest) ([]byte, error)) (map[uint64][]byte, error) {
+	if spec.Split.Kind != task.SplitTable {
+		return nil, nil
+	}
+	list, err := read(spec.Split.Index())
+	pages := map[uint64][]byte{}
+	for i := uint64(0); err == nil && i < spec.Count(0); i++ {
+		if k := spec.PageOf(0, i); pages[k] == nil {
+			var digest task.Digest
+			if digest, err = task.PageDigest(list, k); err == nil {
+				pages[k], err = read(digest)
+			}
+		}
+	}
+	return pages, err
+}
+
+// HasTable reports whether the folder has table.csv.
+func (m *Manifest) HasTable() bool {
+	return m.Spec.Collect == task.CollectTable && !m.onlyReduced() && m.Levels[0].Tasks <= table.MaxRows
+}
+
+func writeTable(ctx context.Context, w io.Writer, root *os.Root, m *Manifest, spec *task.JobSpec) error {
+	t, err := tableOf(ctx, root, m, spec, table.Reader{})
+	if err != nil {
+		return err
+	}
+	return t.Sheet().WriteCSV(w)
+}
+
+// table brings the parameters, and writes table.csv if the job asks for it.
+func (f *fetcher) table(ctx context.Context, m *Manifest) error {
+	_, err := parameterPages(f.spec, func(d task.Digest) ([]byte, error) {
+		if b, err := readIndex(f.dir.root, d); err == nil {
+			return b, nil
+		}
+		b, err := f.source.Blob(ctx, d, maxIndexFile)
+		if err != nil {
+			return nil, err
+		}
+		if got := task.Sum(b); got != d {
+			return nil, wrongAnswer("a page of parameters should have the digest %s, and has %s", d, got)
+		}
+		return b, f.dir.write(indexFile(d), false, b)
+	})
+	if err != nil || !m.HasTable() {
+		return err
+	}
+	return f.dir.replace(TableName, true, func(w io.Writer) error { return writeTable(ctx, w, f.dir.root, m, f.spec) })
+}
+
+// table checks the parameters, and that table.csv is what they and the outputs give.
+func (v *verifier) table(ctx context.Context, m *Manifest, spec *task.JobSpec, expected map[string]bool) error {
+	expected[indexName], expected[TableName] = m.Spec.Split.Kind == task.SplitTable, m.HasTable()
+	if spec == nil {
+		return nil
+	}
+	v.index(spec)
+	if !m.HasTable() || len(v.report.Problems) > 0 { // a table of damaged files says nothing new
+		return nil
+	}
+	sum := sha256.New()
+	made := &counter{w: sum}
+	if err := writeTable(ctx, made, v.root, m, spec); err != nil {
+		v.report.add(TableName, "it cannot be made again: %v", err)
+	} else if dir := (folder{root: v.root}); !dir.holds(ctx, TableName, &task.OutputFile{Size: made.n, Digest: task.Digest(sum.Sum(nil))}) {
+		v.report.add(TableName, "it is missing, or not the table that the outputs give")
+	}
+	return ctx.Err()
+}
+
+func (v *verifier) index(spec *task.JobSpec) {
+	named := map[string]bool{}
+	_, err := parameterPages(spec, func(d task.Digest) ([]byte, error) {
+		named[d.String()] = true
+		return readIndex(v.root, d)
+	})
+	if err != nil {
+		v.report.add(indexName, "the parameters cannot be read: %v", err)
+		return
+	}
+	for _, e := range v.entries(indexName) {
+		if !named[e.Name()] && !litter(e.Name()) {
+			v.extra(indexName+"/"+e.Name(), e)
+		}
+	}
+}
