@@ -170,14 +170,14 @@ func (r *recent[T]) keep(digest task.Digest, value *T) {
 // OpenOutput opens the list of outputs of a decided task, one of the outputs, or the trail of one of its attempts: in
 // the chunk's pack, or as a blob of its own.
 func (a *Archive) OpenOutput(ctx context.Context, stage task.StageID, i uint64, digest task.Digest) (storage.Blob, error) {
-	pack := a.packOf(stage, i)
-	b, err := a.open(ctx, pack, i, digest)
+	pack, place := a.packOf(stage, i)
+	b, err := a.open(ctx, pack, place, digest)
 	if !errors.Is(err, storage.ErrNotFound) {
 		return b, err
 	}
 	// The chunk may have been sealed since it was looked at.
-	if now := a.packOf(stage, i); now != pack {
-		return a.open(ctx, now, i, digest)
+	if now, place := a.packOf(stage, i); now != pack {
+		return a.open(ctx, now, place, digest)
 	}
 	return nil, err
 }
@@ -199,13 +199,13 @@ func (a *Archive) ReadOutput(ctx context.Context, stage task.StageID, i uint64, 
 	return all, nil
 }
 
-// packOf is the pack that a task is in; zero if it has none yet, or none at all.
-func (a *Archive) packOf(stage task.StageID, i uint64) (pack task.Digest) {
-	a.node.View(func(s *state.State) { pack = s.PackOf(stage, i) })
-	return pack
+// packOf is the pack that a task is in, and where; zero if it has none yet, or none at all.
+func (a *Archive) packOf(stage task.StageID, i uint64) (pack task.Digest, place uint64) {
+	a.node.View(func(s *state.State) { pack, place = s.PackOf(stage, i) })
+	return pack, place
 }
 
-func (a *Archive) open(ctx context.Context, pack task.Digest, i uint64, digest task.Digest) (storage.Blob, error) {
+func (a *Archive) open(ctx context.Context, pack task.Digest, place uint64, digest task.Digest) (storage.Blob, error) {
 	if pack.IsZero() {
 		return a.outputs.Open(ctx, digest)
 	}
@@ -213,7 +213,7 @@ func (a *Archive) open(ctx context.Context, pack task.Digest, i uint64, digest t
 	if err != nil {
 		return nil, fmt.Errorf("pack %s: %w", pack.Short(), err)
 	}
-	part, err := a.inPack(b, pack, i, digest)
+	part, err := a.inPack(b, pack, place, digest)
 	if part != nil && err == nil {
 		return part, nil
 	}
@@ -227,7 +227,7 @@ func (a *Archive) open(ctx context.Context, pack task.Digest, i uint64, digest t
 }
 
 // inPack finds a blob in the part of a task; it is nil where it is not there.
-func (a *Archive) inPack(b storage.Blob, pack task.Digest, i uint64, digest task.Digest) (storage.Blob, error) {
+func (a *Archive) inPack(b storage.Blob, pack task.Digest, place uint64, digest task.Digest) (storage.Blob, error) {
 	index := a.packs.get(pack)
 	if index == nil {
 		var err error
@@ -236,7 +236,7 @@ func (a *Archive) inPack(b storage.Blob, pack task.Digest, i uint64, digest task
 		}
 		a.packs.keep(pack, index)
 	}
-	at, part := index.Part(i % state.ChunkTasks)
+	at, part := index.Part(place)
 	end := at + int64(part.List) + int64(part.Outputs)
 	var list task.OutputList
 	if part.List > 0 {

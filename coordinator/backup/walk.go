@@ -115,12 +115,9 @@ func (w *walker) job(ctx context.Context, n task.JobNumber) error {
 	}
 	if spec.Split.Kind == task.SplitLines {
 		add(spec.Split.Lines.Blob, spec.Split.Lines.Size, what+"its file of lines")
-		if err := w.index(ctx, spec.Split.Index(), 0, what, spent); err != nil {
-			return err
-		}
 	}
-	if spec.Split.Kind == task.SplitTable { // it is kept as long as the results
-		if err := w.index(ctx, spec.Split.Index(), 0, what, false); err != nil {
+	if spec.Split.Kind == task.SplitLines || spec.Split.Kind == task.SplitTable {
+		if err := w.index(ctx, spec.Split.Index(), 0, what, spent && !state.KeepsIndex(spec)); err != nil {
 			return err
 		}
 	}

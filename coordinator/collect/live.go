@@ -203,7 +203,7 @@ func (c *walk) gatherJobs(ctx context.Context, l *live, since task.Millis) error
 		c.node.View(func(s *state.State) {
 			j, spec := s.Job(n)
 			if !s.NeedsInputs(n, since) {
-				if spec.Split.Kind == task.SplitTable { // results mean nothing without their parameters
+				if state.KeepsIndex(spec) {
 					indexes = append(indexes, index{0, spec.Split.Index()})
 				}
 				return

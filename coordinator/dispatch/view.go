@@ -34,7 +34,7 @@ func (v View) JobFacts(n task.JobNumber) schedule.JobFacts {
 	return schedule.JobFacts{
 		Project: j.Project, Owner: v.Project(j.Project).Owner, Class: v.Shares.ClassOf(j.Project), Burden: v.Shares.Burden(j.Project),
 		Running: j.State == state.JobRunning, Waiting: v.WaitingCount(id) > 0, Bound: v.Trust.HasBound(id), Inland: v.Trust.Inland(id),
-		Stage: id, Count: st.Count, Cursor: st.Cursor, Open: v.StageOpen(id),
+		Stage: id, Count: st.Searched(), Cursor: st.Cursor, Open: v.StageOpen(id),
 		Replicate: int(spec.CheckOf(st.Level).Replicate), AnyClass: spec.Compare != nil,
 		Meter: spec.MeterOf(st.Level), Memory: limits.Memory, Regions: spec.Regions,
 		Long: limits.Wall > task.Millis(v.Cluster().Policy.Lent)*60_000,

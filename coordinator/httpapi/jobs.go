@@ -131,6 +131,7 @@ func (v view) row(n task.JobNumber, reader task.Key) protocol.JobView {
 			l.Failed = st.Failed
 		}
 		out.Levels = append(out.Levels, l)
+		out.Reused += st.Reused
 		out.Errata += v.Trust.Errata(id)
 		if st.Level == 0 {
 			out.ResultRoot = st.Root
@@ -170,6 +171,9 @@ func (v view) waitsFor(n task.JobNumber, owner bool, there *census) (why, helps 
 		allow = "--allow-native "
 	}
 	join := "Volunteers who allow it: sheaf client --join URL " + allow + project
+	if st.Unsearched == st.Count {
+		return "The results of earlier jobs are being searched for those that it can reuse.", ""
+	}
 	if why, helps = v.lacks(spec, st.Level, there, join); why != "" {
 		return why, helps
 	}

@@ -63,7 +63,7 @@ type JobFacts struct {
 	Inland    bool   // many audits were decided within one country each: the next one had better not be
 	Meter     uint16 // of the stage's program: what it runs on
 	Stage     task.StageID
-	Count     uint64 // tasks of the stage
+	Count     uint64 // tasks of the stage, as far as they may be handed out by now
 	Cursor    uint64 // tasks below it have been touched
 	Open      int    // attempts of the stage that are out
 	Replicate int    // attempts that an untouched task wants

@@ -209,11 +209,11 @@ func (s *Work) assign(host task.HostID, pick Assignment) (slot uint32, ok bool) 
 	}
 	st := s.stages.At(pick.Stage)
 	spec := s.specs[st.Job]
-	if pick.Index >= st.Count || s.jobs.At(st.Job).State != JobRunning {
+	if pick.Index >= min(st.Searched(), st.Cursor+maxAhead) || s.jobs.At(st.Job).State != JobRunning {
 		return 0, false
 	}
-	if pick.Index >= st.Cursor && !s.extend(pick.Stage, pick.Index, spec.CheckOf(st.Level).Replicate) {
-		return 0, false
+	if pick.Index >= st.Cursor {
+		s.extend(pick.Stage, pick.Index)
 	}
 	if s.sealed(pick.Stage, pick.Index) {
 		return 0, false
@@ -248,11 +248,8 @@ func (s *Work) assign(host task.HostID, pick Assignment) (slot uint32, ok bool) 
 }
 
 // extend makes records up to and including task i.
-func (s *Work) extend(stage task.StageID, i uint64, replicate uint8) bool {
-	st := s.stages.Edit(stage)
-	if i-st.Cursor >= maxAhead {
-		return false
-	}
+func (s *Work) extend(stage task.StageID, i uint64) {
+	st, replicate := s.stages.Edit(stage), s.checkOf(stage).Replicate
 	tables := s.tasks[stage]
 	for st.Cursor <= i {
 		if st.Cursor%ChunkTasks == 0 {
@@ -272,7 +269,6 @@ func (s *Work) extend(stage task.StageID, i uint64, replicate uint8) bool {
 			s.noteChunk(stage, (st.Cursor-1)/ChunkTasks)
 		}
 	}
-	return true
 }
 
 // hastyTries is how many attempts at a task an account may lose or give back before their deadlines and still be given

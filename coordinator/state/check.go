@@ -97,6 +97,7 @@ func (c *checker) ledger() {
 func (c *checker) stages() {
 	for id := task.StageID(1); id < c.s.Work.stages.Len(); id++ {
 		c.stage(id)
+		c.reuse(id)
 	}
 }
 
@@ -232,7 +233,7 @@ func (c *checker) accepted(stage task.StageID, i uint64, t *Task) {
 		}
 	}
 	quorum := s.Work.checkOf(stage).Quorum()
-	c.expect(same >= quorum, "task %d of stage %d is accepted by %d, quorum %d", i, stage, same, quorum)
+	c.expect(same >= quorum || t.reused(), "task %d of stage %d is accepted by %d, quorum %d", i, stage, same, quorum)
 }
 
 func (c *checker) attempts() {

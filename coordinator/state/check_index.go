@@ -36,6 +36,7 @@ func (c *checker) index() {
 		{"chunks to be released", &s.Work.ready, &again.Work.ready},
 		{"chunks to be sealed", &s.Work.sealable, &again.Work.sealable},
 		{"a level above to be opened", &s.Work.last, &again.Work.last},
+		{"earlier results to be searched", &s.Work.searching, &again.Work.searching},
 		{"tasks for a referee", &t.disputed, &u.disputed},
 		{"results to be looked through", &t.unrevised, &u.unrevised},
 		{"lots to be drawn again", &t.redraw, &u.redraw},

@@ -105,6 +105,7 @@ var kinds = map[uint16]kind{
 	38:           {make: command[Vouch]},
 	39:           {make: command[Appear]},
 	40:           {make: command[Overtake], since: 2},
+	41:           {make: command[Reuse], since: 2},
 }
 
 var numbers = map[reflect.Type]uint16{} // of the kinds

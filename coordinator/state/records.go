@@ -187,6 +187,10 @@ type Stage struct {
 	Before         uint32 `msgpack:"o,omitempty"` // they are looked through for lives that ended after so many (Version.Ends)
 	AsOf           uint32 `msgpack:"u,omitempty"` // so many had ended when that began
 	Bound          uint32 `msgpack:"b,omitempty"` // place of what there is of its bound on wrong results; 0: it has none
+	// Of a job that takes over earlier results: for how many of its last tasks none were searched yet, and how many of
+	// Accepted it took over.
+	Unsearched uint64 `msgpack:"w,omitempty" since:"2"`
+	Reused     uint64 `msgpack:"y,omitempty" since:"2"`
 }
 
 // ChunkTasks is how many consecutive tasks are released together.
@@ -204,6 +208,8 @@ type Chunk struct {
 	Pack     task.Digest `msgpack:"p"`           // holds lists of outputs, small outputs and trails, once sealed; none if there were none
 	Sheaf    task.Digest `msgpack:"h"`           // holds results and evidence, once sealed; of an unreleased chunk, the provisional ones, if any
 	Begun    uint64      `msgpack:"b,omitempty"` // with a bound: the app version's first results (Fleet.Firsts) when the last task was begun
+	// Results that its tasks have from earlier jobs, in order, until they are sealed.
+	Reused []Reused `msgpack:"u,omitempty" since:"2"`
 }
 
 // MaxOverflow is how many tasks of a chunk may drag on when it is released without them.
@@ -258,7 +264,7 @@ const (
 // Task is the record of a task that was handed out at least once, or lies below one that was.
 type Task struct {
 	Last     uint32     `msgpack:"l"` // its latest attempt's slot; 0: none
-	Accepted uint32     `msgpack:"a"` // slot of an attempt whose result is the task's
+	Accepted uint32     `msgpack:"a"` // slot of an attempt whose result is the task's; 0 if that is reused
 	State    TaskState  `msgpack:"s"`
 	Fail     FailReason `msgpack:"f"`
 	Want     uint8      `msgpack:"w"` // further attempts to hand out

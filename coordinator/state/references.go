@@ -25,6 +25,12 @@ func (s *State) NeedsInputs(n task.JobNumber, since task.Millis) bool {
 	return j.State == JobRunning || j.Finished >= since
 }
 
+// KeepsIndex reports whether the index of a job's split is kept as long as its results: they mean nothing without their
+// parameters, and cannot be reused without their tasks' keys.
+func KeepsIndex(spec *task.JobSpec) bool {
+	return spec.Split.Kind == task.SplitTable || spec.Split.Kind == task.SplitLines && spec.Reuse
+}
+
 // InputDigests calls fn for each blob that a job's specification names beside its programs. The pages of a lines index
 // are named by the list that Index is.
 func (s *State) InputDigests(n task.JobNumber, fn func(task.Digest)) {
@@ -133,10 +139,14 @@ func (s *Work) eachPart(stage task.StageID, c uint64, fn func(Part)) {
 	}
 }
 
-// PackOf is the pack that holds what a task left behind; none if it is not sealed, or none was made.
-func (s *State) PackOf(stage task.StageID, i uint64) (pack task.Digest) {
+// PackOf is the pack that holds what a task left behind, and the place of its part there; none if it is not sealed, or
+// none was made. Until a reused result is sealed, it is where its origin has it.
+func (s *State) PackOf(stage task.StageID, i uint64) (pack task.Digest, place uint64) {
+	if r := s.Work.Reused(stage, i); r != nil {
+		stage, i = r.Origin, r.Task
+	}
 	if i >= s.Work.tasks[stage].tasks.Len() {
-		return pack
+		return pack, 0
 	}
 	o := s.Work.overflowed(stage, i/ChunkTasks)
 	s.Work.eachPart(stage, i/ChunkTasks, func(p Part) {
@@ -144,7 +154,7 @@ func (s *State) PackOf(stage task.StageID, i uint64) (pack task.Digest) {
 			pack = p.Pack
 		}
 	})
-	return pack
+	return pack, i % ChunkTasks
 }
 
 // Stages is how many stages there are; their numbers are 1 to that.

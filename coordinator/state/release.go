@@ -100,6 +100,9 @@ func (s *Work) appendLeaf(b []byte, stage task.StageID, i uint64) []byte {
 	if t.State == TaskFailed {
 		return append(b, task.FailedLeaf(i)...)
 	}
+	if t.reused() {
+		return task.AppendLeaf(b, i, 0, s.Reused(stage, i).Output)
+	}
 	a := s.attempts.At(t.Accepted)
 	return task.AppendLeaf(b, i, a.Exit, a.Output)
 }

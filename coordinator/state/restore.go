@@ -227,11 +227,11 @@ func (s *Work) jobsFit(bad func(string, any) error) error {
 		}
 	}
 	for i, st := range s.stages.From(1) {
-		if !s.jobs.Names(st.Job) || st.Cursor != s.tasks[i].tasks.Len() || chunksOf(st.Cursor) != s.tasks[i].chunks.Len() {
+		if !s.jobs.Names(st.Job) || st.Unsearched > st.Count || st.Cursor != s.tasks[i].tasks.Len() || chunksOf(st.Cursor) != s.tasks[i].chunks.Len() {
 			return bad("stage", i)
 		}
 		for c := range s.tasks[i].chunks.Len() {
-			if !s.overflowFits(i, c) {
+			if !s.overflowFits(i, c) || !s.reusedFits(i, c) {
 				return bad("chunk", c)
 			}
 		}

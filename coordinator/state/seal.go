@@ -51,6 +51,7 @@ func (c *Seal) apply(s *State) (_ Answer) {
 			s.Work.freeAttempt(slot, edited, released)
 		}
 	}
+	s.Work.tasks[c.Stage].chunks.Edit(c.Chunk).Reused = nil // none of them is late
 	if before {
 		s.Work.dropAround(tasks, o, from, to)
 		o = s.Work.overflow.Edit(chunk.Overflow)
@@ -231,7 +232,11 @@ func (s *Work) gatherRange(stage task.StageID, from, to uint64, room *SheafRoom,
 	g.sheaf.Bound = s.checkOf(stage).Bound
 	for i := from; i < to; i++ {
 		t := sheaves.Task{Missing: true}
-		if among(i) {
+		switch {
+		case !among(i):
+		case s.tasks[stage].tasks.At(i).reused():
+			t = g.reused(s.Reused(stage, i))
+		default:
 			t = g.task(s.tasks[stage].tasks.At(i))
 			if st.Bound != 0 {
 				g.audit(&t, s.tasks[stage].audits.At(i))
@@ -271,6 +276,11 @@ func (g *gathering) task(t *Task) sheaves.Task {
 	}
 	out.Attempts = g.attempts[first:len(g.attempts):len(g.attempts)]
 	return out
+}
+
+func (g *gathering) reused(r *Reused) sheaves.Task {
+	job := g.work.jobs.At(g.work.stages.At(r.Origin).Job)
+	return sheaves.Task{Result: sheaves.Result{Work: r.Work, Output: r.Output}, Origin: sheaves.Origin{Job: job.ID, Index: r.Task}}
 }
 
 // audit adds how a task was checked.

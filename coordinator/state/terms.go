@@ -265,11 +265,11 @@ func (s *Shares) power(a *Attempt, j *Job) {
 	j.Carbon += work * grams
 }
 
-// Electricity is what all results of a job took, for those that were accepted.
+// Electricity is what all results of a job took, for those that it computed and accepted.
 func (s *Shares) Electricity(n task.JobNumber) protocol.Electricity {
 	j, accepted := s.work.jobs.At(n), uint64(0)
 	for _, id := range j.Stages {
-		accepted += s.work.stages.At(id).Accepted
+		accepted += s.work.stages.At(id).Accepted - s.work.stages.At(id).Reused
 	}
 	return protocol.ModelElectricity(accepted, j.Work, j.Carbon)
 }

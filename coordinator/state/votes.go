@@ -236,7 +236,7 @@ type Audit struct {
 	Stratum uint8           // of its host
 	Need    uint8           // votes that make the task's result
 	Sampled bool            // the referee looks at it, too, once others have confirmed it
-	Settled bool            // it did: there is nothing more to say
+	Settled bool            // it did, or the result is reused: there is nothing more to say
 	// The publisher could read a result of the task (provisional.go).
 	Disclosed bool
 }

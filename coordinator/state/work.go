@@ -37,10 +37,11 @@ type Work struct {
 	changes     changes          // jobs, by when they changed
 
 	// Stages by what is to be done with them.
-	ripe     pages.Set[task.StageID] // of running jobs, with tasks to be judged
-	ready    pages.Set[task.StageID] // with chunks to be released
-	sealable pages.Set[task.StageID] // with chunks whose records may go
-	last     pages.Set[task.StageID] // released ones of running jobs, with a level above that is to be opened
+	ripe      pages.Set[task.StageID] // of running jobs, with tasks to be judged
+	ready     pages.Set[task.StageID] // with chunks to be released
+	sealable  pages.Set[task.StageID] // with chunks whose records may go
+	last      pages.Set[task.StageID] // released ones of running jobs, with a level above that is to be opened
+	searching pages.Set[task.StageID] // of running jobs, with tasks for which earlier results are to be searched
 }
 
 func newWork(s *State) Work {
@@ -140,6 +141,7 @@ func (s *Work) noteStage(stage task.StageID) {
 	s.ripe.Put(stage, running && x.ripe.Len() > 0)
 	s.trust.disputed.Put(stage, running && x.disputes > 0)
 	s.ready.Put(stage, running && x.ready.Len() > 0)
+	s.searching.Put(stage, running && st.Unsearched > 0)
 	s.sealable.Put(stage, x.sealable.Len() > 0)
 	s.last.Put(stage, running && stage == j.Stages[len(j.Stages)-1] && s.stageReleased(stage) && s.specs[st.Job].Count(st.Level+1) > 0)
 }
@@ -177,6 +179,7 @@ func (s *Work) rebuild() error {
 	s.index = make([]stageIndex, s.stages.Len())
 	for id := range s.stages.From(1) {
 		s.rebuildChunks(id)
+		s.noteStage(id)
 	}
 	for _, n := range s.active {
 		s.shares.noteJob(n)
@@ -294,6 +297,9 @@ func (s *Work) addStage(number task.JobNumber, level uint8, spec *task.JobSpec, 
 	if spec.CheckOf(level).Bound > 0 {
 		place := s.trust.bounds.Append(Bound{Stage: id, Steering: validation.NewSteering(), Lowest: noRates(), Step: steps(spec.Count(level))})
 		s.stages.Edit(id).Bound = place
+	}
+	if level == 0 && spec.Reuse {
+		s.stages.Edit(id).Unsearched = spec.Count(0)
 	}
 	s.tasks = append(s.tasks, newStageTables(s.copies))
 	s.index = append(s.index, stageIndex{})

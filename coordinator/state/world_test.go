@@ -15,6 +15,7 @@ import (
 // checks every invariant after each of them.
 type world struct {
 	version uint16 // commands that came later are left out
+	reuse   bool   // all jobs ask for it
 	t       testing.TB
 	s       *state.State
 	now     task.Millis
@@ -111,6 +112,7 @@ func (w *world) submit(s *task.JobSpec) task.JobNumber {
 
 func (w *world) submitTo(project string, owner task.Key, s *task.JobSpec) task.JobNumber {
 	w.t.Helper()
+	s.Reuse = w.reuse
 	a := w.must(&state.SubmitJob{Request: w.request(owner), Project: project, Spec: protocol.EncodeSpec(s)})
 	n, ok := w.s.JobByID(a.Job)
 	if !ok {

@@ -95,10 +95,10 @@ func (s *sealing) keep(ctx context.Context, c *state.Seal, kept *sheaves.Sheaf) 
 	g.Go(func() (err error) {
 		n := len(kept.Tasks) // most have a list and one output
 		p := pack{
-			outputs: s.outputs, bodies: make(map[task.Digest][]byte, 2*n),
+			outputs: s.outputs, archive: s.archive, stage: c.Stage, bodies: make(map[task.Digest][]byte, 2*n),
 			parts: make([]sheaves.PackPart, 0, n), order: make([]packed, 0, 2*n),
 		}
-		c.Pack, err = p.make(ctx, c.Stage, c.Chunk, kept)
+		c.Pack, err = p.make(ctx, c.Chunk, kept)
 		return err
 	})
 	return g.Wait()
@@ -111,6 +111,8 @@ const maxBuffered = 32 << 20
 // pack is one in the making.
 type pack struct {
 	outputs Blobs
+	archive Archive
+	stage   task.StageID
 	bodies  map[task.Digest][]byte // of the chunk, as far as they fit into memory
 	parts   []sheaves.PackPart
 	order   []packed        // what comes after the header
@@ -119,6 +121,7 @@ type pack struct {
 
 // packed is a blob of the pack.
 type packed struct {
+	task   uint64
 	digest task.Digest
 	size   int64
 	body   []byte // nil: it is to be read
@@ -126,11 +129,11 @@ type packed struct {
 
 // make puts the lists of outputs of a chunk's accepted results, what is small of the outputs, and the trails of all
 // attempts, into one blob on a majority. Where there is nothing to keep its digest is zero.
-func (p *pack) make(ctx context.Context, stage task.StageID, chunk uint64, kept *sheaves.Sheaf) (task.Digest, error) {
+func (p *pack) make(ctx context.Context, chunk uint64, kept *sheaves.Sheaf) (task.Digest, error) {
 	var room []byte // so that bodies are not thousands of allocations
 	const piece = 256 << 10
 	left := maxBuffered
-	err := p.outputs.EachOf(ctx, state.OutputGroups(stage, chunk), func(d task.Digest, body []byte) error {
+	err := p.outputs.EachOf(ctx, state.OutputGroups(p.stage, chunk), func(d task.Digest, body []byte) error {
 		const beside = 64 // what a body takes beside its bytes
 		if left -= len(body) + beside; left >= 0 {
 			if len(body) > cap(room)-len(room) {
@@ -145,7 +148,7 @@ func (p *pack) make(ctx context.Context, stage task.StageID, chunk uint64, kept 
 		return task.Digest{}, err
 	}
 	for i := range kept.Tasks {
-		if err := p.add(ctx, &kept.Tasks[i]); err != nil {
+		if err := p.add(ctx, kept.First+uint64(i), &kept.Tasks[i]); err != nil {
 			return task.Digest{}, fmt.Errorf("outputs of task %d: %w", kept.First+uint64(i), err)
 		}
 	}
@@ -156,10 +159,10 @@ func (p *pack) make(ctx context.Context, stage task.StageID, chunk uint64, kept 
 }
 
 // add puts a task's part behind those before: the list of an accepted task's outputs, the small ones, and the trails.
-func (p *pack) add(ctx context.Context, t *sheaves.Task) error {
+func (p *pack) add(ctx context.Context, i uint64, t *sheaves.Task) error {
 	var part sheaves.PackPart
 	if !t.Missing && t.Fail == 0 {
-		list := packed{digest: t.Result.Output, body: p.bodies[t.Result.Output]}
+		list := packed{task: i, digest: t.Result.Output, body: p.bodies[t.Result.Output]}
 		b, err := p.read(ctx, &list, maxListBytes)
 		if err != nil {
 			return err
@@ -171,13 +174,13 @@ func (p *pack) add(ctx context.Context, t *sheaves.Task) error {
 		p.order = append(p.order, list)
 		for _, f := range p.list {
 			if f.Size <= sheaves.MaxPacked {
-				p.order = append(p.order, packed{f.Digest, f.Size, p.bodies[f.Digest]})
+				p.order = append(p.order, packed{i, f.Digest, f.Size, p.bodies[f.Digest]})
 				part.Outputs += uint32(f.Size)
 			}
 		}
 	}
 	for _, d := range t.Trails() {
-		trail := packed{digest: d, body: p.bodies[d]}
+		trail := packed{task: i, digest: d, body: p.bodies[d]}
 		b, err := p.read(ctx, &trail, int64(task.MaxTrail))
 		if err != nil {
 			return err
@@ -190,12 +193,12 @@ func (p *pack) add(ctx context.Context, t *sheaves.Task) error {
 	return nil
 }
 
-// read returns a blob from memory, this node's disk or a peer's.
+// read returns a blob from memory, this node's disk or a peer's; that of a reused result perhaps from another pack.
 func (p *pack) read(ctx context.Context, b *packed, limit int64) ([]byte, error) {
 	if b.body != nil {
 		return b.body, nil
 	}
-	return p.outputs.ReadAll(ctx, b.digest, limit)
+	return p.archive.ReadOutput(ctx, p.stage, b.task, b.digest, limit)
 }
 
 // write writes the pack.

@@ -160,3 +160,12 @@ func FuzzDecode(f *testing.F) {
 		}
 	})
 }
+
+func TestReusedResultNamesItsOrigin(t *testing.T) {
+	want := example()
+	want.Tasks[0] = sheaves.Task{Result: want.Tasks[0].Result, Origin: sheaves.Origin{Job: task.JobID{7, 7, 7}, Index: 300}}
+	got, err := sheaves.Decode(want.Encode())
+	if err != nil || !reflect.DeepEqual(got, want) || got.Root() != example().Root() {
+		t.Errorf("got %+v, %v\nwant %+v, with the root of the computed one", got, err, want)
+	}
+}

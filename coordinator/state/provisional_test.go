@@ -1,0 +1,56 @@
+package state_test
+
+import (
+	"testing"
+
+	"github.com/sheafgrid/sheaf/coordinator/state"
+	"github.com/sheafgrid/sheaf/protocol"
+	"github.com/sheafgrid/sheaf/task"
+)
+
+// copiesNothing is T3: once the publisher could read a task's result, its machines add none there. read has how many
+// they had returned by then.
+func (w *world) copiesNothing(read map[place]int) {
+	own, _ := w.s.AccountByKey(publisher)
+	for _, n := range w.s.ActiveJobs() {
+		stage := w.s.CurrentStage(n)
+		shown := w.s.Work.Provisional(stage, 0, w.s.Stage(stage).Cursor, &w.room)
+		for i := range w.s.Stage(stage).Cursor {
+			results := 0
+			w.s.Attempts(stage, i, func(_ task.AttemptID, a *state.Attempt) {
+				if h := w.s.Host(a.Host); h.Account == own && h.Referee == 0 && !a.Output.IsZero() {
+					results++
+				}
+			})
+			if before, ok := read[place{stage, i}]; ok && results > before {
+				w.t.Fatalf("T3: the publisher returned a result of task %d of stage %d after it could read one", i, stage)
+			}
+			if t := shown.Task(i); t != nil && t.Fail == 0 {
+				read[place{stage, i}] = results
+			}
+		}
+	}
+}
+
+func TestPublisherEarnsNothingWithAResultThatItCouldRead(t *testing.T) {
+	for _, raised := range []bool{false, true} {
+		w := newWorld(t)
+		if raised {
+			w.raise()
+		}
+		own := key(1)
+		w.must(&state.Enrol{Request: w.request(own), Account: publisher, HostName: "own"})
+		w.submit(spec(2, 3))
+		held := w.give(own, 1, 0, 1)
+		for _, h := range []task.Key{w.host(10), w.host(20)} {
+			w.report(h, result(w.give(h, 1, 0)[0], 1))
+		}
+		w.lead()
+		readable := w.s.Work.Provisional(1, 0, 2, &w.room).Task(0) != nil
+		acks := w.report(own, result(held[0], 1), result(held[1], 1))
+		_, h, _ := w.s.HostByKey(own)
+		if readable != raised || (acks[0] == protocol.AckUnneeded) != raised || (h.Pending == 0) != raised || acks[1] != protocol.AckAccepted {
+			t.Errorf("version %d: readable %v, answers %v, credit %d", w.s.Version(), readable, acks, h.Pending)
+		}
+	}
+}
