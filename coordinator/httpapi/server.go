@@ -82,6 +82,7 @@ type Members interface {
 	JoinToken(life time.Duration) (protocol.JoinTokenView, error) // lets one more coordinator join
 	CheckRemoval(ctx context.Context, node task.NodeID) error     // refuses if the cluster needs the member
 	Changed()                                                     // the leader is to look at a removal that was logged
+	RaiseVersion(ctx context.Context) error                       // if all members know a newer one
 	CheckTransfer(ctx context.Context, to task.NodeID) error      // refuses whom cannot lead
 	Transfer(to task.NodeID) error                                // hands the leadership on, "" to any; on an error this node goes on leading
 }

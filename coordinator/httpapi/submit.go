@@ -54,6 +54,10 @@ func (s *Server) prepareSubmit(ctx context.Context, q state.Request, p *protocol
 	if err := s.keep(ctx, job.named...); err != nil {
 		return nil, err
 	}
+	// A job keeps the rules of the cluster's version, and scripts submit within a new cluster's first second.
+	if err := s.cfg.Members.RaiseVersion(ctx); err != nil {
+		return nil, err
+	}
 	forecast, err := s.forecast(p, q.Key)
 	if err != nil {
 		return nil, err

@@ -269,26 +269,28 @@ func (m *Members) NotYet() error {
 // raiseEvery is how often a leader looks whether every member knows more than the cluster uses.
 const raiseEvery = time.Second
 
-// raiseVersion raises the cluster to the newest version that the programs of all its members know. It runs while this
-// node leads.
+// raiseVersion keeps the cluster at the newest version that it can have. It runs while this node leads.
 func (m *Members) raiseVersion(ctx context.Context) error {
-	return pace.Every(ctx, raiseEvery, func() error {
-		next, due, err := m.nextVersion()
-		if err != nil || !due {
-			return nil
+	return pace.Every(ctx, raiseEvery, func() error { return m.RaiseVersion(ctx) })
+}
+
+// RaiseVersion raises the cluster to the next version, if the programs of all its members know it.
+func (m *Members) RaiseVersion(ctx context.Context) error {
+	next, due, err := m.nextVersion()
+	if err != nil || !due {
+		return nil
+	}
+	r, err := m.node.Propose(ctx, &state.RaiseVersion{Version: next})
+	if err == nil && r.Answer.Error == nil {
+		m.log.Info("the cluster has a new version: programs that do not know it can take no part any more", "version", next)
+		if c := state.Greeting(next); c != nil {
+			_, err = m.node.Propose(ctx, c)
 		}
-		r, err := m.node.Propose(ctx, &state.RaiseVersion{Version: next})
-		if err == nil && r.Answer.Error == nil {
-			m.log.Info("the cluster has a new version: programs that do not know it can take no part any more", "version", next)
-			if c := state.Greeting(next); c != nil {
-				_, err = m.node.Propose(ctx, c)
-			}
-		}
-		if errors.Is(err, consensus.ErrNotLeader) || errors.Is(err, consensus.ErrUnknown) || errors.Is(err, consensus.ErrOverloaded) {
-			return nil
-		}
-		return err
-	})
+	}
+	if errors.Is(err, consensus.ErrNotLeader) || errors.Is(err, consensus.ErrUnknown) || errors.Is(err, consensus.ErrOverloaded) {
+		return nil
+	}
+	return err
 }
 
 // nextVersion is the version after the cluster's, and whether every voter, and every member that clients are told of,
