@@ -64,6 +64,7 @@ type JobView struct {
 	Proof      task.Digest   `json:"proof,omitzero"`              // the program that checks each result; zero: there is none
 	Compare    task.Digest   `json:"compare,omitzero"`            // the program that says whether results are equal; zero: their bytes are
 	Collect    task.Collect  `json:"collect"`
+	Continues  task.JobID    `json:"continues,omitzero"`       // the first job of the sweep that it extends or retries
 	Levels     []LevelView   `json:"levels"`                   // those opened so far
 	AllLevels  uint8         `json:"all_levels"`               // 1 without a reduction
 	ResultRoot task.Digest   `json:"result_root,omitzero"`     // once level 0 is released

@@ -8,11 +8,12 @@ import { join } from "node:path";
 import { Validator } from "@seriousme/openapi-schema-validator";
 import { chromium } from "playwright-core";
 
-const [url, project, odd, done, runs, strange, pictures] = process.argv.slice(2);
+const [url, project, odd, done, runs, strange, sweep, sweepRuns, pictures] = process.argv.slice(2);
 const axe = readFileSync(createRequire(import.meta.url).resolve("axe-core/axe.min.js"), "utf8");
 const paths = {
   "/": "overview", "/projects": "projects", [`/projects/${project}`]: "project", [`/projects/${odd}`]: "odd-project", "/jobs": "jobs",
   [`/jobs/${done}`]: "job-done", [`/jobs/${runs}`]: "job-runs", [`/jobs/${strange}`]: "odd-job",
+  [`/jobs/${sweep}`]: "sweep-done", [`/jobs/${sweep}?x=final&by=gamma&sort=final&order=descending`]: "sweep-histogram", [`/jobs/${sweepRuns}`]: "sweep-runs",
   "/people": "people", "/teams/engines": "team", "/shares": "shares", "/log": "log", "/health": "health", "/give": "give", "/bring": "bring", "/api": "api",
 };
 let failures = 0;
@@ -76,6 +77,20 @@ try {
   await plain.goto(url);
   const machines = await plain.locator('[data-live="fleet.active"]').textContent();
   check(Number(machines) === (await read("/v1/overview")).fleet.active && machines > 0, "without JavaScript the numbers are there");
+
+  await plain.goto(`${url}/jobs/${sweep}`);
+  await plain.locator("select[name=y]").selectOption("peak");
+  await plain.getByRole("button", { name: "Plot" }).click();
+  await plain.waitForURL(/y=peak/);
+  await plain.getByRole("link", { name: "peak" }).click();
+  await plain.waitForURL(/sort=peak/);
+  await plain.getByRole("link", { name: "Next" }).click();
+  await plain.waitForURL(/page=2/);
+  const peaks = (await plain.locator("[aria-labelledby=rows] td:nth-child(6)").allTextContents()).map(Number);
+  check(peaks.length === 25 && peaks.every((n, i) => n >= (peaks[i - 1] ?? 1)), "a sweep's table is sorted and paged");
+  check(await plain.getByRole("img", { name: "peak against beta, by gamma" }).isVisible(), "and the plot stays as it was chosen");
+  const [csv] = await Promise.all([plain.waitForEvent("download"), plain.getByRole("link", { name: "Download CSV" }).click()]);
+  check(readFileSync(await csv.path(), "utf8").startsWith("index,beta,gamma,seed,exit,peak,final"), "its CSV file downloads");
 
   const phone = { width: 320, height: 640 };
   for (const [name, options] of Object.entries({

@@ -19,8 +19,18 @@ const maxJobsListed = 1000 // bounds the list of jobs; the newest are listed
 
 func (s *Server) jobs(r *http.Request) (any, error) {
 	reader, there := s.reader(r), s.census()
+	name, first := r.URL.Query().Get("name"), task.JobID{}
+	if text := r.URL.Query().Get("continues"); text != "" {
+		if err := first.UnmarshalText([]byte(text)); err != nil {
+			return nil, protocol.Refuse(protocol.CodeMalformed, "continues: %v", err)
+		}
+	}
 	var newest []task.JobNumber
-	s.view(func(v view) { newest, _ = v.newest(maxJobsListed, 0) })
+	s.view(func(v view) {
+		newest, _ = v.newest(maxJobsListed, func(_ *state.Job, spec *task.JobSpec) bool {
+			return (name == "" || spec.Name == name) && (first.IsZero() || spec.Continues == first)
+		})
+	})
 	jobs := make([]protocol.JobView, 0, len(newest))
 	for some := range slices.Chunk(newest, atOnce) {
 		s.view(func(v view) {
@@ -32,13 +42,12 @@ func (s *Server) jobs(r *http.Request) (any, error) {
 	return jobs, nil
 }
 
-// newest are the latest jobs, of one project or of all (0), and how many more there are. Examinations belong to other
-// jobs.
-func (v view) newest(most int, of task.ProjectID) (jobs []task.JobNumber, more int) {
+// newest are the latest jobs that are wanted, and how many more there are. Examinations belong to other jobs.
+func (v view) newest(most int, wanted func(*state.Job, *task.JobSpec) bool) (jobs []task.JobNumber, more int) {
 	for n := v.Jobs(); n > 0; n-- {
-		j, _ := v.Job(n)
+		j, spec := v.Job(n)
 		switch {
-		case j.Of != 0 || of != 0 && j.Project != of:
+		case j.Of != 0 || !wanted(j, spec):
 		case len(jobs) < most:
 			jobs = append(jobs, n)
 		default:
@@ -118,7 +127,7 @@ func (v view) row(n task.JobNumber, reader task.Key) protocol.JobView {
 	owner := v.Account(j.Account).Key
 	out := protocol.JobView{
 		Job: j.ID, Name: spec.Name, Project: v.Project(j.Project).Name, Publisher: owner, Class: v.Shares.ClassOf(j.Project), State: jobStates[j.State],
-		Submitted: j.Submitted, Finished: j.Finished, Due: j.Terms.Due, Late: j.Terms.Due != 0 && j.Finished > j.Terms.Due,
+		Submitted: j.Submitted, Finished: j.Finished, Due: j.Terms.Due, Late: j.Terms.Due != 0 && j.Finished > j.Terms.Due, Continues: spec.Continues,
 		Replicate: spec.Check.Replicate, Bound: spec.Check.Bound, Collect: cmp.Or(spec.Collect, task.CollectFiles), AllLevels: spec.Levels(),
 	}
 	for _, id := range j.Stages {

@@ -33,9 +33,15 @@ type operation struct {
 
 // queries say what the optional parameters of operations mean.
 var queries = map[string]string{
-	"accepted": "1: results that are not final, too, if the job's publisher signs the reading",
-	"inline":   "1: with standard outputs and errors of up to 4 KiB each, and 8 MiB together",
-	"known":    "the tag of this page when it was read last: if it is the same now, the results are left out",
+	"name":      "only jobs of this name",
+	"continues": "only jobs that extend or retry the job with this id",
+	"x":         "column on the x axis; without x and y, the coordinator chooses",
+	"y":         "column on the y axis; without it, a histogram of x",
+	"by":        "column whose values get a colour each",
+	"log":       "logarithmic axes: x, y or xy",
+	"accepted":  "1: results that are not final, too, if the job's publisher signs the reading",
+	"inline":    "1: with standard outputs and errors of up to 4 KiB each, and 8 MiB together",
+	"known":     "the tag of this page when it was read last: if it is the same now, the results are left out",
 }
 
 // operations are all routes of the clients' port, those of package coordinator last.
@@ -51,9 +57,11 @@ var operations = []operation{
 	{route: "GET /v1/people", summary: "Volunteers who want to be listed, and their teams", answer: protocol.PeopleView{}},
 	{route: "GET /v1/concentration", summary: "How much of the fleet a few countries and a few accounts have, as of the last day's end", answer: protocol.AnnouncedConcentration{}},
 	{route: "GET /v1/mirrors", summary: "Mirrors of the public blobs, and the region that each is for", answer: []protocol.Mirror{}},
-	{route: "GET /v1/jobs", summary: "The newest 1,000 jobs", answer: []protocol.JobView{}, anyone: true},
+	{route: "GET /v1/jobs", summary: "The newest 1,000 jobs", answer: []protocol.JobView{}, query: []string{"name", "continues"}, anyone: true},
 	{route: "GET /v1/jobs/{job}", summary: "One job", answer: protocol.JobView{}, anyone: true},
 	{route: "GET /v1/jobs/{job}/spec", summary: "A job's specification, in msgpack as it was submitted", answer: frames},
+	{route: "GET /v1/jobs/{job}/table.csv", summary: "Parameters and final results of a sweep that has ended, of up to 20,000 tasks", answer: "text/csv"},
+	{route: "GET /v1/jobs/{job}/plot.svg", summary: "A plot of a sweep's final results", answer: "image/svg+xml", query: []string{"x", "y", "by", "log"}},
 	{route: "GET /v1/jobs/{job}/errata", summary: "Released results that turned out to be wrong, and those that are right", answer: protocol.ErratumPage{}, page: true},
 	{route: "GET /v1/jobs/{job}/levels/{level}/results", summary: "Results that are final, in the order of the tasks", answer: protocol.ResultPage{}, page: true, query: []string{"accepted", "inline", "known"}, anyone: true},
 	{route: "GET /v1/jobs/{job}/levels/{level}/attempts", summary: "Who computed the tasks that are final, and what became of it", answer: protocol.AttemptPage{}, page: true},

@@ -105,7 +105,7 @@ func (s *Server) sendPage(w http.ResponseWriter, page web.Page, status int) {
 	}
 	h := w.Header()
 	h.Set("Content-Type", "text/html; charset=utf-8")
-	h.Set("Content-Security-Policy", "default-src 'none'; style-src 'self'; script-src 'self'; connect-src 'self'; img-src data:; base-uri 'none'; form-action 'none'; frame-ancestors 'none'")
+	h.Set("Content-Security-Policy", "default-src 'none'; style-src 'self'; script-src 'self'; connect-src 'self'; img-src data:; base-uri 'none'; form-action 'self'; frame-ancestors 'none'")
 	h.Set("Referrer-Policy", "no-referrer")
 	h.Set("Cache-Control", "no-store")
 	w.WriteHeader(status)
@@ -125,7 +125,7 @@ func (s *Server) overviewPage(_ *http.Request, top web.Top) (web.Page, error) {
 }
 
 func (v view) rows(most int, of task.ProjectID) (jobs []protocol.JobView, more int) {
-	newest, more := v.newest(most, of)
+	newest, more := v.newest(most, func(j *state.Job, _ *task.JobSpec) bool { return of == 0 || j.Project == of })
 	for _, n := range newest {
 		jobs = append(jobs, v.row(n, task.Key{}))
 	}
@@ -134,8 +134,9 @@ func (v view) rows(most int, of task.ProjectID) (jobs []protocol.JobView, more i
 
 func (s *Server) jobPage(r *http.Request, top web.Top) (web.Page, error) {
 	page, there := web.Job{Top: top}, s.census()
+	var sweep []sweepJob
 	err := s.withJob(r, func(v view, n task.JobNumber) error {
-		page.Job = v.job(n, task.Key{}, there)
+		page.Job, sweep = v.job(n, task.Key{}, there), v.sweep(n)
 		j, _ := v.Job(n)
 		sealed := v.Stage(j.Stages[0]).Sealed
 		from := sealed - min(sealed, maxSheavesShown) // chunks are sealed about in their order
@@ -145,6 +146,9 @@ func (s *Server) jobPage(r *http.Request, top web.Top) (web.Page, error) {
 		page.More = int(sealed) - len(page.Sheaves)
 		return nil
 	})
+	if err == nil {
+		page.Results = s.resultsOf(r, page.Job.Job, sweep)
+	}
 	return page, err
 }
 

@@ -145,6 +145,7 @@ type Server struct {
 	counted  recent[*census]      // machines, for jobs that wait for some
 	feed     *feed                // of who watches
 	days     days
+	tables   *tables
 }
 
 func New(cfg Config) *Server {
@@ -155,7 +156,7 @@ func New(cfg Config) *Server {
 		cfg: cfg, shedder: newShedder(cfg.Patience, time.Now, rand.Int64N),
 		passing: map[bool]chan struct{}{true: make(chan struct{}, maxPassing), false: make(chan struct{}, maxPassing)},
 		backups: make(chan struct{}, maxSnapshots), reading: make(chan struct{}, maxReading),
-		decoders: newDecoders(), programs: newPrograms(), uploads: newUploads(),
+		decoders: newDecoders(), programs: newPrograms(), uploads: newUploads(), tables: newTables(),
 	}
 	s.feed = newFeed(s.event)
 	s.mount()
@@ -203,6 +204,8 @@ func (s *Server) mount() {
 	s.mux.HandleFunc("POST "+protocol.PathRequests, s.serveRequest)
 	s.mux.HandleFunc("GET "+protocol.PathCluster, s.serveCluster)
 	s.mux.HandleFunc("GET "+protocol.PathOverview, s.known(s.json(func(*http.Request) (any, error) { return s.overview(), nil })))
+	s.mux.HandleFunc("GET "+job+"/table.csv", s.known(s.try(s.serveCSV)))
+	s.mux.HandleFunc("GET "+job+"/plot.svg", s.known(s.try(s.servePlot)))
 	s.mux.Handle("GET "+protocol.PathLive, s.feed)
 	s.mux.HandleFunc("GET "+protocol.PathNode, s.json(func(*http.Request) (any, error) { return s.cfg.Node.Status().NodeView, nil }))
 	s.mux.HandleFunc("GET "+protocol.PathDigest, s.json(func(*http.Request) (any, error) {

@@ -75,6 +75,7 @@ type Jobs struct {
 type Job struct {
 	Top
 	Job     protocol.JobView
+	Results Results
 	Sheaves []protocol.SheafView // of level 0, the latest first
 	More    int                  // sheaves that are not shown
 }

@@ -6,6 +6,7 @@ import (
 	"net/http/httptest"
 	"os"
 	"os/exec"
+	"strings"
 	"testing"
 	"time"
 
@@ -55,8 +56,8 @@ func TestSiteInABrowser(t *testing.T) {
 		return protocol.HostFacts{Client: "test", OS: system, Arch: arch, Cores: cores, Memory: 4 << 30}
 	}
 	hosts := []*coordinatortest.Host{
-		named(c, 1, "Ada", honest, machine("linux", "amd64", 8)), named(c, 2, hostile, honest, machine("windows", "amd64", 4)),
-		named(c, 3, "Public library of Northtown", honest, machine("linux", "arm64", 16)), named(c, 4, "brave-otter-12", liar, machine("darwin", "arm64", 4)),
+		named(c, 1, "Ada", epidemic, machine("linux", "amd64", 8)), named(c, 2, hostile, epidemic, machine("windows", "amd64", 4)),
+		named(c, 3, "Public library of Northtown", epidemic, machine("linux", "arm64", 16)), named(c, 4, "brave-otter-12", liar, machine("darwin", "arm64", 4)),
 	}
 	for n, name := range []string{"Ada", hostile, "Public library of Northtown"} { // the fourth does not want to be listed
 		c.NewParty(2001+n).Do(protocol.PurposeAppear, protocol.Appear{Name: name, Team: []string{"engines", "engines", ""}[n]})
@@ -87,6 +88,11 @@ func TestSiteInABrowser(t *testing.T) {
 		work(t, c, submit(odd, "lesson", 4+int64(5*day)), hosts, nil)
 		c.Skip(24 * time.Hour)
 	}
+	betas := strings.Fields("0.10 0.15 0.20 0.25 0.30 0.35 0.40 0.50 0.60 0.70")
+	sweep := work(t, c, proteins.Submit(sweepSpec(t, betas...)), hosts[:3], nil).Job
+	undecided := sweepSpec(t, betas...)
+	undecided.Check.Replicate = 7 // more than those who compute can agree on, so it runs to the end of the test
+	sweepRuns := proteins.Submit(undecided)
 	strange := submit(odd, hostile, 60)
 	gone := submit(proteins, "folding, wrong settings", 5000)
 	proteins.Do(protocol.PurposeCancel, protocol.Cancel{Job: gone})
@@ -95,7 +101,7 @@ func TestSiteInABrowser(t *testing.T) {
 	server := httptest.NewServer(c.Leader().Handler())
 	defer server.Close()
 	defer server.CloseClientConnections()
-	node := exec.CommandContext(t.Context(), "node", "../../../.ci/browser/site.mjs", server.URL, proteins.Project, odd.Project, done.String(), runs.String(), strange.String(), *pictures)
+	node := exec.CommandContext(t.Context(), "node", "../../../.ci/browser/site.mjs", server.URL, proteins.Project, odd.Project, done.String(), runs.String(), strange.String(), sweep.String(), sweepRuns.String(), *pictures)
 	node.Stdout, node.Stderr = os.Stdout, os.Stderr
 	if err := node.Start(); err != nil {
 		t.Fatal(err)
