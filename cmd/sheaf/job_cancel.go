@@ -5,11 +5,10 @@ import (
 
 	"github.com/sheafgrid/sheaf/internal/terminal"
 	"github.com/sheafgrid/sheaf/protocol"
-	"github.com/sheafgrid/sheaf/task"
 )
 
 type jobCancelCommand struct {
-	Job task.JobID `arg:"" help:"The job's id."`
+	Job jobName `arg:"" help:"The job's id or name."`
 	serverFlags
 }
 
@@ -18,29 +17,33 @@ func (c *jobCancelCommand) Run(a *app) error {
 	if err != nil {
 		return err
 	}
-	before, err := s.job(a.Context, c.Job)
+	id, err := s.resolveRunning(a, c.Job)
 	if err != nil {
 		return err
 	}
-	done, err := s.Call(a.Context, protocol.PurposeCancel, protocol.Cancel{Job: c.Job})
+	before, err := s.job(a.Context, id)
+	if err != nil {
+		return err
+	}
+	done, err := s.Call(a.Context, protocol.PurposeCancel, protocol.Cancel{Job: id})
 	if err != nil {
 		return ifNotFound(err, s.seeJobs())
 	}
 	decided, lost := uint64(0), ""
 	if !done.Existed {
-		after, err := s.job(a.Context, c.Job)
+		after, err := s.job(a.Context, id)
 		if err != nil || after.Progress == nil {
 			after = before // a little early, and better than nothing
 		}
 		decided, _ = unreleased(after)
 		lost = lostText(after)
 	}
-	a.Print(map[string]any{"job": c.Job, "had_ended": done.Existed, "not_released": decided})
+	a.Print(map[string]any{"job": id, "had_ended": done.Existed, "not_released": decided})
 	if done.Existed {
-		a.Say("Job %s had ended already.", c.Job)
+		a.Say("Job %s had ended already.", id)
 		return nil
 	}
-	a.Say("Cancelled job %s.", c.Job)
+	a.Say("Cancelled job %s.", id)
 	if lost != "" {
 		a.Say("%s", lost)
 	}

@@ -231,8 +231,8 @@ func energyText(wattHours float64) string {
 }
 
 type jobBillCommand struct {
-	Job     task.JobID `arg:"" help:"The job's id."`
-	Explain bool       `help:"Show how each line was calculated."`
+	Job     jobName `arg:"" help:"The job's id or name."`
+	Explain bool    `help:"Show how each line was calculated."`
 	logFlags
 }
 
@@ -246,11 +246,20 @@ type jobTerms struct {
 }
 
 func (c *jobBillCommand) Run(a *app) error {
+	id, err := task.ParseJobID(string(c.Job))
+	if err != nil && c.Dir != "" {
+		return terminal.Usagef("%v; only a cluster finds a job by its name", err)
+	}
+	if err != nil {
+		if _, id, err = c.readerOf(a, c.Job); err != nil {
+			return err
+		}
+	}
 	r, err := c.open(a)
 	if err != nil {
 		return err
 	}
-	terms, err := findTerms(a.Context, r, c.Job)
+	terms, err := findTerms(a.Context, r, id)
 	if err != nil {
 		return wrongLog(err)
 	}

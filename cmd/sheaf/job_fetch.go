@@ -20,15 +20,15 @@ import (
 )
 
 type jobFetchCommand struct {
-	Job         task.JobID `arg:"" help:"The job's id."`
-	Out         string     `help:"Folder for the results: a new or empty one, or that of an earlier fetch of the same job." required:"" placeholder:"DIR"`
-	OnlyReduced bool       `help:"If the job has a reduction, fetch only its output."`
+	Job         jobName `arg:"" help:"The job's id or name."`
+	Out         string  `help:"Folder for the results: a new or empty one, or that of an earlier fetch of the same job." required:"" placeholder:"DIR"`
+	OnlyReduced bool    `help:"If the job has a reduction, fetch only its output."`
 	serverFlags
 }
 
 func (c *jobFetchCommand) Run(a *app) error {
 	terminal.OutliveReaders()
-	s, err := c.reader(a)
+	s, id, err := c.readerOf(a, c.Job)
 	if err != nil {
 		return err
 	}
@@ -41,7 +41,7 @@ func (c *jobFetchCommand) Run(a *app) error {
 			fmt.Fprintf(a.Stdout, "\r\x1b[K%s", terminal.ClipLine(line, width))
 		}
 	}
-	f, err := publisher.Fetch(a.Context, source{s}, c.Job, c.Out, publisher.FetchOptions{OnlyReduced: c.OnlyReduced, Progress: progress})
+	f, err := publisher.Fetch(a.Context, source{s}, id, c.Out, publisher.FetchOptions{OnlyReduced: c.OnlyReduced, Progress: progress})
 	if people {
 		fmt.Fprint(a.Stdout, "\r\x1b[K")
 	}
@@ -54,7 +54,7 @@ func (c *jobFetchCommand) Run(a *app) error {
 	m := f.Manifest
 	if a.JSON {
 		v := map[string]any{
-			"job": c.Job, "out": c.Out, "state": m.State, "complete": m.Complete(), "files": f.Files, "bytes": f.Bytes, "reused": f.Reused,
+			"job": id, "out": c.Out, "state": m.State, "complete": m.Complete(), "files": f.Files, "bytes": f.Bytes, "reused": f.Reused,
 			"results": f.Released, "errors": f.Errors, "failed": f.Failed, "without_output": f.Empty, "reduction_errors": f.Unreduced, "reduced": f.Reduced,
 		}
 		for name, root := range map[string]task.Digest{"result_root": m.ResultRoot, "reduce_root": m.ReduceRoot} {
@@ -69,7 +69,7 @@ func (c *jobFetchCommand) Run(a *app) error {
 		return nil
 	}
 	a.Say("Fetched %s (%s) into %s.", outputsText(f.Files, f.Reduced), quantity.BytesText(f.Bytes), c.Out)
-	shortfall{Tasks: f.Released, Errors: f.Errors, Failed: f.Failed, Empty: f.Empty, Unreduced: f.Unreduced}.tell(a, c.Job, s.servers)
+	shortfall{Tasks: f.Released, Errors: f.Errors, Failed: f.Failed, Empty: f.Empty, Unreduced: f.Unreduced}.tell(a, id, s.servers)
 	switch l := m.Levels[0]; {
 	case m.Complete():
 	case m.State == "cancelled":

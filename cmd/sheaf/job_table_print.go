@@ -99,17 +99,20 @@ func (p *tablePrinter) row(r *table.Row) {
 		return
 	}
 	p.a.Print(r)
-	pairs := func(fields table.Fields) (text string) {
-		for _, f := range fields {
-			text += " " + screenText(f.Name) + "=" + screenText(f.Text)
-		}
-		return text
-	}
-	result := pairs(r.Values)
+	result := pairsText(r.Values)
 	if r.State == table.Failed {
 		result = " " + screenText(r.Problem())
 	}
-	p.say("%5d %s  %s:%s", r.Index, pairs(r.Parameters), r.State, result)
+	p.say("%5d %s  %s:%s", r.Index, pairsText(r.Parameters), r.State, result)
+}
+
+// pairsText has a space before each name=value.
+func pairsText(fields table.Fields) string {
+	var b strings.Builder
+	for _, f := range fields {
+		b.WriteString(" " + screenText(f.Name) + "=" + screenText(f.Text))
+	}
+	return b.String()
 }
 
 func screenText(s string) string {

@@ -12,16 +12,16 @@ import (
 )
 
 type jobWatchCommand struct {
-	Job task.JobID `arg:"" help:"The job's id."`
+	Job jobName `arg:"" help:"The job's id or name."`
 	serverFlags
 }
 
 func (c *jobWatchCommand) Run(a *app) error {
-	s, err := c.reader(a)
+	s, id, err := c.readerOf(a, c.Job)
 	if err != nil {
 		return err
 	}
-	return s.watch(a, c.Job)
+	return s.watch(a, id)
 }
 
 // watchEvery is how often a job is looked at.

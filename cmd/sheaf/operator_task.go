@@ -20,11 +20,11 @@ import (
 )
 
 type operatorTaskCommand struct {
-	Job   task.JobID `arg:"" help:"The job." placeholder:"JOB"`
-	Task  uint64     `arg:"" help:"The task's number, from 0." placeholder:"TASK"`
-	Level uint8      `help:"Level of the job: 0 is its split, those above are its reduction." placeholder:"N"`
-	State string     `help:"Download this state, given by its digest or the beginning of it." placeholder:"DIGEST"`
-	To    string     `help:"New file for the state." type:"path" placeholder:"FILE"`
+	Job   jobName `arg:"" help:"The job's id or name." placeholder:"JOB"`
+	Task  uint64  `arg:"" help:"The task's number, from 0." placeholder:"TASK"`
+	Level uint8   `help:"Level of the job: 0 is its split, those above are its reduction." placeholder:"N"`
+	State string  `help:"Download this state, given by its digest or the beginning of it." placeholder:"DIGEST"`
+	To    string  `help:"New file for the state." type:"path" placeholder:"FILE"`
 	serverFlags
 }
 
@@ -36,10 +36,11 @@ func (c *operatorTaskCommand) Run(a *app) error {
 	if err != nil {
 		return err
 	}
-	if _, err := s.job(a.Context, c.Job); err != nil {
+	id, err := s.resolve(a, c.Job)
+	if err != nil {
 		return err
 	}
-	v, err := get[protocol.TaskView](a.Context, s, protocol.OperatorTaskPath(c.Job, c.Level, c.Task))
+	v, err := get[protocol.TaskView](a.Context, s, protocol.OperatorTaskPath(id, c.Level, c.Task))
 	if err != nil {
 		return err
 	}
