@@ -37,6 +37,10 @@ func Rows(job task.JobID, spec *task.JobSpec, blobs Blobs) (rows []Row, err erro
 	rows = make([]Row, n)
 	var page []byte
 	for i := range n {
+		rows[i] = Row{Index: i, Job: job, Task: i, Spec: spec}
+		if len(names) == 0 { // the index of lines is not kept for long after its job
+			continue
+		}
 		if i == 0 || spec.PageOf(0, i) != spec.PageOf(0, i-1) {
 			if page, err = blobs.Page(spec, i); err != nil {
 				return nil, fmt.Errorf("parameters of job %s: %w", job, err)
@@ -47,7 +51,7 @@ func Rows(job task.JobID, spec *task.JobSpec, blobs Blobs) (rows []Row, err erro
 		if err = cmp.Or(err, err2); err != nil {
 			return nil, fmt.Errorf("parameters of job %s: %w", job, err)
 		}
-		rows[i] = Row{Index: i, Job: job, Task: i, Spec: spec, Parameters: Named(names, values), Identity: identity}
+		rows[i].Parameters, rows[i].Identity = Named(names, values), identity
 	}
 	return rows, nil
 }
@@ -91,7 +95,7 @@ func (s *Sweep) match(split *task.Split) (places map[uint64]uint64, others map[t
 		}
 	}
 	for i, tasks := range s.points {
-		if key := tasks[0].Identity; !placed[i] {
+		if key := tasks[0].Identity; !placed[i] && !key.IsZero() {
 			others[key] = append(others[key], uint64(i))
 		}
 	}

@@ -36,7 +36,7 @@ type Row struct {
 	Job        task.JobID
 	Task       uint64        // its place in that job
 	Spec       *task.JobSpec // of that job, set by Rows
-	Identity   task.Digest   // see task.JobSpec.Identity; set by Rows
+	Identity   task.Digest   // of its parameters, if it has any (task.JobSpec.Identity); set by Rows
 	Parameters Fields
 
 	State   State
