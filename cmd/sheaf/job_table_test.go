@@ -114,12 +114,6 @@ func TestTableOfASweepThatIsCancelledAndContinued(t *testing.T) {
 
 		c.publisher.Do(protocol.PurposeCancel, protocol.Cancel{Job: id})
 		wantOnce(t, c.table(key, id, csv), early, "is cancelled")
-		wantOnce(t, c.as(key, func(a *app, s *session) error {
-			if _, err := publisher.Fetch(a.Context, source{s}, id, "results", publisher.FetchOptions{}); err != nil {
-				return err
-			}
-			return (&jobTableCommand{Job: "results", tableFlags: csv}).Run(a)
-		}), early)
 
 		again := c.spec("sweep", "2 5 4")
 		again.Continues = id
@@ -128,6 +122,12 @@ func TestTableOfASweepThatIsCancelledAndContinued(t *testing.T) {
 		for _, named := range []task.JobID{id, later} {
 			wantOnce(t, c.table(key, named, csv), "\n0,1,0,1.50,accepted,,"+id.String(), "\n1,2,0,2.50,final,,"+later.String(), "\n3,4,0,4.50,", "\n4,5,1,")
 		}
+		wantOnce(t, c.as(key, func(a *app, s *session) error {
+			if _, err := publisher.Fetch(a.Context, source{s}, later, "results", publisher.FetchOptions{}); err != nil {
+				return err
+			}
+			return (&jobTableCommand{Job: "results", tableFlags: csv}).Run(a)
+		}), "\n0,2,0,2.50,final,\n1,5,1,,failed,")
 		wantOnce(t, c.table(key, id, tableFlags{Plot: "x=n,y=y"}), "y against n", "4 of 5 rows", "exit 0")
 		if _, err := os.Stat("plot.svg"); err != nil {
 			t.Error(err)
