@@ -138,12 +138,7 @@ func Load(path string) (*JobFile, error) {
 	if err != nil {
 		return nil, fmt.Errorf("%w: %w", ErrJobFile, err)
 	}
-	return Parse(b, path, filepath.Dir(absolute))
-}
-
-// Parse is Load for the text of a job file. Messages call it path; its own paths begin at the absolute folder dir.
-func Parse(text []byte, path, dir string) (*JobFile, error) {
-	file, mistakes := parseJobFile(text, path, dir)
+	file, mistakes := parseJobFile(b, path, filepath.Dir(absolute))
 	return file.unless(append(mistakes, file.missing()...))
 }
 

@@ -14,6 +14,7 @@ import (
 )
 
 type jobCommand struct {
+	Run    jobRunCommand    `cmd:"" help:"Run a whole job on this machine, without a cluster."`
 	Submit jobSubmitCommand `cmd:"" help:"Submit a job."`
 	Quote  jobQuoteCommand  `cmd:"" help:"Estimate what a job will cost, and how long it will take."`
 	Bill   jobBillCommand   `cmd:"" help:"Show what a job has cost, and check it against the public log."`
@@ -22,6 +23,8 @@ type jobCommand struct {
 	Watch  jobWatchCommand  `cmd:"" help:"Follow a job until it ends."`
 	Table  jobTableCommand  `cmd:"" help:"Show a job's parameters and results as a table, a CSV file or a plot."`
 	Fetch  jobFetchCommand  `cmd:"" help:"Download a job's results into a folder."`
+	Extend jobExtendCommand `cmd:"" help:"Add points to a sweep."`
+	Retry  jobRetryCommand  `cmd:"" help:"Run only the failed tasks again, with other limits or a new build."`
 	Cancel jobCancelCommand `cmd:"" help:"Cancel one of your jobs."`
 }
 

@@ -5,6 +5,7 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
+	"maps"
 	"os"
 	"path/filepath"
 	"regexp"
@@ -41,6 +42,7 @@ type tablePrinter struct {
 	flags    tableFlags
 	plot     plot.Options
 	plotFile string
+	more     map[string]any // what else a command says in its last object of JSON
 }
 
 // printer checks the flags, so that no long work ends with a mistake in them.
@@ -132,15 +134,16 @@ func (p *tablePrinter) finish(t table.Table, name, state string) error {
 	if err := errors.Join(p.writeCSV(sheet), p.writePlot(sheet)); err != nil {
 		return err
 	}
-	if !p.flags.Follow {
-		p.a.Print(t)
-		return nil
-	}
 	parameters, printed := t.Names()
-	p.a.Print(map[string]any{
+	last := map[string]any{
 		"state": state, "parameters": parameters, "columns": printed,
 		"tasks": len(t.Rows), "failed": t.Count(table.Failed), "waiting": t.Count(table.Waiting),
-	})
+	}
+	if !p.flags.Follow {
+		last["rows"] = t.Rows
+	}
+	maps.Copy(last, p.more)
+	p.a.Print(last)
 	return nil
 }
 

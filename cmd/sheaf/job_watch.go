@@ -27,9 +27,30 @@ func (c *jobWatchCommand) Run(a *app) error {
 // watchEvery is how often a job is looked at.
 const watchEvery = 500 * time.Millisecond
 
-// watch follows a job until it ends, and tells whom Ctrl-C takes away that the job does not end with it.
+// watch follows a job until it ends, and says how it did.
 func (s *session) watch(a *app, id task.JobID) error {
-	err := s.follow(a, id)
+	j, err := s.follow(a, id)
+	if err != nil {
+		return s.leave(a, id, err)
+	}
+	if !a.JSON {
+		kinds, err := s.taskErrors(a.Context, j)
+		if err != nil {
+			return err
+		}
+		showJob(a, j, nil)
+		showTaskErrors(a, j, kinds, s.servers)
+	}
+	if j.State == "done" {
+		a.Say("See its table with:    sheaf job table %s --server %s", id, s.servers)
+		a.Say("Fetch results with:    sheaf job fetch %s --out DIR --server %s", id, s.servers)
+		a.Say("See its bill with:     sheaf job bill %s --server %s", id, s.servers)
+	}
+	return verdict(j, s.servers)
+}
+
+// leave passes an error on. After Ctrl-C it says that the job does not end with the command.
+func (s *session) leave(a *app, id task.JobID, err error) error {
 	if a.Context.Err() != nil && errors.Is(err, context.Canceled) && !a.JSON {
 		fmt.Fprintf(a.Stderr, "The job continues in the cluster. Watch it with: sheaf job watch %s --server %s; end it with: sheaf job cancel %s --server %s\n",
 			id, s.servers, id, s.servers)
@@ -39,38 +60,21 @@ func (s *session) watch(a *app, id task.JobID) error {
 
 // follow shows a job until it ends: bars on a terminal, a line for each change elsewhere, an object for each change
 // with --json.
-func (s *session) follow(a *app, id task.JobID) error {
+func (s *session) follow(a *app, id task.JobID) (protocol.JobView, error) {
 	v := terminal.NewJobMeter(a)
-	tick := time.NewTicker(watchEvery)
-	defer tick.Stop()
+	defer v.End()
 	for {
 		j, err := s.job(a.Context, id)
 		if err != nil {
-			v.End()
-			return err
+			return j, err
 		}
-		v.Show(j)
-		if j.State != "running" {
-			v.End()
-			if !a.JSON {
-				kinds, err := s.taskErrors(a.Context, j)
-				if err != nil {
-					return err
-				}
-				showJob(a, j, nil)
-				showTaskErrors(a, j, kinds, s.servers)
-				if j.State == "done" {
-					a.Say("Fetch results with:    sheaf job fetch %s --out DIR --server %s", id, s.servers)
-					a.Say("See its bill with:     sheaf job bill %s --server %s", id, s.servers)
-				}
-			}
-			return verdict(j, s.servers)
+		if v.Show(j); j.State != "running" {
+			return j, nil
 		}
 		select {
 		case <-a.Context.Done():
-			v.End()
-			return a.Context.Err()
-		case <-tick.C:
+			return j, a.Context.Err()
+		case <-time.After(watchEvery):
 		}
 	}
 }

@@ -226,7 +226,8 @@ For volunteers
   sheaf client set         choose when it works, and how much it may use
 
 For scientists
-  sheaf app check          try a job on this computer before you submit it
+  sheaf job run            run a script or a job on this computer
+  sheaf app check          see whether a job is fit for volunteers
   sheaf job submit         submit a job
   sheaf job watch          follow it until it ends
   sheaf job fetch          download its results

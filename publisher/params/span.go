@@ -12,6 +12,7 @@ import (
 	"math"
 	"math/big"
 	"regexp"
+	"slices"
 	"strconv"
 	"strings"
 
@@ -32,6 +33,7 @@ const number = `[-+]?(?:[0-9]+(?:\.[0-9]+)?|\.[0-9]+)(?:[eE][-+]?[0-9]{1,3})?`
 var (
 	isNumber = regexp.MustCompile(`^` + number + `$`)
 	isSpan   = regexp.MustCompile(`^(` + number + `)\.\.\.?(` + number + `)(?:\.\.(` + number + `))?$`)
+	nearSpan = regexp.MustCompile(`^[0-9]+[-:][1-9][0-9]*$|[0-9]\.\.|^range\(`)
 	ungroup  = strings.NewReplacer(" ", "", "_", "")
 )
 
@@ -42,6 +44,34 @@ func ParseSpan(text string) (Span, bool) {
 		return Span{}, false
 	}
 	return Span{From: m[1], To: m[2], Step: m[3]}, true
+}
+
+var isParameter = regexp.MustCompile(`^([A-Za-z_][A-Za-z0-9_]*)=(.*)$`)
+
+// ParseGrid finds the parameters among a program's arguments: NAME=FROM..TO and NAME=VALUE,VALUE. It returns the
+// arguments with placeholders for them.
+func ParseGrid(words []string) (grid []task.Axis, args []string, err error) {
+	for _, word := range words {
+		m := isParameter.FindStringSubmatch(word)
+		if m == nil {
+			args = append(args, word)
+			continue
+		}
+		axis := task.Axis{Values: strings.Split(m[2], ",")}
+		if span, ok := ParseSpan(m[2]); ok {
+			axis, err = span.Axis()
+		} else if slices.Contains(axis.Values, "") {
+			err = errors.New("a value is empty; write a list without spaces, such as 0.1,0.2")
+		} else if nearSpan.MatchString(m[2]) {
+			err = errors.New("this is no range; write one such as 1..100, or 0..1..0.05 with a step")
+		}
+		if err != nil {
+			return nil, nil, fmt.Errorf("%s: %w", quantity.Clip(word, 80), err)
+		}
+		axis.Name = m[1]
+		grid, args = append(grid, axis), append(args, "{"+axis.Name+"}")
+	}
+	return grid, args, nil
 }
 
 // Axis lists the span's values.

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"math"
 	"regexp"
 	"slices"
 	"strings"
@@ -18,8 +19,52 @@ import (
 // Table is a file of parameters, ready to be submitted.
 type Table struct {
 	task.Table
-	Blobs [][]byte // the pages of its index, and their list
-	Notes []string // what its author should know of how it was read
+	Blobs map[task.Digest][]byte // the pages of its index, and their list
+	Notes []string               // what its author should know of how it was read
+
+	pages [][]byte
+}
+
+// NewTable is a table without rows.
+func NewTable(columns []string) (t Table) {
+	for _, name := range columns {
+		t.Columns = append(t.Columns, task.Column{Name: name})
+	}
+	return t
+}
+
+// Add adds a row with a printable value for each column.
+func (t *Table) Add(values []string) {
+	for k, v := range values {
+		t.Columns[k].Width = max(t.Columns[k].Width, uint16(min(len(v), math.MaxUint16)))
+	}
+	if t.Rows%task.RowsPerPage == 0 {
+		t.pages = append(t.pages, nil)
+	}
+	page := &t.pages[len(t.pages)-1]
+	*page = task.AppendRow(*page, values)
+	t.Rows++
+}
+
+// Seal makes the index, after the last row.
+func (t *Table) Seal() {
+	t.Blobs = map[task.Digest][]byte{}
+	digests := make([]task.Digest, len(t.pages))
+	for k, page := range t.pages {
+		digests[k] = task.Sum(page)
+		t.Blobs[digests[k]] = page
+	}
+	list := task.EncodeIndex(digests)
+	t.Index = task.Sum(list)
+	t.Blobs[t.Index] = list
+}
+
+// Blob reads one of the Blobs.
+func (t *Table) Blob(d task.Digest) ([]byte, error) {
+	if b, ok := t.Blobs[d]; ok {
+		return b, nil
+	}
+	return nil, fmt.Errorf("%w: the table has no page %s", task.ErrBadIndex, d.Short())
 }
 
 // ReadTable reads a file whose first row names the columns. Commas, semicolons, tabs or bars stand between values.
@@ -160,15 +205,7 @@ func (r *tableReader) add(row []string) error {
 	if r.Rows == task.MaxRows {
 		return fmt.Errorf("a table may have %s rows; split a longer file by lines", quantity.Grouped(task.MaxRows))
 	}
-	for k, v := range values {
-		r.Columns[k].Width = max(r.Columns[k].Width, uint16(len(v)))
-	}
-	if r.Rows%task.RowsPerPage == 0 {
-		r.Blobs = append(r.Blobs, nil)
-	}
-	page := &r.Blobs[len(r.Blobs)-1]
-	*page = task.AppendRow(*page, values)
-	r.Rows++
+	r.Add(values)
 	return nil
 }
 
@@ -202,11 +239,6 @@ func (r *tableReader) finish() (Table, error) {
 	if r.Rows == 0 {
 		return Table{}, errors.New("it has only the names of the columns; add a row for each task")
 	}
-	var pages []task.Digest
-	for _, page := range r.Blobs {
-		pages = append(pages, task.Sum(page))
-	}
-	list := task.EncodeIndex(pages)
-	r.Blobs, r.Index = append(r.Blobs, list), task.Sum(list)
+	r.Seal()
 	return r.Table, nil
 }

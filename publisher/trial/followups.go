@@ -16,14 +16,10 @@ import (
 )
 
 // compare asks the job's comparing program, if any, about runs that left other bytes than the first.
-func (t *trial) compare(ctx context.Context, source *source, samples []*Sample) error {
+func (t *trial) compare(ctx context.Context, samples []*Sample) error {
 	c := t.Plan.Spec.Compare
 	if c == nil {
 		return nil
-	}
-	module, err := source.whole(ctx, c.Program)
-	if err != nil {
-		return err
 	}
 	for _, s := range samples {
 		first := s.First()
@@ -33,7 +29,7 @@ func (t *trial) compare(ctx context.Context, source *source, samples []*Sample) 
 				continue
 			}
 			t.tell(Progress{All: 1})
-			said, err := t.compareOnce(ctx, module, r, first)
+			said, err := t.examine(ctx, c.Comparison(t.share(r), t.share(first)))
 			if err != nil {
 				return fmt.Errorf("comparing results of task %d: %w", s.Index, err)
 			}
@@ -47,26 +43,11 @@ func (t *trial) compare(ctx context.Context, source *source, samples []*Sample) 
 	return nil
 }
 
-// compareOnce compares two results. It returns what the program says of a difference; "": they are equal.
-func (t *trial) compareOnce(ctx context.Context, module []byte, result, first *Run) (said string, err error) {
-	c := t.Plan.Spec.Compare
-	exam := c.Comparison(result.Outputs, first.Outputs)
-	q := sandbox.ForTask(&task.Task{Meter: c.Meter, Args: exam.Args, Inputs: exam.Inputs, Limits: c.Limits}, module)
-	for k, content := range append(append([][]byte(nil), result.Contents...), first.Contents...) {
-		q.Inputs[k].Content = bytes.NewReader(content)
-	}
-	return t.examine(ctx, q)
-}
-
 // prove has the job's program that checks results, if there is one, look at that of the first run of each task.
-func (t *trial) prove(ctx context.Context, source *source, samples []*Sample) error {
+func (t *trial) prove(ctx context.Context, samples []*Sample) (err error) {
 	p := t.Plan.Spec.Prove
 	if p == nil {
 		return nil
-	}
-	module, err := source.whole(ctx, p.Program)
-	if err != nil {
-		return err
 	}
 	for _, s := range samples {
 		r := &s.Runs[0]
@@ -74,12 +55,7 @@ func (t *trial) prove(ctx context.Context, source *source, samples []*Sample) er
 			continue
 		}
 		t.tell(Progress{All: 1})
-		q := s.request
-		q.Module, q.Meter, q.Limits, q.Inputs = module, p.Meter, p.Limits, slices.Clone(q.Inputs)
-		for k, f := range r.Outputs {
-			q.Inputs = append(q.Inputs, sandbox.InputFile{Path: task.ProofDir + "/" + f.Name, Size: f.Size, Content: bytes.NewReader(r.Contents[k])})
-		}
-		if s.Refused, err = t.examine(ctx, q); err != nil {
+		if s.Refused, err = t.examine(ctx, p.Proof(&s.task, t.share(r))); err != nil {
 			return fmt.Errorf("checking the result of task %d: %w", s.Index, err)
 		}
 		t.tell(Progress{Done: 1})
@@ -87,8 +63,20 @@ func (t *trial) prove(ctx context.Context, source *source, samples []*Sample) er
 	return nil
 }
 
+// share lets other tasks read the outputs of a run, and lists them.
+func (t *trial) share(r *Run) task.OutputList {
+	for k, f := range r.Outputs {
+		t.files.Add(f.Digest, bytes.NewReader(r.Contents[k]))
+	}
+	return r.Outputs
+}
+
 // examine runs a program that says whether results are right. It returns what it says, and nothing where they are.
-func (t *trial) examine(ctx context.Context, q sandbox.Request) (said string, err error) {
+func (t *trial) examine(ctx context.Context, e task.Exam) (said string, err error) {
+	q, err := t.files.Exam(ctx, e)
+	if err != nil {
+		return "", err
+	}
 	runner := t.Runner
 	runner.Engine = t.Engines[0]
 	o, err := runner.Run(ctx, q, func(sandbox.Progress) { t.tell(Progress{}) })
@@ -107,7 +95,7 @@ func (t *trial) examine(ctx context.Context, q sandbox.Request) (said string, er
 
 // reduce runs the job's reduction on what the samples left, as if they were the first tasks of their groups. With
 // several levels it makes two groups and reduces these again, as a reduction reads its own output there.
-func (t *trial) reduce(ctx context.Context, source *source, samples []*Sample) ([]*Sample, error) {
+func (t *trial) reduce(ctx context.Context, samples []*Sample) ([]*Sample, error) {
 	spec := &t.Plan.Spec
 	left := good(samples)
 	if spec.Reduce == nil || len(left) == 0 {
@@ -117,14 +105,14 @@ func (t *trial) reduce(ctx context.Context, source *source, samples []*Sample) (
 	if half := len(left) / 2; spec.Levels() > 2 && half > 0 {
 		groups = [][]*Run{left[:half], left[half:]}
 	}
-	first, err := t.reduceGroups(ctx, source, 1, groups)
+	first, err := t.reduceGroups(ctx, 1, groups)
 	if err != nil || spec.Levels() == 2 {
 		return first, err
 	}
 	if left = good(first); len(left) == 0 {
 		return first, nil
 	}
-	second, err := t.reduceGroups(ctx, source, 2, [][]*Run{left})
+	second, err := t.reduceGroups(ctx, 2, [][]*Run{left})
 	return append(first, second...), err
 }
 
@@ -139,18 +127,15 @@ func good(samples []*Sample) (runs []*Run) {
 }
 
 // reduceGroups runs the first tasks of a level, one for each group.
-func (t *trial) reduceGroups(ctx context.Context, source *source, level uint8, groups [][]*Run) ([]*Sample, error) {
+func (t *trial) reduceGroups(ctx context.Context, level uint8, groups [][]*Run) ([]*Sample, error) {
 	var samples []*Sample
 	for i, runs := range groups {
 		var page task.ReducePage
 		from, to := t.Plan.Spec.ReduceGroup(level, uint64(i))
 		for k, r := range runs[:min(len(runs), int(to-from))] {
-			for n, f := range r.Outputs {
-				source.add(f.Digest, r.Contents[n])
-			}
-			page.Inputs = append(page.Inputs, task.ReduceInput{Index: from + uint64(k), Outputs: r.Outputs})
+			page.Inputs = append(page.Inputs, task.ReduceInput{Index: from + uint64(k), Outputs: t.share(r)})
 		}
-		s, err := source.sample(ctx, level, uint64(i), page.Encode())
+		s, err := t.sample(ctx, level, uint64(i), page.Encode())
 		if err != nil {
 			return nil, err
 		}

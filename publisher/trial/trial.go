@@ -16,12 +16,14 @@ import (
 	"fmt"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"golang.org/x/sync/errgroup"
 
 	"github.com/sheafgrid/sheaf/client/sandbox"
 	"github.com/sheafgrid/sheaf/publisher"
+	"github.com/sheafgrid/sheaf/publisher/local"
 	"github.com/sheafgrid/sheaf/task"
 )
 
@@ -75,6 +77,7 @@ type Sample struct {
 	// Refused is what the job's program that checks results says of that of the first run, where it does not accept it.
 	Refused string
 
+	task    task.Task
 	request sandbox.Request
 }
 
@@ -103,17 +106,18 @@ func (r *Run) On() string {
 
 type trial struct {
 	Config
-	mu  sync.Mutex
-	now Progress
+	files *local.Files
+	mu    sync.Mutex
+	now   Progress
 }
 
 // Try runs tasks of a job: samples of level 0, in the order of their numbers, and then of its reduction. Its errors say
 // why nothing could be found out; what a program did wrong is in the runs.
 func Try(ctx context.Context, c Config) (samples, reductions []*Sample, err error) {
-	t, source := &trial{Config: c}, newSource(c.Plan)
-	defer source.close()
+	t := &trial{Config: c, files: local.NewFiles(c.Plan)}
+	defer t.files.Close()
 	for _, i := range choose(c.Plan.Spec.Count(0), c.Tasks) {
-		s, err := source.sample(ctx, 0, i, nil)
+		s, err := t.sample(ctx, 0, i, nil)
 		if err != nil {
 			return nil, nil, err
 		}
@@ -125,13 +129,13 @@ func Try(ctx context.Context, c Config) (samples, reductions []*Sample, err erro
 	if err := t.measure(ctx, samples); err != nil {
 		return nil, nil, err
 	}
-	if err := errors.Join(t.compare(ctx, source, samples), t.prove(ctx, source, samples)); err != nil {
+	if err := errors.Join(t.compare(ctx, samples), t.prove(ctx, samples)); err != nil {
 		return nil, nil, err
 	}
-	if reductions, err = t.reduce(ctx, source, samples); err != nil {
+	if reductions, err = t.reduce(ctx, samples); err != nil {
 		return nil, nil, err
 	}
-	return samples, reductions, t.compare(ctx, source, reductions)
+	return samples, reductions, t.compare(ctx, reductions)
 }
 
 // measure repeats the first task that its limit on work stopped with a higher one, to tell which would do.
@@ -277,4 +281,40 @@ func (s *Sample) CPU() time.Duration {
 		}
 	}
 	return least
+}
+
+// sample makes task i of a level. For a reduction, page says what it reads.
+func (t *trial) sample(ctx context.Context, level uint8, i uint64, page []byte) (s *Sample, err error) {
+	s = &Sample{Level: level, Index: i}
+	if s.task, err = t.files.Task(ctx, level, i, page); err != nil {
+		return nil, err
+	}
+	for _, in := range s.task.Inputs {
+		s.Inputs += in.Length
+		if in.Digest != in.Blob || level > 0 {
+			s.Own += in.Length
+		}
+	}
+	s.request, err = t.files.Request(ctx, &s.task)
+	return s, err
+}
+
+// counting counts the bytes of inputs that a client would fetch: of large ones only the pieces that are read.
+func counting(q sandbox.Request) (counted sandbox.Request, fetched func() int64) {
+	n := new(atomic.Int64)
+	inputs := make([]sandbox.InputFile, len(q.Inputs))
+	for i, in := range q.Inputs {
+		if in.Piece == nil {
+			n.Add(in.Size)
+		} else {
+			piece := in.Piece
+			in.Piece = func(ctx context.Context, k int64, b []byte) error {
+				n.Add(int64(len(b)))
+				return piece(ctx, k, b)
+			}
+		}
+		inputs[i] = in
+	}
+	q.Inputs = inputs
+	return q, n.Load
 }

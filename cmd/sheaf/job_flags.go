@@ -1,0 +1,123 @@
+package main
+
+import (
+	"bufio"
+	"cmp"
+	"errors"
+	"fmt"
+	"os"
+	"path/filepath"
+	"strings"
+
+	"golang.org/x/term"
+
+	"github.com/sheafgrid/sheaf/internal/quantity"
+	"github.com/sheafgrid/sheaf/internal/terminal"
+	"github.com/sheafgrid/sheaf/publisher"
+	"github.com/sheafgrid/sheaf/publisher/cpython"
+	"github.com/sheafgrid/sheaf/task"
+)
+
+// jobFlags describe a job: by its file, or by a program and its parameters.
+type jobFlags struct {
+	File  string   `arg:"" help:"The job file, the folder with job.yaml, or a program." placeholder:"FILE"`
+	Args  []string `arg:"" optional:"" sep:"none" help:"A program's arguments. Those such as seed=1..100 or beta=0.1,0.2 are parameters: each combination of their values is a task."`
+	Table string   `help:"For a program: a CSV file with a row of parameters for each task." placeholder:"FILE"`
+	Input []string `help:"For a program: a file that it reads. Repeat it for several." sep:"none" placeholder:"FILE"`
+	scriptFlags
+	limitFlags
+	yesFlag
+}
+
+func isJobFile(path string) bool {
+	ext := strings.ToLower(filepath.Ext(path))
+	return ext == ".yaml" || ext == ".yml" || isFolder(path)
+}
+
+func (f *jobFlags) load() (file *publisher.JobFile, err error) {
+	switch described := len(f.Args)+len(f.Input)+len(f.Package) > 0 || f.Table != "" || f.Runtime != ""; {
+	case described && isJobFile(f.File):
+		return nil, terminal.Usagef("%s is a job file, so arguments, parameters, inputs and packages belong into it; or name the program in its place", f.File)
+	case described || cpython.IsScript(f.File):
+		file, err = f.program()
+	default:
+		file, err = publisher.Load(f.File)
+	}
+	if err != nil {
+		return nil, err
+	}
+	return file, f.change(&file.Limits)
+}
+
+func (f *jobFlags) program() (*publisher.JobFile, error) {
+	dir, err := os.Getwd()
+	if err != nil {
+		return nil, err
+	}
+	file, err := publisher.CommandLine{Program: f.File, Args: f.Args, Table: f.Table, Inputs: f.Input, Packages: f.Package, Runtime: f.Runtime}.JobFile(dir)
+	if err != nil {
+		return nil, terminal.WithExit(err, terminal.ExitUsage)
+	}
+	return file, nil
+}
+
+// limitFlags replace limits of a job's tasks.
+type limitFlags struct {
+	Work   string `help:"Limit on a task's instructions, such as 50T." placeholder:"N"`
+	Memory string `help:"Limit on a task's memory, such as 1GiB." placeholder:"SIZE"`
+	Output string `help:"Limit on a task's outputs, such as 100MiB." placeholder:"SIZE"`
+	Wall   string `help:"Limit on a task's time, such as 4h." placeholder:"TIME"`
+}
+
+func (f *limitFlags) change(l *task.Limits) error {
+	err := cmp.Or(
+		setLimit(&l.Work, "--work", f.Work, publisher.ParseWork),
+		setLimit(&l.Memory, "--memory", f.Memory, publisher.ParseMemory),
+		setLimit(&l.Output, "--output", f.Output, publisher.ParseBytes),
+		setLimit(&l.Wall, "--wall", f.Wall, publisher.ParseDuration),
+	)
+	if f.Wall != "" {
+		l.Deadline = max(l.Deadline, min(2*l.Wall, task.MaxDeadline))
+	}
+	return err
+}
+
+func setLimit[T any](limit *T, flag, text string, parse func(string) (T, error)) (err error) {
+	if text == "" {
+		return nil
+	}
+	if *limit, err = parse(text); err != nil {
+		return terminal.Usagef("%s %s: %v", flag, text, err)
+	}
+	return nil
+}
+
+type yesFlag struct {
+	Yes bool `short:"y" help:"Do not ask before a million tasks or more."`
+}
+
+// manyTasks are often a slip of the finger.
+const manyTasks = 1_000_000
+
+// confirm asks somebody at a terminal whether so many tasks are meant. Scripts are never asked.
+func (f yesFlag) confirm(a *app, tasks uint64) error {
+	keyboard, ok := a.Stdin.(*os.File)
+	if _, people := a.Width(); f.Yes || tasks < manyTasks || !people || !ok || !term.IsTerminal(int(keyboard.Fd())) {
+		return nil
+	}
+	fmt.Fprintf(a.Stdout, "This job has %s tasks. Go on? [y/N] ", quantity.Grouped(tasks))
+	answer := make(chan string, 1)
+	go func() {
+		line, _ := bufio.NewReader(keyboard).ReadString('\n')
+		answer <- strings.ToLower(strings.TrimSpace(line))
+	}()
+	select {
+	case <-a.Context.Done():
+		return a.Context.Err()
+	case said := <-answer:
+		if said == "y" || said == "yes" {
+			return nil
+		}
+		return errors.New("nothing was started")
+	}
+}

@@ -1,0 +1,11 @@
+name: epidemic
+project: examples
+program: sir.py
+args: ["{beta}", "{seed}", "{gamma}"]
+split:
+  grid:
+    beta: {from: 0.05, to: 0.5, step: 0.05}
+    gamma: [0.1, 0.2]
+    seed: 1..5
+collect: table
+reuse: yes

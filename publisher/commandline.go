@@ -1,0 +1,82 @@
+package publisher
+
+import (
+	"cmp"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"path/filepath"
+	"strings"
+
+	"github.com/sheafgrid/sheaf/publisher/params"
+	"github.com/sheafgrid/sheaf/task"
+)
+
+// CommandLine is a job without a job file.
+type CommandLine struct {
+	Program string
+	Args    []string // one of the form NAME=VALUES is a parameter of a grid, and stands for its value
+	Table   string   // a file of parameters in place of a grid; without Args, programs get all its columns
+	Inputs  []string
+
+	Packages []string // for Python
+	Runtime  string
+}
+
+// JobFile is the job file that says the same, in the absolute folder dir. Its messages name no lines.
+func (c CommandLine) JobFile(dir string) (*JobFile, error) {
+	grid, args, err := params.ParseGrid(c.Args)
+	if err != nil {
+		return nil, err
+	}
+	if len(grid) > 0 && c.Table != "" {
+		return nil, errors.New("parameters come from a table or from the command line, not from both; add a column to the table")
+	}
+	text, err := json.Marshal(c.keys()) // which is YAML
+	if err != nil {
+		return nil, err
+	}
+	f, mistakes := parseJobFile(text, "command line", dir)
+	if f.Args = args; len(grid) > 0 {
+		f.Split = SplitFile{Kind: task.SplitGrid, Grid: grid}
+	}
+	if t := f.Split.Table; t != nil && len(args) == 0 {
+		for _, column := range t.read.Columns {
+			f.Args = append(f.Args, fmt.Sprintf("{%s}", column.Name))
+		}
+	}
+	clear(f.lines)
+	for i := range mistakes {
+		mistakes[i].Line = 0
+	}
+	return f.unless(append(append(mistakes, f.validate(mistakes)...), f.missing()...))
+}
+
+// keys are those of a job file, but for arguments and grid.
+func (c CommandLine) keys() any {
+	type object = map[string]any
+	base := filepath.Base(c.Program)
+	keys := object{
+		"name": strings.TrimSuffix(base, filepath.Ext(base)), "program": c.Program, "app": cmp.Or(appName(c.Program), "program"),
+		"collect": task.CollectTable, "split": object{"range": object{"to": 1, "step": 1}},
+	}
+	if c.Table != "" {
+		keys["split"] = object{"table": c.Table}
+	}
+	inputs := []object{}
+	for _, file := range c.Inputs {
+		path := filepath.Clean(file)
+		if !filepath.IsLocal(path) {
+			path = filepath.Base(path)
+		}
+		inputs = append(inputs, object{"file": file, "path": filepath.ToSlash(path)})
+	}
+	keys["inputs"] = inputs
+	if len(c.Packages) > 0 {
+		keys["packages"] = c.Packages
+	}
+	if c.Runtime != "" {
+		keys["runtime"] = c.Runtime
+	}
+	return keys
+}

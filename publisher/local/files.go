@@ -1,0 +1,133 @@
+package local
+
+import (
+	"bytes"
+	"context"
+	"fmt"
+	"io"
+	"slices"
+	"sync"
+
+	"github.com/sheafgrid/sheaf/client/sandbox"
+	"github.com/sheafgrid/sheaf/publisher"
+	"github.com/sheafgrid/sheaf/publisher/table"
+	"github.com/sheafgrid/sheaf/task"
+)
+
+// Files makes tasks as a coordinator does, with what a client would fetch, from the publisher's own files. Several
+// goroutines may use it.
+type Files struct {
+	plan *publisher.Plan
+
+	mu    sync.Mutex
+	blobs map[task.Digest]io.ReaderAt // those that were needed so far
+	open  []io.Closer
+}
+
+// inMemory is a blob that is handed out without a copy: a program has megabytes, and each task needs it.
+type inMemory struct {
+	*bytes.Reader
+	all []byte
+}
+
+// NewFiles reads the files of a plan when they are needed.
+func NewFiles(p *publisher.Plan) *Files {
+	return &Files{plan: p, blobs: map[task.Digest]io.ReaderAt{}}
+}
+
+// Close ends all reading.
+func (f *Files) Close() {
+	for _, file := range f.open {
+		_ = file.Close() // it was only read
+	}
+}
+
+// Add keeps what is no part of the plan: an output that another task reads.
+func (f *Files) Add(d task.Digest, content io.ReaderAt) {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	if f.blobs[d] == nil {
+		f.blobs[d] = content
+	}
+}
+
+// Task makes task i of a level. For a reduction, page says what it reads.
+func (f *Files) Task(ctx context.Context, level uint8, i uint64, page []byte) (t task.Task, err error) {
+	if level == 0 {
+		if page, err = f.Blobs(ctx).Page(&f.plan.Spec, i); err != nil {
+			return t, err
+		}
+	}
+	return f.plan.Spec.Task(task.JobID{}, level, i, page)
+}
+
+// Request lays a task out for the sandbox.
+func (f *Files) Request(ctx context.Context, t *task.Task) (q sandbox.Request, err error) {
+	module, err := f.Blobs(ctx)(t.Program)
+	if err != nil {
+		return q, err
+	}
+	q = sandbox.ForTask(t, module)
+	for k, in := range t.Inputs {
+		blob, err := f.blob(ctx, in.Blob)
+		if err != nil {
+			return q, err
+		}
+		if file := &q.Inputs[k]; in.Pieces.IsZero() {
+			file.Content = io.NewSectionReader(blob, in.Offset, in.Length)
+		} else {
+			file.Content, file.Piece = nil, func(_ context.Context, n int64, b []byte) error {
+				_, err := blob.ReadAt(b, n*task.PieceSize)
+				return err
+			}
+		}
+	}
+	return q, nil
+}
+
+// Exam lays out a run of the program that checks or compares results. The outputs that it reads must have been added.
+func (f *Files) Exam(ctx context.Context, e task.Exam) (sandbox.Request, error) {
+	t, err := f.plan.Spec.Examine(0, task.Exams{Count: 1}).Task(task.JobID{}, 0, 0, task.EncodeExams([]task.Exam{e}))
+	if err != nil {
+		return sandbox.Request{}, err
+	}
+	return f.Request(ctx, &t)
+}
+
+// Blobs reads programs and pages of an index. Nobody may change the bytes.
+func (f *Files) Blobs(ctx context.Context) table.Blobs {
+	return func(d task.Digest) ([]byte, error) {
+		blob, err := f.blob(ctx, d)
+		if m, ok := blob.(inMemory); ok || err != nil {
+			return m.all, err
+		}
+		return io.ReadAll(io.NewSectionReader(blob, 0, sandbox.MaxModule))
+	}
+}
+
+func (f *Files) blob(ctx context.Context, d task.Digest) (io.ReaderAt, error) {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	if b := f.blobs[d]; b != nil {
+		return b, nil
+	}
+	i := slices.IndexFunc(f.plan.Blobs, func(b publisher.Blob) bool { return b.Digest == d })
+	if i < 0 {
+		return nil, fmt.Errorf("the job names %s, which is none of its files", d)
+	}
+	file, err := f.plan.Blobs[i].Open(ctx)
+	if err != nil {
+		return nil, err
+	}
+	f.open = append(f.open, file)
+	at, ok := file.(io.ReaderAt) // a file, of any size
+	if !ok {
+		b := make([]byte, f.plan.Blobs[i].Size)
+		if _, err := io.ReadFull(file, b); err != nil {
+			return nil, err
+		}
+		at = inMemory{bytes.NewReader(b), b}
+	}
+	f.blobs[d] = at
+	return at, nil
+}

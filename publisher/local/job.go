@@ -1,0 +1,163 @@
+// Package local runs a whole job on this machine, without a cluster.
+//
+// It promises the results and roots that a cluster would give: tasks are made, laid out and limited in the same way.
+// Each is computed once, since nobody here has a reason to lie. Job.Run owns the goroutines that it starts, and each
+// program runs in the sandbox. The package opens no connection.
+package local
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"sync"
+
+	"golang.org/x/sync/errgroup"
+
+	"github.com/sheafgrid/sheaf/client/sandbox"
+	"github.com/sheafgrid/sheaf/internal/quantity"
+	"github.com/sheafgrid/sheaf/protocol"
+	"github.com/sheafgrid/sheaf/publisher"
+	"github.com/sheafgrid/sheaf/publisher/table"
+	"github.com/sheafgrid/sheaf/task"
+)
+
+// Job is a job on this machine.
+type Job struct {
+	ID      task.JobID // follows from the specification
+	Spec    task.JobSpec
+	Files   *Files
+	Results [][]*Result // by level and task; nil where there is none yet
+	Reused  uint64      // of them: computed by an earlier run
+	Keep    bool        // Close leaves the results for a later run; so it does where the job asks for reuse
+
+	project string
+	journal *journal
+	done    bool
+}
+
+// Open prepares a job. Its results are kept below the folder journals until it is closed.
+func Open(plan *publisher.Plan, journals string) (j *Job, err error) {
+	if n := plan.Spec.Count(0); n > table.MaxRows {
+		return nil, fmt.Errorf("the job has %s tasks, and one machine takes %s; let each task do more, or submit the job to a cluster", quantity.Grouped(n), quantity.Grouped(table.MaxRows))
+	}
+	j = &Job{Spec: plan.Spec, Files: NewFiles(plan), project: cmp.Or(plan.Project, "local")}
+	j.Spec.Check, j.Spec.Compare = task.Check{Replicate: 1, MaxAttempts: 1}, nil
+	name := task.Sum(protocol.EncodeSpec(&j.Spec))
+	copy(j.ID[:], name[:])
+	if j.Spec.Reuse { // all jobs that can have equal tasks share a journal
+		name = task.Sum(protocol.EncodeSpec(&task.JobSpec{Program: j.Spec.Program, Inputs: j.Spec.Inputs}))
+	}
+	for level := range j.Spec.Levels() {
+		j.Results = append(j.Results, make([]*Result, j.Spec.Count(level)))
+	}
+	if j.journal, err = openJournal(journals, name.Short()); err != nil {
+		return nil, fmt.Errorf("results cannot be kept in %s: %w", journals, err)
+	}
+	return j, nil
+}
+
+// Close ends all reading of results.
+func (j *Job) Close() error {
+	j.Files.Close()
+	return j.journal.close(j.Keep || j.Spec.Reuse)
+}
+
+// Run computes all levels, so many tasks at a time. It calls ended for each, from one goroutine at a time.
+func (j *Job) Run(ctx context.Context, runner sandbox.Runner, cores int, ended func(level uint8, i uint64, r *Result) error) error {
+	var mu sync.Mutex
+	for level := range j.Spec.Levels() {
+		g, running := errgroup.WithContext(ctx)
+		g.SetLimit(cores)
+		for i := uint64(0); i < j.Spec.Count(level) && running.Err() == nil; i++ {
+			g.Go(func() error {
+				r, reused, err := j.decide(running, runner, level, i)
+				if err != nil {
+					return fmt.Errorf("task %d: %w", i, err)
+				}
+				mu.Lock()
+				defer mu.Unlock()
+				if j.Results[level][i] = r; reused {
+					j.Reused++
+				}
+				return ended(level, i, r)
+			})
+		}
+		if err := g.Wait(); err != nil || ctx.Err() != nil {
+			return cmp.Or(ctx.Err(), err)
+		}
+	}
+	j.done = true
+	return nil
+}
+
+// decide finds the result that a cluster would release for a task.
+func (j *Job) decide(ctx context.Context, runner sandbox.Runner, level uint8, i uint64) (r *Result, reused bool, err error) {
+	t, err := j.Files.Task(ctx, level, i, j.reducePage(level, i))
+	if err != nil {
+		return nil, false, err
+	}
+	r = j.journal.get(t.Key())
+	if reused = r != nil; !reused {
+		r, err = j.compute(ctx, runner, &t)
+	}
+	if err == nil && level == 0 && r.Exit == 0 && j.Spec.Prove != nil {
+		err = j.prove(ctx, runner, &t, r)
+	}
+	switch most := j.Spec.MaxOutputs(level); {
+	case errors.Is(err, sandbox.ErrWallLimit), errors.Is(err, sandbox.ErrOutgrown), errors.Is(err, errRefuted):
+		return &Result{Exit: task.ExitFailed, Why: err.Error()}, false, nil
+	case err == nil && len(r.Outputs) > most:
+		return &Result{Exit: task.ExitFailed, Why: fmt.Sprintf("it left %d files, and the reduction reads %d of each task; lower reduce.fan_in", len(r.Outputs), most)}, false, nil
+	}
+	return r, reused, err
+}
+
+func (j *Job) compute(ctx context.Context, runner sandbox.Runner, t *task.Task) (*Result, error) {
+	q, err := j.Files.Request(ctx, t)
+	if err != nil {
+		return nil, err
+	}
+	o, err := runner.Run(ctx, q, nil)
+	if err != nil {
+		return nil, err
+	}
+	return j.journal.put(t.Key(), &o)
+}
+
+var errRefuted = errors.New("check.proof refused the result")
+
+func (j *Job) prove(ctx context.Context, runner sandbox.Runner, t *task.Task, r *Result) error {
+	j.share(r)
+	q, err := j.Files.Exam(ctx, j.Spec.Prove.Proof(t, r.Outputs))
+	if err != nil {
+		return err
+	}
+	o, err := runner.Run(ctx, q, nil)
+	if err == nil && o.Exit != 0 {
+		return fmt.Errorf("%w (%s)", errRefuted, o.Exit)
+	}
+	return err
+}
+
+// reducePage lists what a task of a reduction reads; nil for level 0.
+func (j *Job) reducePage(level uint8, i uint64) []byte {
+	if level == 0 {
+		return nil
+	}
+	var page task.ReducePage
+	for k, to := j.Spec.ReduceGroup(level, i); k < to; k++ {
+		if r := j.Results[level-1][k]; r.Exit == 0 {
+			j.share(r)
+			page.Inputs = append(page.Inputs, task.ReduceInput{Index: k, Outputs: r.Outputs})
+		}
+	}
+	return page.Encode()
+}
+
+// share lets other tasks read a result's outputs.
+func (j *Job) share(r *Result) {
+	for k, f := range r.Outputs {
+		j.Files.Add(f.Digest, r.output(k))
+	}
+}

@@ -1,0 +1,90 @@
+package local
+
+import (
+	"context"
+	"io"
+
+	"github.com/sheafgrid/sheaf/protocol"
+	"github.com/sheafgrid/sheaf/publisher"
+	"github.com/sheafgrid/sheaf/task"
+)
+
+// Root is that of the results of a level, once Run has computed them all.
+func (j *Job) Root(level uint8) task.Digest {
+	var tree task.Tree
+	for i, r := range j.Results[level] {
+		v := r.view(uint64(i))
+		tree.Add(task.Leaf(v.Index, v.Exit, v.Output))
+	}
+	return tree.Root()
+}
+
+func (r *Result) view(i uint64) protocol.ResultView {
+	v := protocol.ResultView{Index: i, Verdict: protocol.VerdictFailed, Why: r.Why, Exit: r.Exit, Ended: r.Exit.String(), Attempts: 1}
+	if r.Exit != task.ExitFailed {
+		v.Verdict, v.Output, v.Work, v.Agreed, v.Files = protocol.VerdictAccepted, r.Outputs.Digest(), r.Work, 1, r.Outputs
+	}
+	return v
+}
+
+// Save writes the results so far into a folder, as if they were fetched. Before Run, it claims the folder.
+func (j *Job) Save(ctx context.Context, dir string) error {
+	_, err := publisher.Fetch(ctx, source{job: j}, j.ID, dir, publisher.FetchOptions{})
+	return err
+}
+
+// source answers a fetch. A job that is computed once has neither errata nor lots.
+type source struct{ job *Job }
+
+func (source) Cluster(context.Context) (task.ClusterID, error) { return task.ClusterID{}, nil }
+
+func (s source) Job(context.Context, task.JobID) (protocol.JobView, error) {
+	j := s.job
+	v := protocol.JobView{Job: j.ID, Project: j.project, State: "running", AllLevels: j.Spec.Levels()}
+	for level := range v.AllLevels {
+		v.Levels = append(v.Levels, protocol.LevelView{Level: level, Tasks: j.Spec.Count(level)})
+	}
+	if j.done {
+		v.State, v.ResultRoot = "done", j.Root(0)
+		if v.AllLevels > 1 {
+			v.ReduceRoot = j.Root(v.AllLevels - 1)
+		}
+	}
+	return v, nil
+}
+
+func (s source) Spec(context.Context, task.JobID) ([]byte, error) {
+	return protocol.EncodeSpec(&s.job.Spec), nil
+}
+
+func (s source) Results(_ context.Context, _ task.JobID, level uint8, from uint64, limit int) (page protocol.ResultPage, _ error) {
+	all := s.job.Results[level]
+	page.Next = min(from+uint64(limit), uint64(len(all)))
+	page.Done = page.Next == uint64(len(all))
+	for i := from; i < page.Next; i++ {
+		if all[i] != nil {
+			page.Results = append(page.Results, all[i].view(i))
+		}
+	}
+	return page, nil
+}
+
+func (s source) Output(_ context.Context, _ task.JobID, level uint8, i uint64, file int) (io.ReadCloser, error) {
+	return io.NopCloser(s.job.Results[level][i].output(file)), nil
+}
+
+func (s source) Blob(ctx context.Context, digest task.Digest, _ int64) ([]byte, error) {
+	return s.job.Files.Blobs(ctx)(digest)
+}
+
+func (source) Errata(context.Context, task.JobID, uint64, int) (protocol.ErratumPage, error) {
+	return protocol.ErratumPage{Done: true}, nil
+}
+
+func (source) Sheaves(context.Context, task.JobID, uint8, uint64, int) (protocol.SheafPage, error) {
+	return protocol.SheafPage{Done: true}, nil
+}
+
+func (source) Keys(context.Context, []uint32) (publisher.ProvedKeys, error) {
+	return publisher.ProvedKeys{}, nil
+}

@@ -1,0 +1,135 @@
+package params_test
+
+import (
+	"errors"
+	"fmt"
+	"strings"
+	"testing"
+
+	"github.com/sheafgrid/sheaf/internal/textfile"
+	"github.com/sheafgrid/sheaf/publisher/params"
+	"github.com/sheafgrid/sheaf/publisher/table"
+	"github.com/sheafgrid/sheaf/task"
+)
+
+func TestSpans(t *testing.T) {
+	for span, want := range map[params.Span]string{
+		{From: "-1", To: "2"}:                            "-1 0 1 2",
+		{From: "0", To: "0.3", Step: "0.1"}:              "0 0.1 0.2 0.3",
+		{From: "1", To: "0", Step: "-0.4"}:               "1 0.6 0.2",
+		{From: "0", To: "1", Count: "4"}:                 "0 0.3333333333 0.6666666667 1",
+		{From: "1", To: "1e6"}:                           "{1 1000001 1}",
+		{From: "1e-5", To: "0.01", Log: true}:            "1e-05 0.0001 0.001 0.01",
+		{From: "1", To: "10", Count: "3", Log: true}:     "1 3.16227766 10",
+		{From: "256", To: "1 024", Step: "2", Log: true}: "256 512 1024",
+		{From: "5", To: "1"}:                             "! never lead",
+		{From: "0", To: "1", Step: "0"}:                  "! never lead",
+		{From: "1", To: "1.000"}:                         "! needs a step",
+		{From: "0", To: "1", Step: "0,5"}:                "! no number",
+		{From: "0", To: "1", Step: "1e-9"}:               "! more than 4096",
+		{From: "0", To: "1e999"}:                         "! out of range",
+		{From: "-3", To: "1", Log: true}:                 "! not their exponents",
+		{From: "1", To: "2", Step: "1", Log: true}:       "! never leads",
+		{From: "1", To: "2", Step: "1", Count: "2"}:      "! not both",
+	} {
+		axis, err := span.Axis()
+		got := strings.Join(axis.Values, " ")
+		if axis.Range != nil {
+			got = fmt.Sprint(*axis.Range)
+		}
+		expect(t, span, got, err, want)
+	}
+}
+
+// expect compares a result with want, or an error with what follows "! " in it.
+func expect(t *testing.T, given any, got string, err error, want string) {
+	t.Helper()
+	if part, refused := strings.CutPrefix(want, "! "); refused != (err != nil) || !refused && got != want || refused && !strings.Contains(err.Error(), part) {
+		t.Errorf("%#v: got %q, %v; want %q", given, got, err, want)
+	}
+}
+
+func TestParametersAmongArguments(t *testing.T) {
+	for line, want := range map[string]string{
+		"--seed seed=1..3 500 --fast=yes": "[{seed [1 2 3] <nil>}] [--seed {seed} 500 --fast=yes]",
+		"b=0.10,x f=../a n=0..1..0.5":     "[{b [0.10 x] <nil>} {f [../a] <nil>} {n [0 0.5 1] <nil>}] [{b} {f} {n}]",
+		"seed=1-100":                      "! no range",
+		"seed=1..1,000":                   "! no range",
+		"beta=0.1, 0.2":                   "! without spaces",
+	} {
+		grid, args, err := params.ParseGrid(strings.Fields(line))
+		expect(t, line, fmt.Sprint(grid, args), err, want)
+	}
+}
+
+// read is a table as its tasks get it.
+func read(file []byte) (text string, err error) {
+	t, err := params.ReadTable("p.csv", file)
+	if err != nil {
+		return "", err
+	}
+	rows, err := table.Rows(task.JobID{}, &task.JobSpec{Split: task.Split{Kind: task.SplitTable, Table: &t.Table}}, t.Blob)
+	for _, r := range rows {
+		for _, f := range r.Parameters {
+			text += f.Name + "=" + f.Text + "|"
+		}
+	}
+	return text, err
+}
+
+const (
+	clean     = "beta,town\n0.10,São Paulo\n007,Oslo\n"
+	cleanRead = "beta=0.10|town=São Paulo|beta=007|town=Oslo|"
+)
+
+var saved = map[string]string{
+	clean: cleanRead,
+	"\ufeff" + strings.ReplaceAll(clean, "\n", "\r\n"):                   cleanRead,
+	strings.ReplaceAll(clean, "\n", "\r"):                                cleanRead,
+	strings.ReplaceAll(clean, ",", "\t"):                                 cleanRead,
+	string(textfile.Like([]byte{0xff, 0xfe}, []byte(clean))):             cleanRead,
+	"sep=;\nbeta;town;\n0,10;São Paulo;\n;;\n007;Oslo;":                  cleanRead,
+	"# first try\n\n beta , town\n0.10, \"São Paulo\"\n\n007 ,Oslo \n\n": cleanRead,
+	",beta,town\n0,0.10,São Paulo\n1,007,Oslo\n":                         cleanRead,
+	"dose (mg),note\n1,\"a, b\"\n2,\n":                                   "dose_mg=1|note=a, b|dose_mg=2|note=|",
+	"n\n" + strings.Repeat("1\n", 600):                                   strings.Repeat("n=1|", 600),
+	"":                                                                   "! it is empty",
+	"beta,seed\n":                                                        "! only the names",
+	"0.1,1\n0.2,2\n":                                                     "! line 1 has the number 0.1",
+	"beta,seed\n0,1,7\n":                                                 `! line 2: the value "7" is in no column`,
+	"\nbeta,seed\n\n1\n":                                                 "! line 4: it ends before the column seed",
+	clean + clean:                                                        "! line 4: it repeats",
+	"a\n\"x\n":                                                           "! line 2: a quotation mark",
+	"a\n\"x\ny\"\n":                                                      "! a line break",
+	"town\nS\xe3o\n":                                                     "! line 2: this is not UTF-8",
+	"PK\x03\x04xl/\x00\x00":                                              "! save the sheet",
+}
+
+func TestTablesAsPeopleSaveThem(t *testing.T) {
+	for file, want := range saved {
+		got, err := read([]byte(file))
+		expect(t, file, got, err, want)
+	}
+}
+
+func FuzzReadTable(f *testing.F) {
+	for file := range saved {
+		f.Add([]byte(file))
+	}
+	f.Fuzz(func(t *testing.T, file []byte) {
+		if _, err := read(file); errors.Is(err, task.ErrBadIndex) {
+			t.Errorf("it was taken, and makes no tasks: %v", err)
+		}
+	})
+}
+
+func FuzzSpan(f *testing.F) {
+	f.Add("1", "1e3", "2", "", true)
+	f.Add("0", "1", "", "7", false)
+	f.Fuzz(func(t *testing.T, from, to, step, count string, log bool) {
+		axis, err := params.Span{From: from, To: to, Step: step, Count: count, Log: log}.Axis()
+		if err == nil && (axis.Len() == 0 || len(axis.Values) > task.MaxAxisValues) {
+			t.Errorf("%d values", axis.Len())
+		}
+	})
+}

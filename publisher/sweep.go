@@ -1,0 +1,158 @@
+package publisher
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/sheafgrid/sheaf/internal/quantity"
+	"github.com/sheafgrid/sheaf/publisher/params"
+	"github.com/sheafgrid/sheaf/publisher/table"
+	"github.com/sheafgrid/sheaf/task"
+)
+
+// A sweep goes on in new jobs that name its first, since a released root never changes. They have no reduction: it
+// would see only their part of the sweep.
+
+// continuing is the plan with the name and the seeds of the job that a row belongs to.
+func (p *Plan) continuing(row *table.Row) *Plan {
+	next, old := *p, row.Spec
+	next.Blobs = slices.Clone(p.Blobs)
+	s := &next.Spec
+	s.Name, s.Seed, s.Reuse, s.Continues = old.Name, old.Seed, old.Reuse, cmp.Or(old.Continues, row.Job)
+	s.Reduce, s.Only = nil, nil
+	return &next
+}
+
+// InPlaceOf is an old job with the plan's program, and with the script and modules that come with it.
+func (p *Plan) InPlaceOf(old *task.JobSpec) *Plan {
+	next, build := *p, &p.Spec
+	next.Spec = *old
+	s := &next.Spec
+	s.Program, s.Meter, s.Args = build.Program, build.Meter, slices.Concat(build.Args, old.Args[min(len(build.Args), len(old.Args)):])
+	s.Inputs = slices.Clone(build.Inputs)
+	for _, in := range old.Inputs {
+		if !slices.ContainsFunc(build.Inputs, func(b task.Input) bool { return b.Path == in.Path }) {
+			s.Inputs = append(s.Inputs, in)
+		}
+	}
+	return &next
+}
+
+// Retry plans to compute some rows of one job again, with the parameters and seeds that they had. That takes several
+// jobs if thousands of them are scattered.
+func (p *Plan) Retry(rows []table.Row) (plans []*Plan) {
+	var next *Plan
+	for _, row := range slices.SortedFunc(slices.Values(rows), func(a, b table.Row) int { return cmp.Compare(a.Task, b.Task) }) {
+		if next == nil || len(next.Spec.Only) == task.MaxRuns {
+			next = p.continuing(&row)
+			next.Spec.Split = row.Spec.Split
+			plans = append(plans, next)
+		}
+		next.Spec.Only.Add(row.Spec.Point(row.Task))
+	}
+	return plans
+}
+
+// Extend plans to compute the points of a split that the rows of a sweep lack: one job, or none. Its table begins with
+// the old points, of which it computes none, so that no index and no seed occurs twice.
+func (p *Plan) Extend(rows []table.Row, more task.Split, blobs table.Blobs) ([]*Plan, error) {
+	next, names := p.continuing(&rows[0]), rows[0].Spec.Parameters()
+	if len(names) == 0 {
+		return nil, errors.New("a job that is split by lines has no parameters to add to; submit the new lines as a job of their own")
+	}
+	if rows[0].Spec.Split.Kind == task.SplitRange && more.Kind == task.SplitGrid {
+		return nil, errors.New("the job is split by a range; raise split.range.to in its job file, and name that file")
+	}
+	points, err := cross(rows, more, blobs)
+	if err != nil {
+		return nil, err
+	}
+	all, have := params.NewTable(names), map[string]int{}
+	for k, point := range slices.Concat(pointsOf(rows), points) {
+		values, err := valuesOf(point, names)
+		if err != nil {
+			return nil, err
+		}
+		switch key := strings.Join(values, "\t"); {
+		case k < len(rows):
+			have[key]++
+		case have[key] > 0: // a table may repeat a row, to run it with another seed
+			have[key]--
+			continue
+		default:
+			next.Spec.Only.Add(all.Rows)
+		}
+		all.Add(values)
+	}
+	if all.Rows > table.MaxRows {
+		return nil, errLargeSweep
+	}
+	if len(next.Spec.Only) == 0 {
+		return nil, nil
+	}
+	all.Seal()
+	split := SplitFile{Kind: task.SplitTable, Table: &TableFile{File: "of the sweep", read: all}}
+	next.Spec.Split = split.split()
+	next.add(split.blobs()...)
+	return []*Plan{next}, nil
+}
+
+var errLargeSweep = fmt.Errorf("a sweep holds %s tasks; submit so many more as a job of their own", quantity.Grouped(table.MaxRows))
+
+func pointsOf(rows []table.Row) []table.Fields {
+	points := make([]table.Fields, len(rows))
+	for i := range rows {
+		points[i] = rows[i].Parameters
+	}
+	return points
+}
+
+func valuesOf(point table.Fields, names []string) ([]string, error) {
+	values := make([]string, len(names))
+	for _, f := range point {
+		k := slices.Index(names, f.Name)
+		if k < 0 {
+			return nil, fmt.Errorf("the job has no parameter %s; it has %s", f.Name, strings.Join(names, ", "))
+		}
+		values[k] = f.Text
+	}
+	return values, nil
+}
+
+// cross combines each point of a split with all that a sweep has had of the parameters that the split lacks.
+func cross(rows []table.Row, more task.Split, blobs table.Blobs) (points []table.Fields, err error) {
+	split := &task.JobSpec{Program: task.EmptyDigest, Split: more, Check: rows[0].Spec.Check, Limits: rows[0].Spec.Limits}
+	if err := split.Validate(); err != nil {
+		return nil, err
+	}
+	if split.Count(0) > table.MaxRows {
+		return nil, errLargeSweep
+	}
+	given, err := table.Rows(task.JobID{}, split, blobs)
+	if err != nil {
+		return nil, err
+	}
+	names, seen := split.Parameters(), map[string]bool{}
+	for i := range rows {
+		var others table.Fields
+		key := ""
+		for _, f := range rows[i].Parameters {
+			if !slices.Contains(names, f.Name) {
+				others, key = append(others, f), key+f.Text+"\t"
+			}
+		}
+		if seen[key] {
+			continue
+		}
+		if seen[key] = true; len(points)+len(given) > table.MaxRows {
+			return nil, errLargeSweep
+		}
+		for k := range given {
+			points = append(points, slices.Concat(others, given[k].Parameters))
+		}
+	}
+	return points, nil
+}
