@@ -66,7 +66,7 @@ func (c *jobQuoteCommand) Run(a *app) error {
 	if err != nil {
 		return err
 	}
-	plan, err := planOf(a, file)
+	plan, err := c.planOf(a, file)
 	if err != nil {
 		return err
 	}
@@ -74,13 +74,18 @@ func (c *jobQuoteCommand) Run(a *app) error {
 	if err != nil {
 		return err
 	}
-	command, err := sandbox.ChildCommand()
+	if plan.Project == "" && s.Key != nil {
+		plan.Project = s.Name()
+	} else if plan.Project == "" {
+		plan.Project = "your-first-project"
+	}
+	runner, err := userRunner(a)
 	if err != nil {
 		return err
 	}
 	meter := newTrialMeter(a, &plan.Spec, time.Now())
 	samples, reductions, err := trial.Try(a.Context, trial.Config{
-		Plan: plan, Runner: sandbox.Runner{Command: command, Eager: true, Code: userCode()}, Engines: sandbox.Engines()[:1], Tasks: c.Tasks, Parallel: min(runtime.NumCPU(), maxParallel),
+		Plan: plan, Runner: runner, Engines: sandbox.Engines()[:1], Tasks: c.Tasks, Parallel: min(runtime.NumCPU(), maxParallel),
 		Tell: func(p trial.Progress) { meter.show(time.Now(), p) },
 	})
 	meter.clear()
