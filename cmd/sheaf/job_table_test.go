@@ -40,7 +40,6 @@ func tellSweep(t *testing.T, nodes int, story func(*testing.T, *sweepStory)) {
 		}
 		c := coordinatortest.New(t, nodes)
 		defer c.Stop()
-		time.Sleep(5 * time.Second) // until the coordinators have agreed on their version
 		story(t, &sweepStory{c, t, program, c.NewPublisher(1, program), c.NewHost(1, func(k *task.Task) (task.Exit, map[string]string) {
 			if k.Index == 1 {
 				return 1, map[string]string{task.OutputStderr: "Traceback (most recent call last):\n  File \"/in/model.py\", line 3\n    f()\n  File \"/in/model.py\", line 2\nValueError: no\x1b\n"}
@@ -148,6 +147,45 @@ func TestFollowingATableSurvivesTheLeader(t *testing.T) {
 		c.compute(3)
 		wantOnce(t, <-followed, `{"n":"1"},"state":"accepted"`, `{"n":"1"},"state":"final"`, `{"n":"2"},"state":"failed"`,
 			`{"n":"4"},"state":"final","exit":0,"ended":"done","values":{"y":4.50}}`, `"state":"done","tasks":4,"waiting":0}`+"\nexit 0")
+	})
+}
+
+// A volunteer slips a few wrong results past the checks, and is found out after their release.
+func TestTablesHaveErrataApplied(t *testing.T) {
+	needsLong(t)
+	tellSweep(t, 1, func(t *testing.T, c *sweepStory) {
+		spec := c.spec("sweep", "")
+		spec.Args, spec.Check = []string{"{from}"}, task.Check{Replicate: 1, MaxAttempts: 20, Bound: task.MaxBound}
+		spec.Split = task.Split{Kind: task.SplitRange, Range: task.Range{To: 20_000, Step: 1}}
+		id := c.publisher.Submit(spec)
+		var hosts []*coordinatortest.Host
+		for n := range 6 {
+			hosts = append(hosts, c.NewHost(2+n, func(k *task.Task) (task.Exit, map[string]string) {
+				if n == 0 && k.Job == id && (k.Index > 1000 && k.Index < 12_000 && k.Index%1013 == 0 || k.Index > 16_384) {
+					return 0, map[string]string{task.OutputStdout: "lie"}
+				}
+				return 0, map[string]string{task.OutputStdout: "truth"}
+			}))
+		}
+		followed := make(chan string)
+		go func() { followed <- c.table(c.publisher.Key, id, tableFlags{Follow: true}) }()
+		for range 150 {
+			for _, n := range []int{0, 1, 2, 3, 4, 5, 0, 0, 0, 0} {
+				hosts[n].Contact(64)
+			}
+			time.Sleep(100 * time.Millisecond)
+		}
+		if text := <-followed; !strings.HasSuffix(text, `"waiting":0}`+"\nexit 0: <nil>") {
+			t.Errorf("following ended with %s", text[max(0, len(text)-300):])
+		}
+		if c.Job(id).Errata == 0 {
+			t.Fatal("no wrong result was released: the test shows nothing")
+		}
+		for from, csv := range map[string]string{"command": c.table(nil, id, tableFlags{CSV: "-"}), "site": string(c.Get(protocol.JobPath(id) + "/table.csv"))} {
+			if n := strings.Count(csv, ",truth\n"); n != 20_000 {
+				t.Errorf("the %s has %d right results of 20,000", from, n)
+			}
+		}
 	})
 }
 

@@ -80,6 +80,9 @@ func (r Reader) parse(row *Row, text string) {
 	}
 	var found collection
 	for rec := range all {
+		if r.Columns == nil {
+			rec = rec.given(row.Parameters)
+		}
 		if rec.rank > found.rank {
 			found = collection{rank: rec.rank}
 		}

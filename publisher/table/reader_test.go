@@ -28,7 +28,11 @@ var printed = []struct {
 	{"123456789012345678901234567890", `{"value":123456789012345678901234567890}`, 0},
 	{"+1 .5 2. 007 -nan inf 1E-3", `{"value1":1,"value2":0.5,"value3":2.0,"value4":"007","value5":"-nan","value6":"inf","value7":1E-3}`, 0},
 	{"no solution\n", `{"value":"no solution"}`, 0},
-	{"pi is about 3.14\nbye\n", `{"value":"pi is about 3.14"}`, 1},
+	{"pi is about 3.14\nbye\n", `{"value":3.14,"text":"pi is about 3.14"}`, 1},
+	{"Estimated pi after 1000 samples: 3.14", `{"value":3.14}`, 0},
+	{"pi = 3.14 +/- 0.01\nhit: 78.5%\nv: 1 2", `{"pi":3.14,"pi_note":"+/- 0.01","hit":78.5,"hit_note":"%","v":"1 2"}`, 0},
+	{"3: 7 -> 0.3\n|", `{"value1":3,"value2":7,"value3":0.3}`, 1},
+	{"3 converged early", `{"value1":3,"value2":"converged","value3":"early"}`, 0},
 	{"Starting up\nstep 1 of 2\n0.25\ndone in 3 s\n[done]\n", `{"value":0.25}`, 4},
 	{"10%\r100%\r\x1b[32m7\x1b[0m\n", `{"value":7}`, 2},
 	{"1,,\"a, \"\"b\"\"\"\n", `{"value1":1,"value2":"","value3":"a, \"b\""}`, 0},
@@ -61,6 +65,18 @@ func TestReadsWhatScriptsPrint(t *testing.T) {
 	for _, c := range printed {
 		if row := read(t, Reader{}, c.stdout); row.Values.encode(true) != c.values || row.Skipped != c.skipped {
 			t.Errorf("%q: %s and %d lines skipped, want %s and %d", c.stdout, row.Values.encode(true), row.Skipped, c.values, c.skipped)
+		}
+	}
+}
+
+func TestParametersTellNamesFromValues(t *testing.T) {
+	for stdout, want := range map[string]string{
+		"method=euler\nmean 0.5 sd 0.1\nn 3\n": `{"method":"euler","mean":0.5,"sd":0.1,"n":3}`,
+		"euler 0.5\n":                          `{"value1":"euler","value2":0.5}`,
+	} {
+		row := Row{Parameters: Named([]string{"method"}, []string{"euler"})}
+		if err := (Reader{}).Read(&row, Result{Stdout: strings.NewReader(stdout)}); err != nil || row.Values.encode(true) != want {
+			t.Errorf("%q: %s, %v; want %s", stdout, row.Values.encode(true), err, want)
 		}
 	}
 }

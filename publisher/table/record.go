@@ -141,12 +141,17 @@ func lineRecord(line string) record {
 		}
 	}
 	switch {
+	case len(fields) == 0:
 	case 2*numbers > len(fields), numbers > 0 && separator != ' ':
 		r.fields, r.rank = fields, data
-	case 2*numbers == len(fields):
+	case 2*numbers == len(fields), fields[0].isData():
 		r.fields, r.rank = fields, mixed
 	case separator != ' ' && !strings.Contains(line, ", "):
 		r.fields = fields
+	case numbers == 1: // pi is about 3.14
+		number := fields[slices.IndexFunc(fields, Field.isData)]
+		number.Name = "value"
+		r.fields, r.rank = Fields{number, {Name: "text", Text: r.fields[0].Text}}, mixed
 	case numbers > 0:
 		r.rank = mixed
 	}
@@ -176,8 +181,10 @@ func columns(line string) (fields Fields, separator byte) {
 		switch p = strings.TrimSpace(p); {
 		case len(p) > 2 && p[0] == '"' && p[len(p)-1] == '"': // as CSV quotes
 			fields = append(fields, word(strings.ReplaceAll(p[1:len(p)-1], `""`, `"`)))
-		case p != "" || separator != ' ':
+		case separator != ' ':
 			fields = append(fields, cell(p))
+		case p != "" && p != "|" && p != "->":
+			fields = append(fields, cell(strings.TrimSuffix(p, ":")))
 		}
 	}
 	return fields, separator
@@ -218,6 +225,9 @@ func pairs(line string) (fields Fields, r rank) {
 		if before, name = cutName(name); !strings.HasSuffix(before, ":") { // "Result: a=1" is no sentence
 			r = mixed
 		}
+		if spaced && r == mixed && !strings.ContainsAny(parts[0], ",;|\t") && isName(name) { // "pi after 1000 samples: 3.14"
+			name = "value"
+		}
 	}
 	for i, value := range parts[1:] {
 		next := ""
@@ -227,11 +237,48 @@ func pairs(line string) (fields Fields, r rank) {
 		if !isName(name) {
 			return nil, prose
 		}
-		f := cell(strings.TrimRight(value, " \t,;|"))
-		f.Name, name = name, next
-		fields = append(fields, f)
+		fields, name = append(fields, pair(name, strings.Trim(value, " \t,;|"))...), next
 	}
 	return fields, r
+}
+
+// pair keeps a number apart from a unit or a remark behind it, so that it can be plotted.
+func pair(name, value string) Fields {
+	fields := Fields{cell(value)}
+	if end := strings.IndexAny(value, " %"); end > 0 && isNumber(value[:end]) {
+		note := strings.TrimSpace(value[end:])
+		if next, _, _ := strings.Cut(note, " "); !isNumber(next) {
+			fields = Fields{word(value[:end]), {Name: name + "_note", Text: note}}
+		}
+	}
+	fields[0].Name = name
+	return fields
+}
+
+// given reads a record again, knowing its task's parameters. One that only repeats them is no result. In "mean 0.5 sd
+// 0.1" the words are names, unless they are a parameter's value, or may come from the lines of an input.
+func (r record) given(parameters Fields) record {
+	isNew := func(f Field) bool {
+		text, ok := parameters.find(f.Name, 0)
+		return !ok || canonical(text) != canonical(f.Text)
+	}
+	if r.pairs && !slices.ContainsFunc(r.fields, isNew) {
+		r.rank = min(r.rank, mixed)
+	}
+	if r.pairs || r.rank != mixed || len(r.fields)%2 == 1 || len(parameters) == 0 {
+		return r
+	}
+	var named Fields
+	for two := range slices.Chunk(r.fields, 2) {
+		name, value := two[0], two[1]
+		if name.isData() || !isName(name.Text) || !value.isData() || slices.ContainsFunc(parameters, func(p Field) bool { return p.Text == name.Text }) {
+			return r
+		}
+		value.Name = name.Text
+		named = append(named, value)
+	}
+	r.fields, r.pairs = named, true
+	return r
 }
 
 // cutAtColons leaves those of times and addresses alone, and one that ends a heading.
