@@ -276,6 +276,12 @@ func (m *Members) raiseVersion(ctx context.Context) error {
 
 // RaiseVersion raises the cluster to the next version, if the programs of all its members know it.
 func (m *Members) RaiseVersion(ctx context.Context) error {
+	select {
+	case <-m.admitted: // only then does the state say what this node knows
+	case <-time.After(raiseEvery):
+	case <-ctx.Done():
+		return nil
+	}
 	next, due, err := m.nextVersion()
 	if err != nil || !due {
 		return nil
