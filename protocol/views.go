@@ -135,6 +135,7 @@ type Progress struct {
 	Wrong    uint64 `json:"wrong"`              // that brought a wrong one, all levels
 	Credit   int64  `json:"credit"`             // granted, all levels
 	Disputed uint64 `json:"disputed,omitempty"` // tasks of the current level that wait for a referee of the project's
+	Readable bool   `json:"readable,omitempty"` // the publisher can read accepted results that are not final
 	// Of a level with a bound: so many of 10⁹ results that there are may be wrong at most, at 95 % confidence. They are
 	// final once that is within the job's bound.
 	WrongAtMost uint32 `json:"wrong_at_most_per_billion,omitempty"`

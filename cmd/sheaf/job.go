@@ -120,6 +120,9 @@ func showJob(a *app, j protocol.JobView, spec *task.JobSpec) {
 		}
 		a.Say("  %-12s %s", name, text)
 	}
+	if j.Reused > 0 {
+		a.Say("  reused       %s taken over from earlier jobs, and not computed again", terminal.Plural(j.Reused, "result"))
+	}
 	showDecided(a, j)
 	if p := j.Progress; p != nil {
 		a.Say("  attempts     %d handed out, %d returned, %d of them wrong%s", p.Attempts, p.Returned, p.Wrong, perResultText(j))
@@ -160,7 +163,7 @@ func showJob(a *app, j protocol.JobView, spec *task.JobSpec) {
 		if j.Bound > 0 {
 			accepted, when = "a result came back, and whoever checked it agrees, until its machine is found to have returned a wrong one", ", once no more of them can be wrong than the bound allows"
 		}
-		a.Say("Begun: handed out at least once. Accepted: %s; only the publisher sees it. Final: released for all to fetch, in groups of up to 4,096 tasks%s.", accepted, when)
+		a.Say("Begun: handed out at least once. Accepted: %s; only the publisher can fetch it. Final: released for all to fetch, in groups of up to 4,096 tasks%s.", accepted, when)
 	}
 }
 
@@ -185,10 +188,10 @@ func wrongText(j protocol.JobView) string {
 // perResultText says of a job with a bound how many results were returned for each that counts: that is what its checks
 // cost.
 func perResultText(j protocol.JobView) string {
-	if j.Bound == 0 || len(j.Levels) != 1 || j.Progress.Accepted == 0 {
+	if j.Bound == 0 || len(j.Levels) != 1 || j.Progress.Accepted <= j.Reused {
 		return ""
 	}
-	return fmt.Sprintf("; %.2f returned for each accepted one", float64(j.Progress.Returned)/float64(j.Progress.Accepted))
+	return fmt.Sprintf("; %.2f returned for each accepted one", float64(j.Progress.Returned)/float64(j.Progress.Accepted-j.Reused))
 }
 
 // showDecided says what is known of tasks that are not final yet, or never will be.
@@ -205,6 +208,8 @@ func showDecided(a *app, j protocol.JobView) {
 			text += fmt.Sprintf("; %d of them not final yet", decided)
 		}
 		a.Say("  accepted     %s (only the publisher sees this, while the job runs)", text)
+	case j.State == "cancelled" && decided > 0 && fetchable(p):
+		a.Say("  not final    %d of %d were decided; only the publisher can fetch them", decided, tasks)
 	case j.State == "cancelled" && decided > 0:
 		a.Say("  lost         %d of %d were decided and not final, so they cannot be fetched", decided, tasks)
 	}

@@ -29,14 +29,14 @@ func (c *jobCancelCommand) Run(a *app) error {
 	if err != nil {
 		return ifNotFound(err, s.seeJobs())
 	}
-	decided, lost := uint64(0), ""
+	decided, left := uint64(0), ""
 	if !done.Existed {
 		after, err := s.job(a.Context, id)
 		if err != nil || after.Progress == nil {
 			after = before // a little early, and better than nothing
 		}
 		decided, _ = unreleased(after)
-		lost = lostText(after)
+		left = leftText(after, s.servers)
 	}
 	a.Print(map[string]any{"job": id, "had_ended": done.Existed, "not_released": decided})
 	if done.Existed {
@@ -44,8 +44,8 @@ func (c *jobCancelCommand) Run(a *app) error {
 		return nil
 	}
 	a.Say("Cancelled job %s.", id)
-	if lost != "" {
-		a.Say("%s", lost)
+	if left != "" {
+		a.Say("%s", left)
 	}
 	return nil
 }
@@ -60,14 +60,19 @@ func unreleased(j protocol.JobView) (decided, tasks uint64) {
 	return all - min(all, l.Released), l.Tasks
 }
 
-// lostText says how many tasks of a cancelled job were decided for nothing; "" where there is none.
-func lostText(j protocol.JobView) string {
+// fetchable reports whether its publisher can fetch what is decided of a job and not final. That is not so of a
+// reduction, nor of a job from before the cluster could keep it.
+func fetchable(p *protocol.Progress) bool { return p.Readable && p.Level == 0 }
+
+// leftText says what becomes of a cancelled job's tasks that were decided and not final; "" where there is none.
+func leftText(j protocol.JobView, servers string) string {
 	decided, tasks := unreleased(j)
+	text := fmt.Sprintf("%d of %s had a result that was not final", decided, terminal.Plural(tasks, "task"))
 	switch {
 	case decided == 0:
 		return ""
-	case j.Progress.Failed == 0:
-		return fmt.Sprintf("%d of %s had an accepted result that was not final, so you cannot fetch it.", decided, terminal.Plural(tasks, "task"))
+	case !fetchable(j.Progress):
+		return text + ", so you cannot fetch it."
 	}
-	return fmt.Sprintf("%d of %s were decided but not final, so you cannot fetch them.", decided, terminal.Plural(tasks, "task"))
+	return fmt.Sprintf("%s. You can still fetch it: sheaf job fetch %s --out DIR --server %s", text, j.Job, servers)
 }

@@ -16,6 +16,7 @@ import (
 	"github.com/sheafgrid/sheaf/internal/terminal"
 	"github.com/sheafgrid/sheaf/protocol"
 	"github.com/sheafgrid/sheaf/publisher"
+	"github.com/sheafgrid/sheaf/publisher/table"
 	"github.com/sheafgrid/sheaf/task"
 )
 
@@ -32,6 +33,10 @@ func (c *jobFetchCommand) Run(a *app) error {
 	if err != nil {
 		return err
 	}
+	from, err := s.sourceOf(a.Context, id)
+	if err != nil {
+		return err
+	}
 	width, people := a.Width()
 	last := time.Now()
 	progress := func(p publisher.Progress) {
@@ -41,7 +46,7 @@ func (c *jobFetchCommand) Run(a *app) error {
 			fmt.Fprintf(a.Stdout, "\r\x1b[K%s", terminal.ClipLine(line, width))
 		}
 	}
-	f, err := publisher.Fetch(a.Context, source{s}, id, c.Out, publisher.FetchOptions{OnlyReduced: c.OnlyReduced, Progress: progress})
+	f, err := publisher.Fetch(a.Context, from, id, c.Out, publisher.FetchOptions{OnlyReduced: c.OnlyReduced, Progress: progress})
 	if people {
 		fmt.Fprint(a.Stdout, "\r\x1b[K")
 	}
@@ -65,6 +70,12 @@ func (c *jobFetchCommand) Run(a *app) error {
 		if m.Errata != nil {
 			v["errata"] = m.Errata.Count
 		}
+		if m.Provisional != nil {
+			v["provisional"] = m.Provisional.Count
+		}
+		if m.HasTable() {
+			v["table"] = filepath.Join(c.Out, publisher.TableName)
+		}
 		a.Print(v)
 		return nil
 	}
@@ -76,6 +87,17 @@ func (c *jobFetchCommand) Run(a *app) error {
 		a.Say("The job was cancelled when %d of %s were final. There will be no more.", l.Released, terminal.Plural(l.Tasks, "task"))
 	default:
 		a.Say("The job is %s; %d of %s are final so far.", m.State, l.Released, terminal.Plural(l.Tasks, "task"))
+	}
+	if p := m.Provisional; p != nil {
+		a.Say("Not final:    %s, in %s; provisional.ndjson lists them.", terminal.Plural(p.Count, "result"), filepath.Join(c.Out, "provisional"))
+		if m.State == "running" {
+			a.Say("Fetch into the same folder again later: final results then take their place.")
+		}
+	}
+	if m.HasTable() {
+		a.Say("Table:        %s", filepath.Join(c.Out, publisher.TableName))
+	} else if m.Spec.Collect == task.CollectTable && !c.OnlyReduced {
+		a.Say("There is no %s: a table holds at most %s tasks.", publisher.TableName, quantity.Grouped(table.MaxRows))
 	}
 	if e := m.Errata; e != nil {
 		a.Say("%s turned out to be wrong after they became final. The files stay as they were, because the result root covers them. The right ones are in %s; errata.ndjson lists them.",
@@ -203,6 +225,26 @@ func (s source) Keys(ctx context.Context, epochs []uint32) (keys publisher.Prove
 
 func (s source) Output(ctx context.Context, id task.JobID, level uint8, index uint64, file int) (io.ReadCloser, error) {
 	b := s.blob(ctx, protocol.OutputPath(id, level, index, file), nil)
+	return b, b.open()
+}
+
+// ownSource is that of the job's publisher (publisher.ProvisionalSource).
+type ownSource struct{ source }
+
+func (s *session) sourceOf(ctx context.Context, id task.JobID) (publisher.Source, error) {
+	j, err := s.job(ctx, id)
+	if s.Key != nil && j.Publisher == protocol.PublicKey(s.Key) {
+		return ownSource{source{s}}, err
+	}
+	return source{s}, err
+}
+
+func (s ownSource) AcceptedResults(ctx context.Context, id task.JobID, from uint64, limit int) (protocol.ResultPage, error) {
+	return get[protocol.ResultPage](ctx, s.session, protocol.ResultsQuery{From: from, Limit: limit, Accepted: true}.Path(id, 0))
+}
+
+func (s ownSource) AcceptedOutput(ctx context.Context, id task.JobID, index uint64, file int) (io.ReadCloser, error) {
+	b := s.blob(ctx, protocol.AcceptedOutputPath(id, 0, index, file), s.Key)
 	return b, b.open()
 }
 

@@ -21,23 +21,25 @@ type verifyCommand struct {
 
 // verifyResult is what --json prints.
 type verifyResult struct {
-	OK         bool                `json:"ok"`
-	Job        task.JobID          `json:"job"`
-	Released   uint64              `json:"results"`
-	Failed     uint64              `json:"failed"`
-	Errors     uint64              `json:"errors"`
-	Empty      uint64              `json:"without_output"`
-	Files      uint64              `json:"files"`
-	Reduced    uint64              `json:"reduced"`
-	Unreduced  uint64              `json:"reduction_errors"`
-	Bytes      int64               `json:"bytes"`
-	ResultRoot task.Digest         `json:"result_root,omitzero"`
-	ReduceRoot task.Digest         `json:"reduce_root,omitzero"`
-	Checked    uint64              `json:"checked,omitempty"`      // results of a job with a bound that others confirmed
-	Lots       uint64              `json:"lots_drawn,omitempty"`   // again
-	Waiting    uint64              `json:"lots_waiting,omitempty"` // for their key, or for the evidence
-	Problems   []publisher.Problem `json:"problems,omitempty"`
-	More       int                 `json:"more_problems,omitempty"`
+	OK          bool                `json:"ok"`
+	Job         task.JobID          `json:"job"`
+	Released    uint64              `json:"results"`
+	Failed      uint64              `json:"failed"`
+	Errors      uint64              `json:"errors"`
+	Empty       uint64              `json:"without_output"`
+	Files       uint64              `json:"files"`
+	Reduced     uint64              `json:"reduced"`
+	Unreduced   uint64              `json:"reduction_errors"`
+	Bytes       int64               `json:"bytes"`
+	ResultRoot  task.Digest         `json:"result_root,omitzero"`
+	ReduceRoot  task.Digest         `json:"reduce_root,omitzero"`
+	Checked     uint64              `json:"checked,omitempty"`      // results of a job with a bound that others confirmed
+	Lots        uint64              `json:"lots_drawn,omitempty"`   // again
+	Waiting     uint64              `json:"lots_waiting,omitempty"` // for their key, or for the evidence
+	Provisional uint64              `json:"provisional,omitempty"`  // results beside the others, that were not final
+	TakenOver   uint64              `json:"taken_over,omitempty"`   // results from earlier jobs
+	Problems    []publisher.Problem `json:"problems,omitempty"`
+	More        int                 `json:"more_problems,omitempty"`
 }
 
 func (c *verifyCommand) Run(a *app) error {
@@ -52,6 +54,7 @@ func (c *verifyCommand) Run(a *app) error {
 		OK: err == nil, Released: report.Released, Failed: report.Failed, Errors: report.Errors,
 		Empty: report.Empty, Files: report.Files, Reduced: report.Reduced, Unreduced: report.Unreduced, Bytes: report.Bytes,
 		Checked: report.Checked, Lots: report.Lots, Waiting: report.Waiting, Problems: report.Problems, More: report.More,
+		Provisional: report.Provisional, TakenOver: report.TakenOver,
 	}
 	if m := report.Manifest; m != nil {
 		r.Job, r.ResultRoot, r.ReduceRoot = m.Job, m.ResultRoot, m.ReduceRoot
@@ -85,6 +88,8 @@ func (c *verifyCommand) show(a *app, r verifyResult) {
 		return
 	}
 	switch {
+	case r.Released == 0 && r.Provisional > 0:
+		a.Say("No task of job %s was final when you fetched it.", r.Job)
 	case r.Released == 0:
 		a.Say("There are no results here: no task of job %s was final when you fetched it.", r.Job)
 	case r.Files == 0:
@@ -93,9 +98,15 @@ func (c *verifyCommand) show(a *app, r verifyResult) {
 		a.Say("Verified: all %s of job %s belong to it, and so do %s (%s).", terminal.Plural(r.Released, "result"), r.Job, outputsText(r.Files, r.Reduced), quantity.BytesText(r.Bytes))
 	}
 	shortfall{Tasks: r.Released, Errors: r.Errors, Failed: r.Failed, Empty: r.Empty, Unreduced: r.Unreduced}.tell(a, r.Job, "URL")
+	if r.Provisional > 0 {
+		a.Say("Not final: %s in provisional.ndjson. The files are as they were fetched, but no root covers them.", terminal.Plural(r.Provisional, "result"))
+	}
+	if r.TakenOver > 0 {
+		a.Say("Reused: %s, computed and checked in the earlier jobs that results-0.ndjson names.", terminal.Plural(r.TakenOver, "result"))
+	}
 	if r.Lots > 0 {
 		a.Say("A lottery chose results that others had to confirm. Repeated it for %s: all chosen results were confirmed. (%d were confirmed.)", terminal.Plural(r.Lots, "result"), r.Checked)
-		if settled := r.Released - min(r.Released, r.Failed+r.Lots+r.Waiting); settled > 0 {
+		if settled := r.Released - min(r.Released, r.Failed+r.Lots+r.Waiting+r.TakenOver); settled > 0 {
 			a.Say("For about %s, others had returned something else. A referee or more volunteers decided.", terminal.Plural(settled, "result"))
 		}
 	}

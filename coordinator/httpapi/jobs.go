@@ -153,7 +153,7 @@ func (v view) row(n task.JobNumber, reader task.Key) protocol.JobView {
 		st := v.Stage(id)
 		out.Progress = &protocol.Progress{
 			Level: st.Level, Accepted: st.Accepted, Failed: st.Failed, Attempts: j.Attempts, Returned: j.Returned, Wrong: j.Wrong, Credit: j.Credit,
-			Disputed: v.Trust.Disputes(id), Energy: v.Shares.Electricity(n).Energy(),
+			Disputed: v.Trust.Disputes(id), Readable: j.ShowsProvisional(), Energy: v.Shares.Electricity(n).Energy(),
 		}
 		if j.State != state.JobCancelled && v.Trust.HasBound(id) {
 			out.Progress.WrongAtMost = v.Trust.Outlook(id).Share()
