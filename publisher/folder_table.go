@@ -53,14 +53,14 @@ type tableReader struct {
 }
 
 func tableOf(ctx context.Context, root *os.Root, m *Manifest, spec *task.JobSpec, reader table.Reader) (table.Table, error) {
-	r := tableReader{root: root, reader: reader}
+	rows, err := table.Rows(m.Job, spec, func(d task.Digest) ([]byte, error) { return readIndex(root, d) })
+	r := tableReader{root: root, reader: reader, rows: rows}
 	results := func(name string, o outputs) error {
 		return readResults(root, name, spec.Count(0), func(l *ResultLine) error {
 			result := table.Result{Exit: l.Exit, Why: l.Why, Provisional: name == provisionalLinesName}
 			return cmp.Or(ctx.Err(), r.fill(l.Index, result, l.Files, o))
 		})
 	}
-	err := r.parameters(m.Job, spec)
 	if err == nil && m.Provisional != nil {
 		err = results(provisionalLinesName, outputs{folder: provisionalFolder})
 	}
@@ -71,24 +71,6 @@ func tableOf(ctx context.Context, root *os.Root, m *Manifest, spec *task.JobSpec
 		err = r.correct(spec)
 	}
 	return table.Table{Rows: r.rows}, err
-}
-
-// parameters makes the rows, all waiting.
-func (r *tableReader) parameters(job task.JobID, spec *task.JobSpec) error {
-	pages, err := parameterPages(spec, func(d task.Digest) ([]byte, error) { return readIndex(r.root, d) })
-	if err != nil {
-		return err
-	}
-	names := spec.Parameters()
-	r.rows = make([]table.Row, spec.Count(0))
-	for i := range spec.Count(0) {
-		values, err := spec.Values(i, pages[spec.PageOf(0, i)])
-		if err != nil {
-			return fmt.Errorf("parameters of task %d: %w", i, err)
-		}
-		r.rows[i] = table.Row{Index: i, Task: i, Job: job, Parameters: table.Named(names, values)}
-	}
-	return nil
 }
 
 // fill reads what a task printed into its row.
@@ -145,23 +127,14 @@ func readIndex(root *os.Root, d task.Digest) ([]byte, error) {
 	return b, err
 }
 
-// parameterPages reads the pages that have the parameters of a job's tasks, by their numbers. Only a job that is split
-// by a table has any.
-func parameterPages(spec *task.JobSpec, read func(task.Digest) ([]byte, error)) (map[uint64][]byte, error) {
-	if spec.Split.Kind != task.SplitTable {
-		return nil, nil
-	}
-	list, err := read(spec.Split.Index())
-	pages := map[uint64][]byte{}
-	for i := uint64(0); err == nil && i < spec.Count(0); i++ {
-		if k := spec.PageOf(0, i); pages[k] == nil {
-			var digest task.Digest
-			if digest, err = task.PageDigest(list, k); err == nil {
-				pages[k], err = read(digest)
-			}
+// readParameters reads all blobs that have parameters of a job's tasks. Only a job that is split by a table has any.
+func readParameters(spec *task.JobSpec, read table.Blobs) (err error) {
+	for i := uint64(0); spec.Split.Kind == task.SplitTable && err == nil && i < spec.Count(0); i++ {
+		if i == 0 || spec.PageOf(0, i) != spec.PageOf(0, i-1) {
+			_, err = read.Page(spec, i)
 		}
 	}
-	return pages, err
+	return err
 }
 
 // HasTable reports whether the folder has table.csv.
@@ -179,7 +152,7 @@ func writeTable(ctx context.Context, w io.Writer, root *os.Root, m *Manifest, sp
 
 // table brings the parameters, and writes table.csv if the job asks for it.
 func (f *fetcher) table(ctx context.Context, m *Manifest) error {
-	_, err := parameterPages(f.spec, func(d task.Digest) ([]byte, error) {
+	err := readParameters(f.spec, func(d task.Digest) ([]byte, error) {
 		if b, err := readIndex(f.dir.root, d); err == nil {
 			return b, nil
 		}
@@ -220,7 +193,7 @@ func (v *verifier) table(ctx context.Context, m *Manifest, spec *task.JobSpec, e
 
 func (v *verifier) index(spec *task.JobSpec) {
 	named := map[string]bool{}
-	_, err := parameterPages(spec, func(d task.Digest) ([]byte, error) {
+	err := readParameters(spec, func(d task.Digest) ([]byte, error) {
 		named[d.String()] = true
 		return readIndex(v.root, d)
 	})
