@@ -71,7 +71,7 @@ class Cluster(Executor):
 
         They are the keys of a job file, such as `project`, `name`, `packages`, `inputs`, `limits`, `check`, `seed`,
         `reuse` and `args`. `progress=False` hides the bar. `out` is a folder that keeps the results of a local job,
-        from which it goes on after an interruption.
+        with the files that its tasks wrote.
         """
         return Cluster(self._server, self._cores, {**self._options, **options})
 

@@ -185,4 +185,4 @@ def _input(item: Any) -> dict[str, str]:
 def reworded(error: str) -> str:
     """An error about the job file, for somebody who never saw that file."""
     error = re.sub(r"(?m)^.*sheaf-\w+[/\\]job\.yaml(:\d+)?: ", "", error)
-    return error.replace("`packages:` in the job file", "cluster.options(packages=[...])")
+    return re.sub("`packages:` in the job file.*", "cluster.options(packages=[...]).", error)

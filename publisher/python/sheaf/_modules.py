@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import ast
 import contextlib
+import functools
 import sys
 import sysconfig
 from enum import Enum, auto
@@ -48,16 +49,17 @@ class Modules:
     def __init__(self) -> None:
         self.installed: set[str] = set()
         self.own: dict[str, Path] = {}
+        self._locate = functools.cache(locate)
 
     def importable(self, module: str) -> bool:
         """Whether tasks take a module's functions and classes from it. If not, each travels by itself."""
-        return module.partition(".")[0] in self.own or locate(module)[0] in (Home.SANDBOX, Home.INSTALLED)
+        return module.partition(".")[0] in self.own or self._locate(module)[0] in (Home.SANDBOX, Home.INSTALLED)
 
     def need(self, module: str) -> None:
         top = module.partition(".")[0]
         if top in self.installed or top in self.own:
             return
-        home, place = locate(top)
+        home, place = self._locate(top)
         if home is Home.NOWHERE:
             raise CannotTravel(f"tasks cannot import the module {top}")
         if home is Home.SANDBOX:

@@ -8,6 +8,7 @@ from typing import Any
 
 from . import _values
 from ._errors import TaskError, task_error
+from ._travel import name_of
 
 ADVICE = {
     135: 'Allow more with cluster.options(limits={"work": "100T"}), or make tasks smaller.',
@@ -82,7 +83,7 @@ class Row(Mapping[str, Any]):
         """The task's error with its traceback, or None."""
         if self.ok:
             return None
-        given = ", ".join(f"{name}={value!r:.60}" for name, value in self.parameters.items())
+        given = ", ".join(f"{k}={name_of(v) if callable(v) else repr(v):.60}" for k, v in self.parameters.items())
         advice = MORE_MEMORY if "MemoryError" in str(self.error) else ADVICE.get(self.exit or 0, "")
         what = f"task {self.index} ({given}) failed: {self._ended}. {advice}".rstrip()
         return task_error(what, self.parameters, self.exit, self._stderr)

@@ -36,6 +36,8 @@ def run() -> Iterator[Any]:
         result = function(**{name: load(text) for name, _, text in (arg.partition("=") for arg in sys.argv[2:])})
         if isinstance(result, GeneratorType):
             result = yield from result
+            if result is None:
+                sys.exit("the function returned no result: what it yields is only its progress, so end it with return")
         stdout.write(_values.dumps(result))
         stdout.flush()
     except SystemExit as error:
@@ -55,5 +57,5 @@ def report(error: Exception) -> None:
         lines[source.line - 1 : source.line - 1 + len(own)] = own
     told = import_module("traceback").TracebackException.from_exception(error)
     here = os.path.dirname(__file__)
-    told.stack[:] = [frame for frame in told.stack if os.path.dirname(frame.filename) != here]
+    told.stack[:] = [frame for frame in told.stack if os.path.dirname(frame.filename) != here] or told.stack[-1:]
     sys.stderr.writelines(told.format())

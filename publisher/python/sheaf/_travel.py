@@ -11,6 +11,7 @@ import functools
 import io
 import marshal
 import operator
+import os
 import pickle
 import re
 import sys
@@ -267,6 +268,8 @@ def _of_library(obj: Any) -> tuple[Any, ...] | None:
         return _exported("pathlib", "Path")
     if isinstance(obj, PurePath):
         return Path, (obj.as_posix(),)
+    if obj is os.environ:  # a copy would publish the user's secrets
+        return _exported("os", "environ")
     if obj is sys.stdout or obj is sys.stderr:
         return _exported("sys", "stderr")
     # `from random import gauss` is a method of a hidden generator. A copy would give all tasks the same numbers.

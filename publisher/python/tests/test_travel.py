@@ -12,6 +12,7 @@ import threading
 import xml.sax.saxutils
 from decimal import Decimal
 from fractions import Fraction
+from os import environ
 from pathlib import Path
 from random import gauss, seed
 from typing import ClassVar, Generic, NamedTuple, TypeVar
@@ -181,6 +182,11 @@ def test_function(rows, name):
 def test_values_keep_their_types():
     assert repr(sheaf.local().map(same, x=VALUES).results()) == repr(VALUES)
     assert repr(sheaf.local().map_rows(same, [{"x": x} for x in VALUES]).results()) == repr(VALUES)
+
+
+def test_the_environment_stays_at_home(monkeypatch):
+    monkeypatch.setenv("TOKEN", "secret")
+    assert sheaf.local().submit(lambda: environ.get("TOKEN")).result() is None
 
 
 def locked():
