@@ -39,7 +39,7 @@ def _stop(process: subprocess.Popen[str]) -> None:
 
 
 class Command:
-    """A running command. Iterating gives the objects that it prints, and raises what it refuses."""
+    """A running command. Iterating gives the JSON that it prints, and raises what it refuses."""
 
     def __init__(self, *args: str) -> None:
         program = os.environ.get("SHEAF_PROGRAM") or _installed() or shutil.which("sheaf") or "sheaf"
@@ -71,12 +71,12 @@ class Command:
                 with contextlib.suppress(OSError, ValueError):  # closed
                     sys.stderr.write(line)
 
-    def __iter__(self) -> Iterator[dict[str, Any]]:
+    def __iter__(self) -> Iterator[Any]:
         with self._process as process:
             try:
                 for line in process.stdout or ():
                     answer = json.loads(line)
-                    if answer.get("ok") is False and "error" in answer:
+                    if isinstance(answer, dict) and answer.get("ok") is False and "error" in answer:
                         raise Error(answer["error"])
                     yield answer
                 process.wait()
@@ -87,6 +87,6 @@ class Command:
             raise Error(f"the program sheaf ended with exit {process.returncode}\n{''.join(self._said)}".rstrip())
 
 
-def call(*args: str) -> dict[str, Any]:
-    """Runs a command to its end, and returns the last object that it printed."""
+def call(*args: str) -> Any:
+    """Runs a command to its end, and returns the last value that it printed."""
     return [{}, *Command(*args)][-1]
