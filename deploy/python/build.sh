@@ -1,0 +1,93 @@
+#!/bin/sh
+# Builds python.wasm, CPython with numpy for Sheaf's sandbox, and prints its path: see docs/build/python.md.
+#
+#   deploy/python/build.sh [OUT]      OUT: a folder, or a name that ends with .wasm; without it the result stays in the cache
+#   deploy/python/build.sh --packages prints the packages of Debian 12 that it needs
+#
+# python-licenses.txt is put beside it. Both are kept in ~/.cache/sheaf/python under the checksum of the recipe.
+set -eu
+
+packages="clang-19 lld-19 llvm-19 wasi-libc libclang-rt-19-dev-wasm32 libc++-19-dev-wasm32 libc++abi-19-dev-wasm32"
+packages="$packages python3.11-dev python3-pip gcc g++ make ninja-build patch bzip2"
+
+fail() {
+	echo "build.sh: $*" >&2
+	exit 1
+}
+
+case $#:${1-} in
+1:--packages) echo "$packages" && exit ;;
+0: | 1:[!-]*) out=${1-} ;;
+*) fail "call it as deploy/python/build.sh [OUT | --packages]" ;;
+esac
+
+RECIPE=$(cd "$(dirname "$0")" && pwd)
+cache=${XDG_CACHE_HOME:-$HOME/.cache}/sheaf/python
+export RECIPE LC_ALL=C.UTF-8
+
+# checksum PATTERNS: of this script and of those files of the recipe
+checksum() {
+	# shellcheck disable=SC2086 # patterns
+	(cd "$RECIPE" && sha256sum build.sh $1) | sha256sum | cut -c 1-16
+}
+
+# Each stage depends on its own files and on those of the stages before it.
+sources=sources.sh
+cpython="$sources cpython.sh patches/cpython-*"
+numpy="$cpython numpy.sh patches/numpy-*"
+link="$numpy link.sh freeze.py src/*.*"
+result=$cache/$(checksum "$link")
+
+# Neither the caller's environment nor the headers of this machine may reach the compilers.
+isolated() {
+	target="--target=wasm32-wasi -mcpu=mvp -msign-ext"
+	env -i RECIPE="$RECIPE" PATH=/usr/bin:/bin LC_ALL=C.UTF-8 TZ=UTC SOURCE_DATE_EPOCH=946684800 \
+		PYTHON="$PYTHON" PYTHONHASHSEED=0 PYTHONNOUSERSITE=1 AR=llvm-ar-19 \
+		CC="clang-19 $target --sysroot=/usr -nostdlibinc -idirafter/usr/include/wasm32-wasi -Qunused-arguments" "$@"
+}
+
+# stage NAME PATTERNS RUNNER WHAT: runs NAME.sh in an empty folder, unless that was done with the same files.
+stage() {
+	folder=$cache/work/$1
+	stamp=$folder/done-$(checksum "$2")
+	[ ! -e "$stamp" ] || return 0
+	echo "python.wasm: $4" >&2
+	rm -rf "$folder" && mkdir -p "$folder"
+	if ! (cd "$folder" && "$3" sh "$RECIPE/$1.sh") >"$folder.log" 2>&1; then
+		tail -n 30 "$folder.log" >&2
+		fail "$1.sh failed; all that it said is in $folder.log"
+	fi
+	touch "$stamp"
+}
+
+build() {
+	for package in $packages; do
+		[ "$(dpkg-query -W -f '${db:Status-Status}' "$package" 2>/dev/null)" = installed ] ||
+			fail "$package is missing. On Debian 12, run as root: apt-get install --no-install-recommends $packages"
+	done
+	mkdir -p "$cache"
+	exec 9>"$cache/lock"
+	flock -n 9 || { echo "python.wasm: waiting for another build" >&2 && flock 9; }
+	[ ! -d "$result" ] || return 0
+	export PYTHON=/usr/bin/python3.11
+	stage sources "$sources" env "fetching the sources (50 MiB)"
+	stage cpython "$cpython" isolated "compiling CPython (some minutes)"
+	stage numpy "$numpy" isolated "compiling numpy (some minutes)"
+	stage link "$link" isolated "linking"
+	mkdir -p "$result.new"
+	(cd "$cache/work/link" && cp python.wasm python-licenses.txt numpy-tests.tar.gz "$result.new")
+	chmod 644 "$result.new"/*
+	mv "$result.new" "$result"
+}
+
+[ -d "$result" ] || build
+
+case $out in
+"") echo "$result/python.wasm" && exit ;;
+*.wasm) ;;
+*) out=$out/python.wasm ;;
+esac
+mkdir -p "$(dirname "$out")"
+cp "$result/python-licenses.txt" "$(dirname "$out")"
+cp "$result/python.wasm" "$out"
+echo "$out"

@@ -1,0 +1,148 @@
+"""Makes a started interpreter what a script expects. main.c calls it.
+
+Every task runs this, so it imports only what is built in.
+"""
+
+import _frozen_importlib as bootstrap
+import _frozen_importlib_external as external
+import _sitebuiltins
+import builtins
+import gc
+import posix
+import sys
+import zipimport
+
+TYPE_CHECKING = False
+if TYPE_CHECKING:
+    from types import CodeType, ModuleType, TracebackType
+
+LEFT_OUT = {
+    "pandas polars pyarrow h5py xarray": "read and write data with csv or numpy, and analyse the results on your own machine",
+    "scipy sklearn statsmodels": "use numpy (linalg, fft, random, polynomial), math, statistics or the package mpmath",
+    "matplotlib pylab seaborn PIL": "print the numbers, and plot them with `sheaf job table --plot` or on your own machine",
+    "multiprocessing joblib mpi4py": "a task has one core, so use a plain loop and split the job into more tasks",
+    "ssl requests": "a task has no network, so give it the data as an input",
+    "ctypes cffi numba torch jax tensorflow": "a task cannot load machine code, so use numpy, or a program in C",
+    "tkinter turtle curses readline termios": "a task has no screen, so print or write files",
+    "sqlite3 dbm mmap": "use plain files, with csv, json, pickle or numpy",
+    "lzma": "use gzip, bz2 or zipfile",
+}
+
+
+class NotFound(str):
+    """The text of ModuleNotFoundError. A finder that raised it would break importlib.util.find_spec."""
+
+    def format(self, *args: object, **_: object) -> str:
+        name = str(args[0])
+        text = f"No module named {name!r}"
+        for names, advice in LEFT_OUT.items():
+            if name in names.split():
+                return f"{text}. Sheaf's Python does not have it: {advice}."
+        if name in sys.stdlib_module_names:
+            return f"{text}. Sheaf's Python does not have this part of the standard library."
+        if "." in name:
+            return text
+        return f"{text}. If it is pure Python, add it to `packages:` in the job file, or name it with --package."
+
+
+class SizeOfLong:
+    """Loads a ctypes for sympy alone, which asks it for sizeof(c_long) and nothing else."""
+
+    @staticmethod
+    def create_module(spec: bootstrap.ModuleSpec) -> None:
+        return None
+
+    @staticmethod
+    def exec_module(module: "ModuleType") -> None:
+        def sizeof(size: int) -> int:
+            sys.modules.pop("ctypes", None)
+            return size
+
+        vars(module).update(c_long=4, sizeof=sizeof)
+
+
+class Finder:
+    """Finds what CPython's own finders miss, or find in the wrong order."""
+
+    def __init__(self, folder: str) -> None:
+        self.folder = folder
+
+    def find_spec(self, name: str, path: object = None, target: object = None) -> bootstrap.ModuleSpec | None:
+        if name in sys.builtin_module_names:  # also inside of a package, as numpy's are
+            return bootstrap.BuiltinImporter.find_spec(name)
+        if name == "ctypes" and "sympy.external.gmpy" in sys.modules:
+            asked = hasattr(sys.modules["sympy.external.gmpy"], "sizeof")
+            return None if asked else bootstrap.ModuleSpec(name, SizeOfLong)  # type: ignore[arg-type]
+        # The script's own statistics.py comes before the standard library's.
+        if path is None and any(posix.access(f"{self.folder}/{name}{end}", 0) for end in (".py", "/__init__.py")):
+            return external.PathFinder.find_spec(name) if name in sys.stdlib_module_names else None
+        return None
+
+
+def print_exception(kind: type[BaseException], error: BaseException, trace: "TracebackType | None") -> None:
+    """Prints as CPython does, which suggests names, unless source lines must be read from packages.zip."""
+    at = trace
+    while at and not isinstance(at.tb_frame.f_globals.get("__loader__"), zipimport.zipimporter):
+        at = at.tb_next
+    if at is None or issubclass(kind, MemoryError):
+        sys.__excepthook__(kind, error, trace)
+        return
+    import traceback
+
+    traceback.print_exception(kind, error, trace)
+
+
+def read(script: str) -> bytes:
+    try:
+        with open(script, "rb") as file:
+            source = file.read()
+    except OSError as error:
+        print(f"The script {script} cannot be read: {error.strerror}.", file=sys.stderr)
+        sys.exit(2)
+    if b"\0" in source:
+        print(f"The script {script} is not plain text: save it as UTF-8.", file=sys.stderr)
+        sys.exit(2)
+    return source
+
+
+def prepare() -> bytes:
+    """Returns the source of the script that sys.argv names."""
+    posix.chdir("/out")
+    gc.set_threshold(10_000)  # at 700, scripts that make many objects spend a sixth of their time in the collector
+    script = sys.argv[0]
+    folder = script.rpartition("/")[0] or "/in"
+    sys.path[:] = dict.fromkeys([folder, "/in", "/in/packages.zip"])
+    sys.meta_path.insert(0, Finder(folder))
+    sys.excepthook = print_exception
+    vars(sys)["_stdlib_dir"] = "/lib"  # gives frozen modules a __file__
+    vars(bootstrap)["_ERR_MSG"] = NotFound("No module named {!r}")
+    vars(builtins).update({name: _sitebuiltins.Quitter(name, "Ctrl-D") for name in ("exit", "quit")})
+    if script == "-c":
+        return sys.argv.pop(1).encode(errors="surrogateescape")
+    vars(sys.modules["__main__"]).update(
+        __file__=script, __cached__=None, __loader__=external.SourceFileLoader("__main__", script)
+    )
+    return read(script)
+
+
+def uses_steps(code: "CodeType") -> bool:
+    import dis
+
+    loads = ("LOAD_NAME", "LOAD_GLOBAL")
+    if "steps" in code.co_names and any(i.opname in loads and i.argval == "steps" for i in dis.get_instructions(code)):
+        return True
+    return any(uses_steps(inner) for inner in code.co_consts if isinstance(inner, type(code)))
+
+
+def steps(script: "CodeType", names: dict[str, object]) -> object:
+    """Returns steps() if the script defines such a generator and does not use it itself, or else None."""
+    function = names.get("steps")
+    if not callable(function) or type(function).__name__ != "function":
+        return None
+    generator = 0x20  # inspect.CO_GENERATOR
+    if function.__code__ not in script.co_consts or not function.__code__.co_flags & generator or uses_steps(script):
+        return None
+    try:
+        return function()
+    except TypeError:  # it needs arguments; none of its code has run
+        return None
