@@ -62,7 +62,7 @@ func (s *session) resolveRunning(a *app, name jobName) (task.JobID, error) {
 // else's name can pass for an id.
 func (s *session) named(a *app, name jobName) ([]protocol.JobView, error) {
 	id, notID := task.ParseJobID(string(name))
-	missing := terminal.Usagef("no job is named %q, and %v; %s", name, notID, s.seeJobs())
+	missing := terminal.Usagef("no job is named %q, and it is no id (want 16 of the characters a-z, 2-7); %s", name, s.seeJobs())
 	if notID == nil {
 		j, err := s.job(a.Context, id)
 		if !protocol.HasCode(err, protocol.CodeNotFound) {

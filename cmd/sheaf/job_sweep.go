@@ -27,6 +27,7 @@ type sweep struct {
 
 	reader   *table.Reader          // nil: exits are enough
 	changed  func(*table.Row)       // may be nil
+	releases bool                   // it is a change when a result becomes final
 	progress func(done, all uint64) // may be nil
 }
 
@@ -236,7 +237,7 @@ func (sw *sweep) take(ctx context.Context, j *sweepJob, from uint64, page protoc
 		return err
 	}
 	for k, was := range before {
-		if i := from + uint64(k); j.held[i].Outcome != was.Outcome || j.held[i] != was && was.Exit == 0 {
+		if i := from + uint64(k); j.held[i].Outcome != was.Outcome || sw.releases && j.held[i] != was && was.Exit == 0 {
 			sw.tell(&j.rows[i])
 		}
 	}

@@ -57,7 +57,7 @@ func (c *jobTableCommand) ofFolder(p *tablePrinter) error {
 // printTable prints the sweep that a job belongs to: as it stands, or with --follow until none of its jobs runs.
 func (s *session) printTable(p *tablePrinter, id task.JobID) error {
 	ctx := p.a.Context
-	sw := &sweep{session: s, named: id, reader: &p.Reader, changed: p.row}
+	sw := &sweep{session: s, named: id, reader: &p.Reader, changed: p.row, releases: p.a.JSON}
 	end := func() {}
 	if !p.flags.Follow {
 		sw.progress, end = p.a.Progress()

@@ -79,6 +79,9 @@ func (r Reader) parse(row *Row, text string) {
 		all = records("") // it is no text
 	}
 	var found collection
+	if row.State == Failed && r.Pattern == nil {
+		found.rank = data // its last message is no result
+	}
 	for rec := range all {
 		if r.Columns == nil {
 			rec = rec.given(row.Parameters)

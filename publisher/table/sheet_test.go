@@ -45,6 +45,14 @@ func TestEveryTaskHasItsRow(t *testing.T) {
 	}
 }
 
+func TestMessagesOfAFailedTaskMakeNoColumn(t *testing.T) {
+	var row Row
+	err := Reader{}.Read(&row, Result{Exit: 1, Stdout: strings.NewReader("Starting\nstep 1 of 9\n")})
+	if err != nil || len(row.Values) != 0 || row.Skipped != 2 {
+		t.Errorf("%v, %d lines skipped, %v", row.Values, row.Skipped, err)
+	}
+}
+
 func TestWhatIsLeftOutIsTold(t *testing.T) {
 	wide := Table{[]Row{read(t, Reader{}, "hello\n"+strings.Repeat("1 ", maxColumns+1))}}
 	if notes := wide.Notes(); len(notes) != 2 || !strings.Contains(notes[0], "--lines") || !strings.Contains(notes[1], "501 columns") {
