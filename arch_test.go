@@ -46,7 +46,7 @@ func folder(pkg string) string {
 }
 
 // pure packages do no I/O, read no clock and draw no random number.
-var pure = []string{"task", "task/charter", "validation", "internal/wasm", "internal/native", "task/sheaves", "coordinator/state", "coordinator/state/pages", "coordinator/schedule", "client/plan", "publisher/table", "publisher/plot", "internal/lab/script", "internal/lab/volunteers", "internal/carbon", "coordinator/ledgerlog/audit"}
+var pure = []string{"task", "task/charter", "validation", "internal/wasm", "internal/native", "task/sheaves", "coordinator/state", "coordinator/state/pages", "coordinator/schedule", "client/plan", "publisher/params", "publisher/table", "publisher/plot", "internal/lab/script", "internal/lab/volunteers", "internal/carbon", "coordinator/ledgerlog/audit"}
 
 // banned imports of pure packages, with the reason.
 var bannedInPure = map[string]string{

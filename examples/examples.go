@@ -18,6 +18,7 @@ import (
 )
 
 //go:embed digits/job.yaml digits/README.md digits/ATTRIBUTION.md digits/digits.csv digits/train.wasm digits/rank.wasm
+//go:embed epidemic/job.yaml epidemic/README.md epidemic/sir.py
 //go:embed factors/job.yaml factors/README.md factors/factor.wasm factors/verify.wasm
 //go:embed means/job.yaml means/README.md means/tally.wasm means/means.wasm
 //go:embed primes/job.yaml primes/README.md primes/count.wasm primes/sum.wasm
