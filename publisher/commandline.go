@@ -23,6 +23,9 @@ type CommandLine struct {
 	Runtime  string
 }
 
+// commandLine stands in messages where a job file's path would.
+const commandLine = "command line"
+
 // JobFile is the job file that says the same, in the absolute folder dir. Its messages name no lines.
 func (c CommandLine) JobFile(dir string) (*JobFile, error) {
 	grid, args, err := params.ParseGrid(c.Args)
@@ -36,7 +39,7 @@ func (c CommandLine) JobFile(dir string) (*JobFile, error) {
 	if err != nil {
 		return nil, err
 	}
-	f, mistakes := parseJobFile(text, "command line", dir)
+	f, mistakes := parseJobFile(text, commandLine, dir)
 	if f.Args = args; len(grid) > 0 {
 		f.Split = SplitFile{Kind: task.SplitGrid, Grid: grid}
 	}

@@ -94,7 +94,7 @@ func (d *folder) inspect(mine func(*Manifest) error) error {
 			known = m.Spec.Collect == task.CollectTable
 		}
 		if !known && !litter(name) {
-			return fmt.Errorf("%w: %s holds other files, such as %q; fetch into a new folder", ErrFolder, d.path, clip(name))
+			return fmt.Errorf("%w: %s holds other files, such as %q; name a new folder", ErrFolder, d.path, clip(name))
 		}
 	}
 	return mine(m)

@@ -49,7 +49,10 @@ func (f *JobFile) Plan(ctx context.Context) (*Plan, error) {
 func (f *JobFile) PlanTelling(ctx context.Context, tell func(read, all int64)) (*Plan, error) {
 	p := &Plan{Project: f.Project, Spec: f.spec()}
 	for _, d := range f.doubts {
-		p.Warnings = append(p.Warnings, fmt.Sprintf("%s:%d: %s", f.Path, d.Line, d.Text))
+		if f.Path != commandLine {
+			d.Text = fmt.Sprintf("%s:%d: %s", f.Path, d.Line, d.Text)
+		}
+		p.Warnings = append(p.Warnings, d.Text)
 	}
 	scripts, err := f.scripts(ctx, p)
 	if err != nil {
@@ -254,7 +257,7 @@ func (f *JobFile) fileError(key, name string, err error) error {
 	}
 	path := f.local(name)
 	if errors.Is(err, fs.ErrNotExist) {
-		if filepath.IsAbs(filepath.FromSlash(name)) {
+		if filepath.IsAbs(filepath.FromSlash(name)) || f.Path == commandLine {
 			return f.fail(key, "there is no file %s (%w)", path, fs.ErrNotExist)
 		}
 		return f.fail(key, "there is no file %s; paths begin at the job file's folder, so %q is looked for there (%w)", path, clip(name), fs.ErrNotExist)

@@ -85,6 +85,7 @@ func (c *jobRunCommand) deliver(p *tablePrinter, job *local.Job) (failed bool, e
 	if err != nil {
 		if done := len(t.Rows) - t.Count(table.Waiting); done > 0 {
 			p.say("%d of %s are done. The same command goes on from there.", done, terminal.Plural(len(t.Rows), "task"))
+			err = errors.Join(err, c.save(context.WithoutCancel(a.Context), job))
 		}
 		return false, err
 	}

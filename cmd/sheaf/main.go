@@ -153,6 +153,9 @@ func run(ctx context.Context, args []string, stdin io.Reader, stdout, stderr io.
 // meant asks whether a word that stands where none belongs was to be another command beside the one that is taken where
 // none is named.
 func meant(err error) string {
+	if c := commandOf(err); strings.HasPrefix(err.Error(), "unknown flag") && (c == "sheaf job run" || c == "sheaf job submit") {
+		return "; write your program's own flags last, behind --"
+	}
 	var wrong *kong.ParseError
 	word, found := strings.CutPrefix(err.Error(), "unexpected argument ")
 	if !found || !errors.As(err, &wrong) || wrong.Context == nil || wrong.Context.Selected() == nil || wrong.Context.Selected().Parent == nil {

@@ -94,6 +94,7 @@ var saved = map[string]string{
 	"dose (mg),note\n1,\"a, b\"\n2,\n":                                   "dose_mg=1|note=a, b|dose_mg=2|note=|",
 	"n\n" + strings.Repeat("1\n", 600):                                   strings.Repeat("n=1|", 600),
 	"":                                                                   "! it is empty",
+	"x,town\n\u22120.5,New\u00a0York\n":                                  "x=-0.5|town=New York|",
 	"beta,seed\n":                                                        "! only the names",
 	"0.1,1\n0.2,2\n":                                                     "! line 1 has the number 0.1",
 	"beta,seed\n0,1,7\n":                                                 `! line 2: the value "7" is in no column`,
@@ -109,6 +110,18 @@ func TestTablesAsPeopleSaveThem(t *testing.T) {
 	for file, want := range saved {
 		got, err := read([]byte(file))
 		expect(t, file, got, err, want)
+	}
+}
+
+func TestDoubtfulValuesAreNamed(t *testing.T) {
+	for file, want := range map[string]string{
+		"dose\nmg\n1\n2\n": `line 2: dose is "mg"`,
+		"a;b\n1.000;x\n":   "if it marks thousands",
+		"a\tb\n0,5\tx\n":   "write 0.5 if it is a fraction",
+	} {
+		if got, err := params.ReadTable("p.csv", []byte(file)); len(got.Notes) != 1 || !strings.Contains(got.Notes[0], want) {
+			t.Errorf("%q: got %q, %v; want %q", file, got.Notes, err, want)
+		}
 	}
 }
 

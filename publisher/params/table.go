@@ -101,6 +101,15 @@ type tableReader struct {
 	skipped int      // lines before what csv reads
 	titles  []string // of all columns, as written
 	commas  bool     // a decimal comma was found
+	points  bool     // and a point that may mark thousands
+	kinds   [task.MaxColumns]kind
+}
+
+// kind tells a column of numbers in which something else stands, such as a unit, a total or 1.234,5.
+type kind struct {
+	numbers uint64
+	other   string // the first value that is none
+	line    int
 }
 
 var lineEnds = strings.NewReplacer("\r\n", "\n", "\r", "\n")
@@ -189,6 +198,11 @@ func (r *tableReader) add(row []string) error {
 			if err != nil {
 				return fmt.Errorf("%s: %w", r.Columns[len(values)].Name, err)
 			}
+			if k := &r.kinds[len(values)]; isNumber.MatchString(v) {
+				k.numbers++
+			} else if k.line == 0 {
+				k.other, k.line = v, r.line()
+			}
 			values = append(values, v)
 		case v == "":
 		case k == 0: // as pandas and R number their rows
@@ -209,12 +223,25 @@ func (r *tableReader) add(row []string) error {
 	return nil
 }
 
-var withComma = regexp.MustCompile(`^[-+]?[0-9]+,[0-9]+(?:[eE][-+]?[0-9]+)?$`)
+var (
+	withComma     = regexp.MustCompile(`^[-+]?[0-9]+,[0-9]+(?:[eE][-+]?[0-9]+)?$`)
+	withThousands = regexp.MustCompile(`^-?[1-9][0-9]{0,2}(?:\.[0-9]{3}){1,6}(?:,[0-9]{1,20})?$`)
+	plainSpaces   = strings.NewReplacer("\u00a0", " ", "\u202f", " ", "\u2009", " ")
+)
 
 // value is what a task gets of a cell.
 func (r *tableReader) value(v string) (string, error) {
 	if len(v) > task.MaxRowBytes {
 		return "", fmt.Errorf("a row may have %s; split a file with longer ones by lines", quantity.BytesText(task.MaxRowBytes))
+	}
+	if strings.ContainsFunc(v, func(c rune) bool { return c > unicode.MaxASCII }) {
+		v = plainSpaces.Replace(v)
+		if plain := quantity.Plain(v); isNumber.MatchString(plain) { // such as one with a typographic minus
+			v = plain
+		}
+	}
+	if r.csv.Comma == ';' && !r.points && withThousands.MatchString(v) {
+		r.points, r.Notes = true, append(r.Notes, fmt.Sprintf("line %d: programs get %s with its point; leave that out if it marks thousands", r.line(), v))
 	}
 	for _, c := range v {
 		if !unicode.IsPrint(c) {
@@ -224,7 +251,7 @@ func (r *tableReader) value(v string) (string, error) {
 	if !strings.Contains(v, ",") || !withComma.MatchString(v) {
 		return v, nil
 	}
-	note := "programs get %s with its comma; write %s if it is a fraction"
+	note := "programs get %s with its comma; write %s if it is a fraction, and no comma if it marks thousands"
 	written, pointed := v, strings.Replace(v, ",", ".", 1)
 	if r.csv.Comma == ';' { // which spreadsheets choose where the comma is the decimal sign
 		v, note = pointed, "it has decimal commas, so programs get %s as %s"
@@ -238,6 +265,11 @@ func (r *tableReader) value(v string) (string, error) {
 func (r *tableReader) finish() (Table, error) {
 	if r.Rows == 0 {
 		return Table{}, errors.New("it has only the names of the columns; add a row for each task")
+	}
+	for i, c := range r.Columns {
+		if k := r.kinds[i]; k.line > 0 && 2*k.numbers >= r.Rows {
+			r.Notes = append(r.Notes, fmt.Sprintf("line %d: %s is %q, and a number in other rows; programs get it as it is", k.line, c.Name, quantity.Clip(k.other, 40)))
+		}
 	}
 	r.Seal()
 	return r.Table, nil
