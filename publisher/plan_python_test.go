@@ -56,7 +56,10 @@ func TestPlanOfScripts(t *testing.T) {
 		"program: a.py, runtime: data":                               "not a WebAssembly",
 		"program: utf16.py":                                          "save it as UTF-8",
 	} {
-		file, err := publisher.Parse([]byte("{args: ['{n}'], split: {grid: {n: [1]}}, "+keys+"}"), "job.yaml", dir)
+		if err := os.WriteFile(filepath.Join(dir, "job.yaml"), []byte("{args: ['{n}'], split: {grid: {n: [1]}}, "+keys+"}"), 0o644); err != nil {
+			t.Fatal(err)
+		}
+		file, err := publisher.Load(dir)
 		if err != nil {
 			t.Fatal(err)
 		}
