@@ -5,8 +5,10 @@ import (
 	"cmp"
 	"context"
 	"crypto/sha256"
+	"errors"
 	"fmt"
 	"io"
+	"io/fs"
 	"os"
 
 	"github.com/sheafgrid/sheaf/internal/fsutil"
@@ -121,7 +123,9 @@ func indexFile(d task.Digest) string { return indexName + "/" + d.String() }
 
 func readIndex(root *os.Root, d task.Digest) ([]byte, error) {
 	b, err := readRegular(root, indexFile(d), maxIndexFile)
-	if err == nil && task.Sum(b) != d {
+	if errors.Is(err, fs.ErrNotExist) {
+		err = fmt.Errorf("%s is missing", indexFile(d))
+	} else if err == nil && task.Sum(b) != d {
 		err = fmt.Errorf("%s was altered", indexFile(d))
 	}
 	return b, err
