@@ -129,7 +129,7 @@ func (v view) running(j *state.Job) protocol.RunningView {
 	r := protocol.RunningView{Job: j.ID}
 	for _, id := range j.Stages {
 		st := v.Stage(id)
-		r.Levels = append(r.Levels, protocol.LevelCount{Tasks: st.Count, Begun: st.Cursor, Released: v.Released(id)})
+		r.Levels = append(r.Levels, protocol.LevelCount{Tasks: st.Count, Begun: st.Begun(), Released: v.Released(id)})
 	}
 	return r
 }
@@ -153,8 +153,8 @@ func (v view) taskCounts() (c protocol.TaskCounts) {
 	for _, n := range v.ActiveJobs() {
 		id := v.CurrentStage(n)
 		st := v.Stage(id)
-		c.Begun += st.Cursor - min(st.Cursor, v.Released(id))
-		c.Untouched += st.Count - st.Cursor
+		c.Begun += st.Begun() - min(st.Begun(), v.Released(id))
+		c.Untouched += st.Count - st.Begun()
 	}
 	return c
 }

@@ -133,7 +133,7 @@ func (v view) row(n task.JobNumber, reader task.Key) protocol.JobView {
 	for _, id := range j.Stages {
 		st := v.Stage(id)
 		l := protocol.LevelView{
-			Level: st.Level, Tasks: st.Count, Begun: st.Cursor, Released: v.Released(id), Errors: st.Errors, Root: st.Root,
+			Level: st.Level, Tasks: st.Count, Begun: st.Begun(), Released: v.Released(id), Errors: st.Errors, Root: st.Root,
 			Sealed: v.Sealed(id), Evidence: st.Evidence,
 		}
 		if l.Released == l.Tasks {
@@ -192,9 +192,9 @@ func (v view) waitsFor(n task.JobNumber, owner bool, there *census) (why, helps 
 	case there.aside:
 		return "The volunteers' machines make room for their owners or for other programs now. The job goes on as soon as they may compute.",
 			"On a machine that is there for computing: sheaf client why says what it makes room for, and how to have it compute all the same."
-	case st.Cursor < st.Count && v.StageOpen(id) > 0:
+	case st.Begun() < st.Count && v.StageOpen(id) > 0:
 		return "Volunteers have taken some of the tasks; not all have been handed out.", ""
-	case st.Cursor == st.Count:
+	case st.Begun() == st.Count:
 		return v.waitsForLast(id, j, spec, owner), ""
 	case native.Native():
 		return fmt.Sprintf("It waits for volunteers that allow native programs of the project %s, with the same kind of processor as enough others.", project), join
@@ -306,7 +306,7 @@ type out struct {
 // see who has returned a result (T3).
 func (v view) out(n task.JobNumber) (all []out) {
 	stage := v.CurrentStage(n)
-	if st := v.Stage(stage); st.Cursor < st.Count {
+	if st := v.Stage(stage); st.Begun() < st.Count {
 		return nil
 	}
 	v.Out(stage, chunksAsked, func(_ task.AttemptID, a *state.Attempt, _ task.Millis) {

@@ -235,6 +235,9 @@ func (s *Work) assign(host task.HostID, pick Assignment) (slot uint32, ok bool) 
 	t.Want -= min(t.Want, 1) // who is on trial gets what nobody waits for
 	t.Open++
 	t.Tries++
+	if spec.Reuse && st.Level == 0 && t.Tries == 1 {
+		s.stages.Edit(pick.Stage).Given++
+	}
 	s.noteTask(pick.Stage, pick.Index, t)
 	j := s.jobs.Edit(st.Job)
 	if j.Attempts, j.Moved = j.Attempts+1, s.cluster.Now; j.Attempts == 1 {

@@ -187,10 +187,11 @@ type Stage struct {
 	Before         uint32 `msgpack:"o,omitempty"` // they are looked through for lives that ended after so many (Version.Ends)
 	AsOf           uint32 `msgpack:"u,omitempty"` // so many had ended when that began
 	Bound          uint32 `msgpack:"b,omitempty"` // place of what there is of its bound on wrong results; 0: it has none
-	// Of a job that takes over earlier results: for how many of its last tasks none were searched yet, and how many of
-	// Accepted it took over.
+	// Of a job that takes over earlier results: for how many of its last tasks none were searched yet, how many of
+	// Accepted it took over, and how many others were handed out.
 	Unsearched uint64 `msgpack:"w,omitempty" since:"2"`
 	Reused     uint64 `msgpack:"y,omitempty" since:"2"`
+	Given      uint64 `msgpack:"g,omitempty" since:"2"`
 }
 
 // ChunkTasks is how many consecutive tasks are released together.

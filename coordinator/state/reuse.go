@@ -41,6 +41,14 @@ type Reused struct {
 // Searched is the task below which all may be handed out that have no result.
 func (st *Stage) Searched() uint64 { return st.Count - st.Unsearched }
 
+// Begun is how many tasks were handed out or reused. Those between reused ones lie below the cursor before that.
+func (st *Stage) Begun() uint64 {
+	if st.Reused == 0 {
+		return st.Cursor
+	}
+	return st.Reused + st.Given
+}
+
 // apply accepts the results that may be taken over. The tasks of the others are computed.
 func (c *Reuse) apply(s *State) (_ Answer) {
 	w := &s.Work
@@ -182,6 +190,7 @@ func (c *checker) reuse(id task.StageID) {
 			recorded++
 		}
 	}
-	c.expect(st.Unsearched <= st.Count && st.Cursor <= st.Searched(), "stage %d has touched %d tasks, and searched for %d", id, st.Cursor, st.Searched())
+	c.expect(st.Unsearched <= st.Count && st.Begun() <= st.Cursor && st.Cursor <= st.Searched(),
+		"stage %d has begun %d tasks, touched %d, and searched for %d", id, st.Begun(), st.Cursor, st.Searched())
 	c.expect(st.Reused <= st.Accepted && (st.Reused == recorded || st.Reused > recorded && c.s.Sealed(id) > 0), "stage %d counts %d reused results, its chunks have %d", id, st.Reused, recorded)
 }
