@@ -150,7 +150,7 @@ def test_notebook_while_the_leader_is_killed(machines):
     here = {}
     exec(CELLS[0], here)
     want = [{"beta": b, "seed": s, **here["simulate"](b, s)} for b in (0.1, 0.2, 0.3) for s in range(SEEDS)]
-    assert pandas.read_csv("out.csv", float_precision="round_trip").to_dict("records") == want
+    assert pandas.read_csv("out.csv").to_dict("records") == want
     _, sweep, table, plot = (str(cell.outputs) for cell in nbformat.read("sweep.ipynb", 4).cells)
     assert f'<progress value="{3 * SEEDS}"' in sweep
     assert "<th>final</th>" in table
