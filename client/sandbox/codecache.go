@@ -29,13 +29,12 @@ type CodeCache struct {
 	limit atomic.Int64 // bytes of all files together
 
 	mu        sync.Mutex
-	checked   map[string]time.Time // when a file was last found whole, by key
-	compiling map[string]*Hold     // of the run that makes a translation now, by key; nil if it has none
+	compiling map[string]*Hold // of the run that makes a translation now, by key; nil if it has none
 }
 
 // NewCodeCache keeps at most limit bytes in a folder, which it makes when there is something to keep.
 func NewCodeCache(dir string, limit int64) *CodeCache {
-	c := &CodeCache{dir: dir, checked: map[string]time.Time{}, compiling: map[string]*Hold{}}
+	c := &CodeCache{dir: dir, compiling: map[string]*Hold{}}
 	c.limit.Store(limit)
 	return c
 }
@@ -107,39 +106,42 @@ func (c *CodeCache) worthWaiting(key string, own *Hold) bool {
 	return compiles && (!other.Held() || own.Held())
 }
 
-// checkEvery is how long a file counts as whole once it was found so: reading Python's takes a good part of a start.
-const checkEvery = time.Minute
-
 // open returns the file under a key, for reading only: a translation, and its CRC-32. A damaged file counts as none.
 func (c *CodeCache) open(key string) *os.File {
 	f, err := os.Open(filepath.Join(c.dir, key))
 	if err != nil {
 		return nil
 	}
-	if !c.check(key, f) {
+	if !intact(f) {
 		_ = f.Close() // it was only read
 		return nil
 	}
-	now := time.Now()
-	_ = os.Chtimes(f.Name(), now, now) // only evict looks at it
 	return f
 }
 
-// crcResidue is the CRC-32 of any bytes that end with their own.
-const crcResidue = 0x2144df1c
+// Reading all of Python's file takes a good part of a start, so it is checked once in checkEvery. A file's time of
+// modification tells when that was, if it ends with checkMark: writing to the file wipes that out.
+const (
+	checkEvery = time.Minute
+	checkMark  = 123_456_700 // nanoseconds
+	crcResidue = 0x2144df1c  // the CRC-32 of any bytes that end with their own
+)
 
-func (c *CodeCache) check(key string, f *os.File) bool {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	if time.Since(c.checked[key]) < checkEvery {
+func intact(f *os.File) bool {
+	info, err := f.Stat()
+	if err != nil {
+		return false
+	}
+	if at := info.ModTime(); at.Nanosecond() == checkMark && time.Since(at).Abs() < checkEvery {
 		return true
 	}
 	sum := crc32.NewIEEE()
-	_, err := io.CopyBuffer(sum, io.NewSectionReader(f, 0, maxTranslation), make([]byte, 256<<10))
+	_, err = io.CopyBuffer(sum, io.NewSectionReader(f, 0, maxTranslation), make([]byte, 256<<10))
 	if err != nil || sum.Sum32() != crcResidue {
 		return false
 	}
-	c.checked[key] = time.Now()
+	at := time.Unix(time.Now().Unix()-1, checkMark) // for evict it is older than a file that is put next
+	_ = os.Chtimes(f.Name(), at, at)                // or it is checked again
 	return true
 }
 
@@ -154,12 +156,7 @@ func (c *CodeCache) put(key string, b []byte) {
 }
 
 // drop forgets what is under a key.
-func (c *CodeCache) drop(key string) {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	delete(c.checked, key)
-	_ = os.Remove(filepath.Join(c.dir, key))
-}
+func (c *CodeCache) drop(key string) { _ = os.Remove(filepath.Join(c.dir, key)) }
 
 // evict drops the files used longest ago until the rest fits, what a process that was killed left unfinished included.
 func (c *CodeCache) evict() {

@@ -227,14 +227,17 @@ func TestCodeCacheHasRoom(t *testing.T) {
 	if got != "acd" { // 204 + 204 + 304 bytes, with their checksums
 		t.Errorf("%s are kept, want a, c and d", got)
 	}
-	if c.Resize(600); c.get("a") != nil || c.get("c") == nil || c.get("d") == nil { // a was read first
+	if err := os.Chtimes(filepath.Join(c.dir, "a"), time.Time{}, time.Now().Add(-time.Hour)); err != nil {
+		t.Fatal(err)
+	}
+	if c.Resize(600); c.get("a") != nil || c.get("c") == nil || c.get("d") == nil {
 		t.Error("with less room, others are kept than c and d")
 	}
-	path := filepath.Join(c.dir, "a")
+	path := filepath.Join(c.dir, "c") // which was found whole a moment ago
 	if err := os.WriteFile(path, []byte(strings.Repeat("damaged ", 20)), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	if c.get("a") != nil {
+	if c.get("c") != nil {
 		t.Error("a damaged file was taken")
 	}
 }

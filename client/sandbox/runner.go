@@ -7,6 +7,7 @@ import (
 	"io"
 	"os"
 	"os/exec"
+	"runtime"
 	"slices"
 	"time"
 )
@@ -132,7 +133,7 @@ func (r Runner) runChild(ctx context.Context, q Request, k *keeper, state *os.Fi
 		return Outcome{}, fmt.Errorf("sandbox: %w", err)
 	}
 	defer leave()
-	p, err := startProcess(r.Command, enter, birth, q.share)
+	p, err := startProcess(r.Command, enter, birth, q.share, r.lendCores(&q))
 	if err != nil {
 		return Outcome{}, q.explainStart(err)
 	}
@@ -234,10 +235,25 @@ const (
 	compileTime = 10 * time.Second
 )
 
+// compilerThreads is the variable that tells wasmtime on how many threads to compile.
+const compilerThreads = "RAYON_NUM_THREADS"
+
+// lendCores has a large module compiled on several cores if somebody waits for it. A volunteer's task has one.
+func (r Runner) lendCores(q *Request) func(*exec.Cmd) {
+	const most = 8 // each takes address space
+	return func(cmd *exec.Cmd) {
+		if r.Eager && r.Engine == EngineWasmtime && q.compilesLong() {
+			cmd.Env = append(cmd.Env, fmt.Sprint(compilerThreads, "=", min(runtime.GOMAXPROCS(0), most)))
+		}
+	}
+}
+
+func (r *Request) compilesLong() bool { return r.wanted && len(r.Module) >= largeModule }
+
 // allowCompiling stops the limit on time while a large module is compiled to be kept. Otherwise short tasks would all
 // end before there is any machine code.
 func (r Runner) allowCompiling(q *Request, wall *wall) (stop func() bool) {
-	if !q.wanted || len(q.Module) < largeModule {
+	if !q.compilesLong() {
 		return func() bool { return false }
 	}
 	if r.Compiling != nil && r.Engine != EngineInterpreter {

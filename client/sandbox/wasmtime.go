@@ -7,6 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"math"
+	"os"
 
 	"github.com/bytecodealliance/wasmtime-go/v39"
 
@@ -25,8 +26,8 @@ const wasmtimeStack = 6 << 20
 func wasmtimeConfig() *wasmtime.Config {
 	c := wasmtime.NewConfig()
 	c.SetMaxWasmStack(wasmtimeStack)
-	c.SetParallelCompilation(false) // a task has one core
-	c.SetMemoryInitCOWSet(false)    // it would write the data to a file in memory, and this process may write none
+	c.SetParallelCompilation(os.Getenv(compilerThreads) != "")
+	c.SetMemoryInitCOWSet(false) // it would write the data to a file in memory, and this process may write none
 	c.SetWasmSIMD(true)
 	for _, off := range []func(bool){
 		c.SetWasmRelaxedSIMD, c.SetWasmThreads, c.SetWasmTailCall, c.SetWasmMultiMemory, c.SetWasmMemory64,
@@ -56,7 +57,11 @@ type wasmtimeGuest struct {
 }
 
 // loadWasmtime lays a program out in wasmtime. Errors wrap ErrBadProgram or ErrEngine.
-func loadWasmtime(_ context.Context, p *program) (machine, error) {
+func loadWasmtime(ctx context.Context, p *program) (machine, error) {
+	if wasm.ReadsActiveData(p.module) { // the engines differ, and contract w1 is what wazero does
+		p.wanted = false
+		return loadCompiled(ctx, p)
+	}
 	engine := wasmtime.NewEngineWithConfig(wasmtimeConfig())
 	code, err := p.wasmtimeModule(engine)
 	if err != nil {

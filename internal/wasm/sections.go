@@ -283,7 +283,7 @@ func (m *module) readElementTable(r *reader, named bool) (of ValueType, room int
 
 func (m *module) readData(r *reader) {
 	m.segments = r.count("data segments", maxSegments)
-	for range m.segments {
+	for i := range m.segments {
 		flags := r.u32()
 		if flags > 2 {
 			r.invalid("a data segment begins with %d", flags)
@@ -307,7 +307,7 @@ func (m *module) readData(r *reader) {
 			m.misplaced = "data outside of the memory that it begins with"
 		}
 		if data := r.bytes(n); from >= 0 {
-			m.active = append(m.active, dataSegment{from, data})
+			m.active = append(m.active, dataSegment{uint32(i), from, data})
 			m.dataEnd = max(m.dataEnd, from+int64(n))
 		}
 		m.dataBytes += n

@@ -13,6 +13,7 @@ type Image struct {
 
 // dataSegment is data that is in memory from the start.
 type dataSegment struct {
+	index uint32
 	at    int64
 	bytes []byte
 }
@@ -40,6 +41,28 @@ func SplitData(module []byte) (rest []byte, image Image, err error) {
 		copy(image.Bytes[s.at-from:], s.bytes)
 	}
 	return m.withSection(sectionData, []byte{0}), image, nil
+}
+
+// ReadsActiveData reports whether a valid module has a memory.init of a segment that is in memory from the start. No
+// compiler writes that. By the specification such a segment is empty then, but not in wazero.
+func ReadsActiveData(module []byte) bool {
+	m, err := read(module)
+	if err != nil || m.dataCount < 0 {
+		return false
+	}
+	active := map[uint32]bool{}
+	for _, s := range m.active {
+		active[s.index] = true
+	}
+	var in instruction
+	for _, b := range m.bodies {
+		for r := (reader{module: module, at: b.from, end: b.to}); r.more(); {
+			if in.decode(&r); in.op == opMemoryInit && active[in.index] {
+				return true
+			}
+		}
+	}
+	return false
 }
 
 // StripCode returns the module with functions that only trap. It is for an engine that has their machine code already,
