@@ -14,12 +14,13 @@ import (
 	"github.com/sheafgrid/sheaf/client/sandbox"
 	"github.com/sheafgrid/sheaf/internal/lab/kernels"
 	"github.com/sheafgrid/sheaf/internal/terminal"
+	"github.com/sheafgrid/sheaf/publisher/cpython"
 	"github.com/sheafgrid/sheaf/task"
 )
 
 type benchPythonCommand struct {
-	Runtime string `help:"The python.wasm to measure. Default: the one that jobs get." placeholder:"FILE"`
-	Native  string `help:"The native Python to compare with." default:"python3.11" placeholder:"PROGRAM"`
+	Runtime string `help:"The python.wasm to measure. Default: the one installed with sheaf." placeholder:"FILE"`
+	Native  string `help:"The native Python to compare with." default:"/usr/bin/python3" placeholder:"PROGRAM"`
 	Engine  string `help:"Engine for WebAssembly: ${engines}. Default: the first." placeholder:"NAME"`
 	Runs    int    `help:"How often each program runs each way, in turns; the median counts. 0: measure starts only." default:"3"`
 }
@@ -41,6 +42,7 @@ type pythonResult struct {
 	FirstMB    uint64             `json:"first_start_mb"` // MiB that its process held
 	Start      float64            `json:"start_ms"`
 	StartCPU   float64            `json:"start_cpu_ms"`        // of the task's process
+	Command    float64            `json:"task_run_ms"`         // of a whole process: sheaf task run hello.py
 	Native     map[string]float64 `json:"native_s,omitempty"`  // CPU time by program
 	VsNative   map[string]float64 `json:"vs_native,omitempty"` // the same in the sandbox, native is 1
 	Geomean    float64            `json:"geomean,omitempty"`
@@ -66,7 +68,12 @@ func (c *benchPythonCommand) Run(a *terminal.Terminal) error {
 	if _, err := exec.LookPath(c.Native); err != nil && c.Runs > 0 {
 		return fmt.Errorf("there is no %s to compare with; name a Python with --native, or measure starts only with --runs 0", c.Native)
 	}
-	module, err := os.ReadFile(cmp.Or(c.Runtime, os.Getenv("SHEAF_PYTHON")))
+	if c.Runtime == "" {
+		if c.Runtime, err = (cpython.Tools{}).Runtime(a.Context); err != nil {
+			return err
+		}
+	}
+	module, err := os.ReadFile(c.Runtime)
 	if err != nil {
 		return fmt.Errorf("%w; name a python.wasm with --runtime", err)
 	}
@@ -81,10 +88,13 @@ func (c *benchPythonCommand) Run(a *terminal.Terminal) error {
 	defer os.RemoveAll(dir)
 	b := &pythonBench{
 		Terminal: a, request: benchRequest(module, 512<<20), result: pythonResult{OK: true, Engine: engine.String()},
-		runner: sandbox.Runner{Command: command, Eager: true, Engine: engine, Code: sandbox.NewCodeCache(filepath.Join(dir, "code"), 1<<30)},
+		runner: sandbox.Runner{Command: command, Eager: true, Engine: engine, Code: sandbox.NewCodeCache(filepath.Join(dir, "sheaf", "code"), 1<<30)},
 	}
 	b.request.Digest = task.Sum(module)
-	if err = b.starts(a.Context); err == nil && c.Runs > 0 {
+	if err = b.starts(a.Context); err == nil {
+		err = b.commands(a.Context, dir, c.Runtime)
+	}
+	if err == nil && c.Runs > 0 {
 		err = b.programs(a.Context, c.Native, c.Runs)
 	}
 	if err == nil {
@@ -103,8 +113,9 @@ func (b *pythonBench) run(ctx context.Context, source string) (o sandbox.Outcome
 	return o, time.Since(began), err
 }
 
+const hello, helloRuns = `print("hello")`, 21
+
 func (b *pythonBench) starts(ctx context.Context) error {
-	const hello, times = `print("hello")`, 21
 	r := &b.result
 	b.Say("Compiling Python with %s.", r.Engine)
 	o, took, err := b.run(ctx, hello)
@@ -114,14 +125,35 @@ func (b *pythonBench) starts(ctx context.Context) error {
 	r.FirstStart, r.FirstMB = terminal.Round(took.Seconds(), 1), o.Resident>>20
 	b.Say("  first start   %.1f s, %d MiB", r.FirstStart, r.FirstMB)
 	var wall, cpu []float64
-	for range times {
+	for range helloRuns {
 		if o, took, err = b.run(ctx, hello); err != nil {
 			return err
 		}
 		wall, cpu = append(wall, millis(took)), append(cpu, millis(o.CPU))
 	}
 	r.Start, r.StartCPU = terminal.Round(median(wall), 1), terminal.Round(median(cpu), 1)
-	b.Say("  later starts  %.0f ms, %.0f ms of CPU (medians of %d)", r.Start, r.StartCPU, times)
+	b.Say("  later starts  %.0f ms, %.0f ms of CPU (medians of %d)", r.Start, r.StartCPU, helloRuns)
+	return nil
+}
+
+// commands times what a person types. The folder cache holds the machine code already.
+func (b *pythonBench) commands(ctx context.Context, cache, runtime string) error {
+	path := filepath.Join(cache, "hello.py")
+	if err := os.WriteFile(path, []byte(hello), 0o644); err != nil {
+		return err
+	}
+	var wall []float64
+	for range helloRuns {
+		cmd := exec.CommandContext(ctx, b.runner.Command[0], "task", "run", "--engine", b.result.Engine, path)
+		cmd.Env = append(os.Environ(), "XDG_CACHE_HOME="+cache, "SHEAF_PYTHON="+runtime)
+		began := time.Now()
+		if out, err := cmd.CombinedOutput(); err != nil {
+			return fmt.Errorf("sheaf task run: %w: %s", cmp.Or(ctx.Err(), err), out)
+		}
+		wall = append(wall, millis(time.Since(began)))
+	}
+	b.result.Command = terminal.Round(median(wall), 1)
+	b.Say("  whole command %.0f ms for sheaf task run hello.py", b.result.Command)
 	return nil
 }
 

@@ -18,5 +18,5 @@ def analyse(seed: int) -> None:
     print(statistics.median(values), statistics.variance(values))
 
 
-for seed in range(7):
+for seed in range(3):
     analyse(seed)

@@ -24,7 +24,7 @@ def advance(bodies: list[list[float]], dt: float) -> None:
 def main() -> None:
     # Position, velocity and mass of each.
     bodies = [[i * 1.0, i % 2 * 1.0, i / 7, 0.0, i / 9, 0.0, 1 + i / 3] for i in range(5)]
-    for _ in range(250_000):
+    for _ in range(110_000):
         advance(bodies, 0.001)
     print(bodies[0])
 

@@ -29,4 +29,4 @@ def primes(below: int) -> int:
     return sum(prime) - 2
 
 
-print(sum(Tree(16).size() for _ in range(12)), words(2_000_000), primes(5_000_000))
+print(sum(Tree(16).size() for _ in range(4)), words(800_000), primes(2_000_000))

@@ -13,4 +13,4 @@ def estimate(throws: int) -> float:
     return 4 * hits / throws
 
 
-print(estimate(14_000_000))
+print(estimate(4_000_000))
