@@ -1,12 +1,16 @@
 #!/usr/bin/env bash
-# Builds a release into dist/: programs, tarballs, Debian packages, and with a key the signed
-# manifest by which clients update themselves. The same commit gives the same programs.
+# Builds a release into dist/: programs, python.wasm, tarballs, Debian packages, wheels, and with a
+# key the signed manifest by which clients update themselves. The same commit and compilers give
+# the same programs.
 #
 #   go run ./deploy/release -new-key release.key           once; keep the file to yourself
 #   deploy/release.sh 0.2.0 release.key https://releases.example/sheaf
 #
 # What is in dist/ then belongs at that address. Programs trust the key that they were released
 # with: to change it, release one more version with the old key and RELEASE_KEY=new public key.
+#
+# It needs the packages that `deploy/python/build.sh --packages` lists. Programs for Linux get the
+# faster engine, wasmtime, if gcc for their processor is installed (gcc-aarch64-linux-gnu for arm64).
 set -euo pipefail
 cd "$(dirname "$0")/.."
 version=${1:?usage: deploy/release.sh VERSION [KEY-FILE [ADDRESS]]}
@@ -31,24 +35,42 @@ export SOURCE_DATE_EPOCH CGO_ENABLED=0
 trusted=${RELEASE_KEY:-}
 [ -z "$key" ] || trusted=${trusted:-$(go run ./deploy/release -key "$key" -public)}
 GOBIN="$work" GOFLAGS="" go install "$nfpm"
+python=$out/python.wasm licenses=$out/python-licenses.txt
+deploy/python/build.sh "$python"
+
+# build SYSTEM ARCH FILE: a program that needs no libraries, with or without wasmtime.
+build() {
+  local cc='' cgo=0 tags='' engine=wazero
+  local flags="-s -w -buildid= -X main.version=$version -X main.releaseKey=$trusted -X main.releaseFrom=$from"
+  case $1/$2 in
+  linux/amd64) cc=x86_64-linux-gnu-gcc ;;
+  linux/arm64) cc=aarch64-linux-gnu-gcc ;;
+  esac
+  if command -v "$cc" >/dev/null; then
+    # The linker warns of getaddrinfo, getpwuid_r and dlopen, in parts of wasmtime that Sheaf never calls.
+    cgo=1 tags=wasmtime,netgo,osusergo engine=wasmtime flags+=" -linkmode external -extldflags -static"
+  fi
+  echo "$1/$2, with $engine"
+  CGO_ENABLED=$cgo CC=$cc GOOS=$1 GOARCH=$2 go build -trimpath -buildvcs=false -tags "$tags" -ldflags "$flags" -o "$3" ./cmd/sheaf
+}
 
 for platform in $platforms; do
   system=${platform%/*} arch=${platform#*/} ending=
   [ "$system" != windows ] || ending=.exe
-  echo "$platform"
   program="$out/sheaf-$system-$arch$ending"
-  GOOS=$system GOARCH=$arch go build -trimpath -buildvcs=false \
-    -ldflags "-s -w -buildid= -X main.version=$version -X main.releaseKey=$trusted -X main.releaseFrom=$from" -o "$program" ./cmd/sheaf
+  build "$system" "$arch" "$program"
 
   name="sheaf-$version-$system-$arch"
   mkdir -p "$work/$name"
   install -m 755 "$program" "$work/$name/sheaf$ending"
-  install -m 644 README.md LICENSE docs/use/volunteering.md docs/run/operating.md "$work/$name"
+  install -m 644 "$python" "$licenses" README.md LICENSE docs/use/volunteering.md docs/run/operating.md "$work/$name"
   tar -C "$work" --sort=name --mtime="@$SOURCE_DATE_EPOCH" --owner=0 --group=0 --numeric-owner -cf - "$name" | gzip -n >"$out/$name.tar.gz"
 
   if [ "$system" = linux ]; then
-    VERSION=$version ARCH=$arch PROGRAM=$program "$work/nfpm" package --config deploy/debian/nfpm.yaml --packager deb --target "$out/sheaf_${version}_$arch.deb"
+    VERSION=$version ARCH=$arch PROGRAM=$program PYTHON=$python PYTHON_LICENSES=$licenses \
+      "$work/nfpm" package --config deploy/debian/nfpm.yaml --packager deb --target "$out/sheaf_${version}_$arch.deb"
   fi
+  python3 publisher/python/backend.py --program "$program" --runtime "$python" --platform "$platform" --version "$version" --out "$out"
 done
 
 (cd "$out" && sha256sum -- * >"$work/SHA256SUMS" && mv "$work/SHA256SUMS" .)

@@ -20,6 +20,14 @@ contents:
     dst: /usr/bin/sheaf
     expand: true
     file_info: {mode: 0755}
+  - src: ${PYTHON}
+    dst: /usr/share/sheaf/python.wasm
+    expand: true
+    file_info: {mode: 0644}
+  - src: ${PYTHON_LICENSES}
+    dst: /usr/share/doc/sheaf/python-licenses.txt
+    expand: true
+    file_info: {mode: 0644}
   - src: deploy/sheaf-client.service
     dst: /usr/lib/systemd/system/sheaf-client.service
     file_info: {mode: 0644}
