@@ -133,6 +133,7 @@ func (p *program) wasmtimeModule(engine *wasmtime.Engine) (*wasmtime.Module, err
 		if p.code, err = m.Serialize(); err != nil {
 			return nil, fmt.Errorf("%w: %w", ErrEngine, err)
 		}
+		p.code = withoutAddressMap(p.code)
 	}
 	return m, nil
 }

@@ -30,6 +30,9 @@ func loadWazero(ctx context.Context, p *program, config wazero.RuntimeConfig) (m
 		WithMemoryLimitPages(uint32(p.limits.Memory/task.WasmPage)).
 		WithDebugInfoEnabled(false)) // it would parse DWARF, a stranger's
 	guest := &guest{program: p, runtime: rt}
+	if kept {
+		guest.calls.begin() // loading leaves too little garbage for a collection to pay
+	}
 	if err := guest.offer(ctx, rt); err != nil {
 		return nil, err
 	}
