@@ -6,6 +6,8 @@ set -eu
 tar -xf ../sources/numpy-*.tar.gz --strip-components=1
 cat "$RECIPE"/patches/numpy-*.patch | patch -p1 --fuzz=0
 "$PYTHON" -m zipfile -e ../sources/Cython-*.whl host
+# Cython would write this folder's name into code objects.
+sed -i 's|get_filenametable_entry()|&.rpartition("/numpy/numpy/")[2]|' host/Cython/Compiler/ExprNodes.py
 
 # numpy keeps its compilers' commands in a module, so these have names without a folder.
 # Loops over arrays are made fast, with vectors; the rest is made small. src/system.c has the floating-point flags.

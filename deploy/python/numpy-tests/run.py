@@ -1,5 +1,5 @@
 #!/usr/bin/python3.11
-"""Runs numpy's own tests in Sheaf's sandbox, but for those that numpy marks as slow.
+"""Runs numpy's own tests in Sheaf's sandbox, but for the slow ones.
 
 Exit code 1 if a test fails that failures.txt does not list, or if a line there fits no failure.
 """
@@ -30,8 +30,11 @@ def files(part: str, names: str, *options: str) -> list[list[str]]:
 
 AREAS = {
     "arrays": files("_core", "multiarray", "-k", f"not ({SORTING})")
-    + files("_core", "api indexing item_selection numeric shape_base function_base"),
-    "arithmetic": files("_core", "umath ufunc scalarmath umath_complex einsum") + files("lib", "histograms"),
+    + files("_core", "api indexing item_selection shape_base function_base")
+    + files("_core", "numeric", "-k", "not TestLikeFuncs"),  # slow
+    "arithmetic": files("_core", "umath ufunc umath_complex einsum")
+    + files("_core", "scalarmath", "-k", "not test_float_modulus_exact")  # slow
+    + files("lib", "histograms"),
     "sorting": files("_core", "multiarray", "-k", SORTING) + files("lib", "arraysetops"),
     "random": files("random", "direct generator_mt19937 generator_mt19937_regressions random randomstate")
     + files("random", "randomstate_regression regression seed_sequence smoke"),

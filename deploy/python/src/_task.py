@@ -15,6 +15,7 @@ import zipimport
 TYPE_CHECKING = False
 if TYPE_CHECKING:
     from types import CodeType, ModuleType, TracebackType
+    from typing import Any
 
 LEFT_OUT = {
     "pandas polars pyarrow h5py xarray": "read and write data with csv or numpy, and analyse the results on your own machine",
@@ -136,8 +137,8 @@ def uses_steps(code: "CodeType") -> bool:
 
 def steps(script: "CodeType", names: dict[str, object]) -> object:
     """Returns steps() if the script defines such a generator and does not use it itself, or else None."""
-    function = names.get("steps")
-    if not callable(function) or type(function).__name__ != "function":
+    function: Any = names.get("steps")
+    if type(function).__name__ != "function":
         return None
     generator = 0x20  # inspect.CO_GENERATOR
     if function.__code__ not in script.co_consts or not function.__code__.co_flags & generator or uses_steps(script):
