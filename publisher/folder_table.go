@@ -141,17 +141,27 @@ func readParameters(spec *task.JobSpec, read table.Blobs) (err error) {
 	return err
 }
 
+// ManifestTable describes table.csv.
+type ManifestTable struct {
+	Version int         `json:"version"` // the table.Version that made it
+	Size    int64       `json:"size"`
+	Digest  task.Digest `json:"digest"`
+}
+
 // HasTable reports whether the folder has table.csv.
 func (m *Manifest) HasTable() bool {
 	return m.Spec.Collect == task.CollectTable && !m.onlyReduced() && m.Levels[0].Tasks <= table.MaxRows
 }
 
-func writeTable(ctx context.Context, w io.Writer, root *os.Root, m *Manifest, spec *task.JobSpec) error {
+func writeTable(ctx context.Context, w io.Writer, root *os.Root, m *Manifest, spec *task.JobSpec) (*ManifestTable, error) {
 	t, err := tableOf(ctx, root, m, spec, table.Reader{})
 	if err != nil {
-		return err
+		return nil, err
 	}
-	return t.Sheet().WriteCSV(w)
+	sum := sha256.New()
+	made := &counter{w: io.MultiWriter(w, sum)}
+	err = t.Sheet().WriteCSV(made)
+	return &ManifestTable{Version: table.Version, Size: made.n, Digest: task.Digest(sum.Sum(nil))}, err
 }
 
 // table brings the parameters, and writes table.csv if the job asks for it.
@@ -172,10 +182,14 @@ func (f *fetcher) table(ctx context.Context, m *Manifest) error {
 	if err != nil || !m.HasTable() {
 		return err
 	}
-	return f.dir.replace(TableName, true, func(w io.Writer) error { return writeTable(ctx, w, f.dir.root, m, f.spec) })
+	return f.dir.replace(TableName, true, func(w io.Writer) error {
+		m.Table, err = writeTable(ctx, w, f.dir.root, m, f.spec)
+		return err
+	})
 }
 
-// table checks the parameters, and that table.csv is what they and the outputs give.
+// table checks the parameters, and that table.csv is what they and the outputs give. A table that another
+// version has made is held against the manifest alone.
 func (v *verifier) table(ctx context.Context, m *Manifest, spec *task.JobSpec, expected map[string]bool) error {
 	expected[indexName], expected[TableName] = m.Spec.Split.Kind == task.SplitTable, m.HasTable()
 	if spec == nil {
@@ -185,11 +199,13 @@ func (v *verifier) table(ctx context.Context, m *Manifest, spec *task.JobSpec, e
 	if !m.HasTable() || len(v.report.Problems) > 0 { // a table of damaged files says nothing new
 		return nil
 	}
-	sum := sha256.New()
-	made := &counter{w: sum}
-	if err := writeTable(ctx, made, v.root, m, spec); err != nil {
+	want, err := m.Table, error(nil)
+	if want == nil || want.Version == table.Version {
+		want, err = writeTable(ctx, io.Discard, v.root, m, spec)
+	}
+	if err != nil {
 		v.report.add(TableName, "it cannot be made again: %v", err)
-	} else if dir := (folder{root: v.root}); !dir.holds(ctx, TableName, &task.OutputFile{Size: made.n, Digest: task.Digest(sum.Sum(nil))}) {
+	} else if dir := (folder{root: v.root}); !dir.holds(ctx, TableName, &task.OutputFile{Size: want.Size, Digest: want.Digest}) {
 		v.report.add(TableName, "it is missing, or not the table that the outputs give")
 	}
 	return ctx.Err()

@@ -46,6 +46,7 @@ type Manifest struct {
 	Evidence    *ManifestEvidence    `json:"evidence,omitempty"`    // of a job with a bound on wrong results
 	Errata      *ManifestErrata      `json:"errata,omitempty"`      // of a job of which some turned out to be wrong since
 	Provisional *ManifestProvisional `json:"provisional,omitempty"` // of a job of which some were decided and not final
+	Table       *ManifestTable       `json:"table,omitempty"`       // of a job with collect: table
 	SpecDigest  task.Digest          `json:"spec_digest"`
 	Spec        SpecText             `json:"spec"`
 

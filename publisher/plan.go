@@ -276,9 +276,10 @@ const (
 )
 
 // cheapest is the check of a job whose file names none: a bound where that costs clearly less than the usual number of
-// hosts. Native programs keep the number, as their results are compared within one class of machines.
+// hosts. Native programs keep the number, as their results are compared within one class of machines; so do jobs with
+// reuse, as only confirmed results are taken over.
 func cheapest(s *task.JobSpec) task.Check {
-	if task.PlatformOf(s.Meter).Native() || s.Count(0) <= worthABound*task.BoundScale/defaultBound {
+	if s.Reuse || task.PlatformOf(s.Meter).Native() || s.Count(0) <= worthABound*task.BoundScale/defaultBound {
 		return s.Check
 	}
 	return task.Check{Replicate: 1, MaxAttempts: s.Check.MaxAttempts, Bound: defaultBound}

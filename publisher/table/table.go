@@ -13,6 +13,9 @@ import (
 	"github.com/sheafgrid/sheaf/task"
 )
 
+// Version rises when the same outputs give another CSV than in the last release, so that fetched folders still verify.
+const Version = 1
+
 // MaxRows is how many tasks a table may have: it is held in memory.
 const MaxRows = 2_000_000
 

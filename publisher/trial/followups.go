@@ -148,7 +148,7 @@ func (t *trial) reduceGroups(ctx context.Context, level uint8, groups [][]*Run) 
 // saved, as when a machine is switched off, and goes on from there.
 func (t *trial) restart(ctx context.Context, samples []*Sample, engines []sandbox.Engine) error {
 	for _, s := range samples {
-		if !canBeSaved(s.request.Module) || s.CPU() == 0 {
+		if !canBeSaved(s.request.Module) || s.CPU() == 0 || s.First().Exit != 0 {
 			continue
 		}
 		t.tell(Progress{All: len(engines)})
