@@ -118,6 +118,7 @@ func TestScriptsRunAsTheyAre(t *testing.T) {
 		{name: "high exit", script: "print(1); exit(200)", exit: 63, stdout: "1\n", stderr: "exit code 200"},
 		{name: "negative exit", script: "import os; os._exit(-1)", exit: 63, stderr: "exit code -1"},
 		{name: "no memory", script: "a = []\nwhile True: a = [a, 'x' * len(a) * 99]", exit: 1, stderr: `limits.memory.*line 2.*while True.*MemoryError`},
+		{name: "a thread's data at the end", script: "import contextvars, threading\ncontextvars.ContextVar('v').set(threading.local())"},
 		{name: "steps", script: generator, stdout: "1\n2\n"},
 		{name: "steps that fail", script: generator + " 1 / 0", exit: 1, stdout: "1\n2\n", stderr: "line 5, in steps"},
 		{name: "steps that the script takes", script: generator + "def main(): list(steps())\nmain()", stdout: "1\n2\n"},

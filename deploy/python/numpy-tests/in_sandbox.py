@@ -30,6 +30,7 @@ def main() -> None:
         importlib.import_module(f"numpy.{part}").__path__.append(f"/in/suite/{part}")
     # Some files import these at their top. Only the tests that use them shall fail.
     importlib.import_module("numpy.testing")
+    importlib.import_module("numpy.ctypeslib")
     for name in "ctypes", "mmap":
         sys.modules[name] = types.ModuleType(name)
 

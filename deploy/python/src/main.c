@@ -26,6 +26,15 @@ PyObject *__wrap_PyErr_NoMemory(void)
 	return __real_PyErr_NoMemory();
 }
 
+/* CPython 3.11.2 clears a thread under a lock that freeing a threading.local takes again, and would never end. */
+void __real__PyInterpreterState_Clear(PyThreadState *thread);
+void __wrap__PyInterpreterState_Clear(PyThreadState *thread)
+{
+	Py_CLEAR(thread->dict);
+	Py_CLEAR(thread->context);
+	__real__PyInterpreterState_Clear(thread);
+}
+
 /* Returns what a call of Python returned, or ends the program as its exception demands. */
 static PyObject *checked(PyObject *result)
 {
