@@ -1,6 +1,7 @@
 package publisher
 
 import (
+	"io"
 	"os"
 
 	"github.com/sheafgrid/sheaf/internal/wasm"
@@ -21,7 +22,7 @@ func DefaultWork(program string) uint64 {
 // the sandbox and to coordinators, and so does not know Program.Metered.
 func ReadRuntime(path string) (*Program, error) {
 	if info, err := os.Stat(path); err == nil && info.Mode().IsRegular() && info.Size() <= maxNative {
-		b, err := os.ReadFile(path)
+		b, err := readLarge(path, info.Size())
 		if err != nil {
 			return nil, err
 		}
@@ -30,4 +31,16 @@ func ReadRuntime(path string) (*Program, error) {
 		}
 	}
 	return BuildProgram(path, task.MaxMemory) // which strips it, or says what is wrong
+}
+
+func readLarge(path string, size int64) ([]byte, error) {
+	f, err := os.Open(path)
+	if err != nil {
+		return nil, err
+	}
+	defer f.Close()
+	b := make([]byte, size)
+	adviseHugePages(b)
+	_, err = io.ReadFull(f, b)
+	return b, err
 }
