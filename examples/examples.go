@@ -1,9 +1,9 @@
-// Package examples carries four real applications inside the sheaf binary: digits trains small neural networks and
-// ranks them, primes counts primes and twin primes, means draws the mean of each handwritten digit, and factors finds
-// prime factors, which another program checks. Between them they show the three ways to split a job: a grid of
-// settings, a range of numbers, the lines of a file.
+// Package examples carries five real applications inside the sheaf binary: digits trains small neural networks and
+// ranks them, primes counts primes and twin primes, means draws the mean of each handwritten digit, factors finds
+// prime factors, which another program checks, and epidemic is a sweep in Python. Between them they show three ways to
+// split a job: a grid of settings, a range of numbers, the lines of a file.
 //
-// Each has a folder of its name with all that a submission needs: job.yaml, the WebAssembly programs and the inputs
+// Each has a folder of its name with all that a submission needs: job.yaml, the programs and the inputs
 // that it names, a README.md that says what must come out, and the attribution of its data where there is any. Only
 // means has no data of its own: its job file names the data of digits, in the folder beside it. The programs' C sources
 // lie beside them in the repository; build.sh makes the same bytes from them again.
@@ -25,7 +25,7 @@ import (
 var files embed.FS
 
 // Names lists the examples: the folders in Files. The caller owns the list.
-func Names() []string { return []string{"digits", "factors", "means", "primes"} }
+func Names() []string { return []string{"digits", "epidemic", "factors", "means", "primes"} }
 
 // Files holds one folder for each example, without subfolders, to be copied out with os.CopyFS, all of them together:
 // job files may name files of other examples.

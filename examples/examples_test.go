@@ -168,7 +168,7 @@ func TestJobFilesNameWhatIsThere(t *testing.T) {
 			t.Fatal(err)
 		}
 		matches := named.FindAllStringSubmatch(string(job), -1)
-		want := map[string]int{"digits": 3, "primes": 2, "means": 3, "factors": 2}[name] // primes and factors have no data
+		want := map[string]int{"digits": 3, "primes": 2, "means": 3, "factors": 2, "epidemic": 1}[name] // primes and factors have no data
 		if len(matches) != want {
 			t.Errorf("%s/job.yaml: %d files named, want %d: a program, a reduction, data if there are any", name, len(matches), want)
 		}
