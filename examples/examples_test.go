@@ -14,10 +14,11 @@ import (
 	"testing"
 	"testing/fstest"
 
-	"github.com/sheafgrid/sheaf/examples"
 	"github.com/tetratelabs/wazero"
 	"github.com/tetratelabs/wazero/imports/wasi_snapshot_preview1"
 	"github.com/tetratelabs/wazero/sys"
+
+	"github.com/sheafgrid/sheaf/examples"
 )
 
 // memoryPages is the largest memory limit in the job files: 64 MiB.
@@ -231,7 +232,7 @@ func TestProgramsAskForLittle(t *testing.T) {
 		fd_prestat_get fd_read fd_readdir fd_seek fd_write path_open proc_exit`)
 	e := newEngine(t, wazero.NewRuntimeConfigInterpreter())
 	programs, err := fs.Glob(examples.Files(), "*/*.wasm")
-	if err != nil || len(programs) != 2*len(examples.Names()) {
+	if err != nil || len(programs) != 2*(len(examples.Names())-1) { // epidemic is a script
 		t.Fatalf("programs are %q (%v), want two for each example", programs, err)
 	}
 	for _, p := range programs {
