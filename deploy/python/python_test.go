@@ -178,6 +178,8 @@ func TestDeepRecursionRaises(t *testing.T) { t.Log(check(t, "recursion.py", nil)
 
 func TestLoopForFloatsAgreesWithThePlainOne(t *testing.T) { check(t, "floats.py", nil) }
 
+func TestOverwrittenIntsAgreeWithNewOnes(t *testing.T) { check(t, "integers.py", nil) }
+
 func TestLibraries(t *testing.T) { check(t, "libraries.py", nil) }
 
 func TestRandomNumbersFollowTheSeed(t *testing.T) {
