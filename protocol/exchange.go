@@ -75,7 +75,8 @@ type Exchange struct {
 	Prefer   []Preference     `msgpack:"p,omitempty"` // projects to be served first, in this order; at most MaxPrefer
 	Facts    HostFacts        `msgpack:"f"`
 
-	// Meter is the newest version of the meter that the client knows; 0 stands for 1. It gets no program of a newer one.
+	// Meter is the newest version of the meter that the client knows; 0 stands for 1. It gets no program of a newer one,
+	// nor a job that needs what came with a newer one, such as standard input.
 	Meter uint16 `msgpack:"m,omitempty"`
 	// MatrixSpeed is how fast a task multiplies matrices of int8 there, in 10⁹ operations a second.
 	MatrixSpeed uint32 `msgpack:"s,omitempty"`
@@ -316,11 +317,12 @@ type levelBytes struct {
 	Meter   uint16      `msgpack:"m"`
 	Limits  task.Limits `msgpack:"l"`
 	Signed  Signed      `msgpack:"s"`
+	Stdin   string      `msgpack:"i,omitempty"`
 }
 
 func (l *levelBytes) holds(a *Attempt) bool {
 	t, v := &a.Task, &a.Version
-	return l.Job == t.Job && l.Level == t.Level && l.Program == t.Program && l.Meter == t.Meter && l.Limits == t.Limits &&
+	return l.Job == t.Job && l.Level == t.Level && l.Program == t.Program && l.Meter == t.Meter && l.Limits == t.Limits && l.Stdin == t.Stdin &&
 		l.Signed.Project == v.Project && l.Signed.App == v.App && l.Signed.Publisher == v.Publisher && bytes.Equal(l.Signed.Signature, v.Signature)
 }
 
@@ -368,7 +370,7 @@ func (b *exchangeBytes) level(a *Attempt) uint16 {
 		}
 	}
 	t := &a.Task
-	b.Levels = append(b.Levels, levelBytes{Job: t.Job, Level: t.Level, Program: t.Program, Meter: t.Meter, Limits: t.Limits, Signed: a.Version})
+	b.Levels = append(b.Levels, levelBytes{Job: t.Job, Level: t.Level, Program: t.Program, Meter: t.Meter, Limits: t.Limits, Signed: a.Version, Stdin: t.Stdin})
 	return uint16(len(b.Levels) - 1)
 }
 
@@ -407,7 +409,7 @@ func (b *exchangeBytes) reply() (*ExchangeReply, error) {
 			ID: a.ID, Sum: a.Sum, DeadlineMillis: a.DeadlineMillis, Version: l.Signed,
 			Task: task.Task{
 				Job: l.Job, Level: l.Level, Index: a.Index, Program: l.Program, Meter: l.Meter,
-				Args: a.Args, Inputs: a.Inputs, Limits: l.Limits, Seed: a.Seed,
+				Args: a.Args, Inputs: a.Inputs, Limits: l.Limits, Seed: a.Seed, Stdin: l.Stdin,
 			},
 		})
 	}

@@ -18,6 +18,7 @@ type CommandLine struct {
 	Args    []string // one of the form NAME=VALUES is a parameter of a grid, and stands for its value
 	Table   string   // a file of parameters in place of a grid; without Args, programs get all its columns
 	Inputs  []string
+	Stdin   string
 
 	Packages []string // for Python
 	Runtime  string
@@ -75,6 +76,9 @@ func (c CommandLine) keys() any {
 		inputs = append(inputs, object{"file": file, "path": filepath.ToSlash(path)})
 	}
 	keys["inputs"] = inputs
+	if c.Stdin != "" {
+		keys["stdin"] = c.Stdin
+	}
 	if len(c.Packages) > 0 {
 		keys["packages"] = c.Packages
 	}

@@ -42,6 +42,7 @@ type JobFile struct {
 	Program string // path as written, as are all paths of files here
 	Args    []string
 	Inputs  []InputFile
+	Stdin   string // the path under /in of the input, or of the lines, that tasks read as standard input
 	Split   SplitFile
 	Check   task.Check
 	Proof   *ProofFile   // what checks each result; nil: hosts are compared
@@ -60,10 +61,11 @@ type JobFile struct {
 	Runtime  string        // for its scripts; "": the one that Python finds
 	Python   cpython.Tools // what Plan prepares scripts with; the caller sets it
 
-	lines   map[string]int
-	doubts  []yamlfile.Mistake // what its author may have meant otherwise
-	foreign bool               // it is YAML about something else
-	memo    memo
+	lines    map[string]int
+	stdinKey string             // of the input that stdin added, such as inputs[2]; "": it added none
+	doubts   []yamlfile.Mistake // what its author may have meant otherwise
+	foreign  bool               // it is YAML about something else
+	memo     memo
 }
 
 // InputFile is a file that every task finds at /in/Path.
@@ -206,7 +208,7 @@ const exampleJob = `  project: my-project
     range: {from: 0, to: 1000000, step: 10000}`
 
 func (f *JobFile) read(r *yamlReader, n *yaml.Node) {
-	k := r.keys("", n, "\n"+exampleJob, "name", "project", "app", "program", "args", "inputs", "split", "check", "compare", "limits",
+	k := r.keys("", n, "\n"+exampleJob, "name", "project", "app", "program", "args", "inputs", "stdin", "split", "check", "compare", "limits",
 		"seed", "reduce", "collect", "regions", "slack", "packages", "runtime", "reuse", "rounds", "after", "partial")
 	f.Name = r.Name("name", k["name"], "digits")
 	if k["name"] == nil {
@@ -230,6 +232,7 @@ func (f *JobFile) read(r *yamlReader, n *yaml.Node) {
 	f.Inputs = r.inputs("inputs", k["inputs"])
 	r.step(k, f)
 	f.Split = r.split(k["split"], f)
+	r.stdin(k["stdin"], f)
 	f.Limits = r.limits("limits", k["limits"], defaultLimits(f.Program))
 	r.check(k["check"], f)
 	f.Compare = r.compare(k["compare"], f)

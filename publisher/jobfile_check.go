@@ -86,7 +86,7 @@ func (f *JobFile) missing() (m []Mistake) {
 func (f *JobFile) spec() task.JobSpec {
 	s := task.JobSpec{
 		Name: f.Name, Args: f.Args, Check: f.Check, Limits: f.Limits, Seed: f.Seed, Collect: f.Collect, Regions: f.Regions, Slack: f.Slack,
-		Split: f.Split.split(), Reuse: f.Reuse,
+		Split: f.Split.split(), Reuse: f.Reuse, Stdin: f.Stdin,
 	}
 	if p := f.Proof; p != nil {
 		s.Prove = &task.Prove{Limits: p.Limits}
@@ -118,6 +118,7 @@ func (f *JobFile) mistake(err error) Mistake {
 
 // line is where a key is, or else what it is part of; 0 where nothing of it is in the file.
 func (f *JobFile) line(key string) int {
+	key = f.written(key)
 	for key != "" {
 		if n := f.lines[key]; n > 0 {
 			return n
@@ -127,10 +128,18 @@ func (f *JobFile) line(key string) int {
 	return 0
 }
 
+// written is a key as the file has it: an input that stdin added has none of its own.
+func (f *JobFile) written(key string) string {
+	if key != "" && key == f.stdinKey {
+		return "stdin"
+	}
+	return key
+}
+
 // fail is an error about one key of the file. A %w in the format makes errors.Is find what is behind it.
 func (f *JobFile) fail(key, format string, args ...any) error {
 	err := fmt.Errorf(format, args...)
-	m := Mistake{Line: f.line(key), Text: key + ": " + err.Error(), err: err}
+	m := Mistake{Line: f.line(key), Text: f.written(key) + ": " + err.Error(), err: err}
 	return &JobFileError{Path: f.Path, Mistakes: []Mistake{m}}
 }
 
@@ -154,6 +163,28 @@ func (r *yamlReader) inputs(key string, n *yaml.Node) []InputFile {
 		out = append(out, InputFile{Path: r.inPath(at, c, file), File: file})
 	}
 	return out
+}
+
+// stdin finds the input or the lines that a name means, by path or by file. Any other file becomes an input.
+func (r *yamlReader) stdin(n *yaml.Node, f *JobFile) {
+	name := r.file("stdin", n, "records.txt")
+	if name == "" {
+		return
+	}
+	known := append([]InputFile{{Path: f.Split.Lines.Path, File: f.Split.Lines.File}}, f.Inputs...)
+	i := slices.IndexFunc(known, func(in InputFile) bool { return in.Path == strings.TrimPrefix(name, "/in/") })
+	if i < 0 {
+		i = slices.IndexFunc(known, func(in InputFile) bool { return filepath.Clean(in.File) == filepath.Clean(name) })
+	}
+	if i >= 0 {
+		f.Stdin = known[i].Path
+		return
+	}
+	if f.Stdin = path.Clean(filepath.ToSlash(name)); task.CheckPath(f.Stdin) != nil {
+		f.Stdin = nameFor(f.Stdin)
+	}
+	f.stdinKey = fmt.Sprintf("inputs[%d]", len(f.Inputs))
+	f.Inputs = append(f.Inputs, InputFile{Path: f.Stdin, File: name})
 }
 
 // inPath is the name under /in of a file for which none is given: its path, if that leads nowhere but down.

@@ -386,3 +386,39 @@ func TestPlanTellsDoubts(t *testing.T) {
 		}
 	}
 }
+
+func TestPlanStandardInput(t *testing.T) {
+	const byRange, byLines = "split: {range: {to: 2, step: 1}}\n", "split: {lines: {file: data/a.txt, path: part, per_task: 1}}\n"
+	for _, c := range []struct {
+		keys, stdin string
+		inputs      int // of a task
+		mistake     string
+	}{
+		{byLines + "stdin: data/a.txt", "part", 1, ""},
+		{byLines + "stdin: part", "part", 1, ""},
+		{byRange + "inputs: [{path: b, file: data/a.txt}]\nstdin: /in/b", "b", 1, ""},
+		{byRange + "inputs: [{path: b, file: data/a.txt}]\nstdin: ./data/a.txt", "b", 1, ""},
+		{byRange + "stdin: data/a.txt", "data/a.txt", 1, ""},
+		{byLines + "stdin: c.txt", "c.txt", 2, ""},
+		{byRange + "stdin: gone.txt", "", 0, "stdin: there is no file"},
+		{byRange + "stdin: data", "", 0, `stdin: "data"`},
+		{byRange + "stdin: [c.txt]", "", 0, "stdin: "},
+	} {
+		p, err := plan(jobFolder(t, map[string]string{
+			"job.yaml": "program: p.wasm\n" + c.keys, "p.wasm": string(program), "data/a.txt": "1\n2\n", "c.txt": "3\n",
+		}))
+		if c.mistake != "" || err != nil {
+			if err == nil || c.mistake == "" || !strings.Contains(err.Error(), c.mistake) {
+				t.Errorf("%s: %v, want %q", c.keys, err, c.mistake)
+			}
+			continue
+		}
+		inputs := len(p.Spec.Inputs)
+		if p.Spec.Split.Kind == task.SplitLines {
+			inputs++
+		}
+		if p.Spec.Stdin != c.stdin || inputs != c.inputs {
+			t.Errorf("%s: standard input is %q among %d inputs, want %q among %d", c.keys, p.Spec.Stdin, inputs, c.stdin, c.inputs)
+		}
+	}
+}

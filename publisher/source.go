@@ -100,6 +100,7 @@ type SpecText struct {
 	Reuse     bool       `json:"reuse,omitempty"`
 
 	Results []InputText `json:"results,omitempty"`
+	Stdin   string      `json:"stdin,omitempty"`
 }
 
 // InputText is a task.Input.
@@ -206,6 +207,7 @@ func newSpecText(s *task.JobSpec) SpecText {
 		Name: s.Name, Program: s.Program, Meter: s.Meter, Args: s.Args, Split: newSplitText(&s.Split),
 		Check: CheckText(s.Check), Limits: LimitsText(s.Limits), Seed: s.Seed, Collect: s.Collect, Slack: s.Slack,
 		Inputs: inputTexts(s.Inputs), Continues: s.Continues, Only: s.Only.Count(), Reuse: s.Reuse, Results: inputTexts(s.Results),
+		Stdin: s.Stdin,
 	}
 	if p := s.Prove; p != nil {
 		t.Prove = &ProveText{Program: p.Program, Meter: p.Meter, Limits: LimitsText(p.Limits), Inputs: inputTexts(p.Inputs), Args: p.Args, Skip: p.Skip}

@@ -160,6 +160,8 @@ func (s *JobSpec) Examine(level uint8, e Exams) *JobSpec {
 		exam.Name, exam.Program, exam.Meter, exam.Limits = "comparisons", c.Program, c.Meter, c.Limits
 	} else if r := s.Reduce; level > 0 {
 		exam.Program, exam.Meter, exam.Limits = r.Program, r.Meter, r.Limits
+	} else {
+		exam.Stdin = s.Stdin
 	}
 	return exam
 }
@@ -275,7 +277,7 @@ func (s *JobSpec) examine(t Task, page []byte) (Task, error) {
 	if err != nil {
 		return Task{}, fmt.Errorf("task %d of job %s: %w", t.Index, t.Job, err)
 	}
-	t.Program, t.Meter, t.Limits = s.Program, s.Meter, s.Limits
+	t.Program, t.Meter, t.Limits, t.Stdin = s.Program, s.Meter, s.Limits, s.Stdin
 	t.Args, t.Inputs, t.Seed = exams[k].Args, exams[k].Inputs, exams[k].Seed
 	return t, nil
 }

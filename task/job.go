@@ -71,6 +71,8 @@ type JobSpec struct {
 	Reuse     bool      `msgpack:"u,omitempty" since:"2"` // results of equal tasks (Task.Key) are taken over, and seeds follow from parameters
 
 	Results []Input `msgpack:"f,omitempty" since:"2"` // of earlier jobs, which its tasks and its reduction read; only a Step sets them
+
+	Stdin string `msgpack:"d,omitempty" since:"2"` // the path of the input that tasks of level 0 read as standard input; "": that is empty
 }
 
 // Input is a file that every task of a job finds at /in/Path.
@@ -161,7 +163,7 @@ func (s *JobSpec) Validate() error {
 func (s *JobSpec) Mistakes() iter.Seq[error] {
 	return func(yield func(error) bool) {
 		for _, part := range []func() error{
-			s.validateHead, s.validateSplit, s.validateInputs, s.Check.validate,
+			s.validateHead, s.validateSplit, s.validateInputs, s.validateStdin, s.Check.validate,
 			func() error { return s.Limits.validate("limits") },
 			func() error { return validateArgs("args", s.Args, s.Split.placeholders()) },
 			func() error { return s.Prove.validate(s) },
@@ -213,6 +215,15 @@ func (s *JobSpec) AllInputs() []Input {
 
 func (s *JobSpec) validateInputs() error {
 	return validateInputs("inputs", s.Inputs, s.Split.paths()...)
+}
+
+// validateStdin leaves examinations alone: their tasks bring their own inputs.
+func (s *JobSpec) validateStdin() error {
+	if s.Stdin == "" || s.Split.Kind == SplitExams || slices.Contains(s.Split.paths(), s.Stdin) ||
+		slices.ContainsFunc(s.Inputs, func(in Input) bool { return in.Path == s.Stdin }) {
+		return nil
+	}
+	return refuse("stdin: %q is the path of no input, and not of the lines that the job is split by", clip(s.Stdin))
 }
 
 // validateInputs checks files that a program finds beside those with some other paths.

@@ -305,6 +305,7 @@ func (s *JobSpec) Task(job JobID, level uint8, i uint64, page []byte) (Task, err
 func (s *JobSpec) splitTask(t *Task, page []byte) (err error) {
 	point := s.Point(t.Index)
 	t.Program, t.Meter, t.Limits, t.Inputs = s.Program, s.Meter, s.Limits, whole(s.Inputs, s.Results)
+	t.Stdin = s.Stdin
 	var row []string
 	switch s.Split.Kind {
 	case SplitTable:

@@ -21,6 +21,7 @@ type Task struct {
 	Inputs  []InputRange `msgpack:"n,omitempty"`
 	Limits  Limits       `msgpack:"l"`
 	Seed    uint64       `msgpack:"e"`
+	Stdin   string       `msgpack:"s,omitempty"` // the path of the input that is its standard input; "": that is empty
 }
 
 // InputRange is a part of a blob that a task reads as the file /in/Path.
@@ -67,6 +68,9 @@ func (t *Task) Sum() Digest {
 	b = binary.AppendUvarint(b, uint64(t.Limits.Wall))
 	b = binary.AppendUvarint(b, uint64(t.Limits.Deadline))
 	b = binary.BigEndian.AppendUint64(b, t.Seed)
+	if t.Stdin != "" { // named and at the end, so that tasks without it keep their checksums
+		b = appendBytes(appendBytes(b, "stdin"), t.Stdin)
+	}
 	return Sum(b)
 }
 

@@ -179,6 +179,9 @@ func encodeRequest(r *Request, e Engine) []byte {
 		b = binary.AppendUvarint(b, uint64(in.Size))
 		b = append(b, bit(in.pieced()))
 	}
+	if r.Stdin != "" { // else left out: saved states name their request by these bytes (Request.identity)
+		b = appendText(b, r.Stdin)
+	}
 	return b
 }
 
@@ -204,6 +207,10 @@ func decodeRequest(payload []byte) (r Request, e Engine, moduleSize int, err err
 			break
 		}
 		r.Inputs = append(r.Inputs, in)
+	}
+	if len(f.b) > 0 {
+		r.Stdin = f.text()
+		f.bad = f.bad || r.Stdin == ""
 	}
 	if !f.done() {
 		return Request{}, 0, 0, fmt.Errorf("request cut short or out of range")

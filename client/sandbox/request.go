@@ -38,6 +38,7 @@ import (
 	"fmt"
 	"io"
 	"os"
+	"slices"
 	"time"
 
 	"github.com/sheafgrid/sheaf/client/sandbox/wasi"
@@ -66,6 +67,7 @@ type Request struct {
 	Inputs []InputFile
 	Limits task.Limits // Deadline is not looked at
 	Seed   uint64
+	Stdin  string // the path of the input that is its standard input; "": that is empty
 
 	// Digest, where it is not zero, is that of Module, and spares hashing it for each run. Stored may then take Module's
 	// place: it is read only where no machine code is kept.
@@ -175,6 +177,9 @@ func (r *Request) check() error {
 	if n > task.MaxArgBytes {
 		return badRequest("%d bytes of arguments, at most %d are allowed", n, task.MaxArgBytes)
 	}
+	if r.Stdin != "" && !slices.ContainsFunc(r.Inputs, func(in InputFile) bool { return in.Path == r.Stdin }) {
+		return badRequest("standard input is to be %.80q, and no input has that path", r.Stdin)
+	}
 	return checkInputs(r.Inputs)
 }
 
@@ -225,7 +230,7 @@ func (r *Request) inputBytes() uint64 {
 
 // config is what the program will see, given its inputs' contents, which may come in pieces.
 func (r *Request) config(contents [][]byte, pieces *supply, s shape, weights wasm.CallWeights) wasi.Config {
-	c := wasi.Config{Args: r.Args, Output: r.Limits.Output, Seed: r.Seed, Checkpoints: s.again, Work: r.Limits.Work, Weights: weights}
+	c := wasi.Config{Args: r.Args, Stdin: r.Stdin, Output: r.Limits.Output, Seed: r.Seed, Checkpoints: s.again, Work: r.Limits.Work, Weights: weights}
 	for i := range r.Inputs {
 		in := wasi.Input{Path: r.Inputs[i].Path, Content: contents[i]}
 		if r.Inputs[i].pieced() {
@@ -316,7 +321,7 @@ type Progress struct {
 // ForTask is the request that runs a task of a job with its program. The caller gives each input that is not empty its
 // Content or Piece.
 func ForTask(t *task.Task, module []byte) Request {
-	q := Request{Module: module, Digest: t.Program, Meter: t.Meter, Args: t.Args, Limits: t.Limits, Seed: t.Seed}
+	q := Request{Module: module, Digest: t.Program, Meter: t.Meter, Args: t.Args, Limits: t.Limits, Seed: t.Seed, Stdin: t.Stdin}
 	for _, in := range t.Inputs {
 		q.Inputs = append(q.Inputs, InputFile{Path: in.Path, Size: in.Length, Content: emptyFile{}})
 	}

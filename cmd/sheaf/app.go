@@ -200,7 +200,7 @@ func (c *appBuildCommand) show(a *app, p *publisher.Program, r *appBuild) {
 	} else {
 		a.Item("vectors", "not used")
 	}
-	if r.Meter >= wasm.MatrixMeter {
+	if r.Meter == wasm.MatrixMeter {
 		a.Item("matrices", "multiplied by the volunteer's processor or graphics card, at its own speed")
 	}
 	switch r.Saved {

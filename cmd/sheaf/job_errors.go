@@ -171,6 +171,9 @@ func programWords(t *task.Task) (words, args []string) {
 	if len(inputs) > 0 {
 		words = append(words, "--in DIR")
 	}
+	if t.Stdin != "" {
+		words = append(words, "--stdin "+terminal.ShellWord("DIR/"+t.Stdin))
+	}
 	return words, args
 }
 

@@ -24,6 +24,7 @@ type jobFlags struct {
 	Args  []string `arg:"" optional:"" sep:"none" help:"A program's arguments. Those such as seed=1..100 or beta=0.1,0.2 are parameters: each combination of their values is a task."`
 	Table string   `help:"For a program: a CSV file with a row of parameters for each task." placeholder:"FILE"`
 	Input []string `help:"For a program: a file that it reads. Repeat it for several." sep:"none" placeholder:"FILE"`
+	Stdin string   `help:"For a program: a file that it reads as standard input." placeholder:"FILE"`
 	scriptFlags
 	limitFlags
 	yesFlag
@@ -35,7 +36,7 @@ func isJobFile(path string) bool {
 }
 
 func (f *jobFlags) load() (chain *publisher.ChainFile, err error) {
-	switch described := len(f.Args)+len(f.Input)+len(f.Package) > 0 || f.Table != "" || f.Runtime != ""; {
+	switch described := len(f.Args)+len(f.Input)+len(f.Package) > 0 || f.Table != "" || f.Stdin != "" || f.Runtime != ""; {
 	case described && isJobFile(f.File):
 		return nil, terminal.Usagef("%s is a job file, so arguments, parameters, inputs and packages belong into it; or name the program in its place", f.File)
 	case described || cpython.IsScript(f.File):
@@ -58,7 +59,7 @@ func (f *jobFlags) program() (*publisher.JobFile, error) {
 	if err != nil {
 		return nil, err
 	}
-	file, err := publisher.CommandLine{Program: f.File, Args: f.Args, Table: f.Table, Inputs: f.Input, Packages: f.Package, Runtime: f.Runtime}.JobFile(dir)
+	file, err := publisher.CommandLine{Program: f.File, Args: f.Args, Table: f.Table, Inputs: f.Input, Stdin: f.Stdin, Packages: f.Package, Runtime: f.Runtime}.JobFile(dir)
 	if err != nil {
 		return nil, terminal.WithExit(err, terminal.ExitUsage)
 	}

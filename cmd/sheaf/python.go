@@ -54,7 +54,7 @@ func runPython(ctx context.Context, a *app, module []byte, args []string, in cpy
 	}
 	const hour = task.Millis(3_600_000)
 	o, err := runner.Run(ctx, sandbox.Request{
-		Module: module, Meter: wasm.NewestMeter, Args: args, Inputs: withFiles(nil, in),
+		Module: module, Meter: wasm.MatrixMeter, Args: args, Inputs: withFiles(nil, in),
 		Limits: task.Limits{Work: task.MaxWork, Memory: 1 << 30, Output: 512 << 20, Wall: hour, Deadline: hour},
 	}, nil)
 	if err != nil {

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"crypto/sha256"
 	"errors"
@@ -11,6 +12,7 @@ import (
 	"os"
 	"path/filepath"
 	"runtime"
+	"slices"
 	"strings"
 	"sync"
 	"time"
@@ -33,6 +35,7 @@ type taskRunCommand struct {
 	Program string        `arg:"" help:"The program: a Python script, a WebAssembly module, or an executable for Linux that needs no libraries." placeholder:"PROGRAM"`
 	Args    []string      `arg:"" optional:"" help:"Its arguments, after --." passthrough:""`
 	In      string        `help:"Folder with input files, which the program finds in /in." placeholder:"DIR"`
+	Stdin   string        `help:"File that the program reads as standard input. It is in /in, too." placeholder:"FILE"`
 	Out     string        `help:"Folder for the files that it writes to /out: a new or empty one." placeholder:"DIR"`
 	Seed    uint64        `help:"Seed for random numbers." default:"0"`
 	Work    *workFlag     `help:"Limit on counted instructions, such as 20M or 1G; for a native program, on nanoseconds of processor time. Default: 1T; 20T for a script." placeholder:"N"`
@@ -95,6 +98,13 @@ func (c *taskRunCommand) Run(a *app) error {
 		defer closeAll()
 		q.Inputs = inputs
 	}
+	if c.Stdin != "" {
+		file, err := c.addStdin(&q)
+		if err != nil {
+			return err
+		}
+		defer file.Close()
+	}
 	if script != nil {
 		q.Inputs = withFiles(q.Inputs, script.Files)
 		q.Args = append([]string{script.Path()}, q.Args...)
@@ -128,6 +138,32 @@ func (c *taskRunCommand) Run(a *app) error {
 	return c.show(a, program, o, took, cardResultOf(runner.Card))
 }
 
+// addStdin makes a file the standard input: one of the inputs if it lies among them, else one more, under its own name.
+func (c *taskRunCommand) addStdin(q *sandbox.Request) (*os.File, error) {
+	info, err := os.Stat(c.Stdin)
+	if errors.Is(err, fs.ErrNotExist) && c.Stdin != "-" {
+		return nil, fmt.Errorf("--stdin: there is no file %s", c.Stdin)
+	} else if c.Stdin == "-" || err == nil && !info.Mode().IsRegular() {
+		return nil, terminal.Usagef("--stdin %s: that is no ordinary file; write what the program is to read into one", c.Stdin)
+	}
+	file, openErr := os.Open(c.Stdin)
+	if err := cmp.Or(err, openErr); err != nil {
+		return nil, fmt.Errorf("--stdin: %w", err)
+	}
+	for _, in := range q.Inputs {
+		if other, err := os.Stat(filepath.Join(c.In, in.Path)); err == nil && os.SameFile(info, other) {
+			q.Stdin = in.Path
+			return file, nil
+		}
+	}
+	q.Stdin = info.Name()
+	if slices.ContainsFunc(q.Inputs, func(in sandbox.InputFile) bool { return in.Path == q.Stdin }) {
+		return nil, errors.Join(terminal.Usagef("--stdin %s: %s has another file of that name; rename one of them", c.Stdin, c.In), file.Close())
+	}
+	q.Inputs = append(q.Inputs, sandbox.InputFile{Path: q.Stdin, Size: info.Size(), Content: file})
+	return file, nil
+}
+
 // work is the limit on it, as a job file's is.
 func (c *taskRunCommand) work() uint64 {
 	if c.Work != nil {
@@ -158,7 +194,7 @@ func (c *taskRunCommand) load(script *loadedScript) (p *publisher.Program, err e
 }
 
 // taskRunFlags are what may have been meant by a word that looks like a flag.
-var taskRunFlags = []string{"--in", "--out", "--seed", "--work", "--memory", "--output", "--wall", "--engine", "--gpu", "--package", "--runtime", "--checkpoint", "--checkpoint-every", "--state", "--json", "--help"}
+var taskRunFlags = []string{"--in", "--stdin", "--out", "--seed", "--work", "--memory", "--output", "--wall", "--engine", "--gpu", "--package", "--runtime", "--checkpoint", "--checkpoint-every", "--state", "--json", "--help"}
 
 // arguments takes the -- away from before the program's arguments. Without it, what looks like a flag was hardly meant
 // for the program.

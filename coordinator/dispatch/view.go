@@ -36,7 +36,7 @@ func (v View) JobFacts(n task.JobNumber) schedule.JobFacts {
 		Running: j.State == state.JobRunning, Waiting: v.WaitingCount(id) > 0, Bound: v.Trust.HasBound(id), Inland: v.Trust.Inland(id),
 		Stage: id, Count: st.Searched(), Cursor: st.Cursor, Open: v.StageOpen(id),
 		Replicate: int(spec.CheckOf(st.Level).Replicate), AnyClass: spec.Compare != nil,
-		Meter: spec.MeterOf(st.Level), Memory: limits.Memory, Regions: spec.Regions,
+		Meter: spec.MeterOf(st.Level), Stdin: st.Level == 0 && spec.Stdin != "", Memory: limits.Memory, Regions: spec.Regions,
 		Long: limits.Wall > task.Millis(v.Cluster().Policy.Lent)*60_000,
 		Used: j.Used, Results: j.Returned, Asked: j.Submitted, Due: due,
 	}

@@ -18,16 +18,11 @@ const (
 	stillHelps = 600_000
 )
 
-// newerMeter is the version of the meter that a job's program needs, where not every client knows it; else 0.
-func (f *JobFacts) newerMeter() uint16 {
-	if f.Meter < wasm.MatrixMeter || task.PlatformOf(f.Meter).Native() {
-		return 0
-	}
-	return f.Meter
-}
+// multiplies reports whether a job's program imports matrix products.
+func (f *JobFacts) multiplies() bool { return f.Meter == wasm.MatrixMeter }
 
 // hasFaster reports whether a job multiplies matrices, and a much faster host than h helps with it.
-func (j *job) hasFaster(h *Host) bool { return j.newerMeter() != 0 && j.fastest.outruns(h, stillHelps) }
+func (j *job) hasFaster(h *Host) bool { return j.multiplies() && j.fastest.outruns(h, stillHelps) }
 
 // fastest is the fastest of the hosts that were met within some time.
 type fastest struct {

@@ -110,8 +110,8 @@ func (c *contact) findNative() {
 				continue
 			}
 			running += g.running
-			if !c.mayEnter(g.kind.area) {
-				c.because(task.ReasonRegion)
+			if why := c.closed(g.kind.area); why != task.ReasonNone {
+				c.because(why)
 				continue
 			}
 			g.contact = o.contacts

@@ -5,6 +5,7 @@ import (
 	"strconv"
 	"testing"
 
+	"github.com/sheafgrid/sheaf/internal/wasm"
 	"github.com/sheafgrid/sheaf/task"
 )
 
@@ -93,5 +94,22 @@ func TestNativeJobsOfOthersAreNotLookedAt(t *testing.T) {
 	}
 	if n := len(o.projects[1].asking); n > maxClasses {
 		t.Errorf("%d classes are remembered, at most %d", n, maxClasses)
+	}
+}
+
+func TestStandardInputNeedsANewClient(t *testing.T) {
+	for _, meter := range []uint16{wasm.BaseMeter, wasm.MatrixMeter, task.MeterLinuxAMD64} {
+		c := quiet()
+		j := c.run(1, 10, nil)
+		j.Meter, j.Replicate, j.Stdin = meter, 1, true
+		for knows, want := range []task.Reason{task.ReasonOutdated, task.ReasonOutdated, task.ReasonOutdated, task.ReasonNone} {
+			h := Host{
+				ID: 1, Account: 1, MayHold: 1000, AllowAll: true, Now: c.now, Meter: uint16(knows),
+				Native: []string{"1"}, Class: task.Class{Platform: task.PlatformOf(task.MeterLinuxAMD64), CPU: "a"},
+			}
+			if picks, why := For(c, c.o, h, 1, c.rnd.Uint64N); why != want || (len(picks) == 1) != (want == task.ReasonNone) {
+				t.Errorf("meter %d, a client that knows %d: %d tasks because %q, want %q", meter, knows, len(picks), why, want)
+			}
+		}
 	}
 }

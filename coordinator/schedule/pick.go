@@ -173,7 +173,7 @@ func (c *contact) disputed(n int) (picks []Pick) {
 		case j == nil || len(j.picked.of(pick.Index).accounts) > 0: // it is on its way to a referee
 		case j.Memory > c.memory:
 			c.reason = task.ReasonMemory
-		case j.newerMeter() > c.host.Meter:
+		case j.clientNeeded() > c.host.Meter:
 			c.reason = task.ReasonOutdated
 		default:
 			c.overlay.add(pick, j, &c.host)

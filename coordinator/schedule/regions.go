@@ -11,23 +11,24 @@ import (
 
 // A job may require regions, and prefer some. Jobs that say the same stand in an area of their own, in the order that
 // holds everywhere. A host looks into the areas that are open where it is, so that jobs for other regions cost it
-// nothing, however many there are. So it is with programs that need a newer meter than every client knows (matrix.go).
+// nothing, however many there are. So it is with jobs that need a newer client than some have (needs.go).
 //
 // What prefers other regions is left for hosts there as long as some of them are idle, but for a moment only: until
 // these have called and left it.
 
 // area is the projects with jobs that may run in the same regions and on the same clients, class by class.
 type area struct {
-	regions task.Regions
-	meter   uint16 // that clients must know; 0: all do
-	queues  [charter.Classes][queues]order[*group]
-	key     string      // in Overlay.areas
-	jobs    int         // that belong here
-	running int         // those of them with WebAssembly
-	contact uint64      // the last one from a region where it may run
-	closed  task.Reason // why that one gets nothing of it all the same
-	here    bool        // that one is in a preferred region
-	since   task.Millis // when it was first seen with something to give, after it had nothing
+	regions    task.Regions
+	meter      uint16 // that clients must know; 0: all do
+	multiplies bool   // its jobs multiply matrices
+	queues     [charter.Classes][queues]order[*group]
+	key        string      // in Overlay.areas
+	jobs       int         // that belong here
+	running    int         // those of them with WebAssembly
+	contact    uint64      // the last one from a region where it may run
+	closed     task.Reason // why that one gets nothing of it all the same
+	here       bool        // that one is in a preferred region
+	since      task.Millis // when it was first seen with something to give, after it had nothing
 }
 
 const (
@@ -46,14 +47,14 @@ const (
 
 // areaFor is the area of a job; nil: that of jobs for everywhere.
 func (o *Overlay) areaFor(p *project, f *JobFacts) *area {
-	regions, meter := task.Regions{}, f.newerMeter()
+	regions, meter := task.Regions{}, f.clientNeeded()
 	if f.Regions != nil {
 		regions = *f.Regions
 	} else if meter == 0 {
 		return nil
 	}
 	var key strings.Builder
-	key.WriteString(strconv.Itoa(int(meter)))
+	key.WriteString(strconv.Itoa(int(meter)) + strconv.FormatBool(f.multiplies()))
 	for _, list := range [][]task.Region{regions.Require, regions.Prefer} {
 		for _, r := range list {
 			key.WriteString(string(r) + " ")
@@ -68,7 +69,7 @@ func (o *Overlay) areaFor(p *project, f *JobFacts) *area {
 		return nil
 	}
 	if h == nil {
-		h = &area{key: key.String(), regions: regions, meter: meter}
+		h = &area{key: key.String(), regions: regions, meter: meter, multiplies: f.multiplies()}
 		if len(o.areas) >= maxAreas || slices.ContainsFunc(h.regionsOf(), func(r task.Region) bool { return len(o.in[r]) >= maxPerRegion }) {
 			return nil
 		}
@@ -151,7 +152,7 @@ func (c *contact) leaves(h *area) task.Reason {
 	switch {
 	case h.meter > c.host.Meter:
 		return task.ReasonOutdated
-	case !elsewhere && h.meter == 0:
+	case !elsewhere && !h.multiplies:
 		return task.ReasonNone
 	case !h.has(untouched) && !h.has(waiting):
 		h.since = 0
@@ -167,7 +168,7 @@ func (c *contact) leaves(h *area) task.Reason {
 	case c.host.Now-h.since >= patience:
 	case elsewhere && slices.ContainsFunc(h.regions.Prefer, idleIn):
 		return task.ReasonRegion
-	case h.meter != 0 && c.overlay.fastestIdle.at < h.since && c.overlay.fastestIdle.outruns(&c.host, patience):
+	case h.multiplies && c.overlay.fastestIdle.at < h.since && c.overlay.fastestIdle.outruns(&c.host, patience):
 		return task.ReasonFaster
 	}
 	return task.ReasonNone

@@ -202,7 +202,7 @@ func (c *contact) take(picks []Pick, n int) []Pick {
 		switch {
 		case !j.Regions.Admit(c.host.Region):
 			why = task.ReasonRegion // it stands among those for all, as its project has too many kinds
-		case j.newerMeter() > c.host.Meter:
+		case j.clientNeeded() > c.host.Meter:
 			why = task.ReasonOutdated // likewise
 		case c.passes(j):
 			why = task.ReasonPower

@@ -9,7 +9,8 @@ import (
 const (
 	BaseMeter   uint16 = 1
 	MatrixMeter uint16 = 2 // counts the same, and matrix products
-	NewestMeter        = MatrixMeter
+	FolderMeter uint16 = 3 // counts as MatrixMeter does, under contract w2
+	NewestMeter        = FolderMeter
 )
 
 // Exports of a rewritten module, for its count and its limit: mutable globals, unsigned i64, zero at first.
@@ -152,6 +153,10 @@ var meters = [...]meter{
 		calls: CallWeights{Call: 512, Item: 32, Letter: 4, Moved: 3, Grown: 6},
 	},
 	MatrixMeter: {
+		weight: weigh, byteShift: 3, pageWeight: 64 << 10 >> 3,
+		calls: CallWeights{Call: 512, Item: 32, Letter: 4, Moved: 3, Grown: 6, Terms: [...]uint8{4, 3, 2}},
+	},
+	FolderMeter: {
 		weight: weigh, byteShift: 3, pageWeight: 64 << 10 >> 3,
 		calls: CallWeights{Call: 512, Item: 32, Letter: 4, Moved: 3, Grown: 6, Terms: [...]uint8{4, 3, 2}},
 	},

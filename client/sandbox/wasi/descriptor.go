@@ -167,6 +167,13 @@ func (s *System) closed(d *descriptor) {
 	}
 }
 
+// closeAll gives back what all descriptors hold, before others take their place.
+func (s *System) closeAll() {
+	for _, d := range s.open {
+		s.closed(d)
+	}
+}
+
 // fdFdstatGet(fd, fdstat *[24]u8)
 func (s *System) fdFdstatGet(c call, d *descriptor) error {
 	w, err := c.result(1, 24)

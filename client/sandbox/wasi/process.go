@@ -185,9 +185,7 @@ func (s *System) Again() bool {
 		return false
 	}
 	s.again = false
-	for _, d := range s.open {
-		s.closed(d)
-	}
+	s.closeAll()
 	s.open = s.standard()
 	return true
 }

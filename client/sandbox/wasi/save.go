@@ -197,6 +197,7 @@ func (s *System) Restore(r *dump.Reader) {
 		}
 		lost = append(lost, n)
 	}
+	s.closeAll()
 	s.open = make([]*descriptor, r.Uint(maxOpen))
 	for i := range s.open {
 		if s.open[i] = s.restoreDescriptor(r, lost); r.Err() != nil {

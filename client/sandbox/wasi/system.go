@@ -42,6 +42,7 @@ type Input struct {
 type Config struct {
 	Args   []string // what follows argv[0], which is always "app"
 	Inputs []Input
+	Stdin  string // the path of the input that is standard input; "": that is empty
 	Output uint64 // bytes that the streams and the files under /out may hold together
 	Seed   uint64 // of random_get
 
@@ -70,6 +71,7 @@ type System struct {
 	again   bool   // the program ended to begin again
 	exited  bool   // the program called proc_exit
 	refused string // the name that stopped the program, and why
+	stdin   *node  // an input; nil: standard input is empty
 	stdout  body
 	stderr  body
 	open    []*descriptor // by number; nil: free
@@ -105,6 +107,12 @@ func New(c Config) (*System, error) {
 			return nil, err
 		}
 	}
+	if c.Stdin != "" {
+		at, _ := s.in.find(c.Stdin)
+		if s.stdin = at.node; s.stdin == nil || s.stdin.isFolder() {
+			return nil, fmt.Errorf("%w: standard input is to be %q, which is no input", ErrBadInput, c.Stdin)
+		}
+	}
 	s.open = s.standard()
 	return s, nil
 }
@@ -117,6 +125,10 @@ func (s *System) standard() []*descriptor {
 		{stream: streamOut, body: &s.stderr, writable: true},
 		{node: s.in, preopened: true},
 		{node: s.out, preopened: true},
+	}
+	if s.stdin != nil { // a file, as after a shell's <: the program may ask for its size, and seek
+		open[0] = &descriptor{node: s.stdin, body: &s.stdin.body, readable: true}
+		s.stdin.opened++
 	}
 	if s.ckpt != nil {
 		open = append(open, &descriptor{node: s.ckpt, preopened: true})

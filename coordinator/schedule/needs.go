@@ -1,0 +1,18 @@
+package schedule
+
+import (
+	"github.com/sheafgrid/sheaf/internal/wasm"
+	"github.com/sheafgrid/sheaf/task"
+)
+
+// clientNeeded is how new a client must be for a job: the version of the meter that it has to know (Host.Meter), or 0
+// where every client will do. That version dates a client, so it also stands for what came with it.
+func (f *JobFacts) clientNeeded() (meter uint16) {
+	if f.Meter > wasm.BaseMeter && !task.PlatformOf(f.Meter).Native() {
+		meter = f.Meter
+	}
+	if f.Stdin {
+		meter = max(meter, wasm.FolderMeter)
+	}
+	return meter
+}
