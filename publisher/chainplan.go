@@ -83,7 +83,7 @@ func (p *ChainPlan) add(job *Plan, stored map[task.Digest]bool) {
 		}
 	}
 	for _, v := range job.Versions {
-		if !slices.ContainsFunc(p.Versions, func(known Version) bool { return known.Program == v.Program }) {
+		if !slices.ContainsFunc(p.Versions, func(known Version) bool { return known.Program == v.Program && known.Meter == v.Meter }) {
 			p.Versions = append(p.Versions, v)
 		}
 	}

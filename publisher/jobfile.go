@@ -18,6 +18,7 @@ import (
 
 	"github.com/sheafgrid/sheaf/internal/fsutil"
 	"github.com/sheafgrid/sheaf/internal/native"
+	"github.com/sheafgrid/sheaf/internal/wasm"
 	"github.com/sheafgrid/sheaf/internal/yamlfile"
 	"github.com/sheafgrid/sheaf/publisher/cpython"
 	"github.com/sheafgrid/sheaf/task"
@@ -56,6 +57,8 @@ type JobFile struct {
 	Slack   task.Millis   // time that the job has, in which cleaner hours may be waited for; 0: none
 	Reuse   bool          // results of equal tasks of earlier jobs are taken over
 	Step    *StepFile     // what makes it a step of a chain; nil: it is an ordinary job
+
+	Contract wasm.Contract // of all its programs in WebAssembly; "": each gets the one that suits it
 
 	Packages []string      // for its scripts: paths, or names as pip takes them
 	Runtime  string        // for its scripts; "": the one that Python finds
@@ -209,7 +212,7 @@ const exampleJob = `  project: my-project
 
 func (f *JobFile) read(r *yamlReader, n *yaml.Node) {
 	k := r.keys("", n, "\n"+exampleJob, "name", "project", "app", "program", "args", "inputs", "stdin", "split", "check", "compare", "limits",
-		"seed", "reduce", "collect", "regions", "slack", "packages", "runtime", "reuse", "rounds", "after", "partial")
+		"seed", "reduce", "collect", "regions", "slack", "packages", "runtime", "reuse", "rounds", "after", "partial", "contract")
 	f.Name = r.Name("name", k["name"], "digits")
 	if k["name"] == nil {
 		f.Name = nameOf(f.Path, f.Dir)
@@ -241,6 +244,7 @@ func (f *JobFile) read(r *yamlReader, n *yaml.Node) {
 		f.Reduce = r.reduce(k["reduce"], f)
 	}
 	r.python(k, f)
+	f.Contract = r.contract(k["contract"])
 	f.Collect = r.collect(k["collect"])
 	f.Regions = r.regions(k["regions"])
 	f.Slack = r.duration("slack", k["slack"], 0)
@@ -313,4 +317,12 @@ func (r *yamlReader) collect(n *yaml.Node) task.Collect {
 		r.Wrong("collect", n, "files (a folder for each task), concat (all standard outputs in one file) or table (parameters beside results)")
 	}
 	return task.CollectFiles
+}
+
+func (r *yamlReader) contract(n *yaml.Node) (c wasm.Contract) {
+	if n != nil && c.UnmarshalText([]byte(n.Value)) != nil {
+		r.Wrong("contract", n, "w1 (whole paths only; every volunteer has it) or w2 (a current folder, /tmp, freopen and realpath)")
+		return ""
+	}
+	return c
 }

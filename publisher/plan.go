@@ -170,7 +170,7 @@ func (f *JobFile) program(key, name string, limits task.Limits, scripts *scripts
 	case err != nil:
 		return Blob{}, 0, f.fileError(key, name, err)
 	}
-	return p.blob, p.Meter, nil
+	return p.blob, p.Under(f.Contract).Meter, nil
 }
 
 // shipped is a program with its blob.

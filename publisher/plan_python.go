@@ -70,7 +70,7 @@ func (s *scripts) program(key string, limits task.Limits) (Blob, uint16, error) 
 		return Blob{}, 0, s.file.fail(key, "it %w: Python needs %s of memory to start, and may have %s; raise limits.memory",
 			ErrProgram, quantity.BytesText(int64(need)), quantity.BytesText(int64(limits.Memory)))
 	}
-	return s.runtime.blob, s.runtime.Meter, nil
+	return s.runtime.blob, s.runtime.Under(s.file.Contract).Meter, nil
 }
 
 // attach gives each script its arguments and inputs.

@@ -31,6 +31,20 @@ type Program struct {
 	File    int           // bytes of the file that it was made of
 	Tools   []wasm.Custom // what was left out
 	Metered int           // bytes once volunteers have built the meter in
+	Why     string        // it has its contract, for people
+}
+
+// Contract is what the program sees of the system; "" for a native one.
+func (p *Program) Contract() wasm.Contract { return wasm.ContractOf(p.Meter) }
+
+// Under is the program with a contract that somebody asked for. "" changes nothing, nor does any for a native program.
+func (p *Program) Under(c wasm.Contract) *Program {
+	if c == "" || p.Platform().Native() {
+		return p
+	}
+	asked := *p
+	asked.Meter, asked.Why = wasm.MeterUnder(c, p.Meter), "you asked for it"
+	return &asked
 }
 
 // Platform is what a native program is made for; it is empty for WebAssembly.
@@ -72,13 +86,15 @@ func buildProgram(b []byte, rules wasm.Rules) (*Program, error) {
 	if err != nil {
 		return nil, err
 	}
-	p := &Program{Meter: info.Meter(), File: len(b), Tools: info.Custom}
+	p := &Program{File: len(b), Tools: info.Custom}
 	if p.Module, err = wasm.Strip(b); err != nil {
 		return nil, err
 	}
 	if p.Info, err = wasm.Check(p.Module, rules); err != nil {
 		return nil, err
 	}
+	contract, why := wasm.ChooseContract(p.Module, &p.Info)
+	p.Meter, p.Why = wasm.MeterUnder(contract, info.Meter()), why
 	metered, err := wasm.Rewrite(p.Module, p.Meter)
 	if err != nil {
 		return nil, err

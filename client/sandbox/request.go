@@ -4,7 +4,7 @@
 //
 // It promises:
 //   - The outcome is a function of the program, the meter's version, the
-//     arguments, the inputs, the limits and the seed (contract "w1"). Whatever
+//     arguments, the inputs, the limits and the seed (its contract). Whatever
 //     depends on this machine (a limit on time, a lack of memory, a crash) is
 //     an error instead, and the errors are typed.
 //   - For a native program the outcome also depends on what it makes of the time,
@@ -231,6 +231,7 @@ func (r *Request) inputBytes() uint64 {
 // config is what the program will see, given its inputs' contents, which may come in pieces.
 func (r *Request) config(contents [][]byte, pieces *supply, s shape, weights wasm.CallWeights) wasi.Config {
 	c := wasi.Config{Args: r.Args, Stdin: r.Stdin, Output: r.Limits.Output, Seed: r.Seed, Checkpoints: s.again, Work: r.Limits.Work, Weights: weights}
+	c.Contract = wasm.ContractOf(r.Meter)
 	for i := range r.Inputs {
 		in := wasi.Input{Path: r.Inputs[i].Path, Content: contents[i]}
 		if r.Inputs[i].pieced() {
@@ -256,7 +257,10 @@ const (
 
 // memoryNeed is the memory that a child may take: a second wall, behind the program's own limit.
 func memoryNeed(r *Request, moduleSize int) uint64 {
-	const slack = 2 * 2 // files are held in whole chunks, and /ckpt may have as many as /out
+	slack := uint64(2 * 2) // files are held in whole chunks, and /ckpt may have as many as /out
+	if wasm.ContractOf(r.Meter) == wasm.W2 {
+		slack += 2 // so may /tmp
+	}
 	return r.Limits.Memory + uint64(r.state) + r.inputBytes() + slack*r.Limits.Output + memoryPerInput*uint64(len(r.Inputs)) +
 		memoryPerModule*uint64(min(moduleSize, MaxModule)) + processMemory + detectorMemory
 }

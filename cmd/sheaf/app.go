@@ -37,7 +37,13 @@ type appPublishCommand struct {
 	Program string `arg:"" help:"The program: a WebAssembly module, or an executable for Linux." placeholder:"PROGRAM"`
 	Project string `help:"One of your projects." required:"" placeholder:"NAME"`
 	App     string `help:"Name of the app. Default: that of the file." placeholder:"NAME"`
+	contractFlag
 	serverFlags
+}
+
+// contractFlag overrules the choice of a program's contract.
+type contractFlag struct {
+	Contract wasm.Contract `help:"What the program sees of the system: w1, or w2, which adds a current folder, /tmp, freopen and realpath. Default: what sheaf app build says." placeholder:"NAME"`
 }
 
 func (c *appPublishCommand) Run(a *app) error {
@@ -48,6 +54,7 @@ func (c *appPublishCommand) Run(a *app) error {
 	if err != nil {
 		return err
 	}
+	p = p.Under(c.Contract)
 	if c.App == "" {
 		c.App = strings.ToLower(strings.TrimSuffix(filepath.Base(c.Program), filepath.Ext(c.Program)))
 	}
@@ -108,27 +115,31 @@ func explainProgram(path string, err error) error {
 type appBuildCommand struct {
 	Program string `arg:"" help:"The program: a Python script, a WebAssembly module, or an executable for Linux." placeholder:"PROGRAM"`
 	Out     string `help:"File for the program as volunteers get it." placeholder:"FILE"`
+	contractFlag
 	scriptFlags
 }
 
 // appBuild is what --json prints.
 type appBuild struct {
-	OK           bool        `json:"ok"`
-	Program      task.Digest `json:"program"`    // of what is signed and shipped
-	FileBytes    int         `json:"file_bytes"` // as the compiler left it
-	Bytes        int         `json:"bytes"`      // as it is shipped
-	MeteredBytes int         `json:"metered_bytes"`
-	Meter        uint16      `json:"meter"`
-	Platform     string      `json:"platform,omitempty"` // of a native program, which has nothing of what follows
-	Functions    int         `json:"functions"`
-	Imports      []string    `json:"imports"`
-	MemoryMB     float64     `json:"memory_mb"` // MiB at the start
-	Instructions int         `json:"instructions"`
-	Vectors      int         `json:"vector_instructions"`
-	FloatLoops   int         `json:"float_loops"`
-	Saved        string      `json:"saved,omitempty"` // how it can be: "steps" or "checkpoints"
-	Advice       []string    `json:"advice"`
-	Out          string      `json:"out,omitempty"`
+	OK           bool          `json:"ok"`
+	Program      task.Digest   `json:"program"`    // of what is signed and shipped
+	FileBytes    int           `json:"file_bytes"` // as the compiler left it
+	Bytes        int           `json:"bytes"`      // as it is shipped
+	MeteredBytes int           `json:"metered_bytes"`
+	Meter        uint16        `json:"meter"`
+	Platform     string        `json:"platform,omitempty"` // of a native program, which has nothing of what follows
+	Contract     wasm.Contract `json:"contract,omitempty"`
+	ContractWhy  string        `json:"contract_reason,omitempty"`
+	Unserved     []string      `json:"unserved,omitempty"` // functions that it has, and that fail with ENOSYS
+	Functions    int           `json:"functions"`
+	Imports      []string      `json:"imports"`
+	MemoryMB     float64       `json:"memory_mb"` // MiB at the start
+	Instructions int           `json:"instructions"`
+	Vectors      int           `json:"vector_instructions"`
+	FloatLoops   int           `json:"float_loops"`
+	Saved        string        `json:"saved,omitempty"` // how it can be: "steps" or "checkpoints"
+	Advice       []string      `json:"advice"`
+	Out          string        `json:"out,omitempty"`
 }
 
 func (c *appBuildCommand) Run(a *app) error {
@@ -143,6 +154,7 @@ func (c *appBuildCommand) Run(a *app) error {
 	if err != nil {
 		return programError(c.Program, err)
 	}
+	p = p.Under(c.Contract)
 	var code wasm.Survey
 	if !p.Platform().Native() {
 		if code, err = wasm.Look(p.Module); err != nil {
@@ -158,11 +170,12 @@ func (c *appBuildCommand) Run(a *app) error {
 		OK: true, Program: task.Sum(p.Module), FileBytes: p.File, Bytes: len(p.Module), MeteredBytes: p.Metered, Meter: p.Meter, Platform: task.PlatformOf(p.Meter).String(),
 		Functions: p.Info.Functions, Imports: []string{}, MemoryMB: mebibytes(startMemory(p)),
 		Instructions: code.Instructions, Vectors: code.Vectors, FloatLoops: code.FloatLoops, Saved: savedHow(p), Advice: []string{}, Out: c.Out,
+		Contract: p.Contract(), ContractWhy: p.Why, Unserved: p.Contract().Unserved(p.Module, &p.Info),
 	}
 	for _, in := range p.Info.Imports {
 		r.Imports = append(r.Imports, in.Name)
 	}
-	for _, hint := range []string{stackHint(code), vectorHint(code)} {
+	for _, hint := range []string{unservedHint(r.Unserved), stackHint(code), vectorHint(code)} {
 		if hint != "" {
 			r.Advice = append(r.Advice, hint)
 		}
@@ -193,6 +206,7 @@ func (c *appBuildCommand) show(a *app, p *publisher.Program, r *appBuild) {
 	a.Item("size", "%s", size)
 	a.Item("functions", "%d, and %d of the system", r.Functions, len(r.Imports))
 	a.Item("memory", "%s at the start", quantity.BytesText(int64(startMemory(p))))
+	a.Item("contract", "%s, because %s. %s", r.Contract, r.ContractWhy, contractTexts[r.Contract])
 	a.Item("meter", "version %d adds %s (%d %%) on each volunteer's machine", r.Meter, quantity.BytesText(int64(r.MeteredBytes-r.Bytes)),
 		(r.MeteredBytes-r.Bytes)*100/max(r.Bytes, 1))
 	if r.Vectors > 0 {
@@ -200,7 +214,7 @@ func (c *appBuildCommand) show(a *app, p *publisher.Program, r *appBuild) {
 	} else {
 		a.Item("vectors", "not used")
 	}
-	if r.Meter == wasm.MatrixMeter {
+	if wasm.Multiplies(r.Meter) {
 		a.Item("matrices", "multiplied by the volunteer's processor or graphics card, at its own speed")
 	}
 	switch r.Saved {
@@ -222,6 +236,21 @@ func programError(path string, err error) error {
 		return terminal.WithExit(told, terminal.ExitInvalid)
 	}
 	return told
+}
+
+// contractTexts say what each contract means to a publisher.
+var contractTexts = map[wasm.Contract]string{
+	wasm.W1: "Paths must be whole, as in /in/data.txt. For a current folder, write contract: w2 in the job file.",
+	wasm.W2: "Its current folder is /out, where it also finds its inputs. Volunteers with an older Sheaf do not get its tasks.",
+}
+
+// unservedHint warns of functions that always fail, or is "".
+func unservedHint(functions []string) string {
+	if len(functions) == 0 {
+		return ""
+	}
+	return fmt.Sprintf("The program may call %s. Under its contract, such calls fail with ENOSYS (\"Function not implemented\"). "+
+		"Make sure that it does not need them.", strings.Join(functions, ", "))
 }
 
 // stackHint says what happens when the program's stack overflows, where that is nothing good, or "".

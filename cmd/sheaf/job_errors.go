@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/sheafgrid/sheaf/internal/terminal"
+	"github.com/sheafgrid/sheaf/internal/wasm"
 	"github.com/sheafgrid/sheaf/protocol"
 	"github.com/sheafgrid/sheaf/publisher/table"
 	"github.com/sheafgrid/sheaf/task"
@@ -170,6 +171,9 @@ func programWords(t *task.Task) (words, args []string) {
 	}
 	if len(inputs) > 0 {
 		words = append(words, "--in DIR")
+	}
+	if wasm.ContractOf(t.Meter) == wasm.W2 {
+		words = append(words, "--contract w2")
 	}
 	if t.Stdin != "" {
 		words = append(words, "--stdin "+terminal.ShellWord("DIR/"+t.Stdin))

@@ -45,6 +45,7 @@ type taskRunCommand struct {
 	Engine  engineFlag    `help:"Engine for WebAssembly: ${engines}. All give the same result. The first is the default." placeholder:"NAME"`
 	GPU     bool          `name:"gpu" help:"Compute its matrix products on the graphics card, even if that is slower. The result is the same. Linux only."`
 
+	contractFlag
 	scriptFlags
 	checkpointFlags
 }
@@ -190,11 +191,11 @@ func (c *taskRunCommand) load(script *loadedScript) (p *publisher.Program, err e
 		return nil, fmt.Errorf("%s needs %s of memory to start, and may have %s: give it more with --memory%s",
 			c.Program, quantity.BytesText(int64(need)), quantity.BytesText(int64(c.Memory)), smaller)
 	}
-	return p, c.canKeep(c.Program, p)
+	return p.Under(c.Contract), c.canKeep(c.Program, p)
 }
 
 // taskRunFlags are what may have been meant by a word that looks like a flag.
-var taskRunFlags = []string{"--in", "--stdin", "--out", "--seed", "--work", "--memory", "--output", "--wall", "--engine", "--gpu", "--package", "--runtime", "--checkpoint", "--checkpoint-every", "--state", "--json", "--help"}
+var taskRunFlags = []string{"--in", "--stdin", "--out", "--seed", "--work", "--memory", "--output", "--wall", "--engine", "--gpu", "--contract", "--package", "--runtime", "--checkpoint", "--checkpoint-every", "--state", "--json", "--help"}
 
 // arguments takes the -- away from before the program's arguments. Without it, what looks like a flag was hardly meant
 // for the program.

@@ -19,7 +19,7 @@ const (
 )
 
 // multiplies reports whether a job's program imports matrix products.
-func (f *JobFacts) multiplies() bool { return f.Meter == wasm.MatrixMeter }
+func (f *JobFacts) multiplies() bool { return wasm.Multiplies(f.Meter) }
 
 // hasFaster reports whether a job multiplies matrices, and a much faster host than h helps with it.
 func (j *job) hasFaster(h *Host) bool { return j.multiplies() && j.fastest.outruns(h, stillHelps) }

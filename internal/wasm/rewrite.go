@@ -9,8 +9,11 @@ import (
 const (
 	BaseMeter   uint16 = 1
 	MatrixMeter uint16 = 2 // counts the same, and matrix products
-	FolderMeter uint16 = 3 // counts as MatrixMeter does, under contract w2
-	NewestMeter        = FolderMeter
+
+	FolderMeter       uint16 = 3 // BaseMeter under contract w2
+	FolderMatrixMeter uint16 = 4 // MatrixMeter under contract w2; schedulers tell by the meter which jobs multiply
+
+	NewestMeter = FolderMatrixMeter
 )
 
 // Exports of a rewritten module, for its count and its limit: mutable globals, unsigned i64, zero at first.
@@ -45,9 +48,9 @@ func Rewrite(module []byte, version uint16) ([]byte, error) {
 	if err := m.checkMeterable(); err != nil {
 		return nil, err
 	}
-	if need := meterFor(m.imports); version < need {
+	if need := meterFor(m.imports); Multiplies(need) && !Multiplies(version) {
 		return nil, fmt.Errorf("%w: it imports matrix products, which version %d of the meter does not count; publish it with version %d",
-			ErrImport, version, need)
+			ErrImport, version, MeterUnder(meter.contract, need))
 	}
 	if err := m.validateCode(); err != nil {
 		return nil, err
@@ -144,22 +147,23 @@ type meter struct {
 	byteShift  int64                 // an instruction on n bytes costs n >> byteShift more
 	pageWeight int64                 // a page of memory that was added costs this
 	calls      CallWeights           // of the system
+	contract   Contract
 }
 
 // meters are the versions by number; there is no version 0.
 var meters = [...]meter{
-	BaseMeter: {
-		weight: weigh, byteShift: 3, pageWeight: 64 << 10 >> 3,
-		calls: CallWeights{Call: 512, Item: 32, Letter: 4, Moved: 3, Grown: 6},
-	},
-	MatrixMeter: {
-		weight: weigh, byteShift: 3, pageWeight: 64 << 10 >> 3,
-		calls: CallWeights{Call: 512, Item: 32, Letter: 4, Moved: 3, Grown: 6, Terms: [...]uint8{4, 3, 2}},
-	},
-	FolderMeter: {
-		weight: weigh, byteShift: 3, pageWeight: 64 << 10 >> 3,
-		calls: CallWeights{Call: 512, Item: 32, Letter: 4, Moved: 3, Grown: 6, Terms: [...]uint8{4, 3, 2}},
-	},
+	BaseMeter:         firstMeter(W1, [3]uint8{}),
+	MatrixMeter:       firstMeter(W1, [...]uint8{4, 3, 2}),
+	FolderMeter:       firstMeter(W2, [3]uint8{}),
+	FolderMatrixMeter: firstMeter(W2, [...]uint8{4, 3, 2}),
+}
+
+// firstMeter has the weights that all versions so far share.
+func firstMeter(c Contract, terms [3]uint8) meter {
+	return meter{
+		weight: weigh, byteShift: 3, pageWeight: 64 << 10 >> 3, contract: c,
+		calls: CallWeights{Call: 512, Item: 32, Letter: 4, Moved: 3, Grown: 6, Terms: terms},
+	}
 }
 
 // weightRow gives neighbouring opcodes a weight.

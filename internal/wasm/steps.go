@@ -39,7 +39,7 @@ func Host() []Import {
 	return list
 }
 
-// Meter is the oldest version of the meter that counts all that the program does.
+// Meter is the oldest version of the meter that counts all that the program does. Its contract is W1.
 func (i *Info) Meter() uint16 { return meterFor(i.Imports) }
 
 func meterFor(imports []Import) uint16 {

@@ -22,6 +22,7 @@ type descriptor struct {
 	body      *body // of a stream out, or of a file; nil: a folder or standard input
 	node      *node // nil: a stream
 	preopened bool
+	current   bool // it is preopened as the current folder
 	readable  bool
 	writable  bool
 	flags     uint16
@@ -159,6 +160,17 @@ func (s *System) fdClose(c call, d *descriptor) error {
 	return nil
 }
 
+// fdRenumber(fd, to) closes what is open under the second number, and moves the first there.
+func (s *System) fdRenumber(c call, d *descriptor) error {
+	old, err := s.at(c.u32(1))
+	if err != nil || old == d {
+		return err
+	}
+	s.open[c.u32(0)], s.open[c.u32(1)] = nil, d
+	s.closed(old)
+	return nil
+}
+
 // closed gives back what a descriptor held. It may be nil.
 func (s *System) closed(d *descriptor) {
 	if d != nil && d.node != nil && !d.preopened {
@@ -199,6 +211,14 @@ func (s *System) fdFdstatSetFlags(c call, d *descriptor) error {
 	return nil
 }
 
+// preopenedAs is the name under which a program finds a folder open.
+func (d *descriptor) preopenedAs() string {
+	if d.current {
+		return currentName
+	}
+	return d.node.name
+}
+
 // fdPrestatGet(fd, prestat *{tag u8, length u32})
 func (s *System) fdPrestatGet(c call, d *descriptor) error {
 	if !d.preopened {
@@ -209,7 +229,7 @@ func (s *System) fdPrestatGet(c call, d *descriptor) error {
 		return err
 	}
 	clear(w) // the tag 0: a folder
-	put32(w[4:], uint32(len(d.node.name)))
+	put32(w[4:], uint32(len(d.preopenedAs())))
 	return nil
 }
 
@@ -218,14 +238,14 @@ func (s *System) fdPrestatDirName(c call, d *descriptor) error {
 	if !d.preopened {
 		return errBadDescriptor
 	}
-	if uint64(c.u32(2)) < uint64(len(d.node.name)) {
+	if uint64(c.u32(2)) < uint64(len(d.preopenedAs())) {
 		return errNameTooLong
 	}
-	w, err := c.result(1, len(d.node.name))
+	w, err := c.result(1, len(d.preopenedAs()))
 	if err != nil {
 		return err
 	}
-	copy(w, d.node.name)
+	copy(w, d.preopenedAs())
 	return nil
 }
 
@@ -310,10 +330,9 @@ func (s *System) fdReaddir(c call, d *descriptor) error {
 	}
 	cookie := c.u64(3)
 	if cookie == 0 || d.listing == nil {
-		if err := s.work.spend(s.work.sorting(len(d.node.children))); err != nil {
+		if d.listing, err = s.entries(d.node); err != nil {
 			return err
 		}
-		d.listing = d.node.list()
 	}
 	done := 0
 	folder, inodes := (*node)(nil), uint64(0) // an entry may lie in another one by now

@@ -32,6 +32,9 @@ func (s *System) pathOpen(c call) error {
 	if err != nil {
 		return err
 	}
+	if from := s.open[c.u32(0)]; s.w2 && from.preopened && !from.current && c.u32(3) == 1 && at.node == from.node {
+		at = s.namesake(at, how) // the path is "."
+	}
 	fd, err := s.free()
 	if err != nil {
 		return err
@@ -58,7 +61,7 @@ func (s *System) openNode(at place, how uint32, write bool) (*node, error) {
 	case n == nil && (how&openFolder != 0 || at.slash):
 		return nil, errInvalid
 	case n == nil:
-		return s.create(at.folder, at.name, false)
+		return s.createAt(at, false)
 	case how&(openCreate|openNew) == openCreate|openNew:
 		return nil, errExists
 	case how&openFolder != 0 && !n.isFolder():
@@ -68,6 +71,9 @@ func (s *System) openNode(at place, how uint32, write bool) (*node, error) {
 	case n.isFolder():
 		return n, nil
 	case n.quota == nil && (write || how&openTruncate != 0):
+		if at.layered {
+			return s.coverFile(at, how&openTruncate != 0)
+		}
 		return nil, errReadOnly
 	}
 	if how&openTruncate != 0 {
@@ -85,8 +91,20 @@ func (s *System) pathCreateDirectory(c call) error {
 	if at.node != nil {
 		return errExists
 	}
-	_, err = s.create(at.folder, at.name, true)
+	_, err = s.createAt(at, true)
 	return err
+}
+
+// pathReadlink(fd, path, n, buffer *u8, room, used *u32): nothing here is a link, which is all that realpath asks.
+func (s *System) pathReadlink(c call) error {
+	at, err := s.lookup(c, 0, 1, 2)
+	switch {
+	case err != nil:
+		return err
+	case at.node == nil:
+		return errNoEntry
+	}
+	return errInvalid
 }
 
 // unlink(fd, path, n) takes a folder away, or a file.
@@ -131,10 +149,19 @@ func (s *System) pathRename(c call) error {
 	case to.slash && !from.node.isFolder():
 		return errNotFolder
 	}
-	if err := s.mayCreate(to.folder); err != nil {
+	if to.layered && to.node != nil && to.node.quota == nil {
+		if err := mayReplace(from.node, to.node); err != nil {
+			return err
+		}
+	}
+	folder, err := s.folderFor(to)
+	if err == nil {
+		err = s.mayCreate(folder)
+	}
+	if err != nil {
 		return err
 	}
-	return s.rename(from.node, to.folder, to.name)
+	return s.rename(from.node, folder, to.name)
 }
 
 // maxPath bounds a path that a program passes, in bytes.
@@ -146,6 +173,8 @@ type place struct {
 	name   string // the last part; empty: the path leads to folder itself
 	node   *node  // what is there; nil: nothing
 	slash  bool   // the path ends with a slash: only a folder will do
+
+	layered bool // it lies under /out, and folder and node may be inputs that show through
 }
 
 // lookup finds where a call's path leads, given which arguments are fd, path and length. No path leaves the folder that
@@ -162,7 +191,7 @@ func (s *System) lookup(c call, fd, path, n int) (place, error) {
 	if err != nil {
 		return place{}, err
 	}
-	return start.find(text)
+	return layers{start, s.beneath(start)}.find(text)
 }
 
 // path copies a path out of the program's memory: the pointer is argument i, the length argument n.
@@ -185,10 +214,10 @@ func (c call) path(i, n int) (string, error) {
 	return string(w), nil
 }
 
-// find walks a path from folder n.
-func (n *node) find(path string) (place, error) {
-	at := place{folder: n, node: n}
-	depth := 0
+// find walks a path from a folder.
+func (l layers) find(path string) (place, error) {
+	at := place{folder: l.upper, node: l.upper}
+	walked := append(make([]layers, 0, 8), l)
 	for part := range strings.SplitSeq(path, "/") {
 		at.slash = part == ""
 		if part == "" || part == "." {
@@ -201,20 +230,31 @@ func (n *node) find(path string) (place, error) {
 			return place{}, errNotFolder
 		}
 		if part == ".." {
-			if depth == 0 {
+			if len(walked) == 1 {
 				return place{}, errNotCapable
 			}
-			depth--
-			at = place{folder: at.node.parent, node: at.node.parent}
+			walked = walked[:len(walked)-1]
+			above := walked[len(walked)-1].top()
+			at = place{folder: above, node: above}
 			continue
 		}
-		depth++
-		at = place{folder: at.node, name: part, node: at.node.children[part]}
+		next := walked[len(walked)-1].child(part)
+		walked = append(walked, next)
+		at = place{folder: at.node, name: part, node: next.top(), layered: l.lower != nil}
 	}
 	if at.slash && at.node != nil && !at.node.isFolder() {
 		return place{}, errNotFolder
 	}
 	return at, nil
+}
+
+// createAt makes a file or a folder at a place.
+func (s *System) createAt(at place, isFolder bool) (*node, error) {
+	folder, err := s.folderFor(at)
+	if err != nil {
+		return nil, err
+	}
+	return s.create(folder, at.name, isFolder)
 }
 
 // create makes a file or a folder with a new name. Names that no output can have, and too many entries, stop the
@@ -335,16 +375,11 @@ func (s *System) rename(n, folder *node, name string) error {
 		return errOtherFolder
 	}
 	old := folder.children[name]
-	switch {
-	case old == n:
+	if old == n {
 		return nil
-	case old == nil:
-	case old.isFolder() && !n.isFolder():
-		return errIsFolder
-	case !old.isFolder() && n.isFolder():
-		return errNotFolder
-	case len(old.children) > 0:
-		return errNotEmpty
+	}
+	if err := mayReplace(n, old); err != nil {
+		return err
 	}
 	if err := checkName(folder, name, n); err != nil {
 		return s.refuse(folder, err)
@@ -357,5 +392,19 @@ func (s *System) rename(n, folder *node, name string) error {
 	}
 	n.unlink()
 	folder.link(n, name)
+	return nil
+}
+
+// mayReplace reports why n cannot take the place of old, which may be nil.
+func mayReplace(n, old *node) error {
+	switch {
+	case old == nil:
+	case old.isFolder() && !n.isFolder():
+		return errIsFolder
+	case !old.isFolder() && n.isFolder():
+		return errNotFolder
+	case len(old.children) > 0:
+		return errNotEmpty
+	}
 	return nil
 }

@@ -16,6 +16,7 @@ const (
 	savedOut
 	savedErr
 	savedNode
+	savedCurrent
 	savedEnd
 )
 
@@ -31,7 +32,7 @@ const (
 // left out: Restore needs a system of the same one.
 //
 // In this order: the clock; the random bytes' generator, as math/rand/v2 writes it; standard output and error; what
-// lies under /out and, where it is there, /ckpt; files and folders that are open or listed and have no name any more;
+// lies under /out and, where they are there, /ckpt and /tmp; files and folders that are open or listed and have no name any more;
 // what is open.
 func (s *System) Save(w *dump.Writer) {
 	w.Uint(s.now)
@@ -39,9 +40,8 @@ func (s *System) Save(w *dump.Writer) {
 	w.Text(string(random))
 	s.stdout.save(w)
 	s.stderr.save(w)
-	s.out.save(w)
-	if s.ckpt != nil {
-		s.ckpt.save(w)
+	for _, root := range s.writable() {
+		root.save(w)
 	}
 	lost := s.nameless()
 	w.Uint(uint64(len(lost.list)))
@@ -144,6 +144,8 @@ func (s *System) saveDescriptor(w *dump.Writer, d *descriptor, lost *nameless) {
 		w.Uint(savedOut)
 	case d.body == &s.stderr:
 		w.Uint(savedErr)
+	case d.current:
+		w.Uint(savedCurrent)
 	default:
 		w.Uint(savedNode)
 	}
@@ -185,9 +187,8 @@ func (s *System) Restore(r *dump.Reader) {
 	}
 	s.restoreBody(r, s.out.quota, &s.stdout)
 	s.restoreBody(r, s.out.quota, &s.stderr)
-	s.restoreFolder(r, s.out)
-	if s.ckpt != nil {
-		s.restoreFolder(r, s.ckpt)
+	for _, root := range s.writable() {
+		s.restoreFolder(r, root)
 	}
 	var lost []*node
 	for range r.Uint(maxOpen * maxInputEntries) {
@@ -274,15 +275,12 @@ func (s *System) find(r *dump.Reader, lost []*node) *node {
 			return lost[i]
 		}
 	}
-	for _, root := range []*node{s.in, s.out, s.ckpt} {
-		if root == nil {
-			continue
-		}
+	for _, root := range append(s.writable(), s.in) {
 		if root.name == name {
 			return root
 		}
 		if path, under := strings.CutPrefix(name, root.name+"/"); under {
-			if at, err := root.find(path); err == nil && at.node != nil {
+			if at, err := (layers{upper: root}).find(path); err == nil && at.node != nil {
 				return at.node
 			}
 		}
@@ -299,7 +297,7 @@ func (s *System) restoreDescriptor(r *dump.Reader, lost []*node) *descriptor {
 	how, offset := r.Uint(savedFlags*flagsAll+savedFlags-1), r.Uint(1<<63-1)
 	d := &descriptor{
 		preopened: how&savedPreopened != 0, readable: how&savedReadable != 0, writable: how&savedWritable != 0,
-		flags: uint16(how / savedFlags), offset: offset,
+		flags: uint16(how / savedFlags), offset: offset, current: kind == savedCurrent,
 	}
 	switch kind {
 	case savedIn:
@@ -327,7 +325,8 @@ func (s *System) restoreOpen(r *dump.Reader, d *descriptor, lost []*node) {
 	}
 	n := d.node
 	switch {
-	case d.preopened && n.parent != nil, !n.isFolder() && (listed > 0 || d.writable && n.quota == nil):
+	case d.current && (!s.w2 || !d.preopened || n != s.out),
+		d.preopened && n.parent != nil, !n.isFolder() && (listed > 0 || d.writable && n.quota == nil):
 		r.Fail("%q is open as it cannot be", n.name)
 		return
 	case listed == 1:

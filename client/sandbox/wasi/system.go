@@ -1,4 +1,4 @@
-// Package wasi is the system that a program sees: WASI preview 1 as contract "w1" fixes it, served from memory alone.
+// Package wasi is the system that a program sees: WASI preview 1 as the contracts "w1" and "w2" fix it, served from memory alone.
 //
 // It promises that what a program sees is a function of its arguments, its inputs, its limits and its seed. The clock
 // begins at a fixed time and moves by a fixed step at each reading; random bytes come from the seed; folders are listed
@@ -40,6 +40,8 @@ type Input struct {
 
 // Config is everything that a program can observe.
 type Config struct {
+	Contract wasm.Contract // "": w1
+
 	Args   []string // what follows argv[0], which is always "app"
 	Inputs []Input
 	Stdin  string // the path of the input that is standard input; "": that is empty
@@ -62,22 +64,25 @@ type Config struct {
 
 // System is what one run of a program sees and leaves behind.
 type System struct {
-	args    []string
-	work    work
-	now     uint64 // the time that all of WASI's clocks show, in nanoseconds since 1970
-	random  *rand.ChaCha8
-	in, out *node
-	ckpt    *node  // nil: there is none
-	again   bool   // the program ended to begin again
-	exited  bool   // the program called proc_exit
-	refused string // the name that stopped the program, and why
-	stdin   *node  // an input; nil: standard input is empty
-	stdout  body
-	stderr  body
-	open    []*descriptor // by number; nil: free
-	spare   spareChunks
-	windows [][]byte // scratch of reads and writes
-	iovecs  []byte   // scratch of reads and writes
+	w2          bool // that is its contract
+	args        []string
+	environment []string
+	work        work
+	now         uint64 // the time that all of WASI's clocks show, in nanoseconds since 1970
+	random      *rand.ChaCha8
+	in, out     *node
+	ckpt        *node  // nil: there is none
+	tmp         *node  // likewise
+	again       bool   // the program ended to begin again
+	exited      bool   // the program called proc_exit
+	refused     string // the name that stopped the program, and why
+	stdin       *node  // an input; nil: standard input is empty
+	stdout      body
+	stderr      body
+	open        []*descriptor // by number; nil: free
+	spare       spareChunks
+	windows     [][]byte // scratch of reads and writes
+	iovecs      []byte   // scratch of reads and writes
 
 	onProgress func(float64)
 	multiply   func(matrix.Product)
@@ -101,6 +106,11 @@ func New(c Config) (*System, error) {
 		s.ckpt = newFolder("/ckpt", nil)
 		s.ckpt.quota = &quota{limit: c.Output}
 	}
+	if c.Contract == wasm.W2 {
+		s.w2, s.environment = true, currentEnvironment
+		s.tmp = newFolder("/tmp", nil)
+		s.tmp.quota = &quota{limit: c.Output}
+	}
 	entries := 0
 	for _, in := range c.Inputs {
 		if err := s.in.addInput(in, &entries); err != nil {
@@ -108,7 +118,7 @@ func New(c Config) (*System, error) {
 		}
 	}
 	if c.Stdin != "" {
-		at, _ := s.in.find(c.Stdin)
+		at, _ := layers{upper: s.in}.find(c.Stdin)
 		if s.stdin = at.node; s.stdin == nil || s.stdin.isFolder() {
 			return nil, fmt.Errorf("%w: standard input is to be %q, which is no input", ErrBadInput, c.Stdin)
 		}
@@ -124,16 +134,23 @@ func (s *System) standard() []*descriptor {
 		{stream: streamOut, body: &s.stdout, writable: true},
 		{stream: streamOut, body: &s.stderr, writable: true},
 		{node: s.in, preopened: true},
-		{node: s.out, preopened: true},
 	}
 	if s.stdin != nil { // a file, as after a shell's <: the program may ask for its size, and seek
 		open[0] = &descriptor{node: s.stdin, body: &s.stdin.body, readable: true}
 		s.stdin.opened++
 	}
-	if s.ckpt != nil {
-		open = append(open, &descriptor{node: s.ckpt, preopened: true})
+	for _, root := range s.writable() {
+		open = append(open, &descriptor{node: root, preopened: true})
+	}
+	if s.w2 {
+		open = append(open, &descriptor{node: s.out, preopened: true, current: true})
 	}
 	return open
+}
+
+// writable are the folders that the program may write to.
+func (s *System) writable() []*node {
+	return slices.DeleteFunc([]*node{s.out, s.ckpt, s.tmp}, func(n *node) bool { return n == nil })
 }
 
 // Stop ends a program in the middle of a call.
@@ -173,11 +190,11 @@ func (s *System) Outputs() []Output {
 }
 
 // Held is how many bytes the streams and all writable files hold.
-func (s *System) Held() uint64 {
-	if s.ckpt == nil {
-		return s.out.quota.used
+func (s *System) Held() (bytes uint64) {
+	for _, root := range s.writable() {
+		bytes += root.quota.used
 	}
-	return s.out.quota.used + s.ckpt.quota.used
+	return bytes
 }
 
 // Exited reports whether the program ended itself by a call, where it might as well have returned.
@@ -233,6 +250,16 @@ func (f *Function) Call(s *System, m Memory, args []uint64, work uint64) (number
 
 func notServed(*System, call) error { return errNoSuchCall }
 
+// sinceW2 serves a call that contract w1 does not have.
+func sinceW2(serve func(*System, call) error) func(*System, call) error {
+	return func(s *System, c call) error {
+		if !s.w2 {
+			return errNoSuchCall
+		}
+		return serve(s, c)
+	}
+}
+
 // served are the functions that do something. Above each stand its parameters, as WASI names them.
 var served = map[string]func(*System, call) error{
 	"checkpointed": (*System).checkpointed,
@@ -241,11 +268,11 @@ var served = map[string]func(*System, call) error{
 	"matmul_f32":   matmul(matrix.Float32),
 	"matmul_f64":   matmul(matrix.Float64),
 
-	// Both take count *u32, bytes *u32; and pointers **u8, text *u8. The environment is empty.
+	// Both take count *u32, bytes *u32; and pointers **u8, text *u8.
 	"args_sizes_get":    func(s *System, c call) error { return putSizes(c, s.args) },
 	"args_get":          func(s *System, c call) error { return s.putStrings(c, s.args) },
-	"environ_sizes_get": func(_ *System, c call) error { return putSizes(c, nil) },
-	"environ_get":       func(s *System, c call) error { return s.putStrings(c, nil) },
+	"environ_sizes_get": func(s *System, c call) error { return putSizes(c, s.environment) },
+	"environ_get":       func(s *System, c call) error { return s.putStrings(c, s.environment) },
 
 	"clock_res_get":         (*System).clockResGet,
 	"clock_time_get":        (*System).clockTimeGet,
@@ -262,6 +289,7 @@ var served = map[string]func(*System, call) error{
 	"fd_pwrite":             onFile((*System).fdPwrite),
 	"fd_read":               onOpen((*System).fdRead),
 	"fd_readdir":            onOpen((*System).fdReaddir),
+	"fd_renumber":           sinceW2(onOpen((*System).fdRenumber)),
 	"fd_seek":               onOpen((*System).fdSeek),
 	"fd_sync":               onOpen((*System).fdSync),
 	"fd_tell":               onFile((*System).fdTell),
@@ -269,6 +297,7 @@ var served = map[string]func(*System, call) error{
 	"path_create_directory": (*System).pathCreateDirectory,
 	"path_filestat_get":     (*System).pathFilestatGet,
 	"path_open":             (*System).pathOpen,
+	"path_readlink":         sinceW2((*System).pathReadlink),
 	"path_remove_directory": func(s *System, c call) error { return s.unlink(c, true) },
 	"path_rename":           (*System).pathRename,
 	"path_unlink_file":      func(s *System, c call) error { return s.unlink(c, false) },
@@ -339,7 +368,7 @@ const (
 	errNotEmpty      Errno = 55 // ENOTEMPTY
 	errReadOnly      Errno = 69 // EROFS
 	errNotSeekable   Errno = 70 // ESPIPE
-	errOtherFolder   Errno = 75 // EXDEV: a file does not move between /out and /ckpt
+	errOtherFolder   Errno = 75 // EXDEV: a file does not move between /out, /ckpt and /tmp
 	errNotCapable    Errno = 76 // ENOTCAPABLE: a path that leads out of the folder it starts from
 )
 
