@@ -83,8 +83,11 @@ func (p *ChainPlan) add(job *Plan, stored map[task.Digest]bool) {
 		}
 	}
 	for _, v := range job.Versions {
-		if !slices.ContainsFunc(p.Versions, func(known Version) bool { return known.Program == v.Program && known.Meter == v.Meter }) {
+		i := slices.IndexFunc(p.Versions, func(known Version) bool { return known.Program == v.Program && known.Meter == v.Meter })
+		if i < 0 {
 			p.Versions = append(p.Versions, v)
+		} else if v.Asked {
+			p.Versions[i].Asked = true
 		}
 	}
 	p.steps, p.Warnings = append(p.steps, job), append(p.Warnings, job.Warnings...)

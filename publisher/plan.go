@@ -33,6 +33,7 @@ type Version struct {
 	App     string
 	Program task.Digest
 	Meter   uint16
+	Asked   bool // somebody asked for the contract that Meter names
 }
 
 // maxTaskInputs bounds the inputs of a task together, in bytes: volunteers' sandboxes hold them in memory.
@@ -128,7 +129,7 @@ func (f *JobFile) planPrograms(p *Plan, scripts *scripts) error {
 	}
 	p.add(program)
 	p.Spec.Program, p.Spec.Meter = program.Digest, meter
-	p.Versions = []Version{{App: f.App, Program: program.Digest, Meter: meter}}
+	p.Versions = []Version{{App: f.App, Program: program.Digest, Meter: meter, Asked: f.Contract != ""}}
 	second := func(key, name, app string, limits task.Limits) (task.Digest, uint16, error) {
 		other, meter, err := f.program(key, name, limits, scripts)
 		if err != nil {
@@ -136,7 +137,7 @@ func (f *JobFile) planPrograms(p *Plan, scripts *scripts) error {
 		}
 		p.add(other)
 		if !slices.ContainsFunc(p.Versions, func(v Version) bool { return v.Program == other.Digest }) {
-			p.Versions = append(p.Versions, Version{App: app, Program: other.Digest, Meter: meter})
+			p.Versions = append(p.Versions, Version{App: app, Program: other.Digest, Meter: meter, Asked: f.Contract != ""})
 		}
 		return other.Digest, meter, nil
 	}

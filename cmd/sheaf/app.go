@@ -69,6 +69,10 @@ func (c *appPublishCommand) Run(a *app) error {
 		return err
 	}
 	digest := task.Sum(p.Module)
+	build := publisher.Version{App: c.App, Program: digest, Meter: p.Meter, Asked: c.Contract != ""}
+	if p.Meter, err = s.MeterFor(a.Context, c.Project, build, a.Say); err != nil {
+		return err
+	}
 	done, err := s.publish(a.Context, c.Project, c.App, c.Program, p)
 	if protocol.HasCode(err, protocol.CodeUnknownKey) || protocol.HasCode(err, protocol.CodeNotFound) {
 		return fmt.Errorf("%w; run: sheaf project create %s --server %s", err, c.Project, s.servers)

@@ -53,6 +53,7 @@ var operations = []operation{
 	{route: "GET /v1/overview", summary: "How the cluster stands, in numbers", answer: protocol.OverviewView{}},
 	{route: "GET /v1/live", summary: "The same as Server-Sent Events, each time that it changes; the data of an event is an OverviewView", answer: "text/event-stream"},
 	{route: "GET /v1/projects", summary: "All projects, and what each is for", answer: []protocol.ProjectView{}},
+	{route: "GET /v1/programs/{project}/{digest}", summary: "With which versions of the meter, and so under which contracts, a program is published", answer: protocol.ProgramView{}},
 	{route: "GET /v1/python", summary: "The runtime for Python that the operator has published", answer: protocol.PythonView{}},
 	{route: "GET /v1/people", summary: "Volunteers who want to be listed, and their teams", answer: protocol.PeopleView{}},
 	{route: "GET /v1/concentration", summary: "How much of the fleet a few countries and a few accounts have, as of the last day's end", answer: protocol.AnnouncedConcentration{}},

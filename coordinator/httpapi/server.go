@@ -186,6 +186,7 @@ func (s *Server) mount() {
 		protocol.PathDays:             func(r *http.Request) (any, error) { return s.pastDays(r.Context()) },
 		protocol.PathWaits:            func(*http.Request) (any, error) { return s.waits(), nil },
 		protocol.PathQuote + "{project}/{credit}/{memory}/{meter}": s.quote,
+		protocol.PathPrograms + "{project}/{digest}":               s.programView,
 
 		protocol.PathDisputes + "{attempt}":                              s.dispute,
 		protocol.PathOperatorJobs + "{job}/levels/{level}/tasks/{index}": s.ofOperator(s.taskView),

@@ -94,6 +94,12 @@ func (s *State) Projects(fn func(task.ProjectID, *Project)) {
 	}
 }
 
+// Published reports whether a project has a program with a meter.
+func (s *State) Published(project task.ProjectID, program task.Digest, meter uint16) bool {
+	_, ok := s.Registry.versionOf[versionKey{project, program, meter}]
+	return ok
+}
+
 // ProgramVersion is an app version with the app it belongs to.
 func (s *State) ProgramVersion(id task.VersionID) (*Version, *App) {
 	v := s.Registry.versions.At(id)

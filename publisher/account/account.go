@@ -52,7 +52,10 @@ func (a *Account) Publish(ctx context.Context, project, app string, program task
 // without a project gets the one that is named after the account.
 func (a *Account) Submit(ctx context.Context, plan *publisher.Plan, within task.Millis, say func(format string, args ...any)) (task.JobID, error) {
 	plan.Project = cmp.Or(plan.Project, a.Name())
-	if err := a.provide(ctx, plan.Project, plan.Blobs, plan.Versions, say); err != nil {
+	if err := a.provide(ctx, plan.Project, plan.Blobs, say); err != nil {
+		return task.JobID{}, err
+	}
+	if err := a.publishAll(ctx, plan.Project, plan.Versions, []*task.JobSpec{&plan.Spec}, say); err != nil {
 		return task.JobID{}, err
 	}
 	return a.submit(ctx, protocol.PurposeSubmit, protocol.Submit{Project: plan.Project, Spec: protocol.EncodeSpec(&plan.Spec), Within: within})
@@ -61,7 +64,14 @@ func (a *Account) Submit(ctx context.Context, plan *publisher.Plan, within task.
 // SubmitChain is Submit for a chain.
 func (a *Account) SubmitChain(ctx context.Context, plan *publisher.ChainPlan, say func(format string, args ...any)) (task.JobID, error) {
 	plan.Project = cmp.Or(plan.Project, a.Name())
-	if err := a.provide(ctx, plan.Project, plan.Blobs, plan.Versions, say); err != nil {
+	if err := a.provide(ctx, plan.Project, plan.Blobs, say); err != nil {
+		return task.JobID{}, err
+	}
+	var jobs []*task.JobSpec
+	for i := range plan.Chain.Steps {
+		jobs = append(jobs, &plan.Chain.Steps[i].Job)
+	}
+	if err := a.publishAll(ctx, plan.Project, plan.Versions, jobs, say); err != nil {
 		return task.JobID{}, err
 	}
 	id, err := a.submit(ctx, protocol.PurposeSubmitChain, protocol.SubmitChain{Project: plan.Project, Chain: protocol.EncodeChain(&plan.Chain)})
@@ -71,8 +81,8 @@ func (a *Account) SubmitChain(ctx context.Context, plan *publisher.ChainPlan, sa
 	return id, err
 }
 
-// provide makes a project, and gives it what its jobs need.
-func (a *Account) provide(ctx context.Context, project string, blobs []publisher.Blob, versions []publisher.Version, say func(format string, args ...any)) error {
+// provide makes a project, and uploads what its jobs need.
+func (a *Account) provide(ctx context.Context, project string, blobs []publisher.Blob, say func(format string, args ...any)) error {
 	if _, err := a.Call(ctx, protocol.PurposeCreateProject, protocol.CreateProject{Name: project, AccountName: a.Name()}); err != nil {
 		if protocol.HasCode(err, protocol.CodeConflict) {
 			err = fmt.Errorf("%w: change `project:` in the job file, or give the key of the project's owner with --account", err)
@@ -86,14 +96,6 @@ func (a *Account) provide(ctx context.Context, project string, blobs []publisher
 		}
 		if err := a.upload(ctx, b); err != nil {
 			return fmt.Errorf("uploading %s: %w", b.What, err)
-		}
-	}
-	for _, v := range versions {
-		_, err := a.Publish(ctx, project, v.App, v.Program, v.Meter)
-		if protocol.HasCode(err, protocol.CodeConflict) { // a job names the program itself, so it does with the other name
-			say("The program of app %s is published in project %s under another name already, and goes by that one.", v.App, project)
-		} else if err != nil {
-			return err
 		}
 	}
 	return nil

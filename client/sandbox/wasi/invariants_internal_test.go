@@ -6,6 +6,7 @@ import (
 	"errors"
 	"math/rand/v2"
 	"reflect"
+	"slices"
 	"strings"
 	"testing"
 
@@ -17,7 +18,11 @@ import (
 func (s *System) check(t *testing.T) {
 	t.Helper()
 	seen := map[*node]bool{}
-	found := map[*quota]*quota{s.out.quota: {used: s.stdout.size + s.stderr.size}, s.ckpt.quota: {}}
+	found := map[*quota]*quota{}
+	for _, root := range s.writable() {
+		found[root.quota] = &quota{}
+	}
+	found[s.out.quota].used = s.stdout.size + s.stderr.size
 	var walk func(n *node)
 	walk = func(n *node) {
 		for name, child := range n.children {
@@ -36,8 +41,12 @@ func (s *System) check(t *testing.T) {
 			t.Fatalf("%d folded names of %d", len(n.folded), len(n.children))
 		}
 	}
-	walk(s.out)
-	walk(s.ckpt)
+	for _, root := range s.writable() {
+		walk(root)
+	}
+	if got := s.in.outputs(nil, ""); len(got) > 0 && !slices.ContainsFunc(got, func(o Output) bool { return o.Name == "a/b" && o.body.size == 4 && o.body.chunks == nil }) || len(s.in.children) > 2 {
+		t.Fatal("the inputs have changed")
+	}
 	opened := map[*node]int{}
 	for _, d := range s.open {
 		if d == nil || d.node == nil || d.preopened {
@@ -104,6 +113,7 @@ var shapes = map[string]string{
 	"fd_prestat_dir_name": "dro", "fd_pwrite": "dvkor", "fd_read": "dvkr", "fd_readdir": "droWr", "fd_seek": "dowr", "fd_tell": "dr",
 	"fd_write": "dvkr", "path_create_directory": "DPn", "path_filestat_get": "D0Pnr", "path_open": "D0PnhRRfr",
 	"path_remove_directory": "DPn", "path_rename": "DPnDPn", "path_unlink_file": "DPn", "poll_oneoff": "srwr", "random_get": "ro",
+	"fd_renumber": "dd", "path_readlink": "DPnror", "environ_get": "rr",
 }
 
 // arguments draws the arguments of a call. Now and then one is anything.
@@ -152,10 +162,13 @@ func arguments(f Function, next func() uint64, memory uint64) []uint64 {
 }
 
 // play makes calls as next says.
-func play(t *testing.T, calls int, next func() uint64) {
+func play(t *testing.T, contract wasm.Contract, calls int, next func() uint64) {
 	c := Config{
 		Args: []string{"x"}, Output: 150_000, Checkpoints: true, Work: task.MaxWork, Weights: testWeights,
 		Inputs: []Input{{Path: "a/b", Content: []byte("data")}, {Path: "b"}},
+	}
+	if c.Contract = contract; contract == wasm.W2 {
+		c.Stdin = "a/b"
 	}
 	s, err := New(c)
 	if err != nil {
@@ -202,10 +215,12 @@ func sameCall(t *testing.T, f Function, args []uint64, a, b *System, m testMemor
 	}
 }
 
+var contracts = [...]wasm.Contract{wasm.W1, wasm.W2}
+
 func TestAnyCallsLeaveTheSystemSound(t *testing.T) {
-	for seed := range uint64(20) {
+	for seed := range uint64(40) {
 		r := rand.New(rand.NewPCG(seed, 0))
-		play(t, 3000, r.Uint64)
+		play(t, contracts[seed%2], 3000, r.Uint64)
 	}
 }
 
@@ -215,7 +230,7 @@ func TestExtremeArguments(t *testing.T) {
 	extremes := []uint64{0, 1, 3, 1<<16 - 1, 1 << 16, 1<<31 - 1, 1 << 31, 1<<32 - 1, 1 << 32, 1<<63 - 1, 1 << 63, 1<<64 - 1}
 	for _, f := range Functions() {
 		n := len(f.Func.Params)
-		s, err := New(Config{Output: 100, Checkpoints: true, Work: task.MaxWork})
+		s, err := New(Config{Contract: wasm.W2, Output: 100, Checkpoints: true, Work: task.MaxWork})
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -251,6 +266,7 @@ func TestExtremeArguments(t *testing.T) {
 
 func FuzzCalls(f *testing.F) {
 	f.Add([]byte("some calls"))
+	f.Add([]byte("some calls under w2"))
 	f.Add(bytes.Repeat([]byte{31, 0, 4, 0, 2, 0}, 40))
 	f.Fuzz(func(t *testing.T, b []byte) {
 		next := func() uint64 {
@@ -261,7 +277,7 @@ func FuzzCalls(f *testing.F) {
 			b = b[2:]
 			return v
 		}
-		play(t, min(len(b)/8, 2000), next)
+		play(t, contracts[len(b)%2], min(len(b)/8, 2000), next)
 	})
 }
 

@@ -5,6 +5,7 @@ import (
 	"testing"
 
 	"github.com/sheafgrid/sheaf/client/sandbox/dump"
+	"github.com/sheafgrid/sheaf/internal/wasm"
 )
 
 // saved is what Save writes.
@@ -65,16 +66,24 @@ func FuzzRestore(f *testing.F) {
 	f.Add(saved(f, s))
 	s.remove(file)
 	f.Add(saved(f, s))
+	newer := c
+	newer.Contract, newer.Stdin = wasm.W2, "a/b"
+	if s, err = New(newer); err != nil {
+		f.Fatal(err)
+	}
+	f.Add(saved(f, s))
 	f.Fuzz(func(t *testing.T, b []byte) {
-		s, err := New(c)
-		if err != nil {
-			t.Fatal(err)
-		}
-		r := dump.NewReader(bytes.NewReader(b))
-		s.Restore(r)
-		if r.End() == nil {
-			s.check(t)
-			restored(t, s, c)
+		for _, c := range []Config{c, newer} {
+			s, err := New(c)
+			if err != nil {
+				t.Fatal(err)
+			}
+			r := dump.NewReader(bytes.NewReader(b))
+			s.Restore(r)
+			if r.End() == nil {
+				s.check(t)
+				restored(t, s, c)
+			}
 		}
 	})
 }

@@ -1,0 +1,74 @@
+package account
+
+import (
+	"context"
+	"slices"
+
+	"github.com/sheafgrid/sheaf/internal/wasm"
+	"github.com/sheafgrid/sheaf/protocol"
+	"github.com/sheafgrid/sheaf/publisher"
+	"github.com/sheafgrid/sheaf/task"
+)
+
+// MeterFor is the meter to publish a version with. Where w2 is only Sheaf's own choice, it gives way to w1 if the
+// program is published under that alone, or the cluster knows nothing else: so jobs that ran before run as they did, on
+// the same volunteers. It tells say when it does.
+func (a *Account) MeterFor(ctx context.Context, project string, v publisher.Version, say func(format string, args ...any)) (uint16, error) {
+	if v.Asked || wasm.ContractOf(v.Meter) != wasm.W2 {
+		return v.Meter, nil
+	}
+	var there protocol.ProgramView
+	err := a.Remote.GetSmallJSON(ctx, protocol.ProgramPath(project, v.Program), &there)
+	if err != nil && !protocol.HasCode(err, protocol.CodeNotFound) { // an older coordinator has no such route
+		return 0, err
+	}
+	const lacks = "So it has no current folder, and freopen and realpath fail."
+	older := wasm.MeterUnder(wasm.W1, v.Meter)
+	switch {
+	case there.NewestMeter < v.Meter:
+		say("The program of app %s gets contract w1, because the cluster has no other. %s If it needs them, ask the operator to update the cluster.", v.App, lacks)
+	case slices.Contains(there.Meters, older) && !slices.Contains(there.Meters, v.Meter):
+		say("The program of app %s keeps contract w1, under which it is published. %s If it needs them, write contract: w2 in the job file.", v.App, lacks)
+	default:
+		return v.Meter, nil
+	}
+	return older, nil
+}
+
+// publishAll publishes versions with the meters that MeterFor says, and gives these to the jobs that name them.
+func (a *Account) publishAll(ctx context.Context, project string, versions []publisher.Version, jobs []*task.JobSpec, say func(format string, args ...any)) error {
+	for _, v := range versions {
+		meter, err := a.MeterFor(ctx, project, v, say)
+		if err != nil {
+			return err
+		}
+		_, err = a.Publish(ctx, project, v.App, v.Program, meter)
+		if protocol.HasCode(err, protocol.CodeConflict) { // a job names the program itself, so it does with the other name
+			say("The program of app %s is published in project %s under another name already, and goes by that one.", v.App, project)
+		} else if err != nil {
+			return err
+		}
+		for _, job := range jobs {
+			replaceMeter(job, v, meter)
+		}
+	}
+	return nil
+}
+
+func replaceMeter(job *task.JobSpec, v publisher.Version, meter uint16) {
+	replace := func(program task.Digest, its *uint16) {
+		if program == v.Program && *its == v.Meter {
+			*its = meter
+		}
+	}
+	replace(job.Program, &job.Meter)
+	if r := job.Reduce; r != nil {
+		replace(r.Program, &r.Meter)
+	}
+	if p := job.Prove; p != nil {
+		replace(p.Program, &p.Meter)
+	}
+	if c := job.Compare; c != nil {
+		replace(c.Program, &c.Meter)
+	}
+}
