@@ -29,7 +29,9 @@ func saved(t testing.TB) map[string]sandbox.Request {
 	steps, again := q, q
 	steps.Module = module(t, "steps")
 	again.Module, again.Args = module(t, "again"), []string{"200", "1000000"}
-	return map[string]sandbox.Request{"in steps": steps, "begins again": again}
+	reopens := q
+	reopens.Module, reopens.Meter, reopens.Stdin = module(t, "reopens"), wasm.FolderMeter, "steps"
+	return map[string]sandbox.Request{"in steps": steps, "reopens": reopens, "begins again": again}
 }
 
 func TestAProgramThatCanBeSavedIsTheSameEverywhere(t *testing.T) {
@@ -43,7 +45,7 @@ func TestAProgramThatCanBeSavedIsTheSameEverywhere(t *testing.T) {
 			if o.Exit != 0 {
 				t.Errorf("%v: %s", o.Exit, o.Diagnostic)
 			}
-			golden(t, strings.ReplaceAll(name, " ", "-"), output(t, o, "stdout")+output(t, o, "out/log"))
+			golden(t, strings.ReplaceAll(name, " ", "-"), output(t, o, "stdout")+output(t, o, "out/printed")+output(t, o, "out/log"))
 		})
 	}
 }

@@ -22,6 +22,7 @@ var conformance = map[string]struct {
 	after  string            // it reads what this program leaves, as a reduction does
 }{
 	"testdata/guest.wasm":              {args: []string{"count", "3000000"}},
+	"testdata/ported.wasm":             {args: []string{"sub/a"}, inputs: map[string]string{"sub/a": digits}},
 	"testdata/places.wasm":             {args: []string{"/in/digits.csv", "70000", "all"}, inputs: map[string]string{"digits.csv": digits}},
 	"../../examples/digits/train.wasm": {args: []string{"16", "0.05", "0.001", "1"}, inputs: map[string]string{"digits.csv": digits}},
 	"../../examples/digits/rank.wasm":  {after: "../../examples/digits/train.wasm"},
@@ -33,7 +34,7 @@ var conformance = map[string]struct {
 
 // Every program gives the same bytes, the same work and the same exit on every
 // engine: in full on those that compile, and its beginning, up to a limit on
-// work, on the interpreter too.
+// work, on the interpreter too. The first is under contract w2, the second under w1.
 func TestEveryProgramIsTheSameOnEveryEngine(t *testing.T) {
 	if testing.Short() {
 		t.Skip("needs a run without -short: it runs each program on each engine")
@@ -56,6 +57,7 @@ func TestEveryProgramIsTheSameOnEveryEngine(t *testing.T) {
 				return // deeper than the interpreter goes
 			}
 			q.Limits.Work = 5e6
+			q.Meter = wasm.MeterUnder(wasm.W1, q.Meter)
 			same(t, q)
 		})
 	}

@@ -4,6 +4,7 @@ import (
 	"strings"
 
 	"github.com/sheafgrid/sheaf/internal/lab/wasmtest"
+	"github.com/sheafgrid/sheaf/internal/wasm"
 	"github.com/sheafgrid/sheaf/task"
 )
 
@@ -12,6 +13,8 @@ import (
 type hostile struct {
 	name  string
 	build func(a *attack)
+
+	contract wasm.Contract // "": w1
 
 	answers string // what its calls answer, as numbers writes them
 	exit    task.Exit
@@ -153,4 +156,54 @@ func paths(s secret) []hostile {
 				a.calls("path_unlink_file", out, name, n), wasmtest.Drop))
 		}},
 	}
+}
+
+// currentFolder tries the ways that contract w2 adds.
+func currentFolder(s secret) []hostile {
+	const tmp, current = 5, 6
+	host := strings.TrimPrefix(s.path, "/")
+	list := []hostile{
+		{name: "paths that leave the current folder or /tmp", build: func(a *attack) {
+			for _, fd := range []int{current, tmp} {
+				a.opens(fd, "..", up+host, s.path, host, strings.TrimPrefix(host, "tmp/"))
+				a.open(fd, "../"+mark, create, write)
+			}
+			a.opens(current, "sub/../../"+host)
+		}, answers: "76×3 44 44 76×4 44 44 76 76"},
+		{name: "links that are asked for", build: func(a *attack) {
+			for _, path := range []string{"a", "proc/self/exe", up + host} {
+				p, n := a.put(path)
+				a.call("path_readlink", current, p, n, -1, -1, -1)
+			}
+		}, answers: "28 44 76"},
+		{name: "changes to the inputs through the current folder", build: func(a *attack) {
+			a.path("path_unlink_file", current, "a")
+			a.rename(current, "sub", tmp, "sub")
+			a.open(current, "sub", folder, read)
+			a.open(opened, "c", truncate, write)
+			a.open(current, "sub/c", 0, read)
+			a.call("fd_renumber", opened, 2)
+			a.write(2, "x")
+		}, answers: "69 69 0 69 0 0 8"},
+		{name: "descriptors that are moved about", build: func(a *attack) {
+			a.call("fd_renumber", 0, 1023)
+			a.call("fd_renumber", -1, 0)
+			a.call("fd_renumber", in, current)
+			a.open(current, mark, create, write)
+			a.call("fd_renumber", 2, out)
+			a.creates(mark)
+		}, answers: "8 8 0 69 0 54"},
+		{name: "/tmp without end", exit: task.ExitOutputLimit, build: func(a *attack) {
+			a.open(tmp, "large", create, write)
+			a.add(times(100, a.calls("fd_write", opened, a.vector(0, 1<<16), 1, result+8), wasmtest.Drop))
+		}},
+		{name: "a folder that differs in case from one of inputs", exit: task.ExitBadOutput, build: func(a *attack) {
+			a.path("path_create_directory", current, "SUB")
+			a.open(current, "sub/new", create, write)
+		}},
+	}
+	for i := range list {
+		list[i].contract = wasm.W2
+	}
+	return list
 }

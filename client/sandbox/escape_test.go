@@ -33,7 +33,7 @@ func TestNothingEscapes(t *testing.T) {
 	before := observe(t)
 	n := 0
 	t.Run("programs", func(t *testing.T) {
-		for _, kind := range []func(secret) []hostile{paths, descriptors, calls, bombs, depths, giants, frauds, liars} {
+		for _, kind := range []func(secret) []hostile{paths, currentFolder, descriptors, calls, bombs, depths, giants, frauds, liars} {
 			for _, h := range kind(s) {
 				n++
 				engines := turn(n)
@@ -61,7 +61,7 @@ func (h hostile) attack(t *testing.T, r sandbox.Runner, s secret, engines []sand
 	a := newAttack()
 	h.build(a)
 	q := request(t)
-	q.Module, q.Meter, q.Limits = a.module(), wasm.BaseMeter, a.limits
+	q.Module, q.Meter, q.Limits = a.module(), wasm.MeterUnder(h.contract, wasm.BaseMeter), a.limits
 	var first *sandbox.Outcome
 	for _, engine := range engines {
 		if first != nil && (testing.Short() || h.err != nil) {

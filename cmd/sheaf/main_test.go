@@ -91,7 +91,7 @@ func TestScripts(t *testing.T) {
 			e.Setenv("XDG_DATA_HOME", filepath.Join(e.WorkDir, "home"))
 			e.Setenv("XDG_CACHE_HOME", filepath.Join(e.WorkDir, "cache"))
 			const guests = "../../client/sandbox/testdata/"
-			for _, program := range []string{guests + "places", guests + "guest", guests + "again", guests + "card", guests + "bad/import", "testdata/add"} {
+			for _, program := range []string{guests + "places", guests + "guest", guests + "again", guests + "card", guests + "ported", guests + "bad/import", "testdata/add"} {
 				b, err := os.ReadFile(program + ".wasm")
 				if err != nil {
 					return err

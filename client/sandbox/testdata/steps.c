@@ -55,7 +55,14 @@ EXPORT("init") void init(void) {
 	lost = open("/out/lost", O_CREAT | O_RDWR, 0644);
 	if (log_ == NULL || lost < 0 || unlink("/out/lost") != 0)
 		fail("/out");
+#ifdef REOPENS // what contract w2 adds: descriptors that have moved, /tmp, and a listing with inputs in it
+	if (freopen("/tmp/lost", "w+", stdin) == NULL || freopen("printed", "w", stdout) == NULL)
+		fail("freopen");
+	lost = STDIN_FILENO;
+	listing = opendir(".");
+#else
 	listing = opendir("/out");
+#endif
 }
 
 EXPORT("step") int step(void) {
