@@ -8,8 +8,8 @@
 // means has no data of its own: its job file names the data of digits, in the folder beside it. The programs' C sources
 // lie beside them in the repository; build.sh makes the same bytes from them again.
 //
-// Three more are in the repository alone, since their users fetch what they need: language a model, federated and
-// evolution the images of MNIST.
+// More are in the repository alone, since their users fetch what they need: language a model, federated and evolution
+// the images of MNIST, primer3 its source.
 //
 // The package promises only these files, unchanged. It reads nothing at run time, starts no goroutine, and never runs a
 // program itself.

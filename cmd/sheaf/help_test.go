@@ -135,7 +135,7 @@ func TestPartOfTheGrammar(t *testing.T) {
 			if err != nil {
 				t.Fatal(err)
 			}
-			_, _ = p.Parse([]string{command.Name, "--help"}) // it goes on after the help, since nothing ends it
+			_, _ = p.Parse([]string{"--help", command.Name}) // it goes on after the help, since nothing ends it
 			return out.String()
 		}
 		part, json := grammarFor([]string{"--json", command.Name})

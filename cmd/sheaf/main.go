@@ -45,6 +45,8 @@ type commands struct {
 	Client      clientCommands     `cmd:"" help:"Let this machine compute for science."`
 	Project     projectCommand     `cmd:"" help:"Create projects."`
 	App         appCommand         `cmd:"" help:"Check whether volunteers can run your program, and publish it."`
+	CC          ccCommand          `cmd:"" passthrough:"" help:"Compile C for volunteers' machines."`
+	CXX         cxxCommand         `cmd:"" passthrough:"" help:"Compile C++ for volunteers' machines." name:"c++"`
 	Job         jobCommand         `cmd:"" help:"Submit jobs, watch them, and fetch results."`
 	Vouch       vouchCommand       `cmd:"" help:"Confirm that you know who owns an account."`
 	Verify      verifyCommand      `cmd:"" help:"Check fetched results, offline."`
@@ -90,7 +92,10 @@ func grammarFor(args []string) (grammar any, json *bool) {
 	}
 	t := reflect.TypeFor[commands]()
 	flag, _ := t.FieldByName("JSON")
-	named, ok := t.FieldByNameFunc(func(field string) bool { return strings.ToLower(field) == args[i] && field != flag.Name })
+	named, ok := t.FieldByNameFunc(func(name string) bool {
+		field, _ := t.FieldByName(name)
+		return cmp.Or(field.Tag.Get("name"), strings.ToLower(name)) == args[i] && name != flag.Name
+	})
 	if !ok {
 		return all, &all.JSON
 	}
@@ -234,6 +239,7 @@ For volunteers
 
 For scientists
   sheaf job run            run a script or a job on this computer
+  sheaf cc                 compile C for volunteers; C++: sheaf c++
   sheaf app check          see whether a job is fit for volunteers
   sheaf job submit         submit a job
   sheaf job watch          follow it until it ends
@@ -298,7 +304,7 @@ func (c *helpCommand) Run(a *app) error {
 	if found, err := kong.Trace(parser, c.Command); err != nil || found.Error != nil {
 		return terminal.Usagef("%w; see: sheaf help all", cmp.Or(err, found.Error))
 	}
-	_, _ = parser.Parse(append(c.Command, "--help")) // which goes on after the help, since nothing ends it
+	_, _ = parser.Parse(append([]string{"--help"}, c.Command...)) // which goes on after the help, since nothing ends it
 	return nil
 }
 

@@ -1,0 +1,115 @@
+package toolchain
+
+import (
+	"bytes"
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"os"
+	"os/exec"
+	"regexp"
+	"slices"
+	"time"
+)
+
+// ErrFailed says that the compiler ended with an error, and has told why itself.
+var ErrFailed = errors.New("the compiler failed")
+
+var errShared = errors.New("the sandbox has no shared libraries; build static ones " +
+	"(configure: --disable-shared; CMake: -DBUILD_SHARED_LIBS=OFF)")
+
+// Command is one call of cc or c++.
+type Command struct {
+	Language Language
+	Args     []string // as for gcc
+	Cache    string   // the folder that keeps Sheaf's headers and objects
+
+	Stdin          io.Reader
+	Stdout, Stderr io.Writer
+}
+
+// Run compiles or links. Where the compiler fails, the error is ErrFailed itself, or wraps it and adds advice.
+func (t *Toolchain) Run(ctx context.Context, c Command) error {
+	if slices.Contains(c.Args, "-shared") {
+		return errShared
+	}
+	support, err := t.support(ctx, c.Cache)
+	if err != nil {
+		return err
+	}
+	args := withoutForeign(c.Args)
+	if links(args) {
+		scratch, err := os.MkdirTemp("", "sheaf-cc-")
+		if err != nil {
+			return err
+		}
+		defer os.RemoveAll(scratch)
+		if args, err = t.indexArchives(ctx, args, scratch); err != nil {
+			return err
+		}
+		// An earlier -x of the user's would make source code of the objects.
+		args = slices.Concat(t.linkFlags(), args, []string{"-x", "none"}, support.objects(linkedAs(c.Language, args)), libraries())
+	}
+	var said beginning
+	clang := exec.CommandContext(ctx, t.Clang, append(t.compileFlags(c.Language, support.headers()), args...)...)
+	clang.Stdin, clang.Stdout, clang.Stderr = c.Stdin, c.Stdout, io.MultiWriter(c.Stderr, &said)
+	clang.Cancel = func() error { return clang.Process.Signal(os.Interrupt) } // so that it removes what is half written
+	clang.WaitDelay = time.Second
+	err = clang.Run()
+	var exit *exec.ExitError
+	switch {
+	case err != nil && ctx.Err() != nil:
+		return ctx.Err()
+	case errors.As(err, &exit) && exit.Exited():
+		return explain(said)
+	case err != nil:
+		return fmt.Errorf("%s: %w", t.Clang, err)
+	case bytes.Contains(said, []byte("function signature mismatch")):
+		_, err = fmt.Fprintln(c.Stderr, mismatch)
+	}
+	return err
+}
+
+// quietly runs a tool in a folder, and shows what it said only if it fails.
+func quietly(ctx context.Context, folder, tool string, args ...string) error {
+	cmd := exec.CommandContext(ctx, tool, args...)
+	cmd.Dir = folder
+	if said, err := cmd.CombinedOutput(); err != nil {
+		return fmt.Errorf("%w: %s", cmp.Or(ctx.Err(), err), bytes.TrimSpace(said))
+	}
+	return nil
+}
+
+// beginning keeps the first MiB of what is written to it.
+type beginning []byte
+
+func (b *beginning) Write(p []byte) (int, error) {
+	*b = append(*b, p[:min(len(p), 1<<20-len(*b))]...)
+	return len(p), nil
+}
+
+const mismatch = "sheaf: warning: the program will stop with exit 128 when it calls a function by the wrong type. " +
+	"Declare each function named above as it is defined. main must return int, and take no or two arguments."
+
+const otherwise = " Build the program without that part, or run it in a container (docs/use/porting.md)."
+
+// obstacles are failures that come from the sandbox, of which the compiler's own words say nothing.
+var obstacles = []struct{ sign, advice string }{
+	{`'(pthread|omp)\.h' file not found|undefined symbol: (pthread|omp)_|no (type|member) named '(thread|mutex)' in namespace 'std'`, "The sandbox has no threads." + otherwise},
+	{`'(sys/wait|spawn)\.h' file not found|(undefined symbol: |undeclared identifier ')(v?fork|exec[lv]p?e?|wait(pid)?|pipe|kill)\b`, "The sandbox cannot start other programs." + otherwise},
+	{`'netdb\.h' file not found|(undefined symbol: |undeclared identifier ')(socket|connect|bind)\b`, "The sandbox has no network." + otherwise},
+	{`undefined symbol: std::.*filesystem::`, "This C++ library has no std::filesystem. Use <fstream>, <dirent.h> and <sys/stat.h>."},
+	{`unable to find library|unknown file type|neither Wasm object file`, "Libraries and objects for this machine do not work in the sandbox. Run make clean, and build each library with sheaf cc, too."},
+	{`common symbols are not yet implemented|duplicate symbol`, "WebAssembly has no -fcommon. If several files define one variable, write extern before all definitions but one."},
+}
+
+func explain(said []byte) error {
+	for _, o := range obstacles {
+		if regexp.MustCompile(o.sign).Match(said) {
+			return fmt.Errorf("%w. %s", ErrFailed, o.advice)
+		}
+	}
+	return ErrFailed
+}

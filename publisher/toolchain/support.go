@@ -1,0 +1,92 @@
+package toolchain
+
+import (
+	"context"
+	"crypto/sha256"
+	"embed"
+	"fmt"
+	"io/fs"
+	"os"
+	"path/filepath"
+)
+
+//go:embed all:support
+var supportFiles embed.FS
+
+// support is a folder with the headers, and with the objects that one toolchain made of the sources beside them.
+type support string
+
+func (s support) headers() string { return filepath.Join(string(s), "support", "include") }
+
+// objects are linked into each program of a language.
+func (s support) objects(language Language) []string {
+	objects := []string{filepath.Join(string(s), "posix.o")}
+	if language == CPlusPlus {
+		objects = append(objects, filepath.Join(string(s), "throw.o"))
+	}
+	return objects
+}
+
+// support returns the folder in the cache, and makes it if it is not there. Its path stays the same, since the lists of
+// dependencies that builds keep name its headers. Many processes may ask at once.
+func (t *Toolchain) support(ctx context.Context, cache string) (support, error) {
+	name, err := t.supportName()
+	if err != nil {
+		return "", err
+	}
+	folder := filepath.Join(cache, name)
+	if has(folder, "posix.o") {
+		return support(folder), nil
+	}
+	if err := os.MkdirAll(cache, 0o755); err != nil {
+		return "", err
+	}
+	draft, err := os.MkdirTemp(cache, "draft-")
+	if err != nil {
+		return "", err
+	}
+	defer os.RemoveAll(draft)
+	if err := t.buildSupport(ctx, draft); err != nil {
+		return "", err
+	}
+	if err := os.Rename(draft, folder); err != nil && !has(folder, "posix.o") { // else another process was faster
+		return "", fmt.Errorf("%w; delete %s and try again", err, folder)
+	}
+	return support(folder), nil
+}
+
+// supportName changes with the sources, the flags and the compiler.
+func (t *Toolchain) supportName() (string, error) {
+	clang, err := os.Stat(t.Clang)
+	if err != nil {
+		return "", err
+	}
+	hash := sha256.New()
+	fmt.Fprintln(hash, t.root, clang.Size(), clang.ModTime().Unix(), t.compileFlags(CPlusPlus, ""), t.lacks(CPlusPlus))
+	err = fs.WalkDir(supportFiles, ".", func(path string, entry fs.DirEntry, err error) error {
+		if err != nil || entry.IsDir() {
+			return err
+		}
+		content, err := supportFiles.ReadFile(path)
+		fmt.Fprintf(hash, "%s %q\n", path, content)
+		return err
+	})
+	return fmt.Sprintf("%x", hash.Sum(nil)[:8]), err
+}
+
+// buildSupport uses relative paths, so that the folder's name gets into no program.
+func (t *Toolchain) buildSupport(ctx context.Context, folder string) error {
+	if err := os.CopyFS(folder, supportFiles); err != nil {
+		return err
+	}
+	for language, source := range []string{C: "support/posix.c", CPlusPlus: "support/throw.cc"} {
+		if len(t.lacks(Language(language))) > 0 {
+			continue
+		}
+		args := append(t.compileFlags(Language(language), support(".").headers()), "-Os", "-w", "-c", source)
+		if err := quietly(ctx, folder, t.Clang, args...); err != nil {
+			return fmt.Errorf("%s cannot compile Sheaf's additions to the C library: %w", t.Clang, err)
+		}
+	}
+	return nil
+}
