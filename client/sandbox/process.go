@@ -7,6 +7,7 @@ import (
 	"io"
 	"os"
 	"os/exec"
+	"regexp"
 	"runtime"
 	"strings"
 	"sync"
@@ -124,6 +125,20 @@ func (p *process) state() string {
 		text += "; it said: " + said
 	}
 	return text
+}
+
+// ErrNoMemory comes with ErrChildDied where the system refused the child more memory.
+var ErrNoMemory = errors.New("it ran out of memory")
+
+// noMemory matches the last words of Go's runtime, of space.Allocate and of wasmtime in that case.
+var noMemory = regexp.MustCompile(`out of memory|cannot allocate memory|memory allocation of \d+ bytes failed`)
+
+// death is the error about a child that is gone and gave no answer. Where memory ran out, a stack trace tells nothing.
+func (p *process) death() error {
+	if noMemory.MatchString(p.stderr.text()) {
+		return fmt.Errorf("%w: %w", ErrChildDied, ErrNoMemory)
+	}
+	return fmt.Errorf("%w: %s", ErrChildDied, p.state())
 }
 
 // cpu is the processor time that a child that is gone took.

@@ -182,7 +182,7 @@ func (r Runner) runChild(ctx context.Context, q Request, k *keeper, state *os.Fi
 	case errors.Is(inputErr, ErrInput):
 		return Outcome{}, inputErr
 	case errors.Is(err, errEnded):
-		err = fmt.Errorf("%w: %s", ErrChildDied, p.state())
+		err = p.death()
 	}
 	return Outcome{}, err
 }

@@ -8,6 +8,7 @@ import (
 	"runtime"
 	"strings"
 	"testing"
+	"unicode/utf8"
 
 	"github.com/tetratelabs/wazero"
 	"github.com/tetratelabs/wazero/api"
@@ -63,6 +64,9 @@ func FuzzInspect(f *testing.F) {
 		_, _ = wasm.Check(module, wasm.ProgramRules(64))
 		if err != nil {
 			return
+		}
+		if f, _ := wasm.Heaviest(module); f.Bytes > len(module) || f.Blocks > f.Bytes+1 || !utf8.ValidString(f.Name) {
+			t.Errorf("the heaviest function of %d bytes: %+v", len(module), f)
 		}
 		stripped, err := wasm.Strip(module)
 		if err != nil {

@@ -161,6 +161,7 @@ type module struct {
 	bytes    []byte
 	sections []section
 	custom   []Custom
+	names    reader // of the name section, which nothing has checked
 
 	types     []FuncType
 	imports   []Import
@@ -297,6 +298,9 @@ func (m *module) readCustom(r *reader) {
 		r.fail(tooLarge("it has more than %d custom sections: strip it", maxCustom))
 	}
 	m.custom = append(m.custom, Custom{name, size})
+	if name == "name" {
+		m.names = *r
+	}
 }
 
 // checkWhole checks what only all sections together can tell.

@@ -124,7 +124,7 @@ func (j *Job) compute(ctx context.Context, runner sandbox.Runner, t *task.Task) 
 	}
 	o, err := runner.Run(ctx, q, nil)
 	if err != nil {
-		return nil, err
+		return nil, j.Files.ExplainMemory(t.Program, err)
 	}
 	return j.journal.put(t.Key(), &o)
 }

@@ -235,7 +235,7 @@ func (t *trial) runOnce(ctx context.Context, s *Sample, run *Run) error {
 		}
 		t.tell(alive)
 	})
-	run.Fetched = fetched()
+	run.Fetched, run.Err = fetched(), t.files.ExplainMemory(q.Digest, run.Err)
 	if program, _ := t.Plan.Spec.Examiner(); program.IsZero() && (run != &s.Runs[0] || t.Plan.Spec.Reduce == nil) {
 		run.Contents = nil // only a reduction reads them, and there may be many
 	}
