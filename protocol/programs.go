@@ -12,6 +12,5 @@ func ProgramPath(project string, program task.Digest) string {
 
 // ProgramView is GET /v1/programs/{project}/{digest}.
 type ProgramView struct {
-	Meters      []uint16 `json:"meters"`       // versions of the meter that it is published with there; each names a contract
-	NewestMeter uint16   `json:"newest_meter"` // that every coordinator knows
+	Meters []uint16 `json:"meters"` // versions of the meter that it is published with there; each names a contract
 }

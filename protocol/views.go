@@ -21,6 +21,10 @@ type ClusterView struct {
 	Anyone   bool           `json:"anyone_may_publish"`
 	Jobs     JobCounts      `json:"jobs"`
 	Hosts    int            `json:"hosts"`
+
+	// NewestMeter is the newest version of the meter that every member knows. It is missing where some know no contract
+	// w2, and may not have PathPrograms.
+	NewestMeter uint16 `json:"newest_meter,omitempty"`
 }
 
 // JobCounts counts jobs by state.

@@ -508,6 +508,9 @@ func programHints(file *publisher.JobFile, plan *publisher.Plan, f *fitness) (hi
 	if err != nil {
 		return nil
 	}
+	if hint := unservedHint(wasm.ContractOf(plan.Spec.Meter).Unserved(p.Module, &p.Info)); hint != "" {
+		hints = append(hints, hint)
+	}
 	if hint := stackHint(code); hint != "" {
 		hints = append(hints, hint)
 	}

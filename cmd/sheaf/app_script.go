@@ -89,7 +89,7 @@ func (c *appBuildCommand) buildScript(a *app, s *loadedScript) error {
 	}
 	p, files := s.runtime, slices.Sorted(maps.Keys(s.Files))
 	digest := task.Sum(p.Module)
-	r := map[string]any{"ok": true, "program": digest, "bytes": len(p.Module), "meter": p.Meter, "memory_mb": mebibytes(startMemory(p)), "inputs": files}
+	r := map[string]any{"ok": true, "program": digest, "bytes": len(p.Module), "meter": p.Under(c.Contract).Meter, "contract": p.Under(c.Contract).Contract(), "memory_mb": mebibytes(startMemory(p)), "inputs": files}
 	saved := "never, so an interrupted task starts again. If tasks take long, " + howToSaveScript
 	if definesSteps.Match(s.Files[s.Name]) {
 		r["saved"], saved = "steps", "where steps() yields, so an interrupted task continues"

@@ -126,6 +126,10 @@ func (c *taskRunCommand) Run(a *app) error {
 	}
 	began := time.Now()
 	o, err := runner.Run(a.Context, q, nil)
+	if c.Contract == "" && program.Contract() == wasm.W2 && (errors.Is(err, sandbox.ErrOtherCheckpoint) || errors.Is(err, sandbox.ErrCheckpoint)) {
+		q.Meter = program.Under(wasm.W1).Meter // the state may have been saved under that
+		o, err = runner.Run(a.Context, q, nil)
+	}
 	if err != nil {
 		return c.explain(err)
 	}
@@ -324,11 +328,17 @@ func (c *taskRunCommand) show(a *app, program *publisher.Program, o sandbox.Outc
 	if o.Exit == task.ExitWorkLimit && c.Checkpoint != "" {
 		fmt.Fprintf(a.Stderr, "%s: %s\n", filepath.Base(c.Program), c.kept("the same command with a higher --work"))
 	}
+	if program.Contract() == wasm.W1 && strings.Contains(r.Stderr, notCapable) && !a.JSON {
+		fmt.Fprintf(a.Stderr, "%s: under contract w1, paths must be whole, as in /in/data.txt; for a current folder, try --contract w2\n", filepath.Base(c.Program))
+	}
 	if o.Exit != 0 {
 		return terminal.Told(terminal.ExitFailed)
 	}
 	return nil
 }
+
+// notCapable is what wasi-libc calls a relative path where there is no current folder.
+const notCapable = "Capabilities insufficient"
 
 // mebibytes is a size in MiB, exact for whole pages of WebAssembly's.
 func mebibytes(n uint64) float64 { return math.Round(float64(n)*1e4/(1<<20)) / 1e4 }
@@ -518,7 +528,7 @@ func (c *checkpointFlags) explainKept(program string, wall time.Duration, err er
 	case errors.Is(err, sandbox.ErrNoCheckpoint):
 		return terminal.Usagef("%s is no checkpoint of Sheaf's; name another file with --checkpoint, or one that is not there yet", c.Checkpoint)
 	case errors.Is(err, sandbox.ErrOtherCheckpoint):
-		return fmt.Errorf("%s is the checkpoint of another run: the program, its arguments, inputs, seed, --memory or --output differ, or Sheaf's version; "+
+		return fmt.Errorf("%s is the checkpoint of another run: the program, its arguments, inputs, seed, --contract, --memory or --output differ, or Sheaf's version; "+
 			"the command that it was begun with goes on from it; %s", c.Checkpoint, anew)
 	case errors.Is(err, sandbox.ErrCheckpoint):
 		return fmt.Errorf("%s: %w; %s", c.Checkpoint, err, anew)

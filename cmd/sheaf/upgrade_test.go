@@ -194,6 +194,21 @@ func productsJob(t *testing.T) string {
 	return dir
 }
 
+// opensFilesJob writes a job whose program would get contract w2 where the cluster has it, and that needs three accounts.
+func opensFilesJob(t *testing.T) string {
+	t.Helper()
+	program, err := filepath.Abs("../../client/sandbox/testdata/ported.wasm")
+	if err != nil {
+		t.Fatal(err)
+	}
+	job := fmt.Sprintf(`{project: ported, program: %q, split: {range: {to: 1, step: 1}}, check: {replicate: 3}}`, program)
+	dir := t.TempDir()
+	if err := os.WriteFile(filepath.Join(dir, "job.yaml"), []byte(job), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	return dir
+}
+
 // Volunteers, publishers and coordinators of the last release and of this one work with each
 // other, and what the old programs wrote opens in the new ones.
 func TestOldAndNewProgramsMeet(t *testing.T) {
@@ -255,6 +270,8 @@ func TestOldAndNewProgramsMeet(t *testing.T) {
 	operator, servers := filepath.Join("n1", "operator.key"), strings.Join(f.URLs(), ",")
 	as(old, "job", "fetch", before.String(), "--out", "fetched", "--server", servers, "--account", "publisher.key")
 	as(old, "operator", "backup", "old.backup", "--account", operator, "--server", servers)
+
+	done(t, f, submitFile(opensFilesJob(t), self, first))
 
 	var jobs []task.JobID
 	turn(first, self)

@@ -7,20 +7,22 @@ import (
 	"github.com/sheafgrid/sheaf/protocol"
 )
 
-// foldersSince is the version of a cluster in which every member knows contract w2.
-const foldersSince = 2
+// newestMeter is protocol.ClusterView.NewestMeter. Version 2 of a cluster brought contract w2.
+func (v view) newestMeter() uint16 {
+	if v.Version() < 2 {
+		return 0
+	}
+	return wasm.NewestMeter
+}
 
-// programView answers for unknown projects and programs, too: publishers take "not found" for an older coordinator.
+// programView lists no meters for a project or a program that is not there.
 func (s *Server) programView(r *http.Request) (any, error) {
 	digest, err := digestInPath(r)
 	if err != nil {
 		return nil, err
 	}
-	out := protocol.ProgramView{Meters: []uint16{}, NewestMeter: wasm.NewestMeter}
+	out := protocol.ProgramView{Meters: []uint16{}}
 	s.view(func(v view) {
-		if v.Version() < foldersSince {
-			out.NewestMeter = wasm.MatrixMeter
-		}
 		project, _ := v.ProjectByName(r.PathValue("project"))
 		for meter := wasm.BaseMeter; meter <= wasm.NewestMeter; meter++ {
 			if v.Published(project, digest, meter) {

@@ -103,7 +103,7 @@ func (c Contract) Serves(name string) bool {
 	return !listed || u.until == c
 }
 
-// goImports are calls that Go links into a program for using files at all.
+// goImports are calls that Go links into programs that use files, whether they make them or not.
 var goImports = []string{"path_readlink", "sock_accept", "sock_shutdown"}
 
 // Unserved lists what a module may call and the contract answers with ENOSYS, by the names that C has for it.

@@ -58,7 +58,11 @@ func (a *Account) Submit(ctx context.Context, plan *publisher.Plan, within task.
 	if err := a.publishAll(ctx, plan.Project, plan.Versions, []*task.JobSpec{&plan.Spec}, say); err != nil {
 		return task.JobID{}, err
 	}
-	return a.submit(ctx, protocol.PurposeSubmit, protocol.Submit{Project: plan.Project, Spec: protocol.EncodeSpec(&plan.Spec), Within: within})
+	id, err := a.submit(ctx, protocol.PurposeSubmit, protocol.Submit{Project: plan.Project, Spec: protocol.EncodeSpec(&plan.Spec), Within: within})
+	if plan.Spec.Stdin != "" && protocol.HasCode(err, protocol.CodeMalformed) {
+		err = fmt.Errorf("the cluster does not know stdin yet (%w); ask its operator to update it, or use sheaf job run", err)
+	}
+	return id, err
 }
 
 // SubmitChain is Submit for a chain.

@@ -17,22 +17,25 @@ func (a *Account) MeterFor(ctx context.Context, project string, v publisher.Vers
 	if v.Asked || wasm.ContractOf(v.Meter) != wasm.W2 {
 		return v.Meter, nil
 	}
-	var there protocol.ProgramView
-	err := a.Remote.GetSmallJSON(ctx, protocol.ProgramPath(project, v.Program), &there)
-	if err != nil && !protocol.HasCode(err, protocol.CodeNotFound) { // an older coordinator has no such route
-		return 0, err
-	}
 	const lacks = "So it has no current folder, and freopen and realpath fail."
 	older := wasm.MeterUnder(wasm.W1, v.Meter)
-	switch {
-	case there.NewestMeter < v.Meter:
-		say("The program of app %s gets contract w1, because the cluster has no other. %s If it needs them, ask the operator to update the cluster.", v.App, lacks)
-	case slices.Contains(there.Meters, older) && !slices.Contains(there.Meters, v.Meter):
-		say("The program of app %s keeps contract w1, under which it is published. %s If it needs them, write contract: w2 in the job file.", v.App, lacks)
-	default:
-		return v.Meter, nil
+	var cluster protocol.ClusterView
+	if err := a.Remote.GetSmallJSON(ctx, protocol.PathCluster, &cluster); err != nil {
+		return 0, err
 	}
-	return older, nil
+	if cluster.NewestMeter < v.Meter {
+		say("The program of app %s gets contract w1, because the cluster has no other. %s If it needs them, ask the operator to update the cluster.", v.App, lacks)
+		return older, nil
+	}
+	var there protocol.ProgramView
+	if err := a.Remote.GetSmallJSON(ctx, protocol.ProgramPath(project, v.Program), &there); err != nil {
+		return 0, err
+	}
+	if slices.Contains(there.Meters, older) && !slices.Contains(there.Meters, v.Meter) {
+		say("The program of app %s keeps contract w1, under which it is published. %s If it needs them, write contract: w2 in the job file.", v.App, lacks)
+		return older, nil
+	}
+	return v.Meter, nil
 }
 
 // publishAll publishes versions with the meters that MeterFor says, and gives these to the jobs that name them.

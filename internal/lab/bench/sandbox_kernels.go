@@ -229,7 +229,7 @@ func (s *sandboxBench) sandboxed(r sandbox.Runner, module []byte) func(context.C
 // benchRequest asks for a run that nothing but its memory limits.
 func benchRequest(module []byte, memory uint64, args ...string) sandbox.Request {
 	return sandbox.Request{
-		Module: module, Meter: wasm.NewestMeter, Args: args,
+		Module: module, Meter: wasm.MatrixMeter, Args: args,
 		Limits: task.Limits{Work: task.MaxWork, Memory: memory, Output: 16 << 20, Wall: task.MaxDeadline},
 	}
 }
