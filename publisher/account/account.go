@@ -52,17 +52,16 @@ func (a *Account) Publish(ctx context.Context, project, app string, program task
 // without a project gets the one that is named after the account.
 func (a *Account) Submit(ctx context.Context, plan *publisher.Plan, within task.Millis, say func(format string, args ...any)) (task.JobID, error) {
 	plan.Project = cmp.Or(plan.Project, a.Name())
+	if err := a.checkKnown(ctx, &plan.Spec); err != nil {
+		return task.JobID{}, err
+	}
 	if err := a.provide(ctx, plan.Project, plan.Blobs, say); err != nil {
 		return task.JobID{}, err
 	}
 	if err := a.publishAll(ctx, plan.Project, plan.Versions, []*task.JobSpec{&plan.Spec}, say); err != nil {
 		return task.JobID{}, err
 	}
-	id, err := a.submit(ctx, protocol.PurposeSubmit, protocol.Submit{Project: plan.Project, Spec: protocol.EncodeSpec(&plan.Spec), Within: within})
-	if plan.Spec.Stdin != "" && protocol.HasCode(err, protocol.CodeMalformed) {
-		err = fmt.Errorf("the cluster does not know stdin yet (%w); ask its operator to update it, or use sheaf job run", err)
-	}
-	return id, err
+	return a.submit(ctx, protocol.PurposeSubmit, protocol.Submit{Project: plan.Project, Spec: protocol.EncodeSpec(&plan.Spec), Within: within})
 }
 
 // SubmitChain is Submit for a chain.

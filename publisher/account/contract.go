@@ -2,6 +2,7 @@ package account
 
 import (
 	"context"
+	"errors"
 	"slices"
 
 	"github.com/sheafgrid/sheaf/internal/wasm"
@@ -19,11 +20,11 @@ func (a *Account) MeterFor(ctx context.Context, project string, v publisher.Vers
 	}
 	const lacks = "So it has no current folder, and freopen and realpath fail."
 	older := wasm.MeterUnder(wasm.W1, v.Meter)
-	var cluster protocol.ClusterView
-	if err := a.Remote.GetSmallJSON(ctx, protocol.PathCluster, &cluster); err != nil {
+	newest, err := a.newestMeter(ctx)
+	if err != nil {
 		return 0, err
 	}
-	if cluster.NewestMeter < v.Meter {
+	if newest < v.Meter {
 		say("The program of app %s gets contract w1, because the cluster has no other. %s If it needs them, ask the operator to update the cluster.", v.App, lacks)
 		return older, nil
 	}
@@ -36,6 +37,23 @@ func (a *Account) MeterFor(ctx context.Context, project string, v publisher.Vers
 		return older, nil
 	}
 	return v.Meter, nil
+}
+
+func (a *Account) newestMeter(ctx context.Context) (uint16, error) {
+	var cluster protocol.ClusterView
+	err := a.Remote.GetSmallJSON(ctx, protocol.PathCluster, &cluster)
+	return cluster.NewestMeter, err
+}
+
+// checkKnown refuses a job that the cluster is too old for, before its files are uploaded.
+func (a *Account) checkKnown(ctx context.Context, job *task.JobSpec) error {
+	if job.Stdin == "" {
+		return nil
+	}
+	if newest, err := a.newestMeter(ctx); err != nil || newest >= wasm.FolderMeter {
+		return err
+	}
+	return errors.New("the cluster does not know stdin yet; ask its operator to update it, or use sheaf job run")
 }
 
 // publishAll publishes versions with the meters that MeterFor says, and gives these to the jobs that name them.
