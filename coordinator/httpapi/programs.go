@@ -3,16 +3,21 @@ package httpapi
 import (
 	"net/http"
 
+	"github.com/sheafgrid/sheaf/coordinator/state"
 	"github.com/sheafgrid/sheaf/internal/wasm"
 	"github.com/sheafgrid/sheaf/protocol"
 )
 
-// newestMeter is protocol.ClusterView.NewestMeter. Version 2 of a cluster brought contract w2.
+// newestMeter is protocol.ClusterView.NewestMeter. Version 2 of a cluster brought contract w2. It goes by
+// the members, because a new cluster takes a moment to raise its version.
 func (v view) newestMeter() uint16 {
-	if v.Version() < 2 {
-		return 0
-	}
-	return wasm.NewestMeter
+	newest := wasm.NewestMeter
+	v.Members.All(func(m *state.Member) {
+		if max(m.Knows(), v.Version()) < 2 {
+			newest = 0
+		}
+	})
+	return newest
 }
 
 // programView lists no meters for a project or a program that is not there.
