@@ -163,6 +163,9 @@ func (s *JobSpec) Examine(level uint8, e Exams) *JobSpec {
 	} else {
 		exam.Stdin = s.Stdin
 	}
+	if IsImage(exam.Meter) {
+		exam.Image = s.Image
+	}
 	return exam
 }
 

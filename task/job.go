@@ -73,6 +73,7 @@ type JobSpec struct {
 	Results []Input `msgpack:"f,omitempty" since:"2"` // of earlier jobs, which its tasks and its reduction read; only a Step sets them
 
 	Stdin string `msgpack:"d,omitempty" since:"2"` // the path of the input that tasks of level 0 read as standard input; "": that is empty
+	Image *Image `msgpack:"g,omitempty" since:"2"` // what Program needs, where that is a container image
 }
 
 // Input is a file that every task of a job finds at /in/Path.
@@ -168,7 +169,7 @@ func (s *JobSpec) Mistakes() iter.Seq[error] {
 			func() error { return validateArgs("args", s.Args, s.Split.placeholders()) },
 			func() error { return s.Prove.validate(s) },
 			func() error { return s.Compare.validate(s) },
-			s.Reduce.validate, s.Regions.validate, s.validateResults,
+			s.Reduce.validate, s.Regions.validate, s.validateResults, s.validateImage,
 		} {
 			if err := part(); err != nil && !yield(err) {
 				return
@@ -198,7 +199,7 @@ func (s *JobSpec) validateSplit() error {
 	return s.Only.validate(s.Split.count())
 }
 
-// AllInputs are the inputs of all of the job's programs.
+// AllInputs are the inputs of all of the job's programs, and the layers of its image.
 func (s *JobSpec) AllInputs() []Input {
 	all := slices.Concat(s.Inputs, s.Results)
 	if s.Reduce != nil {
@@ -209,6 +210,9 @@ func (s *JobSpec) AllInputs() []Input {
 	}
 	if s.Compare != nil {
 		all = append(all, s.Compare.Inputs...)
+	}
+	if s.Image != nil {
+		all = append(all, s.Image.Layers...)
 	}
 	return all
 }

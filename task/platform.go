@@ -7,11 +7,14 @@ import (
 )
 
 // The meter of a program says how its work is counted, and with that what kind of program it is. The numbers below are
-// those of native programs: executables for one system and processor, whose work is the processor time that they took,
-// in nanoseconds. All smaller numbers are versions of the meter that package wasm writes into WebAssembly modules.
+// those of native programs: executables or container images for one system and processor, whose work is the processor
+// time that they took, in nanoseconds. All smaller numbers are versions of the meter that package wasm writes into
+// WebAssembly modules.
 const (
 	MeterLinuxAMD64 uint16 = 0x101
 	MeterLinuxARM64 uint16 = 0x102
+	MeterImageAMD64 uint16 = 0x103
+	MeterImageARM64 uint16 = 0x104
 )
 
 // Platform is the system and processor of a native program, in Go's words. WebAssembly has neither.
@@ -20,9 +23,9 @@ type Platform struct{ OS, Arch string }
 // PlatformOf is what a program with a meter runs on.
 func PlatformOf(meter uint16) Platform {
 	switch meter {
-	case MeterLinuxAMD64:
+	case MeterLinuxAMD64, MeterImageAMD64:
 		return Platform{"linux", "amd64"}
-	case MeterLinuxARM64:
+	case MeterLinuxARM64, MeterImageARM64:
 		return Platform{"linux", "arm64"}
 	}
 	return Platform{}

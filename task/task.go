@@ -284,6 +284,7 @@ const (
 	ReasonNative     Reason = "native"      // native programs wait, of projects whose native programs this host does not allow
 	ReasonPlatform   Reason = "platform"    // native programs wait, for another system or processor
 	ReasonClass      Reason = "class"       // native programs wait, for several machines that are alike, and this one is not like them
+	ReasonImage      Reason = "image"       // an image waits that this machine has no room for, or cannot run
 	ReasonRegion     Reason = "region"      // tasks wait for machines in other regions, or for such whose region is known
 	ReasonTrial      Reason = "trial"       // a result of this machine was wrong, and it has to confirm known ones first
 	ReasonBarred     Reason = "barred"      // several results of this machine were wrong
@@ -324,6 +325,8 @@ func (r Reason) Sentence() string {
 		return "The waiting tasks have native programs for another system or processor than this machine's."
 	case ReasonClass:
 		return "The waiting tasks have native programs, whose results are compared between machines with the same kind of processor; there are too few like this one."
+	case ReasonImage:
+		return "The waiting tasks run in a container image, which needs more disk space than this machine offers (disk_mib), or more than its system allows; sheaf client doctor says which."
 	case ReasonRegion:
 		return "The waiting tasks are for machines in other countries than this one's; if its owner has not said where it is, sheaf client set region=DE does, for one in Germany."
 	case ReasonTrial:

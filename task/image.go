@@ -1,0 +1,66 @@
+package task
+
+import "fmt"
+
+// Bounds of a container image.
+const (
+	MaxImage  = int64(8) << 30 // bytes of its layers, unpacked
+	MaxLayers = 128            // Docker's own bound
+)
+
+// Image is what a job needs whose program is a container image. The program's blob is only a manifest, which names the
+// same layers; they stand here so that coordinators know what to keep, and who has room for it.
+type Image struct {
+	Layers []Input `msgpack:"l"` // without paths or pieces
+	Disk   int64   `msgpack:"d"` // bytes that a volunteer's disk must have for it
+}
+
+// IsImage reports whether a program with a meter is a container image. A task's arguments are then its whole command.
+func IsImage(meter uint16) bool { return meter == MeterImageAMD64 || meter == MeterImageARM64 }
+
+// Check refuses what breaks a bound.
+func (m *Image) Check() error {
+	if len(m.Layers) == 0 || len(m.Layers) > MaxLayers {
+		return fmt.Errorf("has %d layers, allowed are 1 to %d", len(m.Layers), MaxLayers)
+	}
+	// What cannot be compressed grows a little, and has headers.
+	left := 2 * MaxImage
+	for i, l := range m.Layers {
+		if left -= l.Size; l.Blob.IsZero() || l.Size < 1 || left < 0 || l.Path != "" || !l.Pieces.IsZero() {
+			return fmt.Errorf("has a layer that cannot be: number %d, of %d bytes", i+1, l.Size)
+		}
+	}
+	if m.Disk < 1 || m.Disk > 3*MaxImage {
+		return fmt.Errorf("cannot need %d bytes of a disk", m.Disk)
+	}
+	return nil
+}
+
+// validateImage sees to it that a job has one image at most, and a command wherever that runs.
+func (s *JobSpec) validateImage() error {
+	reduces := s.Reduce != nil && IsImage(s.Reduce.Meter)
+	switch {
+	case IsImage(s.Meter) != (s.Image != nil):
+		return refuse("image: a job has layers if its program is an image, and only then")
+	case reduces && (s.Reduce.Program != s.Program || s.Reduce.Meter != s.Meter):
+		return refuse("reduce: a command runs in the job's own image, and in no other")
+	case reduces && len(s.Reduce.Args) == 0:
+		return refuse("reduce.command: it is empty")
+	case s.Image == nil:
+		return nil
+	case len(s.Args) == 0 && s.Split.Kind != SplitExams: // whose tasks bring their own
+		return refuse("command: it is empty")
+	}
+	if err := s.Image.Check(); err != nil {
+		return refuse("image: it %v", err)
+	}
+	return nil
+}
+
+// ImageDisk is how many bytes of a volunteer's disk the image of a level's program needs; 0 where that has none.
+func (s *JobSpec) ImageDisk(level uint8) uint64 {
+	if s.Image == nil || !IsImage(s.MeterOf(level)) {
+		return 0
+	}
+	return uint64(s.Image.Disk)
+}
