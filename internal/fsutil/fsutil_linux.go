@@ -16,3 +16,13 @@ func Reread(f *os.File) error {
 	_ = unix.Fadvise(int(f.Fd()), 0, 0, unix.FADV_DONTNEED) // an advice: a file system may not know it
 	return nil
 }
+
+// SyncAll makes all files below a folder durable. One call for the whole file system takes far less than one for each.
+func SyncAll(dir string) error {
+	f, err := os.Open(dir)
+	if err != nil {
+		return err
+	}
+	defer f.Close()
+	return os.NewSyscallError("syncfs", unix.Syncfs(int(f.Fd())))
+}

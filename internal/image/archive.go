@@ -1,0 +1,184 @@
+package image
+
+import (
+	"archive/tar"
+	"bytes"
+	"context"
+	"errors"
+	"io"
+	"io/fs"
+	"os"
+	"path"
+	"path/filepath"
+	"regexp"
+	"strings"
+)
+
+// archive is the files in which a tool saved an image: a folder, or a tar archive of one.
+type archive interface {
+	// open returns an error that wraps fs.ErrNotExist for a file that is not there.
+	open(ctx context.Context, name string) (io.ReadCloser, error)
+	size(name string) (int64, bool)
+}
+
+// Is reports whether a file or folder looks like an image, or like an archive that may hold one.
+func Is(file string) bool {
+	if _, ok := layout(file).size("oci-layout"); ok {
+		return true
+	}
+	if info, err := os.Stat(file); err != nil || !info.Mode().IsRegular() { // to open a pipe may take for ever
+		return false
+	}
+	f, err := os.Open(file)
+	if err != nil {
+		return false
+	}
+	defer f.Close()
+	const magic, at = "ustar", 257
+	b := make([]byte, at+len(magic))
+	_, _ = io.ReadFull(f, b) // what is missing stays zero
+	if bytes.HasPrefix(b, []byte("\x00asm")) || bytes.HasPrefix(b, []byte("\x7fELF")) {
+		return false
+	}
+	name := strings.ToLower(filepath.Base(file))
+	return string(b[at:]) == magic || strings.HasSuffix(name, ".tar") || strings.HasSuffix(name, ".tgz") || strings.Contains(name, ".tar.")
+}
+
+// layout is an archive that is a folder.
+type layout string
+
+func (l layout) open(_ context.Context, name string) (io.ReadCloser, error) {
+	if _, ok := l.size(name); !ok {
+		return nil, fs.ErrNotExist
+	}
+	return os.Open(filepath.Join(string(l), name))
+}
+
+func (l layout) size(name string) (int64, bool) {
+	info, err := os.Stat(filepath.Join(string(l), name))
+	if err != nil || !info.Mode().IsRegular() || !filepath.IsLocal(name) {
+		return 0, false
+	}
+	return info.Size(), true
+}
+
+// tarFile is an archive in one file. It is read from its beginning for each member: that skips, unless it is compressed.
+type tarFile struct {
+	path    string
+	sizes   map[string]int64
+	aliases map[string]string // docker save links a layer that occurs twice
+}
+
+// savedName matches all that tools put at the top of a saved image.
+var savedName = regexp.MustCompile(`^(\.|blobs|index\.json|oci-layout|manifest\.json|repositories|version|[0-9a-f]{64}(\.json|\.tar)?)(/|$)`)
+
+// errRootFolder: the archive is no saved image, and may hold a root folder.
+var errRootFolder = errors.New("it holds other files than a saved image")
+
+// maxMembers bounds the files of a saved image; each layer has up to four.
+const maxMembers = 10_000
+
+func listTar(ctx context.Context, file string) (*tarFile, error) {
+	a := &tarFile{path: file, sizes: map[string]int64{}, aliases: map[string]string{}}
+	entries, close, err := a.entries(ctx)
+	if err != nil {
+		return nil, err
+	}
+	defer close()
+	for all, members := int64(0), 0; ; members++ {
+		h, err := entries.Next()
+		switch {
+		case err == io.EOF:
+			return a, nil
+		case members == 0 && (errors.Is(err, tar.ErrHeader) || errors.Is(err, io.ErrUnexpectedEOF)):
+			return nil, errNoImage
+		case err != nil:
+			return nil, damaged(err)
+		}
+		name := path.Clean(h.Name)
+		if !savedName.MatchString(name) || members > maxMembers {
+			return nil, errRootFolder
+		}
+		if all += min(h.Size, maxPlain+1); all > maxPlain {
+			return nil, errTooLarge
+		}
+		switch h.Typeflag {
+		case tar.TypeReg:
+			a.sizes[name] = h.Size
+		case tar.TypeSymlink:
+			a.aliases[name] = path.Join(path.Dir(name), h.Linkname)
+		}
+	}
+}
+
+var errNoImage = refuse("is no tar archive with a container image or a root folder; make one with: docker save -o image.tar NAME")
+
+func (a *tarFile) entries(ctx context.Context) (entries *tar.Reader, close func(), err error) {
+	f, err := os.Open(a.path)
+	if err != nil {
+		return nil, nil, err
+	}
+	plain, compressed, err := decompress(source{ctx, f})
+	if err == nil && compressed {
+		return tar.NewReader(&bounded{Reader: plain, most: maxPlain}), func() { _, _ = plain.Close(), f.Close() }, nil
+	}
+	if err = damaged(err); err == nil {
+		_, err = f.Seek(0, io.SeekStart)
+	}
+	if err != nil {
+		_ = f.Close() // it was only read
+		return nil, nil, err
+	}
+	return tar.NewReader(f), func() { _ = f.Close() }, nil
+}
+
+func (a *tarFile) member(name string) string {
+	if name = path.Clean(name); a.aliases[name] != "" {
+		return a.aliases[name]
+	}
+	return name
+}
+
+func (a *tarFile) size(name string) (int64, bool) {
+	size, ok := a.sizes[a.member(name)]
+	return size, ok
+}
+
+func (a *tarFile) open(ctx context.Context, name string) (io.ReadCloser, error) {
+	if _, ok := a.size(name); !ok {
+		return nil, fs.ErrNotExist
+	}
+	entries, close, err := a.entries(ctx)
+	if err != nil {
+		return nil, err
+	}
+	for {
+		h, err := entries.Next()
+		if err != nil {
+			close()
+			return nil, damaged(err)
+		}
+		if h.Typeflag == tar.TypeReg && path.Clean(h.Name) == a.member(name) {
+			return closing{entries, close}, nil
+		}
+	}
+}
+
+type closing struct {
+	io.Reader
+	close func()
+}
+
+func (c closing) Close() error {
+	c.close()
+	return nil
+}
+
+// rootTar is a tar archive of a root folder: an image whose only layer is the file itself.
+type rootTar struct {
+	path   string
+	length int64
+}
+
+func (r rootTar) open(context.Context, string) (io.ReadCloser, error) { return os.Open(r.path) }
+func (r rootTar) size(string) (int64, bool)                           { return r.length, true }

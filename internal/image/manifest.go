@@ -1,0 +1,167 @@
+// Package image reads container images, and unpacks them for the sandbox.
+//
+// A publisher's machine turns what docker, podman, skopeo or umoci saved into a Manifest and layers (Read). The manifest
+// is the program that is signed; a volunteer's machine makes a root folder of it (Unpack). Both judge each layer by the
+// same rules, so what a publisher may submit can be unpacked.
+//
+// It promises that unpacking writes nothing outside of its folder, makes no device and no file with special rights, and
+// takes no more of the disk than the manifest says. It starts no goroutine that outlives a call or a reader, and never
+// runs anything.
+package image
+
+import (
+	"bytes"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"path"
+	"strings"
+
+	"github.com/sheafgrid/sheaf/task"
+)
+
+// ErrImage is wrapped by every refusal of an image. The text says what to do instead.
+var ErrImage = errors.New("the image")
+
+func refuse(format string, args ...any) error {
+	return fmt.Errorf("%w %s", ErrImage, fmt.Sprintf(format, args...))
+}
+
+// Bounds of an image, beside task.MaxImage and task.MaxLayers. They count what later layers replace, too.
+const (
+	MaxFiles    = 500_000
+	maxManifest = 64 << 10 // bytes
+	maxPath     = 1024     // bytes of a file's path, and of a link's target
+)
+
+// Manifest is an image as its publisher signs it.
+type Manifest struct {
+	Arch        string   `json:"arch"`                  // amd64 or arm64
+	Layers      []Layer  `json:"layers"`                // the lowest first
+	Unpacked    int64    `json:"unpacked"`              // bytes that their files take on a disk, at most
+	Environment []string `json:"environment,omitempty"` // NAME=value
+	Folder      string   `json:"folder,omitempty"`      // where commands begin; empty: /out
+}
+
+// Layer is a blob: a tar archive, compressed by gzip or zstd.
+type Layer struct {
+	Blob task.Digest `json:"blob"`
+	Size int64       `json:"size"`
+}
+
+const manifestMagic = "sheaf image 1\n"
+
+// Encode is the manifest's one canonical form.
+func (m *Manifest) Encode() []byte {
+	text, _ := json.Marshal(m) // it has nothing that JSON cannot say
+	return append([]byte(manifestMagic), text...)
+}
+
+// Decode reads what Encode wrote, and nothing else. Errors wrap ErrImage.
+func Decode(b []byte) (*Manifest, error) {
+	if len(b) > maxManifest {
+		return nil, refuse("has a manifest of %d bytes, and %d are allowed; give it fewer variables", len(b), maxManifest)
+	}
+	m := &Manifest{}
+	text, ok := bytes.CutPrefix(b, []byte(manifestMagic))
+	if !ok || json.Unmarshal(text, m) != nil || !bytes.Equal(m.Encode(), b) {
+		return nil, refuse("has no manifest that this version of Sheaf reads")
+	}
+	if err := m.check(); err != nil {
+		return nil, err
+	}
+	return m, nil
+}
+
+// Meter is that of an encoded manifest.
+func Meter(b []byte) (uint16, error) {
+	m, err := Decode(b)
+	if err != nil {
+		return 0, err
+	}
+	return m.Meter(), nil
+}
+
+func (m *Manifest) check() error {
+	switch {
+	case m.Meter() == 0:
+		return otherProcessor("linux", m.Arch)
+	case m.Unpacked < 1 || m.Unpacked > task.MaxImage:
+		return errTooLarge
+	case m.Folder != "" && (!path.IsAbs(m.Folder) || len(m.Folder) > maxPath || strings.ContainsRune(m.Folder, 0)):
+		return refuse("has the working directory %.80q, which is no absolute path", m.Folder)
+	}
+	for _, v := range m.Environment {
+		if strings.IndexByte(v, '=') < 1 || strings.ContainsRune(v, 0) {
+			return refuse("has the variable %.80q, want NAME=value", v)
+		}
+	}
+	if err := m.Needs().Check(); err != nil {
+		return refuse("%v", err)
+	}
+	return nil
+}
+
+func otherProcessor(system, arch string) error {
+	return refuse("is for %.40s/%.40s, and volunteers run linux/amd64 and linux/arm64; build it with --platform linux/amd64", system, arch)
+}
+
+// Meter is that of the image's programs, or 0 where volunteers have no such processor.
+func (m *Manifest) Meter() uint16 {
+	return map[string]uint16{"amd64": task.MeterImageAMD64, "arm64": task.MeterImageARM64}[m.Arch]
+}
+
+// Needs is what a job that runs in the image says of it. Layers are unpacked one at a time, so the disk must have room
+// for the largest beside the files.
+func (m *Manifest) Needs() *task.Image {
+	needs := &task.Image{}
+	for _, l := range m.Layers {
+		needs.Layers = append(needs.Layers, task.Input{Blob: l.Blob, Size: l.Size})
+		needs.Disk = max(needs.Disk, m.Unpacked+l.Size)
+	}
+	return needs
+}
+
+// Files names the unpacked files. Images that differ only in their variables or working directory share them.
+func (m *Manifest) Files() task.Digest {
+	name := task.Sum((&Manifest{Layers: m.Layers, Unpacked: m.Unpacked}).Encode())
+	name[0] ^= 1 // so nobody can make a blob of that name, which would take their place in a cache
+	return name
+}
+
+// What commands find in their environment where the image does not say otherwise. A task has one core, and its results
+// are compared.
+var usualVariables = []string{
+	"PATH=/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin", "LANG=C.UTF-8", "USER=nobody", "OMP_NUM_THREADS=1", "PYTHONHASHSEED=0",
+}
+
+// Variables is the environment of commands. Home and scratch files are always where they can be written.
+func (m *Manifest) Variables(more ...string) (list []string) {
+	at := map[string]int{}
+	for _, group := range [][]string{usualVariables, m.Environment, {"HOME=/tmp", "TMPDIR=/tmp"}, more} {
+		for _, v := range group {
+			name, _, _ := strings.Cut(v, "=")
+			if i, known := at[name]; known {
+				list[i] = v
+			} else {
+				at[name], list = len(list), append(list, v)
+			}
+		}
+	}
+	return list
+}
+
+// Candidates are the paths that a command's name may stand for, in the order in which a shell tries them.
+func Candidates(name string, variables []string) (paths []string) {
+	if strings.Contains(name, "/") {
+		return []string{name}
+	}
+	for _, v := range variables {
+		if folders, ok := strings.CutPrefix(v, "PATH="); ok {
+			for folder := range strings.SplitSeq(folders, ":") {
+				paths = append(paths, path.Join(folder, name))
+			}
+		}
+	}
+	return paths
+}

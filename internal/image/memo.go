@@ -1,0 +1,63 @@
+package image
+
+import (
+	"bytes"
+	"encoding/gob"
+	"fmt"
+	"os"
+	"path/filepath"
+	"runtime/debug"
+
+	"github.com/sheafgrid/sheaf/internal/fsutil"
+	"github.com/sheafgrid/sheaf/task"
+)
+
+// memoFrom is the size of layers from which on what was found in them is kept, in bytes: a GiB takes ten seconds to
+// read, and people try one image many times.
+const memoFrom = 32 << 20
+
+// findings are what reading all layers brings.
+type findings struct {
+	Layers []Layer
+	Plain  []bool // of each: it is compressed whenever it is opened
+	Root   *node
+	Used   int64
+	Files  int
+	Hidden string
+}
+
+// memo is a file in the user's cache with the findings about one image. A wrong one does no harm: layers are compared
+// with their digests wherever they go.
+type memo struct {
+	path  string // "": there is none
+	stamp string // changes with the image, and with how layers are compressed
+}
+
+func newMemo(file string, c *contents, size int64) memo {
+	cache, err := os.UserCacheDir()
+	file, err2 := filepath.Abs(file)
+	info, err3 := os.Stat(file)
+	build, ok := debug.ReadBuildInfo()
+	if err != nil || err2 != nil || err3 != nil || !ok || size < memoFrom {
+		return memo{}
+	}
+	return memo{
+		path:  filepath.Join(cache, "sheaf", "layers", task.Sum([]byte(file)).String()),
+		stamp: task.Sum(fmt.Append(nil, info.Size(), info.ModTime(), size, c.layers, build)).String(),
+	}
+}
+
+func (m memo) load() (f findings, ok bool) {
+	b, err := os.ReadFile(m.path)
+	b, ok = bytes.CutPrefix(b, []byte(m.stamp))
+	ok = ok && err == nil && gob.NewDecoder(bytes.NewReader(b)).Decode(&f) == nil
+	return f, ok
+}
+
+// save is a courtesy: where it fails, the image is read again.
+func (m memo) save(f *findings) {
+	b := bytes.NewBufferString(m.stamp)
+	if m.path != "" && gob.NewEncoder(b).Encode(f) == nil && os.MkdirAll(filepath.Dir(m.path), 0o700) == nil {
+		_ = fsutil.WriteFileAtomic(m.path, b.Bytes(), 0o600)
+	}
+}

@@ -1,0 +1,271 @@
+package image
+
+import (
+	"archive/tar"
+	"cmp"
+	"context"
+	"crypto/sha256"
+	"errors"
+	"fmt"
+	"hash"
+	"io"
+	"io/fs"
+	"maps"
+	"os"
+	"path"
+	"slices"
+	"strings"
+
+	"github.com/sheafgrid/sheaf/internal/yamlfile"
+	"github.com/sheafgrid/sheaf/task"
+)
+
+// Saved is an image on its publisher's disk, read from end to end and found fit.
+type Saved struct {
+	Manifest
+	Count int // of its files
+
+	entrypoint, cmd []string // what it runs where no command is named
+
+	from  archive
+	names []string // of the layers there
+	plain []bool
+	tree  *tree
+}
+
+// Read reads a saved image, or a tar archive of a root folder. tell hears how many bytes of its layers were read, and
+// how many they have. Errors wrap ErrImage where the file is to blame.
+func Read(ctx context.Context, file string, tell func(read, all int64)) (*Saved, error) {
+	from, c, err := open(ctx, file)
+	if err != nil {
+		return nil, err
+	}
+	if len(c.layers) > task.MaxLayers {
+		return nil, refuse("has %d layers, and %d are allowed; join them: docker export makes one of a container", len(c.layers), task.MaxLayers)
+	}
+	s := &Saved{entrypoint: c.config.Config.Entrypoint, cmd: c.config.Config.Cmd, from: from, names: c.layers}
+	var all int64
+	for _, name := range c.layers {
+		size, ok := from.size(name)
+		if all += size; !ok {
+			return nil, errCutShort
+		}
+	}
+	memo := newMemo(file, c, all)
+	found, known := memo.load()
+	if !known {
+		read := int64(0)
+		if found, err = s.readLayers(ctx, c.config.RootFS.DiffIDs, func(b []byte) { read += int64(len(b)); tell(read, all) }); err != nil {
+			return nil, err
+		}
+		memo.save(&found)
+	}
+	s.Layers, s.plain, s.tree = found.Layers, found.Plain, &tree{root: found.Root, used: found.Used, files: found.Files, hidden: found.Hidden}
+	if err := s.finish(&c.config); err != nil {
+		return nil, err
+	}
+	return s, nil
+}
+
+// readLayers compares them with the digests of their plain bytes, where the image has any.
+func (s *Saved) readLayers(ctx context.Context, digests []string, count writerFunc) (findings, error) {
+	s.tree, _ = newTree(nowhere{}, task.MaxImage) // its first folders fit
+	for i, name := range s.names {
+		want := ""
+		if i < len(digests) {
+			want = digests[i]
+		}
+		if err := s.readLayer(ctx, name, want, count); err != nil {
+			return findings{}, err
+		}
+	}
+	return findings{s.Layers, s.plain, s.tree.root, s.tree.used, s.tree.files, s.tree.hidden}, nil
+}
+
+func open(ctx context.Context, file string) (from archive, c *contents, err error) {
+	info, err := os.Stat(file)
+	switch {
+	case err != nil:
+		return nil, nil, err
+	case info.IsDir():
+		if c, err = describe(ctx, layout(file)); errors.Is(err, fs.ErrNotExist) {
+			err = refuse("is a folder without an index.json; if it is a root folder, pack it: tar -C %s -cf image.tar .", file)
+		}
+		return layout(file), c, err
+	case !info.Mode().IsRegular():
+		return nil, nil, errNoImage
+	case info.Size() > maxPlain:
+		return nil, nil, errTooLarge
+	}
+	saved, err := listTar(ctx, file)
+	switch {
+	case errors.Is(err, errRootFolder):
+		return rootTar{file, info.Size()}, &contents{layers: []string{""}}, nil
+	case err != nil:
+		return nil, nil, err
+	case len(saved.sizes) == 0:
+		return nil, nil, errNoImage
+	}
+	c, err = describe(ctx, saved)
+	return saved, c, missing(err) // the list of images comes last
+}
+
+func (s *Saved) readLayer(ctx context.Context, name, want string, count io.Writer) error {
+	f, err := s.from.open(ctx, name)
+	if err != nil {
+		return err
+	}
+	defer f.Close()
+	stored, content := newBlob(), sha256.New()
+	plain, compressed, err := decompress(io.TeeReader(source{ctx, f}, io.MultiWriter(stored, count)))
+	if err != nil {
+		return damaged(err)
+	}
+	defer plain.Close()
+	shipped, to, flush := stored, io.Writer(content), func() error { return nil }
+	if !compressed { // volunteers fetch a third as much
+		shipped = newBlob()
+		packer := newPacker(shipped)
+		to, flush = io.MultiWriter(content, packer), packer.Close
+	}
+	ended, err := s.tree.addLayer(io.TeeReader(plain, to))
+	if err = cmp.Or(err, flush()); err != nil {
+		return err
+	}
+	switch {
+	case want == "" && !ended:
+		return errCutShort
+	case strings.HasPrefix(want, "sha256:") && want != fmt.Sprintf("sha256:%x", content.Sum(nil)):
+		return refuse("is damaged: layer %d does not match its digest; save it again", len(s.Layers)+1)
+	}
+	s.Layers = append(s.Layers, shipped.layer())
+	s.plain = append(s.plain, !compressed)
+	return nil
+}
+
+// finish completes the manifest, once all files are known.
+func (s *Saved) finish(c *config) error {
+	s.Arch, s.Environment, s.Unpacked = c.Architecture, c.Config.Env, s.tree.used
+	s.Count = s.tree.files - len(mountPoints)
+	programs := map[uint16]int{}
+	if s.tree.root.programs(programs); len(programs) == 0 {
+		return refuse("holds no program for Linux; it needs a whole root folder, with /usr and /lib at its top")
+	}
+	if s.Arch == "" {
+		machines := slices.Sorted(maps.Keys(programs))
+		s.Arch = archOf(slices.MaxFunc(machines, func(a, b uint16) int { return programs[a] - programs[b] }))
+	}
+	// An empty working directory is meant to be written to, and only /out can be.
+	if folder := path.Join("/", c.Config.WorkingDir); folder != "/" {
+		if n := s.tree.find(folder); n != nil && len(n.Children) > 0 {
+			s.Folder = folder
+		}
+	}
+	_, err := Decode(s.Encode())
+	return err
+}
+
+// Open returns the bytes of a layer, as volunteers get them.
+func (s *Saved) Open(ctx context.Context, l Layer) (io.ReadCloser, error) {
+	i := slices.Index(s.Layers, l)
+	f, err := s.from.open(ctx, s.names[i])
+	if err != nil || !s.plain[i] {
+		return f, err
+	}
+	packed, w := io.Pipe()
+	go func() {
+		defer f.Close()
+		packer := newPacker(w)
+		_, err := io.Copy(struct{ io.Writer }{packer}, f) // by Write, as Read fed it
+		w.CloseWithError(cmp.Or(err, packer.Close()))
+	}()
+	return packed, nil
+}
+
+// Command is what the image runs by itself with some arguments, as Docker puts it together. quote is applied to the
+// image's own words.
+func (s *Saved) Command(args []string, quote func(string) string) (words []string) {
+	own := s.entrypoint
+	if len(args) == 0 {
+		own = slices.Concat(own, s.cmd)
+	}
+	for _, word := range own {
+		words = append(words, quote(word))
+	}
+	return append(words, args...)
+}
+
+// Remarks are what its publisher should know of the image.
+func (s *Saved) Remarks() (list []string) {
+	if s.Arch != "amd64" {
+		list = append(list, "It is for "+s.Arch+", which few volunteers have. To reach the others, build it with --platform linux/amd64.")
+	}
+	if s.tree.hidden != "" {
+		list = append(list, fmt.Sprintf("Tasks will not find %.80q, since /in and /out are their own. Put it elsewhere.", s.tree.hidden))
+	}
+	return list
+}
+
+// CheckCommand says why the image cannot run a command, if it cannot. inputs are the paths of a task's files in /in.
+func (s *Saved) CheckCommand(name string, inputs []string) error {
+	for _, candidate := range Candidates(name, s.Variables()) {
+		if !path.IsAbs(candidate) {
+			candidate = path.Join(cmp.Or(s.Folder, "/out"), candidate)
+		}
+		top, input, _ := strings.Cut(path.Clean(candidate)[1:], "/")
+		if (top == "in" || top == "out") && slices.Contains(inputs, input) {
+			return nil
+		}
+		switch n := s.tree.find(candidate); {
+		case n == nil || n.Kind != tar.TypeReg:
+		case !n.Executable:
+			return refuse("has %s, but not as a file that may be executed; run chmod +x on it, or name its interpreter first", candidate)
+		case n.Machine != 0 && archOf(n.Machine) != s.Arch:
+			return refuse("is for %s, and %s in it is for %s; build it again with --platform linux/amd64", s.Arch, candidate, archOf(n.Machine))
+		default:
+			return nil
+		}
+	}
+	if slices.Contains(inputs, name) {
+		return refuse("has no command %q; for the input of that name write /in/%s", name, name)
+	}
+	if near := yamlfile.Nearest(name, s.commands(name)); near != "" {
+		return refuse("has no command %.80q; did you mean %s?", name, near)
+	}
+	return refuse("has no command %.80q; install it there, or give its whole path", name)
+}
+
+// commands are those that lie where one of some name would.
+func (s *Saved) commands(name string) (list []string) {
+	for _, candidate := range Candidates(name, s.Variables()) {
+		if folder := s.tree.find(path.Dir(candidate)); folder != nil {
+			for other := range folder.Children {
+				list = append(list, name[:len(name)-len(path.Base(name))]+other)
+			}
+		}
+	}
+	slices.Sort(list)
+	return list
+}
+
+// blob finds the digest and size of what is written to it.
+type blob struct {
+	sum  hash.Hash
+	size int64
+}
+
+func newBlob() *blob { return &blob{sum: sha256.New()} }
+
+func (b *blob) layer() Layer { return Layer{task.Digest(b.sum.Sum(nil)), b.size} }
+
+func (b *blob) Write(p []byte) (int, error) {
+	b.size += int64(len(p))
+	return b.sum.Write(p)
+}
+
+type writerFunc func([]byte)
+
+func (f writerFunc) Write(b []byte) (int, error) {
+	f(b)
+	return len(b), nil
+}
