@@ -13,3 +13,6 @@ var olderCalls = []uintptr{
 	unix.SYS_EPOLL_CREATE, unix.SYS_EPOLL_WAIT, unix.SYS_EVENTFD, unix.SYS_TIME, unix.SYS_ALARM, unix.SYS_PAUSE, unix.SYS_GETPGRP,
 	unix.SYS_GETRLIMIT, unix.SYS_ARCH_PRCTL, unix.SYS_UTIME, unix.SYS_UTIMES, unix.SYS_FUTIMESAT,
 }
+
+// olderImageCalls are such calls that only an image's programs may make.
+var olderImageCalls = []uintptr{unix.SYS_FORK, unix.SYS_VFORK, unix.SYS_SYMLINK, unix.SYS_LINK, unix.SYS_CHOWN, unix.SYS_LCHOWN}

@@ -7,3 +7,6 @@ const callsOf = unix.AUDIT_ARCH_AARCH64
 
 // olderCalls are those whose names differ from one processor to another.
 var olderCalls = []uintptr{unix.SYS_FSTATAT, unix.SYS_GETRLIMIT}
+
+// olderImageCalls: this table has none.
+var olderImageCalls []uintptr

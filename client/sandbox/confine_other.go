@@ -15,7 +15,7 @@ func lowerPriority(*os.Process) {}
 func hasSpace(uint64) bool { return true }
 
 // bearNative does nothing: checkPlatform lets no native program get so far.
-func bearNative(*exec.Cmd) {}
+func bearNative(*exec.Cmd, string) {}
 
 // nativeTrouble is err.
 func nativeTrouble(err error) error { return err }

@@ -81,18 +81,21 @@ func rules(pid int) []rule {
 	)
 }
 
-// ownSignals lets a process signal itself, but for SIGCONT: it would go on while it is held.
+// ownSignals lets a process signal itself.
 func ownSignals(pid int, calls ...uintptr) (list []rule) {
 	for _, call := range calls {
-		signal := uint32(1) // the argument that names it
-		if call == unix.SYS_TGKILL {
-			signal = 2
-		}
-		list = append(list,
-			rule{call, callRefused, []argument{{signal, allBits, uint32(unix.SIGCONT)}}},
-			rule{call, callAllowed, []argument{{0, allBits, uint32(pid)}}})
+		list = append(list, noWaking(call), rule{call, callAllowed, []argument{{0, allBits, uint32(pid)}}})
 	}
 	return list
+}
+
+// noWaking refuses to send SIGCONT: a task would go on while it is held.
+func noWaking(call uintptr) rule {
+	signal := uint32(1) // the argument that names it
+	if call == unix.SYS_TGKILL {
+		signal = 2
+	}
+	return rule{call, callRefused, []argument{{signal, allBits, uint32(unix.SIGCONT)}}}
 }
 
 // Offsets of what a filter sees of a call (struct seccomp_data).

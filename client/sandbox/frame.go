@@ -246,7 +246,7 @@ func encodeOutcome(o *Outcome) []byte {
 	b := appendNumbers(newFrame(256+len(o.Diagnostic)), uint64(o.Exit), o.Work, o.Memory)
 	b = appendText(b, o.Diagnostic)
 	b = appendText(b, string(o.Trail.Encode()))
-	b = binary.AppendUvarint(b, uint64(len(o.Outputs)))
+	b = appendNumbers(b, uint64(o.Left), uint64(len(o.Outputs)))
 	for _, f := range o.Outputs {
 		b = appendText(b, f.Name)
 		b = binary.AppendUvarint(b, uint64(f.Size))
@@ -258,6 +258,7 @@ func encodeOutcome(o *Outcome) []byte {
 func decodeOutcome(payload []byte, l task.Limits) (Outcome, error) {
 	f := &fields{b: payload}
 	o := Outcome{Exit: task.Exit(f.below(1<<16 - 1)), Work: f.uvarint(), Memory: f.below(task.MaxMemory), Diagnostic: f.text(), Trail: f.trail()}
+	o.Left = int(f.below(1 << 22)) // Linux has no more processes
 	for range f.below(task.MaxOutputFiles + 2) {
 		out := task.OutputFile{Name: f.text(), Size: int64(f.below(task.MaxOutput))}
 		if f.bad {

@@ -27,7 +27,7 @@ func TestAChildIsBornInItsGroup(t *testing.T) {
 	t.Run("WebAssembly", func(t *testing.T) { testBirth(t, dir) })
 	t.Run("native", func(t *testing.T) {
 		NeedNamespaces(t)
-		testBirth(t, dir, bearNative)
+		testBirth(t, dir, eager.urgeNative(""))
 	})
 }
 

@@ -17,8 +17,8 @@ var ErrNoNative = errors.New("this machine cannot run native programs")
 // nativeStage is the variable that tells a child from its birth to run a native program.
 const nativeStage = "SHEAF_NATIVE"
 
-// nativeSeed is the only variable in a native program's environment: the task's seed. The kernel's random bytes cannot
-// be chosen, as those of WebAssembly programs are.
+// nativeSeed is the variable in which a native program finds the task's seed. The kernel's random bytes cannot be
+// chosen, as those of WebAssembly programs are.
 const nativeSeed = "SHEAF_SEED"
 
 // native reports whether the program is an executable.
@@ -33,10 +33,12 @@ func (r *Request) checkPlatform() error {
 	return fmt.Errorf("%w: this one is for %s on %s, and this machine is %s on %s", ErrNoNative, p.OS, p.Arch, runtime.GOOS, runtime.GOARCH)
 }
 
-// urgeNative is urge for the child of a native program.
-func (r Runner) urgeNative(cmd *exec.Cmd) {
-	r.urge(cmd)
-	bearNative(cmd)
+// urgeNative is urge for the child of a native program. image is the folder of its image, if it has one.
+func (r Runner) urgeNative(image string) func(*exec.Cmd) {
+	return func(cmd *exec.Cmd) {
+		r.urge(cmd)
+		bearNative(cmd, image)
+	}
 }
 
 // explainStart says more about a child that could not be started.
@@ -60,15 +62,20 @@ func nativeMeter() uint16 {
 	return 0
 }
 
+var errNoPlatform = fmt.Errorf("%w: there are some for Linux on amd64 and arm64 only, and this machine is %s on %s", ErrNoNative, runtime.GOOS, runtime.GOARCH)
+
 // TryNative runs the smallest native program. Its error wraps ErrNoNative where this machine cannot.
 func (r Runner) TryNative(ctx context.Context) error {
 	meter := nativeMeter()
 	if meter == 0 {
-		return fmt.Errorf("%w: there are some for Linux on amd64 and arm64 only, and this machine is %s on %s", ErrNoNative, runtime.GOOS, runtime.GOARCH)
+		return errNoPlatform
 	}
-	o, err := r.Run(ctx, Request{Module: native.Hello(meter), Meter: meter, Limits: task.Limits{
-		Work: 1e9, Memory: 1 << 20, Output: 1 << 10, Wall: 60_000,
-	}}, nil)
+	return r.tryHello(ctx, Request{Module: native.Hello(meter), Meter: meter})
+}
+
+func (r Runner) tryHello(ctx context.Context, q Request) error {
+	q.Limits = task.Limits{Work: 1e9, Memory: 64 << 20, Output: 1 << 10, Wall: 60_000}
+	o, err := r.Run(ctx, q, nil)
 	if err == nil && (o.Exit != 0 || len(o.Contents) != 1 || string(o.Contents[0]) != native.HelloLine) {
 		err = fmt.Errorf("%w: one that was tried ended otherwise than it should: %s", ErrNoNative, o.Exit)
 	}

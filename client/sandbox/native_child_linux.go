@@ -7,6 +7,7 @@ import (
 	"os"
 	"os/exec"
 	"runtime"
+	"strconv"
 	"syscall"
 
 	"golang.org/x/sys/unix"
@@ -57,7 +58,11 @@ func serveNative(stdin io.Reader, replies *replies) error {
 	if err != nil {
 		return err
 	}
-	if err := filterCalls(assemble(keeperRules(p.cmd.Process.Pid), callUnknown)); err != nil {
+	watch, rules := p.watch, keeperRules(p.cmd.Process.Pid)
+	if r.image() {
+		watch, rules = (&family{nativeProgram: p, root: root}).watch, append(familyKeeperRules(), rules...)
+	}
+	if err := filterCalls(assemble(rules, callUnknown)); err != nil {
 		return fmt.Errorf("%w: %w", ErrNoNative, err)
 	}
 	if err := replies.send(frameWalls, encodeWalls(walls{landlock: int(p.Landlock)})); err != nil {
@@ -66,7 +71,7 @@ func serveNative(stdin io.Reader, replies *replies) error {
 	life := &heartbeat{replies: replies}
 	life.beat()
 	go life.run()
-	end, err := p.watch(r.Limits, life)
+	end, err := watch(r.Limits, life)
 	if err != nil {
 		return err
 	}
@@ -83,7 +88,7 @@ func serveNative(stdin io.Reader, replies *replies) error {
 
 // standApart is what comes before a native program's child reads its request.
 func standApart() error {
-	if err := becomeRoot(); err != nil {
+	if err := takeUser(); err != nil {
 		return fmt.Errorf("%w: %w", ErrNoNative, err)
 	}
 	if err := dropFiles(); err != nil {
@@ -94,20 +99,26 @@ func standApart() error {
 	return nil
 }
 
-// becomeRoot makes this process root of the namespaces that it was born into, and has it end with its parent.
-func becomeRoot() error {
-	if os.Getuid() != 0 {
-		if err := become(0); err != nil {
+// userVariable tells a child of root's which user of its namespace to become.
+const userVariable = "SHEAF_USER"
+
+// takeUser makes this process the user of the namespaces that it was born into, and has it end with its parent.
+func takeUser() error {
+	if id, err := strconv.Atoi(os.Getenv(userVariable)); err == nil {
+		if err := become(id); err != nil {
 			return fmt.Errorf("becoming nobody: %w", err)
 		}
 	}
 	return endWithParent()
 }
 
+// highestExit is the last of the exits that are a program's own.
+const highestExit = 63
+
 // exitOfNative is how a program ended, and false where something else on this machine killed it.
 func exitOfNative(s syscall.WaitStatus) (task.Exit, bool) {
 	if s.Exited() {
-		if e := task.Exit(s.ExitStatus()); e <= 63 {
+		if e := task.Exit(s.ExitStatus()); e <= highestExit {
 			return e, true
 		}
 		return task.ExitBadCode, true
@@ -129,20 +140,27 @@ func exitOfNative(s syscall.WaitStatus) (task.Exit, bool) {
 const apart = unix.CLONE_NEWUSER | unix.CLONE_NEWNS | unix.CLONE_NEWPID | unix.CLONE_NEWNET | unix.CLONE_NEWIPC |
 	unix.CLONE_NEWUTS | unix.CLONE_NEWCGROUP
 
-// bearNative has a child born as root of its own namespaces, where it may lay out files. To the machine it is the user
-// who started it, or nobody instead of root.
-func bearNative(cmd *exec.Cmd) {
-	a := cmd.SysProcAttr
+// bearNative has a child born with powers in its own namespaces, where it may lay out files. To the machine it is the
+// user who started it, or nobody instead of root. Inside it is root; with an image nobody, since programs such as tar
+// expect more of root than they would get.
+func bearNative(cmd *exec.Cmd, image string) {
+	a, inside := cmd.SysProcAttr, 0
 	a.Cloneflags |= apart
+	if image != "" {
+		cmd.Dir, inside = image, nobody
+	}
+	// Whoever is not root there as he begins would lose them.
+	a.AmbientCaps = []uintptr{
+		unix.CAP_SETUID, unix.CAP_SETGID, unix.CAP_SYS_ADMIN, unix.CAP_SETPCAP, unix.CAP_DAC_OVERRIDE, unix.CAP_SYS_CHROOT, unix.CAP_SYS_PTRACE,
+	}
 	user, group := os.Geteuid(), os.Getegid()
 	if user == 0 {
 		user, group = nobody, nobody
 		a.GidMappingsEnableSetgroups = true
-		// Until it has become nobody it has no name there, and would lose its powers as it begins.
-		a.AmbientCaps = []uintptr{unix.CAP_SETUID, unix.CAP_SETGID, unix.CAP_SYS_ADMIN, unix.CAP_SETPCAP, unix.CAP_DAC_OVERRIDE}
+		cmd.Env = append(cmd.Env, userVariable+"="+strconv.Itoa(inside))
 	}
-	a.UidMappings = []syscall.SysProcIDMap{{ContainerID: 0, HostID: user, Size: 1}}
-	a.GidMappings = []syscall.SysProcIDMap{{ContainerID: 0, HostID: group, Size: 1}}
+	a.UidMappings = []syscall.SysProcIDMap{{ContainerID: inside, HostID: user, Size: 1}}
+	a.GidMappings = []syscall.SysProcIDMap{{ContainerID: inside, HostID: group, Size: 1}}
 	cmd.Env = append(cmd.Env, nativeStage+"="+stageChild)
 }
 

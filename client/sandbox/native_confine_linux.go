@@ -28,16 +28,23 @@ func confineNative(start *nativeStart) (told *ready, err error) {
 	if err := leaveFiles(); err != nil {
 		return told, fmt.Errorf("leaving the machine's files: %w", err)
 	}
-	if err := limitProgram(start.output); err != nil {
+	files, rules := programFiles, nativeRules(os.Getpid(), start)
+	if start.folder != "" {
+		files, rules = imageFiles, imageRules()
+		if told.Core, err = start.enterImage(); err != nil {
+			return told, err
+		}
+	}
+	if err := limitProgram(start.fileSize); err != nil {
 		return told, err
 	}
 	if err := dropPowers(); err != nil {
 		return told, fmt.Errorf("giving up its powers: %w", err)
 	}
-	if told.Landlock, err = keepToFiles(); err != nil {
+	if told.Landlock, err = keepToFiles(files); err != nil {
 		return told, err
 	}
-	err = filterCalls(assemble(nativeRules(os.Getpid(), start), callUnknown))
+	err = filterCalls(assemble(rules, callUnknown))
 	var u unix.Rusage
 	err = errors.Join(err, unix.Getrusage(unix.RUSAGE_SELF, &u))
 	told.Spent, told.Held = uint64(u.Utime.Nano()+u.Stime.Nano()), uint64(u.Maxrss)<<10
@@ -57,10 +64,10 @@ const addressRoom = 64 << 30
 const stackLimit = 8 << 20
 
 // limitProgram lowers the limits of the process to what a program needs.
-func limitProgram(output uint64) error {
+func limitProgram(fileSize uint64) error {
 	limits := []limit{
 		{unix.RLIMIT_CORE, 0},
-		{unix.RLIMIT_FSIZE, output}, // a longer file ends the program
+		{unix.RLIMIT_FSIZE, fileSize}, // a longer file ends the program
 		{unix.RLIMIT_NOFILE, 1024},
 		{unix.RLIMIT_STACK, stackLimit},
 		{unix.RLIMIT_MEMLOCK, 0},
@@ -108,7 +115,7 @@ func dropPowers() error {
 }
 
 // keepToFiles holds this thread, by Landlock, to the program's files and away from sockets and processes.
-func keepToFiles() (version uint64, err error) {
+func keepToFiles(files func(write landlock.AccessFSSet) []landlock.Rule) (version uint64, err error) {
 	v, err := ll.LandlockGetABIVersion()
 	if err != nil {
 		return 0, nil
@@ -118,12 +125,7 @@ func keepToFiles() (version uint64, err error) {
 	if v >= 2 {
 		write |= ll.AccessFSRefer
 	}
-	rules, flags, err := landlock.V10.BestEffort().NewRulesetFD(
-		landlock.PathAccess(ll.AccessFSExecute, programPath),
-		landlock.PathAccess(ll.AccessFSReadFile|ll.AccessFSReadDir, "/"),
-		landlock.PathAccess(write, "/out", "/tmp"),
-		landlock.PathAccess(ll.AccessFSWriteFile|ll.AccessFSReadFile, "/dev/null"),
-	)
+	rules, flags, err := landlock.V10.BestEffort().NewRulesetFD(files(write)...)
 	if err == nil && rules >= 0 {
 		err = errors.Join(ll.LandlockRestrictSelf(rules, flags), unix.Close(rules))
 	}
@@ -131,6 +133,16 @@ func keepToFiles() (version uint64, err error) {
 		return 0, fmt.Errorf("landlock: %w", err)
 	}
 	return uint64(v), nil
+}
+
+// programFiles is what Landlock leaves to a native program, given the rights that it has where it may write.
+func programFiles(write landlock.AccessFSSet) []landlock.Rule {
+	return []landlock.Rule{
+		landlock.PathAccess(ll.AccessFSExecute, programPath),
+		landlock.PathAccess(ll.AccessFSReadFile|ll.AccessFSReadDir, "/"),
+		landlock.PathAccess(write, "/out", "/tmp"),
+		landlock.PathAccess(ll.AccessFSWriteFile|ll.AccessFSReadFile, "/dev/null"),
+	}
 }
 
 // nativeRules are the system calls that a native program may make, given its number.
@@ -185,7 +197,7 @@ func filesRules(pid int) []rule {
 		rule{unix.SYS_IOCTL, callRefused, nil},
 		rule{unix.SYS_EXECVE, callRefused, nil},
 		file(unix.F_SETOWN, callRefused), file(unix.F_SETOWN_EX, callRefused), file(unix.F_SETSIG, callRefused), file(unix.F_NOTIFY, callRefused),
-		// There is nobody to lock against, and the kernel's memory for locks would count as nobody's.
+		// The kernel's memory for locks would count as nobody's.
 		file(unix.F_SETLK, callDone), file(unix.F_SETLKW, callDone), file(unix.F_OFD_SETLK, callDone), file(unix.F_OFD_SETLKW, callDone),
 		// A lock of /dev/null, which is the machine's, would bind everybody there.
 		rule{unix.SYS_FLOCK, callDone, nil},

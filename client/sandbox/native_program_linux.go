@@ -1,6 +1,8 @@
 package sandbox
 
 import (
+	"bytes"
+	"cmp"
 	"encoding/binary"
 	"errors"
 	"fmt"
@@ -8,6 +10,7 @@ import (
 	"os"
 	"os/exec"
 	"runtime"
+	"slices"
 	"strconv"
 	"strings"
 	"syscall"
@@ -16,11 +19,13 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// What the second stage reads in its environment: the first argument of the program is argumentVariable0, and so on.
+// What the second stage reads in its environment. Lists are numbered: the program's name is argumentVariable0.
 const (
-	memoryVariable   = "SHEAF_MEMORY"
-	outputVariable   = "SHEAF_OUTPUT"
-	argumentVariable = "SHEAF_ARGUMENT"
+	memoryVariable      = "SHEAF_MEMORY"
+	fileSizeVariable    = "SHEAF_FILE_SIZE"
+	folderVariable      = "SHEAF_FOLDER" // where an image's command begins; empty without an image
+	argumentVariable    = "SHEAF_ARGUMENT"
+	environmentVariable = "SHEAF_ENVIRONMENT"
 )
 
 // ready is what the second stage says just before it becomes the program, each number in eight bytes, the lowest first.
@@ -30,9 +35,13 @@ type ready struct {
 	Landlock uint64 // version that stands around it
 	Spent    uint64 // processor time that it took itself, in nanoseconds
 	Held     uint64 // the most memory that it held itself, in bytes
+	Core     uint64 // that an image's programs are pinned to
 }
 
-const notReady = "the program cannot be started: "
+const (
+	notReady   = "the program cannot be started: "
+	badCommand = "command: " // begins a reason that holds on every machine
+)
 
 // nativeProgram is a program that runs.
 type nativeProgram struct {
@@ -42,6 +51,7 @@ type nativeProgram struct {
 	pages *os.File // and of its memory
 	most  uint64   // bytes of memory that it may hold, files left out
 	seen  uint64   // the most that it held when it was looked at, files included
+	core  *core    // of an image's programs
 }
 
 // startProgram begins a program in the root that was laid out for it.
@@ -56,34 +66,22 @@ func startProgram(r *Request, root *nativeRoot) (*nativeProgram, error) {
 		return nil, fmt.Errorf("%w: %w", ErrEngine, err)
 	}
 	defer said.Close()
-	cmd := &exec.Cmd{Path: "/proc/self/exe", Args: os.Args, Stdout: root.stdout, Stderr: root.stderr, ExtraFiles: []*os.File{say}}
-	cmd.Env = []string{
-		nativeStage + "=" + stageProgram,
-		memoryVariable + "=" + strconv.FormatUint(r.Limits.Memory, 10),
-		outputVariable + "=" + strconv.FormatUint(r.Limits.Output, 10),
-		nativeSeed + "=" + strconv.FormatUint(r.Seed, 10),
-	}
-	for i, a := range r.Args {
-		if strings.ContainsRune(a, 0) {
-			return nil, badRequest("argument %d has a zero byte, which no native program can be given", i+1)
-		}
-		cmd.Env = append(cmd.Env, argumentVariable+strconv.Itoa(i)+"="+a)
-	}
-	chooseNumber(proc)
-	err = errors.Join(cmd.Start(), say.Close())
+	cmd, err := root.secondStage(r)
 	if err != nil {
-		return nil, fmt.Errorf("%w: starting the program's process: %w", ErrNoNative, err)
+		return nil, err
 	}
 	p := &nativeProgram{cmd: cmd}
-	text, err := io.ReadAll(said)
-	n := 0
-	if err == nil {
-		n, err = binary.Decode(text, binary.LittleEndian, &p.ready)
+	if r.image() {
+		catchSignals() // its programs may send any
+		p.core = newCore(proc)
 	}
-	if err != nil || n != len(text) {
-		_ = cmd.Wait()
-		_, why, _ := strings.Cut(string(text), notReady)
-		return nil, fmt.Errorf("%w: %s%s (%s)", ErrNoNative, notReady, why, cmd.ProcessState)
+	chooseNumber(proc)
+	cmd.ExtraFiles = []*os.File{say}
+	if err := errors.Join(cmd.Start(), say.Close(), root.relay.handOver()); err != nil {
+		return nil, fmt.Errorf("%w: starting the program's process: %w", ErrNoNative, err)
+	}
+	if err := p.awaitReady(said); err != nil {
+		return nil, err
 	}
 	p.most = r.Limits.Memory + stackLimit + p.Held + heldLater
 	p.stat, err = proc.Open(fmt.Sprintf("%d/stat", p.PID))
@@ -94,6 +92,70 @@ func startProgram(r *Request, root *nativeRoot) (*nativeProgram, error) {
 		return nil, fmt.Errorf("%w: looking after the program: %w", ErrNoNative, err)
 	}
 	return p, nil
+}
+
+// secondStage is the process that is to become the program.
+func (root *nativeRoot) secondStage(r *Request) (cmd *exec.Cmd, err error) {
+	if i := slices.IndexFunc(r.Args, func(a string) bool { return strings.ContainsRune(a, 0) }); i >= 0 {
+		return nil, badRequest("argument %d has a zero byte, which no native program can be given", i+1)
+	}
+	seed := nativeSeed + "=" + strconv.FormatUint(r.Seed, 10)
+	arguments, environment, fileSize, folder := append([]string{"app"}, r.Args...), []string{seed}, r.Limits.Output, ""
+	stdout, stderr := root.stdout, root.stderr
+	if m := root.image; m != nil {
+		arguments, environment, fileSize, folder = r.Args, m.Variables(seed), max(r.Limits.Output, r.Limits.Memory), cmp.Or(m.Folder, "/out")
+		if stdout, err = root.relay.to(stdout, r.Limits.Output); err == nil {
+			stderr, err = root.relay.to(stderr, r.Limits.Output)
+		}
+		if err != nil {
+			return nil, fmt.Errorf("%w: %w", ErrEngine, err)
+		}
+	}
+	cmd = &exec.Cmd{Path: "/proc/self/exe", Args: os.Args, Stdout: stdout, Stderr: stderr}
+	if root.stdin != nil {
+		cmd.Stdin = root.stdin
+	}
+	cmd.Env = slices.Concat([]string{
+		nativeStage + "=" + stageProgram, folderVariable + "=" + folder,
+		memoryVariable + "=" + strconv.FormatUint(r.Limits.Memory, 10), fileSizeVariable + "=" + strconv.FormatUint(fileSize, 10),
+	}, numbered(argumentVariable, arguments), numbered(environmentVariable, environment))
+	return cmd, nil
+}
+
+func numbered(name string, list []string) (variables []string) {
+	for i, value := range list {
+		variables = append(variables, name+strconv.Itoa(i)+"="+value)
+	}
+	return variables
+}
+
+// listOf reads what numbered wrote.
+func listOf(name string) (list []string) {
+	for i := 0; ; i++ {
+		value, ok := os.LookupEnv(name + strconv.Itoa(i))
+		if !ok {
+			return list
+		}
+		list = append(list, value)
+	}
+}
+
+// awaitReady reads what the second stage says, until it has become the program or failed.
+func (p *nativeProgram) awaitReady(said io.Reader) error {
+	text, err := io.ReadAll(said)
+	n := 0
+	if err == nil {
+		n, err = binary.Decode(text, binary.LittleEndian, &p.ready)
+	}
+	if err == nil && n == len(text) && !bytes.HasPrefix(text, []byte(notReady)) {
+		return nil
+	}
+	_ = p.cmd.Wait()
+	_, why, _ := strings.Cut(string(text), notReady)
+	if why, always := strings.CutPrefix(why, badCommand); always {
+		return fmt.Errorf("%w: %s", ErrBadProgram, why)
+	}
+	return fmt.Errorf("%w: %s%s (%s)", ErrNoNative, notReady, why, p.cmd.ProcessState)
 }
 
 // nativeNumber is what a native program calls itself: some make random numbers of that.
@@ -130,7 +192,10 @@ func putOnWalls(say *os.File) error {
 	if err := binary.Write(say, binary.LittleEndian, told); err != nil {
 		return err
 	}
-	return start.begin()
+	if err = start.begin(); start.trouble != "" {
+		return fmt.Errorf("%s%s (%w)", badCommand, start.trouble, err)
+	}
+	return err
 }
 
 // nativeStart is a program ready to start: behind the walls there may be no memory left to allocate.
@@ -139,28 +204,22 @@ type nativeStart struct {
 	arguments []*byte
 	variables []*byte
 	memory    unix.Rlimit
-	output    uint64
+	fileSize  uint64
+	folder    string // where an image's command begins; "": there is no image
+	trouble   string // what may be wrong with that command, if it cannot be executed
 }
 
 func newNativeStart() (*nativeStart, error) {
 	memory, err := strconv.ParseUint(os.Getenv(memoryVariable), 10, 64)
-	output, err2 := strconv.ParseUint(os.Getenv(outputVariable), 10, 64)
+	fileSize, err2 := strconv.ParseUint(os.Getenv(fileSizeVariable), 10, 64)
 	if err = errors.Join(err, err2); err != nil {
 		return nil, err
 	}
-	s := &nativeStart{memory: unix.Rlimit{Cur: memory, Max: memory}, output: output}
-	arguments := []string{"app"}
-	for i := 0; ; i++ {
-		a, ok := os.LookupEnv(argumentVariable + strconv.Itoa(i))
-		if !ok {
-			break
-		}
-		arguments = append(arguments, a)
-	}
-	if s.arguments, err = syscall.SlicePtrFromStrings(arguments); err != nil {
+	s := &nativeStart{memory: unix.Rlimit{Cur: memory, Max: memory}, fileSize: fileSize, folder: os.Getenv(folderVariable)}
+	if s.arguments, err = syscall.SlicePtrFromStrings(listOf(argumentVariable)); err != nil {
 		return nil, err
 	}
-	if s.variables, err = syscall.SlicePtrFromStrings([]string{nativeSeed + "=" + os.Getenv(nativeSeed)}); err != nil {
+	if s.variables, err = syscall.SlicePtrFromStrings(listOf(environmentVariable)); err != nil {
 		return nil, err
 	}
 	s.path, err = syscall.BytePtrFromString(programPath)

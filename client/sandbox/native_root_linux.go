@@ -8,9 +8,11 @@ import (
 	"os"
 	"path"
 	"slices"
+	"strings"
 
 	"golang.org/x/sys/unix"
 
+	"github.com/sheafgrid/sheaf/internal/image"
 	"github.com/sheafgrid/sheaf/internal/native"
 	"github.com/sheafgrid/sheaf/task"
 )
@@ -20,23 +22,36 @@ import (
 const (
 	buildDir    = "/tmp" // what the program will know as /, until it begins
 	programPath = "/app"
-	streamsDir  = buildDir + "/streams"
 )
 
 // nativeRoot is the folder tree of a native program, laid out and not yet begun.
-type nativeRoot struct{ stdout, stderr *os.File }
+type nativeRoot struct {
+	stdin          *os.File // nil: it is empty
+	stdout, stderr *os.File
+	out            string // where this process finds /out, once the program has begun
 
-// layOut makes the program's root: the program, /in, both read only, /out, /tmp and /dev/null. Errors say whether the
-// machine or the request is to blame.
+	// With an image:
+	image     *image.Manifest
+	relay     relay
+	processes *os.Root
+	scratch   *os.File
+}
+
+// layOut makes the program's root. Errors say whether the machine or the request is to blame.
 func layOut(r *Request, moduleSize int, stdin io.Reader, pieces *supply) (*nativeRoot, error) {
-	for _, step := range []func() error{
-		func() error { return unix.Mount("", "/", "", unix.MS_REC|unix.MS_PRIVATE, "") },
-		func() error { return unix.Sethostname([]byte("sheaf")) },
-		func() error { return mountMemory(buildDir, r.inputBytes()+uint64(moduleSize)+inputSlack, inputNodes) },
-	} {
-		if err := step(); err != nil {
-			return nil, fmt.Errorf("%w: %s (%w)", ErrNoNative, noNamespaces, err)
-		}
+	if err := errors.Join(unix.Mount("", "/", "", unix.MS_REC|unix.MS_PRIVATE, ""), unix.Sethostname([]byte("sheaf"))); err != nil {
+		return nil, fmt.Errorf("%w: %s (%w)", ErrNoNative, noNamespaces, err)
+	}
+	if r.image() {
+		return layOutImage(r, moduleSize, stdin, pieces)
+	}
+	return layOutProgram(r, moduleSize, stdin, pieces)
+}
+
+// layOutProgram makes a root with the program and /in, both read only, /out, /tmp and /dev/null.
+func layOutProgram(r *Request, moduleSize int, stdin io.Reader, pieces *supply) (*nativeRoot, error) {
+	if err := mountMemory(buildDir, r.inputBytes()+uint64(moduleSize)+inputSlack, inputNodes, 0); err != nil {
+		return nil, fmt.Errorf("%w: %s (%w)", ErrNoNative, noNamespaces, err)
 	}
 	dir, err := os.OpenRoot(buildDir)
 	if err != nil {
@@ -46,11 +61,11 @@ func layOut(r *Request, moduleSize int, stdin io.Reader, pieces *supply) (*nativ
 	if err := writeProgram(dir, r.Meter, moduleSize, stdin); err != nil {
 		return nil, err
 	}
-	if err := writeInputs(dir, r, stdin, pieces); err != nil {
+	root := &nativeRoot{out: "/out"}
+	if root.stdin, err = writeInputs(dir, r, stdin, pieces); err != nil {
 		return nil, err
 	}
-	root, err := furnish(dir, r.Limits.Output)
-	if err != nil {
+	if err := root.furnish(dir, r.Limits.Output); err != nil {
 		return nil, fmt.Errorf("%w: laying out its files: %w", ErrNoNative, err)
 	}
 	return root, nil
@@ -62,29 +77,41 @@ const (
 	inputNodes = 17 * MaxInputs // an input may lie 16 folders deep
 )
 
-// mountMemory mounts an empty folder in memory. Nothing in it can be executed but what lies in the root.
-func mountMemory(dir string, size uint64, nodes int) error {
-	flags := uintptr(unix.MS_NOSUID | unix.MS_NODEV)
-	if dir != buildDir {
-		flags |= unix.MS_NOEXEC
+// outputNodes is a little more than /out may hold, so that the limit is passed, and not only met, when no room is left.
+const outputNodes = 2*task.MaxOutputFiles + 2
+
+// mountMemory mounts an empty folder in memory.
+func mountMemory(dir string, size uint64, nodes int, flags uintptr) error {
+	return unix.Mount("tmpfs", dir, "tmpfs", unix.MS_NOSUID|unix.MS_NODEV|flags, fmt.Sprintf("mode=755,size=%d,nr_inodes=%d", size, nodes))
+}
+
+func readOnly(mount string) error {
+	return unix.Mount("", mount, "", unix.MS_REMOUNT|unix.MS_BIND|unix.MS_RDONLY|unix.MS_NOSUID|unix.MS_NODEV, "")
+}
+
+// readProgram reads an executable or a manifest, which must be what the task says.
+func readProgram(meter uint16, size int, stdin io.Reader, meterOf func([]byte) (uint16, error)) ([]byte, error) {
+	b := make([]byte, size)
+	if _, err := io.ReadFull(stdin, b); err != nil {
+		return nil, fmt.Errorf("%w: request cut short: %w", ErrEngine, err)
 	}
-	return unix.Mount("tmpfs", dir, "tmpfs", flags, fmt.Sprintf("mode=755,size=%d,nr_inodes=%d", size, nodes))
+	switch is, err := meterOf(b); {
+	case err != nil:
+		return nil, fmt.Errorf("%w: %w", ErrBadProgram, err)
+	case is != meter:
+		return nil, fmt.Errorf("%w: its meter is %d, and the task names %d", ErrBadProgram, is, meter)
+	}
+	return b, nil
 }
 
 // writeProgram puts the program in place, if it can run alone on this machine. Nobody may read the file: so nobody can
 // look into its process.
 func writeProgram(dir *os.Root, meter uint16, size int, stdin io.Reader) error {
-	b := make([]byte, size)
-	if _, err := io.ReadFull(stdin, b); err != nil {
-		return fmt.Errorf("%w: request cut short: %w", ErrEngine, err)
+	b, err := readProgram(meter, size, stdin, native.Meter)
+	if err != nil {
+		return err
 	}
-	switch is, err := native.Meter(b); {
-	case err != nil:
-		return fmt.Errorf("%w: %w", ErrBadProgram, err)
-	case is != meter:
-		return fmt.Errorf("%w: its meter is %d, and the task names %d", ErrBadProgram, is, meter)
-	}
-	err := writeFile(dir, programPath[1:], 0o111, func(f *os.File) error {
+	err = writeFile(dir, programPath[1:], 0o111, func(f *os.File) error {
 		_, err := f.Write(b)
 		return err
 	})
@@ -94,34 +121,39 @@ func writeProgram(dir *os.Root, meter uint16, size int, stdin io.Reader) error {
 	return nil
 }
 
-// writeInputs puts the inputs under /in: those behind the request, then, one by one, those in pieces.
-func writeInputs(dir *os.Root, r *Request, stdin io.Reader, pieces *supply) error {
-	if err := dir.Mkdir("in", 0o755); err != nil {
-		return fmt.Errorf("%w: %w", ErrEngine, err)
+// writeInputs puts the inputs under /in: those behind the request, then, one by one, those in pieces. It
+// returns the one that is standard input, if any is.
+func writeInputs(dir *os.Root, r *Request, stdin io.Reader, pieces *supply) (*os.File, error) {
+	if err := dir.MkdirAll("in", 0o755); err != nil {
+		return nil, fmt.Errorf("%w: %w", ErrEngine, err)
+	}
+	mode := os.FileMode(0o444)
+	if r.image() {
+		mode = 0o555 // its command may be a script among them
 	}
 	var later []int
 	for i := range r.Inputs {
 		in := &r.Inputs[i]
 		if task.CheckPath(in.Path) != nil {
-			return badRequest("input %.80q cannot be laid out", in.Path)
+			return nil, badRequest("input %.80q cannot be laid out", in.Path)
 		}
 		if in.pieced() {
 			later = append(later, i)
 			continue
 		}
-		err := writeFile(dir, "in/"+in.Path, 0o444, func(f *os.File) error {
+		err := writeFile(dir, "in/"+in.Path, mode, func(f *os.File) error {
 			_, err := io.CopyN(f, stdin, in.Size)
 			return err
 		})
 		if err != nil {
-			return badRequest("input %.80q cannot be laid out: %v", in.Path, err)
+			return nil, badRequest("input %.80q cannot be laid out: %v", in.Path, err)
 		}
 	}
 	go pieces.run(stdin) // which ends this process with its parent, too
 	buffer := make([]byte, task.PieceSize)
 	for _, i := range later {
 		in := &r.Inputs[i]
-		err := writeFile(dir, "in/"+in.Path, 0o444, func(f *os.File) error {
+		err := writeFile(dir, "in/"+in.Path, mode, func(f *os.File) error {
 			for n := range task.Pieces(in.Size) {
 				_, size := in.piece(n)
 				pieces.get(need{i, n}, buffer[:size])
@@ -132,10 +164,13 @@ func writeInputs(dir *os.Root, r *Request, stdin io.Reader, pieces *supply) erro
 			return nil
 		})
 		if err != nil {
-			return badRequest("input %.80q cannot be laid out: %v", in.Path, err)
+			return nil, badRequest("input %.80q cannot be laid out: %v", in.Path, err)
 		}
 	}
-	return nil
+	if r.Stdin == "" {
+		return nil, nil
+	}
+	return dir.Open("in/" + r.Stdin)
 }
 
 // writeFile makes a file that was not there, and the folders that it lies in.
@@ -151,44 +186,52 @@ func writeFile(dir *os.Root, name string, mode os.FileMode, write func(*os.File)
 }
 
 // furnish adds what the program may write to, each with a limit of its own, and closes the rest.
-func furnish(dir *os.Root, output uint64) (*nativeRoot, error) {
-	root := &nativeRoot{}
-	for _, name := range []string{"out", "tmp", "dev", "streams"} {
-		if err := dir.Mkdir(name, 0o755); err != nil {
-			return nil, err
+func (root *nativeRoot) furnish(dir *os.Root, output uint64) error {
+	if err := errors.Join(dir.Mkdir("out", 0o755), dir.Mkdir("tmp", 0o755)); err != nil {
+		return err
+	}
+	if err := root.openStreams(buildDir+"/tmp", output); err != nil {
+		return err
+	}
+	for _, name := range []string{"/out", "/tmp"} {
+		if err := mountMemory(buildDir+name, output+fileSlack, outputNodes, unix.MS_NOEXEC); err != nil {
+			return err
 		}
 	}
-	for _, name := range []string{"/out", "/tmp", "/streams"} {
-		// A little more than the limit, so that it is passed, and not only met, when no room is left.
-		if err := mountMemory(buildDir+name, output+fileSlack, 2*task.MaxOutputFiles+2); err != nil {
-			return nil, err
-		}
+	if err := lendDevice(dir, "null", "null"); err != nil {
+		return err
+	}
+	return readOnly(buildDir)
+}
+
+// openStreams makes the files for what the program prints. They lie in a folder for a moment, and then nowhere.
+func (root *nativeRoot) openStreams(dir string, output uint64) (err error) {
+	if err := mountMemory(dir, output+fileSlack, outputNodes, unix.MS_NOEXEC); err != nil {
+		return err
 	}
 	for name, file := range map[string]**os.File{"/stdout": &root.stdout, "/stderr": &root.stderr} {
-		var err error
-		if *file, err = os.OpenFile(streamsDir+name, os.O_RDWR|os.O_CREATE|os.O_APPEND, 0o600); err != nil {
-			return nil, err
+		if *file, err = os.OpenFile(dir+name, os.O_RDWR|os.O_CREATE|os.O_APPEND, 0o600); err != nil {
+			return err
 		}
 	}
-	if err := unix.Unmount(streamsDir, unix.MNT_DETACH); err != nil { // the program has them by their numbers alone
-		return nil, err
+	return unix.Unmount(dir, unix.MNT_DETACH)
+}
+
+// lendDevice puts one of the machine's devices into the root's /dev.
+func lendDevice(dir *os.Root, name, machines string) error {
+	if err := writeFile(dir, "dev/"+name, 0o666, func(*os.File) error { return nil }); err != nil {
+		return err
 	}
-	if err := dir.Remove("streams"); err != nil {
-		return nil, err
+	if err := unix.Mount("/dev/"+machines, dir.Name()+"/dev/"+name, "", unix.MS_BIND, ""); err != nil {
+		return fmt.Errorf("/dev/%s: %w", machines, err)
 	}
-	if err := writeFile(dir, "dev/null", 0o666, func(*os.File) error { return nil }); err != nil {
-		return nil, err
-	}
-	if err := unix.Mount("/dev/null", buildDir+"/dev/null", "", unix.MS_BIND, ""); err != nil {
-		return nil, fmt.Errorf("/dev/null: %w", err)
-	}
-	return root, unix.Mount("", buildDir, "", unix.MS_REMOUNT|unix.MS_BIND|unix.MS_RDONLY|unix.MS_NOSUID|unix.MS_NODEV, "")
+	return nil
 }
 
 // collect lists what a program left, by the contract of WebAssembly programs. Those end at the call that breaks a
 // limit; here most of that shows at the end, with the same result.
 func (root *nativeRoot) collect(end nativeEnd, l task.Limits) (Outcome, error) {
-	o := Outcome{Exit: end.exit, Work: end.work, Memory: end.memory}
+	o := Outcome{Exit: end.exit, Work: end.work, Memory: end.memory, Left: end.left}
 	said := make([]byte, maxDiagnostic)
 	n, err := root.stderr.ReadAt(said, 0)
 	if err != nil && !errors.Is(err, io.EOF) {
@@ -253,7 +296,7 @@ func (root *nativeRoot) list() (list task.OutputList, err error) {
 			list = append(list, task.OutputFile{Name: name, Size: info.Size()})
 		}
 	}
-	err = fs.WalkDir(os.DirFS("/out"), ".", func(path string, d fs.DirEntry, err error) error {
+	err = fs.WalkDir(os.DirFS(root.out), ".", func(path string, d fs.DirEntry, err error) error {
 		if err != nil || path == "." {
 			return err
 		}
@@ -262,6 +305,12 @@ func (root *nativeRoot) list() (list task.OutputList, err error) {
 				return fmt.Errorf("%w: %w", task.ErrBadOutput, err)
 			}
 			return nil
+		}
+		if !d.Type().IsRegular() {
+			if target, _ := os.Readlink(root.out + "/" + path); strings.HasPrefix(target, "/in/") {
+				return nil // an input by another name
+			}
+			return fmt.Errorf("%w: %.80q is a link or a pipe, and only files are returned; make it in /tmp", task.ErrBadOutput, path)
 		}
 		info, err := d.Info()
 		if err != nil {
@@ -278,14 +327,14 @@ func (root *nativeRoot) streams() map[string]*os.File {
 	return map[string]*os.File{task.OutputStdout: root.stdout, task.OutputStderr: root.stderr}
 }
 
-// sendTo writes what was listed. The program is gone, and cannot have made links under /out.
+// sendTo writes what was listed. The program is gone, so it cannot put links in their places.
 func (root *nativeRoot) sendTo(w io.Writer, list task.OutputList) error {
 	buffer := make([]byte, maxFrame[frameContent])
 	for _, out := range list {
 		f := root.streams()[out.Name]
 		if f == nil {
 			var err error
-			if f, err = os.Open("/" + out.Name); err != nil {
+			if f, err = os.Open(path.Join(root.out, strings.TrimPrefix(out.Name, task.OutputDir))); err != nil {
 				return fmt.Errorf("%w: %w", ErrEngine, err)
 			}
 		}

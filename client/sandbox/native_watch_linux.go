@@ -24,6 +24,7 @@ type nativeEnd struct {
 	exit   task.Exit
 	work   uint64 // nanoseconds of processor time
 	memory uint64 // the most that it held at a time, in bytes
+	left   int    // processes that still ran
 }
 
 // watch waits for the program's end, and ends it when its work is used up. One with several threads is stopped for as
@@ -31,25 +32,21 @@ type nativeEnd struct {
 func (p *nativeProgram) watch(l task.Limits, life *heartbeat) (nativeEnd, error) {
 	defer p.stat.Close()
 	defer p.pages.Close()
-	ended, begun := make(chan struct{}), true
-	go func() {
-		begun = p.await()
-		_ = p.cmd.Wait() // ProcessState says how it ended
-		close(ended)
-	}()
-	tick := time.NewTicker(nativeLook)
-	defer tick.Stop()
+	ended := p.ended()
+	ticker := time.NewTicker(nativeLook)
+	defer ticker.Stop()
 	ahead := pace{last: time.Now()}
-	over := false
-	_ = p.excess() // what it holds at once: it may be gone before it is looked at again
+	var most uint64 // work that was seen
+	_ = p.excess()  // what it holds at once: it may be gone before it is looked at again
 	for {
 		select {
-		case <-ended:
+		case begun := <-ended:
 			if !begun {
 				return nativeEnd{}, errNotBegun
 			}
-			return p.ending(l, over)
-		case <-tick.C:
+			spent := p.cmd.ProcessState.UserTime() + p.cmd.ProcessState.SystemTime() - time.Duration(p.Spent)
+			return p.ending(l, max(most, uint64(max(0, spent))))
+		case <-ticker.C:
 		}
 		work, err := p.took()
 		if err != nil {
@@ -62,8 +59,8 @@ func (p *nativeProgram) watch(l task.Limits, life *heartbeat) (nativeEnd, error)
 			<-ended
 			return nativeEnd{}, err
 		}
-		switch over = over || work > l.Work; {
-		case over:
+		switch most = max(most, work); {
+		case most > l.Work:
 			_ = p.cmd.Process.Kill()
 		case ahead.rest(time.Now(), time.Duration(work)):
 			_ = p.cmd.Process.Signal(unix.SIGSTOP)
@@ -72,6 +69,17 @@ func (p *nativeProgram) watch(l task.Limits, life *heartbeat) (nativeEnd, error)
 			ahead.resting = false
 		}
 	}
+}
+
+// ended tells when the process is gone, and whether it had become the program.
+func (p *nativeProgram) ended() <-chan bool {
+	ended := make(chan bool, 1)
+	go func() {
+		begun := p.await()
+		_ = p.cmd.Wait() // ProcessState says how it ended
+		ended <- begun
+	}()
+	return ended
 }
 
 // await waits for the process's end and reports whether it had become the program. Before that, this binary's other
@@ -106,23 +114,22 @@ func (p *nativeProgram) took() (uint64, error) {
 }
 
 // ending is what the system says of a program that is gone.
-func (p *nativeProgram) ending(l task.Limits, over bool) (nativeEnd, error) {
+func (p *nativeProgram) ending(l task.Limits, work uint64) (nativeEnd, error) {
 	state := p.cmd.ProcessState
 	status, ok := state.Sys().(syscall.WaitStatus)
 	usage, ok2 := state.SysUsage().(*syscall.Rusage)
 	if !ok || !ok2 {
 		return nativeEnd{}, fmt.Errorf("%w: its end is not known", ErrEngine)
 	}
-	spent := time.Duration(usage.Utime.Nano() + usage.Stime.Nano())
-	end := nativeEnd{work: uint64(max(0, spent-time.Duration(p.Spent))), memory: uint64(usage.Maxrss) << 10}
+	end := nativeEnd{work: work, memory: uint64(usage.Maxrss) << 10}
 	// This may be what the process held before it became the program. Then what was seen must do: nothing, if it ended
 	// at once.
 	if end.memory <= p.Held+heldLater {
-		end.memory = p.seen
+		end.memory = 0
 	}
-	end.memory = min(end.memory, l.Memory) // it counts files that are mapped, too
-	if over || end.work > l.Work {
-		end.exit, end.work = task.ExitWorkLimit, max(end.work, l.Work+1)
+	end.memory = min(max(end.memory, p.seen), l.Memory) // it counts files that are mapped, too
+	if work > l.Work {
+		end.exit = task.ExitWorkLimit
 		return end, nil
 	}
 	if end.exit, ok = exitOfNative(status); !ok {

@@ -1,6 +1,6 @@
 // Package sandbox runs one program once, in a child process of its own, and returns how it ended, what it left and how
-// much work it did. Programs are WebAssembly, or else native ones: executables, where the request's meter names a
-// platform. What follows is about both, but where it speaks of modules.
+// much work it did. Programs are WebAssembly, or else native ones, where the request's meter names a platform:
+// executables, or commands in a container image. What follows is about all, but where it speaks of modules.
 //
 // It promises:
 //   - The outcome is a function of the program, the meter's version, the
@@ -11,7 +11,7 @@
 //     the kernel's randomness and its threads. Its work is processor time.
 //   - The program reaches nothing but its inputs and its outputs (V1): package
 //     wasi serves it from memory, or the kernel does, from a root folder in
-//     memory that holds nothing else. Its module is parsed, rewritten and compiled
+//     memory that holds nothing else, or from its image. Its module is parsed, rewritten and compiled
 //     in the child process only, which is limited by the operating system too
 //     and may be killed at any moment. What comes back from the child is
 //     checked as if a stranger had sent it.
@@ -42,6 +42,7 @@ import (
 	"time"
 
 	"github.com/sheafgrid/sheaf/client/sandbox/wasi"
+	"github.com/sheafgrid/sheaf/internal/image"
 	"github.com/sheafgrid/sheaf/internal/wasm"
 	"github.com/sheafgrid/sheaf/task"
 )
@@ -68,6 +69,11 @@ type Request struct {
 	Limits task.Limits // Deadline is not looked at
 	Seed   uint64
 	Stdin  string // the path of the input that is its standard input; "": that is empty
+
+	// Image is the folder that image.Unpack made, where Module is an image's manifest. Args are then a whole command.
+	// Without it, Runner.Images unpacks what Layers gives.
+	Image  string
+	Layers func(image.Layer) (io.ReadCloser, error)
 
 	// Digest, where it is not zero, is that of Module, and spares hashing it for each run. Stored may then take Module's
 	// place: it is read only where no machine code is kept.
@@ -169,6 +175,9 @@ func (r *Request) check() error {
 	}
 	if len(r.Args) > task.MaxArgs {
 		return badRequest("%d arguments, at most %d are allowed", len(r.Args), task.MaxArgs)
+	}
+	if r.image() && len(r.Args) == 0 {
+		return badRequest("an image needs a command")
 	}
 	n := 0
 	for _, a := range r.Args {
@@ -297,6 +306,9 @@ type Outcome struct {
 	// Diagnostic is the beginning of standard error, at most 4 KiB, for people. It is no part of the result. A stranger
 	// wrote it, so what cannot be shown is replaced.
 	Diagnostic string
+
+	// Left is how many processes of an image still ran when its command ended, and were killed. It is no part of the result.
+	Left int
 
 	// CPU is the processor time that the child process took, compiling included. It is no part of the result.
 	CPU time.Duration

@@ -39,6 +39,9 @@ type Runner struct {
 	// Code, where it is not nil, keeps machine code from one run to the next.
 	Code *CodeCache
 
+	// Images, where it is not nil, unpacks images for requests that do not bring theirs.
+	Images *Images
+
 	// Compiling, where it is not nil, is called before a program is compiled for which that takes seconds.
 	Compiling func()
 }
@@ -101,6 +104,11 @@ func (r Runner) runNative(ctx context.Context, q Request, onProgress func(Progre
 	if err := q.load(); err != nil {
 		return o, err
 	}
+	if q.image() && q.Image == "" {
+		if q.Image, err = r.Images.unpack(ctx, &q); err != nil {
+			return o, err
+		}
+	}
 	for range nativeTries {
 		if o, err = r.runChild(ctx, q, nil, nil, onProgress); !errors.Is(err, errNotBegun) {
 			return o, err
@@ -135,7 +143,7 @@ func (r Runner) runChild(ctx context.Context, q Request, k *keeper, state *os.Fi
 	defer r.allowCompiling(&q, wall)()
 	memory, birth := memoryNeed(&q, q.moduleSize()), r.urge
 	if q.native() {
-		memory, birth = nativeNeed(&q), r.urgeNative
+		memory, birth = nativeNeed(&q), r.urgeNative(q.Image)
 	}
 	enter, leave, err := r.Group.part(r.Group.partLimits(memory))
 	if err != nil {

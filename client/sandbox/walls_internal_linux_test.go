@@ -109,7 +109,7 @@ func tries(t *testing.T, walls, name, socket string) map[string]string {
 	t.Helper()
 	birth := eager.urge
 	if walls == "native" {
-		birth = eager.urgeNative
+		birth = eager.urgeNative("")
 	}
 	p, err := startProcess([]string{self(t), "-test.run=^TestTheSecondWallAlone$", "--", walls, name, socket}, birth)
 	if err != nil {

@@ -1,0 +1,315 @@
+package sandbox
+
+import (
+	"bytes"
+	"errors"
+	"fmt"
+	"io"
+	"os"
+	"strconv"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"golang.org/x/sys/unix"
+
+	"github.com/sheafgrid/sheaf/task"
+)
+
+// family is an image's command and all that it started: every process of the namespace but this one, which is its first.
+type family struct {
+	*nativeProgram
+	root *nativeRoot
+
+	worked time.Duration // the most that was counted
+	lost   time.Duration // of it, by processes that nobody waited for
+	behind bool          // the last count was lower
+	looks  int
+}
+
+// member is what the kernel says of a process.
+type member struct {
+	pid, parent int
+	state       byte
+	threads     int
+	worked      time.Duration // with the children that it has waited for
+}
+
+// tick is the unit of times in /proc.
+const tick = 10 * time.Millisecond
+
+// watch waits for the command's end, and ends all that it started with it. They share their limits.
+func (f *family) watch(l task.Limits, life *heartbeat) (nativeEnd, error) {
+	f.core.number = int(f.Core)
+	ended := f.ended()
+	ticker := time.NewTicker(nativeLook)
+	defer ticker.Stop()
+	var wrong error
+	for {
+		select {
+		case begun := <-ended:
+			left := f.endAll()
+			if !begun {
+				return nativeEnd{}, errNotBegun
+			}
+			if wrong != nil {
+				return nativeEnd{}, wrong
+			}
+			return f.ending(l, left)
+		case <-ticker.C:
+		}
+		members := f.members()
+		f.count(members)
+		life.work.Store(uint64(f.worked))
+		life.apart.Store(int64(f.worked))
+		if wrong == nil {
+			wrong = f.excess(members, l.Memory)
+		}
+		if wrong != nil || uint64(f.worked) > l.Work || f.root.relay.over.Load() {
+			_ = unix.Kill(-1, unix.SIGKILL)
+		} else if to, better := f.core.better(time.Now(), f.worked, anyRuns(members)); better {
+			f.move(to)
+		}
+	}
+}
+
+// endAll kills what is left, and returns how many processes that were.
+func (f *family) endAll() (left int) {
+	for _, m := range f.members() {
+		if m.state != 'Z' {
+			left++
+		}
+	}
+	_ = unix.Kill(-1, unix.SIGKILL)
+	for {
+		if _, err := unix.Wait4(-1, nil, unix.WALL, nil); err != nil && !errors.Is(err, unix.EINTR) {
+			f.root.relay.done.Wait()
+			return left
+		}
+	}
+}
+
+func (f *family) ending(l task.Limits, left int) (nativeEnd, error) {
+	work := uint64(max(f.worked, f.finished()+f.lost))
+	if f.root.relay.over.Load() && work <= l.Work {
+		return nativeEnd{exit: task.ExitOutputLimit, work: work, memory: min(f.seen, l.Memory)}, nil
+	}
+	end, err := f.nativeProgram.ending(l, work)
+	end.left = left
+	if end.exit == task.ExitBadCode { // shells end with 127 and the like, and a trap would lose what they said
+		end.exit = highestExit
+		_, _ = fmt.Fprintf(f.root.stderr, "sheaf: the command ended with exit %d, which counts as %d\n", f.cmd.ProcessState.ExitCode(), highestExit)
+	}
+	return end, err
+}
+
+// members lists the processes, and takes away those that have ended without a parent.
+func (f *family) members() (list []member) {
+	for _, pid := range f.numbers(".") {
+		m, ok := f.member(pid, fmt.Sprint(pid))
+		if !ok || pid == os.Getpid() {
+			continue
+		}
+		if m.state == 'Z' && m.parent == os.Getpid() && pid != f.cmd.Process.Pid {
+			if gone, _ := unix.Wait4(pid, nil, unix.WNOHANG|unix.WALL, nil); gone == pid {
+				continue
+			}
+		}
+		list = append(list, m)
+	}
+	return list
+}
+
+// numbers are the processes or threads that a folder of /proc lists.
+func (f *family) numbers(folder string) (list []int) {
+	dir, err := f.root.processes.Open(folder)
+	if err != nil {
+		return nil // it has just ended
+	}
+	defer dir.Close()
+	names, _ := dir.Readdirnames(-1)
+	for _, name := range names {
+		if n, err := strconv.Atoi(name); err == nil {
+			list = append(list, n)
+		}
+	}
+	return list
+}
+
+func (f *family) member(pid int, folder string) (m member, ok bool) {
+	text, _ := f.root.processes.ReadFile(folder + "/stat")
+	// The name may hold anything. Behind it come state and parent; times are the 12th to 15th, threads the 18th.
+	fields := strings.Fields(string(text[bytes.LastIndexByte(text, ')')+1:]))
+	if len(fields) < 18 {
+		return m, false
+	}
+	number := func(i int) int { n, _ := strconv.Atoi(fields[i]); return n }
+	ticks := number(11) + number(12) + number(13) + number(14)
+	return member{pid: pid, parent: number(1), state: fields[0][0], threads: number(17), worked: time.Duration(ticks) * tick}, true
+}
+
+func anyRuns(members []member) bool {
+	for _, m := range members {
+		if m.state == 'R' || m.threads > 1 {
+			return true
+		}
+	}
+	return false
+}
+
+// finished is the processor time of the processes that this one has waited for, without the start of the first.
+func (f *family) finished() time.Duration {
+	var u unix.Rusage
+	_ = unix.Getrusage(unix.RUSAGE_CHILDREN, &u) // it fails only with wrong arguments
+	return time.Duration(u.Utime.Nano() + u.Stime.Nano() - int64(f.Spent))
+}
+
+// count adds up processor time. The kernel forgets that of a process whose parent does not care for it, so a sum that
+// stays lower is made up for. One that is lower once has only missed a child on its way to its parent's count.
+func (f *family) count(members []member) {
+	sum := f.finished() + f.lost
+	for _, m := range members {
+		sum += m.worked
+	}
+	if sum >= f.worked {
+		f.worked, f.behind = sum, false
+		return
+	}
+	if f.behind && f.worked > 0 {
+		f.lost += f.worked - sum
+	}
+	f.behind = !f.behind
+}
+
+// maxSockets bounds the kernel's memory for them, which is nobody's: each may hold 200 KiB.
+const maxSockets = 256
+
+// exactEvery is in how many looks the memory that processes share is worked out once: that takes 10 ms for each GiB.
+const exactEvery = 4
+
+// excess is an error when the processes together have too much of something.
+func (f *family) excess(members []member, memory uint64) error {
+	threads, held := 0, f.scratch()
+	for _, m := range members {
+		threads += m.threads
+		held += f.amounts(m, "status", "RssAnon:", "VmSwap:", "VmPTE:")
+	}
+	text, _ := f.root.processes.ReadFile("1/net/sockstat")
+	var sockets int
+	_, _ = fmt.Sscanf(string(text), "sockets: used %d", &sockets)
+	switch f.looks++; {
+	case threads > maxThreads:
+		return fmt.Errorf("%w: %d processes and threads, allowed are %d; start fewer", ErrOutgrown, threads, maxThreads)
+	case sockets > maxSockets:
+		return fmt.Errorf("%w: %d sockets, allowed are %d", ErrOutgrown, sockets, maxSockets)
+	case held > memory+stackLimit && f.looks%exactEvery != 0:
+		return nil
+	case held > memory+stackLimit:
+		held = f.exactly(members)
+	}
+	if f.seen = max(f.seen, held); held > memory+stackLimit {
+		return fmt.Errorf("%w: %d MiB of memory for its processes and the files in /tmp, allowed are %d; raise limits.memory", ErrOutgrown, held>>20, memory>>20)
+	}
+	return nil
+}
+
+// exactly is the memory of all, where what a process shares with its parent counts once.
+func (f *family) exactly(members []member) uint64 {
+	const sameMemory = 1 // KCMP_VM
+	held := f.scratch()
+	for _, m := range members {
+		if differs, _, errno := unix.Syscall6(unix.SYS_KCMP, uintptr(m.pid), uintptr(m.parent), sameMemory, 0, 0, 0); errno == 0 && differs == 0 && m.state != 'Z' {
+			continue // after vfork
+		}
+		share := f.amounts(m, "smaps_rollup", "Pss_Anon:", "SwapPss:")
+		if share == 0 { // it may not be looked into
+			share = f.amounts(m, "status", "RssAnon:", "VmSwap:")
+		}
+		held += share + f.amounts(m, "status", "VmPTE:")
+	}
+	return held
+}
+
+// scratch is the memory that /tmp takes, in bytes.
+func (f *family) scratch() uint64 {
+	const perFile = 1 << 10
+	var s unix.Statfs_t
+	if unix.Fstatfs(int(f.root.scratch.Fd()), &s) != nil {
+		return 0
+	}
+	return (s.Blocks-s.Bfree)*uint64(s.Bsize) + (s.Files-s.Ffree)*perFile
+}
+
+// amounts adds up some lines of one of a process's files, in bytes.
+func (f *family) amounts(m member, file string, names ...string) (sum uint64) {
+	thread := m.pid
+	if m.state == 'Z' { // its first thread has ended, and says nothing of the others' memory
+		for _, thread = range f.numbers(fmt.Sprint(m.pid, "/task")) {
+			if thread != m.pid {
+				break
+			}
+		}
+	}
+	text, _ := f.root.processes.ReadFile(fmt.Sprintf("%d/task/%d/%s", m.pid, thread, file))
+	for _, name := range names {
+		_, rest, _ := strings.Cut(string(text), "\n"+name)
+		var kibibytes uint64
+		_, _ = fmt.Sscan(rest, &kibibytes)
+		sum += kibibytes << 10
+	}
+	return sum
+}
+
+// move puts all threads on another core. They stand still meanwhile, or one could start another on the old core.
+func (f *family) move(to int) {
+	_ = unix.Kill(-1, unix.SIGSTOP)
+	defer unix.Kill(-1, unix.SIGCONT)
+	const patience = 100 // in milliseconds
+	for still, tries := 0, 0; still < 2 && tries < patience; tries++ {
+		still++
+		for _, m := range f.members() {
+			for _, thread := range f.numbers(fmt.Sprint(m.pid, "/task")) {
+				_ = pin(thread, to) // it may have ended
+				if t, _ := f.member(thread, fmt.Sprint(m.pid, "/task/", thread)); t.state == 'R' {
+					still = 0
+				}
+			}
+		}
+		if still == 0 {
+			time.Sleep(time.Millisecond)
+		}
+	}
+}
+
+// relay carries what an image's programs print to the files that keep it. They get pipes, as in any container: to open
+// /dev/stdout would empty a file.
+type relay struct {
+	pipes []*os.File
+	done  sync.WaitGroup
+	over  atomic.Bool // more was printed than may be
+}
+
+// to returns a pipe that leads to a file.
+func (r *relay) to(file *os.File, most uint64) (*os.File, error) {
+	from, w, err := os.Pipe()
+	if err != nil {
+		return nil, err
+	}
+	r.done.Go(func() {
+		defer from.Close()
+		if n, err := io.CopyN(file, from, int64(most)+1); uint64(n) > most || errors.Is(err, unix.ENOSPC) {
+			r.over.Store(true)
+		}
+	})
+	r.pipes = append(r.pipes, w)
+	return w, nil
+}
+
+// handOver leaves the pipes to the program that has them now.
+func (r *relay) handOver() (err error) {
+	for _, pipe := range r.pipes {
+		err = errors.Join(err, pipe.Close())
+	}
+	return err
+}
