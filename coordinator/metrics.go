@@ -226,7 +226,7 @@ func writeProcess(m *metrics.Writer) {
 // reasons are why a host may get fewer tasks than it wants.
 var reasons = [...]task.Reason{
 	task.ReasonNoJobs, task.ReasonNotAllowed, task.ReasonAllGiven, task.ReasonInFlight, task.ReasonHostFull,
-	task.ReasonMemory, task.ReasonNative, task.ReasonPlatform, task.ReasonClass, task.ReasonStarting, task.ReasonOverloaded,
+	task.ReasonMemory, task.ReasonNative, task.ReasonPlatform, task.ReasonClass, task.ReasonImage, task.ReasonStarting, task.ReasonOverloaded,
 }
 
 // counts is what this node has answered since its start. Counting takes a few atomic additions.

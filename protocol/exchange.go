@@ -80,6 +80,8 @@ type Exchange struct {
 	Meter uint16 `msgpack:"m,omitempty"`
 	// MatrixSpeed is how fast a task multiplies matrices of int8 there, in 10⁹ operations a second.
 	MatrixSpeed uint32 `msgpack:"s,omitempty"`
+	// ImageRoom is how many bytes of its disk a container image may take; 0: it runs none.
+	ImageRoom uint64 `msgpack:"g,omitempty"`
 }
 
 // Report is how one attempt ended: with a result, or without one (Failure).

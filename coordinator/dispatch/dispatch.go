@@ -234,6 +234,7 @@ func (d *Dispatcher) begin(c *contact, from netip.Prefix) (repeated bool, answer
 			Memory: c.exchange.Facts.Memory, Allow: c.exchange.Allow, AllowAll: c.exchange.AllowAll,
 			Native: c.exchange.Native, Class: c.exchange.Facts.Class(), Prefer: c.exchange.Prefer, Referee: h.Referee,
 			Region: c.exchange.Facts.Region, Now: now, Meter: c.exchange.Meter, MatrixSpeed: c.exchange.MatrixSpeed,
+			ImageRoom: c.exchange.ImageRoom,
 		}
 		c.lost(s, id)
 		for i := range c.returned {

@@ -178,7 +178,11 @@ func (s *Server) preparePublish(ctx context.Context, q state.Request, p *protoco
 		return nil, err
 	}
 	defer program.Close()
-	return &state.Publish{Request: q, Project: p.Project, App: p.App, Program: p.Program, Meter: p.Meter, Size: uint64(program.Size()), Signature: p.Signature}, nil
+	c := &state.Publish{Request: q, Project: p.Project, App: p.App, Program: p.Program, Meter: p.Meter, Size: uint64(program.Size()), Signature: p.Signature}
+	if c.Image = task.IsImage(p.Meter); c.Image { // scripts publish within a new cluster's first second
+		return c, s.cfg.Members.RaiseVersion(ctx)
+	}
+	return c, nil
 }
 
 func (s *Server) prepareOperate(ctx context.Context, q state.Request, p *protocol.Operate) (state.Command, error) {

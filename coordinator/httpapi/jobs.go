@@ -215,6 +215,9 @@ func (v view) waitsFor(n task.JobNumber, owner bool, there *census) (why, helps 
 		return "Volunteers have taken some of the tasks; not all have been handed out.", ""
 	case st.Begun() == st.Count:
 		return v.waitsForLast(id, j, spec, owner), ""
+	case spec.ImageDisk(st.Level) > 0:
+		return fmt.Sprintf("It waits for volunteers that allow native programs of the project %s, run Linux on %s, and have %s of disk space for its image.",
+			project, native.Arch, mebibytes(spec.ImageDisk(st.Level))), join
 	case native.Native():
 		return fmt.Sprintf("It waits for volunteers that allow native programs of the project %s, with the same kind of processor as enough others.", project), join
 	case spec.Regions != nil && len(spec.Regions.Require) > 0:

@@ -2,14 +2,17 @@ package httpapi
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"io"
+	"reflect"
 	"slices"
 	"sync"
 
 	"github.com/sheafgrid/sheaf/coordinator/state"
+	"github.com/sheafgrid/sheaf/internal/image"
 	"github.com/sheafgrid/sheaf/internal/native"
 	"github.com/sheafgrid/sheaf/internal/wasm"
 	"github.com/sheafgrid/sheaf/protocol"
@@ -77,7 +80,7 @@ func (s *Server) admit(ctx context.Context, by task.Key, project string, specs .
 	}
 	job := &submission{Server: s, ctx: ctx, checked: map[any]bool{}}
 	for _, job.spec = range specs {
-		for _, check := range []func() error{job.checkPrograms, job.checkInputs, job.checkLines, job.checkTable} {
+		for _, check := range []func() error{job.checkPrograms, job.checkImage, job.checkInputs, job.checkLines, job.checkTable} {
 			if err := check(); err != nil {
 				return err
 			}
@@ -116,10 +119,25 @@ func (j *submission) checkPrograms() error {
 	return err
 }
 
+// checkImage compares the layers that a job names with those that volunteers will ask for.
+func (j *submission) checkImage() error {
+	if j.spec.Image == nil {
+		return nil
+	}
+	text, err := j.readPublic(j.ctx, "image", j.spec.Program, maxProgram)
+	if err != nil {
+		return err
+	}
+	if m, err := image.Decode(text); err != nil || !reflect.DeepEqual(m.Needs(), j.spec.Image) {
+		return protocol.Refuse(protocol.CodeInvalid, "image %s: the job names other layers than its manifest", j.spec.Program.Short())
+	}
+	return nil
+}
+
 func (j *submission) checkInputs() error {
 	type listed struct{ blob, pieces task.Digest }
 	for _, in := range j.spec.AllInputs() {
-		file, err := j.openInput(in.Path, in.Blob, in.Size)
+		file, err := j.openInput(cmp.Or(in.Path, "(a layer of the image)"), in.Blob, in.Size)
 		if err != nil {
 			return err
 		}
@@ -325,7 +343,11 @@ func InspectHere(_ context.Context, module []byte, meter uint16, memory uint64) 
 }
 
 func checkNative(program []byte, meter uint16) error {
-	is, err := native.Meter(program)
+	meterOf := native.Meter
+	if task.IsImage(meter) {
+		meterOf = image.Meter
+	}
+	is, err := meterOf(program)
 	if err != nil || is == meter {
 		return err
 	}

@@ -1,6 +1,7 @@
 package schedule
 
 import (
+	"math/bits"
 	"slices"
 
 	"github.com/sheafgrid/sheaf/task"
@@ -20,6 +21,7 @@ type kind struct {
 	meter  uint16 // of native programs; 0: WebAssembly
 	quorum uint8  // with a native program: how many accounts must agree
 	any    bool   // with one: machines of any class may
+	disk   uint64 // with an image: the bytes that it needs
 	area   *area  // where they may run; nil: anywhere
 }
 
@@ -61,6 +63,7 @@ func (o *Overlay) groupOf(p *project, f *JobFacts) *group {
 	k := kind{area: o.areaFor(p, f)}
 	if task.PlatformOf(f.Meter).Native() {
 		k.meter, k.quorum, k.any = f.Meter, uint8(task.Check{Replicate: uint8(f.Replicate)}.Quorum()), f.AnyClass
+		k.disk = roundUp(f.Disk)
 	}
 	for _, g := range p.groups {
 		if g.kind == k {
@@ -73,6 +76,12 @@ func (o *Overlay) groupOf(p *project, f *JobFacts) *group {
 	}
 	p.groups = append(p.groups, g)
 	return g
+}
+
+// roundUp keeps five bits of a size, so that a project has few groups however many images it makes.
+func roundUp(size uint64) uint64 {
+	step := uint64(1) << max(bits.Len64(size)-5, 0)
+	return (size + step - 1) / step * step
 }
 
 // platforms counts the running jobs with native programs.
@@ -112,6 +121,10 @@ func (c *contact) findNative() {
 			running += g.running
 			if why := c.closed(g.kind.area); why != task.ReasonNone {
 				c.because(why)
+				continue
+			}
+			if g.kind.disk > c.host.ImageRoom {
+				c.because(task.ReasonImage)
 				continue
 			}
 			g.contact = o.contacts

@@ -11,7 +11,7 @@ func (f *JobFacts) clientNeeded() (meter uint16) {
 	if f.Meter > wasm.BaseMeter && !task.PlatformOf(f.Meter).Native() {
 		meter = f.Meter
 	}
-	if f.Stdin {
+	if f.Stdin || task.IsImage(f.Meter) {
 		meter = max(meter, wasm.FolderMeter)
 	}
 	return meter

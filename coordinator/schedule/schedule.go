@@ -344,7 +344,7 @@ func (c *contact) because(why task.Reason) {
 		for i, known := range [...]task.Reason{
 			task.ReasonNone, task.ReasonNoJobs, task.ReasonInFlight, task.ReasonOverloaded, task.ReasonFaster, task.ReasonPower,
 			task.ReasonLent, task.ReasonTrial, task.ReasonFailing, task.ReasonEngine, task.ReasonRegion, task.ReasonPlatform, task.ReasonClass,
-			task.ReasonNative, task.ReasonOutdated, task.ReasonMemory, task.ReasonNotAllowed, task.ReasonAllGiven, task.ReasonBarred,
+			task.ReasonNative, task.ReasonImage, task.ReasonOutdated, task.ReasonMemory, task.ReasonNotAllowed, task.ReasonAllGiven, task.ReasonBarred,
 		} {
 			if r == known {
 				return i

@@ -69,6 +69,7 @@ type JobFacts struct {
 	Open      int    // attempts of the stage that are out
 	Replicate int    // attempts that an untouched task wants
 	Memory    uint64 // bytes that a task needs
+	Disk      uint64 // bytes that its image needs there; 0: it has none
 	AnyClass  bool   // results of different machines can be compared, be they of a native program
 	Regions   *task.Regions
 	Long      bool // a task may run for longer than a floor may be lent
@@ -101,4 +102,5 @@ type Host struct {
 	Place       int                   // of View.Power, from 1 on, whose power it takes; 0: that is not known
 	Meter       uint16                // the newest version that its client knows; 0: the first
 	MatrixSpeed uint32                // as it says itself, in GOP/s
+	ImageRoom   uint64                // bytes of its disk that an image may take
 }

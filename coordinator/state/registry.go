@@ -217,6 +217,8 @@ type Publish struct {
 	Meter     uint16      `msgpack:"v"`
 	Size      uint64      `msgpack:"z"` // of the program, in bytes
 	Signature []byte      `msgpack:"g,omitempty"`
+	// Image marks a meter that older programs would announce as WebAssembly's.
+	Image bool `msgpack:"i,omitempty" since:"2"`
 }
 
 // apply adds a build of an app, and the app when it is new.
