@@ -197,6 +197,9 @@ func (a *Agent) Close() error {
 		a.remote.Close()
 	}
 	a.mirrors.close()
+	if a.cache != nil {
+		a.cache.removing.Wait()
+	}
 	errs = append(errs, a.trail.Close())
 	if a.journal != nil {
 		errs = append(errs, a.journal.Close())

@@ -18,6 +18,7 @@ import (
 
 	"github.com/sheafgrid/sheaf/client/remote"
 	"github.com/sheafgrid/sheaf/internal/fsutil"
+	"github.com/sheafgrid/sheaf/internal/image"
 	"github.com/sheafgrid/sheaf/protocol"
 	"github.com/sheafgrid/sheaf/task"
 )
@@ -33,12 +34,14 @@ func diskError(err error) error {
 	return fmt.Errorf("%w: %w", errDisk, err)
 }
 
-const unfinished = "new-" // begins the names of files that are being written
+const unfinished = image.Unfinished // begins the names of files that are being written
 
-// cache keeps programs and input ranges in files named by their digests, and drops those not used for longest. Files
-// are verified when they are taken, so they need no sync. Its methods may be called from any goroutine.
+// cache keeps programs and input ranges in files named by their digests, and unpacked images in folders. It drops those
+// not used for longest. Files are verified when they are taken, so they need no sync. Its methods may be called from any
+// goroutine.
 type cache struct {
-	dir string
+	dir      string
+	removing sync.WaitGroup // of images, which takes seconds
 
 	mu       sync.Mutex
 	limit    int64
@@ -49,6 +52,7 @@ type cache struct {
 
 type cacheEntry struct {
 	size  int64
+	image bool // it is a folder
 	used  time.Time
 	whole time.Time     // when it was last found to match its digest; guarded by ready
 	pins  int           // files that are in use are not dropped
@@ -83,17 +87,26 @@ func openCache(dir string, limit int64) (*cache, error) {
 	}
 	for _, f := range files {
 		if strings.HasPrefix(f.Name(), unfinished) {
-			_ = os.Remove(filepath.Join(dir, f.Name())) // what stays is tried again next time
+			_ = os.RemoveAll(filepath.Join(dir, f.Name())) // what stays is tried again next time
 			continue
 		}
 		digest, err := task.ParseDigest(f.Name())
 		if err != nil {
 			continue // not ours
 		}
-		if info, err := f.Info(); err == nil && info.Mode().IsRegular() {
-			c.entries[digest] = &cacheEntry{size: info.Size(), used: info.ModTime()}
-			c.size += info.Size()
+		info, err := f.Info()
+		if err != nil || !info.IsDir() && !info.Mode().IsRegular() {
+			continue
 		}
+		e := &cacheEntry{size: info.Size(), image: info.IsDir(), used: info.ModTime()}
+		if e.image {
+			if e.size, err = image.Size(c.path(digest)); err != nil {
+				_ = c.remove(digest, e) // somebody has deleted parts of it
+				continue
+			}
+		}
+		c.entries[digest] = e
+		c.size += e.size
 	}
 	c.evict()
 	return c, nil
@@ -213,12 +226,32 @@ func (c *cache) evict() {
 		if c.size+c.reserved <= c.limit {
 			return
 		}
-		if err := os.Remove(c.path(d)); err != nil && !errors.Is(err, os.ErrNotExist) {
-			continue // it goes on counting
-		}
-		c.size -= c.entries[d].size
-		delete(c.entries, d)
+		c.forget(d)
 	}
+}
+
+// forget drops what has a digest, unless it is in use. The caller holds mu.
+func (c *cache) forget(d task.Digest) {
+	e := c.entries[d]
+	if e == nil || e.pins > 0 {
+		return
+	}
+	if err := c.remove(d, e); err != nil && !errors.Is(err, os.ErrNotExist) {
+		return // it goes on counting
+	}
+	c.size -= e.size
+	delete(c.entries, d)
+}
+
+func (c *cache) remove(d task.Digest, e *cacheEntry) error {
+	if !e.image {
+		return os.Remove(c.path(d))
+	}
+	old, err := image.Discard(c.path(d))
+	if err == nil {
+		c.removing.Go(func() { _ = os.RemoveAll(old) }) // what stays is tried again at the next start
+	}
+	return err
 }
 
 // A file of largeFile bytes or more is verified once in verifyEvery: hashing Python takes as long as starting it.

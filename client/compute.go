@@ -130,6 +130,9 @@ func (c *computation) request() sandbox.Request {
 	q := sandbox.ForTask(c.task, nil)
 	q.Stored = io.NewSectionReader(c.bundle.program, 0, c.bundle.program.size)
 	q.Checkpoint, q.Hold = c.state, c.hold
+	if c.bundle.image != nil {
+		q.Image = c.bundle.image.Name()
+	}
 	for i := range q.Inputs {
 		file, in := &q.Inputs[i], &c.task.Inputs[i]
 		switch has := c.bundle.inputs[i]; {

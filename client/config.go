@@ -78,6 +78,10 @@ type Config struct {
 	// not.
 	Returns func() bool
 
+	// RunsImages reports whether the sandbox can run container images. It is asked at each exchange, once native
+	// programs are allowed; nil: it cannot.
+	RunsImages func() bool
+
 	Checkpoint time.Duration // how often the state of a running task is kept, where it can be; 0: once a minute
 
 	Sandbox   Sandbox

@@ -11,6 +11,7 @@ import (
 	"github.com/sheafgrid/sheaf/client/plan"
 	"github.com/sheafgrid/sheaf/client/remote"
 	"github.com/sheafgrid/sheaf/client/sandbox"
+	"github.com/sheafgrid/sheaf/internal/image"
 	"github.com/sheafgrid/sheaf/protocol"
 	"github.com/sheafgrid/sheaf/task"
 )
@@ -18,6 +19,7 @@ import (
 // bundle is what a task needs to start: verified files, kept in the cache until it is closed.
 type bundle struct {
 	program *cached
+	image   *cached // its folder, where the program is one
 	inputs  []input // in the order of the task's ranges
 }
 
@@ -29,7 +31,7 @@ type input struct {
 
 // Close gives the files back.
 func (b *bundle) Close() {
-	for _, f := range append([]input{{whole: b.program}}, b.inputs...) {
+	for _, f := range append([]input{{whole: b.program}, {whole: b.image}}, b.inputs...) {
 		if f.whole != nil {
 			_ = f.whole.Close() // it was only read
 		}
@@ -74,6 +76,11 @@ func (r *run) gather(ctx context.Context, t *task.Task) (_ *bundle, err error) {
 	})
 	if err != nil {
 		return nil, fmt.Errorf("program %s: %w", t.Program.Short(), err)
+	}
+	if task.IsImage(t.Meter) {
+		if b.image, err = r.gatherImage(ctx, b.program); err != nil {
+			return nil, fmt.Errorf("image %s: %w", t.Program.Short(), err)
+		}
 	}
 	for i := range t.Inputs {
 		in, err := r.gatherInput(ctx, &t.Inputs[i])
@@ -127,6 +134,10 @@ func (r *run) fetched(ctx context.Context, h *held, b *bundle, err error) error 
 		h.stage = plan.StageAccepted
 		r.inTrouble(err)
 		return nil
+	case errors.Is(err, image.ErrImage):
+		return r.fail(h, protocol.FailureProgram, err.Error())
+	case errors.Is(err, errImageRoom):
+		return r.fail(h, protocol.FailureAbandoned, err.Error())
 	}
 	if retry(h, err) {
 		h.stage = plan.StageAccepted

@@ -163,6 +163,9 @@ func (r *run) exchange(rules plan.Rules, want int) (protocol.Exchange, []*held) 
 	}
 	x := protocol.Exchange{Kept: r.states.left(), Want: uint16(want), Aside: r.aside(), Allow: rules.Allow, AllowAll: rules.AllowAll, Native: native, Facts: r.facts(rules)}
 	x.Meter, x.MatrixSpeed = wasm.NewestMeter, max(matrixSpeed(), r.cardSpeed())
+	if len(native) > 0 && r.cfg.RunsImages != nil && r.cfg.RunsImages() {
+		x.ImageRoom = ImageRoom(&rules)
+	}
 	queue := r.planned(time.Now())
 	x.Prefer = r.learned.shares.Prefer(&rules, &queue, want)
 	var reports []*held

@@ -240,7 +240,7 @@ func (r *run) found(f *protocol.Found) {
 // passedBy tells, once for each reason, why this machine gets no work, if its owner could change that.
 func (r *run) passedBy(why task.Reason) {
 	switch why {
-	case task.ReasonNative, task.ReasonPlatform, task.ReasonClass, task.ReasonMemory, task.ReasonNotAllowed:
+	case task.ReasonNative, task.ReasonPlatform, task.ReasonClass, task.ReasonImage, task.ReasonMemory, task.ReasonNotAllowed:
 	default:
 		return // that changes by itself
 	}

@@ -1,0 +1,126 @@
+package client
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"os"
+	"time"
+
+	"github.com/sheafgrid/sheaf/client/plan"
+	"github.com/sheafgrid/sheaf/client/remote"
+	"github.com/sheafgrid/sheaf/internal/image"
+)
+
+// ImageRoom is how many bytes of the disk a container image may take under some rules.
+func ImageRoom(r *plan.Rules) uint64 { return uint64(shareOut(r).cache) }
+
+var errImageRoom = errors.New("it needs more disk space than this machine offers; to change that, raise disk_mib")
+
+// gatherImage returns the folder of an image, which is fetched and unpacked if need be. Its layers stay in the cache
+// as other files do, so the next version of the image fetches only those that differ.
+func (r *run) gatherImage(ctx context.Context, manifest *cached) (*cached, error) {
+	text, err := io.ReadAll(io.NewSectionReader(manifest, 0, manifest.size))
+	if err != nil {
+		return nil, diskError(err)
+	}
+	m, err := image.Decode(text)
+	if err != nil {
+		return nil, err
+	}
+	return r.cache.takeImage(ctx, m, func(l image.Layer) (*cached, error) {
+		return r.take(ctx, l.Blob, l.Size, func(from *remote.Remote, w io.Writer) error {
+			return from.Download(ctx, l.Blob, 0, l.Size, w)
+		})
+	})
+}
+
+// takeImage is take for the files of an image.
+func (c *cache) takeImage(ctx context.Context, m *image.Manifest, layer func(image.Layer) (*cached, error)) (f *cached, err error) {
+	name := m.Files()
+	e, err := c.lock(ctx, name)
+	if err != nil {
+		return nil, err
+	}
+	defer func() { c.unlock(name, e, f) }()
+	if now := time.Now(); os.Chtimes(c.path(name), now, now) != nil {
+		if err := c.makeRoom(ctx, e, m.Needs().Disk, m.Unpacked); err != nil {
+			return nil, err
+		}
+		if err := c.unpack(ctx, m, layer); err != nil {
+			return nil, err
+		}
+	}
+	folder, err := os.Open(c.path(name))
+	if err != nil {
+		return nil, diskError(err)
+	}
+	return &cached{File: folder, size: m.Unpacked}, nil
+}
+
+// makeRoom waits until what is in use leaves so many bytes, and gives the entry those that its files will take.
+func (c *cache) makeRoom(ctx context.Context, e *cacheEntry, need, files int64) error {
+	for {
+		c.mu.Lock()
+		c.size -= e.size // of a folder that somebody has deleted
+		e.size, e.image = 0, true
+		left, ever := c.limit-c.reserved, need <= c.limit
+		for _, other := range c.entries {
+			if other.pins > 0 {
+				left -= other.size
+			}
+		}
+		if need <= left+pinnedAnyway && ever {
+			e.size = files
+			c.size += files
+			c.evict()
+		}
+		c.mu.Unlock()
+		switch {
+		case !ever:
+			return errImageRoom
+		case need <= left+pinnedAnyway:
+			return nil
+		}
+		select {
+		case <-time.After(time.Second):
+		case <-ctx.Done():
+			return context.Cause(ctx)
+		}
+	}
+}
+
+// pinnedAnyway is room for the manifests of the tasks that wait, in bytes: they would wait for each other.
+const pinnedAnyway = 1 << 20
+
+func (c *cache) unpack(ctx context.Context, m *image.Manifest, layer func(image.Layer) (*cached, error)) error {
+	var fetching error
+	err := image.Unpack(ctx, m, c.path(m.Files()), func(l image.Layer) (io.ReadCloser, error) {
+		f, err := layer(l)
+		if err == nil && f.size != l.Size {
+			_ = f.Close() // it was not even read
+			err = fmt.Errorf("it has %d bytes, %d were announced: it %w", f.size, l.Size, errMismatch)
+		}
+		if err != nil {
+			fetching = fmt.Errorf("layer %s: %w", l.Blob.Short(), err)
+			return nil, fetching
+		}
+		return struct {
+			io.Reader
+			io.Closer
+		}{io.NewSectionReader(f, 0, f.size), f}, nil
+	})
+	switch {
+	case err == nil || fetching != nil || ctx.Err() != nil:
+		return err
+	case !errors.Is(err, image.ErrImage):
+		return diskError(err)
+	}
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	for _, l := range m.Layers { // nothing stays of what was refused
+		c.forget(l.Blob)
+	}
+	return err
+}
