@@ -8,6 +8,7 @@ import (
 	"path/filepath"
 	"strings"
 
+	"github.com/sheafgrid/sheaf/internal/image"
 	"github.com/sheafgrid/sheaf/publisher/params"
 	"github.com/sheafgrid/sheaf/task"
 )
@@ -49,6 +50,9 @@ func (c CommandLine) JobFile(dir string) (*JobFile, error) {
 			f.Args = append(f.Args, fmt.Sprintf("{%s}", column.Name))
 		}
 	}
+	if f.Image != "" && len(args) > 0 {
+		f.Command, f.Args = f.Args, nil
+	}
 	clear(f.lines)
 	for i := range mistakes {
 		mistakes[i].Line = 0
@@ -63,6 +67,10 @@ func (c CommandLine) keys() any {
 	keys := object{
 		"name": strings.TrimSuffix(base, filepath.Ext(base)), "program": c.Program, "app": cmp.Or(appName(c.Program), "program"),
 		"collect": task.CollectTable, "split": object{"range": object{"to": 1, "step": 1}},
+	}
+	if image.Is(c.Program) {
+		keys["image"] = c.Program
+		delete(keys, "program")
 	}
 	if c.Table != "" {
 		keys["split"] = object{"table": c.Table}

@@ -40,7 +40,9 @@ type JobFile struct {
 	Name    string // for people
 	Project string // "": the one that is named after the publisher's account
 	App     string
-	Program string // path as written, as are all paths of files here
+	Program string   // path as written, as are all paths of files here
+	Image   string   // a container image, in the place of Program
+	Command []string // what runs in it, before Args; empty: the image says
 	Args    []string
 	Inputs  []InputFile
 	Stdin   string // the path under /in of the input, or of the lines, that tasks read as standard input
@@ -97,6 +99,7 @@ type LinesFile struct {
 // ReduceFile is the second program, which is run as a tree over the outputs.
 type ReduceFile struct {
 	Program string
+	Command []string // in the job's image, in the place of Program
 	App     string
 	Args    []string
 	Inputs  []InputFile
@@ -193,7 +196,7 @@ func (f *JobFile) parse(b []byte) []Mistake {
 		r.Wrong("", n, "keys with values")
 	}
 	f.doubts = r.Doubts
-	f.foreign = n != nil && f.lines["program"]+f.lines["args"]+f.lines["split"]+f.lines["after"]+f.lines["rounds"] == 0
+	f.foreign = n != nil && f.lines["program"]+f.lines["command"]+f.lines["args"]+f.lines["split"]+f.lines["after"]+f.lines["rounds"] == 0
 	var known []Mistake
 	for _, m := range r.Mistakes() {
 		known = append(known, Mistake{Line: m.Line, Text: m.Text})
@@ -211,7 +214,7 @@ const exampleJob = `  project: my-project
     range: {from: 0, to: 1000000, step: 10000}`
 
 func (f *JobFile) read(r *yamlReader, n *yaml.Node) {
-	k := r.keys("", n, "\n"+exampleJob, "name", "project", "app", "program", "args", "inputs", "stdin", "split", "check", "compare", "limits",
+	k := r.keys("", n, "\n"+exampleJob, "name", "project", "app", "program", "image", "command", "args", "inputs", "stdin", "split", "check", "compare", "limits",
 		"seed", "reduce", "collect", "regions", "slack", "packages", "runtime", "reuse", "rounds", "after", "partial", "contract")
 	f.Name = r.Name("name", k["name"], "digits")
 	if k["name"] == nil {
@@ -221,22 +224,13 @@ func (f *JobFile) read(r *yamlReader, n *yaml.Node) {
 		r.Fail(k["name"], "name: %q has the invisible character %U; leave it out", clip(f.Name), odd)
 	}
 	f.Project = r.handle("project", k["project"])
-	f.Program = r.file("program", k["program"], "train.wasm")
-	if k["program"] == nil {
-		r.Fail(nil, "it does not say what to run; add a line such as\n  program: train.wasm")
-	}
-	f.App = r.handle("app", k["app"])
-	if k["app"] == nil && f.Program != "" {
-		if f.App = appName(f.Program); f.App == "" {
-			r.FailAt(r.Lines["program"], "program: %q makes no name for the app; add a line such as\n  app: train", clip(f.Program))
-		}
-	}
+	r.program(k, f)
 	f.Args = r.Texts("args", k["args"], `["{index}", "--fast"]`)
 	f.Inputs = r.inputs("inputs", k["inputs"])
 	r.step(k, f)
 	f.Split = r.split(k["split"], f)
 	r.stdin(k["stdin"], f)
-	f.Limits = r.limits("limits", k["limits"], defaultLimits(f.Program))
+	f.Limits = r.limits("limits", k["limits"], f.defaultLimits())
 	r.check(k["check"], f)
 	f.Compare = r.compare(k["compare"], f)
 	f.Seed = r.unsigned("seed", k["seed"], 0, 1<<64-1, "1")

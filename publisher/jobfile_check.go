@@ -62,6 +62,7 @@ func (f *JobFile) missing() (m []Mistake) {
 		}
 	}
 	look("program", f.Program)
+	look("image", f.Image)
 	look("runtime", f.Runtime)
 	if f.Reduce != nil {
 		look("reduce.program", f.Reduce.Program)
@@ -85,7 +86,7 @@ func (f *JobFile) missing() (m []Mistake) {
 // spec is the specification without what comes from files.
 func (f *JobFile) spec() task.JobSpec {
 	s := task.JobSpec{
-		Name: f.Name, Args: f.Args, Check: f.Check, Limits: f.Limits, Seed: f.Seed, Collect: f.Collect, Regions: f.Regions, Slack: f.Slack,
+		Name: f.Name, Args: slices.Concat(f.Command, f.Args), Check: f.Check, Limits: f.Limits, Seed: f.Seed, Collect: f.Collect, Regions: f.Regions, Slack: f.Slack,
 		Split: f.Split.split(), Reuse: f.Reuse, Stdin: f.Stdin,
 	}
 	if p := f.Proof; p != nil {
@@ -95,7 +96,7 @@ func (f *JobFile) spec() task.JobSpec {
 		s.Compare = &task.Compare{Args: c.Args, Limits: c.Limits}
 	}
 	if d := f.Reduce; d != nil {
-		s.Reduce = &task.Reduce{Args: d.Args, FanIn: d.FanIn, Limits: d.Limits}
+		s.Reduce = &task.Reduce{Args: slices.Concat(d.Command, d.Args), FanIn: d.FanIn, Limits: d.Limits}
 	}
 	return s
 }
@@ -104,7 +105,7 @@ func (f *JobFile) spec() task.JobSpec {
 func (f *JobFile) mistake(err error) Mistake {
 	text := err.Error()
 	if errors.Is(err, task.ErrBadJob) {
-		text = strings.TrimPrefix(text, task.ErrBadJob.Error()+": ")
+		text = f.inCommand(strings.TrimPrefix(text, task.ErrBadJob.Error()+": "))
 	}
 	if at, _, unknown := strings.Cut(text, "{round} is not known"); unknown && f.Path != commandLine {
 		text = at + "{round} is the number of a round, and this job has no rounds; add a line such as\n  rounds: 100"

@@ -6,6 +6,7 @@ import (
 	"math/big"
 	"path"
 	"strings"
+	"time"
 
 	"go.yaml.in/yaml/v3"
 
@@ -26,9 +27,13 @@ const (
 // DefaultMemory is what a task may take, in bytes, where its job file does not say.
 const DefaultMemory = 256 << 20
 
-func defaultLimits(program string) task.Limits {
+func (f *JobFile) defaultLimits() task.Limits {
 	const minute = task.Millis(60_000)
-	return task.Limits{Work: DefaultWork(program), Memory: DefaultMemory, Output: 16 << 20, Wall: 60 * minute, Deadline: 120 * minute}
+	l := task.Limits{Work: DefaultWork(f.Program), Memory: DefaultMemory, Output: 16 << 20, Wall: 60 * minute, Deadline: 120 * minute}
+	if f.Image != "" {
+		l.Work, l.Memory = uint64(time.Duration(l.Wall)*time.Millisecond), imageMemory
+	}
+	return l
 }
 
 // check is how results are checked: by a number of hosts for every task, by a bound on wrong results, or by a program
@@ -125,15 +130,18 @@ func (r *yamlReader) limits(at string, n *yaml.Node, base task.Limits) task.Limi
 }
 
 func (r *yamlReader) reduce(n *yaml.Node, f *JobFile) *ReduceFile {
-	k := r.keys("reduce", n, "{program: sum.wasm, fan_in: 16}", "program", "args", "inputs", "fan_in", "limits")
+	k := r.keys("reduce", n, "{program: sum.wasm, fan_in: 16}", "program", "command", "args", "inputs", "fan_in", "limits")
 	if n.Kind != yaml.MappingNode {
 		return nil
 	}
-	if k["program"] == nil {
+	if k["program"] == nil && k["command"] == nil {
 		r.Fail(n, "reduce: the program is missing; want one such as {program: sum.wasm, fan_in: 16}")
+	} else if k["program"] != nil && k["command"] != nil {
+		r.Fail(n, "reduce: it has a program and a command; keep one of them")
 	}
 	d := &ReduceFile{
 		Program: r.file("reduce.program", k["program"], "sum.wasm"),
+		Command: r.command("reduce.command", k["command"], f),
 		Args:    r.Texts("reduce.args", k["args"], `["{level}", "{index}"]`),
 		Inputs:  r.inputs("reduce.inputs", k["inputs"]),
 		FanIn:   uint32(r.unsigned("reduce.fan_in", k["fan_in"], defaultFanIn, task.MaxFanIn, "16")),

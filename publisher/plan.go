@@ -66,7 +66,7 @@ func (f *JobFile) plan(ctx context.Context, tell func(read, all int64)) (*Plan, 
 	if err != nil {
 		return nil, err
 	}
-	if err := f.planPrograms(p, scripts); err != nil {
+	if err := f.planPrograms(ctx, p, scripts, tell); err != nil {
 		return nil, err
 	}
 	p.add(f.Split.blobs()...)
@@ -122,8 +122,14 @@ func (p *Plan) add(blobs ...Blob) {
 	}
 }
 
-func (f *JobFile) planPrograms(p *Plan, scripts *scripts) error {
-	program, meter, err := f.program("program", f.Program, f.Limits, scripts)
+func (f *JobFile) planPrograms(ctx context.Context, p *Plan, scripts *scripts, tell func(read, all int64)) (err error) {
+	var program Blob
+	var meter uint16
+	if f.Image != "" {
+		program, meter, err = f.planImage(ctx, p, tell)
+	} else {
+		program, meter, err = f.program("program", f.Program, f.Limits, scripts)
+	}
 	if err != nil {
 		return err
 	}
@@ -149,7 +155,9 @@ func (f *JobFile) planPrograms(p *Plan, scripts *scripts) error {
 	if err := f.planCompare(p, second); err != nil {
 		return err
 	}
-	if x := f.Reduce; x != nil {
+	if x := f.Reduce; x != nil && len(x.Command) > 0 {
+		p.Spec.Reduce.Program, p.Spec.Reduce.Meter = program.Digest, meter
+	} else if x != nil {
 		p.Spec.Reduce.Program, p.Spec.Reduce.Meter, err = second("reduce.program", x.Program, x.App, x.Limits)
 	}
 	return err

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/sheafgrid/sheaf/internal/fsutil"
+	"github.com/sheafgrid/sheaf/internal/image"
 	"github.com/sheafgrid/sheaf/internal/native"
 	"github.com/sheafgrid/sheaf/internal/wasm"
 	"github.com/sheafgrid/sheaf/task"
@@ -55,6 +56,9 @@ func (p *Program) Platform() task.Platform { return task.PlatformOf(p.Meter) }
 // executable for Linux is taken as it is, if it runs alone. Its errors do not name the file; they wrap ErrProgram where
 // its content is what is wrong.
 func BuildProgram(path string, memory uint64) (*Program, error) {
+	if image.Is(path) {
+		return nil, fmt.Errorf("%w as a program: it looks like a container image, which a job file names under image, with a command", ErrProgram)
+	}
 	file, local, err := openLocal(fsutil.Find(path))
 	if err != nil {
 		return nil, err

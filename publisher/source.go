@@ -99,8 +99,9 @@ type SpecText struct {
 	Only      uint64     `json:"only,omitempty"` // how many points of the split are computed; 0: all
 	Reuse     bool       `json:"reuse,omitempty"`
 
-	Results []InputText `json:"results,omitempty"`
-	Stdin   string      `json:"stdin,omitempty"`
+	Results []InputText   `json:"results,omitempty"`
+	Stdin   string        `json:"stdin,omitempty"`
+	Layers  []task.Digest `json:"layers,omitempty"` // of its image
 }
 
 // InputText is a task.Input.
@@ -217,6 +218,11 @@ func newSpecText(s *task.JobSpec) SpecText {
 	}
 	if r := s.Reduce; r != nil {
 		t.Reduce = &ReduceText{Program: r.Program, Meter: r.Meter, Args: r.Args, FanIn: r.FanIn, Limits: LimitsText(r.Limits), Inputs: inputTexts(r.Inputs)}
+	}
+	if s.Image != nil {
+		for _, l := range s.Image.Layers {
+			t.Layers = append(t.Layers, l.Blob)
+		}
 	}
 	if s.Regions != nil {
 		t.Regions = (*RegionsText)(s.Regions)

@@ -9,6 +9,7 @@ import (
 	"sync"
 
 	"github.com/sheafgrid/sheaf/client/sandbox"
+	"github.com/sheafgrid/sheaf/internal/image"
 	"github.com/sheafgrid/sheaf/publisher"
 	"github.com/sheafgrid/sheaf/publisher/table"
 	"github.com/sheafgrid/sheaf/task"
@@ -68,6 +69,7 @@ func (f *Files) Request(ctx context.Context, t *task.Task) (q sandbox.Request, e
 		return q, err
 	}
 	q = sandbox.ForTask(t, module)
+	q.Layers = func(l image.Layer) (io.ReadCloser, error) { return f.openBlob(ctx, l.Blob) }
 	for k, in := range t.Inputs {
 		blob, err := f.blob(ctx, in.Blob)
 		if err != nil {
@@ -111,23 +113,27 @@ func (f *Files) blob(ctx context.Context, d task.Digest) (io.ReaderAt, error) {
 	if b := f.blobs[d]; b != nil {
 		return b, nil
 	}
-	i := slices.IndexFunc(f.plan.Blobs, func(b publisher.Blob) bool { return b.Digest == d })
-	if i < 0 {
-		return nil, fmt.Errorf("the job names %s, which is none of its files", d)
-	}
-	file, err := f.plan.Blobs[i].Open(ctx)
+	file, err := f.openBlob(ctx, d)
 	if err != nil {
 		return nil, err
 	}
 	f.open = append(f.open, file)
 	at, ok := file.(io.ReaderAt) // a file, of any size
 	if !ok {
-		b := make([]byte, f.plan.Blobs[i].Size)
-		if _, err := io.ReadFull(file, b); err != nil {
+		b, err := io.ReadAll(file)
+		if err != nil {
 			return nil, err
 		}
 		at = inMemory{bytes.NewReader(b), b}
 	}
 	f.blobs[d] = at
 	return at, nil
+}
+
+func (f *Files) openBlob(ctx context.Context, d task.Digest) (io.ReadCloser, error) {
+	i := slices.IndexFunc(f.plan.Blobs, func(b publisher.Blob) bool { return b.Digest == d })
+	if i < 0 {
+		return nil, fmt.Errorf("the job names %s, which is none of its files", d)
+	}
+	return f.plan.Blobs[i].Open(ctx)
 }
