@@ -16,6 +16,7 @@ import (
 	"github.com/sheafgrid/sheaf/client/sandbox"
 	"github.com/sheafgrid/sheaf/coordinator/httpapi"
 	"github.com/sheafgrid/sheaf/internal/fsutil"
+	"github.com/sheafgrid/sheaf/internal/image"
 	"github.com/sheafgrid/sheaf/internal/quantity"
 	"github.com/sheafgrid/sheaf/internal/terminal"
 	"github.com/sheafgrid/sheaf/internal/wasm"
@@ -117,7 +118,7 @@ func explainProgram(path string, err error) error {
 }
 
 type appBuildCommand struct {
-	Program string `arg:"" help:"The program: a Python script, a WebAssembly module, or an executable for Linux." placeholder:"PROGRAM"`
+	Program string `arg:"" help:"The program: a Python script, a WebAssembly module, an executable for Linux, or a container image." placeholder:"PROGRAM"`
 	Out     string `help:"File for the program as volunteers get it." placeholder:"FILE"`
 	contractFlag
 	scriptFlags
@@ -147,6 +148,9 @@ type appBuild struct {
 }
 
 func (c *appBuildCommand) Run(a *app) error {
+	if image.Is(c.Program) {
+		return c.buildImage(a)
+	}
 	script, err := c.script(a, c.Program)
 	if err != nil {
 		return err
@@ -323,7 +327,7 @@ func amountText(work uint64, native bool) string {
 }
 
 // nativeNeeds is what a publisher must know who sends out a native program.
-const nativeNeeds = "Fewer volunteers can run it, because each must allow your project's native programs. " +
+const nativeNeeds = "Fewer volunteers can run it, because each must allow your project's native programs: sheaf client --allow-native PROJECT. " +
 	"If you can, build for WebAssembly instead."
 
 // showNative says what was found out about a job whose program is native.

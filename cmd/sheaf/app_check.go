@@ -123,6 +123,7 @@ func judge(plan *publisher.Plan, samples, reductions []*trial.Sample) *fitness {
 	f.Fit = len(f.Problems) == 0
 	f.Errors = len(endedWithError(samples)) + len(endedWithError(reductions))
 	f.OK = f.Fit && f.Errors == 0
+	f.Advice = append(f.Advice, imageHints(spec, slices.Concat(samples, reductions))...)
 	f.Advice = append(f.Advice, hints(f, spec, samples, reductions)...)
 	return f
 }
@@ -189,6 +190,11 @@ func (f *fitness) estimate(plan *publisher.Plan, samples, reductions []*trial.Sa
 	for _, b := range plan.Blobs {
 		if b.Digest == spec.Program || spec.Reduce != nil && b.Digest == spec.Reduce.Program {
 			f.Volunteer.Once += b.Size
+		}
+	}
+	if spec.Image != nil {
+		for _, l := range spec.Image.Layers {
+			f.Volunteer.Once += l.Size
 		}
 	}
 	shared := int64(0)

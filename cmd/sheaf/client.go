@@ -8,6 +8,7 @@ import (
 	"os"
 	"path/filepath"
 	"strings"
+	"sync"
 	"sync/atomic"
 	"time"
 
@@ -129,6 +130,13 @@ func (c *clientCommand) Run(a *app) error {
 		Referee: c.RefereeFor, Rules: own, Sandbox: sandbox.Runner{Command: command, Code: code, Group: group, Card: card}, Code: code, Random: newRandom(), Logger: log, Trail: c.Trail,
 		Observe: screen.event, Feel: feels.Feel, Slept: machine.Slept, Card: card,
 		Processors: processors(), Returns: returns.Load,
+		RunsImages: sync.OnceValue(func() bool {
+			err := imageTrouble(a, c.Data)
+			if err != nil {
+				screen.say(fmt.Sprintf("Container images are left out: %v.", err))
+			}
+			return err == nil
+		}),
 		Sense: func() plan.Machine {
 			m := plan.Machine{Cores: here.Cores, Memory: here.Memory, Asleep: !awake()}
 			if !screen.noNative {

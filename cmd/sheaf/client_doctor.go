@@ -11,6 +11,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/sheafgrid/sheaf/client"
 	"github.com/sheafgrid/sheaf/client/control"
 	"github.com/sheafgrid/sheaf/client/identity"
 	"github.com/sheafgrid/sheaf/client/plan"
@@ -82,7 +83,7 @@ func (c *clientDoctorCommand) Run(a *app) error {
 	}
 	found(askClusters(a.Context, status.Clusters)...)
 	found(trySandbox(a.Context))
-	found(c.tryNative(a.Context))
+	found(c.tryNative(a))
 	found(c.tryCards(a.Context, status.Card)...)
 	a.Print(map[string]any{"ok": failed == 0, "findings": all})
 	if failed > 0 {
@@ -224,17 +225,25 @@ func trySandbox(ctx context.Context) finding {
 	return healthy("sandbox", "programs run, with %s", walls)
 }
 
-// tryNative says whether native programs could run, which nobody needs.
-func (c *clientDoctorCommand) tryNative(ctx context.Context) finding {
+// tryNative says whether native programs and images could run, which nobody needs.
+func (c *clientDoctorCommand) tryNative(a *app) finding {
+	r, wrong := rules.Load(rulesPath(c.Data), &plan.Machine{})
+	allowed := wrong == nil && len(r.Native) > 0
 	command, err := sandbox.ChildCommand()
 	if err == nil {
-		err = sandbox.Runner{Command: command}.TryNative(ctx)
+		err = sandbox.Runner{Command: command}.TryNative(a.Context)
 	}
-	if err == nil {
-		return healthy("native", "can run, if you allow them for a project")
-	}
-	if r, wrong := rules.Load(rulesPath(c.Data), &plan.Machine{}); wrong == nil && len(r.Native) > 0 {
+	switch {
+	case err != nil && allowed:
 		return ill("native", err, "Native programs are skipped until then; others run.")
+	case err != nil:
+		return healthy("native", "cannot run here, and you do not allow them (%v)", err)
 	}
-	return healthy("native", "cannot run here, and you do not allow them (%v)", err)
+	switch err := imageTrouble(a, c.Data); {
+	case err != nil && allowed:
+		return ill("native", err, "Container images are skipped until then; others run.")
+	case err != nil:
+		return healthy("native", "can run, if you allow them for a project, but no container images (%v)", err)
+	}
+	return healthy("native", "can run, if you allow them for a project; so can container images of up to %s (disk_mib)", quantity.BytesText(client.ImageRoom(&r)))
 }

@@ -335,9 +335,7 @@ ProtectHome=yes
 PrivateTmp=yes
 DevicePolicy=closed
 ProtectClock=yes
-ProtectKernelTunables=yes
 ProtectKernelModules=yes
-ProtectKernelLogs=yes
 RestrictAddressFamilies=AF_INET AF_INET6 AF_UNIX
 RestrictRealtime=yes
 RestrictSUIDSGID=yes
@@ -347,6 +345,8 @@ SystemCallFilter=@system-service @mount
 # By these its tasks are shut in. For them it also needs namespaces, its own control groups, and
 # memory that it writes and then executes. So these must stay away: RestrictNamespaces,
 # ProtectHostname, ProtectControlGroups, PrivateUsers, LockPersonality, MemoryDenyWriteExecute.
+# ProtectKernelTunables and ProtectKernelLogs hide parts of /proc, and then the kernel gives no
+# /proc to a container image. A user without capabilities can use none of those parts anyway.
 SystemCallFilter=sethostname seccomp landlock_create_ruleset landlock_add_rule landlock_restrict_self
 SystemCallErrorNumber=EPERM
 `

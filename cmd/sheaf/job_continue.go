@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"github.com/sheafgrid/sheaf/internal/fsutil"
+	"github.com/sheafgrid/sheaf/internal/image"
 	"github.com/sheafgrid/sheaf/internal/terminal"
 	"github.com/sheafgrid/sheaf/publisher"
 	"github.com/sheafgrid/sheaf/publisher/cpython"
@@ -219,6 +220,9 @@ func (c *jobRetryCommand) plan(a *app, old *task.JobSpec) (*publisher.Plan, erro
 	}
 	if isJobFile(c.File) {
 		return c.planFile(a, c.File)
+	}
+	if old.Image != nil || image.Is(c.File) {
+		return nil, terminal.Usagef("an image goes with a command; name a job file that has both")
 	}
 	if wasScript := len(old.Args) > 0 && strings.HasPrefix(old.Args[0], "/in/") && cpython.IsScript(old.Args[0]); wasScript != cpython.IsScript(c.File) {
 		return nil, terminal.Usagef("only one of %s and the job's program is a Python script; name a job file to change that", c.File)

@@ -8,6 +8,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/sheafgrid/sheaf/internal/image"
 	"github.com/sheafgrid/sheaf/internal/terminal"
 	"github.com/sheafgrid/sheaf/internal/wasm"
 	"github.com/sheafgrid/sheaf/protocol"
@@ -28,6 +29,7 @@ type taskError struct {
 	Provisional bool         `json:"provisional,omitempty"` // the first one is not final
 	Parameters  table.Fields `json:"parameters,omitempty"`
 	Traceback   string       `json:"traceback,omitempty"` // the end of its standard error, of which Stderr is the gist
+	Advice      string       `json:"advice,omitempty"`    // for a command that has met a wall around its image
 }
 
 // Bounds on how much of a large job is read to count its errors.
@@ -136,12 +138,15 @@ func (s *session) stderrEnd(ctx context.Context, path string, size int64) string
 // command.
 func (s *session) addAgain(ctx context.Context, j protocol.JobView, kinds []taskError) {
 	spec, err := s.spec(ctx, j.Job)
-	if err != nil || spec.HasIndex(0) && spec.Split.Kind != task.SplitTable {
+	if err != nil {
 		return
 	}
 	for i := range kinds {
 		e := &kinds[i]
-		if e.Level > 0 || e.First >= spec.Count(0) {
+		if spec.ImageDisk(e.Level) > 0 {
+			e.Advice = image.Advice(e.Traceback)
+		}
+		if e.Level > 0 || spec.HasIndex(0) && spec.Split.Kind != task.SplitTable || e.First >= spec.Count(0) {
 			continue
 		}
 		page, err := s.blobs(ctx).Page(spec, e.First)
@@ -161,7 +166,9 @@ func (s *session) addAgain(ctx context.Context, j protocol.JobView, kinds []task
 func programWords(t *task.Task) (words, args []string) {
 	words, args = []string{"sheaf task run", "PROGRAM.wasm"}, t.Args
 	inputs := slices.Clone(t.Inputs)
-	if len(args) > 0 && strings.HasPrefix(args[0], "/in/") && strings.HasSuffix(args[0], ".py") {
+	if task.IsImage(t.Meter) {
+		words[1] = "IMAGE.tar"
+	} else if len(args) > 0 && strings.HasPrefix(args[0], "/in/") && strings.HasSuffix(args[0], ".py") {
 		words[1], args = terminal.ShellWord(strings.TrimPrefix(args[0], "/in/")), args[1:]
 		packages := func(in task.InputRange) bool { return in.Path == "packages.zip" }
 		if slices.ContainsFunc(inputs, packages) {
@@ -224,6 +231,9 @@ func showTaskErrors(a *app, j protocol.JobView, kinds []taskError, servers strin
 			showStderr(a, e, whole)
 			whole = false
 		}
+		if e.Advice != "" {
+			a.Say("               %s", e.Advice)
+		}
 		if e.Again != "" {
 			a.Say("               run it here: %s", e.Again)
 			again = e.Again
@@ -261,7 +271,7 @@ func showStderr(a *app, e taskError, whole bool) {
 func showPlaceholders(a *app, command string) {
 	var all []string
 	command, _, _ = strings.Cut(command, " -- ")
-	for _, text := range []string{"PROGRAM.wasm with your file", "PACKAGE with the job's package (repeat the flag for several)", "DIR with a folder that has the job's inputs"} {
+	for _, text := range []string{"PROGRAM.wasm with your file", "IMAGE.tar with your image", "PACKAGE with the job's package (repeat the flag for several)", "DIR with a folder that has the job's inputs"} {
 		if slices.Contains(strings.Fields(command), strings.Fields(text)[0]) {
 			all = append(all, text)
 		}

@@ -11,6 +11,7 @@ import (
 
 	"golang.org/x/term"
 
+	"github.com/sheafgrid/sheaf/internal/image"
 	"github.com/sheafgrid/sheaf/internal/quantity"
 	"github.com/sheafgrid/sheaf/internal/terminal"
 	"github.com/sheafgrid/sheaf/publisher"
@@ -20,7 +21,7 @@ import (
 
 // jobFlags describe a job: by its file, or by a program and its parameters.
 type jobFlags struct {
-	File  string   `arg:"" help:"The job file, the folder with job.yaml, a folder of job files, or a program." placeholder:"FILE"`
+	File  string   `arg:"" help:"The job file, the folder with job.yaml, a folder of job files, a program, or a container image." placeholder:"FILE"`
 	Args  []string `arg:"" optional:"" sep:"none" help:"A program's arguments. Those such as seed=1..100 or beta=0.1,0.2 are parameters: each combination of their values is a task."`
 	Table string   `help:"For a program: a CSV file with a row of parameters for each task." placeholder:"FILE"`
 	Input []string `help:"For a program: a file that it reads. Repeat it for several." sep:"none" placeholder:"FILE"`
@@ -32,14 +33,14 @@ type jobFlags struct {
 
 func isJobFile(path string) bool {
 	ext := strings.ToLower(filepath.Ext(path))
-	return ext == ".yaml" || ext == ".yml" || isFolder(path)
+	return ext == ".yaml" || ext == ".yml" || isFolder(path) && !image.Is(path)
 }
 
 func (f *jobFlags) load() (chain *publisher.ChainFile, err error) {
 	switch described := len(f.Args)+len(f.Input)+len(f.Package) > 0 || f.Table != "" || f.Stdin != "" || f.Runtime != ""; {
 	case described && isJobFile(f.File):
 		return nil, terminal.Usagef("%s is a job file, so arguments, parameters, inputs and packages belong into it; or name the program in its place", f.File)
-	case described || cpython.IsScript(f.File):
+	case described || cpython.IsScript(f.File) || image.Is(f.File):
 		chain = &publisher.ChainFile{Steps: make([]*publisher.JobFile, 1)}
 		chain.Steps[0], err = f.program()
 	default:

@@ -13,6 +13,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/sheafgrid/sheaf/internal/image"
 	"github.com/sheafgrid/sheaf/internal/quantity"
 	"github.com/sheafgrid/sheaf/internal/terminal"
 	"github.com/sheafgrid/sheaf/publisher"
@@ -192,6 +193,9 @@ func (c *jobRunCommand) tell(p *tablePrinter, job *local.Job) (failed bool) {
 			}
 			failed = true
 			p.say("\n%s is the first that failed: %s%s", name, cmp.Or(r.Why, r.Exit.String()), quoted(row.Stderr))
+			if advice := image.Advice(row.Stderr); advice != "" && job.Spec.ImageDisk(uint8(level)) > 0 {
+				p.say("%s", advice)
+			}
 		}
 	}
 	if last := len(job.Results) - 1; last > 0 && job.Results[last][0].Exit == 0 {

@@ -19,6 +19,7 @@ import (
 
 	"github.com/sheafgrid/sheaf/client/sandbox"
 	"github.com/sheafgrid/sheaf/internal/fsutil"
+	"github.com/sheafgrid/sheaf/internal/image"
 	"github.com/sheafgrid/sheaf/internal/quantity"
 	"github.com/sheafgrid/sheaf/internal/terminal"
 	"github.com/sheafgrid/sheaf/internal/wasm"
@@ -32,8 +33,8 @@ type taskCommand struct {
 }
 
 type taskRunCommand struct {
-	Program string        `arg:"" help:"The program: a Python script, a WebAssembly module, or an executable for Linux that needs no libraries." placeholder:"PROGRAM"`
-	Args    []string      `arg:"" optional:"" help:"Its arguments, after --." passthrough:""`
+	Program string        `arg:"" help:"The program: a Python script, a WebAssembly module, an executable for Linux that needs no libraries, or a container image." placeholder:"PROGRAM"`
+	Args    []string      `arg:"" optional:"" help:"Its arguments, after --; for an image, the command." passthrough:""`
 	In      string        `help:"Folder with input files, which the program finds in /in." placeholder:"DIR"`
 	Stdin   string        `help:"File that the program reads as standard input. It is in /in, too." placeholder:"FILE"`
 	Out     string        `help:"Folder for the files that it writes to /out: a new or empty one." placeholder:"DIR"`
@@ -67,6 +68,7 @@ type taskResult struct {
 
 	Landlock int         `json:"landlock,omitempty"` // version that stood around the program
 	Card     *cardResult `json:"gpu,omitempty"`
+	Advice   []string    `json:"advice,omitempty"`
 }
 
 func (c *taskRunCommand) Run(a *app) error {
@@ -80,7 +82,7 @@ func (c *taskRunCommand) Run(a *app) error {
 	if err != nil {
 		return err
 	}
-	program, err := c.load(script)
+	program, saved, err := c.load(a, script)
 	if err != nil {
 		return err
 	}
@@ -109,6 +111,11 @@ func (c *taskRunCommand) Run(a *app) error {
 	if script != nil {
 		q.Inputs = withFiles(q.Inputs, script.Files)
 		q.Args = append([]string{script.Path()}, q.Args...)
+	}
+	if saved != nil {
+		if err := useImage(a, &q, c.Program, saved); err != nil {
+			return err
+		}
 	}
 	runner, err := userRunner(a)
 	if err != nil {
@@ -178,24 +185,29 @@ func (c *taskRunCommand) work() uint64 {
 }
 
 // load reads the program, and refuses flags that do not go with it.
-func (c *taskRunCommand) load(script *loadedScript) (p *publisher.Program, err error) {
+func (c *taskRunCommand) load(a *app, script *loadedScript) (p *publisher.Program, saved *image.Saved, err error) {
 	smaller := ", or make global arrays and the stack (-Wl,-z,stack-size) smaller"
 	if script != nil {
 		p, smaller = script.runtime, ""
+	} else if image.Is(c.Program) {
+		if saved, err = loadImage(a, c.Program); err != nil {
+			return nil, nil, err
+		}
+		p = &publisher.Program{Module: saved.Encode(), Meter: saved.Meter()}
 	} else if p, err = loadProgram(c.Program, task.MaxMemory); err != nil {
-		return nil, err
+		return nil, nil, err
 	}
 	if p.Platform().Native() && c.Engine != 0 && c.Engine != engineFlag(sandbox.EngineCompiler) {
-		return nil, terminal.Usagef("--engine %s: %s is a native program, which no engine runs; leave that out", sandbox.Engine(c.Engine), c.Program)
+		return nil, nil, terminal.Usagef("--engine %s: %s is a native program, which no engine runs; leave that out", sandbox.Engine(c.Engine), c.Program)
 	}
 	if p.Platform().Native() && c.GPU {
-		return nil, terminal.Usagef("--gpu: %s is a native program, and only WebAssembly can use a graphics card; leave that out", c.Program)
+		return nil, nil, terminal.Usagef("--gpu: %s is a native program, and only WebAssembly can use a graphics card; leave that out", c.Program)
 	}
 	if need := startMemory(p); need > uint64(c.Memory) {
-		return nil, fmt.Errorf("%s needs %s of memory to start, and may have %s: give it more with --memory%s",
+		return nil, nil, fmt.Errorf("%s needs %s of memory to start, and may have %s: give it more with --memory%s",
 			c.Program, quantity.BytesText(int64(need)), quantity.BytesText(int64(c.Memory)), smaller)
 	}
-	return p.Under(c.Contract), c.canKeep(c.Program, p)
+	return p.Under(c.Contract), saved, c.canKeep(c.Program, p)
 }
 
 // taskRunFlags are what may have been meant by a word that looks like a flag.
@@ -314,11 +326,17 @@ func (c *taskRunCommand) show(a *app, program *publisher.Program, o sandbox.Outc
 			r.Stderr = string(o.Contents[i])
 		}
 	}
+	if task.IsImage(program.Meter) {
+		r.Advice = imageAdvice(&o, r.Stderr)
+	}
 	if a.JSON {
 		a.Print(r)
 	} else {
 		_, _ = io.WriteString(a.Stdout, r.Stdout)
 		_, _ = io.WriteString(a.Stderr, r.Stderr)
+		for _, advice := range r.Advice {
+			fmt.Fprintf(a.Stderr, "%s: %s\n", filepath.Base(c.Program), advice)
+		}
 		if card != nil {
 			fmt.Fprintf(a.Stderr, "%s: %s\n", filepath.Base(c.Program), card)
 		}
@@ -555,7 +573,7 @@ const codeRoom = 1 << 30
 // userRunner runs programs for somebody who waits for them.
 func userRunner(a *app) (sandbox.Runner, error) {
 	command, err := sandbox.ChildCommand()
-	return sandbox.Runner{Command: command, Eager: true, Code: userCode(), Compiling: sync.OnceFunc(func() {
+	return sandbox.Runner{Command: command, Eager: true, Code: userCode(), Images: userImages(a), Compiling: sync.OnceFunc(func() {
 		fmt.Fprintln(a.Stderr, "sheaf: compiling for this machine; this is done once, and may take half a minute")
 	})}, err
 }
