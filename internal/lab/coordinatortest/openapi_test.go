@@ -105,7 +105,7 @@ func TestAnswersAreAsTheAPISays(t *testing.T) {
 
 // fill puts what there is into the places of a path.
 func fill(path string, job task.JobID, host task.Key) string {
-	return strings.NewReplacer("{job}", job.String(), "{level}", "0", "{index}", "0", "{key}", host.String(), "{seconds}", "60", "{attempt}", "1", "{project}", "project-1", "{credit}", "1000", "{memory}", "65536", "{meter}", "1").Replace(path)
+	return strings.NewReplacer("{job}", job.String(), "{level}", "0", "{index}", "0", "{key}", host.String(), "{seconds}", "60", "{attempt}", "1", "{digest}", task.EmptyDigest.String(), "{project}", "project-1", "{credit}", "1000", "{memory}", "65536", "{meter}", "1").Replace(path)
 }
 
 func readSigned(t *testing.T, c *coordinatortest.Cluster, p *coordinatortest.Party, path string) (status int, body string) {
