@@ -23,6 +23,7 @@ import (
 	"github.com/sheafgrid/sheaf/protocol"
 	"github.com/sheafgrid/sheaf/publisher"
 	"github.com/sheafgrid/sheaf/publisher/cpython"
+	"github.com/sheafgrid/sheaf/publisher/local"
 	"github.com/sheafgrid/sheaf/publisher/trial"
 	"github.com/sheafgrid/sheaf/task"
 )
@@ -183,7 +184,7 @@ func (c *appBuildCommand) Run(a *app) error {
 	for _, in := range p.Info.Imports {
 		r.Imports = append(r.Imports, in.Name)
 	}
-	for _, hint := range []string{unservedHint(r.Unserved), stackHint(code), vectorHint(code)} {
+	for _, hint := range []string{heavyHint(c.Program), unservedHint(r.Unserved), stackHint(code), vectorHint(code)} {
 		if hint != "" {
 			r.Advice = append(r.Advice, hint)
 		}
@@ -259,6 +260,14 @@ func unservedHint(functions []string) string {
 	}
 	return fmt.Sprintf("The program may call %s. Under its contract, such calls fail with ENOSYS (\"Function not implemented\"). "+
 		"Make sure that it does not need them.", strings.Join(functions, ", "))
+}
+
+// heavyHint names a function that may be too large to compile, or is "".
+func heavyHint(path string) string {
+	if heavy := local.HeavyFunction(path); heavy != "" {
+		return heavy + "."
+	}
+	return ""
 }
 
 // stackHint says what happens when the program's stack overflows, where that is nothing good, or "".

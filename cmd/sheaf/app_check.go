@@ -517,6 +517,9 @@ func programHints(file *publisher.JobFile, plan *publisher.Plan, f *fitness) (hi
 	if hint := unservedHint(wasm.ContractOf(plan.Spec.Meter).Unserved(p.Module, &p.Info)); hint != "" {
 		hints = append(hints, hint)
 	}
+	if hint := heavyHint(plan.Blobs[i].File); hint != "" && !strings.Contains(strings.Join(f.Problems, ""), hint) {
+		hints = append(hints, hint)
+	}
 	if hint := stackHint(code); hint != "" {
 		hints = append(hints, hint)
 	}

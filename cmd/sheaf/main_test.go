@@ -127,6 +127,7 @@ func TestScripts(t *testing.T) {
 			"flip": flip, "cut": cut, "jobid": jobID, "resultroot": resultRoot, "accepted": accepted, "field": field, "appears": appears,
 			"fill": fill, "atmost": atMost, "grid": grid, "says": says, "further": further, "served": served, "fields": fields,
 			"exits":    exits,
+			"heavy":    heavy,
 			"lavapipe": lavapipe,
 		},
 	})

@@ -25,6 +25,7 @@ import (
 	"github.com/sheafgrid/sheaf/internal/wasm"
 	"github.com/sheafgrid/sheaf/internal/yamlfile"
 	"github.com/sheafgrid/sheaf/publisher"
+	"github.com/sheafgrid/sheaf/publisher/local"
 	"github.com/sheafgrid/sheaf/task"
 )
 
@@ -275,7 +276,7 @@ func (c *taskRunCommand) checkOut() error {
 
 // explain adds what to do about a run that gave no result.
 func (c *taskRunCommand) explain(err error) error {
-	switch {
+	switch err = local.ExplainMemory(c.Program, err); {
 	case errors.Is(err, sandbox.ErrBadProgram):
 		return fmt.Errorf("%s cannot be run by volunteers: %w", c.Program, err)
 	case c.State != "" && errors.Is(err, sandbox.ErrCheckpoint):

@@ -19,9 +19,13 @@ const heavyWeight = 500_000
 // HeavyFunction says which function of a program may be too large for an engine to compile, and what to do; "" if none
 // is. It reads the file as the compiler left it, since the module that is shipped has no names.
 func HeavyFunction(path string) string {
+	const largestModule = 256 << 20 // a container image may have gigabytes
+	if info, err := os.Stat(path); err != nil || info.Size() > largestModule {
+		return "" // advice is not worth an error
+	}
 	module, err := os.ReadFile(path)
 	if err != nil {
-		return "" // advice is not worth an error
+		return ""
 	}
 	f, err := wasm.Heaviest(module)
 	if err != nil || f.Weight() < heavyWeight {
