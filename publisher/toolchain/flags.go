@@ -41,6 +41,8 @@ func (t *Toolchain) compileFlags(language Language, headers string) []string {
 	for _, part := range removed {
 		flags = append(flags, "-D_LIBCPP_ENABLE_CXX17_REMOVED_"+part)
 	}
+	// wasi-libc calls tmpfile deprecated, which posix.c has, and clang 22 the name of Debian's target.
+	flags = append(flags, "-Wno-deprecated")
 	// Unlike -fno-exceptions, this lets try, catch and throw compile.
 	flags = append(flags, "-fignore-exceptions")
 	// Clang would warn of those that a step has no use for, and -Werror would make that an error.
