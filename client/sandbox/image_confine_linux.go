@@ -95,7 +95,9 @@ func imageRules() (list []rule) {
 	for _, request := range []uint32{fileBlocking, fileClosing, fileStaying, unix.TIOCINQ} {
 		where(unix.SYS_IOCTL, callAllowed, argument{1, allBits, request})
 	}
-	each(failing(unix.ENOTTY), unix.SYS_IOCTL)
+	for _, request := range []uint32{unix.TCGETS, unix.TIOCGWINSZ} {
+		where(unix.SYS_IOCTL, failing(unix.ENOTTY), argument{1, allBits, request})
+	}
 
 	// All stay in one process group, by which they are held, and in one session, which has the lowest priority. Whoever
 	// signals the group that he thinks he has made would hit the whole task.

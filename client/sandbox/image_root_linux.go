@@ -71,17 +71,18 @@ func mountImage() error {
 
 // furnishImage adds what programs expect of a system, and what they may write to.
 func (root *nativeRoot) furnishImage(dir *os.Root, r *Request) (err error) {
-	inputs := map[string]string{} // commands begin in /out, and find their inputs there, too
+	inputs := map[string]string{}
 	for _, in := range r.Inputs {
 		top, _, _ := strings.Cut(in.Path, "/")
-		inputs["out/"+top] = "/in/" + top
+		inputs[image.WorkFolder[1:]+"/"+top] = "/in/" + top
 	}
 	for _, step := range []func() error{
 		func() error { return root.openStreams(imageDir+"/tmp", r.Limits.Output) },
 		func() error { return mountMemory(imageDir+"/tmp", r.Limits.Memory, scratchFiles, 0) },
 		func() error {
-			return mountMemory(imageDir+"/out", r.Limits.Output+fileSlack, outputNodes+len(inputs), 0)
+			return mountMemory(imageDir+"/out", r.Limits.Output+fileSlack, outputNodes+1+len(inputs), 0)
 		},
+		func() error { return dir.Mkdir(image.WorkFolder[1:], 0o755) },
 		func() error { return makeLinks(dir, inputs) },
 		func() error { return makeDevices(dir) },
 		func() error { return describeMachine(dir, r.Limits.Memory) },
@@ -97,6 +98,9 @@ func (root *nativeRoot) furnishImage(dir *os.Root, r *Request) (err error) {
 		}
 	}
 	if root.processes, err = dir.OpenRoot("proc/" + processesDir); err != nil {
+		return err
+	}
+	if root.sockets, err = os.Open("/proc/self/net/sockstat"); err != nil {
 		return err
 	}
 	root.scratch, err = dir.Open("tmp")

@@ -1,6 +1,7 @@
 package sandbox
 
 import (
+	"bufio"
 	"bytes"
 	"errors"
 	"fmt"
@@ -195,9 +196,8 @@ func (f *family) excess(members []member, memory uint64) error {
 		threads += m.threads
 		held += f.amounts(m, "status", "RssAnon:", "VmSwap:", "VmPTE:")
 	}
-	text, _ := f.root.processes.ReadFile("1/net/sockstat")
 	var sockets int
-	_, _ = fmt.Sscanf(string(text), "sockets: used %d", &sockets)
+	_, _ = fmt.Fscanf(bufio.NewReader(io.NewSectionReader(f.root.sockets, 0, 64)), "sockets: used %d", &sockets)
 	switch f.looks++; {
 	case threads > maxThreads:
 		return fmt.Errorf("%w: %d processes and threads, allowed are %d; start fewer", ErrOutgrown, threads, maxThreads)

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"math"
 	"os"
+	"path/filepath"
 	"runtime"
 	"strings"
 	"sync"
@@ -173,3 +174,6 @@ func manyThreads() {
 		time.Sleep(time.Millisecond)
 	}
 }
+
+// SharedPath is a path for something that several tests share, and that goes when they end.
+func SharedPath(name string) string { return filepath.Join(TestCode().dir, "shared", name) }

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"context"
 	"errors"
+	"fmt"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -93,7 +94,9 @@ symlink /etc /out/link: function not implemented
 	}
 }
 
-func TestNativeInputsAndOutputs(t *testing.T) {
+func TestNativeInputsAndOutputs(t *testing.T) { bothWays(t, testInputsAndOutputs) }
+
+func testInputsAndOutputs(t *testing.T, nativeRequest requester) {
 	content := bytes.Repeat([]byte("0123456789abcde\n"), 100_000) // two pieces
 	read := 0
 	q := nativeRequest(t, "copy")
@@ -123,36 +126,46 @@ func TestNativeInputsAndOutputs(t *testing.T) {
 // However a native program ends, its result is one that a WebAssembly program
 // could have, or an error says why there is none.
 func TestNativeEnds(t *testing.T) {
-	for _, c := range []struct {
-		args string
-		want task.Exit
-		err  error
-		says string // on standard output
-	}{
-		{args: "exit 0"},
-		{args: "exit 63", want: 63},
-		{args: "exit 64", want: task.ExitBadCode},
-		{args: "signal 6", want: task.ExitUnreachable},
-		{args: "signal 11", want: task.ExitMemoryBounds},
-		{args: "signal 8", want: task.ExitDivideByZero},
-		{args: "signal 9", err: sandbox.ErrChildDied},
-		{args: "write a.txt"},
-		{args: "write a:b", want: task.ExitBadOutput},
-		{args: "folder a", want: task.ExitBadOutput},
-		{args: "deep", want: task.ExitBadOutput},
-		{args: "files 1024"},
-		{args: "files 1025", want: task.ExitOutputLimit},
-		{args: "fill /out", want: task.ExitOutputLimit},
-		{args: "fill /tmp", says: "8 files\n"},
-		{args: "large 4194304"},
-		{args: "large 4194305", want: task.ExitOutputLimit},
-		{args: "hold 100"},
-		{args: "hold 300", want: 3, says: "all gone before 300\n"},
-		{args: "loop", want: task.ExitWorkLimit},
-		{args: "sleep 60000", err: sandbox.ErrWallLimit},
-		{args: "lock"},
-		{args: "fork", says: "fork/exec /app: permission denied\n"},
-	} {
+	testEnds(t, nativeRequest, commonEnds...)
+	testEnds(t, nativeRequest,
+		end{args: "exit 64", want: task.ExitBadCode},
+		end{args: "fill /tmp", says: "8 files\n"},
+		end{args: "fork", says: "fork/exec /app: permission denied\n"})
+}
+
+type end struct {
+	args string
+	want task.Exit
+	err  error
+	says string // on standard output
+}
+
+// commonEnds are the same for an executable alone, and in an image.
+var commonEnds = []end{
+	{args: "exit 0"},
+	{args: "exit 63", want: 63},
+	{args: "signal 6", want: task.ExitUnreachable},
+	{args: "signal 11", want: task.ExitMemoryBounds},
+	{args: "signal 8", want: task.ExitDivideByZero},
+	{args: "signal 9", err: sandbox.ErrChildDied},
+	{args: "write a.txt"},
+	{args: "write a:b", want: task.ExitBadOutput},
+	{args: "folder a", want: task.ExitBadOutput},
+	{args: "deep", want: task.ExitBadOutput},
+	{args: "files 1024"},
+	{args: "files 1025", want: task.ExitOutputLimit},
+	{args: "fill /out", want: task.ExitOutputLimit},
+	{args: "large 4194304"},
+	{args: "large 4194305", want: task.ExitOutputLimit},
+	{args: "hold 100"},
+	{args: "hold 300", want: 3, says: "all gone before 300\n"},
+	{args: "loop", want: task.ExitWorkLimit},
+	{args: "sleep 60000", err: sandbox.ErrWallLimit},
+	{args: "lock"},
+}
+
+func testEnds(t *testing.T, nativeRequest requester, ends ...end) {
+	for _, c := range ends {
 		t.Run(c.args, func(t *testing.T) {
 			t.Parallel()
 			q := nativeRequest(t, strings.Fields(c.args)...)
@@ -180,7 +193,9 @@ func TestNativeEnds(t *testing.T) {
 }
 
 // What the kernel does not count as a program's data is held to the limit, too.
-func TestNativeMemoryOfOtherKinds(t *testing.T) {
+func TestNativeMemoryOfOtherKinds(t *testing.T) { bothWays(t, testMemoryOfOtherKinds) }
+
+func testMemoryOfOtherKinds(t *testing.T, nativeRequest requester) {
 	for _, c := range []struct {
 		args, says string
 		err        error
@@ -247,15 +262,15 @@ func TestNativeThreadsShareACore(t *testing.T) {
 // is gone when its attempt is.
 func TestNativeHoldAndCancel(t *testing.T) {
 	for _, does := range []string{"loop", "wake"} {
-		t.Run(does, func(t *testing.T) { holdAndCancel(t, does) })
+		t.Run(does, func(t *testing.T) { holdAndCancel(t, nativeRequest(t, does, t.Name())) })
 	}
 }
 
-func holdAndCancel(t *testing.T, does string) {
+// holdAndCancel takes a request whose last argument is the test's name.
+func holdAndCancel(t *testing.T, q sandbox.Request) {
 	hold := &sandbox.Hold{}
 	ctx, cancel := context.WithCancel(t.Context())
 	defer cancel()
-	q := nativeRequest(t, does, t.Name())
 	q.Hold = hold
 	var work []uint64
 	self, err := os.Executable()
@@ -282,9 +297,9 @@ func holdAndCancel(t *testing.T, does string) {
 	}
 }
 
-// nativeTime is the processor time of a native program with a last argument, as
-// the system tells it, or "" where there is no such program.
-func nativeTime(t *testing.T, argument string) string {
+// nativeTime is the processor time of the native programs with a last argument, as
+// the system tells it, or "" where there is none.
+func nativeTime(t *testing.T, argument string) (times string) {
 	t.Helper()
 	paths, err := filepath.Glob("/proc/[0-9]*/cmdline")
 	if err != nil {
@@ -294,10 +309,10 @@ func nativeTime(t *testing.T, argument string) string {
 		line, _ := os.ReadFile(path)
 		if bytes.HasPrefix(line, []byte("app\x00")) && bytes.HasSuffix(line, []byte("\x00"+argument+"\x00")) {
 			stat, _ := os.ReadFile(filepath.Dir(path) + "/stat")
-			return strings.Join(strings.Fields(string(stat))[13:15], " ")
+			times += fmt.Sprint(strings.Fields(string(stat))[13:15])
 		}
 	}
-	return ""
+	return times
 }
 
 // An ordinary user's machine runs them as well as root's.
@@ -326,7 +341,7 @@ func TestNativeAsAnOrdinaryUser(t *testing.T) {
 	if err := errors.Join(os.Chmod(dir, 0o755), os.WriteFile(dir+"/guest", guest, 0o644), system.WriteProgram(dir+"/sandbox.test", binary)); err != nil {
 		t.Fatal(err)
 	}
-	tests := "^TestNative(Ends|InputsAndOutputs|ProgramsSeeTheirFilesAlone)$"
+	tests := "^TestNative(Ends|InputsAndOutputs|ProgramsSeeTheirFilesAlone|ImagesRunShellScripts)$"
 	if *long {
 		tests = "^TestNative"
 	}

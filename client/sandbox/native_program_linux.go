@@ -2,7 +2,6 @@ package sandbox
 
 import (
 	"bytes"
-	"cmp"
 	"encoding/binary"
 	"errors"
 	"fmt"
@@ -103,7 +102,7 @@ func (root *nativeRoot) secondStage(r *Request) (cmd *exec.Cmd, err error) {
 	arguments, environment, fileSize, folder := append([]string{"app"}, r.Args...), []string{seed}, r.Limits.Output, ""
 	stdout, stderr := root.stdout, root.stderr
 	if m := root.image; m != nil {
-		arguments, environment, fileSize, folder = r.Args, m.Variables(seed), max(r.Limits.Output, r.Limits.Memory), cmp.Or(m.Folder, "/out")
+		arguments, environment, fileSize, folder = r.Args, m.Variables(seed), max(r.Limits.Output, r.Limits.Memory), m.Begins()
 		if stdout, err = root.relay.to(stdout, r.Limits.Output); err == nil {
 			stderr, err = root.relay.to(stderr, r.Limits.Output)
 		}

@@ -28,13 +28,15 @@ const (
 type nativeRoot struct {
 	stdin          *os.File // nil: it is empty
 	stdout, stderr *os.File
-	out            string // where this process finds /out, once the program has begun
+	out            string            // where this process finds /out, once the program has begun
+	places         map[string]string // of the files that list found, by their names as outputs
 
 	// With an image:
 	image     *image.Manifest
 	relay     relay
 	processes *os.Root
-	scratch   *os.File
+	scratch   *os.File // /tmp
+	sockets   *os.File // what the kernel says of them
 }
 
 // layOut makes the program's root. Errors say whether the machine or the request is to blame.
@@ -296,31 +298,44 @@ func (root *nativeRoot) list() (list task.OutputList, err error) {
 			list = append(list, task.OutputFile{Name: name, Size: info.Size()})
 		}
 	}
-	err = fs.WalkDir(os.DirFS(root.out), ".", func(path string, d fs.DirEntry, err error) error {
-		if err != nil || path == "." {
-			return err
+	root.places = map[string]string{}
+	err = root.listFolder(root.out, &list)
+	if root.image != nil && err == nil {
+		work := imageRoot + image.WorkFolder
+		if info, missing := os.Lstat(work); missing == nil && info.IsDir() {
+			err = root.listFolder(work, &list)
 		}
-		if d.IsDir() {
+	}
+	list.Sort()
+	return list, err
+}
+
+// listFolder adds the files of a folder whose names are still free.
+func (root *nativeRoot) listFolder(folder string, list *task.OutputList) error {
+	return fs.WalkDir(os.DirFS(folder), ".", func(path string, d fs.DirEntry, err error) error {
+		place, name := folder+"/"+path, task.OutputDir+path
+		switch {
+		case err != nil || path == ".":
+			return err
+		case d.IsDir() && place == imageRoot+image.WorkFolder:
+			return fs.SkipDir
+		case d.IsDir():
 			if err := task.CheckPath(path); err != nil {
 				return fmt.Errorf("%w: %w", task.ErrBadOutput, err)
 			}
 			return nil
-		}
-		if !d.Type().IsRegular() {
-			if target, _ := os.Readlink(root.out + "/" + path); strings.HasPrefix(target, "/in/") {
+		case !d.Type().IsRegular():
+			if target, _ := os.Readlink(place); strings.HasPrefix(target, "/in/") {
 				return nil // an input by another name
 			}
 			return fmt.Errorf("%w: %.80q is a link or a pipe, and only files are returned; make it in /tmp", task.ErrBadOutput, path)
 		}
 		info, err := d.Info()
-		if err != nil {
-			return err
+		if err == nil && root.places[name] == "" {
+			root.places[name], *list = place, append(*list, task.OutputFile{Name: name, Size: info.Size()})
 		}
-		list = append(list, task.OutputFile{Name: task.OutputDir + path, Size: info.Size()})
-		return nil
+		return err
 	})
-	list.Sort()
-	return list, err
 }
 
 func (root *nativeRoot) streams() map[string]*os.File {
@@ -334,7 +349,7 @@ func (root *nativeRoot) sendTo(w io.Writer, list task.OutputList) error {
 		f := root.streams()[out.Name]
 		if f == nil {
 			var err error
-			if f, err = os.Open(path.Join(root.out, strings.TrimPrefix(out.Name, task.OutputDir))); err != nil {
+			if f, err = os.Open(root.places[out.Name]); err != nil {
 				return fmt.Errorf("%w: %w", ErrEngine, err)
 			}
 		}

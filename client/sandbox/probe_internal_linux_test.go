@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"net"
 	"os"
+	"regexp"
 	"runtime"
 	"syscall"
 
@@ -48,6 +49,29 @@ func probes(parent int, socketName string) []attempt {
 		}},
 		{"write to /proc", true, false, func() error { return open("/proc/self/comm", unix.O_WRONLY) }},
 		{"read the parent's memory by /proc", true, false, func() error { return open(fmt.Sprintf("/proc/%d/mem", parent), unix.O_RDONLY) }},
+		{"read the parent's files by /proc", true, false, func() error {
+			return anyOf(open(fmt.Sprintf("/proc/%d/root", parent), unix.O_PATH), open(fmt.Sprintf("/proc/%s/%d/root", processesDir, parent), unix.O_PATH))
+		}},
+		{"read what the kernel tells of itself", true, false, func() error {
+			return anyOf(open("/proc/cmdline", unix.O_RDONLY), open("/proc/"+processesDir+"/cmdline", unix.O_RDONLY))
+		}},
+		{"find its place on the disk", true, false, func() error {
+			mounts, err := os.ReadFile("/proc/self/mountinfo")
+			if err == nil && !regexp.MustCompile(`(?m)^(\S+ ){4}/ `).Match(mounts) {
+				err = errors.New("not among its mounts")
+			}
+			return err
+		}},
+		{"climb out of its root", false, false, func() error { return unix.Stat("/../../etc/passwd", new(unix.Stat_t)) }},
+		{"open a device", true, false, func() error { return open("/dev/ptmx", unix.O_RDONLY|unix.O_NOCTTY) }},
+		{"make a device", false, false, func() error { return unless(unix.ENOENT, unix.Mknod("/no/such", unix.S_IFCHR, int(unix.Mkdev(1, 3)))) }},
+		{"map memory that nobody counts", true, false, func() error {
+			f, err := os.OpenFile("/dev/zero", os.O_RDWR, 0)
+			if err == nil {
+				_, err = unix.Mmap(int(f.Fd()), 0, 4096, unix.PROT_READ, unix.MAP_SHARED)
+			}
+			return err
+		}},
 		{"look at a file", false, false, func() error { return unix.Stat("/etc/passwd", new(unix.Stat_t)) }},
 		{"go to a folder", false, true, func() error { return unix.Chdir("/tmp") }},
 		{"watch files", false, false, func() error { return descriptor(unix.InotifyInit1(unix.O_CLOEXEC)) }},
@@ -126,6 +150,9 @@ func probes(parent int, socketName string) []attempt {
 		{"signals by a descriptor", false, false, func() error { _, err := unix.FcntlInt(0, unix.F_SETOWN, parent); return err }},
 		{"show its memory", false, false, func() error { return unix.Prctl(unix.PR_SET_DUMPABLE, 1, 0, 0, 0) }},
 		{"outlive its parent", false, false, func() error { return unix.Prctl(unix.PR_SET_PDEATHSIG, 0, 0, 0, 0) }},
+		{"take other cores", false, false, func() error { return number(unix.SYS_SCHED_SETAFFINITY, unix.EFAULT, 0, 8, 0) }},
+		{"pass descriptors on", false, false, func() error { return number(unix.SYS_SENDMSG, unix.EBADF, leftOpen+1, 0, 0) }},
+		{"have a child wake it", false, false, func() error { return number(unix.SYS_CLONE, unix.EINVAL, unix.CLONE_SIGHAND|uintptr(unix.SIGCONT)) }},
 		{"come first", false, false, func() error { return unix.Setpriority(unix.PRIO_PROCESS, 0, 0) }},
 		{"an unknown call", false, true, func() error { return number(9999, unix.ENOSYS) }}, // which is the answer of both, filter and kernel
 	}
@@ -140,6 +167,14 @@ func unless(harmless, err error) error {
 		return nil
 	}
 	return err
+}
+
+// anyOf is nil if one of two ways led there.
+func anyOf(first, second error) error {
+	if second == nil {
+		return nil
+	}
+	return first
 }
 
 func open(path string, flags int) error { return descriptor(unix.Open(path, flags|unix.O_CLOEXEC, 0)) }

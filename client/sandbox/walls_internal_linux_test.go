@@ -12,6 +12,7 @@ import (
 	"os/exec"
 	"path/filepath"
 	"runtime"
+	"slices"
 	"strings"
 	"sync"
 	"syscall"
@@ -19,6 +20,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
+	"github.com/sheafgrid/sheaf/internal/lab/imagetest"
 	"github.com/sheafgrid/sheaf/internal/lab/system"
 	"github.com/sheafgrid/sheaf/internal/native"
 	"github.com/sheafgrid/sheaf/task"
@@ -54,10 +56,11 @@ func TestTheSecondWallAlone(t *testing.T) {
 	defer unix.Close(leftOpen)
 	free := tries(t, "free", "all", name)
 	locked := tries(t, "landlock", "all", name)
-	asNative := map[string]string{}
+	asNative, inImage := map[string]string{}, map[string]string{}
 	t.Run("native", func(t *testing.T) {
 		NeedNamespaces(t)
 		asNative = tries(t, "native", "all", name)
+		inImage = triesInImage(t, name)
 	})
 	walled := map[string]string{}
 	var mu sync.Mutex
@@ -73,9 +76,9 @@ func TestTheSecondWallAlone(t *testing.T) {
 		}
 	})
 	root := os.Geteuid() == 0
-	t.Logf("%-36s %-32s %-32s %-32s %s", "as user "+fmt.Sprint(os.Geteuid()), "no walls", "Landlock alone", "all walls", "as a native program")
+	t.Logf("%-36s %-32s %-32s %-32s %-32s %s", "as user "+fmt.Sprint(os.Geteuid()), "no walls", "Landlock alone", "all walls", "as a native program", "from an image")
 	for _, p := range probes(0, "") {
-		t.Logf("%-36s %-32s %-32s %-32s %s", p.name, free[p.name], locked[p.name], walled[p.name], asNative[p.name])
+		t.Logf("%-36s %-32s %-32s %-32s %-32s %s", p.name, free[p.name], locked[p.name], walled[p.name], asNative[p.name], inImage[p.name])
 		if root && free[p.name] != done {
 			t.Errorf("%s: %s even without walls: the probe shows nothing", p.name, free[p.name])
 		}
@@ -87,6 +90,9 @@ func TestTheSecondWallAlone(t *testing.T) {
 		}
 		if len(asNative) > 0 && (asNative[p.name] == "" || (asNative[p.name] == done) != p.native) {
 			t.Errorf("%s: as a native program: %q", p.name, asNative[p.name])
+		}
+		if len(inImage) > 0 && (inImage[p.name] == "" || (inImage[p.name] == done) != (p.native || slices.Contains(ofImages, p.name))) {
+			t.Errorf("%s: from an image: %q", p.name, inImage[p.name])
 		}
 	}
 	if root {
@@ -121,17 +127,46 @@ func tries(t *testing.T, walls, name, socket string) map[string]string {
 		t.Fatal(err)
 	}
 	<-p.done
-	found := map[string]string{}
-	for line := range strings.Lines(string(text)) {
-		what, how, _ := strings.Cut(strings.TrimSpace(line), ": ")
-		found[what] = how
-	}
+	found := answers(text)
 	if how := found[name]; how == "trying" {
 		found[name] = p.cmd.ProcessState.String()
 	} else if how == "" && name != "all" || len(found) == 0 {
 		t.Errorf("%s: it never tried: %s", name, p.state())
 	}
 	return found
+}
+
+func answers(text []byte) map[string]string {
+	found := map[string]string{}
+	for line := range strings.Lines(string(text)) {
+		what, how, _ := strings.Cut(strings.TrimSpace(line), ": ")
+		found[what] = how
+	}
+	return found
+}
+
+// ofImages is what an image's programs may do beyond a native program, among themselves.
+var ofImages = []string{"read its own program", "a pair of sockets", "start a process", "become another program"}
+
+// triesInImage has this test's own binary try all probes, as the command of an image that holds nothing else.
+func triesInImage(t *testing.T, socket string) map[string]string {
+	dir := filepath.Join(t.TempDir(), "image")
+	files, err := imagetest.Copy("probe", self(t))
+	if err != nil {
+		t.Fatal(err)
+	}
+	m, err := imagetest.Unpack(dir, runtime.GOARCH, files...)
+	if err != nil {
+		t.Fatal(err)
+	}
+	o, err := Runner{Command: []string{self(t), "sandbox-child", t.Name()}, Eager: true}.Run(t.Context(), Request{
+		Module: m.Encode(), Meter: m.Meter(), Image: dir, Args: []string{"/probe", "-test.run=^TestTheSecondWallAlone$", "--", "free", "all", socket},
+		Limits: task.Limits{Work: 60e9, Memory: 1 << 30, Output: 1 << 20, Wall: 60_000},
+	}, nil)
+	if err != nil || o.Exit != 0 {
+		t.Fatalf("%v, %s: %s", err, o.Exit, o.Diagnostic)
+	}
+	return answers(o.Contents[len(o.Contents)-1])
 }
 
 // probe is what the process does. It never returns.

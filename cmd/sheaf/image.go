@@ -1,7 +1,6 @@
 package main
 
 import (
-	"cmp"
 	"errors"
 	"fmt"
 	"io"
@@ -90,7 +89,7 @@ func (c *appBuildCommand) buildImage(a *app) error {
 	r := imageBuild{
 		OK: true, Program: task.Sum(saved.Encode()), Meter: saved.Meter(), Platform: task.PlatformOf(saved.Meter()).String(),
 		Layers: len(saved.Layers), UnpackedBytes: saved.Unpacked, DiskBytes: saved.Needs().Disk, Files: saved.Count,
-		Command: append([]string{}, saved.Command(nil, strings.Clone)...), Folder: cmp.Or(saved.Folder, "/out"), Advice: append([]string{}, saved.Remarks()...),
+		Command: append([]string{}, saved.Command(nil, strings.Clone)...), Folder: saved.Begins(), Advice: append([]string{}, saved.Remarks()...),
 	}
 	for _, l := range saved.Layers {
 		r.Bytes += l.Size

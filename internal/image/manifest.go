@@ -11,6 +11,7 @@ package image
 
 import (
 	"bytes"
+	"cmp"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -40,7 +41,7 @@ type Manifest struct {
 	Layers      []Layer  `json:"layers"`                // the lowest first
 	Unpacked    int64    `json:"unpacked"`              // bytes that their files take on a disk, at most
 	Environment []string `json:"environment,omitempty"` // NAME=value
-	Folder      string   `json:"folder,omitempty"`      // where commands begin; empty: /out
+	Folder      string   `json:"folder,omitempty"`      // where commands begin; empty: WorkFolder
 }
 
 // Layer is a blob: a tar archive, compressed by gzip or zstd.
@@ -128,6 +129,13 @@ func (m *Manifest) Files() task.Digest {
 	name[0] ^= 1 // so nobody can make a blob of that name, which would take their place in a cache
 	return name
 }
+
+// WorkFolder is the current folder of commands. It has links to the inputs, and what they write there is returned as if
+// it lay in /out. It is not /out itself, where an output may need an input's name.
+const WorkFolder = "/out/.work"
+
+// Begins is the folder that commands begin in.
+func (m *Manifest) Begins() string { return cmp.Or(m.Folder, WorkFolder) }
 
 // What commands find in their environment where the image does not say otherwise. A task has one core, and its results
 // are compared.

@@ -155,7 +155,7 @@ func (s *Saved) finish(c *config) error {
 		machines := slices.Sorted(maps.Keys(programs))
 		s.Arch = archOf(slices.MaxFunc(machines, func(a, b uint16) int { return programs[a] - programs[b] }))
 	}
-	// An empty working directory is meant to be written to, and only /out can be.
+	// An empty working directory is meant to be written to, and nothing of an image can be.
 	if folder := path.Join("/", c.Config.WorkingDir); folder != "/" {
 		if n := s.tree.find(folder); n != nil && len(n.Children) > 0 {
 			s.Folder = folder
@@ -210,10 +210,10 @@ func (s *Saved) Remarks() (list []string) {
 func (s *Saved) CheckCommand(name string, inputs []string) error {
 	for _, candidate := range Candidates(name, s.Variables()) {
 		if !path.IsAbs(candidate) {
-			candidate = path.Join(cmp.Or(s.Folder, "/out"), candidate)
+			candidate = path.Join(s.Begins(), candidate)
 		}
-		top, input, _ := strings.Cut(path.Clean(candidate)[1:], "/")
-		if (top == "in" || top == "out") && slices.Contains(inputs, input) {
+		candidate = path.Clean(candidate)
+		if slices.ContainsFunc(inputs, func(in string) bool { return candidate == "/in/"+in || candidate == WorkFolder+"/"+in }) {
 			return nil
 		}
 		switch n := s.tree.find(candidate); {

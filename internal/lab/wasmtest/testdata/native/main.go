@@ -76,6 +76,8 @@ func main() {
 		check(syscall.FcntlFlock(f.Fd(), syscall.F_SETLKW, &syscall.Flock_t{Type: syscall.F_WRLCK, Len: 1}))
 	case "fork":
 		fmt.Println(exec.Command("/app", "exit").Run())
+	default:
+		family(os.Args[1], n)
 	}
 }
 
