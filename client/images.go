@@ -92,7 +92,7 @@ func (c *cache) makeRoom(ctx context.Context, e *cacheEntry, need, files int64) 
 }
 
 // pinnedAnyway is room for the manifests of the tasks that wait, in bytes: they would wait for each other.
-const pinnedAnyway = 1 << 20
+const pinnedAnyway = 256 << 10
 
 func (c *cache) unpack(ctx context.Context, m *image.Manifest, layer func(image.Layer) (*cached, error)) error {
 	var fetching error

@@ -28,6 +28,7 @@ import (
 	"github.com/sheafgrid/sheaf/client/sandbox"
 	"github.com/sheafgrid/sheaf/examples"
 	"github.com/sheafgrid/sheaf/internal/lab/freeport"
+	"github.com/sheafgrid/sheaf/internal/lab/imagetest"
 	"github.com/sheafgrid/sheaf/internal/lab/system"
 	"github.com/sheafgrid/sheaf/internal/native"
 	"github.com/sheafgrid/sheaf/protocol"
@@ -129,8 +130,16 @@ func TestScripts(t *testing.T) {
 			"exits":    exits,
 			"heavy":    heavy,
 			"lavapipe": lavapipe,
+			"image":    makeImage,
 		},
 	})
+}
+
+// makeImage packs some of this machine's programs as a root folder.
+func makeImage(ts *testscript.TestScript, _ bool, args []string) {
+	files, err := imagetest.Tools(args[1:]...)
+	ts.Check(err)
+	ts.Check(os.WriteFile(ts.MkAbs(args[0]), imagetest.Tar(files...), 0o644))
 }
 
 // exits runs a command that must end with a code other than 0.

@@ -7,6 +7,7 @@ import (
 	"testing/synctest"
 
 	"github.com/sheafgrid/sheaf/internal/lab/coordinatortest"
+	"github.com/sheafgrid/sheaf/internal/lab/imagetest"
 	"github.com/sheafgrid/sheaf/protocol"
 	"github.com/sheafgrid/sheaf/task"
 )
@@ -74,5 +75,46 @@ func TestNativeProgramIsComputedByMachinesThatAreAlike(t *testing.T) {
 			}
 		}
 		c.Check()
+	})
+}
+
+// An image goes to machines that have room for it, and only with the layers that its manifest names.
+func TestImageIsComputedWhereThereIsRoom(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := coordinatortest.New(t, 3)
+		defer c.Stop()
+		layer := imagetest.Tar(imagetest.File("a", "b"))
+		m := imagetest.Manifest("amd64", layer)
+		p := c.NewPublisher(1, m.Encode())
+		s := spec(t, 10, 2)
+		s.Program, s.Meter, s.Args, s.Image = task.Sum(m.Encode()), m.Meter(), []string{"true"}, m.Needs()
+		refused := func(says string) {
+			t.Helper()
+			r := p.Send(p.Envelope(protocol.PurposeSubmit, protocol.Submit{Project: p.Project, Spec: protocol.EncodeSpec(s)}))
+			if err := r.Error; err == nil || !strings.Contains(err.Error(), says) {
+				t.Errorf("got %v, want %q", err, says)
+			}
+		}
+		refused("a layer of the image")
+		if err := p.Upload(protocol.PathBlobs, layer); err != nil {
+			t.Fatal(err)
+		}
+		s.Image.Disk = 1
+		refused("other layers than its manifest")
+		s.Image = m.Needs()
+		id := p.Submit(s)
+		machine := func(n int, room uint64) *coordinatortest.Host {
+			h := c.NewHost(n, honest)
+			h.Facts.CPU, h.Native, h.ImageRoom = "amd64-v3", []string{p.Project}, room
+			return h
+		}
+		for n, room := range []uint64{0, 1 << 20} {
+			if r := machine(n+1, room).Contact(4); len(r.Attempts) > 0 || r.Reason != task.ReasonImage {
+				t.Errorf("a machine with room for %d bytes got %d tasks because %q", room, len(r.Attempts), r.Reason)
+			}
+		}
+		if v := work(t, c, id, []*coordinatortest.Host{machine(3, 2<<20), machine(4, 2<<20)}, nil); v.State != "done" {
+			t.Errorf("the job ended as %+v", v)
+		}
 	})
 }

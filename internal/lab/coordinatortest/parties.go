@@ -13,6 +13,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/sheafgrid/sheaf/internal/image"
 	"github.com/sheafgrid/sheaf/internal/native"
 	"github.com/sheafgrid/sheaf/internal/wasm"
 	"github.com/sheafgrid/sheaf/internal/wire"
@@ -190,17 +191,18 @@ func (p *Party) Upload(path string, b []byte) error {
 // Compute holds what it is given and returns nothing.
 type Host struct {
 	*Party
-	Compute func(t *task.Task) (task.Exit, map[string]string)
-	Facts   protocol.HostFacts
-	Native  []string                      // projects whose native programs it computes
-	Prefer  []protocol.Preference         // projects that are to be served first
-	Aside   bool                          // it makes room for other programs
-	Leaves  bool                          // it stops computing, and others may have what it holds
-	Trail   func(t *task.Task) task.Trail // of the states that it keeps; nil: none
-	Kept    []task.AttemptID              // that it has states of
-	Acked   []Acked                       // reports that a coordinator acknowledged as accepted
-	held    []protocol.Attempt
-	spent   uint64
+	Compute   func(t *task.Task) (task.Exit, map[string]string)
+	Facts     protocol.HostFacts
+	Native    []string                      // projects whose native programs it computes
+	ImageRoom uint64                        // bytes that it has for an image
+	Prefer    []protocol.Preference         // projects that are to be served first
+	Aside     bool                          // it makes room for other programs
+	Leaves    bool                          // it stops computing, and others may have what it holds
+	Trail     func(t *task.Task) task.Trail // of the states that it keeps; nil: none
+	Kept      []task.AttemptID              // that it has states of
+	Acked     []Acked                       // reports that a coordinator acknowledged as accepted
+	held      []protocol.Attempt
+	spent     uint64
 }
 
 // Acked is an acknowledged result.
@@ -245,6 +247,9 @@ func (h *Host) Contact(want int) *protocol.ExchangeReply {
 func (h *Host) Prepare(want int) (*protocol.Envelope, []protocol.Attempt) {
 	h.c.TB.Helper()
 	x := protocol.Exchange{Aside: h.Aside, Want: uint16(want), AllowAll: true, Native: h.Native, Prefer: h.Prefer, Facts: h.Facts, Kept: h.Kept}
+	if len(h.Native) > 0 {
+		x.Meter, x.ImageRoom = wasm.NewestMeter, h.ImageRoom
+	}
 	var reported []protocol.Attempt
 	for _, a := range h.held {
 		if h.Compute == nil {
@@ -353,6 +358,8 @@ func (c *Cluster) NewPublisher(n int, programs ...[]byte) *Publisher {
 		}
 		digest, app, meter := task.Sum(program), fmt.Sprint("app-", i), wasm.BaseMeter
 		if m, err := native.Meter(program); err == nil {
+			meter = m
+		} else if m, err := image.Meter(program); err == nil {
 			meter = m
 		}
 		p.Do(protocol.PurposePublish, protocol.Publish{
