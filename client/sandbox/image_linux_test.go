@@ -54,7 +54,9 @@ func bothWays(t *testing.T, test func(*testing.T, requester)) {
 
 // The programs of an image share all limits, whatever they do to get around that.
 func TestNativeImagesEnd(t *testing.T) {
-	testEnds(t, imageRequest, commonEnds...)
+	if *long {
+		testEnds(t, imageRequest, commonEnds...)
+	}
 	testEnds(t, imageRequest,
 		end{args: "exit 127", want: 63, says: "sheaf: the command ended with exit 127, which counts as 63\n"},
 		end{args: "several 3 hold 20"},
@@ -73,6 +75,7 @@ func TestNativeImagesRunShellScripts(t *testing.T) {
 		`yes | head -n 1; echo two >/dev/stdout; head -c 1 /dev/zero`:                                                "y\ntwo\n\x00",
 		`timeout 0.05 sleep 60; echo $?`:                                                                             "124\n",
 		`mkfifo /tmp/pipe; echo through >/tmp/pipe & cat /dev/shm/pipe; wait`:                                        "through\n",
+		`ln -s /bin/cat /tmp/exe; exec /tmp/exe`:                                                                     "hi",
 		`ln -s /in/data/a b; cat b`:                                                                                  "hi",
 		`exec 2>/dev/null; for f in /new /bin/sh /in/new data/a /dev/new /proc/new; do echo >$f || echo -n no; done`: "nononononono",
 	} {

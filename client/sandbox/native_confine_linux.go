@@ -25,6 +25,9 @@ func confineNative(start *nativeStart) (told *ready, err error) {
 	if told.PID, err = strconv.ParseUint(self, 10, 64); err != nil {
 		return told, err
 	}
+	if err := os.WriteFile("/proc/self/comm", []byte(ownName), 0); err != nil {
+		return told, err
+	}
 	if err := leaveFiles(); err != nil {
 		return told, fmt.Errorf("leaving the machine's files: %w", err)
 	}

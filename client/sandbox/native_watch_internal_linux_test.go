@@ -22,11 +22,7 @@ func TestNameOf(t *testing.T) {
 // was the program: its end is no result.
 func TestWhatEndsBeforeTheProgram(t *testing.T) {
 	for name, want := range map[string]bool{ownName: false, "app": true} {
-		path := filepath.Join(t.TempDir(), name)
-		if err := os.Symlink("/bin/sh", path); err != nil {
-			t.Fatal(err)
-		}
-		cmd := exec.CommandContext(t.Context(), path, "-c", "read line; exit 66")
+		cmd := exec.CommandContext(t.Context(), "sh", "-c", `printf %s "$1" >/proc/self/comm; read line; exit 66`, "sh", name)
 		in, err := cmd.StdinPipe()
 		if err != nil {
 			t.Fatal(err)

@@ -96,8 +96,8 @@ func (p *nativeProgram) await() bool {
 	return nameOf(b[:n]) != ownName
 }
 
-// ownName is what the system calls a process that has begun as this binary, by the link that it was started with.
-const ownName = "exe"
+// ownName is what the second stage calls itself until it becomes the program. No file can have that name.
+const ownName = "sheaf/starting"
 
 // nameOf is what the system calls a process (/proc/PID/stat).
 func nameOf(stat []byte) string {
