@@ -44,8 +44,11 @@ func (c *cache) takeImage(ctx context.Context, m *image.Manifest, layer func(ima
 		return nil, err
 	}
 	defer func() { c.unlock(name, e, f) }()
+	c.mu.Lock()
+	e.image = true
+	c.mu.Unlock()
 	if now := time.Now(); os.Chtimes(c.path(name), now, now) != nil {
-		if err := c.makeRoom(ctx, e, m.Needs().Disk, m.Unpacked); err != nil {
+		if err := c.awaitRoom(ctx, e, m); err != nil {
 			return nil, err
 		}
 		if err := c.unpack(ctx, m, layer); err != nil {
@@ -59,29 +62,11 @@ func (c *cache) takeImage(ctx context.Context, m *image.Manifest, layer func(ima
 	return &cached{File: folder, size: m.Unpacked}, nil
 }
 
-// makeRoom waits until what is in use leaves so many bytes, and gives the entry those that its files will take.
-func (c *cache) makeRoom(ctx context.Context, e *cacheEntry, need, files int64) error {
+// awaitRoom waits until tasks that use other images have ended, if need be.
+func (c *cache) awaitRoom(ctx context.Context, e *cacheEntry, m *image.Manifest) error {
 	for {
-		c.mu.Lock()
-		c.size -= e.size // of a folder that somebody has deleted
-		e.size, e.image = 0, true
-		left, ever := c.limit-c.reserved, need <= c.limit
-		for _, other := range c.entries {
-			if other.pins > 0 {
-				left -= other.size
-			}
-		}
-		if need <= left+pinnedAnyway && ever {
-			e.size = files
-			c.size += files
-			c.evict()
-		}
-		c.mu.Unlock()
-		switch {
-		case !ever:
-			return errImageRoom
-		case need <= left+pinnedAnyway:
-			return nil
+		if made, err := c.makeRoom(e, m); made || err != nil {
+			return err
 		}
 		select {
 		case <-time.After(time.Second):
@@ -89,6 +74,28 @@ func (c *cache) makeRoom(ctx context.Context, e *cacheEntry, need, files int64) 
 			return context.Cause(ctx)
 		}
 	}
+}
+
+// makeRoom gives an entry the bytes that an image will take, unless what is in use leaves too few.
+func (c *cache) makeRoom(e *cacheEntry, m *image.Manifest) (made bool, err error) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	need, left := m.Needs().Disk, c.limit-c.reserved+pinnedAnyway
+	if need > c.limit {
+		return false, errImageRoom
+	}
+	for _, other := range c.entries {
+		if other.pins > 0 && other != e {
+			left -= other.size
+		}
+	}
+	if need > left {
+		return false, nil
+	}
+	c.size += m.Unpacked - e.size
+	e.size = m.Unpacked
+	c.evict()
+	return true, nil
 }
 
 // pinnedAnyway is room for the manifests of the tasks that wait, in bytes: they would wait for each other.
