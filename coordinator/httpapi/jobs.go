@@ -10,6 +10,7 @@ import (
 
 	"github.com/sheafgrid/sheaf/coordinator/state"
 	"github.com/sheafgrid/sheaf/internal/quantity"
+	"github.com/sheafgrid/sheaf/internal/wasm"
 	"github.com/sheafgrid/sheaf/protocol"
 	"github.com/sheafgrid/sheaf/task"
 	"github.com/sheafgrid/sheaf/task/charter"
@@ -228,6 +229,9 @@ func (v view) waitsFor(n task.JobNumber, owner bool, there *census) (why, helps 
 		return fmt.Sprintf("It waits for a volunteer with clean power; from %s on anybody may have it.", clock(v.Shares.Due(n), "2 January, 15:04 UTC")), join
 	case v.Cluster().Now-there.seen < here && there.othersWait(j.Account):
 		return v.turn(j)
+	}
+	if meter := spec.MeterOf(st.Level); meter > wasm.BaseMeter || st.Level == 0 && spec.Stdin != "" {
+		join += "; older versions of Sheaf cannot run its tasks, so they may have to update"
 	}
 	return fmt.Sprintf("It waits for a volunteer that runs and allows the project %s.", project), join
 }
