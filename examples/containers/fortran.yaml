@@ -1,0 +1,9 @@
+# Do simulated comets keep to Kepler's third law? Two comets a task.
+name: fortran
+project: examples
+image: fortran.tar
+command: [orbits]
+split:
+  lines: {file: comets.txt, per_task: 2}
+stdin: comets.txt
+collect: concat
