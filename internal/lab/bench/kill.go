@@ -28,6 +28,7 @@ type Command struct {
 	Client   benchClientCommand   `cmd:"" help:"Measure how fast the client makes way for its owner, and what it uses itself."`
 	Sandbox  benchSandboxCommand  `cmd:"" help:"Compare programs in the sandbox with native ones."`
 	Python   benchPythonCommand   `cmd:"" help:"Measure how fast Python starts in the sandbox, and compare it with native Python."`
+	Image    benchImageCommand    `cmd:"" help:"Measure how fast a task starts in a container image, and how much CPU time the container adds."`
 	Matrix   benchMatrixCommand   `cmd:"" help:"Measure how fast tasks multiply matrices, on the processor and on graphics cards."`
 	Short    benchShortCommand    `cmd:"" help:"Measure how many short tasks one volunteer finishes per second."`
 	Chain    benchChainCommand    `cmd:"" help:"Measure how long a cluster pauses between rounds, and between the jobs of a chain."`
