@@ -54,6 +54,7 @@ func bothWays(t *testing.T, test func(*testing.T, requester)) {
 
 // The programs of an image share all limits, whatever they do to get around that.
 func TestNativeImagesEnd(t *testing.T) {
+	t.Parallel()
 	if *long {
 		testEnds(t, imageRequest, commonEnds...)
 	}
@@ -69,6 +70,7 @@ func TestNativeImagesEnd(t *testing.T) {
 }
 
 func TestNativeImagesRunShellScripts(t *testing.T) {
+	t.Parallel()
 	for script, want := range map[string]string{
 		`echo $(pwd) $(id -u) $$ $(nproc) $HOME $SHEAF_SEED`:                                                         "/out/.work 65534 1000 1 /tmp 7\n",
 		`cat; cat data/a /in/data/a; ./run.sh`:                                                                       "hihihiran\n",
@@ -89,6 +91,7 @@ func TestNativeImagesRunShellScripts(t *testing.T) {
 
 // What a command writes into its current folder comes back, but for its inputs.
 func TestNativeImagesReturnTheirCurrentFolder(t *testing.T) {
+	t.Parallel()
 	q := commandRequest(t, "sh", "-c", "echo 1 >new; echo 2 >both; echo 33 >/out/both; cat same >/out/same")
 	q.Inputs = []sandbox.InputFile{input("same", "4"), input("unused", "")}
 	o, err := runNative(t, q)
@@ -102,6 +105,7 @@ func input(path, text string) sandbox.InputFile {
 }
 
 func TestNativeImagesGoWrong(t *testing.T) {
+	t.Parallel()
 	for _, c := range []struct {
 		command []string
 		want    task.Exit
@@ -128,6 +132,7 @@ func TestNativeImagesGoWrong(t *testing.T) {
 }
 
 func TestNativeImagesLeaveNoProcess(t *testing.T) {
+	t.Parallel()
 	o, err := runNative(t, imageRequest(t, "leave", "3", "loop", t.Name()))
 	if left := nativeTime(t, t.Name()); err != nil || o.Exit != 0 || o.Left != 3 || left != "" {
 		t.Errorf("%v, %s; %d were ended, and there are still %s", err, o.Exit, o.Left, left)
@@ -135,6 +140,7 @@ func TestNativeImagesLeaveNoProcess(t *testing.T) {
 }
 
 func TestNativeImagesCannotForkWithoutEnd(t *testing.T) {
+	t.Parallel()
 	o, err := runNative(t, commandRequest(t, "sh", "-c", "while :; do sleep 60 & done"))
 	if !errors.Is(err, sandbox.ErrOutgrown) && (err != nil || o.Exit == 0 || o.Left > 100 || image.Advice(o.Diagnostic) == "") { // old kernels do not refuse
 		t.Errorf("%v, %s, %d processes: %s", err, o.Exit, o.Left, o.Diagnostic)
@@ -142,11 +148,13 @@ func TestNativeImagesCannotForkWithoutEnd(t *testing.T) {
 }
 
 func TestNativeImagesAreHeldWhole(t *testing.T) {
+	t.Parallel()
 	holdAndCancel(t, imageRequest(t, "several", "3", "wake", t.Name()))
 }
 
 // Images that are tried by hand are unpacked once, and the oldest go.
 func TestNativeImagesByHand(t *testing.T) {
+	t.Parallel()
 	sandbox.NeedNamespaces(t)
 	self, err := os.Executable()
 	if err != nil {

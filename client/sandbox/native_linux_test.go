@@ -245,6 +245,7 @@ func TestNativeProgramsThatCannotRun(t *testing.T) {
 
 // A program with many threads gets no more of the machine than one core.
 func TestNativeThreadsShareACore(t *testing.T) {
+	t.Parallel()
 	q := nativeRequest(t, "threads", "4")
 	q.Limits.Work = 1e9
 	began := time.Now()
@@ -261,6 +262,7 @@ func TestNativeThreadsShareACore(t *testing.T) {
 // A native program that is held stands still, whatever it does against that, and
 // is gone when its attempt is.
 func TestNativeHoldAndCancel(t *testing.T) {
+	t.Parallel()
 	for _, does := range []string{"loop", "wake"} {
 		t.Run(does, func(t *testing.T) { holdAndCancel(t, nativeRequest(t, does, t.Name())) })
 	}
@@ -341,14 +343,14 @@ func TestNativeAsAnOrdinaryUser(t *testing.T) {
 	if err := errors.Join(os.Chmod(dir, 0o755), os.WriteFile(dir+"/guest", guest, 0o644), system.WriteProgram(dir+"/sandbox.test", binary)); err != nil {
 		t.Fatal(err)
 	}
-	tests := "^TestNative(Ends|InputsAndOutputs|ProgramsSeeTheirFilesAlone|ImagesRunShellScripts)$"
+	tests := "^TestNative(InputsAndOutputs|ProgramsSeeTheirFilesAlone|ImagesRunShellScripts)$"
 	if *long {
 		tests = "^TestNative"
 	}
 	cmd := exec.Command(dir+"/sandbox.test", "-test.run="+tests, "-test.v")
 	cmd.Dir, cmd.Env = "/", append(os.Environ(), "SHEAF_TEST_GUEST="+dir+"/guest")
 	cmd.SysProcAttr = &syscall.SysProcAttr{Credential: &syscall.Credential{Uid: 65534, Gid: 65534}}
-	if text, err := cmd.CombinedOutput(); err != nil || !bytes.Contains(text, []byte("--- PASS: TestNativeEnds")) {
+	if text, err := cmd.CombinedOutput(); err != nil || !bytes.Contains(text, []byte("--- PASS: TestNativeInputsAndOutputs")) {
 		t.Errorf("%v\n%s", err, text)
 	}
 }
