@@ -43,6 +43,7 @@ type imageResult struct {
 	NativeStart float64            `json:"native_start_ms"`      // of a static program without an image
 	Outside     map[string]float64 `json:"outside_s,omitempty"`  // CPU time by command
 	VsOutside   map[string]float64 `json:"vs_outside,omitempty"` // the same as a task, outside is 1
+	Sandbox     map[string]float64 `json:"sandbox_ms,omitempty"` // of a task's CPU time, what starting and watching it took
 }
 
 // imageBench runs commands in an image as a volunteer's client does.
@@ -142,7 +143,7 @@ func shellLoop(times int, body string) []string {
 
 func (b *imageBench) commands(ctx context.Context, own []string, runs int) error {
 	r := &b.result
-	r.Outside, r.VsOutside = map[string]float64{}, map[string]float64{}
+	r.Outside, r.VsOutside, r.Sandbox = map[string]float64{}, map[string]float64{}, map[string]float64{}
 	for _, c := range []struct {
 		name  string
 		words []string
@@ -154,25 +155,26 @@ func (b *imageBench) commands(ctx context.Context, own []string, runs int) error
 		if len(c.words) == 0 {
 			continue
 		}
-		var times, ratios []float64
+		var times, ratios, added []float64
 		for range runs {
-			outside, inside, err := b.pair(ctx, c.words)
+			outside, o, err := b.pair(ctx, c.words)
 			if err != nil {
 				return err
 			}
-			times, ratios = append(times, outside.Seconds()), append(ratios, inside.Seconds()/outside.Seconds())
+			times, ratios = append(times, outside.Seconds()), append(ratios, o.CPU.Seconds()/outside.Seconds())
+			added = append(added, millis(o.CPU-time.Duration(o.Work)))
 		}
 		r.Outside[c.name], r.VsOutside[c.name] = terminal.Round(median(times), 2), terminal.Round(median(ratios), 3)
-		b.Say("  %-10s %.3f times the %.2f s of CPU outside", c.name, r.VsOutside[c.name], r.Outside[c.name])
+		r.Sandbox[c.name] = terminal.Round(median(added), 1)
+		b.Say("  %-10s %.3f times the %.2f s of CPU outside, with %.0f ms for the sandbox itself", c.name, r.VsOutside[c.name], r.Outside[c.name], r.Sandbox[c.name])
 	}
 	return nil
 }
 
-// pair runs a command both ways, and returns the CPU times.
-func (b *imageBench) pair(ctx context.Context, command []string) (outside, inside time.Duration, err error) {
-	o, err := b.run(ctx, command...)
-	if err != nil {
-		return 0, 0, err
+// pair runs a command both ways, and returns its CPU time outside, and its outcome as a task.
+func (b *imageBench) pair(ctx context.Context, command []string) (outside time.Duration, o sandbox.Outcome, err error) {
+	if o, err = b.run(ctx, command...); err != nil {
+		return 0, o, err
 	}
 	root := filepath.Join(b.request.Image, image.RootName)
 	cmd := exec.CommandContext(ctx, "unshare", append([]string{"--map-root-user", "--root", root, "--"}, command...)...)
@@ -180,10 +182,10 @@ func (b *imageBench) pair(ctx context.Context, command []string) (outside, insid
 	cmd.Env, cmd.Stderr = b.image.Variables(), &complaint
 	want, err := cmd.Output()
 	if err != nil {
-		return 0, 0, fmt.Errorf("%s under unshare: %w: %s", command[0], cmp.Or(ctx.Err(), err), terminal.Printable(complaint.String()))
+		return 0, o, fmt.Errorf("%s under unshare: %w: %s", command[0], cmp.Or(ctx.Err(), err), terminal.Printable(complaint.String()))
 	}
 	if !bytes.Equal(bytes.Join(o.Contents, nil), want) {
-		return 0, 0, fmt.Errorf("%s prints something else as a task than outside; choose a command that always prints the same, and writes no files", command[0])
+		return 0, o, fmt.Errorf("%s prints something else as a task than outside; choose a command that always prints the same, and writes no files", command[0])
 	}
-	return cmd.ProcessState.UserTime() + cmd.ProcessState.SystemTime(), o.CPU, nil
+	return cmd.ProcessState.UserTime() + cmd.ProcessState.SystemTime(), o, nil
 }
