@@ -5,5 +5,5 @@ image: scipy.tar
 inputs: [cycles.py]
 command: [python3, cycles.py, "{seed}"]
 split: {grid: {seed: 1..4}}
-compare: {numeric: {rel: 1e-5}} # OpenBLAS rounds differently on different processors
+compare: {numeric: {rel: 1e-4}} # OpenBLAS rounds differently on different processors
 collect: concat
