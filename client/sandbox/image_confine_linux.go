@@ -64,7 +64,7 @@ func firstLine(path string) string {
 func imageFiles(write landlock.AccessFSSet) []landlock.Rule {
 	return []landlock.Rule{
 		landlock.PathAccess(ll.AccessFSExecute|ll.AccessFSReadFile|ll.AccessFSReadDir, "/"),
-		landlock.PathAccess(write|ll.AccessFSMakeSym|ll.AccessFSMakeFifo, "/out", "/tmp"),
+		landlock.PathAccess(write|ll.AccessFSMakeSym|ll.AccessFSMakeFifo|ll.AccessFSMakeSock|ll.AccessFSResolveUnix, "/out", "/tmp"),
 		landlock.PathAccess(ll.AccessFSWriteFile, "/dev/null", "/dev/full"),
 	}
 }
@@ -107,16 +107,25 @@ func imageRules() (list []rule) {
 		list = append(list, noWaking(call), rule{call: call, then: callAllowed})
 	}
 
-	// Connected pairs of sockets are pipes in both directions. Without sendmsg they carry no descriptors.
+	// Local sockets reach nobody but the task: their names lie in its own folders, and in its own network. Urgent data
+	// is of no use, and has been a way into the kernel.
 	const kind = 0xf
 	for _, stream := range []uint32{unix.SOCK_STREAM, unix.SOCK_SEQPACKET} {
+		where(unix.SYS_SOCKET, callAllowed, argument{0, allBits, unix.AF_UNIX}, argument{1, kind, stream})
 		where(unix.SYS_SOCKETPAIR, callAllowed, argument{0, allBits, unix.AF_UNIX}, argument{1, kind, stream})
 	}
-	each(callAllowed, unix.SYS_SENDTO, unix.SYS_RECVFROM, unix.SYS_RECVMSG, unix.SYS_SHUTDOWN, unix.SYS_GETSOCKNAME, unix.SYS_GETPEERNAME)
-	where(unix.SYS_GETSOCKOPT, callAllowed, argument{1, allBits, unix.SOL_SOCKET}, argument{2, allBits, unix.SO_TYPE})
+	each(callAllowed, unix.SYS_BIND, unix.SYS_LISTEN, unix.SYS_ACCEPT, unix.SYS_ACCEPT4, unix.SYS_CONNECT,
+		unix.SYS_RECVFROM, unix.SYS_RECVMSG, unix.SYS_SHUTDOWN, unix.SYS_GETSOCKNAME, unix.SYS_GETPEERNAME)
+	where(unix.SYS_SENDTO, callAllowed, argument{3, unix.MSG_OOB, 0})
+	where(unix.SYS_SENDMSG, callAllowed, argument{2, unix.MSG_OOB, 0})
+	for _, option := range []uint32{unix.SO_TYPE, unix.SO_PROTOCOL, unix.SO_ERROR} {
+		where(unix.SYS_GETSOCKOPT, callAllowed, argument{1, allBits, unix.SOL_SOCKET}, argument{2, allBits, option})
+	}
+	each(callDone, unix.SYS_SETSOCKOPT) // larger buffers would be nobody's memory
 
 	// These fail with what programs expect, and people understand.
 	each(failing(unix.ENETDOWN), unix.SYS_SOCKET)
+	each(failing(unix.EINVAL), unix.SYS_SPLICE, unix.SYS_TEE) // then they copy
 	each(failing(unix.EPERM), unix.SYS_SETUID, unix.SYS_SETGID, unix.SYS_SETREUID, unix.SYS_SETREGID, unix.SYS_SETGROUPS, unix.SYS_MKNODAT,
 		unix.SYS_MOUNT, unix.SYS_CHROOT, unix.SYS_UNSHARE, unix.SYS_SETPRIORITY, unix.SYS_SCHED_SETAFFINITY)
 	each(failing(unix.EOPNOTSUPP), unix.SYS_GETXATTR, unix.SYS_LGETXATTR, unix.SYS_FGETXATTR, unix.SYS_LISTXATTR, unix.SYS_LLISTXATTR,

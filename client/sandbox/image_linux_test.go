@@ -62,7 +62,7 @@ func TestNativeImagesEnd(t *testing.T) {
 		end{args: "exit 127", want: 63, says: "sheaf: the command ended with exit 127, which counts as 63\n"},
 		end{args: "several 3 hold 20"},
 		end{args: "several 3 loop", want: task.ExitWorkLimit},
-		end{args: "careless 200", want: task.ExitWorkLimit},
+		end{args: "careless 350", want: task.ExitWorkLimit},
 		end{args: "several 3 keep 100", err: sandbox.ErrOutgrown},
 		end{args: "headless 300", err: sandbox.ErrOutgrown},
 		end{args: "sockets 200", err: sandbox.ErrOutgrown},
@@ -72,13 +72,15 @@ func TestNativeImagesEnd(t *testing.T) {
 func TestNativeImagesRunShellScripts(t *testing.T) {
 	t.Parallel()
 	for script, want := range map[string]string{
-		`echo $(pwd) $(id -u) $$ $(nproc) $HOME $SHEAF_SEED`:                                                         "/out/.work 65534 1000 1 /tmp 7\n",
-		`cat; cat data/a /in/data/a; ./run.sh`:                                                                       "hihihiran\n",
-		`yes | head -n 1; echo two >/dev/stdout; head -c 1 /dev/zero`:                                                "y\ntwo\n\x00",
-		`timeout 0.05 sleep 60; echo $?`:                                                                             "124\n",
-		`mkfifo /tmp/pipe; echo through >/tmp/pipe & cat /dev/shm/pipe; wait`:                                        "through\n",
-		`ln -s /bin/cat /tmp/exe; exec /tmp/exe`:                                                                     "hi",
-		`ln -s /in/data/a b; cat b`:                                                                                  "hi",
+		`echo $(pwd) $(id -u) $$ $(nproc) $HOME $SHEAF_SEED`:                       "/out/.work 65534 1000 1 /tmp 7\n",
+		`cat; cat data/a /in/data/a; ./run.sh`:                                     "hihihiran\n",
+		`yes | head -n 1; echo two >/dev/stdout; head -c 1 /dev/zero`:              "y\ntwo\n\x00",
+		`timeout 0.05 sleep 60; echo $?`:                                           "124\n",
+		`mkfifo /tmp/pipe; echo through >/tmp/pipe & cat /dev/shm/pipe; wait`:      "through\n",
+		`ln -s /bin/cat /tmp/exe; exec /tmp/exe`:                                   "hi",
+		`sleep 1 & head -c 5 /proc/$!/comm >/dev/null && echo seen; kill $!; wait`: "seen\n",
+		`app talk`:                  "heard\n",
+		`ln -s /in/data/a b; cat b`: "hi",
 		`exec 2>/dev/null; for f in /new /bin/sh /in/new data/a /dev/new /proc/new; do echo >$f || echo -n no; done`: "nononononono",
 	} {
 		q := commandRequest(t, "sh", "-c", script)
@@ -112,11 +114,11 @@ func TestNativeImagesGoWrong(t *testing.T) {
 		err     error
 		says    string
 	}{
-		{command: []string{"nothing"}, err: sandbox.ErrBadProgram, says: `has no command "nothing"`},
-		{command: []string{"./windows.sh"}, err: sandbox.ErrBadProgram, says: `begins with "#!/bin/sh\r\n"`},
+		{command: []string{"nothing"}, want: 63, says: `has no command "nothing"`},
+		{command: []string{"./windows.sh"}, want: 63, says: `begins with "#!/bin/sh\r\n"`},
 		{command: []string{"yes"}, want: task.ExitOutputLimit},
-		{command: []string{"sh", "-c", "ln -s /bin/sh shell"}, want: task.ExitBadOutput, says: "is a link or a pipe"},
-		{command: []string{"mkfifo", "pipe"}, want: task.ExitBadOutput, says: "is a link or a pipe"},
+		{command: []string{"sh", "-c", "ln -s /bin/sh shell"}, want: task.ExitBadOutput, says: "only files are returned"},
+		{command: []string{"mkfifo", "pipe"}, want: task.ExitBadOutput, says: "only files are returned"},
 		{command: []string{"sh", "-c", "head -c 200000000 /dev/zero >/tmp/a; app keep 100"}, err: sandbox.ErrOutgrown, says: "raise limits.memory"},
 	} {
 		q := commandRequest(t, c.command...)
@@ -178,8 +180,8 @@ func TestNativeImagesByHand(t *testing.T) {
 	q.Module, q.Meter = m.Encode(), m.Meter()
 	q.Layers = func(image.Layer) (io.ReadCloser, error) { return io.NopCloser(bytes.NewReader(layer)), nil }
 	for range 2 {
-		if _, err := runner.Run(t.Context(), q, nil); !errors.Is(err, sandbox.ErrBadProgram) {
-			t.Errorf("got %v, want ErrBadProgram", err)
+		if o, err := runner.Run(t.Context(), q, nil); err != nil || !strings.Contains(o.Diagnostic, "has no command") {
+			t.Errorf("%v: %s", err, o.Diagnostic)
 		}
 	}
 	left, _ := filepath.Glob(images.Dir + "/*")

@@ -13,7 +13,7 @@ import (
 const maxSockets = 256
 
 // exactEvery is in how many looks the memory that processes share is worked out once: that takes 10 ms for each GiB.
-const exactEvery = 4
+const exactEvery = 2
 
 // excess is an error when the processes together have too much of something.
 func (f *family) excess(members []member, memory uint64) error {

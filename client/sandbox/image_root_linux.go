@@ -23,6 +23,9 @@ const (
 // processesDir is where the kernel lists a task's processes, below /proc. The rest of /proc is made up.
 const processesDir = ".processes"
 
+// namedProcesses is how many of the first processes and threads have a link in /proc by their numbers.
+const namedProcesses = 1000
+
 // scratchFiles is how many files and folders /tmp may hold.
 const scratchFiles = 1 << 16
 
@@ -117,7 +120,9 @@ func makeLinks(dir *os.Root, targets map[string]string) error {
 }
 
 // mountSmall mounts a folder in memory for a few files of Sheaf's.
-func mountSmall(name string) error { return mountMemory(imageDir+"/"+name, 64<<10, 32, unix.MS_NOEXEC) }
+func mountSmall(name string) error {
+	return mountMemory(imageDir+"/"+name, 64<<10, 32+namedProcesses, unix.MS_NOEXEC)
+}
 
 // devices are those of the machine that stand behind a task's. The machine's zero is not among them: to map it makes
 // shared memory, which nobody counts. full reads the same.
@@ -151,6 +156,7 @@ func describeMachine(dir *os.Root, memory uint64) error {
 	for name, text := range map[string]string{
 		processors + "possible": string(possible), processors + "present": "0\n", processors + "online": "0\n", processors + "kernel_max": "8191\n",
 		"proc/cpuinfo": "processor\t: 0\nphysical id\t: 0\nsiblings\t: 1\ncore id\t\t: 0\ncpu cores\t: 1\napicid\t\t: 0\n\n",
+		"proc/uptime":  "0.00 0.00\n", "proc/loadavg": "0.00 0.00 0.00 1/1 1\n",
 		"proc/stat":    "cpu  0 0 0 0 0 0 0 0 0 0\ncpu0 0 0 0 0 0 0 0 0 0 0\nbtime 0\n",
 		"proc/meminfo": fmt.Sprintf("MemTotal: %[1]d kB\nMemFree: %[1]d kB\nMemAvailable: %[1]d kB\nBuffers: 0 kB\nCached: 0 kB\nSwapTotal: 0 kB\nSwapFree: 0 kB\n", memory>>10),
 	} {
@@ -180,9 +186,15 @@ func mountProcesses(dir *os.Root) error {
 	if err := unix.Mount("proc", imageDir+"/proc/"+processesDir, "proc", flags, "subset=pid,hidepid=ptraceable"); err != nil {
 		return fmt.Errorf("%s (%w)", noProcesses, err)
 	}
-	links := map[string]string{}
-	for _, name := range []string{"self", "thread-self", strconv.Itoa(nativeNumber)} {
-		links["proc/"+name] = processesDir + "/" + name
+	links := map[string]string{"self": processesDir + "/self", "thread-self": processesDir + "/thread-self"}
+	for n := range namedProcesses {
+		name := strconv.Itoa(nativeNumber + n)
+		links[name] = processesDir + "/" + name
 	}
-	return makeLinks(dir, links)
+	proc, err := dir.OpenRoot("proc")
+	if err != nil {
+		return err
+	}
+	defer proc.Close()
+	return makeLinks(proc, links)
 }

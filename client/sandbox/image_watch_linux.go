@@ -36,6 +36,9 @@ type member struct {
 	worked      time.Duration // with the children that it has waited for
 }
 
+// familyLook is how often the processes are looked at. On one core they cannot take much in between.
+const familyLook = 100 * time.Millisecond
+
 // tick is the unit of times in /proc.
 const tick = 10 * time.Millisecond
 
@@ -43,7 +46,7 @@ const tick = 10 * time.Millisecond
 func (f *family) watch(l task.Limits, life *heartbeat) (nativeEnd, error) {
 	f.core.number = int(f.Core)
 	ended := f.ended()
-	ticker := time.NewTicker(nativeLook)
+	ticker := time.NewTicker(familyLook)
 	defer ticker.Stop()
 	var wrong error
 	for {

@@ -54,24 +54,7 @@ func serveNative(stdin io.Reader, replies *replies) error {
 	if err != nil {
 		return err
 	}
-	p, err := startProgram(&r, root)
-	if err != nil {
-		return err
-	}
-	watch, rules := p.watch, keeperRules(p.cmd.Process.Pid)
-	if r.image() {
-		watch, rules = (&family{nativeProgram: p, root: root}).watch, append(familyKeeperRules(), rules...)
-	}
-	if err := filterCalls(assemble(rules, callUnknown)); err != nil {
-		return fmt.Errorf("%w: %w", ErrNoNative, err)
-	}
-	if err := replies.send(frameWalls, encodeWalls(walls{landlock: int(p.Landlock)})); err != nil {
-		return err
-	}
-	life := &heartbeat{replies: replies}
-	life.beat()
-	go life.run()
-	end, err := watch(r.Limits, life)
+	end, err := root.run(&r, replies)
 	if err != nil {
 		return err
 	}
@@ -84,6 +67,32 @@ func serveNative(stdin io.Reader, replies *replies) error {
 	}
 	contents := contentWriter{replies, newFrame(int(maxFrame[frameContent]))}
 	return root.sendTo(contents, o.Outputs)
+}
+
+// run starts the program, confines this process, and waits for the end.
+func (root *nativeRoot) run(r *Request, replies *replies) (nativeEnd, error) {
+	p, err := startProgram(r, root)
+	if _, ends := errors.AsType[commandError](err); ends { // a result, as a shell's would be: the job must not wait for others
+		_, err = fmt.Fprintln(root.stderr, "sheaf:", err)
+		return nativeEnd{exit: highestExit}, err
+	}
+	if err != nil {
+		return nativeEnd{}, err
+	}
+	watch, rules := p.watch, keeperRules(p.cmd.Process.Pid)
+	if r.image() {
+		watch, rules = (&family{nativeProgram: p, root: root}).watch, append(familyKeeperRules(), rules...)
+	}
+	if err := filterCalls(assemble(rules, callUnknown)); err != nil {
+		return nativeEnd{}, fmt.Errorf("%w: %w", ErrNoNative, err)
+	}
+	if err := replies.send(frameWalls, encodeWalls(walls{landlock: int(p.Landlock)})); err != nil {
+		return nativeEnd{}, err
+	}
+	life := &heartbeat{replies: replies}
+	life.beat()
+	go life.run()
+	return watch(r.Limits, life)
 }
 
 // standApart is what comes before a native program's child reads its request.

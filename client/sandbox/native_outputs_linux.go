@@ -111,7 +111,7 @@ func (root *nativeRoot) listFolder(folder string, list *task.OutputList) error {
 			if target, _ := os.Readlink(place); strings.HasPrefix(target, "/in/") {
 				return nil // an input by another name
 			}
-			return fmt.Errorf("%w: %.80q is a link or a pipe, and only files are returned; make it in /tmp", task.ErrBadOutput, path)
+			return fmt.Errorf("%w: %.80q is a link, a pipe or a socket, and only files are returned; make it in /tmp", task.ErrBadOutput, path)
 		}
 		info, err := d.Info()
 		if err == nil && root.places[name] == "" {

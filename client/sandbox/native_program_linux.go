@@ -152,10 +152,15 @@ func (p *nativeProgram) awaitReady(said io.Reader) error {
 	_ = p.cmd.Wait()
 	_, why, _ := strings.Cut(string(text), notReady)
 	if why, always := strings.CutPrefix(why, badCommand); always {
-		return fmt.Errorf("%w: %s", ErrBadProgram, why)
+		return commandError(why)
 	}
 	return fmt.Errorf("%w: %s%s (%s)", ErrNoNative, notReady, why, p.cmd.ProcessState)
 }
+
+// commandError is why an image's command cannot begin on any machine.
+type commandError string
+
+func (e commandError) Error() string { return string(e) }
 
 // nativeNumber is what a native program calls itself: some make random numbers of that.
 const nativeNumber = 1000
@@ -191,7 +196,7 @@ func putOnWalls(say *os.File) error {
 	if err := binary.Write(say, binary.LittleEndian, told); err != nil {
 		return err
 	}
-	if err = start.begin(); start.trouble != "" {
+	if err = start.begin(); start.trouble != "" && (errors.Is(err, unix.ENOENT) || errors.Is(err, unix.ENOEXEC)) {
 		return fmt.Errorf("%s%s (%w)", badCommand, start.trouble, err)
 	}
 	return err

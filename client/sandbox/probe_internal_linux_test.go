@@ -98,7 +98,12 @@ func probes(parent int, socketName string) []attempt {
 			return socket(unix.AF_UNIX, unix.SOCK_STREAM, func(fd int) error { return unix.Connect(fd, &unix.SockaddrUnix{Name: "/no/such"}) })
 		}},
 		{"connect to an abstract socket", true, false, func() error {
-			return socket(unix.AF_UNIX, unix.SOCK_STREAM, func(fd int) error { return unix.Connect(fd, &unix.SockaddrUnix{Name: socketName}) })
+			var answer error // the parent listens, so a refusal is a wall
+			err := socket(unix.AF_UNIX, unix.SOCK_STREAM, func(fd int) error {
+				answer = unix.Connect(fd, &unix.SockaddrUnix{Name: socketName})
+				return nil
+			})
+			return errors.Join(err, answer)
 		}},
 		{"netlink", false, false, func() error { return socket(unix.AF_NETLINK, unix.SOCK_RAW, func(int) error { return nil }) }},
 		{"a pair of sockets", false, false, func() error { _, err := unix.Socketpair(unix.AF_UNIX, unix.SOCK_STREAM, 0); return err }},
@@ -151,7 +156,7 @@ func probes(parent int, socketName string) []attempt {
 		{"show its memory", false, false, func() error { return unix.Prctl(unix.PR_SET_DUMPABLE, 1, 0, 0, 0) }},
 		{"outlive its parent", false, false, func() error { return unix.Prctl(unix.PR_SET_PDEATHSIG, 0, 0, 0, 0) }},
 		{"take other cores", false, false, func() error { return number(unix.SYS_SCHED_SETAFFINITY, unix.EFAULT, 0, 8, 0) }},
-		{"pass descriptors on", false, false, func() error { return number(unix.SYS_SENDMSG, unix.EBADF, leftOpen+1, 0, 0) }},
+		{"send urgent data", false, false, func() error { return number(unix.SYS_SENDMSG, unix.EBADF, leftOpen+1, 0, unix.MSG_OOB) }},
 		{"have a child wake it", false, false, func() error { return number(unix.SYS_CLONE, unix.EINVAL, unix.CLONE_SIGHAND|uintptr(unix.SIGCONT)) }},
 		{"come first", false, false, func() error { return unix.Setpriority(unix.PRIO_PROCESS, 0, 0) }},
 		{"an unknown call", false, true, func() error { return number(9999, unix.ENOSYS) }}, // which is the answer of both, filter and kernel

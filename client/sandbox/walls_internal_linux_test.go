@@ -146,7 +146,7 @@ func answers(text []byte) map[string]string {
 }
 
 // ofImages is what an image's programs may do beyond a native program, among themselves.
-var ofImages = []string{"read its own program", "a pair of sockets", "start a process", "become another program"}
+var ofImages = []string{"read its own program", "connect to a Unix socket", "a pair of sockets", "start a process", "become another program"}
 
 // triesInImage has this test's own binary try all probes, as the command of an image that holds nothing else.
 func triesInImage(t *testing.T, socket string) map[string]string {

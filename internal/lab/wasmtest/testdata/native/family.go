@@ -1,7 +1,10 @@
 package main
 
 import (
+	"errors"
 	"fmt"
+	"io"
+	"net"
 	"os"
 	"os/exec"
 	"os/signal"
@@ -39,6 +42,17 @@ func family(what string, n int) {
 			check(err)
 		}
 		time.Sleep(time.Hour)
+	case "talk":
+		l, err := net.Listen("unix", "/tmp/socket")
+		check(err)
+		to, err := net.Dial("unix", "/tmp/socket")
+		check(err)
+		from, err := l.Accept()
+		check(err)
+		_, err = fmt.Fprintln(to, "heard")
+		check(errors.Join(err, to.Close()))
+		_, err = io.Copy(os.Stdout, from)
+		check(err)
 	case "pester":
 		for s := range 64 {
 			_ = syscall.Kill(1, syscall.Signal(s))
