@@ -218,7 +218,7 @@ func (v view) waitsFor(n task.JobNumber, owner bool, there *census) (why, helps 
 		return v.waitsForLast(id, j, spec, owner), ""
 	case spec.ImageDisk(st.Level) > 0:
 		return fmt.Sprintf("It waits for volunteers that allow native programs of the project %s, run Linux on %s, and have %s of disk space for its image.",
-			project, native.Arch, mebibytes(spec.ImageDisk(st.Level))), join
+			project, native.Arch, mebibytes(spec.ImageDisk(st.Level))), join + "; sheaf client doctor says how large an image may be there, which disk_mib changes"
 	case native.Native():
 		return fmt.Sprintf("It waits for volunteers that allow native programs of the project %s, with the same kind of processor as enough others.", project), join
 	case spec.Regions != nil && len(spec.Regions.Require) > 0:

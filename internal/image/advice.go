@@ -6,7 +6,7 @@ import "regexp"
 var walls = []struct{ complaint, advice string }{
 	{
 		`network is (down|unreachable)|name resolution|name or service not known|could(n't| not) resolve|bad address '`,
-		"Tasks have no network. Put what the command fetches into the image, or make it an input.",
+		"Tasks have no network, not even localhost. Put what the command fetches into the image, or make it an input.",
 	},
 	{
 		`/dev/\S+.*no such file|no such file.*/dev/|no cuda|nvidia driver`,

@@ -23,7 +23,11 @@ type archive interface {
 
 // Is reports whether a file or folder looks like an image, or like an archive that may hold one.
 func Is(file string) bool {
-	if _, ok := layout(file).size("oci-layout"); ok {
+	has := func(name string) bool {
+		_, err := os.Stat(filepath.Join(file, name))
+		return err == nil
+	}
+	if has("oci-layout") || has("manifest.json") && has("version") || has("etc/passwd") { // a layout, skopeo's dir:, a root folder
 		return true
 	}
 	if info, err := os.Stat(file); err != nil || !info.Mode().IsRegular() { // to open a pipe may take for ever

@@ -136,7 +136,7 @@ func (s *Saved) readLayer(ctx context.Context, name, want string, count io.Write
 	case want == "" && !ended:
 		return errCutShort
 	case strings.HasPrefix(want, "sha256:") && want != fmt.Sprintf("sha256:%x", content.Sum(nil)):
-		return refuse("is damaged: layer %d does not match its digest; save it again", len(s.Layers)+1)
+		return refuse("is damaged: layer %d does not match its digest; save it again, in another format than zstd:chunked", len(s.Layers)+1)
 	}
 	s.Layers = append(s.Layers, shipped.layer())
 	s.plain = append(s.plain, !compressed)
