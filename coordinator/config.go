@@ -51,6 +51,7 @@ type Config struct {
 
 	Inspect httpapi.Inspect // looks through published modules; nil: this process does
 	Logger  *slog.Logger
+	Program string // the version of the program, for the operator to see
 
 	// Now reads a monotonic clock in milliseconds; nil means the process's own.
 	Now func() int64
@@ -238,7 +239,7 @@ func foreignFile(dir string) string {
 	}
 	own := []string{
 		"lock", "node.json", "node.key", "operator.key", "metrics-token", "raft", "blobs.clock", "uploads", "scrub.json", "acme", "lost+found",
-		disk.BucketFile, disk.Segments, string(blobs.Public), string(blobs.Outputs),
+		members.BackupFile, disk.BucketFile, disk.Segments, string(blobs.Public), string(blobs.Outputs),
 	}
 	for _, f := range found {
 		kind := filepath.Ext(f.Name()) // certificates may lie here, and what systems hide

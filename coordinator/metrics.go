@@ -3,15 +3,18 @@ package coordinator
 import (
 	"context"
 	"crypto/hmac"
+	"errors"
 	"math"
 	"net"
 	"net/http"
 	"os"
+	"path/filepath"
 	"runtime"
 	"strings"
 	"time"
 
 	"github.com/sheafgrid/sheaf/coordinator/disk"
+	"github.com/sheafgrid/sheaf/coordinator/members"
 	"github.com/sheafgrid/sheaf/coordinator/state"
 	"github.com/sheafgrid/sheaf/internal/fsutil"
 	"github.com/sheafgrid/sheaf/internal/metrics"
@@ -51,10 +54,34 @@ func onThisMachine(r *http.Request) bool {
 	return err == nil && ip != nil && ip.IsLoopback()
 }
 
-// showsToken reports whether a request has the metrics token.
+// showsToken reports whether a request has the metrics token: as Prometheus sends it, or as a browser's password.
 func (a *Assembly) showsToken(r *http.Request) bool {
 	token, ok := strings.CutPrefix(r.Header.Get("Authorization"), "Bearer ")
+	if !ok {
+		_, token, ok = r.BasicAuth()
+	}
 	return ok && hmac.Equal([]byte(token), []byte(a.parts.Identity.MetricsToken()))
+}
+
+// seesDetails reports whether the reader of /health is the operator. Being on this machine is enough only where nobody
+// else is meant to reach the node: a proxy passes every page on, and need not say that it is one.
+func (a *Assembly) seesDetails(r *http.Request) bool {
+	own, err := protocol.ParseAddress(a.parts.Identity.URL)
+	return a.showsToken(r) || err == nil && members.Loopback(net.JoinHostPort(own.Hostname(), "0")) && onThisMachine(r)
+}
+
+// WriteScrapeFiles puts into the data folder what Prometheus needs on another machine: the token, and the certificate
+// of the authority behind the cluster's own certificates.
+func (a *Assembly) WriteScrapeFiles() error {
+	id := &a.parts.Identity
+	authority, err := id.CertificateAuthority()
+	if err != nil {
+		return err
+	}
+	return errors.Join(
+		fsutil.WriteFileAtomic(filepath.Join(a.parts.Dir, "metrics-token"), []byte(id.MetricsToken()+"\n"), 0o600),
+		fsutil.WriteFileAtomic(filepath.Join(a.parts.Dir, "authority.pem"), authority.PEM(), 0o644),
+	)
 }
 
 // writeMetrics writes all metrics. Names never change, and no label has a value that a stranger chooses.
@@ -70,7 +97,15 @@ func (a *Assembly) writeMetrics(ctx context.Context, m *metrics.Writer) {
 // writeNode writes how this node stands in its cluster.
 func (a *Assembly) writeNode(m *metrics.Writer) {
 	s := a.Node.Status()
-	m.Gauge("sheaf_info", "1, with the node's name and cluster.", 1, "node", string(s.Node), "cluster", a.parts.Identity.Cluster.String())
+	own, _ := protocol.ParseAddress(a.parts.Identity.URL) // it was checked at the start
+	m.Gauge("sheaf_info", "1, with the node's name, cluster, program and address.", 1,
+		"node", string(s.Node), "cluster", a.parts.Identity.Cluster.String(), "version", a.parts.Program, "url", own.Base)
+	m.Gauge("sheaf_clock_offset_seconds", "How far this node's wall clock is ahead of the median of all coordinators' clocks.", a.members.ClockOffset().Seconds())
+	backupAge := math.Inf(1)
+	if at, age := a.members.LastBackup(); !at.IsZero() {
+		backupAge = age.Seconds()
+	}
+	m.Gauge("sheaf_backup_age_seconds", "Since the last backup was written and checked; +Inf: none is known.", backupAge)
 	m.Flag("sheaf_leads", "Whether this node leads and takes requests.", s.Serving)
 	m.Flag("sheaf_leader_known", "Whether this node knows who leads.", s.Leader != "")
 	m.Flag("sheaf_ready", "Whether /readyz says so.", a.ready() == nil)

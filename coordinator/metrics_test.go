@@ -178,6 +178,7 @@ func TestMetricsAreForTheOperator(t *testing.T) {
 		{"through a proxy on this machine", here, []string{"X-Forwarded-For", "192.0.2.7"}, 401},
 		{"with the token", elsewhere, []string{"Authorization", "Bearer " + token}, 200},
 		{"with the token through a proxy", here, []string{"X-Forwarded-For", "192.0.2.7", "Authorization", "Bearer " + token}, 200},
+		{"with the token as a password", elsewhere, []string{"Authorization", password(token)}, 200},
 		{"with another token", elsewhere, []string{"Authorization", "Bearer " + strings.Repeat("0", len(token))}, 401},
 		{"with the token that lets coordinators join", elsewhere, []string{"Authorization", "Bearer " + invitation}, 401},
 		{"with no token", elsewhere, []string{"Authorization", "Bearer "}, 401},

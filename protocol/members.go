@@ -15,9 +15,13 @@ import (
 
 // Paths of what a cluster's operator reads, signed with the operator's key.
 const (
-	PathMembers   = "/v1/operator/members" // GET: MembersView
-	PathJoinToken = "/v1/operator/token/"  // GET, followed by the seconds that it is good: JoinTokenView
+	PathMembers   = "/v1/operator/members"  // GET: MembersView
+	PathJoinToken = "/v1/operator/token/"   // GET, followed by the seconds that it is good: JoinTokenView
+	PathBackups   = "/v1/operator/backups/" // POST, followed by the last log entry in a backup that was written and checked
 )
+
+// MaxClockOffset is how far a coordinator's wall clock may be from the median of all before its operator is told.
+const MaxClockOffset = 5 * time.Second
 
 // Action is what an operator wants done about the coordinators. Numbers are never reused.
 type Action uint8
@@ -58,6 +62,8 @@ type MembersView struct {
 	Removed []task.NodeID  `json:"removed,omitempty"` // for good: their names are not used again
 	OK      bool           `json:"ok"`                // nothing is wrong
 	Reasons []string       `json:"reasons,omitempty"`
+
+	LastBackup time.Time `json:"last_backup,omitzero"` // by the wall clock; missing: none is known
 }
 
 // MemberView is how one coordinator stands. What only it can say is missing where it does not answer.
@@ -80,6 +86,8 @@ type MemberView struct {
 	CopiedBytes int64       `json:"copied_bytes,omitempty"` // while it joins
 	Waits       string      `json:"waits,omitempty"`        // what a member that joins or leaves waits for
 	Replaces    task.NodeID `json:"replaces,omitempty"`     // the lost member whose place it takes
+	Program     string      `json:"program,omitempty"`      // its version; older programs do not say
+	ClockOffset int64       `json:"clock_offset_ms"`        // how far its wall clock is ahead of the median of all
 }
 
 // How a member's state compares with the others'.

@@ -22,7 +22,6 @@ import (
 	"github.com/sheafgrid/sheaf/coordinator"
 	"github.com/sheafgrid/sheaf/coordinator/consensus"
 	"github.com/sheafgrid/sheaf/coordinator/members"
-	"github.com/sheafgrid/sheaf/internal/fsutil"
 	"github.com/sheafgrid/sheaf/internal/terminal"
 	"github.com/sheafgrid/sheaf/protocol"
 	"github.com/sheafgrid/sheaf/storage/s3"
@@ -66,7 +65,7 @@ func (c *coordinatorCommand) Run(a *app) error {
 	cfg := coordinator.Config{
 		Dir: c.Data, Listen: c.Listen, Raft: c.Raft, Advertise: c.Advertise, Name: task.NodeID(c.Name),
 		Join: c.Join, Replace: task.NodeID(c.Replace), Token: c.Token, HTTPS: c.https(), Quota: c.Quota, Reserve: int64(c.Reserve), Scrub: int64(c.Scrub), CopyRate: int64(c.CopyRate), Logger: log,
-		MaxConnections: c.Most, MaxPerHost: c.PerAddress, SharedNetworks: c.Shared,
+		MaxConnections: c.Most, MaxPerHost: c.PerAddress, SharedNetworks: c.Shared, Program: version,
 	}
 	if c.Timing == "wan" {
 		cfg.Timing = consensus.TimingWAN()
@@ -107,11 +106,10 @@ func (c *coordinatorCommand) Run(a *app) error {
 	if err != nil {
 		return err
 	}
-	info := node.Info()
-	if err := fsutil.WriteFileAtomic(filepath.Join(c.Data, "metrics-token"), []byte(info.Metrics+"\n"), 0o600); err != nil {
+	if err := node.WriteScrapeFiles(); err != nil {
 		return err
 	}
-	c.announce(a, info)
+	c.announce(a, node.Info())
 	return debug.beside(a.Context, node.Run)
 }
 

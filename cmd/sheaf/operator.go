@@ -78,13 +78,13 @@ func showMembers(a *app, v *protocol.MembersView) {
 		}
 		row := []string{string(m.Node), role, m.URL, m.Raft}
 		if m.Reached {
-			row = append(row, contactText(m.LastContact), fmt.Sprint(m.Applied), quantity.BytesText(m.LogBytes), m.Digest, freeText(m.DiskFree))
+			row = append(row, contactText(m.LastContact), fmt.Sprint(m.Applied), quantity.BytesText(m.LogBytes), m.Digest, freeText(m.DiskFree), m.Program)
 		} else {
 			row = append(row, "no answer")
 		}
 		rows = append(rows, row)
 	}
-	a.Table([]string{"NAME", "ROLE", "URL", "RAFT", "LEADER SEEN", "APPLIED", "LOG", "STATE", "DISK FREE"}, rows)
+	a.Table([]string{"NAME", "ROLE", "URL", "RAFT", "LEADER SEEN", "APPLIED", "LOG", "STATE", "DISK FREE", "PROGRAM"}, rows)
 	for _, m := range v.Members {
 		switch {
 		case m.Role == protocol.RoleJoining:

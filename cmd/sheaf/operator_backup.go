@@ -9,7 +9,6 @@ import (
 	"io"
 	"log/slog"
 	"os"
-	"path/filepath"
 	"time"
 
 	"github.com/sheafgrid/sheaf/coordinator"
@@ -23,12 +22,16 @@ import (
 )
 
 type operatorBackupCommand struct {
-	To string `arg:"" name:"file" help:"File for the backup, or a folder, in which the file gets a name with the cluster and the time." placeholder:"FILE|DIR" type:"path"`
+	To   string `arg:"" name:"file" help:"File for the backup, or a folder, in which the file gets a name with the cluster and the time." placeholder:"FILE|DIR" type:"path"`
+	Keep uint   `help:"Keep this many of the cluster's backups in the folder, and delete older ones once the new one is checked. Default: keep all." placeholder:"N"`
 	serverFlags
 }
 
 func (c *operatorBackupCommand) Run(a *app) error {
 	terminal.OutliveReaders()
+	if info, err := os.Stat(c.To); c.Keep > 0 && (err != nil || !info.IsDir()) {
+		return terminal.Usagef("--keep needs a folder, and %s is none; create it first", c.To)
+	}
 	s, err := c.operator(a)
 	if err != nil {
 		return err
@@ -49,36 +52,55 @@ func (c *operatorBackupCommand) Run(a *app) error {
 	if err != nil {
 		return err
 	}
+	s.reportBackup(a, m.Index)
+	deleted, err := backup.Prune(path, m.Cluster, c.Keep)
 	a.Print(struct {
-		File    string  `json:"file"`
-		Bytes   int64   `json:"bytes"`
-		Seconds float64 `json:"seconds"`
+		File    string   `json:"file"`
+		Deleted []string `json:"deleted,omitempty"`
+		Bytes   int64    `json:"bytes"`
+		Seconds float64  `json:"seconds"`
 		backup.Manifest
-	}{path, info.Size(), terminal.Round(time.Since(began).Seconds(), 2), m})
+	}{path, deleted, info.Size(), terminal.Round(time.Since(began).Seconds(), 2), m})
 	a.Say("Backed cluster %s up into %s, as of entry %d of its log: %s of programs and inputs, %s of results, %s, in %s.", m.Cluster, path, m.Index,
 		terminal.Plural(m.Public, "blob"), terminal.Plural(m.Outputs, "blob"), quantity.BytesText(info.Size()), quantity.DurationText(time.Since(began)))
 	if m.Gone > 0 {
 		a.Say("%s of finished jobs were no longer there.", terminal.Plural(m.Gone, "blob"))
 	}
 	a.Say("The backup was read back and checked. State digest: %s", m.State)
-	return nil
+	for _, old := range deleted {
+		a.Say("Deleted the older backup %s.", old)
+	}
+	return err
 }
 
-// backupPath is the file to write. In a folder, a backup that was interrupted is gone on with.
+const (
+	reportWithin = 10 * time.Second // how long the coordinators get to note a backup
+	reportSince  = 2                // the first version of a cluster all of whose coordinators can
+)
+
+// reportBackup tells the cluster that a backup is whole. If that fails, the backup is good all the same.
+func (s *session) reportBackup(a *app, index uint64) {
+	ctx, cancel := context.WithTimeout(a.Context, reportWithin)
+	defer cancel()
+	v, err := s.Remote.Cluster(ctx)
+	switch {
+	case err == nil && v.Version < reportSince:
+		err = errors.New("that needs a newer program on every coordinator")
+	case err == nil:
+		_, err = s.Remote.Post(ctx, fmt.Sprint(protocol.PathBackups, index), nil, 0, s.Key)
+	}
+	if err != nil {
+		fmt.Fprintf(a.Stderr, "sheaf: the backup is good, but no coordinator has noted it for pages and alerts: %v\n", err)
+	}
+}
+
+// backupPath is the file to write.
 func backupPath(to string, cluster task.ClusterID, now time.Time) (string, error) {
 	to = fsutil.Follow(to) // the backup takes its name at the end, and would take that of a link
-	info, err := os.Stat(to)
-	if err != nil || !info.IsDir() {
+	if info, err := os.Stat(to); err != nil || !info.IsDir() {
 		return to, nil
 	}
-	begun, err := filepath.Glob(filepath.Join(to, "sheaf-"+cluster.String()[:8]+"-*.backup.partial"))
-	if err != nil {
-		return "", err
-	}
-	if len(begun) > 0 {
-		return begun[len(begun)-1][:len(begun[len(begun)-1])-len(".partial")], nil
-	}
-	return filepath.Join(to, fmt.Sprintf("sheaf-%s-%s.backup", cluster.String()[:8], now.UTC().Format("20060102-150405"))), nil
+	return backup.PathIn(to, cluster, now)
 }
 
 // progressLine shows how far something is, in one line that changes.

@@ -41,6 +41,7 @@ var queries = map[string]string{
 	"log":       "logarithmic axes: x, y or xy",
 	"accepted":  "1: results that are not final, too, if the job's publisher signs the reading",
 	"inline":    "1: with standard outputs and errors of up to 4 KiB each, and 8 MiB together",
+	"details":   "refuse a reader without the metrics token, so that a browser asks for it",
 	"known":     "the tag of this page when it was read last: if it is the same now, the results are left out",
 }
 
@@ -87,6 +88,7 @@ var operations = []operation{
 	{route: "GET /v1/operator/members", summary: "How each coordinator stands", answer: protocol.MembersView{}, signed: byOperator},
 	{route: "GET /v1/operator/token/{seconds}", summary: "A token with which one more coordinator can join", answer: protocol.JoinTokenView{}, signed: byOperator},
 	{route: "GET /v1/operator/snapshot", summary: "The whole state, for a backup", answer: octets, signed: byOperator},
+	{route: "POST /v1/operator/backups/{entry}", summary: "Notes that a backup was written and checked", signed: byOperator},
 	{route: "GET /v1/operator/blobs/{area}/{digest}", summary: "Any blob", answer: octets, signed: byOperator},
 	{route: "POST /v1/operator/blobs/{area}/batch/{sum}", summary: "Many small blobs at once", body: octets, answer: octets, signed: byOperator},
 	{route: "GET /v1/operator/jobs/{job}/levels/{level}/tasks/{index}", summary: "All attempts at a task, before its release as after", answer: protocol.TaskView{}, signed: byOperator},
@@ -102,7 +104,7 @@ var operations = []operation{
 	{route: "GET /teams/{team}", summary: "One team of volunteers, for people", answer: html},
 	{route: "GET /shares", summary: "Who gets how much, and what it costs, for people", answer: html},
 	{route: "GET /log", summary: "The public log, and how to check it, for people", answer: html},
-	{route: "GET /health", summary: "The coordinators, for people", answer: html},
+	{route: "GET /health", summary: "The coordinators, for people; with the metrics token, also their versions, disks, clocks and the last backup", answer: html, query: []string{"details"}},
 	{route: "GET /give", summary: "How to give a computer's idle time", answer: html},
 	{route: "GET /bring", summary: "How to bring a computation", answer: html},
 	{route: "GET /api", summary: "What programs can read, for people", answer: html},
@@ -122,6 +124,7 @@ var parameters = map[string]schema{
 	"digest":  {"type": "string", "pattern": "^[0-9a-f]{64}$", "description": "SHA-256 of the blob"},
 	"sum":     {"type": "string", "pattern": "^[0-9a-f]{64}$", "description": "SHA-256 of the list that is sent"},
 	"key":     {"type": "string", "pattern": "^[A-Za-z0-9_-]{43}$", "description": "public key of the machine"},
+	"entry":   {"type": "integer", "minimum": 1, "description": "the last entry of the log that the backup holds"},
 	"epoch":   {"type": "integer", "minimum": 0, "description": "number of the epoch"},
 	"seconds": {"type": "integer", "minimum": 60, "maximum": 2_592_000, "description": "how long the token is good"},
 	"area":    {"type": "string", "enum": []string{"blobs", "outputs"}, "description": "which store"},

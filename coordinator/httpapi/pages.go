@@ -43,9 +43,7 @@ func (s *Server) pages() {
 	s.page("/teams/{team}", "people", s.teamPage)
 	s.page("/shares", "shares", s.sharesPage)
 	s.page("/log", "log", s.logPage)
-	s.pageAnyway("/health", "health", func(_ *http.Request, top web.Top) (web.Page, error) {
-		return web.Health{Top: top, Node: s.cfg.Node.Status().NodeView, Members: s.cfg.Members.Seen()}, nil
-	})
+	s.mux.HandleFunc("GET /health", s.serveHealth)
 	s.pageAnyway("/give", "give", s.pageOfState(func(v view, top web.Top) web.Page {
 		projects, _ := v.projects(maxLatestJobs)
 		return web.Give{Top: top, Projects: projects}
@@ -70,14 +68,7 @@ func (s *Server) page(path, here string, fn func(*http.Request, web.Top) (web.Pa
 // pageAnyway mounts a page that says something at any time.
 func (s *Server) pageAnyway(path, here string, fn func(*http.Request, web.Top) (web.Page, error)) {
 	s.mux.HandleFunc("GET "+path, func(w http.ResponseWriter, r *http.Request) {
-		known := s.cfg.Members.NotYet() == nil
-		top := web.Top{Here: here, Cluster: s.clusterView(), Stale: s.stale(w) && known && s.cfg.Members.Behind()}
-		top.Cluster.Cluster = s.cfg.Cluster // which a node knows before its state does
-		for _, m := range top.Cluster.Members {
-			if m.Node == s.cfg.Name {
-				top.URL = m.URL
-			}
-		}
+		top, known := s.top(w, here), s.cfg.Members.NotYet() == nil
 		page, err := fn(r, top)
 		status := http.StatusOK
 		if err != nil {
@@ -86,6 +77,17 @@ func (s *Server) pageAnyway(path, here string, fn func(*http.Request, web.Top) (
 		}
 		s.sendPage(w, page, status)
 	})
+}
+
+func (s *Server) top(w http.ResponseWriter, here string) web.Top {
+	top := web.Top{Here: here, Cluster: s.clusterView(), Stale: s.stale(w) && s.cfg.Members.NotYet() == nil && s.cfg.Members.Behind()}
+	top.Cluster.Cluster = s.cfg.Cluster // which a node knows before its state does
+	for _, m := range top.Cluster.Members {
+		if m.Node == s.cfg.Name {
+			top.URL = m.URL
+		}
+	}
+	return top
 }
 
 // stale reports whether this node's data may be old, and says so in a header.

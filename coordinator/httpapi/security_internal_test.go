@@ -26,7 +26,7 @@ func (o operation) security() []schema {
 	all := []string{}
 	reading := schema{"key": all, "time": all, "reading": all}
 	switch {
-	case o.route == "GET /metrics":
+	case o.route == "GET /metrics" || o.route == "GET /health":
 		return []schema{{}, {"metrics": all}}
 	case o.anyone:
 		return []schema{{}, reading}

@@ -79,6 +79,9 @@ type Members interface {
 	Behind() bool       // this node lacks more than the last moments
 	NotYet() error      // why this node has nothing to show yet; nil: it has
 
+	NoteBackup(index uint64) error                 // one up to an entry of the log is whole
+	LastBackup() (at time.Time, age time.Duration) // zero: none is known
+
 	JoinToken(life time.Duration) (protocol.JoinTokenView, error) // lets one more coordinator join
 	CheckRemoval(ctx context.Context, node task.NodeID) error     // refuses if the cluster needs the member
 	Changed()                                                     // the leader is to look at a removal that was logged
@@ -121,6 +124,8 @@ type Config struct {
 	Answered func(since time.Time, r *protocol.ExchangeReply) // is told of every exchange; nil: it was refused
 	Logger   *slog.Logger
 
+	SeesDetails func(*http.Request) bool // whether a reader of /health is the operator
+
 	DirectPublic, DirectOutputs Direct // where clients may send and read blobs by themselves; nil: nowhere
 }
 
@@ -144,6 +149,7 @@ type Server struct {
 	people   recent[volunteers]   // and their machines
 	counted  recent[*census]      // machines, for jobs that wait for some
 	feed     *feed                // of who watches
+	erring   recent[[]protocol.HostView]
 	days     days
 	tables   *tables
 }
@@ -218,6 +224,7 @@ func (s *Server) mount() {
 	s.mux.HandleFunc("PUT "+protocol.PathOutputs+"{attempt}/{digest}", s.try(s.servePutOutput))
 	s.mux.HandleFunc("GET "+protocol.PathOperatorBlobs+"{area}/{digest}", s.try(s.serveOperatorBlob))
 	s.mux.HandleFunc("POST "+protocol.PathOperatorBlobs+"{area}/batch/{sum}", s.try(s.serveOperatorBatch))
+	s.mux.HandleFunc("POST "+protocol.PathBackups+"{entry}", s.try(s.serveBackupMade))
 	s.mux.HandleFunc("GET "+protocol.PathLog+"key", s.known(s.text(func(*http.Request) ([]byte, error) {
 		key, err := s.cfg.Log.Key()
 		return []byte(key + "\n"), err

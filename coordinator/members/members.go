@@ -68,6 +68,9 @@ type Config struct {
 	Disk     func() (log, free int64) // bytes of log and snapshots, and those free on their disk; nil: there is none
 	Wall     func() time.Time
 	Logger   *slog.Logger
+
+	Program     string      // the version of this node's program
+	Certificate Certificate // nil: clients see none
 }
 
 // Members is what one running node knows of the cluster's members, and does about them.
@@ -79,6 +82,7 @@ type Members struct {
 	instance string // tells this process from others of the same node
 	probe    probe
 	answers  answers
+	backup   lastBackup
 	caughtUp atomic.Bool // once since it started
 
 	strangers strangers
@@ -99,7 +103,8 @@ func New(cfg Config) *Members {
 		cfg: cfg, node: cfg.Node, log: cfg.Logger, instance: hex.EncodeToString(random(16)),
 		admitting: make(chan struct{}, 1), admitted: make(chan struct{}), changes: newChanges(), probe: probe{dir: cfg.Dir},
 	}
-	m.id = &m.cfg.Identity
+	m.id, m.backup.dir = &m.cfg.Identity, cfg.Dir
+	m.backup.load()
 	return m
 }
 

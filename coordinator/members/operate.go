@@ -12,7 +12,7 @@ import (
 	"github.com/sheafgrid/sheaf/coordinator/consensus"
 	"github.com/sheafgrid/sheaf/coordinator/state"
 	"github.com/sheafgrid/sheaf/internal/pace"
-	"github.com/sheafgrid/sheaf/internal/web"
+	"github.com/sheafgrid/sheaf/internal/quantity"
 	"github.com/sheafgrid/sheaf/protocol"
 	"github.com/sheafgrid/sheaf/task"
 )
@@ -36,8 +36,13 @@ func (m *Members) Members(ctx context.Context) (protocol.MembersView, error) {
 	}
 	slices.SortFunc(members, byName)
 	all := m.askAll(ctx, members)
+	middle := m.middleClock(members)
+	v.LastBackup, _ = m.LastBackup()
 	for i, q := range all {
 		member := m.memberView(q, servers, st)
+		if told := q.standing.Vitals; told != nil {
+			member.Program, member.ClockOffset = told.Program, (told.ahead - middle).Milliseconds()
+		}
 		member.Digest, member.DigestIndex = digestOf(all, i)
 		v.Members = append(v.Members, member)
 	}
@@ -106,6 +111,7 @@ func ill(members []protocol.MemberView, st consensus.Status) (reasons []string) 
 	}
 	need := voters/2 + 1
 	for _, member := range members {
+		offset := (time.Duration(member.ClockOffset) * time.Millisecond).Abs()
 		switch {
 		case !member.Reached && answer < need: // nobody could let another one in
 			say("%s does not answer (%s); start it again", member.Node, member.Why)
@@ -117,6 +123,8 @@ func ill(members []protocol.MemberView, st consensus.Status) (reasons []string) 
 			say("%s is %d entries behind; see whether its disk or its network is slow", member.Node, member.Behind)
 		case member.DiskFree >= 0 && member.DiskFree < fewFree:
 			say("the disk of %s has %d MiB left; make room", member.Node, member.DiskFree>>20)
+		case offset > protocol.MaxClockOffset:
+			say("the clock of %s is %s off the others'; set it, best by NTP", member.Node, quantity.DurationText(offset))
 		}
 	}
 	if st.Leader == "" {
@@ -212,26 +220,6 @@ func joinNames(names []task.NodeID) string {
 		text[i] = string(n)
 	}
 	return strings.Join(text, ", ")
-}
-
-// Seen is every coordinator as this node knows it, without asking now.
-func (m *Members) Seen() (all []web.Member) {
-	servers, _ := m.node.Servers() // nil: none has a vote that this node knows of
-	for _, p := range m.everybody() {
-		last := m.answers.of(p.Node)
-		v := web.Member{
-			Member: protocol.Member{Node: p.Node, URL: p.URL}, Joining: p.Joining, Leaving: p.Leaving,
-			Votes: servers[p.Node].Voter, Own: p.Node == m.id.Node, Answers: !last.silent, Last: -1,
-		}
-		if !last.at.IsZero() {
-			v.Last = task.Millis(time.Since(last.at).Milliseconds())
-			if last.standing.Applied+readyLag < last.then {
-				v.Behind = last.then - last.standing.Applied
-			}
-		}
-		all = append(all, v)
-	}
-	return all
 }
 
 // Behind reports whether this node lacks more than the last moments.

@@ -30,13 +30,14 @@ type standing struct {
 	CopiedBytes int64       `json:"copied_bytes"`
 	// Digests are those of its state at entries that all nodes choose.
 	Digests []consensus.DigestAt `json:"digests,omitempty"`
+	Vitals  *vitals              `json:"vitals,omitempty"`
 }
 
 // ownStanding is how this node stands.
 func (m *Members) ownStanding() standing {
 	s := standing{
 		Node: m.id.Node, Changes: m.Changes(), Applied: m.node.Status().Applied, LastContact: -1, DiskFree: -1,
-		Copied: m.copied.Blobs.Load(), CopiedBytes: m.copied.Bytes.Load(), Digests: m.node.Digests(),
+		Copied: m.copied.Blobs.Load(), CopiedBytes: m.copied.Bytes.Load(), Digests: m.node.Digests(), Vitals: m.ownVitals(),
 	}
 	if d := m.node.LastContact(); d >= 0 {
 		s.LastContact = d.Milliseconds()
@@ -84,7 +85,10 @@ func (m *Members) ask(ctx context.Context, member state.Member) (s standing, err
 	if m.AddressOf(member.Node) == "" {
 		client = m.cfg.Peers.ClientAt(member.Node, member.Raft)
 	}
-	err = plain(get(ctx, client, member.Node, pathStanding, answersSoon, &s))
+	began := time.Now()
+	if err = plain(get(ctx, client, member.Node, pathStanding, answersSoon, &s)); err == nil {
+		m.heard(s.Vitals, time.Since(began))
+	}
 	if ctx.Err() == nil {
 		m.answers.note(member.Node, s, m.node.Status().Applied, err)
 	}
@@ -114,6 +118,9 @@ func (m *Members) isSilent(ctx context.Context, member state.Member) bool {
 type answers struct {
 	mu   sync.Mutex
 	last map[task.NodeID]answer
+
+	measuring sync.Mutex
+	measured  answer // this node's own
 }
 
 type answer struct {

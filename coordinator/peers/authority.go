@@ -7,6 +7,7 @@ import (
 	"crypto/tls"
 	"crypto/x509"
 	"crypto/x509/pkix"
+	"encoding/pem"
 	"errors"
 	"fmt"
 	"math/big"
@@ -85,6 +86,11 @@ func NewAuthority(key *ecdsa.PrivateKey) (*Authority, error) {
 
 // Fingerprint is that of the authority's key (protocol.Fingerprint).
 func (a *Authority) Fingerprint() task.Digest { return a.fingerprint }
+
+// PEM is the authority's certificate, for programs that cannot go by a fingerprint.
+func (a *Authority) PEM() []byte {
+	return pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: a.certificate.Raw})
+}
 
 // node certifies that a node has a key.
 func (a *Authority) node(name task.NodeID, key *ecdsa.PrivateKey, now time.Time) (*tls.Certificate, error) {

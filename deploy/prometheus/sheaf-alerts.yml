@@ -1,5 +1,6 @@
 # What somebody should know about a Sheaf cluster. severity: page wants a person
-# now; warn wants one today. What to do about each is in docs/run/operating.md.
+# now; warn wants one today. Each alert says what to do, and where its cause shows:
+# page is on the site of a coordinator that answers, panel is in the dashboard.
 groups:
   - name: sheaf-cluster
     rules:
@@ -10,6 +11,7 @@ groups:
         annotations:
           summary: No coordinator leads; nothing is accepted.
           action: Start the coordinators that are down, and see that they reach each other at their Raft addresses.
+          page: &nodes '{{ with query "sheaf_info" }}{{ . | first | label "url" }}{{ end }}/health?details#nodes'
       - alert: SheafNodeDown
         expr: up{job="sheaf"} == 0
         for: 1m
@@ -17,6 +19,7 @@ groups:
         annotations:
           summary: Coordinator {{ $labels.instance }} does not answer.
           action: Look at its log. If it is lost for good, put another in its place (--join URL --replace NAME) before the next one goes.
+          page: *nodes
       - alert: SheafNoSpareNode
         expr: count(up{job="sheaf"} == 1) <= floor(max(sheaf_voters) / 2) + 1 and max(sheaf_voters) > 1
         for: 2m
@@ -24,13 +27,15 @@ groups:
         annotations:
           summary: If one more coordinator goes, the cluster stands still.
           action: Bring back a coordinator that is down, or put another in its place.
+          page: *nodes
       - alert: SheafNodeNotReady
         expr: sheaf_ready == 0
         for: 2m
         labels: {severity: warn}
         annotations:
           summary: Coordinator {{ $labels.instance }} is not ready.
-          action: Ask it why, with curl http://{{ $labels.instance }}/readyz
+          action: The page says why, and so does /readyz of that coordinator.
+          page: *nodes
       - alert: SheafCertificateDue
         expr: sheaf_certificate_due == 1
         for: 1h
@@ -38,12 +43,14 @@ groups:
         annotations:
           summary: The certificate of coordinator {{ $labels.instance }} ends soon, or has ended.
           action: Renew it; its log says where it is. Once it has ended, no client gets in there.
+          page: *nodes
       - alert: SheafManyElections
         expr: max(increase(sheaf_term[1h])) > 3
         labels: {severity: warn}
         annotations:
           summary: The cluster has changed its leader more than three times in an hour.
           action: Look for steal, slow disks and lost packets between the coordinators.
+          panel: Elections
       - alert: SheafNodeBehind
         expr: sheaf_log_commit_index - sheaf_log_applied_index > 1000
         for: 1m
@@ -51,9 +58,26 @@ groups:
         annotations:
           summary: Coordinator {{ $labels.instance }} is more than 1,000 entries behind.
           action: Look at its CPU, and at sheaf_apply_seconds.
+          panel: Entries to be applied
+      - alert: SheafClockOff
+        expr: abs(sheaf_clock_offset_seconds) > 5
+        for: 10m
+        labels: {severity: warn}
+        annotations:
+          summary: The clock of coordinator {{ $labels.instance }} is more than 5 s off the others'.
+          action: Set it, best by NTP. A day off, the coordinators refuse each other's certificates.
+          page: *nodes
 
   - name: sheaf-disk
     rules:
+      - alert: SheafBackupOld
+        expr: min(sheaf_backup_age_seconds) > 26 * 3600
+        for: 1h
+        labels: {severity: warn}
+        annotations:
+          summary: No backup was made in the last 26 hours.
+          action: See why with journalctl -u sheaf-backup, or install sheaf-backup.timer.
+          page: '{{ with query "sheaf_info" }}{{ . | first | label "url" }}{{ end }}/health?details#backup'
       - alert: SheafDiskLow
         expr: sheaf_disk_free_bytes / sheaf_disk_bytes < 0.2
         for: 10m
@@ -61,6 +85,7 @@ groups:
         annotations:
           summary: Coordinator {{ $labels.instance }} has less than a fifth of its disk left.
           action: Make room, or set --quota; a full disk refuses uploads and results.
+          page: *nodes
       - alert: SheafDiskFull
         expr: sheaf_disk_free_bytes / sheaf_disk_bytes < 0.05
         for: 1m
@@ -68,6 +93,7 @@ groups:
         annotations:
           summary: The disk of coordinator {{ $labels.instance }} is nearly full.
           action: Make room now; a node that cannot write its log ends.
+          page: *nodes
       - alert: SheafLogWriteSlow
         expr: histogram_quantile(0.99, sum by (instance, le) (rate(sheaf_log_write_seconds_bucket[5m]))) > 0.01
         for: 10m
@@ -75,6 +101,7 @@ groups:
         annotations:
           summary: One write in a hundred to the log of {{ $labels.instance }} takes more than 10 ms.
           action: Give the log a disk of its own, or a faster one; see whether something else writes to it.
+          panel: Log write and fsync, p99
       - alert: SheafLogWriteVerySlow
         expr: histogram_quantile(0.99, sum by (instance, le) (rate(sheaf_log_write_seconds_bucket[5m]))) > 0.1
         for: 5m
@@ -82,6 +109,7 @@ groups:
         annotations:
           summary: One write in a hundred to the log of {{ $labels.instance }} takes more than 100 ms.
           action: The disk may be failing; a write that takes 10 s ends the node.
+          panel: Log write and fsync, p99
       - alert: SheafNoSnapshots
         expr: sheaf_log_unsnapshotted_bytes > 268435456
         for: 5m
@@ -89,6 +117,7 @@ groups:
         annotations:
           summary: Coordinator {{ $labels.instance }} has more than 256 MiB of log and no snapshot of it.
           action: Look for snapshot errors in its log; a restart will take long.
+          panel: Log since the last snapshot
 
   - name: sheaf-work
     rules:
@@ -99,6 +128,7 @@ groups:
         annotations:
           summary: One command in a hundred takes more than 250 ms to be committed.
           action: Look at the leader's CPU, at sheaf_log_write_seconds on all nodes, and at steal.
+          panel: Commit latency
       - alert: SheafShedding
         expr: sum(rate(sheaf_shed_total[5m])) > 1
         for: 10m
@@ -106,32 +136,37 @@ groups:
         annotations:
           summary: More requests come than the cluster can take; volunteers are told to come back later.
           action: Nothing is lost. Larger tasks make fewer exchanges; more CPU for the leader takes more.
+          panel: Exchanges
       - alert: SheafFaults
         expr: sum by (instance) (increase(sheaf_refusals_total{reason="internal"}[10m])) > 0
         labels: {severity: warn}
         annotations:
           summary: Coordinator {{ $labels.instance }} failed at requests by a fault of its own.
           action: Its log says which ("a request failed").
+          panel: Refusals by reason
       - alert: SheafNoRoomForResults
         expr: sum(increase(sheaf_refusals_total{reason="no_space"}[10m])) > 0
         labels: {severity: page}
         annotations:
           summary: Results or inputs were refused for want of room.
           action: Make room on the coordinators' disks, or raise --quota.
+          page: *nodes
       - alert: SheafManyWrongResults
         expr: max(increase(sheaf_wrong_results_total[1h])) / max(increase(sheaf_results_total[1h])) > 0.05
         for: 1h
         labels: {severity: warn}
         annotations:
           summary: More than one result in twenty is found wrong.
-          action: See whose they are on the status page; a program that is not deterministic makes everybody look wrong.
+          action: The page lists whose they are, once their tasks are final; a program that is not deterministic makes everybody look wrong.
+          page: '{{ with query "sheaf_info" }}{{ . | first | label "url" }}{{ end }}/health?details#wrong'
       - alert: SheafNoResults
         expr: max(sheaf_tasks{state=~"untouched|waiting"}) > 0 and max(increase(sheaf_results_total[1h])) == 0
         for: 1h
         labels: {severity: warn}
         annotations:
           summary: Tasks wait, and no result came for an hour.
-          action: sheaf_short_answers_total says why hosts get no tasks; with no exchanges at all, no volunteer reaches the cluster.
+          action: Each job's page says what it waits for, and sheaf_short_answers_total why hosts get no tasks; with no exchanges at all, no volunteer reaches the cluster.
+          page: '{{ with query "sheaf_info" }}{{ . | first | label "url" }}{{ end }}/jobs#jobs'
       - alert: SheafSealingBehind
         expr: max(sheaf_tasks{state="released"}) > 100000
         for: 15m
@@ -139,6 +174,7 @@ groups:
         annotations:
           summary: Released tasks are not sealed, and stay in memory.
           action: Look in the leader's log for sheaves that cannot be stored on a majority.
+          panel: Sealed chunks
       - alert: SheafSteal
         expr: rate(sheaf_machine_steal_ticks_total[5m]) / rate(sheaf_machine_ticks_total[5m]) > 0.05
         for: 10m
@@ -146,3 +182,4 @@ groups:
         annotations:
           summary: The host of machine {{ $labels.instance }} gives more than 5 % of its CPU to others.
           action: Elections and slow answers may follow; ask for a machine that is not shared.
+          panel: Steal

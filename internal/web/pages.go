@@ -112,47 +112,6 @@ type Log struct {
 	Entries []protocol.LogEntry // the latest first
 }
 
-type Health struct {
-	Top
-	Node    protocol.NodeView
-	Members []Member
-}
-
-// Standing is how the coordinators stand, as the one that shows the page knows it.
-type Standing struct {
-	Votes, Answer, Need int    // coordinators with a vote, those of them that answer, and how many it takes
-	Silent              string // names of those that do not answer, votes or none
-}
-
-// Standing sums the members up.
-func (h Health) Standing() (s Standing) {
-	var silent []string
-	for _, m := range h.Members {
-		if m.Votes {
-			s.Votes++
-			if m.Answers {
-				s.Answer++
-			}
-		}
-		if !m.Answers {
-			silent = append(silent, string(m.Node))
-		}
-	}
-	s.Need, s.Silent = s.Votes/2+1, strings.Join(silent, ", ")
-	return s
-}
-
-// Member is a coordinator as the one that shows the page knows it.
-type Member struct {
-	protocol.Member
-	Joining, Leaving bool
-	Votes            bool
-	Answers          bool
-	Own              bool        // it shows the page
-	Last             task.Millis // how long ago it answered last; negative: not since the one that shows this started
-	Behind           uint64      // changes; a moment's work does not count
-}
-
 type Give struct {
 	Top
 	Projects []Project

@@ -46,7 +46,7 @@ func parse(more template.FuncMap) (*template.Template, error) {
 	funcs := template.FuncMap{
 		"ago": ago, "count": count, "digest": task.Digest.Short, "percent": percent, "sentence": task.Reason.Sentence, "noun": noun,
 		"bad": errorsText, "check": check, "due": due, "entry": entry, "alike": alike, "places": places, "most": most, "world": world, "said": said,
-		"sub": func(a, b int) int { return a - b },
+		"unpinned": unpinned, "sub": func(a, b int) int { return a - b },
 
 		"forWhom": forWhom, "share": share, "perMille": perMille[uint16], "kept": kept, "date": date, "dateOf": dateOf, "chart": chart,
 		"chartWidth": func() int { return chartDays * columnWidth }, "priceOf": priceOf, "broken": broken, "span": span, "reclaimText": reclaimText,

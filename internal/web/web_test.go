@@ -178,7 +178,10 @@ func every(top web.Top, name string) []web.Page {
 		web.Give{Top: top, Projects: projects},
 		web.Bring{Top: top},
 		web.Log{Top: top, Entries: []protocol.LogEntry{{Kind: name}}},
-		web.Health{Top: top, Members: []web.Member{{Member: protocol.Member{Node: "n", URL: name}}}},
+		web.Health{
+			Top: top, Members: []web.Member{{Member: protocol.Member{Node: "n", URL: name}, Answers: true, Vitals: &web.Vitals{Program: name, NotReady: name}}},
+			Details: &web.Details{Erring: []protocol.HostView{{Name: name, Account: name, OS: name}}},
+		},
 		web.Shares{Top: top},
 		web.Wrong{Top: top, Text: name},
 		web.API{Top: top, Routes: []web.Route{{Path: name, About: name}}},

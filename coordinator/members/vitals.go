@@ -1,0 +1,131 @@
+package members
+
+import (
+	"slices"
+	"time"
+
+	"github.com/sheafgrid/sheaf/coordinator/state"
+	"github.com/sheafgrid/sheaf/internal/fsutil"
+	"github.com/sheafgrid/sheaf/internal/web"
+	"github.com/sheafgrid/sheaf/protocol"
+	"github.com/sheafgrid/sheaf/task"
+)
+
+// Certificate is the one that a node shows to clients.
+type Certificate interface {
+	End() (end time.Time, due bool) // zero: it never ends; due: it should have been renewed
+	Trouble() error                 // why clients refuse it
+}
+
+// vitals are what a node tells the others of itself, for its operator. Older programs tell none.
+type vitals struct {
+	Program        string     `json:"program"`
+	Wall           time.Time  `json:"wall"`
+	DiskBytes      int64      `json:"disk_bytes,omitempty"`
+	NotReady       string     `json:"not_ready,omitempty"`
+	CertificateEnd time.Time  `json:"certificate_end,omitzero"`
+	CertificateDue bool       `json:"certificate_due,omitempty"`
+	Backup         backupNote `json:"backup,omitzero"`
+
+	ahead time.Duration // its clock, of that of the node that asked
+}
+
+func (m *Members) ownVitals() *vitals {
+	v := &vitals{Program: m.cfg.Program, Backup: m.backup.latest()}
+	if _, total, err := fsutil.Space(m.cfg.Dir); m.cfg.Dir != "" && err == nil {
+		v.DiskBytes = int64(total)
+	}
+	err := m.Ready()
+	if c := m.cfg.Certificate; c != nil {
+		v.CertificateEnd, v.CertificateDue = c.End()
+		if err == nil {
+			err = c.Trouble()
+		}
+	}
+	if err != nil {
+		v.NotReady = err.Error()
+	}
+	v.Wall = m.cfg.Wall()
+	return v
+}
+
+// heard takes in the vitals that another node has just sent. It read its clock about half a round trip ago.
+func (m *Members) heard(v *vitals, roundTrip time.Duration) {
+	if v == nil {
+		return
+	}
+	v.ahead = v.Wall.Sub(m.cfg.Wall().Add(-roundTrip / 2))
+	if err := m.backup.note(v.Backup); err != nil {
+		m.log.Warn("the time of the last backup is not kept for the next start", "error", err)
+	}
+}
+
+// silentAfter is how old an answer may be and still count, should the asking itself be held up.
+const silentAfter = 3 * askEvery
+
+func (a answer) counts() bool {
+	return !a.silent && !a.at.IsZero() && time.Since(a.at) < silentAfter
+}
+
+// middleClock is how far the median of the coordinators' clocks is ahead of this node's. Measured against that, the one
+// clock that is wrong is found, even if it is this node's own.
+func (m *Members) middleClock(members []state.Member) time.Duration {
+	clocks := []time.Duration{0}
+	for _, p := range members {
+		if last := m.answers.of(p.Node); last.counts() && last.standing.Vitals != nil {
+			clocks = append(clocks, last.standing.Vitals.ahead)
+		}
+	}
+	slices.Sort(clocks)
+	return clocks[(len(clocks)-1)/2]/2 + clocks[len(clocks)/2]/2
+}
+
+// ClockOffset is how far this node's wall clock is ahead of the median of all coordinators' clocks.
+func (m *Members) ClockOffset() time.Duration { return -m.middleClock(m.everybody()) }
+
+// Seen is every coordinator as this node knows it, without asking now.
+func (m *Members) Seen() (all []web.Member) {
+	servers, _ := m.node.Servers() // nil: none has a vote that this node knows of
+	members := m.everybody()
+	middle := m.middleClock(members)
+	for _, p := range members {
+		last, own := m.answers.of(p.Node), p.Node == m.id.Node
+		if own {
+			last = m.answers.own(m.ownStanding)
+		}
+		v := web.Member{
+			Member: protocol.Member{Node: p.Node, URL: p.URL}, Joining: p.Joining, Leaving: p.Leaving,
+			Votes: servers[p.Node].Voter, Own: own, Answers: last.counts(), Last: -1, Vitals: last.standing.shown(middle),
+		}
+		if !last.at.IsZero() {
+			v.Last = task.Millis(time.Since(last.at).Milliseconds())
+			if last.standing.Applied+readyLag < last.then {
+				v.Behind = last.then - last.standing.Applied
+			}
+		}
+		all = append(all, v)
+	}
+	return all
+}
+
+// own is how this node stood a moment ago. Anybody may open the page, and must not keep the disk busy by that.
+func (a *answers) own(measure func() standing) answer {
+	a.measuring.Lock()
+	defer a.measuring.Unlock()
+	if time.Since(a.measured.at) >= time.Second {
+		a.measured = answer{standing: measure(), at: time.Now()}
+	}
+	return a.measured
+}
+
+// shown are a node's vitals as the page has them; nil: it told none.
+func (s *standing) shown(middleClock time.Duration) *web.Vitals {
+	v := s.Vitals
+	if v == nil {
+		return nil
+	}
+	return &web.Vitals{
+		Program: v.Program, DiskFree: s.DiskFree, DiskBytes: v.DiskBytes, Clock: v.ahead - middleClock,
+		NotReady: v.NotReady, CertificateEnd: v.CertificateEnd, CertificateDue: v.CertificateDue,
+	}
+}
