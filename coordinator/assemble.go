@@ -84,7 +84,7 @@ func Assemble(p Parts) (*Assembly, error) {
 	a := &Assembly{parts: p}
 	var options []blobs.Option
 	if p.Collect != nil {
-		options = append(options, blobs.WithClock(p.Collect.Clock, func() task.Millis { return a.Node.Now() }))
+		options = append(options, blobs.WithClock(p.Collect.Clock, func() task.Millis { return a.Node.ServiceTime() }))
 	}
 	if p.Shared != nil {
 		options = append(options, blobs.WithShared(p.Shared))
@@ -98,6 +98,9 @@ func Assemble(p Parts) (*Assembly, error) {
 	a.Node, err = consensus.Open(consensus.Config{
 		Node: p.Identity.Node, Stores: p.Raft, Timing: p.Timing, Trailing: p.Trailing,
 		Logger: p.Logger, Lead: a.lead, Keeper: keeper, Now: p.Now, Wall: p.Wall,
+		Witnesses: func(ctx context.Context, node task.NodeID, address string) (consensus.Testimony, error) {
+			return a.members.Witness(ctx, node, address)
+		},
 	})
 	if err != nil {
 		return nil, err

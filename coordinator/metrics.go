@@ -108,6 +108,7 @@ func (a *Assembly) writeNode(m *metrics.Writer) {
 	m.Gauge("sheaf_backup_age_seconds", "Since the last backup was written and checked; +Inf: none is known.", backupAge)
 	m.Flag("sheaf_leads", "Whether this node leads and takes requests.", s.Serving)
 	m.Flag("sheaf_leader_known", "Whether this node knows who leads.", s.Leader != "")
+	m.Gauge("sheaf_time_behind_seconds", "By how much cluster time is behind the clocks of a majority; negative: ahead. On the leader.", a.Node.Behind().Seconds())
 	m.Flag("sheaf_ready", "Whether /readyz says so.", a.ready() == nil)
 	end, due := a.parts.Front.End()
 	until := math.Inf(1)

@@ -35,7 +35,7 @@ type SessionID uint64
 // NodeID names a coordinator, whatever its address. One that lost its disk comes back under a new one.
 type NodeID string
 
-// Millis is cluster time: milliseconds that never go back (R5). It is no wall time, but begins at that.
+// Millis is cluster time: milliseconds that never go back (R5). It follows the wall clocks of most coordinators.
 type Millis int64
 
 // ClusterID is drawn once, when a cluster is made.

@@ -98,7 +98,9 @@ func (r *Remote) clusterAt(ctx context.Context, at protocol.Address) (protocol.C
 		return view, err
 	}
 	r.learn(view.Members, view.Leader)
-	r.tell(view.Time)
+	if view.Leader != "" { // else it stands still, and may leap before the next reading is signed
+		r.tell(view.Time)
+	}
 	return view, nil
 }
 

@@ -306,7 +306,7 @@ func TestSignedReading(t *testing.T) {
 			if r.URL.Path == protocol.PathCluster {
 				asked++
 				v := view()
-				v.Time = now
+				v.Time, v.Leader = now, "a"
 				text(200, "application/json", asJSON(t, v))(w, r)
 				return
 			}

@@ -122,7 +122,7 @@ func refusal(res *http.Response) error {
 	return fmt.Errorf("%w (%s)", kind, bytes.TrimSpace(text))
 }
 
-// Clock is cluster time, as far as this node knows. A node's stores keep a blob for a while from the time at which they
+// Clock is service time, as far as this node knows. A node's stores keep a blob for a while from the time at which they
 // were last asked for it; one that lags behind in the log must not think that this was long ago.
 type Clock interface {
 	Now() task.Millis
@@ -136,7 +136,7 @@ const headerTime = "Sheaf-Node-Time"
 // Option changes what a Store does.
 type Option func(*Store)
 
-// WithClock makes a Store tell its clock, and its peers', when it is asked for blobs. now is cluster time by this
+// WithClock makes a Store tell its clock, and its peers', when it is asked for blobs. now is service time by this
 // node's state, which may be ahead of the clock.
 func WithClock(c Clock, now func() task.Millis) Option {
 	return func(s *Store) { s.clock, s.now = c, now }

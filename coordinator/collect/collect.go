@@ -7,12 +7,14 @@
 // it has applied and deletes from its own stores, so the leader has no part in it, and nodes that are down or behind do
 // it when they can.
 //
-// A blob that was put, or asked to be kept, is left alone for Kept of cluster time, whoever refers to it: between an
+// A blob that was put, or asked to be kept, is left alone for Kept of service time, whoever refers to it: between an
 // upload and the entry that refers to it lies the network. Store, which stands before each of a node's stores,
 // remembers when that was; what was put before the process began counts as though it had been put then. So that the
 // entry cannot come too late, its proposer first has a majority Keep what it names, and every such call carries its
-// sender's cluster time: a node that lags behind in the log deletes nothing that others have only just been promised. A
+// sender's service time: a node that lags behind in the log deletes nothing that others have only just been promised. A
 // deletion waits for a Put of the same blob, and a Put for a deletion, so what a Put has acknowledged is there.
+//
+// Service time (state.State.ServiceTime) leaves out outages, in which nobody could refer to anything.
 //
 // A round during which an index, a pack or a list of outputs cannot be read deletes nothing. A round holds about two
 // bytes of memory for each blob that is referred to, and reads no faster than Config.Pace; for one blob in some
@@ -47,7 +49,7 @@ import (
 	"github.com/sheafgrid/sheaf/task"
 )
 
-// Kept is how long a blob is kept that nobody refers to, or no longer, in cluster time.
+// Kept is how long a blob is kept that nobody refers to, or no longer, in service time.
 const Kept task.Millis = 24 * 60 * 60 * 1000
 
 // every is how often a node looks for blobs to delete.
@@ -172,9 +174,9 @@ func (c *Collector) Round(ctx context.Context) error {
 	c.round.Lock()
 	defer c.round.Unlock()
 	began := time.Now()
-	var now task.Millis
-	c.node.View(func(s *state.State) { now = s.Cluster().Now })
-	gone, err := c.collect(ctx, now-Kept)
+	var now, service task.Millis
+	c.node.View(func(s *state.State) { now, service = s.Cluster().Now, s.ServiceTime(s.Cluster().Now) })
+	gone, err := c.collect(ctx, service-Kept)
 	if gone.Blobs > 0 {
 		c.log.Info("deleted blobs that nobody refers to", "blobs", gone.Blobs, "bytes", gone.Bytes)
 	}

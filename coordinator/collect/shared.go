@@ -35,6 +35,8 @@ type Leader interface {
 	Node
 	// Now is cluster time by the leader's clock.
 	Now() task.Millis
+	// ServiceTime is the same without outages. Ages and stamps go by it.
+	ServiceTime() task.Millis
 	// Verify returns nil if this node was the leader at some moment of the call.
 	Verify(ctx context.Context) error
 }
@@ -90,13 +92,14 @@ func (c *SharedCollector) Round(ctx context.Context) error {
 
 // look does the work of a round.
 func (c *SharedCollector) look(ctx context.Context, did *Report) error {
+	began := c.leader.ServiceTime()
 	if err := c.leader.Verify(ctx); err != nil {
 		return fmt.Errorf("this node may lead no more: %w", err)
 	}
 	// What a job read counts as not referred to from its end on: it is put aside when it has been for Kept, as
 	// everything else.
 	var now task.Millis
-	c.node.View(func(s *state.State) { now = s.Cluster().Now })
+	c.node.View(func(s *state.State) { now = s.ServiceTime(s.Cluster().Now) })
 	l, err := c.gather(ctx, now, func() (bool, error) { return c.hasUnknown(ctx) })
 	if err != nil {
 		return fmt.Errorf("what is in use is not known: %w", err)
@@ -109,7 +112,7 @@ func (c *SharedCollector) look(ctx context.Context, did *Report) error {
 		if !a.known {
 			continue
 		}
-		if err := c.lookAside(ctx, a, did); err != nil {
+		if err := c.lookAside(ctx, a, began, did); err != nil {
 			return fmt.Errorf("what was put aside: %w", err)
 		}
 		if err := c.lookThrough(ctx, a, did); err != nil {
@@ -151,7 +154,7 @@ func (c *SharedCollector) hasUnknown(ctx context.Context) (bool, error) {
 }
 
 // lookAside brings back what somebody began to refer to while it was put aside, and drops what has been there for long.
-func (c *SharedCollector) lookAside(ctx context.Context, a sharedArea, did *Report) error {
+func (c *SharedCollector) lookAside(ctx context.Context, a sharedArea, began task.Millis, did *Report) error {
 	return a.store.ListAside(ctx, func(x storage.Aside) error {
 		if a.live(x.Digest) {
 			if _, err := a.store.Has(ctx, x.Digest); err != nil { // brings it back
@@ -160,7 +163,7 @@ func (c *SharedCollector) lookAside(ctx context.Context, a sharedArea, did *Repo
 		}
 		// As of the beginning of the round: what is in use was looked up after it, and a round over a large bucket may
 		// take days.
-		if task.Millis(x.Stamp) > did.Now-asideKept {
+		if task.Millis(x.Stamp) > began-asideKept {
 			return nil
 		}
 		if err := c.pacer.Wait(ctx, eachChange); err != nil {
@@ -181,14 +184,14 @@ func (c *SharedCollector) lookThrough(ctx context.Context, a sharedArea, did *Re
 		if a.live(d) {
 			return nil
 		}
-		now := c.leader.Now()
+		now := c.leader.ServiceTime()
 		if c.ages.seen(ageOf(a.name, string(d[:])), now) > now-Kept {
 			return nil
 		}
 		if err := c.pacer.Wait(ctx, int(min(size, maxWait))+eachChange); err != nil {
 			return err
 		}
-		stamp := c.leader.Now()
+		stamp := c.leader.ServiceTime()
 		if err := a.store.PutAside(ctx, d, int64(stamp), func() error { return c.mayRemove(ctx, stamp) }); err != nil {
 			if ctx.Err() != nil || c.leader.Verify(ctx) != nil {
 				return err
@@ -210,7 +213,7 @@ func (c *SharedCollector) mayRemove(ctx context.Context, stamp task.Millis) erro
 	if err := c.leader.Verify(ctx); err != nil {
 		return fmt.Errorf("this node may lead no more: %w", err)
 	}
-	if c.leader.Now()-stamp > asideLate {
+	if c.leader.ServiceTime()-stamp > asideLate {
 		return errors.New("copying a blob took more than an hour")
 	}
 	return nil
@@ -219,7 +222,7 @@ func (c *SharedCollector) mayRemove(ctx context.Context, stamp task.Millis) erro
 // lookUnfinished ends uploads that have not gone on for long.
 func (c *SharedCollector) lookUnfinished(ctx context.Context, a sharedArea, did *Report) error {
 	return a.store.ListUnfinished(ctx, func(u storage.Unfinished) error {
-		now := c.leader.Now()
+		now := c.leader.ServiceTime()
 		if c.ages.seen(ageOf(a.name+" unfinished", u.Name+"\x00"+u.State), now) > now-Kept {
 			return nil
 		}

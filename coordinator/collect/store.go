@@ -176,7 +176,7 @@ func (s *Store) forget(since task.Millis) {
 	}
 }
 
-// Clock is the latest cluster time that a node knows of: from its own state, and from peers, which may be ahead of it.
+// Clock is the latest service time that a node knows of: from its own state, and from peers, which may be ahead of it.
 // It never goes back, not even when the process begins anew: a file holds a time that none it told has passed.
 type Clock struct {
 	path string // "": not kept

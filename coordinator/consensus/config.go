@@ -61,8 +61,11 @@ type Config struct {
 	// process's own.
 	Now func() int64
 
-	// Wall reads the wall's clock, to which cluster time comes back after nobody led for a while. Nil means time.Now.
+	// Wall reads this machine's wall clock. Cluster time follows those of a majority. Nil means time.Now.
 	Wall func() time.Time
+
+	// Witnesses reaches the other nodes beside raft. Nil: none answers.
+	Witnesses Witnesses
 }
 
 // Timing sets how soon a silent leader is replaced.

@@ -10,8 +10,8 @@
 // its supervisor to start it again. Nothing is acknowledged after such an error.
 //
 // Goroutines: those of raft; and, inside Run, one that batches proposals, one that delivers their results in order, one
-// that follows the leadership, one that watches the disk, and one that asks for snapshots; now and then one that
-// computes a digest of the state.
+// that follows the leadership, one that watches the disk, and one that asks for snapshots; on the leader one that reads
+// the voters' clocks; now and then one that computes a digest of the state.
 package consensus
 
 import (
@@ -311,16 +311,24 @@ func (n *Node) lead(ctx context.Context) {
 		return
 	}
 	n.View(func(s *state.State) {
-		wall := task.Millis(n.cfg.Wall().UnixMilli())
 		base := s.Cluster().Now
 		if base == 0 { // a new cluster: its time begins at the wall's
-			base = wall
+			base = task.Millis(n.cfg.Wall().UnixMilli())
 		}
 		if planted.Is(planted.LeaderClockAhead) {
 			base += 60 * 60 * 1000
 		}
-		n.clock.set(base, wall, n.cfg.Now())
+		n.clock.set(base, base, n.cfg.Now())
 	})
+	n.followWall(ctx, false) // before anything is dated
+	if ctx.Err() != nil {
+		return
+	}
+	ctx, cancel := context.WithCancel(ctx)
+	var keeping sync.WaitGroup
+	defer keeping.Wait()
+	defer cancel()
+	keeping.Go(func() { n.keepTime(ctx) })
 	n.serving.Store(term)
 	n.measures.Terms.Add(1)
 	n.cfg.Logger.Info("this node leads", "term", term)
@@ -332,42 +340,4 @@ func (n *Node) lead(ctx context.Context) {
 	if err := n.cfg.Lead(ctx); err != nil && ctx.Err() == nil {
 		n.fatal.Fail(err)
 	}
-}
-
-// Now is cluster time by the leader's clock. On a node that does not lead it is that of the last applied entry.
-func (n *Node) Now() task.Millis {
-	var applied task.Millis
-	n.View(func(s *state.State) { applied = s.Cluster().Now })
-	if n.Serving() {
-		return max(applied, n.clock.now(n.cfg.Now()))
-	}
-	return applied
-}
-
-// clock is cluster time as a leader runs it: on from the last logged value, by this machine's monotonic clock (R5). It
-// does not jump to what the wall's clock says, which may be wrong. But while nobody led, cluster time stood still, and
-// people read it as a date: so it goes a little faster, or slower, until it has the wall's time again. That is less
-// than the tenth of a deadline that clients keep in reserve.
-type clock struct {
-	mu     sync.Mutex
-	base   task.Millis
-	from   int64
-	behind task.Millis // the wall's time, as it was at base
-}
-
-// slew is by what part of the time that passes the clock may be set right.
-const slew = 16
-
-func (c *clock) set(base, wall task.Millis, from int64) {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	c.base, c.from = max(base, c.base), from
-	c.behind = wall - c.base
-}
-
-func (c *clock) now(monotonic int64) task.Millis {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	passed := task.Millis(max(0, monotonic-c.from))
-	return c.base + passed + min(max(c.behind, -passed/slew), passed/slew)
 }

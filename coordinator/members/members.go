@@ -30,6 +30,8 @@ type Node interface {
 	Leader() task.NodeID
 	LastContact() time.Duration
 	Digests() []consensus.DigestAt
+	Testify() consensus.Testimony
+	Behind() time.Duration
 
 	Servers() (map[task.NodeID]consensus.Server, error)
 	Voters() (map[task.NodeID]string, error)
@@ -135,6 +137,7 @@ func (m *Members) Lead(ctx context.Context) error {
 func (m *Members) Handle(clients, coordinators *http.ServeMux, rest http.Handler) {
 	clients.HandleFunc("GET "+PathInstance, m.serveInstance)
 	coordinators.HandleFunc("GET "+PathInstance, m.serveInstance)
+	coordinators.HandleFunc("GET "+pathTestimony, m.serveTestimony)
 	coordinators.HandleFunc("POST "+pathJoin, m.serveJoin)
 	coordinators.HandleFunc("POST "+pathAdmit, m.serveAdmit)
 	coordinators.Handle("GET "+pathMembers+"{node}", m.membersOnly(http.HandlerFunc(m.serveMember)))

@@ -46,8 +46,9 @@ func (m *Members) Members(ctx context.Context) (protocol.MembersView, error) {
 		member.Digest, member.DigestIndex = digestOf(all, i)
 		v.Members = append(v.Members, member)
 	}
-	m.node.View(func(s *state.State) { v.Removed = s.Members.Removed() })
-	v.Reasons = ill(v.Members, st)
+	var version uint16
+	m.node.View(func(s *state.State) { v.Removed, version = s.Members.Removed(), s.Version() })
+	v.Reasons = append(ill(v.Members, st), wrongTime(m.node.Behind(), version)...)
 	v.OK = len(v.Reasons) == 0
 	return v, nil
 }

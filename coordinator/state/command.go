@@ -110,6 +110,7 @@ var kinds = map[uint16]kind{
 	43:           {make: command[BeginRound], since: 2},
 	44:           {make: command[EndRound], since: 2},
 	45:           {make: command[StopChain], since: 2},
+	46:           {make: command[Leap], since: 2},
 }
 
 var numbers = map[reflect.Type]uint16{} // of the kinds

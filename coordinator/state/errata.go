@@ -96,7 +96,7 @@ const revisable task.Millis = 30 * 24 * 60 * 60 * 1000
 func (s *Trust) outdated(stage task.StageID) bool {
 	st := s.work.stages.At(stage)
 	j := s.work.jobs.At(st.Job)
-	return st.Bound != 0 && j.State == JobDone && j.Exam == 0 && st.Revised == st.Count && s.cluster.Now-j.Finished < revisable && !s.work.compared(stage) &&
+	return st.Bound != 0 && j.State == JobDone && j.Exam == 0 && st.Revised == st.Count && s.cluster.serviceTime()-j.ended() < revisable && !s.work.compared(stage) &&
 		s.registry.versions.At(s.work.versionOf(stage)).Ends > st.AsOf
 }
 

@@ -98,7 +98,7 @@ func (s *Trust) beginExam(stage task.StageID, program task.VersionID, exams []Ex
 	id := task.Sum(binary.BigEndian.AppendUint64(append([]byte("sheaf examination\n"), j.ID[:]...), uint64(s.work.jobs.Len())))
 	exam := Job{
 		ID: task.JobID(id[:len(task.JobID{})]), Account: j.Account, Project: j.Project, Map: program,
-		Spec: protocol.EncodeSpec(spec), State: JobRunning, Submitted: s.cluster.Now, Of: stage, Exams: slices.Clone(exams), Few: s.few(),
+		Spec: protocol.EncodeSpec(spec), State: JobRunning, Submitted: s.cluster.Now, LeaptAtStart: s.cluster.Leapt, Of: stage, Exams: slices.Clone(exams), Few: s.few(),
 	}
 	s.work.jobs.Edit(number).Exam = s.work.addJob(exam, spec, index)
 	k, _ := slices.BinarySearch(s.examined, number)

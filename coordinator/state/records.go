@@ -33,6 +33,9 @@ type Cluster struct {
 	Spread  protocol.AnnouncedConcentration `msgpack:"h,omitempty"`
 	Mirrors []protocol.Mirror               `msgpack:"b,omitempty"` // of public blobs, that clients hear of
 	Asking  [charter.Classes]task.Millis    `msgpack:"j"`           // since when a class has had work waiting; 0: it has none
+	// By how much cluster time has leapt over outages, in all, and where the last leap ended.
+	Leapt   task.Millis `msgpack:"L,omitempty" since:"2"`
+	Resumed task.Millis `msgpack:"R,omitempty" since:"2"`
 }
 
 // Member is a coordinator that the cluster has had, or is about to have. What Raft makes of it, a voter or not, is
@@ -76,7 +79,7 @@ type Host struct {
 	Account task.AccountID     `msgpack:"a"`
 	Name    string             `msgpack:"n"`
 	Created task.Millis        `msgpack:"c"`
-	Seen    task.Millis        `msgpack:"s"` // its last logged exchange
+	Seen    task.Millis        `msgpack:"s"` // its last logged exchange, or later by an outage that began soon after
 	Facts   protocol.HostFacts `msgpack:"f"`
 	Valid   uint64             `msgpack:"v"`           // released results of it that were right
 	Wrong   uint64             `msgpack:"w"`           // released results of it that were wrong
@@ -165,6 +168,9 @@ type Job struct {
 	Rules uint16 `msgpack:"d,omitempty" since:"2"`
 	// Whole: it is a round, so its reduction begins only if every task ended with 0.
 	Whole bool `msgpack:"A,omitempty" since:"2"`
+	// Cluster.Leapt when it was submitted, and when it ended.
+	LeaptAtStart task.Millis `msgpack:"L,omitempty" since:"2"`
+	LeaptAtEnd   task.Millis `msgpack:"M,omitempty" since:"2"`
 }
 
 // Stage is one level of a job: its split, or a level of its reduction. Its tasks below Cursor have records; the others
@@ -329,7 +335,7 @@ type Session struct {
 	Key     task.Key       `msgpack:"k"`
 	ID      task.SessionID `msgpack:"i"`
 	Opened  task.Millis    `msgpack:"o"`
-	Touched task.Millis    `msgpack:"t"`
+	Touched task.Millis    `msgpack:"t"` // in service time
 	Last    uint64         `msgpack:"l"` // number of the last request
 	Sum     task.Digest    `msgpack:"s"` // of the last request
 	Answer  Answer         `msgpack:"a"`

@@ -18,11 +18,11 @@ func (s *State) ProgramDigests(fn func(task.Digest)) {
 	}
 }
 
-// NeedsInputs reports whether volunteers may still read what a job reads: it runs, or ended no earlier than since. Its
-// results are kept in any case.
+// NeedsInputs reports whether volunteers may still read what a job reads: it runs, or ended no earlier than since, in
+// service time. Its results are kept in any case.
 func (s *State) NeedsInputs(n task.JobNumber, since task.Millis) bool {
 	j := s.Work.jobs.At(n)
-	return j.State == JobRunning || j.Finished >= since
+	return j.State == JobRunning || j.ended() >= since
 }
 
 // KeepsIndex reports whether the index of a job's split is kept as long as its results: they mean nothing without their

@@ -89,6 +89,9 @@ func (s *Work) possible(a *Attempt, work uint64) uint64 {
 	if a.Failure == overtaken { // its deadline was another one
 		given = max(given, s.jobs.At(st.Job).Submitted)
 	}
+	if given <= s.cluster.Resumed { // its host went on computing during outages, which its deadline was moved over
+		given -= s.cluster.Leapt - s.jobs.At(st.Job).LeaptAtStart
+	}
 	return min(work, uint64(max(0, s.cluster.Now-given)+1)*most)
 }
 

@@ -315,12 +315,16 @@ func (s *State) Renew(r Renewal) error {
 	if !r.Cluster.IsZero() {
 		s.cluster.ID = r.Cluster
 	}
-	s.cluster.Now = max(s.cluster.Now, r.Now)
+	if Fit(&Leap{}, s.Version()) != nil { // older programs may yet join, and know no leaps
+		s.cluster.Now = max(s.cluster.Now, r.Now)
+	}
 	s.cluster.Serials += serialLeap
 	for i := uint32(1); i < s.Members.table.Len(); i++ {
 		s.Members.table.Edit(i).Removed = true
 	}
-	s.Log.add(&protocol.AnnouncedRestore{Cluster: s.cluster.ID})
-	s.Epochs.renew(r.Secret)
+	s.leap(r.Now, func() {
+		s.Log.add(&protocol.AnnouncedRestore{Cluster: s.cluster.ID})
+		s.Epochs.renew(r.Secret)
+	})
 	return nil
 }

@@ -86,7 +86,7 @@ func (s *Sessions) once(q Request, do func() Answer) Result {
 	}
 	r := s.table.Edit(i)
 	*r = Session{
-		Key: q.Key, ID: q.Session, Opened: q.Opened, Touched: s.cluster.Now,
+		Key: q.Key, ID: q.Session, Opened: q.Opened, Touched: s.cluster.serviceTime(),
 		Last: q.Number, Sum: q.Sum, Answer: answer,
 	}
 	return Result{Answer: answer}
@@ -116,7 +116,7 @@ type ForgetSessions struct {
 
 // apply drops sessions that have not been used for long.
 func (c *ForgetSessions) apply(s *State) (_ Answer) {
-	before := min(c.Before, s.cluster.Now-SessionKept)
+	before := s.ServiceTime(min(c.Before, s.cluster.Now-SessionKept))
 	for i, r := range s.Sessions.table.From(1) {
 		if r.Closed || r.Touched >= before {
 			continue

@@ -281,7 +281,7 @@ func (s *Work) newJob(id task.JobID, account task.AccountID, project task.Projec
 		}
 		return v
 	}
-	job = Job{ID: id, Account: account, Project: project, Map: version(spec.Program, spec.Meter, ""), State: JobRunning, Submitted: s.cluster.Now}
+	job = Job{ID: id, Account: account, Project: project, Map: version(spec.Program, spec.Meter, ""), State: JobRunning, Submitted: s.cluster.Now, LeaptAtStart: s.cluster.Leapt}
 	if spec.Reduce != nil {
 		job.Reduce = version(spec.Reduce.Program, spec.Reduce.Meter, " of the reduction")
 	}
@@ -398,7 +398,7 @@ func (s *Work) stopJob(number task.JobNumber) {
 
 func (s *Work) endJob(number task.JobNumber, end JobState) {
 	j := s.jobs.Edit(number)
-	j.State, j.Finished = end, s.cluster.Now
+	j.State, j.Finished, j.LeaptAtEnd = end, s.cluster.Now, s.cluster.Leapt
 	if of := s.stages.At(j.Of).Job; j.Of != 0 && s.jobs.At(of).State == JobRunning {
 		s.jobs.Edit(of).Terms.Checks += uint64(j.Credit)
 	}

@@ -181,7 +181,7 @@ func (s *Sweeper) conclude(ctx context.Context) (bool, error) {
 	now := s.node.Now()
 	s.node.View(func(st *state.State) {
 		st.Trust.Examined(func(_, exam task.JobNumber) {
-			if j, _ := st.Job(exam); j.State != state.JobRunning || now-j.Submitted > longestExam {
+			if j, _ := st.Job(exam); j.State != state.JobRunning || st.ServiceTime(now)-j.Began() > longestExam {
 				all = append(all, ended{exam: exam, stage: j.Stages[0], done: j.State == state.JobDone, of: j.Of, exams: slices.Clone(j.Exams)})
 			}
 		})

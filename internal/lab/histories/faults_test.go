@@ -266,12 +266,14 @@ func snapshot(c *coordinatortest.Cluster) {
 	}
 }
 
-// differentClocks lets nodes lead in turn whose clocks are hours apart: that
-// must not be seen.
+// differentClocks lets nodes lead in turn whose clocks are hours apart, one
+// ahead and one behind: that must not be seen.
 func differentClocks(ctx context.Context, c *coordinatortest.Cluster, rnd *rand.Rand) {
-	for i, n := range c.Nodes {
+	by := 3 * time.Hour
+	for _, n := range c.Nodes {
 		if n != c.LeaderNode() {
-			n.JumpClock(time.Duration(2*i-1) * time.Hour)
+			n.JumpClock(by)
+			by = -by
 		}
 	}
 	crashLeader(ctx, c, rnd)
