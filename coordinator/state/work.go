@@ -393,6 +393,7 @@ func (s *Work) stopJob(number task.JobNumber) {
 		for c := range s.tasks[id].chunks.Len() {
 			s.noteChunk(id, c) // what is left of them may go
 		}
+		s.noteStage(id) // it may have no chunk yet
 	}
 }
 
