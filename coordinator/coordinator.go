@@ -221,9 +221,9 @@ func (c *Coordinator) openFront(id *members.Identity) error {
 	if err != nil {
 		return err
 	}
-	authority, err := id.CertificateAuthority()
+	authority, err := id.AuthorityForClients()
 	if err != nil {
-		return err
+		return fmt.Errorf("%s: %w", members.IdentityFile(c.cfg.Dir), err)
 	}
 	a, err := protocol.ParseAddress(c.cfg.Advertise)
 	if err != nil {

@@ -74,7 +74,7 @@ func (a *Assembly) seesDetails(r *http.Request) bool {
 // of the authority behind the cluster's own certificates.
 func (a *Assembly) WriteScrapeFiles() error {
 	id := &a.parts.Identity
-	authority, err := id.CertificateAuthority()
+	authority, err := id.AuthorityForClients()
 	if err != nil {
 		return err
 	}

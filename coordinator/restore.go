@@ -13,6 +13,7 @@ import (
 	"net/http"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"time"
 
@@ -23,6 +24,7 @@ import (
 	"github.com/sheafgrid/sheaf/coordinator/peers"
 	"github.com/sheafgrid/sheaf/coordinator/state"
 	"github.com/sheafgrid/sheaf/internal/fsutil"
+	"github.com/sheafgrid/sheaf/protocol"
 	"github.com/sheafgrid/sheaf/task"
 )
 
@@ -35,6 +37,10 @@ type RestoreConfig struct {
 	Fork    bool           // make another cluster of it, with an id of its own, beside the old one
 	Quota   int64          // as of Config
 	Logger  *slog.Logger
+
+	// ClusterKey is a copy of the old cluster's members.ClusterKeyFile, with which clients know the new nodes by the
+	// fingerprint that they have. "": they need a new one.
+	ClusterKey string
 }
 
 // Restored is what a restore made.
@@ -44,6 +50,8 @@ type Restored struct {
 	Manifest backup.Manifest `json:"backup"`
 	State    task.Digest     `json:"state_digest"` // after it was renewed
 	Members  []state.Member  `json:"-"`            // the old cluster's
+	// NewFingerprint: the old nodes' addresses had a fingerprint, and the new ones' own certificates have another.
+	NewFingerprint bool `json:"new_fingerprint"`
 }
 
 // restoring marks a folder whose restore has not ended.
@@ -61,6 +69,9 @@ func Restore(ctx context.Context, cfg RestoreConfig) (Restored, error) {
 		return Restored{}, err
 	}
 	r := &restorer{cfg: cfg, log: cfg.Logger}
+	if err := r.readClusterKey(); err != nil {
+		return Restored{}, fmt.Errorf("--cluster-key: %w", err)
+	}
 	m, s, err := backup.Check(ctx, cfg.File)
 	switch {
 	case err != nil:
@@ -77,6 +88,9 @@ func Restore(ctx context.Context, cfg RestoreConfig) (Restored, error) {
 	}
 	if err := r.renew(); err != nil {
 		return Restored{}, err
+	}
+	if err := r.endorse(); err != nil {
+		return Restored{}, fmt.Errorf("--cluster-key: %w", err)
 	}
 	return r.write(ctx)
 }
@@ -126,6 +140,44 @@ type restorer struct {
 	members  []state.Member
 	identity members.Identity // of the new node
 	key      *ecdsa.PrivateKey
+	known    *peers.Authority // the one that clients know; nil: its key was not given
+}
+
+func (r *restorer) readClusterKey() (err error) {
+	switch {
+	case r.cfg.ClusterKey == "":
+		return nil
+	case r.cfg.Fork:
+		return errors.New("a fork is another cluster, and must not pass for the old one; leave out this or --fork")
+	}
+	r.known, err = members.ReadClusterKey(r.cfg.ClusterKey)
+	return err
+}
+
+// pins are the fingerprints by which clients knew the old nodes.
+func (r *restorer) pins() (pins []task.Digest) {
+	for _, m := range r.members {
+		if a, err := protocol.ParseAddress(m.URL); err == nil && !a.Pin.IsZero() {
+			pins = append(pins, a.Pin)
+		}
+	}
+	return pins
+}
+
+// endorse has the authority that clients know vouch for the new one. Its key is not kept: the new nodes need it no more.
+func (r *restorer) endorse() error {
+	if r.known == nil {
+		return nil
+	}
+	if pins := r.pins(); len(pins) > 0 && !slices.Contains(pins, r.known.Fingerprint()) {
+		return fmt.Errorf("%s has the fingerprint %s, and clients know this cluster by %s; give the file %s of one of its coordinators",
+			r.cfg.ClusterKey, r.known.Fingerprint(), pins[0], members.ClusterKeyFile)
+	}
+	next, err := r.identity.CertificateAuthority()
+	if err == nil {
+		r.identity.Endorsement, err = r.known.Endorse(next)
+	}
+	return err
 }
 
 // oldClusterIsGone refuses to make a second cluster of the same identity: both would give out work to the same
@@ -223,7 +275,10 @@ func (r *restorer) write(ctx context.Context) (done Restored, err error) {
 	if err := os.Remove(filepath.Join(dir, restoring)); err != nil {
 		return done, err
 	}
-	return Restored{Node: id.Node, Cluster: id.Cluster, Manifest: r.manifest, State: r.state.Digest(), Members: r.members}, fsutil.SyncDir(dir)
+	return Restored{
+		Node: id.Node, Cluster: id.Cluster, Manifest: r.manifest, State: r.state.Digest(), Members: r.members,
+		NewFingerprint: r.known == nil && len(r.pins()) > 0,
+	}, fsutil.SyncDir(dir)
 }
 
 // ErrRestoring is returned for a folder whose restore has not ended.

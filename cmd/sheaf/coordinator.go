@@ -129,6 +129,9 @@ func (c *coordinatorCommand) announce(a *app, info coordinator.Info) {
 	}
 	a.Say("Volunteer:          sheaf client --join %s --allow all%s", url, plain)
 	a.Say("Submit a job:       sheaf job submit FILE --server %s%s", url, plain)
+	if c.Bootstrap && strings.Contains(info.URL, "#") {
+		a.Say("Keep copies of:     operator.key and %s, from %s. No backup has them, and a restore needs them.", members.ClusterKeyFile, c.Data)
+	}
 }
 
 // check refuses what would only fail later, or for ever.

@@ -264,6 +264,7 @@ type operatorRestoreCommand struct {
 	Data    string         `help:"Data folder for the new node: a new or empty one." required:"" placeholder:"DIR" type:"path"`
 	Name    string         `help:"Name for the new node, which no node had before. By default, one is made up." placeholder:"NAME"`
 	Cluster task.ClusterID `help:"Refuse the backup unless it is of this cluster." placeholder:"ID"`
+	Key     string         `name:"cluster-key" help:"The file cluster.key of an old coordinator. With it, addresses with a fingerprint stay good." placeholder:"FILE" type:"path"`
 	Fork    bool           `help:"Make a separate cluster, to try the backup while the old cluster runs. The volunteers stay with the old one."`
 	Quota   int64          `help:"Space for inputs, and again for outputs, such as 10GiB. 0 means no limit." default:"0" placeholder:"SIZE" type:"bytes"`
 }
@@ -283,7 +284,7 @@ func (c *operatorRestoreCommand) Run(a *app) error {
 	}
 	began := time.Now()
 	done, err := coordinator.Restore(a.Context, coordinator.RestoreConfig{
-		File: c.File, Dir: c.Data, Name: task.NodeID(c.Name), Cluster: c.Cluster, Fork: c.Fork, Quota: c.Quota,
+		File: c.File, Dir: c.Data, Name: task.NodeID(c.Name), Cluster: c.Cluster, Fork: c.Fork, Quota: c.Quota, ClusterKey: c.Key,
 		Logger: terminal.Logger(a.Stderr, slog.LevelWarn),
 	})
 	if errors.Is(err, backup.ErrCut) || errors.Is(err, backup.ErrDamaged) {
@@ -311,6 +312,12 @@ func (c *operatorRestoreCommand) Run(a *app) error {
 		} else {
 			a.Say("Was reached at: %s (node %s, which must never run again)", old.URL, old.Node)
 		}
+	}
+	switch {
+	case c.Key != "":
+		a.Say("Volunteers go on by themselves at these addresses. Keep %s for the next restore: the new nodes do not have it.", c.Key)
+	case done.NewFingerprint && !c.Fork:
+		a.Say("WARNING: volunteers know the cluster by a fingerprint that this node does not have. Unless it shows the old certificate (--tls-cert), each of them needs a new address. To spare them that, delete %s and restore again with --cluster-key FILE: the file cluster.key of an old data folder.", c.Data)
 	}
 	if !c.Fork {
 		a.Say("Keep the operator's key: operator.key is in an old data folder, not in the backup. Copy it before you delete that folder.")

@@ -151,6 +151,35 @@ func TestOwnCertificate(t *testing.T) {
 	}
 }
 
+// The authority of a restored cluster is known by the fingerprint of the one that vouches for it.
+func TestEndorsedCertificate(t *testing.T) {
+	first, next := authority(t), authority(t)
+	e, err := first.Endorse(next)
+	if err != nil {
+		t.Fatal(err)
+	}
+	seen, err := next.Endorsed(e)
+	if err != nil {
+		t.Fatal(err)
+	}
+	f := open(t, front.Config{Kind: front.Own, Host: "one.example", Authority: seen})
+	url := serve(t, f)
+	if _, _, err := get(client(t, url, first.Fingerprint()), url); err != nil || f.Pin() != first.Fingerprint() {
+		t.Errorf("with the first fingerprint: %v; it tells of %s", err, f.Pin())
+	}
+	other, err := authority(t).Endorse(next)
+	if err != nil {
+		t.Fatal(err)
+	}
+	for name, bad := range map[string]peers.Endorsement{
+		"half of it": e[:1], "turned round": {e[1], e[0]}, "cut": {e[0][:99], e[1]}, "signed by another": {other[0], e[1]}, "for another": {e[1], e[1]},
+	} {
+		if _, err := next.Endorsed(bad); err == nil {
+			t.Errorf("an endorsement is taken: %s", name)
+		}
+	}
+}
+
 // A certificate that is replaced is shown to whoever connects next; connections
 // live on; a half-written one changes nothing.
 func TestFilesAreReplacedWhileClientsAreConnected(t *testing.T) {

@@ -82,7 +82,7 @@ func (m *Members) serveJoin(w http.ResponseWriter, r *http.Request) {
 		answerError(w, err)
 		return
 	}
-	sendJSON(w, http.StatusOK, joinAnswer{Cluster: m.id.Cluster, Secret: m.id.Secret, Authority: m.id.Authority})
+	sendJSON(w, http.StatusOK, joinAnswer{Cluster: m.id.Cluster, Secret: m.id.Secret, Authority: m.id.Authority, Endorsement: m.id.Endorsement})
 }
 
 // checkToken returns the number of the token of a request. On this machine's loopback alone none is needed, and the

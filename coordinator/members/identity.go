@@ -36,6 +36,8 @@ type Identity struct {
 	Replaces  task.NodeID    `json:"replaces,omitempty"`  // a lost member to remove, until that is done
 	Others    []Place        `json:"others,omitempty"`    // where the other members were last
 	Removed   bool           `json:"removed,omitempty"`   // from the cluster, for good
+
+	Endorsement peers.Endorsement `json:"endorsement,omitempty"` // of the authority, after a restore with the cluster's key
 }
 
 // Bootstrap says what a new cluster is to be like.
@@ -180,15 +182,20 @@ func NodeKey(dir string) (*ecdsa.PrivateKey, error) {
 	if err != nil {
 		return nil, fmt.Errorf("the node's key: %w", err)
 	}
-	block, _ := pem.Decode(b)
-	if block == nil || block.Type != pemKey {
-		return nil, fmt.Errorf("%s: there is no PEM block %q in it; put its copy back", path, pemKey)
-	}
-	key, err := peers.DecodeKey(block.Bytes)
+	key, err := parseKey(b)
 	if err != nil {
 		return nil, fmt.Errorf("%s: %w; put its copy back", path, err)
 	}
 	return key, nil
+}
+
+// parseKey reads what writeKey wrote.
+func parseKey(b []byte) (*ecdsa.PrivateKey, error) {
+	block, _ := pem.Decode(b)
+	if block == nil || block.Type != pemKey {
+		return nil, fmt.Errorf("there is no PEM block %q in it", pemKey)
+	}
+	return peers.DecodeKey(block.Bytes)
 }
 
 // WriteNodeKey keeps a node's key in its data folder.
@@ -197,5 +204,9 @@ func WriteNodeKey(dir string, key *ecdsa.PrivateKey) error {
 	if err != nil {
 		return fmt.Errorf("the node's key: %w", err)
 	}
-	return fsutil.WriteFileAtomic(keyFile(dir), pem.EncodeToMemory(&pem.Block{Type: pemKey, Bytes: der}), 0o600)
+	return writeKey(keyFile(dir), der)
+}
+
+func writeKey(path string, der []byte) error {
+	return fsutil.WriteFileAtomic(path, pem.EncodeToMemory(&pem.Block{Type: pemKey, Bytes: der}), 0o600)
 }

@@ -86,7 +86,10 @@ func (s *Start) Identity(ctx context.Context, key *ecdsa.PrivateKey) (Identity, 
 		}
 	}
 	id.URL, id.Raft = s.URL, s.Raft
-	return id, id.Write(s.Dir)
+	if err := id.Write(s.Dir); err != nil {
+		return Identity{}, err
+	}
+	return id, id.KeepClusterKey(s.Dir)
 }
 
 type joinRequest struct {
@@ -115,6 +118,8 @@ type joinAnswer struct {
 	Secret    []byte         `json:"secret,omitempty"`
 	Authority []byte         `json:"authority,omitempty"`
 	Done      bool           `json:"done,omitempty"`
+	// Endorsement is that of the authority, in a restored cluster.
+	Endorsement peers.Endorsement `json:"endorsement,omitempty"`
 	// Waits is what the node's admission waits for.
 	Waits string `json:"waits,omitempty"`
 	Error string `json:"error,omitempty"`
@@ -156,7 +161,10 @@ func (s *Start) join(ctx context.Context, key *ecdsa.PrivateKey) (id Identity, e
 		case err == nil && (answer.Cluster.IsZero() || len(answer.Secret) != 32 || len(answer.Authority) == 0):
 			return id, errors.New("it did not say which cluster it is")
 		case err == nil:
-			return Identity{Format: identityFormat, Node: q.Node, Cluster: answer.Cluster, Secret: answer.Secret, Authority: answer.Authority, Replaces: s.Replace}, nil
+			return Identity{
+				Format: identityFormat, Node: q.Node, Cluster: answer.Cluster, Secret: answer.Secret,
+				Authority: answer.Authority, Endorsement: answer.Endorsement, Replaces: s.Replace,
+			}, nil
 		case !errors.Is(err, errUnreachable) && !errors.Is(err, errNotYet), time.Now().After(end):
 			return id, err
 		}

@@ -34,6 +34,7 @@ type Authority struct {
 	certificate *x509.Certificate
 	pool        *x509.CertPool
 	fingerprint task.Digest
+	endorsement Endorsement // see Endorsed
 }
 
 // NewKey draws a key, for an authority or for a node.
@@ -84,12 +85,13 @@ func NewAuthority(key *ecdsa.PrivateKey) (*Authority, error) {
 	return a, nil
 }
 
-// Fingerprint is that of the authority's key (protocol.Fingerprint).
+// Fingerprint is that of the authority's key (protocol.Fingerprint), or of the one that it is Endorsed by.
 func (a *Authority) Fingerprint() task.Digest { return a.fingerprint }
 
 // PEM is the authority's certificate, for programs that cannot go by a fingerprint.
 func (a *Authority) PEM() []byte {
-	return pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: a.certificate.Raw})
+	chain := a.chain()
+	return pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: chain[len(chain)-1]})
 }
 
 // node certifies that a node has a key.
@@ -130,7 +132,7 @@ func (a *Authority) certify(t *x509.Certificate, key *ecdsa.PrivateKey, now time
 	if err != nil {
 		return nil, err
 	}
-	return &tls.Certificate{Certificate: [][]byte{c.Raw, a.certificate.Raw}, PrivateKey: key, Leaf: c}, nil
+	return &tls.Certificate{Certificate: append([][]byte{c.Raw}, a.chain()...), PrivateKey: key, Leaf: c}, nil
 }
 
 // issue signs a certificate; without a parent, by itself.
