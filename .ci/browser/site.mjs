@@ -67,6 +67,8 @@ try {
     const before = await values();
     await until(`${path}: live values change`, async () => (await values()).some((text, i) => text !== before[i]));
   }
+  await page.locator(".squares rect").evaluateAll((squares) => squares.forEach((square) => square.removeAttribute("class")));
+  await until("a job's squares get their colours anew", async () => await page.locator(".squares .out").count() > 0 && await page.locator(".squares .waits").count() > 0);
   await page.goto(`${url}/jobs/${chain}`);
   await page.locator("#rows").waitFor();
   const rounds = await page.locator("#rows").textContent();

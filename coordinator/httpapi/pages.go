@@ -3,10 +3,12 @@ package httpapi
 import (
 	"bytes"
 	"cmp"
+	"context"
 	"encoding/json"
 	"net/http"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/sheafgrid/sheaf/coordinator/state"
 	"github.com/sheafgrid/sheaf/internal/web"
@@ -108,19 +110,28 @@ func (s *Server) sendPage(w http.ResponseWriter, page web.Page, status int) {
 	}
 	h := w.Header()
 	h.Set("Content-Type", "text/html; charset=utf-8")
-	h.Set("Content-Security-Policy", "default-src 'none'; style-src 'self'; script-src 'self'; connect-src 'self'; img-src data:; base-uri 'none'; form-action 'self'; frame-ancestors 'none'")
+	h.Set("Content-Security-Policy", "default-src 'none'; style-src 'self'; script-src 'self'; connect-src 'self'; img-src 'self' data:; base-uri 'none'; form-action 'self'; frame-ancestors 'none'")
 	h.Set("Referrer-Policy", "no-referrer")
 	h.Set("Cache-Control", "no-store")
 	w.WriteHeader(status)
 	_, _ = w.Write(b.Bytes()) // see send
 }
 
-func (s *Server) overviewPage(_ *http.Request, top web.Top) (web.Page, error) {
+// hoursWithin is how long the first page waits for the public log. The next reader goes on from there.
+const hoursWithin = time.Second
+
+func (s *Server) overviewPage(r *http.Request, top web.Top) (web.Page, error) {
 	page := s.first.get(func() (p web.Overview) {
 		s.view(func(v view) {
 			p.Jobs, _ = v.rows(maxLatestJobs, 0)
 			p.Projects, _ = v.projects(maxLatestJobs)
 		})
+		ctx, cancel := context.WithTimeout(context.WithoutCancel(r.Context()), hoursWithin) // others wait for the same page
+		defer cancel()
+		var err error
+		if p.Hours, err = s.lastHours(ctx); err != nil {
+			s.cfg.Logger.Debug("the first page goes without its chart", "error", err)
+		}
 		return p
 	})
 	page.Top, page.Now = top, s.overview()

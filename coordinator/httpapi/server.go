@@ -151,6 +151,7 @@ type Server struct {
 	feed     *feed                // of who watches
 	erring   recent[[]protocol.HostView]
 	days     days
+	hours    hours
 	tables   *tables
 }
 

@@ -1,7 +1,6 @@
 package httpapi
 
 import (
-	"bytes"
 	"context"
 	"encoding/json"
 	"errors"
@@ -145,47 +144,28 @@ func (s *Server) forecast(p *protocol.Submit, sender task.Key) (f charter.Foreca
 	return f, err
 }
 
-const (
-	// keptDays is how many days' accounts are shown.
-	keptDays = 30
-	// searchedBundles is how far back in the log they are looked for. A bundle covers a million released tasks.
-	searchedBundles = 128
-)
+const keptDays = 30 // how many days' accounts are shown
 
-// days are the accounts of past days. Entries of the log never change, so each is read once.
+// days are the accounts of past days.
 type days struct {
-	mu    sync.Mutex
-	next  uint64 // the first entry that was not looked at
+	mu sync.Mutex
+	logCursor
 	found []protocol.AnnouncedDay
 }
 
 func (d *days) read(ctx context.Context, log Log, size uint64) ([]protocol.AnnouncedDay, error) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	if behind := size - min(size, searchedBundles*protocol.BundleEntries); d.next < behind {
-		d.next = behind
-	}
-	for d.next < size {
-		bundle := d.next / protocol.BundleEntries
-		entries, err := log.Bundle(ctx, bundle)
-		if err != nil {
-			return nil, fmt.Errorf("bundle %d of the public log: %w", bundle, err)
+	err := d.advance(ctx, log, size, "day", func(entry []byte) error {
+		var day protocol.AnnouncedDay
+		if err := json.Unmarshal(entry, &day); err != nil {
+			return err
 		}
-		skip := d.next - bundle*protocol.BundleEntries
-		if skip >= uint64(len(entries)) {
-			break
-		}
-		for _, e := range entries[skip:] {
-			d.next++
-			if !bytes.HasPrefix(e, []byte(`{"kind":"day",`)) {
-				continue
-			}
-			var day protocol.AnnouncedDay
-			if err := json.Unmarshal(e, &day); err != nil {
-				return nil, fmt.Errorf("entry %d of the public log: %w", d.next-1, err)
-			}
-			d.found = append(d.found, day)
-		}
+		d.found = append(d.found, day)
+		return nil
+	})
+	if err != nil {
+		return nil, err
 	}
 	d.found = d.found[max(0, len(d.found)-keptDays):]
 	return append([]protocol.AnnouncedDay{}, d.found...), nil

@@ -31,6 +31,7 @@ type Top struct {
 type Overview struct {
 	Top
 	Now      protocol.OverviewView
+	Hours    []Hour             // the last ones, the earliest first
 	Jobs     []protocol.JobView // the newest
 	Projects []Project          // those that have jobs now, or had the latest
 }

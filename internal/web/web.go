@@ -52,6 +52,8 @@ func parse(more template.FuncMap) (*template.Template, error) {
 		"chartWidth": func() int { return chartDays * columnWidth }, "priceOf": priceOf, "broken": broken, "span": span, "reclaimText": reclaimText,
 		"latest":      func(days []protocol.AnnouncedDay) protocol.AnnouncedDay { return days[len(days)-1] },
 		"latestFirst": latestFirst,
+
+		"chartHours": chartHours, "fieldOf": fieldOf, "timeLeft": timeLeft, "finished": finished, "barOfShares": barOfShares,
 	}
 	t, err := template.New("").Funcs(funcs).Funcs(more).ParseFS(templates, "templates/*.html")
 	if err != nil {

@@ -78,10 +78,27 @@ func TestBarsShowWhatIsFinal(t *testing.T) {
 		{"done", 100, 100, `class="final" width="100"`, `class="begun"`},
 	} {
 		list, job := render(t, protocol.JobView{State: c.state, Levels: []protocol.LevelView{{Tasks: 100, Begun: c.begun, Released: c.released}}})
-		for name, page := range map[string]string{"list": list, "job": job} {
+		pages := map[string]string{"job": job}
+		if c.state == "running" { // in a list, one that has ended has no bar
+			pages["list"] = list
+		}
+		for name, page := range pages {
 			if !strings.Contains(page, c.want) || strings.Contains(page, c.never) || !strings.Contains(page, `viewBox="0 0 100 1"`) {
 				t.Errorf("%s, %d begun, %d final: the page %s lacks %q, or has %q:\n%s", c.state, c.begun, c.released, name, c.want, c.never, page)
 			}
+		}
+	}
+}
+
+func TestJobsThatEndedTakeOneLine(t *testing.T) {
+	levels := []protocol.LevelView{{Tasks: 100, Released: 100}, {Level: 1, Tasks: 1, Released: 1}}
+	for want, j := range map[string]protocol.JobView{
+		"100 tasks in 3 min": {State: "done", Submitted: 20_000, Finished: 200_000, Levels: levels},
+		"40 of 100 tasks":    {State: "cancelled", Levels: []protocol.LevelView{{Tasks: 100, Released: 40}}},
+		"7 jobs in 1 s":      {State: "done", Finished: 1000, Chain: &protocol.ChainView{Rounds: 7, MaxRounds: 50}},
+	} {
+		if list := write(t, web.Jobs{Jobs: []protocol.JobView{j}}); !strings.Contains(list, ">"+want+"<") || strings.Contains(list, `class="bar"`) {
+			t.Errorf("the list lacks %q, or has a bar:\n%s", want, list)
 		}
 	}
 }

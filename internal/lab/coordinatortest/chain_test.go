@@ -89,7 +89,7 @@ func TestAChainHasOneRootWhoeverComputesAndWhateverDies(t *testing.T) {
 			if c.GetJSON(protocol.PathJobs, &listed); len(listed) != 1 || listed[0].Job != id || *c.Job(third).PartOf != (protocol.ChainPlace{Chain: id, Step: "train", Round: 3}) {
 				t.Errorf("the list of jobs is %+v, and round 3 is part of %+v", listed, c.Job(third).PartOf)
 			}
-			for path, want := range map[string]string{"/jobs/" + id.String(): "<svg", "/jobs": "6</span> of 6 done", protocol.JobPath(id) + "/table.csv": "round,loss"} {
+			for path, want := range map[string]string{"/jobs/" + id.String(): "<svg", "/jobs": "6 jobs in ", protocol.JobPath(id) + "/table.csv": "round,loss"} {
 				if b := c.Get(path); !strings.Contains(string(b), want) {
 					t.Errorf("%s lacks %q:\n%s", path, want, b)
 				}

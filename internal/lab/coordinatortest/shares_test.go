@@ -37,7 +37,8 @@ func TestSharesArePublic(t *testing.T) {
 			hosts[0].Contact(1)
 			p.Do(protocol.PurposeCreateProject, protocol.CreateProject{Name: p.Project, Description: "It is a new day."})
 		}
-		if _, page := send(t, c, "GET", "/shares", nil); strings.Count(page, "<g><title>") != 3 {
+		_, page := send(t, c, "GET", "/shares", nil)
+		if _, days, _ := strings.Cut(page, `id="days"`); strings.Count(days, "<g><title>") != 3 {
 			t.Errorf("the chart does not have three days:\n%s", page)
 		}
 	})

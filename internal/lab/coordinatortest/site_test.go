@@ -88,6 +88,7 @@ func TestSiteInABrowser(t *testing.T) {
 		work(t, c, submit(odd, "lesson", 4+int64(5*day)), hosts, nil)
 		c.Skip(24 * time.Hour)
 	}
+	work(t, c, submit(odd, "homework", 12), hosts, nil) // with wrong results, for the chart of the last hours
 	betas := strings.Fields("0.10 0.15 0.20 0.25 0.30 0.35 0.40 0.50 0.60 0.70")
 	sweep := work(t, c, proteins.Submit(sweepSpec(t, betas...)), hosts[:3], nil).Job
 	undecided := sweepSpec(t, betas...)

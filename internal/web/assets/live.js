@@ -22,10 +22,27 @@ async function grow(rounds) {
   }
 }
 
+const find = (now, path) => path.split(".").reduce((part, key) => part?.[key], now);
+
+// Colours a job's squares by the rule of fieldOf in charts.go, and adds the numbers of their table to the level.
+function colour(now) {
+  /** @type {SVGElement | null} */
+  const field = document.querySelector(".squares");
+  const level = field && find(now, field.dataset.level);
+  if (!level) return;
+  const each = Number(field.dataset.each), begun = Math.max(level.begun, level.released);
+  Object.assign(level, { out: begun - level.released, waiting: level.tasks - begun });
+  for (const [i, square] of [...field.children].entries()) {
+    const final = Math.min((i + 1) * each, level.tasks) <= level.released;
+    square.setAttribute("class", final ? "final" : i * each < begun ? "out" : "waits");
+  }
+}
+
 function show(now) {
   now.running = Object.fromEntries(now.running.map((job) => [job.job, job]));
+  colour(now);
   for (const place of places) {
-    const value = place.dataset.live.split(".").reduce((part, key) => part?.[key], now);
+    const value = find(now, place.dataset.live);
     if (value === undefined) continue;
     if (place instanceof SVGElement) place.setAttribute("width", value);
     else if (place.textContent !== group(value)) place.textContent = group(value);
