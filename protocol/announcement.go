@@ -199,7 +199,7 @@ type AnnouncedAgreement struct {
 // AnnouncedBill says what a job cost, by the agreement's prices and what was counted (charter.Prices.Bill).
 type AnnouncedBill struct {
 	Job       task.JobID   `json:"job"`
-	Cancelled bool         `json:"cancelled,omitempty"` // by its publisher
+	Cancelled bool         `json:"cancelled,omitempty"` // by its publisher, or by an operator
 	Counted   charter.Job  `json:"counted"`
 	Checks    uint64       `json:"checks,omitempty"` // so much of the counted credit was earned with programs that check or compare results
 	Bill      charter.Bill `json:"bill"`
@@ -254,7 +254,11 @@ func DecodeLogEntry(text []byte) (e LogEntry, err error) {
 	if err := json.Unmarshal(text, &e); err != nil {
 		return e, fmt.Errorf("log entry: %w", err)
 	}
-	for _, a := range []Announcement{&AnnouncedRelease{}, &AnnouncedEpoch{}, &AnnouncedVerdict{}, &AnnouncedErratum{}, &AnnouncedRestore{}, &AnnouncedPolicy{}, &AnnouncedClass{}, &AnnouncedVersion{}, &AnnouncedVouch{}, &AnnouncedDay{}, &AnnouncedConcentration{}, &AnnouncedAgreement{}, &AnnouncedBill{}} {
+	for _, a := range []Announcement{
+		&AnnouncedRelease{}, &AnnouncedEpoch{}, &AnnouncedVerdict{}, &AnnouncedErratum{}, &AnnouncedRestore{}, &AnnouncedPolicy{},
+		&AnnouncedClass{}, &AnnouncedVersion{}, &AnnouncedVouch{}, &AnnouncedDay{}, &AnnouncedConcentration{}, &AnnouncedAgreement{}, &AnnouncedBill{},
+		&AnnouncedOperator{}, &AnnouncedKnown{}, &AnnouncedBan{}, &AnnouncedCancel{},
+	} {
 		if a.announces() != e.Kind {
 			continue
 		}

@@ -35,7 +35,12 @@ const (
 	PurposeVouch         Purpose = 11 // payload: Vouch; signed by the account
 	PurposeAppear        Purpose = 12 // payload: Appear; signed by the account
 	PurposeSubmitChain   Purpose = 13 // payload: SubmitChain; signed by the account
-	purposeEnd           Purpose = 14
+
+	PurposeSetOperator      Purpose = 14 // payload: Operator; signed by an operator's account
+	PurposeReplaceOperator  Purpose = 15 // payload: ReplaceOperator; signed by the new key
+	PurposeChangePublishers Purpose = 16 // payload: ChangePublishers; signed by an operator's account
+	PurposeBan              Purpose = 17 // payload: Ban; signed by an operator's account
+	purposeEnd              Purpose = 18
 )
 
 // Envelope is one numbered, signed request. Within a session of a key, numbers only rise. The same number again must

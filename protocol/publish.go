@@ -35,9 +35,10 @@ type Submit struct {
 	Within  task.Millis `msgpack:"w,omitempty"` // in which it is to be done; 0: no time is to be agreed on
 }
 
-// Cancel ends a job of the sender's.
+// Cancel ends a job of the sender's. With a reason it ends anybody's, which a moderator may.
 type Cancel struct {
-	Job task.JobID `msgpack:"j"`
+	Job    task.JobID `msgpack:"j"`
+	Reason string     `msgpack:"r,omitempty"` // for the job's publisher
 }
 
 // SetPublishers says who may publish. Only an operator's account may.

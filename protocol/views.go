@@ -57,8 +57,9 @@ type JobView struct {
 	Name       string        `json:"name"`
 	Project    string        `json:"project"`
 	Publisher  task.Key      `json:"publisher"`
-	Class      charter.Class `json:"class"` // for which it counts now
-	State      string        `json:"state"` // running, done, cancelled
+	Class      charter.Class `json:"class"`                   // for which it counts now
+	State      string        `json:"state"`                   // running, done, cancelled
+	Reason     string        `json:"cancel_reason,omitempty"` // for which an operator cancelled it; its publisher and operators see it
 	Submitted  task.Millis   `json:"submitted_ms"`
 	Finished   task.Millis   `json:"finished_ms,omitempty"`
 	Due        task.Millis   `json:"due_ms,omitempty"` // when it is to be done; missing: no time was agreed on

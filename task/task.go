@@ -288,6 +288,7 @@ const (
 	ReasonRegion     Reason = "region"      // tasks wait for machines in other regions, or for such whose region is known
 	ReasonTrial      Reason = "trial"       // a result of this machine was wrong, and it has to confirm known ones first
 	ReasonBarred     Reason = "barred"      // several results of this machine were wrong
+	ReasonBanned     Reason = "banned"      // by an operator; once the host holds nothing, a refusal says why and until when
 	ReasonNoDispute  Reason = "no_dispute"  // it is a referee, and nothing waits for one
 	ReasonEngine     Reason = "engine"      // the program goes wrong on machines like this one
 	ReasonLent       Reason = "lent"        // it is kept for newcomers and others who have no work now, and what waits takes long
@@ -315,6 +316,8 @@ func (r Reason) Sentence() string {
 		return "Every waiting task needs the result of somebody else; one of your machines has computed it already."
 	case ReasonInFlight:
 		return "All tasks are being computed; there will be work when one is given back or a job is submitted."
+	case ReasonBanned:
+		return "An operator has banned this machine or its account from the cluster, so its tasks went to others."
 	case ReasonHostFull:
 		return "This machine holds as many tasks as it may; it gets more when it returns some."
 	case ReasonMemory:

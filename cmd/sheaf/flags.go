@@ -3,6 +3,7 @@ package main
 import (
 	"fmt"
 	"reflect"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -76,6 +77,33 @@ func joinNegative(args []string) (out []string) {
 		out = append(out, arg)
 	}
 	return out
+}
+
+// shieldKeys puts a space before each public key that begins with "-", as one in 64 does, and would be taken for a
+// flag. It leaves alone the commands that pass arguments on to programs.
+func shieldKeys(args []string) []string {
+	first := slices.IndexFunc(args, func(arg string) bool { return !strings.HasPrefix(arg, "-") })
+	if first < 0 || !slices.Contains([]string{"operator", "vouch", "coordinator"}, args[first]) {
+		return args
+	}
+	out := slices.Clone(args)
+	for i, arg := range out {
+		if _, err := task.ParseKey(arg); err == nil && arg[0] == '-' {
+			out[i] = " " + arg
+		}
+	}
+	return out
+}
+
+// readKey reads a public key, also one that shieldKeys has changed.
+func readKey(ctx *kong.DecodeContext, target reflect.Value) error {
+	var text string
+	if err := ctx.Scan.PopValueInto("key", &text); err != nil {
+		return err
+	}
+	key, err := task.ParseKey(strings.TrimSpace(text))
+	target.Set(reflect.ValueOf(key))
+	return err
 }
 
 // sizeFlag is bytes, written as in a job file, such as 64MiB; a plain number is MiB.

@@ -174,6 +174,7 @@ func showEnd(a *app, j protocol.JobView) {
 	if j.Finished > 0 {
 		a.Say("  took         %s", quantity.DurationText(time.Duration(j.Finished-j.Submitted)*time.Millisecond))
 	}
+	showReason(a, j)
 	if j.WaitsFor != "" {
 		a.Say("  %s", j.WaitsFor)
 	}

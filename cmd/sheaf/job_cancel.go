@@ -55,6 +55,13 @@ func (c *jobCancelCommand) Run(a *app) error {
 	return nil
 }
 
+// showReason says why an operator cancelled a job.
+func showReason(a *app, j protocol.JobView) {
+	if j.Reason != "" {
+		a.Say("  cancelled    by an operator: %s", terminal.Printable(j.Reason))
+	}
+}
+
 // unreleased is how many tasks of the current level are decided and not released, as far as the view's reader may know.
 func unreleased(j protocol.JobView) (decided, tasks uint64) {
 	if j.Progress == nil || len(j.Levels) == 0 {

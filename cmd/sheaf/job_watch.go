@@ -92,6 +92,9 @@ func (s *session) later(ctx context.Context, id task.JobID) (protocol.JobView, e
 // verdict is nil for a job that is done and of which every task ended with 0. What is less is an error, since a script
 // must be able to tell.
 func verdict(j protocol.JobView, servers string) error {
+	if j.Reason != "" {
+		return fmt.Errorf("job %s was cancelled by an operator. The reason: %s", j.Job, terminal.Printable(j.Reason))
+	}
 	if j.State == "cancelled" {
 		return fmt.Errorf("job %s was cancelled", j.Job)
 	}

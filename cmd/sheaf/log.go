@@ -104,6 +104,14 @@ func announcedText(e protocol.LogEntry, text []byte) string {
 		return versionText(w)
 	case *protocol.AnnouncedVouch:
 		return fmt.Sprintf("account %s is vouched for by %s", identity.Name(w.Account), identity.Name(w.By))
+	case *protocol.AnnouncedKnown:
+		return fmt.Sprintf("account %s is vouched for by the operator %s", identity.Name(w.Account), identity.Name(w.By))
+	case *protocol.AnnouncedOperator:
+		return roleText(w)
+	case *protocol.AnnouncedBan:
+		return banText(w)
+	case *protocol.AnnouncedCancel:
+		return fmt.Sprintf("job %s is cancelled by the operator %s", w.Job, identity.Name(w.By))
 	case *protocol.AnnouncedDay:
 		return dayText(w)
 	case *protocol.AnnouncedConcentration:

@@ -35,6 +35,7 @@ import (
 	"github.com/sheafgrid/sheaf/internal/timerslack"
 	"github.com/sheafgrid/sheaf/internal/yamlfile"
 	"github.com/sheafgrid/sheaf/protocol"
+	"github.com/sheafgrid/sheaf/task"
 )
 
 // commands is the command line.
@@ -111,6 +112,7 @@ func newParser(grammar any, stdout, stderr io.Writer, exit func(code int)) (*kon
 		kong.Name("sheaf"), kong.Description(description), kong.Writers(stdout, stderr),
 		kong.Exit(exit), kong.ConfigureHelp(kong.HelpOptions{Compact: true, WrapUpperBound: 100}),
 		kong.NamedMapper("bytes", kong.MapperFunc(readBytes)), kong.TypeMapper(reflect.TypeFor[time.Duration](), kong.MapperFunc(readTime)),
+		kong.TypeMapper(reflect.TypeFor[task.Key](), kong.MapperFunc(readKey)),
 		kong.Vars{"dataHome": dataHome(), "clientHere": clientHere(filepath.Join(dataHome(), "client"), serviceHome), "accountFile": accountFile(), "engines": engineNames(), "kernels": strings.Join(bench.SandboxParts(), ", ")},
 	)
 	if err == nil {
@@ -139,7 +141,7 @@ func run(ctx context.Context, args []string, stdin io.Reader, stdout, stderr io.
 		fmt.Fprintf(stderr, "sheaf: %v\n", err)
 		return terminal.ExitFailed
 	}
-	parsed, err := parser.Parse(joinNegative(args))
+	parsed, err := parser.Parse(joinNegative(shieldKeys(args)))
 	if exited >= 0 {
 		return exited // --help was printed
 	}

@@ -41,7 +41,7 @@ func (f *serverFlags) operator(a *app) (*session, error) {
 		return nil, err
 	}
 	if s.Key == nil {
-		return nil, fmt.Errorf("there is no key in %s; use --account with the operator's key, which is in operator.key in the data folder of the cluster's first node", f.Account)
+		return nil, fmt.Errorf("there is no key in %s; name an operator's key with --account or SHEAF_ACCOUNT. The first one is operator.key in the data folder of the cluster's first node", f.Account)
 	}
 	return s, nil
 }
@@ -325,7 +325,12 @@ type operatorCommand struct {
 	Add        operatorAddCommand        `cmd:"" help:"Wait until a new coordinator has its vote, or keep one that you were removing."`
 	Remove     operatorRemoveCommand     `cmd:"" help:"Remove a coordinator for good, after copying what it stores."`
 	Transfer   operatorTransferCommand   `cmd:"" help:"Let another coordinator lead."`
-	Publishers operatorPublishersCommand `cmd:"" help:"Choose who may publish programs and submit jobs."`
+	Keys       operatorKeysCommand       `cmd:"" help:"List, add, remove and replace the keys of operators."`
+	Publishers operatorPublishersCommand `cmd:"" help:"Show or choose who may publish programs and submit jobs."`
+	Ban        operatorBanCommand        `cmd:"" help:"Keep an account or a machine out for some time."`
+	Unban      operatorUnbanCommand      `cmd:"" help:"Lift a ban."`
+	Bans       operatorBansCommand       `cmd:"" help:"List the bans that hold now."`
+	Cancel     operatorCancelCommand     `cmd:"" help:"Cancel anybody's job."`
 	Policy     operatorPolicyCommand     `cmd:"" help:"Show or change how computing power is shared, and what it costs."`
 	Admit      operatorAdmitCommand      `cmd:"" help:"Put a project into a class: newcomer, education, civic or open."`
 	Mirror     operatorMirrorCommand     `cmd:"" help:"Announce a mirror, or remove one."`
@@ -336,32 +341,6 @@ type operatorCommand struct {
 	Token      operatorTokenCommand      `cmd:"" help:"Make a token with which one more coordinator can join."`
 	Storage    operatorStorageCommand    `cmd:"" help:"Show how much space the coordinators' disks have."`
 	Task       operatorTaskCommand       `cmd:"" help:"Show what each machine returned for a task, and where results differ."`
-}
-
-type operatorPublishersCommand struct {
-	Anyone bool       `help:"Anyone may publish."`
-	Only   []task.Key `help:"Only these accounts may publish." placeholder:"KEY"`
-	serverFlags
-}
-
-func (c *operatorPublishersCommand) Run(a *app) error {
-	if c.Anyone == (len(c.Only) > 0) {
-		return terminal.Usagef("give either --anyone or --only KEY")
-	}
-	s, err := c.operator(a)
-	if err != nil {
-		return err
-	}
-	if _, err := s.Call(a.Context, protocol.PurposeSetPublishers, protocol.SetPublishers{Anyone: c.Anyone, Listed: c.Only}); err != nil {
-		return err
-	}
-	a.Print(map[string]any{"anyone": c.Anyone, "only": c.Only})
-	if c.Anyone {
-		a.Say("Now anybody may publish.")
-	} else {
-		a.Say("Now only %s may publish. Running jobs continue.", terminal.Plural(uint64(len(c.Only)), "account"))
-	}
-	return nil
 }
 
 type operatorTokenCommand struct {

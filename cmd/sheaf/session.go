@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	crand "crypto/rand"
 	"encoding/json"
@@ -28,7 +29,7 @@ import (
 // serverFlags say which cluster a publisher's command talks to, and as whom.
 type serverFlags struct {
 	Server  []string      `help:"URL of any coordinator of the cluster, or several, separated by commas." env:"SHEAF_SERVER" placeholder:"URL"`
-	Account string        `help:"File with your account's key, created if necessary. Default: ${default}." default:"${accountFile}" type:"path" placeholder:"FILE"`
+	Account string        `help:"File with your account's key, created if necessary. Default: ${default}." default:"${accountFile}" env:"SHEAF_ACCOUNT" type:"path" placeholder:"FILE"`
 	Timeout time.Duration `help:"How long to wait for the cluster." default:"60s"`
 	plainFlag
 }
@@ -62,6 +63,7 @@ func (f *serverFlags) reader(a *app) (*session, error) {
 	if len(f.Server) == 0 {
 		return nil, terminal.Usagef("which cluster? Name one of its coordinators with --server URL, or set SHEAF_SERVER")
 	}
+	f.Account = cmp.Or(f.Account, accountFile()) // the variable may be set to nothing
 	r, err := f.open(a, remote.Config{URLs: f.Server})
 	if err != nil {
 		return nil, terminal.WithExit(err, terminal.ExitUsage)

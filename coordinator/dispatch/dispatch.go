@@ -101,6 +101,7 @@ type contact struct {
 	tasks    []assigned       // that are made: of the picks, then of the answer
 	assign   []state.Assignment
 	reason   task.Reason
+	banned   *protocol.Error // what the host is told of its ban; nil: it has none
 }
 
 // returned is what a report says, beside the task it was handed out for.
@@ -163,6 +164,9 @@ func (d *Dispatcher) Exchange(ctx context.Context, from netip.Prefix, e *protoco
 	if repeated {
 		return d.reply(ctx, c, answer, r)
 	}
+	if c.banned != nil {
+		return d.turnAway(ctx, c, r)
+	}
 	if err := d.verify(ctx, c); err != nil {
 		return err
 	}
@@ -223,7 +227,7 @@ func (d *Dispatcher) begin(c *contact, from netip.Prefix) (repeated bool, answer
 			return
 		}
 		repeated, answer = known, r.Answer
-		c.facts, c.seen = h.Facts, h.Seen
+		c.facts, c.seen, c.banned = h.Facts, h.Seen, s.Registry.HostBanned(h, now)
 		if from.IsValid() {
 			c.network = s.Registry.Network(from)
 		}

@@ -146,37 +146,6 @@ func (s *Server) reader(r *http.Request) task.Key {
 	return key
 }
 
-func (s *Server) operator() (key task.Key) {
-	s.view(func(v view) { key = v.Cluster().Operator })
-	return key
-}
-
-// ofOperator is a reading that only the cluster's operator may make.
-func (s *Server) ofOperator(read reading) reading {
-	return func(r *http.Request) (any, error) {
-		if reader := s.reader(r); reader.IsZero() || reader != s.operator() {
-			return nil, protocol.Refuse(protocol.CodeNotAllowed,
-				"only the cluster's operator may read this; give the operator's key with --account, the file operator.key of the data folder of the node that made the cluster")
-		}
-		return read(r)
-	}
-}
-
-// operatorOnly refuses whoever has not signed the reading with the operator's key. Any node may be asked.
-func (s *Server) operatorOnly(r *http.Request) error {
-	switch key := s.reader(r); {
-	case !key.IsZero() && key == s.operator():
-		return nil
-	case !s.cfg.Node.Serving():
-		// The leader knows the cluster's time, and its operator, for sure.
-		return later(300, "this coordinator does not know the operator's key, or the time, as yet; ask another one")
-	case key.IsZero():
-		return protocol.Refuse(protocol.CodeBadSignature, "this is for the cluster's operator: sign the reading with their key (--account operator.key), at the cluster's time")
-	default:
-		return protocol.Refuse(protocol.CodeNotAllowed, "account %s is not the cluster's operator, whose key is in operator.key of the data folder of the node that made the cluster", key)
-	}
-}
-
 func later(millis uint32, format string, args ...any) *protocol.Error {
 	return &protocol.Error{Code: protocol.CodeOverloaded, Text: fmt.Sprintf(format, args...), RetryMillis: millis}
 }

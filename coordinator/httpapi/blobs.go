@@ -109,7 +109,7 @@ func (s *Server) sendDirect(w http.ResponseWriter, r *http.Request, b storage.Bl
 
 // serveSnapshot sends the whole state, for backups. It holds the cluster's secret and results that are not released.
 func (s *Server) serveSnapshot(w http.ResponseWriter, r *http.Request) error {
-	if err := s.operatorOnly(r); err != nil {
+	if err := s.operatorOnly(r, protocol.RoleAdmin); err != nil {
 		return err
 	}
 	select {
@@ -144,7 +144,7 @@ func (a *movingAnswer) Write(p []byte) (int, error) {
 }
 
 func (s *Server) operatorArea(r *http.Request) (Store, error) {
-	if err := s.operatorOnly(r); err != nil {
+	if err := s.operatorOnly(r, protocol.RoleAdmin); err != nil {
 		return nil, err
 	}
 	switch r.PathValue("area") {

@@ -66,6 +66,7 @@ func (v view) chainRow(n state.ChainNumber) protocol.JobView {
 // chain is all that a reader may see of a chain.
 func (v view) chain(n state.ChainNumber, reader task.Key, there *census) protocol.JobView {
 	out := v.chainRow(n)
+	out.Reason = v.reason(v.Chains.At(n).Reason, out.Publisher, reader)
 	var roots [][]task.RoundRoots
 	for step, spec := range v.Chains.Steps(n) {
 		one := protocol.StepView{Name: spec.Name, MaxRounds: spec.Rounds, Rounds: []protocol.RoundView{}}

@@ -23,15 +23,20 @@ func (s *Server) command(ctx context.Context, e *protocol.Envelope) (*protocol.D
 	var known bool
 	now := s.cfg.Node.Now()
 	stranger := false
+	var banned *protocol.Error
 	s.view(func(v view) {
 		result, known = v.Sessions.Precheck(q, now)
 		_, account := v.AccountByKey(q.Key)
-		stranger = !account && e.Purpose != protocol.PurposeEnrol && e.Purpose != protocol.PurposeCreateProject
+		stranger = !account && e.Purpose != protocol.PurposeEnrol && e.Purpose != protocol.PurposeCreateProject && e.Purpose != protocol.PurposeReplaceOperator
+		banned = v.banned(e, now)
 	})
 	if stranger { // the log is not for whoever comes along
 		return nil, protocol.Refuse(protocol.CodeUnknownKey, "account %s is not known in this cluster; it begins with a project (sheaf project create) or a volunteer's client", q.Key)
 	}
 	if !known {
+		if banned != nil {
+			return nil, banned
+		}
 		c, err := s.prepare(ctx, e, q)
 		if err != nil {
 			return nil, err
@@ -68,13 +73,12 @@ func (s *Server) prepare(ctx context.Context, e *protocol.Envelope, q state.Requ
 	case protocol.PurposeSubmitChain:
 		return prepared(e, func(p *protocol.SubmitChain) (state.Command, error) { return s.prepareChain(ctx, q, p) })
 	case protocol.PurposeCancel:
-		return prepared(e, func(p *protocol.Cancel) (state.Command, error) { return &state.CancelJob{Request: q, Job: p.Job}, nil })
+		return prepared(e, func(p *protocol.Cancel) (state.Command, error) { return s.prepareCancel(ctx, q, p) })
+	case protocol.PurposeSetOperator, protocol.PurposeReplaceOperator, protocol.PurposeChangePublishers, protocol.PurposeBan:
+		return s.prepareOfOperators(ctx, e, q)
 	case protocol.PurposeSetPublishers:
 		return prepared(e, func(p *protocol.SetPublishers) (state.Command, error) {
-			if len(p.Listed) > 4096 {
-				return nil, protocol.Refuse(protocol.CodeTooLarge, "%d publishers, at most 4096 can be listed", len(p.Listed))
-			}
-			return &state.SetPublishers{Request: q, Anyone: p.Anyone, Listed: p.Listed}, nil
+			return &state.SetPublishers{Request: q, Anyone: p.Anyone, Listed: p.Listed}, checkListed(p.Listed)
 		})
 	case protocol.PurposeOperate:
 		return prepared(e, func(p *protocol.Operate) (state.Command, error) { return s.prepareOperate(ctx, q, p) })
@@ -203,7 +207,7 @@ func (s *Server) prepareOperate(ctx context.Context, q state.Request, p *protoco
 	check := map[protocol.Action]func(context.Context, task.NodeID) error{
 		protocol.ActionRemove: s.cfg.Members.CheckRemoval, protocol.ActionTransfer: s.cfg.Members.CheckTransfer,
 	}[p.Action]
-	if check != nil && q.Key == s.operator() { // Apply refuses everybody else
+	if check != nil && s.role(q.Key) == protocol.RoleAdmin { // Apply refuses everybody else
 		if err := check(ctx, p.Node); err != nil {
 			return nil, err
 		}

@@ -137,7 +137,7 @@ func (s *Server) serveState(w http.ResponseWriter, r *http.Request) error {
 		return err
 	}
 	if !s.settles(s.reader(r), want.Attempt) {
-		if err := s.operatorOnly(r); err != nil {
+		if err := s.operatorOnly(r, protocol.RoleModerator); err != nil {
 			return err
 		}
 	}

@@ -135,7 +135,7 @@ func (s *Server) hosts(r *http.Request) (any, error) {
 
 func (v view) shows(h *state.Host, reader task.Key) bool {
 	owner := v.Account(h.Account)
-	return owner.Listed != "" || !reader.IsZero() && (reader == owner.Key || reader == h.Key || reader == v.Cluster().Operator)
+	return owner.Listed != "" || !reader.IsZero() && (reader == owner.Key || reader == h.Key || v.Cluster().Role(reader) != protocol.RoleNone)
 }
 
 func (v view) host(h *state.Host) protocol.HostView {

@@ -41,7 +41,7 @@ func (s *Server) erringHosts() (hosts []protocol.HostView) {
 
 // serveBackupMade hears that a backup is whole. Only who made it can know: a coordinator sees it begin, but not end.
 func (s *Server) serveBackupMade(_ http.ResponseWriter, r *http.Request) error {
-	if err := s.operatorOnly(r); err != nil {
+	if err := s.operatorOnly(r, protocol.RoleAdmin); err != nil {
 		return err
 	}
 	index, err := numberInPath(r, "entry", 64)

@@ -131,7 +131,9 @@ var jobStates = map[state.JobState]string{state.JobRunning: "running", state.Job
 // job is what a reader may see of a job. Lists ask for a thousand: the cost must not grow with the fleet.
 func (v view) job(n task.JobNumber, reader task.Key, there *census) protocol.JobView {
 	out := v.row(n, reader)
-	if j, _ := v.Job(n); j.State == state.JobRunning {
+	j, _ := v.Job(n)
+	out.Reason = v.reason(j.Reason, out.Publisher, reader)
+	if j.State == state.JobRunning {
 		out.WaitsFor, out.Helps = v.waitsFor(n, reader == out.Publisher, there)
 		if reader == out.Publisher || j.Attempts == 0 { // when a task is handed out once more is for nobody else to know (T3)
 			out.WaitsSince = max(j.Submitted, j.Moved)

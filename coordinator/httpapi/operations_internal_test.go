@@ -33,7 +33,7 @@ type operation struct {
 
 // queries say what the optional parameters of operations mean.
 var queries = map[string]string{
-	"name":      "only jobs of this name",
+	"name":      "only those of this name",
 	"continues": "only jobs that extend or retry the job with this id",
 	"x":         "column on the x axis; without x and y, the coordinator chooses",
 	"y":         "column on the y axis; without it, a histogram of x",
@@ -85,6 +85,10 @@ var operations = []operation{
 	{route: "PUT /v1/outputs/{attempt}/{digest}", summary: "Uploads an output of an attempt", body: octets, signed: byUploader},
 	{route: "POST /v1/requests", summary: "A signed request of a host or an account, in a frame of its own (docs/build/protocol.md)", body: frames, answer: frames, signed: inFrame},
 	{route: "GET /v1/disputes/{attempt}", summary: "The differing results at a task, for the referee that is to settle it", answer: protocol.TaskView{}, signed: byReferee},
+	{route: "GET /v1/operators", summary: "The keys that run the cluster, and their roles", answer: []protocol.Operator{}},
+	{route: "GET /v1/operator/publishers", summary: "Who may publish", answer: protocol.PublishersView{}, signed: byOperator},
+	{route: "GET /v1/operator/bans", summary: "The bans that hold now", answer: []protocol.BanView{}, signed: byOperator},
+	{route: "GET /v1/operator/named", summary: "Up to 100 accounts and machines that have a name, or the one that has a key", answer: []protocol.PartyView{}, query: []string{"name"}, signed: byOperator},
 	{route: "GET /v1/operator/members", summary: "How each coordinator stands", answer: protocol.MembersView{}, signed: byOperator},
 	{route: "GET /v1/operator/token/{seconds}", summary: "A token with which one more coordinator can join", answer: protocol.JoinTokenView{}, signed: byOperator},
 	{route: "GET /v1/operator/snapshot", summary: "The whole state, for a backup", answer: octets, signed: byOperator},

@@ -196,9 +196,14 @@ func (s *Server) mount() {
 		protocol.PathPrograms + "{project}/{digest}":               s.programView,
 
 		protocol.PathDisputes + "{attempt}":                              s.dispute,
-		protocol.PathOperatorJobs + "{job}/levels/{level}/tasks/{index}": s.ofOperator(s.taskView),
-		protocol.PathMembers:                                             s.ofOperator(func(r *http.Request) (any, error) { return s.cfg.Members.Members(r.Context()) }),
-		protocol.PathJoinToken + "{seconds}":                             s.ofOperator(s.joinToken),
+		protocol.PathOperatorJobs + "{job}/levels/{level}/tasks/{index}": s.ofOperator(protocol.RoleModerator, s.taskView),
+		protocol.PathMembers:                                             s.ofOperator(protocol.RoleReadOnly, func(r *http.Request) (any, error) { return s.cfg.Members.Members(r.Context()) }),
+		protocol.PathJoinToken + "{seconds}":                             s.ofOperator(protocol.RoleAdmin, s.joinToken),
+
+		protocol.PathOperators:  ofState(s, func(v view) []protocol.Operator { return v.Cluster().AllOperators() }),
+		protocol.PathPublishers: s.ofOperator(protocol.RoleReadOnly, ofState(s, view.publishers)),
+		protocol.PathBans:       s.ofOperator(protocol.RoleReadOnly, s.bans),
+		protocol.PathNamed:      s.ofOperator(protocol.RoleReadOnly, s.named),
 	} {
 		s.fresh("GET "+path, s.json(read))
 	}

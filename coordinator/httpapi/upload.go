@@ -23,12 +23,14 @@ import (
 
 func (s *Server) servePutBlob(w http.ResponseWriter, r *http.Request) error {
 	return s.put(w, r, areaPublic, s.cfg.Public, func(v view, key task.Key) (most int64, err error) {
-		switch {
-		case v.Registry.MayPublish(key):
+		switch banned := v.Registry.AccountBanned(key, s.cfg.Node.Now()); {
+		case banned == nil && v.Registry.MayPublish(key):
 			return task.MaxInputSize, nil
 		case !s.cfg.Node.Serving():
 			// The leader may know better than this node, which may have just come up.
 			return 0, later(300, "account %s is not known here yet as one that may publish", key)
+		case banned != nil:
+			return 0, banned
 		}
 		return 0, protocol.Refuse(protocol.CodeNotAllowed, "account %s may not publish in this cluster; ask its operator", key)
 	})
@@ -44,10 +46,10 @@ func (s *Server) servePutOutput(w http.ResponseWriter, r *http.Request) error {
 	digest, _ := task.ParseDigest(r.PathValue("digest")) // put says what is wrong with it
 	asked, mostOfState := s.cfg.Dispatch.Asked(protocol.State{Attempt: id, Digest: digest})
 	return s.put(w, r, areaOutputs, s.cfg.Outputs, func(v view, key task.Key) (most int64, err error) {
-		host, _, known := v.HostByKey(key)
+		host, h, known := v.HostByKey(key)
 		a, ok := v.Attempt(id)
 		switch {
-		case ok && known && a.Host == host && mayReport(a):
+		case ok && known && a.Host == host && mayReport(a) && v.Registry.HostBanned(h, s.cfg.Node.Now()) == nil:
 			files, most := v.maxOutputs(a)
 			return most, s.uploads.announce(id, digest, announcedSize(r), files, most, func(id task.AttemptID) bool {
 				a, ok := v.Attempt(id)

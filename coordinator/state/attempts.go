@@ -156,6 +156,9 @@ func (c *Exchange) apply(s *State) Answer {
 	if !ok {
 		return refusal(protocol.Refuse(protocol.CodeUnknownKey, "host %s is not enrolled", c.Request.Key))
 	}
+	if why := s.Registry.HostBanned(s.Host(id), s.cluster.Now); why != nil {
+		return refusal(why)
+	}
 	h := s.Registry.hosts.Edit(id)
 	s.Registry.markSeen(h)
 	if c.Facts != nil {

@@ -57,6 +57,8 @@ type Chain struct {
 	MaxRounds uint32         `msgpack:"m" since:"2"`
 	Reused    uint32         `msgpack:"u" since:"2"` // rounds
 	Marked    uint32         `msgpack:"k" since:"2"` // rounds
+	// Reason is why an operator cancelled it.
+	Reason string `msgpack:"R,omitempty" since:"2"`
 }
 
 // Step is one of a chain.

@@ -23,6 +23,8 @@ func (s *State) CheckFrom(entry uint64) error {
 	c.attempts()
 	c.bounds()
 	c.chains()
+	c.operators()
+	c.bans()
 	c.publicLog()
 	c.shares()
 	c.terms()

@@ -111,6 +111,10 @@ var kinds = map[uint16]kind{
 	44:           {make: command[EndRound], since: 2},
 	45:           {make: command[StopChain], since: 2},
 	46:           {make: command[Leap], since: 2},
+	47:           {make: command[SetOperator], since: 2},
+	48:           {make: command[ReplaceOperator], since: 2},
+	49:           {make: command[ChangePublishers], since: 2},
+	50:           {make: command[SetBan], since: 2},
 }
 
 var numbers = map[reflect.Type]uint16{} // of the kinds

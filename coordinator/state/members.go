@@ -81,8 +81,8 @@ type Operate struct {
 // apply carries out an operator's wish about the coordinators. A leadership is handed on by the leader, after the log
 // has the wish; here it only gets its number.
 func (c *Operate) apply(s *State) Answer {
-	if c.Request.Key != s.cluster.Operator {
-		return refusal(protocol.Refuse(protocol.CodeNotAllowed, "only the cluster's operator may change its members"))
+	if why := s.cluster.permit(c.Request.Key, protocol.RoleAdmin, "change its members"); why != nil {
+		return refusal(why)
 	}
 	switch c.Action {
 	case protocol.ActionTransfer:
@@ -134,14 +134,11 @@ type SetPublishers struct {
 }
 
 func (c *SetPublishers) apply(s *State) Answer {
-	if c.Request.Key != s.cluster.Operator {
-		return refusal(protocol.Refuse(protocol.CodeNotAllowed, "only the cluster's operator may change who publishes"))
+	if why := s.cluster.permit(c.Request.Key, protocol.RoleAdmin, "change who publishes"); why != nil {
+		return refusal(why)
 	}
 	s.cluster.Anyone, s.cluster.Publishers = c.Anyone, sortedKeys(c.Listed)
-	s.Shares.countClasses()
-	for _, n := range s.Work.active {
-		s.Shares.noteJob(n) // who is listed is no guest
-	}
+	s.Shares.noteListed()
 	return Answer{}
 }
 
@@ -153,7 +150,7 @@ func sortedKeys(keys []task.Key) []task.Key {
 
 // mayPublish reports whether a key may make projects and submit jobs.
 func (s *Registry) mayPublish(key task.Key) bool {
-	return s.cluster.Anyone || key == s.cluster.Operator || slices.Contains(s.cluster.Publishers, key)
+	return s.cluster.Anyone || s.cluster.Role(key) == protocol.RoleAdmin || slices.Contains(s.cluster.Publishers, key)
 }
 
 // ErrNewer is wrapped where a log or a snapshot needs a newer program than this one. Nothing is damaged, and nothing

@@ -5,11 +5,11 @@ import (
 	"github.com/sheafgrid/sheaf/task"
 )
 
-// Python is the runtime that the operator published last, or zero.
+// Python is the runtime that was published last by somebody who is an admin now, or zero.
 func (s *State) Python() task.Digest {
 	for id := s.Registry.versions.Len() - 1; id > 0; id-- {
 		v, app := s.ProgramVersion(id)
-		if app.Name == protocol.PythonApp && s.Account(s.Project(app.Project).Owner).Key == s.cluster.Operator {
+		if app.Name == protocol.PythonApp && s.cluster.Role(s.Account(s.Project(app.Project).Owner).Key) == protocol.RoleAdmin {
 			return v.Program
 		}
 	}

@@ -13,7 +13,7 @@ import (
 type Cluster struct {
 	ID         task.ClusterID                 `msgpack:"i"`
 	Secret     []byte                         `msgpack:"s,omitempty"` // known to its coordinators alone
-	Operator   task.Key                       `msgpack:"o"`           // the account that may change settings
+	Operator   task.Key                       `msgpack:"o"`           // the account that made it; see Role
 	Now        task.Millis                    `msgpack:"n"`           // cluster time of the last entry (R5)
 	Attempts   uint64                         `msgpack:"t"`           // handed out, ever
 	Anyone     bool                           `msgpack:"a,omitempty"` // anyone may publish
@@ -36,6 +36,8 @@ type Cluster struct {
 	// By how much cluster time has leapt over outages, in all, and where the last leap ended.
 	Leapt   task.Millis `msgpack:"L,omitempty" since:"2"`
 	Resumed task.Millis `msgpack:"R,omitempty" since:"2"`
+	// Operators are the keys with a role. Until they are first changed there are none, and Operator is the only admin.
+	Operators []protocol.Operator `msgpack:"O,omitempty" since:"2"`
 }
 
 // Member is a coordinator that the cluster has had, or is about to have. What Raft makes of it, a voter or not, is
@@ -70,6 +72,7 @@ type Account struct {
 	// ask to be listed.
 	Listed string `msgpack:"l,omitempty"`
 	Team   string `msgpack:"t,omitempty"`
+	Ban    *Ban   `msgpack:"x,omitempty" since:"2"` // the last one, which may have ended
 }
 
 // Host is one volunteer machine. Its counts of results move at release only, so that nobody can watch a verdict being
@@ -90,6 +93,8 @@ type Host struct {
 	Network uint32             `msgpack:"g,omitempty"` // where it is (State.Network); 0: that says nothing
 	Referee task.ProjectID     `msgpack:"r,omitempty"` // the project of its owner's whose disputes it settles, and does nothing else; 0: none
 	Grams   uint16             `msgpack:"m,omitempty"` // of CO2e that a kWh costs there, about; 0: not known
+	// Ban is the last one of its own, which may have ended. See Registry.HostBanned.
+	Ban *Ban `msgpack:"x,omitempty" since:"2"`
 }
 
 // Project is what a publisher runs. Its two balances are the other side of its volunteers' credit: never positive, and
@@ -171,6 +176,8 @@ type Job struct {
 	// Cluster.Leapt when it was submitted, and when it ended.
 	LeaptAtStart task.Millis `msgpack:"L,omitempty" since:"2"`
 	LeaptAtEnd   task.Millis `msgpack:"M,omitempty" since:"2"`
+	// Reason is why an operator cancelled it.
+	Reason string `msgpack:"R,omitempty" since:"2"`
 }
 
 // Stage is one level of a job: its split, or a level of its reduction. Its tasks below Cursor have records; the others

@@ -100,6 +100,9 @@ func (c *Enrol) apply(s *State) Answer {
 	if _, ok := s.Registry.accountOf[c.Request.Key]; ok || c.Request.Key == c.Account {
 		return refusal(protocol.Refuse(protocol.CodeConflict, "a host needs a key of its own, this one is an account's"))
 	}
+	if why := s.Registry.AccountBanned(c.Account, s.cluster.Now); why != nil {
+		return refusal(why)
+	}
 	account := s.Registry.account(c.Account, c.AccountName)
 	id := s.Registry.hosts.Append(Host{
 		Key: c.Request.Key, Account: account, Name: c.HostName,
@@ -148,6 +151,9 @@ func (c *Appear) apply(s *State) Answer {
 	if !ok {
 		return refusal(protocol.Refuse(protocol.CodeUnknownKey, "account %s is not known here; it is once it has a machine or a project", c.Request.Key))
 	}
+	if why := s.Registry.AccountBanned(c.Request.Key, s.cluster.Now); why != nil && c.Name != "" {
+		return refusal(why)
+	}
 	if c.Team != "" {
 		if err := task.CheckHandle(c.Team); err != nil {
 			return refusal(protocol.Refuse(protocol.CodeInvalid, "team: %v", err))
@@ -191,6 +197,9 @@ func (c *CreateProject) apply(s *State) Answer {
 			s.Registry.projects.Edit(id).Description = c.Description
 		}
 		return Answer{Existed: true}
+	}
+	if why := s.Registry.AccountBanned(c.Request.Key, s.cluster.Now); why != nil {
+		return refusal(why)
 	}
 	if !s.Registry.mayPublish(c.Request.Key) {
 		return refusal(protocol.Refuse(protocol.CodeNotAllowed, "this cluster lists who may publish, and account %s is not on the list; ask its operator", c.Request.Key))
@@ -251,16 +260,23 @@ func (c *Publish) apply(s *State) Answer {
 	return Answer{}
 }
 
-// MaySubmit returns why a key may not submit to a project, or nil.
+// MaySubmit returns why a key may not submit to a project, or nil. Whether a ban holds, the caller's clock says better.
 func (s *Registry) MaySubmit(key task.Key, project string) error {
-	if _, refuse := s.ownProject(key, project); refuse != nil {
+	if _, refuse := s.publishesIn(key, project); refuse != nil {
 		return refuse
 	}
 	return nil
 }
 
-// ownProject is a project by name, if it is the key's.
+// ownProject is a project by name, if it is the key's, and the key may use it now.
 func (s *Registry) ownProject(key task.Key, name string) (task.ProjectID, *protocol.Error) {
+	if why := s.AccountBanned(key, s.cluster.Now); why != nil {
+		return 0, why
+	}
+	return s.publishesIn(key, name)
+}
+
+func (s *Registry) publishesIn(key task.Key, name string) (task.ProjectID, *protocol.Error) {
 	id, ok := s.projectOf[name]
 	if !ok {
 		return 0, protocol.Refuse(protocol.CodeNotFound, "there is no project %q; create it first", name)

@@ -271,8 +271,8 @@ type SetPolicy struct {
 // apply announces a policy. One with other prices holds only after the notice that the present one promises; what is
 // asked for later takes the place of what was to come.
 func (c *SetPolicy) apply(s *State) Answer {
-	if c.Request.Key != s.cluster.Operator {
-		return refusal(protocol.Refuse(protocol.CodeNotAllowed, "only the cluster's operator may change its policy"))
+	if why := s.cluster.permit(c.Request.Key, protocol.RoleAdmin, "change its policy"); why != nil {
+		return refusal(why)
 	}
 	if err := c.Policy.Check(); err != nil {
 		return refusal(protocol.Refuse(protocol.CodeInvalid, "%v", err))
@@ -309,8 +309,8 @@ type Admit struct {
 
 // apply puts a project into a class. A newcomer's is one for some time.
 func (c *Admit) apply(s *State) Answer {
-	if c.Request.Key != s.cluster.Operator {
-		return refusal(protocol.Refuse(protocol.CodeNotAllowed, "only the cluster's operator may admit projects to a class"))
+	if why := s.cluster.permit(c.Request.Key, protocol.RoleAdmin, "admit projects to a class"); why != nil {
+		return refusal(why)
 	}
 	id, ok := s.Registry.projectOf[c.Project]
 	if !ok {
@@ -356,7 +356,7 @@ type Vouch struct {
 	Account task.Key `msgpack:"a"`
 }
 
-// apply notes that the sender knows an account. The operator's word is enough.
+// apply notes that the sender knows an account. The word of a moderator or an admin is enough.
 func (c *Vouch) apply(s *State) Answer {
 	from, ok := s.Registry.accountOf[c.Request.Key]
 	if !ok {
@@ -366,14 +366,17 @@ func (c *Vouch) apply(s *State) Answer {
 	if !ok {
 		return refusal(protocol.Refuse(protocol.CodeNotFound, "account %s is not known here; it is once it has a project or a machine", c.Account))
 	}
-	operator := c.Request.Key == s.cluster.Operator
+	if why := s.Registry.AccountBanned(c.Request.Key, s.cluster.Now); why != nil {
+		return refusal(why)
+	}
+	operator := s.cluster.Role(c.Request.Key) >= protocol.RoleModerator
 	policy := &s.cluster.Policy
 	switch a := s.Registry.accounts.At(from); {
 	case from == id:
 		return refusal(protocol.Refuse(protocol.CodeInvalid, "an account cannot vouch for itself"))
 	case s.Registry.vouchedFor(id) || slices.Contains(s.Registry.accounts.At(id).Vouchers, from):
 		return Answer{Existed: true}
-	case !s.Registry.vouchedFor(from):
+	case !operator && !s.Registry.vouchedFor(from):
 		return refusal(protocol.Refuse(protocol.CodeNotAllowed, "nobody has vouched for account %s itself, so it can vouch for nobody", a.Key))
 	case !operator && s.Registry.vouchedLately(a) >= int(policy.Vouches):
 		return refusal(protocol.Refuse(protocol.CodeNotAllowed, "an account may vouch for %d others in %d days; the operator can vouch for more", policy.Vouches, quarter/charter.Day))
@@ -387,7 +390,11 @@ func (c *Vouch) apply(s *State) Answer {
 		b.Vouchers = append(slices.Clone(b.Vouchers), from)
 		b.Known = len(b.Vouchers) >= int(policy.Vouchers)
 	}
-	s.Log.add(&protocol.AnnouncedVouch{Account: c.Account, By: c.Request.Key})
+	if operator && c.Request.Key != s.cluster.Operator {
+		s.Log.add(&protocol.AnnouncedKnown{Account: c.Account, By: c.Request.Key})
+	} else {
+		s.Log.add(&protocol.AnnouncedVouch{Account: c.Account, By: c.Request.Key})
+	}
 	if s.Registry.accounts.At(id).Known {
 		s.Shares.noteOwner(id)
 	}
@@ -419,7 +426,7 @@ func (s *Shares) noteOwner(id task.AccountID) {
 // publish, or enough others.
 func (s *Registry) vouchedFor(id task.AccountID) bool {
 	a := s.accounts.At(id)
-	return a.Known || a.Key == s.cluster.Operator || slices.Contains(s.cluster.Publishers, a.Key)
+	return a.Known || s.cluster.Role(a.Key) == protocol.RoleAdmin || slices.Contains(s.cluster.Publishers, a.Key)
 }
 
 // ClassOf is the class for which a project counts.

@@ -350,12 +350,19 @@ func (c *OpenStage) apply(s *State) (_ Answer) {
 type CancelJob struct {
 	Request `msgpack:"q"`
 	Job     task.JobID `msgpack:"j"`
+	Reason  string     `msgpack:"r,omitempty" since:"2"` // with one, the sender acts as an operator, and the job may be anybody's
 }
 
 // apply ends a job of the sender's. Attempts that are out are told so at their hosts' next contact. Work whose verdict
 // is in is paid when the records go, although its chunk will never be released. Cancelling what has ended changes
 // nothing.
 func (c *CancelJob) apply(s *State) Answer {
+	if c.Reason != "" {
+		if why := s.cluster.permit(c.Request.Key, protocol.RoleModerator, "cancel the jobs of others"); why != nil {
+			return refusal(why)
+		}
+		return s.cancelAsOperator(c.Job, c.Request.Key, c.Reason)
+	}
 	if chain, ok := s.Chains.numbers[c.Job]; ok {
 		return s.Chains.cancel(chain, s.Registry.accountOf[c.Request.Key])
 	}

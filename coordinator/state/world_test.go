@@ -16,6 +16,7 @@ import (
 type world struct {
 	version uint16 // commands that came later are left out
 	reuse   bool   // all jobs ask for it
+	banning bool   // hosts may be banned, so that their exchanges are refused
 	t       testing.TB
 	s       *state.State
 	now     task.Millis
@@ -76,7 +77,11 @@ func describe(commands []state.Command) string {
 func (w *world) must(c state.Command) state.Answer {
 	w.t.Helper()
 	r := w.apply(c)[0]
-	if r.Answer.Error != nil {
+	if x, ok := c.(*state.Exchange); ok && w.banning && w.banned(x.Key) {
+		if r.Answer.Error == nil {
+			w.t.Fatalf("host %s is banned, and got %+v", x.Key, r.Answer)
+		}
+	} else if r.Answer.Error != nil {
 		w.t.Fatalf("%T: %v", c, r.Answer.Error)
 	}
 	return r.Answer

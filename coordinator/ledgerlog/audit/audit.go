@@ -51,7 +51,8 @@ type Audit struct {
 	days     days
 	jobs     jobs
 	versions map[version]bool
-	evidence *Evidence // nil: nobody asked for it
+	roles    map[task.Key]protocol.Role // of operators, once the log has told of a change
+	evidence *Evidence                  // nil: nobody asked for it
 	tally    Tally
 	wrong    bool // the entry that is being read was reported
 
@@ -110,6 +111,14 @@ func (a *Audit) Read(text []byte) {
 		a.agreement(w)
 	case *protocol.AnnouncedBill:
 		a.bill(w)
+	case *protocol.AnnouncedOperator:
+		a.operator(w)
+	case *protocol.AnnouncedKnown:
+		a.moderated(w.By, "vouched as an operator")
+	case *protocol.AnnouncedBan:
+		a.moderated(w.By, "changed a ban")
+	case *protocol.AnnouncedCancel:
+		a.moderated(w.By, "cancelled a job as an operator")
 	case nil:
 		a.Unknown++
 	}

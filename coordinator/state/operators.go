@@ -1,0 +1,201 @@
+package state
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+
+	"github.com/sheafgrid/sheaf/protocol"
+	"github.com/sheafgrid/sheaf/task"
+)
+
+// AllOperators are the keys with a role, in the order in which they got one. The caller may change the list.
+func (c *Cluster) AllOperators() []protocol.Operator {
+	if len(c.Operators) == 0 {
+		return []protocol.Operator{{Key: c.Operator, Name: "operator", Role: protocol.RoleAdmin}}
+	}
+	return slices.Clone(c.Operators)
+}
+
+// Role is what a key may do as an operator. The zero key, a reader's who has not signed, has none.
+func (c *Cluster) Role(key task.Key) protocol.Role {
+	if len(c.Operators) == 0 && key == c.Operator && !key.IsZero() {
+		return protocol.RoleAdmin
+	}
+	if i := placeOf(c.Operators, key); i >= 0 {
+		return c.Operators[i].Role
+	}
+	return protocol.RoleNone
+}
+
+func placeOf(operators []protocol.Operator, key task.Key) int {
+	return slices.IndexFunc(operators, func(o protocol.Operator) bool { return o.Key == key })
+}
+
+func isAdmin(o protocol.Operator) bool { return o.Role == protocol.RoleAdmin }
+
+// permit refuses a key whose role is below the one that something needs. Sessions keep refusals, so the words for
+// somebody without a role are part of old states.
+func (c *Cluster) permit(key task.Key, needed protocol.Role, what string) *protocol.Error {
+	switch role := c.Role(key); {
+	case role == protocol.RoleNone:
+		return protocol.Refuse(protocol.CodeNotAllowed, "only the cluster's operator may %s", what)
+	case role < needed:
+		return role.Lacks(needed, what)
+	}
+	return nil
+}
+
+// SetOperator gives a key a role, or takes it back.
+type SetOperator struct {
+	Request  `msgpack:"q"`
+	Operator protocol.Operator `msgpack:"o"`
+}
+
+func (c *SetOperator) apply(s *State) Answer {
+	if why := s.cluster.permit(c.Request.Key, protocol.RoleAdmin, "change who its operators are"); why != nil {
+		return refusal(why)
+	}
+	o, all := c.Operator, s.cluster.AllOperators()
+	at, had := placeOf(all, o.Key), s.cluster.Role(o.Key)
+	switch {
+	case at < 0 && o.Role == protocol.RoleNone:
+		return Answer{Existed: true}
+	case at < 0:
+		o.Name = cmp.Or(o.Name, fmt.Sprintf("operator-%x", o.Key[:4]))
+		all = append(all, o)
+	case o.Role == protocol.RoleNone:
+		all = slices.Delete(all, at, at+1)
+	default:
+		if o.Name = cmp.Or(o.Name, all[at].Name); o == all[at] {
+			return Answer{Existed: true}
+		}
+		all[at] = o
+	}
+	if why := s.Registry.refuseOperators(all); why != nil {
+		return refusal(why)
+	}
+	s.setOperators(all)
+	if o.Role != had {
+		s.Log.add(&protocol.AnnouncedOperator{Key: o.Key, Role: o.Role, By: c.Request.Key})
+	}
+	return Answer{}
+}
+
+// ReplaceOperator gives the name and the role of a lost key to the sender. That a coordinator's own key signed it was
+// verified before.
+type ReplaceOperator struct {
+	Request `msgpack:"q"`
+	Lost    task.Key    `msgpack:"l"`
+	Node    task.NodeID `msgpack:"n"`
+}
+
+func (c *ReplaceOperator) apply(s *State) Answer {
+	all := s.cluster.AllOperators()
+	at := placeOf(all, c.Lost)
+	switch m, ok := s.Members.Get(c.Node); {
+	case !ok || m.Removed || m.Joining:
+		return refusal(protocol.Refuse(protocol.CodeNotAllowed, "node %s is not a full member of the cluster; use the data folder of one that is", c.Node))
+	case at < 0:
+		return refusal(protocol.Refuse(protocol.CodeNotFound, "key %s is no operator's; sheaf operator keys lists them", c.Lost))
+	case c.Lost == c.Request.Key:
+		return Answer{Existed: true}
+	case s.cluster.Role(c.Request.Key) != protocol.RoleNone:
+		return refusal(protocol.Refuse(protocol.CodeConflict, "key %s is an operator's already; name a new file with --account", c.Request.Key))
+	}
+	all[at].Key = c.Request.Key
+	if why := s.Registry.refuseOperators(all); why != nil {
+		return refusal(why)
+	}
+	s.setOperators(all)
+	s.Log.add(&protocol.AnnouncedOperator{Key: c.Request.Key, Role: all[at].Role, Node: c.Node})
+	s.Log.add(&protocol.AnnouncedOperator{Key: c.Lost, Node: c.Node})
+	return Answer{}
+}
+
+// refuseOperators says why a list cannot be the cluster's.
+func (s *Registry) refuseOperators(all []protocol.Operator) *protocol.Error {
+	if len(all) > protocol.MaxOperators {
+		return protocol.Refuse(protocol.CodeTooLarge, "a cluster has at most %d operators; remove one first", protocol.MaxOperators)
+	}
+	for i, o := range all {
+		_, host := s.hostOf[o.Key]
+		_, account := s.accountOf[o.Key]
+		switch err := task.CheckHandle(o.Name); {
+		case err != nil:
+			return protocol.Refuse(protocol.CodeInvalid, "name of an operator: %v", err)
+		case o.Key.IsZero() || o.Role == protocol.RoleNone || o.Role > protocol.RoleAdmin || placeOf(all, o.Key) != i:
+			return protocol.Refuse(protocol.CodeInvalid, "key %s cannot have the role %s", o.Key, o.Role)
+		case slices.ContainsFunc(all[:i], func(other protocol.Operator) bool { return other.Name == o.Name }):
+			return protocol.Refuse(protocol.CodeConflict, "another operator is called %s; choose another name", o.Name)
+		case host && !account:
+			return protocol.Refuse(protocol.CodeConflict, "key %s is a machine's; an operator needs an account's key", o.Key)
+		case s.AccountBanned(o.Key, s.cluster.Now) != nil:
+			return protocol.Refuse(protocol.CodeConflict, "account %s is banned; lift that first, with sheaf operator unban", o.Key)
+		}
+	}
+	if !slices.ContainsFunc(all, isAdmin) {
+		return protocol.Refuse(protocol.CodeConflict, "this is the cluster's last admin; make another key an admin first")
+	}
+	return nil
+}
+
+// setOperators takes a list that was not refused. Before the first change, the public log learns who made the cluster.
+func (s *State) setOperators(all []protocol.Operator) {
+	if len(s.cluster.Operators) == 0 {
+		s.Log.add(&protocol.AnnouncedOperator{Key: s.cluster.Operator, Role: protocol.RoleAdmin})
+	}
+	s.cluster.Operators = all
+	for _, o := range all {
+		s.Registry.account(o.Key, o.Name) // requests of strangers do not reach the log
+	}
+	s.Shares.noteListed()
+}
+
+// noteListed files all projects and running jobs anew: admins and listed publishers are no guests.
+func (s *Shares) noteListed() {
+	s.countClasses()
+	for _, n := range s.work.active {
+		s.noteJob(n)
+	}
+}
+
+// ChangePublishers changes the list of publishers by some accounts, whatever others have done to it meanwhile.
+type ChangePublishers struct {
+	Request `msgpack:"q"`
+	Add     []task.Key `msgpack:"a,omitempty"`
+	Remove  []task.Key `msgpack:"r,omitempty"`
+}
+
+func (c *ChangePublishers) apply(s *State) Answer {
+	if why := s.cluster.permit(c.Request.Key, protocol.RoleModerator, "change who publishes"); why != nil {
+		return refusal(why)
+	}
+	if s.cluster.Anyone {
+		return refusal(protocol.Refuse(protocol.CodeConflict, "anybody may publish here, so there is no list to change; begin one with --only KEY, or keep one account out with sheaf operator ban"))
+	}
+	listed := slices.DeleteFunc(sortedKeys(slices.Concat(s.cluster.Publishers, c.Add)), func(key task.Key) bool { return slices.Contains(c.Remove, key) })
+	switch {
+	case len(listed) > protocol.MaxPublishers:
+		return refusal(protocol.Refuse(protocol.CodeTooLarge, "%d publishers, at most %d can be listed", len(listed), protocol.MaxPublishers))
+	case slices.Equal(listed, s.cluster.Publishers):
+		return Answer{Existed: true}
+	}
+	s.cluster.Publishers = listed
+	s.Shares.noteListed()
+	return Answer{}
+}
+
+// operators: there is an admin, and each has an account that is not banned.
+func (c *checker) operators() {
+	all := c.s.cluster.Operators
+	if len(all) == 0 {
+		return
+	}
+	why := c.s.Registry.refuseOperators(all)
+	c.expect(why == nil, "operators: %v", why)
+	for _, o := range all {
+		_, ok := c.s.AccountByKey(o.Key)
+		c.expect(ok, "operator %s has no account", o.Name)
+	}
+}
