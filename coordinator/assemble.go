@@ -101,6 +101,7 @@ func Assemble(p Parts) (*Assembly, error) {
 		Witnesses: func(ctx context.Context, node task.NodeID, address string) (consensus.Testimony, error) {
 			return a.members.Witness(ctx, node, address)
 		},
+		Refill: func(ctx context.Context) error { return a.members.Refill(ctx) },
 	})
 	if err != nil {
 		return nil, err

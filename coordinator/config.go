@@ -239,7 +239,7 @@ func foreignFile(dir string) string {
 	}
 	own := []string{
 		"lock", "node.json", "node.key", "operator.key", "metrics-token", "raft", "blobs.clock", "uploads", "scrub.json", "acme", "lost+found",
-		members.BackupFile, disk.BucketFile, disk.Segments, string(blobs.Public), string(blobs.Outputs),
+		members.BackupFile, members.SeenFile, disk.BucketFile, disk.Segments, string(blobs.Public), string(blobs.Outputs),
 	}
 	for _, f := range found {
 		kind := filepath.Ext(f.Name()) // certificates may lie here, and what systems hide

@@ -66,6 +66,10 @@ type Config struct {
 
 	// Witnesses reaches the other nodes beside raft. Nil: none answers.
 	Witnesses Witnesses
+
+	// Refill gets back what the node keeps beside the log, after its folder turned out to be a copy. It is called until
+	// it succeeds. Nil: there is nothing.
+	Refill func(ctx context.Context) error
 }
 
 // Timing sets how soon a silent leader is replaced.
@@ -126,6 +130,7 @@ type Stores struct {
 	Transport Transport
 	Close     []io.Closer // closed, in order, when Run ends
 	Dir       string      // where they are, for what an error says
+	Copied    bool        // they may be an older copy
 
 	reached *reached // how far the log has been applied; nil where nothing is kept of that
 

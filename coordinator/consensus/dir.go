@@ -10,6 +10,7 @@ import (
 	"log/slog"
 	"os"
 	"path/filepath"
+	"slices"
 	"sync"
 	"time"
 
@@ -48,6 +49,10 @@ func OpenDir(dir string, transport *raft.NetworkTransport, log *slog.Logger) (St
 	if err != nil {
 		return Stores{}, err
 	}
+	copied, err := isCopy(dir, mark)
+	if err != nil {
+		return Stores{}, errors.Join(err, mark.Close())
+	}
 	logDisk := osLogDisk{walfs.New()}
 	if err := logDisk.reread(logs, metadb.FileName); err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return Stores{}, errors.Join(err, mark.Close())
@@ -58,7 +63,7 @@ func OpenDir(dir string, transport *raft.NetworkTransport, log *slog.Logger) (St
 	if err != nil {
 		return Stores{}, errors.Join(err, mark.Close())
 	}
-	return Stores{Log: w, Stable: w, Snapshots: store, Transport: transport, Close: []io.Closer{transport, w, mark}, Dir: dir, named: true, reached: mark}, nil
+	return Stores{Log: w, Stable: w, Snapshots: store, Transport: transport, Close: []io.Closer{transport, w, mark}, Dir: dir, Copied: copied, named: true, reached: mark}, nil
 }
 
 // files is where the log and the snapshots are kept. Tests put disks behind it that fail.
@@ -194,18 +199,25 @@ func NewTransport(stream raft.StreamLayer, log *slog.Logger) *raft.NetworkTransp
 // what was lost of the last second it does not show.
 //
 // The file has two places, written in turn: if one is torn, the other is whole. Each is 32 bytes: magic, the index
-// (big-endian), CRC-32C of both, zeroes.
+// (big-endian), CRC-32C of both, the file system's time of the write (milliseconds since 1970, or 0), zeroes.
 type reached struct {
 	mu    sync.Mutex
 	file  *os.File
 	index uint64
 	place int64
+
+	touched bool // when it was opened, something else had changed the file since its last write: it is a copy
 }
 
 const (
 	reachedName  = "reached"
 	reachedMagic = "sheafmk1"
 	reachedPlace = 32
+	reachedTime  = 20 // where in a place the time is
+
+	// touchedAfter is how much later than its last write a change is somebody else's. A power cut may keep the time of
+	// a write and lose its bytes; those before are a second older.
+	touchedAfter = 2 * time.Second
 )
 
 // openReached opens the mark of a raft folder, and makes it if it is not there.
@@ -215,7 +227,10 @@ func openReached(dir string) (*reached, error) {
 		return nil, fmt.Errorf("mark beside the log: %w", err)
 	}
 	r := &reached{file: f}
-	if r.index, r.place, err = readReached(f); err != nil {
+	if r.index, r.place, err = readReached(f); err == nil && r.index > 0 {
+		r.touched, err = touched(f)
+	}
+	if err != nil {
 		return nil, errors.Join(fmt.Errorf("mark beside the log: %w", err), f.Close())
 	}
 	return r, nil
@@ -240,6 +255,26 @@ func readReached(f io.ReaderAt) (index uint64, place int64, err error) {
 	return index, place, nil
 }
 
+// touched compares when the file was changed with the later of the times in it. A place without a time was written by
+// an older program, or its write was cut short: then nothing is known.
+func touched(f *os.File) (bool, error) {
+	var b [2 * reachedPlace]byte
+	size, err := f.ReadAt(b[:], 0)
+	if err != nil && !errors.Is(err, io.EOF) {
+		return false, err
+	}
+	var written int64
+	for p := range slices.Chunk(b[:size-size%reachedPlace], reachedPlace) {
+		at := int64(binary.BigEndian.Uint64(p[reachedTime:]))
+		if at <= 0 && string(p[:8]) == reachedMagic {
+			return false, nil
+		}
+		written = max(written, at)
+	}
+	changed, err := fsutil.Changed(f)
+	return err == nil && written > 0 && changed.Sub(time.UnixMilli(written)) > touchedAfter, err
+}
+
 // note writes the mark, unless it has not moved.
 func (r *reached) note(index uint64) error {
 	r.mu.Lock()
@@ -247,10 +282,24 @@ func (r *reached) note(index uint64) error {
 	if index <= r.index {
 		return nil
 	}
+	return r.write(index)
+}
+
+// write writes the next place, and then into it the time that the file system gave to that: its clock need not be this
+// machine's.
+func (r *reached) write(index uint64) error {
 	b := make([]byte, reachedPlace)
 	copy(b, reachedMagic)
 	binary.BigEndian.PutUint64(b[8:], index)
 	binary.BigEndian.PutUint32(b[16:], crc32.Checksum(b[:16], castagnoli))
+	if _, err := r.file.WriteAt(b, r.place*reachedPlace); err != nil {
+		return err
+	}
+	at, err := fsutil.Changed(r.file)
+	if err != nil {
+		return err
+	}
+	binary.BigEndian.PutUint64(b[reachedTime:], uint64(max(0, at.UnixMilli())))
 	if _, err := r.file.WriteAt(b, r.place*reachedPlace); err != nil {
 		return err
 	}

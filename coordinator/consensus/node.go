@@ -9,9 +9,13 @@
 // of the disk under it, a write that hangs. Run then returns the error, naming the thing; the process is to exit, and
 // its supervisor to start it again. Nothing is acknowledged after such an error.
 //
-// Goroutines: those of raft; and, inside Run, one that batches proposals, one that delivers their results in order, one
-// that follows the leadership, one that watches the disk, and one that asks for snapshots; on the leader one that reads
-// the voters' clocks; now and then one that computes a digest of the state.
+// A node whose stores may be an older copy keeps out of every majority until it knows what it can have promised
+// (rollback.go).
+//
+// Goroutines: those of raft; and, inside Run, one that asks the others at the start, one that lets raft's messages in,
+// one that batches proposals, one that delivers their results in order, one that follows the leadership, one that
+// watches the disk, and one that asks for snapshots; on the leader one that reads the voters' clocks; now and then one
+// that computes a digest of the state.
 package consensus
 
 import (
@@ -45,6 +49,7 @@ type Node struct {
 
 	trailing trailing
 	measures Measures
+	gate     *gate
 	answers  *answers
 	verifier verifier
 
@@ -75,7 +80,9 @@ func Open(cfg Config) (*Node, error) {
 	if err != nil {
 		return nil, fmt.Errorf("consensus: %w", err)
 	}
-	n.answers = newAnswers(cfg.Stores.Transport)
+	n.gate = newGate(cfg.Stores.Transport)
+	n.gate.doubts.Store(cfg.Stores.Copied)
+	n.answers = newAnswers(n.gate)
 	n.raft, err = raft.NewRaft(cfg.raft(), n.fsm, log, n.guard, &guardedSnapshots{cfg.Stores.Snapshots, n.guard, n.fsm}, n.answers)
 	if first := n.fatal.Err(); first != nil {
 		err = first // raft says only that no snapshot could be loaded
@@ -166,6 +173,8 @@ func (n *Node) run(ctx context.Context) error {
 		return fmt.Errorf("node %s: %w", n.cfg.Node, err)
 	}
 	g, ctx := errgroup.WithContext(ctx)
+	g.Go(func() error { return n.rejoin(ctx) })
+	g.Go(func() error { return n.gate.run(ctx) })
 	g.Go(func() error { return n.propose(ctx) })
 	g.Go(func() error { return n.followLeadership(ctx) })
 	g.Go(func() error { return n.fatal.Run(ctx) })

@@ -32,6 +32,7 @@ type Node interface {
 	Digests() []consensus.DigestAt
 	Testify() consensus.Testimony
 	Behind() time.Duration
+	Waits() error
 
 	Servers() (map[task.NodeID]consensus.Server, error)
 	Voters() (map[task.NodeID]string, error)
@@ -84,6 +85,7 @@ type Members struct {
 	instance string // tells this process from others of the same node
 	probe    probe
 	answers  answers
+	seen     seen
 	backup   lastBackup
 	caughtUp atomic.Bool // once since it started
 
@@ -107,6 +109,7 @@ func New(cfg Config) *Members {
 	}
 	m.id, m.backup.dir = &m.cfg.Identity, cfg.Dir
 	m.backup.load()
+	m.seen.load(cfg.Dir)
 	return m
 }
 
@@ -120,6 +123,7 @@ func (m *Members) Run(ctx context.Context) error {
 	g.Go(func() error { return m.askRegularly(ctx) })
 	if m.cfg.Dir != "" {
 		g.Go(func() error { return m.keepIdentity(ctx) })
+		g.Go(func() error { return m.seen.keep(ctx, m.cfg.Dir) })
 	}
 	return g.Wait()
 }

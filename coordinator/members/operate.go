@@ -48,7 +48,7 @@ func (m *Members) Members(ctx context.Context) (protocol.MembersView, error) {
 	}
 	var version uint16
 	m.node.View(func(s *state.State) { v.Removed, version = s.Members.Removed(), s.Version() })
-	v.Reasons = append(ill(v.Members, st), wrongTime(m.node.Behind(), version)...)
+	v.Reasons = slices.Concat(m.heldBack(ctx, all), ill(v.Members, st), wrongTime(m.node.Behind(), version))
 	v.OK = len(v.Reasons) == 0
 	return v, nil
 }
@@ -245,7 +245,9 @@ func (m *Members) NotYet() error {
 	voters, _ := m.node.Voters() // nil: it knows of none
 	delete(voters, m.id.Node)
 	text := fmt.Sprintf("coordinator %s has just started, and is not part of a cluster yet", s.Node)
-	switch others := slices.Sorted(maps.Keys(voters)); {
+	switch others, waits := slices.Sorted(maps.Keys(voters)), m.node.Waits(); {
+	case waits != nil:
+		text = waits.Error()
 	case s.Leader != "" && s.Last > 0:
 		text = fmt.Sprintf("coordinator %s has just started, and reads its log: %d of %d entries so far", s.Node, s.Applied, s.Last)
 	case s.Last > 0 && len(others) > 0:

@@ -88,6 +88,7 @@ func (m *Members) ask(ctx context.Context, member state.Member) (s standing, err
 	began := time.Now()
 	if err = plain(get(ctx, client, member.Node, pathStanding, answersSoon, &s)); err == nil {
 		m.heard(s.Vitals, time.Since(began))
+		m.seen.note(member.Node, s.Applied)
 	}
 	if ctx.Err() == nil {
 		m.answers.note(member.Node, s, m.node.Status().Applied, err)
@@ -243,6 +244,9 @@ const readyLag = 1000
 
 // Ready returns why clients should rather ask another node than this one.
 func (m *Members) Ready() error {
+	if err := m.node.Waits(); err != nil {
+		return err
+	}
 	s := m.node.Status()
 	switch {
 	case s.Leader == "":
