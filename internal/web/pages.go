@@ -177,6 +177,17 @@ func entry(e protocol.LogEntry) template.HTML {
 		text = fmt.Sprintf(`How the fleet was shared on %s: <a href="/shares">by class</a>.`, date(a.Day))
 	case *protocol.AnnouncedConcentration:
 		text = fmt.Sprintf(`How evenly the fleet was spread on %s: <a href="/people#spread">by country and account</a>.`, date(a.Day))
+	case *protocol.AnnouncedKnown:
+		text = "An operator vouched for an account."
+	case *protocol.AnnouncedOperator:
+		text = fmt.Sprintf("An operator's key has the role %s now.", a.Role)
+	case *protocol.AnnouncedBan:
+		text = "An operator lifted a ban."
+		if a.Until != 0 {
+			text = fmt.Sprintf("An operator banned an account or a machine until %s.", dateOf(a.Until))
+		}
+	case *protocol.AnnouncedCancel:
+		text = fmt.Sprintf("An operator cancelled job %s.", job(a.Job))
 	case *protocol.AnnouncedRestore:
 		text = "The cluster goes on from a backup."
 	}
