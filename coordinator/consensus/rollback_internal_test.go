@@ -85,7 +85,7 @@ func TestCopyIsNoticed(t *testing.T) {
 	if noticed(dir, 8) {
 		t.Error("the original passes for a copy")
 	}
-	if !noticed(copied, 8) || !noticed(copied, 8) {
+	if !noticed(copied, 7) || !noticed(copied, 8) {
 		t.Error("the copy is not noticed, or forgotten at its second start")
 	}
 	if err := os.Remove(filepath.Join(copied, copyName)); err != nil || noticed(copied, 8) {
