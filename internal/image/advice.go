@@ -13,7 +13,7 @@ var walls = []struct{ complaint, advice string }{
 		"Tasks have no devices but /dev/null, /dev/zero and /dev/urandom, and no graphics card. Let the command compute on the processor.",
 	},
 	{
-		`operation not permitted|superuser|(be|as|you|need|needs|requires?) root\b`,
+		`operation not permitted|chang(e|ing) ownership|\bsu(do)?: |unable to lock directory|superuser|(be|as|you|need|needs|requires?) root\b`,
 		"Tasks run as the user nobody, and cannot become root. Do what needs root when you build the image.",
 	},
 	{`read-only file system`, "The image and the inputs are read only. Write results to /out, and scratch files to /tmp."},

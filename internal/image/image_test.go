@@ -337,6 +337,8 @@ func TestAdvice(t *testing.T) {
 		"OSError: [Errno 100] Network is down":                                                   "no network",
 		"cat: /dev/sda: No such file or directory":                                               "no devices",
 		"dpkg: error: requested operation requires superuser privilege":                          "user nobody",
+		"chown: changing ownership of '/out': Invalid argument":                                  "user nobody",
+		"sh: 1: sudo: not found":                                                                 "user nobody",
 		"touch: cannot touch '/etc/x': Read-only file system":                                    "read only",
 		"Error: cannot allocate vector of size 7.5 Gb":                                           "limits.memory",
 		"sh: 1: blastn: not found":                                                               "Install it",
