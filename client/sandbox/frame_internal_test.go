@@ -107,6 +107,7 @@ func FuzzPiece(f *testing.F) {
 	f.Add(framed(framePiece, []byte("piece")), true)
 	f.Add(framed(framePiece, []byte("piece")), false)
 	f.Add(framed(framePiece, []byte("longer piece")), true)
+	f.Add(framed(frameCard, []byte("offer")), true)
 	f.Add(framed(frameRequest, nil), true)
 	f.Fuzz(func(t *testing.T, b []byte, asked bool) {
 		content := []byte("..........")
@@ -117,7 +118,7 @@ func FuzzPiece(f *testing.F) {
 		var buffer []byte
 		err := s.take(bytes.NewReader(b), &buffer)
 		came := err == nil
-		if came && (!asked || !bytes.Equal(content[3:8], b[frameHead:frameHead+5]) || frameKind(b[0]) != framePiece) {
+		if came && (!asked || !bytes.Equal(content[3:8], b[frameHead:frameHead+5]) || frameKind(b[0]) != framePiece && frameKind(b[0]) != frameCard) {
 			t.Errorf("took %q, asked: %v", b, asked)
 		}
 		if !came && string(content) != ".........." || string(content[:3])+string(content[8:]) != "....." {
