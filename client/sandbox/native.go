@@ -77,7 +77,7 @@ func (r Runner) tryHello(ctx context.Context, q Request) error {
 	q.Limits = task.Limits{Work: 1e9, Memory: 64 << 20, Output: 1 << 10, Wall: 60_000}
 	o, err := r.Run(ctx, q, nil)
 	if err == nil && (o.Exit != 0 || len(o.Contents) != 1 || string(o.Contents[0]) != native.HelloLine) {
-		err = fmt.Errorf("%w: one that was tried ended otherwise than it should: %s", ErrNoNative, o.Exit)
+		err = fmt.Errorf("%w: one that was tried ended otherwise than it should: %s, with the outputs %.200q", ErrNoNative, o.Exit, o.Contents)
 	}
 	return err
 }

@@ -47,6 +47,9 @@ func confineNative(start *nativeStart) (told *ready, err error) {
 	if told.Landlock, err = keepToFiles(files); err != nil {
 		return told, err
 	}
+	if err := takeStderr(); err != nil {
+		return told, fmt.Errorf("taking its standard error: %w", err)
+	}
 	err = filterCalls(assemble(rules, callUnknown))
 	var u unix.Rusage
 	err = errors.Join(err, unix.Getrusage(unix.RUSAGE_SELF, &u))

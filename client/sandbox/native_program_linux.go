@@ -65,7 +65,7 @@ func startProgram(r *Request, root *nativeRoot) (*nativeProgram, error) {
 		return nil, fmt.Errorf("%w: %w", ErrEngine, err)
 	}
 	defer said.Close()
-	cmd, err := root.secondStage(r)
+	cmd, err := root.secondStage(r, say)
 	if err != nil {
 		return nil, err
 	}
@@ -75,7 +75,6 @@ func startProgram(r *Request, root *nativeRoot) (*nativeProgram, error) {
 		p.core = newCore(proc)
 	}
 	chooseNumber(proc)
-	cmd.ExtraFiles = []*os.File{say}
 	if err := errors.Join(cmd.Start(), say.Close(), root.relay.handOver()); err != nil {
 		return nil, fmt.Errorf("%w: starting the program's process: %w", ErrNoNative, err)
 	}
@@ -94,7 +93,7 @@ func startProgram(r *Request, root *nativeRoot) (*nativeProgram, error) {
 }
 
 // secondStage is the process that is to become the program.
-func (root *nativeRoot) secondStage(r *Request) (cmd *exec.Cmd, err error) {
+func (root *nativeRoot) secondStage(r *Request, say *os.File) (cmd *exec.Cmd, err error) {
 	if i := slices.IndexFunc(r.Args, func(a string) bool { return strings.ContainsRune(a, 0) }); i >= 0 {
 		return nil, badRequest("argument %d has a zero byte, which no native program can be given", i+1)
 	}
@@ -110,7 +109,7 @@ func (root *nativeRoot) secondStage(r *Request) (cmd *exec.Cmd, err error) {
 			return nil, fmt.Errorf("%w: %w", ErrEngine, err)
 		}
 	}
-	cmd = &exec.Cmd{Path: "/proc/self/exe", Args: os.Args, Stdout: stdout, Stderr: stderr}
+	cmd = &exec.Cmd{Path: "/proc/self/exe", Args: os.Args, Stdout: stdout, ExtraFiles: []*os.File{say, stderr}}
 	if root.stdin != nil {
 		cmd.Stdin = root.stdin
 	}
@@ -200,6 +199,17 @@ func putOnWalls(say *os.File) error {
 		return fmt.Errorf("%s%s (%w)", badCommand, start.trouble, err)
 	}
 	return err
+}
+
+// takeStderr gives the program's standard error to this thread alone. Once memory is limited, Go's other threads may
+// complain of that until the program replaces them, and their words would become a part of its result.
+// It comes after all files were opened: the threads must share those of Go's poller.
+func takeStderr() error {
+	const given = 4 // behind say
+	if err := unix.Unshare(unix.CLONE_FILES); err != nil {
+		return err
+	}
+	return errors.Join(unix.Dup3(given, 2, 0), unix.Close(given))
 }
 
 // nativeStart is a program ready to start: behind the walls there may be no memory left to allocate.
