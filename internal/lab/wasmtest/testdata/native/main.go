@@ -46,6 +46,7 @@ func main() {
 		hold(n)
 	case "seal":
 		seal(n)
+		time.Sleep(time.Hour) // until it is looked at
 	case "stretch":
 		stretch(n)
 	case "loop":
