@@ -133,7 +133,7 @@ func (c *clientCommand) Run(a *app) error {
 		RunsImages: sync.OnceValue(func() bool {
 			err := imageTrouble(a, c.Data)
 			if err != nil {
-				screen.say(fmt.Sprintf("Container images are left out: %v.", err))
+				screen.say(fmt.Sprintf("Container images are left out: %v. Once that is mended, start the client again.", err))
 			}
 			return err == nil
 		}),

@@ -22,7 +22,7 @@ func (s *session) partyNamed(a *app, name string) (protocol.PartyView, error) {
 	if !cut || kind != "account" && kind != "machine" {
 		kind, bare = "", name
 	}
-	found, err := getNew[[]protocol.PartyView](a, s, protocol.PathNamed+"?name="+url.QueryEscape(bare))
+	found, err := getUpgraded[[]protocol.PartyView](a, s, protocol.PathNamed+"?name="+url.QueryEscape(bare))
 	found = slices.DeleteFunc(found, func(p protocol.PartyView) bool { return kind != "" && kind != kindOf(p) })
 	switch {
 	case err != nil:
@@ -123,7 +123,7 @@ func (c *operatorUnbanCommand) Run(a *app) error {
 	} else {
 		a.Say("Lifted the ban of the %s.", partyText(p))
 	}
-	bans, err := getNew[[]protocol.BanView](a, s, protocol.PathBans)
+	bans, err := getUpgraded[[]protocol.BanView](a, s, protocol.PathBans)
 	if slices.ContainsFunc(bans, func(b protocol.BanView) bool { return b.Banned.Key == p.Account }) {
 		a.Say("Its account is still banned. To lift that, too: sheaf operator unban %s", p.Account)
 	}
@@ -137,11 +137,11 @@ func (c *operatorBansCommand) Run(a *app) error {
 	if err != nil {
 		return err
 	}
-	bans, err := getNew[[]protocol.BanView](a, s, protocol.PathBans)
+	bans, err := getUpgraded[[]protocol.BanView](a, s, protocol.PathBans)
 	if err != nil {
 		return err
 	}
-	operators, err := getNew[[]protocol.Operator](a, s, protocol.PathOperators)
+	operators, err := getUpgraded[[]protocol.Operator](a, s, protocol.PathOperators)
 	if err != nil {
 		return err
 	}

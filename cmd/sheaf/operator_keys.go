@@ -42,8 +42,8 @@ func (s *session) operate(a *app, purpose protocol.Purpose, payload any) (*proto
 	return s.Call(a.Context, purpose, payload)
 }
 
-// getNew is get in a cluster that is upgraded.
-func getNew[T any](a *app, s *session, path string) (v T, err error) {
+// getUpgraded is get in a cluster that is upgraded.
+func getUpgraded[T any](a *app, s *session, path string) (v T, err error) {
 	if err := s.upgraded(a); err != nil {
 		return v, err
 	}
@@ -52,7 +52,7 @@ func getNew[T any](a *app, s *session, path string) (v T, err error) {
 
 // operatorNamed finds an operator by name or by key.
 func (s *session) operatorNamed(a *app, name string) (protocol.Operator, error) {
-	all, err := getNew[[]protocol.Operator](a, s, protocol.PathOperators)
+	all, err := getUpgraded[[]protocol.Operator](a, s, protocol.PathOperators)
 	if err != nil {
 		return protocol.Operator{}, err
 	}
@@ -71,7 +71,7 @@ func (c *operatorKeysListCommand) Run(a *app) error {
 	if err != nil {
 		return err
 	}
-	all, err := getNew[[]protocol.Operator](a, s, protocol.PathOperators)
+	all, err := getUpgraded[[]protocol.Operator](a, s, protocol.PathOperators)
 	if err != nil {
 		return err
 	}

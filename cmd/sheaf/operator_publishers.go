@@ -68,7 +68,7 @@ func (c *operatorPublishersCommand) change(a *app, s *session) error {
 }
 
 func showPublishers(a *app, s *session) error {
-	v, err := getNew[protocol.PublishersView](a, s, protocol.PathPublishers)
+	v, err := getUpgraded[protocol.PublishersView](a, s, protocol.PathPublishers)
 	if err != nil {
 		return err
 	}

@@ -78,7 +78,7 @@ func TestCopyIsNoticed(t *testing.T) {
 	if noticed(dir, 7) || noticed(dir, 8) {
 		t.Error("a folder that stays where it is passes for a copy")
 	}
-	time.Sleep(touchedAfter + 100*time.Millisecond)
+	time.Sleep(touchedAfter + 100*time.Millisecond) // by the file system's clock, which no test can set
 	if err := os.CopyFS(copied, os.DirFS(dir)); err != nil {
 		t.Fatal(err)
 	}

@@ -181,6 +181,9 @@ func entry(e protocol.LogEntry) template.HTML {
 		text = "An operator vouched for an account."
 	case *protocol.AnnouncedOperator:
 		text = fmt.Sprintf("An operator's key has the role %s now.", a.Role)
+		if a.Role == protocol.RoleNone {
+			text = "An operator's key has no role any more."
+		}
 	case *protocol.AnnouncedBan:
 		text = "An operator lifted a ban."
 		if a.Until != 0 {
