@@ -19,6 +19,7 @@ import (
 	"github.com/sheafgrid/sheaf/coordinator/front"
 	"github.com/sheafgrid/sheaf/coordinator/httpapi"
 	"github.com/sheafgrid/sheaf/coordinator/members"
+	"github.com/sheafgrid/sheaf/internal/download"
 	"github.com/sheafgrid/sheaf/protocol"
 	"github.com/sheafgrid/sheaf/storage/s3"
 	"github.com/sheafgrid/sheaf/task"
@@ -52,6 +53,8 @@ type Config struct {
 	Inspect httpapi.Inspect // looks through published modules; nil: this process does
 	Logger  *slog.Logger
 	Program string // the version of the program, for the operator to see
+
+	Downloads *download.Offer // what /give offers; nil: nothing. The caller closes it
 
 	// Now reads a monotonic clock in milliseconds; nil means the process's own.
 	Now func() int64

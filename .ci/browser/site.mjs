@@ -80,6 +80,12 @@ try {
   await page.keyboard.press("Enter");
   check(page.url().endsWith("#main"), "by keyboard, past the navigation");
 
+  await page.context().grantPermissions(["clipboard-read", "clipboard-write"]);
+  await page.goto(`${url}/give`);
+  const start = page.locator(".command", { hasText: "--join" });
+  await start.getByRole("button", { name: "Copy" }).click();
+  await until("a button copies its command", async () => await page.evaluate(() => navigator.clipboard.readText()) === await start.locator("pre").textContent());
+
   const plain = await open({ javaScriptEnabled: false });
   await plain.goto(url);
   const machines = await plain.locator('[data-live="fleet.active"]').textContent();

@@ -22,6 +22,7 @@ import (
 	"github.com/sheafgrid/sheaf/coordinator"
 	"github.com/sheafgrid/sheaf/coordinator/consensus"
 	"github.com/sheafgrid/sheaf/coordinator/members"
+	"github.com/sheafgrid/sheaf/internal/download"
 	"github.com/sheafgrid/sheaf/internal/terminal"
 	"github.com/sheafgrid/sheaf/protocol"
 	"github.com/sheafgrid/sheaf/storage/s3"
@@ -51,6 +52,7 @@ type coordinatorCommand struct {
 	PerAddress int            `help:"How many connections one address may have (with IPv6, one /64 network). Use 0, no limit, for a proxy on another machine. Default: ${default}." name:"max-connections-per-address" default:"512" placeholder:"N"`
 	Shared     []netip.Prefix `help:"Networks that many people share, such as a university's. Machines in them may check each other's results. Private networks always count as shared." name:"shared-network" placeholder:"CIDR"`
 	Power      []string       `help:"Where to read how clean a region's power is, such as GB=gb or DE=electricitymaps. Jobs with slack then wait for clean hours. Can be repeated. docs/run/operating.md lists the sources." placeholder:"REGION=SOURCE" sep:"none"`
+	Release    string         `help:"Folder with a release, whose programs and packages the page /give offers; or off, to offer nothing. Default: it offers this program." placeholder:"DIR"`
 	Verbose    bool           `help:"Also log what Raft does." short:"v"`
 }
 
@@ -88,6 +90,10 @@ func (c *coordinatorCommand) Run(a *app) error {
 	if cfg.S3, err = c.S3.config(a.Context); err != nil {
 		return err
 	}
+	if cfg.Downloads, err = c.downloads(log); err != nil {
+		return err
+	}
+	defer cfg.Downloads.Close()
 	if c.Bootstrap {
 		if c.Join != "" {
 			return terminal.Usagef("--bootstrap makes a new cluster, --join joins one: give only one of them")
@@ -111,6 +117,25 @@ func (c *coordinatorCommand) Run(a *app) error {
 	}
 	c.announce(a, node.Info())
 	return debug.beside(a.Context, node.Run)
+}
+
+// downloads is what the node offers to people who have no sheaf yet.
+func (c *coordinatorCommand) downloads(log *slog.Logger) (*download.Offer, error) {
+	switch c.Release {
+	case "off":
+		return nil, nil
+	case "":
+		offer, err := download.Running()
+		if err != nil {
+			log.Warn("the page /give offers no program, because this one cannot be read", "error", err)
+		}
+		return offer, nil
+	}
+	offer, err := download.OpenRelease(c.Release)
+	if err != nil {
+		return nil, terminal.Usagef("--release: %w", err)
+	}
+	return offer, nil
 }
 
 // announce says who the node is, and what a person can do next.

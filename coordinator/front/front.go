@@ -122,6 +122,19 @@ func (f *Front) Listener(l net.Listener) net.Listener {
 // certificate, or any machine trusts it.
 func (f *Front) Pin() task.Digest { return f.pin }
 
+// ServerPin is the fingerprint of the key that the coordinator shows now, for programs that cannot pin an authority. It is
+// zero where Pin is.
+func (f *Front) ServerPin() task.Digest {
+	if f == nil || f.pin.IsZero() {
+		return task.Digest{}
+	}
+	c, err := f.tls.GetCertificate(&tls.ClientHelloInfo{})
+	if err != nil {
+		return task.Digest{} // then no handshake succeeds either
+	}
+	return protocol.Fingerprint(c.Leaf)
+}
+
 const lookEvery = 15 * time.Second // how often the files are looked at
 
 // Run takes notice of files that change, and says when a certificate must be renewed, until ctx ends.

@@ -110,6 +110,7 @@ var operations = []operation{
 	{route: "GET /log", summary: "The public log, and how to check it, for people", answer: html},
 	{route: "GET /health", summary: "The coordinators, for people; with the metrics token, also their versions, disks, clocks and the last backup", answer: html, query: []string{"details"}},
 	{route: "GET /give", summary: "How to give a computer's idle time", answer: html},
+	{route: "GET /download/{name}", summary: "A program or package that /give offers, the list of digests, or its signature", answer: octets},
 	{route: "GET /bring", summary: "How to bring a computation", answer: html},
 	{route: "GET /api", summary: "What programs can read, for people", answer: html},
 	{route: "GET /assets/{path}", summary: "What pages refer to", answer: octets},
@@ -136,6 +137,7 @@ var parameters = map[string]schema{
 	"memory":  {"type": "integer", "minimum": 0, "description": "bytes that a task may have"},
 	"meter":   {"type": "integer", "minimum": 0, "maximum": 65535, "description": "by which the program's work is counted; it says which machines can run it"},
 	"path":    {"type": "string", "description": "may have slashes"},
+	"name":    {"type": "string", "description": "name of the file, such as sheaf-linux-amd64"},
 	"team":    {"type": "string", "description": "name of the team"},
 	"project": {"type": "string", "description": "name of the project"},
 }

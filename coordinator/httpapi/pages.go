@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/sheafgrid/sheaf/coordinator/state"
+	"github.com/sheafgrid/sheaf/internal/download"
 	"github.com/sheafgrid/sheaf/internal/web"
 	"github.com/sheafgrid/sheaf/protocol"
 	"github.com/sheafgrid/sheaf/publisher/table"
@@ -46,10 +47,8 @@ func (s *Server) pages() {
 	s.page("/shares", "shares", s.sharesPage)
 	s.page("/log", "log", s.logPage)
 	s.mux.HandleFunc("GET /health", s.serveHealth)
-	s.pageAnyway("/give", "give", s.pageOfState(func(v view, top web.Top) web.Page {
-		projects, _ := v.projects(maxLatestJobs)
-		return web.Give{Top: top, Projects: projects}
-	}))
+	s.pageAnyway("/give", "give", s.givePage)
+	s.mux.HandleFunc("GET "+download.Path+"{name}", s.try(s.serveDownload))
 	s.pageAnyway("/bring", "bring", func(_ *http.Request, top web.Top) (web.Page, error) { return web.Bring{Top: top}, nil })
 	s.pageAnyway("/api", "api", func(_ *http.Request, top web.Top) (web.Page, error) {
 		routes, err := publicRoutes()

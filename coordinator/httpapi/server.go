@@ -22,6 +22,7 @@ import (
 
 	"github.com/sheafgrid/sheaf/coordinator/consensus"
 	"github.com/sheafgrid/sheaf/coordinator/state"
+	"github.com/sheafgrid/sheaf/internal/download"
 	"github.com/sheafgrid/sheaf/internal/web"
 	"github.com/sheafgrid/sheaf/protocol"
 	"github.com/sheafgrid/sheaf/storage"
@@ -125,6 +126,9 @@ type Config struct {
 	Logger   *slog.Logger
 
 	SeesDetails func(*http.Request) bool // whether a reader of /health is the operator
+
+	Downloads *download.Offer    // what /give offers; nil: nothing
+	ServerPin func() task.Digest // fingerprint of the key in this node's certificate; zero if it needs none
 
 	DirectPublic, DirectOutputs Direct // where clients may send and read blobs by themselves; nil: nowhere
 }

@@ -19,6 +19,7 @@ import (
 	"golang.org/x/term"
 
 	"github.com/sheafgrid/sheaf/client/update"
+	"github.com/sheafgrid/sheaf/internal/download"
 	"github.com/sheafgrid/sheaf/internal/fsutil"
 	"github.com/sheafgrid/sheaf/task"
 )
@@ -128,7 +129,10 @@ func release(keyFile, version, dir string) error {
 	if err := fsutil.WriteFileAtomic(filepath.Join(dir, update.ManifestName), text, 0o644); err != nil {
 		return err
 	}
-	for _, name := range []string{update.ManifestName, "SHA256SUMS"} {
+	if err := fsutil.WriteFileAtomic(filepath.Join(dir, download.KeyName), publicFile(key), 0o644); err != nil {
+		return err
+	}
+	for _, name := range []string{update.ManifestName, download.SumsName} {
 		text, err := os.ReadFile(filepath.Join(dir, name))
 		if err != nil {
 			return err
@@ -139,6 +143,11 @@ func release(keyFile, version, dir string) error {
 		}
 	}
 	return nil
+}
+
+// publicFile is the public half of a key, as minisign reads it.
+func publicFile(key minisign.PrivateKey) []byte {
+	return fmt.Appendf(nil, "untrusted comment: the key that signed this release\n%s\n", key.Public())
 }
 
 func digest(path string) (size int64, sum task.Digest, err error) {

@@ -113,11 +113,6 @@ type Log struct {
 	Entries []protocol.LogEntry // the latest first
 }
 
-type Give struct {
-	Top
-	Projects []Project
-}
-
 type Bring struct{ Top }
 
 type API struct {

@@ -10,6 +10,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/sheafgrid/sheaf/coordinator"
+	"github.com/sheafgrid/sheaf/internal/download"
 	"github.com/sheafgrid/sheaf/internal/lab/coordinatortest"
 	"github.com/sheafgrid/sheaf/protocol"
 	"github.com/sheafgrid/sheaf/task"
@@ -39,7 +41,12 @@ func TestSiteInABrowser(t *testing.T) {
 	if !*browser {
 		t.Skip("needs Chromium and node: -args -browser")
 	}
-	c := coordinatortest.New(t, 3)
+	offer, err := download.Running()
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer offer.Close()
+	c := coordinatortest.NewOf(t, 3, func(p *coordinator.Parts) { p.API.Downloads = offer })
 	defer c.Stop()
 	describe := func(p *coordinatortest.Publisher, text string) {
 		p.Do(protocol.PurposeCreateProject, protocol.CreateProject{Name: p.Project, Description: text})

@@ -1,0 +1,56 @@
+package download
+
+import (
+	"encoding/base64"
+	"fmt"
+	"strings"
+
+	"github.com/sheafgrid/sheaf/task"
+)
+
+// Path is where a coordinator serves its offer; a file's name follows.
+const Path = "/download/"
+
+// Server is a coordinator as curl reaches it.
+type Server struct {
+	Base string // its URL, without a slash at the end
+	// Pin is the fingerprint of the key in its certificate; zero where machines trust that certificate, or there is none.
+	// The cluster's fingerprint will not do: curl compares the server's own key, and no authority's.
+	Pin task.Digest
+}
+
+// The commands that install a file. Their arguments are what follows curl's own, and the digest. A download gets its
+// name only after the digest was right and, if it is a program, after it has run on this machine.
+const (
+	onUnix = `(mkdir -p ~/.local/bin && cd ~/.local/bin && curl -fo sheaf.part %s && echo '%s  sheaf.part' | %s -c && ` +
+		`chmod +x sheaf.part && ./sheaf.part version && mv sheaf.part sheaf) && export PATH="$HOME/.local/bin:$PATH"`
+	onWindows = `$d = "$env:LOCALAPPDATA\Programs\Sheaf"; curl.exe --create-dirs -fo "$d\sheaf.part" %s; ` +
+		`if ($? -and (Get-FileHash "$d\sheaf.part").Hash -eq '%s') { Move-Item -Force "$d\sheaf.part" "$d\sheaf.exe"; $env:Path = "$d;$env:Path" } ` +
+		`else { throw 'Nothing was installed: the download failed, or its digest is wrong.' }`
+	onDebian = `(cd "$(mktemp -d)" && curl -fo sheaf.deb %s && echo '%s  sheaf.deb' | sha256sum -c && sudo apt install ./sheaf.deb)`
+)
+
+// Install is one line that fetches a file, checks its digest and installs it: for PowerShell on Windows, and for a POSIX
+// shell elsewhere. It is empty for a tarball, which people unpack where they like.
+func (s Server) Install(f File) string {
+	switch {
+	case f.Kind == Package:
+		return fmt.Sprintf(onDebian, s.curl(f.Name), f.SHA256)
+	case f.Kind != Program:
+		return ""
+	case f.OS == "windows":
+		return fmt.Sprintf(onWindows, s.curl(f.Name), f.SHA256)
+	case f.OS == "darwin":
+		return fmt.Sprintf(onUnix, s.curl(f.Name), f.SHA256, "shasum -a 256")
+	}
+	return fmt.Sprintf(onUnix, s.curl(f.Name), f.SHA256, "sha256sum")
+}
+
+// curl is the arguments that fetch a file. With --insecure curl asks for no authority, and still insists on the pin.
+func (s Server) curl(name string) string {
+	url := "'" + strings.ReplaceAll(s.Base, "'", "%27") + Path + name + "'" // both kinds of shell read this alike
+	if s.Pin.IsZero() {
+		return url
+	}
+	return "--insecure --pinnedpubkey 'sha256//" + base64.StdEncoding.EncodeToString(s.Pin[:]) + "' " + url
+}

@@ -1,0 +1,119 @@
+package web
+
+import (
+	"cmp"
+	"net/netip"
+	"slices"
+	"strings"
+
+	"github.com/sheafgrid/sheaf/internal/download"
+	"github.com/sheafgrid/sheaf/internal/quantity"
+	"github.com/sheafgrid/sheaf/internal/terminal"
+	"github.com/sheafgrid/sheaf/protocol"
+	"github.com/sheafgrid/sheaf/task"
+)
+
+// Give tells a visitor how to install sheaf and to volunteer.
+type Give struct {
+	Top
+	Projects  []Project
+	Offer     download.Catalog
+	Pin       task.Digest // of the key in this node's certificate; zero if it needs none
+	UserAgent string      // of the visitor's browser
+}
+
+// Offered is a file as the page shows it.
+type Offered struct {
+	download.File
+	Title   string // whom it is for
+	Bytes   string
+	Command string // that installs it; "": none does
+	Yours   bool   // it is the best guess for the visitor's machine
+}
+
+var (
+	systemNames = map[string]string{"linux": "Linux", "darwin": "macOS", "windows": "Windows"}
+	archNames   = map[string]string{"amd64": "Intel or AMD", "arm64": "ARM"}
+)
+
+// visitor guesses a browser's system; "" for a phone and for what does not say. Browsers often claim Intel on ARM.
+func visitor(userAgent string) (os, arch string) {
+	arch = "amd64"
+	if strings.Contains(userAgent, "aarch64") {
+		arch = "arm64"
+	}
+	switch {
+	case strings.Contains(userAgent, "Android"), strings.Contains(userAgent, "Mobile"):
+		return "", ""
+	case strings.Contains(userAgent, "Windows"):
+		return "windows", arch
+	case strings.Contains(userAgent, "Macintosh"):
+		return "darwin", "arm64" // all of them claim Intel, and few are
+	case strings.Contains(userAgent, "Linux"), strings.Contains(userAgent, "CrOS"):
+		return "linux", arch
+	}
+	return "", ""
+}
+
+// Downloads are the files on offer: the visitor's program first, then other programs, packages and tarballs.
+func (g Give) Downloads() (all []Offered) {
+	address, err := protocol.ParseAddress(g.URL)
+	if err != nil {
+		return nil // a node that is joining does not know its address yet
+	}
+	server := download.Server{Base: address.Base}
+	if !address.Pin.IsZero() {
+		server.Pin = cmp.Or(g.Pin, address.Pin) // behind a proxy, the address alone knows the certificate
+	}
+	os, arch := visitor(g.UserAgent)
+	for _, f := range g.Offer.Files {
+		system := cmp.Or(systemNames[f.OS], f.OS)
+		if f.Kind == download.Package {
+			system = "Debian and Ubuntu"
+		}
+		all = append(all, Offered{
+			File: f, Title: system + " on " + cmp.Or(archNames[f.Arch], f.Arch), Bytes: quantity.BytesText(f.Size),
+			Command: server.Install(f), Yours: f.Kind == download.Program && f.OS == os && f.Arch == arch,
+		})
+	}
+	slices.SortStableFunc(all, func(a, b Offered) int { return cmp.Or(a.rank()-b.rank(), strings.Compare(a.Title, b.Title)) })
+	return all
+}
+
+func (o Offered) rank() int {
+	if o.Yours {
+		return -1
+	}
+	return slices.Index([]download.Kind{download.Program, download.Package, download.Tarball}, o.Kind)
+}
+
+// Lacks names the visitor's system if nothing is offered for it.
+func (g Give) Lacks() string {
+	os, _ := visitor(g.UserAgent)
+	if slices.ContainsFunc(g.Offer.Files, func(f download.File) bool { return f.OS == os }) {
+		return ""
+	}
+	return systemNames[os]
+}
+
+// Pinned reports whether this node's certificate is one that machines do not trust by themselves.
+func (g Give) Pinned() bool { return unpinned(g.URL) != g.URL }
+
+// Unencrypted reports whether the page crossed a network in plain HTTP.
+func (g Give) Unencrypted() bool {
+	address, err := protocol.ParseAddress(g.URL)
+	if err != nil || address.Encrypted() {
+		return false
+	}
+	ip, _ := netip.ParseAddr(address.Hostname()) // a name is no loopback address
+	return !ip.IsLoopback() && address.Hostname() != "localhost"
+}
+
+// Start is the command that starts a client for all projects.
+func (g Give) Start() string {
+	command := "sheaf client --join " + terminal.ShellWord(g.URL) + " --allow all"
+	if g.Unencrypted() {
+		command += " --plain-http"
+	}
+	return command
+}

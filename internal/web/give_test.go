@@ -1,0 +1,59 @@
+package web_test
+
+import (
+	"html"
+	"strings"
+	"testing"
+
+	"github.com/sheafgrid/sheaf/internal/download"
+	"github.com/sheafgrid/sheaf/internal/web"
+	"github.com/sheafgrid/sheaf/task"
+)
+
+var programs = []download.File{
+	{Name: "sheaf-darwin-arm64", Kind: download.Program, OS: "darwin", Arch: "arm64"},
+	{Name: "sheaf-linux-amd64", Kind: download.Program, OS: "linux", Arch: "amd64"},
+	{Name: "sheaf-linux-arm64", Kind: download.Program, OS: "linux", Arch: "arm64"},
+}
+
+func TestVisitorsSystemComesFirst(t *testing.T) {
+	for userAgent, want := range map[string]struct{ yours, lacks string }{
+		"Mozilla/5.0 (X11; Linux x86_64; rv:128.0) Gecko/20100101 Firefox/128.0":  {yours: "sheaf-linux-amd64"},
+		"Mozilla/5.0 (X11; Linux aarch64; rv:128.0) Gecko/20100101 Firefox/128.0": {yours: "sheaf-linux-arm64"},
+		"Mozilla/5.0 (Macintosh; Intel Mac OS X 10_15_7) Safari/605.1.15":         {yours: "sheaf-darwin-arm64"},
+		"Mozilla/5.0 (Windows NT 10.0; Win64; x64) Chrome/130.0.0.0":              {lacks: "Windows"},
+		"Mozilla/5.0 (Linux; Android 10; K) Chrome/130.0.0.0 Mobile":              {},
+		"": {},
+	} {
+		page := web.Give{Top: web.Top{URL: "https://one.test"}, Offer: download.Catalog{Files: programs}, UserAgent: userAgent}
+		yours := ""
+		if first := page.Downloads()[0]; first.Yours {
+			yours = first.Name
+		}
+		if yours != want.yours || page.Lacks() != want.lacks {
+			t.Errorf("%q gets %q, and lacks %q", userAgent, yours, page.Lacks())
+		}
+	}
+}
+
+func TestGiveSaysWhomOneTrusts(t *testing.T) {
+	pinned := "https://one.test/#sha256=" + strings.Repeat("ab", 32)
+	for _, k := range []struct {
+		url         string
+		offer       download.Catalog
+		want, never string
+	}{
+		{"https://one.test", download.Catalog{}, "go install", "/download/"},
+		{"https://one.test", download.Catalog{Files: programs}, "It comes with no signature", "--insecure"},
+		{"https://one.test", download.Catalog{Files: programs, Release: true}, "Nobody signed it", "minisign"},
+		{"https://one.test", download.Catalog{Files: programs, Release: true, Key: "RWkey"}, "minisign -Vm SHA256SUMS -P RWkey", "Nobody"},
+		{pinned, download.Catalog{Files: programs}, "--insecure --pinnedpubkey 'sha256//AQAA", "--plain-http"},
+		{"http://one.test", download.Catalog{Files: programs}, "--allow all --plain-http", "--insecure"},
+		{"http://127.0.0.1:7710", download.Catalog{Files: programs}, "'http://127.0.0.1:7710/download/sheaf-linux-amd64'", "--plain-http"},
+	} {
+		page := html.UnescapeString(write(t, web.Give{Top: web.Top{URL: k.url}, Offer: k.offer, Pin: task.Digest{1}}))
+		if !strings.Contains(page, k.want) || strings.Contains(page, k.never) {
+			t.Errorf("%s, %+v: want %q and no %q in\n%s", k.url, k.offer, k.want, k.never, page)
+		}
+	}
+}
