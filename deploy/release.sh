@@ -9,8 +9,9 @@
 # What is in dist/ then belongs at that address. Programs trust the key that they were released
 # with: to change it, release one more version with the old key and RELEASE_KEY=new public key.
 #
-# It needs the packages that `deploy/python/build.sh --packages` lists. Programs for Linux get the
-# faster engine, wasmtime, if gcc for their processor is installed (gcc-aarch64-linux-gnu for arm64).
+# It needs the packages that `deploy/python/build.sh --packages` lists. The program for linux/amd64
+# always has the faster engine, wasmtime; that for linux/arm64 has it if gcc-aarch64-linux-gnu is installed.
+# PLATFORMS=linux/amd64 builds for fewer systems, and OUT names another folder. deploy/check.sh tries a release.
 set -euo pipefail
 cd "$(dirname "$0")/.."
 version=${1:?usage: deploy/release.sh VERSION [KEY-FILE [ADDRESS]]}
@@ -21,6 +22,10 @@ out=${OUT:-dist}
 platforms=${PLATFORMS:-linux/amd64 linux/arm64 darwin/arm64 windows/amd64}
 nfpm=github.com/goreleaser/nfpm/v2/cmd/nfpm@v2.48.0 # newer ones need a newer Go
 
+if [[ $platforms == *linux/amd64* ]] && ! command -v x86_64-linux-gnu-gcc >/dev/null; then
+  echo "x86_64-linux-gnu-gcc is missing, and wasmtime needs it: install gcc, or gcc-x86-64-linux-gnu on another processor" >&2
+  exit 1
+fi
 if [ -e "$out" ] && [ -n "$(ls -A "$out")" ]; then
   echo "$out is not empty: a release is made anew, as a whole" >&2
   exit 1
@@ -54,6 +59,16 @@ build() {
   CGO_ENABLED=$cgo CC=$cc GOOS=$1 GOARCH=$2 go build -trimpath -buildvcs=false -tags "$tags" -ldflags "$flags" -o "$3" ./cmd/sheaf
 }
 
+# units BIN FOLDER: systemd's units, for a program that is installed in BIN.
+units() {
+  mkdir -p "$2"
+  for unit in deploy/*.service deploy/*.timer; do
+    sed -E "/^#/! s#/usr(/local)?/bin/sheaf#$1/sheaf#" "$unit" >"$2/${unit#deploy/}"
+  done
+}
+units /usr/bin "$work/units" # the package's, which also brings the docs
+sed -i -E 's#^Documentation=.*/docs/#Documentation=file:///usr/share/doc/sheaf/docs/#' "$work"/units/*
+
 for platform in $platforms; do
   system=${platform%/*} arch=${platform#*/} ending=
   [ "$system" != windows ] || ending=.exe
@@ -63,17 +78,20 @@ for platform in $platforms; do
   name="sheaf-$version-$system-$arch"
   mkdir -p "$work/$name"
   install -m 755 "$program" "$work/$name/sheaf$ending"
-  install -m 644 "$python" "$licenses" README.md LICENSE docs/use/volunteering.md docs/run/operating.md "$work/$name"
+  install -m 644 "$python" "$licenses" README.md LICENSE "$work/$name"
+  cp -r --parents docs deploy/prometheus deploy/grafana "$work/$name" # where the docs' links and commands expect them
   if [ "$system" = linux ]; then
     helper=$work/$name/sheaf-gpu
     GOOS=$system GOARCH=$arch go build -trimpath -buildvcs=false -ldflags "-s -w -buildid=" -o "$helper" ./cmd/sheaf-gpu
     chmod 755 "$helper"
-    install -m 644 deploy/sheaf-client-gpu.conf docs/use/graphics-cards.md "$work/$name"
+    install -m 644 deploy/sheaf-client-gpu.conf "$work/$name"
+    units /usr/local/bin "$work/$name/deploy"
   fi
-  tar -C "$work" --sort=name --mtime="@$SOURCE_DATE_EPOCH" --owner=0 --group=0 --numeric-owner -cf - "$name" | gzip -n >"$out/$name.tar.gz"
+  tar -C "$work" --sort=name --mtime="@$SOURCE_DATE_EPOCH" --owner=0 --group=0 --numeric-owner --mode=u=rwX,go=rX -cf - "$name" |
+    gzip -n >"$out/$name.tar.gz"
 
   if [ "$system" = linux ]; then
-    VERSION=$version ARCH=$arch PROGRAM=$program HELPER=$helper PYTHON=$python PYTHON_LICENSES=$licenses \
+    VERSION=$version ARCH=$arch PROGRAM=$program HELPER=$helper PYTHON=$python PYTHON_LICENSES=$licenses UNITS=$work/units \
       "$work/nfpm" package --config deploy/debian/nfpm.yaml --packager deb --target "$out/sheaf_${version}_$arch.deb"
   fi
   python3 publisher/python/backend.py --program "$program" --runtime "$python" --platform "$platform" --version "$version" --out "$out"

@@ -33,18 +33,31 @@ contents:
     dst: /usr/share/doc/sheaf/python-licenses.txt
     expand: true
     file_info: {mode: 0644}
-  - src: deploy/sheaf-client.service
-    dst: /usr/lib/systemd/system/sheaf-client.service
+  - src: ${UNITS}/*
+    dst: /usr/lib/systemd/system/
+    expand: true
     file_info: {mode: 0644}
-  - src: docs/use/volunteering.md
-    dst: /usr/share/doc/sheaf/volunteering.md
+  - dst: /etc/sheaf # for coordinator.env, backup.env and the operator's key
+    type: dir
+    file_info: {mode: 0700}
+  - src: deploy/prometheus/*
+    dst: /usr/share/sheaf/prometheus/
+    file_info: {mode: 0644}
+  - src: deploy/grafana/*
+    dst: /usr/share/sheaf/grafana/
     file_info: {mode: 0644}
   - src: deploy/sheaf-client-gpu.conf
     dst: /usr/share/sheaf/sheaf-client-gpu.conf
     file_info: {mode: 0644}
-  - src: docs/use/graphics-cards.md
-    dst: /usr/share/doc/sheaf/graphics-cards.md
+  - src: README.md
+    dst: /usr/share/doc/sheaf/README.md
     file_info: {mode: 0644}
+  - src: docs/
+    dst: /usr/share/doc/sheaf/docs
+    file_info: {mode: 0644}
+  - src: ../../sheaf # the docs link to alerts and dashboard there
+    dst: /usr/share/doc/sheaf/deploy
+    type: symlink
   - src: LICENSE
     dst: /usr/share/doc/sheaf/copyright
     file_info: {mode: 0644}
