@@ -24,9 +24,18 @@ var errMismatch = errors.New("does not match its digest") // the bytes do not ha
 
 var errDisk = errors.New("the disk of this machine fails") // wrapped by errors of this machine's own disk
 
+// fullDisk tells the machine's owner what to do. Which file met the end of the disk is of no use to them.
+type fullDisk struct{ error }
+
+func (e fullDisk) Unwrap() error { return e.error }
+
+func (fullDisk) Error() string {
+	return "the disk with this client's data folder is full. Free some space there; tasks then go on by themselves"
+}
+
 func diskError(err error) error {
 	if fsutil.IsNoSpace(err) {
-		return fmt.Errorf("%w: no space is left: %w", errDisk, err)
+		return fullDisk{fmt.Errorf("%w: %w", errDisk, err)}
 	}
 	return fmt.Errorf("%w: %w", errDisk, err)
 }

@@ -6,6 +6,7 @@ import (
 	"io/fs"
 	"path/filepath"
 	"strings"
+	"syscall"
 	"testing"
 
 	"github.com/sheafgrid/sheaf/client/plan"
@@ -26,6 +27,13 @@ func TestDiskIsSharedOut(t *testing.T) {
 		if s.code > mostCode || s.cache < room/2 {
 			t.Errorf("disk_mib=%d: %+v", mib, s)
 		}
+	}
+}
+
+func TestFullDiskSaysWhatToDo(t *testing.T) {
+	err := diskError(&fs.PathError{Op: "write", Path: "cache/x", Err: syscall.ENOSPC})
+	if !errors.Is(err, errDisk) || !errors.Is(err, syscall.ENOSPC) || !strings.Contains(err.Error(), "is full. Free some space") {
+		t.Errorf("a full disk is told as %q", err)
 	}
 }
 
