@@ -154,6 +154,15 @@ func TestDecide(t *testing.T) {
 	}
 }
 
+// A machine that still computes does not hide why nobody takes its results.
+func TestWhyNamesTroubleWhileItComputes(t *testing.T) {
+	const trouble = "The certificate has another fingerprint."
+	s := given(stages(plan.StageRunning), func(s *situation) { s.queue.Contact = plan.Contact{Busy: true, Trouble: trouble} })
+	if why := plan.Decide(noon, s.rules, s.machine, s.queue).Reason; why.Code != plan.CodeComputing || !strings.HasSuffix(why.Text, trouble) {
+		t.Errorf("it says %+v", why)
+	}
+}
+
 func checkReasons(tb testing.TB, d plan.Decision) {
 	tb.Helper()
 	all := append([]plan.Reason{d.Reason}, d.Attempts...)
