@@ -521,20 +521,24 @@ func (s *clientScreen) end() {
 	s.clear()
 }
 
-// logger is for what the client's parts warn of: among what happened, on a terminal, and with every detail elsewhere,
-// or where somebody asks for all of it.
+// logger is for what the client's parts warn of. People read sentences, like those of what happened; programs, and
+// whoever asks for all of it, get records with every detail.
 func (s *clientScreen) logger(verbose bool) *slog.Logger {
-	level := slog.LevelWarn
-	if verbose {
-		level = slog.LevelDebug
-	} else if s.width > 0 {
-		return terminal.LogTo(slog.LevelWarn, func(r slog.Record, text string) {
-			event := false
-			r.Attrs(func(at slog.Attr) bool { event = at.Key == "event"; return !event })
-			if !event { // those are there anyway
-				s.say(strings.ToUpper(text[:1]) + text[1:] + ".")
-			}
-		})
+	switch {
+	case verbose:
+		return slog.New(slog.NewTextHandler(s.app.Stderr, &slog.HandlerOptions{Level: slog.LevelDebug}))
+	case s.app.JSON:
+		return slog.New(slog.NewTextHandler(s.app.Stderr, &slog.HandlerOptions{Level: slog.LevelWarn}))
 	}
-	return slog.New(slog.NewTextHandler(s.app.Stderr, &slog.HandlerOptions{Level: level}))
+	return terminal.LogTo(slog.LevelWarn, func(r slog.Record, text string) {
+		event := false
+		r.Attrs(func(at slog.Attr) bool { event = at.Key == "event"; return !event })
+		switch sentence := strings.ToUpper(text[:1]) + text[1:] + "."; {
+		case event: // those are there anyway
+		case s.width > 0:
+			s.say(sentence)
+		default:
+			fmt.Fprintf(s.app.Stderr, "%s  %s\n", time.Now().Format(time.TimeOnly), sentence)
+		}
+	})
 }

@@ -7,6 +7,7 @@ import (
 	"net"
 	"os"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strings"
 	"testing"
@@ -34,6 +35,20 @@ func TestScreenTellsOfWorkThatPassesBy(t *testing.T) {
 		if got := out.String(); !strings.Contains(got, c.why.Sentence()) || strings.Contains(got, "--allow-native PROJECT") != c.allow {
 			t.Errorf("%+v: got %q", c, got)
 		}
+	}
+}
+
+// In a file or the system's journal, too, there are only sentences, and each trouble stands once.
+func TestLogWithoutATerminal(t *testing.T) {
+	var both bytes.Buffer
+	s := newClientScreen(&app{Stdout: &both, Stderr: &both})
+	log := s.logger(false)
+	log.Warn("client", "event", "trouble", "text", "The disk is full.")
+	s.show(client.Event{Kind: client.EventTrouble, Text: "The disk is full."})
+	log.Warn("a mirror is not used", "error", errors.New("it lies"))
+	want := regexp.MustCompile(`^[0-9:]{8}  The disk is full\.\n[0-9:]{8}  A mirror is not used: it lies\.\n$`)
+	if !want.Match(both.Bytes()) {
+		t.Errorf("the log is:\n%s", &both)
 	}
 }
 
