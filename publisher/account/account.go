@@ -94,10 +94,7 @@ func (a *Account) provide(ctx context.Context, project string, blobs []publisher
 	}
 	for i := range blobs {
 		b := &blobs[i]
-		if b.Size > large {
-			say("Uploading %s (%s)", b.What, quantity.BytesText(b.Size))
-		}
-		if err := a.upload(ctx, b); err != nil {
+		if err := a.upload(ctx, b, say); err != nil {
 			return fmt.Errorf("uploading %s: %w", b.What, err)
 		}
 	}
@@ -116,7 +113,7 @@ func (a *Account) submit(ctx context.Context, purpose protocol.Purpose, payload 
 const large = 1 << 20
 
 // upload stores a blob, unless a public one is there: that much anyone may know.
-func (a *Account) upload(ctx context.Context, b *publisher.Blob) error {
+func (a *Account) upload(ctx context.Context, b *publisher.Blob, say func(format string, args ...any)) error {
 	if b.Size > large {
 		err := a.Remote.Download(ctx, b.Digest, 0, 1, io.Discard)
 		if err == nil {
@@ -125,6 +122,7 @@ func (a *Account) upload(ctx context.Context, b *publisher.Blob) error {
 		if !protocol.HasCode(err, protocol.CodeNotFound) && errors.Is(ctx.Err(), context.Canceled) {
 			return err
 		}
+		say("Uploading %s (%s)", b.What, quantity.BytesText(b.Size))
 	}
 	return a.Remote.Upload(ctx, a.Key, protocol.PathBlobs, b.Digest, b.Size, func() (io.ReadCloser, error) { return b.Open(ctx) })
 }
