@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"fmt"
 	"math"
 
@@ -16,6 +17,7 @@ import (
 
 type logVerifyCommand struct {
 	Since   string `help:"File with an earlier checkpoint. Checks that the log continues it, and reads only what is new." type:"path" placeholder:"FILE"`
+	OldKey  string `help:"With --since: the key that the log had then, if the cluster was restored from a backup since." name:"since-key" placeholder:"KEY"`
 	Save    string `help:"File for the new checkpoint, for --since next time. It may be the same file." type:"path" placeholder:"FILE"`
 	Sheaves bool   `help:"Also compare the log with the evidence for results that the cluster keeps, and repeat the lotteries that chose which results to check."`
 	logFlags
@@ -41,6 +43,9 @@ type logVerified struct {
 const mostProblems = 100
 
 func (c *logVerifyCommand) Run(a *app) error {
+	if c.OldKey != "" && c.Since == "" {
+		return terminal.Usagef("--since-key is the key of an earlier checkpoint: name that with --since FILE")
+	}
 	var earlier []byte
 	if c.Since != "" {
 		var err error
@@ -54,9 +59,9 @@ func (c *logVerifyCommand) Run(a *app) error {
 	}
 	v := logVerified{Origin: r.Origin, Key: c.Key, Size: r.Size, Root: r.Root}
 	if c.Since != "" {
-		old, err := ledgerlog.OpenCheckpoint(earlier, c.Key)
+		old, err := ledgerlog.OpenCheckpoint(earlier, cmp.Or(c.OldKey, c.Key))
 		if err != nil {
-			return wrongLog(fmt.Errorf("--since %s: %w; if the cluster was restored from a backup since, its log has another key and says so", c.Since, err))
+			return wrongLog(fmt.Errorf("--since %s: %w; if the cluster was restored from a backup since, its log has another key: give the earlier one with --since-key", c.Since, err))
 		}
 		if err := r.Extends(a.Context, old); err != nil {
 			return wrongLog(fmt.Errorf("--since %s: %w", c.Since, err))
