@@ -67,6 +67,14 @@ groups:
           summary: The clock of coordinator {{ $labels.instance }} is more than 5 s off the others'.
           action: Set it, best by NTP. A day off, the coordinators refuse each other's certificates.
           page: *nodes
+      - alert: SheafTimeOff
+        expr: max(abs(sheaf_time_behind_seconds)) >= 60
+        for: 10m
+        labels: {severity: warn}
+        annotations:
+          summary: Cluster time is a minute or more off the coordinators' clocks, and so are dates in the public log and on bills.
+          action: sheaf operator health says why, and what to do.
+          panel: Clocks
 
   - name: sheaf-disk
     rules:
