@@ -35,8 +35,9 @@ func TestShedding(t *testing.T) {
 			if ms == 30_000 {
 				done, sent, longest = 0, 0, 0
 			}
+			now := time.Now()
 			for i := range due {
-				if due[i].IsZero() || due[i].After(time.Now()) {
+				if due[i].IsZero() || due[i].After(now) {
 					continue
 				}
 				leave, err := s.enter()

@@ -1,6 +1,7 @@
 package state_test
 
 import (
+	"slices"
 	"testing"
 
 	"github.com/sheafgrid/sheaf/coordinator/state"
@@ -41,13 +42,20 @@ func TestTrailStaysWithItsResult(t *testing.T) {
 		t.Errorf("a restored replica has the trail %s, want %s", got.Short(), trail.Short())
 	}
 	w.report(a, result(w.give(w.host(21), 1, 998)[0], 1)) // of another host: nothing
-	for i := range all {
-		w.s.Attempts(1, uint64(i), func(id task.AttemptID, at *state.Attempt) {
-			if at.State == state.AttemptOpen {
-				w.report(w.s.Host(at.Host).Key, result(id, 1))
+	for host, attempts := range map[task.Key][]task.AttemptID{a: of[:998], b: others} {
+		for some := range slices.Chunk(attempts, 100) {
+			var reports []state.Report
+			for _, id := range some {
+				reports = append(reports, result(id, 1))
 			}
-		})
+			w.report(host, reports...)
+		}
 	}
+	w.s.Attempts(1, 998, func(id task.AttemptID, at *state.Attempt) {
+		if at.State == state.AttemptOpen {
+			w.report(w.s.Host(at.Host).Key, result(id, 1))
+		}
+	})
 	w.lead()
 	kept, _ := w.s.Collect(1, 0, new(state.SheafRoom))
 	if last := kept.Tasks[999]; len(last.Trails()) != 1 || last.Trails()[0] != trail || len(kept.Tasks[998].Trails()) != 0 {
