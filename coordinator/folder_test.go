@@ -71,6 +71,7 @@ func changes(c *coordinator.Coordinator, holds func(*state.State) bool, done <-c
 // A node that lost a part of its folder must not come back as if nothing were
 // missing: it would begin its cluster anew, or count for blobs it has not.
 func TestNodeThatLostAPartIsRefused(t *testing.T) {
+	t.Parallel()
 	for _, part := range []string{"raft", "raft/log", "raft/log/*.wal", "blobs", "outputs", "segments"} {
 		t.Run(strings.TrimPrefix(filepath.Base(part), "*."), func(t *testing.T) {
 			dir := t.TempDir()

@@ -65,6 +65,7 @@ func refused(t *testing.T, what string, cfg coordinator.Config, says string) {
 
 // A token lets one node join, once, for a while, into the cluster that made it.
 func TestJoinToken(t *testing.T) {
+	t.Parallel()
 	n1, other := startFirst(t), startFirst(t)
 	defer n1.stop(t)
 	defer other.stop(t)
@@ -160,6 +161,7 @@ func TestLostKey(t *testing.T) {
 // make a certificate for any name. Under one that nobody has it opens no door,
 // and neither does it under that of a member.
 func TestCertificateOfNobody(t *testing.T) {
+	t.Parallel()
 	n1 := startFirst(t)
 	defer n1.stop(t)
 	n2 := start(t, joining(t, "n2", n1, invite(t, n1, time.Hour)))

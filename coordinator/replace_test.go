@@ -77,6 +77,7 @@ func config(t *testing.T, name task.NodeID) coordinator.Config {
 // A new node at the addresses of a lost one takes its place, and the lost one,
 // found again, does not come back.
 func TestReplacedByANodeAtTheSameAddress(t *testing.T) {
+	t.Parallel()
 	first := config(t, "n1")
 	first.Bootstrap = &members.Bootstrap{Anyone: true}
 	n1 := start(t, first)
@@ -118,6 +119,7 @@ func TestReplacedByANodeAtTheSameAddress(t *testing.T) {
 // Two processes with the same name would both count as one node that has what
 // only one of them has.
 func TestCopiedFolderDoesNotRun(t *testing.T) {
+	t.Parallel()
 	cfg := config(t, "n1")
 	cfg.Bootstrap = &members.Bootstrap{Anyone: true}
 	original := start(t, cfg)
@@ -139,6 +141,7 @@ func TestCopiedFolderDoesNotRun(t *testing.T) {
 // Whoever wants the place of a node that runs is refused at once, and does not wait
 // for a moment in which it restarts.
 func TestRunningNodeIsNotReplaced(t *testing.T) {
+	t.Parallel()
 	first := config(t, "n1")
 	first.Bootstrap = &members.Bootstrap{Anyone: true}
 	n1 := start(t, first)
@@ -176,6 +179,7 @@ func replaces(t *testing.T, cfg coordinator.Config) task.NodeID {
 // A wish for the place of a node that runs must not be kept: it would be granted
 // while that node restarts. A member's is none at all.
 func TestRefusedReplaceIsForgotten(t *testing.T) {
+	t.Parallel()
 	first := config(t, "n1")
 	first.Bootstrap = &members.Bootstrap{Anyone: true}
 	n1 := start(t, first)

@@ -66,6 +66,7 @@ func (u *uploader) where(want int) {
 // An upload goes on where its connection broke, through a restart of the node,
 // too; nobody else sees anything of it.
 func TestUploadGoesOnAfterARestart(t *testing.T) {
+	t.Parallel()
 	cfg := config(t, "n1")
 	cfg.Bootstrap = &members.Bootstrap{Anyone: true}
 	n := start(t, cfg)

@@ -42,6 +42,7 @@ func TestProgramsOnLavapipe(t *testing.T) {
 }
 
 func TestABadCardChangesNoOutcome(t *testing.T) {
+	t.Parallel()
 	for fault, want := range map[gputest.Fault]string{
 		gputest.Lies: "wrongly", gputest.Babbles: "wrongly", gputest.Hangs: "did not answer", gputest.Dies: "ended", gputest.Fails: "fell off",
 	} {

@@ -46,6 +46,7 @@ func wantBlob(t *testing.T, s *s3.Store, b []byte) {
 // run out, a removal on its way may come in the middle of anything, and takes
 // nothing away.
 func TestRemovalThatComesLate(t *testing.T) {
+	t.Parallel()
 	server := s3test.Start(t)
 	u, err := url.Parse(server.Config("").Endpoint)
 	if err != nil {
@@ -129,6 +130,7 @@ func client(t *testing.T, server *s3test.Server) *minio.Core {
 
 // A server that goes away at the worst moment has lost nothing.
 func TestServerThatGoesAwayMeanwhile(t *testing.T) {
+	t.Parallel()
 	server := s3test.Start(t)
 	s := open(t, server.Config("x"))
 	b := storagetest.Random(2<<20, 1)

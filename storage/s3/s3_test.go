@@ -51,6 +51,7 @@ func TestSuite(t *testing.T) {
 }
 
 func TestShared(t *testing.T) {
+	t.Parallel()
 	server := s3test.Start(t)
 	prefixes := 0
 	made := map[storage.Shared]s3.Config{}
@@ -128,6 +129,7 @@ func TestDamageIsFound(t *testing.T) {
 // A server that goes away is named, in words that say what is the matter and
 // none of the keys; when it is back, everything is there.
 func TestServerThatGoesAway(t *testing.T) {
+	t.Parallel()
 	server := s3test.Start(t)
 	s := open(t, server.Config(""))
 	if err := s.Check(t.Context()); err != nil {
