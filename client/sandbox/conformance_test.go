@@ -36,9 +36,7 @@ var conformance = map[string]struct {
 // engine: in full on those that compile, and its beginning, up to a limit on
 // work, on the interpreter too. The first is under contract w2, the second under w1.
 func TestEveryProgramIsTheSameOnEveryEngine(t *testing.T) {
-	if testing.Short() {
-		t.Skip("needs a run without -short: it runs each program on each engine")
-	}
+	needsLong(t)
 	var programs []string
 	for _, pattern := range []string{"testdata/*.wasm", "testdata/traps/*.wasm", "../../internal/wasm/testdata/*.wasm", "../../examples/*/*.wasm"} {
 		found, err := filepath.Glob(pattern)

@@ -245,6 +245,7 @@ func TestNativeProgramsThatCannotRun(t *testing.T) {
 
 // A program with many threads gets no more of the machine than one core.
 func TestNativeThreadsShareACore(t *testing.T) {
+	needsLong(t)
 	t.Parallel()
 	q := nativeRequest(t, "threads", "4")
 	q.Limits.Work = 1e9

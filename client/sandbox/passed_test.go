@@ -40,6 +40,7 @@ func wholeTrail(t *testing.T, dir string, trail *task.Trail) {
 // What a program went through is kept beside its result, and the same after an
 // interruption.
 func TestStatesOfATrailAreKept(t *testing.T) {
+	needsLong(t)
 	for name, q := range saved(t) {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()

@@ -107,7 +107,13 @@ func onEach(t *testing.T, name string, test func(*testing.T, sandbox.Runner)) {
 	}
 }
 
-var long = flag.Bool("long", false, "run every hostile program on every engine, and every native one as an ordinary user, too")
+var long = flag.Bool("long", false, "run every program on every engine, every native one as an ordinary user, too, and the tests that take seconds")
+
+func needsLong(t *testing.T) {
+	if !*long {
+		t.Skip("it takes seconds: run it with -args -long")
+	}
+}
 
 // turn is for programs whose end is known: they need no second engine to be compared with. One
 // takes the nth of them, another one the next; with -args -long, as in CI, all take all.

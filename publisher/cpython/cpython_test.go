@@ -116,6 +116,7 @@ func TestPackagesByPath(t *testing.T) {
 }
 
 func TestPackagesByName(t *testing.T) {
+	needsLong(t)
 	if testing.Short() || exec.Command(hostPython(), "-c", "import pip").Run() != nil {
 		t.Skip("it needs Python with pip, and some seconds")
 	}

@@ -238,6 +238,7 @@ func TestInputsOfStepsThatWaitAreKept(t *testing.T) {
 
 // Four hosts get some wrong results through a bound, and are found out in another job, when the chain has gone on.
 func TestACorrectionMarksWhatFollowed(t *testing.T) {
+	needsLong(t)
 	synctest.Test(t, func(t *testing.T) {
 		c, p, _ := chainFleet(t, 1)
 		defer c.Stop()

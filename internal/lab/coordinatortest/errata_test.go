@@ -19,6 +19,7 @@ import (
 // than one examination holds, and the public log corrects those that were wrong, and then
 // what the job's reduction made of them.
 func TestErrata(t *testing.T) {
+	needsLong(t)
 	synctest.Test(t, func(t *testing.T) {
 		c := coordinatortest.New(t, 1)
 		defer c.Stop()

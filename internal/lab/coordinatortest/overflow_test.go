@@ -81,6 +81,7 @@ func rootsOfOneHost(t *testing.T, s *task.JobSpec) (result, reduce task.Digest) 
 // the 4,076 others of their chunk. The job ends with the result root of the same
 // job without it, whoever leads, is backed up or read meanwhile.
 func TestStuckHostPinsNoChunk(t *testing.T) {
+	needsLong(t)
 	synctest.Test(t, func(t *testing.T) {
 		const tasks, stuckWith, early = 4200, 20, state.ChunkTasks - 20
 		s := spec(t, tasks, 2)

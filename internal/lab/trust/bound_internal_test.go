@@ -10,6 +10,7 @@ import (
 // struck where there is a referee; and over many jobs no more is wrong than the bounds
 // allow, as rarely as they promise.
 func TestJobsWithABoundEnd(t *testing.T) {
+	needsLong(t)
 	const jobs = 100
 	over := 0
 	for seed := range uint64(jobs) {

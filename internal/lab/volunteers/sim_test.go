@@ -34,6 +34,7 @@ func TestVolunteers(t *testing.T) {
 // Where owners want the cleanest hours, tasks run in those alone, deadlines are met all the same, and
 // power is cleaner than where they take all.
 func TestCleanHours(t *testing.T) {
+	needsLong(t)
 	grams := map[int]float64{}
 	for _, hours := range []int{6, 24} {
 		var all Tally
