@@ -3,6 +3,7 @@ package segments
 import (
 	"bytes"
 	"encoding/binary"
+	"errors"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -90,4 +91,29 @@ func TestQuotaDoesNotWaitForQuiet(t *testing.T) {
 	if err := s.Close(); err != nil {
 		t.Error(err)
 	}
+}
+
+// One blob that stays does not keep the room of all that came with it, though no more come.
+func TestTheNewestSegmentShrinksToo(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		const quiet = 10 * time.Second
+		s, err := Open(t.Context(), Config{Path: t.TempDir(), SegmentBytes: 1 << 20, Quiet: quiet})
+		if err != nil {
+			t.Fatal(err)
+		}
+		stays := []byte("stays")
+		if err := errors.Join(s.Put(t.Context(), grouped(1, stays)), s.Put(t.Context(), grouped(2, make([]byte, 60<<10), make([]byte, 61<<10))), s.DropGroup(t.Context(), 2)); err != nil {
+			t.Fatal(err)
+		}
+		for _, shrunk := range []bool{false, true} {
+			if _, err := s.Compact(t.Context()); err != nil || shrunk != (s.Usage().Bytes < 1<<10) {
+				t.Errorf("the store has %d bytes (%v); want it shrunk: %v", s.Usage().Bytes, err, shrunk)
+			}
+			time.Sleep(quiet)
+		}
+		wantGroup(t, s, 1, stays)
+		if err := s.Close(); err != nil {
+			t.Error(err)
+		}
+	})
 }

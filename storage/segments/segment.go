@@ -236,6 +236,11 @@ func (s *Store) Compact(ctx context.Context) (more bool, err error) {
 	if err == nil {
 		err = s.inTurn(func() (spent []*segment, err error) {
 			now := time.Now()
+			if s.lingers(now) {
+				if err := s.seal(); err != nil {
+					return nil, err
+				}
+			}
 			if g := s.candidate(now); g != nil {
 				err = s.move(g)
 				spent = s.takeSpent(false)
@@ -248,6 +253,17 @@ func (s *Store) Compact(ctx context.Context) (more bool, err error) {
 		return false, s.use.About(err)
 	}
 	return more, nil
+}
+
+// lingers reports whether the newest segment is mostly dead, and nothing happens in it any more: it would keep its room
+// until further blobs have filled it.
+func (s *Store) lingers(now time.Time) bool {
+	g := s.active
+	if g == nil || s.config.Quiet == 0 {
+		return false
+	}
+	dead := g.size - segmentHeaderSize - g.live
+	return dead > max(g.live, s.config.SegmentBytes/16) && !s.mayGoWhole(g, now)
 }
 
 // candidate returns the segment with the least to copy of those for which it is worth while: more than half is dead, or
