@@ -145,7 +145,10 @@ func (a *Assembly) openAPI() error {
 	api.Dispatch, api.Archive, api.Log, api.Public, api.Outputs = a.dispatch, released, ledgerlog.New(a.Node, public), public, outputs
 	api.Forward, api.Pages, api.Patience, api.Logger = a.parts.Peers.Client(), pages, a.parts.Timing.Heartbeat, a.parts.Logger
 	api.Ready, api.Refused, api.Answered = a.ready, a.counts.refused, a.counts.answered
-	api.SeesDetails, api.ServerPin = a.seesDetails, a.parts.Front.ServerPin
+	api.SeesDetails, api.ServerPin, api.Holds = a.seesDetails, a.parts.Front.ServerPin, a.parts.Public.Has
+	if bucket := a.parts.Bucket; bucket != nil {
+		api.Holds = bucket.Public.InPlace
+	}
 	a.api = httpapi.New(api)
 	a.outside, a.inside = http.NewServeMux(), http.NewServeMux()
 	a.outside.HandleFunc("GET "+pathMetrics, a.serveMetrics)

@@ -257,7 +257,7 @@ func DecodeLogEntry(text []byte) (e LogEntry, err error) {
 	for _, a := range []Announcement{
 		&AnnouncedRelease{}, &AnnouncedEpoch{}, &AnnouncedVerdict{}, &AnnouncedErratum{}, &AnnouncedRestore{}, &AnnouncedPolicy{},
 		&AnnouncedClass{}, &AnnouncedVersion{}, &AnnouncedVouch{}, &AnnouncedDay{}, &AnnouncedConcentration{}, &AnnouncedAgreement{}, &AnnouncedBill{},
-		&AnnouncedOperator{}, &AnnouncedKnown{}, &AnnouncedBan{}, &AnnouncedCancel{},
+		&AnnouncedOperator{}, &AnnouncedKnown{}, &AnnouncedBan{}, &AnnouncedCancel{}, &AnnouncedNotice{}, &AnnouncedForget{},
 	} {
 		if a.announces() != e.Kind {
 			continue

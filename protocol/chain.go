@@ -15,8 +15,9 @@ const MaxChain = 2 << 20
 // SubmitChain submits a chain. Its programs must be published versions of apps of the project. The answer's job is the
 // chain's id, which Cancel, JobPath and SpecPath take like a job's.
 type SubmitChain struct {
-	Project string `msgpack:"p"`
-	Chain   []byte `msgpack:"c,omitempty"` // EncodeChain
+	Project string      `msgpack:"p"`
+	Chain   []byte      `msgpack:"c,omitempty"` // EncodeChain
+	Keep    task.Millis `msgpack:"k,omitempty"` // as in Submit
 }
 
 // EncodeChain is a chain as it is submitted and logged, and as SpecPath gives it.

@@ -40,7 +40,9 @@ const (
 	PurposeReplaceOperator  Purpose = 15 // payload: ReplaceOperator; signed by the new key
 	PurposeChangePublishers Purpose = 16 // payload: ChangePublishers; signed by an operator's account
 	PurposeBan              Purpose = 17 // payload: Ban; signed by an operator's account
-	purposeEnd              Purpose = 18
+	PurposeForget           Purpose = 18 // payload: Forget; signed by the account
+	PurposeGiveNotice       Purpose = 19 // payload: GiveNotice; signed by an operator's account
+	purposeEnd              Purpose = 20
 )
 
 // Envelope is one numbered, signed request. Within a session of a key, numbers only rise. The same number again must

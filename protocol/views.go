@@ -82,6 +82,9 @@ type JobView struct {
 	Progress   *Progress     `json:"progress,omitempty"`       // for the publisher alone, until the job has ended
 	Out        *Outstanding  `json:"outstanding,omitempty"`    // the same; of one job alone, not in lists
 
+	Retention *Retention `json:"retention,omitempty"`    // missing: its results are kept for good, or as long as those of the job that it is part of
+	Stored    uint64     `json:"stored_bytes,omitempty"` // of its results and their evidence, from its end until it is forgotten; missing in lists of chains, and before version 2 of the cluster
+
 	Chain  *ChainView  `json:"chain,omitempty"`   // it is a chain
 	PartOf *ChainPlace `json:"part_of,omitempty"` // it is a job that a chain began; lists show the chain alone
 }

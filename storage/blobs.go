@@ -180,6 +180,9 @@ type Shared interface {
 	// may, or not at all.
 	PutAside(ctx context.Context, digest task.Digest, stamp int64, may func() error) error
 
+	// InPlace is Has that brings nothing back.
+	InPlace(ctx context.Context, digest task.Digest) (bool, error)
+
 	// ListAside calls fn for what was put aside, in the order of digests and then of stamps, on the caller's goroutine.
 	// That of a blob which was brought back is still among it. An error of fn ends it and is returned as it is.
 	ListAside(ctx context.Context, fn func(Aside) error) error

@@ -90,8 +90,8 @@ type walker struct {
 
 func (w *walker) programs(ctx context.Context) error {
 	var need []Needed
-	w.state.Versions(func(v *state.Version) {
-		need = append(need, Needed{Area: Public, Digest: v.Program, Size: UnknownSize, For: "an app version: its program"})
+	w.state.ProgramDigests(func(program task.Digest) {
+		need = append(need, Needed{Area: Public, Digest: program, Size: UnknownSize, For: "an app version: its program"})
 	})
 	return w.lib.Take(ctx, need)
 }
@@ -128,6 +128,9 @@ func (w *walker) inputs(ctx context.Context, spec *task.JobSpec, what string, sp
 }
 
 func (w *walker) job(ctx context.Context, n task.JobNumber) error {
+	if w.state.Forgotten(n) {
+		return nil
+	}
 	j, spec := w.state.Job(n)
 	what, spent := fmt.Sprintf("job %s: ", j.ID), j.State != state.JobRunning
 	if err := w.inputs(ctx, spec, what, spent); err != nil {

@@ -2,10 +2,10 @@
 // nodes share (SharedCollector).
 //
 // What is referred to follows from the replicated state alone: programs that were published; inputs, indexes and what a
-// reduction reads, while their job runs and for Kept after; sheaves, packs, large accepted outputs and bundles of the
-// public log, for good; outputs and trails that were reported, until their chunk is sealed. Each node walks the state
-// it has applied and deletes from its own stores, so the leader has no part in it, and nodes that are down or behind do
-// it when they can.
+// reduction reads, while their job runs and for Kept after; sheaves, packs and large accepted outputs, until their
+// job is forgotten; bundles of the public log, for good; outputs and trails that were reported, until their chunk is
+// sealed. Each node walks the state it has applied and deletes from its own stores, so the leader has no part in it,
+// and nodes that are down or behind do it when they can.
 //
 // A blob that was put, or asked to be kept, is left alone for Kept of service time, whoever refers to it: between an
 // upload and the entry that refers to it lies the network. Store, which stands before each of a node's stores,
@@ -50,10 +50,17 @@ import (
 )
 
 // Kept is how long a blob is kept that nobody refers to, or no longer, in service time.
-const Kept task.Millis = 24 * 60 * 60 * 1000
+const Kept = state.UnusedKept
 
 // every is how often a node looks for blobs to delete.
 const every = time.Hour
+
+// A round also follows when a job was forgotten, which is looked for so often. Such a round reads all packs anew, so it
+// comes no sooner than after restFactor times what the last one took.
+const (
+	forgottenEvery = 10 * time.Second
+	restFactor     = 10
+)
 
 // Node is the replicated state.
 type Node interface {
@@ -150,22 +157,31 @@ func New(cfg Config) *Collector {
 	return c
 }
 
-// Run does a round every hour until ctx ends.
-func (c *Collector) Run(ctx context.Context) error { return hourly(ctx, c.log, c.Round) }
+// Run does a round every hour, and soon after a job was forgotten, until ctx ends.
+func (c *Collector) Run(ctx context.Context) error { return c.repeat(ctx, c.log, c.Round) }
 
-// hourly does a round every hour until ctx ends.
-func hourly(ctx context.Context, log *slog.Logger, round func(context.Context) error) error {
-	tick := time.NewTicker(every)
-	defer tick.Stop()
-	for {
+// repeat does the rounds until ctx ends.
+func (c *walk) repeat(ctx context.Context, log *slog.Logger, round func(context.Context) error) error {
+	hourly, often := time.NewTicker(every), time.NewTicker(forgottenEvery)
+	defer hourly.Stop()
+	defer often.Stop()
+	var rested time.Time
+	for known := c.forgotten(); ; {
 		select {
 		case <-ctx.Done():
 			return nil
-		case <-tick.C:
-			if err := round(ctx); err != nil && ctx.Err() == nil {
-				log.Warn("unused blobs were not deleted; it is tried again in an hour", "error", err)
+		case <-hourly.C:
+		case now := <-often.C:
+			if c.forgotten() == known || now.Before(rested) {
+				continue
 			}
 		}
+		began := time.Now()
+		known = c.forgotten()
+		if err := round(ctx); err != nil && ctx.Err() == nil {
+			log.Warn("unused blobs were not deleted; it is tried again in an hour", "error", err)
+		}
+		rested = time.Now().Add(restFactor * time.Since(began))
 	}
 }
 

@@ -32,7 +32,7 @@ const (
 var emptyOutputs = task.OutputList{}.Digest()
 
 // live is what the state refers to and may stop to: it is gathered anew in each round. What sealed chunks refer to
-// stays, and is gathered once.
+// stays until their job is forgotten, and is gathered anew only then.
 type live struct {
 	public, outputs set
 	reports         bool // those of unsealed chunks are among outputs
@@ -41,8 +41,9 @@ type live struct {
 // sealed is what sealed chunks refer to.
 type sealed struct {
 	live
-	bundles uint64                    // of the public log, that were noted
-	seen    map[task.StageID][]uint64 // two bits for each chunk: its pack was read, that of its late tasks too
+	forgotten uint64                    // jobs, when it was begun
+	bundles   uint64                    // of the public log, that were noted
+	seen      map[task.StageID][]uint64 // two bits for each chunk: its pack was read, that of its late tasks too
 }
 
 // bitOf is which bit of a stage says that a part of it was read.
@@ -83,11 +84,20 @@ func newWalk(node Node, read Read, bytesPerSecond int64) walk {
 	return walk{node: node, read: read, pacer: pace.New(bytesPerSecond), sealed: sealed{seen: map[task.StageID][]uint64{}}}
 }
 
+// forgotten is how many jobs are.
+func (c *walk) forgotten() (n uint64) {
+	c.node.View(func(s *state.State) { n = s.ForgottenJobs() })
+	return n
+}
+
 // gather finds what the state refers to. The lists of reports are read only where unknown says that there is something
 // among the outputs that may be deleted, beside what sealed chunks refer to: mostly all of them are small, or in packs.
 // Reports are looked at before packs: what an attempt's record refers to may pass to its chunk's pack meanwhile, never
 // the other way.
 func (c *walk) gather(ctx context.Context, since task.Millis, unknown func() (bool, error)) (*live, error) {
+	if n := c.forgotten(); n != c.sealed.forgotten { // nothing can be taken out of a set
+		c.sealed = sealed{forgotten: n, seen: map[task.StageID][]uint64{}}
+	}
 	l := &live{}
 	if err := c.gatherSealed(ctx); err != nil {
 		return nil, err
@@ -209,7 +219,7 @@ func (c *walk) gatherJobs(ctx context.Context, l *live, since task.Millis) error
 		c.node.View(func(s *state.State) {
 			j, spec := s.Job(n)
 			if !s.NeedsInputs(n, since) {
-				if state.KeepsIndex(spec) {
+				if state.KeepsIndex(spec) && !s.Forgotten(n) {
 					indexes = append(indexes, index{0, spec.Split.Index()})
 				}
 				return

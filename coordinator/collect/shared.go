@@ -70,8 +70,8 @@ func NewShared(cfg SharedConfig) *SharedCollector {
 	}
 }
 
-// Run does a round every hour until ctx, which is the leader's term, ends.
-func (c *SharedCollector) Run(ctx context.Context) error { return hourly(ctx, c.log, c.Round) }
+// Run does a round every hour, and soon after a job was forgotten, until ctx, which is the leader's term, ends.
+func (c *SharedCollector) Run(ctx context.Context) error { return c.repeat(ctx, c.log, c.Round) }
 
 // Round looks once for what nobody refers to.
 func (c *SharedCollector) Round(ctx context.Context) error {

@@ -60,6 +60,7 @@ func (v view) chainRow(n state.ChainNumber) protocol.JobView {
 	case c.State == state.JobDone:
 		out.Chain.MaxRounds = out.Chain.Rounds
 	}
+	v.addRetention(&out, task.Key{})
 	return out
 }
 
@@ -67,6 +68,7 @@ func (v view) chainRow(n state.ChainNumber) protocol.JobView {
 func (v view) chain(n state.ChainNumber, reader task.Key, there *census) protocol.JobView {
 	out := v.chainRow(n)
 	out.Reason = v.reason(v.Chains.At(n).Reason, out.Publisher, reader)
+	v.addRetention(&out, reader)
 	var roots [][]task.RoundRoots
 	for step, spec := range v.Chains.Steps(n) {
 		one := protocol.StepView{Name: spec.Name, MaxRounds: spec.Rounds, Rounds: []protocol.RoundView{}}

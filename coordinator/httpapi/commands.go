@@ -76,6 +76,8 @@ func (s *Server) prepare(ctx context.Context, e *protocol.Envelope, q state.Requ
 		return prepared(e, func(p *protocol.Cancel) (state.Command, error) { return s.prepareCancel(ctx, q, p) })
 	case protocol.PurposeSetOperator, protocol.PurposeReplaceOperator, protocol.PurposeChangePublishers, protocol.PurposeBan:
 		return s.prepareOfOperators(ctx, e, q)
+	case protocol.PurposeForget, protocol.PurposeGiveNotice:
+		return s.prepareForget(ctx, e, q)
 	case protocol.PurposeSetPublishers:
 		return prepared(e, func(p *protocol.SetPublishers) (state.Command, error) {
 			return &state.SetPublishers{Request: q, Anyone: p.Anyone, Listed: p.Listed}, checkListed(p.Listed)
@@ -88,7 +90,7 @@ func (s *Server) prepare(ctx context.Context, e *protocol.Envelope, q state.Requ
 		})
 	case protocol.PurposeSetPolicy:
 		return prepared(e, func(p *protocol.SetPolicy) (state.Command, error) {
-			return &state.SetPolicy{Request: q, Policy: p.Policy}, nil
+			return &state.SetPolicy{Request: q, Policy: p.Policy}, s.cfg.Members.RaiseVersion(ctx)
 		})
 	case protocol.PurposeAdmit:
 		return prepared(e, func(p *protocol.Admit) (state.Command, error) {

@@ -68,9 +68,12 @@ func (v view) newest(most int, wanted func(*state.Job, *task.JobSpec) bool) (job
 }
 
 func (s *Server) job(r *http.Request) (any, error) {
-	reader, there := s.reader(r), s.census()
+	reader, there, now := s.reader(r), s.census(), s.cfg.Node.Now()
 	var job protocol.JobView
-	if s.withChain(r, func(v view, n state.ChainNumber) { job = v.chain(n, reader, there) }) {
+	if s.withChain(r, func(v view, n state.ChainNumber) {
+		job = v.chain(n, reader, there)
+		v.addHolding(&job, now)
+	}) {
 		return job, nil
 	}
 	var last []out
@@ -78,6 +81,7 @@ func (s *Server) job(r *http.Request) (any, error) {
 		if job = v.job(n, reader, there); job.State == "running" && reader == job.Publisher {
 			last = v.out(n)
 		}
+		v.addHolding(&job, now)
 		return nil
 	})
 	if job.Out = s.outstanding(last); job.Out != nil {
@@ -180,6 +184,9 @@ func (v view) row(n task.JobNumber, reader task.Key) protocol.JobView {
 		if j.State != state.JobCancelled && v.Trust.HasBound(id) {
 			out.Progress.WrongAtMost = v.Trust.Outlook(id).Share()
 		}
+	}
+	if v.addRetention(&out, reader); j.State != state.JobRunning && !v.Forgotten(n) {
+		out.Stored = j.Stored
 	}
 	if spec.Prove != nil {
 		out.Proof = spec.Prove.Program

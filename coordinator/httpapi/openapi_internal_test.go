@@ -168,15 +168,16 @@ type components struct {
 
 // texts are types that are written as text.
 var texts = map[reflect.Type]*jsonschema.Schema{
-	reflect.TypeFor[task.Digest]():    {Type: "string", Pattern: "^[0-9a-f]{64}$"},
-	reflect.TypeFor[task.ClusterID](): {Type: "string", Pattern: "^[0-9a-f]{32}$"},
-	reflect.TypeFor[task.JobID]():     {Type: "string", Pattern: "^[a-z2-7]{16}$"},
-	reflect.TypeFor[task.Key]():       {Type: "string", Pattern: "^[A-Za-z0-9_-]{43}$"},
-	reflect.TypeFor[protocol.Role]():  {Type: "string", Enum: []any{"read-only", "moderator", "admin"}},
-	reflect.TypeFor[charter.Class]():  {Type: "string", Enum: []any{"open", "newcomer", "education", "civic", "guest"}},
-	reflect.TypeFor[[]byte]():         {Type: "string", ContentEncoding: "base64"},
-	reflect.TypeFor[time.Time]():      {Type: "string", Format: "date-time"},
-	reflect.TypeFor[charter.Class]():  {Type: "string", Enum: []any{"open", "newcomer", "education", "civic", "guest"}},
+	reflect.TypeFor[task.Digest]():          {Type: "string", Pattern: "^[0-9a-f]{64}$"},
+	reflect.TypeFor[task.ClusterID]():       {Type: "string", Pattern: "^[0-9a-f]{32}$"},
+	reflect.TypeFor[task.JobID]():           {Type: "string", Pattern: "^[a-z2-7]{16}$"},
+	reflect.TypeFor[task.Key]():             {Type: "string", Pattern: "^[A-Za-z0-9_-]{43}$"},
+	reflect.TypeFor[protocol.Role]():        {Type: "string", Enum: []any{"read-only", "moderator", "admin"}},
+	reflect.TypeFor[charter.Class]():        {Type: "string", Enum: []any{"open", "newcomer", "education", "civic", "guest"}},
+	reflect.TypeFor[protocol.ForgetCause](): {Type: "string", Enum: []any{"publisher", "operator", "keep", "policy"}},
+	reflect.TypeFor[[]byte]():               {Type: "string", ContentEncoding: "base64"},
+	reflect.TypeFor[time.Time]():            {Type: "string", Format: "date-time"},
+	reflect.TypeFor[charter.Class]():        {Type: "string", Enum: []any{"open", "newcomer", "education", "civic", "guest"}},
 }
 
 // of refers to the schema of a type, and makes it where it is not there yet.

@@ -43,6 +43,12 @@ var queries = map[string]string{
 	"inline":    "1: with standard outputs and errors of up to 4 KiB each, and 8 MiB together",
 	"details":   "refuse a reader without the metrics token, so that a browser asks for it",
 	"known":     "the tag of this page when it was read last: if it is the same now, the results are left out",
+
+	"project":      "only those of the project with this name",
+	"publisher":    "only those of the account with this key",
+	"ended_before": "only those that ended before this cluster time, in milliseconds",
+	"goes_before":  "only those that are to be forgotten before this cluster time",
+	"from":         "next of the page before",
 }
 
 // operations are all routes of the clients' port, those of package coordinator last.
@@ -69,6 +75,7 @@ var operations = []operation{
 	{route: "GET /v1/jobs/{job}/levels/{level}/attempts", summary: "Who computed the tasks that are final, and what became of it", answer: protocol.AttemptPage{}, page: true},
 	{route: "GET /v1/jobs/{job}/levels/{level}/sheaves", summary: "The sheaves of a level: bundles of results with their evidence", answer: protocol.SheafPage{}, page: true},
 	{route: "GET /v1/jobs/{job}/levels/{level}/tasks/{index}/files/{file}", summary: "The bytes of one released output", answer: octets, query: []string{"accepted"}, anyone: true},
+	{route: "GET /v1/kept", summary: "Jobs and chains that have ended and are not forgotten, 1,000 at a time", answer: protocol.KeptPage{}, query: []string{"project", "publisher", "ended_before", "goes_before", "from"}, anyone: true},
 	{route: "GET /v1/hosts", summary: "Machines of the volunteers who want to be listed, and those of the reader's account; the operator sees all", answer: []protocol.HostView{}, anyone: true},
 	{route: "GET /v1/hosts/{key}", summary: "One volunteer's machine: what its results came to, and what it is where its reader may see that", answer: protocol.HostView{}, anyone: true},
 	{route: "GET /v1/policy", summary: "Who gets how much computing power, and what it costs", answer: protocol.PolicyView{}},
@@ -81,6 +88,7 @@ var operations = []operation{
 	{route: "GET /v1/log/keys/{epoch}", summary: "The number of the log's entry that has the key of an epoch of lots", answer: text},
 	{route: "GET /v1/log/tile/{path}", summary: "A tile of the public log (c2sp.org/tlog-tiles); it never changes", answer: octets},
 	{route: "GET /v1/blobs/{digest}", summary: "A public blob, or a range of it: a program, an input, a sheaf", answer: octets},
+	{route: "GET /v1/blobs/{digest}/held", summary: "Whether the coordinator still has a public blob; for mirrors", answer: protocol.HeldView{}},
 	{route: "PUT /v1/blobs/{digest}", summary: "Uploads a publisher's blob", body: octets, signed: byUploader},
 	{route: "PUT /v1/outputs/{attempt}/{digest}", summary: "Uploads an output of an attempt", body: octets, signed: byUploader},
 	{route: "POST /v1/requests", summary: "A signed request of a host or an account, in a frame of its own (docs/build/protocol.md)", body: frames, answer: frames, signed: inFrame},
@@ -89,6 +97,7 @@ var operations = []operation{
 	{route: "GET /v1/operator/publishers", summary: "Who may publish", answer: protocol.PublishersView{}, signed: byOperator},
 	{route: "GET /v1/operator/bans", summary: "The bans that hold now", answer: []protocol.BanView{}, signed: byOperator},
 	{route: "GET /v1/operator/named", summary: "Up to 100 accounts and machines that have a name, or the one that has a key", answer: []protocol.PartyView{}, query: []string{"name"}, signed: byOperator},
+	{route: "GET /v1/operator/usage", summary: "Disk, work and transfer of each project in each month", answer: []protocol.Usage{}, signed: byOperator},
 	{route: "GET /v1/operator/members", summary: "How each coordinator stands", answer: protocol.MembersView{}, signed: byOperator},
 	{route: "GET /v1/operator/token/{seconds}", summary: "A token with which one more coordinator can join", answer: protocol.JoinTokenView{}, signed: byOperator},
 	{route: "GET /v1/operator/snapshot", summary: "The whole state, for a backup", answer: octets, signed: byOperator},

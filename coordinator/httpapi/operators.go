@@ -111,9 +111,10 @@ func (s *Server) prepareReplace(q state.Request, p *protocol.ReplaceOperator) (s
 	return c, nil
 }
 
-// banned is what the sender of a request is told if it is a banned account. It may still take its name off the list.
+// banned is what the sender of a request is told if it is a banned account. It may still take its name off the list,
+// and have its jobs forgotten.
 func (v view) banned(e *protocol.Envelope, now task.Millis) *protocol.Error {
-	if e.Purpose == protocol.PurposeAppear {
+	if e.Purpose == protocol.PurposeAppear || e.Purpose == protocol.PurposeForget {
 		return nil
 	}
 	return v.Registry.AccountBanned(e.Key, now)

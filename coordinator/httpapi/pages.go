@@ -167,7 +167,7 @@ func (s *Server) jobPage(r *http.Request, top web.Top) (web.Page, error) {
 		page.More = int(sealed) - len(page.Sheaves)
 		return nil
 	})
-	if err == nil {
+	if err == nil && !page.Job.Forgotten() {
 		page.Results = s.resultsOf(r, page.Job.Job, sweep)
 	}
 	return page, err

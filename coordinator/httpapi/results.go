@@ -49,7 +49,7 @@ func (s *Server) level(r *http.Request) (l level, err error) {
 	if r.URL.Query().Get("accepted") == "1" {
 		reader = s.reader(r)
 	}
-	err = s.withJob(r, func(v view, n task.JobNumber) error {
+	err = s.withResults(r, func(v view, n task.JobNumber) error {
 		j, _ := v.Job(n)
 		if number >= uint64(len(j.Stages)) {
 			return protocol.Refuse(protocol.CodeNotFound, "level %d of job %s has not begun", number, j.ID)
@@ -277,7 +277,7 @@ func (s *Server) errata(r *http.Request) (any, error) {
 	}
 	page := protocol.ErratumPage{Errata: []protocol.ErratumView{}}
 	var found []erratum
-	err = s.withJob(r, func(v view, n task.JobNumber) error {
+	err = s.withResults(r, func(v view, n task.JobNumber) error {
 		found, page.Done = v.corrections(n, from, limit)
 		return nil
 	})

@@ -125,6 +125,8 @@ type Config struct {
 	Answered func(since time.Time, r *protocol.ExchangeReply) // is told of every exchange; nil: it was refused
 	Logger   *slog.Logger
 
+	Holds func(context.Context, task.Digest) (bool, error) // whether a public blob is here, without fetching it
+
 	SeesDetails func(*http.Request) bool // whether a reader of /health is the operator
 
 	Downloads *download.Offer    // what /give offers; nil: nothing
@@ -207,6 +209,8 @@ func (s *Server) mount() {
 		protocol.PathOperators:  ofState(s, func(v view) []protocol.Operator { return v.Cluster().AllOperators() }),
 		protocol.PathPublishers: s.ofOperator(protocol.RoleReadOnly, ofState(s, view.publishers)),
 		protocol.PathBans:       s.ofOperator(protocol.RoleReadOnly, s.bans),
+		protocol.PathUsage:      s.ofOperator(protocol.RoleReadOnly, s.usage),
+		protocol.PathKept:       s.kept,
 		protocol.PathNamed:      s.ofOperator(protocol.RoleReadOnly, s.named),
 	} {
 		s.fresh("GET "+path, s.json(read))
@@ -230,6 +234,7 @@ func (s *Server) mount() {
 		return protocol.DigestView{Node: s.cfg.Name, Index: index, Digest: digest}, nil
 	}))
 	s.mux.HandleFunc("GET "+protocol.PathBlobs+"{digest}", s.try(s.serveBlob))
+	s.mux.HandleFunc("GET "+protocol.PathBlobs+"{digest}/held", s.json(s.held))
 	s.mux.HandleFunc("PUT "+protocol.PathBlobs+"{digest}", s.try(s.servePutBlob))
 	s.mux.HandleFunc("PUT "+protocol.PathOutputs+"{attempt}/{digest}", s.try(s.servePutOutput))
 	s.mux.HandleFunc("GET "+protocol.PathOperatorBlobs+"{area}/{digest}", s.try(s.serveOperatorBlob))

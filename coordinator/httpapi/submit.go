@@ -50,7 +50,7 @@ func (s *Server) prepareSubmit(ctx context.Context, q state.Request, p *protocol
 	if err != nil {
 		return nil, err
 	}
-	return &state.SubmitJob{Request: q, Project: p.Project, Spec: p.Spec, Within: p.Within, Half: forecast.Half, Most: forecast.Most}, nil
+	return &state.SubmitJob{Request: q, Project: p.Project, Spec: p.Spec, Within: p.Within, Half: forecast.Half, Most: forecast.Most, Keep: p.Keep}, nil
 }
 
 func (s *Server) prepareChain(ctx context.Context, q state.Request, p *protocol.SubmitChain) (state.Command, error) {
@@ -62,7 +62,7 @@ func (s *Server) prepareChain(ctx context.Context, q state.Request, p *protocol.
 	for i := range specs {
 		specs[i] = &chain.Steps[i].Job
 	}
-	return &state.SubmitChain{Request: q, Project: p.Project, Chain: p.Chain}, s.admit(ctx, q.Key, p.Project, specs...)
+	return &state.SubmitChain{Request: q, Project: p.Project, Chain: p.Chain, Keep: p.Keep}, s.admit(ctx, q.Key, p.Project, specs...)
 }
 
 // admit checks what jobs name, and sees to it that a majority keeps it.

@@ -47,14 +47,14 @@ type sweepJob struct {
 	released, errata uint64
 }
 
-// sweep is the jobs that belong with one, the oldest first.
+// sweep is the jobs that belong with one and are not forgotten, the oldest first.
 func (v view) sweep(n task.JobNumber) (jobs []sweepJob) {
 	named, spec := v.Job(n)
 	first := cmp.Or(spec.Continues, named.ID)
 	from, _ := v.JobByID(first)
 	for k := cmp.Or(from, n); k <= v.Jobs(); k++ {
 		j, spec := v.Job(k)
-		if j.ID != first && (spec.Continues != first || j.Of != 0) {
+		if j.ID != first && (spec.Continues != first || j.Of != 0) || v.Forgotten(k) {
 			continue
 		}
 		one := sweepJob{id: j.ID, spec: spec, running: j.State == state.JobRunning, stage: j.Stages[0], released: v.Released(j.Stages[0])}
@@ -307,7 +307,7 @@ func (s *Server) reduced(ctx context.Context, j sweepJob) (_ *web.Reduced, err e
 }
 
 func (s *Server) sweepOf(r *http.Request) (jobs []sweepJob, err error) {
-	err = s.withJob(r, func(v view, n task.JobNumber) error {
+	err = s.withResults(r, func(v view, n task.JobNumber) error {
 		jobs = v.sweep(n)
 		return nil
 	})

@@ -1,6 +1,7 @@
 package state
 
 import (
+	"cmp"
 	"slices"
 
 	"github.com/sheafgrid/sheaf/coordinator/state/pages"
@@ -26,9 +27,10 @@ type Chains struct {
 
 	numbers map[task.JobID]ChainNumber
 	running []ChainNumber
-	index   []stepIndex                // by StepNumber
-	latest  map[jobKind]task.JobNumber // of the jobs that chains began
-	began   map[task.JobNumber]uint32  // the round that began each of them
+	index   []stepIndex                      // by StepNumber
+	latest  map[jobKind]task.JobNumber       // of the jobs that chains began
+	began   map[task.JobNumber]uint32        // the round that began each of them
+	uses    map[task.JobNumber][]ChainNumber // the chains that began each of them, or took it over
 }
 
 // Places in the tables of Chains.
@@ -59,6 +61,8 @@ type Chain struct {
 	Marked    uint32         `msgpack:"k" since:"2"` // rounds
 	// Reason is why an operator cancelled it.
 	Reason string `msgpack:"R,omitempty" since:"2"`
+	// Retention is how long the results of its rounds are kept.
+	Retention Retention `msgpack:"K,omitempty" since:"2"`
 }
 
 // Step is one of a chain.
@@ -95,19 +99,21 @@ func newChains(s *State) Chains {
 	return Chains{
 		cluster: &s.cluster, shares: &s.Shares, trust: &s.Trust, work: &s.Work,
 		numbers: map[task.JobID]ChainNumber{}, latest: map[jobKind]task.JobNumber{}, began: map[task.JobNumber]uint32{},
+		uses: map[task.JobNumber][]ChainNumber{},
 	}
 }
 
 // SubmitChain submits a chain. What its steps name was checked as for SubmitJob.
 type SubmitChain struct {
 	Request `msgpack:"q"`
-	Project string `msgpack:"p"`
-	Chain   []byte `msgpack:"c,omitempty"`
+	Project string      `msgpack:"p"`
+	Chain   []byte      `msgpack:"c,omitempty"`
+	Keep    task.Millis `msgpack:"k,omitempty"` // Retention.Keep
 }
 
 func (c *SubmitChain) apply(s *State) Answer {
 	project, refuse := s.Registry.ownProject(c.Request.Key, c.Project)
-	if refuse != nil {
+	if refuse = cmp.Or(refuse, refuseKeep(c.Keep)); refuse != nil {
 		return refusal(refuse)
 	}
 	spec, err := protocol.DecodeChain(c.Chain)
@@ -117,6 +123,7 @@ func (c *SubmitChain) apply(s *State) Answer {
 	chain := Chain{
 		ID: task.NewJobID(c.Request.Key, c.Request.Session, c.Request.Number), Account: s.Registry.accountOf[c.Request.Key], Project: project,
 		Name: spec.Name, First: s.Chains.steps.Len(), Steps: StepNumber(len(spec.Steps)), State: JobRunning, Submitted: s.cluster.Now,
+		Retention: Retention{Keep: c.Keep},
 	}
 	if s.Chains.exists(chain.ID) {
 		return refusal(protocol.Refuse(protocol.CodeConflict, "job %s exists", chain.ID))
@@ -129,6 +136,9 @@ func (c *SubmitChain) apply(s *State) Answer {
 		for _, l := range step.After {
 			if !l.Job.IsZero() && (!s.Chains.exists(l.Job) || s.Work.jobs.At(s.Work.numbers[l.Job]).Of != 0) { // examinations read what is not released
 				return refusal(protocol.Refuse(protocol.CodeNotFound, "%s comes after the job %s, which is not in this cluster", step.Name, l.Job))
+			}
+			if !l.Job.IsZero() && s.gone(l.Job) {
+				return refusal(protocol.Refuse(protocol.CodeNotFound, "%s comes after the job %s, which is forgotten; submit that one again first", step.Name, l.Job))
 			}
 		}
 		chain.MaxRounds += max(step.Rounds, 1)
@@ -204,6 +214,7 @@ func (c *BeginRound) apply(s *State) (_ Answer) {
 func (s *Chains) noteRound(place uint32) {
 	r := s.rounds.At(place)
 	s.index[r.Step].rounds = append(s.index[r.Step].rounds, place)
+	s.uses[r.Job] = append(s.uses[r.Job], s.steps.At(r.Step).Chain)
 	if j := s.work.jobs.At(r.Job); !r.Reused {
 		s.latest[jobKind{j.Project, task.Sum(j.Spec)}], s.began[r.Job] = r.Job, place
 	}

@@ -189,10 +189,10 @@ func (s *Work) failedInPart(job task.JobNumber) bool {
 	})
 }
 
-// mayTakeOver reports whether a job is done, and would end no better if it ran again: no attempts ran out, and no error
+// mayTakeOver reports whether a job is done and kept, and would end no better if it ran again: no attempts ran out, and no error
 // rests on one host's word.
 func (s *Work) mayTakeOver(job task.JobNumber) bool {
-	return s.jobs.At(job).State == JobDone && !slices.ContainsFunc(s.jobs.At(job).Stages, func(id task.StageID) bool {
+	return s.jobs.At(job).State == JobDone && !s.isForgotten(job) && !slices.ContainsFunc(s.jobs.At(job).Stages, func(id task.StageID) bool {
 		st := s.stages.At(id)
 		return st.Failed > 0 || st.Errors > 0 && s.specs[job].CheckOf(st.Level).Replicate < confirmed
 	})

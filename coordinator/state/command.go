@@ -115,6 +115,9 @@ var kinds = map[uint16]kind{
 	48:           {make: command[ReplaceOperator], since: 2},
 	49:           {make: command[ChangePublishers], since: 2},
 	50:           {make: command[SetBan], since: 2},
+	51:           {make: command[Forget], since: 2},
+	52:           {make: command[GiveNotice], since: 2},
+	53:           {make: command[ForgetDue], since: 2},
 }
 
 var numbers = map[reflect.Type]uint16{} // of the kinds

@@ -79,7 +79,7 @@ func (c *Revise) apply(s *State) (_ Answer) {
 func (s *Trust) toRevise(stage task.StageID) bool {
 	st := s.work.stages.At(stage)
 	j := s.work.jobs.At(st.Job)
-	if st.Revised == st.Count || j.State != JobDone || j.Exam != 0 || s.work.compared(stage) {
+	if st.Revised == st.Count || j.State != JobDone || j.Exam != 0 || s.work.compared(stage) || s.work.isForgotten(st.Job) {
 		return false
 	}
 	if st.Level == 0 {
@@ -97,7 +97,7 @@ func (s *Trust) outdated(stage task.StageID) bool {
 	st := s.work.stages.At(stage)
 	j := s.work.jobs.At(st.Job)
 	return st.Bound != 0 && j.State == JobDone && j.Exam == 0 && st.Revised == st.Count && s.cluster.serviceTime()-j.ended() < revisable && !s.work.compared(stage) &&
-		s.registry.versions.At(s.work.versionOf(stage)).Ends > st.AsOf
+		s.registry.versions.At(s.work.versionOf(stage)).Ends > st.AsOf && !s.work.isForgotten(st.Job)
 }
 
 // Outdated finds such a stage, from one on.

@@ -178,7 +178,14 @@ type Job struct {
 	LeaptAtEnd   task.Millis `msgpack:"M,omitempty" since:"2"`
 	// Reason is why an operator cancelled it.
 	Reason string `msgpack:"R,omitempty" since:"2"`
+	// Retention is how long its results are kept. That of a round is its chain's, once that is forgotten.
+	Retention Retention `msgpack:"K,omitempty" since:"2"`
+	// Stored is the bytes of its sheaves, packs and large outputs, with those of its examinations.
+	Stored uint64 `msgpack:"S,omitempty" since:"2"`
 }
+
+// Measured reports whether Stored has all of a job's results: Seal did not always say their size.
+func (j *Job) Measured() bool { return j.Rules >= 2 }
 
 // Stage is one level of a job: its split, or a level of its reduction. Its tasks below Cursor have records; the others
 // have not been touched.

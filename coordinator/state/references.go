@@ -10,19 +10,39 @@ import (
 // What follows lists the blobs that the state refers to. A blob that it does not reach, directly or through an index, a
 // sheaf or a list of outputs, is nobody's.
 
-// ProgramDigests calls fn for each published program. They are kept for good: whoever verifies a result years later may
-// want to run it again.
+// UnusedKept is how long a blob is kept that nobody refers to, or no longer, in service time.
+const UnusedKept task.Millis = 24 * 60 * 60 * 1000
+
+// ProgramDigests calls fn for each published program, unless only forgotten jobs ran it: whoever verifies a result years
+// later may want to run it again. The cluster's runtime for Python stays in any case.
 func (s *State) ProgramDigests(fn func(task.Digest)) {
-	for i := task.VersionID(1); i < s.Registry.versions.Len(); i++ {
-		fn(s.Registry.versions.At(i).Program)
+	spent := map[task.Digest]bool{}
+	for n, j := range s.Work.jobs.From(1) {
+		for _, program := range s.Work.programsOf(j) {
+			others, met := spent[program]
+			spent[program] = s.Forgotten(n) && (others || !met)
+		}
+	}
+	for spec := range s.Chains.Unfinished() {
+		examiner, _ := spec.Examiner()
+		spent[spec.Program], spent[examiner] = false, false
+		if spec.Reduce != nil {
+			spent[spec.Reduce.Program] = false
+		}
+	}
+	spent[s.Python()] = false
+	for _, v := range s.Registry.versions.From(1) {
+		if !spent[v.Program] {
+			fn(v.Program)
+		}
 	}
 }
 
 // NeedsInputs reports whether volunteers may still read what a job reads: it runs, or ended no earlier than since, in
-// service time. Its results are kept in any case.
+// service time, and is not forgotten.
 func (s *State) NeedsInputs(n task.JobNumber, since task.Millis) bool {
 	j := s.Work.jobs.At(n)
-	return j.State == JobRunning || j.ended() >= since
+	return j.State == JobRunning || j.ended() >= since && !s.Forgotten(n)
 }
 
 // KeepsIndex reports whether the index of a job's split is kept as long as its results: they mean nothing without their
@@ -115,8 +135,11 @@ func (s *State) SealedParts(stage task.StageID, from, to uint64, fn func(Part)) 
 }
 
 // KeptParts calls fn for what was sealed of a stage and kept, in the chunks from ≤ chunk < to, and reports whether
-// there are more.
+// there are more. Of a job that is forgotten nothing is kept.
 func (s *State) KeptParts(stage task.StageID, from, to uint64, fn func(Part)) (more bool) {
+	if s.Forgotten(s.JobOf(stage)) {
+		return false
+	}
 	chunks := &s.Work.tasks[stage].chunks
 	for c := from; c < min(to, chunks.Len()); c++ {
 		s.Work.eachPart(stage, c, fn)

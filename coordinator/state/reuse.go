@@ -108,7 +108,7 @@ func (s *Work) isSource(source, stage task.StageID) bool {
 		return false
 	}
 	had, asks := s.specs[earlier], s.specs[later]
-	return had.Reuse && had.Program == asks.Program && slices.Equal(had.Inputs, asks.Inputs) && checkedAsStrictly(had, asks)
+	return had.Reuse && !s.isForgotten(earlier) && had.Program == asks.Program && slices.Equal(had.Inputs, asks.Inputs) && checkedAsStrictly(had, asks)
 }
 
 // checkedAsStrictly reports whether the results that one job gives (Reusable) were checked as another asks, or better.

@@ -16,8 +16,9 @@ type Seal struct {
 	Stage task.StageID `msgpack:"s"`
 	Chunk uint64       `msgpack:"c"`
 	Sheaf task.Digest  `msgpack:"h"`
-	Pack  task.Digest  `msgpack:"p"`           // holds the lists of outputs of accepted results, what is small of the outputs, and all trails; none where there is nothing of it
-	Late  bool         `msgpack:"l,omitempty"` // it is about the late tasks of the chunk; the records of the others have gone before
+	Pack  task.Digest  `msgpack:"p"`                          // holds the lists of outputs of accepted results, what is small of the outputs, and all trails; none where there is nothing of it
+	Late  bool         `msgpack:"l,omitempty"`                // it is about the late tasks of the chunk; the records of the others have gone before
+	Bytes uint64       `msgpack:"b,omitempty" since:"2,omit"` // of the sheaf, the pack, and the outputs that are too large for it
 }
 
 // apply drops the records of a chunk. What they said is in its sheaf, and what is needed of it here in the chunk: its
@@ -35,6 +36,7 @@ func (c *Seal) apply(s *State) (_ Answer) {
 	if !s.Work.mayBeSealed(st, chunk) || c.Late != (o != nil && !before) || !s.Work.sheafFits(st, released, c.Sheaf) {
 		return
 	}
+	s.Work.jobs.Edit(s.Work.ownerOf(st.Job)).Stored += c.Bytes
 	tasks, x := &s.Work.tasks[c.Stage].tasks, &s.Work.index[c.Stage]
 	edited := s.Work.stages.Edit(c.Stage)
 	from, to := c.Chunk*ChunkTasks, min((c.Chunk+1)*ChunkTasks, tasks.Len())

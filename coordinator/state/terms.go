@@ -77,8 +77,7 @@ func (s *Shares) bill(number task.JobNumber) {
 		return
 	}
 	s.waited(number)
-	counted := protocol.Counted(s.work.specs[number])
-	counted.Credit, counted.Tasks, counted.Millis = uint64(j.Credit)+j.Terms.Checks, j.Attempts, uint64(j.Finished-j.Submitted)
+	counted := s.Counted(number)
 	a := protocol.AnnouncedBill{
 		Job: j.ID, Cancelled: j.State == JobCancelled, Counted: counted, Checks: j.Terms.Checks, Bill: j.Terms.Prices.Bill(counted), Late: j.late(), Electricity: s.Electricity(number),
 	}
@@ -88,6 +87,13 @@ func (s *Shares) bill(number task.JobNumber) {
 	s.log.add(&a)
 	s.cluster.Promises.count(j)
 	s.ran(j, counted.Credit)
+}
+
+// Counted is what the bill of a job goes by; of one that runs, so far and without its time.
+func (s *Shares) Counted(number task.JobNumber) charter.Job {
+	j, counted := s.work.jobs.At(number), protocol.Counted(s.work.specs[number])
+	counted.Credit, counted.Tasks, counted.Millis = uint64(j.Credit)+j.Terms.Checks, j.Attempts, uint64(max(0, j.Finished-j.Submitted))
+	return counted
 }
 
 // late reports whether a job that has ended did so after it was due.

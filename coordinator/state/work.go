@@ -1,6 +1,7 @@
 package state
 
 import (
+	"cmp"
 	"iter"
 	"slices"
 
@@ -36,6 +37,7 @@ type Work struct {
 	deadlines   deadlines        // stages with attempts out
 	changes     changes          // jobs, by when they changed
 	events      uint64           // Chains.Events
+	forgotten   uint64           // jobs
 
 	// Stages by what is to be done with them.
 	ripe      pages.Set[task.StageID] // of running jobs, with tasks to be judged
@@ -179,6 +181,9 @@ func (s *Work) rebuild() error {
 		if j.State == JobRunning {
 			s.active = append(s.active, i)
 		}
+		if j.Retention.Forgotten != 0 {
+			s.forgotten++
+		}
 	}
 	s.index = make([]stageIndex, s.stages.Len())
 	for id := range s.stages.From(1) {
@@ -239,11 +244,12 @@ type SubmitJob struct {
 	Within  task.Millis `msgpack:"w,omitempty"` // in which it is to be done; 0: no time was agreed on
 	Half    uint64      `msgpack:"h,omitempty"` // the leader's forecast of the wait for its first result
 	Most    uint64      `msgpack:"m,omitempty"`
+	Keep    task.Millis `msgpack:"k,omitempty" since:"2"` // Retention.Keep
 }
 
 func (c *SubmitJob) apply(s *State) Answer {
 	project, refuse := s.Registry.ownProject(c.Request.Key, c.Project)
-	if refuse != nil {
+	if refuse = cmp.Or(refuse, refuseKeep(c.Keep)); refuse != nil {
 		return refusal(refuse)
 	}
 	spec, err := protocol.DecodeSpec(c.Spec)
@@ -261,7 +267,7 @@ func (c *SubmitJob) apply(s *State) Answer {
 	if refuse != nil {
 		return refusal(refuse)
 	}
-	job.Spec = c.Spec
+	job.Spec, job.Retention.Keep = c.Spec, c.Keep
 	switch {
 	case c.Within < 0 || c.Within > MaxWithin:
 		return refusal(protocol.Refuse(protocol.CodeInvalid, "the job asks for %d days in which it is to be done; at most 366 can be agreed on", c.Within/charter.Day))

@@ -138,6 +138,15 @@ func oldSessions(_ *state.State, now task.Millis) []state.Command {
 	return []state.Command{&state.ForgetSessions{Before: now - state.SessionKept}}
 }
 
+// jobsToForget forgets the jobs whose time is over.
+func jobsToForget(st *state.State, now task.Millis) []state.Command {
+	const most = 256 // a chain writes an entry into the public log for each of its rounds
+	if due := st.DueToForget(now, most); len(due) > 0 {
+		return []state.Command{&state.ForgetDue{Jobs: due}}
+	}
+	return nil
+}
+
 // outdated begins to look through the results of jobs that have ended once more, where hosts were found out since with
 // the same program: of so many jobs at a time.
 func outdated(st *state.State, _ task.Millis) (due []state.Command) {

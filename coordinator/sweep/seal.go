@@ -99,6 +99,7 @@ func (s *sealing) keep(ctx context.Context, c *state.Seal, kept *sheaves.Sheaf) 
 			parts: make([]sheaves.PackPart, 0, n), order: make([]packed, 0, 2*n),
 		}
 		c.Pack, err = p.make(ctx, c.Chunk, kept)
+		c.Bytes = uint64(int64(len(sheaf.Bytes)) + p.bytes)
 		return err
 	})
 	return g.Wait()
@@ -117,6 +118,7 @@ type pack struct {
 	parts   []sheaves.PackPart
 	order   []packed        // what comes after the header
 	list    task.OutputList // the last one
+	bytes   int64           // of the pack, and of the outputs that are too large for it
 }
 
 // packed is a blob of the pack.
@@ -176,6 +178,8 @@ func (p *pack) add(ctx context.Context, i uint64, t *sheaves.Task) error {
 			if f.Size <= sheaves.MaxPacked {
 				p.order = append(p.order, packed{i, f.Digest, f.Size, p.bodies[f.Digest]})
 				part.Outputs += uint32(f.Size)
+			} else {
+				p.bytes += f.Size
 			}
 		}
 	}
@@ -229,6 +233,7 @@ func (p *pack) store(ctx context.Context) (task.Digest, error) {
 	for i := range p.order {
 		size += p.order[i].size
 	}
+	p.bytes += size
 	if size <= maxBuffered {
 		b := bytes.NewBuffer(make([]byte, 0, size))
 		if err := p.write(ctx, header, b); err != nil {

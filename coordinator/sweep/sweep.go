@@ -1,6 +1,7 @@
 // Package sweep is what the leader does without being asked. It ends attempts whose deadline has passed, gives the last
 // tasks of a job to idle machines as well, releases chunks whose tasks are all decided, seals them into sheaves, opens
-// the next level of a reduction, moves chains on, has results examined that a program checks or compares, and forgets old sessions.
+// the next level of a reduction, moves chains on, has results examined that a program checks or compares, and forgets old sessions
+// and jobs whose time is over.
 //
 // Each round finds its work by reading the state, so a new leader goes on where the last one stopped, and proposes
 // commands that Apply checks again. Nothing but memory is kept between rounds.
@@ -136,7 +137,7 @@ func (s *Sweeper) followClock(ctx context.Context) error {
 	}{
 		{step, s.finding(expired)},
 		{time.Second, s.overtake},
-		{10 * time.Second, s.finding(lagging, nextEpoch, deserted)},
+		{10 * time.Second, s.finding(lagging, nextEpoch, deserted, jobsToForget)},
 		{time.Hour, s.finding(oldSessions, outdated)},
 	}
 	tick := time.NewTicker(step)

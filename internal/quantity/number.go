@@ -175,6 +175,7 @@ var timeUnits = map[string]uint64{
 	"m": 60_000, "min": 60_000, "mins": 60_000, "minute": 60_000, "minutes": 60_000,
 	"h": 3_600_000, "hr": 3_600_000, "hrs": 3_600_000, "hour": 3_600_000, "hours": 3_600_000,
 	"d": 86_400_000, "day": 86_400_000, "days": 86_400_000,
+	"y": 365 * 86_400_000, "year": 365 * 86_400_000, "years": 365 * 86_400_000,
 }
 
 // Duration reads a time, such as 10m, 1h 30m or 2 days, in whole milliseconds.
@@ -209,7 +210,7 @@ func Duration(s string) (time.Duration, error) {
 		case unit == "M":
 			return 0, ask("%sM could be minutes or months; write %sm for minutes, or days", number, number)
 		case !ok:
-			return 0, fmt.Errorf("%q is no unit of time; known are ms, s, m, h and d", clip(unit))
+			return 0, fmt.Errorf("%q is no unit of time; known are ms, s, m, h, d and y", clip(unit))
 		}
 		v, err := whole(number, unit, scale)
 		if errors.Is(err, errNotWhole) {

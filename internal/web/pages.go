@@ -186,6 +186,13 @@ func entry(e protocol.LogEntry) template.HTML {
 		}
 	case *protocol.AnnouncedCancel:
 		text = fmt.Sprintf("An operator cancelled job %s.", job(a.Job))
+	case *protocol.AnnouncedNotice:
+		text = fmt.Sprintf("An operator took back the notice for job %s.", job(a.Job))
+		if a.From != 0 {
+			text = fmt.Sprintf("An operator gave notice that the results of job %s are deleted on %s.", job(a.Job), dateOf(a.From))
+		}
+	case *protocol.AnnouncedForget:
+		text = fmt.Sprintf("Job %s was forgotten: its results are deleted.", job(a.Job))
 	case *protocol.AnnouncedRestore:
 		text = "The cluster goes on from a backup."
 	}

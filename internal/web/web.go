@@ -45,7 +45,7 @@ func New() (*Pages, error) {
 func parse(more template.FuncMap) (*template.Template, error) {
 	funcs := template.FuncMap{
 		"ago": ago, "count": count, "digest": task.Digest.Short, "percent": percent, "sentence": task.Reason.Sentence, "noun": noun,
-		"bad": errorsText, "check": check, "due": due, "entry": entry, "alike": alike, "places": places, "most": most, "world": world, "said": said,
+		"bad": errorsText, "check": check, "due": due, "retention": retention, "entry": entry, "alike": alike, "places": places, "most": most, "world": world, "said": said,
 		"unpinned": unpinned, "sub": func(a, b int) int { return a - b },
 
 		"forWhom": forWhom, "share": share, "perMille": perMille[uint16], "kept": kept, "date": date, "dateOf": dateOf, "chart": chart,
@@ -145,6 +145,21 @@ func due(now task.Millis, j protocol.JobView) string {
 		return fmt.Sprintf("The agreed deadline was %s. The job is late.", when)
 	}
 	return fmt.Sprintf("The agreed deadline is %s.", when)
+}
+
+// retention says until when the results of a job are kept; nothing where that is for good.
+func retention(j protocol.JobView) string {
+	when := func(t task.Millis) string { return time.UnixMilli(int64(t)).UTC().Format("2 January 2006, 15:04 UTC") }
+	switch r := j.Retention; {
+	case r == nil:
+		return ""
+	case r.Forgotten != 0:
+		return fmt.Sprintf("This job was forgotten on %s, %s. Its results are deleted. Those that were fetched earlier can still be verified.", when(r.Forgotten), r.Why())
+	case r.Until != 0:
+		return fmt.Sprintf("Its results are kept until %s, %s.", when(r.Until), r.Why())
+	default:
+		return fmt.Sprintf("Its results are kept for %s after its end, %s.", span(uint64(r.Keep)), r.Why())
+	}
 }
 
 // said is a refusal as a sentence of its own.

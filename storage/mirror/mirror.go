@@ -4,7 +4,7 @@
 //
 // It fetches what it is asked for, as a whole, and goes on with a download where that broke off. Whoever asks for what
 // is not here yet is told so after a moment, and reads elsewhere. Its folder has a size that it does not exceed: what
-// nobody read for the longest time goes.
+// nobody read for the longest time goes, and so does what the cluster has deleted (Run).
 //
 // A Mirror starts one goroutine for each download, which ends with Close.
 package mirror

@@ -110,6 +110,15 @@ func (s *Store) bringBack(ctx context.Context, digest task.Digest, why error) er
 	return s.copyOf(ctx, digest, last.Size, s.asideName(digest, last.Stamp), s.blobName(digest))
 }
 
+// InPlace implements storage.Shared.
+func (s *Store) InPlace(ctx context.Context, digest task.Digest) (bool, error) {
+	_, err := s.statHere(ctx, digest)
+	if errors.Is(err, storage.ErrNotFound) {
+		return false, nil
+	}
+	return err == nil, err
+}
+
 // ListAside implements storage.Shared.
 func (s *Store) ListAside(ctx context.Context, fn func(storage.Aside) error) error {
 	return s.eachAside(ctx, "aside/", fn)

@@ -74,9 +74,11 @@ type Policy struct {
 	Vouchers uint8 `json:"vouchers" msgpack:"b"`
 	// Vouches is for how many others an account may vouch in a quarter of a year.
 	Vouches uint8 `json:"vouches_per_quarter" msgpack:"q"`
-	// Notice is how many days before a change of prices holds it is announced.
+	// Notice is how many days before they hold other prices are announced, and that results are forgotten.
 	Notice uint16 `json:"notice_days" msgpack:"d"`
 	Prices Prices `json:"prices" msgpack:"p"`
+	// Keep is how many days after its end a job is forgotten at the latest; 0: results are kept for good.
+	Keep uint16 `json:"keep_days,omitempty" msgpack:"k,omitempty" since:"2"`
 }
 
 // Floors are parts of the fleet, in ‰, by class.
@@ -112,9 +114,9 @@ func Default() Policy {
 }
 
 // Days is how many days before it holds another policy must be announced that follows this one: no price rises
-// overnight, and the notice itself is not cut short.
+// overnight, no result goes overnight, and the notice itself is not cut short.
 func (p *Policy) Days(next *Policy) uint16 {
-	if next.Prices != p.Prices || next.Notice < p.Notice {
+	if next.Prices != p.Prices || next.Notice < p.Notice || next.Keep > 0 && (p.Keep == 0 || next.Keep < p.Keep) {
 		return p.Notice
 	}
 	return 0
@@ -177,6 +179,9 @@ type Job struct {
 	Inputs uint64 `json:"inputs"` // bytes of all inputs
 	Millis uint64 `json:"millis"` // how long it ran
 }
+
+// Transfer is how many bytes of inputs its tasks read.
+func (j Job) Transfer() uint64 { return part(j.Reads, j.Tasks, 1) }
 
 // Bill is what a job costs, in credits.
 type Bill struct {

@@ -52,6 +52,7 @@ type Audit struct {
 	jobs     jobs
 	versions map[version]bool
 	roles    map[task.Key]protocol.Role // of operators, once the log has told of a change
+	notices  map[task.JobID]task.Millis // when each ends
 	evidence *Evidence                  // nil: nobody asked for it
 	tally    Tally
 	wrong    bool // the entry that is being read was reported
@@ -63,7 +64,10 @@ type Audit struct {
 // New begins with the entry first. Where that is not 0, what only earlier entries can show is left out. Contradictions
 // go to found.
 func New(first uint64, found func(Contradiction)) *Audit {
-	return &Audit{found: found, whole: first == 0, entry: first - 1, releases: newReleases(), epochs: newEpochs(), rules: newRules(), jobs: newJobs(), versions: map[version]bool{}}
+	return &Audit{
+		found: found, whole: first == 0, entry: first - 1, releases: newReleases(), epochs: newEpochs(), rules: newRules(), jobs: newJobs(),
+		versions: map[version]bool{}, notices: map[task.JobID]task.Millis{},
+	}
 }
 
 // Read reads the next entry.
@@ -119,6 +123,10 @@ func (a *Audit) Read(text []byte) {
 		a.moderated(w.By, "changed a ban")
 	case *protocol.AnnouncedCancel:
 		a.moderated(w.By, "cancelled a job as an operator")
+	case *protocol.AnnouncedNotice:
+		a.notice(w)
+	case *protocol.AnnouncedForget:
+		a.forget(w)
 	case nil:
 		a.Unknown++
 	}
@@ -159,6 +167,8 @@ type Tally struct {
 	Keys     uint64 `json:"lottery_keys"`      // that are the ones chosen before lots were drawn
 	// Bills, days and keys that rest on entries that were not read. They are in none of the above.
 	Unsure uint64 `json:"unsure,omitempty"`
+	// Jobs, chains and rounds whose results are deleted.
+	Forgotten uint64 `json:"forgotten,omitempty"`
 }
 
 // Tally is complete after End.

@@ -214,6 +214,9 @@ type Evidence struct {
 	found func(Contradiction)
 	said  map[chunkName][]numbered
 	order []chunkName
+
+	checks    map[task.JobID]task.JobID // by examinations: their jobs
+	forgotten map[task.JobID]bool
 }
 
 type chunkName struct {
@@ -229,7 +232,7 @@ type numbered struct {
 
 // Gather has the audit keep what sheaves can show, from the next entry on.
 func (a *Audit) Gather() *Evidence {
-	a.evidence = &Evidence{found: a.found, said: map[chunkName][]numbered{}}
+	a.evidence = &Evidence{found: a.found, said: map[chunkName][]numbered{}, checks: map[task.JobID]task.JobID{}, forgotten: map[task.JobID]bool{}}
 	return a.evidence
 }
 
@@ -239,6 +242,12 @@ func (e *Evidence) note(entry uint64, what protocol.Announcement) {
 	switch w := what.(type) {
 	case *protocol.AnnouncedRelease:
 		name = chunkName{levelName{w.Job, w.Level}, w.First / chunkTasks}
+		if !w.Of.IsZero() {
+			e.checks[w.Job] = w.Of
+		}
+	case *protocol.AnnouncedForget:
+		e.forgotten[w.Job] = true
+		return
 	case *protocol.AnnouncedVerdict:
 		name = chunkName{levelName{w.Job, w.Level}, w.Task / chunkTasks}
 	case *protocol.AnnouncedErratum:

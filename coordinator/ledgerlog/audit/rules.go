@@ -58,7 +58,7 @@ func (r *rules) now() *charter.Policy {
 	return &r.held[len(r.held)-1].policy
 }
 
-// policy: a policy promises no more than there is, and other prices hold after the notice that the one before it
+// policy: a policy promises no more than there is, and other prices or a shorter keep hold after the notice that the one before it
 // promised.
 func (a *Audit) policy(p *protocol.AnnouncedPolicy) {
 	r := &a.rules

@@ -170,5 +170,16 @@ func TestErrataOfWhoIsFoundOutLater(t *testing.T) {
 		call(func() bool { return c.Job(first).Errata == wrong })
 		t.Logf("%d wrong results were released, and corrected", wrong)
 		c.Check()
+
+		// The examinations that hold the right results go with their job.
+		forget(p, first)
+		call(func() bool { return c.Job(first).Forgotten() })
+		c.Leader().State(func(s *state.State) {
+			for n := range s.Jobs() {
+				if j, _ := s.Job(n + 1); s.Forgotten(n+1) != (n == 0 || j.Of == 1) {
+					t.Errorf("job %d, of stage %d, is forgotten: %v", n+1, j.Of, s.Forgotten(n+1))
+				}
+			}
+		})
 	})
 }

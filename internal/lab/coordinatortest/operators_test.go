@@ -34,14 +34,16 @@ func TestEachRoleReadsWhatItMay(t *testing.T) {
 		for _, role := range []protocol.Role{protocol.RoleAdmin, protocol.RoleModerator, protocol.RoleReadOnly, protocol.RoleNone} {
 			first.Do(protocol.PurposeSetOperator, protocol.Operator{Key: reader.Public(), Role: role})
 			for path, needs := range map[string]protocol.Role{
-				protocol.PathOperators:                                   protocol.RoleNone,
-				protocol.PathMembers:                                     protocol.RoleReadOnly,
-				protocol.PathPublishers:                                  protocol.RoleReadOnly,
-				protocol.PathBans:                                        protocol.RoleReadOnly,
-				protocol.PathNamed:                                       protocol.RoleReadOnly,
-				protocol.OperatorTaskPath(job, 0, 0):                     protocol.RoleModerator,
-				protocol.PathJoinToken + "60":                            protocol.RoleAdmin,
-				protocol.PathSnapshot:                                    protocol.RoleAdmin,
+				protocol.PathOperators:               protocol.RoleNone,
+				protocol.PathMembers:                 protocol.RoleReadOnly,
+				protocol.PathPublishers:              protocol.RoleReadOnly,
+				protocol.PathBans:                    protocol.RoleReadOnly,
+				protocol.PathUsage:                   protocol.RoleReadOnly,
+				protocol.PathKept:                    protocol.RoleNone,
+				protocol.PathNamed:                   protocol.RoleReadOnly,
+				protocol.OperatorTaskPath(job, 0, 0): protocol.RoleModerator,
+				protocol.PathJoinToken + "60":        protocol.RoleAdmin,
+				protocol.PathSnapshot:                protocol.RoleAdmin,
 				protocol.OperatorBlobPath("blobs", task.Sum(program(t))): protocol.RoleAdmin,
 			} {
 				want := map[bool]int{true: http.StatusOK, false: http.StatusForbidden}[role >= needs]

@@ -56,6 +56,11 @@ func (s *Shared) Has(ctx context.Context, digest task.Digest) (bool, error) {
 	return s.Store.Has(ctx, digest)
 }
 
+// InPlace implements storage.Shared.
+func (s *Shared) InPlace(ctx context.Context, digest task.Digest) (bool, error) {
+	return s.Store.Has(ctx, digest)
+}
+
 // PutAside implements storage.Shared.
 func (s *Shared) PutAside(ctx context.Context, digest task.Digest, stamp int64, may func() error) error {
 	s.mu.Lock()

@@ -1,0 +1,216 @@
+package state
+
+import (
+	"slices"
+
+	"github.com/sheafgrid/sheaf/protocol"
+	"github.com/sheafgrid/sheaf/task"
+	"github.com/sheafgrid/sheaf/task/charter"
+)
+
+// A job that is forgotten keeps its record, with its roots and its bill, and refers to no blob any more
+// (references.go): so each node deletes those that nobody else refers to. A job is forgotten when its time has come
+// (Holding.Until) and no other one needs its results. The rounds of a chain go with the last chain that has them, and
+// examinations with their job.
+
+// Forget is a publisher's wish to have a job or a chain forgotten.
+type Forget struct {
+	Request `msgpack:"q"`
+	Job     task.JobID `msgpack:"j"`
+}
+
+// apply forgets it, or has that done as soon as no other job needs it.
+func (c *Forget) apply(s *State) Answer {
+	h, why := s.forgettable(c.Job)
+	switch {
+	case why != nil:
+		return refusal(why)
+	case s.Account(h.Account).Key != c.Request.Key:
+		return refusal(protocol.Refuse(protocol.CodeNotAllowed, "job %s belongs to another account", c.Job))
+	case h.Forgotten != 0 || h.Cause == protocol.ForgetPublisher:
+		return Answer{Job: c.Job, Existed: true}
+	}
+	s.retain(h, Retention{Keep: h.Keep, Cause: protocol.ForgetPublisher, By: c.Request.Key, From: s.cluster.Now})
+	s.forgetDue([]task.JobID{c.Job})
+	return Answer{Job: c.Job}
+}
+
+// GiveNotice is an operator's decision to have jobs and chains forgotten, or not after all.
+type GiveNotice struct {
+	Request `msgpack:"q"`
+	Notice  protocol.GiveNotice `msgpack:"n"`
+}
+
+// apply announces it for all of them or for none.
+func (c *GiveNotice) apply(s *State) Answer {
+	if why := c.refuse(s); why != nil {
+		return refusal(why)
+	}
+	n, changed := &c.Notice, false
+	for _, id := range n.Jobs {
+		h, _ := s.Holding(id)
+		next := Retention{Keep: h.Keep}
+		if !n.Withdraw {
+			next.Cause, next.By, next.From, next.Reason = protocol.ForgetOperator, c.Request.Key, s.cluster.Now+n.Notice, n.Reason
+		}
+		if h.Forgotten != 0 || n.Withdraw && h.Cause != protocol.ForgetOperator || !n.Withdraw && h.Cause != protocol.ForgetNever && h.From <= next.From {
+			continue
+		}
+		changed = true
+		s.retain(h, next)
+		s.Log.add(&protocol.AnnouncedNotice{Job: id, From: next.From, By: c.Request.Key})
+	}
+	s.forgetDue(n.Jobs)
+	return Answer{Existed: !changed}
+}
+
+func (c *GiveNotice) refuse(s *State) *protocol.Error {
+	n, role, what := &c.Notice, protocol.RoleModerator, "have the jobs of others forgotten"
+	if !n.Withdraw && n.Notice < task.Millis(s.cluster.Policy.Notice)*charter.Day {
+		role, what = protocol.RoleAdmin, "have jobs forgotten at a shorter notice than the policy's"
+	}
+	switch why := s.cluster.permit(c.Request.Key, role, what); {
+	case why != nil:
+		return why
+	case len(n.Jobs) > protocol.MaxNoticed:
+		return protocol.Refuse(protocol.CodeTooLarge, "%d jobs, at most %d can be named at once", len(n.Jobs), protocol.MaxNoticed)
+	case n.Notice < 0 || n.Notice > protocol.MaxKeep:
+		return protocol.Refuse(protocol.CodeInvalid, "a notice lasts a hundred years at most")
+	case !n.Withdraw && (n.Reason == "" || len(n.Reason) > protocol.MaxReason):
+		return protocol.Refuse(protocol.CodeInvalid, "a notice needs a reason, of at most %d bytes", protocol.MaxReason)
+	}
+	for _, id := range n.Jobs {
+		if _, why := s.forgettable(id); why != nil {
+			return why
+		}
+	}
+	return nil
+}
+
+// forgettable finds a job or a chain that has ended, and is no part of another.
+func (s *State) forgettable(id task.JobID) (Holding, *protocol.Error) {
+	h, ok := s.Holding(id)
+	switch n, isJob := s.Work.numbers[id]; {
+	case ok && h.State == JobRunning:
+		return h, protocol.Refuse(protocol.CodeConflict, "job %s is still running; cancel it first", id)
+	case ok:
+		return h, nil
+	case !isJob:
+		return h, protocol.Refuse(protocol.CodeNotFound, "there is no job %s", id)
+	case s.Chains.Began(n):
+		return h, protocol.Refuse(protocol.CodeConflict, "job %s is part of the chain %s; forget that one", id, s.Chains.PlaceOf(n).Chain)
+	default:
+		return h, protocol.Refuse(protocol.CodeConflict, "job %s checks results of job %s, and is forgotten with that one", id, s.Work.owner(n).ID)
+	}
+}
+
+// ForgetDue forgets those of some jobs and chains whose time has come, and that no other job needs.
+type ForgetDue struct {
+	Jobs []task.JobID `msgpack:"j,omitempty"`
+}
+
+func (c *ForgetDue) apply(s *State) (_ Answer) {
+	s.forgetDue(c.Jobs)
+	return
+}
+
+// DueToForget finds at most so many of those.
+func (s *State) DueToForget(now task.Millis, most int) (due []task.JobID) {
+	needs := s.Needs()
+	for h := range s.Holdings() {
+		if len(due) < most && h.due(&s.cluster, now) && needs.Of(h).IsZero() {
+			due = append(due, h.ID)
+		}
+	}
+	return due
+}
+
+func (s *State) forgetDue(ids []task.JobID) {
+	needs := s.Needs()
+	for _, id := range ids {
+		if h, ok := s.Holding(id); ok && h.due(&s.cluster, s.cluster.Now) && needs.Of(h).IsZero() {
+			s.forget(h)
+		}
+	}
+}
+
+func (s *State) forget(h Holding) {
+	r := h.Retention
+	if _, cause := h.Until(&s.cluster); cause != r.Cause {
+		r = Retention{Keep: h.Keep, Cause: cause}
+	}
+	r.Forgotten = max(1, s.cluster.Now)
+	jobs := s.OwnJobs(h)
+	s.retain(h, r)
+	s.Log.add(&protocol.AnnouncedForget{Job: h.ID, Cause: r.Cause, By: r.By})
+	for _, n := range jobs {
+		j := s.Work.jobs.Edit(n)
+		j.Retention = r
+		s.Work.forgotten++
+		if h.IsChain {
+			s.Log.add(&protocol.AnnouncedForget{Job: j.ID, Chain: h.ID, Cause: r.Cause, By: r.By})
+		}
+	}
+}
+
+func (s *State) retain(h Holding, r Retention) {
+	if h.IsChain {
+		s.Chains.chains.Edit(h.Chain).Retention = r
+	} else {
+		s.Work.jobs.Edit(h.Job).Retention = r
+	}
+}
+
+// refuseKeep says why a job cannot be kept for some time.
+func refuseKeep(keep task.Millis) *protocol.Error {
+	if keep < 0 || keep > protocol.MaxKeep {
+		return protocol.Refuse(protocol.CodeInvalid, "keep: at most 100y; leave it out to have the results kept as long as the cluster allows")
+	}
+	return nil
+}
+
+// gone reports whether a job or a chain is forgotten, or only waits for that until others have read it.
+func (s *State) gone(id task.JobID) bool {
+	if h, ok := s.Holding(id); ok {
+		return h.Forgotten != 0 || h.due(&s.cluster, s.cluster.Now)
+	}
+	return s.Forgotten(s.Work.numbers[id])
+}
+
+// Forgotten reports whether the results of a job are gone.
+func (s *State) Forgotten(n task.JobNumber) bool { return s.Work.isForgotten(n) }
+
+// RetentionOf is that of a job; an examination has that of the job that it checks.
+func (s *State) RetentionOf(n task.JobNumber) Retention { return s.Work.owner(n).Retention }
+
+// ForgottenJobs is how many jobs are forgotten; it only rises.
+func (s *State) ForgottenJobs() uint64 { return s.Work.forgotten }
+
+func (s *Work) isForgotten(n task.JobNumber) bool { return s.owner(n).Retention.Forgotten != 0 }
+
+// ownerOf is the job whose results an examination checks; any other job is its own.
+func (s *Work) ownerOf(n task.JobNumber) task.JobNumber {
+	if of := s.jobs.At(n).Of; of != 0 {
+		return s.stages.At(of).Job
+	}
+	return n
+}
+
+func (s *Work) owner(n task.JobNumber) *Job { return s.jobs.At(s.ownerOf(n)) }
+
+// forgetting: what is forgotten has ended and is needed by nobody, and a round is forgotten exactly if all chains are
+// that have it.
+func (c *checker) forgetting() {
+	s, needs, count := c.s, c.s.Needs(), uint64(0)
+	for n, j := range s.Work.jobs.From(1) {
+		if j.Retention.Forgotten != 0 {
+			count++
+			c.expect(j.State != JobRunning && needs.ofJob(n).IsZero(), "job %d is forgotten in state %d, and needed by job %s", n, j.State, needs.ofJob(n))
+		}
+		if places := s.Chains.uses[n]; len(places) > 0 {
+			kept := slices.ContainsFunc(places, func(chain ChainNumber) bool { return s.Chains.At(chain).Retention.Forgotten == 0 })
+			c.expect(kept != s.Forgotten(n), "job %d is a round of the chains %v, and forgotten otherwise than these", n, places)
+		}
+	}
+	c.expect(count == s.Work.forgotten, "%d jobs are forgotten, counted are %d", count, s.Work.forgotten)
+}

@@ -1,0 +1,67 @@
+package mirror
+
+import (
+	"context"
+	"encoding/json"
+	"fmt"
+	"io"
+	"maps"
+	"slices"
+	"time"
+
+	"github.com/sheafgrid/sheaf/protocol"
+	"github.com/sheafgrid/sheaf/task"
+)
+
+// pruneEvery is how often a mirror asks what the cluster has deleted.
+const pruneEvery = time.Hour
+
+// Run prunes now and every hour, until ctx ends. It must have returned before Close.
+func (m *Mirror) Run(ctx context.Context) {
+	for ctx.Err() == nil {
+		if err := m.Prune(ctx); err != nil && ctx.Err() == nil {
+			m.cfg.Logger.Warn("the cluster did not say what it has deleted; it is asked again in an hour", "error", err)
+		}
+		select {
+		case <-ctx.Done():
+		case <-time.After(pruneEvery):
+		}
+	}
+}
+
+// Prune deletes the blobs that the cluster has deleted, such as those of forgotten jobs. A coordinator may lack one that
+// its peers have: that is fetched again when somebody asks for it.
+func (m *Mirror) Prune(ctx context.Context) error {
+	m.mu.Lock()
+	here := slices.Collect(maps.Keys(m.used))
+	m.mu.Unlock()
+	for _, d := range here {
+		held, err := m.held(ctx, d)
+		if err != nil {
+			return fmt.Errorf("blob %s: %w", d.Short(), err)
+		}
+		if held {
+			continue
+		}
+		m.mu.Lock()
+		delete(m.used, d)
+		m.mu.Unlock()
+		if err := m.store.Delete(ctx, d); err != nil {
+			return err
+		}
+	}
+	return m.begun.Expire(time.Now().Add(-keepUnfinished))
+}
+
+func (m *Mirror) held(ctx context.Context, d task.Digest) (bool, error) {
+	ctx, cancel := context.WithTimeout(ctx, stall)
+	defer cancel()
+	_, body, err := m.cfg.Source.Open(ctx, protocol.HeldPath(d), 0)
+	if err != nil {
+		return false, err
+	}
+	defer body.Close()
+	answer := protocol.HeldView{Held: true} // what does not say no deletes nothing
+	err = json.NewDecoder(io.LimitReader(body, 1<<10)).Decode(&answer)
+	return answer.Held, err
+}
