@@ -14,9 +14,10 @@ import (
 // ChainPlan is a Plan for a chain.
 type ChainPlan struct {
 	Project  string
-	Chain    task.Chain // valid
-	Versions []Version  // of all steps, none twice
-	Blobs    []Blob     // the same
+	Chain    task.Chain  // valid
+	Keep     task.Millis // the longest that a step names: a chain is forgotten as a whole
+	Versions []Version   // of all steps, none twice
+	Blobs    []Blob      // the same
 	Warnings []string
 
 	steps []*Plan
@@ -90,6 +91,7 @@ func (p *ChainPlan) add(job *Plan, stored map[task.Digest]bool) {
 			p.Versions[i].Asked = true
 		}
 	}
+	p.Keep = max(p.Keep, job.Keep)
 	p.steps, p.Warnings = append(p.steps, job), append(p.Warnings, job.Warnings...)
 }
 

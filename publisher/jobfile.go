@@ -11,6 +11,7 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+	"time"
 	"unicode"
 	"unicode/utf8"
 
@@ -20,6 +21,7 @@ import (
 	"github.com/sheafgrid/sheaf/internal/native"
 	"github.com/sheafgrid/sheaf/internal/wasm"
 	"github.com/sheafgrid/sheaf/internal/yamlfile"
+	"github.com/sheafgrid/sheaf/protocol"
 	"github.com/sheafgrid/sheaf/publisher/cpython"
 	"github.com/sheafgrid/sheaf/task"
 )
@@ -57,6 +59,7 @@ type JobFile struct {
 	Collect task.Collect
 	Regions *task.Regions // where its tasks may run; nil: anywhere
 	Slack   task.Millis   // time that the job has, in which cleaner hours may be waited for; 0: none
+	Keep    task.Millis   // after its end the cluster forgets it; 0: when its policy says
 	Reuse   bool          // results of equal tasks of earlier jobs are taken over
 	Step    *StepFile     // what makes it a step of a chain; nil: it is an ordinary job
 
@@ -215,7 +218,7 @@ const exampleJob = `  project: my-project
 
 func (f *JobFile) read(r *yamlReader, n *yaml.Node) {
 	k := r.keys("", n, "\n"+exampleJob, "name", "project", "app", "program", "image", "command", "args", "inputs", "stdin", "split", "check", "compare", "limits",
-		"seed", "reduce", "collect", "regions", "slack", "packages", "runtime", "reuse", "rounds", "after", "partial", "contract")
+		"seed", "reduce", "collect", "regions", "slack", "keep", "packages", "runtime", "reuse", "rounds", "after", "partial", "contract")
 	f.Name = r.Name("name", k["name"], "digits")
 	if k["name"] == nil {
 		f.Name = nameOf(f.Path, f.Dir)
@@ -242,6 +245,7 @@ func (f *JobFile) read(r *yamlReader, n *yaml.Node) {
 	f.Collect = r.collect(k["collect"])
 	f.Regions = r.regions(k["regions"])
 	f.Slack = r.duration("slack", k["slack"], 0)
+	f.Keep = r.keep(k["keep"])
 	r.Flag("reuse", k["reuse"], &f.Reuse)
 }
 
@@ -311,6 +315,18 @@ func (r *yamlReader) collect(n *yaml.Node) task.Collect {
 		r.Wrong("collect", n, "files (a folder for each task), concat (all standard outputs in one file) or table (parameters beside results)")
 	}
 	return task.CollectFiles
+}
+
+// keep refuses 0, which some would take for "not at all" and others for "for good".
+func (r *yamlReader) keep(n *yaml.Node) task.Millis {
+	parse := func(s string) (uint64, error) {
+		keep, err := ParseDuration(s)
+		if err == nil && (keep < task.Millis(time.Hour.Milliseconds()) || keep > protocol.MaxKeep) {
+			err = errors.New("it is out of range")
+		}
+		return uint64(keep), err
+	}
+	return task.Millis(r.amount("keep", n, parse, 0, "a time from 1h to 100y, such as 30d or 2y"))
 }
 
 func (r *yamlReader) contract(n *yaml.Node) (c wasm.Contract) {

@@ -22,6 +22,7 @@ import (
 type Plan struct {
 	Project  string
 	Spec     task.JobSpec // valid
+	Keep     task.Millis  // protocol.Submit.Keep
 	Versions []Version
 	Blobs    []Blob   // none twice; what volunteers and everybody else may read
 	Header   uint32   // of the lines that each task of a list gets, those that all have
@@ -55,7 +56,7 @@ func (f *JobFile) PlanTelling(ctx context.Context, tell func(read, all int64)) (
 }
 
 func (f *JobFile) plan(ctx context.Context, tell func(read, all int64)) (*Plan, error) {
-	p := &Plan{Project: f.Project, Spec: f.spec()}
+	p := &Plan{Project: f.Project, Spec: f.spec(), Keep: f.Keep}
 	for _, d := range f.doubts {
 		if f.Path != commandLine {
 			d.Text = fmt.Sprintf("%s:%d: %s", f.Path, d.Line, d.Text)

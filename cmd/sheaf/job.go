@@ -26,6 +26,7 @@ type jobCommand struct {
 	Extend jobExtendCommand `cmd:"" help:"Add points to a sweep."`
 	Retry  jobRetryCommand  `cmd:"" help:"Run only the failed tasks again, with other limits or a new build."`
 	Cancel jobCancelCommand `cmd:"" help:"Cancel one of your jobs."`
+	Forget jobForgetCommand `cmd:"" help:"Delete the results and inputs of one of your jobs from the cluster."`
 }
 
 type jobListCommand struct {
@@ -62,9 +63,10 @@ func (c *jobListCommand) Run(a *app) error {
 		if bad := j.ErrorsText(strconv.Itoa); bad != "" {
 			final += ", " + bad
 		}
-		rows = append(rows, []string{j.Job.String(), j.State, final, j.Project, j.Name})
+		rows = append(rows, []string{j.Job.String(), j.State, final, keptCell(j), j.Project, j.Name})
 	}
-	a.Table([]string{"JOB", "STATE", "FINAL", "PROJECT", "NAME"}, rows)
+	a.Table([]string{"JOB", "STATE", "FINAL", "KEPT", "PROJECT", "NAME"}, rows)
+	s.warnOfLosses(a)
 	return nil
 }
 
@@ -175,6 +177,7 @@ func showEnd(a *app, j protocol.JobView) {
 		a.Say("  took         %s", quantity.DurationText(time.Duration(j.Finished-j.Submitted)*time.Millisecond))
 	}
 	showReason(a, j)
+	showRetention(a, j)
 	if j.WaitsFor != "" {
 		a.Say("  %s", j.WaitsFor)
 	}
@@ -218,6 +221,7 @@ func showDecided(a *app, j protocol.JobView) {
 	decided, tasks := unreleased(j)
 	p := j.Progress
 	switch {
+	case j.Forgotten():
 	case p != nil && j.State == "running":
 		text := fmt.Sprintf("%d of %d", p.Accepted, tasks)
 		if p.Failed > 0 {

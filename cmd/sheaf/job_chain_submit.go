@@ -52,7 +52,7 @@ func (s *session) finder(a *app) publisher.FindJob {
 		if id, err = s.resolve(a, jobName(name)); err != nil {
 			return id, err
 		}
-		j, err := s.job(a.Context, id)
+		j, err := s.keptJob(a.Context, id)
 		switch {
 		case err != nil:
 			return id, err

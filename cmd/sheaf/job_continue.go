@@ -9,6 +9,7 @@ import (
 	"github.com/sheafgrid/sheaf/internal/fsutil"
 	"github.com/sheafgrid/sheaf/internal/image"
 	"github.com/sheafgrid/sheaf/internal/terminal"
+	"github.com/sheafgrid/sheaf/protocol"
 	"github.com/sheafgrid/sheaf/publisher"
 	"github.com/sheafgrid/sheaf/publisher/cpython"
 	"github.com/sheafgrid/sheaf/publisher/local"
@@ -34,7 +35,7 @@ func (f *continueFlags) sweep(a *app, name jobName) (*sweep, error) {
 	if err != nil {
 		return nil, err
 	}
-	if j, err := s.job(a.Context, id); err != nil {
+	if j, err := s.keptJob(a.Context, id); err != nil {
 		return nil, err
 	} else if j.Chain != nil || j.PartOf != nil {
 		return nil, fmt.Errorf("job %s is a chain, or part of one; change its job files and submit them again: what is done and unchanged is not computed again", id)
@@ -42,6 +43,9 @@ func (f *continueFlags) sweep(a *app, name jobName) (*sweep, error) {
 	sw, err := s.sweep(a.Context, id)
 	if err == nil && !s.published(sw.jobs[0].view) {
 		err = fmt.Errorf("job %s belongs to another account, and only its publisher can continue it; give that key with --account", id)
+	}
+	if err == nil && !sw.jobs[0].view.Continues.IsZero() {
+		err = fmt.Errorf("the first job of this sweep, %s, is forgotten; submit a new job", sw.jobs[0].view.Continues)
 	}
 	return sw, err
 }
@@ -67,6 +71,9 @@ func (f *continueFlags) submit(a *app, sw *sweep, plans []*publisher.Plan, what 
 			return err
 		}
 		p.Project, tasks = first.view.Project, tasks+p.Spec.Count(0)
+		if r := first.view.Retention; p.Keep == 0 && r != nil && r.Cause == protocol.ForgetKeep {
+			p.Keep = keepOf(first.view)
+		}
 	}
 	if err := f.confirm(a, tasks); err != nil {
 		return err

@@ -48,7 +48,7 @@ const (
 func (s *session) taskErrors(ctx context.Context, j protocol.JobView) ([]taskError, error) {
 	var all []taskError
 	for _, l := range j.Levels {
-		if l.Errors+l.Failed == 0 && !s.seesProvisional(j, l) {
+		if j.Forgotten() || l.Errors+l.Failed == 0 && !s.seesProvisional(j, l) {
 			continue
 		}
 		kinds, err := s.levelErrors(ctx, j, l)

@@ -34,7 +34,7 @@ func (c *jobFetchCommand) Run(a *app) error {
 	if err != nil {
 		return err
 	}
-	j, err := s.job(a.Context, id)
+	j, err := s.keptJob(a.Context, id)
 	if err == nil && j.Chain != nil && c.OnlyLast {
 		j, err = c.lastOf(a, s, j)
 	}

@@ -107,14 +107,25 @@ const manyTasks = 1_000_000
 
 // confirm asks somebody at a terminal whether so many tasks are meant. Scripts are never asked.
 func (f yesFlag) confirm(a *app, tasks uint64) error {
-	keyboard, ok := a.Stdin.(*os.File)
-	if _, people := a.Width(); f.Yes || tasks < manyTasks || !people || !ok || !term.IsTerminal(int(keyboard.Fd())) {
+	if f.Yes || tasks < manyTasks || !canAsk(a) {
 		return nil
 	}
-	fmt.Fprintf(a.Stdout, "This job has %s tasks. Go on? [y/N] ", quantity.Grouped(tasks))
+	return ask(a, fmt.Sprintf("This job has %s tasks. Go on?", quantity.Grouped(tasks)), errors.New("nothing was started"))
+}
+
+// canAsk reports whether a person reads and types.
+func canAsk(a *app) bool {
+	keyboard, ok := a.Stdin.(*os.File)
+	_, people := a.Width()
+	return people && ok && term.IsTerminal(int(keyboard.Fd()))
+}
+
+// ask returns nil if the answer is yes.
+func ask(a *app, question string, no error) error {
+	fmt.Fprintf(a.Stdout, "%s [y/N] ", question)
 	answer := make(chan string, 1)
 	go func() {
-		line, _ := bufio.NewReader(keyboard).ReadString('\n')
+		line, _ := bufio.NewReader(a.Stdin).ReadString('\n')
 		answer <- strings.ToLower(strings.TrimSpace(line))
 	}()
 	select {
@@ -124,6 +135,6 @@ func (f yesFlag) confirm(a *app, tasks uint64) error {
 		if said == "y" || said == "yes" {
 			return nil
 		}
-		return errors.New("nothing was started")
+		return no
 	}
 }

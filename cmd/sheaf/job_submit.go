@@ -68,6 +68,7 @@ func (c *jobSubmitCommand) Run(a *app) error {
 func (c *jobSubmitCommand) submitted(a *app, p *tablePrinter, s *session, id task.JobID) error {
 	if !a.JSON {
 		s.tellGuest(a, id)
+		s.tellKept(a, id)
 	}
 	if !reflect.ValueOf(c.tableFlags).IsZero() {
 		return s.awaitTable(a, p, id)

@@ -110,9 +110,9 @@ func (sw *sweep) updateJobs(ctx context.Context) error {
 	return nil
 }
 
-// jobsOfSweep are the jobs that belong with one, the oldest first.
+// jobsOfSweep are the jobs that belong with one and are not forgotten, the oldest first.
 func (s *session) jobsOfSweep(ctx context.Context, id task.JobID) ([]protocol.JobView, error) {
-	named, err := s.job(ctx, id)
+	named, err := s.keptJob(ctx, id)
 	if err != nil {
 		return nil, err
 	}
@@ -125,7 +125,7 @@ func (s *session) jobsOfSweep(ctx context.Context, id task.JobID) ([]protocol.Jo
 	later, err := get[[]protocol.JobView](ctx, s, protocol.PathJobs+"?continues="+first.Job.String())
 	later = slices.DeleteFunc(later, func(j protocol.JobView) bool { return j.Continues != first.Job }) // older coordinators list all
 	slices.Reverse(later)
-	return slices.Insert(later, 0, first), err
+	return slices.DeleteFunc(slices.Insert(later, 0, first), protocol.JobView.Forgotten), err
 }
 
 func (s *session) blobs(ctx context.Context) table.Blobs {

@@ -60,7 +60,7 @@ func (c *jobTableCommand) ofFolder(p *tablePrinter) error {
 // printTable prints the sweep that a job belongs to: as it stands, or with --follow until none of its jobs runs.
 func (s *session) printTable(p *tablePrinter, id task.JobID) error {
 	ctx := p.a.Context
-	if j, err := s.job(ctx, id); err != nil {
+	if j, err := s.keptJob(ctx, id); err != nil {
 		return err
 	} else if j.Chain != nil {
 		return s.printChainTable(p, j)

@@ -112,6 +112,10 @@ func announcedText(e protocol.LogEntry, text []byte) string {
 		return banText(w)
 	case *protocol.AnnouncedCancel:
 		return fmt.Sprintf("job %s is cancelled by the operator %s", w.Job, identity.Name(w.By))
+	case *protocol.AnnouncedNotice:
+		return noticeText(w)
+	case *protocol.AnnouncedForget:
+		return forgetText(w)
 	case *protocol.AnnouncedDay:
 		return dayText(w)
 	case *protocol.AnnouncedConcentration:

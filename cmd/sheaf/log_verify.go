@@ -164,11 +164,12 @@ type logged struct {
 
 // logEvidence says what came of holding the evidence against the log.
 type logEvidence struct {
-	Chunks  uint64 `json:"chunks"`               // of tasks, whose sheaves were held against the log
-	Missing uint64 `json:"missing,omitempty"`    // whose sheaves are not there, as yet
-	Lots    uint64 `json:"lots_drawn,omitempty"` // again
-	Waiting uint64 `json:"lots_waiting,omitempty"`
-	Checked uint64 `json:"checked,omitempty"` // results of jobs with a bound that others confirmed
+	Chunks    uint64 `json:"chunks"`               // of tasks, whose sheaves were held against the log
+	Missing   uint64 `json:"missing,omitempty"`    // whose sheaves are not there, as yet
+	Forgotten uint64 `json:"forgotten,omitempty"`  // whose sheaves are deleted, as the log says
+	Lots      uint64 `json:"lots_drawn,omitempty"` // again
+	Waiting   uint64 `json:"lots_waiting,omitempty"`
+	Checked   uint64 `json:"checked,omitempty"` // results of jobs with a bound that others confirmed
 }
 
 // faultLottery: a result that was drawn for a check was not checked.
@@ -188,6 +189,10 @@ func (c *logVerifyCommand) hold(a *app, v *logVerified, l *logged) error {
 	}
 	v.Evidence = &logEvidence{}
 	err = l.said.Chunks(func(job task.JobID, level uint8, first uint64) error {
+		if l.said.Forgotten(job) {
+			v.Evidence.Forgotten++
+			return nil
+		}
 		sheaf, err := wholeSheaf(a, source{s}, job, level, first)
 		if err != nil {
 			return fmt.Errorf("the evidence for the tasks of level %d of job %s from %d on: %w", level, job, first, err)
@@ -254,6 +259,9 @@ func (e *logEvidence) show(a *app) {
 	a.Say("Compared the log with the evidence for %s of tasks.", terminal.Plural(e.Chunks, "group"))
 	if e.Missing > 0 {
 		a.Say("The evidence for %d more is not there yet. It follows soon after the release.", e.Missing)
+	}
+	if e.Forgotten > 0 {
+		a.Say("Not checked: the evidence for %s of tasks is deleted, since the log says that their jobs are forgotten.", terminal.Plural(e.Forgotten, "group"))
 	}
 	if e.Lots+e.Waiting > 0 {
 		a.Say("Repeated the lottery for %s; others confirmed %d of them. %d more can be checked when their keys are published.", terminal.Plural(e.Lots, "result"), e.Checked, e.Waiting)

@@ -59,6 +59,7 @@ func TestMain(m *testing.M) {
 			defer stop()
 			os.Exit(run(ctx, os.Args[1:], os.Stdin, os.Stdout, os.Stderr))
 		},
+		withClock: coordinatorWithClock,
 	})
 }
 

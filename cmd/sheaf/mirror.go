@@ -8,6 +8,7 @@ import (
 	"log/slog"
 	"net"
 	"net/http"
+	"sync"
 	"time"
 
 	"github.com/sheafgrid/sheaf/client/remote"
@@ -58,6 +59,11 @@ func (c *mirrorCommand) Run(a *app) (err error) {
 		return err
 	}
 	defer func() { err = errors.Join(err, m.Close()) }()
+	pruning, endPruning := context.WithCancel(a.Context)
+	var pruner sync.WaitGroup
+	pruner.Go(func() { m.Run(pruning) })
+	defer pruner.Wait()
+	defer endPruning()
 	listener, err := net.Listen("tcp", c.Listen)
 	if err != nil {
 		return fmt.Errorf("mirror: %w; choose another address with --listen", err)

@@ -331,6 +331,8 @@ type operatorCommand struct {
 	Unban      operatorUnbanCommand      `cmd:"" help:"Lift a ban."`
 	Bans       operatorBansCommand       `cmd:"" help:"List the bans that hold now."`
 	Cancel     operatorCancelCommand     `cmd:"" help:"Cancel anybody's job."`
+	Forget     operatorForgetCommand     `cmd:"" help:"Delete the results of anybody's jobs, after a notice."`
+	Usage      operatorUsageCommand      `cmd:"" help:"Show who uses how much disk, work and transfer."`
 	Policy     operatorPolicyCommand     `cmd:"" help:"Show or change how computing power is shared, and what it costs."`
 	Admit      operatorAdmitCommand      `cmd:"" help:"Put a project into a class: newcomer, education, civic or open."`
 	Mirror     operatorMirrorCommand     `cmd:"" help:"Announce a mirror, or remove one."`

@@ -3,6 +3,7 @@ package main
 import (
 	"errors"
 	"fmt"
+	"net/url"
 	"strconv"
 	"strings"
 	"time"
@@ -47,6 +48,11 @@ func (c *operatorPolicyCommand) Run(a *app) error {
 	}
 	changes := policyChanges(&latest, &next)
 	days := v.Policy.Days(&next)
+	if next.Keep != latest.Keep && next.Keep > 0 {
+		if err := s.tellLosses(a, &next, v.Time+task.Millis(days)*charter.Day); err != nil {
+			return err
+		}
+	}
 	if len(changes) > 0 && c.Yes {
 		if _, err := s.Call(a.Context, protocol.PurposeSetPolicy, protocol.SetPolicy{Policy: next}); err != nil {
 			return err
@@ -153,6 +159,7 @@ type policyRule struct {
 	part, key string // part: the mapping that it stands in, if any
 	means     string
 	percent   bool // the number is kept in ‰, and written in percent
+	days      bool // the number is kept in days, and written as a time; 0 is "forever"
 	get       func(*charter.Policy) uint64
 	set       func(*charter.Policy, uint64)
 	most      uint64 // that fits; charter.Policy.Check knows what makes sense
@@ -169,6 +176,14 @@ func (r *policyRule) name() string {
 // text is the rule's value as the file has it.
 func (r *policyRule) text(p *charter.Policy) string {
 	v := r.get(p)
+	switch {
+	case r.days && v == 0:
+		return forever
+	case r.days && v%365 == 0:
+		return fmt.Sprint(v/365, "y")
+	case r.days:
+		return fmt.Sprint(v, "d")
+	}
 	if !r.percent {
 		return strconv.FormatUint(v, 10)
 	}
@@ -181,7 +196,7 @@ func (r *policyRule) text(p *charter.Policy) string {
 
 func rule[N uint8 | uint16 | uint32](part, key, means string, at func(*charter.Policy) *N) policyRule {
 	return policyRule{
-		part: part, key: key, means: means, most: uint64(^N(0)), percent: part == "floors",
+		part: part, key: key, means: means, most: uint64(^N(0)), percent: part == "floors", days: key == "keep",
 		get: func(p *charter.Policy) uint64 { return uint64(*at(p)) },
 		set: func(p *charter.Policy, v uint64) { *at(p) = N(v) },
 	}
@@ -198,7 +213,8 @@ func policyRules() []policyRule {
 		rule("", "newcomer_days", "for how long a project counts as a newcomer's", func(p *charter.Policy) *uint16 { return &p.Newcomers }),
 		rule("", "vouchers", "accounts that must vouch for one, where the operator does not", func(p *charter.Policy) *uint8 { return &p.Vouchers }),
 		rule("", "vouches_per_quarter", "for how many others an account may vouch", func(p *charter.Policy) *uint8 { return &p.Vouches }),
-		rule("", "notice_days", "other prices are announced so long before they hold", func(p *charter.Policy) *uint16 { return &p.Notice }),
+		rule("", "notice_days", "other prices, and that results are deleted, are announced so long before", func(p *charter.Policy) *uint16 { return &p.Notice }),
+		rule("", "keep", "results are deleted so long after a job's end, such as 90d or 2y", func(p *charter.Policy) *uint16 { return &p.Keep }),
 		rule("prices", "work_permille", "for 1,000 credits that volunteers earn", func(p *charter.Policy) *uint32 { return &p.Prices.Work }),
 		rule("prices", "memory_mib", "that a task may have for that; twice as much costs twice as much", func(p *charter.Policy) *uint32 { return &p.Prices.Memory }),
 		rule("prices", "transfer_per_mib", "credits for each MiB of inputs that a task reads", func(p *charter.Policy) *uint32 { return &p.Prices.Transfer }),
@@ -263,6 +279,12 @@ func readPolicy(b []byte, p charter.Policy) (charter.Policy, error) {
 
 // read takes the rule's value.
 func (r *policyRule) read(in *yamlfile.Reader, n *yaml.Node, p *charter.Policy) {
+	if r.days {
+		if v, ok := in.Amount(r.name(), n, parseDays, "whole days from 1d to 100y, or "+forever); ok {
+			r.set(p, v)
+		}
+		return
+	}
 	if !r.percent {
 		v := 0
 		in.Whole(r.name(), n, &v, 0, int(r.most))
@@ -285,6 +307,43 @@ func (r *policyRule) read(in *yamlfile.Reader, n *yaml.Node, p *charter.Policy) 
 	if ok {
 		r.set(p, v)
 	}
+}
+
+// forever is how a policy file says that results are kept for good.
+const forever = "forever"
+
+func parseDays(text string) (uint64, error) {
+	if text == forever {
+		return 0, nil
+	}
+	d, err := quantity.Duration(text)
+	switch ms := task.Millis(d.Milliseconds()); {
+	case err != nil:
+		return 0, err
+	case ms == 0 || ms > protocol.MaxKeep || ms%charter.Day != 0:
+		return 0, errors.New("it is out of range, or no whole number of days")
+	default:
+		return uint64(ms / charter.Day), nil
+	}
+}
+
+// tellLosses says how many jobs a policy forgets as soon as it holds, beyond those that go by then anyway.
+func (s *session) tellLosses(a *app, next *charter.Policy, from task.Millis) error {
+	if err := s.upgraded(a); err != nil {
+		return err
+	}
+	before := max(1, from-task.Millis(next.Keep)*charter.Day)
+	jobs, err := s.kept(a.Context, url.Values{"ended_before": {fmt.Sprint(int64(before))}})
+	lost, bytes := 0, uint64(0)
+	for _, j := range jobs {
+		if r := j.Retention; r == nil || r.Until > from {
+			lost, bytes = lost+1, bytes+j.Stored
+		}
+	}
+	if lost > 0 {
+		a.Say("The new keep deletes the results of %s%s as soon as it takes effect.", terminal.Plural(lost, "job"), sizeText(bytes))
+	}
+	return err
 }
 
 // policyChanges are the rules by which two policies differ, each with both values.

@@ -92,7 +92,7 @@ groups:
         labels: {severity: warn}
         annotations:
           summary: Coordinator {{ $labels.instance }} has less than a fifth of its disk left.
-          action: Make room, or set --quota; a full disk refuses uploads and results.
+          action: A full disk refuses uploads and results. See who has much with sheaf operator usage; then give notice with sheaf operator forget, or set keep in the policy (docs/run/forgetting.md).
           page: *nodes
       - alert: SheafDiskFull
         expr: sheaf_disk_free_bytes / sheaf_disk_bytes < 0.05
@@ -100,7 +100,7 @@ groups:
         labels: {severity: page}
         annotations:
           summary: The disk of coordinator {{ $labels.instance }} is nearly full.
-          action: Make room now; a node that cannot write its log ends.
+          action: Make room now; a node that cannot write its log ends. An admin can delete the results of old jobs at once, with sheaf operator forget --notice 0.
           page: *nodes
       - alert: SheafLogWriteSlow
         expr: histogram_quantile(0.99, sum by (instance, le) (rate(sheaf_log_write_seconds_bucket[5m]))) > 0.01

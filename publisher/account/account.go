@@ -52,7 +52,7 @@ func (a *Account) Publish(ctx context.Context, project, app string, program task
 // without a project gets the one that is named after the account.
 func (a *Account) Submit(ctx context.Context, plan *publisher.Plan, within task.Millis, say func(format string, args ...any)) (task.JobID, error) {
 	plan.Project = cmp.Or(plan.Project, a.Name())
-	if err := a.checkKnown(ctx, &plan.Spec); err != nil {
+	if err := a.checkKnown(ctx, plan); err != nil {
 		return task.JobID{}, err
 	}
 	if err := a.provide(ctx, plan.Project, plan.Blobs, say); err != nil {
@@ -61,7 +61,7 @@ func (a *Account) Submit(ctx context.Context, plan *publisher.Plan, within task.
 	if err := a.publishAll(ctx, plan.Project, plan.Versions, []*task.JobSpec{&plan.Spec}, say); err != nil {
 		return task.JobID{}, err
 	}
-	return a.submit(ctx, protocol.PurposeSubmit, protocol.Submit{Project: plan.Project, Spec: protocol.EncodeSpec(&plan.Spec), Within: within})
+	return a.submit(ctx, protocol.PurposeSubmit, protocol.Submit{Project: plan.Project, Spec: protocol.EncodeSpec(&plan.Spec), Within: within, Keep: plan.Keep})
 }
 
 // SubmitChain is Submit for a chain.
@@ -77,7 +77,7 @@ func (a *Account) SubmitChain(ctx context.Context, plan *publisher.ChainPlan, sa
 	if err := a.publishAll(ctx, plan.Project, plan.Versions, jobs, say); err != nil {
 		return task.JobID{}, err
 	}
-	id, err := a.submit(ctx, protocol.PurposeSubmitChain, protocol.SubmitChain{Project: plan.Project, Chain: protocol.EncodeChain(&plan.Chain)})
+	id, err := a.submit(ctx, protocol.PurposeSubmitChain, protocol.SubmitChain{Project: plan.Project, Chain: protocol.EncodeChain(&plan.Chain), Keep: plan.Keep})
 	if protocol.HasCode(err, protocol.CodeMalformed) {
 		err = fmt.Errorf("the cluster does not know rounds and chains yet (%w); ask its operator to update it, or use sheaf job run", err)
 	}

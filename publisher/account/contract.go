@@ -46,14 +46,14 @@ func (a *Account) newestMeter(ctx context.Context) (uint16, error) {
 }
 
 // checkKnown refuses a job that the cluster is too old for, before its files are uploaded.
-func (a *Account) checkKnown(ctx context.Context, job *task.JobSpec) error {
-	if job.Stdin == "" && job.Image == nil {
+func (a *Account) checkKnown(ctx context.Context, plan *publisher.Plan) error {
+	if plan.Spec.Stdin == "" && plan.Spec.Image == nil && plan.Keep == 0 {
 		return nil
 	}
 	if newest, err := a.newestMeter(ctx); err != nil || newest >= wasm.FolderMeter {
 		return err
 	}
-	return errors.New("the cluster knows neither stdin nor image yet; ask its operator to update it, or use sheaf job run")
+	return errors.New("the cluster does not know stdin, image and keep yet; ask its operator to update it, or use sheaf job run")
 }
 
 // publishAll publishes versions with the meters that MeterFor says, and gives these to the jobs that name them.

@@ -184,17 +184,20 @@ func (s Sheet) Sorted(by *Column, descending bool) Sheet {
 // WriteCSV writes the names and all lines.
 func (s Sheet) WriteCSV(w io.Writer) error {
 	b := bufio.NewWriter(w)
-	write := func(cells []string) {
-		for i := range cells {
-			cells[i] = csvCell(cells[i])
-		}
-		_, _ = b.WriteString(strings.Join(cells, ",") + "\n") // Flush tells
-	}
+	write := func(cells []string) { _, _ = b.WriteString(CSVLine(cells)) } // Flush tells
 	write(s.Names())
 	for _, l := range s.Lines {
 		write(s.Cells(l))
 	}
 	return b.Flush()
+}
+
+// CSVLine is cells as a line of CSV, in which no spreadsheet finds a formula. It changes the cells.
+func CSVLine(cells []string) string {
+	for i := range cells {
+		cells[i] = csvCell(cells[i])
+	}
+	return strings.Join(cells, ",") + "\n"
 }
 
 // csvCell puts an apostrophe before what a spreadsheet would take for a formula. Unlike encoding/csv it quotes
