@@ -86,6 +86,12 @@ func (f *filled) must(err error) {
 	}
 }
 
+// become chooses what further processes are: this program goes by the name of its file (TestMain).
+func (f *filled) become(name string) {
+	f.must(os.Link(f.Binary, filepath.Join(f.Dir, name)))
+	f.Binary = filepath.Join(f.Dir, name)
+}
+
 func (f *filled) sheaf(args ...string) {
 	f.t.Helper()
 	_, err := f.Command(f.t.Context(), append(args, "--server", strings.Join(f.URLs(), ","), "--account", "scientist.key")...)
@@ -148,11 +154,11 @@ func TestDisksAfterForgetting(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer end()
-	f, plain, size := &filled{Cluster: c, t: t}, c.Binary, int64(*forgetSize)*megabyte
-	f.Binary = filepath.Join(f.Dir, withClock+filepath.Ext(plain))
-	f.must(errors.Join(os.Link(plain, f.Binary), processes.CopyProgram(filepath.Join(f.Dir, "noise.wasm"), "testdata/noise.wasm")))
+	f, size := &filled{Cluster: c, t: t}, int64(*forgetSize)*megabyte
+	f.must(processes.CopyProgram(filepath.Join(f.Dir, "noise.wasm"), "testdata/noise.wasm"))
+	f.become(withClock)
 	f.must(f.AddCoordinators(t.Context(), 3))
-	f.Binary = plain
+	f.become("sheaf")
 	empty := f.disks("")
 	f.show("empty")
 
