@@ -9,6 +9,7 @@ import (
 	"fmt"
 	"io"
 	"net/http"
+	"reflect"
 	"slices"
 	"strings"
 	"time"
@@ -203,6 +204,7 @@ type Host struct {
 	Acked     []Acked                       // reports that a coordinator acknowledged as accepted
 	held      []protocol.Attempt
 	spent     uint64
+	verified  *protocol.Attempt // the last one whose program's signature was found right
 }
 
 // Acked is an acknowledged result.
@@ -283,12 +285,25 @@ func (h *Host) Finish(r *protocol.Reply, reported []protocol.Attempt) *protocol.
 		return slices.ContainsFunc(reported, func(b protocol.Attempt) bool { return a.ID == b.ID }) || slices.Contains(r.Exchange.Cancel, a.ID)
 	})
 	for _, a := range r.Exchange.Attempts {
-		if a.Task.Sum() != a.Sum || !a.Version.Verify(a.Task.Program, a.Task.Meter) {
+		if a.Task.Sum() != a.Sum || !h.isSigned(&a) {
 			h.c.TB.Errorf("T1: attempt %d does not verify", a.ID)
 		}
 		h.held = append(h.held, a)
 	}
 	return r.Exchange
+}
+
+// isSigned reports whether the publisher signed an attempt's program. Thousands in a row have the same signature, and
+// checking each would be half of a story's time.
+func (h *Host) isSigned(a *protocol.Attempt) bool {
+	if v := h.verified; v != nil && v.Task.Program == a.Task.Program && v.Task.Meter == a.Task.Meter && reflect.DeepEqual(v.Version, a.Version) {
+		return true
+	}
+	if !a.Version.Verify(a.Task.Program, a.Task.Meter) {
+		return false
+	}
+	h.verified = a
+	return true
 }
 
 // Forget makes the host lose everything it holds.
