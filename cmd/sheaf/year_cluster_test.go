@@ -48,16 +48,18 @@ type year struct {
 	pin     task.Digest // the cluster's fingerprint in January
 	month   time.Month
 
-	jobs      []*yearJob
-	beforeBan int // how many of them were submitted before
-	firstLog  logVerified
-	times     []task.Millis // the cluster's, at the end of each month
+	jobs        []*yearJob
+	beforeBan   int // how many of them were submitted before
+	firstLog    logVerified
+	times       []task.Millis // the cluster's, at the end of each month
+	lost, twice []string      // reports that were accepted and are gone; tasks that were credited twice
 }
 
 type yearJob struct {
-	id       task.JobID
-	file     string
-	restored bool // it ran when the backup was made: what came afterwards is computed again
+	id        task.JobID
+	file      string
+	restored  bool // it ran when the backup was made: what came afterwards is computed again
+	forgotten bool
 }
 
 func newYear(t *testing.T, released string) *year {

@@ -83,8 +83,11 @@ func (y *year) rootsAreRight() {
 }
 
 func (y *year) firstFolderVerifies() {
-	_, err := y.Command(y.t.Context(), "verify", "january", "--root", y.view(y.jobs[0]).ResultRoot.String())
-	y.promise(err == nil, "The folder that was fetched in January verifies against the cluster's root%s", failure(err))
+	first := y.jobs[0]
+	_, err := y.Command(y.t.Context(), "job", "fetch", first.id.String(), "--out", "again", "--account", scientistKey)
+	y.promise(err != nil && strings.Contains(err.Error(), "was forgotten on"), "January's job stays forgotten, and who fetches it is told so")
+	_, err = y.Command(y.t.Context(), "verify", "january", "--root", y.view(first).ResultRoot.String())
+	y.promise(err == nil, "The folder that was fetched before verifies against the cluster's root%s", failure(err))
 }
 
 func failure(err error) string {
@@ -94,21 +97,26 @@ func failure(err error) string {
 	return ": " + err.Error()
 }
 
-// reportsAreKept compares what volunteers were told with what the cluster has.
+// audit compares what volunteers were told of a job with what the cluster has.
+func (y *year) audit(j *yearJob) {
+	lost, twice, err := y.Audit(y.view(j))
+	y.must(err)
+	if y.twice = append(y.twice, twice...); !j.restored {
+		y.lost = append(y.lost, lost...)
+	}
+}
+
 func (y *year) reportsAreKept() {
-	var lost, twice []string
 	for _, j := range y.jobs {
-		gone, doubled, err := y.Audit(y.view(j))
-		y.must(err)
-		if twice = append(twice, doubled...); !j.restored {
-			lost = append(lost, gone...)
+		if !j.forgotten {
+			y.audit(j)
 		}
 	}
-	for _, problem := range slices.Concat(lost, twice) {
+	for _, problem := range slices.Concat(y.lost, y.twice) {
 		y.t.Log(problem)
 	}
-	y.promise(len(lost) == 0, "Accepted reports that are lost, but for those of the job that ran during the backup: %d", len(lost))
-	y.promise(len(twice) == 0, "Tasks that were credited twice: %d", len(twice))
+	y.promise(len(y.lost) == 0, "Accepted reports that are lost, but for those of the job that ran during the backup: %d", len(y.lost))
+	y.promise(len(y.twice) == 0, "Tasks that were credited twice: %d", len(y.twice))
 }
 
 func (y *year) bannedGotNoWork() {

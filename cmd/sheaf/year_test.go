@@ -108,7 +108,11 @@ func (y *year) august() {
 func (y *year) september() {
 	y.submit(needsTwo)
 	y.untilAllAreDone()
-	y.say("All jobs so far are done.")
+	first := y.jobs[0]
+	y.audit(first) // its attempts go with it
+	y.sheaf("job", "forget", first.id.String(), "--yes", "--account", scientistKey)
+	first.forgotten = true
+	y.say("The scientist has the cluster forget January's job.")
 }
 
 func (y *year) october() {
