@@ -19,6 +19,7 @@ type liar struct {
 // hosts do: they return one wrong result and leave, go on until they are found, stop
 // at the place that is best for them, or at any.
 func TestTheEstimateHoldsWhateverHostsDo(t *testing.T) {
+	needsLong(t)
 	for _, rate := range []validation.Rate{validation.Always / 50, validation.Always / 10, validation.Always / 2} {
 		best := int(validation.Always / rate)
 		for _, l := range []liar{

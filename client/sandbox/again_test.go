@@ -93,6 +93,7 @@ func beginner(t testing.TB, add func(*attack), limit uint64) sandbox.Request {
 // A program that only begins again ends at its limit on work, at the same count
 // on every engine.
 func TestBeginningsCount(t *testing.T) {
+	needsLong(t)
 	for i, c := range beginners {
 		t.Run(c.name, func(t *testing.T) {
 			t.Parallel()

@@ -279,9 +279,7 @@ func TestDeepRecursion(t *testing.T) {
 }
 
 func TestGoProgram(t *testing.T) {
-	if testing.Short() {
-		t.Skip("needs a run without -short: it builds a program")
-	}
+	needsLong(t)
 	t.Parallel()
 	path := filepath.Join(t.TempDir(), "hello.wasm")
 	build := exec.CommandContext(t.Context(), "go", "build", "-ldflags=-s -w", "-o", path, "../../internal/lab/wasmtest/testdata/gohello")

@@ -81,6 +81,7 @@ func surroundings() *assembler {
 // list of operands. Zeros behind an instruction are its immediates and then
 // the instruction unreachable, behind which everything may be left.
 func TestValidationAgrees(t *testing.T) {
+	needsLong(t)
 	if racing {
 		t.Skip("needs minutes under the race detector; run it without -race")
 	}

@@ -171,6 +171,7 @@ func (m *machine) play(t *testing.T, e example) (curve []point, digest string) {
 }
 
 func TestExamplesLearnTheSameModelWithOtherKernels(t *testing.T) {
+	needsLong(t)
 	m, supported := newMachine(t), matrix.Supported()
 	for _, e := range examples {
 		for _, m.Kernels = range []string{supported[0].Name, supported[len(supported)/2].Name} {
