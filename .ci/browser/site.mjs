@@ -85,6 +85,9 @@ try {
   const start = page.locator(".command", { hasText: "--join" });
   await start.getByRole("button", { name: "Copy" }).click();
   await until("a button copies its command", async () => await page.evaluate(() => navigator.clipboard.readText()) === await start.locator("pre").textContent());
+  await page.goto(`${url}/api`);
+  const linked = (await page.locator("tbody a").allTextContents()).filter((path) => path !== "/v1/storage"); // these nodes have no disk
+  for (const path of linked) check((await fetch(url + path)).ok, `/api links to ${path}, which opens`);
 
   const plain = await open({ javaScriptEnabled: false });
   await plain.goto(url);

@@ -32,10 +32,7 @@ const (
 func (s *Server) pages() {
 	s.mux.Handle("GET /assets/", http.StripPrefix("/assets/", http.FileServerFS(web.Assets())))
 	s.page("/{$}", "overview", s.overviewPage)
-	s.page("/projects", "projects", s.pageOfState(func(v view, top web.Top) web.Page {
-		all, more := v.projects(maxProjects)
-		return web.Projects{Top: top, Projects: all, More: more}
-	}))
+	s.page("/projects", "projects", s.projectsPage)
 	s.page("/projects/{project}", "projects", s.projectPage)
 	s.page("/jobs", "jobs", s.pageOfState(func(v view, top web.Top) web.Page {
 		jobs, more := v.rows(maxJobsShown, 0)
@@ -124,6 +121,7 @@ func (s *Server) overviewPage(r *http.Request, top web.Top) (web.Page, error) {
 		s.view(func(v view) {
 			p.Jobs, _ = v.rows(maxLatestJobs, 0)
 			p.Projects, _ = v.projects(maxLatestJobs)
+			p.Spread = v.Cluster().Spread
 		})
 		ctx, cancel := context.WithTimeout(context.WithoutCancel(r.Context()), hoursWithin) // others wait for the same page
 		defer cancel()
@@ -207,6 +205,19 @@ func (v view) project(id task.ProjectID) web.Project {
 		ProjectView: protocol.ProjectView{Name: p.Name, Description: p.Description, Owner: owner.Key, Credit: -p.Spent, Class: v.Shares.ClassOf(id), Until: p.Until},
 		OwnerName:   owner.Name, Created: p.Created,
 	}
+}
+
+func (s *Server) projectsPage(r *http.Request, top web.Top) (web.Page, error) {
+	past, err := s.pastDays(r.Context())
+	if err != nil {
+		s.cfg.Logger.Debug("the page of projects goes without earlier days", "error", err)
+	}
+	page := web.Projects{Top: top}
+	s.view(func(v view) {
+		page.Projects, page.More = v.projects(maxProjects)
+		page.Weigh(past.Days, v.shares())
+	})
+	return page, nil
 }
 
 func (s *Server) projectPage(r *http.Request, top web.Top) (web.Page, error) {

@@ -18,34 +18,52 @@ type Hour struct {
 // Label is the time of day at which the hour begins, in UTC.
 func (h Hour) Label() string { return time.UnixMilli(int64(h.Begins)).UTC().Format("15:04") }
 
-// hoursChart has a column for each hour, in two rows. Each row has its own scale: wrong results are few.
-type hoursChart struct {
-	Sum, Most   Hour
-	Width       int
-	Columns     []hourColumn
-	First, Last Hour
+// Count is a column of a Strip.
+type Count struct {
+	Label string
+	N     uint64
 }
 
-// hourColumn has heights of 100.
-type hourColumn struct {
-	Hour
-	X                        int
-	FinalHeight, WrongHeight int
+// Strip is a row of columns, of which the highest fills it. The template "strip" draws it.
+type Strip struct {
+	Class, Title string
+	Sum, Most    uint64
+	Width        int
+	Columns      []stripColumn
+}
+
+type stripColumn struct {
+	Count
+	X, Height int // the height is of 100
+}
+
+// NewStrip lays counts out from left to right. class is the style sheet's; title is for those who cannot see it.
+func NewStrip(class, title string, counts []Count) Strip {
+	s := Strip{Class: class, Title: title, Width: len(counts) * columnWidth}
+	for _, c := range counts {
+		s.Sum, s.Most = s.Sum+c.N, max(s.Most, c.N)
+	}
+	for i, c := range counts {
+		s.Columns = append(s.Columns, stripColumn{c, i * columnWidth, height(c.N, s.Most)})
+	}
+	return s
+}
+
+// hoursChart has a column for each hour, in two rows. Each row has its own scale: wrong results are few.
+type hoursChart struct {
+	Hours        []Hour
+	Final, Wrong Strip
 }
 
 // chartHours is nil where nothing happened.
 func chartHours(hours []Hour) *hoursChart {
-	c := &hoursChart{Width: len(hours) * columnWidth}
+	var final, wrong []Count
 	for _, h := range hours {
-		c.Sum.Final, c.Sum.Wrong = c.Sum.Final+h.Final, c.Sum.Wrong+h.Wrong
-		c.Most.Final, c.Most.Wrong = max(c.Most.Final, h.Final), max(c.Most.Wrong, h.Wrong)
+		final, wrong = append(final, Count{h.Label() + " UTC", h.Final}), append(wrong, Count{h.Label() + " UTC", h.Wrong})
 	}
-	if c.Sum == (Hour{}) {
+	c := &hoursChart{hours, NewStrip("final", "Final results in each hour", final), NewStrip("refused", "Wrong results in each hour", wrong)}
+	if c.Final.Sum+c.Wrong.Sum == 0 {
 		return nil
-	}
-	c.First, c.Last = hours[0], hours[len(hours)-1]
-	for i, h := range hours {
-		c.Columns = append(c.Columns, hourColumn{h, i * columnWidth, height(h.Final, c.Most.Final), height(h.Wrong, c.Most.Wrong)})
 	}
 	return c
 }

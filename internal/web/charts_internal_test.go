@@ -64,8 +64,8 @@ func TestHoursChart(t *testing.T) {
 	}
 	c := chartHours([]Hour{{Final: 1}, {}, {Final: 1000, Wrong: 2}, {Final: 500, Wrong: 1}})
 	for i, want := range [][2]int{{3, 0}, {0, 0}, {100, 100}, {50, 50}} {
-		if got := c.Columns[i]; got.FinalHeight != want[0] || got.WrongHeight != want[1] {
-			t.Errorf("column %d: %+v, want the heights %v", i, got, want)
+		if got := [2]int{c.Final.Columns[i].Height, c.Wrong.Columns[i].Height}; got != want {
+			t.Errorf("column %d: the heights %v, want %v", i, got, want)
 		}
 	}
 }

@@ -34,6 +34,7 @@ type Overview struct {
 	Hours    []Hour             // the last ones, the earliest first
 	Jobs     []protocol.JobView // the newest
 	Projects []Project          // those that have jobs now, or had the latest
+	Spread   protocol.AnnouncedConcentration
 }
 
 // Project is a project as pages show it.
@@ -43,6 +44,41 @@ type Project struct {
 	Created   task.Millis
 	Running   int // jobs
 	Ended     int
+	Had       *Had // nil: the page does not say
+}
+
+// Had is a project's part of what was computed lately.
+type Had struct {
+	Part, Whole uint64
+	When        string // as in "of today's computing"
+}
+
+const weekDays = 7
+
+// Weigh says what each project had of the last week's days that are over, the latest last; before there is one, of
+// today. Accounts of days name the largest projects only, so the smallest may seem to have had nothing.
+func (p Projects) Weigh(days []protocol.AnnouncedDay, today protocol.SharesView) {
+	parts, had := map[string]uint64{}, Had{When: "the computing in the last 7 days"}
+	for _, d := range days {
+		if d.Day+weekDays >= today.Day {
+			had.Whole += d.Used
+			for _, s := range d.Projects {
+				parts[s.Project] += s.Used
+			}
+		}
+	}
+	if had.Whole == 0 {
+		had = Had{Whole: 100, When: "today's computing"}
+		for _, s := range today.Projects {
+			parts[s.Project] = uint64(s.Part)
+		}
+	}
+	if len(parts) == 0 {
+		return
+	}
+	for i := range p.Projects {
+		p.Projects[i].Had = &Had{parts[p.Projects[i].Name], had.Whole, had.When}
+	}
 }
 
 type Projects struct {
@@ -122,6 +158,9 @@ type API struct {
 
 // Route is a method and a path, and what is there.
 type Route struct{ Method, Path, About string }
+
+// Opens reports whether a browser can show it as it stands: nothing has to be filled in, and it ends.
+func (r Route) Opens() bool { return !strings.Contains(r.Path, "{") && r.Path != protocol.PathLive }
 
 type Wrong struct {
 	Top
@@ -205,6 +244,16 @@ type Shares struct {
 	Today  protocol.SharesView
 	Waits  protocol.WaitsView
 	Days   []protocol.AnnouncedDay // that are over, the latest last
+}
+
+// Forecasts reports whether anything is known of how long jobs wait.
+func (s Shares) Forecasts() bool {
+	return slices.ContainsFunc(s.Waits.Classes, func(c protocol.ClassWait) bool { return c.Wait.Most > 0 || c.Forecasts > 0 })
+}
+
+// Contested reports whether a class had work waiting today for long enough to say what it got meanwhile.
+func (s Shares) Contested() bool {
+	return slices.ContainsFunc(s.Today.Classes, func(c protocol.ClassToday) bool { return c.Got != nil })
 }
 
 func broken(days []protocol.AnnouncedDay) string {
@@ -309,12 +358,12 @@ type part struct {
 
 const columnWidth = 20 // that of a day in the chart, in its own units
 
-const chartDays = 30 // how many days a chart has room for. Where there are fewer, its left is empty
+const chartDays = 30 // how many days a chart has room for. Fewer fill it, too
 
 func chart(days []protocol.AnnouncedDay) (columns []column) {
 	days = days[max(0, len(days)-chartDays):]
 	for i, d := range days {
-		c := column{X: (chartDays - len(days) + i) * columnWidth, Label: date(d.Day)}
+		c := column{X: i * columnWidth, Label: date(d.Day)}
 		var below, sum uint64
 		for _, k := range d.Classes {
 			sum += k.Used

@@ -45,7 +45,7 @@ func TestChart(t *testing.T) {
 			}
 			bottom = p.Y
 		}
-		if bottom != 0 || c.X != (chartDays-2+i)*columnWidth {
+		if bottom != 0 || c.X != i*columnWidth {
 			t.Errorf("%s: the column at %d ends %d below the top", c.Label, c.X, bottom)
 		}
 	}
@@ -66,6 +66,24 @@ func TestSaid(t *testing.T) {
 	for text, want := range map[string]string{"there is no job x": "There is no job x.", "Éa.": "Éa.", "é": "É."} {
 		if got := said(text); got != want {
 			t.Errorf("%q became %q, want %q", text, got, want)
+		}
+	}
+}
+
+// A project's bar is of the last seven days, or of today while no day is over.
+func TestWeigh(t *testing.T) {
+	day := func(n uint32, a, b uint64) protocol.AnnouncedDay {
+		return protocol.AnnouncedDay{Day: n, Used: a + b, Projects: []protocol.ProjectShare{{Project: "a", Used: a}, {Project: "b", Used: b}}}
+	}
+	today := protocol.SharesView{Day: 100, Projects: []protocol.ProjectPart{{Project: "a", Part: 60}}}
+	for want, days := range map[string][]protocol.AnnouncedDay{
+		"25 % of the computing in the last 7 days": {day(92, 1000, 0), day(93, 1, 1), day(99, 1, 5)},
+		"60 % of today's computing":                {day(92, 1000, 0)},
+	} {
+		p := Projects{Projects: []Project{{ProjectView: protocol.ProjectView{Name: "a"}}}}
+		p.Weigh(days, today)
+		if had := p.Projects[0].Had; share(had.Part, had.Whole)+" of "+had.When != want {
+			t.Errorf("%+v, want %s", had, want)
 		}
 	}
 }

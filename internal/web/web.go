@@ -49,7 +49,7 @@ func parse(more template.FuncMap) (*template.Template, error) {
 		"unpinned": unpinned, "sub": func(a, b int) int { return a - b },
 
 		"forWhom": forWhom, "share": share, "perMille": perMille[uint16], "kept": kept, "date": date, "dateOf": dateOf, "chart": chart,
-		"chartWidth": func() int { return chartDays * columnWidth }, "priceOf": priceOf, "broken": broken, "span": span, "reclaimText": reclaimText,
+		"chartWidth": func(c []column) int { return len(c) * columnWidth }, "priceOf": priceOf, "broken": broken, "span": span, "reclaimText": reclaimText,
 		"latest":      func(days []protocol.AnnouncedDay) protocol.AnnouncedDay { return days[len(days)-1] },
 		"latestFirst": latestFirst,
 

@@ -146,7 +146,7 @@ func TestBringNamesTheQuoteFirst(t *testing.T) {
 // Jobs may wait while nothing is owed to their class yet: that is told apart from none waiting.
 func TestSharesSayHowLongNobodyWaited(t *testing.T) {
 	part := uint8(40)
-	for minutes, want := range map[uint16]string{60: "nobody waited for an hour<", 30: "nobody waited for 30 min<"} {
+	for minutes, want := range map[uint16]string{60: "nobody waited for an hour,", 30: "nobody waited for 30 min,"} {
 		page := write(t, web.Shares{
 			Policy: protocol.PolicyView{Policy: charter.Policy{Lent: minutes}},
 			Today:  protocol.SharesView{Classes: []protocol.ClassToday{{Waiting: 2, Part: &part}}},
