@@ -28,9 +28,10 @@ type link struct {
 	enrolled bool
 	members  []protocol.Member
 
-	refusals int // in a row
-	most     int // reports that an exchange may hold, fewer after a refusal; 0: no refusal
-	single   int // exchanges with one report that were refused, in a row
+	failure  error // of the last request; nil: it was answered
+	refusals int   // in a row
+	most     int   // reports that an exchange may hold, fewer after a refusal; 0: no refusal
+	single   int   // exchanges with one report that were refused, in a row
 
 	overtook bool // see overtake
 }
@@ -62,7 +63,7 @@ func (r *run) call(ctx context.Context, rules plan.Rules, want int) error {
 }
 
 func (r *run) clusterKnown(ctx context.Context, view protocol.ClusterView, err error) error {
-	r.contact.Busy = false
+	r.contact.Busy, r.link.failure = false, err
 	l := &r.link
 	switch {
 	case ctx.Err() != nil:
@@ -221,7 +222,7 @@ func deadline(now time.Time, millis uint64) time.Time {
 
 // answered takes the answer to the request on its way. Until that is recorded, the request would be repeated.
 func (r *run) answered(ctx context.Context, q *journal.Request, reply *protocol.Reply, err error) error {
-	r.contact.Busy = false
+	r.contact.Busy, r.link.failure = false, err
 	var refusal *protocol.Error
 	switch {
 	case err != nil && ctx.Err() != nil:

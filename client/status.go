@@ -3,6 +3,7 @@ package client
 import (
 	"bufio"
 	"bytes"
+	"cmp"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -35,6 +36,11 @@ type Status struct {
 	Counts     Counts // since the agent was opened
 	Members    []protocol.Member
 	NextCall   time.Time // when it calls a coordinator, where nothing happens before; zero: it is calling
+
+	Failure  error       // why nobody answers, or why the last request was refused; nil: neither
+	PassedBy task.Reason // why the last answer brought less work than was asked for
+	Trouble  string      // why tasks would fail on this machine now, in a sentence
+	Doubted  bool        // others did not confirm one of its results, and the cluster holds that against it
 }
 
 // TaskStatus is one task that is held.
@@ -112,6 +118,10 @@ func (r *run) publish(rules plan.Rules, revision uint64, d *plan.Decision, reaso
 	s := &r.status
 	s.Enrolled, s.Rules, s.Revision, s.Reason, s.Barred = r.link.enrolled, rules, revision, d.Reason, d.Barred
 	s.Tasks, s.Counts, s.Members, s.NextCall = tasks, r.counts, r.link.members, time.Time{}
+	s.Failure, s.PassedBy, s.Doubted, s.Trouble = cmp.Or(r.remote.Failure(), r.link.failure), r.contact.Reason, r.lastFound != protocol.Found{}, ""
+	if time.Now().Before(r.trouble.until) {
+		s.Trouble = r.trouble.text
+	}
 	if r.link.owner != nil {
 		s.Cluster = r.link.owner.Cluster
 	}

@@ -276,7 +276,7 @@ func TestCoordinatorIsAway(t *testing.T) {
 		w.net.cut("a:80")
 		w.start()
 		time.Sleep(3 * time.Hour)
-		if s := w.agent.Status(); s.Reason.Code != plan.CodeNoContact || !strings.Contains(s.Reason.Text, "http://a") {
+		if s := w.agent.Status(); s.Reason.Code != plan.CodeNoContact || !strings.Contains(s.Reason.Text, "http://a") || s.Failure == nil {
 			t.Errorf("status %+v", s)
 		}
 		var ids []task.AttemptID

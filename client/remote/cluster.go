@@ -274,7 +274,7 @@ func (r *Remote) interrupted(ctx context.Context, last error) error {
 func (r *Remote) noteTrouble(err error) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	r.trouble = sentence(err)
+	r.trouble = err
 }
 
 func sentence(err error) string {

@@ -55,7 +55,7 @@ type Remote struct {
 	leader    task.NodeID
 	preferred protocol.Address               // answered last
 	failed    map[protocol.Address]time.Time // when it last did not answer
-	trouble   string                         // why nobody answers; "" while somebody does
+	trouble   error                          // why nobody answers; nil while somebody does
 	told      task.Millis                    // the cluster's time, as a coordinator told it
 	toldAt    time.Time
 }
@@ -102,6 +102,14 @@ func (r *Remote) Moved() uint64 { return r.lines.moved.Load() }
 
 // Trouble says, in a sentence, why no coordinator answers; it is empty while one does.
 func (r *Remote) Trouble() string {
+	if err := r.Failure(); err != nil {
+		return sentence(err)
+	}
+	return ""
+}
+
+// Failure is the same as an error, or nil.
+func (r *Remote) Failure() error {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	return r.trouble
@@ -230,7 +238,7 @@ func (r *Remote) answered(a protocol.Address) {
 	defer r.mu.Unlock()
 	r.preferred = a
 	delete(r.failed, a)
-	r.trouble = ""
+	r.trouble = nil
 }
 
 func (r *Remote) failedAt(a protocol.Address) {
