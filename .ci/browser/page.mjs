@@ -13,7 +13,7 @@ import { chromium } from "playwright-core";
 const sheaf = resolve(process.argv[2]), pictures = process.argv[3];
 const examples = resolve(import.meta.dirname, "../../examples");
 const dir = mkdtempSync(join(tmpdir(), "sheaf-page-"));
-const env = { ...process.env, XDG_DATA_HOME: dir };
+const env = { ...process.env, XDG_DATA_HOME: dir, DBUS_SESSION_BUS_ADDRESS: `unix:path=${dir}/no-desktop` };
 const axe = readFileSync(createRequire(import.meta.url).resolve("axe-core/axe.min.js"), "utf8");
 const children = [];
 let failures = 0;
@@ -57,14 +57,37 @@ async function buttons(page, base) {
   await press("Use quiet");
   check(client().rules.presets.find((p) => p.name === "quiet").holds, "Use a preset");
   await press("Use max");
-  await page.getByLabel("Tasks at once").fill("many");
+  const setting = (name) => client().rules.settings.find((s) => s.name === name).value;
+  await page.getByLabel("Only at these hours").fill("soon");
   await press("Save");
-  check((await page.getByRole("alert").textContent()).includes("whole number"), "a wrong limit is explained");
-  check(await page.getByLabel("Tasks at once").inputValue() === "many", "and what was typed is still there");
-  await page.getByLabel("Tasks at once").fill("1");
+  check((await page.getByRole("alert").textContent()).includes("not understood"), "a wrong limit is explained");
+  check(await page.getByLabel("Only at these hours").inputValue() === "soon", "and what was typed is still there");
+  run("client", "set", "memory_mib=777");
+  await page.goto(`${base}limits`);
+  await page.getByLabel("Tasks at once").selectOption("1");
+  await page.getByRole("switch", { name: "Notices" }).uncheck();
+  check(!await page.getByLabel("Solar meter").isVisible(), "power is behind a fold");
+  await page.getByText("Graphics card").click();
+  await page.getByRole("switch", { name: "Also on battery" }).check();
   await press("Save");
-  check(client().rules.settings.find((s) => s.name === "cores").value === "1", "Save limits");
+  check(setting("cores") === "1" && setting("gpu_on_battery") === "yes" && !client().notices, "Save a choice and two switches");
+  check(setting("memory_mib") === "777", "and a value from the terminal stays");
+  run("client", "allow", "others");
+  await page.goto(`${base}projects`);
+  await page.getByRole("slider").first().fill("3");
+  await page.getByRole("button", { name: "Set" }).first().click();
+  check(client().rules.weights.examples === 3, "a slider sets a weight");
   await until("a task to run again", runs);
+}
+
+async function results(page, base) {
+  await until("a result to be returned", () => client().accepted > 0);
+  await page.goto(`${base}results`);
+  const [job] = JSON.parse(run("client", "credit", "--json")).jobs;
+  check((await fetch(await page.locator(".parts a").first().getAttribute("href"))).ok && job.results > 0, "a job links to its page");
+  await page.getByText(/^Your .*tasks? .* of /).click();
+  check(await page.getByRole("columnheader", { name: "What became of it" }).first().isVisible(), "and opens to show its tasks");
+  check(await page.getByRole("img", { name: "Results on each day" }).isVisible(), "results are drawn by day");
 }
 
 async function keyboard(page, base) {
@@ -83,6 +106,7 @@ async function looks(page, base, name) {
   for (const path of ["", "projects", "limits", "results", "energy", "log"]) {
     await page.goto(base + path);
     if (pictures) await page.screenshot({ path: join(pictures, `${name}-${path || "now"}.png`), fullPage: true });
+    await page.locator("details").evaluateAll((folds) => folds.forEach((fold) => { fold.open = true; }));
     await page.evaluate(axe);
     const { violations } = await page.evaluate(() => globalThis.axe.run(document));
     for (const v of violations) console.log(`        ${v.impact} ${v.id}: ${v.nodes[0].html.slice(0, 200)}`);
@@ -112,8 +136,9 @@ try {
     return page;
   };
   const page = await open({});
-  await buttons(page, base);
+  await buttons(await open({ javaScriptEnabled: false }), base);
   await keyboard(page, base);
+  await results(page, base);
   for (const [name, options] of Object.entries({
     light: { colorScheme: "light" }, dark: { colorScheme: "dark" }, "320 px": { viewport: { width: 320, height: 640 } },
   })) await looks(await open({ ...options, bypassCSP: true }), base, name);

@@ -3,6 +3,7 @@
 package control
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -31,8 +32,10 @@ type Status struct {
 	Cluster  task.ClusterID `json:"cluster,omitzero"`  // missing: none has answered yet
 	Members  []string       `json:"members,omitempty"` // URLs of the cluster's coordinators
 	Enrolled bool           `json:"enrolled"`
-	Code     plan.Code      `json:"reason"` // why it computes, or why not
-	Text     string         `json:"text"`   // the same as a sentence
+	Code     plan.Code      `json:"reason"`  // why it computes, or why not
+	Text     string         `json:"text"`    // the same as a sentence
+	Busy     bool           `json:"busy"`    // it computes, or did so just now and is between two tasks
+	Notices  bool           `json:"notices"` // it may show some on the desktop
 	Rules    Rules          `json:"rules"`
 	Tasks    []Task         `json:"tasks"`
 	Card     *Card          `json:"gpu,omitempty"`     // missing: none is allowed
@@ -59,6 +62,7 @@ type Cluster struct {
 	First   bool           `json:"first,omitempty"`   // the client began with it
 	Weight  int            `json:"weight"`            // of its part of the cores, against the others
 	Members []string       `json:"members,omitempty"` // URLs of its coordinators
+	Site    string         `json:"site,omitempty"`    // the address of its public pages
 	Runs    int            `json:"runs"`              // tasks
 	Seconds float64        `json:"seconds"`           // that processors computed for it in the last seven days
 	Part    int            `json:"percent"`           // of what they computed for all
@@ -100,6 +104,7 @@ type Task struct {
 	Done     float64    `json:"done,omitempty"`    // how much of its work it says that it has done, up to 1
 	Left     *float64   `json:"left,omitempty"`    // seconds that it must still compute; missing: nobody can say
 	Deadline time.Time  `json:"deadline"`
+	Page     string     `json:"page,omitempty"` // the address of its job on the cluster's site
 }
 
 type Project struct {
@@ -112,15 +117,18 @@ type Project struct {
 	Weight  int    `json:"weight,omitempty"` // parts of this machine's work, as its owner said; missing: nothing was said
 	Part    int    `json:"part,omitempty"`   // what that makes while all have work, in percent; missing: the cluster divides it
 	Credit  int64  `json:"credit"`           // that all its volunteers have earned
+	Page    string `json:"page,omitempty"`   // its address on the cluster's site
 }
 
 // Credit is what a machine earned, and what became of its latest results, the newest first.
 type Credit struct {
-	Total   int64    `json:"credit"`            // as the cluster says; one is a million counted instructions
-	Valid   uint64   `json:"valid"`             // results that were right
-	Wrong   uint64   `json:"wrong"`             // that others did not confirm
-	Trouble string   `json:"trouble,omitempty"` // why the cluster does not say
-	Results []Result `json:"results"`
+	Total   int64       `json:"credit"`            // as the cluster says; one is a million counted instructions
+	Valid   uint64      `json:"valid"`             // results that were right
+	Wrong   uint64      `json:"wrong"`             // that others did not confirm
+	Trouble string      `json:"trouble,omitempty"` // why the cluster does not say
+	Results []Result    `json:"results"`
+	Jobs    []Job       `json:"jobs"` // that they were part of, and earlier ones
+	Days    []DayCredit `json:"days"`
 
 	Clusters []ClusterCredit `json:"clusters,omitempty"` // where there are several: what each says; above are the sums
 }
@@ -148,6 +156,9 @@ type Result struct {
 	Credit   int64      `json:"credit,omitempty"`
 }
 
+// When is the latest time that is known of it, but for its return.
+func (r Result) When() time.Time { return cmp.Or(r.Ended, r.Began, r.Returned) }
+
 // Percent is how much of a running task is done, as it says or by its time. 0: nobody can say.
 func (t Task) Percent() int {
 	if t.Done == 0 && t.Left != nil && t.Seconds > 0 {
@@ -169,6 +180,7 @@ type Change struct {
 	Join        *Join          `json:"join,omitempty"`    // compute for one more cluster
 	Leave       string         `json:"leave,omitempty"`   // no more for this one: its address, or First
 	Weigh       []Setting      `json:"weigh,omitempty"`   // weights of clusters, named in the same way
+	Notices     *bool          `json:"notices,omitempty"` // on the desktop; they are no part of the rules
 }
 
 // Join is a cluster to compute for, too.

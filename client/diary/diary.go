@@ -1,5 +1,5 @@
-// Package diary remembers what a machine did for others: its latest results, and for each day how much it computed and
-// what electricity that took.
+// Package diary remembers what a machine did for others: its latest results and their jobs, and for each day how much it
+// computed and earned, and what electricity that took. It also knows which notices the owner has seen.
 //
 // It is for the machine's owner and goes nowhere else. It is kept in one file, written whole at most once a minute:
 // after a crash the last minute is missing, which costs nobody anything.
@@ -58,6 +58,7 @@ type Fate struct {
 type Day struct {
 	Day     string        `json:"day"` // 2026-12-20
 	Results int           `json:"results"`
+	Credit  int64         `json:"credit,omitempty"`      // granted on that day, as far as the cluster was asked
 	CPU     time.Duration `json:"cpu_ns"`                // processor time of tasks
 	Joules  float64       `json:"joules"`                // that they took
 	Guessed float64       `json:"guessed,omitempty"`     // joules of these that were estimated, not measured
@@ -92,6 +93,7 @@ func (d Day) Unpriced() string {
 // Add adds what was done at another time.
 func (d *Day) Add(o Day) {
 	d.Results += o.Results
+	d.Credit += o.Credit
 	d.CPU += o.CPU
 	d.Joules += o.Joules
 	d.Guessed += o.Guessed
@@ -138,6 +140,10 @@ func (d Day) How() string {
 type book struct {
 	Results []Result `json:"results"` // the oldest first
 	Days    []Day    `json:"days"`
+	Jobs    []Job    `json:"jobs,omitempty"` // by their latest results, the oldest first
+
+	Credit map[string]int64     `json:"credit,omitempty"` // the most that each host was said to have, by its key
+	Told   map[string]time.Time `json:"told,omitempty"`   // until when a notice would repeat itself, by what it is about
 
 	Owed map[string]time.Duration `json:"owed_ns,omitempty"` // computing time that clusters had less than their due, by their ids
 }
@@ -173,6 +179,11 @@ func Open(path string) (*Diary, error) {
 		d.book = book{}
 		return d, errors.Join(fmt.Errorf("the diary begins anew, the old one is %s: %w", aside, err), os.Rename(path, aside))
 	}
+	if d.book.Jobs == nil { // earlier programs kept none
+		for i := range d.book.Results {
+			d.book.count(&d.book.Results[i])
+		}
+	}
 	return d, nil
 }
 
@@ -196,18 +207,21 @@ func (d *Diary) Note(r Result, change func(r *Result)) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	d.changed = true
-	results := d.book.Results
-	for i := len(results) - 1; i >= 0; i-- { // it is among the last ones
-		if results[i].Attempt == r.Attempt && results[i].Project == r.Project { // clusters count for themselves
-			change(&results[i])
-			return
+	known := d.book.result(r)
+	before := *known
+	if change(known); !before.Taken() {
+		d.book.count(known)
+	}
+}
+
+func (b *book) result(r Result) *Result {
+	for i := len(b.Results) - 1; i >= 0; i-- { // it is among the last ones
+		if b.Results[i].Attempt == r.Attempt && b.Results[i].Project == r.Project { // clusters count for themselves
+			return &b.Results[i]
 		}
 	}
-	change(&r)
-	if len(results) >= maxResults {
-		results = slices.Delete(results, 0, len(results)-maxResults+1)
-	}
-	d.book.Results = append(results, r)
+	b.Results = append(slices.Delete(b.Results, 0, max(0, len(b.Results)-maxResults+1)), r)
+	return &b.Results[len(b.Results)-1]
 }
 
 // Spent adds to the day of a time.
@@ -215,12 +229,16 @@ func (d *Diary) Spent(now time.Time, add Day) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	d.changed = true
+	d.book.add(now, add)
+}
+
+func (b *book) add(now time.Time, add Day) {
 	add.Day = now.Format(time.DateOnly)
-	if n := len(d.book.Days); n > 0 && d.book.Days[n-1].Day == add.Day {
-		d.book.Days[n-1].Add(add)
+	if n := len(b.Days); n > 0 && b.Days[n-1].Day == add.Day {
+		b.Days[n-1].Add(add)
 		return
 	}
-	d.book.Days = append(d.book.Days[max(0, len(d.book.Days)-maxDays+1):], add)
+	b.Days = append(b.Days[max(0, len(b.Days)-maxDays+1):], add)
 }
 
 // Owes keeps what clusters are owed.

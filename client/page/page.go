@@ -71,7 +71,7 @@ func (s *Page) Serve(ctx context.Context, listener net.Listener) error {
 }
 
 func New(c Config) (*Page, error) {
-	pages, err := web.Parse(templates, template.FuncMap{"clock": clock, "day": day, "span": span, "label": label, "hint": hint, "command": func(here string) string { return commands[here] }})
+	pages, err := web.Parse(templates, template.FuncMap{"clock": clock, "day": day, "span": span, "label": label, "command": func(here string) string { return commands[here] }})
 	if err != nil {
 		return nil, err
 	}
@@ -87,11 +87,7 @@ func New(c Config) (*Page, error) {
 	s.mux.HandleFunc("GET /limits", func(w http.ResponseWriter, r *http.Request) {
 		s.settings(w, http.StatusOK, "", nil, r.URL.Query().Has("saved"))
 	})
-	s.mux.HandleFunc("GET /results", func(w http.ResponseWriter, r *http.Request) {
-		c := s.Machine.Credit(r.Context())
-		c.Results = c.Results[:min(len(c.Results), shownResults)]
-		s.show(w, http.StatusOK, "results", "", c)
-	})
+	s.mux.HandleFunc("GET /results", s.results)
 	s.mux.HandleFunc("GET /energy", func(w http.ResponseWriter, _ *http.Request) {
 		s.show(w, http.StatusOK, "energy", "", energyOf(s.Machine.Energy()))
 	})
@@ -148,7 +144,7 @@ func day(text string) string {
 	if err != nil {
 		return text
 	}
-	return t.Format("Mon 2 January")
+	return t.Format("Mon 2 Jan")
 }
 
 func span(seconds float64) string {
@@ -216,7 +212,7 @@ var others = http.NewCrossOriginProtection() // keeps pages of somebody else's f
 // ServeHTTP lets only the owner in, and tells the browser to trust nothing but this page.
 func (s *Page) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	h := w.Header()
-	h.Set("Content-Security-Policy", "default-src 'none'; style-src 'self'; script-src 'self'; connect-src 'self'; img-src data:; base-uri 'none'; form-action 'self'; frame-ancestors 'none'")
+	h.Set("Content-Security-Policy", "default-src 'none'; style-src 'self'; script-src 'self'; connect-src 'self'; img-src 'self'; base-uri 'none'; form-action 'self'; frame-ancestors 'none'")
 	h.Set("X-Content-Type-Options", "nosniff")
 	h.Set("Referrer-Policy", "same-origin")
 	h.Set("Cross-Origin-Opener-Policy", "same-origin")

@@ -48,7 +48,7 @@ func (m *machine) Projects(context.Context) ([]control.Project, error) {
 }
 
 func (*machine) Credit(context.Context) control.Credit {
-	return control.Credit{Total: 12345, Valid: 3, Results: []control.Result{{Project: "primes", App: "count", Ended: time.Now(), State: "valid", Text: "It counts.", Credit: 7}}}
+	return control.Credit{Total: 12345, Valid: 3, Jobs: []control.Job{{Job: diary.Job{Project: "primes", Name: "<b>fox"}, Text: "Your task.", Page: "javascript:alert(1)"}}, Results: []control.Result{{Project: "primes", App: "count", Ended: time.Now(), State: "valid", Text: "It counts.", Credit: 7}}}
 }
 
 func (*machine) Energy() []diary.Day {
@@ -97,13 +97,13 @@ func TestPagesShowWhatIs(t *testing.T) {
 	for path, want := range map[string]string{
 		"/":         "40 % done, running for 1 min 30 s, 2 min 15 s left",
 		"/projects": "Counts &lt;i&gt;primes&lt;/i&gt;.",
-		"/limits":   `id="cores" name="cores" value="2"`,
+		"/limits":   `<option value="1024" selected>1 GiB<`,
 		"/results":  "12\u202f345",
 		"/energy":   "5.0 Wh",
 		"/log":      "Computed &lt;x&gt;.",
 	} {
 		code, text := get(t, browser, base+path)
-		if code != http.StatusOK || !strings.Contains(text, want) || !strings.Contains(text, `aria-current="page"`) || strings.Contains(text, "<b>fox") {
+		if code != http.StatusOK || !strings.Contains(text, want) || !strings.Contains(text, `aria-current="page"`) || strings.Contains(text, "<b>fox") || strings.Contains(text, "javascript:") {
 			t.Errorf("%s: %d, lacks %q:\n%s", path, code, want, text)
 		}
 	}
@@ -133,6 +133,10 @@ func TestButtons(t *testing.T) {
 		{"/preset", "preset=huge", func(r *plan.Rules) bool { return r.Cores == 2 }, "huge"},
 		{"/limits", "cores=3&hours=mon-fri+19-7", func(r *plan.Rules) bool { return r.Cores == 3 && len(r.When.Hours) == 1 }, ""},
 		{"/limits", "cores=many", func(r *plan.Rules) bool { return r.Cores == 2 }, `value="many"`},
+		{"/limits", "metered=no", func(r *plan.Rules) bool { return r.When.Unmetered }, ""},
+		{"/limits", "gpu_in_use=no&gpu_in_use=yes", func(r *plan.Rules) bool { return r.When.Card.InUse }, ""},
+		{"/limits", "region=DE&power_region=", func(r *plan.Rules) bool { return r.When.Power.Region == "DE" }, ""},
+		{"/limits", "power_source=moon", func(r *plan.Rules) bool { return r.When.Power == plan.Power{} }, "<details open><summary>Clean power"},
 	} {
 		m := &machine{plan.Rules{Projects: plan.Projects{Allow: []string{"primes"}}, Cores: 2, Memory: 1 << 30}}
 		_, base, browser := open(t, m)

@@ -3,8 +3,8 @@ package page
 import (
 	"cmp"
 	"net/http"
+	"slices"
 	"strconv"
-	"strings"
 	"time"
 
 	"github.com/sheafgrid/sheaf/client/control"
@@ -13,19 +13,17 @@ import (
 	"github.com/sheafgrid/sheaf/internal/quantity"
 )
 
-const shownResults = 100 // how many of the latest results the page shows
-
 type logData struct {
 	Lines       []control.Line
 	Diagnostics string
 }
 
 type nowData struct {
-	Computes bool
+	Chart    *dayChart
 	Running  []control.Task
 	Waiting  []control.Task
-	About    map[string]string // of each project, what it is for
-	Change   advice            // what would change that nothing runs
+	Projects map[string]control.Project
+	Change   advice // what would change that nothing runs
 }
 
 type advice struct{ Text, Page string }
@@ -49,7 +47,7 @@ var wouldChange = map[plan.Code]advice{
 
 func (s *Page) now(w http.ResponseWriter, r *http.Request, code int, wrong string) {
 	st := s.Machine.Status()
-	d := nowData{About: map[string]string{}, Computes: st.Code == plan.CodeComputing, Change: wouldChange[st.Code]}
+	d := nowData{Projects: map[string]control.Project{}, Chart: chartDays(s.Machine.Energy(), time.Now(), latelyDays), Change: wouldChange[st.Code]}
 	for _, t := range st.Tasks {
 		if t.Runs {
 			d.Running = append(d.Running, t)
@@ -60,7 +58,7 @@ func (s *Page) now(w http.ResponseWriter, r *http.Request, code int, wrong strin
 	if len(st.Tasks) > 0 {
 		projects, _ := s.Machine.Projects(r.Context()) // without the cluster their names must do
 		for _, p := range projects {
-			d.About[p.Name] = p.About
+			d.Projects[p.Name] = p
 		}
 	}
 	s.show(w, code, "now", wrong, d)
@@ -69,61 +67,20 @@ func (s *Page) now(w http.ResponseWriter, r *http.Request, code int, wrong strin
 type projectData struct {
 	Projects []control.Project
 	Trouble  string // why the cluster's are not there
+	Several  bool   // are allowed, so that weights mean something
 }
 
 func (s *Page) projects(w http.ResponseWriter, r *http.Request, code int, wrong string) {
 	all, err := s.Machine.Projects(r.Context())
-	d := projectData{Projects: all}
+	allowed := slices.DeleteFunc(slices.Clone(all), func(p control.Project) bool { return !p.Allowed })
+	d := projectData{Projects: all, Several: len(allowed) > 1}
 	if err != nil {
 		d.Trouble = err.Error()
 	}
 	s.show(w, code, "projects", wrong, d)
 }
 
-type settingData struct {
-	plan.Setting
-	Typed string
-}
-
-type limitData struct {
-	Saved    bool // just now
-	Settings []settingData
-}
-
-func (s *Page) settings(w http.ResponseWriter, code int, wrong string, typed map[string]string, saved bool) {
-	st := s.Machine.Status()
-	d := limitData{Saved: saved}
-	for _, one := range st.Rules.Settings {
-		v := settingData{one, one.Value}
-		if text, ok := typed[one.Name]; ok {
-			v.Typed = text
-		}
-		d.Settings = append(d.Settings, v)
-	}
-	s.show(w, code, "limits", wrong, d)
-}
-
-var labels = map[string]string{
-	"cores": "Tasks at once", "cpu_percent": "Running time, %", "memory_mib": "Memory for a task, MiB", "disk_mib": "Disk, MiB", "metered": "Metered networks", "network_mib_per_day": "Network a day, MiB", "cores_in_use": "Tasks while you use it", "in_use_for": "In use for",
-	"on_battery": "On battery", "others_percent": "Other programs, %", "celsius": "Temperature, °C", "unless_running": "Not beside", "hours": "Hours",
-	"region": "Country", "power_region": "Country for power", "power_source": "Source for clean power", "power_below": "CO₂e below, g/kWh", "power_hours": "Cleanest hours a day", "solar_meter": "Solar meter", "solar_watts": "Solar surplus, W",
-	"gpu": "Graphics card", "gpu_in_use": "Card while you use it", "gpu_on_battery": "Card on battery", "gpu_celsius": "Card's temperature, °C",
-}
-
 var commands = map[string]string{"now": "status", "projects": "projects", "limits": "set", "results": "credit", "energy": "energy"}
-
-func label(name string) string {
-	if text, ok := labels[name]; ok {
-		return text
-	}
-	text := strings.ReplaceAll(name, "_", " ")
-	return strings.ToUpper(text[:1]) + text[1:]
-}
-
-func hint(about string) string {
-	text := strings.NewReplacer("[", "", "]", "").Replace(about)
-	return strings.ToUpper(text[:1]) + text[1:]
-}
 
 type energyData struct {
 	Total diary.Day
@@ -134,8 +91,6 @@ type energyDay struct {
 	diary.Day
 	Percent int // of the day on which most was taken
 }
-
-const shownDays = 30 // how many days the page shows
 
 func energyOf(days []diary.Day) (d energyData) {
 	most := 0.0
@@ -194,20 +149,4 @@ func (s *Page) project(w http.ResponseWriter, r *http.Request) {
 		c.Weights = map[string]int{name: weight}
 	}
 	s.change(w, r, c, "/projects", refused)
-}
-
-// limits takes the whole form: what was not touched stays as it is.
-func (s *Page) limits(w http.ResponseWriter, r *http.Request) {
-	c, typed := control.Change{}, map[string]string{}
-	if err := r.ParseForm(); err != nil {
-		http.Error(w, "what was sent is no form", http.StatusBadRequest)
-		return
-	}
-	for _, name := range plan.SettingNames() {
-		if r.PostForm.Has(name) {
-			typed[name] = r.PostForm.Get(name)
-			c.Set = append(c.Set, control.Setting{Name: name, Value: typed[name]})
-		}
-	}
-	s.change(w, r, c, "/limits?saved", func(wrong string) { s.settings(w, http.StatusUnprocessableEntity, wrong, typed, false) })
 }

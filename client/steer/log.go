@@ -161,6 +161,7 @@ func (c *Client) Event(e client.Event) {
 	case client.EventComputed:
 		change(func(r *diary.Result) { r.Ended = now })
 		c.Diary.Spent(now, diary.Day{Results: 1})
+		c.worked.Store(now.UnixMilli())
 	case client.EventFailed, client.EventForgotten:
 		change(func(r *diary.Result) { r.Ended, r.Failed = now, e.Text })
 	case client.EventAcknowledged:

@@ -40,22 +40,26 @@ type asked struct {
 	projects []protocol.ProjectView
 	listed   time.Time
 	unlisted error // why that failed
+
+	waiting []string  // projects with running jobs
+	waited  time.Time // when that was asked
 }
 
 // Credit is what this machine earned, and what became of its latest results. It asks its clusters for some seconds.
 func (c *Client) Credit(ctx context.Context) control.Credit {
 	ctx, cancel := context.WithTimeout(ctx, askFor)
 	defer cancel()
-	out := control.Credit{}
 	var mu sync.Mutex
+	var clusters []control.ClusterCredit
 	c.each(func(m member) {
 		v := m.credit(ctx, c.Diary)
 		v.Name = m.address
 		mu.Lock()
 		defer mu.Unlock()
-		out.Clusters = append(out.Clusters, v)
+		clusters = append(clusters, v)
 	})
-	slices.SortFunc(out.Clusters, func(a, b control.ClusterCredit) int { return strings.Compare(a.Name, b.Name) })
+	out := History(c.Diary)
+	out.Clusters = slices.SortedFunc(slices.Values(clusters), func(a, b control.ClusterCredit) int { return strings.Compare(a.Name, b.Name) })
 	for _, v := range out.Clusters {
 		out.Total += v.Total
 		out.Valid += v.Valid
@@ -68,7 +72,13 @@ func (c *Client) Credit(ctx context.Context) control.Credit {
 	if len(out.Clusters) == 1 {
 		out.Clusters = nil
 	}
-	out.Results = Results(c.Diary)
+	for _, m := range c.members() {
+		for i, j := range out.Jobs {
+			if m.agent != nil && m.has(j.Project) && j.State != diary.Unlisted {
+				out.Jobs[i].Page = pageOf(m.agent.Status().Members, "/jobs/"+j.Job.Job.String())
+			}
+		}
+	}
 	return out
 }
 
@@ -80,14 +90,13 @@ func (m member) credit(ctx context.Context, d *diary.Diary) control.ClusterCredi
 		m.askFates(ctx, now, d) // first: what was earned in all is then no older than this
 	}
 	if now.Sub(m.last.at) >= totalEvery || m.last.trouble != "" {
-		err := m.agent.Read(ctx, protocol.PathHosts+"/"+m.agent.Status().HostKey.String(), &m.last.host)
-		m.last.at, m.last.trouble = now, trouble(err)
+		m.tally(ctx, now, d)
 	}
 	return control.ClusterCredit{Total: m.last.host.Credit, Valid: m.last.host.Valid, Wrong: m.last.host.Wrong, Trouble: m.last.trouble}
 }
 
-// Results are those of a diary, with what became of them.
-func Results(d *diary.Diary) []control.Result {
+// results are those of a diary, with what became of them.
+func results(d *diary.Diary) []control.Result {
 	out := []control.Result{}
 	for _, r := range d.Results() {
 		v := control.Result{Project: r.Project, App: r.App, Job: r.Job, Level: r.Level, Index: r.Index, Began: r.Began, Ended: r.Ended, Returned: r.Returned}
@@ -115,10 +124,7 @@ func (m member) askFates(ctx context.Context, now time.Time, d *diary.Diary) {
 	over := map[task.JobID]bool{}
 	m.last.results = map[task.AttemptID]time.Time{}
 	for _, r := range d.Results() {
-		if _, of, _ := strings.Cut(r.Project, "@"); of != m.name {
-			continue // another cluster's
-		}
-		if r.Fate != nil || r.Returned.IsZero() || r.Failed != "" || r.Ack != protocol.AckAccepted {
+		if !m.has(r.Project) || r.Fate != nil || !r.Taken() {
 			continue
 		}
 		if at := before[r.Attempt]; now.Sub(at) < askEvery || left == 0 || ctx.Err() != nil {
@@ -133,6 +139,9 @@ func (m member) askFates(ctx context.Context, now time.Time, d *diary.Diary) {
 		}
 		if fate != nil {
 			d.Note(r, func(r *diary.Result) { r.Fate = fate })
+		}
+		if fate != nil && fate.State == "wrong" {
+			d.NoteJob(r.Job, r.Project, func(j *diary.Job) { j.Wrong++ })
 		}
 	}
 }
@@ -253,10 +262,10 @@ func (m member) projects(ctx context.Context, r plan.Rules) ([]control.Project, 
 	if text := trouble(m.last.unlisted); text != "" {
 		err = errors.New(text)
 	}
-	out, seen := []control.Project{}, map[string]bool{}
+	out, seen, members := []control.Project{}, map[string]bool{}, m.agent.Status().Members
 	for _, p := range m.last.projects {
 		seen[p.Name] = true
-		out = append(out, control.Project{Name: control.Full(p.Name, m.name), Class: p.Class.String(), Known: true, About: quantity.Clip(quantity.Printable(p.Description), maxAbout), Allowed: r.Allows(p.Name), Native: r.AllowsNative(p.Name), Weight: r.Weights[p.Name], Part: r.Part(p.Name), Credit: p.Credit})
+		out = append(out, control.Project{Name: control.Full(p.Name, m.name), Class: p.Class.String(), Known: true, About: quantity.Clip(quantity.Printable(p.Description), maxAbout), Allowed: r.Allows(p.Name), Native: r.AllowsNative(p.Name), Weight: r.Weights[p.Name], Part: r.Part(p.Name), Credit: p.Credit, Page: pageOf(members, "/projects/"+p.Name)})
 	}
 	for _, name := range r.Allow {
 		if !seen[name] {

@@ -1,5 +1,5 @@
 // Package steer runs the client of this process for its owner: an agent for each cluster, steered by commands (package
-// control) and on the page (package page). It keeps the rules and the diary.
+// control) and on the page (package page). It keeps the rules and the diary, and tells the owner when he is needed.
 package steer
 
 import (
@@ -13,6 +13,7 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/sheafgrid/sheaf/client"
@@ -40,6 +41,7 @@ type Client struct {
 	read    fs.FileInfo // of the rules' file, when it was read last
 	mistake string      // in it, where it could not be read
 	log     recent
+	worked  atomic.Int64 // when a task last brought a result, in Unix milliseconds
 
 	at      sync.Mutex // guards what follows
 	rules   plan.Rules
@@ -108,6 +110,13 @@ func (c *Client) Change(ctx context.Context, change control.Change) error {
 	revisions, err := c.change(&change, each)
 	if revisions == nil {
 		return err
+	}
+	for _, project := range change.Deny { // its owner needs no notice that it has work
+		said := waitsForYes(project)
+		c.Diary.Tell(said.key, time.Now().Add(said.quiet))
+	}
+	if change.Notices != nil {
+		err = errors.Join(err, SetNotices(c.Config.Dir, *change.Notices))
 	}
 	return errors.Join(c.settled(ctx, revisions), err)
 }
@@ -178,7 +187,7 @@ func (c *Client) settled(ctx context.Context, revisions map[*client.Agent]uint64
 
 func (c *Client) Status() control.Status {
 	rules, members := c.Current(), c.members()
-	out := control.Status{Rules: View(rules, &c.Here), Tasks: []control.Task{}, Clusters: []control.Cluster{}, Page: c.Page}
+	out := control.Status{Rules: View(rules, &c.Here), Tasks: []control.Task{}, Clusters: []control.Cluster{}, Page: c.Page, Notices: Notices(c.Config.Dir)}
 	c.mu.Lock()
 	out.Mistake = c.mistake
 	c.mu.Unlock()
@@ -197,7 +206,7 @@ func (c *Client) Status() control.Status {
 		if now := time.Now(); rules.When.Card.Allowed && m.runs && !s.Rules.Left {
 			out.Card = &control.Card{Name: s.Card.Card, InUse: s.Card.InUse(now), Failed: s.Card.Err != nil, Products: s.Card.Products, Text: s.Card.Text(now)}
 		}
-		k := control.Cluster{Name: m.address, ID: s.Cluster, First: m.id.IsZero(), Weight: rules.WeightOf(m.id), Seconds: had[m.id].Seconds(), Code: s.Reason.Code, Text: s.Reason.Text}
+		k := control.Cluster{Name: m.address, ID: s.Cluster, First: m.id.IsZero(), Weight: rules.WeightOf(m.id), Seconds: had[m.id].Seconds(), Code: s.Reason.Code, Text: s.Reason.Text, Site: pageOf(s.Members, "/")}
 		if !k.First {
 			k.ID = m.id
 		}
@@ -207,7 +216,7 @@ func (c *Client) Status() control.Status {
 		crowded := false
 		for _, t := range s.Tasks {
 			v := taskOf(&t)
-			v.Project = control.Full(t.Project, m.name)
+			v.Project, v.Page = control.Full(t.Project, m.name), pageOf(s.Members, "/jobs/"+t.Job.String())
 			if v.Runs {
 				k.Runs++
 			}
@@ -224,6 +233,7 @@ func (c *Client) Status() control.Status {
 		out.Accepted += s.Counts.Acknowledged
 	}
 	out.Code, out.Text = together(out.Clusters)
+	out.Busy = busy(out.Code, time.Since(time.UnixMilli(c.worked.Load())))
 	if out.Rules.Finishing && out.Code == plan.CodeComputing {
 		out.Text += " It takes no new tasks, and ends when these are done."
 	}
@@ -235,6 +245,12 @@ func (c *Client) Status() control.Status {
 		out.Clusters[i].Part = int(100*out.Clusters[i].Seconds/max(total, 1e-9) + 0.5)
 	}
 	return out
+}
+
+// busy keeps short tasks from looking like a client that starts and stops every few seconds.
+func busy(why plan.Code, sinceResult time.Duration) bool {
+	between := []plan.Code{plan.CodePreparing, plan.CodeCalling, plan.CodeWanted, plan.CodeNoWork, plan.CodeCrowded}
+	return why == plan.CodeComputing || sinceResult < 10*time.Second && slices.Contains(between, why)
 }
 
 const crowdedText = "Other programs need all processors now. Tasks go on as soon as one is free."

@@ -175,8 +175,16 @@ func (c *clientCommand) Run(a *app) error {
 	ctx, stop := context.WithCancel(ctx)
 	g.Go(func() error {
 		defer stop()
-		return owner.Run(ctx)
+		err := owner.Run(ctx)
+		if err != nil && ctx.Err() == nil && c.hasOwner() {
+			owner.NotifyEnd(ctx, machine.Notify, err)
+		}
+		return err
 	})
+	if c.hasOwner() {
+		g.Go(func() error { owner.Notify(ctx, machine.Notify); return nil })
+	}
+	g.Go(func() error { owner.Tally(ctx); return nil })
 	g.Go(func() error { return screen.follow(ctx, owner) })
 	newer := newUpdates(c.Data, log)
 	g.Go(func() error { newer.follow(ctx, owner, func() { returns.Store(true); stop() }); return nil })
@@ -215,6 +223,11 @@ func (c *clientCommand) Run(a *app) error {
 		return nil // Ctrl-C is how a volunteer ends it
 	}
 	return err
+}
+
+// hasOwner reports whether somebody is to get its notices. Clients of demonstrations, tests and trials show none.
+func (c *clientCommand) hasOwner() bool {
+	return c.Machine == "" && c.Lie == 0 && os.Getenv(sandbox.Urgent) == "" && os.Getenv(update.TrialMark) == ""
 }
 
 // processors tells tasks what other programs need, unless somebody waits for them.

@@ -455,7 +455,7 @@ func (c *clientLeaveCommand) erase(ctx context.Context, account ed25519.PrivateK
 
 // ofClient is what a client keeps in its data folder, its mark the last.
 var ofClient = []string{
-	steer.Folder, "cache", "code", "checkpoints", "states", "outputs", rules.FileName, rules.Aside(rules.FileName), diary.FileName, diary.FileName + ".damaged", power.KeyFile, power.CacheFile, secretFile, "update.json", "updated.json", accountMark, nameMark, "control.sock", "lock", "journal.db", clientMark,
+	steer.Folder, steer.NoNotices, "cache", "code", "checkpoints", "states", "outputs", rules.FileName, rules.Aside(rules.FileName), diary.FileName, diary.FileName + ".damaged", power.KeyFile, power.CacheFile, secretFile, "update.json", "updated.json", accountMark, nameMark, "control.sock", "lock", "journal.db", clientMark,
 }
 
 // remove deletes what the client kept, and nothing else. left reports that the folder has more.

@@ -134,7 +134,8 @@ type clientCreditCommand struct{ steerFlags }
 func (c *clientCreditCommand) Run(a *app) error {
 	credit, err := read(a, &c.steerFlags, control.AskCredit)
 	if d := c.diary(err); d != nil {
-		credit, err = control.Credit{Trouble: "no client runs", Results: steer.Results(d)}, nil
+		credit, err = steer.History(d), nil
+		credit.Trouble = "no client runs"
 	}
 	if err != nil {
 		return err
@@ -152,24 +153,52 @@ func (c *clientCreditCommand) Run(a *app) error {
 	if credit.Wrong > 0 {
 		a.Say("%s different from what others found. Usual causes are bad memory and overclocking.", terminal.Count(credit.Wrong, "result was", "results were"))
 	}
-	if len(credit.Results) == 0 {
-		return nil
+	sayJobs(a, credit.Jobs)
+	sayDays(a, credit.Days)
+	sayResults(a, credit.Results)
+	return nil
+}
+
+// How many of the latest are shown; --json has all.
+const (
+	shownJobs    = 5
+	shownDays    = 7
+	shownResults = 10
+)
+
+func sayJobs(a *app, jobs []control.Job) {
+	if len(jobs) > 0 {
+		a.Say("")
 	}
-	a.Say("")
+	for _, j := range jobs[:min(len(jobs), shownJobs)] {
+		a.Say("%s", strings.TrimSpace(j.Text+" "+j.Page))
+	}
+}
+
+func sayDays(a *app, days []control.DayCredit) {
 	var rows [][]string
-	for _, r := range credit.Results[:min(len(credit.Results), 25)] {
+	for _, d := range days[:min(len(days), shownDays)] {
+		rows = append(rows, []string{d.Day, quantity.Grouped(uint64(max(0, d.Results))), quantity.Grouped(uint64(max(0, d.Credit)))})
+	}
+	if len(rows) > 0 {
+		a.Say("")
+		a.Table([]string{"DAY", "RESULTS", "CREDIT"}, rows)
+	}
+}
+
+func sayResults(a *app, results []control.Result) {
+	var rows [][]string
+	for _, r := range results[:min(len(results), shownResults)] {
 		earned := "-"
 		if r.Credit != 0 {
 			earned = fmt.Sprint(r.Credit)
 		}
-		when := r.Ended
-		if when.IsZero() {
-			when = r.Began
-		}
-		rows = append(rows, []string{when.Local().Format("2 Jan 15:04"), r.Project + "/" + r.App, fmt.Sprint(r.Index), earned, r.Text})
+		rows = append(rows, []string{r.When().Local().Format("2 Jan 15:04"), r.Project + "/" + r.App, fmt.Sprint(r.Index), earned, r.Text})
 	}
-	a.Table([]string{"WHEN", "FOR", "TASK", "CREDIT", ""}, rows)
-	return nil
+	if len(rows) > 0 {
+		a.Say("")
+		a.Table([]string{"WHEN", "FOR", "TASK", "CREDIT", ""}, rows)
+	}
 }
 
 type clientEnergyCommand struct{ steerFlags }
@@ -311,7 +340,7 @@ func topLines(s control.Status, log []control.Line, now time.Time, width, height
 		state = "Paused"
 	case s.Rules.Finishing:
 		state = "Finishing"
-	case s.Code == plan.CodeComputing:
+	case s.Busy, s.Code == plan.CodeComputing: // earlier clients do not say the first
 		state = "Computing"
 	}
 	clock := now.Format("15:04:05")

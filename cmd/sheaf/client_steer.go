@@ -203,7 +203,41 @@ type clientPresetCommand struct {
 }
 
 func (c *clientPresetCommand) Run(a *app) error {
-	return c.steerAndShow(a, control.Change{Preset: c.Preset}, func(r control.Rules) { sayRules(a, r) })
+	return c.steerAndShow(a, control.Change{Preset: c.Preset}, func(r control.Rules) {
+		for _, p := range r.Presets {
+			if p.Name == c.Preset {
+				a.Say("The preset is %s now: %s.", p.Name, p.About)
+			}
+		}
+		sayUnfelt(a, r)
+	})
+}
+
+type clientNoticesCommand struct {
+	Turn string `arg:"" optional:"" help:"on or off. Without it, shows which it is." placeholder:"on|off"`
+	steerFlags
+}
+
+func (c *clientNoticesCommand) Run(a *app) error {
+	if !slices.Contains([]string{"", "on", "off"}, c.Turn) {
+		return terminal.Usagef("notices can be on or off, not %.40q", c.Turn)
+	}
+	if _, _, err := c.ask(a, nil); err != nil {
+		return err
+	}
+	if c.Turn != "" {
+		if err := steer.SetNotices(c.Data, c.Turn == "on"); err != nil {
+			return err
+		}
+	}
+	on := steer.Notices(c.Data)
+	a.Print(map[string]bool{"notices": on})
+	if on {
+		a.Say("Notices are on: a Linux desktop tells you once when the client needs you. To turn them off: sheaf client notices off")
+	} else {
+		a.Say("Notices are off. To turn them on: sheaf client notices on")
+	}
+	return nil
 }
 
 type clientSetCommand struct {
@@ -248,6 +282,11 @@ func sayRules(a *app, r control.Rules) {
 			a.Say("%s", moreThan(machine.OwnLimits().Cores, n))
 		}
 	}
+	sayUnfelt(a, r)
+}
+
+// sayUnfelt says what this machine cannot measure, and what follows from that.
+func sayUnfelt(a *app, r control.Rules) {
 	if r.Missing != "" {
 		a.Say("")
 		a.Say("With these settings nothing runs, because one needs something that this machine cannot measure: %s. Set it to any, to yes, or to nothing.", r.Missing)
@@ -264,7 +303,7 @@ type clientCommands struct {
 	Top      clientTopCommand      `cmd:"" help:"Watch the client live in this terminal."`
 	Why      clientWhyCommand      `cmd:"" help:"Explain why it works or waits, and what would change that."`
 	Tasks    clientTasksCommand    `cmd:"" help:"List its tasks, and why each runs or waits."`
-	Credit   clientCreditCommand   `cmd:"" help:"Show what it earned, and what became of its latest results."`
+	Credit   clientCreditCommand   `cmd:"" help:"Show what it earned each day, and what its results were part of."`
 	Energy   clientEnergyCommand   `cmd:"" help:"Show how much electricity its tasks used each day."`
 	Projects clientProjectsCommand `cmd:"" help:"List the cluster's projects, and which of them you allow."`
 	Pause    clientPauseCommand    `cmd:"" help:"Stop all work at once, for some time or until you resume it."`
@@ -281,6 +320,7 @@ type clientCommands struct {
 	Leave    clientLeaveCommand    `cmd:"" help:"Stop for good, or leave one cluster."`
 	Doctor   clientDoctorCommand   `cmd:"" help:"Find out what keeps this machine from working, and how to fix it."`
 	Set      clientSetCommand      `cmd:"" help:"Show and change how much it may use, and when."`
+	Notices  clientNoticesCommand  `cmd:"" help:"Turn notices on the desktop on or off."`
 	Update   clientUpdateCommand   `cmd:"" help:"Update to the newest version."`
 
 	Install   clientInstallCommand   `cmd:"" help:"Install the client as a service that starts by itself."`
@@ -431,7 +471,7 @@ func (f *steerFlags) ask(a *app, change *control.Change) (s control.Status, runn
 		}
 	}
 	clusters, tasks := f.kept(r)
-	return control.Status{Text: a.Rewritten("It is not running. Start it with: sheaf client"), Rules: steer.View(r, &m), Tasks: tasks, Clusters: clusters}, false, err
+	return control.Status{Text: a.Rewritten("It is not running. Start it with: sheaf client"), Rules: steer.View(r, &m), Tasks: tasks, Clusters: clusters, Notices: steer.Notices(f.Data)}, false, err
 }
 
 // steer changes something, and says in a sentence what holds now.

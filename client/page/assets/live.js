@@ -24,12 +24,6 @@ async function renew() {
 }
 setTimeout(renew, 2000);
 
-/** @type {NodeListOf<HTMLButtonElement>} */
-const copying = document.querySelectorAll("[data-copy]");
-for (const button of copying) {
-  button.hidden = false;
-  button.addEventListener("click", async () => {
-    await navigator.clipboard.writeText(document.getElementById(button.dataset.copy).textContent);
-    button.textContent = "Copied";
-  });
+for (const slider of document.querySelectorAll("input")) {
+  if (slider.type === "range") slider.addEventListener("input", () => { slider.form.querySelector("output").value = slider.value; });
 }
