@@ -11,13 +11,13 @@ import (
 // What is printed is a file that says the same.
 func TestPolicyFilesSayWhatThePolicyIs(t *testing.T) {
 	want := charter.Default()
-	want.Floors.Newcomer, want.Prices.Storage, want.Vouchers = 125, 7, 3
+	want.Floors.Newcomer, want.Prices.Storage, want.Vouchers, want.Keep = 125, 7, 3, 730
 	got, err := readPolicy([]byte(policyText(&want)), charter.Default())
 	if err != nil || got != want {
 		t.Errorf("%s\nis read as %+v, %v", policyText(&want), got, err)
 	}
 	before := charter.Default()
-	if rows := policyChanges(&before, &want); len(rows) != 3 || strings.Join(rows[0], " ") != "floors.newcomer 10% 12.5%" {
+	if rows := policyChanges(&before, &want); len(rows) != 4 || strings.Join(rows[0], " ") != "floors.newcomer 10% 12.5%" {
 		t.Errorf("changes: %v", rows)
 	}
 }
@@ -35,6 +35,10 @@ func TestMistakesInPolicyFilesAreNamed(t *testing.T) {
 		"vouchers: 256":               "256 is out of range; allowed are 0 to 255",
 		"vouchers: 0":                 "vouchers is 0, allowed are 1 to 10",
 		"prices: {work_permille: -1}": "-1 is out of range; allowed are 0 to 4294967295",
+		"keep: 0":                     "want whole days from 1d to 100y, or forever",
+		"keep: 36h":                   "no whole number of days",
+		"keep: 101y":                  "out of range",
+		"keep: 30":                    "has no unit",
 		"prices: [1]":                 "found a list, want a mapping",
 	} {
 		got, err := readPolicy([]byte(text), charter.Default())

@@ -3,6 +3,7 @@ package mirror_test
 import (
 	"bytes"
 	"context"
+	"encoding/json"
 	"errors"
 	"io"
 	"log/slog"
@@ -179,5 +180,29 @@ func TestRoomIsBounded(t *testing.T) {
 	large, _ := c.add(99, mirror.MinSpace/8+1)
 	if code, _ := get(m, protocol.PathBlobs+large.String(), ""); code != http.StatusNotFound {
 		t.Errorf("a blob that is too large: status %d", code)
+	}
+}
+
+// Only a plain no deletes a copy: an older cluster knows no such question, and something in between may answer anything.
+func TestPruneDeletesOnlyWhatIsGone(t *testing.T) {
+	for answer, stays := range map[string]bool{`{"held":false}`: false, `{"held":true}`: true, `{}`: true, `<html>`: true, "": true} {
+		c := &cluster{}
+		d, _ := c.add(1, 100)
+		if answer != "" {
+			c.blobs[protocol.HeldPath(d)] = []byte(answer)
+		}
+		m, err := mirror.Open(mirror.Config{Dir: t.TempDir(), Space: mirror.MinSpace, Source: c, Logger: slog.New(slog.DiscardHandler)})
+		if err != nil {
+			t.Fatal(err)
+		}
+		for got := (&httptest.ResponseRecorder{}); got.Code != http.StatusOK; { // a slow download is not waited for
+			got = httptest.NewRecorder()
+			m.ServeHTTP(got, httptest.NewRequest(http.MethodGet, protocol.PathBlobs+d.String(), nil))
+		}
+		pruned := m.Prune(t.Context())
+		status, err := m.Status()
+		if err := errors.Join(err, m.Close()); err != nil || (status.Blobs == 1) != stays || (pruned == nil) != json.Valid([]byte(answer)) {
+			t.Errorf("answer %q: %d blobs are left, %v, %v", answer, status.Blobs, pruned, err)
+		}
 	}
 }
