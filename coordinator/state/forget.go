@@ -142,6 +142,9 @@ func (s *State) forget(h Holding) {
 	r.Forgotten = max(1, s.cluster.Now)
 	jobs := s.OwnJobs(h)
 	s.retain(h, r)
+	if h.IsChain {
+		s.Chains.erasePrinted(h.Chain)
+	}
 	s.Log.add(&protocol.AnnouncedForget{Job: h.ID, Cause: r.Cause, By: r.By})
 	for _, n := range jobs {
 		j := s.Work.jobs.Edit(n)
@@ -149,6 +152,15 @@ func (s *State) forget(h Holding) {
 		s.Work.forgotten++
 		if h.IsChain {
 			s.Log.add(&protocol.AnnouncedForget{Job: j.ID, Chain: h.ID, Cause: r.Cause, By: r.By})
+		}
+	}
+}
+
+// erasePrinted drops the one part of a chain's results that is in the state itself.
+func (s *Chains) erasePrinted(number ChainNumber) {
+	for step := range s.Steps(number) {
+		for _, place := range s.index[step].rounds {
+			s.rounds.Edit(place).Printed = ""
 		}
 	}
 }

@@ -154,8 +154,8 @@ func TestChainsAreForgottenAsAWhole(t *testing.T) {
 		monthsLater(c)
 		outputsInBackup(t, c)
 		signed{fetched{c}, p.Party}.fetch(t, sharedJob)
-		if !c.Job(ownJob).Forgotten() {
-			t.Error("its own round is kept")
+		if printed := c.Job(first.Job).Chain.Steps[1].Rounds[0].Printed; !c.Job(ownJob).Forgotten() || printed != "" {
+			t.Errorf("its own round is kept, or what that printed: %q", printed)
 		}
 
 		forget(p, second.Job)
