@@ -45,7 +45,7 @@ func (s *session) watch(a *app, id task.JobID) error {
 		showJob(a, j, nil)
 		showTaskErrors(a, j, kinds, s.servers)
 	}
-	if j.State == "done" {
+	if j.State == "done" && !j.Forgotten() {
 		a.Say("See its table with:    sheaf job table %s --server %s", id, s.servers)
 		a.Say("Fetch results with:    sheaf job fetch %s --out DIR --server %s", id, s.servers)
 		a.Say("See its bill with:     sheaf job bill %s --server %s", id, s.servers)

@@ -16,9 +16,9 @@ import (
 
 type operatorForgetCommand struct {
 	Jobs      []string       `arg:"" optional:"" name:"job" help:"Ids of jobs or chains. Or choose them with the next three flags."`
-	Project   string         `help:"Those of this project." placeholder:"NAME"`
-	Publisher string         `help:"Those of this account: its name or its key." placeholder:"ACCOUNT"`
-	OlderThan time.Duration  `help:"Those that ended longer ago than this, such as 90d or 2y." placeholder:"TIME"`
+	Project   *string        `help:"Those of this project." placeholder:"NAME"`
+	Publisher *string        `help:"Those of this account: its name or its key." placeholder:"ACCOUNT"`
+	OlderThan *time.Duration `help:"Those that ended longer ago than this, such as 90d or 2y." placeholder:"TIME"`
 	Reason    string         `help:"Why. Their publishers read it." placeholder:"TEXT"`
 	Notice    *time.Duration `help:"How long their publishers can still fetch the results. Default: the policy's notice_days. Less takes an admin; 0 deletes them now." placeholder:"TIME"`
 	Withdraw  bool           `help:"Take their notices back, and keep the results."`
@@ -71,10 +71,16 @@ func (c *operatorForgetCommand) Run(a *app) error {
 }
 
 func (c *operatorForgetCommand) check() error {
-	switch chosen := c.Project != "" || c.Publisher != "" || c.OlderThan != 0; {
+	empty := func(flag *string) bool { return flag != nil && strings.TrimSpace(*flag) == "" }
+	outside := func(flag *time.Duration) bool {
+		return flag != nil && (*flag < 0 || flag.Milliseconds() > int64(protocol.MaxKeep))
+	}
+	switch chosen := c.Project != nil || c.Publisher != nil || c.OlderThan != nil; {
+	case empty(c.Project) || empty(c.Publisher): // a script's variable that is not set must not choose everybody's jobs
+		return terminal.Usagef("--project and --publisher: want a name, and got none")
 	case chosen == (len(c.Jobs) > 0):
 		return terminal.Usagef("which jobs? Give either their ids, or --project, --publisher or --older-than; sheaf operator usage shows who has much")
-	case c.OlderThan < 0 || c.Notice != nil && (*c.Notice < 0 || c.Notice.Milliseconds() > int64(protocol.MaxKeep)):
+	case outside(c.OlderThan) || outside(c.Notice):
 		return terminal.Usagef("--older-than and --notice: want 0 to 100y")
 	case c.Withdraw && (c.Notice != nil || c.Reason != ""):
 		return terminal.Usagef("--withdraw takes neither --notice nor --reason")
@@ -103,12 +109,15 @@ func (c *operatorForgetCommand) choose(a *app, s *session, now task.Millis) (job
 	if len(jobs) > 0 {
 		return jobs, nil
 	}
-	filter := url.Values{"project": {c.Project}}
-	if c.OlderThan > 0 {
+	filter := url.Values{}
+	if c.Project != nil {
+		filter.Set("project", *c.Project)
+	}
+	if c.OlderThan != nil {
 		filter.Set("ended_before", fmt.Sprint(max(1, int64(now)-c.OlderThan.Milliseconds())))
 	}
-	if c.Publisher != "" {
-		p, err := s.partyNamed(a, "account:"+strings.TrimSpace(c.Publisher))
+	if c.Publisher != nil {
+		p, err := s.partyNamed(a, "account:"+strings.TrimSpace(*c.Publisher))
 		if err != nil {
 			return nil, err
 		}

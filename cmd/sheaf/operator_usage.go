@@ -23,6 +23,9 @@ func (c *operatorUsageCommand) Run(a *app) error {
 	if c.CSV && a.JSON {
 		return terminal.Usagef("give --csv or --json, not both")
 	}
+	if len(c.By) == 0 {
+		return terminal.Usagef("--by: want month, account, project, or several of them")
+	}
 	s, err := c.operator(a)
 	if err != nil {
 		return err
