@@ -210,13 +210,19 @@ func atMost(ts *testscript.TestScript, _ bool, args []string) {
 }
 
 // further fails unless so many percent of the results that a client has returned, which the last
-// command listed, were for further clusters.
+// command listed, were for further clusters. It counts from the first of those on: how much the first
+// cluster got before depends on the machine's speed.
 func further(ts *testscript.TestScript, _ bool, args []string) {
 	var c control.Credit
 	ts.Check(json.Unmarshal([]byte(ts.ReadFile("stdout")), &c))
-	all, further := 0, 0
+	all, further, joined := 0, 0, time.Now()
 	for _, r := range c.Results {
-		if !r.Ended.IsZero() {
+		if strings.Contains(r.Project, "@") && r.Began.Before(joined) {
+			joined = r.Began
+		}
+	}
+	for _, r := range c.Results {
+		if !r.Ended.IsZero() && !r.Began.Before(joined) {
 			all++
 			further += strings.Count(r.Project, "@")
 		}
