@@ -261,7 +261,7 @@ func writeProcess(m *metrics.Writer) {
 
 // reasons are why a host may get fewer tasks than it wants.
 var reasons = [...]task.Reason{
-	task.ReasonNoJobs, task.ReasonNotAllowed, task.ReasonAllGiven, task.ReasonInFlight, task.ReasonHostFull,
+	task.ReasonNoJobs, task.ReasonNotAllowed, task.ReasonAllGiven, task.ReasonInFlight, task.ReasonHostFull, task.ReasonGaveBack,
 	task.ReasonMemory, task.ReasonNative, task.ReasonPlatform, task.ReasonClass, task.ReasonImage, task.ReasonStarting, task.ReasonOverloaded,
 }
 

@@ -280,6 +280,7 @@ const (
 	ReasonAllGiven   Reason = "all_given"   // every task that waits is already with this account
 	ReasonInFlight   Reason = "in_flight"   // all tasks of the waiting jobs are being computed
 	ReasonHostFull   Reason = "host_full"   // the host holds as many attempts as it may
+	ReasonGaveBack   Reason = "gave_back"   // the tasks that wait were given up lately, and machines that have returned more get them first
 	ReasonMemory     Reason = "memory"      // the tasks that wait need more memory than it offers
 	ReasonNative     Reason = "native"      // native programs wait, of projects whose native programs this host does not allow
 	ReasonPlatform   Reason = "platform"    // native programs wait, for another system or processor
@@ -320,6 +321,8 @@ func (r Reason) Sentence() string {
 		return "An operator has banned this machine or its account from the cluster, so its tasks went to others."
 	case ReasonHostFull:
 		return "This machine holds as many tasks as it may; it gets more when it returns some."
+	case ReasonGaveBack:
+		return "The waiting tasks were given up a moment ago, and machines that have returned more results get them first; if those do not take them, this one gets them within five minutes."
 	case ReasonMemory:
 		return "The waiting tasks need more memory than this machine offers; raise its memory limit to help."
 	case ReasonNative:

@@ -100,6 +100,8 @@ type contact struct {
 	leaves   []task.AttemptID // open ones that the host leaves to others
 	tasks    []assigned       // that are made: of the picks, then of the answer
 	assign   []state.Assignment
+	merits   merits
+	word     state.Word
 	reason   task.Reason
 	banned   *protocol.Error // what the host is told of its ban; nil: it has none
 }
@@ -228,6 +230,7 @@ func (d *Dispatcher) begin(c *contact, from netip.Prefix) (repeated bool, answer
 		}
 		repeated, answer = known, r.Answer
 		c.facts, c.seen, c.banned = h.Facts, h.Seen, s.Registry.HostBanned(h, now)
+		c.merits = meritsOf(s, h)
 		if from.IsValid() {
 			c.network = s.Registry.Network(from)
 		}
@@ -297,7 +300,7 @@ func (d *Dispatcher) propose(ctx context.Context, c *contact) (state.Answer, err
 	picks, overlay := d.pick(c)
 	applied := false
 	defer func() { d.settle(overlay, picks, applied, c.host) }()
-	cmd := &state.Exchange{Request: c.request, Reports: c.reports, Dropped: c.dropped}
+	cmd := &state.Exchange{Request: c.request, Reports: c.reports, Dropped: c.dropped, Word: c.word}
 	if c.exchange.Facts != c.facts || c.moved {
 		cmd.Facts, cmd.Network, cmd.Grams = &c.exchange.Facts, c.network, c.grams
 	}
@@ -336,12 +339,22 @@ func (d *Dispatcher) pick(c *contact) ([]schedule.Pick, *schedule.Overlay) {
 	host.Open = max(0, host.Open-len(c.reports)-len(c.dropped))
 	var picks []schedule.Pick
 	now := d.node.Now()
+	c.word = d.callers.weigh(c, now)
+	waits := d.callers.restrain(&host, now) && want > 0
+	if waits {
+		want = 0
+	}
 	d.node.View(func(s *state.State) {
 		power := d.power.At(s, now)
 		host.Place = d.power.Place(c.exchange.Facts.Region)
 		picks, c.reason = schedule.For(View{s, now, power}, d.overlay, host, want, d.rnd.Uint64N)
 	})
-	d.callers.note(host.ID, now, c.exchange.Aside, len(picks) < want && c.reason != task.ReasonHostFull)
+	if waits {
+		c.reason = task.ReasonGaveBack
+	}
+	idle := len(picks) < want && c.reason != task.ReasonHostFull
+	d.callers.note(host.ID, now, c.exchange.Aside, idle)
+	d.callers.served(c, now, len(picks), idle)
 	return picks, d.overlay
 }
 

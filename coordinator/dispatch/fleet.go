@@ -17,6 +17,11 @@ type callers struct {
 	there  recent
 	works  recent // may compute: neither their owners nor other programs need them
 	idle   recent // had less to do than they wanted
+
+	conduct []conduct // by host
+	sound   recent    // may compute, and are not in debt
+	proven  recent    // had less to do than they wanted, and have returned more than they lost
+	greedy  recent    // hold far more than they have returned
 }
 
 // lately is how long after its call a machine counts as there: one that has nothing to do calls every few seconds.

@@ -31,6 +31,7 @@ func (v View) JobFacts(n task.JobNumber) schedule.JobFacts {
 	if st.Level > 0 {
 		due = 0 // what is left is little, and one level waits for the other
 	}
+	used, results, further := j.Use()
 	return schedule.JobFacts{
 		Project: j.Project, Owner: v.Project(j.Project).Owner, Class: v.Shares.ClassOf(j.Project), Burden: v.Shares.Burden(j.Project),
 		Running: j.State == state.JobRunning, Waiting: v.WaitingCount(id) > 0, Bound: v.Trust.HasBound(id), Inland: v.Trust.Inland(id),
@@ -39,7 +40,7 @@ func (v View) JobFacts(n task.JobNumber) schedule.JobFacts {
 		Meter: spec.MeterOf(st.Level), Stdin: st.Level == 0 && spec.Stdin != "", Memory: limits.Memory, Regions: spec.Regions,
 		Disk: spec.ImageDisk(st.Level),
 		Long: limits.Wall > task.Millis(v.Cluster().Policy.Lent)*60_000,
-		Used: j.Used, Results: j.Returned, Asked: j.Submitted, Due: due,
+		Used: used, Results: results, Further: further, Asked: j.Submitted, Due: due,
 	}
 }
 
@@ -66,6 +67,8 @@ func (v View) Wanted(stage task.StageID, i uint64, h *schedule.Host) (int, sched
 		return int(t.Want), schedule.Taken
 	case v.isNative(stage) && !v.Work.Alike(stage, i, h.Class):
 		return int(t.Want), schedule.Unlike
+	case h.Rank == schedule.Second && leftToOthers(v.LossesAt(stage, i), h.Now):
+		return int(t.Want), schedule.Left
 	}
 	return int(t.Want), schedule.Fits
 }

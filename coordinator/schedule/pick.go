@@ -20,6 +20,7 @@ type visit struct {
 	others            bool // tasks wait for other accounts
 	standing          validation.Standing
 	unlike            bool // tasks wait for machines of another class
+	left              bool // tasks wait for hosts of a better rank
 	inland            bool // tasks wait for machines in another country than the first result's
 	// Where the look among those begun goes on, and how many for others it has passed.
 	place, seen int
@@ -54,6 +55,8 @@ func (c *contact) pickFrom(j *job) (Pick, task.Reason) {
 		return Pick{j.Stage, next}, task.ReasonNone
 	case next < j.Count:
 		return Pick{}, task.ReasonOverloaded
+	case j.visit.left:
+		return Pick{}, task.ReasonGaveBack
 	case j.visit.unlike:
 		return Pick{}, task.ReasonClass
 	case j.visit.inland:
@@ -150,6 +153,9 @@ func (c *contact) at(j *job, i uint64) (wants int, taken bool) {
 	case wants <= 0:
 		return wants, false
 	case fit == Taken, slices.Contains(given.accounts, c.host.Account), slices.Contains(c.host.Late, Pick{j.Stage, i}):
+		return wants, true
+	case fit == Left:
+		j.visit.left = true
 		return wants, true
 	case fit == Unlike, given.class != nil && *given.class != c.host.Class && !j.AnyClass:
 		j.visit.unlike = true

@@ -228,7 +228,9 @@ func (c *contact) take(picks []Pick, n int) []Pick {
 		}
 		j.project.helpers.add(c.host.Account)
 		j.fastest.meet(&c.host, stillHelps)
-		j.visit.room--
+		if j.visit.room--; c.host.Rank == Untried {
+			c.host.Rank = Second
+		}
 		if picks == nil {
 			picks = make([]Pick, 0, n)
 		}
@@ -343,7 +345,7 @@ func (c *contact) because(why task.Reason) {
 	rank := func(r task.Reason) int {
 		for i, known := range [...]task.Reason{
 			task.ReasonNone, task.ReasonNoJobs, task.ReasonInFlight, task.ReasonOverloaded, task.ReasonFaster, task.ReasonPower,
-			task.ReasonLent, task.ReasonTrial, task.ReasonFailing, task.ReasonEngine, task.ReasonRegion, task.ReasonPlatform, task.ReasonClass,
+			task.ReasonLent, task.ReasonGaveBack, task.ReasonTrial, task.ReasonFailing, task.ReasonEngine, task.ReasonRegion, task.ReasonPlatform, task.ReasonClass,
 			task.ReasonNative, task.ReasonImage, task.ReasonOutdated, task.ReasonMemory, task.ReasonNotAllowed, task.ReasonAllGiven, task.ReasonBarred,
 		} {
 			if r == known {

@@ -186,7 +186,7 @@ func (o *Overlay) charge(j *job) {
 	s.out[p.class] += out - j.out
 	p.out += out - j.out
 	j.prepaid(out)
-	now, back := j.Used+uint64(out)*each, uint64(j.ahead)*each/1000
+	now, back := j.Used+(uint64(out)+j.Further)*each, uint64(j.ahead)*each/1000
 	cost, own := int64(now-j.cost), int64(now-back-(j.cost-j.back))
 	if cost == 0 && own == 0 {
 		return

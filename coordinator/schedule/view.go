@@ -52,6 +52,17 @@ const (
 	Fits   Fit = iota
 	Taken      // an attempt of its account, or of its network, counts there
 	Unlike     // its results cannot be compared with those of the others' machines
+	Left       // others have lost it lately, and it is left to hosts of a better Rank
+)
+
+// Rank says whether a host may have tasks that others have lost lately.
+type Rank uint8
+
+// The ranks.
+const (
+	First   Rank = iota // it may
+	Untried             // as its first pick
+	Second              // it leaves them to others
 )
 
 // JobFacts describes a job and its current stage.
@@ -79,6 +90,7 @@ type JobFacts struct {
 	Burden  uint64 // ‰ that its use counts for: more than 1000 where it used more than others in the last days
 	Used    uint64 // of the fleet by the job, in credits
 	Results uint64 // that took that
+	Further uint64 // results of which it is not known yet what they took
 	// When a job that has slack was submitted, and when it is to be done; 0: it has none.
 	Asked, Due task.Millis
 }
@@ -94,6 +106,7 @@ type Host struct {
 	AllowAll    bool     // all projects, but no native program
 	Native      []string // projects whose native programs its owner allows
 	Late        []Pick   // tasks that it still computes, though others may have them
+	Rank        Rank
 	Class       task.Class
 	Prefer      []protocol.Preference // of these projects first; they must be allowed, too
 	Region      task.Region           // where its owner says that it is

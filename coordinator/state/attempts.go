@@ -127,6 +127,8 @@ type Exchange struct {
 	Reports []Report            `msgpack:"r,omitempty"`
 	Dropped []task.AttemptID    `msgpack:"d,omitempty"` // open attempts that the host does not hold any more
 	Assign  []Assignment        `msgpack:"a,omitempty"`
+	// Word decides whether what it dropped, or brought back without a result, uses up attempts.
+	Word Word `msgpack:"o,omitempty" since:"2,omit"`
 }
 
 // Report is how one attempt ended.
@@ -173,11 +175,18 @@ func (c *Exchange) apply(s *State) Answer {
 		answer.Attempts = make([]task.AttemptID, 0, n)
 	}
 	for _, r := range c.Reports {
+		if c.Word != WordUnweighed && (r.Refused || r.Failure != protocol.FailureNone) {
+			s.Work.weighFailure(id, r, c.Word)
+		}
 		answer.Acks = append(answer.Acks, byte(s.Work.report(id, r)))
 	}
 	for _, dropped := range c.Dropped {
 		if slot, a := s.Work.attempts.find(dropped); a != nil && a.Host == id && a.State == AttemptOpen {
 			s.Trust.giveUp(a)
+			if c.Word != WordUnweighed {
+				s.Work.excuse(slot)
+				s.Work.attempts.Edit(slot).Deadline = s.cluster.Now // its account need not wait for that (Taken)
+			}
 			s.Work.closeAttempt(slot, AttemptDropped)
 		}
 	}
@@ -230,6 +239,8 @@ func (s *Work) assign(host task.HostID, pick Assignment) (slot uint32, ok bool) 
 	if s.registry.hosts.At(host).Referee != 0 {
 		wait = min(wait, refereeWait+spec.LimitsOf(st.Level).Wall) // its owner's machine: it is there, or it is gone
 	}
+	first := t.Last == 0
+	s.makeRoom(st.Job, t)
 	slot = s.attempts.take(Attempt{
 		Previous: t.Last, Stage: pick.Stage, Index: uint32(pick.Index), Host: host, State: AttemptOpen,
 		Deadline: s.cluster.Now + wait,
@@ -238,7 +249,7 @@ func (s *Work) assign(host task.HostID, pick Assignment) (slot uint32, ok bool) 
 	t.Want -= min(t.Want, 1) // who is on trial gets what nobody waits for
 	t.Open++
 	t.Tries++
-	if spec.Reuse && st.Level == 0 && t.Tries == 1 {
+	if spec.Reuse && st.Level == 0 && first {
 		s.stages.Edit(pick.Stage).Given++
 	}
 	s.noteTask(pick.Stage, pick.Index, t)
@@ -277,13 +288,14 @@ func (s *Work) extend(stage task.StageID, i uint64) {
 	}
 }
 
-// hastyTries is how many attempts at a task an account may lose or give back before their deadlines and still be given
-// it anew: one, for a machine that lost its disk.
+// hastyTries is how many attempts at a task an account may fail at before their deadlines and still be given it
+// anew: one, for a machine that had a mishap.
 const hastyTries = 1
 
 // Taken reports whether the task is not for the account: an attempt of the account's counts there, it could read the
 // result (T3), or it gave the task up too often already, before the deadlines. It must wait for those: else one account
-// could use up all attempts at a task in a moment, and so end it failed.
+// could use up all attempts at a task in a moment, and so end it failed. What it merely left to others, it may have
+// again.
 func (s *Work) Taken(stage task.StageID, i uint64, account task.AccountID) bool {
 	if !s.hasRecord(stage, i) {
 		return false

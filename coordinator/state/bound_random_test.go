@@ -134,7 +134,7 @@ func (c *fleet) step() {
 // scheduler would not give it, too.
 func (c *fleet) contact(k int) {
 	m := c.hosts[k]
-	x := &state.Exchange{Request: c.request(m.key)}
+	x := &state.Exchange{Request: c.request(m.key), Word: c.word()}
 	var rest []task.AttemptID
 	for _, id := range m.held {
 		switch c.rnd.IntN(12) {

@@ -181,11 +181,14 @@ func (c *checker) chunk(id task.StageID, k uint64, chunk *Chunk) (n verdicts) {
 // task: its counters are those of its attempts, and no two that count belong to one account (T2).
 func (c *checker) task(stage task.StageID, i uint64, t *Task) {
 	s := c.s
-	var open, reported, tries uint8
+	var open, reported, tries, records uint8
 	accounts := map[task.AccountID]bool{}
 	credited := map[task.HostID]bool{}
 	for slot, a := range s.Work.attempts.of(t) {
-		tries++
+		if records++; !a.Excused() {
+			tries++
+		}
+		c.expect(!a.Excused() || a.State == AttemptReturned || a.State == AttemptDropped, "attempt %d is excused in state %d", slot, a.State)
 		c.expect(a.Stage == stage && uint64(a.Index) == i, "attempt %d hangs at task %d of stage %d, and is at %d of %d", slot, i, stage, a.Index, a.Stage)
 		if a.State == AttemptOpen {
 			open++
@@ -204,6 +207,7 @@ func (c *checker) task(stage task.StageID, i uint64, t *Task) {
 		}
 		c.expect(a.State != AttemptReported || t.State != TaskAccepted || s.Trust.votes.Of(slot).Life != 0 || s.Work.compared(stage), "attempt %d waits for the verdict of a decided task", slot)
 	}
+	c.expect(records == tries || records <= task.MaxAttempts, "task %d of stage %d keeps %d attempts, more than a sheaf holds", i, stage, records)
 	c.expect(t.Open == open && t.Reported == reported && t.Tries == tries,
 		"task %d of stage %d counts %d open, %d reported, %d tries; its attempts give %d, %d, %d", i, stage, t.Open, t.Reported, t.Tries, open, reported, tries)
 	if s.Work.stages.At(stage).Bound != 0 {

@@ -39,6 +39,27 @@ func (s *Work) MayOvertake(a *Attempt) bool {
 	return t.State == TaskLive && t.Want == 0 && !t.Disputed && 2*int(t.Tries) < int(s.checkOf(a.Stage).MaxAttempts)
 }
 
+// Losses are the attempts at a task that brought no result.
+type Losses struct {
+	Count     int
+	Last      task.Millis // when the latest of them ended; of a failure, when it began
+	Overtaken bool        // one of them was
+}
+
+// LossesAt finds those of a task.
+func (s *State) LossesAt(stage task.StageID, i uint64) (l Losses) {
+	for _, a := range s.Work.attemptsAt(stage, i) {
+		switch a.State {
+		case AttemptReturned:
+			l.Count, l.Last = l.Count+1, max(l.Last, s.Given(a))
+		case AttemptExpired, AttemptDropped:
+			l.Count, l.Last = l.Count+1, max(l.Last, a.Deadline)
+			l.Overtaken = l.Overtaken || a.Failure == overtaken
+		}
+	}
+	return l
+}
+
 func (s *Work) endEarly(slot uint32) {
 	a := s.attempts.Edit(slot)
 	a.Deadline, a.Failure = s.cluster.Now, overtaken
@@ -77,8 +98,8 @@ func (s *Work) isFirst(slot uint32) bool {
 	return true
 }
 
-// Out calls fn for each open attempt of a stage, with what tasks near it took to compute, in milliseconds; 0 where none
-// has a result. It goes through no more than so many chunks with attempts out, the first ones first, and returns how
+// Out calls fn for each open attempt of a stage, with what tasks near it took to compute, in milliseconds: the mean of
+// accepted results, or else the least that somebody says; 0 where none has a result. It goes through no more than so many chunks with attempts out, the first ones first, and returns how
 // many that were.
 func (s *State) Out(stage task.StageID, chunks int, fn func(id task.AttemptID, a *Attempt, like task.Millis)) (looked int) {
 	x := &s.Work.index[stage]
@@ -90,21 +111,28 @@ func (s *State) Out(stage task.StageID, chunks int, fn func(id task.AttemptID, a
 		if looked++; looked > chunks {
 			return chunks
 		}
-		work, results := uint64(0), uint64(0)
+		var work, results, least uint64
 		open = open[:0]
 		for _, t := range s.Work.tasks[stage].in(x.first + uint64(n)) {
 			for slot, a := range s.Work.attempts.of(t) {
 				switch a.State {
 				case AttemptOpen:
 					open = append(open, slot)
-				case AttemptReported, AttemptValid:
-					work, results = work+a.Work/validation.WorkPerCredit, results+1
+				case AttemptValid:
+					work, results = work+uint64(validation.Credit(a.Work)), results+1
+				case AttemptReported:
+					if said := uint64(validation.Credit(a.Work)); least == 0 || said < least {
+						least = said
+					}
 				}
 			}
 		}
+		if results == 0 {
+			work, results = least, 1
+		}
 		for _, slot := range open {
 			a := s.Work.attempts.At(slot)
-			fn(attemptID(slot, a), a, task.Millis(work/max(1, results))) // a core counts about a credit in a millisecond
+			fn(attemptID(slot, a), a, task.Millis(work/results)) // a core counts about a credit in a millisecond
 		}
 	}
 	return looked

@@ -120,7 +120,7 @@ func (w *world) placed() {
 // exchange reports some of what a host holds, and takes tasks at random.
 func (c *chaos) exchange() {
 	h := c.pickHost()
-	x := &state.Exchange{Request: c.request(h)}
+	x := &state.Exchange{Request: c.request(h), Word: c.word()}
 	var rest []task.AttemptID
 	for _, id := range c.held[h] {
 		switch c.rnd.IntN(8) {

@@ -97,6 +97,9 @@ type Host struct {
 	Ban *Ban `msgpack:"x,omitempty" since:"2"`
 }
 
+// Paid reports whether a result of the host was accepted.
+func (h *Host) Paid() bool { return h.Earned+h.Pending > 0 }
+
 // Project is what a publisher runs. Its two balances are the other side of its volunteers' credit: never positive, and
 // together with theirs zero (C1).
 type Project struct {
@@ -163,7 +166,7 @@ type Job struct {
 	Returned  uint64         `msgpack:"e"`           // that brought a result
 	Wrong     uint64         `msgpack:"w"`           // that brought a wrong one
 	Credit    int64          `msgpack:"c"`           // granted, pending or earned
-	Used      uint64         `msgpack:"z,omitempty"` // of the fleet, in credits: what all its results took
+	Used      uint64         `msgpack:"z,omitempty"` // of the fleet, in credits: what its results took (Job.Use)
 	Work      uint64         `msgpack:"g,omitempty"` // of all its results, in credits, examinations included
 	Carbon    uint64         `msgpack:"k,omitempty"` // the same, each credit times Host.Grams
 	Terms     Terms          `msgpack:"j"`
@@ -176,6 +179,11 @@ type Job struct {
 	// Cluster.Leapt when it was submitted, and when it ended.
 	LeaptAtStart task.Millis `msgpack:"L,omitempty" since:"2"`
 	LeaptAtEnd   task.Millis `msgpack:"M,omitempty" since:"2"`
+	// Excused is how many of Attempts were.
+	Excused uint64 `msgpack:"E,omitempty" since:"2"`
+	// Where results count once they are accepted: how many of Returned are, and how many came from hosts with credit.
+	Counted  uint64 `msgpack:"C,omitempty" since:"2"`
+	Credible uint64 `msgpack:"D,omitempty" since:"2"`
 	// Reason is why an operator cancelled it.
 	Reason string `msgpack:"R,omitempty" since:"2"`
 	// Retention is how long its results are kept. That of a round is its chain's, once that is forgotten.
@@ -293,7 +301,7 @@ type Task struct {
 	Want     uint8      `msgpack:"w"` // further attempts to hand out
 	Open     uint8      `msgpack:"o"` // attempts that are out
 	Reported uint8      `msgpack:"r"` // results that count
-	Tries    uint8      `msgpack:"t"` // attempts ever handed out
+	Tries    uint8      `msgpack:"t"` // attempts ever handed out, but for excused ones
 	Ripe     bool       `msgpack:"p"` // to be judged
 	Disputed bool       `msgpack:"q"` // only a referee can say what is right
 }
@@ -329,7 +337,7 @@ type Attempt struct {
 	Index    uint32           `msgpack:"i"`
 	Host     task.HostID      `msgpack:"h"`
 	State    AttemptState     `msgpack:"t"`
-	Failure  protocol.Failure `msgpack:"f"` // of a valid one: its engine counted other work than the accepted result has; of an expired one: it was overtaken
+	Failure  protocol.Failure `msgpack:"f"` // of a valid one: its engine counted other work than the accepted result has; of an expired one: it was overtaken; see Excused
 	Exit     task.Exit        `msgpack:"x"`
 	Work     uint64           `msgpack:"w"` // as reported; that of the accepted result once the attempt is valid
 	Deadline task.Millis      `msgpack:"d"`

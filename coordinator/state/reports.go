@@ -66,7 +66,7 @@ func (s *Work) Outlived(a *Attempt) bool {
 // giveBack ends an attempt that brought no result that counts, unless it was given up for lost already.
 func (s *Work) giveBack(slot uint32, why protocol.Failure, ack protocol.Ack) protocol.Ack {
 	if s.attempts.At(slot).State == AttemptOpen {
-		s.attempts.Edit(slot).Failure = why
+		s.attempts.Edit(slot).Failure |= why // it may be excused
 		s.trust.giveUp(s.attempts.At(slot))
 		s.closeAttempt(slot, AttemptReturned)
 	}
@@ -113,7 +113,7 @@ func (s *Work) recordResult(slot uint32, late bool, r Report) {
 	j := s.jobs.Edit(s.stages.At(a.Stage).Job)
 	j.Returned++
 	s.shares.arrived(j)
-	s.shares.use(a, j)
+	s.shares.came(a, j)
 	s.shares.power(a, j)
 	if s.stages.At(a.Stage).Bound != 0 {
 		s.trust.weigh(slot, r.Nonce)
@@ -141,6 +141,10 @@ func (s *Work) grant(a *Attempt, job task.JobNumber) {
 	s.trust.succeed(a.Stage, a.Host)
 	j := s.jobs.Edit(job)
 	j.Credit += credit
+	if j.countsAccepted() {
+		j.Counted++
+		s.shares.use(a, j)
+	}
 	s.registry.projects.Edit(j.Project).Pending -= credit
 }
 
@@ -150,6 +154,10 @@ func (s *Work) revoke(a *Attempt, job task.JobNumber) {
 	s.registry.hosts.Edit(a.Host).Pending -= credit
 	j := s.jobs.Edit(job)
 	j.Credit -= credit
+	if j.countsAccepted() {
+		j.Counted--
+		s.shares.unuse(a, j)
+	}
 	s.registry.projects.Edit(j.Project).Pending += credit
 }
 

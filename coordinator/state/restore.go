@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"hash"
 	"io"
+	"math"
 	"slices"
 
 	"github.com/sheafgrid/sheaf/coordinator/state/pages"
@@ -274,7 +275,7 @@ func (s *Work) tasksFit(id task.StageID, bad func(string, any) error) error {
 		}
 		tries := 0
 		for slot := t.Last; slot != 0; slot = s.attempts.At(slot).Previous {
-			if tries++; !s.attempts.Has(slot) || tries > int(t.Tries) {
+			if tries++; !s.attempts.Has(slot) || tries > math.MaxUint8 {
 				return bad("task", i)
 			}
 			if a := s.attempts.At(slot); a.Stage != id || uint64(a.Index) != i || a.State == AttemptNone {

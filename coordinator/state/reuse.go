@@ -171,7 +171,7 @@ func (s *Work) reusedFits(stage task.StageID, c uint64) bool {
 		if !t.reused() {
 			continue
 		}
-		if len(left) == 0 || left[0].Index != i || t.Tries != 0 || left[0].Origin >= stage || !s.isFinal(&left[0]) {
+		if len(left) == 0 || left[0].Index != i || t.Last != 0 || left[0].Origin >= stage || !s.isFinal(&left[0]) {
 			return false
 		}
 		left = left[1:]

@@ -10,7 +10,7 @@ import (
 	"github.com/sheafgrid/sheaf/validation"
 )
 
-// Who had how much of the fleet is counted here as results come in, and announced at the end of each day, so that
+// Who had how much of the fleet is counted here as results are accepted, and announced at the end of each day, so that
 // anybody can see whether a floor was delivered (F1).
 
 // Shares is who gets how much of the fleet, and what it costs. What there is to be kept of it stands in the records of
@@ -62,14 +62,46 @@ func (d *Day) total() (used uint64) {
 
 func dayOf(now task.Millis) uint32 { return uint32(max(0, now) / charter.Day) }
 
-// use counts what a result took of the fleet.
+// countsAccepted reports whether results count as the job's use once they are accepted: until then their work is one
+// host's word, who could hold the project back with it. In jobs from before version 2 they count when they come.
+func (j *Job) countsAccepted() bool { return j.Rules >= 2 }
+
+// onTrust is for how many results without a verdict a job pays ahead, whoever returned them.
+const onTrust = 64
+
+// Use is what a job took of the fleet, in credits, and by how many results. Further ones wait for their verdicts, and
+// are likely to be right: else a job that gets none would have the fleet for nothing.
+func (j *Job) Use() (credits, results, further uint64) {
+	if !j.countsAccepted() {
+		return j.Used, j.Returned, 0
+	}
+	waiting := func(of uint64) uint64 { return of - min(of, j.Counted+j.Wrong) }
+	return j.Used, j.Counted, max(waiting(j.Credible), min(waiting(j.Returned), onTrust))
+}
+
+// came counts a result that has come.
+func (s *Shares) came(a *Attempt, j *Job) {
+	s.cluster.Day.Results++
+	switch {
+	case !j.countsAccepted():
+		s.use(a, j)
+	case s.registry.hosts.At(a.Host).Paid():
+		j.Credible++
+	}
+}
+
+// usage is what a result took of the fleet.
+func (s *Shares) usage(a *Attempt) uint64 {
+	st := s.work.stages.At(a.Stage)
+	return s.cluster.Policy.Prices.Usage(max(1, a.Work/validation.WorkPerCredit), s.work.specs[st.Job].LimitsOf(st.Level).Memory)
+}
+
+// use counts that.
 func (s *Shares) use(a *Attempt, j *Job) {
-	spec := s.work.specs[s.work.stages.At(a.Stage).Job]
-	used := s.cluster.Policy.Prices.Usage(max(1, a.Work/validation.WorkPerCredit), spec.LimitsOf(s.work.stages.At(a.Stage).Level).Memory)
+	used := s.usage(a)
 	j.Used += used
 	s.registry.projects.Edit(j.Project).Today += used
 	class, d := s.ClassOf(j.Project), &s.cluster.Day
-	d.Results++
 	d.Used[class] += used
 	reclaim := task.Millis(s.cluster.Policy.Lent) * 60_000
 	for c, since := range s.cluster.Asking {
@@ -79,6 +111,20 @@ func (s *Shares) use(a *Attempt, j *Job) {
 				d.Got[c] += used
 			}
 		}
+	}
+}
+
+// unuse takes it back with the verdict, as far as the present day's account has it.
+func (s *Shares) unuse(a *Attempt, j *Job) {
+	used, p := s.usage(a), s.registry.projects.Edit(j.Project)
+	j.Used -= min(j.Used, used)
+	class, d := s.ClassOf(j.Project), &s.cluster.Day
+	used = min(used, p.Today, d.Used[class])
+	p.Today -= used
+	d.Used[class] -= used
+	d.Got[class] -= min(d.Got[class], used)
+	for c := range d.While {
+		d.While[c] -= min(d.While[c]-d.Got[c], used)
 	}
 }
 
@@ -426,7 +472,16 @@ func (s *Shares) noteOwner(id task.AccountID) {
 // publish, or enough others.
 func (s *Registry) vouchedFor(id task.AccountID) bool {
 	a := s.accounts.At(id)
-	return a.Known || s.cluster.Role(a.Key) == protocol.RoleAdmin || slices.Contains(s.cluster.Publishers, a.Key)
+	return a.Known || s.admitted(a.Key)
+}
+
+// Guest reports whether nobody has vouched for a key, which may be no account's yet.
+func (s *Registry) Guest(key task.Key) bool {
+	return !s.accounts.At(s.accountOf[key]).Known && !s.admitted(key)
+}
+
+func (s *Registry) admitted(key task.Key) bool {
+	return s.cluster.Role(key) == protocol.RoleAdmin || slices.Contains(s.cluster.Publishers, key)
 }
 
 // ClassOf is the class for which a project counts.

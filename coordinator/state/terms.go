@@ -92,7 +92,7 @@ func (s *Shares) bill(number task.JobNumber) {
 // Counted is what the bill of a job goes by; of one that runs, so far and without its time.
 func (s *Shares) Counted(number task.JobNumber) charter.Job {
 	j, counted := s.work.jobs.At(number), protocol.Counted(s.work.specs[number])
-	counted.Credit, counted.Tasks, counted.Millis = uint64(j.Credit)+j.Terms.Checks, j.Attempts, uint64(max(0, j.Finished-j.Submitted))
+	counted.Credit, counted.Tasks, counted.Millis = uint64(j.Credit)+j.Terms.Checks, j.Attempts-j.Excused, uint64(max(0, j.Finished-j.Submitted))
 	return counted
 }
 

@@ -147,11 +147,11 @@ func (s *Trust) await(stage task.StageID, i uint64) {
 const mostTries = task.MaxAttempts
 
 // exhausted reports whether a task was tried as often as its job allows. Attempts of hosts that were found out do not
-// count, nor do referees'.
+// count, nor do referees', or excused ones.
 func (s *Trust) exhausted(stage task.StageID, t *Task) bool {
 	tries := 0
 	for _, a := range s.work.attempts.of(t) {
-		if a.State != AttemptVoid && a.State != AttemptWrong && s.registry.hosts.At(a.Host).Referee == 0 {
+		if a.State != AttemptVoid && a.State != AttemptWrong && !a.Excused() && s.registry.hosts.At(a.Host).Referee == 0 {
 			tries++
 		}
 	}

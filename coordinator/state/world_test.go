@@ -17,6 +17,7 @@ type world struct {
 	version uint16 // commands that came later are left out
 	reuse   bool   // all jobs ask for it
 	banning bool   // hosts may be banned, so that their exchanges are refused
+	weighs  bool   // exchanges of random tests say what their hosts' word is worth
 	t       testing.TB
 	s       *state.State
 	now     task.Millis

@@ -1,7 +1,6 @@
 package sweep
 
 import (
-	"context"
 	"time"
 
 	"github.com/sheafgrid/sheaf/coordinator/state"
@@ -154,55 +153,4 @@ func outdated(st *state.State, _ task.Millis) (due []state.Command) {
 		due = append(due, &state.Revise{Stage: stage, Again: true})
 	}
 	return due
-}
-
-// The last tasks of a level go out once more (state.Overtake) when another machine is idle and
-//   - theirs does not call any more;
-//   - or they have been out for tenfold what their like took, and ten seconds: that leaves room for
-//     a queue on the machine, and for one that is a few times slower.
-const (
-	aWhile  task.Millis = 10_000
-	tenfold task.Millis = 10
-	// atATime bounds the chunks that one round looks at; the next one goes on from there.
-	atATime = 64
-)
-
-// overtake has idle machines compute what others have had for long.
-func (s *Sweeper) overtake(ctx context.Context) (bool, error) {
-	if s.callers == nil || !s.callers.Idle(0) {
-		return false, nil
-	}
-	type waited struct {
-		id   task.AttemptID
-		host task.HostID
-		long bool // it takes far longer than its like
-	}
-	var all []waited
-	now := s.node.Now()
-	s.node.View(func(st *state.State) {
-		if state.Fit(&state.Overtake{}, st.Version()) != nil {
-			return
-		}
-		ending := st.Ending()
-		for k, left := 0, atATime; k < len(ending) && left > 0; k++ {
-			s.turn++
-			left -= st.Out(ending[s.turn%len(ending)], left, func(id task.AttemptID, a *state.Attempt, like task.Millis) {
-				if out := now - st.Given(a); out > aWhile && st.Work.MayOvertake(a) {
-					all = append(all, waited{id, a.Host, like > 0 && out > aWhile+tenfold*like})
-				}
-			})
-		}
-	})
-	c := &state.Overtake{}
-	for _, w := range all {
-		_, silent := s.callers.Silent(w.host)
-		if (w.long || silent) && s.callers.Idle(w.host) && len(c.Attempts) < maxPerCommand {
-			c.Attempts = append(c.Attempts, w.id)
-		}
-	}
-	if len(c.Attempts) == 0 {
-		return false, nil
-	}
-	_, err := s.node.ProposeSoon(ctx, c)
-	return true, err
 }

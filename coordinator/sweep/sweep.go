@@ -62,8 +62,12 @@ type Maker interface {
 type Callers interface {
 	// Silent reports whether a machine has not called for long, and since when.
 	Silent(host task.HostID) (since task.Millis, silent bool)
-	// Idle reports whether another machine than this one had too little to do when it called a moment ago.
-	Idle(beside task.HostID) bool
+	// Relieved reports whether others are there to take over from a machine; with 0, from any.
+	Relieved(host task.HostID) bool
+	// Holding reports whether a machine has returned as many results as it holds tasks, and whether it holds far more.
+	Holding(host task.HostID) (backed, greedy bool)
+	// Overdue is told of each task that others take over from a machine which kept it for too long, though it calls.
+	Overdue(host task.HostID)
 }
 
 // Sweeper runs the leader's loops.
@@ -173,6 +177,9 @@ func (s *Sweeper) Round(ctx context.Context) (busy bool, err error) {
 // Tick does, in the same way, what follows from the time.
 func (s *Sweeper) Tick(ctx context.Context) error {
 	_, err := s.finding(expired, lagging, deserted)(ctx)
+	if err == nil {
+		_, err = s.overtake(ctx)
+	}
 	return err
 }
 
