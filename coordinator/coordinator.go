@@ -134,7 +134,7 @@ func (c *Coordinator) openParts(ctx context.Context, id members.Identity, key *e
 		Collect: &Collected{Public: c.disk.Public, Outputs: c.disk.Outputs.Large, Small: c.disk.Outputs.Alone, Clock: c.disk.Clock, Pace: collectPace},
 		API: httpapi.Config{
 			Partial: c.disk.Uploads, Room: func(bytes int64) (func(), error) { return c.disk.Take(1, bytes) }, Inspect: c.cfg.Inspect, Shared: c.cfg.SharedNetworks,
-			Downloads: c.cfg.Downloads,
+			Downloads: c.cfg.Downloads, Spare: c.disk.Spare,
 		},
 	}
 	if c.cfg.Join != "" {

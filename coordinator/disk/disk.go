@@ -14,6 +14,7 @@ import (
 	"context"
 	"errors"
 	"log/slog"
+	"math"
 	"path/filepath"
 	"time"
 
@@ -195,6 +196,25 @@ func (d *Disk) Use() (log, free int64) {
 		free = -1
 	}
 	return log, free
+}
+
+// bucketSpare is how much room a bucket is taken to have, in bytes: it has no end, and costs money.
+const bucketSpare = 1 << 40
+
+// Spare is how many more bytes blobs may take.
+func (d *Disk) Spare() (int64, error) {
+	if d.Bucket != nil {
+		return bucketSpare, nil
+	}
+	free, err := d.Free()
+	if err != nil { // the system does not say
+		free = math.MaxInt64 / 4
+	}
+	if d.cfg.Quota == 0 {
+		return free - d.Floor(), nil
+	}
+	used, err := d.public.Usage(context.Background())
+	return min(free-d.Floor(), d.cfg.Quota-used.Bytes), err
 }
 
 // View says how the disk and the blobs on it stand.

@@ -21,7 +21,6 @@ const (
 	stallTimeout   = 30 * time.Second // how long an upload may stand still, or the sending of a snapshot
 	minUploadRate  = 1 << 10          // bytes a second that an upload needs in the long run: nobody holds a connection for years
 	maxSnapshots   = 2                // that are sent at a time: meanwhile changed pages of the state exist twice
-	maxReading     = 4                // submissions whose files are read at a time, each from end to end
 
 	maxBodies = 256 << 20 // bytes of small requests' bodies in memory at a time, beyond the first freeBody of each
 	freeBody  = 64 << 10

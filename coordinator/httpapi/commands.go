@@ -173,7 +173,7 @@ func (s *Server) preparePublish(ctx context.Context, q state.Request, p *protoco
 	if err := checkHandles(p.Project, p.App); err != nil {
 		return nil, err
 	}
-	if err := s.checkProgram(ctx, "program", p.Program, p.Meter, task.MaxMemory); err != nil {
+	if err := s.checkProgram(ctx, s.senderOf(q.Key), "program", p.Program, p.Meter, task.MaxMemory); err != nil {
 		return nil, err
 	}
 	if err := s.keep(ctx, p.Program); err != nil {

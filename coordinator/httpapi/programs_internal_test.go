@@ -1,12 +1,14 @@
 package httpapi
 
 import (
+	"bytes"
 	"context"
 	"sync"
 	"testing"
 
 	"github.com/sheafgrid/sheaf/internal/lab/wasmtest"
 	"github.com/sheafgrid/sheaf/internal/wasm"
+	"github.com/sheafgrid/sheaf/storage"
 	"github.com/sheafgrid/sheaf/task"
 )
 
@@ -25,6 +27,14 @@ func (l *library) ReadAll(context.Context, task.Digest, int64) ([]byte, error) {
 	return l.program, nil
 }
 
+func (l *library) Open(context.Context, task.Digest) (storage.Blob, error) {
+	return shelved{bytes.NewReader(l.program)}, nil
+}
+
+type shelved struct{ *bytes.Reader }
+
+func (shelved) Close() error { return nil }
+
 // A program that many jobs name is looked through once, and a smaller limit on
 // memory than it can begin with is noticed all the same.
 func TestProgramsAreLookedThroughOnce(t *testing.T) {
@@ -35,7 +45,7 @@ func TestProgramsAreLookedThroughOnce(t *testing.T) {
 	s := &Server{cfg: Config{Inspect: InspectHere, Public: l}, programs: newPrograms()}
 	digest := task.Sum(l.program)
 	check := func(pages uint64) error {
-		return s.checkProgram(t.Context(), "program", digest, wasm.BaseMeter, pages*task.WasmPage)
+		return s.checkProgram(t.Context(), sender{}, "program", digest, wasm.BaseMeter, pages*task.WasmPage)
 	}
 	var all sync.WaitGroup
 	for range 20 {

@@ -31,7 +31,7 @@ func TestPartsTakeRoomAsTheyCome(t *testing.T) {
 	part := func(id byte, size int64, body io.Reader) (int64, error) {
 		r := httptest.NewRequestWithContext(t.Context(), http.MethodPut, "/", body)
 		r.ContentLength = size
-		return s.appendPart(httptest.NewRecorder(), r, partial.Owner{Digest: task.Digest{id}, Size: size}, 0)
+		return s.appendPart(httptest.NewRecorder(), r, partial.Owner{Digest: task.Digest{id}, Size: size}, 0, stranger{})
 	}
 	in, out := io.Pipe()
 	slow := make(chan error, 1)

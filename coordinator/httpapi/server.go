@@ -3,7 +3,7 @@
 //
 // It verifies what can be checked before the log, and hands it on: exchanges to the dispatcher, everything else as a
 // command to the log, whose Apply checks again. A node that does not lead verifies the same and forwards once to the
-// leader. Limits on what a stranger can make it do stand in body.go, requests.go and upload.go.
+// leader. Limits on what a stranger can make it do stand in body.go, requests.go, upload.go, lanes.go and rations.go.
 package httpapi
 
 import (
@@ -115,6 +115,7 @@ type Config struct {
 	Outputs  Store
 	Partial  *partial.Store                                // beginnings of large uploads; nil: none are kept
 	Room     func(bytes int64) (release func(), err error) // sets space aside for them; nil: there is enough
+	Spare    func() (int64, error)                         // how many more bytes blobs may take; nil: strangers may upload without end
 	Forward  *http.Client                                  // reaches the other coordinators by their names (peers.URL)
 	Pages    *web.Pages
 	Shared   []netip.Prefix                                   // networks of which it says nothing that two hosts are in the same
@@ -141,10 +142,11 @@ type Server struct {
 	verifier verifier
 	shedder  *shedder
 	passing  map[bool]chan struct{} // exchanges, and other requests: holds one for each that is passed on to the leader
-	reading  chan struct{}          // holds one for each submission whose files are read
+	reading  lanes                  // of submissions whose files are to be read
 	backups  chan struct{}          // holds one for each snapshot that is being sent
 	programs *programs              // that were checked
 	uploads  *uploads               // of attempts
+	rations  *rations               // of strangers' uploads
 	decoders decoders               // of compressed uploads
 	bodies   atomic.Int64           // bytes of requests in memory (countedBody)
 	read     sync.Pool              // of *[]byte: what exchanges were read into
@@ -168,7 +170,7 @@ func New(cfg Config) *Server {
 	s := &Server{
 		cfg: cfg, shedder: newShedder(cfg.Patience, time.Now, rand.Int64N),
 		passing: map[bool]chan struct{}{true: make(chan struct{}, maxPassing), false: make(chan struct{}, maxPassing)},
-		backups: make(chan struct{}, maxSnapshots), reading: make(chan struct{}, maxReading),
+		backups: make(chan struct{}, maxSnapshots), reading: lanesForFiles(), rations: newRations(cfg.Spare, time.Now),
 		decoders: newDecoders(), programs: newPrograms(), uploads: newUploads(), tables: newTables(),
 	}
 	s.feed = newFeed(s.event)

@@ -30,6 +30,10 @@ type submission struct {
 	spec    *task.JobSpec
 	named   []task.Digest
 	checked map[any]bool
+
+	by    sender
+	bytes int64  // that were read for it, or are about to be
+	done  func() // ends its turn
 }
 
 func (s *Server) prepareSubmit(ctx context.Context, q state.Request, p *protocol.Submit) (state.Command, error) {
@@ -72,15 +76,18 @@ func (s *Server) admit(ctx context.Context, by task.Key, project string, specs .
 	if refused != nil { // before anything large is read for a stranger
 		return refused
 	}
-	select { // files are read from end to end: a few at a time
-	case s.reading <- struct{}{}:
-		defer func() { <-s.reading }()
-	case <-ctx.Done():
-		return ctx.Err()
+	job := &submission{Server: s, ctx: ctx, checked: map[any]bool{}, by: s.senderOf(by), done: func() {}}
+	for _, job.spec = range specs { // programs have lanes of their own
+		if err := job.checkPrograms(); err != nil {
+			return err
+		}
 	}
-	job := &submission{Server: s, ctx: ctx, checked: map[any]bool{}}
+	defer func() { job.done() }()
+	if err := job.takeTurn(); err != nil {
+		return err
+	}
 	for _, job.spec = range specs {
-		for _, check := range []func() error{job.checkPrograms, job.checkImage, job.checkInputs, job.checkLines, job.checkTable} {
+		for _, check := range []func() error{job.checkImage, job.checkInputs, job.checkLines, job.checkTable} {
 			if err := check(); err != nil {
 				return err
 			}
@@ -94,6 +101,35 @@ func (s *Server) admit(ctx context.Context, by task.Key, project string, specs .
 	return s.cfg.Members.RaiseVersion(ctx)
 }
 
+// takeTurn ends the submission's turn, and waits for one that fits its bytes.
+func (j *submission) takeTurn() error {
+	j.done()
+	j.done = func() {}
+	done, err := j.reading.take(j.ctx, j.by, j.bytes)
+	if err == nil {
+		j.done = done
+	}
+	return err
+}
+
+// reads counts bytes that are read for the submission. With those that make it much, it goes to the other lane.
+func (j *submission) reads(bytes int64) error {
+	before := j.bytes
+	if j.bytes += bytes; before <= little && j.bytes > little {
+		return j.takeTurn()
+	}
+	return nil
+}
+
+// read reads a list, a page or a manifest.
+func (j *submission) read(what string, digest task.Digest, limit int64) ([]byte, error) {
+	b, err := j.readPublic(j.ctx, what, digest, limit)
+	if err != nil {
+		return nil, err
+	}
+	return b, j.reads(int64(len(b)))
+}
+
 // isNew reports whether something is met for the first time: the steps of a chain often name the same large files.
 func (j *submission) isNew(what any) bool {
 	met := j.checked[what]
@@ -104,7 +140,7 @@ func (j *submission) isNew(what any) bool {
 func (j *submission) checkPrograms() error {
 	check := func(what string, program task.Digest, meter uint16, limits task.Limits) error {
 		j.named = append(j.named, program)
-		return j.checkProgram(j.ctx, what, program, meter, limits.Memory)
+		return j.checkProgram(j.ctx, j.by, what, program, meter, limits.Memory)
 	}
 	err := check("program", j.spec.Program, j.spec.Meter, j.spec.Limits)
 	if r := j.spec.Reduce; err == nil && r != nil {
@@ -124,7 +160,7 @@ func (j *submission) checkImage() error {
 	if j.spec.Image == nil {
 		return nil
 	}
-	text, err := j.readPublic(j.ctx, "image", j.spec.Program, maxProgram)
+	text, err := j.read("image", j.spec.Program, maxProgram)
 	if err != nil {
 		return err
 	}
@@ -164,7 +200,10 @@ func (j *submission) openInput(path string, digest task.Digest, size int64) (sto
 // checkPieces compares an input with the list of its pieces. A wrong list would make each task fail.
 func (j *submission) checkPieces(in task.Input, file storage.Blob) error {
 	j.named = append(j.named, in.Pieces)
-	list, err := j.readPublic(j.ctx, "list of the pieces of input "+in.Path, in.Pieces, maxIndexBytes)
+	if err := j.reads(in.Size); err != nil {
+		return err
+	}
+	list, err := j.read("list of the pieces of input "+in.Path, in.Pieces, maxIndexBytes)
 	if err != nil {
 		return err
 	}
@@ -182,6 +221,9 @@ func (j *submission) checkLines() error {
 		return err
 	}
 	defer file.Close()
+	if err := j.reads(l.Size); err != nil {
+		return err
+	}
 	page, err := j.openIndex()
 	if err != nil {
 		return err
@@ -223,14 +265,14 @@ func (j *submission) checkTable() error {
 func (j *submission) openIndex() (page func(k uint64) ([]byte, error), err error) {
 	list := j.spec.Split.Index()
 	j.named = append(j.named, list)
-	index, err := j.readPublic(j.ctx, "index", list, maxIndexBytes)
+	index, err := j.read("index", list, maxIndexBytes)
 	return func(k uint64) ([]byte, error) {
 		digest, err := task.PageDigest(index, k)
 		if err != nil {
 			return nil, protocol.Refuse(protocol.CodeInvalid, "index %s: %v", list.Short(), err)
 		}
 		j.named = append(j.named, digest)
-		return j.readPublic(j.ctx, "index page", digest, maxIndexBytes)
+		return j.read("index page", digest, maxIndexBytes)
 	}, err
 }
 
@@ -266,7 +308,7 @@ const maxChecked = 4096 // bounds the programs that are remembered; when there a
 
 // programs remembers checked programs: reading one of 32 MB takes a second of a processor, and many jobs name the same.
 type programs struct {
-	turn chan struct{} // holds one for the program that is being looked at
+	lanes lanes // of those that are to be looked through
 
 	mu    sync.Mutex
 	needs map[checkedProgram]uint32 // pages of memory at its beginning
@@ -278,7 +320,7 @@ type checkedProgram struct {
 }
 
 func newPrograms() *programs {
-	return &programs{turn: make(chan struct{}, 1), needs: map[checkedProgram]uint32{}}
+	return &programs{lanes: lanesForPrograms(), needs: map[checkedProgram]uint32{}}
 }
 
 func (p *programs) fits(c checkedProgram, pages uint32) bool {
@@ -298,18 +340,17 @@ func (p *programs) remember(c checkedProgram, pages uint32) {
 }
 
 // checkProgram makes sure that volunteers can start a program: a module within its memory, or an executable of its
-// platform. It reads one program at a time.
-func (s *Server) checkProgram(ctx context.Context, what string, digest task.Digest, meter uint16, memory uint64) error {
+// platform.
+func (s *Server) checkProgram(ctx context.Context, by sender, what string, digest task.Digest, meter uint16, memory uint64) error {
 	c, most := checkedProgram{digest, meter}, uint32(memory/task.WasmPage)
 	if s.programs.fits(c, most) {
 		return nil
 	}
-	select {
-	case s.programs.turn <- struct{}{}:
-		defer func() { <-s.programs.turn }()
-	case <-ctx.Done():
-		return ctx.Err()
+	done, err := s.turnOfProgram(ctx, by, what, digest)
+	if err != nil {
+		return err
 	}
+	defer done()
 	if s.programs.fits(c, most) { // whoever had the turn before looked through it
 		return nil
 	}
@@ -331,6 +372,18 @@ func (s *Server) checkProgram(ctx context.Context, what string, digest task.Dige
 	}
 	s.programs.remember(c, pages)
 	return nil
+}
+
+func (s *Server) turnOfProgram(ctx context.Context, by sender, what string, digest task.Digest) (done func(), err error) {
+	b, err := s.openPublic(ctx, what, digest)
+	if err != nil {
+		return nil, err
+	}
+	size := b.Size()
+	if err := b.Close(); err != nil {
+		return nil, err
+	}
+	return s.programs.lanes.take(ctx, by, size)
 }
 
 // InspectHere does it in this process, as a server does that was given no Inspect.

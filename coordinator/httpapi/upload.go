@@ -108,7 +108,11 @@ func (s *Server) storeUpload(w http.ResponseWriter, r *http.Request, area string
 		return 0, protocol.Refuse(protocol.CodeBadSignature, "the upload is not signed by key %s", key)
 	}
 	var most int64
-	s.view(func(v view) { most, err = allowed(v, key) })
+	var by stranger
+	s.view(func(v view) {
+		most, err = allowed(v, key)
+		by = s.strangerOf(v, r, key)
+	})
 	if err != nil {
 		return 0, err
 	}
@@ -116,7 +120,7 @@ func (s *Server) storeUpload(w http.ResponseWriter, r *http.Request, area string
 	case offset == protocol.OffsetUnknown && s.cfg.Partial == nil:
 		return goOnAt(w, 0), nil
 	case offset != "" && s.cfg.Partial != nil:
-		return s.resume(w, r, to, partial.Owner{Area: area, Key: key, Digest: digest}, most)
+		return s.resume(w, r, to, partial.Owner{Area: area, Key: key, Digest: digest}, most, by)
 	}
 	size, body, done, err := s.uploadBody(w, r)
 	if err != nil {
@@ -126,16 +130,20 @@ func (s *Server) storeUpload(w http.ResponseWriter, r *http.Request, area string
 	if size > most {
 		return 0, protocol.Refuse(protocol.CodeTooLarge, "blob %s has %d bytes, at most %d are allowed", digest.Short(), size, most)
 	}
-	if size <= smallUpload { // a wrong one is not to reach a disk, on which others wait
-		b, err := readSmall(r.Context(), digest, size, body)
-		if err != nil {
-			return 0, uploadRefusal(digest, err)
-		}
-		body = bytes.NewReader(b)
-	} else {
-		body = begun(body)
+	return http.StatusNoContent, s.rations.spend(by, size, func() error {
+		return uploadRefusal(digest, putWhole(r.Context(), to, digest, size, body))
+	})
+}
+
+func putWhole(ctx context.Context, to Store, digest task.Digest, size int64, body io.Reader) error {
+	if size > smallUpload {
+		return to.Put(ctx, digest, size, begun(body))
 	}
-	return http.StatusNoContent, uploadRefusal(digest, to.Put(r.Context(), digest, size, body))
+	b, err := readSmall(ctx, digest, size, body) // a wrong one is not to reach a disk, on which others wait
+	if err != nil {
+		return err
+	}
+	return to.Put(ctx, digest, size, bytes.NewReader(b))
 }
 
 const smallUpload = 16 << 10 // up to which size an upload is verified before it is stored
@@ -178,7 +186,7 @@ func uploadRefusal(digest task.Digest, err error) error {
 
 // resume takes a part of a large upload, and stores the blob when it is whole. If the connection breaks, the sender
 // asks where to go on.
-func (s *Server) resume(w http.ResponseWriter, r *http.Request, to Store, o partial.Owner, most int64) (status int, err error) {
+func (s *Server) resume(w http.ResponseWriter, r *http.Request, to Store, o partial.Owner, most int64, by stranger) (status int, err error) {
 	if o.Size, err = strconv.ParseInt(r.Header.Get(protocol.HeaderSize), 10, 64); err != nil || o.Size < 0 {
 		return 0, protocol.Refuse(protocol.CodeMalformed, "an upload in parts needs the header %s", protocol.HeaderSize)
 	}
@@ -187,6 +195,9 @@ func (s *Server) resume(w http.ResponseWriter, r *http.Request, to Store, o part
 	}
 	if r.Header.Get(protocol.HeaderOffset) == protocol.OffsetUnknown {
 		n, err := s.cfg.Partial.Length(o)
+		if err == nil {
+			err = s.rations.allows(by, o.Size-n) // before it is sent, here or elsewhere
+		}
 		if n == 0 && err == nil {
 			s.offerDirect(w, r, o)
 		}
@@ -197,10 +208,12 @@ func (s *Server) resume(w http.ResponseWriter, r *http.Request, to Store, o part
 		return 0, protocol.Refuse(protocol.CodeMalformed, "the header %s says %q; want a byte of the blob, or %s", protocol.HeaderOffset, r.Header.Get(protocol.HeaderOffset), protocol.OffsetUnknown)
 	}
 	if r.Header.Get(protocol.HeaderDirect) == protocol.DirectSent {
-		return s.storing(w, r, func() error { return s.acceptDirect(r, o) })
+		return s.storing(w, r, func() error {
+			return s.rations.spend(by, o.Size, func() error { return s.acceptDirect(r, o) })
+		})
 	}
 	var refused *protocol.Error
-	length, err := s.appendPart(w, r, o, offset)
+	length, err := s.appendPart(w, r, o, offset, by)
 	switch {
 	case errors.Is(err, partial.ErrOffset), errors.Is(err, partial.ErrTakenOver):
 		return 0, later(100, "%v; ask where to go on", err)
@@ -268,10 +281,15 @@ func goOnAt(w http.ResponseWriter, offset int64) (status int) {
 	return http.StatusAccepted
 }
 
-func (s *Server) appendPart(w http.ResponseWriter, r *http.Request, o partial.Owner, offset int64) (length int64, err error) {
+func (s *Server) appendPart(w http.ResponseWriter, r *http.Request, o partial.Owner, offset int64, by stranger) (length int64, err error) {
 	if offset == o.Size { // all has arrived before, and is only to be stored
 		return s.cfg.Partial.Length(o)
 	}
+	settle, err := s.rations.take(by, o.Size-offset)
+	if err != nil {
+		return 0, err
+	}
+	defer func() { settle(max(0, length-offset)) }()
 	_, body, done, err := s.uploadBody(w, r)
 	if err != nil {
 		return 0, err
