@@ -13,12 +13,14 @@ import (
 
 	"github.com/sheafgrid/sheaf/internal/gate"
 	"github.com/sheafgrid/sheaf/internal/lab/processes"
+	"github.com/sheafgrid/sheaf/internal/lab/sybil"
 	"github.com/sheafgrid/sheaf/internal/lab/system"
 	"github.com/sheafgrid/sheaf/internal/terminal"
 	"github.com/sheafgrid/sheaf/internal/usage"
 )
 
 type benchAbuseCommand struct {
+	Only        string  `help:"Play one part alone: accounts, or connections." placeholder:"PART"`
 	Connections int     `help:"Connections that say nothing, or half of a request's head, to hold open at a time." default:"10000"`
 	Slow        int     `help:"Connections of each slow kind: heads, bodies and uploads by the byte, answers that nobody reads." default:"200"`
 	Bad         float64 `help:"Bad requests a second, of all kinds together." default:"100"`
@@ -35,15 +37,18 @@ func (*benchAbuseCommand) Help() string {
 	return `Example:
 
     sheaf bench abuse --connections 10000 --json
+    sheaf bench abuse --only accounts
 
-Three coordinators on this machine, each a process of its own with fsync on, take the exchanges of honest hosts at a steady rate; beside them, 20 times a second, a newcomer connects and asks who the members are. This is measured first in quiet and then under attack, all kinds at once, from this machine, so that no limit for one address helps:
+First, new accounts do what harm they can: they drop tasks, hoard them, return wrong results, submit large files and upload without end. Each case is played with them and without, against the coordinator's own code inside this process: tasks in virtual time, files on a disk that sleeps. Honest people's waits may double at most.
+
+Then come connections. Three coordinators on this machine, each a process of its own with fsync on, take the exchanges of honest hosts at a steady rate; beside them, 20 times a second, a newcomer connects and asks who the members are. This is measured first in quiet and then under attack, all kinds at once, from this machine, so that no limit for one address helps:
 
   connections, held and opened again when they are closed: silent; half of a head; heads, bodies and uploads by the byte; a body that never comes; answers that nobody reads; and at the port for coordinators, silent and shaking hands;
   requests: over every limit in bytes, garbage with huge lengths, zstd bombs, blobs with another digest, wrong signatures, unknown keys, strangers at the port for coordinators.
 
 The attacker is a process of its own, at a low priority, since a real one has processors of his own. He opens at most 2,500 connections a second until there are enough and 1,000 after, and sends bad requests at --bad; holding connections costs him nothing.
 
-It counts what each kind was answered with. In the end everything that was handed out to the honest hosts is reported and accounted for. Exit code 1 if an attack was accepted, something was lost, or a coordinator died. How much slower honest clients were is for the reader to judge: the figures are those of this machine.`
+It counts what each kind was answered with. In the end everything that was handed out to the honest hosts is reported and accounted for. Exit code 1 if new accounts more than doubled a wait, an attack was accepted, something was lost, or a coordinator died. How much slower connections made honest clients is for the reader to judge: the figures are those of this machine.`
 }
 
 // abuseResult is the last line of --json.
@@ -63,6 +68,7 @@ type abuseResult struct {
 	NewFailed int     `json:"newcomers_failed"` // of them
 
 	attackResult
+	Accounts []sybil.Outcome `json:"accounts,omitempty"`
 
 	RSSBefore []int64  `json:"rss_mb_before"` // of each coordinator
 	RSS       []int64  `json:"rss_mb"`        // the most under attack
@@ -83,6 +89,26 @@ func (c *benchAbuseCommand) Run(a *terminal.Terminal) error {
 	if err := c.check(); err != nil {
 		return err
 	}
+	accounts := accountsResult{OK: true}
+	if c.Only != "connections" {
+		var err error
+		if accounts, err = abuseAccounts(a); err != nil {
+			return err
+		}
+	}
+	if c.Only != "accounts" {
+		return c.abuseConnections(a, accounts)
+	}
+	if a.JSON {
+		a.Print(accounts)
+	}
+	if !accounts.OK {
+		return terminal.Told(terminal.ExitFailed)
+	}
+	return nil
+}
+
+func (c *benchAbuseCommand) abuseConnections(a *terminal.Terminal, accounts accountsResult) error {
 	b, done, err := NewLoadedCluster(a, LoadFlags{Nodes: 3, Replicate: 2, Hosts: c.Hosts, Dir: c.Dir}, c.Batch)
 	if err != nil {
 		return err
@@ -105,7 +131,8 @@ func (c *benchAbuseCommand) Run(a *terminal.Terminal) error {
 	r := &t.result
 	r.accounting, r.Problems = b.Account, b.Problems
 	r.AckedLost, r.Twice = b.Account.Lost, b.Account.Twice
-	r.OK = b.Ok() && r.Accepted == 0 && len(r.Died) == 0
+	r.Accounts = accounts.Accounts
+	r.OK = accounts.OK && b.Ok() && r.Accepted == 0 && len(r.Died) == 0
 	t.report()
 	if !r.OK {
 		return terminal.Told(terminal.ExitFailed)
@@ -121,11 +148,14 @@ func (c *benchAbuseCommand) check() error {
 	); err != nil {
 		return err
 	}
+	if !slices.Contains([]string{"", "accounts", "connections"}, c.Only) {
+		return terminal.Usagef("--only %s: want accounts, or connections", c.Only)
+	}
 	if c.Rate <= 0 || c.Rate > 1e5 || c.Bad < 0 || c.Bad > 1e4 {
 		return terminal.Usagef("--rate %g --bad %g: want up to 100000 exchanges and 10000 bad requests a second", c.Rate, c.Bad)
 	}
 	// Beside the attack this program has its honest hosts' connections.
-	if need := c.Connections + 8*c.Slow + c.Hosts + 256; gate.Most(need+otherFilesOfBench) < need {
+	if need := c.Connections + 8*c.Slow + c.Hosts + 256; c.Only != "accounts" && gate.Most(need+otherFilesOfBench) < need {
 		return terminal.Usagef("--connections %d --slow %d need %d file descriptors, and the system gives this process fewer: raise the limit (ulimit -n), or ask for fewer connections", c.Connections, c.Slow, need)
 	}
 	return nil
