@@ -148,7 +148,7 @@ func (r *rations) left(by stranger, size, spare int64) int64 {
 func (by stranger) refusal(size, left int64) error {
 	has, room := quantity.BytesText(uint64(size)), quantity.BytesText(uint64(max(left, 0)))
 	if by.host { // it keeps its result, and comes again
-		return protocol.Refuse(protocol.CodeNoSpace, "an output has %s, and machines without an accepted result may upload only %s more today; it is sent later", has, room)
+		return protocol.Refuse(protocol.CodeNoSpace, "an output has %s, and there is room for only %s from machines without an accepted result now; it is sent later", has, room)
 	}
-	return protocol.Refuse(protocol.CodeTooLarge, "an upload has %s, and guests may upload only %s more today; try again tomorrow, or ask the operator to vouch for your account (sheaf vouch)", has, room)
+	return protocol.Refuse(protocol.CodeTooLarge, "an upload has %s, and there is room for only %s from guests now; ask the operator to vouch for your account (sheaf vouch)", has, room)
 }
