@@ -167,3 +167,26 @@ func TestForgettingUnderChaos(t *testing.T) {
 	}
 	c.audited()
 }
+
+// Anybody can publish anybody's program in a project of his own, run it, and have that job forgotten.
+func TestAProgramStaysForAProjectThatHasNotRunIt(t *testing.T) {
+	w := newWorld(t)
+	w.raise()
+	kept := func() (found bool) {
+		w.s.ProgramDigests(func(d task.Digest) { found = found || d == program })
+		return found
+	}
+	runAndForget := func(project string) {
+		id := w.must(&state.SubmitJob{Request: w.request(publisher), Project: project, Spec: protocol.EncodeSpec(spec(1, 1))}).Job
+		w.must(&state.CancelJob{Request: w.request(publisher), Job: id})
+		w.must(&state.Forget{Request: w.request(publisher), Job: id})
+	}
+	w.must(&state.CreateProject{Request: w.request(publisher), Name: "other"})
+	w.must(&state.Publish{Request: w.request(publisher), Project: "other", App: "app", Program: program, Meter: 1, Size: 1000})
+	if runAndForget("other"); !kept() {
+		t.Error("the program goes with a job of another project")
+	}
+	if runAndForget("science"); kept() {
+		t.Error("the program stays, though each project has only forgotten jobs of it")
+	}
+}

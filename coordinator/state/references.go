@@ -14,25 +14,26 @@ import (
 const UnusedKept task.Millis = 24 * 60 * 60 * 1000
 
 // ProgramDigests calls fn for each published program, unless only forgotten jobs ran it: whoever verifies a result years
-// later may want to run it again. The cluster's runtime for Python stays in any case.
+// later may want to run it again. That is asked of each project that has published it, so that nobody can have another's
+// deleted. The cluster's runtime for Python stays in any case.
 func (s *State) ProgramDigests(fn func(task.Digest)) {
-	spent := map[task.Digest]bool{}
+	spent := map[task.VersionID]bool{}
 	for n, j := range s.Work.jobs.From(1) {
-		for _, program := range s.Work.programsOf(j) {
-			others, met := spent[program]
-			spent[program] = s.Forgotten(n) && (others || !met)
+		for _, version := range [...]task.VersionID{j.Map, j.Reduce, j.Examiner} {
+			others, met := spent[version]
+			spent[version] = s.Forgotten(n) && (others || !met)
 		}
 	}
+	needed := map[task.Digest]bool{s.Python(): true}
 	for spec := range s.Chains.Unfinished() {
 		examiner, _ := spec.Examiner()
-		spent[spec.Program], spent[examiner] = false, false
+		needed[spec.Program], needed[examiner] = true, true
 		if spec.Reduce != nil {
-			spent[spec.Reduce.Program] = false
+			needed[spec.Reduce.Program] = true
 		}
 	}
-	spent[s.Python()] = false
-	for _, v := range s.Registry.versions.From(1) {
-		if !spent[v.Program] {
+	for id, v := range s.Registry.versions.From(1) {
+		if !spent[id] || needed[v.Program] {
 			fn(v.Program)
 		}
 	}
