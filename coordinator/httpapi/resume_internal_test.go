@@ -88,3 +88,21 @@ func TestStoringForLong(t *testing.T) {
 		})
 	}
 }
+
+// A part that is sent again, because its answer was lost, is refused unread and takes nothing of the ration.
+func TestAPartAtAWrongOffsetCostsNothing(t *testing.T) {
+	kept, err := partial.Open(t.TempDir())
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer kept.Close()
+	const size = 1 << 20
+	s := &Server{cfg: Config{Partial: kept}, rations: newRations(func() (int64, error) { return 16 * size, nil }, time.Now)}
+	for try := range 20 {
+		r := httptest.NewRequestWithContext(t.Context(), http.MethodPut, "/", bytes.NewReader(make([]byte, size/2)))
+		n, err := s.appendPart(httptest.NewRecorder(), r, partial.Owner{Size: size}, 0, stranger{account: task.Key{1}})
+		if n != size/2 || try > 0 && !errors.Is(err, partial.ErrOffset) {
+			t.Fatalf("try %d: %d bytes, %v", try, n, err)
+		}
+	}
+}

@@ -289,7 +289,13 @@ func (s *Server) appendPart(w http.ResponseWriter, r *http.Request, o partial.Ow
 	if err != nil {
 		return 0, err
 	}
-	defer func() { settle(max(0, length-offset)) }()
+	defer func() {
+		if errors.Is(err, partial.ErrOffset) { // length is what came earlier
+			settle(0)
+		} else {
+			settle(max(0, length-offset))
+		}
+	}()
 	_, body, done, err := s.uploadBody(w, r)
 	if err != nil {
 		return 0, err
