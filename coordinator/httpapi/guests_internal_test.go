@@ -136,3 +136,14 @@ func TestARationComesBack(t *testing.T) {
 		t.Errorf("after two days: %v", err)
 	}
 }
+
+// Beginnings of uploads count for no quota, so nothing else would refuse them.
+func TestAStrangerCannotAnnounceMoreThanThereIsRoomFor(t *testing.T) {
+	d := newRationedDisk()
+	if _, err := d.take(stranger{account: task.Key{1}}, terabyte+1); !protocol.HasCode(err, protocol.CodeNoSpace) {
+		t.Errorf("he is told: %v", err)
+	}
+	if err := d.upload(stranger{account: task.Key{2}}, 100); err != nil {
+		t.Errorf("a newcomer beside him: %v", err)
+	}
+}

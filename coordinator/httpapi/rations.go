@@ -88,12 +88,16 @@ func (r *rations) take(by stranger, size int64) (settle func(kept int64), err er
 	if err != nil {
 		return nil, err
 	}
+	if size > spare { // nobody's vouching would help
+		return nil, protocol.Refuse(protocol.CodeNoSpace, "an upload has %s, and the coordinator has room for only %s; its operator has to make room",
+			quantity.BytesText(uint64(size)), quantity.BytesText(uint64(max(spare, 0))))
+	}
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	for now := r.now(); !now.Before(r.ends); r.ends = r.ends.Add(rationPeriod) {
 		r.periods = [2]*sent{newSent(), r.periods[0]}
 	}
-	if left := r.left(by, size, spare); size > left && size <= spare { // a disk that is full says so itself
+	if left := r.left(by, size, spare); size > left {
 		return nil, by.refusal(size, left)
 	}
 	period := r.periods[0]
