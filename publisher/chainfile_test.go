@@ -122,6 +122,26 @@ func TestStepsShareTheirFiles(t *testing.T) {
 	}
 }
 
+func TestHowLongAChainIsKept(t *testing.T) {
+	const hour = 60 * 60 * 1000
+	for name, c := range map[string]struct {
+		first, last string
+		want        task.Millis
+	}{
+		"the last step says it":    {"", "keep: 2h", 2 * hour},
+		"an earlier one says more": {"keep: 3h", "keep: 2h", 3 * hour},
+		"only an earlier one does": {"keep: 3h", "", 0},
+	} {
+		p, err := planChain(t, stepFiles{"a.yaml": "@" + c.first, "b.yaml": "@after: a\n" + c.last}, "b.yaml")
+		if err != nil {
+			t.Fatal(err)
+		}
+		if p.Keep != c.want {
+			t.Errorf("%s: kept for %d ms, want %d", name, p.Keep, c.want)
+		}
+	}
+}
+
 func FuzzChainManifest(f *testing.F) {
 	seed, err := (&publisher.ChainManifest{Format: publisher.ManifestFormat, Steps: []publisher.ManifestStep{{Name: "a", Rounds: []publisher.ManifestRound{{Job: task.JobID{1}}}}}}).Encode()
 	if _, err2 := publisher.DecodeChainManifest(seed); err != nil || err2 != nil {

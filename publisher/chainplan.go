@@ -15,7 +15,7 @@ import (
 type ChainPlan struct {
 	Project  string
 	Chain    task.Chain  // valid
-	Keep     task.Millis // the longest that a step names: a chain is forgotten as a whole
+	Keep     task.Millis // of the chain as a whole
 	Versions []Version   // of all steps, none twice
 	Blobs    []Blob      // the same
 	Warnings []string
@@ -53,6 +53,7 @@ func (c *ChainFile) Plan(ctx context.Context, find FindJob, tell func(read, all 
 		}
 		p.add(job, stored)
 	}
+	p.chooseKeep()
 	if _, err := protocol.DecodeChain(protocol.EncodeChain(&p.Chain)); err != nil {
 		return nil, fmt.Errorf("%w: %s: %w", ErrJobFile, c.Name, err)
 	}
@@ -91,8 +92,25 @@ func (p *ChainPlan) add(job *Plan, stored map[task.Digest]bool) {
 			p.Versions[i].Asked = true
 		}
 	}
-	p.Keep = max(p.Keep, job.Keep)
 	p.steps, p.Warnings = append(p.steps, job), append(p.Warnings, job.Warnings...)
+}
+
+// chooseKeep takes the longest keep that a step names, if each final step names one: the keep of what only prepares a
+// result must not delete that result.
+func (p *ChainPlan) chooseKeep() {
+	read := map[string]bool{}
+	for i, step := range p.Chain.Steps {
+		p.Keep = max(p.Keep, p.steps[i].Keep)
+		for _, l := range step.After {
+			read[l.Name] = read[l.Name] || l.Job.IsZero()
+		}
+	}
+	for i, step := range p.Chain.Steps {
+		if p.Keep > 0 && p.steps[i].Keep == 0 && !read[step.Name] {
+			p.Keep = 0
+			p.Warnings = append(p.Warnings, fmt.Sprintf("keep is not used: a chain is forgotten as a whole, and its final step %s names no keep", step.Name))
+		}
+	}
 }
 
 // Round is the plan of a step's job in a round, counted from 1, that reads some results. They are not among its blobs.
