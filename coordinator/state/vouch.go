@@ -1,0 +1,100 @@
+package state
+
+import (
+	"slices"
+
+	"github.com/sheafgrid/sheaf/protocol"
+	"github.com/sheafgrid/sheaf/task"
+	"github.com/sheafgrid/sheaf/task/charter"
+)
+
+// quarter is in which time an account may vouch for a few others.
+const quarter = 91 * charter.Day
+
+// Vouch says that an account is a person or an institution that the sender knows.
+type Vouch struct {
+	Request `msgpack:"q"`
+	Account task.Key `msgpack:"a"`
+}
+
+// apply notes that the sender knows an account. The word of a moderator or an admin is enough.
+func (c *Vouch) apply(s *State) Answer {
+	from, ok := s.Registry.accountOf[c.Request.Key]
+	if !ok {
+		return refusal(protocol.Refuse(protocol.CodeUnknownKey, "account %s is not known here", c.Request.Key))
+	}
+	id, ok := s.Registry.accountOf[c.Account]
+	if !ok {
+		return refusal(protocol.Refuse(protocol.CodeNotFound, "account %s is not known here; it is once it has a project or a machine", c.Account))
+	}
+	if why := s.Registry.AccountBanned(c.Request.Key, s.cluster.Now); why != nil {
+		return refusal(why)
+	}
+	operator := s.cluster.Role(c.Request.Key) >= protocol.RoleModerator
+	policy := &s.cluster.Policy
+	switch a := s.Registry.accounts.At(from); {
+	case from == id:
+		return refusal(protocol.Refuse(protocol.CodeInvalid, "an account cannot vouch for itself"))
+	case s.Registry.vouchedFor(id) || slices.Contains(s.Registry.accounts.At(id).Vouchers, from):
+		return Answer{Existed: true}
+	case !operator && !s.Registry.vouchedFor(from):
+		return refusal(protocol.Refuse(protocol.CodeNotAllowed, "nobody has vouched for account %s itself, so it can vouch for nobody", a.Key))
+	case !operator && s.Registry.vouchedLately(a) >= int(policy.Vouches):
+		return refusal(protocol.Refuse(protocol.CodeNotAllowed, "an account may vouch for %d others in %d days; the operator can vouch for more", policy.Vouches, quarter/charter.Day))
+	}
+	if operator {
+		s.Registry.accounts.Edit(id).Known = true
+	} else {
+		a := s.Registry.accounts.Edit(from)
+		a.Vouched = append(slices.DeleteFunc(slices.Clone(a.Vouched), s.Registry.longAgo), s.cluster.Now)
+		b := s.Registry.accounts.Edit(id)
+		b.Vouchers = append(slices.Clone(b.Vouchers), from)
+		b.Known = len(b.Vouchers) >= int(policy.Vouchers)
+	}
+	if operator && c.Request.Key != s.cluster.Operator {
+		s.Log.add(&protocol.AnnouncedKnown{Account: c.Account, By: c.Request.Key})
+	} else {
+		s.Log.add(&protocol.AnnouncedVouch{Account: c.Account, By: c.Request.Key})
+	}
+	if s.Registry.accounts.At(id).Known {
+		s.Shares.noteOwner(id)
+	}
+	return Answer{}
+}
+
+func (s *Registry) longAgo(at task.Millis) bool { return at <= s.cluster.Now-quarter }
+
+func (s *Registry) vouchedLately(a *Account) (n int) {
+	for _, at := range a.Vouched {
+		if !s.longAgo(at) {
+			n++
+		}
+	}
+	return n
+}
+
+// noteOwner files the running jobs of an account's projects anew.
+func (s *Shares) noteOwner(id task.AccountID) {
+	s.countClasses()
+	for _, n := range s.work.active {
+		if s.registry.projects.At(s.work.jobs.At(n).Project).Owner == id {
+			s.noteJob(n)
+		}
+	}
+}
+
+// vouchedFor reports whether somebody vouched for an account: the operator, who did so too for those whom he lets
+// publish, or enough others.
+func (s *Registry) vouchedFor(id task.AccountID) bool {
+	a := s.accounts.At(id)
+	return a.Known || s.admitted(a.Key)
+}
+
+// Guest reports whether nobody has vouched for a key, which may be no account's yet.
+func (s *Registry) Guest(key task.Key) bool {
+	return !s.accounts.At(s.accountOf[key]).Known && !s.admitted(key)
+}
+
+func (s *Registry) admitted(key task.Key) bool {
+	return s.cluster.Role(key) == protocol.RoleAdmin || slices.Contains(s.cluster.Publishers, key)
+}
