@@ -1,11 +1,7 @@
 package protocol
 
 import (
-	"crypto/ecdsa"
-	"crypto/x509"
-	"encoding/binary"
 	"fmt"
-	"io"
 	"slices"
 
 	"github.com/sheafgrid/sheaf/task"
@@ -80,28 +76,6 @@ type ReplaceOperator struct {
 	At        task.Millis `msgpack:"t"`           // cluster time; it is good for ReadWindow
 	NodeKey   []byte      `msgpack:"k,omitempty"` // the public one, as SubjectPublicKeyInfo
 	Signature []byte      `msgpack:"g,omitempty"`
-}
-
-func (p *ReplaceOperator) sum(cluster task.ClusterID, sender task.Key) []byte {
-	b := slices.Concat([]byte("sheaf replace operator 1\n"), cluster[:], sender[:], p.Lost[:])
-	sum := task.Sum(binary.BigEndian.AppendUint64(b, uint64(p.At)))
-	return sum[:]
-}
-
-// Sign fills in a coordinator's key and its signature.
-func (p *ReplaceOperator) Sign(random io.Reader, node *ecdsa.PrivateKey, cluster task.ClusterID, sender task.Key) (err error) {
-	if p.NodeKey, err = x509.MarshalPKIXPublicKey(&node.PublicKey); err != nil {
-		return err
-	}
-	p.Signature, err = ecdsa.SignASN1(random, node, p.sum(cluster, sender))
-	return err
-}
-
-// Verify reports whether NodeKey has signed it. Whose key that is, the caller finds out first.
-func (p *ReplaceOperator) Verify(cluster task.ClusterID, sender task.Key) bool {
-	parsed, err := x509.ParsePKIXPublicKey(p.NodeKey)
-	key, ok := parsed.(*ecdsa.PublicKey)
-	return err == nil && ok && ecdsa.VerifyASN1(key, p.sum(cluster, sender), p.Signature)
 }
 
 // ChangePublishers puts accounts on the list of publishers, and takes others off it. A moderator may.

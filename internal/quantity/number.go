@@ -7,6 +7,7 @@ import (
 	"regexp"
 	"strconv"
 	"strings"
+	"sync"
 	"time"
 )
 
@@ -16,13 +17,25 @@ var errNotWhole = errors.New("it is not a whole number")
 // maxNumberText bounds a number as it is written; 64 bits need 20 digits.
 const maxNumberText = 64
 
+// pattern is compiled when it is first needed: most programs that start read no number, and a browser's has no regexp.
+type pattern struct {
+	text     string
+	once     sync.Once
+	compiled *regexp.Regexp
+}
+
+func (p *pattern) regexp() *regexp.Regexp {
+	p.once.Do(func() { p.compiled = regexp.MustCompile(p.text) })
+	return p.compiled
+}
+
 var (
-	power = regexp.MustCompile(`^[eE][+-]?[0-9]+`)
+	power = pattern{text: `^[eE][+-]?[0-9]+`}
 	// grouped are thousands, with one kind of mark between them.
-	grouped = regexp.MustCompile(`^[1-9][0-9]{0,2}(?:(?: [0-9]{3})+|(?:'[0-9]{3})+|(?:,[0-9]{3})+|(?:\.[0-9]{3})+)$`)
+	grouped = pattern{text: `^[1-9][0-9]{0,2}(?:(?: [0-9]{3})+|(?:'[0-9]{3})+|(?:,[0-9]{3})+|(?:\.[0-9]{3})+)$`}
 	// either could be a number of thousands, or have a fraction.
-	either  = regexp.MustCompile(`^[1-9][0-9]{0,2}[.,][0-9]{3}$`)
-	decimal = regexp.MustCompile(`^(?:[0-9]+(?:_[0-9]+)*)?(?:\.(?:[0-9]+(?:_[0-9]+)*)?)?$`)
+	either  = pattern{text: `^[1-9][0-9]{0,2}[.,][0-9]{3}$`}
+	decimal = pattern{text: `^(?:[0-9]+(?:_[0-9]+)*)?(?:\.(?:[0-9]+(?:_[0-9]+)*)?)?$`}
 )
 
 // split takes a number off the front of s, with all marks that people put into one. What follows is the unit.
@@ -35,7 +48,7 @@ func split(s string) (number, unit string) {
 		i++
 	}
 	if i > 0 {
-		i += len(power.FindString(s[i:]))
+		i += len(power.regexp().FindString(s[i:]))
 	}
 	return s[:i], strings.TrimSpace(s[i:])
 }
@@ -70,18 +83,18 @@ func spell(number, unit string) (n spelling, err error) {
 	last := max(0, strings.LastIndexAny(n.digits, ".,"))
 	before, fraction := n.digits[:last], n.digits[last:]
 	switch {
-	case either.MatchString(n.digits):
+	case either.regexp().MatchString(n.digits):
 		if n.thousands = ungroup(n.digits); fraction[0] == ',' {
 			return n, n.ask(unit)
 		}
-	case grouped.MatchString(n.digits):
+	case grouped.regexp().MatchString(n.digits):
 		n.digits = ungroup(n.digits)
-	case last > 0 && grouped.MatchString(before) && !strings.Contains(before, fraction[:1]): // 1,234.5 or 1.234,5
+	case last > 0 && grouped.regexp().MatchString(before) && !strings.Contains(before, fraction[:1]): // 1,234.5 or 1.234,5
 		n.digits = ungroup(before) + "." + fraction[1:]
 	case last > 0 && fraction[0] == ',' && !strings.ContainsAny(before, ".,"):
 		return n, ask("%s has a comma; write %s%s.%s%s for a fraction", number, n.sign, before, fraction[1:], n.power+unit)
 	}
-	if !decimal.MatchString(n.digits) || strings.Trim(n.digits, ".") == "" {
+	if !decimal.regexp().MatchString(n.digits) || strings.Trim(n.digits, ".") == "" {
 		return n, errNone
 	}
 	if n.power != "" {
