@@ -115,6 +115,17 @@ func FuzzRewrite(f *testing.F) {
 		} else {
 			compiled.Close(ctx)
 		}
+		if interruptible, err := wasm.RewriteInterruptible(module, wasm.BaseMeter); err == nil {
+			a, err := wasm.Inspect(interruptible)
+			if b, _ := wasm.Inspect(metered); err == nil && a.Layout != b.Layout {
+				t.Errorf("in a browser it would pay for %+v, elsewhere for %+v", a.Layout, b.Layout)
+			}
+			if compiled, err := r.CompileModule(ctx, interruptible); err != nil {
+				t.Fatalf("the module for browsers is not valid: %v", err)
+			} else {
+				compiled.Close(ctx)
+			}
+		}
 		compiled, err := r.CompileModule(ctx, metered)
 		if err != nil {
 			t.Fatalf("the rewritten module is not valid: %v", err)

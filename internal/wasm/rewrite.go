@@ -36,7 +36,9 @@ const maxRewritten = 128 << 20
 // The module must be valid, and Rewrite checks that it is; but what its host has to provide is for Check to say. Errors
 // wrap ErrMeter, ErrNotWasm, ErrInvalid, ErrUnsupported, ErrTooLarge, ErrImport when the version is too old for the
 // module, or ErrExport when the module already exports a name of the meter.
-func Rewrite(module []byte, version uint16) ([]byte, error) {
+func Rewrite(module []byte, version uint16) ([]byte, error) { return rewrite(module, version, false) }
+
+func rewrite(module []byte, version uint16, interruptible bool) ([]byte, error) {
 	meter, err := findMeter(version)
 	if err != nil {
 		return nil, err
@@ -55,7 +57,7 @@ func Rewrite(module []byte, version uint16) ([]byte, error) {
 	if err := m.validateCode(); err != nil {
 		return nil, err
 	}
-	return m.rewrite(meter)
+	return m.rewrite(meter, interruptible)
 }
 
 func findMeter(version uint16) (*meter, error) {
@@ -86,9 +88,10 @@ func (m *module) checkMeterable() error {
 }
 
 // rewrite copies a module by sections. The meter's globals come last, so that no index changes.
-func (m *module) rewrite(meter *meter) ([]byte, error) {
+func (m *module) rewrite(meter *meter, interruptible bool) ([]byte, error) {
 	fixes, roles := m.trace(meter)
-	code, err := m.writeCode(meter, fixes, roles)
+	w := &functionWriter{m: m, meter: meter, roles: roles, interruptible: interruptible}
+	code, err := w.writeCode(fixes)
 	if err != nil {
 		return nil, err
 	}
@@ -109,7 +112,10 @@ func (m *module) rewrite(meter *meter) ([]byte, error) {
 				content = m.declareEntries(content, roles)
 			}
 		case sectionCode:
-			content = code
+			content, out = code, w.hints.appendTo(out)
+		}
+		if interruptible {
+			content, there = m.withHooks(id, content, there)
 		}
 		if there {
 			out = appendSection(out, id, content)
@@ -331,6 +337,16 @@ func (w *functionWriter) takeFrame() {
 
 // compare leaves the function when the count is over the limit, or its frame does not fit the stack.
 func (w *functionWriter) compare(depth int) {
+	w.passed()
+	if w.interruptible {
+		w.tick(depth)
+		return
+	}
+	w.emitIndex(opBrIf, uint32(depth))
+}
+
+// passed leaves the condition for that.
+func (w *functionWriter) passed() {
 	if w.frame > 0 && w.entering {
 		w.emitIndex(opGlobalGet, w.m.limitGlobal())
 		w.emitIndex(opLocalGet, w.count)
@@ -344,7 +360,6 @@ func (w *functionWriter) compare(depth int) {
 		w.emitIndex(opGlobalGet, w.m.limitGlobal())
 		w.emit(opI64GtU)
 	}
-	w.emitIndex(opBrIf, uint32(depth))
 }
 
 // chargeLength charges for the length on top of the stack, compares the limit, and writes the instruction.
@@ -371,7 +386,11 @@ func (w *functionWriter) chargeGrowth(in *instruction, weight int64) {
 	w.finish(useLocal)
 	w.used = true
 	w.emitIndex(opLocalTee, w.scratch+scratchLength)
-	w.out = in.encode(w.out)
+	if w.interruptible && in.op == opMemoryGrow {
+		w.callHook(HookGrow)
+	} else {
+		w.out = in.encode(w.out)
+	}
 	w.emitIndex(opLocalTee, w.scratch+scratchAdded)
 	w.emitI64(0)
 	w.emitIndex(opLocalGet, w.scratch+scratchLength)

@@ -1,5 +1,7 @@
 package wasm
 
+import "slices"
+
 // Survey is what kinds of instructions a module's functions are made of.
 type Survey struct {
 	Instructions int // all of them
@@ -201,6 +203,9 @@ func (m *module) layout() Layout {
 	}
 	for _, t := range m.tables {
 		l.Places += int(t.limits.Min)
+	}
+	if slices.ContainsFunc(m.exports, func(e Export) bool { return e.Name == HooksExport }) { // programs pay for their layout, and alike everywhere
+		l.Parts, l.Places = l.Parts-1, l.Places-hooks
 	}
 	return l
 }

@@ -18,6 +18,10 @@ type functionWriter struct {
 	meter *meter
 	roles []role
 
+	interruptible bool  // see RewriteInterruptible
+	ticks         []int // of this function: where they stand in out
+	hints         hints
+
 	role         // of this function
 	fixes []fix  // those that come
 	at    uint32 // the instruction, by its number
@@ -54,8 +58,8 @@ const (
 var scratchTypes = [...]ValueType{I32, I32, F32, F64, V128, V128, V128, V128, V128}
 
 // writeCode is the code section with the meter built in.
-func (m *module) writeCode(version *meter, fixes [][]fix, roles []role) ([]byte, error) {
-	w := &functionWriter{m: m, meter: version, roles: roles}
+func (w *functionWriter) writeCode(fixes [][]fix) ([]byte, error) {
+	m, roles := w.m, w.roles
 	n := uint32(len(m.bodies))
 	m.entered(roles, func(uint32) { n++ })
 	code := appendU32(make([]byte, 0, m.codeBytes+m.codeBytes/2), n)
@@ -69,6 +73,7 @@ func (m *module) writeCode(version *meter, fixes [][]fix, roles []role) ([]byte,
 			return nil, tooLarge("function %d takes %d bytes with its meter, at most %d are allowed for it and %d for all: split it",
 				function, size, maxRewrittenBody, maxRewritten)
 		}
+		w.hints.add(function, len(locals), w.ticks)
 		code = appendU32(code, uint32(size))
 		code = append(append(code, locals...), w.out...)
 	}
@@ -99,7 +104,7 @@ func (w *functionWriter) function(i int, fixes []fix) {
 	w.role, w.fixes, w.at, w.dead, w.depth = w.roles[function], fixes, 0, 0, 0
 	w.count = uint32(len(w.m.typeOf(function).Params)) + b.count
 	w.level, w.scratch, w.used = w.count+1, w.count+2, len(fixes) > 0
-	w.out = append(w.out[:0], byte(opBlock), 0x40)
+	w.out, w.ticks = append(w.out[:0], byte(opBlock), 0x40), w.ticks[:0]
 	w.begin(true, w.limited)
 	w.entering = true
 	w.takeFrame()
