@@ -18,14 +18,14 @@ func vectorKernels() (list []Kernels) {
 	}
 	switch {
 	case cpu.X86.HasAVX512F && cpu.X86.HasAVX512VNNI:
-		list = append(list, Kernels{"avx512-vnni", [...]*kernel{&i8AVX512VNNI, &f32AVX512, &f64AVX512}})
+		list = append(list, Kernels{Name: "avx512-vnni", of: [...]*kernel{&i8AVX512VNNI, &f32AVX512, &f64AVX512}})
 	case cpu.X86.HasAVX512F:
-		list = append(list, Kernels{"avx512", [...]*kernel{&i8AVX2, &f32AVX512, &f64AVX512}})
+		list = append(list, Kernels{Name: "avx512", of: [...]*kernel{&i8AVX2, &f32AVX512, &f64AVX512}})
 	}
 	if cpu.X86.HasAVXVNNI {
-		list = append(list, Kernels{"avx-vnni", [...]*kernel{&i8AVXVNNI, &f32AVX2, &f64AVX2}})
+		list = append(list, Kernels{Name: "avx-vnni", of: [...]*kernel{&i8AVXVNNI, &f32AVX2, &f64AVX2}})
 	}
-	return append(list, Kernels{"avx2", [...]*kernel{&i8AVX2, &f32AVX2, &f64AVX2}})
+	return append(list, Kernels{Name: "avx2", of: [...]*kernel{&i8AVX2, &f32AVX2, &f64AVX2}})
 }
 
 // unsignedRow adds 128 to each element: VNNI multiplies unsigned bytes by signed ones. The panels of packQuads begin

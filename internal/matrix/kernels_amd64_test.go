@@ -15,7 +15,7 @@ func init() {
 	if cpu.X86.HasAVX512VNNI && cpu.X86.HasAVX512VL {
 		twin := i8AVXVNNI
 		twin.tile = tileI8AVXVNNITwin
-		tested = append(tested, Kernels{"avx-vnni-twin", [...]*kernel{&twin, &f32AVX2, &f64AVX2}})
+		tested = append(tested, Kernels{Name: "avx-vnni-twin", of: [...]*kernel{&twin, &f32AVX2, &f64AVX2}})
 	}
 }
 

@@ -11,9 +11,9 @@ var (
 
 func vectorKernels() (list []Kernels) {
 	if cpu.ARM64.HasASIMDDP {
-		list = append(list, Kernels{"neon-dotprod", [...]*kernel{&i8DotProduct, &f32NEON, &f64NEON}})
+		list = append(list, Kernels{Name: "neon-dotprod", of: [...]*kernel{&i8DotProduct, &f32NEON, &f64NEON}})
 	}
-	return append(list, Kernels{"neon", [...]*kernel{&i8NEON, &f32NEON, &f64NEON}})
+	return append(list, Kernels{Name: "neon", of: [...]*kernel{&i8NEON, &f32NEON, &f64NEON}})
 }
 
 //go:noescape

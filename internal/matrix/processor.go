@@ -10,6 +10,8 @@ import (
 type Kernels struct {
 	Name string // as people choose it
 	of   [len(Types)]*kernel
+
+	whole func(Product) // in their place: code that takes a product as it is
 }
 
 // Supported lists the kernels that this processor can run: the fastest first, and plain Go last.
@@ -73,6 +75,10 @@ func NewProcessor(k Kernels) *Processor { return &Processor{kernels: k} }
 
 // Multiply computes a product. It panics if a matrix is shorter than its shape says.
 func (r *Processor) Multiply(p Product) {
+	if r.kernels.whole != nil {
+		r.kernels.whole(p)
+		return
+	}
 	if r.room == nil {
 		r.room = new(room)
 	}
@@ -146,7 +152,7 @@ func copyPanel[Row any](steps int, panel, b *byte, stride int) {
 }
 
 // plain runs everywhere.
-var plain = Kernels{"plain", [...]*kernel{
+var plain = Kernels{Name: "plain", of: [...]*kernel{
 	Int8:    {2, 4, 1, plainTile[int8, int32], copyRow, copyPanel[[4]int8]},
 	Float32: {2, 4, 1, plainTile[float32, float32], copyRow, copyPanel[[4]float32]},
 	Float64: {2, 4, 1, plainTile[float64, float64], copyRow, copyPanel[[4]float64]},

@@ -1,0 +1,27 @@
+package fsutil
+
+import (
+	"errors"
+	"io/fs"
+	"os"
+	"syscall"
+)
+
+// openLocked opens the file. A browser has no locks on files: the page holds a lock of its own around the whole program.
+func openLocked(path string) (*os.File, error) {
+	return os.OpenFile(path, os.O_RDWR|os.O_CREATE, 0o600)
+}
+
+// IsNoSpace reports whether err says that the site's share of the browser's storage is used up.
+func IsNoSpace(err error) bool { return errors.Is(err, syscall.ENOSPC) }
+
+// keepOwner does nothing: all files are the site's.
+func keepOwner(*os.File, fs.FileInfo) {}
+
+func syncDir(path string) error {
+	d, err := os.Open(path)
+	if err != nil {
+		return err
+	}
+	return errors.Join(d.Sync(), d.Close())
+}
