@@ -12,25 +12,17 @@
 //     another key or cluster, or is in use, is refused with a message that names
 //     it and says what to do. Nothing in it is skipped (R4).
 //
-// The file is a bbolt database; each value is a frame of package wire. Methods may be called from any goroutine. It
-// starts no goroutine, and never touches another file.
+// The file is a bbolt database, and in a browser a plain list; each value is a frame of package wire. Methods may be
+// called from any goroutine. It starts no goroutine, and never touches another file.
 package journal
 
 import (
 	"errors"
 	"fmt"
-	"io/fs"
-	"os"
-	"path/filepath"
-	"runtime/debug"
 	"slices"
-	"syscall"
 	"time"
 
-	"github.com/sheafgrid/sheaf/internal/fsutil"
 	"github.com/sheafgrid/sheaf/task"
-	bolt "go.etcd.io/bbolt"
-	bolterrors "go.etcd.io/bbolt/errors"
 )
 
 // Why a journal cannot be opened or used. The error's text names the file.
@@ -50,91 +42,23 @@ var (
 
 const schema uint16 = 1 // the version of what is in the file; a program reads its own and refuses later ones
 
-const lockWait = time.Second // how long Open waits for another program that has the journal
-
 // Journal is an open journal.
 type Journal struct {
 	path string
-	db   *bolt.DB
+	db   *database
 }
 
-// Open opens the journal at path, or makes it; its folder must exist.
-func Open(path string) (*Journal, error) {
-	j := &Journal{path: path}
-	info, err := os.Stat(path)
-	switch {
-	case errors.Is(err, fs.ErrNotExist), err == nil && info.Mode().IsRegular() && info.Size() == 0: // some file systems leave it empty after a power cut
-		err = create(path)
-	case err == nil && !info.Mode().IsRegular():
-		err = fmt.Errorf("%w: it is no file", ErrDamaged)
-	}
-	if err != nil {
-		return nil, j.named(err)
-	}
-	if err := j.inspect(); err != nil {
-		return nil, err
-	}
-	if err := j.open(false); err != nil {
-		return nil, err
-	}
-	return j, nil
-}
-
-// Close gives the file back. Calling it again does nothing.
-func (j *Journal) Close() error { return j.db.Close() }
-
-// create makes an empty journal under another name first, so that the file at path is always whole.
-func create(path string) error {
-	unfinished := path + ".new"
-	if err := os.Remove(unfinished); err != nil && !errors.Is(err, fs.ErrNotExist) {
-		return err
-	}
-	db, err := bolt.Open(unfinished, 0o600, options(false))
-	if err != nil {
-		return err
-	}
-	err = db.Update(func(tx *bolt.Tx) error {
-		for _, name := range [][]byte{bucketMeta, bucketAttempts, bucketResults, bucketPublishers} {
-			if _, err := tx.CreateBucket(name); err != nil {
-				return err
-			}
-		}
-		return put(tx.Bucket(bucketMeta), keySchema, frameSchema, schemaBytes{schema})
-	})
-	if err := errors.Join(err, db.Close()); err != nil {
-		return err
-	}
-	if err := os.Rename(unfinished, path); err != nil {
-		return err
-	}
-	return fsutil.SyncDir(filepath.Dir(path))
-}
-
-func options(readOnly bool) *bolt.Options {
-	return &bolt.Options{
-		Timeout: lockWait, ReadOnly: readOnly, NoStatistics: true,
-		FreelistType: bolt.FreelistMapType, NoFreelistSync: true,
-	}
-}
-
-func (j *Journal) inspect() error {
-	if err := j.open(true); err != nil {
-		return err
-	}
-	err := j.view(func(tx *bolt.Tx) error {
-		if err := checkPages(j.path); err != nil {
-			return fmt.Errorf("%w: %w", ErrDamaged, err)
-		}
-		if err := checkSchema(tx); err != nil {
+// layOut makes the buckets of an empty journal.
+func layOut(tx *transaction) error {
+	for _, name := range [][]byte{bucketMeta, bucketAttempts, bucketResults, bucketPublishers} {
+		if _, err := tx.CreateBucket(name); err != nil {
 			return err
 		}
-		_, err := read(tx)
-		return err
-	})
-	return errors.Join(err, j.db.Close())
+	}
+	return put(tx.Bucket(bucketMeta), keySchema, frameSchema, schemaBytes{schema})
 }
 
-func checkSchema(tx *bolt.Tx) error {
+func checkSchema(tx *transaction) error {
 	meta := tx.Bucket(bucketMeta)
 	if meta == nil {
 		return fmt.Errorf("%w: it is no journal of Sheaf", ErrDamaged)
@@ -157,43 +81,6 @@ func checkSchema(tx *bolt.Tx) error {
 	return nil
 }
 
-// open opens the database. bbolt panics where pages of it cannot be.
-func (j *Journal) open(readOnly bool) (err error) {
-	defer j.guard(&err)()
-	j.db, err = bolt.Open(j.path, 0o600, options(readOnly))
-	var path *fs.PathError
-	var number syscall.Errno
-	switch {
-	case errors.Is(err, bolterrors.ErrTimeout):
-		return fmt.Errorf("%w: another program on this machine works with it; end that one, or give this one a folder of its own", ErrInUse)
-	case err != nil && !errors.As(err, &path) && !errors.As(err, &number): // not the system's error, so bbolt's about the file
-		return fmt.Errorf("%w: %w", ErrDamaged, err)
-	}
-	return err
-}
-
-func (j *Journal) view(fn func(*bolt.Tx) error) (err error) {
-	defer j.guard(&err)()
-	return j.db.View(fn)
-}
-
-func (j *Journal) update(fn func(*bolt.Tx) error) (err error) {
-	defer j.guard(&err)()
-	return j.db.Update(fn)
-}
-
-// guard turns panics and faults of bbolt over a damaged file into errors that name the file. Defer what it returns.
-func (j *Journal) guard(err *error) func() {
-	before := debug.SetPanicOnFault(true)
-	return func() {
-		debug.SetPanicOnFault(before)
-		if r := recover(); r != nil {
-			*err = fmt.Errorf("%w: %v", ErrDamaged, r)
-		}
-		*err = j.named(*err)
-	}
-}
-
 func (j *Journal) named(err error) error {
 	if err == nil {
 		return nil
@@ -207,7 +94,7 @@ func (j *Journal) named(err error) error {
 
 // OpenSession begins a new run of requests at 0, and gives up the one on its way. Its reports can be sent again.
 func (j *Journal) OpenSession(id task.SessionID, opened task.Millis) error {
-	return j.update(func(tx *bolt.Tx) error {
+	return j.update(func(tx *transaction) error {
 		meta := tx.Bucket(bucketMeta)
 		if err := meta.Delete(keyRequest); err != nil {
 			return err
@@ -218,7 +105,7 @@ func (j *Journal) OpenSession(id task.SessionID, opened task.Millis) error {
 
 // Overtake gives up the request on its way, as OpenSession does, and skips the session's numbers up to last.
 func (j *Journal) Overtake(last uint64) error {
-	return j.update(func(tx *bolt.Tx) error {
+	return j.update(func(tx *transaction) error {
 		meta := tx.Bucket(bucketMeta)
 		s, _, err := session(meta)
 		if err != nil {
@@ -234,7 +121,7 @@ func (j *Journal) Overtake(last uint64) error {
 
 // Sent records a request before it is sent. Its number must follow the last one, which must be answered (ErrOrder).
 func (j *Journal) Sent(r Request) error {
-	return j.update(func(tx *bolt.Tx) error {
+	return j.update(func(tx *transaction) error {
 		meta := tx.Bucket(bucketMeta)
 		s, pending, err := session(meta)
 		switch {
@@ -258,7 +145,7 @@ func (j *Journal) Sent(r Request) error {
 	})
 }
 
-func session(meta *bolt.Bucket) (Session, *Request, error) {
+func session(meta *bucket) (Session, *Request, error) {
 	var s Session
 	found, err := get(meta, keySession, frameSession, &s, string(keySession))
 	if err != nil {
@@ -283,7 +170,7 @@ type Answer struct {
 
 // Answered records that a request was answered, and what that changed. Attempts that are held already stay as they are.
 func (j *Journal) Answered(number uint64, a Answer) error {
-	return j.update(func(tx *bolt.Tx) error {
+	return j.update(func(tx *transaction) error {
 		meta := tx.Bucket(bucketMeta)
 		_, pending, err := session(meta)
 		if err != nil {
@@ -319,7 +206,7 @@ func (j *Journal) Redate(deadlines map[task.AttemptID]time.Time) error {
 	if len(deadlines) == 0 {
 		return nil
 	}
-	return j.update(func(tx *bolt.Tx) error {
+	return j.update(func(tx *transaction) error {
 		b := tx.Bucket(bucketAttempts)
 		for id, deadline := range deadlines {
 			k := attemptKey(id)
@@ -339,7 +226,7 @@ func (j *Journal) Redate(deadlines map[task.AttemptID]time.Time) error {
 	})
 }
 
-func remove(tx *bolt.Tx, id task.AttemptID) error {
+func remove(tx *transaction, id task.AttemptID) error {
 	if err := tx.Bucket(bucketAttempts).Delete(attemptKey(id)); err != nil {
 		return err
 	}
@@ -348,7 +235,7 @@ func remove(tx *bolt.Tx, id task.AttemptID) error {
 
 // Finish records how an attempt ended. It refuses one that is not held (ErrUnknown) or has ended before (ErrFinished).
 func (j *Journal) Finish(r Result) error {
-	return j.update(func(tx *bolt.Tx) error {
+	return j.update(func(tx *transaction) error {
 		if tx.Bucket(bucketResults).Get(attemptKey(r.Report.Attempt)) != nil {
 			return fmt.Errorf("attempt %d: %w", r.Report.Attempt, ErrFinished)
 		}
@@ -358,7 +245,7 @@ func (j *Journal) Finish(r Result) error {
 
 // Replace records another end, for a result that cannot be delivered. Its report must not be on its way (ErrOrder).
 func (j *Journal) Replace(r Result) error {
-	return j.update(func(tx *bolt.Tx) error {
+	return j.update(func(tx *transaction) error {
 		if err := notOnItsWay(tx, r.Report.Attempt); err != nil {
 			return err
 		}
@@ -366,7 +253,7 @@ func (j *Journal) Replace(r Result) error {
 	})
 }
 
-func record(tx *bolt.Tx, r Result) error {
+func record(tx *transaction, r Result) error {
 	k := attemptKey(r.Report.Attempt)
 	if tx.Bucket(bucketAttempts).Get(k) == nil {
 		return fmt.Errorf("attempt %d: %w", r.Report.Attempt, ErrUnknown)
@@ -376,7 +263,7 @@ func record(tx *bolt.Tx, r Result) error {
 
 // Uploaded records that a result's outputs have arrived.
 func (j *Journal) Uploaded(id task.AttemptID) error {
-	return j.update(func(tx *bolt.Tx) error {
+	return j.update(func(tx *transaction) error {
 		var r Result
 		found, err := get(tx.Bucket(bucketResults), attemptKey(id), frameResult, &r, fmt.Sprintf("result of attempt %d", id))
 		if err != nil {
@@ -392,7 +279,7 @@ func (j *Journal) Uploaded(id task.AttemptID) error {
 
 // Forget drops an attempt that is not needed, if it is held. Its report must not be on its way (ErrOrder).
 func (j *Journal) Forget(id task.AttemptID) error {
-	return j.update(func(tx *bolt.Tx) error {
+	return j.update(func(tx *transaction) error {
 		if err := notOnItsWay(tx, id); err != nil {
 			return err
 		}
@@ -400,7 +287,7 @@ func (j *Journal) Forget(id task.AttemptID) error {
 	})
 }
 
-func notOnItsWay(tx *bolt.Tx, id task.AttemptID) error {
+func notOnItsWay(tx *transaction, id task.AttemptID) error {
 	var r Request
 	found, err := get(tx.Bucket(bucketMeta), keyRequest, frameRequest, &r, string(keyRequest))
 	if err != nil {

@@ -9,7 +9,6 @@ import (
 	"github.com/sheafgrid/sheaf/internal/wire"
 	"github.com/sheafgrid/sheaf/protocol"
 	"github.com/sheafgrid/sheaf/task"
-	bolt "go.etcd.io/bbolt"
 )
 
 // Owner says whose journal it is. It never changes.
@@ -122,6 +121,7 @@ const (
 	frameTraffic uint16 = 10
 	frameLearned uint16 = 11
 	frameShares  uint16 = 12
+	frameList    uint16 = 13 // all of a journal in a browser
 )
 
 const maxValue = protocol.MaxReply // bounds a value, in bytes: an attempt comes out of a reply, and a report goes into an envelope
@@ -146,11 +146,11 @@ var (
 
 func attemptKey(id task.AttemptID) []byte { return binary.BigEndian.AppendUint64(nil, uint64(id)) }
 
-func put(b *bolt.Bucket, key []byte, kind uint16, v any) error {
+func put(b *bucket, key []byte, kind uint16, v any) error {
 	return b.Put(key, wire.Seal(kind, wire.Marshal(v)))
 }
 
-func get(b *bolt.Bucket, key []byte, kind uint16, into any, what string) (found bool, err error) {
+func get(b *bucket, key []byte, kind uint16, into any, what string) (found bool, err error) {
 	v := b.Get(key)
 	if v == nil {
 		return false, nil
@@ -174,12 +174,12 @@ func decode(v []byte, kind uint16, into any, what string) error {
 
 // State reads the whole journal.
 func (j *Journal) State() (s State, err error) {
-	err = j.view(func(tx *bolt.Tx) (err error) { s, err = read(tx); return err })
+	err = j.view(func(tx *transaction) (err error) { s, err = read(tx); return err })
 	return s, err
 }
 
 // read reads the whole journal, and checks what must hold between its parts.
-func read(tx *bolt.Tx) (State, error) {
+func read(tx *transaction) (State, error) {
 	s, err := readMeta(tx.Bucket(bucketMeta))
 	if err != nil {
 		return State{}, err
@@ -196,7 +196,7 @@ func read(tx *bolt.Tx) (State, error) {
 	return s, err
 }
 
-func readMeta(meta *bolt.Bucket) (s State, err error) {
+func readMeta(meta *bucket) (s State, err error) {
 	var enrolled flagBytes
 	var members membersBytes
 	var shares sharesBytes
@@ -228,7 +228,7 @@ func readMeta(meta *bolt.Bucket) (s State, err error) {
 	return s, nil
 }
 
-func readHeld(tx *bolt.Tx) ([]Held, error) {
+func readHeld(tx *transaction) ([]Held, error) {
 	var all []Held
 	results := 0
 	err := tx.Bucket(bucketAttempts).ForEach(func(k, v []byte) error {
@@ -278,7 +278,7 @@ func decodeHeld(k, v []byte) (Held, error) {
 
 // SetOwner says whose journal it is, once. A later call with another owner is refused (ErrOther).
 func (j *Journal) SetOwner(o Owner) error {
-	return j.update(func(tx *bolt.Tx) error {
+	return j.update(func(tx *transaction) error {
 		meta := tx.Bucket(bucketMeta)
 		var was Owner
 		found, err := get(meta, keyOwner, frameOwner, &was, string(keyOwner))
@@ -302,7 +302,7 @@ func (j *Journal) SetOwner(o Owner) error {
 
 // Disown makes it a new host's, with nothing accepted. What it knows of members, publishers and the machine stays.
 func (j *Journal) Disown() error {
-	return j.update(func(tx *bolt.Tx) error {
+	return j.update(func(tx *transaction) error {
 		for _, name := range [][]byte{bucketAttempts, bucketResults} {
 			if err := tx.DeleteBucket(name); err != nil {
 				return err
@@ -322,7 +322,7 @@ func (j *Journal) Disown() error {
 }
 
 func (j *Journal) set(key []byte, kind uint16, v any) error {
-	return j.update(func(tx *bolt.Tx) error { return put(tx.Bucket(bucketMeta), key, kind, v) })
+	return j.update(func(tx *transaction) error { return put(tx.Bucket(bucketMeta), key, kind, v) })
 }
 
 // SetEnrolled records whether the cluster knows the host.
@@ -340,7 +340,7 @@ func (j *Journal) SetTraffic(t Traffic) error { return j.set(keyTraffic, frameTr
 
 // SetLearned records what the machine found out about itself, and what projects had of it.
 func (j *Journal) SetLearned(l Learned, shares []plan.Share) error {
-	return j.update(func(tx *bolt.Tx) error {
+	return j.update(func(tx *transaction) error {
 		meta := tx.Bucket(bucketMeta)
 		if err := put(meta, keyLearned, frameLearned, l); err != nil {
 			return err
@@ -356,14 +356,14 @@ func (j *Journal) SetLearned(l Learned, shares []plan.Share) error {
 func (j *Journal) Pin(project string, key task.Key) (task.Key, error) {
 	var known keyBytes
 	found := false
-	read := func(tx *bolt.Tx) (err error) {
+	read := func(tx *transaction) (err error) {
 		found, err = get(tx.Bucket(bucketPublishers), []byte(project), frameKey, &known, fmt.Sprintf("publisher of %q", project))
 		return err
 	}
 	if err := j.view(read); err != nil || found {
 		return known.Key, err
 	}
-	err := j.update(func(tx *bolt.Tx) error {
+	err := j.update(func(tx *transaction) error {
 		if err := read(tx); err != nil || found { // another goroutine was faster
 			return err
 		}
