@@ -10,12 +10,9 @@ import (
 	"fmt"
 	"io"
 	"maps"
-	"mime"
-	"net"
-	"net/http"
-	"net/url"
 	"strings"
 
+	"github.com/sheafgrid/sheaf/client/remote/http"
 	"github.com/sheafgrid/sheaf/internal/quantity"
 	"github.com/sheafgrid/sheaf/protocol"
 )
@@ -244,8 +241,8 @@ func refusal(base string, resp *http.Response) error {
 const saysHTTPS = "HTTP request to an HTTPS server" // what Go's server tells who speaks plain HTTP with it by mistake
 
 func mediaType(resp *http.Response) string {
-	kind, _, _ := mime.ParseMediaType(resp.Header.Get("Content-Type"))
-	return kind
+	kind, _, _ := strings.Cut(resp.Header.Get("Content-Type"), ";")
+	return strings.ToLower(strings.TrimSpace(kind))
 }
 
 func isJSON(resp *http.Response) bool { return mediaType(resp) == "application/json" }
@@ -332,58 +329,6 @@ func final(err error) bool {
 	}
 	var refusal *protocol.Error
 	return errors.As(err, &refusal) && !refusal.Temporary() && refusal.Code != protocol.CodeNotFound
-}
-
-func unreachable(base string, err error) error {
-	if why := protocol.ConnectError(err); why != nil {
-		return fmt.Errorf("%s %w: %w", base, ErrNotTrusted, why)
-	}
-	var way *blocked
-	var addr *net.OpError
-	switch {
-	case errors.As(err, &way):
-		return way
-	case errors.As(err, &addr) && addr.Op == "proxyconnect":
-		return byProxy(base, proxyAt(addr.Err), "cannot be reached ("+plain(addr.Err)+")")
-	}
-	// net/http has no errors to compare with for other protocols. One that speaks first, as SSH does, causes the last.
-	for _, text := range []string{"malformed HTTP", "readLoopPeekFail"} {
-		if strings.Contains(err.Error(), text) {
-			return fmt.Errorf("%s %w (what answers there speaks something else); check http or https, the address and its port", base, ErrNotCoordinator)
-		}
-	}
-	return fmt.Errorf("%w at %s (%s); check the address, and that a coordinator runs there", ErrUnreachable, base, plain(err))
-}
-
-func proxyAt(err error) string {
-	var addr *net.OpError
-	if errors.As(err, &addr) && addr.Addr != nil {
-		return "at " + addr.Addr.String()
-	}
-	return "that is set"
-}
-
-func plain(err error) string {
-	var dns *net.DNSError
-	var addr *net.OpError
-	var u *url.Error
-	switch {
-	case errors.Is(err, errSilent):
-		return errSilent.Error()
-	case errors.Is(err, context.DeadlineExceeded), errors.Is(err, errStalled):
-		return "it does not answer in time"
-	case errors.As(err, &dns) && dns.IsNotFound:
-		return "there is no machine of that name"
-	case errors.As(err, &addr) && addr.Err != nil:
-		err = addr.Err
-	case errors.As(err, &u):
-		err = u.Err
-	}
-	text := err.Error()
-	if i := strings.LastIndex(text, ": "); i >= 0 && errors.As(err, &addr) {
-		text = text[i+2:]
-	}
-	return clip(strings.TrimPrefix(text, "connect: "))
 }
 
 func clip(s string) string { return quantity.Clip(s, 400) } // what to do stands at the end

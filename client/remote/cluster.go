@@ -5,12 +5,12 @@ import (
 	"crypto/ed25519"
 	"errors"
 	"fmt"
-	"net/http"
 	"slices"
 	"strconv"
 	"strings"
 	"time"
 
+	"github.com/sheafgrid/sheaf/client/remote/http"
 	"github.com/sheafgrid/sheaf/protocol"
 	"github.com/sheafgrid/sheaf/task"
 )
@@ -117,12 +117,17 @@ func (r *Remote) belongs(base string, id task.ClusterID) error {
 	return nil
 }
 
-func (r *Remote) sign(ctx context.Context, h http.Header, path string, key ed25519.PrivateKey) error {
+// Now is the cluster's time, as far as it is known. fresh reports that a coordinator has told it lately.
+func (r *Remote) Now() (now task.Millis, fresh bool) {
 	r.mu.Lock()
+	defer r.mu.Unlock()
 	since := time.Since(r.toldAt)
-	t := r.told + task.Millis(since/time.Millisecond)
-	r.mu.Unlock()
-	if since >= clockFresh { // or never told
+	return r.told + task.Millis(since/time.Millisecond), since < clockFresh
+}
+
+func (r *Remote) sign(ctx context.Context, h http.Header, path string, key ed25519.PrivateKey) error {
+	t, fresh := r.Now()
+	if !fresh {
 		view, err := r.waitForCluster(ctx)
 		if err != nil {
 			return err

@@ -6,11 +6,11 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"net/http"
 	"net/url"
 	"strconv"
 	"strings"
 
+	"github.com/sheafgrid/sheaf/client/remote/http"
 	"github.com/sheafgrid/sheaf/protocol"
 	"github.com/sheafgrid/sheaf/task"
 )
@@ -30,7 +30,7 @@ func (r *Remote) Get(ctx context.Context, path string, offset, length int64, w i
 	if offset < 0 || length < ToTheEnd {
 		return fmt.Errorf("download of %s: %d bytes from byte %d cannot be", path, length, offset)
 	}
-	d := download{remote: r, path: path, key: key, at: offset, left: length, w: w}
+	d := download{remote: r, path: path, key: key, at: offset, left: length, w: w, indirect: !direct}
 	if length == 0 {
 		return nil
 	}
@@ -151,7 +151,7 @@ func (d *download) Write(b []byte) (int, error) {
 // directURL checks the URL of another server that a coordinator names: it must not be on this machine, or its link.
 func (r *Remote) directURL(text string) (string, bool) {
 	u, err := url.Parse(text)
-	if err != nil || u.Scheme != "http" && u.Scheme != "https" || u.Host == "" || u.User != nil || len(text) > 8<<10 {
+	if !direct || err != nil || u.Scheme != "http" && u.Scheme != "https" || u.Host == "" || u.User != nil || len(text) > 8<<10 {
 		return "", false
 	}
 	if kind := local(u.Hostname()); kind != "" && !r.configured(kind) || kind != "loopback" && r.cfg.LoopbackOnly {

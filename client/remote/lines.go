@@ -4,14 +4,12 @@ import (
 	"context"
 	"errors"
 	"io"
-	"net"
-	"net/http"
-	"net/url"
 	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
 
+	"github.com/sheafgrid/sheaf/client/remote/http"
 	"github.com/sheafgrid/sheaf/protocol"
 )
 
@@ -53,63 +51,10 @@ func (l *lines) client(a protocol.Address) *line {
 	if l.to == nil {
 		l.to = map[protocol.Address]*line{}
 	}
-	c := &line{Client: http.Client{
-		Transport: l.fixed,
-		// A redirect would send signed requests wherever an answer says.
-		CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse },
-	}}
-	if l.fixed == nil {
-		c.Transport = newTransport(a, &l.moved, &c.last)
-	}
+	c := &line{}
+	l.connect(c, a)
 	l.to[a] = c
 	return c
-}
-
-func newTransport(a protocol.Address, moved *atomic.Uint64, last *atomic.Int64) *http.Transport {
-	dialer := &net.Dialer{Timeout: 10 * time.Second}
-	return &http.Transport{
-		Proxy: http.ProxyFromEnvironment,
-		OnProxyConnectResponse: func(_ context.Context, proxy *url.URL, _ *http.Request, answer *http.Response) error {
-			if answer.StatusCode == http.StatusOK {
-				return nil
-			}
-			return refusedByProxy(a.Base, "at "+proxy.Host, answer.StatusCode, answer.Status)
-		},
-		DialContext: func(ctx context.Context, network, address string) (net.Conn, error) {
-			c, err := dialer.DialContext(ctx, network, address)
-			if err != nil {
-				return nil, err
-			}
-			return counted{c, moved, last}, nil
-		},
-		TLSClientConfig:        a.TLS(time.Now),
-		TLSHandshakeTimeout:    10 * time.Second,
-		IdleConnTimeout:        90 * time.Second,
-		MaxIdleConnsPerHost:    8,
-		MaxResponseHeaderBytes: 64 << 10,
-		DisableCompression:     true,
-	}
-}
-
-type counted struct {
-	net.Conn
-	moved *atomic.Uint64
-	last  *atomic.Int64 // when some came
-}
-
-func (c counted) Read(b []byte) (int, error) {
-	n, err := c.Conn.Read(b)
-	c.moved.Add(uint64(n))
-	if n > 0 {
-		c.last.Store(int64(time.Since(started)))
-	}
-	return n, err
-}
-
-func (c counted) Write(b []byte) (int, error) {
-	n, err := c.Conn.Write(b)
-	c.moved.Add(uint64(n))
-	return n, err
 }
 
 func (l *lines) close() {

@@ -7,12 +7,10 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"net/http"
 	"strconv"
 	"time"
 
-	"github.com/klauspost/compress/zstd"
-
+	"github.com/sheafgrid/sheaf/client/remote/http"
 	"github.com/sheafgrid/sheaf/protocol"
 	"github.com/sheafgrid/sheaf/task"
 )
@@ -23,12 +21,6 @@ const (
 	pieceSize      = 1_000_000       // what goes through where requests are limited: nginx refuses more than 1 MiB by default
 	settleRate     = 8 << 20         // how fast, at least, a coordinator is expected to store what has arrived, in bytes a second
 	askTimeout     = 3 * time.Second // how long a coordinator may take to say how much of an upload it has
-)
-
-// When an upload is compressed: not where it is tiny, and only where its beginning becomes a tenth smaller.
-const (
-	sampleSize  = 64 << 10
-	minCompress = 1 << 10
 )
 
 // Upload stores a blob under path, protocol.PathBlobs or an attempt's OutputsPath. open gives the plain bytes each time
@@ -297,49 +289,4 @@ func (p *plainReader) Read(b []byte) (int, error) {
 		p.dog.reset(stallTimeout)
 	}
 	return n, err
-}
-
-// encoder is bounded in memory, here and at the coordinator that decodes.
-func encoder(w io.Writer) (*zstd.Encoder, error) {
-	return zstd.NewWriter(w, zstd.WithEncoderConcurrency(1), zstd.WithWindowSize(1<<20), zstd.WithLowerEncoderMem(true))
-}
-
-// compressed compresses what it reads. When end returns, its goroutine is gone.
-func compressed(plain io.Reader) (r io.Reader, end func()) {
-	pr, pw := io.Pipe()
-	done := make(chan struct{})
-	go func() {
-		defer close(done)
-		z, err := encoder(pw)
-		if err == nil {
-			_, err = io.Copy(z, plain)
-			err = errors.Join(err, z.Close())
-		}
-		pw.CloseWithError(err) // nil ends the body
-	}()
-	return pr, func() {
-		_ = pr.Close()
-		<-done
-	}
-}
-
-func shrinks(size int64, open func() (io.ReadCloser, error)) (bool, error) {
-	if size < minCompress {
-		return false, nil
-	}
-	content, err := open()
-	if err != nil {
-		return false, err
-	}
-	defer content.Close()
-	sample := make([]byte, min(size, sampleSize))
-	if _, err := io.ReadFull(content, sample); err != nil {
-		return false, err
-	}
-	z, err := encoder(nil)
-	if err != nil {
-		return false, err
-	}
-	defer z.Close()
-	return len(z.EncodeAll(sample, nil)) < len(sample)*9/10, nil
 }

@@ -1,0 +1,129 @@
+//go:build !js
+
+package remote
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"net"
+	"net/http"
+	"net/url"
+	"strings"
+	"sync/atomic"
+	"time"
+
+	"github.com/sheafgrid/sheaf/protocol"
+)
+
+// direct: blobs may go to and come from the servers that a coordinator names.
+const direct = true
+
+// connect gives a line its way to an address.
+func (l *lines) connect(c *line, a protocol.Address) {
+	c.Transport = l.fixed
+	if l.fixed == nil {
+		c.Transport = newTransport(a, &l.moved, &c.last)
+	}
+	// A redirect would send signed requests wherever an answer says.
+	c.CheckRedirect = func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse }
+}
+
+func newTransport(a protocol.Address, moved *atomic.Uint64, last *atomic.Int64) *http.Transport {
+	dialer := &net.Dialer{Timeout: 10 * time.Second}
+	return &http.Transport{
+		Proxy: http.ProxyFromEnvironment,
+		OnProxyConnectResponse: func(_ context.Context, proxy *url.URL, _ *http.Request, answer *http.Response) error {
+			if answer.StatusCode == http.StatusOK {
+				return nil
+			}
+			return refusedByProxy(a.Base, "at "+proxy.Host, answer.StatusCode, answer.Status)
+		},
+		DialContext: func(ctx context.Context, network, address string) (net.Conn, error) {
+			c, err := dialer.DialContext(ctx, network, address)
+			if err != nil {
+				return nil, err
+			}
+			return counted{c, moved, last}, nil
+		},
+		TLSClientConfig:        a.TLS(time.Now),
+		TLSHandshakeTimeout:    10 * time.Second,
+		IdleConnTimeout:        90 * time.Second,
+		MaxIdleConnsPerHost:    8,
+		MaxResponseHeaderBytes: 64 << 10,
+		DisableCompression:     true,
+	}
+}
+
+type counted struct {
+	net.Conn
+	moved *atomic.Uint64
+	last  *atomic.Int64 // when some came
+}
+
+func (c counted) Read(b []byte) (int, error) {
+	n, err := c.Conn.Read(b)
+	c.moved.Add(uint64(n))
+	if n > 0 {
+		c.last.Store(int64(time.Since(started)))
+	}
+	return n, err
+}
+
+func (c counted) Write(b []byte) (int, error) {
+	n, err := c.Conn.Write(b)
+	c.moved.Add(uint64(n))
+	return n, err
+}
+
+func unreachable(base string, err error) error {
+	if why := protocol.ConnectError(err); why != nil {
+		return fmt.Errorf("%s %w: %w", base, ErrNotTrusted, why)
+	}
+	var way *blocked
+	var addr *net.OpError
+	switch {
+	case errors.As(err, &way):
+		return way
+	case errors.As(err, &addr) && addr.Op == "proxyconnect":
+		return byProxy(base, proxyAt(addr.Err), "cannot be reached ("+plain(addr.Err)+")")
+	}
+	// net/http has no errors to compare with for other protocols. One that speaks first, as SSH does, causes the last.
+	for _, text := range []string{"malformed HTTP", "readLoopPeekFail"} {
+		if strings.Contains(err.Error(), text) {
+			return fmt.Errorf("%s %w (what answers there speaks something else); check http or https, the address and its port", base, ErrNotCoordinator)
+		}
+	}
+	return fmt.Errorf("%w at %s (%s); check the address, and that a coordinator runs there", ErrUnreachable, base, plain(err))
+}
+
+func proxyAt(err error) string {
+	var addr *net.OpError
+	if errors.As(err, &addr) && addr.Addr != nil {
+		return "at " + addr.Addr.String()
+	}
+	return "that is set"
+}
+
+func plain(err error) string {
+	var dns *net.DNSError
+	var addr *net.OpError
+	var u *url.Error
+	switch {
+	case errors.Is(err, errSilent):
+		return errSilent.Error()
+	case errors.Is(err, context.DeadlineExceeded), errors.Is(err, errStalled):
+		return "it does not answer in time"
+	case errors.As(err, &dns) && dns.IsNotFound:
+		return "there is no machine of that name"
+	case errors.As(err, &addr) && addr.Err != nil:
+		err = addr.Err
+	case errors.As(err, &u):
+		err = u.Err
+	}
+	text := err.Error()
+	if i := strings.LastIndex(text, ": "); i >= 0 && errors.As(err, &addr) {
+		text = text[i+2:]
+	}
+	return clip(strings.TrimPrefix(text, "connect: "))
+}
