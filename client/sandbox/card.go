@@ -60,7 +60,7 @@ func newCardDesk(loan *gpu.Loan, answers io.Writer, w *wall) *cardDesk {
 
 // serve does what a child asks for, and answers. It refuses what no honest child asks.
 func (d *cardDesk) serve(kind frameKind, payload []byte) error {
-	if d == nil {
+	if d == nil || inBrowser {
 		return errors.New("it asks for a graphics card, and was given none")
 	}
 	answer, err := d.answer(kind, payload)

@@ -93,3 +93,7 @@ type machine interface {
 	// close says that nothing will be called any more.
 	close()
 }
+
+func lacks(export string) error {
+	return fmt.Errorf("%w: the rewritten module lacks the export %s", ErrEngine, export)
+}

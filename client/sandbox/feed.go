@@ -116,10 +116,12 @@ type supply struct {
 	replies *replies
 	wanted  chan []byte   // where the piece that was asked for belongs
 	arrived chan struct{} // it lies there
+	stdin   io.Reader
+	buffer  []byte
 }
 
 func newSupply(r *replies) *supply {
-	return &supply{replies: r, wanted: make(chan []byte, 1), arrived: make(chan struct{})}
+	return &supply{replies: r, wanted: make(chan []byte, 1), arrived: make(chan struct{}, 1)}
 }
 
 // await returns the wasi.Input's Await of an input whose content is empty at first. The program's goroutine calls it.
@@ -146,21 +148,31 @@ func (s *supply) ask(kind frameKind, frame, place []byte) {
 	if s.replies.send(kind, frame) != nil {
 		os.Exit(1) // nobody listens any more
 	}
+	if inBrowser {
+		s.next()
+	}
 	<-s.arrived
 }
 
-// run takes what comes behind the request until the process ends.
-func (s *supply) run(stdin io.Reader) {
-	var buffer []byte
-	for {
-		if err := s.take(stdin, &buffer); err != nil {
-			if !errors.Is(err, io.EOF) {
-				fmt.Fprintln(os.Stderr, "sandbox: unexpected on standard input:", err)
-			}
-			os.Exit(1)
+// listen takes what comes behind the request until the process ends. A worker has one thread, and reads only when it
+// has asked.
+func (s *supply) listen(stdin io.Reader) {
+	s.stdin = stdin
+	go func() {
+		for !inBrowser {
+			s.next()
 		}
-		s.arrived <- struct{}{}
+	}()
+}
+
+func (s *supply) next() {
+	if err := s.take(s.stdin, &s.buffer); err != nil {
+		if !errors.Is(err, io.EOF) {
+			fmt.Fprintln(os.Stderr, "sandbox: unexpected on standard input:", err)
+		}
+		os.Exit(1)
 	}
+	s.arrived <- struct{}{}
 }
 
 // take reads one piece to where it belongs. io.EOF means that the parent is gone.
@@ -313,7 +325,7 @@ type passed struct {
 
 // Close closes the file.
 func (p *passed) Close() error {
-	p.zstd.Close()
+	p.unpacker.Close()
 	return p.file.Close()
 }
 

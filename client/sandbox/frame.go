@@ -322,7 +322,7 @@ func decodeProgress(payload []byte) (Progress, error) {
 const maxFailureText = 4 << 10
 
 // failures are the errors that the child reports, by their numbers in frames. Numbers are never reused.
-var failures = [...]error{1: ErrBadRequest, 2: ErrBadProgram, 3: ErrMeter, 4: ErrEngine, 5: ErrCheckpoint, 6: ErrNoNative, 7: ErrOutgrown, 8: ErrChildDied, 9: errNotBegun, 10: ErrSpent, 11: errTranslation}
+var failures = [...]error{1: ErrBadRequest, 2: ErrBadProgram, 3: ErrMeter, 4: ErrEngine, 5: ErrCheckpoint, 6: ErrNoNative, 7: ErrOutgrown, 8: ErrChildDied, 9: errNotBegun, 10: ErrSpent, 11: errTranslation, 12: ErrUnfit, 13: errRehearsed}
 
 const engineFailure = 4
 

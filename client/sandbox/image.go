@@ -1,3 +1,5 @@
+//go:build !js
+
 package sandbox
 
 import (
@@ -20,8 +22,8 @@ import (
 	"github.com/sheafgrid/sheaf/task"
 )
 
-// image reports whether the program is a container image, and the arguments are a command.
-func (r *Request) image() bool { return task.IsImage(r.Meter) }
+// layers opens the layers of an image.
+type layers = func(image.Layer) (io.ReadCloser, error)
 
 // Images keeps the images that somebody tries by hand, unpacked. A volunteer's client has a cache with a limit instead.
 type Images struct {
@@ -107,4 +109,24 @@ func (r Runner) TryImage(ctx context.Context, folder string) error {
 		return fmt.Errorf("%w: %w", ErrNoNative, err)
 	}
 	return r.tryHello(ctx, q)
+}
+
+// nativeTries is how often a native program's process is started until the program begins in it.
+const nativeTries = 3
+
+func (r Runner) runNative(ctx context.Context, q Request, onProgress func(Progress)) (o Outcome, err error) {
+	if err := q.load(); err != nil {
+		return o, err
+	}
+	if q.image() && q.Image == "" {
+		if q.Image, err = r.Images.unpack(ctx, &q); err != nil {
+			return o, err
+		}
+	}
+	for range nativeTries {
+		if o, err = r.runChild(ctx, q, nil, nil, onProgress); !errors.Is(err, errNotBegun) {
+			return o, err
+		}
+	}
+	return o, fmt.Errorf("%w: %w", ErrChildDied, err)
 }

@@ -31,5 +31,8 @@ func multiplier(s *supply) (func(matrix.Product), error) {
 	if err != nil {
 		return nil, fmt.Errorf("%w: %s: %w", ErrEngine, KernelsVariable, err)
 	}
+	if inBrowser {
+		return matrix.NewProcessor(kernels).Multiply, nil
+	}
 	return withCard(matrix.NewProcessor(kernels).Multiply, s), nil
 }

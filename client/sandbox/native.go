@@ -24,6 +24,9 @@ const nativeSeed = "SHEAF_SEED"
 // native reports whether the program is an executable.
 func (r *Request) native() bool { return task.PlatformOf(r.Meter).Native() }
 
+// image reports whether the program is a container image, and the arguments are a command.
+func (r *Request) image() bool { return task.IsImage(r.Meter) }
+
 // checkPlatform refuses native programs that are for other machines.
 func (r *Request) checkPlatform() error {
 	p := task.PlatformOf(r.Meter)

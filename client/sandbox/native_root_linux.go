@@ -148,7 +148,7 @@ func writeInputs(dir *os.Root, r *Request, stdin io.Reader, pieces *supply) (*os
 			return nil, badRequest("input %.80q cannot be laid out: %v", in.Path, err)
 		}
 	}
-	go pieces.run(stdin) // which ends this process with its parent, too
+	pieces.listen(stdin) // which ends this process with its parent, too
 	buffer := make([]byte, task.PieceSize)
 	for _, i := range later {
 		in := &r.Inputs[i]

@@ -1,3 +1,5 @@
+//go:build !js
+
 package sandbox
 
 import (
@@ -7,18 +9,24 @@ import (
 	"io"
 	"os"
 	"os/exec"
+	"os/signal"
 	"regexp"
 	"runtime"
 	"strings"
 	"sync"
+	"syscall"
 	"time"
 )
 
-// How much of a child's standard error an error quotes, in bytes: of its beginning, and of its end.
-const (
-	stderrFirst = 1 << 10
-	stderrTail  = 7 << 10
-)
+// ChildMain is the child's side: what Runner.Command runs calls it with its standard input and output, and exits with
+// the result. It limits the whole process, for good.
+func ChildMain(stdin io.Reader, stdout io.Writer) int {
+	signal.Ignore(syscall.SIGPIPE) // a pipe that nobody reads is an error, not a silent end
+	if code, native := nativeMain(stdin, stdout); native {
+		return code
+	}
+	return childMain(stdin, stdout, (*Request).prepare)
+}
 
 // process is a running child: what its parent can do with it.
 type process struct {
@@ -30,6 +38,35 @@ type process struct {
 	mu     sync.Mutex
 	waited bool          // its number may belong to another process by now
 	done   chan struct{} // closed when it is gone
+}
+
+// start starts the child for a request, which may take so much memory. ended ends it, and gives back what it had.
+func (r Runner) start(ctx context.Context, q *Request, memory uint64, wall *wall) (p *process, ended func(), err error) {
+	birth := r.urge
+	if q.native() {
+		birth = r.urgeNative(q.Image)
+	}
+	enter, leave, err := r.Group.part(r.Group.partLimits(memory))
+	if err != nil {
+		return nil, nil, fmt.Errorf("sandbox: %w", err)
+	}
+	loan := r.borrowCard(ctx, q)
+	giveBack := func() {
+		loan.Close()
+		leave()
+	}
+	if p, err = startProcess(r.Command, enter, birth, q.share, shareCard(loan), r.lendCores(q), r.chooseKernels); err != nil {
+		giveBack()
+		return nil, nil, q.explainStart(err)
+	}
+	q.card = newCardDesk(loan, p.requests, wall)
+	if !r.eager() {
+		lowerPriority(p.cmd.Process)
+	}
+	return p, func() {
+		p.end()
+		giveBack()
+	}, nil
 }
 
 // startProcess runs a command as a child that is limited from its birth. enter may say more about how it is born.
@@ -127,9 +164,6 @@ func (p *process) state() string {
 	return text
 }
 
-// ErrNoMemory comes with ErrChildDied where the system refused the child more memory.
-var ErrNoMemory = errors.New("it ran out of memory")
-
 // noMemory matches the last words of Go's runtime, of space.Allocate and of wasmtime in that case.
 var noMemory = regexp.MustCompile(`out of memory|cannot allocate memory|memory allocation of \d+ bytes failed`)
 
@@ -145,6 +179,15 @@ func (p *process) death() error {
 func (p *process) cpu() time.Duration {
 	return p.cmd.ProcessState.UserTime() + p.cmd.ProcessState.SystemTime()
 }
+
+// resident is the most memory that it held, in bytes; 0 if that is not known.
+func (p *process) resident() uint64 { return resident(p.cmd.ProcessState) }
+
+// How much of a child's standard error an error quotes, in bytes: of its beginning, and of its end.
+const (
+	stderrFirst = 1 << 10
+	stderrTail  = 7 << 10
+)
 
 // tail keeps the beginning and the end of a text: a Go program that crashes says there why, and where.
 type tail struct {
@@ -176,75 +219,4 @@ func (t *tail) text() string {
 		between = "\n...\n"
 	}
 	return strings.TrimSpace(cleanText(string(t.first) + between + string(t.last)))
-}
-
-// The parent looks at its child twice a second. A program meets its own limits in the engine, and the process those of
-// the system; this holds what has got past both, and on macOS, which limits no process's memory, past one.
-const (
-	lookEvery  = 500 * time.Millisecond
-	maxThreads = 100 // ten serve any program
-)
-
-// usage is what a process takes of the machine.
-type usage struct {
-	memory  uint64 // resident, in bytes
-	threads int
-}
-
-// watch calls exceeded, once, when the child has too much memory or too many threads. It looks until ctx ends.
-func watch(ctx context.Context, p *process, memory uint64, exceeded func(error)) {
-	ticker := time.NewTicker(lookEvery)
-	defer ticker.Stop()
-	for {
-		u, ok := p.usage()
-		switch {
-		case !ok:
-		case u.memory > memory:
-			exceeded(fmt.Errorf("%w: %d MiB of memory, allowed are %d", ErrOutgrown, u.memory>>20, memory>>20))
-			return
-		case u.threads > maxThreads:
-			exceeded(fmt.Errorf("%w: %d threads, allowed are %d", ErrOutgrown, u.threads, maxThreads))
-			return
-		}
-		select {
-		case <-ctx.Done():
-			return
-		case <-ticker.C:
-		}
-	}
-}
-
-// What a program of Sheaf's starts itself again as, to run a program of others.
-const (
-	childArgument          = "sandbox-child"
-	unmeteredChildArgument = "sandbox-child-unmetered" // for measurements alone: nothing stops a program in it
-)
-
-// Child is what a process does that was started so, or nil. Ask before building a command line: that would take a third
-// of the time in which a program starts.
-func Child(args []string) func(io.Reader, io.Writer) int {
-	if len(args) != 1 {
-		return nil
-	}
-	switch args[0] {
-	case childArgument:
-		return ChildMain
-	case unmeteredChildArgument:
-		return UnmeteredChildMain
-	}
-	return nil
-}
-
-// ChildCommand runs this binary again as the child that a task runs in, for Runner.Command.
-func ChildCommand() ([]string, error) { return childCommand(childArgument) }
-
-// UnmeteredChildCommand does so without counting instructions.
-func UnmeteredChildCommand() ([]string, error) { return childCommand(unmeteredChildArgument) }
-
-func childCommand(argument string) ([]string, error) {
-	self, err := os.Executable()
-	if err != nil {
-		return nil, fmt.Errorf("finding this program's own file, to run tasks in a process of their own: %w", err)
-	}
-	return []string{self, argument}, nil
 }

@@ -10,8 +10,6 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/klauspost/compress/zstd"
-
 	"github.com/sheafgrid/sheaf/client/sandbox/dump"
 	"github.com/sheafgrid/sheaf/task"
 )
@@ -165,31 +163,21 @@ const share = 100
 type sender struct {
 	replies *replies
 	kind    frameKind
-	zstd    *zstd.Encoder
+	packer  *packer
 	frame   []byte
 }
 
 // Write sends a block.
 func (s *sender) Write(block []byte) (int, error) {
-	if s.zstd == nil {
+	if s.packer == nil {
 		var err error
-		if s.zstd, err = newPacker(); err != nil {
+		if s.packer, err = newPacker(); err != nil {
 			return 0, err
 		}
 		s.frame = newFrame(maxBlock)
 	}
-	s.frame = s.zstd.EncodeAll(block, s.frame[:frameHead])
+	s.frame = s.packer.EncodeAll(block, s.frame[:frameHead])
 	return len(block), s.replies.send(s.kind, s.frame)
-}
-
-// newPacker compresses blocks.
-func newPacker() (*zstd.Encoder, error) {
-	z, err := zstd.NewWriter(nil, zstd.WithEncoderConcurrency(1), zstd.WithEncoderCRC(false), zstd.WithLowerEncoderMem(true),
-		zstd.WithWindowSize(dump.BlockSize), zstd.WithEncoderLevel(zstd.SpeedFastest))
-	if err != nil {
-		return nil, fmt.Errorf("%w: starting zstd: %w", ErrEngine, err)
-	}
-	return z, nil
 }
 
 // packBlocks writes a state as blocks reads it, and returns how many bytes that are.
@@ -242,11 +230,11 @@ func (s *saver) end() error { return s.replies.send(frameState, newFrame(0)) }
 
 // blocks reads a state that lies in blocks, each behind its length.
 type blocks struct {
-	from  blockReader
-	zstd  *zstd.Decoder
-	block []byte
-	plain []byte
-	left  []byte // of plain
+	from     blockReader
+	unpacker *unpacker
+	block    []byte
+	plain    []byte
+	left     []byte // of plain
 }
 
 type blockReader interface {
@@ -255,11 +243,8 @@ type blockReader interface {
 }
 
 func newBlocks(from blockReader) (*blocks, error) {
-	d, err := zstd.NewReader(nil, zstd.WithDecoderConcurrency(1), zstd.WithDecoderMaxMemory(dump.BlockSize), zstd.WithDecoderLowmem(true))
-	if err != nil {
-		return nil, fmt.Errorf("%w: starting zstd: %w", ErrEngine, err)
-	}
-	return &blocks{from: from, zstd: d}, nil
+	d, err := newUnpacker()
+	return &blocks{from: from, unpacker: d}, err
 }
 
 // Read reads plain bytes.
@@ -276,7 +261,7 @@ func (b *blocks) Read(to []byte) (int, error) {
 		if _, err := io.ReadFull(b.from, b.block); err != nil {
 			return 0, fmt.Errorf("a block is cut short: %w", err)
 		}
-		if b.plain, err = b.zstd.DecodeAll(b.block, b.plain[:0]); err != nil {
+		if b.plain, err = b.unpacker.DecodeAll(b.block, b.plain[:0]); err != nil {
 			return 0, fmt.Errorf("a block: %w", err)
 		}
 		b.left = b.plain

@@ -22,6 +22,9 @@
 //   - A graphics card changes the time that a program takes, and nothing else (package gpu).
 //   - Once Run has returned, the child process is gone.
 //
+// In a browser (the files that end with _js) the child is a worker, the frames are the same, and the engine is the
+// browser's own.
+//
 // Run owns the goroutines that it starts: one that waits for the child, one that sends it the request, one that gives
 // it the pieces of inputs that the program reads, one that watches how much it takes of the machine, and one that keeps
 // the end of its standard error. The child runs ChildMain in the same binary; there a heartbeat and a watcher of the
@@ -42,7 +45,6 @@ import (
 	"time"
 
 	"github.com/sheafgrid/sheaf/client/sandbox/wasi"
-	"github.com/sheafgrid/sheaf/internal/image"
 	"github.com/sheafgrid/sheaf/internal/wasm"
 	"github.com/sheafgrid/sheaf/task"
 )
@@ -73,7 +75,7 @@ type Request struct {
 	// Image is the folder that image.Unpack made, where Module is an image's manifest. Args are then a whole command.
 	// Without it, Runner.Images unpacks what Layers gives.
 	Image  string
-	Layers func(image.Layer) (io.ReadCloser, error)
+	Layers layers
 
 	// Digest, where it is not zero, is that of Module, and spares hashing it for each run. Stored may then take Module's
 	// place: it is read only where no machine code is kept.
@@ -97,6 +99,7 @@ type Request struct {
 	inspect bool // the program is not run (Inspect)
 
 	recompile bool         // the translation that was kept did not serve
+	rehearsed bool         // see errRehearsed
 	prepared  bool         // Module is a translation of the publisher's
 	shared    *os.File     // holds that instead, for the child to map
 	mapped    bool         // in the child: Module is that mapping
@@ -115,7 +118,7 @@ type InputFile struct {
 
 	// Piece takes the place of Content. It fills b with piece n, from n·task.PieceSize on, when the program first reads
 	// of it. The program and its limit on time stand still meanwhile, so it may wait for a network. Calls come one at a
-	// time, once for each piece (again only where a process ended before its program began), and never after Run has
+	// time, once for each piece (again only where Run begins again), and never after Run has
 	// returned. It must return when ctx ends. Its error ends the attempt as ErrInput.
 	Piece func(ctx context.Context, n int64, b []byte) error
 
@@ -383,6 +386,13 @@ var (
 
 	// ErrEngine: the engine gave up where the program's contract does not say that the program ends.
 	ErrEngine = errors.New("the WebAssembly engine failed")
+
+	// ErrUnfit: the program needs a deeper stack or more memory than a browser gives, or did what a browser cannot tell
+	// exactly. Nothing is wrong with the task or the machine.
+	ErrUnfit = errors.New("a browser cannot run this task")
+
+	// errRehearsed: the program ran only so that the engine optimizes it. Run begins again.
+	errRehearsed = errors.New("the program was rehearsed")
 
 	// ErrChildDied: the child ended without an answer: it crashed, or the system killed it.
 	ErrChildDied = errors.New("the sandbox process died")

@@ -14,6 +14,10 @@ import (
 	"github.com/sheafgrid/sheaf/client/gpu"
 )
 
+// inBrowser: children are workers, and the browser's engine runs the programs. What a browser cannot have is left out
+// of its client where this stands.
+const inBrowser = runtime.GOOS == "js"
+
 // Runner runs programs. It holds no state: one Runner may run many at a time.
 type Runner struct {
 	// Command runs this binary again so that it calls ChildMain: its absolute path, and arguments.
@@ -64,6 +68,10 @@ func (r Runner) Run(ctx context.Context, q Request, onProgress func(Progress)) (
 	o, err := r.resume(ctx, q, onProgress)
 	if errors.Is(err, errTranslation) {
 		q.recompile = true
+		o, err = r.resume(ctx, q, onProgress)
+	}
+	if errors.Is(err, errRehearsed) {
+		q.rehearsed = true
 		return r.resume(ctx, q, onProgress)
 	}
 	return o, err
@@ -97,26 +105,6 @@ func (r Runner) resume(ctx context.Context, q Request, onProgress func(Progress)
 	return o, err
 }
 
-// nativeTries is how often a native program's process is started until the program begins in it.
-const nativeTries = 3
-
-func (r Runner) runNative(ctx context.Context, q Request, onProgress func(Progress)) (o Outcome, err error) {
-	if err := q.load(); err != nil {
-		return o, err
-	}
-	if q.image() && q.Image == "" {
-		if q.Image, err = r.Images.unpack(ctx, &q); err != nil {
-			return o, err
-		}
-	}
-	for range nativeTries {
-		if o, err = r.runChild(ctx, q, nil, nil, onProgress); !errors.Is(err, errNotBegun) {
-			return o, err
-		}
-	}
-	return o, fmt.Errorf("%w: %w", ErrChildDied, err)
-}
-
 // run runs a program from a state that k opened, or from its beginning. It closes state.
 func (r Runner) run(ctx context.Context, q Request, k *keeper, state *os.File, onProgress func(Progress)) (Outcome, error) {
 	if state != nil {
@@ -141,26 +129,15 @@ func (r Runner) runChild(ctx context.Context, q Request, k *keeper, state *os.Fi
 		return Outcome{}, fmt.Errorf("sandbox: %w", context.Cause(ctx))
 	}
 	defer r.allowCompiling(&q, wall)()
-	memory, birth := memoryNeed(&q, q.moduleSize()), r.urge
+	memory := memoryNeed(&q, q.moduleSize())
 	if q.native() {
-		memory, birth = nativeNeed(&q), r.urgeNative(q.Image)
+		memory = nativeNeed(&q)
 	}
-	enter, leave, err := r.Group.part(r.Group.partLimits(memory))
+	p, ended, err := r.start(ctx, &q, memory, wall)
 	if err != nil {
-		return Outcome{}, fmt.Errorf("sandbox: %w", err)
+		return Outcome{}, err
 	}
-	defer leave()
-	loan := r.borrowCard(ctx, &q)
-	defer loan.Close()
-	p, err := startProcess(r.Command, enter, birth, q.share, shareCard(loan), r.lendCores(&q), r.chooseKernels)
-	if err != nil {
-		return Outcome{}, q.explainStart(err)
-	}
-	defer p.end()
-	q.card = newCardDesk(loan, p.requests, wall)
-	if !r.eager() {
-		lowerPriority(p.cmd.Process)
-	}
+	defer ended()
 	defer context.AfterFunc(ctx, p.kill)()
 	defer q.Hold.over(p, wall)()
 	go watch(ctx, p, memory, cancel)
@@ -183,7 +160,7 @@ func (r Runner) runChild(ctx context.Context, q Request, k *keeper, state *os.Fi
 	}
 	switch {
 	case err == nil:
-		o.CPU, o.Resident = p.cpu(), resident(p.cmd.ProcessState)
+		o.CPU, o.Resident = p.cpu(), p.resident()
 		return o, nil
 	case ctx.Err() != nil:
 		return Outcome{}, fmt.Errorf("sandbox: %w", context.Cause(ctx))

@@ -6,13 +6,11 @@ import (
 	"io"
 	"math"
 	"os"
-	"os/signal"
 	"runtime"
 	"runtime/debug"
 	"runtime/metrics"
 	"sync"
 	"sync/atomic"
-	"syscall"
 	"time"
 
 	"github.com/sheafgrid/sheaf/client/sandbox/wasi"
@@ -23,16 +21,6 @@ import (
 
 // interval is how often the child gives a sign of life.
 const interval = time.Second
-
-// ChildMain is the child's side: what Runner.Command runs calls it with its standard input and output, and exits with
-// the result. It limits the whole process, for good.
-func ChildMain(stdin io.Reader, stdout io.Writer) int {
-	signal.Ignore(syscall.SIGPIPE) // a pipe that nobody reads is an error, not a silent end
-	if code, native := nativeMain(stdin, stdout); native {
-		return code
-	}
-	return childMain(stdin, stdout, (*Request).prepare)
-}
 
 // preparer makes the module that is to run.
 type preparer func(*Request) (translation, error)
@@ -100,7 +88,7 @@ func serve(ctx context.Context, confine func() (walls, error), stdin io.Reader, 
 	if err != nil {
 		return err
 	}
-	go pieces.run(stdin)
+	pieces.listen(stdin)
 	go life.run()
 	o, outputs, err := execute(ctx, r, engine, inputs, state, pieces, life, multiply, prepare)
 	if err != nil {
@@ -172,7 +160,7 @@ func execute(ctx context.Context, r Request, e Engine, contents [][]byte, state 
 	if err != nil {
 		return Outcome{}, nil, err
 	}
-	if !r.prepared && !shape.again { // an image is placed only once
+	if !r.prepared && !shape.again && !inBrowser { // an image is placed only once, and a browser would copy it
 		if ready.module, ready.image, err = wasm.SplitData(ready.module); err != nil {
 			return Outcome{}, nil, fmt.Errorf("%w: %w", ErrEngine, err)
 		}

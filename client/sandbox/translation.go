@@ -142,7 +142,11 @@ func (r *Request) tell(t translation, replies *replies) {
 
 // instrument checks a publisher's module and makes of it the one that counts its work.
 func instrument(module []byte, meter uint16, l task.Limits) ([]byte, error) {
-	return rewrite(module, l, func(b []byte) ([]byte, error) { return wasm.Rewrite(b, meter) })
+	by := wasm.Rewrite
+	if inBrowser {
+		by = wasm.RewriteInterruptible
+	}
+	return rewrite(module, l, func(b []byte) ([]byte, error) { return by(b, meter) })
 }
 
 func rewrite(module []byte, l task.Limits, by func([]byte) ([]byte, error)) ([]byte, error) {

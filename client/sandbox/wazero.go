@@ -1,3 +1,5 @@
+//go:build !js
+
 package sandbox
 
 import (
@@ -61,10 +63,6 @@ func (g *guest) layOut(ctx context.Context) (err error) {
 		return lacks(wasm.CountExport)
 	}
 	return nil
-}
-
-func lacks(export string) error {
-	return fmt.Errorf("%w: the rewritten module lacks the export %s", ErrEngine, export)
 }
 
 // space is a program's memory, reserved once at its full length, so that growing it moves nothing; wazero's own would

@@ -1,0 +1,84 @@
+package sandbox
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"os"
+	"time"
+)
+
+// ErrNoMemory comes with ErrChildDied where the system refused the child more memory.
+var ErrNoMemory = errors.New("it ran out of memory")
+
+// What a program of Sheaf's starts itself again as, to run a program of others.
+const (
+	childArgument          = "sandbox-child"
+	unmeteredChildArgument = "sandbox-child-unmetered" // for measurements alone: nothing stops a program in it
+)
+
+// Child is what a process does that was started so, or nil. Ask before building a command line: that would take a third
+// of the time in which a program starts.
+func Child(args []string) func(io.Reader, io.Writer) int {
+	if len(args) != 1 {
+		return nil
+	}
+	switch args[0] {
+	case childArgument:
+		return ChildMain
+	case unmeteredChildArgument:
+		return UnmeteredChildMain
+	}
+	return nil
+}
+
+// ChildCommand runs this binary again as the child that a task runs in, for Runner.Command.
+func ChildCommand() ([]string, error) { return childCommand(childArgument) }
+
+// UnmeteredChildCommand does so without counting instructions.
+func UnmeteredChildCommand() ([]string, error) { return childCommand(unmeteredChildArgument) }
+
+func childCommand(argument string) ([]string, error) {
+	self, err := os.Executable()
+	if err != nil {
+		return nil, fmt.Errorf("finding this program's own file, to run tasks in a process of their own: %w", err)
+	}
+	return []string{self, argument}, nil
+}
+
+// The parent looks at its child twice a second. A program meets its own limits in the engine, and the process those of
+// the system; this holds what has got past both, and on macOS, which limits no process's memory, past one.
+const (
+	lookEvery  = 500 * time.Millisecond
+	maxThreads = 100 // ten serve any program
+)
+
+// usage is what a process takes of the machine.
+type usage struct {
+	memory  uint64 // resident, in bytes
+	threads int
+}
+
+// watch calls exceeded, once, when the child has too much memory or too many threads. It looks until ctx ends.
+func watch(ctx context.Context, p *process, memory uint64, exceeded func(error)) {
+	ticker := time.NewTicker(lookEvery)
+	defer ticker.Stop()
+	for {
+		u, ok := p.usage()
+		switch {
+		case !ok:
+		case u.memory > memory:
+			exceeded(fmt.Errorf("%w: %d MiB of memory, allowed are %d", ErrOutgrown, u.memory>>20, memory>>20))
+			return
+		case u.threads > maxThreads:
+			exceeded(fmt.Errorf("%w: %d threads, allowed are %d", ErrOutgrown, u.threads, maxThreads))
+			return
+		}
+		select {
+		case <-ctx.Done():
+			return
+		case <-ticker.C:
+		}
+	}
+}

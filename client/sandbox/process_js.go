@@ -1,0 +1,81 @@
+package sandbox
+
+import (
+	"context"
+	"fmt"
+	"io"
+	"strings"
+	"syscall/js"
+	"time"
+
+	"github.com/sheafgrid/sheaf/internal/browser"
+)
+
+// process is a worker that runs a program: a Child of internal/tab/assets/children.js.
+type process struct {
+	requests io.Writer
+	replies  io.Reader
+	child    js.Value
+}
+
+func (Runner) start(_ context.Context, q *Request, _ uint64, _ *wall) (p *process, ended func(), err error) {
+	p = &process{child: js.Global().Call("startChild", q.Digest.String(), q.rehearsed)}
+	p.requests, p.replies = p, &browser.Reader{Context: context.Background(), From: p.child} // kill ends a read
+	return p, p.end, nil
+}
+
+// Write sends b to the worker, and waits while much is on its way.
+func (p *process) Write(b []byte) (int, error) {
+	if _, err := browser.Await(context.Background(), p.child.Call("write", browser.Array(b))); err != nil {
+		return 0, err
+	}
+	return len(b), nil
+}
+
+func (p *process) kill()          { p.child.Call("kill") }
+func (p *process) end()           { p.kill() }
+func (p *process) halt(stop bool) { p.child.Call("hold", stop) }
+
+// usage and resident know nothing: a browser does not tell what a worker takes.
+func (*process) usage() (usage, bool) { return usage{}, false }
+func (*process) resident() uint64     { return 0 }
+
+func (p *process) cpu() time.Duration {
+	return time.Duration(p.child.Call("busy").Int()) * time.Millisecond
+}
+
+// death is the error about a worker that is gone and gave no answer.
+func (p *process) death() error {
+	said := cleanText(p.child.Get("said").String())
+	switch {
+	case p.child.Get("overflowed").Bool():
+		return fmt.Errorf("%w: its calls nest more deeply than a browser allows", ErrUnfit)
+	case strings.Contains(said, "out of memory"):
+		return fmt.Errorf("%w: %w", ErrUnfit, ErrNoMemory)
+	}
+	return fmt.Errorf("%w: %s", ErrChildDied, said)
+}
+
+// A browser runs no images.
+type (
+	// Images is for other systems.
+	Images struct{}
+	layers struct{}
+)
+
+func (Runner) runNative(context.Context, Request, func(Progress)) (Outcome, error) {
+	return Outcome{}, errNoPlatform
+}
+
+// packer and unpacker leave the blocks of states as they are: zstd would make the client a tenth larger.
+type (
+	packer   struct{}
+	unpacker struct{}
+)
+
+func newPacker() (*packer, error)     { return &packer{}, nil }
+func newUnpacker() (*unpacker, error) { return &unpacker{}, nil }
+
+func (*packer) EncodeAll(block, to []byte) []byte            { return append(to, block...) }
+func (*unpacker) DecodeAll(block, to []byte) ([]byte, error) { return append(to, block...), nil }
+func (*unpacker) Close()                                     {}

@@ -1,0 +1,50 @@
+package sandbox
+
+import (
+	"io"
+	"time"
+	"unsafe"
+)
+
+// What internal/tab/assets/task.js offers. These calls block the worker: nothing else has to go on meanwhile.
+
+//go:wasmimport worker read
+func readParent(to unsafe.Pointer, most uint32) uint32
+
+//go:wasmimport worker write
+func writeParent(from unsafe.Pointer, n uint32)
+
+// turn waits while the worker is held, and ends one that was killed. It reports whether a rehearsal is over.
+//
+//go:wasmimport worker turn
+func turn() bool
+
+//go:wasmimport worker busy
+func busyMillis() float64
+
+// ChildMain is what a worker does for one program. Its way to the parent is neither of these.
+func ChildMain(io.Reader, io.Writer) int { return childMain(parent{}, parent{}, (*Request).prepare) }
+
+type parent struct{}
+
+func (parent) Read(b []byte) (int, error) {
+	if len(b) == 0 {
+		return 0, nil
+	}
+	return int(readParent(address(b), uint32(len(b)))), nil
+}
+
+func (parent) Write(b []byte) (int, error) {
+	writeParent(address(b), uint32(len(b)))
+	return len(b), nil
+}
+
+func address(b []byte) unsafe.Pointer { return unsafe.Pointer(unsafe.SliceData(b)) }
+
+// confine has nothing to add. The browser has put up its walls, by the policy with which the worker was served.
+func confine() (walls, error) { return walls{}, nil }
+
+func (walls) limitMemory(uint64) error { return nil }
+
+// cpuTime is how long the worker has not waited: a browser tells no more.
+func cpuTime() time.Duration { return time.Duration(busyMillis() * float64(time.Millisecond)) }
