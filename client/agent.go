@@ -3,7 +3,6 @@ package client
 import (
 	"cmp"
 	"context"
-	"crypto/ed25519"
 	cryptorand "crypto/rand"
 	"errors"
 	"fmt"
@@ -30,8 +29,7 @@ var ErrInUse = errors.New("data folder is in use")
 // Agent is a volunteer's machine at work. Open makes it, Run works, Close gives its data folder back.
 type Agent struct {
 	cfg     Config
-	account ed25519.PrivateKey
-	host    ed25519.PrivateKey
+	who     identity.Invitation
 	journal *journal.Journal
 	stored  journal.State // as Open found it
 	remote  *remote.Remote
@@ -88,6 +86,9 @@ var ownFolders = []string{"cache", "outputs", "checkpoints", "states", "code"}
 
 // checkFolder refuses a folder that no agent has used but where somebody keeps files that an agent would remove.
 func (a *Agent) checkFolder() error {
+	if a.cfg.Invitation != nil {
+		return nil // it leaves no key by which its folder would be known
+	}
 	if _, err := os.Stat(filepath.Join(a.cfg.Dir, "host.key")); !errors.Is(err, fs.ErrNotExist) {
 		return err
 	}
@@ -100,16 +101,24 @@ func (a *Agent) checkFolder() error {
 	return nil
 }
 
-func (a *Agent) openKeys() (err error) {
-	if a.account, _, err = identity.LoadOrCreate(a.cfg.AccountKey, identity.Account, cryptorand.Reader); err != nil {
-		return err
+func (a *Agent) openKeys() error {
+	if a.cfg.Invitation != nil {
+		a.who = *a.cfg.Invitation
+	} else {
+		account, _, err := identity.LoadOrCreate(a.cfg.AccountKey, identity.Account, cryptorand.Reader)
+		if err != nil {
+			return err
+		}
+		host, _, err := identity.LoadOrCreate(filepath.Join(a.cfg.Dir, "host.key"), identity.Host, cryptorand.Reader)
+		if err != nil {
+			return err
+		}
+		a.who = identity.Invite(account, host)
 	}
-	if a.host, _, err = identity.LoadOrCreate(filepath.Join(a.cfg.Dir, "host.key"), identity.Host, cryptorand.Reader); err != nil {
-		return err
-	}
-	a.cfg.AccountName = cmp.Or(a.cfg.AccountName, identity.Name(protocol.PublicKey(a.account)))
-	a.cfg.HostName = cmp.Or(a.cfg.HostName, identity.Name(protocol.PublicKey(a.host)))
-	a.status = Status{Account: a.cfg.AccountName, Host: a.cfg.HostName, HostKey: protocol.PublicKey(a.host), AccountKey: protocol.PublicKey(a.account)}
+	host := protocol.PublicKey(a.who.Host)
+	a.cfg.AccountName = cmp.Or(a.cfg.AccountName, identity.Name(a.who.Account))
+	a.cfg.HostName = cmp.Or(a.cfg.HostName, identity.Name(host))
+	a.status = Status{Account: a.cfg.AccountName, Host: a.cfg.HostName, HostKey: host, AccountKey: a.who.Account}
 	return nil
 }
 
@@ -128,7 +137,7 @@ func (a *Agent) openJournal() (err error) {
 }
 
 func (a *Agent) owner(cluster task.ClusterID) journal.Owner {
-	return journal.Owner{Cluster: cluster, Host: protocol.PublicKey(a.host), Account: protocol.PublicKey(a.account), Referee: a.cfg.Referee}
+	return journal.Owner{Cluster: cluster, Host: protocol.PublicKey(a.who.Host), Account: a.who.Account, Referee: a.cfg.Referee}
 }
 
 func (a *Agent) openRemote() (err error) {

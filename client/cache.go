@@ -16,7 +16,6 @@ import (
 	"time"
 
 	"github.com/sheafgrid/sheaf/internal/fsutil"
-	"github.com/sheafgrid/sheaf/internal/image"
 	"github.com/sheafgrid/sheaf/task"
 )
 
@@ -39,8 +38,6 @@ func diskError(err error) error {
 	}
 	return fmt.Errorf("%w: %w", errDisk, err)
 }
-
-const unfinished = image.Unfinished // begins the names of files that are being written
 
 // cache keeps programs and input ranges in files named by their digests, and unpacked images in folders. It drops those
 // not used for longest. Files are verified when they are taken, so they need no sync. Its methods may be called from any
@@ -106,7 +103,7 @@ func openCache(dir string, limit int64) (*cache, error) {
 		}
 		e := &cacheEntry{size: info.Size(), image: info.IsDir(), used: info.ModTime()}
 		if e.image {
-			if e.size, err = image.Size(c.path(digest)); err != nil {
+			if e.size, err = imageSize(c.path(digest)); err != nil {
 				_ = c.remove(digest, e) // somebody has deleted parts of it
 				continue
 			}
@@ -253,7 +250,7 @@ func (c *cache) remove(d task.Digest, e *cacheEntry) error {
 	if !e.image {
 		return os.Remove(c.path(d))
 	}
-	old, err := image.Discard(c.path(d))
+	old, err := discardImage(c.path(d))
 	if err == nil {
 		c.removing.Go(func() { _ = os.RemoveAll(old) }) // what stays is tried again at the next start
 	}

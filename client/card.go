@@ -3,6 +3,7 @@ package client
 import (
 	"fmt"
 	"math"
+	"runtime"
 	"time"
 
 	"github.com/sheafgrid/sheaf/client/gpu"
@@ -45,8 +46,8 @@ func CardEvent(why error) Event {
 
 // lendCard holds the card to the owner's limits. Agents on one machine share the card, and decide alike.
 func (r *run) lendCard(now time.Time, rules plan.Rules, m plan.Machine) {
-	if rules.Left {
-		return // its rules are not the machine's any more
+	if rules.Left || runtime.GOOS == "js" {
+		return // its rules are not the machine's any more, or it is a tab, which has no card
 	}
 	mode, rests := gpu.Off, plan.CardRests(now, rules, m)
 	if c := rules.When.Card; c.Always {

@@ -194,6 +194,8 @@ func (r *run) computed(ctx context.Context, h *held, result *journal.Result, tex
 
 func failureOf(err error) protocol.Failure {
 	switch {
+	case errors.Is(err, sandbox.ErrUnfit):
+		return protocol.FailureAbandoned
 	case errors.Is(err, sandbox.ErrWallLimit):
 		return protocol.FailureWall
 	case errors.Is(err, sandbox.ErrInput):

@@ -25,7 +25,6 @@ import (
 	"fmt"
 	"log/slog"
 	"math/rand/v2"
-	"net/http"
 	"path/filepath"
 	"runtime"
 	"slices"
@@ -34,8 +33,10 @@ import (
 	"unicode"
 
 	"github.com/sheafgrid/sheaf/client/gpu"
+	"github.com/sheafgrid/sheaf/client/identity"
 	"github.com/sheafgrid/sheaf/client/plan"
 	"github.com/sheafgrid/sheaf/client/remote"
+	"github.com/sheafgrid/sheaf/client/remote/http"
 	"github.com/sheafgrid/sheaf/client/sandbox"
 	"github.com/sheafgrid/sheaf/internal/usage"
 	"github.com/sheafgrid/sheaf/task"
@@ -81,6 +82,13 @@ type Config struct {
 	// RunsImages reports whether the sandbox can run container images. It is asked at each exchange, once native
 	// programs are allowed; nil: it cannot.
 	RunsImages func() bool
+
+	// Invitation, where it is not nil, is who this machine is, in place of the keys in Dir.
+	Invitation *identity.Invitation
+
+	// Farewell is for a machine that may end without a moment's notice. It is given the request to send then, each time
+	// that this changes, from Run's goroutine; nil: nobody wants one.
+	Farewell func(request []byte)
 
 	Checkpoint time.Duration // how often the state of a running task is kept, where it can be; 0: once a minute
 

@@ -256,7 +256,7 @@ func (r *run) show(ctx context.Context, s protocol.State) error {
 		return err
 	}
 	r.cfg.Logger.Info("sending a state that a task went through, for the coordinators", "attempt", s.Attempt, "state", s.Digest.Short(), "bytes", size)
-	return r.remote.Upload(ctx, r.host, protocol.OutputsPath(s.Attempt), s.Digest, size, func() (io.ReadCloser, error) {
+	return r.remote.Upload(ctx, r.who.Host, protocol.OutputsPath(s.Attempt), s.Digest, size, func() (io.ReadCloser, error) {
 		return sandbox.OpenPassed(dir, s.Digest)
 	})
 }
@@ -284,7 +284,7 @@ func (r *run) openDispute(ctx context.Context, a *protocol.Attempt, end context.
 		return nil
 	}
 	var v protocol.TaskView
-	if err := r.remote.GetJSON(ctx, fmt.Sprintf("%s%d", protocol.PathDisputes, a.ID), &v, r.host); err != nil || len(v.Attempts) < 2 {
+	if err := r.remote.GetJSON(ctx, fmt.Sprintf("%s%d", protocol.PathDisputes, a.ID), &v, r.who.Host); err != nil || len(v.Attempts) < 2 {
 		return nil
 	}
 	d := &dispute{end: end}
@@ -361,7 +361,7 @@ func (r *run) receiveState(ctx context.Context, state task.Digest, from []task.A
 	defer cancel()
 	for turn := 0; ; turn++ {
 		want := protocol.State{Attempt: from[turn%len(from)], Digest: state}
-		size, body, err := r.remote.Open(ctx, protocol.StatePath(want), 0, r.host)
+		size, body, err := r.remote.Open(ctx, protocol.StatePath(want), 0, r.who.Host)
 		if err == nil && size > r.saved.limit {
 			err = errors.Join(fmt.Errorf("it has %d bytes, and there is room for %d", size, r.saved.limit), body.Close())
 		}

@@ -11,10 +11,14 @@ import (
 	"github.com/sheafgrid/sheaf/client/plan"
 	"github.com/sheafgrid/sheaf/client/remote"
 	"github.com/sheafgrid/sheaf/client/sandbox"
-	"github.com/sheafgrid/sheaf/internal/image"
 	"github.com/sheafgrid/sheaf/protocol"
 	"github.com/sheafgrid/sheaf/task"
 )
+
+// ImageRoom is how many bytes of the disk a container image may take under some rules.
+func ImageRoom(r *plan.Rules) uint64 { return uint64(shareOut(r).cache) }
+
+var errImageRoom = errors.New("it needs more disk space than this machine offers; to change that, raise disk_mib")
 
 // bundle is what a task needs to start: verified files, kept in the cache until it is closed.
 type bundle struct {
@@ -134,7 +138,7 @@ func (r *run) fetched(ctx context.Context, h *held, b *bundle, err error) error 
 		h.stage = plan.StageAccepted
 		r.inTrouble(err)
 		return nil
-	case errors.Is(err, image.ErrImage):
+	case errors.Is(err, errImage):
 		return r.fail(h, protocol.FailureProgram, err.Error())
 	case errors.Is(err, errImageRoom):
 		return r.fail(h, protocol.FailureAbandoned, err.Error())

@@ -1,3 +1,5 @@
+//go:build !js
+
 package client
 
 import (
@@ -8,15 +10,17 @@ import (
 	"os"
 	"time"
 
-	"github.com/sheafgrid/sheaf/client/plan"
 	"github.com/sheafgrid/sheaf/client/remote"
 	"github.com/sheafgrid/sheaf/internal/image"
 )
 
-// ImageRoom is how many bytes of the disk a container image may take under some rules.
-func ImageRoom(r *plan.Rules) uint64 { return uint64(shareOut(r).cache) }
+// What the cache needs to know of images.
+const unfinished = image.Unfinished // begins the names of files that are being written
 
-var errImageRoom = errors.New("it needs more disk space than this machine offers; to change that, raise disk_mib")
+var errImage = image.ErrImage
+
+func imageSize(dir string) (int64, error)     { return image.Size(dir) }
+func discardImage(dir string) (string, error) { return image.Discard(dir) }
 
 // gatherImage returns the folder of an image, which is fetched and unpacked if need be. Its layers stay in the cache
 // as other files do, so the next version of the image fetches only those that differ.

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/klauspost/cpuid/v2"
+
 	"github.com/sheafgrid/sheaf/client/journal"
 	"github.com/sheafgrid/sheaf/client/plan"
 	"github.com/sheafgrid/sheaf/client/remote"
@@ -52,8 +53,8 @@ func (r *run) call(ctx context.Context, rules plan.Rules, want int) error {
 		})
 	case !l.enrolled:
 		return r.request(ctx, protocol.PurposeEnrol, protocol.Enrol{
-			Account: protocol.PublicKey(r.account), AccountName: r.cfg.AccountName, HostName: r.cfg.HostName,
-			Certificate: protocol.Certify(r.account, protocol.PublicKey(r.host)), Facts: r.facts(rules), Referee: r.cfg.Referee,
+			Account: r.who.Account, AccountName: r.cfg.AccountName, HostName: r.cfg.HostName,
+			Certificate: r.who.Certificate, Facts: r.facts(rules), Referee: r.cfg.Referee,
 		}, nil, 0)
 	default:
 		x, reports := r.exchange(rules, want)
@@ -100,7 +101,7 @@ func (r *run) request(ctx context.Context, purpose protocol.Purpose, payload any
 		Version: protocol.Version, Cluster: l.owner.Cluster, Session: l.session.ID, Opened: l.session.Opened,
 		Number: l.session.Last + 1, Purpose: purpose, Payload: wire.Marshal(payload),
 	}
-	e.Sign(r.host)
+	e.Sign(r.who.Host)
 	q := journal.Request{Number: e.Number, Purpose: purpose, Frame: e.Encode(), Want: want}
 	for _, h := range reports {
 		q.Reports = append(q.Reports, h.attempt.ID)

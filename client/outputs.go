@@ -234,7 +234,7 @@ func (r *run) uploadAll(ctx context.Context, path string, files []task.OutputFil
 			continue
 		}
 		sent[f.Digest] = true
-		err := r.remote.Upload(ctx, r.host, path, f.Digest, f.Size, func() (io.ReadCloser, error) {
+		err := r.remote.Upload(ctx, r.who.Host, path, f.Digest, f.Size, func() (io.ReadCloser, error) {
 			file, err := os.Open(r.outputs.path(f.Digest))
 			if err != nil {
 				return nil, diskError(err)

@@ -34,12 +34,13 @@ type run struct {
 	traffic   traffic
 	wake      time.Time // when to decide again, where nothing happens before
 	counts    Counts
-	missed    []task.Reason  // why this machine gets no work, as far as it was told
-	lastFound protocol.Found // a result that others did not confirm, as told last
-	showing   bool           // a state that coordinators want is on its way
-	free      bool           // tasks may run now
-	leaving   bool           // it stops computing, and others may have its tasks
-	walls     sync.Once      // the owner was told how well the system holds programs
+	missed    []task.Reason     // why this machine gets no work, as far as it was told
+	lastFound protocol.Found    // a result that others did not confirm, as told last
+	showing   bool              // a state that coordinators want is on its way
+	free      bool              // tasks may run now
+	leaving   bool              // it stops computing, and others may have its tasks
+	farewell  protocol.Envelope // what Config.Farewell was given last
+	walls     sync.Once         // the owner was told how well the system holds programs
 }
 
 func newRun(a *Agent) *run {
@@ -122,6 +123,9 @@ func (r *run) step(ctx context.Context) (done bool, err error) {
 		reasons[a.ID] = d.Attempts[i]
 	}
 	r.publish(rules, revision, &d, reasons)
+	if err := r.prepareFarewell(rules); err != nil {
+		return false, err
+	}
 	r.wake = d.Wake
 	return d.Done, nil
 }
@@ -280,56 +284,4 @@ func (r *run) act(ctx context.Context, rules plan.Rules, action plan.Action) err
 		return r.settle(h, action.Kind, action.Reason.Text)
 	}
 	return fmt.Errorf("the plan wants to %s; please report this", action.Kind)
-}
-
-const leaveWithin = 3 * time.Second // how long the end may take: somebody waits for it
-
-// leave delivers results and lets others have the other tasks, because this machine stops computing. It keeps those
-// with a saved state, in case it starts again soon: they cost the most to compute again.
-func (r *run) leave() error {
-	if r.cfg.Returns() || r.cfg.Referee != "" || !r.link.enrolled || r.contact.Trouble != "" || len(r.queue) == 0 && r.link.request == nil {
-		return nil
-	}
-	ctx, cancel := context.WithTimeout(context.Background(), leaveWithin)
-	defer cancel()
-	r.leaving = true
-	barred := r.Status().Barred
-	for offered := false; ctx.Err() == nil && r.contact.Trouble == ""; {
-		for _, h := range r.queue {
-			if h.stage == plan.StageFinished && !barred && !h.retryAt.After(time.Now()) {
-				r.upload(ctx, h)
-			}
-		}
-		if !r.contact.Busy && !r.contact.NotBefore.After(time.Now()) && (!offered || r.has(plan.StageReportable)) {
-			before := r.link.request
-			if err := r.call(ctx, r.Rules(), 0); err != nil {
-				return err
-			}
-			offered = offered || r.link.request != before && r.link.request.Purpose == protocol.PurposeExchange
-		}
-		if offered && !r.contact.Busy && !r.has(plan.StageUploading, plan.StageReportable) {
-			break
-		}
-		if r.wake = r.contact.NotBefore; r.contact.Busy || !r.wake.After(time.Now()) {
-			r.wake = time.Time{} // an event comes
-		}
-		if err := r.wait(ctx); err != nil {
-			return err
-		}
-	}
-	cancel()
-	if err := r.end(); err != nil {
-		return err
-	}
-	for _, h := range slices.Clone(r.queue) {
-		if h.cancelled && h.result == nil {
-			if err := r.settle(h, plan.Forget, "Others compute it."); err != nil {
-				return err
-			}
-		}
-	}
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	r.status.Tasks = slices.DeleteFunc(r.status.Tasks, func(t TaskStatus) bool { return r.find(t.Attempt) == nil })
-	return nil
 }

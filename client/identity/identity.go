@@ -61,7 +61,7 @@ func Load(path string, kind Kind) (ed25519.PrivateKey, error) {
 	if len(bytes.Trim(b, "\x00 \r\n\t")) == 0 { // as a power cut leaves it
 		return nil, fmt.Errorf("%w: %s is empty; put its copy back. If there is none, remove the file to get a new key, and with it a new name", ErrMalformed, path)
 	}
-	key, err := decode(b, kind)
+	key, err := Decode(b, kind)
 	if err != nil {
 		return nil, fmt.Errorf("%w: %s: %w; mend it, or put its copy back. Keep the file: no other key can act as this %s", ErrMalformed, path, err, kind)
 	}
@@ -143,7 +143,8 @@ func encode(key ed25519.PrivateKey, kind Kind) []byte {
 		wordSecret, base64.RawURLEncoding.EncodeToString(key.Seed()))
 }
 
-func decode(b []byte, kind Kind) (ed25519.PrivateKey, error) {
+// Decode reads what a key file holds.
+func Decode(b []byte, kind Kind) (ed25519.PrivateKey, error) {
 	text, odd := textfile.Decode(b)
 	if odd != nil {
 		text = b // remarks in any encoding do no harm

@@ -1,3 +1,7 @@
+//go:build !js
+
+// Nobody types a setting in a tab.
+
 package plan
 
 import (

@@ -1,0 +1,77 @@
+//go:build !js
+
+package plan
+
+import (
+	"cmp"
+	"errors"
+	"strconv"
+	"strings"
+
+	"github.com/sheafgrid/sheaf/internal/quantity"
+)
+
+// cardFields are the settings of CardRules.
+var cardFields = []field{
+	{
+		"gpu", "yes or no: whether tasks may multiply matrices on the graphics card; always: even where that is slower",
+		func(r *Rules) string {
+			if r.When.Card.Always {
+				return "always"
+			}
+			return yesOrNo(r.When.Card.Allowed)
+		},
+		func(r *Rules, v string) error {
+			yes, known := quantity.Yes(v)
+			always := strings.EqualFold(v, "always")
+			if !known && !always {
+				return errors.New("want yes, no or always")
+			}
+			r.When.Card.Allowed, r.When.Card.Always = yes || always, always
+			return nil
+		},
+	},
+	choice("gpu_in_use", "yes or no: whether to use the card while somebody uses the machine", func(r *Rules) *bool { return &r.When.Card.InUse }),
+	choice("gpu_on_battery", "yes or no: whether to use the card on battery", func(r *Rules) *bool { return &r.When.Card.OnBattery }),
+	{
+		"gpu_celsius", "temperature of the card at which tasks go on without it",
+		func(r *Rules) string {
+			if r.When.Card.Heat == AnyHeat {
+				return anyValue
+			}
+			return strconv.Itoa(cmp.Or(r.When.Card.Heat, UsualCardHeat))
+		},
+		func(r *Rules, v string) error {
+			heat := &r.When.Card.Heat
+			switch err := whole(v, anyValue, "°C", heat); {
+			case err != nil:
+				return err
+			case strings.EqualFold(quantity.Plain(v), anyValue):
+				*heat = AnyHeat
+			case *heat <= 0:
+				return errors.New("allowed are 30 to 120, and any")
+			case *heat == UsualCardHeat:
+				*heat = 0
+			}
+			return nil
+		},
+	},
+}
+
+func choice(name, about string, of func(r *Rules) *bool) field {
+	return field{name, about, func(r *Rules) string { return yesOrNo(*of(r)) }, func(r *Rules, v string) error {
+		yes, known := yesOrAny(v)
+		if !known {
+			return errors.New("want yes or no")
+		}
+		*of(r) = yes
+		return nil
+	}}
+}
+
+func yesOrNo(yes bool) string {
+	if yes {
+		return "yes"
+	}
+	return "no"
+}
