@@ -35,6 +35,9 @@ type HostFacts struct {
 	Region task.Region `msgpack:"r,omitempty"`
 }
 
+// Tab reports whether the machine is a browser's tab.
+func (f *HostFacts) Tab() bool { return f.OS == "js" }
+
 // Class is which machines this one is like, for native programs.
 func (f *HostFacts) Class() task.Class {
 	return task.Class{Platform: task.Platform{OS: f.OS, Arch: f.Arch}, CPU: f.CPU}

@@ -292,6 +292,7 @@ const (
 	ReasonBanned     Reason = "banned"      // by an operator; once the host holds nothing, a refusal says why and until when
 	ReasonNoDispute  Reason = "no_dispute"  // it is a referee, and nothing waits for one
 	ReasonEngine     Reason = "engine"      // the program goes wrong on machines like this one
+	ReasonBrowser    Reason = "browser"     // it is a browser's tab, and has given back the tasks that wait
 	ReasonLent       Reason = "lent"        // it is kept for newcomers and others who have no work now, and what waits takes long
 	ReasonPower      Reason = "power"       // what waits does so for cleaner power, in its own slack (PowerAt)
 	ReasonFailing    Reason = "failing"     // too many tasks brought no result there, one after the other
@@ -343,6 +344,8 @@ func (r Reason) Sentence() string {
 		return "This machine settles what others disagree about, and just now there is nothing; it waits for the next time."
 	case ReasonEngine:
 		return "On processors like this machine's the waiting programs leave other results than elsewhere, so they go to other machines; that is no fault of this one."
+	case ReasonBrowser:
+		return "This tab has given back tasks like those that wait, so they go to others; it tries again in ten minutes."
 	case ReasonLent:
 		return "This machine is one of those kept for newcomers, teaching and the public interest, who have no work now; meanwhile it takes only short tasks, and those that wait are long. If you allow projects by name, it computes for them in any case."
 	case ReasonPower:

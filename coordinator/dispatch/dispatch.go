@@ -340,6 +340,7 @@ func (d *Dispatcher) pick(c *contact) ([]schedule.Pick, *schedule.Overlay) {
 	var picks []schedule.Pick
 	now := d.node.Now()
 	c.word = d.callers.weigh(c, now)
+	d.callers.suit(c, &host, now)
 	waits := d.callers.restrain(&host, now) && want > 0
 	if waits {
 		want = 0

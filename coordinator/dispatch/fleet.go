@@ -22,6 +22,9 @@ type callers struct {
 	sound   recent    // may compute, and are not in debt
 	proven  recent    // had less to do than they wanted, and have returned more than they lost
 	greedy  recent    // hold far more than they have returned
+
+	tabs      map[task.HostID]*tab
+	tabsSince task.Millis // when silent ones were last forgotten
 }
 
 // lately is how long after its call a machine counts as there: one that has nothing to do calls every few seconds.

@@ -113,8 +113,9 @@ type contact struct {
 	passed   int  // jobs that were left for cleaner power
 	keptFree bool // the host is kept for a class without work, and takes nothing long
 	// What it left to others is there for it again (helpers.go).
-	returned bool
-	reason   task.Reason
+	returned  bool
+	onlyShort bool // see short
+	reason    task.Reason
 }
 
 // findAllowed finds the projects whose WebAssembly the host allows by name.
@@ -155,7 +156,7 @@ func (c *contact) findAllowed() {
 // picks chooses up to n tasks.
 func (c *contact) picks(n int) []Pick {
 	o := c.overlay
-	picks := c.take(c.preferred(n), n)
+	picks := c.take(c.short(c.preferred(n), n), n)
 	if len(o.yielded) > 0 {
 		c.takeBack()
 		c.wasted = min(c.wasted, maxWasted/2)
@@ -164,24 +165,51 @@ func (c *contact) picks(n int) []Pick {
 	if len(picks) < n && c.wasted < maxWasted/2 && (c.waits(untouched) || c.waits(waiting)) {
 		c.because(task.ReasonMemory) // what the host could have computed is given
 	}
-	for _, j := range o.aside {
-		j.aside = false
-		o.file(j)
-	}
-	clear(o.aside)
-	o.aside = o.aside[:0]
+	o.endAside()
 	if len(picks) < n {
 		c.greener()
 	}
 	return picks
 }
 
+// endAside puts the jobs back into their queues that a contact has put aside.
+func (o *Overlay) endAside() {
+	for _, j := range o.aside {
+		j.aside = false
+		o.file(j)
+	}
+	clear(o.aside)
+	o.aside = o.aside[:0]
+}
+
+// short adds tasks that lie within the host's reach. That grows with each one, so long ones get their turn (F1).
+func (c *contact) short(picks []Pick, n int) []Pick {
+	if c.host.Reach == 0 {
+		return picks
+	}
+	c.onlyShort = true
+	picks = c.take(picks, n)
+	c.overlay.endAside()
+	c.onlyShort, c.wasted = false, 0
+	return picks
+}
+
+// within reports whether a job's tasks take no more than so many credits. Until one has ended, its limit on time tells.
+func (j *job) within(reach uint64) bool {
+	if j.Results == 0 {
+		return !j.Long || reach >= longReach
+	}
+	return j.Used/j.Results <= reach
+}
+
+const longReach = 2_000_000 // credits: about ten minutes
+
 // take adds to picks until there are n, or nothing is left for the host.
 func (c *contact) take(picks []Pick, n int) []Pick {
 	o := c.overlay
 	var j *job
 	run := 0 // further tasks that it may give in a row
-	for len(picks) < n {
+	for len(picks) < n && (!c.onlyShort || c.wasted < maxWasted) {
 		if run == 0 || j.gives() == nowhere {
 			if j = c.next(); j == nil {
 				break
@@ -204,6 +232,10 @@ func (c *contact) take(picks []Pick, n int) []Pick {
 			why = task.ReasonRegion // it stands among those for all, as its project has too many kinds
 		case j.clientNeeded() > c.host.Meter:
 			why = task.ReasonOutdated // likewise
+		case slices.Contains(c.host.Unfit, j.Stage):
+			why = task.ReasonBrowser
+		case c.onlyShort && !j.within(c.host.Reach):
+			why = task.ReasonInFlight
 		case c.passes(j):
 			why = task.ReasonPower
 		case !c.keptFree || !j.Long:
@@ -345,7 +377,7 @@ func (c *contact) because(why task.Reason) {
 	rank := func(r task.Reason) int {
 		for i, known := range [...]task.Reason{
 			task.ReasonNone, task.ReasonNoJobs, task.ReasonInFlight, task.ReasonOverloaded, task.ReasonFaster, task.ReasonPower,
-			task.ReasonLent, task.ReasonGaveBack, task.ReasonTrial, task.ReasonFailing, task.ReasonEngine, task.ReasonRegion, task.ReasonPlatform, task.ReasonClass,
+			task.ReasonLent, task.ReasonGaveBack, task.ReasonTrial, task.ReasonFailing, task.ReasonEngine, task.ReasonBrowser, task.ReasonRegion, task.ReasonPlatform, task.ReasonClass,
 			task.ReasonNative, task.ReasonImage, task.ReasonOutdated, task.ReasonMemory, task.ReasonNotAllowed, task.ReasonAllGiven, task.ReasonBarred,
 		} {
 			if r == known {

@@ -107,6 +107,8 @@ type Host struct {
 	Native      []string // projects whose native programs its owner allows
 	Late        []Pick   // tasks that it still computes, though others may have them
 	Rank        Rank
+	Reach       uint64         // credits of a task that it will probably stay for; such come first. 0: it stays for any
+	Unfit       []task.StageID // whose tasks it gives back
 	Class       task.Class
 	Prefer      []protocol.Preference // of these projects first; they must be allowed, too
 	Region      task.Region           // where its owner says that it is
