@@ -312,6 +312,7 @@ type clientCommands struct {
 	Deny     clientDenyCommand     `cmd:"" help:"Stop allowing projects."`
 	Preset   clientPresetCommand   `cmd:"" help:"Choose a set of limits: quiet, standard or max."`
 	Open     clientOpenCommand     `cmd:"" help:"Open the client's page in your browser."`
+	Invite   clientInviteCommand   `cmd:"" help:"Print a link that lets a browser tab compute for your account."`
 	Join     clientJoinCommand     `cmd:"" help:"Compute for another cluster as well."`
 	Clusters clientClustersCommand `cmd:"" help:"List its clusters, and change the share of each."`
 	Appear   clientAppearCommand   `cmd:"" help:"Show your name, and team, on the public list of volunteers."`

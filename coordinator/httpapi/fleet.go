@@ -250,7 +250,7 @@ func first[K comparable, V any](most int, all map[K]*V, order func(a, b *V) int)
 }
 
 func systemName(os string) string {
-	if name, ok := map[string]string{"linux": "Linux", "darwin": "macOS", "windows": "Windows", "freebsd": "FreeBSD"}[os]; ok {
+	if name, ok := map[string]string{"linux": "Linux", "darwin": "macOS", "windows": "Windows", "freebsd": "FreeBSD", "js": "Browser tab"}[os]; ok {
 		return name
 	}
 	return os

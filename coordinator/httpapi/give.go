@@ -4,6 +4,7 @@ import (
 	"net/http"
 	"time"
 
+	"github.com/sheafgrid/sheaf/internal/tab"
 	"github.com/sheafgrid/sheaf/internal/web"
 	"github.com/sheafgrid/sheaf/protocol"
 )
@@ -14,7 +15,9 @@ func (s *Server) givePage(r *http.Request, top web.Top) (web.Page, error) {
 		return nil, err
 	}
 	page := web.Give{Top: top, Offer: offer, Pin: s.cfg.ServerPin(), UserAgent: r.UserAgent()}
-	s.view(func(v view) { page.Projects, _ = v.projects(maxLatestJobs) })
+	page.Tab = web.Tab{Version: tab.Version(), Chosen: r.FormValue("project")}
+	s.view(func(v view) { page.Tab.Projects, _ = v.projects(maxProjects) })
+	page.Projects = page.Tab.Projects[:min(len(page.Tab.Projects), maxLatestJobs)]
 	return page, nil
 }
 

@@ -12,6 +12,7 @@ import (
 
 	"github.com/sheafgrid/sheaf/coordinator/state"
 	"github.com/sheafgrid/sheaf/internal/download"
+	"github.com/sheafgrid/sheaf/internal/tab"
 	"github.com/sheafgrid/sheaf/internal/web"
 	"github.com/sheafgrid/sheaf/protocol"
 	"github.com/sheafgrid/sheaf/publisher/table"
@@ -45,6 +46,7 @@ func (s *Server) pages() {
 	s.page("/log", "log", s.logPage)
 	s.mux.HandleFunc("GET /health", s.serveHealth)
 	s.pageAnyway("/give", "give", s.givePage)
+	s.mux.HandleFunc("GET "+tab.Path+"{version}/{name}", s.try(s.serveTab))
 	s.mux.HandleFunc("GET "+download.Path+"{name}", s.try(s.serveDownload))
 	s.pageAnyway("/bring", "bring", func(_ *http.Request, top web.Top) (web.Page, error) { return web.Bring{Top: top}, nil })
 	s.pageAnyway("/api", "api", func(_ *http.Request, top web.Top) (web.Page, error) {
@@ -106,7 +108,12 @@ func (s *Server) sendPage(w http.ResponseWriter, page web.Page, status int) {
 	}
 	h := w.Header()
 	h.Set("Content-Type", "text/html; charset=utf-8")
-	h.Set("Content-Security-Policy", "default-src 'none'; style-src 'self'; script-src 'self'; connect-src 'self'; img-src 'self' data:; base-uri 'none'; form-action 'self'; frame-ancestors 'none'")
+	policy := "default-src 'none'; style-src 'self'; script-src 'self'; img-src 'self' data:; base-uri 'none'; form-action 'self'; frame-ancestors 'none'; connect-src 'self'"
+	if _, computes := page.(web.Give); computes { // a closing tab tells every coordinator
+		policy += " " + strings.Join(s.origins(), " ")
+		tab.Isolate(h)
+	}
+	h.Set("Content-Security-Policy", policy)
 	h.Set("Referrer-Policy", "no-referrer")
 	h.Set("Cache-Control", "no-store")
 	w.WriteHeader(status)

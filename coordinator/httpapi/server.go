@@ -288,5 +288,7 @@ func (s *Server) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	if r.Method == http.MethodGet && strings.HasPrefix(r.URL.Path, "/v1/") {
 		w.Header().Set("Access-Control-Allow-Origin", "*") // other sites' scripts may read what everybody may
 	}
-	s.mux.ServeHTTP(w, r)
+	if !s.admitTab(w, r) {
+		s.mux.ServeHTTP(w, r)
+	}
 }

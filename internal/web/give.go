@@ -16,10 +16,23 @@ import (
 // Give tells a visitor how to install sheaf and to volunteer.
 type Give struct {
 	Top
+	Tab       Tab
 	Projects  []Project
 	Offer     download.Catalog
 	Pin       task.Digest // of the key in this node's certificate; zero if it needs none
 	UserAgent string      // of the visitor's browser
+}
+
+// Tab is the offer to compute in the visitor's tab.
+type Tab struct {
+	Version  string // of its files
+	Projects []Project
+	Chosen   string // the project that the visitor's link names; "": none
+}
+
+// Unknown reports whether the link names a project that is not among these.
+func (t Tab) Unknown() bool {
+	return t.Chosen != "" && !slices.ContainsFunc(t.Projects, func(p Project) bool { return p.Name == t.Chosen })
 }
 
 // Offered is a file as the page shows it.

@@ -1,0 +1,32 @@
+// The worker in which Sheaf's client decides and talks to coordinators (cmd/sheaf-tab). Browsers slow down the timers
+// of a hidden page, but not those of its workers.
+import { Child } from "./children.js";
+import { mount } from "./files.js";
+import { layOut } from "./runtime.js";
+
+const get = (/** @type {string} */ name) => fetch(new URL(name, import.meta.url));
+
+/** @param {string} [failed] */
+function end(failed) {
+  if (failed) postMessage({ failed });
+  postMessage({ ended: true });
+}
+
+// The first order starts the client. Later ones change its rules, or stop it.
+globalThis.onmessage = async ({ data: order }) => {
+  globalThis.onmessage = ({ data }) => globalThis.obey(data);
+  try {
+    const [client, { quota }] = await Promise.all([
+      WebAssembly.compileStreaming(get("sheaf.wasm")), navigator.storage?.estimate() ?? { quota: undefined }, mount(),
+      ...["task.js", "engine.js"].map(async (name) => (await get(name)).text()), // into the cache, while the coordinator is there
+    ]);
+    const onlost = () => end("the coordinator that served this page is gone, or was upgraded; load the page again");
+    /** @type {(program: string, rehearsed: boolean) => Child} */
+    const startChild = (program, rehearsed) => Object.assign(new Child(client, program, rehearsed), { onlost });
+    Object.assign(globalThis, { order, startChild, quota: quota ?? Infinity });
+    const code = await (await layOut(client)).run();
+    end(code === 0 ? undefined : `the client ended with status ${code}`);
+  } catch (error) {
+    end(error.message);
+  }
+};

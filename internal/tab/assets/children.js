@@ -1,0 +1,129 @@
+// The agent's side of the workers that run programs: process_js.go in client/sandbox calls it.
+import { BUSY, FILLED, HELD, KILLED, RUN, STATE, mailbox } from "./mailbox.js";
+
+/**
+ * The programs that ran last. While one is held here, the engine keeps the code that it has optimized for the next task.
+ * @type {Map<string, WebAssembly.Module>}
+ */
+const warm = new Map();
+const mostWarm = 4;
+
+/** Bytes that may wait for a child until its writer waits, too. */
+const mostQueued = 4 << 20;
+
+/** A worker that runs one program, with a pipe each way. */
+export class Child {
+  /** The end of what it wrote to standard error. */
+  said = "";
+  /** The browser's stack has ended. */
+  overflowed = false;
+  /** Is called if the worker's script cannot be had. */
+  onlost = () => this.#end("its worker could not be loaded");
+
+  #worker = new Worker(new URL("task.js", import.meta.url), { type: "module" });
+  #box = mailbox();
+  #program;
+  /** @type {WebAssembly.Module | undefined} */
+  #compiled;
+  /** @type {Uint8Array[]} */
+  #requests = [];
+  /** @type {Uint8Array[]} */
+  #replies = [];
+  #queued = 0;
+  #ended = false;
+  /** @type {(() => void)[]} */
+  #waiting = [];
+
+  /**
+   * @param {WebAssembly.Module} client
+   * @param {string} program its digest
+   * @param {boolean} rehearsed it is to run to its end, even if the engine has not seen it
+   */
+  constructor(client, program, rehearsed) {
+    this.#program = program;
+    this.#worker.onmessage = ({ data }) => {
+      if (this.#ended) return;
+      if (data.reply) this.#replies.push(data.reply);
+      this.#compiled ??= data.compiled;
+      if (data.ended) this.#end(data.ended.said, data.ended.overflowed);
+      this.#pump();
+    };
+    this.#worker.onerror = (event) => event.message ? this.#end(event.message) : this.onlost();
+    this.#worker.postMessage({ client, shared: this.#box.shared, rehearse: !rehearsed && !warm.has(program) });
+  }
+
+  /** @param {Uint8Array} bytes */
+  async write(bytes) {
+    this.#requests.push(bytes);
+    this.#queued += bytes.length;
+    this.#pump();
+    await this.#until(() => this.#queued < mostQueued);
+    if (this.#ended) throw new Error("the worker has ended");
+  }
+
+  async read() {
+    await this.#until(() => this.#replies.length > 0);
+    return { done: this.#replies.length === 0, value: this.#replies.shift() };
+  }
+
+  /** @param {boolean} still */
+  hold(still) {
+    if (!this.#ended) this.#order(still ? HELD : RUN);
+  }
+
+  busy() {
+    return Atomics.load(this.#box.words, BUSY);
+  }
+
+  kill() {
+    this.#replies = [];
+    this.#end("it was killed");
+  }
+
+  /** @param {number} state */
+  #order(state) {
+    Atomics.store(this.#box.words, STATE, state);
+    Atomics.notify(this.#box.words, STATE);
+  }
+
+  /** @param {string} said */
+  #end(said, overflowed = false) {
+    if (this.#ended) return;
+    Object.assign(this, { said, overflowed });
+    this.#ended = true;
+    this.#order(KILLED); // it ends at its next turn; terminate alone would let it compute for two more seconds
+    Atomics.store(this.#box.words, FILLED, -1);
+    Atomics.notify(this.#box.words, FILLED);
+    this.#worker.terminate();
+    if (this.#compiled) {
+      warm.delete(this.#program);
+      warm.set(this.#program, this.#compiled);
+      if (warm.size > mostWarm) warm.delete(warm.keys().next().value ?? "");
+    }
+    this.#pump();
+  }
+
+  // Fills the mailbox if it is empty, and has those look again who wait.
+  #pump() {
+    const { words, bytes } = this.#box;
+    if (Atomics.load(words, FILLED) === 0 && this.#queued > 0) {
+      let filled = 0;
+      while (this.#requests.length > 0 && filled < bytes.length) {
+        const first = this.#requests[0], part = first.subarray(0, bytes.length - filled);
+        bytes.set(part, filled);
+        filled += part.length;
+        if (part.length < first.length) this.#requests[0] = first.subarray(part.length);
+        else this.#requests.shift();
+      }
+      this.#queued -= filled;
+      Atomics.store(words, FILLED, filled);
+      Atomics.notify(words, FILLED);
+    }
+    for (const wake of this.#waiting.splice(0)) wake();
+  }
+
+  /** @param {() => boolean} holds */
+  async #until(holds) {
+    while (!holds() && !this.#ended) await new Promise((wake) => this.#waiting.push(() => wake(undefined)));
+  }
+}
