@@ -92,6 +92,9 @@ func (h hostile) attack(t *testing.T, r sandbox.Runner, s secret, engines []sand
 			t.Errorf("%v: got %+v\nthe first engine's was %+v", engine, o, *first)
 		}
 	}
+	if first != nil {
+		sameInBrowser(t, q, *first, h.err)
+	}
 }
 
 // While hostile programs take all that they can get, a good one comes to its

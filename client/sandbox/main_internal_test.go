@@ -3,6 +3,7 @@ package sandbox
 import (
 	"bytes"
 	"context"
+	"flag"
 	"fmt"
 	"math"
 	"os"
@@ -10,10 +11,12 @@ import (
 	"runtime"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"time"
 
 	"github.com/sheafgrid/sheaf/client/gpu/gputest"
+	"github.com/sheafgrid/sheaf/internal/lab/tabtest"
 	"github.com/sheafgrid/sheaf/task"
 )
 
@@ -32,6 +35,11 @@ func TestMain(m *testing.M) {
 				panic(err)
 			}
 			os.Exit(0)
+		case "sandbox-relay":
+			if err := tabtest.Relay(os.Args[2]); err != nil {
+				panic(err)
+			}
+			os.Exit(0)
 		case "sandbox-fake":
 			fakes[os.Args[2]]()
 			os.Exit(0)
@@ -39,9 +47,35 @@ func TestMain(m *testing.M) {
 			beParent(os.Args[2])
 		}
 	}
+	flag.Parse()
+	closeBrowser := openBrowser()
 	code := m.Run()
+	closeBrowser()
 	_ = os.RemoveAll(TestCode().dir)
 	os.Exit(code)
+}
+
+var browser = flag.String("browser", "", "also run the programs in this browser: chromium or firefox-esr")
+
+// Where that browser waits for programs, and what became of them.
+var (
+	BrowserAddress                 string
+	BrowserAgreed, BrowserGaveBack atomic.Int64
+)
+
+func openBrowser() (end func()) {
+	if *browser == "" {
+		return func() {}
+	}
+	b, err := tabtest.Start(*browser, SharedPath("profile"))
+	if err != nil {
+		panic(err)
+	}
+	BrowserAddress = b.Address
+	return func() {
+		b.Close()
+		fmt.Printf("%s: %d records equal to the first engine's, %d given back\n", *browser, BrowserAgreed.Load(), BrowserGaveBack.Load())
+	}
 }
 
 // TestCode keeps machine code for most tests together: they run the same few

@@ -74,5 +74,6 @@ func sameBesideDepth(t *testing.T, q sandbox.Request) sandbox.Outcome {
 	if first == nil {
 		return sandbox.Outcome{}
 	}
+	sameInBrowser(t, q, *first, nil)
 	return *first
 }

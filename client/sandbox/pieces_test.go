@@ -51,6 +51,9 @@ func TestPieces(t *testing.T) {
 			whole := placesRequest(t, args...)
 			whole.Inputs = append(whole.Inputs, file("large", string(content)))
 			want := sameOn(t, compilers(), whole)
+			pieced := placesRequest(t, args...)
+			pieced.Inputs = append(pieced.Inputs, inPieces("large", content, new([]int64)))
+			sameInBrowser(t, pieced, want, nil)
 			onEach(t, "in pieces", func(t *testing.T, r sandbox.Runner) {
 				var asked []int64
 				q := placesRequest(t, args...)

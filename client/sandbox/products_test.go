@@ -148,6 +148,9 @@ func multipliers(t *testing.T) (all []multiplier) {
 			all = append(all, inSandbox(t, "arm64 "+r.Kernels, r))
 		}
 	}
+	if r, ok := inBrowser(t); ok {
+		all = append(all, inSandbox(t, "a browser", r))
+	}
 	if *long && runtime.GOOS == "linux" {
 		all = append(all, onLavapipe(t))
 	}

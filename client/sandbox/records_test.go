@@ -88,6 +88,7 @@ func conform(t *testing.T, r sandbox.Runner, engines []sandbox.Engine) {
 				}
 			}
 		}
+		sameInBrowser(t, programs[name], *want, nil)
 		t.Logf("%s: %v", name, time.Since(began).Round(time.Millisecond))
 	}
 	t.Logf("%d programs on %v", len(programs), engines)

@@ -139,6 +139,7 @@ func sameOn(t *testing.T, engines []sandbox.Engine, q sandbox.Request) sandbox.O
 			t.Errorf("%v: got %+v\nthat of %v was %+v", r.Engine, again, engines[0], first)
 		}
 	}
+	sameInBrowser(t, q, first, nil)
 	return first
 }
 

@@ -1,0 +1,183 @@
+// What tab.mjs works with: a cluster of three on this machine, and tabs of a real Chromium.
+import { execFile, spawn } from "node:child_process";
+import { mkdtempSync, readFileSync, readdirSync, rmSync, writeFileSync } from "node:fs";
+import { createServer, request } from "node:http";
+import { tmpdir } from "node:os";
+import { join, resolve } from "node:path";
+import { setTimeout as sleep } from "node:timers/promises";
+import { promisify } from "node:util";
+import { chromium } from "playwright-core";
+
+export const root = resolve(import.meta.dirname, "../..");
+export const tally = { failures: 0 };
+
+export function check(holds, what) {
+  if (!holds) tally.failures++;
+  console.log(`${holds ? "ok    " : "FAILED"}  ${what}`);
+}
+
+export async function until(what, holds, seconds = 120) {
+  for (const end = Date.now() + 1000 * seconds; Date.now() < end; await sleep(50)) {
+    const value = await (async () => holds())().catch(() => undefined); // it may not have begun yet
+    if (value) return value;
+  }
+  throw new Error(`waited ${seconds} s for ${what}`);
+}
+
+const listen = (server) => new Promise((done) => server.listen(0, "127.0.0.1", () => done(server.address().port)));
+async function freePort() {
+  const server = createServer(), port = await listen(server);
+  await new Promise((closed) => server.close(closed));
+  return port;
+}
+
+/** The processes below one, and itself, each as the fields of its line in /proc. */
+function family(pid) {
+  const all = readdirSync("/proc").filter(Number).flatMap((id) => {
+    try {
+      return [[id, ...readFileSync(`/proc/${id}/stat`, "utf8").split(") ").at(-1).split(" ")]];
+    } catch { return []; } // it has just ended
+  });
+  const below = (id) => all.filter((p) => p[2] === id).flatMap((p) => [p, ...below(p[0])]);
+  return [...all.filter((p) => p[0] === String(pid)), ...below(String(pid))];
+}
+
+/** Processor time of a process, of all below it and of those that have ended there, in seconds. */
+export const cpu = (pid) => family(pid).flatMap((p) => p.slice(12, 16)).reduce((sum, ticks) => sum + ticks / 100, 0);
+
+export class Lab {
+  dir = mkdtempSync(join(tmpdir(), "sheaf-tab-"));
+  nodes = [];
+  #processes = [];
+  #ends = [];
+
+  constructor(sheaf) {
+    this.sheaf = sheaf;
+  }
+
+  get #env() {
+    return { ...process.env, XDG_DATA_HOME: this.dir, XDG_CACHE_HOME: this.dir, SHEAF_EAGER: "1", SHEAF_SERVER: this.nodes.map((n) => n.url).join() };
+  }
+
+  async run(...args) {
+    const { stdout } = await promisify(execFile)(this.sheaf, [...args, "--json"], { env: this.#env, cwd: this.dir });
+    return JSON.parse(stdout.trim().split("\n").at(-1));
+  }
+
+  start(...args) {
+    const started = spawn(this.sheaf, args, { env: this.#env, cwd: this.dir, stdio: ["ignore", "pipe", "pipe"] });
+    started.said = "";
+    for (const stream of [started.stdout, started.stderr]) stream.on("data", (text) => started.said += text);
+    this.#processes.push(started);
+    return started;
+  }
+
+  async coordinators(count = 3) {
+    for (let n = 1; n <= count; n++) {
+      const address = `127.0.0.1:${await freePort()}`, first = n === 1 ? ["--bootstrap"] : ["--join", this.nodes[0].url];
+      const started = this.start("coordinator", "--name", `n${n}`, "--data", `n${n}`, "--listen", address, "--raft", `127.0.0.1:${await freePort()}`, ...first);
+      await until(`coordinator ${n}`, () => started.said.includes("sheaf client --join"));
+      this.nodes.push({ url: `http://${address}`, process: started });
+    }
+  }
+
+  /** An installed client. Its flags for steering it are `at`. */
+  client(name, ...flags) {
+    const at = ["--data", join(this.dir, name)];
+    const started = this.start("client", "--join", this.nodes[0].url, ...at, "--account", `${name}.key`, "--cores", "1", "--page", "off", ...flags);
+    return Object.assign(started, { at });
+  }
+
+  async read(path) {
+    const answer = await fetch(this.nodes.at(-1).url + path);
+    if (!answer.ok) throw new Error(`${path}: ${await answer.text()}`);
+    return answer.json();
+  }
+
+  /** Submits a job file of these fields. */
+  async submit(fields) {
+    const file = join(this.dir, `${fields.name}.yaml`);
+    writeFileSync(file, JSON.stringify({ project: "examples", check: { replicate: 1 }, seed: 1, ...fields }));
+    const { job } = await this.run("job", "submit", file), view = () => this.read(`/v1/jobs/${job}`);
+    return {
+      id: job, view: () => this.run("job", "show", job), // its publisher sees more
+      async done(seconds) {
+        await until(`the job ${fields.name}`, async () => (await view()).state === "done", seconds);
+        return this.view();
+      },
+      attempts: async () => (await until("its evidence", () => this.read(`/v1/jobs/${job}/levels/0/attempts?limit=4096`))).attempts,
+      nativeRoot: async () => (await this.run("job", "run", file, "--out", `${file}.out`)).result_root,
+    };
+  }
+
+  /** The browser's process, and a way to it. */
+  async browser() {
+    if (!this.chromium) {
+      const server = await chromium.launchServer({ executablePath: process.env.CHROMIUM ?? "/usr/bin/chromium", host: "127.0.0.1", handleSIGINT: false, handleSIGTERM: false });
+      this.#ends.push(() => server.kill());
+      this.chromium = { pid: server.process().pid, way: await chromium.connect(server.wsEndpoint()) };
+    }
+    return this.chromium;
+  }
+
+  /** How many workers the browser has: the agent's, and one for each task. */
+  workers() {
+    const names = family(this.chromium.pid).flatMap(([id]) => {
+      try {
+        return readdirSync(`/proc/${id}/task`).map((thread) => readFileSync(`/proc/${id}/task/${thread}/comm`, "utf8"));
+      } catch { return ["DedicatedWorker"]; } // something has just ended: look again
+    });
+    return names.filter((name) => name.startsWith("DedicatedWorker")).length;
+  }
+
+  /** A visitor's browser profile. With `watch`, all of its traffic, that of workers too, passes a proxy that may change scripts. */
+  async profile({ watch, ...options } = {}) {
+    const traffic = [];
+    if (watch) options.proxy = { server: `http://127.0.0.1:${await this.#proxy(traffic, watch.change)}`, bypass: "<-loopback>" };
+    return Object.assign(await (await this.browser()).way.newContext(options), { traffic });
+  }
+
+  #proxy(traffic, change = (_, text) => text) {
+    const proxy = createServer((asked, answer) => {
+      const entry = { url: asked.url, bytes: 0 };
+      traffic.push(entry);
+      if (!this.nodes.some((n) => asked.url.startsWith(`${n.url}/`))) return answer.destroy();
+      asked.pipe(request(asked.url, { method: asked.method, headers: asked.headers }, async (got) => {
+        if (asked.url.endsWith("/live")) return got.pipe(answer.writeHead(got.statusCode, got.headers));
+        let body = Buffer.concat(await got.toArray());
+        if (asked.url.endsWith(".js") && body.length > 0) got.headers["content-length"] = (body = Buffer.from(change(asked.url, String(body)))).length;
+        entry.bytes = body.length + got.rawHeaders.join(": ").length;
+        answer.writeHead(got.statusCode, got.headers).end(body);
+      }).on("error", () => answer.destroy()));
+    });
+    this.#ends.push(() => proxy.close().closeAllConnections());
+    return listen(proxy);
+  }
+
+  async open(profile, path = "/give") {
+    const page = await profile.newPage();
+    page.setDefaultTimeout(120e3);
+    page.on("pageerror", (e) => check(false, `a script of the page fails: ${e.message}`));
+    await page.goto(new URL(path, this.nodes[0].url).href);
+    const shows = (name) => page.locator(`[data-shows=${name}]`).textContent();
+    const press = (name) => page.getByRole("button", { name, exact: true }).click();
+    return Object.assign(page, {
+      shows, press, compute: () => press("Compute in this tab"), number: async (name) => Number((await shows(name)).replace(/\D/g, "")),
+      note: () => page.locator("#tab-note").textContent(),
+      async stop() {
+        await press("Stop");
+        await until("the tab to stop", async () => (await shows("state")).startsWith("Stopped"));
+      },
+    });
+  }
+
+  async end() {
+    for (const end of this.#ends) await end();
+    for (const started of this.#processes) {
+      for (const [pid] of family(started.pid)) {
+        try { process.kill(Number(pid), "SIGKILL"); } catch { /* it ended with its parent */ }
+      }
+    }
+    rmSync(this.dir, { recursive: true, force: true, maxRetries: 5 });
+  }
+}

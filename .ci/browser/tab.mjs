@@ -1,0 +1,302 @@
+// Lets tabs of a real Chromium volunteer, each story with a cluster of its own.
+//
+//     node tab.mjs SHEAF [STORY...] [--kills N] [--seed N] [--turns N] [--pictures FOLDER]
+import { chmodSync, mkdirSync, readFileSync, writeFileSync } from "node:fs";
+import { createRequire } from "node:module";
+import { join, resolve } from "node:path";
+import { setTimeout as sleep } from "node:timers/promises";
+import { parseArgs } from "node:util";
+import { Lab, check, cpu, root, tally, until } from "./tab-lab.mjs";
+
+const { positionals: [sheaf, ...chosen], values: flags } = parseArgs({
+  allowPositionals: true,
+  options: { kills: { type: "string", default: "100" }, seed: { type: "string", default: "1" }, turns: { type: "string", default: "3" }, pictures: { type: "string" } },
+});
+const axe = readFileSync(createRequire(import.meta.url).resolve("axe-core/axe.min.js"), "utf8");
+const limits = { work: "500G", memory: "64MiB", output: "1MiB", wall: "10m", deadline: "30m" };
+const primes = (name, tasks, step, more) =>
+  ({ name, program: join(root, "examples/primes/count.wasm"), args: ["{from}", "{to}"], split: { range: { from: 0, to: tasks * step, step } }, limits, ...more });
+const single = (name, program, args, more) => ({ name, program: join(root, program), args, split: { range: { from: 0, to: 1, step: 1 } }, limits, ...more });
+const median = (numbers) => numbers.toSorted((a, b) => a - b)[numbers.length >> 1];
+const seconds = (since) => ((Date.now() - since) / 1000).toFixed(2);
+const phone = { viewport: { width: 390, height: 844 }, isMobile: true, hasTouch: true, userAgent: "Mozilla/5.0 (Linux; Android 15) Chrome/150.0 Mobile" };
+
+async function look(tab, state) {
+  await tab.evaluate(axe);
+  for (const [name, colorScheme, width] of [["dark", "dark", 1280], ["phone", "light", 320], ["light", "light", 1280]]) {
+    await Promise.all([tab.emulateMedia({ colorScheme }), tab.setViewportSize({ width, height: 900 })]);
+    if (flags.pictures) await tab.screenshot({ path: join(flags.pictures, `${name}-${state}.png`) });
+    const { violations } = await tab.evaluate(() => globalThis.axe.run(document));
+    for (const v of violations) console.log(`        ${v.impact} ${v.id}: ${v.nodes[0].html.slice(0, 200)}`);
+    check(violations.length === 0 && await tab.evaluate(() => document.documentElement.scrollWidth <= innerWidth), `${state}, ${name}: it fits, and everybody can use it`);
+  }
+}
+
+const stories = {
+  // The demo's cluster and its volunteers, joined by a tab.
+  async demo(lab) {
+    const demo = lab.start("demo", "--keep", "--dir", "demo");
+    lab.nodes.push({ url: await until("the demo", () => demo.said.split("Everything held")[1].match(/http:\/\/127\.0\.0\.1:\d+/)[0], 600) });
+    const tab = await lab.open(await lab.profile());
+    await look(tab, "before");
+    await tab.compute();
+    await until("the tab to be ready", async () => await tab.shows("state") === "Waiting for work");
+    const job = await lab.submit(primes("primes", 150, 5e6, { project: "numbers", check: { replicate: 3 } }));
+    await until("results of the tab", async () => await tab.number("delivered") >= 2);
+    await look(tab, "computing");
+    await tab.stop();
+    await look(tab, "stopped");
+    const { result_root } = await job.done(600);
+    const valid = new Set((await job.attempts()).filter((a) => a.state === "valid").map((a) => a.host)).size;
+    check(valid >= 4, `the tab agrees with the demo's three honest volunteers: ${valid} machines have valid results`);
+    check(result_root === await job.nativeRoot(), `the root is that of the native engine: ${result_root}`);
+  },
+
+  // What a click costs and brings, and how soon Stop holds.
+  async click(lab) {
+    await lab.coordinators();
+    await lab.submit(primes("other", 1, 1000, { project: "other" }));
+    const job = await lab.submit(primes("small", 4, 100_000)), profile = await lab.profile({ watch: {} });
+    const tab = await lab.open(profile, "/give?project=examples");
+    await tab.evaluate(() => document.getElementById("tab-start").click());
+    await sleep(1000);
+    check(lab.workers() === 0 && !profile.traffic.some(({ url }) => /\.wasm|\/v1\/requests/.test(url)), "nothing runs before the visitor's own click");
+    const clicked = Date.now();
+    await tab.compute();
+    await until("a result", () => tab.number("delivered"));
+    console.log(`        from the click to the first accepted result: ${seconds(clicked)} s`);
+    const bytes = profile.traffic.filter(({ url }) => !url.includes("/v1/blobs/")).reduce((sum, entry) => sum + entry.bytes, 0);
+    check(bytes <= 2e6, `until then, without the task's own: ${bytes} bytes`);
+    await job.done();
+    await until("credit", async () => await tab.number("valid") === 4 && await tab.number("credit") > 0);
+    check((await lab.read("/v1/jobs")).find((j) => j.name === "other").levels[0].begun === 0, "only the project of the link is computed");
+    const second = await lab.open(profile);
+    await second.compute();
+    check((await until("a note", second.note)).includes("Another tab"), "a second tab of one browser leaves it to the first");
+
+    const endless = await lab.submit(single("endless", "internal/lab/kernels/sha256.wasm", ["1000000000"])), took = [];
+    for (let turn = 0; turn < 5; turn++) {
+      await until("a task that never calls the system", async () => /for [1-9]\d* s/.test(await tab.locator("#tab-tasks").textContent()));
+      await tab.evaluate(() => document.getElementById("tab-stop").addEventListener("click", () => globalThis.stoppedAt = Date.now()));
+      await tab.press("Stop");
+      await until("the task's worker to end", () => lab.workers() <= 1);
+      took.push(seconds(await tab.evaluate(() => globalThis.stoppedAt)));
+      await until("the agent to end", () => lab.workers() === 0);
+      await tab.compute();
+    }
+    console.log(`        from Stop to nothing running: ${took.join(", ")} s`);
+    await until("the task again", () => tab.locator("#tab-tasks progress").count());
+    const installed = lab.client("installed", "--allow", "all"), runs = async () => (await lab.run("client", "status", ...installed.at)).tasks.some((t) => t.job === endless.id);
+    await until("the installed client", () => installed.said.includes("This machine is"));
+    const closed = Date.now();
+    await tab.close({ runBeforeUnload: true });
+    check(await until("the task elsewhere", runs, 25), `a tab that is closed gives its task back: another machine has it after ${seconds(closed)} s`);
+    check(profile.traffic.every(({ url }) => lab.nodes.some((n) => url.startsWith(n.url))), "nobody else was asked for anything");
+  },
+
+  // Four tabs and no other client. One of them changes a digit of each output.
+  async liar(lab) {
+    await lab.coordinators();
+    const lie = "if (data.reply?.[0] === 67) data.reply[data.reply.length - 2] ^= 1; $&"; // a frame of content
+    const change = (url, text) => url.endsWith("children.js") ? text.replace("if (data.reply) ", lie) : text;
+    const tabs = [];
+    for (const watch of [{ change }, undefined, undefined, undefined]) tabs.push(await lab.open(await lab.profile({ watch })));
+    for (const tab of tabs) await tab.compute();
+    await until("four machines", async () => (await lab.read("/v1/cluster")).hosts === 4);
+    const job = await lab.submit(primes("primes", 200, 100_000, { check: { replicate: 2 } })), { result_root, progress } = await job.done(600);
+    const attempts = await job.attempts(), hosts = (state) => new Set(attempts.filter((a) => a.state === state).map((a) => a.host));
+    check(result_root === await job.nativeRoot(), `200 tasks by four tabs have the root of the native engine: ${result_root}`);
+    check(hosts("wrong").size === 1 && hosts("valid").size === 3, `the liar is found: ${progress.wrong} wrong results, all of one tab; the three others have the valid ones`);
+    check(await tabs[0].number("credit") === 0, "and he has no credit");
+  },
+
+  // The coordinator that served the page dies. Outputs are too large to travel with their reports.
+  async failover(lab) {
+    await lab.coordinators();
+    const tab = await lab.open(await lab.profile());
+    await tab.compute();
+    await until("the tab to enrol", async () => (await lab.read("/v1/cluster")).hosts === 1);
+    lab.nodes.shift().process.kill("SIGKILL");
+    writeFileSync(join(lab.dir, "steps"), "20000 1 1");
+    const job = await lab.submit(single("after", "client/sandbox/testdata/steps.wasm", [], { inputs: ["steps"] }));
+    check((await job.done()).result_root === await job.nativeRoot(), "the tab goes on with another coordinator, and uploads there");
+    const asks = (origin) => fetch(`${lab.nodes[0].url}/v1/requests`, { method: "OPTIONS", headers: { origin } });
+    check((await asks(lab.nodes[1].url)).ok && !(await asks("http://127.0.0.1:1")).headers.has("access-control-allow-origin"), "CORS admits members alone");
+  },
+
+  // A task's worker that tries what a program could, had it broken out of the engine.
+  async walls(lab) {
+    await lab.coordinators(1);
+    const tries = `fetch("/healthz?fetch").catch(() => {});
+      try { new WebSocket("ws://" + location.host + "/healthz?socket"); } catch {}
+      try { new Worker("/healthz?worker"); } catch {}
+      try { eval("fetch = null"); postMessage({ ended: { said: "it evaluates" } }); } catch {}`;
+    const profile = await lab.profile({ watch: { change: (url, text) => url.endsWith("task.js") ? text + tries : text } }), tab = await lab.open(profile);
+    await tab.compute();
+    const { levels } = await (await lab.submit(primes("primes", 1, 1000))).done();
+    check(levels[0].failed === 0 && !profile.traffic.some(({ url }) => url.includes("healthz")), "a task's worker has no network, starts no worker and evaluates no text");
+    check(await tab.evaluate(() => WebAssembly.compile(Uint8Array.of(0, 97, 115, 109, 1, 0, 0, 0)).then(() => false, () => true)), "the page itself may compile nothing");
+    const deep = await lab.submit(single("deep", "client/sandbox/testdata/traps/stack.wasm", []));
+    await until("the tab to give it back", async () => (await tab.locator("#tab-results").textContent()).includes("nest more deeply"));
+    await sleep(5000);
+    lab.client("installed", "--allow", "all");
+    await deep.done();
+    const states = (await deep.attempts()).map((a) => a.state).sort().join();
+    check(/^(returned,){1,2}valid$/.test(states), `what is too deep for a browser goes back, and an installed client ends it: ${states}`);
+  },
+
+  // A program in steps is saved, and goes on when the tab comes back.
+  async saved(lab) {
+    await lab.coordinators(1);
+    writeFileSync(join(lab.dir, "steps"), "400 1024 100");
+    const job = await lab.submit(single("steps", "client/sandbox/testdata/steps.wasm", [], { inputs: ["steps"] }));
+    const profile = await lab.profile(), done = (tab) => until("progress", () => tab.locator("#tab-tasks progress[value]").evaluate((bar) => bar.value));
+    let tab = await lab.open(profile);
+    await tab.compute();
+    await until("a state to be saved", async () => /for 1[2-9] s/.test(await tab.locator("#tab-tasks").textContent()));
+    const before = await done(tab);
+    await tab.close({ runBeforeUnload: true });
+    await until("its end", () => lab.workers() === 0);
+    await (tab = await lab.open(profile)).compute();
+    const after = await done(tab), { result_root, progress } = await job.done(300);
+    check(after > before / 2 && progress.attempts === 1, `closed at ${Math.round(100 * before)} %, the same attempt goes on at ${Math.round(100 * after)} %`);
+    check(result_root === await job.nativeRoot(), "and ends as on the native engine");
+  },
+
+  // From an installed client's account to a tab, and the other way.
+  async accounts(lab) {
+    await lab.coordinators(1);
+    const account = async (tab) => until("its account", async () => (await tab.shows("account")).match(/as (\S+)\./)[1]);
+    const accountOf = async (client) => until("its account", () => client.said.match(/of account (\S+)\./)[1]);
+    const installed = lab.client("installed", "--allow", "other");
+    const { links: [link] } = await until("a link", () => lab.run("client", "invite", ...installed.at));
+    const invited = await lab.open(await lab.profile(), link);
+    check((await invited.note()).includes("joins this tab") && !invited.url().includes("#"), "a link says what it does, and leaves the address bar");
+    await invited.compute();
+    check(await account(invited) === await accountOf(installed), "the invited tab computes for the installed client's account");
+    await (await lab.submit(primes("before", 1, 1000))).done();
+    await invited.reload();
+    await invited.compute();
+    await (await lab.submit(primes("after", 1, 2000))).done();
+    check(await account(invited) === await accountOf(installed), "also when it comes back without the link");
+
+    const own = await lab.open(await lab.profile());
+    await own.compute();
+    await own.getByText("Use my account").click();
+    const [download] = await Promise.all([own.waitForEvent("download"), own.getByRole("link", { name: "Save this tab's key" }).click()]);
+    await download.saveAs(join(lab.dir, "saved.key"));
+    chmodSync(join(lab.dir, "saved.key"), 0o600);
+    check(await accountOf(lab.client("saved", "--allow", "other")) === await account(own), "the saved key gives an installed client the tab's account");
+
+    const other = await lab.open(await lab.profile(), link.slice(0, -3));
+    await other.compute();
+    check(await until("a note", async () => (await other.note()).includes("cut short")), "a link that is cut short is refused");
+    await other.getByText("Use my account").click();
+    await other.getByLabel("choose your").setInputFiles(join(lab.dir, "saved.key"));
+    await other.compute();
+    check(await account(other) === await account(own), "and the file gives it to another browser");
+  },
+
+  // A phone on its battery, which is plugged in and out.
+  async battery(lab) {
+    await lab.coordinators(1);
+    await lab.submit(single("endless", "internal/lab/kernels/sha256.wasm", ["1000000000"]));
+    const profile = await lab.profile(phone), plug = (tab, charging) => tab.evaluate((to) => Object.assign(globalThis.battery, { charging: to }).dispatchEvent(new Event("chargingchange")), charging);
+    await profile.addInitScript(() => {
+      globalThis.battery = Object.assign(new EventTarget(), { charging: false });
+      navigator.getBattery = async () => globalThis.battery;
+    });
+    const tab = await lab.open(profile);
+    await tab.compute();
+    check((await until("a question", tab.note)).includes("battery") && lab.workers() === 0 && await tab.shows("cores") === "1 core", "a phone has one core, and asks on battery");
+    await tab.reload();
+    await plug(tab, true);
+    await tab.compute();
+    await until("a task", () => tab.locator("#tab-tasks progress").count());
+    await plug(tab, false);
+    check(await until("a pause", async () => await tab.shows("state") === "Paused"), "it waits when it is unplugged");
+    await tab.press("Yes, compute");
+    check(await until("work", async () => (await tab.shows("state")).startsWith("Computing")), "and goes on after a yes");
+  },
+
+  // Tabs are closed, or their processes killed, at random moments: as they start, or as they work. Most come back.
+  async kills(lab) {
+    await lab.coordinators();
+    let state = Number(flags.seed) * 7919, profile;
+    const random = () => (state = state * 48271 % 0x7fffffff) / 0x7fffffff, kills = Number(flags.kills), tasks = 12 * kills, deadline = 30;
+    const job = await lab.submit(primes("primes", tasks, 500_000, { limits: { ...limits, wall: "25s", deadline: `${deadline}s` } }));
+    const ends = { closed: 0, killed: 0 };
+    const kill = async (tab) => Promise.all([tab.waitForEvent("crash"), void (await profile.newCDPSession(tab)).send("Page.crash").catch(() => {})]);
+    for (let n = 0; n < kills; n++) {
+      if (!profile || random() < 0.2) [, profile] = [await profile?.close(), await lab.profile()];
+      const tab = await lab.open(profile);
+      await until("the last tab's lock", async () => (await tab.evaluate(() => navigator.locks.query())).held.length === 0);
+      await tab.compute();
+      if (random() < 0.8) await until("work", async () => (await tab.shows("state")).startsWith("Computing"), 10).catch(() => {}); // there may be none now
+      await sleep(500 * random());
+      const how = random() < 0.5 ? "closed" : "killed";
+      ends[how]++;
+      if (how === "killed") await kill(tab);
+      await tab.close({ runBeforeUnload: how === "closed" });
+    }
+    const during = (await job.view()).progress.accepted;
+    const installed = lab.client("installed", "--allow", "examples");
+    const { result_root, levels, progress } = await job.done(900), attempts = await job.attempts(), valid = attempts.filter((a) => a.state === "valid");
+    console.log(`        seed ${flags.seed}: ${ends.closed} closed, ${ends.killed} killed; tabs delivered ${during} of ${tasks} results, and left ${attempts.length - valid.length} attempts`);
+    check(during > 0 && levels[0].failed === 0 && result_root === await job.nativeRoot(), "nothing is lost: the root is that of the native engine");
+    check(valid.length === tasks && new Set(valid.map((a) => a.index)).size === tasks, "each task has one accepted result");
+    check(progress.wrong === 0 && progress.credit === valid.reduce((sum, a) => sum + a.credit, 0), "and is paid once");
+
+    const endless = await lab.submit(single("endless", "internal/lab/kernels/sha256.wasm", ["1000000000"], { project: "last", limits: { ...limits, wall: "25s", deadline: `${deadline}s` } }));
+    const tab = await lab.open(profile = await lab.profile());
+    await tab.compute();
+    await until("its task", () => tab.locator("#tab-tasks progress").count());
+    await kill(tab);
+    const killed = Date.now();
+    await lab.run("client", "allow", "last", ...installed.at);
+    const elsewhere = async () => (await lab.run("client", "status", ...installed.at)).tasks.some((t) => t.job === endless.id);
+    check(await until("the task elsewhere", elsewhere, deadline + 15), `a killed tab's task, due in ${deadline} s, runs elsewhere after ${seconds(killed)} s`);
+  },
+
+  // Processor time of the whole browser, and of an installed client with wazero. Each task is the first that a new tab sees of its program.
+  async speed(lab) {
+    await lab.coordinators(1);
+    const kernels = [...readFileSync(join(root, "internal/lab/kernels/kernels.go"), "utf8").matchAll(/\{"(\w+)", "[^"]+", ([\d_]+)\}/g)];
+    for (const project of ["tab", "installed"]) await lab.submit(primes(`first-${project}`, 1, 1000, { project }));
+    const installed = lab.client("installed", "--allow", "installed"), times = new Map(kernels.map(([, name]) => [name, { tab: [], installed: [] }]));
+    for (let turn = 1; turn <= Number(flags.turns); turn++) {
+      const profile = await lab.profile(), tab = await lab.open(profile, "/give?project=tab");
+      await tab.compute();
+      await (await lab.submit(primes(`warm-${turn}`, 1, 1000 + turn, { project: "tab" }))).done();
+      for (const [, name, rounds] of kernels) {
+        for (const [project, pid] of [["tab", lab.chromium.pid], ["installed", installed.pid]]) {
+          const before = cpu(pid), seed = 2 * turn + Number(project === "tab");
+          await (await lab.submit(single(`${name}-${seed}`, `internal/lab/kernels/${name}.wasm`, [rounds.replaceAll("_", "")], { project, seed }))).done();
+          times.get(name)[project].push(cpu(pid) - before);
+        }
+      }
+      await profile.close();
+    }
+    let logs = 0;
+    for (const [name, { tab, installed }] of times) {
+      logs += Math.log(median(tab) / median(installed));
+      console.log(`        ${name.padEnd(9)} tab ${median(tab).toFixed(2)} s, installed ${median(installed).toFixed(2)} s: ${(median(tab) / median(installed)).toFixed(2)}`);
+    }
+    console.log(`        geometric mean: ${Math.exp(logs / times.size).toFixed(2)} (medians of ${flags.turns} turns)`);
+  },
+};
+
+const unknown = chosen.filter((name) => !(name in stories));
+if (!sheaf || unknown.length > 0) {
+  console.error(`usage: node tab.mjs SHEAF [${Object.keys(stories).join("|")}]...`);
+  process.exit(2);
+}
+if (flags.pictures) mkdirSync(flags.pictures, { recursive: true });
+for (const name of chosen.length > 0 ? chosen : Object.keys(stories)) {
+  const lab = new Lab(resolve(sheaf));
+  console.log(name);
+  for (const signal of ["SIGINT", "SIGTERM"]) process.removeAllListeners(signal).on(signal, () => lab.end().then(() => process.exit(1)));
+  await stories[name](lab).catch((error) => check(false, error.stack));
+  await lab.end();
+}
+process.exit(tally.failures ? 1 : 0);
