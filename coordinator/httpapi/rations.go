@@ -89,7 +89,7 @@ func (r *rations) take(by stranger, size int64) (settle func(kept int64), err er
 		return nil, err
 	}
 	if size > spare { // nobody's vouching would help
-		return nil, protocol.Refuse(protocol.CodeNoSpace, "an upload has %s, and the coordinator has room for only %s; its operator has to make room",
+		return nil, protocol.Refuse(protocol.CodeNoSpace, "an upload has %s, and the coordinator has room for only %s, since the rest is kept for other things; its operator has to make room",
 			quantity.BytesText(uint64(size)), quantity.BytesText(uint64(max(spare, 0))))
 	}
 	r.mu.Lock()
