@@ -11,6 +11,7 @@ import (
 
 	"github.com/sheafgrid/sheaf/coordinator/archive"
 	"github.com/sheafgrid/sheaf/coordinator/blobs"
+	"github.com/sheafgrid/sheaf/coordinator/boinc"
 	"github.com/sheafgrid/sheaf/coordinator/collect"
 	"github.com/sheafgrid/sheaf/coordinator/consensus"
 	"github.com/sheafgrid/sheaf/coordinator/dispatch"
@@ -40,6 +41,7 @@ type Parts struct {
 	Bucket   *Bucket                                // the parts of these stores that all nodes share, and from which unused blobs are deleted; nil: there are none
 	Now      func() int64                           // monotonic milliseconds; nil: the process's own
 	Grids    func() []dispatch.Grid                 // how clean power is where hosts are; nil: nobody knows
+	BOINC    *boinc.Config                          // what the operator chose for BOINC's clients; nil: they are not served
 
 	// Where there are ports:
 	Connections func() gate.Counts // of clients
@@ -152,10 +154,17 @@ func (a *Assembly) openAPI() error {
 	a.api = httpapi.New(api)
 	a.outside, a.inside = http.NewServeMux(), http.NewServeMux()
 	a.outside.HandleFunc("GET "+pathMetrics, a.serveMetrics)
-	a.outside.Handle("/", a.api)
+	face := http.Handler(a.api)
+	if a.parts.BOINC != nil {
+		b := *a.parts.BOINC
+		b.Cluster, b.URL, b.Node, b.API = api.Cluster, a.parts.Identity.URL, a.Node, a.api
+		b.Public, b.Outputs, b.Downloads, b.Pages, b.Logger = public, outputs, api.Downloads, pages, api.Logger
+		face = boinc.New(b)
+	}
+	a.outside.Handle("/", face)
 	rest := http.NewServeMux()
 	rest.Handle("/internal/", a.blobs.Handler(a.members.Changes))
-	rest.Handle("/", a.api)
+	rest.Handle("/", face)
 	a.members.Handle(a.outside, a.inside, rest)
 	return nil
 }

@@ -11,9 +11,11 @@ import (
 	"path/filepath"
 	"slices"
 	"strconv"
+	"strings"
 	"time"
 
 	"github.com/sheafgrid/sheaf/coordinator/blobs"
+	"github.com/sheafgrid/sheaf/coordinator/boinc"
 	"github.com/sheafgrid/sheaf/coordinator/consensus"
 	"github.com/sheafgrid/sheaf/coordinator/disk"
 	"github.com/sheafgrid/sheaf/coordinator/front"
@@ -55,6 +57,7 @@ type Config struct {
 	Program string // the version of the program, for the operator to see
 
 	Downloads *download.Offer // what /give offers; nil: nothing. The caller closes it
+	BOINC     *boinc.Config   // what the operator chose for BOINC's clients; nil: they are not served
 
 	// Now reads a monotonic clock in milliseconds; nil means the process's own.
 	Now func() int64
@@ -230,6 +233,23 @@ func (c *Config) completeHTTPS(host string, port int) error {
 		return fmt.Errorf("--advertise %q: clients speak HTTPS with this node; write https://", c.Advertise)
 	case !a.Encrypted() && outside && c.HTTPS.Encryption != EncryptNot:
 		return fmt.Errorf("--advertise %q: clients beyond this machine would speak plain HTTP, which anybody on the way can read and change; advertise an https:// URL, or, if that is meant, add --tls off", c.Advertise)
+	case c.BOINC != nil:
+		return checkForBOINC(kind, a, outside)
+	}
+	return nil
+}
+
+// checkForBOINC refuses an address that BOINC's client could not use, or not safely. It trusts public authorities
+// alone, and sends its account's key with every request.
+func checkForBOINC(kind front.Kind, a protocol.Address, outside bool) error {
+	const what = "get one with --acme DOMAIN, give one with --tls-cert and --tls-key, or put a proxy that has one in front (--tls off --advertise https://DOMAIN)"
+	switch {
+	case kind == front.Own:
+		return fmt.Errorf("--boinc needs a certificate of a public authority, because BOINC's client trusts no other; %s", what)
+	case outside && !a.Encrypted():
+		return fmt.Errorf("--boinc needs a certificate of a public authority, because BOINC's client would send its account's key to %s for anybody to read; %s", a.Base, what)
+	case !strings.Contains(a.Hostname(), "."):
+		return fmt.Errorf("--boinc: BOINC's client refuses %s, because the name has no dot; use 127.0.0.1 or a full name, with --listen or --advertise", a.Base)
 	}
 	return nil
 }

@@ -130,7 +130,7 @@ func (c *Coordinator) openParts(ctx context.Context, id members.Identity, key *e
 			Local: members.Loopback(c.listener.Addr().String()) && members.Loopback(c.cfg.Raft), Wall: c.cfg.Wall, Logger: c.cfg.Logger,
 			Program: c.cfg.Program, Certificate: c.front,
 		},
-		Raft: raft, Public: c.disk.Public, Outputs: c.disk.Outputs, Timing: c.cfg.Timing, Now: c.cfg.Now, Connections: c.gate.Counts, Front: c.front,
+		Raft: raft, Public: c.disk.Public, Outputs: c.disk.Outputs, Timing: c.cfg.Timing, Now: c.cfg.Now, Connections: c.gate.Counts, Front: c.front, BOINC: c.cfg.BOINC,
 		Collect: &Collected{Public: c.disk.Public, Outputs: c.disk.Outputs.Large, Small: c.disk.Outputs.Alone, Clock: c.disk.Clock, Pace: collectPace},
 		API: httpapi.Config{
 			Partial: c.disk.Uploads, Room: func(bytes int64) (func(), error) { return c.disk.Take(1, bytes) }, Inspect: c.cfg.Inspect, Shared: c.cfg.SharedNetworks,

@@ -20,6 +20,7 @@ import (
 	"github.com/sheafgrid/sheaf/client/identity"
 	"github.com/sheafgrid/sheaf/client/remote"
 	"github.com/sheafgrid/sheaf/coordinator"
+	"github.com/sheafgrid/sheaf/coordinator/boinc"
 	"github.com/sheafgrid/sheaf/coordinator/consensus"
 	"github.com/sheafgrid/sheaf/coordinator/members"
 	"github.com/sheafgrid/sheaf/internal/download"
@@ -53,6 +54,7 @@ type coordinatorCommand struct {
 	Shared     []netip.Prefix `help:"Networks that many people share, such as a university's. Machines in them may check each other's results. Private networks always count as shared." name:"shared-network" placeholder:"CIDR"`
 	Power      []string       `help:"Where to read how clean a region's power is, such as GB=gb or DE=electricitymaps. Jobs with slack then wait for clean hours. Can be repeated. docs/run/operating.md lists the sources." placeholder:"REGION=SOURCE" sep:"none"`
 	Release    string         `help:"Folder with a release, whose programs and packages the page /give offers; or off, to offer nothing. Default: it offers this program." placeholder:"DIR"`
+	BOINC      bool           `help:"Let BOINC clients attach to this address. Give it to all coordinators. docs/run/boinc.md has the steps." name:"boinc"`
 	Verbose    bool           `help:"Also log what Raft does." short:"v"`
 }
 
@@ -81,6 +83,9 @@ func (c *coordinatorCommand) Run(a *app) error {
 			return terminal.Usagef("--power %w", err)
 		}
 		cfg.Power = append(cfg.Power, s)
+	}
+	if c.BOINC {
+		cfg.BOINC = &boinc.Config{}
 	}
 	cfg.S3Hidden = c.S3.Hidden
 	var err error

@@ -1,0 +1,95 @@
+// Package boinc lets unmodified BOINC clients attach to a cluster, compute its tasks and be credited.
+//
+// It translates, and the engine knows nothing of BOINC: an account here is an ordinary account, a host an ordinary
+// host, and a scheduler request becomes a protocol.Exchange. So nothing is acknowledged before it is durable (R1), and
+// checks, shares and bans hold as for everybody. Any coordinator takes any request.
+//
+// It starts no goroutine, and keeps nothing in memory that another coordinator would miss.
+package boinc
+
+import (
+	"context"
+	"io"
+	"log/slog"
+	"net/http"
+	"strings"
+
+	"github.com/sheafgrid/sheaf/coordinator/state"
+	"github.com/sheafgrid/sheaf/internal/download"
+	"github.com/sheafgrid/sheaf/internal/web"
+	"github.com/sheafgrid/sheaf/protocol"
+	"github.com/sheafgrid/sheaf/storage"
+	"github.com/sheafgrid/sheaf/task"
+)
+
+// Node is the replicated state.
+type Node interface {
+	View(fn func(*state.State))
+	Propose(ctx context.Context, c state.Command) (state.Result, error)
+	Now() task.Millis
+	Serving() bool
+	Verify(ctx context.Context) error // nil: it led at some moment of the call
+}
+
+// API is the coordinator's own face, as httpapi.Server has it. It answers whatever is not BOINC's.
+type API interface {
+	http.Handler
+	AtLeader(w http.ResponseWriter, r *http.Request, limit int64, serve func(body []byte)) error
+	Exchange(r *http.Request, e *protocol.Envelope) (*protocol.ExchangeReply, error)
+	Moving(w http.ResponseWriter, r *http.Request) io.Reader
+	Ration(r *http.Request, host task.Key, size int64, store func() error) error
+}
+
+// Store keeps blobs of one area on a majority of nodes.
+type Store interface {
+	Put(ctx context.Context, digest task.Digest, size int64, r io.Reader) error
+	Open(ctx context.Context, digest task.Digest) (storage.Blob, error)
+}
+
+// Config is what a Server is made of.
+type Config struct {
+	Cluster   task.ClusterID
+	URL       string // at which clients reach this node
+	Node      Node
+	API       API
+	Public    Store
+	Outputs   Store
+	Downloads *download.Offer // the programs that are the application
+	Pages     *web.Pages
+	Logger    *slog.Logger
+}
+
+// Server answers BOINC's clients, account managers and statistics sites, and hands all else to the API.
+type Server struct {
+	cfg Config
+	mux http.ServeMux
+}
+
+// New makes a server.
+func New(cfg Config) *Server {
+	cfg.URL = baseOf(cfg.URL)
+	s := &Server{cfg: cfg}
+	for pattern, serve := range s.routes() {
+		s.mux.HandleFunc(pattern, serve)
+	}
+	s.mux.Handle("/", cfg.API)
+	return s
+}
+
+// routes are all that is BOINC's. Whatever writes, or must not be old, goes through API.AtLeader.
+func (s *Server) routes() map[string]http.HandlerFunc {
+	return map[string]http.HandlerFunc{
+		"GET /{$}": s.serveMaster,
+	}
+}
+
+func (s *Server) ServeHTTP(w http.ResponseWriter, r *http.Request) {
+	w.Header().Set("X-Content-Type-Options", "nosniff")
+	s.mux.ServeHTTP(w, r)
+}
+
+// baseOf is a coordinator's address as BOINC writes a project's: without a fingerprint, and with a slash at its end.
+func baseOf(url string) string {
+	url, _, _ = strings.Cut(url, "#")
+	return strings.TrimSuffix(url, "/") + "/"
+}

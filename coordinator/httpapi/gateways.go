@@ -1,0 +1,99 @@
+package httpapi
+
+import (
+	"context"
+	"errors"
+	"io"
+	"net/http"
+
+	"github.com/sheafgrid/sheaf/coordinator/consensus"
+	"github.com/sheafgrid/sheaf/protocol"
+	"github.com/sheafgrid/sheaf/task"
+)
+
+// A gateway speaks another system's protocol, and knows by that who calls. What it asks for meets the same limits as a
+// signed request.
+
+// AtLeader reads a request's body, of at most limit bytes, and has serve answer if this node leads. Otherwise it passes
+// the request on, and the answer back. With an error nothing was answered. serve keeps no part of the body.
+func (s *Server) AtLeader(w http.ResponseWriter, r *http.Request, limit int64, serve func(body []byte)) error {
+	body, release, err := s.readBody(w, r, limit)
+	defer release()
+	if err != nil {
+		return err
+	}
+	for range 2 { // who was asked may lead no more
+		if s.cfg.Node.Serving() {
+			serve(body)
+			s.readAgain(body)
+			return nil
+		}
+		leader := s.leaderURL()
+		if leader != "" && r.Header.Get(headerForwarded) == "" {
+			if err := s.relay(w, r, leader, body); !errors.Is(err, consensus.ErrNotLeader) {
+				return err
+			}
+		}
+		if !s.nextLeads(r, leader) {
+			break
+		}
+	}
+	return consensus.ErrNotLeader
+}
+
+// relay has the leader answer a request. With an error nothing was answered.
+func (s *Server) relay(w http.ResponseWriter, r *http.Request, leader string, body []byte) error {
+	patience, cancel := context.WithTimeout(r.Context(), s.cfg.Patience)
+	defer cancel()
+	turn := s.passing[true]
+	if acquire(patience, turn) != nil {
+		return later(1000, "too many requests wait here for the leader")
+	}
+	var answer []byte
+	var from *http.Response
+	err := s.toLeader(r, leader, body, func(res *http.Response, in io.Reader) (err error) {
+		from = res
+		answer, err = io.ReadAll(io.LimitReader(in, protocol.MaxReply+1))
+		return err
+	})
+	<-turn // before it is written: its reader may be slow
+	if err != nil || len(answer) > protocol.MaxReply {
+		return consensus.ErrNotLeader
+	}
+	for name, values := range from.Header {
+		w.Header()[name] = values
+	}
+	w.WriteHeader(from.StatusCode)
+	_, _ = w.Write(answer) // who went away asks again
+	return nil
+}
+
+// Exchange carries out an exchange on the leader, for a host whose key the caller vouches for. The envelope needs no
+// signature.
+func (s *Server) Exchange(r *http.Request, e *protocol.Envelope) (*protocol.ExchangeReply, error) {
+	leave, err := s.shedder.enter()
+	if err != nil {
+		return nil, err
+	}
+	defer leave()
+	reply, err := s.carryOut(r.Context(), s.networkOf(r), e)
+	if !logged(reply, err) && s.cfg.Node.Verify(r.Context()) != nil {
+		err = consensus.ErrNotLeader // it rests on what this node knew when it led
+	}
+	if err != nil {
+		return nil, s.refusal(err)
+	}
+	return reply.Exchange, nil
+}
+
+// Moving is the body of an upload, which may take its time but not stand still.
+func (s *Server) Moving(w http.ResponseWriter, r *http.Request) io.Reader {
+	return newMovingBody(w, r.Body)
+}
+
+// Ration runs store, which keeps so many bytes for a host, unless the host is a stranger and their ration is used up.
+func (s *Server) Ration(r *http.Request, host task.Key, size int64, store func() error) error {
+	var by stranger
+	s.view(func(v view) { by = s.strangerOf(v, r, host) })
+	return s.rations.spend(by, size, store)
+}
