@@ -25,6 +25,7 @@ func (s *State) CheckFrom(entry uint64) error {
 	c.chains()
 	c.operators()
 	c.bans()
+	c.boinc()
 	c.forgetting()
 	c.publicLog()
 	c.shares()

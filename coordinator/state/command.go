@@ -118,6 +118,10 @@ var kinds = map[uint16]kind{
 	51:           {make: command[Forget], since: 2},
 	52:           {make: command[GiveNotice], since: 2},
 	53:           {make: command[ForgetDue], since: 2},
+	59:           {make: command[CreateBoincAccount], since: 2},
+	60:           {make: command[ChangeBoincAccount], since: 2},
+	61:           {make: command[SetBoincLogin], since: 2},
+	62:           {make: command[CloseBoincAccount], since: 2},
 }
 
 var numbers = map[reflect.Type]uint16{} // of the kinds

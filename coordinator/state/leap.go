@@ -47,6 +47,7 @@ func (s *State) leap(to task.Millis, arrived func()) {
 	arrived()
 	s.Shares.turnDay()
 	s.Shares.endSlack()
+	s.Boinc.turnDay()
 	s.Registry.carryOver(from, by) // into the new day
 }
 

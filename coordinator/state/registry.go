@@ -90,7 +90,7 @@ func (c *Enrol) apply(s *State) Answer {
 		h.Name = c.HostName
 		s.Registry.markSeen(h)
 		if c.HostName == "" && c.AccountName == "" {
-			h.Name = fmt.Sprintf("host-%x", h.Key[:4])
+			h.Name = namelessHost(h.Key)
 			a := s.Registry.accounts.Edit(h.Account)
 			a.Name, a.Listed, a.Team = nameless(c.Account), "", ""
 		}
@@ -112,6 +112,7 @@ func (c *Enrol) apply(s *State) Answer {
 		s.Registry.addReferee(project, id)
 	}
 	s.Registry.hostOf[c.Request.Key] = id
+	s.Boinc.adopt(account, id)
 	s.Work.held = append(s.Work.held, nil)
 	s.Shares.holdings.file(s.Registry.hosts.At(id), s.Shares.today())
 	return Answer{}
@@ -127,6 +128,8 @@ func (s *Registry) account(key task.Key, name string) task.AccountID {
 
 // nameless is what an account is called that has no name.
 func nameless(key task.Key) string { return fmt.Sprintf("account-%x", key[:4]) }
+
+func namelessHost(key task.Key) string { return fmt.Sprintf("host-%x", key[:4]) }
 
 func (s *Registry) newAccount(key task.Key, name string) task.AccountID {
 	if name == "" {

@@ -208,7 +208,7 @@ func (s *State) fits() error {
 			return bad("app version", i)
 		}
 	}
-	if err := s.Log.fits(); err != nil {
+	if err := errors.Join(s.Log.fits(), s.Boinc.fits()); err != nil {
 		return err
 	}
 	return s.Work.jobsFit(bad)

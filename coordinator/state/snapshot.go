@@ -46,6 +46,8 @@ const (
 	sectionChains
 	sectionSteps
 	sectionRounds
+	sectionBoincAccounts
+	sectionBoincHosts
 )
 
 // maxSection bounds one frame of a snapshot, which is a page of records. What is in a record came with one command, of
@@ -116,6 +118,8 @@ func (s *State) tables() []section {
 		{sectionChains, "chains", list[ChainNumber, Chain]{plain[ChainNumber, Chain]{&s.Chains.chains}}},
 		{sectionSteps, "steps", list[StepNumber, Step]{plain[StepNumber, Step]{&s.Chains.steps}}},
 		{sectionRounds, "rounds", list[uint32, Round]{plain[uint32, Round]{&s.Chains.rounds}}},
+		{sectionBoincAccounts, "BOINC accounts", list[uint32, BoincAccount]{plain[uint32, BoincAccount]{&s.Boinc.accounts}}},
+		{sectionBoincHosts, "BOINC hosts", list[uint32, BoincHost]{plain[uint32, BoincHost]{&s.Boinc.hosts}}},
 	}
 }
 

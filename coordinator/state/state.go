@@ -44,6 +44,7 @@ type State struct {
 	Trust    Trust    // which results are right, and whom to believe
 	Chains   Chains   // jobs that go on from results
 	Epochs   Epochs   // keys of the lots by which results are checked
+	Boinc    Boinc    // accounts whose machines run BOINC's client
 }
 
 // New returns the state before the first entry.
@@ -67,6 +68,7 @@ func connected() *State {
 	s.Work = newWork(s)
 	s.Trust = newTrust(s)
 	s.Chains = newChains(s)
+	s.Boinc = newBoinc(&s.cluster, &s.Registry)
 	s.Epochs = Epochs{cluster: &s.cluster, log: &s.Log}
 	for _, t := range s.tables() {
 		t.follow(&s.copies)
@@ -87,6 +89,7 @@ func (s *State) Apply(now task.Millis, commands []Command) []Result {
 	s.cluster.Now = max(s.cluster.Now, now)
 	s.Shares.turnDay()
 	s.Shares.endSlack()
+	s.Boinc.turnDay()
 	results := make([]Result, len(commands))
 	for i, c := range commands {
 		results[i] = s.apply(c)

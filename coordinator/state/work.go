@@ -158,6 +158,7 @@ func (s *State) rebuild() error {
 	defer func() { s.cluster.Asking = asking }() // filing jobs anew does not begin their waits anew
 	s.Members.rebuild()
 	s.Registry.rebuild()
+	s.Boinc.rebuild()
 	s.Sessions.rebuild()
 	s.Log.tree = s.Log.wholeTree()
 	s.Shares.rebuild()

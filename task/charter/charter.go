@@ -79,6 +79,12 @@ type Policy struct {
 	Prices Prices `json:"prices" msgpack:"p"`
 	// Keep is how many days after its end a job is forgotten at the latest; 0: results are kept for good.
 	Keep uint16 `json:"keep_days,omitempty" msgpack:"k,omitempty" since:"2"`
+	// BoincOff keeps BOINC's clients out, also where coordinators run with --boinc.
+	BoincOff bool `json:"boinc_off,omitempty" msgpack:"o,omitempty" since:"2"`
+	// BoincTerms is what the operator adds to the terms of use that BOINC's volunteers accept.
+	BoincTerms string `json:"boinc_terms,omitempty" msgpack:"t,omitempty" since:"2"`
+	// BoincInvitation is the digest of the code without which nobody makes a BOINC account; "": none is needed.
+	BoincInvitation string `json:"boinc_invitation,omitempty" msgpack:"i,omitempty" since:"2"`
 }
 
 // Floors are parts of the fleet, in ‰, by class.
@@ -148,7 +154,7 @@ func (p *Policy) Check() error {
 	case p.Notice > 366:
 		return fmt.Errorf("%w: notice_days is %d, at most 366 are allowed", ErrPolicy, p.Notice)
 	}
-	return p.Prices.check()
+	return errors.Join(p.Prices.check(), p.checkBoinc())
 }
 
 // Share is about which part of the fleet, in ‰, an account of a class gets while others wait for it, too: so many

@@ -1,0 +1,187 @@
+package state
+
+import (
+	"slices"
+
+	"github.com/sheafgrid/sheaf/protocol"
+	"github.com/sheafgrid/sheaf/task"
+)
+
+// These commands are not numbered: BOINC's requests have no sessions. Each says what is to be, so it does no harm
+// twice. The coordinator that proposes one has seen the account's authenticator, and checked the names.
+
+// MaxBoincAllowed is how many projects an account may allow: as many as an exchange may name.
+const MaxBoincAllowed = 1024
+
+// BoincConsent is a choice among the projects.
+type BoincConsent struct {
+	Allow []task.ProjectID `msgpack:"p,omitempty"` // rising
+	Asked task.ProjectID   `msgpack:"q,omitempty"` // the last one that was shown
+}
+
+func (s *Boinc) mayAllow(allow []task.ProjectID, asked task.ProjectID) bool {
+	before := task.ProjectID(0)
+	for _, id := range allow {
+		if id <= before {
+			return false
+		}
+		before = id
+	}
+	return before <= asked && asked <= s.LastProject() && len(allow) <= MaxBoincAllowed
+}
+
+func badConsent() Answer {
+	return refusal(protocol.Refuse(protocol.CodeInvalid, "an account can allow at most %d projects, and only those that it was shown", MaxBoincAllowed))
+}
+
+func emailTaken() Answer {
+	return refusal(protocol.Refuse(protocol.CodeConflict, "another account has this email address"))
+}
+
+func noBoincAccount() Answer {
+	return refusal(protocol.Refuse(protocol.CodeUnknownKey, "there is no such BOINC account"))
+}
+
+// CreateBoincAccount makes an account for BOINC's clients.
+type CreateBoincAccount struct {
+	Key          task.Key     `msgpack:"k"` // of Authenticator.AccountKey
+	Name         string       `msgpack:"n,omitempty"`
+	Login        BoincLogin   `msgpack:"l"`
+	Consent      BoincConsent `msgpack:"p"`
+	CrossProject BoincHash    `msgpack:"c"`
+	Public       BoincHash    `msgpack:"e"`
+}
+
+// apply makes the account, unless its address has one: then that one stays as it is, and the answer says Existed.
+func (c *CreateBoincAccount) apply(s *State) Answer {
+	b := &s.Boinc
+	if _, ok := b.byEmail[c.Login.Email]; ok {
+		return Answer{Existed: true}
+	}
+	if s.Registry.knows(c.Key) {
+		return refusal(protocol.Refuse(protocol.CodeConflict, "the key %s is in use", c.Key))
+	}
+	if !b.mayAllow(c.Consent.Allow, c.Consent.Asked) {
+		return badConsent()
+	}
+	id := s.Registry.newAccount(c.Key, c.Name)
+	place := b.accounts.Append(BoincAccount{
+		Account: id, Login: c.Login, Allow: slices.Clone(c.Consent.Allow), Asked: c.Consent.Asked, CrossProject: c.CrossProject, Public: c.Public,
+	})
+	b.placeOf[id], b.byEmail[c.Login.Email] = place, place
+	return Answer{}
+}
+
+// ChangeBoincAccount changes what it has a value for, all or nothing.
+type ChangeBoincAccount struct {
+	Key          task.Key      `msgpack:"k"`
+	Name         string        `msgpack:"n,omitempty"`
+	Listing      *BoincListing `msgpack:"l,omitempty"`
+	Consent      *BoincConsent `msgpack:"p,omitempty"`
+	CrossProject BoincHash     `msgpack:"c"`
+	Public       BoincHash     `msgpack:"e"`
+}
+
+// BoincListing says whether an account is among the volunteers under its name, and in the statistics.
+type BoincListing struct {
+	Listed bool   `msgpack:"l,omitempty"`
+	Team   string `msgpack:"t,omitempty"` // only if it is
+}
+
+func (c *ChangeBoincAccount) apply(s *State) Answer {
+	was, ok := s.Boinc.ByKey(c.Key)
+	if !ok {
+		return noBoincAccount()
+	}
+	if c.Consent != nil && !s.Boinc.mayAllow(c.Consent.Allow, c.Consent.Asked) {
+		return badConsent()
+	}
+	if why := c.appear(s, was.Account); why != nil {
+		return refusal(why)
+	}
+	b := s.Boinc.accounts.Edit(s.Boinc.placeOf[was.Account])
+	if c.Consent != nil {
+		b.Allow, b.Asked = slices.Clone(c.Consent.Allow), c.Consent.Asked
+	}
+	if c.CrossProject != (BoincHash{}) {
+		b.CrossProject = c.CrossProject
+	}
+	if c.Public != (BoincHash{}) {
+		b.Public = c.Public
+	}
+	return Answer{}
+}
+
+// appear changes name and listing, by the rules that hold for every account.
+func (c *ChangeBoincAccount) appear(s *State, id task.AccountID) *protocol.Error {
+	a := s.Account(id)
+	name, listing := a.Name, BoincListing{Listed: a.Listed != "", Team: a.Team}
+	if c.Name != "" {
+		name = c.Name
+	}
+	if c.Listing != nil {
+		listing = *c.Listing
+	}
+	appear := Appear{Request: Request{Key: c.Key}, Team: listing.Team}
+	if listing.Listed {
+		appear.Name = name
+	}
+	if why := appear.apply(s).Error; why != nil {
+		return why
+	}
+	s.Registry.accounts.Edit(id).Name = name
+	return nil
+}
+
+// SetBoincLogin gives an account another password, or email address. Its authenticator stays.
+type SetBoincLogin struct {
+	Key    task.Key   `msgpack:"k"`
+	Login  BoincLogin `msgpack:"l"`
+	Public BoincHash  `msgpack:"e"` // zero: it stays
+}
+
+func (c *SetBoincLogin) apply(s *State) Answer {
+	was, ok := s.Boinc.ByKey(c.Key)
+	if !ok {
+		return noBoincAccount()
+	}
+	place := s.Boinc.placeOf[was.Account]
+	if other, ok := s.Boinc.byEmail[c.Login.Email]; ok && other != place {
+		return emailTaken()
+	}
+	b := s.Boinc.accounts.Edit(place)
+	delete(s.Boinc.byEmail, b.Login.Email)
+	b.Login, s.Boinc.byEmail[c.Login.Email] = c.Login, place
+	if c.Public != (BoincHash{}) {
+		b.Public = c.Public
+	}
+	return Answer{}
+}
+
+// CloseBoincAccount erases what says whose an account was. Its credit and a ban stay, without a name.
+type CloseBoincAccount struct {
+	Key task.Key `msgpack:"k"`
+}
+
+// apply also gives the tasks that its hosts hold to others: they cannot report them any more.
+func (c *CloseBoincAccount) apply(s *State) Answer {
+	id := s.Registry.accountOf[c.Key]
+	place, ok := s.Boinc.placeOf[id]
+	if !ok {
+		return noBoincAccount()
+	}
+	if s.Boinc.accounts.At(place).Closed {
+		return Answer{Existed: true}
+	}
+	b := s.Boinc.accounts.Edit(place)
+	delete(s.Boinc.byEmail, b.Login.Email)
+	*b = BoincAccount{Account: id, Closed: true}
+	a := s.Registry.accounts.Edit(id)
+	a.Name, a.Listed, a.Team = nameless(c.Key), "", ""
+	s.Boinc.Hosts(id, func(host task.HostID, _ BoincCredit) {
+		h := s.Registry.hosts.Edit(host)
+		h.Name = namelessHost(h.Key)
+		s.Work.dropAttempts(host)
+	})
+	return Answer{}
+}
