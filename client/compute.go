@@ -105,10 +105,7 @@ func (c *computation) compute(ctx context.Context) (*journal.Result, error) {
 	if err := s.settle(o.Outputs); err != nil {
 		return nil, err
 	}
-	result := &journal.Result{Report: protocol.Report{
-		Task: c.task.Sum(), Exit: o.Exit, Work: o.Work, Outputs: o.Outputs.Encode(), Inline: s.inline(), States: o.Trail.Encode(),
-		Nonce: drawNonce(),
-	}}
+	result := &journal.Result{Report: ReportOutcome(c.attempt, &o, s.inline())}
 	result.Uploads = onDisk(&result.Report)
 	c.text = o.Exit.String()
 	if o.Exit.Trap() && o.Diagnostic != "" {

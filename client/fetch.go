@@ -44,7 +44,7 @@ func (b *bundle) Close() {
 
 // fetch gets what an attempt needs, if it may run at all. No task starts without having passed here.
 func (r *run) fetch(ctx context.Context, h *held) error {
-	err := vet(&h.attempt)
+	err := Vet(&h.attempt)
 	if v := &h.attempt.Version; err == nil {
 		// The first key that signed for a project here stays: a coordinator cannot give it to another owner unseen.
 		var known task.Key
@@ -175,8 +175,8 @@ func refuse(f protocol.Failure, format string, args ...any) *refusal {
 	return &refusal{f, fmt.Sprintf(format, args...)}
 }
 
-// vet refuses a task that does not match its checksum (T1) or cannot be, and a program that its publisher did not sign.
-func vet(a *protocol.Attempt) error {
+// Vet refuses a task that does not match its checksum (T1) or cannot be, and a program that its publisher did not sign.
+func Vet(a *protocol.Attempt) error {
 	t := &a.Task
 	if sum := t.Sum(); sum != a.Sum {
 		return refuse(protocol.FailureProgram, "T1: the task's checksum is %s, the coordinator says %s", sum.Short(), a.Sum.Short())

@@ -25,8 +25,10 @@ import (
 
 	"github.com/alecthomas/kong"
 
+	"github.com/sheafgrid/sheaf/client/boincapp"
 	"github.com/sheafgrid/sheaf/client/remote"
 	"github.com/sheafgrid/sheaf/client/sandbox"
+	"github.com/sheafgrid/sheaf/internal/boinc"
 	"github.com/sheafgrid/sheaf/internal/fsutil"
 	"github.com/sheafgrid/sheaf/internal/lab/bench"
 	"github.com/sheafgrid/sheaf/internal/lab/demo"
@@ -125,6 +127,9 @@ func newParser(grammar any, stdout, stderr io.Writer, exit func(code int)) (*kon
 func run(ctx context.Context, args []string, stdin io.Reader, stdout, stderr io.Writer) int {
 	if child := sandbox.Child(args); child != nil {
 		return child(stdin, stdout)
+	}
+	if len(args) > 0 && args[0] == boinc.Command {
+		return boincapp.Main(ctx, args[1:], stderr)
 	}
 	if _, err := (sandbox.Runner{}).MatrixKernels(); err != nil { // else each task would fail by itself
 		fmt.Fprintf(stderr, "sheaf: %s: %v\n", sandbox.KernelsVariable, err)
