@@ -337,6 +337,7 @@ type operatorCommand struct {
 	Admit      operatorAdmitCommand      `cmd:"" help:"Put a project into a class: newcomer, education, civic or open."`
 	Mirror     operatorMirrorCommand     `cmd:"" help:"Announce a mirror, or remove one."`
 	Python     operatorPythonCommand     `cmd:"" help:"Publish the runtime for Python, for publishers who have none."`
+	BOINC      operatorBOINCCommand      `cmd:"" help:"Sign the program that BOINC's volunteers run, and keep its key." name:"boinc"`
 	Backup     operatorBackupCommand     `cmd:"" help:"Back up a running cluster."`
 	Fsck       operatorFsckCommand       `cmd:"" help:"Check a backup, or the data folder of a stopped node."`
 	Restore    operatorRestoreCommand    `cmd:"" help:"Make the first node of a new cluster from a backup."`
