@@ -12,6 +12,7 @@ import (
 	"io"
 	"log/slog"
 	"net/http"
+	"net/netip"
 	"strings"
 
 	"github.com/sheafgrid/sheaf/coordinator/state"
@@ -38,6 +39,9 @@ type API interface {
 	Exchange(r *http.Request, e *protocol.Envelope) (*protocol.ExchangeReply, error)
 	Moving(w http.ResponseWriter, r *http.Request) io.Reader
 	Ration(r *http.Request, host task.Key, size int64, store func() error) error
+	Network(r *http.Request) netip.Prefix
+	CheckName(name string) error
+	SendPage(w http.ResponseWriter, status int, page func(web.Top) web.Page)
 }
 
 // Store keeps blobs of one area on a majority of nodes.
@@ -63,13 +67,18 @@ type Config struct {
 type Server struct {
 	cfg Config
 	mux http.ServeMux
+
+	limits *accountLimits
 }
 
 // New makes a server.
 func New(cfg Config) *Server {
 	cfg.URL = baseOf(cfg.URL)
-	s := &Server{cfg: cfg}
+	s := &Server{cfg: cfg, limits: newAccountLimits()}
 	for pattern, serve := range s.routes() {
+		s.mux.HandleFunc(pattern, serve)
+	}
+	for pattern, serve := range s.accountRoutes() {
 		s.mux.HandleFunc(pattern, serve)
 	}
 	s.mux.Handle("/", cfg.API)

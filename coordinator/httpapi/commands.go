@@ -86,7 +86,7 @@ func (s *Server) prepare(ctx context.Context, e *protocol.Envelope, q state.Requ
 		return prepared(e, func(p *protocol.Operate) (state.Command, error) { return s.prepareOperate(ctx, q, p) })
 	case protocol.PurposeAppear:
 		return prepared(e, func(p *protocol.Appear) (state.Command, error) {
-			return &state.Appear{Request: q, Name: p.Name, Team: p.Team}, errors.Join(checkText("name", p.Name, 64), checkName(p.Name))
+			return &state.Appear{Request: q, Name: p.Name, Team: p.Team}, s.CheckName(p.Name)
 		})
 	case protocol.PurposeSetPolicy:
 		return prepared(e, func(p *protocol.SetPolicy) (state.Command, error) {

@@ -1,0 +1,165 @@
+package boinc
+
+import (
+	"net/http"
+	"net/url"
+	"strconv"
+	"strings"
+
+	"github.com/sheafgrid/sheaf/coordinator/state"
+	"github.com/sheafgrid/sheaf/task"
+)
+
+const pathSignUp = "signup.php"
+
+// maxForm bounds the fields of a call or of a page's form, in bytes.
+const maxForm = 64 << 10
+
+// call answers one of BOINC's web RPCs, on the leader. With an error it has written nothing.
+type call func(x *writer, r *http.Request, form url.Values) error
+
+// accountRoutes are those for accounts and statistics.
+func (s *Server) accountRoutes() map[string]http.HandlerFunc {
+	routes := map[string]http.HandlerFunc{
+		"GET /get_project_config.php": s.serveProjectConfig,
+	}
+	for name, c := range map[string]call{
+		"lookup_account.php": s.lookUpCall,
+		"create_account.php": s.createCall,
+	} {
+		for _, start := range []string{"GET /", "POST /", "GET /boinc/terms/{terms}/", "POST /boinc/terms/{terms}/"} {
+			routes[start+name] = s.serveCall(c)
+		}
+	}
+	return routes
+}
+
+func newDocument() *writer {
+	x := new(writer)
+	x.raw(`<?xml version="1.0" encoding="UTF-8"?>` + "\n")
+	return x
+}
+
+// accountsOpen says why nothing about accounts can be answered, or nil.
+func (s *Server) accountsOpen() (err error) {
+	s.cfg.Node.View(func(st *state.State) {
+		switch c := st.Cluster(); {
+		case c.ID.IsZero():
+			err = deny(errorDown, "This server is just starting. Try again in a minute.")
+		case c.Policy.BoincOff:
+			err = deny(errorDown, "The operators have switched BOINC off here.")
+		}
+	})
+	return err
+}
+
+// formAtLeader has serve answer a request with its fields, on the leader. With an error nothing was answered.
+func (s *Server) formAtLeader(w http.ResponseWriter, r *http.Request, serve func(url.Values) error) (err error) {
+	if len(r.URL.RawQuery) > maxForm {
+		return deny(errorOther, "The request is too long.")
+	}
+	if failed := s.cfg.API.AtLeader(w, r, maxForm, func(body []byte) {
+		form, malformed := url.ParseQuery(string(body) + "&" + r.URL.RawQuery)
+		if malformed != nil {
+			err = deny(errorOther, "The fields of the request cannot be read.")
+		} else if err = s.accountsOpen(); err == nil {
+			err = serve(form)
+		}
+	}); failed != nil {
+		return failed
+	}
+	return err
+}
+
+func (s *Server) serveCall(c call) http.HandlerFunc {
+	return func(w http.ResponseWriter, r *http.Request) {
+		x := newDocument()
+		var err error
+		if site := r.Header.Get("Sec-Fetch-Site"); site == "cross-site" || site == "same-site" {
+			err = deny(errorOther, "Other sites may not make this call from their visitors' browsers.")
+		} else {
+			err = s.formAtLeader(w, r, func(form url.Values) error {
+				err := c(x, r, form)
+				if err == nil {
+					x.send(w)
+				}
+				return err
+			})
+		}
+		if err != nil {
+			s.denialOf(err).write(x, "error")
+			x.send(w)
+		}
+	}
+}
+
+func writeAccountOut(x *writer, o owner) {
+	x.open("account_out")
+	x.text("authenticator", o.authenticator.Text())
+	x.close("account_out")
+}
+
+// lookUpCall gives the authenticator for a password. Without one it says whether the address has an account.
+func (s *Server) lookUpCall(x *writer, r *http.Request, form url.Values) error {
+	if form.Get("passwd_hash") == "" {
+		return s.existsCall(x, r, form)
+	}
+	c, err := parseCredentials(form.Get("email_addr"), form.Get("passwd_hash"))
+	if err != nil {
+		return err
+	}
+	o, err := s.logIn(r, c)
+	if err == nil {
+		writeAccountOut(x, o)
+	}
+	return err
+}
+
+func (s *Server) existsCall(x *writer, r *http.Request, form url.Values) error {
+	email, err := parseEmail(form.Get("email_addr"))
+	if err != nil {
+		return err
+	}
+	switch _, found, err := s.findAccount(r, credentials{email: email}); {
+	case err != nil:
+		return err
+	case !found:
+		return noSuchEmail()
+	}
+	x.open("account_out")
+	x.flag("success")
+	x.close("account_out")
+	return nil
+}
+
+// createCall makes an account. boinccmd and some account managers show no terms and send no consent_flag: their users
+// accept the terms as they are now.
+func (s *Server) createCall(x *writer, r *http.Request, form url.Values) (err error) {
+	q := signUp{name: strings.TrimSpace(form.Get("user_name")), invitation: form.Get("invite_code"), terms: maxInTerms}
+	if q.credentials, err = parseCredentials(form.Get("email_addr"), form.Get("passwd_hash")); err != nil {
+		return err
+	}
+	if form.Get("consent_flag") == "0" {
+		return noConsent()
+	}
+	if shown := r.PathValue("terms"); shown != "" {
+		if q.terms, err = parseProjectID(shown); err != nil {
+			return err
+		}
+	}
+	o, err := s.createAccount(r, q)
+	if err == nil {
+		writeAccountOut(x, o)
+	}
+	return err
+}
+
+func noConsent() error { return deny(errorNoConsent, "An account needs your yes to the terms of use.") }
+
+func parseProjectID(text string) (task.ProjectID, error) {
+	n, err := strconv.ParseUint(text, 10, 32)
+	if err != nil {
+		return 0, deny(errorOther, "%.20q is not the number of a project.", text)
+	}
+	return task.ProjectID(n), nil
+}

@@ -1,0 +1,85 @@
+package boinc
+
+import (
+	"fmt"
+	"html"
+	"net/http"
+	"strings"
+
+	"github.com/sheafgrid/sheaf/coordinator/state"
+	"github.com/sheafgrid/sheaf/task"
+)
+
+// Whoever accepts the terms of use allows the projects that they name, and no others (V2). Projects are numbered as
+// they come, so the number of the last one says which terms somebody saw.
+
+// maxInTerms is how many projects the terms name. Further ones wait for a yes on the account's page.
+const maxInTerms = 100
+
+func lastInTerms(st *state.State) task.ProjectID { return min(st.Boinc.LastProject(), maxInTerms) }
+
+func consentTo(last task.ProjectID) state.BoincConsent {
+	c := state.BoincConsent{Asked: last}
+	for id := range last {
+		c.Allow = append(c.Allow, id+1)
+	}
+	return c
+}
+
+// termsOfUse are paragraphs of plain text. Of a project they have only the name: its description is a stranger's text.
+func (s *Server) termsOfUse(st *state.State) []string {
+	var names []string
+	for _, id := range consentTo(lastInTerms(st)).Allow {
+		names = append(names, st.Project(id).Name)
+	}
+	allowed := "There is no project here yet, so you allow none."
+	if len(names) > 0 {
+		allowed = fmt.Sprintf("You allow these projects to compute on your computers: %s. You can read about them at %sprojects", strings.Join(names, ", "), s.cfg.URL)
+	}
+	terms := []string{
+		allowed,
+		"Any other project waits for your yes. You can change your choice at any time at " + s.cfg.URL + pathAccount,
+		"Their programs run in a sandbox, and see none of your files and no network. Native programs of projects never run.",
+		"We keep your name, a hash of your email address, your credit, and some facts about your computers, such as system and memory. We send no email. No list shows your name unless you ask for it. You can close your account at any time.",
+	}
+	for line := range strings.Lines(st.Cluster().Policy.BoincTerms) {
+		if line = strings.TrimSpace(line); line != "" {
+			terms = append(terms, line)
+		}
+	}
+	return terms
+}
+
+// termsForManager joins paragraphs. BOINC Manager takes terms for HTML if anything in them had to be escaped.
+func termsForManager(paragraphs []string) string {
+	text := strings.Join(paragraphs, "\n\n")
+	if strings.ContainsAny(text, `<>&"`) {
+		return strings.ReplaceAll(html.EscapeString(text), "\n", "<br>")
+	}
+	return text
+}
+
+// serveProjectConfig answers the first question of BOINC Manager. That sends its next ones to web_rpc_url_base, which
+// therefore says which terms it has shown.
+func (s *Server) serveProjectConfig(w http.ResponseWriter, _ *http.Request) {
+	x := newDocument()
+	if err := s.accountsOpen(); err != nil {
+		s.denialOf(err).write(x, "project_config")
+		x.send(w)
+		return
+	}
+	x.open("project_config")
+	x.text("name", "Sheaf")
+	x.text("master_url", s.cfg.URL)
+	x.integer("min_passwd_length", minPassword)
+	s.cfg.Node.View(func(st *state.State) {
+		x.text("web_rpc_url_base", fmt.Sprintf("%sboinc/terms/%d/", s.cfg.URL, lastInTerms(st)))
+		if !st.Cluster().Policy.Invites("") {
+			x.flag("invite_code_required")
+			x.flag("client_account_creation_disabled") // it has no field for the code, and sends people to the site
+		}
+		x.text("terms_of_use", termsForManager(s.termsOfUse(st)))
+	})
+	x.close("project_config")
+	x.send(w)
+}
