@@ -158,7 +158,7 @@ func (a *Assembly) openAPI() error {
 	if a.parts.BOINC != nil {
 		b := *a.parts.BOINC
 		b.Cluster, b.URL, b.Node, b.API = api.Cluster, a.parts.Identity.URL, a.Node, a.api
-		b.Public, b.Outputs, b.Downloads, b.Pages, b.Logger = public, outputs, api.Downloads, pages, api.Logger
+		b.Public, b.Pages, b.Logger = public, pages, api.Logger
 		face = boinc.New(b)
 	}
 	a.outside.Handle("/", face)

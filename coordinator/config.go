@@ -261,7 +261,7 @@ func foreignFile(dir string) string {
 		return "" // whoever needs the folder next says so
 	}
 	own := []string{
-		"lock", "node.json", "node.key", "operator.key", "metrics-token", "raft", "blobs.clock", "uploads", "scrub.json", "acme", "lost+found",
+		"lock", "node.json", "node.key", "operator.key", "metrics-token", "raft", "blobs.clock", "uploads", "scrub.json", "acme", "boinc", "lost+found",
 		members.BackupFile, members.SeenFile, disk.BucketFile, disk.Segments, string(blobs.Public), string(blobs.Outputs),
 	}
 	for _, f := range found {

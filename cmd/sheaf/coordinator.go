@@ -5,6 +5,7 @@ import (
 	"crypto/rand"
 	"errors"
 	"fmt"
+	"io/fs"
 	"log/slog"
 	"net"
 	"net/http"
@@ -20,9 +21,10 @@ import (
 	"github.com/sheafgrid/sheaf/client/identity"
 	"github.com/sheafgrid/sheaf/client/remote"
 	"github.com/sheafgrid/sheaf/coordinator"
-	"github.com/sheafgrid/sheaf/coordinator/boinc"
+	gateway "github.com/sheafgrid/sheaf/coordinator/boinc"
 	"github.com/sheafgrid/sheaf/coordinator/consensus"
 	"github.com/sheafgrid/sheaf/coordinator/members"
+	"github.com/sheafgrid/sheaf/internal/boinc"
 	"github.com/sheafgrid/sheaf/internal/download"
 	"github.com/sheafgrid/sheaf/internal/terminal"
 	"github.com/sheafgrid/sheaf/protocol"
@@ -55,6 +57,7 @@ type coordinatorCommand struct {
 	Power      []string       `help:"Where to read how clean a region's power is, such as GB=gb or DE=electricitymaps. Jobs with slack then wait for clean hours. Can be repeated. docs/run/operating.md lists the sources." placeholder:"REGION=SOURCE" sep:"none"`
 	Release    string         `help:"Folder with a release, whose programs and packages the page /give offers; or off, to offer nothing. Default: it offers this program." placeholder:"DIR"`
 	BOINC      bool           `help:"Let BOINC clients attach to this address. Give it to all coordinators. docs/run/boinc.md has the steps." name:"boinc"`
+	Signed     string         `help:"With --boinc: the folder that sheaf operator boinc sign made, if it was given one." name:"boinc-application" default:"${dataHome}/boinc" type:"path" placeholder:"DIR"`
 	Verbose    bool           `help:"Also log what Raft does." short:"v"`
 }
 
@@ -84,15 +87,15 @@ func (c *coordinatorCommand) Run(a *app) error {
 		}
 		cfg.Power = append(cfg.Power, s)
 	}
-	if c.BOINC {
-		cfg.BOINC = &boinc.Config{}
-	}
 	cfg.S3Hidden = c.S3.Hidden
 	var err error
 	if cfg.Inspect, err = inspector(log); err != nil {
 		return err
 	}
 	if cfg.S3, err = c.S3.config(a.Context); err != nil {
+		return err
+	}
+	if cfg.BOINC, err = c.boinc(a); err != nil {
 		return err
 	}
 	if cfg.Downloads, err = c.downloads(log); err != nil {
@@ -143,6 +146,21 @@ func (c *coordinatorCommand) downloads(log *slog.Logger) (*download.Offer, error
 	return offer, nil
 }
 
+// boinc is what the node serves to BOINC's clients; nil: nothing.
+func (c *coordinatorCommand) boinc(a *app) (*gateway.Config, error) {
+	if !c.BOINC {
+		return nil, nil
+	}
+	signed, err := boinc.OpenApplication(a.Context, c.Signed)
+	switch {
+	case errors.Is(err, fs.ErrNotExist):
+		return nil, terminal.Usagef("--boinc needs a signed application, and %s has none; run sheaf operator boinc sign, or name its folder with --boinc-application DIR", c.Signed)
+	case err != nil:
+		return nil, fmt.Errorf("--boinc-application: %w", err)
+	}
+	return &gateway.Config{Application: signed}, nil
+}
+
 // announce says who the node is, and what a person can do next.
 func (c *coordinatorCommand) announce(a *app, info coordinator.Info) {
 	a.Print(map[string]any{"node": info.Node, "cluster": info.Cluster, "url": info.URL, "raft": info.Raft})
@@ -158,6 +176,9 @@ func (c *coordinatorCommand) announce(a *app, info coordinator.Info) {
 		a.Say("Add a coordinator:  sheaf operator token --data %s", terminal.ShellWord(c.Data))
 	}
 	a.Say("Volunteer:          sheaf client --join %s --allow all%s", url, plain)
+	if c.BOINC {
+		a.Say("Add in BOINC:       %s/", info.URL)
+	}
 	a.Say("Submit a job:       sheaf job submit FILE --server %s%s", url, plain)
 	if c.Bootstrap && strings.Contains(info.URL, "#") {
 		a.Say("Keep copies of:     operator.key and %s, from %s. No backup has them, and a restore needs them.", members.ClusterKeyFile, c.Data)

@@ -10,7 +10,11 @@ import (
 
 // Paths below a coordinator's address.
 const (
-	pathScheduler = "boinc/scheduler"
+	pathScheduler   = "boinc/scheduler"
+	pathUpload      = "boinc/file_upload_handler"
+	pathDelivery    = "boinc/delivery"
+	pathApplication = "boinc/application/"
+	pathBlob        = "boinc/blob/"
 )
 
 // serveMaster is the first page, followed by the schedulers. The client looks for them in lines of 255 bytes.

@@ -16,7 +16,7 @@ import (
 	"strings"
 
 	"github.com/sheafgrid/sheaf/coordinator/state"
-	"github.com/sheafgrid/sheaf/internal/download"
+	"github.com/sheafgrid/sheaf/internal/boinc"
 	"github.com/sheafgrid/sheaf/internal/web"
 	"github.com/sheafgrid/sheaf/protocol"
 	"github.com/sheafgrid/sheaf/storage"
@@ -38,10 +38,10 @@ type API interface {
 	AtLeader(w http.ResponseWriter, r *http.Request, limit int64, serve func(body []byte)) error
 	Exchange(r *http.Request, e *protocol.Envelope) (*protocol.ExchangeReply, error)
 	Moving(w http.ResponseWriter, r *http.Request) io.Reader
-	Ration(r *http.Request, host task.Key, size int64, store func() error) error
 	Network(r *http.Request) netip.Prefix
 	CheckName(name string) error
 	SendPage(w http.ResponseWriter, status int, page func(web.Top) web.Page)
+	PutOutput(r *http.Request, host task.Key, id task.AttemptID, f task.OutputFile, content io.Reader) error
 }
 
 // Store keeps blobs of one area on a majority of nodes.
@@ -52,21 +52,22 @@ type Store interface {
 
 // Config is what a Server is made of.
 type Config struct {
-	Cluster   task.ClusterID
-	URL       string // at which clients reach this node
-	Node      Node
-	API       API
-	Public    Store
-	Outputs   Store
-	Downloads *download.Offer // the programs that are the application
-	Pages     *web.Pages
-	Logger    *slog.Logger
+	Cluster     task.ClusterID
+	URL         string // at which clients reach this node
+	Node        Node
+	API         API
+	Public      Store
+	Application *boinc.Application // nil: no machine gets work
+	Pages       *web.Pages
+	Logger      *slog.Logger
 }
 
 // Server answers BOINC's clients, account managers and statistics sites, and hands all else to the API.
 type Server struct {
-	cfg Config
-	mux http.ServeMux
+	cfg     Config
+	mux     http.ServeMux
+	turns   *turns
+	modules modules
 
 	limits *accountLimits
 }
@@ -74,7 +75,7 @@ type Server struct {
 // New makes a server.
 func New(cfg Config) *Server {
 	cfg.URL = baseOf(cfg.URL)
-	s := &Server{cfg: cfg, limits: newAccountLimits()}
+	s := &Server{cfg: cfg, turns: newTurns(), limits: newAccountLimits()}
 	for pattern, serve := range s.routes() {
 		s.mux.HandleFunc(pattern, serve)
 	}
@@ -88,7 +89,12 @@ func New(cfg Config) *Server {
 // routes are all that is BOINC's. Whatever writes, or must not be old, goes through API.AtLeader.
 func (s *Server) routes() map[string]http.HandlerFunc {
 	return map[string]http.HandlerFunc{
-		"GET /{$}": s.serveMaster,
+		"GET /{$}":                                        s.serveMaster,
+		"POST /" + pathScheduler:                          s.serveScheduler,
+		"POST /" + pathUpload:                             s.serveUpload,
+		"POST /" + pathDelivery:                           s.serveDelivery,
+		"GET /" + pathApplication + "{name}":              s.serveApplication,
+		"GET /" + pathBlob + "{digest}/{offset}/{length}": s.serveBlob,
 	}
 }
 

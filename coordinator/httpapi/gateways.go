@@ -41,6 +41,8 @@ func (s *Server) AtLeader(w http.ResponseWriter, r *http.Request, limit int64, s
 	return consensus.ErrNotLeader
 }
 
+const maxRelayed = 64 << 20 // bytes of an answer: others say at length what a Reply says briefly
+
 // relay has the leader answer a request. With an error nothing was answered.
 func (s *Server) relay(w http.ResponseWriter, r *http.Request, leader string, body []byte) error {
 	patience, cancel := context.WithTimeout(r.Context(), s.cfg.Patience)
@@ -53,11 +55,11 @@ func (s *Server) relay(w http.ResponseWriter, r *http.Request, leader string, bo
 	var from *http.Response
 	err := s.toLeader(r, leader, body, func(res *http.Response, in io.Reader) (err error) {
 		from = res
-		answer, err = io.ReadAll(io.LimitReader(in, protocol.MaxReply+1))
+		answer, err = io.ReadAll(io.LimitReader(in, maxRelayed+1))
 		return err
 	})
 	<-turn // before it is written: its reader may be slow
-	if err != nil || len(answer) > protocol.MaxReply {
+	if err != nil || len(answer) > maxRelayed {
 		return consensus.ErrNotLeader
 	}
 	for name, values := range from.Header {
@@ -91,9 +93,23 @@ func (s *Server) Moving(w http.ResponseWriter, r *http.Request) io.Reader {
 	return newMovingBody(w, r.Body)
 }
 
-// Ration runs store, which keeps so many bytes for a host, unless the host is a stranger and their ration is used up.
-func (s *Server) Ration(r *http.Request, host task.Key, size int64, store func() error) error {
+// PutOutput stores an output of a host's attempt on a majority of disks, within what the attempt and strangers may
+// upload. The output of an attempt that waits for no result any more is left unread.
+func (s *Server) PutOutput(r *http.Request, host task.Key, id task.AttemptID, f task.OutputFile, content io.Reader) (err error) {
 	var by stranger
-	s.view(func(v view) { by = s.strangerOf(v, r, host) })
-	return s.rations.spend(by, size, store)
+	wanted := false
+	s.view(func(v view) {
+		hostID, h, known := v.HostByKey(host)
+		a, ok := v.Attempt(id)
+		if wanted = ok && known && a.Host == hostID && mayReport(a) && v.Registry.HostBanned(h, s.cfg.Node.Now()) == nil; wanted {
+			by = s.strangerOf(v, r, host)
+			_, err = s.announceOutput(v, id, a, f.Digest, f.Size)
+		}
+	})
+	if err != nil || !wanted {
+		return err
+	}
+	return s.rations.spend(by, f.Size, func() error {
+		return uploadRefusal(f.Digest, putWhole(r.Context(), s.cfg.Outputs, f.Digest, f.Size, content))
+	})
 }

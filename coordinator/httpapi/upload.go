@@ -50,11 +50,7 @@ func (s *Server) servePutOutput(w http.ResponseWriter, r *http.Request) error {
 		a, ok := v.Attempt(id)
 		switch {
 		case ok && known && a.Host == host && mayReport(a) && v.Registry.HostBanned(h, s.cfg.Node.Now()) == nil:
-			files, most := v.maxOutputs(a)
-			return most, s.uploads.announce(id, digest, announcedSize(r), files, most, func(id task.AttemptID) bool {
-				a, ok := v.Attempt(id)
-				return ok && mayReport(a)
-			})
+			return s.announceOutput(v, id, a, digest, announcedSize(r))
 		case known && asked == host && mostOfState > 0:
 			return mostOfState, nil
 		case !s.cfg.Node.Serving():
@@ -64,6 +60,15 @@ func (s *Server) servePutOutput(w http.ResponseWriter, r *http.Request) error {
 			return 0, protocol.Refuse(protocol.CodeUnknownKey, "host %s is not enrolled in this cluster", key)
 		}
 		return 0, protocol.Refuse(protocol.CodeNotAllowed, "attempt %d is not one that host %s could upload outputs of", id, key)
+	})
+}
+
+// announceOutput counts an upload against its attempt, and says how many bytes all outputs of that may have.
+func (s *Server) announceOutput(v view, id task.AttemptID, a *state.Attempt, digest task.Digest, size int64) (most int64, err error) {
+	files, most := v.maxOutputs(a)
+	return most, s.uploads.announce(id, digest, size, files, most, func(id task.AttemptID) bool {
+		a, ok := v.Attempt(id)
+		return ok && mayReport(a)
 	})
 }
 

@@ -68,6 +68,15 @@ func (s *Sessions) Precheck(q Request, now task.Millis) (result Result, known bo
 	return Result{Answer: last.Answer, Repeated: true}, true
 }
 
+// Last is the number of the last request of a session that was carried out, and when the session was opened; or zeros.
+func (s *Sessions) Last(key task.Key, id task.SessionID) (number uint64, opened task.Millis) {
+	i, ok := s.places[sessionKey{key, id}]
+	if !ok {
+		return 0, 0
+	}
+	return s.table.At(i).Last, s.table.At(i).Opened
+}
+
 // once carries out a request once (R2): do runs only for a number above the session's last, and what it answers is kept
 // for a repetition. Refusals by do are kept too.
 func (s *Sessions) once(q Request, do func() Answer) Result {

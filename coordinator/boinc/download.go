@@ -1,0 +1,122 @@
+package boinc
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"net/http"
+	"strconv"
+	"sync"
+	"time"
+
+	"github.com/sheafgrid/sheaf/internal/boinc"
+	"github.com/sheafgrid/sheaf/storage"
+	"github.com/sheafgrid/sheaf/task"
+)
+
+// Any status but 2xx and 5xx makes the client give up a download, and every job that needs the file. So whatever may be
+// different later, or at another coordinator, gets 503.
+
+func notNow(w http.ResponseWriter) {
+	w.Header().Set("Retry-After", "60")
+	http.Error(w, "this coordinator cannot send the file now; try another one, or again later", http.StatusServiceUnavailable)
+}
+
+// serveApplication sends one of the signed programs.
+func (s *Server) serveApplication(w http.ResponseWriter, r *http.Request) {
+	if s.cfg.Application == nil {
+		notNow(w)
+		return
+	}
+	f, err := s.cfg.Application.Open(r.PathValue("name"))
+	if err != nil {
+		notNow(w) // another coordinator may have a newer folder
+		return
+	}
+	defer f.Close()
+	info, err := f.Stat()
+	if err != nil {
+		notNow(w)
+		return
+	}
+	sendFile(w, r, f, info.Size())
+}
+
+// serveBlob sends a module, or the part of a public blob that is an input.
+func (s *Server) serveBlob(w http.ResponseWriter, r *http.Request) {
+	digest, err1 := task.ParseDigest(r.PathValue("digest"))
+	offset, err2 := strconv.ParseUint(r.PathValue("offset"), 10, 62)
+	length, err3 := strconv.ParseUint(r.PathValue("length"), 10, 62)
+	if errors.Join(err1, err2, err3) != nil {
+		http.NotFound(w, r)
+		return
+	}
+	b, err := s.cfg.Public.Open(r.Context(), digest)
+	switch {
+	case errors.Is(err, storage.ErrNotFound) && !errors.Is(err, storage.ErrUnavailable) && s.cfg.Node.Serving():
+		http.NotFound(w, r) // the leader knows all coordinators, and has asked them
+		return
+	case err != nil:
+		notNow(w)
+		return
+	}
+	defer b.Close()
+	if int64(offset+length) > b.Size() {
+		http.NotFound(w, r)
+		return
+	}
+	sendFile(w, r, io.NewSectionReader(b, int64(offset), int64(length)), int64(length))
+}
+
+// sendFile sends bytes that never change, and that a browser must not show.
+func sendFile(w http.ResponseWriter, r *http.Request, content io.ReadSeeker, size int64) {
+	var from int64
+	if _, err := fmt.Sscanf(r.Header.Get("Range"), "bytes=%d-", &from); err == nil && from >= size {
+		r.Header.Del("Range") // 416 would be the end of the job
+	}
+	h := w.Header()
+	h.Set("Content-Type", "application/octet-stream")
+	h.Set("Content-Disposition", "attachment")
+	h.Set("Cache-Control", "public, max-age=31536000, immutable")
+	http.ServeContent(w, r, "", time.Time{}, content)
+}
+
+// module is what a client checks a downloaded module by.
+type module struct {
+	size int64
+	md5  boinc.MD5
+}
+
+const maxModules = 4096 // that are remembered; then all are forgotten
+
+// modules remembers those that jobs have named. Its zero value is ready.
+type modules struct {
+	mu    sync.Mutex
+	known map[task.Digest]module
+}
+
+func (all *modules) of(ctx context.Context, from Store, digest task.Digest) (module, error) {
+	all.mu.Lock()
+	m, ok := all.known[digest]
+	all.mu.Unlock()
+	if ok {
+		return m, nil
+	}
+	b, err := from.Open(ctx, digest)
+	if err != nil {
+		return m, fmt.Errorf("module %s: %w", digest.Short(), err)
+	}
+	defer b.Close()
+	m.size = b.Size()
+	if m.md5, err = boinc.SumMD5(io.NewSectionReader(b, 0, m.size)); err != nil {
+		return m, fmt.Errorf("module %s: %w", digest.Short(), err)
+	}
+	all.mu.Lock()
+	defer all.mu.Unlock()
+	if all.known == nil || len(all.known) == maxModules {
+		all.known = map[task.Digest]module{}
+	}
+	all.known[digest] = m
+	return m, nil
+}

@@ -1,0 +1,203 @@
+package boinc
+
+import (
+	"bytes"
+	"context"
+	"fmt"
+
+	"github.com/sheafgrid/sheaf/coordinator/state"
+	"github.com/sheafgrid/sheaf/internal/boinc"
+	"github.com/sheafgrid/sheaf/protocol"
+	"github.com/sheafgrid/sheaf/task"
+	"github.com/sheafgrid/sheaf/validation"
+)
+
+// speed is how many counted instructions a core is said to do in a second. The client corrects that by what it sees.
+const speed = 2e9
+
+// bundleSeconds is how long a job of several tasks is meant to be. The client takes seconds to begin and end one.
+const bundleSeconds = 60
+
+// job is what BOINC calls a workunit, and its one result.
+type job struct {
+	boinc.Job
+	name string
+	work float64 // counted instructions, about
+}
+
+// bundle makes jobs of attempts: short tasks of one level go together, but each core gets a job.
+func bundle(st *state.State, attempts []protocol.Attempt, cores int) (jobs []job) {
+	most := ceiling(float64(len(attempts))/float64(cores), maxBundle)
+	for len(attempts) > 0 {
+		first, n := &attempts[0].Task, 1
+		work := usualWork(st, first)
+		for n < min(most, len(attempts)) && float64(n+1)*work <= bundleSeconds*speed && follows(attempts[n-1].ID, attempts[n].ID) &&
+			attempts[n].Task.Job == first.Job && attempts[n].Task.Level == first.Level {
+			n++
+		}
+		name := jobName(attempts[:n])
+		jobs = append(jobs, job{Job: boinc.Job{Attempts: attempts[:n]}, name: name, work: float64(n) * work})
+		attempts = attempts[n:]
+	}
+	return jobs
+}
+
+// usualWork is how many instructions a task will take, about: as many as those of its job so far, or a guess.
+func usualWork(st *state.State, t *task.Task) float64 {
+	if n, ok := st.JobByID(t.Job); ok {
+		j, _ := st.Job(n)
+		if used, results, _ := j.Use(); results > 0 {
+			return max(1, float64(used)/float64(results)) * validation.WorkPerCredit
+		}
+	}
+	return min(float64(t.Limits.Work), float64(t.Limits.Wall)/1000*speed) / 4
+}
+
+// writeJobs writes jobs with all that they need: the application, and where each file is.
+func (s *Server) writeJobs(ctx context.Context, x *writer, c *contact, jobs []job, bases []string, now task.Millis) error {
+	writeApplication(x, c.application, bases)
+	written := map[task.Digest]bool{}
+	for i := range jobs {
+		j := &jobs[i]
+		files := j.Files()
+		command, fits := j.Argument()
+		if !fits {
+			file, err := s.storeJobFile(ctx, j)
+			if err != nil {
+				return err
+			}
+			files = append(files, file)
+		}
+		for _, f := range files {
+			if !written[f.Digest] {
+				written[f.Digest] = true
+				if err := s.writeFile(ctx, x, f, bases); err != nil {
+					return err
+				}
+			}
+		}
+		j.writeWorkunit(x, command, files)
+		j.writeResult(x, c, bases, now)
+	}
+	return nil
+}
+
+// storeJobFile makes a job that is too large for a command line a download. It is kept for a day, as unused blobs are.
+func (s *Server) storeJobFile(ctx context.Context, j *job) (boinc.File, error) {
+	b := j.Encode()
+	f := boinc.File{Digest: task.Sum(b), Blob: task.Sum(b), Length: int64(len(b))}
+	return f, s.cfg.Public.Put(ctx, f.Blob, f.Length, bytes.NewReader(b))
+}
+
+func writeApplication(x *writer, v *boinc.Version, bases []string) {
+	x.open("app")
+	x.text("name", boinc.AppName)
+	x.text("user_friendly_name", "Sheaf sandbox")
+	x.close("app")
+
+	x.open("file_info")
+	x.text("name", v.File)
+	x.urls("download_url", bases, pathApplication+v.File)
+	x.flag("executable")
+	x.verbatim("file_signature", string(v.Signature))
+	x.integer("nbytes", v.Size)
+	x.close("file_info")
+
+	x.open("app_version")
+	x.text("app_name", boinc.AppName)
+	x.integer("version_num", int64(v.Number))
+	x.text("api_version", boinc.APIVersion)
+	x.text("platform", string(v.Platform))
+	x.integer("avg_ncpus", 1)
+	x.integer("flops", speed)
+	x.open("file_ref")
+	x.text("file_name", v.File)
+	x.flag("main_program")
+	x.close("file_ref")
+	x.close("app_version")
+}
+
+const moduleKept = 24 * 60 * 60 // seconds for which a client keeps a module that no job needs
+
+// writeFile says where a module or an input is. An input has no MD5, which would mean reading it here: the application
+// checks its digest.
+func (s *Server) writeFile(ctx context.Context, x *writer, f boinc.File, bases []string) error {
+	x.open("file_info")
+	x.text("name", f.Digest.String())
+	if f.Length == boinc.WholeBlob {
+		m, err := s.modules.of(ctx, s.cfg.Public, f.Blob)
+		if err != nil {
+			return err
+		}
+		f.Length = m.size
+		x.text("md5_cksum", string(m.md5))
+		x.flag("sticky")
+		x.integer("sticky_lifetime", moduleKept)
+	}
+	x.integer("nbytes", f.Length)
+	x.urls("download_url", bases, fmt.Sprintf("%s%s/%d/%d", pathBlob, f.Blob, f.Offset, f.Length))
+	x.close("file_info")
+	return nil
+}
+
+// writeWorkunit writes what a job reads. Without a command, the last of the files is the job file.
+func (j *job) writeWorkunit(x *writer, command string, files []boinc.File) {
+	seconds := 0.0
+	for i := range j.Attempts {
+		seconds += float64(j.Attempts[i].Task.Limits.Wall) / 1000
+	}
+	x.open("workunit")
+	x.text("name", j.name)
+	x.text("app_name", boinc.AppName)
+	x.decimal("rsc_fpops_est", max(j.work, speed))
+	x.decimal("rsc_fpops_bound", (10*seconds+3600)*speed) // the application keeps the tasks' own limits; this ends one that hangs
+	x.integer("rsc_memory_bound", j.MemoryBound())
+	x.integer("rsc_disk_bound", j.DiskBound())
+	x.verbatim("command_line", boinc.Command+" "+command)
+	for i, f := range files {
+		x.open("file_ref")
+		x.text("file_name", f.Digest.String())
+		if command == "" && i == len(files)-1 {
+			x.text("open_name", boinc.JobName)
+		} else {
+			x.text("open_name", boinc.OpenName(f.Digest))
+		}
+		x.close("file_ref")
+	}
+	x.close("workunit")
+}
+
+// writeResult writes what a job leaves, and until when.
+func (j *job) writeResult(x *writer, c *contact, bases []string, now task.Millis) {
+	v := c.application
+	x.open("file_info")
+	x.text("name", j.name+resultSuffix)
+	x.integer("max_nbytes", j.ResultBound())
+	x.urls("upload_url", bases, pathUpload)
+	x.verbatim("xml_signature", ticket(c.signer, j.name))
+	x.close("file_info")
+
+	x.open("result")
+	x.text("name", j.name)
+	x.text("wu_name", j.name)
+	x.integer("report_deadline", (int64(now)+int64(j.Attempts[0].DeadlineMillis))/1000)
+	x.text("platform", string(v.Platform))
+	x.integer("version_num", int64(v.Number))
+	x.flag("report_immediately")
+	x.open("file_ref")
+	x.text("file_name", j.name+resultSuffix)
+	x.text("open_name", boinc.ResultName)
+	x.flag("optional")
+	x.close("file_ref")
+	x.close("result")
+}
+
+// urls writes a path at every coordinator. The client tries one after the other.
+func (x *writer) urls(tag string, bases []string, path string) {
+	for _, base := range bases {
+		x.start(tag)
+		x.escaped(base)
+		x.raw(path)
+		x.close(tag)
+	}
+}
