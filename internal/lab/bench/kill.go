@@ -35,6 +35,9 @@ type Command struct {
 	Trust    benchTrustCommand    `cmd:"" help:"Run a job with twelve volunteers, of whom five return wrong results, and count what gets through."`
 	Attack   benchAttackCommand   `cmd:"" hidden:""`
 	Replace  benchReplaceCommand  `cmd:"" help:"Replace all coordinators of a cluster, one after the other, and count what is lost."`
+
+	BOINC       benchBOINCCommand       `cmd:"" name:"boinc" help:"Measure how many requests of BOINC clients a cluster answers per second."`
+	BOINCClient benchBOINCClientCommand `cmd:"" name:"boinc-client" help:"Attach BOINC's own client to a cluster, interrupt both, and count what is lost."`
 }
 
 type benchKillCommand struct {

@@ -4,6 +4,7 @@ package processes
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"crypto/ed25519"
 	"encoding/json"
@@ -46,12 +47,13 @@ type Cluster struct {
 
 // Process is one command that runs, or did.
 type Process struct {
-	Name  string
-	Args  []string
-	URL   string // of a coordinator
-	Raft  string // of a coordinator: HOST:PORT for the others
-	Log   string // file that its output goes to
-	Trail string // file of a client's acknowledged reports
+	Name    string
+	Program string // "": sheaf
+	Args    []string
+	URL     string // of a coordinator
+	Raft    string // of a coordinator: HOST:PORT for the others
+	Log     string // file that its output goes to
+	Trail   string // file of a client's acknowledged reports
 
 	Cmd  *exec.Cmd
 	Done chan struct{} // closed when it has ended
@@ -247,7 +249,7 @@ func (f *Cluster) Start(p *Process) error {
 		return err
 	}
 	defer log.Close() // the process has its own copy
-	p.Cmd = exec.Command(f.Binary, p.Args...)
+	p.Cmd = exec.Command(cmp.Or(p.Program, f.Binary), p.Args...)
 	p.Cmd.Stdout, p.Cmd.Stderr, p.Cmd.Dir = log, log, f.Dir
 	if !f.Polite {
 		p.Cmd.Env = append(os.Environ(), sandbox.Urgent+"=1")

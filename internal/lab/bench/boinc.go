@@ -1,0 +1,218 @@
+package bench
+
+import (
+	"bytes"
+	"context"
+	"fmt"
+	"io"
+	"net/http"
+	"os"
+	"sync/atomic"
+	"time"
+
+	"golang.org/x/sync/errgroup"
+
+	"github.com/sheafgrid/sheaf/internal/lab/boinctest"
+	"github.com/sheafgrid/sheaf/internal/quantity"
+	"github.com/sheafgrid/sheaf/internal/terminal"
+	"github.com/sheafgrid/sheaf/internal/usage"
+	"github.com/sheafgrid/sheaf/protocol"
+	"github.com/sheafgrid/sheaf/task"
+)
+
+type benchBOINCCommand struct {
+	Hosts   int  `help:"Simulated BOINC clients." default:"256"`
+	Seconds int  `help:"How long to measure." default:"20"`
+	Spread  bool `help:"Call all coordinators, as real clients do. Default: the leader alone."`
+}
+
+// Help is printed below the flags.
+func (*benchBOINCCommand) Help() string {
+	return `Example:
+
+    sheaf bench boinc --seconds 20 --spread
+
+Starts three coordinators on loopback, each a process of its own with fsync on. Simulated BOINC clients of eight accounts send requests as long as those of the real client. Each reports one result of 64 bytes and takes one task; two accounts must agree on each. No program is run, and no client obeys request_delay. This program shares the machine with the coordinators.
+
+In the end, every result that was acknowledged is looked for in the cluster. Exit code 1 if one is missing.`
+}
+
+// boincResult is the last line of --json.
+type boincResult struct {
+	OK        bool    `json:"ok"`
+	PerSecond float64 `json:"requests_per_s"`          // that reported a result and got a task
+	CPU       float64 `json:"cpu_us_per_request"`      // of all coordinators
+	LoadCPU   float64 `json:"load_cpu_us_per_request"` // of this program
+	Others    int64   `json:"other_requests"`          // sent away, or without a result or a task
+	Results   int     `json:"results"`                 // acknowledged
+	Lost      int     `json:"lost"`
+	Hosts     int     `json:"hosts"`
+	Spread    bool    `json:"spread"`
+	Seconds   float64 `json:"seconds"`
+}
+
+const boincAccounts = 8
+
+// boincLoad is simulated clients at work.
+type boincLoad struct {
+	*boincProject
+	hosts        []*boinctest.Client
+	urls         []string
+	http         *http.Client
+	full, others atomic.Int64 // requests
+	attached     atomic.Int64 // hosts
+	stop         atomic.Bool
+}
+
+// Run measures the scheduler.
+func (c *benchBOINCCommand) Run(a *terminal.Terminal) error {
+	if err := terminal.InRange("--hosts", int64(c.Hosts), 2, 500, "hosts"); err != nil {
+		return err
+	}
+	if err := terminal.InRange("--seconds", int64(c.Seconds), 1, 600, "s"); err != nil {
+		return err
+	}
+	p, done, err := startBOINCProject(a)
+	if err != nil {
+		return err
+	}
+	defer done()
+	job, err := p.submit(a.Context, loadTasks, 1, 2, "1G")
+	if err != nil {
+		return err
+	}
+	l, err := c.prepare(p)
+	if err != nil {
+		return err
+	}
+	r := &boincResult{Hosts: c.Hosts, Spread: c.Spread}
+	g, ctx := errgroup.WithContext(a.Context)
+	for i, h := range l.hosts {
+		g.Go(func() error { return l.play(ctx, h, l.urls[i%len(l.urls)]) })
+	}
+	g.Go(func() error { return l.measure(ctx, time.Duration(c.Seconds)*time.Second, r) })
+	if err := g.Wait(); err != nil {
+		return err
+	}
+	if err := l.audit(a.Context, job, r); err != nil {
+		return err
+	}
+	a.Print(r)
+	a.Say("%.0f requests a second, each with one result and one task; %d other requests", r.PerSecond, r.Others)
+	a.Say("Processor time for each: %.0f µs in the three coordinators, %.0f µs in this program", r.CPU, r.LoadCPU)
+	a.Say("%d results were acknowledged, %d lost", r.Results, r.Lost)
+	if !r.OK {
+		return terminal.Told(terminal.ExitFailed)
+	}
+	return nil
+}
+
+func (c *benchBOINCCommand) prepare(p *boincProject) (*boincLoad, error) {
+	l := &boincLoad{boincProject: p, urls: p.URLs(), http: &http.Client{Transport: &http.Transport{MaxIdleConnsPerHost: c.Hosts, WriteBufferSize: 16 << 10, ReadBufferSize: 16 << 10}}}
+	if leader := p.Leader(); !c.Spread && leader != nil {
+		l.urls = []string{leader.URL}
+	}
+	var keys [boincAccounts]string
+	for i := range c.Hosts {
+		if i < len(keys) {
+			var err error
+			if keys[i], err = p.account(fmt.Sprint("account-", i)); err != nil {
+				return nil, err
+			}
+		}
+		l.hosts = append(l.hosts, boinctest.NewClient(keys[i%len(keys)], fmt.Sprint("host-", i)))
+	}
+	return l, nil
+}
+
+// play lets a client call as soon as it was answered.
+func (l *boincLoad) play(ctx context.Context, h *boinctest.Client, url string) error {
+	var reply bytes.Buffer
+	for !l.stop.Load() {
+		h.Finish(func(t *task.Task) []byte { return fmt.Appendf(nil, "%063d\n", t.Index) })
+		known, acked := h.Host != 0, len(h.Acked)
+		req, err := http.NewRequestWithContext(ctx, http.MethodPost, url+boinctest.PathScheduler, bytes.NewReader(h.Request()))
+		if err != nil {
+			return err
+		}
+		res, err := l.http.Do(req)
+		if err != nil {
+			return err
+		}
+		reply.Reset()
+		_, err = io.Copy(&reply, res.Body)
+		if res.Body.Close(); err != nil {
+			return err
+		}
+		if err := h.Read(reply.Bytes()); err != nil {
+			return err
+		}
+		if !known && h.Host != 0 {
+			l.attached.Add(1)
+		}
+		if len(h.Acked) > acked && len(h.Jobs) == 1 {
+			l.full.Add(1)
+		} else if l.others.Add(1); len(h.Jobs) == 0 || len(h.Acked) == acked && known {
+			time.Sleep(100 * time.Millisecond)
+		}
+	}
+	return nil
+}
+
+// measure counts requests and processor time, after the clients have attached and warmed the cluster up.
+func (l *boincLoad) measure(ctx context.Context, d time.Duration, r *boincResult) error {
+	defer l.stop.Store(true)
+	if err := l.WaitFor(ctx, 2*time.Minute, "all clients to attach", func() bool { return int(l.attached.Load()) == len(l.hosts) }); err != nil {
+		return err
+	}
+	l.Say("Measuring for %s with %d clients", quantity.DurationText(d), len(l.hosts))
+	type sample struct {
+		at           time.Time
+		full, others int64
+		nodes, self  time.Duration
+	}
+	var samples [2]sample
+	for i, wait := range []time.Duration{warmUp, d} {
+		select {
+		case <-ctx.Done():
+			return context.Cause(ctx)
+		case <-time.After(wait):
+		}
+		samples[i] = sample{at: time.Now(), full: l.full.Load(), others: l.others.Load(), self: cpuOfProcess(os.Getpid())}
+		for _, p := range l.Coordinators {
+			samples[i].nodes += cpuOfProcess(p.Cmd.Process.Pid)
+		}
+	}
+	from, to := samples[0], samples[1]
+	requests, seconds := float64(max(1, to.full-from.full)), to.at.Sub(from.at).Seconds()
+	r.Seconds, r.PerSecond, r.Others = terminal.Round(seconds, 1), terminal.Round(requests/seconds, 0), to.others-from.others
+	r.CPU = terminal.Round(float64((to.nodes-from.nodes).Microseconds())/requests, 0)
+	r.LoadCPU = terminal.Round(float64((to.self-from.self).Microseconds())/requests, 0)
+	return nil
+}
+
+func cpuOfProcess(pid int) time.Duration {
+	u, _ := usage.Of(pid) // zero where the system does not say
+	return u.CPU
+}
+
+// audit looks for the acknowledged results among the attempts of the job, once that is cancelled.
+func (l *boincLoad) audit(ctx context.Context, job task.JobID, r *boincResult) error {
+	if _, err := l.Command(ctx, "job", "cancel", job.String(), "--account", "publisher.key", "--server", l.servers()); err != nil {
+		return err
+	}
+	var view protocol.JobView
+	if err := l.Any(protocol.JobPath(job), &view); err != nil {
+		return err
+	}
+	have, err := l.attempts(view)
+	for _, h := range l.hosts {
+		for _, id := range h.Acked {
+			if r.Results++; have[id].Output.IsZero() {
+				r.Lost++
+			}
+		}
+	}
+	r.OK = r.Lost == 0 && r.Results > 0
+	return err
+}

@@ -1,0 +1,298 @@
+package bench
+
+import (
+	"context"
+	"fmt"
+	"math/rand/v2"
+	"os"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strings"
+	"time"
+
+	gateway "github.com/sheafgrid/sheaf/coordinator/boinc"
+	"github.com/sheafgrid/sheaf/internal/lab/processes"
+	"github.com/sheafgrid/sheaf/internal/quantity"
+	"github.com/sheafgrid/sheaf/internal/terminal"
+	"github.com/sheafgrid/sheaf/protocol"
+	"github.com/sheafgrid/sheaf/task"
+)
+
+type benchBOINCClientCommand struct {
+	Story string `arg:"" enum:"attach,volunteer,primes,faults,kills" help:"What to play: ${enum}."`
+	Kills int    `help:"With kills: how many." default:"20"`
+	Seed  uint64 `help:"With kills: from which moments and victims are drawn; 0: from the clock." default:"0"`
+}
+
+// Help is printed below the flags.
+func (*benchBOINCClientCommand) Help() string {
+	return `Examples:
+
+    sheaf bench boinc-client volunteer
+    sheaf bench boinc-client kills --kills 200 --json
+
+Starts three coordinators on this machine, and attaches BOINC's own client with boinccmd. Both programs must be installed (on Debian: apt install boinc-client). The client gets a folder of its own, and calls no other machine.
+
+    attach     from attaching to the first credit
+    volunteer  the same; then suspend, resume, network off and on, quit and start
+               in the middle of a task, an upload, a failing task, aborts, detach, attach
+    primes     the example primes, each task once by BOINC and once by Sheaf's client
+    faults     the same while the leader is killed, and while a backup is restored
+    kills      kills clients, applications and leaders, and counts what is lost
+
+Exit code 3 if a result is lost or credited twice, or if a root is wrong.`
+}
+
+// boincClientResult is the last line of --json.
+type boincClientResult struct {
+	OK            bool           `json:"ok"`
+	Story         string         `json:"story"`
+	FirstCredit   float64        `json:"first_credit_s,omitempty"` // from boinccmd --project_attach until the client shows it
+	Results       int            `json:"results"`                  // of BOINC's clients, acknowledged
+	Lost          int            `json:"lost"`
+	CreditedTwice int            `json:"credited_twice"`
+	Root          task.Digest    `json:"root,omitzero"`
+	Kills         map[string]int `json:"kills,omitempty"`
+	Seed          uint64         `json:"seed,omitempty"`
+	Seconds       float64        `json:"seconds"`
+	Problems      []string       `json:"problems,omitempty"`
+}
+
+// boincStory is a project with real clients.
+type boincStory struct {
+	*boincProject
+	clients []*processes.BOINC
+	shown   int // lines of the first client's log that were printed; -1: none are
+	result  boincClientResult
+}
+
+// Run plays a story.
+func (c *benchBOINCClientCommand) Run(a *terminal.Terminal) error {
+	if err := terminal.InRange("--kills", int64(c.Kills), 1, 100_000, "kills"); err != nil {
+		return err
+	}
+	if c.Seed == 0 {
+		c.Seed = uint64(time.Now().UnixNano())
+	}
+	p, done, err := startBOINCProject(a)
+	if err != nil {
+		return err
+	}
+	defer done()
+	s, began := &boincStory{boincProject: p, shown: -1, result: boincClientResult{Story: c.Story}}, time.Now()
+	err = map[string]func(context.Context) error{
+		"attach": s.firstCredit, "volunteer": s.volunteer,
+		"primes": func(ctx context.Context) error { return s.primes(ctx, false) },
+		"faults": func(ctx context.Context) error { return s.primes(ctx, true) },
+		"kills": func(ctx context.Context) error {
+			s.result.Seed = c.Seed
+			return s.kills(ctx, c.Kills, rand.New(rand.NewPCG(c.Seed, 1)))
+		},
+	}[c.Story](a.Context)
+	if err != nil && len(s.clients) > 0 {
+		err = s.Explain(s.clients[0].Process, err)
+	}
+	if err != nil {
+		return err
+	}
+	r := &s.result
+	r.OK, r.Seconds = len(r.Problems) == 0, time.Since(began).Round(100*time.Millisecond).Seconds()
+	a.Print(r)
+	a.Say("%s of BOINC's clients were acknowledged: %d lost, %d credited twice. It took %s.",
+		terminal.Plural(r.Results, "result"), r.Lost, r.CreditedTwice, quantity.DurationText(time.Since(began)))
+	if !r.OK {
+		return terminal.Told(terminal.ExitInvalid)
+	}
+	return nil
+}
+
+func (s *boincStory) problem(format string, args ...any) {
+	s.result.Problems = append(s.result.Problems, fmt.Sprintf(format, args...))
+	s.Say("PROBLEM: "+format, args...)
+}
+
+// attach starts a client and attaches it to an account.
+func (s *boincStory) attach(ctx context.Context, name, key string, flags ...string) (*processes.BOINC, error) {
+	b, err := s.AddBOINC(ctx, name, flags...)
+	if err != nil {
+		return nil, err
+	}
+	s.clients = append(s.clients, b)
+	_, err = b.Command(ctx, "--project_attach", s.address(), key)
+	return b, err
+}
+
+// boincPatience is how long anything may take. BOINC's client backs off for minutes after a few failures.
+const boincPatience = 10 * time.Minute
+
+// until waits until something holds, and meanwhile prints the first client's log if that is wanted.
+func (s *boincStory) until(ctx context.Context, what string, holds func() bool) error {
+	defer s.showLog()
+	return s.WaitFor(ctx, boincPatience, what, func() bool {
+		s.showLog()
+		if holds() {
+			return true
+		}
+		time.Sleep(300 * time.Millisecond) // asking costs a process
+		return false
+	})
+}
+
+var dullLine = regexp.MustCompile(`\[sched_op\]|\[---\]|Project requested delay|^\S*$|^[^0-9]`)
+
+func (s *boincStory) showLog() {
+	if s.shown < 0 {
+		return
+	}
+	lines := s.clients[0].Lines()
+	for _, line := range lines[s.shown:] {
+		if !dullLine.MatchString(line) || strings.Contains(line, "ing network") || strings.Contains(line, "ing computation") {
+			s.Say("    %s", line)
+		}
+	}
+	s.shown = len(lines)
+}
+
+// ended waits for the end of a job.
+func (s *boincStory) ended(ctx context.Context, id task.JobID) (job protocol.JobView, err error) {
+	err = s.until(ctx, "job "+id.String()+" to end", func() bool { return s.Any(protocol.JobPath(id), &job) == nil && job.State != "running" })
+	if err != nil {
+		err = fmt.Errorf("%w (%s)", err, job.WaitsFor)
+	}
+	return job, err
+}
+
+// audit holds what the clients were told against all jobs that they worked for. What they delivered before a restore
+// may be among the forgiven.
+func (s *boincStory) audit(ctx context.Context, forgiven []string, jobs ...protocol.JobView) error {
+	have, err := s.attempts(jobs...)
+	if err != nil {
+		return err
+	}
+	for _, b := range s.clients {
+		for _, name := range b.Delivered() {
+			for _, id := range gateway.AttemptsOf(name) {
+				if have[id].State == "valid" {
+					s.result.Results++
+				} else if !slices.Contains(forgiven, name) {
+					s.result.Results++
+					s.result.Lost++
+					s.problem("%s delivered %s, and attempt %d of it is %q", b.Name, name, id, have[id].State)
+				}
+			}
+		}
+	}
+	for _, job := range jobs {
+		_, twice, err := s.Audit(job)
+		if err != nil {
+			return err
+		}
+		for _, text := range twice {
+			s.result.CreditedTwice++
+			s.problem("%s", text)
+		}
+	}
+	return s.balance(ctx, have)
+}
+
+// balance checks that hosts have the credit of their attempts, and no more.
+func (s *boincStory) balance(ctx context.Context, attempts map[task.AttemptID]protocol.AttemptView) error {
+	owed := map[task.Key]int64{}
+	for _, a := range attempts {
+		owed[a.Host] += a.Credit
+	}
+	hosts, err := s.Hosts()
+	for _, h := range hosts {
+		if h.Credit != owed[h.Host] {
+			s.problem("host %s has %d credits, and its results are worth %d", h.Name, h.Credit, owed[h.Host])
+		}
+	}
+	if err != nil || len(s.Coordinators) == 1 {
+		return err
+	}
+	equal, _, err := s.SameState(ctx)
+	if err == nil && !equal {
+		s.problem("the coordinators' states differ")
+	}
+	return err
+}
+
+// primesRoot is that of the example primes.
+const primesRoot = "05af75fec98ee3aa79d635e39f2644edcd28c0fe1a8cf7de447bfd44f7387860"
+
+// primes has two BOINC clients of one account and a client of Sheaf's compute the example, which wants each task from
+// two accounts.
+func (s *boincStory) primes(ctx context.Context, faults bool) error {
+	id, err := s.SubmitJob(ctx, "examples/primes", "publisher.key")
+	if err != nil {
+		return err
+	}
+	key, err := s.account("ada")
+	if err != nil {
+		return err
+	}
+	for _, name := range []string{"boinc-1", "boinc-2"} {
+		if _, err := s.attach(ctx, name, key, impatient...); err != nil {
+			return err
+		}
+	}
+	if _, err := s.AddClient("sheaf-1", "--cores", "1"); err != nil {
+		return err
+	}
+	s.Say("Two BOINC clients and one of Sheaf's compute the example primes")
+	var forgiven []string
+	if faults {
+		if forgiven, err = s.disasters(ctx); err != nil {
+			return err
+		}
+	}
+	job, err := s.ended(ctx, id)
+	if err != nil {
+		return err
+	}
+	if err := s.showPrimes(ctx, job); err != nil {
+		return err
+	}
+	have, err := s.attempts(job)
+	if err != nil {
+		return err
+	}
+	for _, b := range s.clients { // one of an account's machines may take over from the other, whose result is then not needed
+		for _, name := range b.Delivered() {
+			if slices.ContainsFunc(gateway.AttemptsOf(name), func(id task.AttemptID) bool { return have[id].State == "expired" }) {
+				forgiven = append(forgiven, name)
+			}
+		}
+	}
+	return s.audit(ctx, forgiven, job)
+}
+
+// impatient makes a client back off for seconds, not for minutes or hours, when no coordinator answers.
+var impatient = []string{"--sched_retry_delay_min", "5", "--sched_retry_delay_max", "10", "--pers_retry_delay_min", "5", "--pers_retry_delay_max", "10"}
+
+func (s *boincStory) showPrimes(ctx context.Context, job protocol.JobView) error {
+	if _, err := s.Command(ctx, "job", "fetch", job.Job.String(), "--out", "results", "--server", s.servers()); err != nil {
+		return err
+	}
+	if _, err := s.Command(ctx, "verify", "results"); err != nil {
+		return err
+	}
+	sum, err := os.ReadFile(filepath.Join(s.Dir, "results", "reduced", "stdout"))
+	if err != nil {
+		return err
+	}
+	hosts, err := s.Hosts()
+	var native, all uint64
+	for _, h := range hosts {
+		if all += h.Valid; h.Name == "sheaf-1" {
+			native += h.Valid
+		}
+	}
+	s.Say("Valid results: %d by BOINC's clients, %d by Sheaf's. Output: %s", all-native, native, strings.TrimSpace(string(sum)))
+	s.Say("Root: %s", job.ResultRoot)
+	if s.result.Root = job.ResultRoot; job.ResultRoot.String() != primesRoot || all != 2*native {
+		s.problem("want the root %s, and half of the results from each kind of client", primesRoot)
+	}
+	return err
+}

@@ -1,0 +1,114 @@
+package bench
+
+import (
+	"context"
+	"crypto/md5"
+	"fmt"
+	"io"
+	"net/url"
+	"os"
+	"path/filepath"
+	"regexp"
+	"strings"
+
+	"github.com/sheafgrid/sheaf/examples"
+	"github.com/sheafgrid/sheaf/internal/lab/processes"
+	"github.com/sheafgrid/sheaf/internal/terminal"
+	"github.com/sheafgrid/sheaf/protocol"
+	"github.com/sheafgrid/sheaf/task"
+)
+
+// boincProject is a cluster of three that serves BOINC's clients.
+type boincProject struct {
+	*terminal.Terminal
+	*processes.Cluster
+}
+
+const boincPassword = "a bench's password"
+
+// startBOINCProject signs this program, and starts coordinators with it. The second result ends all.
+func startBOINCProject(a *terminal.Terminal) (*boincProject, func(), error) {
+	f, remove, err := processes.Temporary(a, "", "sheaf-boinc-")
+	if err != nil {
+		return nil, nil, err
+	}
+	p := &boincProject{Terminal: a, Cluster: f}
+	if err := p.start(a.Context); err != nil {
+		remove()
+		return nil, nil, err
+	}
+	return p, remove, nil
+}
+
+func (p *boincProject) start(ctx context.Context) error {
+	p.Say("Starting three coordinators with --boinc")
+	if err := os.CopyFS(filepath.Join(p.Dir, "examples"), examples.Files()); err != nil {
+		return err
+	}
+	if _, err := p.Command(ctx, "operator", "boinc", "sign", "signed", "--key", "boinc.key"); err != nil {
+		return err
+	}
+	return p.AddCoordinators(ctx, 3, p.flags()...)
+}
+
+func (p *boincProject) flags() []string {
+	return []string{"--boinc", "--boinc-application", filepath.Join(p.Dir, "signed")}
+}
+
+// address is what volunteers type.
+func (p *boincProject) address() string { return p.Coordinators[0].URL + "/" }
+
+func (p *boincProject) servers() string { return strings.Join(p.URLs(), ",") }
+
+// submit submits a job of the example primes: so many tasks of so many numbers.
+func (p *boincProject) submit(ctx context.Context, tasks, numbers uint64, replicate int, work string) (task.JobID, error) {
+	const file = `name: primes
+project: examples
+program: examples/primes/count.wasm
+args: ["{from}", "{to}"]
+split: {range: {from: 0, to: %d, step: %d}}
+check: {replicate: %d, max_attempts: 50}
+limits: {work: %s, memory: 16MiB, output: 1KiB, wall: 30m, deadline: 1d}
+`
+	if err := os.WriteFile(filepath.Join(p.Dir, "job.yaml"), fmt.Appendf(nil, file, tasks*numbers, numbers, replicate, work), 0o644); err != nil {
+		return task.JobID{}, err
+	}
+	return p.SubmitJob(ctx, "job.yaml", "publisher.key")
+}
+
+// account makes an account as BOINC Manager does, and returns its key. It allows the projects that there are.
+func (p *boincProject) account(name string) (key string, err error) {
+	email := name + "@example.org"
+	res, err := p.HTTP.Get(p.address() + "create_account.php?" + url.Values{
+		"email_addr": {email}, "user_name": {name}, "consent_flag": {"1"}, "passwd_hash": {fmt.Sprintf("%x", md5.Sum([]byte(boincPassword+email)))},
+	}.Encode())
+	if err != nil {
+		return "", err
+	}
+	defer res.Body.Close()
+	b, err := io.ReadAll(io.LimitReader(res.Body, 1<<16))
+	if m := regexp.MustCompile(`<authenticator>(\w+)<`).FindSubmatch(b); m != nil {
+		return string(m[1]), nil
+	}
+	return "", fmt.Errorf("making the account %s: %s (%v)", name, b, err)
+}
+
+// attempts are all that jobs have had.
+func (p *boincProject) attempts(jobs ...protocol.JobView) (map[task.AttemptID]protocol.AttemptView, error) {
+	all := map[task.AttemptID]protocol.AttemptView{}
+	for _, job := range jobs {
+		for _, l := range job.Levels {
+			for page := (protocol.AttemptPage{}); !page.Done; {
+				from := page.Next
+				page = protocol.AttemptPage{}
+				if err := p.Any(protocol.AttemptsPath(job.Job, l.Level, from, protocol.MaxPage), &page); err != nil {
+					return nil, err
+				}
+				for _, a := range page.Attempts {
+					all[a.Attempt] = a
+				}
+			}
+		}
+	}
+	return all, nil
+}

@@ -1,0 +1,136 @@
+package processes
+
+import (
+	"context"
+	"crypto/rand"
+	"fmt"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"regexp"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/sheafgrid/sheaf/internal/lab/freeport"
+)
+
+// BOINC is an unmodified BOINC client in a folder of its own, which calls nobody but the cluster.
+type BOINC struct {
+	*Process
+	Dir string
+
+	control []string // how boinccmd reaches it
+}
+
+const boincConfig = `<cc_config>
+<log_flags><sched_op_debug>1</sched_op_debug><cpu_sched>1</cpu_sched></log_flags>
+<options>
+<dont_contact_ref_site>1</dont_contact_ref_site>
+<no_info_fetch>1</no_info_fetch>
+<no_gpus>1</no_gpus>
+<no_alt_platform>1</no_alt_platform>
+<no_priority_change>1</no_priority_change>
+<skip_cpu_benchmarks>1</skip_cpu_benchmarks>
+<allow_multiple_clients>1</allow_multiple_clients>
+<ncpus>1</ncpus>
+</options>
+</cc_config>
+`
+
+// boincPreferences let it compute while the machine is busy, and save its tasks every two seconds.
+const boincPreferences = `<global_preferences>
+<run_on_batteries>1</run_on_batteries>
+<run_if_user_active>1</run_if_user_active>
+<suspend_cpu_usage>0</suspend_cpu_usage>
+<disk_interval>2</disk_interval>
+</global_preferences>
+`
+
+// AddBOINC starts BOINC's client, with further flags. It is attached to nothing.
+func (f *Cluster) AddBOINC(ctx context.Context, name string, flags ...string) (*BOINC, error) {
+	program, err := exec.LookPath("boinc")
+	if err != nil {
+		return nil, fmt.Errorf("%w; install BOINC's client (on Debian: apt install boinc-client)", err)
+	}
+	ports, err := freeport.Loopback(1)
+	if err != nil {
+		return nil, err
+	}
+	dir, port, password := filepath.Join(f.Dir, name), strconv.Itoa(ports[0]), rand.Text()
+	if err := os.Mkdir(dir, 0o700); err != nil {
+		return nil, err
+	}
+	for file, text := range map[string]string{"cc_config.xml": boincConfig, "global_prefs_override.xml": boincPreferences, "gui_rpc_auth.cfg": password} {
+		if err := os.WriteFile(filepath.Join(dir, file), []byte(text), 0o600); err != nil {
+			return nil, err
+		}
+	}
+	b := &BOINC{
+		Process: &Process{Name: name, Program: program, Args: append([]string{"--dir", dir, "--gui_rpc_port", port}, flags...)},
+		Dir:     dir, control: []string{"--host", "127.0.0.1:" + port, "--passwd", password},
+	}
+	f.Clients = append(f.Clients, b.Process)
+	return b, f.StartBOINC(ctx, b)
+}
+
+// StartBOINC starts a client, or starts it again, and waits until boinccmd reaches it.
+func (f *Cluster) StartBOINC(ctx context.Context, b *BOINC) error {
+	if err := f.Start(b.Process); err != nil {
+		return err
+	}
+	err := f.WaitFor(ctx, time.Minute, b.Name+" to answer boinccmd", func() bool {
+		_, err := b.Command(ctx, "--get_cc_status")
+		return err == nil
+	})
+	if err != nil {
+		return f.Explain(b.Process, err)
+	}
+	return nil
+}
+
+// Command runs boinccmd, and returns what it printed.
+func (b *BOINC) Command(ctx context.Context, args ...string) (string, error) {
+	cmd := exec.CommandContext(ctx, "boinccmd", append(b.control[:len(b.control):len(b.control)], args...)...)
+	cmd.Dir = b.Dir
+	out, err := cmd.CombinedOutput()
+	if err != nil {
+		err = fmt.Errorf("boinccmd %s: %w: %s", args[0], err, strings.TrimSpace(string(out)))
+	}
+	return string(out), err
+}
+
+// Field is the first value of a name in what boinccmd prints for a question, or "".
+func (b *BOINC) Field(ctx context.Context, question, name string) string {
+	out, _ := b.Command(ctx, question) // a client that is down has no values
+	if m := regexp.MustCompile(`(?m)^\s*` + regexp.QuoteMeta(name) + `: (.*)$`).FindStringSubmatch(out); m != nil {
+		return m[1]
+	}
+	return ""
+}
+
+// Lines are the whole lines of its event log so far.
+func (b *BOINC) Lines() []string {
+	text, _ := os.ReadFile(b.Log) // it has written none yet
+	lines := strings.Split(string(text), "\n")
+	return lines[:len(lines)-1]
+}
+
+// Delivered are the names of the jobs that it finished without an error, and that a scheduler acknowledged.
+func (b *BOINC) Delivered() (names []string) {
+	finished := map[string]bool{}
+	logs, _ := filepath.Glob(filepath.Join(b.Dir, "job_log_*.txt")) // the pattern is well formed
+	for _, path := range logs {
+		text, _ := os.ReadFile(path)
+		for _, m := range regexp.MustCompile(` nm (\S+) .* es 0\b`).FindAllSubmatch(text, -1) {
+			finished[string(m[1])] = true
+		}
+	}
+	for _, line := range b.Lines() {
+		if _, name, ok := strings.Cut(line, "got ack for task "); ok && finished[name] {
+			names = append(names, name)
+			delete(finished, name)
+		}
+	}
+	return names
+}
