@@ -6,11 +6,9 @@ import (
 	"fmt"
 	"io"
 	"io/fs"
-	"os"
 	"path/filepath"
 	"slices"
 
-	"github.com/sheafgrid/sheaf/client/update"
 	"github.com/sheafgrid/sheaf/internal/boinc"
 	"github.com/sheafgrid/sheaf/internal/download"
 	"github.com/sheafgrid/sheaf/internal/fsutil"
@@ -34,10 +32,10 @@ type boincFolder struct {
 	Dir string `arg:"" optional:"" help:"Folder for the signed programs." default:"${dataHome}/boinc" type:"path"`
 }
 
-const maxBOINCKeys = 1 << 20 // bytes
+const maxBOINCText = 1 << 20 // bytes of a key file, or of a list of digests
 
 func (f *boincKeyFlag) load(a *app) (boinc.Keys, error) {
-	b, err := fsutil.ReadSmall(a.Context, f.Key, maxBOINCKeys)
+	b, err := fsutil.ReadSmall(a.Context, f.Key, maxBOINCText)
 	if err != nil {
 		return nil, err
 	}
@@ -108,7 +106,7 @@ type operatorBOINCSignCommand struct {
 }
 
 func (c *operatorBOINCSignCommand) Run(a *app) error {
-	programs, err := c.programs()
+	programs, err := c.programs(a)
 	if err != nil {
 		return err
 	}
@@ -120,8 +118,8 @@ func (c *operatorBOINCSignCommand) Run(a *app) error {
 }
 
 // programs reads what is to be signed.
-func (c *operatorBOINCSignCommand) programs() (programs []boinc.Program, err error) {
-	offer, err := c.offer()
+func (c *operatorBOINCSignCommand) programs(a *app) (programs []boinc.Program, err error) {
+	offer, err := c.offer(a)
 	if err != nil {
 		return nil, err
 	}
@@ -155,20 +153,16 @@ func (c *operatorBOINCSignCommand) programs() (programs []boinc.Program, err err
 }
 
 // offer opens this program, or a release of its version: only of that one it knows which tasks it can run.
-func (c *operatorBOINCSignCommand) offer() (*download.Offer, error) {
+func (c *operatorBOINCSignCommand) offer(a *app) (*download.Offer, error) {
 	if c.Release == "" {
 		return download.Running()
 	}
-	b, err := os.ReadFile(filepath.Join(c.Release, update.ManifestName))
+	sums, err := fsutil.ReadSmall(a.Context, filepath.Join(c.Release, download.SumsName), maxBOINCText)
 	if err != nil {
 		return nil, fmt.Errorf("%s is no release (%v); name the folder that deploy/release.sh made", c.Release, err)
 	}
-	m, err := update.ParseManifest(b)
-	if err != nil {
-		return nil, err
-	}
-	if m.Version.String() != version {
-		return nil, fmt.Errorf("the release in %s is of version %s, and this is sheaf %s; sign it with its own sheaf", c.Release, m.Version, version)
+	if !bytes.Contains(sums, []byte("sheaf-"+version+"-")) {
+		return nil, fmt.Errorf("the release in %s is not of version %s, as this sheaf is; sign it with its own sheaf", c.Release, version)
 	}
 	return download.OpenRelease(c.Release)
 }
@@ -190,9 +184,13 @@ func (f *boincFolder) sign(a *app, keys boinc.Keys, programs []boinc.Program) er
 	}
 	a.Table([]string{"PLATFORM", "VERSION IN BOINC", "SHEAF", "SIZE"}, rows)
 	a.Say("")
-	a.Say("Give every coordinator a copy of this folder, but not the key. Then start each one with:")
+	a.Say("Every coordinator needs this folder, and none needs the key. Start or restart each one with:")
 	a.Say("")
-	a.Say("    sheaf coordinator --boinc --boinc-application %s", terminal.ShellWord(f.Dir))
+	if f.Dir == filepath.Join(dataHome(), "boinc") {
+		a.Say("    sheaf coordinator --boinc")
+	} else {
+		a.Say("    sheaf coordinator --boinc --boinc-application %s", terminal.ShellWord(f.Dir))
+	}
 	return nil
 }
 
