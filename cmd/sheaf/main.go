@@ -51,6 +51,7 @@ type commands struct {
 	CC          ccCommand          `cmd:"" passthrough:"" help:"Compile C for volunteers' machines."`
 	CXX         cxxCommand         `cmd:"" passthrough:"" help:"Compile C++ for volunteers' machines." name:"c++"`
 	Job         jobCommand         `cmd:"" help:"Submit jobs, watch them, and fetch results."`
+	Import      importCommand      `cmd:"" help:"Bring a project over from another system."`
 	Vouch       vouchCommand       `cmd:"" help:"Confirm that you know who owns an account."`
 	Verify      verifyCommand      `cmd:"" help:"Check fetched results, offline."`
 	Log         logCommand         `cmd:"" help:"Read and check the cluster's public log."`
