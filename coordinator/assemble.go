@@ -151,6 +151,7 @@ func (a *Assembly) openAPI() error {
 	if bucket := a.parts.Bucket; bucket != nil {
 		api.Holds = bucket.Public.InPlace
 	}
+	api.BOINC = a.parts.BOINC != nil
 	a.api = httpapi.New(api)
 	a.outside, a.inside = http.NewServeMux(), http.NewServeMux()
 	a.outside.HandleFunc("GET "+pathMetrics, a.serveMetrics)

@@ -236,7 +236,7 @@ func policyText(p *charter.Policy) string {
 		}
 		fmt.Fprintf(&b, "%-30s # %s\n", fmt.Sprintf("%s%s: %s", indent, r.key, r.text(p)), r.means)
 	}
-	return b.String()
+	return b.String() + boincPolicyText(p)
 }
 
 // errPolicyFile is wrapped by what is wrong with a policy file.
@@ -260,7 +260,7 @@ func readPolicy(b []byte, p charter.Policy) (charter.Policy, error) {
 		}
 		parts[r.part] = append(parts[r.part], r.key)
 	}
-	values := map[string]map[string]*yaml.Node{"": in.Keys("", doc, parts[""]...)}
+	values := map[string]map[string]*yaml.Node{"": in.Keys("", doc, append(parts[""], "boinc")...)}
 	for _, part := range []string{"floors", "prices"} {
 		if n := values[""][part]; n != nil {
 			values[part] = in.Keys(part, n, parts[part]...)
@@ -270,6 +270,9 @@ func readPolicy(b []byte, p charter.Policy) (charter.Policy, error) {
 		if n := values[r.part][r.key]; n != nil {
 			r.read(&in, n, &p)
 		}
+	}
+	if n := values[""]["boinc"]; n != nil {
+		readBoincPolicy(&in, n, &p)
 	}
 	if err := in.Err(errPolicyFile); err != nil {
 		return p, err
@@ -353,5 +356,5 @@ func policyChanges(before, after *charter.Policy) (rows [][]string) {
 			rows = append(rows, []string{r.name(), r.text(before), r.text(after)})
 		}
 	}
-	return rows
+	return append(rows, boincPolicyChanges(before, after)...)
 }

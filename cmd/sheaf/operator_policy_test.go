@@ -22,6 +22,20 @@ func TestPolicyFilesSayWhatThePolicyIs(t *testing.T) {
 	}
 }
 
+func TestAPolicyKeepsOnlyTheDigestOfAnInvitation(t *testing.T) {
+	const code = "tulip-4711-harbour"
+	p, err := readPolicy([]byte("boinc:\n  enabled: no\n  invitation: "+code+"\n  terms: |\n    \"Å\" # 1\n    李\n"), charter.Default())
+	if err != nil || !p.BoincOff || !p.Invites(code) || p.Invites("") || p.BoincTerms != "\"Å\" # 1\n李" || strings.Contains(policyText(&p), code) {
+		t.Fatalf("got %+v, %v", p, err)
+	}
+	plain := charter.Default()
+	for from, to := range map[*charter.Policy]*charter.Policy{&plain: &p, &p: &plain} {
+		if got, err := readPolicy([]byte(policyText(to)), *from); err != nil || got != *to || len(policyChanges(from, to)) != 3 {
+			t.Errorf("%s\nis read as %+v, %v", policyText(to), got, err)
+		}
+	}
+}
+
 func TestMistakesInPolicyFilesAreNamed(t *testing.T) {
 	for text, want := range map[string]string{
 		"":                            "it says nothing",
@@ -39,6 +53,7 @@ func TestMistakesInPolicyFilesAreNamed(t *testing.T) {
 		"keep: 36h":                   "no whole number of days",
 		"keep: 101y":                  "out of range",
 		"keep: 30":                    "has no unit",
+		"boinc: {invitation: secret}": "use 16 random characters or more",
 		"prices: [1]":                 "found a list, want a mapping",
 	} {
 		got, err := readPolicy([]byte(text), charter.Default())

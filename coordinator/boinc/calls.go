@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"github.com/sheafgrid/sheaf/coordinator/state"
+	"github.com/sheafgrid/sheaf/internal/web"
 	"github.com/sheafgrid/sheaf/task"
 )
 
@@ -22,10 +23,23 @@ type call func(x *writer, r *http.Request, form url.Values) error
 func (s *Server) accountRoutes() map[string]http.HandlerFunc {
 	routes := map[string]http.HandlerFunc{
 		"GET /get_project_config.php": s.serveProjectConfig,
+		"GET /notices.php":            s.serveNotices,
+		"GET /stats/{file}":           s.serveStatistics,
+
+		"GET /" + pathAccount:     s.serveForm(web.BoincLogIn),
+		"POST /" + pathAccount:    s.serveSubmission(web.BoincLogIn, s.submitAccount),
+		"GET /account_finish.php": s.serveSubmission(web.BoincLogIn, s.submitKey),
+		"GET /" + pathSignUp:      s.serveForm(web.BoincSignUp),
+		"POST /" + pathSignUp:     s.serveSubmission(web.BoincSignUp, s.submitSignUp),
+		"GET /get_passwd.php":     s.serveForm(web.BoincPassword),
+		"POST /get_passwd.php":    s.serveSubmission(web.BoincPassword, s.submitPassword),
 	}
 	for name, c := range map[string]call{
-		"lookup_account.php": s.lookUpCall,
-		"create_account.php": s.createCall,
+		"lookup_account.php":   s.lookUpCall,
+		"create_account.php":   s.createCall,
+		"am_get_info.php":      s.getInfoCall,
+		"am_set_info.php":      s.setInfoCall,
+		"am_set_host_info.php": s.setHostInfoCall,
 	} {
 		for _, start := range []string{"GET /", "POST /", "GET /boinc/terms/{terms}/", "POST /boinc/terms/{terms}/"} {
 			routes[start+name] = s.serveCall(c)
@@ -55,6 +69,10 @@ func (s *Server) accountsOpen() (err error) {
 
 // formAtLeader has serve answer a request with its fields, on the leader. With an error nothing was answered.
 func (s *Server) formAtLeader(w http.ResponseWriter, r *http.Request, serve func(url.Values) error) (err error) {
+	// Browsers say so. Else any site could spend its visitors' turns on guessing, or on making accounts.
+	if site := r.Header.Get("Sec-Fetch-Site"); site == "cross-site" || site == "same-site" {
+		return deny(errorOther, "Another site sent this request, so nothing was done.")
+	}
 	if len(r.URL.RawQuery) > maxForm {
 		return deny(errorOther, "The request is too long.")
 	}
@@ -74,18 +92,13 @@ func (s *Server) formAtLeader(w http.ResponseWriter, r *http.Request, serve func
 func (s *Server) serveCall(c call) http.HandlerFunc {
 	return func(w http.ResponseWriter, r *http.Request) {
 		x := newDocument()
-		var err error
-		if site := r.Header.Get("Sec-Fetch-Site"); site == "cross-site" || site == "same-site" {
-			err = deny(errorOther, "Other sites may not make this call from their visitors' browsers.")
-		} else {
-			err = s.formAtLeader(w, r, func(form url.Values) error {
-				err := c(x, r, form)
-				if err == nil {
-					x.send(w)
-				}
-				return err
-			})
-		}
+		err := s.formAtLeader(w, r, func(form url.Values) error {
+			err := c(x, r, form)
+			if err == nil {
+				x.send(w)
+			}
+			return err
+		})
 		if err != nil {
 			s.denialOf(err).write(x, "error")
 			x.send(w)
@@ -126,9 +139,7 @@ func (s *Server) existsCall(x *writer, r *http.Request, form url.Values) error {
 	case !found:
 		return noSuchEmail()
 	}
-	x.open("account_out")
-	x.flag("success")
-	x.close("account_out")
+	writeSuccess(x, "account_out")
 	return nil
 }
 

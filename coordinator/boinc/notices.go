@@ -2,9 +2,15 @@ package boinc
 
 import (
 	"crypto/sha256"
+	"crypto/subtle"
 	"fmt"
+	"html"
+	"net/http"
+	"strconv"
+	"time"
 
 	"github.com/sheafgrid/sheaf/coordinator/state"
+	"github.com/sheafgrid/sheaf/task"
 )
 
 // pathAccount is the page of an account, below a coordinator's address.
@@ -19,4 +25,69 @@ func noticesPath(b *state.BoincAccount) string {
 func noticesToken(b *state.BoincAccount) string {
 	sum := sha256.Sum256(append([]byte("sheaf boinc notices\x00"), b.Login.Salt[:]...))
 	return fmt.Sprintf("%x", sum[:16])
+}
+
+// feedItem is one notice. A client shows each guid once.
+type feedItem struct {
+	guid, title, text string
+	since             task.Millis
+}
+
+// noticesOf has one notice for all projects that wait: strangers may make projects, and could fill every screen.
+func noticesOf(st *state.State, b *state.BoincAccount, now task.Millis) (items []feedItem) {
+	if first := b.Asked + 1; first <= st.Boinc.LastProject() {
+		p := st.Project(first)
+		text := fmt.Sprintf("The project %s is new here. It gets no time on your computers until you allow it on your account's page.", p.Name)
+		if first < st.Boinc.LastProject() {
+			text += " More new projects wait there."
+		}
+		items = append(items, feedItem{fmt.Sprint("project-", first), "A new project waits for your yes", text, p.Created})
+	}
+	if ban := st.Account(b.Account).Ban; ban.Holds(now) {
+		text := fmt.Sprintf("Your computers get no work until %s. The reason: %s", feedTime(ban.Until), ban.Reason)
+		items = append(items, feedItem{fmt.Sprint("ban-", unixTime(ban.Since)), "An operator has banned your account", text, ban.Since})
+	}
+	return items
+}
+
+func feedTime(t task.Millis) string { return time.UnixMilli(int64(t)).UTC().Format(http.TimeFormat) }
+
+// serveNotices answers from this node's own state: a notice may come a moment late.
+func (s *Server) serveNotices(w http.ResponseWriter, r *http.Request) {
+	if err := s.accountsOpen(); err != nil {
+		http.Error(w, err.Error(), http.StatusServiceUnavailable)
+		return
+	}
+	query, now := r.URL.Query(), s.cfg.Node.Now()
+	id, _ := strconv.ParseUint(query.Get("userid"), 10, 32) // 0 is nobody's
+	var items []feedItem
+	var known bool
+	s.cfg.Node.View(func(st *state.State) {
+		b, ok := st.Boinc.ByID(task.AccountID(id))
+		if known = ok && subtle.ConstantTimeCompare([]byte(query.Get("auth")), []byte(noticesToken(b))) == 1; known {
+			items = noticesOf(st, b, max(now, st.Cluster().Now))
+		}
+	})
+	if !known {
+		http.Error(w, "No account has this feed. BOINC gets its present address when it next calls the project.", http.StatusNotFound)
+		return
+	}
+	x := newDocument()
+	x.raw(`<rss version="2.0">` + "\n")
+	x.open("channel")
+	x.text("title", "Sheaf notices")
+	x.text("link", s.cfg.URL)
+	x.text("description", "Notices for your account")
+	for _, item := range items {
+		x.open("item")
+		x.text("title", item.title)
+		x.text("link", s.cfg.URL+pathAccount)
+		x.text("guid", fmt.Sprintf("%s-%s", s.cfg.Cluster, item.guid))
+		x.text("description", html.EscapeString(item.text)) // it is shown as HTML
+		x.text("pubDate", feedTime(item.since))
+		x.close("item")
+	}
+	x.close("channel")
+	x.close("rss")
+	x.send(w)
 }

@@ -70,6 +70,7 @@ type Server struct {
 	modules modules
 
 	limits *accountLimits
+	export export
 }
 
 // New makes a server.

@@ -16,7 +16,10 @@ func (s *Server) givePage(r *http.Request, top web.Top) (web.Page, error) {
 	}
 	page := web.Give{Top: top, Offer: offer, Pin: s.cfg.ServerPin(), UserAgent: r.UserAgent()}
 	page.Tab = web.Tab{Version: tab.Version(), Chosen: r.FormValue("project")}
-	s.view(func(v view) { page.Tab.Projects, _ = v.projects(maxProjects) })
+	s.view(func(v view) {
+		page.Tab.Projects, _ = v.projects(maxProjects)
+		page.BOINC = s.cfg.BOINC && !v.Cluster().Policy.BoincOff
+	})
 	page.Projects = page.Tab.Projects[:min(len(page.Tab.Projects), maxLatestJobs)]
 	return page, nil
 }

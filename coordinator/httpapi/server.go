@@ -118,6 +118,7 @@ type Config struct {
 	Spare    func() (int64, error)                         // how many more bytes blobs may take; nil: strangers may upload without end
 	Forward  *http.Client                                  // reaches the other coordinators by their names (peers.URL)
 	Pages    *web.Pages
+	BOINC    bool                                             // a gateway serves its clients
 	Shared   []netip.Prefix                                   // networks of which it says nothing that two hosts are in the same
 	Patience time.Duration                                    // how long exchanges may wait before further ones are sent away
 	Ready    func() error                                     // why clients should rather ask another node

@@ -21,6 +21,7 @@ type Give struct {
 	Offer     download.Catalog
 	Pin       task.Digest // of the key in this node's certificate; zero if it needs none
 	UserAgent string      // of the visitor's browser
+	BOINC     bool        // its clients can attach
 }
 
 // Tab is the offer to compute in the visitor's tab.
