@@ -80,6 +80,15 @@ func (s *Server) serveProjectConfig(w http.ResponseWriter, _ *http.Request) {
 		}
 		x.text("terms_of_use", termsForManager(s.termsOfUse(st)))
 	})
+	if a := s.cfg.Application; a != nil { // by these it warns of a computer that would get no work
+		x.open("platforms")
+		for _, v := range a.Versions {
+			x.open("platform")
+			x.text("platform_name", string(v.Platform))
+			x.close("platform")
+		}
+		x.close("platforms")
+	}
 	x.close("project_config")
 	x.send(w)
 }
