@@ -49,6 +49,9 @@ type job struct {
 }
 
 func read(ctx context.Context, from Source) (p *project, err error) {
+	if _, err := os.ReadDir(from.Dir); err != nil {
+		return nil, fmt.Errorf("%w; name the folder of a BOINC project, or of one application", err)
+	}
 	p = &project{Source: from, files: map[string]string{}}
 	if err := p.findVersion(); err != nil {
 		return nil, err
@@ -194,7 +197,7 @@ func (p *project) readJobs(ctx context.Context) error {
 	}
 	text, err := readText(ctx, p.Jobs, task.MaxTableBytes)
 	if err != nil {
-		return err
+		return fmt.Errorf("the list of jobs: %w", err)
 	}
 	if p.jobs, err = parseJobs(string(text)); err != nil {
 		return fmt.Errorf("%s: %w", p.Jobs, err)
