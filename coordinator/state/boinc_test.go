@@ -142,3 +142,35 @@ func TestRecentCreditHalvesInAWeek(t *testing.T) {
 		t.Errorf("recent credit is %v, want %v", recent, want)
 	}
 }
+
+// Accounts come, change and close amid work, lies and leaps of time, and a replica from a snapshot stays the same (R3).
+func TestBoincAccountsInChaos(t *testing.T) {
+	c := newChaos(t, 35)
+	for n := range byte(5) {
+		account := 5 + n
+		c.must(boincAccount(account))
+		host := c.host(10 * account)
+		c.give(host, c.s.CurrentStage(c.submit(spec(1, 1))), 0)
+		replica, from := c.copied(), len(c.log)
+		for range 25 {
+			c.step()
+		}
+		c.apply([]state.Command{
+			&state.CloseBoincAccount{Key: key(100 + account)},
+			&state.SetBoincLogin{Key: key(100 + account), Login: state.BoincLogin{Email: state.BoincHash{account - 1}}},
+			&state.ChangeBoincAccount{Key: key(100 + account), Listing: &state.BoincListing{Listed: true}},
+		}[n%3])
+		c.must(&state.Leap{To: c.now + charter.Day})
+		c.now = c.s.Cluster().Now
+		for _, entry := range c.log[from:] {
+			now, commands, err := state.DecodeEntry(entry)
+			if err != nil {
+				t.Fatal(err)
+			}
+			replica.Apply(now, commands)
+		}
+		if replica.Digest() != c.s.Digest() {
+			t.Fatalf("with account %d the replica differs", account)
+		}
+	}
+}
