@@ -37,9 +37,9 @@ type feedItem struct {
 func noticesOf(st *state.State, b *state.BoincAccount, now task.Millis) (items []feedItem) {
 	if first := b.Asked + 1; first <= st.Boinc.LastProject() {
 		p := st.Project(first)
-		text := fmt.Sprintf("The project %s is new here. It gets no time on your computers until you allow it on your account's page.", p.Name)
+		text := fmt.Sprintf("The project %s is new here. It gets no time on your computers until you log in and allow it.", p.Name)
 		if first < st.Boinc.LastProject() {
-			text += " More new projects wait there."
+			text += " More new projects wait, too."
 		}
 		items = append(items, feedItem{fmt.Sprint("project-", first), "A new project waits for your yes", text, p.Created})
 	}
