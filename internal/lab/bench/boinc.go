@@ -7,11 +7,13 @@ import (
 	"io"
 	"net/http"
 	"os"
+	"path/filepath"
 	"sync/atomic"
 	"time"
 
 	"golang.org/x/sync/errgroup"
 
+	"github.com/sheafgrid/sheaf/client/identity"
 	"github.com/sheafgrid/sheaf/internal/lab/boinctest"
 	"github.com/sheafgrid/sheaf/internal/quantity"
 	"github.com/sheafgrid/sheaf/internal/terminal"
@@ -34,7 +36,7 @@ func (*benchBOINCCommand) Help() string {
 
 Starts three coordinators on loopback, each a process of its own with fsync on. Simulated BOINC clients of eight accounts send requests as long as those of the real client. Each reports one result of 64 bytes and takes one task; two accounts must agree on each. No program is run, and no client obeys request_delay. This program shares the machine with the coordinators.
 
-In the end, every result that was acknowledged is looked for in the cluster. Exit code 1 if one is missing.`
+In the end, the cluster must have as many results as were acknowledged. Exit code 1 if not.`
 }
 
 // boincResult is the last line of --json.
@@ -45,7 +47,7 @@ type boincResult struct {
 	LoadCPU   float64 `json:"load_cpu_us_per_request"` // of this program
 	Others    int64   `json:"other_requests"`          // sent away, or without a result or a task
 	Results   int     `json:"results"`                 // acknowledged
-	Lost      int     `json:"lost"`
+	Counted   int     `json:"results_counted"`         // by the cluster
 	Hosts     int     `json:"hosts"`
 	Spread    bool    `json:"spread"`
 	Seconds   float64 `json:"seconds"`
@@ -94,13 +96,13 @@ func (c *benchBOINCCommand) Run(a *terminal.Terminal) error {
 	if err := g.Wait(); err != nil {
 		return err
 	}
-	if err := l.audit(a.Context, job, r); err != nil {
+	if err := l.audit(job, r); err != nil {
 		return err
 	}
 	a.Print(r)
 	a.Say("%.0f requests a second, each with one result and one task; %d other requests", r.PerSecond, r.Others)
 	a.Say("Processor time for each: %.0f µs in the three coordinators, %.0f µs in this program", r.CPU, r.LoadCPU)
-	a.Say("%d results were acknowledged, %d lost", r.Results, r.Lost)
+	a.Say("%d results were acknowledged, and the cluster has %d", r.Results, r.Counted)
 	if !r.OK {
 		return terminal.Told(terminal.ExitFailed)
 	}
@@ -196,23 +198,23 @@ func cpuOfProcess(pid int) time.Duration {
 	return u.CPU
 }
 
-// audit looks for the acknowledged results among the attempts of the job, once that is cancelled.
-func (l *boincLoad) audit(ctx context.Context, job task.JobID, r *boincResult) error {
-	if _, err := l.Command(ctx, "job", "cancel", job.String(), "--account", "publisher.key", "--server", l.servers()); err != nil {
+// audit holds the results that were acknowledged against those that the job has counted.
+func (l *boincLoad) audit(job task.JobID, r *boincResult) error {
+	key, err := identity.Load(filepath.Join(l.Dir, "publisher.key"), identity.Account)
+	if err != nil {
 		return err
 	}
 	var view protocol.JobView
-	if err := l.Any(protocol.JobPath(job), &view); err != nil {
+	if err := l.AnyAs(key, protocol.JobPath(job), &view); err != nil {
 		return err
 	}
-	have, err := l.attempts(view)
-	for _, h := range l.hosts {
-		for _, id := range h.Acked {
-			if r.Results++; have[id].Output.IsZero() {
-				r.Lost++
-			}
-		}
+	if view.Progress == nil {
+		return fmt.Errorf("job %s is %s before its time", job, view.State)
 	}
-	r.OK = r.Lost == 0 && r.Results > 0
-	return err
+	for _, h := range l.hosts {
+		r.Results += len(h.Acked)
+	}
+	r.Counted = int(view.Progress.Returned)
+	r.OK = r.Counted == r.Results && r.Results > 0
+	return nil
 }

@@ -99,8 +99,8 @@ func (c *benchBOINCClientCommand) Run(a *terminal.Terminal) error {
 	r := &s.result
 	r.OK, r.Seconds = len(r.Problems) == 0, time.Since(began).Round(100*time.Millisecond).Seconds()
 	a.Print(r)
-	a.Say("%s of BOINC's clients were acknowledged: %d lost, %d credited twice. It took %s.",
-		terminal.Plural(r.Results, "result"), r.Lost, r.CreditedTwice, quantity.DurationText(time.Since(began)))
+	a.Say("Results of BOINC's clients: %d acknowledged, %d lost, %d credited twice. It took %s.",
+		r.Results, r.Lost, r.CreditedTwice, quantity.DurationText(time.Since(began)))
 	if !r.OK {
 		return terminal.Told(terminal.ExitInvalid)
 	}
@@ -154,17 +154,25 @@ func (s *boincStory) showLog() {
 	s.shown = len(lines)
 }
 
-// ended waits for the end of a job.
+// ended waits until a job has ended, and the clients know it.
 func (s *boincStory) ended(ctx context.Context, id task.JobID) (job protocol.JobView, err error) {
 	err = s.until(ctx, "job "+id.String()+" to end", func() bool { return s.Any(protocol.JobPath(id), &job) == nil && job.State != "running" })
 	if err != nil {
-		err = fmt.Errorf("%w (%s)", err, job.WaitsFor)
+		return job, fmt.Errorf("%w (%s)", err, job.WaitsFor)
 	}
-	return job, err
+	return job, s.until(ctx, "the clients to hold nothing", func() bool { return len(s.held(ctx)) == 0 })
 }
 
-// audit holds what the clients were told against all jobs that they worked for. What they delivered before a restore
-// may be among the forgiven.
+// held are the names of the jobs that the clients have.
+func (s *boincStory) held(ctx context.Context) (names []string) {
+	for _, b := range s.clients {
+		names = append(names, b.Fields(ctx, "--get_tasks", "name")...)
+	}
+	return names
+}
+
+// audit holds what the clients were told against all jobs that they worked for. The results of the forgiven jobs
+// may be missing.
 func (s *boincStory) audit(ctx context.Context, forgiven []string, jobs ...protocol.JobView) error {
 	have, err := s.attempts(jobs...)
 	if err != nil {

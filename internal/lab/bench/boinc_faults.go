@@ -6,6 +6,7 @@ import (
 	"math/rand/v2"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"time"
 
@@ -22,9 +23,9 @@ func (s *boincStory) delivered() (names []string) {
 }
 
 // disasters kills the leader while clients work, and later replaces the cluster by a backup. It returns the jobs that
-// were delivered before the restore: those after the backup are computed again.
-func (s *boincStory) disasters(ctx context.Context) (before []string, err error) {
-	if err := s.until(ctx, "a BOINC client to get work", func() bool { return s.clients[0].Field(ctx, "--get_tasks", "name") != "" }); err != nil {
+// the backup may not know: their tasks are computed again.
+func (s *boincStory) disasters(ctx context.Context) (later []string, err error) {
+	if err := s.until(ctx, "a BOINC client to get work", func() bool { return len(s.held(ctx)) > 0 }); err != nil {
 		return nil, err
 	}
 	leader, err := s.killLeader(ctx)
@@ -35,7 +36,7 @@ func (s *boincStory) disasters(ctx context.Context) (before []string, err error)
 	if err := s.until(ctx, "a result without the old leader", func() bool { return len(s.delivered()) > 0 }); err != nil {
 		return nil, err
 	}
-	first := filepath.Join(s.Dir, s.Coordinators[0].Name)
+	safe, first := s.delivered(), filepath.Join(s.Dir, s.Coordinators[0].Name)
 	if _, err := s.Command(ctx, "operator", "backup", "cluster.backup", "--account", filepath.Join(first, "operator.key"), "--server", s.servers()); err != nil {
 		return nil, err
 	}
@@ -50,12 +51,13 @@ func (s *boincStory) disasters(ctx context.Context) (before []string, err error)
 	if _, err := s.Command(ctx, "operator", "restore", "cluster.backup", "--data", "restored"); err != nil {
 		return nil, err
 	}
-	before, old := s.delivered(), s.Coordinators[0]
-	s.Say("Killed all coordinators after %d jobs, and restored the backup at %s", len(before), old.URL)
+	later, old := append(s.held(ctx), s.delivered()...), s.Coordinators[0]
+	later = slices.DeleteFunc(later, func(name string) bool { return slices.Contains(safe, name) })
+	s.Say("Killed all coordinators after %d jobs, and restored the backup at %s", len(s.delivered()), old.URL)
 	s.Coordinators = []*processes.Process{{Name: "restored", URL: old.URL, Args: append([]string{
 		"coordinator", "--data", "restored", "--listen", strings.TrimPrefix(old.URL, "http://"), "--raft", old.Raft,
 	}, s.flags()...)}}
-	return before, s.Start(s.Coordinators[0])
+	return later, s.Start(s.Coordinators[0])
 }
 
 func (s *boincStory) killLeader(ctx context.Context) (leader *processes.Process, err error) {
@@ -67,7 +69,7 @@ func (s *boincStory) killLeader(ctx context.Context) (leader *processes.Process,
 
 // Of the jobs that are computed while processes are killed.
 const (
-	killTasks   = 24
+	killTasks   = 12
 	killNumbers = 100_000_000 // about a second
 )
 

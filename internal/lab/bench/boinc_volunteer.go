@@ -112,14 +112,12 @@ func (v *volunteer) start(ctx context.Context, numbers uint64, work string) (tas
 func (v *volunteer) finish(ctx context.Context, id task.JobID) (protocol.JobView, error) {
 	job, err := v.ended(ctx, id)
 	v.jobs = append(v.jobs, job)
-	if err != nil {
-		return job, err
-	}
-	return job, v.until(ctx, "the client to hold nothing", func() bool { return v.client.Field(ctx, "--get_tasks", "name") == "" })
+	return job, err
 }
 
-func (v *volunteer) saved(ctx context.Context) float64 {
-	seconds, _ := strconv.ParseFloat(v.client.Field(ctx, "--get_tasks", "CPU time at last checkpoint"), 64) // else 0
+// ran is the processor time of the client's task, in seconds.
+func (v *volunteer) ran(ctx context.Context) float64 {
+	seconds, _ := strconv.ParseFloat(v.client.Field(ctx, "--get_tasks", "current CPU time"), 64) // else 0
 	return seconds
 }
 
@@ -129,7 +127,7 @@ func (v *volunteer) interrupt(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	if err := v.until(ctx, "a checkpoint", func() bool { return v.saved(ctx) > 0 }); err != nil {
+	if err := v.until(ctx, "the task to run", func() bool { return v.ran(ctx) > 0.5 }); err != nil {
 		return err
 	}
 	if err := v.do(ctx, "Suspending computation", "--set_run_mode", "never"); err != nil {
@@ -151,7 +149,7 @@ func (v *volunteer) interrupt(ctx context.Context) error {
 	if err := v.StartBOINC(ctx, v.client); err != nil {
 		return err
 	}
-	v.Say("Started the client again; the task goes on from %.1f s of processor time", v.saved(ctx))
+	v.Say("Started the client again. The example's program cannot be saved, so its task begins again")
 	if err := errors.Join(v.do(ctx, "Suspending network", "--set_network_mode", "never"), v.logs(ctx, from, "finished")); err != nil {
 		return err
 	}
@@ -207,7 +205,7 @@ func (v *volunteer) fail(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	if v.Say("A task ran into its limit of work: its job has %d failed", job.Levels[0].Failed); job.Levels[0].Failed != 1 {
+	if v.Say("A task ran into its limit of work: its job has %d with an error", job.Levels[0].Errors); job.Levels[0].Errors != 1 {
 		v.problem("the task beyond its limit did not fail")
 	}
 	return nil

@@ -1,6 +1,7 @@
 package processes
 
 import (
+	"cmp"
 	"context"
 	"crypto/rand"
 	"fmt"
@@ -38,12 +39,11 @@ const boincConfig = `<cc_config>
 </cc_config>
 `
 
-// boincPreferences let it compute while the machine is busy, and save its tasks every two seconds.
+// boincPreferences let it compute while the machine is busy.
 const boincPreferences = `<global_preferences>
 <run_on_batteries>1</run_on_batteries>
 <run_if_user_active>1</run_if_user_active>
 <suspend_cpu_usage>0</suspend_cpu_usage>
-<disk_interval>2</disk_interval>
 </global_preferences>
 `
 
@@ -100,13 +100,18 @@ func (b *BOINC) Command(ctx context.Context, args ...string) (string, error) {
 	return string(out), err
 }
 
-// Field is the first value of a name in what boinccmd prints for a question, or "".
-func (b *BOINC) Field(ctx context.Context, question, name string) string {
-	out, _ := b.Command(ctx, question) // a client that is down has no values
-	if m := regexp.MustCompile(`(?m)^\s*` + regexp.QuoteMeta(name) + `: (.*)$`).FindStringSubmatch(out); m != nil {
-		return m[1]
+// Fields are the values of a name in what boinccmd prints for a question.
+func (b *BOINC) Fields(ctx context.Context, question, name string) (values []string) {
+	out, _ := b.Command(ctx, question) // a client that is down has none
+	for _, m := range regexp.MustCompile(`(?m)^\s*`+regexp.QuoteMeta(name)+`: (.*)$`).FindAllStringSubmatch(out, -1) {
+		values = append(values, m[1])
 	}
-	return ""
+	return values
+}
+
+// Field is the first of them, or "".
+func (b *BOINC) Field(ctx context.Context, question, name string) string {
+	return cmp.Or(b.Fields(ctx, question, name)...)
 }
 
 // Lines are the whole lines of its event log so far.
