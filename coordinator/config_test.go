@@ -5,6 +5,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/sheafgrid/sheaf/coordinator/boinc"
 	"github.com/sheafgrid/sheaf/task"
 )
 
@@ -71,6 +72,28 @@ func TestEncryptionForClients(t *testing.T) {
 		err := cfg.complete()
 		if k.says != "" && (err == nil || !strings.Contains(err.Error(), k.says)) || k.says == "" && (err != nil || cfg.Advertise != k.want) {
 			t.Errorf("%+v: got %q, %v; want %q, %q", k, cfg.Advertise, err, k.want, k.says)
+		}
+	}
+}
+
+func TestBOINCNeedsAPublicCertificate(t *testing.T) {
+	for _, k := range []struct {
+		listen, advertise string
+		https             HTTPS
+		says              string
+	}{
+		{"127.0.0.1:7710", "", HTTPS{}, ""},
+		{"localhost:7710", "", HTTPS{}, "no dot"},
+		{"127.0.0.1:7710", "", HTTPS{Encryption: EncryptOwn}, "--acme"},
+		{"10.0.0.1:7710", "", HTTPS{}, "--acme"},
+		{"10.0.0.1:7710", "", HTTPS{Encryption: EncryptNot}, "proxy"},
+		{"10.0.0.1:7710", "https://one.example", HTTPS{Encryption: EncryptNot}, ""},
+		{":443", "", HTTPS{Domains: []string{"one.example"}}, ""},
+		{":443", "https://one.example", HTTPS{Cert: "c.pem", Key: "c.key"}, ""},
+	} {
+		cfg := Config{Dir: "n1", Listen: k.listen, Advertise: k.advertise, HTTPS: k.https, BOINC: &boinc.Config{}, Logger: slog.New(slog.DiscardHandler)}
+		if err := cfg.complete(); (err == nil) != (k.says == "") || err != nil && !strings.Contains(err.Error(), k.says) {
+			t.Errorf("%+v: got %v", k, err)
 		}
 	}
 }

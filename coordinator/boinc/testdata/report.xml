@@ -1,0 +1,169 @@
+<scheduler_request>
+    <authenticator>1051e8f0f9b1e1f5e1d22f1f14d73ae4</authenticator>
+    <hostid>1</hostid>
+    <rpc_seqno>1</rpc_seqno>
+    <core_client_major_version>7</core_client_major_version>
+    <core_client_minor_version>20</core_client_minor_version>
+    <core_client_release>5</core_client_release>
+    <resource_share_fraction>1.000000</resource_share_fraction>
+    <rrs_fraction>1.000000</rrs_fraction>
+    <prrs_fraction>1.000000</prrs_fraction>
+    <duration_correction_factor>1.000000</duration_correction_factor>
+    <allow_multiple_clients>0</allow_multiple_clients>
+    <sandbox>0</sandbox>
+    <dont_send_work>0</dont_send_work>
+    <work_req_seconds>180.000000</work_req_seconds>
+    <cpu_req_secs>180.000000</cpu_req_secs>
+    <cpu_req_instances>1.000000</cpu_req_instances>
+    <estimated_delay>0.000000</estimated_delay>
+    <client_cap_plan_class>1</client_cap_plan_class>
+    <platform_name>x86_64-pc-linux-gnu</platform_name>
+    <code_sign_key>
+1024
+c53e3b1653fcac350b2a6a4a3eaa9985c5d6449a546f96ac25472619630c01e4
+f4a037c1aa39669266917b0008a6b3d82535976993bbebcfdda581780f4e8191
+7297fed577c6bc8e905923ccf10c4077fe6ed6e8c37030c88857947a2e664725
+81b00ea047ab9aa155a99d7bcbebd2fa949712c7a64606c7a3903032d0b39771
+0000000000000000000000000000000000000000000000000000000000000000
+0000000000000000000000000000000000000000000000000000000000000000
+0000000000000000000000000000000000000000000000000000000000000000
+0000000000000000000000000000000000000000000000000000000000010001
+.
+</code_sign_key>
+<working_global_preferences>
+<global_preferences>
+   <source_project></source_project>
+   <mod_time>0.000000</mod_time>
+   <battery_charge_min_pct>90.000000</battery_charge_min_pct>
+   <battery_max_temperature>40.000000</battery_max_temperature>
+   <run_on_batteries>1</run_on_batteries>
+   <run_if_user_active>1</run_if_user_active>
+   <run_gpu_if_user_active>0</run_gpu_if_user_active>
+   <suspend_if_no_recent_input>0.000000</suspend_if_no_recent_input>
+   <suspend_cpu_usage>0.000000</suspend_cpu_usage>
+   <start_hour>0.000000</start_hour>
+   <end_hour>0.000000</end_hour>
+   <net_start_hour>0.000000</net_start_hour>
+   <net_end_hour>0.000000</net_end_hour>
+   <leave_apps_in_memory>0</leave_apps_in_memory>
+   <confirm_before_connecting>1</confirm_before_connecting>
+   <hangup_if_dialed>0</hangup_if_dialed>
+   <dont_verify_images>0</dont_verify_images>
+   <work_buf_min_days>0.000100</work_buf_min_days>
+   <work_buf_additional_days>0.000000</work_buf_additional_days>
+   <max_ncpus_pct>50.000000</max_ncpus_pct>
+   <cpu_scheduling_period_minutes>60.000000</cpu_scheduling_period_minutes>
+   <disk_interval>60.000000</disk_interval>
+   <disk_max_used_gb>0.000000</disk_max_used_gb>
+   <disk_max_used_pct>90.000000</disk_max_used_pct>
+   <disk_min_free_gb>0.100000</disk_min_free_gb>
+   <vm_max_used_pct>75.000000</vm_max_used_pct>
+   <ram_max_used_busy_pct>50.000000</ram_max_used_busy_pct>
+   <ram_max_used_idle_pct>90.000000</ram_max_used_idle_pct>
+   <idle_time_to_run>3.000000</idle_time_to_run>
+   <max_bytes_sec_up>0.000000</max_bytes_sec_up>
+   <max_bytes_sec_down>0.000000</max_bytes_sec_down>
+   <cpu_usage_limit>100.000000</cpu_usage_limit>
+   <daily_xfer_limit_mb>0.000000</daily_xfer_limit_mb>
+   <daily_xfer_period_days>0</daily_xfer_period_days>
+   <override_file_present>1</override_file_present>
+   <network_wifi_only>0</network_wifi_only>
+</global_preferences>
+</working_global_preferences>
+<cross_project_id>448ce5c9d4defb204452fe7000227e96</cross_project_id>
+<time_stats>
+    <on_frac>1.000000</on_frac>
+    <connected_frac>-1.000000</connected_frac>
+    <cpu_and_network_available_frac>1.000000</cpu_and_network_available_frac>
+    <active_frac>1.000000</active_frac>
+    <gpu_active_frac>1.000000</gpu_active_frac>
+    <client_start_time>1795305914.787130</client_start_time>
+    <total_start_time>1795305915.014982</total_start_time>
+    <total_duration>40.139525</total_duration>
+    <total_active_duration>40.139525</total_active_duration>
+    <total_gpu_active_duration>40.139525</total_gpu_active_duration>
+    <now>1795305956.155721</now>
+    <previous_uptime>0.000000</previous_uptime>
+    <session_active_duration>40.139525</session_active_duration>
+    <session_gpu_active_duration>40.139525</session_gpu_active_duration>
+</time_stats>
+<net_stats>
+    <bwup>161403.296598</bwup>
+    <avg_up>14109825197.817394</avg_up>
+    <avg_time_up>1795305954.150214</avg_time_up>
+    <bwdown>900789.525490</bwdown>
+    <avg_down>2519702954.062669</avg_down>
+    <avg_time_down>1795305947.083183</avg_time_down>
+</net_stats>
+<host_info>
+    <timezone>0</timezone>
+    <domain_name>vm</domain_name>
+    <ip_addr>127.0.0.1</ip_addr>
+    <host_cpid>b8762512857801870467ca0603955d2c</host_cpid>
+    <p_ncpus>2</p_ncpus>
+    <p_vendor>GenuineIntel</p_vendor>
+    <p_model>Intel(R) Xeon(R) Processor [Family 6 Model 167 Stepping 1]</p_model>
+    <p_features>fpu vme de pse tsc msr pae mce cx8 apic sep mtrr pge mca cmov pat pse36 clflush mmx fxsr sse sse2 ss ht syscall nx pdpe1gb rdtscp lm constant_tsc rep_good nopl xtopology nonstop_tsc cpuid tsc_known_freq pni pclmulqdq ssse3 fma cx16 pcid sse4_1 sse4_2 x2apic movbe popcnt tsc_deadline_timer aes xsave avx f16c rdrand hypervisor lahf_lm abm 3dnowprefetch cpuid_fault ssbd ibrs ibpb stibp ibrs_enhanced fsgsbase tsc_adjust bmi1 avx2 smep bmi2 erms invpcid avx512f avx512dq rdseed adx smap avx512ifma clflushopt clwb avx512cd sha_ni avx512bw avx512vl xsaveopt xsavec xgetbv1 xsaves avx_vnni avx512_bf16 wbnoinvd arat avx512vbmi umip pku ospke avx512_vbmi2 gfni vaes vpclmulqdq avx512_vnni avx512_bitalg avx512_vpopcntdq rdpid bus_lock_detect cldemote movdiri movdir64b fsrm md_clear serialize tsxldtrk ibt amx_bf16 avx512_fp16 amx_tile amx_int8 flush_l1d arch_capabilities</p_features>
+    <p_fpops>1000000000.000000</p_fpops>
+    <p_iops>1000000000.000000</p_iops>
+    <p_membw>1000000000.000000</p_membw>
+    <p_calculated>1795305914.787130</p_calculated>
+    <p_vm_extensions_disabled>0</p_vm_extensions_disabled>
+    <m_nbytes>25276514304.000000</m_nbytes>
+    <m_cache>503316480.000000</m_cache>
+    <m_swap>0.000000</m_swap>
+    <d_total>270553174016.000000</d_total>
+    <d_free>77014552576.000000</d_free>
+    <os_name>Linux Debian</os_name>
+    <os_version>Debian GNU/Linux 12 (bookworm) [6.18.44-fc-v595|libc 2.36]</os_version>
+    <n_usable_coprocs>0</n_usable_coprocs>
+    <wsl_available>0</wsl_available>
+</host_info>
+    <disk_usage>
+        <d_boinc_used_total>102400.000000</d_boinc_used_total>
+        <d_boinc_used_project>12288.000000</d_boinc_used_project>
+        <d_project_share>84598008872.960007</d_project_share>
+    </disk_usage>
+<result>
+    <name>first_1_0</name>
+    <final_cpu_time>0.000000</final_cpu_time>
+    <final_elapsed_time>2.008107</final_elapsed_time>
+    <exit_status>0</exit_status>
+    <state>5</state>
+    <platform>x86_64-pc-linux-gnu</platform>
+    <version_num>100</version_num>
+    <final_peak_disk_usage>7103</final_peak_disk_usage>
+    <app_version_num>100</app_version_num>
+<stderr_out>
+<core_client_version>7.20.5</core_client_version>
+<![CDATA[
+<stderr_txt>
+hello from demo app
+
+</stderr_txt>
+]]>
+</stderr_out>
+<file_info>
+    <name>first_1_0_r1993607061_0</name>
+    <nbytes>20.000000</nbytes>
+    <max_nbytes>100000.000000</max_nbytes>
+    <md5_cksum>f9a91b12d7ac03147eefb6ae540db145</md5_cksum>
+    <upload_url>http://127.0.0.1:18080/sim_cgi/file_upload_handler</upload_url>
+</file_info>
+</result>
+<app_versions>
+<app_version>
+    <app_name>demo</app_name>
+    <version_num>100</version_num>
+    <platform>x86_64-pc-linux-gnu</platform>
+    <avg_ncpus>1.000000</avg_ncpus>
+    <flops>1000000000.000000</flops>
+</app_version>
+</app_versions>
+<other_results>
+    <other_result>
+        <name>first_2_0</name>
+        <app_version>0</app_version>
+    </other_result>
+</other_results>
+</scheduler_request>
