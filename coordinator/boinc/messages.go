@@ -83,7 +83,7 @@ func noWork(r task.Reason, accountPage string) (text, priority string) {
 	case task.ReasonAllGiven:
 		return "The remaining tasks must be checked by other volunteers: your computers have done them already.", inLog
 	case task.ReasonInFlight:
-		return "All tasks are in progress on other computers. There may be more soon.", inLog
+		return "All tasks are in progress. There may be more soon.", inLog
 	case task.ReasonHostFull:
 		return "This computer has reached a limit on tasks in progress.", inLog
 	case task.ReasonMemory:
