@@ -223,6 +223,9 @@ func (v *volunteer) abort(ctx context.Context) error {
 	if _, err := v.Command(ctx, "job", "cancel", id.String(), "--account", "publisher.key", "--server", v.servers()); err != nil {
 		return err
 	}
+	if err := v.do(ctx, "Reporting", "--project", v.address(), "update"); err != nil { // it would back off for a minute
+		return err
+	}
 	if _, err := v.finish(ctx, id); err != nil {
 		return err
 	}
