@@ -7,7 +7,6 @@ import (
 	"io"
 	"net/http"
 	"strconv"
-	"sync"
 	"time"
 
 	"github.com/sheafgrid/sheaf/internal/boinc"
@@ -88,22 +87,12 @@ type module struct {
 	md5  boinc.MD5
 }
 
-const maxModules = 4096 // that are remembered; then all are forgotten
-
-// modules remembers those that jobs have named. Its zero value is ready.
-type modules struct {
-	mu    sync.Mutex
-	known map[task.Digest]module
-}
-
-func (all *modules) of(ctx context.Context, from Store, digest task.Digest) (module, error) {
-	all.mu.Lock()
-	m, ok := all.known[digest]
-	all.mu.Unlock()
+func (s *Server) moduleOf(ctx context.Context, digest task.Digest) (module, error) {
+	m, ok := s.modules.get(digest)
 	if ok {
 		return m, nil
 	}
-	b, err := from.Open(ctx, digest)
+	b, err := s.cfg.Public.Open(ctx, digest)
 	if err != nil {
 		return m, fmt.Errorf("module %s: %w", digest.Short(), err)
 	}
@@ -112,11 +101,6 @@ func (all *modules) of(ctx context.Context, from Store, digest task.Digest) (mod
 	if m.md5, err = boinc.SumMD5(io.NewSectionReader(b, 0, m.size)); err != nil {
 		return m, fmt.Errorf("module %s: %w", digest.Short(), err)
 	}
-	all.mu.Lock()
-	defer all.mu.Unlock()
-	if all.known == nil || len(all.known) == maxModules {
-		all.known = map[task.Digest]module{}
-	}
-	all.known[digest] = m
+	s.modules.put(digest, m)
 	return m, nil
 }

@@ -77,7 +77,7 @@ func (s *Server) writeJobs(ctx context.Context, x *writer, c *contact, jobs []jo
 			}
 		}
 		j.writeWorkunit(x, command, files)
-		j.writeResult(x, c, bases, now)
+		j.writeResult(x, c.application, s.ticket(c), bases, now)
 	}
 	return nil
 }
@@ -125,7 +125,7 @@ func (s *Server) writeFile(ctx context.Context, x *writer, f boinc.File, bases [
 	x.open("file_info")
 	x.text("name", f.Digest.String())
 	if f.Length == boinc.WholeBlob {
-		m, err := s.modules.of(ctx, s.cfg.Public, f.Blob)
+		m, err := s.moduleOf(ctx, f.Blob)
 		if err != nil {
 			return err
 		}
@@ -168,13 +168,12 @@ func (j *job) writeWorkunit(x *writer, command string, files []boinc.File) {
 }
 
 // writeResult writes what a job leaves, and until when.
-func (j *job) writeResult(x *writer, c *contact, bases []string, now task.Millis) {
-	v := c.application
+func (j *job) writeResult(x *writer, v *boinc.Version, ticket string, bases []string, now task.Millis) {
 	x.open("file_info")
 	x.text("name", j.name+resultSuffix)
 	x.integer("max_nbytes", j.ResultBound())
 	x.urls("upload_url", bases, pathUpload)
-	x.verbatim("xml_signature", ticket(c.signer, j.name))
+	x.verbatim("xml_signature", ticket)
 	x.close("file_info")
 
 	x.open("result")

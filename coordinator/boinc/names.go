@@ -52,17 +52,19 @@ func AttemptsOf(name string) (ids []task.AttemptID) {
 // resultSuffix makes the name of a job's result file.
 const resultSuffix = "_result"
 
-// ticket lets its holder upload the result of a job. Only the job's host is told it. It is signed by the host's account,
-// so it outlives a restore, which changes the cluster's secrets.
-func ticket(account ed25519.PrivateKey, job string) string {
-	return protocol.EncodeSignature(ed25519.Sign(account, ticketText(job)))
+// ticket lets a host upload the results of its jobs. Nobody else is told it. It is signed by the host's account, so it
+// outlives a restore, which changes the cluster's secrets.
+func (s *Server) ticket(c *contact) string {
+	return s.tickets.of(c.host.key, func() string {
+		return protocol.EncodeSignature(ed25519.Sign(c.secret.AccountKey(), ticketText(c.host.key)))
+	})
 }
 
-func isTicket(text string, account task.Key, job string) bool {
-	return ed25519.Verify(account[:], ticketText(job), protocol.DecodeSignature(text))
+func isTicket(text string, account, host task.Key) bool {
+	return ed25519.Verify(account[:], ticketText(host), protocol.DecodeSignature(text))
 }
 
-func ticketText(job string) []byte { return []byte("sheaf boinc upload 1\n" + job + "\n") }
+func ticketText(host task.Key) []byte { return []byte("sheaf boinc upload 1\n" + host.String() + "\n") }
 
 // mayReport reports whether the result of an attempt is still taken from a host.
 func mayReport(st *state.State, host task.HostID, id task.AttemptID) bool {

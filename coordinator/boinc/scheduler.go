@@ -3,7 +3,6 @@ package boinc
 import (
 	"cmp"
 	"context"
-	"crypto/ed25519"
 	"encoding/hex"
 	"net/http"
 	"slices"
@@ -18,7 +17,6 @@ import (
 type contact struct {
 	*request
 	secret     state.Authenticator
-	signer     ed25519.PrivateKey // of the account
 	accountKey task.Key
 	account    task.AccountID
 	allow      []string // the projects that the account allows (V2)
@@ -83,8 +81,7 @@ func (s *Server) admit(ctx context.Context, c *contact) error {
 	if c.secret, known = state.ParseAuthenticator(c.authenticator); !known {
 		return errAccountKey
 	}
-	c.signer = c.secret.AccountKey()
-	c.accountKey = protocol.PublicKey(c.signer)
+	c.accountKey = s.accountKeys.of(c.secret.Derive("memo", 0), func() task.Key { return protocol.PublicKey(c.secret.AccountKey()) })
 	s.cfg.Node.View(func(st *state.State) {
 		var b *state.BoincAccount
 		if b, known = st.Boinc.ByKey(c.accountKey); known {

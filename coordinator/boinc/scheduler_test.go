@@ -256,7 +256,11 @@ func TestUploads(t *testing.T) {
 		file := j.Result(large)
 		good := string(j.Upload(file))
 		stolen, unknown, damaged := j, j, slices.Clone(file)
-		stolen.Ticket, unknown.Name = other.Ticket, "../../etc/passwd"
+		sibling := boinctest.NewClient(c.Authenticator, "sibling")
+		sibling.Platform = linux
+		p.publisher.Submit(p.spec(1, 1))
+		p.contact(sibling)
+		stolen.Ticket, unknown.Name = sibling.Jobs[0].Ticket, "../../etc/passwd"
 		damaged[len(damaged)-1]++
 		for _, k := range []struct{ request, status, says string }{
 			{"no XML", "-1", "cannot be read"},

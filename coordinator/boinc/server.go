@@ -64,10 +64,13 @@ type Config struct {
 
 // Server answers BOINC's clients, account managers and statistics sites, and hands all else to the API.
 type Server struct {
-	cfg     Config
-	mux     http.ServeMux
-	turns   *turns
-	modules modules
+	cfg   Config
+	mux   http.ServeMux
+	turns *turns
+
+	modules     memo[task.Digest, module]
+	accountKeys memo[task.Digest, task.Key] // by a digest of the authenticator
+	tickets     memo[task.Key, string]      // by host
 
 	limits *accountLimits
 	export export

@@ -161,7 +161,7 @@ func (s *Server) uploader(d *delivery) (h host, most int64, err error) {
 		}
 	})
 	switch {
-	case len(ids) == 0, h.id != 0 && !isTicket(d.Ticket, account, d.Job):
+	case len(ids) == 0, h.id != 0 && !isTicket(d.Ticket, account, h.key):
 		return h, 0, protocol.Refuse(protocol.CodeNotAllowed, "this computer was not given that task")
 	case h.id == 0 && serving:
 		return h, 0, errUnwanted
