@@ -129,12 +129,12 @@ const stories = {
     await lab.coordinators(1);
     const tries = `fetch("/healthz?fetch").catch(() => {});
       try { new WebSocket("ws://" + location.host + "/healthz?socket"); } catch {}
-      try { new Worker("/healthz?worker"); } catch {}
+      import("http://127.0.0.1:1/healthz?script").catch(() => {});
       try { eval("fetch = null"); postMessage({ ended: { said: "it evaluates" } }); } catch {}`;
     const profile = await lab.profile({ watch: { change: (url, text) => url.endsWith("task.js") ? text + tries : text } }), tab = await lab.open(profile);
     await tab.compute();
     const { levels } = await (await lab.submit(primes("primes", 1, 1000))).done();
-    check(levels[0].failed === 0 && !profile.traffic.some(({ url }) => url.includes("healthz")), "a task's worker has no network, starts no worker and evaluates no text");
+    check(levels[0].failed === 0 && !profile.traffic.some(({ url }) => url.includes("healthz")), "a task's worker opens no connection, loads no foreign script and evaluates no text");
     check(await tab.evaluate(() => WebAssembly.compile(Uint8Array.of(0, 97, 115, 109, 1, 0, 0, 0)).then(() => false, () => true)), "the page itself may compile nothing");
     const deep = await lab.submit(single("deep", "client/sandbox/testdata/traps/stack.wasm", []));
     await until("the tab to give it back", async () => (await tab.locator("#tab-results").textContent()).includes("nest more deeply"));

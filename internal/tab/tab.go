@@ -57,13 +57,13 @@ func Serve(w http.ResponseWriter, version, name string, members []string) bool {
 	h.Set("Cache-Control", "public, max-age=31536000, immutable")
 	h.Set("Content-Type", "text/javascript; charset=utf-8")
 	h.Set("Content-Length", strconv.Itoa(len(content)))
-	const runs = "default-src 'none'; script-src 'self' 'wasm-unsafe-eval'"
+	const runs = "default-src 'none'; script-src 'self' 'wasm-unsafe-eval'; worker-src 'self'" // Firefox checks a worker's imports against the last
 	switch name {
 	case "agent.js":
-		h.Set("Content-Security-Policy", runs+"; worker-src 'self'; connect-src 'self' "+strings.Join(members, " "))
+		h.Set("Content-Security-Policy", runs+"; connect-src 'self' "+strings.Join(members, " "))
 		h.Set("Cache-Control", "no-cache") // members change
 	case "task.js":
-		h.Set("Content-Security-Policy", runs+"; worker-src 'none'")
+		h.Set("Content-Security-Policy", runs)
 	case "sheaf.wasm":
 		h.Set("Content-Type", "application/wasm")
 		h.Set("Content-Encoding", "br") // every browser that can run it reads that
