@@ -64,7 +64,7 @@ func (g *gate) admits(rpc raft.RPC) bool {
 	case *raft.RequestVoteRequest:
 		rpc.Respond(&raft.RequestVoteResponse{Term: r.Term}, nil)
 	default:
-		rpc.Respond(nil, errHeld)
+		refuse(rpc, errHeld)
 	}
 	return false
 }
@@ -81,7 +81,7 @@ func (g *gate) run(ctx context.Context) error {
 			}
 			select {
 			case <-ctx.Done():
-				rpc.Respond(nil, raft.ErrRaftShutdown)
+				refuse(rpc, raft.ErrRaftShutdown)
 			case g.in <- rpc:
 			}
 		}
@@ -122,4 +122,13 @@ func (g *gate) Close() error {
 		return c.Close()
 	}
 	return nil
+}
+
+// refuse answers with an error. Raft's transport in memory panics where a pipeline's answer has no body.
+func refuse(rpc raft.RPC, why error) {
+	var body any
+	if _, appends := rpc.Command.(*raft.AppendEntriesRequest); appends {
+		body = &raft.AppendEntriesResponse{}
+	}
+	rpc.Respond(body, why)
 }
