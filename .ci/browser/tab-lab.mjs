@@ -178,6 +178,11 @@ export class Lab {
         try { process.kill(Number(pid), "SIGKILL"); } catch { /* it ended with its parent */ }
       }
     }
+    for (const pid of readdirSync("/proc").filter(Number)) { // what the demo keeps running is nobody's child
+      try {
+        if (readFileSync(`/proc/${pid}/cmdline`, "utf8").startsWith(`${this.dir}/`)) process.kill(Number(pid), "SIGKILL");
+      } catch { /* it has just ended */ }
+    }
     rmSync(this.dir, { recursive: true, force: true, maxRetries: 5 });
   }
 }
