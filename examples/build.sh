@@ -44,14 +44,15 @@ if [ "$check" = yes ]; then
 fi
 
 # The stack lies below all data, so that overflowing it stops the program
-# instead of overwriting something. No option here depends on the machine.
+# instead of overwriting something. No option here depends on the machine,
+# and -B keeps an installed wasm-opt away.
 build() {
 	program=$1
 	shift
 	programs="$programs $program"
 	mkdir -p "$destination/${program%/*}"
 	"$compiler" --target=wasm32-wasi --sysroot=/usr -std=c11 -msimd128 -Wall -Wextra -Wconversion -Wshadow -Werror \
-		-Iguest -Wl,--strip-all -Wl,--stack-first -Wl,-z,stack-size=65536 \
+		-Iguest -B../publisher/toolchain/support -Wl,--strip-all -Wl,--stack-first -Wl,-z,stack-size=65536 \
 		-o "$destination/$program" "$@"
 }
 

@@ -8,6 +8,7 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+	"runtime"
 )
 
 //go:embed all:support
@@ -17,6 +18,14 @@ var supportFiles embed.FS
 type support string
 
 func (s support) headers() string { return filepath.Join(string(s), "support", "include") }
+
+// withoutWasmOpt are flags by which clang finds a wasm-opt that does nothing, before one that is installed.
+func (s support) withoutWasmOpt() []string {
+	if runtime.GOOS == "windows" { // it is a shell script
+		return nil
+	}
+	return []string{"-B" + filepath.Join(string(s), "support")}
+}
 
 // objects are linked into each program of a language.
 func (s support) objects(language Language) []string {
@@ -77,6 +86,9 @@ func (t *Toolchain) supportName() (string, error) {
 // buildSupport uses relative paths, so that the folder's name gets into no program.
 func (t *Toolchain) buildSupport(ctx context.Context, folder string) error {
 	if err := os.CopyFS(folder, supportFiles); err != nil {
+		return err
+	}
+	if err := os.Chmod(filepath.Join(folder, "support", "wasm-opt"), 0o755); err != nil {
 		return err
 	}
 	for language, source := range []string{C: "support/posix.c", CPlusPlus: "support/throw.cc"} {

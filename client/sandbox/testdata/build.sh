@@ -4,11 +4,12 @@
 # Needs clang 14 with wasi-libc, and wat2wasm.
 set -eu
 cd "$(dirname "$0")"
+compile() { clang-14 --target=wasm32-wasi --sysroot=/usr -O1 -Wall -Werror -B../../../publisher/toolchain/support -Wl,--strip-all "$@"; }
 for f in guest places again card ported; do
-	clang-14 --target=wasm32-wasi --sysroot=/usr -O1 -Wall -Werror -Wl,--strip-all "$f.c" -o "$f.wasm"
+	compile "$f.c" -o "$f.wasm"
 done
-clang-14 --target=wasm32-wasi --sysroot=/usr -O1 -Wall -Werror -mexec-model=reactor -Wl,--strip-all steps.c -o steps.wasm
-clang-14 --target=wasm32-wasi --sysroot=/usr -O1 -Wall -Werror -mexec-model=reactor -Wl,--strip-all -DREOPENS steps.c -o reopens.wasm
+compile -mexec-model=reactor steps.c -o steps.wasm
+compile -mexec-model=reactor -DREOPENS steps.c -o reopens.wasm
 for f in traps/*.wat bad/*.wat; do
 	wat2wasm "$f" -o "${f%.wat}.wasm"
 done
