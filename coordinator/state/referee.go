@@ -1,0 +1,255 @@
+package state
+
+import (
+	"slices"
+
+	"github.com/sheafgrid/sheaf/protocol"
+	"github.com/sheafgrid/sheaf/task"
+	"github.com/sheafgrid/sheaf/validation"
+)
+
+// A referee is a machine of a publisher's that has the last word where hosts return different results. It is enrolled
+// as one, and does nothing else: so it is there when it is needed. Native programs it does not judge, since on another
+// kind of machine they may rightly leave other bytes.
+
+const (
+	// refereeWait is how long after its last contact a referee is waited for.
+	refereeWait task.Millis = 60 * 60 * 1000
+	// mostReferees is how many referees of one project are waited for: the latest.
+	mostReferees = 8
+	// mostReferred is how often referees may leave a task without a result.
+	mostReferred = 3
+)
+
+// refereeFor finds the project whose referee a host is enrolled as; 0 for a volunteer's.
+func (s *Registry) refereeFor(c *Enrol) (task.ProjectID, *protocol.Error) {
+	if c.Referee == "" {
+		return 0, nil
+	}
+	id, ok := s.projectOf[c.Referee]
+	if !ok {
+		return 0, protocol.Refuse(protocol.CodeNotFound, "there is no project %q to be a referee for", c.Referee)
+	}
+	if owner := s.accounts.At(s.projects.At(id).Owner); owner.Key != c.Account {
+		return 0, protocol.Refuse(protocol.CodeNotAllowed, "the project %q belongs to another account, %s (%s...), and only its own machines can be referees for it; name that account's key with --account FILE", c.Referee, owner.Name, owner.Key.String()[:12])
+	}
+	return id, nil
+}
+
+// addReferee makes a host one of those that a project's disputes wait for.
+func (s *Registry) addReferee(project task.ProjectID, host task.HostID) {
+	p := s.projects.Edit(project)
+	p.Referees = append(slices.Clone(p.Referees[max(0, len(p.Referees)+1-mostReferees):]), host)
+}
+
+// settles reports whether a host is a referee for a job's project.
+func (s *Trust) settles(host task.HostID, job task.JobNumber) bool {
+	h := s.registry.hosts.At(host)
+	return h.Referee != 0 && h.Referee == s.work.jobs.At(job).Project
+}
+
+// isReferees reports whether an attempt is a referee's, with a result.
+func (s *Trust) isReferees(a *Attempt) bool {
+	return a.State.hasResult() && s.registry.hosts.At(a.Host).Referee != 0
+}
+
+// refereeResult is the slot of the referee's result at a task: of the one that was enrolled first, where several have
+// spoken. 0: none has.
+func (s *Trust) refereeResult(stage task.StageID, i uint64) (ruling uint32) {
+	for slot, a := range s.work.attemptsAt(stage, i) {
+		if s.isReferees(a) && (ruling == 0 || a.Host < s.work.attempts.At(ruling).Host) {
+			ruling = slot
+		}
+	}
+	return ruling
+}
+
+// refereed reports whether a stage has a referee that can be waited for: one with a kind of processor, or, where that
+// is "", any.
+func (s *Trust) refereed(stage task.StageID, processor string) bool {
+	st := s.work.stages.At(stage)
+	spec := s.work.specs[st.Job]
+	if task.PlatformOf(spec.MeterOf(st.Level)).Native() {
+		return false
+	}
+	for _, id := range s.registry.projects.At(s.work.jobs.At(st.Job).Project).Referees {
+		h := s.registry.hosts.At(id)
+		if s.cluster.Now-h.Seen < refereeWait && (h.Facts.Memory == 0 || h.Facts.Memory >= spec.LimitsOf(st.Level).Memory) &&
+			(processor == "" || processor == h.Facts.Arch) {
+			return true
+		}
+	}
+	return false
+}
+
+// mayRefer reports whether a task can be left to a referee with a kind of processor, or to any. Where they give it back
+// again and again they are no help.
+func (s *Trust) mayRefer(stage task.StageID, i uint64, processor string) bool {
+	if !s.refereed(stage, processor) {
+		return false
+	}
+	failed := 0
+	for _, a := range s.work.attemptsAt(stage, i) {
+		if a.State != AttemptOpen && a.State != AttemptTold && !a.State.hasResult() && s.registry.hosts.At(a.Host).Referee != 0 {
+			failed++
+		}
+	}
+	return failed < mostReferred
+}
+
+// nextReferee says which referee a task waits for next: any ("") as long as none has spoken. Then, for each host that
+// found something else on another kind of processor, one with the same, to tell whether it is the host that errs.
+func (s *Trust) nextReferee(stage task.StageID, i uint64) (processor string, more bool) {
+	ruling := s.refereeResult(stage, i)
+	if ruling == 0 {
+		return "", s.mayRefer(stage, i, "")
+	}
+	truth, spread := s.work.attempts.At(ruling), s.work.SpreadOf(stage)
+	for slot, a := range s.work.attemptsAt(stage, i) {
+		if p := s.registry.processor(a.Host); s.inForce(slot, a) && p != s.registry.processor(truth.Host) && !s.vote(slot).Agrees(s.vote(ruling), spread) &&
+			!s.refereedOn(stage, i, p) && s.mayRefer(stage, i, p) {
+			return p, true
+		}
+	}
+	return "", false
+}
+
+// refereedOn reports whether a referee with a kind of processor has spoken at a task.
+func (s *Trust) refereedOn(stage task.StageID, i uint64, processor string) bool {
+	for _, a := range s.work.attemptsAt(stage, i) {
+		if s.isReferees(a) && s.registry.processor(a.Host) == processor {
+			return true
+		}
+	}
+	return false
+}
+
+// awaitsReferee reports whether a task waits for a certain referee.
+func (s *Trust) awaitsReferee(stage task.StageID, i uint64, host task.HostID) bool {
+	processor, more := s.nextReferee(stage, i)
+	return more && s.settles(host, s.work.stages.At(stage).Job) && (processor == "" || processor == s.registry.processor(host))
+}
+
+// refer makes a task wait for a referee's ruling.
+func (s *Trust) refer(stage task.StageID, i uint64) {
+	s.reopen(stage, i)
+	t := s.work.tasks[stage].tasks.Edit(i)
+	t.Disputed, t.Want = true, 1
+	for _, a := range s.work.attempts.of(t) {
+		if a.State == AttemptOpen && s.awaitsReferee(stage, i, a.Host) {
+			t.Want = 0
+		}
+	}
+	s.work.noteTask(stage, i, t)
+}
+
+// Disputed are the results in force at a task, if hosts with the processor of a referee that was given the task
+// returned them, and they differ; otherwise none.
+func (s *Trust) Disputed(attempt task.AttemptID) (results []task.AttemptID) {
+	_, a := s.work.attempts.find(attempt)
+	if a == nil || a.State != AttemptOpen || !s.HasBound(a.Stage) || s.registry.hosts.At(a.Host).Referee == 0 || s.work.compared(a.Stage) {
+		return nil
+	}
+	i, differ := uint64(a.Index), false
+	for slot, other := range s.work.attemptsAt(a.Stage, i) {
+		if s.inForce(slot, other) {
+			if s.registry.processor(other.Host) != s.registry.processor(a.Host) {
+				return nil // it may be the engine that errs, and then who is right must be known
+			}
+			results = append(results, attemptID(slot, other))
+			differ = differ || s.vote(slot) != s.VoteOf(results[0])
+		}
+	}
+	if !differ {
+		return nil
+	}
+	return results
+}
+
+// refuted reports whether an attempt at a released task was shown to be wrong by a referee that left no result, and is.
+func (s *Trust) refuted(slot uint32, a *Attempt) bool {
+	t := s.work.tasks[a.Stage].tasks.At(uint64(a.Index))
+	return a.State == AttemptVoid && s.votes.Of(slot).Refuted && t.State == TaskAccepted && !s.vote(slot).Agrees(s.vote(t.Accepted), s.work.SpreadOf(a.Stage))
+}
+
+// refute takes a referee's ruling that results of others at the task are wrong. Their hosts are found out. What is right
+// it does not say: the others' votes go on.
+func (s *Trust) refute(slot uint32, wrong []task.AttemptID) protocol.Ack {
+	a := s.work.attempts.At(slot)
+	if a.State != AttemptOpen || !s.HasBound(a.Stage) || !s.settles(a.Host, s.work.stages.At(a.Stage).Job) {
+		return s.work.giveBack(slot, protocol.FailureProgram, protocol.AckRefused)
+	}
+	first := s.work.tasks[a.Stage].audits.At(uint64(a.Index)).First
+	checked, agreed := s.checkedFirst(a.Stage, uint64(a.Index))
+	for _, id := range wrong {
+		if k, other := s.work.attempts.find(id); other != nil && other.Stage == a.Stage && other.Index == a.Index && s.inForce(k, other) {
+			v := s.votes.Edit(k)
+			v.Refuted, v.Differed = true, k == first && checked && !agreed
+			s.convict(s.votes.Of(k).Life, s.finding(k, &validation.Vote{}))
+		}
+	}
+	s.work.closeAttempt(slot, AttemptTold)
+	return protocol.AckAccepted
+}
+
+// Disputes is how many tasks of a stage wait for a referee.
+func (s *Trust) Disputes(stage task.StageID) uint64 { return s.work.index[stage].disputes }
+
+// A wrong result may be no fault of the host: what runs the programs may err on one kind of processor. That is known
+// where the project has a referee on such a one, and it finds the same as the host. Then nobody is struck (T5). The
+// program goes to no such processor any more, and what these returned is computed again elsewhere.
+
+// processor is what kind of it a host has, as it says.
+func (s *Registry) processor(host task.HostID) string { return s.hosts.At(host).Facts.Arch }
+
+// errsOn reports whether a program is known to go wrong on a host's processor.
+func (s *Registry) errsOn(version task.VersionID, host task.HostID) bool {
+	erring := s.versions.At(version).Erring
+	return len(erring) > 0 && slices.Contains(erring, s.processor(host))
+}
+
+// reproduced reports whether a referee with the same processor as a host found the same at a task.
+func (s *Trust) reproduced(slot uint32) bool {
+	a := s.work.attempts.At(slot)
+	for k, other := range s.work.attemptsAt(a.Stage, uint64(a.Index)) {
+		if s.isReferees(other) && s.registry.processor(other.Host) == s.registry.processor(a.Host) && s.vote(k).Agrees(s.vote(slot), s.work.SpreadOf(a.Stage)) {
+			return true
+		}
+	}
+	return false
+}
+
+// excuse takes a wrong result out that is the engine's fault.
+func (s *Trust) excuse(slot uint32) {
+	a := s.work.attempts.Edit(slot)
+	a.State = AttemptVoid
+	s.work.tasks[a.Stage].tasks.Edit(uint64(a.Index)).Reported--
+	s.distrust(s.work.versionOf(a.Stage), s.registry.processor(a.Host))
+	if life := s.votes.Of(slot).Life; life != 0 {
+		s.votes.Edit(slot).Resolved = true
+		if s.lives.At(life).State != LifeOver {
+			s.endLife(life)
+		}
+	}
+}
+
+// distrust takes a program from a kind of processor. The lives of all such hosts with it end, as if each had been found
+// out, but without a strike.
+func (s *Trust) distrust(version task.VersionID, processor string) {
+	v := s.registry.versions.Edit(version)
+	if slices.Contains(v.Erring, processor) {
+		return
+	}
+	v.Erring = append(slices.Clone(v.Erring), processor)
+	for i, l := range s.lives.From(1) {
+		if l.Version == version && l.State != LifeOver && s.registry.processor(l.Host) == processor {
+			s.endLife(i)
+		}
+	}
+}
+
+// NextDisputed finds the first stage, from one on, with tasks that wait for a referee.
+func (s *Trust) NextDisputed(from task.StageID) (task.StageID, bool) {
+	stage, ok := s.disputed.Next(from)
+	return stage, ok
+}
