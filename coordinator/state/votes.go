@@ -2,7 +2,6 @@ package state
 
 import (
 	"iter"
-	"slices"
 
 	"github.com/sheafgrid/sheaf/task"
 	"github.com/sheafgrid/sheaf/validation"
@@ -282,15 +281,6 @@ type Bound struct {
 	Redraw    uint64                    `msgpack:"w"`           // the next chunk that it has not come to, plus 1; 0: it is done
 }
 
-// Case is what is known of the wrong results that a host returned to a stage in a life that is over.
-type Case struct {
-	Life    uint32              `msgpack:"l"`
-	Wrongs  []validation.Wrong  `msgpack:"w,omitempty"` // by place, up to the first that a check found
-	Counted validation.Estimate `msgpack:"c"`           // what the stage's window has of it
-	Stratum uint8               `msgpack:"s"`
-	Open    uint32              `msgpack:"o"` // first results of the life that are computed anew: whether they were wrong is not known
-}
-
 // boundOf is what there is of a stage with a bound; nil for any other.
 func (s *Trust) boundOf(stage task.StageID) *Bound {
 	if place := s.work.stages.At(stage).Bound; place != 0 {
@@ -354,67 +344,6 @@ func (s *Trust) forgetVote(slot uint32) {
 	s.over.Put(v.Life, s.voidable(v.Life))
 }
 
-// voidable reports whether votes of a life still stand that is over.
-func (s *Trust) voidable(life uint32) bool {
-	l := s.lives.At(life)
-	return l.State == LifeOver && l.Last != 0
-}
-
-// Void takes votes of lives that are over out of the tasks where they stand. Those without another vote are computed
-// anew, the others are checked once more: whoever agreed with a liar may be one.
-type Void struct {
-	Most uint32 `msgpack:"m"` // votes
-}
-
-// Voiding reports whether votes of lives that are over still stand somewhere.
-func (s *Trust) Voiding() bool { return s.over.Len() > 0 }
-
-func (c *Void) apply(s *State) (_ Answer) {
-	for range c.Most {
-		life, ok := s.Trust.over.Next(0)
-		if !ok {
-			return
-		}
-		slot := s.Trust.lives.At(life).Last
-		s.Trust.unlink(slot)
-		s.Trust.over.Put(life, s.Trust.lives.At(life).Last != 0)
-		s.Trust.voidVote(slot)
-	}
-	return
-}
-
-func (s *Trust) voidVote(slot uint32) {
-	a := s.work.attempts.At(slot)
-	stage, i := a.Stage, uint64(a.Index)
-	x, t := s.work.tasks[stage].audits.At(i), s.work.tasks[stage].tasks.At(i)
-	if x.Settled || t.State == TaskFailed || a.State != AttemptReported && a.State != AttemptValid || s.work.taskReleased(stage, i) || s.work.jobs.At(s.work.stages.At(stage).Job).State != JobRunning {
-		return
-	}
-	s.reopen(stage, i)
-	s.work.attempts.Edit(slot).State = AttemptVoid
-	t = s.work.tasks[stage].tasks.Edit(i)
-	t.Reported--
-	next, votes := s.earliest(t)
-	y := s.editAudit(stage, i)
-	if y.First == slot {
-		v := s.votes.Edit(slot)
-		v.First, v.Checked = true, votes > 0
-		v.Lot, v.Rate, v.Stratum = y.Lot, y.Rate, y.Stratum
-		c := s.caseOf(stage, v.Life)
-		c.Open++
-		s.assess(stage, c)
-		y.First = next
-	}
-	switch {
-	case y.First == 0:
-		y.restart(Audit{})
-	case votes > 0:
-		others := s.registry.versions.At(s.work.versionOf(stage)).Fleet.hosts() - 1 // in a small fleet nobody else may be left to ask
-		y.Rate, y.Need = validation.Always, max(y.Need, uint8(min(uint64(votes)+1, max(others, 2))))
-	}
-	s.judgeVotes(stage, i)
-}
-
 // earliest is the first vote in force at a task, and how many there are.
 func (s *Trust) earliest(t *Task) (first uint32, votes int) {
 	for slot := range s.votesOf(t) {
@@ -422,109 +351,4 @@ func (s *Trust) earliest(t *Task) (first uint32, votes int) {
 		votes++
 	}
 	return first, votes
-}
-
-// checkedFirst reports whether anybody has checked the first vote in force at a task, and whether who did so first
-// agrees with it.
-func (s *Trust) checkedFirst(stage task.StageID, i uint64) (checked, agreed bool) {
-	t, x := s.work.tasks[stage].tasks.At(i), s.work.tasks[stage].audits.At(i)
-	first, spread := s.vote(x.First), s.work.SpreadOf(stage)
-	for slot, a := range s.work.attempts.of(t) {
-		if slot != x.First && s.votes.Of(slot).Life != 0 && a.State.hasResult() {
-			checked, agreed = true, first.Agrees(s.vote(slot), spread) // the last one met is who checked it first
-		}
-	}
-	return checked, agreed
-}
-
-// foundFirst notes that the first vote in force at a task is wrong.
-func (s *Trust) foundFirst(stage task.StageID, i uint64) {
-	x := s.work.tasks[stage].audits.At(i)
-	checked, agreed := s.checkedFirst(stage, i)
-	v := s.votes.Edit(x.First)
-	v.Lot, v.Rate, v.Stratum, v.First, v.Checked = x.Lot, x.Rate, x.Stratum, true, checked
-	s.count(stage, x.First, agreed)
-}
-
-// resolve compares the votes that were the first ones at a task, and do not count any more, with what its result turned
-// out to be. So it becomes known how many wrong results their hosts had returned.
-func (s *Trust) resolve(stage task.StageID, i uint64) {
-	t := s.work.tasks[stage].tasks.At(i)
-	truth, spread := s.vote(t.Accepted), s.work.SpreadOf(stage)
-	for slot, a := range s.work.attempts.of(t) {
-		if v := s.votes.Of(slot); a.State == AttemptVoid && v.First {
-			wrong := !truth.Agrees(s.vote(slot), spread)
-			if !v.Resolved {
-				s.votes.Edit(slot).Resolved = true
-				c := s.caseOf(stage, v.Life)
-				c.Open--
-				s.assess(stage, c)
-			}
-			switch {
-			case wrong && !v.Counted:
-				s.count(stage, slot, v.Checked && !v.Differed)
-			case !wrong && v.Counted:
-				s.uncount(stage, slot)
-			}
-		}
-	}
-}
-
-// count adds a wrong result to the case of its host's life.
-func (s *Trust) count(stage task.StageID, slot uint32, agreed bool) {
-	v := s.votes.Edit(slot)
-	v.Counted = true
-	b := s.editBound(stage)
-	if v.Checked {
-		b.Agreement.Checked++
-		if agreed {
-			b.Agreement.Confirmed++
-		}
-	}
-	w := validation.Wrong{Place: v.Place, Lot: v.Lot, Rate: v.Rate, Stratum: v.Stratum, Checked: v.Checked, Confirmed: agreed, Chunk: s.work.attempts.At(slot).Index / ChunkTasks}
-	c := s.caseOf(stage, v.Life)
-	at, _ := slices.BinarySearchFunc(c.Wrongs, w.Place, byPlace)
-	c.Wrongs = slices.Insert(slices.Clone(c.Wrongs), at, w)
-	s.assess(stage, c)
-}
-
-// uncount takes a result out again that turned out right after all.
-func (s *Trust) uncount(stage task.StageID, slot uint32) {
-	v := s.votes.Edit(slot)
-	v.Counted = false
-	c := s.caseOf(stage, v.Life)
-	if at, ok := slices.BinarySearchFunc(c.Wrongs, v.Place, byPlace); ok {
-		c.Wrongs = slices.Delete(slices.Clone(c.Wrongs), at, at+1)
-		s.assess(stage, c)
-	}
-}
-
-func byPlace(w validation.Wrong, place uint32) int { return int(w.Place) - int(place) }
-
-// caseOf is what is known of a life's wrong results at a stage, to be changed.
-func (s *Trust) caseOf(stage task.StageID, life uint32) *Case {
-	cases, places := &s.work.tasks[stage].cases, &s.work.index[stage].cases
-	if place, ok := (*places)[life]; ok {
-		return cases.Edit(place)
-	}
-	if *places == nil {
-		*places = map[uint32]uint32{}
-	}
-	place := cases.Append(Case{Life: life})
-	(*places)[life] = place
-	return cases.Edit(place)
-}
-
-// assess brings what a case adds to the stage's window to what is known now. Until it is known of all results whether
-// they were wrong, that is nothing.
-func (s *Trust) assess(stage task.StageID, c *Case) {
-	b := s.editBound(stage)
-	d := b.Steering.Detection(b.Agreement.Rate())
-	is, stratum := d.Life(c.Wrongs, &validation.Rates{}, func(*validation.Wrong) bool { return true })
-	if c.Open > 0 {
-		is = validation.Estimate{}
-	}
-	b.Steering.Window.Change(c.Stratum, c.Counted, validation.Estimate{})
-	b.Steering.Window.Change(stratum, validation.Estimate{}, is)
-	c.Counted, c.Stratum = is, stratum
 }
