@@ -1,13 +1,15 @@
 package bench
 
 import (
+	"bufio"
 	"bytes"
 	"context"
 	"fmt"
-	"io"
+	"net"
 	"net/http"
 	"os"
 	"path/filepath"
+	"strings"
 	"sync/atomic"
 	"time"
 
@@ -25,14 +27,14 @@ import (
 type benchBOINCCommand struct {
 	Hosts   int  `help:"Simulated BOINC clients." default:"256"`
 	Seconds int  `help:"How long to measure." default:"20"`
-	Spread  bool `help:"Call all coordinators, as real clients do. Default: the leader alone."`
+	Leader  bool `help:"Call the leader alone. Default: all coordinators, as real clients do."`
 }
 
 // Help is printed below the flags.
 func (*benchBOINCCommand) Help() string {
 	return `Example:
 
-    sheaf bench boinc --seconds 20 --spread
+    sheaf bench boinc --seconds 20
 
 Starts three coordinators on loopback, each a process of its own with fsync on. Simulated BOINC clients of eight accounts send requests as long as those of the real client. Each reports one result of 64 bytes and takes one task; two accounts must agree on each. No program is run, and no client obeys request_delay. This program shares the machine with the coordinators.
 
@@ -49,7 +51,7 @@ type boincResult struct {
 	Results   int     `json:"results"`                 // acknowledged
 	Counted   int     `json:"results_counted"`         // by the cluster
 	Hosts     int     `json:"hosts"`
-	Spread    bool    `json:"spread"`
+	Leader    bool    `json:"leader_alone"`
 	Seconds   float64 `json:"seconds"`
 }
 
@@ -60,7 +62,6 @@ type boincLoad struct {
 	*boincProject
 	hosts        []*boinctest.Client
 	urls         []string
-	http         *http.Client
 	full, others atomic.Int64 // requests
 	attached     atomic.Int64 // hosts
 	stop         atomic.Bool
@@ -87,7 +88,7 @@ func (c *benchBOINCCommand) Run(a *terminal.Terminal) error {
 	if err != nil {
 		return err
 	}
-	r := &boincResult{Hosts: c.Hosts, Spread: c.Spread}
+	r := &boincResult{Hosts: c.Hosts, Leader: c.Leader}
 	g, ctx := errgroup.WithContext(a.Context)
 	for i, h := range l.hosts {
 		g.Go(func() error { return l.play(ctx, h, l.urls[i%len(l.urls)]) })
@@ -110,8 +111,8 @@ func (c *benchBOINCCommand) Run(a *terminal.Terminal) error {
 }
 
 func (c *benchBOINCCommand) prepare(p *boincProject) (*boincLoad, error) {
-	l := &boincLoad{boincProject: p, urls: p.URLs(), http: &http.Client{Transport: &http.Transport{MaxIdleConnsPerHost: c.Hosts, WriteBufferSize: 16 << 10, ReadBufferSize: 16 << 10}}}
-	if leader := p.Leader(); !c.Spread && leader != nil {
+	l := &boincLoad{boincProject: p, urls: p.URLs()}
+	if leader := p.Leader(); c.Leader && leader != nil {
 		l.urls = []string{leader.URL}
 	}
 	var keys [boincAccounts]string
@@ -129,24 +130,20 @@ func (c *benchBOINCCommand) prepare(p *boincProject) (*boincLoad, error) {
 
 // play lets a client call as soon as it was answered.
 func (l *boincLoad) play(ctx context.Context, h *boinctest.Client, url string) error {
-	var reply bytes.Buffer
+	conn, err := dialScheduler(ctx, url)
+	if err != nil {
+		return err
+	}
+	defer conn.Close()
+	defer context.AfterFunc(ctx, func() { conn.Close() })()
 	for !l.stop.Load() {
 		h.Finish(func(t *task.Task) []byte { return fmt.Appendf(nil, "%063d\n", t.Index) })
 		known, acked := h.Host != 0, len(h.Acked)
-		req, err := http.NewRequestWithContext(ctx, http.MethodPost, url+boinctest.PathScheduler, bytes.NewReader(h.Request()))
+		reply, err := conn.post(h.Request())
 		if err != nil {
 			return err
 		}
-		res, err := l.http.Do(req)
-		if err != nil {
-			return err
-		}
-		reply.Reset()
-		_, err = io.Copy(&reply, res.Body)
-		if res.Body.Close(); err != nil {
-			return err
-		}
-		if err := h.Read(reply.Bytes()); err != nil {
+		if err := h.Read(reply); err != nil {
 			return err
 		}
 		if !known && h.Host != 0 {
@@ -159,6 +156,36 @@ func (l *boincLoad) play(ctx context.Context, h *boinctest.Client, url string) e
 		}
 	}
 	return nil
+}
+
+// schedulerConn is one client's connection. An http.Client would add two goroutines to each, and their processor time
+// would be missing in the coordinators.
+type schedulerConn struct {
+	net.Conn
+	in             *bufio.Reader
+	request, reply bytes.Buffer
+}
+
+func dialScheduler(ctx context.Context, url string) (*schedulerConn, error) {
+	conn, err := new(net.Dialer).DialContext(ctx, "tcp", strings.TrimPrefix(url, "http://"))
+	return &schedulerConn{Conn: conn, in: bufio.NewReaderSize(conn, 16<<10)}, err
+}
+
+// post returns the reply to a request. Its bytes hold until the next one.
+func (c *schedulerConn) post(body []byte) ([]byte, error) {
+	c.request.Reset()
+	fmt.Fprintf(&c.request, "POST %s HTTP/1.1\r\nHost: %s\r\nContent-Length: %d\r\n\r\n%s", boinctest.PathScheduler, c.RemoteAddr(), len(body), body)
+	if _, err := c.request.WriteTo(c.Conn); err != nil {
+		return nil, err
+	}
+	res, err := http.ReadResponse(c.in, nil)
+	if err != nil {
+		return nil, err
+	}
+	defer res.Body.Close()
+	c.reply.Reset()
+	_, err = c.reply.ReadFrom(res.Body)
+	return c.reply.Bytes(), err
 }
 
 // measure counts requests and processor time, after the clients have attached and warmed the cluster up.
