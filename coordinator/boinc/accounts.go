@@ -90,7 +90,7 @@ func (s *Server) seal(ctx context.Context, a state.Authenticator, email, passwor
 type owner struct {
 	state.BoincAccount // as it was then
 	key                task.Key
-	authenticator      state.Authenticator // zero if a page's ticket was the proof
+	authenticator      state.Authenticator // zero if a page's pass was the proof
 }
 
 func (s *Server) ownerByKey(key task.Key) (o owner, ok bool) {

@@ -7,8 +7,8 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/sheafgrid/sheaf/coordinator/boinc"
 	"github.com/sheafgrid/sheaf/coordinator/state"
+	"github.com/sheafgrid/sheaf/internal/lab/boinctest"
 	"github.com/sheafgrid/sheaf/protocol"
 	"github.com/sheafgrid/sheaf/task/charter"
 )
@@ -16,8 +16,13 @@ import (
 func TestNoticesSayWhatWaits(t *testing.T) {
 	withSite(t, 1, func(s site) {
 		key := s.create("ada@example.org", "Ada").Authenticator
-		b, _ := s.record(key)
-		feed := "/" + boinc.NoticesPath(&b)
+		var reply struct {
+			Feed string `xml:"rss_feeds>rss_feed>url"`
+		}
+		if err := xml.Unmarshal([]byte(project{site: s}.contact(boinctest.NewClient(key, "ada"))), &reply); err != nil {
+			s.t.Fatal(err)
+		}
+		_, feed, _ := strings.Cut(reply.Feed, ".test")
 		want := func(items int, text string) {
 			s.t.Helper()
 			var rss struct {

@@ -11,6 +11,7 @@ import (
 
 	"github.com/sheafgrid/sheaf/coordinator/state"
 	"github.com/sheafgrid/sheaf/task"
+	"github.com/sheafgrid/sheaf/validation"
 )
 
 // exportKept is how long an export is served before it is made anew. Sites fetch it daily; who is listed no more should
@@ -22,6 +23,14 @@ type export struct {
 	mu    sync.Mutex
 	made  time.Time
 	files map[string][]byte
+}
+
+// operationsPerCobblestone is BOINC's definition: a day at 10⁹ operations a second earns 200.
+const operationsPerCobblestone = 86_400 * 1e9 / 200
+
+// cobblestones is credit in BOINC's unit. One unit of counted work stands for one operation.
+func cobblestones(credit int64) float64 {
+	return float64(credit) * validation.WorkPerCredit / operationsPerCobblestone
 }
 
 func unixTime(t task.Millis) int64 { return int64(t / 1000) }

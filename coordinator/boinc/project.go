@@ -4,11 +4,42 @@ import (
 	"fmt"
 	"html"
 	"net/http"
+	"slices"
 	"strings"
 
 	"github.com/sheafgrid/sheaf/coordinator/state"
 	"github.com/sheafgrid/sheaf/task"
 )
+
+// Paths below a coordinator's address.
+const (
+	pathScheduler   = "boinc/scheduler"
+	pathUpload      = "boinc/file_upload_handler"
+	pathDelivery    = "boinc/delivery"
+	pathApplication = "boinc/application/"
+	pathBlob        = "boinc/blob/"
+)
+
+// serveMaster is the first page, followed by the schedulers. The client looks for them in lines of 255 bytes.
+func (s *Server) serveMaster(w http.ResponseWriter, r *http.Request) {
+	s.cfg.API.ServeHTTP(w, r)
+	var bases []string
+	s.cfg.Node.View(func(st *state.State) { bases = s.bases(st) })
+	for _, base := range bases {
+		fmt.Fprintf(w, "\n<!-- <scheduler>%s%s</scheduler> -->\n", base, pathScheduler)
+	}
+}
+
+// bases are the addresses of all coordinators, this one's first. A client tries the next when one does not answer.
+func (s *Server) bases(st *state.State) []string {
+	all := []string{s.cfg.URL}
+	st.Members.All(func(m *state.Member) {
+		if base := baseOf(m.URL); !m.Joining && !slices.Contains(all, base) {
+			all = append(all, base)
+		}
+	})
+	return all
+}
 
 // Whoever accepts the terms of use allows the projects that they name, and no others (V2). Projects are numbered as
 // they come, so the number of the last one says which terms somebody saw.
