@@ -8,8 +8,10 @@ import (
 	"encoding/hex"
 	"fmt"
 	"net/http"
+	"slices"
 	"strings"
 	"unicode"
+	"unicode/utf8"
 
 	"golang.org/x/crypto/argon2"
 
@@ -219,9 +221,27 @@ func (s *Server) newAccount(r *http.Request, q signUp) (o owner, existed bool, e
 	return o, false, err
 }
 
+// maxUserName is how many bytes of a name the list of volunteers takes.
+const maxUserName = 64
+
+// userName makes a name fit. BOINC Manager sends the one that the system has for its user, who cannot type another, so
+// a refusal would leave them without an account. Where it is not UTF-8 it is ISO 8859-1, BOINC's own encoding.
+func userName(text string) string {
+	runes := []rune(text)
+	if !utf8.ValidString(text) {
+		runes = runes[:0]
+		for _, b := range []byte(text) {
+			runes = append(runes, rune(b))
+		}
+	}
+	runes = slices.DeleteFunc(runes, func(r rune) bool { return !unicode.IsPrint(r) && !unicode.IsSpace(r) })
+	name := strings.Join(strings.Fields(string(runes)), " ")
+	return strings.TrimSpace(strings.ToValidUTF8(name[:min(len(name), maxUserName)], ""))
+}
+
 func (s *Server) checkUserName(name string) error {
 	if name == "" || s.cfg.API.CheckName(name) != nil {
-		return deny(errorName, "A name needs a letter or a digit, has at most 64 bytes, and only characters that can be shown.")
+		return deny(errorName, "A name needs a letter or a digit, and may have at most three marks on one letter.")
 	}
 	return nil
 }

@@ -178,14 +178,30 @@ func TestWrongCallsGetBOINCsNumbers(t *testing.T) {
 			{"a taken address", s.create("ada@example.org", "Eve", "passwd_hash", passwordHash("guess", "")), -137},
 			{"no hash", s.create("eve@example.org", "Eve", "passwd_hash", "secret"), -206},
 			{"no name", s.create("eve@example.org", " "), -188},
-			{"a name of two lines", s.create("eve@example.org", "E\nve"), -188},
-			{"a name that is not UTF-8", s.create("eve@example.org", "\xc9ve"), -188},
-			{"a long name", s.create("eve@example.org", strings.Repeat("e", 65)), -188},
+			{"a name without a letter", s.create("eve@example.org", "<>"), -188},
 			{"a no to the terms", s.create("eve@example.org", "Eve", "consent_flag", "0"), -242},
 			{"100 KB", s.create("eve@example.org", strings.Repeat("e", 100_000)), -1},
 		} {
 			if c.got.Error != c.want || c.got.Authenticator != "" || (c.got.Message == "") != (c.want == 0) {
 				s.t.Errorf("%s: got %+v, want %d", c.what, c.got, c.want)
+			}
+		}
+	})
+}
+
+func TestNamesOfEveryScriptGetAnAccount(t *testing.T) {
+	withSite(t, 1, func(s site) {
+		for i, c := range []struct{ sent, want string }{
+			{oddName, oddName},
+			{"山田\u3000太郎", "山田 太郎"},
+			{"علی\u200cرضا", "علیرضا"},
+			{"Александра Константиновна Преображенская", "Александра Константиновна Преобра"},
+			{"\xc9ve", "Éve"},
+			{" A\x00da\r\n\u202eL. ", "Ada L."},
+		} {
+			made := s.create(fmt.Sprintf("a%d@example.org", i), c.sent)
+			if got := s.call("/am_get_info.php", "account_key", made.Authenticator).Name; got != c.want {
+				s.t.Errorf("%q became %q, want %q: %+v", c.sent, got, c.want, made)
 			}
 		}
 	})

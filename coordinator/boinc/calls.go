@@ -6,7 +6,6 @@ import (
 	"net/http"
 	"net/url"
 	"strconv"
-	"strings"
 
 	"github.com/sheafgrid/sheaf/coordinator/state"
 	"github.com/sheafgrid/sheaf/internal/web"
@@ -149,7 +148,7 @@ func (s *Server) existsCall(x *writer, r *http.Request, form url.Values) error {
 // createCall makes an account. boinccmd and some account managers show no terms and send no consent_flag: their users
 // accept the terms as they are now.
 func (s *Server) createCall(x *writer, r *http.Request, form url.Values) (err error) {
-	q := signUp{name: strings.TrimSpace(form.Get("user_name")), invitation: form.Get("invite_code"), terms: maxInTerms}
+	q := signUp{name: userName(form.Get("user_name")), invitation: form.Get("invite_code"), terms: maxInTerms}
 	if q.credentials, err = parseCredentials(form.Get("email_addr"), form.Get("passwd_hash")); err != nil {
 		return err
 	}

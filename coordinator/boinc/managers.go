@@ -6,7 +6,6 @@ import (
 	"net/http"
 	"net/url"
 	"strconv"
-	"strings"
 
 	"github.com/sheafgrid/sheaf/coordinator/state"
 	"github.com/sheafgrid/sheaf/task"
@@ -48,8 +47,8 @@ func (s *Server) setInfoCall(x *writer, r *http.Request, form url.Values) error 
 	if err != nil {
 		return err
 	}
-	change := &state.ChangeBoincAccount{Key: o.key, Name: strings.TrimSpace(form.Get("name"))}
-	if change.Name != "" {
+	change := &state.ChangeBoincAccount{Key: o.key, Name: userName(form.Get("name"))}
+	if form.Get("name") != "" {
 		err = s.checkUserName(change.Name)
 	}
 	login, loginErr := loginIn(form)

@@ -79,7 +79,7 @@ func newCredentials(form url.Values) (credentials, error) {
 }
 
 func (s *Server) submitSignUp(r *http.Request, form url.Values) (_ *web.BoincAccount, err error) {
-	q := signUp{name: strings.TrimSpace(form.Get("name")), invitation: strings.TrimSpace(form.Get("invitation"))}
+	q := signUp{name: userName(form.Get("name")), invitation: strings.TrimSpace(form.Get("invitation"))}
 	if q.credentials, err = newCredentials(form); err != nil {
 		return nil, err
 	}
@@ -185,7 +185,7 @@ func chosenProjects(key task.Key, form url.Values) (_ state.Command, err error) 
 }
 
 func (s *Server) chosenListing(key task.Key, form url.Values) (state.Command, error) {
-	c := &state.ChangeBoincAccount{Key: key, Name: strings.TrimSpace(form.Get("name")), Listing: &state.BoincListing{Listed: form.Has("listed")}}
+	c := &state.ChangeBoincAccount{Key: key, Name: userName(form.Get("name")), Listing: &state.BoincListing{Listed: form.Has("listed")}}
 	if c.Listing.Listed {
 		c.Listing.Team = strings.ToLower(strings.Join(strings.Fields(form.Get("team")), "-"))
 	}
