@@ -132,6 +132,15 @@ func TestTheExportHasThoseWhoAgreed(t *testing.T) {
 			s.t.Errorf("the host is %+v, its user has %f; want %f for each host", h, user.Total, want)
 		}
 
+		var public []protocol.HostView
+		var one protocol.HostView
+		if s.GetJSON(protocol.PathHosts, &public); len(public) != 2 {
+			s.t.Fatalf("anybody sees the hosts %+v", public)
+		}
+		if s.GetJSON(protocol.PathHosts+"/"+public[0].Host.String(), &one); public[0].Name != "" || one.Name != "" || one.Account != oddName {
+			s.t.Errorf("anybody sees %+v and %+v; want no names of computers", public[0], one)
+		}
+
 		s.call("/am_set_info.php", "account_key", ada, "consent_name", "STATSEXPORT", "consent_flag", "0")
 		time.Sleep(time.Hour)
 		if users, hosts := s.exported("user.gz", "users").Users, s.exported("host.gz", "hosts").Hosts; len(users)+len(hosts) != 0 {

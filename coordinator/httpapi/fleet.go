@@ -127,15 +127,31 @@ func (s *Server) hosts(r *http.Request) (any, error) {
 	hosts, reader := []protocol.HostView{}, s.reader(r)
 	s.eachHost(func(v view, h *state.Host) {
 		if v.shows(h, reader) {
-			hosts = append(hosts, v.host(h))
+			hosts = append(hosts, v.hostFor(h, reader))
 		}
 	})
 	return hosts, nil
 }
 
 func (v view) shows(h *state.Host, reader task.Key) bool {
-	owner := v.Account(h.Account)
-	return owner.Listed != "" || !reader.IsZero() && (reader == owner.Key || reader == h.Key || v.Cluster().Role(reader) != protocol.RoleNone)
+	return v.Account(h.Account).Listed != "" || v.confides(h, reader)
+}
+
+// confides reports whether the reader is a machine itself, its owner or an operator.
+func (v view) confides(h *state.Host, reader task.Key) bool {
+	return !reader.IsZero() && (reader == v.Account(h.Account).Key || reader == h.Key || v.Cluster().Role(reader) != protocol.RoleNone)
+}
+
+// hostFor is as much of a machine as the reader may see.
+func (v view) hostFor(h *state.Host, reader task.Key) protocol.HostView {
+	one := v.host(h)
+	if !v.shows(h, reader) {
+		return protocol.HostView{Host: h.Key, Valid: one.Valid, Wrong: one.Wrong, Credit: one.Credit}
+	}
+	if _, boinc := v.Boinc.ByID(h.Account); boinc && !v.confides(h, reader) {
+		one.Name = "" // BOINC's client sends the name in the owner's network, without asking
+	}
+	return one
 }
 
 func (v view) host(h *state.Host) protocol.HostView {
@@ -163,9 +179,7 @@ func (s *Server) host(r *http.Request) (any, error) {
 			err = protocol.Refuse(protocol.CodeNotFound, "no machine with the key %s is enrolled here", key)
 			return
 		}
-		if one = v.host(h); !v.shows(h, reader) {
-			one = protocol.HostView{Host: h.Key, Valid: one.Valid, Wrong: one.Wrong, Credit: one.Credit}
-		}
+		one = v.hostFor(h, reader)
 	})
 	return one, err
 }
