@@ -51,10 +51,16 @@ func (s *Server) setInfoCall(x *writer, r *http.Request, form url.Values) error 
 	if form.Get("name") != "" {
 		err = s.checkUserName(change.Name)
 	}
+	if err == nil && form.Get("teamid") != "" { // finding a team reads all accounts, also when nothing changes
+		err = s.limits.changes.take(o.key)
+	}
+	if err != nil {
+		return err
+	}
 	login, loginErr := loginIn(form)
 	var listingErr error
 	s.cfg.Node.View(func(st *state.State) { change.Listing, listingErr = listingIn(form, st, st.Account(o.Account)) })
-	if err := cmp.Or(refuseUnkept(form), err, loginErr, listingErr); err != nil {
+	if err := cmp.Or(refuseUnkept(form), loginErr, listingErr); err != nil {
 		return err
 	}
 	if login != nil {

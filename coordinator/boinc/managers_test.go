@@ -48,3 +48,15 @@ func TestAnAccountManagerActsForAVolunteer(t *testing.T) {
 		}
 	})
 }
+
+func TestLookingForTeamsIsLimited(t *testing.T) {
+	withSite(t, 1, func(s site) {
+		key, answers := s.create("ada@example.org", "Ada").Authenticator, map[int]int{}
+		for range 40 {
+			answers[s.call("/am_set_info.php", "account_key", key, "teamid", "7").Error]++
+		}
+		if answers[-136] != 30 || answers[-183] != 10 {
+			s.t.Errorf("the errors were %v", answers)
+		}
+	})
+}
