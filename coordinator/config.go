@@ -96,6 +96,9 @@ func (c *Config) complete() error {
 	if _, _, err := splitAddress(c.Raft); err != nil {
 		return fmt.Errorf("address for other coordinators %q: %w; give it as --raft HOST:PORT", c.Raft, err)
 	}
+	if c.Wall == nil {
+		c.Wall = time.Now
+	}
 	if err := c.completeHTTPS(host, port); err != nil {
 		return err
 	}
@@ -117,9 +120,6 @@ func (c *Config) complete() error {
 	}
 	if c.Replace != "" && c.Join == "" {
 		return errors.New("--replace NAME takes the place of a member of the cluster to join: give --join URL, too")
-	}
-	if c.Wall == nil {
-		c.Wall = time.Now
 	}
 	if c.MaxConnections < 0 || c.MaxPerHost < 0 {
 		return fmt.Errorf("%d connections, %d of one address: want numbers from 0 on", c.MaxConnections, c.MaxPerHost)
@@ -234,24 +234,30 @@ func (c *Config) completeHTTPS(host string, port int) error {
 	case !a.Encrypted() && outside && c.HTTPS.Encryption != EncryptNot:
 		return fmt.Errorf("--advertise %q: clients beyond this machine would speak plain HTTP, which anybody on the way can read and change; advertise an https:// URL, or, if that is meant, add --tls off", c.Advertise)
 	case c.BOINC != nil:
-		return checkForBOINC(kind, a, outside)
+		return c.checkForBOINC(kind, a, outside)
 	}
 	return nil
 }
 
 // checkForBOINC refuses an address that BOINC's client could not use, or not safely. It trusts public authorities
 // alone, and sends its account's key with every request.
-func checkForBOINC(kind front.Kind, a protocol.Address, outside bool) error {
+func (c *Config) checkForBOINC(kind front.Kind, a protocol.Address, outside bool) error {
 	const what = "get one with --acme DOMAIN, give one with --tls-cert and --tls-key, or put a proxy that has one in front (--tls off --advertise https://DOMAIN)"
 	switch {
-	case kind == front.Own:
+	case kind == front.Own, outside && !a.Pin.IsZero():
 		return fmt.Errorf("--boinc needs a certificate of a public authority, because BOINC's client trusts no other; %s", what)
 	case outside && !a.Encrypted():
 		return fmt.Errorf("--boinc needs a certificate of a public authority, because BOINC's client would send its account's key to %s for anybody to read; %s", a.Base, what)
 	case !strings.Contains(a.Hostname(), "."):
 		return fmt.Errorf("--boinc: BOINC's client refuses %s, because the name has no dot; use 127.0.0.1 or a full name, with --listen or --advertise", a.Base)
+	case kind != front.Files || !outside:
+		return nil
 	}
-	return nil
+	err := front.Trusted(c.HTTPS.Cert, c.HTTPS.Key, a.Hostname(), c.Wall())
+	if err == nil || errors.Is(err, front.ErrFiles) {
+		return err
+	}
+	return fmt.Errorf("--boinc needs a certificate of a public authority, with its chain, and BOINC's client would refuse the one in %s (%w); %s", c.HTTPS.Cert, err, what)
 }
 
 // foreignFile names a file in a data folder that no coordinator puts there; "": there is none.

@@ -1,9 +1,18 @@
 package coordinator
 
 import (
+	"crypto/ed25519"
+	"crypto/rand"
+	"crypto/x509"
+	"encoding/pem"
+	"errors"
 	"log/slog"
+	"os"
+	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/sheafgrid/sheaf/coordinator/boinc"
 	"github.com/sheafgrid/sheaf/task"
@@ -76,7 +85,23 @@ func TestEncryptionForClients(t *testing.T) {
 	}
 }
 
+// selfSigned has a certificate for one.example, for which no authority vouches.
+func selfSigned(t *testing.T) HTTPS {
+	t.Helper()
+	key := ed25519.NewKeyFromSeed(make([]byte, ed25519.SeedSize))
+	template := &x509.Certificate{DNSNames: []string{"one.example"}, NotAfter: time.Now().Add(time.Hour)}
+	cert, certErr := x509.CreateCertificate(rand.Reader, template, template, key.Public(), key)
+	secret, keyErr := x509.MarshalPKCS8PrivateKey(key)
+	both := slices.Concat(pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: cert}), pem.EncodeToMemory(&pem.Block{Type: "PRIVATE KEY", Bytes: secret}))
+	path := filepath.Join(t.TempDir(), "both.pem")
+	if err := errors.Join(certErr, keyErr, os.WriteFile(path, both, 0o600)); err != nil {
+		t.Fatal(err)
+	}
+	return HTTPS{Cert: path, Key: path}
+}
+
 func TestBOINCNeedsAPublicCertificate(t *testing.T) {
+	files := selfSigned(t)
 	for _, k := range []struct {
 		listen, advertise string
 		https             HTTPS
@@ -89,7 +114,10 @@ func TestBOINCNeedsAPublicCertificate(t *testing.T) {
 		{"10.0.0.1:7710", "", HTTPS{Encryption: EncryptNot}, "proxy"},
 		{"10.0.0.1:7710", "https://one.example", HTTPS{Encryption: EncryptNot}, ""},
 		{":443", "", HTTPS{Domains: []string{"one.example"}}, ""},
-		{":443", "https://one.example", HTTPS{Cert: "c.pem", Key: "c.key"}, ""},
+		{":443", "https://one.example", HTTPS{Cert: "c.pem", Key: "c.key"}, "c.pem"},
+		{":443", "https://one.example", files, "--acme"},
+		{":443", "https://two.example", files, "not two.example"},
+		{"127.0.0.1:7710", "", files, ""},
 	} {
 		cfg := Config{Dir: "n1", Listen: k.listen, Advertise: k.advertise, HTTPS: k.https, BOINC: &boinc.Config{}, Logger: slog.New(slog.DiscardHandler)}
 		if err := cfg.complete(); (err == nil) != (k.says == "") || err != nil && !strings.Contains(err.Error(), k.says) {

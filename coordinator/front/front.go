@@ -328,17 +328,34 @@ func (f *files) reload() (changed bool, err error) {
 // pin is what clients must know of the certificate: nothing if machines trust it, else the fingerprint of the last one
 // in the file, which stays the longest.
 func (f *files) pin(host string, now time.Time) task.Digest {
-	c := f.current.Load()
+	last, err := verify(f.current.Load(), host, now)
+	if err == nil {
+		return task.Digest{}
+	}
+	return protocol.Fingerprint(last)
+}
+
+// Trusted says why this machine would refuse the certificate in two files for a host, or nil. An error that wraps
+// ErrFiles is about the files themselves.
+func Trusted(cert, key, host string, now time.Time) error {
+	f := &files{cert: cert, key: key}
+	if _, err := f.reload(); err != nil {
+		return err
+	}
+	_, err := verify(f.current.Load(), host, now)
+	return err
+}
+
+// verify holds a chain against this machine's authorities, and returns its last certificate in any case.
+func verify(c *tls.Certificate, host string, now time.Time) (last *x509.Certificate, err error) {
 	between := x509.NewCertPool()
-	last := c.Leaf
+	last = c.Leaf
 	for _, der := range c.Certificate[1:] {
 		if p, err := x509.ParseCertificate(der); err == nil {
 			between.AddCert(p)
 			last = p
 		}
 	}
-	if _, err := c.Leaf.Verify(x509.VerifyOptions{DNSName: host, Intermediates: between, CurrentTime: now}); err == nil {
-		return task.Digest{}
-	}
-	return protocol.Fingerprint(last)
+	_, err = c.Leaf.Verify(x509.VerifyOptions{DNSName: host, Intermediates: between, CurrentTime: now})
+	return last, err
 }
