@@ -3,6 +3,7 @@ package boinc
 import (
 	"bufio"
 	"bytes"
+	"cmp"
 	"crypto/md5"
 	"encoding/hex"
 	"errors"
@@ -31,9 +32,10 @@ const (
 )
 
 const (
-	maxUploadHead = 8 << 10         // bytes before the file's own
-	maxReports    = maxBundle << 19 // bytes of a job's reports, without attached outputs
-	dataTag       = "<data>\n"      // the file's bytes follow it
+	maxUploadHead = 8 << 10                                      // bytes before the file's own
+	maxReports    = maxBundle << 19                              // bytes of a job's reports, without attached outputs
+	maxUpload     = maxReports + maxBundle*int64(task.MaxOutput) // bytes of any result file
+	dataTag       = "<data>\n"                                   // the file's bytes follow it
 )
 
 // upload is the head of a data_server_request.
@@ -55,8 +57,9 @@ type delivery struct {
 func parseUpload(b []byte) (u upload, length int, err error) {
 	head, _, hasData := bytes.Cut(b, []byte(dataTag))
 	_, body, ok := bytes.Cut(head, []byte("<data_server_request>"))
-	if u.asksSize = bytes.Contains(body, []byte("<get_file_size>")); ok && u.asksSize {
-		return u, len(b), nil
+	if _, name, asks := bytes.Cut(body, []byte("<get_file_size>")); asks {
+		name, _, _ = bytes.Cut(name, []byte("<"))
+		return upload{asksSize: true, job: strings.TrimSuffix(string(name), resultSuffix)}, len(b), nil
 	}
 	if _, body, ok = bytes.Cut(body, []byte("<file_upload>")); !ok || !hasData {
 		return u, 0, errors.New("it is neither a file_upload with data nor a get_file_size")
@@ -88,88 +91,103 @@ func (u *upload) read(e element) (err error) {
 
 // serveUpload is BOINC's file_upload_handler.
 func (s *Server) serveUpload(w http.ResponseWriter, r *http.Request) {
-	body := bufio.NewReaderSize(s.cfg.API.Moving(w, r), maxUploadHead)
+	body := bufio.NewReaderSize(io.LimitReader(s.cfg.API.Moving(w, r), maxUploadHead+maxUpload), maxUploadHead)
 	begin, _ := body.Peek(maxUploadHead) // an error comes again when it is read up to there
 	u, length, err := parseUpload(begin)
 	if err != nil {
 		answerUpload(w, protocol.Refuse(protocol.CodeInvalid, "the request cannot be read: %v", err))
 		return
 	}
-	if u.asksSize { // no part of an upload is kept: the next try may reach another coordinator
-		x := beginUploadReply(uploadDone)
-		x.integer("file_size", 0)
-		x.close("data_server_reply")
-		x.send(w)
-		return
-	}
 	_, _ = body.Discard(length) // they were peeked at
-	d, err := s.receive(r, &u, body, r.ContentLength-int64(length))
-	if err != nil {
+	d := &delivery{Job: u.job, Ticket: u.ticket}
+	from, err := s.senderOf(d)
+	switch {
+	case u.asksSize && !errors.Is(err, errUnknownJob): // no part of an upload is kept
+		answerSize(w, 0)
+		return
+	case err == nil:
+		d.Reports, err = s.receive(r, &u, from, body, r.ContentLength-int64(length))
+	}
+	_, _ = io.Copy(io.Discard, body) // a client that is cut off while it sends hears no answer, and tries again for months
+	if err != nil && !errors.Is(err, errUnknownJob) {
 		answerUpload(w, err)
 		return
 	}
-	s.deliver(w, r, d)
+	s.deliver(w, r, d) // of a job that is not known here, the leader says whether it is wanted
 }
 
-// receive reads a result file of so many bytes, and stores its attached outputs.
-func (s *Server) receive(r *http.Request, u *upload, body io.Reader, size int64) (*delivery, error) {
-	d := &delivery{Job: u.job, Ticket: u.ticket}
-	h, most, err := s.uploader(d)
-	switch {
-	case err != nil:
-		return nil, err
+// receive takes a result file of which so many bytes are sent.
+func (s *Server) receive(r *http.Request, u *upload, from sender, body io.Reader, sent int64) ([]protocol.Report, error) {
+	switch most := from.each * int64(len(from.attempts)); {
 	case u.size > float64(most):
 		return nil, protocol.Refuse(protocol.CodeTooLarge, "the file has %.0f bytes, and its tasks may leave %d", u.size, most)
 	case u.offset != 0:
 		return nil, protocol.Refuse(protocol.CodeMalformed, "nothing of the file is here; send it from the beginning")
-	case u.size != float64(size):
-		return nil, protocol.Refuse(protocol.CodeMalformed, "the file is said to have %.0f bytes, and %d are sent", u.size, size)
+	case u.size != float64(sent):
+		return nil, protocol.Refuse(protocol.CodeMalformed, "the file is said to have %.0f bytes, and %d are sent", u.size, sent)
 	}
-	sum, ids := md5.New(), AttemptsOf(d.Job)
-	file := io.TeeReader(io.LimitReader(body, size), sum)
-	d.Reports, err = boinc.ReadResult(file, func(id task.AttemptID, f task.OutputFile, content io.Reader) error {
-		if !slices.Contains(ids, id) {
-			return fmt.Errorf("%w: attempt %d is not of this job", boinc.ErrMalformed, id)
-		}
-		return s.cfg.API.PutOutput(r, h.key, id, f, content)
-	})
-	if _, broken := io.Copy(io.Discard, file); broken != nil || hex.EncodeToString(sum.Sum(nil)) != u.md5 {
-		return nil, protocol.Refuse(protocol.CodeMalformed, "the file did not arrive as its checksum says; send it again")
-	}
-	if errors.Is(err, boinc.ErrMalformed) {
-		return nil, protocol.Refuse(protocol.CodeInvalid, "%v", err)
-	}
-	return d, err
+	return s.unpack(r, u, from, body)
 }
 
-// errUnwanted says that the cluster has none of a job's attempts any more.
-var errUnwanted = errors.New("no result is wanted")
+// unpack stores the attached outputs of a whole result file, and returns its reports.
+func (s *Server) unpack(r *http.Request, u *upload, from sender, whole io.Reader) ([]protocol.Report, error) {
+	sum := md5.New()
+	file := io.TeeReader(whole, sum)
+	inMemory := &io.LimitedReader{R: file, N: maxReports}
+	reports, err := boinc.ReadResult(inMemory, func(id task.AttemptID, f task.OutputFile, content io.Reader) error {
+		if !slices.Contains(from.attempts, id) {
+			return fmt.Errorf("%w: attempt %d is not of this job", boinc.ErrMalformed, id)
+		}
+		inMemory.N += min(f.Size, maxUpload) // these bytes only pass through
+		return s.cfg.API.PutOutput(r, from.host.key, id, f, content)
+	})
+	switch _, broken := io.Copy(io.Discard, file); {
+	case broken != nil || hex.EncodeToString(sum.Sum(nil)) != u.md5:
+		return nil, protocol.Refuse(protocol.CodeMalformed, "the file did not arrive as its checksum says; send it again")
+	case inMemory.N == 0:
+		return nil, protocol.Refuse(protocol.CodeTooLarge, "the file's reports have more than %d bytes", maxReports)
+	case errors.Is(err, boinc.ErrMalformed):
+		return nil, protocol.Refuse(protocol.CodeInvalid, "%v", err)
+	}
+	return reports, err
+}
 
-// uploader is the host that may deliver a job's results, and how many bytes these may have.
-func (s *Server) uploader(d *delivery) (h host, most int64, err error) {
-	ids, serving := AttemptsOf(d.Job), s.cfg.Node.Serving()
+var (
+	errUnknownJob = errors.New("this node knows none of the job's attempts")
+	errUnwanted   = errors.New("the cluster has none of the job's attempts any more")
+)
+
+// sender is the host that was given a job, and what it may deliver.
+type sender struct {
+	host     host
+	attempts []task.AttemptID // that the job's name has
+	each     int64            // bytes of the result file, for each of them
+}
+
+// senderOf finds who was given a job, and holds the ticket against that.
+func (s *Server) senderOf(d *delivery) (sender, error) {
+	from := sender{attempts: AttemptsOf(d.Job)}
 	var account task.Key
 	var limits task.Limits // the same for all of a job's tasks
 	s.cfg.Node.View(func(st *state.State) {
-		for _, id := range ids {
+		for _, id := range from.attempts {
 			if a, ok := st.Attempt(id); ok {
 				stage, owner := st.Stage(a.Stage), st.Host(a.Host)
 				_, spec := st.Job(stage.Job)
-				h, account, limits = host{a.Host, owner.Key}, st.Account(owner.Account).Key, spec.LimitsOf(stage.Level)
+				from.host, account, limits = host{a.Host, owner.Key}, st.Account(owner.Account).Key, spec.LimitsOf(stage.Level)
 				return
 			}
 		}
 	})
 	switch {
-	case len(ids) == 0, h.id != 0 && !isTicket(d.Ticket, account, h.key):
-		return h, 0, protocol.Refuse(protocol.CodeNotAllowed, "this computer was not given that task")
-	case h.id == 0 && serving:
-		return h, 0, errUnwanted
-	case h.id == 0: // the leader may be ahead of this node
-		return h, 0, protocol.Refuse(protocol.CodeNoLeader, "this coordinator does not know the task")
+	case len(from.attempts) > 0 && from.host.id == 0:
+		return sender{}, errUnknownJob
+	case from.host.id == 0 || !isTicket(d.Ticket, account, from.host.key):
+		return sender{}, protocol.Refuse(protocol.CodeNotAllowed, "this computer was not given that task")
 	}
 	one := boinc.Job{Attempts: []protocol.Attempt{{Task: task.Task{Limits: limits}}}}
-	return h, one.ResultBound() * int64(len(ids)), nil
+	from.each = one.ResultBound()
+	return from, nil
 }
 
 // deliver has the leader answer an upload.
@@ -193,16 +211,21 @@ func (s *Server) report(r *http.Request, body []byte) error {
 	if err := wire.UnmarshalLax(body, &d); err != nil {
 		return protocol.Refuse(protocol.CodeInvalid, "the reports cannot be read: %v", err)
 	}
-	h, _, err := s.uploader(&d)
-	if err != nil {
+	from, err := s.senderOf(&d)
+	switch {
+	case errors.Is(err, errUnknownJob): // a node that leads no more may have missed the job (R1)
+		return cmp.Or(s.cfg.Node.Verify(r.Context()), errUnwanted)
+	case len(d.Reports) == 0:
+		return protocol.Refuse(protocol.CodeNoLeader, "this coordinator does not know the task yet")
+	case err != nil:
 		return err
 	}
+	h, ids := from.host, from.attempts
 	done, err := s.turns.take(r.Context(), h.id) // so that it gets no attempt meanwhile, which would not be among the held
 	if err != nil {
 		return err
 	}
 	defer done()
-	ids := AttemptsOf(d.Job)
 	x := protocol.Exchange{Reports: slices.DeleteFunc(d.Reports, func(r protocol.Report) bool { return !slices.Contains(ids, r.Attempt) })}
 	s.cfg.Node.View(func(st *state.State) {
 		x.Facts = st.Host(h.id).Facts
@@ -218,23 +241,30 @@ func (s *Server) report(r *http.Request, body []byte) error {
 	return err
 }
 
-func beginUploadReply(status int64) *writer {
-	x := &writer{}
+// answerSize says how many bytes of a file are here. A client that hears its file's size, or more, sends no more of it.
+func answerSize(w http.ResponseWriter, size int64) {
+	x := new(writer)
 	x.open("data_server_reply")
-	x.integer("status", status)
-	return x
+	x.integer("status", uploadDone)
+	x.integer("file_size", size)
+	x.close("data_server_reply")
+	x.send(w)
 }
 
 // answerUpload says how an upload ended. Only what cannot go better another time makes the client give up.
 func answerUpload(w http.ResponseWriter, err error) {
-	x := beginUploadReply(uploadDone)
-	if err != nil && !errors.Is(err, errUnwanted) {
-		e := protocol.AsError(err)
-		if x = beginUploadReply(uploadLater); e.Code == protocol.CodeInvalid || e.Code == protocol.CodeTooLarge || e.Code == protocol.CodeNotAllowed {
-			x = beginUploadReply(uploadRefused)
-		}
-		x.text("message", e.Text)
+	if err == nil || errors.Is(err, errUnwanted) {
+		answerSize(w, maxUpload)
+		return
 	}
+	e, status := protocol.AsError(err), int64(uploadLater)
+	if e.Code == protocol.CodeInvalid || e.Code == protocol.CodeTooLarge || e.Code == protocol.CodeNotAllowed {
+		status = uploadRefused
+	}
+	x := new(writer)
+	x.open("data_server_reply")
+	x.integer("status", status)
+	x.text("message", e.Text)
 	x.close("data_server_reply")
 	x.send(w)
 }

@@ -1,0 +1,74 @@
+package boinc_test
+
+import (
+	"bytes"
+	"io"
+	"strconv"
+	"testing"
+
+	formats "github.com/sheafgrid/sheaf/internal/boinc"
+	"github.com/sheafgrid/sheaf/internal/lab/boinctest"
+	"github.com/sheafgrid/sheaf/internal/lab/coordinatortest"
+	"github.com/sheafgrid/sheaf/protocol"
+)
+
+// sendTo posts to a node's upload handler at once.
+func (p project) sendTo(n *coordinatortest.Node, request io.Reader) string {
+	res := must(p.Client().Post(n.URL+boinctest.PathUpload, "text/xml", request))
+	defer res.Body.Close()
+	return string(must(io.ReadAll(res.Body)))
+}
+
+func sizeQuery(j boinctest.Job) []byte {
+	return []byte("<data_server_request>\n<get_file_size>" + j.Name + "_result</get_file_size>\n</data_server_request>\n")
+}
+
+func sizeIn(reply string) int64 {
+	return must(strconv.ParseInt(boinctest.Text([]byte(reply), "file_size"), 10, 64))
+}
+
+// largeJob has a client take a job whose task may leave 16 MiB.
+func (p project) largeJob() boinctest.Job {
+	spec, c := p.spec(1, 1), p.client("ada")
+	spec.Limits.Output = 16 << 20
+	p.publisher.Submit(spec)
+	p.contact(c)
+	return c.Jobs[0]
+}
+
+func TestOnlyALeaderSaysThatAResultIsNotWanted(t *testing.T) {
+	withProject(t, 3, func(p project) {
+		gone := boinctest.Job{Name: "project-1_zz_zz"}
+		if size := sizeIn(p.post(boinctest.PathUpload, sizeQuery(gone))); size < 1<<34 {
+			t.Errorf("a client would send its file from byte %d on", size)
+		}
+		p.wantIn(p.post(boinctest.PathUpload, gone.Upload([]byte("late"))), "<status>0<")
+
+		leader := p.LeaderNode()
+		for _, n := range p.Nodes {
+			if n != leader {
+				p.Kill(n)
+				defer p.Start(n)
+			}
+		}
+		p.wantIn(p.sendTo(leader, bytes.NewReader(gone.Upload([]byte("late")))), "<status>1<") // R1: others may have given out the job
+	})
+}
+
+func TestARefusedUploadIsReadToItsEnd(t *testing.T) {
+	withProject(t, 1, func(p project) {
+		j := p.largeJob()
+		stolen := j
+		stolen.Ticket = ""
+		report := formats.EncodeReport(&protocol.Report{Attempt: j.Attempts[0].ID, Inline: [][]byte{make([]byte, 400<<10)}})
+		for says, request := range map[string][]byte{
+			"was not given":     stolen.Upload(make([]byte, 1<<20)),
+			"reports have more": j.Upload(bytes.Repeat(report, 21)),
+		} {
+			body := bytes.NewReader(request)
+			if p.wantIn(p.sendTo(p.LeaderNode(), body), "<status>-1<", says); body.Len() > 0 {
+				t.Errorf("%s: %d bytes were not read, so the client hears no answer", says, body.Len())
+			}
+		}
+	})
+}
