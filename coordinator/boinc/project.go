@@ -70,7 +70,7 @@ func (s *Server) termsOfUse(st *state.State) []string {
 	terms := []string{
 		allowed,
 		"Any other project waits for your yes. You can change your choice at any time at " + s.cfg.URL + pathAccount,
-		"Their programs run in a sandbox, and see none of your files and no network. Native programs of projects never run.",
+		"All tasks run in a sandbox, and see none of your files and no network. Native programs of projects never run.",
 		"We keep your name, a hash of your email address, your credit, and some facts about your computers, such as system and memory. We send no email. No list shows your name unless you ask for it. You can close your account at any time.",
 	}
 	for line := range strings.Lines(st.Cluster().Policy.BoincTerms) {
