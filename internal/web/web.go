@@ -46,7 +46,7 @@ func parse(more template.FuncMap) (*template.Template, error) {
 	funcs := template.FuncMap{
 		"ago": ago, "count": count, "digest": task.Digest.Short, "percent": percent, "sentence": task.Reason.Sentence, "noun": noun,
 		"bad": errorsText, "check": check, "due": due, "retention": retention, "entry": entry, "alike": alike, "places": places, "most": most, "world": world, "said": said,
-		"unpinned": unpinned, "sub": func(a, b int) int { return a - b },
+		"unpinned": unpinned, "width": width, "sub": func(a, b int) int { return a - b },
 
 		"forWhom": forWhom, "share": share, "perMille": perMille[uint16], "kept": kept, "date": date, "dateOf": dateOf, "chart": chart,
 		"chartWidth": func(c []column) int { return len(c) * columnWidth }, "priceOf": priceOf, "broken": broken, "span": span, "reclaimText": reclaimText,
@@ -105,6 +105,11 @@ func percent(part, whole uint64) uint64 {
 		return 0
 	}
 	return part * 100 / whole
+}
+
+// width is that of a part of a bar. It is relative, because Chromium cuts lengths off at 2^25.
+func width(part, whole uint64) string {
+	return fmt.Sprintf("%.4g%%", 100*float64(part)/float64(max(1, whole)))
 }
 
 // noun is a noun in the number that n asks for.

@@ -72,10 +72,10 @@ func TestBarsShowWhatIsFinal(t *testing.T) {
 		begun, released uint64
 		want, never     string
 	}{
-		{"running", 99, 0, `class="begun" width="99"`, `class="final" width="99"`},
-		{"running", 80, 40, `class="final" width="40"`, `class="final" width="80"`},
-		{"cancelled", 100, 0, `class="final" width="0"`, `class="begun"`},
-		{"done", 100, 100, `class="final" width="100"`, `class="begun"`},
+		{"running", 99, 0, `class="begun" width="99%"`, `class="final" width="99%"`},
+		{"running", 80, 40, `class="final" width="40%"`, `class="final" width="80%"`},
+		{"cancelled", 100, 0, `class="final" width="0%"`, `class="begun"`},
+		{"done", 100, 100, `class="final" width="100%"`, `class="begun"`},
 	} {
 		list, job := render(t, protocol.JobView{State: c.state, Levels: []protocol.LevelView{{Tasks: 100, Begun: c.begun, Released: c.released}}})
 		pages := map[string]string{"job": job}
@@ -83,9 +83,21 @@ func TestBarsShowWhatIsFinal(t *testing.T) {
 			pages["list"] = list
 		}
 		for name, page := range pages {
-			if !strings.Contains(page, c.want) || strings.Contains(page, c.never) || !strings.Contains(page, `viewBox="0 0 100 1"`) {
+			if !strings.Contains(page, c.want) || strings.Contains(page, c.never) || !strings.Contains(page, `data-whole="100"`) {
 				t.Errorf("%s, %d begun, %d final: the page %s lacks %q, or has %q:\n%s", c.state, c.begun, c.released, name, c.want, c.never, page)
 			}
+		}
+	}
+}
+
+// Chromium cuts lengths off at 2^25, so a bar must not be measured in tasks or credits.
+func TestBarsOfLargeNumbers(t *testing.T) {
+	for _, page := range []web.Page{
+		web.Job{Job: protocol.JobView{State: "running", Levels: []protocol.LevelView{{Tasks: 8e8, Released: 1e8}}}},
+		web.Projects{Projects: []web.Project{{Had: &web.Had{Part: 1e18, Whole: 8e18}}}},
+	} {
+		if text := write(t, page); !strings.Contains(text, `width="12.5%"`) {
+			t.Errorf("%T has no bar that is an eighth full:\n%s", page, text)
 		}
 	}
 }

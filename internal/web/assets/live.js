@@ -44,7 +44,7 @@ function show(now) {
   for (const place of places) {
     const value = find(now, place.dataset.live);
     if (value === undefined) continue;
-    if (place instanceof SVGElement) place.setAttribute("width", value);
+    if (place instanceof SVGElement) place.setAttribute("width", `${100 * value / Math.max(1, Number(place.ownerSVGElement.dataset.whole))}%`);
     else if (place.textContent !== group(value)) place.textContent = group(value);
   }
   if (runs && seen && !now.running[runs]) location.reload(); // it has ended: there is more to show
