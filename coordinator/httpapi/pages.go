@@ -51,7 +51,7 @@ func (s *Server) pages() {
 	s.pageAnyway("/bring", "bring", func(_ *http.Request, top web.Top) (web.Page, error) { return web.Bring{Top: top}, nil })
 	s.pageAnyway("/api", "api", func(_ *http.Request, top web.Top) (web.Page, error) {
 		routes, err := publicRoutes()
-		return web.API{Top: top, Routes: routes}, err
+		return web.API{Top: top, Pin: s.cfg.ServerPin(), Routes: routes}, err
 	})
 }
 

@@ -20,7 +20,7 @@ type Server struct {
 }
 
 // The commands that install a file. Their arguments are what follows curl's own, and the digest. A download gets its
-// name only after the digest was right and, if it is a program, after it has run on this machine.
+// name only after the digest was right and, if it is a program for Unix, after it has run on this machine.
 const (
 	onUnix = `(mkdir -p ~/.local/bin && cd ~/.local/bin && curl -fo sheaf.part %s && echo '%s  sheaf.part' | %s -c && ` +
 		`chmod +x sheaf.part && ./sheaf.part version && mv sheaf.part sheaf) && export PATH="$HOME/.local/bin:$PATH"`
@@ -35,20 +35,20 @@ const (
 func (s Server) Install(f File) string {
 	switch {
 	case f.Kind == Package:
-		return fmt.Sprintf(onDebian, s.curl(f.Name), f.SHA256)
+		return fmt.Sprintf(onDebian, s.Curl(Path+f.Name), f.SHA256)
 	case f.Kind != Program:
 		return ""
 	case f.OS == "windows":
-		return fmt.Sprintf(onWindows, s.curl(f.Name), f.SHA256)
+		return fmt.Sprintf(onWindows, s.Curl(Path+f.Name), f.SHA256)
 	case f.OS == "darwin":
-		return fmt.Sprintf(onUnix, s.curl(f.Name), f.SHA256, "shasum -a 256")
+		return fmt.Sprintf(onUnix, s.Curl(Path+f.Name), f.SHA256, "shasum -a 256")
 	}
-	return fmt.Sprintf(onUnix, s.curl(f.Name), f.SHA256, "sha256sum")
+	return fmt.Sprintf(onUnix, s.Curl(Path+f.Name), f.SHA256, "sha256sum")
 }
 
-// curl is the arguments that fetch a file. With --insecure curl asks for no authority, and still insists on the pin.
-func (s Server) curl(name string) string {
-	url := "'" + strings.ReplaceAll(s.Base, "'", "%27") + Path + name + "'" // both kinds of shell read this alike
+// Curl is the arguments that fetch a path. With --insecure curl asks for no authority, and still insists on the pin.
+func (s Server) Curl(path string) string {
+	url := "'" + strings.ReplaceAll(s.Base, "'", "%27") + path + "'" // both kinds of shell read this alike
 	if s.Pin.IsZero() {
 		return url
 	}

@@ -2,14 +2,11 @@ package web
 
 import (
 	"cmp"
-	"net/netip"
 	"slices"
 	"strings"
 
 	"github.com/sheafgrid/sheaf/internal/download"
 	"github.com/sheafgrid/sheaf/internal/quantity"
-	"github.com/sheafgrid/sheaf/internal/terminal"
-	"github.com/sheafgrid/sheaf/protocol"
 	"github.com/sheafgrid/sheaf/task"
 )
 
@@ -71,14 +68,10 @@ func visitor(userAgent string) (os, arch string) {
 
 // Downloads are the files on offer: the visitor's program first, then other programs, packages and tarballs.
 func (g Give) Downloads() (all []Offered) {
-	address, err := protocol.ParseAddress(g.URL)
-	if err != nil {
-		return nil // a node that is joining does not know its address yet
+	if g.URL == "" {
+		return nil
 	}
-	server := download.Server{Base: address.Base}
-	if !address.Pin.IsZero() {
-		server.Pin = cmp.Or(g.Pin, address.Pin) // behind a proxy, the address alone knows the certificate
-	}
+	server := g.forCurl(g.Pin)
 	os, arch := visitor(g.UserAgent)
 	for _, f := range g.Offer.Files {
 		system := cmp.Or(systemNames[f.OS], f.OS)
@@ -108,26 +101,4 @@ func (g Give) Lacks() string {
 		return ""
 	}
 	return systemNames[os]
-}
-
-// Pinned reports whether this node's certificate is one that machines do not trust by themselves.
-func (g Give) Pinned() bool { return unpinned(g.URL) != g.URL }
-
-// Unencrypted reports whether the page crossed a network in plain HTTP.
-func (g Give) Unencrypted() bool {
-	address, err := protocol.ParseAddress(g.URL)
-	if err != nil || address.Encrypted() {
-		return false
-	}
-	ip, _ := netip.ParseAddr(address.Hostname()) // a name is no loopback address
-	return !ip.IsLoopback() && address.Hostname() != "localhost"
-}
-
-// Start is the command that starts a client for all projects.
-func (g Give) Start() string {
-	command := "sheaf client --join " + terminal.ShellWord(g.URL) + " --allow all"
-	if g.Unencrypted() {
-		command += " --plain-http"
-	}
-	return command
 }

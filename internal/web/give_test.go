@@ -7,6 +7,7 @@ import (
 
 	"github.com/sheafgrid/sheaf/internal/download"
 	"github.com/sheafgrid/sheaf/internal/web"
+	"github.com/sheafgrid/sheaf/protocol"
 	"github.com/sheafgrid/sheaf/task"
 )
 
@@ -54,6 +55,31 @@ func TestGiveSaysWhomOneTrusts(t *testing.T) {
 		page := html.UnescapeString(write(t, web.Give{Top: web.Top{URL: k.url}, Offer: k.offer, Pin: task.Digest{1}}))
 		if !strings.Contains(page, k.want) || strings.Contains(page, k.never) {
 			t.Errorf("%s, %+v: want %q and no %q in\n%s", k.url, k.offer, k.want, k.never, page)
+		}
+	}
+}
+
+// What a page shows can be pasted: a shell leaves the address alone, sheaf accepts it, and curl finds the path.
+func TestCommandsFitTheAddress(t *testing.T) {
+	pinned := "https://one.test/#sha256=" + strings.Repeat("ab", 32)
+	for url, want := range map[string]struct{ word, plain, curl string }{
+		"https://one.test":  {"https://one.test", "", "'https://one.test/v1/live'"},
+		pinned:              {"'" + pinned + "'", "", "--insecure --pinnedpubkey 'sha256//AQ" + strings.Repeat("A", 41) + "=' 'https://one.test/v1/live'"},
+		"http://one.test":   {"http://one.test", " --plain-http", "'http://one.test/v1/live'"},
+		"http://[::1]:7710": {"'http://[::1]:7710'", "", "'http://[::1]:7710/v1/live'"},
+		"":                  {"URL", "", "'URL/v1/live'"},
+	} {
+		top, server := web.Top{URL: url}, "--server "+want.word+want.plain
+		for command, page := range map[string]web.Page{
+			"--watch " + server:        web.Bring{Top: top},
+			"log.checkpoint " + server: web.Log{Top: top},
+			"--no-buffer " + want.curl: web.API{Top: top, Pin: task.Digest{1}},
+
+			"--join " + want.word + " --allow primes" + want.plain: web.ProjectPage{Top: top, Project: web.Project{ProjectView: protocol.ProjectView{Name: "primes"}}},
+		} {
+			if text := html.UnescapeString(write(t, page)); !strings.Contains(text, command+"</pre>") {
+				t.Errorf("%T at %q lacks %s", page, url, command)
+			}
 		}
 	}
 }

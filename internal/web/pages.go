@@ -153,6 +153,7 @@ type Bring struct{ Top }
 
 type API struct {
 	Top
+	Pin    task.Digest // of the key in this node's certificate; zero if it needs none
 	Routes []Route
 }
 
