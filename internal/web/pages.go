@@ -56,12 +56,13 @@ type Had struct {
 const weekDays = 7
 
 // Weigh says what each project had of the last week's days that are over, the latest last; before there is one, of
-// today. Accounts of days name the largest projects only, so the smallest may seem to have had nothing.
+// today. Accounts of days name the largest projects only, so nothing is said of one that may be among the others.
 func (p Projects) Weigh(days []protocol.AnnouncedDay, today protocol.SharesView) {
 	parts, had := map[string]uint64{}, Had{When: "the computing in the last 7 days"}
+	var others uint64
 	for _, d := range days {
 		if d.Day+weekDays >= today.Day {
-			had.Whole += d.Used
+			had.Whole, others = had.Whole+d.Used, others+d.Others
 			for _, s := range d.Projects {
 				parts[s.Project] += s.Used
 			}
@@ -77,7 +78,9 @@ func (p Projects) Weigh(days []protocol.AnnouncedDay, today protocol.SharesView)
 		return
 	}
 	for i := range p.Projects {
-		p.Projects[i].Had = &Had{parts[p.Projects[i].Name], had.Whole, had.When}
+		if part, named := parts[p.Projects[i].Name]; named || others == 0 {
+			p.Projects[i].Had = &Had{part, had.Whole, had.When}
+		}
 	}
 }
 

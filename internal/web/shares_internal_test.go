@@ -87,3 +87,15 @@ func TestWeigh(t *testing.T) {
 		}
 	}
 }
+
+// A project that no day names had nothing, unless a day left some out.
+func TestWeighDoesNotGuess(t *testing.T) {
+	for _, others := range []uint64{0, 5} {
+		p := Projects{Projects: []Project{{ProjectView: protocol.ProjectView{Name: "small"}}}}
+		day := protocol.AnnouncedDay{Used: 10 + others, Projects: []protocol.ProjectShare{{Project: "large", Used: 10}}, Others: others}
+		p.Weigh([]protocol.AnnouncedDay{day}, protocol.SharesView{Day: 1})
+		if had := p.Projects[0].Had; (had == nil) != (others > 0) {
+			t.Errorf("the others used %d, and the page says %+v", others, had)
+		}
+	}
+}
