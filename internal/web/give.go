@@ -96,9 +96,13 @@ func (o Offered) rank() int {
 
 // Lacks names the visitor's system if nothing is offered for it.
 func (g Give) Lacks() string {
-	os, _ := visitor(g.UserAgent)
-	if slices.ContainsFunc(g.Offer.Files, func(f download.File) bool { return f.OS == os }) {
+	os, arch := visitor(g.UserAgent)
+	name, sure := systemNames[os], os == "linux" && arch == "arm64" // no browser claims that falsely
+	if slices.ContainsFunc(g.Offer.Files, func(f download.File) bool { return f.OS == os && (f.Arch == arch || !sure) }) {
 		return ""
 	}
-	return systemNames[os]
+	if sure {
+		name += " on " + archNames[arch]
+	}
+	return name
 }

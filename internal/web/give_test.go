@@ -37,6 +37,14 @@ func TestVisitorsSystemComesFirst(t *testing.T) {
 	}
 }
 
+// By default a coordinator has only its own program, which a Raspberry Pi cannot run.
+func TestVisitorOnARMIsToldWhatLacks(t *testing.T) {
+	page := web.Give{Offer: download.Catalog{Files: programs[:2]}, UserAgent: "Mozilla/5.0 (X11; Linux aarch64; rv:128.0) Gecko/20100101 Firefox/128.0"}
+	if got := page.Lacks(); got != "Linux on ARM" {
+		t.Errorf("it lacks %q", got)
+	}
+}
+
 func TestGiveSaysWhomOneTrusts(t *testing.T) {
 	pinned := "https://one.test/#sha256=" + strings.Repeat("ab", 32)
 	for _, k := range []struct {
