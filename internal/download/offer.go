@@ -1,8 +1,9 @@
 // Package download is what a coordinator offers to people who have no sheaf yet: the files of a release, or the program
 // that it runs itself, and the commands that install them.
 //
-// Files are opened once and stay open, so an upgrade on the disk changes nothing under a digest that a page has shown.
-// Nothing is offered that the release does not name. The package has no goroutine.
+// Files are opened once and stay open, so an upgrade that replaces them changes nothing under a digest that a page has
+// shown; one that writes into them makes the commands fail until a restart. Nothing is offered that the release does not
+// name. The package has no goroutine.
 package download
 
 import (
