@@ -69,6 +69,12 @@ try {
   }
   await page.locator(".squares rect").evaluateAll((squares) => squares.forEach((square) => square.removeAttribute("class")));
   await until("a job's squares get their colours anew", async () => await page.locator(".squares .out").count() > 0 && await page.locator(".squares .waits").count() > 0);
+  await page.locator(".bar .begun").evaluate((bar) => bar.setAttribute("width", "0"));
+  await until("a job's bar is as long as its number says", () => page.locator(".level").evaluate((level) => {
+    const bar = level.querySelector(".bar"), begun = level.querySelector("span[data-live$=begun]").textContent.replace(/\D/g, "");
+    const drawn = bar.querySelector(".begun").getBoundingClientRect().width;
+    return drawn > 0 && Math.abs(drawn - bar.getBoundingClientRect().width * begun / bar.dataset.whole) < 1;
+  }));
   await page.goto(`${url}/jobs/${chain}`);
   await page.locator("#rows").waitFor();
   const rounds = await page.locator("#rows").textContent();
