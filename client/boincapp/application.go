@@ -54,7 +54,7 @@ func Main(ctx context.Context, args []string, stderr io.Writer) int {
 }
 
 func run(ctx context.Context, s *slot, args []string, log *slog.Logger) error {
-	unlock, err := s.lock(ctx)
+	unlock, err := s.lock(ctx, log)
 	if err != nil {
 		return err
 	}
@@ -72,6 +72,9 @@ func run(ctx context.Context, s *slot, args []string, log *slog.Logger) error {
 		return fmt.Errorf("reaching BOINC's client: %w", err)
 	}
 	defer l.close()
+	if err := l.poll(); err != nil { // no task begins while an order to stand still waits
+		return interruption{err}
+	}
 
 	ctx, stop := context.WithCancelCause(ctx)
 	var listener sync.WaitGroup

@@ -27,6 +27,14 @@ import (
 
 var withClient = flag.Bool("boinc", false, "also run what needs BOINC's own client")
 
+func request(job *boincjob.Job, a *protocol.Attempt) sandbox.Request {
+	q := sandbox.ForTask(&a.Task, job.Contents[a.Task.Program])
+	for k, in := range a.Task.Inputs {
+		q.Inputs[k].Content = bytes.NewReader(job.Contents[in.Digest])
+	}
+	return q
+}
+
 // compare holds reports against what the sandbox makes of the job's tasks without BOINC.
 func compare(t *testing.T, job *boincjob.Job, got []protocol.Report) {
 	t.Helper()
@@ -36,11 +44,7 @@ func compare(t *testing.T, job *boincjob.Job, got []protocol.Report) {
 	runner := sandbox.Runner{Command: must(sandbox.ChildCommand()), Code: sandbox.NewCodeCache(t.TempDir(), codeRoom)}
 	for i := range job.Attempts {
 		a := &job.Attempts[i]
-		q := sandbox.ForTask(&a.Task, job.Contents[a.Task.Program])
-		for k, in := range a.Task.Inputs {
-			q.Inputs[k].Content = bytes.NewReader(job.Contents[in.Digest])
-		}
-		o := must(runner.Run(t.Context(), q, nil))
+		o := must(runner.Run(t.Context(), request(job, a), nil))
 		if o.Outputs.Size() > protocol.MaxInline {
 			o.Contents = nil
 		}
@@ -145,29 +149,82 @@ func TestRefusedTasksAreReportedAndTheOthersRun(t *testing.T) {
 	}
 }
 
+func TestOfALargeInputOnlyWhatIsReadIsChecked(t *testing.T) {
+	job, guest := &boincjob.Job{}, module("guest")
+	large := func(letter string) boincjob.Input {
+		return boincjob.Input{Path: "b.txt", Text: strings.Repeat(letter, task.PiecesFrom)}
+	}
+	job.Add(guest, []string{"read"}, large("a"))
+	job.Add(guest, []string{"exit", "0"}, large("b"))
+	damaged := job.Add(guest, []string{"read"}, large("b")).Task.Inputs[0].Digest
+	job.Contents[damaged][0]++
+	job.Contents[job.Add(guest, []string{"exit", "0"}, large("c")).Task.Inputs[0].Pieces][0]++
+	s := newStage(t, job)
+	s.start("")
+	reports := s.reports()
+	for _, r := range reports[2:] {
+		if r.Failure != protocol.FailureInput || !strings.Contains(r.Note, "does not match") {
+			t.Errorf("attempt %d has a damaged file, and ends with %s, %q", r.Attempt, r.Failure, r.Note)
+		}
+	}
+	job.Attempts = job.Attempts[:2]
+	compare(t, job, reports[:2])
+}
+
+func TestALaterJobNeitherReadsNorCompilesTheModule(t *testing.T) {
+	job := &boincjob.Job{}
+	program := job.Add(module("guest"), []string{"count", "5"}).Task.Program
+	s := newStage(t, job)
+	again := func(module []byte) []protocol.Report {
+		_ = os.Remove(s.record(0).report) // the first time there is none
+		s.download(boinc.OpenName(program), module)
+		s.start("")
+		return s.reports()
+	}
+	if r := again(module("steps"))[0]; r.Failure != protocol.FailureInput {
+		t.Errorf("with another module it ends with %s, %q", r.Failure, r.Note)
+	}
+	again(module("guest"))
+	compare(t, job, again(module("steps")))
+}
+
+const goesOn = "goes on from its checkpoint"
+
 func TestItGoesOnAfterQuitAndKill(t *testing.T) {
 	job := &boincjob.Job{}
 	job.Add(module("guest"), []string{"count", "5"})
-	job.Add(module("steps"), nil, boincjob.Input{Path: "steps", Text: "300 16 50"})
+	job.Add(module("steps"), nil, boincjob.Input{Path: "steps", Text: "4000000000 16 50"}) // for days
 	s := newStage(t, job)
 	s.start("")
-	s.await("a saved state", func() bool { return s.has("task-1.state") || s.has("task-1.report") })
+	s.await("a saved state", func() bool { return s.has("task-1.state") })
 	s.send("<quit/>")
-	if _ = s.cmd.Wait(); s.has("task-1.report") {
-		t.Skip("the task ended before this test had its turn")
-	}
 	s.ends(0, "")
 	first := must(os.ReadFile(s.record(0).report))
 
-	s.start("<suspend/>")
-	s.await("the first task to count", func() bool { return s.status("fraction_done") >= 0.5 })
-	_ = s.cmd.Process.Kill()
-	s.ends(-1, "")
+	for times := 1; times <= 2; times++ {
+		s.start("")
+		s.await("the task to go on", func() bool { return bytes.Count(s.said(), []byte(goesOn)) == times })
+		s.await("the first task to count", func() bool { return s.status("fraction_done") >= 0.5 })
+		_ = s.cmd.Process.Kill()
+		s.ends(-1, "")
+	}
+	if !bytes.Equal(first, must(os.ReadFile(s.record(0).report))) {
+		t.Error("the finished task was computed again")
+	}
+}
 
+func TestASavedTaskEndsAsIfItHadNotStopped(t *testing.T) {
+	job := &boincjob.Job{}
+	a := job.Add(module("steps"), nil, boincjob.Input{Path: "steps", Text: "300 16 50"})
+	s := newStage(t, job)
+	q := request(job, a)
+	q.Checkpoint = &sandbox.Checkpoint{Path: s.record(0).state, Task: a.Sum, Every: time.Millisecond}
+	s.await("a saved state", func() bool { // a run leaves its last one
+		must(sandbox.Runner{Command: must(sandbox.ChildCommand())}.Run(t.Context(), q, nil))
+		return s.has("task-0.state")
+	})
 	s.start("")
-	reports := s.reports()
-	compare(t, job, reports)
-	if !bytes.Equal(first, boinc.EncodeReport(&reports[0])) || !bytes.Contains(s.said(), []byte("goes on from its checkpoint")) {
+	if compare(t, job, s.reports()); !bytes.Contains(s.said(), []byte(goesOn)) {
 		t.Errorf("it began anew:\n%s", s.said())
 	}
 }
@@ -232,8 +289,7 @@ func TestItWaitsForAnEarlierProcess(t *testing.T) {
 	s := newStage(t, largeJob())
 	unlock := must(fsutil.Lock(s.path(lockName)))
 	s.start("")
-	s.await("its start", func() bool { return s.has(stderrName) })
-	time.Sleep(3 * pollEvery)
+	s.await("it to wait", func() bool { return bytes.Contains(s.said(), []byte("waits for an earlier process")) })
 	if s.client.channel(statusChannel).full() {
 		t.Error("it works in a slot that is locked")
 	}

@@ -100,13 +100,13 @@ func (l *link) listen(ctx context.Context) error {
 	ticker := time.NewTicker(pollEvery)
 	defer ticker.Stop()
 	for {
-		if err := l.poll(); err != nil {
-			return err
-		}
 		select {
 		case <-ctx.Done():
 			return nil
 		case <-ticker.C:
+		}
+		if err := l.poll(); err != nil {
+			return err
 		}
 	}
 }

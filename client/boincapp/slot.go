@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"log/slog"
 	"os"
 	"path/filepath"
 	"strconv"
@@ -107,10 +108,13 @@ func (s *slot) resolve(name string) string {
 const lockPatience = heartbeatPatience + 5*time.Second
 
 // lock keeps a second process out of the slot.
-func (s *slot) lock(ctx context.Context) (unlock func() error, err error) {
-	for range lockPatience / pollEvery {
+func (s *slot) lock(ctx context.Context, log *slog.Logger) (unlock func() error, err error) {
+	for try := range lockPatience / pollEvery {
 		if unlock, err = fsutil.Lock(s.path(lockName)); !errors.Is(err, fsutil.ErrLocked) {
 			break
+		}
+		if try == 0 {
+			log.Info("waits for an earlier process to leave the slot")
 		}
 		select {
 		case <-ctx.Done():

@@ -61,8 +61,10 @@ func newStage(t *testing.T, job *boincjob.Job) *stage {
 	s.tell(os.Getpid())
 	s.link(boinc.ResultName)
 	s.download(boinc.JobName, job.Encode())
-	for d, content := range job.Contents {
-		s.download(boinc.OpenName(d), content)
+	for _, f := range job.Files() {
+		if content, ok := job.Contents[f.Digest]; ok {
+			s.download(boinc.OpenName(f.Digest), content)
+		}
 	}
 	s.write(s.path(memoryFile), make([]byte, memorySize))
 	var err error

@@ -1,6 +1,7 @@
 package boincapp
 
 import (
+	"cmp"
 	"context"
 	"crypto/sha256"
 	"errors"
@@ -77,14 +78,15 @@ func (w *worker) run(ctx context.Context, a *protocol.Attempt, record record, ou
 		return o, err
 	}
 	t := &a.Task
-	files := openFiles{}
+	files := &openFiles{slot: w.slot, files: map[task.Digest]*os.File{}}
 	defer files.close()
 	q := sandbox.ForTask(t, nil)
-	if q.Stored, err = w.open(files, t.Program); err != nil {
+	// The sandbox reads the module, and checks it, only where it has no machine code of it.
+	if q.Stored, err = files.open(t.Program); err != nil {
 		return o, fmt.Errorf("%w: program %s: %w", sandbox.ErrInput, t.Program.Short(), err)
 	}
 	for i, in := range t.Inputs {
-		if q.Inputs[i].Content, err = w.input(files, in); err != nil {
+		if err := w.input(ctx, files, in, &q.Inputs[i]); err != nil {
 			return o, fmt.Errorf("%w: %q: %w", sandbox.ErrInput, in.Path, err)
 		}
 	}
@@ -122,48 +124,81 @@ func (w *worker) admit(a *protocol.Attempt) error {
 
 var errMismatch = errors.New("it does not match its digest")
 
-func (w *worker) input(files openFiles, in task.InputRange) (*io.SectionReader, error) {
+// input gives the sandbox a file, held against its digest: BOINC's client knows MD5 alone. Of a large one, only the
+// pieces that the program reads are checked and take memory, as under Sheaf's client.
+func (w *worker) input(ctx context.Context, files *openFiles, in task.InputRange, to *sandbox.InputFile) error {
 	if in.Length == 0 && in.Digest == task.EmptyDigest {
-		return io.NewSectionReader(nil, 0, 0), nil
+		return nil
 	}
-	content, err := w.open(files, in.Digest)
-	if err == nil && content.Size() != in.Length {
-		err = fmt.Errorf("it has %d bytes, %d were announced", content.Size(), in.Length)
+	content, err := files.open(in.Digest)
+	switch {
+	case err != nil:
+		return err
+	case content.Size() != in.Length:
+		return fmt.Errorf("it has %d bytes, %d were announced", content.Size(), in.Length)
+	case in.Pieces.IsZero():
+		to.Content = content
+		return w.verify(ctx, content, in.Digest)
 	}
-	return content, err
+	list, err := fsutil.ReadSmall(ctx, w.slot.resolve(boinc.OpenName(in.Pieces)), task.PieceListSize(in.Length))
+	if err == nil && (task.Sum(list) != in.Pieces || task.PieceList(list).Check(in.Length) != nil) {
+		err = errMismatch
+	}
+	if err != nil {
+		return fmt.Errorf("the list of its pieces: %w", err)
+	}
+	to.Content, to.Piece = nil, func(_ context.Context, n int64, b []byte) error {
+		if read, err := content.ReadAt(b, n*task.PieceSize); read < len(b) {
+			return err
+		}
+		if task.Sum(b) != task.PieceList(list).At(n) {
+			return errMismatch
+		}
+		return nil
+	}
+	return nil
+}
+
+// verify reads a file in parts, since BOINC's client kills what does not quit in time.
+func (w *worker) verify(ctx context.Context, content *io.SectionReader, d task.Digest) error {
+	if w.verified[d] {
+		return nil
+	}
+	sum := sha256.New()
+	for at := int64(0); at < content.Size(); at += task.PieceSize {
+		if _, err := io.Copy(sum, io.NewSectionReader(content, at, task.PieceSize)); err != nil || ctx.Err() != nil {
+			return cmp.Or(err, ctx.Err())
+		}
+	}
+	if w.verified[d] = task.Digest(sum.Sum(nil)) == d; !w.verified[d] {
+		return errMismatch
+	}
+	return nil
 }
 
 // openFiles are those of one task.
-type openFiles map[task.Digest]*os.File
-
-func (files openFiles) close() {
-	for _, f := range files {
-		_ = f.Close() // it was only read
-	}
+type openFiles struct {
+	slot  *slot
+	files map[task.Digest]*os.File
 }
 
-// open returns a file of the job's, which it has held against its digest: BOINC's client knows MD5 alone.
-func (w *worker) open(files openFiles, d task.Digest) (*io.SectionReader, error) {
-	if files[d] == nil {
-		f, err := os.Open(w.slot.resolve(boinc.OpenName(d)))
+func (o *openFiles) open(d task.Digest) (*io.SectionReader, error) {
+	if o.files[d] == nil {
+		f, err := os.Open(o.slot.resolve(boinc.OpenName(d)))
 		if err != nil {
 			return nil, err
 		}
-		files[d] = f
+		o.files[d] = f
 	}
-	info, err := files[d].Stat()
+	info, err := o.files[d].Stat()
 	if err != nil {
 		return nil, err
 	}
-	if !w.verified[d] {
-		sum := sha256.New()
-		if _, err := io.Copy(sum, io.NewSectionReader(files[d], 0, info.Size())); err != nil {
-			return nil, err
-		}
-		if task.Digest(sum.Sum(nil)) != d {
-			return nil, errMismatch
-		}
-		w.verified[d] = true
+	return io.NewSectionReader(o.files[d], 0, info.Size()), nil
+}
+
+func (o *openFiles) close() {
+	for _, f := range o.files {
+		_ = f.Close() // it was only read
 	}
-	return io.NewSectionReader(files[d], 0, info.Size()), nil
 }

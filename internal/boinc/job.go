@@ -103,7 +103,7 @@ type File struct {
 func OpenName(d task.Digest) string { return d.String() }
 
 // Files lists what the client must download for the job, each file once. Empty inputs need no file. An input that
-// Sheaf's client would fetch piece by piece comes whole.
+// Sheaf's client would fetch piece by piece comes whole, with the list of its pieces.
 func (j *Job) Files() (files []File) {
 	seen := map[task.Digest]bool{}
 	add := func(f File) {
@@ -117,6 +117,9 @@ func (j *Job) Files() (files []File) {
 		add(File{Digest: t.Program, Blob: t.Program, Length: WholeBlob})
 		for _, in := range t.Inputs {
 			add(File{Digest: in.Digest, Blob: in.Blob, Offset: in.Offset, Length: in.Length})
+			if !in.Pieces.IsZero() {
+				add(File{Digest: in.Pieces, Blob: in.Pieces, Length: task.PieceListSize(in.Length)})
+			}
 		}
 	}
 	return files

@@ -28,7 +28,13 @@ func (j *Job) Add(module []byte, args []string, inputs ...Input) *protocol.Attem
 	}}
 	for _, in := range inputs {
 		d := j.keep([]byte(in.Text))
-		a.Task.Inputs = append(a.Task.Inputs, task.InputRange{Path: in.Path, Blob: d, Digest: d, Length: int64(len(in.Text))})
+		input := task.InputRange{Path: in.Path, Blob: d, Digest: d, Length: int64(len(in.Text))}
+		if input.Length >= task.PiecesFrom {
+			var pieces task.PieceLister
+			_, _ = pieces.Write(j.Contents[d]) // a hash never fails
+			input.Pieces = j.keep(pieces.List())
+		}
+		a.Task.Inputs = append(a.Task.Inputs, input)
 	}
 	Sign(&a, 1)
 	j.Attempts = append(j.Attempts, a)
