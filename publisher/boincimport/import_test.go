@@ -117,6 +117,24 @@ func TestWhatIsImported(t *testing.T) {
 			files{job: asWindowsSavesIt("<?xml version=\"1.0\" encoding=\"UTF-16\"?>\n<!-- ü -->\n" + wrapper("<command_line>\nin out \"ü & ö\"\n</command_line>"))},
 			[]string{`"/out/out", "ü & ö"]`},
 		},
+		{
+			"a mark, CRLF, and flags in a comment",
+			files{job: "\ufeff" + wrapper("\r\n<!-- <command_line>--old</command_line>\r\n-->\r\n<command_line><![CDATA[in out <!--a-->]]></command_line>\r\n")},
+			[]string{`args: ["/in/in", "/out/out", "<!--a-->"]`},
+		},
+		{
+			"elements that were left blank",
+			files{job: wrapper(usual + "<exec_dir>.</exec_dir><setenv></setenv><checkpoint_filename/><daemon> 0 </daemon>")},
+			[]string{"program:"},
+		},
+		{"a command line in two parts", files{"jobs": "--command_line a --command_line b a.txt"}, []string{`"/out/out", "a", "b"]`}},
+		{
+			"numbers that BOINC ignores",
+			files{"jobs": "b.txt", "templates/Fold_It_in": `<file_info><number>1</number><physical_name>a.txt</physical_name></file_info><file_info><number>0</number></file_info>
+				<workunit><file_ref><file_number>1</file_number><open_name>table</open_name></file_ref>
+				<file_ref><file_number>0</file_number><open_name>in</open_name></file_ref><rsc_memory_bound>1e8</rsc_memory_bound></workunit>`},
+			[]string{`"table", file: "../download/1f/a.txt"`, `"in", file: "../download/2e/b.txt"`, "raise limits.memory"},
+		},
 		{"Latin-1", files{job: wrapper("<command_line>in out \xfc</command_line>")}, []string{`"/out/out", "ü"]`}},
 	} {
 		written, said, err := imported(t, c.changed)
@@ -140,6 +158,7 @@ func TestWhatIsNot(t *testing.T) {
 	}{
 		{"runs 2 programs", files{job: "<job_desc><task/><task/></job_desc>"}, true},
 		{"<setenv>", files{job: wrapper(usual + "<setenv>A=1</setenv>")}, true},
+		{"<daemon>", files{job: wrapper(usual + "<daemon/>")}, true},
 		{"$GPU_DEVICE_NUM", files{job: wrapper("<command_line>-d $GPU_DEVICE_NUM</command_line>")}, true},
 		{"VirtualBox", files{version + "vbox_job.xml": "<vbox_job/>"}, true},
 		{"is a script", files{worker: "#!/bin/sh\n"}, true},

@@ -32,13 +32,14 @@ type Source struct {
 // project is what the files say.
 type project struct {
 	Source
-	version string            // the folder with the application's files
-	files   map[string]string // their paths, by the names under which a program opens them
-	main    string            // the name of the program that BOINC starts
-	wrapper *element          // job.xml; nil without one
-	input   *element
-	output  *element
-	jobs    []job
+	version  string            // the folder with the application's files
+	files    map[string]string // their paths, by the names under which a program opens them
+	main     string            // the name of the program that BOINC starts
+	unlisted bool              // nothing says which files of a loose folder are the application's
+	wrapper  *element          // job.xml; nil without one
+	input    *element
+	output   *element
+	jobs     []job
 }
 
 // job is a workunit.
@@ -151,10 +152,11 @@ func (p *project) readVersion(ctx context.Context) error {
 		if listed[name] != nil || e.IsDir() || name == "version.xml" || name[0] == '.' || strings.HasSuffix(name, ".sig") {
 			continue
 		}
-		if p.version != p.Dir || name == "job.xml" {
+		if p.version != p.Dir || slices.Contains([]string{"job.xml", "vbox_job.xml"}, name) {
 			p.files[name] = filepath.Join(p.version, name)
 		}
 	}
+	p.unlisted = p.version == p.Dir && len(listed) == 0
 	if p.main == "" && len(p.files) == 1 {
 		for p.main = range p.files {
 		}
@@ -224,7 +226,7 @@ func parseJobs(text string) (jobs []job, err error) {
 			case len(rest) == 1:
 				return nil, fmt.Errorf("line %d: %s has no value", i+1, rest[0])
 			case flag == "command_line":
-				j.commandLine = rest[1]
+				j.commandLine = strings.TrimSpace(j.commandLine + " " + rest[1])
 			case flag == "wu_name":
 				j.name = rest[1]
 			}

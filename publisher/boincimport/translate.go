@@ -95,6 +95,15 @@ var wrapperParts = map[string]struct {
 // carriedOver are the elements of job.xml that are translated, or that mean nothing here.
 var carriedOver = []string{"task", "application", "command_line", "append_cmdline_args", "stdin_filename", "time_limit", "multi_process", "weight", "priority", "forward_slashes"}
 
+// isIdle reports whether an element of job.xml changes nothing: a switch that is off, or a name that was left blank.
+func (e *element) isIdle() bool {
+	text := strings.TrimSpace(string(e.content))
+	if e.name == "daemon" || e.name == "enable_graphics_support" {
+		return text == "0"
+	}
+	return text == "" && len(e.children) == 0 && wrapperParts[e.name].text != "" || e.name == "exec_dir" && (text == "." || text == "$PWD")
+}
+
 func (m *Import) readWrapper() {
 	p := m.project
 	switch steps := p.wrapper.all("task"); {
@@ -106,7 +115,7 @@ func (m *Import) readWrapper() {
 		m.refuse("%s has no job.xml, and no version.xml that names a main program. Name the project's folder, or the application's.", p.version)
 	case p.wrapper == nil:
 	case len(steps) == 0:
-		m.refuse("%s has no <task>.", p.files["job.xml"])
+		m.refuse("%s has no <task>. Add one that names the program.", p.files["job.xml"])
 	case len(steps) > 1:
 		m.refuse("job.xml runs %d programs, and a task runs one. Put them into a container image, with a script that calls them (docs/use/containers.md).", len(steps))
 	default:
@@ -114,7 +123,7 @@ func (m *Import) readWrapper() {
 		for _, e := range slices.Concat(p.wrapper.children, m.step.children) {
 			part, known := wrapperParts[e.name]
 			switch {
-			case slices.Contains(carriedOver, e.name), string(e.content) == "0":
+			case slices.Contains(carriedOver, e.name), e.isIdle():
 			case !known:
 				m.note("<%.40s> in job.xml is not known, and is left out.", e.name)
 			case part.obstacle:
@@ -173,13 +182,11 @@ func (m *Import) readCommandLines() {
 	}
 }
 
-// inputsOf is the physical name of each of a job's inputs, by the name under which the program opens it.
+// inputsOf is the physical name of each of a job's inputs, by the name under which the program opens it. As in
+// create_work, the order in the template counts, and not <number> or <file_number>.
 func (m *Import) inputsOf(j job) map[string]string {
 	infos, given, names := m.project.input.all("file_info"), j.files, map[string]string{}
 	for i, ref := range m.project.input.first("workunit").all("file_ref") {
-		if ref.first("file_number") != nil {
-			i = int(min(ref.number("file_number"), maxXML))
-		}
 		name, physical := ref.text("open_name"), ""
 		switch {
 		case i < len(infos) && infos[i].text("physical_name") != "":
@@ -187,7 +194,7 @@ func (m *Import) inputsOf(j job) map[string]string {
 		case m.project.Jobs == "":
 			physical = name
 		case len(given) == 0:
-			m.refuse("%s names fewer files for a job than the input template has.", m.project.Jobs)
+			m.refuse("%s names fewer files for a job than the input template has. End each line with the job's input files.", m.project.Jobs)
 			continue
 		default:
 			physical, given = given[0], given[1:]
@@ -195,7 +202,7 @@ func (m *Import) inputsOf(j job) map[string]string {
 		names[cmp.Or(name, physical)] = physical
 	}
 	if len(given) > 0 {
-		m.refuse("%s names more files for a job than the input template has.", m.project.Jobs)
+		m.refuse("%s names more files for a job than the input template has. Put the program's own arguments into --command_line \"...\".", m.project.Jobs)
 	}
 	return names
 }
@@ -219,7 +226,8 @@ func (m *Import) placeFiles() {
 		}
 	}
 	if _, known := m.inputs[m.stdin]; m.stdin != "" && !known && !varies[m.stdin] {
-		m.refuse("Standard input is %q, and neither the input template nor the application has such a file.", m.stdin)
+		m.refuse("Standard input is %q, and neither the input template nor the application has such a file. "+
+			"Add it to the template, or remove <stdin_filename> from job.xml.", m.stdin)
 	}
 	paths := map[string]string{}
 	for name := range m.inputs {
@@ -232,7 +240,7 @@ func (m *Import) placeFiles() {
 			paths[name] = "/out/" + name
 		}
 	}
-	m.InImage = m.InImage || m.step.has("checkpoint_filename") || m.step.has("fraction_done_filename")
+	m.InImage = m.InImage || m.step.text("checkpoint_filename") != "" || m.step.text("fraction_done_filename") != ""
 	for name := range paths {
 		m.InImage = m.InImage || !m.named(name)
 	}
@@ -303,6 +311,12 @@ func (m *Import) reviewTemplates() {
 	unit := m.project.input.first("workunit")
 	if bound := unit.number("rsc_memory_bound"); bound > float64(task.MaxMemory) {
 		m.note("A task has at most 4 GiB of memory, and the template asks for %s GiB.", strconv.FormatFloat(bound/(1<<30), 'f', 1, 64))
+	}
+	if unit.number("rsc_memory_bound") > 0 {
+		m.note("BOINC lets a job take more memory than rsc_memory_bound, and Sheaf does not. If tasks run out of it, raise limits.memory.")
+	}
+	if m.project.unlisted {
+		m.note("There is no version.xml, so the program gets only the files of the input template. If it reads others, add them under inputs.")
 	}
 	if _, class, _ := strings.Cut(filepath.Base(m.project.version), "__"); class != "" {
 		m.note("The plan class %s is left out: a task has one core and no graphics card.", class)

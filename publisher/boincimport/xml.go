@@ -7,6 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"regexp"
 	"strconv"
 	"strings"
 
@@ -65,8 +66,17 @@ func readXML(ctx context.Context, path, name string) (*element, error) {
 	return root, nil
 }
 
-// parseXML is about as lenient as BOINC: a bare & is text, and there may be several outer elements.
+var comment = regexp.MustCompile(`(?s)<!\[CDATA\[.*?]]>|<!--.*?-->`)
+
+// parseXML is about as lenient as BOINC: a bare & is text, there may be several outer elements, and a comment may hold
+// flags such as --seed.
 func parseXML(text []byte) (*element, error) {
+	text = comment.ReplaceAllFunc(text, func(found []byte) []byte {
+		if found[2] == '[' {
+			return found
+		}
+		return bytes.Repeat([]byte("\n"), bytes.Count(found, []byte("\n"))) // errors name lines
+	})
 	d := xml.NewDecoder(bytes.NewReader(text))
 	d.Strict = false
 	d.CharsetReader = func(_ string, r io.Reader) (io.Reader, error) { return r, nil } // it is UTF-8 by now
