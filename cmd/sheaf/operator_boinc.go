@@ -6,8 +6,10 @@ import (
 	"fmt"
 	"io"
 	"io/fs"
+	"os"
 	"path/filepath"
 	"slices"
+	"syscall"
 
 	"github.com/sheafgrid/sheaf/internal/boinc"
 	"github.com/sheafgrid/sheaf/internal/download"
@@ -37,7 +39,7 @@ const maxBOINCText = 1 << 20 // bytes of a key file, or of a list of digests
 func (f *boincKeyFlag) load(a *app) (boinc.Keys, error) {
 	b, err := fsutil.ReadSmall(a.Context, f.Key, maxBOINCText)
 	if err != nil {
-		return nil, err
+		return nil, fmt.Errorf("%w; name the file with the code-signing key with --key", err)
 	}
 	keys, err := boinc.DecodeKeys(b)
 	if err != nil {
@@ -70,6 +72,12 @@ func (f *boincKeyFlag) create(a *app) (boinc.Keys, error) {
 
 // keysFor loads the keys of a folder. Only for one that was never signed it makes a key: clients trust no second one.
 func (f *boincKeyFlag) keysFor(a *app, dir string) (boinc.Keys, error) {
+	if info, err := os.Stat(dir); err == nil && !info.IsDir() {
+		return nil, fmt.Errorf("%s is a file; name a folder for the signed programs, and the key with --key", dir)
+	}
+	if below, err := filepath.Rel(dir, f.Key); err == nil && filepath.IsLocal(below) {
+		return nil, fmt.Errorf("the key %s must not lie in %s, which every coordinator gets; keep it elsewhere, and name it with --key", f.Key, dir)
+	}
 	keys, err := f.load(a)
 	switch {
 	case !errors.Is(err, fs.ErrNotExist):
@@ -201,7 +209,7 @@ type operatorBOINCRotateCommand struct {
 
 func (c *operatorBOINCRotateCommand) Run(a *app) error {
 	signed, err := boinc.OpenApplication(a.Context, c.Dir)
-	if errors.Is(err, fs.ErrNotExist) {
+	if errors.Is(err, fs.ErrNotExist) || errors.Is(err, syscall.ENOTDIR) {
 		return fmt.Errorf("nothing is signed in %s; name the folder that sheaf operator boinc sign made", c.Dir)
 	}
 	if err != nil {

@@ -117,7 +117,7 @@ func readList(ctx context.Context, dir string) (*Application, error) {
 	}
 	a, err := decodeList(b)
 	if err != nil {
-		return nil, fmt.Errorf("%s: %w", path, err)
+		return nil, fmt.Errorf("%s: %w; take the signed folder from a coordinator or a backup again", path, err)
 	}
 	a.dir = dir
 	return a, nil
