@@ -30,7 +30,7 @@ var withClient = flag.Bool("boinc", false, "also run what needs BOINC's own clie
 func request(job *boincjob.Job, a *protocol.Attempt) sandbox.Request {
 	q := sandbox.ForTask(&a.Task, job.Contents[a.Task.Program])
 	for k, in := range a.Task.Inputs {
-		q.Inputs[k].Content = bytes.NewReader(job.Contents[in.Digest])
+		q.Inputs[k].Content = bytes.NewReader(job.Contents[in.Blob][in.Offset:][:in.Length])
 	}
 	return q
 }
@@ -147,6 +147,23 @@ func TestRefusedTasksAreReportedAndTheOthersRun(t *testing.T) {
 			t.Errorf("attempt %d: %s, %q; want %s, %q", r.Attempt, r.Failure, r.Note, w.failure, w.note)
 		}
 	}
+}
+
+func TestRangesThatFollowEachOtherAreOneDownload(t *testing.T) {
+	const text = "one\ntwo\nsix\nten\none\n"
+	job := &boincjob.Job{}
+	for _, line := range []int64{0, 1, 2, 4, 1} {
+		a := job.Add(module("guest"), []string{"read"}, boincjob.Input{Path: "b.txt", Text: text})
+		in := &a.Task.Inputs[0]
+		in.Offset, in.Length, in.Digest = 4*line, 4, task.Sum([]byte(text[4*line:][:4]))
+		boincjob.Sign(a, 1)
+	}
+	if files := job.Files(); len(files) != 4 || files[1].Length != 12 {
+		t.Errorf("want the module, three lines, and twice one; got %+v", files)
+	}
+	s := newStage(t, job)
+	s.start("")
+	compare(t, job, s.reports())
 }
 
 func TestOfALargeInputOnlyWhatIsReadIsChecked(t *testing.T) {

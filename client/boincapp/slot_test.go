@@ -62,7 +62,11 @@ func newStage(t *testing.T, job *boincjob.Job) *stage {
 	s.link(boinc.ResultName)
 	s.download(boinc.JobName, job.Encode())
 	for _, f := range job.Files() {
-		if content, ok := job.Contents[f.Digest]; ok {
+		content, ok := job.Contents[f.Blob]
+		if ok && f.Digest != f.Blob {
+			content = content[f.Offset:][:f.Length]
+		}
+		if ok {
 			s.download(boinc.OpenName(f.Digest), content)
 		}
 	}

@@ -26,12 +26,13 @@ type worker struct {
 	link     *link
 	runner   sandbox.Runner
 	log      *slog.Logger
-	verified map[task.Digest]bool // files that many tasks read are hashed once
+	files    []boinc.File             // of the job
+	verified map[task.InputRange]bool // inputs that many tasks read are hashed once
 }
 
 // compute leaves a record for each attempt. A task that fails has one too; the error is the slot's, or that of ctx.
 func (w *worker) compute(ctx context.Context, job *boinc.Job) error {
-	w.verified = map[task.Digest]bool{}
+	w.files, w.verified = job.Files(), map[task.InputRange]bool{}
 	w.link.progress.expect(len(job.Attempts))
 	for i := range job.Attempts {
 		a, record := &job.Attempts[i], w.slot.record(i)
@@ -130,15 +131,18 @@ func (w *worker) input(ctx context.Context, files *openFiles, in task.InputRange
 	if in.Length == 0 && in.Digest == task.EmptyDigest {
 		return nil
 	}
-	content, err := files.open(in.Digest)
-	switch {
-	case err != nil:
+	name, offset := boinc.Locate(w.files, in)
+	file, err := files.open(name)
+	if err != nil {
 		return err
-	case content.Size() != in.Length:
-		return fmt.Errorf("it has %d bytes, %d were announced", content.Size(), in.Length)
-	case in.Pieces.IsZero():
+	}
+	if file.Size() < offset+in.Length {
+		return fmt.Errorf("its file has %d bytes, and needs %d", file.Size(), offset+in.Length)
+	}
+	content := io.NewSectionReader(file, offset, in.Length)
+	if in.Pieces.IsZero() {
 		to.Content = content
-		return w.verify(ctx, content, in.Digest)
+		return w.verify(ctx, content, in)
 	}
 	list, err := fsutil.ReadSmall(ctx, w.slot.resolve(boinc.OpenName(in.Pieces)), task.PieceListSize(in.Length))
 	if err == nil && (task.Sum(list) != in.Pieces || task.PieceList(list).Check(in.Length) != nil) {
@@ -160,8 +164,8 @@ func (w *worker) input(ctx context.Context, files *openFiles, in task.InputRange
 }
 
 // verify reads a file in parts, since BOINC's client kills what does not quit in time.
-func (w *worker) verify(ctx context.Context, content *io.SectionReader, d task.Digest) error {
-	if w.verified[d] {
+func (w *worker) verify(ctx context.Context, content *io.SectionReader, in task.InputRange) error {
+	if w.verified[in] {
 		return nil
 	}
 	sum := sha256.New()
@@ -170,7 +174,7 @@ func (w *worker) verify(ctx context.Context, content *io.SectionReader, d task.D
 			return cmp.Or(err, ctx.Err())
 		}
 	}
-	if w.verified[d] = task.Digest(sum.Sum(nil)) == d; !w.verified[d] {
+	if w.verified[in] = task.Digest(sum.Sum(nil)) == in.Digest; !w.verified[in] {
 		return errMismatch
 	}
 	return nil

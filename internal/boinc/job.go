@@ -10,6 +10,7 @@ import (
 	"encoding/base64"
 	"errors"
 	"fmt"
+	"slices"
 
 	"github.com/sheafgrid/sheaf/protocol"
 	"github.com/sheafgrid/sheaf/task"
@@ -92,9 +93,9 @@ func ParseArgument(word string) (*Job, error) {
 // WholeBlob is File.Length of a module, whose size no task tells.
 const WholeBlob = -1
 
-// File is a module or an input that a job needs: a range of a blob.
+// File is a module or inputs that a job needs: a range of a blob.
 type File struct {
-	Digest         task.Digest // of the range's own bytes
+	Digest         task.Digest // its name: of the range's own bytes or, where ranges were joined, of their place
 	Blob           task.Digest
 	Offset, Length int64 // bytes
 }
@@ -103,7 +104,10 @@ type File struct {
 func OpenName(d task.Digest) string { return d.String() }
 
 // Files lists what the client must download for the job, each file once. Empty inputs need no file. An input that
-// Sheaf's client would fetch piece by piece comes whole, with the list of its pieces.
+// Sheaf's client would fetch piece by piece comes whole, with the list of its pieces. Ranges that follow each other in
+// a blob are one file, since the client takes a second for each download.
+//
+// The scheduler and the application both call this, and may be of different versions: the list is part of the format.
 func (j *Job) Files() (files []File) {
 	seen := map[task.Digest]bool{}
 	add := func(f File) {
@@ -112,17 +116,47 @@ func (j *Job) Files() (files []File) {
 			files = append(files, f)
 		}
 	}
+	var ranges []File
 	for i := range j.Attempts {
 		t := &j.Attempts[i].Task
 		add(File{Digest: t.Program, Blob: t.Program, Length: WholeBlob})
 		for _, in := range t.Inputs {
-			add(File{Digest: in.Digest, Blob: in.Blob, Offset: in.Offset, Length: in.Length})
+			if f := (File{Digest: in.Digest, Blob: in.Blob, Offset: in.Offset, Length: in.Length}); in.Digest == in.Blob {
+				add(f)
+			} else if in.Length > 0 {
+				ranges = join(ranges, f)
+			}
 			if !in.Pieces.IsZero() {
 				add(File{Digest: in.Pieces, Blob: in.Pieces, Length: task.PieceListSize(in.Length)})
 			}
 		}
 	}
+	for _, f := range ranges {
+		add(f)
+	}
 	return files
+}
+
+// join adds a range to the one that it follows, or else to the list.
+func join(ranges []File, next File) []File {
+	i := slices.IndexFunc(ranges, func(f File) bool { return f.Blob == next.Blob && f.Offset+f.Length == next.Offset })
+	if i < 0 {
+		return append(ranges, next)
+	}
+	f := &ranges[i]
+	f.Length += next.Length
+	f.Digest = task.Sum(fmt.Appendf(nil, "sheaf range %s %d %d", f.Blob, f.Offset, f.Length))
+	return ranges
+}
+
+// Locate says which of a job's files has an input, and from which byte on.
+func Locate(files []File, in task.InputRange) (name task.Digest, offset int64) {
+	for _, f := range files {
+		if in.Digest != in.Blob && f.Blob == in.Blob && f.Offset <= in.Offset && in.Offset+in.Length <= f.Offset+f.Length {
+			return f.Digest, in.Offset - f.Offset
+		}
+	}
+	return in.Digest, 0
 }
 
 // ResultBound is the most bytes that the job's result file can have: BOINC's max_nbytes.
