@@ -3,6 +3,7 @@ package bench
 import (
 	"context"
 	"fmt"
+	"io/fs"
 	"math/rand/v2"
 	"os"
 	"path/filepath"
@@ -12,6 +13,7 @@ import (
 	"time"
 
 	gateway "github.com/sheafgrid/sheaf/coordinator/boinc"
+	"github.com/sheafgrid/sheaf/examples"
 	"github.com/sheafgrid/sheaf/internal/lab/processes"
 	"github.com/sheafgrid/sheaf/internal/quantity"
 	"github.com/sheafgrid/sheaf/internal/terminal"
@@ -20,7 +22,7 @@ import (
 )
 
 type benchBOINCClientCommand struct {
-	Story string `arg:"" enum:"attach,volunteer,primes,faults,kills" help:"What to play: ${enum}."`
+	Story string `arg:"" enum:"attach,volunteer,programs,primes,faults,kills" help:"What to play: ${enum}."`
 	Kills int    `help:"With kills: how many." default:"20"`
 	Seed  uint64 `help:"With kills: from which moments and victims are drawn; 0: from the clock." default:"0"`
 }
@@ -37,6 +39,8 @@ Starts three coordinators on this machine, and attaches BOINC's own client with 
     attach     from attaching to the first credit
     volunteer  the same; then suspend, resume, network off and on, quit and start
                in the middle of a task, an upload, a failing task, aborts, detach, attach
+    programs   lines of a file, a large input, Python, a task that is saved across a quit,
+               and a new version under a new key; Sheaf's client checks each result
     primes     the example primes, each task once by BOINC and once by Sheaf's client
     faults     the same while the leader is killed, and while a backup is restored
     kills      kills clients, applications and leaders, and counts what is lost
@@ -82,7 +86,7 @@ func (c *benchBOINCClientCommand) Run(a *terminal.Terminal) error {
 	defer done()
 	s, began := &boincStory{boincProject: p, shown: -1, result: boincClientResult{Story: c.Story}}, time.Now()
 	err = map[string]func(context.Context) error{
-		"attach": s.firstCredit, "volunteer": s.volunteer,
+		"attach": s.firstCredit, "volunteer": s.volunteer, "programs": s.programs,
 		"primes": func(ctx context.Context) error { return s.primes(ctx, false) },
 		"faults": func(ctx context.Context) error { return s.primes(ctx, true) },
 		"kills": func(ctx context.Context) error {
@@ -156,11 +160,19 @@ func (s *boincStory) showLog() {
 
 // ended waits until a job has ended, and the clients know it.
 func (s *boincStory) ended(ctx context.Context, id task.JobID) (job protocol.JobView, err error) {
-	err = s.until(ctx, "job "+id.String()+" to end", func() bool { return s.Any(protocol.JobPath(id), &job) == nil && job.State != "running" })
+	err = s.until(ctx, "job "+id.String()+" to end", func() bool { return s.hasEnded(id, &job) })
 	if err != nil {
 		return job, fmt.Errorf("%w (%s)", err, job.WaitsFor)
 	}
 	return job, s.until(ctx, "the clients to hold nothing", func() bool { return len(s.held(ctx)) == 0 })
+}
+
+// joined waits until the cluster knows all clients, and so they know all coordinators.
+func (s *boincStory) joined(ctx context.Context) error {
+	return s.until(ctx, "all clients to call", func() bool {
+		hosts, err := s.Hosts()
+		return err == nil && len(hosts) >= len(s.Clients)
+	})
 }
 
 // held are the names of the jobs that the clients have.
@@ -174,6 +186,11 @@ func (s *boincStory) held(ctx context.Context) (names []string) {
 // audit holds what the clients were told against all jobs that they worked for. The results of the forgiven jobs
 // may be missing.
 func (s *boincStory) audit(ctx context.Context, forgiven []string, jobs ...protocol.JobView) error {
+	if equal, _, err := s.SameState(ctx); err != nil { // first, since any of them may answer what follows
+		return err
+	} else if !equal {
+		s.problem("the coordinators' states differ")
+	}
 	have, err := s.attempts(jobs...)
 	if err != nil {
 		return err
@@ -201,11 +218,11 @@ func (s *boincStory) audit(ctx context.Context, forgiven []string, jobs ...proto
 			s.problem("%s", text)
 		}
 	}
-	return s.balance(ctx, have)
+	return s.balance(have)
 }
 
 // balance checks that hosts have the credit of their attempts, and no more.
-func (s *boincStory) balance(ctx context.Context, attempts map[task.AttemptID]protocol.AttemptView) error {
+func (s *boincStory) balance(attempts map[task.AttemptID]protocol.AttemptView) error {
 	owed := map[task.Key]int64{}
 	for _, a := range attempts {
 		owed[a.Host] += a.Credit
@@ -216,18 +233,8 @@ func (s *boincStory) balance(ctx context.Context, attempts map[task.AttemptID]pr
 			s.problem("host %s has %d credits, and its results are worth %d", h.Name, h.Credit, owed[h.Host])
 		}
 	}
-	if err != nil || len(s.Coordinators) == 1 {
-		return err
-	}
-	equal, _, err := s.SameState(ctx)
-	if err == nil && !equal {
-		s.problem("the coordinators' states differ")
-	}
 	return err
 }
-
-// primesRoot is that of the example primes.
-const primesRoot = "05af75fec98ee3aa79d635e39f2644edcd28c0fe1a8cf7de447bfd44f7387860"
 
 // primes has two BOINC clients of one account and a client of Sheaf's compute the example, which wants each task from
 // two accounts.
@@ -251,7 +258,7 @@ func (s *boincStory) primes(ctx context.Context, faults bool) error {
 	s.Say("Two BOINC clients and one of Sheaf's compute the example primes")
 	var forgiven []string
 	if faults {
-		if forgiven, err = s.disasters(ctx); err != nil {
+		if forgiven, err = s.disasters(ctx, id); err != nil {
 			return err
 		}
 	}
@@ -290,6 +297,10 @@ func (s *boincStory) showPrimes(ctx context.Context, job protocol.JobView) error
 	if err != nil {
 		return err
 	}
+	readme, err := fs.ReadFile(examples.Files(), "primes/README.md")
+	if err != nil {
+		return err
+	}
 	hosts, err := s.Hosts()
 	var native, all uint64
 	for _, h := range hosts {
@@ -299,8 +310,8 @@ func (s *boincStory) showPrimes(ctx context.Context, job protocol.JobView) error
 	}
 	s.Say("Valid results: %d by BOINC's clients, %d by Sheaf's. Output: %s", all-native, native, strings.TrimSpace(string(sum)))
 	s.Say("Root: %s", job.ResultRoot)
-	if s.result.Root = job.ResultRoot; job.ResultRoot.String() != primesRoot || all != 2*native {
-		s.problem("want the root %s, and half of the results from each kind of client", primesRoot)
+	if s.result.Root = job.ResultRoot; !strings.Contains(string(readme), job.ResultRoot.String()) || all != 2*native {
+		s.problem("want the root that examples/primes/README.md has, and half of the results from each kind of client")
 	}
 	return err
 }

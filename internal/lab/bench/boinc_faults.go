@@ -13,6 +13,7 @@ import (
 	"github.com/sheafgrid/sheaf/internal/lab/processes"
 	"github.com/sheafgrid/sheaf/internal/lab/system"
 	"github.com/sheafgrid/sheaf/protocol"
+	"github.com/sheafgrid/sheaf/task"
 )
 
 func (s *boincStory) delivered() (names []string) {
@@ -24,8 +25,8 @@ func (s *boincStory) delivered() (names []string) {
 
 // disasters kills the leader while clients work, and later replaces the cluster by a backup. It returns the jobs that
 // the backup may not know: their tasks are computed again.
-func (s *boincStory) disasters(ctx context.Context) (later []string, err error) {
-	if err := s.until(ctx, "a BOINC client to get work", func() bool { return len(s.held(ctx)) > 0 }); err != nil {
+func (s *boincStory) disasters(ctx context.Context, id task.JobID) (later []string, err error) {
+	if err := s.joined(ctx); err != nil {
 		return nil, err
 	}
 	leader, err := s.killLeader(ctx)
@@ -33,16 +34,15 @@ func (s *boincStory) disasters(ctx context.Context) (later []string, err error) 
 		return nil, err
 	}
 	s.Say("Killed the leader, %s", leader.Name)
-	if err := s.until(ctx, "a result without the old leader", func() bool { return len(s.delivered()) > 0 }); err != nil {
+	if err := s.nextResult(ctx, id, "without the old leader"); err != nil {
 		return nil, err
 	}
 	safe, first := s.delivered(), filepath.Join(s.Dir, s.Coordinators[0].Name)
 	if _, err := s.Command(ctx, "operator", "backup", "cluster.backup", "--account", filepath.Join(first, "operator.key"), "--server", s.servers()); err != nil {
 		return nil, err
 	}
-	saved := len(s.delivered())
-	s.Say("Made a backup; BOINC's clients have delivered %d jobs", saved)
-	if err := s.until(ctx, "a result after the backup", func() bool { return len(s.delivered()) > saved }); err != nil {
+	s.Say("Made a backup; BOINC's clients have delivered %d jobs", len(safe))
+	if err := s.nextResult(ctx, id, "after the backup"); err != nil {
 		return nil, err
 	}
 	for _, p := range s.Coordinators {
@@ -58,6 +58,14 @@ func (s *boincStory) disasters(ctx context.Context) (later []string, err error) 
 		"coordinator", "--data", "restored", "--listen", strings.TrimPrefix(old.URL, "http://"), "--raft", old.Raft,
 	}, s.flags()...)}}
 	return later, s.Start(s.Coordinators[0])
+}
+
+// nextResult waits until a BOINC client delivers once more, unless the job has needed no more.
+func (s *boincStory) nextResult(ctx context.Context, id task.JobID, when string) error {
+	before := len(s.delivered())
+	return s.until(ctx, "a result "+when, func() bool {
+		return s.Leader() != nil && (len(s.delivered()) > before || s.hasEnded(id, &protocol.JobView{}))
+	})
 }
 
 func (s *boincStory) killLeader(ctx context.Context) (leader *processes.Process, err error) {
@@ -82,8 +90,11 @@ func (s *boincStory) kills(ctx context.Context, n int, rnd *rand.Rand) error {
 		if err == nil && len(jobs) == 0 {
 			err = errors.Join(s.volunteerAs(ctx, "ada"), s.volunteerAs(ctx, "grace"))
 		}
+		if err == nil {
+			err = s.joined(ctx)
+		}
 		var job protocol.JobView
-		for err == nil && killed < n && (s.Any(protocol.JobPath(id), &job) != nil || job.State == "running") {
+		for err == nil && killed < n && !s.hasEnded(id, &job) {
 			var victim string
 			if victim, err = s.killOne(ctx, rnd); victim != "" {
 				killed++

@@ -3,6 +3,7 @@ package bench
 import (
 	"context"
 	"crypto/md5"
+	"errors"
 	"fmt"
 	"io"
 	"net/url"
@@ -10,6 +11,7 @@ import (
 	"path/filepath"
 	"regexp"
 	"strings"
+	"time"
 
 	"github.com/sheafgrid/sheaf/examples"
 	"github.com/sheafgrid/sheaf/internal/lab/processes"
@@ -32,6 +34,7 @@ func startBOINCProject(a *terminal.Terminal) (*boincProject, func(), error) {
 	if err != nil {
 		return nil, nil, err
 	}
+	f.HTTP.Timeout = time.Minute // the stories run beside other work
 	p := &boincProject{Terminal: a, Cluster: f}
 	if err := p.start(a.Context); err != nil {
 		remove()
@@ -70,14 +73,32 @@ split: {range: {from: 0, to: %d, step: %d}}
 check: {replicate: %d, max_attempts: 50}
 limits: {work: %s, memory: 16MiB, output: 1KiB, wall: 30m, deadline: 1d}
 `
-	if err := os.WriteFile(filepath.Join(p.Dir, "job.yaml"), fmt.Appendf(nil, file, tasks*numbers, numbers, replicate, work), 0o644); err != nil {
+	return p.submitText(ctx, fmt.Sprintf(file, tasks*numbers, numbers, replicate, work))
+}
+
+// submitText submits a job file.
+func (p *boincProject) submitText(ctx context.Context, text string) (task.JobID, error) {
+	if err := os.WriteFile(filepath.Join(p.Dir, "job.yaml"), []byte(text), 0o644); err != nil {
 		return task.JobID{}, err
 	}
 	return p.SubmitJob(ctx, "job.yaml", "publisher.key")
 }
 
-// account makes an account as BOINC Manager does, and returns its key. It allows the projects that there are.
+// account makes an account as BOINC Manager does, and returns its key. It allows the projects that there are. Asking
+// again does no harm, and outlasts an election.
 func (p *boincProject) account(name string) (key string, err error) {
+	if late := p.WaitFor(p.Context, time.Minute, "an account", func() bool {
+		if key, err = p.askForAccount(name); err != nil {
+			time.Sleep(time.Second)
+		}
+		return err == nil
+	}); late != nil {
+		return "", errors.Join(late, err)
+	}
+	return key, nil
+}
+
+func (p *boincProject) askForAccount(name string) (key string, err error) {
 	email := name + "@example.org"
 	res, err := p.HTTP.Get(p.address() + "create_account.php?" + url.Values{
 		"email_addr": {email}, "user_name": {name}, "consent_flag": {"1"}, "passwd_hash": {fmt.Sprintf("%x", md5.Sum([]byte(boincPassword+email)))},
@@ -91,6 +112,10 @@ func (p *boincProject) account(name string) (key string, err error) {
 		return string(m[1]), nil
 	}
 	return "", fmt.Errorf("making the account %s: %s (%v)", name, b, err)
+}
+
+func (p *boincProject) hasEnded(id task.JobID, job *protocol.JobView) bool {
+	return p.Any(protocol.JobPath(id), job) == nil && job.State != "running"
 }
 
 // attempts are all that jobs have had.

@@ -2,7 +2,6 @@ package bench
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"os"
 	"path/filepath"
@@ -79,34 +78,54 @@ type volunteer struct {
 	client *processes.BOINC
 	key    string
 	jobs   []protocol.JobView // that have ended
+	read   int                // lines of the client's log that lie before all that is awaited
 }
 
 // longTask is so many numbers that a task takes ten seconds or more.
 const longTask = 3_000_000_000
 
-// do runs boinccmd, and waits for a new line in the client's log.
+// do runs boinccmd, and waits for a line in the client's log. The client may have got there by itself a moment before.
 func (v *volunteer) do(ctx context.Context, awaited string, args ...string) error {
-	from := len(v.client.Lines())
 	v.Say("boinccmd %s", strings.ReplaceAll(strings.Join(args, " "), v.key, "KEY"))
 	if _, err := v.client.Command(ctx, args...); err != nil {
 		return err
 	}
-	return v.logs(ctx, from, awaited)
+	return v.logs(ctx, awaited)
 }
 
-func (v *volunteer) logs(ctx context.Context, from int, text string) error {
+// logs waits for a line behind the one that was awaited last.
+func (v *volunteer) logs(ctx context.Context, text string) error {
 	return v.until(ctx, fmt.Sprintf("the client to log %q", text), func() bool {
-		return slices.ContainsFunc(v.client.Lines()[from:], func(line string) bool { return strings.Contains(line, text) })
+		i := slices.IndexFunc(v.client.Lines()[v.read:], func(line string) bool { return strings.Contains(line, text) })
+		v.read += i + 1
+		return i >= 0
 	})
 }
 
-// start submits a job of one task, and waits until that runs.
+// start submits a job of one task of primes, and waits until that runs.
 func (v *volunteer) start(ctx context.Context, numbers uint64, work string) (task.JobID, error) {
-	id, err := v.submit(ctx, 1, numbers, 1, work)
+	return v.fetch(ctx, "Starting task", func() (task.JobID, error) { return v.submit(ctx, 1, numbers, 1, work) })
+}
+
+// fetch has the client ask for a job as soon as it is submitted, and waits for a line about it.
+func (v *volunteer) fetch(ctx context.Context, awaited string, submit func() (task.JobID, error)) (task.JobID, error) {
+	v.read = len(v.client.Lines())
+	id, err := submit()
 	if err != nil {
 		return id, err
 	}
-	return id, v.do(ctx, "Starting task", "--project", v.address(), "update")
+	return id, v.do(ctx, awaited, "--project", v.address(), "update")
+}
+
+// restart ends the client as its owner would, and starts it again.
+func (v *volunteer) restart(ctx context.Context) error {
+	if err := v.do(ctx, "Exiting", "--quit"); err != nil {
+		return err
+	}
+	if err := v.until(ctx, "the client to end", func() bool { return !v.client.Running() }); err != nil {
+		return err
+	}
+	return v.StartBOINC(ctx, v.client)
 }
 
 func (v *volunteer) finish(ctx context.Context, id task.JobID) (protocol.JobView, error) {
@@ -127,30 +146,27 @@ func (v *volunteer) interrupt(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	if err := v.until(ctx, "the task to run", func() bool { return v.ran(ctx) > 0.5 }); err != nil {
+	if err := v.until(ctx, "the task to run", func() bool { return v.ran(ctx) > 0 }); err != nil {
 		return err
 	}
 	if err := v.do(ctx, "Suspending computation", "--set_run_mode", "never"); err != nil {
 		return err
 	}
+	// The task stands still during all that may take long, so that it cannot end too soon.
 	if err := v.until(ctx, "the task to stand still", v.standsStill); err != nil {
+		return err
+	}
+	if err := v.do(ctx, "Suspending network", "--set_network_mode", "never"); err != nil {
 		return err
 	}
 	if err := v.do(ctx, "Resuming computation", "--set_run_mode", "auto"); err != nil {
 		return err
 	}
-	if err := v.do(ctx, "Exiting", "--quit"); err != nil {
-		return err
-	}
-	if err := v.until(ctx, "the client to end", func() bool { return !v.client.Running() }); err != nil {
-		return err
-	}
-	from := len(v.client.Lines())
-	if err := v.StartBOINC(ctx, v.client); err != nil {
+	if err := v.restart(ctx); err != nil {
 		return err
 	}
 	v.Say("Started the client again. The example's program cannot be saved, so its task begins again")
-	if err := errors.Join(v.do(ctx, "Suspending network", "--set_network_mode", "never"), v.logs(ctx, from, "finished")); err != nil {
+	if err := v.until(ctx, "the task to end", func() bool { return v.client.Field(ctx, "--get_tasks", "ready to report") == "yes" }); err != nil {
 		return err
 	}
 	if err := v.do(ctx, "Resuming network", "--set_network_mode", "auto"); err != nil {
@@ -173,19 +189,12 @@ func (v *volunteer) standsStill() bool {
 
 // upload runs a task that reads an input, and whose result is too large to travel with a scheduler request.
 func (v *volunteer) upload(ctx context.Context) error {
-	const file = "project: examples\nprogram: examples/primes/sum.wasm\ninputs: [\"0000000000/stdout\"]\nsplit: {range: {to: 1, step: 1}}\ncheck: {replicate: 1}\n"
 	var lines []byte
 	for i := range 20_000 { // with gaps between them, so that none are added up
 		lines = fmt.Appendf(lines, "%d,%d,1,0\n", 2*i, 2*i+1)
 	}
-	if err := errors.Join(os.Mkdir(filepath.Join(v.Dir, "0000000000"), 0o755), os.WriteFile(filepath.Join(v.Dir, "0000000000", "stdout"), lines, 0o644), os.WriteFile(filepath.Join(v.Dir, "large.yaml"), []byte(file), 0o644)); err != nil {
-		return err
-	}
-	id, err := v.SubmitJob(ctx, "large.yaml", "publisher.key")
+	id, err := v.fetch(ctx, "Finished upload", func() (task.JobID, error) { return v.submitSum(ctx, lines, 1) })
 	if err != nil {
-		return err
-	}
-	if err := v.do(ctx, "Finished upload", "--project", v.address(), "update"); err != nil {
 		return err
 	}
 	if _, err := v.finish(ctx, id); err != nil {
@@ -193,6 +202,20 @@ func (v *volunteer) upload(ctx context.Context) error {
 	}
 	_, err = v.Command(ctx, "job", "fetch", id.String(), "--out", "large", "--server", v.servers()) // it checks every digest
 	return err
+}
+
+// submitSum submits a task that adds up lines of the example primes.
+func (v *volunteer) submitSum(ctx context.Context, lines []byte, replicate int) (task.JobID, error) {
+	const file = `project: examples
+program: examples/primes/sum.wasm
+inputs: [{path: 0000000000/stdout, file: lines.csv}]
+split: {range: {to: 1, step: 1}}
+check: {replicate: %d}
+`
+	if err := os.WriteFile(filepath.Join(v.Dir, "lines.csv"), lines, 0o644); err != nil {
+		return task.JobID{}, err
+	}
+	return v.submitText(ctx, fmt.Sprintf(file, replicate))
 }
 
 // fail runs a task beyond its limit of work. That is a result, too.
@@ -250,7 +273,7 @@ func (v *volunteer) attachAgain(ctx context.Context) error {
 	}
 	hosts, err := v.Hosts()
 	after := v.client.Field(ctx, "--get_project_status", "host_total_credit")
-	if v.Say("The cluster has %d host. It had %s cobblestones, and has %s", len(hosts), before, after); err == nil && (len(hosts) != 1 || after == "0.000000") {
+	if v.Say("The cluster has %d host. It had %s cobblestones, and has %s", len(hosts), before, after); err == nil && (len(hosts) != 1 || strings.Trim(after, "0.") == "") {
 		v.problem("the client that attached again is not the same host")
 	}
 	return err

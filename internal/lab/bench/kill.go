@@ -38,7 +38,7 @@ type Command struct {
 
 	BOINC       benchBOINCCommand       `cmd:"" name:"boinc" help:"Measure how many requests of BOINC clients a cluster answers per second."`
 	BOINCClient benchBOINCClientCommand `cmd:"" name:"boinc-client" help:"Attach BOINC's own client to a cluster, interrupt both, and count what is lost."`
-	BOINCCPU    benchApplicationCommand `cmd:"" name:"boinc-cpu" help:"Compare the CPU time of a task under BOINC with that under Sheaf."`
+	BOINCCPU    benchBOINCCPUCommand    `cmd:"" name:"boinc-cpu" help:"Compare the CPU time of a task under BOINC with that under Sheaf."`
 }
 
 type benchKillCommand struct {

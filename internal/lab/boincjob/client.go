@@ -101,8 +101,12 @@ func (c *Client) Run(ctx context.Context, j *Job) (r Result, err error) {
 	cmd := exec.CommandContext(ctx, c.program, "--dir", c.dir, "--no_gui_rpc", "--no_gpus", "--no_info_fetch", "--skip_cpu_benchmarks", "--allow_multiple_clients")
 	cmd.Env = append(os.Environ(), sandbox.Urgent+"=1")
 	cmd.Stdout, cmd.Stderr, cmd.WaitDelay = &log, &log, time.Second
+	if err := cmd.Start(); err != nil {
+		stop()
+		return r, err
+	}
 	gone := make(chan error, 1)
-	go func() { gone <- cmd.Run(); close(gone) }()
+	go func() { gone <- cmd.Wait(); close(gone) }()
 	defer func() { stop(); <-gone }()
 	for {
 		select {
@@ -115,6 +119,12 @@ func (c *Client) Run(ctx context.Context, j *Job) (r Result, err error) {
 			return c.result(string(found[1]), string(found[2]), found[3])
 		}
 	}
+}
+
+// Computes reports whether the application has begun a job that has not ended.
+func (c *Client) Computes() bool {
+	_, err := os.Stat(filepath.Join(c.dir, "slots", "0", "boinc_lockfile"))
+	return err == nil
 }
 
 func (c *Client) result(cpu, exit string, stderr []byte) (r Result, err error) {

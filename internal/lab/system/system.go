@@ -124,6 +124,19 @@ func Ran(pids []int) (all time.Duration) {
 	return all
 }
 
+// ChildrenRan is how long the children of a process have run that it has waited for, to a usage.ClockTick.
+func ChildrenRan(pid int) (all time.Duration) {
+	const user, kernel = 13, 14                            // among the fields behind the program's name
+	b, _ := os.ReadFile(fmt.Sprintf("/proc/%d/stat", pid)) // it may have ended
+	if fields := strings.Fields(string(b[bytes.LastIndexByte(b, ')')+1:])); len(fields) > kernel {
+		for _, field := range fields[user : kernel+1] {
+			ticks, _ := strconv.ParseInt(field, 10, 64)
+			all += time.Duration(ticks) * usage.ClockTick
+		}
+	}
+	return all
+}
+
 // WriteProgram writes a program that this process can start at once. A child that started while
 // the file was being written would hold it open for a moment, and a system refuses to run what
 // is open for writing ("text file busy"): so none starts meanwhile.
