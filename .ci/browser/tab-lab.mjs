@@ -120,6 +120,12 @@ export class Lab {
     return this.chromium;
   }
 
+  signalBrowser(signal) {
+    for (const [pid] of family(this.chromium.pid)) {
+      try { process.kill(Number(pid), signal); } catch { /* it has just ended */ }
+    }
+  }
+
   /** How many workers the browser has: the agent's, and one for each task. */
   workers() {
     const names = family(this.chromium.pid).flatMap(([id]) => {

@@ -163,6 +163,29 @@ const stories = {
     check(result_root === await job.nativeRoot(), "and ends as on the native engine");
   },
 
+  // The browser stands still for longer than a request may take, as on a laptop that sleeps. Later it has no room for the tab.
+  async neglect(lab) {
+    await lab.coordinators(1);
+    const profile = await lab.profile(), tab = await lab.open(profile), browser = await profile.newCDPSession(tab);
+    await tab.compute();
+    const job = await lab.submit(primes("primes", 100, 1e6));
+    await until("a result", () => tab.number("delivered"));
+    lab.signalBrowser("SIGSTOP");
+    await sleep(35_000);
+    const { accepted } = (await job.view()).progress;
+    lab.signalBrowser("SIGCONT");
+    check(accepted < 100 && (await job.done()).result_root === await job.nativeRoot(), `frozen after ${accepted} of 100 results, it goes on by itself`);
+
+    const quota = (more) => browser.send("Storage.overrideQuotaForOrigin", { origin: lab.nodes[0].url, ...more });
+    await quota({ quotaSize: 1 });
+    writeFileSync(join(lab.dir, "steps"), "400 1024 100");
+    const next = await lab.submit(single("steps", "client/sandbox/testdata/steps.wasm", [], { inputs: ["steps"] }));
+    check(/no room left.*start it again\.$/.test(await until("a note", tab.note)), "without room it stops, and says why");
+    await quota();
+    await tab.compute();
+    check((await next.done(300)).progress.accepted === 1, "and with room it goes on after a click");
+  },
+
   // From an installed client's account to a tab, and the other way.
   async accounts(lab) {
     await lab.coordinators(1);

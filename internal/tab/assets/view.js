@@ -148,5 +148,5 @@ export function hear({ status, credit, event, key, failed }) {
     place.querySelector("a")?.setAttribute("href", URL.createObjectURL(new Blob([key], { type: "application/octet-stream" })));
     place.hidden = false;
   }
-  if (failed) note(`This tab cannot go on: ${failed}.`);
+  if (failed) note(`This tab cannot go on: ${failed.split("\n")[0]}.`); // the other lines are what failed because of it
 }
