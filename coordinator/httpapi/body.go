@@ -18,7 +18,7 @@ import (
 
 const (
 	requestTimeout = 30 * time.Second // how long a signed request may take to arrive
-	stallTimeout   = 30 * time.Second // how long an upload may stand still, or the sending of a snapshot or of the program
+	stallTimeout   = 30 * time.Second // how long an upload may stand still, or the sending of a snapshot
 	minUploadRate  = 1 << 10          // bytes a second that an upload needs in the long run: nobody holds a connection for years
 	maxSnapshots   = 2                // that are sent at a time: meanwhile changed pages of the state exist twice
 

@@ -34,14 +34,6 @@ func (s *Server) serveDownload(w http.ResponseWriter, r *http.Request) error {
 	w.Header().Set("Content-Type", "application/octet-stream")
 	w.Header().Set("Content-Disposition", "attachment")
 	w.Header().Set("Cache-Control", "no-store") // after an upgrade the same name means another file
-	http.ServeContent(movingResponse{w, &movingAnswer{w: w, c: http.NewResponseController(w)}}, r, "", time.Time{}, file)
+	http.ServeContent(w, r, "", time.Time{}, file)
 	return nil
 }
-
-// movingResponse ends when its reader stands still, who would else keep a connection for good.
-type movingResponse struct {
-	http.ResponseWriter
-	body *movingAnswer
-}
-
-func (m movingResponse) Write(p []byte) (int, error) { return m.body.Write(p) }
