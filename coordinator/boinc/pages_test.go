@@ -7,6 +7,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/sheafgrid/sheaf/internal/lab/boinctest"
 )
 
 // oddName has all that XML or HTML could take for something else.
@@ -77,5 +79,13 @@ func TestOnlyAFreshPassChangesAnAccount(t *testing.T) {
 		if status, page := s.fetch("/account_finish.php?auth="+ada, nil); status != http.StatusOK || !strings.Contains(page, "<bdi>Ada</bdi>") {
 			s.t.Errorf("the account is gone: status %d", status)
 		}
+	})
+}
+
+func TestAComputersNameStaysText(t *testing.T) {
+	withSite(t, 1, func(s site) {
+		key := s.create("ada@example.org", "Ada").Authenticator
+		project{site: s}.contact(boinctest.NewClient(key, html.EscapeString(`<script>"愛"&`)))
+		s.submit("/home.php", http.StatusOK, `<bdi><script>"愛"&</bdi>`, "auth", key)
 	})
 }

@@ -72,3 +72,14 @@ func TestARefusedUploadIsReadToItsEnd(t *testing.T) {
 		}
 	})
 }
+
+func TestUploadsThatAreNone(t *testing.T) {
+	withProject(t, 1, func(p project) {
+		j, junk := p.largeJob(), bytes.Repeat([]byte("<a>"), 10<<20/3)
+		p.wantIn(p.post(boinctest.PathUpload, junk), "<status>-1<", "cannot be read")
+		p.wantIn(p.post("/boinc/delivery", junk), "<status>-1<", "at most")
+		p.wantIn(p.post("/boinc/delivery", junk[:9]), "<status>-1<", "cannot be read")
+		p.wantIn(p.post(boinctest.PathUpload, append(j.Upload(j.Result(line)), "more"...)), "<status>1<", "are sent")
+		p.wantIn(p.post(boinctest.PathUpload, bytes.Replace(j.Upload(nil), []byte("<nbytes>0"), []byte("<nbytes>few"), 1)), "<status>-1<", "want a number")
+	})
+}
