@@ -56,12 +56,13 @@ type delivery struct {
 // parseUpload reads a request up to the file's bytes, and says how many it took.
 func parseUpload(b []byte) (u upload, length int, err error) {
 	head, _, hasData := bytes.Cut(b, []byte(dataTag))
-	_, body, ok := bytes.Cut(head, []byte("<data_server_request>"))
+	_, body, _ := bytes.Cut(head, []byte("<data_server_request>"))
 	if _, name, asks := bytes.Cut(body, []byte("<get_file_size>")); asks {
 		name, _, _ = bytes.Cut(name, []byte("<"))
 		return upload{asksSize: true, job: strings.TrimSuffix(string(name), resultSuffix)}, len(b), nil
 	}
-	if _, body, ok = bytes.Cut(body, []byte("<file_upload>")); !ok || !hasData {
+	_, body, ok := bytes.Cut(body, []byte("<file_upload>"))
+	if !ok || !hasData {
 		return u, 0, errors.New("it is neither a file_upload with data nor a get_file_size")
 	}
 	return u, len(head) + len(dataTag), element{body: body}.children(u.read)
