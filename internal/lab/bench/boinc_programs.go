@@ -92,10 +92,11 @@ limits: {work: 30G, memory: 128MiB, output: 1KiB, wall: 30m, deadline: 1d}
 	if err != nil {
 		return err
 	}
-	if err := v.until(ctx, "the task to be saved", func() bool { return len(v.files("slots/*/*.state")) > 0 }); err != nil {
+	var states []string
+	if err := v.until(ctx, "the task to be saved", func() bool { states = v.files("slots/*/*.state"); return len(states) > 0 }); err != nil {
 		return err
 	}
-	said := filepath.Join(filepath.Dir(v.files("slots/*/*.state")[0]), "stderr.txt")
+	said := filepath.Join(filepath.Dir(states[0]), "stderr.txt")
 	if err := v.restart(ctx); err != nil {
 		return err
 	}
