@@ -172,7 +172,7 @@ func (j *job) writeResult(x *writer, v *boinc.Version, ticket string, bases []st
 	x.open("file_info")
 	x.text("name", j.name+resultSuffix)
 	x.integer("max_nbytes", j.ResultBound())
-	x.urls("upload_url", bases, pathUpload)
+	x.urls("upload_url", bases, uploadPath(ticket))
 	x.verbatim("xml_signature", ticket)
 	x.close("file_info")
 

@@ -45,12 +45,17 @@ func must[T any](v T, err error) T {
 	return v
 }
 
-func withProject(t *testing.T, nodes int, story func(p project)) {
+func withProject(t *testing.T, nodes int, story func(p project), changes ...func(*coordinator.Parts)) {
 	keys := formats.Keys{must(formats.NewKey()), must(formats.NewKey())}
 	signed := must(formats.Sign(t.Context(), t.TempDir(), keys, []formats.Program{{Platform: linux, Meter: wasm.NewestMeter, Bytes: []byte("sheaf")}}))
 	module := must(fs.ReadFile(examples.Files(), "primes/count.wasm"))
 	synctest.Test(t, func(t *testing.T) {
-		c := coordinatortest.NewOf(t, nodes, func(p *coordinator.Parts) { p.BOINC = &boinc.Config{Application: signed} })
+		c := coordinatortest.NewOf(t, nodes, func(p *coordinator.Parts) {
+			p.BOINC = &boinc.Config{Application: signed}
+			for _, change := range changes {
+				change(p)
+			}
+		})
 		defer c.Stop()
 		c.WaitFor("version 2", func() (raised bool) {
 			c.Leader().State(func(st *state.State) { raised = st.Version() >= 2 })

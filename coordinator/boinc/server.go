@@ -20,6 +20,7 @@ import (
 	"github.com/sheafgrid/sheaf/internal/web"
 	"github.com/sheafgrid/sheaf/protocol"
 	"github.com/sheafgrid/sheaf/storage"
+	"github.com/sheafgrid/sheaf/storage/partial"
 	"github.com/sheafgrid/sheaf/task"
 )
 
@@ -41,6 +42,8 @@ type API interface {
 	Network(r *http.Request) netip.Prefix
 	CheckName(name string) error
 	SendPage(w http.ResponseWriter, status int, page func(web.Top) web.Page)
+	Begun(o partial.Owner) (int64, error)
+	Continue(r *http.Request, o partial.Owner, offset, size int64, rest io.Reader, use func(whole io.Reader) error) error
 	PutOutput(r *http.Request, host task.Key, id task.AttemptID, f task.OutputFile, content io.Reader) error
 }
 

@@ -17,6 +17,7 @@ import (
 	"github.com/sheafgrid/sheaf/internal/boinc"
 	"github.com/sheafgrid/sheaf/internal/wire"
 	"github.com/sheafgrid/sheaf/protocol"
+	"github.com/sheafgrid/sheaf/storage/partial"
 	"github.com/sheafgrid/sheaf/task"
 )
 
@@ -37,6 +38,12 @@ const (
 	maxUpload     = maxReports + maxBundle*int64(task.MaxOutput) // bytes of any result file
 	dataTag       = "<data>\n"                                   // the file's bytes follow it
 )
+
+// resumable is the size from which on a file waits on this node's disk until it is whole, in bytes.
+const resumable = 1 << 20
+
+// uploadPath has the ticket, since a get_file_size has only a name, and others must not hear how large a result is (T3).
+func uploadPath(ticket string) string { return pathUpload + "?ticket=" + ticket }
 
 // upload is the head of a data_server_request.
 type upload struct {
@@ -100,11 +107,12 @@ func (s *Server) serveUpload(w http.ResponseWriter, r *http.Request) {
 		return
 	}
 	_, _ = body.Discard(length) // they were peeked at
-	d := &delivery{Job: u.job, Ticket: u.ticket}
+	d := &delivery{Job: u.job, Ticket: cmp.Or(u.ticket, r.URL.Query().Get("ticket"))}
 	from, err := s.senderOf(d)
 	switch {
-	case u.asksSize && !errors.Is(err, errUnknownJob): // no part of an upload is kept
-		answerSize(w, 0)
+	case u.asksSize && !errors.Is(err, errUnknownJob):
+		begun, _ := s.cfg.API.Begun(from.file) // 0 without a ticket, or where the disk fails
+		answerSize(w, max(0, begun-1))         // a client that hears the whole size takes its file for delivered
 		return
 	case err == nil:
 		d.Reports, err = s.receive(r, &u, from, body, r.ContentLength-int64(length))
@@ -122,12 +130,17 @@ func (s *Server) receive(r *http.Request, u *upload, from sender, body io.Reader
 	switch most := from.each * int64(len(from.attempts)); {
 	case u.size > float64(most):
 		return nil, protocol.Refuse(protocol.CodeTooLarge, "the file has %.0f bytes, and its tasks may leave %d", u.size, most)
-	case u.offset != 0:
-		return nil, protocol.Refuse(protocol.CodeMalformed, "nothing of the file is here; send it from the beginning")
-	case u.size != float64(sent):
-		return nil, protocol.Refuse(protocol.CodeMalformed, "the file is said to have %.0f bytes, and %d are sent", u.size, sent)
+	case sent < 0 || u.size-u.offset != float64(sent):
+		return nil, protocol.Refuse(protocol.CodeMalformed, "the file is said to have %.0f bytes, and %d are sent from byte %.0f on; send it from the beginning", u.size, sent, u.offset)
+	case u.size < resumable && u.offset == 0:
+		return s.unpack(r, u, from, body)
 	}
-	return s.unpack(r, u, from, body)
+	var reports []protocol.Report
+	err := s.cfg.API.Continue(r, from.file, int64(u.offset), int64(u.size), body, func(whole io.Reader) (err error) {
+		reports, err = s.unpack(r, u, from, whole)
+		return err
+	})
+	return reports, err
 }
 
 // unpack stores the attached outputs of a whole result file, and returns its reports.
@@ -163,6 +176,7 @@ type sender struct {
 	host     host
 	attempts []task.AttemptID // that the job's name has
 	each     int64            // bytes of the result file, for each of them
+	file     partial.Owner    // where its beginning waits; an attempt has one such place, whatever name is sent
 }
 
 // senderOf finds who was given a job, and holds the ticket against that.
@@ -176,6 +190,7 @@ func (s *Server) senderOf(d *delivery) (sender, error) {
 				stage, owner := st.Stage(a.Stage), st.Host(a.Host)
 				_, spec := st.Job(stage.Job)
 				from.host, account, limits = host{a.Host, owner.Key}, st.Account(owner.Account).Key, spec.LimitsOf(stage.Level)
+				from.file = partial.Owner{Area: "boinc", Key: owner.Key, Digest: task.Sum(fmt.Append(nil, uint64(id))), Size: maxUpload}
 				return
 			}
 		}

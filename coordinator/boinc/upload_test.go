@@ -2,14 +2,21 @@ package boinc_test
 
 import (
 	"bytes"
+	"fmt"
 	"io"
+	"net/http/httptest"
+	"slices"
 	"strconv"
 	"testing"
+	"testing/iotest"
 
+	"github.com/sheafgrid/sheaf/coordinator"
 	formats "github.com/sheafgrid/sheaf/internal/boinc"
 	"github.com/sheafgrid/sheaf/internal/lab/boinctest"
 	"github.com/sheafgrid/sheaf/internal/lab/coordinatortest"
 	"github.com/sheafgrid/sheaf/protocol"
+	"github.com/sheafgrid/sheaf/storage/partial"
+	"github.com/sheafgrid/sheaf/task"
 )
 
 // sendTo posts to a node's upload handler at once.
@@ -53,6 +60,51 @@ func TestOnlyALeaderSaysThatAResultIsNotWanted(t *testing.T) {
 		}
 		p.wantIn(p.sendTo(leader, bytes.NewReader(gone.Upload([]byte("late")))), "<status>1<") // R1: others may have given out the job
 	})
+}
+
+func TestABrokenUploadGoesOn(t *testing.T) {
+	kept := must(partial.Open(t.TempDir()))
+	defer kept.Close()
+	withProject(t, 1, func(p project) {
+		j := p.largeJob()
+		file := j.Result(func(*task.Task) []byte { return bytes.Repeat([]byte("long"), 1<<19) })
+		head, _ := bytes.CutSuffix(j.Upload(file), file)
+		send := func(content []byte, offset, breaksAt int) string {
+			head := bytes.Replace(head, []byte("<offset>0<"), fmt.Appendf(nil, "<offset>%d<", offset), 1)
+			body := io.MultiReader(bytes.NewReader(head), bytes.NewReader(content[offset:breaksAt]))
+			if breaksAt < len(content) {
+				body = io.MultiReader(body, iotest.ErrReader(io.ErrUnexpectedEOF))
+			}
+			r, w := httptest.NewRequest("POST", boinctest.PathUpload, body), httptest.NewRecorder()
+			r.ContentLength = int64(len(head) + len(content) - offset)
+			p.Leader().Handler().ServeHTTP(w, r)
+			return boinctest.Text(w.Body.Bytes(), "status")
+		}
+		damaged := slices.Clone(file)
+		damaged[50_000]++
+		for _, step := range []struct {
+			what             string
+			content          []byte
+			offset, breaksAt int
+			size             int64 // that the client hears then
+		}{
+			{"a damaged beginning", damaged, 0, 100_000, 99_999},
+			{"a gap", file, 100_001, len(file), 99_999},
+			{"the rest of the damaged one", file, 99_999, len(file), 0},
+			{"a beginning", file, 0, 100_000, 99_999},
+			{"more", file, 99_999, 900_000, 899_999},
+		} {
+			status := send(step.content, step.offset, step.breaksAt)
+			own, others := sizeIn(p.post(boinctest.PathUpload+"?ticket="+j.Ticket, sizeQuery(j))), sizeIn(p.post(boinctest.PathUpload, sizeQuery(j)))
+			if status != "1" || own != step.size || others != 0 {
+				p.t.Fatalf("%s: status %s; the client hears of %d bytes, others of %d", step.what, status, own, others)
+			}
+		}
+		if status := send(file, 500_000, len(file)); status != "0" {
+			p.t.Fatalf("the rest, from an earlier byte: status %s", status)
+		}
+		p.WaitFor("the job to end", func() bool { return p.Job(j.Attempts[0].Task.Job).State == "done" })
+	}, func(p *coordinator.Parts) { p.API.Partial = kept })
 }
 
 func TestARefusedUploadIsReadToItsEnd(t *testing.T) {

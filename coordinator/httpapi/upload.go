@@ -290,7 +290,17 @@ func (s *Server) appendPart(w http.ResponseWriter, r *http.Request, o partial.Ow
 	if offset == o.Size { // all has arrived before, and is only to be stored
 		return s.cfg.Partial.Length(o)
 	}
-	settle, err := s.rations.take(by, o.Size-offset)
+	_, body, done, err := s.uploadBody(w, r)
+	if err != nil {
+		return 0, err
+	}
+	defer done()
+	return s.appendRationed(r.Context(), o, offset, o.Size-offset, by, body)
+}
+
+// appendRationed adds at most so many bytes to a beginning, as far as the ration and the disk allow.
+func (s *Server) appendRationed(ctx context.Context, o partial.Owner, offset, most int64, by stranger, body io.Reader) (length int64, err error) {
+	settle, err := s.rations.take(by, most)
 	if err != nil {
 		return 0, err
 	}
@@ -301,20 +311,15 @@ func (s *Server) appendPart(w http.ResponseWriter, r *http.Request, o partial.Ow
 			settle(max(0, length-offset))
 		}
 	}()
-	_, body, done, err := s.uploadBody(w, r)
-	if err != nil {
-		return 0, err
-	}
-	defer done()
 	if s.cfg.Room == nil {
-		return s.cfg.Partial.Append(r.Context(), o, offset, body)
+		return s.cfg.Partial.Append(ctx, o, offset, body)
 	}
-	room, err := reserve.NewBody(s.cfg.Room, o.Size-offset, body)
+	room, err := reserve.NewBody(s.cfg.Room, most, body)
 	if err != nil {
 		return 0, err
 	}
 	defer room.Release()
-	length, err = s.cfg.Partial.Append(r.Context(), o, offset, room)
+	length, err = s.cfg.Partial.Append(ctx, o, offset, room)
 	if full := room.Refused(); full != nil {
 		return length, full
 	}
