@@ -158,7 +158,7 @@ func (c *coordinatorCommand) boinc(a *app) (*gateway.Config, error) {
 	case err != nil:
 		return nil, fmt.Errorf("--boinc-application: %w", err)
 	}
-	return &gateway.Config{Application: signed}, nil
+	return &gateway.Config{Application: signed, Folder: c.Signed}, nil
 }
 
 // announce says who the node is, and what a person can do next.

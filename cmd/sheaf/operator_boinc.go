@@ -192,7 +192,7 @@ func (f *boincFolder) sign(a *app, keys boinc.Keys, programs []boinc.Program) er
 	}
 	a.Table([]string{"PLATFORM", "VERSION IN BOINC", "SHEAF", "SIZE"}, rows)
 	a.Say("")
-	a.Say("Every coordinator needs this folder, and none needs the key. Start or restart each one with:")
+	a.Say("Every coordinator needs this folder, and none needs the key. Those that serve it already change over by themselves. Start the others with:")
 	a.Say("")
 	if f.Dir == filepath.Join(dataHome(), "boinc") {
 		a.Say("    sheaf coordinator --boinc")

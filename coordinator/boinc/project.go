@@ -111,7 +111,7 @@ func (s *Server) serveProjectConfig(w http.ResponseWriter, _ *http.Request) {
 		}
 		x.text("terms_of_use", termsForManager(s.termsOfUse(st)))
 	})
-	if a := s.cfg.Application; a != nil { // by these it warns of a computer that would get no work
+	if a := s.application(); a != nil { // by these it warns of a computer that would get no work
 		x.open("platforms")
 		for _, v := range a.Versions {
 			x.open("platform")

@@ -55,7 +55,7 @@ func (s *Server) reply(ctx context.Context, c *contact, answer *protocol.Exchang
 	for _, resource := range []string{"NVIDIA", "ATI", "intel_gpu", "apple_gpu"} {
 		x.text("no_rsc_apps", resource)
 	}
-	if app := s.cfg.Application; app != nil {
+	if app := c.signed; app != nil {
 		key, endorsed, _ := app.KeyFor(c.codeSignKey)
 		x.verbatim("code_sign_key", string(key))
 		x.verbatim("code_sign_key_signature", string(endorsed))

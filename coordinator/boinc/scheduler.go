@@ -23,12 +23,13 @@ type contact struct {
 	host       host
 	facts      protocol.HostFacts
 
-	application *boinc.Version // for its platform; nil: there is none
-	unfit       string         // why it can have no work, for its owner
-	acked       []string       // names of the finished jobs that the exchange settles
-	reported    int            // results among them
-	ran         float64        // seconds that these took
-	wanted      int            // attempts
+	signed      *boinc.Application // the same for the whole request; nil: there is none
+	application *boinc.Version     // for its platform; nil: there is none
+	unfit       string             // why it can have no work, for its owner
+	acked       []string           // names of the finished jobs that the exchange settles
+	reported    int                // results among them
+	ran         float64            // seconds that these took
+	wanted      int                // attempts
 }
 
 // serveScheduler answers a scheduler request with a scheduler_reply, whatever becomes of it.
@@ -103,7 +104,8 @@ const leastDisk = 512 << 20 // bytes: the application, and a job
 
 // fit chooses the application for a machine, or says why it can have no work. It may still report.
 func (s *Server) fit(c *contact) {
-	platform, app := c.platforms[0], s.cfg.Application
+	c.signed = s.application()
+	platform, app := c.platforms[0], c.signed
 	if app != nil {
 		c.application = app.For(c.platforms...)
 	}

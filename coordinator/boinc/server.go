@@ -61,6 +61,7 @@ type Config struct {
 	API         API
 	Public      Store
 	Application *boinc.Application // nil: no machine gets work
+	Folder      string             // that Application was read from; what is signed there later takes its place. "": it stays
 	Pages       *web.Pages
 	Logger      *slog.Logger
 }
@@ -77,6 +78,7 @@ type Server struct {
 
 	limits *accountLimits
 	export export
+	signed signedFolder
 }
 
 // New makes a server.

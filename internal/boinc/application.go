@@ -182,7 +182,7 @@ func (a *Application) KeyFor(has string) (key PublicKey, endorsed Signature, kno
 }
 
 // Open opens a program by Version.File; the caller closes it. Any program in the folder will do, also one that was
-// signed earlier or since: while coordinators restart in turn, one may name a version that another must serve.
+// signed earlier or since: while coordinators get a folder in turn, one may name a version that another must serve.
 func (a *Application) Open(name string) (*os.File, error) {
 	if !programName.MatchString(name) {
 		return nil, fs.ErrNotExist
