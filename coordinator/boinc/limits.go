@@ -15,26 +15,28 @@ import (
 // accountLimits keep guessing slow, and the leader's processor, memory and log for the cluster's work. The leader counts
 // in memory, so a new one begins anew.
 type accountLimits struct {
-	logins      buckets[struct{}]
-	loginsFrom  buckets[netip.Prefix]
-	guesses     buckets[state.BoincHash] // wrong passwords for one address
-	signUps     buckets[struct{}]
-	signUpsFrom buckets[netip.Prefix]
-	changes     buckets[task.Key]
+	logins        buckets[struct{}]
+	loginsFrom    buckets[netip.Prefix]
+	guesses       buckets[state.BoincHash] // wrong passwords for one address
+	signUps       buckets[struct{}]
+	signUpsFrom   buckets[netip.Prefix]
+	changes       buckets[task.Key]
+	crossProjects buckets[task.Key] // two clients of an account may disagree for good
 
 	waiting, hashing chan struct{} // places for slow hashes
 }
 
 func newAccountLimits() *accountLimits {
 	return &accountLimits{
-		logins:      buckets[struct{}]{burst: 200, every: 200 * time.Millisecond, what: "people log in here"},
-		loginsFrom:  buckets[netip.Prefix]{burst: 30, every: 10 * time.Second, what: "log-ins came from your network"},
-		guesses:     buckets[state.BoincHash]{burst: 10, every: 5 * time.Minute, what: "wrong passwords were tried for this account"},
-		signUps:     buckets[struct{}]{burst: 1000, every: 10 * time.Second, what: "accounts were made here"},
-		signUpsFrom: buckets[netip.Prefix]{burst: 20, every: 10 * time.Minute, what: "accounts were made from your network"},
-		changes:     buckets[task.Key]{burst: 30, every: time.Minute, what: "changes were made to this account"},
-		waiting:     make(chan struct{}, 32),
-		hashing:     make(chan struct{}, 1),
+		logins:        buckets[struct{}]{burst: 200, every: 200 * time.Millisecond, what: "people log in here"},
+		loginsFrom:    buckets[netip.Prefix]{burst: 30, every: 10 * time.Second, what: "log-ins came from your network"},
+		guesses:       buckets[state.BoincHash]{burst: 10, every: 5 * time.Minute, what: "wrong passwords were tried for this account"},
+		signUps:       buckets[struct{}]{burst: 1000, every: 10 * time.Second, what: "accounts were made here"},
+		signUpsFrom:   buckets[netip.Prefix]{burst: 20, every: 10 * time.Minute, what: "accounts were made from your network"},
+		changes:       buckets[task.Key]{burst: 30, every: time.Minute, what: "changes were made to this account"},
+		crossProjects: buckets[task.Key]{burst: 3, every: 8 * time.Hour},
+		waiting:       make(chan struct{}, 32),
+		hashing:       make(chan struct{}, 1),
 	}
 }
 

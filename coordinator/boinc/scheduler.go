@@ -127,6 +127,9 @@ func (s *Server) followCrossProject(ctx context.Context, c *contact, has state.B
 	if err != nil || len(b) != len(has) || state.BoincHash(b) == has || state.BoincHash(b) == (state.BoincHash{}) || c.request.host == 0 {
 		return nil
 	}
+	if s.limits.crossProjects.take(c.accountKey) != nil {
+		return nil // the client says it again
+	}
 	_, err = s.cfg.Node.Propose(ctx, &state.ChangeBoincAccount{Key: c.accountKey, CrossProject: state.BoincHash(b)})
 	return err
 }

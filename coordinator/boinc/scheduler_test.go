@@ -212,7 +212,8 @@ func TestBadSchedulerRequests(t *testing.T) {
 			{set(good, "hostid", "-1"), []string{"hostid is"}},
 			{set(good, "p_ncpus", "two"), []string{"p_ncpus is"}},
 			{theirs, []string{"Invalid or missing account key", "<request_delay>3600", "not <result_ack>"}},
-			{set(good, "core_client_major_version", "5"), []string{"BOINC 7.0 or later", "not <workunit>"}},
+			{set(good, "core_client_major_version", "5"), []string{"BOINC 7.0 or later", "not <workunit>", "not <result_ack>"}},
+			{set(good, "authenticator", "1_"+strings.Repeat("a", 32)), []string{"Invalid or missing account key", "not <result_ack>"}}, // a weak key
 			{good, []string{"<result_ack>\n<name>first_1_0<", "<result_abort>\n<name>first_2_0<", "<workunit>", "not <code_sign_key>", "&lt;Ada&gt; &amp; &quot;愛&quot;"}},
 			{set(good, "core_client_major_version", "99") + "<more/>", []string{"<workunit>"}},
 			{set(good, "domain_name", `<b> & "愛" `+strings.Repeat("é", 500)+"\x01"), []string{"<workunit>"}},
@@ -229,6 +230,39 @@ func TestBadSchedulerRequests(t *testing.T) {
 		}
 		if p.hosts() != 1 {
 			t.Errorf("%d hosts", p.hosts())
+		}
+	})
+}
+
+func TestAResultCountsOnceAndOnlyForWhoHasItsJob(t *testing.T) {
+	withProject(t, 1, func(p project) {
+		id, ada, thief := p.publisher.Submit(p.spec(1, 1)), p.client("ada"), p.client("thief")
+		p.contact(ada)
+		p.contact(thief)
+		ada.Finish(line)
+		finished := slices.Clone(ada.Jobs)
+		thief.Jobs = slices.Clone(finished)
+		if p.contact(thief); p.Job(id).State != "running" {
+			t.Error("another host's result has ended the job")
+		}
+		for range 3 { // each time under a new rpc_seqno
+			ada.Jobs = slices.Clone(finished)
+			p.wantIn(p.contact(ada), "<result_ack>")
+		}
+		p.WaitFor("the job to end", func() bool { return p.Job(id).State == "done" })
+		p.wantIn(p.contact(ada), "<user_total_credit>0.000012<") // 5 million instructions
+		p.wantIn(p.contact(thief), "<user_total_credit>0.000000<")
+	})
+}
+
+func TestClientsThatDisagreeDoNotChangeTheCrossProjectIDForEver(t *testing.T) {
+	withProject(t, 1, func(p project) {
+		c := p.client("ada")
+		p.contact(c)
+		for turn, want := range []string{"1", "2", "3", "3", "3"} {
+			says := "<cross_project_id>" + strings.Repeat(fmt.Sprint(turn+1), 32) + "</cross_project_id><other_results>"
+			request := strings.Replace(string(c.Request()), "<other_results>", says, 1)
+			p.wantIn(p.post(boinctest.PathScheduler, []byte(request)), "<cross_project_id>"+strings.Repeat(want, 32))
 		}
 	})
 }
