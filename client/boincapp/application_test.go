@@ -184,6 +184,9 @@ func TestOfALargeInputOnlyWhatIsReadIsChecked(t *testing.T) {
 			t.Errorf("attempt %d has a damaged file, and ends with %s, %q", r.Attempt, r.Failure, r.Note)
 		}
 	}
+	if _, err := os.Stat(filepath.Join(s.project, boinc.OpenName(damaged))); !os.IsNotExist(err) {
+		t.Errorf("the damaged file stays for later jobs: %v", err)
+	}
 	job.Attempts = job.Attempts[:2]
 	compare(t, job, reports[:2])
 }

@@ -68,6 +68,9 @@ func (w *worker) attempt(ctx context.Context, a *protocol.Attempt, record record
 		case errors.Is(err, sandbox.ErrChildDied) && life < lives:
 			continue
 		}
+		if file, is := errors.AsType[damaged](err); is { // the client keeps files for later jobs, and fetches what is missing
+			_ = os.Remove(w.slot.resolve(boinc.OpenName(file.name))) // or the next job tries
+		}
 		report := client.ReportError(a, err)
 		w.log.Warn("a task brought no result", "attempt", a.ID, "failure", report.Failure, "note", report.Note)
 		return report, nil
@@ -123,7 +126,10 @@ func (w *worker) admit(a *protocol.Attempt) error {
 	return err
 }
 
-var errMismatch = errors.New("it does not match its digest")
+// damaged is the error of a download that is not what a task names.
+type damaged struct{ name task.Digest }
+
+func (damaged) Error() string { return "it does not match its digest" }
 
 // input gives the sandbox a file, held against its digest: BOINC's client knows MD5 alone. Of a large one, only the
 // pieces that the program reads are checked and take memory, as under Sheaf's client.
@@ -142,11 +148,11 @@ func (w *worker) input(ctx context.Context, files *openFiles, in task.InputRange
 	content := io.NewSectionReader(file, offset, in.Length)
 	if in.Pieces.IsZero() {
 		to.Content = content
-		return w.verify(ctx, content, in)
+		return w.verify(ctx, name, content, in)
 	}
 	list, err := fsutil.ReadSmall(ctx, w.slot.resolve(boinc.OpenName(in.Pieces)), task.PieceListSize(in.Length))
 	if err == nil && (task.Sum(list) != in.Pieces || task.PieceList(list).Check(in.Length) != nil) {
-		err = errMismatch
+		err = damaged{in.Pieces}
 	}
 	if err != nil {
 		return fmt.Errorf("the list of its pieces: %w", err)
@@ -156,7 +162,7 @@ func (w *worker) input(ctx context.Context, files *openFiles, in task.InputRange
 			return err
 		}
 		if task.Sum(b) != task.PieceList(list).At(n) {
-			return errMismatch
+			return damaged{name}
 		}
 		return nil
 	}
@@ -164,7 +170,7 @@ func (w *worker) input(ctx context.Context, files *openFiles, in task.InputRange
 }
 
 // verify reads a file in parts, since BOINC's client kills what does not quit in time.
-func (w *worker) verify(ctx context.Context, content *io.SectionReader, in task.InputRange) error {
+func (w *worker) verify(ctx context.Context, name task.Digest, content *io.SectionReader, in task.InputRange) error {
 	if w.verified[in] {
 		return nil
 	}
@@ -175,7 +181,7 @@ func (w *worker) verify(ctx context.Context, content *io.SectionReader, in task.
 		}
 	}
 	if w.verified[in] = task.Digest(sum.Sum(nil)) == in.Digest; !w.verified[in] {
-		return errMismatch
+		return damaged{name}
 	}
 	return nil
 }

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"context"
 	"fmt"
+	"slices"
 
 	"github.com/sheafgrid/sheaf/coordinator/state"
 	"github.com/sheafgrid/sheaf/internal/boinc"
@@ -21,8 +22,9 @@ const bundleSeconds = 60
 // job is what BOINC calls a workunit, and its one result.
 type job struct {
 	boinc.Job
-	name string
-	work float64 // counted instructions, about
+	name   string
+	work   float64      // counted instructions, about
+	shared []task.Input // that the other tasks of its level read, too
 }
 
 // bundle makes jobs of attempts: short tasks of one level go together, but each core gets a job.
@@ -30,27 +32,34 @@ func bundle(st *state.State, attempts []protocol.Attempt, cores int) (jobs []job
 	most := ceiling(float64(len(attempts))/float64(cores), maxBundle)
 	for len(attempts) > 0 {
 		first, n := &attempts[0].Task, 1
-		work := usualWork(st, first)
+		work, shared := aboutLevel(st, first)
 		for n < min(most, len(attempts)) && float64(n+1)*work <= bundleSeconds*speed && follows(attempts[n-1].ID, attempts[n].ID) &&
 			attempts[n].Task.Job == first.Job && attempts[n].Task.Level == first.Level {
 			n++
 		}
 		name := jobName(attempts[:n])
-		jobs = append(jobs, job{Job: boinc.Job{Attempts: attempts[:n]}, name: name, work: float64(n) * work})
+		jobs = append(jobs, job{Job: boinc.Job{Attempts: attempts[:n]}, name: name, work: float64(n) * work, shared: shared})
 		attempts = attempts[n:]
 	}
 	return jobs
 }
 
-// usualWork is how many instructions a task will take, about: as many as those of its job so far, or a guess.
-func usualWork(st *state.State, t *task.Task) float64 {
-	if n, ok := st.JobByID(t.Job); ok {
-		j, _ := st.Job(n)
-		if used, results, _ := j.Use(); results > 0 {
-			return max(1, float64(used)/float64(results)) * validation.WorkPerCredit
-		}
+// aboutLevel says how many instructions a task will take, about: as many as those of its job so far, or a guess. And it
+// finds the inputs that all tasks of its level have.
+func aboutLevel(st *state.State, t *task.Task) (work float64, shared []task.Input) {
+	work = min(float64(t.Limits.Work), float64(t.Limits.Wall)/1000*speed) / 4
+	n, ok := st.JobByID(t.Job)
+	if !ok {
+		return work, nil
 	}
-	return min(float64(t.Limits.Work), float64(t.Limits.Wall)/1000*speed) / 4
+	j, spec := st.Job(n)
+	if used, results, _ := j.Use(); results > 0 {
+		work = max(1, float64(used)/float64(results)) * validation.WorkPerCredit
+	}
+	if t.Level > 0 && spec.Reduce != nil {
+		return work, slices.Concat(spec.Reduce.Inputs, spec.Results)
+	}
+	return work, slices.Concat(spec.Inputs, spec.Results)
 }
 
 // writeJobs writes jobs with all that they need: the application, and where each file is.
@@ -71,7 +80,7 @@ func (s *Server) writeJobs(ctx context.Context, x *writer, c *contact, jobs []jo
 		for _, f := range files {
 			if !written[f.Digest] {
 				written[f.Digest] = true
-				if err := s.writeFile(ctx, x, f, bases); err != nil {
+				if err := s.writeFile(ctx, x, f, j.shared, bases); err != nil {
 					return err
 				}
 			}
@@ -117,11 +126,15 @@ func writeApplication(x *writer, v *boinc.Version, bases []string) {
 	x.close("app_version")
 }
 
-const moduleKept = 24 * 60 * 60 // seconds for which a client keeps a module that no job needs
+// For how many seconds after its last job was sent a client keeps a file that further ones will need.
+const (
+	moduleKept = 24 * 60 * 60
+	inputKept  = 60 * 60 // it may have gigabytes
+)
 
 // writeFile says where a module or an input is. An input has no MD5, which would mean reading it here: the application
 // checks its digest.
-func (s *Server) writeFile(ctx context.Context, x *writer, f boinc.File, bases []string) error {
+func (s *Server) writeFile(ctx context.Context, x *writer, f boinc.File, shared []task.Input, bases []string) error {
 	x.open("file_info")
 	x.text("name", f.Digest.String())
 	if f.Length == boinc.WholeBlob {
@@ -133,6 +146,9 @@ func (s *Server) writeFile(ctx context.Context, x *writer, f boinc.File, bases [
 		x.text("md5_cksum", string(m.md5))
 		x.flag("sticky")
 		x.integer("sticky_lifetime", moduleKept)
+	} else if slices.ContainsFunc(shared, func(in task.Input) bool { return in.Blob == f.Digest }) {
+		x.flag("sticky")
+		x.integer("sticky_lifetime", inputKept)
 	}
 	x.integer("nbytes", f.Length)
 	x.urls("download_url", bases, fmt.Sprintf("%s%s/%d/%d", pathBlob, f.Blob, f.Offset, f.Length))

@@ -285,6 +285,18 @@ func TestWhatIsNotAllowedOrNeededDoesNotRun(t *testing.T) {
 	})
 }
 
+func TestAnInputOfAllTasksIsKeptForTheNextJobs(t *testing.T) {
+	withProject(t, 1, func(p project) {
+		spec, weights := p.spec(10, 1), []byte("weights")
+		if err := p.publisher.Upload(protocol.PathBlobs, weights); err != nil {
+			t.Fatal(err)
+		}
+		spec.Inputs = []task.Input{{Path: "weights", Blob: task.Sum(weights), Size: int64(len(weights))}}
+		p.publisher.Submit(spec)
+		p.wantIn(p.contact(p.client("ada")), task.Sum(weights).String()+"</name>\n<sticky/>\n<sticky_lifetime>3600<")
+	})
+}
+
 func TestUploads(t *testing.T) {
 	withProject(t, 3, func(p project) {
 		id, c := p.publisher.Submit(p.spec(2, 1)), p.client("ada")
