@@ -283,8 +283,8 @@ func (s *boincStory) primes(ctx context.Context, faults bool) error {
 	return s.audit(ctx, forgiven, job)
 }
 
-// impatient makes a client back off for seconds, not for minutes or hours, when no coordinator answers.
-var impatient = []string{"--sched_retry_delay_min", "5", "--sched_retry_delay_max", "10", "--pers_retry_delay_min", "5", "--pers_retry_delay_max", "10"}
+// impatient makes a client begin at once, and back off for seconds, not for minutes or hours, when no coordinator answers.
+var impatient = []string{"--skip_cpu_benchmarks", "--sched_retry_delay_min", "5", "--sched_retry_delay_max", "10", "--pers_retry_delay_min", "5", "--pers_retry_delay_max", "10"}
 
 func (s *boincStory) showPrimes(ctx context.Context, job protocol.JobView) error {
 	if _, err := s.Command(ctx, "job", "fetch", job.Job.String(), "--out", "results", "--server", s.servers()); err != nil {

@@ -32,7 +32,6 @@ const boincConfig = `<cc_config>
 <no_gpus>1</no_gpus>
 <no_alt_platform>1</no_alt_platform>
 <no_priority_change>1</no_priority_change>
-<skip_cpu_benchmarks>1</skip_cpu_benchmarks>
 <allow_multiple_clients>1</allow_multiple_clients>
 <ncpus>1</ncpus>
 </options>
