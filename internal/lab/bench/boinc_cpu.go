@@ -118,7 +118,7 @@ func (b *boincCPU) start(ctx context.Context, length time.Duration) (rounds uint
 		return 0, err
 	}
 	if err := system.OnOneCore(func() (err error) {
-		b.sheaf, err = b.AddClient("sheaf", "--cores", "1")
+		b.sheaf, err = b.AddClient("volunteer", "--cores", "1")
 		return err
 	}); err != nil {
 		return 0, err
