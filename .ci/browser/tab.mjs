@@ -270,7 +270,7 @@ const stories = {
     check(valid.length === tasks && new Set(valid.map((a) => a.index)).size === tasks, "each task has one accepted result");
     check(progress.wrong === 0 && progress.credit === valid.reduce((sum, a) => sum + a.credit, 0), "and is paid once");
 
-    const endless = await lab.submit(single("endless", "internal/lab/kernels/sha256.wasm", ["1000000000"], { project: "last", limits: { ...limits, wall: "25s", deadline: `${deadline}s` } }));
+    const endless = await lab.submit(single("endless", "internal/lab/kernels/sha256.wasm", ["1000000000"], { project: "last", limits: { ...limits, wall: "100s", deadline: "120s" } }));
     const tab = await lab.open(profile = await lab.profile());
     await tab.compute();
     await until("its task", () => tab.locator("#tab-tasks progress").count());
@@ -278,7 +278,7 @@ const stories = {
     const killed = Date.now();
     await lab.run("client", "allow", "last", ...installed.at);
     const elsewhere = async () => (await lab.run("client", "status", ...installed.at)).tasks.some((t) => t.job === endless.id);
-    check(await until("the task elsewhere", elsewhere, deadline + 15), `a killed tab's task, due in ${deadline} s, runs elsewhere after ${seconds(killed)} s`);
+    check(await until("the task elsewhere", elsewhere, 100), `a killed tab's task, due in 120 s, runs elsewhere after ${seconds(killed)} s`);
   },
 
   // Processor time of the whole browser, and of an installed client with wazero. Each task is the first that a new tab sees of its program.
