@@ -278,7 +278,7 @@ const stories = {
     const killed = Date.now();
     await lab.run("client", "allow", "last", ...installed.at);
     const elsewhere = async () => (await lab.run("client", "status", ...installed.at)).tasks.some((t) => t.job === endless.id);
-    check(await until("the task elsewhere", elsewhere, 100), `a killed tab's task, due in 120 s, runs elsewhere after ${seconds(killed)} s`);
+    check(await until("the task elsewhere", elsewhere, 45), `a killed tab's task, due in 120 s, runs elsewhere after ${seconds(killed)} s`);
   },
 
   // Processor time of the whole browser, and of an installed client with wazero. Each task is the first that a new tab sees of its program.
