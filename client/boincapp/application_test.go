@@ -347,7 +347,7 @@ func TestOutsideOfASlotItSaysWhatToRun(t *testing.T) {
 
 func TestUnderBOINCsOwnClient(t *testing.T) {
 	if !*withClient {
-		t.Skip("needs -boinc")
+		t.Skip("it needs the package boinc-client, and -args -boinc")
 	}
 	c, err := boincjob.New(t.Context(), t.TempDir())
 	if err != nil {

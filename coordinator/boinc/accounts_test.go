@@ -45,7 +45,7 @@ func withSite(t *testing.T, nodes int, story func(s site)) {
 // fetch gets a path, or posts a form to it.
 func (s site) fetch(path string, form url.Values, header ...string) (status int, body string) {
 	s.t.Helper()
-	time.Sleep(time.Second) // followers have applied what there is
+	time.Sleep(time.Second) // of virtual time: followers have applied what there is
 	node := s.LeaderNode()
 	for _, n := range s.Nodes {
 		if n != s.LeaderNode() && n.Running() != nil {

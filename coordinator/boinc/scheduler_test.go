@@ -85,7 +85,7 @@ func (p project) client(name string) *boinctest.Client {
 // post sends a request to a follower where there is one. The answer must be XML.
 func (p project) post(path string, body []byte) string {
 	p.t.Helper()
-	time.Sleep(time.Second) // followers have applied what there is
+	time.Sleep(time.Second) // of virtual time: followers have applied what there is
 	node := p.LeaderNode()
 	if at := slices.IndexFunc(p.Nodes, func(n *coordinatortest.Node) bool { return n != node && n.Running() != nil }); at >= 0 {
 		node = p.Nodes[at]
