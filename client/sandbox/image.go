@@ -112,7 +112,7 @@ func (r Runner) TryImage(ctx context.Context, folder string) error {
 }
 
 // nativeTries is how often a native program's process is started until the program begins in it.
-const nativeTries = 3
+const nativeTries = 5
 
 func (r Runner) runNative(ctx context.Context, q Request, onProgress func(Progress)) (o Outcome, err error) {
 	if err := q.load(); err != nil {

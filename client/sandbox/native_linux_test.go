@@ -94,6 +94,24 @@ symlink /etc /out/link: function not implemented
 	}
 }
 
+// Processes and threads draw from the same numbers, and Go starts threads when it likes, most of all on a busy machine.
+func TestNativeProgramsKeepTheirNumber(t *testing.T) {
+	needsLong(t)
+	q := nativeRequest(t, "look")
+	var runs sync.WaitGroup
+	for range 8 {
+		runs.Go(func() {
+			for range 50 {
+				o, err := runNative(t, q)
+				if err != nil || len(o.Contents) != 1 || !bytes.Contains(o.Contents[0], []byte(" 0 1000 1\n")) {
+					t.Errorf("%v; it found %.60q", err, o.Contents)
+				}
+			}
+		})
+	}
+	runs.Wait()
+}
+
 func TestNativeInputsAndOutputs(t *testing.T) { bothWays(t, testInputsAndOutputs) }
 
 func testInputsAndOutputs(t *testing.T, nativeRequest requester) {

@@ -78,6 +78,10 @@ func startProgram(r *Request, root *nativeRoot) (*nativeProgram, error) {
 	if err := errors.Join(cmd.Start(), say.Close(), root.relay.handOver()); err != nil {
 		return nil, fmt.Errorf("%w: starting the program's process: %w", ErrNoNative, err)
 	}
+	if cmd.Process.Pid > nativeNumber { // a thread of this process came between, and keeps the number
+		_ = cmd.Process.Kill()
+		return nil, errNotBegun
+	}
 	if err := p.awaitReady(said); err != nil {
 		return nil, err
 	}

@@ -397,7 +397,7 @@ var (
 	// ErrChildDied: the child ended without an answer: it crashed, or the system killed it.
 	ErrChildDied = errors.New("the sandbox process died")
 
-	// errNotBegun: the process of a native program ended before it was the program. Run tries again.
+	// errNotBegun: the process of a native program ended before it was the program, or got the wrong number. Run tries again.
 	errNotBegun = errors.New("the process died before the program began")
 
 	// ErrOutgrown: the child took more memory or threads than any program needs, and was killed.
