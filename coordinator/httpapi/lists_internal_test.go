@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/sheafgrid/sheaf/coordinator/state"
+	"github.com/sheafgrid/sheaf/internal/web"
 	"github.com/sheafgrid/sheaf/protocol"
 	"github.com/sheafgrid/sheaf/task"
 )
@@ -119,6 +120,27 @@ func TestListsCountHostsOnce(t *testing.T) {
 
 	l.enrol(t, 3, protocol.HostFacts{OS: "linux"})
 	waitFor("runs and allows the project science")
+}
+
+// A link to /give keeps its project chosen, however many came after it.
+func TestLinksOutlastTheListOfProjects(t *testing.T) {
+	s, l := leading(t, 0, 0)
+	s.cfg.ServerPin = func() task.Digest { return task.Digest{} }
+	for n := range maxProjects {
+		l.apply(t, &state.CreateProject{Request: l.request(numbered(1 << 40)), Name: fmt.Sprint("later-", n)})
+	}
+	for name, want := range map[string]struct {
+		unknown bool
+		listed  int
+	}{"science": {listed: maxProjects + 1}, "later-0": {listed: maxProjects}, "none": {unknown: true, listed: maxProjects}} {
+		page, err := s.givePage(httptest.NewRequest("GET", "/give?project="+name, nil), web.Top{})
+		if err != nil {
+			t.Fatal(err)
+		}
+		if got := page.(web.Give).Tab; got.Unknown() != want.unknown || len(got.Projects) != want.listed {
+			t.Errorf("%s: unknown %v, %d listed, want %+v", name, got.Unknown(), len(got.Projects), want)
+		}
+	}
 }
 
 // A census says what one gets by looking at each host.
