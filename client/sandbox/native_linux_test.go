@@ -9,6 +9,7 @@ import (
 	"os/exec"
 	"path/filepath"
 	"slices"
+	"strconv"
 	"strings"
 	"sync"
 	"syscall"
@@ -303,6 +304,10 @@ func holdAndCancel(t *testing.T, q sandbox.Request) {
 			return
 		}
 		hold.Pause()
+		for _, pid := range awaitStopped(t, t.Name()) {
+			_ = syscall.Kill(pid, syscall.SIGCONT) // as its keeper may, who is stopped a moment later
+		}
+		awaitStopped(t, t.Name())
 		before := nativeTime(t, t.Name())
 		time.Sleep(200 * time.Millisecond)
 		if after := nativeTime(t, t.Name()); before == "" || after != before {
@@ -318,22 +323,53 @@ func holdAndCancel(t *testing.T, q sandbox.Request) {
 	}
 }
 
-// nativeTime is the processor time of the native programs with a last argument, as
-// the system tells it, or "" where there is none.
-func nativeTime(t *testing.T, argument string) (times string) {
+// nativePrograms are the numbers of the native programs with a last argument.
+func nativePrograms(t *testing.T, argument string) (pids []int) {
 	t.Helper()
-	paths, err := filepath.Glob("/proc/[0-9]*/cmdline")
+	entries, err := os.ReadDir("/proc")
 	if err != nil {
 		t.Fatal(err)
 	}
-	for _, path := range paths {
-		line, _ := os.ReadFile(path)
-		if bytes.HasPrefix(line, []byte("app\x00")) && bytes.HasSuffix(line, []byte("\x00"+argument+"\x00")) {
-			stat, _ := os.ReadFile(filepath.Dir(path) + "/stat")
-			times += fmt.Sprint(strings.Fields(string(stat))[13:15])
+	for _, e := range entries {
+		line, _ := os.ReadFile("/proc/" + e.Name() + "/cmdline")
+		pid, err := strconv.Atoi(e.Name())
+		if err == nil && bytes.HasPrefix(line, []byte("app\x00")) && bytes.HasSuffix(line, []byte("\x00"+argument+"\x00")) {
+			pids = append(pids, pid)
 		}
 	}
+	return pids
+}
+
+// nativeTime is their processor time as the system tells it, or "" where there are none.
+func nativeTime(t *testing.T, argument string) (times string) {
+	t.Helper()
+	for _, pid := range nativePrograms(t, argument) {
+		stat, _ := os.ReadFile(fmt.Sprintf("/proc/%d/stat", pid))
+		times += fmt.Sprint(strings.Fields(string(stat))[13:15])
+	}
 	return times
+}
+
+// awaitStopped returns them once all their threads stand still: a signal takes effect when a thread gets to it.
+func awaitStopped(t *testing.T, argument string) []int {
+	t.Helper()
+	pids, end := nativePrograms(t, argument), time.Now().Add(10*time.Second)
+	for _, pid := range pids {
+		threads, _ := filepath.Glob(fmt.Sprintf("/proc/%d/task/*/stat", pid))
+		for _, path := range threads {
+			for ; ; time.Sleep(time.Millisecond) {
+				stat, _ := os.ReadFile(path)
+				if bytes.Contains(stat, []byte(") T ")) {
+					break
+				}
+				if time.Now().After(end) {
+					t.Errorf("it is held, and does not stop: %.40s", stat)
+					return nil
+				}
+			}
+		}
+	}
+	return pids
 }
 
 // An ordinary user's machine runs them as well as root's.

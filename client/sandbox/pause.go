@@ -2,6 +2,7 @@ package sandbox
 
 import (
 	"bytes"
+	"context"
 	"crypto/sha256"
 	"encoding/binary"
 	"fmt"
@@ -265,5 +266,24 @@ func (h *Hold) over(p *process, w *wall) (release func()) {
 		h.mu.Lock()
 		defer h.mu.Unlock()
 		h.apply = nil
+	}
+}
+
+// insist stops a native program's processes again and again while they are held. Its keeper stops and wakes it, too, and
+// may wake it in the moment between the program's stop and its own.
+func (h *Hold) insist(ctx context.Context, p *process) {
+	ticker := time.NewTicker(lookEvery)
+	defer ticker.Stop()
+	for {
+		select {
+		case <-ctx.Done():
+			return
+		case <-ticker.C:
+		}
+		h.mu.Lock()
+		if h.held || h.throttled {
+			p.halt(true)
+		}
+		h.mu.Unlock()
 	}
 }

@@ -141,6 +141,9 @@ func (r Runner) runChild(ctx context.Context, q Request, k *keeper, state *os.Fi
 	defer context.AfterFunc(ctx, p.kill)()
 	defer q.Hold.over(p, wall)()
 	go watch(ctx, p, memory, cancel)
+	if q.native() && q.Hold != nil {
+		go q.Hold.insist(ctx, p)
+	}
 
 	sent := make(chan error, 1)
 	go func() { sent <- send(p, &q, r.Engine, state) }()
