@@ -39,6 +39,9 @@ type Cluster struct {
 	Binary string
 	HTTP   *http.Client
 
+	Descriptors int // limit on open files for each coordinator that is added; 0: this program's limit
+
+	disks        []*Disk
 	operator     ed25519.PrivateKey // of the cluster, once it is there
 	mu           sync.Mutex
 	Coordinators []*Process
@@ -54,6 +57,8 @@ type Process struct {
 	Raft    string // of a coordinator: HOST:PORT for the others
 	Log     string // file that its output goes to
 	Trail   string // file of a client's acknowledged reports
+
+	Descriptors int // soft and hard limit on open files, on Unix; 0: this program's limit
 
 	Cmd  *exec.Cmd
 	Done chan struct{} // closed when it has ended
@@ -115,7 +120,7 @@ func (f *Cluster) AddCoordinators(ctx context.Context, n int, flags ...string) e
 	}
 	for i := range n {
 		name := fmt.Sprintf("n%d", i+1)
-		p := &Process{Name: name, URL: fmt.Sprintf("http://127.0.0.1:%d", ports[2*i]), Raft: fmt.Sprintf("127.0.0.1:%d", ports[2*i+1])}
+		p := &Process{Name: name, URL: fmt.Sprintf("http://127.0.0.1:%d", ports[2*i]), Raft: fmt.Sprintf("127.0.0.1:%d", ports[2*i+1]), Descriptors: f.Descriptors}
 		p.Args = []string{
 			"coordinator", "--data", filepath.Join(f.Dir, name), "--name", name,
 			"--listen", fmt.Sprintf("127.0.0.1:%d", ports[2*i]), "--raft", p.Raft,
@@ -154,7 +159,7 @@ func (f *Cluster) ReplaceCoordinator(ctx context.Context, i int, name string) er
 		return err
 	}
 	lost, other := f.Coordinators[i], f.Coordinators[(i+1)%len(f.Coordinators)]
-	p := &Process{Name: name, URL: fmt.Sprintf("http://127.0.0.1:%d", ports[0])}
+	p := &Process{Name: name, URL: fmt.Sprintf("http://127.0.0.1:%d", ports[0]), Descriptors: f.Descriptors}
 	p.Args = []string{
 		"coordinator", "--data", filepath.Join(f.Dir, name), "--name", name, "--join", other.URL, "--replace", lost.Name,
 		"--listen", fmt.Sprintf("127.0.0.1:%d", ports[0]), "--raft", fmt.Sprintf("127.0.0.1:%d", ports[1]),
@@ -250,6 +255,11 @@ func (f *Cluster) Start(p *Process) error {
 	}
 	defer log.Close() // the process has its own copy
 	p.Cmd = exec.Command(cmp.Or(p.Program, f.Binary), p.Args...)
+	if p.Descriptors > 0 {
+		// The hard limit matters: Go programs raise their soft limit to it.
+		limited := fmt.Sprintf(`ulimit -n %d && exec "$0" "$@"`, p.Descriptors)
+		p.Cmd = exec.Command("sh", append([]string{"-c", limited}, p.Cmd.Args...)...)
+	}
 	p.Cmd.Stdout, p.Cmd.Stderr, p.Cmd.Dir = log, log, f.Dir
 	if !f.Polite {
 		p.Cmd.Env = append(os.Environ(), sandbox.Urgent+"=1")
@@ -286,25 +296,31 @@ func (p *Process) Kill() {
 	<-p.Done
 }
 
-// Stop ends all processes: kindly, then at once.
+// Stop ends all processes, with SIGTERM and after 5 s with SIGKILL, and unmounts their disks.
 func (f *Cluster) Stop() {
 	f.mu.Lock()
 	all := append(append([]*Process(nil), f.Clients...), f.Coordinators...)
+	disks := f.disks
+	f.disks = nil
 	f.mu.Unlock()
+	for _, d := range disks {
+		_ = d.Thaw() // fails unless it is frozen
+		defer d.unmount()
+	}
 	for _, group := range [][]*Process{all[:len(f.Clients)], all[len(f.Clients):]} {
 		for _, p := range group {
 			if p.Done != nil && p.Running() {
 				Interrupt(p.Cmd.Process)
 			}
 		}
-		late := time.After(5 * time.Second)
+		deadline := time.Now().Add(5 * time.Second)
 		for _, p := range group {
 			if p.Done == nil {
 				continue
 			}
 			select {
 			case <-p.Done:
-			case <-late:
+			case <-time.After(time.Until(deadline)):
 				p.Kill()
 			}
 		}
