@@ -21,6 +21,7 @@ import (
 	"github.com/sheafgrid/sheaf/coordinator/members"
 	"github.com/sheafgrid/sheaf/coordinator/state"
 	"github.com/sheafgrid/sheaf/coordinator/sweep"
+	"github.com/sheafgrid/sheaf/coordinator/uplink"
 	"github.com/sheafgrid/sheaf/internal/gate"
 	"github.com/sheafgrid/sheaf/internal/web"
 	"github.com/sheafgrid/sheaf/storage"
@@ -45,6 +46,7 @@ type Parts struct {
 
 	// Where there are ports:
 	Connections func() gate.Counts // of clients
+	Link        *uplink.Link       // counts their bytes, and those of peers
 	Front       *front.Front       // what clients see
 	API         httpapi.Config     // what concerns uploads, modules and networks
 }

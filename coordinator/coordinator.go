@@ -26,6 +26,7 @@ import (
 	"github.com/sheafgrid/sheaf/coordinator/httpapi"
 	"github.com/sheafgrid/sheaf/coordinator/members"
 	"github.com/sheafgrid/sheaf/coordinator/peers"
+	"github.com/sheafgrid/sheaf/coordinator/uplink"
 	"github.com/sheafgrid/sheaf/internal/fsutil"
 	"github.com/sheafgrid/sheaf/internal/gate"
 	"github.com/sheafgrid/sheaf/protocol"
@@ -39,6 +40,7 @@ type Coordinator struct {
 	disk     *disk.Disk
 	listener net.Listener
 	gate     *gate.Gate // bounds who is connected to the listener
+	link     *uplink.Link
 	port     *peers.Port
 	known    atomic.Pointer[members.Members] // set when the node is put together
 	front    *front.Front
@@ -51,7 +53,7 @@ func Open(ctx context.Context, cfg Config) (*Coordinator, error) {
 	if err := cfg.complete(); err != nil {
 		return nil, err
 	}
-	c := &Coordinator{cfg: cfg}
+	c := &Coordinator{cfg: cfg, link: uplink.New(cfg.Logger)}
 	if err := c.open(ctx); err != nil {
 		return nil, errors.Join(err, c.close())
 	}
@@ -100,7 +102,7 @@ func (c *Coordinator) openGate() {
 		c.cfg.Logger.Warn("the system gives this process too few file descriptors: fewer clients can be connected than would be allowed; raise the limit (ulimit -n, LimitNOFILE under systemd)",
 			"can", most, "allowed", c.cfg.MaxConnections)
 	}
-	c.gate = gate.New(c.listener, gate.Config{Limit: most, PerHost: c.cfg.MaxPerHost, Logger: c.cfg.Logger})
+	c.gate = gate.New(c.link.ClientListener(c.listener), gate.Config{Limit: most, PerHost: c.cfg.MaxPerHost, Logger: c.cfg.Logger})
 }
 
 // openParts opens the node's stores and ports, and puts it together.
@@ -130,7 +132,7 @@ func (c *Coordinator) openParts(ctx context.Context, id members.Identity, key *e
 			Local: members.Loopback(c.listener.Addr().String()) && members.Loopback(c.cfg.Raft), Wall: c.cfg.Wall, Logger: c.cfg.Logger,
 			Program: c.cfg.Program, Certificate: c.front,
 		},
-		Raft: raft, Public: c.disk.Public, Outputs: c.disk.Outputs, Timing: c.cfg.Timing, Now: c.cfg.Now, Connections: c.gate.Counts, Front: c.front, BOINC: c.cfg.BOINC,
+		Raft: raft, Public: c.disk.Public, Outputs: c.disk.Outputs, Timing: c.cfg.Timing, Now: c.cfg.Now, Connections: c.gate.Counts, Link: c.link, Front: c.front, BOINC: c.cfg.BOINC,
 		Collect: &Collected{Public: c.disk.Public, Outputs: c.disk.Outputs.Large, Small: c.disk.Outputs.Alone, Clock: c.disk.Clock, Pace: collectPace},
 		API: httpapi.Config{
 			Partial: c.disk.Uploads, Room: func(bytes int64) (func(), error) { return c.disk.Take(1, bytes) }, Inspect: c.cfg.Inspect, Shared: c.cfg.SharedNetworks,
@@ -208,7 +210,7 @@ func (c *Coordinator) openPort(id members.Identity, key *ecdsa.PrivateKey) error
 		return ""
 	}
 	c.port, err = peers.Listen(peers.Config{
-		Node: id.Node, Authority: authority, Key: key, Vouch: vouch, Address: address, Now: c.cfg.Wall, Logger: c.cfg.Logger,
+		Node: id.Node, Authority: authority, Key: key, Vouch: vouch, Address: address, Link: c.link, Now: c.cfg.Wall, Logger: c.cfg.Logger,
 	}, c.cfg.Raft)
 	if err != nil {
 		return fmt.Errorf("%w; choose another address with --raft", err)
@@ -302,6 +304,7 @@ func (c *Coordinator) run(ctx context.Context) error {
 	g.Go(func() error { return serve(ctx, coordinators, c.port.HTTP()) })
 	g.Go(func() error { return c.disk.Run(ctx, c.Node, c.blobs.Repair) })
 	g.Go(func() error { return c.front.Run(ctx) })
+	g.Go(func() error { return c.link.Run(ctx) })
 	if len(c.feeds.all) > 0 {
 		g.Go(func() error { return c.feeds.run(ctx) })
 	}

@@ -89,6 +89,9 @@ func (a *Assembly) writeMetrics(ctx context.Context, m *metrics.Writer) {
 	a.writeNode(m)
 	a.writeLog(m)
 	a.writeRequests(m)
+	if a.parts.Link != nil {
+		a.parts.Link.WriteMetrics(m)
+	}
 	a.Node.View(func(s *state.State) { writeState(m, s) })
 	a.writeStorage(ctx, m)
 	writeProcess(m)

@@ -96,6 +96,7 @@ func (p *Port) dial(ctx context.Context, node task.NodeID, address, speak string
 		return nil, err
 	}
 	var peer Peer
+	raw = p.cfg.Link.Dialed(raw)
 	line := newLine(raw)
 	line.known()
 	conn := tls.Client(line, &tls.Config{

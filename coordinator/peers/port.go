@@ -34,6 +34,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/sheafgrid/sheaf/coordinator/uplink"
 	"github.com/sheafgrid/sheaf/internal/gate"
 	"github.com/sheafgrid/sheaf/internal/pace"
 	"github.com/sheafgrid/sheaf/task"
@@ -67,6 +68,8 @@ type Config struct {
 	// Address is where members are, as the state says; "": it does not.
 	Address func(task.NodeID) string
 
+	Link *uplink.Link // carries all connections of the port; nil: a link of its own
+
 	Now    func() time.Time // wall clock, which certificates are compared with
 	Logger *slog.Logger
 }
@@ -88,6 +91,9 @@ type Port struct {
 
 // Listen opens the port. Nobody is let in before Run.
 func Listen(cfg Config, bind string) (*Port, error) {
+	if cfg.Link == nil {
+		cfg.Link = uplink.New(cfg.Logger)
+	}
 	p := &Port{Places: &Places{}, cfg: cfg, own: newCredentials(&cfg), complaints: pace.Seldom{Pause: 10 * time.Second}}
 	p.raft, p.http = newEntrance(p), newEntrance(p)
 	p.client = p.newClient()
@@ -104,7 +110,7 @@ func Listen(cfg Config, bind string) (*Port, error) {
 	if p.listener, err = net.Listen("tcp", bind); err != nil {
 		return nil, fmt.Errorf("listening for other coordinators on %s: %w", bind, err)
 	}
-	p.gate = gate.New(p.listener, gate.Config{Limit: gate.Most(maxStrangers), PerHost: maxStrangersPerHost, Logger: cfg.Logger})
+	p.gate = gate.New(cfg.Link.PeerListener(p.listener), gate.Config{Limit: gate.Most(maxStrangers), PerHost: maxStrangersPerHost, Logger: cfg.Logger})
 	return p, nil
 }
 
