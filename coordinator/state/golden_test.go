@@ -14,6 +14,7 @@ import (
 	"testing"
 
 	"github.com/sheafgrid/sheaf/coordinator/state"
+	"github.com/sheafgrid/sheaf/protocol"
 	"github.com/sheafgrid/sheaf/task"
 	"github.com/sheafgrid/sheaf/task/charter"
 )
@@ -43,8 +44,15 @@ func goldenWorld(t *testing.T, seed uint64, version uint16) *chaos {
 	policy := charter.Default()
 	policy.Prices.Storage = 0
 	c.must(&state.SetPolicy{Request: c.request(operator), Policy: policy})
+	for range 100 {
+		c.step() // these jobs keep the rules of version 1
+	}
+	for v := uint16(2); v <= version; v++ {
+		c.must(&state.RaiseVersion{Version: v})
+	}
+	c.sinceVersion2()
 	c.smallJobs(250)
-	for range 300 {
+	for range 100 {
 		c.step()
 	}
 	j := c.submit(spec(3, 1))
@@ -58,6 +66,30 @@ func goldenWorld(t *testing.T, seed uint64, version uint16) *chaos {
 		c.step()
 	}
 	return c
+}
+
+// sinceVersion2 uses the features of version 2. It runs early, so that the golden snapshot has their records.
+func (c *chaos) sinceVersion2() {
+	c.banning = true
+	c.must(c.setRole(operator, moderator, protocol.RoleModerator))
+	for n := byte(5); n <= 6; n++ {
+		c.must(boincAccount(n))
+		c.host(10 * n)
+	}
+	c.must(&state.ChangeBoincAccount{Key: key(105), Listing: &state.BoincListing{Listed: true}})
+	c.must(&state.SetBoincLogin{Key: key(105), Login: state.BoincLogin{Email: state.BoincHash{9}}})
+	c.must(&state.CloseBoincAccount{Key: key(106)})
+	c.must(c.ban(key(10), 3_600_000))
+	c.must(&state.ChangePublishers{Request: c.request(moderator), Add: []task.Key{key(105)}})
+	c.apply(&state.ReplaceOperator{Request: c.request(admin), Lost: onlooker, Node: "n1"}, &state.Reuse{Stage: 1, Next: 1})
+	for n := range 150 {
+		if n%15 == 0 {
+			c.submitChain()
+		}
+		c.step()
+		c.moveChains()
+		c.forgetSome()
+	}
 }
 
 // encodeLog is a log as its golden file has it: each entry behind its length.
@@ -160,18 +192,24 @@ func readGolden(t *testing.T, dir string) {
 }
 
 func updateGolden(t *testing.T) {
-	all := []string{
-		"Admit", "Appear", "Bundle", "CancelJob", "Conclude", "CreateProject", "Enrol", "Examine", "Exchange", "Expire", "ForgetSessions", "InitCluster", "Judge", "OpenStage", "Overflow", "Overtake", "Publish",
-		"Release", "Seal", "SetMember", "SetPolicy", "SetPublishers", "SubmitJob", "Vouch",
+	want := []string{
+		"Admit", "Appear", "BeginRound", "Bundle", "CancelJob", "ChangeBoincAccount", "ChangePublishers", "CloseBoincAccount", "Conclude",
+		"CreateBoincAccount", "CreateProject", "EndRound", "Enrol", "Examine", "Exchange", "Expire", "Forget", "ForgetDue", "ForgetSessions",
+		"GiveNotice", "InitCluster", "Judge", "Leap", "OpenStage", "Overflow", "Overtake", "Publish", "RaiseVersion", "Release", "ReplaceOperator",
+		"Reuse", "Seal", "SetBan", "SetBoincLogin", "SetMember", "SetOperator", "SetPolicy", "SetPublishers", "StopChain", "SubmitChain", "SubmitJob",
+		"Vouch",
 	}
-	for seed := uint64(42); seed < 72; seed++ { // not each life has everything in it
+	for seed := uint64(42); seed < 48; seed++ { // not each life has everything in it
 		w := goldenWorld(t, seed, state.Newest)
-		if slices.Equal(applyAll(t, state.New(), w.log), all) {
+		got := applyAll(t, state.New(), w.log)
+		missing := slices.DeleteFunc(slices.Clone(want), func(kind string) bool { return slices.Contains(got, kind) })
+		if len(missing) == 0 {
 			writeGoldenTo(t, filepath.Join(goldenDir, fmt.Sprint(state.Newest)), w)
 			return
 		}
+		t.Logf("seed %d: the log lacks %v", seed, missing)
 	}
-	t.Fatalf("no log has exactly the commands %v", all)
+	t.Fatal("no log has all the commands")
 }
 
 // The last release's program comes to the same states from what this one writes, as long
