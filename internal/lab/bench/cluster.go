@@ -1,6 +1,7 @@
 package bench
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -26,6 +27,9 @@ type benchClusterCommand struct {
 	Projects   int     `help:"Projects with a job each, all of which the hosts compute." default:"1"`
 	Regions    int     `help:"Countries that hosts say they are in, as many in each; 0: they say none." default:"0"`
 	Load       float64 `help:"Part of what the cluster can take; below 1 as long again is spent before to find out how much that is, and then latency is measured at a steady pace." default:"1.0"`
+	OutputSize int64   `help:"Size of each task's output, such as 100kB. Outputs over 64KiB are uploaded." default:"64" placeholder:"SIZE" type:"bytes"`
+	UploadTo   string  `help:"Where hosts upload: to any coordinator, or only to the leader." enum:"any,leader" default:"any"`
+	Program    string  `help:"Run the coordinators with this sheaf program, to compare it with another. Default: this program." type:"existingfile" placeholder:"FILE"`
 	CPUProfile string  `help:"Folder for CPU profiles of the measured time: of this program, and of each coordinator where perf is installed." name:"cpuprofile" type:"path" placeholder:"DIR"`
 }
 
@@ -36,8 +40,9 @@ func (*benchClusterCommand) Help() string {
     sheaf bench cluster --nodes 3 --batch 32 --seconds 20
     sheaf bench cluster --nodes 3 --batch 32 --seconds 20 --load 0.5
     sheaf bench cluster --nodes 3 --batch 32 --seconds 20 --projects 1000 --regions 50
+    sheaf bench cluster --nodes 3 --batch 1 --hosts 64 --seconds 20 --output-size 100kB
 
-Starts coordinators on loopback, each a process of its own with fsync on, and simulates hosts that exchange with the leader: signed and numbered requests, one on its way for each host, with an output of 64 bytes for each task. No program is run, so what is measured is the coordinators, and what this program takes to load them: it shares the machine with them, and its CPU counts.
+Starts coordinators on loopback, each a process of its own with fsync on, and simulates hosts that exchange with the leader: signed and numbered requests, one on its way for each host, with an incompressible output of --output-size for each task. No program is run, so what is measured is the coordinators, and what this program takes to load them: it shares the machine with them, and its CPU counts.
 
 At --load 1.0 a host exchanges again as soon as it was answered. It does not obey the pause that coordinators ask volunteers for (after_millis): a real host calls at most ten times a second. Below 1.0 the cluster is first loaded for as long as is measured with all that it can take, and for 10 s with the part that is asked for. Hosts keep a pace then; an exchange that is late because the last one took long counts from when it was due. A host that coordinators send away because they have too much to do comes back when they say; that wait is not in the latencies.
 
@@ -52,6 +57,9 @@ Where the machine is a guest whose host takes processors away (steal), the figur
 type clusterResult struct {
 	OK          bool     `json:"ok"`
 	PerSecond   float64  `json:"validated_tasks_per_s"`
+	Results     float64  `json:"results_per_s"` // reports that were accepted
+	Uploads     uint64   `json:"uploads"`       // in the whole run
+	OutputSize  int64    `json:"output_bytes"`
 	Exchanges   float64  `json:"exchanges_per_s"`
 	CPU         *float64 `json:"cpu_us_per_task"`      // of all coordinators and this program
 	LoadCPU     *float64 `json:"load_cpu_us_per_task"` // of this program alone
@@ -95,7 +103,8 @@ const (
 // Run measures a cluster.
 func (c *benchClusterCommand) Run(a *terminal.Terminal) error {
 	if err := errors.Join(terminal.InRange("--seconds", int64(c.Seconds), 1, 3600, "s"), checkLoad(c.Load),
-		terminal.InRange("--projects", int64(c.Projects), 1, loadgen.MaxJobs, "projects"), terminal.InRange("--regions", int64(c.Regions), 0, 200, "regions")); err != nil {
+		terminal.InRange("--projects", int64(c.Projects), 1, loadgen.MaxJobs, "projects"), terminal.InRange("--regions", int64(c.Regions), 0, 200, "regions"),
+		terminal.InRange("--output-size", c.OutputSize, 1, loadgen.MaxOutputSize, "bytes"), c.checkExchangeSize()); err != nil {
 		return err
 	}
 	b, done, err := NewLoadedCluster(a, c.LoadFlags, c.Batch)
@@ -103,7 +112,9 @@ func (c *benchClusterCommand) Run(a *terminal.Terminal) error {
 		return err
 	}
 	defer done()
-	b.projects, b.regions, b.tasks = c.Projects, c.Regions, tasksOf(c.Projects, c.lasts())
+	b.projects, b.regions, b.tasks = c.Projects, c.Regions, tasksOf(c.Projects, c.OutputSize, c.lasts())
+	b.outputSize, b.uploadToLeader = int(c.OutputSize), c.UploadTo == "leader"
+	b.Binary = cmp.Or(c.Program, b.Binary)
 	b.Say("Looking for %s how steadily this machine runs", quantity.DurationText(stopsFor))
 	stops := system.StopsWithin(stopsFor)
 	if err := b.Prepare(a.Context); err != nil {
@@ -111,7 +122,7 @@ func (c *benchClusterCommand) Run(a *terminal.Terminal) error {
 	}
 	r := &clusterResult{
 		Stopped: terminal.Round(stops.Percent, 2), LongestStop: millis(stops.Longest),
-		Nodes: c.Nodes, Replicate: c.Replicate, Batch: c.Batch, Hosts: c.Hosts, Projects: c.Projects, Regions: c.Regions, Load: c.Load,
+		Nodes: c.Nodes, Replicate: c.Replicate, Batch: c.Batch, Hosts: c.Hosts, Projects: c.Projects, Regions: c.Regions, Load: c.Load, OutputSize: c.OutputSize,
 	}
 	if err := c.measure(a.Context, b, r); err != nil {
 		return err
@@ -119,6 +130,7 @@ func (c *benchClusterCommand) Run(a *terminal.Terminal) error {
 	if err := b.Settle(a.Context); err != nil {
 		return err
 	}
+	r.Uploads = b.Load.Counts().Uploaded
 	r.OK, r.accounting, r.Problems = b.Ok(), b.Account, b.Problems
 	c.report(b, r)
 	if !r.OK {
@@ -134,6 +146,16 @@ func (c *benchClusterCommand) lasts() time.Duration {
 		return warmUp + max(calibrateAtLeast, measured) + calmDown + measured
 	}
 	return warmUp + measured
+}
+
+// checkExchangeSize rejects a batch whose outputs, which travel inside the reports, would not fit into one request.
+func (c *benchClusterCommand) checkExchangeSize() error {
+	const perReport = 200 // bytes besides the output
+	most := (protocol.MaxEnvelope - 64<<10) / (c.OutputSize + perReport)
+	if c.OutputSize > protocol.MaxInline || int64(c.Batch) <= most {
+		return nil
+	}
+	return terminal.Usagef("%d outputs of %s do not fit into one exchange; use --batch %d or less", c.Batch, quantity.BytesText(c.OutputSize), most)
 }
 
 func checkLoad(load float64) error {
@@ -286,6 +308,7 @@ func (r *clusterResult) between(b *LoadedCluster, from, to sample) error {
 	tasks := float64(to.validated - from.validated)
 	r.Seconds = terminal.Round(seconds, 2)
 	r.PerSecond = terminal.Round(tasks/seconds, 1)
+	r.Results = terminal.Round(float64(to.counts.Accepted-from.counts.Accepted)/seconds, 1)
 	r.Exchanges = terminal.Round(float64(to.counts.Exchanges-from.counts.Exchanges)/seconds, 1)
 	r.SentAway = terminal.Round(float64(to.counts.SentAway-from.counts.SentAway)/seconds, 1)
 	r.Elections = to.term - from.term

@@ -1,6 +1,7 @@
 package bench
 
 import (
+	"github.com/sheafgrid/sheaf/internal/quantity"
 	"github.com/sheafgrid/sheaf/internal/terminal"
 )
 
@@ -31,6 +32,10 @@ func (c *benchClusterCommand) report(b *LoadedCluster, r *clusterResult) {
 	b.Say("%s, %s, each task by %d, %d tasks an exchange, %.0f s at load %g:",
 		terminal.Plural(r.Nodes, "coordinator"), terminal.Plural(r.Hosts, "simulated host"), r.Replicate, r.Batch, r.Seconds, r.Load)
 	b.Say("  validated                 %.0f tasks/s", r.PerSecond)
+	b.Say("  results                   %.0f a second, of %s each", r.Results, quantity.BytesText(r.OutputSize))
+	if r.Uploads > 0 {
+		b.Say("  uploads                   %d in the whole run", r.Uploads)
+	}
 	b.Say("  exchanges                 %.0f a second; p50 %.1f ms, p99 %.1f ms", r.Exchanges, r.P50, r.P99)
 	if r.SentAway > 0 {
 		b.Say("  sent away                 %.0f a second, to come back when there is time for them", r.SentAway)

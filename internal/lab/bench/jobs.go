@@ -26,16 +26,20 @@ import (
 // whole chunks.
 const loadTasks = 244_140 * 4096
 
-// loadPace is more tasks than coordinators validate in a second with one processor.
-const loadPace = 50_000
+// More tasks, and more bytes of outputs, than coordinators validate in a second with one processor.
+const (
+	loadPace     = 50_000
+	loadBytePace = 100 << 20
+)
 
-// tasksOf is how many tasks each of many jobs has: enough for a load that lasts so long, and
-// not many more, since all are computed in the end.
-func tasksOf(jobs int, load time.Duration) uint64 {
-	if jobs <= 1 {
+// tasksOf returns how many tasks each job has. A job is drained in whole chunks, which is too much work with many jobs
+// or with large outputs. Such jobs get enough tasks for the duration of the load, and not many more.
+func tasksOf(jobs int, outputSize int64, load time.Duration) uint64 {
+	if jobs <= 1 && outputSize <= 256<<10 {
 		return loadTasks
 	}
-	return uint64(load.Seconds()*loadPace*float64(runtime.NumCPU()))/uint64(jobs) + 1
+	pace := min(loadPace, float64(loadBytePace)/float64(outputSize))
+	return uint64(load.Seconds()*pace*float64(runtime.NumCPU()))/uint64(jobs) + 1
 }
 
 // loadJob is the example primes with more tasks than anyone can compute, and
@@ -46,7 +50,7 @@ program: examples/primes/count.wasm
 args: ["{from}", "{to}"]
 split: {range: {from: 0, to: %d, step: 1}}
 check: {replicate: %d, max_attempts: 50}
-limits: {work: 1G, memory: 4MiB, output: 1KiB, wall: 10m, deadline: 1d}
+limits: {work: 1G, memory: 4MiB, output: %dKiB, wall: 10m, deadline: 1d}
 `
 
 // submit publishes the program and submits a job for each project, as publishers' programs
@@ -120,7 +124,7 @@ func (b *LoadedCluster) connect(servers []string) (*account.Account, error) {
 // plan is the job of the first project, with so many tasks.
 func (b *LoadedCluster) plan(ctx context.Context, tasks uint64) (*publisher.Plan, error) {
 	path := filepath.Join(b.Dir, "job.yaml")
-	if err := os.WriteFile(path, fmt.Appendf(nil, loadJob, tasks, b.flags.Replicate), 0o644); err != nil {
+	if err := os.WriteFile(path, fmt.Appendf(nil, loadJob, tasks, b.flags.Replicate, b.outputSize/1024+1), 0o644); err != nil {
 		return nil, err
 	}
 	file, err := publisher.Load(path)

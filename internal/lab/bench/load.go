@@ -52,6 +52,8 @@ type LoadedCluster struct {
 	// How many projects have a job, and how many regions hosts declare; 0: one, and none.
 	projects, regions int
 	tasks             uint64 // of each job
+	outputSize        int    // of each task, in bytes
+	uploadToLeader    bool
 
 	Load      *loadgen.Load
 	Jobs      []task.JobID  // one of each project
@@ -88,7 +90,7 @@ func NewLoadedCluster(a *terminal.Terminal, flags LoadFlags, batch int) (*Loaded
 	if err != nil {
 		return nil, nil, err
 	}
-	return &LoadedCluster{Terminal: a, Cluster: f, flags: flags, batch: batch, tasks: loadTasks}, remove, nil
+	return &LoadedCluster{Terminal: a, Cluster: f, flags: flags, batch: batch, tasks: loadTasks, outputSize: loadgen.DefaultOutputSize}, remove, nil
 }
 
 // Prepare starts the coordinators, submits the jobs and enrols the hosts.
@@ -115,6 +117,7 @@ func (b *LoadedCluster) enrol(ctx context.Context) error {
 	b.cluster, b.opened = v.Cluster, v.Time
 	cfg := loadgen.Config{
 		Cluster: v.Cluster, Opened: v.Time, Hosts: b.flags.Hosts, Batch: b.batch, Replicate: b.flags.Replicate, Jobs: b.Jobs, Tasks: b.tasks, Random: crand.Reader,
+		OutputSize: func(task.Digest) int { return b.outputSize }, UploadToLeader: b.uploadToLeader,
 	}
 	for i := 0; len(cfg.Regions) < b.regions; i++ {
 		if r := task.Region([]byte{'A' + byte(i/26), 'A' + byte(i%26)}); r.Check() == nil { // most pairs of letters are no country
@@ -137,7 +140,7 @@ func (b *LoadedCluster) read(url string) ([]byte, error) {
 		return nil, err
 	}
 	defer res.Body.Close()
-	body, err := io.ReadAll(io.LimitReader(res.Body, protocol.MaxReply))
+	body, err := io.ReadAll(io.LimitReader(res.Body, loadgen.MaxOutputSize))
 	if err == nil && res.StatusCode != http.StatusOK {
 		err = fmt.Errorf("%s: %s: %s", url, res.Status, bytes.TrimSpace(body))
 	}
@@ -183,7 +186,7 @@ const drainLimit = 10 * time.Minute
 // every task.
 func (b *LoadedCluster) Settle(ctx context.Context) error {
 	if all := b.tasks * uint64(len(b.Jobs)*b.flags.Replicate); b.Load.Counts().Handed >= all {
-		b.problem("all tasks were handed out before the load was over: this machine takes more than %d a second for each processor, and the figures are too low", loadPace)
+		b.problem("all tasks were handed out before the load was over: this machine is faster than the bench expects, and the figures are too low")
 	}
 	b.Say("Draining: whole chunks of tasks, or whole jobs, are released, and everything handed out is reported")
 	draining, cancel := context.WithTimeoutCause(ctx, drainLimit, fmt.Errorf("the load could not be drained within %s", quantity.DurationText(drainLimit)))
@@ -256,12 +259,15 @@ func (b *LoadedCluster) audit(tasks uint64) error {
 
 var errNoLeader = errors.New("no coordinator leads")
 
-// outputsVerified is how many outputs are fetched and compared.
-const outputsVerified = 1000
+// Up to this many outputs, and bytes of them, are fetched and compared.
+const (
+	outputsVerified = 1000
+	bytesVerified   = 1 << 30
+)
 
 // verifyOutputs fetches outputs of tasks drawn at random, of so many in each job.
 func (b *LoadedCluster) verifyOutputs(ctx context.Context, tasks uint64) error {
-	for range min(outputsVerified, tasks) {
+	for range min(outputsVerified, tasks, bytesVerified/uint64(b.outputSize)) {
 		if ctx.Err() != nil {
 			return context.Cause(ctx)
 		}
@@ -270,14 +276,14 @@ func (b *LoadedCluster) verifyOutputs(ctx context.Context, tasks uint64) error {
 		if err != nil {
 			return err
 		}
-		want := loadgen.Answer(t.Sum())
+		want := loadgen.AppendAnswer(nil, t.Sum(), b.outputSize)
 		got, err := b.fetch(ctx, protocol.OutputPath(job, 0, index, 0))
 		switch {
 		case err != nil:
 			b.problem("the output of task %d cannot be fetched: %v", index, err)
 			return nil // the others would take as long, each
-		case !bytes.Equal(got, want[:]):
-			b.problem("the output of task %d is %q, want %q", index, got, want)
+		case !bytes.Equal(got, want):
+			b.problem("the output of task %d has %d bytes and begins with %.64q, want %d and %.64q", index, len(got), got, len(want), want)
 		default:
 			b.Account.Verified++
 		}

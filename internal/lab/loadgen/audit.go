@@ -48,7 +48,7 @@ func (a *Audit) problem(format string, args ...any) {
 // its specification alone (T1). page reads a protocol.AttemptPage that begins at
 // a task. Nothing may be under way.
 func (l *Load) Audit(expect func(job task.JobID, index uint64) (task.Digest, error), page func(job task.JobID, from uint64) (protocol.AttemptPage, error)) (*Audit, error) {
-	b := &auditor{quorum: task.Check{Replicate: uint8(l.cfg.Replicate)}.Quorum(), replicate: l.cfg.Replicate, expect: expect}
+	b := &auditor{quorum: task.Check{Replicate: uint8(l.cfg.Replicate)}.Quorum(), replicate: l.cfg.Replicate, expect: expect, sizes: l.cfg.OutputSize}
 	b.Hosts = map[task.Key]HostTotal{}
 	for i, h := range l.hosts {
 		b.keys = append(b.keys, h.public)
@@ -99,6 +99,7 @@ type auditor struct {
 	quorum    int
 	replicate int
 	expect    func(task.JobID, uint64) (task.Digest, error)
+	sizes     sizes
 	keys      []task.Key
 	job       task.JobID
 	receipts  []receipt // of the job, those that were not met yet
@@ -134,7 +135,7 @@ func (b *auditor) task(attempts []protocol.AttemptView) error {
 	if err != nil {
 		return fmt.Errorf("audit: %w", err)
 	}
-	want := answerList(sum).Digest()
+	want := b.sizes.list(sum).Digest()
 	valid := 0
 	for i := range attempts {
 		a := &attempts[i]

@@ -18,7 +18,7 @@ func records() (*Load, []protocol.AttemptView) {
 			id := task.AttemptID(100 - 2*index + uint64(k)) // in no order that helps
 			h.keep(receipt{id: id, index: uint32(index)})
 			views = append(views, protocol.AttemptView{
-				Index: index, Attempt: id, Host: h.public, State: "valid", Output: answerList(expected(index)).Digest(), Work: answerWork, Credit: 5,
+				Index: index, Attempt: id, Host: h.public, State: "valid", Output: sizes(nil).list(expected(index)).Digest(), Work: answerWork, Credit: 5,
 			})
 		}
 	}

@@ -22,15 +22,19 @@ func attempts(n int) []attempt {
 
 // What is written by hand is what package wire would write.
 func TestEncodesAsTheProtocolDoes(t *testing.T) {
-	e := newEncoder(facts(""))
-	for _, c := range []struct{ report, hold, want int }{{0, 0, 1}, {1, 0, 32}, {15, 3, 127}, {16, 0, 128}, {256, 40, 256}, {0, 4000, 0}} {
+	for _, c := range []struct{ report, hold, want, size int }{
+		{0, 0, 1, 64}, {1, 0, 32, 64}, {15, 3, 127, 10}, {16, 0, 128, 300}, {256, 40, 256, 64}, {0, 4000, 0, 64}, {2, 0, 1, 65536}, {2, 1, 1, 65537},
+	} {
+		e := newEncoder(facts(""), func(task.Digest) int { return c.size })
 		report, hold := attempts(c.report), attempts(c.hold)
 		x := protocol.Exchange{Want: uint16(c.want), AllowAll: true, Facts: facts("")}
-		for _, a := range report {
-			out := Answer(a.sum)
-			x.Reports = append(x.Reports, protocol.Report{
-				Attempt: a.id, Task: a.sum, Work: answerWork, Outputs: answerList(a.sum).Encode(), Inline: [][]byte{out[:]}, Nonce: nonce(a.sum),
-			})
+		for i, a := range report {
+			out := AppendAnswer(nil, a.sum, c.size)
+			r := protocol.Report{Attempt: a.id, Task: a.sum, Work: answerWork, Outputs: e.sizes.list(a.sum).Encode(), Inline: [][]byte{out}, Nonce: nonce(a.sum)}
+			if c.size > protocol.MaxInline {
+				report[i].uploaded, r.Inline = task.Sum(out), nil
+			}
+			x.Reports = append(x.Reports, r)
 		}
 		for _, a := range hold {
 			x.Held = append(x.Held, a.id)
@@ -152,7 +156,7 @@ func FuzzReply(f *testing.F) {
 }
 
 func BenchmarkExchange(b *testing.B) {
-	e, list := newEncoder(facts("")), attempts(32)
+	e, list := newEncoder(facts(""), nil), attempts(32)
 	answer := payload(sampleReply(32))
 	var out []byte
 	var r reply

@@ -18,6 +18,8 @@ const (
 	dialTimeout   = 2 * time.Second
 	answerTimeout = 10 * time.Second // for a whole request; then it is sent again
 	maxHeaderLine = 8 << 10
+
+	statusNoContent = 204
 )
 
 // errHTTP is wrapped by errors about answers that are no HTTP this package
@@ -32,6 +34,8 @@ type connection struct {
 	unwatch func() bool
 	in      *bufio.Reader
 	body    []byte
+	status  int  // of the last answer
+	closing bool // the last answer said that the coordinator closes the connection
 }
 
 // open connects to an address, unless it is connected to it already. The end
@@ -86,31 +90,38 @@ func appendPost(b, body []byte) []byte {
 	return append(append(b, "\r\n\r\n"...), body...)
 }
 
-// exchange sends a request and returns the body of the answer, which is good until the
-// next call. After an error the connection is closed.
-func (c *connection) exchange(request []byte) (answer []byte, err error) {
-	if err = c.conn.SetDeadline(time.Now().Add(answerTimeout)); err == nil {
-		if _, err = c.conn.Write(request); err == nil {
-			answer, err = c.answer()
-		}
+// exchange sends the parts of a request and returns the body of the answer, which is good until the next call. After an
+// error the connection is closed.
+func (c *connection) exchange(timeout time.Duration, request ...[]byte) (answer []byte, err error) {
+	err = c.conn.SetDeadline(time.Now().Add(timeout))
+	if err == nil {
+		_, err = (*net.Buffers)(&request).WriteTo(c.conn)
 	}
-	if err != nil {
+	if err == nil {
+		answer, err = c.answer()
+	}
+	if err != nil || c.closing {
 		c.close()
 	}
 	return answer, err
 }
 
-// answer reads one answer. Its status is not looked at: the Reply inside says
-// more.
+// answer reads one answer.
 func (c *connection) answer() ([]byte, error) {
 	line, err := c.line()
 	if err != nil {
 		return nil, err
 	}
-	if !bytes.HasPrefix(line, []byte("HTTP/1.1 ")) {
+	status, ok := bytes.CutPrefix(line, []byte("HTTP/1.1 "))
+	c.status, err = strconv.Atoi(string(status[:min(3, len(status))]))
+	if !ok || err != nil {
 		return nil, fmt.Errorf("%w: it begins with %q", errHTTP, line)
 	}
 	size, chunked := -1, false
+	if c.status == statusNoContent {
+		size = 0
+	}
+	c.closing = false
 	for {
 		if line, err = c.line(); err != nil {
 			return nil, err
@@ -126,6 +137,8 @@ func (c *connection) answer() ([]byte, error) {
 			}
 		case bytes.EqualFold(name, []byte("Transfer-Encoding")):
 			chunked = bytes.EqualFold(value, []byte("chunked"))
+		case bytes.EqualFold(name, []byte("Connection")):
+			c.closing = bytes.EqualFold(value, []byte("close"))
 		}
 	}
 }

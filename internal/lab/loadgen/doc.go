@@ -4,12 +4,12 @@
 // Each simulated host has an account, a key and a session of its own, signs and
 // numbers its requests (R2), and has one request on its way at a time. It runs
 // no program: its output follows from a task's checksum, so that honest hosts
-// agree. It keeps a receipt of every report that it was told is accepted;
+// agree. Large outputs are uploaded before they are reported. It keeps a receipt of every report that it was told is accepted;
 // Audit compares the receipts with what the cluster shows of released tasks
 // (R1, C1).
 //
 // The cost of a load counts against what is measured with it, so the loop of a
-// host is made by hand: one connection, direct to the leader, HTTP and msgpack
+// host is made by hand: one connection to the leader and one for uploads, HTTP and msgpack
 // written and read in buffers that are used again. Tests compare both with
 // package protocol's own.
 //

@@ -14,18 +14,21 @@ type attempt struct {
 	index uint64
 	job   uint16 // its place in Config.Jobs; as it is read, in reply.jobs
 	sum   task.Digest
+
+	uploaded task.Digest // of its output, once that is uploaded
 }
 
 // encoder writes exchanges: the same bytes as package wire, several times
 // cheaper. It knows the few fields that a simulated host sets.
 type encoder struct {
 	facts []byte // protocol.HostFacts, encoded
-	list  []byte // the canonical list of outputs but for its last bytes, the digest
+	sizes sizes
+	list  []byte // the canonical list of outputs, up to the size and digest of its only entry
 }
 
-func newEncoder(facts protocol.HostFacts) *encoder {
-	list := answerList(task.Digest{}).Encode()
-	return &encoder{facts: wire.Marshal(&facts), list: list[:len(list)-len(task.Digest{})]}
+func newEncoder(facts protocol.HostFacts, sizes sizes) *encoder {
+	list := listOf(0, task.Digest{}).Encode()
+	return &encoder{facts: wire.Marshal(&facts), sizes: sizes, list: list[:len(list)-1-len(task.Digest{})]}
 }
 
 // exchange appends a protocol.Exchange that reports the one list, holds the
@@ -58,15 +61,25 @@ func (e *encoder) exchange(b []byte, report, hold []attempt, want int) []byte {
 
 // report appends a protocol.Report with a result.
 func (e *encoder) report(b []byte, a *attempt) []byte {
-	out := Answer(a.sum)
-	digest := task.Sum(out[:])
-	b = appendUint(append(b, 0x87, 0xa1, 'i'), uint64(a.id))
+	size, fields := e.sizes.of(a.sum), byte(6)
+	inline := size <= protocol.MaxInline
+	if inline {
+		fields++
+	}
+	b = appendUint(append(b, 0x80|fields, 0xa1, 'i'), uint64(a.id))
 	b = appendBytes(append(b, 0xa1, 't'), a.sum[:])
 	b = append(b, 0xa1, 'x', 0)
 	b = appendUint(append(b, 0xa1, 'w'), answerWork)
-	b = append(b, 0xa1, 'o', 0xc4, byte(len(e.list)+len(digest)))
-	b = append(append(b, e.list...), digest[:]...)
-	b = appendBytes(append(b, 0xa1, 'b', 0x91), out[:])
+	b = append(b, 0xa1, 'o', 0xc4, 0)
+	list := len(b)
+	b = append(binary.AppendUvarint(append(b, e.list...), uint64(size)), a.uploaded[:]...)
+	b[list-1] = byte(len(b) - list)
+	if inline { // the digest in the list is filled in once the output is there
+		digestAt := len(b) - len(a.uploaded)
+		b = AppendAnswer(appendBytesHead(append(b, 0xa1, 'b', 0x91), size), a.sum, size)
+		digest := task.Sum(b[len(b)-size:])
+		copy(b[digestAt:], digest[:])
+	}
 	return appendUint(append(b, 0xa1, 'z'), nonce(a.sum))
 }
 
@@ -111,8 +124,11 @@ func appendArray(b []byte, n int) []byte {
 }
 
 // appendBytes appends a byte string.
-func appendBytes(b, v []byte) []byte {
-	switch n := len(v); {
+func appendBytes(b, v []byte) []byte { return append(appendBytesHead(b, len(v)), v...) }
+
+// appendBytesHead appends the head of a string of n bytes.
+func appendBytesHead(b []byte, n int) []byte {
+	switch {
 	case n < 1<<8:
 		b = append(b, 0xc4, byte(n))
 	case n < 1<<16:
@@ -120,5 +136,5 @@ func appendBytes(b, v []byte) []byte {
 	default:
 		b = binary.BigEndian.AppendUint32(append(b, 0xc6), uint32(n))
 	}
-	return append(b, v...)
+	return b
 }

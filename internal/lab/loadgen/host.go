@@ -47,6 +47,7 @@ type host struct {
 	session task.SessionID
 	number  uint64 // of the last request
 	node    int    // which coordinator it asks
+	home    int    // which coordinator it uploads to first
 
 	pace  *pace
 	start time.Time       // of the run that paces it
@@ -59,7 +60,8 @@ type host struct {
 	taken    Histogram // how long exchanges took
 
 	conn    connection
-	request []byte // the last one, as it is sent
+	uploads connection // to a coordinator other than node
+	request []byte     // the last one, as it is sent
 	reply   reply
 }
 
@@ -68,6 +70,7 @@ type host struct {
 type room struct {
 	payload  []byte
 	envelope []byte
+	output   []byte
 	frame    bytes.Buffer
 }
 
@@ -76,6 +79,7 @@ type counts struct {
 	exchanges atomic.Uint64
 	accepted  atomic.Uint64
 	handed    atomic.Uint64
+	uploaded  atomic.Uint64
 	repeated  atomic.Uint64
 	sentAway  atomic.Uint64      // times that a coordinator had too much to do
 	others    [256]atomic.Uint32 // by acknowledgement: reports that were not accepted
@@ -168,6 +172,11 @@ func (h *host) reportable() int {
 // exchange reports what is held and takes up to want new tasks.
 func (h *host) exchange(ctx context.Context, want int) error {
 	n := h.reportable()
+	for i := range n {
+		if err := h.upload(ctx, &h.held[i]); err != nil {
+			return err
+		}
+	}
 	r := h.load.rooms.Get().(*room)
 	r.payload = h.encoder.exchange(r.payload[:0], h.held[:n], h.held[n:], want)
 	h.seal(protocol.PurposeExchange, r)
@@ -293,7 +302,7 @@ func (h *host) try(ctx context.Context) error {
 	if err := h.conn.open(ctx, h.load.cfg.Nodes[h.node].Address); err != nil {
 		return err
 	}
-	b, err := h.conn.exchange(h.request)
+	b, err := h.conn.exchange(answerTimeout, h.request)
 	if err != nil {
 		return err
 	}
@@ -312,4 +321,9 @@ func (h *host) try(ctx context.Context) error {
 		return h.reply.refused
 	}
 	return nil
+}
+
+func (h *host) disconnect() {
+	h.conn.close()
+	h.uploads.close()
 }

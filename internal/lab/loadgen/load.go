@@ -46,6 +46,12 @@ type Config struct {
 	Tasks     uint64        // of each job; 0: more than can be handed out, in whole chunks
 	Regions   []task.Region // that hosts declare, in turn; none: they declare none
 	Random    io.Reader     // for keys and sessions
+
+	// OutputSize returns the size of the output of the task with a checksum, at most MaxOutputSize; nil:
+	// DefaultOutputSize. Outputs over protocol.MaxInline are uploaded before they are reported.
+	OutputSize func(sum task.Digest) int
+	// UploadToLeader sends uploads to the leader. Otherwise the hosts are spread over all coordinators.
+	UploadToLeader bool
 }
 
 func (c *Config) validate() error {
@@ -75,6 +81,8 @@ type Load struct {
 	rooms sync.Pool // of *room
 	began time.Time
 
+	avoidUntil []atomic.Int64 // by node: until when it gets no uploads, in ns from began
+
 	target    uint64       // tasks from here on are held and never reported
 	remaining atomic.Int64 // while draining: attempts below target still to be handed out
 	lastAck   atomic.Int64 // when a report was accepted last, in ns from began; 0: none was
@@ -91,17 +99,17 @@ func New(cfg Config) (*Load, error) {
 	if err := cfg.validate(); err != nil {
 		return nil, err
 	}
-	l := &Load{cfg: cfg, jobs: map[task.JobID]uint16{}, began: time.Now(), target: task.MaxTasks}
+	l := &Load{cfg: cfg, jobs: map[task.JobID]uint16{}, began: time.Now(), target: task.MaxTasks, avoidUntil: make([]atomic.Int64, len(cfg.Nodes))}
 	l.rooms.New = func() any { return new(room) }
 	for k, id := range cfg.Jobs {
 		l.jobs[id] = uint16(k)
 	}
 	for i := range cfg.Hosts {
-		h := &host{load: l, node: i % len(cfg.Nodes)}
+		h := &host{load: l, node: i % len(cfg.Nodes), home: i % len(cfg.Nodes)}
 		if n := len(cfg.Regions); n > 0 {
 			h.region = cfg.Regions[i%n]
 		}
-		h.encoder = newEncoder(facts(h.region))
+		h.encoder = newEncoder(facts(h.region), cfg.OutputSize)
 		var err error
 		if h.key, err = newKey(cfg.Random); err != nil {
 			return nil, err
@@ -171,7 +179,7 @@ func (l *Load) Drain(ctx context.Context) (tasks uint64, err error) {
 	l.remaining.Store(int64(l.target)*int64(l.cfg.Replicate)*int64(len(l.cfg.Jobs)) - int64(handed))
 	defer func() {
 		for _, h := range l.hosts {
-			h.conn.close()
+			h.disconnect()
 		}
 	}()
 	return l.target, l.all(ctx, (*host).drain)
@@ -185,6 +193,8 @@ func (l *Load) all(ctx context.Context, do func(*host, context.Context) error) e
 		g.Go(func() error {
 			h.conn.watch(ctx)
 			defer h.conn.rest()
+			h.uploads.watch(ctx)
+			defer h.uploads.rest()
 			if err := do(h, ctx); err != nil {
 				return fmt.Errorf("simulated host %d: %w", i+1, err)
 			}
@@ -211,6 +221,7 @@ type Counts struct {
 	Exchanges uint64 // answered
 	Accepted  uint64 // reports that were acknowledged as accepted
 	Handed    uint64 // attempts given to hosts
+	Uploaded  uint64 // outputs that were uploaded
 	Repeated  uint64 // times that a request had to be sent again
 	SentAway  uint64 // of these, because a coordinator had too much to do
 	Others    map[string]uint64
@@ -224,6 +235,7 @@ func (l *Load) Counts() Counts {
 		c.Exchanges += h.counts.exchanges.Load()
 		c.Accepted += h.counts.accepted.Load()
 		c.Handed += h.counts.handed.Load()
+		c.Uploaded += h.counts.uploaded.Load()
 		c.Repeated += h.counts.repeated.Load()
 		c.SentAway += h.counts.sentAway.Load()
 		for ack := range h.counts.others {

@@ -19,7 +19,7 @@ func (l *Load) Take(ctx context.Context, each int) error {
 	g.SetLimit(takers)
 	for i, h := range l.hosts {
 		g.Go(func() error {
-			defer h.conn.close()
+			defer h.disconnect()
 			if err := h.hold(ctx, each); err != nil {
 				return fmt.Errorf("simulated host %d: %w", i+1, err)
 			}

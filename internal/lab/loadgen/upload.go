@@ -1,0 +1,106 @@
+package loadgen
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"time"
+
+	"github.com/sheafgrid/sheaf/protocol"
+	"github.com/sheafgrid/sheaf/task"
+)
+
+const (
+	// uploadPatience is how long a host waits for the answer to an upload before it tries another coordinator, plus
+	// a second for each uploadRate bytes.
+	uploadPatience = 5 * time.Second
+	uploadRate     = 2 << 20
+
+	// avoidFor is how long all hosts keep their uploads away from a coordinator that did not answer.
+	avoidFor = 10 * time.Second
+)
+
+// upload sends the output of an attempt to a coordinator, unless the output fits into the report or was sent before.
+func (h *host) upload(ctx context.Context, a *attempt) error {
+	size := h.encoder.sizes.of(a.sum)
+	if size <= protocol.MaxInline || !a.uploaded.IsZero() {
+		return nil
+	}
+	r := h.load.rooms.Get().(*room)
+	defer h.load.rooms.Put(r)
+	r.output = AppendAnswer(r.output[:0], a.sum, size)
+	digest := task.Sum(r.output)
+	head := fmt.Appendf(nil, "PUT %s%s HTTP/1.1\r\nHost: sheaf\r\n%s: %s\r\n%s: %s\r\n%s: %d\r\nContent-Length: %d\r\n\r\n",
+		protocol.OutputsPath(a.id), digest, protocol.HeaderKey, h.public,
+		protocol.HeaderSignature, protocol.EncodeSignature(protocol.SignUpload(h.key, h.load.cfg.Cluster, digest)), protocol.HeaderSize, size, size)
+	timer := time.NewTimer(0)
+	defer timer.Stop()
+	for began, try := time.Now(), 0; ; try++ {
+		err := h.tryUpload(ctx, h.uploadNode(try), head, r.output)
+		var refused *protocol.Error
+		switch {
+		case err == nil:
+			a.uploaded = digest
+			h.counts.uploaded.Add(1)
+			return nil
+		case ctx.Err() != nil:
+			return ctx.Err()
+		case errors.As(err, &refused) && refused.Code == protocol.CodeNotAllowed:
+			a.uploaded = digest // the attempt is over; the acknowledgement of its report says why
+			return nil
+		case refused != nil && !refused.Temporary():
+			return fmt.Errorf("the upload for attempt %d was refused (code %d): %w", a.id, refused.Code, err)
+		case time.Since(began) > answerLimit:
+			return fmt.Errorf("no coordinator has taken the upload for attempt %d for %s: %w", a.id, answerLimit, err)
+		}
+		h.counts.repeated.Add(1)
+		if try > 0 {
+			pause(ctx, nil, timer, retryAfter)
+		}
+	}
+}
+
+// uploadNode chooses the coordinator for a try: first the host's own, then the leader, then each in turn.
+func (h *host) uploadNode(try int) int {
+	n := len(h.load.cfg.Nodes)
+	first := h.node + try - 1
+	switch {
+	case h.load.cfg.UploadToLeader:
+		first = h.node + try
+	case try == 0:
+		first = h.home
+	}
+	now := int64(time.Since(h.load.began))
+	for i := range n {
+		if node := (first + i) % n; h.load.avoidUntil[node].Load() <= now {
+			return node
+		}
+	}
+	return first % n
+}
+
+// tryUpload sends an upload once and reads the answer.
+func (h *host) tryUpload(ctx context.Context, node int, head, body []byte) error {
+	conn := &h.uploads
+	if node == h.node {
+		conn = &h.conn
+	}
+	err := conn.open(ctx, h.load.cfg.Nodes[node].Address)
+	var answer []byte
+	if err == nil {
+		answer, err = conn.exchange(uploadPatience+time.Duration(len(body)/uploadRate)*time.Second, head, body)
+	}
+	if err != nil {
+		h.load.avoidUntil[node].Store(int64(time.Since(h.load.began) + avoidFor))
+		return err
+	}
+	if conn.status == statusNoContent {
+		return nil
+	}
+	refused := &protocol.Error{}
+	if json.Unmarshal(answer, refused) != nil || refused.Code == 0 {
+		return fmt.Errorf("%w: status %d with %q", errHTTP, conn.status, answer)
+	}
+	return refused
+}
