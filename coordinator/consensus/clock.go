@@ -26,11 +26,9 @@ func (n *Node) times() (now, service task.Millis) {
 	if n.Serving() { // before the state, which knows of a leap first
 		now = n.clock.now(n.cfg.Now())
 	}
-	n.View(func(s *state.State) {
-		now = max(now, s.Cluster().Now)
-		service = s.ServiceTime(now)
-	})
-	return now, service
+	applied := n.fsm.latest.Load()
+	now = max(now, applied.now)
+	return now, now - applied.leapt
 }
 
 // Behind is by how much cluster time was behind the wall clocks of a majority when they were read last; negative where

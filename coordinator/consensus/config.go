@@ -272,7 +272,7 @@ func (s *countingSink) Write(b []byte) (int, error) {
 }
 
 // BytesSinceSnapshot is how many bytes of entries were applied since the last snapshot.
-func (n *Node) BytesSinceSnapshot() int64 { return n.fsm.bytesSinceSnapshot() }
+func (n *Node) BytesSinceSnapshot() int64 { return n.fsm.unsnapshotted.Load() }
 
 // Measures is what the node has counted since it was opened.
 func (n *Node) Measures() *Measures { return &n.measures }

@@ -27,12 +27,12 @@ type fsm struct {
 
 	room state.CommandRoom // of the batch that is being applied
 
-	mu      sync.RWMutex
-	state   *state.State
-	index   uint64 // of the last entry applied; 0 after a restore, whose index raft knows
-	changed chan struct{}
+	mu    sync.RWMutex
+	state *state.State
+	index uint64 // of the last entry applied; 0 after a restore, whose index raft knows
 
-	unsnapshotted int64 // bytes applied since the last snapshot
+	latest        atomic.Pointer[published]
+	unsnapshotted atomic.Int64 // bytes applied since the last snapshot
 
 	keeper Keeper        // nil: entries bring no blobs along
 	kept   atomic.Uint64 // it has those of all entries up to this one
@@ -44,8 +44,24 @@ type fsm struct {
 	lastDigest  task.Digest
 }
 
+// published is the part of the state that can be read without the lock, and therefore also inside a view.
+type published struct {
+	now     task.Millis
+	leapt   task.Millis   // cluster time minus service time
+	changed chan struct{} // closed when a newer value is published
+}
+
 func newFSM(fatal *diskwatch.Watch, m *Measures) *fsm {
-	return &fsm{fatal: fatal, measures: m, state: state.New(), changed: make(chan struct{})}
+	f := &fsm{fatal: fatal, measures: m, state: state.New()}
+	f.latest.Store(&published{changed: make(chan struct{})})
+	return f
+}
+
+// publish announces a change of the state. The caller still holds f.mu, so no view is ever ahead of f.latest.
+func (f *fsm) publish() {
+	c := f.state.Cluster()
+	previous := f.latest.Swap(&published{now: c.Now, leapt: c.Leapt, changed: make(chan struct{})})
+	close(previous.changed)
 }
 
 // Apply applies one entry.
@@ -73,8 +89,7 @@ func (f *fsm) ApplyBatch(logs []*raft.Log) []any {
 	for i, l := range logs {
 		out[i] = f.applyOne(l, &entries[i])
 	}
-	close(f.changed)
-	f.changed = make(chan struct{})
+	f.publish()
 	f.measures.Apply.Since(began)
 	f.measures.Entries.Add(uint64(len(logs)))
 	return out
@@ -106,7 +121,7 @@ func (f *fsm) applyOne(l *raft.Log, e *decoded) any {
 	if e.err != nil {
 		return f.fatal.Fail(e.err)
 	}
-	f.unsnapshotted += int64(len(l.Data) + len(l.Extensions))
+	f.unsnapshotted.Add(int64(len(l.Data) + len(l.Extensions)))
 	before := f.state.Cluster().Now
 	results := f.state.Apply(e.now, e.commands)
 	if crossed(before, f.state.Cluster().Now) {
@@ -122,7 +137,7 @@ func (f *fsm) Snapshot() (raft.FSMSnapshot, error) {
 	if err := f.fatal.Err(); err != nil {
 		return nil, err
 	}
-	f.unsnapshotted = 0
+	f.unsnapshotted.Store(0)
 	return &snapshot{frozen: f.state.Freeze(), measures: f.measures}, nil
 }
 
@@ -137,9 +152,8 @@ func (f *fsm) Restore(r io.ReadCloser) error {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	f.state, f.index = s, 0
-	f.unsnapshotted = 0
-	close(f.changed)
-	f.changed = make(chan struct{})
+	f.unsnapshotted.Store(0)
+	f.publish()
 	return nil
 }
 
@@ -171,19 +185,6 @@ func (f *fsm) freeze() (uint64, *state.Frozen) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	return f.index, f.state.Freeze()
-}
-
-// next is closed when the state has changed after this call.
-func (f *fsm) next() <-chan struct{} {
-	f.mu.RLock()
-	defer f.mu.RUnlock()
-	return f.changed
-}
-
-func (f *fsm) bytesSinceSnapshot() int64 {
-	f.mu.RLock()
-	defer f.mu.RUnlock()
-	return f.unsnapshotted
 }
 
 // snapshot is a frozen state on its way to the disk.

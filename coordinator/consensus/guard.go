@@ -145,7 +145,7 @@ func (n *Node) watch(ctx context.Context) error {
 				return err
 			}
 		}
-		if n.fsm.bytesSinceSnapshot() > due {
+		if n.BytesSinceSnapshot() > due {
 			if err := n.Snapshot(); err != nil {
 				return n.fatal.Fail(err)
 			}

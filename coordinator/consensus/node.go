@@ -203,11 +203,12 @@ func (n *Node) run(ctx context.Context) error {
 }
 
 // View calls fn with the state as of the last entry applied here, which may be behind the leader's. fn must only read,
-// return soon, and keep nothing.
+// return soon, and keep nothing. It holds the state's lock, so it must not call View, Digest or Freeze, do I/O, log or
+// wait; TestViewsNeverBlock checks that. Now, ServiceTime and Changed take no lock and are safe to call.
 func (n *Node) View(fn func(*state.State)) { n.fsm.view(fn) }
 
 // Changed is closed when the state has changed after this call.
-func (n *Node) Changed() <-chan struct{} { return n.fsm.next() }
+func (n *Node) Changed() <-chan struct{} { return n.fsm.latest.Load().changed }
 
 // Serving reports whether this node leads and has caught up, so that Propose works. It may be wrong by the time it
 // returns.
