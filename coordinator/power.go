@@ -9,10 +9,12 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"time"
 
 	"github.com/sheafgrid/sheaf/coordinator/dispatch"
 	"github.com/sheafgrid/sheaf/internal/carbon"
 	"github.com/sheafgrid/sheaf/internal/carbon/feed"
+	"github.com/sheafgrid/sheaf/internal/pace"
 	"github.com/sheafgrid/sheaf/task"
 )
 
@@ -85,12 +87,13 @@ func (f *feeds) run(ctx context.Context) error {
 	for i := range f.all {
 		asks.Go(func() { f.all[i].feed.Run(ctx) })
 	}
+	asks.Go(func() { _ = pace.Every(ctx, time.Minute, func() error { f.logChanges(); return nil }) })
 	asks.Wait()
 	return ctx.Err()
 }
 
-// grids are what is known now. One goroutine at a time asks.
-func (f *feeds) grids() (all []dispatch.Grid) {
+// logChanges logs the sources that have stopped answering, or answer again.
+func (f *feeds) logChanges() {
 	for i := range f.all {
 		p := &f.all[i]
 		curve, err := p.feed.Curve()
@@ -102,7 +105,14 @@ func (f *feeds) grids() (all []dispatch.Grid) {
 				f.log.Info("it is known how clean power is there", "region", p.region, "source", curve.Source)
 			}
 		}
-		all = append(all, dispatch.Grid{Region: p.region, Curve: curve})
+	}
+}
+
+// grids returns what is known now. It is called inside a view of the state, so it must not log.
+func (f *feeds) grids() (all []dispatch.Grid) {
+	for i := range f.all {
+		curve, _ := f.all[i].feed.Curve() // logChanges reports the error
+		all = append(all, dispatch.Grid{Region: f.all[i].region, Curve: curve})
 	}
 	return all
 }
