@@ -68,6 +68,7 @@ var confined = map[string][]string{
 	module + "/client/gpu/vulkan":       {"cmd/sheaf-gpu"},
 	module + "/client/gpu/cuda":         {"cmd/sheaf-gpu"},
 	"github.com/oasisprotocol":          {"internal/signatures"},
+	"golang.org/x/tools":                {"internal/lab/lockcheck"},
 	"golang.org/x/mod":                  {"coordinator/ledgerlog"},
 	"github.com/godbus/dbus/v5":         {"client/machine", "internal/lab/desk"},
 	"github.com/anishathalye/porcupine": {"internal/lab/histories"},
