@@ -4,7 +4,8 @@
 // Whoever writes says so with Begin, and End when the write has come back. The first error that is set counts, for
 // ever: an fsync that failed once may seem to succeed when it is tried again, and the bytes be lost all the same.
 //
-// It starts no goroutine; Run, on its caller's, looks once a second.
+// It starts no goroutine; Run, on its caller's, looks once a second. A write's age is the number of times that Run has
+// seen it, not wall time, so a process that was stopped or got no CPU does not blame its disk.
 package diskwatch
 
 import (
@@ -33,13 +34,16 @@ type Write struct {
 	watch *Watch
 	what  string
 	path  string
+	began time.Time
 
-	since time.Time // guarded by watch.mu; zero while it waits for something else than the disk
+	// Guarded by watch.mu:
+	ticks     int  // for which it has waited for the disk
+	elsewhere bool // it waits for something other than the disk
 }
 
 // Begin notes that something is being written to a path. End must follow.
 func (w *Watch) Begin(what, path string) *Write {
-	op := &Write{watch: w, what: what, path: path, since: time.Now()}
+	op := &Write{watch: w, what: what, path: path, began: time.Now()}
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	w.begun[op] = struct{}{}
@@ -56,24 +60,28 @@ func (o *Write) End() {
 // Elsewhere runs what belongs to a write and waits for something else than the disk, such as a sender. Its time does
 // not count.
 func (o *Write) Elsewhere(fn func()) {
-	o.set(time.Time{})
+	o.set(true)
 	fn()
-	o.set(time.Now())
+	o.set(false)
 }
 
-func (o *Write) set(since time.Time) {
+func (o *Write) set(elsewhere bool) {
 	o.watch.mu.Lock()
 	defer o.watch.mu.Unlock()
-	o.since = since
+	o.ticks, o.elsewhere = 0, elsewhere
 }
 
-// Hung is an error about a write that has been under way for too long, which says what it writes and where; or nil.
-func (w *Watch) Hung(now time.Time) error {
+// tick ages the writes by a second. It returns an error that names a write which has taken too long, or nil.
+func (w *Watch) tick() error {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	for o := range w.begun {
-		if d := now.Sub(o.since); !o.since.IsZero() && d > Hangs {
-			return fmt.Errorf("writing %s in %s has not come back for %s: the disk hangs; see to the disk, then start the node again", o.what, o.path, d.Round(time.Second))
+		if o.elsewhere {
+			continue
+		}
+		o.ticks++
+		if time.Duration(o.ticks)*time.Second > Hangs {
+			return fmt.Errorf("writing %s in %s has not come back for %s: the disk hangs; see to the disk, then start the node again", o.what, o.path, Hangs)
 		}
 	}
 	return nil
@@ -102,6 +110,11 @@ func (w *Watch) Failed() <-chan struct{} { return w.done }
 
 // Run returns the first error that is set, and sets one when a write hangs. It returns nil when ctx ends before.
 func (w *Watch) Run(ctx context.Context) error {
+	w.mu.Lock()
+	for o := range w.begun { // nobody has counted for these yet
+		o.ticks = int(time.Since(o.began) / time.Second)
+	}
+	w.mu.Unlock()
 	tick := time.NewTicker(time.Second)
 	defer tick.Stop()
 	for {
@@ -110,8 +123,8 @@ func (w *Watch) Run(ctx context.Context) error {
 			return nil
 		case <-w.done:
 			return w.Err()
-		case now := <-tick.C:
-			if err := w.Hung(now); err != nil {
+		case <-tick.C:
+			if err := w.tick(); err != nil {
 				return w.Fail(err)
 			}
 		}
