@@ -63,7 +63,7 @@ func OpenDir(dir string, transport *raft.NetworkTransport, log *slog.Logger) (St
 	if err != nil {
 		return Stores{}, errors.Join(err, mark.Close())
 	}
-	return Stores{Log: w, Stable: w, Snapshots: store, Transport: transport, Close: []io.Closer{transport, w, mark}, Dir: dir, Copied: copied, named: true, reached: mark}, nil
+	return Stores{Log: w, Stable: w, Snapshots: store, Transport: network{transport}, Close: []io.Closer{transport, w, mark}, Dir: dir, Copied: copied, named: true, reached: mark}, nil
 }
 
 // files is where the log and the snapshots are kept. Tests put disks behind it that fail.
@@ -184,13 +184,6 @@ func checkSnapshots(store *snapshots, first uint64) error {
 		return fmt.Errorf("snapshot %s: %w: %w", filepath.Join(dir, listed[0].ID), ErrDamaged, err)
 	}
 	return r.Close()
-}
-
-// NewTransport talks to peers over a stream layer.
-func NewTransport(stream raft.StreamLayer, log *slog.Logger) *raft.NetworkTransport {
-	return raft.NewNetworkTransportWithConfig(&raft.NetworkTransportConfig{
-		Stream: stream, MaxPool: 3, Timeout: 10 * time.Second, Logger: hclogTo(log),
-	})
 }
 
 // reached is a mark beside the log: up to this entry, everything was applied, and so committed, and on this node's
