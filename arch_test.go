@@ -75,7 +75,7 @@ var confined = map[string][]string{
 	"github.com/kardianos/service":      {"cmd/sheaf"},
 	"github.com/google/jsonschema-go":   {}, // tests alone
 	"aead.dev/minisign":                 {"client/update", "deploy/release", "internal/download"},
-	"net/http":                          {"client/control", "client/page", "client/update", "client/power", "internal/carbon/feed", "coordinator", "coordinator/blobs", "coordinator/peers", "coordinator/httpapi", "coordinator/members", "internal/lab/coordinatortest", "internal/lab/bench", "internal/lab/sybil", "internal/lab/processes", "client/remote", "client/remote/http", "internal/tab", "internal/lab/tabtest", "storage/mirror", "storage/s3", "internal/gate", "coordinator/boinc", "cmd/sheaf"},
+	"net/http":                          {"client/control", "client/page", "client/update", "client/power", "internal/carbon/feed", "coordinator", "coordinator/blobs", "coordinator/peers", "coordinator/httpapi", "coordinator/members", "internal/lab/coordinatortest", "internal/lab/bench", "internal/lab/sybil", "internal/lab/processes", "client/remote", "client/remote/http", "internal/tab", "internal/lab/tabtest", "storage/mirror", "storage/parts", "storage/s3", "internal/gate", "coordinator/boinc", "cmd/sheaf"},
 }
 
 // imports lists what each package imports, outside of its tests.

@@ -157,6 +157,7 @@ func (a *Assembly) openAPI() error {
 	a.api = httpapi.New(api)
 	a.outside, a.inside = http.NewServeMux(), http.NewServeMux()
 	a.outside.HandleFunc("GET "+pathMetrics, a.serveMetrics)
+	a.outside.HandleFunc("GET /healthz", a.serveLiveness)
 	face := http.Handler(a.api)
 	if a.parts.BOINC != nil {
 		b := *a.parts.BOINC
@@ -179,8 +180,12 @@ func (a *Assembly) Handler() http.Handler { return a.outside }
 func (a *Assembly) PeerHandler() http.Handler { return a.inside }
 
 // Run keeps the node going until ctx ends or it fails.
-func (a *Assembly) Run(ctx context.Context) error {
+func (a *Assembly) Run(ctx context.Context) error { return a.run(ctx, func() {}) }
+
+// run is Run, and calls stopping when the node begins to stop.
+func (a *Assembly) run(ctx context.Context, stopping func()) error {
 	g, ctx := errgroup.WithContext(ctx)
+	context.AfterFunc(ctx, stopping)
 	g.Go(func() error { return a.Node.Run(ctx) })
 	g.Go(func() error { return a.members.Run(ctx) })
 	g.Go(func() error { return a.api.Run(ctx) })

@@ -29,6 +29,7 @@ import (
 	"github.com/sheafgrid/sheaf/coordinator/uplink"
 	"github.com/sheafgrid/sheaf/internal/fsutil"
 	"github.com/sheafgrid/sheaf/internal/gate"
+	"github.com/sheafgrid/sheaf/internal/halt"
 	"github.com/sheafgrid/sheaf/protocol"
 	"github.com/sheafgrid/sheaf/task"
 )
@@ -269,37 +270,16 @@ func (c *Coordinator) Storage(ctx context.Context) (protocol.StorageView, error)
 	return v, err
 }
 
-// endsWithin is how long a node whose disk has failed may take to end in order.
-const endsWithin = 5 * time.Second
-
-// Run keeps the node going until ctx ends or it fails, and closes everything. If the disk hangs, it leaves behind what
-// waits for it: the process is to exit.
-func (c *Coordinator) Run(ctx context.Context) error {
-	ended := make(chan error, 1)
-	go func() { ended <- c.run(ctx) }()
-	var err error
-	select {
-	case err := <-ended:
-		return err
-	case <-c.disk.Watch.Failed():
-		err = c.disk.Watch.Err()
-	case <-c.Node.Failed():
-		err = c.Node.Err()
-	}
-	select {
-	case err := <-ended:
-		return err
-	case <-time.After(endsWithin):
-		return fmt.Errorf("node %s: %w", c.parts.Identity.Node, err)
-	}
-}
-
-func (c *Coordinator) run(ctx context.Context) error {
+// run runs all parts of the node. It calls stopping as soon as any of them ends, so that Run can bound the wait for
+// the others.
+func (c *Coordinator) run(ctx context.Context, stopping func()) error {
+	defer stopping()
 	clients, coordinators := c.server(c.Handler()), c.server(c.PeerHandler())
 	c.gate.Attach(clients)
 	c.port.Attach(coordinators)
 	g, ctx := errgroup.WithContext(ctx)
-	g.Go(func() error { return c.Assembly.Run(ctx) })
+	context.AfterFunc(ctx, stopping)
+	g.Go(func() error { return c.Assembly.run(ctx, stopping) })
 	g.Go(func() error { return c.port.Run(ctx) })
 	g.Go(func() error { return serve(ctx, coordinators, c.port.HTTP()) })
 	g.Go(func() error { return c.disk.Run(ctx, c.Node, c.blobs.Repair) })
@@ -309,7 +289,11 @@ func (c *Coordinator) run(ctx context.Context) error {
 		g.Go(func() error { return c.feeds.run(ctx) })
 	}
 	g.Go(func() error { return serve(ctx, clients, c.front.Listener(c.gate)) })
-	return errors.Join(g.Wait(), c.close())
+	err := g.Wait()
+	if errors.Is(err, halt.ErrStuck) {
+		return err // a blocked write may still complete, so no other process must get the directory yet
+	}
+	return errors.Join(err, c.close())
 }
 
 func (c *Coordinator) server(h http.Handler) *http.Server {

@@ -89,7 +89,7 @@ func (f *feeds) run(ctx context.Context) error {
 	}
 	asks.Go(func() { _ = pace.Every(ctx, time.Minute, func() error { f.logChanges(); return nil }) })
 	asks.Wait()
-	return ctx.Err()
+	return nil
 }
 
 // logChanges logs the sources that have stopped answering, or answer again.

@@ -26,6 +26,7 @@ import (
 	"github.com/sheafgrid/sheaf/coordinator/members"
 	"github.com/sheafgrid/sheaf/internal/boinc"
 	"github.com/sheafgrid/sheaf/internal/download"
+	"github.com/sheafgrid/sheaf/internal/halt"
 	"github.com/sheafgrid/sheaf/internal/terminal"
 	"github.com/sheafgrid/sheaf/protocol"
 	"github.com/sheafgrid/sheaf/storage/s3"
@@ -61,8 +62,16 @@ type coordinatorCommand struct {
 	Verbose    bool           `help:"Also log what Raft does." short:"v"`
 }
 
+// exitTimeout is how long a coordinator may go on after SIGTERM, even if it is still starting. A running node gives up
+// sooner by itself, and logs why.
+const exitTimeout = 25 * time.Second
+
 // Run runs a node until it is interrupted or fails.
 func (c *coordinatorCommand) Run(a *app) error {
+	return halt.Run(a.Context, exitTimeout, func() error { return c.run(a) })
+}
+
+func (c *coordinatorCommand) run(a *app) error {
 	terminal.OutliveReaders()
 	level := slog.LevelInfo
 	if c.Verbose {

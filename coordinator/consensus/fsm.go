@@ -31,6 +31,7 @@ type fsm struct {
 	state *state.State
 	index uint64 // of the last entry applied; 0 after a restore, whose index raft knows
 
+	progress      progress
 	latest        atomic.Pointer[published]
 	unsnapshotted atomic.Int64 // bytes applied since the last snapshot
 
@@ -74,6 +75,8 @@ func (f *fsm) Apply(l *raft.Log) any {
 func (f *fsm) ApplyBatch(logs []*raft.Log) []any {
 	out := make([]any, len(logs))
 	began := time.Now()
+	f.progress.applying.Store(true)
+	defer f.progress.applying.Store(false)
 	f.room.Clear()
 	if err := f.keep(logs); err != nil {
 		_ = f.fatal.Fail(err) // each entry gets it
@@ -88,6 +91,7 @@ func (f *fsm) ApplyBatch(logs []*raft.Log) []any {
 	defer f.mu.Unlock()
 	for i, l := range logs {
 		out[i] = f.applyOne(l, &entries[i])
+		f.progress.steps.Add(1)
 	}
 	f.publish()
 	f.measures.Apply.Since(began)

@@ -6,16 +6,16 @@
 // While a node leads, and has caught up with all earlier entries, it runs Config.Lead.
 //
 // What cannot be repaired here ends the node: an entry or snapshot that cannot be decoded (R4), any error of the log or
-// of the disk under it, a write that hangs. Run then returns the error, naming the thing; the process is to exit, and
-// its supervisor to start it again. Nothing is acknowledged after such an error.
+// of the disk under it, a write that hangs, a state machine that stalls. Run then returns the error, naming the thing;
+// the process is to exit, and its supervisor to start it again. Nothing is acknowledged after such an error.
 //
 // A node whose stores may be an older copy keeps out of every majority until it knows what it can have promised
 // (rollback.go).
 //
 // Goroutines: those of raft; and, inside Run, one that asks the others at the start, one that lets raft's messages in,
 // one that batches proposals, one that delivers their results in order, one that follows the leadership, one that
-// watches the disk, and one that asks for snapshots; on the leader one that reads the voters' clocks; now and then one
-// that computes a digest of the state.
+// watches the disk, one that watches Apply, and one that asks for snapshots; on the leader one that reads the voters'
+// clocks, and one for each follower's pipeline; now and then one that computes a digest of the state.
 package consensus
 
 import (
@@ -32,6 +32,7 @@ import (
 
 	"github.com/sheafgrid/sheaf/coordinator/state"
 	"github.com/sheafgrid/sheaf/internal/diskwatch"
+	"github.com/sheafgrid/sheaf/internal/halt"
 	"github.com/sheafgrid/sheaf/internal/planted"
 	"github.com/sheafgrid/sheaf/protocol"
 	"github.com/sheafgrid/sheaf/task"
@@ -123,26 +124,44 @@ func (n *Node) Bootstrap(address string) error {
 	return nil
 }
 
-// endsWithin is how long a node that has failed may take to end in order. What waits for a disk that hangs would never
-// end.
-const endsWithin = 3 * time.Second
+const (
+	// drainTimeout is how long a node that was asked to stop stays connected to its peers, for the entries in flight.
+	drainTimeout = 2 * time.Second
+	// endsWithin is how long a node that has failed may take to end in order. What waits for a disk that hangs would
+	// never end.
+	endsWithin = 3 * time.Second
+)
 
-// Run keeps the node going until the context ends or the node fails. Where the disk hangs, goroutines may be left
-// behind that wait for it: the process is to exit.
+// Run keeps the node going until the context ends or the node fails. If a failed node leaves blocked goroutines
+// behind, the error wraps halt.ErrStuck, and the process must exit.
 func (n *Node) Run(ctx context.Context) error {
 	ended := make(chan error, 1)
 	go func() { ended <- n.run(ctx) }()
-	select {
-	case err := <-ended:
-		return err
-	case <-n.fatal.Failed():
+	var drained <-chan time.Time
+	for stopping := ctx.Done(); n.fatal.Err() == nil; {
+		select {
+		case err := <-ended:
+			return err
+		case <-stopping:
+			stopping, drained = nil, time.After(drainTimeout)
+		case <-drained:
+			n.disconnect()
+		case <-n.fatal.Failed():
+		}
 	}
+	n.disconnect()
 	select {
 	case err := <-ended:
 		return err
 	case <-time.After(endsWithin):
-		return fmt.Errorf("node %s: %w", n.cfg.Node, n.fatal.Err())
+		return fmt.Errorf("node %s: %w: %w", n.cfg.Node, halt.ErrStuck, n.fatal.Err())
 	}
+}
+
+// disconnect cuts the node off from its peers. Raft sends heartbeats even while its disk or state machine hangs, which
+// would keep the others from electing a new leader.
+func (n *Node) disconnect() {
+	_ = n.gate.Close() // the transport is of no further use either way
 }
 
 // Failed is closed when something has happened that must not be survived; Err says what. Run then returns soon.
@@ -179,9 +198,12 @@ func (n *Node) run(ctx context.Context) error {
 	g.Go(func() error { return n.followLeadership(ctx) })
 	g.Go(func() error { return n.fatal.Run(ctx) })
 	g.Go(func() error { return n.watch(ctx) })
+	g.Go(func() error { return n.watchApply(ctx) })
 	err := g.Wait()
 	n.queue.close()
-	if e := n.raft.Shutdown().Error(); e != nil && err == nil {
+	stopped := n.raft.Shutdown()
+	n.disconnect() // or Shutdown waits for requests to silent peers
+	if e := stopped.Error(); e != nil && err == nil {
 		err = e
 	}
 	n.fsm.taken.work.Wait()
