@@ -98,7 +98,7 @@ func (c *Coordinator) open(ctx context.Context) (err error) {
 
 // openGate bounds the connections of clients.
 func (c *Coordinator) openGate() {
-	most := gate.Most(c.cfg.MaxConnections)
+	most := gate.Clients(c.cfg.MaxConnections)
 	if most < c.cfg.MaxConnections {
 		c.cfg.Logger.Warn("the system gives this process too few file descriptors: fewer clients can be connected than would be allowed; raise the limit (ulimit -n, LimitNOFILE under systemd)",
 			"can", most, "allowed", c.cfg.MaxConnections)

@@ -132,7 +132,8 @@ type Stores struct {
 	Dir       string      // where they are, for what an error says
 	Copied    bool        // they may be an older copy
 
-	reached *reached // how far the log has been applied; nil where nothing is kept of that
+	reached *reached     // how far the log has been applied; nil where nothing is kept of that
+	fds     *descriptors // nil where no files are opened
 
 	named bool // addresses carry the name of their node, as a Stream wants them
 }

@@ -53,17 +53,22 @@ func OpenDir(dir string, transport *raft.NetworkTransport, log *slog.Logger) (St
 	if err != nil {
 		return Stores{}, errors.Join(err, mark.Close())
 	}
-	logDisk := osLogDisk{walfs.New()}
+	fds := &descriptors{log: log}
+	logDisk := retryingLog{osLogDisk{walfs.New()}, fds}
 	if err := logDisk.reread(logs, metadb.FileName); err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return Stores{}, errors.Join(err, mark.Close())
 	}
 	w, store, err := openFiles(files{
-		logs: logs, segmentBytes: segmentBytes, vfs: logDisk, meta: &metadb.BoltMetaDB{}, kept: kept, snapshots: osDisk{kept},
+		logs: logs, segmentBytes: segmentBytes, vfs: logDisk, meta: &metadb.BoltMetaDB{}, kept: kept,
+		snapshots: retryingSnapshots{osDisk{kept}, fds},
 	}, log)
 	if err != nil {
 		return Stores{}, errors.Join(err, mark.Close())
 	}
-	return Stores{Log: w, Stable: w, Snapshots: store, Transport: network{transport}, Close: []io.Closer{transport, w, mark}, Dir: dir, Copied: copied, named: true, reached: mark}, nil
+	return Stores{
+		Log: w, Stable: w, Snapshots: store, Transport: network{transport}, Close: []io.Closer{transport, w, mark, fds},
+		Dir: dir, Copied: copied, named: true, reached: mark, fds: fds,
+	}, nil
 }
 
 // files is where the log and the snapshots are kept. Tests put disks behind it that fail.
@@ -87,7 +92,7 @@ func openFiles(f files, log *slog.Logger) (*logStore, *snapshots, error) {
 		})
 	}
 	if err != nil {
-		if !fsutil.IsNoSpace(err) {
+		if !fsutil.IsNoSpace(err) && !fsutil.IsOutOfDescriptors(err) {
 			err = fmt.Errorf("%w: %w", ErrDamaged, err)
 		}
 		return nil, nil, errors.Join(fmt.Errorf("log in %s: %w", f.logs, err), f.meta.Close())

@@ -75,6 +75,12 @@ func Open(cfg Config) (*Node, error) {
 	n := &Node{cfg: cfg, fatal: diskwatch.New(), queue: newQueue()}
 	n.fsm = newFSM(n.fatal, &n.measures)
 	n.fsm.keeper = cfg.Keeper
+	if fds := cfg.Stores.fds; fds != nil {
+		fds.start(n.fatal)
+		if cfg.Keeper != nil {
+			n.fsm.keeper = retryingKeeper{cfg.Keeper, fds}
+		}
+	}
 	n.guard = newGuard(cfg.Stores, n.fatal, &n.measures)
 	// The entries that followers ask for next; each may have 512 KiB.
 	log, err := raft.NewLogCache(64, n.guard)

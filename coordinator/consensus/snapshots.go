@@ -121,7 +121,11 @@ func (s *snapshots) List() ([]*raft.SnapshotMeta, error) {
 		if !isSnapshot(name) {
 			continue
 		}
-		if m, err := s.describe(name); err == nil && m.ID == name {
+		m, err := s.describe(name)
+		if fsutil.IsOutOfDescriptors(err) { // leaving it out would let reap delete the newest snapshot
+			return nil, fmt.Errorf("snapshots in %s: %w", s.path, err)
+		}
+		if err == nil && m.ID == name {
 			all = append(all, &m.SnapshotMeta)
 		}
 	}

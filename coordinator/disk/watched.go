@@ -7,12 +7,13 @@ import (
 	"io"
 
 	"github.com/sheafgrid/sheaf/internal/diskwatch"
+	"github.com/sheafgrid/sheaf/internal/fsutil"
 	"github.com/sheafgrid/sheaf/storage"
 	"github.com/sheafgrid/sheaf/task"
 )
 
 // watched ends the node when a write to a store fails, or does not come back: it must not go on as if it could keep
-// what it takes. A disk without room is no such failure, and neither is a wrong sender.
+// what it takes. A full disk is no such failure, nor is a lack of file descriptors or a wrong sender.
 type watched struct {
 	storage.Blobs
 	disk *diskwatch.Watch
@@ -59,7 +60,7 @@ func survivable(err error) bool {
 			return true
 		}
 	}
-	return false
+	return fsutil.IsOutOfDescriptors(err)
 }
 
 // sender is where a blob comes from.

@@ -10,7 +10,9 @@ import (
 
 	"github.com/sheafgrid/sheaf/coordinator/blobs"
 	"github.com/sheafgrid/sheaf/coordinator/state"
+	"github.com/sheafgrid/sheaf/internal/fsutil"
 	"github.com/sheafgrid/sheaf/internal/planted"
+	"github.com/sheafgrid/sheaf/storage"
 	"github.com/sheafgrid/sheaf/task"
 )
 
@@ -411,6 +413,8 @@ func (m *Members) level(ctx context.Context, voters map[task.NodeID]bool) error 
 	switch {
 	case ctx.Err() != nil:
 		return ctx.Err()
+	case errors.Is(err, storage.ErrUnavailable), fsutil.IsOutOfDescriptors(err):
+		return fmt.Errorf("the blobs cannot be copied at the moment: %w", err)
 	case err != nil:
 		return &ownDisk{fmt.Errorf("copying blobs for a change of the members: %w", err)}
 	case found.Short > 0 && found.Why != nil:

@@ -17,6 +17,7 @@ import (
 	"github.com/sheafgrid/sheaf/coordinator/consensus"
 	"github.com/sheafgrid/sheaf/coordinator/peers"
 	"github.com/sheafgrid/sheaf/coordinator/state"
+	"github.com/sheafgrid/sheaf/internal/fsutil"
 	"github.com/sheafgrid/sheaf/task"
 )
 
@@ -279,10 +280,12 @@ func (m *Members) keepIdentity(ctx context.Context) error {
 			id.Others = others
 		}
 		if id.Begun != kept.Begun || id.Replaces != kept.Replaces || !slices.Equal(id.Others, kept.Others) {
-			if err := id.Write(m.cfg.Dir); err != nil {
+			err := id.Write(m.cfg.Dir)
+			if err == nil {
+				kept = id
+			} else if !fsutil.IsOutOfDescriptors(err) { // which passes: the next tick tries again
 				return err
 			}
-			kept = id
 		}
 		changed := m.node.Changed()
 		if kept.Begun { // the rest may wait

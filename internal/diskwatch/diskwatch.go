@@ -71,6 +71,16 @@ func (o *Write) set(elsewhere bool) {
 	o.ticks, o.elsewhere = 0, elsewhere
 }
 
+// Excuse restarts the age of all writes. It is called again and again by a wait that holds them up and is not the disk's
+// fault.
+func (w *Watch) Excuse() {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	for o := range w.begun {
+		o.ticks = 0
+	}
+}
+
 // tick ages the writes by a second. It returns an error that names a write which has taken too long, or nil.
 func (w *Watch) tick() error {
 	w.mu.Lock()

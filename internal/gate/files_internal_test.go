@@ -20,3 +20,20 @@ func TestMost(t *testing.T) {
 		}
 	}
 }
+
+func TestBothPortsLeaveDescriptorsForTheNode(t *testing.T) {
+	for _, k := range []struct {
+		files              uint64
+		clients, strangers int
+	}{
+		{0, 8192, 4096},
+		{1 << 63, 8192, 4096},
+		{4096, 1536, 512},
+		{1024, 256, 128},
+		{1, 1, 1},
+	} {
+		if clients, strangers := clientsOf(8192, k.files), strangersOf(4096, k.files); clients != k.clients || strangers != k.strangers {
+			t.Errorf("%d descriptors allow %d clients and %d strangers, want %d and %d", k.files, clients, strangers, k.clients, k.strangers)
+		}
+	}
+}

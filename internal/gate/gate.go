@@ -17,15 +17,15 @@ package gate
 
 import (
 	"cmp"
-	"errors"
 	"log/slog"
 	"net"
 	"net/netip"
 	"slices"
 	"sync"
 	"sync/atomic"
-	"syscall"
 	"time"
+
+	"github.com/sheafgrid/sheaf/internal/fsutil"
 )
 
 // Config is what a Gate is made of.
@@ -81,7 +81,7 @@ func (g *Gate) Accept() (net.Conn, error) {
 				return c, nil
 			}
 			_ = raw.Close() // there is no room
-		case errors.Is(err, syscall.EMFILE) || errors.Is(err, syscall.ENFILE):
+		case fsutil.IsOutOfDescriptors(err):
 			g.mu.Lock()
 			room := g.makeRoom(g.everybody(), g.counts.Open)
 			g.mu.Unlock()
@@ -328,19 +328,4 @@ func HostOf(a net.Addr) netip.Addr {
 		}
 	}
 	return host
-}
-
-// otherFiles is how many file descriptors a process needs for its log, blobs and peers.
-const otherFiles = 1024
-
-// Most is how many connections a process can have of those that it would like, with the file descriptors that the
-// system gives it. Go has raised its own soft limit to the hard one by then.
-func Most(wanted int) int { return mostOf(wanted, files()) }
-
-// mostOf is Most for so many descriptors; 0: no limit. Of few, half are for the rest.
-func mostOf(wanted int, files uint64) int {
-	if files == 0 || files > 1<<30 {
-		return wanted
-	}
-	return max(1, min(wanted, int(files-min(otherFiles, files/2))))
 }

@@ -11,6 +11,7 @@ import (
 	"path/filepath"
 
 	"github.com/sheafgrid/sheaf/internal/fsutil"
+	"github.com/sheafgrid/sheaf/storage"
 )
 
 // LockName is the file that is locked while a process has a store open.
@@ -88,7 +89,7 @@ func openRoot(path string, looking bool) (*osDisk, error) {
 func (d *osDisk) openFile(name string, flags int) (File, error) {
 	f, err := d.root.OpenFile(name, flags, 0o600)
 	if err != nil {
-		return nil, err
+		return nil, unavailable(err)
 	}
 	return osFile{f, d.looking}, nil
 }
@@ -97,7 +98,16 @@ func (d *osDisk) change(do func() error) error {
 	if d.looking {
 		return fs.ErrPermission
 	}
-	return do()
+	return unavailable(do())
+}
+
+// unavailable marks an error as storage.ErrUnavailable if it is for lack of a file descriptor. Any call can fail so,
+// since os.Root opens each directory on the way to a name. The store is unharmed, and its caller tries again later.
+func unavailable(err error) error {
+	if fsutil.IsOutOfDescriptors(err) && !errors.Is(err, storage.ErrUnavailable) {
+		return fmt.Errorf("%w: %w", storage.ErrUnavailable, err)
+	}
+	return err
 }
 
 func (d *osDisk) Create(name string) (f File, err error) {
@@ -129,13 +139,13 @@ func (d *osDisk) SyncDir(name string) error {
 	if d.looking {
 		return nil // what is there is looked at, durable or not
 	}
-	return fsutil.SyncDir(filepath.Join(d.path, filepath.FromSlash(name)))
+	return unavailable(fsutil.SyncDir(filepath.Join(d.path, filepath.FromSlash(name))))
 }
 
 func (d *osDisk) List(name string) ([]string, error) {
 	entries, err := fs.ReadDir(d.root.FS(), name)
 	if err != nil {
-		return nil, err
+		return nil, unavailable(err)
 	}
 	names := make([]string, len(entries))
 	for i, e := range entries {
@@ -178,7 +188,7 @@ func (f osFile) Reread() error {
 func regularSize(name string) func(fs.FileInfo, error) (int64, error) {
 	return func(info fs.FileInfo, err error) (int64, error) {
 		if err != nil {
-			return 0, err
+			return 0, unavailable(err)
 		}
 		if !info.Mode().IsRegular() {
 			return 0, &fs.PathError{Op: "read", Path: name, Err: errors.New("not a regular file")}

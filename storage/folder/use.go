@@ -65,9 +65,10 @@ func (u *Use) MayWrite() error {
 	return nil
 }
 
-// Wrote passes on the error of a write or sync. A full disk is storage.ErrNoSpace, and passes; any other was the last.
+// Wrote passes on the error of a write or sync. A full disk is storage.ErrNoSpace, and passes, as does a sync that never
+// began for lack of a file descriptor; any other error was the last.
 func (u *Use) Wrote(err error) error {
-	if err == nil || fsutil.IsNoSpace(err) {
+	if err == nil || fsutil.IsNoSpace(err) || fsutil.IsOutOfDescriptors(err) {
 		return NoSpace(err)
 	}
 	return u.Break(err)
