@@ -19,6 +19,7 @@ import (
 
 	"github.com/sheafgrid/sheaf/coordinator"
 	"github.com/sheafgrid/sheaf/internal/fsutil"
+	"github.com/sheafgrid/sheaf/internal/lab/kernels"
 	"github.com/sheafgrid/sheaf/internal/lab/processes"
 	"github.com/sheafgrid/sheaf/internal/lab/s3test"
 	"github.com/sheafgrid/sheaf/internal/lab/storagetest"
@@ -101,7 +102,7 @@ func (f *filled) sheaf(args ...string) {
 // run runs a job whose tasks each print some KiB, with an input of some bytes, until all of it is sealed.
 func (f *filled) run(tasks, kib, input int64) {
 	seed := len(f.jobs)
-	job := fmt.Sprintf("program: noise.wasm\nargs: [%d]\nsplit: {range: {to: %d, step: 1}}\ncheck: {replicate: 1}\nseed: %d\nlimits: {memory: 1MiB, output: 8MiB}\n", kib, tasks, seed)
+	job := fmt.Sprintf("program: noise.wasm\nargs: [%d]\nsplit: {range: {to: %d, step: 1}}\ncheck: {replicate: 1}\nseed: %d\nlimits: {memory: 1MiB, output: 8MiB}\n", kib<<10, tasks, seed)
 	if input > 0 {
 		file, err := os.Create(filepath.Join(f.Dir, "input"))
 		f.must(err)
@@ -155,7 +156,7 @@ func TestDisksAfterForgetting(t *testing.T) {
 	}
 	defer end()
 	f, size := &filled{Cluster: c, t: t}, int64(*forgetSize)*megabyte
-	f.must(processes.CopyProgram(filepath.Join(f.Dir, "noise.wasm"), "testdata/noise.wasm"))
+	f.must(os.WriteFile(filepath.Join(f.Dir, "noise.wasm"), kernels.Noise(), 0o644))
 	f.become(withClock)
 	f.must(f.AddCoordinators(t.Context(), 3))
 	f.become("sheaf")
@@ -220,7 +221,7 @@ func TestForgottenJobsLeaveBucketAndMirror(t *testing.T) {
 	t.Setenv("XDG_DATA_HOME", dir)
 	t.Setenv("XDG_CACHE_HOME", dir)
 	input := storagetest.Random(5<<20, 1)
-	must(errors.Join(os.WriteFile(filepath.Join(dir, "input"), input, 0o644), processes.CopyProgram(filepath.Join(dir, "noise.wasm"), "testdata/noise.wasm"),
+	must(errors.Join(os.WriteFile(filepath.Join(dir, "input"), input, 0o644), os.WriteFile(filepath.Join(dir, "noise.wasm"), kernels.Noise(), 0o644),
 		os.WriteFile(filepath.Join(dir, "job.yaml"), []byte("name: noise\nprogram: noise.wasm\ninputs: [input]\nsplit: {range: {to: 1, step: 1}}\n"), 0o644)))
 	sheaf("job", "submit", dir)
 	m, err := mirror.Open(mirror.Config{

@@ -39,9 +39,9 @@ fi
 # Relative paths, so that nothing of this machine's folders can get into a file.
 cd "$kernels/src"
 different=0
-for program in nbody matrix32 matrix64 sieve collatz sha256 mix fft network guest state products replay; do
+for program in nbody matrix32 matrix64 sieve collatz sha256 mix fft network guest state products replay noise; do
 	case $program in
-	guest | products | replay) main= ;;
+	guest | products | replay | noise) main= ;;
 	state) main=-mexec-model=reactor ;;
 	*) main=kernel.c ;;
 	esac

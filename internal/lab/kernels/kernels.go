@@ -76,6 +76,9 @@ func Products() []byte { return module("products") }
 // Replay is a program that makes the calls of matrix products which its input lists; src/replay.c says how.
 func Replay() []byte { return module("replay") }
 
+// Noise is a program that prints a given number of incompressible bytes; src/noise.c says how.
+func Noise() []byte { return module("noise") }
+
 func module(name string) []byte { return file(name + ".wasm") }
 
 func file(name string) []byte {
