@@ -25,7 +25,7 @@ func TestEncodesAsTheProtocolDoes(t *testing.T) {
 	for _, c := range []struct{ report, hold, want, size int }{
 		{0, 0, 1, 64}, {1, 0, 32, 64}, {15, 3, 127, 10}, {16, 0, 128, 300}, {256, 40, 256, 64}, {0, 4000, 0, 64}, {2, 0, 1, 65536}, {2, 1, 1, 65537},
 	} {
-		e := newEncoder(facts(""), func(task.Digest) int { return c.size })
+		e := newEncoder(facts(""), "", func(task.Digest) int { return c.size })
 		report, hold := attempts(c.report), attempts(c.hold)
 		x := protocol.Exchange{Want: uint16(c.want), AllowAll: true, Facts: facts("")}
 		for i, a := range report {
@@ -155,8 +155,15 @@ func FuzzReply(f *testing.F) {
 	})
 }
 
+func TestEncodesOneAllowedProject(t *testing.T) {
+	got := newEncoder(facts(""), "steady", nil).exchange(nil, nil, nil, 1)
+	if want := wire.Marshal(&protocol.Exchange{Want: 1, Allow: []string{"steady"}, Facts: facts("")}); !bytes.Equal(got, want) {
+		t.Errorf("got %x, want %x", got, want)
+	}
+}
+
 func BenchmarkExchange(b *testing.B) {
-	e, list := newEncoder(facts(""), nil), attempts(32)
+	e, list := newEncoder(facts(""), "", nil), attempts(32)
 	answer := payload(sampleReply(32))
 	var out []byte
 	var r reply

@@ -22,19 +22,26 @@ type attempt struct {
 // cheaper. It knows the few fields that a simulated host sets.
 type encoder struct {
 	facts []byte // protocol.HostFacts, encoded
+	allow []byte // the field that says which projects the host allows, encoded
 	sizes sizes
 	list  []byte // the canonical list of outputs, up to the size and digest of its only entry
 }
 
-func newEncoder(facts protocol.HostFacts, sizes sizes) *encoder {
+func newEncoder(facts protocol.HostFacts, project string, sizes sizes) *encoder {
+	allow := []byte{0xa1, 'l', 0xc3}
+	if project != "" {
+		allow = wire.Marshal(&struct {
+			Allow []string `msgpack:"a"`
+		}{[]string{project}})[1:] // without the head of the map
+	}
 	list := listOf(0, task.Digest{}).Encode()
-	return &encoder{facts: wire.Marshal(&facts), sizes: sizes, list: list[:len(list)-1-len(task.Digest{})]}
+	return &encoder{facts: wire.Marshal(&facts), allow: allow, sizes: sizes, list: list[:len(list)-1-len(task.Digest{})]}
 }
 
 // exchange appends a protocol.Exchange that reports the one list, holds the
 // other, and wants some more.
 func (e *encoder) exchange(b []byte, report, hold []attempt, want int) []byte {
-	fields := 3 // want, allow all, facts
+	fields := 3 // want, allow, facts
 	if len(report) > 0 {
 		fields++
 	}
@@ -55,7 +62,7 @@ func (e *encoder) exchange(b []byte, report, hold []attempt, want int) []byte {
 		}
 	}
 	b = appendUint(append(b, 0xa1, 'w'), uint64(want))
-	b = append(b, 0xa1, 'l', 0xc3, 0xa1, 'f')
+	b = append(append(b, e.allow...), 0xa1, 'f')
 	return append(b, e.facts...)
 }
 

@@ -20,7 +20,6 @@ const (
 	retryAfter    = 20 * time.Millisecond // before a request is sent again, elsewhere
 	idleAfter     = 10 * time.Millisecond // after an answer that brought no task
 	sentAwayAtEnd = time.Second           // the longest that hosts stay away when the load is at its end
-	answerLimit   = time.Minute           // a request that nobody answers for so long ends the load
 )
 
 // receiptBlock is how many receipts lie side by side. In one list they would be copied when it
@@ -273,8 +272,8 @@ func (h *host) send(ctx context.Context) error {
 			return err
 		case errors.As(err, &refused) && !refused.Temporary():
 			return fmt.Errorf("request %d was refused (code %d): %w", h.number, refused.Code, err)
-		case time.Since(began) > answerLimit:
-			return fmt.Errorf("no coordinator has answered request %d for %s: %w", h.number, answerLimit, err)
+		case time.Since(began) > h.load.cfg.Patience:
+			return fmt.Errorf("no coordinator has answered request %d for %s: %w", h.number, h.load.cfg.Patience, err)
 		}
 		if refused == nil || refused.Code == protocol.CodeNoLeader {
 			h.node = (h.node + 1) % len(h.load.cfg.Nodes)

@@ -1,6 +1,7 @@
 package loadgen
 
 import (
+	"cmp"
 	"context"
 	"crypto/ed25519"
 	"encoding/binary"
@@ -52,6 +53,10 @@ type Config struct {
 	OutputSize func(sum task.Digest) int
 	// UploadToLeader sends uploads to the leader. Otherwise the hosts are spread over all coordinators.
 	UploadToLeader bool
+	// Project is the only project that the hosts allow; "": they allow all.
+	Project string
+	// Patience is how long a request may go unanswered by every coordinator before the load fails; 0: a minute.
+	Patience time.Duration
 }
 
 func (c *Config) validate() error {
@@ -99,6 +104,7 @@ func New(cfg Config) (*Load, error) {
 	if err := cfg.validate(); err != nil {
 		return nil, err
 	}
+	cfg.Patience = cmp.Or(cfg.Patience, time.Minute)
 	l := &Load{cfg: cfg, jobs: map[task.JobID]uint16{}, began: time.Now(), target: task.MaxTasks, avoidUntil: make([]atomic.Int64, len(cfg.Nodes))}
 	l.rooms.New = func() any { return new(room) }
 	for k, id := range cfg.Jobs {
@@ -109,7 +115,7 @@ func New(cfg Config) (*Load, error) {
 		if n := len(cfg.Regions); n > 0 {
 			h.region = cfg.Regions[i%n]
 		}
-		h.encoder = newEncoder(facts(h.region), cfg.OutputSize)
+		h.encoder = newEncoder(facts(h.region), cfg.Project, cfg.OutputSize)
 		var err error
 		if h.key, err = newKey(cfg.Random); err != nil {
 			return nil, err
@@ -177,12 +183,15 @@ func (l *Load) Drain(ctx context.Context) (tasks uint64, err error) {
 		l.target = min(l.target, l.cfg.Tasks)
 	}
 	l.remaining.Store(int64(l.target)*int64(l.cfg.Replicate)*int64(len(l.cfg.Jobs)) - int64(handed))
-	defer func() {
-		for _, h := range l.hosts {
-			h.disconnect()
-		}
-	}()
+	defer l.Close()
 	return l.target, l.all(ctx, (*host).drain)
+}
+
+// Close closes the hosts' connections, as Drain does. Run must not be running.
+func (l *Load) Close() {
+	for _, h := range l.hosts {
+		h.disconnect()
+	}
 }
 
 // all lets every host do something, each in a goroutine of its own. Connections stay

@@ -51,8 +51,8 @@ func (h *host) upload(ctx context.Context, a *attempt) error {
 			return nil
 		case refused != nil && !refused.Temporary():
 			return fmt.Errorf("the upload for attempt %d was refused (code %d): %w", a.id, refused.Code, err)
-		case time.Since(began) > answerLimit:
-			return fmt.Errorf("no coordinator has taken the upload for attempt %d for %s: %w", a.id, answerLimit, err)
+		case time.Since(began) > h.load.cfg.Patience:
+			return fmt.Errorf("no coordinator has taken the upload for attempt %d for %s: %w", a.id, h.load.cfg.Patience, err)
 		}
 		h.counts.repeated.Add(1)
 		if try > 0 {
