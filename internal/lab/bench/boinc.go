@@ -119,7 +119,7 @@ func (c *benchBOINCCommand) prepare(p *boincProject) (*boincLoad, error) {
 	for i := range c.Hosts {
 		if i < len(keys) {
 			var err error
-			if keys[i], err = p.account(fmt.Sprint("account-", i)); err != nil {
+			if keys[i], err = p.BOINCAccount(p.Context, fmt.Sprint("account-", i)); err != nil {
 				return nil, err
 			}
 		}

@@ -191,7 +191,7 @@ func (s *boincStory) audit(ctx context.Context, forgiven []string, jobs ...proto
 	} else if !equal {
 		s.problem("the coordinators' states differ")
 	}
-	have, err := s.attempts(jobs...)
+	have, err := s.Attempts(jobs...)
 	if err != nil {
 		return err
 	}
@@ -243,7 +243,7 @@ func (s *boincStory) primes(ctx context.Context, faults bool) error {
 	if err != nil {
 		return err
 	}
-	key, err := s.account("ada")
+	key, err := s.BOINCAccount(s.Context, "ada")
 	if err != nil {
 		return err
 	}
@@ -269,7 +269,7 @@ func (s *boincStory) primes(ctx context.Context, faults bool) error {
 	if err := s.showPrimes(ctx, job); err != nil {
 		return err
 	}
-	have, err := s.attempts(job)
+	have, err := s.Attempts(job)
 	if err != nil {
 		return err
 	}

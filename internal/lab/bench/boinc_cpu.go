@@ -154,7 +154,7 @@ func (b *boincCPU) turn(ctx context.Context, rounds uint64) (t cpuTurn, err erro
 		return t, err
 	}
 	t.boinc = theirs.CPU
-	attempts, err := b.attempts(job)
+	attempts, err := b.Attempts(job)
 	for _, ours := range attempts {
 		if r := theirs.Reports[0]; r.Exit != ours.Exit || r.Work != ours.Work || !sameOutputs(r.Outputs, ours.Output) {
 			return t, terminal.Failure{Code: terminal.ExitInvalid, Err: fmt.Errorf(

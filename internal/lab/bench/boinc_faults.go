@@ -116,7 +116,7 @@ func (s *boincStory) kills(ctx context.Context, n int, rnd *rand.Rand) error {
 }
 
 func (s *boincStory) volunteerAs(ctx context.Context, name string) error {
-	key, err := s.account(name)
+	key, err := s.BOINCAccount(s.Context, name)
 	if err == nil {
 		_, err = s.attach(ctx, name, key, impatient...)
 	}

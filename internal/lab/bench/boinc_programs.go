@@ -20,7 +20,7 @@ func (s *boincStory) programs(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	key, err := s.account("ada")
+	key, err := s.BOINCAccount(s.Context, "ada")
 	if err != nil {
 		return err
 	}
@@ -49,7 +49,7 @@ func (v *volunteer) agree(ctx context.Context, id task.JobID, what string) error
 	if err != nil {
 		return err
 	}
-	attempts, err := v.attempts(job)
+	attempts, err := v.Attempts(job)
 	for _, a := range attempts {
 		if a.State != "valid" {
 			v.problem("%s: attempt %d, by %s, is %s", what, a.Attempt, a.HostName, a.State)

@@ -2,14 +2,9 @@ package bench
 
 import (
 	"context"
-	"crypto/md5"
-	"errors"
 	"fmt"
-	"io"
-	"net/url"
 	"os"
 	"path/filepath"
-	"regexp"
 	"strings"
 	"time"
 
@@ -25,8 +20,6 @@ type boincProject struct {
 	*terminal.Terminal
 	*processes.Cluster
 }
-
-const boincPassword = "a bench's password"
 
 // startBOINCProject signs this program, and starts coordinators with it. The second result ends all.
 func startBOINCProject(a *terminal.Terminal) (*boincProject, func(), error) {
@@ -84,56 +77,6 @@ func (p *boincProject) submitText(ctx context.Context, text string) (task.JobID,
 	return p.SubmitJob(ctx, "job.yaml", "publisher.key")
 }
 
-// account makes an account as BOINC Manager does, and returns its key. It allows the projects that there are. Asking
-// again does no harm, and outlasts an election.
-func (p *boincProject) account(name string) (key string, err error) {
-	if late := p.WaitFor(p.Context, time.Minute, "an account", func() bool {
-		if key, err = p.askForAccount(name); err != nil {
-			time.Sleep(time.Second)
-		}
-		return err == nil
-	}); late != nil {
-		return "", errors.Join(late, err)
-	}
-	return key, nil
-}
-
-func (p *boincProject) askForAccount(name string) (key string, err error) {
-	email := name + "@example.org"
-	res, err := p.HTTP.Get(p.address() + "create_account.php?" + url.Values{
-		"email_addr": {email}, "user_name": {name}, "consent_flag": {"1"}, "passwd_hash": {fmt.Sprintf("%x", md5.Sum([]byte(boincPassword+email)))},
-	}.Encode())
-	if err != nil {
-		return "", err
-	}
-	defer res.Body.Close()
-	b, err := io.ReadAll(io.LimitReader(res.Body, 1<<16))
-	if m := regexp.MustCompile(`<authenticator>(\w+)<`).FindSubmatch(b); m != nil {
-		return string(m[1]), nil
-	}
-	return "", fmt.Errorf("making the account %s: %s (%v)", name, b, err)
-}
-
 func (p *boincProject) hasEnded(id task.JobID, job *protocol.JobView) bool {
 	return p.Any(protocol.JobPath(id), job) == nil && job.State != "running"
-}
-
-// attempts are all that jobs have had.
-func (p *boincProject) attempts(jobs ...protocol.JobView) (map[task.AttemptID]protocol.AttemptView, error) {
-	all := map[task.AttemptID]protocol.AttemptView{}
-	for _, job := range jobs {
-		for _, l := range job.Levels {
-			for page := (protocol.AttemptPage{}); !page.Done; {
-				from := page.Next
-				page = protocol.AttemptPage{}
-				if err := p.Any(protocol.AttemptsPath(job.Job, l.Level, from, protocol.MaxPage), &page); err != nil {
-					return nil, err
-				}
-				for _, a := range page.Attempts {
-					all[a.Attempt] = a
-				}
-			}
-		}
-	}
-	return all, nil
 }

@@ -31,7 +31,7 @@ func (s *boincStory) begin(ctx context.Context) (key string, job protocol.JobVie
 	if err != nil {
 		return "", job, err
 	}
-	if key, err = s.account("ada"); err != nil {
+	if key, err = s.BOINCAccount(s.Context, "ada"); err != nil {
 		return "", job, err
 	}
 	s.Say("boinccmd --project_attach %s KEY", s.address())

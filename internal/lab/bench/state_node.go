@@ -10,7 +10,6 @@ import (
 	"time"
 
 	"github.com/sheafgrid/sheaf/internal/fsutil"
-	"github.com/sheafgrid/sheaf/internal/lab/freeport"
 	"github.com/sheafgrid/sheaf/internal/lab/processes"
 	"github.com/sheafgrid/sheaf/internal/lab/system"
 	"github.com/sheafgrid/sheaf/internal/terminal"
@@ -27,7 +26,6 @@ const heldEach = 1024
 type stateNode struct {
 	*LoadedCluster
 	process *processes.Process
-	debug   string // where it answers profilers
 }
 
 // startNode starts a coordinator in a folder of its own.
@@ -38,11 +36,8 @@ func (s *stateBench) startNode(ctx context.Context, hosts, batch int) (*stateNod
 		return nil, nil, err
 	}
 	n := &stateNode{LoadedCluster: b}
-	port, err := freeport.Loopback(1)
-	if err == nil {
-		n.debug = fmt.Sprintf("127.0.0.1:%d", port[0])
-		err = b.AddCoordinators(ctx, 1, "--debug-addr", n.debug)
-	}
+	b.Profiled = true
+	err = b.AddCoordinators(ctx, 1)
 	if err != nil {
 		done()
 		return nil, nil, err
@@ -73,23 +68,6 @@ func (n *stateNode) submitLarge(ctx context.Context, tasks uint64) (took time.Du
 	return took, nil
 }
 
-// heap is the bytes of live objects in the coordinator, after what is dead has
-// been collected.
-func (n *stateNode) heap() (bytes uint64, err error) {
-	var text []byte
-	for range 2 { // the second time without what finalizers let go of at the first
-		if text, err = n.read("http://" + n.debug + "/debug/pprof/heap?gc=1&debug=1"); err != nil {
-			return 0, err
-		}
-	}
-	for line := range strings.Lines(string(text)) {
-		if _, err := fmt.Sscanf(line, "# HeapAlloc = %d", &bytes); err == nil {
-			return bytes, nil
-		}
-	}
-	return 0, errors.New("the coordinator's profile does not say how large its heap is")
-}
-
 // node measures a submission, and what finished tasks leave behind.
 func (s *stateBench) node(ctx context.Context) error {
 	n, done, err := s.startNode(ctx, benchHosts, protocol.MaxWanted)
@@ -105,7 +83,7 @@ func (s *stateBench) node(ctx context.Context) error {
 	if err := n.enrol(ctx); err != nil {
 		return err
 	}
-	idle, err := n.heap()
+	idle, err := n.LiveHeap(n.process)
 	if err != nil {
 		return err
 	}
@@ -113,7 +91,7 @@ func (s *stateBench) node(ctx context.Context) error {
 	if err := n.finish(ctx, warm, s); err != nil {
 		return err
 	}
-	before, err := n.heap()
+	before, err := n.LiveHeap(n.process)
 	if err != nil {
 		return err
 	}
@@ -122,7 +100,7 @@ func (s *stateBench) node(ctx context.Context) error {
 		return err
 	}
 	s.result.FinishedPerSec = terminal.Round(float64(s.flags.Finished)/time.Since(began).Seconds(), 0)
-	after, err := n.heap()
+	after, err := n.LiveHeap(n.process)
 	if err != nil {
 		return err
 	}

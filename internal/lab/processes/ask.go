@@ -22,6 +22,48 @@ import (
 	"github.com/sheafgrid/sheaf/task"
 )
 
+// ErrInternal is wrapped by the error for a response with status 500, which no fault of the environment should cause.
+var ErrInternal = errors.New("500 Internal Server Error")
+
+// Get returns the body of a response with status 200.
+func (f *Cluster) Get(url string) ([]byte, error) { return readBody(f.HTTP.Get(url)) }
+
+// Post sends a body, and returns the body of a response with status 200.
+func (f *Cluster) Post(url string, body []byte) ([]byte, error) {
+	return readBody(f.HTTP.Post(url, "application/octet-stream", bytes.NewReader(body)))
+}
+
+func readBody(res *http.Response, err error) ([]byte, error) {
+	if err != nil {
+		return nil, err
+	}
+	defer res.Body.Close()
+	body, err := io.ReadAll(io.LimitReader(res.Body, protocol.MaxReply))
+	switch {
+	case res.StatusCode == http.StatusInternalServerError:
+		return nil, fmt.Errorf("%s: %w: %.300s", res.Request.URL, ErrInternal, bytes.TrimSpace(body))
+	case res.StatusCode != http.StatusOK:
+		return nil, fmt.Errorf("%s: %s: %.300s", res.Request.URL, res.Status, bytes.TrimSpace(body))
+	}
+	return body, err
+}
+
+// LiveHeap returns the bytes of live objects in a coordinator of a Profiled cluster, after garbage collection.
+func (f *Cluster) LiveHeap(p *Process) (size uint64, err error) {
+	var text []byte
+	for range 2 { // the second collection frees what finalizers and pools released in the first
+		if text, err = f.Get("http://" + p.Debug + "/debug/pprof/heap?gc=1&debug=1"); err != nil {
+			return 0, err
+		}
+	}
+	for line := range strings.Lines(string(text)) {
+		if _, err := fmt.Sscanf(line, "# HeapAlloc = %d", &size); err == nil {
+			return size, nil
+		}
+	}
+	return 0, fmt.Errorf("the heap profile of %s has no HeapAlloc line", p.Name)
+}
+
 // GetJSON reads a view from one coordinator.
 func (f *Cluster) GetJSON(url, path string, into any) error { return f.getSigned(url, path, nil, into) }
 
@@ -159,7 +201,7 @@ func (f *Cluster) prepare(ctx context.Context, stdout, stderr io.Writer, args []
 	cmd := exec.CommandContext(ctx, f.Binary, args...)
 	cmd.Stdout, cmd.Stderr, cmd.Dir = stdout, stderr, f.Dir
 	// What a person's commands remember is not for clusters that are gone in a minute.
-	cmd.Env = append(os.Environ(), "XDG_DATA_HOME="+filepath.Join(f.Dir, "home"))
+	cmd.Env = append(os.Environ(), "XDG_DATA_HOME="+filepath.Join(f.Dir, "home"), "XDG_CACHE_HOME="+filepath.Join(f.Dir, "cache"))
 	return cmd
 }
 

@@ -10,6 +10,33 @@ import (
 	"github.com/sheafgrid/sheaf/task"
 )
 
+// Attempts returns the attempts at the released tasks of the given jobs, on all levels.
+func (f *Cluster) Attempts(jobs ...protocol.JobView) (map[task.AttemptID]protocol.AttemptView, error) {
+	all := map[task.AttemptID]protocol.AttemptView{}
+	for _, job := range jobs {
+		if err := f.eachAttempt(job, func(_ uint8, a protocol.AttemptView) { all[a.Attempt] = a }); err != nil {
+			return nil, err
+		}
+	}
+	return all, nil
+}
+
+func (f *Cluster) eachAttempt(job protocol.JobView, visit func(level uint8, a protocol.AttemptView)) error {
+	for _, l := range job.Levels {
+		for from, done := uint64(0), false; !done; {
+			var page protocol.AttemptPage
+			if err := f.Any(protocol.AttemptsPath(job.Job, l.Level, from, protocol.MaxPage), &page); err != nil {
+				return err
+			}
+			for _, a := range page.Attempts {
+				visit(l.Level, a)
+			}
+			from, done = page.Next, page.Done
+		}
+	}
+	return nil
+}
+
 // Audit reads all attempts of a job, and the trails of all clients.
 func (f *Cluster) Audit(job protocol.JobView) (lost, twice []string, err error) {
 	type place struct {
@@ -23,20 +50,14 @@ func (f *Cluster) Audit(job protocol.JobView) (lost, twice []string, err error) 
 	}
 	have := map[place]protocol.AttemptView{}
 	credited := map[work]int{}
-	for _, l := range job.Levels {
-		for from, done := uint64(0), false; !done; {
-			var page protocol.AttemptPage
-			if err := f.Any(protocol.AttemptsPath(job.Job, l.Level, from, protocol.MaxPage), &page); err != nil {
-				return nil, nil, err
-			}
-			for _, a := range page.Attempts {
-				have[place{l.Level, a.Attempt}] = a
-				if a.Credit > 0 {
-					credited[work{l.Level, a.Index, a.Host}]++
-				}
-			}
-			from, done = page.Next, page.Done
+	err = f.eachAttempt(job, func(level uint8, a protocol.AttemptView) {
+		have[place{level, a.Attempt}] = a
+		if a.Credit > 0 {
+			credited[work{level, a.Index, a.Host}]++
 		}
+	})
+	if err != nil {
+		return nil, nil, err
 	}
 	for w, n := range credited {
 		if n > 1 {

@@ -3,8 +3,11 @@ package processes
 import (
 	"cmp"
 	"context"
+	"crypto/md5"
 	"crypto/rand"
+	"errors"
 	"fmt"
+	"net/url"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -13,6 +16,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/sheafgrid/sheaf/internal/lab/boinctest"
 	"github.com/sheafgrid/sheaf/internal/lab/freeport"
 )
 
@@ -87,6 +91,28 @@ func (f *Cluster) StartBOINC(ctx context.Context, b *BOINC) error {
 		return f.Explain(b.Process, err)
 	}
 	return nil
+}
+
+// BOINCAccount creates an account as BOINC Manager does, and returns its key. The account allows the projects that exist
+// at that time. The request is idempotent, so it is retried through an election.
+func (f *Cluster) BOINCAccount(ctx context.Context, name string) (key string, err error) {
+	const password = "a bench's password"
+	email := name + "@example.org"
+	query := url.Values{
+		"email_addr": {email}, "user_name": {name}, "consent_flag": {"1"}, "passwd_hash": {fmt.Sprintf("%x", md5.Sum([]byte(password+email)))},
+	}
+	var reply []byte
+	late := f.WaitFor(ctx, time.Minute, "the BOINC account "+name, func() bool {
+		reply, err = f.Get(f.Coordinators[0].URL + "/create_account.php?" + query.Encode())
+		if key = boinctest.Text(reply, "authenticator"); key == "" {
+			time.Sleep(time.Second)
+		}
+		return key != ""
+	})
+	if late != nil {
+		return "", errors.Join(fmt.Errorf("%w; the last reply was %q", late, reply), err)
+	}
+	return key, nil
 }
 
 // Command runs boinccmd, and returns what it printed.

@@ -3,14 +3,12 @@
 package processes
 
 import (
-	"bytes"
 	"cmp"
 	"context"
 	"crypto/ed25519"
 	"encoding/json"
 	"errors"
 	"fmt"
-	"io"
 	"net/http"
 	"os"
 	"os/exec"
@@ -39,7 +37,8 @@ type Cluster struct {
 	Binary string
 	HTTP   *http.Client
 
-	Descriptors int // limit on open files for each coordinator that is added; 0: this program's limit
+	Descriptors int  // limit on open files for each coordinator that is added; 0: this program's limit
+	Profiled    bool // AddCoordinators gives each coordinator an address for Go's profiler
 
 	disks        []*Disk
 	operator     ed25519.PrivateKey // of the cluster, once it is there
@@ -55,6 +54,7 @@ type Process struct {
 	Args    []string
 	URL     string // of a coordinator
 	Raft    string // of a coordinator: HOST:PORT for the others
+	Debug   string // of a coordinator in a Profiled cluster: HOST:PORT of its profiler
 	Log     string // file that its output goes to
 	Trail   string // file of a client's acknowledged reports
 
@@ -114,7 +114,7 @@ func CopyProgram(to, from string) error {
 // AddCoordinators starts n coordinators that form one cluster, with further
 // flags for each.
 func (f *Cluster) AddCoordinators(ctx context.Context, n int, flags ...string) error {
-	ports, err := freeport.Loopback(2 * n)
+	ports, err := freeport.Loopback(3 * n)
 	if err != nil {
 		return err
 	}
@@ -129,6 +129,10 @@ func (f *Cluster) AddCoordinators(ctx context.Context, n int, flags ...string) e
 			p.Args = append(p.Args, "--bootstrap")
 		} else {
 			p.Args = append(p.Args, "--join", f.Coordinators[0].URL)
+		}
+		if f.Profiled {
+			p.Debug = fmt.Sprintf("127.0.0.1:%d", ports[2*n+i])
+			p.Args = append(p.Args, "--debug-addr", p.Debug)
 		}
 		p.Args = append(p.Args, flags...)
 		f.Coordinators = append(f.Coordinators, p)
@@ -207,31 +211,30 @@ func (f *Cluster) SubmitJob(ctx context.Context, file, keyFile string) (id task.
 
 // JobSpec reads a job's specification.
 func (f *Cluster) JobSpec(url string, job task.JobID) (*task.JobSpec, error) {
-	res, err := f.HTTP.Get(url + protocol.SpecPath(job))
-	if err != nil {
-		return nil, err
-	}
-	defer res.Body.Close()
-	b, err := io.ReadAll(io.LimitReader(res.Body, protocol.MaxSpec+1))
-	if err == nil && res.StatusCode != http.StatusOK {
-		err = fmt.Errorf("specification of job %s: %s: %s", job, res.Status, bytes.TrimSpace(b))
-	}
+	b, err := f.Get(url + protocol.SpecPath(job))
 	if err != nil {
 		return nil, err
 	}
 	return protocol.DecodeSpec(b)
 }
 
-// AddClient starts a volunteer with an account of its own.
+// AddClient starts a volunteer with an account of its own, who allows all projects.
 func (f *Cluster) AddClient(name string, flags ...string) (*Process, error) {
+	p := f.NewClient(name, "all", flags...)
+	f.Clients = append(f.Clients, p)
+	return p, f.Start(p)
+}
+
+// NewClient describes a volunteer who allows the given projects, separated by commas. It neither starts the process nor
+// adds it to Clients.
+func (f *Cluster) NewClient(name, projects string, flags ...string) *Process {
 	dir := filepath.Join(f.Dir, name)
 	p := &Process{Name: name, Trail: filepath.Join(f.Dir, name+".trail")}
 	p.Args = append([]string{
 		"client", "--join", f.Coordinators[len(f.Clients)%len(f.Coordinators)].URL, "--data", dir,
-		"--account", filepath.Join(dir, "account.key"), "--name", name, "--allow", "all", "--trail", p.Trail,
+		"--account", filepath.Join(dir, "account.key"), "--name", name, "--allow", projects, "--trail", p.Trail,
 	}, flags...)
-	f.Clients = append(f.Clients, p)
-	return p, f.Start(p)
+	return p
 }
 
 // AddReferee starts a machine that settles the disputes of a project, with the key of

@@ -15,6 +15,12 @@ func Detach(cmd *exec.Cmd) { cmd.SysProcAttr = &syscall.SysProcAttr{Setsid: true
 // Interrupt asks a process to end.
 func Interrupt(p *os.Process) { _ = p.Signal(syscall.SIGTERM) } // it may have ended
 
+// Suspend stops a process with SIGSTOP.
+func Suspend(p *os.Process) error { return p.Signal(syscall.SIGSTOP) }
+
+// Resume lets a suspended process continue.
+func Resume(p *os.Process) error { return p.Signal(syscall.SIGCONT) }
+
 // Yield lets a process, which was detached, have only the processors that
 // nobody else wants.
 func Yield(p *os.Process) { _ = syscall.Setpriority(syscall.PRIO_PGRP, p.Pid, 19) } // as it is, otherwise

@@ -3,6 +3,7 @@
 package processes
 
 import (
+	"errors"
 	"os"
 	"os/exec"
 	"syscall"
@@ -16,6 +17,12 @@ func Detach(cmd *exec.Cmd) {
 
 // Interrupt ends a process: Windows has no kinder way across consoles.
 func Interrupt(p *os.Process) { _ = p.Kill() } // it may have ended
+
+// Suspend is not supported on Windows.
+func Suspend(*os.Process) error { return errors.ErrUnsupported }
+
+// Resume is not supported on Windows.
+func Resume(*os.Process) error { return errors.ErrUnsupported }
 
 // Yield does nothing here.
 func Yield(*os.Process) {}
