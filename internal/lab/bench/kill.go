@@ -21,6 +21,7 @@ import (
 
 type Command struct {
 	Kill     benchKillCommand     `cmd:"" help:"Kill random processes of a cluster, and count what is lost."`
+	Soak     benchSoakCommand     `cmd:"" help:"Run every kind of load together while coordinators fail, and check that nothing is lost or leaks."`
 	Cluster  benchClusterCommand  `cmd:"" help:"Measure how many tasks a cluster handles per second, and how fast it answers."`
 	State    benchStateCommand    `cmd:"" help:"Measure what millions of tasks cost a coordinator."`
 	Failover benchFailoverCommand `cmd:"" help:"Measure how long a cluster has no leader after its leader was killed."`
