@@ -71,6 +71,26 @@ func (b *Body) finish(ctx context.Context) error {
 	return io.EOF
 }
 
+// ReadSmall reads a blob of at most MaxSmallSize bytes from its sender into memory, and verifies it. Its errors are
+// those of Body.Next and CheckSize.
+func ReadSmall(ctx context.Context, digest task.Digest, size int64, r io.Reader) (Small, error) {
+	if err := CheckSize(digest, size, MaxSmallSize); err != nil {
+		return Small{}, err
+	}
+	if own, ok := r.(*SmallReader); ok && own.Small.proven && own.Small.Digest == digest && int64(len(own.Small.Bytes)) == size {
+		return Small{Digest: digest, Bytes: slices.Clone(own.Small.Bytes), proven: true}, nil
+	}
+	body := NewBody(digest, size, r)
+	b, err := body.Next(ctx, make([]byte, max(size, 1)))
+	if err == nil {
+		err = body.finish(ctx)
+	}
+	if err != io.EOF { // never wrapped
+		return Small{}, err
+	}
+	return Small{Digest: digest, Bytes: b, proven: true}, nil
+}
+
 // maxEmptyReads is how often a reader may answer with neither bytes nor an error before it counts as broken.
 const maxEmptyReads = 100
 

@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"io"
 	"slices"
 
 	"github.com/sheafgrid/sheaf/storage"
@@ -91,9 +90,7 @@ func (l *levelling) put(ctx context.Context, area Area, t *holder, part []storag
 	if t.peer == nil {
 		err = l.store.local[area].PutBatch(ctx, part)
 	} else {
-		putting, cancel := context.WithTimeout(ctx, pushTimeout)
-		err = t.peer.PutBatch(putting, area, NewParcel(part))
-		cancel()
+		err = t.peer.PutBatch(ctx, area, NewParcel(part))
 	}
 	if err != nil {
 		return err
@@ -225,32 +222,23 @@ func (l *levelling) stream(ctx context.Context, area Area, b shortBlob, t *holde
 }
 
 func (l *levelling) streamFrom(ctx context.Context, area Area, d task.Digest, h, t *holder) error {
-	ctx, m := newMoving(ctx)
-	defer m.end()
-	size, r, err := l.reader(ctx, area, d, h)
+	blob := blobKey{area, d}
+	switch {
+	case t.peer != nil && h.peer == nil:
+		return l.store.copyTo(ctx, t.peer, blob)
+	case t.peer != nil:
+		err := t.peer.Fetch(ctx, area, d, h.name)
+		if !errors.Is(err, storage.ErrNotFound) { // otherwise this node relays the blob
+			return err
+		}
+	}
+	r, err := l.store.download(ctx, blob, []Peer{h.peer})
 	if err != nil {
 		return err
 	}
-	defer r.Close() // its bytes are verified by who takes them
+	defer r.Close() // its bytes are verified by the target
 	if t.peer == nil {
-		return l.store.local[area].Put(ctx, d, size, m.reader(r))
+		return l.store.local[area].Put(ctx, d, r.size, r)
 	}
-	return t.peer.Put(ctx, area, d, size, m.reader(r))
-}
-
-func (l *levelling) reader(ctx context.Context, area Area, d task.Digest, h *holder) (int64, io.ReadCloser, error) {
-	if h.peer != nil {
-		return h.peer.Get(ctx, area, d)
-	}
-	b, err := l.store.local[area].Open(ctx, d)
-	if err != nil {
-		return 0, nil, err
-	}
-	return b.Size(), &blobReader{io.NewSectionReader(b, 0, b.Size()), b}, nil
-}
-
-// blobReader reads a blob from its beginning to its end.
-type blobReader struct {
-	io.Reader
-	io.Closer
+	return t.peer.Put(ctx, area, d, r.size, r)
 }

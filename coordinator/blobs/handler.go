@@ -1,6 +1,7 @@
 package blobs
 
 import (
+	"bufio"
 	"bytes"
 	"context"
 	"errors"
@@ -8,6 +9,9 @@ import (
 	"io"
 	"net/http"
 	"strconv"
+	"strings"
+	"sync"
+	"time"
 
 	"github.com/sheafgrid/sheaf/internal/wire"
 	"github.com/sheafgrid/sheaf/storage"
@@ -19,6 +23,9 @@ const pathPrefix = "/internal/v1/"
 
 // headerMembers counts the changes of the members that a sender knows of.
 const headerMembers = "Sheaf-Members"
+
+// headerSource names the node that a blob is to be fetched from.
+const headerSource = "Sheaf-Source"
 
 // frameBatch is the kind of frame of a batch of small blobs.
 const frameBatch uint16 = 48
@@ -40,6 +47,7 @@ func (s *Store) Handler(changes func() uint64) http.Handler {
 	mux := http.NewServeMux()
 	mux.HandleFunc("PUT "+pathPrefix+"{area}/{digest}", asOf(changes, s.servePut))
 	mux.HandleFunc("GET "+pathPrefix+"{area}/{digest}", s.serveGet)
+	mux.HandleFunc("POST "+pathPrefix+"{area}/{digest}/fetch", asOf(changes, s.serveFetch))
 	mux.HandleFunc("POST "+pathPrefix+"{area}", asOf(changes, s.serveBatch))
 	mux.HandleFunc("GET "+pathPrefix+"{area}", s.serveList)
 	mux.HandleFunc("POST "+pathPrefix+"{area}/read", s.serveReadBatch)
@@ -73,25 +81,41 @@ func (s *Store) area(w http.ResponseWriter, r *http.Request) (storage.Blobs, boo
 	return local, ok
 }
 
+// blobOf returns the blob that a request's path names, or answers with an error.
+func (s *Store) blobOf(w http.ResponseWriter, r *http.Request) (blobKey, bool) {
+	if _, ok := s.area(w, r); !ok {
+		return blobKey{}, false
+	}
+	digest, err := task.ParseDigest(r.PathValue("digest"))
+	if err != nil {
+		http.Error(w, err.Error(), http.StatusBadRequest)
+	}
+	return blobKey{Area(r.PathValue("area")), digest}, err == nil
+}
+
 func (s *Store) servePut(w http.ResponseWriter, r *http.Request) {
-	local, ok := s.area(w, r)
+	blob, ok := s.blobOf(w, r)
 	if !ok {
 		return
 	}
-	digest, err := task.ParseDigest(r.PathValue("digest"))
-	if err != nil || r.ContentLength < 0 {
-		http.Error(w, "want a digest and a length", http.StatusBadRequest)
+	if r.ContentLength < 0 {
+		http.Error(w, "want a Content-Length", http.StatusBadRequest)
 		return
 	}
-	answer(w, local.Put(r.Context(), digest, r.ContentLength, r.Body))
+	answer(w, s.local[blob.area].Put(r.Context(), blob.digest, r.ContentLength, r.Body))
 }
+
+// batchBuffers holds the memory that batches were read into.
+var batchBuffers = sync.Pool{New: func() any { return new(bytes.Buffer) }}
 
 func (s *Store) serveBatch(w http.ResponseWriter, r *http.Request) {
 	local, ok := s.area(w, r)
 	if !ok {
 		return
 	}
-	b, err := readBatch(r.Body, r.ContentLength)
+	body := batchBuffers.Get().(*bytes.Buffer)
+	defer batchBuffers.Put(body) // stores keep nothing of a batch
+	b, err := readBatch(body, r.Body, r.ContentLength)
 	if err != nil {
 		http.Error(w, err.Error(), http.StatusBadRequest)
 		return
@@ -99,45 +123,125 @@ func (s *Store) serveBatch(w http.ResponseWriter, r *http.Request) {
 	answer(w, local.PutBatch(r.Context(), b))
 }
 
+// serveGet sends a blob, or its end from the offset in a Range header.
 func (s *Store) serveGet(w http.ResponseWriter, r *http.Request) {
-	local, ok := s.area(w, r)
+	blob, ok := s.blobOf(w, r)
 	if !ok {
 		return
 	}
-	digest, err := task.ParseDigest(r.PathValue("digest"))
-	if err != nil {
-		http.Error(w, err.Error(), http.StatusBadRequest)
-		return
-	}
-	b, err := local.Open(r.Context(), digest)
+	b, err := s.local[blob.area].Open(r.Context(), blob.digest)
 	if err != nil {
 		answer(w, err)
 		return
 	}
 	defer b.Close()
-	w.Header().Set("Content-Length", strconv.FormatInt(b.Size(), 10))
+	offset, ok := parseRange(r.Header.Get("Range"), b.Size())
+	if !ok {
+		http.Error(w, "want a range of the form bytes=N-", http.StatusRequestedRangeNotSatisfiable)
+		return
+	}
+	body := bufio.NewReaderSize(io.NewSectionReader(b, offset, b.Size()-offset), 64<<10)
+	// Reporting damage before the status line tells a resuming peer to try another source.
+	if _, err := body.Peek(1); err != nil && !errors.Is(err, io.EOF) {
+		answer(w, err)
+		return
+	}
+	w.Header().Set("Content-Length", strconv.FormatInt(b.Size()-offset, 10))
 	w.Header().Set("Content-Type", "application/octet-stream")
-	// An error in the middle closes the connection: the peer sees a short body.
-	if _, err := io.Copy(w, io.NewSectionReader(b, 0, b.Size())); err != nil {
-		panic(http.ErrAbortHandler)
+	if offset > 0 {
+		w.Header().Set("Content-Range", fmt.Sprintf("bytes %d-%d/%d", offset, b.Size()-1, b.Size()))
+		w.WriteHeader(http.StatusPartialContent)
+	}
+	if _, err := body.WriteTo(newMovingWriter(w)); err != nil {
+		panic(http.ErrAbortHandler) // the peer sees a short body
 	}
 }
 
-func answer(w http.ResponseWriter, err error) {
-	switch {
-	case err == nil:
-		w.WriteHeader(http.StatusNoContent)
-	case errors.Is(err, storage.ErrNotFound), errors.Is(err, storage.ErrCorrupt):
-		http.Error(w, err.Error(), http.StatusNotFound)
-	case errors.Is(err, storage.ErrNoSpace):
-		http.Error(w, err.Error(), http.StatusInsufficientStorage)
-	case errors.Is(err, storage.ErrMismatch), errors.Is(err, storage.ErrSource):
-		http.Error(w, err.Error(), http.StatusBadRequest)
-	case errors.Is(err, storage.ErrTooLarge):
-		http.Error(w, err.Error(), http.StatusRequestEntityTooLarge)
-	default:
-		http.Error(w, err.Error(), http.StatusInternalServerError)
+// parseRange returns the offset in a Range header of the form "bytes=N-"; 0 for no header.
+func parseRange(header string, size int64) (offset int64, ok bool) {
+	if header == "" {
+		return 0, true
 	}
+	text, prefixed := strings.CutPrefix(header, "bytes=")
+	text, open := strings.CutSuffix(text, "-")
+	offset, err := strconv.ParseInt(text, 10, 64)
+	return offset, prefixed && open && err == nil && offset >= 0 && offset < size
+}
+
+// keepAliveEvery is how often a node tells the peer that asked it to fetch a blob that the fetch is still running.
+const keepAliveEvery = 5 * time.Second
+
+// serveFetch fetches a blob from the node that the request names. The body of the answer is a space every few seconds
+// while that runs, and then the outcome: an HTTP status, a space and a message.
+func (s *Store) serveFetch(w http.ResponseWriter, r *http.Request) {
+	blob, ok := s.blobOf(w, r)
+	if !ok {
+		return
+	}
+	ctx, cancel := context.WithCancel(r.Context())
+	defer cancel()
+	outcome := make(chan error, 1)
+	// Fetching a blob again hides from the uploader whether somebody sent it before (T3).
+	options := fetchOptions{from: task.NodeID(r.Header.Get(headerSource)), replace: true}
+	go func() { outcome <- s.fetch(ctx, blob, options) }()
+	out := newMovingWriter(w)
+	tick := time.NewTicker(keepAliveEvery)
+	defer tick.Stop()
+	for {
+		select {
+		case err := <-outcome:
+			_, _ = fmt.Fprint(out, statusOf(err), " ", err) // a peer that went away asks again
+			return
+		case <-tick.C:
+			_, _ = io.WriteString(out, " ") // a broken connection cancels the request
+			_ = out.control.Flush()
+		}
+	}
+}
+
+// statuses are the errors that peers can tell apart, with the HTTP status of each.
+var statuses = []struct {
+	status int
+	err    error
+}{
+	{http.StatusNotFound, storage.ErrNotFound},
+	{http.StatusNotFound, storage.ErrCorrupt},
+	{http.StatusInsufficientStorage, storage.ErrNoSpace},
+	{http.StatusBadRequest, storage.ErrMismatch},
+	{http.StatusBadRequest, storage.ErrSource},
+	{http.StatusRequestEntityTooLarge, storage.ErrTooLarge},
+	{http.StatusConflict, ErrMembersChanged},
+}
+
+func statusOf(err error) int {
+	if err == nil {
+		return http.StatusNoContent
+	}
+	for _, s := range statuses {
+		if errors.Is(err, s.err) {
+			return s.status
+		}
+	}
+	return http.StatusInternalServerError
+}
+
+// errorOf returns the error that a peer reported with a status and a message.
+func errorOf(status int, message []byte) error {
+	message = bytes.TrimSpace(message)
+	for _, s := range statuses {
+		if s.status == status {
+			return fmt.Errorf("%w (%s)", s.err, message)
+		}
+	}
+	return fmt.Errorf("%d %s: %s", status, http.StatusText(status), message)
+}
+
+func answer(w http.ResponseWriter, err error) {
+	if err == nil {
+		w.WriteHeader(http.StatusNoContent)
+		return
+	}
+	http.Error(w, err.Error(), statusOf(err))
 }
 
 // frameWanted is the kind of frame of a list of digests that a peer wants the blobs of.
@@ -178,12 +282,13 @@ func (s *Store) serveReadBatch(w http.ResponseWriter, r *http.Request) {
 		b.Blobs = append(b.Blobs, storage.Small{Digest: d, Bytes: content})
 	}
 	w.Header().Set("Content-Type", "application/octet-stream")
-	_, _ = w.Write(wire.Seal(frameBatch, wire.Marshal(b))) // a peer that went away asks again
+	_, _ = newMovingWriter(w).Write(wire.Seal(frameBatch, wire.Marshal(b))) // a peer that went away asks again
 }
 
-// readBatch reads a batch of blobs, which probably has so many bytes.
-func readBatch(r io.Reader, size int64) ([]storage.Small, error) {
-	body := bytes.NewBuffer(make([]byte, 0, min(max(size, 0), maxBatch)+bytes.MinRead))
+// readBatch reads a batch of about size bytes into body, whose memory the returned blobs share.
+func readBatch(body *bytes.Buffer, r io.Reader, size int64) ([]storage.Small, error) {
+	body.Reset()
+	body.Grow(int(min(max(size, 0), maxBatch)) + bytes.MinRead)
 	if _, err := body.ReadFrom(io.LimitReader(r, maxBatch+1)); err != nil {
 		return nil, err
 	}
@@ -198,16 +303,3 @@ func readBatch(r io.Reader, size int64) ([]storage.Small, error) {
 	return b.Blobs, nil
 }
 
-// GetBatch implements Peer.
-func (p *remotePeer) GetBatch(ctx context.Context, area Area, digests []task.Digest) ([]storage.Small, error) {
-	body, err := p.ask(ctx, http.MethodPost, string(area)+"/read", wire.Seal(frameWanted, wire.Marshal(digestList{digests})))
-	if err != nil {
-		return nil, err
-	}
-	defer body.Close()
-	got, err := readBatch(body, 0)
-	if err != nil {
-		return nil, err
-	}
-	return got, storage.CheckBatch(got, storage.MaxSmallSize)
-}

@@ -7,6 +7,7 @@ import (
 	"io"
 	"net/http"
 	"slices"
+	"time"
 
 	"github.com/sheafgrid/sheaf/internal/wire"
 	"github.com/sheafgrid/sheaf/storage"
@@ -49,85 +50,154 @@ func (s *Store) keepLocal(ctx context.Context, area Area, want []task.Digest) (m
 	return missing, nil
 }
 
-// Keep makes sure that a majority has blobs and keeps them for a while, so that an entry that refers to them can be
-// proposed. What this node lacks is fetched, what peers lack is sent to them. A blob that is nowhere is
-// storage.ErrNotFound.
+// Keep is Missing for blobs that must all exist: a blob that is nowhere is storage.ErrNotFound.
 func (s *Store) Keep(ctx context.Context, area Area, want ...task.Digest) error {
-	ctx, err := s.stamped(ctx)
-	if err != nil {
-		return err
+	missing, err := s.Missing(ctx, area, want)
+	if err == nil && len(missing) > 0 {
+		return notFound(missing[0])
 	}
-	for some := range slices.Chunk(want, keepAtOnce) {
-		if err := s.keep(ctx, area, some); err != nil {
-			return err
-		}
-	}
-	return nil
+	return err
 }
 
-func (s *Store) keep(ctx context.Context, area Area, want []task.Digest) error {
-	missing, err := s.keepLocal(ctx, area, want)
-	if err != nil {
-		return err
-	}
-	if s.shared(area, 0) {
-		if len(missing) > 0 {
-			return fmt.Errorf("blob %s: %w", missing[0], storage.ErrNotFound)
-		}
-		return nil
-	}
-	for _, d := range missing {
-		if err := s.repair(ctx, area, d, fmt.Errorf("blob %s: %w", d, storage.ErrNotFound)); err != nil {
-			return err
-		}
-	}
-	return s.spread(ctx, fmt.Sprintf("%d blobs to keep", len(want)), true, pushTime(storage.MaxBlobSize), func(ctx context.Context, p Peer) error {
-		asking, cancel := context.WithTimeout(ctx, pushTimeout)
-		missing, err := p.Keep(asking, area, want)
-		cancel()
-		for _, d := range missing {
-			if err == nil {
-				err = s.send(ctx, area, d, p)
-			}
-		}
-		return err
-	})
-}
-
-// Look returns a whole blob of at most limit bytes, this node's or a peer's. It keeps no copy of a peer's.
-func (s *Store) Look(ctx context.Context, area Area, digest task.Digest, limit int64) ([]byte, error) {
-	b, err := storage.ReadAll(ctx, s.local[area], digest, limit)
-	if errors.Is(err, storage.ErrNotFound) || errors.Is(err, storage.ErrCorrupt) {
-		return s.fetch(ctx, area, digest, limit)
-	}
-	return b, err
-}
-
-// send puts a blob of this node onto a peer.
-func (s *Store) send(ctx context.Context, area Area, digest task.Digest, p Peer) error {
-	b, err := s.Open(ctx, area, digest)
-	if err != nil {
-		return err
-	}
-	defer b.Close()
-	ctx, cancel := context.WithTimeout(ctx, pushTime(b.Size()))
-	defer cancel()
-	return p.Put(ctx, area, digest, b.Size(), io.NewSectionReader(b, 0, b.Size()))
-}
-
-func (p *remotePeer) Keep(ctx context.Context, area Area, want []task.Digest) (missing []task.Digest, err error) {
-	body, err := p.ask(ctx, http.MethodPost, string(area)+"/keep", wire.Seal(frameKeep, wire.Marshal(digestList{want})))
+// Missing returns the blobs that the cluster does not have. It makes sure that a majority has the others and keeps them
+// for a while, so that an entry that refers to them can be proposed. Blobs are copied only if too few nodes have them.
+func (s *Store) Missing(ctx context.Context, area Area, want []task.Digest) (missing []task.Digest, err error) {
+	ctx, err = s.stamped(ctx)
 	if err != nil {
 		return nil, err
 	}
-	defer body.Close()
-	missing, err = readDigests(frameMissing, keepAtOnce, body)
-	for _, d := range missing {
-		if !slices.Contains(want, d) {
-			return nil, fmt.Errorf("%w: a peer lacks blob %s, which it was not asked for", wire.ErrMalformed, d.Short())
+	for some := range slices.Chunk(want, keepAtOnce) {
+		var more []task.Digest
+		err := asMembersChange(ctx, func() (err error) {
+			more, err = s.missing(ctx, area, some)
+			return err
+		})
+		if err != nil {
+			return nil, err
+		}
+		missing = append(missing, more...)
+	}
+	return missing, nil
+}
+
+func (s *Store) missing(ctx context.Context, area Area, want []task.Digest) (missing []task.Digest, err error) {
+	notHere, err := s.keepLocal(ctx, area, want)
+	if err != nil || s.shared(area, 0) {
+		return notHere, err
+	}
+	peers, err := s.peers()
+	if err != nil {
+		return nil, fmt.Errorf("%w: %w", ErrNoMajority, err)
+	}
+	c := &census{peers: &peers, notHere: setOf(notHere), lacking: map[task.NodeID]digestSet{}}
+	short, err := s.takeCensus(ctx, area, want, c)
+	if err != nil {
+		return nil, fmt.Errorf("%d blobs to keep: %w", len(want), err)
+	}
+	for _, d := range short {
+		err := s.complete(ctx, blobKey{area, d}, c)
+		if errors.Is(err, storage.ErrNotFound) && !errors.Is(err, ErrNoMajority) {
+			missing = append(missing, d)
+		} else if err != nil {
+			return nil, err
 		}
 	}
-	return missing, err
+	return missing, nil
+}
+
+type digestSet map[task.Digest]bool
+
+func setOf(digests []task.Digest) (set digestSet) {
+	if len(digests) > 0 {
+		set = make(digestSet, len(digests))
+	}
+	for _, d := range digests {
+		set[d] = true
+	}
+	return set
+}
+
+// census records which nodes lack which of some blobs.
+type census struct {
+	peers   *Peers
+	notHere digestSet
+	lacking map[task.NodeID]digestSet // of the voters that have answered
+}
+
+// has reports whether a voter has confirmed that it has a blob.
+func (c *census) has(node task.NodeID, d task.Digest) bool {
+	lacks, answered := c.lacking[node]
+	return answered && !lacks[d]
+}
+
+// onMajority reports whether a majority has confirmed that it has a blob.
+func (c *census) onMajority(d task.Digest) bool {
+	m := newMajority(c.peers)
+	m.noteSelf(c.peers, !c.notHere[d])
+	for _, p := range c.peers.Voters {
+		m.note(c.peers.Leaving[p.Name()], c.has(p.Name(), d))
+	}
+	return m.reached()
+}
+
+// censusPatience is how long the remaining voters may take to answer once a majority has.
+const censusPatience = time.Second
+
+// takeCensus asks all peers to keep blobs, and returns the blobs that are not known to be on a majority. Peers that lack
+// a blob get it through their backlog.
+func (s *Store) takeCensus(ctx context.Context, area Area, want []task.Digest, c *census) (short []task.Digest, err error) {
+	sent := s.newOutgoing(c.peers, payload{area: area, keep: slices.Clone(want), notHere: c.notHere})
+	defer sent.withdraw()
+	for _, p := range c.peers.Voters {
+		sent.send(p)
+	}
+	answered := newMajority(c.peers)
+	answered.noteSelf(c.peers, true)
+	short = slices.DeleteFunc(slices.Clone(want), c.onMajority)
+	var patience <-chan time.Time
+	var failed []error
+	for pending := len(c.peers.Voters); pending > 0 && len(short) > 0 && !answered.lost(); pending-- {
+		if patience == nil && answered.reached() {
+			patience = time.After(censusPatience)
+		}
+		select {
+		case a := <-sent.answers:
+			answered.note(c.peers.Leaving[a.from], a.err == nil)
+			if a.err != nil {
+				failed = append(failed, a.err)
+				continue
+			}
+			c.lacking[a.from] = a.lacking
+			short = slices.DeleteFunc(short, c.onMajority)
+		case <-patience:
+			return short, nil
+		case <-ctx.Done():
+			return nil, fmt.Errorf("%w: %w", ErrNoMajority, ctx.Err())
+		}
+	}
+	if !answered.reached() {
+		return nil, tooFew(failed)
+	}
+	return short, nil
+}
+
+// complete copies a blob that too few nodes have until a majority has it.
+func (s *Store) complete(ctx context.Context, blob blobKey, c *census) error {
+	has := func(node task.NodeID) bool { return c.has(node, blob.digest) }
+	if c.notHere[blob.digest] {
+		holder := slices.IndexFunc(c.peers.Voters, func(p Peer) bool { return has(p.Name()) })
+		if holder < 0 {
+			return notFound(blob.digest) // a majority has answered
+		}
+		if err := s.fetch(ctx, blob, fetchOptions{from: c.peers.Voters[holder].Name()}); err != nil {
+			return err
+		}
+	}
+	p, err := s.payloadOf(ctx, blob, s.Open)
+	if err != nil {
+		return err
+	}
+	return s.replicate(ctx, replication{payload: p, stored: true, has: has})
 }
 
 // readDigests reads a frame with a list of at most so many digests.
@@ -163,5 +233,5 @@ func (s *Store) serveKeep(w http.ResponseWriter, r *http.Request) {
 		return
 	}
 	w.Header().Set("Content-Type", "application/octet-stream")
-	_, _ = w.Write(wire.Seal(frameMissing, wire.Marshal(digestList{missing}))) // a peer that went away asks again
+	_, _ = newMovingWriter(w).Write(wire.Seal(frameMissing, wire.Marshal(digestList{missing}))) // a peer that went away asks again
 }

@@ -55,7 +55,7 @@ func TestGroupedBlobsGoToAMajority(t *testing.T) {
 		{name: "all well", group: 2, takes: map[string]time.Duration{"b": 5 * ms}, asked: "[b]", after: 5 * ms},
 		{name: "the next group goes elsewhere", group: 3, takes: map[string]time.Duration{"c": 5 * ms}, asked: "[c]", after: 5 * ms},
 		{name: "the first fails", group: 2, takes: map[string]time.Duration{"b": 3 * ms, "c": 5 * ms}, err: map[string]error{"b": broken}, asked: "[b c]", after: 8 * ms},
-		{name: "the first is slow", group: 2, takes: map[string]time.Duration{"b": time.Hour, "c": 5 * ms}, asked: "[b c]", after: hedgeAfter + 5*ms},
+		{name: "the first is slow", group: 2, takes: map[string]time.Duration{"b": time.Hour, "c": 5 * ms}, asked: "[b c]", after: lateAfter + 5*ms},
 		{name: "slow is better than broken", group: 2, takes: map[string]time.Duration{"b": time.Second}, err: map[string]error{"c": broken}, asked: "[b c]", after: time.Second},
 		{name: "the first leaves", group: 2, leaves: "b", takes: map[string]time.Duration{"c": 5 * ms}, asked: "[c]", after: 5 * ms},
 		{name: "the first leaves, the other fails", group: 2, leaves: "b", err: map[string]error{"c": broken}, asked: "[c]", want: ErrNoMajority},

@@ -121,25 +121,9 @@ func (s *Store) serveList(w http.ResponseWriter, r *http.Request) {
 		return
 	}
 	w.Header().Set("Content-Type", "application/octet-stream")
-	if err := writeList(r.Context(), w, local); err != nil {
+	if err := writeList(r.Context(), newMovingWriter(w), local); err != nil {
 		panic(http.ErrAbortHandler) // the reader sees that it is not whole
 	}
-}
-
-// List implements Peer.
-func (p *remotePeer) List(ctx context.Context, area Area, fn func(Listed) error) error {
-	ctx, m := newMoving(ctx)
-	defer m.end()
-	body, err := p.ask(ctx, http.MethodGet, string(area), nil)
-	if err != nil {
-		return err
-	}
-	defer body.Close()
-	return readList(body, func(l Listed) error {
-		m.timer.Stop() // what is done with an entry takes its own time
-		defer m.moved()
-		return fn(l)
-	})
 }
 
 // Bounds of what is copied in one message.
@@ -191,8 +175,6 @@ func getGrouped(ctx context.Context, p Peer, area Area, want []Listed) ([]storag
 			digests = append(digests, l.Digest)
 		}
 	}
-	ctx, cancel := context.WithTimeout(ctx, pushTimeout)
-	defer cancel()
 	came, err := p.GetBatch(ctx, area, digests)
 	if err != nil {
 		return nil, err

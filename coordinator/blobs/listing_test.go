@@ -71,7 +71,7 @@ func FuzzList(f *testing.F) {
 func FuzzReadBatch(f *testing.F) {
 	f.Add([]byte("x"))
 	f.Fuzz(func(t *testing.T, b []byte) {
-		if small, err := readBatch(bytes.NewReader(b), 0); err == nil {
+		if small, err := readBatch(new(bytes.Buffer), bytes.NewReader(b), 0); err == nil {
 			_ = storage.CheckBatch(small, storage.MaxSmallSize) // whatever it says, it does not panic
 		}
 		if q, err := readDigests(frameWanted, maxWanted, bytes.NewReader(b)); err == nil && len(q) > maxWanted {

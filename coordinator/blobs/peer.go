@@ -1,25 +1,48 @@
 package blobs
 
 import (
+	"bufio"
 	"bytes"
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"io"
+	"maps"
 	"net/http"
 	"strconv"
-	"sync"
 	"time"
 
+	"github.com/sheafgrid/sheaf/internal/wire"
 	"github.com/sheafgrid/sheaf/storage"
 	"github.com/sheafgrid/sheaf/task"
 )
+
+// Peer is another coordinator's store. No call waits for a peer that makes no progress for longer than stallTimeout.
+// Values are comparable, and equal if they address the same node as of the same members.
+type Peer interface {
+	Name() task.NodeID
+	Put(ctx context.Context, area Area, digest task.Digest, size int64, r io.Reader) error
+	PutBatch(ctx context.Context, area Area, parcel *Parcel) error
+	// Fetch has the peer fetch a blob from another node and store it. It returns storage.ErrNotFound if the peer does
+	// not find the blob, or runs a version that cannot be asked this.
+	Fetch(ctx context.Context, area Area, digest task.Digest, from task.NodeID) error
+	// Keep asks for blobs to be kept for a while, and returns those that the peer does not have.
+	Keep(ctx context.Context, area Area, digests []task.Digest) (missing []task.Digest, err error)
+	// Get returns the size of a blob and its bytes from an offset on, or storage.ErrNotFound.
+	Get(ctx context.Context, area Area, digest task.Digest, offset int64) (int64, io.ReadCloser, error)
+	// GetBatch returns those of some small blobs that the peer has, verified.
+	GetBatch(ctx context.Context, area Area, digests []task.Digest) ([]storage.Small, error)
+	// List calls fn for every blob of the peer, in the order of digests and then of groups. It returns nil only after
+	// the last one.
+	List(ctx context.Context, area Area, fn func(Listed) error) error
+}
 
 // remotePeer is a coordinator reached over HTTP.
 type remotePeer struct {
 	name    task.NodeID
 	url     string
-	changes string
+	changes uint64
 	http    *http.Client
 }
 
@@ -27,228 +50,171 @@ type remotePeer struct {
 // other one answers there: an empty node at a dead one's address must not count as one that has its blobs. changes is
 // how many changes of the members this node knows of.
 func NewPeer(name task.NodeID, url string, changes uint64, client *http.Client) Peer {
-	return &remotePeer{name: name, url: url, changes: strconv.FormatUint(changes, 10), http: client}
+	return remotePeer{name: name, url: url, changes: changes, http: client}
 }
 
-func (p *remotePeer) Name() task.NodeID { return p.name }
+func (p remotePeer) Name() task.NodeID { return p.name }
 
-func (p *remotePeer) Put(ctx context.Context, area Area, digest task.Digest, size int64, r io.Reader) error {
-	req, err := p.request(ctx, http.MethodPut, string(area)+"/"+digest.String(), r)
+func (p remotePeer) Put(ctx context.Context, area Area, digest task.Digest, size int64, r io.Reader) error {
+	return discard(p.do(ctx, call{method: http.MethodPut, path: blobKey{area, digest}.path(), stream: r, size: size}))
+}
+
+func (p remotePeer) PutBatch(ctx context.Context, area Area, parcel *Parcel) error {
+	return discard(p.do(ctx, call{method: http.MethodPost, path: string(area), body: parcel.bytes}))
+}
+
+func (p remotePeer) Fetch(ctx context.Context, area Area, digest task.Digest, from task.NodeID) error {
+	res, err := p.do(ctx, call{method: http.MethodPost, path: blobKey{area, digest}.path() + "/fetch", header: http.Header{headerSource: {string(from)}}})
 	if err != nil {
 		return err
 	}
-	req.ContentLength = size
-	if size == 0 {
-		req.Body = http.NoBody
-	}
-	return p.do(req)
+	defer res.Body.Close()
+	return readOutcome(res.Body)
 }
 
-func (p *remotePeer) PutBatch(ctx context.Context, area Area, parcel *Parcel) error {
-	req, err := p.request(ctx, http.MethodPost, string(area), bytes.NewReader(parcel.bytes))
+// maxMessage bounds a peer's error message, in bytes.
+const maxMessage = 1024
+
+// readOutcome reads the answer of serveFetch.
+func readOutcome(r io.Reader) error {
+	in := bufio.NewReaderSize(r, 64)
+	for {
+		c, err := in.ReadByte()
+		if err != nil {
+			return fmt.Errorf("the answer ended before the blob was stored: %w", err)
+		}
+		if c != ' ' {
+			break
+		}
+	}
+	_ = in.UnreadByte() // a byte was just read
+	text, err := io.ReadAll(io.LimitReader(in, maxMessage))
 	if err != nil {
 		return err
 	}
-	return p.do(req)
-}
-
-func (p *remotePeer) Get(ctx context.Context, area Area, digest task.Digest) (int64, io.ReadCloser, error) {
-	req, err := p.request(ctx, http.MethodGet, string(area)+"/"+digest.String(), nil)
-	if err != nil {
-		return 0, nil, err
-	}
-	res, err := p.http.Do(req)
-	if err != nil {
-		return 0, nil, err
-	}
-	if res.StatusCode == http.StatusOK && res.ContentLength >= 0 {
-		return res.ContentLength, res.Body, nil
-	}
-	return 0, nil, refusal(res)
-}
-
-func (p *remotePeer) request(ctx context.Context, method, path string, body io.Reader) (*http.Request, error) {
-	req, err := http.NewRequestWithContext(ctx, method, p.url+pathPrefix+path, body)
-	if err != nil {
-		return nil, err
-	}
-	req.Header.Set(headerMembers, p.changes)
-	stamp(req)
-	return req, nil
-}
-
-// ask sends a request, and returns the body of an answer that is a success.
-func (p *remotePeer) ask(ctx context.Context, method, path string, body []byte) (io.ReadCloser, error) {
-	req, err := p.request(ctx, method, path, bytes.NewReader(body))
-	if err != nil {
-		return nil, err
-	}
-	res, err := p.http.Do(req)
-	if err != nil {
-		return nil, err
-	}
-	if res.StatusCode != http.StatusOK {
-		return nil, refusal(res)
-	}
-	return res.Body, nil
-}
-
-func (p *remotePeer) do(req *http.Request) error {
-	res, err := p.http.Do(req)
-	if err != nil {
-		return err
-	}
-	if res.StatusCode == http.StatusNoContent {
-		return res.Body.Close()
-	}
-	return refusal(res)
-}
-
-// refusal reads a peer's answer that is not a success, and closes it.
-func refusal(res *http.Response) error {
-	text, err := io.ReadAll(io.LimitReader(res.Body, 1024))
-	err = errors.Join(err, res.Body.Close())
-	if err != nil {
-		return err
-	}
-	kind := map[int]error{
-		http.StatusNotFound: storage.ErrNotFound, http.StatusInsufficientStorage: storage.ErrNoSpace,
-		http.StatusRequestEntityTooLarge: storage.ErrTooLarge, http.StatusBadRequest: storage.ErrMismatch,
-		http.StatusConflict: ErrMembersChanged,
-	}[res.StatusCode]
-	if kind == nil {
-		return fmt.Errorf("%s: %s", res.Status, bytes.TrimSpace(text))
-	}
-	return fmt.Errorf("%w (%s)", kind, bytes.TrimSpace(text))
-}
-
-// Clock is service time, as far as this node knows. A node's stores keep a blob for a while from the time at which they
-// were last asked for it; one that lags behind in the log must not think that this was long ago.
-type Clock interface {
-	Now() task.Millis
-	// Advance tells of a time that a peer knows. Its error is one of the disk.
-	Advance(task.Millis) error
-}
-
-// headerTime carries the sender's cluster time to peers, in milliseconds.
-const headerTime = "Sheaf-Node-Time"
-
-// Option changes what a Store does.
-type Option func(*Store)
-
-// WithClock makes a Store tell its clock, and its peers', when it is asked for blobs. now is service time by this
-// node's state, which may be ahead of the clock.
-func WithClock(c Clock, now func() task.Millis) Option {
-	return func(s *Store) { s.clock, s.now = c, now }
-}
-
-// WithShared says which blobs, by their size, are in a store that all nodes share, and that keeps them safe by itself:
-// putting them there is enough.
-func WithShared(shared func(area Area, size int64) bool) Option {
-	return func(s *Store) { s.shared = shared }
-}
-
-type timeKey struct{}
-
-// stamped notes that blobs are asked for now. Requests to peers made with the context that it returns say so, too.
-func (s *Store) stamped(ctx context.Context) (context.Context, error) {
-	if s.clock == nil {
-		return ctx, nil
-	}
-	now := max(s.clock.Now(), s.now())
-	return context.WithValue(ctx, timeKey{}, now), s.clock.Advance(now)
-}
-
-// stamp copies the time of a request's context into its header.
-func stamp(req *http.Request) {
-	if now, ok := req.Context().Value(timeKey{}).(task.Millis); ok {
-		req.Header.Set(headerTime, strconv.FormatInt(int64(now), 10))
-	}
-}
-
-// noteTime takes note of a peer's time. What is no number says nothing.
-func (s *Store) noteTime(r *http.Request) error {
-	now, err := strconv.ParseInt(r.Header.Get(headerTime), 10, 64)
-	if s.clock == nil || err != nil {
+	number, message, _ := bytes.Cut(text, []byte(" "))
+	status, err := strconv.Atoi(string(number))
+	switch {
+	case err != nil:
+		return fmt.Errorf("%w: the outcome of a fetch is %q", wire.ErrMalformed, text)
+	case status == http.StatusNoContent:
 		return nil
 	}
-	return s.clock.Advance(task.Millis(now))
+	return errorOf(status, message)
 }
 
-// stallTimeout is how long a copy between two nodes may stand still.
-const stallTimeout = time.Minute
-
-// moving is a transfer that may take its time, but not stand still: its context ends when nothing has moved for
-// stallTimeout.
-type moving struct {
-	timer *time.Timer
-	stop  context.CancelFunc
-}
-
-func newMoving(parent context.Context) (context.Context, *moving) {
-	ctx, cancel := context.WithCancel(parent)
-	return ctx, &moving{time.AfterFunc(stallTimeout, cancel), cancel}
-}
-
-// moved notes that something has come.
-func (m *moving) moved() { m.timer.Reset(stallTimeout) }
-
-// end gives back what the transfer took.
-func (m *moving) end() {
-	m.timer.Stop()
-	m.stop()
-}
-
-// reader notes what comes through r.
-func (m *moving) reader(r io.Reader) io.Reader { return movingReader{r, m} }
-
-type movingReader struct {
-	r io.Reader
-	m *moving
-}
-
-// Read reads what has come.
-func (r movingReader) Read(b []byte) (int, error) {
-	n, err := r.r.Read(b)
-	r.m.moved()
-	return n, err
-}
-
-// background is what goes on after its caller has its answer. Unlike a sync.WaitGroup it lets work begin while somebody
-// waits: requests still come while a node is being closed.
-type background struct {
-	mu      sync.Mutex
-	running int
-	idle    *sync.Cond // made when somebody waits
-}
-
-// Go runs a function on a goroutine.
-func (b *background) Go(fn func()) {
-	b.mu.Lock()
-	b.running++
-	b.mu.Unlock()
-	go func() {
-		defer b.ended()
-		fn()
-	}()
-}
-
-func (b *background) ended() {
-	b.mu.Lock()
-	defer b.mu.Unlock()
-	if b.running--; b.running == 0 && b.idle != nil {
-		b.idle.Broadcast()
+func (p remotePeer) Keep(ctx context.Context, area Area, want []task.Digest) (missing []task.Digest, err error) {
+	res, err := p.do(ctx, call{method: http.MethodPost, path: string(area) + "/keep", body: wire.Seal(frameKeep, wire.Marshal(digestList{want}))})
+	if err != nil {
+		return nil, err
 	}
+	defer res.Body.Close()
+	return readDigests(frameMissing, len(want), res.Body)
 }
 
-// Wait returns once nothing runs.
-func (b *background) Wait() {
-	b.mu.Lock()
-	defer b.mu.Unlock()
-	if b.idle == nil {
-		b.idle = sync.NewCond(&b.mu)
+// getTimeout is how long a peer may take to begin sending a blob. A reader is waiting, and other peers may have it.
+const getTimeout = 15 * time.Second
+
+func (p remotePeer) Get(ctx context.Context, area Area, digest task.Digest, offset int64) (int64, io.ReadCloser, error) {
+	c := call{method: http.MethodGet, path: blobKey{area, digest}.path(), timeout: getTimeout}
+	if offset > 0 {
+		c.header = http.Header{"Range": {fmt.Sprintf("bytes=%d-", offset)}}
 	}
-	for b.running > 0 {
-		b.idle.Wait()
+	res, err := p.do(ctx, c)
+	if err != nil {
+		return 0, nil, err
 	}
+	size := res.ContentLength
+	switch {
+	case size < 0:
+		err = fmt.Errorf("%w: a blob without a length", wire.ErrMalformed)
+	case res.StatusCode == http.StatusPartialContent:
+		size += offset
+	default: // older versions ignore ranges
+		_, err = io.CopyN(io.Discard, res.Body, offset)
+	}
+	if err != nil {
+		return 0, nil, errors.Join(err, res.Body.Close())
+	}
+	return size, res.Body, nil
+}
+
+func (p remotePeer) GetBatch(ctx context.Context, area Area, digests []task.Digest) ([]storage.Small, error) {
+	res, err := p.do(ctx, call{method: http.MethodPost, path: string(area) + "/read", body: wire.Seal(frameWanted, wire.Marshal(digestList{digests}))})
+	if err != nil {
+		return nil, err
+	}
+	defer res.Body.Close()
+	got, err := readBatch(new(bytes.Buffer), res.Body, 0)
+	if err != nil {
+		return nil, err
+	}
+	return got, storage.CheckBatch(got, storage.MaxSmallSize)
+}
+
+func (p remotePeer) List(ctx context.Context, area Area, fn func(Listed) error) error {
+	res, err := p.do(ctx, call{method: http.MethodGet, path: string(area)})
+	if err != nil {
+		return err
+	}
+	defer res.Body.Close()
+	return readList(res.Body, fn)
+}
+
+// call is a request to a peer.
+type call struct {
+	method, path string
+	header       http.Header
+	body         []byte    // the body, or
+	stream       io.Reader // its source, with
+	size         int64
+	timeout      time.Duration // for the first progress; 0: stallTimeout
+}
+
+// do sends a request, and returns the answer if it is a success. The caller closes the answer's body.
+func (p remotePeer) do(ctx context.Context, c call) (*http.Response, error) {
+	w := newWatchdog(ctx, cmp.Or(c.timeout, stallTimeout))
+	res, err := p.send(w, c)
+	if err != nil {
+		defer w.stop()
+		return nil, w.explain(err)
+	}
+	w.timer.Stop()
+	res.Body = responseBody{res.Body, w}
+	if res.StatusCode/100 == 2 {
+		return res, nil
+	}
+	defer res.Body.Close()
+	message, err := io.ReadAll(io.LimitReader(res.Body, maxMessage))
+	if err != nil {
+		return nil, err
+	}
+	return nil, errorOf(res.StatusCode, message)
+}
+
+func (p remotePeer) send(w *watchdog, c call) (*http.Response, error) {
+	req, err := http.NewRequestWithContext(w.ctx, c.method, p.url+pathPrefix+c.path, http.NoBody)
+	if err != nil {
+		return nil, err
+	}
+	maps.Copy(req.Header, c.header)
+	req.Header.Set(headerMembers, strconv.FormatUint(p.changes, 10))
+	stamp(req)
+	switch {
+	case c.size > 0:
+		req.ContentLength, req.Body = c.size, io.NopCloser(requestBody{c.stream, w})
+	case len(c.body) > 0:
+		body := func() io.ReadCloser { return io.NopCloser(requestBody{bytes.NewReader(c.body), w}) }
+		req.ContentLength, req.Body = int64(len(c.body)), body()
+		req.GetBody = func() (io.ReadCloser, error) { return body(), nil }
+	}
+	return p.http.Do(req)
+}
+
+// discard closes an answer whose body does not matter.
+func discard(res *http.Response, err error) error {
+	if err != nil {
+		return err
+	}
+	return res.Body.Close()
 }

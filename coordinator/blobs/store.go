@@ -8,9 +8,13 @@
 // are results that hosts returned; nobody but the coordinators reads them here, so that no host can learn whether
 // somebody has returned the same before (T3).
 //
-// Handler serves peers; whoever mounts it lets nobody else through. A Store starts goroutines only inside its calls; a
-// call returns when a majority has answered, and what is still on its way to slower peers goes on for a bounded time
-// (pushTime). Close waits for it.
+// A call returns when a majority has answered. Traffic to each peer goes through a few bounded lanes (link.go), so a peer
+// that hangs costs a fixed number of connections, files and bytes of memory. Blobs that a peer missed go into its backlog,
+// and are copied once it answers again. Large copies resume after a broken connection (fetch.go), and no transfer times
+// out unless it stalls.
+//
+// Handler serves peers; whoever mounts it lets nobody else through. A Store starts goroutines only when it has something
+// to copy. Close stops them.
 package blobs
 
 import (
@@ -21,6 +25,7 @@ import (
 	"log/slog"
 	"sync"
 	"sync/atomic"
+	"time"
 
 	"github.com/sheafgrid/sheaf/storage"
 	"github.com/sheafgrid/sheaf/task"
@@ -48,27 +53,12 @@ var ErrMembersChanged = errors.New("the cluster's members have changed since")
 
 // Peers are the other coordinators as of one change of the members, and what this node is among them.
 type Peers struct {
+	Self    task.NodeID
 	Voters  []Peer
 	Joining []Peer // are sent what is stored, and count for nothing yet
 	Leaving map[task.NodeID]bool
 	Voter   bool // this node has a vote
 	Leaves  bool // this node is to be removed
-}
-
-// Peer is another coordinator's store.
-type Peer interface {
-	Name() task.NodeID
-	Put(ctx context.Context, area Area, digest task.Digest, size int64, r io.Reader) error
-	PutBatch(ctx context.Context, area Area, parcel *Parcel) error
-	// Keep asks for blobs to be kept for a while, and returns those that the peer does not have.
-	Keep(ctx context.Context, area Area, digests []task.Digest) (missing []task.Digest, err error)
-	// Get returns the size of a blob and its bytes, or storage.ErrNotFound.
-	Get(ctx context.Context, area Area, digest task.Digest) (int64, io.ReadCloser, error)
-	// GetBatch returns those of some small blobs that the peer has, verified.
-	GetBatch(ctx context.Context, area Area, digests []task.Digest) ([]storage.Small, error)
-	// List calls fn for every blob of the peer, in the order of digests and then of groups. It returns nil only after
-	// the last one.
-	List(ctx context.Context, area Area, fn func(Listed) error) error
 }
 
 // Store is one node's view of the cluster's blobs.
@@ -79,15 +69,34 @@ type Store struct {
 	clock  Clock              // nil: nobody asks how late it is
 	now    func() task.Millis // where there is a clock
 	shared func(area Area, size int64) bool
-	pushes background
 	groups map[Area]*groups
 
-	inMemory atomic.Int64 // bytes of blobs that are on their way to peers
+	lifetime  context.Context // of everything that outlives its caller; Close ends it
+	stop      context.CancelFunc
+	transfers background // to and from peers
+	catchUps  background // one for each peer with a backlog
+	links     links
+	fetches   fetches
+
+	inMemory atomic.Int64 // bytes of blobs that running calls of Put hold
+}
+
+// Option changes what a Store does.
+type Option func(*Store)
+
+// WithShared says which blobs, by their size, are in a store that all nodes share, and that keeps them safe by itself:
+// putting them there is enough.
+func WithShared(shared func(area Area, size int64) bool) Option {
+	return func(s *Store) { s.shared = shared }
 }
 
 // New joins a node's own stores with its peers'. peers returns the other members at each call.
 func New(public, outputs storage.Blobs, peers func() (Peers, error), log *slog.Logger, options ...Option) *Store {
-	s := &Store{local: map[Area]storage.Blobs{Public: public, Outputs: outputs}, peers: peers, log: log, shared: func(Area, int64) bool { return false }, groups: map[Area]*groups{}}
+	s := &Store{
+		local: map[Area]storage.Blobs{Public: public, Outputs: outputs}, peers: peers, log: log,
+		shared: func(Area, int64) bool { return false }, groups: map[Area]*groups{}, fetches: newFetches(),
+	}
+	s.lifetime, s.stop = context.WithCancel(context.Background())
 	for _, o := range options {
 		o(s)
 	}
@@ -97,8 +106,18 @@ func New(public, outputs storage.Blobs, peers func() (Peers, error), log *slog.L
 	return s
 }
 
-// Close waits for what is still on its way to slow peers.
-func (s *Store) Close() { s.pushes.Wait() }
+// closeGrace is how long Close lets running transfers finish.
+const closeGrace = 2 * time.Second
+
+// Close gives running transfers a moment to finish, cancels the rest, and waits for their goroutines.
+func (s *Store) Close() {
+	grace := time.AfterFunc(closeGrace, s.stop)
+	s.transfers.Wait()
+	grace.Stop()
+	s.stop()
+	s.catchUps.Wait()
+	s.transfers.Wait()
+}
 
 // Local is this node's own store of an area.
 func (s *Store) Local(area Area) storage.Blobs { return s.local[area] }
@@ -126,88 +145,6 @@ func (s *Store) Open(ctx context.Context, area Area, digest task.Digest) (storag
 	return fetch(err)
 }
 
-// repair fetches a blob from the first peer that has it whole. It says storage.ErrNotFound only when a majority says
-// so, or a store that all share.
-func (s *Store) repair(ctx context.Context, area Area, digest task.Digest, why error) error {
-	if s.shared(area, 0) {
-		return why // peers would look in the same place
-	}
-	peers, err := s.peers()
-	if err != nil {
-		return fmt.Errorf("%w: %w", ErrUnsure, err)
-	}
-	missing := newShare(&peers)
-	for _, p := range peers.Voters {
-		size, r, err := p.Get(ctx, area, digest)
-		if err != nil {
-			if errors.Is(err, storage.ErrNotFound) {
-				missing.have++
-			} else {
-				why = errors.Join(why, fmt.Errorf("node %s: %w", p.Name(), err))
-			}
-			continue
-		}
-		err = s.local[area].Put(ctx, digest, size, r)
-		_ = r.Close() // its bytes were verified or refused
-		if err == nil {
-			s.log.Info("fetched a blob from a peer", "blob", digest.Short(), "area", area, "peer", p.Name(), "bytes", size)
-			return nil
-		}
-		if errors.Is(err, storage.ErrNoSpace) {
-			return err // it is there, and has no room here
-		}
-		why = errors.Join(why, fmt.Errorf("node %s: %w", p.Name(), err))
-	}
-	if !missing.majority() {
-		return fmt.Errorf("%w: %v", ErrUnsure, why) // not %w: it must not pass for an answer
-	}
-	return why
-}
-
-// fetch reads a blob from the first peer that has it, without keeping it. It says storage.ErrNotFound only when a
-// majority says so.
-func (s *Store) fetch(ctx context.Context, area Area, digest task.Digest, limit int64) ([]byte, error) {
-	peers, err := s.peers()
-	if err != nil {
-		return nil, err
-	}
-	missing := newShare(&peers)
-	var why error
-	for _, p := range peers.Voters {
-		size, r, err := p.Get(ctx, area, digest)
-		if errors.Is(err, storage.ErrNotFound) {
-			missing.have++
-			continue
-		}
-		if err != nil {
-			why = errors.Join(why, fmt.Errorf("node %s: %w", p.Name(), err))
-			continue
-		}
-		var b []byte
-		if err = storage.CheckSize(digest, size, limit); err == nil {
-			b, err = io.ReadAll(io.LimitReader(r, limit))
-		}
-		_ = r.Close() // its bytes are verified
-		if err == nil && task.Sum(b) == digest {
-			return b, nil
-		}
-		why = errors.Join(why, fmt.Errorf("node %s: %w", p.Name(), err))
-	}
-	if !missing.majority() {
-		return nil, fmt.Errorf("blob %s: %w: %v", digest, ErrUnsure, why) // not %w: it must not pass for an answer
-	}
-	return nil, fmt.Errorf("blob %s: %w", digest, storage.ErrNotFound)
-}
-
-// newShare begins to count who lacks a blob that this node has no whole copy of.
-func newShare(p *Peers) share {
-	lack := share{voters: len(p.Voters)}
-	if p.Voter {
-		lack.voters, lack.have = lack.voters+1, 1 // here
-	}
-	return lack
-}
-
 // ReadAll returns a whole blob of at most limit bytes. A copy that turns out to be damaged is fetched again from a
 // peer.
 func (s *Store) ReadAll(ctx context.Context, area Area, digest task.Digest, limit int64) ([]byte, error) {
@@ -217,24 +154,20 @@ func (s *Store) ReadAll(ctx context.Context, area Area, digest task.Digest, limi
 	}
 	switch err := s.repair(ctx, area, digest, err); {
 	case errors.Is(err, storage.ErrNoSpace):
-		return s.fetch(ctx, area, digest, limit)
+		return s.readRemote(ctx, area, digest, limit)
 	case err != nil:
 		return nil, err
 	}
 	return storage.ReadAll(ctx, s.local[area], digest, limit)
 }
 
-// Have reports whether the blob can be read here, fetching it if need be.
-func (s *Store) Have(ctx context.Context, area Area, digest task.Digest) (bool, error) {
-	ok, err := s.local[area].Has(ctx, digest)
-	if ok || err != nil {
-		return ok, err
+// Look returns a whole blob of at most limit bytes, this node's or a peer's. It keeps no copy of a peer's.
+func (s *Store) Look(ctx context.Context, area Area, digest task.Digest, limit int64) ([]byte, error) {
+	b, err := storage.ReadAll(ctx, s.local[area], digest, limit)
+	if errors.Is(err, storage.ErrNotFound) || errors.Is(err, storage.ErrCorrupt) {
+		return s.readRemote(ctx, area, digest, limit)
 	}
-	err = s.repair(ctx, area, digest, storage.ErrNotFound)
-	if errors.Is(err, storage.ErrNotFound) {
-		return false, nil
-	}
-	return err == nil, err
+	return b, err
 }
 
 // Publish makes an output readable for everybody: it is copied into the public area, on a majority.
@@ -286,13 +219,15 @@ func (p Part) Keep(ctx context.Context, digests ...task.Digest) error {
 	return p.store.Keep(ctx, p.area, digests...)
 }
 
+// Missing is Store.Missing.
+func (p Part) Missing(ctx context.Context, digests []task.Digest) ([]task.Digest, error) {
+	return p.store.Missing(ctx, p.area, digests)
+}
+
 // Have reports whether a blob is there, and keeps it until an entry can refer to it.
 func (p Part) Have(ctx context.Context, digest task.Digest) (bool, error) {
-	err := p.Keep(ctx, digest)
-	if errors.Is(err, storage.ErrNotFound) {
-		return false, nil
-	}
-	return err == nil, err
+	missing, err := p.Missing(ctx, []task.Digest{digest})
+	return err == nil && len(missing) == 0, err
 }
 
 // Publish is Store.Publish.
@@ -315,7 +250,10 @@ func (s *Store) Repair(ctx context.Context, area Area, digest task.Digest) error
 	if err != nil {
 		return err
 	}
-	return s.repair(ctx, area, digest, fmt.Errorf("blob %s: no coordinator has it whole: %w", digest, storage.ErrNotFound))
+	if s.shared(area, 0) {
+		return notFound(digest)
+	}
+	return s.fetch(ctx, blobKey{area, digest}, fetchOptions{replace: true})
 }
 
 // mending is a blob of this node's own that is fetched from a peer when it turns out to be damaged while it is read.

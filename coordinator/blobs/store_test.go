@@ -42,7 +42,7 @@ func newCluster(t *testing.T, n int) *cluster {
 	for i := range n {
 		public, outputs := faulty.New(newMemory(t)), faulty.New(newMemory(t))
 		peers := func() (blobs.Peers, error) {
-			peers := blobs.Peers{Voter: !c.joining[i], Leaving: c.leaving, Leaves: c.leaving[nodeName(i)]}
+			peers := blobs.Peers{Self: nodeName(i), Voter: !c.joining[i], Leaving: c.leaving, Leaves: c.leaving[nodeName(i)]}
 			for k := range n {
 				if k == i {
 					continue
@@ -87,7 +87,7 @@ func (c *cluster) put(node int, b []byte) error {
 // majority: what is still on its way, from any node, arrives before any is asked.
 func (c *cluster) copies(area blobs.Area, digest task.Digest) int {
 	for _, s := range c.stores {
-		s.Close()
+		s.Settle()
 	}
 	n := 0
 	for _, s := range c.stores {
@@ -241,7 +241,7 @@ func TestReadingFetchesAndRepairs(t *testing.T) {
 	if _, err := c.stores[2].Open(context.Background(), blobs.Public, task.Sum([]byte("nowhere"))); !errors.Is(err, storage.ErrNotFound) {
 		t.Errorf("a blob that is nowhere: %v", err)
 	}
-	if ok, err := c.stores[2].Have(context.Background(), blobs.Public, task.Sum([]byte("nowhere"))); ok || err != nil {
+	if ok, err := c.stores[2].In(blobs.Public).Have(context.Background(), task.Sum([]byte("nowhere"))); ok || err != nil {
 		t.Errorf("a blob that is nowhere: %v, %v", ok, err)
 	}
 }

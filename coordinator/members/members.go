@@ -234,7 +234,7 @@ func (m *Members) Stores() (blobs.Peers, error) {
 	if err != nil {
 		return blobs.Peers{}, err
 	}
-	found := blobs.Peers{Leaving: map[task.NodeID]bool{}}
+	found := blobs.Peers{Self: m.id.Node, Leaving: map[task.NodeID]bool{}}
 	var changes uint64
 	m.node.View(func(s *state.State) {
 		changes = s.Cluster().Changes

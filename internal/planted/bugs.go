@@ -21,4 +21,5 @@ const (
 	DropSnapshotDirSync Bug = "drop-snapshot-dir-sync" // a snapshot's name is not synced
 	OutputsBeforeSync   Bug = "outputs-before-sync"    // small outputs are acknowledged before they are synced
 	RemoveBeforeCopied  Bug = "remove-before-copied"   // a member goes although what it has is not on a majority of the others
+	UnboundedCopies     Bug = "unbounded-copies"       // every blob for a peer that hangs takes another connection
 )

@@ -37,6 +37,7 @@ var catches = []struct {
 	{planted.LeaderClockAhead, "internal/lab/histories", "TestLinearizable/leader_crashes", `R5: cluster time|not linearizable`, histories},
 	{planted.MapOrder, "coordinator/state", "TestInvariantsHoldUnderChaos", `R3: `, all},
 	{planted.SealBeforeMajority, "internal/lab/coordinatortest", "TestSealWaitsForTheMajority", `R1: \d+ tasks are sealed`, nil},
+	{planted.UnboundedCopies, "coordinator/blobs", "TestSickPeerIsLeftBehindAndCatchesUp", `unbounded copies: \d+ connections`, nil},
 	{planted.RemoveBeforeCopied, "internal/lab/coordinatortest", "TestR1RemovalCopiesFirst", `R1: blob \w+ \(output: \w+\) is on 1 of 2 voters`, nil},
 }
 

@@ -33,18 +33,11 @@ func (s *Store) Put(ctx context.Context, digest task.Digest, size int64, r io.Re
 	if size < 0 || size > segments.MaxBlobSize {
 		return s.large.Put(ctx, digest, size, r)
 	}
-	body := storage.NewBody(digest, size, r)
-	all, buf := []byte{}, make([]byte, max(size, 1))
-	for {
-		part, err := body.Next(ctx, buf)
-		if err == io.EOF {
-			return s.small.Put(ctx, []storage.Small{{Digest: digest, Bytes: all}})
-		}
-		if err != nil {
-			return err
-		}
-		all = append(all, part...)
+	blob, err := storage.ReadSmall(ctx, digest, size, r)
+	if err != nil {
+		return err
 	}
+	return s.small.Put(ctx, []storage.Small{blob})
 }
 
 // PutBatch implements storage.Blobs.

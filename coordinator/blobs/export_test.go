@@ -1,0 +1,4 @@
+package blobs
+
+// Settle waits for the transfers that are under way, and leaves the Store open.
+func (s *Store) Settle() { s.transfers.Wait() }
