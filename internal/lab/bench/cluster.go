@@ -29,6 +29,7 @@ type benchClusterCommand struct {
 	Load       float64 `help:"Part of what the cluster can take; below 1 as long again is spent before to find out how much that is, and then latency is measured at a steady pace." default:"1.0"`
 	OutputSize int64   `help:"Size of each task's output, such as 100kB. Outputs over 64KiB are uploaded." default:"64" placeholder:"SIZE" type:"bytes"`
 	UploadTo   string  `help:"Where hosts upload: to any coordinator, or only to the leader." enum:"any,leader" default:"any"`
+	Freeze     bool    `help:"Make one follower's disk hang while measuring, then check that the follower catches up. Needs root."`
 	Program    string  `help:"Run the coordinators with this sheaf program, to compare it with another. Default: this program." type:"existingfile" placeholder:"FILE"`
 	CPUProfile string  `help:"Folder for CPU profiles of the measured time: of this program, and of each coordinator where perf is installed." name:"cpuprofile" type:"path" placeholder:"DIR"`
 }
@@ -83,6 +84,7 @@ type clusterResult struct {
 	Seconds     float64  `json:"seconds"`
 	Load        float64  `json:"load"`
 	Calibration float64  `json:"calibrated_exchanges_per_s,omitempty"` // with load below 1: the most that the cluster took
+	CaughtUp    *float64 `json:"caught_up_s,omitempty"`                // with --freeze: from the thaw until the follower had all outputs
 	accounting
 	Problems []string `json:"problems,omitempty"`
 }
@@ -117,6 +119,12 @@ func (c *benchClusterCommand) Run(a *terminal.Terminal) error {
 	b.Binary = cmp.Or(c.Program, b.Binary)
 	b.Say("Looking for %s how steadily this machine runs", quantity.DurationText(stopsFor))
 	stops := system.StopsWithin(stopsFor)
+	var follower *hangingFollower
+	if c.Freeze {
+		if follower, err = addHangingFollower(b); err != nil {
+			return err
+		}
+	}
 	if err := b.Prepare(a.Context); err != nil {
 		return err
 	}
@@ -124,8 +132,15 @@ func (c *benchClusterCommand) Run(a *terminal.Terminal) error {
 		Stopped: terminal.Round(stops.Percent, 2), LongestStop: millis(stops.Longest),
 		Nodes: c.Nodes, Replicate: c.Replicate, Batch: c.Batch, Hosts: c.Hosts, Projects: c.Projects, Regions: c.Regions, Load: c.Load, OutputSize: c.OutputSize,
 	}
-	if err := c.measure(a.Context, b, r); err != nil {
+	if err := c.measure(a.Context, b, r, follower); err != nil {
 		return err
+	}
+	if follower != nil {
+		took, err := follower.recover(a.Context)
+		if err != nil {
+			return err
+		}
+		r.CaughtUp = pointer(took.Seconds())
 	}
 	if err := b.Settle(a.Context); err != nil {
 		return err
@@ -165,8 +180,8 @@ func checkLoad(load float64) error {
 	return terminal.Usagef("--load %g: want a part, above 0 and at most 1", load)
 }
 
-// measure warms the cluster up, finds its pace, and measures.
-func (c *benchClusterCommand) measure(ctx context.Context, b *LoadedCluster, r *clusterResult) error {
+// measure warms the cluster up, finds its pace, and measures. If follower is not nil, its disk hangs meanwhile.
+func (c *benchClusterCommand) measure(ctx context.Context, b *LoadedCluster, r *clusterResult, follower *hangingFollower) error {
 	if err := b.runLoad(ctx, 0, min(warmUp, time.Duration(c.Seconds)*time.Second), nil); err != nil {
 		return err
 	}
@@ -190,6 +205,11 @@ func (c *benchClusterCommand) measure(ctx context.Context, b *LoadedCluster, r *
 	if err := b.runLoad(ctx, rate, time.Duration(c.Seconds)*time.Second, func(ctx context.Context, stop <-chan time.Time) (err error) {
 		if from, err = b.sample(); err != nil {
 			return err
+		}
+		if follower != nil {
+			if err := follower.freeze(); err != nil {
+				return err
+			}
 		}
 		stopProfiles, err := b.profile(ctx, c.CPUProfile)
 		if err != nil {

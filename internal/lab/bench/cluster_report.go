@@ -50,6 +50,9 @@ func (c *benchClusterCommand) report(b *LoadedCluster, r *clusterResult) {
 	if r.Elections > 0 {
 		b.Say("  elections meanwhile       %d", r.Elections)
 	}
+	if r.CaughtUp != nil {
+		b.Say("  frozen follower           had all outputs %.0f s after its disk was thawed", *r.CaughtUp)
+	}
 	b.sayAccount()
 	b.saySteal(r.Steal)
 	if r.OthersCPU != nil && *r.OthersCPU > maxSteal {

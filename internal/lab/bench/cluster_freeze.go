@@ -1,0 +1,61 @@
+package bench
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"path/filepath"
+	"time"
+
+	"github.com/sheafgrid/sheaf/internal/lab/processes"
+	"github.com/sheafgrid/sheaf/internal/terminal"
+)
+
+// hangingFollower is the last coordinator of a loaded cluster, on a disk that can be frozen.
+type hangingFollower struct {
+	*LoadedCluster
+	disk *processes.Disk
+}
+
+// addHangingFollower must be called before the coordinators start.
+func addHangingFollower(b *LoadedCluster) (*hangingFollower, error) {
+	if b.flags.Nodes < 3 {
+		return nil, terminal.Usagef("--freeze needs a majority without the frozen follower; use --nodes 3 or more")
+	}
+	disk, err := b.AddDisk(fmt.Sprintf("n%d", b.flags.Nodes))
+	return &hangingFollower{b, disk}, err
+}
+
+func (f *hangingFollower) process() *processes.Process { return f.Coordinators[len(f.Coordinators)-1] }
+
+func (f *hangingFollower) freeze() error {
+	if f.Leader() == f.process() {
+		return errors.New("the coordinator whose disk was to hang has become the leader; run the bench again")
+	}
+	f.Say("Freezing the disk of %s", f.process().Name)
+	return f.disk.Freeze()
+}
+
+// recover thaws the disk and restarts the follower, as its supervisor would. It returns how long the follower took to
+// get every large output that the first coordinator has.
+func (f *hangingFollower) recover(ctx context.Context) (time.Duration, error) {
+	p, began := f.process(), time.Now()
+	f.Say("Thawing the disk, and waiting for %s to catch up", p.Name)
+	if err := f.disk.Thaw(); err != nil {
+		return 0, err
+	}
+	p.Kill()
+	if err := f.Start(p); err != nil {
+		return 0, err
+	}
+	files := func(p *processes.Process) int {
+		names, _ := filepath.Glob(filepath.Join(f.Dir, p.Name, "outputs", "*", "*.blob")) // the pattern is valid
+		return len(names)
+	}
+	want := files(f.Coordinators[0])
+	err := f.WaitFor(ctx, drainLimit, p.Name+" to catch up", func() bool {
+		time.Sleep(time.Second / 2)
+		return files(p) >= want
+	})
+	return time.Since(began), err
+}
