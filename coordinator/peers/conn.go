@@ -11,6 +11,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/sheafgrid/sheaf/coordinator/uplink"
 	"github.com/sheafgrid/sheaf/internal/gate"
 	"github.com/sheafgrid/sheaf/protocol"
 	"github.com/sheafgrid/sheaf/task"
@@ -97,6 +98,9 @@ func (p *Port) dial(ctx context.Context, node task.NodeID, address, speak string
 	}
 	var peer Peer
 	raw = p.cfg.Link.Dialed(raw)
+	if speak == speakRaft {
+		uplink.Exempt(raw)
+	}
 	line := newLine(raw)
 	line.known()
 	conn := tls.Client(line, &tls.Config{

@@ -110,7 +110,7 @@ func Listen(cfg Config, bind string) (*Port, error) {
 	if p.listener, err = net.Listen("tcp", bind); err != nil {
 		return nil, fmt.Errorf("listening for other coordinators on %s: %w", bind, err)
 	}
-	p.gate = gate.New(cfg.Link.PeerListener(p.listener), gate.Config{Limit: gate.Most(maxStrangers), PerHost: maxStrangersPerHost, Logger: cfg.Logger})
+	p.gate = gate.New(cfg.Link.PeerListener(p.listener), gate.Config{Limit: gate.Strangers(maxStrangers), PerHost: maxStrangersPerHost, Logger: cfg.Logger})
 	return p, nil
 }
 
@@ -176,6 +176,7 @@ func (p *Port) welcome(ctx context.Context, raw net.Conn) {
 		line.known()
 	}
 	if proven.raft = to == p.raft; proven.raft {
+		uplink.Exempt(line.NetConn())
 		if err := proven.vouch(ctx); err != nil {
 			if p.complaints.Due(time.Now()) {
 				p.cfg.Logger.Warn("a node was turned away", "node", proven.peer.Node, "from", raw.RemoteAddr(), "why", err)
