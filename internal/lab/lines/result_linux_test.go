@@ -1,0 +1,77 @@
+package lines
+
+import (
+	"flag"
+	"fmt"
+	"os"
+	"path/filepath"
+	"testing"
+	"time"
+
+	w "github.com/sheafgrid/sheaf/internal/lab/wasmtest"
+	"github.com/sheafgrid/sheaf/protocol"
+	"github.com/sheafgrid/sheaf/task"
+)
+
+var megabytes = flag.Int("megabytes", 8, "size of the result")
+
+// A volunteer on 5 Mbit/s returns one result to coordinators in three regions.
+func TestLargeResultCrossesLongLines(t *testing.T) {
+	needLong(t)
+	c := startCluster(t, distant(t, 4, 85*time.Millisecond, 0.01), "wan")
+	c.volunteers.limit(t, 5, 200*time.Millisecond)
+	job := fmt.Sprintf("project: p\nprogram: noise.wasm\nsplit: {range: {to: 1, step: 1}}\ncheck: {replicate: 1}\nlimits: {output: %dMiB}\n", *megabytes)
+	for name, content := range map[string][]byte{"noise.wasm": noise(*megabytes), "job.yaml": []byte(job)} {
+		if err := os.WriteFile(filepath.Join(c.Dir, name), content, 0o600); err != nil {
+			t.Fatal(err)
+		}
+	}
+	submit := c.start(c.nodes[0], "submit", "job", "submit", "job.yaml", "--json", "--server", c.address.String())
+	var id task.JobID
+	if err := id.UnmarshalText([]byte(c.awaitOutput(submit, `"job":"\w+`)[len(`"job":"`):])); err != nil {
+		t.Fatal(err)
+	}
+	<-c.start(c.volunteers, "preset", "client", "preset", "max", "--data", "v").Done
+	<-c.start(c.volunteers, "set", "client", "set", "others_percent=any", "--data", "v").Done
+	client := c.start(c.volunteers, "volunteer", "client", "run", "--data", "v", "--join", c.address.String(), "--allow", "all", "--page", "off", "--cores", "1")
+	c.Clients = append(c.Clients, client)
+
+	began, r := time.Now(), c.remote()
+	limit := 3*time.Minute + time.Duration(*megabytes)*25*time.Second
+	var view protocol.JobView
+	for ; view.State != "done"; time.Sleep(5 * time.Second) {
+		if err := r.GetJSON(t.Context(), protocol.JobPath(id), &view, nil); err != nil || time.Since(began) > limit {
+			t.Fatalf("after %s the job is %q (%v)", time.Since(began).Round(time.Second), view.State, err)
+		}
+	}
+	t.Logf("a result of %d MB was accepted after %s", *megabytes, time.Since(began).Round(time.Second))
+	var uploaded, copied float64
+	for i := range c.nodes {
+		in, out := c.metric(i, "sheaf_client_received_bytes_total")/1e6, c.metric(i, "sheaf_peer_sent_bytes_total")/1e6
+		t.Logf("n%d: %.1f MB from clients, %.1f MB to peers, term %v, leads: %v", i+1, in, out, c.metric(i, "sheaf_term"), c.metric(i, "sheaf_leads") == 1)
+		uploaded, copied = uploaded+in, copied+out
+	}
+	size := float64(*megabytes)
+	if errors := view.ErrorsText(func(n int) string { return fmt.Sprint(n) }); errors != "" {
+		t.Errorf("the job ended with %s", errors)
+	}
+	if uploaded < size || uploaded > 1.1*size+2 || copied < size || copied > 2.2*size+4 {
+		t.Errorf("%.1f MB were uploaded and %.1f MB copied; want the result uploaded once, and copied at most once to each peer", uploaded, copied)
+	}
+}
+
+// noise returns a program that prints so many million random bytes.
+func noise(megabytes int) []byte {
+	const wasi, buffer, size = "wasi_snapshot_preview1", 1 << 16, 1_000_000
+	var m w.Module
+	write, random := m.Import(wasi, "fd_write", "iiii:i"), m.Import(wasi, "random_get", "ii:i")
+	m.Memory(17)
+	m.Function("_start", ":", "i",
+		w.I32(0), w.I32(buffer), w.I32Store, w.I32(4), w.I32(size), w.I32Store,
+		w.Loop(
+			w.I32(buffer), w.I32(size), w.Call(random), w.Drop,
+			w.I32(1), w.I32(0), w.I32(1), w.I32(8), w.Call(write), w.Drop,
+			w.Get(0), w.I32(1), w.I32Add, w.Tee(0), w.I32(int32(megabytes)), w.I32LtU, w.BrIf(0),
+		))
+	return m.Bytes()
+}
