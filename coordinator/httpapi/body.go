@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"io"
 	"net/http"
+	"os"
 	"strconv"
 	"sync"
 	"sync/atomic"
@@ -88,37 +89,43 @@ func readAll(r io.Reader, announced int64, room []byte) ([]byte, error) {
 	return b.Bytes(), err
 }
 
-// movingBody is a body that may take its time, but not stand still.
+// movingBody is a body that may take its time, but may neither stall nor trickle. Waiting for the sender uses up its
+// patience, and each byte restores some, up to stallTimeout: a fast beginning does not pay for hours of trickling.
 type movingBody struct {
-	r     io.Reader
-	c     *http.ResponseController
-	began time.Time
-	came  int64
-	ended bool
+	r        io.Reader
+	c        *http.ResponseController
+	patience time.Duration
+	ended    bool
 }
 
 func newMovingBody(w http.ResponseWriter, r io.Reader) io.Reader {
-	return &movingBody{r: r, c: http.NewResponseController(w), began: time.Now()}
+	return &movingBody{r: r, c: http.NewResponseController(w), patience: stallTimeout}
 }
+
+// Why a sender is cut off.
+var (
+	errStalled   = fmt.Errorf("nothing arrived for %s", stallTimeout)
+	errTrickling = fmt.Errorf("it arrived at less than %d bytes a second", minUploadRate)
+)
 
 // Read reads what has come. Behind the end there is no deadline: net/http reads on there, and would take it for the end
 // of the connection and cancel what is done with the body.
 func (b *movingBody) Read(p []byte) (int, error) {
+	began := time.Now()
 	if !b.ended {
-		_ = b.c.SetReadDeadline(b.latest()) // see readBody
+		_ = b.c.SetReadDeadline(began.Add(b.patience)) // see readBody
 	}
 	n, err := b.r.Read(p)
-	b.came += int64(n)
+	waited := time.Since(began)
+	b.patience = min(b.patience-waited+time.Duration(n)*(time.Second/minUploadRate), stallTimeout)
 	b.ended = b.ended || errors.Is(err, io.EOF)
-	return n, err
-}
-
-func (b *movingBody) latest() time.Time {
-	moving := time.Now().Add(stallTimeout)
-	if all := b.began.Add(stallTimeout + time.Duration(b.came)*(time.Second/minUploadRate)); all.Before(moving) {
-		return all
+	switch {
+	case !errors.Is(err, os.ErrDeadlineExceeded):
+		return n, err
+	case waited > stallTimeout-time.Second:
+		return n, errStalled
 	}
-	return moving
+	return n, errTrickling
 }
 
 // uploadBody is the plain bytes of an upload and their announced number. A store reads no more than that.

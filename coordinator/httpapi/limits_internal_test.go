@@ -23,8 +23,7 @@ func (d *deadlines) SetReadDeadline(t time.Time) error {
 	return nil
 }
 
-// An upload may stand still for 30 s at most, and has to come at 1 KiB a second
-// in the long run; behind its end there is no deadline.
+// A read may wait for 30 s, however long the coordinator paused before it; behind the end there is no deadline.
 func TestMovingBody(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var d deadlines
@@ -37,13 +36,13 @@ func TestMovingBody(t *testing.T) {
 		}
 		read(1)
 		time.Sleep(10 * time.Second)
-		read(100<<10 - 2) // as fast as it should
+		read(100<<10 - 2)
 		time.Sleep(20 * time.Second)
 		read(1)
 		for range 3 {
 			_, _ = body.Read(make([]byte, 1)) // the end
 		}
-		want := []time.Duration{30 * time.Second, 30*time.Second + time.Second/minUploadRate, 60 * time.Second, 60 * time.Second}
+		want := []time.Duration{30 * time.Second, 40 * time.Second, 60 * time.Second, 60 * time.Second}
 		if len(d.set) != len(want) {
 			t.Fatalf("%d deadlines were set, want %d: none behind the end", len(d.set), len(want))
 		}
