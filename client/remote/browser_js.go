@@ -12,6 +12,8 @@ import (
 
 const direct = false
 
+type sessions struct{} // the browser resumes TLS sessions itself
+
 func (*lines) connect(*line, protocol.Address) {}
 
 // unreachable cannot say why: a browser does not tell.

@@ -201,9 +201,9 @@ func (o *round) add(err error) {
 
 // askAll asks each coordinator once, until one answers. done reports that the error is nil or final. Whom to ask next
 // is looked up each time: while one said nothing, others may have said who leads.
-func (r *Remote) askAll(ctx context.Context, o *round, ask func(ctx context.Context, at protocol.Address) error) (done bool, err error) {
+func (r *Remote) askAll(ctx context.Context, o *round, order func() []protocol.Address, ask func(ctx context.Context, at protocol.Address) error) (done bool, err error) {
 	for asked := []protocol.Address(nil); ; {
-		rest := slices.DeleteFunc(r.order(), func(a protocol.Address) bool { return slices.Contains(asked, a) })
+		rest := slices.DeleteFunc(order(), func(a protocol.Address) bool { return slices.Contains(asked, a) })
 		if len(rest) == 0 || len(asked) == 2*maxMembers {
 			break
 		}
@@ -233,10 +233,15 @@ func (r *Remote) heed(ctx context.Context, o *round, at protocol.Address, err er
 
 // try asks coordinators until one answers, one refuses for good, patience ends, or ctx does.
 func (r *Remote) try(ctx context.Context, ask func(ctx context.Context, at protocol.Address) error) error {
+	return r.tryInOrder(ctx, r.order, ask)
+}
+
+// tryInOrder is try with the caller's order of coordinators.
+func (r *Remote) tryInOrder(ctx context.Context, order func() []protocol.Address, ask func(ctx context.Context, at protocol.Address) error) error {
 	began, missing, told := time.Now(), 0, false
 	for n := 0; ; n++ {
 		var o round
-		done, err := r.askAll(ctx, &o, ask)
+		done, err := r.askAll(ctx, &o, order, ask)
 		if o.missing > 0 {
 			missing++
 		}

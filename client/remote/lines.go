@@ -18,8 +18,9 @@ type lines struct {
 	fixed http.RoundTripper // for all, where it is not nil
 	moved atomic.Uint64     // bytes, both ways, but not over fixed
 
-	mu sync.Mutex
-	to map[protocol.Address]*line
+	mu       sync.Mutex
+	to       map[protocol.Address]*line
+	sessions sessions // outlive the lines, which are dropped when this machine has slept
 }
 
 type line struct {
@@ -27,6 +28,10 @@ type line struct {
 	last atomic.Int64 // when something came from there, in nanoseconds since started; 0 over a fixed transport
 
 	narrow atomic.Bool // something on the way refused a request for its size
+
+	// Guarded by Remote.mu:
+	avoidedUntil time.Time     // until then uploads try other members first
+	avoidedFor   time.Duration // the length of that pause; zero after an upload that worked
 }
 
 var started = time.Now() // a time to count from that no setting of the clock moves

@@ -4,6 +4,7 @@ package remote
 
 import (
 	"context"
+	"crypto/tls"
 	"errors"
 	"fmt"
 	"net"
@@ -23,10 +24,36 @@ const direct = true
 func (l *lines) connect(c *line, a protocol.Address) {
 	c.Transport = l.fixed
 	if l.fixed == nil {
-		c.Transport = newTransport(a, &l.moved, &c.last)
+		t := newTransport(a, &l.moved, &c.last)
+		t.TLSClientConfig.ClientSessionCache = l.sessions.of(a)
+		c.Transport = t
 	}
 	// A redirect would send signed requests wherever an answer says.
 	c.CheckRedirect = func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse }
+}
+
+// sessions keeps the tickets with which TLS sessions are resumed. A resumed handshake sends no certificates; the ticket
+// remembers them, and Address.TLS verifies them again.
+type sessions struct {
+	cache  tls.ClientSessionCache
+	prefix string
+}
+
+// of returns the part of the cache for one address. crypto/tls looks tickets up by host name alone, which coordinators
+// on different ports, or with different fingerprints, may share.
+func (s *sessions) of(a protocol.Address) tls.ClientSessionCache {
+	if s.cache == nil {
+		s.cache = tls.NewLRUClientSessionCache(2 * maxMembers)
+	}
+	return sessions{s.cache, a.String() + " "}
+}
+
+func (s sessions) Get(host string) (*tls.ClientSessionState, bool) {
+	return s.cache.Get(s.prefix + host)
+}
+
+func (s sessions) Put(host string, ticket *tls.ClientSessionState) {
+	s.cache.Put(s.prefix+host, ticket)
 }
 
 func newTransport(a protocol.Address, moved *atomic.Uint64, last *atomic.Int64) *http.Transport {

@@ -17,7 +17,7 @@ import (
 	"github.com/sheafgrid/sheaf/task"
 )
 
-func asJSON(t *testing.T, v any) string {
+func asJSON(t testing.TB, v any) string {
 	t.Helper()
 	b, err := json.Marshal(v)
 	if err != nil {

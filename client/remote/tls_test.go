@@ -17,7 +17,7 @@ import (
 )
 
 // openReal opens a Remote over real connections.
-func openReal(t *testing.T, change func(*remote.Config), urls ...string) (*remote.Remote, error) {
+func openReal(t testing.TB, change func(*remote.Config), urls ...string) (*remote.Remote, error) {
 	t.Helper()
 	c := remote.Config{
 		URLs: urls, Patience: time.Millisecond, Random: rand.New(rand.NewPCG(1, 2)), Logger: slog.New(slog.DiscardHandler),
@@ -46,7 +46,7 @@ func quietServer(t *testing.T, secure bool, h http.Handler) *httptest.Server {
 	return s
 }
 
-func clusterView(t *testing.T, members ...protocol.Member) http.HandlerFunc {
+func clusterView(t testing.TB, members ...protocol.Member) http.HandlerFunc {
 	return text(200, "application/json", asJSON(t, view(members...)))
 }
 

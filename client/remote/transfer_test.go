@@ -232,6 +232,7 @@ func TestUpload(t *testing.T) {
 		"a word":                {content: []byte("word")},
 		"nothing":               {},
 		"busy at first":         {content: words, zstd: true, answers: []http.HandlerFunc{busy, busy}},
+		"no decoder is free":    {content: words, answers: []http.HandlerFunc{busy, busy, busy}},
 		"breaks off":            {content: noise, answers: []http.HandlerFunc{drop, drop, drop}},
 		"breaks off compressed": {content: words, zstd: true, answers: []http.HandlerFunc{drop}},
 		"stands still":          {content: words, zstd: true, answers: []http.HandlerFunc{func(_ http.ResponseWriter, r *http.Request) { <-r.Context().Done() }}},

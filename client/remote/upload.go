@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"io"
 	"strconv"
+	"sync/atomic"
 	"time"
 
 	"github.com/sheafgrid/sheaf/client/remote/http"
@@ -16,15 +17,15 @@ import (
 )
 
 const (
-	malformedTries = 5               // how often an upload is sent again that "did not arrive whole"
-	resumeFrom     = 4 << 20         // the size from which on an interrupted upload goes on where it stopped
-	pieceSize      = 1_000_000       // what goes through where requests are limited: nginx refuses more than 1 MiB by default
-	settleRate     = 8 << 20         // how fast, at least, a coordinator is expected to store what has arrived, in bytes a second
-	askTimeout     = 3 * time.Second // how long a coordinator may take to say how much of an upload it has
+	malformedTries = 5         // how often an upload is sent again that "did not arrive whole"
+	plainAfter     = 3         // refusals after which an upload is sent uncompressed: slow senders may hold all of a coordinator's decoders
+	resumeFrom     = 4 << 20   // the size from which on an interrupted upload goes on where it stopped
+	pieceSize      = 1_000_000 // what goes through where requests are limited: nginx refuses more than 1 MiB by default
+	settleRate     = 8 << 20   // how fast, at least, a coordinator is expected to store what has arrived, in bytes a second
 )
 
-// Upload stores a blob under path, protocol.PathBlobs or an attempt's OutputsPath. open gives the plain bytes each time
-// that they are sent, until they are stored or refused for good.
+// Upload stores a blob under path, protocol.PathBlobs or an attempt's OutputsPath, through any member. open returns the
+// plain bytes each time that they are sent, until they are stored or permanently refused.
 func (r *Remote) Upload(ctx context.Context, key ed25519.PrivateKey, path string, blob task.Digest, size int64, open func() (io.ReadCloser, error)) error {
 	compress, err := shrinks(size, open)
 	if err != nil {
@@ -42,58 +43,30 @@ func (r *Remote) Upload(ctx context.Context, key ed25519.PrivateKey, path string
 		protocol.HeaderAlive:     {protocol.AliveWanted},
 		"Content-Type":           {"application/octet-stream"},
 	}
-	if compress {
-		header.Set("Content-Encoding", "zstd")
+	p := &placement{remote: r, key: protocol.PublicKey(key), digest: blob, size: size, uploads: map[protocol.Address]*upload{}}
+	p.begin = func(at protocol.Address) *upload {
+		return &upload{remote: r, at: at, url: at.Base + path + blob.String(), digest: blob, header: header, size: size, compress: compress, open: open}
 	}
-	to := func(at protocol.Address) *upload {
-		return &upload{remote: r, at: at, url: at.Base + path + blob.String(), header: header, size: size, compress: compress, open: open}
-	}
-	if begun := furthest(ctx, r.order(), size, to); begun != nil {
-		if err := begun.send(ctx); err == nil || ctx.Err() != nil {
-			return err
-		}
-	}
-	malformed := 0
-	err = r.try(ctx, func(ctx context.Context, at protocol.Address) error {
-		err := to(at).send(ctx)
-		if protocol.HasCode(err, protocol.CodeMalformed) {
-			if malformed++; malformed < malformedTries {
-				return unreachable(at.Base, err)
-			}
-		}
-		return err
-	})
-	if err != nil {
+	if err := p.run(ctx); err != nil {
 		return fmt.Errorf("upload of %s: %w", blob.Short(), err)
 	}
 	return nil
 }
 
-// furthest is the upload to the coordinator that has most of a large blob from an earlier try; nil: none has any.
-func furthest(ctx context.Context, addresses []protocol.Address, size int64, to func(at protocol.Address) *upload) (best *upload) {
-	if size < resumeFrom || len(addresses) < 2 {
-		return nil
-	}
-	most := int64(0)
-	for _, address := range addresses {
-		ask, cancel := context.WithTimeout(ctx, askTimeout)
-		at, _, err := to(address).where(ask)
-		cancel()
-		if err == nil && at > most {
-			most, best = at, to(address)
-		}
-	}
-	return best
-}
-
+// upload is one blob on its way to one coordinator.
 type upload struct {
 	remote   *Remote
 	at       protocol.Address
 	url      string
+	digest   task.Digest
 	header   http.Header
 	size     int64
 	compress bool
 	open     func() (io.ReadCloser, error)
+
+	refusals int          // for being overloaded
+	reached  atomic.Int64 // the end of the furthest bytes that were sent there
+	invested atomic.Int64 // nanoseconds that it took to send them
 }
 
 // send sends a blob, a large one from where the coordinator lacks it; in pieces, where it does not come through whole.
@@ -127,10 +100,15 @@ func (u *upload) send(ctx context.Context) error {
 			narrow = true // a proxy may refuse the rest for its size, and hang up before that is read
 		}
 		begun = at
+		if last != nil {
+			u.remote.cfg.Logger.Warn("an upload was interrupted; resuming it", "blob", u.digest.Short(), "to", u.at.Base, "from_byte", at, "of", u.size, "error", last)
+		}
 		if last = u.sendFrom(ctx, at, narrow); last == nil || final(last) || !sleep(ctx, firstPause) {
 			return last
 		}
-		narrow = narrow || errors.Is(last, errTooWide)
+		if !narrow && errors.Is(last, errTooWide) {
+			narrow, begun, last = true, -1, nil // pieces were not tried yet
+		}
 	}
 }
 
@@ -169,7 +147,6 @@ func (u *upload) where(ctx context.Context) (at int64, elsewhere string, err err
 		return 0, "", &ownError{err}
 	}
 	req.Header = u.header.Clone()
-	req.Header.Del("Content-Encoding")
 	req.Header.Set(protocol.HeaderOffset, protocol.OffsetUnknown)
 	req.Header.Set(protocol.HeaderDirect, protocol.DirectWanted)
 	resp, err := u.remote.roundTrip(u.at, req)
@@ -199,7 +176,7 @@ func (u *upload) part(ctx context.Context, content io.Reader, at, left int64) (w
 	ctx, dog, stop := watch(ctx, stallTimeout)
 	defer stop()
 	settle := u.settleTime()
-	plain := &plainReader{r: io.LimitReader(content, left), left: left, dog: dog, settle: settle}
+	plain := &plainReader{r: io.LimitReader(content, left), left: left, dog: dog, settle: settle, moved: u.meter(at)}
 	body := io.Reader(plain)
 	if u.compress && left > 0 {
 		z, end := compressed(plain)
@@ -213,10 +190,10 @@ func (u *upload) part(ctx context.Context, content io.Reader, at, left int64) (w
 	req.Header = u.header.Clone()
 	if req.ContentLength = left; u.compress && left > 0 {
 		req.ContentLength = -1
+		req.Header.Set("Content-Encoding", "zstd")
 	}
 	if left == 0 {
 		req.Body = http.NoBody
-		req.Header.Del("Content-Encoding")
 		dog.reset(settle)
 	}
 	if u.size >= resumeFrom || left < u.size {
@@ -241,10 +218,27 @@ func (u *upload) part(ctx context.Context, content io.Reader, at, left int64) (w
 		return true, nil
 	}
 	err = refusal(u.at.Base, resp)
+	if protocol.HasCode(err, protocol.CodeOverloaded) {
+		u.refusals++
+		u.compress = u.compress && u.refusals < plainAfter
+	}
 	if errors.Is(err, errTooWide) {
 		u.remote.lines.client(u.at).narrow.Store(true)
 	}
 	return false, err
+}
+
+// meter returns a function that notes the progress of a request which begins at an offset.
+func (u *upload) meter(offset int64) func(bytes int) {
+	last := time.Now()
+	return func(bytes int) {
+		now := time.Now()
+		if offset += int64(bytes); offset > u.reached.Load() {
+			u.reached.Store(offset)
+			u.invested.Add(int64(now.Sub(last)))
+		}
+		last = now
+	}
 }
 
 func (u *upload) outcome(body io.Reader) error {
@@ -267,13 +261,17 @@ type plainReader struct {
 	r      io.Reader
 	left   int64
 	dog    *watchdog
-	settle time.Duration // for which the coordinator may be silent after the last byte
+	settle time.Duration   // for which the coordinator may be silent after the last byte
+	moved  func(bytes int) // is told of each read; may be nil
 	failed error
 }
 
 func (p *plainReader) Read(b []byte) (int, error) {
 	n, err := p.r.Read(b)
 	p.left -= int64(n)
+	if p.moved != nil {
+		p.moved(n)
+	}
 	switch {
 	case err != nil && !errors.Is(err, io.EOF):
 		p.failed = err

@@ -1,0 +1,216 @@
+package remote
+
+import (
+	"bytes"
+	"context"
+	"errors"
+	"log/slog"
+	"slices"
+	"time"
+
+	"github.com/sheafgrid/sheaf/protocol"
+	"github.com/sheafgrid/sheaf/task"
+)
+
+// How long uploads avoid a member after a failure. The pause doubles while the member keeps failing.
+const (
+	avoidRefusing = time.Second // a follower is usually only a moment behind
+	avoidSilent   = coolOff
+	avoidAtMost   = 5 * time.Minute
+)
+
+const assumedRate = 1 << 20 // bytes a second at which an earlier run is taken to have sent its part of an upload
+
+// placement decides which member gets an upload. Any member stores a blob on a majority, so uploads are spread over all
+// of them. The part of a large blob that has arrived is known to one member only, so the upload stays there.
+type placement struct {
+	remote *Remote
+	key    task.Key
+	digest task.Digest
+	size   int64
+	begin  func(at protocol.Address) *upload
+
+	uploads   map[protocol.Address]*upload // to the members that were tried
+	holder    protocol.Address             // has the beginning from an earlier run; zero: none has
+	refused   bool                         // a member asked for a retry
+	malformed int                          // how often the blob did not arrive whole
+}
+
+func (p *placement) run(ctx context.Context) error {
+	if p.size >= resumeFrom {
+		p.findHolder(ctx)
+	}
+	return p.remote.tryInOrder(ctx, p.order, func(ctx context.Context, at protocol.Address) error {
+		first := p.uploads[at] == nil || at == p.holder
+		if p.uploads[at] == nil {
+			p.uploads[at] = p.begin(at)
+		}
+		err := p.uploads[at].persist(ctx)
+		if protocol.HasCode(err, protocol.CodeMalformed) {
+			if p.malformed++; p.malformed < malformedTries {
+				err = unreachable(at.Base, err)
+			}
+		}
+		switch {
+		case err == nil:
+			p.remote.avoid(at, 0)
+		case !final(err) && ctx.Err() == nil:
+			p.failed(ctx, at, err, first)
+		}
+		return err
+	})
+}
+
+// failed notes that a member did not store the blob. Only a member's first failure is logged: tryInOrder reports an
+// outage.
+func (p *placement) failed(ctx context.Context, at protocol.Address, err error, first bool) {
+	pause, level := avoidSilent, slog.LevelInfo
+	var refusal *protocol.Error
+	if errors.As(err, &refusal) {
+		p.refused, pause = true, avoidRefusing
+	}
+	switch {
+	case p.size >= resumeFrom && p.uploads[at].reached.Load() > 0:
+		level = slog.LevelWarn
+	case protocol.HasCode(err, protocol.CodeOverloaded):
+		level = slog.LevelDebug // routine at a follower that is a moment behind
+	}
+	if at == p.holder {
+		p.holder = protocol.Address{}
+	}
+	p.remote.avoid(at, pause)
+	if first {
+		p.remote.cfg.Logger.Log(ctx, level, "an upload failed; retrying, at another coordinator if there is one", "blob", p.digest.Short(), "to", at.Base, "error", err)
+	}
+}
+
+// order lists the addresses to try. Members are ranked by a hash of uploader, blob and address, which spreads uploads
+// evenly and gives the same order after a restart. After a refusal the leader comes first, since it knows every attempt.
+func (p *placement) order() []protocol.Address {
+	r := p.remote
+	all := r.order()
+	if p.refused {
+		return all
+	}
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	now := time.Now()
+	class := func(a protocol.Address) int {
+		switch {
+		case a == p.holder:
+			return 0
+		case rank(r.failed[a], now) > 0 || now.Before(r.lines.client(a).avoidedUntil):
+			return 3
+		case !slices.Contains(r.addresses, a):
+			return 2
+		}
+		return 1
+	}
+	hash := func(a protocol.Address) []byte {
+		sum := task.Sum(slices.Concat(p.key[:], p.digest[:], []byte(a.Base)))
+		return sum[:]
+	}
+	slices.SortStableFunc(all, func(a, b protocol.Address) int {
+		if d := class(a) - class(b); d != 0 {
+			return d
+		}
+		return bytes.Compare(hash(a), hash(b))
+	})
+	return all
+}
+
+// avoid has uploads try other members first, for at least a pause; 0 says that the member works.
+func (r *Remote) avoid(at protocol.Address, pause time.Duration) {
+	l := r.lines.client(at)
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	switch now := time.Now(); {
+	case pause == 0:
+		l.avoidedFor, l.avoidedUntil = 0, time.Time{}
+	case !now.Before(l.avoidedUntil): // uploads that fail together count once
+		l.avoidedFor = min(max(pause, 2*l.avoidedFor), avoidAtMost)
+		l.avoidedUntil = now.Add(l.avoidedFor)
+	}
+}
+
+// findHolder asks all members at once which has most of the blob from an earlier run. It does not wait long for a
+// member that is much slower than another, nor at all for one that has just failed.
+func (p *placement) findHolder(ctx context.Context) {
+	r := p.remote
+	all := r.order()
+	r.mu.Lock()
+	all = slices.DeleteFunc(all, func(a protocol.Address) bool { return rank(r.failed[a], time.Now()) > 0 })
+	r.mu.Unlock()
+	if len(all) < 2 {
+		return
+	}
+	asking, cancel := context.WithTimeout(ctx, clusterTimeout)
+	defer cancel()
+	type answer struct {
+		at  protocol.Address
+		has int64
+		err error
+	}
+	answers, began := make(chan answer, len(all)), time.Now()
+	for _, at := range all {
+		go func() {
+			has, _, err := p.begin(at).where(asking)
+			answers <- answer{at, has, err}
+		}()
+	}
+	var best answer
+	var deadline *time.Timer
+	for range all {
+		a := <-answers
+		if errors.Is(a.err, ErrUnreachable) && ctx.Err() == nil {
+			r.failedAt(a.at)
+		}
+		if a.err == nil && deadline == nil {
+			deadline = time.AfterFunc(max(leastGrace, 2*time.Since(began)), cancel)
+			defer deadline.Stop()
+		}
+		if a.has > best.has {
+			best = a
+		}
+	}
+	if best.has > 0 {
+		u := p.begin(best.at)
+		u.reached.Store(best.has)
+		u.invested.Store(int64(time.Duration(best.has/assumedRate) * time.Second))
+		p.holder, p.uploads[best.at] = best.at, u
+	}
+}
+
+// persist is send, repeated while it is worth waiting for this member. Moving a large blob means sending it again, so
+// after the last progress the member gets as much time to recover as the bytes took to send, which at worst doubles the
+// cost. While no member answers there is nowhere to move to, and the wait begins again.
+func (u *upload) persist(ctx context.Context) error {
+	r := u.remote
+	var since time.Time
+	for n := 0; ; n++ {
+		before := u.reached.Load()
+		err := u.send(ctx)
+		hopeless := final(err) && !protocol.HasCode(err, protocol.CodeMalformed) || protocol.HasCode(err, protocol.CodeNoSpace)
+		if err == nil || hopeless || ctx.Err() != nil || u.size < resumeFrom || u.reached.Load() == 0 {
+			return err
+		}
+		if since.IsZero() || u.reached.Load() > before {
+			since, n = time.Now(), 0
+		}
+		patience := time.Duration(u.invested.Load())
+		if time.Since(since) >= patience {
+			if _, outage := r.Cluster(ctx); outage == nil || r.cfg.Patience > 0 {
+				u.invested.Store(0) // it has had its time
+				return err
+			}
+			since = time.Now()
+		}
+		if n == 0 {
+			r.cfg.Logger.Warn("an upload failed; waiting for the coordinator that has its bytes",
+				"blob", u.digest.Short(), "to", u.at.Base, "for", patience.Round(time.Second), "error", err)
+		}
+		if !sleep(ctx, r.pause(n, 0, 0)) {
+			return err
+		}
+	}
+}
