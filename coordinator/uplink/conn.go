@@ -12,6 +12,9 @@ import (
 // bulkWrite is the size in bytes from which a write makes its connection a transfer.
 const bulkWrite = 4 << 10
 
+// peerShares is how many times faster than a download a transfer to a peer may be: results wait for their copies.
+const peerShares = 8
+
 // idleAfter is how long a transfer may have nothing to send before it ends: a download pauses between its pieces.
 const idleAfter = time.Second
 
@@ -124,14 +127,22 @@ func (c *conn) measure(r *round, now time.Time) (idle bool) {
 		return now.Sub(c.sentAt) >= idleAfter
 	}
 	c.sentAt = now
-	r.active++
-	r.acked, r.fastest = r.acked+acked, max(r.fastest, acked)
+	r.active, r.shares = r.active+1, r.shares+c.shares()
+	r.acked, r.fastest = r.acked+acked, max(r.fastest, acked/c.shares())
 	r.sent, r.resent = r.sent+info.sent-before.sent, r.resent+info.resent-before.resent
 	if due := c.due.Load(); due != nil {
 		earned := time.Duration(acked) * (time.Second / readerRate)
 		c.due.Store(new(now.Add(min(due.Sub(now)+earned, readerStall))))
 	}
 	return false
+}
+
+// shares returns how many shares of the budget the transfer gets.
+func (c *conn) shares() int64 {
+	if c.traffic == &c.link.peers {
+		return peerShares
+	}
+	return 1
 }
 
 // setRate has the kernel send at most so many bytes a second, which includes what was already written; 0: no limit.

@@ -44,11 +44,19 @@ func pacingRate(t *testing.T, c *conn) (rate int) {
 
 func TestOnlyBulkDataIsLimited(t *testing.T) {
 	for name, k := range map[string]struct {
-		size   int
-		exempt bool
-		want   int
-	}{"a reply": {size: 1000, want: -1}, "a download": {size: 16 << 10, want: 5000}, "Raft": {size: 16 << 10, exempt: true, want: -1}} {
+		size         int
+		peer, exempt bool
+		want         int
+	}{
+		"a reply":    {size: 1000, want: -1},
+		"a download": {size: 16 << 10, want: 5000},
+		"a copy":     {size: 16 << 10, peer: true, want: 40_000},
+		"Raft":       {size: 16 << 10, peer: true, exempt: true, want: -1},
+	} {
 		c, _ := pair(t)
+		if k.peer {
+			c = c.link.Dialed(c.Conn).(*conn)
+		}
 		if k.exempt {
 			Exempt(c)
 		}

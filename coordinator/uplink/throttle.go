@@ -24,9 +24,10 @@ type round struct {
 	elapsed time.Duration
 	delay   time.Duration // queueing on the way to the peers
 	active  int           // transfers that had something to send
+	shares  int64         // of the budget that they get together
 
 	sent, resent, acked int64 // bytes of all transfers
-	fastest             int64 // the most bytes that one transfer had acknowledged
+	fastest             int64 // the most bytes that one transfer had acknowledged, per share
 }
 
 func (r round) congested() bool {
@@ -45,7 +46,7 @@ type throttle struct {
 	acked   int64
 }
 
-// adjust takes a round into account, and returns the bytes a second that each transfer may send; 0: no limit.
+// adjust takes a round into account, and returns the bytes a second that a transfer may send per share; 0: no limit.
 func (t *throttle) adjust(r round) float64 {
 	switch {
 	case t.budget == 0:
@@ -86,4 +87,4 @@ func (t *throttle) watch(r round) {
 	}
 }
 
-func (t *throttle) share(r round) float64 { return t.budget / float64(max(r.active, 1)) }
+func (t *throttle) share(r round) float64 { return t.budget / float64(max(r.shares, 1)) }

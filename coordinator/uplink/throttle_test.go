@@ -30,7 +30,7 @@ func (m *model) run(d time.Duration) (used, dropping float64) {
 		dropped := max(0, m.queued+offered-acked-m.rate*m.depth.Seconds())
 		m.queued += offered - acked - dropped
 		r := round{
-			elapsed: roundTime, delay: time.Duration(m.queued / m.rate * float64(time.Second)), active: m.transfers,
+			elapsed: roundTime, delay: time.Duration(m.queued / m.rate * float64(time.Second)), active: m.transfers, shares: int64(m.transfers),
 			sent: int64(offered), resent: int64(dropped), acked: int64(acked), fastest: int64(acked) / int64(m.transfers),
 		}
 		if m.noise != nil {

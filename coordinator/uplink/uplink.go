@@ -103,13 +103,13 @@ func (l *Link) regulate(ctx context.Context, notices *pace.Seldom) {
 	}
 }
 
-// setRates limits the transfers to an average of so many bytes a second each; 0: no limit. Their rates differ by up to
-// a third, because at equal rates they fall into step and send in one burst.
+// setRates limits the transfers to an average of so many bytes a second per share; 0: no limit. Their rates differ by
+// up to a third, because at equal rates they fall into step and send in one burst.
 func (l *Link) setRates(each float64) {
 	transfers := l.list(l.transfers)
 	for i, c := range transfers {
 		position := (float64(i) + 0.5) / float64(len(transfers))
-		c.setRate(uint32(min(each*(2+2*position)/3, math.MaxInt32)))
+		c.setRate(uint32(min(each*float64(c.shares())*(2+2*position)/3, math.MaxInt32)))
 	}
 }
 
