@@ -8,6 +8,7 @@ import (
 	"strconv"
 	"testing"
 	"testing/iotest"
+	"time"
 
 	"github.com/sheafgrid/sheaf/coordinator/members"
 	"github.com/sheafgrid/sheaf/coordinator/state"
@@ -114,4 +115,38 @@ func TestUploadGoesOnAfterARestart(t *testing.T) {
 		t.Errorf("wrong bytes: status %d, want 400", status)
 	}
 	u.where(0)
+}
+
+// Bytes that arrived while there was no majority to store them need not be sent again.
+func TestUploadOutlastsTheLossOfAMajority(t *testing.T) {
+	t.Parallel()
+	cfg := config(t, "n1")
+	cfg.Bootstrap = &members.Bootstrap{Anyone: true}
+	n1 := start(t, cfg)
+	defer n1.stop(t)
+	n1.members(t, "n1")
+	second := config(t, "n2")
+	second.Join = n1.Info().URL
+	n2 := start(t, second)
+	n2.members(t, "n1", "n2")
+	n1.members(t, "n1", "n2")
+	n2.stop(t)
+
+	const size = 5 << 20
+	u := &uploader{t: t, node: n1, key: ed25519.NewKeyFromSeed(make([]byte, ed25519.SeedSize)), blob: storagetest.Random(size, 2)}
+	n1.State(func(s *state.State) { u.cluster = s.Cluster().ID })
+	if status, _ := u.part("0", bytes.NewReader(u.blob), size); status != http.StatusTooManyRequests {
+		t.Fatalf("without a majority: status %d, want 429", status)
+	}
+	u.where(size)
+
+	n2 = start(t, second)
+	defer n2.stop(t)
+	status := http.StatusTooManyRequests
+	for end := time.Now().Add(time.Minute); status == http.StatusTooManyRequests && time.Now().Before(end); time.Sleep(50 * time.Millisecond) {
+		status, _ = u.part(strconv.Itoa(size), http.NoBody, 0)
+	}
+	if status != http.StatusNoContent {
+		t.Errorf("with a majority again: status %d, want 204", status)
+	}
 }

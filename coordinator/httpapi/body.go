@@ -96,9 +96,10 @@ type movingBody struct {
 	c        *http.ResponseController
 	patience time.Duration
 	ended    bool
+	broke    func(cause error) // is told why the body broke off; may be nil
 }
 
-func newMovingBody(w http.ResponseWriter, r io.Reader) io.Reader {
+func newMovingBody(w http.ResponseWriter, r io.Reader) *movingBody {
 	return &movingBody{r: r, c: http.NewResponseController(w), patience: stallTimeout}
 }
 
@@ -121,16 +122,25 @@ func (b *movingBody) Read(p []byte) (int, error) {
 	b.ended = b.ended || errors.Is(err, io.EOF)
 	switch {
 	case !errors.Is(err, os.ErrDeadlineExceeded):
-		return n, err
 	case waited > stallTimeout-time.Second:
-		return n, errStalled
+		err = errStalled
+	default:
+		err = errTrickling
 	}
-	return n, errTrickling
+	if err != nil && !b.ended && b.broke != nil {
+		b.broke(err)
+	}
+	return n, err
 }
 
 // uploadBody is the plain bytes of an upload and their announced number. A store reads no more than that.
 func (s *Server) uploadBody(w http.ResponseWriter, r *http.Request) (size int64, body io.Reader, done func(), err error) {
 	moving := newMovingBody(w, r.Body)
+	moving.broke = func(cause error) {
+		if s.brokenUploads.Due(time.Now()) {
+			s.cfg.Logger.Info("an upload broke off; its sender may resume it", "path", r.URL.Path, "why", cause)
+		}
+	}
 	switch r.Header.Get("Content-Encoding") {
 	case "":
 		if r.ContentLength < 0 {

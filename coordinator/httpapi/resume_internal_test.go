@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"errors"
 	"io"
+	"log/slog"
 	"net/http"
 	"net/http/httptest"
 	"strings"
@@ -27,7 +28,7 @@ func TestPartsTakeRoomAsTheyCome(t *testing.T) {
 	defer kept.Close()
 	const size = 8 << 20
 	disk := reserve.NewDisk(1, func() (int64, error) { return size + 4<<20, nil })
-	s := &Server{cfg: Config{Partial: kept, Room: func(n int64) (func(), error) { return disk.Take(1, n) }}}
+	s := &Server{cfg: Config{Logger: slog.New(slog.DiscardHandler), Partial: kept, Room: func(n int64) (func(), error) { return disk.Take(1, n) }}}
 	part := func(id byte, size int64, body io.Reader) (int64, error) {
 		r := httptest.NewRequestWithContext(t.Context(), http.MethodPut, "/", body)
 		r.ContentLength = size

@@ -23,6 +23,7 @@ import (
 	"github.com/sheafgrid/sheaf/coordinator/consensus"
 	"github.com/sheafgrid/sheaf/coordinator/state"
 	"github.com/sheafgrid/sheaf/internal/download"
+	"github.com/sheafgrid/sheaf/internal/pace"
 	"github.com/sheafgrid/sheaf/internal/web"
 	"github.com/sheafgrid/sheaf/protocol"
 	"github.com/sheafgrid/sheaf/storage"
@@ -162,6 +163,8 @@ type Server struct {
 	days     days
 	hours    hours
 	tables   *tables
+
+	brokenUploads pace.Seldom // strangers could fill the log
 }
 
 func New(cfg Config) *Server {
@@ -174,6 +177,7 @@ func New(cfg Config) *Server {
 		backups: make(chan struct{}, maxSnapshots), reading: lanesForFiles(), rations: newRations(cfg.Spare, time.Now),
 		decoders: newDecoders(), programs: newPrograms(), uploads: newUploads(), tables: newTables(),
 	}
+	s.brokenUploads.Pause = 10 * time.Second
 	s.feed = newFeed(s.event)
 	s.mount()
 	s.pages()
