@@ -8,7 +8,7 @@ import (
 	"testing"
 	"time"
 
-	w "github.com/sheafgrid/sheaf/internal/lab/wasmtest"
+	"github.com/sheafgrid/sheaf/internal/lab/kernels"
 	"github.com/sheafgrid/sheaf/protocol"
 	"github.com/sheafgrid/sheaf/task"
 )
@@ -20,8 +20,8 @@ func TestLargeResultCrossesLongLines(t *testing.T) {
 	needLong(t)
 	c := startCluster(t, distant(t, 4, 85*time.Millisecond, 0.01), "wan")
 	c.volunteers.limit(t, 5, 200*time.Millisecond)
-	job := fmt.Sprintf("project: p\nprogram: noise.wasm\nsplit: {range: {to: 1, step: 1}}\ncheck: {replicate: 1}\nlimits: {output: %dMiB}\n", *megabytes)
-	for name, content := range map[string][]byte{"noise.wasm": noise(*megabytes), "job.yaml": []byte(job)} {
+	job := fmt.Sprintf("project: p\nprogram: noise.wasm\nargs: [%[1]d000000]\nsplit: {range: {to: 1, step: 1}}\ncheck: {replicate: 1}\nlimits: {output: %[1]dMiB}\n", *megabytes)
+	for name, content := range map[string][]byte{"noise.wasm": kernels.Noise(), "job.yaml": []byte(job)} {
 		if err := os.WriteFile(filepath.Join(c.Dir, name), content, 0o600); err != nil {
 			t.Fatal(err)
 		}
@@ -58,20 +58,4 @@ func TestLargeResultCrossesLongLines(t *testing.T) {
 	if uploaded < size || uploaded > 1.1*size+2 || copied < size || copied > 2.2*size+4 {
 		t.Errorf("%.1f MB were uploaded and %.1f MB copied; want the result uploaded once, and copied at most once to each peer", uploaded, copied)
 	}
-}
-
-// noise returns a program that prints so many million random bytes.
-func noise(megabytes int) []byte {
-	const wasi, buffer, size = "wasi_snapshot_preview1", 1 << 16, 1_000_000
-	var m w.Module
-	write, random := m.Import(wasi, "fd_write", "iiii:i"), m.Import(wasi, "random_get", "ii:i")
-	m.Memory(17)
-	m.Function("_start", ":", "i",
-		w.I32(0), w.I32(buffer), w.I32Store, w.I32(4), w.I32(size), w.I32Store,
-		w.Loop(
-			w.I32(buffer), w.I32(size), w.Call(random), w.Drop,
-			w.I32(1), w.I32(0), w.I32(1), w.I32(8), w.Call(write), w.Drop,
-			w.Get(0), w.I32(1), w.I32Add, w.Tee(0), w.I32(int32(megabytes)), w.I32LtU, w.BrIf(0),
-		))
-	return m.Bytes()
 }
