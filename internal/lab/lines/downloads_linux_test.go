@@ -20,17 +20,19 @@ import (
 
 var duration = flag.Duration("duration", time.Minute, "how long volunteers download")
 
+// Each coordinator has a line of its own, and 200 volunteers download from each one that serves.
 func TestDownloadsDoNotStarveRaft(t *testing.T) {
 	needLong(t)
 	for _, line := range []struct {
 		name              string
-		megabits, readers int
+		megabits, servers int
 		queue             time.Duration
 	}{
-		{"200 readers", 20, 200, 50 * time.Millisecond},
-		{"short queue", 20, 200, time.Millisecond},
-		{"long queue", 20, 200, time.Second},
-		{"3 kB a second each", 5, 200, 50 * time.Millisecond},
+		{"the leader serves", 20, 1, 50 * time.Millisecond},
+		{"every member serves", 20, 3, 50 * time.Millisecond},
+		{"short queue", 20, 1, time.Millisecond},
+		{"long queue", 20, 1, time.Second},
+		{"3 kB a second each", 5, 1, 50 * time.Millisecond},
 	} {
 		t.Run(line.name, func(t *testing.T) {
 			c := startCluster(t, bridged(t, 4), "lan")
@@ -40,11 +42,11 @@ func TestDownloadsDoNotStarveRaft(t *testing.T) {
 			}
 			term := c.metric(0, "sheaf_term")
 			quiet := c.commits(3 * time.Second)
-			stop := c.download(blob, line.readers)
+			stop := c.download(blob, c.nodes[:line.servers], 200)
 			time.Sleep(10 * time.Second) // for the handshakes, which are not limited
 			busy := c.commits(*duration)
 			rate, broken := stop()
-			used := rate * 8 / 1e6 / float64(line.megabits)
+			used := rate * 8 / 1e6 / float64(line.megabits*line.servers)
 			t.Logf("a logged request takes %s when quiet; beside downloads %s, at worst %s; downloads use %.0f %% of the line, %d broke off",
 				quiet[len(quiet)/2], busy[len(busy)/2], busy[len(busy)-1], 100*used, broken)
 			for i := range c.nodes {
@@ -67,7 +69,7 @@ func TestDownloadsAreNotLimitedWithoutAQueue(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			c := startCluster(t, network(t), "wan")
-			stop := c.download(c.upload(2_000_000), 16)
+			stop := c.download(c.upload(2_000_000), c.nodes[:1], 16)
 			samples, limited := 0, 0
 			for end := time.Now().Add(*duration / 3); time.Now().Before(end); time.Sleep(200 * time.Millisecond) {
 				if samples++; c.metric(0, "sheaf_transfer_limit_bytes_per_second") > 0 {
@@ -99,17 +101,17 @@ func (c *cluster) upload(size int) task.Digest {
 	return task.Sum(b)
 }
 
-// download has readers fetch a blob from the first coordinator, again and again. stop returns the bytes a second that
+// download has so many readers for each server fetch a blob, again and again. stop returns the bytes a second that
 // arrived, and how many downloads broke off after they had begun.
-func (c *cluster) download(blob task.Digest, readers int) (stop func() (rate float64, broken int64)) {
+func (c *cluster) download(blob task.Digest, servers []host, readers int) (stop func() (rate float64, broken int64)) {
 	ctx, cancel := context.WithCancel(c.t.Context())
 	client := http.Client{Transport: c.transport(c.volunteers)}
 	var all sync.WaitGroup
 	var arrived, broken atomic.Int64
 	began := time.Now()
-	for range readers {
+	for i := range readers * len(servers) {
 		all.Go(func() {
-			req, _ := http.NewRequestWithContext(ctx, http.MethodGet, c.address.Base+protocol.PathBlobs+blob.String(), nil)
+			req, _ := http.NewRequestWithContext(ctx, http.MethodGet, "https://"+servers[i%len(servers)].ip+":7710"+protocol.PathBlobs+blob.String(), nil)
 			for ctx.Err() == nil {
 				resp, err := client.Do(req)
 				if err != nil {
