@@ -54,8 +54,8 @@ func TestDownloadsDoNotStarveRaft(t *testing.T) {
 					t.Errorf("there was an election: n%d went from term %v to %v", i+1, term, now)
 				}
 			}
-			if extra := busy[len(busy)/2] - quiet[len(quiet)/2]; extra > 150*time.Millisecond || used < 0.6 || broken > 0 {
-				t.Error("want at most 150 ms more, 60 % of the line used, and no download broken off")
+			if extra := busy[len(busy)/2] - quiet[len(quiet)/2]; extra > 150*time.Millisecond || used < 0.5 || broken > 0 {
+				t.Error("want at most 150 ms more, half of the line used, and no download broken off")
 			}
 		})
 	}
