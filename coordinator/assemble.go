@@ -81,11 +81,12 @@ type Assembly struct {
 	outside  *http.ServeMux // for clients, publishers and browsers
 	inside   *http.ServeMux // for coordinators
 	counts   counts
+	started  time.Time
 }
 
 // Assemble puts a node together. Its Run must follow.
 func Assemble(p Parts) (*Assembly, error) {
-	a := &Assembly{parts: p}
+	a := &Assembly{parts: p, started: time.Now()}
 	var options []blobs.Option
 	if p.Collect != nil {
 		options = append(options, blobs.WithClock(p.Collect.Clock, func() task.Millis { return a.Node.ServiceTime() }))

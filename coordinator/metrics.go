@@ -95,6 +95,7 @@ func (a *Assembly) writeMetrics(ctx context.Context, m *metrics.Writer) {
 	a.Node.View(func(s *state.State) { writeState(m, s) })
 	a.writeStorage(ctx, m)
 	writeProcess(m)
+	m.Gauge("process_start_time_seconds", "When this node started, in Unix time.", float64(a.started.Unix()))
 }
 
 // writeNode writes how this node stands in its cluster.
@@ -255,6 +256,10 @@ func writeProcess(m *metrics.Writer) {
 	if u, err := usage.Of(os.Getpid()); err == nil {
 		m.Counter("process_cpu_seconds_total", "CPU time.", u.CPU.Seconds())
 		m.Gauge("process_resident_memory_bytes", "Memory that is in use.", float64(u.Resident))
+	}
+	if open, limit, err := usage.Descriptors(); err == nil {
+		m.Gauge("process_open_fds", "Open file descriptors.", float64(open))
+		m.Gauge("process_max_fds", "The limit on open file descriptors.", float64(limit))
 	}
 	if machine, err := usage.Now(); err == nil {
 		m.Counter("sheaf_machine_steal_ticks_total", "Processor time that the machine's own host gave to others, in ticks of 10 ms.", float64(machine.Stolen))

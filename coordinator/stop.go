@@ -43,7 +43,7 @@ func (c *Coordinator) Run(ctx context.Context) error {
 	case <-time.After(timeout):
 	}
 	if failure := c.failure(); failure != nil {
-		return fmt.Errorf("node %s: %w: %w", c.parts.Identity.Node, halt.ErrStuck, failure)
+		return fmt.Errorf("node %s: %w (%w)", c.parts.Identity.Node, failure, halt.ErrStuck)
 	}
 	halt.LogGoroutines(c.cfg.Logger, "the node did not stop in time")
 	return fmt.Errorf("node %s: %w within %s; the goroutine stacks in its log show what it waited for", c.parts.Identity.Node, halt.ErrStuck, timeout)

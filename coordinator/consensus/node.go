@@ -160,7 +160,7 @@ func (n *Node) Run(ctx context.Context) error {
 	case err := <-ended:
 		return err
 	case <-time.After(endsWithin):
-		return fmt.Errorf("node %s: %w: %w", n.cfg.Node, halt.ErrStuck, n.fatal.Err())
+		return fmt.Errorf("node %s: %w (%w)", n.cfg.Node, n.fatal.Err(), halt.ErrStuck)
 	}
 }
 

@@ -106,7 +106,7 @@ var operations = []operation{
 	{route: "POST /v1/operator/blobs/{area}/batch/{sum}", summary: "Many small blobs at once", body: octets, answer: octets, signed: byOperator},
 	{route: "GET /v1/operator/jobs/{job}/levels/{level}/tasks/{index}", summary: "All attempts at a task, before its release as after", answer: protocol.TaskView{}, signed: byOperator},
 	{route: "GET /v1/operator/states/{attempt}/{digest}", summary: "A saved state of a program, once its host has sent it", answer: octets, signed: byReferee},
-	{route: "GET /healthz", summary: "It runs", answer: text},
+	{route: "GET /healthz", summary: "200 while the node runs; 503 if its state machine has stalled", answer: text},
 	{route: "GET /readyz", summary: "It may be asked; otherwise 503, and why", answer: text},
 	{route: "GET /", summary: "What this cluster is and does, for people", answer: html},
 	{route: "GET /projects", summary: "The projects, for people", answer: html},

@@ -20,6 +20,13 @@ groups:
           summary: Coordinator {{ $labels.instance }} does not answer.
           action: Look at its log. If it is lost for good, put another in its place (--join URL --replace NAME) before the next one goes.
           page: *nodes
+      - alert: SheafNodeRestarts
+        expr: changes(process_start_time_seconds{job="sheaf"}[1h]) > 2
+        labels: {severity: warn}
+        annotations:
+          summary: Coordinator {{ $labels.instance }} has restarted more than twice in an hour.
+          action: Its log says why it exited, such as a disk that hangs or a stalled state machine.
+          page: *nodes
       - alert: SheafNoSpareNode
         expr: count(up{job="sheaf"} == 1) <= floor(max(sheaf_voters) / 2) + 1 and max(sheaf_voters) > 1
         for: 2m
@@ -183,6 +190,14 @@ groups:
           summary: Released tasks are not sealed, and stay in memory.
           action: Look in the leader's log for sheaves that cannot be stored on a majority.
           panel: Sealed chunks
+      - alert: SheafFewDescriptors
+        expr: process_open_fds{job="sheaf"} / process_max_fds{job="sheaf"} > 0.8
+        for: 5m
+        labels: {severity: warn}
+        annotations:
+          summary: Coordinator {{ $labels.instance }} uses more than 80 % of its file descriptors.
+          action: Raise the limit (ulimit -n, or LimitNOFILE under systemd). At the limit the node turns clients away.
+          panel: File descriptors
       - alert: SheafSteal
         expr: rate(sheaf_machine_steal_ticks_total[5m]) / rate(sheaf_machine_ticks_total[5m]) > 0.05
         for: 10m

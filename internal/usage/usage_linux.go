@@ -3,6 +3,7 @@ package usage
 import (
 	"fmt"
 	"os"
+	"syscall"
 )
 
 // Of reads what a process uses. It fails where the process has ended, and on systems that do not say.
@@ -24,4 +25,15 @@ func Now() (Machine, error) {
 	own, _ := os.ReadFile("/proc/self/stat") // without it all counts as others'
 	m.Own = ParseOwn(string(own))
 	return m, err
+}
+
+// Descriptors returns how many file descriptors this process has open, and its limit. It fails on systems that do not
+// say, and when no descriptor is left to ask with.
+func Descriptors() (open int, limit uint64, err error) {
+	var rlimit syscall.Rlimit
+	if err := syscall.Getrlimit(syscall.RLIMIT_NOFILE, &rlimit); err != nil {
+		return 0, 0, err
+	}
+	entries, err := os.ReadDir("/proc/self/fd")
+	return len(entries), rlimit.Cur, err
 }
