@@ -94,6 +94,7 @@ func (a *Assembly) writeMetrics(ctx context.Context, m *metrics.Writer) {
 	}
 	a.Node.View(func(s *state.State) { writeState(m, s) })
 	a.writeStorage(ctx, m)
+	a.writeBacklog(m)
 	writeProcess(m)
 	m.Gauge("process_start_time_seconds", "When this node started, in Unix time.", float64(a.started.Unix()))
 }
@@ -243,6 +244,15 @@ func (a *Assembly) writeStorage(ctx context.Context, m *metrics.Writer) {
 		m.Gauge("sheaf_disk_free_bytes", "Room left on the disk of the data folder.", float64(free))
 		m.Gauge("sheaf_disk_bytes", "Size of the disk of the data folder.", float64(total))
 	}
+}
+
+// writeBacklog writes how many copies of blobs are waiting for peers.
+func (a *Assembly) writeBacklog(m *metrics.Writer) {
+	total := 0.0
+	for _, blobs := range a.blobs.Backlog() {
+		total += float64(blobs)
+	}
+	m.Gauge("sheaf_blob_backlog", "Copies of blobs that this node still has to send to coordinators that were slow or down.", total)
 }
 
 // writeProcess writes what the process uses, under the usual names of Go programs.
