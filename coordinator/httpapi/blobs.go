@@ -11,6 +11,7 @@ import (
 
 	"github.com/sheafgrid/sheaf/protocol"
 	"github.com/sheafgrid/sheaf/storage"
+	"github.com/sheafgrid/sheaf/storage/parts"
 	"github.com/sheafgrid/sheaf/task"
 )
 
@@ -25,6 +26,29 @@ func (s *Server) serveBlob(w http.ResponseWriter, r *http.Request) error {
 	}
 	w.Header().Set("Cache-Control", "public, max-age=31536000, immutable")
 	return s.sendBlob(w, r, "blob", digest, b, err)
+}
+
+// servePart returns the handler for parts of public blobs, which is how volunteers download.
+func (s *Server) servePart() func(http.ResponseWriter, *http.Request) error {
+	sender := parts.NewSender()
+	return func(w http.ResponseWriter, r *http.Request) error {
+		q, err := parts.Parse(r)
+		if err != nil {
+			return err
+		}
+		b, err := s.cfg.Public.Open(r.Context(), q.Blob)
+		if err != nil {
+			return readRefusal("blob", q.Blob, err)
+		}
+		defer b.Close()
+		if s.sendDirect(w, r, b, q.Blob) {
+			return nil
+		}
+		if err := sender.Send(w, q, b); err != nil {
+			return readRefusal("blob", q.Blob, err)
+		}
+		return nil
+	}
 }
 
 // sendBlob sends a blob that was opened, or says why it could not be. Strangers wrote it, so browsers must never show

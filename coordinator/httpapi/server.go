@@ -241,6 +241,7 @@ func (s *Server) mount() {
 		return protocol.DigestView{Node: s.cfg.Name, Index: index, Digest: digest}, nil
 	}))
 	s.mux.HandleFunc("GET "+protocol.PathBlobs+"{digest}", s.try(s.serveBlob))
+	s.mux.HandleFunc("GET "+protocol.PartPattern, s.try(s.servePart()))
 	s.mux.HandleFunc("GET "+protocol.PathBlobs+"{digest}/held", s.json(s.held))
 	s.mux.HandleFunc("PUT "+protocol.PathBlobs+"{digest}", s.try(s.servePutBlob))
 	s.mux.HandleFunc("PUT "+protocol.PathOutputs+"{attempt}/{digest}", s.try(s.servePutOutput))
