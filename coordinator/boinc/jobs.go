@@ -64,7 +64,7 @@ func aboutLevel(st *state.State, t *task.Task) (work float64, shared []task.Inpu
 
 // writeJobs writes jobs with all that they need: the application, and where each file is.
 func (s *Server) writeJobs(ctx context.Context, x *writer, c *contact, jobs []job, bases []string, now task.Millis) error {
-	writeApplication(x, c.application, bases)
+	writeApplication(x, c.application, rotated(bases, uint64(c.host.id)))
 	written := map[task.Digest]bool{}
 	for i := range jobs {
 		j := &jobs[i]
@@ -80,7 +80,8 @@ func (s *Server) writeJobs(ctx context.Context, x *writer, c *contact, jobs []jo
 		for _, f := range files {
 			if !written[f.Digest] {
 				written[f.Digest] = true
-				if err := s.writeFile(ctx, x, f, j.shared, bases); err != nil {
+				turn := uint64(c.host.id) + uint64(f.Digest[0])
+				if err := s.writeFile(ctx, x, f, j.shared, rotated(bases, turn)); err != nil {
 					return err
 				}
 			}
@@ -96,6 +97,13 @@ func (s *Server) storeJobFile(ctx context.Context, j *job) (boinc.File, error) {
 	b := j.Encode()
 	f := boinc.File{Digest: task.Sum(b), Blob: task.Sum(b), Length: int64(len(b))}
 	return f, s.cfg.Public.Put(ctx, f.Blob, f.Length, bytes.NewReader(b))
+}
+
+// rotated returns the coordinators in the order in which a client is to try them for a download. Clients begin with the
+// first, so different turns spread the downloads.
+func rotated(bases []string, turn uint64) []string {
+	first := turn % uint64(len(bases))
+	return slices.Concat(bases[first:], bases[:first])
 }
 
 func writeApplication(x *writer, v *boinc.Version, bases []string) {

@@ -382,3 +382,21 @@ func TestDownloads(t *testing.T) {
 		}
 	})
 }
+
+// A client downloads from the first address of a file, and all clients call the same scheduler.
+func TestDownloadsAreSpreadOverCoordinators(t *testing.T) {
+	withProject(t, 3, func(p project) {
+		p.publisher.Submit(p.spec(1, 3))
+		first := map[string]bool{} // addresses of the application and of the module
+		for _, name := range []string{"ada", "bo", "cy"} {
+			for _, file := range boinctest.All([]byte(p.contact(p.client(name))), "file_info") {
+				if url := boinctest.Text(file, "download_url"); url != "" {
+					first[url] = true
+				}
+			}
+		}
+		if len(first) != 2*3 {
+			t.Errorf("three clients begin their two downloads at %v", first)
+		}
+	})
+}
