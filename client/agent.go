@@ -33,7 +33,6 @@ type Agent struct {
 	journal *journal.Journal
 	stored  journal.State // as Open found it
 	remote  *remote.Remote
-	mirrors mirrors
 	cache   *cache
 	outputs *outputs
 	saved   *checkpoints
@@ -42,6 +41,8 @@ type Agent struct {
 	room    *room
 	unlock  func() error
 	began   atomic.Bool
+
+	downloader *remote.Downloader // of public blobs, over remote
 
 	mu       sync.Mutex
 	rules    plan.Rules
@@ -157,8 +158,11 @@ func (a *Agent) openRemote() (err error) {
 	if len(c.URLs) == 0 {
 		return fmt.Errorf("%w: it knows no coordinator; name one with --join URL", ErrBadConfig)
 	}
-	a.remote, err = remote.Open(c)
-	return err
+	if a.remote, err = remote.Open(c); err != nil {
+		return err
+	}
+	a.downloader = remote.NewDownloader(a.remote)
+	return nil
 }
 
 func (a *Agent) openFiles() (err error) {
@@ -205,7 +209,6 @@ func (a *Agent) Close() error {
 	if a.remote != nil {
 		a.remote.Close()
 	}
-	a.mirrors.close()
 	if a.cache != nil {
 		a.cache.removing.Wait()
 	}

@@ -54,12 +54,13 @@ type cache struct {
 }
 
 type cacheEntry struct {
-	size  int64
-	image bool // it is a folder
-	used  time.Time
-	whole time.Time     // when it was last found to match its digest; guarded by ready
-	pins  int           // files that are in use are not dropped
-	ready chan struct{} // closed when nobody fetches or verifies it
+	size    int64
+	image   bool // it is a folder
+	partial bool // it is an interrupted download; written only while the entry is locked
+	used    time.Time
+	whole   time.Time     // when it was last found to match its digest; guarded by ready
+	pins    int           // files that are in use are not dropped
+	ready   chan struct{} // closed when nobody fetches or verifies it
 }
 
 // cached is a file of the cache that is in use. Close gives it back.
@@ -90,7 +91,9 @@ func openCache(dir string, limit int64) (*cache, error) {
 	}
 	for _, f := range files {
 		if strings.HasPrefix(f.Name(), unfinished) {
-			_ = os.RemoveAll(filepath.Join(dir, f.Name())) // what stays is tried again next time
+			if !c.adoptPartial(f) {
+				_ = os.RemoveAll(filepath.Join(dir, f.Name())) // what stays is tried again next time
+			}
 			continue
 		}
 		digest, err := task.ParseDigest(f.Name())
@@ -117,18 +120,18 @@ func openCache(dir string, limit int64) (*cache, error) {
 
 func (c *cache) path(d task.Digest) string { return filepath.Join(c.dir, d.String()) }
 
-// take returns the content with a digest, from the disk or from fetch, which writes at most limit bytes. Errors wrap
+// take returns the content with a digest, of at most limit bytes, from the disk or from fetch. Errors wrap
 // errMismatch after wrong bytes came twice, and errDisk where this machine's disk fails.
-func (c *cache) take(ctx context.Context, d task.Digest, limit int64, fetch func(io.Writer) error) (*cached, error) {
+func (c *cache) take(ctx context.Context, d task.Digest, limit int64, fetch fetchFunc) (*cached, error) {
 	e, err := c.lock(ctx, d)
 	if err != nil {
 		return nil, err
 	}
 	f, err := c.verified(d, e)
 	for try := 0; f == nil && err == nil && try < 2; try++ {
-		f, err = c.fetch(d, limit, fetch)
+		f, err = c.fill(d, e, limit, fetch)
 		if errors.Is(err, errMismatch) && try == 0 && ctx.Err() == nil {
-			err = nil // the connection may be at fault
+			err = nil // a mirror, or the start of an interrupted download, may be at fault
 		}
 	}
 	c.unlock(d, e, f)
@@ -173,6 +176,11 @@ func (c *cache) unlock(d task.Digest, e *cacheEntry, f *cached) {
 	defer c.mu.Unlock()
 	close(e.ready)
 	e.ready = nil
+	if e.partial && f == nil {
+		e.pins, e.used = e.pins-1, time.Now()
+		c.evict()
+		return
+	}
 	c.size -= e.size
 	if f == nil {
 		delete(c.entries, d)
@@ -247,6 +255,9 @@ func (c *cache) forget(d task.Digest) {
 }
 
 func (c *cache) remove(d task.Digest, e *cacheEntry) error {
+	if e.partial {
+		return os.Remove(c.partialPath(d))
+	}
 	if !e.image {
 		return os.Remove(c.path(d))
 	}
@@ -287,52 +298,4 @@ func (c *cache) verified(d task.Digest, e *cacheEntry) (*cached, error) {
 	e.whole = time.Now()
 	_ = os.Chtimes(c.path(d), e.whole, e.whole) // only the order after a restart depends on it
 	return &cached{File: f, size: n}, nil
-}
-
-func (c *cache) fetch(d task.Digest, limit int64, fetch func(io.Writer) error) (*cached, error) {
-	f, err := os.CreateTemp(c.dir, unfinished+"*")
-	if err != nil {
-		return nil, diskError(err)
-	}
-	h := sha256.New()
-	w := &boundedFile{f: f, left: limit}
-	err = fetch(io.MultiWriter(h, w))
-	if err == nil && task.Digest(h.Sum(nil)) != d {
-		err = fmt.Errorf("%s %w", d.Short(), errMismatch)
-	}
-	// Not every system renames a file that is open.
-	if e := f.Close(); err == nil && e != nil {
-		err = diskError(e)
-	}
-	if err == nil {
-		if e := os.Rename(f.Name(), c.path(d)); e != nil {
-			err = diskError(e)
-		}
-	}
-	if err != nil {
-		_ = os.Remove(f.Name())
-		return nil, err
-	}
-	open, err := os.Open(c.path(d))
-	if err != nil {
-		return nil, diskError(err)
-	}
-	return &cached{File: open, size: limit - w.left}, nil
-}
-
-type boundedFile struct {
-	f    *os.File
-	left int64
-}
-
-func (w *boundedFile) Write(b []byte) (int, error) {
-	if int64(len(b)) > w.left {
-		return 0, fmt.Errorf("more bytes than were announced: it %w", errMismatch)
-	}
-	n, err := w.f.Write(b)
-	w.left -= int64(n)
-	if err != nil {
-		return n, diskError(err)
-	}
-	return n, nil
 }

@@ -25,8 +25,8 @@ func newCache(t *testing.T, limit int64) *cache {
 }
 
 // from writes a text, and counts how often.
-func from(text string, times *atomic.Int64) func(io.Writer) error {
-	return func(w io.Writer) error {
+func from(text string, times *atomic.Int64) fetchFunc {
+	return func(_ int64, w io.Writer) error {
 		times.Add(1)
 		_, err := io.WriteString(w, text)
 		return err
@@ -79,17 +79,17 @@ func TestCacheRefusesOtherContent(t *testing.T) {
 	c := newCache(t, 1000)
 	errLine := errors.New("the line broke")
 	for name, k := range map[string]struct {
-		fetch func(io.Writer) error
+		fetch fetchFunc
 		want  error
 		times int64
 	}{
-		"other content":    {func(w io.Writer) error { _, err := io.WriteString(w, "kontent"); return err }, errMismatch, 2},
-		"too short":        {func(io.Writer) error { return nil }, errMismatch, 2},
-		"too long":         {func(w io.Writer) error { _, err := w.Write(make([]byte, 200)); return err }, errMismatch, 2},
-		"a line that ends": {func(io.Writer) error { return errLine }, errLine, 1},
+		"other content":    {func(_ int64, w io.Writer) error { _, err := io.WriteString(w, "kontent"); return err }, errMismatch, 2},
+		"too short":        {func(int64, io.Writer) error { return nil }, errMismatch, 2},
+		"too long":         {func(_ int64, w io.Writer) error { _, err := w.Write(make([]byte, 200)); return err }, errMismatch, 2},
+		"a line that ends": {func(int64, io.Writer) error { return errLine }, errLine, 1},
 	} {
 		times := int64(0)
-		_, err := c.take(t.Context(), task.Sum([]byte("content")), 100, func(w io.Writer) error { times++; return k.fetch(w) })
+		_, err := c.take(t.Context(), task.Sum([]byte("content")), 100, func(_ int64, w io.Writer) error { times++; return k.fetch(0, w) })
 		if !errors.Is(err, k.want) || times != k.times {
 			t.Errorf("%s: got %v after %d tries, want %v after %d", name, err, times, k.want, k.times)
 		}
@@ -161,9 +161,9 @@ func TestCacheFetchesOnce(t *testing.T) {
 		}
 		var times atomic.Int64
 		var wg sync.WaitGroup
-		slow := func(w io.Writer) error {
+		slow := func(_ int64, w io.Writer) error {
 			time.Sleep(time.Minute)
-			return from("content", &times)(w)
+			return from("content", &times)(0, w)
 		}
 		for i := range 5 {
 			wg.Go(func() {

@@ -66,7 +66,7 @@ func TestOutputsTakeTheirRoomFromTheCache(t *testing.T) {
 			}
 			for i := range 10 {
 				text := strings.Repeat(string(rune('a'+i)), unit)
-				f, err := c.take(t.Context(), task.Sum([]byte(text)), unit, func(w io.Writer) error { _, err := io.WriteString(w, text); return err })
+				f, err := c.take(t.Context(), task.Sum([]byte(text)), unit, func(_ int64, w io.Writer) error { _, err := io.WriteString(w, text); return err })
 				if err != nil {
 					t.Fatal(err)
 				}

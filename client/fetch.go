@@ -75,9 +75,7 @@ func (r *run) gather(ctx context.Context, t *task.Task) (_ *bundle, err error) {
 			b.Close()
 		}
 	}()
-	b.program, err = r.take(ctx, t.Program, sandbox.MaxModule, func(from *remote.Remote, w io.Writer) error {
-		return from.Download(ctx, t.Program, 0, remote.ToTheEnd, w)
-	})
+	b.program, err = r.take(ctx, wholeBlob(t.Program, remote.ToTheEnd))
 	if err != nil {
 		return nil, fmt.Errorf("program %s: %w", t.Program.Short(), err)
 	}
@@ -106,9 +104,7 @@ func (r *run) gatherInput(ctx context.Context, in *task.InputRange) (input, erro
 	case in.Length == 0:
 		return input{}, nil
 	}
-	f, err := r.take(ctx, in.Digest, in.Length, func(from *remote.Remote, w io.Writer) error {
-		return from.Download(ctx, in.Blob, in.Offset, in.Length, w)
-	})
+	f, err := r.take(ctx, span{in.Digest, in.Blob, in.Offset, in.Length})
 	if err == nil && f.size != in.Length {
 		_ = f.Close()
 		err = fmt.Errorf("it has %d bytes, %d were announced: it %w", f.size, in.Length, errMismatch)
@@ -260,9 +256,7 @@ func (p *pieces) get(ctx context.Context, n int64) (*cached, error) {
 func (p *pieces) take(ctx context.Context, n int64) (*cached, error) {
 	from := n * task.PieceSize
 	size := min(task.PieceSize, p.in.Length-from)
-	f, err := p.run.take(ctx, p.list.At(n), size, func(at *remote.Remote, w io.Writer) error {
-		return at.Download(ctx, p.in.Blob, from, size, w)
-	})
+	f, err := p.run.take(ctx, span{p.list.At(n), p.in.Blob, from, size})
 	if err != nil {
 		return nil, fmt.Errorf("piece %d: %w", n, err)
 	}
@@ -309,10 +303,7 @@ func (p *pieces) end() {
 }
 
 func (r *run) pieceList(ctx context.Context, in *task.InputRange) (task.PieceList, error) {
-	size := task.PieceListSize(in.Length)
-	f, err := r.take(ctx, in.Pieces, size, func(from *remote.Remote, w io.Writer) error {
-		return from.Download(ctx, in.Pieces, 0, size, w)
-	})
+	f, err := r.take(ctx, wholeBlob(in.Pieces, task.PieceListSize(in.Length)))
 	if err != nil {
 		return nil, fmt.Errorf("list of its pieces: %w", err)
 	}

@@ -10,7 +10,6 @@ import (
 	"os"
 	"time"
 
-	"github.com/sheafgrid/sheaf/client/remote"
 	"github.com/sheafgrid/sheaf/internal/image"
 )
 
@@ -34,9 +33,7 @@ func (r *run) gatherImage(ctx context.Context, manifest *cached) (*cached, error
 		return nil, err
 	}
 	return r.cache.takeImage(ctx, m, func(l image.Layer) (*cached, error) {
-		return r.take(ctx, l.Blob, l.Size, func(from *remote.Remote, w io.Writer) error {
-			return from.Download(ctx, l.Blob, 0, l.Size, w)
-		})
+		return r.take(ctx, wholeBlob(l.Blob, l.Size))
 	})
 }
 

@@ -202,7 +202,7 @@ func (t *traffic) due() bool {
 // moved is how many bytes went over the network today. They are recorded where the rules depend on it.
 func (r *run) moved(now time.Time, limited bool) (uint64, error) {
 	t := &r.traffic
-	t.note(now, r.remote.Moved()+r.mirrors.moved())
+	t.note(now, r.remote.Moved())
 	if !limited || !t.due() {
 		return t.Bytes, nil
 	}

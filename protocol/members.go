@@ -170,7 +170,7 @@ const MaxMirrors = 256
 // Mirror is a server with copies of public blobs, at coordinators' paths. Readers compare digests.
 type Mirror struct {
 	URL    string      `msgpack:"u,omitempty" json:"url"`
-	Region task.Region `msgpack:"r,omitempty" json:"region"`
+	Region task.Region `msgpack:"r,omitempty" json:"region"` // empty: it serves everybody
 }
 
 // Check refuses a mirror that clients could not use. Its error is an *Error.
@@ -181,8 +181,6 @@ func (m *Mirror) Check() error {
 		return Refuse(CodeInvalid, "address of a mirror: %v", err)
 	case a.Base != m.URL || len(m.URL) > 256:
 		return Refuse(CodeInvalid, "address of a mirror: want it as %.256s", a.Base)
-	case m.Region == "":
-		return Refuse(CodeInvalid, "a mirror is for a region, and none is named")
 	}
 	if err := m.Region.Check(); err != nil {
 		return Refuse(CodeInvalid, "region of a mirror: %v", err)

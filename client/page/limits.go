@@ -85,6 +85,7 @@ func groups(processors int) []group {
 			toggle("metered", "Use networks that charge by volume", ""),
 			pick("network_mib_per_day", "Transfers a day", "After that, new work waits until tomorrow.", " MiB", numbers(" MiB", 100, 500, 1024, 5120, 20480), noLimit),
 			text("region", "Country", "Two letters, such as DE. The cluster sees it.", "Not said"),
+			text("cache", "Cache in your network", "Downloads try it first. Such as: http://cache.lan:7740", "None"),
 		}},
 		{Title: "Clean power and solar panels", Unfolds: []string{"power_below", "power_hours", "solar_watts"}, Fields: []field{
 			pick("power_below", "Only with power below", "CO₂e for a kilowatt-hour. This needs a source.", " g", noLimit, numbers(" g", 50, 100, 200, 300, 400)),

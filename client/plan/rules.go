@@ -23,6 +23,7 @@ type Rules struct {
 	Share       int         // percent of the time that a task runs; 0: all of it
 	Disk        uint64      // bytes that the data folder may use; 0: DefaultDisk
 	Region      task.Region // where the machine is, as coordinators are told; "": not said
+	Cache       string      // URL of a cache nearby, which downloads try first; "": none
 	When        Conditions
 	Projects    // of the first cluster
 

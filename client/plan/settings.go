@@ -14,6 +14,7 @@ import (
 
 	"github.com/sheafgrid/sheaf/internal/carbon"
 	"github.com/sheafgrid/sheaf/internal/quantity"
+	"github.com/sheafgrid/sheaf/protocol"
 	"github.com/sheafgrid/sheaf/task"
 )
 
@@ -192,6 +193,22 @@ var taskFields = []field{
 			}
 			r.Region = region
 			return region.Check()
+		},
+	},
+	{
+		"cache", "URL of a cache in your network, which downloads try first",
+		func(r *Rules) string { return r.Cache },
+		func(r *Rules, v string) error {
+			if v == "" || strings.EqualFold(v, "none") {
+				r.Cache = ""
+				return nil
+			}
+			address, err := protocol.ParseAddress(v)
+			if err != nil {
+				return errors.New("want a URL such as http://cache.example.org:7740, or none")
+			}
+			r.Cache = address.String()
+			return nil
 		},
 	},
 	{

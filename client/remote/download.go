@@ -72,7 +72,8 @@ func (d *download) ask(ctx context.Context, at protocol.Address) error {
 	}
 	resp, err := d.remote.ask(ctx, at, http.MethodGet, d.path, nil, header, d.key, 0)
 	if err == nil && resp.StatusCode == http.StatusTemporaryRedirect && header.Get(protocol.HeaderDirect) != "" {
-		resp, err = d.follow(ctx, at, resp, header)
+		resp, err = d.remote.follow(ctx, at, resp, header)
+		d.indirect = err != nil // then the coordinator sends it itself
 	}
 	if err != nil {
 		return err
@@ -164,10 +165,10 @@ func (r *Remote) elsewhere(req *http.Request) (*http.Response, error) {
 	return r.lines.client(protocol.Address{Base: req.URL.Scheme + "://" + req.URL.Host}).Do(req)
 }
 
-func (d *download) follow(ctx context.Context, at protocol.Address, redirect *http.Response, header http.Header) (*http.Response, error) {
+// follow repeats a download at the server, such as a bucket, to which a coordinator redirects.
+func (r *Remote) follow(ctx context.Context, at protocol.Address, redirect *http.Response, header http.Header) (*http.Response, error) {
 	defer drain(redirect.Body)
-	d.indirect = true // if this fails, the coordinator sends it itself
-	target, ok := d.remote.directURL(redirect.Header.Get("Location"))
+	target, ok := r.directURL(redirect.Header.Get("Location"))
 	if !ok {
 		return nil, fmt.Errorf("%w from %s: it names a place that must not be called", ErrMalformed, at.Base)
 	}
@@ -180,7 +181,7 @@ func (d *download) follow(ctx context.Context, at protocol.Address, redirect *ht
 			req.Header.Set(k, v)
 		}
 	}
-	resp, err := d.remote.elsewhere(req)
+	resp, err := r.elsewhere(req)
 	if err != nil {
 		var told *url.Error // it names the signed URL
 		if errors.As(err, &told) {
@@ -192,7 +193,6 @@ func (d *download) follow(ctx context.Context, at protocol.Address, redirect *ht
 		drain(resp.Body)
 		return nil, unreachable(at.Base, fmt.Errorf("the server of its blobs answers %s", resp.Status))
 	}
-	d.indirect = false
 	return resp, nil
 }
 

@@ -293,6 +293,9 @@ func entries(r *plan.Rules) (all []entry) {
 			s.Value = "[" + s.Value + "]"
 		}
 		add(s.Name, s.Value, s.About, items...)
+		if s.Name == "cache" { // a comment until it is set, because older clients reject keys that they do not know
+			all[len(all)-1].example, all[len(all)-1].none = "cache: http://cache.lan:7740", "none"
+		}
 	}
 	pause := strconv.FormatBool(r.Paused)
 	if r.Paused && !r.PausedUntil.IsZero() {

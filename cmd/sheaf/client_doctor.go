@@ -82,6 +82,7 @@ func (c *clientDoctorCommand) Run(a *app) error {
 		status.Clusters, _ = c.kept(r)
 	}
 	found(askClusters(a.Context, status.Clusters)...)
+	found(c.tryCache(a.Context)...)
 	found(trySandbox(a.Context))
 	found(c.tryNative(a))
 	found(c.tryCards(a.Context, status.Card)...)
@@ -194,6 +195,18 @@ func clockFinding(here, cluster time.Time) finding {
 		return ill("clock", fmt.Errorf("it is %s behind the cluster's", quantity.DurationText(late)), "If this machine's clock is wrong, set it. Certificates and your hours depend on it.")
 	}
 	return healthy("clock", "not behind the cluster's")
+}
+
+// tryCache checks the cache that the owner named, if there is one.
+func (c *clientDoctorCommand) tryCache(ctx context.Context) []finding {
+	r, err := rules.Load(rulesPath(c.Data), &plan.Machine{})
+	if err != nil || r.Cache == "" {
+		return nil
+	}
+	if err := remote.CheckCache(ctx, r.Cache); err != nil {
+		return []finding{ill("cache", fmt.Errorf("%s: %w", r.Cache, err), "Downloads use other sources meanwhile. Start the cache, or remove it: sheaf client set cache=none")}
+	}
+	return []finding{healthy("cache", "%s answers; downloads try it first", r.Cache)}
 }
 
 // trySandbox runs a small program as volunteers' tasks are run.
