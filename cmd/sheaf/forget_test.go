@@ -225,7 +225,7 @@ func TestForgottenJobsLeaveBucketAndMirror(t *testing.T) {
 		os.WriteFile(filepath.Join(dir, "job.yaml"), []byte("name: noise\nprogram: noise.wasm\ninputs: [input]\nsplit: {range: {to: 1, step: 1}}\n"), 0o644)))
 	sheaf("job", "submit", dir)
 	m, err := mirror.Open(mirror.Config{
-		Dir: filepath.Join(dir, "mirror"), Space: mirror.MinSpace, Source: mirrored{n.remote(&counting{bytes: map[string]int64{}})}, Logger: slog.New(slog.DiscardHandler),
+		Dir: filepath.Join(dir, "mirror"), Space: mirror.MinSpace, Source: newMirrored(n.remote(&counting{bytes: map[string]int64{}})), Logger: slog.New(slog.DiscardHandler),
 	})
 	must(err)
 	defer m.Close()

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -8,6 +9,7 @@ import (
 	"log/slog"
 	"net"
 	"net/http"
+	"strings"
 	"sync"
 	"time"
 
@@ -20,7 +22,7 @@ import (
 
 type mirrorCommand struct {
 	Of          []string `help:"URL of any coordinator of the cluster, or several, separated by commas." required:"" placeholder:"URL"`
-	Region      string   `help:"The region that it serves: a country such as DE, or a part of one such as DE-BY." required:"" placeholder:"REGION"`
+	Region      string   `help:"The region that it serves: a country such as DE, or a part of one such as DE-BY. Default: everybody." placeholder:"REGION"`
 	Data        string   `help:"Folder for the copies." default:"sheaf-mirror" type:"path" placeholder:"DIR"`
 	Space       int64    `help:"Space for the copies, such as 50GiB. When it is full, those that nobody reads are deleted." default:"20GiB" type:"bytes" placeholder:"SIZE"`
 	Listen      string   `help:"Address to listen on." default:"127.0.0.1:7740" placeholder:"HOST:PORT"`
@@ -29,11 +31,31 @@ type mirrorCommand struct {
 	plainFlag
 }
 
-// mirrored is the cluster that is read from.
-type mirrored struct{ remote *remote.Remote }
+// mirrored is the cluster that a mirror reads from. Downloads are spread over all its members.
+type mirrored struct {
+	*remote.Remote
+	downloader *remote.Downloader
+}
 
-func (m mirrored) Open(ctx context.Context, path string, offset int64) (int64, io.ReadCloser, error) {
-	return m.remote.Open(ctx, path, offset, nil)
+func newMirrored(r *remote.Remote) mirrored { return mirrored{r, remote.NewDownloader(r)} }
+
+func (m mirrored) Size(ctx context.Context, blob task.Digest) (int64, error) {
+	return m.downloader.FromCoordinators(blob).Size(ctx)
+}
+
+func (m mirrored) Fetch(ctx context.Context, blob task.Digest, offset, length int64, w io.Writer) error {
+	return m.downloader.FromCoordinators(blob).Fetch(ctx, offset, length, w)
+}
+
+// followMembers keeps the list of members current, until ctx ends.
+func (m mirrored) followMembers(ctx context.Context) {
+	for tick := time.Tick(5 * time.Minute); ctx.Err() == nil; {
+		select {
+		case <-tick:
+			_, _ = m.Cluster(ctx) // on failure the last list stays
+		case <-ctx.Done():
+		}
+	}
 }
 
 // Run serves until it is interrupted.
@@ -54,7 +76,8 @@ func (c *mirrorCommand) Run(a *app) (err error) {
 	if _, err := r.Cluster(a.Context); err != nil {
 		return err
 	}
-	m, err := mirror.Open(mirror.Config{Dir: c.Data, Space: c.Space, Of: c.Of[0], Region: task.Region(c.Region), Source: mirrored{r}, Logger: log})
+	source := newMirrored(r)
+	m, err := mirror.Open(mirror.Config{Dir: c.Data, Space: c.Space, Of: c.Of[0], Region: task.Region(c.Region), Source: source, Logger: log})
 	if err != nil {
 		return err
 	}
@@ -62,6 +85,7 @@ func (c *mirrorCommand) Run(a *app) (err error) {
 	pruning, endPruning := context.WithCancel(a.Context)
 	var pruner sync.WaitGroup
 	pruner.Go(func() { m.Run(pruning) })
+	pruner.Go(func() { source.followMembers(pruning) })
 	defer pruner.Wait()
 	defer endPruning()
 	listener, err := net.Listen("tcp", c.Listen)
@@ -81,7 +105,7 @@ func (c *mirrorCommand) Run(a *app) (err error) {
 	if c.Key != "" {
 		scheme = "https"
 	}
-	a.Say("Mirror of %s for %s at %s://%s", c.Of[0], c.Region, scheme, listener.Addr())
+	a.Say("Mirror of %s for %s at %s://%s", c.Of[0], cmp.Or(c.Region, "everybody"), scheme, listener.Addr())
 	if c.Key != "" {
 		err = server.ServeTLS(listener, c.Certificate, c.Key)
 	} else {
@@ -97,7 +121,7 @@ func (c *mirrorCommand) Run(a *app) (err error) {
 
 type operatorMirrorCommand struct {
 	URL    string `arg:"" help:"Its address, as volunteers reach it." placeholder:"URL"`
-	Region string `help:"The region that it serves: a country such as DE, or a part of one." placeholder:"REGION"`
+	Region string `help:"The region that it serves: a country such as DE, or a part of one. Default: everybody." placeholder:"REGION"`
 	Remove bool   `help:"Remove the mirror from the list."`
 	serverFlags
 }
@@ -118,10 +142,17 @@ func (c *operatorMirrorCommand) Run(a *app) error {
 		return err
 	}
 	a.Print(m)
-	if c.Remove {
+	switch {
+	case c.Remove:
 		a.Say("Removed %s. Machines stop using it within an hour.", m.URL)
-	} else {
+		return nil
+	case m.Region == "":
+		a.Say("All machines hear of %s within an hour.", m.URL)
+	default:
 		a.Say("Machines in %s hear of %s within an hour.", m.Region.Country(), m.URL)
+	}
+	if !strings.HasPrefix(m.URL, "https://") && !remote.IsLoopback(m.URL) {
+		a.Say("Only clients started with --plain-http will use it. Give it an https:// address to serve the others too.")
 	}
 	return nil
 }

@@ -2,11 +2,11 @@
 // mirror is not trusted by anybody. Whoever reads there compares digests, and so does the mirror before it keeps
 // anything.
 //
-// It fetches what it is asked for, as a whole, and goes on with a download where that broke off. Whoever asks for what
-// is not here yet is told so after a moment, and reads elsewhere. Its folder has a size that it does not exceed: what
-// nobody read for the longest time goes, and so does what the cluster has deleted (Run).
+// It fetches each blob that it is asked for once and as a whole, serves the parts that have arrived meanwhile, and
+// resumes an interrupted fetch. Its directory has a size that it does not exceed: what nobody read for the longest time
+// goes, and so does what the cluster has deleted (Run).
 //
-// A Mirror starts one goroutine for each download, which ends with Close.
+// A Mirror starts a few goroutines for each fetch, which end with Close.
 package mirror
 
 import (
@@ -17,6 +17,7 @@ import (
 	"io"
 	"log/slog"
 	"net/http"
+	"os"
 	"path/filepath"
 	"sync"
 	"time"
@@ -24,22 +25,25 @@ import (
 	"github.com/sheafgrid/sheaf/protocol"
 	"github.com/sheafgrid/sheaf/storage"
 	"github.com/sheafgrid/sheaf/storage/dir"
-	"github.com/sheafgrid/sheaf/storage/partial"
+	"github.com/sheafgrid/sheaf/storage/parts"
 	"github.com/sheafgrid/sheaf/task"
 )
 
-// Source is the cluster that is mirrored (remote.Remote).
+// Source is the cluster that is mirrored. Its methods retry and resume by themselves.
 type Source interface {
-	// Open opens what is at a path from an offset on, and says how many bytes there are to the end.
-	Open(ctx context.Context, path string, offset int64) (left int64, body io.ReadCloser, err error)
+	Size(ctx context.Context, blob task.Digest) (int64, error)
+	// Fetch writes exactly length bytes of a blob to w.
+	Fetch(ctx context.Context, blob task.Digest, offset, length int64, w io.Writer) error
+	// GetSmallJSON decodes the JSON at a path.
+	GetSmallJSON(ctx context.Context, path string, into any) error
 }
 
 // Config says what a mirror is made of.
 type Config struct {
-	Dir    string // its own; made when there is none
-	Space  int64  // bytes that it may take there, at least MinSpace
-	Of     string // address of the cluster, for people
-	Region task.Region
+	Dir    string      // its own; made when there is none
+	Space  int64       // bytes that it may take there, at least MinSpace
+	Of     string      // address of the cluster, for people
+	Region task.Region // empty: it serves everybody
 	Source Source
 	Logger *slog.Logger
 }
@@ -47,31 +51,21 @@ type Config struct {
 // MinSpace is the least room that makes sense, in bytes.
 const MinSpace = 64 << 20
 
-const (
-	// downloads are how many blobs are fetched at once. Each may take an eighth of the room, and a quarter is kept for
-	// those that are on their way.
-	downloads = 2
-	// moment is how long somebody who asks for what is not here yet is kept waiting.
-	moment = 2 * time.Second
-	// keepUnfinished is how long a download that broke off is worth going on with.
-	keepUnfinished = 7 * 24 * time.Hour
-)
-
 // Mirror is a copy of what was asked for lately. It is an http.Handler.
 type Mirror struct {
 	cfg    Config
 	store  *dir.Store
-	begun  *partial.Store
+	sender *parts.Sender
 	ctx    context.Context // ends with Close
 	cancel context.CancelFunc
 	work   sync.WaitGroup
-	slots  chan struct{}
 	routes http.Handler
 
-	mu      sync.Mutex
-	fetches map[task.Digest]*fetch
-	used    map[task.Digest]time.Time // when a blob that is here was last asked for
-	counts  Counts
+	mu       sync.Mutex
+	fetches  map[task.Digest]*fetch
+	fetching int64                     // bytes of the blobs that are being fetched
+	used     map[task.Digest]time.Time // when a blob that is here was last asked for
+	counts   Counts
 }
 
 // Counts are what a mirror has done since it was opened.
@@ -80,12 +74,6 @@ type Counts struct {
 	Missed  uint64 `json:"missed"`  // that had to be read elsewhere
 	Fetched uint64 `json:"fetched"` // brought from the cluster
 	Wrong   uint64 `json:"wrong"`   // bytes came that are not the blob's
-}
-
-// fetch is one download on its way, for all who ask for it.
-type fetch struct {
-	done chan struct{}
-	err  error // once done
 }
 
 // Open opens a mirror's folder. The caller must Close it.
@@ -99,18 +87,13 @@ func Open(cfg Config) (*Mirror, error) {
 		cancel()
 		return nil, err
 	}
-	begun, err := partial.Open(filepath.Join(cfg.Dir, "unfinished"))
-	if err != nil {
-		cancel()
-		return nil, errors.Join(err, store.Close())
-	}
-	m := &Mirror{cfg: cfg, ctx: ctx, cancel: cancel, store: store, begun: begun, slots: make(chan struct{}, downloads), fetches: map[task.Digest]*fetch{}, used: map[task.Digest]time.Time{}}
+	m := &Mirror{cfg: cfg, ctx: ctx, cancel: cancel, store: store, sender: parts.NewSender(), fetches: map[task.Digest]*fetch{}, used: map[task.Digest]time.Time{}}
 	m.routes = m.handler()
 	err = store.List(m.ctx, func(d task.Digest, _ int64) error {
 		m.used[d] = time.Time{}
 		return nil
 	})
-	if err = errors.Join(err, begun.Expire(time.Now().Add(-keepUnfinished))); err != nil {
+	if err = errors.Join(err, os.MkdirAll(m.unfinished(), 0o700)); err != nil {
 		return nil, errors.Join(err, m.Close())
 	}
 	return m, nil
@@ -120,10 +103,10 @@ func Open(cfg Config) (*Mirror, error) {
 func (m *Mirror) Close() error {
 	m.cancel()
 	m.work.Wait()
-	return errors.Join(m.store.Close(), m.begun.Close())
+	return m.store.Close()
 }
 
-// open returns a blob that is here, or is within a moment.
+// open returns a blob that is here or on its way. ctx must live as long as the blob is read.
 func (m *Mirror) open(ctx context.Context, d task.Digest) (storage.Blob, error) {
 	b, err := m.store.Open(ctx, d)
 	if errors.Is(err, storage.ErrCorrupt) { // the disk is at fault: another copy is a download away
@@ -136,18 +119,18 @@ func (m *Mirror) open(ctx context.Context, d task.Digest) (storage.Blob, error) 
 	if !errors.Is(err, storage.ErrNotFound) {
 		return nil, err
 	}
-	f := m.fetch(d)
-	wait := time.NewTimer(moment)
-	defer wait.Stop()
+	f, err := m.fetch(d)
+	if err != nil {
+		return nil, err
+	}
 	select {
+	case <-f.started:
+		return m.arriving(ctx, f), nil
 	case <-f.done:
 		if f.err != nil {
 			return nil, f.err
 		}
-		m.touch(d)
 		return m.store.Open(ctx, d)
-	case <-wait.C:
-		return nil, protocol.Refuse(protocol.CodeNotFound, "blob %s is on its way here; read it from the cluster meanwhile", d.Short())
 	case <-ctx.Done():
 		return nil, context.Cause(ctx)
 	}
@@ -159,131 +142,11 @@ func (m *Mirror) touch(d task.Digest) {
 	m.used[d] = time.Now()
 }
 
-// fetch brings a blob here, once for all who ask.
-func (m *Mirror) fetch(d task.Digest) *fetch {
+// makeRoom deletes what was not asked for for the longest time, until all blobs that are being fetched fit.
+func (m *Mirror) makeRoom(ctx context.Context) error {
 	m.mu.Lock()
-	defer m.mu.Unlock()
-	if f := m.fetches[d]; f != nil {
-		return f
-	}
-	f := &fetch{done: make(chan struct{})}
-	select {
-	case m.slots <- struct{}{}:
-	default:
-		f.err = protocol.Refuse(protocol.CodeNotFound, "blob %s is not here, and this mirror is fetching others; read it from the cluster", d.Short())
-		close(f.done)
-		return f
-	}
-	m.fetches[d] = f
-	m.work.Go(func() {
-		f.err = m.bring(m.ctx, d)
-		m.mu.Lock()
-		delete(m.fetches, d)
-		m.mu.Unlock()
-		<-m.slots
-		close(f.done)
-	})
-	return f
-}
-
-// tries is how often a download that breaks off is taken up again before whoever asks next has to begin it anew, where
-// it stopped.
-const tries = 5
-
-// stall is how long a download may stand still before it is taken up anew.
-const stall = 30 * time.Second
-
-// bring downloads a blob, verifies it and keeps it.
-func (m *Mirror) bring(ctx context.Context, d task.Digest) error {
-	err := m.download(ctx, d)
-	m.mu.Lock()
-	defer m.mu.Unlock()
-	var refused *protocol.Error
-	switch {
-	case err == nil:
-		m.counts.Fetched++
-		m.used[d] = time.Now()
-		return nil
-	case errors.As(err, &refused):
-		return err
-	case errors.Is(err, storage.ErrMismatch):
-		m.counts.Wrong++
-		m.cfg.Logger.Error("the cluster sent other bytes than those that were asked for; they were thrown away", "blob", d, "of", m.cfg.Of)
-	case ctx.Err() == nil:
-		m.cfg.Logger.Warn("a blob could not be brought here", "blob", d, "error", err)
-	}
-	return fmt.Errorf("blob %s: %w", d.Short(), err)
-}
-
-func (m *Mirror) download(ctx context.Context, d task.Digest) error {
-	size, body, err := m.part(ctx, d, 0)
-	if err != nil {
-		return err
-	}
-	defer func() { body.Close() }()
-	if size > m.cfg.Space/8 {
-		return protocol.Refuse(protocol.CodeNotFound, "blob %s has %d MiB, which is too large for this mirror; read it from the cluster", d.Short(), size>>20)
-	}
-	o := partial.Owner{Area: "mirror", Digest: d, Size: size}
-	at, err := m.begun.Length(o)
-	if err != nil {
-		return err
-	}
-	for try, follows := 0, at == 0; at < size || size == 0; try++ {
-		if !follows { // it goes on where it stopped, now or the last time
-			body.Close()
-			if _, body, err = m.part(ctx, d, at); err != nil {
-				return err
-			}
-		}
-		if at, err = m.begun.Append(ctx, o, at, body); at == size && err == nil {
-			break
-		}
-		if err != nil && !errors.Is(err, storage.ErrSource) || try == tries || ctx.Err() != nil {
-			return errors.Join(err, context.Cause(ctx), io.ErrUnexpectedEOF)
-		}
-		follows = false
-	}
-	if err := m.makeRoom(ctx, size); err != nil {
-		return err
-	}
-	return m.begun.Finish(o, func(r io.Reader) error { return m.store.Put(ctx, d, size, r) })
-}
-
-// part opens a blob from an offset on. Reading it fails when nothing comes for some time.
-func (m *Mirror) part(ctx context.Context, d task.Digest, at int64) (left int64, _ io.ReadCloser, err error) {
-	ctx, cancel := context.WithCancel(ctx)
-	left, body, err := m.cfg.Source.Open(ctx, protocol.PathBlobs+d.String(), at)
-	if err != nil {
-		cancel()
-		return 0, nil, err
-	}
-	return left, &watched{ReadCloser: body, timer: time.AfterFunc(stall, cancel), cancel: cancel}, nil
-}
-
-// watched ends a download that stands still.
-type watched struct {
-	io.ReadCloser
-	timer  *time.Timer
-	cancel context.CancelFunc
-}
-
-func (w *watched) Read(b []byte) (int, error) {
-	n, err := w.ReadCloser.Read(b)
-	if n > 0 {
-		w.timer.Reset(stall)
-	}
-	return n, err
-}
-
-func (w *watched) Close() error {
-	w.timer.Stop()
-	w.cancel()
-	return w.ReadCloser.Close()
-}
-
-// makeRoom deletes what was not asked for for the longest time, until so many bytes fit.
-func (m *Mirror) makeRoom(ctx context.Context, size int64) error {
+	size := m.fetching
+	m.mu.Unlock()
 	for {
 		u, err := m.store.Usage(ctx)
 		if err != nil || u.Bytes+size+size/1000+1<<20 <= u.Quota {
@@ -334,6 +197,7 @@ func (m *Mirror) ServeHTTP(w http.ResponseWriter, r *http.Request) { m.routes.Se
 func (m *Mirror) handler() http.Handler {
 	mux := http.NewServeMux()
 	mux.HandleFunc("GET "+protocol.PathBlobs+"{digest}", m.serveBlob)
+	mux.HandleFunc("GET "+protocol.PartPattern, m.servePart)
 	mux.HandleFunc("GET "+PathStatus, func(w http.ResponseWriter, _ *http.Request) {
 		s, err := m.Status()
 		if err != nil {
@@ -352,30 +216,50 @@ func (m *Mirror) serveBlob(w http.ResponseWriter, r *http.Request) {
 		fail(w, protocol.Refuse(protocol.CodeMalformed, "%v", err))
 		return
 	}
+	m.serve(w, r, d, func(b storage.Blob) error {
+		parts.SetHeaders(w.Header())
+		w.Header().Set("ETag", `"`+d.String()+`"`)
+		http.ServeContent(w, r, "", time.Time{}, io.NewSectionReader(b, 0, b.Size()))
+		return nil
+	})
+}
+
+// partTimeout bounds how long a reader may take over one part, which can hold memory meanwhile.
+const partTimeout = 10 * time.Minute
+
+func (m *Mirror) servePart(w http.ResponseWriter, r *http.Request) {
+	q, err := parts.Parse(r)
+	if err != nil {
+		fail(w, err)
+		return
+	}
+	_ = http.NewResponseController(w).SetWriteDeadline(time.Now().Add(partTimeout)) // fails only without a connection
+	m.serve(w, r, q.Blob, func(b storage.Blob) error { return m.sender.Send(w, q, b) })
+}
+
+// serve opens a blob for send, which returns an error only if it has written nothing.
+func (m *Mirror) serve(w http.ResponseWriter, r *http.Request, d task.Digest, send func(storage.Blob) error) {
 	b, err := m.open(r.Context(), d)
+	if err == nil {
+		defer b.Close()
+		err = send(b)
+	}
+	if err != nil {
+		fail(w, err)
+	}
 	m.mu.Lock()
+	defer m.mu.Unlock()
 	if err == nil {
 		m.counts.Served++
 	} else {
 		m.counts.Missed++
 	}
-	m.mu.Unlock()
-	if err != nil {
-		fail(w, err)
-		return
-	}
-	defer b.Close()
-	w.Header().Set("Cache-Control", "public, max-age=31536000, immutable")
-	w.Header().Set("Content-Type", "application/octet-stream")
-	w.Header().Set("Content-Disposition", "attachment") // never to be shown by a browser
-	w.Header().Set("ETag", `"`+d.String()+`"`)
-	http.ServeContent(w, r, "", time.Time{}, io.NewSectionReader(b, 0, b.Size()))
 }
 
 // fail says what a mirror could not do. Whatever it is, the cluster has the blob.
 func fail(w http.ResponseWriter, err error) {
 	e := &protocol.Error{}
-	if !errors.As(err, &e) || e.Code != protocol.CodeMalformed && e.Code != protocol.CodeNotFound {
+	if !errors.As(err, &e) || e.Code != protocol.CodeMalformed && e.Code != protocol.CodeInvalid && e.Code != protocol.CodeNotFound {
 		text := "this mirror cannot read it at the moment; read it from the cluster"
 		if errors.Is(err, storage.ErrNoSpace) {
 			text = "this mirror has no room for it; read it from the cluster"

@@ -10,10 +10,15 @@ import (
 	"math/rand/v2"
 	"net/http"
 	"net/http/httptest"
+	"os"
+	"path/filepath"
 	"strings"
 	"sync"
 	"testing"
+	"testing/synctest"
+	"time"
 
+	"github.com/sheafgrid/sheaf/internal/fsutil"
 	"github.com/sheafgrid/sheaf/protocol"
 	"github.com/sheafgrid/sheaf/storage/mirror"
 	"github.com/sheafgrid/sheaf/task"
@@ -21,46 +26,51 @@ import (
 
 // cluster is a Source of a few blobs.
 type cluster struct {
-	mu     sync.Mutex
-	blobs  map[string][]byte
-	breaks int // the next so many downloads break off in their middle
-	sent   int // bytes
-	asked  int
+	mu    sync.Mutex
+	blobs map[string][]byte
+	gate  func(offset int64) error // called before a part is sent; may block
+	sent  int                      // bytes
+	asked int
 }
 
-func (c *cluster) Open(_ context.Context, path string, offset int64) (int64, io.ReadCloser, error) {
+func (c *cluster) find(path string) ([]byte, error) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.asked++
 	b, ok := c.blobs[path]
 	if !ok {
-		return 0, nil, protocol.Refuse(protocol.CodeNotFound, "there is no such blob")
+		return nil, protocol.Refuse(protocol.CodeNotFound, "there is no such blob")
 	}
-	b = b[offset:]
-	r := io.Reader(&counting{c, bytes.NewReader(b)})
-	if c.breaks > 0 {
-		c.breaks--
-		r = io.MultiReader(io.LimitReader(r, int64(len(b)/2)), broken{})
+	return b, nil
+}
+
+func (c *cluster) Size(_ context.Context, d task.Digest) (int64, error) {
+	b, err := c.find(protocol.PathBlobs + d.String())
+	return int64(len(b)), err
+}
+
+func (c *cluster) Fetch(_ context.Context, d task.Digest, offset, length int64, w io.Writer) error {
+	b, err := c.find(protocol.PathBlobs + d.String())
+	if err == nil && c.gate != nil {
+		err = c.gate(offset)
 	}
-	return int64(len(b)), io.NopCloser(r), nil
+	if err != nil {
+		return err
+	}
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.sent += int(length)
+	_, err = w.Write(b[offset : offset+length])
+	return err
 }
 
-type counting struct {
-	c *cluster
-	r io.Reader
+func (c *cluster) GetSmallJSON(_ context.Context, path string, into any) error {
+	b, err := c.find(path)
+	if err != nil {
+		return err
+	}
+	return json.Unmarshal(b, into)
 }
-
-func (c *counting) Read(b []byte) (int, error) {
-	n, err := c.r.Read(b)
-	c.c.mu.Lock()
-	defer c.c.mu.Unlock()
-	c.c.sent += n
-	return n, err
-}
-
-type broken struct{}
-
-func (broken) Read([]byte) (int, error) { return 0, errors.New("the line is dead") }
 
 func (c *cluster) add(seed uint64, size int) (task.Digest, []byte) {
 	b := make([]byte, size)
@@ -123,16 +133,106 @@ func TestServesWhatTheClusterHas(t *testing.T) {
 	}
 }
 
-func TestGoesOnWhereADownloadBrokeOff(t *testing.T) {
-	c := &cluster{breaks: 4}
-	d, b := c.add(1, 4_000_000)
+const mib = protocol.PartSize
+
+func TestResumesAfterARestart(t *testing.T) {
+	c, dir := &cluster{}, t.TempDir()
+	d, b := c.add(1, 6*mib+5)
+	c.gate = func(offset int64) error {
+		if offset >= 3*mib {
+			return errors.New("the line is dead")
+		}
+		return nil
+	}
+	m := open(t, dir, c)
+	if code, _ := get(m, protocol.PartPath(d, 3*mib, mib), ""); code != http.StatusNotFound {
+		t.Errorf("a part that cannot be fetched: status %d", code)
+	}
+	if err := m.Close(); err != nil || c.sent == 0 {
+		t.Fatalf("%d bytes were fetched, %v", c.sent, err)
+	}
+	c.gate = nil
+	m = open(t, dir, c)
+	defer m.Close()
+	if code, got := get(m, protocol.PathBlobs+d.String(), ""); code != http.StatusOK || !bytes.Equal(got, b) || c.sent != len(b) {
+		t.Errorf("got %d bytes with status %d; the cluster sent %d for a blob of %d", len(got), code, c.sent, len(b))
+	}
+	if left, err := os.ReadDir(filepath.Join(dir, "unfinished")); err != nil || len(left) > 0 {
+		t.Errorf("left behind: %v, %v", left, err)
+	}
+}
+
+// While the cluster withholds one part, readers get every other part. All of them together cost one download.
+func TestColdMirrorStreamsOneFetchToAllReaders(t *testing.T) {
+	release := make(chan struct{})
+	c := &cluster{gate: func(offset int64) error {
+		if offset == 2*mib {
+			<-release
+		}
+		return nil
+	}}
+	d, b := c.add(1, 8*mib)
 	m := open(t, t.TempDir(), c)
 	defer m.Close()
-	if code, got := get(m, protocol.PathBlobs+d.String(), ""); code != http.StatusOK || !bytes.Equal(got, b) {
-		t.Fatalf("got %d bytes with status %d, want all %d", len(got), code, len(b))
+	var whole, early sync.WaitGroup
+	for range 4 {
+		whole.Go(func() {
+			if code, got := get(m, protocol.PathBlobs+d.String(), ""); code != http.StatusOK || !bytes.Equal(got, b) {
+				t.Errorf("the whole blob: %d bytes with status %d", len(got), code)
+			}
+		})
+		early.Go(func() {
+			if code, got := get(m, protocol.PartPath(d, 7*mib, mib), ""); code != http.StatusOK || !bytes.Equal(got, b[7*mib:]) {
+				t.Errorf("the last part: %d bytes with status %d", len(got), code)
+			}
+			if code, got := get(m, protocol.PathBlobs+d.String(), "bytes=5-2000004"); code != http.StatusPartialContent || !bytes.Equal(got, b[5:2_000_005]) {
+				t.Errorf("a range: %d bytes with status %d", len(got), code)
+			}
+		})
 	}
-	if c.sent > len(b)+len(b)/10 {
-		t.Errorf("the cluster sent %d bytes for a blob of %d", c.sent, len(b))
+	early.Wait()
+	close(release)
+	whole.Wait()
+	if s, err := m.Status(); err != nil || s.Fetched != 1 || s.Missed != 0 || c.sent != len(b) {
+		t.Errorf("the cluster sent %d bytes for a blob of %d; status %+v, %v", c.sent, len(b), s, err)
+	}
+}
+
+func TestPartsThatReadersWaitForComeFirst(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := &cluster{gate: func(offset int64) error {
+			time.Sleep(time.Second + time.Duration(offset/mib)) // no two at the same instant
+			return nil
+		}}
+		d, _ := c.add(1, 20*mib)
+		m, err := mirror.Open(mirror.Config{Dir: t.TempDir(), Space: 1 << 30, Source: c, Logger: slog.New(slog.DiscardHandler)})
+		if err != nil {
+			t.Fatal(err)
+		}
+		defer m.Close()
+		began := time.Now()
+		if code, _ := get(m, protocol.PartPath(d, 18*mib, mib), ""); code != http.StatusOK || time.Since(began) >= 3*time.Second {
+			t.Errorf("status %d after %s", code, time.Since(began))
+		}
+	})
+}
+
+func TestInterruptedFetchesDoNotPileUp(t *testing.T) {
+	c, dir := &cluster{}, t.TempDir()
+	c.gate = func(offset int64) error {
+		if offset == 7*mib {
+			return errors.New("the line is dead")
+		}
+		return nil
+	}
+	m := open(t, dir, c)
+	defer m.Close()
+	for seed := range uint64(5) {
+		d, _ := c.add(seed, 8*mib)
+		get(m, protocol.PathBlobs+d.String(), "")
+	}
+	if size, err := fsutil.Size(filepath.Join(dir, "unfinished")); err != nil || size < 7*mib || size > mirror.MinSpace/4 {
+		t.Errorf("%d bytes are left, %v", size, err)
 	}
 }
 
@@ -195,10 +295,7 @@ func TestPruneDeletesOnlyWhatIsGone(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		for got := (&httptest.ResponseRecorder{}); got.Code != http.StatusOK; { // a slow download is not waited for
-			got = httptest.NewRecorder()
-			m.ServeHTTP(got, httptest.NewRequest(http.MethodGet, protocol.PathBlobs+d.String(), nil))
-		}
+		get(m, protocol.PathBlobs+d.String(), "")
 		pruned := m.Prune(t.Context())
 		status, err := m.Status()
 		if err := errors.Join(err, m.Close()); err != nil || (status.Blobs == 1) != stays || (pruned == nil) != json.Valid([]byte(answer)) {

@@ -2,9 +2,7 @@ package mirror
 
 import (
 	"context"
-	"encoding/json"
 	"fmt"
-	"io"
 	"maps"
 	"slices"
 	"time"
@@ -50,18 +48,13 @@ func (m *Mirror) Prune(ctx context.Context) error {
 			return err
 		}
 	}
-	return m.begun.Expire(time.Now().Add(-keepUnfinished))
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	return m.trimUnfinished()
 }
 
 func (m *Mirror) held(ctx context.Context, d task.Digest) (bool, error) {
-	ctx, cancel := context.WithTimeout(ctx, stall)
-	defer cancel()
-	_, body, err := m.cfg.Source.Open(ctx, protocol.HeldPath(d), 0)
-	if err != nil {
-		return false, err
-	}
-	defer body.Close()
 	answer := protocol.HeldView{Held: true} // what does not say no deletes nothing
-	err = json.NewDecoder(io.LimitReader(body, 1<<10)).Decode(&answer)
+	err := m.cfg.Source.GetSmallJSON(ctx, protocol.HeldPath(d), &answer)
 	return answer.Held, err
 }
