@@ -180,6 +180,8 @@ func (a *Assembly) writeRequests(m *metrics.Writer) {
 func writeState(m *metrics.Writer, s *state.State) {
 	t := tally(s)
 	m.Gauge("sheaf_hosts", "Hosts that have enrolled.", float64(s.HostCount()))
+	m.Gauge("sheaf_hosts_active", "Volunteers' hosts that are not retired: they called in the last 30 days.", float64(s.Registry.HostCounts().Active))
+	m.Gauge("sheaf_hosts_online", "Volunteers' hosts that called in the last 15 minutes.", float64(s.Registry.Online(s.Cluster().Now).Hosts))
 	for k, n := range t.jobs {
 		m.Gauge("sheaf_jobs", "Jobs, by state.", float64(n), "state", jobStates[k])
 	}

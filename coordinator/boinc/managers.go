@@ -130,14 +130,14 @@ func listingIn(form url.Values, st *state.State, a *state.Account) (*state.Boinc
 	return &listing, nil
 }
 
-func teamWithID(st *state.State, id string) (team string) {
+func teamWithID(st *state.State, id string) string {
 	n, _ := strconv.ParseInt(id, 10, 32) // what is no number is no team's
-	st.Boinc.Accounts(func(b *state.BoincAccount) {
-		if t := st.Account(b.Account).Team; team == "" && teamID(t) == n {
-			team = t
+	for account, a := range st.Registry.ListedAccounts(1) {
+		if _, boinc := st.Boinc.ByID(account); boinc && teamID(a.Team) == n {
+			return a.Team
 		}
-	})
-	return team
+	}
+	return ""
 }
 
 // setHostInfoCall can only set a host's venue, and here all have the default one.

@@ -75,7 +75,8 @@ func (s *Server) exported(name string) (content []byte, made time.Time) {
 	return e.files[name], e.made
 }
 
-// statistics have the accounts that asked to be listed, with their teams and hosts.
+// statistics have the accounts that asked to be listed, with their teams and active hosts. A user's credit includes
+// that of retired hosts.
 type statistics struct {
 	users []listedUser
 	hosts []listedHost
@@ -108,22 +109,25 @@ type listedTeam struct {
 }
 
 func (t *statistics) read(st *state.State) {
-	st.Boinc.Accounts(func(b *state.BoincAccount) {
-		a := st.Account(b.Account)
-		if a.Listed == "" {
-			return
+	for id, a := range st.Registry.ListedAccounts(1) {
+		b, ok := st.Boinc.ByID(id)
+		if !ok {
+			continue
 		}
 		u := listedUser{id: b.Account, name: a.Listed, team: a.Team, created: a.Created, cpid: b.Public}
 		st.Boinc.Hosts(b.Account, func(id task.HostID, credit state.BoincCredit) {
-			h := st.Host(id)
 			u.credit.Add(credit)
+			if st.Registry.Retired(id) {
+				return
+			}
+			h := st.Host(id)
 			t.hosts = append(t.hosts, listedHost{
 				id: id, user: b.Account, cpid: state.BoincHash(h.Key[:]), created: h.Created, seen: h.Seen,
 				os: h.Facts.OS, arch: h.Facts.Arch, cores: h.Facts.Cores, credit: credit,
 			})
 		})
 		t.users = append(t.users, u)
-	})
+	}
 }
 
 func (t *statistics) teams() (teams []listedTeam) {

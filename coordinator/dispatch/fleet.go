@@ -136,8 +136,6 @@ type Survey struct {
 const (
 	// surveyEvery is how often it is looked again.
 	surveyEvery = 5 * time.Minute / time.Millisecond
-	// here is how lately a host must have called to be there.
-	here = task.Millis(15 * time.Minute / time.Millisecond)
 	// ahead is how many slots of the time to come are looked at: two days, as most sources know.
 	ahead = 96
 )
@@ -155,9 +153,9 @@ func (s *Survey) At(st *state.State, now task.Millis) *schedule.Power {
 		p.Places[i].Grams = slots(&grids[i].Curve, now)
 	}
 	cores, busy := make([]uint32, len(grids)), uint64(0)
-	st.Hosts(func(id task.HostID, h *state.Host) {
-		if now-h.Seen > here || h.Referee != 0 {
-			return
+	for id, h := range st.Registry.OnlineHosts() {
+		if now-h.Seen > state.OnlineFor || h.Referee != 0 {
+			continue
 		}
 		busy += uint64(min(int(h.Facts.Cores), st.OpenCount(id)))
 		if place := s.Place(h.Facts.Region); place > 0 {
@@ -165,7 +163,7 @@ func (s *Survey) At(st *state.State, now task.Millis) *schedule.Power {
 		} else {
 			p.Others = true
 		}
-	})
+	}
 	for len(s.hours) < len(grids) {
 		s.hours = append(s.hours, [24]uint32{})
 	}

@@ -88,9 +88,6 @@ func (r *recent[T]) getUnless(outdated func(T) bool, fn func() T) T {
 	return r.value
 }
 
-// activeFor is how long a machine counts as active after it was last noted as seen, which happens every five minutes.
-const activeFor task.Millis = 15 * 60 * 1000
-
 const maxRunningShown = 100 // bounds how many jobs an overview tells of
 
 func (s *Server) overview() protocol.OverviewView {
@@ -140,18 +137,9 @@ func (v view) running(j *state.Job) protocol.RunningView {
 	return r
 }
 
-func (v view) fleet(now task.Millis) (f protocol.FleetView) {
-	v.Hosts(func(_ task.HostID, h *state.Host) {
-		if h.Referee != 0 {
-			return
-		}
-		f.Machines++
-		if now-h.Seen <= activeFor && computes(h) {
-			f.Active++
-			f.Cores += int(h.Facts.Cores)
-		}
-	})
-	return f
+func (v view) fleet(now task.Millis) protocol.FleetView {
+	hosts, online := v.Registry.HostCounts(), v.Registry.Online(now)
+	return protocol.FleetView{Machines: hosts.Enrolled, Retired: hosts.Enrolled - hosts.Active, Active: online.Hosts, Cores: online.Cores}
 }
 
 // taskCounts leaves out the attempts: their number tells whether results differ (T3).

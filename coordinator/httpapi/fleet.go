@@ -2,6 +2,7 @@ package httpapi
 
 import (
 	"cmp"
+	"iter"
 	"maps"
 	"math"
 	"net/http"
@@ -15,25 +16,41 @@ import (
 
 const atOnce = 256 // how many records of a long list are read at a time: no entry is applied while somebody reads
 
-func (s *Server) eachHost(fn func(view, *state.Host)) {
-	for id, more := task.HostID(1), true; more; {
+// scan calls fn for each record of a list that is ordered by number. It takes a new view for each atOnce records.
+func scan[ID ~uint32, R any](s *Server, list func(*state.Registry, ID) iter.Seq2[ID, R], fn func(view, ID, R)) {
+	for next := ID(1); next != 0; {
 		s.view(func(v view) {
-			last := task.HostID(v.HostCount())
-			for end := min(last, id+atOnce-1); id <= end; id++ {
-				fn(v, v.Host(id))
+			from, n := next, 0
+			next = 0
+			for id, record := range list(&v.Registry, from) {
+				if n++; n > atOnce {
+					next = id
+					return
+				}
+				fn(v, id, record)
 			}
-			more = id <= last
 		})
 	}
 }
 
-// computes reports whether a machine computes for others: it is no referee, and its owner has not left for good.
-func computes(h *state.Host) bool { return h.Referee == 0 && h.Facts.OS != "" }
+// eachKind calls fn for each kind of active host. It takes a new view for each atOnce kinds.
+func (s *Server) eachKind(fn func(*state.HostKind)) {
+	for at, more := 0, true; more; {
+		s.view(func(v view) {
+			kinds := v.Registry.HostKinds()
+			for end := min(at+atOnce, len(kinds)); at < end; at++ {
+				fn(&kinds[at])
+			}
+			more = at < len(kinds)
+		})
+	}
+}
 
-// census is what jobs are told of the machines that could compute them. One count serves all jobs and readers.
+// census is what jobs are told of the active machines that could compute them. One count serves all jobs and readers.
+// Its numbers of accounts are exact up to task.MaxReplicate, since no job needs more.
 type census struct {
 	hosts    int                   // that had enrolled
-	seen     task.Millis           // when the latest machine called
+	online   bool                  // a machine has called lately
 	accounts []uint64              // how much memory each offers at most, ascending
 	offers   []uint64              // how much memory machines offer, ascending
 	aside    bool                  // of the machines that call none computes now
@@ -68,31 +85,22 @@ func (s *Server) census() *census {
 	return s.counted.getUnless(func(last *census) bool { return hosts > last.hosts+last.hosts/16 }, func() *census { return s.count(hosts) })
 }
 
-func (s *Server) count(about int) *census {
-	c := &census{alike: map[task.Platform]int{}, offers: make([]uint64, 0, about)}
-	most := make(map[task.AccountID]uint64, about)
-	classes, members := map[task.Class]uint32{}, make([]uint64, 0, about) // a class's number, and an account's
-	s.eachHost(func(_ view, h *state.Host) {
-		c.hosts++
-		if !computes(h) {
-			return
-		}
-		c.seen = max(c.seen, h.Seen)
-		offer := h.Facts.Memory
-		if offer == 0 {
-			offer = unsaid
-		}
+func (s *Server) count(hosts int) *census {
+	c := &census{hosts: hosts, alike: map[task.Platform]int{}}
+	most, members := map[task.AccountID]uint64{}, map[task.Class]map[task.AccountID]bool{}
+	s.eachKind(func(k *state.HostKind) {
+		offer := cmp.Or(k.Memory, unsaid)
 		c.offers = append(c.offers, offer)
-		most[h.Account] = max(most[h.Account], offer)
-		class, ok := classes[h.Facts.Class()]
-		if !ok {
-			class = uint32(len(classes))
-			classes[h.Facts.Class()] = class
+		if members[k.Class] == nil {
+			members[k.Class] = map[task.AccountID]bool{}
 		}
-		members = append(members, uint64(class)<<32|uint64(h.Account))
+		for _, account := range k.SomeAccounts(task.MaxReplicate) {
+			most[account], members[k.Class][account] = max(most[account], offer), true
+		}
 	})
 	c.aside = s.cfg.Dispatch.Aside()
 	s.view(func(v view) {
+		c.online = v.Registry.Online(v.Cluster().Now).Hosts > 0
 		for _, n := range v.ActiveJobs() {
 			j, _ := v.Job(n)
 			st := v.Stage(v.CurrentStage(n))
@@ -106,31 +114,62 @@ func (s *Server) count(about int) *census {
 			}
 		}
 	})
-	for _, offer := range most {
-		c.accounts = append(c.accounts, offer)
-	}
-	slices.Sort(c.accounts)
+	c.accounts = slices.Sorted(maps.Values(most))
 	slices.Sort(c.offers)
-	slices.Sort(members)
-	sizes := make([]int, len(classes))
-	for _, m := range slices.Compact(members) {
-		sizes[m>>32]++
-	}
-	for class, number := range classes {
-		c.alike[class.Platform] = max(c.alike[class.Platform], sizes[number])
+	for class, accounts := range members {
+		c.alike[class.Platform] = max(c.alike[class.Platform], len(accounts))
 	}
 	return c
 }
 
-// hosts lists the machines that the reader may see: those of listed accounts, his own, and all for the operator.
+// hosts lists the machines that the reader may see: those of listed accounts, the reader's own, and all for an operator.
+// Retired machines are left out unless the query has retired=1.
 func (s *Server) hosts(r *http.Request) (any, error) {
-	hosts, reader := []protocol.HostView{}, s.reader(r)
-	s.eachHost(func(v view, h *state.Host) {
-		if v.shows(h, reader) {
-			hosts = append(hosts, v.hostFor(h, reader))
+	hosts, reader, retired := []protocol.HostView{}, s.reader(r), r.URL.Query().Get("retired") == "1"
+	for some := range slices.Chunk(s.shownHosts(reader, retired), atOnce) {
+		s.view(func(v view) {
+			for _, id := range some {
+				if v.shows(v.Host(id), reader) { // its owner may have left the list meanwhile
+					hosts = append(hosts, v.hostFor(id, reader))
+				}
+			}
+		})
+	}
+	return hosts, nil
+}
+
+// shownHosts returns the machines that the reader may see, in the order of enrolment.
+func (s *Server) shownHosts(reader task.Key, retired bool) (ids []task.HostID) {
+	add := func(v view, id task.HostID, _ *state.Host) {
+		if retired || !v.Registry.Retired(id) {
+			ids = append(ids, id)
+		}
+	}
+	addAccount := func(v view, account task.AccountID, _ *state.Account) {
+		for id, h := range v.Registry.HostsOf(account) {
+			add(v, id, h)
+		}
+	}
+	operator := false
+	s.view(func(v view) {
+		operator = !reader.IsZero() && v.Cluster().Role(reader) != protocol.RoleNone
+		if account, ok := v.AccountByKey(reader); ok {
+			addAccount(v, account, nil)
+		}
+		if id, h, ok := v.HostByKey(reader); ok {
+			add(v, id, h)
 		}
 	})
-	return hosts, nil
+	switch {
+	case !operator:
+		scan(s, (*state.Registry).ListedAccounts, addAccount)
+	case retired:
+		scan(s, (*state.Registry).AllHosts, add)
+	default:
+		scan(s, (*state.Registry).ActiveHosts, add)
+	}
+	slices.Sort(ids)
+	return slices.Compact(ids)
 }
 
 func (v view) shows(h *state.Host, reader task.Key) bool {
@@ -143,8 +182,10 @@ func (v view) confides(h *state.Host, reader task.Key) bool {
 }
 
 // hostFor is as much of a machine as the reader may see.
-func (v view) hostFor(h *state.Host, reader task.Key) protocol.HostView {
+func (v view) hostFor(id task.HostID, reader task.Key) protocol.HostView {
+	h := v.Host(id)
 	one := v.host(h)
+	one.Retired = v.Registry.Retired(id)
 	if !v.shows(h, reader) {
 		return protocol.HostView{Host: h.Key, Valid: one.Valid, Wrong: one.Wrong, Credit: one.Credit}
 	}
@@ -174,12 +215,12 @@ func (s *Server) host(r *http.Request) (any, error) {
 	reader := s.reader(r)
 	var one protocol.HostView
 	s.view(func(v view) {
-		_, h, ok := v.HostByKey(key)
+		id, _, ok := v.HostByKey(key)
 		if !ok {
 			err = protocol.Refuse(protocol.CodeNotFound, "no machine with the key %s is enrolled here", key)
 			return
 		}
-		one = v.hostFor(h, reader)
+		one = v.hostFor(id, reader)
 	})
 	return one, err
 }
@@ -200,34 +241,20 @@ func (s *Server) volunteers() volunteers {
 
 func (s *Server) everybody() (p protocol.PeopleView, systems []web.System) {
 	accounts, teams, kinds := map[task.AccountID]*protocol.ListedAccount{}, map[string]*protocol.ListedTeam{}, map[string]*web.System{}
-	s.eachHost(func(v view, h *state.Host) {
-		if h.Referee != 0 {
-			return
+	s.view(func(v view) { p.Unlisted = v.Registry.HostCounts().Accounts })
+	scan(s, (*state.Registry).ListedAccounts, func(v view, id task.AccountID, a *state.Account) {
+		if c, ok := v.Registry.ContributionOf(id); ok {
+			accounts[id] = &protocol.ListedAccount{Name: a.Listed, Team: a.Team, Machines: c.Hosts, Valid: c.Valid, Credit: c.Credit}
+			p.Unlisted = max(p.Unlisted-min(c.Hosts, 1), 0)
 		}
-		a := accounts[h.Account]
-		if a == nil {
-			owner := v.Account(h.Account)
-			a = &protocol.ListedAccount{Name: owner.Listed, Team: owner.Team}
-			accounts[h.Account] = a
-		}
-		a.Valid += h.Valid
-		a.Credit += h.Earned
-		if !computes(h) {
-			return
-		}
-		a.Machines++
-		kind := systemName(h.Facts.OS) + " " + h.Facts.Arch
-		if kinds[kind] == nil {
-			kinds[kind] = &web.System{Name: kind}
-		}
-		kinds[kind].Machines++
-		kinds[kind].Cores += int(h.Facts.Cores)
 	})
-	maps.DeleteFunc(accounts, func(_ task.AccountID, a *protocol.ListedAccount) bool {
-		if a.Name == "" {
-			p.Unlisted += min(a.Machines, 1)
+	s.eachKind(func(k *state.HostKind) {
+		name := systemName(k.Class.OS) + " " + k.Class.Arch
+		if kinds[name] == nil {
+			kinds[name] = &web.System{Name: name}
 		}
-		return a.Name == ""
+		kinds[name].Machines += k.Hosts
+		kinds[name].Cores += k.Cores
 	})
 	for _, a := range accounts {
 		if a.Team == "" {

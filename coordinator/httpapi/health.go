@@ -8,6 +8,7 @@ import (
 	"github.com/sheafgrid/sheaf/coordinator/state"
 	"github.com/sheafgrid/sheaf/internal/web"
 	"github.com/sheafgrid/sheaf/protocol"
+	"github.com/sheafgrid/sheaf/task"
 )
 
 const maxErringShown = 20 // machines with wrong results, on the operator's page
@@ -28,9 +29,9 @@ func (s *Server) serveHealth(w http.ResponseWriter, r *http.Request) {
 	s.sendPage(w, page, status)
 }
 
-// erringHosts are the machines with the most wrong results among those that are final.
+// erringHosts are the active machines with the most wrong results among those that are final.
 func (s *Server) erringHosts() (hosts []protocol.HostView) {
-	s.eachHost(func(v view, h *state.Host) {
+	scan(s, (*state.Registry).ActiveHosts, func(v view, _ task.HostID, h *state.Host) {
 		if h.Wrong > 0 {
 			hosts = append(hosts, v.host(h))
 		}

@@ -236,7 +236,7 @@ func (v view) waitsFor(n task.JobNumber, owner bool, there *census) (why, helps 
 			fmt.Sprintf("%s; a machine says where it is with: sheaf client set region=%s", join, spec.Regions.Require[0])
 	case v.Shares.Due(n) > v.Cluster().Now:
 		return fmt.Sprintf("It waits for a volunteer with clean power; from %s on anybody may have it.", clock(v.Shares.Due(n), "2 January, 15:04 UTC")), join
-	case v.Cluster().Now-there.seen < here && there.othersWait(j.Account):
+	case there.online && there.othersWait(j.Account):
 		return v.turn(j)
 	}
 	if meter := spec.MeterOf(st.Level); meter > wasm.BaseMeter || st.Level == 0 && spec.Stdin != "" {

@@ -186,3 +186,65 @@ func BenchmarkLists(b *testing.B) {
 		}
 	}
 }
+
+// counting is a leader that counts the views that readers take. A scan takes one for each atOnce records.
+type counting struct {
+	*leader
+	views int
+}
+
+func (c *counting) View(fn func(*state.State)) {
+	c.views++
+	c.leader.View(fn)
+}
+
+func TestReadingsDoNotScanHosts(t *testing.T) {
+	cost := func(hosts int) (views int, allocations float64) {
+		s, l := leading(t, hosts, 1)
+		node := &counting{leader: l}
+		s.cfg.Node = node
+		allocations = testing.AllocsPerRun(1, func() {
+			s.count(hosts)
+			s.everybody()
+			s.shownHosts(task.Key{}, false)
+		})
+		return node.views, allocations
+	}
+	views, allocations := cost(100)
+	if v, a := cost(5000); v != views || a > 2*allocations {
+		t.Errorf("with 5,000 hosts: %d views and %.0f allocations; with 100: %d and %.0f", v, a, views, allocations)
+	}
+}
+
+func TestRetiredHostsLeaveTheLists(t *testing.T) {
+	const hosts = atOnce + 2 // more than are read at a time
+	s, l := leading(t, hosts, 0)
+	for i := range uint64(hosts - 1) {
+		l.apply(t, &state.Appear{Request: l.request(numbered(2*i + 1)), Name: fmt.Sprint("volunteer ", i)})
+	}
+	if got := read[[]protocol.HostView](t, s, protocol.PathHosts); len(got) != hosts-1 {
+		t.Errorf("%d hosts are listed, want %d", len(got), hosts-1)
+	}
+	l.state.Apply(2*state.RetiredAfter, nil)
+	back, gone := numbered(0), numbered(2)
+	l.apply(t, &state.Exchange{Request: l.request(back)})
+
+	if got := read[[]protocol.HostView](t, s, protocol.PathHosts); len(got) != 1 || got[0].Host != back || got[0].Retired {
+		t.Errorf("the hosts are %+v, want the one that came back", got)
+	}
+	if got := read[[]protocol.HostView](t, s, protocol.PathHosts+"?retired=1"); len(got) != hosts-1 || !got[1].Retired {
+		t.Errorf("%d hosts are listed with the retired ones, want %d", len(got), hosts-1)
+	}
+	if got := read[protocol.HostView](t, s, protocol.PathHosts+"/"+gone.String()); !got.Retired {
+		t.Errorf("a retired host is shown as %+v", got)
+	}
+	if got, want := (view{State: l.state}).fleet(l.Now()), (protocol.FleetView{Machines: hosts, Retired: hosts - 1, Active: 1}); got != want {
+		t.Errorf("the fleet is %+v, want %+v", got, want)
+	}
+	if p, systems := s.everybody(); len(p.Accounts) != hosts-1 || p.Unlisted != 0 || len(systems) != 1 || systems[0].Machines != 1 {
+		t.Errorf("%d accounts are listed, %d are not, and their systems are %+v", len(p.Accounts), p.Unlisted, systems)
+	}
+	if got := len(s.census().accounts); got != 1 {
+		t.Errorf("jobs count on %d accounts, want 1", got)
+	}
+}

@@ -142,7 +142,7 @@ func (s *Server) parties(fn func(protocol.PartyView, *state.Ban)) {
 	s.view(func(v view) {
 		v.Accounts(func(a *state.Account) { fn(protocol.PartyView{Key: a.Key, Name: a.Name}, a.Ban) })
 	})
-	s.eachHost(func(v view, h *state.Host) {
+	scan(s, (*state.Registry).AllHosts, func(v view, _ task.HostID, h *state.Host) {
 		fn(protocol.PartyView{Key: h.Key, Name: h.Name, Account: v.Account(h.Account).Key}, h.Ban)
 	})
 }

@@ -11,6 +11,7 @@ import (
 
 	"github.com/sheafgrid/sheaf/coordinator/consensus"
 	"github.com/sheafgrid/sheaf/coordinator/state"
+	"github.com/sheafgrid/sheaf/coordinator/state/pages"
 	"github.com/sheafgrid/sheaf/protocol"
 	"github.com/sheafgrid/sheaf/task"
 	"github.com/sheafgrid/sheaf/task/charter"
@@ -106,9 +107,9 @@ func (s *Server) quote(r *http.Request) (any, error) {
 // able is how many accounts have machines that called since then and offer so much memory, and how many cores were
 // there. For a native program, only the largest class of processors counts.
 func (s *Server) able(memory uint64, platform task.Platform, since task.Millis) (most int, cores uint64) {
-	accounts := map[task.Class]map[task.AccountID]bool{}
-	s.eachHost(func(_ view, h *state.Host) {
-		if !computes(h) || h.Seen <= since {
+	accounts := map[task.Class]*pages.Set[task.AccountID]{}
+	scan(s, (*state.Registry).ActiveHosts, func(_ view, _ task.HostID, h *state.Host) {
+		if !h.Computes() || h.Seen <= since {
 			return
 		}
 		cores += uint64(h.Facts.Cores)
@@ -120,10 +121,10 @@ func (s *Server) able(memory uint64, platform task.Platform, since task.Millis) 
 			return
 		}
 		if accounts[class] == nil {
-			accounts[class] = map[task.AccountID]bool{}
+			accounts[class] = &pages.Set[task.AccountID]{}
 		}
-		accounts[class][h.Account] = true
-		most = max(most, len(accounts[class]))
+		accounts[class].Put(h.Account, true)
+		most = max(most, accounts[class].Len())
 	})
 	return most, cores
 }

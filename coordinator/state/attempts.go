@@ -161,10 +161,10 @@ func (c *Exchange) apply(s *State) Answer {
 	if why := s.Registry.HostBanned(s.Host(id), s.cluster.Now); why != nil {
 		return refusal(why)
 	}
-	h := s.Registry.hosts.Edit(id)
-	s.Registry.markSeen(h)
+	s.Registry.setSeen(id, s.cluster.Now)
 	if c.Facts != nil {
-		s.Registry.setFacts(h, c.Facts)
+		s.Registry.setFacts(id, c.Facts)
+		h := s.Registry.hosts.Edit(id)
 		h.Network, h.Grams = c.Network, c.Grams
 	}
 	var answer Answer

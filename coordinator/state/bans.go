@@ -103,15 +103,16 @@ func (c *SetBan) refuse(s *State, account task.AccountID, host task.HostID) *pro
 
 // expel ends what a banned account has under way, and takes its name off the list of volunteers.
 func (s *State) expel(account task.AccountID, ban *Ban) {
-	a := s.Registry.accounts.Edit(account)
-	a.Listed, a.Team = "", ""
+	s.Registry.setListing(account, "", "")
 	for _, job := range s.runningOf(account) {
 		s.cancelAsOperator(job, ban.By, ban.Reason)
 	}
-	for id, h := range s.Registry.hosts.From(1) {
-		if h.Account == account {
-			s.Work.dropAttempts(id)
-		}
+	var hosts []task.HostID
+	for id := range s.Registry.HostsOf(account) {
+		hosts = append(hosts, id)
+	}
+	for _, id := range slices.Backward(hosts) { // the oldest first, as every version does it (R3)
+		s.Work.dropAttempts(id)
 	}
 }
 

@@ -176,8 +176,8 @@ func (c *CloseBoincAccount) apply(s *State) Answer {
 	b := s.Boinc.accounts.Edit(place)
 	delete(s.Boinc.byEmail, b.Login.Email)
 	*b = BoincAccount{Account: id, Closed: true}
-	a := s.Registry.accounts.Edit(id)
-	a.Name, a.Listed, a.Team = nameless(c.Key), "", ""
+	s.Registry.accounts.Edit(id).Name = nameless(c.Key)
+	s.Registry.setListing(id, "", "")
 	s.Boinc.Hosts(id, func(host task.HostID, _ BoincCredit) {
 		h := s.Registry.hosts.Edit(host)
 		h.Name = namelessHost(h.Key)

@@ -25,6 +25,7 @@ func (c *checker) index() {
 	r, q := &s.Registry, &again.Registry
 	c.expect(maps.Equal(r.accountOf, q.accountOf) && maps.Equal(r.hostOf, q.hostOf) && maps.Equal(r.projectOf, q.projectOf) && maps.Equal(r.appOf, q.appOf) && maps.Equal(r.versionOf, q.versionOf),
 		"index: accounts, hosts, projects or programs are not found")
+	c.expect(r.roster.equal(&q.roster), "index: the roster has %+v, the hosts give %+v, or they differ in their members", r.roster.counts, q.roster.counts)
 	c.expect(s.Boinc.sameIndex(&again.Boinc), "index: BOINC accounts or their hosts are not found")
 	t, u := &s.Trust, &again.Trust
 	c.expect(maps.Equal(t.present, u.present) && slices.Equal(t.examined, u.examined), "index: jobs %v are being examined, the index has %v", u.examined, t.examined)

@@ -92,14 +92,6 @@ func (x *holdings) newDay() {
 // today is when the present day began.
 func (s *Shares) today() task.Millis { return task.Millis(s.cluster.Day.Number) * charter.Day }
 
-// markSeen notes that a host was seen.
-func (s *Registry) markSeen(h *Host) {
-	if h.Seen < s.shares.today() {
-		s.shares.holdings.add(h, heldHosts, 1)
-	}
-	h.Seen = s.cluster.Now
-}
-
 // announceConcentration says at the end of a day whether a few have much of the fleet.
 func (s *Shares) announceConcentration() {
 	x := &s.holdings

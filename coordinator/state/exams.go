@@ -219,7 +219,7 @@ func (s *Trust) examinee(stage task.StageID, i uint64, account task.AccountID) b
 const (
 	// enough accounts are those of two results that are compared, and two others.
 	enough = 4
-	// lookedAt is how many of the latest hosts are looked at to find them.
+	// lookedAt is how many hosts are looked at to find them.
 	lookedAt = 4096
 )
 
@@ -231,14 +231,40 @@ func (s *Trust) few() bool {
 
 // volunteers are the first n accounts, up to enough, whose machines were there lately.
 func (s *Trust) volunteers() (accounts [enough]task.AccountID, n int) {
-	for i := s.registry.hosts.Len() - 1; n < enough && i > 0 && i+lookedAt >= s.registry.hosts.Len(); i-- {
-		h := s.registry.hosts.At(i)
-		if h.Referee == 0 && s.cluster.Now-h.Seen < away && !slices.Contains(accounts[:n], h.Account) {
-			accounts[n] = h.Account
-			n++
+	for _, h := range s.sampleOnline {
+		if slices.Contains(accounts[:n], h.Account) {
+			continue
+		}
+		accounts[n] = h.Account
+		if n++; n == enough {
+			break
 		}
 	}
 	return accounts, n
+}
+
+// sampleOnline yields up to lookedAt volunteers' hosts that called lately. Before version 3 they had to be among the
+// newest hosts, so enough dead newcomers hid all others.
+func (s *Trust) sampleOnline(yield func(task.HostID, *Host) bool) {
+	r := s.registry
+	there := func(h *Host) bool { return h.Referee == 0 && s.cluster.Now-h.Seen < away }
+	if s.cluster.Version < 3 {
+		for id := r.hosts.Len() - 1; id > 0 && id+lookedAt >= r.hosts.Len(); id-- {
+			if h := r.hosts.At(id); there(h) && !yield(id, h) {
+				return
+			}
+		}
+		return
+	}
+	n := 0
+	for id, h := range r.OnlineHosts() {
+		if !there(h) {
+			continue
+		}
+		if n++; n > lookedAt || !yield(id, h) {
+			return
+		}
+	}
 }
 
 // Examined calls fn for each job whose results are being examined, with the examination.

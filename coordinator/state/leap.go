@@ -49,6 +49,7 @@ func (s *State) leap(to task.Millis, arrived func()) {
 	s.Shares.endSlack()
 	s.Boinc.turnDay()
 	s.Registry.carryOver(from, by) // into the new day
+	s.Registry.age()
 }
 
 // postpone moves the deadlines of all attempts: those that are closed still say for how long others wait. The index
@@ -64,16 +65,12 @@ func (s *Work) postpone(by task.Millis) {
 // carryOver lets the hosts that were there when an outage began count as there at its end. Else the fleet would seem
 // to have left, and results would be accepted with the few checks that a deserted cluster can make.
 func (s *Registry) carryOver(from, by task.Millis) {
-	today := s.shares.today()
 	for id, h := range s.hosts.From(1) {
 		if h.Changed != 0 { // it is compared with deadlines
 			s.hosts.Edit(id).Changed += by
 		}
 		if from-h.Seen < max(refereeWait, away) {
-			if h.Seen < today && h.Seen+by >= today {
-				s.shares.holdings.add(h, heldHosts, 1)
-			}
-			s.hosts.Edit(id).Seen += by
+			s.setSeen(id, h.Seen+by)
 		}
 	}
 }

@@ -78,11 +78,11 @@ func TestOvertakingEnds(t *testing.T) {
 func (w *world) overtakeSome() {
 	rnd := rand.New(rand.NewPCG(uint64(len(w.log)), 7))
 	var out []task.AttemptID
-	w.s.Hosts(func(id task.HostID, _ *state.Host) {
+	for id := range w.s.Registry.AllHosts(1) {
 		w.s.OpenOf(id, func(a task.AttemptID, _ *state.Attempt) {
 			out = append(out, a)
 		})
-	})
+	}
 	if slices.Sort(out); len(out) > 0 {
 		w.apply(&state.Overtake{Attempts: []task.AttemptID{out[rnd.IntN(len(out))], out[rnd.IntN(len(out))], 1}})
 	}

@@ -16,12 +16,16 @@ import (
 func (s *State) Class(id task.HostID) task.Class { return s.Registry.hosts.At(id).Facts.Class() }
 
 // setFacts notes what a host says of itself now.
-func (s *Registry) setFacts(h *Host, f *protocol.HostFacts) {
+func (s *Registry) setFacts(id task.HostID, f *protocol.HostFacts) {
+	h := s.hosts.Edit(id)
 	if h.Facts.Class() != f.Class() {
 		h.Changed = s.cluster.Now
 	}
 	s.shares.holdings.move(h, f.Region, s.shares.today())
+	s.roster.setActive(id, h, false)
+	s.roster.setOnline(id, h, false)
 	h.Facts = *f
+	s.roster.file(id, h)
 }
 
 // Alike reports whether the results of a class of machines can be compared with those that a task has, or may get from

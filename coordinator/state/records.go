@@ -95,6 +95,9 @@ type Host struct {
 	Grams   uint16             `msgpack:"m,omitempty"` // of CO2e that a kWh costs there, about; 0: not known
 	// Ban is the last one of its own, which may have ended. See Registry.HostBanned.
 	Ban *Ban `msgpack:"x,omitempty" since:"2"`
+	// Leapt is Cluster.Leapt as it was at Seen, so Seen - Leapt is service time. Older versions leave it 0, which can only
+	// delay the host's retirement.
+	Leapt task.Millis `msgpack:"L,omitempty" since:"3"`
 }
 
 // Paid reports whether a result of the host was accepted.

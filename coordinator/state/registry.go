@@ -24,6 +24,7 @@ type Registry struct {
 	projectOf map[string]task.ProjectID
 	appOf     map[appKey]task.AppID
 	versionOf map[versionKey]task.VersionID
+	roster    roster
 }
 
 type appKey struct {
@@ -40,16 +41,19 @@ type versionKey struct {
 func newRegistry(c *Cluster, l *Log, s *Shares) Registry {
 	return Registry{
 		cluster: c, log: l, shares: s, accountOf: map[task.Key]task.AccountID{}, hostOf: map[task.Key]task.HostID{},
-		projectOf: map[string]task.ProjectID{}, appOf: map[appKey]task.AppID{}, versionOf: map[versionKey]task.VersionID{},
+		projectOf: map[string]task.ProjectID{}, appOf: map[appKey]task.AppID{}, versionOf: map[versionKey]task.VersionID{}, roster: newRoster(),
 	}
 }
 
 func (s *Registry) rebuild() {
+	s.age()
 	for i, a := range s.accounts.From(1) {
 		s.accountOf[a.Key] = i
+		s.roster.listed.Put(i, a.Listed != "")
 	}
 	for i, h := range s.hosts.From(1) {
 		s.hostOf[h.Key] = i
+		s.roster.enrol(i, h)
 	}
 	for i, p := range s.projects.From(1) {
 		s.projectOf[p.Name] = i
@@ -88,13 +92,13 @@ func (c *Enrol) apply(s *State) Answer {
 			return refusal(protocol.Refuse(protocol.CodeConflict, "this host is enrolled already, and a referee is one from the beginning, and for one project; use a new data folder for this one"))
 		}
 		h.Name = c.HostName
-		s.Registry.markSeen(h)
+		s.Registry.setSeen(id, s.cluster.Now)
 		if c.HostName == "" && c.AccountName == "" {
 			h.Name = namelessHost(h.Key)
-			a := s.Registry.accounts.Edit(h.Account)
-			a.Name, a.Listed, a.Team = nameless(c.Account), "", ""
+			s.Registry.accounts.Edit(h.Account).Name = nameless(c.Account)
+			s.Registry.setListing(h.Account, "", "")
 		}
-		s.Registry.setFacts(h, &c.Facts)
+		s.Registry.setFacts(id, &c.Facts)
 		return Answer{Existed: true}
 	}
 	if _, ok := s.Registry.accountOf[c.Request.Key]; ok || c.Request.Key == c.Account {
@@ -106,12 +110,13 @@ func (c *Enrol) apply(s *State) Answer {
 	account := s.Registry.account(c.Account, c.AccountName)
 	id := s.Registry.hosts.Append(Host{
 		Key: c.Request.Key, Account: account, Name: c.HostName,
-		Created: s.cluster.Now, Seen: s.cluster.Now, Facts: c.Facts, Referee: project,
+		Created: s.cluster.Now, Seen: s.cluster.Now, Leapt: s.Registry.leapt(), Facts: c.Facts, Referee: project,
 	})
 	if project != 0 {
 		s.Registry.addReferee(project, id)
 	}
 	s.Registry.hostOf[c.Request.Key] = id
+	s.Registry.roster.enrol(id, s.Registry.hosts.At(id))
 	s.Boinc.adopt(account, id)
 	s.Work.held = append(s.Work.held, nil)
 	s.Shares.holdings.file(s.Registry.hosts.At(id), s.Shares.today())
@@ -168,8 +173,7 @@ func (c *Appear) apply(s *State) Answer {
 	if a := s.Registry.accounts.At(id); a.Listed == c.Name && a.Team == c.Team {
 		return Answer{Existed: true}
 	}
-	a := s.Registry.accounts.Edit(id)
-	a.Listed, a.Team = c.Name, c.Team
+	s.Registry.setListing(id, c.Name, c.Team)
 	return Answer{}
 }
 

@@ -318,6 +318,7 @@ func (s *State) Renew(r Renewal) error {
 	}
 	if Fit(&Leap{}, s.Version()) != nil { // older programs may yet join, and know no leaps
 		s.cluster.Now = max(s.cluster.Now, r.Now)
+		s.Registry.age()
 	}
 	s.cluster.Serials += serialLeap
 	for i := uint32(1); i < s.Members.table.Len(); i++ {

@@ -90,6 +90,7 @@ func (s *State) Apply(now task.Millis, commands []Command) []Result {
 	s.Shares.turnDay()
 	s.Shares.endSlack()
 	s.Boinc.turnDay()
+	s.Registry.age()
 	results := make([]Result, len(commands))
 	for i, c := range commands {
 		results[i] = s.apply(c)

@@ -55,7 +55,7 @@ func (s *Trust) refereeLeft(stage task.StageID, from uint64) (uint64, bool) {
 
 const (
 	// away is how long after its last contact a host is not counted on any more.
-	away task.Millis = 15 * 60 * 1000
+	away = OnlineFor
 	// smallFleet is how many hosts are few enough to ask about each of them.
 	smallFleet = 64
 )
@@ -109,10 +109,9 @@ func (s *Trust) Tied(stage task.StageID) bool {
 
 // there are the hosts that may confirm results of a stage and called lately, where they are few.
 func (s *Trust) there(stage task.StageID) (hosts []task.HostID, few bool) {
-	for i := s.registry.hosts.Len() - 1; i > 0 && i+lookedAt >= s.registry.hosts.Len(); i-- {
-		h := s.registry.hosts.At(i)
-		if h.Referee == 0 && s.cluster.Now-h.Seen < away && s.StandingAt(stage, i) == validation.Checks {
-			hosts = append(hosts, i)
+	for id := range s.sampleOnline {
+		if s.StandingAt(stage, id) == validation.Checks {
+			hosts = append(hosts, id)
 		}
 	}
 	return hosts, len(hosts) <= smallFleet

@@ -59,13 +59,6 @@ func (s *State) HostByKey(key task.Key) (task.HostID, *Host, bool) {
 // Host is a host by number.
 func (s *State) Host(id task.HostID) *Host { return s.Registry.hosts.At(id) }
 
-// Hosts calls fn for each host, in the order of enrolment.
-func (s *State) Hosts(fn func(task.HostID, *Host)) {
-	for i := task.HostID(1); i < s.Registry.hosts.Len(); i++ {
-		fn(i, s.Registry.hosts.At(i))
-	}
-}
-
 // HostCount is how many hosts have enrolled.
 func (s *State) HostCount() int { return int(s.Registry.hosts.Len() - 1) }
 

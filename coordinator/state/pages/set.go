@@ -1,6 +1,7 @@
 package pages
 
 import (
+	"iter"
 	"math"
 	"math/bits"
 )
@@ -68,6 +69,15 @@ func (m *Set[K]) Full(from, to K) bool {
 		}
 	}
 	return true
+}
+
+// From returns the members not below a number, in order. The caller may remove members meanwhile.
+func (m *Set[K]) From(first K) iter.Seq[K] {
+	return func(yield func(K) bool) {
+		for i, ok := m.Next(first); ok && yield(i); {
+			i, ok = m.Next(i + 1)
+		}
+	}
 }
 
 // Next is the smallest member not below from.
