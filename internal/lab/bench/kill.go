@@ -31,6 +31,7 @@ type Command struct {
 	Python   benchPythonCommand   `cmd:"" help:"Measure how fast Python starts in the sandbox, and compare it with native Python."`
 	Image    benchImageCommand    `cmd:"" help:"Measure how fast a task starts in a container image, and how much CPU time the container adds."`
 	Matrix   benchMatrixCommand   `cmd:"" help:"Measure how fast tasks multiply matrices, on the processor and on graphics cards."`
+	Hosts    benchHostsCommand    `cmd:"" help:"Measure what hosts that never return cost a small job and the pages."`
 	Short    benchShortCommand    `cmd:"" help:"Measure how many short tasks one volunteer finishes per second."`
 	Chain    benchChainCommand    `cmd:"" help:"Measure how long a cluster pauses between rounds, and between the jobs of a chain."`
 	Trust    benchTrustCommand    `cmd:"" help:"Run a job with twelve volunteers, of whom five return wrong results, and count what gets through."`
