@@ -60,6 +60,7 @@ type coordinator struct {
 	changed   chan struct{} // closed, and made anew, after each request that was carried out
 
 	after, next uint32
+	rest        uint32      // the longest that it allows; 0: as a coordinator that knows no rests
 	copied      bool        // somebody uses a copy of a data folder, and leaves numbers out
 	reason      task.Reason // why it has no more work; "": no job is waiting
 	members     []protocol.Member
@@ -292,6 +293,7 @@ func (c *coordinator) carryOut(e *protocol.Envelope) *protocol.Reply {
 
 func (c *coordinator) exchange(x *protocol.Exchange) *protocol.ExchangeReply {
 	reply := &protocol.ExchangeReply{AfterMillis: c.after, NextMillis: c.next, Time: c.now(), Members: c.members, Leader: "a"}
+	reply.RestMillis = min(x.RestMillis, c.rest)
 	has := map[task.AttemptID]bool{}
 	for _, r := range x.Reports {
 		has[r.Attempt] = true

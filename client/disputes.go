@@ -265,7 +265,8 @@ func (r *run) show(ctx context.Context, s protocol.State) error {
 // last state that all of them name, which one of them sends, and ends where the first of them differs.
 
 const (
-	stateWait = time.Minute // for a state: volunteers' machines call every few seconds, if they are on
+	// stateWait is how long a referee waits for a state. A busy machine hears of the request when its rest ends.
+	stateWait = time.Duration(protocol.MaxRest)*time.Millisecond + time.Minute
 	stateAsks = time.Second // between two requests for it
 )
 

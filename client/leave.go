@@ -33,7 +33,7 @@ func (r *run) leave() error {
 		}
 		if !r.contact.Busy && !r.contact.NotBefore.After(time.Now()) && (!offered || r.has(plan.StageReportable)) {
 			before := r.link.request
-			if err := r.call(ctx, r.Rules(), 0); err != nil {
+			if err := r.call(ctx, r.Rules(), 0, 0); err != nil {
 				return err
 			}
 			offered = offered || r.link.request != before && r.link.request.Purpose == protocol.PurposeExchange

@@ -26,6 +26,7 @@ type link struct {
 	owner    *journal.Owner   // nil: no cluster has answered yet
 	session  *journal.Session // nil: one must be opened
 	request  *journal.Request // on its way
+	paused   bool             // no task could run when the request was made
 	enrolled bool
 	members  []protocol.Member
 
@@ -41,7 +42,7 @@ func (l *link) restore(s journal.State) {
 	*l = link{owner: s.Owner, session: s.Session, request: s.Request, enrolled: s.Enrolled, members: s.Members}
 }
 
-func (r *run) call(ctx context.Context, rules plan.Rules, want int) error {
+func (r *run) call(ctx context.Context, rules plan.Rules, want int, rest time.Duration) error {
 	switch l := &r.link; {
 	case l.request != nil:
 		r.transmit(ctx)
@@ -58,6 +59,7 @@ func (r *run) call(ctx context.Context, rules plan.Rules, want int) error {
 		}, nil, 0)
 	default:
 		x, reports := r.exchange(rules, want)
+		x.RestMillis, l.paused = uint32(rest.Milliseconds()), !r.free
 		return r.request(ctx, protocol.PurposeExchange, x, reports, x.Want)
 	}
 	return nil
@@ -319,6 +321,7 @@ func (r *run) exchanged(ctx context.Context, q *journal.Request, x *protocol.Exc
 		r.carried = now
 	}
 	r.contact = plan.AfterReply(now, int(q.Want), x, now.Sub(r.carried))
+	r.contact.Paused = r.link.paused
 	r.passedBy(x.Reason)
 	return r.noteMembers()
 }

@@ -50,7 +50,7 @@ func (r *run) checkClocks(now time.Time) error {
 	}
 	if nap > 0 {
 		r.remote.Woke()
-		for _, t := range []*time.Time{&r.contact.NotBefore, &r.contact.NotAfter} {
+		for _, t := range []*time.Time{&r.contact.NotBefore, &r.contact.NotAfter, &r.contact.RestUntil} {
 			if !t.IsZero() {
 				*t = now.Add(t.Sub(now) - nap)
 			}

@@ -200,6 +200,7 @@ func (r *run) wait(ctx context.Context) error {
 		return happened()
 	case <-r.changed:
 		r.contact.Unmet = false // what was not given under the old rules may be under the new ones
+		r.contact.RestUntil = time.Time{}
 		return nil
 	case <-cores:
 		return nil
@@ -257,7 +258,7 @@ func (r *run) remove(h *held) {
 
 func (r *run) act(ctx context.Context, rules plan.Rules, action plan.Action) error {
 	if action.Kind == plan.Exchange {
-		return r.call(ctx, rules, action.Want)
+		return r.call(ctx, rules, action.Want, action.Rest)
 	}
 	h := r.find(action.Attempt)
 	if h == nil || h.stopping {

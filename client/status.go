@@ -127,6 +127,9 @@ func (r *run) publish(rules plan.Rules, revision uint64, d *plan.Decision, reaso
 	}
 	if !r.contact.Busy {
 		s.NextCall = r.contact.NotAfter
+		if r.contact.RestUntil.After(s.NextCall) {
+			s.NextCall = r.contact.RestUntil
+		}
 	}
 }
 

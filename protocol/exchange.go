@@ -85,7 +85,13 @@ type Exchange struct {
 	MatrixSpeed uint32 `msgpack:"s,omitempty"`
 	// ImageRoom is how many bytes of its disk a container image may take; 0: it runs none.
 	ImageRoom uint64 `msgpack:"g,omitempty"`
+	// RestMillis asks to skip routine calls for this long, because the machine is busy or paused. The reply says how much
+	// of it is allowed.
+	RestMillis uint32 `msgpack:"z,omitempty"`
 }
+
+// MaxRest bounds a rest, and so the delay until a resting host hears of a cancellation or is asked for a state.
+const MaxRest task.Millis = 2 * 60_000
 
 // Report is how one attempt ended: with a result, or without one (Failure).
 type Report struct {
@@ -159,6 +165,7 @@ type ExchangeReply struct {
 	Found       *Found           // that a result of the host is wrong, until it has made up for it
 	AfterMillis uint32           // come back no sooner
 	NextMillis  uint32           // come back no later, even with nothing to say; jittered
+	RestMillis  uint32           // replaces NextMillis while the host stays busy or paused; 0: no rest is allowed
 	Time        task.Millis      // cluster time
 	Members     []Member
 	Leader      task.NodeID
@@ -300,6 +307,7 @@ type exchangeBytes struct {
 	Leader      task.NodeID      `msgpack:"l,omitempty"`
 	Found       *Found           `msgpack:"f,omitempty"`
 	Soon        bool             `msgpack:"n,omitempty"`
+	RestMillis  uint32           `msgpack:"z,omitempty"`
 }
 
 // attemptBytes is an Attempt without what its level has.
@@ -355,7 +363,7 @@ var exchanges = sync.Pool{New: func() any { return new(exchangeBytes) }}
 func (b *exchangeBytes) set(x *ExchangeReply) {
 	*b = exchangeBytes{
 		Acks: x.Acks, Cancel: x.Cancel, Drop: x.Drop, States: x.States, Reason: x.Reason, AfterMillis: x.AfterMillis, NextMillis: x.NextMillis,
-		Time: x.Time, Members: x.Members, Leader: x.Leader, Found: x.Found, Soon: x.Soon,
+		Time: x.Time, Members: x.Members, Leader: x.Leader, Found: x.Found, Soon: x.Soon, RestMillis: x.RestMillis,
 		Attempts: b.Attempts[:0], Levels: b.Levels[:0],
 	}
 	for i := range x.Attempts {
@@ -402,7 +410,7 @@ func DecodeReply(b []byte) (*Reply, error) {
 func (b *exchangeBytes) reply() (*ExchangeReply, error) {
 	x := &ExchangeReply{
 		Acks: b.Acks, Cancel: b.Cancel, Drop: b.Drop, States: b.States, Reason: b.Reason, AfterMillis: b.AfterMillis, NextMillis: b.NextMillis,
-		Time: b.Time, Members: b.Members, Leader: b.Leader, Found: b.Found, Soon: b.Soon,
+		Time: b.Time, Members: b.Members, Leader: b.Leader, Found: b.Found, Soon: b.Soon, RestMillis: b.RestMillis,
 	}
 	for i := range b.Attempts {
 		a := &b.Attempts[i]

@@ -20,7 +20,7 @@ func (p *planner) contact() {
 	p.weigh()
 	reports, by := p.reports()
 	want, low := p.want(), p.low()
-	at, why := c.NotAfter, because(CodeDue, "A coordinator asked to be called by now.")
+	at, why := p.nextRoutineCall(want), because(CodeDue, "A coordinator asked to be called by now.")
 	earlier := func(t time.Time, reason Reason) {
 		if !t.After(p.now) {
 			t = p.now
@@ -48,7 +48,7 @@ func (p *planner) contact() {
 		p.wake(at)
 		return
 	}
-	p.out.Actions = append(p.out.Actions, Action{Kind: Exchange, Want: want, Reason: why})
+	p.out.Actions = append(p.out.Actions, Action{Kind: Exchange, Want: want, Rest: p.rest(want), Reason: why})
 }
 
 // reports is how many reports a call could carry, and when the first of them must be on its way.
@@ -145,10 +145,11 @@ func AfterReply(now time.Time, want int, r *protocol.ExchangeReply, idle time.Du
 	if r.Soon {
 		next = min(next, max(after, idle/soonPart))
 	}
-	return Contact{
-		NotBefore: now.Add(after), NotAfter: now.Add(next),
-		Unmet: len(r.Attempts) < want, Reason: r.Reason,
+	c := Contact{NotBefore: now.Add(after), NotAfter: now.Add(next), Unmet: len(r.Attempts) < want, Reason: r.Reason}
+	if r.RestMillis > 0 {
+		c.RestUntil = now.Add(min(time.Duration(r.RestMillis)*time.Millisecond, longestRest))
 	}
+	return c
 }
 
 // AfterRefusal is the contact after a request was refused for the times'th time in a row (from 1). advised is the pause

@@ -13,7 +13,8 @@
 //     here, and leave time for deadlines.
 //   - Where the owner wants a network spared, only a report goes over it whose deadline would pass.
 //   - A report waits for others for a second at most, and not at all where cores may soon be idle.
-//   - Calls come neither before nor after the times that a coordinator asked for.
+//   - Calls come neither before nor after the times that a coordinator asked for. A busy or paused machine skips
+//     routine calls only for as long as a coordinator allowed.
 //   - Every attempt, and the machine as a whole, has a reason in a sentence.
 //   - When the actions are done and nothing else happened, the same question has no further actions until
 //     Decision.Wake, which lies ahead.
@@ -55,7 +56,7 @@ func Decide(now time.Time, rules Rules, machine Machine, queue Queue) Decision {
 	p.upload()
 	p.contact()
 	p.out.Barred = p.barred.Code != ""
-	p.out.Free = p.soon > 0 && p.idle.Code == ""
+	p.out.Free = !p.paused()
 	p.out.Claim = p.claim()
 	p.out.Attempts = p.why
 	p.out.Reason = p.overall()

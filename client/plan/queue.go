@@ -79,6 +79,8 @@ type Contact struct {
 	Busy      bool        // a request is on its way
 	NotBefore time.Time   // no call before
 	NotAfter  time.Time   // a call by then, even with nothing to say; zero: at once
+	RestUntil time.Time   // replaces NotAfter while the machine stays busy or paused; zero: no rest is allowed
+	Paused    bool        // no task could run at the last call, so the rest ends when one can
 	Unmet     bool        // the last answer gave less work than was asked for
 	Reason    task.Reason // why
 	Trouble   string      // why no coordinator answers, in a sentence; empty: one does
@@ -110,6 +112,7 @@ type Action struct {
 	Kind    Kind
 	Attempt task.AttemptID // of all kinds but Exchange
 	Want    int            // of an exchange: further attempts to ask for
+	Rest    time.Duration  // of an exchange: the rest to ask for
 	Reason  Reason
 }
 

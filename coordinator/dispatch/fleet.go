@@ -12,11 +12,13 @@ import (
 
 // callers is who called since this node leads. The dispatcher's mu guards it.
 type callers struct {
-	since  task.Millis   // it leads
-	called []task.Millis // by host: its latest call; 0: none
-	there  recent
-	works  recent // may compute: neither their owners nor other programs need them
-	idle   recent // had less to do than they wanted
+	since   task.Millis // it leads
+	hosts   []caller    // by host
+	polling polling
+
+	there recent
+	works recent // may compute: neither their owners nor other programs need them
+	idle  recent // had less to do than they wanted
 
 	conduct []conduct // by host
 	sound   recent    // may compute, and are not in debt
@@ -30,14 +32,15 @@ type callers struct {
 // lately is how long after its call a machine counts as there: one that has nothing to do calls every few seconds.
 const lately task.Millis = 15_000
 
-// recent are the latest two machines that called.
+// recent are two machines that called: the latest, and of the others the one that was there last. A machine is there
+// throughout a rest, so its time may lie ahead.
 type recent [2]struct {
 	host task.HostID
 	at   task.Millis
 }
 
 func (r *recent) note(host task.HostID, now task.Millis) {
-	if r[0].host != host {
+	if r[0].host != host && (r[1].host == host || r[0].at >= r[1].at) {
 		r[1] = r[0]
 	}
 	r[0].host, r[0].at = host, now
@@ -53,12 +56,36 @@ func (r *recent) other(than task.HostID, now task.Millis) bool {
 	return false
 }
 
+// move changes the time of a machine's entry, if that is not before a time.
+func (r *recent) move(host task.HostID, from, to task.Millis) {
+	for i := range r {
+		if r[i].host == host && r[i].at >= from {
+			r[i].at = to
+		}
+	}
+}
+
+// callerOf returns a host's record, to be changed.
+func (f *callers) callerOf(host task.HostID) *caller {
+	if n := int(host) + 1 - len(f.hosts); n > 0 {
+		f.hosts = append(f.hosts, make([]caller, n)...)
+	}
+	return &f.hosts[host]
+}
+
+// rests has a machine count as what its latest call showed it to be, until its rest ends. It does not count as idle: it
+// asks for no task meanwhile.
+func (f *callers) rests(host task.HostID, until task.Millis) {
+	for _, r := range [...]*recent{&f.there, &f.works, &f.sound, &f.greedy} {
+		r.move(host, f.callerOf(host).last, until)
+	}
+}
+
 // note notes that a machine called.
 func (f *callers) note(host task.HostID, now task.Millis, aside, idle bool) {
-	if n := int(host) + 1 - len(f.called); n > 0 {
-		f.called = append(f.called, make([]task.Millis, n)...)
-	}
-	f.called[host] = now
+	c := f.callerOf(host)
+	f.rests(host, c.last) // a rest is over
+	c.last = now
 	f.there.note(host, now)
 	if !aside {
 		f.works.note(host, now)
@@ -79,23 +106,6 @@ func (d *Dispatcher) takeOver(c *contact, now task.Millis) {
 	if d.callers.there.other(c.host.ID, now) {
 		c.dropped = append(c.dropped, c.leaves...)
 	}
-}
-
-// silence is how long a machine that is there may not call, at most. One that computes calls every two seconds; in a
-// large fleet each so many milliseconds as it has machines.
-const silence task.Millis = 30_000
-
-// Silent reports whether a machine has not called for long, and since when; that is 0 where it has not called since
-// this node leads.
-func (d *Dispatcher) Silent(host task.HostID) (since task.Millis, silent bool) {
-	now := d.node.Now()
-	d.mu.Lock()
-	defer d.mu.Unlock()
-	f := &d.callers
-	if int(host) < len(f.called) {
-		since = f.called[host]
-	}
-	return since, now-max(since, f.since) > silence+3*task.Millis(len(f.called))
 }
 
 // Idle reports whether another machine than this one had too little to do when it called a moment ago.

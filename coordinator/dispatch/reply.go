@@ -11,13 +11,10 @@ import (
 	"github.com/sheafgrid/sheaf/task"
 )
 
-// How soon a host is asked to come back, in milliseconds, before jitter.
+// How soon a host may call again, in milliseconds.
 const (
-	afterBusy = 100   // no sooner than this, in any case
-	afterSoon = 50    // the same while a chain's next job waits for the last results, in a fleet that is small
-	nextIdle  = 2_000 // with nothing to say; more in a large fleet
-	// A large fleet spreads out: this many idle hosts a second call.
-	idleCallsPerSecond = 1_000
+	afterBusy = 100 // no sooner than this, in any case
+	afterSoon = 50  // the same while a chain's next job waits for the last results, in a fleet that is small
 )
 
 // betweenRounds are the reasons for having no work that end when a chain's next job begins.
@@ -32,7 +29,7 @@ func (d *Dispatcher) reply(ctx context.Context, c *contact, answer state.Answer,
 	for _, a := range answer.Acks {
 		r.Acks = append(r.Acks, protocol.Ack(a))
 	}
-	next := uint64(nextIdle)
+	var rest task.Millis
 	c.tasks = c.tasks[:0]
 	d.node.View(func(s *state.State) {
 		s.Members.All(func(m *state.Member) {
@@ -44,9 +41,9 @@ func (d *Dispatcher) reply(ctx context.Context, c *contact, answer state.Answer,
 		r.Cancel = cancelled(s, c.host.ID, c.exchange.Held, r.Cancel)
 		r.Drop = d.dropped(s, c.host.ID, r.Time, c.exchange.Kept, r.Drop)
 		r.Found = found(s, c.host.ID)
-		next = max(next, uint64(s.HostCount())*1000/idleCallsPerSecond)
-		if r.Soon = len(s.Chains.Running()) > 0 && next == nextIdle && slices.Contains(betweenRounds, c.reason); r.Soon {
-			r.AfterMillis = afterSoon
+		r.Soon = len(s.Chains.Running()) > 0 && slices.Contains(betweenRounds, c.reason)
+		if c.exchange.RestMillis > 0 && c.banned == nil {
+			rest = min(task.Millis(c.exchange.RestMillis), restAllowed(s, c.host.ID, r.Time))
 		}
 	})
 	for i := range r.Attempts {
@@ -57,7 +54,10 @@ func (d *Dispatcher) reply(ctx context.Context, c *contact, answer state.Answer,
 		r.Attempts[i].Task, r.Attempts[i].Sum = w.task, w.sum
 	}
 	r.States = d.wanted(ctx, c, r.Time, r.States)
-	r.NextMillis = d.jitter(next)
+	if len(r.States) > 0 { // it is asked until they have arrived
+		rest = 0
+	}
+	d.schedule(c.host.ID, rest, r)
 	return nil
 }
 
@@ -72,13 +72,6 @@ func found(s *state.State, host task.HostID) *protocol.Found {
 		Project: s.Project(app.Project).Name, App: app.Name, Job: f.Job, Level: f.Level, Index: f.Index,
 		Returned: f.Returned, Accepted: f.Accepted, At: f.At, Trials: life.Trials, Barred: life.State == state.LifeBarred,
 	}
-}
-
-// jitter spreads calls over half to the whole of a time.
-func (d *Dispatcher) jitter(millis uint64) uint32 {
-	d.mu.Lock()
-	defer d.mu.Unlock()
-	return uint32(millis/2 + d.rnd.Uint64N(millis/2+1))
 }
 
 // attempts adds to a reply what an answer handed out, as far as it is still open. The tasks are made later, of c.tasks.
