@@ -354,15 +354,17 @@ func TestAFailingMirrorIsLoggedAndAvoided(t *testing.T) {
 		serve http.HandlerFunc
 		cause string
 	}{
-		"hangs up":          {drop, "EOF"},
-		"never answers":     {hang, "it sent 0 of 1048576 bytes in 10s"},
-		"trickles":          {throttled(10, origin(b)), "of 1048576 bytes in 20s"},
-		"breaks off":        {cutAfter(5000, origin(b)), "broke off after 5000 of 1048576 bytes"},
-		"truncated file":    {origin(b[:1000]), "blob "},
-		"error page":        {text(502, "text/html", "<h1>Bad gateway</h1>"), "502 Bad Gateway"},
-		"not a mirror":      {text(404, "text/html", "<h1>Not found</h1>"), "404 Not Found"},
-		"login page":        {text(200, "text/html", "<h1>Sign in</h1>"), "a web page instead of blob"},
-		"redirect":          {func(w http.ResponseWriter, r *http.Request) { http.Redirect(w, r, "http://a", 307) }, "307 Temporary Redirect"},
+		"hangs up":       {drop, "EOF"},
+		"never answers":  {hang, "it sent 0 of 1048576 bytes in 10s"},
+		"trickles":       {throttled(10, origin(b)), "of 1048576 bytes in 20s"},
+		"breaks off":     {cutAfter(5000, origin(b)), "broke off after 5000 of 1048576 bytes"},
+		"truncated file": {origin(b[:1000]), "blob "},
+		"error page":     {text(502, "text/html", "<h1>Bad gateway</h1>"), "502 Bad Gateway"},
+		"not a mirror":   {text(404, "text/html", "<h1>Not found</h1>"), "404 Not Found"},
+		"login page":     {text(200, "text/html", "<h1>Sign in</h1>"), "a web page instead of blob"},
+		"redirect": {func(w http.ResponseWriter, r *http.Request) {
+			http.Redirect(w, r, "http://a", http.StatusTemporaryRedirect)
+		}, "307 Temporary Redirect"},
 		"ignores Range":     {text(200, "application/octet-stream", string(b)), "Range header was ignored"},
 		"another range":     {another(b), "but the request began at byte"},
 		"unknown encoding":  {encodedAs("br", len(b), b[:100]), "which was not requested"},
