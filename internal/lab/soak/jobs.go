@@ -110,23 +110,43 @@ func (s *soak) read(ctx context.Context, path string, into any) error {
 	return retry(ctx, patience, func() error { return s.Any(path, into) })
 }
 
-// awaitDone waits for the end of a job, which must be without failed tasks.
+// awaitDone waits for the end of a job, which must be without failed tasks. A slow job is no error, but a stalled one is.
 func (s *soak) awaitDone(ctx context.Context, j *job) error {
-	err := retry(ctx, patience, func() error {
-		j.view = protocol.JobView{}
-		err := s.Any(protocol.JobPath(j.id), &j.view)
-		if err == nil && j.view.State == "running" {
-			err = fmt.Errorf("job %s is still running. %s", j.id, j.view.WaitsFor)
+	for j.view.State == "" || j.view.State == "running" {
+		before := j.view
+		err := retry(ctx, patience, func() error {
+			var view protocol.JobView
+			if err := s.Any(protocol.JobPath(j.id), &view); err != nil {
+				return err
+			}
+			if view.State == "running" && progress(view) <= progress(before) {
+				return fmt.Errorf("job %s makes no progress. %s", j.id, view.WaitsFor)
+			}
+			j.view = view
+			return nil
+		})
+		if err == nil {
+			err = sleep(ctx, 250*time.Millisecond)
 		}
-		return err
-	})
-	if err != nil {
-		return err
+		if err != nil {
+			return err
+		}
 	}
 	if failures := j.view.ErrorsText(func(n int) string { return fmt.Sprint(n) }); j.view.State != "done" || failures != "" {
 		return fmt.Errorf("job %s ended as %s. %s%s", j.id, j.view.State, failures, j.view.WaitsFor)
 	}
 	return nil
+}
+
+// progress returns a number that grows while a job or a chain advances.
+func progress(view protocol.JobView) (n uint64) {
+	if view.Chain != nil {
+		return uint64(view.Chain.Rounds)
+	}
+	for _, level := range view.Levels {
+		n += level.Begun
+	}
+	return n
 }
 
 // check audits a job, fetches all its results, and compares their bytes.

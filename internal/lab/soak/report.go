@@ -181,7 +181,7 @@ func (s *soak) say(format string, args ...any) {
 func (s *soak) problem(format string, args ...any) {
 	text := fmt.Sprintf(format, args...)
 	s.count(func(r *Report) {
-		if len(r.Problems) < maxProblems {
+		if len(r.Problems) < maxProblems && s.out.Context.Err() == nil { // after an interrupt everything fails
 			r.Problems = append(r.Problems, text)
 			s.say("PROBLEM: %s", text)
 		}
