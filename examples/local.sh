@@ -22,9 +22,15 @@ begin() {
 	export XDG_DATA_HOME="$folder/home" XDG_CACHE_HOME="$folder/cache" SHEAF_SERVER="http://127.0.0.1:$port"
 	export SHEAF_EAGER=1 # somebody waits, so tasks do not give way to all else on the machine
 	started=
-	# shellcheck disable=SC2086 # $started is a list
-	trap 'kill $started 2>/dev/null || true; wait' EXIT
+	trap stop_all EXIT
 	trap 'exit 1' HUP INT TERM
+}
+
+# stop_all stops everything that was started.
+stop_all() {
+	# shellcheck disable=SC2086 # $started is a list
+	kill $started 2>/dev/null || true
+	wait
 }
 
 # start NAME COMMAND... runs a command in the background, with NAME.log and NAME.pid.

@@ -7,19 +7,24 @@
 #
 #   --rounds N    so many rounds, instead of those in job.yaml
 #   --kill        kill the leader and a volunteer halfway, in the middle of a round
+#   --cache       volunteers download through nginx; print the bytes that each node sent
+#   --freeze      freeze the disk of one coordinator; needs root, and excludes --kill
 #   --root ROOT   fail unless the chain has this root
 #
 # FOLDER must be new. It gets curve.csv, the results and all logs. ../local.sh
-# explains SHEAF, KERNELS and PORT; six ports must be free.
+# explains SHEAF, KERNELS and PORT; seven ports must be free.
 
 set -eu
 
 here=$(CDPATH='' cd -- "$(dirname -- "$0")" && pwd)
 # shellcheck source=examples/local.sh
 . "$here/../local.sh"
+examples=$here/..
+# shellcheck source=examples/three.sh
+. "$examples/three.sh"
 
 usage() {
-	echo "usage: $0 [--rounds N] [--kill] [--root ROOT] federated|evolution FOLDER" >&2
+	echo "usage: $0 [--rounds N] [--kill | --freeze] [--cache] [--root ROOT] federated|evolution FOLDER" >&2
 	exit 2
 }
 
@@ -29,10 +34,13 @@ while [ $# -gt 2 ]; do
 	--rounds) rounds=$2 && shift ;;
 	--root) root=$2 && shift ;;
 	--kill) kill=yes ;;
+	--cache) cache=yes ;;
+	--freeze) freeze=yes ;;
 	*) usage ;;
 	esac
 	shift
 done
+[ "$kill,$freeze" != yes,yes ] || usage # the cluster would have no majority
 case $#,${1-} in 2,federated | 2,evolution) example=$here/../$1 ;; *) usage ;; esac
 : "${rounds:=$(sed -n 's/^rounds: //p' "$example/job.yaml")}"
 case $rounds in 0* | *[!0-9]*) usage ;; esac
@@ -47,15 +55,8 @@ copy_job() {
 	sed "s/^rounds: .*/rounds: $rounds/" "$example/job.yaml" >"$folder/job/job.yaml"
 }
 
-start_coordinators() {
-	coordinator node-1 "$port" --bootstrap
-	coordinator node-2 $((port + 2)) --join "$SHEAF_SERVER"
-	coordinator node-3 $((port + 4)) --join "$SHEAF_SERVER"
-	SHEAF_SERVER=$SHEAF_SERVER,http://127.0.0.1:$((port + 2)),http://127.0.0.1:$((port + 4))
-}
-
 leader() {
-	"$sheaf" operator health --account "$folder/node-1/operator.key" --json | grep -o '"leader":"node-[123]"' | cut -d '"' -f 4
+	operator health --json | grep -o '"leader":"node-[123]"' | cut -d '"' -f 4
 }
 
 # kill_halfway waits until a round in the middle has accepted some results, but not all.
@@ -86,9 +87,10 @@ count_wrong() {
 begin "$2"
 "$here/fetch.sh"
 copy_job
-start_coordinators
+start_cluster
 began=$(date +%s)
 submit "$folder/job"
+freeze_disk
 
 echo "The liar computes first, so that it is sure to get a task."
 volunteer liar '' --lie 100
@@ -116,4 +118,5 @@ echo "Last model:     $(digest "$folder/results/result/out/model.bin")"
 echo "Chain's root:   $root"
 echo "Wrong results:  $wrong refused"
 echo "Time:           $seconds s for $rounds rounds"
+print_bytes_sent
 [ "$wrong" -gt 0 ] || fail "The liar was not found."
