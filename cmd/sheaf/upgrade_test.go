@@ -24,8 +24,8 @@ import (
 	"github.com/sheafgrid/sheaf/task"
 )
 
-// lastRelease is what an upgrade starts from; .ci/run builds it.
-var lastRelease = flag.String("released", "", "a program built from the last release: upgrades begin there")
+// lastRelease is the program that an upgrade starts from; .ci/run tries each release.
+var lastRelease = flag.String("released", "", "a program built from a release: upgrades begin there")
 
 func releasedProgram(t *testing.T) string {
 	t.Helper()
@@ -183,7 +183,7 @@ func done(t *testing.T, f *processes.Cluster, job task.JobID) (root task.Digest)
 	return v.ResultRoot
 }
 
-// productsJob writes a job that clients of the last release cannot run, and that needs three accounts.
+// productsJob writes a job that clients of the first release cannot run, and that needs three accounts.
 func productsJob(t *testing.T) string {
 	t.Helper()
 	const job = `{project: products, program: products.wasm, args: [sheaf, f32, "64", "{to}"], split: {range: {from: 0, to: 4, step: 1}}, check: {replicate: 3}}`
@@ -267,6 +267,11 @@ func TestOldAndNewProgramsMeet(t *testing.T) {
 	}
 	before := submit(old, first)
 	root := done(t, f, before)
+	oldCluster, err := f.View(first.URL)
+	if err != nil {
+		t.Fatal(err)
+	}
+	oldHasProducts := oldCluster.Version >= 2 // they came with the same release
 	operator, servers := filepath.Join("n1", "operator.key"), strings.Join(f.URLs(), ",")
 	as(old, "job", "fetch", before.String(), "--out", "fetched", "--server", servers, "--account", "publisher.key")
 	as(old, "operator", "backup", "old.backup", "--account", operator, "--server", servers)
@@ -284,6 +289,9 @@ func TestOldAndNewProgramsMeet(t *testing.T) {
 	products := submitFile(productsJob(t), self, third)
 	for _, c := range f.Clients[:2] { // in their folders, too
 		if err := f.WaitFor(t.Context(), time.Minute, c.Name+" to hear that it is too old for matrix products", func() bool {
+			if oldHasProducts {
+				return true
+			}
 			status, _ := exec.CommandContext(t.Context(), old, "client", "status", "--data", filepath.Join(f.Dir, c.Name)).Output()
 			return strings.Contains(string(status), string(task.ReasonOutdated))
 		}); err != nil {
