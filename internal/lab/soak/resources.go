@@ -8,6 +8,7 @@ import (
 	"path/filepath"
 	"time"
 
+	"github.com/sheafgrid/sheaf/internal/lab/processes"
 	"github.com/sheafgrid/sheaf/internal/quantity"
 )
 
@@ -67,6 +68,9 @@ func (s *soak) saveProfiles(n *node, occasion string) {
 
 // measureBaseline measures the idle leader and an idle follower. A leader holds more, and the roles change.
 func (s *soak) measureBaseline(ctx context.Context) error {
+	if s.cfg.OldProgram != "" {
+		return s.borrowBaseline(ctx)
+	}
 	if err := sleep(ctx, 3*time.Second); err != nil { // the last member has just joined
 		return err
 	}
@@ -85,6 +89,22 @@ func (s *soak) measureBaseline(ctx context.Context) error {
 		s.saveProfiles(n, "start")
 	}
 	return nil
+}
+
+// borrowBaseline measures a short-lived cluster of this program, since an older program holds different resources.
+func (s *soak) borrowBaseline(ctx context.Context) error {
+	cluster, remove, err := processes.Temporary(s.out, s.Dir, "baseline-")
+	if err != nil {
+		return err
+	}
+	defer remove()
+	idle := &soak{Cluster: cluster, out: s.out, began: s.began}
+	if err := idle.startCoordinators(ctx); err != nil {
+		return err
+	}
+	err = idle.measureBaseline(ctx)
+	s.report.IdleLeader, s.report.IdleFollower = idle.report.IdleLeader, idle.report.IdleFollower
+	return err
 }
 
 // awaitBaseline waits until the coordinators hold no more than at the start. That takes a while: idle connections close
