@@ -204,7 +204,7 @@ func (o *Outputs) forget(ctx context.Context, node Node) error {
 			return nil
 		case <-tick.C:
 		}
-		if err := o.forgetSealed(ctx, node); err != nil && ctx.Err() == nil && !errors.Is(err, storage.ErrNoSpace) {
+		if err := o.forgetSealed(ctx, node); err != nil && ctx.Err() == nil && !errors.Is(err, storage.ErrNoSpace) && !errors.Is(err, storage.ErrUnavailable) {
 			return fmt.Errorf("outputs that were packed could not be dropped: %w", err)
 		}
 	}
