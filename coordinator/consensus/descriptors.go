@@ -41,20 +41,20 @@ type descriptors struct {
 // retry calls open until it no longer fails for lack of a descriptor. Such a failure must have had no effect.
 func (d *descriptors) retry(open func() error) error {
 	defer d.refill()
-	err := open()
-	for fsutil.IsOutOfDescriptors(err) && d.release() {
-		err = open()
-	}
-	if !fsutil.IsOutOfDescriptors(err) || d.watch == nil {
-		return err
-	}
-	d.log.Warn("the Raft log is waiting for a file descriptor; raise the limit (ulimit -n, LimitNOFILE under systemd)", "error", err)
-	for waited := time.Duration(0); fsutil.IsOutOfDescriptors(err) && waited < descriptorTimeout; waited += descriptorRetry {
+	for waited := time.Duration(0); ; waited += descriptorRetry {
+		err := open()
+		for fsutil.IsOutOfDescriptors(err) && d.release() { // another call may have taken spares back during the wait
+			err = open()
+		}
+		if !fsutil.IsOutOfDescriptors(err) || d.watch == nil || waited >= descriptorTimeout {
+			return err
+		}
+		if waited == 0 {
+			d.log.Warn("the Raft log is waiting for a file descriptor; raise the limit (ulimit -n, LimitNOFILE under systemd)", "error", err)
+		}
 		d.watch.Excuse()
 		time.Sleep(descriptorRetry)
-		err = open()
 	}
-	return err
 }
 
 // retried is retry for a function with a result.
@@ -171,10 +171,14 @@ func (s retryingSnapshots) syncDir(name string) error {
 // retryingKeeper is a Keeper with retries, because Apply cannot refuse an entry.
 type retryingKeeper struct {
 	Keeper
-	fds *descriptors
+	fds      *descriptors
+	progress *progress
 }
 
 // PutLogged stores the blobs of an entry.
 func (k retryingKeeper) PutLogged(ctx context.Context, blobs []storage.Small) error {
-	return k.fds.retry(func() error { return k.Keeper.PutLogged(ctx, blobs) })
+	return k.fds.retry(func() error {
+		k.progress.steps.Add(1) // waiting for a descriptor is not a stall
+		return k.Keeper.PutLogged(ctx, blobs)
+	})
 }

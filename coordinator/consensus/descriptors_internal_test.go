@@ -1,6 +1,7 @@
 package consensus
 
 import (
+	"context"
 	"errors"
 	"log/slog"
 	"syscall"
@@ -11,6 +12,7 @@ import (
 	"github.com/hashicorp/raft-wal/types"
 
 	"github.com/sheafgrid/sheaf/internal/diskwatch"
+	"github.com/sheafgrid/sheaf/storage"
 )
 
 func TestWaitingForADescriptorIsBoundedAndNoHangingDisk(t *testing.T) {
@@ -36,6 +38,57 @@ func TestWaitingForADescriptorIsBoundedAndNoHangingDisk(t *testing.T) {
 			}
 		})
 	}
+}
+
+func startedDescriptors(t *testing.T) *descriptors {
+	fds := &descriptors{log: slog.New(slog.DiscardHandler)}
+	fds.start(diskwatch.New())
+	t.Cleanup(func() { _ = fds.Close() })
+	return fds
+}
+
+// The descriptors that become free while the log waits may all end up as spares, taken back by a snapshot.
+func TestWaitingLogUsesSparesThatWereTakenBackMeanwhile(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		fds, attempts := startedDescriptors(t), 0
+		const refillAt = 2 * spareDescriptors
+		err := fds.retry(func() error {
+			attempts++
+			if attempts == refillAt {
+				fds.refill()
+			}
+			if attempts < refillAt || len(fds.spare) == spareDescriptors {
+				return syscall.EMFILE
+			}
+			return nil
+		})
+		if err != nil {
+			t.Errorf("got %v although there were spare descriptors", err)
+		}
+	})
+}
+
+// starvedKeeper gets no descriptor before a time.
+type starvedKeeper struct{ until time.Time }
+
+func (k starvedKeeper) PutLogged(context.Context, []storage.Small) error {
+	if time.Now().Before(k.until) {
+		return syscall.EMFILE
+	}
+	return nil
+}
+
+func TestApplyThatWaitsForADescriptorHasNotStalled(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		f := newFSM(diskwatch.New(), &Measures{})
+		f.progress.applying.Store(true)
+		go f.watch(t.Context(), time.Tick(stallTick), func() { t.Error("the node failed as stalled") })
+		starved := starvedKeeper{time.Now().Add(2 * fatalTicks * stallTick)}
+		keeper := retryingKeeper{starved, startedDescriptors(t), &f.progress}
+		if err := keeper.PutLogged(t.Context(), nil); err != nil {
+			t.Error(err)
+		}
+	})
 }
 
 // unopenedDir is a new file of raft-wal whose directory could not be opened for its sync.

@@ -78,7 +78,7 @@ func Open(cfg Config) (*Node, error) {
 	if fds := cfg.Stores.fds; fds != nil {
 		fds.start(n.fatal)
 		if cfg.Keeper != nil {
-			n.fsm.keeper = retryingKeeper{cfg.Keeper, fds}
+			n.fsm.keeper = retryingKeeper{cfg.Keeper, fds, &n.fsm.progress}
 		}
 	}
 	n.guard = newGuard(cfg.Stores, n.fatal, &n.measures)

@@ -25,7 +25,7 @@ var ErrStalled = errors.New("the state machine has stalled")
 // progress is what the watchdog knows about the state machine. Reading it takes no lock.
 type progress struct {
 	applying atomic.Bool   // ApplyBatch is running
-	steps    atomic.Uint64 // entries applied, and probes that got the lock
+	steps    atomic.Uint64 // entries applied, attempts to store their blobs, and probes that got the lock
 	stalled  atomic.Int32  // ticks since the last step
 }
 
