@@ -23,6 +23,7 @@ import (
 	"github.com/sheafgrid/sheaf/coordinator/sweep"
 	"github.com/sheafgrid/sheaf/coordinator/uplink"
 	"github.com/sheafgrid/sheaf/internal/gate"
+	"github.com/sheafgrid/sheaf/internal/halt"
 	"github.com/sheafgrid/sheaf/internal/web"
 	"github.com/sheafgrid/sheaf/storage"
 	"github.com/sheafgrid/sheaf/task"
@@ -187,7 +188,11 @@ func (a *Assembly) Run(ctx context.Context) error { return a.run(ctx, func() {})
 func (a *Assembly) run(ctx context.Context, stopping func()) error {
 	g, ctx := errgroup.WithContext(ctx)
 	context.AfterFunc(ctx, stopping)
-	g.Go(func() error { return a.Node.Run(ctx) })
+	var nodeErr error
+	g.Go(func() error {
+		nodeErr = a.Node.Run(ctx)
+		return nodeErr
+	})
 	g.Go(func() error { return a.members.Run(ctx) })
 	g.Go(func() error { return a.api.Run(ctx) })
 	if a.collect != nil {
@@ -196,7 +201,10 @@ func (a *Assembly) run(ctx context.Context, stopping func()) error {
 	err := g.Wait()
 	a.blobs.Close()
 	a.parts.Peers.Client().CloseIdleConnections()
-	if errors.Is(err, context.Canceled) {
+	switch {
+	case errors.Is(nodeErr, halt.ErrStuck): // it comes seconds after the first error
+		return nodeErr
+	case errors.Is(err, context.Canceled):
 		return nil
 	}
 	return err

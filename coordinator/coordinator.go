@@ -279,7 +279,11 @@ func (c *Coordinator) run(ctx context.Context, stopping func()) error {
 	c.port.Attach(coordinators)
 	g, ctx := errgroup.WithContext(ctx)
 	context.AfterFunc(ctx, stopping)
-	g.Go(func() error { return c.Assembly.run(ctx, stopping) })
+	var assemblyErr error
+	g.Go(func() error {
+		assemblyErr = c.Assembly.run(ctx, stopping)
+		return assemblyErr
+	})
 	g.Go(func() error { return c.port.Run(ctx) })
 	g.Go(func() error { return serve(ctx, coordinators, c.port.HTTP()) })
 	g.Go(func() error { return c.disk.Run(ctx, c.Node, c.blobs.Repair) })
@@ -290,8 +294,8 @@ func (c *Coordinator) run(ctx context.Context, stopping func()) error {
 	}
 	g.Go(func() error { return serve(ctx, clients, c.front.Listener(c.gate)) })
 	err := g.Wait()
-	if errors.Is(err, halt.ErrStuck) {
-		return err // a blocked write may still complete, so no other process must get the directory yet
+	if errors.Is(assemblyErr, halt.ErrStuck) {
+		return assemblyErr // a blocked write may still complete, so no other process must get the directory yet
 	}
 	return errors.Join(err, c.close())
 }

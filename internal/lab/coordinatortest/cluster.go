@@ -264,6 +264,12 @@ func (c *Cluster) Kill(n *Node) {
 	}
 }
 
+// Interrupt stops a node as a signal would, and returns the error of its Run.
+func (n *Node) Interrupt() error {
+	n.up.Store(nil)
+	return n.stop()
+}
+
 // Bury takes away a node that has ended by itself, and returns its last words.
 func (c *Cluster) Bury(n *Node) error {
 	c.TB.Helper()
