@@ -1,8 +1,8 @@
 package coordinatortest_test
 
 import (
-	"bytes"
 	"context"
+	"encoding/json"
 	"io"
 	"log/slog"
 	"net/http"
@@ -168,9 +168,25 @@ func TestChainsAreForgottenAsAWhole(t *testing.T) {
 // anyNode is a cluster as a mirror reads it.
 type anyNode struct{ c *coordinatortest.Cluster }
 
-func (a anyNode) Open(_ context.Context, path string, _ int64) (int64, io.ReadCloser, error) {
+func (a anyNode) Size(_ context.Context, blob task.Digest) (int64, error) {
+	b, err := a.c.NewParty(1).TryRead(protocol.PathBlobs+blob.String(), 0)
+	return int64(len(b)), err
+}
+
+func (a anyNode) Fetch(_ context.Context, blob task.Digest, offset, length int64, w io.Writer) error {
+	b, err := a.c.NewParty(1).TryRead(protocol.PartPath(blob, offset, length), 0)
+	if err == nil {
+		_, err = w.Write(b)
+	}
+	return err
+}
+
+func (a anyNode) GetSmallJSON(_ context.Context, path string, into any) error {
 	b, err := a.c.NewParty(1).TryRead(path, 0)
-	return int64(len(b)), io.NopCloser(bytes.NewReader(b)), err
+	if err != nil {
+		return err
+	}
+	return json.Unmarshal(b, into)
 }
 
 // A job's own keep empties bucket and mirror. That the mirror asks every hour brings nothing back.
