@@ -254,6 +254,40 @@ func TestASickCoordinatorCostsLittle(t *testing.T) {
 	}
 }
 
+func TestCoordinatorsStandInForTheirBucket(t *testing.T) {
+	b, _ := content(12 * mib)
+	for name, c := range map[string]struct {
+		bucket     http.HandlerFunc
+		fromBucket int
+	}{
+		"healthy":       {blobs(b, 0, false), len(b)},
+		"hangs up":      {drop, 0},
+		"never answers": {hang, 0},
+	} {
+		t.Run(name, func(t *testing.T) {
+			withFleet(t, b, func(t *testing.T, f *fleet) {
+				f.put("bucket", c.bucket)
+				for _, host := range []string{"a", "b", "c"} {
+					f.put(host, func(w http.ResponseWriter, r *http.Request) {
+						if r.Header.Get(protocol.HeaderDirect) == protocol.DirectWanted {
+							http.Redirect(w, r, "http://bucket/blob", http.StatusTemporaryRedirect)
+							return
+						}
+						origin(b)(w, r)
+					})
+				}
+				ctx, cancel := context.WithTimeout(t.Context(), 2*time.Minute)
+				defer cancel()
+				var got bytes.Buffer
+				err := f.downloader().FromCoordinators(f.digest).Fetch(ctx, 0, 12*mib, &got)
+				if err != nil || !bytes.Equal(got.Bytes(), b) || f.sentBy("bucket") != c.fromBucket {
+					t.Errorf("got %d bytes, %d of them from the bucket; error: %v", got.Len(), f.sentBy("bucket"), err)
+				}
+			})
+		})
+	}
+}
+
 func TestDownloadResumesAfterEveryBreak(t *testing.T) {
 	b, _ := content(3 * mib)
 	withFleet(t, b, func(t *testing.T, f *fleet) {

@@ -82,7 +82,8 @@ func (q *request) open(ctx context.Context) (*http.Response, error) {
 	if rangesOnly {
 		address, header = whole, byRange.Clone()
 	}
-	if direct && q.source.kind == coordinator { // a mirror is there to spare the bucket too
+	bucketFailed := time.Now().Unix() < q.source.bucketFailed.Load()
+	if direct && q.source.kind == coordinator && !bucketFailed { // a mirror is there to spare the bucket too
 		header.Set(protocol.HeaderDirect, protocol.DirectWanted)
 	}
 	resp, err := q.get(ctx, address, header)
@@ -94,6 +95,7 @@ func (q *request) open(ctx context.Context) (*http.Response, error) {
 	case status == http.StatusTemporaryRedirect && header.Get(protocol.HeaderDirect) != "":
 		resp, err = q.remote.follow(ctx, q.source.at, resp, byRange)
 		if err != nil { // the coordinator may reach the bucket although this machine cannot
+			q.source.bucketFailed.Store(time.Now().Add(bucketBackoff).Unix())
 			resp, err = q.get(ctx, whole, byRange)
 		}
 	case rangesOnly, status >= 500, status == http.StatusTooManyRequests:

@@ -30,6 +30,7 @@ var (
 const (
 	longestBackoff = 10 * time.Minute
 	wrongBackoff   = 24 * time.Hour   // for a mirror that sent wrong bytes
+	bucketBackoff  = 5 * time.Minute  // for a bucket that did not answer
 	firstPatience  = 20 * time.Second // for a source that is sending, while the speed of this machine's line is unknown
 	slowFactor     = 4                // a part is overdue once it takes this many times as long as the last one
 )
@@ -45,6 +46,8 @@ type source struct {
 	// rangesOnly is until when, in Unix seconds, it is taken not to know protocol.PartPath: it is an older program,
 	// which may be upgraded, or a plain web server.
 	rangesOnly atomic.Int64
+	// bucketFailed is until when, in Unix seconds, a coordinator is asked to send blobs itself instead of redirecting.
+	bucketFailed atomic.Int64
 
 	// Guarded by Downloader.mu.
 	failures   int // in a row
