@@ -174,11 +174,14 @@ func (t *Transfer) fetch(ctx context.Context, p *part) error {
 	}
 }
 
-// race asks each source once, best first. A source that is overdue is not cut off, since the fault may be this
+// askAgainAfter is how often an overdue part looks for sources that have recovered, once it has asked all of them.
+const askAgainAfter = 10 * time.Second
+
+// race asks the sources in turn, best first. A source that is overdue is not cut off, since the fault may be this
 // machine's line: the next one is asked as well, and the first to finish wins. done reports success or a final error.
 func (t *Transfer) race(ctx context.Context, p *part) (done bool, err error) {
 	waiting := t.candidates()
-	finished := make(chan *request, len(waiting))
+	finished := make(chan *request)
 	var running []*request // oldest first
 	var wg sync.WaitGroup
 	defer wg.Wait()
@@ -190,15 +193,25 @@ func (t *Transfer) race(ctx context.Context, p *part) (done bool, err error) {
 			waiting, running = waiting[1:], append(running, q)
 			wg.Go(func() {
 				q.run(ctx)
-				finished <- q
+				select {
+				case finished <- q:
+				case <-ctx.Done():
+				}
 			})
 		}
-		var overdue <-chan time.Time
-		if len(waiting) > 0 {
-			overdue = time.After(t.d.timeLeft(running))
+		wait := t.d.timeLeft(running)
+		if len(waiting) == 0 {
+			wait = max(wait, askAgainAfter)
 		}
 		select {
-		case <-overdue:
+		case <-ctx.Done():
+			return true, context.Cause(ctx)
+		case <-time.After(wait):
+			if len(waiting) == 0 { // or a source that trickles would keep the part for as long as it likes
+				waiting = slices.DeleteFunc(t.candidates(), func(s *source) bool {
+					return slices.ContainsFunc(running, func(q *request) bool { return q.source == s })
+				})
+			}
 		case q := <-finished:
 			i := slices.Index(running, q)
 			if q.err == nil {

@@ -427,6 +427,26 @@ func TestAFailingMirrorIsLoggedAndAvoided(t *testing.T) {
 	}
 }
 
+// The coordinators fail just when they are asked instead of the mirror, and recover a minute later.
+func TestATricklingMirrorIsLeftAfterAnOutage(t *testing.T) {
+	b, _ := content(mib)
+	withFleet(t, b, func(t *testing.T, f *fleet) {
+		f.announce("slow", "", throttled(100, origin(b)))
+		recovery := time.Now().Add(time.Minute)
+		for _, host := range []string{"a", "b", "c"} {
+			f.put(host, func(w http.ResponseWriter, r *http.Request) {
+				if time.Now().Before(recovery) {
+					drop(w, r)
+				}
+				origin(b)(w, r)
+			})
+		}
+		if took := f.download(f.downloader(), remote.Site{}, mib); took > 2*time.Minute {
+			t.Errorf("the download took %s", took)
+		}
+	})
+}
+
 func TestAMirrorMayLackABlob(t *testing.T) {
 	b, _ := content(12 * mib)
 	withFleet(t, b, func(t *testing.T, f *fleet) {
