@@ -20,6 +20,8 @@
 // bytes of memory for each blob that is referred to, and reads no faster than Config.Pace; for one blob in some
 // thousands, by chance, it takes for referred to what is not, until the process begins anew.
 //
+// A node also fetches the large outputs of sealed chunks that it lacks, as it comes across them.
+//
 // Small outputs that belong to a group are not its business: they go when their chunk is sealed, and its pack holds
 // those that were accepted. Those that stand alone are: uploads, copies from peers, and packs that are small
 // themselves.
@@ -149,12 +151,30 @@ func (r *reporting) Report() Report {
 func New(cfg Config) *Collector {
 	c := &Collector{walk: newWalk(cfg.Node, cfg.Read, cfg.Pace), public: cfg.Public, log: cfg.Logger}
 	c.smallOnly = cfg.Public == nil && cfg.Outputs == nil
+	if cfg.Outputs != nil {
+		c.onLarge = func(ctx context.Context, f task.OutputFile) error { return c.fetchIfMissing(ctx, cfg.Outputs, f) }
+	}
 	for _, s := range []*Store{cfg.Outputs, cfg.Small} {
 		if s != nil {
 			c.outputs = append(c.outputs, s)
 		}
 	}
 	return c
+}
+
+// fetchIfMissing gets an accepted output that this node lacks, because the node that was to copy it here restarted
+// first. A majority has the output, so a failure must not stop the round, which may be what frees the disk.
+func (c *Collector) fetchIfMissing(ctx context.Context, own *Store, f task.OutputFile) error {
+	has, err := own.Has(ctx, f.Digest)
+	if has || err != nil {
+		return err
+	}
+	b, err := c.read.Outputs.Open(ctx, f.Digest)
+	if err != nil {
+		c.log.Debug("an output that this node lacks could not be fetched", "blob", f.Digest.Short(), "error", err)
+		return ctx.Err()
+	}
+	return errors.Join(b.Close(), c.pacer.Wait(ctx, int(f.Size)))
 }
 
 // Run does a round every hour, and soon after a job was forgotten, until ctx ends.

@@ -78,6 +78,9 @@ type walk struct {
 	// smallOnly says that only outputs are looked for which fit into a pack. Those of a sealed chunk are in there, so
 	// no pack has to be read for what it refers to.
 	smallOnly bool
+
+	// onLarge is called for each large output of a sealed chunk, when its pack is read; it may be nil.
+	onLarge func(context.Context, task.OutputFile) error
 }
 
 func newWalk(node Node, read Read, bytesPerSecond int64) walk {
@@ -345,8 +348,14 @@ func (c *walk) addPart(ctx context.Context, pack storage.Blob, x *sheaves.PackIn
 		return err
 	}
 	for _, f := range list {
-		if f.Size > sheaves.MaxPacked {
-			c.sealed.outputs.add(f.Digest)
+		if f.Size <= sheaves.MaxPacked {
+			continue
+		}
+		c.sealed.outputs.add(f.Digest)
+		if c.onLarge != nil {
+			if err := c.onLarge(ctx, f); err != nil {
+				return err
+			}
 		}
 	}
 	return c.pacer.Wait(ctx, len(b))

@@ -190,3 +190,23 @@ func TestNothingGoesWhileAPackIsMissing(t *testing.T) {
 		wantCopies(t, c, "an unused blob, once the pack is there", unused, 0, 0)
 	})
 }
+
+// A node that missed an accepted output, and is in nobody's backlog, fetches it in its next round.
+func TestRoundFetchesAMissedOutput(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := coordinatortest.New(t, 3)
+		defer c.Stop()
+		s := spec(t, 1, 1)
+		s.Limits.Output = 1 << 20
+		output := bytes.Repeat([]byte("large "), 20_000)
+		id := c.NewPublisher(1, program(t)).Submit(s)
+		work(t, c, id, []*coordinatortest.Host{c.NewHost(1, func(*task.Task) (task.Exit, map[string]string) {
+			return 0, map[string]string{"stdout": string(output)}
+		})}, nil)
+		sealed(t, c, id)
+		c.Check()
+		c.Nodes[2].TakeAway(task.Sum(output))
+		c.CollectBlobs()
+		wantCopies(t, c, "an accepted output", output, 0, 3)
+	})
+}
