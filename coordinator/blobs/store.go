@@ -224,12 +224,6 @@ func (p Part) Missing(ctx context.Context, digests []task.Digest) ([]task.Digest
 	return p.store.Missing(ctx, p.area, digests)
 }
 
-// Have reports whether a blob is there, and keeps it until an entry can refer to it.
-func (p Part) Have(ctx context.Context, digest task.Digest) (bool, error) {
-	missing, err := p.Missing(ctx, []task.Digest{digest})
-	return err == nil && len(missing) == 0, err
-}
-
 // Publish is Store.Publish.
 func (p Part) Publish(ctx context.Context, digest task.Digest) error {
 	return p.store.Publish(ctx, digest)

@@ -241,8 +241,8 @@ func TestReadingFetchesAndRepairs(t *testing.T) {
 	if _, err := c.stores[2].Open(context.Background(), blobs.Public, task.Sum([]byte("nowhere"))); !errors.Is(err, storage.ErrNotFound) {
 		t.Errorf("a blob that is nowhere: %v", err)
 	}
-	if ok, err := c.stores[2].In(blobs.Public).Have(context.Background(), task.Sum([]byte("nowhere"))); ok || err != nil {
-		t.Errorf("a blob that is nowhere: %v, %v", ok, err)
+	if missing, err := c.stores[2].Missing(context.Background(), blobs.Public, []task.Digest{task.Sum([]byte("nowhere"))}); len(missing) != 1 || err != nil {
+		t.Errorf("a blob that is nowhere: %v, %v", missing, err)
 	}
 }
 

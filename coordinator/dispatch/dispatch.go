@@ -42,7 +42,8 @@ type Node interface {
 // uses neither the list nor the bytes.
 type Outputs interface {
 	PutBatch(ctx context.Context, blobs []storage.Small) error
-	Have(ctx context.Context, digest task.Digest) (bool, error)
+	// Missing returns the blobs that were not uploaded. It keeps the others until an entry can refer to them.
+	Missing(ctx context.Context, digests []task.Digest) ([]task.Digest, error)
 }
 
 // Dispatcher carries out exchanges.
@@ -96,6 +97,7 @@ type contact struct {
 	reports  []state.Report
 	list     task.OutputList // the one that is verified now
 	outputs  []storage.Small
+	uploads  []upload // results whose outputs are still to be looked for
 	dropped  []task.AttemptID
 	leaves   []task.AttemptID // open ones that the host leaves to others
 	tasks    []assigned       // that are made: of the picks, then of the answer

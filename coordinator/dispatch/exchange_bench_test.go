@@ -32,7 +32,7 @@ func (n loneNode) Propose(_ context.Context, c state.Command) (state.Result, err
 type noOutputs struct{}
 
 func (noOutputs) PutBatch(context.Context, []storage.Small) error { return nil }
-func (noOutputs) Have(context.Context, task.Digest) (bool, error) { return true, nil }
+func (noOutputs) Missing(context.Context, []task.Digest) ([]task.Digest, error) { return nil, nil }
 func (noOutputs) ReadAll(context.Context, task.Digest, int64) ([]byte, error) {
 	return nil, storage.ErrNotFound
 }

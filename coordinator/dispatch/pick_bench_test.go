@@ -64,7 +64,7 @@ func (f *fleet) submit(t testing.TB, project int, tasks int64, check task.Check)
 		Name: "bench", Program: task.Sum([]byte("program")), Meter: 1, Args: []string{"{from}"},
 		Split:  task.Split{Kind: task.SplitRange, Range: task.Range{To: tasks, Step: 1}},
 		Check:  check,
-		Limits: task.Limits{Work: 1e9, Memory: 1 << 22, Output: 1 << 10, Wall: 600_000, Deadline: 86_400_000},
+		Limits: task.Limits{Work: 1e9, Memory: 1 << 22, Output: 1 << 20, Wall: 600_000, Deadline: 86_400_000},
 	}
 	f.apply(t, &state.SubmitJob{Request: f.request(f.publisher), Project: fmt.Sprint("project-", project), Spec: protocol.EncodeSpec(&spec)})
 }

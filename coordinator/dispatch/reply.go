@@ -214,8 +214,8 @@ func (d *Dispatcher) wanted(ctx context.Context, c *contact, now task.Millis, ou
 		return len(out) == statesAtOnce
 	})
 	return slices.DeleteFunc(out, func(s protocol.State) bool {
-		here, err := d.outputs.Have(ctx, s.Digest)
-		if err != nil || !here {
+		missing, err := d.outputs.Missing(ctx, []task.Digest{s.Digest})
+		if err != nil || len(missing) > 0 {
 			return false
 		}
 		d.wishes.fulfilled(s)

@@ -3,6 +3,7 @@ package dispatch
 import (
 	"context"
 	"fmt"
+	"slices"
 
 	"github.com/sheafgrid/sheaf/coordinator/state"
 	"github.com/sheafgrid/sheaf/internal/quantity"
@@ -33,8 +34,7 @@ func (d *Dispatcher) verify(ctx context.Context, c *contact) error {
 				entry.Nonce = r.Nonce
 			}
 			if why != nil {
-				d.log.Warn("refused a report", "host", c.request.Key, "attempt", r.Attempt, "why", why)
-				entry = state.Report{Attempt: r.Attempt, Refused: true}
+				entry = d.refuse(c, r.Attempt, why)
 			} else if len(r.States) > 0 {
 				entry.Trail = c.keepTrail(r, &c.returned[i])
 			}
@@ -45,7 +45,7 @@ func (d *Dispatcher) verify(ctx context.Context, c *contact) error {
 		}
 		c.reports = append(c.reports, entry)
 	}
-	return nil
+	return d.checkUploads(ctx, c)
 }
 
 // byLot reports whether the result is of a job in which a lot decides whether others check it. The nonces of other
@@ -105,11 +105,11 @@ func (d *Dispatcher) verifyResult(ctx context.Context, c *contact, r *protocol.R
 	if len(r.Inline) > 0 || list.Size() <= protocol.MaxInline {
 		return collect(c, r, at, list), nil
 	}
-	if at.held { // its list is stored again, so that the answer takes as long as another's (T3)
-		c.outputs = append(c.outputs, at.list)
-		return nil, nil
+	c.outputs = append(c.outputs, at.list) // also if it is known, so that the answer takes as long as another's (T3)
+	if !at.held {
+		c.uploads = append(c.uploads, upload{report: len(c.reports), files: slices.Clone(list)})
 	}
-	return d.uploaded(ctx, c, at.list, list)
+	return nil, nil
 }
 
 // checkTrail refuses what a program cannot have gone through. What states they were, nobody can tell before they are
@@ -170,17 +170,49 @@ func collect(c *contact, r *protocol.Report, at *returned, list task.OutputList)
 	return why
 }
 
-// uploaded makes sure that the outputs of a report that brings none are here.
-func (d *Dispatcher) uploaded(ctx context.Context, c *contact, encoded storage.Small, list task.OutputList) (why, err error) {
-	for _, f := range list {
-		ok, err := d.outputs.Have(ctx, f.Digest)
+// upload is a reported result whose outputs were uploaded before.
+type upload struct {
+	report int // index in contact.reports
+	files  task.OutputList
+}
+
+// checkUploads refuses the reports whose outputs were not uploaded. It asks about all reports together, since each
+// question goes to the other coordinators. The questions start small and double, so that a long list of invented
+// outputs costs little.
+func (d *Dispatcher) checkUploads(ctx context.Context, c *contact) error {
+	for step := 4; len(c.uploads) > 0; step *= 2 {
+		var digests []task.Digest
+		for _, u := range c.uploads {
+			for _, f := range u.files[:min(step, len(u.files))] {
+				digests = append(digests, f.Digest)
+			}
+		}
+		missing, err := d.outputs.Missing(ctx, digests)
 		if err != nil {
-			return nil, storageRefusal(err)
+			return storageRefusal(err)
 		}
-		if !ok {
-			return fmt.Errorf("output %q was not uploaded", f.Name), nil
+		lacks := make(map[task.Digest]bool, len(missing))
+		for _, digest := range missing {
+			lacks[digest] = true
 		}
+		pending := c.uploads[:0]
+		for _, u := range c.uploads {
+			asked := min(step, len(u.files))
+			at := slices.IndexFunc(u.files[:asked], func(f task.OutputFile) bool { return lacks[f.Digest] })
+			switch {
+			case at >= 0:
+				c.reports[u.report] = d.refuse(c, c.reports[u.report].Attempt, fmt.Errorf("output %q was not uploaded", u.files[at].Name))
+			case asked < len(u.files):
+				pending = append(pending, upload{u.report, u.files[asked:]})
+			}
+		}
+		c.uploads = pending
 	}
-	c.outputs = append(c.outputs, encoded)
-	return nil, nil
+	return nil
+}
+
+// refuse logs why a report does not count, and returns its entry.
+func (d *Dispatcher) refuse(c *contact, attempt task.AttemptID, why error) state.Report {
+	d.log.Warn("refused a report", "host", c.request.Key, "attempt", attempt, "why", why)
+	return state.Report{Attempt: attempt, Refused: true}
 }

@@ -33,7 +33,14 @@ type awaited struct {
 	here map[task.Digest]bool
 }
 
-func (a awaited) Have(_ context.Context, d task.Digest) (bool, error) { return a.here[d], nil }
+func (a awaited) Missing(_ context.Context, digests []task.Digest) (missing []task.Digest, _ error) {
+	for _, d := range digests {
+		if !a.here[d] {
+			missing = append(missing, d)
+		}
+	}
+	return missing, nil
+}
 
 func TestStatesAreAskedFor(t *testing.T) {
 	f := newFleet(t, 1, 1, 2)

@@ -29,9 +29,18 @@ type fleet struct {
 // outputs are kept on the disk of a virtual cluster.
 type outputs struct{ virtual.Disk }
 
-// Have reports whether one is there.
-func (o outputs) Have(ctx context.Context, digest task.Digest) (bool, error) {
-	return o.Has(ctx, digest)
+// Missing returns the outputs that are not on the disk.
+func (o outputs) Missing(ctx context.Context, digests []task.Digest) (missing []task.Digest, err error) {
+	for _, d := range digests {
+		has, err := o.Has(ctx, d)
+		if err != nil {
+			return nil, err
+		}
+		if !has {
+			missing = append(missing, d)
+		}
+	}
+	return missing, nil
 }
 
 func newFleet() (*fleet, error) {
