@@ -26,19 +26,24 @@ func notFound(digest task.Digest) error {
 	return fmt.Errorf("blob %s: %w", digest, storage.ErrNotFound)
 }
 
-// maxFetches bounds the blobs that are fetched at a time. Each takes a connection and a file.
-const maxFetches = 32
+// maxFetches bounds the blobs that are fetched at a time for readers, and again for replication. Each takes a connection
+// and a file.
+const maxFetches = 16
 
 // fetches are the blobs that this node is fetching from its peers.
 type fetches struct {
-	slots chan struct{} // holds a token for each running fetch
+	// Each running fetch holds a token in one of these. Anybody can ask for a blob that does not exist, and such
+	// requests must not delay the copies that uploads wait for.
+	forReaders, forReplication chan struct{}
 
 	mu      sync.Mutex
 	running map[blobKey]*sharedFetch
 }
 
 func newFetches() fetches {
-	return fetches{slots: make(chan struct{}, maxFetches), running: map[blobKey]*sharedFetch{}}
+	return fetches{
+		forReaders: make(chan struct{}, maxFetches), forReplication: make(chan struct{}, maxFetches), running: map[blobKey]*sharedFetch{},
+	}
 }
 
 // sharedFetch is one fetch, shared by all who need its blob.
@@ -93,15 +98,19 @@ func (s *Store) joinFetch(ctx context.Context, blob blobKey, o fetchOptions) (f 
 	if f != nil {
 		return f, true, nil
 	}
+	slots := all.forReaders
+	if o.from != "" {
+		slots = all.forReplication
+	}
 	select {
-	case all.slots <- struct{}{}:
+	case slots <- struct{}{}:
 	case <-ctx.Done():
 		return nil, false, fmt.Errorf("%w: too many blobs are being fetched from other coordinators: %w", storage.ErrUnavailable, ctx.Err())
 	}
 	all.mu.Lock()
 	defer all.mu.Unlock()
 	if running := all.running[blob]; running != nil {
-		<-all.slots
+		<-slots
 		return running, true, nil
 	}
 	f = &sharedFetch{done: make(chan struct{})}
@@ -111,7 +120,7 @@ func (s *Store) joinFetch(ctx context.Context, blob blobKey, o fetchOptions) (f 
 		all.mu.Lock()
 		delete(all.running, blob)
 		all.mu.Unlock()
-		<-all.slots
+		<-slots
 		close(f.done)
 	})
 	return f, false, nil

@@ -168,3 +168,25 @@ func TestR1MissingCopiesOnlyWhatIsShort(t *testing.T) {
 		}
 	})
 }
+
+// Readers that wait for a silent peer do not hold up the copy of an upload.
+func TestReadersDoNotDelayCopies(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		n := newNetwork(t, 3)
+		n.nodes[2].mute.Store(true)
+		var readers sync.WaitGroup
+		defer readers.Wait()
+		for i := range 100 {
+			readers.Go(func() {
+				if _, err := n.nodes[1].Open(t.Context(), blobs.Outputs, task.Digest{1, byte(i)}); !errors.Is(err, storage.ErrNotFound) {
+					t.Errorf("a blob that is nowhere: %v", err)
+				}
+			})
+		}
+		synctest.Wait()
+		began := time.Now()
+		if err := n.nodes[0].put(t.Context(), content(1, 2<<20)); err != nil || time.Since(began) > time.Second {
+			t.Errorf("got %v after %s", err, time.Since(began))
+		}
+	})
+}
