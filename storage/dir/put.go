@@ -159,8 +159,8 @@ func (w *writer) write(b []byte) error {
 }
 
 const (
-	// batchFiles is how many files of a batch are open at once.
-	batchFiles = 256
+	// batchFiles is how many files of a batch are open at once. Each peer may send a dozen batches at a time.
+	batchFiles = 16
 
 	// batchSyncs is how many syncs are under way at once: file systems with a journal put them into one write of it.
 	batchSyncs = 4
