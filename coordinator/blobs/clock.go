@@ -51,4 +51,3 @@ func (s *Store) noteTime(r *http.Request) error {
 	}
 	return s.clock.Advance(task.Millis(now))
 }
-

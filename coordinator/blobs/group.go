@@ -183,4 +183,3 @@ func (r *recent) without(batches []*joined, kept []storage.Small) []storage.Smal
 
 // forget forgets everything.
 func (r *recent) forget() { clear(r.places) }
-

@@ -302,4 +302,3 @@ func readBatch(body *bytes.Buffer, r io.Reader, size int64) ([]storage.Small, er
 	}
 	return b.Blobs, nil
 }
-

@@ -93,4 +93,3 @@ func tooFew(failed []error) error {
 	}
 	return fmt.Errorf("%w: %w", ErrNoMajority, errors.Join(failed...))
 }
-

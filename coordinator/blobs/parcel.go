@@ -48,4 +48,3 @@ func parts(blobs []storage.Small) iter.Seq[[]storage.Small] {
 		}
 	}
 }
-

@@ -31,7 +31,7 @@ func (n loneNode) Propose(_ context.Context, c state.Command) (state.Result, err
 // noOutputs keeps nothing of what it is given.
 type noOutputs struct{}
 
-func (noOutputs) PutBatch(context.Context, []storage.Small) error { return nil }
+func (noOutputs) PutBatch(context.Context, []storage.Small) error               { return nil }
 func (noOutputs) Missing(context.Context, []task.Digest) ([]task.Digest, error) { return nil, nil }
 func (noOutputs) ReadAll(context.Context, task.Digest, int64) ([]byte, error) {
 	return nil, storage.ErrNotFound
