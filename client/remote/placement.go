@@ -47,7 +47,8 @@ func (p *placement) run(ctx context.Context) error {
 		}
 		err := p.uploads[at].persist(ctx)
 		if protocol.HasCode(err, protocol.CodeMalformed) {
-			if p.malformed++; p.malformed < malformedTries {
+			p.malformed++
+			if p.malformed < malformedTries {
 				err = unreachable(at.Base, err)
 			}
 		}

@@ -233,7 +233,8 @@ func (u *upload) meter(offset int64) func(bytes int) {
 	last := time.Now()
 	return func(bytes int) {
 		now := time.Now()
-		if offset += int64(bytes); offset > u.reached.Load() {
+		offset += int64(bytes)
+		if offset > u.reached.Load() {
 			u.reached.Store(offset)
 			u.invested.Add(int64(now.Sub(last)))
 		}

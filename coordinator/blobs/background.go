@@ -24,7 +24,8 @@ func (b *background) Go(fn func()) {
 func (b *background) ended() {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	if b.running--; b.running == 0 && b.idle != nil {
+	b.running--
+	if b.running == 0 && b.idle != nil {
 		b.idle.Broadcast()
 	}
 }

@@ -99,7 +99,8 @@ func (d *Dispatcher) schedule(host task.HostID, rest task.Millis, r *protocol.Ex
 	f.polling.advance(r.Time)
 	f.polling.calls++
 	interval := f.polling.interval()
-	if r.Soon = r.Soon && interval == leastInterval; r.Soon {
+	r.Soon = r.Soon && interval == leastInterval
+	if r.Soon {
 		r.AfterMillis = afterSoon
 	}
 	pause := d.jitter(interval/2, interval)
@@ -111,7 +112,8 @@ func (d *Dispatcher) schedule(host task.HostID, rest task.Millis, r *protocol.Ex
 	}
 	c := f.callerOf(host)
 	first := c.due == 0
-	if c.due = r.Time + pause; !first {
+	c.due = r.Time + pause
+	if !first {
 		f.polling.expect(c)
 	}
 }

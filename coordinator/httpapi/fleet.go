@@ -23,7 +23,8 @@ func scan[ID ~uint32, R any](s *Server, list func(*state.Registry, ID) iter.Seq2
 			from, n := next, 0
 			next = 0
 			for id, record := range list(&v.Registry, from) {
-				if n++; n > atOnce {
+				n++
+				if n > atOnce {
 					next = id
 					return
 				}

@@ -236,7 +236,8 @@ func (s *Trust) volunteers() (accounts [enough]task.AccountID, n int) {
 			continue
 		}
 		accounts[n] = h.Account
-		if n++; n == enough {
+		n++
+		if n == enough {
 			break
 		}
 	}
@@ -261,7 +262,8 @@ func (s *Trust) sampleOnline(yield func(task.HostID, *Host) bool) {
 		if !there(h) {
 			continue
 		}
-		if n++; n > lookedAt || !yield(id, h) {
+		n++
+		if n > lookedAt || !yield(id, h) {
 			return
 		}
 	}

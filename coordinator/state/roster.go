@@ -140,7 +140,8 @@ func (r *roster) setOnline(id task.HostID, h *Host, online bool) {
 		return
 	}
 	at := h.Seen / minute
-	if r.byMinute[at] = r.byMinute[at].plus(h, n); r.byMinute[at].Hosts == 0 {
+	r.byMinute[at] = r.byMinute[at].plus(h, n)
+	if r.byMinute[at].Hosts == 0 {
 		delete(r.byMinute, at)
 	}
 }
@@ -162,7 +163,8 @@ func (r *roster) countKind(h *Host, n int) {
 	}
 	k := &r.kinds[at]
 	k.Capacity = k.plus(h, n)
-	if k.accounts[h.Account] += int32(n); k.accounts[h.Account] == 0 {
+	k.accounts[h.Account] += int32(n)
+	if k.accounts[h.Account] == 0 {
 		delete(k.accounts, h.Account)
 	}
 	if k.Hosts == 0 { // the last kind takes its slot

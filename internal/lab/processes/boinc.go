@@ -104,7 +104,8 @@ func (f *Cluster) BOINCAccount(ctx context.Context, name string) (key string, er
 	var reply []byte
 	late := f.WaitFor(ctx, time.Minute, "the BOINC account "+name, func() bool {
 		reply, err = f.Get(f.Coordinators[0].URL + "/create_account.php?" + query.Encode())
-		if key = boinctest.Text(reply, "authenticator"); key == "" {
+		key = boinctest.Text(reply, "authenticator")
+		if key == "" {
 			time.Sleep(time.Second)
 		}
 		return key != ""

@@ -33,7 +33,8 @@ func (s *soak) finalChecks(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	if s.report.StatesEqual = equal; !equal {
+	s.report.StatesEqual = equal
+	if !equal {
 		s.problem("R3: the coordinators' states differ")
 	}
 	return s.checkDataDirectories(ctx)
