@@ -287,16 +287,20 @@ func TestOldAndNewProgramsMeet(t *testing.T) {
 	turn(first, self)
 	turn(third, self)
 	products := submitFile(productsJob(t), self, third)
-	for _, c := range f.Clients[:2] { // in their folders, too
+	// Both old clients must hear before either is upgraded: two new clients are a majority, and end the job.
+	for _, c := range f.Clients[:2] {
+		var status []byte
 		if err := f.WaitFor(t.Context(), time.Minute, c.Name+" to hear that it is too old for matrix products", func() bool {
 			if oldHasProducts {
 				return true
 			}
-			status, _ := exec.CommandContext(t.Context(), old, "client", "status", "--data", filepath.Join(f.Dir, c.Name)).Output()
+			status, _ = exec.CommandContext(t.Context(), old, "client", "status", "--data", filepath.Join(f.Dir, c.Name)).Output()
 			return strings.Contains(string(status), string(task.ReasonOutdated))
 		}); err != nil {
-			t.Error(err)
+			t.Errorf("%v; its status is:\n%s", f.Explain(c, err), status)
 		}
+	}
+	for _, c := range f.Clients[:2] { // in their folders, too
 		interruptAndWait(c)
 		f.Binary = self
 		if err := f.Start(c); err != nil {
