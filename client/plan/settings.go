@@ -8,6 +8,7 @@ import (
 	"errors"
 	"fmt"
 	"math/big"
+	"net/url"
 	"slices"
 	"strconv"
 	"strings"
@@ -198,18 +199,7 @@ var taskFields = []field{
 	{
 		"cache", "URL of a cache in your network, which downloads try first",
 		func(r *Rules) string { return r.Cache },
-		func(r *Rules, v string) error {
-			if v == "" || strings.EqualFold(v, "none") {
-				r.Cache = ""
-				return nil
-			}
-			address, err := protocol.ParseAddress(v)
-			if err != nil {
-				return errors.New("want a URL such as http://cache.example.org:7740, or none")
-			}
-			r.Cache = address.String()
-			return nil
-		},
+		func(r *Rules, v string) (err error) { r.Cache, err = cacheURL(v); return err },
 	},
 	{
 		"power_region", "your country or grid zone for power, where it is not the region",
@@ -281,6 +271,25 @@ func (r *Rules) Set(name, value string) error {
 	}
 	*r = changed
 	return nil
+}
+
+// cacheURL returns the normal form of a cache's address, or "" for a word that turns the cache off.
+func cacheURL(value string) (string, error) {
+	if on, known := quantity.Yes(value); known && !on || value == "" || strings.EqualFold(value, "none") {
+		return "", nil
+	}
+	address, err := protocol.ParseAddress(value)
+	if err != nil && !strings.Contains(value, "/") && strings.ContainsAny(value, ".:") {
+		return "", errors.New("want a URL; add http:// in front")
+	}
+	u, unparsed := url.Parse(address.Base)
+	if err != nil || unparsed != nil {
+		return "", errors.New("want a URL such as http://cache.example.org:7740, or none")
+	}
+	if port, err := strconv.ParseUint(u.Port(), 10, 16); u.Port() != "" && (err != nil || port == 0) {
+		return "", errors.New("want a port from 1 to 65535")
+	}
+	return address.String(), nil
 }
 
 const leastDisk = 100 // the least room that makes sense, in MiB: a program and its inputs must fit

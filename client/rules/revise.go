@@ -44,10 +44,14 @@ func revise(old []byte, r *plan.Rules, m *plan.Machine) (b []byte, done bool) {
 	}
 	before := entries(&was)
 	for i, e := range entries(r) {
+		value, n := cmp.Or(e.value, e.none), values[e.name]
+		if n != nil && value == "" && e.example != "" {
+			t.remove(n, &e)
+			continue
+		}
 		if e.value == before[i].value {
 			continue
 		}
-		value, n := cmp.Or(e.value, e.none), values[e.name]
 		if older(n) {
 			from := strings.Index(t.s, olderRemark)
 			t.edits = append(t.edits, edit{from, from + len(olderRemark), "# " + e.about})
@@ -135,6 +139,13 @@ func (t *text) add(e *entry) {
 		return
 	}
 	t.added += strings.ReplaceAll(e.line(), "\n", t.end)
+}
+
+// remove puts a key's example, as a comment, in place of the key and its value.
+func (t *text) remove(n *yaml.Node, e *entry) {
+	from, _ := t.line(t.colon[n], t.colon[n])
+	_, to := t.span(n)
+	t.edits = append(t.edits, edit{from, max(to, t.colon[n]), "# " + e.example})
 }
 
 // replace changes a value as a whole. Remarks between its lines stay below it.

@@ -293,8 +293,8 @@ func entries(r *plan.Rules) (all []entry) {
 			s.Value = "[" + s.Value + "]"
 		}
 		add(s.Name, s.Value, s.About, items...)
-		if s.Name == "cache" { // a comment until it is set, because older clients reject keys that they do not know
-			all[len(all)-1].example, all[len(all)-1].none = "cache: http://cache.lan:7740", "none"
+		if s.Name == "cache" { // a comment unless it is set, because older clients reject keys that they do not know
+			all[len(all)-1].example = "cache: http://cache.lan:7740"
 		}
 	}
 	pause := strconv.FormatBool(r.Paused)
@@ -320,7 +320,7 @@ const weightsExample = "weights: {rare-proteins: 3}"
 func (e *entry) line() string {
 	first, rest, _ := strings.Cut(e.value, "\n")
 	text := strings.TrimRight(e.name+": "+first, " ")
-	if e.value == "" && e.none != "" {
+	if e.value == "" && e.example != "" {
 		text = "# " + e.example
 	}
 	text = fmt.Sprintf("%-40s # %s\n", text, e.about)
