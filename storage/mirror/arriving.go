@@ -61,6 +61,9 @@ func (a *arriving) readStored(p []byte, offset int64) (n int, err error) {
 	return a.stored.ReadAt(p, offset)
 }
 
+// Unverified implements parts.Unverified.
+func (a *arriving) Unverified() {}
+
 // Close implements storage.Blob.
 func (a *arriving) Close() error {
 	if a.stored == nil {

@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"io"
+	"maps"
 	"os"
 	"path/filepath"
 	"strconv"
@@ -82,6 +83,9 @@ func (m *Mirror) download(ctx context.Context, f *fetch) error {
 	if err := m.admit(f, size); err != nil {
 		return err
 	}
+	if err := m.trimUnfinished(); err != nil {
+		return err
+	}
 	if err := os.MkdirAll(f.dir, 0o700); err != nil {
 		return err
 	}
@@ -125,19 +129,23 @@ func (m *Mirror) admit(f *fetch, size int64) error {
 	}
 	f.size = size
 	m.fetching += size
-	return m.trimUnfinished()
+	return nil
 }
 
-// trimUnfinished deletes what interrupted fetches left, if it is old or running fetches need the space. The caller
-// holds mu, so that no fetch starts meanwhile.
+// trimUnfinished deletes what interrupted fetches left, if it is old or running fetches need the space. Readers do not
+// wait for it. A fetch that starts meanwhile does, in its own call, before it touches its directory.
 func (m *Mirror) trimUnfinished() error {
+	m.trimming.Lock()
+	defer m.trimming.Unlock()
+	m.mu.Lock()
+	running, spare := maps.Clone(m.fetches), m.cfg.Space/4-m.fetching
+	m.mu.Unlock()
 	entries, err := os.ReadDir(m.unfinished())
 	if err != nil {
 		return err
 	}
-	spare := m.cfg.Space/4 - m.fetching
 	for _, e := range entries {
-		if d, err := task.ParseDigest(e.Name()); err == nil && m.fetches[d] != nil {
+		if d, err := task.ParseDigest(e.Name()); err == nil && running[d] != nil {
 			continue
 		}
 		path := filepath.Join(m.unfinished(), e.Name())
@@ -145,7 +153,7 @@ func (m *Mirror) trimUnfinished() error {
 		size, noSize := fsutil.Size(path)
 		if noInfo == nil && noSize == nil && e.IsDir() && size <= spare && time.Since(info.ModTime()) < keepUnfinished {
 			spare -= size
-		} else if err := os.RemoveAll(path); err != nil {
+		} else if err := m.removeAll(path); err != nil {
 			return err
 		}
 	}

@@ -61,6 +61,9 @@ type Mirror struct {
 	work   sync.WaitGroup
 	routes http.Handler
 
+	trimming  sync.Mutex              // held by trimUnfinished; taken before mu
+	removeAll func(path string) error // os.RemoveAll, except in tests
+
 	mu       sync.Mutex
 	fetches  map[task.Digest]*fetch
 	fetching int64                     // bytes of the blobs that are being fetched
@@ -88,7 +91,7 @@ func Open(cfg Config) (*Mirror, error) {
 		return nil, err
 	}
 	m := &Mirror{cfg: cfg, ctx: ctx, cancel: cancel, store: store, sender: parts.NewSender(), fetches: map[task.Digest]*fetch{}, used: map[task.Digest]time.Time{}}
-	m.routes = m.handler()
+	m.routes, m.removeAll = m.handler(), os.RemoveAll
 	err = store.List(m.ctx, func(d task.Digest, _ int64) error {
 		m.used[d] = time.Time{}
 		return nil
@@ -217,7 +220,7 @@ func (m *Mirror) serveBlob(w http.ResponseWriter, r *http.Request) {
 		return
 	}
 	m.serve(w, r, d, func(b storage.Blob) error {
-		parts.SetHeaders(w.Header())
+		parts.SetHeaders(w.Header(), b)
 		w.Header().Set("ETag", `"`+d.String()+`"`)
 		http.ServeContent(w, r, "", time.Time{}, io.NewSectionReader(b, 0, b.Size()))
 		return nil

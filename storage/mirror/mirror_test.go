@@ -198,6 +198,50 @@ func TestColdMirrorStreamsOneFetchToAllReaders(t *testing.T) {
 	}
 }
 
+func TestOnlyVerifiedBytesMayBeCached(t *testing.T) {
+	release := make(chan struct{})
+	c := &cluster{gate: func(offset int64) error {
+		if offset > 0 {
+			<-release
+		}
+		return nil
+	}}
+	d, _ := c.add(1, 2*mib)
+	m := open(t, t.TempDir(), c)
+	defer m.Close()
+	check := func(want string) {
+		for _, path := range []string{protocol.PartPath(d, 0, mib), protocol.PathBlobs + d.String()} {
+			w, r := httptest.NewRecorder(), httptest.NewRequest("GET", path, nil)
+			r.Header.Set("Range", "bytes=0-9")
+			m.ServeHTTP(w, r)
+			if got := w.Header().Get("Cache-Control"); w.Code >= 300 || !strings.Contains(got, want) {
+				t.Errorf("%s: status %d with Cache-Control %q, want %s", path, w.Code, got, want)
+			}
+		}
+	}
+	check("no-store")
+	close(release)
+	get(m, protocol.PathBlobs+d.String(), "")
+	check("immutable")
+}
+
+func TestReadersDoNotWaitForADeletion(t *testing.T) {
+	c, dir := &cluster{}, t.TempDir()
+	d, _ := c.add(1, 100)
+	c.blobs[protocol.HeldPath(d)] = []byte(`{"held":true}`)
+	m := open(t, dir, c)
+	defer m.Close()
+	get(m, protocol.PathBlobs+d.String(), "")
+	if err := os.WriteFile(filepath.Join(dir, "unfinished", "litter"), nil, 0o600); err != nil {
+		t.Fatal(err)
+	}
+	code := 0
+	m.BeforeDeleting(func() { code, _ = get(m, protocol.PathBlobs+d.String(), "") }) // deadlocks if readers wait
+	if err := m.Prune(t.Context()); err != nil || code != http.StatusOK {
+		t.Errorf("status %d during the deletion; %v", code, err)
+	}
+}
+
 func TestPartsThatReadersWaitForComeFirst(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := &cluster{gate: func(offset int64) error {

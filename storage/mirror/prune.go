@@ -48,8 +48,6 @@ func (m *Mirror) Prune(ctx context.Context) error {
 			return err
 		}
 	}
-	m.mu.Lock()
-	defer m.mu.Unlock()
 	return m.trimUnfinished()
 }
 

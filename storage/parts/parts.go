@@ -87,7 +87,7 @@ func (s *Sender) Send(w http.ResponseWriter, q Request, b storage.Blob) error {
 	} else if _, err := body.ReadAt(make([]byte, 1), 0); err != nil && err != io.EOF {
 		return err // once the status is sent, the cause cannot be reported
 	}
-	SetHeaders(w.Header())
+	SetHeaders(w.Header(), b)
 	w.Header().Add("Vary", "Accept-Encoding")
 	w.Header().Set(protocol.HeaderSize, strconv.FormatInt(b.Size(), 10))
 	w.Header().Set("Content-Length", strconv.FormatInt(body.Size(), 10))
@@ -95,9 +95,17 @@ func (s *Sender) Send(w http.ResponseWriter, q Request, b storage.Blob) error {
 	return nil
 }
 
-// SetHeaders marks a response as bytes that never change, and that a browser must not display.
-func SetHeaders(h http.Header) {
+// Unverified marks a blob whose bytes have not been checked against its digest yet.
+type Unverified interface{ Unverified() }
+
+// SetHeaders marks a response as bytes of b, which a browser must not display. Caches may keep them unless b is
+// Unverified.
+func SetHeaders(h http.Header, b storage.Blob) {
 	h.Set("Cache-Control", "public, max-age=31536000, immutable")
+	if _, unverified := b.(Unverified); unverified {
+		h.Set("Cache-Control", "no-store")
+		h.Set("X-Accel-Expires", "0") // deploy/nginx-mirror.conf ignores Cache-Control
+	}
 	h.Set("Content-Type", "application/octet-stream")
 	h.Set("Content-Disposition", "attachment")
 }
