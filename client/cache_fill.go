@@ -96,6 +96,16 @@ func (w *growingFile) complete(d task.Digest, fetch fetchFunc) (err error) {
 		return diskError(err)
 	}
 	matches := func() bool { return task.Digest(h.Sum(nil)) == d }
+	if w.size >= w.limit && !matches() { // damaged on the disk, which is no source's fault
+		if _, err := w.f.Seek(0, io.SeekStart); err != nil {
+			return diskError(err)
+		}
+		if err := w.f.Truncate(0); err != nil {
+			return diskError(err)
+		}
+		w.size = 0
+		h.Reset()
+	}
 	if w.size < w.limit && !matches() { // the client may have stopped just before the rename
 		if err := fetch(w.size, io.MultiWriter(w, h)); err != nil {
 			return err

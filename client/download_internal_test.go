@@ -156,6 +156,16 @@ func TestDownloadResumesAfterARestart(t *testing.T) {
 	}
 }
 
+func TestADamagedDownloadOfFullLengthLeavesBothTries(t *testing.T) {
+	blob, wrong := noise(2<<20), make([]byte, 2<<20)
+	a := downloadingAgent(t, t.TempDir(), serveFile(t, blob), plan.Rules{Cache: serveFile(t, wrong).URL}, io.Discard)
+	interrupt(t, a.cache, task.Sum(blob), len(blob), wrong)
+	mustTake(t, a, blob, int64(len(blob)))
+	if a.cache.size != int64(len(blob)) {
+		t.Errorf("the cache counts %d bytes", a.cache.size)
+	}
+}
+
 func TestInterruptedDownloadsDoNotPileUp(t *testing.T) {
 	c, received := newCache(t, 3<<20), make([]byte, 1<<20)
 	for i := range 10 {
