@@ -24,7 +24,7 @@ type Downloader struct {
 	mu      sync.Mutex
 	sources map[sourceKey]*source
 	turn    int           // advances with each part, so that equal sources take turns
-	typical time.Duration // how long the last large part took; zero before the first
+	typical time.Duration // how long this machine's line needed for the last large part; zero before the first
 }
 
 // NewDownloader returns a Downloader that shares r's connections and list of members.
@@ -215,7 +215,7 @@ func (t *Transfer) race(ctx context.Context, p *part) (done bool, err error) {
 		case q := <-finished:
 			i := slices.Index(running, q)
 			if q.err == nil {
-				t.d.won(q, running[:i])
+				t.d.won(q, running[:i], running[i+1:])
 				p.add(q)
 				return true, nil
 			}

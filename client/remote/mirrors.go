@@ -72,8 +72,8 @@ func (r *Remote) mayCall(mirror string) error {
 	return nil
 }
 
-// CheckCache returns nil if a cache answers as it should. It asks for a blob that cannot exist, and expects Sheaf's
-// own refusal, which a cache passes on from the cluster.
+// CheckCache returns nil if a cache or mirror answers as it should. It asks for a blob that cannot exist, and expects
+// Sheaf's own refusal, which a cache passes on from the cluster.
 func CheckCache(ctx context.Context, address string) error {
 	at, err := protocol.ParseAddress(address)
 	if err != nil {

@@ -150,6 +150,61 @@ func TestATricklingMirrorIsLeftAfterAnOutage(t *testing.T) {
 	})
 }
 
+// Each part takes a little longer than the one before, so that none is slow compared with the last.
+func TestAMirrorThatSlowsDownGraduallyIsLeft(t *testing.T) {
+	b, _ := content(mib)
+	withFleet(t, b, func(t *testing.T, f *fleet) {
+		for _, host := range []string{"a", "b", "c"} {
+			f.put(host, throttled(mib/4, origin(b)))
+		}
+		f.announce("tiring", "", origin(b))
+		d := f.downloader()
+		for seconds := 2; seconds < 60; seconds += 2 {
+			f.put("tiring", throttled(mib/seconds, origin(b)))
+			f.own.CloseIdleConnections()
+			if took := f.download(d, remote.Site{}, mib); took > 20*time.Second {
+				t.Fatalf("a part took %s, although a coordinator sends it in 3s", took)
+			}
+		}
+		if !strings.Contains(f.log.String(), "mirror=http://tiring") {
+			t.Errorf("the log says %q", &f.log)
+		}
+	})
+}
+
+func TestASlowLineIsNotTheMirrorsFault(t *testing.T) {
+	b, _ := content(16 * mib)
+	withFleet(t, b, func(t *testing.T, f *fleet) {
+		f.announce("near", "", origin(b))
+		d := f.downloader()
+		f.download(d, remote.Site{}, 16*mib)
+		for _, host := range []string{"a", "b", "c", "near"} {
+			f.put(host, throttled(32<<10, origin(b)))
+		}
+		f.own.CloseIdleConnections()
+		f.download(d, remote.Site{}, 16*mib)
+		if sent := f.sentBy("a", "b", "c"); sent > 2*window*mib || f.log.Len() > 0 {
+			t.Errorf("the coordinators sent %d bytes; log: %s", sent, &f.log)
+		}
+	})
+}
+
+func TestACacheFailsUntilItWorksAgain(t *testing.T) {
+	b, _ := content(1000)
+	withFleet(t, b, func(t *testing.T, f *fleet) {
+		d, site := f.downloader(), remote.Site{Cache: "http://room"}
+		for i, serve := range []http.HandlerFunc{origin(b), drop, origin(b)} {
+			f.put("room", serve)
+			f.own.CloseIdleConnections()
+			f.download(d, site, 1000)
+			time.Sleep(time.Hour)
+			if err := d.CacheFailure(site.Cache); (err != nil) != (i == 1) {
+				t.Errorf("after download %d: %v", i, err)
+			}
+		}
+	})
+}
+
 func TestAMirrorMayLackABlob(t *testing.T) {
 	b, _ := content(12 * mib)
 	withFleet(t, b, func(t *testing.T, f *fleet) {

@@ -7,6 +7,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/sheafgrid/sheaf/internal/quantity"
 	"github.com/sheafgrid/sheaf/protocol"
 	"github.com/sheafgrid/sheaf/task"
 )
@@ -50,7 +51,8 @@ type source struct {
 	bucketFailed atomic.Int64
 
 	// Guarded by Downloader.mu.
-	failures   int // in a row
+	failures   int   // in a row
+	failure    error // why it was last avoided; nil once it has sent a part again
 	avoidUntil time.Time
 	distrusted time.Time // until when it is avoided for wrong bytes
 }
@@ -149,8 +151,8 @@ func (d *Downloader) timeLeft(running []*request) time.Duration {
 	return time.Duration(len(running))*patience - time.Since(q.began)
 }
 
-// won notes that a request succeeded before others that began earlier.
-func (d *Downloader) won(q *request, overtaken []*request) {
+// won notes that a request succeeded before others for the same part, which began earlier or later.
+func (d *Downloader) won(q *request, overtaken, later []*request) {
 	for _, slow := range overtaken {
 		d.avoid(slow.source, fmt.Errorf("it sent %d of %d bytes in %s, and %s was faster",
 			slow.received.Load(), slow.length, time.Since(slow.began).Round(time.Second), q.source.at.Base))
@@ -158,11 +160,43 @@ func (d *Downloader) won(q *request, overtaken []*request) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	if q.length >= protocol.PartSize/2 {
-		d.typical = max(time.Since(q.began), time.Millisecond)
+		d.typical = max(d.lineTime(q, later), time.Millisecond)
 	}
 	if !q.source.avoided() {
-		q.source.failures = 0
+		q.source.failures, q.source.failure = 0, nil
 	}
+}
+
+// lineTime estimates how long this machine's line needs for the part that q has fetched. A mirror's own time never
+// suffices to raise the estimate, or a mirror that slows down gradually would never be overdue: a source that was asked later
+// must have been slow too. The caller holds mu.
+func (d *Downloader) lineTime(q *request, later []*request) time.Duration {
+	took := time.Since(q.began)
+	if q.source.kind == coordinator {
+		return took
+	}
+	var rivals []time.Duration // how long each would have needed at its speed so far
+	for _, r := range later {
+		if received := r.received.Load(); received > 0 {
+			rivals = append(rivals, time.Since(r.began)/time.Duration(received)*time.Duration(q.received.Load()))
+		}
+	}
+	if len(rivals) == 0 {
+		return min(took, d.typical)
+	}
+	return min(took, slices.Min(rivals))
+}
+
+// CacheFailure returns why downloads last avoided the cache at an address, or nil if it has worked since.
+func (d *Downloader) CacheFailure(address string) error {
+	at, err := protocol.ParseAddress(address)
+	if err != nil {
+		return err
+	}
+	s := d.source(siteCache, at)
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	return s.failure
 }
 
 // avoid backs off from a source that failed. Requests that were in flight together count as one failure.
@@ -174,12 +208,12 @@ func (d *Downloader) avoid(s *source, cause error) {
 	}
 	backoff := min(s.kind.firstBackoff<<min(s.failures, 10), longestBackoff)
 	s.failures++
-	s.avoidUntil = time.Now().Add(backoff)
+	s.avoidUntil, s.failure = time.Now().Add(backoff), cause
 	log := d.remote.cfg.Logger.Warn
 	if s.kind == coordinator {
 		log = d.remote.cfg.Logger.Debug // the cluster's health is its operator's concern, and an outage is logged by try
 	}
-	log("a "+s.kind.name+" does not answer properly; downloading from other sources", s.kind.name, s.at.Base, "error", cause, "retry_in", backoff)
+	log("a "+s.kind.name+" does not answer properly; using other sources for "+quantity.DurationText(backoff), s.kind.name, s.at.Base, "error", cause)
 }
 
 // distrust avoids a mirror that sent wrong bytes.
@@ -190,6 +224,6 @@ func (d *Downloader) distrust(s *source, cause error) {
 		return
 	}
 	s.distrusted = time.Now().Add(wrongBackoff)
-	s.avoidUntil = s.distrusted
+	s.avoidUntil, s.failure = s.distrusted, cause
 	d.remote.cfg.Logger.Warn("a "+s.kind.name+" sent wrong bytes; they were discarded, and it will not be used for a day", s.kind.name, s.at.Base, "error", cause)
 }
