@@ -35,12 +35,13 @@ type Status struct {
 	Card       CardStatus
 	Counts     Counts // since the agent was opened
 	Members    []protocol.Member
-	NextCall   time.Time // when it calls a coordinator, where nothing happens before; zero: it is calling
+	NextCall   time.Time // when it calls a coordinator, where nothing happens before; zero: it is calling, or plans no call
 
-	Failure  error       // why nobody answers, or why the last request was refused; nil: neither
-	PassedBy task.Reason // why the last answer brought less work than was asked for
-	Trouble  string      // why tasks would fail on this machine now, in a sentence
-	Doubted  bool        // others did not confirm one of its results, and the cluster holds that against it
+	Failure      error       // why nobody answers, or why the last request was refused; nil: neither
+	CacheFailure error       // why downloads last avoided the owner's cache; nil: it works, or there is none
+	PassedBy     task.Reason // why the last answer brought less work than was asked for
+	Trouble      string      // why tasks would fail on this machine now, in a sentence
+	Doubted      bool        // others did not confirm one of its results, and the cluster holds that against it
 }
 
 // TaskStatus is one task that is held.
@@ -117,19 +118,13 @@ func (r *run) publish(rules plan.Rules, revision uint64, d *plan.Decision, reaso
 	defer r.mu.Unlock()
 	s := &r.status
 	s.Enrolled, s.Rules, s.Revision, s.Reason, s.Barred = r.link.enrolled, rules, revision, d.Reason, d.Barred
-	s.Tasks, s.Counts, s.Members, s.NextCall = tasks, r.counts, r.link.members, time.Time{}
+	s.Tasks, s.Counts, s.Members, s.NextCall = tasks, r.counts, r.link.members, d.NextCall
 	s.Failure, s.PassedBy, s.Doubted, s.Trouble = cmp.Or(r.remote.Failure(), r.link.failure), r.contact.Reason, r.lastFound != protocol.Found{}, ""
 	if time.Now().Before(r.trouble.until) {
 		s.Trouble = r.trouble.text
 	}
 	if r.link.owner != nil {
 		s.Cluster = r.link.owner.Cluster
-	}
-	if !r.contact.Busy {
-		s.NextCall = r.contact.NotAfter
-		if r.contact.RestUntil.After(s.NextCall) {
-			s.NextCall = r.contact.RestUntil
-		}
 	}
 }
 
@@ -139,6 +134,9 @@ func (a *Agent) Status() Status {
 	s := a.status
 	a.mu.Unlock()
 	s.Card.Status = a.cfg.Card.Status()
+	if s.Rules.Cache != "" {
+		s.CacheFailure = a.downloader.CacheFailure(s.Rules.Cache)
+	}
 	tasks := s.Tasks
 	s.Tasks, s.Members = nil, slices.Clone(s.Members)
 	for _, t := range tasks {

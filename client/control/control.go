@@ -26,25 +26,26 @@ var (
 
 // Status is what a client does, and why.
 type Status struct {
-	Account  string         `json:"account"`
-	Host     string         `json:"host"`
-	Owner    task.Key       `json:"account_key"`
-	Cluster  task.ClusterID `json:"cluster,omitzero"`  // missing: none has answered yet
-	Members  []string       `json:"members,omitempty"` // URLs of the cluster's coordinators
-	Enrolled bool           `json:"enrolled"`
-	Code     plan.Code      `json:"reason"`  // why it computes, or why not
-	Text     string         `json:"text"`    // the same as a sentence
-	Busy     bool           `json:"busy"`    // it computes, or did so just now and is between two tasks
-	Notices  bool           `json:"notices"` // it may show some on the desktop
-	Rules    Rules          `json:"rules"`
-	Tasks    []Task         `json:"tasks"`
-	Card     *Card          `json:"gpu,omitempty"`     // missing: none is allowed
-	Computed uint64         `json:"computed"`          // since it was started: brought a result
-	Failed   uint64         `json:"failed"`            // brought none
-	Accepted uint64         `json:"accepted"`          // reports that counted
-	Mistake  string         `json:"mistake,omitempty"` // in the rules' file: what held before goes on
-	Page     string         `json:"page,omitempty"`    // the address of its page
-	Clusters []Cluster      `json:"clusters"`          // that it computes for; what is above is of the first, or of all together
+	Account      string         `json:"account"`
+	Host         string         `json:"host"`
+	Owner        task.Key       `json:"account_key"`
+	Cluster      task.ClusterID `json:"cluster,omitzero"`  // missing: none has answered yet
+	Members      []string       `json:"members,omitempty"` // URLs of the cluster's coordinators
+	Enrolled     bool           `json:"enrolled"`
+	Code         plan.Code      `json:"reason"`  // why it computes, or why not
+	Text         string         `json:"text"`    // the same as a sentence
+	Busy         bool           `json:"busy"`    // it computes, or did so just now and is between two tasks
+	Notices      bool           `json:"notices"` // it may show some on the desktop
+	Rules        Rules          `json:"rules"`
+	Tasks        []Task         `json:"tasks"`
+	Card         *Card          `json:"gpu,omitempty"`           // missing: none is allowed
+	Computed     uint64         `json:"computed"`                // since it was started: brought a result
+	Failed       uint64         `json:"failed"`                  // brought none
+	Accepted     uint64         `json:"accepted"`                // reports that counted
+	Mistake      string         `json:"mistake,omitempty"`       // in the rules' file: what held before goes on
+	CacheFailure string         `json:"cache_failure,omitempty"` // why downloads last avoided the owner's cache
+	Page         string         `json:"page,omitempty"`          // the address of its page
+	Clusters     []Cluster      `json:"clusters"`                // that it computes for; what is above is of the first, or of all together
 }
 
 // Card is what the graphics card does.

@@ -45,6 +45,7 @@ func (p *planner) contact() {
 		at = c.NotBefore
 	}
 	if at.After(p.now) {
+		p.out.NextCall = at
 		p.wake(at)
 		return
 	}

@@ -118,12 +118,13 @@ type Action struct {
 
 // Decision is what to do now, and why things are as they are.
 type Decision struct {
-	Actions []Action  // in their order
-	Wake    time.Time // ask again by then; zero: only when something happens
-	Done    bool      // the owner wanted it to finish, and nothing is left to do
-	Free    bool      // tasks might run now, whether there are any or not
-	Barred  bool      // nothing may be transferred now, unless it is urgent
-	Claim   Claim     // on the machine's cores, where several clusters share them
+	Actions  []Action  // in their order
+	Wake     time.Time // ask again by then; zero: only when something happens
+	NextCall time.Time // when a coordinator is called unless something happens first; zero: now, or no call is planned
+	Done     bool      // the owner wanted it to finish, and nothing is left to do
+	Free     bool      // tasks might run now, whether there are any or not
+	Barred   bool      // nothing may be transferred now, unless it is urgent
+	Claim    Claim     // on the machine's cores, where several clusters share them
 
 	Reason   Reason   // what the machine does, or why it does nothing
 	Attempts []Reason // of each attempt of the queue, in the queue's order

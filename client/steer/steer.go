@@ -203,6 +203,9 @@ func (c *Client) Status() control.Status {
 		if out.Host == "" {
 			out.Account, out.Host, out.Owner, out.Cluster, out.Enrolled = s.Account, s.Host, s.AccountKey, s.Cluster, s.Enrolled
 		}
+		if s.CacheFailure != nil {
+			out.CacheFailure = s.CacheFailure.Error()
+		}
 		if now := time.Now(); rules.When.Card.Allowed && m.runs && !s.Rules.Left {
 			out.Card = &control.Card{Name: s.Card.Card, InUse: s.Card.InUse(now), Failed: s.Card.Err != nil, Products: s.Card.Products, Text: s.Card.Text(now)}
 		}
