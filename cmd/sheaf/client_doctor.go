@@ -204,7 +204,7 @@ func (c *clientDoctorCommand) tryCache(ctx context.Context) []finding {
 		return nil
 	}
 	if err := remote.CheckCache(ctx, r.Cache); err != nil {
-		return []finding{ill("cache", fmt.Errorf("%s: %w", r.Cache, err), "Downloads use other sources meanwhile. Start the cache, or remove it: sheaf client set cache=none")}
+		return []finding{ill("cache", fmt.Errorf("%s: %w", r.Cache, err), "Downloads use other sources meanwhile. Check the address and that the cache is running, or turn it off: sheaf client set cache=none")}
 	}
 	return []finding{healthy("cache", "%s answers; downloads try it first", r.Cache)}
 }

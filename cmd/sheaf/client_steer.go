@@ -43,6 +43,9 @@ func (c *clientStatusCommand) Run(a *app) error {
 	if s.Card != nil {
 		a.Item("graphics", "%s", cardText(s.Card))
 	}
+	if s.CacheFailure != "" {
+		a.Item("cache", "failing, so downloads use other sources: %s. Check it with: sheaf client doctor", s.CacheFailure)
+	}
 	cardAllowed := slices.ContainsFunc(s.Rules.Settings, func(one plan.Setting) bool { return one.Name == "gpu" && one.Value != "no" })
 	var limits []string
 	for _, one := range s.Rules.Settings {

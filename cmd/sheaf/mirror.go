@@ -153,6 +153,12 @@ func (c *operatorMirrorCommand) Run(a *app) error {
 	}
 	if !strings.HasPrefix(m.URL, "https://") && !remote.IsLoopback(m.URL) {
 		a.Say("Only clients started with --plain-http will use it. Give it an https:// address to serve the others too.")
+		if !c.PlainHTTP {
+			return nil // without that flag, this command does not call such an address either
+		}
+	}
+	if err := remote.CheckCache(a.Context, m.URL); err != nil {
+		fmt.Fprintf(a.Stderr, "sheaf: warning: the mirror does not answer properly: %v. Check the address and that the mirror is running; machines use other sources meanwhile.\n", err)
 	}
 	return nil
 }
