@@ -17,6 +17,17 @@ func Reread(f *os.File) error {
 	return nil
 }
 
+// PunchHole frees the disk space of a range of a file, which then reads as zeros. The file keeps its length. On a file
+// system without holes the error is errors.ErrUnsupported.
+func PunchHole(f *os.File, offset, length int64) error {
+	for {
+		err := unix.Fallocate(int(f.Fd()), unix.FALLOC_FL_PUNCH_HOLE|unix.FALLOC_FL_KEEP_SIZE, offset, length)
+		if err != unix.EINTR {
+			return os.NewSyscallError("fallocate", err)
+		}
+	}
+}
+
 // SyncAll makes all files below a folder durable. One call for the whole file system takes far less than one for each.
 func SyncAll(dir string) error {
 	f, err := os.Open(dir)

@@ -2,10 +2,16 @@
 
 package fsutil
 
-import "os"
+import (
+	"errors"
+	"os"
+)
 
 // Reread writes the file once more: see the one for Linux.
 func Reread(f *os.File) error { return rewrite(f) }
+
+// PunchHole is implemented only for Linux.
+func PunchHole(*os.File, int64, int64) error { return errors.ErrUnsupported }
 
 // SyncAll is for images, which only Linux runs. Here it syncs the folder itself.
 func SyncAll(dir string) error { return SyncDir(dir) }

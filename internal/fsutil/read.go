@@ -91,13 +91,13 @@ func Find(path string) string {
 	return path
 }
 
-// Size is how many bytes the files in a folder have, all the way down. What goes away meanwhile counts for nothing.
+// Size returns the bytes of all files under a directory, without their holes. Files that vanish meanwhile are not counted.
 func Size(dir string) (size int64, err error) {
 	err = filepath.WalkDir(dir, func(_ string, d fs.DirEntry, err error) error {
 		if err == nil && d.Type().IsRegular() {
 			var info fs.FileInfo
 			if info, err = d.Info(); err == nil {
-				size += info.Size()
+				size += min(info.Size(), allocated(info))
 			}
 		}
 		if errors.Is(err, fs.ErrNotExist) {

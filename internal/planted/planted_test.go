@@ -27,6 +27,7 @@ var catches = []struct {
 	{planted.AckBeforeSync, "coordinator/consensus", "TestPowerCutAtEveryStep", `R1: entry \d+ was stored`, all},
 	{planted.AckBeforeSync, "coordinator/consensus", "TestNodePowerCutAtEveryStep", `R1: (project \d+ was acknowledged and is gone|it was bootstrapped, and does not lead)`, all},
 	{planted.OutputsBeforeSync, "storage/segments", "TestPowerCutAtEveryStep", `an acknowledged blob of \d+ bytes`, all},
+	{planted.OutputsBeforeSync, "storage/volumes", "TestR1PowerCutAtEveryStep", `the acknowledged record \d+ is gone`, nil},
 	{planted.DropDirectorySync, "storage/dir", "TestPowerCutAtEveryStep", `an acknowledged blob of \d+ bytes is gone`, all},
 	{planted.DropSnapshotDirSync, "coordinator/consensus", "TestPowerCutAtEveryStep", `R1: the (newest )?snapshot|there is no snapshot, and the log begins`, all},
 	{planted.SkipDuplicateCheck, "coordinator/state", "TestR2NumberedRequests", `R2: `, nil},

@@ -38,6 +38,7 @@ type File interface {
 	io.WriterAt
 	io.Closer
 	Truncate(size int64) error
+	PunchHole(offset, length int64) error // see fsutil.PunchHole
 	Sync() error
 	Length() (int64, error)
 	Reread() error // what a write or sync that failed left in memory alone goes, or is written again
@@ -68,6 +69,19 @@ func Open(path string, look func(Disk) error) (Disk, error) {
 
 // OpenReadOnly opens a directory for looking. No lock is taken, and what would change something is fs.ErrPermission.
 func OpenReadOnly(path string) (Disk, error) { return openRoot(path, true) }
+
+// WriteFile creates a file whose bytes, but not yet its name, are durable.
+func WriteFile(d Disk, name string, b []byte) error {
+	f, err := d.Create(name)
+	if err != nil {
+		return err
+	}
+	_, err = f.Write(b)
+	if err == nil {
+		err = f.Sync()
+	}
+	return errors.Join(err, f.Close())
+}
 
 // osDisk is a directory of the operating system. os.Root keeps every name inside of it, and on Windows renames and
 // removes files that are open.
@@ -169,6 +183,10 @@ func (f osFile) Truncate(size int64) error {
 		return nil
 	}
 	return f.File.Truncate(size)
+}
+
+func (f osFile) PunchHole(offset, length int64) error {
+	return fsutil.PunchHole(f.File, offset, length)
 }
 
 func (f osFile) Sync() error {

@@ -77,7 +77,7 @@ func (d *Disk) Dead() (dead bool) {
 }
 
 // Failed is what the step that FailAt named was: "create", "write", "sync
-// file", "sync directory", "rename", "remove", "mkdir", "truncate", "close".
+// file", "sync directory", "rename", "remove", "mkdir", "truncate", "punch", "close".
 func (d *Disk) Failed() (what string) {
 	d.set(func() { what = d.failed })
 	return what

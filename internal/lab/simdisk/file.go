@@ -90,6 +90,18 @@ func (f *File) Truncate(size int64) error {
 	return nil
 }
 
+// PunchHole fills a range of the file with zeros.
+func (f *File) PunchHole(offset, length int64) error {
+	f.disk.mu.Lock()
+	defer f.disk.mu.Unlock()
+	if err := f.disk.step("punch"); err != nil {
+		return err
+	}
+	size := int64(len(f.node.now))
+	clear(f.node.now[min(offset, size):min(offset+length, size)])
+	return nil
+}
+
 // Sync puts the file's bytes onto the disk, not its name.
 func (f *File) Sync() error {
 	f.disk.mu.Lock()
