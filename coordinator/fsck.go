@@ -182,6 +182,9 @@ func (f *checkup) scrub(ctx context.Context, name string, whole *int64) (*dir.St
 	if err != nil {
 		return nil, err
 	}
+	for _, damage := range s.Damage() {
+		f.note(damage)
+	}
 	free := func(context.Context, int) error { return nil }
 	err = s.Scrub(ctx, task.Digest{}, free, func(_ task.Digest, err error) error {
 		if err == nil {

@@ -132,12 +132,16 @@ func flipIn(t *testing.T, path string) {
 		t.Fatal(err)
 	}
 	n := len(bytes.TrimRight(b, "\x00"))
+	at := n / 2
+	if strings.HasSuffix(path, ".volume") {
+		at = n - 100 // in the last blob; the middle may be padding
+	}
 	f, err := os.OpenFile(path, os.O_WRONLY, 0)
 	if err != nil {
 		t.Fatal(err)
 	}
 	defer f.Close()
-	if _, err := f.WriteAt([]byte{b[n/2] ^ 1}, int64(n/2)); err != nil {
+	if _, err := f.WriteAt([]byte{b[at] ^ 1}, int64(at)); err != nil {
 		t.Fatal(err)
 	}
 }
@@ -177,7 +181,7 @@ func TestFlippedBitsAreNamedAndRepaired(t *testing.T) {
 		t.Fatalf("an undamaged folder: %+v", healthy)
 	}
 
-	flipped := filesIn(t, b, worn.Name+"/blobs/*/*.blob", worn.Name+"/outputs/*/*.blob", worn.Name+"/segments/*.segment")
+	flipped := filesIn(t, b, worn.Name+"/blobs/*/*.blob", worn.Name+"/outputs/volumes/*.volume", worn.Name+"/segments/*.segment")
 	for _, path := range flipped {
 		flipIn(t, path)
 	}

@@ -127,13 +127,14 @@ func (d *Disk) Close() error {
 	return errors.Join(errs...)
 }
 
-// Run looks after the disk until ctx ends or it fails: it drops outputs that are packed by now, has damaged blobs
-// repaired, and forgets uploads that were given up.
+// Run looks after the disk until ctx ends or it fails: it drops outputs that are packed by now, frees the space of
+// deleted ones, has damaged blobs repaired, and forgets uploads that were given up.
 func (d *Disk) Run(ctx context.Context, node Node, repair Repair) error {
 	d.repair = repair
 	g, ctx := errgroup.WithContext(ctx)
 	g.Go(func() error { return d.Watch.Run(ctx) })
 	g.Go(func() error { return d.Outputs.forget(ctx, node) })
+	g.Go(func() error { return d.Outputs.tendVolumes(ctx, node, d.cfg.Logger) })
 	g.Go(func() error { return d.scrub.Run(ctx) })
 	g.Go(func() error { return d.expireUploads(ctx) })
 	return g.Wait()

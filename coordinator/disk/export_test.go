@@ -16,6 +16,11 @@ func OpenOutputs(ctx context.Context, dir string, clock *collect.Clock, bucket s
 	return d.openOutputs(ctx, bucket)
 }
 
+// EnableVolumes is enableVolumes.
+func (o *Outputs) EnableVolumes(ctx context.Context, version uint16) (bool, error) {
+	return o.enableVolumes(ctx, version, slog.New(slog.DiscardHandler))
+}
+
 // ForgetSealed is forgetSealed.
 func (o *Outputs) ForgetSealed(ctx context.Context, node Node) error {
 	return o.forgetSealed(ctx, node)

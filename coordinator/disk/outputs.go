@@ -25,7 +25,7 @@ import (
 // Segments is the folder of small outputs.
 const Segments = "segments"
 
-// Outputs keeps what hosts returned: small outputs, and the lists of all, in segments; large ones each by itself, on
+// Outputs keeps what hosts returned: small outputs, and the lists of all, in segments; large ones in a directory on
 // this disk or in a bucket.
 type Outputs struct {
 	*tiered.Store
@@ -35,6 +35,7 @@ type Outputs struct {
 	watched watched // the Store, of which only small outputs are put through here
 	small   *segments.Store
 	large   *dir.Store
+	onDisk  watched       // large
 	bucket  storage.Blobs // nil: none
 	room    *reserve.Disk
 }
@@ -54,9 +55,12 @@ func (d *Disk) openOutputs(ctx context.Context, bucket storage.Blobs) (*Outputs,
 	if err != nil {
 		return nil, errors.Join(err, small.Close())
 	}
-	o := &Outputs{small: small, large: large, bucket: bucket, room: d.Disk}
+	for _, damage := range large.Damage() {
+		log.Warn("a volume of outputs was damaged; any output that is lost is fetched from other coordinators", "error", damage)
+	}
+	o := &Outputs{small: small, large: large, onDisk: watched{large, d.Watch, largePath}, bucket: bucket, room: d.Disk}
 	if bucket == nil {
-		o.Large = collect.NewStore(reserve.NewStore(&watched{large, d.Watch, largePath}, d.Disk), d.Clock)
+		o.Large = collect.NewStore(reserve.NewStore(&o.onDisk, d.Disk), d.Clock)
 	}
 	o.Store = tiered.New(small, o.big())
 	o.watched = watched{o.Store, d.Watch, path}

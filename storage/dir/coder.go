@@ -15,8 +15,9 @@ import (
 
 // packer compresses chunks, one at a time. Its parts are made on first use.
 type packer struct {
-	zstd *zstd.Encoder
-	out  []byte // what is to be written next; the space is used again
+	zstd  *zstd.Encoder
+	out   []byte // what is to be written next; the space is used again
+	probe []byte // the last probe, compressed
 }
 
 // packers lends packers, never more than it was made with, and first the one that came back last: the others stay small
@@ -57,29 +58,29 @@ func (p *packers) give(k *packer) {
 	p.free <- struct{}{}
 }
 
-// pack appends a chunk as it is to be stored at offset, and describes it. sum is its digest.
-func (k *packer) pack(chunk []byte, sum task.Digest, offset int64) (entry, error) {
+// pack appends a chunk to out as it is to be stored at offset, and describes it. sum is its digest.
+func (k *packer) pack(out, chunk []byte, sum task.Digest, offset int64) ([]byte, entry, error) {
 	if k.zstd == nil {
 		var err error
 		// The frame needs no checksum of its own: the table has two.
 		k.zstd, err = zstd.NewWriter(nil, zstd.WithEncoderConcurrency(1), zstd.WithEncoderCRC(false), zstd.WithLowerEncoderMem(true),
 			zstd.WithWindowSize(storage.ChunkSize), zstd.WithEncoderLevel(zstd.SpeedFastest))
 		if err != nil {
-			return entry{}, fmt.Errorf("start zstd: %w", err)
+			return out, entry{}, fmt.Errorf("start zstd: %w", err)
 		}
 	}
-	start := len(k.out)
+	start := len(out)
 	e := entry{offset: offset, encoding: encodingZstd, sum: sum}
 	if k.promises(chunk) {
-		k.out = k.zstd.EncodeAll(chunk, k.out)
+		out = k.zstd.EncodeAll(chunk, out)
 	}
-	if worth := len(chunk) - len(chunk)/16; len(k.out) == start || len(k.out)-start >= worth {
-		k.out = append(k.out[:start], chunk...)
+	if worth := len(chunk) - len(chunk)/16; len(out) == start || len(out)-start >= worth {
+		out = append(out[:start], chunk...)
 		e.encoding = encodingRaw
 	}
-	stored := k.out[start:]
+	stored := out[start:]
 	e.length, e.crc = len(stored), crc32.Checksum(stored, castagnoli)
-	return e, nil
+	return out, e, nil
 }
 
 // A chunk of many probes is compressed only if a part out of its middle becomes smaller by nearly half, as text does:
@@ -97,11 +98,8 @@ func (k *packer) promises(chunk []byte) bool {
 		return true
 	}
 	middle := len(chunk) / 2
-	end := len(k.out)
-	k.out = k.zstd.EncodeAll(chunk[middle:middle+probe], k.out)
-	size := len(k.out) - end
-	k.out = k.out[:end]
-	return size < promising
+	k.probe = k.zstd.EncodeAll(chunk[middle:middle+probe], k.probe[:0])
+	return len(k.probe) < promising
 }
 
 // unpacker reads and expands chunks, one at a time. Its parts are made on first use, and none grows beyond a chunk.

@@ -25,7 +25,9 @@ func open(t testing.TB, c dir.Config) *dir.Store {
 	return s
 }
 
-func TestSuite(t *testing.T) {
+func TestSuite(t *testing.T) { runSuite(t, open) }
+
+func runSuite(t *testing.T, open func(testing.TB, dir.Config) *dir.Store) {
 	const quota = 1 << 20
 	paths := map[storage.Blobs]string{}
 	storagetest.Test(t,

@@ -11,9 +11,9 @@ import (
 	"strings"
 	"sync"
 
-	"github.com/sheafgrid/sheaf/storage/folder"
-
 	"github.com/sheafgrid/sheaf/storage"
+	"github.com/sheafgrid/sheaf/storage/folder"
+	"github.com/sheafgrid/sheaf/storage/volumes"
 	"github.com/sheafgrid/sheaf/task"
 )
 
@@ -24,8 +24,13 @@ const (
 	tmpName    = "tmp"
 	blobSuffix = ".blob"
 
-	formatPrefix  = "sheaf blobs "
-	formatVersion = 1
+	formatPrefix = "sheaf blobs "
+)
+
+// The versions of a store.
+const (
+	formatWithFiles   = 1
+	formatWithVolumes = 2
 )
 
 func blobName(d task.Digest) string {
@@ -68,8 +73,8 @@ func checkFormat(d folder.Disk, path string) (bool, error) {
 	switch {
 	case !ok || !newline || err != nil || version == 0:
 		return false, fmt.Errorf("%s holds a file named %q that begins with %q, so it is not a blob store of sheaf; choose an empty directory", path, formatName, text)
-	case version > formatVersion:
-		return false, fmt.Errorf("the blob store %s was made by a newer version of sheaf (its format is %d, this version knows %d); update sheaf", path, version, formatVersion)
+	case version > formatWithVolumes:
+		return false, fmt.Errorf("the blob store %s was made by a newer version of sheaf (its format is %d, this version knows %d); update sheaf", path, version, formatWithVolumes)
 	}
 	return true, nil
 }
@@ -89,36 +94,20 @@ func readFormat(d folder.Disk) (string, error) {
 	return string(b[:n]), nil
 }
 
-// makeStore turns an empty directory into a store. The format file is durable before anything else is made, so that a
-// directory with anything else in it and no format file was never a store.
-func makeStore(d folder.Disk) error {
+// writeFormat turns an empty directory into a store, or changes a store's version. The format file is durable before
+// anything else is made, so that a directory with anything else in it and no format file was never a store.
+func writeFormat(d folder.Disk, version int) error {
 	if err := d.Remove(formatPart); err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return err
 	}
-	text := fmt.Sprintf("%s%d\n", formatPrefix, formatVersion)
-	if err := writeFile(d, formatPart, []byte(text)); err != nil {
+	text := fmt.Sprintf("%s%d\n", formatPrefix, version)
+	if err := folder.WriteFile(d, formatPart, []byte(text)); err != nil {
 		return err
 	}
 	if err := d.Rename(formatPart, formatName); err != nil {
 		return err
 	}
 	return d.SyncDir(".")
-}
-
-// writeFile makes a file whose bytes, but not yet its name, are durable.
-func writeFile(d folder.Disk, name string, b []byte) error {
-	f, err := d.Create(name)
-	if err != nil {
-		return err
-	}
-	_, err = f.Write(b)
-	if err == nil {
-		err = f.Sync()
-	}
-	if e := f.Close(); err == nil {
-		err = e
-	}
-	return err
 }
 
 // emptyTmp makes the directory for temporary files, or removes what Puts left in it that never ended.
@@ -276,10 +265,11 @@ func onDisk(n int64) int64 { return (n + blockSize - 1) / blockSize * blockSize 
 
 // usage counts what a store holds and what is being written. All sizes that it is given are those of files, in bytes.
 type usage struct {
-	quota int64 // 0 means none
+	quota   int64 // 0 means none
+	volumes *volumes.Set
 
 	mu       sync.Mutex
-	blobs    int64
+	blobs    int64 // in files of their own
 	bytes    int64 // on disk
 	reserved int64 // for files being written
 }
@@ -289,12 +279,18 @@ func (u *usage) reserve(size int64) error {
 	u.mu.Lock()
 	defer u.mu.Unlock()
 	n := onDisk(size)
-	if u.quota > 0 && n > u.quota-u.bytes-u.reserved {
+	if used := u.total().Bytes; u.quota > 0 && n > u.quota-used-u.reserved {
 		return fmt.Errorf("%w: it needs %d bytes; of the quota of %d, %d are used and %d reserved",
-			storage.ErrNoSpace, n, u.quota, u.bytes, u.reserved)
+			storage.ErrNoSpace, n, u.quota, used, u.reserved)
 	}
 	u.reserved += n
 	return nil
+}
+
+// total returns the sum of files and volumes. u.mu is held.
+func (u *usage) total() storage.Usage {
+	blobs, bytes := u.volumes.Usage()
+	return storage.Usage{Blobs: u.blobs + blobs, Bytes: u.bytes + bytes, Quota: u.quota}
 }
 
 func (u *usage) release(size int64) {
@@ -325,7 +321,7 @@ func (s *Store) Usage(ctx context.Context) (storage.Usage, error) {
 	defer s.use.Leave()
 	s.usage.mu.Lock()
 	defer s.usage.mu.Unlock()
-	return storage.Usage{Blobs: s.usage.blobs, Bytes: s.usage.bytes, Quota: s.usage.quota}, nil
+	return s.usage.total(), nil
 }
 
 // count looks at every blob once.

@@ -50,7 +50,7 @@ func TestOpenRefuses(t *testing.T) {
 		{"version zero", "format", "sheaf blobs 0\n", "not a blob store"},
 		{"no version", "format", "sheaf blobs x\n", "not a blob store"},
 		{"a long format", "format", "sheaf blobs 1" + strings.Repeat("1", 1000), "not a blob store"},
-		{"a newer version", "format", "sheaf blobs 2\n", "newer version of sheaf"},
+		{"a newer version", "format", "sheaf blobs 3\n", "newer version of sheaf"},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			path := t.TempDir()

@@ -10,10 +10,10 @@ import (
 	"sync"
 	"sync/atomic"
 
-	"github.com/sheafgrid/sheaf/storage/folder"
-
 	"github.com/sheafgrid/sheaf/internal/planted"
 	"github.com/sheafgrid/sheaf/storage"
+	"github.com/sheafgrid/sheaf/storage/folder"
+	"github.com/sheafgrid/sheaf/storage/volumes"
 	"github.com/sheafgrid/sheaf/task"
 )
 
@@ -25,6 +25,9 @@ func (s *Store) Put(ctx context.Context, digest task.Digest, size int64, r io.Re
 	defer s.use.Leave()
 	if err := storage.CheckSize(digest, size, s.config.MaxBlob); err != nil {
 		return err
+	}
+	if size <= storage.MaxSmallSize && s.goesIntoVolume(digest) {
+		return s.putSmall(ctx, digest, size, r)
 	}
 	room := maxFileSize(size)
 	if err := s.usage.reserve(room); err != nil {
@@ -55,6 +58,20 @@ func (s *Store) Put(ctx context.Context, digest task.Digest, size int64, r io.Re
 	}
 	s.shards.show(digest)
 	return nil
+}
+
+// putSmall reads a blob into memory and stores it in a volume.
+func (s *Store) putSmall(ctx context.Context, digest task.Digest, size int64, r io.Reader) error {
+	room := maxRecordSize(size)
+	if err := s.usage.reserve(room); err != nil {
+		return fmt.Errorf("blob %s: %w", digest, err)
+	}
+	defer s.usage.release(room)
+	blob, err := storage.ReadSmall(ctx, digest, size, r)
+	if err != nil {
+		return err
+	}
+	return diskError(digest, s.putInVolumes(ctx, []storage.Small{blob}))
 }
 
 func (s *Store) tempName() string {
@@ -134,7 +151,8 @@ func (w *writer) chunk(ctx context.Context, chunk []byte) error {
 	if w.header.size > storage.ChunkSize {
 		sum = task.Sum(chunk)
 	}
-	e, err := k.pack(chunk, sum, w.offset)
+	var e entry
+	k.out, e, err = k.pack(k.out, chunk, sum, w.offset)
 	if err != nil {
 		return fmt.Errorf("blob %s: %w", w.header.digest, err)
 	}
@@ -166,8 +184,7 @@ const (
 	batchSyncs = 4
 )
 
-// PutBatch implements storage.Blobs. It writes all files, then syncs them, then gives them their names, then syncs each
-// directory once.
+// PutBatch implements storage.Blobs.
 func (s *Store) PutBatch(ctx context.Context, blobs []storage.Small) error {
 	if err := s.use.EnterWrite(ctx); err != nil {
 		return err
@@ -177,22 +194,43 @@ func (s *Store) PutBatch(ctx context.Context, blobs []storage.Small) error {
 		return err
 	}
 	once := distinct(blobs)
-	room := int64(0)
-	for _, b := range once {
-		room += onDisk(maxFileSize(int64(len(b.Bytes))))
-	}
+	room := roomFor(once)
 	if err := s.usage.reserve(room); err != nil {
 		return fmt.Errorf("batch of %d blobs: %w", len(blobs), err)
 	}
 	defer s.usage.release(room)
 
-	if err := s.putDistinct(ctx, once); err != nil {
+	var shared, separate []storage.Small
+	for _, b := range once {
+		if s.goesIntoVolume(b.Digest) {
+			shared = append(shared, b)
+		} else {
+			separate = append(separate, b)
+		}
+	}
+	err := s.putInVolumes(ctx, shared)
+	if err == nil && len(separate) > 0 {
+		err = s.putInFiles(ctx, separate)
+	}
+	if err != nil {
 		return fmt.Errorf("batch of %d blobs: %w", len(blobs), err)
 	}
 	return nil
 }
 
-func (s *Store) putDistinct(ctx context.Context, blobs []storage.Small) error {
+// maxRecordSize returns the most bytes that a small blob takes, in a volume or in a file.
+func maxRecordSize(size int64) int64 { return volumes.Overhead + maxFileSize(size) }
+
+// roomFor returns the most disk space that small blobs take.
+func roomFor(blobs []storage.Small) (room int64) {
+	for _, b := range blobs {
+		room += onDisk(maxRecordSize(int64(len(b.Bytes))))
+	}
+	return room
+}
+
+// putInFiles writes all files, then syncs them, then gives them their names, then syncs each directory once.
+func (s *Store) putInFiles(ctx context.Context, blobs []storage.Small) error {
 	var touched [shards]bool
 	for _, b := range blobs {
 		touched[b.Digest[0]] = true
@@ -286,7 +324,8 @@ func (s *Store) writePart(ctx context.Context, part []storage.Small) ([]batchFil
 		if err := ctx.Err(); err != nil {
 			return files, err
 		}
-		if err := k.image(b); err != nil {
+		k.out, err = k.appendFile(k.out[:0], b)
+		if err != nil {
 			return files, fmt.Errorf("blob %s: %w", b.Digest, err)
 		}
 		temp := s.tempName()
@@ -302,19 +341,18 @@ func (s *Store) writePart(ctx context.Context, part []storage.Small) ([]batchFil
 	return files, nil
 }
 
-// image makes k.out the whole file of a small blob.
-func (k *packer) image(b storage.Small) error {
+// appendFile appends the whole file of a small blob.
+func (k *packer) appendFile(out []byte, b storage.Small) ([]byte, error) {
 	h := header{digest: b.Digest, size: int64(len(b.Bytes))}
-	k.out = h.append(k.out[:0])
+	out = h.append(out)
 	if h.size == 0 {
-		return nil
+		return out, nil
 	}
-	e, err := k.pack(b.Bytes, b.Digest, headerSize)
+	out, e, err := k.pack(out, b.Bytes, b.Digest, headerSize)
 	if err != nil {
-		return err
+		return out, err
 	}
-	k.out = e.append(k.out, b.Digest, 0)
-	return nil
+	return e.append(out, b.Digest, 0), nil
 }
 
 func (s *Store) syncShards(touched *[shards]bool) error {

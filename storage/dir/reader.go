@@ -9,24 +9,30 @@ import (
 	"hash/crc32"
 	"io"
 	"io/fs"
+	"slices"
 	"sync/atomic"
 	"syscall"
 
-	"github.com/sheafgrid/sheaf/storage/folder"
-
 	"github.com/sheafgrid/sheaf/storage"
+	"github.com/sheafgrid/sheaf/storage/volumes"
 	"github.com/sheafgrid/sheaf/task"
 )
 
-// stored is the file of one blob, open for reading.
+// source is a blob's file, or its record in a volume.
+type source interface {
+	io.ReaderAt
+	io.Closer
+}
+
+// stored is the stored form of one blob, open for reading.
 type stored struct {
-	file   folder.File
+	file   source
 	header header
 	length int64 // of the file
 	path   string
 }
 
-// Open implements storage.Blobs. The blob stays readable after a Delete and after Close, until it is closed itself.
+// Open implements storage.Blobs. The blob stays readable after the store is closed.
 func (s *Store) Open(ctx context.Context, digest task.Digest) (storage.Blob, error) {
 	if err := s.use.Enter(ctx); err != nil {
 		return nil, err
@@ -39,8 +45,15 @@ func (s *Store) Open(ctx context.Context, digest task.Digest) (storage.Blob, err
 	return &blob{stored: f, cache: s.cache}, nil
 }
 
-// openStored opens a blob's file and reads its header.
+// openStored opens a blob's record or file, and reads its header.
 func (s *Store) openStored(digest task.Digest) (*stored, error) {
+	record, err := s.volumes.Open(digest)
+	if err == nil {
+		return readHeader(record, record.Length(), digest, s.config.Path+"/"+record.Name())
+	}
+	if !errors.Is(err, storage.ErrNotFound) {
+		return nil, fmt.Errorf("blob %s: %w", digest, err)
+	}
 	name := blobName(digest)
 	f, err := s.disk.Open(name, false)
 	if err == nil && s.shards.hidden(digest) {
@@ -53,19 +66,21 @@ func (s *Store) openStored(digest task.Digest) (*stored, error) {
 	if err != nil {
 		return nil, fmt.Errorf("blob %s: %w", digest, err)
 	}
-	b, err := readHeader(f, digest, s.config.Path+"/"+name)
-	if err != nil {
-		_ = f.Close()
-		return nil, err
-	}
-	return b, nil
-}
-
-func readHeader(f folder.File, digest task.Digest, path string) (*stored, error) {
 	length, err := f.Length()
 	if err != nil {
+		_ = f.Close()
 		return nil, fmt.Errorf("blob %s: %w", digest, err)
 	}
+	return readHeader(f, length, digest, s.config.Path+"/"+name)
+}
+
+// readHeader begins to read a blob. If it fails, it closes f.
+func readHeader(f source, length int64, digest task.Digest, path string) (_ *stored, err error) {
+	defer func() {
+		if err != nil {
+			_ = f.Close()
+		}
+	}()
 	var b [headerSize]byte
 	n, err := f.ReadAt(b[:], 0)
 	if err != nil && !errors.Is(err, io.EOF) {
@@ -204,7 +219,7 @@ func (s *Store) Scrub(ctx context.Context, from task.Digest, pace Pace, each fun
 		return err
 	}
 	defer s.use.Leave()
-	return s.walk(ctx, from, func(d task.Digest) error {
+	return s.walk(ctx, from, func(d task.Digest, _ int64) error {
 		err := s.verify(ctx, d, pace)
 		if errors.Is(err, storage.ErrNotFound) {
 			return nil // deleted meanwhile
@@ -281,7 +296,10 @@ func (s *Store) List(ctx context.Context, fn func(task.Digest, int64) error) err
 		return err
 	}
 	defer s.use.Leave()
-	return s.walk(ctx, task.Digest{}, func(d task.Digest) error {
+	return s.walk(ctx, task.Digest{}, func(d task.Digest, size int64) error {
+		if size != storage.UnknownSize {
+			return fn(d, size)
+		}
 		size, err := s.sizeOf(d)
 		switch {
 		case errors.Is(err, storage.ErrNotFound):
@@ -295,31 +313,46 @@ func (s *Store) List(ctx context.Context, fn func(task.Digest, int64) error) err
 	})
 }
 
-// walk calls fn for the name of every blob from a digest on, in their order.
-func (s *Store) walk(ctx context.Context, from task.Digest, fn func(task.Digest) error) error {
+// walk calls fn for every blob from a digest on, in their order. The size is unknown for blobs that have their own file.
+func (s *Store) walk(ctx context.Context, from task.Digest, fn func(digest task.Digest, size int64) error) error {
 	for i := int(from[0]); i < shards; i++ {
-		if !s.shards.has(i) {
-			continue
-		}
-		shard := shardName(i)
-		names, err := s.disk.List(shard)
+		entries, err := s.listShard(i)
 		if err != nil {
-			return fmt.Errorf("blob store %s: %w", s.config.Path, err)
+			return s.use.About(err)
 		}
-		for _, n := range names {
-			d, ok := parseBlobName(shard, n)
-			if !ok || less(d, from) {
+		for _, e := range entries {
+			if less(e.Digest, from) {
 				continue
 			}
 			if err := ctx.Err(); err != nil {
-				return fmt.Errorf("blob store %s: %w", s.config.Path, err)
+				return s.use.About(err)
 			}
-			if err := fn(d); err != nil {
+			if err := fn(e.Digest, e.Size); err != nil {
 				return err
 			}
 		}
 	}
 	return nil
+}
+
+// listShard returns the blobs whose digests begin with the byte i, in their order.
+func (s *Store) listShard(i int) ([]volumes.Entry, error) {
+	entries := s.volumes.List(byte(i))
+	if !s.shards.has(i) {
+		return entries, nil
+	}
+	shard := shardName(i)
+	names, err := s.disk.List(shard)
+	if err != nil {
+		return nil, err
+	}
+	for _, n := range names {
+		if d, ok := parseBlobName(shard, n); ok {
+			entries = append(entries, volumes.Entry{Digest: d, Size: storage.UnknownSize})
+		}
+	}
+	slices.SortStableFunc(entries, func(a, b volumes.Entry) int { return bytes.Compare(a.Digest[:], b.Digest[:]) })
+	return slices.CompactFunc(entries, func(a, b volumes.Entry) bool { return a.Digest == b.Digest }), nil
 }
 
 func (s *Store) sizeOf(d task.Digest) (int64, error) {

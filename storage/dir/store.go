@@ -1,7 +1,8 @@
-// Package dir keeps blobs in a directory, one file each, compressed.
+// Package dir keeps blobs in a directory, compressed. Each has a file of its own, except that after EnableVolumes
+// blobs of up to 1 MiB share files (package volumes), which makes storing them several times cheaper.
 //
 // What a Put has acknowledged is on the disk, file and name; what it has not is invisible, whenever the process or the
-// power ends. Every byte read is checked before it is returned, and any bit that flips in a stored file is found.
+// power ends. Every byte read is checked before it is returned, and any bit that flips in a stored blob is found.
 // Memory is bounded: a Put holds one chunk, and all reading together Config.Coders chunks. The package starts no
 // goroutine but those that PutBatch waits for, writes nothing outside of its directory, and logs nothing.
 //
@@ -10,11 +11,12 @@
 //
 // # The directory
 //
-//	format        the text "sheaf blobs 1\n"
+//	format        the text "sheaf blobs 1\n", or "sheaf blobs 2\n" if there may be volumes
 //	lock          locked while a process has the store open
 //	tmp/          files being written; emptied when the store is opened
 //	00/ ... ff/   the blobs, as far as there are any:
 //	              <first two digits>/<64 digits of the SHA-256>.blob
+//	volumes/      the shared files; each record in them has the format of a blob's file
 //
 // A blob is written to tmp, synced, renamed to its place, and then its directory is synced. Putting a blob that is
 // there already writes it again and replaces it. Files with other names are left alone.
@@ -60,10 +62,11 @@ import (
 	"io/fs"
 	"sync"
 	"sync/atomic"
-
-	"github.com/sheafgrid/sheaf/storage/folder"
+	"time"
 
 	"github.com/sheafgrid/sheaf/storage"
+	"github.com/sheafgrid/sheaf/storage/folder"
+	"github.com/sheafgrid/sheaf/storage/volumes"
 	"github.com/sheafgrid/sheaf/task"
 )
 
@@ -75,6 +78,9 @@ type Store struct {
 	packers *packers
 	cache   *cache
 	buffers sync.Pool // *[storage.ChunkSize]byte, for chunks on their way in
+
+	volumes        *volumes.Set
+	volumesEnabled atomic.Bool
 
 	temp   atomic.Uint64
 	shards shardSet
@@ -124,16 +130,13 @@ func openOn(ctx context.Context, c Config, d folder.Disk) (*Store, error) {
 		return nil, err
 	}
 	if !made {
-		err = makeStore(d)
+		err = writeFormat(d, formatWithFiles)
 	}
 	if err == nil {
 		err = emptyTmp(d)
 	}
 	if err == nil {
-		err = s.shards.find(d)
-	}
-	if err == nil {
-		err = s.count(ctx)
+		err = s.load(ctx)
 	}
 	if err != nil {
 		return nil, fmt.Errorf("blob store %s: %w", c.Path, err)
@@ -141,13 +144,37 @@ func openOn(ctx context.Context, c Config, d folder.Disk) (*Store, error) {
 	return s, nil
 }
 
+// load finds out what the directory holds.
+func (s *Store) load(ctx context.Context) (err error) {
+	if err := s.shards.find(s.disk); err != nil {
+		return err
+	}
+	s.volumes, err = volumes.Open(ctx, s.disk, &s.use)
+	if err != nil {
+		return err
+	}
+	s.usage.volumes = s.volumes
+	return s.count(ctx)
+}
+
+// maintainAtClose bounds the time that Close spends on making deletions durable.
+const maintainAtClose = 2 * time.Second
+
 // Close waits for the calls that are running, whose contexts the caller may end before, and gives the directory back.
 // Blobs that are open stay readable; every other use fails with fs.ErrClosed from now on.
 func (s *Store) Close() error {
-	if first, _ := s.use.End(); !first {
+	first, mayWrite := s.use.End()
+	if !first {
 		return nil
 	}
-	if err := s.disk.Close(); err != nil {
+	var err error
+	for more, until := mayWrite, time.Now().Add(maintainAtClose); more && err == nil && time.Now().Before(until); {
+		more, err = s.volumes.Maintain(context.Background())
+	}
+	if errors.Is(err, storage.ErrNoSpace) {
+		err = nil // the blobs come back, as after a power cut
+	}
+	if err := errors.Join(err, s.disk.Close()); err != nil {
 		return s.use.About(err)
 	}
 	return nil
@@ -167,6 +194,9 @@ func (s *Store) Has(ctx context.Context, digest task.Digest) (bool, error) {
 		return false, err
 	}
 	defer s.use.Leave()
+	if s.volumes.Has(digest) {
+		return true, nil
+	}
 	_, err := s.disk.Size(blobName(digest))
 	if errors.Is(err, fs.ErrNotExist) || err == nil && s.shards.hidden(digest) {
 		return false, nil
@@ -174,12 +204,13 @@ func (s *Store) Has(ctx context.Context, digest task.Digest) (bool, error) {
 	return err == nil, diskError(digest, err)
 }
 
-// Delete implements storage.Blobs. Blobs that are open stay readable.
+// Delete implements storage.Blobs. The space of a blob in a volume is freed by Maintain.
 func (s *Store) Delete(ctx context.Context, digest task.Digest) error {
 	if err := s.use.Enter(ctx); err != nil {
 		return err
 	}
 	defer s.use.Leave()
+	s.volumes.Delete(digest)
 	name, lock := blobName(digest), &s.shards.names[digest[0]]
 	lock.Lock()
 	defer lock.Unlock()
@@ -259,10 +290,7 @@ func OpenReadOnly(ctx context.Context, c Config) (*Store, error) {
 		err = fmt.Errorf("it is empty: %w", fs.ErrNotExist)
 	}
 	if err == nil {
-		err = s.shards.find(s.disk)
-	}
-	if err == nil {
-		err = s.count(ctx)
+		err = s.load(ctx)
 	}
 	if err != nil {
 		_ = d.Close()

@@ -9,6 +9,7 @@ import (
 
 	"github.com/sheafgrid/sheaf/internal/lab/processes"
 	"github.com/sheafgrid/sheaf/internal/terminal"
+	"github.com/sheafgrid/sheaf/storage/dir"
 )
 
 // hangingFollower is the last coordinator of a loaded cluster, on a disk that can be frozen.
@@ -37,7 +38,7 @@ func (f *hangingFollower) freeze() error {
 }
 
 // recover thaws the disk and restarts the follower, as its supervisor would. It returns how long the follower took to
-// get every large output that the first coordinator has.
+// get as many large outputs as any other coordinator has.
 func (f *hangingFollower) recover(ctx context.Context) (time.Duration, error) {
 	p, began := f.process(), time.Now()
 	f.Say("Thawing the disk, and waiting for %s to catch up", p.Name)
@@ -48,14 +49,27 @@ func (f *hangingFollower) recover(ctx context.Context) (time.Duration, error) {
 	if err := f.Start(p); err != nil {
 		return 0, err
 	}
-	files := func(p *processes.Process) int {
-		names, _ := filepath.Glob(filepath.Join(f.Dir, p.Name, "outputs", "*", "*.blob")) // the pattern is valid
-		return len(names)
-	}
-	want := files(f.Coordinators[0])
 	err := f.WaitFor(ctx, drainLimit, p.Name+" to catch up", func() bool {
 		time.Sleep(time.Second / 2)
-		return files(p) >= want
+		var most, own int64
+		for _, node := range f.Coordinators {
+			count, err := f.largeOutputs(ctx, node)
+			if err != nil {
+				return false // the node was changing its files
+			}
+			most, own = max(most, count), count // the follower is the last
+		}
+		return own == most
 	})
 	return time.Since(began), err
+}
+
+// largeOutputs counts the outputs over 64 KiB on a coordinator's disk.
+func (f *hangingFollower) largeOutputs(ctx context.Context, p *processes.Process) (int64, error) {
+	store, err := dir.OpenReadOnly(ctx, dir.Config{Path: filepath.Join(f.Dir, p.Name, "outputs")})
+	if err != nil {
+		return 0, err
+	}
+	usage, err := store.Usage(ctx)
+	return usage.Blobs, errors.Join(err, store.Close())
 }
