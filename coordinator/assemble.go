@@ -148,7 +148,7 @@ func (a *Assembly) openAPI() error {
 	a.sweep.HeedCallers(a.dispatch)
 	api := a.parts.API
 	api.Name, api.Cluster, api.Node, api.Members = a.parts.Identity.Node, a.parts.Identity.Cluster, a.Node, a.members
-	api.Dispatch, api.Archive, api.Log, api.Public, api.Outputs = a.dispatch, released, ledgerlog.New(a.Node, public), public, outputs
+	api.Dispatch, api.Archive, api.Log, api.Public, api.Outputs = a.dispatch, released, ledgerlog.New(a.Node, public), public, a.blobs.Uploads()
 	api.Forward, api.Pages, api.Patience, api.Logger = a.parts.Peers.Client(), pages, a.parts.Timing.Heartbeat, a.parts.Logger
 	api.Ready, api.Refused, api.Answered = a.ready, a.counts.refused, a.counts.answered
 	api.SeesDetails, api.ServerPin, api.Holds = a.seesDetails, a.parts.Front.ServerPin, a.parts.Public.Has

@@ -254,7 +254,7 @@ func (a *Assembly) writeBacklog(m *metrics.Writer) {
 	for _, blobs := range a.blobs.Backlog() {
 		total += float64(blobs)
 	}
-	m.Gauge("sheaf_blob_backlog", "Copies of blobs that this node still has to send to coordinators that were slow or down.", total)
+	m.Gauge("sheaf_blob_backlog", "Copies of blobs that this node still has to send to other coordinators.", total)
 }
 
 // writeProcess writes what the process uses, under the usual names of Go programs.

@@ -45,6 +45,8 @@ type laneLimits struct {
 	prompt   int // of them, those that are not late; the fewer, the larger the batches
 	batch    int // bytes of messages that are merged into one request; 0: none are
 	linger   int // bytes of messages that stay queued although nobody waits for them
+
+	apart time.Duration // the least time between the starts of two requests, so that a busy lane sends fewer and larger ones
 }
 
 // lateAfter is the time after which a request is late: another peer is asked, or another connection used.
@@ -62,6 +64,9 @@ type lane struct {
 	queued  int // bytes
 	running int // requests
 	late    int // of them
+
+	lastStart time.Time // of a request
+	paused    bool      // until the next request may start
 }
 
 // add queues a message. Its caller withdraws it when it stops waiting.
@@ -99,11 +104,26 @@ func (l *lane) isLate() bool {
 
 // startRequests starts as many requests as the limits allow. l.mu is held.
 func (l *lane) startRequests() {
-	for len(l.queue) > 0 && l.hasRoom() {
+	for len(l.queue) > 0 && l.hasRoom() && !l.paused {
+		if wait := l.limits.apart - time.Since(l.lastStart); wait > 0 {
+			l.paused = true
+			l.store.transfers.Go(func() { l.resumeAfter(wait) })
+			return
+		}
+		l.lastStart = time.Now()
 		batch := l.takeBatch()
 		l.running++
 		l.store.transfers.Go(func() { l.run(batch) })
 	}
+}
+
+// resumeAfter ends a pause between two requests.
+func (l *lane) resumeAfter(wait time.Duration) {
+	time.Sleep(wait)
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	l.paused = false
+	l.startRequests()
 }
 
 func (l *lane) hasRoom() bool {

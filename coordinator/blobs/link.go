@@ -17,10 +17,13 @@ import (
 // queue behind the bulk data of the other two.
 var (
 	parcelLimits = laneLimits{requests: 4, prompt: 4}
-	keepLimits   = laneLimits{requests: 4, prompt: 1, batch: keepAtOnce * len(task.Digest{}), linger: 64 << 10}
-	batchLimits  = laneLimits{requests: 12, prompt: 2, batch: 2 << 20, linger: 16 << 20}
+	keepLimits   = laneLimits{requests: 4, prompt: 1, batch: keepAtOnce * len(task.Digest{}), linger: 64 << 10, apart: laneApart}
+	batchLimits  = laneLimits{requests: 12, prompt: 2, batch: 2 << 20, linger: 16 << 20, apart: laneApart}
 	largeLimits  = laneLimits{requests: 8, prompt: 8}
 )
+
+// laneApart spaces the requests of a busy lane. Each request costs both nodes a round trip, and the peer a sync.
+const laneApart = 5 * time.Millisecond
 
 // link is everything that this node has under way to one peer.
 type link struct {
@@ -159,7 +162,7 @@ func (s *Store) healthyFirst(peers []Peer) {
 		switch l := s.linkTo(p.Name()); {
 		case l.recentFailure() != nil:
 			rank[p.Name()] = 2
-		case l.parcels.isLate():
+		case l.parcels.isLate(), l.batches.isLate():
 			rank[p.Name()] = 1
 		}
 	}

@@ -17,6 +17,11 @@ const maxInMemory = 64 << 20
 // Put stores a blob, read from r, on a majority. Small blobs are sent to the peers from memory, in batches. Peers fetch
 // large ones from this node's disk.
 func (s *Store) Put(ctx context.Context, area Area, digest task.Digest, size int64, r io.Reader) error {
+	return s.put(ctx, s.In(area), digest, size, r)
+}
+
+func (s *Store) put(ctx context.Context, to Part, digest task.Digest, size int64, r io.Reader) error {
+	area := to.area
 	ctx, err := s.stamped(ctx)
 	if err != nil {
 		return err
@@ -24,31 +29,37 @@ func (s *Store) Put(ctx context.Context, area Area, digest task.Digest, size int
 	if s.shared(area, size) {
 		return s.local[area].Put(ctx, digest, size, r)
 	}
-	p := payload{area: area}
 	if size >= 0 && size <= storage.MaxSmallSize && s.inMemory.Load() < maxInMemory {
-		s.inMemory.Add(size)
-		defer s.inMemory.Add(-size)
-		p.blobs, err = s.putSmall(ctx, area, digest, size, r)
-	} else {
-		p.large, err = digest, s.local[area].Put(ctx, digest, size, r)
+		return s.putSmall(ctx, to, digest, size, r)
 	}
-	if err != nil {
+	if err := s.local[area].Put(ctx, digest, size, r); err != nil {
 		return err
 	}
-	if err := s.replicate(ctx, replication{payload: p, stored: true}); err != nil {
+	if err := s.replicate(ctx, replication{payload: payload{area: area, large: digest}, stored: true}); err != nil {
 		return fmt.Errorf("%s: %w", digest.Short(), err)
 	}
 	return nil
 }
 
-// putSmall stores a small blob on this node, and returns it as a batch.
-func (s *Store) putSmall(ctx context.Context, area Area, digest task.Digest, size int64, r io.Reader) ([]storage.Small, error) {
+// putSmall reads a small blob into memory, and stores it on this node and on the peers at the same time.
+func (s *Store) putSmall(ctx context.Context, to Part, digest task.Digest, size int64, r io.Reader) error {
+	s.inMemory.Add(size)
+	defer s.inMemory.Add(-size)
 	blob, err := storage.ReadSmall(ctx, digest, size, r)
 	if err != nil {
-		return nil, err
+		return err
 	}
 	batch := []storage.Small{blob}
-	return batch, s.local[area].PutBatch(ctx, batch)
+	copies := replication{payload: payload{area: to.area, blobs: batch}, stored: true, deferRest: to.uploads}
+	replicated := make(chan error, 1)
+	s.transfers.Go(func() { replicated <- s.replicate(ctx, copies) })
+	if err := s.local[to.area].PutBatch(ctx, batch); err != nil {
+		return err
+	}
+	if err := <-replicated; err != nil {
+		return fmt.Errorf("%s: %w", digest.Short(), err)
+	}
+	return nil
 }
 
 // payloadOf returns the payload that copies a stored blob to a peer.

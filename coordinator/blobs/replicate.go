@@ -52,6 +52,20 @@ func (o *outgoing) queue(to Peer, answered func(reply)) {
 	l.laneFor(m.payload).add(m)
 }
 
+// sendLater leaves the payload to the backlogs of some voters. A backlog that is not keeping up is bypassed.
+func (o *outgoing) sendLater(voters []Peer) {
+	for _, p := range voters {
+		l := o.store.linkTo(p.Name())
+		if l.backlog.len() >= catchUpStep {
+			o.send(p)
+			continue
+		}
+		for i := range o.payload.blobs {
+			l.addToBacklog(blobKey{o.payload.area, o.payload.blobs[i].Digest})
+		}
+	}
+}
+
 // withdraw says that nobody waits for further answers. Requests that have begun go on.
 func (o *outgoing) withdraw() {
 	for _, m := range o.sent {
@@ -65,6 +79,10 @@ type replication struct {
 	stored bool                   // on this node
 	has    func(task.NodeID) bool // peers that are known to have them; nil: none
 	group  uint64                 // of a parcel; blobs of one group go to the same peers
+
+	// deferRest sends the blobs to a majority only. The other voters get them through their backlogs a moment later, if
+	// they still lack them by then.
+	deferRest bool
 }
 
 // replicate returns once a majority has some blobs. All peers are sent them, except that a parcel goes to a majority and
@@ -88,7 +106,7 @@ func (s *Store) replicateOnce(ctx context.Context, r replication) error {
 	m := newMajority(&peers)
 	m.noteSelf(&peers, r.stored)
 	var unasked []Peer
-	for _, p := range s.inTurn(&peers, r.group) {
+	for _, p := range s.inTurn(&peers, &r) {
 		if r.has != nil && r.has(p.Name()) {
 			m.note(peers.Leaving[p.Name()], true)
 		} else {
@@ -104,7 +122,7 @@ func (s *Store) replicateOnce(ctx context.Context, r replication) error {
 		}
 	}
 	var hedge <-chan time.Time
-	if r.parcel == nil {
+	if r.parcel == nil && !r.deferRest {
 		ask(len(unasked))
 	} else {
 		ask(m.missing())
@@ -132,17 +150,24 @@ func (s *Store) replicateOnce(ctx context.Context, r replication) error {
 			return fmt.Errorf("%w: %w", ErrNoMajority, ctx.Err())
 		}
 	}
+	if r.deferRest {
+		sent.sendLater(unasked)
+	}
 	return nil
 }
 
-// inTurn returns the voters in the order in which they are asked to store a group: by a rotation that depends on the
-// group, then those that are slow or failing, then those that are being removed.
-func (s *Store) inTurn(peers *Peers, group uint64) []Peer {
+// inTurn returns the voters in the order in which they are asked: by a rotation, then those that are slow or failing,
+// then those that are being removed. The rotation depends on the group. With deferRest it begins after this node, so that
+// when two nodes take uploads of one blob, their copies go to different peers.
+func (s *Store) inTurn(peers *Peers, r *replication) []Peer {
 	if len(peers.Voters) == 0 {
 		return nil
 	}
 	sorted := slices.SortedFunc(slices.Values(peers.Voters), func(a, b Peer) int { return strings.Compare(string(a.Name()), string(b.Name())) })
-	first := int(group % uint64(len(sorted)))
+	first := int(r.group % uint64(len(sorted)))
+	if r.deferRest {
+		first = max(0, slices.IndexFunc(sorted, func(p Peer) bool { return p.Name() > peers.Self }))
+	}
 	turned := slices.Concat(sorted[first:], sorted[:first])
 	s.healthyFirst(turned)
 	slices.SortStableFunc(turned, func(a, b Peer) int {

@@ -182,16 +182,21 @@ func (s *Store) Publish(ctx context.Context, digest task.Digest) error {
 
 // Part is one area of a Store.
 type Part struct {
-	store *Store
-	area  Area
+	store   *Store
+	area    Area
+	uploads bool
 }
 
 // In is an area of the store by itself.
-func (s *Store) In(area Area) Part { return Part{s, area} }
+func (s *Store) In(area Area) Part { return Part{store: s, area: area} }
+
+// Uploads returns the outputs as hosts upload them. Several hosts upload the same output, and each upload must take the
+// same work (T3). So that work is kept to a majority of the nodes, and the others get a small output once, a moment later.
+func (s *Store) Uploads() Part { return Part{store: s, area: Outputs, uploads: true} }
 
 // Put is Store.Put.
 func (p Part) Put(ctx context.Context, digest task.Digest, size int64, r io.Reader) error {
-	return p.store.Put(ctx, p.area, digest, size, r)
+	return p.store.put(ctx, p, digest, size, r)
 }
 
 // PutBatch is Store.PutBatch.

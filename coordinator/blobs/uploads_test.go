@@ -1,0 +1,93 @@
+package blobs_test
+
+import (
+	"bytes"
+	"slices"
+	"sync"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/sheafgrid/sheaf/task"
+)
+
+func (n *netNode) upload(t *testing.T, b []byte) {
+	if err := n.Uploads().Put(t.Context(), task.Sum(b), int64(len(b)), bytes.NewReader(b)); err != nil {
+		t.Error(err)
+	}
+}
+
+// holders returns the names of the nodes that have a blob.
+func (n *network) holders(b []byte) (names string) {
+	synctest.Wait()
+	for i, node := range n.nodes {
+		if node.has(task.Sum(b)) {
+			names += string(nodeName(i))
+		}
+	}
+	return names
+}
+
+func TestR1UploadGoesToAMajorityAndThenToAll(t *testing.T) {
+	for _, c := range []struct {
+		nodes, receiver int
+		majority, all   string
+	}{{1, 0, "a", "a"}, {2, 1, "ab", "ab"}, {3, 1, "bc", "abc"}, {3, 2, "ac", "abc"}, {5, 3, "ade", "abcde"}} {
+		synctest.Test(t, func(t *testing.T) {
+			n, output := newNetwork(t, c.nodes), content(1, 100_000)
+			n.nodes[c.receiver].upload(t, output)
+			if got := n.holders(output); got != c.majority {
+				t.Errorf("%d nodes: an acknowledged upload is on %q, want %q", c.nodes, got, c.majority)
+			}
+			time.Sleep(2 * time.Second)
+			if got := n.holders(output); got != c.all {
+				t.Errorf("%d nodes: a moment later it is on %q, want %q", c.nodes, got, c.all)
+			}
+		})
+	}
+}
+
+func TestTwoUploadsOfOneOutputNeedNoThirdCopy(t *testing.T) {
+	for first := range 3 {
+		synctest.Test(t, func(t *testing.T) {
+			n, output := newNetwork(t, 3), content(1, 100_000)
+			n.nodes[first].upload(t, output)
+			n.nodes[(first+1)%3].upload(t, output)
+			if got := n.holders(output); got != "abc" {
+				t.Errorf("the output is on %q", got)
+			}
+		})
+	}
+}
+
+func TestUploadsGoAroundASickNeighbor(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		const hosts, results = 32, 50
+		n := newNetwork(t, 3)
+		receiver, sick := n.nodes[0], n.nodes[1]
+		thaw, began := sick.freeze(), time.Now()
+		var all sync.WaitGroup
+		digests := make([]task.Digest, hosts*results)
+		for host := range hosts {
+			all.Go(func() {
+				for i := host * results; i < (host+1)*results; i++ {
+					output := content(i, 1000)
+					receiver.upload(t, output)
+					digests[i] = task.Sum(output)
+				}
+			})
+		}
+		all.Wait()
+		if took := time.Since(began); took > time.Second {
+			t.Errorf("the uploads took %s: they keep waiting for the sick node", took)
+		}
+		if most := sick.maxConns.Load(); most > maxConnsToPeer {
+			t.Errorf("%d connections to the sick node were open, want at most %d", most, maxConnsToPeer)
+		}
+		thaw()
+		time.Sleep(time.Minute)
+		if lacks := slices.DeleteFunc(digests, sick.has); len(lacks) > 0 {
+			t.Errorf("after its recovery, the node still lacks %d outputs", len(lacks))
+		}
+	})
+}
