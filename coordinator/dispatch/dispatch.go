@@ -8,7 +8,7 @@
 // States of programs that somebody asks hosts for (Ask) are remembered in memory alone: after a change of the leader
 // whoever still wants one asks again.
 //
-// It starts no goroutine; exchanges run on their callers'.
+// Exchanges run on their callers' goroutines, and wait for any that they start.
 package dispatch
 
 import (
@@ -174,8 +174,8 @@ func (d *Dispatcher) Exchange(ctx context.Context, from netip.Prefix, e *protoco
 	if err := d.verify(ctx, c); err != nil {
 		return err
 	}
-	if err := d.outputs.PutBatch(ctx, c.outputs); err != nil {
-		return storageRefusal(err)
+	if err := d.secureOutputs(ctx, c); err != nil {
+		return err
 	}
 	answer, err = d.propose(ctx, c)
 	if err != nil {

@@ -1,6 +1,7 @@
 package dispatch
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"slices"
@@ -45,7 +46,25 @@ func (d *Dispatcher) verify(ctx context.Context, c *contact) error {
 		}
 		c.reports = append(c.reports, entry)
 	}
-	return d.checkUploads(ctx, c)
+	return nil
+}
+
+// secureOutputs returns once a majority has the outputs of the reports: those that came along, and those that were
+// uploaded. The two take a round trip each, so they run at the same time.
+func (d *Dispatcher) secureOutputs(ctx context.Context, c *contact) error {
+	store := func() error {
+		if err := d.outputs.PutBatch(ctx, c.outputs); err != nil {
+			return storageRefusal(err)
+		}
+		return nil
+	}
+	if len(c.uploads) == 0 {
+		return store()
+	}
+	stored := make(chan error, 1)
+	go func() { stored <- store() }()
+	err := d.checkUploads(ctx, c)
+	return cmp.Or(err, <-stored)
 }
 
 // byLot reports whether the result is of a job in which a lot decides whether others check it. The nonces of other
