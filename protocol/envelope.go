@@ -193,7 +193,7 @@ func SignUpload(key ed25519.PrivateKey, cluster task.ClusterID, blob task.Digest
 
 // VerifyUpload reports whether a key signed an upload.
 func VerifyUpload(key task.Key, cluster task.ClusterID, blob task.Digest, signature []byte) bool {
-	return len(signature) == ed25519.SignatureSize && ed25519.Verify(key[:], uploadText(cluster, blob), signature)
+	return signatures.Verify(key, uploadText(cluster, blob), signature)
 }
 
 func uploadText(cluster task.ClusterID, blob task.Digest) []byte {

@@ -26,7 +26,12 @@ var (
 
 // Verify reports whether a signature is the key's.
 func (s *Signed) Verify() bool {
-	return ed25519.VerifyWithOptions(s.Key[:], s.Message[:], s.Signature[:], alone)
+	return Verify(s.Key, s.Message[:], s.Signature[:])
+}
+
+// Verify reports whether signature is the key's signature of a message of any length.
+func Verify(key [ed25519.PublicKeySize]byte, message, signature []byte) bool {
+	return len(signature) == ed25519.SignatureSize && ed25519.VerifyWithOptions(key[:], message, signature, alone)
 }
 
 // Sign signs a message as the standard library does, in three fifths of its time, for those who sign thousands of times
