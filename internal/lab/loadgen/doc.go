@@ -4,13 +4,13 @@
 // Each simulated host has an account, a key and a session of its own, signs and
 // numbers its requests (R2), and has one request on its way at a time. It runs
 // no program: its output follows from a task's checksum, so that honest hosts
-// agree. Large outputs are uploaded before they are reported. It keeps a receipt of every report that it was told is accepted;
-// Audit compares the receipts with what the cluster shows of released tasks
-// (R1, C1).
+// agree. It uploads large outputs before it reports them, and keeps a receipt
+// of every report that was accepted. Audit compares the receipts with what the
+// cluster shows of released tasks (R1, C1).
 //
 // The cost of a load counts against what is measured with it, so the loop of a
-// host is made by hand: one connection to the leader and one for uploads, HTTP and msgpack
-// written and read in buffers that are used again. Tests compare both with
+// host is made by hand: one connection to the leader and one for uploads, with
+// HTTP and msgpack written and read in reused buffers. Tests compare both with
 // package protocol's own.
 //
 // Run and Drain own one goroutine a host until they return; nothing else here

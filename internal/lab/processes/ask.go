@@ -48,22 +48,6 @@ func readBody(res *http.Response, err error) ([]byte, error) {
 	return body, err
 }
 
-// LiveHeap returns the bytes of live objects in a coordinator of a Profiled cluster, after garbage collection.
-func (f *Cluster) LiveHeap(p *Process) (size uint64, err error) {
-	var text []byte
-	for range 2 { // the second collection frees what finalizers and pools released in the first
-		if text, err = f.Get("http://" + p.Debug + "/debug/pprof/heap?gc=1&debug=1"); err != nil {
-			return 0, err
-		}
-	}
-	for line := range strings.Lines(string(text)) {
-		if _, err := fmt.Sscanf(line, "# HeapAlloc = %d", &size); err == nil {
-			return size, nil
-		}
-	}
-	return 0, fmt.Errorf("the heap profile of %s has no HeapAlloc line", p.Name)
-}
-
 // GetJSON reads a view from one coordinator.
 func (f *Cluster) GetJSON(url, path string, into any) error { return f.getSigned(url, path, nil, into) }
 

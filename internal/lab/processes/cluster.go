@@ -40,6 +40,10 @@ type Cluster struct {
 	Descriptors int  // limit on open files for each coordinator that is added; 0: this program's limit
 	Profiled    bool // AddCoordinators gives each coordinator an address for Go's profiler
 
+	// HeapSampling is the mean number of bytes between two samples in the heap profile of a process that is started
+	// with an address for the profiler; 0: Go's default.
+	HeapSampling int
+
 	disks        []*Disk
 	operator     ed25519.PrivateKey // of the cluster, once it is there
 	mu           sync.Mutex
@@ -267,6 +271,9 @@ func (f *Cluster) Start(p *Process) error {
 	if !f.Polite {
 		p.Cmd.Env = append(os.Environ(), sandbox.Urgent+"=1")
 	}
+	if p.Debug != "" && f.HeapSampling > 0 {
+		p.Cmd.Env = append(p.Cmd.Environ(), fmt.Sprintf("GODEBUG=%s,memprofilerate=%d", os.Getenv("GODEBUG"), f.HeapSampling))
+	}
 	Detach(p.Cmd)
 	if err := p.Cmd.Start(); err != nil {
 		return fmt.Errorf("starting %s: %w", p.Name, err)
@@ -307,8 +314,8 @@ func (f *Cluster) Stop() {
 	f.disks = nil
 	f.mu.Unlock()
 	for _, d := range disks {
-		_ = d.Thaw() // fails unless it is frozen
-		defer d.unmount()
+		_ = d.Thaw()                       // fails unless it is frozen
+		defer func() { _ = d.unmount() }() // it prints its errors
 	}
 	for _, group := range [][]*Process{all[:len(f.Clients)], all[len(f.Clients):]} {
 		for _, p := range group {

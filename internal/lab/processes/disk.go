@@ -4,7 +4,6 @@ import (
 	"bytes"
 	"errors"
 	"fmt"
-	"io"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -15,16 +14,15 @@ import (
 // diskSize is the capacity of a Disk. Its image is sparse and takes only the space that is in use.
 const diskSize = 64 << 30
 
-// unmountScript thaws and unmounts $0 when its standard input closes, which also happens if this program is
-// killed. A file system that stayed frozen would hold its writers in the kernel until the next reboot.
-const unmountScript = `read -r _; mountpoint -q "$0" || exit 0; fsfreeze --unfreeze "$0" 2>/dev/null; umount --lazy "$0"`
+// unmountScript thaws and unmounts $0. It must run even if this program is killed: a file system that stayed frozen
+// would hold its writers in the kernel until the next reboot.
+const unmountScript = `mountpoint -q "$0" || exit 0; fsfreeze --unfreeze "$0" 2>/dev/null; umount --lazy "$0"`
 
 // Disk is a coordinator's data directory on a file system of its own, a loop mount, which can be made to hang.
 type Disk struct {
 	Dir string // the mount point
 
-	unmounter *exec.Cmd // runs unmountScript
-	release   io.Closer // the unmounter's standard input
+	unmount func() error // runs unmountScript
 }
 
 // CheckDisks returns an error, with the remedy, if AddDisk cannot work on this machine.
@@ -54,7 +52,8 @@ func (f *Cluster) AddDisk(name string) (*Disk, error) {
 	if err := runTool("mkfs.ext4", "-q", "-m", "0", "-J", "size=64", "-E", "lazy_itable_init=1,lazy_journal_init=1", image); err != nil {
 		return nil, err
 	}
-	if err := d.startUnmounter(); err != nil {
+	var err error
+	if d.unmount, err = Cleanup(unmountScript, d.Dir); err != nil {
 		return nil, err
 	}
 	f.mu.Lock()
@@ -65,16 +64,6 @@ func (f *Cluster) AddDisk(name string) (*Disk, error) {
 		return nil, err
 	}
 	return d, errors.Join(os.Remove(filepath.Join(d.Dir, "lost+found")), os.Chmod(d.Dir, 0o700))
-}
-
-func (d *Disk) startUnmounter() (err error) {
-	d.unmounter = exec.Command("sh", "-c", unmountScript, d.Dir)
-	d.unmounter.Stderr = os.Stderr
-	Detach(d.unmounter)
-	if d.release, err = d.unmounter.StdinPipe(); err != nil {
-		return err
-	}
-	return d.unmounter.Start()
 }
 
 // Freeze makes every write to the disk block until Thaw. A process that is blocked in such a write cannot even be
@@ -90,12 +79,6 @@ func (d *Disk) fsfreeze(flag string) error {
 		return err
 	}
 	return runTool("fsfreeze", flag, d.Dir)
-}
-
-// unmount thaws and unmounts the disk. The unmounter prints its own errors.
-func (d *Disk) unmount() {
-	_ = d.release.Close()
-	_ = d.unmounter.Wait()
 }
 
 // runTool runs a system tool, and includes its output in the error if it fails.
