@@ -10,6 +10,7 @@ import (
 	"os"
 	"path/filepath"
 	"regexp"
+	"slices"
 	"strconv"
 	"testing"
 	"time"
@@ -73,10 +74,12 @@ func startCluster(t *testing.T, hosts []host, timing string) *cluster {
 // stop ends the processes, and shows their logs if the test failed.
 func (c *cluster) stop() {
 	c.Stop()
-	for _, p := range append(c.Coordinators, c.Clients...) {
-		if log, _ := os.ReadFile(p.Log); c.t.Failed() {
-			c.t.Logf("%s:\n%s", p.Name, log[max(0, len(log)-4000):])
-		}
+	if !c.t.Failed() {
+		return
+	}
+	for _, p := range slices.Concat(c.Coordinators, c.Clients) {
+		log, _ := os.ReadFile(p.Log) // Start has created it
+		c.t.Logf("%s:\n%s", p.Name, log[max(0, len(log)-4000):])
 	}
 }
 
@@ -91,6 +94,15 @@ func (c *cluster) start(h host, name string, args ...string) *processes.Process 
 	}
 	c.t.Cleanup(p.Kill)
 	return p
+}
+
+// finish waits for a command to exit, and fails the test unless it succeeded.
+func (c *cluster) finish(p *processes.Process) {
+	c.t.Helper()
+	c.await(p.Name+" to exit", func() bool { return !p.Running() })
+	if !p.Cmd.ProcessState.Success() {
+		c.t.Fatal(c.Explain(p, fmt.Errorf("%s: %s", p.Name, p.Cmd.ProcessState)))
+	}
 }
 
 func (c *cluster) await(what string, holds func() bool) {
@@ -110,12 +122,12 @@ func (c *cluster) awaitOutput(p *processes.Process, pattern string) (match strin
 	return match
 }
 
-// transport connects from a host, anew for each request.
+// transport opens a new connection from a host for each request.
 func (c *cluster) transport(from host) *http.Transport {
 	return &http.Transport{DialContext: from.dial, TLSClientConfig: c.address.TLS(time.Now), DisableKeepAlives: true, DisableCompression: true}
 }
 
-// metric reads a metric of coordinator i on its own host; -1: it has none, or does not answer.
+// metric reads a metric of coordinator i from its own host. It returns -1 if the metric is missing or there is no answer.
 func (c *cluster) metric(i int, name string) float64 {
 	client := http.Client{Transport: c.transport(c.nodes[i]), Timeout: 10 * time.Second}
 	resp, err := client.Get("https://127.0.0.1:7710/metrics")
@@ -123,7 +135,7 @@ func (c *cluster) metric(i int, name string) float64 {
 		return -1
 	}
 	defer resp.Body.Close()
-	text, _ := io.ReadAll(resp.Body) // a part lacks the metric
+	text, _ := io.ReadAll(resp.Body) // a truncated response counts as a missing metric
 	match := regexp.MustCompile(`(?m)^` + name + ` (.*)$`).FindSubmatch(text)
 	if match == nil {
 		return -1
@@ -132,7 +144,7 @@ func (c *cluster) metric(i int, name string) float64 {
 	return value
 }
 
-// remote speaks to the cluster from the volunteers' host.
+// remote returns a client that calls the cluster from the volunteers' host.
 func (c *cluster) remote() *remote.Remote {
 	r, err := remote.Open(remote.Config{
 		URLs: []string{c.address.String()}, Transport: c.transport(c.volunteers), Patience: time.Minute,

@@ -8,6 +8,7 @@ import (
 	"flag"
 	"io"
 	"net/http"
+	"net/http/httptrace"
 	"slices"
 	"sync"
 	"sync/atomic"
@@ -41,9 +42,11 @@ func TestDownloadsDoNotStarveRaft(t *testing.T) {
 				h.limit(t, line.megabits, line.queue)
 			}
 			term := c.metric(0, "sheaf_term")
+			if term < 1 {
+				t.Fatal("n1 does not report its term")
+			}
 			quiet := c.commits(3 * time.Second)
 			stop := c.download(blob, c.nodes[:line.servers], 200)
-			time.Sleep(10 * time.Second) // for the handshakes, which are not limited
 			busy := c.commits(*duration)
 			rate, broken := stop()
 			used := rate * 8 / 1e6 / float64(line.megabits*line.servers)
@@ -72,7 +75,8 @@ func TestDownloadsAreNotLimitedWithoutAQueue(t *testing.T) {
 			stop := c.download(c.upload(2_000_000), c.nodes[:1], 16)
 			samples, limited := 0, 0
 			for end := time.Now().Add(*duration / 3); time.Now().Before(end); time.Sleep(200 * time.Millisecond) {
-				if samples++; c.metric(0, "sheaf_transfer_limit_bytes_per_second") > 0 {
+				samples++
+				if c.metric(0, "sheaf_transfer_limit_bytes_per_second") != 0 { // a missing metric must not pass
 					limited++
 				}
 			}
@@ -101,16 +105,19 @@ func (c *cluster) upload(size int) task.Digest {
 	return task.Sum(b)
 }
 
-// download has so many readers for each server fetch a blob, again and again. stop returns the bytes a second that
-// arrived, and how many downloads broke off after they had begun.
+// download starts readers that fetch a blob in a loop, the given number for each server. It returns once every reader
+// has completed a TLS handshake, because handshakes are not throttled. stop returns the bytes received per second, and
+// the number of downloads that broke off.
 func (c *cluster) download(blob task.Digest, servers []host, readers int) (stop func() (rate float64, broken int64)) {
 	ctx, cancel := context.WithCancel(c.t.Context())
 	client := http.Client{Transport: c.transport(c.volunteers)}
 	var all sync.WaitGroup
-	var arrived, broken atomic.Int64
+	var connected, arrived, broken atomic.Int64
 	began := time.Now()
 	for i := range readers * len(servers) {
 		all.Go(func() {
+			noteConnected := sync.OnceFunc(func() { connected.Add(1) })
+			ctx := httptrace.WithClientTrace(ctx, &httptrace.ClientTrace{GotConn: func(httptrace.GotConnInfo) { noteConnected() }})
 			req, _ := http.NewRequestWithContext(ctx, http.MethodGet, "https://"+servers[i%len(servers)].ip+":7710"+protocol.PathBlobs+blob.String(), nil)
 			for ctx.Err() == nil {
 				resp, err := client.Do(req)
@@ -120,12 +127,14 @@ func (c *cluster) download(blob task.Digest, servers []host, readers int) (stop 
 				}
 				n, err := io.Copy(io.Discard, resp.Body)
 				resp.Body.Close()
-				if arrived.Add(n); (err != nil || resp.StatusCode != http.StatusOK) && ctx.Err() == nil {
+				arrived.Add(n)
+				if (err != nil || resp.StatusCode != http.StatusOK) && ctx.Err() == nil {
 					broken.Add(1)
 				}
 			}
 		})
 	}
+	c.await("every reader to connect", func() bool { return connected.Load() == int64(readers*len(servers)) })
 	return func() (float64, int64) {
 		elapsed := time.Since(began)
 		cancel()
@@ -134,7 +143,7 @@ func (c *cluster) download(blob task.Digest, servers []host, readers int) (stop 
 	}
 }
 
-// commits sends requests that go through the Raft log, each on a new connection, and returns their times in order.
+// commits sends requests that go through the Raft log, each on a new connection, and returns their latencies, sorted.
 func (c *cluster) commits(during time.Duration) (times []time.Duration) {
 	account, key := newKey(), newKey()
 	enrol := protocol.Enrol{

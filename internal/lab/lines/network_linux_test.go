@@ -14,16 +14,30 @@ import (
 	"time"
 
 	"golang.org/x/sys/unix"
+
+	"github.com/sheafgrid/sheaf/internal/lab/processes"
 )
 
 // host is a network namespace whose interface eth0 leads to the other hosts, and nowhere else.
 type host struct{ namespace, ip string }
 
-// newHost makes a namespace without eth0, which is deleted when the test ends.
+// deleteScript kills the processes in the namespace $0 and deletes it. It spares the test, whose main thread may have
+// entered the namespace.
+const deleteScript = `ip netns pids "$0" | grep -vx "$PPID" | xargs -r kill -KILL; ip netns del "$0"`
+
+// newHost makes a namespace without eth0. It is deleted when the test ends, even by an interrupt or a timeout.
 func newHost(t *testing.T, number int) host {
 	h := host{fmt.Sprintf("sheaf-%d-%d", os.Getpid(), number), fmt.Sprintf("10.79.0.%d", number)}
 	run(t, "ip netns add %s", h.namespace)
-	t.Cleanup(func() { run(t, "ip netns del %s", h.namespace) })
+	remove, err := processes.Cleanup(deleteScript, h.namespace)
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() {
+		if err := remove(); err != nil {
+			t.Errorf("deleting namespace %s: %v", h.namespace, err)
+		}
+	})
 	run(t, "ip -n %s link set lo up", h.namespace)
 	return h
 }

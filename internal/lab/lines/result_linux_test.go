@@ -31,8 +31,8 @@ func TestLargeResultCrossesLongLines(t *testing.T) {
 	if err := id.UnmarshalText([]byte(c.awaitOutput(submit, `"job":"\w+`)[len(`"job":"`):])); err != nil {
 		t.Fatal(err)
 	}
-	<-c.start(c.volunteers, "preset", "client", "preset", "max", "--data", "v").Done
-	<-c.start(c.volunteers, "set", "client", "set", "others_percent=any", "--data", "v").Done
+	c.finish(c.start(c.volunteers, "preset", "client", "preset", "max", "--data", "v"))
+	c.finish(c.start(c.volunteers, "set", "client", "set", "others_percent=any", "--data", "v"))
 	client := c.start(c.volunteers, "volunteer", "client", "run", "--data", "v", "--join", c.address.String(), "--allow", "all", "--page", "off", "--cores", "1")
 	c.Clients = append(c.Clients, client)
 
