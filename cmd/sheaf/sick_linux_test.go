@@ -62,7 +62,8 @@ func newWard(t *testing.T, prepare func(*bench.LoadedCluster)) *ward {
 	go func() { ended <- b.Load.Run(ctx, 100, end) }()
 	t.Cleanup(func() {
 		defer cancel()
-		if close(end); t.Failed() {
+		close(end)
+		if t.Failed() {
 			return
 		}
 		w.must(<-ended)
@@ -118,6 +119,25 @@ func (w *ward) pick(leader bool) *processes.Process {
 	return w.Coordinators[0]
 }
 
+// awaitBlockedWrite waits until a thread of a process is in uninterruptible sleep, as a write to a frozen disk is. The
+// thread must be seen there twice in a row, because a page fault causes the same state for a moment.
+func (w *ward) awaitBlockedWrite(pid int) {
+	w.t.Helper()
+	wasBlocked := map[string]bool{}
+	w.wait(30*time.Second, "a write to block", func() bool {
+		threads, _ := filepath.Glob(fmt.Sprintf("/proc/%d/task/*/status", pid))
+		for _, path := range threads {
+			status, _ := os.ReadFile(path) // the thread may have exited
+			blocked := strings.Contains(string(status), "State:\tD")
+			if blocked && wasBlocked[path] {
+				return true
+			}
+			wasBlocked[path] = blocked
+		}
+		return false
+	})
+}
+
 // liveSockets counts the TCP sockets of a process that listen or are connected. It asks each thread, because the main
 // thread of a process that cannot finish exiting no longer lists its descriptors.
 func liveSockets(pid int) (n int) {
@@ -158,7 +178,7 @@ func TestSickNodeWithAFrozenDiskLeavesTheNetwork(t *testing.T) {
 		}
 		w.must(disks[p.Name].Freeze())
 		if c.sigterm {
-			time.Sleep(time.Second) // for a write to block
+			w.awaitBlockedWrite(pid)
 			w.must(p.Cmd.Process.Signal(syscall.SIGTERM))
 		}
 		w.wait(30*time.Second, "the node to close its ports and connections", func() bool { return liveSockets(pid) == 0 })
