@@ -57,7 +57,12 @@ func (s *soak) runBOINC(ctx context.Context, j *job) error {
 	done := make(chan struct{})
 	for _, h := range s.boincHosts {
 		g.Go(func() error {
-			for !isClosed(done) || len(h.Jobs) > 0 {
+			for running := time.Now(); !isClosed(done) || len(h.Jobs) > 0; {
+				if !isClosed(done) {
+					running = time.Now()
+				} else if time.Since(running) > patience {
+					return fmt.Errorf("job %s is done, but a BOINC client still holds %d of its tasks", j.id, len(h.Jobs))
+				}
 				if err := retry(ctx, patience, func() error { return s.callBOINC(h, sim) }); err != nil {
 					return err
 				}

@@ -1,6 +1,7 @@
 package soak
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -11,6 +12,7 @@ import (
 	"time"
 
 	"github.com/sheafgrid/sheaf/internal/fsutil"
+	"github.com/sheafgrid/sheaf/internal/quantity"
 	"github.com/sheafgrid/sheaf/protocol"
 	"github.com/sheafgrid/sheaf/task"
 )
@@ -42,6 +44,17 @@ func (s *soak) workloads() []workload {
 
 // byteRate returns how many bytes all workloads together may store in a second.
 func (s *soak) byteRate() float64 { return min(maxByteRate, storageBudget/s.cfg.Duration.Seconds()) }
+
+// checkSpace returns an error if the test would not fit into the given number of free bytes.
+func (s *soak) checkSpace(free int64) error {
+	// Beside the coordinators' copies there are a backup, fetched results, the clients' caches and the journals.
+	need := int64((coordinators+0.5)*s.byteRate()*s.cfg.Duration.Seconds() + 4e9)
+	if free >= need {
+		return nil
+	}
+	return fmt.Errorf("a soak test of %s needs %s of disk space, but %s has only %s free; free some space, or choose another disk with --dir",
+		quantity.DurationText(s.cfg.Duration), quantity.BytesText(need), cmp.Or(s.cfg.Dir, os.TempDir()), quantity.BytesText(free))
+}
 
 // job is a job or a chain. Its workload fills in everything below seed.
 type job struct {
@@ -102,6 +115,7 @@ func (s *soak) submit(ctx context.Context, j *job, keys string) error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.jobIDs = append(s.jobIDs, j.id.String())
+	s.report.Growth.Jobs++
 	return nil
 }
 

@@ -25,6 +25,7 @@ type Report struct {
 	Results          map[string]int `json:"results"` // acknowledged and audited, by project
 	FetchedBytes     int64          `json:"fetched_bytes"`
 	Uploads          int            `json:"simulated_uploads"`
+	BurstUploads     int            `json:"uploads_of_100kb"` // those of Uploads that were part of a burst
 	BOINCRequests    int            `json:"boinc_requests"`
 	BOINCUploads     int            `json:"boinc_uploads"`
 	Pages            int            `json:"pages"`
@@ -48,6 +49,7 @@ type Report struct {
 
 	IdleLeader   Resources    `json:"idle_leader"` // before the load
 	IdleFollower Resources    `json:"idle_follower"`
+	Growth       Growth       `json:"growth"`
 	Nodes        []NodeReport `json:"nodes"`
 
 	Problems []string `json:"problems,omitempty"`
@@ -67,6 +69,7 @@ type NodeReport struct {
 	Leads           bool      `json:"leads"`    // at the end
 	Uptime          float64   `json:"uptime_s"` // of its last process
 	End             Resources `json:"end"`      // zero if the test ended early
+	Limit           Resources `json:"limit"`    // for End
 	PeakDescriptors int       `json:"peak_descriptors"`
 	DataBytes       int64     `json:"data_bytes"`
 }
@@ -78,7 +81,7 @@ func newReport(seed uint64) Report {
 // missing returns the activities and faults that never happened.
 func (r *Report) missing(workloads []workload, hangingDisks bool) []string {
 	counts := map[string]int{
-		"upload by a simulated host": r.Uploads, "BOINC request": r.BOINCRequests, "BOINC upload": r.BOINCUploads, "page that was read": r.Pages,
+		"upload of 100 kB": r.BurstUploads, "BOINC request": r.BOINCRequests, "BOINC upload": r.BOINCUploads, "page that was read": r.Pages,
 		"rejected lie": r.LiesRejected, "ban": r.Bans, "forgotten job": r.Forgotten, "backup": r.Backups,
 	}
 	for _, w := range workloads {
@@ -109,8 +112,8 @@ func (r *Report) Print(a *terminal.Terminal) {
 		faults = append(faults, text)
 	}
 	a.Item("results", "%d in %s: %s", total(r.Results), terminal.Plural(total(r.Jobs), "job"), strings.Join(results, ", "))
-	a.Item("traffic", "%s fetched and compared, %d uploads by simulated hosts, %d BOINC requests, %d BOINC uploads, %d pages",
-		quantity.BytesText(r.FetchedBytes), r.Uploads, r.BOINCRequests, r.BOINCUploads, r.Pages)
+	a.Item("uploads", "%d of 100 kB and %d of other sizes by simulated hosts, %d by BOINC clients", r.BurstUploads, r.Uploads-r.BurstUploads, r.BOINCUploads)
+	a.Item("traffic", "%s fetched and compared, %d BOINC requests, %d pages", quantity.BytesText(r.FetchedBytes), r.BOINCRequests, r.Pages)
 	a.Item("operation", "%s rejected, %s, %s forgotten, %s checked, %s repeated", terminal.Plural(r.LiesRejected, "lie"), terminal.Plural(r.Bans, "ban"),
 		terminal.Plural(r.Forgotten, "job"), terminal.Plural(r.Backups, "backup"), terminal.Plural(r.RepeatedCommands, "command"))
 	if u := r.Upgrade; u.To > 0 {
@@ -128,27 +131,30 @@ func (r *Report) Print(a *terminal.Terminal) {
 	if r.OK {
 		a.Say("The soak test passed after %s (seed %d).", durationText(r.Seconds), r.Seed)
 	} else {
-		a.Say("The soak test FAILED after %s (seed %d). The logs are in %s", durationText(r.Seconds), r.Seed, r.Logs)
+		a.Say("The soak test FAILED after %s (seed %d).", durationText(r.Seconds), r.Seed)
+	}
+	if r.Logs != "" {
+		a.Say("The logs are in %s", r.Logs)
 	}
 }
 
 func (r *Report) printResources(a *terminal.Terminal) {
 	row := func(name string, x Resources, more ...string) []string {
-		return append([]string{name, fmt.Sprint(x.Goroutines), fmt.Sprint(x.Descriptors), quantity.BytesText(x.Heap)}, more...)
+		return append([]string{name, fmt.Sprint(x.Goroutines), fmt.Sprint(x.Descriptors), quantity.BytesText(x.Caches), quantity.BytesText(x.Heap)}, more...)
 	}
-	rows := [][]string{row("before: leader", r.IdleLeader, "", "", ""), row("before: follower", r.IdleFollower, "", "", "")}
+	rows := [][]string{row("before: leader", r.IdleLeader, "", "", "", ""), row("before: follower", r.IdleFollower, "", "", "", "")}
 	for _, n := range r.Nodes {
 		name, peak := "after: "+n.Name, fmt.Sprint(n.PeakDescriptors)
 		if n.Leads {
 			name += ", leader"
 		}
 		if n.End == (Resources{}) {
-			rows = append(rows, []string{name, "-", "-", "-", peak, "-", "-"})
+			rows = append(rows, []string{name, "-", "-", "-", "-", "-", peak, "-", "-"})
 		} else {
-			rows = append(rows, row(name, n.End, peak, durationText(n.Uptime), quantity.BytesText(n.DataBytes)))
+			rows = append(rows, row(name, n.End, quantity.BytesText(n.Limit.Heap), peak, durationText(n.Uptime), quantity.BytesText(n.DataBytes)))
 		}
 	}
-	a.Table([]string{"", "GOROUTINES", "DESCRIPTORS", "HEAP", "PEAK DESCR.", "UPTIME", "DATA"}, rows)
+	a.Table([]string{"", "GOROUTINES", "DESCRIPTORS", "CACHES", "OTHER HEAP", "ITS LIMIT", "PEAK DESCR.", "UPTIME", "DATA"}, rows)
 }
 
 func total[K comparable](counts map[K]int) (sum int) {
@@ -191,7 +197,8 @@ func (s *soak) problem(format string, args ...any) {
 func (s *soak) showProgress(ctx context.Context) error {
 	for s.rest(ctx, time.Minute) {
 		s.count(func(r *Report) {
-			s.say("Checked so far: %d results in %s, %s", total(r.Results), terminal.Plural(total(r.Jobs), "job"), quantity.BytesText(r.FetchedBytes))
+			s.say("So far: %d uploads of 100 kB; checked %d results (%s) in %s",
+				r.BurstUploads, total(r.Results), quantity.BytesText(r.FetchedBytes), terminal.Plural(total(r.Jobs), "job"))
 		})
 	}
 	return nil

@@ -78,7 +78,9 @@ func (s *soak) runBurst(ctx context.Context, j *job) error {
 	case <-s.calm:
 	case <-time.After(2 * time.Minute):
 	}
-	return s.runLoad(ctx, j, load, burstRate)
+	err = s.runLoad(ctx, j, load, burstRate)
+	s.count(func(r *Report) { r.BurstUploads += int(load.Counts().Uploaded) })
+	return err
 }
 
 // startBurst lets the next burst begin as soon as its share of the byte rate allows.
@@ -114,6 +116,7 @@ limits: {work: 1G, memory: 4MiB, output: 4MiB, wall: 10m, deadline: 1d}
 		sim.sums = append(sim.sums, t.Sum())
 		j.stored += int64(sim.size(t.Sum()))
 	}
+	s.count(func(r *Report) { r.Growth.Outputs += len(sim.sums) })
 	j.compare = func(_ context.Context, dir string) error { return sim.compare(dir) }
 	return nil
 }
@@ -159,6 +162,7 @@ func (s *soak) prepareLoad(ctx context.Context, j *job, sim *simulation) (*loadg
 	if err != nil {
 		return nil, err
 	}
+	s.count(func(r *Report) { r.Growth.Hosts += simulatedHosts })
 	j.audit = func(ctx context.Context) error { return s.auditLoad(ctx, j, sim, load) }
 	return load, load.Enrol(ctx)
 }
@@ -197,6 +201,7 @@ func (s *soak) auditLoad(ctx context.Context, j *job, sim *simulation, load *loa
 	}
 	s.count(func(r *Report) {
 		r.Results[j.project] += int(audit.Receipts)
+		r.Growth.Stages += len(j.view.Levels)
 		r.Lost += int(audit.Lost)
 		r.CreditedTwice += int(audit.Twice)
 	})

@@ -22,6 +22,7 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
+	"github.com/sheafgrid/sheaf/internal/fsutil"
 	"github.com/sheafgrid/sheaf/internal/lab/boinctest"
 	"github.com/sheafgrid/sheaf/internal/lab/kernels"
 	"github.com/sheafgrid/sheaf/internal/lab/processes"
@@ -36,6 +37,8 @@ const (
 
 	// patience bounds every wait for the cluster. It outlasts any one fault and the recovery from it.
 	patience = 3 * time.Minute
+	// commandLimit bounds a whole command, such as a backup or an fsck of several gigabytes.
+	commandLimit = 15 * time.Minute
 
 	publisherKey = "publisher.key"
 	operatorKey  = "operator.key"
@@ -81,6 +84,13 @@ func Run(a *terminal.Terminal, cfg Config) (*Report, error) {
 	s := &soak{
 		Cluster: cluster, cfg: cfg, out: a, began: time.Now(), report: newReport(cfg.Seed),
 		stalled: make(chan struct{}, 1), calm: make(chan struct{}), ending: make(chan struct{}),
+	}
+	free, _, err := fsutil.Space(s.Dir)
+	if err != nil {
+		return nil, err
+	}
+	if err := s.checkSpace(free); err != nil {
+		return nil, err
 	}
 	s.say("Starting %d coordinators and %d volunteers (seed %d)", coordinators, volunteers, cfg.Seed)
 	if err := s.start(a.Context); err != nil {
@@ -158,7 +168,7 @@ func (s *soak) startCoordinators(ctx context.Context) error {
 	if _, err := s.Command(ctx, "operator", "boinc", "sign", "signed", "--key", "boinc.key"); err != nil {
 		return err
 	}
-	s.Descriptors, s.Profiled = descriptorLimit, true
+	s.Descriptors, s.Profiled, s.HeapSampling = descriptorLimit, true, heapSampling
 	if err := s.AddCoordinators(ctx, coordinators, "--boinc", "--boinc-application", filepath.Join(s.Dir, "signed")); err != nil {
 		return err
 	}
@@ -257,6 +267,17 @@ func retry(ctx context.Context, limit time.Duration, try func() error) error {
 			return err
 		}
 	}
+}
+
+// Command runs a sheaf command, and kills it after commandLimit.
+func (s *soak) Command(ctx context.Context, args ...string) ([]byte, error) {
+	limited, cancel := context.WithTimeout(ctx, commandLimit)
+	defer cancel()
+	last, err := s.Cluster.Command(limited, args...)
+	if err != nil && limited.Err() != nil && ctx.Err() == nil {
+		err = fmt.Errorf("timed out after %s: %w", quantity.DurationText(commandLimit), err)
+	}
+	return last, err
 }
 
 // ask runs a sheaf command against the cluster, which it reaches through a random coordinator first.

@@ -47,6 +47,12 @@ func TestAnHourFitsTheDiskAndHasEnoughUploads(t *testing.T) {
 	if coordinators*stored > 20e9 || uploads < 200_000 {
 		t.Errorf("an hour stores %.0f bytes on each coordinator, and has %.0f uploads in bursts", stored, uploads)
 	}
+	if err := s.checkSpace(25e9); err != nil {
+		t.Error(err)
+	}
+	if err := s.checkSpace(int64(coordinators * stored)); err == nil {
+		t.Error("the test would start on a disk with no room for a backup")
+	}
 }
 
 func TestMeanOfMixedSizes(t *testing.T) {
@@ -83,7 +89,7 @@ func TestCompareFindsWrongAndMissingOutputs(t *testing.T) {
 
 func TestAnActivityThatNeverHappenedIsNamed(t *testing.T) {
 	r := newReport(1)
-	r.Uploads, r.BOINCRequests, r.BOINCUploads, r.Pages, r.LiesRejected, r.Forgotten, r.Backups = 1, 1, 1, 1, 1, 1, 1
+	r.BurstUploads, r.BOINCRequests, r.BOINCUploads, r.Pages, r.LiesRejected, r.Forgotten, r.Backups = 1, 1, 1, 1, 1, 1, 1
 	r.Faults = map[faultKind]int{killed: 1, terminated: 1, volunteerKilled: 1}
 	got := strings.Join(r.missing([]workload{{project: chainProject}}, false), "; ")
 	if want := "ban; fault sigstop; result in the project chain"; got != want {

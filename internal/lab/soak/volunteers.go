@@ -124,6 +124,7 @@ func (s *soak) auditAttempts(ctx context.Context, view protocol.JobView) (attemp
 		s.problem("job %s: %s", view.Job, text)
 	}
 	s.count(func(r *Report) {
+		r.Growth.Stages += len(view.Levels)
 		r.Lost += len(lost)
 		r.CreditedTwice += len(twice)
 		for _, a := range attempts {
