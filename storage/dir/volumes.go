@@ -45,8 +45,8 @@ func (s *Store) tryHoles() error {
 	return errors.Join(f.PunchHole(0, blockSize), f.Close())
 }
 
-// Maintain updates the tables of volumes, frees the space of some deleted blobs, and reports whether there is more to
-// free. The store's owner calls it regularly. Until then, a deleted blob comes back if the process is killed.
+// Maintain updates the tables of volumes, frees the space of some deleted blobs, and reports whether it should be
+// called again at once. The store's owner calls it regularly. Until then, a deleted blob comes back if the process is killed.
 func (s *Store) Maintain(ctx context.Context) (more bool, err error) {
 	if err := s.use.EnterWrite(ctx); err != nil {
 		return false, err

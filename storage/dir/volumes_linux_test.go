@@ -99,8 +99,8 @@ func TestDeletingFromAVolumeFreesTheDisk(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	if more, err := s.Maintain(t.Context()); more || err != nil {
-		t.Fatalf("more: %t, error: %v", more, err)
+	if _, err := s.Maintain(t.Context()); err != nil {
+		t.Fatal(err)
 	}
 	var stat syscall.Stat_t
 	if err := syscall.Stat(matching(t, path, "volumes/*.volume")[0], &stat); err != nil {

@@ -14,12 +14,13 @@ type index struct {
 	shards  [256][]location // by the first byte of the digest; each is sorted by digest
 	live    map[uint32]int  // the number of records in each volume that has any
 	deleted map[uint32][]location
+	urgent  map[uint32]bool // volumes from which Delete has removed a record
 	records int64
 	bytes   int64
 }
 
 func newIndex() index {
-	return index{live: map[uint32]int{}, deleted: map[uint32][]location{}}
+	return index{live: map[uint32]int{}, deleted: map[uint32][]location{}, urgent: map[uint32]bool{}}
 }
 
 func compareDigest(l location, d task.Digest) int { return bytes.Compare(l.digest[:], d[:]) }
@@ -76,6 +77,7 @@ func (x *index) remove(d task.Digest) {
 		return
 	}
 	x.retire((*shard)[i])
+	x.urgent[(*shard)[i].volume] = true
 	*shard = slices.Delete(*shard, i, i+1)
 	if len(*shard) <= cap(*shard)/4 {
 		*shard = append([]location(nil), *shard...) // gives the memory back
@@ -112,22 +114,20 @@ type chore struct {
 	empty   bool // the volume has no live record
 }
 
-// takeChore returns the work for one volume, and false if there is none.
-func (x *index) takeChore() (chore, bool) {
+// takeChore returns the work for one volume, and false if there is none. Copies that were merely replaced stay in the
+// active volume until it is full, since punching holes holds up the writer.
+func (x *index) takeChore(active uint32) (chore, bool) {
 	x.mu.Lock()
 	defer x.mu.Unlock()
 	for volume, deleted := range x.deleted {
+		if volume == active && !x.urgent[volume] {
+			continue
+		}
 		delete(x.deleted, volume)
+		delete(x.urgent, volume)
 		return chore{volume, deleted, x.live[volume] == 0}, true
 	}
 	return chore{}, false
-}
-
-// chores returns the number of volumes that await Maintain.
-func (x *index) chores() int {
-	x.mu.RLock()
-	defer x.mu.RUnlock()
-	return len(x.deleted)
 }
 
 // dropVolume forgets the records of a volume whose file is gone.

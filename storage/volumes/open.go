@@ -14,7 +14,7 @@ import (
 // Open reads the volumes in a store's directory, which may have none. It works on a full disk. A failed write ends
 // writing for the whole store, through use.
 func Open(ctx context.Context, disk folder.Disk, use *folder.Use) (*Set, error) {
-	s := &Set{disk: disk, use: use, index: newIndex(), turn: make(chan struct{}, 1)}
+	s := &Set{disk: disk, use: use, index: newIndex(), turn: make(chan struct{}, 1), unwritten: map[uint32][]location{}}
 	names, err := disk.List(dirName)
 	if errors.Is(err, fs.ErrNotExist) {
 		return s, nil

@@ -5,12 +5,10 @@ import (
 	"fmt"
 	"hash/crc32"
 	"io/fs"
-	"slices"
 
 	"github.com/sheafgrid/sheaf/internal/planted"
 	"github.com/sheafgrid/sheaf/storage"
 	"github.com/sheafgrid/sheaf/storage/folder"
-	"github.com/sheafgrid/sheaf/task"
 )
 
 // Record is what Put stores.
@@ -37,11 +35,7 @@ type cursor struct {
 	volume uint32
 	slot   uint16
 	offset int64
-
-	unwritten []location // durable records whose slots are still unused
 }
-
-func (c *cursor) hasRoom() bool { return c != nil && c.slot < slotCount }
 
 // place gives a record the next slot and offset.
 func (c *cursor) place(l *location) {
@@ -51,8 +45,8 @@ func (c *cursor) place(l *location) {
 
 // Put stores records durably, together with those of concurrent calls. After an error, some may have been stored.
 //
-// A record that the set holds already is written over itself. That takes the same work as a new record, repairs damage,
-// and leaves nothing to reclaim.
+// A record that the set holds already is added again, and replaces the old copy. So it takes as long as a new record,
+// and repairs damage.
 func (s *Set) Put(records []Record) error {
 	r := &request{records: make([]pending, len(records)), done: make(chan error, 1)}
 	for i, record := range records {
@@ -99,94 +93,54 @@ func (s *Set) commitQueue() {
 }
 
 func (s *Set) commit(records []pending) error {
-	var fresh []pending
-	known := map[uint32][]pending{} // by volume
-	seen := make(map[task.Digest]bool, len(records))
-	for _, r := range records {
-		old, ok := s.index.find(r.digest)
-		switch {
-		case seen[r.digest]:
-		case ok && old.length == r.length && old.crc == r.crc: // otherwise a torn write would damage the old record
-			known[old.volume] = append(known[old.volume], pending{old, r.bytes})
-		default:
-			fresh = append(fresh, r)
-		}
-		seen[r.digest] = true
-	}
-	for volume, again := range known {
-		if len(fresh) > 0 && s.active.hasRoom() && s.active.volume == volume {
-			continue // they share the sync of the fresh records
-		}
-		delete(known, volume)
-		err := s.write(volume, nil, again)
-		if errors.Is(err, fs.ErrNotExist) {
-			fresh = append(fresh, again...)
-		} else if err != nil {
-			return err
-		}
-	}
-	for len(fresh) > 0 {
+	for len(records) > 0 {
 		at, err := s.writable()
 		if err != nil {
 			return err
 		}
-		volume, n := at.volume, min(len(fresh), slotCount-int(at.slot))
-		err = s.write(volume, fresh[:n], known[volume])
-		switch {
-		case err == nil:
-			fresh = fresh[n:]
-		case errors.Is(err, fs.ErrNotExist):
-			fresh = append(fresh, known[volume]...)
-		default:
+		n := min(len(records), slotCount-int(at.slot))
+		err = s.add(at, records[:n])
+		if errors.Is(err, fs.ErrNotExist) { // somebody has removed the file
+			s.active = nil
+			continue
+		}
+		if err != nil {
 			return err
 		}
-		delete(known, volume)
+		records = records[n:]
 	}
 	return nil
 }
 
-// write adds records to a volume, which must then be the active one, and rewrites others in it, with one sync.
-func (s *Set) write(volume uint32, added, rewritten []pending) error {
-	f, err := s.openVolume(volume, true)
-	if errors.Is(err, fs.ErrNotExist) {
-		s.endVolume(volume)
-	}
+// add appends records to the active volume, with one sync.
+func (s *Set) add(at *cursor, records []pending) error {
+	f, err := s.openVolume(at.volume, true)
 	if err != nil {
 		return err
 	}
-	slots := make([]location, len(added))
-	for i := range added {
-		s.active.place(&added[i].location)
-		slots[i] = added[i].location
+	slots := make([]location, len(records))
+	for i := range records {
+		at.place(&records[i].location)
+		slots[i] = records[i].location
 	}
-	err = errors.Join(writeRecords(f, slices.Concat(added, rewritten)), f.Close())
+	err = finish(f, writeRecords(f, records))
 	if err != nil {
-		s.endVolume(volume)
-		s.index.discard(volume, slots...)
+		s.active = nil // after a failed sync, the next one on the same file proves nothing
+		s.index.discard(at.volume, slots...)
 		return s.use.Wrote(err)
 	}
 	s.index.insert(slots)
-	if len(slots) > 0 {
-		s.active.unwritten = append(s.active.unwritten, slots...)
-	}
+	s.unwritten[at.volume] = append(s.unwritten[at.volume], slots...)
 	return nil
 }
 
-// flushSlots writes the slots of the records that were added since its last call. It does not retry after an error,
-// since Open finds those records by their labels. The caller holds the turn.
-func (s *Set) flushSlots() {
-	if s.active == nil || len(s.active.unwritten) == 0 || s.use.MayWrite() != nil {
-		return
+// finish closes a file after a write that returned err. If the write failed, the system may still show bytes that it
+// has given up on; finish has it forget them.
+func finish(f folder.File, err error) error {
+	if err != nil {
+		err = errors.Join(err, f.Reread())
 	}
-	slots := s.active.unwritten
-	s.active.unwritten = nil
-	f, err := s.openVolume(s.active.volume, true)
-	if err == nil {
-		err = errors.Join(writeSlots(f, stateLive, slots), f.Close())
-	}
-	if !errors.Is(err, fs.ErrNotExist) {
-		_ = s.use.Wrote(err) // records an error that ends writing
-	}
+	return errors.Join(err, f.Close())
 }
 
 // writeRecords writes records with their labels, durably.
@@ -203,28 +157,11 @@ func writeRecords(f folder.File, records []pending) error {
 	return f.Sync()
 }
 
-// writeSlots sets the slots of records to a state. It does not sync them.
-func writeSlots(f folder.File, st state, records []location) error {
-	var run []byte // consecutive slots
-	for i, l := range records {
-		run = appendSlot(run, st, l)
-		if i+1 < len(records) && records[i+1].slot == l.slot+1 {
-			continue
-		}
-		if _, err := f.WriteAt(run, int64(l.slot+1)*slotSize-int64(len(run))); err != nil {
-			return err
-		}
-		run = run[:0]
-	}
-	return nil
-}
-
 // writable returns the cursor of a volume that has an unused slot. The caller holds the turn.
 func (s *Set) writable() (*cursor, error) {
-	if s.active.hasRoom() {
+	if s.active != nil && s.active.slot < slotCount {
 		return s.active, nil
 	}
-	s.flushSlots()
 	s.newest++
 	if err := s.use.Wrote(s.create(s.newest)); err != nil {
 		_ = s.disk.Remove(newName) // or else the next attempt removes it
@@ -233,14 +170,6 @@ func (s *Set) writable() (*cursor, error) {
 	}
 	s.active = &cursor{volume: s.newest, offset: tableSize}
 	return s.active, nil
-}
-
-// endVolume makes sure that no more records are added to a volume: it is about to be removed, or a sync has
-// failed, after which the next one proves nothing. The caller holds the turn.
-func (s *Set) endVolume(number uint32) {
-	if s.active != nil && s.active.volume == number {
-		s.active = nil
-	}
 }
 
 // create makes an empty volume. A file has a volume's name only once its table is durable.

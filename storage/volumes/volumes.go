@@ -31,7 +31,8 @@
 // record. Where a slot is still unused after a crash, Open looks for its label after the previous record, and accepts
 // the record if its checksum is right. The rest of the file is cut off.
 //
-// A slot that says deleted is synced before the record is punched out, and the hole before the slot says so.
+// A slot that says deleted is synced before the record is punched out. The hole is synced before the slot is
+// marked as punched out.
 //
 // A damaged slot is restored from the label, which Open then searches the file for.
 package volumes
@@ -58,9 +59,10 @@ type Set struct {
 	queueMu sync.Mutex
 	queue   []*request
 
-	turn   chan struct{} // held by the goroutine that writes; guards the next two fields
-	active *cursor       // nil: the next record starts a volume
-	newest uint32        // the highest number of a volume
+	turn      chan struct{}         // held by the goroutine that writes; guards the next three fields
+	active    *cursor               // nil: the next record starts a volume
+	newest    uint32                // the highest number of a volume
+	unwritten map[uint32][]location // by volume: durable records whose slots are still unused
 
 	maintaining sync.Mutex
 }
@@ -92,25 +94,27 @@ func (s *Set) Delete(digest task.Digest) { s.index.remove(digest) }
 
 // Reader reads one record. After the record is deleted, reads fail with storage.ErrNotFound.
 type Reader struct {
-	index *index
-	file  folder.File
-	at    location
+	set  *Set
+	file folder.File
+	at   location
 }
 
 // Open returns a reader for a record, or storage.ErrNotFound. The caller closes the reader.
 func (s *Set) Open(digest task.Digest) (*Reader, error) {
-	at, ok := s.index.find(digest)
-	if !ok {
-		return nil, storage.ErrNotFound
+	for {
+		at, ok := s.index.find(digest)
+		if !ok {
+			return nil, storage.ErrNotFound
+		}
+		f, err := s.openVolume(at.volume, false)
+		if errors.Is(err, fs.ErrNotExist) {
+			continue // the index has dropped the volume, and may have a newer copy
+		}
+		if err != nil {
+			return nil, err
+		}
+		return &Reader{set: s, file: f, at: at}, nil
 	}
-	f, err := s.openVolume(at.volume, false)
-	if errors.Is(err, fs.ErrNotExist) {
-		return nil, storage.ErrNotFound
-	}
-	if err != nil {
-		return nil, err
-	}
-	return &Reader{index: &s.index, file: f, at: at}, nil
 }
 
 // openVolume opens a volume's file. If somebody has removed the file, its records are dropped from the index.
@@ -126,10 +130,18 @@ func (s *Set) openVolume(number uint32, write bool) (folder.File, error) {
 func (r *Reader) ReadAt(p []byte, off int64) (int, error) {
 	n, err := io.NewSectionReader(r.file, int64(r.at.offset)+slotSize, int64(r.at.length)).ReadAt(p, off)
 	// Checked after the read, which may have met the hole that the record left.
-	if now, _ := r.index.find(r.at.digest); now != r.at {
-		return 0, fmt.Errorf("%w: it was deleted while it was being read", storage.ErrNotFound)
+	if now, _ := r.set.index.find(r.at.digest); now == r.at {
+		return n, err
 	}
-	return n, err
+	newer, err := r.set.Open(r.at.digest)
+	if err != nil {
+		return 0, err
+	}
+	defer newer.Close()
+	if newer.at.length != r.at.length || newer.at.crc != r.at.crc {
+		return 0, fmt.Errorf("%w: it was replaced by another encoding while it was being read", storage.ErrUnavailable)
+	}
+	return newer.ReadAt(p, off)
 }
 
 // Length returns the length of the record.

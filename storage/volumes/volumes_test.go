@@ -5,8 +5,10 @@ import (
 	"context"
 	"errors"
 	"io"
+	"math/rand/v2"
 	"strings"
 	"sync"
+	"syscall"
 	"testing"
 	"testing/synctest"
 
@@ -139,25 +141,49 @@ func TestConcurrentPutsShareOneSync(t *testing.T) {
 	})
 }
 
-func TestT3SecondPutWritesAndSyncsAgain(t *testing.T) {
+// Overwriting the old copy would be faster than allocating blocks, and so tell a sender that the record was known.
+func TestT3SecondPutIsAppendedLikeTheFirst(t *testing.T) {
 	disk := simdisk.NewFolder()
 	s := open(t, disk)
-	mustPut(t, s, 0)
-	steps := func(i int) int {
-		before := disk.Steps()
+	mustPut(t, s, 3)
+	cost := func(i int) (steps, bytes int) {
+		steps, bytes = disk.Steps(), disk.Used()
 		mustPut(t, s, i)
-		return disk.Steps() - before
+		return disk.Steps() - steps, disk.Used() - bytes
 	}
-	first := steps(3)
+	firstSteps, firstBytes := cost(8)
+	reader, err := s.Open(task.Sum(content(8)))
+	if err != nil {
+		t.Fatal(err)
+	}
 	file := fileOf(t, disk, 1)
 	file[len(file)-1] ^= 1
-	if again := steps(3); again != first {
-		t.Errorf("a known record took %d steps of the disk, a new one %d", again, first)
+	if steps, bytes := cost(8); steps != firstSteps || bytes != firstBytes {
+		t.Errorf("a known record took %d steps and %d bytes, a new one %d and %d", steps, bytes, firstSteps, firstBytes)
 	}
-	if grown := len(fileOf(t, disk, 1)) - len(file); grown != 0 {
-		t.Errorf("the volume grew by %d bytes", grown)
+	wantExactly(t, s, 3, 8)
+	s.Delete(task.Sum(content(3)))
+	mustMaintain(t, s)
+	if got, err := io.ReadAll(io.NewSectionReader(reader, 0, reader.Length())); !bytes.Equal(got, content(8)) {
+		t.Errorf("a reader of the replaced copy got %d wrong bytes; error: %v", len(got), err)
 	}
-	wantExactly(t, s, 0, 3)
+}
+
+func TestSlotsAreWrittenAfterTheDiskWasFull(t *testing.T) {
+	disk := simdisk.NewFolder()
+	s := open(t, disk)
+	mustPut(t, s, 0, 1, 2)
+	disk.FailAt(disk.Steps()+1, syscall.ENOSPC)
+	if err := maintain(s); !errors.Is(err, storage.ErrNoSpace) {
+		t.Fatalf("got %v, want ErrNoSpace", err)
+	}
+	mustMaintain(t, s)
+	clear(fileOf(t, disk, 1)[tableSize:][:slotSize]) // without slots, the first label would lead to all three
+	s = open(t, disk)
+	wantExactly(t, s, 0, 1, 2)
+	if found := s.Damage(); len(found) > 0 {
+		t.Errorf("the table is incomplete: %q", found)
+	}
 }
 
 // Another version of zstd may encode the same blob differently.
@@ -202,6 +228,9 @@ func TestDeletedRecordLeavesNoTrace(t *testing.T) {
 	mustMaintain(t, s)
 	if _, used := s.Usage(); used != 0 || disk.Used() != 0 {
 		t.Errorf("an empty set reports %d bytes and takes %d", used, disk.Used())
+	}
+	for seed := range uint64(10) {
+		wantExactly(t, open(t, disk.AfterPowerCut(rand.New(rand.NewPCG(seed, 0)))))
 	}
 	mustPut(t, s, 1)
 	wantExactly(t, open(t, disk), 1)
