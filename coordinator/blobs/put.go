@@ -50,7 +50,11 @@ func (s *Store) putSmall(ctx context.Context, to Part, digest task.Digest, size 
 		return err
 	}
 	batch := []storage.Small{blob}
-	copies := replication{payload: payload{area: to.area, blobs: batch}, stored: true, deferRest: to.uploads}
+	copies := replication{payload: payload{area: to.area, blobs: batch}, stored: true}
+	var rest []Peer
+	if to.uploads {
+		copies.deferRest = func(voters []Peer) { rest = voters }
+	}
 	replicated := make(chan error, 1)
 	s.transfers.Go(func() { replicated <- s.replicate(ctx, copies) })
 	if err := s.local[to.area].PutBatch(ctx, batch); err != nil {
@@ -59,6 +63,7 @@ func (s *Store) putSmall(ctx context.Context, to Part, digest task.Digest, size 
 	if err := <-replicated; err != nil {
 		return fmt.Errorf("%s: %w", digest.Short(), err)
 	}
+	s.sendLater(copies.payload, rest)
 	return nil
 }
 

@@ -52,16 +52,19 @@ func (o *outgoing) queue(to Peer, answered func(reply)) {
 	l.laneFor(m.payload).add(m)
 }
 
-// sendLater leaves the payload to the backlogs of some voters. A backlog that is not keeping up is bypassed.
-func (o *outgoing) sendLater(voters []Peer) {
-	for _, p := range voters {
-		l := o.store.linkTo(p.Name())
+// sendLater leaves blobs that this node has stored to the backlogs of some voters. A backlog that is not keeping up is
+// bypassed.
+func (s *Store) sendLater(p payload, voters []Peer) {
+	direct := &outgoing{store: s, payload: p}
+	defer direct.withdraw()
+	for _, to := range voters {
+		l := s.linkTo(to.Name())
 		if l.backlog.len() >= catchUpStep {
-			o.send(p)
+			direct.queue(to, func(reply) {})
 			continue
 		}
-		for i := range o.payload.blobs {
-			l.addToBacklog(blobKey{o.payload.area, o.payload.blobs[i].Digest})
+		for i := range p.blobs {
+			l.addToBacklog(blobKey{p.area, p.blobs[i].Digest})
 		}
 	}
 }
@@ -80,14 +83,13 @@ type replication struct {
 	has    func(task.NodeID) bool // peers that are known to have them; nil: none
 	group  uint64                 // of a parcel; blobs of one group go to the same peers
 
-	// deferRest sends the blobs to a majority only. The other voters get them through their backlogs a moment later, if
-	// they still lack them by then.
-	deferRest bool
+	// deferRest, if set, has the blobs sent to a majority only, and is then called with the voters that were left out.
+	deferRest func(voters []Peer)
 }
 
-// replicate returns once a majority has some blobs. All peers are sent them, except that a parcel goes to a majority and
-// no further: its outputs live only until their chunk is sealed, and the pack then goes everywhere. If the members
-// change meanwhile, it starts again.
+// replicate returns once a majority has some blobs. All peers are sent them, except with deferRest, and except that a
+// parcel goes to a majority and no further: its outputs live only until their chunk is sealed, and the pack then goes
+// everywhere. If the members change meanwhile, it starts again.
 func (s *Store) replicate(ctx context.Context, r replication) error {
 	return asMembersChange(ctx, func() error {
 		err := s.replicateOnce(ctx, r)
@@ -122,7 +124,7 @@ func (s *Store) replicateOnce(ctx context.Context, r replication) error {
 		}
 	}
 	var hedge <-chan time.Time
-	if r.parcel == nil && !r.deferRest {
+	if r.parcel == nil && r.deferRest == nil {
 		ask(len(unasked))
 	} else {
 		ask(m.missing())
@@ -150,8 +152,8 @@ func (s *Store) replicateOnce(ctx context.Context, r replication) error {
 			return fmt.Errorf("%w: %w", ErrNoMajority, ctx.Err())
 		}
 	}
-	if r.deferRest {
-		sent.sendLater(unasked)
+	if r.deferRest != nil {
+		r.deferRest(unasked)
 	}
 	return nil
 }
@@ -165,7 +167,7 @@ func (s *Store) inTurn(peers *Peers, r *replication) []Peer {
 	}
 	sorted := slices.SortedFunc(slices.Values(peers.Voters), func(a, b Peer) int { return strings.Compare(string(a.Name()), string(b.Name())) })
 	first := int(r.group % uint64(len(sorted)))
-	if r.deferRest {
+	if r.deferRest != nil {
 		first = max(0, slices.IndexFunc(sorted, func(p Peer) bool { return p.Name() > peers.Self }))
 	}
 	turned := slices.Concat(sorted[first:], sorted[:first])

@@ -190,7 +190,7 @@ type Part struct {
 // In is an area of the store by itself.
 func (s *Store) In(area Area) Part { return Part{store: s, area: area} }
 
-// Uploads returns the outputs as hosts upload them. Several hosts upload the same output, and each upload must take the
+// Uploads returns the Outputs area for uploads from hosts. Several hosts upload the same output, and each upload must take the
 // same work (T3). So that work is kept to a majority of the nodes, and the others get a small output once, a moment later.
 func (s *Store) Uploads() Part { return Part{store: s, area: Outputs, uploads: true} }
 

@@ -47,6 +47,18 @@ func TestR1UploadGoesToAMajorityAndThenToAll(t *testing.T) {
 	}
 }
 
+func TestLastCopyWaitsForTheReceiversDisk(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		n, output := newNetwork(t, 3), content(1, 100_000)
+		time.AfterFunc(5*time.Second, n.nodes[0].freeze())
+		n.nodes[0].upload(t, output)
+		time.Sleep(2 * time.Second)
+		if got := n.holders(output); got != "abc" {
+			t.Errorf("the output is on %q", got)
+		}
+	})
+}
+
 func TestTwoUploadsOfOneOutputNeedNoThirdCopy(t *testing.T) {
 	for first := range 3 {
 		synctest.Test(t, func(t *testing.T) {
