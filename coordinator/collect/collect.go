@@ -172,6 +172,7 @@ func (c *Collector) fetchIfMissing(ctx context.Context, own *Store, f task.Outpu
 	b, err := c.read.Outputs.Open(ctx, f.Digest)
 	if err != nil {
 		c.log.Debug("an output that this node lacks could not be fetched", "blob", f.Digest.Short(), "error", err)
+		c.lacking = c.lacking || !errors.Is(err, storage.ErrNotFound)
 		return ctx.Err()
 	}
 	return errors.Join(b.Close(), c.pacer.Wait(ctx, int(f.Size)))

@@ -81,6 +81,7 @@ type walk struct {
 
 	// onLarge is called for each large output of a sealed chunk, when its pack is read; it may be nil.
 	onLarge func(context.Context, task.OutputFile) error
+	lacking bool // set by onLarge: an output of the current pack should be fetched again later
 }
 
 func newWalk(node Node, read Read, bytesPerSecond int64) walk {
@@ -294,10 +295,13 @@ func (c *walk) gatherSealed(ctx context.Context) error {
 			})
 			for _, p := range fresh {
 				c.sealed.public.add(p.Sheaf)
+				c.lacking = false
 				if err := c.addPack(ctx, p.Pack); err != nil {
 					return err
 				}
-				c.sealed.note(stage, p)
+				if !c.lacking { // otherwise the pack is read again
+					c.sealed.note(stage, p)
+				}
 			}
 		}
 	}

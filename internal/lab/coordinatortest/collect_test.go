@@ -132,6 +132,7 @@ func TestAcceptedOutputsStay(t *testing.T) {
 		hosts[1].Contact(4)
 		hosts[0].Contact(0)
 		hosts[1].Contact(0)
+		time.Sleep(2 * time.Second) // for the last copy of each upload
 		later(t, c, 25*time.Hour)
 		wantCopies(t, c, "a result that waits for another", right(0, 0), 0, 3)
 		wantCopies(t, c, "a wrong one that nobody has found out", wrong, 0, 3)
@@ -191,7 +192,7 @@ func TestNothingGoesWhileAPackIsMissing(t *testing.T) {
 	})
 }
 
-// A node that missed an accepted output, and is in nobody's backlog, fetches it in its next round.
+// A node that missed an accepted output, and is in nobody's backlog, fetches it in the first round in which it can.
 func TestRoundFetchesAMissedOutput(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := coordinatortest.New(t, 3)
@@ -205,7 +206,17 @@ func TestRoundFetchesAMissedOutput(t *testing.T) {
 		})}, nil)
 		sealed(t, c, id)
 		c.Check()
+		time.Sleep(2 * time.Second) // for the last copy of the upload
 		c.Nodes[2].TakeAway(task.Sum(output))
+		for _, n := range c.Nodes[:2] {
+			c.Kill(n)
+		}
+		c.CollectBlobs() // the fetch fails
+		for _, n := range c.Nodes[:2] {
+			c.Start(n)
+		}
+		c.Check()
+		time.Sleep(time.Minute)
 		c.CollectBlobs()
 		wantCopies(t, c, "an accepted output", output, 0, 3)
 	})
