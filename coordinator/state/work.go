@@ -79,6 +79,7 @@ func newStageTables(copies *pages.Copies) *stageTables {
 	t := &stageTables{}
 	t.tasks.Follow(copies)
 	t.chunks.Follow(copies)
+	t.chunks.StartSmall() // it stays for good, and most stages have one chunk
 	t.audits.Follow(copies)
 	t.cases.Follow(copies)
 	return t

@@ -5,6 +5,7 @@ package pages
 import (
 	"fmt"
 	"iter"
+	"slices"
 	"sync/atomic"
 )
 
@@ -18,13 +19,14 @@ type Key interface{ ~uint32 | ~uint64 }
 // Table is a growing array of records in pages. A frozen copy of it shares the pages; a page is copied when it is first
 // changed after a freeze. Whole pages can be dropped again; the numbers of the records after them stay.
 type Table[K Key, V any] struct {
-	pages  []*page[V] // those from number base on; nil: dropped
-	base   uint64     // how many pages, all dropped, come before
+	pages  []page[V] // those from number base on
+	base   uint64    // how many pages, all dropped, come before
 	length uint64
 	copies *Copies
 
-	recycles bool       // a table of which pages come and go all the time
-	spare    []*page[V] // empty ones, which nobody else has
+	startsSmall bool
+	recycles    bool  // a table of which pages come and go all the time
+	spare       [][]V // empty ones, which nobody else has
 }
 
 // maxSpare bounds the pages that a table keeps to be used again: as many as the attempts of a chunk or two take.
@@ -32,7 +34,7 @@ const maxSpare = 64
 
 type page[V any] struct {
 	generation uint64
-	records    [Size]V
+	records    []V // nil: dropped; fewer than Size only in the first page of a table that starts small
 }
 
 // Copies counts how often some tables were frozen, and the frozen copies in use.
@@ -56,6 +58,10 @@ func (t *Table[K, V]) Follow(c *Copies) { t.copies = c }
 // Recycle makes a table keep pages that it drops for the next ones that it needs.
 func (t *Table[K, V]) Recycle() { t.recycles = true }
 
+// StartSmall makes the first page grow with its records, for tables of which there are many short ones. Append may then
+// move the records. It must be called before the first change.
+func (t *Table[K, V]) StartSmall() { t.startsSmall = true }
+
 // Len is how many records there are, or have been: the number that the next one gets.
 func (t *Table[K, V]) Len() K { return K(t.length) }
 
@@ -68,7 +74,7 @@ func (t *Table[K, V]) First() K { return K(t.base * Size) }
 // Has reports whether record i is there: it was made, and not dropped.
 func (t *Table[K, V]) Has(i K) bool {
 	p := uint64(i) / Size
-	return uint64(i) < t.length && p >= t.base && t.pages[p-t.base] != nil
+	return uint64(i) < t.length && p >= t.base && t.pages[p-t.base].records != nil
 }
 
 // At is record i, to be read. It is valid until the next change of the table.
@@ -76,12 +82,10 @@ func (t *Table[K, V]) At(i K) *V { return &t.pages[uint64(i)/Size-t.base].record
 
 // Edit is record i, to be changed.
 func (t *Table[K, V]) Edit(i K) *V {
-	p := t.pages[uint64(i)/Size-t.base]
+	p := &t.pages[uint64(i)/Size-t.base]
 	if p.generation != t.copies.generation {
 		if t.copies.frozen.Load() > 0 {
-			clone := *p
-			p = &clone
-			t.pages[uint64(i)/Size-t.base] = p
+			p.records = slices.Clone(p.records)
 		}
 		p.generation = t.copies.generation
 	}
@@ -106,7 +110,7 @@ func (t *Table[K, V]) Pages() iter.Seq2[K, []V] {
 	return func(yield func(K, []V) bool) {
 		for n, p := range t.pages {
 			first := (t.base + uint64(n)) * Size
-			if p != nil && !yield(K(first), p.records[:min(Size, t.length-first)]) {
+			if p.records != nil && !yield(K(first), p.records[:min(Size, t.length-first)]) {
 				return
 			}
 		}
@@ -116,8 +120,15 @@ func (t *Table[K, V]) Pages() iter.Seq2[K, []V] {
 // Append adds a record and returns its place.
 func (t *Table[K, V]) Append(v V) K {
 	i := t.Len()
-	if i%Size == 0 {
+	switch at := int(i % Size); {
+	case i == 0 && t.startsSmall:
+		t.pages = append(t.pages, page[V]{t.copies.generation, make([]V, 1)})
+	case at == 0:
 		t.pages = append(t.pages, t.newPage())
+	case at == len(t.pages[len(t.pages)-1].records):
+		grown := make([]V, min(2*at, Size))
+		copy(grown, t.pages[0].records)
+		t.pages[0] = page[V]{t.copies.generation, grown}
 	}
 	t.length++
 	*t.Edit(i) = v
@@ -129,33 +140,32 @@ func (t *Table[K, V]) Append(v V) K {
 func (t *Table[K, V]) Drop(from, to K) {
 	for p := max(uint64(from)/Size, t.base); p*Size < uint64(to); p++ {
 		t.keep(t.pages[p-t.base])
-		t.pages[p-t.base] = nil
+		t.pages[p-t.base] = page[V]{}
 	}
-	for len(t.pages) > 0 && t.pages[0] == nil {
+	for len(t.pages) > 0 && t.pages[0].records == nil {
 		t.pages = t.pages[1:]
 		t.base++
 	}
 }
 
 // keep empties a page that is dropped for the next one that is made, unless a frozen copy may have it, too.
-func (t *Table[K, V]) keep(p *page[V]) {
-	if p == nil || !t.recycles || len(t.spare) == maxSpare || p.generation != t.copies.generation && t.copies.frozen.Load() > 0 {
+func (t *Table[K, V]) keep(p page[V]) {
+	if len(p.records) < Size || !t.recycles || len(t.spare) == maxSpare || p.generation != t.copies.generation && t.copies.frozen.Load() > 0 {
 		return
 	}
-	clear(p.records[:])
-	t.spare = append(t.spare, p)
+	clear(p.records)
+	t.spare = append(t.spare, p.records)
 }
 
 // newPage is a page of empty records.
-func (t *Table[K, V]) newPage() *page[V] {
+func (t *Table[K, V]) newPage() page[V] {
 	n := len(t.spare)
 	if n == 0 {
-		return &page[V]{generation: t.copies.generation}
+		return page[V]{t.copies.generation, make([]V, Size)}
 	}
-	p := t.spare[n-1]
+	records := t.spare[n-1]
 	t.spare[n-1], t.spare = nil, t.spare[:n-1]
-	p.generation = t.copies.generation
-	return p
+	return page[V]{t.copies.generation, records}
 }
 
 // AddPage makes the table longer, by a page of empty records. Its length is at the end of a page.
@@ -167,17 +177,17 @@ func (t *Table[K, V]) AddPage() {
 // Refill makes the page of record i again, if it was dropped.
 func (t *Table[K, V]) Refill(i K) {
 	if p := uint64(i) / Size; p < t.base {
-		t.pages = append(make([]*page[V], t.base-p), t.pages...)
+		t.pages = append(make([]page[V], t.base-p), t.pages...)
 		t.base = p
 	}
-	if p := uint64(i)/Size - t.base; t.pages[p] == nil {
+	if p := uint64(i)/Size - t.base; t.pages[p].records == nil {
 		t.pages[p] = t.newPage()
 	}
 }
 
 // Trim makes the table shorter, by the dropped pages at its end. Its length is at the end of a page, or there are none.
 func (t *Table[K, V]) Trim() {
-	for n := len(t.pages); n > 0 && t.pages[n-1] == nil; n-- {
+	for n := len(t.pages); n > 0 && t.pages[n-1].records == nil; n-- {
 		t.pages = t.pages[:n-1]
 		t.length = (t.base + uint64(n-1)) * Size
 	}
@@ -191,16 +201,14 @@ func (t *Table[K, V]) Skip(to K) {
 	if pages := (uint64(to) + Size - 1) / Size; len(t.pages) == 0 {
 		t.base = pages
 	} else {
-		t.pages = append(t.pages, make([]*page[V], pages-t.base-uint64(len(t.pages)))...)
+		t.pages = append(t.pages, make([]page[V], pages-t.base-uint64(len(t.pages)))...)
 	}
 	t.length = uint64(to)
 }
 
 // Freeze returns a copy that later changes of t do not touch. Copies.Begin was called.
 func (t *Table[K, V]) Freeze() Table[K, V] {
-	pages := make([]*page[V], len(t.pages))
-	copy(pages, t.pages)
-	return Table[K, V]{pages: pages, base: t.base, length: t.length, copies: t.copies}
+	return Table[K, V]{pages: slices.Clone(t.pages), base: t.base, length: t.length, copies: t.copies}
 }
 
 // NextPage makes the page of a table that is being read which begins with record first and has count of them. The table
@@ -210,7 +218,12 @@ func (t *Table[K, V]) NextPage(first, count, length uint64) ([]V, error) {
 		return nil, fmt.Errorf("%d records from %d on, where %d were read", count, first, t.length)
 	}
 	t.Skip(K(first))
-	p := t.newPage()
+	var p page[V]
+	if first == 0 && t.startsSmall {
+		p = page[V]{t.copies.generation, make([]V, count)}
+	} else {
+		p = t.newPage()
+	}
 	t.pages = append(t.pages, p)
 	t.length += count
 	return p.records[:count], nil

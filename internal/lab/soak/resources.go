@@ -56,7 +56,7 @@ const (
 	cacheLimit      = 64 << 20 // bytes in all caches when they are full
 	heapSlack       = 8 << 20  // bytes: buffers of those connections, the first pages of tables, small caches
 	heapPerJob      = 8 << 10  // bytes: a job's record stays, even if the job is forgotten
-	heapPerStage    = 40 << 10 // bytes: so does the first page of each stage's table of chunks
+	heapPerStage    = 2 << 10  // bytes: so do those of its stages and their chunks
 	heapPerHost     = 2 << 10  // bytes: its record, account, session and expanded key
 	heapPerOutput   = 200      // bytes: index entries, which stay for a day after the job is forgotten
 )
