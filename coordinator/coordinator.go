@@ -131,7 +131,7 @@ func (c *Coordinator) openParts(ctx context.Context, id members.Identity, key *e
 		Config: members.Config{
 			Identity: id, Key: fingerprint, Peers: c.port, Places: c.port.Places, CopyRate: c.cfg.CopyRate, Dir: c.cfg.Dir, Disk: c.disk.Use,
 			Local: members.Loopback(c.listener.Addr().String()) && members.Loopback(c.cfg.Raft), Wall: c.cfg.Wall, Logger: c.cfg.Logger,
-			Program: c.cfg.Program, Certificate: c.front,
+			Program: c.cfg.Program, Certificate: c.front, Spare: c.disk.Spare,
 		},
 		Raft: raft, Public: c.disk.Public, Outputs: c.disk.Outputs, Timing: c.cfg.Timing, Now: c.cfg.Now, Connections: c.gate.Counts, Link: c.link, Front: c.front, BOINC: c.cfg.BOINC,
 		Collect: &Collected{Public: c.disk.Public, Outputs: c.disk.Outputs.Large, Small: c.disk.Outputs.Alone, Clock: c.disk.Clock, Pace: collectPace},

@@ -213,7 +213,7 @@ func (c *operatorFsckCommand) Run(a *app) error {
 		a.Say("  not checked   what is in %s: programs, inputs, packs and large results", r.Bucket)
 	}
 	if r.Missing > 0 {
-		a.Say("  not here      %s that the state needs, such as %s: another coordinator must have them", terminal.Plural(r.Missing, "blob"), r.Example)
+		a.Say("  not here      at least %s that the state needs, such as %s: another coordinator must have them", terminal.Plural(r.Missing, "blob"), r.Example)
 	}
 	for _, d := range r.Damage {
 		a.Say("DAMAGED  %s", d)

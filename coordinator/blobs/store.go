@@ -130,7 +130,13 @@ func (s *Store) Open(ctx context.Context, area Area, digest task.Digest) (storag
 		if !errors.Is(why, storage.ErrNotFound) {
 			s.log.Warn("a stored blob is damaged; it is fetched from a peer", "blob", digest.Short(), "area", area, "why", why)
 		}
-		if err := s.repair(ctx, area, digest, why); err != nil {
+		err := s.repair(ctx, area, digest, why)
+		if errors.Is(err, storage.ErrNoSpace) { // a small blob needs no disk
+			if b, failed := s.readRemote(ctx, area, digest, storage.MaxSmallSize); failed == nil {
+				return storage.BytesBlob(b), nil
+			}
+		}
+		if err != nil {
 			return nil, err
 		}
 		return local.Open(ctx, digest)

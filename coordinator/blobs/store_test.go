@@ -192,6 +192,10 @@ func TestFullDiskHereIsNotTheClusters(t *testing.T) {
 	if got, err := c.stores[0].ReadAll(context.Background(), blobs.Public, small[0].Digest, 100); err != nil || !bytes.Equal(got, b) {
 		t.Errorf("read %q, %v", got, err)
 	}
+	full.Script(faulty.Fault{Op: faulty.Put, Call: full.Calls(faulty.Put) + 1, Err: storage.ErrNoSpace})
+	if got, err := c.stores[0].Open(context.Background(), blobs.Public, small[0].Digest); err != nil || got.Size() != int64(len(b)) {
+		t.Errorf("Open on a full disk: %v", err)
+	}
 	c.down[1] = true
 	full.Script(faulty.Fault{Op: faulty.PutBatch, Call: full.Calls(faulty.PutBatch) + 1, Err: storage.ErrNoSpace})
 	other := []storage.Small{{Digest: task.Sum([]byte("x")), Bytes: []byte("x")}}

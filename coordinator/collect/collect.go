@@ -175,7 +175,9 @@ func (c *Collector) fetchIfMissing(ctx context.Context, own *Store, f task.Outpu
 		c.lacking = c.lacking || !errors.Is(err, storage.ErrNotFound)
 		return ctx.Err()
 	}
-	return errors.Join(b.Close(), c.pacer.Wait(ctx, int(f.Size)))
+	has, err = own.Has(ctx, f.Digest) // on a full disk, a blob is opened without being stored
+	c.lacking = c.lacking || !has
+	return errors.Join(err, b.Close(), c.pacer.Wait(ctx, int(f.Size)))
 }
 
 // Run does a round every hour, and soon after a job was forgotten, until ctx ends.

@@ -70,6 +70,7 @@ type Config struct {
 	CopyRate int64                    // bytes a second that a node may copy to others, or for itself; 0: no limit
 	Dir      string                   // data folder; "": there is none
 	Disk     func() (log, free int64) // bytes of log and snapshots, and those free on their disk; nil: there is none
+	Spare    func() (int64, error)    // bytes that blobs may still take; nil: not known
 	Wall     func() time.Time
 	Logger   *slog.Logger
 
@@ -134,6 +135,7 @@ func (m *Members) Lead(ctx context.Context) error {
 	g, ctx := errgroup.WithContext(ctx)
 	g.Go(func() error { return m.raiseVersion(ctx) })
 	g.Go(func() error { return m.changeMembers(ctx) })
+	g.Go(func() error { return m.yieldWhenFull(ctx) })
 	return g.Wait()
 }
 

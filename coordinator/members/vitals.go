@@ -22,6 +22,7 @@ type vitals struct {
 	Program        string     `json:"program"`
 	Wall           time.Time  `json:"wall"`
 	DiskBytes      int64      `json:"disk_bytes,omitempty"`
+	Spare          int64      `json:"spare_bytes,omitempty"` // that blobs may still take
 	NotReady       string     `json:"not_ready,omitempty"`
 	CertificateEnd time.Time  `json:"certificate_end,omitzero"`
 	CertificateDue bool       `json:"certificate_due,omitempty"`
@@ -35,6 +36,7 @@ func (m *Members) ownVitals() *vitals {
 	if _, total, err := fsutil.Space(m.cfg.Dir); m.cfg.Dir != "" && err == nil {
 		v.DiskBytes = int64(total)
 	}
+	v.Spare, _ = m.spare() // unknown counts as none
 	err := m.Ready()
 	if c := m.cfg.Certificate; c != nil {
 		v.CertificateEnd, v.CertificateDue = c.End()
