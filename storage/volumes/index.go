@@ -114,6 +114,9 @@ type chore struct {
 	empty   bool // the volume has no live record
 }
 
+// maxChore bounds the records that one chore punches out, so that a slow disk is not taken for one that hangs.
+const maxChore = 128
+
 // takeChore returns the work for one volume, and false if there is none. Copies that were merely replaced stay in the
 // active volume until it is full, since punching holes holds up the writer.
 func (x *index) takeChore(active uint32) (chore, bool) {
@@ -123,9 +126,14 @@ func (x *index) takeChore(active uint32) (chore, bool) {
 		if volume == active && !x.urgent[volume] {
 			continue
 		}
+		empty := x.live[volume] == 0
+		if len(deleted) > maxChore && !empty {
+			x.deleted[volume] = deleted[maxChore:]
+			return chore{volume: volume, deleted: deleted[:maxChore]}, true
+		}
 		delete(x.deleted, volume)
 		delete(x.urgent, volume)
-		return chore{volume, deleted, x.live[volume] == 0}, true
+		return chore{volume, deleted, empty}, true
 	}
 	return chore{}, false
 }

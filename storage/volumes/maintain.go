@@ -12,7 +12,7 @@ import (
 	"github.com/sheafgrid/sheaf/storage/folder"
 )
 
-// Maintain writes the slots of new records. It also makes the deletions in one volume durable and frees their space,
+// Maintain writes the slots of new records. It also makes some deletions durable and frees their space,
 // while Puts go on, and reports whether it should be called again at once.
 func (s *Set) Maintain(ctx context.Context) (more bool, err error) {
 	s.maintaining.Lock()

@@ -117,6 +117,12 @@ func TestRecordsSpillIntoTheNextVolume(t *testing.T) {
 	if names, _ := disk.List(dirName); len(names) != 2 {
 		t.Errorf("the volumes are %q, want two", names)
 	}
+
+	for _, i := range all[1 : 3*maxChore] {
+		s.Delete(task.Sum(content(i)))
+	}
+	mustMaintain(t, s)
+	wantExactly(t, open(t, disk), append(all[3*maxChore:], 0)...)
 }
 
 func TestConcurrentPutsShareOneSync(t *testing.T) {
