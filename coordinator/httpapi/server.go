@@ -34,6 +34,7 @@ import (
 
 type Node interface {
 	View(fn func(*state.State))
+	Changed() <-chan struct{} // closed when the state has changed after the call
 	Propose(ctx context.Context, c state.Command) (state.Result, error)
 	Now() task.Millis
 	Serving() bool

@@ -96,6 +96,9 @@ func (n *node) Propose(_ context.Context, c state.Command) (state.Result, error)
 // Now is cluster time.
 func (n *node) Now() task.Millis { return n.now }
 
+// Changed returns nil: only followers wait for changes, and this node leads.
+func (n *node) Changed() <-chan struct{} { return nil }
+
 // Leader is this node.
 func (n *node) Leader() task.NodeID { return "n1" }
 
