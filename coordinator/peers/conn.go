@@ -7,6 +7,7 @@ import (
 	"crypto/x509"
 	"errors"
 	"fmt"
+	"io"
 	"net"
 	"sync"
 	"time"
@@ -57,6 +58,17 @@ func (c *Conn) Write(b []byte) (int, error) {
 		err = e
 	}
 	return n, err
+}
+
+// copyBuffers holds the memory through which ReadFrom copies.
+var copyBuffers = sync.Pool{New: func() any { return new([gatherAtMost]byte) }}
+
+// ReadFrom sends the body of an HTTP request in large pieces. With io.Copy's own 32 KiB, a batch of blobs would wake
+// the peer many times.
+func (c *Conn) ReadFrom(r io.Reader) (int64, error) {
+	buffer := copyBuffers.Get().(*[gatherAtMost]byte)
+	defer copyBuffers.Put(buffer)
+	return io.CopyBuffer(struct{ io.Writer }{c}, r, buffer[:])
 }
 
 // vouch asks whether the peer may take part.
