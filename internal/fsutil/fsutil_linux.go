@@ -37,3 +37,9 @@ func SyncAll(dir string) error {
 	defer f.Close()
 	return os.NewSyscallError("syncfs", unix.Syncfs(int(f.Fd())))
 }
+
+// IsRemoved reports whether an open file may have lost its last name.
+func IsRemoved(f *os.File) bool {
+	var stat unix.Stat_t
+	return unix.Fstat(int(f.Fd()), &stat) != nil || stat.Nlink == 0
+}

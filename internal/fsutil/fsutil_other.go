@@ -15,3 +15,6 @@ func PunchHole(*os.File, int64, int64) error { return errors.ErrUnsupported }
 
 // SyncAll is for images, which only Linux runs. Here it syncs the folder itself.
 func SyncAll(dir string) error { return SyncDir(dir) }
+
+// IsRemoved reports whether an open file may have lost its last name. Only Linux is asked.
+func IsRemoved(*os.File) bool { return true }

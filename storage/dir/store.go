@@ -174,6 +174,7 @@ func (s *Store) Close() error {
 	if errors.Is(err, storage.ErrNoSpace) {
 		err = nil // the blobs come back, as after a power cut
 	}
+	s.volumes.Close()
 	if err := errors.Join(err, s.disk.Close()); err != nil {
 		return s.use.About(err)
 	}

@@ -41,6 +41,7 @@ type File interface {
 	PunchHole(offset, length int64) error // see fsutil.PunchHole
 	Sync() error
 	Length() (int64, error)
+	Removed() bool // see fsutil.IsRemoved
 	Reread() error // what a write or sync that failed left in memory alone goes, or is written again
 }
 
@@ -188,6 +189,8 @@ func (f osFile) Truncate(size int64) error {
 func (f osFile) PunchHole(offset, length int64) error {
 	return fsutil.PunchHole(f.File, offset, length)
 }
+
+func (f osFile) Removed() bool { return fsutil.IsRemoved(f.File) }
 
 func (f osFile) Sync() error {
 	if f.looking {

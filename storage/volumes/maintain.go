@@ -60,6 +60,7 @@ func (s *Set) activeVolume() uint32 {
 func (s *Set) endVolume(volume uint32) {
 	if s.activeVolume() == volume {
 		s.active = nil
+		s.closeFile()
 	}
 }
 

@@ -60,10 +60,13 @@ func (s *Set) load(number uint32) (err error) {
 	if err := t.recoverUnwritten(); err != nil {
 		return err
 	}
+	if t.ioError {
+		s.damage = append(s.damage, fmt.Errorf("%s: %w: the disk cannot read a part of it, so records may be missing", volumeName(number), storage.ErrCorrupt))
+	}
 	for _, l := range t.with(stateLive) {
 		s.index.load(l)
 	}
-	if t.count(stateDeleted) > 0 || t.count(stateLive) == 0 {
+	if t.count(stateDeleted) > 0 || t.count(stateLive) == 0 && !t.ioError {
 		s.index.discard(number, t.with(stateDeleted)...)
 	}
 	if s.use.MayWrite() != nil { // the store is open for reading

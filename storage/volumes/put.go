@@ -114,7 +114,7 @@ func (s *Set) commit(records []pending) error {
 
 // add appends records to the active volume, with one sync.
 func (s *Set) add(at *cursor, records []pending) error {
-	f, err := s.openVolume(at.volume, true)
+	f, err := s.activeFile()
 	if err != nil {
 		return err
 	}
@@ -123,15 +123,33 @@ func (s *Set) add(at *cursor, records []pending) error {
 		at.place(&records[i].location)
 		slots[i] = records[i].location
 	}
-	err = finish(f, writeRecords(f, records))
-	if err != nil {
-		s.active = nil // after a failed sync, the next one on the same file proves nothing
+	if err := writeRecords(f, records); err != nil {
+		s.active, s.file = nil, nil // after a failed sync, the next one on the same file proves nothing
 		s.index.discard(at.volume, slots...)
-		return s.use.Wrote(err)
+		return s.use.Wrote(finish(f, err))
 	}
 	s.index.insert(slots)
 	s.unwritten[at.volume] = append(s.unwritten[at.volume], slots...)
 	return nil
+}
+
+// activeFile returns the file of the active volume, which stays open between commits. The caller holds the turn.
+func (s *Set) activeFile() (_ folder.File, err error) {
+	if s.file != nil && s.file.Removed() {
+		s.closeFile()
+	}
+	if s.file == nil {
+		s.file, err = s.openVolume(s.active.volume, true)
+	}
+	return s.file, err
+}
+
+// closeFile closes the file of the active volume, if it is open. The caller holds the turn.
+func (s *Set) closeFile() {
+	if s.file != nil {
+		_ = s.file.Close() // all that was written through it has been synced
+		s.file = nil
+	}
 }
 
 // finish closes a file after a write that returned err. If the write failed, the system may still show bytes that it
@@ -162,6 +180,7 @@ func (s *Set) writable() (*cursor, error) {
 	if s.active != nil && s.active.slot < slotCount {
 		return s.active, nil
 	}
+	s.closeFile()
 	s.newest++
 	if err := s.use.Wrote(s.create(s.newest)); err != nil {
 		_ = s.disk.Remove(newName) // or else the next attempt removes it

@@ -18,6 +18,7 @@ type table struct {
 	slots   [slotCount]location
 	changed bool // it differs from the table in the file
 	synced  bool
+	ioError bool // a part of the file could not be read
 }
 
 func readTable(f folder.File, volume uint32) (*table, error) {
@@ -45,6 +46,7 @@ func (t *table) read(offset, length int64) ([]byte, error) {
 	b := make([]byte, length)
 	n, err := t.file.ReadAt(b, offset)
 	clear(b[n:])
+	t.ioError = t.ioError || errors.Is(err, syscall.EIO)
 	if errors.Is(err, io.EOF) || errors.Is(err, syscall.EIO) {
 		return b, nil
 	}
@@ -142,7 +144,8 @@ func (t *table) adopt(offset int64) (next int64, err error) {
 	return l.end(), err
 }
 
-// save writes the table if it has changed, and cuts the file off after its last live record.
+// save writes the table if it has changed, and cuts the file off after its last live record. A file with an unreadable
+// part is not cut, since whole records may lie behind that part.
 func (t *table) save() error {
 	end := int64(tableSize)
 	b := make([]byte, 0, tableSize)
@@ -160,7 +163,7 @@ func (t *table) save() error {
 			return err
 		}
 	}
-	if t.length > end {
+	if t.length > end && !t.ioError {
 		return t.file.Truncate(end)
 	}
 	return nil

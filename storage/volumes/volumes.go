@@ -4,7 +4,7 @@
 //
 // A record is durable when Put returns, and invisible until then. Deleted records are punched out of their volume, so
 // nothing is ever copied to make room. Opening a set reads only the table of each volume. The index takes 56 bytes of
-// memory for each record. No file stays open between calls, and the package starts no goroutine.
+// memory for each record. Only the volume that is being filled stays open, and the package starts no goroutine.
 //
 // # The format of a volume
 //
@@ -59,15 +59,23 @@ type Set struct {
 	queueMu sync.Mutex
 	queue   []*request
 
-	turn      chan struct{}         // held by the goroutine that writes; guards the next three fields
+	turn      chan struct{}         // held by the goroutine that writes; guards the next four fields
 	active    *cursor               // nil: the next record starts a volume
+	file      folder.File           // of the active volume; nil: not open
 	newest    uint32                // the highest number of a volume
 	unwritten map[uint32][]location // by volume: durable records whose slots are still unused
 
 	maintaining sync.Mutex
 }
 
-// Damage returns an error for each volume whose table Open found damaged. Unless the disk is read-only, Open has
+// Close closes the set's file. No Put may be running or follow.
+func (s *Set) Close() {
+	s.turn <- struct{}{}
+	s.closeFile()
+	<-s.turn
+}
+
+// Damage returns an error for each volume that Open found damaged. Unless the disk is read-only, Open has
 // repaired the tables.
 func (s *Set) Damage() []error { return s.damage }
 

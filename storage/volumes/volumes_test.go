@@ -295,6 +295,34 @@ func TestDamagedTableIsRestoredFromLabels(t *testing.T) {
 	}
 }
 
+// badSectors is a disk on which only the tables of volumes can be read.
+type badSectors struct{ folder.Disk }
+
+type badFile struct{ folder.File }
+
+func (d badSectors) Open(name string, write bool) (folder.File, error) {
+	f, err := d.Disk.Open(name, write)
+	return badFile{f}, err
+}
+
+func (f badFile) ReadAt(p []byte, off int64) (int, error) {
+	if off >= tableSize {
+		return 0, syscall.EIO
+	}
+	return f.File.ReadAt(p, off)
+}
+
+func TestReadErrorAtOpenDestroysNothing(t *testing.T) {
+	disk := simdisk.NewFolder()
+	mustPut(t, open(t, disk), 0, 1, 2) // their slots are not written
+	s := open(t, badSectors{disk})
+	if found := s.Damage(); len(found) != 1 || !strings.Contains(found[0].Error(), volumeName(1)) {
+		t.Errorf("the damage is reported as %q", found)
+	}
+	mustMaintain(t, s)
+	wantExactly(t, open(t, disk), 0, 1, 2)
+}
+
 func TestLabelInsideARecordIsIgnored(t *testing.T) {
 	forged := appendSlot(nil, stateLive, location{digest: task.Sum([]byte("victim")), volume: 1, slot: 1, offset: tableSize + blockSize})
 	body := append(make([]byte, blockSize-slotSize), forged...)

@@ -137,3 +137,17 @@ func (f *File) Length() (int64, error) {
 	defer f.disk.mu.Unlock()
 	return int64(len(f.node.now)), nil
 }
+
+// Removed reports whether no directory holds the file.
+func (f *File) Removed() bool {
+	f.disk.mu.Lock()
+	defer f.disk.mu.Unlock()
+	for _, dir := range f.disk.dirs {
+		for _, file := range dir.now {
+			if file == f.node {
+				return false
+			}
+		}
+	}
+	return true
+}
