@@ -214,8 +214,10 @@ func (d *Disk) Spare() (int64, error) {
 	if d.cfg.Quota == 0 {
 		return free - d.Floor(), nil
 	}
-	used, err := d.public.Usage(context.Background())
-	return min(free-d.Floor(), d.cfg.Quota-used.Bytes), err
+	public, err := d.public.Usage(context.Background())
+	large, err2 := d.Outputs.large.Usage(context.Background())
+	fullest := max(public.Bytes, large.Bytes, d.Outputs.small.Usage().Bytes) // each store has the whole quota
+	return min(free-d.Floor(), d.cfg.Quota-fullest), errors.Join(err, err2)
 }
 
 // View says how the disk and the blobs on it stand.

@@ -7,6 +7,7 @@ import (
 	"path/filepath"
 	"testing"
 
+	"github.com/sheafgrid/sheaf/internal/lab/storagetest"
 	"github.com/sheafgrid/sheaf/storage"
 	"github.com/sheafgrid/sheaf/task"
 )
@@ -96,5 +97,20 @@ func TestLoggedOutputReplacesTornOne(t *testing.T) {
 	}
 	if got, err := d.Outputs.small.Get(t.Context(), b.Digest, 100); string(got) != string(b.Bytes) {
 		t.Errorf("got %q (%v)", got, err)
+	}
+}
+
+func TestOutputsCountAgainstTheSpareRoom(t *testing.T) {
+	const quota, size = 1 << 20, 300 << 10
+	d, err := Open(t.Context(), Config{Dir: t.TempDir(), Quota: quota, Logger: slog.New(slog.DiscardHandler)})
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer d.Close()
+	if err := d.Outputs.PutBatch(t.Context(), []storage.Small{storage.SmallOf(storagetest.Random(size, 1))}); err != nil {
+		t.Fatal(err)
+	}
+	if spare, err := d.Spare(); err != nil || spare > quota-size {
+		t.Errorf("%d bytes are spare, want at most %d; error: %v", spare, quota-size, err)
 	}
 }
