@@ -51,9 +51,9 @@ func TestGatherCopiesEverything(t *testing.T) {
 	large := c.keep(blobs.Outputs, content(1, 3<<20), 0)
 	public := c.keep(blobs.Public, content(2, 70<<10), 1)
 	var done blobs.Copied
-	missed, err := c.stores[2].Gather(context.Background(), 0, &done)
-	if err != nil || missed != 0 {
-		t.Fatalf("missed %d, %v", missed, err)
+	got, err := c.stores[2].Gather(context.Background(), 0, &done)
+	if err != nil || got != (blobs.Gathered{}) {
+		t.Fatalf("got %+v, %v", got, err)
 	}
 	for area, digests := range map[blobs.Area][]task.Digest{blobs.Outputs: append(want, large), blobs.Public: {public}} {
 		for _, d := range digests {
@@ -75,8 +75,9 @@ func TestGatherNeedsSomebody(t *testing.T) {
 	c.joining[2], c.down[0] = true, true
 	d := c.keep(blobs.Outputs, content(1, 10), 1)
 	var done blobs.Copied
-	if _, err := c.stores[2].Gather(context.Background(), 0, &done); err != nil || c.copies(blobs.Outputs, d) != 2 {
-		t.Errorf("with one of two down: %v", err)
+	got, err := c.stores[2].Gather(context.Background(), 0, &done)
+	if err != nil || got.Unlisted == nil || c.copies(blobs.Outputs, d) != 2 {
+		t.Errorf("with one of two down: %+v, %v", got, err)
 	}
 	c.down[1] = true
 	if _, err := c.stores[2].Gather(context.Background(), 0, &done); err == nil {

@@ -121,7 +121,9 @@ func (s *Store) serveList(w http.ResponseWriter, r *http.Request) {
 		return
 	}
 	w.Header().Set("Content-Type", "application/octet-stream")
-	if err := writeList(r.Context(), newMovingWriter(w), local); err != nil {
+	// The list has no write deadline: its reader pauses while it copies the blobs that it has read about, which can take
+	// hours. TCP's keep-alive ends the list of a peer that has died.
+	if err := writeList(r.Context(), w, local); err != nil {
 		panic(http.ErrAbortHandler) // the reader sees that it is not whole
 	}
 }
@@ -140,31 +142,42 @@ func (c *Copied) add(blobs int, bytes int64) {
 	c.Bytes.Add(bytes)
 }
 
+// Gathered says what Gather could not get.
+type Gathered struct {
+	Missed   int64 // blobs that peers listed but could not send: damaged there, or deleted meanwhile
+	Unlisted error // why the lists of some peers broke off; nil: all were read to their end
+}
+
 // Gather copies to this node whatever its peers with a vote have and it lacks, at no more than rate bytes a second (0:
-// as fast as it goes). It returns how many blobs it could not get from the peers that list them: damaged there, or
-// deleted meanwhile. An error means that this node could not keep what it got, or that no peer could be listed; what
+// as fast as it goes). An error means that this node could not keep what it got, or that no peer could be listed; what
 // was copied stays, and the next Gather goes on from there.
-func (s *Store) Gather(ctx context.Context, rate int64, done *Copied) (missed int64, err error) {
+func (s *Store) Gather(ctx context.Context, rate int64, done *Copied) (g Gathered, err error) {
 	// What is copied counts as put now, not as put before this node had a clock.
 	ctx, err = s.stamped(ctx)
 	if err != nil {
-		return 0, err
+		return g, err
 	}
 	peers, err := s.peers()
 	if err != nil {
-		return 0, err
+		return g, err
 	}
 	const self = "" // as if it alone had a vote
 	l := &levelling{store: s, pace: pace.New(rate), done: done, silent: map[task.NodeID]bool{}, change: Change{
 		Self: self, Voters: map[task.NodeID]bool{self: true}, Peers: peers.Voters, Unneeded: func(uint64) bool { return false },
 	}}
-	if err := l.areas(ctx); err != nil {
-		return l.found.Short, err
+	err = l.areas(ctx)
+	g.Missed = l.found.Short
+	if err != nil {
+		return g, err
 	}
-	if err := errors.Join(l.failed...); errors.Is(err, storage.ErrNoSpace) || len(l.silent) > 0 && len(l.silent) == len(peers.Voters) {
-		return l.found.Short, err
+	failed := errors.Join(l.failed...)
+	if len(l.silent) > 0 {
+		g.Unlisted = failed
 	}
-	return l.found.Short, nil
+	if errors.Is(failed, storage.ErrNoSpace) || len(l.silent) > 0 && len(l.silent) == len(peers.Voters) {
+		return g, failed
+	}
+	return g, nil
 }
 
 // getGrouped gets blobs for what they are kept for.

@@ -190,3 +190,18 @@ func TestReadersDoNotDelayCopies(t *testing.T) {
 		}
 	})
 }
+
+func TestListOutlastsASlowCopy(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		const count = 5000 // the list is longer than the buffers on its way
+		n := newNetwork(t, 2)
+		for i := range count {
+			n.nodes[0].plant(t, content(i, 1000))
+		}
+		var done blobs.Copied
+		got, err := n.nodes[1].Gather(t.Context(), 1000, &done) // a blob each second
+		if err != nil || got != (blobs.Gathered{}) || done.Blobs.Load() != count {
+			t.Errorf("%d of %d blobs were copied: %+v, %v", done.Blobs.Load(), count, got, err)
+		}
+	})
+}

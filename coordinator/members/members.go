@@ -46,7 +46,7 @@ type Node interface {
 // Blobs are copied before the members change.
 type Blobs interface {
 	Level(ctx context.Context, c blobs.Change) (blobs.Levelled, error)
-	Gather(ctx context.Context, rate int64, done *blobs.Copied) (missed int64, err error)
+	Gather(ctx context.Context, rate int64, done *blobs.Copied) (blobs.Gathered, error)
 }
 
 // Reach is how a node reaches the other coordinators over HTTP. Whoever answers has proved to be the one that is meant.

@@ -127,9 +127,9 @@ func (m *Members) copyBlobs(ctx context.Context) {
 				told = true
 				m.log.Info("copying blobs from the members, before this node gets its vote")
 			}
-			missed, err := m.cfg.Blobs.Gather(ctx, m.cfg.CopyRate, &m.copied)
+			gathered, err := m.cfg.Blobs.Gather(ctx, m.cfg.CopyRate, &m.copied)
 			if err == nil {
-				m.log.Info("copied blobs", "blobs", m.copied.Blobs.Load(), "bytes", m.copied.Bytes.Load(), "not there any more", missed)
+				m.log.Info("copied blobs", "blobs", m.copied.Blobs.Load(), "bytes", m.copied.Bytes.Load(), "not there any more", gathered.Missed)
 				m.copyTrouble.Store("")
 				m.hasCopied.Store(true)
 				return

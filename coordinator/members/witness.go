@@ -2,6 +2,7 @@ package members
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -51,8 +52,8 @@ func (m *Members) Refill(ctx context.Context) error {
 			return fmt.Errorf("%s does not answer: %w", q.member.Node, q.err)
 		}
 	}
-	_, err := m.cfg.Blobs.Gather(ctx, m.cfg.CopyRate, &m.copied)
-	return err
+	gathered, err := m.cfg.Blobs.Gather(ctx, m.cfg.CopyRate, &m.copied)
+	return cmp.Or(err, gathered.Unlisted)
 }
 
 // heldBack says which members take no part as their folders may be older copies. Such a one knows no leader, and so not
