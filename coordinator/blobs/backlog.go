@@ -6,6 +6,7 @@ import (
 	"errors"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"golang.org/x/sync/errgroup"
@@ -15,13 +16,18 @@ import (
 )
 
 const (
-	// maxBacklog bounds the blobs of one area that are remembered for one peer, at about 50 bytes each. Like those that
+	// maxBacklog bounds the blobs of one area that are remembered for one peer, at about 80 bytes each. Like those that
 	// this process forgets when it ends, further ones are on a majority, and the peer fetches them when it needs them.
 	maxBacklog = 250_000
 
 	// A catch-up pauses this long before it begins, and up to the longer time while the peer fails.
 	catchUpPause    = time.Second
 	catchUpMaxPause = 10 * time.Second
+
+	// An upload that a majority has is sent to the other nodes only after sendLaterDelay, since a second host may upload
+	// the same bytes to them. A node that merely notices the gap waits longer, so that two nodes do not both fill it.
+	sendLaterDelay = time.Second
+	noticedDelay   = 4 * time.Second
 
 	catchUpStep   = 1024 // blobs that a peer is asked about at a time
 	catchUpCopies = 16   // that run at a time
@@ -31,8 +37,10 @@ const (
 // backlog holds the blobs that a peer may lack. While it has any, one goroutine copies them.
 type backlog struct {
 	mu      sync.Mutex
-	blobs   map[Area]map[task.Digest]struct{}
+	blobs   map[Area]map[task.Digest]time.Time // when each blob is due to be copied
 	running bool
+
+	behind atomic.Bool // more blobs were due than the last step took
 }
 
 // Backlog returns, for each peer that is catching up, how many blobs this node still has to copy to it.
@@ -58,7 +66,7 @@ func (b *backlog) len() int {
 func (l *link) missed(p *payload, lacking digestSet, err error) {
 	for _, d := range p.keep {
 		if lacking[d] && !p.notHere[d] {
-			l.addToBacklog(blobKey{p.area, d})
+			l.addToBacklog(blobKey{p.area, d}, noticedDelay)
 		}
 	}
 	if err == nil {
@@ -66,36 +74,41 @@ func (l *link) missed(p *payload, lacking digestSet, err error) {
 	}
 	for i := range p.blobs {
 		if p.blobs[i].Group == 0 {
-			l.addToBacklog(blobKey{p.area, p.blobs[i].Digest})
+			l.addToBacklog(blobKey{p.area, p.blobs[i].Digest}, 0)
 		}
 	}
 	if !p.large.IsZero() {
-		l.addToBacklog(blobKey{p.area, p.large})
+		l.addToBacklog(blobKey{p.area, p.large}, 0)
 	}
 }
 
-func (l *link) addToBacklog(blob blobKey) {
-	b := &l.backlog
+// addToBacklog has a blob copied to the peer once delay has passed, if the peer still lacks it then.
+func (l *link) addToBacklog(blob blobKey, delay time.Duration) {
+	b, due := &l.backlog, time.Now().Add(delay)
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	if !b.running {
-		b.blobs, b.running = map[Area]map[task.Digest]struct{}{Public: {}, Outputs: {}}, true
+		b.blobs, b.running = map[Area]map[task.Digest]time.Time{Public: {}, Outputs: {}}, true
 		l.store.catchUps.Go(func() { l.catchUp(l.store.lifetime) })
 	}
-	if len(b.blobs[blob.area]) < maxBacklog {
-		b.blobs[blob.area][blob.digest] = struct{}{}
+	earlier, known := b.blobs[blob.area][blob.digest]
+	if known && due.Before(earlier) || !known && len(b.blobs[blob.area]) < maxBacklog {
+		b.blobs[blob.area][blob.digest] = due
 	}
 }
 
-// some returns up to catchUpStep blobs of an area. They stay in the backlog.
-func (b *backlog) some(area Area) (digests []task.Digest) {
+// due returns up to catchUpStep blobs of an area that are due. They stay in the backlog.
+func (b *backlog) due(area Area) (digests []task.Digest) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	for d := range b.blobs[area] {
+	now := time.Now()
+	for d, due := range b.blobs[area] {
 		if len(digests) == catchUpStep {
 			break
 		}
-		digests = append(digests, d)
+		if !due.After(now) {
+			digests = append(digests, d)
+		}
 	}
 	return digests
 }
@@ -112,6 +125,7 @@ func (b *backlog) finish(abandon bool) bool {
 	defer b.mu.Unlock()
 	if abandon || len(b.blobs[Public])+len(b.blobs[Outputs]) == 0 {
 		b.blobs, b.running = nil, false
+		b.behind.Store(false)
 	}
 	return !b.running
 }
@@ -123,14 +137,17 @@ var errNotMember = errors.New("the node is no longer a member")
 func (l *link) catchUp(ctx context.Context) {
 	log, warned := l.store.log.With("node", l.name), false
 	for pause := catchUpPause; sleep(ctx, pause); {
-		err := cmp.Or(l.catchUpOn(ctx, Public), l.catchUpOn(ctx, Outputs))
+		public, outputs := l.backlog.due(Public), l.backlog.due(Outputs)
+		behind := len(public) == catchUpStep || len(outputs) == catchUpStep
+		l.backlog.behind.Store(behind)
+		err := cmp.Or(l.catchUpOn(ctx, Public, public), l.catchUpOn(ctx, Outputs, outputs))
 		switch {
 		case l.backlog.finish(errors.Is(err, errNotMember)):
 			if warned && err == nil {
 				log.Info("the peer has caught up on blobs")
 			}
 			return
-		case err == nil && l.backlog.len() >= catchUpStep:
+		case err == nil && behind:
 			pause = 0
 		case err == nil:
 			pause = catchUpPause
@@ -145,8 +162,7 @@ func (l *link) catchUp(ctx context.Context) {
 }
 
 // catchUpOn asks the peer which of some blobs it still lacks, and copies those.
-func (l *link) catchUpOn(ctx context.Context, area Area) error {
-	digests := l.backlog.some(area)
+func (l *link) catchUpOn(ctx context.Context, area Area, digests []task.Digest) error {
 	if len(digests) == 0 {
 		return nil
 	}
@@ -178,9 +194,7 @@ func (l *link) copyMissed(ctx context.Context, peer Peer, blob blobKey, large ch
 	if err := ctx.Err(); err != nil {
 		return err
 	}
-	p, err := l.store.payloadOf(ctx, blob, func(ctx context.Context, area Area, d task.Digest) (storage.Blob, error) {
-		return l.store.local[area].Open(ctx, d)
-	})
+	p, err := l.store.payloadOf(ctx, blob, l.store.openLocal)
 	if err == nil && p.blobs == nil {
 		large <- struct{}{}
 		defer func() { <-large }()

@@ -11,8 +11,14 @@ import (
 	"github.com/sheafgrid/sheaf/task"
 )
 
-// maxInMemory bounds the bytes that all running calls of Put hold. Beyond it, small blobs take the path of large ones.
-const maxInMemory = 64 << 20
+// Bounds on the bytes that all running calls of Put hold in memory.
+const (
+	// Beyond maxReceiving, a small blob goes to the disk as it arrives, and is read back for the peers. Slow senders can
+	// use up only this part.
+	maxReceiving = 64 << 20
+	// Beyond maxInMemory, the peers fetch it like a large one.
+	maxInMemory = 2 * maxReceiving
+)
 
 // Put stores a blob, read from r, on a majority. Small blobs are sent to the peers from memory, in batches. Peers fetch
 // large ones from this node's disk.
@@ -29,13 +35,21 @@ func (s *Store) put(ctx context.Context, to Part, digest task.Digest, size int64
 	if s.shared(area, size) {
 		return s.local[area].Put(ctx, digest, size, r)
 	}
-	if size >= 0 && size <= storage.MaxSmallSize && s.inMemory.Load() < maxInMemory {
+	if size >= 0 && size <= storage.MaxSmallSize && s.inMemory.Load() < maxReceiving {
 		return s.putSmall(ctx, to, digest, size, r)
 	}
 	if err := s.local[area].Put(ctx, digest, size, r); err != nil {
 		return err
 	}
-	if err := s.replicate(ctx, replication{payload: payload{area: area, large: digest}, stored: true}); err != nil {
+	p := payload{area: area, large: digest}
+	if size <= storage.MaxSmallSize && s.inMemory.Load() < maxInMemory { // it need not queue behind large blobs
+		s.inMemory.Add(size)
+		defer s.inMemory.Add(-size)
+		if p, err = s.payloadOf(ctx, blobKey{area, digest}, s.openLocal); err != nil {
+			return err
+		}
+	}
+	if err := s.replicate(ctx, replication{payload: p, stored: true}); err != nil {
 		return fmt.Errorf("%s: %w", digest.Short(), err)
 	}
 	return nil
@@ -65,6 +79,11 @@ func (s *Store) putSmall(ctx context.Context, to Part, digest task.Digest, size 
 	}
 	s.sendLater(copies.payload, rest)
 	return nil
+}
+
+// openLocal opens this node's copy of a blob.
+func (s *Store) openLocal(ctx context.Context, area Area, digest task.Digest) (storage.Blob, error) {
+	return s.local[area].Open(ctx, digest)
 }
 
 // payloadOf returns the payload that copies a stored blob to a peer.

@@ -59,12 +59,12 @@ func (s *Store) sendLater(p payload, voters []Peer) {
 	defer direct.withdraw()
 	for _, to := range voters {
 		l := s.linkTo(to.Name())
-		if l.backlog.len() >= catchUpStep {
+		if l.backlog.behind.Load() {
 			direct.queue(to, func(reply) {})
 			continue
 		}
 		for i := range p.blobs {
-			l.addToBacklog(blobKey{p.area, p.blobs[i].Digest})
+			l.addToBacklog(blobKey{p.area, p.blobs[i].Digest}, sendLaterDelay)
 		}
 	}
 }

@@ -2,12 +2,18 @@ package blobs_test
 
 import (
 	"bytes"
+	"context"
+	"io"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
 
+	"github.com/sheafgrid/sheaf/coordinator/blobs"
+	"github.com/sheafgrid/sheaf/internal/lab/faulty"
+	"github.com/sheafgrid/sheaf/storage"
 	"github.com/sheafgrid/sheaf/task"
 )
 
@@ -100,6 +106,66 @@ func TestUploadsGoAroundASickNeighbor(t *testing.T) {
 		time.Sleep(time.Minute)
 		if lacks := slices.DeleteFunc(digests, sick.has); len(lacks) > 0 {
 			t.Errorf("after its recovery, the node still lacks %d outputs", len(lacks))
+		}
+	})
+}
+
+func TestLastCopyIsSentOnlyOnce(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		n, output := newNetwork(t, 3), content(1, 100_000)
+		leader, last, receiver := n.nodes[0], n.nodes[1], n.nodes[2]
+		var copies atomic.Int64
+		last.disk.Script(faulty.Fault{Op: faulty.PutBatch, Before: func(context.Context) error {
+			copies.Add(1)
+			time.Sleep(100 * time.Millisecond)
+			return nil
+		}})
+		receiver.upload(t, output)
+		if err := leader.Keep(t.Context(), blobs.Outputs, task.Sum(output)); err != nil {
+			t.Fatal(err)
+		}
+		time.Sleep(time.Minute)
+		if got := copies.Load(); got != 1 {
+			t.Errorf("the last node was sent %d copies, want 1", got)
+		}
+	})
+}
+
+func TestEveryUploadWaitsForASecondOne(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		n, output := newNetwork(t, 3), content(1, 100_000)
+		n.nodes[0].upload(t, content(2, 100_000)) // starts the backlog's clock
+		time.Sleep(900 * time.Millisecond)
+		n.nodes[0].upload(t, output)
+		time.Sleep(900 * time.Millisecond)
+		if got := n.holders(output); got != "ab" {
+			t.Errorf("after 900 ms the output is on %q", got)
+		}
+	})
+}
+
+func TestSlowSendersDoNotQueueSmallBlobsBehindLargeOnes(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		n := newNetwork(t, 2)
+		node := n.nodes[0]
+		ctx, cancel := context.WithCancel(t.Context())
+		var all sync.WaitGroup
+		defer all.Wait()
+		defer cancel()
+		node.rate.Store(1 << 10)
+		for i := range 8 {
+			all.Go(func() { _ = node.put(ctx, content(i, storage.MaxSmallSize+1)) })
+		}
+		silent, sender := io.Pipe()
+		defer sender.Close()
+		for range 64 {
+			all.Go(func() { _ = node.Put(ctx, blobs.Outputs, task.Digest{1}, storage.MaxSmallSize, silent) })
+		}
+		synctest.Wait()
+		began := time.Now()
+		node.upload(t, content(100, 100_000))
+		if took := time.Since(began); took > time.Second {
+			t.Errorf("a small upload took %s", took)
 		}
 	})
 }
