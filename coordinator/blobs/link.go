@@ -17,13 +17,16 @@ import (
 // queue behind the bulk data of the other two.
 var (
 	parcelLimits = laneLimits{requests: 4, prompt: 4}
-	keepLimits   = laneLimits{requests: 4, prompt: 1, batch: keepAtOnce * len(task.Digest{}), linger: 64 << 10, apart: laneApart}
-	batchLimits  = laneLimits{requests: 12, prompt: 2, batch: 2 << 20, linger: 16 << 20, apart: laneApart}
+	keepLimits   = laneLimits{requests: 4, prompt: 1, batch: keepAtOnce * len(task.Digest{}), linger: 64 << 10, apart: keepsApart}
+	batchLimits  = laneLimits{requests: 12, prompt: 2, batch: 2 << 20, linger: 16 << 20, apart: batchesApart}
 	largeLimits  = laneLimits{requests: 8, prompt: 8}
 )
 
-// laneApart spaces the requests of a busy lane. Each request costs both nodes a round trip, and the peer a sync.
-const laneApart = 5 * time.Millisecond
+// These space the requests of a busy lane; an idle lane sends at once.
+const (
+	batchesApart = 5 * time.Millisecond  // each costs both nodes a round trip, and the peer a sync
+	keepsApart   = 12 * time.Millisecond // the exchanges that share one go on to share an entry of the Raft log
+)
 
 // link is everything that this node has under way to one peer.
 type link struct {
