@@ -26,8 +26,8 @@ const (
 
 	// An upload that a majority has is sent to the other nodes only after sendLaterDelay, since a second host may upload
 	// the same bytes to them. A node that merely notices the gap waits longer, so that two nodes do not both fill it.
-	sendLaterDelay = time.Second
-	noticedDelay   = 4 * time.Second
+	sendLaterDelay = 3 * time.Second
+	noticedDelay   = 8 * time.Second
 
 	catchUpStep   = 1024 // blobs that a peer is asked about at a time
 	catchUpCopies = 16   // that run at a time

@@ -2,3 +2,6 @@ package blobs
 
 // Settle waits for the transfers that are under way, and leaves the Store open.
 func (s *Store) Settle() { s.transfers.Wait() }
+
+// SendLaterDelay is the least time until an upload's last copies are made.
+const SendLaterDelay = sendLaterDelay

@@ -45,7 +45,7 @@ func TestR1UploadGoesToAMajorityAndThenToAll(t *testing.T) {
 			if got := n.holders(output); got != c.majority {
 				t.Errorf("%d nodes: an acknowledged upload is on %q, want %q", c.nodes, got, c.majority)
 			}
-			time.Sleep(2 * time.Second)
+			time.Sleep(blobs.SendLaterDelay + time.Second)
 			if got := n.holders(output); got != c.all {
 				t.Errorf("%d nodes: a moment later it is on %q, want %q", c.nodes, got, c.all)
 			}
@@ -58,7 +58,7 @@ func TestLastCopyWaitsForTheReceiversDisk(t *testing.T) {
 		n, output := newNetwork(t, 3), content(1, 100_000)
 		time.AfterFunc(5*time.Second, n.nodes[0].freeze())
 		n.nodes[0].upload(t, output)
-		time.Sleep(2 * time.Second)
+		time.Sleep(blobs.SendLaterDelay + time.Second)
 		if got := n.holders(output); got != "abc" {
 			t.Errorf("the output is on %q", got)
 		}
@@ -137,9 +137,9 @@ func TestEveryUploadWaitsForASecondOne(t *testing.T) {
 		n.nodes[0].upload(t, content(2, 100_000)) // starts the backlog's clock
 		time.Sleep(900 * time.Millisecond)
 		n.nodes[0].upload(t, output)
-		time.Sleep(900 * time.Millisecond)
+		time.Sleep(blobs.SendLaterDelay - time.Millisecond)
 		if got := n.holders(output); got != "ab" {
-			t.Errorf("after 900 ms the output is on %q", got)
+			t.Errorf("before it is due, the output is on %q", got)
 		}
 	})
 }
