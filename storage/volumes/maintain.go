@@ -64,6 +64,13 @@ func (s *Set) endVolume(volume uint32) {
 	}
 }
 
+// abandon is endVolume for a caller that does not hold the turn.
+func (s *Set) abandon(volume uint32) {
+	s.turn <- struct{}{}
+	s.endVolume(volume)
+	<-s.turn
+}
+
 // retryLater gives the slots of records that are still live to the next Maintain.
 func (s *Set) retryLater(volume uint32, slots []location) {
 	slots = slices.DeleteFunc(slots, func(l location) bool {
@@ -79,6 +86,7 @@ func (s *Set) retryLater(volume uint32, slots []location) {
 func (s *Set) change(volume uint32, write func(folder.File) error) error {
 	f, err := s.openVolume(volume, true)
 	if errors.Is(err, fs.ErrNotExist) {
+		s.abandon(volume) // if the file was moved away, the writer has not noticed
 		return nil
 	}
 	if err != nil {
@@ -88,9 +96,7 @@ func (s *Set) change(volume uint32, write func(folder.File) error) error {
 	if err == nil {
 		return nil
 	}
-	s.turn <- struct{}{}
-	s.endVolume(volume) // after a failed sync, the next one on the same file proves nothing
-	<-s.turn
+	s.abandon(volume) // after a failed sync, the next one on the same file proves nothing
 	return fmt.Errorf("%s: %w", volumeName(volume), s.use.Wrote(err))
 }
 

@@ -66,7 +66,7 @@ func (s *Set) load(number uint32) (err error) {
 	for _, l := range t.with(stateLive) {
 		s.index.load(l)
 	}
-	if t.count(stateDeleted) > 0 || t.count(stateLive) == 0 && !t.ioError {
+	if (t.count(stateDeleted) > 0 || t.count(stateLive) == 0) && !t.ioError {
 		s.index.discard(number, t.with(stateDeleted)...)
 	}
 	if s.use.MayWrite() != nil { // the store is open for reading

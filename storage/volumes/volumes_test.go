@@ -265,6 +265,18 @@ func TestVolumeRemovedByHand(t *testing.T) {
 	}
 }
 
+func TestVolumeMovedAwayTakesNoMoreRecords(t *testing.T) {
+	disk := simdisk.NewFolder()
+	s := open(t, disk)
+	mustPut(t, s, 0)
+	if err := disk.Rename(volumeName(1), dirName+"/elsewhere"); err != nil {
+		t.Fatal(err)
+	}
+	mustMaintain(t, s)
+	mustPut(t, s, 1)
+	wantExactly(t, open(t, disk), 1)
+}
+
 func TestDamagedTableIsRestoredFromLabels(t *testing.T) {
 	for name, damage := range map[string]func(table []byte){
 		"a live slot":    func(table []byte) { table[2*slotSize+30] ^= 4 },
