@@ -304,7 +304,7 @@ func (s *Store) List(ctx context.Context, fn func(task.Digest, int64) error) err
 		switch {
 		case errors.Is(err, storage.ErrNotFound):
 			return nil // deleted meanwhile
-		case errors.Is(err, storage.ErrCorrupt):
+		case errors.Is(err, storage.ErrCorrupt), errors.Is(err, syscall.EIO): // a bad sector must not end the list
 			size = storage.UnknownSize
 		case err != nil:
 			return err
