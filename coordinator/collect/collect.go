@@ -43,6 +43,7 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
+	"math"
 	"sync"
 	"time"
 
@@ -169,19 +170,23 @@ func (c *Collector) fetchIfMissing(ctx context.Context, own *Store, f task.Outpu
 	if has || err != nil {
 		return err
 	}
-	if c.full {
+	if f.Size >= c.noRoomFor {
 		c.lacking = true
 		return nil
 	}
 	b, err := c.read.Outputs.Open(ctx, f.Digest)
 	if err != nil {
-		c.full = errors.Is(err, storage.ErrNoSpace)
+		if errors.Is(err, storage.ErrNoSpace) {
+			c.noRoomFor = f.Size
+		}
 		c.log.Debug("an output that this node lacks could not be fetched", "blob", f.Digest.Short(), "error", err)
 		c.lacking = c.lacking || !errors.Is(err, storage.ErrNotFound)
 		return ctx.Err()
 	}
 	has, err = own.Has(ctx, f.Digest) // on a full disk, a blob is opened without being stored
-	c.lacking, c.full = c.lacking || !has, !has
+	if !has {
+		c.lacking, c.noRoomFor = true, 0
+	}
 	return errors.Join(err, b.Close(), c.pacer.Wait(ctx, int(f.Size)))
 }
 
@@ -217,7 +222,7 @@ func (c *walk) repeat(ctx context.Context, log *slog.Logger, round func(context.
 func (c *Collector) Round(ctx context.Context) error {
 	c.round.Lock()
 	defer c.round.Unlock()
-	c.full = false
+	c.noRoomFor = math.MaxInt64
 	began := time.Now()
 	var now, service task.Millis
 	c.node.View(func(s *state.State) { now, service = s.Cluster().Now, s.ServiceTime(s.Cluster().Now) })

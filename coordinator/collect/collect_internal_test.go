@@ -3,6 +3,7 @@ package collect
 import (
 	"context"
 	"log/slog"
+	"math"
 	"testing"
 
 	"github.com/sheafgrid/sheaf/internal/lab/memory"
@@ -28,6 +29,7 @@ func TestFullDiskEndsTheFetchingOfARound(t *testing.T) {
 	}
 	peers := &unstored{}
 	c := New(Config{Read: Read{Outputs: peers}, Logger: slog.New(slog.DiscardHandler)})
+	c.noRoomFor = math.MaxInt64 // as Round sets it
 	for i := range byte(10) {
 		c.lacking = false
 		if err := c.fetchIfMissing(t.Context(), &Store{Blobs: empty}, task.OutputFile{Digest: task.Digest{i}}); err != nil || !c.lacking {

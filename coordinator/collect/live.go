@@ -82,7 +82,8 @@ type walk struct {
 	// onLarge is called for each large output of a sealed chunk, when its pack is read; it may be nil.
 	onLarge func(context.Context, task.OutputFile) error
 	lacking bool // set by onLarge: an output of the current pack should be fetched again later
-	full    bool // set by onLarge: this node cannot store what it fetches, so the round fetches no more
+
+	noRoomFor int64 // set by onLarge: outputs of this size or more do not fit, and the round does not fetch them
 }
 
 func newWalk(node Node, read Read, bytesPerSecond int64) walk {
