@@ -40,7 +40,7 @@ type backlog struct {
 	blobs   map[Area]map[task.Digest]time.Time // when each blob is due to be copied
 	running bool
 
-	behind atomic.Bool // more blobs were due than the last step took
+	behind atomic.Bool // more blobs were due than the last step took, or that step is slow
 }
 
 // Backlog returns, for each peer that is catching up, how many blobs this node still has to copy to it.
@@ -140,7 +140,9 @@ func (l *link) catchUp(ctx context.Context) {
 		public, outputs := l.backlog.due(Public), l.backlog.due(Outputs)
 		behind := len(public) == catchUpStep || len(outputs) == catchUpStep
 		l.backlog.behind.Store(behind)
+		slow := time.AfterFunc(sendLaterDelay, func() { l.backlog.behind.Store(true) })
 		err := cmp.Or(l.catchUpOn(ctx, Public, public), l.catchUpOn(ctx, Outputs, outputs))
+		slow.Stop()
 		switch {
 		case l.backlog.finish(errors.Is(err, errNotMember)):
 			if warned && err == nil {

@@ -164,6 +164,7 @@ func (l *levelling) unreadable(b shortBlob, err error) {
 		return
 	}
 	l.found.Short++
+	l.cutOff = l.cutOff || !gone(err)
 	l.remember(fmt.Errorf("blob %s: %w", b.Digest.Short(), err))
 }
 

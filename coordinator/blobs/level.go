@@ -71,6 +71,7 @@ type levelling struct {
 	told    map[string]bool      // of failures, so that one node's are told once
 	done    *Copied              // counts what comes here; nil: it is Level's
 	silent  map[task.NodeID]bool // peers whose lists broke off
+	cutOff  bool                 // a blob that a peer may still have could not be copied
 	pending []shortBlob
 	bytes   int64
 }

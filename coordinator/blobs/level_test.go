@@ -70,13 +70,27 @@ func TestGatherCopiesEverything(t *testing.T) {
 	}
 }
 
+func TestGatherTellsAFailedCopyFromADamagedBlob(t *testing.T) {
+	for _, size := range []int{10, storage.MaxSmallSize + 1} {
+		for failure, incomplete := range map[error]bool{storage.ErrCorrupt: false, storage.ErrUnavailable: true} {
+			c := newCluster(t, 2)
+			c.keep(blobs.Public, content(1, size), 0)
+			c.inner[0].Script(faulty.Fault{Op: faulty.Open, Err: failure})
+			got, err := c.stores[1].Gather(t.Context(), 0, &blobs.Copied{})
+			if err != nil || got.Missed != 1 || (got.Incomplete != nil) != incomplete {
+				t.Errorf("%d bytes, %v: got %+v, %v", size, failure, got, err)
+			}
+		}
+	}
+}
+
 func TestGatherNeedsSomebody(t *testing.T) {
 	c := newCluster(t, 3)
 	c.joining[2], c.down[0] = true, true
 	d := c.keep(blobs.Outputs, content(1, 10), 1)
 	var done blobs.Copied
 	got, err := c.stores[2].Gather(context.Background(), 0, &done)
-	if err != nil || got.Unlisted == nil || c.copies(blobs.Outputs, d) != 2 {
+	if err != nil || got.Incomplete == nil || c.copies(blobs.Outputs, d) != 2 {
 		t.Errorf("with one of two down: %+v, %v", got, err)
 	}
 	c.down[1] = true

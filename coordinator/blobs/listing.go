@@ -144,8 +144,8 @@ func (c *Copied) add(blobs int, bytes int64) {
 
 // Gathered says what Gather could not get.
 type Gathered struct {
-	Missed   int64 // blobs that peers listed but could not send: damaged there, or deleted meanwhile
-	Unlisted error // why the lists of some peers broke off; nil: all were read to their end
+	Missed     int64 // blobs that peers listed but did not send
+	Incomplete error // why a list or a copy broke off; nil: only damaged or deleted blobs were missed
 }
 
 // Gather copies to this node whatever its peers with a vote have and it lacks, at no more than rate bytes a second (0:
@@ -171,8 +171,8 @@ func (s *Store) Gather(ctx context.Context, rate int64, done *Copied) (g Gathere
 		return g, err
 	}
 	failed := errors.Join(l.failed...)
-	if len(l.silent) > 0 {
-		g.Unlisted = failed
+	if len(l.silent) > 0 || l.cutOff {
+		g.Incomplete = failed
 	}
 	if errors.Is(failed, storage.ErrNoSpace) || len(l.silent) > 0 && len(l.silent) == len(peers.Voters) {
 		return g, failed

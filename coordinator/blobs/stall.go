@@ -44,7 +44,8 @@ func (w *watchdog) explain(err error) error {
 	return err
 }
 
-// requestBody counts the transport's asking for more bytes as progress.
+// requestBody counts the transport's asking for more bytes as progress. It asks for up to 256 KiB at a time, so a
+// connection must carry about 4 KiB a second.
 type requestBody struct {
 	io.Reader
 	watchdog *watchdog

@@ -169,3 +169,25 @@ func TestSlowSendersDoNotQueueSmallBlobsBehindLargeOnes(t *testing.T) {
 		}
 	})
 }
+
+func TestLastCopyDoesNotWaitForALargeBlobInTheBacklog(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		n, output := newNetwork(t, 3), content(1, 100_000)
+		receiver, last := n.nodes[0], n.nodes[2]
+		last.down.Store(true)
+		if err := receiver.put(t.Context(), content(2, storage.MaxSmallSize+1)); err != nil {
+			t.Fatal(err)
+		}
+		synctest.Wait()
+		for _, source := range n.nodes[:2] {
+			source.rate.Store(4 << 10)
+		}
+		last.down.Store(false)
+		time.Sleep(time.Minute)
+		receiver.upload(t, output)
+		time.Sleep(blobs.SendLaterDelay + time.Second)
+		if got := n.holders(output); got != "abc" {
+			t.Errorf("the output is on %q", got)
+		}
+	})
+}

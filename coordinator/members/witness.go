@@ -53,7 +53,7 @@ func (m *Members) Refill(ctx context.Context) error {
 		}
 	}
 	gathered, err := m.cfg.Blobs.Gather(ctx, m.cfg.CopyRate, &m.copied)
-	return cmp.Or(err, gathered.Unlisted)
+	return cmp.Or(err, gathered.Incomplete)
 }
 
 // heldBack says which members take no part as their folders may be older copies. Such a one knows no leader, and so not

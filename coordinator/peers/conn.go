@@ -64,7 +64,7 @@ func (c *Conn) Write(b []byte) (int, error) {
 var copyBuffers = sync.Pool{New: func() any { return new([gatherAtMost]byte) }}
 
 // ReadFrom sends the body of an HTTP request in large pieces. With io.Copy's own 32 KiB, a batch of blobs would wake
-// the peer many times.
+// the peer many times. A sender that watches its reader for stalls sees progress only once for each piece.
 func (c *Conn) ReadFrom(r io.Reader) (int64, error) {
 	buffer := copyBuffers.Get().(*[gatherAtMost]byte)
 	defer copyBuffers.Put(buffer)
