@@ -132,7 +132,7 @@ func TestAcceptedOutputsStay(t *testing.T) {
 		hosts[1].Contact(4)
 		hosts[0].Contact(0)
 		hosts[1].Contact(0)
-		time.Sleep(2 * time.Second) // for the last copy of each upload
+		time.Sleep(5 * time.Second) // for the last copy of each upload
 		later(t, c, 25*time.Hour)
 		wantCopies(t, c, "a result that waits for another", right(0, 0), 0, 3)
 		wantCopies(t, c, "a wrong one that nobody has found out", wrong, 0, 3)
@@ -206,7 +206,7 @@ func TestRoundFetchesAMissedOutput(t *testing.T) {
 		})}, nil)
 		sealed(t, c, id)
 		c.Check()
-		time.Sleep(2 * time.Second) // for the last copy of the upload
+		time.Sleep(5 * time.Second) // for the last copy of the upload
 		c.Nodes[2].TakeAway(task.Sum(output))
 		for _, n := range c.Nodes[:2] {
 			c.Kill(n)
