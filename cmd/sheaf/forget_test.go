@@ -178,6 +178,9 @@ func TestDisksAfterForgetting(t *testing.T) {
 		t.Fatalf("the disks hold %d bytes of jobs, which is not even two copies", stored)
 	}
 
+	// For up to nine seconds after an upload, coordinators ask each other to keep it. If the day passed meanwhile, the
+	// output would stay for another.
+	time.Sleep(15 * time.Second)
 	f.must(os.WriteFile(filepath.Join(f.Dir, dayLater), nil, 0o644))
 	time.Sleep(time.Second)
 	began := time.Now()
