@@ -37,6 +37,9 @@ func (s *Server) servePart() func(http.ResponseWriter, *http.Request) error {
 			return err
 		}
 		b, err := s.cfg.Public.Open(r.Context(), q.Blob)
+		if errors.Is(err, storage.ErrNoSpace) { // nginx asks the next coordinator after a 429, but never after a 507
+			return later(5000, "%v", readRefusal("blob", q.Blob, err))
+		}
 		if err != nil {
 			return readRefusal("blob", q.Blob, err)
 		}
