@@ -101,7 +101,8 @@ func (u *upload) send(ctx context.Context) error {
 		}
 		begun = at
 		if last != nil {
-			u.remote.cfg.Logger.Warn("an upload was interrupted; resuming it", "blob", u.digest.Short(), "to", u.at.Base, "from_byte", at, "of", u.size, "error", last)
+			u.remote.cfg.Logger.Warn("an upload was interrupted; resuming it", "blob", u.digest.Short(), "to", u.at.Base,
+				"progress", fmt.Sprintf("%d of %d bytes have arrived", at, u.size), "error", last)
 		}
 		if last = u.sendFrom(ctx, at, narrow); last == nil || final(last) || !sleep(ctx, firstPause) {
 			return last

@@ -44,7 +44,7 @@ func (c *clientStatusCommand) Run(a *app) error {
 		a.Item("graphics", "%s", cardText(s.Card))
 	}
 	if s.CacheFailure != "" {
-		a.Item("cache", "failing, so downloads use other sources: %s. Check it with: sheaf client doctor", s.CacheFailure)
+		a.Item("cache", "failed when it was last used, so other sources took over: %s. Check it with: sheaf client doctor", s.CacheFailure)
 	}
 	cardAllowed := slices.ContainsFunc(s.Rules.Settings, func(one plan.Setting) bool { return one.Name == "gpu" && one.Value != "no" })
 	var limits []string
