@@ -125,6 +125,20 @@ func (f *filled) run(tasks, kib, input int64) {
 	}
 }
 
+// backlogsAreEmpty reports whether no coordinator has a blob left to copy to another.
+func (f *filled) backlogsAreEmpty() bool {
+	for _, url := range f.URLs() {
+		res, err := http.Get(url + "/metrics")
+		f.must(err)
+		text, err := io.ReadAll(res.Body)
+		f.must(errors.Join(err, res.Body.Close()))
+		if !bytes.Contains(text, []byte("\nsheaf_blob_backlog 0\n")) {
+			return false
+		}
+	}
+	return true
+}
+
 // disks is the bytes of all files in a folder of all coordinators' data folders.
 func (f *filled) disks(folder string) (bytes int64) {
 	for _, p := range f.Coordinators {
@@ -178,9 +192,8 @@ func TestDisksAfterForgetting(t *testing.T) {
 		t.Fatalf("the disks hold %d bytes of jobs, which is not even two copies", stored)
 	}
 
-	// For up to nine seconds after an upload, coordinators ask each other to keep it. If the day passed meanwhile, the
-	// output would stay for another.
-	time.Sleep(15 * time.Second)
+	// A late copy of an output counts as its use, and would keep the output for another day.
+	f.must(f.WaitFor(t.Context(), 5*time.Minute, "the last copies to be made", f.backlogsAreEmpty))
 	f.must(os.WriteFile(filepath.Join(f.Dir, dayLater), nil, 0o644))
 	time.Sleep(time.Second)
 	began := time.Now()
