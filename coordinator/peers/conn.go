@@ -2,6 +2,7 @@ package peers
 
 import (
 	"bufio"
+	"bytes"
 	"context"
 	"crypto/tls"
 	"crypto/x509"
@@ -157,10 +158,12 @@ type line struct {
 	net.Conn
 	in *bufio.Reader // nil: whoever calls is a stranger, and gets no memory
 
-	mu      sync.Mutex
-	gathers bool
-	out     []byte
+	mu  sync.Mutex
+	out *bytes.Buffer // the records that were gathered; nil: records are passed on
 }
+
+// gatherBuffers lends memory to a line while it sends a message, so that idle connections hold none.
+var gatherBuffers = sync.Pool{New: func() any { return new(bytes.Buffer) }}
 
 func newLine(c net.Conn) *line { return &line{Conn: c} }
 
@@ -185,11 +188,11 @@ func (l *line) Read(b []byte) (int, error) {
 func (l *line) Write(b []byte) (int, error) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	if !l.gathers {
+	if l.out == nil {
 		return l.Conn.Write(b)
 	}
-	l.out = append(l.out, b...)
-	if len(l.out) < gatherAtMost {
+	l.out.Write(b)
+	if l.out.Len() < gatherAtMost {
 		return len(b), nil
 	}
 	return len(b), l.pass()
@@ -199,23 +202,25 @@ func (l *line) Write(b []byte) (int, error) {
 func (l *line) gather() {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	l.gathers = true
+	l.out = gatherBuffers.Get().(*bytes.Buffer)
 }
 
 // release passes on what was gathered.
 func (l *line) release() error {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	l.gathers = false
-	return l.pass()
+	err := l.pass()
+	gatherBuffers.Put(l.out)
+	l.out = nil
+	return err
 }
 
 // pass gives what was gathered to the system; l.mu is held.
 func (l *line) pass() error {
-	if len(l.out) == 0 {
+	if l.out.Len() == 0 {
 		return nil
 	}
-	_, err := l.Conn.Write(l.out)
-	l.out = l.out[:0]
+	_, err := l.Conn.Write(l.out.Bytes())
+	l.out.Reset()
 	return err
 }
