@@ -125,7 +125,6 @@ func (c *coordinatorCommand) run(a *app) error {
 	if err != nil {
 		return err
 	}
-	coordinator.TuneRuntime()
 	node, err := coordinator.Open(a.Context, cfg)
 	if err != nil {
 		return err
