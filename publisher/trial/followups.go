@@ -3,7 +3,6 @@ package trial
 import (
 	"bytes"
 	"context"
-	"errors"
 	"fmt"
 	"os"
 	"path/filepath"
@@ -186,12 +185,16 @@ func (t *trial) restartOnce(ctx context.Context, s *Sample, e sandbox.Engine, ev
 	defer end()
 	run := Run{Engine: e}
 	q, fetched := counting(s.request)
-	q.Checkpoint = &sandbox.Checkpoint{Path: filepath.Join(dir, "state"), Every: max(time.Microsecond, every), Kept: end}
+	saved := func() {
+		run.Restarted = true // also if the program is quick enough to finish before it is stopped
+		end()
+	}
+	q.Checkpoint = &sandbox.Checkpoint{Path: filepath.Join(dir, "state"), Every: max(time.Microsecond, every), Kept: saved}
 	runner := t.Runner
 	runner.Engine = e
 	run.Outcome, run.Err = runner.Run(first, q, func(sandbox.Progress) { t.tell(Progress{}) })
-	if ctx.Err() == nil && errors.Is(run.Err, context.Canceled) {
-		run.Restarted = true
+	if ctx.Err() == nil && run.Restarted {
+		q.Checkpoint.Kept = nil
 		run.Outcome, run.Err = runner.Run(ctx, q, func(sandbox.Progress) { t.tell(Progress{}) })
 	}
 	if run.Fetched = fetched(); t.Plan.Spec.Compare == nil {

@@ -157,7 +157,7 @@ split: {range: {from: 0, to: 2, step: 1}}
 // Programs that can be saved are ended, go on, and do the same.
 func TestRestart(t *testing.T) {
 	plan := filepath.Join(t.TempDir(), "steps")
-	if err := os.WriteFile(plan, []byte("30 1 20"), 0o644); err != nil {
+	if err := os.WriteFile(plan, []byte("30 1 400"), 0o644); err != nil {
 		t.Fatal(err)
 	}
 	for program, reads := range map[string]string{
