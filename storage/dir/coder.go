@@ -98,8 +98,27 @@ func (k *packer) promises(chunk []byte) bool {
 		return true
 	}
 	middle := len(chunk) / 2
-	k.probe = k.zstd.EncodeAll(chunk[middle:middle+probe], k.probe[:0])
+	sample := chunk[middle : middle+probe]
+	if looksRandom(sample) {
+		return false
+	}
+	k.probe = k.zstd.EncodeAll(sample, k.probe[:0])
 	return len(k.probe) < promising
+}
+
+// looksRandom reports whether the bytes of a sample occur about as evenly as random ones do, which compressed data does
+// too. This chi-squared test is much cheaper than zstd. Data that repeats scores too high, and a counter too low.
+func looksRandom(sample []byte) bool {
+	var counts [256]int
+	for _, b := range sample {
+		counts[b]++
+	}
+	squares := 0
+	for _, n := range counts {
+		squares += n * n
+	}
+	chiSquared := squares*len(counts)/len(sample) - len(sample)
+	return 175 < chiSquared && chiSquared < 335 // 255, give or take 3.5 standard deviations
 }
 
 // unpacker reads and expands chunks, one at a time. Its parts are made on first use, and none grows beyond a chunk.
