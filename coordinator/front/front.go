@@ -107,7 +107,10 @@ func (f *Front) openFiles() error {
 // serve shows certificates to clients. HTTP/2 is left out: it would gain them nothing, and has more that a stranger can
 // try.
 func (f *Front) serve(get func(*tls.ClientHelloInfo) (*tls.Certificate, error)) {
-	f.tls = &tls.Config{MinVersion: tls.VersionTLS12, NextProtos: []string{"http/1.1"}, Time: f.cfg.Now, GetCertificate: get}
+	f.tls = &tls.Config{
+		MinVersion: tls.VersionTLS12, NextProtos: []string{"http/1.1"}, Time: f.cfg.Now, GetCertificate: get,
+		DynamicRecordSizingDisabled: true, // package uplink recognises a download by the size of its first write
+	}
 }
 
 // Listener is a port with the certificate before it.

@@ -6,8 +6,9 @@
 // a Link measures the queueing delay to the peers, and lowers the sending rate until the queue is short.
 //
 // It promises:
-//   - Nothing is limited while some peer is reached without queueing. The kernel takes the measurements, so busy CPUs
+//   - No rate is limited while some peer is reached without queueing. The kernel takes the measurements, so busy CPUs
 //     do not look like a full line. Neither does distance, nor a few percent of loss.
+//   - Downloads that arrive together start in turns, each within five seconds.
 //   - Raft's connections and small responses are never limited.
 //   - A queue that somebody else fills costs transfers about half of their rate at most.
 //   - A reader that keeps up with the limit is not disconnected for being slow.
@@ -39,6 +40,7 @@ type Link struct {
 	clients, peers traffic
 	limit          atomic.Uint64 // bytes a second for all transfers together; 0: none
 	wake           chan struct{} // signals a new transfer
+	starts         *starts
 
 	mu        sync.Mutex
 	transfers map[*conn]bool // connections that are sending bulk data
@@ -50,7 +52,7 @@ type traffic struct{ sent, received atomic.Uint64 }
 
 // New returns a link without connections.
 func New(log *slog.Logger) *Link {
-	return &Link{log: log, wake: make(chan struct{}, 1), transfers: map[*conn]bool{}, dialed: map[*conn]bool{}}
+	return &Link{log: log, wake: make(chan struct{}, 1), starts: newStarts(), transfers: map[*conn]bool{}, dialed: map[*conn]bool{}}
 }
 
 // Run adjusts the rate of transfers until ctx ends.
@@ -70,6 +72,7 @@ func (l *Link) Run(ctx context.Context) error {
 func (l *Link) regulate(ctx context.Context, notices *pace.Seldom) {
 	defer func() {
 		l.limit.Store(0)
+		l.starts.reset()
 		for _, c := range l.list(l.transfers) {
 			c.release()
 		}
@@ -96,6 +99,7 @@ func (l *Link) regulate(ctx context.Context, notices *pace.Seldom) {
 		each := t.adjust(r)
 		l.limit.Store(uint64(t.budget))
 		l.setRates(each)
+		l.starts.adjust(r)
 		if each > 0 && notices.Due(now) {
 			l.log.Info("the line to the other coordinators is full; slowing transfers so that Raft gets through",
 				"transfers", r.active, "limit", quantity.BytesText(uint64(t.budget))+"/s", "queueing", delay.Round(time.Millisecond))
@@ -120,7 +124,17 @@ func (l *Link) list(set map[*conn]bool) []*conn {
 	return slices.Collect(maps.Keys(set))
 }
 
+// hasDistantPeers reports whether Raft uses the line.
+func (l *Link) hasDistantPeers() bool {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return len(l.dialed) > 0
+}
+
 func (l *Link) beginTransfer(c *conn) {
+	if c.traffic == &l.clients && l.hasDistantPeers() {
+		l.starts.wait()
+	}
 	l.mu.Lock()
 	c.bulk.Store(true)
 	l.transfers[c] = true

@@ -21,19 +21,20 @@ import (
 
 var duration = flag.Duration("duration", time.Minute, "how long volunteers download")
 
-// Each coordinator has a line of its own, and 200 volunteers download from each one that serves.
+// Each coordinator has a line of its own, and hundreds of volunteers begin at the same moment to download from each one
+// that serves.
 func TestDownloadsDoNotStarveRaft(t *testing.T) {
 	needLong(t)
 	for _, line := range []struct {
-		name              string
-		megabits, servers int
-		queue             time.Duration
+		name                       string
+		megabits, servers, readers int
+		queue                      time.Duration
 	}{
-		{"the leader serves", 20, 1, 50 * time.Millisecond},
-		{"every member serves", 20, 3, 50 * time.Millisecond},
-		{"short queue", 20, 1, time.Millisecond},
-		{"long queue", 20, 1, time.Second},
-		{"3 kB a second each", 5, 1, 50 * time.Millisecond},
+		{"the leader serves", 20, 1, 200, 50 * time.Millisecond},
+		{"every member serves", 20, 3, 200, 50 * time.Millisecond},
+		{"short queue", 20, 1, 200, time.Millisecond},
+		{"long queue", 20, 1, 400, time.Second},
+		{"3 kB a second each", 5, 1, 200, 50 * time.Millisecond},
 	} {
 		t.Run(line.name, func(t *testing.T) {
 			c := startCluster(t, bridged(t, 4), "lan")
@@ -46,7 +47,7 @@ func TestDownloadsDoNotStarveRaft(t *testing.T) {
 				t.Fatal("n1 does not report its term")
 			}
 			quiet := c.commits(3 * time.Second)
-			stop := c.download(blob, c.nodes[:line.servers], 200)
+			stop := c.download(blob, c.nodes[:line.servers], line.readers)
 			busy := c.commits(*duration)
 			rate, broken := stop()
 			used := rate * 8 / 1e6 / float64(line.megabits*line.servers)
