@@ -79,7 +79,7 @@ func TestLimitOnMemory(t *testing.T) {
 func TestGarbageIsCollected(t *testing.T) {
 	t.Parallel()
 	q := request(t, "opens", "200000")
-	q.Limits.Work, q.Limits.Wall = 10e9, 600_000
+	q.Limits.Work = 10e9
 	if o := sameOn(t, compilers(), q); o.Exit != 0 {
 		t.Errorf("%v: %s", o.Exit, o.Diagnostic)
 	}
