@@ -3,6 +3,7 @@ package trial
 import (
 	"bytes"
 	"context"
+	"errors"
 	"fmt"
 	"os"
 	"path/filepath"
@@ -185,16 +186,13 @@ func (t *trial) restartOnce(ctx context.Context, s *Sample, e sandbox.Engine, ev
 	defer end()
 	run := Run{Engine: e}
 	q, fetched := counting(s.request)
-	saved := func() {
-		run.Restarted = true // also if the program is quick enough to finish before it is stopped
-		end()
-	}
-	q.Checkpoint = &sandbox.Checkpoint{Path: filepath.Join(dir, "state"), Every: max(time.Microsecond, every), Kept: saved}
+	q.Checkpoint = &sandbox.Checkpoint{Path: filepath.Join(dir, "state"), Every: max(time.Microsecond, every), Kept: end}
 	runner := t.Runner
 	runner.Engine = e
 	run.Outcome, run.Err = runner.Run(first, q, func(sandbox.Progress) { t.tell(Progress{}) })
-	if ctx.Err() == nil && run.Restarted {
-		q.Checkpoint.Kept = nil
+	saved := first.Err() != nil && ctx.Err() == nil
+	if saved && (run.Err == nil || errors.Is(run.Err, context.Canceled)) { // a quick program finishes before it is stopped
+		run.Restarted = true
 		run.Outcome, run.Err = runner.Run(ctx, q, func(sandbox.Progress) { t.tell(Progress{}) })
 	}
 	if run.Fetched = fetched(); t.Plan.Spec.Compare == nil {
