@@ -1,7 +1,11 @@
 package uplink
 
 import (
+	"io"
+	"log/slog"
+	"net"
 	"slices"
+	"sync"
 	"sync/atomic"
 	"testing"
 	"testing/synctest"
@@ -49,4 +53,50 @@ func TestDownloadsStartInTurns(t *testing.T) {
 			t.Errorf("%s: downloads started in groups of %v, want %v", name, got, c.want)
 		}
 	}
+}
+
+// A proxy without keep-alive closes each connection before the link has measured it.
+func TestShortDownloadsEarnMoreTurns(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		l := New(slog.New(slog.DiscardHandler))
+		peer, _ := net.Pipe()
+		l.dialed[&conn{Conn: peer}] = true
+		go l.Run(t.Context())
+		began := time.Now()
+		var downloads sync.WaitGroup
+		for range 200 {
+			server, client := net.Pipe()
+			downloads.Go(func() { io.Copy(io.Discard, client) })
+			downloads.Go(func() {
+				c := &conn{Conn: server, link: l, traffic: &l.clients}
+				c.Write(make([]byte, bulkWrite))
+				c.Close()
+			})
+		}
+		downloads.Wait()
+		if took, want := time.Since(began), 4*roundTime; took != want {
+			t.Errorf("200 downloads started within %v of virtual time, want %v", took, want)
+		}
+	})
+}
+
+func TestDownloadsWithoutATurnDoNotStartTogether(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s := newStarts()
+		s.allow(0)
+		var started atomic.Int64
+		for range 200 {
+			go func() {
+				s.wait()
+				started.Add(1)
+			}()
+		}
+		for range maxStartWait / roundTime {
+			time.Sleep(roundTime)
+			synctest.Wait()
+			if n := started.Swap(0); n > 20 {
+				t.Fatalf("%d downloads started in one round, want at most 20", n)
+			}
+		}
+	})
 }

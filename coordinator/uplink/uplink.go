@@ -68,7 +68,7 @@ func (l *Link) Run(ctx context.Context) error {
 	}
 }
 
-// regulate measures and adjusts, round after round, until no transfer is left or ctx ends.
+// regulate measures and adjusts, round after round, until a round passes without a transfer or ctx ends.
 func (l *Link) regulate(ctx context.Context, notices *pace.Seldom) {
 	defer func() {
 		l.limit.Store(0)
@@ -86,7 +86,7 @@ func (l *Link) regulate(ctx context.Context, notices *pace.Seldom) {
 		}
 		delay := queueingDelay(ctx, l.list(l.dialed))
 		transfers, now := l.list(l.transfers), time.Now()
-		if len(transfers) == 0 {
+		if len(transfers) == 0 && l.starts.taken() == 0 { // a short download can start and close within a round
 			return
 		}
 		r := round{elapsed: now.Sub(last), delay: delay}
