@@ -486,3 +486,31 @@ func TestRemovedServerHasNoVote(t *testing.T) {
 		c.propose(project(9))
 	})
 }
+
+// Each truncation leaves a segment of the log open until a snapshot drops it. On a quiet cluster, the size of the log
+// would not call for one for weeks.
+func TestTruncatedLogIsCompacted(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := newCluster(t, 3)
+		defer c.stop()
+		c.equal() // every member knows the others
+		deposed := c.leader()
+		for _, m := range c.members {
+			m.transport.Disconnect(raft.ServerAddress(deposed.name))
+		}
+		deposed.transport.DisconnectAll()
+		if _, err := deposed.node.Propose(t.Context(), project(1)); err == nil {
+			t.Fatal("a leader without followers committed an entry")
+		}
+		c.propose(project(2))
+		c.connect(deposed)
+		c.equal()
+		time.Sleep(2 * time.Second)
+		for _, m := range c.members {
+			at, _ := m.node.Measures().Snapshot()
+			if got, want := !at.IsZero(), m == deposed; got != want {
+				t.Errorf("%s wrote a snapshot: %t, want %t", m.name, got, want)
+			}
+		}
+	})
+}

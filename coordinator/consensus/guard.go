@@ -7,6 +7,7 @@ import (
 	"math/rand/v2"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/hashicorp/raft"
@@ -22,7 +23,8 @@ type guard struct {
 	dir  string
 	disk *diskwatch.Watch
 
-	measures *Measures
+	measures  *Measures
+	truncated atomic.Bool // entries were cut off the end of the log since watch last looked
 }
 
 func newGuard(s Stores, disk *diskwatch.Watch, m *Measures) *guard {
@@ -57,7 +59,16 @@ func (g *guard) StoreLogs(l []*raft.Log) error {
 }
 
 func (g *guard) DeleteRange(from, to uint64) error {
-	return g.write("the log", func() error { return g.LogStore.DeleteRange(from, to) })
+	return g.write("the log", func() error {
+		first, err := g.FirstIndex()
+		if err != nil {
+			return err
+		}
+		if from > first {
+			g.truncated.Store(true)
+		}
+		return g.LogStore.DeleteRange(from, to)
+	})
 }
 
 // IsMonotonic passes on what the store says of itself: raft treats a store that cannot have gaps differently after it
@@ -131,7 +142,8 @@ const (
 
 func nextSnapshot() int64 { return snapshotBytes - rand.Int64N(snapshotSpread) }
 
-// watch asks for a snapshot when the log has grown.
+// watch asks for a snapshot when the log has grown, or was truncated: each truncation begins a new segment, and the old
+// segment keeps its descriptor and its disk space until a snapshot drops it.
 func (n *Node) watch(ctx context.Context) error {
 	tick := time.NewTicker(time.Second)
 	defer tick.Stop()
@@ -145,7 +157,8 @@ func (n *Node) watch(ctx context.Context) error {
 				return err
 			}
 		}
-		if n.BytesSinceSnapshot() > due {
+		truncated := n.guard.truncated.Swap(false)
+		if truncated || n.BytesSinceSnapshot() > due {
 			if err := n.Snapshot(); err != nil {
 				return n.fatal.Fail(err)
 			}
