@@ -131,7 +131,7 @@ func (c *verifyCommand) show(a *app, r verifyResult) {
 		a.Say("WRONG  and %s more", terminal.Plural(r.More, "problem"))
 	}
 	if !r.OK {
-		a.Say("NOT verified: something in %s was changed after the download. Fetch it again, or ask where it came from.", c.Dir)
+		a.Say("NOT verified: %s is incomplete, or was changed after the download. Fetch it again, or ask where it came from.", c.Dir)
 		return
 	}
 	switch {

@@ -123,7 +123,7 @@ func ill(members []protocol.MemberView, st consensus.Status) (reasons []string) 
 		case member.Behind > farBehind:
 			say("%s is %d entries behind; see whether its disk or its network is slow", member.Node, member.Behind)
 		case member.DiskFree >= 0 && member.DiskFree < fewFree:
-			say("the disk of %s has %d MiB left; make room", member.Node, member.DiskFree>>20)
+			say("the disk of %s has %d MiB left; make room, because a node stops storing results at its --reserve", member.Node, member.DiskFree>>20)
 		case offset > protocol.MaxClockOffset:
 			say("the clock of %s is %s off the others'; set it, best by NTP", member.Node, quantity.DurationText(offset))
 		}
