@@ -487,8 +487,7 @@ func TestRemovedServerHasNoVote(t *testing.T) {
 	})
 }
 
-// Each truncation leaves a segment of the log open until a snapshot drops it. On a quiet cluster, the size of the log
-// would not call for one for weeks.
+// Each truncation leaves a segment of the log open until a snapshot drops it, however small the log is.
 func TestTruncatedLogIsCompacted(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := newCluster(t, 3)
@@ -505,11 +504,21 @@ func TestTruncatedLogIsCompacted(t *testing.T) {
 		c.propose(project(2))
 		c.connect(deposed)
 		c.equal()
-		time.Sleep(2 * time.Second)
+		truncatedBy, _ := deposed.stores.Log.LastIndex()
+		compacted := func(m *member) bool {
+			time.Sleep(2 * time.Second)
+			first, _ := m.stores.Log.FirstIndex()
+			return first >= truncatedBy
+		}
+		if compacted(deposed) {
+			t.Error("entries were dropped that a slow follower may need")
+		}
+		for n := range 2048 {
+			c.propose(project(3 + n))
+		}
 		for _, m := range c.members {
-			at, _ := m.node.Measures().Snapshot()
-			if got, want := !at.IsZero(), m == deposed; got != want {
-				t.Errorf("%s wrote a snapshot: %t, want %t", m.name, got, want)
+			if got, want := compacted(m), m == deposed; got != want {
+				t.Errorf("%s dropped the entries before the truncation: %t, want %t", m.name, got, want)
 			}
 		}
 	})

@@ -7,7 +7,6 @@ import (
 	"math/rand/v2"
 	"strings"
 	"sync"
-	"sync/atomic"
 	"time"
 
 	"github.com/hashicorp/raft"
@@ -23,8 +22,8 @@ type guard struct {
 	dir  string
 	disk *diskwatch.Watch
 
-	measures  *Measures
-	truncated atomic.Bool // entries were cut off the end of the log since watch last looked
+	measures    *Measures
+	truncations truncations
 }
 
 func newGuard(s Stores, disk *diskwatch.Watch, m *Measures) *guard {
@@ -65,7 +64,7 @@ func (g *guard) DeleteRange(from, to uint64) error {
 			return err
 		}
 		if from > first {
-			g.truncated.Store(true)
+			g.truncations.add(from)
 		}
 		return g.LogStore.DeleteRange(from, to)
 	})
@@ -142,8 +141,7 @@ const (
 
 func nextSnapshot() int64 { return snapshotBytes - rand.Int64N(snapshotSpread) }
 
-// watch asks for a snapshot when the log has grown, or was truncated: each truncation begins a new segment, and the old
-// segment keeps its descriptor and its disk space until a snapshot drops it.
+// watch asks for a snapshot when the log has grown, or a truncation has left a segment that can be dropped.
 func (n *Node) watch(ctx context.Context) error {
 	tick := time.NewTicker(time.Second)
 	defer tick.Stop()
@@ -157,7 +155,7 @@ func (n *Node) watch(ctx context.Context) error {
 				return err
 			}
 		}
-		truncated := n.guard.truncated.Swap(false)
+		truncated := n.guard.truncations.takeDue(n.raft.AppliedIndex())
 		if truncated || n.BytesSinceSnapshot() > due {
 			if err := n.Snapshot(); err != nil {
 				return n.fatal.Fail(err)

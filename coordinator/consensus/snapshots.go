@@ -15,6 +15,7 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+	"sync"
 	"time"
 
 	"github.com/hashicorp/raft"
@@ -42,6 +43,8 @@ const maxMeta = 1 << 20
 type snapshots struct {
 	disk disk
 	path string // for messages
+
+	reaping sync.Mutex // a snapshot of this node and one from the leader can finish together
 }
 
 var _ raft.SnapshotStore = (*snapshots)(nil)
@@ -184,6 +187,8 @@ type readCloser struct {
 // reap removes the snapshots beyond those that are kept. Each loses its name first: what is left of it after a power
 // cut is cleared away at the next start.
 func (s *snapshots) reap() error {
+	s.reaping.Lock()
+	defer s.reaping.Unlock()
 	kept, err := s.List()
 	if err != nil {
 		return err
