@@ -113,8 +113,14 @@ func (s *snapshots) Create(version raft.SnapshotVersion, index, term uint64, mem
 	return sink, nil
 }
 
-// List describes the snapshots that can be read, the newest first.
+// List describes the snapshots that are kept, the newest first.
 func (s *snapshots) List() ([]*raft.SnapshotMeta, error) {
+	all, err := s.readable()
+	return all[:min(len(all), retained)], err
+}
+
+// readable describes all snapshots that can be read, the newest first.
+func (s *snapshots) readable() ([]*raft.SnapshotMeta, error) {
 	names, err := s.disk.list(".")
 	if err != nil {
 		return nil, fmt.Errorf("snapshots in %s: %w", s.path, err)
@@ -125,7 +131,7 @@ func (s *snapshots) List() ([]*raft.SnapshotMeta, error) {
 			continue
 		}
 		m, err := s.describe(name)
-		if fsutil.IsOutOfDescriptors(err) { // leaving it out would let reap delete the newest snapshot
+		if fsutil.IsOutOfDescriptors(err) { // leaving it out would hide the newest snapshot from raft
 			return nil, fmt.Errorf("snapshots in %s: %w", s.path, err)
 		}
 		if err == nil && m.ID == name {
@@ -133,7 +139,7 @@ func (s *snapshots) List() ([]*raft.SnapshotMeta, error) {
 		}
 	}
 	slices.SortFunc(all, newestFirst)
-	return all[:min(len(all), retained)], nil
+	return all, nil
 }
 
 func newestFirst(a, b *raft.SnapshotMeta) int {
@@ -189,23 +195,13 @@ type readCloser struct {
 func (s *snapshots) reap() error {
 	s.reaping.Lock()
 	defer s.reaping.Unlock()
-	kept, err := s.List()
+	all, err := s.readable() // listed only once, because another snapshot may finish meanwhile
 	if err != nil {
 		return err
 	}
-	names, err := s.disk.list(".")
-	if err != nil {
-		return err
-	}
-	for _, name := range names {
-		if !isSnapshot(name) {
-			continue
-		}
-		m, err := s.describe(name)
-		if err != nil || slices.ContainsFunc(kept, func(k *raft.SnapshotMeta) bool { return k.ID == m.ID }) {
-			continue
-		}
-		err = s.disk.rename(name, name+unfinished)
+	for _, old := range all[min(len(all), retained):] {
+		name := old.ID
+		err := s.disk.rename(name, name+unfinished)
 		if err == nil {
 			err = s.disk.syncDir(".")
 		}
