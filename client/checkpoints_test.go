@@ -15,6 +15,7 @@ import (
 
 	"github.com/sheafgrid/sheaf/client"
 	"github.com/sheafgrid/sheaf/client/sandbox"
+	"github.com/sheafgrid/sheaf/internal/lab/slow"
 	"github.com/sheafgrid/sheaf/protocol"
 	"github.com/sheafgrid/sheaf/task"
 )
@@ -32,6 +33,7 @@ func realSandbox(c client.Config, self string) client.Config {
 // state, and reports what one reports that never was. A state that a disk
 // damaged costs time alone.
 func TestARestartedAgentGoesOnWithItsTask(t *testing.T) {
+	slow.Test(t)
 	if testing.Short() {
 		t.Skip("needs a run without -short: it starts and kills processes")
 	}

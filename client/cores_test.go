@@ -9,6 +9,7 @@ import (
 
 	"github.com/sheafgrid/sheaf/client"
 	"github.com/sheafgrid/sheaf/client/plan"
+	"github.com/sheafgrid/sheaf/internal/lab/slow"
 )
 
 // several tells a story of agents of one machine that work for a cluster each.
@@ -56,6 +57,7 @@ func (w *world) tasks(n int, length time.Duration) {
 // Clusters have the cores by weight. Who has no work lends its part, and a cluster that is down
 // keeps no core from the others.
 func TestClustersShare(t *testing.T) {
+	slow.Test(t)
 	for _, c := range []struct {
 		cores int
 		want  []int // tasks of a minute in an hour
@@ -78,6 +80,7 @@ func TestClustersShare(t *testing.T) {
 }
 
 func TestClustersLend(t *testing.T) {
+	slow.Test(t)
 	several(t, 4, []int{3, 1}, func(all []*world) {
 		of := func(w *world) int {
 			n := 0

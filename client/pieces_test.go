@@ -16,6 +16,7 @@ import (
 
 	"github.com/sheafgrid/sheaf/client"
 	"github.com/sheafgrid/sheaf/client/sandbox"
+	"github.com/sheafgrid/sheaf/internal/lab/slow"
 	"github.com/sheafgrid/sheaf/protocol"
 	"github.com/sheafgrid/sheaf/task"
 )
@@ -170,6 +171,7 @@ func (l *library) until(ids ...task.AttemptID) string {
 // and has the result of one that was given the whole file. The next one finds
 // them on the disk; what is damaged there is fetched anew.
 func TestFetchesWhatItReads(t *testing.T) {
+	slow.Test(t)
 	l := newLibrary(t, largeSize)
 	places := []string{"5500000", "41000000", "67000000"}
 	l.start(nil)
@@ -204,6 +206,7 @@ func TestFetchesWhatItReads(t *testing.T) {
 
 // A file that is read from end to end comes once, whatever the cache holds.
 func TestReadsOnAndOn(t *testing.T) {
+	slow.Test(t)
 	l := newLibrary(t, largeSize)
 	l.start(func(c *client.Config) { c.Rules.Disk = 11 << 20 }) // an eighth of the file
 	began := time.Now()

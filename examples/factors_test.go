@@ -7,10 +7,13 @@ import (
 	"testing/fstest"
 
 	"github.com/tetratelabs/wazero"
+
+	"github.com/sheafgrid/sheaf/internal/lab/slow"
 )
 
 // What factor prints are the numbers' prime factors, and verify accepts it, and nothing else.
 func TestFactors(t *testing.T) {
+	slow.Test(t)
 	e := newEngine(t, wazero.NewRuntimeConfig())
 	for _, c := range [][2]string{{"2", "2000"}, {"1000000000000", "1000000000020"}, {"999999999999999989", "999999999999999990"}} {
 		if c[0] == "999999999999999989" && testing.Short() {

@@ -13,6 +13,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/sheafgrid/sheaf/internal/lab/slow"
 	"github.com/sheafgrid/sheaf/publisher"
 	"github.com/sheafgrid/sheaf/task"
 )
@@ -32,6 +33,7 @@ var long = flag.Bool("long", false, "flip every byte of fetched results, and not
 // of one layout by its lowest bit, of the other so that capital letters become
 // small ones.
 func TestEveryFlippedByteIsFound(t *testing.T) {
+	slow.Test(t)
 	for collect, mask := range map[task.Collect]byte{task.CollectFiles: 0x01, task.CollectConcat: 0x20} {
 		j := newFakeJob(t, 3, 3, collect)
 		j.levels[0][1] = output{failed: true}
@@ -300,6 +302,7 @@ func TestVerifyChangesNothing(t *testing.T) {
 // TestTheLongestLine fetches a task with as many files, of as long names, as
 // there may be, and reads a line that is too long.
 func TestTheLongestLine(t *testing.T) {
+	slow.Test(t)
 	j := newFakeJob(t, 1, 0, "")
 	files := map[string]string{}
 	for i := range task.MaxOutputFiles {

@@ -14,6 +14,7 @@ import (
 
 	"github.com/sheafgrid/sheaf/client/gpu"
 	"github.com/sheafgrid/sheaf/client/gpu/gputest"
+	"github.com/sheafgrid/sheaf/internal/lab/slow"
 	"github.com/sheafgrid/sheaf/internal/matrix"
 )
 
@@ -61,6 +62,7 @@ func standIn(t testing.TB) {
 // Each back end, in the real helper behind its walls. The processor would mend a wrong block, so the card must also have
 // computed every product.
 func TestBackEnds(t *testing.T) {
+	slow.Test(t)
 	helper := gputest.Build(t)
 	t.Setenv(gpu.TryFloatsVariable, "1")
 	for api, install := range map[string]func(testing.TB){"vulkan": gputest.Lavapipe, "cuda": standIn} {

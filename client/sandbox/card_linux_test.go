@@ -8,6 +8,7 @@ import (
 	"github.com/sheafgrid/sheaf/client/gpu"
 	"github.com/sheafgrid/sheaf/client/gpu/gputest"
 	"github.com/sheafgrid/sheaf/client/sandbox"
+	"github.com/sheafgrid/sheaf/internal/lab/slow"
 	"github.com/sheafgrid/sheaf/internal/wasm"
 )
 
@@ -31,6 +32,7 @@ func wantSameOnCard(t *testing.T, r sandbox.Runner, q sandbox.Request, card *gpu
 }
 
 func TestProgramsOnLavapipe(t *testing.T) {
+	slow.Test(t)
 	gputest.Lavapipe(t)
 	t.Setenv(gpu.TryFloatsVariable, "1")
 	helper, r := gputest.Build(t), runner(t)

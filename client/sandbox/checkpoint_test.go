@@ -15,6 +15,7 @@ import (
 	"time"
 
 	"github.com/sheafgrid/sheaf/client/sandbox"
+	"github.com/sheafgrid/sheaf/internal/lab/slow"
 	"github.com/sheafgrid/sheaf/internal/wasm"
 	"github.com/sheafgrid/sheaf/task"
 )
@@ -57,6 +58,7 @@ var kills = flag.Int("kills", 4, "how often TestKilledAtAnyMomentItGoesOn kills 
 // is killed while its first, second or third state arrives, or a little later:
 // any moment, and yet it comes to its end on a slow machine.
 func TestKilledAtAnyMomentItGoesOn(t *testing.T) {
+	slow.Test(t)
 	seed := rand.Uint64()
 	quick := slices.DeleteFunc(sandbox.Engines(), func(e sandbox.Engine) bool { return e == sandbox.EngineInterpreter })
 	for name, q := range saved(t) {
@@ -133,6 +135,7 @@ func interrupted(t *testing.T, q sandbox.Request) sandbox.Request {
 
 // A program that met its limit on work, or would, goes on with a higher one.
 func TestAStateServesForAnotherLimitOnWork(t *testing.T) {
+	slow.Test(t)
 	for name, q := range saved(t) {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()

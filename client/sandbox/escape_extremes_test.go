@@ -5,6 +5,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/sheafgrid/sheaf/internal/lab/slow"
 	"github.com/sheafgrid/sheaf/internal/wasm"
 )
 
@@ -16,6 +17,7 @@ var extremes = []uint64{
 // Each function of the system, called with each argument extreme in turn and
 // with all of them, answers what is on record, on every engine.
 func TestExtremeArguments(t *testing.T) {
+	slow.Test(t)
 	functions := wasm.Preview1()
 	lines := make([]string, len(functions))
 	t.Run("functions", func(t *testing.T) {

@@ -16,6 +16,7 @@ import (
 	"github.com/sheafgrid/sheaf/client/sandbox"
 	"github.com/sheafgrid/sheaf/internal/image"
 	"github.com/sheafgrid/sheaf/internal/lab/imagetest"
+	"github.com/sheafgrid/sheaf/internal/lab/slow"
 	"github.com/sheafgrid/sheaf/task"
 )
 
@@ -54,6 +55,7 @@ func bothWays(t *testing.T, test func(*testing.T, requester)) {
 
 // The programs of an image share all limits, whatever they do to get around that.
 func TestNativeImagesEnd(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	if *long {
 		testEnds(t, imageRequest, commonEnds...)

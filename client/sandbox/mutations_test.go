@@ -10,6 +10,7 @@ import (
 	"testing"
 
 	"github.com/sheafgrid/sheaf/client/sandbox"
+	"github.com/sheafgrid/sheaf/internal/lab/slow"
 	"github.com/sheafgrid/sheaf/internal/lab/wasmtest"
 	"github.com/sheafgrid/sheaf/internal/wasm"
 	"github.com/sheafgrid/sheaf/task"
@@ -24,6 +25,7 @@ var (
 // where nothing is, branch elsewhere, never end. As long as they are valid
 // programs, they do the same on every engine, and count the same.
 func TestOutcomesOfMutatedPrograms(t *testing.T) {
+	slow.Test(t)
 	if testing.Short() {
 		t.Skip("needs a run without -short: it compares engines, each in a process that no race detector sees")
 	}

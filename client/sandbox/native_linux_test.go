@@ -17,6 +17,7 @@ import (
 	"time"
 
 	"github.com/sheafgrid/sheaf/client/sandbox"
+	"github.com/sheafgrid/sheaf/internal/lab/slow"
 	"github.com/sheafgrid/sheaf/internal/lab/system"
 	"github.com/sheafgrid/sheaf/internal/native"
 	"github.com/sheafgrid/sheaf/task"
@@ -145,6 +146,7 @@ func testInputsAndOutputs(t *testing.T, nativeRequest requester) {
 // However a native program ends, its result is one that a WebAssembly program
 // could have, or an error says why there is none.
 func TestNativeEnds(t *testing.T) {
+	slow.Test(t)
 	testEnds(t, nativeRequest, commonEnds...)
 	testEnds(t, nativeRequest,
 		end{args: "exit 64", want: task.ExitBadCode},

@@ -17,6 +17,7 @@ import (
 
 	"github.com/sheafgrid/sheaf/client/sandbox"
 	"github.com/sheafgrid/sheaf/examples"
+	"github.com/sheafgrid/sheaf/internal/lab/slow"
 	"github.com/sheafgrid/sheaf/internal/lab/wasmtest"
 	"github.com/sheafgrid/sheaf/internal/wasm"
 	"github.com/sheafgrid/sheaf/task"
@@ -64,6 +65,7 @@ func conforming(t *testing.T) map[string]sandbox.Request {
 
 // Every engine gives the same bytes, exit and work as the one on record.
 func TestOutcomesOnRecord(t *testing.T) {
+	slow.Test(t)
 	conform(t, runner(t), sandbox.Engines())
 }
 

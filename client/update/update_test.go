@@ -17,6 +17,7 @@ import (
 	"aead.dev/minisign"
 
 	"github.com/sheafgrid/sheaf/client/update"
+	"github.com/sheafgrid/sheaf/internal/lab/slow"
 )
 
 // runs is the version of the program at a path, which must run.
@@ -69,6 +70,7 @@ func TestUpdate(t *testing.T) {
 // TestRefused: what a server offers and is not taken, or does not work, and why. The program
 // stays as it is each time.
 func TestRefused(t *testing.T) {
+	slow.Test(t)
 	good := program(t, "1.1.0", "good")
 	other, _, err := minisign.GenerateKey(nil)
 	if err != nil {

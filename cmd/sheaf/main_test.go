@@ -29,6 +29,7 @@ import (
 	"github.com/sheafgrid/sheaf/examples"
 	"github.com/sheafgrid/sheaf/internal/lab/freeport"
 	"github.com/sheafgrid/sheaf/internal/lab/imagetest"
+	"github.com/sheafgrid/sheaf/internal/lab/slow"
 	"github.com/sheafgrid/sheaf/internal/lab/system"
 	"github.com/sheafgrid/sheaf/internal/native"
 	"github.com/sheafgrid/sheaf/protocol"
@@ -118,6 +119,8 @@ func TestScripts(t *testing.T) {
 				return os.Getenv("SHEAF_PYTHON") != "", nil
 			case "lavapipe":
 				return gputest.LavapipeFile() != "", nil
+			case "slow":
+				return slow.Wanted(), nil
 			case "long":
 				return *long, nil
 			default:

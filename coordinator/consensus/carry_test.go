@@ -15,6 +15,7 @@ import (
 	"github.com/hashicorp/raft"
 
 	"github.com/sheafgrid/sheaf/coordinator/consensus"
+	"github.com/sheafgrid/sheaf/internal/lab/slow"
 	"github.com/sheafgrid/sheaf/storage"
 	"github.com/sheafgrid/sheaf/task"
 )
@@ -75,6 +76,7 @@ func (m *member) lasts(t *testing.T) func(storage.Small) bool {
 // R1: a blob that a leader of an older version put into the log is on a majority at every
 // moment, whatever becomes of leaders, snapshots and power.
 func TestR1CarriedBlobsStay(t *testing.T) {
+	slow.Test(t)
 	for seed := range uint64(8) {
 		synctest.Test(t, func(t *testing.T) {
 			rnd := rand.New(rand.NewPCG(seed, 1))

@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"github.com/sheafgrid/sheaf/coordinator/consensus"
+	"github.com/sheafgrid/sheaf/internal/lab/slow"
 )
 
 // logFileOf is the one file of a small log.
@@ -33,6 +34,7 @@ func written(b []byte) int {
 // says the inspection. Only in what was written last it may be taken for a write
 // that was interrupted, unless the mark knows better: here it does.
 func TestEveryFlippedBitInTheLogIsFound(t *testing.T) {
+	slow.Test(t)
 	dir := t.TempDir()
 	want := fill(t, dir)
 	path := logFileOf(t, dir)

@@ -5,6 +5,7 @@ import (
 	"testing"
 
 	"github.com/sheafgrid/sheaf/coordinator/state"
+	"github.com/sheafgrid/sheaf/internal/lab/slow"
 	"github.com/sheafgrid/sheaf/protocol"
 	"github.com/sheafgrid/sheaf/task"
 	"github.com/sheafgrid/sheaf/validation"
@@ -308,6 +309,7 @@ func (c *fleet) leadBound() {
 // every entry, snapshots give the state back, and a restored replica goes on like the
 // others.
 func TestBoundsHoldUnderChaos(t *testing.T) {
+	slow.Test(t)
 	seeds, steps := uint64(2), 1500
 	switch {
 	case *long:

@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"github.com/sheafgrid/sheaf/coordinator/state"
+	"github.com/sheafgrid/sheaf/internal/lab/slow"
 	"github.com/sheafgrid/sheaf/protocol"
 	"github.com/sheafgrid/sheaf/task"
 )
@@ -54,6 +55,7 @@ func (c *chaos) moveChains() {
 
 // The world checks every invariant after every entry. A replica that is restored midway finds the same things due.
 func TestChainsUnderChaos(t *testing.T) {
+	slow.Test(t)
 	states, reused := map[state.JobState]int{}, uint32(0)
 	for seed := range uint64(2) {
 		c := newChaos(t, seed)

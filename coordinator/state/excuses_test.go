@@ -4,6 +4,7 @@ import (
 	"testing"
 
 	"github.com/sheafgrid/sheaf/coordinator/state"
+	"github.com/sheafgrid/sheaf/internal/lab/slow"
 	"github.com/sheafgrid/sheaf/protocol"
 	"github.com/sheafgrid/sheaf/task"
 )
@@ -18,6 +19,7 @@ func (w *world) word() state.Word {
 
 // Every invariant holds while attempts are excused and forgotten, and verdicts are taken back with what they used.
 func TestExcusesUnderChaos(t *testing.T) {
+	slow.Test(t)
 	plain, bound := newChaos(t, 1), newCrew(t, 1)
 	for w, step := range map[*world]func(){plain.world: plain.step, bound.world: bound.step} {
 		w.raise()

@@ -5,6 +5,7 @@ import (
 	"testing"
 
 	"github.com/sheafgrid/sheaf/coordinator/state"
+	"github.com/sheafgrid/sheaf/internal/lab/slow"
 	"github.com/sheafgrid/sheaf/task"
 	"github.com/sheafgrid/sheaf/task/sheaves"
 )
@@ -111,6 +112,7 @@ func (w *world) finishSource() {
 
 // The random worlds once more, where all jobs reuse results, and the publisher reads all it can and volunteers.
 func TestReuseAndProvisionalResultsUnderChaos(t *testing.T) {
+	slow.Test(t)
 	plain, bound := newChaos(t, 7), newCrew(t, 1)
 	own := &member{key: task.Key{251}}
 	bound.enrol(own, publisher, "")

@@ -5,12 +5,14 @@ import (
 	"testing"
 
 	"github.com/sheafgrid/sheaf/coordinator/state"
+	"github.com/sheafgrid/sheaf/internal/lab/slow"
 	"github.com/sheafgrid/sheaf/task"
 )
 
 // A snapshot can be read back whatever is in it: also where each refusal that is kept is as long
 // as what it quotes.
 func TestSnapshotOfLongRefusals(t *testing.T) {
+	slow.Test(t)
 	w := newWorld(t)
 	account, host := key(1), key(2)
 	w.must(&state.Enrol{Request: w.request(host), Account: account, HostName: "host"})

@@ -9,6 +9,7 @@ import (
 
 	"github.com/tetratelabs/wazero/imports/wasi_snapshot_preview1"
 
+	"github.com/sheafgrid/sheaf/internal/lab/slow"
 	"github.com/sheafgrid/sheaf/internal/lab/wasmtest"
 	"github.com/sheafgrid/sheaf/internal/wasm"
 )
@@ -18,6 +19,7 @@ var mutatedPrograms = flag.Int("mutations", 16, "how many mutated programs are c
 // Real programs with some bytes changed, as long as they are valid, do the same
 // on both engines, before and after rewriting.
 func TestMutatedPrograms(t *testing.T) {
+	slow.Test(t)
 	if racing {
 		t.Skip("needs minutes under the race detector; run it without -race")
 	}

@@ -5,12 +5,14 @@ import (
 	"math/rand/v2"
 	"testing"
 
+	"github.com/sheafgrid/sheaf/internal/lab/slow"
 	"github.com/sheafgrid/sheaf/internal/wasm"
 )
 
 // Random programs return what Go computes that they return, and count what it
 // computes that they cost; with less than that as their limit, they are over.
 func TestGeneratedPrograms(t *testing.T) {
+	slow.Test(t)
 	if racing {
 		t.Skip("needs minutes under the race detector; run it without -race")
 	}

@@ -13,6 +13,7 @@ import (
 	"github.com/tetratelabs/wazero"
 	"github.com/tetratelabs/wazero/imports/wasi_snapshot_preview1"
 
+	"github.com/sheafgrid/sheaf/internal/lab/slow"
 	"github.com/sheafgrid/sheaf/internal/wasm"
 )
 
@@ -45,6 +46,7 @@ func testdata(tb testing.TB, name string) []byte {
 }
 
 func TestPrograms(t *testing.T) {
+	slow.Test(t)
 	if racing {
 		t.Skip("needs minutes under the race detector; run it without -race")
 	}

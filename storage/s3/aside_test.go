@@ -18,6 +18,7 @@ import (
 	"github.com/minio/minio-go/v7/pkg/credentials"
 
 	"github.com/sheafgrid/sheaf/internal/lab/s3test"
+	"github.com/sheafgrid/sheaf/internal/lab/slow"
 	"github.com/sheafgrid/sheaf/internal/lab/storagetest"
 	"github.com/sheafgrid/sheaf/storage"
 	"github.com/sheafgrid/sheaf/storage/s3"
@@ -130,6 +131,7 @@ func client(t *testing.T, server *s3test.Server) *minio.Core {
 
 // A server that goes away at the worst moment has lost nothing.
 func TestServerThatGoesAwayMeanwhile(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	server := s3test.Start(t)
 	s := open(t, server.Config("x"))

@@ -14,6 +14,7 @@ import (
 	"testing"
 
 	"github.com/sheafgrid/sheaf/internal/lab/s3test"
+	"github.com/sheafgrid/sheaf/internal/lab/slow"
 	"github.com/sheafgrid/sheaf/internal/lab/storagetest"
 	"github.com/sheafgrid/sheaf/storage"
 	"github.com/sheafgrid/sheaf/storage/s3"
@@ -31,6 +32,7 @@ func open(t *testing.T, c s3.Config) *s3.Store {
 }
 
 func TestSuite(t *testing.T) {
+	slow.Test(t)
 	server := s3test.Start(t)
 	var prefixes atomic.Int64
 	made := map[storage.Blobs]s3.Config{}
@@ -129,6 +131,7 @@ func TestDamageIsFound(t *testing.T) {
 // A server that goes away is named, in words that say what is the matter and
 // none of the keys; when it is back, everything is there.
 func TestServerThatGoesAway(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	server := s3test.Start(t)
 	s := open(t, server.Config(""))

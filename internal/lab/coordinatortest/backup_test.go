@@ -17,6 +17,7 @@ import (
 	"github.com/sheafgrid/sheaf/coordinator/backup"
 	"github.com/sheafgrid/sheaf/coordinator/state"
 	"github.com/sheafgrid/sheaf/internal/lab/coordinatortest"
+	"github.com/sheafgrid/sheaf/internal/lab/slow"
 	"github.com/sheafgrid/sheaf/protocol"
 	"github.com/sheafgrid/sheaf/storage"
 	"github.com/sheafgrid/sheaf/task"
@@ -143,6 +144,7 @@ func backedUp(t *testing.T) *coordinatortest.Cluster {
 // A backup holds everything; one that was cut or changed anywhere is found out;
 // one that was interrupted goes on.
 func TestBackupIsWholeOrFoundOut(t *testing.T) {
+	slow.Test(t)
 	synctest.Test(t, func(t *testing.T) {
 		c := backedUp(t)
 		defer c.Stop()

@@ -9,6 +9,7 @@ import (
 
 	"github.com/sheafgrid/sheaf/coordinator/state"
 	"github.com/sheafgrid/sheaf/internal/lab/coordinatortest"
+	"github.com/sheafgrid/sheaf/internal/lab/slow"
 	"github.com/sheafgrid/sheaf/protocol"
 	"github.com/sheafgrid/sheaf/task"
 )
@@ -47,6 +48,7 @@ func TestWideTasksFitIntoReplies(t *testing.T) {
 // After an hour in which nothing happened and the leader died, every node still
 // knows the time well: newcomers can open sessions, deadlines are kept.
 func TestIdleClusterKnowsTheTime(t *testing.T) {
+	slow.Test(t)
 	synctest.Test(t, func(t *testing.T) {
 		c := coordinatortest.New(t, 3)
 		defer c.Stop()
