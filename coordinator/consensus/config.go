@@ -135,6 +135,8 @@ type Stores struct {
 	reached *reached     // how far the log has been applied; nil where nothing is kept of that
 	fds     *descriptors // nil where no files are opened
 
+	segmentStarts []uint64 // when the log was opened; see truncations
+
 	named bool // addresses carry the name of their node, as a Stream wants them
 }
 

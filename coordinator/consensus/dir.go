@@ -53,6 +53,10 @@ func OpenDir(dir string, transport *raft.NetworkTransport, log *slog.Logger) (St
 	if err != nil {
 		return Stores{}, errors.Join(err, mark.Close())
 	}
+	starts, err := segmentStarts(logs)
+	if err != nil {
+		return Stores{}, errors.Join(err, mark.Close())
+	}
 	fds := &descriptors{log: log}
 	logDisk := retryingLog{osLogDisk{walfs.New()}, fds}
 	if err := logDisk.reread(logs, metadb.FileName); err != nil && !errors.Is(err, fs.ErrNotExist) {
@@ -67,7 +71,7 @@ func OpenDir(dir string, transport *raft.NetworkTransport, log *slog.Logger) (St
 	}
 	return Stores{
 		Log: w, Stable: w, Snapshots: store, Transport: network{transport}, Close: []io.Closer{transport, w, mark, fds},
-		Dir: dir, Copied: copied, named: true, reached: mark, fds: fds,
+		Dir: dir, Copied: copied, named: true, reached: mark, fds: fds, segmentStarts: starts,
 	}, nil
 }
 

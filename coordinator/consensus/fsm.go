@@ -47,6 +47,7 @@ type fsm struct {
 
 // published is the part of the state that can be read without the lock, and therefore also inside a view.
 type published struct {
+	index   uint64 // fsm.index
 	now     task.Millis
 	leapt   task.Millis   // cluster time minus service time
 	changed chan struct{} // closed when a newer value is published
@@ -61,7 +62,7 @@ func newFSM(fatal *diskwatch.Watch, m *Measures) *fsm {
 // publish announces a change of the state. The caller still holds f.mu, so no view is ever ahead of f.latest.
 func (f *fsm) publish() {
 	c := f.state.Cluster()
-	previous := f.latest.Swap(&published{now: c.Now, leapt: c.Leapt, changed: make(chan struct{})})
+	previous := f.latest.Swap(&published{index: f.index, now: c.Now, leapt: c.Leapt, changed: make(chan struct{})})
 	close(previous.changed)
 }
 

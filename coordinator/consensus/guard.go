@@ -31,7 +31,10 @@ func newGuard(s Stores, disk *diskwatch.Watch, m *Measures) *guard {
 	if dir == "" {
 		dir = "memory"
 	}
-	return &guard{LogStore: s.Log, StableStore: s.Stable, dir: dir, disk: disk, measures: m}
+	return &guard{
+		LogStore: s.Log, StableStore: s.Stable, dir: dir, disk: disk, measures: m,
+		truncations: truncations{at: s.segmentStarts},
+	}
 }
 
 // write runs one write to the disk.
@@ -155,7 +158,7 @@ func (n *Node) watch(ctx context.Context) error {
 				return err
 			}
 		}
-		truncated := n.guard.truncations.takeDue(n.raft.AppliedIndex())
+		truncated := n.guard.truncations.takeDue(n.fsm.latest.Load().index) // raft's applied index includes queued entries
 		if truncated || n.BytesSinceSnapshot() > due {
 			if err := n.Snapshot(); err != nil {
 				return n.fatal.Fail(err)

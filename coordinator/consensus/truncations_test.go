@@ -1,11 +1,15 @@
 package consensus_test
 
 import (
+	"errors"
+	"path/filepath"
 	"testing"
 	"testing/synctest"
 	"time"
 
 	"github.com/hashicorp/raft"
+
+	"github.com/sheafgrid/sheaf/internal/lab/slow"
 )
 
 // Each truncation leaves a segment of the log open until a snapshot drops it, however small the log is.
@@ -43,4 +47,55 @@ func TestTruncatedLogIsCompacted(t *testing.T) {
 			}
 		}
 	})
+}
+
+// A node that is truncated has often just failed, and may restart again before the snapshot is due.
+func TestTruncationBeforeARestartIsCompacted(t *testing.T) {
+	slow.Test(t)
+	dir := t.TempDir()
+	fill(t, dir)
+	truncateLog(t, dir)
+	segments := func() int {
+		files, _ := filepath.Glob(filepath.Join(dir, "log", "*.wal")) // the pattern is valid
+		return len(files)
+	}
+	if got := segments(); got != 2 {
+		t.Fatalf("the truncated log has %d segments, want 2", got)
+	}
+	n, err := openOne(t, dir)
+	if err != nil {
+		t.Fatal(err)
+	}
+	use(t, n, func() {
+		for i := range 2048 {
+			if _, err := n.Propose(t.Context(), project(3+i)); err != nil {
+				t.Fatal(err)
+			}
+		}
+		for deadline := time.Now().Add(30 * time.Second); segments() > 1 && time.Now().Before(deadline); {
+			time.Sleep(50 * time.Millisecond) // a node decides on a snapshot every second
+		}
+		if got := segments(); got != 1 {
+			t.Errorf("the log has %d segments, want 1", got)
+		}
+	})
+}
+
+// truncateLog appends an entry to the log of a stopped node, and cuts it off again.
+func truncateLog(t *testing.T, dir string) {
+	t.Helper()
+	stores, err := openStores(t, dir)
+	if err != nil {
+		t.Fatal(err)
+	}
+	last, err := stores.Log.LastIndex()
+	err = errors.Join(err,
+		stores.Log.StoreLog(&raft.Log{Index: last + 1, Type: raft.LogNoop}),
+		stores.Log.DeleteRange(last+1, last+1))
+	for _, c := range stores.Close {
+		err = errors.Join(err, c.Close())
+	}
+	if err != nil {
+		t.Fatal(err)
+	}
 }
