@@ -106,13 +106,28 @@ func splitHeap(heap processes.HeapProfile, allocators []string) (rest, caches in
 	return int64(live) - int64(cached), int64(cached), err
 }
 
-// saveProfiles puts a coordinator's profiles among the logs, if it still answers.
+// saveProfiles puts a coordinator's open descriptors among the logs, and its profiles if it still answers.
 func (s *soak) saveProfiles(n *node, occasion string) {
+	save := func(name string, text []byte) {
+		_ = os.WriteFile(filepath.Join(s.Dir, fmt.Sprintf("%s-%s-%s.log", n.Name, occasion, name)), text, 0o644) // only a debugging aid
+	}
+	save("descriptors", n.listDescriptors())
 	for _, name := range []string{"goroutine", "heap"} {
 		if text, err := s.Profile(n.Process, name+"?debug=1"); err == nil {
-			_ = os.WriteFile(filepath.Join(s.Dir, fmt.Sprintf("%s-%s-%s.log", n.Name, occasion, name)), text, 0o644) // only a debugging aid
+			save(name, text)
 		}
 	}
+}
+
+// listDescriptors returns what each open descriptor refers to, one to a line.
+func (n *node) listDescriptors() (text []byte) {
+	links, _ := filepath.Glob(fmt.Sprintf("/proc/%d/fd/*", n.pid.Load())) // the pattern is valid
+	for _, link := range links {
+		if target, err := os.Readlink(link); err == nil {
+			text = fmt.Appendln(text, target)
+		}
+	}
+	return text
 }
 
 // measureBaseline measures the idle leader and an idle follower. A leader holds more, and the roles change.
