@@ -17,7 +17,7 @@ type truncations struct {
 }
 
 // segmentStarts returns the first entry of each segment of a log, except the oldest. A node that restarts takes them all
-// for truncations, since the log does not record why a segment ended. That can cost it an early snapshot.
+// for truncations, since the log does not record why a segment ended. That can cost a few early snapshots.
 func segmentStarts(logs string) ([]uint64, error) {
 	meta, err := readMeta(logs)
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {

@@ -5,14 +5,18 @@ package slow
 
 import (
 	"flag"
+	"strings"
 	"testing"
 )
 
 // Wanted reports whether slow tests are to run: tests were selected with -run,
-// or the package's -long flag is set. go test -run . ./... runs them all.
-func Wanted() bool {
-	long := flag.Lookup("long")
-	return flag.Lookup("test.run").Value.String() != "" || long != nil && long.Value.String() == "true"
+// or one of the package's own flags is set, such as -long or -update.
+// go test -run . ./... runs them all.
+func Wanted() (wanted bool) {
+	flag.Visit(func(f *flag.Flag) {
+		wanted = wanted || f.Name == "test.run" || !strings.HasPrefix(f.Name, "test.")
+	})
+	return wanted
 }
 
 // Test marks t as slow, and skips it unless slow tests are wanted. CI finds
