@@ -135,7 +135,7 @@ type Stores struct {
 	reached *reached     // how far the log has been applied; nil where nothing is kept of that
 	fds     *descriptors // nil where no files are opened
 
-	segmentStarts []uint64 // when the log was opened; see truncations
+	segmentStarts []uint64 // the first entry of each segment but the oldest, when the log was opened
 
 	named bool // addresses carry the name of their node, as a Stream wants them
 }

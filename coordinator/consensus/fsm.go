@@ -47,7 +47,7 @@ type fsm struct {
 
 // published is the part of the state that can be read without the lock, and therefore also inside a view.
 type published struct {
-	index   uint64 // fsm.index
+	index   uint64 // of the last entry applied; 0 after a restore
 	now     task.Millis
 	leapt   task.Millis   // cluster time minus service time
 	changed chan struct{} // closed when a newer value is published
