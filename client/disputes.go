@@ -256,7 +256,7 @@ func (r *run) show(ctx context.Context, s protocol.State) error {
 		return err
 	}
 	r.cfg.Logger.Info("sending a state that a task went through, for the coordinators", "attempt", s.Attempt, "state", s.Digest.Short(), "bytes", size)
-	return r.remote.Upload(ctx, r.who.Host, protocol.OutputsPath(s.Attempt), s.Digest, size, func() (io.ReadCloser, error) {
+	return r.remote.UploadOutput(ctx, r.who.Host, s.Attempt, s.Digest, size, func() (io.ReadCloser, error) {
 		return sandbox.OpenPassed(dir, s.Digest)
 	})
 }

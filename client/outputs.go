@@ -220,21 +220,21 @@ func (s *spool) discard() {
 func (r *run) upload(ctx context.Context, h *held) {
 	ctx, h.stop = context.WithCancel(ctx)
 	h.stage = plan.StageUploading
-	path, files := protocol.OutputsPath(h.attempt.ID), h.result.Uploads
+	attempt, files := h.attempt.ID, h.result.Uploads
 	r.work(func() func() error {
-		err := r.uploadAll(ctx, path, files)
+		err := r.uploadAll(ctx, attempt, files)
 		return func() error { return r.uploaded(ctx, h, err) }
 	})
 }
 
-func (r *run) uploadAll(ctx context.Context, path string, files []task.OutputFile) error {
+func (r *run) uploadAll(ctx context.Context, attempt task.AttemptID, files []task.OutputFile) error {
 	sent := map[task.Digest]bool{}
 	for _, f := range files {
 		if sent[f.Digest] {
 			continue
 		}
 		sent[f.Digest] = true
-		err := r.remote.Upload(ctx, r.who.Host, path, f.Digest, f.Size, func() (io.ReadCloser, error) {
+		err := r.remote.UploadOutput(ctx, r.who.Host, attempt, f.Digest, f.Size, func() (io.ReadCloser, error) {
 			file, err := os.Open(r.outputs.path(f.Digest))
 			if err != nil {
 				return nil, diskError(err)

@@ -10,6 +10,7 @@ package protocol
 
 import (
 	"encoding/base64"
+	"encoding/binary"
 	"errors"
 	"fmt"
 	"strconv"
@@ -113,6 +114,16 @@ func OutputPath(job task.JobID, level uint8, index uint64, file int) string {
 // OutputsPath is the path below which the outputs of an attempt are stored.
 func OutputsPath(attempt task.AttemptID) string {
 	return PathOutputs + strconv.FormatUint(uint64(attempt), 10) + "/"
+}
+
+// UploadMember returns which of n members, sorted by address, should get an upload. The attempt is zero for a blob that
+// is not an output. Any member accepts the upload; this choice only saves the cluster work.
+//
+// Consecutive attempts send the same blob to different members. The replicas of a task are often handed out one after
+// the other, and their uploads then reach all of three members without a further copy.
+func UploadMember(attempt task.AttemptID, blob task.Digest, n int) int {
+	serial := uint64(attempt >> 32)
+	return int((serial + uint64(binary.BigEndian.Uint32(blob[:]))) % uint64(n))
 }
 
 // KeyPath is the path of the number of the public log's entry that has the key of an epoch of lots.

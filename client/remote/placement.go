@@ -1,7 +1,7 @@
 package remote
 
 import (
-	"bytes"
+	"cmp"
 	"context"
 	"errors"
 	"log/slog"
@@ -24,11 +24,11 @@ const assumedRate = 1 << 20 // bytes a second at which an earlier run is taken t
 // placement decides which member gets an upload. Any member stores a blob on a majority, so uploads are spread over all
 // of them. The part of a large blob that has arrived is known to one member only, so the upload stays there.
 type placement struct {
-	remote *Remote
-	key    task.Key
-	digest task.Digest
-	size   int64
-	begin  func(at protocol.Address) *upload
+	remote  *Remote
+	attempt task.AttemptID // zero: the blob is not an output
+	digest  task.Digest
+	size    int64
+	begin   func(at protocol.Address) *upload
 
 	uploads   map[protocol.Address]*upload // to the members that were tried
 	holder    protocol.Address             // has the beginning from an earlier run; zero: none has
@@ -85,8 +85,8 @@ func (p *placement) failed(ctx context.Context, at protocol.Address, err error, 
 	}
 }
 
-// order lists the addresses to try. Members are ranked by a hash of uploader, blob and address, which spreads uploads
-// evenly and gives the same order after a restart. After a refusal the leader comes first, since it knows every attempt.
+// order lists the addresses to try. Uploads rotate over the healthy members, in the same order after a restart. After a
+// refusal the leader comes first, since it knows every attempt.
 func (p *placement) order() []protocol.Address {
 	r := p.remote
 	all := r.order()
@@ -107,17 +107,19 @@ func (p *placement) order() []protocol.Address {
 		}
 		return 1
 	}
-	hash := func(a protocol.Address) []byte {
-		sum := task.Sum(slices.Concat(p.key[:], p.digest[:], []byte(a.Base)))
-		return sum[:]
+	slices.SortStableFunc(all, func(a, b protocol.Address) int { return cmp.Compare(a.Base, b.Base) })
+	var classes [4][]protocol.Address
+	for _, a := range all {
+		classes[class(a)] = append(classes[class(a)], a)
 	}
-	slices.SortStableFunc(all, func(a, b protocol.Address) int {
-		if d := class(a) - class(b); d != 0 {
-			return d
+	var order []protocol.Address
+	for _, members := range classes {
+		if len(members) > 0 {
+			first := protocol.UploadMember(p.attempt, p.digest, len(members))
+			order = slices.Concat(order, members[first:], members[:first])
 		}
-		return bytes.Compare(hash(a), hash(b))
-	})
-	return all
+	}
+	return order
 }
 
 // avoid has uploads try other members first, for at least a pause; 0 says that the member works.

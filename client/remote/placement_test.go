@@ -140,6 +140,24 @@ func TestUploadsAreSpreadOverTheMembers(t *testing.T) {
 	})
 }
 
+func TestConsecutiveAttemptsUploadToDifferentMembers(t *testing.T) {
+	withTrio(t, func(c *trio) {
+		for i := range 20 {
+			output := []byte(strconv.Itoa(i))
+			open := func() (io.ReadCloser, error) { return seeking{bytes.NewReader(output)}, nil }
+			for serial := i; serial < i+3; serial++ {
+				attempt := task.AttemptID(serial)<<32 | task.AttemptID(serial*serial+1)
+				if err := c.UploadOutput(c.t.Context(), key, attempt, task.Sum(output), int64(len(output)), open); err != nil {
+					c.t.Fatal(err)
+				}
+			}
+			if min(c.stored["a"], c.stored["b"], c.stored["c"]) != i+1 {
+				c.t.Fatalf("three uploads each of %d outputs went to %v", i+1, c.stored)
+			}
+		}
+	})
+}
+
 func TestUploadsAvoidASickMember(t *testing.T) {
 	for name, sick := range map[string]http.HandlerFunc{"dead": drop, "frozen": hang, "lagging": lagging} {
 		t.Run(name, func(t *testing.T) {

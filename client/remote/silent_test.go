@@ -12,6 +12,7 @@ import (
 
 	"github.com/sheafgrid/sheaf/client/remote"
 	"github.com/sheafgrid/sheaf/protocol"
+	"github.com/sheafgrid/sheaf/task"
 )
 
 // after answers as h does, but not before some time has passed.
@@ -46,7 +47,8 @@ func TestNobodyWaitsForTheSilent(t *testing.T) {
 	calls := map[string]func(ctx context.Context, r *remote.Remote) error{
 		"request": func(ctx context.Context, r *remote.Remote) error { _, err := r.Send(ctx, []byte("x")); return err },
 		"upload": func(ctx context.Context, r *remote.Remote) error {
-			return r.Upload(ctx, key, protocol.PathBlobs, digest, int64(len(b)), func() (io.ReadCloser, error) { return io.NopCloser(bytes.NewReader(b)), nil })
+			attempt := task.AttemptID(protocol.UploadMember(0, digest, 2)) << 32 // its upload goes to a first
+			return r.UploadOutput(ctx, key, attempt, digest, int64(len(b)), func() (io.ReadCloser, error) { return io.NopCloser(bytes.NewReader(b)), nil })
 		},
 		"download": func(ctx context.Context, r *remote.Remote) error {
 			var got bytes.Buffer

@@ -24,9 +24,18 @@ const (
 	settleRate     = 8 << 20   // how fast, at least, a coordinator is expected to store what has arrived, in bytes a second
 )
 
-// Upload stores a blob under path, protocol.PathBlobs or an attempt's OutputsPath, through any member. open returns the
-// plain bytes each time that they are sent, until they are stored or permanently refused.
+// Upload stores a blob under a path, such as protocol.PathBlobs, through any member. open returns the plain bytes each
+// time that they are sent, until they are stored or permanently refused.
 func (r *Remote) Upload(ctx context.Context, key ed25519.PrivateKey, path string, blob task.Digest, size int64, open func() (io.ReadCloser, error)) error {
+	return r.store(ctx, key, path, 0, blob, size, open)
+}
+
+// UploadOutput is Upload for an output of an attempt.
+func (r *Remote) UploadOutput(ctx context.Context, key ed25519.PrivateKey, attempt task.AttemptID, blob task.Digest, size int64, open func() (io.ReadCloser, error)) error {
+	return r.store(ctx, key, protocol.OutputsPath(attempt), attempt, blob, size, open)
+}
+
+func (r *Remote) store(ctx context.Context, key ed25519.PrivateKey, path string, attempt task.AttemptID, blob task.Digest, size int64, open func() (io.ReadCloser, error)) error {
 	compress, err := shrinks(size, open)
 	if err != nil {
 		return fmt.Errorf("upload of %s: %w", blob.Short(), err)
@@ -43,7 +52,7 @@ func (r *Remote) Upload(ctx context.Context, key ed25519.PrivateKey, path string
 		protocol.HeaderAlive:     {protocol.AliveWanted},
 		"Content-Type":           {"application/octet-stream"},
 	}
-	p := &placement{remote: r, key: protocol.PublicKey(key), digest: blob, size: size, uploads: map[protocol.Address]*upload{}}
+	p := &placement{remote: r, attempt: attempt, digest: blob, size: size, uploads: map[protocol.Address]*upload{}}
 	p.begin = func(at protocol.Address) *upload {
 		return &upload{remote: r, at: at, url: at.Base + path + blob.String(), digest: blob, header: header, size: size, compress: compress, open: open}
 	}

@@ -99,7 +99,7 @@ func (s *Attempts) of(t *Task) iter.Seq2[uint32, *Attempt] {
 // maxAhead is how far beyond a stage's cursor a pick may lie: the records in between are made, and wait.
 const maxAhead = 16 * ChunkTasks
 
-// attemptID is how the world names the attempt in a slot.
+// attemptID is how the world names the attempt in a slot. protocol.UploadMember reads the serial number from it.
 func attemptID(slot uint32, a *Attempt) task.AttemptID {
 	return task.AttemptID(uint64(a.Serial)<<32 | uint64(slot))
 }

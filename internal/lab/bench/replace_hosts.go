@@ -169,7 +169,7 @@ func (h *replaceHost) compute(ctx context.Context) ([]protocol.Report, error) {
 }
 
 func (h *replaceHost) upload(ctx context.Context, id task.AttemptID, d task.Digest, out []byte) error {
-	err := h.remote.Upload(ctx, h.key, protocol.OutputsPath(id), d, int64(len(out)), func() (io.ReadCloser, error) {
+	err := h.remote.UploadOutput(ctx, h.key, id, d, int64(len(out)), func() (io.ReadCloser, error) {
 		return io.NopCloser(bytes.NewReader(out)), nil
 	})
 	if err != nil {

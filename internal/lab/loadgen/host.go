@@ -46,7 +46,6 @@ type host struct {
 	session task.SessionID
 	number  uint64 // of the last request
 	node    int    // which coordinator it asks
-	home    int    // which coordinator it uploads to first
 
 	pace  *pace
 	start time.Time       // of the run that paces it
@@ -59,8 +58,8 @@ type host struct {
 	taken    Histogram // how long exchanges took
 
 	conn    connection
-	uploads connection // to a coordinator other than node
-	request []byte     // the last one, as it is sent
+	uploads []connection // by coordinator; uploads to node use conn
+	request []byte       // the last one, as it is sent
 	reply   reply
 }
 
@@ -324,5 +323,7 @@ func (h *host) try(ctx context.Context) error {
 
 func (h *host) disconnect() {
 	h.conn.close()
-	h.uploads.close()
+	for i := range h.uploads {
+		h.uploads[i].close()
+	}
 }

@@ -51,7 +51,7 @@ type Config struct {
 	// OutputSize returns the size of the output of the task with a checksum, at most MaxOutputSize; nil:
 	// DefaultOutputSize. Outputs over protocol.MaxInline are uploaded before they are reported.
 	OutputSize func(sum task.Digest) int
-	// UploadToLeader sends uploads to the leader. Otherwise the hosts are spread over all coordinators.
+	// UploadToLeader sends uploads to the leader. Otherwise they rotate over all coordinators, as a client's do.
 	UploadToLeader bool
 	// Project is the only project that the hosts allow; "": they allow all.
 	Project string
@@ -111,7 +111,7 @@ func New(cfg Config) (*Load, error) {
 		l.jobs[id] = uint16(k)
 	}
 	for i := range cfg.Hosts {
-		h := &host{load: l, node: i % len(cfg.Nodes), home: i % len(cfg.Nodes)}
+		h := &host{load: l, node: i % len(cfg.Nodes), uploads: make([]connection, len(cfg.Nodes))}
 		if n := len(cfg.Regions); n > 0 {
 			h.region = cfg.Regions[i%n]
 		}
@@ -202,8 +202,10 @@ func (l *Load) all(ctx context.Context, do func(*host, context.Context) error) e
 		g.Go(func() error {
 			h.conn.watch(ctx)
 			defer h.conn.rest()
-			h.uploads.watch(ctx)
-			defer h.uploads.rest()
+			for node := range h.uploads {
+				h.uploads[node].watch(ctx)
+				defer h.uploads[node].rest()
+			}
 			if err := do(h, ctx); err != nil {
 				return fmt.Errorf("simulated host %d: %w", i+1, err)
 			}

@@ -37,7 +37,7 @@ func (h *host) upload(ctx context.Context, a *attempt) error {
 	timer := time.NewTimer(0)
 	defer timer.Stop()
 	for began, try := time.Now(), 0; ; try++ {
-		err := h.tryUpload(ctx, h.uploadNode(try), head, r.output)
+		err := h.tryUpload(ctx, h.uploadNode(a.id, digest, try), head, r.output)
 		var refused *protocol.Error
 		switch {
 		case err == nil:
@@ -61,15 +61,15 @@ func (h *host) upload(ctx context.Context, a *attempt) error {
 	}
 }
 
-// uploadNode chooses the coordinator for a try: first the host's own, then the leader, then each in turn.
-func (h *host) uploadNode(try int) int {
+// uploadNode chooses the coordinator for a try: first as a client does, then the leader, then each in turn.
+func (h *host) uploadNode(attempt task.AttemptID, output task.Digest, try int) int {
 	n := len(h.load.cfg.Nodes)
 	first := h.node + try - 1
 	switch {
 	case h.load.cfg.UploadToLeader:
 		first = h.node + try
 	case try == 0:
-		first = h.home
+		first = protocol.UploadMember(attempt, output, n)
 	}
 	now := int64(time.Since(h.load.began))
 	for i := range n {
@@ -82,7 +82,7 @@ func (h *host) uploadNode(try int) int {
 
 // tryUpload sends an upload once and reads the answer.
 func (h *host) tryUpload(ctx context.Context, node int, head, body []byte) error {
-	conn := &h.uploads
+	conn := &h.uploads[node]
 	if node == h.node {
 		conn = &h.conn
 	}
