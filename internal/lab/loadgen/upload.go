@@ -5,6 +5,8 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"os"
+	"slices"
 	"time"
 
 	"github.com/sheafgrid/sheaf/protocol"
@@ -63,33 +65,41 @@ func (h *host) upload(ctx context.Context, a *attempt) error {
 
 // uploadNode chooses the coordinator for a try: first as a client does, then the leader, then each in turn.
 func (h *host) uploadNode(attempt task.AttemptID, output task.Digest, try int) int {
-	n := len(h.load.cfg.Nodes)
-	first := h.node + try - 1
-	switch {
-	case h.load.cfg.UploadToLeader:
-		first = h.node + try
-	case try == 0:
-		first = protocol.UploadMember(attempt, output, n)
-	}
-	now := int64(time.Since(h.load.began))
-	for i := range n {
-		if node := (first + i) % n; h.load.avoidUntil[node].Load() <= now {
-			return node
+	n, now := len(h.load.cfg.Nodes), int64(time.Since(h.load.began))
+	var healthy []int
+	for node := range n {
+		if h.load.avoidUntil[node].Load() <= now {
+			healthy = append(healthy, node)
 		}
 	}
-	return first % n
+	first := h.node + try
+	switch {
+	case len(healthy) == 0:
+		return first % n
+	case h.load.cfg.UploadToLeader:
+	case try == 0:
+		return healthy[protocol.UploadMember(attempt, output, len(healthy))]
+	default:
+		first--
+	}
+	next, _ := slices.BinarySearch(healthy, first%n)
+	return healthy[next%len(healthy)]
 }
 
-// tryUpload sends an upload once and reads the answer.
+// tryUpload sends an upload to one coordinator and reads the answer.
 func (h *host) tryUpload(ctx context.Context, node int, head, body []byte) error {
 	conn := &h.uploads[node]
 	if node == h.node {
 		conn = &h.conn
 	}
+	reused := conn.conn != nil
 	err := conn.open(ctx, h.load.cfg.Nodes[node].Address)
 	var answer []byte
 	if err == nil {
 		answer, err = conn.exchange(uploadPatience+time.Duration(len(body)/uploadRate)*time.Second, head, body)
+	}
+	if err != nil && reused && !errors.Is(err, os.ErrDeadlineExceeded) {
+		return h.tryUpload(ctx, node, head, body) // the node may have closed an idle connection, or restarted
 	}
 	if err != nil {
 		h.load.avoidUntil[node].Store(int64(time.Since(h.load.began) + avoidFor))
