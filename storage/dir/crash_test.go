@@ -246,6 +246,27 @@ func TestNotThereBeforeItIsDurable(t *testing.T) {
 	wantIntact(t, s, h)
 }
 
+// Callers fetch a damaged blob from a peer, but retry after other errors.
+func TestBadSectorCountsAsDamage(t *testing.T) {
+	disk := newSimDisk()
+	s, h := script()(disk)
+	b := storagetest.Text(100, 99)
+	h.put(s, b)
+	opened, err := s.Open(t.Context(), task.Sum(b))
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer opened.Close()
+	disk.Unreadable = blobName(task.Sum(b))
+	_, readErr := opened.ReadAt(make([]byte, 1), 0)
+	_, openErr := s.Open(t.Context(), task.Sum(b))
+	for _, err := range []error{readErr, openErr} {
+		if !errors.Is(err, storage.ErrCorrupt) || !errors.Is(err, syscall.EIO) {
+			t.Errorf("got %v, want ErrCorrupt with its cause", err)
+		}
+	}
+}
+
 // After a sync that failed the system may forget what it could not write, and
 // call the next sync of the same directory a success.
 func TestNoMoreWritesAfterAFailedSync(t *testing.T) {

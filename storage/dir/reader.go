@@ -11,9 +11,9 @@ import (
 	"io/fs"
 	"slices"
 	"sync/atomic"
-	"syscall"
 
 	"github.com/sheafgrid/sheaf/storage"
+	"github.com/sheafgrid/sheaf/storage/folder"
 	"github.com/sheafgrid/sheaf/storage/volumes"
 	"github.com/sheafgrid/sheaf/task"
 )
@@ -52,7 +52,7 @@ func (s *Store) openStored(digest task.Digest) (*stored, error) {
 		return readHeader(record, record.Length(), digest, s.config.Path+"/"+record.Name())
 	}
 	if !errors.Is(err, storage.ErrNotFound) {
-		return nil, fmt.Errorf("blob %s: %w", digest, err)
+		return nil, fmt.Errorf("blob %s: %w", digest, folder.BadSector(err))
 	}
 	name := blobName(digest)
 	f, err := s.disk.Open(name, false)
@@ -64,12 +64,12 @@ func (s *Store) openStored(digest task.Digest) (*stored, error) {
 		return nil, fmt.Errorf("blob %s: %w", digest, storage.ErrNotFound)
 	}
 	if err != nil {
-		return nil, fmt.Errorf("blob %s: %w", digest, err)
+		return nil, fmt.Errorf("blob %s: %w", digest, folder.BadSector(err))
 	}
 	length, err := f.Length()
 	if err != nil {
 		_ = f.Close()
-		return nil, fmt.Errorf("blob %s: %w", digest, err)
+		return nil, fmt.Errorf("blob %s: %w", digest, folder.BadSector(err))
 	}
 	return readHeader(f, length, digest, s.config.Path+"/"+name)
 }
@@ -84,7 +84,7 @@ func readHeader(f source, length int64, digest task.Digest, path string) (_ *sto
 	var b [headerSize]byte
 	n, err := f.ReadAt(b[:], 0)
 	if err != nil && !errors.Is(err, io.EOF) {
-		return nil, fmt.Errorf("blob %s: %w", digest, err)
+		return nil, fmt.Errorf("blob %s: %w", digest, folder.BadSector(err))
 	}
 	h, err := parseHeader(b[:n], digest, length)
 	if err != nil {
@@ -146,7 +146,7 @@ func (b *stored) readFull(p []byte, offset int64) error {
 	case errors.Is(err, io.EOF):
 		return fmt.Errorf("blob %s: %w: %s ends at byte %d", b.header.digest, storage.ErrCorrupt, b.path, offset+int64(n))
 	}
-	return fmt.Errorf("blob %s: %w", b.header.digest, err)
+	return fmt.Errorf("blob %s: %w", b.header.digest, folder.BadSector(err))
 }
 
 func (b *stored) corrupt(i int64, why error) error {
@@ -223,9 +223,6 @@ func (s *Store) Scrub(ctx context.Context, from task.Digest, pace Pace, each fun
 		err := s.verify(ctx, d, pace)
 		if errors.Is(err, storage.ErrNotFound) {
 			return nil // deleted meanwhile
-		}
-		if errors.Is(err, syscall.EIO) {
-			err = fmt.Errorf("%w: %w", storage.ErrCorrupt, err)
 		}
 		if err != nil && !errors.Is(err, storage.ErrCorrupt) {
 			return err
@@ -304,7 +301,7 @@ func (s *Store) List(ctx context.Context, fn func(task.Digest, int64) error) err
 		switch {
 		case errors.Is(err, storage.ErrNotFound):
 			return nil // deleted meanwhile
-		case errors.Is(err, storage.ErrCorrupt), errors.Is(err, syscall.EIO): // a bad sector must not end the list
+		case errors.Is(err, storage.ErrCorrupt):
 			size = storage.UnknownSize
 		case err != nil:
 			return err

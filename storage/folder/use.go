@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"io/fs"
 	"sync"
+	"syscall"
 
 	"github.com/sheafgrid/sheaf/internal/fsutil"
 	"github.com/sheafgrid/sheaf/storage"
@@ -93,6 +94,15 @@ func (u *Use) End() (first, mayWrite bool) {
 	u.mu.Unlock()
 	u.calls.Wait()
 	return first, mayWrite
+}
+
+// BadSector marks the error of a read as storage.ErrCorrupt if the disk could not deliver the bytes, so that callers
+// look for another copy instead of retrying.
+func BadSector(err error) error {
+	if errors.Is(err, syscall.EIO) && !errors.Is(err, storage.ErrCorrupt) {
+		return fmt.Errorf("%w: %w", storage.ErrCorrupt, err)
+	}
+	return err
 }
 
 // NoSpace gives an error of the disk its sentinel, if it says that the disk is full.

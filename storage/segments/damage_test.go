@@ -249,7 +249,7 @@ func TestUnreadableSegment(t *testing.T) {
 	disk.Unreadable = segmentName(1)
 	failed := 0
 	for d := range h.acknowledged {
-		if _, err := s.Get(t.Context(), d, MaxBlobSize); errors.Is(err, syscall.EIO) && !errors.Is(err, storage.ErrNotFound) {
+		if _, err := s.Get(t.Context(), d, MaxBlobSize); errors.Is(err, syscall.EIO) && errors.Is(err, storage.ErrCorrupt) && !errors.Is(err, storage.ErrNotFound) {
 			failed++
 		} else if err != nil {
 			t.Error(err)

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/sheafgrid/sheaf/storage"
+	"github.com/sheafgrid/sheaf/storage/folder"
 	"github.com/sheafgrid/sheaf/task"
 )
 
@@ -119,7 +120,7 @@ func (s *Store) another(digest task.Digest, limit int64) ([]byte, bool) {
 // checked returns the bytes of a blob that was looked up, with an error or none, after comparing them with its digest.
 func (m *match) checked(digest task.Digest, limit int64, err error) ([]byte, error) {
 	if err != nil {
-		return nil, fmt.Errorf("blob %s: %w", digest, err)
+		return nil, fmt.Errorf("blob %s: %w", digest, folder.BadSector(err))
 	}
 	if m.blurred {
 		return nil, m.corrupt(digest, "its header makes no sense")
@@ -129,7 +130,7 @@ func (m *match) checked(digest task.Digest, limit int64, err error) ([]byte, err
 	}
 	body, err := m.body()
 	if err != nil {
-		return nil, fmt.Errorf("blob %s: %w", digest, err)
+		return nil, fmt.Errorf("blob %s: %w", digest, folder.BadSector(err))
 	}
 	if got := task.Sum(body); got != digest {
 		return nil, m.corrupt(digest, fmt.Sprintf("its %d bytes have digest %s", len(body), got))
