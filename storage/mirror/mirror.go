@@ -112,14 +112,12 @@ func (m *Mirror) Close() error {
 // open returns a blob that is here or on its way. ctx must live as long as the blob is read.
 func (m *Mirror) open(ctx context.Context, d task.Digest) (storage.Blob, error) {
 	b, err := m.store.Open(ctx, d)
-	if errors.Is(err, storage.ErrCorrupt) { // the disk is at fault: another copy is a download away
-		err = errors.Join(m.store.Delete(ctx, d), storage.ErrNotFound)
-	}
 	if err == nil {
 		m.touch(d)
 		return b, nil
 	}
-	if !errors.Is(err, storage.ErrNotFound) {
+	m.dropIfDamaged(d, err)
+	if !errors.Is(err, storage.ErrNotFound) && !errors.Is(err, storage.ErrCorrupt) {
 		return nil, err
 	}
 	f, err := m.fetch(d)
@@ -222,9 +220,28 @@ func (m *Mirror) serveBlob(w http.ResponseWriter, r *http.Request) {
 	m.serve(w, r, d, func(b storage.Blob) error {
 		parts.SetHeaders(w.Header(), b)
 		w.Header().Set("ETag", `"`+d.String()+`"`)
-		http.ServeContent(w, r, "", time.Time{}, io.NewSectionReader(b, 0, b.Size()))
+		checked := readerAtFunc(func(p []byte, off int64) (int, error) {
+			n, err := b.ReadAt(p, off)
+			m.dropIfDamaged(d, err) // ServeContent does not return the error
+			return n, err
+		})
+		http.ServeContent(w, r, "", time.Time{}, io.NewSectionReader(checked, 0, b.Size()))
 		return nil
 	})
+}
+
+type readerAtFunc func(p []byte, off int64) (int, error)
+
+// ReadAt implements io.ReaderAt.
+func (f readerAtFunc) ReadAt(p []byte, off int64) (int, error) { return f(p, off) }
+
+// dropIfDamaged deletes a blob if a read found it damaged, so that the next request fetches it again.
+func (m *Mirror) dropIfDamaged(d task.Digest, readErr error) {
+	if !errors.Is(readErr, storage.ErrCorrupt) {
+		return
+	}
+	err := m.store.Delete(m.ctx, d)
+	m.cfg.Logger.Warn("a blob is damaged and will be fetched again; check this mirror's disk", "error", errors.Join(readErr, err))
 }
 
 // partTimeout bounds how long a reader may take over one part, which can hold memory meanwhile.
@@ -246,6 +263,7 @@ func (m *Mirror) serve(w http.ResponseWriter, r *http.Request, d task.Digest, se
 	if err == nil {
 		defer b.Close()
 		err = send(b)
+		m.dropIfDamaged(d, err)
 	}
 	if err != nil {
 		fail(w, err)
