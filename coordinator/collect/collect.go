@@ -65,6 +65,10 @@ const (
 	restFactor     = 10
 )
 
+// maxFetchTime bounds how long a round fetches missing outputs, since it deletes nothing meanwhile. The next round
+// fetches the rest.
+const maxFetchTime = every / 2
+
 // Node is the replicated state.
 type Node interface {
 	View(fn func(*state.State))
@@ -170,10 +174,12 @@ func (c *Collector) fetchIfMissing(ctx context.Context, own *Store, f task.Outpu
 	if has || err != nil {
 		return err
 	}
-	if f.Size >= c.noRoomFor {
+	if f.Size >= c.noRoomFor || c.fetchTime >= maxFetchTime {
 		c.lacking = true
 		return nil
 	}
+	began := time.Now()
+	defer func() { c.fetchTime += time.Since(began) }()
 	b, err := c.read.Outputs.Open(ctx, f.Digest)
 	if err != nil {
 		if errors.Is(err, storage.ErrNoSpace) {
@@ -222,7 +228,7 @@ func (c *walk) repeat(ctx context.Context, log *slog.Logger, round func(context.
 func (c *Collector) Round(ctx context.Context) error {
 	c.round.Lock()
 	defer c.round.Unlock()
-	c.noRoomFor = math.MaxInt64
+	c.noRoomFor, c.fetchTime = math.MaxInt64, 0
 	began := time.Now()
 	var now, service task.Millis
 	c.node.View(func(s *state.State) { now, service = s.Cluster().Now, s.ServiceTime(s.Cluster().Now) })

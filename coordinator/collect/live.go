@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"io"
 	"math"
+	"time"
 
 	"github.com/sheafgrid/sheaf/coordinator/state"
 	"github.com/sheafgrid/sheaf/internal/pace"
@@ -83,7 +84,8 @@ type walk struct {
 	onLarge func(context.Context, task.OutputFile) error
 	lacking bool // set by onLarge: an output of the current pack should be fetched again later
 
-	noRoomFor int64 // set by onLarge: outputs of this size or more do not fit, and the round does not fetch them
+	noRoomFor int64         // set by onLarge: outputs of this size or more do not fit, and the round does not fetch them
+	fetchTime time.Duration // how long onLarge has fetched in this round
 }
 
 func newWalk(node Node, read Read, bytesPerSecond int64) walk {
