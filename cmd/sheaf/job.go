@@ -182,7 +182,7 @@ func showEnd(a *app, j protocol.JobView) {
 		a.Say("  %s", j.WaitsFor)
 	}
 	if j.WaitsSince != 0 {
-		a.Say("  since        %s UTC: no task was handed out, and no result came", dateText(j.WaitsSince))
+		a.Say("  last change  %s UTC", dateText(j.WaitsSince))
 	}
 	if j.Helps != "" {
 		a.Say("  would help   %s", j.Helps)
