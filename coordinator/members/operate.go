@@ -225,8 +225,7 @@ func joinNames(names []task.NodeID) string {
 
 // Behind reports whether this node lacks more than the last moments.
 func (m *Members) Behind() bool {
-	s := m.node.Status()
-	return !s.Serving && (s.Leader == "" || s.Commit > s.Applied+readyLag || m.node.LastContact() > askEvery)
+	return !m.node.Serving() && (m.lags() || m.node.LastContact() > askEvery)
 }
 
 // NotYet says why this node has nothing to show: it has just come up, and what is on its disk counts only once most

@@ -253,6 +253,8 @@ func (m *Members) Ready() error {
 		return errors.New("no leader is known; most coordinators must run, and reach each other")
 	case s.Leader == s.Node && !s.Serving:
 		return fmt.Errorf("this node was chosen to lead, and reads its log up to entry %d; it has %d", s.Last, s.Applied)
+	case s.Commit == 0: // heartbeats name the leader, but do not carry the commit index
+		return errors.New("this node has just started and is waiting for the leader's log, which usually takes under 10 s")
 	case s.Commit > s.Applied+readyLag:
 		return fmt.Errorf("it is %d entries behind", s.Commit-s.Applied)
 	}

@@ -118,7 +118,7 @@ func (m *Members) membersOnly(h http.Handler) http.Handler {
 // lags reports whether this node has just come up, or fell behind.
 func (m *Members) lags() bool {
 	s := m.node.Status()
-	return s.Leader == "" || s.Commit > s.Applied+readyLag
+	return s.Leader == "" || s.Commit == 0 || s.Commit > s.Applied+readyLag
 }
 
 // errStarting: the member runs, and does not know its peers yet.
