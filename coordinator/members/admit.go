@@ -254,6 +254,11 @@ func (m *Members) waitsFor(q joinRequest) string {
 }
 
 func (m *Members) set(ctx context.Context, member state.Member) error {
+	begun := false
+	m.node.View(func(s *state.State) { begun = !s.Cluster().ID.IsZero() })
+	if !begun { // the state would refuse the member, and a refusal is final
+		return errors.New("the cluster is still being created")
+	}
 	r, err := m.node.Propose(ctx, &state.SetMember{Member: member})
 	if err != nil {
 		return err
