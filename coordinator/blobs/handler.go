@@ -11,6 +11,7 @@ import (
 	"strconv"
 	"strings"
 	"sync"
+	"syscall"
 	"time"
 
 	"github.com/sheafgrid/sheaf/internal/wire"
@@ -217,6 +218,10 @@ func statusOf(err error) int {
 	if err == nil {
 		return http.StatusNoContent
 	}
+	// Stores report an I/O error as damage, but it may pass, so a peer must not take the copy for lost (R1).
+	if errors.Is(err, syscall.EIO) {
+		return http.StatusInternalServerError
+	}
 	for _, s := range statuses {
 		if errors.Is(err, s.err) {
 			return s.status
@@ -270,7 +275,7 @@ func (s *Store) serveReadBatch(w http.ResponseWriter, r *http.Request) {
 	for _, d := range q {
 		content, err := storage.ReadAll(r.Context(), local, d, storage.MaxSmallSize)
 		switch {
-		case errors.Is(err, storage.ErrNotFound), errors.Is(err, storage.ErrCorrupt), errors.Is(err, storage.ErrTooLarge):
+		case statusOf(err) == http.StatusNotFound, errors.Is(err, storage.ErrTooLarge):
 			continue
 		case err != nil:
 			answer(w, err)

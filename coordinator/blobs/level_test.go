@@ -6,11 +6,13 @@ import (
 	"errors"
 	"fmt"
 	"net/http"
+	"syscall"
 	"testing"
 
 	"github.com/sheafgrid/sheaf/coordinator/blobs"
 	"github.com/sheafgrid/sheaf/internal/lab/faulty"
 	"github.com/sheafgrid/sheaf/storage"
+	"github.com/sheafgrid/sheaf/storage/folder"
 	"github.com/sheafgrid/sheaf/task"
 )
 
@@ -217,6 +219,22 @@ func TestLevelAndDamage(t *testing.T) {
 	c.inner[2].Script(faulty.Fault{Op: faulty.Open, Err: storage.ErrCorrupt})
 	if got, err := c.stores[0].Level(context.Background(), change); err != nil || got.Lost != 1 || got.Short != 0 {
 		t.Errorf("the only copy is damaged: got %+v, %v; want it lost", got, err)
+	}
+}
+
+// An I/O error can pass, so a member that holds the last copy behind one must not be removed.
+func TestR1UnreadableCopyIsNotLost(t *testing.T) {
+	for _, size := range []int{10, storage.MaxSmallSize + 1} {
+		for _, op := range []faulty.Op{faulty.Open, faulty.ReadAt} {
+			c := newCluster(t, 3)
+			c.keep(blobs.Public, content(1, size), 2)
+			c.inner[2].Script(faulty.Fault{Op: op, Err: folder.BadSector(syscall.EIO)})
+			change := blobs.Change{Self: "a", Voters: map[task.NodeID]bool{"a": true, "b": true}, Peers: []blobs.Peer{c.peer(1), c.peer(2)}}
+			got, err := c.stores[0].Level(t.Context(), change)
+			if got.Lost != 0 || got.Short != 1 {
+				t.Errorf("%d bytes, %v fails: got %+v, %v; want the blob short of copies, not lost", size, op, got, err)
+			}
+		}
 	}
 }
 
