@@ -118,6 +118,8 @@ func ill(members []protocol.MemberView, st consensus.Status) (reasons []string) 
 			say("%s does not answer (%s); start it again", member.Node, member.Why)
 		case !member.Reached:
 			say("%s does not answer (%s); start it again, or, if it is lost for good, start another one with --replace %s", member.Node, member.Why, member.Node)
+		case member.Why != "" && member.Role != protocol.RoleJoining && st.Leader != "":
+			say("%s has just started and is catching up with the log; wait for it before you stop another coordinator", member.Node)
 		case member.Digest == protocol.DigestDiffers:
 			say("the state of %s differs from the others' after entry %d; it ends by itself, or keep its data folder and replace it", member.Node, member.DigestIndex)
 		case member.Behind > farBehind:
