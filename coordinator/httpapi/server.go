@@ -165,7 +165,8 @@ type Server struct {
 	hours    hours
 	tables   *tables
 
-	brokenUploads pace.Seldom // strangers could fill the log
+	brokenUploads pace.Seldom  // strangers could fill the log
+	stalledAt     atomic.Value // the channel from Node.Changed that stayed open for a whole followerLag
 }
 
 func New(cfg Config) *Server {

@@ -7,6 +7,7 @@ import (
 	"io"
 	"net/http"
 	"net/http/httptest"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -20,11 +21,12 @@ import (
 // lagging is a follower whose log the test advances.
 type lagging struct {
 	*leader
-	changed chan struct{}
+	changed atomic.Value // chan struct{}
 }
 
 func (l *lagging) Serving() bool            { return false }
-func (l *lagging) Changed() <-chan struct{} { return l.changed }
+func (l *lagging) Changed() <-chan struct{} { return l.changed.Load().(chan struct{}) }
+func (l *lagging) publish()                 { close(l.changed.Swap(make(chan struct{})).(chan struct{})) }
 
 // putOnly is a store that only takes uploads.
 type putOnly struct {
@@ -55,26 +57,37 @@ func TestFollowerWaitsForTheAttemptOfAnUpload(t *testing.T) {
 	}
 	attempt := assign(t, enrolled(t))
 
-	for lag, want := range map[time.Duration]int{followerLag / 2: http.StatusNoContent, 2 * followerLag: http.StatusTooManyRequests} {
-		synctest.Test(t, func(t *testing.T) {
-			outputs, err := memory.New(memory.Config{})
-			if err != nil {
-				t.Fatal(err)
-			}
-			node := &lagging{enrolled(t), make(chan struct{})}
-			s := New(Config{Node: node, Dispatch: idle{}, Outputs: putOnly{to: outputs}, Refused: func(protocol.Code) {}})
-			time.AfterFunc(lag, func() {
-				assign(t, node.leader)
-				close(node.changed)
-			})
+	synctest.Test(t, func(t *testing.T) {
+		outputs, err := memory.New(memory.Config{})
+		if err != nil {
+			t.Fatal(err)
+		}
+		node := &lagging{leader: enrolled(t)}
+		node.changed.Store(make(chan struct{}))
+		s := New(Config{Node: node, Dispatch: idle{}, Outputs: putOnly{to: outputs}, Refused: func(protocol.Code) {}})
+		upload := func(when string, status int, wait time.Duration) {
+			t.Helper()
 			r := httptest.NewRequest(http.MethodPut, protocol.OutputsPath(attempt)+task.Sum(output).String(), bytes.NewReader(output))
 			r.Header.Set(protocol.HeaderKey, key.String())
 			r.Header.Set(protocol.HeaderSignature, protocol.EncodeSignature(protocol.SignUpload(private, task.ClusterID{}, task.Sum(output))))
-			w := httptest.NewRecorder()
+			w, began := httptest.NewRecorder(), time.Now()
 			s.ServeHTTP(w, r)
-			if w.Code != want {
-				t.Errorf("with a lag of %s: got %d %s, want %d", lag, w.Code, w.Body, want)
+			if w.Code != status || time.Since(began) != wait {
+				t.Errorf("%s: got %d %s after %s, want %d after %s", when, w.Code, w.Body, time.Since(began), status, wait)
 			}
+		}
+
+		upload("no entry arrives", http.StatusTooManyRequests, followerLag)
+		upload("the log is still stalled", http.StatusTooManyRequests, 0)
+
+		node.publish()
+		time.AfterFunc(followerLag/2, node.publish)
+		upload("only other entries arrive", http.StatusTooManyRequests, followerLag)
+
+		time.AfterFunc(followerLag/2, func() {
+			assign(t, node.leader)
+			node.publish()
 		})
-	}
+		upload("the attempt arrives", http.StatusNoContent, followerLag/2)
+	})
 }
