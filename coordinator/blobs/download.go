@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"syscall"
 	"time"
 
 	"github.com/sheafgrid/sheaf/storage"
@@ -72,14 +73,20 @@ func (d *download) resume(cause error) error {
 		if cause == nil {
 			return nil
 		}
-		if errors.Is(cause, storage.ErrNotFound) {
+		if !worthRetrying(cause) {
 			break
 		}
 	}
 	return d.about(cause)
 }
 
-// reconnect asks each source once for the rest. It returns storage.ErrNotFound if all of them lack it.
+// worthRetrying is false for the error of a source that lacks the blob or cannot read it from its disk.
+func worthRetrying(err error) bool {
+	return !errors.Is(err, storage.ErrNotFound) && !errors.Is(err, syscall.EIO)
+}
+
+// reconnect asks each source once for the rest. Its error is worth retrying if that of any source is, and is
+// storage.ErrNotFound only if all of them lack the blob.
 func (d *download) reconnect() error {
 	failure := storage.ErrNotFound
 	for i, p := range d.sources {
@@ -91,7 +98,7 @@ func (d *download) reconnect() error {
 			d.body, d.sources[0], d.sources[i] = body, p, d.sources[0]
 			return nil
 		}
-		if !errors.Is(err, storage.ErrNotFound) {
+		if !errors.Is(err, storage.ErrNotFound) && !worthRetrying(failure) {
 			failure = err
 		}
 	}

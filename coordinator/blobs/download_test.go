@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"sync"
+	"syscall"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -12,6 +13,7 @@ import (
 	"github.com/sheafgrid/sheaf/coordinator/blobs"
 	"github.com/sheafgrid/sheaf/internal/lab/faulty"
 	"github.com/sheafgrid/sheaf/storage"
+	"github.com/sheafgrid/sheaf/storage/folder"
 	"github.com/sheafgrid/sheaf/task"
 )
 
@@ -81,6 +83,25 @@ func TestR1FetchGivesUp(t *testing.T) {
 		_, err := n.nodes[0].Open(t.Context(), blobs.Outputs, task.Sum(b))
 		if !errors.Is(err, blobs.ErrUnsure) || errors.Is(err, storage.ErrNotFound) || time.Since(began) > 5*time.Minute {
 			t.Errorf("got %v after %s, want ErrUnsure within five minutes", err, time.Since(began))
+		}
+	})
+}
+
+func TestFetchDoesNotKeepReadingABadSector(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		n, b := newNetwork(t, 2), content(1, 4<<20)
+		n.nodes[1].plant(t, b)
+		reads := 0
+		n.nodes[1].disk.Script(faulty.Fault{Op: faulty.ReadAt, Before: func(context.Context) error {
+			if reads++; reads > 32 {
+				return folder.BadSector(syscall.EIO)
+			}
+			return nil
+		}})
+		began := time.Now()
+		_, err := n.nodes[0].Open(t.Context(), blobs.Outputs, task.Sum(b))
+		if err == nil || errors.Is(err, storage.ErrNotFound) || time.Since(began) > 10*time.Second {
+			t.Errorf("got %v after %s, want a quick failure other than ErrNotFound", err, time.Since(began))
 		}
 	})
 }

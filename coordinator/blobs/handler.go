@@ -200,11 +200,13 @@ func (s *Store) serveFetch(w http.ResponseWriter, r *http.Request) {
 	}
 }
 
-// statuses are the errors that peers can tell apart, with the HTTP status of each.
+// statuses are the errors that peers can tell apart, with the HTTP status of each. The first match counts.
 var statuses = []struct {
 	status int
 	err    error
 }{
+	// Stores report an I/O error as damage too, but it may pass, so a peer must not take the copy for lost (R1).
+	{http.StatusFailedDependency, syscall.EIO},
 	{http.StatusNotFound, storage.ErrNotFound},
 	{http.StatusNotFound, storage.ErrCorrupt},
 	{http.StatusInsufficientStorage, storage.ErrNoSpace},
@@ -217,10 +219,6 @@ var statuses = []struct {
 func statusOf(err error) int {
 	if err == nil {
 		return http.StatusNoContent
-	}
-	// Stores report an I/O error as damage, but it may pass, so a peer must not take the copy for lost (R1).
-	if errors.Is(err, syscall.EIO) {
-		return http.StatusInternalServerError
 	}
 	for _, s := range statuses {
 		if errors.Is(err, s.err) {
