@@ -10,6 +10,7 @@ import (
 	"github.com/sheafgrid/sheaf/internal/lab/processes"
 	"github.com/sheafgrid/sheaf/internal/terminal"
 	"github.com/sheafgrid/sheaf/storage/dir"
+	"github.com/sheafgrid/sheaf/task"
 )
 
 // hangingFollower is the last coordinator of a loaded cluster, on a disk that can be frozen.
@@ -53,7 +54,7 @@ func (f *hangingFollower) recover(ctx context.Context) (time.Duration, error) {
 		time.Sleep(time.Second / 2)
 		var most, own int64
 		for _, node := range f.Coordinators {
-			count, err := f.largeOutputs(ctx, node)
+			count, err := countBlobs(ctx, filepath.Join(f.Dir, node.Name, "outputs"))
 			if err != nil {
 				return false // the node was changing its files
 			}
@@ -64,12 +65,16 @@ func (f *hangingFollower) recover(ctx context.Context) (time.Duration, error) {
 	return time.Since(began), err
 }
 
-// largeOutputs counts the outputs over 64 KiB on a coordinator's disk.
-func (f *hangingFollower) largeOutputs(ctx context.Context, p *processes.Process) (int64, error) {
-	store, err := dir.OpenReadOnly(ctx, dir.Config{Path: filepath.Join(f.Dir, p.Name, "outputs")})
+// countBlobs counts the distinct blobs in a store. Usage would not do: a blob that arrives twice while volumes are being
+// enabled can end up in both a file and a volume.
+func countBlobs(ctx context.Context, path string) (count int64, err error) {
+	store, err := dir.OpenReadOnly(ctx, dir.Config{Path: path})
 	if err != nil {
 		return 0, err
 	}
-	usage, err := store.Usage(ctx)
-	return usage.Blobs, errors.Join(err, store.Close())
+	err = store.List(ctx, func(task.Digest, int64) error {
+		count++
+		return nil
+	})
+	return count, errors.Join(err, store.Close())
 }
