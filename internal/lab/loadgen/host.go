@@ -57,10 +57,11 @@ type host struct {
 	counts   counts
 	taken    Histogram // how long exchanges took
 
-	conn    connection
-	uploads []connection // by coordinator; uploads to node use conn
-	request []byte       // the last one, as it is sent
-	reply   reply
+	conn     connection
+	uploads  []connection // by coordinator; uploads to node use conn
+	refusals []backoff    // by coordinator
+	request  []byte       // the last one, as it is sent
+	reply    reply
 }
 
 // room is what a request is made in. Few are enough for all hosts, so they stay in the processor's

@@ -111,7 +111,7 @@ func New(cfg Config) (*Load, error) {
 		l.jobs[id] = uint16(k)
 	}
 	for i := range cfg.Hosts {
-		h := &host{load: l, node: i % len(cfg.Nodes), uploads: make([]connection, len(cfg.Nodes))}
+		h := &host{load: l, node: i % len(cfg.Nodes), uploads: make([]connection, len(cfg.Nodes)), refusals: make([]backoff, len(cfg.Nodes))}
 		if n := len(cfg.Regions); n > 0 {
 			h.region = cfg.Regions[i%n]
 		}

@@ -21,7 +21,26 @@ const (
 
 	// avoidFor is how long all hosts keep their uploads away from a coordinator that did not answer.
 	avoidFor = 10 * time.Second
+
+	// A host avoids a coordinator that asked it to retry, as client/remote does: for a pause that doubles each time.
+	firstBackoff = time.Second
+	maxBackoff   = 5 * time.Minute
 )
+
+// backoff keeps a host's first tries away from a coordinator that refused its last upload.
+type backoff struct {
+	pause time.Duration
+	until time.Time
+}
+
+func (b *backoff) active() bool { return time.Now().Before(b.until) }
+
+func (b *backoff) extend() {
+	if !b.active() {
+		b.pause = min(max(firstBackoff, 2*b.pause), maxBackoff)
+		b.until = time.Now().Add(b.pause)
+	}
+}
 
 // upload sends the output of an attempt to a coordinator, unless the output fits into the report or was sent before.
 func (h *host) upload(ctx context.Context, a *attempt) error {
@@ -66,9 +85,11 @@ func (h *host) upload(ctx context.Context, a *attempt) error {
 // uploadNode chooses the coordinator for a try: first as a client does, then the leader, then each in turn.
 func (h *host) uploadNode(attempt task.AttemptID, output task.Digest, try int) int {
 	n, now := len(h.load.cfg.Nodes), int64(time.Since(h.load.began))
+	spread := try == 0 && !h.load.cfg.UploadToLeader
 	var healthy []int
 	for node := range n {
-		if h.load.avoidUntil[node].Load() <= now {
+		avoided := now < h.load.avoidUntil[node].Load() || spread && h.refusals[node].active()
+		if !avoided {
 			healthy = append(healthy, node)
 		}
 	}
@@ -76,10 +97,9 @@ func (h *host) uploadNode(attempt task.AttemptID, output task.Digest, try int) i
 	switch {
 	case len(healthy) == 0:
 		return first % n
-	case h.load.cfg.UploadToLeader:
-	case try == 0:
+	case spread:
 		return healthy[protocol.UploadMember(attempt, output, len(healthy))]
-	default:
+	case !h.load.cfg.UploadToLeader:
 		first--
 	}
 	next, _ := slices.BinarySearch(healthy, first%n)
@@ -106,11 +126,15 @@ func (h *host) tryUpload(ctx context.Context, node int, head, body []byte) error
 		return err
 	}
 	if conn.status == statusNoContent {
+		h.refusals[node] = backoff{}
 		return nil
 	}
 	refused := &protocol.Error{}
 	if json.Unmarshal(answer, refused) != nil || refused.Code == 0 {
 		return fmt.Errorf("%w: status %d with %q", errHTTP, conn.status, answer)
+	}
+	if refused.Temporary() {
+		h.refusals[node].extend()
 	}
 	return refused
 }

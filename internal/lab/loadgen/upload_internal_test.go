@@ -7,6 +7,8 @@ import (
 	"net/http"
 	"net/http/httptest"
 	"testing"
+	"testing/synctest"
+	"time"
 
 	"github.com/sheafgrid/sheaf/protocol"
 	"github.com/sheafgrid/sheaf/task"
@@ -54,4 +56,21 @@ func TestStaleConnectionDoesNotCountAgainstItsNode(t *testing.T) {
 	if h.load.avoidUntil[0].Load() != 0 {
 		t.Error("the hosts avoid a node that only closed an idle connection")
 	}
+}
+
+func TestHostBacksOffFromANodeThatRefusesUploads(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		h := uploader(t, make([]Node, 3)...)
+		first := func() int { return h.uploadNode(1<<32, task.Digest{}, 0) }
+		node := first()
+		for _, pause := range []time.Duration{time.Second, 2 * time.Second, 4 * time.Second} {
+			h.refusals[node].extend()
+			time.Sleep(pause - 1)
+			during := first()
+			time.Sleep(1)
+			if during == node || first() != node {
+				t.Errorf("node %d was to be avoided for %s; the host chose node %d, then node %d", node, pause, during, first())
+			}
+		}
+	})
 }
