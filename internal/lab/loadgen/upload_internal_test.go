@@ -65,9 +65,9 @@ func TestHostBacksOffFromANodeThatRefusesUploads(t *testing.T) {
 		node := first()
 		for _, pause := range []time.Duration{time.Second, 2 * time.Second, 4 * time.Second} {
 			h.refusals[node].extend()
-			time.Sleep(pause - 1)
+			time.Sleep(pause - time.Millisecond)
 			during := first()
-			time.Sleep(1)
+			time.Sleep(time.Millisecond)
 			if during == node || first() != node {
 				t.Errorf("node %d was to be avoided for %s; the host chose node %d, then node %d", node, pause, during, first())
 			}
