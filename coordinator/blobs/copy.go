@@ -4,6 +4,8 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io"
+	"net/http"
 	"slices"
 
 	"github.com/sheafgrid/sheaf/storage"
@@ -166,6 +168,28 @@ func (l *levelling) unreadable(b shortBlob, err error) {
 	l.found.Short++
 	l.cutOff = l.cutOff || !gone(err)
 	l.remember(fmt.Errorf("blob %s: %w", b.Digest.Short(), err))
+}
+
+// checkDamaged handles a blob that every list shows as damaged. A list cannot tell damage from an I/O error, which may
+// pass, so the blob counts as short unless opening each copy confirms the damage (R1).
+func (l *levelling) checkDamaged(ctx context.Context, area Area, b shortBlob) {
+	for _, h := range b.damaged {
+		var opened io.Closer
+		var err error
+		if h.peer == nil {
+			opened, err = l.store.openLocal(ctx, area, b.Digest)
+		} else {
+			_, opened, err = h.peer.Get(ctx, area, b.Digest, 0)
+		}
+		if err == nil {
+			err = errors.Join(errors.New("it was unreadable a moment ago"), opened.Close())
+		}
+		if statusOf(err) != http.StatusNotFound {
+			l.unreadable(b, fmt.Errorf("node %s: %w", h.name, err))
+			return
+		}
+	}
+	l.unreadable(b, storage.ErrCorrupt)
 }
 
 // gone reports whether all that went wrong is that copies are not there whole.

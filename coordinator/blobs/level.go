@@ -93,6 +93,7 @@ type holder struct {
 type shortBlob struct {
 	Listed
 	holders []*holder
+	damaged []*holder // that list it, but could not read its size
 	targets []*holder // that lack it, and answer
 	need    int       // of the targets
 }
@@ -115,6 +116,10 @@ func (l *levelling) area(ctx context.Context, area Area) error {
 			continue
 		}
 		l.found.Blobs++
+		if len(b.holders) == 0 {
+			l.checkDamaged(ctx, area, b)
+			continue
+		}
 		if err := l.lookAgain(ctx, area, &b); err != nil {
 			return err
 		}
@@ -174,14 +179,7 @@ func (h *holder) begin(list func(func(Listed) error) error) {
 	h.step()
 }
 
-// step goes on to the next blob that is whole.
-func (h *holder) step() {
-	for {
-		if h.head, h.ok = h.next(); !h.ok || h.head.Size >= 0 {
-			return
-		}
-	}
-}
+func (h *holder) step() { h.head, h.ok = h.next() }
 
 // nextBlob takes the first blob off all lists.
 func nextBlob(holders []*holder, voters int) (b shortBlob, ok bool) {
@@ -195,9 +193,14 @@ func nextBlob(holders []*holder, voters int) (b shortBlob, ok bool) {
 	}
 	have := 0
 	for _, h := range holders {
+		listed := h.ok && h.head.compare(b.Listed) == 0
+		if listed && h.head.Size == storage.UnknownSize {
+			b.damaged, listed = append(b.damaged, h), false
+			h.step()
+		}
 		switch {
-		case h.ok && h.head.compare(b.Listed) == 0:
-			b.holders = append(b.holders, h)
+		case listed:
+			b.holders, b.Size = append(b.holders, h), h.head.Size
 			if h.voter {
 				have++
 			}

@@ -238,6 +238,38 @@ func TestR1UnreadableCopyIsNotLost(t *testing.T) {
 	}
 }
 
+// sizeless lists its blobs as a store does that cannot read their headers.
+type sizeless struct{ blobs.Peer }
+
+func (p sizeless) List(ctx context.Context, area blobs.Area, fn func(blobs.Listed) error) error {
+	return p.Peer.List(ctx, area, func(l blobs.Listed) error {
+		l.Size = storage.UnknownSize
+		return fn(l)
+	})
+}
+
+func TestR1UnreadableHeaderIsNotOverlooked(t *testing.T) {
+	for name, tt := range map[string]struct {
+		holders       []int
+		open          error
+		short, copied int64
+	}{
+		"I/O error":            {[]int{1}, folder.BadSector(syscall.EIO), 1, 0},
+		"the error has passed": {[]int{1}, nil, 1, 0},
+		"damage":               {[]int{1}, storage.ErrCorrupt, 0, 0},
+		"another copy is good": {[]int{1, 2}, folder.BadSector(syscall.EIO), 0, 1},
+	} {
+		c := newCluster(t, 3)
+		c.keep(blobs.Public, content(1, 10), tt.holders...)
+		c.inner[1].Script(faulty.Fault{Op: faulty.Open, Err: tt.open})
+		change := blobs.Change{Self: "a", Voters: map[task.NodeID]bool{"a": true, "c": true}, Peers: []blobs.Peer{sizeless{c.peer(1)}, c.peer(2)}}
+		got, err := c.stores[0].Level(t.Context(), change)
+		if err != nil || got.Short != tt.short || got.Copied != tt.copied {
+			t.Errorf("%s: got %+v, %v; want %d short and %d copied", name, got, err, tt.short, tt.copied)
+		}
+	}
+}
+
 // R1: while c is about to be removed, a blob must be on a majority without it.
 func TestLeavingCountsForNothing(t *testing.T) {
 	c := newCluster(t, 3)
