@@ -84,7 +84,7 @@ try {
   check(true, "and the page says that they do");
   await page.keyboard.press("Tab");
   await page.keyboard.press("Enter");
-  check(page.url().endsWith("#main"), "by keyboard, past the navigation");
+  await until("by keyboard, past the navigation", () => page.url().endsWith("#main"));
 
   await page.context().grantPermissions(["clipboard-read", "clipboard-write"]);
   await page.goto(`${url}/give`);
