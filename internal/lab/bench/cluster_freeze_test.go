@@ -25,7 +25,7 @@ func TestBlobInAFileAndAVolumeCountsOnce(t *testing.T) {
 		}
 		err = errors.Join(err, store.PutBatch(ctx, []storage.Small{{Digest: digest, Bytes: content}}), store.Close())
 		if errors.Is(err, errors.ErrUnsupported) {
-			t.Skip("this file system cannot hold volumes")
+			t.Skip("needs TMPDIR on a file system that can punch holes, such as ext4")
 		}
 		if err != nil {
 			t.Fatal(err)
