@@ -1,6 +1,7 @@
 package blobs
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -38,7 +39,7 @@ func (l *levelling) flush(ctx context.Context, area Area) error {
 			content, err = l.read(ctx, area, b)
 		}
 		if err != nil {
-			l.unreadable(b, err)
+			l.unreadable(ctx, area, b, err)
 			continue
 		}
 		needs[blobName{b.Digest, b.Group}] = b.need
@@ -156,13 +157,16 @@ func (l *levelling) read(ctx context.Context, area Area, b shortBlob) ([]byte, e
 
 // unreadable counts a blob that no holder could give. Where each said that it has it no more, or damaged, nothing is
 // gained by waiting.
-func (l *levelling) unreadable(b shortBlob, err error) {
+func (l *levelling) unreadable(ctx context.Context, area Area, b shortBlob, err error) {
 	if b.Group != 0 && l.change.Unneeded(b.Group) {
 		return // it went while the lists were compared
 	}
+	if gone(err) {
+		err = cmp.Or(l.confirmDamage(ctx, area, b), err)
+	}
 	if gone(err) && b.Group == 0 && l.done == nil { // a group may have been dropped just now
 		l.found.Lost++
-		l.store.log.Error("a blob is lost: every copy is damaged", "blob", b.Digest, "error", err)
+		l.store.log.Error("a blob may be lost: no coordinator that answers has a readable copy", "blob", b.Digest, "error", err)
 		return
 	}
 	l.found.Short++
@@ -170,10 +174,16 @@ func (l *levelling) unreadable(b shortBlob, err error) {
 	l.remember(fmt.Errorf("blob %s: %w", b.Digest.Short(), err))
 }
 
-// checkDamaged handles a blob that every list shows as damaged. A list cannot tell damage from an I/O error, which may
-// pass, so the blob counts as short unless opening each copy confirms the damage (R1).
-func (l *levelling) checkDamaged(ctx context.Context, area Area, b shortBlob) {
+// confirmDamage returns an error if a node that will have no vote lists the blob as damaged, but may have it intact: a
+// list cannot tell damage from a temporary I/O error (R1). Voters are not asked, since their copies stay in the cluster.
+func (l *levelling) confirmDamage(ctx context.Context, area Area, b shortBlob) error {
 	for _, h := range b.damaged {
+		if h.voter {
+			continue
+		}
+		if h.unconfirmed != nil {
+			return h.unconfirmed
+		}
 		var opened io.Closer
 		var err error
 		if h.peer == nil {
@@ -185,11 +195,11 @@ func (l *levelling) checkDamaged(ctx context.Context, area Area, b shortBlob) {
 			err = errors.Join(errors.New("it was unreadable a moment ago"), opened.Close())
 		}
 		if statusOf(err) != http.StatusNotFound {
-			l.unreadable(b, fmt.Errorf("node %s: %w", h.name, err))
-			return
+			h.unconfirmed = fmt.Errorf("not checked, because node %s could not read blob %s", h.name, b.Digest.Short())
+			return fmt.Errorf("node %s: %w", h.name, err)
 		}
 	}
-	l.unreadable(b, storage.ErrCorrupt)
+	return nil
 }
 
 // gone reports whether all that went wrong is that copies are not there whole.
@@ -228,7 +238,7 @@ func (l *levelling) large(ctx context.Context, area Area, b shortBlob) error {
 	if failed == nil {
 		failed = errors.New("no member that lacks it answers")
 	}
-	l.unreadable(b, failed)
+	l.unreadable(ctx, area, b, failed)
 	return nil
 }
 

@@ -85,6 +85,8 @@ type holder struct {
 	stop  func()
 	err   error
 
+	unconfirmed error // set once confirmDamage fails here, so that a stalled node costs one timeout
+
 	head Listed // the next entry
 	ok   bool   // there is one
 }
@@ -117,7 +119,7 @@ func (l *levelling) area(ctx context.Context, area Area) error {
 		}
 		l.found.Blobs++
 		if len(b.holders) == 0 {
-			l.checkDamaged(ctx, area, b)
+			l.unreadable(ctx, area, b, storage.ErrCorrupt)
 			continue
 		}
 		if err := l.lookAgain(ctx, area, &b); err != nil {

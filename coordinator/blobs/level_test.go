@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"net/http"
+	"sync/atomic"
 	"syscall"
 	"testing"
 
@@ -266,6 +267,39 @@ func TestR1UnreadableHeaderIsNotOverlooked(t *testing.T) {
 		got, err := c.stores[0].Level(t.Context(), change)
 		if err != nil || got.Short != tt.short || got.Copied != tt.copied {
 			t.Errorf("%s: got %+v, %v; want %d short and %d copied", name, got, err, tt.short, tt.copied)
+		}
+	}
+}
+
+func TestR1UnreadableHeaderBesideACorruptCopy(t *testing.T) {
+	for _, size := range []int{10, storage.MaxSmallSize + 1} {
+		c := newCluster(t, 3)
+		c.keep(blobs.Public, content(1, size), 1, 2)
+		c.inner[1].Script(faulty.Fault{Op: faulty.Open, Err: folder.BadSector(syscall.EIO)})
+		c.inner[2].Script(faulty.Fault{Op: faulty.Open, Err: storage.ErrCorrupt})
+		change := blobs.Change{Self: "a", Voters: map[task.NodeID]bool{"a": true, "c": true}, Peers: []blobs.Peer{sizeless{c.peer(1)}, c.peer(2)}}
+		got, err := c.stores[0].Level(t.Context(), change)
+		if err != nil || got.Short != 1 || got.Lost != 0 {
+			t.Errorf("%d bytes: got %+v, %v; want the blob short of copies, not lost", size, got, err)
+		}
+	}
+}
+
+func TestUnreadableHeadersDelayOnlyTheirHoldersRemoval(t *testing.T) {
+	for stays, want := range map[task.NodeID]struct{ short, opens int64 }{"b": {0, 0}, "c": {5, 1}} {
+		c := newCluster(t, 3)
+		for size := range 5 {
+			c.keep(blobs.Public, content(1, 10+size), 1)
+		}
+		var opens atomic.Int64
+		c.inner[1].Script(faulty.Fault{Op: faulty.Open, Before: func(context.Context) error {
+			opens.Add(1)
+			return folder.BadSector(syscall.EIO)
+		}})
+		change := blobs.Change{Self: "a", Voters: map[task.NodeID]bool{"a": true, stays: true}, Peers: []blobs.Peer{sizeless{c.peer(1)}, c.peer(2)}}
+		got, err := c.stores[0].Level(t.Context(), change)
+		if err != nil || got.Short != want.short || opens.Load() != want.opens {
+			t.Errorf("%s stays: got %+v, %v after %d opens; want %+v", stays, got, err, opens.Load(), want)
 		}
 	}
 }
