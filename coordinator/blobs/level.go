@@ -219,7 +219,7 @@ func nextBlob(holders []*holder, voters int) (b shortBlob, ok bool) {
 // the first of them, and under load thousands of blobs come between it and the last one.
 func (l *levelling) lookAgain(ctx context.Context, area Area, b *shortBlob) error {
 	own := slices.IndexFunc(b.targets, func(h *holder) bool { return h.peer == nil })
-	if b.need == 0 || own < 0 {
+	if b.need == 0 || own < 0 || slices.Contains(b.damaged, b.targets[own]) { // Has also finds a damaged copy
 		return nil
 	}
 	has, err := hasLocal(ctx, l.store.local[area], b.Listed)

@@ -5,7 +5,10 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"log/slog"
 	"net/http"
+	"os"
+	"path/filepath"
 	"sync/atomic"
 	"syscall"
 	"testing"
@@ -13,6 +16,7 @@ import (
 	"github.com/sheafgrid/sheaf/coordinator/blobs"
 	"github.com/sheafgrid/sheaf/internal/lab/faulty"
 	"github.com/sheafgrid/sheaf/storage"
+	"github.com/sheafgrid/sheaf/storage/dir"
 	"github.com/sheafgrid/sheaf/storage/folder"
 	"github.com/sheafgrid/sheaf/task"
 )
@@ -300,6 +304,32 @@ func TestUnreadableHeadersDelayOnlyTheirHoldersRemoval(t *testing.T) {
 		got, err := c.stores[0].Level(t.Context(), change)
 		if err != nil || got.Short != want.short || opens.Load() != want.opens {
 			t.Errorf("%s stays: got %+v, %v after %d opens; want %+v", stays, got, err, opens.Load(), want)
+		}
+	}
+}
+
+func TestR1OwnDamagedCopyIsReplacedBeforeThePeerLeaves(t *testing.T) {
+	for _, size := range []int{10, storage.MaxSmallSize + 1} {
+		path := t.TempDir()
+		local, err := dir.Open(t.Context(), dir.Config{Path: path})
+		if err != nil {
+			t.Fatal(err)
+		}
+		t.Cleanup(func() { local.Close() })
+		c := newCluster(t, 2)
+		c.stores[0] = blobs.New(local, newMemory(t), func() (blobs.Peers, error) { return blobs.Peers{}, nil }, slog.New(slog.DiscardHandler))
+		t.Cleanup(c.stores[0].Close)
+		digest := c.keep(blobs.Public, content(1, size), 0, 1)
+		files, _ := filepath.Glob(filepath.Join(path, "*", digest.String()+"*"))
+		if len(files) != 1 || os.Truncate(files[0], 20) != nil {
+			t.Fatalf("cannot damage the blob's file: found %v", files)
+		}
+
+		change := blobs.Change{Self: "a", Voters: map[task.NodeID]bool{"a": true}, Peers: []blobs.Peer{c.peer(1)}}
+		got, err := c.stores[0].Level(t.Context(), change)
+		_, readErr := storage.ReadAll(t.Context(), local, digest, storage.MaxBlobSize)
+		if err != nil || got.Copied != 1 || readErr != nil {
+			t.Errorf("%d bytes: got %+v, %v, and reading gives %v; want the blob replaced", size, got, err, readErr)
 		}
 	}
 }
