@@ -46,7 +46,7 @@ func Inspect(ctx context.Context, path string, damaged func(error)) (blobs int64
 		return 0, fmt.Errorf("segments: %w", err)
 	}
 	defer d.Close()
-	in := inspection{disk: d, path: path, tell: damaged, lost: map[name]error{}}
+	in := inspection{disk: d, path: path, tell: damaged, lost: map[task.Digest]map[uint64]error{}}
 	if in.numbers, err = listSegments(d, path); err != nil {
 		return 0, err
 	}
@@ -54,7 +54,12 @@ func Inspect(ctx context.Context, path string, damaged func(error)) (blobs int64
 	if in.again = true; err == nil && len(in.lost) > 0 {
 		err = in.each(ctx, in.find)
 	}
-	for _, e := range slices.SortedFunc(maps.Values(in.lost), func(a, b error) int { return strings.Compare(a.Error(), b.Error()) }) {
+	var lost []error
+	for _, groups := range in.lost {
+		lost = slices.AppendSeq(lost, maps.Values(groups))
+	}
+	slices.SortFunc(lost, func(a, b error) int { return strings.Compare(a.Error(), b.Error()) })
+	for _, e := range lost {
 		damaged(e)
 	}
 	return in.blobs, err
@@ -67,8 +72,8 @@ type inspection struct {
 	numbers []uint32
 	tell    func(error)
 	blobs   int64
-	lost    map[name]error // blobs whose bytes are damaged, and where
-	again   bool           // it is the second look
+	lost    map[task.Digest]map[uint64]error // damaged blobs, by digest and group
+	again   bool                             // it is the second look
 }
 
 // each calls fn for everything in all segments.
@@ -132,15 +137,25 @@ func (in *inspection) look(s *inspected, r found) {
 	case r.gap:
 		in.tell(s.damaged(r.offset, "%d bytes make no sense", r.size))
 	case r.damaged || task.Sum(r.body) != r.header.digest:
-		in.lost[name{r.header.group, r.header.digest}] = s.damaged(r.offset, "the bytes of blob %s are not those that were written", r.header.digest)
+		if in.lost[r.header.digest] == nil {
+			in.lost[r.header.digest] = map[uint64]error{}
+		}
+		in.lost[r.header.digest][r.header.group] = s.damaged(r.offset, "the bytes of blob %s are not those that were written", r.header.digest)
 	case r.header.kind == kindBlob:
 		in.blobs++
 	}
 }
 
-// find crosses out what stands elsewhere, whole.
+// find crosses out the damaged blobs that an intact record replaces. A copy that belongs to no group, which is what a
+// repair stores, replaces the blob in every group.
 func (in *inspection) find(_ *inspected, r found) {
-	if !r.gap && !r.damaged && r.header.kind == kindBlob {
-		delete(in.lost, name{r.header.group, r.header.digest})
+	groups := in.lost[r.header.digest]
+	if len(groups) == 0 || r.gap || r.damaged || r.header.kind != kindBlob || !r.header.proves(r.body) {
+		return
+	}
+	if r.header.group == 0 {
+		clear(groups)
+	} else {
+		delete(groups, r.header.group)
 	}
 }

@@ -101,6 +101,44 @@ func TestInspectPassesOverWhatStandsTwice(t *testing.T) {
 	}
 }
 
+// A coordinator repairs a damaged output by storing a peer's copy outside of any group. A copy in another group is no
+// repair, because it is dropped with that group.
+func TestInspectAcceptsARepairedBlobOfAGroup(t *testing.T) {
+	dir, blob := t.TempDir(), storage.SmallOf([]byte("an output that is not packed yet"))
+	put := func(group uint64) {
+		t.Helper()
+		s, err := segments.Open(t.Context(), segments.Config{Path: dir})
+		if err != nil {
+			t.Fatal(err)
+		}
+		blob.Group = group
+		err = errors.Join(s.Put(t.Context(), []storage.Small{blob}), s.Close())
+		if err != nil {
+			t.Fatal(err)
+		}
+	}
+	put(7)
+	path := filepath.Join(dir, "00000001.segment")
+	b, err := os.ReadFile(path)
+	if err != nil {
+		t.Fatal(err)
+	}
+	b[len(b)-1] ^= 1
+	err = os.WriteFile(path, b, 0o600)
+	if err != nil {
+		t.Fatal(err)
+	}
+
+	put(8)
+	if _, damage := inspected(t, dir); len(damage) != 1 {
+		t.Errorf("with a copy in another group: got %q, want one damaged blob", damage)
+	}
+	put(0)
+	if _, damage := inspected(t, dir); len(damage) > 0 {
+		t.Errorf("after the repair: got %q, want no damage", damage)
+	}
+}
+
 // A store that is open for looking reads everything and changes nothing, not even
 // what a power cut left.
 func TestReadOnlyStoreChangesNothing(t *testing.T) {
