@@ -50,6 +50,9 @@ func TestTheChildIsConfined(t *testing.T) {
 	q := testRequest(t, "loop")
 	found := map[string]string{}
 	_, err := Runner{Command: []string{self(t), "sandbox-child", t.Name()}}.Run(ctx, *q, func(Progress) {
+		if ctx.Err() != nil {
+			return // a report that was already on its way when the child was stopped
+		}
 		defer cancel()
 		pid := childOf(t, t.Name())
 		for _, name := range []string{"limits", "status", "oom_score_adj", "environ", "stat"} {
@@ -155,6 +158,9 @@ func testMemoryCost(t *testing.T, e Engine) {
 	q.Limits.Memory = 1 << 30
 	peak, beats := 0, 0
 	_, _ = Runner{Command: []string{self(t), "sandbox-child", t.Name()}, Eager: true, Engine: e}.Run(ctx, *q, func(Progress) {
+		if ctx.Err() != nil {
+			return
+		}
 		status, _ := os.ReadFile(fmt.Sprintf("/proc/%d/status", childOf(t, t.Name())))
 		peak, _ = strconv.Atoi(strings.Fields(limitLine(string(status), "VmHWM:"))[0])
 		if beats++; peak >= 192<<10 || beats == 30 { // a slow machine takes its time to give so much
