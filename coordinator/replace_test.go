@@ -12,6 +12,7 @@ import (
 	"testing"
 
 	"github.com/sheafgrid/sheaf/coordinator"
+	"github.com/sheafgrid/sheaf/coordinator/consensus"
 	"github.com/sheafgrid/sheaf/coordinator/members"
 	"github.com/sheafgrid/sheaf/coordinator/state"
 	"github.com/sheafgrid/sheaf/task"
@@ -69,9 +70,10 @@ func (r *running) members(t *testing.T, want ...task.NodeID) {
 	}
 }
 
+// config has the long lease of TimingWAN: these nodes run in real time, and a busy machine must not cause an election.
 func config(t *testing.T, name task.NodeID) coordinator.Config {
 	t.Helper()
-	return coordinator.Config{Dir: t.TempDir(), Name: name, Listen: address(t), Raft: address(t)}
+	return coordinator.Config{Dir: t.TempDir(), Name: name, Listen: address(t), Raft: address(t), Timing: consensus.TimingWAN()}
 }
 
 // A new node at the addresses of a lost one takes its place, and the lost one,
@@ -91,7 +93,7 @@ func TestReplacedByANodeAtTheSameAddress(t *testing.T) {
 	n1.members(t, "n1", "n2", "n3")
 	n3.stop(t)
 
-	again := join(coordinator.Config{Dir: t.TempDir(), Name: "n4", Listen: n3.cfg.Listen, Raft: n3.cfg.Raft, Logger: n3.cfg.Logger})
+	again := join(coordinator.Config{Dir: t.TempDir(), Name: "n4", Listen: n3.cfg.Listen, Raft: n3.cfg.Raft, Timing: n3.cfg.Timing, Logger: n3.cfg.Logger})
 	if _, err := coordinator.Open(t.Context(), again); err == nil || !strings.Contains(err.Error(), "--replace n3") {
 		t.Fatalf("at the address of n3: got %v, want that --replace n3 is proposed", err)
 	}
