@@ -25,6 +25,7 @@ func FuzzAnyFile(f *testing.F) {
 		}
 		f.Add(uint8(i), b)
 		f.Add(uint8(i), b[:len(b)/2])
+		f.Add(uint8(i), append(bytes.Clone(b), 0))
 	}
 	f.Fuzz(func(t *testing.T, file uint8, other []byte) {
 		same := false

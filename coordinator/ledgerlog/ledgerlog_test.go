@@ -102,11 +102,11 @@ func (s source) Read(ctx context.Context, path string, limit int64) (b []byte, e
 	} else {
 		err = fmt.Errorf("no log has %s", path)
 	}
-	if err == nil && int64(len(b)) > limit {
-		err = fmt.Errorf("%s has %d bytes, at most %d were wanted", path, len(b), limit)
-	}
 	if s.change != nil && err == nil {
 		b = s.change(path, b)
+	}
+	if err == nil && int64(len(b)) > limit { // as Folder does
+		err = fmt.Errorf("%w: %s has %d bytes, at most %d were wanted", ledgerlog.ErrWrong, path, len(b), limit)
 	}
 	return b, err
 }
