@@ -7,9 +7,9 @@ import (
 	"errors"
 	"fmt"
 	"math"
-	"os"
+	"strings"
 
-	"github.com/bytecodealliance/wasmtime-go/v39"
+	"github.com/bytecodealliance/wasmtime-go/v48"
 
 	"github.com/sheafgrid/sheaf/client/sandbox/wasi"
 	"github.com/sheafgrid/sheaf/internal/wasm"
@@ -18,26 +18,6 @@ import (
 
 // The faster engine is the default.
 const wasmtimeNumber, compilerNumber = 0, 1
-
-// wasmtimeStack is a program's part of the 8 MiB that a thread of cgo has. The rest is for calls of the system.
-const wasmtimeStack = 6 << 20
-
-// wasmtimeConfig is the same for every program, because machine code is kept and used again.
-func wasmtimeConfig() *wasmtime.Config {
-	c := wasmtime.NewConfig()
-	c.SetMaxWasmStack(wasmtimeStack)
-	c.SetParallelCompilation(os.Getenv(compilerThreads) != "")
-	c.SetMemoryInitCOWSet(false) // it would write the data to a file in memory, and this process may write none
-	c.SetWasmSIMD(true)
-	for _, off := range []func(bool){
-		c.SetWasmRelaxedSIMD, c.SetWasmThreads, c.SetWasmTailCall, c.SetWasmMultiMemory, c.SetWasmMemory64,
-		c.SetWasmFunctionReferences, c.SetWasmGC, c.SetWasmWideArithmetic, c.SetDebugInfo,
-		c.SetConsumeFuel, c.SetEpochInterruption, c.SetNativeUnwindInfo,
-	} {
-		off(false)
-	}
-	return c
-}
 
 // wasmtimeGuest joins a running program to its system. It needs no callGate: Go's collector does not wait for C.
 type wasmtimeGuest struct {
@@ -56,14 +36,27 @@ type wasmtimeGuest struct {
 	stop     *wasi.Stop
 }
 
+// maxWasmtimeDefinitions keeps modules within the limits of wasmtime's compiler, which panics if a function touches 65,536
+// fields of the instance. It also compiles one function that initializes all segments, which takes hundreds of bytes of
+// memory per element.
+const maxWasmtimeDefinitions = 10_000
+
+var errNeedsWazero = errors.New("wasmtime cannot run this module")
+
+// needsWazero reports whether wasmtime must leave a module to wazero. The engines differ on reading an active data
+// segment, and contract w1 is what wazero does.
+func needsWazero(module []byte) bool {
+	return wasm.ReadsActiveData(module) || wasm.Definitions(module) > maxWasmtimeDefinitions
+}
+
 // loadWasmtime lays a program out in wasmtime. Errors wrap ErrBadProgram or ErrEngine.
 func loadWasmtime(ctx context.Context, p *program) (machine, error) {
-	if wasm.ReadsActiveData(p.module) { // the engines differ, and contract w1 is what wazero does
-		p.wanted = false
-		return loadCompiled(ctx, p)
-	}
 	engine := wasmtime.NewEngineWithConfig(wasmtimeConfig())
 	code, err := p.wasmtimeModule(engine)
+	if errors.Is(err, errNeedsWazero) {
+		p.wanted = false // the cache keeps only wasmtime's machine code under this key
+		return loadCompiled(ctx, p)
+	}
 	if err != nil {
 		return nil, err
 	}
@@ -125,7 +118,13 @@ func (p *program) wasmtimeModule(engine *wasmtime.Engine) (*wasmtime.Module, err
 		}
 		return m, nil
 	}
+	if needsWazero(p.module) {
+		return nil, errNeedsWazero
+	}
 	m, err := wasmtime.NewModule(engine, p.module)
+	if err != nil && strings.Contains(err.Error(), "gc types are disallowed") { // the module uses externref
+		return nil, errNeedsWazero
+	}
 	if err != nil {
 		return nil, fmt.Errorf("%w: it refuses what Sheaf's own check accepted: %w", ErrEngine, err)
 	}

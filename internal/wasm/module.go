@@ -173,6 +173,7 @@ type module struct {
 	start     int           // the function of the start section, or -1
 	elements  []ValueType   // by segment
 	filling   int           // elements in them
+	dynamic   bool          // an element segment is passive, or holds expressions
 	segments  int           // data segments
 	active    []dataSegment // those of them that are in memory from the start
 	dataBytes int           // in them

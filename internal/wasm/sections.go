@@ -262,6 +262,7 @@ func (m *module) readElements(r *reader) {
 			return
 		}
 		m.elements = append(m.elements, kind)
+		m.dynamic = m.dynamic || flags&3 == 1 || flags&4 != 0
 	}
 }
 

@@ -65,6 +65,20 @@ func ReadsActiveData(module []byte) bool {
 	return false
 }
 
+// Definitions counts the types, imports, globals and data segments of a valid module. It adds the elements, unless they
+// are all plain function indices from which an engine can fill the tables in advance.
+func Definitions(module []byte) int {
+	m, err := read(module)
+	if err != nil {
+		return 0
+	}
+	n := len(m.types) + len(m.imports) + len(m.globals) + m.segments
+	if m.dynamic {
+		n += len(m.elements) + m.filling
+	}
+	return n
+}
+
 // StripCode returns the module with functions that only trap. It is for an engine that has their machine code already,
 // and would decode and validate them again. Errors are those of Inspect.
 func StripCode(module []byte) ([]byte, error) {
