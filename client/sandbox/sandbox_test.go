@@ -128,7 +128,12 @@ func turn(n int) []sandbox.Engine {
 // sameOn is same on some of the engines.
 func sameOn(t *testing.T, engines []sandbox.Engine, q sandbox.Request) sandbox.Outcome {
 	t.Helper()
-	r := runner(t)
+	return sameWith(t, runner(t), engines, q)
+}
+
+// sameWith is sameOn with a runner of the caller's choice.
+func sameWith(t *testing.T, r sandbox.Runner, engines []sandbox.Engine, q sandbox.Request) sandbox.Outcome {
+	t.Helper()
 	r.Engine = engines[0]
 	first := run(t, r, q)
 	for _, r.Engine = range engines[1:] {

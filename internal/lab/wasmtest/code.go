@@ -56,6 +56,7 @@ var (
 	F64Load    = []byte{0x2b, 3, 0}
 	I32Store   = []byte{0x36, 2, 0}
 	I64Store   = []byte{0x37, 3, 0}
+	F64Store   = []byte{0x39, 3, 0}
 	I32Store8  = []byte{0x3a, 0, 0}
 	V128Load   = []byte{0xfd, 0, 4, 0}
 )

@@ -13,6 +13,9 @@ type Random struct {
 	// NaN lets the bits of NaNs that arithmetic made be seen.
 	NaN bool
 
+	edges   bool // mix in the statements and operands of EdgeProgram
+	mayTrap bool
+
 	byResult map[byte][]Instruction
 	written  []uint32
 	left     int // statements that the current function may still get
@@ -68,6 +71,9 @@ func (r *Random) statements(blocks, loops int) (b []byte) {
 }
 
 func (r *Random) statement(blocks, loops int) []byte {
+	if r.edges && r.Rnd.IntN(2) == 0 {
+		return r.edgeStatement()
+	}
 	typ := r.one(randomTypes)
 	switch k := r.Rnd.IntN(16); {
 	case k < 3:
@@ -98,11 +104,14 @@ func (r *Random) statement(blocks, loops int) []byte {
 func (r *Random) address() []byte { return Code(r.expression('i', 1), I32(4000), I32And) }
 
 func (r *Random) store(typ byte) []byte {
-	return map[byte][]byte{'i': I32Store, 'I': I64Store, 'f': {0x38, 2, 0}, 'F': {0x39, 3, 0}, 'v': {0xfd, 11, 4, 0}}[typ]
+	return map[byte][]byte{'i': I32Store, 'I': I64Store, 'f': {0x38, 2, 0}, 'F': F64Store, 'v': {0xfd, 11, 4, 0}}[typ]
 }
 
 // expression leaves a value of a type.
 func (r *Random) expression(typ byte, height int) []byte {
+	if r.edges && r.Rnd.IntN(3+4*height) < 2 { // mostly at the leaves
+		return r.edgeOperand(typ, height)
+	}
 	switch k := r.Rnd.IntN(8); {
 	case height == 0 || k == 0:
 		return Get(place(typ) + r.Rnd.IntN(2)*len(randomTypes))
@@ -118,7 +127,7 @@ func (r *Random) expression(typ byte, height int) []byte {
 	for i := range in.Takes {
 		b = append(b, r.expression(in.Takes[i], height-1)...)
 	}
-	if in.Traps != Never {
+	if in.Traps != Never && !r.risks() {
 		b = append(b, r.guarded(in)...)
 	}
 	b = append(b, in.Code...)
