@@ -78,7 +78,7 @@ for platform in $platforms; do
   name="sheaf-$version-$system-$arch"
   mkdir -p "$work/$name"
   install -m 755 "$program" "$work/$name/sheaf$ending"
-  install -m 644 "$python" "$licenses" README.md LICENSE "$work/$name"
+  install -m 644 "$python" "$licenses" README.md SECURITY.md LICENSE "$work/$name"
   cp -r --parents docs deploy/prometheus deploy/grafana "$work/$name" # where the docs' links and commands expect them
   if [ "$system" = linux ]; then
     helper=$work/$name/sheaf-gpu

@@ -52,6 +52,9 @@ contents:
   - src: README.md
     dst: /usr/share/doc/sheaf/README.md
     file_info: {mode: 0644}
+  - src: SECURITY.md
+    dst: /usr/share/doc/sheaf/SECURITY.md
+    file_info: {mode: 0644}
   - src: docs/
     dst: /usr/share/doc/sheaf/docs
     file_info: {mode: 0644}
