@@ -124,12 +124,8 @@ func giants(secret) []hostile {
 		{name: "as many locals as are allowed", build: func(a *attack) {
 			a.add(wasmtest.Call(a.FunctionWith("", ":", [][]byte{wasmtest.Code(wasmtest.U(49_984), 0x7b)})))
 		}},
-		{name: "99,999 functions", build: func(a *attack) {
-			for range 99_998 {
-				a.Function("", ":", "")
-			}
-			a.add(wasmtest.Call(a.Function("", ":", "")))
-		}},
+		{name: "69,900 functions", build: emptyFunctions(69_900)}, // just under maxWasmtimeFunctions
+		{name: "99,999 functions", build: emptyFunctions(99_999)},
 		{name: "too many functions", err: sandbox.ErrBadProgram, build: func(a *attack) {
 			for range 100_000 {
 				a.Function("", ":", "")
@@ -228,4 +224,14 @@ func liars(secret) []hostile {
 		list = append(list, hostile{name: name, err: sandbox.ErrBadProgram, build: func(a *attack) { a.raw = []byte(b) }})
 	}
 	return list
+}
+
+// emptyFunctions defines n empty functions and calls the last.
+func emptyFunctions(n int) func(*attack) {
+	return func(a *attack) {
+		for range n - 1 {
+			a.Function("", ":", "")
+		}
+		a.add(wasmtest.Call(a.Function("", ":", "")))
+	}
 }

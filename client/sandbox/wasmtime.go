@@ -41,12 +41,16 @@ type wasmtimeGuest struct {
 // memory per element.
 const maxWasmtimeDefinitions = 10_000
 
+// maxWasmtimeFunctions keeps the compiler within the process's memory limit: it needs almost 6 KiB even for an empty function.
+const maxWasmtimeFunctions = 70_000
+
 var errNeedsWazero = errors.New("wasmtime cannot run this module")
 
 // needsWazero reports whether wasmtime must leave a module to wazero. The engines differ on reading an active data
 // segment, and contract w1 is what wazero does.
 func needsWazero(module []byte) bool {
-	return wasm.ReadsActiveData(module) || wasm.Definitions(module) > maxWasmtimeDefinitions
+	functions, others := wasm.Definitions(module)
+	return functions > maxWasmtimeFunctions || others > maxWasmtimeDefinitions || wasm.ReadsActiveData(module)
 }
 
 // loadWasmtime lays a program out in wasmtime. Errors wrap ErrBadProgram or ErrEngine.

@@ -65,18 +65,18 @@ func ReadsActiveData(module []byte) bool {
 	return false
 }
 
-// Definitions counts the types, imports, globals and data segments of a valid module. It adds the elements, unless they
-// are all plain function indices from which an engine can fill the tables in advance.
-func Definitions(module []byte) int {
+// Definitions counts the functions of a valid module, and its other definitions: types, imports, globals and data segments.
+// Elements count too, unless they are all plain function indices from which an engine can fill the tables in advance.
+func Definitions(module []byte) (functions, others int) {
 	m, err := read(module)
 	if err != nil {
-		return 0
+		return 0, 0
 	}
-	n := len(m.types) + len(m.imports) + len(m.globals) + m.segments
+	others = len(m.types) + len(m.imports) + len(m.globals) + m.segments
 	if m.dynamic {
-		n += len(m.elements) + m.filling
+		others += len(m.elements) + m.filling
 	}
-	return n
+	return len(m.bodies), others
 }
 
 // StripCode returns the module with functions that only trap. It is for an engine that has their machine code already,
