@@ -176,7 +176,7 @@ func (a *Assembly) openAPI() error {
 }
 
 // Handler answers HTTP requests of clients, publishers and browsers.
-func (a *Assembly) Handler() http.Handler { return a.outside }
+func (a *Assembly) Handler() http.Handler { return boinc.AcceptDoubleSlashes(a.outside) }
 
 // PeerHandler answers HTTP requests of coordinators; peers.CallerOf says whose.
 func (a *Assembly) PeerHandler() http.Handler { return a.inside }

@@ -82,6 +82,7 @@ type rpcAnswer struct {
 	Authenticator string    `xml:"authenticator"`
 	Success       *struct{} `xml:"success"`
 	Base          string    `xml:"web_rpc_url_base"`
+	Master        string    `xml:"master_url"`
 	Terms         string    `xml:"terms_of_use"`
 	Invitation    *struct{} `xml:"invite_code_required"`
 	Name          string    `xml:"name"`

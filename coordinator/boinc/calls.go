@@ -28,23 +28,25 @@ func (s *Server) accountRoutes() map[string]http.HandlerFunc {
 		"GET /notices.php":            s.serveNotices,
 		"GET /stats/{file}":           s.serveStatistics,
 
-		"GET /" + pathAccount:     s.serveForm(web.BoincLogIn),
-		"POST /" + pathAccount:    s.serveSubmission(web.BoincLogIn, s.submitAccount),
-		"GET /account_finish.php": s.serveSubmission(web.BoincLogIn, s.submitKey),
-		"GET /" + pathSignUp:      s.serveForm(web.BoincSignUp),
-		"POST /" + pathSignUp:     s.serveSubmission(web.BoincSignUp, s.submitSignUp),
-		"GET /get_passwd.php":     s.serveForm(web.BoincPassword),
-		"POST /get_passwd.php":    s.serveSubmission(web.BoincPassword, s.submitPassword),
+		"GET /" + pathAccount:  s.serveForm(web.BoincLogIn),
+		"POST /" + pathAccount: s.serveSubmission(web.BoincLogIn, s.submitAccount),
+		"GET /" + pathSignUp:   s.serveForm(web.BoincSignUp),
+		"POST /" + pathSignUp:  s.serveSubmission(web.BoincSignUp, s.submitSignUp),
+		"GET /get_passwd.php":  s.serveForm(web.BoincPassword),
+		"POST /get_passwd.php": s.serveSubmission(web.BoincPassword, s.submitPassword),
 	}
-	for name, c := range map[string]call{
+	calls := map[string]call{
 		"lookup_account.php":   s.lookUpCall,
 		"create_account.php":   s.createCall,
 		"am_get_info.php":      s.getInfoCall,
 		"am_set_info.php":      s.setInfoCall,
 		"am_set_host_info.php": s.setHostInfoCall,
-	} {
-		for _, start := range []string{"GET /", "POST /", "GET /boinc/terms/{terms}/", "POST /boinc/terms/{terms}/"} {
-			routes[start+name] = s.serveCall(c)
+	}
+	for _, base := range []string{"/", "/boinc/terms/{terms}/"} { // the second is web_rpc_url_base
+		routes["GET "+base+"account_finish.php"] = s.serveSubmission(web.BoincLogIn, s.submitKey)
+		for name, c := range calls {
+			routes["GET "+base+name] = s.serveCall(c)
+			routes["POST "+base+name] = s.serveCall(c)
 		}
 	}
 	return routes

@@ -3,7 +3,13 @@ package boinc_test
 import (
 	"crypto/md5"
 	"fmt"
+	"io"
+	"net/http"
+	"net/url"
+	"strings"
 	"testing"
+
+	"github.com/sheafgrid/sheaf/coordinator/state"
 )
 
 func TestAnAccountManagerActsForAVolunteer(t *testing.T) {
@@ -57,6 +63,49 @@ func TestLookingForTeamsIsLimited(t *testing.T) {
 		}
 		if answers[-136] != 30 || answers[-183] != 10 {
 			s.t.Errorf("the errors were %v", answers)
+		}
+	})
+}
+
+func TestManagerWizardEndsOnTheAccountPage(t *testing.T) {
+	withSite(t, 3, func(s site) {
+		config := s.call("/get_project_config.php")
+		key := s.create("ada@example.org", "Ada").Authenticator
+		status, page := s.fetch(must(url.Parse(config.Base)).Path+"account_finish.php?auth="+key, nil)
+		if status != http.StatusOK || !strings.Contains(page, "<bdi>Ada</bdi>") {
+			s.t.Errorf("status %d: %s", status, page)
+		}
+		if config.Master != "" {
+			s.t.Errorf("the Manager would attach to %s instead of the typed address", config.Master)
+		}
+	})
+}
+
+func TestProjectNameIdentifiesTheCluster(t *testing.T) {
+	withProject(t, 3, func(p project) {
+		var want string
+		p.Leader().State(func(st *state.State) { want = "Sheaf " + st.Cluster().ID.String()[:6] })
+		if got := p.call("/get_project_config.php").Name; got != want {
+			p.t.Errorf("got %q, want %q", got, want)
+		}
+		p.wantIn(p.contact(p.client("ada")), "<project_name>"+want+"<")
+	})
+}
+
+func TestDoubleSlashIsNotRedirected(t *testing.T) {
+	withSite(t, 3, func(s site) {
+		s.create("ada@example.org", "Ada")
+		client := *s.Client()
+		client.CheckRedirect = func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse }
+		for _, node := range s.Nodes {
+			for _, base := range []string{"/", "/boinc/terms/1/"} {
+				res := must(client.Get(node.URL + base + "/lookup_account.php?email_addr=ada@example.org"))
+				body := string(must(io.ReadAll(res.Body)))
+				res.Body.Close()
+				if !strings.Contains(body, "<success/>") {
+					s.t.Errorf("%s: %s: %s", node.URL+base, res.Status, body)
+				}
+			}
 		}
 	})
 }

@@ -20,6 +20,9 @@ const (
 	pathBlob        = "boinc/blob/"
 )
 
+// projectName differs between clusters, because a client with two projects of the same name advises detaching one.
+func (s *Server) projectName() string { return fmt.Sprintf("Sheaf %.6s", s.cfg.Cluster) }
+
 // serveMaster is the first page, followed by the schedulers. The client looks for them in lines of 255 bytes.
 func (s *Server) serveMaster(w http.ResponseWriter, r *http.Request) {
 	s.cfg.API.ServeHTTP(w, r)
@@ -91,7 +94,7 @@ func termsForManager(paragraphs []string) string {
 }
 
 // serveProjectConfig answers the first question of BOINC Manager. That sends its next ones to web_rpc_url_base, which
-// therefore says which terms it has shown.
+// therefore says which terms it has shown. There is no master_url, so the Manager attaches to the address that was typed.
 func (s *Server) serveProjectConfig(w http.ResponseWriter, _ *http.Request) {
 	x := newDocument()
 	if err := s.accountsOpen(); err != nil {
@@ -100,8 +103,7 @@ func (s *Server) serveProjectConfig(w http.ResponseWriter, _ *http.Request) {
 		return
 	}
 	x.open("project_config")
-	x.text("name", "Sheaf")
-	x.text("master_url", s.cfg.URL)
+	x.text("name", s.projectName())
 	x.integer("min_passwd_length", minPassword)
 	s.cfg.Node.View(func(st *state.State) {
 		x.text("web_rpc_url_base", fmt.Sprintf("%sboinc/terms/%d/", s.cfg.URL, lastInTerms(st)))

@@ -17,8 +17,9 @@ const schedulerVersion = 720
 
 // How often a client calls at least, unless the fleet is so large that it is told to call less.
 const (
-	callWhileIdle = time.Minute      // left to itself it would back off for up to a day
-	callWhileBusy = 20 * time.Second // idle machines take over the tasks of one that is silent for half a minute
+	callWhileIdle  = time.Minute      // left to itself it would back off for up to a day
+	callWhileBusy  = 20 * time.Second // idle machines take over the tasks of one that is silent for half a minute
+	callWhileUnfit = 6 * time.Hour    // the machine can get no work until its owner or an operator changes something
 )
 
 // beginReply has no master_url: a cluster has several addresses, and a client that reads another than its own asks its
@@ -35,8 +36,11 @@ func (s *Server) reply(ctx context.Context, c *contact, answer *protocol.Exchang
 	x := beginReply()
 	x.delay(max(leastDelay, time.Duration(answer.AfterMillis)*time.Millisecond))
 	next := callWhileIdle
-	if len(c.held)+len(answer.Attempts) > 0 {
+	switch {
+	case len(c.held)+len(answer.Attempts) > 0:
 		next = callWhileBusy
+	case c.unfit != "":
+		next = callWhileUnfit
 	}
 	x.decimal("next_rpc_delay", max(next, time.Duration(answer.NextMillis)*time.Millisecond).Seconds())
 	var bases []string
@@ -75,7 +79,7 @@ func (s *Server) writeAccount(x *writer, st *state.State, c *contact) {
 		return // it was closed a moment ago
 	}
 	a, credit, own := st.Account(c.account), st.Boinc.Credit(c.account), st.Boinc.HostCredit(c.host.id)
-	x.text("project_name", "Sheaf")
+	x.text("project_name", s.projectName())
 	x.integer("userid", int64(c.account))
 	x.text("user_name", a.Name)
 	x.text("team_name", a.Team)

@@ -112,6 +112,18 @@ func (s *Server) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	s.mux.ServeHTTP(w, r)
 }
 
+// AcceptDoubleSlashes serves "//NAME.php" like "/NAME.php". BOINC's PHP library builds such paths and follows no redirect,
+// so this must wrap the outermost ServeMux.
+func AcceptDoubleSlashes(next http.Handler) http.Handler {
+	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if strings.HasSuffix(r.URL.Path, ".php") && strings.Contains(r.URL.Path, "//") {
+			r = r.Clone(r.Context())
+			r.URL.Path, r.URL.RawPath = strings.ReplaceAll(r.URL.Path, "//", "/"), ""
+		}
+		next.ServeHTTP(w, r)
+	})
+}
+
 // baseOf is a coordinator's address as BOINC writes a project's: without a fingerprint, and with a slash at its end.
 func baseOf(url string) string {
 	url, _, _ = strings.Cut(url, "#")
