@@ -45,12 +45,21 @@ func parseEmail(text string) (string, error) {
 	return email, nil
 }
 
-func parsePasswordHash(text string) (hash state.BoincHash, err error) {
+// parseHash reads 32 hex digits. It returns the zero hash for anything else.
+func parseHash(text string) (hash state.BoincHash, ok bool) {
 	b, err := hex.DecodeString(text)
 	if err != nil || len(b) != len(hash) {
+		return hash, false
+	}
+	return state.BoincHash(b), true
+}
+
+func parsePasswordHash(text string) (state.BoincHash, error) {
+	hash, ok := parseHash(text)
+	if !ok {
 		return hash, deny(errorPassword, "The password's hash must have 32 hex digits.")
 	}
-	return state.BoincHash(b), nil
+	return hash, nil
 }
 
 func parseCredentials(email, passwordHash string) (c credentials, err error) {
@@ -107,7 +116,11 @@ func (s *Server) ownerByKey(key task.Key) (o owner, ok bool) {
 
 // ownerOf finds an account by what BOINC calls its key. That has 128 random bits, so guessing needs no limit.
 func (s *Server) ownerOf(accountKey string) (owner, error) {
-	if a, ok := state.ParseAuthenticator(strings.TrimSpace(accountKey)); ok {
+	accountKey = strings.TrimSpace(accountKey)
+	if _, weak := parseWeakKey(accountKey); weak {
+		return owner{}, deny(errorNoAccount, "This is a weak account key, which can only attach computers. Use the full account key or the password.")
+	}
+	if a, ok := state.ParseAuthenticator(accountKey); ok {
 		if o, ok := s.ownerByKey(protocol.PublicKey(a.AccountKey())); ok {
 			o.authenticator = a
 			return o, nil

@@ -83,6 +83,7 @@ type rpcAnswer struct {
 	Success       *struct{} `xml:"success"`
 	Base          string    `xml:"web_rpc_url_base"`
 	Master        string    `xml:"master_url"`
+	WeakKey       string    `xml:"weak_auth"`
 	Terms         string    `xml:"terms_of_use"`
 	Invitation    *struct{} `xml:"invite_code_required"`
 	Name          string    `xml:"name"`

@@ -76,6 +76,9 @@ func (s *Server) identify(ctx context.Context, c *contact) error {
 			return // also after a restore from a backup that is older than the host
 		}
 		key := st.Host(id).Key
+		if c.weak && c.token.hostKey() != key {
+			return
+		}
 		if last, _ := st.Sessions.Last(key, schedulerSession); c.seqno < place(last).seqno() {
 			copyOf = id
 			return
@@ -91,7 +94,12 @@ func (s *Server) identify(ctx context.Context, c *contact) error {
 
 // enrol makes the account's host that has a mark, or renews it, and begins its rpc_seqno again.
 func (s *Server) enrol(ctx context.Context, c *contact, mark task.Digest) error {
-	c.host.key = protocol.PublicKey(c.secret.HostKey(binary.BigEndian.Uint64(mark[:])))
+	if c.weak {
+		c.token = newHostToken(c.loginSalt, mark)
+		c.host.key = c.token.hostKey()
+	} else {
+		c.host.key = protocol.PublicKey(c.secret.HostKey(binary.BigEndian.Uint64(mark[:])))
+	}
 	enrol := &state.Enrol{Account: c.accountKey, HostName: shown(c.name, 64), Facts: c.facts}
 	if enrol.HostName == "" {
 		enrol.HostName = "boinc" // without any name, the account's would be erased

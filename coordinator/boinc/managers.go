@@ -35,6 +35,7 @@ func (s *Server) getInfoCall(x *writer, _ *http.Request, form url.Values) error 
 		x.integer("create_time", unixTime(a.Created))
 		x.integer("teamid", teamID(a.Team))
 	})
+	x.text("weak_auth", newWeakKey(o).text())
 	x.integer("has_profile", 0)
 	x.integer("send_email", 0)
 	x.close("am_get_info_reply")

@@ -52,16 +52,19 @@ func AttemptsOf(name string) (ids []task.AttemptID) {
 // resultSuffix makes the name of a job's result file.
 const resultSuffix = "_result"
 
-// ticket lets a host upload the results of its jobs. Nobody else is told it. It is signed by the host's account, so it
-// outlives a restore, which changes the cluster's secrets.
+// ticket lets a host upload the results of its jobs. Nobody else is told it. It is signed by the host's account, or
+// derived from the host's token, so it outlives a restore, which changes the cluster's secrets.
 func (s *Server) ticket(c *contact) string {
+	if c.weak {
+		return c.token.ticket()
+	}
 	return s.tickets.of(c.host.key, func() string {
 		return protocol.EncodeSignature(ed25519.Sign(c.secret.AccountKey(), ticketText(c.host.key)))
 	})
 }
 
 func isTicket(text string, account, host task.Key) bool {
-	return ed25519.Verify(account[:], ticketText(host), protocol.DecodeSignature(text))
+	return weakHostKey(text) == host || ed25519.Verify(account[:], ticketText(host), protocol.DecodeSignature(text))
 }
 
 func ticketText(host task.Key) []byte { return []byte("sheaf boinc upload 1\n" + host.String() + "\n") }

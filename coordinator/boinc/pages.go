@@ -105,7 +105,7 @@ func (s *Server) submitPassword(r *http.Request, form url.Values) (*web.BoincAcc
 	if err == nil {
 		o, err = s.ownerOf(form.Get("auth")) // with the new login, on which a pass depends
 	}
-	return s.welcome(o, "From now on, log in with this email address and password.", err)
+	return s.welcome(o, "From now on, log in with this email address and password. Your weak account key has changed, so update any computers that use it.", err)
 }
 
 // submitKey logs in with an account key. BOINC Manager sends the browser here when it has made an account.
@@ -129,7 +129,7 @@ func (s *Server) welcome(o owner, done string, failed error) (*web.BoincAccount,
 		return nil, failed
 	}
 	page := s.accountPage(o.Account, s.newPass(o), done)
-	page.AccountKey = o.authenticator.Text()
+	page.AccountKey, page.WeakKey = o.authenticator.Text(), newWeakKey(o).text()
 	return page, nil
 }
 

@@ -86,8 +86,12 @@ func (s *Server) writeAccount(x *writer, st *state.State, c *contact) {
 	x.decimal("user_total_credit", cobblestones(credit.Total))
 	x.decimal("user_expavg_credit", cobblestones(credit.Recent))
 	x.integer("user_create_time", int64(a.Created/1000))
-	x.text("email_hash", hex.EncodeToString(b.Login.Email[:]))
-	x.text("cross_project_id", hex.EncodeToString(b.CrossProject[:]))
+	email, crossProject := b.Login.Email, b.CrossProject
+	if c.weak {
+		email, crossProject = c.token.emailHash(), c.token
+	}
+	x.text("email_hash", hex.EncodeToString(email[:]))
+	x.text("cross_project_id", hex.EncodeToString(crossProject[:]))
 	x.text("external_cpid", hex.EncodeToString(b.Public[:]))
 	if c.host.id != c.request.host { // the client begins its rpc_seqno again when it reads this
 		x.integer("hostid", int64(c.host.id))
@@ -95,6 +99,13 @@ func (s *Server) writeAccount(x *writer, st *state.State, c *contact) {
 	x.decimal("host_total_credit", cobblestones(own.Total))
 	x.decimal("host_expavg_credit", cobblestones(own.Recent))
 	x.integer("host_create_time", int64(st.Host(c.host.id).Created/1000))
+	if !c.weak {
+		s.writeOwnerLinks(x, b)
+	}
+}
+
+// writeOwnerLinks names the account's page and its notices, which only the owner can act on.
+func (s *Server) writeOwnerLinks(x *writer, b *state.BoincAccount) {
 	x.open("gui_urls")
 	x.open("gui_url")
 	x.text("name", "Your account")

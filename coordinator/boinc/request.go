@@ -6,6 +6,7 @@ import (
 	"math"
 	"strconv"
 
+	"github.com/sheafgrid/sheaf/coordinator/state"
 	"github.com/sheafgrid/sheaf/internal/boinc"
 	"github.com/sheafgrid/sheaf/protocol"
 	"github.com/sheafgrid/sheaf/task"
@@ -27,7 +28,7 @@ type request struct {
 	version       [3]uint64 // of the client
 	platforms     []boinc.Platform
 	codeSignKey   string
-	crossProject  string
+	crossProject  state.BoincHash // zero if missing or malformed
 
 	wantSeconds float64 // of work, for all cores together
 	idleCores   float64
@@ -93,7 +94,7 @@ func (q *request) read(e element) (err error) {
 	case "code_sign_key":
 		q.codeSignKey = e.trimmed()
 	case "cross_project_id":
-		q.crossProject = e.trimmed()
+		q.crossProject, _ = parseHash(e.trimmed())
 	case "cpu_req_secs":
 		q.wantSeconds, err = e.amount()
 	case "cpu_req_instances":

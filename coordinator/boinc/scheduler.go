@@ -3,7 +3,6 @@ package boinc
 import (
 	"cmp"
 	"context"
-	"encoding/hex"
 	"net/http"
 	"slices"
 
@@ -16,9 +15,12 @@ import (
 // contact is one scheduler request on its way.
 type contact struct {
 	*request
-	secret     state.Authenticator
+	weak       bool                // the client has a weak account key
+	secret     state.Authenticator // only with a full key
+	token      hostToken           // only with a weak key
 	accountKey task.Key
 	account    task.AccountID
+	loginSalt  [16]byte
 	allow      []string // the projects that the account allows (V2)
 	host       host
 	facts      protocol.HostFacts
@@ -77,27 +79,51 @@ func (s *Server) admit(ctx context.Context, c *contact) error {
 	if c.version[0] < oldestClient {
 		return errOldClient
 	}
+	err := s.authenticate(ctx, c)
+	if err != nil {
+		return err
+	}
 	var known, off bool
 	var crossProject state.BoincHash
-	if c.secret, known = state.ParseAuthenticator(c.authenticator); !known {
-		return errAccountKey
-	}
-	c.accountKey = s.accountKeys.of(c.secret.Derive("memo", 0), func() task.Key { return protocol.PublicKey(c.secret.AccountKey()) })
 	s.cfg.Node.View(func(st *state.State) {
 		var b *state.BoincAccount
 		if b, known = st.Boinc.ByKey(c.accountKey); known {
-			c.account, c.allow, crossProject = b.Account, st.Boinc.Allowed(b), b.CrossProject
+			c.account, c.loginSalt, c.allow, crossProject = b.Account, b.Login.Salt, st.Boinc.Allowed(b), b.CrossProject
 		}
 		off = st.Cluster().Policy.BoincOff
 	})
 	switch {
 	case off:
 		return errSwitchedOff
-	case !known: // a node that leads no more may have missed the account
-		return cmp.Or(s.cfg.Node.Verify(ctx), error(errAccountKey))
+	case !known:
+		return s.unknownKey(ctx)
 	}
 	s.fit(c)
 	return s.followCrossProject(ctx, c, crossProject)
+}
+
+// authenticate derives the account's public key from the full or weak key in a request.
+func (s *Server) authenticate(ctx context.Context, c *contact) error {
+	if secret, ok := state.ParseAuthenticator(c.authenticator); ok {
+		c.secret = secret
+		c.accountKey = s.accountKeys.of(secret.Derive("memo", 0), func() task.Key { return protocol.PublicKey(secret.AccountKey()) })
+		return nil
+	}
+	key, ok := parseWeakKey(c.authenticator)
+	if !ok {
+		return errAccountKey
+	}
+	account, ok := s.verifyWeakKey(key)
+	if !ok {
+		return s.unknownKey(ctx)
+	}
+	c.weak, c.accountKey, c.token = true, account, hostToken(c.crossProject)
+	return nil
+}
+
+// unknownKey refuses a key only if this node still leads. A former leader may have missed a new account or password.
+func (s *Server) unknownKey(ctx context.Context) error {
+	return cmp.Or(s.cfg.Node.Verify(ctx), error(errAccountKey))
 }
 
 const leastDisk = 512 << 20 // bytes: the application, and a job
@@ -123,14 +149,18 @@ func (s *Server) fit(c *contact) {
 
 // followCrossProject takes over the id on which a person's clients have agreed across their projects.
 func (s *Server) followCrossProject(ctx context.Context, c *contact, has state.BoincHash) error {
-	b, err := hex.DecodeString(c.crossProject)
-	if err != nil || len(b) != len(has) || state.BoincHash(b) == has || state.BoincHash(b) == (state.BoincHash{}) || c.request.host == 0 {
+	if c.weak || c.crossProject == has || c.crossProject == (state.BoincHash{}) || c.request.host == 0 {
+		return nil
+	}
+	var isToken bool // the client has just changed from the weak key to the full key
+	s.cfg.Node.View(func(st *state.State) { _, _, isToken = st.HostByKey(hostToken(c.crossProject).hostKey()) })
+	if isToken {
 		return nil
 	}
 	if s.limits.crossProjects.take(c.accountKey) != nil {
 		return nil // the client says it again
 	}
-	_, err = s.cfg.Node.Propose(ctx, &state.ChangeBoincAccount{Key: c.accountKey, CrossProject: state.BoincHash(b)})
+	_, err := s.cfg.Node.Propose(ctx, &state.ChangeBoincAccount{Key: c.accountKey, CrossProject: c.crossProject})
 	return err
 }
 

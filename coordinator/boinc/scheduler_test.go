@@ -213,7 +213,7 @@ func TestBadSchedulerRequests(t *testing.T) {
 			{set(good, "p_ncpus", "two"), []string{"p_ncpus is"}},
 			{theirs, []string{"Invalid or missing account key", "<request_delay>3600", "not <result_ack>"}},
 			{set(good, "core_client_major_version", "5"), []string{"BOINC 7.0 or later", "not <workunit>", "not <result_ack>"}},
-			{set(good, "authenticator", "1_"+strings.Repeat("a", 32)), []string{"Invalid or missing account key", "not <result_ack>"}}, // a weak key
+			{set(good, "authenticator", "1_"+strings.Repeat("a", 32)), []string{"Invalid or missing account key", "not <result_ack>"}}, // another project's weak key
 			{good, []string{"<result_ack>\n<name>first_1_0<", "<result_abort>\n<name>first_2_0<", "<workunit>", "not <code_sign_key>", "&lt;Ada&gt; &amp; &quot;愛&quot;"}},
 			{set(good, "core_client_major_version", "99") + "<more/>", []string{"<workunit>"}},
 			{set(good, "domain_name", `<b> & "愛" `+strings.Repeat("é", 500)+"\x01"), []string{"<workunit>"}},
@@ -261,9 +261,8 @@ func TestClientsThatDisagreeDoNotChangeTheCrossProjectIDForEver(t *testing.T) {
 		c := p.client("ada")
 		p.contact(c)
 		for turn, want := range []string{"1", "2", "3", "3", "3"} {
-			says := "<cross_project_id>" + strings.Repeat(fmt.Sprint(turn+1), 32) + "</cross_project_id><other_results>"
-			request := strings.Replace(string(c.Request()), "<other_results>", says, 1)
-			p.wantIn(p.post(boinctest.PathScheduler, []byte(request)), "<cross_project_id>"+strings.Repeat(want, 32))
+			c.CrossProject = strings.Repeat(fmt.Sprint(turn+1), 32)
+			p.wantIn(p.contact(c), "<cross_project_id>"+strings.Repeat(want, 32))
 		}
 	})
 }

@@ -37,6 +37,7 @@ type BoincAccount struct {
 	Closed        bool   // nothing else is known of it any more
 	Pass          string // proves the log-in in each form
 	AccountKey    string // only right after the log-in
+	WeakKey       string // likewise
 	Done, Problem string // what came of the last form
 
 	Name, Team     string

@@ -38,7 +38,8 @@ Starts three coordinators on this machine, and attaches BOINC's own client with 
 
     attach     from attaching to the first credit
     volunteer  the same; then suspend, resume, network off and on, quit and start
-               in the middle of a task, an upload, a failing task, aborts, detach, attach
+               in the middle of a task, an upload, a failing task, aborts, detach, attach,
+               and a weak account key
     programs   lines of a file, a large input, Python, a task that is saved across a quit,
                and a new version under a new key; Sheaf's client checks each result
     primes     the example primes, each task once by BOINC and once by Sheaf's client

@@ -10,6 +10,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/sheafgrid/sheaf/internal/lab/boinctest"
 	"github.com/sheafgrid/sheaf/internal/lab/processes"
 	"github.com/sheafgrid/sheaf/internal/lab/system"
 	"github.com/sheafgrid/sheaf/internal/quantity"
@@ -69,7 +70,11 @@ func (s *boincStory) volunteer(ctx context.Context) error {
 	if err := s.audit(ctx, nil, v.jobs...); err != nil { // a detach deletes the client's list of jobs
 		return err
 	}
-	return v.attachAgain(ctx)
+	err = v.attachAgain(ctx)
+	if err != nil {
+		return err
+	}
+	return v.useWeakKey(ctx)
 }
 
 // volunteer is the owner of one client.
@@ -188,9 +193,10 @@ func (v *volunteer) standsStill() bool {
 }
 
 // upload runs a task that reads an input, and whose result is too large to travel with a scheduler request.
+// Each call has another input, so that no earlier result is reused.
 func (v *volunteer) upload(ctx context.Context) error {
 	var lines []byte
-	for i := range 20_000 { // with gaps between them, so that none are added up
+	for i := range 20_000 + len(v.jobs) { // with gaps between them, so that none are added up
 		lines = fmt.Appendf(lines, "%d,%d,1,0\n", 2*i, 2*i+1)
 	}
 	id, err := v.fetch(ctx, "Finished upload", func() (task.JobID, error) { return v.submitSum(ctx, lines, 1) })
@@ -200,7 +206,7 @@ func (v *volunteer) upload(ctx context.Context) error {
 	if _, err := v.finish(ctx, id); err != nil {
 		return err
 	}
-	_, err = v.Command(ctx, "job", "fetch", id.String(), "--out", "large", "--server", v.servers()) // it checks every digest
+	_, err = v.Command(ctx, "job", "fetch", id.String(), "--out", "large-"+id.String(), "--server", v.servers()) // it checks every digest
 	return err
 }
 
@@ -263,12 +269,17 @@ func (v *volunteer) abort(ctx context.Context) error {
 	return err
 }
 
-func (v *volunteer) attachAgain(ctx context.Context) error {
-	before := v.client.Field(ctx, "--get_project_status", "host_total_credit")
+// reattach detaches the client, and attaches it with v.key.
+func (v *volunteer) reattach(ctx context.Context) error {
 	if err := v.do(ctx, "Detaching", "--project", v.address(), "detach"); err != nil {
 		return err
 	}
-	if err := v.do(ctx, "Scheduler request completed", "--project_attach", v.address(), v.key); err != nil {
+	return v.do(ctx, "Scheduler request completed", "--project_attach", v.address(), v.key)
+}
+
+func (v *volunteer) attachAgain(ctx context.Context) error {
+	before := v.client.Field(ctx, "--get_project_status", "host_total_credit")
+	if err := v.reattach(ctx); err != nil {
 		return err
 	}
 	hosts, err := v.Hosts()
@@ -277,4 +288,38 @@ func (v *volunteer) attachAgain(ctx context.Context) error {
 		v.problem("the client that attached again is not the same host")
 	}
 	return err
+}
+
+// useWeakKey attaches with the account's weak key and uploads a result. Such a host identifies itself by the
+// cross_project_id that it was given, so the client must send that back, also after a restart.
+func (v *volunteer) useWeakKey(ctx context.Context) error {
+	info, err := v.Get(v.address() + "/am_get_info.php?account_key=" + v.key)
+	if err != nil {
+		return err
+	}
+	v.key = boinctest.Text(info, "weak_auth")
+	if v.key == "" {
+		return fmt.Errorf("the account has no weak key: %q", info)
+	}
+	v.Say("Attaching with the weak account key")
+	for _, step := range []func(context.Context) error{v.reattach, v.restart, v.upload} {
+		if err := step(ctx); err != nil {
+			return err
+		}
+	}
+	sent, given := v.lastCrossProject("request"), v.lastCrossProject("reply")
+	if given == "" || sent != given {
+		v.problem("the client sent the cross_project_id %q, but was given %q", sent, given)
+	}
+	return nil
+}
+
+// lastCrossProject returns the cross_project_id in the client's last scheduler "request" or "reply", or "".
+func (v *volunteer) lastCrossProject(message string) string {
+	files, _ := filepath.Glob(filepath.Join(v.client.Dir, "sched_"+message+"_*.xml"))
+	if len(files) != 1 {
+		return ""
+	}
+	text, _ := os.ReadFile(files[0])
+	return boinctest.Text(text, "cross_project_id")
 }

@@ -34,6 +34,7 @@ type Client struct {
 	Host, Seqno   int
 	Platform      boinc.Platform
 	CodeSignKey   string
+	CrossProject  string
 	WantSeconds   int // 0: it asks for no work
 	Jobs          []Job
 	Acked         []task.AttemptID // of the jobs that were acknowledged
@@ -107,7 +108,8 @@ func (c *Client) Request() []byte {
     <code_sign_key>
 %s
 </code_sign_key>
-`, c.Authenticator, c.Host, c.Seqno, c.WantSeconds, min(c.WantSeconds, 1), c.Platform, c.CodeSignKey)
+<cross_project_id>%s</cross_project_id>
+`, c.Authenticator, c.Host, c.Seqno, c.WantSeconds, min(c.WantSeconds, 1), c.Platform, c.CodeSignKey, c.CrossProject)
 	c.Seqno++
 	b = append(b, c.machine...)
 	var held []byte
@@ -146,6 +148,9 @@ func (c *Client) Read(reply []byte) error {
 	}
 	if key := Text(reply, "code_sign_key"); key != "" {
 		c.CodeSignKey = key
+	}
+	if id := Text(reply, "cross_project_id"); id != "" {
+		c.CrossProject = id
 	}
 	for _, ack := range All(reply, "result_ack") {
 		if at := c.find(Text(ack, "name")); at >= 0 {
