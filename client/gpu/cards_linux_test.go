@@ -46,13 +46,15 @@ func wantReference(t *testing.T, s *gpu.Session, seed uint64, typ matrix.Type, m
 }
 
 // standIn puts a libcuda before the helper that runs the kernels on the processor.
-func standIn(t testing.TB) {
+func standIn(t testing.TB) { standInWith(t, "-UNO_DEVICE_FILES") }
+
+func standInWith(t testing.TB, macro string) {
 	if _, err := exec.LookPath("clang-14"); err != nil {
 		t.Skip("clang-14 is not installed")
 	}
 	dir := t.TempDir()
 	out, err := exec.Command("clang-14", "-std=c++17", "-O2", "-ffp-contract=off", "-fno-exceptions", "-Wall", "-Werror", "-shared", "-fPIC",
-		"-o", filepath.Join(dir, "libcuda.so.1"), "cuda/testdata/libcuda.cpp").CombinedOutput()
+		macro, "-o", filepath.Join(dir, "libcuda.so.1"), "cuda/testdata/libcuda.cpp").CombinedOutput()
 	if err != nil {
 		t.Fatalf("%v: %s", err, out)
 	}
@@ -108,6 +110,19 @@ func TestLavapipeIsUsedOnlyWhenForced(t *testing.T) {
 	}
 	if _, err := gpu.Best(cards, true); err != nil {
 		t.Errorf("forced: %v", err)
+	}
+}
+
+func TestBrokenCUDAIsReportedAlthoughVulkanWorks(t *testing.T) {
+	slow.Test(t)
+	gputest.Lavapipe(t)
+	standInWith(t, "-DNO_DEVICE_FILES")
+	cards, failures, err := gputest.Build(t).Survey(t.Context())
+	if err != nil || len(cards) != 1 || len(failures) != 1 {
+		t.Fatal(cards, failures, err)
+	}
+	if f := failures[0]; f.API != "cuda" || !strings.Contains(f.Err.Error(), "nvidia-modprobe -c 0 -u") {
+		t.Errorf("got %v, want CUDA's failure with the remedy", f)
 	}
 }
 

@@ -11,27 +11,40 @@ import (
 
 const maxCards = 16 // of one API
 
-// Cards finds the machine's cards, tests them and measures them, which takes a second or two for each. It returns an
-// error only where it finds none.
-func (h Helper) Cards(ctx context.Context) (cards []Card, err error) {
+// DriverFailure says why an API could not list its cards.
+type DriverFailure struct {
+	API string
+	Err error
+}
+
+// Cards is Survey for callers that only need a working card.
+func (h Helper) Cards(ctx context.Context) ([]Card, error) {
+	cards, _, err := h.Survey(ctx)
+	return cards, err
+}
+
+// Survey finds the machine's cards, tests them and measures them, which takes a second or two for each. It returns an
+// error if it finds no card. Otherwise it returns the cards, and the drivers that failed.
+func (h Helper) Survey(ctx context.Context) (cards []Card, failures []DriverFailure, err error) {
 	for _, api := range apis { // each in a process of its own, so that one broken driver does not hide the other
-		found, failed := h.list(ctx, api)
-		if cards = append(cards, found...); err == nil {
-			err = failed
+		found, err := h.list(ctx, api)
+		if err != nil {
+			failures = append(failures, DriverFailure{api, err})
 		}
+		cards = append(cards, found...)
 	}
 	for i := range cards {
 		h.examine(ctx, &cards[i])
 	}
 	switch {
 	case ctx.Err() != nil:
-		return nil, ctx.Err()
+		return nil, nil, ctx.Err()
 	case len(cards) > 0:
-		return cards, nil
-	case err != nil:
-		return nil, err
+		return cards, failures, nil
+	case len(failures) > 0:
+		return nil, nil, failures[0].Err
 	}
-	return nil, ErrNoCard
+	return nil, nil, ErrNoCard
 }
 
 func (h Helper) list(ctx context.Context, api string) (cards []Card, err error) {

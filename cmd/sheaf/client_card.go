@@ -28,7 +28,10 @@ func (c *clientDoctorCommand) tryCards(ctx context.Context, running *control.Car
 	const name = "graphics"
 	r, _ := rules.Load(rulesPath(c.Data), &plan.Machine{}) // what is wrong with them was said
 	wanted := r.When.Card
-	cards, err := gpu.Helper{Eager: true}.Cards(ctx)
+	cards, failures, err := gpu.Helper{Eager: true}.Survey(ctx)
+	for _, f := range failures { // not an alarm, since the other driver may be all that the card needs
+		all = append(all, healthy(f.API, "not available: %v", f.Err))
+	}
 	for _, card := range cards {
 		all = append(all, healthy(card.ID, "%s (%s)", card.Name, card.Driver))
 		for _, t := range matrix.Types {

@@ -57,6 +57,7 @@ type (
 
 const (
 	errorStubLibrary, errorNoDevice = 34, 100
+	errorUnknown                    = 999
 	contextBlockingSync             = 4 // a thread that waits for the card sleeps, and does not spin
 )
 
@@ -76,6 +77,9 @@ func (a *API) Cards() (cards []gpu.Card, err error) {
 	r := a.cu.Init(0)
 	if r == errorNoDevice || r == errorStubLibrary {
 		return nil, nil
+	}
+	if r == errorUnknown { // the library would run that setuid program itself, which the helper's sandbox forbids
+		return nil, errors.New("CUDA did not start (error 999), probably because /dev/nvidia-uvm is missing; run: nvidia-modprobe -c 0 -u")
 	}
 	var count, version int32
 	if err := a.check("list the cards", r, a.cu.DeviceGetCount(&count), a.cu.DriverGetVersion(&version)); err != nil {

@@ -16,7 +16,8 @@ enum CUresult {
 	CUDA_ERROR_INVALID_VALUE = 1,
 	CUDA_ERROR_NOT_INITIALIZED = 3,
 	CUDA_ERROR_INVALID_CONTEXT = 201,
-	CUDA_ERROR_NOT_FOUND = 500
+	CUDA_ERROR_NOT_FOUND = 500,
+	CUDA_ERROR_UNKNOWN = 999
 };
 using CUdevice = int;
 using CUdeviceptr = unsigned long long;
@@ -100,7 +101,11 @@ static CUresult copy(void *to, const void *from, CUdeviceptr at, size_t size)
 
 extern "C" {
 
+#ifdef NO_DEVICE_FILES
+CUresult cuInit(unsigned) { return CUDA_ERROR_UNKNOWN; }
+#else
 CUresult cuInit(unsigned flags) { return initialized = true, ready(flags == 0); }
+#endif
 CUresult cuDriverGetVersion(int *version) { return *version = 12040, CUDA_SUCCESS; }
 CUresult cuGetErrorString(CUresult, const char **text) { return *text = "the stand-in refuses", CUDA_SUCCESS; }
 CUresult cuDeviceGetCount(int *count) { return *count = 1, ready(true); }
