@@ -16,6 +16,7 @@ import (
 	"io"
 	"io/fs"
 	"log/slog"
+	"os"
 	"path/filepath"
 	"sync"
 	"time"
@@ -82,14 +83,22 @@ func run(ctx context.Context, s *slot, args []string, log *slog.Logger) error {
 	defer listener.Wait()
 	defer stop(nil)
 
-	code := sandbox.NewCodeCache(filepath.Join(s.project, "code"), codeRoom)
-	w := &worker{slot: s, link: l, log: log, runner: sandbox.Runner{Command: command, Code: code}}
+	w := &worker{slot: s, link: l, log: log, runner: sandbox.Runner{Command: command, Code: codeCache(s.project)}}
 	if err := w.compute(ctx, job); ctx.Err() != nil {
 		return interruption{context.Cause(ctx)}
 	} else if err != nil {
 		return err
 	}
 	return s.deliver(len(job.Attempts))
+}
+
+// codeCache returns the project's cache of machine code. The group may list its folder, because on macOS BOINC's client
+// runs as another user and must count the files against the owner's disk limit. Tasks run even if that cannot be arranged.
+func codeCache(project string) *sandbox.CodeCache {
+	dir := filepath.Join(project, "code")
+	_ = os.Mkdir(dir, 0o700)
+	_ = os.Chmod(dir, 0o750)
+	return sandbox.NewCodeCache(dir, codeRoom)
 }
 
 // interruption ends the process and not the job: the client has asked for it or is gone, or a signal came.

@@ -208,6 +208,15 @@ func TestALaterJobNeitherReadsNorCompilesTheModule(t *testing.T) {
 	compare(t, job, again(module("steps")))
 }
 
+func TestBOINCsGroupCanListTheCodeCache(t *testing.T) {
+	s := newStage(t, smallJob())
+	s.start("")
+	s.reports()
+	if mode := must(os.Stat(filepath.Join(s.project, "code"))).Mode().Perm(); mode != 0o750 {
+		t.Errorf("the folder has mode %v", mode)
+	}
+}
+
 const goesOn = "goes on from its checkpoint"
 
 func TestItGoesOnAfterQuitAndKill(t *testing.T) {
