@@ -220,6 +220,24 @@ const stories = {
     check(await account(other) === await account(own), "and the file gives it to another browser");
   },
 
+  // Safari 16 has navigator.storage without estimate().
+  async storage(lab) {
+    await lab.coordinators(1);
+    const profile = await lab.profile();
+    let removed = false;
+    await profile.route("**/agent.js", async (route) => {
+      const response = await route.fetch();
+      await route.fulfill({ response, body: `delete StorageManager.prototype.estimate;\n${await response.text()}` });
+      removed = true;
+    });
+    await profile.addInitScript(() => { if (globalThis.navigator.storage) globalThis.navigator.storage.persist = async () => globalThis.askedToPersist = true; });
+    const tab = await lab.open(profile);
+    await tab.compute();
+    await (await lab.submit(primes("storage", 1, 1000))).done();
+    check(removed, "a browser that cannot estimate its storage computes");
+    check(await tab.evaluate(() => globalThis.askedToPersist), "the tab asks the browser to keep its key");
+  },
+
   // A phone on its battery, which is plugged in and out.
   async battery(lab) {
     await lab.coordinators(1);

@@ -17,7 +17,7 @@ globalThis.onmessage = async ({ data: order }) => {
   globalThis.onmessage = ({ data }) => globalThis.obey(data);
   try {
     const [client, { quota }] = await Promise.all([
-      WebAssembly.compileStreaming(get("sheaf.wasm")), navigator.storage?.estimate() ?? { quota: undefined }, mount(),
+      WebAssembly.compileStreaming(get("sheaf.wasm")), navigator.storage?.estimate?.() ?? { quota: undefined }, mount(),
       ...["task.js", "engine.js"].map(async (name) => (await get(name)).text()), // into the cache, while the coordinator is there
     ]);
     const onlost = () => end("the coordinator that served this page is gone, or was upgraded; load the page again");

@@ -31,6 +31,7 @@ function hear(message) {
   if (message.ready) {
     ready = true;
     if (invitation) localStorage.setItem(invitationKey, invitation);
+    navigator.storage?.persist?.().catch(() => {}); // asks the browser not to evict the account's key
     showAccount();
     order(); // the visitor may have changed something meanwhile
   }
