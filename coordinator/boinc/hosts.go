@@ -68,7 +68,7 @@ func (t *turns) take(ctx context.Context, id task.HostID) (done func(), err erro
 
 // identify finds the host of a request, by BOINC's rules. One that attaches is known again by its host_cpid. One whose
 // rpc_seqno went back is a copy of another's folder, and becomes a host of its own.
-func (s *Server) identify(ctx context.Context, c *contact) error {
+func (s *Server) identify(r *http.Request, c *contact) error {
 	var copyOf task.HostID
 	s.cfg.Node.View(func(st *state.State) {
 		id := c.request.host
@@ -89,17 +89,16 @@ func (s *Server) identify(ctx context.Context, c *contact) error {
 		return nil
 	}
 	c.seqno = 0 // as the client's will be, when it hears of its host
-	return s.enrol(ctx, c, task.Sum(fmt.Appendf(nil, "%d %s", copyOf, c.cpid)))
+	if c.weak {
+		return s.enrolWeak(r, c)
+	}
+	mark := task.Sum(fmt.Appendf(nil, "%d %s", copyOf, c.cpid))
+	return s.enrol(r.Context(), c, protocol.PublicKey(c.secret.HostKey(binary.BigEndian.Uint64(mark[:]))))
 }
 
-// enrol makes the account's host that has a mark, or renews it, and begins its rpc_seqno again.
-func (s *Server) enrol(ctx context.Context, c *contact, mark task.Digest) error {
-	if c.weak {
-		c.token = newHostToken(c.loginSalt, mark)
-		c.host.key = c.token.hostKey()
-	} else {
-		c.host.key = protocol.PublicKey(c.secret.HostKey(binary.BigEndian.Uint64(mark[:])))
-	}
+// enrol makes the account's host that has a key, or renews it, and begins its rpc_seqno again.
+func (s *Server) enrol(ctx context.Context, c *contact, key task.Key) error {
+	c.host.key = key
 	enrol := &state.Enrol{Account: c.accountKey, HostName: shown(c.name, 64), Facts: c.facts}
 	if enrol.HostName == "" {
 		enrol.HostName = "boinc" // without any name, the account's would be erased

@@ -20,6 +20,8 @@ type accountLimits struct {
 	guesses       buckets[state.BoincHash] // wrong passwords for one address
 	signUps       buckets[struct{}]
 	signUpsFrom   buckets[netip.Prefix]
+	weakHosts     buckets[struct{}]
+	weakHostsFrom buckets[netip.Prefix]
 	changes       buckets[task.Key]
 	crossProjects buckets[task.Key] // two clients of an account may disagree for good
 
@@ -33,6 +35,8 @@ func newAccountLimits() *accountLimits {
 		guesses:       buckets[state.BoincHash]{burst: 10, every: 5 * time.Minute, what: "wrong passwords were tried for this account"},
 		signUps:       buckets[struct{}]{burst: 1000, every: 10 * time.Second, what: "accounts were made here"},
 		signUpsFrom:   buckets[netip.Prefix]{burst: 20, every: 10 * time.Minute, what: "accounts were made from your network"},
+		weakHosts:     buckets[struct{}]{burst: 10_000, every: time.Second},
+		weakHostsFrom: buckets[netip.Prefix]{burst: 250, every: 10 * time.Minute},
 		changes:       buckets[task.Key]{burst: 30, every: time.Minute, what: "changes were made to this account"},
 		crossProjects: buckets[task.Key]{burst: 3, every: 8 * time.Hour},
 		waiting:       make(chan struct{}, 32),

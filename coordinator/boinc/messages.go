@@ -13,15 +13,17 @@ import (
 
 // What volunteers read in BOINC's event log, and among its notices.
 
-// turnedAway is a refusal that only a person can mend.
+// turnedAway is a refusal that a quick retry cannot fix.
 type turnedAway string
 
 func (t turnedAway) Error() string { return string(t) }
 
 const (
-	errOldClient   turnedAway = "This project needs BOINC 7.0 or later. Please install the current version."
-	errAccountKey  turnedAway = "Invalid or missing account key. To fix this, remove this project and add it again."
-	errSwitchedOff turnedAway = "This project does not use BOINC at present. Its web page says how else you can help."
+	errOldClient    turnedAway = "This project needs BOINC 7.0 or later. Please install the current version."
+	errAccountKey   turnedAway = "Invalid or missing account key. To fix this, remove this project and add it again."
+	errWeakKey      turnedAway = "This weak account key is not valid, probably because the account's password has changed. Ask the account's owner for the new key."
+	errTooManyHosts turnedAway = "Too many computers have attached with weak account keys recently. BOINC will try again later."
+	errSwitchedOff  turnedAway = "This project does not use BOINC at present. Its web page says how else you can help."
 )
 
 const (
@@ -79,9 +81,9 @@ func noWork(r task.Reason, accountPage string) (text, priority string) {
 	case task.ReasonNone, task.ReasonNoJobs:
 		return "Project has no tasks available.", inLog
 	case task.ReasonNotAllowed:
-		return "Tasks are available, but only for research projects that you have not allowed. You can allow them at " + accountPage, inLog
+		return "Tasks are available, but only for research projects that you have not allowed. The account's owner can allow them at " + accountPage, inLog
 	case task.ReasonAllGiven:
-		return "The remaining tasks must be checked by other volunteers: your computers have done them already.", inLog
+		return "The remaining tasks must be checked by other volunteers: this account's computers have done them already.", inLog
 	case task.ReasonInFlight:
 		return "All tasks are in progress. There may be more soon.", inLog
 	case task.ReasonHostFull:

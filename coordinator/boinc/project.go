@@ -93,9 +93,21 @@ func termsForManager(paragraphs []string) string {
 	return text
 }
 
+// masterURL is the address to which BOINC Manager should attach, or "" for the address as it was typed. It keeps the typed
+// name, which may stand for several coordinators, but insists on HTTPS: BOINC puts http:// before a bare domain.
+func (s *Server) masterURL(r *http.Request) string {
+	switch {
+	case r.TLS != nil:
+		return "https://" + r.Host + "/"
+	case strings.HasPrefix(s.cfg.URL, "https:"): // behind a proxy, which may have replaced the Host header
+		return s.cfg.URL
+	}
+	return ""
+}
+
 // serveProjectConfig answers the first question of BOINC Manager. That sends its next ones to web_rpc_url_base, which
-// therefore says which terms it has shown. There is no master_url, so the Manager attaches to the address that was typed.
-func (s *Server) serveProjectConfig(w http.ResponseWriter, _ *http.Request) {
+// therefore says which terms it has shown.
+func (s *Server) serveProjectConfig(w http.ResponseWriter, r *http.Request) {
 	x := newDocument()
 	if err := s.accountsOpen(); err != nil {
 		s.denialOf(err).write(x, "project_config")
@@ -104,6 +116,9 @@ func (s *Server) serveProjectConfig(w http.ResponseWriter, _ *http.Request) {
 	}
 	x.open("project_config")
 	x.text("name", s.projectName())
+	if master := s.masterURL(r); master != "" {
+		x.text("master_url", master)
+	}
 	x.integer("min_passwd_length", minPassword)
 	s.cfg.Node.View(func(st *state.State) {
 		x.text("web_rpc_url_base", fmt.Sprintf("%sboinc/terms/%d/", s.cfg.URL, lastInTerms(st)))

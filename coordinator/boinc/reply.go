@@ -78,7 +78,11 @@ func (s *Server) writeAccount(x *writer, st *state.State, c *contact) {
 	if !ok {
 		return // it was closed a moment ago
 	}
-	a, credit, own := st.Account(c.account), st.Boinc.Credit(c.account), st.Boinc.HostCredit(c.host.id)
+	a, own := st.Account(c.account), st.Boinc.HostCredit(c.host.id)
+	credit := own
+	if !c.weak { // a shared account has too many hosts to add up for each request
+		credit = st.Boinc.Credit(c.account)
+	}
 	x.text("project_name", s.projectName())
 	x.integer("userid", int64(c.account))
 	x.text("user_name", a.Name)

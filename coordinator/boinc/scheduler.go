@@ -20,7 +20,6 @@ type contact struct {
 	token      hostToken           // only with a weak key
 	accountKey task.Key
 	account    task.AccountID
-	loginSalt  [16]byte
 	allow      []string // the projects that the account allows (V2)
 	host       host
 	facts      protocol.HostFacts
@@ -57,7 +56,7 @@ func (s *Server) schedule(r *http.Request, body []byte) (*writer, error) {
 	if err := s.admit(r.Context(), c); err != nil {
 		return nil, err
 	}
-	if err := s.identify(r.Context(), c); err != nil {
+	if err := s.identify(r, c); err != nil {
 		return nil, err
 	}
 	done, err := s.turns.take(r.Context(), c.host.id)
@@ -88,7 +87,7 @@ func (s *Server) admit(ctx context.Context, c *contact) error {
 	s.cfg.Node.View(func(st *state.State) {
 		var b *state.BoincAccount
 		if b, known = st.Boinc.ByKey(c.accountKey); known {
-			c.account, c.loginSalt, c.allow, crossProject = b.Account, b.Login.Salt, st.Boinc.Allowed(b), b.CrossProject
+			c.account, c.allow, crossProject = b.Account, st.Boinc.Allowed(b), b.CrossProject
 		}
 		off = st.Cluster().Policy.BoincOff
 	})
@@ -96,7 +95,7 @@ func (s *Server) admit(ctx context.Context, c *contact) error {
 	case off:
 		return errSwitchedOff
 	case !known:
-		return s.unknownKey(ctx)
+		return s.unknownKey(ctx, errAccountKey)
 	}
 	s.fit(c)
 	return s.followCrossProject(ctx, c, crossProject)
@@ -115,15 +114,15 @@ func (s *Server) authenticate(ctx context.Context, c *contact) error {
 	}
 	account, ok := s.verifyWeakKey(key)
 	if !ok {
-		return s.unknownKey(ctx)
+		return s.unknownKey(ctx, errWeakKey)
 	}
 	c.weak, c.accountKey, c.token = true, account, hostToken(c.crossProject)
 	return nil
 }
 
 // unknownKey refuses a key only if this node still leads. A former leader may have missed a new account or password.
-func (s *Server) unknownKey(ctx context.Context) error {
-	return cmp.Or(s.cfg.Node.Verify(ctx), error(errAccountKey))
+func (s *Server) unknownKey(ctx context.Context, refusal error) error {
+	return cmp.Or(s.cfg.Node.Verify(ctx), refusal)
 }
 
 const leastDisk = 512 << 20 // bytes: the application, and a job

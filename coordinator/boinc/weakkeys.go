@@ -5,6 +5,7 @@ import (
 	"crypto/sha256"
 	"encoding/hex"
 	"fmt"
+	"net/http"
 	"slices"
 	"strconv"
 	"strings"
@@ -65,10 +66,14 @@ func (s *Server) verifyWeakKey(k weakKey) (account task.Key, ok bool) {
 // neither secret, and nobody has a private key with which to use Sheaf's own protocol as this host.
 type hostToken state.BoincHash
 
-// newHostToken gives a machine the same token each time it attaches, until the account's password changes.
-func newHostToken(loginSalt [16]byte, mark task.Digest) hostToken {
-	sum := weakHash("token", slices.Concat(loginSalt[:], mark[:]))
-	return hostToken(sum[:])
+// enrolWeak always creates a new host. It ignores the host_cpid, which other projects know and strangers could guess.
+func (s *Server) enrolWeak(r *http.Request, c *contact) error {
+	err := takeBoth(&s.limits.weakHostsFrom, s.cfg.API.Network(r), &s.limits.weakHosts)
+	if err != nil {
+		return errTooManyHosts
+	}
+	c.token = random16()
+	return s.enrol(r.Context(), c, c.token.hostKey())
 }
 
 func (t hostToken) ticket() string {

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"fmt"
 	"net/http"
+	"net/http/httptest"
 	"slices"
 	"strings"
 	"testing"
@@ -44,6 +45,7 @@ func TestWeakKeyEarnsCreditAcrossFailover(t *testing.T) {
 		p.wantIn(p.contact(second), "<result_ack>", "not <hostid>")
 		p.WaitFor("the job to end", func() bool { return p.Job(id).State == "done" })
 		p.wantIn(p.contact(owner), "<user_total_credit>0.000023<")
+		p.wantIn(p.contact(second), "<user_total_credit>0.000012<")
 	})
 }
 
@@ -75,16 +77,15 @@ func TestWeakKeyCannotPoseAsAnotherHost(t *testing.T) {
 	withProject(t, 1, func(p project) {
 		key := p.client("ada").Authenticator
 		weak := p.weakKey(key)
-		liar := p.attach(weak, "liar")
-		liar.WantSeconds = 0
 		for name, key := range map[string]string{"owner": key, "member": weak} {
 			spec := p.spec(1, 1)
 			spec.Name, spec.Args = name, []string{name}
 			id := p.publisher.Submit(spec)
 			victim := p.attach(key, name)
+			liar := p.attach(weak, name) // with the victim's host_cpid
 			liar.Host, liar.Seqno, liar.Jobs = victim.Host, 100, slices.Clone(victim.Jobs)
 			liar.Finish(line)
-			p.wantIn(p.contact(liar), "<hostid>1<", "not "+victim.CrossProject)
+			p.wantIn(p.contact(liar), "<hostid>", "not "+victim.CrossProject)
 			if p.Job(id).State != "running" {
 				p.t.Errorf("the liar reported the %s's task", name)
 			}
@@ -97,7 +98,6 @@ func TestWeakKeyHostKeepsItsIdentity(t *testing.T) {
 	withProject(t, 1, func(p project) {
 		p.publisher.Submit(p.spec(100, 2)) // only requests that change something advance a host's rpc_seqno
 		weak := p.weakKey(p.client("ada").Authenticator)
-		p.attach(weak, "member")
 		c := p.attach(weak, "member")
 		clone := *c
 		p.contact(c)
@@ -120,17 +120,35 @@ func TestForgedAndRevokedWeakKeysAreRefused(t *testing.T) {
 			c.Authenticator = key
 			p.wantIn(p.contact(c), want...)
 		}
-		const invalid = "Invalid or missing account key"
+		const invalid = "This weak account key is not valid"
 		account, _, _ := strings.Cut(weak, "_")
 		_, signature, _ := strings.Cut(p.weakKey(p.client("eve").Authenticator), "_")
-		for _, forged := range []string{account + "_" + signature, "0_" + signature, "4294967295_" + signature, weak[:len(weak)-1]} {
+		for _, forged := range []string{account + "_" + signature, "0_" + signature, "4294967295_" + signature} {
 			try(forged, invalid)
 		}
+		try(weak[:len(weak)-1], "Invalid or missing account key")
 		pass := p.submit("/get_passwd.php", http.StatusOK, "From now on", "auth", key, "email", "ada@example.org", "password", "another one")
 		try(weak, invalid)
 		weak = p.weakKey(key)
 		try(weak, "<userid>", "not <hostid>")
 		p.submit("/home.php", http.StatusOK, "is closed", "pass", pass, "change", "close", "sure", "on")
 		try(weak, invalid)
+	})
+}
+
+func TestNewWeakHostsAreLimitedPerNetwork(t *testing.T) {
+	withProject(t, 1, func(p project) {
+		request := boinctest.NewClient(p.weakKey(p.client("ada").Authenticator), "member").Request()
+		attachFrom := func(address string) string {
+			w, r := httptest.NewRecorder(), httptest.NewRequest(http.MethodPost, boinctest.PathScheduler, bytes.NewReader(request))
+			r.RemoteAddr = address
+			p.Leader().Handler().ServeHTTP(w, r)
+			return w.Body.String()
+		}
+		for range 250 {
+			attachFrom("192.0.2.1:1")
+		}
+		p.wantIn(attachFrom("192.0.2.2:1"), "Too many computers")
+		p.wantIn(attachFrom("198.51.100.1:1"), "<hostid>251<")
 	})
 }
