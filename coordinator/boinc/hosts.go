@@ -67,7 +67,8 @@ func (t *turns) take(ctx context.Context, id task.HostID) (done func(), err erro
 }
 
 // identify finds the host of a request, by BOINC's rules. One that attaches is known again by its host_cpid. One whose
-// rpc_seqno went back is a copy of another's folder, and becomes a host of its own.
+// rpc_seqno went back is a copy of another's folder, and becomes a host of its own. With a weak key, only the hostToken
+// identifies a host.
 func (s *Server) identify(r *http.Request, c *contact) error {
 	var copyOf task.HostID
 	s.cfg.Node.View(func(st *state.State) {
@@ -96,7 +97,7 @@ func (s *Server) identify(r *http.Request, c *contact) error {
 	return s.enrol(r.Context(), c, protocol.PublicKey(c.secret.HostKey(binary.BigEndian.Uint64(mark[:]))))
 }
 
-// enrol makes the account's host that has a key, or renews it, and begins its rpc_seqno again.
+// enrol creates or renews the host with the given key, and resets its rpc_seqno.
 func (s *Server) enrol(ctx context.Context, c *contact, key task.Key) error {
 	c.host.key = key
 	enrol := &state.Enrol{Account: c.accountKey, HostName: shown(c.name, 64), Facts: c.facts}

@@ -78,7 +78,7 @@ func (a *API) Cards() (cards []gpu.Card, err error) {
 	if r == errorNoDevice || r == errorStubLibrary {
 		return nil, nil
 	}
-	if r == errorUnknown { // the library would run that setuid program itself, which the helper's sandbox forbids
+	if r == errorUnknown { // the library would run the setuid nvidia-modprobe itself, which the helper's sandbox forbids
 		return nil, errors.New("CUDA did not start (error 999), probably because /dev/nvidia-uvm is missing; run: nvidia-modprobe -c 0 -u")
 	}
 	var count, version int32
