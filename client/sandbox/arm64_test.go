@@ -5,10 +5,12 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"reflect"
 	"runtime"
 	"testing"
 
 	"github.com/sheafgrid/sheaf/client/sandbox"
+	"github.com/sheafgrid/sheaf/internal/lab/wasmtest"
 )
 
 var arm64 = flag.Bool("arm64", false, "also run programs on an emulated arm64, which takes a minute")
@@ -24,6 +26,20 @@ func TestArm64Conforms(t *testing.T) {
 		t.Skip("needs another processor: on this one TestOutcomesOnRecord says it")
 	}
 	conform(t, emulated(t), []sandbox.Engine{sandbox.EngineCompiler})
+}
+
+func TestArm64AgreesOnEdgePrograms(t *testing.T) {
+	if !*arm64 {
+		t.Skip("needs an emulator: run it with -args -arm64")
+	}
+	q, here, there := request(t), runner(t), emulated(t)
+	q.Inputs, here.Code = nil, nil
+	for i := range *edgePrograms {
+		q.Module = wasmtest.EdgeProgram(*edgeSeed + i)
+		if got, want := run(t, there, q), run(t, here, q); got.Exit != want.Exit || got.Work != want.Work || !reflect.DeepEqual(got.Contents, want.Contents) {
+			t.Errorf("seed %d: got %+v on arm64, want %+v", *edgeSeed+i, got, want)
+		}
+	}
 }
 
 // emulated runs programs in this test, built for arm64.

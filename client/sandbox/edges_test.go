@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"flag"
 	"fmt"
+	"math"
 	"testing"
 
 	"github.com/sheafgrid/sheaf/client/sandbox"
@@ -21,6 +22,7 @@ const (
 	globalSet   = 0x24
 	externRef   = 0x6f
 	f64Copysign = 0xa6
+	i32TruncF64 = 0xaa
 	refNull     = 0xd0
 	refFunc     = 0xd2
 )
@@ -46,6 +48,23 @@ func TestOutcomesOfCopysignAtTheEndOfMemory(t *testing.T) {
 	m.Function("_start", ":", "",
 		wasmtest.I32(0), wasmtest.F64(1), wasmtest.I32(task.WasmPage-8), wasmtest.F64Load, f64Copysign, wasmtest.F64Store)
 	succeedsEverywhere(t, &m)
+}
+
+// wazero 1.12 loses the second operand of this select on x86-64.
+func TestOutcomesOfAFloatSelectAfterAFill(t *testing.T) {
+	var m wasmtest.Module
+	m.Memory(1)
+	zero := wasmtest.I32(0)
+	m.Function("_start", ":", "F", wasmtest.Loop(
+		zero, wasmtest.If(wasmtest.F64(1), wasmtest.Set(0), wasmtest.Else,
+			zero, zero, wasmtest.I32(27), wasmtest.MemoryFill,
+			wasmtest.Get(0), wasmtest.F64(math.NaN()), zero, wasmtest.Select, i32TruncF64, wasmtest.Drop),
+		zero, wasmtest.BrIf(0)))
+	q := request(t)
+	q.Module = m.Bytes()
+	if o := same(t, q); o.Exit != task.ExitIntOverflow {
+		t.Errorf("converting a NaN to an integer ended with %v", o.Exit)
+	}
 }
 
 // wasmtime needs its garbage collector for external references, although here they can only be null.

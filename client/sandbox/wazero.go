@@ -6,6 +6,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"runtime"
 
 	"github.com/tetratelabs/wazero"
 	"github.com/tetratelabs/wazero/api"
@@ -17,15 +18,31 @@ import (
 )
 
 func loadCompiled(ctx context.Context, p *program) (machine, error) {
-	return loadWazero(ctx, p, wazero.NewRuntimeConfig())
+	module, err := compilerWorkaround(p)
+	if err != nil {
+		return nil, fmt.Errorf("%w: %w", ErrEngine, err)
+	}
+	return loadWazero(ctx, p, module, wazero.NewRuntimeConfig())
+}
+
+// compilerWorkaround returns the module without the instructions that wazero miscompiles for this CPU. The meter is
+// already built in, so the counted work does not change.
+func compilerWorkaround(p *program) ([]byte, error) {
+	switch {
+	case len(p.code) > 0: // nothing will be compiled
+		return p.module, nil
+	case runtime.GOARCH == "arm64":
+		return wasm.AvoidRemainders(p.module)
+	}
+	return wasm.AvoidFloatSelects(p.module)
 }
 
 func loadInterpreted(ctx context.Context, p *program) (machine, error) {
-	return loadWazero(ctx, p, wazero.NewRuntimeConfigInterpreter())
+	return loadWazero(ctx, p, p.module, wazero.NewRuntimeConfigInterpreter())
 }
 
 // loadWazero lays a program out in wazero. Errors wrap ErrBadProgram or ErrEngine.
-func loadWazero(ctx context.Context, p *program, config wazero.RuntimeConfig) (machine, error) {
+func loadWazero(ctx context.Context, p *program, module []byte, config wazero.RuntimeConfig) (machine, error) {
 	code, kept := &wazeroCode{program: p}, len(p.code) > 0
 	rt := wazero.NewRuntimeWithConfig(ctx, code.serve(config).
 		WithCoreFeatures(api.CoreFeaturesV2).
@@ -39,7 +56,7 @@ func loadWazero(ctx context.Context, p *program, config wazero.RuntimeConfig) (m
 		return nil, err
 	}
 	var err error
-	guest.code, err = rt.CompileModule(ctx, p.module)
+	guest.code, err = rt.CompileModule(ctx, module)
 	if kept && (err != nil || !code.taken) { // it must never run the empty functions
 		return nil, errors.Join(errTranslation, err)
 	}

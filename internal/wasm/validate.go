@@ -17,6 +17,9 @@ type validator struct {
 	results []ValueType
 	in      instruction
 	tables  int // br_table instructions so far
+
+	slack int                  // added to maxNesting and maxHeight
+	visit func(encoded []byte) // if not nil, it is called after each instruction
 }
 
 // frame is a block that is open.
@@ -57,10 +60,14 @@ func (v *validator) function(i int) error {
 	v.setLocals(t.Params, b.locals)
 	v.pushFrame(opBlock, nil, t.Results)
 	for len(v.frames) > 0 && v.r.err == nil {
+		from := v.r.at
 		v.in.decode(&v.r)
 		if v.r.err == nil {
 			v.step()
 			v.m.changes = v.m.changes || v.in.op.lasting()
+		}
+		if v.r.err == nil && v.visit != nil {
+			v.visit(v.m.bytes[from:v.r.at])
 		}
 	}
 	v.r.finish("a function")
@@ -94,7 +101,7 @@ func (v *validator) local(index uint32) ValueType {
 }
 
 func (v *validator) push(t ValueType) {
-	if len(v.stack) >= maxHeight {
+	if len(v.stack) >= maxHeight+v.slack {
 		v.r.fail(tooLarge("it keeps more than %d values on the stack: split it", maxHeight))
 		return
 	}
@@ -140,7 +147,7 @@ func (v *validator) expectAll(types []ValueType) {
 }
 
 func (v *validator) pushFrame(op opcode, starts, ends []ValueType) {
-	if len(v.frames) > maxNesting {
+	if len(v.frames) > maxNesting+v.slack {
 		v.r.fail(tooLarge("its blocks are nested more than %d deep: split it", maxNesting))
 		return
 	}

@@ -80,16 +80,21 @@ func (w *functionWriter) writeCode(fixes [][]fix) ([]byte, error) {
 	return m.writeEntries(code, roles), nil
 }
 
-func (w *functionWriter) appendLocals(b []byte, groups []localGroup) []byte {
-	n := len(groups) + 1
-	if w.used {
-		n += len(scratchTypes)
-	}
-	b = appendU32(b, uint32(n))
+// appendLocalGroups begins a function's list of locals. The caller appends the given number of further groups.
+func appendLocalGroups(b []byte, groups []localGroup, further int) []byte {
+	b = appendU32(b, uint32(len(groups)+further))
 	for _, g := range groups {
 		b = append(appendU32(b, g.count), byte(g.typ))
 	}
-	b = append(b, 2, byte(I64))
+	return b
+}
+
+func (w *functionWriter) appendLocals(b []byte, groups []localGroup) []byte {
+	further := 1
+	if w.used {
+		further += len(scratchTypes)
+	}
+	b = append(appendLocalGroups(b, groups, further), 2, byte(I64))
 	if w.used {
 		for _, typ := range scratchTypes {
 			b = append(b, 1, byte(typ))
