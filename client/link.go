@@ -23,12 +23,13 @@ import (
 )
 
 type link struct {
-	owner    *journal.Owner   // nil: no cluster has answered yet
-	session  *journal.Session // nil: one must be opened
-	request  *journal.Request // on its way
-	paused   bool             // no task could run when the request was made
-	enrolled bool
-	members  []protocol.Member
+	owner       *journal.Owner   // nil: no cluster has answered yet
+	session     *journal.Session // nil: one must be opened
+	request     *journal.Request // on its way
+	paused      bool             // no task could run when the request was made
+	enrolled    bool
+	members     []protocol.Member
+	fingerprint task.Digest
 
 	failure  error // of the last request; nil: it was answered
 	refusals int   // in a row
@@ -39,7 +40,7 @@ type link struct {
 }
 
 func (l *link) restore(s journal.State) {
-	*l = link{owner: s.Owner, session: s.Session, request: s.Request, enrolled: s.Enrolled, members: s.Members}
+	*l = link{owner: s.Owner, session: s.Session, request: s.Request, enrolled: s.Enrolled, members: s.Members, fingerprint: s.Fingerprint}
 }
 
 func (r *run) call(ctx context.Context, rules plan.Rules, want int, rest time.Duration) error {
@@ -211,6 +212,12 @@ func (r *run) unsend() {
 }
 
 func (r *run) noteMembers() error {
+	if fingerprint := r.remote.Fingerprint(); fingerprint != r.link.fingerprint {
+		if err := r.journal.SetFingerprint(fingerprint); err != nil {
+			return err
+		}
+		r.link.fingerprint = fingerprint
+	}
 	members := r.remote.Members()
 	if len(members) == 0 || slices.Equal(members, r.link.members) {
 		return nil

@@ -151,7 +151,8 @@ func (a *Assembly) openAPI() error {
 	api.Dispatch, api.Archive, api.Log, api.Public, api.Outputs = a.dispatch, released, ledgerlog.New(a.Node, public), public, a.blobs.Uploads()
 	api.Forward, api.Pages, api.Patience, api.Logger = a.parts.Peers.Client(), pages, a.parts.Timing.Heartbeat, a.parts.Logger
 	api.Ready, api.Refused, api.Answered = a.ready, a.counts.refused, a.counts.answered
-	api.SeesDetails, api.ServerPin, api.Holds = a.seesDetails, a.parts.Front.ServerPin, a.parts.Public.Has
+	api.SeesDetails, api.Holds = a.seesDetails, a.parts.Public.Has
+	api.ServerPin, api.Fingerprint = a.parts.Front.ServerPin, a.parts.Front.Fingerprint()
 	if bucket := a.parts.Bucket; bucket != nil {
 		api.Holds = bucket.Public.InPlace
 	}

@@ -172,6 +172,7 @@ type HTTPS struct {
 	Domains    []string   // get certificates for these names from an ACME authority
 	Email      string     // with Domains: where that authority writes to
 	Directory  string     // with Domains: its URL; "": Let's Encrypt
+	Challenges string     // with Domains: another address on which to answer that authority, "host:port"
 }
 
 func (h *HTTPS) kind(listen string) (front.Kind, error) {
@@ -182,6 +183,8 @@ func (h *HTTPS) kind(listen string) (front.Kind, error) {
 		return 0, errors.New("a certificate needs its key: give both --tls-cert and --tls-key")
 	case files && acme, chosen && (files || acme):
 		return 0, errors.New("where the certificate comes from is said twice: give one of --tls-cert with --tls-key, --acme, and --tls")
+	case h.Challenges != "" && !acme:
+		return 0, errors.New("--acme-listen needs --acme DOMAIN")
 	case files:
 		return front.Files, nil
 	case acme:
@@ -242,7 +245,11 @@ func (c *Config) completeHTTPS(host string, port int) error {
 // checkForBOINC refuses an address that BOINC's client could not use, or not safely. It trusts public authorities
 // alone, and sends its account's key with every request.
 func (c *Config) checkForBOINC(kind front.Kind, a protocol.Address, outside bool) error {
-	const what = "get one with --acme DOMAIN, give one with --tls-cert and --tls-key, or put a proxy that has one in front (--tls off --advertise https://DOMAIN)"
+	const what = "get one with --acme DOMAIN, install one with sheaf operator certificate, or put a proxy that has one in front (--tls off --advertise https://DOMAIN)"
+	cert, key := c.HTTPS.Cert, c.HTTPS.Key
+	if _, err := os.Stat(front.Installed(c.Dir)); err == nil && kind == front.Own {
+		kind, cert, key = front.Files, front.Installed(c.Dir), front.Installed(c.Dir)
+	}
 	switch {
 	case kind == front.Own, outside && !a.Pin.IsZero():
 		return fmt.Errorf("--boinc needs a certificate of a public authority, because BOINC's client trusts no other; %s", what)
@@ -253,11 +260,10 @@ func (c *Config) checkForBOINC(kind front.Kind, a protocol.Address, outside bool
 	case kind != front.Files || !outside:
 		return nil
 	}
-	err := front.Trusted(c.HTTPS.Cert, c.HTTPS.Key, a.Hostname(), c.Wall())
-	if err == nil || errors.Is(err, front.ErrFiles) {
-		return err
+	if err := front.Trusted(cert, key, a.Hostname(), c.Wall()); err != nil {
+		return fmt.Errorf("%w. --boinc needs a certificate of a public authority; %s", err, what)
 	}
-	return fmt.Errorf("--boinc needs a certificate of a public authority, with its chain, and BOINC's client would refuse the one in %s (%w); %s", c.HTTPS.Cert, err, what)
+	return nil
 }
 
 // foreignFile names a file in a data folder that no coordinator puts there; "": there is none.

@@ -37,16 +37,17 @@ import (
 // Coordinator is one node of a data folder, ready to run.
 type Coordinator struct {
 	*Assembly
-	cfg      Config
-	disk     *disk.Disk
-	listener net.Listener
-	gate     *gate.Gate // bounds who is connected to the listener
-	link     *uplink.Link
-	port     *peers.Port
-	known    atomic.Pointer[members.Members] // set when the node is put together
-	front    *front.Front
-	feeds    *feeds
-	unlock   func() error
+	cfg        Config
+	disk       *disk.Disk
+	listener   net.Listener
+	challenges net.Listener // for an ACME authority; may be nil
+	gate       *gate.Gate   // bounds who is connected to the listener
+	link       *uplink.Link
+	port       *peers.Port
+	known      atomic.Pointer[members.Members] // set when the node is put together
+	front      *front.Front
+	feeds      *feeds
+	unlock     func() error
 }
 
 // Open takes the data folder and the ports of a node. Run must follow.
@@ -83,6 +84,7 @@ func (c *Coordinator) open(ctx context.Context) (err error) {
 		Dir: c.cfg.Dir, Foreign: foreignFile(c.cfg.Dir), Name: c.cfg.Name, Bootstrap: c.cfg.Bootstrap, Join: c.cfg.Join, Replace: c.cfg.Replace,
 		Token: c.cfg.Token, URL: c.cfg.Advertise, Raft: c.cfg.advertiseRaft, Wall: c.cfg.Wall, Logger: c.cfg.Logger,
 	}
+	previous := c.previousAddress()
 	id, err := start.Identity(ctx, key)
 	if err != nil {
 		return err
@@ -90,7 +92,7 @@ func (c *Coordinator) open(ctx context.Context) (err error) {
 	if err := checkFolders(c.cfg.Dir, id); err != nil {
 		return err
 	}
-	if err := c.openFront(&id); err != nil {
+	if err := c.openFront(&id, previous); err != nil {
 		return err
 	}
 	return c.openParts(ctx, id, key, start)
@@ -219,8 +221,18 @@ func (c *Coordinator) openPort(id members.Identity, key *ecdsa.PrivateKey) error
 	return nil
 }
 
+// previousAddress returns the address that the node announced when it last ran, or zero for a new node.
+func (c *Coordinator) previousAddress() protocol.Address {
+	id, err := members.ReadIdentity(c.cfg.Dir)
+	if err != nil || !id.Begun {
+		return protocol.Address{}
+	}
+	a, _ := protocol.ParseAddress(id.URL) // a restored node has none yet
+	return a
+}
+
 // openFront gets the certificate for clients ready, and notes it in the node's identity.
-func (c *Coordinator) openFront(id *members.Identity) error {
+func (c *Coordinator) openFront(id *members.Identity, previous protocol.Address) error {
 	kind, err := c.cfg.HTTPS.kind(c.cfg.Listen)
 	if err != nil {
 		return err
@@ -234,16 +246,20 @@ func (c *Coordinator) openFront(id *members.Identity) error {
 		return err
 	}
 	h := &c.cfg.HTTPS
+	if h.Challenges != "" {
+		c.challenges, err = net.Listen("tcp", h.Challenges)
+		if err != nil {
+			return fmt.Errorf("--acme-listen: %w", err)
+		}
+	}
 	c.front, err = front.Open(front.Config{
-		Kind: kind, Host: a.Hostname(), Cert: h.Cert, Key: h.Key, Domains: h.Domains, Email: h.Email, Directory: h.Directory,
-		Cache: filepath.Join(c.cfg.Dir, "acme"), Authority: authority, Now: c.cfg.Wall, Logger: c.cfg.Logger,
+		Kind: kind, Address: a, Previous: previous, Dir: c.cfg.Dir, Authority: authority, Cert: h.Cert, Key: h.Key,
+		Domains: h.Domains, Email: h.Email, Directory: h.Directory, Challenges: c.challenges, Now: c.cfg.Wall, Logger: c.cfg.Logger,
 	})
 	if err != nil {
 		return err
 	}
-	if id.URL, err = c.front.Address(c.cfg.Advertise); err != nil {
-		return err
-	}
+	id.URL = c.front.URL()
 	return id.Write(c.cfg.Dir)
 }
 
@@ -334,8 +350,11 @@ func (c *Coordinator) close() error {
 	if c.disk != nil {
 		errs = append(errs, c.disk.Close())
 	}
-	if c.listener != nil {
-		if err := c.listener.Close(); !errors.Is(err, net.ErrClosed) {
+	for _, l := range []net.Listener{c.listener, c.challenges} {
+		if l == nil {
+			continue
+		}
+		if err := l.Close(); !errors.Is(err, net.ErrClosed) {
 			errs = append(errs, err)
 		}
 	}

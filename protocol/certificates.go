@@ -31,13 +31,32 @@ var (
 // Fingerprint is the SHA-256 of a certificate's SubjectPublicKeyInfo. Renewed for the same key, it stays.
 func Fingerprint(c *x509.Certificate) task.Digest { return sha256.Sum256(c.RawSubjectPublicKeyInfo) }
 
+// PinProtocol is the ALPN name by which a caller asks a coordinator for a certificate of the authority with a
+// fingerprint. The coordinator never selects it: the connection speaks HTTP/1.1.
+func PinProtocol(pin task.Digest) string { return "sheaf-pin/" + pin.Short() }
+
 // TLS is the configuration to connect with. now is the wall clock for certificates.
-func (a Address) TLS(now func() time.Time) *tls.Config {
-	return &tls.Config{
-		MinVersion: tls.VersionTLS12, Time: now, ServerName: a.Hostname(),
+func (a Address) TLS(now func() time.Time) *tls.Config { return a.ClusterTLS(task.Digest{}, now) }
+
+// ClusterTLS is like TLS, but also accepts the cluster's own certificate, unless fingerprint is zero. The fingerprint
+// must come from a ClusterView that arrived over a verified connection.
+func (a Address) ClusterTLS(fingerprint task.Digest, now func() time.Time) *tls.Config {
+	c := &tls.Config{
+		MinVersion: tls.VersionTLS12, Time: now, ServerName: a.Hostname(), NextProtos: []string{"http/1.1"},
 		InsecureSkipVerify: true, // VerifyConnection does it, with or without a fingerprint
-		VerifyConnection:   func(s tls.ConnectionState) error { return a.verify(s.PeerCertificates, now()) },
+		VerifyConnection: func(s tls.ConnectionState) error {
+			if !fingerprint.IsZero() && (Address{Pin: fingerprint}).verify(s.PeerCertificates, now()) == nil {
+				return nil
+			}
+			return a.verify(s.PeerCertificates, now())
+		},
 	}
+	for _, pin := range slices.Compact([]task.Digest{a.Pin, fingerprint}) {
+		if !pin.IsZero() {
+			c.NextProtos = append(c.NextProtos, PinProtocol(pin))
+		}
+	}
+	return c
 }
 
 func (a Address) verify(shown []*x509.Certificate, now time.Time) error {

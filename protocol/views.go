@@ -25,6 +25,10 @@ type ClusterView struct {
 	// NewestMeter is the newest version of the meter that every member knows. It is missing where some know no contract
 	// w2, and may not have PathPrograms.
 	NewestMeter uint16 `json:"newest_meter,omitempty"`
+
+	// Fingerprint is that of the cluster's own certificate authority. A client that remembers it can still connect when
+	// a public certificate expires or is removed.
+	Fingerprint task.Digest `json:"fingerprint,omitzero"`
 }
 
 // JobCounts counts jobs by state.

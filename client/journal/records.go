@@ -57,15 +57,16 @@ type Result struct {
 
 // State is everything in a journal but the publishers' keys.
 type State struct {
-	Owner    *Owner   // nil before SetOwner
-	Session  *Session // nil before OpenSession
-	Enrolled bool
-	Request  *Request // nil when none is on its way
-	Held     []Held   // by number
-	Members  []protocol.Member
-	Traffic  Traffic // of the last day on which it was recorded
-	Learned  Learned
-	Shares   []plan.Share // what projects had of the machine, where its owner weighs them
+	Owner       *Owner   // nil before SetOwner
+	Session     *Session // nil before OpenSession
+	Enrolled    bool
+	Request     *Request // nil when none is on its way
+	Held        []Held   // by number
+	Members     []protocol.Member
+	Fingerprint task.Digest // of the cluster's own authority; zero if it is not known
+	Traffic     Traffic     // of the last day on which it was recorded
+	Learned     Learned
+	Shares      []plan.Share // what projects had of the machine, where its owner weighs them
 }
 
 // Learned is what the machine found out about itself. To lose it costs estimates alone.
@@ -103,6 +104,10 @@ type membersBytes struct {
 	Members []protocol.Member `msgpack:"m,omitempty"`
 }
 
+type digestBytes struct {
+	Digest task.Digest `msgpack:"d"`
+}
+
 type keyBytes struct {
 	Key task.Key `msgpack:"k"`
 }
@@ -122,6 +127,7 @@ const (
 	frameLearned uint16 = 11
 	frameShares  uint16 = 12
 	frameList    uint16 = 13 // all of a journal in a browser
+	frameDigest  uint16 = 14
 )
 
 const maxValue = protocol.MaxReply // bounds a value, in bytes: an attempt comes out of a reply, and a report goes into an envelope
@@ -133,15 +139,16 @@ var (
 	bucketResults    = []byte("results")    // number → Result
 	bucketPublishers = []byte("publishers") // project → keyBytes
 
-	keySchema   = []byte("schema")
-	keyOwner    = []byte("owner")
-	keySession  = []byte("session")
-	keyRequest  = []byte("request")
-	keyEnrolled = []byte("enrolled")
-	keyMembers  = []byte("members")
-	keyTraffic  = []byte("traffic")
-	keyLearned  = []byte("learned")
-	keyShares   = []byte("shares")
+	keySchema      = []byte("schema")
+	keyOwner       = []byte("owner")
+	keySession     = []byte("session")
+	keyRequest     = []byte("request")
+	keyEnrolled    = []byte("enrolled")
+	keyMembers     = []byte("members")
+	keyFingerprint = []byte("fingerprint")
+	keyTraffic     = []byte("traffic")
+	keyLearned     = []byte("learned")
+	keyShares      = []byte("shares")
 )
 
 func attemptKey(id task.AttemptID) []byte { return binary.BigEndian.AppendUint64(nil, uint64(id)) }
@@ -200,6 +207,7 @@ func readMeta(meta *bucket) (s State, err error) {
 	var enrolled flagBytes
 	var members membersBytes
 	var shares sharesBytes
+	var fingerprint digestBytes
 	s.Owner, s.Session, s.Request = &Owner{}, &Session{}, &Request{}
 	for _, v := range []struct {
 		key  []byte
@@ -212,6 +220,7 @@ func readMeta(meta *bucket) (s State, err error) {
 		{keyRequest, frameRequest, s.Request, func() { s.Request = nil }},
 		{keyEnrolled, frameFlag, &enrolled, nil},
 		{keyMembers, frameMembers, &members, nil},
+		{keyFingerprint, frameDigest, &fingerprint, nil},
 		{keyTraffic, frameTraffic, &s.Traffic, nil},
 		{keyLearned, frameLearned, &s.Learned, nil},
 		{keyShares, frameShares, &shares, nil},
@@ -224,7 +233,7 @@ func readMeta(meta *bucket) (s State, err error) {
 			v.none()
 		}
 	}
-	s.Enrolled, s.Members, s.Shares = enrolled.Set, members.Members, shares.Shares
+	s.Enrolled, s.Members, s.Shares, s.Fingerprint = enrolled.Set, members.Members, shares.Shares, fingerprint.Digest
 	return s, nil
 }
 
@@ -333,6 +342,11 @@ func (j *Journal) SetEnrolled(enrolled bool) error {
 // SetMembers records which coordinators there are.
 func (j *Journal) SetMembers(m []protocol.Member) error {
 	return j.set(keyMembers, frameMembers, membersBytes{m})
+}
+
+// SetFingerprint records the fingerprint of the cluster's own authority.
+func (j *Journal) SetFingerprint(d task.Digest) error {
+	return j.set(keyFingerprint, frameDigest, digestBytes{d})
 }
 
 // SetTraffic records how much went over the network.

@@ -98,6 +98,8 @@ func (r *Remote) clusterAt(ctx context.Context, at protocol.Address) (protocol.C
 		return view, err
 	}
 	r.learn(view.Members, view.Leader)
+	r.lines.trust(at, view.Fingerprint)
+	r.sawCluster.Store(true)
 	if view.Leader != "" { // else it stands still, and may leap before the next reading is signed
 		r.tell(view.Time)
 	}

@@ -4,6 +4,7 @@ import (
 	"net/http"
 	"net/url"
 	"sync/atomic"
+	"time"
 
 	"github.com/sheafgrid/sheaf/protocol"
 )
@@ -11,6 +12,6 @@ import (
 // Through is a Remote's own transport to an address, by a proxy that no environment names.
 func Through(a protocol.Address, proxy *url.URL) *http.Transport {
 	t := newTransport(a, new(atomic.Uint64), new(atomic.Int64))
-	t.Proxy = http.ProxyURL(proxy)
+	t.Proxy, t.TLSClientConfig = http.ProxyURL(proxy), a.TLS(time.Now)
 	return t
 }

@@ -11,6 +11,7 @@ import (
 
 	"github.com/sheafgrid/sheaf/client/remote/http"
 	"github.com/sheafgrid/sheaf/protocol"
+	"github.com/sheafgrid/sheaf/task"
 )
 
 // lines are the connections to coordinators, by address: none is used under another fingerprint.
@@ -21,6 +22,28 @@ type lines struct {
 	mu       sync.Mutex
 	to       map[protocol.Address]*line
 	sessions sessions // outlive the lines, which are dropped when this machine has slept
+
+	fingerprint task.Digest // see Remote.Fingerprint
+}
+
+// verifies reports whether this package checks the certificate at an address, rather than a browser or nobody.
+func (l *lines) verifies(a protocol.Address) bool { return direct && l.fixed == nil && a.Encrypted() }
+
+// trust remembers the fingerprint that the coordinator at an address has named.
+func (l *lines) trust(at protocol.Address, fingerprint task.Digest) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if !l.verifies(at) || fingerprint.IsZero() || fingerprint == l.fingerprint {
+		return
+	}
+	first := l.fingerprint.IsZero()
+	l.fingerprint = fingerprint
+	for a, c := range l.to {
+		if !first || a.Pin != fingerprint {
+			c.CloseIdleConnections()
+			delete(l.to, a)
+		}
+	}
 }
 
 type line struct {

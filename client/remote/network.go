@@ -25,6 +25,7 @@ func (l *lines) connect(c *line, a protocol.Address) {
 	c.Transport = l.fixed
 	if l.fixed == nil {
 		t := newTransport(a, &l.moved, &c.last)
+		t.TLSClientConfig = a.ClusterTLS(l.fingerprint, time.Now)
 		t.TLSClientConfig.ClientSessionCache = l.sessions.of(a)
 		c.Transport = t
 	}
@@ -73,7 +74,6 @@ func newTransport(a protocol.Address, moved *atomic.Uint64, last *atomic.Int64) 
 			}
 			return counted{c, moved, last}, nil
 		},
-		TLSClientConfig:        a.TLS(time.Now),
 		TLSHandshakeTimeout:    10 * time.Second,
 		IdleConnTimeout:        90 * time.Second,
 		MaxIdleConnsPerHost:    8,

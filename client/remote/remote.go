@@ -14,6 +14,7 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/sheafgrid/sheaf/client/remote/http"
@@ -27,6 +28,9 @@ type Config struct {
 	URLs    []string          // addresses of coordinators; one is enough
 	Members []protocol.Member // learned in an earlier run
 	Cluster task.ClusterID    // the only one to speak to; zero: that of the first answer
+
+	// Fingerprint is Remote.Fingerprint from an earlier run, or zero.
+	Fingerprint task.Digest
 
 	// PlainHTTP allows http:// addresses beyond this machine, although others can read what is said there.
 	PlainHTTP bool
@@ -47,6 +51,8 @@ type Remote struct {
 	cfg   Config
 	given []protocol.Address // Config.URLs, parsed
 	lines lines
+
+	sawCluster atomic.Bool // a ClusterView has arrived since Open
 
 	mu        sync.Mutex
 	cluster   task.ClusterID
@@ -81,7 +87,7 @@ func Open(cfg Config) (*Remote, error) {
 	case cfg.Random == nil || cfg.Logger == nil:
 		return nil, errors.New("remote: no source of randomness, or no logger, was given")
 	}
-	r.lines.fixed = cfg.Transport
+	r.lines.fixed, r.lines.fingerprint = cfg.Transport, cfg.Fingerprint
 	r.learn(cfg.Members, "")
 	return r, nil
 }
@@ -120,6 +126,14 @@ func (r *Remote) ClusterID() task.ClusterID {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	return r.cluster
+}
+
+// Fingerprint returns that of the cluster's own authority, or zero if no coordinator has named it. Certificates of that
+// authority are accepted at every address, so the cluster stays reachable when it changes certificates.
+func (r *Remote) Fingerprint() task.Digest {
+	r.lines.mu.Lock()
+	defer r.lines.mu.Unlock()
+	return r.lines.fingerprint
 }
 
 const maxMembers = 64 // how many coordinators are remembered
@@ -264,6 +278,9 @@ func (r *Remote) Send(ctx context.Context, frame []byte) (*protocol.Reply, error
 	var reply *protocol.Reply
 	err := r.try(ctx, func(ctx context.Context, at protocol.Address) (err error) {
 		reply, err = r.sendTo(ctx, at, frame)
+		if err == nil && r.lines.verifies(at) && !r.sawCluster.Load() {
+			_, _ = r.clusterAt(ctx, at) // a client that resumes a session has no other occasion to learn the fingerprint
+		}
 		return err
 	})
 	if err != nil {

@@ -28,7 +28,7 @@ func must[T any](v T, err error) T {
 // each connection after one request, and notes whether that connection resumed a session.
 func restoredSite(t testing.TB) (protocol.Address, *atomic.Bool) {
 	first, next := must(peers.NewAuthority(must(peers.NewKey()))), must(peers.NewAuthority(must(peers.NewKey())))
-	f := must(front.Open(front.Config{Kind: front.Own, Host: "127.0.0.1", Authority: must(next.Endorsed(must(first.Endorse(next)))), Now: time.Now}))
+	f := must(front.Open(front.Config{Kind: front.Own, Address: protocol.Address{Base: "https://127.0.0.1"}, Dir: t.TempDir(), Authority: must(next.Endorsed(must(first.Endorse(next)))), Now: time.Now}))
 	resumed := new(atomic.Bool)
 	s := httptest.NewUnstartedServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		resumed.Store(r.TLS.DidResume)

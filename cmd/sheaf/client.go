@@ -308,6 +308,10 @@ func (c *clientCommand) introduce(a *app, log *slog.Logger, rules plan.Rules) (c
 		a.Say("%v. The client keeps trying.", err)
 		sayAllowed(a, rules, nil)
 		return cluster, nil
+	case err != nil && a.Context.Err() == nil && isThere(filepath.Join(c.Data, clientMark)): // a service repeats its first --join
+		a.Say("The address in --join does not work (%v). Trying the coordinators that this client already knows.", err)
+		sayAllowed(a, rules, nil)
+		return cluster, nil
 	case err != nil:
 		return cluster, err
 	}

@@ -280,7 +280,8 @@ type httpsFlags struct {
 	TLS           string   `help:"Encryption if you give no certificate: auto makes one, unless only this machine can connect; own always makes one; off uses HTTP, for a proxy that does HTTPS. Default: auto." name:"tls" enum:"auto,own,off" default:"auto" placeholder:"MODE"`
 	TLSCert       string   `help:"File with the certificate and its chain (PEM). It is read again when it changes." name:"tls-cert" type:"path" placeholder:"FILE"`
 	TLSKey        string   `help:"File with the certificate's key (PEM)." name:"tls-key" type:"path" placeholder:"FILE"`
-	ACME          []string `help:"Get a certificate for this name from Let's Encrypt. You accept its terms. Port 443 of the name must lead to --listen." name:"acme" placeholder:"DOMAIN"`
+	ACME          []string `help:"Get a certificate for this name from Let's Encrypt. You accept its terms. Port 443 of the name must lead to --listen or --acme-listen." name:"acme" placeholder:"DOMAIN"`
+	ACMEListen    string   `help:"With --acme: also answer the authority here, usually :443, so that clients can keep their port." name:"acme-listen" placeholder:"HOST:PORT"`
 	ACMEEmail     string   `help:"With --acme: your e-mail address, for the authority's warnings." name:"acme-email" placeholder:"ADDRESS"`
 	ACMEDirectory string   `help:"With --acme: another authority than Let's Encrypt." name:"acme-directory" placeholder:"URL"`
 }
@@ -288,7 +289,7 @@ type httpsFlags struct {
 func (f *httpsFlags) https() coordinator.HTTPS {
 	return coordinator.HTTPS{
 		Encryption: coordinator.Encryption(f.TLS), Cert: f.TLSCert, Key: f.TLSKey,
-		Domains: f.ACME, Email: f.ACMEEmail, Directory: f.ACMEDirectory,
+		Domains: f.ACME, Email: f.ACMEEmail, Directory: f.ACMEDirectory, Challenges: f.ACMEListen,
 	}
 }
 

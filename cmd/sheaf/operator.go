@@ -320,30 +320,31 @@ func inFolderOf(account, name string) bool {
 }
 
 type operatorCommand struct {
-	Members    operatorMembersCommand    `cmd:"" help:"Show the state of each coordinator."`
-	Health     operatorHealthCommand     `cmd:"" help:"Check whether all coordinators are well."`
-	Add        operatorAddCommand        `cmd:"" help:"Wait until a new coordinator has its vote, or keep one that you were removing."`
-	Remove     operatorRemoveCommand     `cmd:"" help:"Remove a coordinator for good, after copying what it stores."`
-	Transfer   operatorTransferCommand   `cmd:"" help:"Let another coordinator lead."`
-	Keys       operatorKeysCommand       `cmd:"" help:"List, add, remove and replace the keys of operators."`
-	Publishers operatorPublishersCommand `cmd:"" help:"Show or choose who may publish programs and submit jobs."`
-	Ban        operatorBanCommand        `cmd:"" help:"Keep an account or a machine out for some time."`
-	Unban      operatorUnbanCommand      `cmd:"" help:"Lift a ban."`
-	Bans       operatorBansCommand       `cmd:"" help:"List the bans that hold now."`
-	Cancel     operatorCancelCommand     `cmd:"" help:"Cancel anybody's job."`
-	Forget     operatorForgetCommand     `cmd:"" help:"Delete the results of anybody's jobs, after a notice."`
-	Usage      operatorUsageCommand      `cmd:"" help:"Show who uses how much disk, work and transfer."`
-	Policy     operatorPolicyCommand     `cmd:"" help:"Show or change how computing power is shared, and what it costs."`
-	Admit      operatorAdmitCommand      `cmd:"" help:"Put a project into a class: newcomer, education, civic or open."`
-	Mirror     operatorMirrorCommand     `cmd:"" help:"Announce a mirror, or remove one."`
-	Python     operatorPythonCommand     `cmd:"" help:"Publish the runtime for Python, for publishers who have none."`
-	BOINC      operatorBOINCCommand      `cmd:"" help:"Sign the program that BOINC's volunteers run, and keep its key." name:"boinc"`
-	Backup     operatorBackupCommand     `cmd:"" help:"Back up a running cluster."`
-	Fsck       operatorFsckCommand       `cmd:"" help:"Check a backup, or the data folder of a stopped node."`
-	Restore    operatorRestoreCommand    `cmd:"" help:"Make the first node of a new cluster from a backup."`
-	Token      operatorTokenCommand      `cmd:"" help:"Make a token with which one more coordinator can join."`
-	Storage    operatorStorageCommand    `cmd:"" help:"Show how much space the coordinators' disks have."`
-	Task       operatorTaskCommand       `cmd:"" help:"Show what each machine returned for a task, and where results differ."`
+	Members     operatorMembersCommand     `cmd:"" help:"Show the state of each coordinator."`
+	Health      operatorHealthCommand      `cmd:"" help:"Check whether all coordinators are well."`
+	Add         operatorAddCommand         `cmd:"" help:"Wait until a new coordinator has its vote, or keep one that you were removing."`
+	Remove      operatorRemoveCommand      `cmd:"" help:"Remove a coordinator for good, after copying what it stores."`
+	Transfer    operatorTransferCommand    `cmd:"" help:"Let another coordinator lead."`
+	Keys        operatorKeysCommand        `cmd:"" help:"List, add, remove and replace the keys of operators."`
+	Publishers  operatorPublishersCommand  `cmd:"" help:"Show or choose who may publish programs and submit jobs."`
+	Ban         operatorBanCommand         `cmd:"" help:"Keep an account or a machine out for some time."`
+	Unban       operatorUnbanCommand       `cmd:"" help:"Lift a ban."`
+	Bans        operatorBansCommand        `cmd:"" help:"List the bans that hold now."`
+	Cancel      operatorCancelCommand      `cmd:"" help:"Cancel anybody's job."`
+	Forget      operatorForgetCommand      `cmd:"" help:"Delete the results of anybody's jobs, after a notice."`
+	Usage       operatorUsageCommand       `cmd:"" help:"Show who uses how much disk, work and transfer."`
+	Policy      operatorPolicyCommand      `cmd:"" help:"Show or change how computing power is shared, and what it costs."`
+	Admit       operatorAdmitCommand       `cmd:"" help:"Put a project into a class: newcomer, education, civic or open."`
+	Mirror      operatorMirrorCommand      `cmd:"" help:"Announce a mirror, or remove one."`
+	Python      operatorPythonCommand      `cmd:"" help:"Publish the runtime for Python, for publishers who have none."`
+	BOINC       operatorBOINCCommand       `cmd:"" help:"Sign the program that BOINC's volunteers run, and keep its key." name:"boinc"`
+	Certificate operatorCertificateCommand `cmd:"" help:"Install, renew, show or remove a coordinator's public certificate."`
+	Backup      operatorBackupCommand      `cmd:"" help:"Back up a running cluster."`
+	Fsck        operatorFsckCommand        `cmd:"" help:"Check a backup, or the data folder of a stopped node."`
+	Restore     operatorRestoreCommand     `cmd:"" help:"Make the first node of a new cluster from a backup."`
+	Token       operatorTokenCommand       `cmd:"" help:"Make a token with which one more coordinator can join."`
+	Storage     operatorStorageCommand     `cmd:"" help:"Show how much space the coordinators' disks have."`
+	Task        operatorTaskCommand        `cmd:"" help:"Show what each machine returned for a task, and where results differ."`
 }
 
 type operatorTokenCommand struct {

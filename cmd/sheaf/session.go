@@ -64,7 +64,8 @@ func (f *serverFlags) reader(a *app) (*session, error) {
 		return nil, terminal.Usagef("which cluster? Name one of its coordinators with --server URL, or set SHEAF_SERVER")
 	}
 	f.Account = cmp.Or(f.Account, accountFile()) // the variable may be set to nothing
-	r, err := f.open(a, remote.Config{URLs: f.Server})
+	clusters := readKnown(knownFile())
+	r, err := f.open(a, remote.Config{URLs: f.Server, Fingerprint: clusters.fingerprintFor(f.Server)})
 	if err != nil {
 		return nil, terminal.WithExit(err, terminal.ExitUsage)
 	}
@@ -79,14 +80,19 @@ func (f *serverFlags) reader(a *app) (*session, error) {
 		}
 	})
 	defer slow.Stop()
-	if r, err = f.find(a, r, &said); err != nil {
+	named := r
+	if r, err = f.find(a, named, &said); err != nil {
 		if a.Context.Err() != nil {
 			return nil, a.Context.Err()
 		}
 		return nil, err
 	}
 	context.AfterFunc(a.Context, r.Close) // which ends with the command
-	remember(knownFile(), r, f.Server)
+	given := f.Server
+	if r != named { // the named addresses have not confirmed that they belong to this cluster
+		given = nil
+	}
+	remember(knownFile(), r, given)
 	key, _ := identity.Load(f.Account, identity.Account) // without one, what is public is read
 	s := &session{account.New(r, key), strings.Join(f.Server, ",")}
 	if f.PlainHTTP {
@@ -185,7 +191,7 @@ func (f *serverFlags) known(a *app) *remote.Remote {
 	if len(urls) == 0 {
 		return nil
 	}
-	r, err := f.open(a, remote.Config{URLs: urls, Cluster: c.Cluster})
+	r, err := f.open(a, remote.Config{URLs: urls, Cluster: c.Cluster, Fingerprint: c.Fingerprint})
 	if err != nil {
 		return nil // what was kept then is of no use under today's flags
 	}
@@ -228,6 +234,8 @@ type knownCluster struct {
 	Cluster task.ClusterID    `json:"cluster"`
 	Given   []string          `json:"given"` // addresses under which the person knows it
 	Members []protocol.Member `json:"members"`
+
+	Fingerprint task.Digest `json:"fingerprint,omitzero"` // see remote.Remote.Fingerprint
 }
 
 // Bounds on the file: clusters, addresses of each, bytes.
@@ -267,6 +275,17 @@ func (k *knownClusters) find(urls []string) (knownCluster, bool) {
 	return knownCluster{}, false
 }
 
+// fingerprintFor returns the fingerprint that a cluster named when it last answered at these addresses. It is zero if
+// the user names a fingerprint, since only that one is meant. Lists of members do not count: a cluster could list another's.
+func (k *knownClusters) fingerprintFor(urls []string) task.Digest {
+	for _, c := range k.Clusters {
+		if !slices.ContainsFunc(urls, func(u string) bool { return strings.Contains(u, "#") || !slices.Contains(c.Given, base(u)) }) {
+			return c.Fingerprint
+		}
+	}
+	return task.Digest{}
+}
+
 // base is an address without its fingerprint, which may have changed.
 func base(url string) string {
 	a, err := protocol.ParseAddress(url)
@@ -277,20 +296,19 @@ func base(url string) string {
 }
 
 // learn notes the members of a cluster, and reports whether anything is new.
-func (k *knownClusters) learn(id task.ClusterID, urls []string, members []protocol.Member) bool {
-	c := knownCluster{Cluster: id, Members: members}
+func (k *knownClusters) learn(c knownCluster, urls []string) bool {
 	for _, u := range urls {
 		c.Given = append(c.Given, base(u))
 	}
-	i := slices.IndexFunc(k.Clusters, func(c knownCluster) bool { return c.Cluster == id })
+	i := slices.IndexFunc(k.Clusters, func(old knownCluster) bool { return old.Cluster == c.Cluster })
 	if i >= 0 {
 		old := k.Clusters[i]
 		for _, g := range old.Given {
-			if !slices.Contains(c.Given, g) {
+			if c.Fingerprint == old.Fingerprint && !slices.Contains(c.Given, g) { // any server can claim a cluster's ID
 				c.Given = append(c.Given, g)
 			}
 		}
-		if i == 0 && len(c.Given) == len(old.Given) && slices.Equal(c.Members, old.Members) {
+		if i == 0 && len(c.Given) == len(old.Given) && slices.Equal(c.Members, old.Members) && c.Fingerprint == old.Fingerprint {
 			return false
 		}
 		k.Clusters = slices.Delete(k.Clusters, i, i+1)
@@ -308,7 +326,7 @@ func remember(path string, r *remote.Remote, urls []string) {
 		return
 	}
 	k := readKnown(path)
-	if !k.learn(r.ClusterID(), urls, members) {
+	if !k.learn(knownCluster{Cluster: r.ClusterID(), Members: members, Fingerprint: r.Fingerprint()}, urls) {
 		return
 	}
 	b, err := json.MarshalIndent(k, "", "  ")

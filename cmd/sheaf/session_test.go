@@ -23,10 +23,10 @@ func TestKnownClusters(t *testing.T) {
 	pin := task.Sum([]byte("key")).String()
 	members := []protocol.Member{{Node: "n1", URL: "https://one.example:7710/#sha256=" + pin}, {Node: "n2", URL: "https://two.example:7710/#sha256=" + pin}}
 	var k knownClusters
-	if !k.learn(task.ClusterID{1}, []string{"https://one.example:7710/#sha256=" + pin}, members) {
+	if !k.learn(knownCluster{Cluster: task.ClusterID{1}, Members: members}, []string{"https://one.example:7710/#sha256=" + pin}) {
 		t.Error("a new cluster is nothing new")
 	}
-	if k.learn(task.ClusterID{1}, []string{"https://one.example:7710"}, members) {
+	if k.learn(knownCluster{Cluster: task.ClusterID{1}, Members: members}, []string{"https://one.example:7710"}) {
 		t.Error("the same again is something new")
 	}
 	for url, want := range map[string]bool{
@@ -38,7 +38,7 @@ func TestKnownClusters(t *testing.T) {
 		}
 	}
 	for i := range 100 {
-		k.learn(task.ClusterID{2, byte(i)}, []string{fmt.Sprintf("https://c%d.example", i)}, members[:1])
+		k.learn(knownCluster{Cluster: task.ClusterID{2, byte(i)}, Members: members[:1]}, []string{fmt.Sprintf("https://c%d.example", i)})
 	}
 	if _, ok := k.find([]string{"https://two.example:7710"}); ok || len(k.Clusters) != maxKnownClusters {
 		t.Errorf("%d clusters are kept, the oldest still: %t; want %d without it", len(k.Clusters), ok, maxKnownClusters)

@@ -1,11 +1,11 @@
 package front_test
 
 import (
+	"cmp"
 	"context"
 	"crypto/ecdsa"
 	"crypto/elliptic"
 	"crypto/rand"
-	"crypto/tls"
 	"crypto/x509"
 	"crypto/x509/pkix"
 	"encoding/pem"
@@ -16,6 +16,7 @@ import (
 	"math/big"
 	"net"
 	"net/http"
+	"net/http/httptest"
 	"os"
 	"path/filepath"
 	"strings"
@@ -29,6 +30,8 @@ import (
 	"github.com/sheafgrid/sheaf/protocol"
 	"github.com/sheafgrid/sheaf/task"
 )
+
+var one = protocol.Address{Base: "https://one.example:1"}
 
 func authority(t *testing.T) *peers.Authority {
 	t.Helper()
@@ -119,6 +122,7 @@ func get(c *http.Client, url string) (from string, serial *big.Int, err error) {
 func open(t *testing.T, c front.Config) *front.Front {
 	t.Helper()
 	c.Now, c.Logger = time.Now, slog.New(slog.DiscardHandler)
+	c.Dir, c.Authority = cmp.Or(c.Dir, t.TempDir()), cmp.Or(c.Authority, authority(t))
 	f, err := front.Open(c)
 	if err != nil {
 		t.Fatal(err)
@@ -131,7 +135,7 @@ func open(t *testing.T, c front.Config) *front.Front {
 func TestOwnCertificate(t *testing.T) {
 	a := authority(t)
 	for range 2 {
-		f := open(t, front.Config{Kind: front.Own, Host: "one.example", Authority: a})
+		f := open(t, front.Config{Kind: front.Own, Address: one, Authority: a})
 		if f.Pin() != a.Fingerprint() {
 			t.Fatalf("its fingerprint is %s, want the authority's, %s", f.Pin(), a.Fingerprint())
 		}
@@ -145,8 +149,8 @@ func TestOwnCertificate(t *testing.T) {
 		if _, _, err := get(client(t, url, task.Digest{}), url); !errors.Is(err, protocol.ErrUntrusted) {
 			t.Errorf("without: got %v, want ErrUntrusted", err)
 		}
-		if text, err := f.Address("https://one.example:1"); err != nil || text != "https://one.example:1/#sha256="+a.Fingerprint().String() {
-			t.Errorf("the address for clients is %q, %v", text, err)
+		if text := f.URL(); text != "https://one.example:1/#sha256="+a.Fingerprint().String() {
+			t.Errorf("the address for clients is %q", text)
 		}
 	}
 }
@@ -162,7 +166,7 @@ func TestEndorsedCertificate(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	f := open(t, front.Config{Kind: front.Own, Host: "one.example", Authority: seen})
+	f := open(t, front.Config{Kind: front.Own, Address: one, Authority: seen})
 	url := serve(t, f)
 	if _, _, err := get(client(t, url, first.Fingerprint()), url); err != nil || f.Pin() != first.Fingerprint() {
 		t.Errorf("with the first fingerprint: %v; it tells of %s", err, f.Pin())
@@ -186,7 +190,7 @@ func TestFilesAreReplacedWhileClientsAreConnected(t *testing.T) {
 	dir := t.TempDir()
 	cert, key := filepath.Join(dir, "cert.pem"), filepath.Join(dir, "key.pem")
 	first := write(t, cert, key, 1)
-	f := open(t, front.Config{Kind: front.Files, Host: "one.example", Cert: cert, Key: key})
+	f := open(t, front.Config{Kind: front.Files, Address: one, Cert: cert, Key: key})
 	if f.Pin() != first {
 		t.Errorf("a certificate that nobody trusts: its fingerprint is %s, want %s", f.Pin(), first)
 	}
@@ -205,7 +209,6 @@ func TestFilesAreReplacedWhileClientsAreConnected(t *testing.T) {
 	reload(false, nil)
 	write(t, cert, "", 2) // its key is still the old one
 	reload(false, front.ErrFiles)
-	reload(false, nil) // it is complained about once
 	second := write(t, cert, key, 3)
 	reload(true, nil)
 	if again, serial, err := get(connected, url); err != nil || again != from || serial.Int64() != 1 {
@@ -226,7 +229,7 @@ func TestFilesAreReplacedWhileClientsAreConnected(t *testing.T) {
 func TestFilesThatAreNone(t *testing.T) {
 	dir := t.TempDir()
 	cert, key := filepath.Join(dir, "cert.pem"), filepath.Join(dir, "key.pem")
-	c := front.Config{Kind: front.Files, Host: "one.example", Cert: cert, Key: key, Now: time.Now, Logger: slog.New(slog.DiscardHandler)}
+	c := front.Config{Kind: front.Files, Address: one, Cert: cert, Key: key, Now: time.Now, Logger: slog.New(slog.DiscardHandler)}
 	if _, err := front.Open(c); !errors.Is(err, front.ErrFiles) || !strings.Contains(err.Error(), "cert.pem") {
 		t.Errorf("no files: got %v, want ErrFiles with the name", err)
 	}
@@ -244,7 +247,7 @@ func TestCertificateEnds(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		cert, key, log := filepath.Join(dir, "cert.pem"), filepath.Join(dir, "key.pem"), &lines{}
 		write(t, cert, key, 1) // for an hour
-		f, err := front.Open(front.Config{Kind: front.Files, Host: "one.example", Cert: cert, Key: key, Now: time.Now, Logger: slog.New(slog.NewTextHandler(log, nil))})
+		f, err := front.Open(front.Config{Kind: front.Files, Address: one, Cert: cert, Key: key, Authority: authority(t), Now: time.Now, Logger: slog.New(slog.NewTextHandler(log, nil))})
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -298,32 +301,49 @@ func (l *lines) count() int {
 	return l.n
 }
 
-// ACME has nothing to show before it was asked, takes only the names that it was
-// given, and says once, not at each connection, that it gets no certificate.
 func TestACMEWithoutAnAuthority(t *testing.T) {
-	log := &lines{}
-	f, err := front.Open(front.Config{
-		Kind: front.ACME, Domains: []string{"one.example"}, Directory: "http://127.0.0.1:1/directory", Cache: t.TempDir(),
-		Now: time.Now, Logger: slog.New(slog.NewTextHandler(log, nil)),
-	})
-	if err != nil {
-		t.Fatal(err)
-	}
-	if !f.Pin().IsZero() {
-		t.Errorf("its fingerprint is %s, want none", f.Pin())
-	}
+	down := httptest.NewServer(http.NotFoundHandler())
+	defer down.Close()
+	f := open(t, front.Config{Kind: front.ACME, Address: one, Domains: []string{"one.example"}, Directory: down.URL})
+	run(t, f)
+	await(t, "a warning", func() bool { return strings.Contains(f.Warning(), "cannot get a certificate for one.example") })
 	url := serve(t, f)
-	for _, k := range []struct {
-		name string
-		told int
-	}{{"two.example", 0}, {"one.example", 1}, {"ONE.example", 1}} {
-		conn, err := tls.Dial("tcp", strings.TrimPrefix(url, "https://"), &tls.Config{ServerName: k.name, InsecureSkipVerify: true})
-		if err == nil {
-			_ = conn.Close()
-			t.Errorf("a certificate for %s was shown", k.name)
+	if _, _, err := get(client(t, url, f.Fingerprint()), url); err != nil || f.Pin() != f.Fingerprint() {
+		t.Errorf("the node announces %s, and a pinned client gets %v", f.URL(), err)
+	}
+}
+
+// run runs a front until the test ends.
+func run(t *testing.T, f *front.Front) {
+	ended := make(chan error, 1)
+	go func() { ended <- f.Run(t.Context()) }()
+	t.Cleanup(func() {
+		if err := <-ended; err != nil {
+			t.Error(err)
 		}
-		if log.count() != k.told {
-			t.Errorf("after asking for %s, %d complaints were logged, want %d", k.name, log.count(), k.told)
+	})
+}
+
+func await(t *testing.T, what string, done func() bool) {
+	t.Helper()
+	for deadline := time.Now().Add(2 * time.Minute); !done(); time.Sleep(20 * time.Millisecond) {
+		if time.Now().After(deadline) {
+			t.Fatal("timed out waiting for", what)
+		}
+	}
+}
+
+func TestPlainHTTPIsRedirected(t *testing.T) {
+	url := strings.Replace(serve(t, open(t, front.Config{Kind: front.Own, Address: one})), "https:", "http:", 1)
+	c := http.Client{CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse }}
+	for path, redirected := range map[string]bool{"/give?project=a": true, "//other.example/%0d%0a": true, "/v1/cluster": false, "/lookup_account.php": false} {
+		res, err := c.Get(url + path)
+		if err != nil {
+			t.Fatal(err)
+		}
+		res.Body.Close()
+		if to := res.Header.Get("Location"); (to == one.Base+path) != redirected {
+			t.Errorf("%s: %s, to %q", path, res.Status, to)
 		}
 	}
 }

@@ -29,6 +29,7 @@ func (s *Server) serveCluster(w http.ResponseWriter, r *http.Request) {
 func (s *Server) clusterView() protocol.ClusterView {
 	v := protocol.ClusterView{
 		Cluster: s.cfg.Cluster, Protocol: protocol.Version, Node: s.cfg.Name, Leader: s.cfg.Node.Leader(), Time: s.cfg.Node.Now(),
+		Fingerprint: s.cfg.Fingerprint,
 	}
 	s.view(func(st view) {
 		if st.Cluster().ID.IsZero() { // it knows no time to open a session with: callers ask another

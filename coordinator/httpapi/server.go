@@ -133,8 +133,9 @@ type Config struct {
 
 	SeesDetails func(*http.Request) bool // whether a reader of /health is the operator
 
-	Downloads *download.Offer    // what /give offers; nil: nothing
-	ServerPin func() task.Digest // fingerprint of the key in this node's certificate; zero if it needs none
+	Downloads   *download.Offer    // what /give offers; nil: nothing
+	Fingerprint task.Digest        // of the cluster's authority; zero if this node speaks plain HTTP
+	ServerPin   func() task.Digest // fingerprint of the key in this node's certificate; zero if it needs none
 
 	DirectPublic, DirectOutputs Direct // where clients may send and read blobs by themselves; nil: nowhere
 }

@@ -123,6 +123,9 @@ func (m *Members) Run(ctx context.Context) error {
 	g.Go(func() error { return m.watchMembership(ctx) })
 	g.Go(func() error { return m.compareStates(ctx) })
 	g.Go(func() error { return m.askRegularly(ctx) })
+	if m.cfg.Certificate != nil {
+		g.Go(func() error { return m.announceURL(ctx) })
+	}
 	if m.cfg.Dir != "" {
 		g.Go(func() error { return m.keepIdentity(ctx) })
 		g.Go(func() error { return m.seen.keep(ctx, m.cfg.Dir) })
@@ -272,6 +275,7 @@ func (m *Members) keepIdentity(ctx context.Context) error {
 	kept := *m.id
 	for {
 		id := kept
+		id.URL = m.url()
 		id.Begun = id.Begun || m.node.Status().Applied > 0
 		select {
 		case <-m.admitted:
@@ -281,7 +285,7 @@ func (m *Members) keepIdentity(ctx context.Context) error {
 		if others := m.others(); len(others) > 0 {
 			id.Others = others
 		}
-		if id.Begun != kept.Begun || id.Replaces != kept.Replaces || !slices.Equal(id.Others, kept.Others) {
+		if id.Begun != kept.Begun || id.URL != kept.URL || id.Replaces != kept.Replaces || !slices.Equal(id.Others, kept.Others) {
 			err := id.Write(m.cfg.Dir)
 			if err == nil {
 				kept = id

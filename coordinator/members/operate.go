@@ -19,7 +19,9 @@ import (
 
 // JoinToken makes what one more coordinator joins with.
 func (m *Members) JoinToken(life time.Duration) (protocol.JoinTokenView, error) {
-	return m.id.Invite(m.cfg.Wall(), life)
+	token, err := m.id.Invite(m.cfg.Wall(), life)
+	token.Join = m.url()
+	return token, err
 }
 
 // Members asks every member how it stands.
@@ -42,13 +44,16 @@ func (m *Members) Members(ctx context.Context) (protocol.MembersView, error) {
 		member := m.memberView(q, servers, st)
 		if told := q.standing.Vitals; told != nil {
 			member.Program, member.ClockOffset = told.Program, (told.ahead - middle).Milliseconds()
+			if told.CertificateWarning != "" {
+				v.Reasons = append(v.Reasons, fmt.Sprintf("%s: %s", member.Node, told.CertificateWarning))
+			}
 		}
 		member.Digest, member.DigestIndex = digestOf(all, i)
 		v.Members = append(v.Members, member)
 	}
 	var version uint16
 	m.node.View(func(s *state.State) { v.Removed, version = s.Members.Removed(), s.Version() })
-	v.Reasons = slices.Concat(m.heldBack(ctx, all), ill(v.Members, st), wrongTime(m.node.Behind(), version))
+	v.Reasons = slices.Concat(m.heldBack(ctx, all), ill(v.Members, st), wrongTime(m.node.Behind(), version), v.Reasons)
 	v.OK = len(v.Reasons) == 0
 	return v, nil
 }

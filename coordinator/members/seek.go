@@ -12,6 +12,7 @@ import (
 
 	"github.com/sheafgrid/sheaf/coordinator/peers"
 	"github.com/sheafgrid/sheaf/coordinator/state"
+	"github.com/sheafgrid/sheaf/internal/pace"
 	"github.com/sheafgrid/sheaf/task"
 )
 
@@ -21,11 +22,38 @@ const complainEvery = time.Minute
 // patientFor is how long it waits before it says so.
 const patientFor = 5 * time.Second
 
+// url returns the address at which clients reach this node now.
+func (m *Members) url() string {
+	if m.cfg.Certificate == nil {
+		return m.id.URL
+	}
+	return m.cfg.Certificate.URL()
+}
+
+// announceURL tells the leader when a change of certificate has changed this node's address.
+func (m *Members) announceURL(ctx context.Context) error {
+	select {
+	case <-m.admitted:
+	case <-ctx.Done():
+		return nil
+	}
+	return pace.Every(ctx, 500*time.Millisecond, func() error {
+		self, leader := m.present(m.id.Node), m.node.Leader()
+		if self == nil || self.URL == m.url() || leader == "" {
+			return nil
+		}
+		if _, err := m.askAdmission(ctx, Place{leader, m.AddressOf(leader)}); err != nil {
+			m.log.Debug("the new address is not announced yet", "error", err)
+		}
+		return nil
+	})
+}
+
 // request is what a node asks to be admitted with.
 func (m *Members) request() joinRequest {
 	trouble, _ := m.copyTrouble.Load().(string)
 	return joinRequest{
-		Node: m.id.Node, URL: m.id.URL, Raft: m.id.Raft, Key: m.cfg.Key,
+		Node: m.id.Node, URL: m.url(), Raft: m.id.Raft, Key: m.cfg.Key,
 		Replaces: m.id.Replaces, Instance: m.instance, Copied: m.hasCopied.Load(), Trouble: trouble, Version: state.Newest,
 	}
 }

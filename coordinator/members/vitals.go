@@ -15,18 +15,21 @@ import (
 type Certificate interface {
 	End() (end time.Time, due bool) // zero: it never ends; due: it should have been renewed
 	Trouble() error                 // why clients refuse it
+	Warning() string                // what the operator should do about it; "": nothing
+	URL() string                    // the node's address, whose fingerprint depends on the certificate
 }
 
 // vitals are what a node tells the others of itself, for its operator. Older programs tell none.
 type vitals struct {
-	Program        string     `json:"program"`
-	Wall           time.Time  `json:"wall"`
-	DiskBytes      int64      `json:"disk_bytes,omitempty"`
-	Spare          int64      `json:"spare_bytes,omitempty"` // that blobs may still take
-	NotReady       string     `json:"not_ready,omitempty"`
-	CertificateEnd time.Time  `json:"certificate_end,omitzero"`
-	CertificateDue bool       `json:"certificate_due,omitempty"`
-	Backup         backupNote `json:"backup,omitzero"`
+	Program            string     `json:"program"`
+	Wall               time.Time  `json:"wall"`
+	DiskBytes          int64      `json:"disk_bytes,omitempty"`
+	Spare              int64      `json:"spare_bytes,omitempty"` // that blobs may still take
+	NotReady           string     `json:"not_ready,omitempty"`
+	CertificateEnd     time.Time  `json:"certificate_end,omitzero"`
+	CertificateDue     bool       `json:"certificate_due,omitempty"`
+	CertificateWarning string     `json:"certificate_warning,omitempty"`
+	Backup             backupNote `json:"backup,omitzero"`
 
 	ahead time.Duration // its clock, of that of the node that asked
 }
@@ -40,6 +43,7 @@ func (m *Members) ownVitals() *vitals {
 	err := m.Ready()
 	if c := m.cfg.Certificate; c != nil {
 		v.CertificateEnd, v.CertificateDue = c.End()
+		v.CertificateWarning = c.Warning()
 		if err == nil {
 			err = c.Trouble()
 		}

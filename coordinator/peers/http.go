@@ -87,7 +87,8 @@ func Stranger(address string, pin task.Digest, now func() time.Time) *http.Clien
 					if pin.IsZero() {
 						return nil
 					}
-					return protocol.VerifyPin(pin, s.PeerCertificates, now())
+					// Only the node's and the authority's certificates count, not a cross-signed issuer.
+					return protocol.VerifyPin(pin, s.PeerCertificates[:min(len(s.PeerCertificates), 2)], now())
 				},
 			}}
 			ctx, cancel := context.WithTimeout(ctx, handshakeTimeout)

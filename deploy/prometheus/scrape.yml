@@ -12,10 +12,11 @@ scrape_configs:
     # Nodes that listen on loopback speak plain HTTP: for them, leave out scheme and tls_config.
     scheme: https
     tls_config:
-      # For the cluster's own certificates. With --acme or a public certificate, leave out tls_config.
+      # Asking for this name gets the cluster's own certificate, even from a node that has a public one.
+      # Behind a proxy, or with --tls-cert from an authority that the node does not trust, leave out both lines.
+      server_name: localhost
       ca_file: /etc/prometheus/sheaf-authority.pem
     authorization:
       credentials_file: /etc/prometheus/sheaf-metrics-token
     static_configs:
-      # Each node under the host of its --advertise: that is the name in its certificate.
       - targets: ["one.example.org:7710", "two.example.org:7710", "three.example.org:7710"]

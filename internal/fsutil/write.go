@@ -25,6 +25,15 @@ func WriteFileAtomic(path string, data []byte, perm fs.FileMode) error {
 	return writeAtomic(path, data, perm, nil)
 }
 
+// WriteForDirOwner is WriteFileAtomic, and gives the file to the owner of its directory if this process may do so.
+func WriteForDirOwner(path string, data []byte, perm fs.FileMode) error {
+	dir, err := os.Stat(filepath.Dir(path))
+	if err != nil {
+		return err
+	}
+	return writeAtomic(path, data, perm, dir)
+}
+
 // writeAtomic does so; old is the file that is replaced, if its owner is to be kept.
 func writeAtomic(path string, data []byte, perm fs.FileMode, old fs.FileInfo) error {
 	dir, base := filepath.Split(path)

@@ -1,0 +1,127 @@
+package front
+
+import (
+	"context"
+	"crypto/tls"
+	"errors"
+	"fmt"
+	"log/slog"
+	"maps"
+	"net/http"
+	"path/filepath"
+	"slices"
+	"strings"
+	"time"
+
+	"golang.org/x/crypto/acme"
+	"golang.org/x/crypto/acme/autocert"
+
+	"github.com/sheafgrid/sheaf/internal/gate"
+)
+
+const acmeAdvice = "check that port 443 of the name leads to --listen or --acme-listen, from everywhere"
+
+// Pauses after a failed order. autocert remembers a failure for a minute, and Let's Encrypt allows five in an hour.
+const (
+	firstACMEPause   = 65 * time.Second
+	longestACMEPause = time.Hour
+)
+
+// acmeClient gets and renews certificates. The authority checks each name at its port 443 (TLS-ALPN-01).
+type acmeClient struct {
+	manager *autocert.Manager
+	current map[string]*certificate // by name; runACME's alone after Open
+}
+
+// openACME serves the certificates of the last run, so that a restart does not change the node's address.
+func (f *Front) openACME() {
+	cache := filepath.Join(f.cfg.Dir, "acme")
+	f.acme = &acmeClient{current: map[string]*certificate{}, manager: &autocert.Manager{
+		Prompt: autocert.AcceptTOS, Cache: autocert.DirCache(cache), Email: f.cfg.Email,
+		HostPolicy: autocert.HostWhitelist(f.cfg.Domains...), Client: &acme.Client{DirectoryURL: f.cfg.Directory},
+	}}
+	f.tls.NextProtos = append(f.tls.NextProtos, acme.ALPNProto)
+	for _, name := range f.cfg.Domains {
+		path := filepath.Join(cache, strings.ToLower(name))
+		if c, err := tls.LoadX509KeyPair(path, path); err == nil && checkDates(c.Leaf, f.cfg.Now()) == nil {
+			f.useACME(name, &c)
+		}
+	}
+}
+
+// useACME serves a certificate for one name, and reports whether it is a new certificate.
+func (f *Front) useACME(name string, c *tls.Certificate) bool {
+	if old := f.acme.current[name]; old != nil && old.Leaf.Equal(c.Leaf) {
+		return false
+	}
+	f.acme.current[name] = f.prepare(c)
+	f.use(slices.Collect(maps.Values(f.acme.current))...)
+	return true
+}
+
+// runACME orders missing certificates and picks up those that autocert has renewed. No handshake waits for it.
+func (f *Front) runACME(ctx context.Context) error {
+	pause := firstACMEPause
+	for {
+		var failure error
+		for _, name := range f.cfg.Domains {
+			c, err := f.acme.get(ctx, name)
+			if err != nil {
+				failure = fmt.Errorf("cannot get a certificate for %s: %w; %s", name, err, acmeAdvice)
+				continue
+			}
+			changed := f.useACME(name, c)
+			if changed {
+				f.logChange()
+			}
+		}
+		if ctx.Err() != nil {
+			return nil
+		}
+		f.failure.Store(&failure)
+		wait := checkEvery
+		if failure != nil {
+			wait, pause = pause, min(3*pause, longestACMEPause)
+		}
+		select {
+		case <-ctx.Done():
+			return nil
+		case <-time.After(wait):
+		}
+	}
+}
+
+// get returns the newest certificate for a name. autocert takes no context, but gives up after five minutes.
+func (a *acmeClient) get(ctx context.Context, name string) (*tls.Certificate, error) {
+	var c *tls.Certificate
+	done := make(chan error, 1)
+	go func() {
+		var err error
+		c, err = a.manager.GetCertificate(&tls.ClientHelloInfo{ServerName: name, CipherSuites: []uint16{tls.TLS_ECDHE_ECDSA_WITH_AES_128_GCM_SHA256}})
+		done <- err
+	}()
+	select {
+	case err := <-done:
+		return c, err
+	case <-ctx.Done():
+		return nil, ctx.Err()
+	}
+}
+
+// serveChallenges answers the authority on the extra port, and redirects browsers to the node's address.
+func (f *Front) serveChallenges(ctx context.Context) error {
+	server := &http.Server{
+		Handler:           http.RedirectHandler(f.cfg.Address.Base+"/", http.StatusTemporaryRedirect),
+		ReadHeaderTimeout: 10 * time.Second, WriteTimeout: 10 * time.Second, IdleTimeout: time.Second, MaxHeaderBytes: 16 << 10,
+		ErrorLog: slog.NewLogLogger(f.cfg.Logger.Handler(), slog.LevelDebug),
+	}
+	limited := gate.New(f.cfg.Challenges, gate.Config{Limit: 32, PerHost: 8, Logger: slog.New(slog.DiscardHandler)})
+	limited.Attach(server)
+	stop := context.AfterFunc(ctx, func() { _ = server.Close() })
+	defer stop()
+	err := server.Serve(tls.NewListener(limited, f.tls))
+	if errors.Is(err, http.ErrServerClosed) {
+		return nil
+	}
+	return err
+}

@@ -1,0 +1,77 @@
+package front
+
+import (
+	"crypto/tls"
+	"crypto/x509"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/sheafgrid/sheaf/protocol"
+	"github.com/sheafgrid/sheaf/task"
+)
+
+// certificate is an external certificate, ready to be served.
+type certificate struct {
+	*tls.Certificate
+	crossSigned *tls.Certificate // the same, with a second chain that ends in the cluster's authority
+	pin         task.Digest      // that new clients need; zero if the certificate is publicly trusted
+}
+
+// prepare makes an external certificate ready to be served.
+func (f *Front) prepare(c *tls.Certificate) *certificate {
+	out := &certificate{Certificate: c, crossSigned: c}
+	chain, err := verify(c, f.cfg.Address.Hostname(), f.cfg.Now())
+	if err != nil && f.acme == nil {
+		out.pin = protocol.Fingerprint(chain[len(chain)-1]) // the last certificate in the file stays the longest
+	}
+	issuer := chain[min(1, len(chain)-1)]
+	if more, err := f.cfg.Authority.CrossSign(c.Leaf, issuer); err == nil {
+		both := *c
+		both.Certificate = slices.Concat(c.Certificate, more)
+		out.crossSigned = &both
+	}
+	return out
+}
+
+// verify checks a certificate against this machine's authorities. It returns the verified chain, or with an error the
+// chain as it was given.
+func verify(c *tls.Certificate, host string, now time.Time) ([]*x509.Certificate, error) {
+	given, intermediates := []*x509.Certificate{c.Leaf}, x509.NewCertPool()
+	for _, der := range c.Certificate[1:] {
+		if parsed, err := x509.ParseCertificate(der); err == nil {
+			intermediates.AddCert(parsed)
+			given = append(given, parsed)
+		}
+	}
+	chains, err := c.Leaf.Verify(x509.VerifyOptions{DNSName: host, Intermediates: intermediates, CurrentTime: now})
+	if err != nil {
+		return given, err
+	}
+	return chains[0], nil
+}
+
+func checkDates(c *x509.Certificate, now time.Time) error {
+	switch {
+	case now.After(c.NotAfter):
+		return fmt.Errorf("the certificate expired on %s; renew it", date(c.NotAfter))
+	case now.Before(c.NotBefore):
+		return fmt.Errorf("the certificate is not valid before %s; check this machine's clock", date(c.NotBefore))
+	}
+	return nil
+}
+
+func checkName(c *x509.Certificate, host string) error {
+	if c.VerifyHostname(host) == nil {
+		return nil
+	}
+	names := slices.Clone(c.DNSNames)
+	for _, ip := range c.IPAddresses {
+		names = append(names, ip.String())
+	}
+	if len(names) == 0 {
+		return fmt.Errorf("the certificate has no subject alternative name; get a certificate for %s", host)
+	}
+	return fmt.Errorf("the certificate is for %.200s, not %s; get a certificate for that name, or change --advertise", strings.Join(names, ", "), host)
+}

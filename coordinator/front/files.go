@@ -1,0 +1,148 @@
+package front
+
+import (
+	"bytes"
+	"cmp"
+	"context"
+	"crypto/tls"
+	"crypto/x509"
+	"errors"
+	"fmt"
+	"io/fs"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/sheafgrid/sheaf/internal/fsutil"
+	"github.com/sheafgrid/sheaf/internal/textfile"
+)
+
+// ErrFiles is wrapped where a certificate and its key cannot be used.
+var ErrFiles = errors.New("cannot use the certificate")
+
+const (
+	maxPEM      = 1 << 20 // bytes
+	readTimeout = 10 * time.Second
+)
+
+// files is a certificate and its key in two files, or in one.
+type files struct {
+	cert, key string
+	optional  bool // without the files, the cluster's own certificate is meant
+
+	mu    sync.Mutex
+	inUse []byte // the contents that are being served
+}
+
+func (f *files) refuse(err error) error { return fmt.Errorf("%w in %s: %w", ErrFiles, f.cert, err) }
+
+// read returns the contents of both files as one PEM text.
+func (f *files) read() (text []byte, err error) {
+	ctx, cancel := context.WithTimeout(context.Background(), readTimeout)
+	defer cancel()
+	for _, path := range slices.Compact([]string{f.cert, f.key}) {
+		b, err := fsutil.ReadSmall(ctx, path, maxPEM)
+		if errors.Is(err, fs.ErrPermission) {
+			err = fmt.Errorf("this user may not read %s; install the files with: sudo sheaf operator certificate CERT KEY", path)
+		}
+		if err != nil {
+			return nil, f.refuse(err)
+		}
+		b, err = textfile.Decode(b)
+		if err != nil || !bytes.Contains(b, []byte("-----BEGIN ")) {
+			return nil, f.refuse(fmt.Errorf("%s is not a PEM file; convert DER or PKCS #12 files with openssl", path))
+		}
+		text = append(append(text, b...), '\n')
+	}
+	return text, nil
+}
+
+func (f *files) parse(text []byte) (*tls.Certificate, error) {
+	c, err := tls.X509KeyPair(text, text)
+	switch {
+	case err == nil:
+		return &c, nil
+	case bytes.Contains(text, []byte("ENCRYPTED")):
+		return nil, f.refuse(fmt.Errorf("its key has a passphrase; remove that with: openssl pkey -in %s", f.key))
+	}
+	return nil, f.refuse(fmt.Errorf("%w; expected PEM text with the server's certificate first, and its key in %s", err, f.key))
+}
+
+// Reload reads the certificate's files again. After an error, the previous certificate stays in use.
+func (f *Front) Reload() (changed bool, err error) {
+	if f.files == nil {
+		return false, nil
+	}
+	f.files.mu.Lock()
+	defer f.files.mu.Unlock()
+	changed, err = f.reload()
+	if !fsutil.IsOutOfDescriptors(err) { // which says nothing about the files
+		f.failure.Store(&err)
+	}
+	return changed, err
+}
+
+func (f *Front) reload() (changed bool, err error) {
+	text, err := f.files.read()
+	if f.files.optional && errors.Is(err, fs.ErrNotExist) {
+		changed, f.files.inUse = f.files.inUse != nil, nil
+		f.use()
+		return changed, nil
+	}
+	if err != nil || bytes.Equal(text, f.files.inUse) {
+		return false, err
+	}
+	parsed, err := f.files.parse(text)
+	if err != nil {
+		return false, err
+	}
+	c := f.prepare(parsed)
+	if err := f.check(c); err != nil {
+		return false, f.files.refuse(err)
+	}
+	f.files.inUse = text
+	f.use(c)
+	return true, nil
+}
+
+// check refuses a certificate that would lock out callers who can connect now.
+func (f *Front) check(c *certificate) error {
+	err := checkDates(c.Leaf, f.cfg.Now())
+	if !c.pin.IsZero() && (c.pin == f.cfg.Previous.Pin || c.pin == f.cfg.Address.Pin) {
+		return err // clients know this fingerprint, and then names do not count
+	}
+	err = cmp.Or(err, checkName(c.Leaf, f.cfg.Address.Hostname()))
+	if current := f.announced(); err == nil && current != nil && current.pin.IsZero() {
+		return checkTrust(c.Certificate, f.cfg.Address.Hostname(), f.cfg.Now())
+	}
+	return err
+}
+
+func checkTrust(c *tls.Certificate, host string, now time.Time) error {
+	if _, err := verify(c, host, now); err != nil {
+		return fmt.Errorf("this machine does not trust its issuer %q (%w); use the file with the full chain, or add your own authority to the system's certificates",
+			c.Leaf.Issuer.CommonName, err)
+	}
+	return nil
+}
+
+// Trusted returns why a browser on this machine would refuse the certificate in two files for a host, or nil.
+func Trusted(cert, key, host string, now time.Time) error {
+	_, _, err := readTrusted(&files{cert: cert, key: key}, host, now)
+	return err
+}
+
+func readTrusted(f *files, host string, now time.Time) (text []byte, leaf *x509.Certificate, err error) {
+	text, err = f.read()
+	if err != nil {
+		return nil, nil, err
+	}
+	c, err := f.parse(text)
+	if err != nil {
+		return nil, nil, err
+	}
+	if err := cmp.Or(checkDates(c.Leaf, now), checkName(c.Leaf, host), checkTrust(c, host, now)); err != nil {
+		return nil, nil, f.refuse(err)
+	}
+	return text, c.Leaf, nil
+}

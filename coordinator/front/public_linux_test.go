@@ -1,0 +1,166 @@
+package front_test
+
+import (
+	"bytes"
+	"crypto/tls"
+	"crypto/x509"
+	"errors"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/sheafgrid/sheaf/coordinator/front"
+	"github.com/sheafgrid/sheaf/coordinator/peers"
+	"github.com/sheafgrid/sheaf/internal/lab/certtest"
+	"github.com/sheafgrid/sheaf/protocol"
+	"github.com/sheafgrid/sheaf/task"
+)
+
+// public is an authority that this process trusts.
+var public = certtest.New()
+
+var nextMonth = time.Now().AddDate(0, 1, 0)
+
+func TestMain(m *testing.M) {
+	roots := must(os.CreateTemp("", "roots-*.pem"))
+	defer os.Remove(roots.Name())
+	must(roots.Write(public.Root()))
+	os.Setenv("SSL_CERT_FILE", roots.Name())
+	m.Run()
+}
+
+func must[T any](v T, err error) T {
+	if err != nil {
+		panic(err)
+	}
+	return v
+}
+
+func save(t *testing.T, text []byte) string {
+	path := filepath.Join(t.TempDir(), "file")
+	if err := os.WriteFile(path, text, 0o600); err != nil {
+		t.Fatal(err)
+	}
+	return path
+}
+
+func handshake(url string, config *tls.Config) ([]*x509.Certificate, error) {
+	conn, err := tls.Dial("tcp", strings.TrimPrefix(url, "https://"), config)
+	if err != nil {
+		return nil, err
+	}
+	defer conn.Close()
+	return conn.ConnectionState().PeerCertificates, nil
+}
+
+// released is how the released clients connect: they offer no protocols.
+func released(pin task.Digest) *tls.Config {
+	c := protocol.Address{Base: one.Base, Pin: pin}.TLS(time.Now)
+	c.NextProtos = nil
+	return c
+}
+
+// checkCallers connects in every way. Callers without the cluster's fingerprint need a public certificate.
+func checkCallers(t *testing.T, f *front.Front, url string, isPublic bool) {
+	t.Helper()
+	for name, k := range map[string]struct {
+		config *tls.Config
+		works  bool
+	}{
+		"pinned":                    {protocol.Address{Base: one.Base, Pin: f.Fingerprint()}.TLS(time.Now), true},
+		"pinned, released":          {released(f.Fingerprint()), true},
+		"fingerprint remembered":    {one.ClusterTLS(f.Fingerprint(), time.Now), true},
+		"not pinned":                {one.TLS(time.Now), isPublic},
+		"not pinned, released":      {released(task.Digest{}), isPublic},
+		"browser":                   {&tls.Config{ServerName: "one.example", NextProtos: []string{"h2", "http/1.1"}}, isPublic},
+		"pinned to another cluster": {released(task.Digest{1}), false},
+	} {
+		if _, err := handshake(url, k.config); (err == nil) != k.works {
+			t.Errorf("%s, with a public certificate %t: %v", name, isPublic, err)
+		}
+	}
+	if (f.URL() == one.Base) != isPublic {
+		t.Errorf("with a public certificate %t, the node announces %s", isPublic, f.URL())
+	}
+}
+
+func TestGoingPublicAndBack(t *testing.T) {
+	first, next := authority(t), authority(t)
+	for name, a := range map[string]*peers.Authority{"new": first, "restored": must(next.Endorsed(must(first.Endorse(next))))} {
+		t.Run(name, func(t *testing.T) {
+			dir := t.TempDir()
+			f := open(t, front.Config{Kind: front.Own, Address: one, Dir: dir, Authority: a})
+			url := serve(t, f)
+			checkCallers(t, f, url, false)
+			asWindowsSavesIt := slices.Concat([]byte("\ufeff"), bytes.ReplaceAll(public.Issue("*.example", nextMonth), []byte("\n"), []byte("\r\n")))
+			for _, text := range [][]byte{public.Issue("one.example", nextMonth), asWindowsSavesIt} {
+				path := save(t, text)
+				must(front.Install(dir, path, path, "one.example", time.Now()))
+				must(f.Reload())
+				checkCallers(t, f, url, true)
+			}
+			if err := front.Uninstall(dir); err != nil {
+				t.Fatal(err)
+			}
+			must(f.Reload())
+			checkCallers(t, f, url, false)
+		})
+	}
+}
+
+// Anyone can copy the cross-signed certificate, and anyone can get a certificate from the same issuer.
+func TestCrossSignatureCoversNoOtherName(t *testing.T) {
+	path := save(t, public.Issue("one.example", nextMonth))
+	f := open(t, front.Config{Kind: front.Files, Address: one, Cert: path, Key: path})
+	chain := must(handshake(serve(t, f), released(f.Fingerprint())))
+	for _, host := range []string{"other.example", "someone.example", "*.example", "192.0.2.1", "2001:db8::1"} {
+		text := public.Issue(host, nextMonth)
+		chain[0] = must(tls.X509KeyPair(text, text)).Leaf
+		if err := protocol.VerifyPin(f.Fingerprint(), chain, time.Now()); !errors.Is(err, protocol.ErrUntrusted) {
+			t.Errorf("%s: got %v, want ErrUntrusted", host, err)
+		}
+	}
+}
+
+func TestBadCertificatesChangeNothing(t *testing.T) {
+	good := public.Issue("one.example", nextMonth)
+	for cause, bad := range map[string][]byte{
+		"expired":                          public.Issue("one.example", time.Now().Add(-time.Hour)),
+		"not valid before":                 public.Issue("one.example", time.Now().AddDate(1, 0, 0)),
+		"for two.example, not one.example": public.Issue("two.example", nextMonth),
+		"does not trust":                   certtest.New().Issue("one.example", nextMonth),
+		"not a PEM file":                   {0x30, 0x82, 1, 0xff},
+		"expected PEM text":                good[:len(good)-50],
+	} {
+		t.Run(cause, func(t *testing.T) {
+			path := save(t, good)
+			config := front.Config{Kind: front.Files, Address: one, Cert: path, Key: path, Previous: one}
+			f := open(t, config)
+			if err := os.WriteFile(path, bad, 0o600); err != nil {
+				t.Fatal(err)
+			}
+			if _, err := front.Install(t.TempDir(), path, path, "one.example", time.Now()); err == nil || !strings.Contains(err.Error(), cause) {
+				t.Errorf("Install: %v", err)
+			}
+			if _, err := f.Reload(); err == nil || !strings.Contains(f.Warning(), cause) || f.Trouble() != nil {
+				t.Errorf("Reload: %v, with the warning %q", err, f.Warning())
+			}
+			checkCallers(t, f, serve(t, f), true)
+			restarted := open(t, config)
+			checkCallers(t, restarted, serve(t, restarted), false)
+		})
+	}
+}
+
+// Released versions accepted any name under a fingerprint.
+func TestPinnedCertificateForAnotherNameSurvivesAnUpgrade(t *testing.T) {
+	cert, key := save(t, nil), save(t, nil)
+	two := protocol.Address{Base: "https://two.example"}
+	previous := protocol.Address{Base: two.Base, Pin: write(t, cert, key, 1)}
+	if f := open(t, front.Config{Kind: front.Files, Address: two, Cert: cert, Key: key, Previous: previous}); f.URL() != previous.String() {
+		t.Errorf("the node announces %s: %s", f.URL(), f.Warning())
+	}
+}
