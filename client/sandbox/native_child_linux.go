@@ -174,9 +174,8 @@ func bearNative(cmd *exec.Cmd, image string) {
 }
 
 // noNamespaces says what to do where the system gives no user namespaces, or none with any power.
-const noNamespaces = "it needs user namespaces, which this system does not give: on Ubuntu set the sysctl " +
-	"kernel.apparmor_restrict_unprivileged_userns to 0, on Debian kernel.unprivileged_userns_clone to 1, elsewhere " +
-	"user.max_user_namespaces above 0; a container needs the right to make them"
+const noNamespaces = "it needs user namespaces, which this system does not allow. On Ubuntu, install Sheaf's package or its " +
+	"AppArmor profile; docs/use/containers.md has the steps for each system"
 
 // nativeTrouble explains why a child could not be born so.
 func nativeTrouble(err error) error {

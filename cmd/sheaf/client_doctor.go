@@ -1,7 +1,9 @@
 package main
 
 import (
+	"cmp"
 	"context"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"io/fs"
@@ -28,7 +30,8 @@ import (
 )
 
 type clientDoctorCommand struct {
-	Account string `help:"File with your account's key. Default: ${default}." default:"${accountFile}" type:"path" placeholder:"FILE"`
+	Account    string `help:"File with your account's key. Default: ${default}." default:"${accountFile}" type:"path" placeholder:"FILE"`
+	OnlyNative bool   `hidden:"" help:"Print only the finding about native programs; root asks the service's user for it."`
 	steerFlags
 }
 
@@ -52,6 +55,10 @@ func (c *clientDoctorCommand) Run(a *app) error {
 	if _, err := os.Stat(c.Data); errors.Is(err, fs.ErrNotExist) {
 		return fmt.Errorf("%w: %s. Start one with: sheaf client --join URL --allow PROJECT", control.ErrNotRunning, c.Data)
 	}
+	if c.OnlyNative {
+		a.Print(c.tryNative(a))
+		return nil
+	}
 	status, err := control.Ask(a.Context, c.Data, nil)
 	if errors.Is(err, control.ErrForeign) {
 		return err
@@ -74,17 +81,21 @@ func (c *clientDoctorCommand) Run(a *app) error {
 			}
 		}
 	}
-	found(c.folder(), c.rules(), c.key("account", c.Account, identity.Account), c.key("machine", filepath.Join(c.Data, "host.key"), identity.Host))
+	found(c.folder(), c.rules(), c.key("account", c.Account, identity.Account), c.key("machine", filepath.Join(c.Data, clientMark), identity.Host))
 	if err == nil {
 		found(nowFinding(&status))
 	} else {
 		r, _ := rules.Load(rulesPath(c.Data), &plan.Machine{}) // what is wrong with them was said
 		status.Clusters, _ = c.kept(r)
 	}
-	found(askClusters(a.Context, status.Clusters)...)
+	if c.neverStarted() {
+		found(healthy("cluster", "none yet; start the client with: sheaf client --join URL --allow PROJECT"))
+	} else {
+		found(askClusters(a.Context, status.Clusters)...)
+	}
 	found(c.tryCache(a.Context)...)
 	found(trySandbox(a.Context))
-	found(c.tryNative(a))
+	found(c.tryNativeAsOwner(a))
 	found(c.tryCards(a.Context, status.Card)...)
 	a.Print(map[string]any{"ok": failed == 0, "findings": all})
 	if failed > 0 {
@@ -95,6 +106,11 @@ func (c *clientDoctorCommand) Run(a *app) error {
 
 // leastRoom is how much room a data folder needs at least, in bytes: a program with its inputs, and what tasks leave.
 const leastRoom = 1 << 30
+
+// neverStarted reports whether the data directory holds settings at most. Keys are not missing then.
+func (c *clientDoctorCommand) neverStarted() bool {
+	return !isThere(filepath.Join(c.Data, clientMark)) && !isThere(filepath.Join(c.Data, "journal.db"))
+}
 
 func (c *clientDoctorCommand) folder() finding {
 	probe, err := os.CreateTemp(c.Data, "doctor-*")
@@ -114,9 +130,11 @@ func (c *clientDoctorCommand) rules() finding {
 	r, err := rules.Load(rulesPath(c.Data), &here)
 	unfelt := r.When.Missing(here.Senses.Known) | r.When.Needs()&^here.Senses.Known&plan.SenseNetwork
 	switch {
+	case rules.Missing(err) && c.neverStarted():
+		return healthy("rules", "will be created at the first start")
 	case err != nil:
 		return ill("rules", err, "Correct the file, or delete it and start with: sheaf client --allow PROJECT")
-	case !r.AllowAll && len(r.Allow) == 0:
+	case !r.AllowAll && len(r.Allow) == 0 && !c.neverStarted():
 		return ill("rules", errors.New("no project may compute here"), "Allow one: sheaf client allow PROJECT")
 	case unfelt&plan.SenseClock != 0:
 		return ill("rules", errors.New("they name hours, but TZ names no time zone"), "Set it where the client is started, as in TZ=Europe/Berlin, or remove it.")
@@ -130,6 +148,9 @@ func (c *clientDoctorCommand) rules() finding {
 
 func (c *clientDoctorCommand) key(name, path string, kind identity.Kind) finding {
 	key, err := identity.Load(path, kind)
+	if errors.Is(err, fs.ErrNotExist) && c.neverStarted() {
+		return healthy(name+" key", "will be created at the first start")
+	}
 	if err != nil {
 		return ill(name+" key", err, "Restore the file from a copy. Without it, the client makes a new key at its next start, and is somebody new.")
 	}
@@ -236,6 +257,22 @@ func trySandbox(ctx context.Context) finding {
 		walls = "one wall behind WebAssembly; Linux 6.7 and later have two"
 	}
 	return healthy("sandbox", "programs run, with %s", walls)
+}
+
+// tryNativeAsOwner runs tryNative as the user who owns the data directory. Root's tasks run as nobody, who cannot enter
+// that directory, and root is exempt from restrictions that apply to the client.
+func (c *clientDoctorCommand) tryNativeAsOwner(a *app) (f finding) {
+	ctx, cancel := context.WithTimeout(a.Context, 3*time.Minute)
+	defer cancel()
+	cmd := asOwnerOf(ctx, c.Data, "client", "doctor", "--only-native", "--json", "--data", c.Data)
+	if cmd == nil {
+		return c.tryNative(a)
+	}
+	out, err := cmd.Output()
+	if err = cmp.Or(err, json.Unmarshal(out, &f)); err != nil {
+		return healthy("native", "not checked (%v); run this command as the owner of %s", err, c.Data)
+	}
+	return f
 }
 
 // tryNative says whether native programs and images could run, which nobody needs.

@@ -216,6 +216,17 @@ func (u *clientUnit) command(name string) string {
 	return fmt.Sprintf("sudo sheaf client %s --data %s/client", name, serviceHome)
 }
 
+// notRunningText tells the owner of a stopped client what to do. A service that keeps failing says why in its log.
+func notRunningText(data string) string {
+	u := &clientUnit{system: data == filepath.Join(serviceHome, "client"), log: serviceLog()}
+	path, _ := u.path() // without a path there is no service
+	unit, _ := os.ReadFile(path)
+	if u.system || strings.Contains(string(unit), data) {
+		return "The client's service is not running: it was stopped, or it fails to start. See why with: " + u.logs()
+	}
+	return "It is not running. Start it with: sheaf client"
+}
+
 type clientUninstallCommand struct{}
 
 func (*clientUninstallCommand) Run(a *app) error {

@@ -387,7 +387,7 @@ func (f *steerFlags) ask(a *app, change *control.Change) (s control.Status, runn
 		}
 	}
 	clusters, tasks := f.kept(r)
-	return control.Status{Text: a.Rewritten("It is not running. Start it with: sheaf client"), Rules: steer.View(r, &m), Tasks: tasks, Clusters: clusters, Notices: steer.Notices(f.Data)}, false, err
+	return control.Status{Text: a.Rewritten(notRunningText(f.Data)), Rules: steer.View(r, &m), Tasks: tasks, Clusters: clusters, Notices: steer.Notices(f.Data)}, false, err
 }
 
 // steer changes something, and says in a sentence what holds now.

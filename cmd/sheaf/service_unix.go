@@ -5,8 +5,10 @@ package main
 import (
 	"context"
 	"os"
+	"os/exec"
 	"path/filepath"
 	"syscall"
+	"time"
 )
 
 // managed is for Windows. Other service managers send signals, which end ctx already.
@@ -29,4 +31,17 @@ func foreign(dir string) bool {
 	}
 	s, ok := info.Sys().(*syscall.Stat_t)
 	return ok && int(s.Uid) != os.Getuid()
+}
+
+// asOwnerOf returns a command that runs this program as the owner of a directory. It returns nil unless this is root on
+// Linux, and the directory is another user's.
+func asOwnerOf(ctx context.Context, dir string, args ...string) *exec.Cmd {
+	var owner syscall.Stat_t
+	if !onWholeMachine() || syscall.Stat(dir, &owner) != nil || owner.Uid == 0 {
+		return nil
+	}
+	cmd := exec.CommandContext(ctx, "/proc/self/exe", args...)
+	cmd.Dir, cmd.Env, cmd.WaitDelay = "/", []string{"HOME=" + dir}, time.Second
+	cmd.SysProcAttr = &syscall.SysProcAttr{Setsid: true, Credential: &syscall.Credential{Uid: owner.Uid, Gid: owner.Gid}}
+	return cmd
 }

@@ -3,6 +3,7 @@ package main
 import (
 	"context"
 	"os"
+	"os/exec"
 	"path/filepath"
 
 	"github.com/kardianos/service"
@@ -43,3 +44,5 @@ func (s stopper) Stop(service.Service) error {
 
 // foreign does not know whose a folder is.
 func foreign(string) bool { return false }
+
+func asOwnerOf(context.Context, string, ...string) *exec.Cmd { return nil }

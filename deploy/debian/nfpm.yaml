@@ -49,6 +49,9 @@ contents:
   - src: deploy/sheaf-client-gpu.conf
     dst: /usr/share/sheaf/sheaf-client-gpu.conf
     file_info: {mode: 0644}
+  - src: deploy/sheaf.apparmor
+    dst: /usr/share/sheaf/sheaf.apparmor
+    file_info: {mode: 0644}
   - src: README.md
     dst: /usr/share/doc/sheaf/README.md
     file_info: {mode: 0644}
