@@ -1,6 +1,7 @@
 package coordinator
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"math/rand/v2"
@@ -43,7 +44,7 @@ type Parts struct {
 	Bucket   *Bucket                                // the parts of these stores that all nodes share, and from which unused blobs are deleted; nil: there are none
 	Now      func() int64                           // monotonic milliseconds; nil: the process's own
 	Grids    func() []dispatch.Grid                 // how clean power is where hosts are; nil: nobody knows
-	BOINC    *boinc.Config                          // what the operator chose for BOINC's clients; nil: they are not served
+	BOINC    *boinc.Config                          // from --boinc; nil: BOINC clients are served once the cluster has an application
 
 	// Where there are ports:
 	Connections func() gate.Counts // of clients
@@ -156,18 +157,15 @@ func (a *Assembly) openAPI() error {
 	if bucket := a.parts.Bucket; bucket != nil {
 		api.Holds = bucket.Public.InPlace
 	}
-	api.BOINC = a.parts.BOINC != nil
 	a.api = httpapi.New(api)
 	a.outside, a.inside = http.NewServeMux(), http.NewServeMux()
 	a.outside.HandleFunc("GET "+pathMetrics, a.serveMetrics)
 	a.outside.HandleFunc("GET /healthz", a.serveLiveness)
-	face := http.Handler(a.api)
-	if a.parts.BOINC != nil {
-		b := *a.parts.BOINC
-		b.Cluster, b.URL, b.Node, b.API = api.Cluster, a.parts.Identity.URL, a.Node, a.api
-		b.Public, b.Pages, b.Logger = public, pages, api.Logger
-		face = boinc.New(b)
-	}
+	gateway := *cmp.Or(a.parts.BOINC, &boinc.Config{OnDemand: true})
+	gateway.Cluster, gateway.URL, gateway.Node, gateway.API = api.Cluster, a.parts.Identity.URL, a.Node, a.api
+	gateway.Public, gateway.Pages, gateway.Logger = public, pages, api.Logger
+	face := boinc.New(gateway)
+	a.api.SetBOINC(face)
 	a.outside.Handle("/", face)
 	rest := http.NewServeMux()
 	rest.Handle("/internal/", a.blobs.Handler(a.members.Changes))

@@ -11,7 +11,6 @@ import (
 	"path/filepath"
 	"slices"
 	"strconv"
-	"strings"
 	"time"
 
 	"github.com/sheafgrid/sheaf/coordinator/blobs"
@@ -57,7 +56,7 @@ type Config struct {
 	Program string // the version of the program, for the operator to see
 
 	Downloads *download.Offer // what /give offers; nil: nothing. The caller closes it
-	BOINC     *boinc.Config   // what the operator chose for BOINC's clients; nil: they are not served
+	BOINC     *boinc.Config   // from --boinc; nil: BOINC clients are served once the cluster has an application
 
 	// Now reads a monotonic clock in milliseconds; nil means the process's own.
 	Now func() int64
@@ -242,26 +241,26 @@ func (c *Config) completeHTTPS(host string, port int) error {
 	return nil
 }
 
-// checkForBOINC refuses an address that BOINC's client could not use, or not safely. It trusts public authorities
-// alone, and sends its account's key with every request.
+// checkForBOINC refuses an address or a certificate that BOINC clients could not use safely.
 func (c *Config) checkForBOINC(kind front.Kind, a protocol.Address, outside bool) error {
-	const what = "get one with --acme DOMAIN, install one with sheaf operator certificate, or put a proxy that has one in front (--tls off --advertise https://DOMAIN)"
 	cert, key := c.HTTPS.Cert, c.HTTPS.Key
 	if _, err := os.Stat(front.Installed(c.Dir)); err == nil && kind == front.Own {
 		kind, cert, key = front.Files, front.Installed(c.Dir), front.Installed(c.Dir)
 	}
-	switch {
-	case kind == front.Own, outside && !a.Pin.IsZero():
-		return fmt.Errorf("--boinc needs a certificate of a public authority, because BOINC's client trusts no other; %s", what)
-	case outside && !a.Encrypted():
-		return fmt.Errorf("--boinc needs a certificate of a public authority, because BOINC's client would send its account's key to %s for anybody to read; %s", a.Base, what)
-	case !strings.Contains(a.Hostname(), "."):
-		return fmt.Errorf("--boinc: BOINC's client refuses %s, because the name has no dot; use 127.0.0.1 or a full name, with --listen or --advertise", a.Base)
-	case kind != front.Files || !outside:
+	if kind == front.Own {
+		return fmt.Errorf("--boinc: %w", boinc.ErrCertificate)
+	}
+	if !outside {
+		a.Pin = task.Digest{}
+	}
+	if err := boinc.CheckAddress(a.String()); err != nil {
+		return fmt.Errorf("--boinc: %w", err)
+	}
+	if kind != front.Files || !outside {
 		return nil
 	}
 	if err := front.Trusted(cert, key, a.Hostname(), c.Wall()); err != nil {
-		return fmt.Errorf("%w. --boinc needs a certificate of a public authority; %s", err, what)
+		return fmt.Errorf("--boinc: %w. %w", err, boinc.ErrCertificate)
 	}
 	return nil
 }

@@ -35,7 +35,9 @@ const (
 	PurposeBan              Purpose = 17 // payload: Ban; signed by an operator's account
 	PurposeForget           Purpose = 18 // payload: Forget; signed by the account
 	PurposeGiveNotice       Purpose = 19 // payload: GiveNotice; signed by an operator's account
-	purposeEnd              Purpose = 20
+	PurposeSetMinClient     Purpose = 20 // payload: SetMinClient; signed by an operator's account
+	PurposeServeBOINC       Purpose = 21 // payload: BOINCApplication; signed by an operator's account
+	purposeEnd              Purpose = 22
 )
 
 // Envelope is one numbered, signed request. Within a session of a key, numbers only rise. The same number again must

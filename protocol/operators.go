@@ -59,7 +59,42 @@ const (
 	PathPublishers = "/v1/operator/publishers" // GET: PublishersView
 	PathBans       = "/v1/operator/bans"       // GET: []BanView
 	PathNamed      = "/v1/operator/named"      // GET, with ?name=: []PartyView
+	PathAccounts   = "/v1/operator/accounts"   // GET, with ?from=: AccountsPage
+	PathMachines   = "/v1/operator/machines"   // GET, with ?from= and perhaps ?retired=1: MachinesPage
 )
+
+// AccountsPage is a part of the list of accounts, in the order of their creation.
+type AccountsPage struct {
+	Accounts []AccountView `json:"accounts"`
+	Next     uint32        `json:"next,omitempty"` // the value of from for the next page; missing on the last page
+}
+
+// AccountView is what operators see of an account.
+type AccountView struct {
+	Key      task.Key    `json:"key"`
+	Name     string      `json:"name"`
+	Created  task.Millis `json:"created_ms"`
+	Machines int         `json:"machines"` // without retired ones
+	Credit   int64       `json:"credit"`
+	Vouched  bool        `json:"vouched,omitempty"`
+	BOINC    bool        `json:"boinc,omitempty"`
+	Banned   bool        `json:"banned,omitempty"`
+}
+
+// MachinesPage is a part of the list of machines, in the order of their enrolment.
+type MachinesPage struct {
+	Machines []MachineView `json:"machines"`
+	Next     uint32        `json:"next,omitempty"` // the value of from for the next page; missing on the last page
+}
+
+// MachineView is what operators see of a machine.
+type MachineView struct {
+	HostView
+	AccountKey task.Key `json:"account_key"`
+	Client     string   `json:"client"`             // its version, as the machine reports it
+	Outdated   bool     `json:"outdated,omitempty"` // below the cluster's minimum version
+	Banned     bool     `json:"banned,omitempty"`
+}
 
 // Operator is a key with a role. As a request, which only an admin may make, it gives the key that role; RoleNone takes
 // it back.

@@ -29,6 +29,9 @@ type ClusterView struct {
 	// Fingerprint is that of the cluster's own certificate authority. A client that remembers it can still connect when
 	// a public certificate expires or is removed.
 	Fingerprint task.Digest `json:"fingerprint,omitzero"`
+
+	// MinClient is the oldest version of the client that gets work. It is missing if all versions do.
+	MinClient string `json:"min_client,omitempty"`
 }
 
 // JobCounts counts jobs by state.

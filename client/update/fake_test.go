@@ -25,6 +25,7 @@ import (
 	"github.com/sheafgrid/sheaf/client/control"
 	"github.com/sheafgrid/sheaf/client/update"
 	"github.com/sheafgrid/sheaf/internal/lab/system"
+	"github.com/sheafgrid/sheaf/protocol"
 	"github.com/sheafgrid/sheaf/task"
 )
 
@@ -117,7 +118,7 @@ func fakeClient(ctx context.Context, dir, kind string) error {
 
 // updater is that of the program at a path, whose client has its data in dir.
 func updater(path, dir, version string) *update.Updater {
-	v, err := update.ParseVersion(version)
+	v, err := protocol.ParseReleaseVersion(version)
 	if err != nil {
 		panic(err) // a mistake in a test
 	}
@@ -192,7 +193,7 @@ func serve(t *testing.T, version string, b []byte) *release {
 // offer signs a version and puts it into the folder.
 func (r *release) offer(t *testing.T, version string, b []byte) {
 	t.Helper()
-	v, err := update.ParseVersion(version)
+	v, err := protocol.ParseReleaseVersion(version)
 	if err != nil {
 		t.Fatal(err)
 	}

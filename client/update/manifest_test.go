@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"github.com/sheafgrid/sheaf/client/update"
+	"github.com/sheafgrid/sheaf/protocol"
 	"github.com/sheafgrid/sheaf/task"
 )
 
@@ -13,7 +14,7 @@ func TestVersions(t *testing.T) {
 	for text, ok := range map[string]bool{
 		"0.1.0": true, "1.12.2147483647": true, "1.2": false, "1.2.3.4": false, "1.02.3": false, "+1.2.3": false, "1.2.-3": false, "1.2.3-beta": false, "v1.2.3": false, "": false, "1.2.4294967296": false,
 	} {
-		if v, err := update.ParseVersion(text); (err == nil) != ok || ok && v.String() != text {
+		if v, err := protocol.ParseReleaseVersion(text); (err == nil) != ok || ok && v.String() != text {
 			t.Errorf("%q: %s, %v", text, v, err)
 		}
 	}

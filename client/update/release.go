@@ -14,13 +14,14 @@ import (
 	"os"
 	"regexp"
 	"slices"
-	"strconv"
 	"strings"
 	"time"
 
 	"aead.dev/minisign"
+
 	"github.com/sheafgrid/sheaf/client/remote"
 	"github.com/sheafgrid/sheaf/internal/fsutil"
+	"github.com/sheafgrid/sheaf/protocol"
 	"github.com/sheafgrid/sheaf/task"
 )
 
@@ -59,39 +60,8 @@ type File struct {
 	SHA256   task.Digest `json:"sha256"`
 }
 
-// Version is a release's: major, minor, patch.
-type Version [3]uint32
-
-// ParseVersion reads a version such as 1.12.0.
-func ParseVersion(s string) (v Version, err error) {
-	parts := strings.Split(s, ".")
-	if len(parts) != len(v) {
-		return v, fmt.Errorf("%.40q is no version; want three numbers, such as 1.12.0", s)
-	}
-	for i, p := range parts {
-		n, err := strconv.ParseUint(p, 10, 31)
-		if err != nil || strconv.FormatUint(n, 10) != p {
-			return v, fmt.Errorf("%.40q is no version; want three numbers, such as 1.12.0", s)
-		}
-		v[i] = uint32(n)
-	}
-	return v, nil
-}
-
-// String is the version as people write it.
-func (v Version) String() string { return fmt.Sprintf("%d.%d.%d", v[0], v[1], v[2]) }
-
-// Compare is negative where v is older than other, and positive where it is newer.
-func (v Version) Compare(other Version) int { return slices.Compare(v[:], other[:]) }
-
-// MarshalText writes it into JSON.
-func (v Version) MarshalText() ([]byte, error) { return []byte(v.String()), nil }
-
-// UnmarshalText reads it from JSON.
-func (v *Version) UnmarshalText(b []byte) (err error) {
-	*v, err = ParseVersion(string(b))
-	return err
-}
+// Version is the version of a release.
+type Version = protocol.ReleaseVersion
 
 var (
 	fileName = regexp.MustCompile(`^[A-Za-z0-9][A-Za-z0-9._-]{0,99}$`)

@@ -15,6 +15,7 @@ import (
 	"github.com/sheafgrid/sheaf/client/update"
 	"github.com/sheafgrid/sheaf/internal/fsutil"
 	"github.com/sheafgrid/sheaf/internal/terminal"
+	"github.com/sheafgrid/sheaf/protocol"
 )
 
 // Releases are built with these: go build -ldflags "-X main.releaseKey=RW… -X main.releaseFrom=https://…".
@@ -202,7 +203,7 @@ func (c *clientUpdateCommand) ask(a *app, w update.Wishes) error {
 }
 
 func newUpdater(data string) (*update.Updater, error) {
-	v, err := update.ParseVersion(version)
+	v, err := protocol.ParseReleaseVersion(version)
 	if err != nil {
 		return nil, fmt.Errorf("this program was built without a version that can be compared: %w", err)
 	}

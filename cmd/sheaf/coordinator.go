@@ -57,7 +57,7 @@ type coordinatorCommand struct {
 	Shared     []netip.Prefix `help:"Networks that many people share, such as a university's. Machines in them may check each other's results. Private networks always count as shared." name:"shared-network" placeholder:"CIDR"`
 	Power      []string       `help:"Where to read how clean a region's power is, such as GB=gb or DE=electricitymaps. Jobs with slack then wait for clean hours. Can be repeated. docs/run/operating.md lists the sources." placeholder:"REGION=SOURCE" sep:"none"`
 	Release    string         `help:"Folder with a release, whose programs and packages the page /give offers; or off, to offer nothing. Default: it offers this program." placeholder:"DIR"`
-	BOINC      bool           `help:"Let BOINC clients attach to this address. Give it to all coordinators. docs/run/boinc.md has the steps." name:"boinc"`
+	BOINC      bool           `help:"Serve BOINC clients from a signed folder on this machine. Not needed after sheaf operator boinc enable." name:"boinc"`
 	Signed     string         `help:"With --boinc: the folder that sheaf operator boinc sign made, if it was given one." name:"boinc-application" default:"${dataHome}/boinc" type:"path" placeholder:"DIR"`
 	Verbose    bool           `help:"Also log what Raft does." short:"v"`
 }
@@ -163,7 +163,7 @@ func (c *coordinatorCommand) boinc(a *app) (*gateway.Config, error) {
 	signed, err := boinc.OpenApplication(a.Context, c.Signed)
 	switch {
 	case errors.Is(err, fs.ErrNotExist):
-		return nil, terminal.Usagef("--boinc needs a signed application, and %s has none; run sheaf operator boinc sign, or name its folder with --boinc-application DIR", c.Signed)
+		return nil, terminal.Usagef("--boinc needs a signed application, and %s has none; remove the flag and run sheaf operator boinc enable, or name a signed folder with --boinc-application DIR", c.Signed)
 	case err != nil:
 		return nil, fmt.Errorf("--boinc-application: %w", err)
 	}

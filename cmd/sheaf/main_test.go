@@ -27,6 +27,7 @@ import (
 	"github.com/sheafgrid/sheaf/client/gpu/gputest"
 	"github.com/sheafgrid/sheaf/client/sandbox"
 	"github.com/sheafgrid/sheaf/examples"
+	"github.com/sheafgrid/sheaf/internal/lab/certtest"
 	"github.com/sheafgrid/sheaf/internal/lab/freeport"
 	"github.com/sheafgrid/sheaf/internal/lab/imagetest"
 	"github.com/sheafgrid/sheaf/internal/lab/slow"
@@ -131,12 +132,25 @@ func TestScripts(t *testing.T) {
 		Cmds: map[string]func(*testscript.TestScript, bool, []string){
 			"flip": flip, "cut": cut, "jobid": jobID, "resultroot": resultRoot, "accepted": accepted, "field": field, "appears": appears,
 			"fill": fill, "atmost": atMost, "grid": grid, "says": says, "further": further, "served": served, "fields": fields,
-			"exits":    exits,
-			"heavy":    heavy,
-			"lavapipe": lavapipe,
-			"image":    makeImage,
+			"certificates": certificates,
+			"exits":        exits,
+			"heavy":        heavy,
+			"lavapipe":     lavapipe,
+			"image":        makeImage,
 		},
 	})
+}
+
+// certificates writes certificates for 127.0.0.1, good and bad, and has later commands trust their authority.
+func certificates(ts *testscript.TestScript, _ bool, _ []string) {
+	authority, nextMonth := certtest.New(), time.Now().AddDate(0, 1, 0)
+	for name, text := range map[string][]byte{
+		"root.pem": authority.Root(), "good.pem": authority.Issue("127.0.0.1", nextMonth), "renewed.pem": authority.Issue("127.0.0.1", nextMonth),
+		"expired.pem": authority.Issue("127.0.0.1", time.Now().Add(-time.Hour)), "other.pem": authority.Issue("other.example", nextMonth),
+	} {
+		ts.Check(os.WriteFile(ts.MkAbs(name), text, 0o600))
+	}
+	ts.Setenv("SSL_CERT_FILE", ts.MkAbs("root.pem"))
 }
 
 // makeImage packs some of this machine's programs as a root folder.

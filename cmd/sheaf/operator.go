@@ -327,6 +327,9 @@ type operatorCommand struct {
 	Transfer    operatorTransferCommand    `cmd:"" help:"Let another coordinator lead."`
 	Keys        operatorKeysCommand        `cmd:"" help:"List, add, remove and replace the keys of operators."`
 	Publishers  operatorPublishersCommand  `cmd:"" help:"Show or choose who may publish programs and submit jobs."`
+	Accounts    operatorAccountsCommand    `cmd:"" help:"List accounts."`
+	Machines    operatorMachinesCommand    `cmd:"" help:"List volunteers' machines."`
+	MinVersion  operatorMinVersionCommand  `cmd:"" help:"Show or set the oldest client version that gets work."`
 	Ban         operatorBanCommand         `cmd:"" help:"Keep an account or a machine out for some time."`
 	Unban       operatorUnbanCommand       `cmd:"" help:"Lift a ban."`
 	Bans        operatorBansCommand        `cmd:"" help:"List the bans that hold now."`
@@ -337,7 +340,7 @@ type operatorCommand struct {
 	Admit       operatorAdmitCommand       `cmd:"" help:"Put a project into a class: newcomer, education, civic or open."`
 	Mirror      operatorMirrorCommand      `cmd:"" help:"Announce a mirror, or remove one."`
 	Python      operatorPythonCommand      `cmd:"" help:"Publish the runtime for Python, for publishers who have none."`
-	BOINC       operatorBOINCCommand       `cmd:"" help:"Sign the program that BOINC's volunteers run, and keep its key." name:"boinc"`
+	BOINC       operatorBOINCCommand       `cmd:"" help:"Serve BOINC clients, and sign the program that they run." name:"boinc"`
 	Certificate operatorCertificateCommand `cmd:"" help:"Install, renew, show or remove a coordinator's public certificate."`
 	Backup      operatorBackupCommand      `cmd:"" help:"Back up a running cluster."`
 	Fsck        operatorFsckCommand        `cmd:"" help:"Check a backup, or the data folder of a stopped node."`

@@ -28,7 +28,7 @@ func (s *session) partyNamed(a *app, name string) (protocol.PartyView, error) {
 	case err != nil:
 		return protocol.PartyView{}, err
 	case len(found) == 0:
-		return protocol.PartyView{}, terminal.Usagef("no account and no machine has the name or the key %q; sheaf operator task names machines, and sheaf job show --json has the key of a job's publisher", name)
+		return protocol.PartyView{}, terminal.Usagef("no account and no machine has the name or the key %q; list them with sheaf operator accounts and sheaf operator machines", name)
 	case !slices.ContainsFunc(found, func(p protocol.PartyView) bool { return p.Key != found[0].Key }):
 		return found[0], nil
 	}

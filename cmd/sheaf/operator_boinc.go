@@ -21,9 +21,11 @@ import (
 )
 
 type operatorBOINCCommand struct {
-	Key    operatorBOINCKeyCommand    `cmd:"" help:"Make the code-signing key."`
-	Sign   operatorBOINCSignCommand   `cmd:"" help:"Sign this program, or a release, for coordinators to serve."`
-	Rotate operatorBOINCRotateCommand `cmd:"" help:"Replace the code-signing key. Clients follow by themselves."`
+	Enable  operatorBOINCEnableCommand  `cmd:"" help:"Turn BOINC on for the whole cluster, or give its volunteers a new version."`
+	Disable operatorBOINCDisableCommand `cmd:"" help:"Turn BOINC clients away. Their accounts stay."`
+	Key     operatorBOINCKeyCommand     `cmd:"" help:"Make the code-signing key."`
+	Sign    operatorBOINCSignCommand    `cmd:"" help:"Sign this program, or a release, for coordinators to serve."`
+	Rotate  operatorBOINCRotateCommand  `cmd:"" help:"Replace the code-signing key. Clients follow by themselves."`
 }
 
 type boincKeyFlag struct {
@@ -186,20 +188,19 @@ func (f *boincFolder) sign(a *app, keys boinc.Keys, programs []boinc.Program) er
 	a.Print(map[string]any{"folder": f.Dir, "fingerprint": signed.Key.Fingerprint(), "versions": signed.Versions})
 	a.Say("Signed with key %s, in %s:", signed.Key.Fingerprint(), f.Dir)
 	a.Say("")
+	showBOINCVersions(a, signed)
+	a.Say("")
+	a.Say("Publish it with:      sheaf operator boinc enable %s", terminal.ShellWord(f.Dir))
+	a.Say("Or give each node:    sheaf coordinator --boinc --boinc-application %s", terminal.ShellWord(f.Dir))
+	return nil
+}
+
+func showBOINCVersions(a *app, signed *boinc.Application) {
 	var rows [][]string
 	for _, v := range signed.Versions {
-		rows = append(rows, []string{string(v.Platform), fmt.Sprintf("%d.%02d", v.Number/100, v.Number%100), v.Sheaf, quantity.BytesText(v.Size)})
+		rows = append(rows, []string{string(v.Platform), fmt.Sprintf("%d.%02d", v.Number/100, v.Number%100), terminal.Printable(v.Sheaf), quantity.BytesText(v.Size)})
 	}
 	a.Table([]string{"PLATFORM", "VERSION IN BOINC", "SHEAF", "SIZE"}, rows)
-	a.Say("")
-	a.Say("Every coordinator needs this folder, and none needs the key. Those that serve it already change over by themselves. Start the others with:")
-	a.Say("")
-	if f.Dir == filepath.Join(dataHome(), "boinc") {
-		a.Say("    sheaf coordinator --boinc")
-	} else {
-		a.Say("    sheaf coordinator --boinc --boinc-application %s", terminal.ShellWord(f.Dir))
-	}
-	return nil
 }
 
 type operatorBOINCRotateCommand struct {

@@ -26,7 +26,7 @@ func boincRules(p *charter.Policy) []boincRule {
 		enabled = "no"
 	}
 	return []boincRule{
-		{"enabled", enabled, "BOINC clients are served, where coordinators run with --boinc"},
+		{"enabled", enabled, "BOINC clients are served, once the cluster has an application for them"},
 		{"invitation", cmp.Or(p.BoincInvitation, noInvitation), "a code that new BOINC accounts need; only its digest is published"},
 		{"terms", strconv.Quote(p.BoincTerms), "what you add to the terms of use"},
 	}

@@ -14,6 +14,7 @@ import (
 
 	"github.com/sheafgrid/sheaf/client/update"
 	"github.com/sheafgrid/sheaf/internal/fsutil"
+	"github.com/sheafgrid/sheaf/protocol"
 )
 
 // path is where systemd looks for the unit.
@@ -110,7 +111,7 @@ func (u *clientUnit) settle(ctx context.Context, made *traces) error {
 		return nil
 	}
 	if there, err := update.VersionOf(ctx, u.program); err == nil {
-		if this, err := update.ParseVersion(version); err == nil && there.Compare(this) >= 0 {
+		if this, err := protocol.ParseReleaseVersion(version); err == nil && there.Compare(this) >= 0 {
 			return nil // it has updated itself since
 		}
 	}

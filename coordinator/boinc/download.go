@@ -1,17 +1,12 @@
 package boinc
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"io"
 	"net/http"
-	"os"
-	"path/filepath"
 	"strconv"
-	"sync"
-	"sync/atomic"
 	"time"
 
 	"github.com/sheafgrid/sheaf/internal/boinc"
@@ -27,51 +22,28 @@ func notNow(w http.ResponseWriter) {
 	http.Error(w, "this coordinator cannot send the file now; try another one, or again later", http.StatusServiceUnavailable)
 }
 
-// signedFolder follows the folder of the application, so that a new version or key needs no restart.
-type signedFolder struct {
-	newest atomic.Pointer[boinc.Application] // nil: that of the start
-	due    atomic.Int64                      // the next look, in Unix seconds
-
-	looking sync.Mutex
-	listed  time.Time // when the list of newest was written
-}
-
-const lookEvery = 15 // seconds
-
-// application is what is served now. One request at a time waits while a changed folder is checked.
-func (s *Server) application() *boinc.Application {
-	f := &s.signed
-	if s.cfg.Folder != "" && time.Now().Unix() >= f.due.Load() && f.looking.TryLock() {
-		defer f.looking.Unlock()
-		if err := f.look(s.cfg.Folder); err != nil {
-			s.cfg.Logger.Warn("the folder of BOINC's application cannot be used now; the earlier version stays", "error", err)
-		}
-		f.due.Store(time.Now().Unix() + lookEvery)
-	}
-	return cmp.Or(f.newest.Load(), s.cfg.Application)
-}
-
-func (f *signedFolder) look(dir string) error {
-	info, err := os.Stat(filepath.Join(dir, boinc.ListName))
-	if err != nil || info.ModTime().Equal(f.listed) {
-		return err
-	}
-	a, err := boinc.OpenApplication(context.Background(), dir) // it is read for all requests, whichever ends
-	if err == nil {
-		f.newest.Store(a)
-		f.listed = info.ModTime()
-	}
-	return err
-}
+// ProgramPath returns the path at which coordinators serve a signed program.
+func ProgramPath(v boinc.Version) string { return "/" + pathApplication + v.File }
 
 // serveApplication sends one of the signed programs.
 func (s *Server) serveApplication(w http.ResponseWriter, r *http.Request) {
-	a := s.application()
+	name := r.PathValue("name")
+	if digest, ok := s.publishedProgram(name); ok {
+		b, err := s.cfg.Public.Open(r.Context(), digest)
+		if err != nil {
+			notNow(w)
+			return
+		}
+		defer b.Close()
+		sendFile(w, r, io.NewSectionReader(b, 0, b.Size()), b.Size())
+		return
+	}
+	a := s.folderApplication()
 	if a == nil {
 		notNow(w)
 		return
 	}
-	f, err := a.Open(r.PathValue("name"))
+	f, err := a.Open(name)
 	if err != nil {
 		notNow(w) // another coordinator may have a newer folder
 		return

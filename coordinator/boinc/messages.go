@@ -27,8 +27,9 @@ const (
 )
 
 const (
-	otherCodeKey = "This project signs its application with a key that this computer does not know. If the project has announced a new key, remove the project and add it again."
-	littleDisk   = "Tasks need 512 MB of disk space. Free some, or let BOINC use more in its computing preferences."
+	otherCodeKey   = "This project signs its application with a key that this computer does not know. If the project has announced a new key, remove the project and add it again."
+	oldApplication = "This project has withdrawn the current version of its application. You will get tasks again when it publishes a new version; you need not do anything."
+	littleDisk     = "Tasks need 512 MB of disk space. Free some, or let BOINC use more in its computing preferences."
 )
 
 func noApplication(p boinc.Platform) string {

@@ -37,7 +37,9 @@ func (s *Server) serveMaster(w http.ResponseWriter, r *http.Request) {
 func (s *Server) bases(st *state.State) []string {
 	all := []string{s.cfg.URL}
 	st.Members.All(func(m *state.Member) {
-		if base := baseOf(m.URL); !m.Joining && !slices.Contains(all, base) {
+		base := baseOf(m.URL)
+		downgrade := strings.HasPrefix(s.cfg.URL, "https:") && !strings.HasPrefix(base, "https:")
+		if !m.Joining && !downgrade && !slices.Contains(all, base) {
 			all = append(all, base)
 		}
 	})

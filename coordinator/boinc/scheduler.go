@@ -83,13 +83,14 @@ func (s *Server) admit(ctx context.Context, c *contact) error {
 		return err
 	}
 	var known, off bool
+	var minClient string
 	var crossProject state.BoincHash
 	s.cfg.Node.View(func(st *state.State) {
 		var b *state.BoincAccount
 		if b, known = st.Boinc.ByKey(c.accountKey); known {
 			c.account, c.allow, crossProject = b.Account, st.Boinc.Allowed(b), b.CrossProject
 		}
-		off = st.Cluster().Policy.BoincOff
+		off, minClient = st.Cluster().Policy.BoincOff, st.Cluster().MinClient
 	})
 	switch {
 	case off:
@@ -97,7 +98,7 @@ func (s *Server) admit(ctx context.Context, c *contact) error {
 	case !known:
 		return s.unknownKey(ctx, errAccountKey)
 	}
-	s.fit(c)
+	s.fit(c, minClient)
 	return s.followCrossProject(ctx, c, crossProject)
 }
 
@@ -128,7 +129,7 @@ func (s *Server) unknownKey(ctx context.Context, refusal error) error {
 const leastDisk = 512 << 20 // bytes: the application, and a job
 
 // fit chooses the application for a machine, or says why it can have no work. It may still report.
-func (s *Server) fit(c *contact) {
+func (s *Server) fit(c *contact, minClient string) {
 	c.signed = s.application()
 	platform, app := c.platforms[0], c.signed
 	if app != nil {
@@ -141,6 +142,8 @@ func (s *Server) fit(c *contact) {
 	c.facts = c.request.facts(c.application.Platform)
 	if _, _, known := app.KeyFor(c.codeSignKey); !known {
 		c.unfit = otherCodeKey
+	} else if protocol.Outdated(c.application.Sheaf, minClient) {
+		c.unfit = oldApplication
 	} else if c.diskFree > 0 && c.diskFree < leastDisk || c.diskForAProject > 0 && c.diskForAProject < leastDisk {
 		c.unfit = littleDisk
 	}

@@ -280,6 +280,10 @@ func TestWhatIsNotAllowedOrNeededDoesNotRun(t *testing.T) {
 		p.publisher.Do(protocol.PurposeCancel, protocol.Cancel{Job: id})
 		p.wantIn(p.contact(c), "<result_abort>\n<name>"+c.Jobs[0].Name+"<", "not <workunit>")
 
+		p.publisher.Submit(p.spec(10, 2))
+		p.operator.Do(protocol.PurposeSetMinClient, protocol.SetMinClient{Version: "9.0.0"})
+		p.wantIn(p.contact(c), "withdrawn the current version", "not <workunit>")
+
 		p.setPolicy(func(p *charter.Policy) { p.BoincOff = true })
 		p.wantIn(p.contact(c), "does not use BOINC at present")
 	})

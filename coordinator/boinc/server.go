@@ -14,6 +14,7 @@ import (
 	"net/http"
 	"net/netip"
 	"strings"
+	"sync/atomic"
 
 	"github.com/sheafgrid/sheaf/coordinator/state"
 	"github.com/sheafgrid/sheaf/internal/boinc"
@@ -60,8 +61,9 @@ type Config struct {
 	Node        Node
 	API         API
 	Public      Store
-	Application *boinc.Application // nil: no machine gets work
+	Application *boinc.Application // served unless the cluster has its own; may be nil
 	Folder      string             // that Application was read from; what is signed there later takes its place. "": it stays
+	OnDemand    bool               // BOINC clients are served only once the cluster has an application
 	Pages       *web.Pages
 	Logger      *slog.Logger
 }
@@ -76,9 +78,10 @@ type Server struct {
 	accountKeys memo[task.Digest, task.Key] // by a digest of the authenticator
 	tickets     memo[task.Key, string]      // by host
 
-	limits *accountLimits
-	export export
-	signed signedFolder
+	limits    *accountLimits
+	export    export
+	signed    signedFolder
+	published atomic.Pointer[published]
 }
 
 // New makes a server.
@@ -86,13 +89,32 @@ func New(cfg Config) *Server {
 	cfg.URL = baseOf(cfg.URL)
 	s := &Server{cfg: cfg, turns: newTurns(), limits: newAccountLimits()}
 	for pattern, serve := range s.routes() {
-		s.mux.HandleFunc(pattern, serve)
+		s.mux.HandleFunc(pattern, s.ifEnabled(serve))
 	}
 	for pattern, serve := range s.accountRoutes() {
-		s.mux.HandleFunc(pattern, serve)
+		s.mux.HandleFunc(pattern, s.ifEnabled(serve))
 	}
 	s.mux.Handle("/", cfg.API)
 	return s
+}
+
+// Enabled reports whether this node serves BOINC clients.
+func (s *Server) Enabled() bool {
+	return !s.cfg.OnDemand || s.publishedApplication() != nil && CheckAddress(s.cfg.URL) == nil
+}
+
+// ifEnabled leaves a route to the API while BOINC is off.
+func (s *Server) ifEnabled(serve http.HandlerFunc) http.HandlerFunc {
+	return func(w http.ResponseWriter, r *http.Request) {
+		switch {
+		case s.Enabled():
+			serve(w, r)
+		case strings.HasPrefix(r.URL.Path, "/boinc/") && !s.cfg.Node.Serving():
+			notNow(w) // this node may be behind, and a client gives up a job after a 404
+		default:
+			s.cfg.API.ServeHTTP(w, r)
+		}
+	}
 }
 
 // routes are all that is BOINC's. Whatever writes, or must not be old, goes through API.AtLeader.

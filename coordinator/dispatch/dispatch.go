@@ -106,6 +106,7 @@ type contact struct {
 	word     state.Word
 	reason   task.Reason
 	banned   *protocol.Error // what the host is told of its ban; nil: it has none
+	required string          // the version to which the host must update; "": its client is new enough
 }
 
 // returned is what a report says, beside the task it was handed out for.
@@ -171,6 +172,10 @@ func (d *Dispatcher) Exchange(ctx context.Context, from netip.Prefix, e *protoco
 	if c.banned != nil {
 		return d.turnAway(ctx, c, r)
 	}
+	if c.required != "" && len(c.exchange.Held)+len(c.exchange.Reports)+len(c.dropped) == 0 { // it has delivered everything
+		return protocol.Refuse(protocol.CodeNotAllowed, "this cluster needs Sheaf %s or later, and this machine runs %s. To get work again, run: sheaf client update",
+			c.required, c.exchange.Facts.Client)
+	}
 	if err := d.verify(ctx, c); err != nil {
 		return err
 	}
@@ -233,6 +238,9 @@ func (d *Dispatcher) begin(c *contact, from netip.Prefix) (repeated bool, answer
 		repeated, answer = known, r.Answer
 		c.facts, c.seen, c.banned = h.Facts, h.Seen, s.Registry.HostBanned(h, now)
 		c.merits = meritsOf(s, h)
+		if minimum := s.Cluster().MinClient; c.exchange.Facts.Outdated(minimum) {
+			c.required, c.exchange.Want = minimum, 0
+		}
 		if from.IsValid() {
 			c.network = s.Registry.Network(from)
 		}
@@ -354,6 +362,9 @@ func (d *Dispatcher) pick(c *contact) ([]schedule.Pick, *schedule.Overlay) {
 	})
 	if waits {
 		c.reason = task.ReasonGaveBack
+	}
+	if c.required != "" {
+		c.reason = task.ReasonOutdated
 	}
 	idle := len(picks) < want && c.reason != task.ReasonHostFull
 	d.callers.note(host.ID, now, c.exchange.Aside, idle)

@@ -36,6 +36,7 @@ func (s *Server) clusterView() protocol.ClusterView {
 			v.Cluster = task.ClusterID{}
 		}
 		v.Version, v.Anyone, v.Hosts = st.Version(), st.Cluster().Anyone, st.HostCount()
+		v.MinClient = st.Cluster().MinClient
 		v.Members, v.Jobs, v.NewestMeter = st.members(), st.jobCounts(), st.newestMeter()
 	})
 	return v

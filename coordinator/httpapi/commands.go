@@ -74,7 +74,8 @@ func (s *Server) prepare(ctx context.Context, e *protocol.Envelope, q state.Requ
 		return prepared(e, func(p *protocol.SubmitChain) (state.Command, error) { return s.prepareChain(ctx, q, p) })
 	case protocol.PurposeCancel:
 		return prepared(e, func(p *protocol.Cancel) (state.Command, error) { return s.prepareCancel(ctx, q, p) })
-	case protocol.PurposeSetOperator, protocol.PurposeReplaceOperator, protocol.PurposeChangePublishers, protocol.PurposeBan:
+	case protocol.PurposeSetOperator, protocol.PurposeReplaceOperator, protocol.PurposeChangePublishers, protocol.PurposeBan,
+		protocol.PurposeSetMinClient, protocol.PurposeServeBOINC:
 		return s.prepareOfOperators(ctx, e, q)
 	case protocol.PurposeForget, protocol.PurposeGiveNotice:
 		return s.prepareForget(ctx, e, q)

@@ -14,14 +14,14 @@ func (s *Server) givePage(r *http.Request, top web.Top) (web.Page, error) {
 	if err != nil {
 		return nil, err
 	}
-	page := web.Give{Top: top, Offer: offer, Pin: s.cfg.ServerPin(), UserAgent: r.UserAgent()}
+	page := web.Give{Top: top, Offer: offer, Pin: s.cfg.ServerPin(), UserAgent: r.UserAgent(), BOINC: s.boinc.Enabled() && !top.Pinned()}
 	page.Tab = web.Tab{Version: tab.Version(), Chosen: r.FormValue("project")}
 	s.view(func(v view) {
 		page.Tab.Projects, _ = v.projects(maxProjects)
 		if id, ok := v.ProjectByName(page.Tab.Chosen); ok && page.Tab.Unknown() { // it is beyond those that are listed
 			page.Tab.Projects = append(page.Tab.Projects, v.project(id))
 		}
-		page.BOINC = s.cfg.BOINC && !v.Cluster().Policy.BoincOff
+		page.BOINC = page.BOINC && !v.Cluster().Policy.BoincOff
 	})
 	page.Projects = page.Tab.Projects[:min(len(page.Tab.Projects), maxLatestJobs)]
 	return page, nil

@@ -48,7 +48,7 @@ func (s *Server) operatorOnly(r *http.Request, needed protocol.Role) error {
 	}
 }
 
-// prepareOfOperators makes a command of a request about operators, publishers or bans.
+// prepareOfOperators makes a command of a request about operators, publishers, bans or clients.
 func (s *Server) prepareOfOperators(ctx context.Context, e *protocol.Envelope, q state.Request) (state.Command, error) {
 	if err := s.cfg.Members.RaiseVersion(ctx); err != nil { // scripts ask within a new cluster's first second
 		return nil, err
@@ -60,6 +60,15 @@ func (s *Server) prepareOfOperators(ctx context.Context, e *protocol.Envelope, q
 		})
 	case protocol.PurposeReplaceOperator:
 		return prepared(e, func(p *protocol.ReplaceOperator) (state.Command, error) { return s.prepareReplace(q, p) })
+	case protocol.PurposeSetMinClient:
+		return prepared(e, func(p *protocol.SetMinClient) (state.Command, error) {
+			if _, err := protocol.ParseReleaseVersion(p.Version); err != nil && p.Version != "" {
+				return nil, protocol.Refuse(protocol.CodeInvalid, "%v", err)
+			}
+			return &state.SetMinClient{Request: q, Version: p.Version}, nil
+		})
+	case protocol.PurposeServeBOINC:
+		return prepared(e, func(p *protocol.BOINCApplication) (state.Command, error) { return s.prepareBOINC(ctx, q, p) })
 	case protocol.PurposeBan:
 		return prepared(e, func(p *protocol.Ban) (state.Command, error) {
 			return &state.SetBan{Request: q, Ban: *p}, checkReason(p.Reason)
@@ -68,6 +77,17 @@ func (s *Server) prepareOfOperators(ctx context.Context, e *protocol.Envelope, q
 	return prepared(e, func(p *protocol.ChangePublishers) (state.Command, error) {
 		return &state.ChangePublishers{Request: q, Add: p.Add, Remove: p.Remove}, errors.Join(checkListed(p.Add), checkListed(p.Remove))
 	})
+}
+
+func (s *Server) prepareBOINC(ctx context.Context, q state.Request, p *protocol.BOINCApplication) (state.Command, error) {
+	if s.role(q.Key) != protocol.RoleAdmin { // before any program is read
+		return nil, protocol.Refuse(protocol.CodeNotAllowed, "only an admin may turn BOINC on; give an admin's key with --account")
+	}
+	programs, err := s.boinc.CheckApplication(ctx, p)
+	if err != nil {
+		return nil, err
+	}
+	return &state.SetBoincApplication{Request: q, List: p.List, Programs: programs}, s.keep(ctx, programs...)
 }
 
 func (s *Server) prepareCancel(ctx context.Context, q state.Request, p *protocol.Cancel) (state.Command, error) {
@@ -139,8 +159,8 @@ func (v view) publishers() protocol.PublishersView {
 
 // parties calls fn for each account and each host, with its last ban.
 func (s *Server) parties(fn func(protocol.PartyView, *state.Ban)) {
-	s.view(func(v view) {
-		v.Accounts(func(a *state.Account) { fn(protocol.PartyView{Key: a.Key, Name: a.Name}, a.Ban) })
+	scan(s, (*state.Registry).AllAccounts, func(_ view, _ task.AccountID, a *state.Account) {
+		fn(protocol.PartyView{Key: a.Key, Name: a.Name}, a.Ban)
 	})
 	scan(s, (*state.Registry).AllHosts, func(v view, _ task.HostID, h *state.Host) {
 		fn(protocol.PartyView{Key: h.Key, Name: h.Name, Account: v.Account(h.Account).Key}, h.Ban)

@@ -102,6 +102,17 @@ type Store interface {
 	Keep(ctx context.Context, digests ...task.Digest) error
 }
 
+// BOINC is the gateway for BOINC clients.
+type BOINC interface {
+	Enabled() bool
+	ApplicationList() string // "": there is none
+	// CheckApplication returns the programs of a list, or why it cannot replace the current list.
+	CheckApplication(ctx context.Context, p *protocol.BOINCApplication) ([]task.Digest, error)
+}
+
+// SetBOINC names the gateway, which is built on this server. It must be called before the first request.
+func (s *Server) SetBOINC(b BOINC) { s.boinc = b }
+
 // Inspect says how many pages of memory a module begins with, or why volunteers could not run it.
 type Inspect func(ctx context.Context, module []byte, meter uint16, memory uint64) (pages uint32, err error)
 
@@ -120,7 +131,6 @@ type Config struct {
 	Spare    func() (int64, error)                         // how many more bytes blobs may take; nil: strangers may upload without end
 	Forward  *http.Client                                  // reaches the other coordinators by their names (peers.URL)
 	Pages    *web.Pages
-	BOINC    bool                                             // a gateway serves its clients
 	Shared   []netip.Prefix                                   // networks of which it says nothing that two hosts are in the same
 	Patience time.Duration                                    // how long exchanges may wait before further ones are sent away
 	Ready    func() error                                     // why clients should rather ask another node
@@ -143,6 +153,7 @@ type Config struct {
 type Server struct {
 	cfg      Config
 	mux      routes
+	boinc    BOINC
 	verifier verifier
 	shedder  *shedder
 	passing  map[bool]chan struct{} // exchanges, and other requests: holds one for each that is passed on to the leader
@@ -222,6 +233,11 @@ func (s *Server) mount() {
 		protocol.PathUsage:      s.ofOperator(protocol.RoleReadOnly, s.usage),
 		protocol.PathKept:       s.kept,
 		protocol.PathNamed:      s.ofOperator(protocol.RoleReadOnly, s.named),
+		protocol.PathAccounts:   s.ofOperator(protocol.RoleReadOnly, s.accountsPage),
+		protocol.PathMachines:   s.ofOperator(protocol.RoleReadOnly, s.machinesPage),
+		protocol.PathBOINC: func(*http.Request) (any, error) {
+			return protocol.BOINCApplication{List: s.boinc.ApplicationList()}, nil
+		},
 	} {
 		s.fresh("GET "+path, s.json(read))
 	}

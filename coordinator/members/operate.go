@@ -279,6 +279,15 @@ func (m *Members) RaiseVersion(ctx context.Context) error {
 	case <-ctx.Done():
 		return nil
 	}
+	for range state.Newest - 1 {
+		if err := m.raiseOneVersion(ctx); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func (m *Members) raiseOneVersion(ctx context.Context) error {
 	next, due, err := m.nextVersion()
 	if err != nil || !due {
 		return nil

@@ -165,13 +165,6 @@ func (s *State) cancelAsOperator(id task.JobID, by task.Key, reason string) Answ
 	return Answer{Job: id}
 }
 
-// Accounts calls fn for each account.
-func (s *State) Accounts(fn func(*Account)) {
-	for _, a := range s.Registry.accounts.From(1) {
-		fn(a)
-	}
-}
-
 // bans: the banned hold no task, run no job, and are on no list. Only a cancelled job has an operator's reason.
 func (c *checker) bans() {
 	s, now := c.s, c.s.cluster.Now

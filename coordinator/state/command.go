@@ -122,6 +122,8 @@ var kinds = map[uint16]kind{
 	60:           {make: command[ChangeBoincAccount], since: 2},
 	61:           {make: command[SetBoincLogin], since: 2},
 	62:           {make: command[CloseBoincAccount], since: 2},
+	63:           {make: command[SetMinClient], since: 3},
+	64:           {make: command[SetBoincApplication], since: 3},
 }
 
 var numbers = map[reflect.Type]uint16{} // of the kinds

@@ -67,6 +67,12 @@ func TestEachRoleMayWhatItMay(t *testing.T) {
 		{protocol.RoleModerator, func(q state.Request, job task.JobID) state.Command {
 			return &state.CancelJob{Request: q, Job: job, Reason: "spam"}
 		}},
+		{protocol.RoleAdmin, func(q state.Request, _ task.JobID) state.Command {
+			return &state.SetMinClient{Request: q, Version: "1.2.3"}
+		}},
+		{protocol.RoleAdmin, func(q state.Request, _ task.JobID) state.Command {
+			return &state.SetBoincApplication{Request: q, List: "{}"}
+		}},
 		{protocol.RoleModerator, func(q state.Request, _ task.JobID) state.Command { return &state.Vouch{Request: q, Account: key(101)} }},
 		{protocol.RoleModerator, func(q state.Request, _ task.JobID) state.Command {
 			return &state.SetBan{Request: q, Ban: protocol.Ban{Key: key(10), For: 1000, Reason: "spam"}}

@@ -38,6 +38,9 @@ type Cluster struct {
 	Resumed task.Millis `msgpack:"R,omitempty" since:"2"`
 	// Operators are the keys with a role. Until they are first changed there are none, and Operator is the only admin.
 	Operators []protocol.Operator `msgpack:"O,omitempty" since:"2"`
+
+	MinClient        string            `msgpack:"C,omitempty" since:"3"` // see SetMinClient; "": all clients get work
+	BoincApplication *BoincApplication `msgpack:"B,omitempty" since:"3"` // nil: only nodes with --boinc serve BOINC
 }
 
 // Member is a coordinator that the cluster has had, or is about to have. What Raft makes of it, a voter or not, is

@@ -15,8 +15,11 @@ const UnusedKept task.Millis = 24 * 60 * 60 * 1000
 
 // ProgramDigests calls fn for each published program, unless only forgotten jobs ran it: whoever verifies a result years
 // later may want to run it again. That is asked of each project that has published it, so that nobody can have another's
-// deleted. The cluster's runtime for Python stays in any case.
+// deleted. The cluster's runtime for Python and its application for BOINC stay in any case.
 func (s *State) ProgramDigests(fn func(task.Digest)) {
+	for _, program := range s.cluster.BoincApplication.Blobs() {
+		fn(program)
+	}
 	spent := map[task.VersionID]bool{}
 	for n, j := range s.Work.jobs.From(1) {
 		for _, version := range [...]task.VersionID{j.Map, j.Reduce, j.Examiner} {

@@ -280,6 +280,11 @@ func (s *Registry) Online(now task.Millis) (sum Capacity) {
 	return sum
 }
 
+// AllAccounts yields the accounts from an ID on.
+func (s *Registry) AllAccounts(from task.AccountID) iter.Seq2[task.AccountID, *Account] {
+	return s.accounts.From(from)
+}
+
 // ListedAccounts returns the accounts that asked to be listed, from a number on, the oldest first.
 func (s *Registry) ListedAccounts(from task.AccountID) iter.Seq2[task.AccountID, *Account] {
 	return func(yield func(task.AccountID, *Account) bool) {

@@ -21,6 +21,7 @@ import (
 	"github.com/sheafgrid/sheaf/client/update"
 	"github.com/sheafgrid/sheaf/internal/download"
 	"github.com/sheafgrid/sheaf/internal/fsutil"
+	"github.com/sheafgrid/sheaf/protocol"
 	"github.com/sheafgrid/sheaf/task"
 )
 
@@ -100,7 +101,7 @@ var program = regexp.MustCompile(`^sheaf-([a-z0-9]+)-([a-z0-9]+)(\.exe)?$`)
 func release(keyFile, version, dir string) error {
 	m := update.Manifest{Format: 1, Program: "sheaf"}
 	var err error
-	if m.Version, err = update.ParseVersion(version); err != nil {
+	if m.Version, err = protocol.ParseReleaseVersion(version); err != nil {
 		return err
 	}
 	entries, err := os.ReadDir(dir)

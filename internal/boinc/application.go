@@ -115,7 +115,7 @@ func readList(ctx context.Context, dir string) (*Application, error) {
 	if err != nil {
 		return nil, err
 	}
-	a, err := decodeList(b)
+	a, err := DecodeList(b)
 	if err != nil {
 		return nil, fmt.Errorf("%s: %w; take the signed folder from a coordinator or a backup again", path, err)
 	}
@@ -123,7 +123,8 @@ func readList(ctx context.Context, dir string) (*Application, error) {
 	return a, nil
 }
 
-func decodeList(b []byte) (*Application, error) {
+// DecodeList reads the text of a list, and checks its signatures.
+func DecodeList(b []byte) (*Application, error) {
 	a := &Application{}
 	if err := json.Unmarshal(b, a); err != nil {
 		return nil, malformed("%w", err)
@@ -151,6 +152,28 @@ func decodeList(b []byte) (*Application, error) {
 		}
 	}
 	return a, nil
+}
+
+// List returns the text of the application's list.
+func (a *Application) List() []byte {
+	list, _ := json.MarshalIndent(a, "", "  ") // no field can fail
+	return append(list, '\n')
+}
+
+// CheckReplaces returns why clients that have an earlier application, which may be nil, could not change to this one.
+func (a *Application) CheckReplaces(old *Application) error {
+	if old == nil {
+		return nil
+	}
+	if _, _, known := a.KeyFor(string(old.Key)); !known {
+		return fmt.Errorf("attached clients trust key %s, but %w, %s", old.Key.Fingerprint(), ErrOtherKey, a.Key.Fingerprint())
+	}
+	for _, was := range old.Versions {
+		if v := a.For(was.Platform); v == nil || v.Number < was.Number || v.Number == was.Number && v.SHA256 != was.SHA256 {
+			return fmt.Errorf("clients already have version %d for %s, and this application has no later one; sign into the folder that has that version", was.Number, was.Platform)
+		}
+	}
+	return nil
 }
 
 // For returns the version for the first of a client's platforms that has one, or nil.

@@ -2,7 +2,6 @@ package boinc
 
 import (
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"io/fs"
@@ -25,6 +24,11 @@ type Program struct {
 // ErrOtherKey says that a folder was signed with a key that the signer does not have.
 var ErrOtherKey = errors.New("it was signed with another key")
 
+// Has reports whether a public key belongs to one of the keys.
+func (keys Keys) Has(public PublicKey) bool {
+	return slices.ContainsFunc(keys, func(k PrivateKey) bool { return k.Public() == public })
+}
+
 // firstNumber is shown by BOINC as version 1.00.
 const firstNumber = 100
 
@@ -38,7 +42,7 @@ func Sign(ctx context.Context, dir string, keys Keys, programs []Program) (*Appl
 		a = &Application{Format: listFormat, dir: dir}
 	case err != nil:
 		return nil, err
-	case !slices.ContainsFunc(keys, func(k PrivateKey) bool { return k.Public() == a.Key }):
+	case !keys.Has(a.Key):
 		return nil, fmt.Errorf("%s: %w, %s", dir, ErrOtherKey, a.Key.Fingerprint())
 	}
 	if err := fsutil.MkdirAllSync(dir, 0o755); err != nil {
@@ -56,11 +60,38 @@ func Sign(ctx context.Context, dir string, keys Keys, programs []Program) (*Appl
 	if err := a.sign(keys); err != nil {
 		return nil, err
 	}
-	list, err := json.MarshalIndent(a, "", "  ")
-	if err != nil {
-		return nil, err
+	return a, fsutil.WriteFileAtomic(filepath.Join(dir, ListName), a.List(), 0o644)
+}
+
+// CatchUp copies an application into a folder that lacks it or has an earlier version of it. Signing can then continue
+// with its version numbers. fetch returns the content of a program.
+func CatchUp(ctx context.Context, dir string, a *Application, fetch func(Version) ([]byte, error)) error {
+	local, err := readList(ctx, dir)
+	switch {
+	case errors.Is(err, fs.ErrNotExist):
+	case err != nil:
+		return err
+	case local.CheckReplaces(a) == nil:
+		return nil
+	case errors.Is(a.CheckReplaces(local), ErrOtherKey):
+		return fmt.Errorf("%s: %w", dir, local.CheckReplaces(a))
 	}
-	return a, fsutil.WriteFileAtomic(filepath.Join(dir, ListName), append(list, '\n'), 0o644)
+	if err := fsutil.MkdirAllSync(dir, 0o755); err != nil {
+		return err
+	}
+	for _, v := range a.Versions {
+		b, err := fetch(v)
+		if err != nil {
+			return err
+		}
+		if task.Sum(b) != v.SHA256 {
+			return fmt.Errorf("checksum mismatch in the download of %s; try again", v.File)
+		}
+		if err := fsutil.WriteFileAtomic(filepath.Join(dir, v.File), b, 0o644); err != nil {
+			return err
+		}
+	}
+	return fsutil.WriteFileAtomic(filepath.Join(dir, ListName), a.List(), 0o644)
 }
 
 // add copies a program into the folder and lists it, unless it is listed.

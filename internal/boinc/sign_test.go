@@ -94,7 +94,7 @@ func FuzzKeysAndList(f *testing.F) {
 		if keys, err := DecodeKeys(b); err == nil && !strings.HasPrefix(string(keys[0].Public()), keyHead) {
 			t.Error("a key without its size")
 		}
-		if a, err := decodeList(b); err == nil && !filepath.IsLocal(a.Versions[0].File) {
+		if a, err := DecodeList(b); err == nil && !filepath.IsLocal(a.Versions[0].File) {
 			t.Errorf("it lists %q", a.Versions[0].File)
 		}
 	})

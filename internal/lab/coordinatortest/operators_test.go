@@ -40,6 +40,8 @@ func TestEachRoleReadsWhatItMay(t *testing.T) {
 				protocol.PathBans:                    protocol.RoleReadOnly,
 				protocol.PathUsage:                   protocol.RoleReadOnly,
 				protocol.PathKept:                    protocol.RoleNone,
+				protocol.PathAccounts:                protocol.RoleReadOnly,
+				protocol.PathMachines:                protocol.RoleReadOnly,
 				protocol.PathNamed:                   protocol.RoleReadOnly,
 				protocol.OperatorTaskPath(job, 0, 0): protocol.RoleModerator,
 				protocol.PathJoinToken + "60":        protocol.RoleAdmin,

@@ -1,0 +1,62 @@
+package main
+
+import (
+	"strings"
+
+	"github.com/sheafgrid/sheaf/internal/terminal"
+	"github.com/sheafgrid/sheaf/protocol"
+)
+
+type operatorMinVersionCommand struct {
+	Version string `arg:"" optional:"" help:"The oldest version that gets work, such as 0.3.0, or none. Without it, shows the setting."`
+	serverFlags
+}
+
+func (c *operatorMinVersionCommand) Run(a *app) error {
+	minimum := strings.TrimPrefix(c.Version, "v")
+	if c.Version == "none" {
+		minimum = ""
+	} else if _, err := protocol.ParseReleaseVersion(minimum); err != nil && c.Version != "" {
+		return terminal.Usagef("%w, or none", err)
+	}
+	s, err := c.operator(a)
+	if err != nil {
+		return err
+	}
+	application, err := s.boincApplication(a)
+	if err != nil {
+		return err
+	}
+	if c.Version == "" {
+		var cluster protocol.ClusterView
+		cluster, err = s.Remote.Cluster(a.Context)
+		minimum = cluster.MinClient
+	} else {
+		_, err = s.Call(a.Context, protocol.PurposeSetMinClient, protocol.SetMinClient{Version: minimum})
+	}
+	if err != nil {
+		return err
+	}
+	machines, outdated := 0, 0
+	err = s.eachMachine(a, false, func(m protocol.MachineView) {
+		machines++
+		if m.Outdated {
+			outdated++
+		}
+	})
+	if err != nil {
+		return err
+	}
+	a.Print(map[string]any{"min_client": minimum, "machines": machines, "outdated": outdated})
+	if minimum == "" {
+		a.Say("Clients of every version get work.")
+		return nil
+	}
+	a.Say("Clients older than %s get no new tasks, and tell their owners to update.", minimum)
+	a.Say("That affects %d of %s. List them with: sheaf operator machines outdated", outdated, terminal.Plural(machines, "machine"))
+	sayOutdatedBOINC(a, application, minimum)
+	if protocol.Outdated(version, minimum) {
+		a.Say("This program is only version %s. If that minimum is a mistake, run: sheaf operator min-version none", version)
+	}
+	return nil
+}
