@@ -30,8 +30,8 @@ var below = map[string][]string{
 	"client":       {"task", "protocol", "validation", "internal"},
 	"coordinator":  {"task", "protocol", "validation", "storage", "publisher", "internal"},
 	"internal/lab": {"task", "protocol", "validation", "storage", "publisher", "client", "coordinator", "examples", "internal"},
-	"cmd":          {"task", "protocol", "validation", "storage", "publisher", "client", "coordinator", "examples", "internal", "internal/lab"},
-	"deploy":       {"task", "client", "internal"},
+	"cmd":          {"task", "protocol", "validation", "storage", "publisher", "client", "coordinator", "examples", "internal", "internal/lab", "."},
+	"deploy":       {"task", "protocol", "client", "internal"},
 	"examples":     {},
 }
 
@@ -75,7 +75,7 @@ var confined = map[string][]string{
 	"github.com/kardianos/service":      {"cmd/sheaf"},
 	"github.com/google/jsonschema-go":   {}, // tests alone
 	"aead.dev/minisign":                 {"client/update", "deploy/release", "internal/download"},
-	"net/http":                          {"client/control", "client/page", "client/update", "client/power", "internal/carbon/feed", "coordinator", "coordinator/blobs", "coordinator/peers", "coordinator/httpapi", "coordinator/members", "internal/lab/coordinatortest", "internal/lab/bench", "internal/lab/sybil", "internal/lab/processes", "client/remote", "client/remote/http", "internal/tab", "internal/lab/tabtest", "storage/mirror", "storage/parts", "storage/s3", "internal/gate", "coordinator/boinc", "cmd/sheaf"},
+	"net/http":                          {"client/control", "client/page", "client/update", "client/power", "internal/carbon/feed", "coordinator", "coordinator/blobs", "coordinator/peers", "coordinator/front", "coordinator/httpapi", "coordinator/members", "internal/lab/coordinatortest", "internal/lab/bench", "internal/lab/sybil", "internal/lab/processes", "client/remote", "client/remote/http", "internal/tab", "internal/lab/tabtest", "storage/mirror", "storage/parts", "storage/s3", "internal/gate", "coordinator/boinc", "cmd/sheaf"},
 }
 
 // imports lists what each package imports, outside of its tests.

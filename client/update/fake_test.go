@@ -37,6 +37,7 @@ import (
 //	dies    one that ends at once
 //	faints  one that answers, and ends soon after
 //	once    one that works the first time only
+//	crashes one in which every task fails
 const mark = "\nsheaf-fake "
 
 func TestMain(m *testing.M) {
@@ -73,6 +74,12 @@ func fake(version, kind string) int {
 		fmt.Printf("{\"version\":%q}\n", version)
 	case strings.HasPrefix(args, "client run --data "):
 		err = fakeClient(ctx, os.Args[4], kind)
+	case strings.HasPrefix(args, "task run ") && kind == "crashes":
+		err = errors.New("the sandbox process died")
+	case strings.HasPrefix(args, "task run "): // a module's result is its content
+		var module []byte
+		module, err = os.ReadFile(os.Args[3])
+		fmt.Printf("%s\n", module)
 	case strings.HasPrefix(args, "update "):
 		err = fakeUpdate(ctx, os.Args[2], version)
 	default:
@@ -122,7 +129,7 @@ func updater(path, dir, version string) *update.Updater {
 	if err != nil {
 		panic(err) // a mistake in a test
 	}
-	return &update.Updater{Dir: dir, Version: v, Program: update.At(path), Trial: &update.Trial{
+	return &update.Updater{Dir: dir, Version: v, Program: update.At(path), Task: update.Task{Module: []byte("42"), Stdout: "42"}, Trial: &update.Trial{
 		Args: []string{"client", "run", "--data", dir}, Within: 30 * time.Second, Lives: 200 * time.Millisecond,
 		Answers: func(ctx context.Context) error {
 			_, err := control.Ask(ctx, dir, nil)
@@ -202,6 +209,11 @@ func (r *release) offer(t *testing.T, version string, b []byte) {
 		{Platform: "plan9/mips", Name: "sheaf-there", Size: 7, SHA256: task.Digest{1}},
 	}}
 	r.files["sheaf-here"] = b
+	for _, name := range []string{update.PythonRuntime, update.GPUHelper, update.Licenses} {
+		if b, ok := r.files[name]; ok {
+			m.Companions = append(m.Companions, update.Companion{InstalledAs: name, File: update.File{Name: name, Size: int64(len(b)), SHA256: task.Sum(b)}})
+		}
+	}
 	r.put(t, m)
 }
 

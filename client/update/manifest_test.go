@@ -53,7 +53,7 @@ func TestManifests(t *testing.T) {
 		"no digest":           {`"01`, `"00`, "no digest"},
 		"a short digest":      {`"01`, `"1`, "damaged"},
 		"a strange platform":  {`linux/amd64`, `linux`, "names the platform"},
-		"no version":          {`"0.2.0"`, `"new"`, "is no version"},
+		"no version":          {`"0.2.0"`, `"new"`, "is not a version"},
 		"something behind it": {"\n}\n", "\n}\n{}", "something follows"},
 	} {
 		got, err := update.ParseManifest([]byte(strings.Replace(golden, c.old, c.put, 1)))

@@ -38,8 +38,8 @@ func Running() (Program, error) {
 func (p Program) Path() string { return p.path }
 
 func (p Program) beside(what string) string {
-	if runtime.GOOS == "windows" { // runs only what ends so
-		return strings.TrimSuffix(p.path, ".exe") + "." + what + ".exe"
+	if ext := filepath.Ext(p.path); strings.EqualFold(ext, ".exe") || ext == ".wasm" { // the ending says how to run it
+		return strings.TrimSuffix(p.path, ext) + "." + what + ext
 	}
 	return p.path + "." + what
 }
@@ -129,12 +129,26 @@ func (p Program) replace() error {
 		return err
 	}
 	if err := p.swap(); err != nil {
-		return fmt.Errorf("putting the new program into its place: %w", err)
+		return fmt.Errorf("replacing %s: %w", p.path, err)
 	}
 	return fsutil.SyncDir(filepath.Dir(p.path))
 }
 
-func (p Program) drop() { _ = os.Remove(p.staged()) } // the next one takes its place
+// staging returns the files that an update may have downloaded.
+func (p Program) staging() (paths []string) {
+	for _, file := range append(p.companions(), p) {
+		if _, err := os.Lstat(file.staged()); err == nil {
+			paths = append(paths, file.staged())
+		}
+	}
+	return paths
+}
+
+func (p Program) drop() {
+	for _, path := range p.staging() {
+		_ = os.Remove(path) // the next download replaces it
+	}
+}
 
 // TrialMark is set in the environment of a client that is only tried. Such a one looks for no updates itself.
 const TrialMark = "SHEAF_UPDATE_TRIAL"
@@ -168,6 +182,9 @@ func (t *Trial) of(ctx context.Context, path string) error {
 }
 
 func (t *Trial) once(ctx context.Context, path string) error {
+	if ctx.Err() != nil {
+		return ctx.Err()
+	}
 	within, lives := cmp.Or(t.Within, healthyWithin), cmp.Or(t.Lives, staysHealthy)
 	words := &lastWords{}
 	cmd := exec.Command(path, t.Args...)

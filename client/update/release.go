@@ -50,6 +50,8 @@ type Manifest struct {
 	Program string  `json:"program"` // always sheaf
 	Version Version `json:"version"`
 	Files   []File  `json:"files"`
+
+	Companions []Companion `json:"companions,omitempty"`
 }
 
 // File is the program for one system.
@@ -102,13 +104,27 @@ func (m *Manifest) Validate() error {
 			return fmt.Errorf("the manifest names the platform %.40q; want one such as linux/amd64", f.Platform)
 		case slices.ContainsFunc(m.Files[:i], func(other File) bool { return other.Platform == f.Platform }):
 			return fmt.Errorf("the manifest has two programs for %s", f.Platform)
-		case !fileName.MatchString(f.Name):
-			return fmt.Errorf("the manifest names the file %.40q; want letters, digits, dots and dashes", f.Name)
-		case f.Size <= 0 || f.Size > maxProgram:
-			return fmt.Errorf("the manifest gives %s %d bytes; want 1 to %d", f.Name, f.Size, maxProgram)
-		case f.SHA256.IsZero():
-			return fmt.Errorf("the manifest gives %s no digest", f.Name)
 		}
+		if err := f.validate(); err != nil {
+			return err
+		}
+	}
+	for _, c := range m.Companions {
+		if err := c.validate(); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func (f *File) validate() error {
+	switch {
+	case !fileName.MatchString(f.Name):
+		return fmt.Errorf("the manifest names the file %.40q; want letters, digits, dots and dashes", f.Name)
+	case f.Size <= 0 || f.Size > maxProgram:
+		return fmt.Errorf("the manifest gives %s %d bytes; want 1 to %d", f.Name, f.Size, maxProgram)
+	case f.SHA256.IsZero():
+		return fmt.Errorf("the manifest gives %s no digest", f.Name)
 	}
 	return nil
 }

@@ -97,13 +97,14 @@ func TestRefused(t *testing.T) {
 		"too long": {func(_ *testing.T, r *release, _ *update.Updater) {
 			r.files["sheaf-here"] = append(bytes.Clone(good), '.')
 		}, "does not have the", nil},
-		"other bytes":       {func(_ *testing.T, r *release, _ *update.Updater) { r.files["sheaf-here"] = program(t, "1.1.0", "evil") }, "digest is another one", nil},
-		"of another number": {func(t *testing.T, r *release, _ *update.Updater) { r.offer(t, "1.2.0", good) }, "says that it is version 1.1.0, not 1.2.0", nil},
-		"does not run":      {func(t *testing.T, r *release, _ *update.Updater) { r.offer(t, "1.1.0", []byte("#!/nowhere\n")) }, "does not run here", nil},
-		"ends at once":      {func(t *testing.T, r *release, _ *update.Updater) { r.offer(t, "1.1.0", program(t, "1.1.0", "dies")) }, "ended at once (exit status 1): it said: the journal cannot be read", nil},
-		"never answers":     {func(t *testing.T, r *release, _ *update.Updater) { r.offer(t, "1.1.0", program(t, "1.1.0", "mute")) }, "does not answer after 3s", nil},
-		"faints":            {func(t *testing.T, r *release, _ *update.Updater) { r.offer(t, "1.1.0", program(t, "1.1.0", "faints")) }, "it was too much", nil},
-		"works once":        {func(t *testing.T, r *release, _ *update.Updater) { r.offer(t, "1.1.0", program(t, "1.1.0", "once")) }, "the journal cannot be read", nil},
+		"other bytes":        {func(_ *testing.T, r *release, _ *update.Updater) { r.files["sheaf-here"] = program(t, "1.1.0", "evil") }, "digest is another one", nil},
+		"of another number":  {func(t *testing.T, r *release, _ *update.Updater) { r.offer(t, "1.2.0", good) }, "says that it is version 1.1.0, not 1.2.0", nil},
+		"does not run":       {func(t *testing.T, r *release, _ *update.Updater) { r.offer(t, "1.1.0", []byte("#!/nowhere\n")) }, "does not run here", nil},
+		"ends at once":       {func(t *testing.T, r *release, _ *update.Updater) { r.offer(t, "1.1.0", program(t, "1.1.0", "dies")) }, "ended at once (exit status 1): it said: the journal cannot be read", nil},
+		"every task crashes": {func(t *testing.T, r *release, _ *update.Updater) { r.offer(t, "1.1.0", program(t, "1.1.0", "crashes")) }, "the sandbox process died", nil},
+		"never answers":      {func(t *testing.T, r *release, _ *update.Updater) { r.offer(t, "1.1.0", program(t, "1.1.0", "mute")) }, "does not answer after 3s", nil},
+		"faints":             {func(t *testing.T, r *release, _ *update.Updater) { r.offer(t, "1.1.0", program(t, "1.1.0", "faints")) }, "it was too much", nil},
+		"works once":         {func(t *testing.T, r *release, _ *update.Updater) { r.offer(t, "1.1.0", program(t, "1.1.0", "once")) }, "the journal cannot be read", nil},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()

@@ -5,7 +5,8 @@
 // now, which is known to work, is the judge of the new one, in this order:
 //
 //  1. The manifest has a good signature, and is of a newer version.
-//  2. The new program is fetched beside the old one, whole and with the right digest, and says its version.
+//  2. The new program and its companions, such as python.wasm, are downloaded beside the old files, with the right
+//     digests. The program says its version, and computes a task whose result is known.
 //  3. When no task loses work by it, the old client gives its data folder free, and starts the
 //     new program as the client that it will be. Twice it must answer its owner within a minute,
 //     and end when it is asked to.
@@ -17,7 +18,7 @@
 // Nothing must be decided by a program that may be broken, or after it was started too often.
 //
 // The package starts no goroutine that outlives a call. It writes two files into the client's data folder, and nothing
-// into the program's folder but files whose names begin with the program's.
+// into the program's folder but new and old versions of the installed files, and a lock.
 package update
 
 import (
@@ -36,6 +37,7 @@ import (
 	"time"
 
 	"aead.dev/minisign"
+
 	"github.com/sheafgrid/sheaf/internal/fsutil"
 	"github.com/sheafgrid/sheaf/task"
 )
@@ -55,6 +57,7 @@ type Updater struct {
 	Key     string  // that was set when the program was built, or ""
 	From    string  // where releases are, unless the owner says otherwise
 	Program Program
+	Task    Task
 	Trial   *Trial      // nil: there is no client here to try it as
 	Barred  func() bool // nothing is looked for now, unless the owner asks; nil: never
 }
@@ -108,7 +111,7 @@ func (u *Updater) Find(ctx context.Context) (*Release, error) {
 	case order == 0:
 		return nil, nil
 	}
-	file, err := m.For(runtime.GOOS + "/" + runtime.GOARCH)
+	parts, err := u.Program.partsOf(&m, runtime.GOOS+"/"+runtime.GOARCH)
 	if err != nil {
 		return nil, err
 	}
@@ -116,17 +119,27 @@ func (u *Updater) Find(ctx context.Context) (*Release, error) {
 	if err != nil {
 		return nil, err
 	}
-	if i := slices.IndexFunc(r.Bad, func(b Bad) bool { return b.SHA256 == file.SHA256 }); i >= 0 {
+	found := &Release{Version: m.Version, parts: parts, source: source}
+	if i := slices.IndexFunc(r.Bad, func(b Bad) bool { return b.SHA256 == found.digest() }); i >= 0 {
 		return nil, fmt.Errorf("%w: %s: %s", ErrBad, r.Bad[i].Version, r.Bad[i].Why)
 	}
-	return &Release{Version: m.Version, file: file, source: source}, nil
+	return found, nil
 }
 
 // Release is a newer version that was found.
 type Release struct {
 	Version Version
-	file    File
+	parts   []part
 	source  *Source
+}
+
+// digest identifies the release's files together. For a program alone, it is that program's digest.
+func (r *Release) digest() task.Digest {
+	sum := r.parts[0].file.SHA256
+	for _, p := range r.parts[1:] {
+		sum = task.Sum(append(sum[:], p.file.SHA256[:]...))
+	}
+	return sum
 }
 
 // Staged is a newer version that stands ready beside the program. Take or Drop must follow.
@@ -149,17 +162,24 @@ func (u *Updater) Stage(ctx context.Context, r *Release) (*Staged, error) {
 		return nil, err
 	}
 	s := &Staged{Release: *r, u: u, release: release}
-	if err = r.source.Program(ctx, r.file, u.Program.staged()); err == nil {
-		err = check(ctx, u.Program.staged(), r.Version)
-		if err != nil && check(ctx, u.Program.path, u.Version) == nil { // else it is not the new one's fault
-			err = errors.Join(err, s.refuse(err))
-		}
-	}
-	if err != nil {
+	if err := s.fetch(ctx); err != nil {
 		s.Drop()
 		return nil, err
 	}
 	return s, nil
+}
+
+// fetch downloads the release's files and tries them.
+func (s *Staged) fetch(ctx context.Context) error {
+	for _, p := range s.parts {
+		if err := s.source.Program(ctx, p.file, p.staged()); err != nil {
+			return err
+		}
+	}
+	if err := s.u.probe(ctx, s.parts, s.Version, Program.staged); err != nil {
+		return s.blame(ctx, err, s.u.probe(ctx, s.parts, s.u.Version, Program.Path))
+	}
+	return nil
 }
 
 // Drop leaves everything as it is.
@@ -175,11 +195,11 @@ func (s *Staged) Take(ctx context.Context) (said string, err error) {
 	p := s.u.Program
 	if t := s.u.Trial; t != nil {
 		if err = t.of(ctx, p.staged()); err != nil {
-			err = s.blame(ctx, err)
+			err = s.blame(ctx, err, t.of(ctx, p.path))
 		}
 	}
 	if err == nil {
-		err = p.replace()
+		err = replaceAll(s.parts)
 	}
 	if ctx.Err() != nil && err != nil {
 		return "", err // it begins anew at the next start
@@ -196,16 +216,13 @@ func (s *Staged) Take(ctx context.Context) (said string, err error) {
 	}))
 }
 
-// blame finds out whether the new program is at fault: perhaps the old one does not work now either.
-func (s *Staged) blame(ctx context.Context, failed error) error {
+// blame remembers a new version that failed a test, unless the old version fails the same test.
+func (s *Staged) blame(ctx context.Context, failed, oldFailed error) error {
 	if ctx.Err() != nil {
 		return ctx.Err()
 	}
-	if err := s.u.Trial.of(ctx, s.u.Program.path); err != nil {
-		if ctx.Err() != nil {
-			return ctx.Err()
-		}
-		return fmt.Errorf("version %s could not be tried, since version %s does not work here now either: %w", s.Version, s.u.Version, err)
+	if oldFailed != nil {
+		return fmt.Errorf("version %s failed (%v), but version %s does not work here now either: %w", s.Version, failed, s.u.Version, oldFailed)
 	}
 	err := fmt.Errorf("version %s does not work here, and version %s goes on: %w", s.Version, s.u.Version, failed)
 	return errors.Join(err, s.refuse(failed))
@@ -214,7 +231,7 @@ func (s *Staged) blame(ctx context.Context, failed error) error {
 func (s *Staged) refuse(why error) error {
 	return s.u.note(func(r *Record) {
 		r.Bad = slices.DeleteFunc(r.Bad, func(b Bad) bool { return b.Version.Compare(s.u.Version) < 0 })
-		r.Bad = append(r.Bad, Bad{s.Version, s.file.SHA256, why.Error()})
+		r.Bad = append(r.Bad, Bad{s.Version, s.digest(), why.Error()})
 		r.Bad = r.Bad[max(0, len(r.Bad)-maxBad):]
 	})
 }
@@ -229,7 +246,7 @@ func (u *Updater) note(change func(*Record)) error {
 }
 
 func (u *Updater) sweep() {
-	if _, err := os.Lstat(u.Program.staged()); err != nil {
+	if len(u.Program.staging()) == 0 {
 		return
 	}
 	if release, err := u.Program.lock(); err == nil {

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io/fs"
 	"log/slog"
 	"os"
 	"path/filepath"
@@ -13,6 +14,7 @@ import (
 	"github.com/sheafgrid/sheaf/client/control"
 	"github.com/sheafgrid/sheaf/client/steer"
 	"github.com/sheafgrid/sheaf/client/update"
+	"github.com/sheafgrid/sheaf/examples"
 	"github.com/sheafgrid/sheaf/internal/fsutil"
 	"github.com/sheafgrid/sheaf/internal/terminal"
 	"github.com/sheafgrid/sheaf/protocol"
@@ -207,8 +209,13 @@ func newUpdater(data string) (*update.Updater, error) {
 	if err != nil {
 		return nil, fmt.Errorf("this program was built without a version that can be compared: %w", err)
 	}
+	module, err := fs.ReadFile(examples.Files(), "primes/count.wasm")
+	if err != nil {
+		return nil, err
+	}
+	primes := update.Task{Module: module, Args: []string{"0", "100000"}, Stdout: "0,100000,9592,1224"}
 	program, err := update.Running()
-	return &update.Updater{Dir: data, Version: v, Key: releaseKey, From: releaseFrom, Program: program}, err
+	return &update.Updater{Dir: data, Version: v, Key: releaseKey, From: releaseFrom, Program: program, Task: primes}, err
 }
 
 // trialOf starts a new version with the command line that it will have.

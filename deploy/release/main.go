@@ -14,6 +14,7 @@ import (
 	"os"
 	"path/filepath"
 	"regexp"
+	"slices"
 
 	"aead.dev/minisign"
 	"golang.org/x/term"
@@ -95,7 +96,7 @@ func readKey(path string) (key minisign.PrivateKey, err error) {
 	return minisign.DecryptKey(string(password), text)
 }
 
-var program = regexp.MustCompile(`^sheaf-([a-z0-9]+)-([a-z0-9]+)(\.exe)?$`)
+var program = regexp.MustCompile(`^(sheaf|sheaf-gpu)-([a-z0-9]+)-([a-z0-9]+)(\.exe)?$`)
 
 // release lists the programs in a folder, and signs the list.
 func release(keyFile, version, dir string) error {
@@ -109,15 +110,20 @@ func release(keyFile, version, dir string) error {
 		return err
 	}
 	for _, e := range entries {
-		system := program.FindStringSubmatch(e.Name())
-		if system == nil {
+		f, installedAs := update.File{Name: e.Name()}, e.Name()
+		if parts := program.FindStringSubmatch(f.Name); parts != nil {
+			installedAs, f.Platform = parts[1], parts[2]+"/"+parts[3]
+		} else if !slices.Contains([]string{update.PythonRuntime, update.PythonLicenses, update.Licenses}, f.Name) {
 			continue
 		}
-		f := update.File{Platform: system[1] + "/" + system[2], Name: e.Name()}
 		if f.Size, f.SHA256, err = digest(filepath.Join(dir, e.Name())); err != nil {
 			return err
 		}
-		m.Files = append(m.Files, f)
+		if installedAs == m.Program {
+			m.Files = append(m.Files, f)
+		} else {
+			m.Companions = append(m.Companions, update.Companion{File: f, InstalledAs: installedAs})
+		}
 	}
 	text, err := m.Encode()
 	if err != nil {

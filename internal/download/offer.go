@@ -44,6 +44,8 @@ const (
 	Program Kind = "program"
 	Tarball Kind = "tarball"
 	Package Kind = "package" // for Debian
+
+	extra Kind = "extra" // not the program: what updates and licenses need
 )
 
 // File is sheaf for one system.
@@ -60,6 +62,7 @@ type Catalog struct {
 	Release bool   // false: the coordinator's own program, or nothing
 	Key     string // of minisign, that signed the digests; "": nobody did
 	Files   []File
+	Extras  []string // the names of other files that are served
 }
 
 // Offer is the files that a coordinator gives away. A nil one has none.
@@ -132,7 +135,11 @@ func (o *Offer) read(dir string) (c Catalog, err error) {
 		if found != f.SHA256 {
 			return c, fmt.Errorf("%s does not have the digest that %s gives it; copy the release again", f.Name, SumsName)
 		}
-		c.Files = append(c.Files, f)
+		if f.Kind == extra {
+			c.Extras = append(c.Extras, f.Name)
+		} else {
+			c.Files = append(c.Files, f)
+		}
 	}
 	if len(c.Files) == 0 {
 		return c, fmt.Errorf("it has none of the programs that %s names", SumsName)
@@ -191,9 +198,10 @@ var (
 	programName = regexp.MustCompile(`^sheaf-([a-z]+)-([a-z0-9]+)(?:\.exe)?$`)
 	tarballName = regexp.MustCompile(`^sheaf-[0-9.]+-([a-z]+)-([a-z0-9]+)\.tar\.gz$`)
 	packageName = regexp.MustCompile(`^sheaf_[0-9.]+_([a-z0-9]+)\.deb$`)
+	extraName   = regexp.MustCompile(`^(sheaf-gpu-linux-[a-z0-9]+|python\.wasm|[a-z]+-licenses\.txt|sources\.tar)$`)
 )
 
-// parseSums reads what sha256sum printed, and keeps programs, tarballs and packages. Their names are safe in a path, a
+// parseSums reads what sha256sum printed, and keeps the files of known kinds. Their names are safe in a path, a
 // URL and a shell.
 func parseSums(text string) (files []File, err error) {
 	for line := range strings.Lines(text) {
@@ -208,6 +216,8 @@ func parseSums(text string) (files []File, err error) {
 			f.Kind, f.OS, f.Arch = Tarball, m[1], m[2]
 		} else if m := packageName.FindStringSubmatch(f.Name); m != nil {
 			f.Kind, f.OS, f.Arch = Package, "linux", m[1]
+		} else if extraName.MatchString(f.Name) {
+			f.Kind = extra
 		} else {
 			continue
 		}
