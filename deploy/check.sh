@@ -1,19 +1,35 @@
 #!/usr/bin/env bash
-# Gets sheaf as people do, and runs the demo with it outside of any checkout.
+# Installs Sheaf as people do, and runs the README's Python sweep with it, outside any checkout.
 #
-#   deploy/check.sh go         go install from a git repository
-#   deploy/check.sh package    the Debian package, unpacked
-#   deploy/check.sh tarball    the tarball
+#   deploy/check.sh wheel git go tarball package
 #
-# It takes several ways at once. With the last two it also checks units and docs, and installs from a coordinator's
-# /give. It builds for this machine alone, and installs nothing outside of a temporary folder.
+#   wheel, git   pip install of a release's wheel, and of the repository
+#   go           go install, then sheaf app python --build
+#   tarball      also checks units and docs, installs from a coordinator's /give, and updates
+#   package      the Debian package, unpacked; also checks units and docs
+#   demo         the demo, with the release's program
+#   stale        a release must fail if an embedded file is stale
+#
+# It tries the tracked files as they are now, with a browser client built from them. It builds for this machine unless
+# PLATFORMS names others, and installs nothing outside a temporary directory. DIST names a directory to keep the release in.
 set -euo pipefail
 cd "$(dirname "$0")/.."
-[[ $* =~ ^((go|package|tarball) ?)+$ ]] || { echo "usage: $0 go|package|tarball ..." >&2 && exit 2; }
+[[ $* =~ ^((wheel|git|go|tarball|package|demo|stale) ?)+$ ]] || { echo "usage: $0 wheel|git|go|tarball|package|demo|stale ..." >&2 && exit 2; }
 module=github.com/sheafgrid/sheaf version=0.0.1 arch=$(go env GOARCH)
 work=$(mktemp -d)
 trap 'jobs -p | xargs -r kill; wait; rm -rf "$work"' EXIT
-mkdir "$work/home"
+dist=${DIST:-$work/dist} builds=${XDG_CACHE_HOME:-$HOME/.cache}/sheaf/python
+export GOFLAGS=-trimpath PIP_DISABLE_PIP_VERSION_CHECK=1 PIP_QUIET=1
+unset SHEAF_PYTHON
+
+mkdir -p "$work/source" "$builds"
+git ls-files -z | xargs -0 cp --parents -t "$work/source"
+cd "$work/source"
+QUALITY=4 internal/tab/build.sh
+git init --quiet --initial-branch main
+git add --force .
+git -c user.name=check -c user.email=check@example.invalid commit --quiet --message "today's files"
+git tag "v$version"
 
 fail() {
   echo "check.sh: $*" >&2
@@ -23,35 +39,87 @@ fail() {
 # Runs a command for somebody who has no checkout and nothing in the environment.
 outside=(env -i --chdir "$work/home" HOME="$work/home" PATH=/usr/bin:/bin)
 
-demo() {
-  "${outside[@]}" "$1" version
-  "${outside[@]}" "$1" demo --json | tail -n 1
+# readme LANGUAGE: the README's first block of code in that language.
+readme() { awk -v fence='```' -v language="$1" '$0 == fence && found {exit} found {print} $0 == fence language {found = 1}' README.md; }
+
+# sweep BIN: runs the README's sweep with the sheaf in that directory.
+sweep() {
+  "${outside[@]}" PATH="$1:/usr/bin:/bin" sh -ec "$(readme sh)" | tail -n 3
+  [ "$(wc -l <"$work/home/out.csv")" = 101 ] || fail "out.csv does not have 100 rows"
+  cp --no-clobber "$work/home/out.csv" "$work/first.csv"
+  cmp "$work/home/out.csv" "$work/first.csv" # whichever engine this build has
+  "${outside[@]}" "$1/sheaf" licenses >"$work/licenses.txt"
+  grep -q '= CPython' "$work/licenses.txt" || fail "sheaf licenses lacks Python's"
+  go version -m "$1/sheaf" | awk '$1 == "dep" {print $2, $3}' | while read -r linked; do
+    grep -qF "$linked" "$work/licenses.txt" || fail "sheaf licenses lacks $linked"
+  done
 }
 
-# by_go has git take a repository of today's files for the module's own. Other modules come from this machine's cache.
-# The new cache keeps this made-up version out of that one.
+# by_go has git take the copy for the module's own repository. Other modules come from this machine's cache. The new
+# cache keeps this made-up version out of that one.
 by_go() {
-  local git=(git --git-dir "$work/sheaf.git" -c user.name=check -c user.email=check@example.invalid) modules
-  git init --quiet --bare "$work/sheaf.git"
-  git ls-files -z | "${git[@]}" --work-tree . add --force --pathspec-from-file - --pathspec-file-nul
-  "${git[@]}" --work-tree . commit --quiet --message "today's files"
-  "${git[@]}" tag "v$version"
+  local modules
   go list -deps ./cmd/sheaf >/dev/null
   modules=$(go env GOMODCACHE)
   env --chdir "$work/home" GIT_ALLOW_PROTOCOL=file GIT_CONFIG_COUNT=1 \
-    GIT_CONFIG_KEY_0="url.file://$work/sheaf.git.insteadOf" GIT_CONFIG_VALUE_0="https://$module" \
+    GIT_CONFIG_KEY_0="url.file://$work/source.insteadOf" GIT_CONFIG_VALUE_0="https://$module" \
     GOPRIVATE=$module GOPROXY="file://$modules/cache/download" GOSUMDB=off GOMODCACHE="$work/modules" GOBIN="$work/go" \
     GOFLAGS="-trimpath -modcacherw" PATH="$(go env GOROOT)/bin:$PATH" go install "$module/cmd/sheaf@latest" 2>&1 | sed '/^go: downloading/d'
-  demo "$work/go/sheaf"
+  mkdir -p "$work/home/.cache/sheaf"
+  ln -s "$builds" "$work/home/.cache/sheaf/python" # the same recipe is compiled only once on a machine
+  env --chdir "$work/home" XDG_CACHE_HOME="$work/home/.cache" "$work/go/sheaf" app python --build
+  sweep "$work/go"
+}
+
+by_pip() {
+  python3 -m venv "$work/home/venv"
+  "$work/home/venv/bin/pip" install --no-index --no-cache-dir "$1"
+  cat internal/licenses/*.txt | cmp - "$work"/home/venv/lib/*/site-packages/sheafgrid-*/sheaf-licenses.txt
+  sweep "$work/home/venv/bin"
+  readme python >"$work/home/first.py"
+  "${outside[@]}" venv/bin/python first.py
+}
+
+by_git() { by_pip "git+file://$work/source"; }
+
+by_wheel() {
+  release
+  by_pip "$dist"/sheafgrid-*linux*"$(uname -m)".whl
 }
 
 release() {
-  [ ! -d "$work/dist" ] || return 0
+  [ ! -e "$work/release.key" ] || return 0
   go run ./deploy/release -new-key "$work/release.key" >"$work/release.pub"
-  OUT=$work/dist PLATFORMS=linux/$arch deploy/release.sh $version "$work/release.key"
+  OUT=$dist PLATFORMS=${PLATFORMS:-linux/$arch} deploy/release.sh $version "$work/release.key"
   if [ "$arch" = amd64 ]; then
-    go version -m "$work/dist/sheaf-linux-amd64" | grep wasmtime-go || fail "the program for amd64 lacks wasmtime"
+    go version -m "$dist/sheaf-linux-amd64" | grep wasmtime-go || fail "the program for amd64 lacks wasmtime"
+    tar -tf "$dist/sources.tar" | grep 'glibc_.*orig' || fail "the release lacks glibc's source"
   fi
+}
+
+by_demo() {
+  release
+  "${outside[@]}" "$dist/sheaf-linux-$arch" demo --json | tail -n 1
+}
+
+by_stale() {
+  local file
+  for file in internal/tab/built/wasm_exec.js internal/licenses/go.txt; do
+    echo >>"$file"
+    if OUT=$work/stale deploy/release.sh $version >"$work/stale.log" 2>&1; then fail "a release was made with a changed $file"; fi
+    grep 'is stale' "$work/stale.log" || fail "$(cat "$work/stale.log")"
+    git checkout --quiet "$file"
+  done
+}
+
+# update: an older installation takes the release's program and its companions from the coordinator at a URL.
+update() {
+  local old=$work/home/old file
+  mkdir "$old"
+  go build -ldflags "-X main.version=0.0.0" -o "$old/sheaf" ./cmd/sheaf
+  echo old | tee "$old"/{python.wasm,sheaf-gpu,sheaf-licenses.txt} >/dev/null
+  "${outside[@]}" SSL_CERT_FILE="$work/node/authority.pem" "$old/sheaf" client update --key "$(cat "$work/release.pub")" --from "$1/download"
+  for file in sheaf python.wasm sheaf-gpu sheaf-licenses.txt; do cmp "$old/$file" "$work/sheaf-$version-linux-$arch/$file"; done
 }
 
 # same FOLDER PATH...: the folder has these files and folders of the checkout.
@@ -79,9 +147,8 @@ units() {
 give() {
   local port line
   port=$(python3 -c 'import socket; s = socket.create_server(("127.0.0.1", 0)); t = socket.create_server(("127.0.0.1", 0)); print(s.getsockname()[1], t.getsockname()[1])')
-  rm -rf "$work/node" "$work/home/.local/bin"
   "${outside[@]}" "$1" coordinator --data "$work/node" --listen "127.0.0.1:${port% *}" --raft "127.0.0.1:${port#* }" --tls own --bootstrap \
-    --release "$work/dist" >"$work/node.log" 2>&1 &
+    --release "$dist" >"$work/node.log" 2>&1 &
   for _ in {1..120}; do
     line=$(curl -fs --noproxy '*' --cacert "$work/node/authority.pem" "https://127.0.0.1:${port% *}/give" | tee "$work/give.html" |
       sed -n 's#.*<pre>\((mkdir.*\)</pre>.*#\1#p' | python3 -c 'import html, sys; print(html.unescape(sys.stdin.read()))') || true
@@ -93,34 +160,36 @@ give() {
   "${outside[@]}" sh -c "$line && sheaf client preset quiet --json >/dev/null" 2>"$work/line.log" || fail "the line failed: $(cat "$work/line.log")"
   cmp "$work/home/.local/bin/sheaf" "$1"
   sed 's/&#43;/+/g' "$work/give.html" | grep -F -- "-P $(cat "$work/release.pub")" >/dev/null || fail "/give does not name the release's key"
+  update "https://127.0.0.1:${port% *}"
   kill $! && wait $!
 }
 
 by_package() {
   local root=$work/package
   release
-  dpkg-deb --extract "$work/dist/sheaf_${version}_$arch.deb" "$root"
+  dpkg-deb --extract "$dist/sheaf_${version}_$arch.deb" "$root"
   same "$root/usr/share/doc/sheaf" README.md SECURITY.md docs deploy/prometheus deploy/grafana
   [ -f "$root$(sed -n 's#^Documentation=file://##p' "$root/usr/lib/systemd/system/sheaf-coordinator.service")" ] || fail "the coordinator's unit names a page that is not there"
   units "$root" /usr/bin
-  give "$root/usr/bin/sheaf"
-  demo "$root/usr/bin/sheaf"
+  cmp "$dist/sheaf-licenses.txt" "$root/usr/share/doc/sheaf/copyright"
+  sweep "$root/usr/bin"
 }
 
 by_tarball() {
   local folder=$work/sheaf-$version-linux-$arch root=$work/tarball
   release
-  tar -C "$work" -xf "$work/dist/${folder##*/}.tar.gz"
+  tar -C "$work" -xf "$dist/${folder##*/}.tar.gz"
   same "$folder" README.md SECURITY.md docs deploy/prometheus deploy/grafana
   install -D -t "$root/usr/local/bin" "$folder/sheaf"
   install -D -m 644 -t "$root/etc/systemd/system" "$folder"/deploy/*.{service,timer}
   units "$root" /usr/local/bin
   give "$folder/sheaf"
-  demo "$folder/sheaf"
+  sweep "$folder"
 }
 
 for way in "$@"; do
   echo "--- $way"
+  rm -rf "${work:?}/home" && mkdir "$work/home"
   "by_$way"
-  echo "--- $way held, after $SECONDS s"
+  echo "--- $way passed, after $SECONDS s"
 done

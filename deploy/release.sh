@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # Builds a release into dist/: programs, python.wasm, tarballs, Debian packages, wheels, and with a
-# key the signed manifest by which clients update themselves. The same commit and compilers give
+# key the signed manifest by which clients update themselves. The same commit and Debian packages give
 # the same programs.
 #
 #   go run ./deploy/release -new-key release.key           once; keep the file to yourself
@@ -9,11 +9,15 @@
 # What is in dist/ then belongs at that address. Programs trust the key that they were released
 # with: to change it, release one more version with the old key and RELEASE_KEY=new public key.
 #
-# It needs the packages that `deploy/python/build.sh --packages` lists. The program for linux/amd64
+# It needs Debian 12 with the packages that `deploy/release.sh --packages` lists. The program for linux/amd64
 # always has the faster engine, wasmtime; that for linux/arm64 has it if gcc-aarch64-linux-gnu is installed.
 # PLATFORMS=linux/amd64 builds for fewer systems, and OUT names another folder. deploy/check.sh tries a release.
 set -euo pipefail
 cd "$(dirname "$0")/.."
+if [ "${1-}" = --packages ]; then
+  echo "$(deploy/python/build.sh --packages) brotli clang-14 lld-14 libclang-rt-14-dev-wasm32 glslang-tools spirv-tools"
+  exit
+fi
 version=${1:?usage: deploy/release.sh VERSION [KEY-FILE [ADDRESS]]}
 [[ $version =~ ^[0-9]+\.[0-9]+\.[0-9]+$ ]] || { echo "$version is no version: want three numbers, such as 1.12.0" >&2 && exit 2; }
 key=${2:-}
@@ -30,6 +34,7 @@ if [ -e "$out" ] && [ -n "$(ls -A "$out")" ]; then
   echo "$out is not empty: a release is made anew, as a whole" >&2
   exit 1
 fi
+deploy/check-embedded.sh
 mkdir -p "$out"
 out=$(cd "$out" && pwd)
 work=$(mktemp -d)
@@ -39,9 +44,13 @@ export SOURCE_DATE_EPOCH CGO_ENABLED=0
 
 trusted=${RELEASE_KEY:-}
 [ -z "$key" ] || trusted=${trusted:-$(go run ./deploy/release -key "$key" -public)}
-GOBIN="$work" GOFLAGS="" go install "$nfpm"
-python=$out/python.wasm licenses=$out/python-licenses.txt
+GOBIN="$work" GOFLAGS=-trimpath go install "$nfpm"
+python=$out/python.wasm licenses=$out/python-licenses.txt notices=$out/sheaf-licenses.txt
 deploy/python/build.sh "$python"
+cat internal/licenses/*.txt >"$notices"
+
+# pack ARGUMENTS...: tar, with the same bytes each time.
+pack() { tar --sort=name --mtime="@$SOURCE_DATE_EPOCH" --owner=0 --group=0 --numeric-owner --mode=u=rwX,go=rX -c "$@"; }
 
 # build SYSTEM ARCH FILE: a program that needs no libraries, with or without wasmtime.
 build() {
@@ -52,8 +61,11 @@ build() {
   linux/arm64) cc=aarch64-linux-gnu-gcc ;;
   esac
   if command -v "$cc" >/dev/null; then
+    deploy/glibc.sh "$work" "$2"
+    local libraries=$work/$2/usr/lib/${cc%-gcc}
     # The linker warns of getaddrinfo, getpwuid_r and dlopen, in parts of wasmtime that Sheaf never calls.
-    cgo=1 tags=wasmtime,netgo,osusergo engine=wasmtime flags+=" -linkmode external -extldflags -static"
+    cgo=1 tags=wasmtime,netgo,osusergo engine=wasmtime
+    flags+=" -linkmode external -extldflags '-static --sysroot=$work/$2 -B$libraries -L$libraries'"
   fi
   echo "$1/$2, with $engine"
   CGO_ENABLED=$cgo CC=$cc GOOS=$1 GOARCH=$2 go build -trimpath -buildvcs=false -tags "$tags" -ldflags "$flags" -o "$3" ./cmd/sheaf
@@ -78,25 +90,28 @@ for platform in $platforms; do
   name="sheaf-$version-$system-$arch"
   mkdir -p "$work/$name"
   install -m 755 "$program" "$work/$name/sheaf$ending"
-  install -m 644 "$python" "$licenses" README.md SECURITY.md LICENSE "$work/$name"
+  install -m 644 "$python" "$licenses" "$notices" README.md SECURITY.md LICENSE "$work/$name"
   cp -r --parents docs deploy/prometheus deploy/grafana "$work/$name" # where the docs' links and commands expect them
   if [ "$system" = linux ]; then
     helper=$work/$name/sheaf-gpu
     GOOS=$system GOARCH=$arch go build -trimpath -buildvcs=false -ldflags "-s -w -buildid=" -o "$helper" ./cmd/sheaf-gpu
     chmod 755 "$helper"
-    install -m 644 deploy/sheaf-client-gpu.conf "$work/$name"
+    cp "$helper" "$out/sheaf-gpu-$system-$arch" # for updates
+    install -m 644 deploy/sheaf-client-gpu.conf deploy/sheaf.apparmor "$work/$name"
     units /usr/local/bin "$work/$name/deploy"
   fi
-  tar -C "$work" --sort=name --mtime="@$SOURCE_DATE_EPOCH" --owner=0 --group=0 --numeric-owner --mode=u=rwX,go=rX -cf - "$name" |
-    gzip -n >"$out/$name.tar.gz"
+  pack -C "$work" "$name" | gzip -n >"$out/$name.tar.gz"
 
   if [ "$system" = linux ]; then
-    VERSION=$version ARCH=$arch PROGRAM=$program HELPER=$helper PYTHON=$python PYTHON_LICENSES=$licenses UNITS=$work/units \
+    VERSION=$version ARCH=$arch PROGRAM=$program HELPER=$helper PYTHON=$python PYTHON_LICENSES=$licenses NOTICES=$notices UNITS=$work/units \
       "$work/nfpm" package --config deploy/debian/nfpm.yaml --packager deb --target "$out/sheaf_${version}_$arch.deb"
   fi
   python3 publisher/python/backend.py --program "$program" --runtime "$python" --platform "$platform" --version "$version" --out "$out"
 done
 
+mkdir -p "$work/source"
+git ls-files -z | pack --transform 's|^|sheaf/|' --null --files-from - | gzip -n >"$work/source/sheaf.tar.gz"
+pack -C "$work" source >"$out/sources.tar"
 (cd "$out" && sha256sum -- * >"$work/SHA256SUMS" && mv "$work/SHA256SUMS" .)
 if [ -n "$key" ]; then
   go run ./deploy/release -key "$key" "$version" "$out"

@@ -10,9 +10,6 @@
 //
 // More are in the repository alone, since their users fetch what they need: language a model, federated and evolution
 // the images of MNIST, primer3 its source.
-//
-// The package promises only these files, unchanged. It reads nothing at run time, starts no goroutine, and never runs a
-// program itself.
 package examples
 
 import (

@@ -51,6 +51,7 @@ type commands struct {
 	CC          ccCommand          `cmd:"" passthrough:"" help:"Compile C for volunteers' machines."`
 	CXX         cxxCommand         `cmd:"" passthrough:"" help:"Compile C++ for volunteers' machines." name:"c++"`
 	Job         jobCommand         `cmd:"" help:"Submit jobs, watch them, and fetch results."`
+	Example     exampleCommand     `cmd:"" help:"Write an example job into the current directory."`
 	Import      importCommand      `cmd:"" help:"Bring a project over from another system."`
 	Vouch       vouchCommand       `cmd:"" help:"Confirm that you know who owns an account."`
 	Verify      verifyCommand      `cmd:"" help:"Check fetched results, offline."`
@@ -62,6 +63,7 @@ type commands struct {
 	Bench       bench.Command      `cmd:"" help:"Measure Sheaf on this machine."`
 	Sim         simulate.Command   `cmd:"" help:"Simulate cheating volunteers, shared clusters, and volunteers' machines."`
 	Version     versionCommand     `cmd:"" help:"Print the version."`
+	Licenses    licensesCommand    `cmd:"" help:"Print the licenses of Sheaf and of the software in it."`
 	Help        helpCommand        `cmd:"" help:"Explain a command, or list all of them."`
 }
 
@@ -246,6 +248,7 @@ For volunteers
   sheaf client set         choose when it works, and how much it may use
 
 For scientists
+  sheaf example            get an example job to start from
   sheaf job run            run a script or a job on this computer
   sheaf cc                 compile C for volunteers; C++: sheaf c++
   sheaf app check          see whether a job is fit for volunteers

@@ -79,6 +79,10 @@ func (c *operatorCertificateCommand) Run(a *app) error {
 // ownAddress returns the coordinator's address with the cluster's fingerprint.
 func (c *operatorCertificateCommand) ownAddress() (own protocol.Address, err error) {
 	id, err := members.ReadIdentity(c.Data)
+	for i := 0; i < 50 && errors.Is(err, fs.ErrNotExist) && isThere(c.Data); i++ { // the service may have started just now
+		time.Sleep(100 * time.Millisecond)
+		id, err = members.ReadIdentity(c.Data)
+	}
 	switch {
 	case errors.Is(err, fs.ErrNotExist), err == nil && id.URL == "":
 		return own, fmt.Errorf("no coordinator has run in %s; start it first, or name its data directory with --data", c.Data)

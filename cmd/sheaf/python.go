@@ -10,6 +10,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/sheafgrid/sheaf"
 	"github.com/sheafgrid/sheaf/client/sandbox"
 	"github.com/sheafgrid/sheaf/internal/fsutil"
 	"github.com/sheafgrid/sheaf/internal/quantity"
@@ -129,10 +130,20 @@ func pythonVersion(a *app, path string, module []byte) (string, error) {
 	return terminal.Printable(string(out)), nil
 }
 
-type appPythonCommand struct{ serverFlags }
+type appPythonCommand struct {
+	Build bool `help:"Build the runtime from source first. It needs Debian 12, and takes about ten minutes."`
+	serverFlags
+}
 
 func (c *appPythonCommand) Run(a *app) error {
-	p, path, err := loadRuntime(a.Context, pythonTools(a, &c.serverFlags), "")
+	tools := pythonTools(a, &c.serverFlags)
+	if c.Build {
+		tools.Fetch = nil
+		if err := tools.Build(a.Context, sheaf.PythonRecipe, a.Stdin, a.Stderr); err != nil {
+			return err
+		}
+	}
+	p, path, err := loadRuntime(a.Context, tools, "")
 	if err != nil {
 		return err
 	}
@@ -168,7 +179,7 @@ func (c *operatorPythonCommand) Run(a *app) error {
 	}
 	p, path, err := loadRuntime(a.Context, cpython.Tools{Cache: pythonTools(a, nil).Cache}, c.File)
 	if errors.Is(err, cpython.ErrNoRuntime) {
-		return fmt.Errorf(`%w. Name the one of a release, or build it in Sheaf's source: sheaf operator python "$(deploy/python/build.sh)"`, cpython.ErrNoRuntime)
+		return fmt.Errorf("%w. Name the file of a release, or build it first with: sheaf app python --build", cpython.ErrNoRuntime)
 	}
 	if err != nil {
 		return err

@@ -30,9 +30,12 @@ contents:
     expand: true
     file_info: {mode: 0644}
   - src: ${PYTHON_LICENSES}
-    dst: /usr/share/doc/sheaf/python-licenses.txt
+    dst: /usr/share/sheaf/python-licenses.txt
     expand: true
     file_info: {mode: 0644}
+  - src: ../../sheaf/python-licenses.txt
+    dst: /usr/share/doc/sheaf/python-licenses.txt
+    type: symlink
   - src: ${UNITS}/*
     dst: /usr/lib/systemd/system/
     expand: true
@@ -64,8 +67,9 @@ contents:
   - src: ../../sheaf # the docs link to alerts and dashboard there
     dst: /usr/share/doc/sheaf/deploy
     type: symlink
-  - src: LICENSE
+  - src: ${NOTICES}
     dst: /usr/share/doc/sheaf/copyright
+    expand: true
     file_info: {mode: 0644}
 scripts:
   postinstall: deploy/debian/postinst

@@ -21,6 +21,7 @@ case $#:${1-} in
 *) fail "call it as deploy/python/build.sh [OUT | --packages]" ;;
 esac
 
+command -v sha256sum >/dev/null || fail "python.wasm can be built only on Debian 12. The file from any release or cluster works on every system"
 RECIPE=$(cd "$(dirname "$0")" && pwd)
 cache=${XDG_CACHE_HOME:-$HOME/.cache}/sheaf/python
 export RECIPE LC_ALL=C.UTF-8
@@ -46,34 +47,63 @@ isolated() {
 		CC="clang-19 $target --sysroot=/usr -nostdlibinc -idirafter/usr/include/wasm32-wasi -Qunused-arguments" "$@"
 }
 
-# stage NAME PATTERNS RUNNER WHAT: runs NAME.sh in an empty folder, unless that was done with the same files.
+# progress FILES: copies its input to the stage's log. Every 15 s it says how many of about so many files are compiled.
+progress() {
+	until timeout --foreground 15 cat >>"$folder.log" || [ $? != 124 ]; do
+		seconds=$(($(date +%s) - began))
+		compiled=$(find "$folder" -name '*.o' 2>/dev/null | wc -l)
+		printf '    %d:%02d  %s\n' $((seconds / 60)) $((seconds % 60)) "${1:+$compiled of about $1 files}" >&2
+	done
+}
+
+# stage NAME PATTERNS RUNNER WHAT [FILES]: runs NAME.sh in an empty folder, unless that was done with the same files.
 stage() {
 	folder=$cache/work/$1
 	stamp=$folder/done-$(checksum "$2")
 	[ ! -e "$stamp" ] || return 0
 	echo "python.wasm: $4" >&2
-	rm -rf "$folder" && mkdir -p "$folder"
-	if ! (cd "$folder" && "$3" sh "$RECIPE/$1.sh") >"$folder.log" 2>&1; then
+	rm -rf "$folder" "$folder.log" && mkdir -p "$folder"
+	(cd "$folder" && "$3" sh "$RECIPE/$1.sh" && touch "$stamp") 2>&1 | progress "${5-}"
+	if [ ! -e "$stamp" ]; then
 		tail -n 30 "$folder.log" >&2
 		fail "$1.sh failed; all that it said is in $folder.log"
 	fi
-	touch "$stamp"
+}
+
+# need_packages fails unless the compilers are installed. At a terminal it offers to install them.
+need_packages() {
+	grep -qsx VERSION_CODENAME=bookworm /etc/os-release ||
+		fail "python.wasm can be built only on Debian 12, which may be a container. The file from any release or cluster works on every system"
+	missing=
+	for package in $packages; do
+		[ "$(dpkg-query -W -f '${db:Status-Status}' "$package" 2>/dev/null)" = installed ] || missing="$missing $package"
+	done
+	[ -n "$missing" ] || return 0
+	sudo="sudo " answer=
+	[ "$(id -u)" != 0 ] || sudo=
+	install="${sudo}apt-get update && ${sudo}apt-get install --no-install-recommends$missing"
+	if [ -t 0 ]; then
+		printf 'The build needs more packages:\n\n    %s\n\nRun that now? [y/N] ' "$install" >&2
+		read -r answer || true
+	fi
+	case $answer in
+	[yY]*) sh -c "$install" >&2 ;;
+	*) fail "some compilers are missing. Install them with: $install" ;;
+	esac
 }
 
 build() {
-	for package in $packages; do
-		[ "$(dpkg-query -W -f '${db:Status-Status}' "$package" 2>/dev/null)" = installed ] ||
-			fail "$package is missing. On Debian 12, run as root: apt-get install --no-install-recommends $packages"
-	done
+	need_packages
 	mkdir -p "$cache"
 	exec 9>"$cache/lock"
 	flock -n 9 || { echo "python.wasm: waiting for another build" >&2 && flock 9; }
 	[ ! -d "$result" ] || return 0
 	export PYTHON=/usr/bin/python3.11
-	stage sources "$sources" env "fetching the sources (50 MiB)"
-	stage cpython "$cpython" isolated "compiling CPython (some minutes)"
-	stage numpy "$numpy" isolated "compiling numpy (some minutes)"
-	stage link "$link" isolated "linking"
+	began=$(date +%s)
+	stage sources "$sources" env "step 1 of 4, fetching the sources (50 MiB)"
+	stage cpython "$cpython" isolated "step 2 of 4, compiling CPython" 215
+	stage numpy "$numpy" isolated "step 3 of 4, compiling numpy" 170
+	stage link "$link" isolated "step 4 of 4, linking"
 	mkdir -p "$result.new"
 	(cd "$cache/work/link" && cp python.wasm python-licenses.txt numpy-tests.tar.gz "$result.new")
 	chmod 644 "$result.new"/*
@@ -89,5 +119,5 @@ case $out in
 esac
 mkdir -p "$(dirname "$out")"
 cp "$result/python-licenses.txt" "$(dirname "$out")"
-cp "$result/python.wasm" "$out"
+cp "$result/python.wasm" "$out.$$" && mv "$out.$$" "$out"
 echo "$out"

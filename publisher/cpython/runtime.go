@@ -22,6 +22,8 @@ const RuntimeName = "python.wasm"
 // ErrNoRuntime is wrapped by the error about a machine that has no runtime.
 var ErrNoRuntime = errors.New("scripts need Python's runtime, " + RuntimeName + ", which is not on this machine")
 
+const otherSources = "You can also put a release's " + RuntimeName + " beside sheaf, or get a cluster's with: sheaf app python --server URL"
+
 // IsScript reports whether a program is Python's source, going by its name.
 func IsScript(program string) bool { return strings.EqualFold(filepath.Ext(program), ".py") }
 
@@ -75,7 +77,7 @@ func (t Tools) Runtime(ctx context.Context) (string, error) {
 		}
 	}
 	if !isFile(path) {
-		return "", fmt.Errorf("%w. Take it from a cluster with: sheaf app python --server URL (or build it in Sheaf's source: deploy/python/build.sh %s)", ErrNoRuntime, path)
+		return "", fmt.Errorf("%w. Build it with: sheaf app python --build. %s", ErrNoRuntime, otherSources)
 	}
 	return path, nil
 }

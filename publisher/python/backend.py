@@ -8,6 +8,7 @@ from __future__ import annotations
 
 import argparse
 import base64
+import contextlib
 import hashlib
 import io
 import os
@@ -23,6 +24,7 @@ from pathlib import Path
 
 HERE = Path(__file__).resolve().parent
 ROOT = HERE.parents[1]
+NAME = "sheafgrid"  # of the distribution: "sheaf" is someone else's
 
 # A static program runs with any C library.
 PLATFORMS = {
@@ -39,13 +41,15 @@ def metadata(version: str) -> bytes:
     return (
         f"""\
 Metadata-Version: 2.1
-Name: sheaf
+Name: {NAME}
 Version: {version}
 Summary: Run Python functions on volunteers' computers, with every result checked
 Home-page: https://github.com/sheafgrid/sheaf
 License: Apache-2.0
 Classifier: Typing :: Typed
 Requires-Python: >=3.9
+Provides-Extra: pandas
+Requires-Dist: pandas; extra == "pandas"
 Description-Content-Type: text/markdown
 
 """.encode()
@@ -68,17 +72,19 @@ def python_version(version: str) -> str:
 
 
 def write_wheel(out: Path, program: Path, runtime: Path | None, platforms: str, version: str) -> Path:
-    data, info = f"sheaf-{version}.data", f"sheaf-{version}.dist-info"
+    data, info = f"{NAME}-{version}.data", f"{NAME}-{version}.dist-info"
     command = f"{data}/scripts/sheaf" + (".exe" if platforms.startswith("win") else "")
     paths = {f"sheaf/{file.name}": file for file in [*sorted(HERE.glob("sheaf/*.py")), HERE / "sheaf/py.typed"]}
     paths[command] = program
     if runtime:
         paths[f"{data}/data/share/sheaf/python.wasm"] = runtime  # where the program looks for it
         if (licenses := runtime.with_name("python-licenses.txt")).exists():
-            paths[f"{info}/{licenses.name}"] = licenses
+            paths[f"{data}/data/share/sheaf/{licenses.name}"] = licenses
     paths[f"{info}/LICENSE"] = ROOT / "LICENSE"
 
     files = {name: path.read_bytes() for name, path in paths.items()}
+    notices = sorted(ROOT.glob("internal/licenses/*.txt"))
+    files[f"{info}/sheaf-licenses.txt"] = b"".join(file.read_bytes() for file in notices)
     files[f"{info}/METADATA"] = metadata(version)
     tags = "".join(f"Tag: py3-none-{platform}\n" for platform in platforms.split("."))
     files[f"{info}/WHEEL"] = f"Wheel-Version: 1.0\nGenerator: sheaf\nRoot-Is-Purelib: false\n{tags}".encode()
@@ -89,7 +95,7 @@ def write_wheel(out: Path, program: Path, runtime: Path | None, platforms: str, 
     files[f"{info}/RECORD"] = f"{record}{info}/RECORD,,\n".encode()
 
     out.mkdir(parents=True, exist_ok=True)
-    wheel = out / f"sheaf-{version}-py3-none-{platforms}.whl"
+    wheel = out / f"{NAME}-{version}-py3-none-{platforms}.whl"
     with zipfile.ZipFile(wheel, "w") as archive:
         for name, content in files.items():
             entry = zipfile.ZipInfo(name)
@@ -98,20 +104,43 @@ def write_wheel(out: Path, program: Path, runtime: Path | None, platforms: str, 
     return wheel
 
 
+def tell(line: str) -> None:
+    """Shows progress. pip hides a build's output unless the build fails, so this also writes to the terminal."""
+    print(line, end="", file=sys.stderr, flush=True)
+    with contextlib.suppress(OSError), open("/dev/tty", "r+b", buffering=0) as terminal:
+        terminal.write(f"\r\x1b[K  {line}".encode())
+
+
+def build_runtime() -> Path | None:
+    """Runs the recipe, which keeps its result for later builds."""
+    if sys.platform != "linux":
+        return None
+    # The recipe downloads with pip, which must not inherit the isolation and the backend of this build.
+    ours = ("PYTHON", "PIP_BUILD", "PIP_REQUIRE_VIRTUALENV", "_PIP_", "PEP517_", "_PYPROJECT_HOOKS_")
+    env = {name: value for name, value in os.environ.items() if not name.startswith(ours)}
+    command = ["sh", str(ROOT / "deploy/python/build.sh")]
+    pipe = subprocess.PIPE
+    with subprocess.Popen(command, stdin=subprocess.DEVNULL, stdout=pipe, stderr=pipe, env=env) as recipe:
+        for line in recipe.stderr or ():
+            tell(line.decode(errors="replace"))
+        path, _ = recipe.communicate()
+    return Path(os.fsdecode(path.strip())) if recipe.returncode == 0 else None
+
+
 def find_runtime() -> Path | None:
-    """$SHEAF_PYTHON, or what the recipe has built or can build here."""
+    """Returns python.wasm for the wheel. A wheel lacks it only on request, since local jobs would all fail."""
+    if os.environ.get("SHEAF_WITHOUT_PYTHON"):
+        return None
     if named := os.environ.get("SHEAF_PYTHON"):
         if not os.path.isfile(named):
             sys.exit(f"SHEAF_PYTHON is {named}, which is no file; give the absolute path of python.wasm, or unset it")
         return Path(named)
-    if shutil.which("sh"):
-        # pip's isolation of this build would hide pip from the recipe, which downloads with it.
-        env = {name: value for name, value in os.environ.items() if not name.startswith(("PYTHON", "PIP_BUILD"))}
-        recipe = subprocess.run(["sh", ROOT / "deploy/python/build.sh"], stdout=subprocess.PIPE, env=env, check=False)
-        if recipe.returncode == 0:
-            return Path(os.fsdecode(recipe.stdout.strip()))
-    print("This wheel has no python.wasm. sheaf will take it from the first cluster that it uses.", file=sys.stderr)
-    return None
+    return build_runtime() or sys.exit(
+        "python.wasm, in which Sheaf runs Python, was not built; building it needs Debian 12. You can instead:\n"
+        "  - install a release's wheel,\n"
+        "  - set SHEAF_PYTHON to the absolute path of a release's python.wasm, or\n"
+        "  - set SHEAF_WITHOUT_PYTHON=1, so that sheaf gets the file from the first cluster that you use."
+    )
 
 
 def build_wheel(wheel_directory: str, config_settings: object = None, metadata_directory: object = None) -> str:
@@ -119,16 +148,18 @@ def build_wheel(wheel_directory: str, config_settings: object = None, metadata_d
         sys.exit("Building Sheaf from its source needs Go (https://go.dev/dl). Install that, or a release's wheel.")
     platform = "/".join(subprocess.check_output(["go", "env", "GOOS", "GOARCH"], text=True).split())
     tag = PLATFORMS.get(platform) or re.sub(r"\W", "_", sysconfig.get_platform())
+    runtime = find_runtime()
+    tell("Compiling sheaf, which takes a few minutes the first time.\n")
     with tempfile.TemporaryDirectory() as folder:
         program = Path(folder, "sheaf")
         build = ["go", "build", "-trimpath", "-buildvcs=false", "-ldflags=-s -w", "-o", str(program), "./cmd/sheaf"]
         subprocess.run(build, cwd=ROOT, env={**os.environ, "CGO_ENABLED": "0"}, check=True)
-        return write_wheel(Path(wheel_directory), program, find_runtime(), tag, python_version(source_version())).name
+        return write_wheel(Path(wheel_directory), program, runtime, tag, python_version(source_version())).name
 
 
 def build_sdist(sdist_directory: str, config_settings: object = None) -> str:
     version = python_version(source_version())
-    top = f"sheaf-{version}"
+    top = f"{NAME}-{version}"
     with tarfile.open(Path(sdist_directory, top + ".tar.gz"), "w:gz") as archive:
         for name in subprocess.check_output(["git", "ls-files", "-z"], cwd=ROOT, text=True).split("\0")[:-1]:
             archive.add(ROOT / name, f"{top}/{name}")

@@ -36,26 +36,12 @@ git ls-files '*.py' ':!*/tests/*' ':!*/testdata/*' ':!examples/language' | xargs
 done
 
 cd "$work"
-cat >first.py <<'PYTHON'
-import sheaf
-assert sheaf.local().map(lambda n: n * n, n=range(3)).results() == [0, 1, 4]
-PYTHON
-
-# installs NAME WHAT: into a fresh environment, which is not activated
-installs() {
-  step "pip install $2"
-  python3 -m venv --without-pip "$1"
-  SHEAF_PYTHON=$runtime "$tools/bin/pip" --python "$1/bin/python" install --no-index --no-cache-dir "$2"
-  "$1/bin/sheaf" version
-  "$1/bin/python" first.py
-}
-
-installs from-git "git+file://$root@$(git -C "$root" rev-parse HEAD)"
-SHEAF_PYTHON=$runtime "$tools/bin/pip" wheel --no-index "$root/publisher/python"
-installs from-wheel sheaf-*.whl
+step "pip install"
+python3 -m venv --without-pip venv
+SHEAF_PYTHON=$runtime "$tools/bin/pip" --python venv/bin/python install --no-index --no-cache-dir "$root/publisher/python"
 
 step "pytest"
 site='import site; print(site.getsitepackages()[0])'
-"$tools/bin/python" -c "$site" >"$(from-wheel/bin/python -c "$site")/tools.pth"
-PATH=$work/from-wheel/bin:$PATH python -m pytest -q -p no:cacheprovider "$tests" "$@"
+"$tools/bin/python" -c "$site" >"$(venv/bin/python -c "$site")/tools.pth"
+PATH=$work/venv/bin:$PATH python -m pytest -q -p no:cacheprovider "$tests" "$@"
 step "passed"

@@ -23,7 +23,7 @@ from ._errors import Error
 def _installed() -> str | None:
     """The program that came with this package. A notebook's kernel often does not have it on its PATH."""
     with contextlib.suppress(metadata.PackageNotFoundError):
-        for file in metadata.files("sheaf") or []:
+        for file in metadata.files("sheafgrid") or []:
             if file.name in ("sheaf", "sheaf.exe") and os.path.isfile(file.locate()):
                 return os.path.normpath(file.locate())
     return None

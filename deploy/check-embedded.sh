@@ -1,0 +1,21 @@
+#!/usr/bin/env bash
+# Fails if a built file that the programs embed is not what its sources give. It changes nothing in the checkout.
+set -euo pipefail
+cd "$(dirname "$0")/.."
+internal/tab/build.sh --check
+examples/build.sh --check
+internal/lab/kernels/build.sh --check
+client/gpu/kernels.sh --check
+go test ./coordinator/httpapi -run OpenAPI
+
+# These write in place, so they run in a copy.
+copy=$(mktemp -d)
+trap 'rm -rf "$copy"' EXIT
+git ls-files -z | xargs -0 cp --parents -t "$copy"
+rebuilt() { # DIRECTORY COMMAND...
+  env --chdir "$copy" "${@:2}"
+  diff -rq "$1" "$copy/$1" >&2 || { echo "$1 is stale. Run ${*:2}, and commit the result." >&2 && exit 1; }
+}
+rebuilt publisher/numeric publisher/numeric/build.sh
+rebuilt internal/matrix/browser internal/matrix/browser/build.sh
+rebuilt internal/licenses go run ./deploy/licenses

@@ -1,0 +1,41 @@
+package cpython
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"io/fs"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"runtime"
+	"time"
+)
+
+// Build compiles the runtime with deploy/python/build.sh from recipe into the cache. The script
+// shows its progress on stderr, and may ask a question if stdin is a terminal. Finished steps survive an interruption.
+func (t Tools) Build(ctx context.Context, recipe fs.FS, stdin io.Reader, stderr io.Writer) error {
+	switch {
+	case runtime.GOOS != "linux":
+		return errors.New(RuntimeName + " can be built only on Debian 12. " + otherSources)
+	case t.Cache == "":
+		return errors.New("there is no cache directory to build in; set HOME or XDG_CACHE_HOME")
+	}
+	dir, err := os.MkdirTemp("", "sheaf-recipe-")
+	if err != nil {
+		return err
+	}
+	defer os.RemoveAll(dir)
+	if err := os.CopyFS(dir, recipe); err != nil {
+		return err
+	}
+	path := filepath.Join(t.Cache, RuntimeName)
+	script := exec.CommandContext(ctx, "sh", filepath.Join(dir, "deploy", "python", "build.sh"), path)
+	script.Stdin, script.Stderr, script.WaitDelay = stdin, stderr, time.Second
+	if err := script.Run(); err != nil {
+		return fmt.Errorf("%s was not built (%w). %s", RuntimeName, cmp.Or(ctx.Err(), err), otherSources)
+	}
+	return nil
+}
