@@ -1,0 +1,36 @@
+# shellcheck shell=bash
+# Pages and tabs in Chromium. The tab's client is built from this commit, and replaces the copy in git by an overlay.
+
+need chromium brotli
+need_node
+[ -d "$BUILT/tab" ] || OUT=$BUILT/tab internal/tab/build.sh
+printf '{"Replace": {"%s": "%s", "%s": "%s"}}' {"$PWD/internal/tab/built","$BUILT/tab"}/sheaf.wasm.br \
+  {"$PWD/internal/tab/built","$BUILT/tab"}/wasm_exec.js >"$BUILT/tab/overlay.json"
+GOFLAGS+=" -overlay=$BUILT/tab/overlay.json"
+go build -o "$BUILT/tab" ./cmd/sheaf
+
+tabs() { node .ci/browser/tab.mjs "$BUILT/tab/sheaf" "$@"; }
+
+short() {
+  step "a tab computes: this commit's client, and the copy that go install gets"
+  tabs click
+  node .ci/browser/tab.mjs "$BUILT/sheaf" click
+  GOOS=js GOARCH=wasm tests -exec "$(go env GOROOT)/lib/wasm/go_js_wasm_exec" ./client/journal
+
+  step "the client's page"
+  node .ci/browser/page.mjs "$BUILT/sheaf"
+}
+
+long() {
+  step "programs give the same in a browser"
+  in_browser='TestOutcomes|TestEveryProgram|TestTraps|TestWhatAProgram|TestAProgramThatCanBeSaved|TestPieces$|TestNothingEscapes|TestExtreme|TestCallsCount|TestProductsHave'
+  tests ./client/sandbox -run "$in_browser" -args -long -browser chromium
+
+  step "tabs under faults"
+  tabs walls accounts storage battery failover neglect
+  tabs liar kills --kills 100
+  tabs demo saved --pictures "$TOOLS/tabs"
+
+  step "the public site"
+  tests ./internal/lab/coordinatortest -run TestSiteInABrowser -args -browser
+}

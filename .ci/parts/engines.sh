@@ -1,0 +1,18 @@
+# shellcheck shell=bash
+# wasmtime, linked as in releases, against wazero.
+
+as_released=(-tags "wasmtime,netgo,osusergo" -ldflags "-linkmode external -extldflags -static")
+export CGO_ENABLED=1
+
+short() {
+  step "recorded, hostile and generated programs on every engine"
+  need gcc libc6-dev
+  go vet "${as_released[@]}" ./client/sandbox
+  tests "${as_released[@]}" -run 'TestOutcomes|TestTraps|TestNothingEscapes|TestCodeIsKept|Wasmtime' ./client/sandbox -args -edges 300
+}
+
+long() {
+  step "the whole sandbox with wasmtime"
+  need gcc libc6-dev
+  tests "${as_released[@]}" -timeout 30m -skip 'TestArm64|TestKilled' ./client/sandbox -args -long -edges 2000
+}

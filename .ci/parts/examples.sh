@@ -1,0 +1,30 @@
+# shellcheck shell=bash
+# The large examples, on real clusters. The examples that releases embed are in the part tests.
+
+long() {
+  step "old C and C++, unchanged: primer3"
+  need_compilers
+  need llvm-14
+  fetch_lists # by which the source is found
+  tests ./cmd/sheaf -run "$(scripts cc heavy)" -args -long
+  SHEAF="$BUILT/sheaf" examples/primer3/cluster.sh --tasks 220 "$(mktemp -d)/run"
+
+  step "scipy, R and Fortran in images, beside a liar"
+  need mmdebstrap umoci skopeo gfortran python3-pip
+  SHEAF="$BUILT/sheaf" examples/containers/cluster.sh --images "$TOOLS/images" "$(mktemp -d)/run"
+  "$BUILT/sheaf" bench image "$TOOLS/images/fortran.tar" --runs 1 --json | tail -n 1
+
+  step "the language model, with its real weights"
+  need python3-venv
+  examples/language/check.sh "$BUILT/sheaf" "$TOOLS/language-venv"
+
+  step "who sends the downloads, with and without nginx"
+  need nginx-light
+  tests ./cmd/sheaf -run DownloadTraffic -args -long
+
+  step "a few rounds of training, beside a liar: behind nginx with a frozen disk, and while machines are killed"
+  need curl e2fsprogs
+  mnist() { SHEAF="$BUILT/sheaf" examples/mnist/cluster.sh "$@" "$(mktemp -d)/run"; }
+  mnist --rounds 2 --cache --freeze --root afdf1d0e1520d2dd4d895d8e445da89f193fe4f427c5fdc648cec9b1b5ad67d9 federated
+  mnist --rounds 4 --kill --root eccab9be716979f0268ce1bc634933f6a0d7759881974b5c1b2746bdf76f2e51 evolution
+}

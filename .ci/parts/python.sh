@@ -1,0 +1,24 @@
+# shellcheck shell=bash
+# The Python runtime, scripts, and the Python package.
+
+need_compilers
+SHEAF_PYTHON=$(deploy/python/build.sh)
+export SHEAF_PYTHON
+
+short() {
+  step "the runtime"
+  need clang-tidy-14
+  clang-tidy-14 --quiet deploy/python/src/main.c -- -std=gnu11 -isystem /usr/include/python3.11 -Wno-unknown-attributes
+  tests ./deploy/python -run .
+
+  step "the package: ruff, mypy and pytest"
+  publisher/python/check.sh
+}
+
+long() {
+  step "scripts on a cluster"
+  tests ./cmd/sheaf -run "$(scripts python numpy)" -args -long
+
+  step "one area of numpy's own tests; whoever changes the runtime runs all"
+  deploy/python/numpy-tests/run.py --sheaf "$BUILT/sheaf" fft
+}

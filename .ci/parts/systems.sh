@@ -1,0 +1,23 @@
+# shellcheck shell=bash
+# Other CPUs, systems and networks. The part releases builds the programs for them.
+
+short() {
+  step "programs give the same on arm64, emulated"
+  need qemu-user-static
+  tests -run 'TestArm64Conforms|TestArm64Agrees' ./client/sandbox -args -arm64
+}
+
+long() {
+  step "vet for Windows"
+  GOOS=windows go vet ./... # tests, too: what is not for Linux is nearly all for every other system
+
+  step "matrix products give the same in every way"
+  need qemu-user-static
+  GOARCH=arm64 go vet ./internal/matrix
+  GOARCH=arm64 tests -exec qemu-aarch64-static ./internal/matrix
+  tests -timeout 30m -run TestProductsHave ./client/sandbox -args -arm64 -long -products 100000
+
+  step "clusters on slow, long and lossy lines"
+  need iproute2
+  tests -timeout 20m ./internal/lab/lines -run . -args -long -duration 30s
+}

@@ -1,0 +1,23 @@
+# shellcheck shell=bash
+# Upgrades from each released commit.
+
+from() { # COMMIT PATTERN
+  released "$1"
+  tests ./cmd/sheaf -run "$2" -args -long -released "$RELEASED/$1/sheaf"
+}
+
+short() {
+  for release in "$FIRST_RELEASE" "$LAST_RELEASE"; do
+    step "from $release, one machine at a time, and back"
+    from "$release" 'TestOldAndNewProgramsMeet|TestRollingUpgrade/from'
+  done
+
+  step "$LAST_RELEASE reads the same state from a log"
+  go test -C "$RELEASED/$LAST_RELEASE" -c -o "$BUILT/state.test" ./coordinator/state
+  tests ./coordinator/state -run TestTheLastReleaseReadsTheSame -args -released "$BUILT/state.test"
+}
+
+long() {
+  step "a year of operation, and an upgrade to a future version"
+  from "$FIRST_RELEASE" 'TestAYearOfOperation|TestRollingUpgrade/to'
+}

@@ -1,0 +1,141 @@
+// Command stricttest runs go test for CI, and fails in the cases in which go test passes without testing:
+//
+//   - no test passed for one of the alternatives after -run, which must not be in parentheses;
+//   - one of the alternatives after -skip names no test in the repository;
+//   - a test was skipped for a reason that is not listed in the file SKIPS.
+//
+// Usage:
+//
+//	stricttest SKIPS go test ARGUMENTS...
+package main
+
+import (
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"os"
+	"os/exec"
+	"regexp"
+	"slices"
+	"strings"
+)
+
+func main() {
+	if len(os.Args) < 4 {
+		fmt.Fprintln(os.Stderr, "usage: stricttest SKIPS go test ARGUMENTS...")
+		os.Exit(2)
+	}
+	if err := run(os.Args[1], os.Args[2:], os.Stdout); err != nil {
+		fmt.Fprintln(os.Stderr, "FAIL:", err)
+		os.Exit(1)
+	}
+}
+
+func run(skipsFile string, command []string, out io.Writer) error {
+	allowed, err := readSkips(skipsFile)
+	if err != nil {
+		return err
+	}
+	cmd := exec.Command(command[0], slices.Insert(slices.Clone(command[1:]), 1, "-json")...)
+	cmd.Stderr = os.Stderr
+	events, err := cmd.StdoutPipe()
+	if err != nil {
+		return err
+	}
+	if err := cmd.Start(); err != nil {
+		return err
+	}
+	passed, err := follow(events, allowed, out)
+	_, _ = io.Copy(out, events) // whatever follows an unreadable event
+	return errors.Join(err, cmd.Wait(), eachMatches(flagValue(command, "-run"), passed, "passed"), checkSkip(flagValue(command, "-skip")))
+}
+
+func readSkips(path string) (*regexp.Regexp, error) {
+	text, err := os.ReadFile(path)
+	if err != nil {
+		return nil, err
+	}
+	lines := slices.DeleteFunc(strings.Split(string(text), "\n"), func(line string) bool { return line == "" || line[0] == '#' })
+	return regexp.Compile(strings.Join(lines, "|"))
+}
+
+func flagValue(command []string, name string) string {
+	if i := slices.Index(command[:len(command)-1], name); i >= 0 {
+		return command[i+1]
+	}
+	return ""
+}
+
+// follow prints what go test would print without -json, and returns the tests that passed.
+func follow(events io.Reader, allowed *regexp.Regexp, out io.Writer) (passed []string, problems error) {
+	type test struct{ Package, Test string }
+	output := map[test][]byte{}
+	for decoder := json.NewDecoder(events); decoder.More(); {
+		var e struct {
+			test
+			Action, Output string
+		}
+		if err := decoder.Decode(&e); err != nil {
+			return passed, err
+		}
+		switch {
+		case e.Test == "":
+			if e.Output != "PASS\n" && !strings.HasPrefix(e.Output, "?") {
+				fmt.Fprint(out, e.Output)
+			}
+		case e.Action == "output" && !strings.HasPrefix(e.Output, "=== "):
+			output[e.test] = append(output[e.test], e.Output...)
+		case e.Action == "pass":
+			passed = append(passed, e.Test)
+			delete(output, e.test)
+		case e.Action == "skip":
+			if !allowed.Match(output[e.test]) {
+				problems = errors.Join(problems, fmt.Errorf("%s %s could not run:\n%s", e.Package, e.Test, output[e.test]))
+			}
+			delete(output, e.test)
+		}
+	}
+	for _, text := range output { // of tests that failed, or never ended
+		fmt.Fprintf(out, "%s", text)
+	}
+	return passed, problems
+}
+
+// eachMatches checks that every alternative of a pattern selects one of the tests. An empty pattern selects any test.
+func eachMatches(pattern string, tests []string, verb string) (problems error) {
+	for alternative := range strings.SplitSeq(pattern, "|") {
+		var levels []*regexp.Regexp
+		for level := range strings.SplitSeq(alternative, "/") {
+			re, err := regexp.Compile(level)
+			if err != nil {
+				return err
+			}
+			levels = append(levels, re)
+		}
+		if !slices.ContainsFunc(tests, func(test string) bool {
+			names := strings.Split(test, "/")
+			return len(names) >= len(levels) && slices.EqualFunc(levels, names[:len(levels)], (*regexp.Regexp).MatchString)
+		}) {
+			problems = errors.Join(problems, fmt.Errorf("no test that matches %q %s", alternative, verb))
+		}
+	}
+	return problems
+}
+
+// checkSkip looks in the sources, since go test does not report what -skip leaves out.
+func checkSkip(pattern string) error {
+	if pattern == "" {
+		return nil
+	}
+	functions, err := exec.Command("git", "grep", "-hoE", "^func Test[A-Za-z0-9_]*").Output()
+	if err != nil {
+		return fmt.Errorf("listing the tests: %w", err)
+	}
+	tests := strings.Fields(strings.ReplaceAll(string(functions), "func ", ""))
+	scripts, _ := os.ReadDir("cmd/sheaf/testdata/script") // without them, their patterns match nothing
+	for _, script := range scripts {
+		tests = append(tests, "TestScripts/"+strings.TrimSuffix(script.Name(), ".txt"))
+	}
+	return eachMatches(pattern, tests, "exists")
+}

@@ -1,0 +1,29 @@
+package main
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+
+	"github.com/sheafgrid/sheaf/internal/lab/slow"
+)
+
+func TestWhatFailsARun(t *testing.T) {
+	slow.Test(t)
+	for flags, says := range map[string]string{
+		"-run Passes/inner":            "<nil>",
+		"-skip Fails|LacksATool":       "<nil>",
+		"-run Passes|Renamed":          `matches "Renamed" passed`,
+		"-run Passes/renamed":          `matches "Passes/renamed" passed`,
+		"-run Passes|Optional":         `matches "Optional" passed`,
+		"-run Passes -skip TestIsGone": `matches "TestIsGone" exists`,
+		"-skip Fails":                  "TestLacksATool could not run",
+		"-skip LacksATool":             "the reason for the failure",
+	} {
+		var out strings.Builder
+		err := run("../../../.ci/skips.txt", strings.Fields("go test ./testdata "+flags), &out)
+		if got := fmt.Sprint(&out, err); !strings.Contains(got, says) || (err == nil) != (says == "<nil>") {
+			t.Errorf("%s: got %s, want %s", flags, got, says)
+		}
+	}
+}
