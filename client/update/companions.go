@@ -5,6 +5,8 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
+
+	"github.com/sheafgrid/sheaf/internal/fsutil"
 )
 
 // The names under which companions are installed.
@@ -15,7 +17,7 @@ const (
 	GPUHelper      = "sheaf-gpu"
 )
 
-// Companion is a file that is installed with the program, and updated with it. Its Platform is empty if it suits all.
+// Companion is a file that is installed with the program, and updated with it. Its Platform is empty if it works everywhere.
 type Companion struct {
 	File
 	InstalledAs string `json:"installed_as"`
@@ -65,6 +67,11 @@ func replaceAll(parts []part) error {
 			for _, done := range parts[:i] {
 				err = errors.Join(err, os.Rename(done.Before(), done.path))
 			}
+			return err
+		}
+	}
+	for _, p := range parts {
+		if err := fsutil.SyncDir(filepath.Dir(p.path)); err != nil {
 			return err
 		}
 	}

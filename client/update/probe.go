@@ -3,6 +3,7 @@ package update
 import (
 	"bytes"
 	"context"
+	"errors"
 	"fmt"
 	"os"
 	"os/exec"
@@ -19,6 +20,8 @@ type Task struct {
 
 // probeTimeout bounds a task, which includes compiling Python on a slow machine.
 const probeTimeout = 8 * time.Minute
+
+var errSlow = errors.New("it did not finish in time; try again when this machine is less busy")
 
 // probe tries the files of an installation: the staged ones or the installed ones, as path chooses.
 func (u *Updater) probe(ctx context.Context, parts []part, version Version, path func(Program) string) error {
@@ -42,6 +45,9 @@ func (u *Updater) probe(ctx context.Context, parts []part, version Version, path
 		switch p.name() {
 		case PythonRuntime:
 			err = runTask(ctx, program, dir, path(p.Program), []string{"-c", "print(sum(range(101)))"}, "5050")
+			if errors.Is(err, errSlow) { // a damaged runtime fails at once
+				err = nil
+			}
 		case GPUHelper:
 			if startHelper(ctx, p.path) == nil { // otherwise this system cannot load any version of it
 				err = startHelper(ctx, path(p.Program))
@@ -56,13 +62,17 @@ func (u *Updater) probe(ctx context.Context, parts []part, version Version, path
 
 // runTask has a program run a module in its sandbox, and checks the output.
 func runTask(ctx context.Context, program, dir, module string, args []string, want string) error {
-	ctx, cancel := context.WithTimeout(ctx, probeTimeout)
+	ctx, cancel := context.WithTimeoutCause(ctx, probeTimeout, errSlow)
 	defer cancel()
 	var stdout, stderr lastWords
 	cmd := exec.CommandContext(ctx, program, append([]string{"task", "run", module, "--"}, args...)...)
 	cmd.Dir, cmd.Env = dir, append(os.Environ(), "XDG_CACHE_HOME="+dir)
 	cmd.Stdout, cmd.Stderr, cmd.WaitDelay = &stdout, &stderr, time.Second
-	if err := runBound(cmd); err != nil {
+	err := runBound(cmd)
+	switch {
+	case err != nil && ctx.Err() != nil:
+		return context.Cause(ctx)
+	case err != nil:
 		return fmt.Errorf("%w; %s", err, &stderr)
 	}
 	if got := bytes.TrimSpace(stdout.end); string(got) != want {

@@ -131,7 +131,7 @@ func (p Program) replace() error {
 	if err := p.swap(); err != nil {
 		return fmt.Errorf("replacing %s: %w", p.path, err)
 	}
-	return fsutil.SyncDir(filepath.Dir(p.path))
+	return nil
 }
 
 // staging returns the files that an update may have downloaded.

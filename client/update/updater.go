@@ -121,7 +121,7 @@ func (u *Updater) Find(ctx context.Context) (*Release, error) {
 	}
 	found := &Release{Version: m.Version, parts: parts, source: source}
 	if i := slices.IndexFunc(r.Bad, func(b Bad) bool { return b.SHA256 == found.digest() }); i >= 0 {
-		return nil, fmt.Errorf("%w: %s: %s", ErrBad, r.Bad[i].Version, r.Bad[i].Why)
+		return nil, fmt.Errorf("%w: %s: %s. To try it anyway, delete %s", ErrBad, r.Bad[i].Version, r.Bad[i].Why, filepath.Join(u.Dir, recordName))
 	}
 	return found, nil
 }
@@ -176,10 +176,11 @@ func (s *Staged) fetch(ctx context.Context) error {
 			return err
 		}
 	}
-	if err := s.u.probe(ctx, s.parts, s.Version, Program.staged); err != nil {
-		return s.blame(ctx, err, s.u.probe(ctx, s.parts, s.u.Version, Program.Path))
+	err := s.u.probe(ctx, s.parts, s.Version, Program.staged)
+	if err == nil || errors.Is(err, errSlow) {
+		return err
 	}
-	return nil
+	return s.blame(ctx, err, s.u.probe(ctx, s.parts, s.u.Version, Program.Path))
 }
 
 // Drop leaves everything as it is.

@@ -169,7 +169,7 @@ func (c *clientUpdateCommand) check(a *app, u *update.Updater) error {
 }
 
 // answerWithin is how long a running client may take to fetch a version and to try it.
-const answerWithin = 10 * time.Minute
+const answerWithin = 30 * time.Minute
 
 // ask has the running client update itself.
 func (c *clientUpdateCommand) ask(a *app, w update.Wishes) error {

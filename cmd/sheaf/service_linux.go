@@ -115,14 +115,23 @@ func (u *clientUnit) settle(ctx context.Context, made *traces) error {
 			return nil // it has updated itself since
 		}
 	}
-	b, err := os.ReadFile(u.from)
+	if helper := filepath.Join(filepath.Dir(u.from), update.GPUHelper); isThere(helper) { // so that updates replace both
+		if err := copyProgram(helper, filepath.Join(filepath.Dir(u.program), update.GPUHelper), made); err != nil {
+			return err
+		}
+	}
+	return copyProgram(u.from, u.program, made)
+}
+
+func copyProgram(from, to string, made *traces) error {
+	b, err := os.ReadFile(from)
 	if err != nil {
 		return err
 	}
-	if err := errors.Join(made.keep(u.program), os.MkdirAll(filepath.Dir(u.program), 0o755)); err != nil {
+	if err := errors.Join(made.keep(to), os.MkdirAll(filepath.Dir(to), 0o755)); err != nil {
 		return err
 	}
-	return fsutil.Save(u.program, b, 0o755)
+	return fsutil.Save(to, b, 0o755)
 }
 
 // handOver gives a folder, and what is in it, to the service's user.
