@@ -5,7 +5,7 @@
 #   sudo deploy/check-systemd.sh PACKAGE OLD-PROGRAM
 #
 # OLD-PROGRAM is the sheaf of an earlier release, which one volunteer runs. The machines are containers on a network of
-# their own. It needs systemd-container, mmdebstrap, iproute2 and openssl. ROOT names a Debian system to reuse.
+# their own. It needs systemd-container, mmdebstrap, iproute2, procps and openssl. ROOT names a Debian system to reuse.
 set -euo pipefail
 package=$(realpath "${1:?usage: deploy/check-systemd.sh PACKAGE OLD-PROGRAM}") old=$(realpath "${2:?name an older sheaf}")
 nodes=(one two three) machines=(one two three desk)
@@ -19,6 +19,7 @@ clean_up() {
     [ $status = 0 ] || on "$machine" "journalctl --no-pager -n 25 -u 'sheaf-*' -u boinc-client" || true
     kill -KILL "${init[$machine]}" || true
   done
+  jobs -p | xargs -r kill -KILL 2>/dev/null || true
   wait
   for machine in hub "${machines[@]}"; do ip netns delete "$net-$machine" 2>/dev/null || true; done
   rm -rf "$work"

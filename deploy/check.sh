@@ -74,7 +74,7 @@ by_go() {
 by_pip() {
   python3 -m venv "$work/home/venv"
   "$work/home/venv/bin/pip" install --no-index --no-cache-dir "$1"
-  cat internal/licenses/*.txt | cmp - "$work"/home/venv/lib/*/site-packages/sheafgrid-*/sheaf-licenses.txt
+  cat internal/licenses/*.txt | cmp - "$work/home/venv/share/sheaf/sheaf-licenses.txt"
   sweep "$work/home/venv/bin"
   readme python >"$work/home/first.py"
   "${outside[@]}" venv/bin/python first.py

@@ -14,7 +14,7 @@ cd "$work"
 apt-get indextargets --no-release-info --format '$(REPO_URI) $(RELEASE) main' 'Component: main' |
   grep -E '/debian(-security)?/ bookworm(-security)? ' | sort -u | sed 's/.*/deb &\ndeb-src &/' >sources.list
 apt() {
-  apt-get -qq -o Dir::Etc::SourceList="$work/sources.list" -o Dir::Etc::SourceParts="$work/none" -o Dir::State::Lists="$work/lists" \
+  apt-get -qq -o Acquire::Retries=5 -o Dir::Etc::SourceList="$work/sources.list" -o Dir::Etc::SourceParts="$work/none" -o Dir::State::Lists="$work/lists" \
     -o Dir::State::Status=/dev/null -o Dir::Cache="$work" -o APT::Sandbox::User="$(id -un)" \
     -o APT::Architecture="$arch" -o APT::Architectures="$arch" "$@" >/dev/null
 }

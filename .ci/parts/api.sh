@@ -10,7 +10,7 @@ short() {
     step "apidiff against $release"
     released "$release"
     for package in task protocol publisher validation "${exposed[@]}"; do
-      [ -d "$RELEASED/$release/$package" ] || continue # it is newer than the release
+      [ -d "$RELEASED/$release/$package" ] || [ "$release" != "$FIRST_RELEASE" ] || continue # it was added or moved later
       env --chdir "$RELEASED/$release" "$TOOLS/apidiff" -allow-internal -w "$BUILT/api" "$module/$package"
       "$TOOLS/apidiff" -allow-internal -incompatible "$BUILT/api" "$module/$package" | sed "s|^- |$package: |; s|$module/||g" | LC_ALL=C sort
     done >"$BUILT/api-$release.txt"

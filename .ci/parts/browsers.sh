@@ -3,7 +3,7 @@
 
 need chromium brotli
 need_node
-[ -d "$BUILT/tab" ] || OUT=$BUILT/tab internal/tab/build.sh
+[ -d "$BUILT/tab" ] || TAB_OUT=$BUILT/tab internal/tab/build.sh
 printf '{"Replace": {"%s": "%s", "%s": "%s"}}' {"$PWD/internal/tab/built","$BUILT/tab"}/sheaf.wasm.br \
   {"$PWD/internal/tab/built","$BUILT/tab"}/wasm_exec.js >"$BUILT/tab/overlay.json"
 GOFLAGS+=" -overlay=$BUILT/tab/overlay.json"
@@ -22,7 +22,7 @@ short() {
 }
 
 long() {
-  step "programs give the same in a browser"
+  step "programs give the same results in a browser"
   in_browser='TestOutcomes|TestEveryProgram|TestTraps|TestWhatAProgram|TestAProgramThatCanBeSaved|TestPieces$|TestNothingEscapes|TestExtreme|TestCallsCount|TestProductsHave'
   tests ./client/sandbox -run "$in_browser" -args -long -browser chromium
 

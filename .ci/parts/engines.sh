@@ -9,6 +9,10 @@ short() {
   need gcc libc6-dev
   go vet "${as_released[@]}" ./client/sandbox
   tests "${as_released[@]}" -run 'TestOutcomes|TestTraps|TestNothingEscapes|TestCodeIsKept|Wasmtime' ./client/sandbox -args -edges 300
+
+  step "both engines on an emulated arm64"
+  need qemu-user-static gcc-aarch64-linux-gnu libc6-dev-arm64-cross
+  tests "${as_released[@]}" -run 'TestArm64Conforms|TestArm64Agrees' ./client/sandbox -args -arm64
 }
 
 long() {

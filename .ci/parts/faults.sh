@@ -1,6 +1,8 @@
 # shellcheck shell=bash
 # Races, crashes and partitions.
 
+need gcc libc6-dev
+
 # The race detector makes everything five to ten times slower. Left out are tests that do one
 # thing after the other very often: damage at every bit, a crash at every write, programs of every
 # kind. With the detector in it the process that starts a native program runs out of memory now and then.

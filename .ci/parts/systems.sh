@@ -1,17 +1,11 @@
 # shellcheck shell=bash
-# Other CPUs, systems and networks. The part releases builds the programs for them.
-
-short() {
-  step "programs give the same on arm64, emulated"
-  need qemu-user-static
-  tests -run 'TestArm64Conforms|TestArm64Agrees' ./client/sandbox -args -arm64
-}
+# Other CPUs, systems and networks. In every run, the part releases builds for them, and the part engines emulates arm64.
 
 long() {
   step "vet for Windows"
   GOOS=windows go vet ./... # tests, too: what is not for Linux is nearly all for every other system
 
-  step "matrix products give the same in every way"
+  step "matrix products give the same results in every way"
   need qemu-user-static
   GOARCH=arm64 go vet ./internal/matrix
   GOARCH=arm64 tests -exec qemu-aarch64-static ./internal/matrix

@@ -1,11 +1,12 @@
 # shellcheck shell=bash
 # The Go tests that need no flag.
 
+need_compilers
+
 short() {
   need mesa-vulkan-drivers libvulkan1 vulkan-validationlayers # lavapipe plays the graphics card
   need dbus-daemon                                            # whether somebody uses a machine is asked of a real message bus
-  need systemd binutils
-  need_compilers
+  need systemd binutils llvm-14
 
   read -ra command < <(sed -n 's/^    \(go test .*\)$/\1/p' README.md)
   step "${command[*]} (from the README)"

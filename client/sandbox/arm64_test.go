@@ -7,6 +7,7 @@ import (
 	"path/filepath"
 	"reflect"
 	"runtime"
+	"slices"
 	"testing"
 
 	"github.com/sheafgrid/sheaf/client/sandbox"
@@ -25,7 +26,11 @@ func TestArm64Conforms(t *testing.T) {
 	if runtime.GOARCH == "arm64" {
 		t.Skip("needs another processor: on this one TestOutcomesOnRecord says it")
 	}
-	conform(t, emulated(t), []sandbox.Engine{sandbox.EngineCompiler})
+	conform(t, emulated(t), compilers())
+}
+
+func compilers() []sandbox.Engine {
+	return slices.DeleteFunc(sandbox.Engines(), func(e sandbox.Engine) bool { return e == sandbox.EngineInterpreter })
 }
 
 func TestArm64AgreesOnEdgePrograms(t *testing.T) {
@@ -36,7 +41,7 @@ func TestArm64AgreesOnEdgePrograms(t *testing.T) {
 	q.Inputs, here.Code = nil, nil
 	for i := range *edgePrograms {
 		q.Module = wasmtest.EdgeProgram(*edgeSeed + i)
-		if got, want := run(t, there, q), run(t, here, q); got.Exit != want.Exit || got.Work != want.Work || !reflect.DeepEqual(got.Contents, want.Contents) {
+		if got, want := sameWith(t, there, compilers(), q), run(t, here, q); got.Exit != want.Exit || got.Work != want.Work || !reflect.DeepEqual(got.Contents, want.Contents) {
 			t.Errorf("seed %d: got %+v on arm64, want %+v", *edgeSeed+i, got, want)
 		}
 	}
@@ -52,6 +57,10 @@ func emulated(t *testing.T) sandbox.Runner {
 	binary := filepath.Join(t.TempDir(), "arm64.test")
 	build := exec.CommandContext(t.Context(), "go", "test", "-c", "-o", binary, ".")
 	build.Env = append(os.Environ(), "GOOS=linux", "GOARCH=arm64", "CGO_ENABLED=0")
+	if slices.Contains(sandbox.Engines(), sandbox.EngineWasmtime) {
+		build.Args = append(build.Args, "-tags=wasmtime,netgo,osusergo", "-ldflags=-linkmode external -extldflags -static")
+		build.Env = append(build.Env, "CGO_ENABLED=1", "CC=aarch64-linux-gnu-gcc")
+	}
 	if out, err := build.CombinedOutput(); err != nil {
 		t.Fatalf("%v\n%s", err, out)
 	}

@@ -54,7 +54,7 @@ func writeWasmtimeNotices(path string) error {
 	return checkCrates(path, filepath.Join(module.Dir, "build", "linux-x86_64", "libwasmtime.a"))
 }
 
-// checkCrates holds the notices against the library itself, whose panic messages name the crates' source files.
+// checkCrates checks the notices against the library itself, whose panic messages name the crates' source files.
 func checkCrates(path, library string) error {
 	notices, err := os.ReadFile(path)
 	if err != nil {

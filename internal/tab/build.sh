@@ -5,11 +5,11 @@
 #   internal/tab/build.sh           replaces the files in built/
 #   internal/tab/build.sh --check   fails unless they are what these sources and this version of Go give
 #
-# OUT names another directory to build into, and QUALITY=4 compresses in a second instead of a minute.
+# TAB_OUT names another directory to build into, and QUALITY=4 compresses in a second instead of a minute.
 set -eu
 cd "$(dirname "$0")"
 
-built=${OUT:-built}
+built=${TAB_OUT:-built}
 support=$(go env GOROOT)/lib/wasm/wasm_exec.js
 scratch=$(mktemp -d)
 trap 'rm -rf "$scratch"' EXIT

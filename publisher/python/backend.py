@@ -84,7 +84,7 @@ def write_wheel(out: Path, program: Path, runtime: Path | None, platforms: str, 
 
     files = {name: path.read_bytes() for name, path in paths.items()}
     notices = sorted(ROOT.glob("internal/licenses/*.txt"))
-    files[f"{info}/sheaf-licenses.txt"] = b"".join(file.read_bytes() for file in notices)
+    files[f"{data}/data/share/sheaf/sheaf-licenses.txt"] = b"".join(file.read_bytes() for file in notices)
     files[f"{info}/METADATA"] = metadata(version)
     tags = "".join(f"Tag: py3-none-{platform}\n" for platform in platforms.split("."))
     files[f"{info}/WHEEL"] = f"Wheel-Version: 1.0\nGenerator: sheaf\nRoot-Is-Purelib: false\n{tags}".encode()
