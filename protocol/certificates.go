@@ -107,8 +107,11 @@ func VerifyPin(pin task.Digest, shown []*x509.Certificate, now time.Time) error 
 	if !found {
 		return fmt.Errorf("%w: it has %s, and %s is expected; ask the operator for the coordinator's address as it is now, and do not go on if it did not change: somebody may stand between", ErrFingerprint, Fingerprint(shown[len(shown)-1]), pin)
 	}
-	_, err := leaf.Verify(x509.VerifyOptions{Roots: roots, Intermediates: between, CurrentTime: now})
+	chains, err := leaf.Verify(x509.VerifyOptions{Roots: roots, Intermediates: between, CurrentTime: now})
+	limitsNames := func(c *x509.Certificate) bool { return len(c.PermittedDNSDomains) > 0 }
 	switch {
+	case err == nil && len(leaf.DNSNames)+len(leaf.IPAddresses) == 0 && slices.ContainsFunc(chains[0], limitsNames):
+		return fmt.Errorf("%w: its issuer is trusted only for certain names, and it has no name", ErrUntrusted)
 	case err == nil:
 		return nil
 	case outOfDate(err):

@@ -29,7 +29,7 @@ type Config struct {
 	Members []protocol.Member // learned in an earlier run
 	Cluster task.ClusterID    // the only one to speak to; zero: that of the first answer
 
-	// Fingerprint is Remote.Fingerprint from an earlier run, or zero.
+	// Fingerprint is Remote.Fingerprint from an earlier run, or zero. A new fingerprint in URLs replaces it.
 	Fingerprint task.Digest
 
 	// PlainHTTP allows http:// addresses beyond this machine, although others can read what is said there.
@@ -89,6 +89,12 @@ func Open(cfg Config) (*Remote, error) {
 	}
 	r.lines.fixed, r.lines.fingerprint = cfg.Transport, cfg.Fingerprint
 	r.learn(cfg.Members, "")
+	for _, a := range r.given {
+		known := slices.ContainsFunc(r.addresses, func(member protocol.Address) bool { return member.Pin == a.Pin })
+		if !a.Pin.IsZero() && a.Pin != cfg.Fingerprint && !known { // as after the theft of the cluster's key
+			r.lines.fingerprint = task.Digest{}
+		}
+	}
 	return r, nil
 }
 

@@ -107,7 +107,7 @@ func (c *clientDoctorCommand) Run(a *app) error {
 // leastRoom is how much room a data folder needs at least, in bytes: a program with its inputs, and what tasks leave.
 const leastRoom = 1 << 30
 
-// neverStarted reports whether the data directory holds settings at most. Keys are not missing then.
+// neverStarted reports whether the data directory holds settings at most. No keys are expected yet.
 func (c *clientDoctorCommand) neverStarted() bool {
 	return !isThere(filepath.Join(c.Data, clientMark)) && !isThere(filepath.Join(c.Data, "journal.db"))
 }

@@ -236,6 +236,7 @@ type knownCluster struct {
 	Members []protocol.Member `json:"members"`
 
 	Fingerprint task.Digest `json:"fingerprint,omitzero"` // see remote.Remote.Fingerprint
+	Confirmed   []string    `json:"confirmed,omitempty"`  // the given addresses that named it; any server can claim a cluster's ID
 }
 
 // Bounds on the file: clusters, addresses of each, bytes.
@@ -275,11 +276,10 @@ func (k *knownClusters) find(urls []string) (knownCluster, bool) {
 	return knownCluster{}, false
 }
 
-// fingerprintFor returns the fingerprint that a cluster named when it last answered at these addresses. It is zero if
-// the user names a fingerprint, since only that one is meant. Lists of members do not count: a cluster could list another's.
+// fingerprintFor returns the fingerprint that a cluster named when it last answered at these addresses.
 func (k *knownClusters) fingerprintFor(urls []string) task.Digest {
 	for _, c := range k.Clusters {
-		if !slices.ContainsFunc(urls, func(u string) bool { return strings.Contains(u, "#") || !slices.Contains(c.Given, base(u)) }) {
+		if !slices.ContainsFunc(urls, func(u string) bool { return !slices.Contains(c.Confirmed, base(u)) }) {
 			return c.Fingerprint
 		}
 	}
@@ -300,22 +300,35 @@ func (k *knownClusters) learn(c knownCluster, urls []string) bool {
 	for _, u := range urls {
 		c.Given = append(c.Given, base(u))
 	}
+	if !c.Fingerprint.IsZero() {
+		c.Confirmed = slices.Clone(c.Given)
+	}
 	i := slices.IndexFunc(k.Clusters, func(old knownCluster) bool { return old.Cluster == c.Cluster })
 	if i >= 0 {
 		old := k.Clusters[i]
-		for _, g := range old.Given {
-			if c.Fingerprint == old.Fingerprint && !slices.Contains(c.Given, g) { // any server can claim a cluster's ID
-				c.Given = append(c.Given, g)
-			}
+		c.Given, c.Fingerprint = union(c.Given, old.Given), cmp.Or(c.Fingerprint, old.Fingerprint)
+		if c.Fingerprint == old.Fingerprint {
+			c.Confirmed = union(c.Confirmed, old.Confirmed)
 		}
-		if i == 0 && len(c.Given) == len(old.Given) && slices.Equal(c.Members, old.Members) && c.Fingerprint == old.Fingerprint {
+		if i == 0 && len(c.Given) == len(old.Given) && slices.Equal(c.Members, old.Members) &&
+			c.Fingerprint == old.Fingerprint && len(c.Confirmed) == len(old.Confirmed) {
 			return false
 		}
 		k.Clusters = slices.Delete(k.Clusters, i, i+1)
 	}
-	c.Given = c.Given[:min(len(c.Given), maxKnownGiven)]
+	c.Given, c.Confirmed = c.Given[:min(len(c.Given), maxKnownGiven)], c.Confirmed[:min(len(c.Confirmed), maxKnownGiven)]
 	k.Clusters = append([]knownCluster{c}, k.Clusters[:min(len(k.Clusters), maxKnownClusters-1)]...)
 	return true
+}
+
+// union appends the elements of old that are not in list.
+func union(list, old []string) []string {
+	for _, s := range old {
+		if !slices.Contains(list, s) {
+			list = append(list, s)
+		}
+	}
+	return list
 }
 
 // remember keeps what a cluster's answer said of its members. It is a convenience: where it cannot be written, the

@@ -112,3 +112,19 @@ func TestOutputsGoOnWhereTheyBrokeOff(t *testing.T) {
 		})
 	}
 }
+
+func TestFingerprintCountsOnlyWhereItWasNamed(t *testing.T) {
+	var k knownClusters
+	gone, two, impostor := []string{"https://gone.example"}, []string{"https://two.example"}, []string{"https://impostor.example"}
+	id, genuine := task.ClusterID{1}, task.Digest{1}
+	k.learn(knownCluster{Cluster: id}, gone)
+	k.learn(knownCluster{Cluster: id, Fingerprint: genuine}, two)
+	k.learn(knownCluster{Cluster: id}, two) // an older coordinator names none
+	if _, found := k.find(gone); !found || k.fingerprintFor(two) != genuine || !k.fingerprintFor(gone).IsZero() {
+		t.Errorf("after an upgrade: %+v", k)
+	}
+	k.learn(knownCluster{Cluster: id, Fingerprint: task.Digest{2}}, impostor)
+	if !k.fingerprintFor(two).IsZero() {
+		t.Errorf("another server has set the fingerprint of %s: %+v", two, k)
+	}
+}

@@ -30,7 +30,7 @@ const (
 // acmeClient gets and renews certificates. The authority checks each name at its port 443 (TLS-ALPN-01).
 type acmeClient struct {
 	manager *autocert.Manager
-	current map[string]*certificate // by name; runACME's alone after Open
+	current map[string]*certificate // by name; after Open, used only by runACME
 }
 
 // openACME serves the certificates of the last run, so that a restart does not change the node's address.
@@ -61,7 +61,7 @@ func (f *Front) useACME(name string, c *tls.Certificate) bool {
 
 // runACME orders missing certificates and picks up those that autocert has renewed. No handshake waits for it.
 func (f *Front) runACME(ctx context.Context) error {
-	pause := firstACMEPause
+	pause := checkEvery
 	for {
 		var failure error
 		for _, name := range f.cfg.Domains {
@@ -78,15 +78,19 @@ func (f *Front) runACME(ctx context.Context) error {
 		if ctx.Err() != nil {
 			return nil
 		}
+		if failure == nil && f.announced() == nil {
+			failure = fmt.Errorf("--acme does not include the advertised name %s; add it", f.cfg.Address.Hostname())
+		}
 		f.failure.Store(&failure)
-		wait := checkEvery
-		if failure != nil {
-			wait, pause = pause, min(3*pause, longestACMEPause)
+		if failure == nil {
+			pause = checkEvery
+		} else {
+			pause = min(max(3*pause, firstACMEPause), longestACMEPause)
 		}
 		select {
 		case <-ctx.Done():
 			return nil
-		case <-time.After(wait):
+		case <-time.After(pause):
 		}
 	}
 }

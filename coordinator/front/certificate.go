@@ -15,7 +15,7 @@ import (
 // certificate is an external certificate, ready to be served.
 type certificate struct {
 	*tls.Certificate
-	crossSigned *tls.Certificate // the same, with a second chain that ends in the cluster's authority
+	crossSigned *tls.Certificate // the same, with a second chain that ends in the cluster's authority, if the issuer is known
 	pin         task.Digest      // that new clients need; zero if the certificate is publicly trusted
 }
 
@@ -24,7 +24,7 @@ func (f *Front) prepare(c *tls.Certificate) *certificate {
 	out := &certificate{Certificate: c, crossSigned: c}
 	chain, err := verify(c, f.cfg.Address.Hostname(), f.cfg.Now())
 	if err != nil && f.acme == nil {
-		out.pin = protocol.Fingerprint(chain[len(chain)-1]) // the last certificate in the file stays the longest
+		out.pin = protocol.Fingerprint(chain[len(chain)-1]) // the last certificate in the file changes least often
 	}
 	issuer := chain[min(1, len(chain)-1)]
 	if more, err := f.cfg.Authority.CrossSign(c.Leaf, issuer); err == nil {

@@ -9,12 +9,15 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
+	"os"
+	"path/filepath"
 	"slices"
 	"sync"
 	"time"
 
 	"github.com/sheafgrid/sheaf/internal/fsutil"
 	"github.com/sheafgrid/sheaf/internal/textfile"
+	"github.com/sheafgrid/sheaf/task"
 )
 
 // ErrFiles is wrapped where a certificate and its key cannot be used.
@@ -108,14 +111,37 @@ func (f *Front) reload() (changed bool, err error) {
 // check refuses a certificate that would lock out callers who can connect now.
 func (f *Front) check(c *certificate) error {
 	err := checkDates(c.Leaf, f.cfg.Now())
-	if !c.pin.IsZero() && (c.pin == f.cfg.Previous.Pin || c.pin == f.cfg.Address.Pin) {
+	if !c.pin.IsZero() && (c.pin == f.privatePin || c.pin == f.cfg.Address.Pin) {
 		return err // clients know this fingerprint, and then names do not count
 	}
 	err = cmp.Or(err, checkName(c.Leaf, f.cfg.Address.Hostname()))
-	if current := f.announced(); err == nil && current != nil && current.pin.IsZero() {
+	if err == nil && f.needsTrust(c) {
 		return checkTrust(c.Certificate, f.cfg.Address.Hostname(), f.cfg.Now())
 	}
 	return err
+}
+
+// needsTrust reports whether callers depend on a certificate being publicly trusted. That is so if it replaces a trusted
+// one, or if it lacks the chain that clients with the cluster's fingerprint need.
+func (f *Front) needsTrust(c *certificate) bool {
+	if current := f.announced(); current != nil {
+		return current.pin.IsZero()
+	}
+	previous := f.cfg.Previous
+	return f.cfg.Kind == Own || previous.Encrypted() && (previous.Pin.IsZero() || f.privatePin.IsZero() && c.crossSigned == c.Certificate)
+}
+
+// loadPrivatePin finds the fingerprint of the last privately issued certificate that the node announced. It is kept in
+// a file, so that a start with unusable files does not forget it.
+func (f *Front) loadPrivatePin() error {
+	path := filepath.Join(f.cfg.Dir, "certificate-pin")
+	if pin := f.cfg.Previous.Pin; !pin.IsZero() && pin != f.Fingerprint() {
+		f.privatePin = pin
+		return fsutil.WriteFileAtomic(path, []byte(pin.String()), 0o644)
+	}
+	text, _ := os.ReadFile(path) // most nodes have none
+	f.privatePin, _ = task.ParseDigest(string(text))
+	return nil
 }
 
 func checkTrust(c *tls.Certificate, host string, now time.Time) error {

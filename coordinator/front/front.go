@@ -65,7 +65,9 @@ type Front struct {
 	acme     *acmeClient                    // nil without ACME
 	external atomic.Pointer[[]*certificate] // never nil; ACME has one certificate for each name
 	failure  atomic.Pointer[error]          // why the newest external certificate is not in use
-	said     reminder                       // Run's alone
+	said     reminder                       // used only by Run
+
+	privatePin task.Digest // see loadPrivatePin
 }
 
 // Open loads the certificates that are on disk. It contacts no authority.
@@ -92,6 +94,9 @@ func Open(cfg Config) (f *Front, err error) {
 		f.files = &files{cert: Installed(cfg.Dir), key: Installed(cfg.Dir), optional: true}
 	default:
 		f.files = &files{cert: cfg.Cert, key: cfg.Key}
+	}
+	if err := f.loadPrivatePin(); err != nil {
+		return nil, err
 	}
 	if _, err := f.Reload(); err != nil && cfg.Previous.Base == "" {
 		return nil, err
@@ -150,7 +155,7 @@ func (f *Front) Listener(l net.Listener) net.Listener {
 	return tls.NewListener(redirectingListener{l, f.cfg.Address.Base}, f.tls)
 }
 
-// Fingerprint returns that of the cluster's own authority, or zero for plain HTTP.
+// Fingerprint returns the fingerprint of the cluster's own authority, or zero for plain HTTP.
 func (f *Front) Fingerprint() task.Digest {
 	if f == nil || f.tls == nil {
 		return task.Digest{}
@@ -158,9 +163,9 @@ func (f *Front) Fingerprint() task.Digest {
 	return f.cfg.Authority.Fingerprint()
 }
 
-// Pin returns the fingerprint that a new client needs. It is zero for plain HTTP and for a publicly trusted certificate.
+// Pin returns the fingerprint that a new client needs. It is zero for plain HTTP and for a valid public certificate.
 func (f *Front) Pin() task.Digest {
-	if c := f.announced(); c != nil {
+	if c := f.announced(); c != nil && !f.cfg.Now().After(c.Leaf.NotAfter) {
 		return c.pin
 	}
 	return f.Fingerprint()

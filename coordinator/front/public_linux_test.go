@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"crypto/tls"
 	"crypto/x509"
+	"encoding/pem"
 	"errors"
 	"os"
 	"path/filepath"
@@ -116,7 +117,7 @@ func TestCrossSignatureCoversNoOtherName(t *testing.T) {
 	path := save(t, public.Issue("one.example", nextMonth))
 	f := open(t, front.Config{Kind: front.Files, Address: one, Cert: path, Key: path})
 	chain := must(handshake(serve(t, f), released(f.Fingerprint())))
-	for _, host := range []string{"other.example", "someone.example", "*.example", "192.0.2.1", "2001:db8::1"} {
+	for _, host := range []string{"other.example", "someone.example", "*.example", "192.0.2.1", "2001:db8::1", ""} {
 		text := public.Issue(host, nextMonth)
 		chain[0] = must(tls.X509KeyPair(text, text)).Leaf
 		if err := protocol.VerifyPin(f.Fingerprint(), chain, time.Now()); !errors.Is(err, protocol.ErrUntrusted) {
@@ -151,6 +152,9 @@ func TestBadCertificatesChangeNothing(t *testing.T) {
 			checkCallers(t, f, serve(t, f), true)
 			restarted := open(t, config)
 			checkCallers(t, restarted, serve(t, restarted), false)
+			if !strings.Contains(restarted.Warning(), cause) {
+				t.Errorf("after a restart, the warning is %q", restarted.Warning())
+			}
 		})
 	}
 }
@@ -160,7 +164,24 @@ func TestPinnedCertificateForAnotherNameSurvivesAnUpgrade(t *testing.T) {
 	cert, key := save(t, nil), save(t, nil)
 	two := protocol.Address{Base: "https://two.example"}
 	previous := protocol.Address{Base: two.Base, Pin: write(t, cert, key, 1)}
-	if f := open(t, front.Config{Kind: front.Files, Address: two, Cert: cert, Key: key, Previous: previous}); f.URL() != previous.String() {
-		t.Errorf("the node announces %s: %s", f.URL(), f.Warning())
+	config := front.Config{Kind: front.Files, Address: two, Cert: cert, Dir: t.TempDir(), Authority: authority(t), Previous: previous}
+	for _, config.Key = range []string{key, "missing", key} {
+		f := open(t, config)
+		if (f.URL() == previous.String()) != (config.Key == key) {
+			t.Errorf("with the key %s, the node announces %s: %s", config.Key, f.URL(), f.Warning())
+		}
+		config.Previous.Pin = f.Pin()
+	}
+}
+
+func TestCertificateWithoutItsChainIsRefused(t *testing.T) {
+	leaf, rest := pem.Decode(public.Issue("one.example", nextMonth))
+	_, key := pem.Decode(rest)
+	a := authority(t)
+	previous := protocol.Address{Base: one.Base, Pin: a.Fingerprint()}
+	f := open(t, front.Config{Kind: front.Files, Address: one, Cert: save(t, pem.EncodeToMemory(leaf)), Key: save(t, key), Authority: a, Previous: previous})
+	checkCallers(t, f, serve(t, f), false)
+	if !strings.Contains(f.Warning(), "full chain") {
+		t.Errorf("the warning is %q", f.Warning())
 	}
 }

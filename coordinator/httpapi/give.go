@@ -14,7 +14,7 @@ func (s *Server) givePage(r *http.Request, top web.Top) (web.Page, error) {
 	if err != nil {
 		return nil, err
 	}
-	page := web.Give{Top: top, Offer: offer, Pin: s.cfg.ServerPin(), UserAgent: r.UserAgent(), BOINC: s.boinc.Enabled() && !top.Pinned()}
+	page := web.Give{Top: top, Offer: offer, Pin: s.cfg.ServerPin(), UserAgent: r.UserAgent(), BOINC: s.boinc != nil && s.boinc.Enabled() && !top.Pinned()}
 	page.Tab = web.Tab{Version: tab.Version(), Chosen: r.FormValue("project")}
 	s.view(func(v view) {
 		page.Tab.Projects, _ = v.projects(maxProjects)

@@ -12,6 +12,7 @@ import (
 
 	"github.com/sheafgrid/sheaf/coordinator/state"
 	"github.com/sheafgrid/sheaf/internal/download"
+	"github.com/sheafgrid/sheaf/internal/licenses"
 	"github.com/sheafgrid/sheaf/internal/tab"
 	"github.com/sheafgrid/sheaf/internal/web"
 	"github.com/sheafgrid/sheaf/protocol"
@@ -48,6 +49,7 @@ func (s *Server) pages() {
 	s.pageAnyway("/give", "give", s.givePage)
 	s.mux.HandleFunc("GET "+tab.Path+"{version}/{name}", s.try(s.serveTab))
 	s.mux.HandleFunc("GET "+download.Path+"{name}", s.try(s.serveDownload))
+	s.mux.HandleFunc("GET /licenses.txt", s.text(func(*http.Request) ([]byte, error) { return []byte(licenses.Text()), nil }))
 	s.pageAnyway("/bring", "bring", func(_ *http.Request, top web.Top) (web.Page, error) { return web.Bring{Top: top}, nil })
 	s.pageAnyway("/api", "api", func(_ *http.Request, top web.Top) (web.Page, error) {
 		routes, err := publicRoutes()

@@ -21,6 +21,7 @@ func (a *Authority) CrossSign(leaf, issuer *x509.Certificate) ([][]byte, error) 
 		KeyUsage: x509.KeyUsageCertSign, ExtKeyUsage: []x509.ExtKeyUsage{x509.ExtKeyUsageServerAuth},
 		// An empty list would permit every name of its kind.
 		PermittedDNSDomainsCritical: true, PermittedDNSDomains: []string{"invalid"}, PermittedIPRanges: []*net.IPNet{onlyAddress(net.IPv4zero)},
+		PermittedEmailAddresses: []string{"invalid"}, PermittedURIDomains: []string{"invalid"},
 	}
 	for _, name := range leaf.DNSNames {
 		t.PermittedDNSDomains = append(t.PermittedDNSDomains, strings.TrimPrefix(name, "*"))

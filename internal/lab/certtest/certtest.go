@@ -10,6 +10,7 @@ import (
 	"encoding/pem"
 	"net"
 	"slices"
+	"strings"
 	"time"
 )
 
@@ -40,7 +41,7 @@ func (a *Authority) Root() []byte { return a.root.pem() }
 // is valid for the 90 days before it expires.
 func (a *Authority) Issue(host string, expires time.Time) []byte {
 	t := &x509.Certificate{
-		Subject: pkix.Name{CommonName: host}, DNSNames: []string{host}, NotBefore: expires.AddDate(0, 0, -90), NotAfter: expires,
+		Subject: pkix.Name{CommonName: host}, DNSNames: strings.Fields(host), NotBefore: expires.AddDate(0, 0, -90), NotAfter: expires,
 		KeyUsage: x509.KeyUsageDigitalSignature, ExtKeyUsage: []x509.ExtKeyUsage{x509.ExtKeyUsageServerAuth},
 	}
 	if ip := net.ParseIP(host); ip != nil {
