@@ -29,10 +29,6 @@ func TestArm64Conforms(t *testing.T) {
 	conform(t, emulated(t), compilers())
 }
 
-func compilers() []sandbox.Engine {
-	return slices.DeleteFunc(sandbox.Engines(), func(e sandbox.Engine) bool { return e == sandbox.EngineInterpreter })
-}
-
 func TestArm64AgreesOnEdgePrograms(t *testing.T) {
 	if !*arm64 {
 		t.Skip("needs an emulator: run it with -args -arm64")
