@@ -183,14 +183,14 @@ func TestJobFilesNameWhatIsThere(t *testing.T) {
 }
 
 // TestReadmesNameWhatIsThere looks at the commands that people copy: each names
-// its example as it lies in the repository.
+// its example as sheaf example writes it.
 func TestReadmesNameWhatIsThere(t *testing.T) {
 	for _, name := range examples.Names() {
 		readme, err := fs.ReadFile(examples.Files(), name+"/README.md")
 		if err != nil {
 			t.Fatal(err)
 		}
-		if want := "\n    sheaf job submit examples/" + name + " --server "; !strings.Contains(string(readme), want) {
+		if want := "\n    sheaf job submit " + name + " --server "; !strings.Contains(string(readme), want) {
 			t.Errorf("%s/README.md: no line begins with %q", name, strings.TrimSpace(want))
 		}
 		for line := range strings.Lines(string(readme)) {
@@ -198,8 +198,8 @@ func TestReadmesNameWhatIsThere(t *testing.T) {
 				continue
 			}
 			for word := range strings.FieldsSeq(line) {
-				file, is := strings.CutPrefix(word, "examples/")
-				if _, err := fs.Stat(examples.Files(), file); is && err != nil {
+				top, _, _ := strings.Cut(word, "/")
+				if _, err := fs.Stat(examples.Files(), word); slices.Contains(examples.Names(), top) && err != nil {
 					t.Errorf("%s/README.md: %s: %v", name, strings.TrimSpace(line), err)
 				}
 			}

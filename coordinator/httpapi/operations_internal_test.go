@@ -101,6 +101,7 @@ var operations = []operation{
 	{route: "GET /v1/operator/named", summary: "Up to 100 accounts and machines that have a name, or the one that has a key", answer: []protocol.PartyView{}, query: []string{"name"}, signed: byOperator},
 	{route: "GET /v1/operator/accounts", summary: "A page of all accounts", answer: protocol.AccountsPage{}, query: []string{"from"}, signed: byOperator},
 	{route: "GET /v1/operator/machines", summary: "A page of all machines", answer: protocol.MachinesPage{}, query: []string{"from", "retired"}, signed: byOperator},
+	{route: "GET /licenses.txt", summary: "The licenses of the software that this coordinator serves", answer: text},
 	{route: "GET /v1/boinc", summary: "The signed programs that BOINC clients get", answer: protocol.BOINCApplication{}},
 	{route: "GET /v1/operator/usage", summary: "Disk, work and transfer of each project in each month", answer: []protocol.Usage{}, signed: byOperator},
 	{route: "GET /v1/operator/members", summary: "How each coordinator stands", answer: protocol.MembersView{}, signed: byOperator},
