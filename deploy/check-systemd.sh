@@ -16,11 +16,13 @@ declare -A init
 clean_up() {
   local status=$? machine
   for machine in "${!init[@]}"; do
-    [ $status = 0 ] || on "$machine" "journalctl --no-pager -n 25 -u 'sheaf-*' -u boinc-client" || true
+    [ $status = 0 ] || on "$machine" "journalctl --no-pager -n 12 -u 'sheaf-*'" || true
     kill -KILL "${init[$machine]}" || true
   done
   jobs -p | xargs -r kill -KILL 2>/dev/null || true
-  wait
+  disown -a
+  sleep 1 # until the kernel has ended the containers' processes
+  [ "${#cgroups[@]}" = 0 ] || find "${cgroups[@]/%//$net}" -depth -type d -delete || true
   for machine in hub "${machines[@]}"; do ip netns delete "$net-$machine" 2>/dev/null || true; done
   rm -rf "$work"
 }
@@ -44,17 +46,34 @@ await() {
   cat "$work/said"
 }
 
+# This shell's cgroups, in the hierarchies by which systemd tracks processes.
+cgroups=()
+while read -r mount; do cgroups+=("$mount$(sed -n 's/^0:://p' /proc/self/cgroup)"); done < <(findmnt -rn -t cgroup2 -o TARGET)
+[ ! -d /sys/fs/cgroup/systemd ] || cgroups+=("/sys/fs/cgroup/systemd$(sed -n 's/.*:name=systemd://p' /proc/self/cgroup)")
+
+# in_own_cgroup MACHINE COMMAND...: containers that shared a cgroup would stop each other's services.
+in_own_cgroup() {
+  local parent
+  for parent in "${cgroups[@]}"; do
+    mkdir -p "$parent/$net/$1"
+    echo $BASHPID >"$parent/$net/$1/cgroup.procs"
+  done
+  exec "${@:2}"
+}
+
 boot() { # MACHINE NUMBER
   ip netns add "$net-$1"
   ip -n "$net-hub" link add "$1" type veth peer eth0 netns "$net-$1"
   ip -n "$net-hub" link set "$1" master bridge0 up
   ip -n "$net-$1" address add "10.77.0.$2/24" dev eth0
   ip -n "$net-$1" link set eth0 up
+  ip -n "$net-$1" link set lo up
   cp -a "$root" "$work/$1"
   cp "$work/hosts" "$work/$1/etc"
   echo "$1" >"$work/$1/etc/hostname"
-  systemd-nspawn --quiet --boot --register=no --keep-unit --console=passive --directory "$work/$1" --bind-ro "$work/share:/share" \
-    --network-namespace-path "/run/netns/$net-$1" --system-call-filter 'landlock_create_ruleset landlock_add_rule landlock_restrict_self' &
+  in_own_cgroup "$1" systemd-nspawn --quiet --boot --register=no --keep-unit --console=passive --directory "$work/$1" --bind-ro "$work/share:/share" \
+    --network-namespace-path "/run/netns/$net-$1" --system-call-filter 'landlock_create_ruleset landlock_add_rule landlock_restrict_self' \
+    >"$work/$1.console" &
   init[$1]=$(await pgrep -x -P $! systemd)
   await on "$1" 'systemctl is-active multi-user.target' >/dev/null
   on "$1" 'dpkg -i /share/sheaf.deb; cat /share/authority.pem >>/etc/ssl/certs/ca-certificates.crt' >/dev/null
@@ -72,13 +91,19 @@ start_node() { # NODE FLAGS
     systemctl --quiet enable --now sheaf-coordinator"
 }
 
-# all_work VOLUNTEERS: restarts everything. Then a job that needs so many accounts must finish, and so must a backup.
+valid_results() { on desk 'sheaf operator machines --json' | sed -E 's/.*"name":"([^"]*)".*"valid":([0-9]+).*/\1 \2/' | sort; }
+
+# all_work VOLUNTEERS: restarts everything. Then so many volunteers must each return a valid result, and a backup must work.
 all_work() {
   local machine
   for machine in "${nodes[@]}"; do on "$machine" 'systemctl restart sheaf-coordinator'; done
   for machine in "${machines[@]}"; do on "$machine" 'systemctl try-restart sheaf-client boinc-client'; done
   await on desk 'sheaf operator health'
-  on desk "sed -i 's/replicate: [0-9]*/replicate: $1/' job.yaml; sheaf job submit job.yaml --watch >job.log; grep 'state  *done' job.log"
+  valid_results >"$work/before"
+  on desk "sed -i 's/replicate: [0-9]*/replicate: $((2 * $1 - 2))/' job.yaml" # a majority takes all of them
+  on desk 'sheaf job submit job.yaml --watch' >/dev/null
+  valid_results | comm -13 "$work/before" - | grep -v ' 0$' | tee "$work/worked" | paste -sd ,
+  [ "$(wc -l <"$work/worked")" = "$1" ]
   on desk 'systemctl start sheaf-backup; ls /var/lib/sheaf-backups/ | tail -n 1'
 }
 

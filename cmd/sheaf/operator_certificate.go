@@ -54,7 +54,7 @@ func (c *operatorCertificateCommand) Run(a *app) error {
 	chain, err := front.Served(a.Context, own, want)
 	switch {
 	case err != nil && !c.Remove && c.Cert == "":
-		return terminal.WithExit(fmt.Errorf("%s does not answer: %w", own.Base, err), terminal.ExitUnavailable)
+		return terminal.WithExit(fmt.Errorf("the coordinator's address is %s, but it does not answer there (%w); check that it runs, and that this machine can reach its own public name", own, err), terminal.ExitUnavailable)
 	case err != nil:
 		a.Print(certificateView{})
 		a.Say("Saved the change, but could not confirm it: %s does not answer (%v).", own.Base, err)
