@@ -15,12 +15,13 @@ declare -A init
 
 clean_up() {
   local status=$? machine
+  mapfile -t containers < <(jobs -p)
+  disown -a
   for machine in "${!init[@]}"; do
     [ $status = 0 ] || on "$machine" "journalctl --no-pager -n 12 -u 'sheaf-*'" || true
     kill -KILL "${init[$machine]}" || true
   done
-  jobs -p | xargs -r kill -KILL 2>/dev/null || true
-  disown -a
+  kill -KILL "${containers[@]}" 2>/dev/null || true
   sleep 1 # until the kernel has ended the containers' processes
   [ "${#cgroups[@]}" = 0 ] || find "${cgroups[@]/%//$net}" -depth -type d -delete || true
   for machine in hub "${machines[@]}"; do ip netns delete "$net-$machine" 2>/dev/null || true; done
@@ -167,6 +168,7 @@ step "back to the cluster's own certificate, which BOINC cannot use, while the v
 for machine in two three desk; do on $machine 'systemctl stop sheaf-client'; done
 for node in "${nodes[@]}"; do on "$node" 'sheaf operator certificate --remove'; done
 for machine in two three desk; do on $machine 'systemctl start sheaf-client'; done
+on desk 'sheaf operator boinc disable'
 all_work 3
 
 step "removing the package"

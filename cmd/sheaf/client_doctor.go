@@ -163,7 +163,7 @@ const clockOff = 5 * time.Minute
 // nowFinding is what a running client says of itself. It is wrong where something fails, or is not known, and not where
 // the owner wants it to wait.
 func nowFinding(s *control.Status) finding {
-	if s.Code == plan.CodeUnknown || s.Code == plan.CodeTrouble {
+	if s.Code == plan.CodeUnknown || s.Code == plan.CodeTrouble || s.Code == plan.CodeNoContact {
 		return ill("now", errors.New(s.Text), wouldChange[s.Code])
 	}
 	return healthy("now", "%s", s.Text)

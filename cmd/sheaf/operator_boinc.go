@@ -169,7 +169,7 @@ func (c *operatorBOINCSignCommand) offer(a *app) (*download.Offer, error) {
 	}
 	sums, err := fsutil.ReadSmall(a.Context, filepath.Join(c.Release, download.SumsName), maxBOINCText)
 	if err != nil {
-		return nil, fmt.Errorf("%s is no release (%v); name the folder that deploy/release.sh made", c.Release, err)
+		return nil, fmt.Errorf("%s is no release (%v); name a folder with the release's SHA256SUMS and programs, such as sheaf-windows-amd64.exe", c.Release, err)
 	}
 	if !bytes.Contains(sums, []byte("sheaf-"+version+"-")) {
 		return nil, fmt.Errorf("the release in %s is not of version %s, as this sheaf is; sign it with its own sheaf", c.Release, version)
@@ -190,15 +190,15 @@ func (f *boincFolder) sign(a *app, keys boinc.Keys, programs []boinc.Program) er
 	a.Say("")
 	showBOINCVersions(a, signed)
 	a.Say("")
-	a.Say("Publish it with:      sheaf operator boinc enable %s", terminal.ShellWord(f.Dir))
-	a.Say("Or give each node:    sheaf coordinator --boinc --boinc-application %s", terminal.ShellWord(f.Dir))
+	a.Say("Publish it with: sheaf operator boinc enable %s", terminal.ShellWord(f.Dir))
+	a.Say("Older coordinators each need a copy instead: sheaf coordinator --boinc --boinc-application %s", terminal.ShellWord(f.Dir))
 	return nil
 }
 
 func showBOINCVersions(a *app, signed *boinc.Application) {
 	var rows [][]string
 	for _, v := range signed.Versions {
-		rows = append(rows, []string{string(v.Platform), fmt.Sprintf("%d.%02d", v.Number/100, v.Number%100), terminal.Printable(v.Sheaf), quantity.BytesText(v.Size)})
+		rows = append(rows, []string{string(v.Platform), v.Label(), terminal.Printable(v.Sheaf), quantity.BytesText(v.Size)})
 	}
 	a.Table([]string{"PLATFORM", "VERSION IN BOINC", "SHEAF", "SIZE"}, rows)
 }

@@ -1,12 +1,10 @@
 package main
 
 import (
-	"errors"
 	"fmt"
 	"io"
 	"path/filepath"
 	"slices"
-	"time"
 
 	gateway "github.com/sheafgrid/sheaf/coordinator/boinc"
 	"github.com/sheafgrid/sheaf/internal/boinc"
@@ -30,7 +28,7 @@ func (c *operatorBOINCEnableCommand) Run(a *app) error {
 	case c.Dir == "" && c.StartOver:
 		return terminal.Usagef("--start-over needs a folder; make one with: sheaf operator boinc sign DIR --key FILE")
 	}
-	s, err := c.operator(a)
+	s, err := c.upgradedOperator(a)
 	if err != nil {
 		return err
 	}
@@ -57,8 +55,9 @@ func (c *operatorBOINCEnableCommand) Run(a *app) error {
 	if err != nil {
 		return err
 	}
-	url := cluster.Members[0].URL + "/"
+	url := c.projectURL(cluster)
 	a.Print(map[string]any{"url": url, "fingerprint": signed.Key.Fingerprint(), "versions": signed.Versions, "existed": done.Existed})
+	a.Say("Published with key %s:", signed.Key.Fingerprint())
 	a.Say("")
 	showBOINCVersions(a, signed)
 	a.Say("")
@@ -67,24 +66,21 @@ func (c *operatorBOINCEnableCommand) Run(a *app) error {
 	return nil
 }
 
+// projectURL returns the address for volunteers: that of the coordinator which the user named, if it is a member's.
+func (c *operatorBOINCEnableCommand) projectURL(cluster protocol.ClusterView) string {
+	url := base(c.Server[0])
+	if len(cluster.Members) > 0 && !slices.ContainsFunc(cluster.Members, func(m protocol.Member) bool { return m.URL == url }) {
+		url = cluster.Members[0].URL
+	}
+	return url + "/"
+}
+
 // readyForBOINC checks the coordinators' addresses. It allows a few seconds for a new certificate to be announced.
 func (s *session) readyForBOINC(a *app) (protocol.ClusterView, error) {
 	if _, err := s.members(a.Context); err != nil { // before a signing key is created for someone who is not an operator
 		return protocol.ClusterView{}, err
 	}
-	for deadline := time.Now().Add(3 * time.Second); ; time.Sleep(200 * time.Millisecond) {
-		cluster, err := s.Remote.Cluster(a.Context)
-		if err != nil {
-			return cluster, err
-		}
-		err = gateway.CheckMembers(cluster.Members)
-		if len(cluster.Members) == 0 {
-			err = errors.New("the cluster is still starting; try again in a moment")
-		}
-		if err == nil || time.Now().After(deadline) {
-			return cluster, err
-		}
-	}
+	return s.awaitCluster(a, func(v protocol.ClusterView) error { return gateway.CheckMembers(v.Members) })
 }
 
 // application opens the signed folder, or signs this program as the successor of the cluster's application.
@@ -94,7 +90,11 @@ func (c *operatorBOINCEnableCommand) application(a *app, s *session) (*boinc.App
 		return nil, err
 	}
 	if c.Dir != "" {
-		return boinc.OpenApplication(a.Context, c.Dir)
+		signed, err := boinc.OpenApplication(a.Context, c.Dir)
+		if err != nil || c.StartOver {
+			return signed, err
+		}
+		return signed, signed.CheckReplaces(served) // before the upload
 	}
 	programs, err := (&operatorBOINCSignCommand{Release: c.Release}).programs(a)
 	if err != nil {
@@ -125,7 +125,7 @@ func (c *operatorBOINCEnableCommand) application(a *app, s *session) (*boinc.App
 func (s *session) boincApplication(a *app) (*boinc.Application, error) {
 	v, err := get[protocol.BOINCApplication](a.Context, s, protocol.PathBOINC)
 	if err != nil || v.List == "" {
-		return nil, ifNotFound(err, upgradeFirst)
+		return nil, err
 	}
 	return boinc.DecodeList([]byte(v.List))
 }

@@ -60,7 +60,7 @@ func (c *operatorCertificateCommand) Run(a *app) error {
 		a.Say("Saved the change, but could not confirm it: %s does not answer (%v).", own.Base, err)
 		return nil
 	case !want(chain):
-		return fmt.Errorf("saved the change, but %s still serves another certificate. If the coordinator runs with --tls-cert, --acme or --tls off, remove that flag and restart it; otherwise see its log", own.Base)
+		return fmt.Errorf("saved the change, but %s still serves another certificate. Restart the coordinator if it still runs an older version, and remove --tls-cert, --acme or --tls off if it has one of those; otherwise see its log", own.Base)
 	}
 	v := certificateView{Served: true, URL: own.Base, Own: isOwn(chain), Issuer: chain[0].Issuer.String(), Expires: chain[0].NotAfter}
 	if v.Own {

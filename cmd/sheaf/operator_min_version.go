@@ -19,7 +19,7 @@ func (c *operatorMinVersionCommand) Run(a *app) error {
 	} else if _, err := protocol.ParseReleaseVersion(minimum); err != nil && c.Version != "" {
 		return terminal.Usagef("%w, or none", err)
 	}
-	s, err := c.operator(a)
+	s, err := c.upgradedOperator(a)
 	if err != nil {
 		return err
 	}

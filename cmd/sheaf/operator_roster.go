@@ -1,23 +1,51 @@
 package main
 
 import (
+	"errors"
 	"fmt"
 	"maps"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/sheafgrid/sheaf/internal/terminal"
 	"github.com/sheafgrid/sheaf/protocol"
 )
 
-const upgradeFirst = "upgrade the coordinators first"
+// upgradedOperator is operator for the commands that came with cluster version 3. A new cluster needs a moment to reach it.
+func (f *serverFlags) upgradedOperator(a *app) (*session, error) {
+	s, err := f.operator(a)
+	if err != nil {
+		return nil, err
+	}
+	_, err = s.awaitCluster(a, func(v protocol.ClusterView) error {
+		if v.Version < 3 {
+			return errors.New("some coordinators are too old for this command; upgrade all of them first (sheaf operator members shows their versions)")
+		}
+		return nil
+	})
+	return s, err
+}
+
+// awaitCluster gives the cluster a few seconds to pass a check.
+func (s *session) awaitCluster(a *app, check func(protocol.ClusterView) error) (protocol.ClusterView, error) {
+	for deadline := time.Now().Add(4 * time.Second); ; time.Sleep(200 * time.Millisecond) {
+		cluster, err := s.Remote.Cluster(a.Context)
+		if err != nil {
+			return cluster, err
+		}
+		if err := check(cluster); err == nil || time.Now().After(deadline) {
+			return cluster, err
+		}
+	}
+}
 
 // eachPage reads a paged list. The query ends with "?" or "&", and use returns where the next page begins.
 func eachPage[P any](a *app, s *session, query string, use func(P) (next uint32)) error {
 	for last, from := uint32(0), uint32(1); from > last; {
 		page, err := get[P](a.Context, s, fmt.Sprintf("%sfrom=%d", query, from))
 		if err != nil {
-			return ifNotFound(err, upgradeFirst)
+			return err
 		}
 		last, from = from, use(page)
 	}
@@ -62,7 +90,7 @@ type operatorAccountsCommand struct {
 }
 
 func (c *operatorAccountsCommand) Run(a *app) error {
-	s, err := c.operator(a)
+	s, err := c.upgradedOperator(a)
 	if err != nil {
 		return err
 	}
@@ -91,7 +119,7 @@ type operatorMachinesCommand struct {
 }
 
 func (c *operatorMachinesCommand) Run(a *app) error {
-	s, err := c.operator(a)
+	s, err := c.upgradedOperator(a)
 	if err != nil {
 		return err
 	}

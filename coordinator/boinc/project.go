@@ -39,7 +39,8 @@ func (s *Server) bases(st *state.State) []string {
 	st.Members.All(func(m *state.Member) {
 		base := baseOf(m.URL)
 		downgrade := strings.HasPrefix(s.cfg.URL, "https:") && !strings.HasPrefix(base, "https:")
-		if !m.Joining && !downgrade && !slices.Contains(all, base) {
+		pinned := strings.Contains(m.URL, "#") // clients do not trust its certificate
+		if !m.Joining && !downgrade && !pinned && !slices.Contains(all, base) {
 			all = append(all, base)
 		}
 	})

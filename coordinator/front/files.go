@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"cmp"
 	"context"
+	"crypto/rsa"
 	"crypto/tls"
 	"crypto/x509"
 	"errors"
@@ -12,6 +13,7 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
+	"strings"
 	"sync"
 	"time"
 
@@ -53,7 +55,7 @@ func (f *files) read() (text []byte, err error) {
 		}
 		b, err = textfile.Decode(b)
 		if err != nil || !bytes.Contains(b, []byte("-----BEGIN ")) {
-			return nil, f.refuse(fmt.Errorf("%s is not a PEM file; convert DER or PKCS #12 files with openssl", path))
+			return nil, f.refuse(fmt.Errorf("%s is not a PEM file; convert it with openssl x509 -inform DER, or with openssl pkcs12 -nodes", path))
 		}
 		text = append(append(text, b...), '\n')
 	}
@@ -66,7 +68,11 @@ func (f *files) parse(text []byte) (*tls.Certificate, error) {
 	case err == nil:
 		return &c, nil
 	case bytes.Contains(text, []byte("ENCRYPTED")):
-		return nil, f.refuse(fmt.Errorf("its key has a passphrase; remove that with: openssl pkey -in %s", f.key))
+		return nil, f.refuse(fmt.Errorf("its key has a passphrase; remove that with: openssl pkey -in %s -out plain.key", f.key))
+	case !bytes.Contains(text, []byte("PRIVATE KEY-----")):
+		return nil, f.refuse(errors.New("there is no private key; name the key's file too"))
+	case strings.Contains(err.Error(), "does not match"):
+		return nil, f.refuse(fmt.Errorf("the key in %s does not belong to the first certificate; name the right key, and put the server's certificate before its chain", f.key))
 	}
 	return nil, f.refuse(fmt.Errorf("%w; expected PEM text with the server's certificate first, and its key in %s", err, f.key))
 }
@@ -145,6 +151,9 @@ func (f *Front) loadPrivatePin() error {
 }
 
 func checkTrust(c *tls.Certificate, host string, now time.Time) error {
+	if key, ok := c.Leaf.PublicKey.(*rsa.PublicKey); ok && key.N.BitLen() < 2048 {
+		return fmt.Errorf("its RSA key has only %d bits, which many clients refuse; get a certificate for a key of 2048 bits or more", key.N.BitLen())
+	}
 	if _, err := verify(c, host, now); err != nil {
 		return fmt.Errorf("this machine does not trust its issuer %q (%w); use the file with the full chain, or add your own authority to the system's certificates",
 			c.Leaf.Issuer.CommonName, err)

@@ -52,7 +52,10 @@ func (m *Members) Members(ctx context.Context) (protocol.MembersView, error) {
 		v.Members = append(v.Members, member)
 	}
 	var version uint16
-	m.node.View(func(s *state.State) { v.Removed, version = s.Members.Removed(), s.Version() })
+	m.node.View(func(s *state.State) {
+		v.Removed, version = s.Members.Removed(), s.Version()
+		v.Reasons = append(v.Reasons, unfitForBOINC(s)...)
+	})
 	v.Reasons = slices.Concat(m.heldBack(ctx, all), ill(v.Members, st), wrongTime(m.node.Behind(), version), v.Reasons)
 	v.OK = len(v.Reasons) == 0
 	return v, nil
@@ -77,6 +80,19 @@ func (m *Members) memberView(q asked, servers map[task.NodeID]consensus.Server, 
 		v.Behind = st.Applied - s.Applied
 	}
 	return v
+}
+
+// unfitForBOINC names the members that lack a public certificate while BOINC is on.
+func unfitForBOINC(s *state.State) (reasons []string) {
+	if c := s.Cluster(); c.BoincApplication == nil || c.Policy.BoincOff {
+		return nil
+	}
+	s.Members.All(func(m *state.Member) {
+		if strings.Contains(m.URL, "#") {
+			reasons = append(reasons, fmt.Sprintf("BOINC clients cannot use %s, which has no public certificate; install one there with sheaf operator certificate, or run sheaf operator boinc disable", m.Node))
+		}
+	})
+	return reasons
 }
 
 // digestOf says how one member's state compares with the others'.

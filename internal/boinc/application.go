@@ -87,6 +87,9 @@ type Version struct {
 	Signature Signature   `json:"signature"` // BOINC's file_signature
 }
 
+// Label returns the version's number as BOINC shows it, such as 1.01.
+func (v Version) Label() string { return fmt.Sprintf("%d.%02d", v.Number/100, v.Number%100) }
+
 var programName = regexp.MustCompile(`^sheaf_[0-9]{1,9}_[0-9a-f]{12}_[a-z0-9_-]{1,40}(\.exe)?$`)
 
 // OpenApplication reads a signed folder, and checks every program against its signature. Where nothing was signed yet,
@@ -170,7 +173,7 @@ func (a *Application) CheckReplaces(old *Application) error {
 	}
 	for _, was := range old.Versions {
 		if v := a.For(was.Platform); v == nil || v.Number < was.Number || v.Number == was.Number && v.SHA256 != was.SHA256 {
-			return fmt.Errorf("clients already have version %d for %s, and this application has no later one; sign into the folder that has that version", was.Number, was.Platform)
+			return fmt.Errorf("clients already have version %s for %s, and this application has no later one; sign into the folder that has that version", was.Label(), was.Platform)
 		}
 	}
 	return nil
