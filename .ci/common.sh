@@ -40,11 +40,11 @@ need() {
   done
   [ "${#missing[@]}" != 0 ] || return 0
   fetch_lists
-  apt-get install -y -qq --no-install-recommends "${missing[@]}" >/dev/null
+  flock "$BUILT/apt.lock" apt-get install -y -qq --no-install-recommends "${missing[@]}" >/dev/null
 }
 
 fetch_lists() {
-  [ -e "$BUILT/apt-updated" ] || apt-get update -qq
+  [ -e "$BUILT/apt-updated" ] || flock "$BUILT/apt.lock" apt-get update -qq
   touch "$BUILT/apt-updated"
 }
 

@@ -2,7 +2,7 @@
 # wasmtime, linked as in releases, against wazero.
 
 as_released=(-tags "wasmtime,netgo,osusergo" -ldflags "-linkmode external -extldflags -static")
-export CGO_ENABLED=1
+export CGO_ENABLED=1 CC=x86_64-linux-gnu-gcc
 
 short() {
   step "recorded, hostile and generated programs on every engine"
