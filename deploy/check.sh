@@ -150,7 +150,7 @@ give() {
   "${outside[@]}" "$1" coordinator --data "$work/node" --listen "127.0.0.1:${port% *}" --raft "127.0.0.1:${port#* }" --tls own --bootstrap \
     --release "$dist" >"$work/node.log" 2>&1 &
   for _ in {1..120}; do
-    line=$(curl -fs --noproxy '*' --cacert "$work/node/authority.pem" "https://127.0.0.1:${port% *}/give" | tee "$work/give.html" |
+    line=$(curl -fs --noproxy '*' --cacert "$work/node/authority.pem" "https://127.0.0.1:${port% *}/give" | tee "$work/give.html" | grep "sheaf-linux-$arch" |
       sed -n 's#.*<pre>\((mkdir.*\)</pre>.*#\1#p' | python3 -c 'import html, sys; print(html.unescape(sys.stdin.read()))') || true
     [ -z "$line" ] || break
     sleep 0.5
