@@ -100,7 +100,7 @@ func TestUpdateOfARunningClient(t *testing.T) {
 	if said := ask(); !strings.Contains(said, "Version 1.1.0 has taken the place of 1.0.0") || version() != "1.1.0" {
 		t.Errorf("it said %s, and is version %s", said, version())
 	}
-	offer(update.Version{1, 2, 0}, []byte("#!/bin/sh\n[ $1 = version ] && exec echo '{\"version\":\"1.2.0\"}'\necho nothing works; exit 1\n"))
+	offer(update.Version{1, 2, 0}, []byte("#!/bin/sh\n[ $1 = version ] && exec echo '{\"version\":\"1.2.0\"}'\necho nothing works >&2; exit 1\n"))
 	if said := ask(); !strings.Contains(said, "version 1.2.0 does not work here, and version 1.1.0 goes on: a test task failed: exit status 1; it said: nothing works") || version() != "1.1.0" {
 		t.Errorf("it said %s, and is version %s", said, version())
 	}

@@ -160,7 +160,7 @@ func (y *year) found(name string) {
 	var invited protocol.JoinTokenView
 	y.until("the cluster's address", func() bool {
 		last, err := y.Command(y.t.Context(), "operator", "token", "--data", name, "--json")
-		return err == nil && json.Unmarshal(last, &invited) == nil
+		return err == nil && json.Unmarshal(last, &invited) == nil && strings.Contains(invited.Join, "#") // a new node adds the fingerprint a moment later
 	})
 	address, err := protocol.ParseAddress(invited.Join)
 	y.must(err)
