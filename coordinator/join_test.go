@@ -237,3 +237,19 @@ func call(t *testing.T, c *http.Client, method, path, body string) int {
 	defer res.Body.Close()
 	return res.StatusCode
 }
+
+func TestFailedStartKeepsTheAnnouncedFingerprint(t *testing.T) {
+	t.Parallel()
+	n := startFirst(t)
+	cfg, announced := n.cfg, n.Info().URL
+	n.stop(t)
+	cfg.HTTPS = coordinator.HTTPS{Domains: []string{"one.example"}, Challenges: cfg.Listen} // the port is taken twice
+	cfg.Advertise = members.BaseURL(announced)
+	if _, err := coordinator.Open(t.Context(), cfg); err == nil || !strings.Contains(err.Error(), "--acme-listen") {
+		t.Fatalf("Open returned %v, want an error about --acme-listen", err)
+	}
+	id, err := members.ReadIdentity(cfg.Dir)
+	if err != nil || id.URL != announced {
+		t.Errorf("the stored address is %q (%v), want %q", id.URL, err, announced)
+	}
+}

@@ -85,7 +85,10 @@ func (s *Start) Identity(ctx context.Context, key *ecdsa.PrivateKey) (Identity, 
 			return Identity{}, fmt.Errorf("joining the cluster at %s: %w", s.Join, err)
 		}
 	}
-	id.URL, id.Raft = s.URL, s.Raft
+	id.Raft = s.Raft
+	if BaseURL(id.URL) != BaseURL(s.URL) { // otherwise the announced fingerprint stays, even if this start fails
+		id.URL = s.URL
+	}
 	if err := id.Write(s.Dir); err != nil {
 		return Identity{}, err
 	}
