@@ -34,7 +34,7 @@ func loaded(t *testing.T, replicate int) *bench.LoadedCluster { return loadedBy(
 func loadedBy(t *testing.T, replicate int, program string) *bench.LoadedCluster {
 	t.Helper()
 	if testing.Short() {
-		t.Skip("it takes seconds")
+		t.Skip("too slow for -short")
 	}
 	a := &app{Context: t.Context(), Stdout: io.Discard, Stderr: io.Discard, JSON: true}
 	b, done, err := bench.NewLoadedCluster(a, bench.LoadFlags{Nodes: 3, Replicate: replicate, Hosts: 32, Dir: t.TempDir()}, 128)
