@@ -26,7 +26,7 @@ var below = map[string][]string{
 	"validation":   {"task"},
 	"protocol":     {"task", "internal"},
 	"storage":      {"task", "protocol", "internal"},
-	"publisher":    {"task", "protocol", "validation", "client", "internal"},
+	"publisher":    {"task", "protocol", "validation", "internal"},
 	"client":       {"task", "protocol", "validation", "internal"},
 	"coordinator":  {"task", "protocol", "validation", "storage", "publisher", "internal"},
 	"internal/lab": {"task", "protocol", "validation", "storage", "publisher", "client", "coordinator", "examples", "internal"},
@@ -61,12 +61,12 @@ var confined = map[string][]string{
 	"github.com/hashicorp/raft-wal":     {"coordinator/consensus"},
 	"github.com/minio/minio-go/v7":      {"storage/s3"},
 	"go.etcd.io/bbolt":                  {"coordinator/consensus", "client/journal"},
-	"github.com/tetratelabs/wazero":     {"client/sandbox"},
-	"github.com/bytecodealliance":       {"client/sandbox"},
-	"github.com/ebitengine/purego":      {"client/gpu/library"},
-	module + "/client/gpu/library":      {"client/gpu/vulkan", "client/gpu/cuda"}, // it links a program dynamically
-	module + "/client/gpu/vulkan":       {"cmd/sheaf-gpu"},
-	module + "/client/gpu/cuda":         {"cmd/sheaf-gpu"},
+	"github.com/tetratelabs/wazero":     {"internal/sandbox"},
+	"github.com/bytecodealliance":       {"internal/sandbox"},
+	"github.com/ebitengine/purego":      {"internal/gpu/library"},
+	module + "/internal/gpu/library":    {"internal/gpu/vulkan", "internal/gpu/cuda"}, // it links a program dynamically
+	module + "/internal/gpu/vulkan":     {"cmd/sheaf-gpu"},
+	module + "/internal/gpu/cuda":       {"cmd/sheaf-gpu"},
 	"github.com/oasisprotocol":          {"internal/signatures"},
 	"golang.org/x/tools":                {"internal/lab/lockcheck"},
 	"golang.org/x/mod":                  {"coordinator/ledgerlog"},
@@ -75,7 +75,7 @@ var confined = map[string][]string{
 	"github.com/kardianos/service":      {"cmd/sheaf"},
 	"github.com/google/jsonschema-go":   {}, // tests alone
 	"aead.dev/minisign":                 {"client/update", "deploy/release", "internal/download"},
-	"net/http":                          {"client/control", "client/page", "client/update", "client/power", "internal/carbon/feed", "coordinator", "coordinator/blobs", "coordinator/peers", "coordinator/front", "coordinator/httpapi", "coordinator/members", "internal/lab/coordinatortest", "internal/lab/bench", "internal/lab/sybil", "internal/lab/processes", "client/remote", "client/remote/http", "internal/tab", "internal/lab/tabtest", "storage/mirror", "storage/parts", "storage/s3", "internal/gate", "coordinator/boinc", "cmd/sheaf"},
+	"net/http":                          {"client/control", "client/page", "client/update", "client/power", "internal/carbon/feed", "coordinator", "coordinator/blobs", "coordinator/peers", "coordinator/front", "coordinator/httpapi", "coordinator/members", "internal/lab/coordinatortest", "internal/lab/bench", "internal/lab/sybil", "internal/lab/processes", "internal/remote", "internal/remote/http", "internal/tab", "internal/lab/tabtest", "storage/mirror", "storage/parts", "storage/s3", "internal/gate", "coordinator/boinc", "cmd/sheaf"},
 }
 
 // imports lists what each package imports, outside of its tests.

@@ -11,7 +11,7 @@ import (
 
 	"github.com/sheafgrid/sheaf/client"
 	"github.com/sheafgrid/sheaf/client/plan"
-	"github.com/sheafgrid/sheaf/client/sandbox"
+	"github.com/sheafgrid/sheaf/internal/sandbox"
 	"github.com/sheafgrid/sheaf/protocol"
 )
 
@@ -38,7 +38,7 @@ func BenchmarkShortTasks(b *testing.B) {
 // BenchmarkRealSandbox is the same with a program that does nothing, in
 // processes of its own.
 func BenchmarkRealSandbox(b *testing.B) {
-	module, err := os.ReadFile("sandbox/testdata/guest.wasm")
+	module, err := os.ReadFile("../internal/sandbox/testdata/guest.wasm")
 	if err != nil {
 		b.Fatal(err)
 	}

@@ -4,8 +4,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/sheafgrid/sheaf/client/gpu/gputest"
 	"github.com/sheafgrid/sheaf/client/plan"
+	"github.com/sheafgrid/sheaf/internal/gpu/gputest"
 )
 
 // Coordinators hear of a card only while tasks may use it.

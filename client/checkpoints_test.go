@@ -14,8 +14,8 @@ import (
 	"time"
 
 	"github.com/sheafgrid/sheaf/client"
-	"github.com/sheafgrid/sheaf/client/sandbox"
 	"github.com/sheafgrid/sheaf/internal/lab/slow"
+	"github.com/sheafgrid/sheaf/internal/sandbox"
 	"github.com/sheafgrid/sheaf/protocol"
 	"github.com/sheafgrid/sheaf/task"
 )
@@ -38,7 +38,7 @@ func TestARestartedAgentGoesOnWithItsTask(t *testing.T) {
 		t.Skip("needs a run without -short: it starts and kills processes")
 	}
 	t.Parallel()
-	module, err := os.ReadFile("sandbox/testdata/steps.wasm")
+	module, err := os.ReadFile("../internal/sandbox/testdata/steps.wasm")
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -32,12 +32,12 @@ import (
 	"time"
 	"unicode"
 
-	"github.com/sheafgrid/sheaf/client/gpu"
-	"github.com/sheafgrid/sheaf/client/identity"
 	"github.com/sheafgrid/sheaf/client/plan"
-	"github.com/sheafgrid/sheaf/client/remote"
-	"github.com/sheafgrid/sheaf/client/remote/http"
-	"github.com/sheafgrid/sheaf/client/sandbox"
+	"github.com/sheafgrid/sheaf/internal/gpu"
+	"github.com/sheafgrid/sheaf/internal/identity"
+	"github.com/sheafgrid/sheaf/internal/remote"
+	"github.com/sheafgrid/sheaf/internal/remote/http"
+	"github.com/sheafgrid/sheaf/internal/sandbox"
 	"github.com/sheafgrid/sheaf/internal/usage"
 	"github.com/sheafgrid/sheaf/task"
 )

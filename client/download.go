@@ -5,8 +5,8 @@ import (
 	"fmt"
 	"io"
 
-	"github.com/sheafgrid/sheaf/client/remote"
-	"github.com/sheafgrid/sheaf/client/sandbox"
+	"github.com/sheafgrid/sheaf/internal/remote"
+	"github.com/sheafgrid/sheaf/internal/sandbox"
 	"github.com/sheafgrid/sheaf/protocol"
 	"github.com/sheafgrid/sheaf/task"
 )

@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"github.com/sheafgrid/sheaf/client/plan"
-	"github.com/sheafgrid/sheaf/client/sandbox"
+	"github.com/sheafgrid/sheaf/internal/sandbox"
 )
 
 // TestTasksTakeTheirPartOfTheTime: a task has as much of the time as its owner gives, never stands

@@ -18,7 +18,7 @@ import (
 
 	"github.com/sheafgrid/sheaf/client"
 	"github.com/sheafgrid/sheaf/client/plan"
-	"github.com/sheafgrid/sheaf/client/sandbox"
+	"github.com/sheafgrid/sheaf/internal/sandbox"
 	"github.com/sheafgrid/sheaf/protocol"
 	"github.com/sheafgrid/sheaf/task"
 )
@@ -214,7 +214,7 @@ func TestRealSandbox(t *testing.T) {
 		t.Skip("needs a run without -short: it starts and kills processes")
 	}
 	t.Parallel()
-	module, err := os.ReadFile("sandbox/testdata/guest.wasm")
+	module, err := os.ReadFile("../internal/sandbox/testdata/guest.wasm")
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -15,8 +15,8 @@ import (
 	"time"
 
 	"github.com/sheafgrid/sheaf/client"
-	"github.com/sheafgrid/sheaf/client/sandbox"
 	"github.com/sheafgrid/sheaf/internal/lab/slow"
+	"github.com/sheafgrid/sheaf/internal/sandbox"
 	"github.com/sheafgrid/sheaf/protocol"
 	"github.com/sheafgrid/sheaf/task"
 )
@@ -109,7 +109,7 @@ func newLibrary(t *testing.T, size int64) *library {
 	}
 	l.after, l.next = 1, 50
 	_, _ = rand.NewChaCha8([32]byte{7}).Read(l.content)
-	module, err := os.ReadFile("sandbox/testdata/places.wasm")
+	module, err := os.ReadFile("../internal/sandbox/testdata/places.wasm")
 	if err != nil {
 		t.Fatal(err)
 	}

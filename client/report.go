@@ -3,7 +3,7 @@ package client
 import (
 	"errors"
 
-	"github.com/sheafgrid/sheaf/client/sandbox"
+	"github.com/sheafgrid/sheaf/internal/sandbox"
 	"github.com/sheafgrid/sheaf/protocol"
 )
 

@@ -5,7 +5,7 @@ cd "$(dirname "$0")/.."
 internal/tab/build.sh --check
 examples/build.sh --check
 internal/lab/kernels/build.sh --check
-client/gpu/kernels.sh --check
+internal/gpu/kernels.sh --check
 go test ./coordinator/httpapi -run OpenAPI
 
 # These write in place, so they run in a copy.

@@ -118,7 +118,7 @@ const stories = {
     await until("the tab to enrol", async () => (await lab.read("/v1/cluster")).hosts === 1);
     lab.nodes.shift().process.kill("SIGKILL");
     writeFileSync(join(lab.dir, "steps"), "20000 1 1");
-    const job = await lab.submit(single("after", "client/sandbox/testdata/steps.wasm", [], { inputs: ["steps"] }));
+    const job = await lab.submit(single("after", "internal/sandbox/testdata/steps.wasm", [], { inputs: ["steps"] }));
     check((await job.done()).result_root === await job.nativeRoot(), "the tab goes on with another coordinator, and uploads there");
     const asks = (origin) => fetch(`${lab.nodes[0].url}/v1/requests`, { method: "OPTIONS", headers: { origin } });
     check((await asks(lab.nodes[1].url)).ok && !(await asks("http://127.0.0.1:1")).headers.has("access-control-allow-origin"), "CORS admits members alone");
@@ -136,7 +136,7 @@ const stories = {
     const { levels } = await (await lab.submit(primes("primes", 1, 1000))).done();
     check(levels[0].failed === 0 && !profile.traffic.some(({ url }) => url.includes("healthz")), "a task's worker opens no connection, loads no foreign script and evaluates no text");
     check(await tab.evaluate(() => WebAssembly.compile(Uint8Array.of(0, 97, 115, 109, 1, 0, 0, 0)).then(() => false, () => true)), "the page itself may compile nothing");
-    const deep = await lab.submit(single("deep", "client/sandbox/testdata/traps/stack.wasm", []));
+    const deep = await lab.submit(single("deep", "internal/sandbox/testdata/traps/stack.wasm", []));
     await until("the tab to give it back", async () => (await tab.locator("#tab-results").textContent()).includes("nest more deeply"));
     await sleep(5000);
     lab.client("installed", "--allow", "all");
@@ -149,7 +149,7 @@ const stories = {
   async saved(lab) {
     await lab.coordinators(1);
     writeFileSync(join(lab.dir, "steps"), "400 1024 100");
-    const job = await lab.submit(single("steps", "client/sandbox/testdata/steps.wasm", [], { inputs: ["steps"] }));
+    const job = await lab.submit(single("steps", "internal/sandbox/testdata/steps.wasm", [], { inputs: ["steps"] }));
     const profile = await lab.profile(), done = (tab) => until("progress", () => tab.locator("#tab-tasks progress[value]").evaluate((bar) => bar.value));
     let tab = await lab.open(profile);
     await tab.compute();
@@ -179,7 +179,7 @@ const stories = {
     const quota = (more) => browser.send("Storage.overrideQuotaForOrigin", { origin: lab.nodes[0].url, ...more });
     await quota({ quotaSize: 1 });
     writeFileSync(join(lab.dir, "steps"), "400 1024 100");
-    const next = await lab.submit(single("steps", "client/sandbox/testdata/steps.wasm", [], { inputs: ["steps"] }));
+    const next = await lab.submit(single("steps", "internal/sandbox/testdata/steps.wasm", [], { inputs: ["steps"] }));
     check(/no room left.*start it again\.$/.test(await until("a note", tab.note)), "without room it stops, and says why");
     await quota();
     await tab.compute();

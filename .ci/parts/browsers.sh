@@ -24,7 +24,7 @@ short() {
 long() {
   step "programs give the same results in a browser"
   in_browser='TestOutcomes|TestEveryProgram|TestTraps|TestWhatAProgram|TestAProgramThatCanBeSaved|TestPieces$|TestNothingEscapes|TestExtreme|TestCallsCount|TestProductsHave'
-  tests ./client/sandbox -run "$in_browser" -args -long -browser chromium
+  tests ./internal/sandbox -run "$in_browser" -args -long -browser chromium
 
   step "tabs under faults"
   tabs walls accounts storage battery failover neglect

@@ -7,16 +7,16 @@ export CGO_ENABLED=1 CC=x86_64-linux-gnu-gcc
 short() {
   step "recorded, hostile and generated programs on every engine"
   need gcc libc6-dev
-  go vet "${as_released[@]}" ./client/sandbox
-  tests "${as_released[@]}" -run 'TestOutcomes|TestTraps|TestNothingEscapes|TestCodeIsKept|Wasmtime' ./client/sandbox -args -edges 300
+  go vet "${as_released[@]}" ./internal/sandbox
+  tests "${as_released[@]}" -run 'TestOutcomes|TestTraps|TestNothingEscapes|TestCodeIsKept|Wasmtime' ./internal/sandbox -args -edges 300
 
   step "both engines on an emulated arm64"
   need qemu-user-static gcc-aarch64-linux-gnu libc6-dev-arm64-cross
-  tests "${as_released[@]}" -run 'TestArm64Conforms|TestArm64Agrees' ./client/sandbox -args -arm64
+  tests "${as_released[@]}" -run 'TestArm64Conforms|TestArm64Agrees' ./internal/sandbox -args -arm64
 }
 
 long() {
   step "the whole sandbox with wasmtime"
   need gcc libc6-dev
-  tests "${as_released[@]}" -timeout 30m -skip 'TestArm64|TestKilled' ./client/sandbox -args -long -edges 2000
+  tests "${as_released[@]}" -timeout 30m -skip 'TestArm64|TestKilled' ./internal/sandbox -args -long -edges 2000
 }

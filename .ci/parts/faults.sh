@@ -27,7 +27,7 @@ short() {
 
 long() {
   step "race detector, in all packages that start goroutines"
-  quiet='/(task|task/charter|task/sheaves|validation|examples|examples/mnist/tests|deploy/python|publisher/(params|table|plot)|internal/(wasm|carbon|native)|internal/lab/(wasmtest|statebench|trust|fleet|virtual|script|volunteers)|coordinator/(state|schedule|ledgerlog/audit)|client/(plan|update)|client/sandbox/wasi)$'
+  quiet='/(task|task/charter|task/sheaves|validation|examples|examples/mnist/tests|deploy/python|publisher/(params|table|plot)|internal/(wasm|carbon|native)|internal/lab/(wasmtest|statebench|trust|fleet|virtual|script|volunteers)|coordinator/(state|schedule|ledgerlog/audit)|client/(plan|update)|internal/sandbox/wasi)$'
   mapfile -t packages < <(go list ./... | grep -vE "$quiet")
   race "${packages[@]}"
 
@@ -44,7 +44,7 @@ long() {
   tests ./internal/wasm -run TestMutatedPrograms -args -mutations=40
 
   step "programs killed 30 times each, and going on; native ones for an ordinary user"
-  tests ./client/sandbox -run 'TestKilledAtAnyMoment|TestNativeAsAnOrdinaryUser' -args -kills=30 -long
+  tests ./internal/sandbox -run 'TestKilledAtAnyMoment|TestNativeAsAnOrdinaryUser' -args -kills=30 -long
 
   step "the checkers see: planted bugs"
   go vet -tags planted ./internal/planted ./coordinator/state

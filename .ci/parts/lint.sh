@@ -15,11 +15,11 @@ short() {
 
   step "vet"
   go vet ./...
-  GOOS=js GOARCH=wasm go vet ./cmd/sheaf-tab ./client/journal ./client/remote/http ./internal/browser
+  GOOS=js GOARCH=wasm go vet ./cmd/sheaf-tab ./client/journal ./internal/remote/http ./internal/browser
 
   step "staticcheck"
   "$TOOLS/staticcheck" ./...
-  GOOS=js GOARCH=wasm "$TOOLS/staticcheck" -tests=false -checks=inherit,-U1000 ./cmd/sheaf-tab ./client ./client/{journal,remote/...,sandbox} ./internal/{browser,matrix} # what other systems use is unused here
+  GOOS=js GOARCH=wasm "$TOOLS/staticcheck" -tests=false -checks=inherit,-U1000 ./cmd/sheaf-tab ./client ./client/journal ./internal/{browser,matrix,remote/...,sandbox} # what other systems use is unused here
 
   step "linters of the other languages"
   need_node

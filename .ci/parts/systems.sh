@@ -9,7 +9,7 @@ long() {
   need qemu-user-static
   GOARCH=arm64 go vet ./internal/matrix
   GOARCH=arm64 tests -exec qemu-aarch64-static ./internal/matrix
-  tests -timeout 30m -run TestProductsHave ./client/sandbox -args -arm64 -long -products 100000
+  tests -timeout 30m -run TestProductsHave ./internal/sandbox -args -arm64 -long -products 100000
 
   step "clusters on slow, long and lossy lines"
   need iproute2

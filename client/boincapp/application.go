@@ -21,9 +21,9 @@ import (
 	"sync"
 	"time"
 
-	"github.com/sheafgrid/sheaf/client/sandbox"
 	"github.com/sheafgrid/sheaf/internal/boinc"
 	"github.com/sheafgrid/sheaf/internal/fsutil"
+	"github.com/sheafgrid/sheaf/internal/sandbox"
 )
 
 // Exit codes. To BOINC, 0 means "done" only with the file of slot.finish; without it, the job is started again later.

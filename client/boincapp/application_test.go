@@ -16,11 +16,11 @@ import (
 	"time"
 
 	"github.com/sheafgrid/sheaf/client"
-	"github.com/sheafgrid/sheaf/client/sandbox"
 	"github.com/sheafgrid/sheaf/internal/boinc"
 	"github.com/sheafgrid/sheaf/internal/fsutil"
 	"github.com/sheafgrid/sheaf/internal/lab/boincjob"
 	"github.com/sheafgrid/sheaf/internal/native"
+	"github.com/sheafgrid/sheaf/internal/sandbox"
 	"github.com/sheafgrid/sheaf/protocol"
 	"github.com/sheafgrid/sheaf/task"
 )

@@ -19,8 +19,8 @@ import (
 
 	"aead.dev/minisign"
 
-	"github.com/sheafgrid/sheaf/client/remote"
 	"github.com/sheafgrid/sheaf/internal/fsutil"
+	"github.com/sheafgrid/sheaf/internal/remote"
 	"github.com/sheafgrid/sheaf/protocol"
 	"github.com/sheafgrid/sheaf/task"
 )

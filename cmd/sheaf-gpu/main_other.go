@@ -7,7 +7,7 @@ import (
 	"fmt"
 	"os"
 
-	"github.com/sheafgrid/sheaf/client/gpu"
+	"github.com/sheafgrid/sheaf/internal/gpu"
 )
 
 func main() {

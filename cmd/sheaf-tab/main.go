@@ -17,11 +17,11 @@ import (
 	"time"
 
 	"github.com/sheafgrid/sheaf/client"
-	"github.com/sheafgrid/sheaf/client/identity"
 	"github.com/sheafgrid/sheaf/client/plan"
-	"github.com/sheafgrid/sheaf/client/sandbox"
 	"github.com/sheafgrid/sheaf/internal/browser"
 	"github.com/sheafgrid/sheaf/internal/fsutil"
+	"github.com/sheafgrid/sheaf/internal/identity"
+	"github.com/sheafgrid/sheaf/internal/sandbox"
 	"github.com/sheafgrid/sheaf/protocol"
 )
 

@@ -6,8 +6,8 @@ import (
 	"slices"
 	"time"
 
-	"github.com/sheafgrid/sheaf/client/sandbox"
 	"github.com/sheafgrid/sheaf/internal/quantity"
+	"github.com/sheafgrid/sheaf/internal/sandbox"
 	"github.com/sheafgrid/sheaf/publisher"
 	"github.com/sheafgrid/sheaf/publisher/trial"
 	"github.com/sheafgrid/sheaf/task"

@@ -7,9 +7,9 @@ import (
 	"strings"
 
 	"github.com/sheafgrid/sheaf/client/control"
-	"github.com/sheafgrid/sheaf/client/gpu"
 	"github.com/sheafgrid/sheaf/client/plan"
 	"github.com/sheafgrid/sheaf/client/rules"
+	"github.com/sheafgrid/sheaf/internal/gpu"
 	"github.com/sheafgrid/sheaf/internal/matrix"
 	"github.com/sheafgrid/sheaf/internal/terminal"
 )

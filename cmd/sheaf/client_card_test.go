@@ -5,8 +5,8 @@ import (
 
 	"github.com/rogpeppe/go-internal/testscript"
 
-	"github.com/sheafgrid/sheaf/client/gpu"
-	"github.com/sheafgrid/sheaf/client/gpu/gputest"
+	"github.com/sheafgrid/sheaf/internal/gpu"
+	"github.com/sheafgrid/sheaf/internal/gpu/gputest"
 )
 
 // lavapipe builds sheaf-gpu for a script, and shows it Mesa's card in software alone.

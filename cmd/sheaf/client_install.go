@@ -14,10 +14,10 @@ import (
 	"time"
 
 	"github.com/sheafgrid/sheaf/client/control"
-	"github.com/sheafgrid/sheaf/client/remote"
 	"github.com/sheafgrid/sheaf/client/rules"
 	"github.com/sheafgrid/sheaf/client/update"
 	"github.com/sheafgrid/sheaf/internal/fsutil"
+	"github.com/sheafgrid/sheaf/internal/remote"
 	"github.com/sheafgrid/sheaf/internal/terminal"
 )
 

@@ -19,10 +19,10 @@ import (
 	"testing"
 	"time"
 
-	"github.com/sheafgrid/sheaf/client/remote"
 	"github.com/sheafgrid/sheaf/internal/lab/freeport"
 	"github.com/sheafgrid/sheaf/internal/lab/processes"
 	"github.com/sheafgrid/sheaf/internal/lab/storagetest"
+	"github.com/sheafgrid/sheaf/internal/remote"
 	"github.com/sheafgrid/sheaf/protocol"
 	"github.com/sheafgrid/sheaf/task"
 )
@@ -76,7 +76,7 @@ func readOnEveryClient(t *testing.T, f *processes.Cluster, input []byte) (sent [
 	text := fmt.Sprintf("project: p\nprogram: places.wasm\nargs: [/in/input, all]\ninputs: [input]\nsplit: {range: {to: 1, step: 1}}\n"+
 		"check: {replicate: %d}\nlimits: {work: 100G, wall: 10m}\n", downloaders)
 	if err := errors.Join(os.WriteFile(filepath.Join(f.Dir, "input"), input, 0o644), os.WriteFile(filepath.Join(f.Dir, "job.yaml"), []byte(text), 0o644),
-		processes.CopyProgram(filepath.Join(f.Dir, "places.wasm"), "../../client/sandbox/testdata/places.wasm")); err != nil {
+		processes.CopyProgram(filepath.Join(f.Dir, "places.wasm"), "../../internal/sandbox/testdata/places.wasm")); err != nil {
 		t.Fatal(err)
 	}
 	job, err := f.SubmitJob(t.Context(), filepath.Join(f.Dir, "job.yaml"), filepath.Join(f.Dir, "n1", "operator.key"))

@@ -11,8 +11,8 @@ import (
 	"strings"
 	"time"
 
-	"github.com/sheafgrid/sheaf/client/remote"
 	"github.com/sheafgrid/sheaf/internal/quantity"
+	"github.com/sheafgrid/sheaf/internal/remote"
 	"github.com/sheafgrid/sheaf/internal/terminal"
 	"github.com/sheafgrid/sheaf/protocol"
 	"github.com/sheafgrid/sheaf/publisher"

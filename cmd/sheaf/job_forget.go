@@ -10,7 +10,7 @@ import (
 	"strconv"
 	"time"
 
-	"github.com/sheafgrid/sheaf/client/identity"
+	"github.com/sheafgrid/sheaf/internal/identity"
 	"github.com/sheafgrid/sheaf/internal/quantity"
 	"github.com/sheafgrid/sheaf/internal/terminal"
 	"github.com/sheafgrid/sheaf/protocol"

@@ -24,15 +24,15 @@ import (
 	"github.com/rogpeppe/go-internal/testscript"
 
 	"github.com/sheafgrid/sheaf/client/control"
-	"github.com/sheafgrid/sheaf/client/gpu/gputest"
-	"github.com/sheafgrid/sheaf/client/sandbox"
 	"github.com/sheafgrid/sheaf/examples"
+	"github.com/sheafgrid/sheaf/internal/gpu/gputest"
 	"github.com/sheafgrid/sheaf/internal/lab/certtest"
 	"github.com/sheafgrid/sheaf/internal/lab/freeport"
 	"github.com/sheafgrid/sheaf/internal/lab/imagetest"
 	"github.com/sheafgrid/sheaf/internal/lab/slow"
 	"github.com/sheafgrid/sheaf/internal/lab/system"
 	"github.com/sheafgrid/sheaf/internal/native"
+	"github.com/sheafgrid/sheaf/internal/sandbox"
 	"github.com/sheafgrid/sheaf/protocol"
 	"github.com/sheafgrid/sheaf/task"
 )
@@ -94,7 +94,7 @@ func TestScripts(t *testing.T) {
 			e.Setenv("GOGC", "400") // hundreds of commands run for a moment each: collecting garbage is a fifth of it
 			e.Setenv("XDG_DATA_HOME", filepath.Join(e.WorkDir, "home"))
 			e.Setenv("XDG_CACHE_HOME", filepath.Join(e.WorkDir, "cache"))
-			const guests = "../../client/sandbox/testdata/"
+			const guests = "../../internal/sandbox/testdata/"
 			for _, program := range []string{guests + "places", guests + "guest", guests + "again", guests + "card", guests + "ported", guests + "bad/import", "testdata/add"} {
 				b, err := os.ReadFile(program + ".wasm")
 				if err != nil {

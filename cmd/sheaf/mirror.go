@@ -13,7 +13,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/sheafgrid/sheaf/client/remote"
+	"github.com/sheafgrid/sheaf/internal/remote"
 	"github.com/sheafgrid/sheaf/internal/terminal"
 	"github.com/sheafgrid/sheaf/protocol"
 	"github.com/sheafgrid/sheaf/storage/mirror"

@@ -17,12 +17,12 @@ import (
 	"testing"
 	"time"
 
-	"github.com/sheafgrid/sheaf/client/identity"
-	"github.com/sheafgrid/sheaf/client/remote"
 	"github.com/sheafgrid/sheaf/coordinator/backup"
+	"github.com/sheafgrid/sheaf/internal/identity"
 	"github.com/sheafgrid/sheaf/internal/lab/bench"
 	"github.com/sheafgrid/sheaf/internal/lab/freeport"
 	"github.com/sheafgrid/sheaf/internal/lab/processes"
+	"github.com/sheafgrid/sheaf/internal/remote"
 	"github.com/sheafgrid/sheaf/protocol"
 	"github.com/sheafgrid/sheaf/publisher/account"
 )

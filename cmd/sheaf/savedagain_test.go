@@ -10,10 +10,10 @@ import (
 	"time"
 	"unicode/utf16"
 
-	"github.com/sheafgrid/sheaf/client/identity"
 	"github.com/sheafgrid/sheaf/client/plan"
 	"github.com/sheafgrid/sheaf/client/rules"
 	"github.com/sheafgrid/sheaf/internal/carbon"
+	"github.com/sheafgrid/sheaf/internal/identity"
 	utility "github.com/sheafgrid/sheaf/internal/lab/fleet"
 	"github.com/sheafgrid/sheaf/internal/lab/script"
 	"github.com/sheafgrid/sheaf/internal/lab/trust"

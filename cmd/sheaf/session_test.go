@@ -13,7 +13,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/sheafgrid/sheaf/client/remote"
+	"github.com/sheafgrid/sheaf/internal/remote"
 	"github.com/sheafgrid/sheaf/protocol"
 	"github.com/sheafgrid/sheaf/publisher/account"
 	"github.com/sheafgrid/sheaf/task"

@@ -197,7 +197,7 @@ func productsJob(t *testing.T) string {
 // opensFilesJob writes a job whose program would get contract w2 where the cluster has it, and that needs three accounts.
 func opensFilesJob(t *testing.T) string {
 	t.Helper()
-	program, err := filepath.Abs("../../client/sandbox/testdata/ported.wasm")
+	program, err := filepath.Abs("../../internal/sandbox/testdata/ported.wasm")
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -13,8 +13,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/sheafgrid/sheaf/client/identity"
 	"github.com/sheafgrid/sheaf/examples"
+	"github.com/sheafgrid/sheaf/internal/identity"
 	"github.com/sheafgrid/sheaf/internal/lab/freeport"
 	"github.com/sheafgrid/sheaf/internal/lab/processes"
 	"github.com/sheafgrid/sheaf/protocol"

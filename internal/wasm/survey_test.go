@@ -60,7 +60,7 @@ func TestLookAtStacks(t *testing.T) {
 // The examples were built with vectors where that helps; the C library alone
 // has no loop that is worth a hint.
 func TestLookAtPrograms(t *testing.T) {
-	for path, vectors := range map[string]bool{"../../examples/digits/train.wasm": true, "../../client/sandbox/testdata/places.wasm": false} {
+	for path, vectors := range map[string]bool{"../../examples/digits/train.wasm": true, "../../internal/sandbox/testdata/places.wasm": false} {
 		stackAbove := !vectors // examples are linked with --stack-first
 		b, err := os.ReadFile(path)
 		if err != nil {

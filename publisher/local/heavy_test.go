@@ -8,8 +8,8 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/sheafgrid/sheaf/client/sandbox"
 	"github.com/sheafgrid/sheaf/internal/lab/wasmtest"
+	"github.com/sheafgrid/sheaf/internal/sandbox"
 )
 
 func TestExplainMemory(t *testing.T) {

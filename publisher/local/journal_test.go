@@ -7,7 +7,7 @@ import (
 	"slices"
 	"testing"
 
-	"github.com/sheafgrid/sheaf/client/sandbox"
+	"github.com/sheafgrid/sheaf/internal/sandbox"
 	"github.com/sheafgrid/sheaf/task"
 )
 

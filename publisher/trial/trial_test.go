@@ -9,7 +9,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/sheafgrid/sheaf/client/sandbox"
+	"github.com/sheafgrid/sheaf/internal/sandbox"
 	"github.com/sheafgrid/sheaf/publisher"
 	"github.com/sheafgrid/sheaf/publisher/trial"
 	"github.com/sheafgrid/sheaf/task"
@@ -70,7 +70,7 @@ func try(t *testing.T, path string, n int) (samples, reductions []*trial.Sample)
 // it is that program, too.
 func job(t *testing.T, program, rest string) string {
 	t.Helper()
-	program, err := filepath.Abs(filepath.Join("..", "..", "client", "sandbox", "testdata", program))
+	program, err := filepath.Abs(filepath.Join("..", "..", "internal", "sandbox", "testdata", program))
 	if err != nil {
 		t.Fatal(err)
 	}

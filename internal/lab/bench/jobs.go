@@ -13,9 +13,9 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
-	"github.com/sheafgrid/sheaf/client/identity"
-	"github.com/sheafgrid/sheaf/client/remote"
 	"github.com/sheafgrid/sheaf/examples"
+	"github.com/sheafgrid/sheaf/internal/identity"
+	"github.com/sheafgrid/sheaf/internal/remote"
 	"github.com/sheafgrid/sheaf/internal/terminal"
 	"github.com/sheafgrid/sheaf/publisher"
 	"github.com/sheafgrid/sheaf/publisher/account"

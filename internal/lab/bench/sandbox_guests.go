@@ -8,9 +8,9 @@ import (
 	"strconv"
 	"time"
 
-	"github.com/sheafgrid/sheaf/client/sandbox"
 	"github.com/sheafgrid/sheaf/internal/lab/kernels"
 	"github.com/sheafgrid/sheaf/internal/quantity"
+	"github.com/sheafgrid/sheaf/internal/sandbox"
 )
 
 // guest asks for a run of kernels.Guest that holds some MiB of memory.

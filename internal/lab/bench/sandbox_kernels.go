@@ -12,9 +12,9 @@ import (
 	"strings"
 	"time"
 
-	"github.com/sheafgrid/sheaf/client/sandbox"
 	"github.com/sheafgrid/sheaf/internal/lab/kernels"
 	"github.com/sheafgrid/sheaf/internal/lab/processes"
+	"github.com/sheafgrid/sheaf/internal/sandbox"
 	"github.com/sheafgrid/sheaf/internal/terminal"
 	"github.com/sheafgrid/sheaf/internal/wasm"
 	"github.com/sheafgrid/sheaf/task"

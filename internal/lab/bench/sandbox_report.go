@@ -6,8 +6,8 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/sheafgrid/sheaf/client/sandbox"
 	"github.com/sheafgrid/sheaf/internal/lab/kernels"
+	"github.com/sheafgrid/sheaf/internal/sandbox"
 )
 
 // figures are those that were measured, beside what is wanted of a sandbox.

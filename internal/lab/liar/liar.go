@@ -13,7 +13,7 @@ import (
 	"sync/atomic"
 
 	"github.com/sheafgrid/sheaf/client"
-	"github.com/sheafgrid/sheaf/client/sandbox"
+	"github.com/sheafgrid/sheaf/internal/sandbox"
 	"github.com/sheafgrid/sheaf/task"
 )
 

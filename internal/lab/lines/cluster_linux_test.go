@@ -15,9 +15,9 @@ import (
 	"testing"
 	"time"
 
-	"github.com/sheafgrid/sheaf/client/remote"
-	"github.com/sheafgrid/sheaf/client/sandbox"
 	"github.com/sheafgrid/sheaf/internal/lab/processes"
+	"github.com/sheafgrid/sheaf/internal/remote"
+	"github.com/sheafgrid/sheaf/internal/sandbox"
 	"github.com/sheafgrid/sheaf/protocol"
 )
 

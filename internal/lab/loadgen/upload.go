@@ -22,7 +22,7 @@ const (
 	// avoidFor is how long all hosts keep their uploads away from a coordinator that did not answer.
 	avoidFor = 10 * time.Second
 
-	// A host avoids a coordinator that asked it to retry, as client/remote does: for a pause that doubles each time.
+	// A host avoids a coordinator that asked it to retry, as internal/remote does: for a pause that doubles each time.
 	firstBackoff = time.Second
 	maxBackoff   = 5 * time.Minute
 )

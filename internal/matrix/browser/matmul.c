@@ -1,6 +1,6 @@
 // Sheaf's matrix products as a WebAssembly module, for engines that cannot call machine code: browsers. It works in the
 // program's own memory and writes nothing but C, so it has no stack and no data; build.sh sees to that. It answers bad
-// arguments as client/sandbox/wasi does. Counting the work is up to whoever joins it to a program.
+// arguments as internal/sandbox/wasi does. Counting the work is up to whoever joins it to a program.
 #include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>

@@ -1,4 +1,4 @@
-// The agent's side of the workers that run programs: process_js.go in client/sandbox calls it.
+// The agent's side of the workers that run programs: process_js.go in internal/sandbox calls it.
 import { BUSY, FILLED, HELD, KILLED, RUN, STATE, mailbox } from "./mailbox.js";
 
 /**

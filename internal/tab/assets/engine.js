@@ -1,4 +1,4 @@
-// The browser's WebAssembly as an engine, for engine_js.go in client/sandbox. Addresses come as signed numbers.
+// The browser's WebAssembly as an engine, for engine_js.go in internal/sandbox. Addresses come as signed numbers.
 import { bytesOf } from "./runtime.js";
 
 /** Is thrown through a program that a call of the system has ended. */

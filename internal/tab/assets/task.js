@@ -1,4 +1,4 @@
-// A worker that runs one program, for worker_js.go in client/sandbox. It is served with a policy that allows no
+// A worker that runs one program, for worker_js.go in internal/sandbox. It is served with a policy that allows no
 // connection, and the program is given nothing of it: only the calls that package wasi serves from memory.
 import { engine } from "./engine.js";
 import { BUSY, FILLED, HELD, KILLED, STATE, mailbox } from "./mailbox.js";

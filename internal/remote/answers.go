@@ -1,0 +1,334 @@
+package remote
+
+import (
+	"bytes"
+	"cmp"
+	"context"
+	"crypto/ed25519"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"maps"
+	"strings"
+
+	"github.com/sheafgrid/sheaf/internal/quantity"
+	"github.com/sheafgrid/sheaf/internal/remote/http"
+	"github.com/sheafgrid/sheaf/protocol"
+)
+
+const maxJSON = 64 << 20 // bounds what GetJSON reads: a page of results lists their files
+
+// GetJSON reads the JSON at a path. A key signs the request, for what only its holder may see.
+func (r *Remote) GetJSON(ctx context.Context, path string, into any, key ed25519.PrivateKey) error {
+	return r.readJSON(ctx, path, into, key, maxJSON)
+}
+
+// GetSmallJSON is GetJSON of at most 1 MiB, since decoded JSON may need thirty times as much memory.
+func (r *Remote) GetSmallJSON(ctx context.Context, path string, into any) error {
+	return r.readJSON(ctx, path, into, nil, 1<<20)
+}
+
+func (r *Remote) readJSON(ctx context.Context, path string, into any, key ed25519.PrivateKey, limit int64) error {
+	return r.try(ctx, func(ctx context.Context, at protocol.Address) error {
+		ctx, cancel := context.WithTimeout(ctx, requestTimeout)
+		defer cancel()
+		return r.getJSON(ctx, at, path, key, limit, into)
+	})
+}
+
+// GetJSONAt is GetJSON of one coordinator, asked once: for what each says of itself.
+func (r *Remote) GetJSONAt(ctx context.Context, address, path string, into any) error {
+	at, err := protocol.ParseAddress(address)
+	if err != nil {
+		return err
+	}
+	return r.getJSON(ctx, at, path, nil, protocol.MaxReply, into)
+}
+
+// Read reads the bytes at a path, which may have a query: at most limit, and one more where there are more.
+func (r *Remote) Read(ctx context.Context, path string, limit int64) (b []byte, err error) {
+	return r.exchange(ctx, http.MethodGet, path, nil, limit, nil)
+}
+
+// Stream opens what is at a path until ctx ends; the caller closes it. What breaks off is not taken up again.
+func (r *Remote) Stream(ctx context.Context, path string, key ed25519.PrivateKey) (body io.ReadCloser, err error) {
+	err = r.try(ctx, func(ctx context.Context, at protocol.Address) error {
+		resp, err := r.ask(ctx, at, http.MethodGet, path, nil, nil, key, http.StatusOK)
+		if err == nil {
+			body = resp.Body
+		}
+		return err
+	})
+	return body, err
+}
+
+// Post asks a question that does not fit into a path, and returns the answer, of at most limit bytes. The key signs the
+// path alone, so the path must name the body.
+func (r *Remote) Post(ctx context.Context, path string, body []byte, limit int64, key ed25519.PrivateKey) ([]byte, error) {
+	return r.exchange(ctx, http.MethodPost, path, body, limit, key)
+}
+
+func (r *Remote) exchange(ctx context.Context, method, path string, body []byte, limit int64, key ed25519.PrivateKey) (b []byte, err error) {
+	err = r.try(ctx, func(ctx context.Context, at protocol.Address) error {
+		ctx, dog, stop := watch(ctx, stallTimeout)
+		defer stop()
+		resp, err := r.ask(ctx, at, method, path, body, nil, key, http.StatusOK)
+		if err != nil {
+			return err
+		}
+		defer drain(resp.Body)
+		b, err = io.ReadAll(io.LimitReader(dog.reader(resp.Body), limit+1))
+		switch {
+		case err != nil:
+			return unreachable(at.Base, err)
+		case method == http.MethodPost && int64(len(b)) > limit:
+			return fmt.Errorf("%w from %s: more than %d bytes", ErrMalformed, at.Base, limit)
+		}
+		return nil
+	})
+	return b, err
+}
+
+// Open opens what is at a path from an offset on, to be read as it comes, and says how many bytes are left; the caller
+// closes it. ctx must live as long as it is read. What breaks off can be opened again where it did.
+func (r *Remote) Open(ctx context.Context, path string, offset int64, key ed25519.PrivateKey) (left int64, body io.ReadCloser, err error) {
+	header, want := http.Header{"Accept-Encoding": {"identity"}}, http.StatusOK
+	if offset > 0 {
+		header.Set("Range", fmt.Sprintf("bytes=%d-", offset))
+		want = http.StatusPartialContent
+	}
+	err = r.try(ctx, func(ctx context.Context, at protocol.Address) error {
+		resp, err := r.ask(ctx, at, http.MethodGet, path, nil, header, key, want)
+		if err != nil {
+			return err
+		}
+		if resp.ContentLength < 0 {
+			defer drain(resp.Body)
+			return refusal(at.Base, resp)
+		}
+		left, body = resp.ContentLength, resp.Body
+		return nil
+	})
+	return left, body, err
+}
+
+// ask sends a request to one coordinator and returns its answer, whose body must be closed. A key signs the path
+// without its query. Another status than want, where that is not 0, is an error.
+func (r *Remote) ask(ctx context.Context, at protocol.Address, method, path string, body []byte, header http.Header, key ed25519.PrivateKey, want int) (*http.Response, error) {
+	req, err := http.NewRequestWithContext(ctx, method, at.Base+path, bytes.NewReader(body))
+	if err != nil {
+		return nil, &ownError{fmt.Errorf("path %q: %w", clip(path), err)}
+	}
+	maps.Copy(req.Header, header)
+	if key != nil {
+		plain, _, _ := strings.Cut(path, "?")
+		if err := r.sign(ctx, req.Header, plain, key); err != nil {
+			return nil, err
+		}
+	}
+	resp, err := r.roundTrip(at, req)
+	if err == nil && want != 0 && resp.StatusCode != want {
+		defer drain(resp.Body)
+		return nil, refusal(at.Base, resp)
+	}
+	return resp, err
+}
+
+func (r *Remote) getJSON(ctx context.Context, at protocol.Address, path string, key ed25519.PrivateKey, limit int64, into any) error {
+	resp, err := r.ask(ctx, at, http.MethodGet, path, nil, nil, key, http.StatusOK)
+	if err != nil {
+		return err
+	}
+	defer drain(resp.Body)
+	b, err := readAll(at.Base, resp, limit)
+	if err != nil {
+		return err
+	}
+	if err := json.Unmarshal(b, into); err != nil {
+		if !isJSON(resp) {
+			return foreign(at.Base, resp)
+		}
+		return fmt.Errorf("%w from %s: %w", ErrMalformed, at.Base, err)
+	}
+	return nil
+}
+
+// drain reads what little may be left of a body, so that its connection can be used again, and closes it.
+func drain(body io.ReadCloser) {
+	_, _ = io.CopyN(io.Discard, body, 4<<10)
+	_ = body.Close()
+}
+
+const maxRefusal = 64 << 10 // bounds the body of a refusal, in bytes
+
+// roundTrip sends one HTTP request. An error is about the connection. The body of the answer must be closed.
+func (r *Remote) roundTrip(at protocol.Address, req *http.Request) (*http.Response, error) {
+	ctx, stop := r.monitor(req.Context(), at)
+	resp, err := r.lines.client(at).Do(req.WithContext(ctx))
+	if err != nil {
+		if cause := context.Cause(ctx); cause != nil {
+			err = cause // says more than "context canceled"
+		}
+		stop()
+		var own *ownError
+		if errors.As(err, &own) {
+			return nil, own
+		}
+		return nil, unreachable(at.Base, err)
+	}
+	resp.Body = &monitored{resp.Body, ctx, stop}
+	return resp, nil
+}
+
+func readAll(base string, resp *http.Response, limit int64) ([]byte, error) {
+	if resp.ContentLength > limit {
+		return nil, fmt.Errorf("%w from %s: %d bytes, at most %d are taken", ErrMalformed, base, resp.ContentLength, limit)
+	}
+	return readAllFrom(base, resp.Body, limit)
+}
+
+func readAllFrom(base string, r io.Reader, limit int64) ([]byte, error) {
+	b, err := io.ReadAll(io.LimitReader(r, limit+1))
+	switch {
+	case err != nil:
+		return nil, unreachable(base, err)
+	case int64(len(b)) > limit:
+		return nil, fmt.Errorf("%w from %s: more than %d bytes", ErrMalformed, base, limit)
+	}
+	return b, nil
+}
+
+func refusal(base string, resp *http.Response) error {
+	b, err := readAll(base, resp, maxRefusal)
+	if err != nil {
+		return err
+	}
+	switch {
+	case mediaType(resp) == protocol.ContentType:
+		if reply, err := protocol.DecodeReply(b); err == nil && reply.Error != nil {
+			return known(reply.Error)
+		}
+	case isJSON(resp):
+		var e protocol.Error
+		switch err := json.Unmarshal(b, &e); {
+		case err != nil || e.Text == "":
+		case e.Code != protocol.CodeOK:
+			return known(&e)
+		case resp.StatusCode == http.StatusServiceUnavailable:
+			return notYet(base + ": " + clip(quantity.Printable(e.Text)))
+		}
+	}
+	switch resp.StatusCode {
+	case http.StatusProxyAuthRequired:
+		return refusedByProxy(base, "that is set", resp.StatusCode, resp.Status)
+	case http.StatusRequestEntityTooLarge:
+		size := "this one"
+		if resp.Request != nil && resp.Request.ContentLength > 0 {
+			size = fmt.Sprintf("one of %d bytes", resp.Request.ContentLength)
+		}
+		return &blocked{fmt.Sprintf("what stands before %s takes no request as large as %s (%s); whoever runs it has to raise its limit: in nginx, client_max_body_size", base, size, resp.Status), errTooWide}
+	}
+	if strings.Contains(string(b), saysHTTPS) {
+		return fmt.Errorf("%s %w over plain HTTP: it speaks HTTPS; use the https:// address that it prints at its start", base, ErrNotCoordinator)
+	}
+	if mediaType(resp) == "text/plain" && resp.StatusCode < 500 && len(b) > 0 {
+		return fmt.Errorf("%s %w for clients (%s: %s); check the address and its port", base, ErrNotCoordinator, resp.Status, clip(quantity.Printable(strings.TrimSpace(string(b)))))
+	}
+	return foreign(base, resp)
+}
+
+const saysHTTPS = "HTTP request to an HTTPS server" // what Go's server tells who speaks plain HTTP with it by mistake
+
+func mediaType(resp *http.Response) string {
+	kind, _, _ := strings.Cut(resp.Header.Get("Content-Type"), ";")
+	return strings.ToLower(strings.TrimSpace(kind))
+}
+
+func isJSON(resp *http.Response) bool { return mediaType(resp) == "application/json" }
+
+// known makes a refusal safe to act upon and to show. An unknown code is a fault of the coordinator.
+func known(e *protocol.Error) *protocol.Error {
+	if e.Code > protocol.CodeInternal || e.Code == protocol.CodeOK {
+		e.Code = protocol.CodeInternal
+	}
+	e.Text = clip(quantity.Printable(e.Text))
+	return e
+}
+
+func foreign(base string, resp *http.Response) error {
+	kind := cmp.Or(resp.Header.Get("Content-Type"), "no content type")
+	switch {
+	case resp.StatusCode == http.StatusTooManyRequests || resp.StatusCode >= 500:
+		return fmt.Errorf("%w at %s (%s); what stands before it answers in its place", ErrUnreachable, base, resp.Status)
+	case resp.StatusCode >= 300 && resp.StatusCode < 400:
+		return fmt.Errorf("%s %w: it says that it has moved to %q; use the coordinator's own address", base, ErrNotCoordinator, clip(resp.Header.Get("Location")))
+	}
+	return fmt.Errorf("%s %w (%s, %s); check the address and its port", base, ErrNotCoordinator, resp.Status, clip(kind))
+}
+
+// What can be wrong with an address. The error's text is a sentence for the person who gave it.
+var (
+	ErrUnreachable    = errors.New("no coordinator answers")
+	ErrNotCoordinator = errors.New("answers, but is no Sheaf coordinator")
+	ErrOtherCluster   = errors.New("belongs to another cluster")
+	ErrNotTrusted     = errors.New("does not prove to be the coordinator that is meant")
+)
+
+// ErrBlocked is wrapped where something on the way is at fault, such as a proxy. The text says what to do.
+var ErrBlocked = errors.New("something on the way")
+
+// ErrMalformed is wrapped where a coordinator's answer cannot be read.
+var ErrMalformed = errors.New("malformed answer")
+
+// errNotReady: a coordinator has just started. It is wrapped together with ErrUnreachable: waiting helps.
+var errNotReady = errors.New("is starting, or is not part of a cluster yet")
+
+// ErrNotYet is said by a coordinator that has just started and misses others. Waiting helps.
+var ErrNotYet = errors.New("it has just started")
+
+type notYet string
+
+func (e notYet) Error() string { return string(e) }
+func (notYet) Unwrap() []error { return []error{ErrNotYet, ErrUnreachable} }
+
+var errStalled = errors.New("the transfer stood still") // a transfer that stood still
+
+var errTooWide = errors.New("refuses a request for its size") // something on the way takes no request of that size
+
+type blocked struct {
+	text string
+	kind error // ErrBlocked, or errTooWide
+}
+
+func (b *blocked) Error() string   { return b.text }
+func (b *blocked) Unwrap() []error { return []error{ErrUnreachable, ErrBlocked, b.kind} }
+
+func byProxy(base, proxy, why string) error {
+	return &blocked{fmt.Sprintf("the way to %s leads through the proxy %s, which %s; HTTPS_PROXY or HTTP_PROXY in the environment of this program names it: correct that, or leave this address out with NO_PROXY", base, proxy, clip(why)), ErrBlocked}
+}
+
+func refusedByProxy(base, proxy string, status int, text string) error {
+	if status == http.StatusProxyAuthRequired {
+		return byProxy(base, proxy, "wants a password (http://NAME:PASSWORD@HOST:PORT)")
+	}
+	return byProxy(base, proxy, "does not let this program through ("+text+")")
+}
+
+// ownError is the caller's own failure, such as a file that cannot be read: to ask others does not help.
+type ownError struct{ err error }
+
+func (e *ownError) Error() string { return e.err.Error() }
+func (e *ownError) Unwrap() error { return e.err }
+
+// final reports whether it is of no use to ask again, or somebody else.
+func final(err error) bool {
+	var own *ownError
+	if errors.As(err, &own) {
+		return true
+	}
+	var refusal *protocol.Error
+	return errors.As(err, &refusal) && !refusal.Temporary() && refusal.Code != protocol.CodeNotFound
+}
+
+func clip(s string) string { return quantity.Clip(s, 400) } // what to do stands at the end

@@ -1,0 +1,301 @@
+package remote
+
+import (
+	"context"
+	"crypto/ed25519"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"strconv"
+	"sync/atomic"
+	"time"
+
+	"github.com/sheafgrid/sheaf/internal/remote/http"
+	"github.com/sheafgrid/sheaf/protocol"
+	"github.com/sheafgrid/sheaf/task"
+)
+
+const (
+	malformedTries = 5         // how often an upload is sent again that "did not arrive whole"
+	plainAfter     = 3         // refusals after which an upload is sent uncompressed: slow senders may hold all of a coordinator's decoders
+	resumeFrom     = 4 << 20   // the size from which on an interrupted upload goes on where it stopped
+	pieceSize      = 1_000_000 // what goes through where requests are limited: nginx refuses more than 1 MiB by default
+	settleRate     = 8 << 20   // how fast, at least, a coordinator is expected to store what has arrived, in bytes a second
+)
+
+// Upload stores a blob under a path, such as protocol.PathBlobs, through any member. open returns the plain bytes each
+// time that they are sent, until they are stored or permanently refused.
+func (r *Remote) Upload(ctx context.Context, key ed25519.PrivateKey, path string, blob task.Digest, size int64, open func() (io.ReadCloser, error)) error {
+	return r.store(ctx, key, path, 0, blob, size, open)
+}
+
+// UploadOutput is Upload for an output of an attempt.
+func (r *Remote) UploadOutput(ctx context.Context, key ed25519.PrivateKey, attempt task.AttemptID, blob task.Digest, size int64, open func() (io.ReadCloser, error)) error {
+	return r.store(ctx, key, protocol.OutputsPath(attempt), attempt, blob, size, open)
+}
+
+func (r *Remote) store(ctx context.Context, key ed25519.PrivateKey, path string, attempt task.AttemptID, blob task.Digest, size int64, open func() (io.ReadCloser, error)) error {
+	compress, err := shrinks(size, open)
+	if err != nil {
+		return fmt.Errorf("upload of %s: %w", blob.Short(), err)
+	}
+	if r.ClusterID().IsZero() {
+		if _, err := r.waitForCluster(ctx); err != nil {
+			return err
+		}
+	}
+	header := http.Header{
+		protocol.HeaderKey:       {protocol.PublicKey(key).String()},
+		protocol.HeaderSignature: {protocol.EncodeSignature(protocol.SignUpload(key, r.ClusterID(), blob))},
+		protocol.HeaderSize:      {strconv.FormatInt(size, 10)},
+		protocol.HeaderAlive:     {protocol.AliveWanted},
+		"Content-Type":           {"application/octet-stream"},
+	}
+	p := &placement{remote: r, attempt: attempt, digest: blob, size: size, uploads: map[protocol.Address]*upload{}}
+	p.begin = func(at protocol.Address) *upload {
+		return &upload{remote: r, at: at, url: at.Base + path + blob.String(), digest: blob, header: header, size: size, compress: compress, open: open}
+	}
+	if err := p.run(ctx); err != nil {
+		return fmt.Errorf("upload of %s: %w", blob.Short(), err)
+	}
+	return nil
+}
+
+// upload is one blob on its way to one coordinator.
+type upload struct {
+	remote   *Remote
+	at       protocol.Address
+	url      string
+	digest   task.Digest
+	header   http.Header
+	size     int64
+	compress bool
+	open     func() (io.ReadCloser, error)
+
+	refusals int          // for being overloaded
+	reached  atomic.Int64 // the end of the furthest bytes that were sent there
+	invested atomic.Int64 // nanoseconds that it took to send them
+}
+
+// send sends a blob, a large one from where the coordinator lacks it; in pieces, where it does not come through whole.
+func (u *upload) send(ctx context.Context) error {
+	narrow := u.remote.lines.client(u.at).narrow.Load()
+	if u.size < resumeFrom && (!narrow || u.size <= pieceSize) {
+		err := u.sendFrom(ctx, 0, false)
+		var refusal *protocol.Error
+		if err == nil || u.size <= pieceSize || final(err) || errors.As(err, &refusal) {
+			return err
+		}
+		narrow = true
+	}
+	var last error
+	tried := false
+	for begun := int64(-1); ; {
+		at, elsewhere, err := u.where(ctx)
+		if err == nil && elsewhere != "" && !tried {
+			if tried = true; u.direct(ctx, elsewhere) {
+				return nil
+			}
+		}
+		switch {
+		case err != nil && last != nil:
+			return last // it says more than that nobody answers now
+		case err != nil:
+			return err
+		case at <= begun && (narrow || u.size-at <= pieceSize):
+			return last
+		case at <= begun:
+			narrow = true // a proxy may refuse the rest for its size, and hang up before that is read
+		}
+		begun = at
+		if last != nil {
+			u.remote.cfg.Logger.Warn("an upload was interrupted; resuming it", "blob", u.digest.Short(), "to", u.at.Base,
+				"progress", fmt.Sprintf("%d of %d bytes have arrived", at, u.size), "error", last)
+		}
+		if last = u.sendFrom(ctx, at, narrow); last == nil || final(last) || !sleep(ctx, firstPause) {
+			return last
+		}
+		if !narrow && errors.Is(last, errTooWide) {
+			narrow, begun, last = true, -1, nil // pieces were not tried yet
+		}
+	}
+}
+
+func (u *upload) sendFrom(ctx context.Context, at int64, narrow bool) error {
+	content, err := u.open()
+	if err != nil {
+		return &ownError{err}
+	}
+	defer content.Close()
+	if s, ok := content.(io.Seeker); ok {
+		_, err = s.Seek(at, io.SeekStart)
+	} else {
+		_, err = io.CopyN(io.Discard, content, at)
+	}
+	if err != nil {
+		return &ownError{err}
+	}
+	for {
+		most := u.size - at
+		if narrow {
+			most = min(most, pieceSize)
+		}
+		whole, err := u.part(ctx, content, at, most)
+		if whole || err != nil {
+			return err
+		}
+		at += most
+	}
+}
+
+func (u *upload) where(ctx context.Context) (at int64, elsewhere string, err error) {
+	ctx, cancel := context.WithTimeoutCause(ctx, stallTimeout, errStalled)
+	defer cancel()
+	req, err := http.NewRequestWithContext(ctx, http.MethodPut, u.url, http.NoBody)
+	if err != nil {
+		return 0, "", &ownError{err}
+	}
+	req.Header = u.header.Clone()
+	req.Header.Set(protocol.HeaderOffset, protocol.OffsetUnknown)
+	req.Header.Set(protocol.HeaderDirect, protocol.DirectWanted)
+	resp, err := u.remote.roundTrip(u.at, req)
+	if err != nil {
+		return 0, "", err
+	}
+	defer drain(resp.Body)
+	if resp.StatusCode != http.StatusAccepted {
+		if resp.StatusCode/100 == 2 {
+			return 0, "", fmt.Errorf("%w from %s: it does not say where to go on with an upload", ErrMalformed, u.at.Base)
+		}
+		return 0, "", refusal(u.at.Base, resp)
+	}
+	at, err = strconv.ParseInt(resp.Header.Get(protocol.HeaderOffset), 10, 64)
+	if err != nil || at < 0 || at > u.size {
+		return 0, "", fmt.Errorf("%w from %s: an upload of %d bytes should go on at %q", ErrMalformed, u.at.Base, u.size, clip(resp.Header.Get(protocol.HeaderOffset)))
+	}
+	return at, resp.Header.Get(protocol.HeaderUploadURL), nil
+}
+
+// settleTime is how long a coordinator may take to store what has arrived.
+func (u *upload) settleTime() time.Duration {
+	return settleTimeout + time.Duration(u.size/settleRate)*time.Second
+}
+
+func (u *upload) part(ctx context.Context, content io.Reader, at, left int64) (whole bool, err error) {
+	ctx, dog, stop := watch(ctx, stallTimeout)
+	defer stop()
+	settle := u.settleTime()
+	plain := &plainReader{r: io.LimitReader(content, left), left: left, dog: dog, settle: settle, moved: u.meter(at)}
+	body := io.Reader(plain)
+	if u.compress && left > 0 {
+		z, end := compressed(plain)
+		defer end()
+		body = z
+	}
+	req, err := http.NewRequestWithContext(ctx, http.MethodPut, u.url, io.NopCloser(body))
+	if err != nil {
+		return false, &ownError{err}
+	}
+	req.Header = u.header.Clone()
+	if req.ContentLength = left; u.compress && left > 0 {
+		req.ContentLength = -1
+		req.Header.Set("Content-Encoding", "zstd")
+	}
+	if left == 0 {
+		req.Body = http.NoBody
+		dog.reset(settle)
+	}
+	if u.size >= resumeFrom || left < u.size {
+		req.Header.Set(protocol.HeaderOffset, strconv.FormatInt(at, 10))
+	}
+	resp, err := u.remote.roundTrip(u.at, req)
+	if plain.failed != nil {
+		return false, &ownError{plain.failed}
+	}
+	if err != nil {
+		return false, err
+	}
+	defer drain(resp.Body)
+	switch {
+	case resp.Header.Get(protocol.HeaderAlive) != "":
+		return true, u.outcome(dog.reader(resp.Body))
+	case resp.StatusCode == http.StatusAccepted && at+left < u.size && resp.Header.Get(protocol.HeaderOffset) == strconv.FormatInt(at+left, 10):
+		return false, nil
+	case resp.StatusCode == http.StatusAccepted:
+		return false, fmt.Errorf("%w from %s: a part of an upload is not the whole", ErrMalformed, u.at.Base)
+	case resp.StatusCode == http.StatusNoContent:
+		return true, nil
+	}
+	err = refusal(u.at.Base, resp)
+	if protocol.HasCode(err, protocol.CodeOverloaded) {
+		u.refusals++
+		u.compress = u.compress && u.refusals < plainAfter
+	}
+	if errors.Is(err, errTooWide) {
+		u.remote.lines.client(u.at).narrow.Store(true)
+	}
+	return false, err
+}
+
+// meter returns a function that notes the progress of a request which begins at an offset.
+func (u *upload) meter(offset int64) func(bytes int) {
+	last := time.Now()
+	return func(bytes int) {
+		now := time.Now()
+		offset += int64(bytes)
+		if offset > u.reached.Load() {
+			u.reached.Store(offset)
+			u.invested.Add(int64(now.Sub(last)))
+		}
+		last = now
+	}
+}
+
+func (u *upload) outcome(body io.Reader) error {
+	b, err := readAllFrom(u.at.Base, body, maxRefusal)
+	if err != nil {
+		return err
+	}
+	var e protocol.Error
+	switch err := json.Unmarshal(b, &e); {
+	case err != nil:
+		return fmt.Errorf("%w from %s: %w", ErrMalformed, u.at.Base, err)
+	case e.Code != protocol.CodeOK:
+		return known(&e)
+	}
+	return nil
+}
+
+// plainReader reads the caller's bytes, and keeps errors of the caller apart from those of the line.
+type plainReader struct {
+	r      io.Reader
+	left   int64
+	dog    *watchdog
+	settle time.Duration   // for which the coordinator may be silent after the last byte
+	moved  func(bytes int) // is told of each read; may be nil
+	failed error
+}
+
+func (p *plainReader) Read(b []byte) (int, error) {
+	n, err := p.r.Read(b)
+	p.left -= int64(n)
+	if p.moved != nil {
+		p.moved(n)
+	}
+	switch {
+	case err != nil && !errors.Is(err, io.EOF):
+		p.failed = err
+	case errors.Is(err, io.EOF) && p.left > 0:
+		p.failed = fmt.Errorf("its file is %d bytes shorter than it was: %w", p.left, io.ErrUnexpectedEOF)
+	}
+	if p.failed != nil {
+		return n, p.failed
+	}
+	if p.left == 0 {
+		p.dog.reset(p.settle)
+	} else if n > 0 {
+		p.dog.reset(stallTimeout)
+	}
+	return n, err
+}

@@ -1,0 +1,363 @@
+package sandbox
+
+import (
+	"bytes"
+	"crypto/sha256"
+	"encoding/binary"
+	"errors"
+	"fmt"
+	"hash"
+	"io"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"strings"
+	"time"
+
+	"github.com/sheafgrid/sheaf/internal/fsutil"
+	"github.com/sheafgrid/sheaf/internal/sandbox/dump"
+	"github.com/sheafgrid/sheaf/task"
+)
+
+// Checkpoint keeps the state of a program in steps, or of one that imports sheaf.checkpointed. Another Run of the same
+// request goes on from there and has the same outcome, also with other limits on work and time.
+type Checkpoint struct {
+	// Path is the file with the newest state, replaced as a whole and left to the caller in the end. One that is
+	// damaged, or another request's, is removed, and the program begins anew. An empty one holds no state.
+	Path string
+
+	// From names a file with a state of a program's trail (OpenPassed) to begin at, unless Path holds one.
+	From string
+
+	// Precious keeps a file that is of no use, a person's. Run returns why before the program begins.
+	Precious bool
+
+	// Task stands for all that the program reads. The caller computes it: Run does not read inputs in pieces.
+	Task task.Digest
+
+	// Every is how often a state is kept; 0 means once a minute. Saving never takes more than 1 % of the time.
+	Every time.Duration
+
+	// Room says whether the file may grow to size, beside the one that it replaces. Otherwise the old one stays.
+	Room func(size int64) bool
+
+	// Passed, where it is not nil, keeps the states of the program's trail, too.
+	Passed *Passed
+
+	// Kept is called each time a newer state is safe in the file, and never after Run has returned.
+	Kept func()
+
+	// Tell gets a sentence when a program goes on from the file, or when the file is of no use.
+	Tell func(text string)
+}
+
+const (
+	checkpointMagic = "sheaf checkpoint 1\n"
+	checkpointHead  = len(checkpointMagic) + sha256.Size
+	maxCheckpoint   = int64(8) << 30
+)
+
+// identity names all that the outcome follows from. A program that has not met its limit on work cannot tell it from a
+// higher one, so that is left out.
+func (q *Request) identity() task.Digest {
+	alike := *q
+	alike.Limits.Work, alike.Limits.Wall, alike.Inputs = 0, 0, nil
+	for _, in := range q.Inputs {
+		alike.Inputs = append(alike.Inputs, InputFile{Path: in.Path, Size: in.Size})
+	}
+	module := q.digest()
+	all := append(append([]byte(checkpointMagic), q.Checkpoint.Task[:]...), module[:]...)
+	return task.Sum(append(all, encodeRequest(&alike, 0)...))
+}
+
+// keeper keeps the states that a child sends. One goroutine calls its methods.
+type keeper struct {
+	Checkpoint
+	identity task.Digest
+
+	next    *os.File // the file that is being written; nil: what comes is not kept
+	hash    hash.Hash
+	size    int64
+	started bool      // a state has begun and not ended
+	last    time.Time // the last one began
+}
+
+func newKeeper(q *Request) *keeper {
+	k := &keeper{Checkpoint: *q.Checkpoint, identity: q.identity()}
+	if k.Every == 0 {
+		k.Every = time.Minute
+	}
+	if k.Tell == nil {
+		k.Tell = func(string) {}
+	}
+	if k.Kept == nil {
+		k.Kept = func() {}
+	}
+	if k.Room == nil {
+		k.Room = func(int64) bool { return true }
+	}
+	return k
+}
+
+// open returns the state to go on from, and its length; nil if there is none.
+func (k *keeper) open() (*os.File, int64, error) {
+	f, err := os.Open(k.Path)
+	if errors.Is(err, fs.ErrNotExist) {
+		return k.openFrom()
+	}
+	size := int64(0)
+	if err == nil {
+		if size, err = k.verify(f); err == nil && size > 0 {
+			k.Tell("goes on from its checkpoint")
+			return f, size, nil
+		}
+		_ = f.Close() // it was only read
+	}
+	if err == nil {
+		return k.openFrom()
+	}
+	return nil, 0, k.refuse(err)
+}
+
+// openFrom returns the state that the program is to begin with, where one is named.
+func (k *keeper) openFrom() (*os.File, int64, error) {
+	if k.From == "" {
+		return nil, 0, nil
+	}
+	from, err := os.Open(k.From)
+	if err != nil {
+		return nil, 0, err
+	}
+	defer from.Close()
+	to, err := os.CreateTemp("", "sheaf-state-*")
+	if err != nil {
+		return nil, 0, err
+	}
+	_ = os.Remove(to.Name()) // it goes when it is closed, but for systems that keep it until they are tidied up
+	const noTrail = "\x00\x00"
+	size, err := packBlocks(to, io.MultiReader(strings.NewReader(noTrail), from))
+	if err == nil {
+		_, err = to.Seek(0, io.SeekStart)
+	}
+	if err != nil {
+		return nil, 0, errors.Join(err, to.Close())
+	}
+	return to, size, nil
+}
+
+// refuse removes a file that is of no use, or returns why it is where that is not for this package to do.
+func (k *keeper) refuse(why error) error {
+	if k.Precious {
+		return fmt.Errorf("sandbox: %w", why)
+	}
+	k.Tell(fmt.Sprintf("begins anew: its checkpoint is of no use: %s", errors.Join(why, os.Remove(k.Path))))
+	return nil
+}
+
+// verify checks a file and leaves it where its state begins. It returns that one's length: 0 for an empty file.
+func (k *keeper) verify(f *os.File) (int64, error) {
+	info, err := f.Stat()
+	if err != nil || info.Mode().IsRegular() && info.Size() == 0 {
+		return 0, err
+	}
+	h := sha256.New()
+	var head [checkpointHead]byte
+	n, err := io.ReadFull(io.TeeReader(f, h), head[:])
+	if err != nil && !errors.Is(err, io.EOF) && !errors.Is(err, io.ErrUnexpectedEOF) {
+		return 0, err
+	}
+	if !bytes.HasPrefix(head[:n], []byte(checkpointMagic)) {
+		return 0, ErrNoCheckpoint
+	}
+	size := info.Size() - int64(checkpointHead) - sha256.Size
+	if size <= 0 || size > maxCheckpoint {
+		return 0, fmt.Errorf("%w: it has %d bytes", ErrCheckpoint, info.Size())
+	}
+	if [sha256.Size]byte(head[len(checkpointMagic):]) != [sha256.Size]byte(k.identity) {
+		return 0, ErrOtherCheckpoint
+	}
+	if _, err := io.CopyN(h, f, size); err != nil {
+		return 0, err
+	}
+	var sum [sha256.Size]byte
+	if _, err := io.ReadFull(f, sum[:]); err != nil {
+		return 0, err
+	}
+	if sum != [sha256.Size]byte(h.Sum(nil)) {
+		return 0, fmt.Errorf("%w: it is damaged", ErrCheckpoint)
+	}
+	_, err = f.Seek(int64(checkpointHead), io.SeekStart)
+	return size, err
+}
+
+// take takes a part of a state, or its end: no bytes. That a state cannot be kept does not end an attempt.
+func (k *keeper) take(block []byte) {
+	var err error
+	if !k.started {
+		k.started = true
+		err = k.begin()
+	}
+	if len(block) == 0 {
+		k.started = false
+	}
+	if k.next == nil && err == nil {
+		return
+	}
+	if err == nil {
+		err = k.write(block)
+	}
+	if err == nil && len(block) == 0 {
+		err = k.complete()
+	}
+	switch {
+	case err != nil:
+		k.Tell(fmt.Sprintf("has no newer checkpoint: %s", err))
+		k.drop()
+	case len(block) == 0:
+		k.Kept()
+	}
+}
+
+// begin opens the next file, unless the last one is younger than it can be.
+func (k *keeper) begin() error {
+	now := time.Now()
+	if now.Sub(k.last) < k.Every/2 {
+		return nil
+	}
+	k.last = now
+	f, err := os.OpenFile(k.nextPath(), os.O_CREATE|os.O_TRUNC|os.O_WRONLY, 0o600)
+	if err != nil {
+		return err
+	}
+	k.next, k.hash, k.size = f, sha256.New(), 0
+	return k.add([]byte(checkpointMagic), k.identity[:])
+}
+
+func (k *keeper) nextPath() string { return k.Path + ".next" }
+
+func (k *keeper) write(block []byte) error {
+	if len(block) == 0 {
+		return k.add(k.hash.Sum(nil))
+	}
+	return k.add(binary.AppendUvarint(nil, uint64(len(block))), block)
+}
+
+func (k *keeper) add(parts ...[]byte) error {
+	for _, b := range parts {
+		k.size += int64(len(b))
+		if k.size > maxCheckpoint || !k.Room(k.size) {
+			return fmt.Errorf("there is no room for %d bytes", k.size)
+		}
+		_, _ = k.hash.Write(b) // a hash never fails
+		if _, err := k.next.Write(b); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// complete puts the next file in the place of the one before, for good.
+func (k *keeper) complete() error {
+	err := errors.Join(k.next.Sync(), k.next.Close())
+	k.next = nil
+	if err == nil {
+		err = os.Rename(k.nextPath(), k.Path)
+	}
+	if err != nil {
+		return errors.Join(err, os.Remove(k.nextPath()))
+	}
+	return fsutil.SyncDir(filepath.Dir(k.Path))
+}
+
+// drop gives up the next file, if there is one.
+func (k *keeper) drop() {
+	if k.next != nil {
+		_ = k.next.Close()
+		_ = os.Remove(k.nextPath()) // the next one takes its place
+		k.next = nil
+	}
+}
+
+const (
+	// Hashing a byte takes as long as a few instructions, so a trail hashes one in so many.
+	minGrid     = 1 << 24
+	workPerByte = 1 << 10
+)
+
+// trail becomes a task.Trail. It does not know how long the program will run, so it widens its pieces as it goes.
+type trail struct {
+	every  uint64
+	last   uint64 // work as of the last pause
+	states []state
+}
+
+type state struct {
+	work   uint64
+	digest task.Digest
+}
+
+// reach reports whether the state of a pause, of about size bytes, belongs to the trail.
+func (t *trail) reach(work, size uint64) bool {
+	t.every = max(t.every, minGrid)
+	for t.every < workPerByte*size {
+		t.widen()
+	}
+	last := t.last
+	t.last = work
+	return work/t.every > last/t.every
+}
+
+// add takes the state of the pause that reach was told of.
+func (t *trail) add(d task.Digest) {
+	t.states = append(t.states, state{t.last, d})
+	for len(t.states) > task.MaxStates {
+		t.widen()
+	}
+}
+
+// widen makes pieces twice as long and drops the states that do not begin one any more. Between a state and the next no
+// pause began a piece, so the state before stands for the pause before.
+func (t *trail) widen() {
+	t.every *= 2
+	kept, before := t.states[:0], uint64(0)
+	for _, s := range t.states {
+		if s.work/t.every > before/t.every {
+			kept = append(kept, s)
+		}
+		before = s.work
+	}
+	t.states = kept
+}
+
+func (t *trail) trail() task.Trail {
+	if len(t.states) == 0 {
+		return task.Trail{}
+	}
+	list := task.Trail{Every: t.every}
+	for _, s := range t.states {
+		list.States = append(list.States, s.digest)
+	}
+	return list
+}
+
+func (t *trail) save(w *dump.Writer) {
+	w.Uint(t.every)
+	w.Uint(uint64(len(t.states)))
+	for _, s := range t.states {
+		w.Uint(s.work)
+		_, _ = w.Write(s.digest[:]) // End tells
+	}
+}
+
+// restore reads what save wrote. The work as of the last pause is for the caller to set.
+func (t *trail) restore(r *dump.Reader) {
+	t.every = r.Uint(1 << 63)
+	if t.every&(t.every-1) != 0 {
+		r.Fail("states every %d instructions", t.every)
+	}
+	t.states = make([]state, r.Uint(task.MaxStates))
+	for i := range t.states {
+		t.states[i].work = r.Uint(task.MaxWork)
+		r.Full(t.states[i].digest[:])
+	}
+}

@@ -1,0 +1,176 @@
+package sandbox
+
+import (
+	"context"
+	"fmt"
+	"sync/atomic"
+
+	"github.com/sheafgrid/sheaf/internal/sandbox/dump"
+	"github.com/sheafgrid/sheaf/internal/sandbox/wasi"
+	"github.com/sheafgrid/sheaf/internal/wasm"
+	"github.com/sheafgrid/sheaf/task"
+)
+
+// What a program pays for what happens to it between two of its calls, in instructions.
+const (
+	// For beginning again, and for each part of the module (wasm.Layout), which takes engines 30 to 140 ns. Clearing
+	// and copying count as they do for instructions.
+	againWork     = 1 << 20
+	againWorkPart = 128
+	againWorkPage = task.WasmPage / 8
+
+	// For each step: without it a program whose steps do nothing would have no end. The engines take 0.1 to 3 µs.
+	stepWork = 2048
+)
+
+// program is a rewritten module and what it is to run with.
+type program struct {
+	translation
+	wanted bool // the engine adds its machine code to the translation
+	shape  shape
+	limits task.Limits
+	system *wasi.System
+	work   *atomic.Uint64 // the count as of the last call, for progress
+	begins func()         // called when all is ready and the program begins
+	saver  *saver
+	passed *sender // takes the states of the trail; nil where nobody keeps them
+	resume []byte  // the state to go on from, in blocks; empty: from the beginning
+
+	machine machine
+	trail   trail
+	states  *dump.Writer // that hashes and saves them; nil until one is needed
+}
+
+// ending is how a program ended.
+type ending struct {
+	exit   task.Exit
+	work   uint64
+	memory uint64 // bytes
+	trail  task.Trail
+}
+
+// run runs a program, from its beginning or a state. Errors wrap ErrBadProgram, ErrEngine or ErrCheckpoint.
+func (p *program) run(ctx context.Context, e Engine) (ending, error) {
+	load := engines[e]
+	if load == nil {
+		return ending{}, fmt.Errorf("%w: this program is built without %s", ErrEngine, e)
+	}
+	m, err := load(ctx, p)
+	if err != nil {
+		return ending{}, err
+	}
+	defer m.close()
+	memory, ok := m.Read(p.image.At, uint32(len(p.image.Bytes)))
+	if !ok {
+		return ending{}, fmt.Errorf("%w: the program's data lies outside of its memory", ErrEngine)
+	}
+	p.place(memory, p.image.Bytes, false)
+	return p.runOn(ctx, m)
+}
+
+// runOn is run on a machine that has just been laid out.
+func (p *program) runOn(ctx context.Context, m machine) (ending, error) {
+	p.machine = m
+	if err := m.setGlobal(wasm.LimitExport, p.limits.Work); err != nil {
+		return ending{}, err
+	}
+	if len(p.resume) > 0 {
+		if err := p.restore(); err != nil {
+			return ending{}, err
+		}
+	}
+	p.saver.rest(0)
+	p.begins()
+	perform := p.whole
+	if p.shape.steps {
+		perform = p.stepwise
+	}
+	exit, failure := perform(ctx)
+	work, err := m.global(wasm.CountExport)
+	if err != nil {
+		return ending{}, err
+	}
+	p.work.Store(work)
+	if work > p.limits.Work { // however the engine says that it ended
+		exit, failure = task.ExitWorkLimit, nil
+	}
+	memory := uint64(m.pages()) * task.WasmPage
+	left, err := m.global(wasm.StackExport)
+	if err != nil {
+		return ending{}, err
+	}
+	switch {
+	case exit == task.ExitWorkLimit:
+	case int64(left) < 0:
+		exit, failure = task.ExitStackOverflow, nil
+	case exit == task.ExitStackOverflow:
+		failure = fmt.Errorf("%w: its stack ended before the program's", ErrEngine)
+	}
+	return ending{exit, work, memory, p.trail.trail()}, failure
+}
+
+// whole runs a program that has a main function, and runs it again as often as it says that its checkpoint is complete.
+func (p *program) whole(ctx context.Context) (task.Exit, error) {
+	for {
+		_, exit, err := p.machine.call(ctx, wasm.StartExport)
+		if err != nil || !p.system.Again() {
+			return exit, err
+		}
+		if err := p.beginAgain(ctx); err != nil {
+			return 0, err
+		}
+		if err := p.pause(); err != nil {
+			return 0, err
+		}
+	}
+}
+
+// beginAgain lays the program out anew. The count goes on.
+func (p *program) beginAgain(ctx context.Context) error {
+	work, err := p.machine.global(wasm.CountExport)
+	if err != nil {
+		return err
+	}
+	if err := p.machine.renew(ctx); err != nil {
+		return err
+	}
+	if err := p.machine.setGlobal(wasm.CountExport, work+p.shape.anew); err != nil {
+		return err
+	}
+	return p.machine.setGlobal(wasm.LimitExport, p.limits.Work)
+}
+
+// anewWork is what a program pays for beginning again. It follows from the module alone.
+func anewWork(info *wasm.Info) uint64 {
+	l := &info.Layout
+	return againWork + againWorkPage*uint64(info.Memory.Min) + againWorkPart*uint64(l.Parts) + uint64(l.Places) + uint64(l.Data/8)
+}
+
+// stepwise runs a program in steps.
+func (p *program) stepwise(ctx context.Context) (task.Exit, error) {
+	if len(p.resume) == 0 {
+		for _, export := range p.shape.first {
+			if _, exit, err := p.machine.call(ctx, export); err != nil || exit != 0 || p.system.Exited() {
+				return exit, err
+			}
+		}
+	}
+	for done := uint32(0); done == 0; {
+		if err := p.pause(); err != nil {
+			return 0, err
+		}
+		work, err := p.machine.global(wasm.CountExport)
+		if err == nil {
+			err = p.machine.setGlobal(wasm.CountExport, work+stepWork)
+		}
+		if err != nil {
+			return 0, err
+		}
+		var exit task.Exit
+		if done, exit, err = p.machine.call(ctx, wasm.StepExport); err != nil || exit != 0 || p.system.Exited() {
+			return exit, err
+		}
+	}
+	_, exit, err := p.machine.call(ctx, wasm.ResultExport)
+	return exit, err
+}

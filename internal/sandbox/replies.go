@@ -1,0 +1,272 @@
+package sandbox
+
+import (
+	"crypto/sha256"
+	"encoding/binary"
+	"errors"
+	"fmt"
+	"io"
+	"slices"
+	"sync/atomic"
+	"time"
+
+	"github.com/sheafgrid/sheaf/internal/sandbox/dump"
+	"github.com/sheafgrid/sheaf/task"
+)
+
+// errEnded: the child ended, or was killed, before it had answered.
+var errEnded = errors.New("no answer came")
+
+// errUnasked: the child sent the program's state, and was not asked to.
+var errUnasked = errors.New("a state that nobody keeps")
+
+// receiveOutcome reads the answer. Errors wrap errEnded, ErrBadReply, what the child says, or a writer's error.
+func receiveOutcome(replies io.Reader, q *Request, feed *feed, keep *keeper, onProgress func(Progress)) (Outcome, error) {
+	var buffer []byte
+	landlock := 0
+	translated := !q.wanted
+	for {
+		kind, payload, err := readReply(replies, &buffer)
+		if err != nil {
+			return Outcome{}, err
+		}
+		switch kind {
+		case frameWalls:
+			if len(payload) != 1 {
+				err = errors.New("it does not say what stands around it")
+				break
+			}
+			landlock = int(payload[0])
+		case frameTranslation:
+			if translated {
+				err = errors.New("a translation that nobody waits for")
+				break
+			}
+			translated = true
+			made, err := receiveTranslation(replies, payload)
+			if err != nil {
+				return Outcome{}, err
+			}
+			q.keep(made)
+		case frameProgress:
+			var p Progress
+			if p, err = decodeProgress(payload); err == nil && onProgress != nil {
+				onProgress(p)
+			}
+		case frameNeed:
+			var n need
+			if n, err = decodeNeed(payload, q.Inputs); err == nil {
+				err = feed.ask(n)
+			}
+		case frameAskOffer, frameBlock, frameRefute:
+			err = q.card.serve(kind, payload)
+		case frameState:
+			if keep == nil {
+				err = errUnasked
+				break
+			}
+			keep.take(payload)
+		case framePassed, frameTrail:
+			if keep == nil || keep.Passed == nil {
+				err = errUnasked
+				break
+			}
+			err = keep.Passed.receive(kind, payload)
+		case frameFailure:
+			var failure error
+			if failure, err = decodeFailure(payload); err == nil {
+				return Outcome{}, failure
+			}
+		case frameOutcome:
+			var o Outcome
+			if o, err = decodeOutcome(payload, q.Limits); err == nil {
+				o.Landlock = landlock
+				err = receiveContents(replies, &buffer, &o, q.Output)
+				return o, err
+			}
+		default:
+			err = fmt.Errorf("frame %q where an answer begins", byte(kind))
+		}
+		if err != nil {
+			return Outcome{}, fmt.Errorf("%w: %w", ErrBadReply, err)
+		}
+	}
+}
+
+// receiveContents reads the outputs' bytes, hands them on or keeps them, and computes their digests.
+func receiveContents(replies io.Reader, buffer *[]byte, o *Outcome, output func(string, int64) (io.Writer, error)) error {
+	for i := range o.Outputs {
+		f := &o.Outputs[i]
+		w, err := o.writer(i, output)
+		if err != nil {
+			return fmt.Errorf("output %q: %w", f.Name, err)
+		}
+		hash := sha256.New()
+		for left := f.Size; left > 0; {
+			kind, payload, err := readReply(replies, buffer)
+			if err != nil {
+				return err
+			}
+			if kind != frameContent || len(payload) == 0 || int64(len(payload)) > left {
+				return fmt.Errorf("%w: frame %q of %d bytes where %d of %q are missing", ErrBadReply, byte(kind), len(payload), left, f.Name)
+			}
+			hash.Write(payload)
+			if _, err := w.Write(payload); err != nil {
+				return fmt.Errorf("output %q: %w", f.Name, err)
+			}
+			left -= int64(len(payload))
+		}
+		f.Digest = task.Digest(hash.Sum(nil))
+	}
+	return nil
+}
+
+// writer is where the bytes of output i go.
+func (o *Outcome) writer(i int, output func(string, int64) (io.Writer, error)) (io.Writer, error) {
+	f := o.Outputs[i]
+	if output != nil {
+		return output(f.Name, f.Size)
+	}
+	o.Contents = append(o.Contents, make([]byte, 0, f.Size))
+	return (*kept)(&o.Contents[i]), nil
+}
+
+// kept keeps what is written to it.
+type kept []byte
+
+func (k *kept) Write(b []byte) (int, error) {
+	*k = append(*k, b...)
+	return len(b), nil
+}
+
+// readReply reads a frame of the child's. Errors wrap ErrBadReply or errEnded.
+func readReply(replies io.Reader, buffer *[]byte) (frameKind, []byte, error) {
+	kind, payload, err := readFrame(replies, buffer)
+	switch {
+	case err == nil && (kind == frameRequest || kind == framePiece || kind == frameCard):
+		return 0, nil, fmt.Errorf("%w: frame %q came back", ErrBadReply, byte(kind))
+	case err == nil:
+		return kind, payload, nil
+	case errors.Is(err, errFrame):
+		return 0, nil, fmt.Errorf("%w: %w", ErrBadReply, err)
+	}
+	return 0, nil, fmt.Errorf("%w: %w", errEnded, err) // cut short, or the pipe is gone
+}
+
+// maxBlock is the most bytes that a compressed block may have: one that cannot be compressed grows a little.
+const maxBlock = dump.BlockSize + 64<<10
+
+// share is the part of a program's time that saving it may take, as a divisor.
+const share = 100
+
+// sender sends a state to the parent, in compressed blocks.
+type sender struct {
+	replies *replies
+	kind    frameKind
+	packer  *packer
+	frame   []byte
+}
+
+// Write sends a block.
+func (s *sender) Write(block []byte) (int, error) {
+	if s.packer == nil {
+		var err error
+		if s.packer, err = newPacker(); err != nil {
+			return 0, err
+		}
+		s.frame = newFrame(maxBlock)
+	}
+	s.frame = s.packer.EncodeAll(block, s.frame[:frameHead])
+	return len(block), s.replies.send(s.kind, s.frame)
+}
+
+// packBlocks writes a state as blocks reads it, and returns how many bytes that are.
+func packBlocks(to io.Writer, plain io.Reader) (size int64, err error) {
+	z, err := newPacker()
+	if err != nil {
+		return 0, err
+	}
+	block := make([]byte, dump.BlockSize)
+	for {
+		n, err := io.ReadFull(plain, block)
+		if n > 0 {
+			packed := z.EncodeAll(block[:n], nil)
+			b := append(binary.AppendUvarint(nil, uint64(len(packed))), packed...)
+			if _, err := to.Write(b); err != nil {
+				return 0, err
+			}
+			size += int64(len(b))
+		}
+		if errors.Is(err, io.EOF) || errors.Is(err, io.ErrUnexpectedEOF) {
+			return size, nil
+		}
+		if err != nil {
+			return 0, err
+		}
+	}
+}
+
+// saver sends states for a program to go on from, when one is due.
+type saver struct {
+	sender
+	every time.Duration // 0: nobody keeps them
+	due   atomic.Bool
+}
+
+func newSaver(r *replies, every time.Duration) *saver {
+	return &saver{sender: sender{replies: r, kind: frameState}, every: every}
+}
+
+// rest makes the next state due after a while, which is longer where the last one took long.
+func (s *saver) rest(took time.Duration) {
+	s.due.Store(false)
+	if s.every > 0 {
+		time.AfterFunc(max(s.every, share*took), func() { s.due.Store(true) })
+	}
+}
+
+// end says that the state is complete.
+func (s *saver) end() error { return s.replies.send(frameState, newFrame(0)) }
+
+// blocks reads a state that lies in blocks, each behind its length.
+type blocks struct {
+	from     blockReader
+	unpacker *unpacker
+	block    []byte
+	plain    []byte
+	left     []byte // of plain
+}
+
+type blockReader interface {
+	io.Reader
+	io.ByteReader
+}
+
+func newBlocks(from blockReader) (*blocks, error) {
+	d, err := newUnpacker()
+	return &blocks{from: from, unpacker: d}, err
+}
+
+// Read reads plain bytes.
+func (b *blocks) Read(to []byte) (int, error) {
+	for len(b.left) == 0 {
+		n, err := binary.ReadUvarint(b.from)
+		if errors.Is(err, io.EOF) {
+			return 0, io.EOF
+		}
+		if err != nil || n == 0 || n > maxBlock {
+			return 0, fmt.Errorf("a block of %d bytes: %w", n, err)
+		}
+		b.block = slices.Grow(b.block[:0], int(n))[:n]
+		if _, err := io.ReadFull(b.from, b.block); err != nil {
+			return 0, fmt.Errorf("a block is cut short: %w", err)
+		}
+		if b.plain, err = b.unpacker.DecodeAll(b.block, b.plain[:0]); err != nil {
+			return 0, fmt.Errorf("a block: %w", err)
+		}
+		b.left = b.plain
+	}
+	n := copy(to, b.left)
+	b.left = b.left[n:]
+	return n, nil
+}
