@@ -6,6 +6,7 @@ import (
 	"bufio"
 	"bytes"
 	"go/parser"
+	"go/scanner"
 	"go/token"
 	"io/fs"
 	"os"
@@ -32,7 +33,7 @@ var below = map[string][]string{
 	"internal/lab": {"task", "protocol", "validation", "storage", "publisher", "client", "coordinator", "examples", "internal"},
 	"cmd":          {"task", "protocol", "validation", "storage", "publisher", "client", "coordinator", "examples", "internal", "internal/lab", "."},
 	"deploy":       {"task", "protocol", "client", "internal"},
-	"examples":     {},
+	"examples":     {"publisher"},
 }
 
 // folder is the one that a package belongs to. The laboratory stands apart:
@@ -69,13 +70,13 @@ var confined = map[string][]string{
 	module + "/internal/gpu/cuda":       {"cmd/sheaf-gpu"},
 	"github.com/oasisprotocol":          {"internal/signatures"},
 	"golang.org/x/tools":                {"internal/lab/lockcheck"},
-	"golang.org/x/mod":                  {"coordinator/ledgerlog"},
+	"golang.org/x/mod":                  {"coordinator/ledgerlog", "internal/publiclog"},
 	"github.com/godbus/dbus/v5":         {"client/machine", "internal/lab/desk"},
 	"github.com/anishathalye/porcupine": {"internal/lab/histories"},
-	"github.com/kardianos/service":      {"cmd/sheaf"},
+	"github.com/kardianos/service":      {"client/service"},
 	"github.com/google/jsonschema-go":   {}, // tests alone
 	"aead.dev/minisign":                 {"client/update", "deploy/release", "internal/download"},
-	"net/http":                          {"client/control", "client/page", "client/update", "client/power", "internal/carbon/feed", "coordinator", "coordinator/blobs", "coordinator/peers", "coordinator/front", "coordinator/httpapi", "coordinator/members", "internal/lab/coordinatortest", "internal/lab/bench", "internal/lab/sybil", "internal/lab/processes", "internal/remote", "internal/remote/http", "internal/tab", "internal/lab/tabtest", "storage/mirror", "storage/parts", "storage/s3", "internal/gate", "coordinator/boinc", "cmd/sheaf"},
+	"net/http":                          {"client/control", "client/page", "client/update", "client/power", "internal/carbon/feed", "coordinator", "coordinator/blobs", "coordinator/peers", "coordinator/front", "coordinator/httpapi", "coordinator/members", "internal/lab/coordinatortest", "internal/lab/bench", "internal/lab/sybil", "internal/lab/processes", "internal/remote", "internal/remote/http", "internal/tab", "internal/lab/tabtest", "storage/mirror", "storage/parts", "storage/s3", "internal/gate", "coordinator/boinc", "cmd/sheaf/internal/operator", "internal/publiclog"},
 }
 
 // imports lists what each package imports, outside of its tests.
@@ -210,4 +211,42 @@ func TestFilesAreReadable(t *testing.T) {
 			t.Errorf("package %s has no comment that says what it is for", pkg)
 		}
 	}
+}
+
+// TestCommandsStayThin limits the size of each package of commands, in tokens without comments and tests.
+func TestCommandsStayThin(t *testing.T) {
+	const maxTokens = 35_000
+	for pkg, list := range imports(t) {
+		if folder(pkg) != "cmd" {
+			continue
+		}
+		if pkg == "cmd/sheaf/internal/jobs" && slices.Contains(list, module+"/internal/remote") {
+			t.Errorf("%s talks to coordinators directly; use publisher/cluster", pkg)
+		}
+		if n := countTokens(t, pkg); n > maxTokens {
+			t.Errorf("%s has %d tokens, and the limit is %d; move its logic into a library", pkg, n, maxTokens)
+		}
+	}
+}
+
+func countTokens(t *testing.T, dir string) (n int) {
+	t.Helper()
+	paths, err := filepath.Glob(dir + "/*.go")
+	if err != nil {
+		t.Fatal(err)
+	}
+	for _, path := range slices.DeleteFunc(paths, func(p string) bool { return strings.HasSuffix(p, "_test.go") }) {
+		source, err := os.ReadFile(path)
+		if err != nil {
+			t.Fatal(err)
+		}
+		var s scanner.Scanner
+		s.Init(token.NewFileSet().AddFile(path, -1, len(source)), source, nil, 0)
+		for _, kind, _ := s.Scan(); kind != token.EOF; _, kind, _ = s.Scan() {
+			if kind != token.SEMICOLON {
+				n++
+			}
+		}
+	}
+	return n
 }

@@ -151,9 +151,7 @@ func (a *Agent) openRemote() (err error) {
 		c.Cluster = a.stored.Owner.Cluster
 	}
 	if len(c.URLs) == 0 {
-		for _, m := range a.stored.Members {
-			c.URLs = append(c.URLs, m.URL)
-		}
+		c.URLs = URLs(a.stored.Members)
 	}
 	if len(c.URLs) == 0 {
 		return fmt.Errorf("%w: it knows no coordinator; name one with --join URL", ErrBadConfig)
@@ -163,6 +161,14 @@ func (a *Agent) openRemote() (err error) {
 	}
 	a.downloader = remote.NewDownloader(a.remote)
 	return nil
+}
+
+// URLs returns the addresses of a cluster's coordinators.
+func URLs(members []protocol.Member) (urls []string) {
+	for _, m := range members {
+		urls = append(urls, m.URL)
+	}
+	return urls
 }
 
 func (a *Agent) openFiles() (err error) {
@@ -195,24 +201,19 @@ func (a *Agent) openFiles() (err error) {
 	if err := a.outputs.sweep(); err != nil {
 		return fmt.Errorf("outputs: %w", err)
 	}
-	var pending []task.AttemptID
-	if a.stored.Request != nil {
-		pending = a.stored.Request.Reports
-	}
-	a.trail, err = openTrail(a.cfg.Trail, pending)
+	a.trail, err = openTrail(a.cfg.Trail, a.stored.Reported())
 	return err
 }
 
 // Close gives the data folder back. Run must have returned.
 func (a *Agent) Close() error {
-	var errs []error
 	if a.remote != nil {
 		a.remote.Close()
 	}
 	if a.cache != nil {
 		a.cache.removing.Wait()
 	}
-	errs = append(errs, a.trail.Close())
+	errs := []error{a.trail.Close()}
 	if a.journal != nil {
 		errs = append(errs, a.journal.Close())
 	}

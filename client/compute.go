@@ -162,7 +162,7 @@ func (r *run) computed(ctx context.Context, h *held, result *journal.Result, tex
 		if result != nil {
 			r.outputs.drop(onDisk(&result.Report))
 		}
-		if took, known := pace(&h.attempt.Task, went, went.Work, saved); known {
+		if took, known := paceOf(&h.attempt.Task, went, went.Work, saved); known {
 			r.learned.paces.GaveUp(took)
 		}
 		return r.settle(h, h.then, h.why)
@@ -170,7 +170,7 @@ func (r *run) computed(ctx context.Context, h *held, result *journal.Result, tex
 		h.stopping = false
 		r.counts.Computed++
 		r.trouble.computed()
-		if took, known := pace(&h.attempt.Task, went, result.Report.Work, saved); known {
+		if took, known := paceOf(&h.attempt.Task, went, result.Report.Work, saved); known {
 			r.learned.paces.Note(took)
 		}
 		return r.finish(h, result, EventComputed, text)
@@ -197,7 +197,7 @@ func failureOf(err error) protocol.Failure {
 		return protocol.FailureWall
 	case errors.Is(err, sandbox.ErrInput):
 		return protocol.FailureInput
-	case errors.Is(err, sandbox.ErrBadProgram), errors.Is(err, sandbox.ErrBadRequest):
+	case errors.Is(err, sandbox.ErrBadProgram), errors.Is(err, sandbox.ErrBadRequest), errors.As(err, &refusal{}):
 		return protocol.FailureProgram
 	}
 	return protocol.FailureEngine
@@ -352,7 +352,7 @@ func (h *held) planned(now time.Time) plan.Attempt {
 }
 
 // restored is an attempt out of the journal. If the wall clock was set back, its deadline stays no later than it was.
-func restored(j journal.Held, now time.Time, sent map[task.AttemptID]bool) *held {
+func restored(j journal.Held, now time.Time, sent []task.AttemptID) *held {
 	h := &held{attempt: j.Attempt, deadline: now.Add(j.Deadline.Sub(now)), restored: true, result: j.Result}
 	if latest := deadline(now, j.Attempt.DeadlineMillis); h.deadline.After(latest) {
 		h.deadline = latest
@@ -360,7 +360,7 @@ func restored(j journal.Held, now time.Time, sent map[task.AttemptID]bool) *held
 	switch {
 	case j.Result == nil:
 		h.stage = plan.StageAccepted
-	case sent[j.Attempt.ID]:
+	case slices.Contains(sent, j.Attempt.ID):
 		h.stage = plan.StageSent
 	case len(j.Result.Uploads) > 0:
 		h.stage = plan.StageFinished

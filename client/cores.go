@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/sheafgrid/sheaf/client/plan"
+	"github.com/sheafgrid/sheaf/internal/pace"
 	"github.com/sheafgrid/sheaf/internal/sandbox"
 	"github.com/sheafgrid/sheaf/internal/usage"
 )
@@ -273,30 +274,18 @@ func (a *Agent) makeRoom(ctx context.Context, hold *sandbox.Hold) {
 	a.room.enter(hold)
 	defer a.room.leave(hold)
 	defer hold.Throttle(false)
-	timer := time.NewTimer(0)
-	defer timer.Stop()
-	wait := func(d time.Duration) (goesOn bool) {
-		timer.Reset(d)
-		select {
-		case <-ctx.Done():
-			return false
-		case <-timer.C:
-			return true
-		}
-	}
-	<-timer.C
-	for goesOn := true; goesOn; {
+	for ctx.Err() == nil {
 		rules := a.Rules()
 		room := a.room.has(hold, rules.When.Load > 0, time.Now()) // 0: the machine is there to compute
 		hold.Throttle(!room)
 		if share := rules.Share; !room || share == 0 || share == 100 {
-			goesOn = wait(roomEvery) // the owner may change it, too
+			pace.Sleep(ctx, roomEvery) // the owner may change it, too
 			continue
 		}
 		works := dutyCycle * time.Duration(rules.Share) / 100
-		if goesOn = wait(works); goesOn {
+		if pace.Sleep(ctx, works) {
 			hold.Throttle(true)
-			goesOn = wait(dutyCycle - works)
+			pace.Sleep(ctx, dutyCycle-works)
 		}
 	}
 }

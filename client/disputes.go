@@ -8,6 +8,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"io/fs"
 	"log/slog"
 	"os"
 	"path/filepath"
@@ -18,6 +19,7 @@ import (
 
 	"github.com/sheafgrid/sheaf/client/journal"
 	"github.com/sheafgrid/sheaf/internal/fsutil"
+	"github.com/sheafgrid/sheaf/internal/pace"
 	"github.com/sheafgrid/sheaf/internal/sandbox"
 	"github.com/sheafgrid/sheaf/protocol"
 	"github.com/sheafgrid/sheaf/task"
@@ -58,19 +60,26 @@ func openCheckpoints(dir string, limit int64, every time.Duration) (*checkpoints
 func (c *checkpoints) sweep(running []task.AttemptID) error {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	files, err := os.ReadDir(c.dir)
-	if err != nil {
-		return err
-	}
-	for _, f := range files {
+	return sweep(c.dir, func(f fs.DirEntry) bool {
 		i := slices.IndexFunc(running, func(id task.AttemptID) bool { return fileName(id) == f.Name() })
-		if info, err := f.Info(); i >= 0 && err == nil && info.Mode().IsRegular() {
-			c.sizes[running[i]] = info.Size()
-		} else if err := os.RemoveAll(filepath.Join(c.dir, f.Name())); err != nil {
-			return err
+		info, err := f.Info()
+		if i < 0 || err != nil || !info.Mode().IsRegular() {
+			return false
+		}
+		c.sizes[running[i]] = info.Size()
+		return true
+	})
+}
+
+// sweep removes the entries of a directory for which keep returns false.
+func sweep(dir string, keep func(fs.DirEntry) bool) error {
+	files, err := os.ReadDir(dir)
+	for _, f := range files {
+		if err == nil && !keep(f) {
+			err = os.RemoveAll(filepath.Join(dir, f.Name()))
 		}
 	}
-	return nil
+	return err
 }
 
 func (c *checkpoints) of(a *protocol.Attempt, log *slog.Logger) *sandbox.Checkpoint {
@@ -101,11 +110,7 @@ func (c *checkpoints) has(id task.AttemptID) bool {
 	c.mu.Lock()
 	_, may := c.sizes[id]
 	c.mu.Unlock()
-	if !may {
-		return false
-	}
-	_, err := os.Stat(c.path(id))
-	return err == nil
+	return may && fsutil.Exists(c.path(id))
 }
 
 func (c *checkpoints) drop(id task.AttemptID) {
@@ -128,23 +133,20 @@ func openStates(dir string, limit int64, held []task.AttemptID) (*states, error)
 		return nil, err
 	}
 	s := &states{attemptFiles: attemptFiles{dir: dir, limit: limit, sizes: map[task.AttemptID]int64{}}}
-	folders, err := os.ReadDir(dir)
-	if err != nil {
-		return nil, err
-	}
-	for _, f := range folders {
+	err := sweep(dir, func(f fs.DirEntry) bool {
 		n, err := strconv.ParseUint(f.Name(), 10, 64)
-		if id := task.AttemptID(n); err == nil && fileName(id) == f.Name() && f.IsDir() {
-			s.sizes[id] = s.measure(id)
-			if !slices.Contains(held, id) {
-				s.reported = append(s.reported, id)
-			}
-		} else if err := os.RemoveAll(filepath.Join(dir, f.Name())); err != nil {
-			return nil, err
+		id := task.AttemptID(n)
+		if err != nil || fileName(id) != f.Name() || !f.IsDir() {
+			return false
 		}
-	}
+		s.sizes[id] = s.measure(id)
+		if !slices.Contains(held, id) {
+			s.reported = append(s.reported, id)
+		}
+		return true
+	})
 	slices.Sort(s.reported)
-	return s, nil
+	return s, err
 }
 
 func (s *states) measure(id task.AttemptID) (size int64) {
@@ -192,7 +194,8 @@ func (s *states) report(id task.AttemptID) {
 		return
 	}
 	s.sizes[id] = s.measure(id)
-	if s.reported = append(s.reported, id); len(s.reported) > protocol.MaxKept {
+	s.reported = append(s.reported, id)
+	if len(s.reported) > protocol.MaxKept {
 		s.remove(s.reported[0])
 	}
 }
@@ -370,10 +373,8 @@ func (r *run) receiveState(ctx context.Context, state task.Digest, from []task.A
 			defer body.Close()
 			return r.keepState(body, state)
 		}
-		select {
-		case <-ctx.Done():
+		if !pace.Sleep(ctx, stateAsks) {
 			return "", 0, err
-		case <-time.After(stateAsks):
 		}
 	}
 }

@@ -49,12 +49,11 @@ func (r *run) fetch(ctx context.Context, h *held) error {
 		// The first key that signed for a project here stays: a coordinator cannot give it to another owner unseen.
 		var known task.Key
 		if known, err = r.journal.Pin(v.Project, v.Publisher); err == nil && known != v.Publisher {
-			err = refuse(protocol.FailureProgram, "project %s was published by %s so far, this program is by %s", v.Project, known, v.Publisher)
+			err = refuse("project %s was published by %s so far, this program is by %s", v.Project, known, v.Publisher)
 		}
 	}
-	var no *refusal
-	if errors.As(err, &no) {
-		return r.fail(h, no.failure, no.text)
+	if errors.As(err, &refusal{}) {
+		return r.fail(h, protocol.FailureProgram, err.Error())
 	}
 	if err != nil {
 		return err
@@ -160,31 +159,25 @@ func retry(h *held, err error) bool {
 	return true
 }
 
-type refusal struct {
-	failure protocol.Failure
-	text    string
-}
+// refusal is the error for a task that must not run, because it is malformed or not properly signed.
+type refusal struct{ error }
 
-func (r *refusal) Error() string { return r.text }
-
-func refuse(f protocol.Failure, format string, args ...any) *refusal {
-	return &refusal{f, fmt.Sprintf(format, args...)}
-}
+func refuse(format string, args ...any) error { return refusal{fmt.Errorf(format, args...)} }
 
 // Vet refuses a task that does not match its checksum (T1) or cannot be, and a program that its publisher did not sign.
 func Vet(a *protocol.Attempt) error {
 	t := &a.Task
 	if sum := t.Sum(); sum != a.Sum {
-		return refuse(protocol.FailureProgram, "T1: the task's checksum is %s, the coordinator says %s", sum.Short(), a.Sum.Short())
+		return refuse("T1: the task's checksum is %s, the coordinator says %s", sum.Short(), a.Sum.Short())
 	}
 	if err := vetInputs(t.Inputs); err != nil {
-		return refuse(protocol.FailureProgram, "%v", err)
+		return refusal{err}
 	}
 	if err := errors.Join(task.CheckHandle(a.Version.Project), task.CheckHandle(a.Version.App)); err != nil {
-		return refuse(protocol.FailureProgram, "%v", err)
+		return refusal{err}
 	}
 	if !a.Version.Verify(t.Program, t.Meter) {
-		return refuse(protocol.FailureProgram, "program %s of app %s is not signed by %s, the publisher of project %s",
+		return refuse("program %s of app %s is not signed by %s, the publisher of project %s",
 			t.Program.Short(), a.Version.App, a.Version.Publisher, a.Version.Project)
 	}
 	return nil
@@ -200,7 +193,8 @@ func vetInputs(inputs []task.InputRange) error {
 		if !in.Pieces.IsZero() && (in.Offset != 0 || in.Length == 0 || in.Digest != in.Blob) {
 			return fmt.Errorf("input %.80q has pieces, and is not a whole blob", in.Path)
 		}
-		if total += in.Length; total > sandbox.MaxInputBytes {
+		total += in.Length
+		if total > sandbox.MaxInputBytes {
 			return fmt.Errorf("inputs of more than %d bytes", sandbox.MaxInputBytes)
 		}
 	}
@@ -246,7 +240,8 @@ func (p *pieces) piece(ctx context.Context, n int64, b []byte) error {
 func (p *pieces) get(ctx context.Context, n int64) (*cached, error) {
 	if e := p.early[n]; e != nil {
 		delete(p.early, n)
-		if <-e.done; e.file != nil {
+		<-e.done
+		if e.file != nil {
 			return e.file, nil
 		}
 	}
@@ -288,7 +283,8 @@ func (p *pieces) readAhead(ctx context.Context, n int64) {
 func (p *pieces) drop() {
 	for _, e := range p.early {
 		p.behind.Go(func() {
-			if <-e.done; e.file != nil {
+			<-e.done
+			if e.file != nil {
 				_ = e.file.Close()
 			}
 		})

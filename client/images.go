@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/sheafgrid/sheaf/internal/image"
+	"github.com/sheafgrid/sheaf/internal/pace"
 )
 
 // What the cache needs to know of images.
@@ -69,9 +70,7 @@ func (c *cache) awaitRoom(ctx context.Context, e *cacheEntry, m *image.Manifest)
 		if made, err := c.makeRoom(e, m); made || err != nil {
 			return err
 		}
-		select {
-		case <-time.After(time.Second):
-		case <-ctx.Done():
+		if !pace.Sleep(ctx, time.Second) {
 			return context.Cause(ctx)
 		}
 	}

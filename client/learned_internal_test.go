@@ -41,11 +41,11 @@ func TestLearnsItsDays(t *testing.T) {
 // A task that went on from a state is learned as a whole.
 func TestLearnsFromParts(t *testing.T) {
 	work := task.Task{Program: task.Digest{1}, Limits: task.Limits{Work: 5000}}
-	if took, known := pace(&work, plan.Progress{}, 1000, true); known {
+	if took, known := paceOf(&work, plan.Progress{}, 1000, true); known {
 		t.Errorf("it ended before anybody knew from where it went on, and took %+v", took)
 	}
 	want := plan.Pace{Program: work.Program, Took: 4 * time.Hour, Work: 1000, Limit: 5000}
-	if took, _ := pace(&work, plan.Progress{Ran: time.Hour, From: plan.Mark{Work: 750}}, 1000, true); took != want {
+	if took, _ := paceOf(&work, plan.Progress{Ran: time.Hour, From: plan.Mark{Work: 750}}, 1000, true); took != want {
 		t.Errorf("a quarter took an hour, all of it %+v", took)
 	}
 }

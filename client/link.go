@@ -298,7 +298,8 @@ func (r *run) exchanged(ctx context.Context, q *journal.Request, x *protocol.Exc
 		return err
 	}
 	r.link.refusals, r.link.single = 0, 0
-	if r.link.most *= 2; r.link.most >= protocol.MaxReports {
+	r.link.most *= 2
+	if r.link.most >= protocol.MaxReports {
 		r.link.most = 0
 	}
 	r.found(x.Found)
@@ -402,7 +403,8 @@ func (r *run) isolate(q *journal.Request) error {
 	if len(q.Reports) > 1 {
 		return nil
 	}
-	if r.link.single++; r.link.single <= maxSingle {
+	r.link.single++
+	if r.link.single <= maxSingle {
 		return nil
 	}
 	r.link.single = 0

@@ -28,10 +28,7 @@ type outputs struct {
 }
 
 func openOutputs(dir string, room *cache) (*outputs, error) {
-	if err := fsutil.MkdirAllSync(dir, 0o700); err != nil {
-		return nil, err
-	}
-	return &outputs{dir: dir, room: room, uses: map[task.Digest]int{}}, nil
+	return &outputs{dir: dir, room: room, uses: map[task.Digest]int{}}, fsutil.MkdirAllSync(dir, 0o700)
 }
 
 func (o *outputs) path(d task.Digest) string { return filepath.Join(o.dir, d.String()) }
@@ -41,7 +38,8 @@ func (o *outputs) keep(files []task.OutputFile) {
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	for _, f := range files {
-		if o.uses[f.Digest]++; o.uses[f.Digest] == 1 {
+		o.uses[f.Digest]++
+		if o.uses[f.Digest] == 1 {
 			o.room.reserve(f.Size)
 		}
 	}
@@ -51,7 +49,8 @@ func (o *outputs) drop(files []task.OutputFile) {
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	for _, f := range files {
-		if o.uses[f.Digest]--; o.uses[f.Digest] <= 0 {
+		o.uses[f.Digest]--
+		if o.uses[f.Digest] <= 0 {
 			delete(o.uses, f.Digest)
 			o.room.reserve(-f.Size)
 			_ = os.Remove(o.path(f.Digest)) // sweep tries again at the next start
@@ -79,19 +78,10 @@ func (o *outputs) reserve(more, all int64) error {
 func (o *outputs) sweep() error {
 	o.mu.Lock()
 	defer o.mu.Unlock()
-	files, err := os.ReadDir(o.dir)
-	if err != nil {
-		return err
-	}
-	for _, f := range files {
-		if d, err := task.ParseDigest(f.Name()); err == nil && o.uses[d] > 0 {
-			continue
-		}
-		if err := os.RemoveAll(filepath.Join(o.dir, f.Name())); err != nil {
-			return err
-		}
-	}
-	return nil
+	return sweep(o.dir, func(f fs.DirEntry) bool {
+		d, err := task.ParseDigest(f.Name())
+		return err == nil && o.uses[d] > 0
+	})
 }
 
 // onDisk lists the outputs of a report that are in files, because they do not fit into it.
@@ -123,7 +113,8 @@ type spooled struct {
 func (s *spool) next(_ string, size int64) (io.Writer, error) {
 	f := &spooled{spool: s}
 	s.files = append(s.files, f)
-	if s.size += size; s.size > protocol.MaxInline {
+	s.size += size
+	if s.size > protocol.MaxInline {
 		if err := s.outputs.reserve(s.size-s.counts, s.size); err != nil {
 			s.failed = err
 			return nil, err

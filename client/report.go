@@ -1,8 +1,6 @@
 package client
 
 import (
-	"errors"
-
 	"github.com/sheafgrid/sheaf/internal/sandbox"
 	"github.com/sheafgrid/sheaf/protocol"
 )
@@ -18,9 +16,5 @@ func ReportOutcome(a *protocol.Attempt, o *sandbox.Outcome, inline [][]byte) pro
 
 // ReportError is the report of an attempt that ended with an error of Vet's or of the sandbox's.
 func ReportError(a *protocol.Attempt, err error) protocol.Report {
-	failure := failureOf(err)
-	if no, ok := errors.AsType[*refusal](err); ok {
-		failure = no.failure
-	}
-	return protocol.Report{Attempt: a.ID, Task: a.Task.Sum(), Failure: failure, Note: note(err.Error())}
+	return protocol.Report{Attempt: a.ID, Task: a.Task.Sum(), Failure: failureOf(err), Note: note(err.Error())}
 }

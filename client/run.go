@@ -48,15 +48,9 @@ func newRun(a *Agent) *run {
 	r := &run{Agent: a, began: now, events: make(chan func() error), index: map[task.AttemptID]*held{}}
 	r.link.restore(a.stored)
 	r.traffic = traffic{Traffic: a.stored.Traffic, recorded: a.stored.Traffic}
-	sent := map[task.AttemptID]bool{}
-	if a.stored.Request != nil {
-		for _, id := range a.stored.Request.Reports {
-			sent[id] = true
-		}
-	}
 	r.learned.restore(a.stored.Learned, a.stored.Shares)
 	for _, j := range a.stored.Held {
-		r.add(restored(j, now, sent))
+		r.add(restored(j, now, a.stored.Reported()))
 	}
 	r.stored = journal.State{}
 	return r
@@ -135,7 +129,8 @@ func (r *run) aside() bool {
 	runs, now := 0, time.Now()
 	for _, h := range r.queue {
 		if h.stage == plan.StageRunning {
-			if runs++; !r.room.crowded(h.hold, now) {
+			runs++
+			if !r.room.crowded(h.hold, now) {
 				return false
 			}
 		}
@@ -188,11 +183,8 @@ func (r *run) wait(ctx context.Context) error {
 	if r.cfg.Part != nil {
 		cores = r.cfg.Part.changed
 	}
-	timer := time.NewTimer(most)
-	defer timer.Stop()
 	select {
 	case <-ctx.Done():
-		return nil
 	case happened := <-r.events:
 		if err := r.checkClocks(time.Now()); err != nil { // before it sets a deadline
 			return err
@@ -201,12 +193,10 @@ func (r *run) wait(ctx context.Context) error {
 	case <-r.changed:
 		r.contact.Unmet = false // what was not given under the old rules may be under the new ones
 		r.contact.RestUntil = time.Time{}
-		return nil
 	case <-cores:
-		return nil
-	case <-timer.C:
-		return nil
+	case <-time.After(most):
 	}
+	return nil
 }
 
 // end waits until everything has stopped. Results that came before are still recorded, even after an error.
@@ -220,9 +210,7 @@ func (r *run) end() error {
 	for {
 		select {
 		case happened := <-r.events:
-			if e := happened(); err == nil {
-				err = e
-			}
+			err = cmp.Or(err, happened())
 		case <-ended:
 			for _, h := range r.queue {
 				h.release()

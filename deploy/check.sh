@@ -172,6 +172,7 @@ by_package() {
   [ -f "$root$(sed -n 's#^Documentation=file://##p' "$root/usr/lib/systemd/system/sheaf-coordinator.service")" ] || fail "the coordinator's unit names a page that is not there"
   units "$root" /usr/bin
   cmp "$dist/sheaf-licenses.txt" "$root/usr/share/doc/sheaf/copyright"
+  ls "$root"/usr/share/{man/man1/sheaf-job-run.1.gz,bash-completion/completions/sheaf} >/dev/null
   sweep "$root/usr/bin"
 }
 

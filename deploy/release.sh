@@ -81,6 +81,14 @@ units() {
 units /usr/bin "$work/units" # the package's, which also brings the docs
 sed -i -E 's#^Documentation=.*/docs/#Documentation=file:///usr/share/doc/sheaf/docs/#' "$work"/units/*
 
+# The package's man pages and shell completion, laid out as in /usr/share.
+go build -trimpath -buildvcs=false -o "$work/sheaf" ./cmd/sheaf
+"$work/sheaf" manual "$work/share/man/man1" >/dev/null
+gzip -9n "$work"/share/man/man1/*
+"$work/sheaf" completion bash | install -D /dev/stdin "$work/share/bash-completion/completions/sheaf"
+"$work/sheaf" completion zsh | install -D /dev/stdin "$work/share/zsh/vendor-completions/_sheaf"
+"$work/sheaf" completion fish | install -D /dev/stdin "$work/share/fish/vendor_completions.d/sheaf.fish"
+
 for platform in $platforms; do
   system=${platform%/*} arch=${platform#*/} ending=
   [ "$system" != windows ] || ending=.exe
@@ -103,7 +111,7 @@ for platform in $platforms; do
   pack -C "$work" "$name" | gzip -n >"$out/$name.tar.gz"
 
   if [ "$system" = linux ]; then
-    VERSION=$version ARCH=$arch PROGRAM=$program HELPER=$helper PYTHON=$python PYTHON_LICENSES=$licenses NOTICES=$notices UNITS=$work/units \
+    VERSION=$version ARCH=$arch PROGRAM=$program HELPER=$helper PYTHON=$python PYTHON_LICENSES=$licenses NOTICES=$notices UNITS=$work/units SHARE=$work/share \
       "$work/nfpm" package --config deploy/debian/nfpm.yaml --packager deb --target "$out/sheaf_${version}_$arch.deb"
   fi
   python3 publisher/python/backend.py --program "$program" --runtime "$python" --platform "$platform" --version "$version" --out "$out"

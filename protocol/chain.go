@@ -64,6 +64,25 @@ type ChainView struct {
 	Reused    int        `json:"reused,omitempty"` // of Rounds: jobs of earlier chains that were taken over
 	Marked    int        `json:"marked,omitempty"` // jobs that went on from a result which was corrected later
 	Steps     []StepView `json:"steps,omitempty"`  // not in lists
+	Stop      *StopView  `json:"stop,omitempty"`   // set if the chain has stopped
+}
+
+// StopView tells programs why a chain has stopped.
+type StopView struct {
+	Cause string     `json:"cause"`        // cancelled, round_failed, source_failed, empty_result, never_enough, too_large, corrected or not_allowed
+	Job   task.JobID `json:"job,omitzero"` // the job that caused the stop, if known
+}
+
+var stopCauses = map[task.StopCause]string{
+	task.StopCancelled: "cancelled", task.StopRoundFailed: "round_failed", task.StopSourceFailed: "source_failed",
+	task.StopNothing: "empty_result", task.StopNeverEnough: "never_enough", task.StopTooLarge: "too_large",
+	task.StopCorrected: "corrected", task.StopNotAllowed: "not_allowed",
+}
+
+// SetStop records why the chain has stopped, both for people and for programs.
+func (j *JobView) SetStop(s *task.Stop) {
+	j.WaitsFor, j.Helps = s.Explain()
+	j.Chain.Stop = &StopView{stopCauses[s.Cause], s.Job}
 }
 
 // Progress counts the chain's jobs as a level's tasks are counted, for RunningView.

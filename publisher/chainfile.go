@@ -33,6 +33,11 @@ func (c *ChainFile) Job() *JobFile {
 	return nil
 }
 
+// Chain returns an ordinary job as a chain of one step. Use LoadChain for a job file with rounds or after.
+func (f *JobFile) Chain() *ChainFile {
+	return &ChainFile{Name: f.Name, Project: f.Project, Steps: []*JobFile{f}}
+}
+
 // LoadChain is Load for whatever can be submitted: a folder of job files without job.yaml, a job file with rounds or
 // after, or an ordinary one (ChainFile.Job). A job file brings along those of its folder that it comes after.
 func LoadChain(path string) (*ChainFile, error) {
@@ -46,7 +51,7 @@ func LoadChain(path string) (*ChainFile, error) {
 		return nil, err
 	}
 	if file.Step == nil {
-		return &ChainFile{Name: file.Name, Project: file.Project, Steps: []*JobFile{file}}, nil
+		return file.Chain(), nil
 	}
 	s := newSorter(file.Name, jobFilesIn(filepath.Dir(file.Path)))
 	s.loaded[filepath.Clean(file.Path)] = file

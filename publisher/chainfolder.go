@@ -210,6 +210,29 @@ func (f *ChainFolder) Finish(ctx context.Context, state string, root task.Digest
 	return f.writeManifest()
 }
 
+// CopyTo copies the jobs that the manifest lists into dir, on the same terms as CreateChainFolder.
+func (f *ChainFolder) CopyTo(ctx context.Context, dir string) error {
+	m := &f.Manifest
+	to, err := CreateChainFolder(dir, ChainManifest{Cluster: m.Cluster, Chain: m.Chain, Project: m.Project}, f.Chain)
+	if err != nil {
+		return err
+	}
+	defer to.Close()
+	for i, s := range m.Steps {
+		for k, round := range s.Rounds {
+			target := to.JobDir(i, uint32(k+1))
+			if err := cmp.Or(ctx.Err(), to.Discard(target)); err != nil {
+				return err
+			}
+			if err := os.CopyFS(target, os.DirFS(f.JobDir(i, uint32(k+1)))); err != nil {
+				return err
+			}
+			to.Add(i, round)
+		}
+	}
+	return to.Finish(ctx, m.State, m.ResultRoot)
+}
+
 // strays are the names below steps/ that belong to none of the manifest's jobs.
 func (f *ChainFolder) strays(root *os.Root) (names []string) {
 	jobs, parents := map[string]bool{}, map[string]bool{}

@@ -142,10 +142,7 @@ func (j *JobFolder) Blob(in task.Input) Blob {
 		if err != nil {
 			return nil, err
 		}
-		return struct {
-			*io.SectionReader
-			io.Closer
-		}{io.NewSectionReader(file, at.offset, in.Size), file}, nil
+		return fileSection{io.NewSectionReader(file, at.offset, in.Size), file}, nil
 	}}
 }
 

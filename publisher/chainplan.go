@@ -1,13 +1,17 @@
 package publisher
 
 import (
+	"cmp"
 	"context"
+	"errors"
 	"fmt"
+	"reflect"
 	"slices"
 	"strings"
 
 	"github.com/sheafgrid/sheaf/internal/yamlfile"
 	"github.com/sheafgrid/sheaf/protocol"
+	"github.com/sheafgrid/sheaf/publisher/cpython"
 	"github.com/sheafgrid/sheaf/task"
 )
 
@@ -20,7 +24,8 @@ type ChainPlan struct {
 	Blobs    []Blob      // the same
 	Warnings []string
 
-	steps []*Plan
+	steps  []*Plan
+	single bool // the only step is an ordinary job
 }
 
 // FindJob gives the id of a job or chain in a cluster, by its id or name. Its error ends the sentence "there is no such
@@ -28,8 +33,19 @@ type ChainPlan struct {
 type FindJob func(name string) (task.JobID, error)
 
 // Plan reads the files that the steps name, each once. tell is that of JobFile.PlanTelling, for one step after another.
+// An ordinary job becomes a chain of one step.
 func (c *ChainFile) Plan(ctx context.Context, find FindJob, tell func(read, all int64)) (*ChainPlan, error) {
 	p := &ChainPlan{Project: c.Project, Chain: task.Chain{Name: c.Name}, Warnings: slices.Clone(c.warnings)}
+	if f := c.Job(); f != nil {
+		job, err := f.plan(ctx, tell)
+		if err != nil {
+			return nil, err
+		}
+		p.Project, p.Keep, p.single = cmp.Or(p.Project, job.Project), job.Keep, true
+		p.Chain = task.Chain{Name: job.Spec.Name, Steps: []task.Step{{Job: job.Spec}}}
+		p.add(job, map[task.Digest]bool{})
+		return p, nil
+	}
 	for _, f := range c.Steps { // what can be told at once comes before files are read
 		links, err := c.links(f, find)
 		if err != nil {
@@ -60,11 +76,53 @@ func (c *ChainFile) Plan(ctx context.Context, find FindJob, tell func(read, all 
 	return p, nil
 }
 
+// PlanOptions are the surroundings in which a job is planned.
+type PlanOptions struct {
+	Python   cpython.Tools                    // used for every step that has no tools of its own
+	Find     FindJob                          // nil means that the job runs on this machine, and cannot depend on a cluster's jobs
+	Progress func(read, all int64)            // may be nil
+	Warn     func(format string, args ...any) // receives the plan's warnings; may be nil
+}
+
+// PlanWith is like Plan, but takes options. It leaves c unchanged, so several goroutines may plan the same job.
+func (c *ChainFile) PlanWith(ctx context.Context, o PlanOptions) (*ChainPlan, error) {
+	own := *c
+	own.Steps, own.names = nil, map[*JobFile]string{}
+	for _, f := range c.Steps {
+		step := *f
+		if reflect.ValueOf(step.Python).IsZero() {
+			step.Python = o.Python
+		}
+		own.Steps, own.names[&step] = append(own.Steps, &step), c.names[f]
+	}
+	if o.Find == nil {
+		o.Find = notHere
+	}
+	if o.Progress == nil {
+		o.Progress = func(int64, int64) {}
+	}
+	p, err := own.Plan(ctx, o.Find, o.Progress)
+	if err == nil && o.Warn != nil {
+		for _, text := range p.Warnings {
+			o.Warn("%s", text)
+		}
+	}
+	return p, err
+}
+
+// notHere is the FindJob for a run on this machine.
+func notHere(string) (task.JobID, error) {
+	return task.JobID{}, errors.New("a run on this machine reads no job of a cluster; put that job's file there, or use sheaf job submit")
+}
+
 func (c *ChainFile) links(f *JobFile, find FindJob) (links []task.Link, err error) {
 	for _, l := range f.Step.After {
 		link := task.Link{Name: l.Name}
 		if !slices.Contains(c.folder, l.Job) {
 			if link.Job, err = find(l.Job); err != nil {
+				if _, notID := task.ParseJobID(l.Job); notID == nil {
+					return nil, f.fail(l.key, "%w", err)
+				}
 				missing := fmt.Sprintf("there is no %s.yaml beside this file", l.Job)
 				if near := yamlfile.Nearest(strings.ToLower(l.Job), c.folder); near != "" && near != stepName(f.Path) {
 					missing += fmt.Sprintf(" (did you mean %s?)", near)
@@ -118,6 +176,24 @@ func (p *ChainPlan) Round(step int, round uint32, results []task.Input) *Plan {
 	job := *p.steps[step]
 	job.Project, job.Spec, job.Blobs = p.Project, *p.Chain.Steps[step].Round(round, results), slices.Clip(job.Blobs)
 	return &job
+}
+
+// Job returns the plan of the only step if that step is an ordinary job, and nil otherwise.
+func (p *ChainPlan) Job() *Plan {
+	if !p.single {
+		return nil
+	}
+	job := *p.steps[0]
+	job.Project = p.Project
+	return &job
+}
+
+// MaxTasks returns the number of tasks if every round runs, not counting reductions.
+func (p *ChainPlan) MaxTasks() (n uint64) {
+	for _, s := range p.Chain.Steps {
+		n += s.Job.Count(0) * uint64(max(1, s.Rounds))
+	}
+	return n
 }
 
 // memo holds what was made of files, for the other steps of a chain. A nil memo holds nothing.

@@ -77,24 +77,22 @@ func tableOf(ctx context.Context, root *os.Root, m *Manifest, spec *task.JobSpec
 
 // fill reads what a task printed into its row.
 func (r *tableReader) fill(index uint64, result table.Result, files task.OutputList, o outputs) error {
-	streams := map[string]*io.Reader{task.OutputStdout: &result.Stdout, task.OutputStderr: &result.Stderr}
-	for _, f := range files {
-		if streams[f.Name] == nil {
-			continue
-		}
+	return r.reader.ReadOutputs(&r.rows[index], result, files, func(k int) (io.Reader, error) {
+		f := &files[k]
 		name, at := o.folder(index)+"/"+f.Name, int64(0)
-		if o.inStdout(&f) {
+		if o.inStdout(f) {
 			name, at = stdoutName, r.offset
 			r.offset += f.Size
 		}
 		file, err := openRegular(r.root, name)
-		if err != nil {
-			return err
-		}
-		defer file.Close()
-		*streams[f.Name] = io.NewSectionReader(file, at, f.Size)
-	}
-	return r.reader.Read(&r.rows[index], result)
+		return fileSection{io.NewSectionReader(file, at, f.Size), file}, err
+	})
+}
+
+// fileSection is a part of an open file.
+type fileSection struct {
+	*io.SectionReader
+	io.Closer
 }
 
 // correct puts right results in the place of those that turned out to be wrong.

@@ -52,7 +52,7 @@ func wrongAnswer(format string, args ...any) error {
 }
 
 // stateDone is the state of a job of which everything is released.
-const stateDone = "done"
+const stateDone = string(Done)
 
 // cleanText makes text from a coordinator fit to be shown and kept.
 func cleanText(s string) string { return quantity.Printable(quantity.Clip(s, 1024)) }

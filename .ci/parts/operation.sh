@@ -28,7 +28,7 @@ long() {
   done
 
   step "long stories of clusters: backups under load, https"
-  tests ./cmd/sheaf -run 'TestTablesHaveErrataApplied|TestBackupUnderLoadIsWhole|TestHostsWorkOnAfterARestore|TestFlippedBitsAreNamedAndRepaired' -args -long
+  tests ./cmd/sheaf ./cmd/sheaf/internal/jobs -run 'TestTablesHaveErrataApplied|TestBackupUnderLoadIsWhole|TestHostsWorkOnAfterARestore|TestFlippedBitsAreNamedAndRepaired' -args -long
   tests ./cmd/sheaf -run "$(scripts backup bound clusters load https kernels members segment)" -args -long
   tests ./cmd/sheaf -run "$(scripts check compare dispute older_copy proof restore_identity rounds)" -args -long
 

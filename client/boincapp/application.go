@@ -23,6 +23,7 @@ import (
 
 	"github.com/sheafgrid/sheaf/internal/boinc"
 	"github.com/sheafgrid/sheaf/internal/fsutil"
+	"github.com/sheafgrid/sheaf/internal/pace"
 	"github.com/sheafgrid/sheaf/internal/sandbox"
 )
 
@@ -79,7 +80,7 @@ func run(ctx context.Context, s *slot, args []string, log *slog.Logger) error {
 
 	ctx, stop := context.WithCancelCause(ctx)
 	var listener sync.WaitGroup
-	listener.Go(func() { stop(l.listen(ctx)) })
+	listener.Go(func() { stop(pace.Every(ctx, pollEvery, l.poll)) })
 	defer listener.Wait()
 	defer stop(nil)
 

@@ -2,7 +2,6 @@ package boincapp
 
 import (
 	"bytes"
-	"context"
 	"encoding/binary"
 	"errors"
 	"fmt"
@@ -60,7 +59,7 @@ const (
 	heartbeatPatience = 30 * time.Second
 )
 
-// Why listen returns.
+// The errors that poll returns.
 var (
 	errQuit    = errors.New("BOINC's client asked for it")
 	errAborted = errors.New("BOINC's client aborted the job")
@@ -89,28 +88,13 @@ func openLink(s *slot) (l *link, err error) {
 
 func (l *link) channel(n int) channel { return l.memory[n*channelSize:][:channelSize] }
 
-// close leaves the last status, which the client reads once the process has ended. listen must have returned.
+// close leaves the last status, which the client reads once the process has ended. Polling must have stopped.
 func (l *link) close() {
 	l.channel(statusChannel).send(l.progress.status())
 	_ = l.unmap() // the process is about to end
 }
 
-// listen obeys the client and keeps it informed, until the process has to end or ctx does.
-func (l *link) listen(ctx context.Context) error {
-	ticker := time.NewTicker(pollEvery)
-	defer ticker.Stop()
-	for {
-		select {
-		case <-ctx.Done():
-			return nil
-		case <-ticker.C:
-		}
-		if err := l.poll(); err != nil {
-			return err
-		}
-	}
-}
-
+// poll obeys the client and keeps it informed. It returns an error when the process has to exit.
 func (l *link) poll() error {
 	switch message := l.channel(controlChannel).receive(); {
 	case strings.Contains(message, "<abort/>"):
@@ -124,7 +108,8 @@ func (l *link) poll() error {
 	}
 	// Silence is counted in polls, so that a machine may sleep. It decides only where the process cannot be watched: a
 	// client that waits for a slow disk is silent too.
-	if l.silent += pollEvery; l.channel(heartbeatChannel).receive() != "" {
+	l.silent += pollEvery
+	if l.channel(heartbeatChannel).receive() != "" {
 		l.silent = 0
 	}
 	if l.gone != nil && l.gone() || l.gone == nil && l.silent > heartbeatPatience {

@@ -15,6 +15,7 @@ import (
 
 	"github.com/sheafgrid/sheaf/internal/boinc"
 	"github.com/sheafgrid/sheaf/internal/fsutil"
+	"github.com/sheafgrid/sheaf/internal/pace"
 )
 
 // Files of a slot that BOINC names.
@@ -116,10 +117,8 @@ func (s *slot) lock(ctx context.Context, log *slog.Logger) (unlock func() error,
 		if try == 0 {
 			log.Info("waits for an earlier process to leave the slot")
 		}
-		select {
-		case <-ctx.Done():
+		if !pace.Sleep(ctx, pollEvery) {
 			return nil, interruption{context.Cause(ctx)}
-		case <-time.After(pollEvery):
 		}
 	}
 	return unlock, err

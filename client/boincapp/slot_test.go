@@ -40,7 +40,9 @@ func must[T any](v T, err error) T {
 	return v
 }
 
-func module(name string) []byte { return must(os.ReadFile("../../internal/sandbox/testdata/" + name + ".wasm")) }
+func module(name string) []byte {
+	return must(os.ReadFile("../../internal/sandbox/testdata/" + name + ".wasm"))
+}
 
 // stage plays BOINC's client, for what the real one does not do on cue: it lays out a slot, starts the application
 // there as a process, and holds the other end of the shared memory.

@@ -277,7 +277,8 @@ func (c *Change) Apply(r plan.Rules, m *plan.Machine) (plan.Rules, error) {
 			if of.Weights == nil {
 				of.Weights = map[string]int{}
 			}
-			if of.Weights[project] = w; w == 0 {
+			of.Weights[project] = w
+			if w == 0 {
 				delete(of.Weights, project)
 			}
 			return nil

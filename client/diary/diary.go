@@ -209,7 +209,8 @@ func (d *Diary) Note(r Result, change func(r *Result)) {
 	d.changed = true
 	known := d.book.result(r)
 	before := *known
-	if change(known); !before.Taken() {
+	change(known)
+	if !before.Taken() {
 		d.book.count(known)
 	}
 }

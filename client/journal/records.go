@@ -69,6 +69,14 @@ type State struct {
 	Shares      []plan.Share // what projects had of the machine, where its owner weighs them
 }
 
+// Reported returns the attempts whose results are in the request that is on its way.
+func (s *State) Reported() []task.AttemptID {
+	if s.Request == nil {
+		return nil
+	}
+	return s.Request.Reports
+}
+
 // Learned is what the machine found out about itself. To lose it costs estimates alone.
 type Learned struct {
 	At     task.Millis `msgpack:"a"` // when it was recorded, by the machine's own clock; 0: never
@@ -203,38 +211,35 @@ func read(tx *transaction) (State, error) {
 	return s, err
 }
 
+// readMeta reads all records of the bucket meta, and returns the first error.
 func readMeta(meta *bucket) (s State, err error) {
+	load := func(key []byte, kind uint16, into any) (found bool) {
+		if err == nil {
+			found, err = get(meta, key, kind, into, string(key))
+		}
+		return found
+	}
+	if owner := new(Owner); load(keyOwner, frameOwner, owner) {
+		s.Owner = owner
+	}
+	if session := new(Session); load(keySession, frameSession, session) {
+		s.Session = session
+	}
+	if request := new(Request); load(keyRequest, frameRequest, request) {
+		s.Request = request
+	}
 	var enrolled flagBytes
 	var members membersBytes
 	var shares sharesBytes
 	var fingerprint digestBytes
-	s.Owner, s.Session, s.Request = &Owner{}, &Session{}, &Request{}
-	for _, v := range []struct {
-		key  []byte
-		kind uint16
-		into any
-		none func() // where it is missing
-	}{
-		{keyOwner, frameOwner, s.Owner, func() { s.Owner = nil }},
-		{keySession, frameSession, s.Session, func() { s.Session = nil }},
-		{keyRequest, frameRequest, s.Request, func() { s.Request = nil }},
-		{keyEnrolled, frameFlag, &enrolled, nil},
-		{keyMembers, frameMembers, &members, nil},
-		{keyFingerprint, frameDigest, &fingerprint, nil},
-		{keyTraffic, frameTraffic, &s.Traffic, nil},
-		{keyLearned, frameLearned, &s.Learned, nil},
-		{keyShares, frameShares, &shares, nil},
-	} {
-		found, err := get(meta, v.key, v.kind, v.into, string(v.key))
-		if err != nil {
-			return State{}, err
-		}
-		if !found && v.none != nil {
-			v.none()
-		}
-	}
+	load(keyEnrolled, frameFlag, &enrolled)
+	load(keyMembers, frameMembers, &members)
+	load(keyFingerprint, frameDigest, &fingerprint)
+	load(keyTraffic, frameTraffic, &s.Traffic)
+	load(keyLearned, frameLearned, &s.Learned)
+	load(keyShares, frameShares, &shares)
 	s.Enrolled, s.Members, s.Shares, s.Fingerprint = enrolled.Set, members.Members, shares.Shares, fingerprint.Digest
-	return s, nil
+	return s, err
 }
 
 func readHeld(tx *transaction) ([]Held, error) {

@@ -8,6 +8,8 @@ import (
 	"time"
 
 	"github.com/godbus/dbus/v5"
+
+	"github.com/sheafgrid/sheaf/internal/pace"
 )
 
 const (
@@ -248,10 +250,8 @@ type Sleeper interface {
 func FollowSleep(ctx context.Context, s Sleeper) {
 	for {
 		followLogind(ctx, s)
-		select {
-		case <-ctx.Done():
+		if !pace.Sleep(ctx, reconnectEvery) {
 			return
-		case <-time.After(reconnectEvery):
 		}
 	}
 }

@@ -127,7 +127,7 @@ func valuesOf(settings []plan.Setting) map[string]string {
 }
 
 // settings shows the form, with what was typed into it in place of what holds.
-func (s *Page) settings(w http.ResponseWriter, code int, wrong string, typed []control.Setting, saved bool) {
+func (s *Page) settings(w http.ResponseWriter, wrong string, typed []control.Setting, saved bool) {
 	values := valuesOf(s.Machine.Status().Rules.Settings)
 	for _, one := range typed {
 		values[one.Name] = one.Value
@@ -141,7 +141,7 @@ func (s *Page) settings(w http.ResponseWriter, code int, wrong string, typed []c
 				slices.ContainsFunc(typed, func(t control.Setting) bool { return t.Name == f.Name })
 		}
 	}
-	s.show(w, code, "limits", wrong, d)
+	s.show(w, "limits", wrong, d)
 }
 
 // limits takes the whole form: what was not touched stays as it is.
@@ -160,7 +160,7 @@ func (s *Page) limits(w http.ResponseWriter, r *http.Request) {
 	if sent := r.PostForm["notices"]; len(sent) > 0 {
 		c.Notices = new(slices.Contains(sent, "yes"))
 	}
-	s.change(w, r, c, "/limits?saved", func(wrong string) { s.settings(w, http.StatusUnprocessableEntity, wrong, c.Set, false) })
+	s.change(w, r, c, "/limits?saved", func(wrong string) { s.settings(w, wrong, c.Set, false) })
 }
 
 func label(preset string) string { return strings.ToUpper(preset[:1]) + preset[1:] }

@@ -10,7 +10,6 @@ import (
 	"crypto/sha256"
 	"crypto/subtle"
 	"embed"
-	"encoding/hex"
 	"errors"
 	"fmt"
 	"html/template"
@@ -28,10 +27,10 @@ import (
 	"sync"
 	"time"
 
-	"github.com/sheafgrid/sheaf/client/control"
-	"github.com/sheafgrid/sheaf/internal/quantity"
-	"github.com/sheafgrid/sheaf/internal/web"
 	"golang.org/x/net/netutil"
+
+	"github.com/sheafgrid/sheaf/client/control"
+	"github.com/sheafgrid/sheaf/internal/web"
 )
 
 //go:embed templates/*.html
@@ -71,28 +70,28 @@ func (s *Page) Serve(ctx context.Context, listener net.Listener) error {
 }
 
 func New(c Config) (*Page, error) {
-	pages, err := web.Parse(templates, template.FuncMap{"clock": clock, "day": day, "span": span, "label": label, "command": func(here string) string { return commands[here] }})
+	pages, err := web.Parse(templates, template.FuncMap{"clock": clock, "day": day, "span": control.SecondsText, "label": label, "command": func(here string) string { return commands[here] }})
 	if err != nil {
 		return nil, err
 	}
-	s := &Page{Config: c, pages: pages, mux: http.NewServeMux()}
+	s := &Page{Config: c, pages: pages, mux: http.NewServeMux(), logins: logins{codes: map[string]login{}}}
 	own, err := fs.Sub(assets, "assets")
 	if err != nil {
 		return nil, err
 	}
 	s.mux.Handle("GET /assets/", http.StripPrefix("/assets/", http.FileServerFS(web.Assets())))
 	s.mux.Handle("GET /own/", http.StripPrefix("/own/", http.FileServerFS(own)))
-	s.mux.HandleFunc("GET /{$}", func(w http.ResponseWriter, r *http.Request) { s.now(w, r, http.StatusOK, "") })
-	s.mux.HandleFunc("GET /projects", func(w http.ResponseWriter, r *http.Request) { s.projects(w, r, http.StatusOK, "") })
+	s.mux.HandleFunc("GET /{$}", func(w http.ResponseWriter, r *http.Request) { s.now(w, r, "") })
+	s.mux.HandleFunc("GET /projects", func(w http.ResponseWriter, r *http.Request) { s.projects(w, r, "") })
 	s.mux.HandleFunc("GET /limits", func(w http.ResponseWriter, r *http.Request) {
-		s.settings(w, http.StatusOK, "", nil, r.URL.Query().Has("saved"))
+		s.settings(w, "", nil, r.URL.Query().Has("saved"))
 	})
 	s.mux.HandleFunc("GET /results", s.results)
 	s.mux.HandleFunc("GET /energy", func(w http.ResponseWriter, _ *http.Request) {
-		s.show(w, http.StatusOK, "energy", "", energyOf(s.Machine.Energy()))
+		s.show(w, "energy", "", energyOf(s.Machine.Energy()))
 	})
 	s.mux.HandleFunc("GET /log", func(w http.ResponseWriter, _ *http.Request) {
-		s.show(w, http.StatusOK, "log", "", logData{s.Machine.Log(), s.Diagnostics()})
+		s.show(w, "log", "", logData{s.Machine.Log(), s.Diagnostics()})
 	})
 	s.mux.HandleFunc("POST /pause", s.pause)
 	for path, c := range map[string]control.Change{"/resume": {Paused: new(false), Finishing: new(false)}, "/finish": {Finishing: new(true)}} {
@@ -101,7 +100,7 @@ func New(c Config) (*Page, error) {
 	s.mux.HandleFunc("POST /project", s.project)
 	s.mux.HandleFunc("POST /preset", func(w http.ResponseWriter, r *http.Request) {
 		s.change(w, r, control.Change{Preset: r.PostFormValue("preset")}, "/limits", func(wrong string) {
-			s.settings(w, http.StatusUnprocessableEntity, wrong, nil, false)
+			s.settings(w, wrong, nil, false)
 		})
 	})
 	s.mux.HandleFunc("POST /limits", s.limits)
@@ -116,7 +115,8 @@ type frame struct {
 	Data   any
 }
 
-func (s *Page) show(w http.ResponseWriter, code int, name, wrong string, data any) {
+// show renders a page. If wrong is not empty, it explains why a change was refused, and the status code is 422.
+func (s *Page) show(w http.ResponseWriter, name, wrong string, data any) {
 	var b bytes.Buffer
 	err := s.pages.ExecuteTemplate(&b, name+".html", frame{Here: name, Status: s.Machine.Status(), Wrong: wrong, Now: time.Now(), Data: data})
 	if err != nil {
@@ -125,7 +125,9 @@ func (s *Page) show(w http.ResponseWriter, code int, name, wrong string, data an
 		return
 	}
 	w.Header().Set("Content-Type", "text/html; charset=utf-8")
-	w.WriteHeader(code)
+	if wrong != "" {
+		w.WriteHeader(http.StatusUnprocessableEntity)
+	}
 	_, _ = w.Write(b.Bytes()) // a reader that went away asks again
 }
 
@@ -133,7 +135,7 @@ func clock(now, t time.Time) string {
 	if t.IsZero() {
 		return ""
 	}
-	if now.Sub(t) < 20*time.Hour && t.Sub(now) < 20*time.Hour {
+	if now.Sub(t).Abs() < 20*time.Hour {
 		return t.Local().Format("15:04")
 	}
 	return t.Local().Format("2 January, 15:04")
@@ -145,10 +147,6 @@ func day(text string) string {
 		return text
 	}
 	return t.Format("Mon 2 Jan")
-}
-
-func span(seconds float64) string {
-	return quantity.DurationText(time.Duration(seconds+0.5) * time.Second)
 }
 
 var names = []string{"localhost", "127.0.0.1", "[::1]", "::1"}
@@ -164,8 +162,7 @@ func cookieName(r *http.Request) string {
 
 // pass is what a logged-in browser of a user's keeps. It is of no use to another user.
 func (s *Page) pass(uid int) string {
-	sum := sha256.Sum256(fmt.Appendf(nil, "sheaf page cookie %s %d", s.Secret, uid))
-	return hex.EncodeToString(sum[:])
+	return fmt.Sprintf("%x", sha256.Sum256(fmt.Appendf(nil, "sheaf page cookie %s %d", s.Secret, uid)))
 }
 
 // logins are codes that log a browser in, once and within a minute: other users may see the command that opens it.
@@ -186,9 +183,6 @@ func (s *Page) Login(uid int) string {
 	s.logins.mu.Lock()
 	defer s.logins.mu.Unlock()
 	now, code := time.Now(), rand.Text()
-	if s.logins.codes == nil {
-		s.logins.codes = map[string]login{}
-	}
 	maps.DeleteFunc(s.logins.codes, func(_ string, l login) bool { return now.After(l.until) })
 	s.logins.codes[code] = login{now.Add(codeFor), uid}
 	return code
@@ -235,16 +229,12 @@ func (s *Page) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		return
 	}
 	if c, err := r.Cookie(cookieName(r)); (err != nil || !same(c.Value, s.pass(uid))) && !strings.HasPrefix(r.URL.Path, "/assets/") {
-		s.stranger(w)
+		h.Set("Content-Type", "text/html; charset=utf-8")
+		w.WriteHeader(http.StatusForbidden)
+		_ = s.pages.ExecuteTemplate(w, "stranger.html", nil) // the template has no data, so only writing can fail
 		return
 	}
 	others.Handler(s.mux).ServeHTTP(w, r)
-}
-
-func (s *Page) stranger(w http.ResponseWriter) {
-	w.Header().Set("Content-Type", "text/html; charset=utf-8")
-	w.WriteHeader(http.StatusForbidden)
-	_ = s.pages.ExecuteTemplate(w, "stranger.html", nil) // it was parsed, and has no data
 }
 
 const anybody = -1 // stands for a user that the system does not tell
@@ -287,9 +277,8 @@ func userIn(table, from, to string) (uid int, found bool) {
 // tableText is an address as the kernel writes it there: words of four bytes, the lowest byte first.
 func tableText(a netip.AddrPort) string {
 	b := a.Addr().Unmap().AsSlice()
-	var text strings.Builder
-	for i := 0; i < len(b); i += 4 {
-		fmt.Fprintf(&text, "%02X%02X%02X%02X", b[i+3], b[i+2], b[i+1], b[i])
+	for word := range slices.Chunk(b, 4) {
+		slices.Reverse(word)
 	}
-	return fmt.Sprintf("%s:%04X", &text, a.Port())
+	return fmt.Sprintf("%X:%04X", b, a.Port())
 }

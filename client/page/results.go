@@ -85,5 +85,5 @@ func (s *Page) results(w http.ResponseWriter, r *http.Request) {
 	}
 	d.More = max(0, len(d.Rows)-shownJobs)
 	d.Rows = d.Rows[:len(d.Rows)-d.More]
-	s.show(w, http.StatusOK, "results", "", d)
+	s.show(w, "results", "", d)
 }

@@ -45,7 +45,7 @@ var wouldChange = map[plan.Code]advice{
 	plan.CodeUnknown:   {"Remove that limit", "/limits"},
 }
 
-func (s *Page) now(w http.ResponseWriter, r *http.Request, code int, wrong string) {
+func (s *Page) now(w http.ResponseWriter, r *http.Request, wrong string) {
 	st := s.Machine.Status()
 	d := nowData{Projects: map[string]control.Project{}, Chart: chartDays(s.Machine.Energy(), time.Now(), latelyDays), Change: wouldChange[st.Code]}
 	for _, t := range st.Tasks {
@@ -61,7 +61,7 @@ func (s *Page) now(w http.ResponseWriter, r *http.Request, code int, wrong strin
 			d.Projects[p.Name] = p
 		}
 	}
-	s.show(w, code, "now", wrong, d)
+	s.show(w, "now", wrong, d)
 }
 
 type projectData struct {
@@ -70,14 +70,14 @@ type projectData struct {
 	Several  bool   // are allowed, so that weights mean something
 }
 
-func (s *Page) projects(w http.ResponseWriter, r *http.Request, code int, wrong string) {
+func (s *Page) projects(w http.ResponseWriter, r *http.Request, wrong string) {
 	all, err := s.Machine.Projects(r.Context())
 	allowed := slices.DeleteFunc(slices.Clone(all), func(p control.Project) bool { return !p.Allowed })
 	d := projectData{Projects: all, Several: len(allowed) > 1}
 	if err != nil {
 		d.Trouble = err.Error()
 	}
-	s.show(w, code, "projects", wrong, d)
+	s.show(w, "projects", wrong, d)
 }
 
 var commands = map[string]string{"now": "status", "projects": "projects", "limits": "set", "results": "credit", "energy": "energy"}
@@ -115,7 +115,7 @@ func (s *Page) change(w http.ResponseWriter, r *http.Request, c control.Change, 
 }
 
 func (s *Page) stay(w http.ResponseWriter, r *http.Request) func(string) {
-	return func(wrong string) { s.now(w, r, http.StatusUnprocessableEntity, wrong) }
+	return func(wrong string) { s.now(w, r, wrong) }
 }
 
 func (s *Page) pause(w http.ResponseWriter, r *http.Request) {
@@ -139,7 +139,7 @@ func (s *Page) project(w http.ResponseWriter, r *http.Request) {
 	if name := r.PostFormValue("deny"); name != "" {
 		c.Deny = []string{name}
 	}
-	refused := func(wrong string) { s.projects(w, r, http.StatusUnprocessableEntity, wrong) }
+	refused := func(wrong string) { s.projects(w, r, wrong) }
 	if name := r.PostFormValue("weigh"); name != "" {
 		weight, err := strconv.Atoi(cmp.Or(r.PostFormValue("weight"), "0")) // nothing: none of its own
 		if err != nil {

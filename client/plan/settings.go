@@ -5,6 +5,7 @@
 package plan
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"math/big"
@@ -57,12 +58,7 @@ var taskFields = []field{
 	},
 	{
 		"cpu_percent", "percent of the time that a task runs; less keeps fans quiet",
-		func(r *Rules) string {
-			if r.Share == 0 {
-				return "100"
-			}
-			return strconv.Itoa(r.Share)
-		},
+		func(r *Rules) string { return strconv.Itoa(cmp.Or(r.Share, 100)) },
 		func(r *Rules, v string) error {
 			if err := whole(v, "", "%", &r.Share); err != nil || r.Share < 1 {
 				return errors.New("want a whole number from 1 to 100")
@@ -108,12 +104,9 @@ var taskFields = []field{
 	{
 		"in_use_for", "how long it counts as in use after the last key, click or video",
 		func(r *Rules) string {
-			text := r.When.Grace.String() // 3m, not 3m0s
-			if short, ok := strings.CutSuffix(text, "m0s"); ok {
-				text = short + "m"
-			}
+			text := strings.Replace(r.When.Grace.String(), "m0s", "m", 1) // 3m, not 3m0s
 			if short, ok := strings.CutSuffix(text, "h0m"); ok {
-				text = short + "h"
+				return short + "h"
 			}
 			return text
 		},

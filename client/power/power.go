@@ -23,6 +23,7 @@ import (
 	"github.com/sheafgrid/sheaf/client/plan"
 	"github.com/sheafgrid/sheaf/internal/carbon"
 	"github.com/sheafgrid/sheaf/internal/carbon/feed"
+	"github.com/sheafgrid/sheaf/internal/pace"
 )
 
 // Files in the client's data folder.
@@ -209,10 +210,8 @@ func (m *meter) run(ctx context.Context) {
 			m.last = plan.Sun{Missing: fmt.Sprintf("The meter %s cannot be read: %v.", m.address, err)}
 		}
 		m.mu.Unlock()
-		select {
-		case <-ctx.Done():
+		if !pace.Sleep(ctx, readEvery) {
 			return
-		case <-time.After(readEvery):
 		}
 	}
 }
@@ -291,7 +290,8 @@ func wattsOf(b []byte, field string) (int, error) {
 				at = inside[name]
 			case []any:
 				i, err := strconv.Atoi(name)
-				if at = nil; err == nil && i >= 0 && i < len(inside) {
+				at = nil
+				if err == nil && i >= 0 && i < len(inside) {
 					at = inside[i]
 				}
 			default:

@@ -219,19 +219,21 @@ func clusters(in *yamlfile.Reader, k map[string]*yaml.Node, r *plan.Rules) {
 	for i, n := range in.List("clusters", k["clusters"], "a list of clusters, as sheaf client join writes it") {
 		path := fmt.Sprintf("clusters[%d]", i)
 		k, c := in.Keys(path, n, "url", "id", "weight", "projects", "native", "weights"), plan.Cluster{Weight: 1}
-		for name, to := range map[string]func(string) error{
-			"url": func(text string) error { c.URL = text; return nil },
-			"id":  func(text string) (err error) { c.ID, err = task.ParseClusterID(text); return err },
-		} {
+		for _, name := range []string{"url", "id"} {
 			if k[name] == nil {
 				in.Fail(n, "a cluster needs its %s; sheaf client join URL writes all", name)
-			} else if err := to(k[name].Value); err != nil {
-				in.Fail(k[name], "%v", err)
 			}
 		}
-		if k["weight"] != nil {
-			in.Whole(path+".weight", k["weight"], &c.Weight, 1, plan.MaxWeight)
+		if url := k["url"]; url != nil {
+			c.URL = url.Value
 		}
+		if id := k["id"]; id != nil {
+			var err error
+			if c.ID, err = task.ParseClusterID(id.Value); err != nil {
+				in.Fail(id, "%v", err)
+			}
+		}
+		in.Whole(path+".weight", k["weight"], &c.Weight, 1, plan.MaxWeight)
 		projects(in, path+".", k, &c.Projects)
 		r.Clusters = append(r.Clusters, c)
 	}

@@ -113,7 +113,8 @@ func (c *Client) open(k *cluster) error {
 	}
 	observe, name := cfg.Observe, k.name
 	cfg.Observe = func(e client.Event) {
-		if e.Cluster = name; e.Project != "" {
+		e.Cluster = name
+		if e.Project != "" {
 			e.Project = control.Full(e.Project, name)
 		}
 		c.Event(e)
@@ -184,7 +185,8 @@ func (c *Client) Run(ctx context.Context) error {
 			e.of.owed = e.of.part.Owed()
 			e.of.part.Leave()
 			e.of.part, e.of.over = nil, e.err == nil
-			if e.of.copied = errors.Is(e.err, client.ErrCopied) && !e.of.anew; e.err != nil && !e.of.copied {
+			e.of.copied = errors.Is(e.err, client.ErrCopied) && !e.of.anew
+			if e.err != nil && !e.of.copied {
 				c.fail(e.of, e.err)
 			}
 			c.forget(e.of)
@@ -244,9 +246,7 @@ func (c *Client) address(k *cluster) string {
 	}
 	urls := slices.Clone(c.Config.URLs)
 	if k.agent != nil {
-		for _, m := range k.agent.Status().Members {
-			urls = append(urls, m.URL)
-		}
+		urls = append(urls, client.URLs(k.agent.Status().Members)...)
 	}
 	if len(urls) == 0 {
 		return control.First

@@ -1,9 +1,9 @@
 package steer
 
 import (
+	"cmp"
 	"context"
 	"fmt"
-	"log/slog"
 	"os"
 	"slices"
 	"sync"
@@ -20,13 +20,13 @@ import (
 
 const rereadEvery = 5 * time.Second // how often a running client looks whether its rules' file was changed
 
-// Follow applies rules that somebody writes into the file, until ctx ends. A mistake changes nothing.
-func (c *Client) Follow(ctx context.Context, log *slog.Logger) {
+// watchRules applies edits of the rules file until ctx is done. If the file has a mistake, the old rules stay in force.
+func (c *Client) watchRules(ctx context.Context) {
 	_ = pace.Every(ctx, rereadEvery, func() error {
 		c.mu.Lock()
 		defer c.mu.Unlock()
 		if err := c.reread(); err != nil {
-			log.Warn("the rules stay as they were", "error", err)
+			c.Config.Logger.Warn("the rules stay as they were", "error", err)
 		}
 		return nil
 	})
@@ -68,8 +68,8 @@ const (
 	saveEvery  = time.Minute
 )
 
-// Write keeps the diary until ctx ends: how much processor time and electricity tasks use. Event adds the rest.
-func (c *Client) Write(ctx context.Context, log *slog.Logger) {
+// keepDiary records the CPU time and electricity that tasks use, until ctx is done. Event records everything else.
+func (c *Client) keepDiary(ctx context.Context) {
 	power := machine.OpenEnergy()
 	last, saved := map[*client.Agent]time.Duration{}, time.Now()
 	meter := func(now time.Time) {
@@ -108,7 +108,7 @@ func (c *Client) Write(ctx context.Context, log *slog.Logger) {
 	save := func() {
 		c.keepOwed()
 		if err := c.Diary.Save(); err != nil {
-			log.Warn("the diary cannot be kept", "error", err)
+			c.Config.Logger.Warn("the diary cannot be kept", "error", err)
 		}
 	}
 	_ = pace.Every(ctx, meterEvery, func() error {
@@ -153,11 +153,7 @@ func (c *Client) Event(e client.Event) {
 	}
 	switch e.Kind {
 	case client.EventStarted:
-		change(func(r *diary.Result) {
-			if r.Began.IsZero() {
-				r.Began = now
-			}
-		})
+		change(func(r *diary.Result) { r.Began = cmp.Or(r.Began, now) })
 	case client.EventComputed:
 		change(func(r *diary.Result) { r.Ended = now })
 		c.Diary.Spent(now, diary.Day{Results: 1})

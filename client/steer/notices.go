@@ -1,6 +1,7 @@
 package steer
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -14,6 +15,7 @@ import (
 	"github.com/sheafgrid/sheaf/client"
 	"github.com/sheafgrid/sheaf/client/control"
 	"github.com/sheafgrid/sheaf/client/diary"
+	"github.com/sheafgrid/sheaf/client/machine"
 	"github.com/sheafgrid/sheaf/client/plan"
 	"github.com/sheafgrid/sheaf/internal/pace"
 	"github.com/sheafgrid/sheaf/internal/quantity"
@@ -67,12 +69,9 @@ type need struct {
 	quiet            time.Duration
 }
 
-// Show shows a notice to the owner.
-type Show func(ctx context.Context, title, text string) error
-
-// Notify tells the owner when the client needs him, until ctx ends.
-func (c *Client) Notify(ctx context.Context, show Show) {
-	n := notifier{diary: c.Diary, show: show}
+// notify shows a desktop notification whenever the client needs its owner, until ctx is done.
+func (c *Client) notify(ctx context.Context) {
+	n := notifier{diary: c.Diary, show: machine.Notify}
 	_ = pace.Every(ctx, lookEvery, func() error {
 		if Notices(c.Config.Dir) {
 			n.look(ctx, time.Now(), c.needs(ctx))
@@ -81,7 +80,10 @@ func (c *Client) Notify(ctx context.Context, show Show) {
 	})
 }
 
-// NotifyEnd tells the owner that the client ends with an error: nobody watches a service.
+// Show shows a notification to the owner.
+type Show func(ctx context.Context, title, text string) error
+
+// NotifyEnd tells the owner that the client is exiting with an error, which would go unnoticed in a service.
 func (c *Client) NotifyEnd(ctx context.Context, show Show, why error) {
 	if Notices(c.Config.Dir) {
 		n := notifier{diary: c.Diary, show: show}
@@ -100,11 +102,8 @@ func (n *notifier) look(ctx context.Context, now time.Time, needs []need) {
 	before := n.since
 	n.since = map[string]time.Time{}
 	for _, one := range needs {
-		since, seen := before[one.key]
-		if !seen {
-			since = now
-		}
-		if n.since[one.key] = since; now.Sub(since) >= lastsFor {
+		n.since[one.key] = cmp.Or(before[one.key], now)
+		if now.Sub(n.since[one.key]) >= lastsFor {
 			n.tell(ctx, now, one)
 		}
 	}

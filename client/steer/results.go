@@ -254,7 +254,8 @@ func (m member) projects(ctx context.Context, r plan.Rules) ([]control.Project, 
 	if time.Since(m.last.listed) >= listEvery {
 		var there []protocol.ProjectView
 		m.last.unlisted = m.agent.Read(ctx, protocol.PathProjects, &there)
-		if m.last.listed = time.Now(); m.last.unlisted == nil {
+		m.last.listed = time.Now()
+		if m.last.unlisted == nil {
 			m.last.projects = slices.DeleteFunc(there, func(p protocol.ProjectView) bool { return task.CheckHandle(p.Name) != nil })
 		}
 	}
@@ -263,13 +264,19 @@ func (m member) projects(ctx context.Context, r plan.Rules) ([]control.Project, 
 		err = errors.New(text)
 	}
 	out, seen, members := []control.Project{}, map[string]bool{}, m.agent.Status().Members
+	view := func(name string) control.Project {
+		return control.Project{Name: control.Full(name, m.name), Allowed: r.Allows(name), Native: r.AllowsNative(name), Weight: r.Weights[name], Part: r.Part(name)}
+	}
 	for _, p := range m.last.projects {
 		seen[p.Name] = true
-		out = append(out, control.Project{Name: control.Full(p.Name, m.name), Class: p.Class.String(), Known: true, About: quantity.Clip(quantity.Printable(p.Description), maxAbout), Allowed: r.Allows(p.Name), Native: r.AllowsNative(p.Name), Weight: r.Weights[p.Name], Part: r.Part(p.Name), Credit: p.Credit, Page: pageOf(members, "/projects/"+p.Name)})
+		v := view(p.Name)
+		v.Known, v.Class, v.Credit = true, p.Class.String(), p.Credit
+		v.About, v.Page = quantity.Clip(quantity.Printable(p.Description), maxAbout), pageOf(members, "/projects/"+p.Name)
+		out = append(out, v)
 	}
 	for _, name := range r.Allow {
 		if !seen[name] {
-			v := control.Project{Name: control.Full(name, m.name), Allowed: true, Native: r.AllowsNative(name), Weight: r.Weights[name], Part: r.Part(name)}
+			v := view(name)
 			if err != nil {
 				v.About = "The cluster does not say now whether it has this project: " + err.Error() + "."
 			}

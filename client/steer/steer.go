@@ -21,10 +21,11 @@ import (
 	"github.com/sheafgrid/sheaf/client/diary"
 	"github.com/sheafgrid/sheaf/client/plan"
 	"github.com/sheafgrid/sheaf/client/rules"
+	"github.com/sheafgrid/sheaf/internal/pace"
 	"github.com/sheafgrid/sheaf/task"
 )
 
-// Client is a running one. Open, Run and Close are called in this order.
+// Client is a running one. Open, Serve and Close are called in this order.
 type Client struct {
 	Config client.Config // of the first cluster's agent; the others have folders of their own
 	Rules  string        // the file
@@ -80,10 +81,7 @@ func View(r plan.Rules, m *plan.Machine) control.Rules {
 	}
 	v := control.Rules{
 		All: r.AllowAll, Projects: projects, Native: native, Weights: weights, Settings: r.Settings(), Unfelt: (plan.AllSenses &^ m.Senses.Known).String(),
-		Paused: r.Paused, Finishing: r.Finishing,
-	}
-	if missing := r.When.Missing(m.Senses.Known); missing != 0 {
-		v.Missing = missing.String()
+		Paused: r.Paused, Finishing: r.Finishing, Missing: r.When.Missing(m.Senses.Known).String(),
 	}
 	for _, name := range plan.Presets {
 		p := r
@@ -167,22 +165,19 @@ func (c *Client) settled(ctx context.Context, revisions map[*client.Agent]uint64
 	mustNot := func(t client.TaskStatus) bool {
 		return t.Stage == plan.StageRunning && t.Reason.Code != plan.CodeComputing
 	}
-	for {
-		if !slices.ContainsFunc(c.members(), func(m member) bool {
-			if !m.runs {
-				return false
-			}
-			s := m.agent.Status()
-			return s.Revision < revisions[m.agent] || slices.ContainsFunc(s.Tasks, mustNot)
-		}) {
-			return nil
+	unsettled := func(m member) bool {
+		if !m.runs {
+			return false
 		}
-		select {
-		case <-ctx.Done():
+		s := m.agent.Status()
+		return s.Revision < revisions[m.agent] || slices.ContainsFunc(s.Tasks, mustNot)
+	}
+	for slices.ContainsFunc(c.members(), unsettled) {
+		if !pace.Sleep(ctx, 10*time.Millisecond) {
 			return ctx.Err()
-		case <-time.After(10 * time.Millisecond):
 		}
 	}
+	return nil
 }
 
 func (c *Client) Status() control.Status {
@@ -213,9 +208,7 @@ func (c *Client) Status() control.Status {
 		if !k.First {
 			k.ID = m.id
 		}
-		for _, one := range s.Members {
-			k.Members = append(k.Members, one.URL)
-		}
+		k.Members = client.URLs(s.Members)
 		crowded := false
 		for _, t := range s.Tasks {
 			v := taskOf(&t)
@@ -329,7 +322,8 @@ func (c *Client) keepOwed() {
 	}
 	owed := map[string]time.Duration{}
 	for _, k := range c.all {
-		if owed[k.id.String()] = k.owed; k.runs() {
+		owed[k.id.String()] = k.owed
+		if k.runs() {
 			owed[k.id.String()] = k.part.Owed()
 		}
 	}

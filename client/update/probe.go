@@ -26,8 +26,12 @@ var errSlow = errors.New("it did not finish in time; try again when this machine
 // probe tries the files of an installation: the staged ones or the installed ones, as path chooses.
 func (u *Updater) probe(ctx context.Context, parts []part, version Version, path func(Program) string) error {
 	program := path(u.Program)
-	if err := check(ctx, program, version); err != nil {
+	actual, err := VersionOf(ctx, program)
+	if err != nil {
 		return err
+	}
+	if actual != version {
+		return fmt.Errorf("the new program says that it is version %s, not %s", actual, version)
 	}
 	dir, err := os.MkdirTemp("", "sheaf-update-")
 	if err != nil {

@@ -61,7 +61,7 @@ func (p Program) lock() (release func() error, err error) {
 	switch {
 	case errors.Is(err, fsutil.ErrLocked):
 		return nil, fmt.Errorf("somebody else replaces this program just now: %w", err)
-	case errors.Is(err, fs.ErrPermission) || readOnly(err):
+	case errors.Is(err, fs.ErrPermission) || errors.Is(err, syscall.EROFS):
 		return nil, fmt.Errorf("%w, since its user may not write into %s", ErrNotMine, dir)
 	}
 	return release, err
@@ -107,14 +107,6 @@ func VersionOf(ctx context.Context, path string) (Version, error) {
 		return Version{}, fmt.Errorf("%s does not run here: %w", path, err)
 	}
 	return said.Version, nil
-}
-
-func check(ctx context.Context, path string, want Version) error {
-	is, err := VersionOf(ctx, path)
-	if err == nil && is != want {
-		err = fmt.Errorf("the new program says that it is version %s, not %s", is, want)
-	}
-	return err
 }
 
 func (p Program) replace() error {

@@ -3,12 +3,12 @@
 package update
 
 import (
-	"errors"
-	"io"
 	"io/fs"
 	"os"
 	"os/exec"
 	"syscall"
+
+	"github.com/sheafgrid/sheaf/internal/fsutil"
 )
 
 // swap is one step: at every moment the path holds one of the two.
@@ -27,23 +27,11 @@ func (p Program) keep() error {
 	if os.Link(p.path, old) == nil {
 		return nil
 	}
-	return copyFile(p.path, old) // a file system without links
-}
-
-func copyFile(from, to string) error {
-	in, err := os.Open(from)
+	b, err := os.ReadFile(p.path) // the file system has no hard links
 	if err != nil {
 		return err
 	}
-	defer in.Close()
-	out, err := os.OpenFile(to, os.O_WRONLY|os.O_CREATE|os.O_EXCL, 0o755)
-	if err != nil {
-		return err
-	}
-	if _, err = io.Copy(out, in); err == nil {
-		err = out.Sync()
-	}
-	return errors.Join(err, out.Close())
+	return fsutil.WriteFileAtomic(old, b, 0o755)
 }
 
 // sameOwner gives a file that root has made to whom the program belongs.
@@ -54,8 +42,6 @@ func sameOwner(path string, info fs.FileInfo) error {
 	}
 	return os.Chown(path, int(s.Uid), int(s.Gid))
 }
-
-func readOnly(err error) bool { return errors.Is(err, syscall.EROFS) }
 
 // Restart turns this process into what is at the path now. It keeps its number, so that nobody notices.
 func (p Program) Restart(args []string) error {

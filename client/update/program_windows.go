@@ -24,8 +24,6 @@ func (p Program) swap() error {
 
 func sameOwner(string, fs.FileInfo) error { return nil }
 
-func readOnly(error) bool { return false }
-
 // Restart ends this process with an error, so that the service manager starts the new program.
 func (p Program) Restart([]string) error {
 	return errors.New("the program has been replaced or tried, and must be started again: sheaf client")

@@ -255,9 +255,7 @@ func (s *Source) Program(ctx context.Context, f File, path string) error {
 		}
 		return out.Sync()
 	})
-	if e := out.Close(); err == nil {
-		err = e
-	}
+	err = cmp.Or(err, out.Close())
 	if err != nil {
 		_ = os.Remove(path)
 	}

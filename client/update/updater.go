@@ -36,18 +36,15 @@ import (
 	"slices"
 	"time"
 
-	"aead.dev/minisign"
-
 	"github.com/sheafgrid/sheaf/internal/fsutil"
+	"github.com/sheafgrid/sheaf/internal/pace"
 	"github.com/sheafgrid/sheaf/task"
 )
 
 // Errors of Find, each with a sentence for the owner.
 var (
-	ErrNoKey   = errors.New("this program trusts no key, so it can take no update")
-	ErrNoPlace = errors.New("nobody has said where releases are")
-	ErrOlder   = errors.New("the release is older than this program, and is not taken")
-	ErrBad     = errors.New("the newest version did not work here, and is not tried again")
+	ErrOlder = errors.New("the release is older than this program, and is not taken")
+	ErrBad   = errors.New("the newest version did not work here, and is not tried again")
 )
 
 // Updater replaces the program that a client runs from.
@@ -62,31 +59,25 @@ type Updater struct {
 	Barred  func() bool // nothing is looked for now, unless the owner asks; nil: never
 }
 
-// TrustedKey is the key that releases must be signed with.
-func (u *Updater) TrustedKey(w Wishes) (k minisign.PublicKey, err error) {
-	switch {
-	case u.Key != "":
-		return ParseKey(u.Key)
-	case w.Key != "":
-		return ParseKey(w.Key)
-	}
-	return k, fmt.Errorf("%w. Name the publisher's once, from a place that you trust: sheaf client update --key KEY --from https://…", ErrNoKey)
-}
-
 // Able says what must be known before an update can be found, or nothing.
 func (u *Updater) Able(w Wishes) error {
 	_, err := u.source(w)
 	return err
 }
 
+// source returns where releases come from. A key that is built into the program takes precedence over the owner's key.
 func (u *Updater) source(w Wishes) (*Source, error) {
-	key, err := u.TrustedKey(w)
+	trusted := cmp.Or(u.Key, w.Key)
+	if trusted == "" {
+		return nil, errors.New("this program trusts no key, so it can take no update. Name the publisher's once, from a place that you trust: sheaf client update --key KEY --from https://…")
+	}
+	key, err := ParseKey(trusted)
 	if err != nil {
 		return nil, err
 	}
 	from := cmp.Or(w.From, u.From)
 	if from == "" {
-		return nil, fmt.Errorf("%w. Name the folder once: sheaf client update --from https://…", ErrNoPlace)
+		return nil, errors.New("nobody has said where releases are. Name the folder once: sheaf client update --from https://…")
 	}
 	return NewSource(from, key)
 }
@@ -226,15 +217,11 @@ func (s *Staged) blame(ctx context.Context, failed, oldFailed error) error {
 		return fmt.Errorf("version %s failed (%v), but version %s does not work here now either: %w", s.Version, failed, s.u.Version, oldFailed)
 	}
 	err := fmt.Errorf("version %s does not work here, and version %s goes on: %w", s.Version, s.u.Version, failed)
-	return errors.Join(err, s.refuse(failed))
-}
-
-func (s *Staged) refuse(why error) error {
-	return s.u.note(func(r *Record) {
+	return errors.Join(err, s.u.note(func(r *Record) {
 		r.Bad = slices.DeleteFunc(r.Bad, func(b Bad) bool { return b.Version.Compare(s.u.Version) < 0 })
-		r.Bad = append(r.Bad, Bad{s.Version, s.digest(), why.Error()})
+		r.Bad = append(r.Bad, Bad{s.Version, s.digest(), failed.Error()})
 		r.Bad = r.Bad[max(0, len(r.Bad)-maxBad):]
-	})
+	}))
 }
 
 func (u *Updater) note(change func(*Record)) error {
@@ -263,7 +250,7 @@ const glanceEvery = 2 * time.Second // how soon a running client sees what its o
 // Follow looks for updates when the owner asks, or by itself. It returns one that is ready when the client may end.
 func (u *Updater) Follow(ctx context.Context, free func() bool, random *rand.Rand, log *slog.Logger) *Staged {
 	u.sweep()
-	for first := true; rest(ctx); first = false {
+	for first := true; pace.Sleep(ctx, glanceEvery); first = false {
 		w, err := LoadWishes(u.Dir)
 		r, wrong := LoadRecord(u.Dir)
 		if err := errors.Join(err, wrong); err != nil {
@@ -304,7 +291,7 @@ func (u *Updater) Follow(ctx context.Context, free func() bool, random *rand.Ran
 				text = fmt.Sprintf("Version %s is ready. It takes over as soon as no task loses more than a minute's work by it.", staged.Version)
 				u.keep(log, func(r *Record) { r.Answered, r.Text, r.Failed, r.Ready = staged.asked, text, false, true })
 			}
-			for !free() && rest(ctx) { // it waits
+			for !free() && pace.Sleep(ctx, glanceEvery) { // it waits
 			}
 			if ctx.Err() == nil {
 				return staged
@@ -316,15 +303,6 @@ func (u *Updater) Follow(ctx context.Context, free func() bool, random *rand.Ran
 		return nil
 	}
 	return nil
-}
-
-func rest(ctx context.Context) bool {
-	select {
-	case <-ctx.Done():
-		return false
-	case <-time.After(glanceEvery):
-		return true
-	}
 }
 
 func (u *Updater) keep(log *slog.Logger, change func(*Record)) {

@@ -9,7 +9,7 @@ import (
 	"github.com/sheafgrid/sheaf/internal/gpu/gputest"
 )
 
-// lavapipe builds sheaf-gpu for a script, and shows it Mesa's card in software alone.
+// lavapipe builds sheaf-gpu for a script, and makes Mesa's software GPU the only GPU that the script can see.
 func lavapipe(ts *testscript.TestScript, _ bool, _ []string) {
 	helper := ts.MkAbs("sheaf-gpu")
 	if out, err := exec.Command("go", "build", "-o", helper, "../sheaf-gpu").CombinedOutput(); err != nil {

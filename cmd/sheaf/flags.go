@@ -11,20 +11,9 @@ import (
 	"github.com/alecthomas/kong"
 
 	"github.com/sheafgrid/sheaf/internal/quantity"
-	"github.com/sheafgrid/sheaf/internal/terminal"
 	"github.com/sheafgrid/sheaf/publisher"
 	"github.com/sheafgrid/sheaf/task"
 )
-
-// workFlag is counted instructions, written as in a job file: 1000000, 20M, 1G.
-type workFlag uint64
-
-// UnmarshalText reads the flag's value.
-func (w *workFlag) UnmarshalText(b []byte) error {
-	n, err := publisher.ParseWork(string(b))
-	*w = workFlag(n)
-	return err
-}
 
 // readBytes reads a flag of the type "bytes" into an integer: a size with a unit, or a plain number of bytes.
 func readBytes(ctx *kong.DecodeContext, target reflect.Value) error {
@@ -104,48 +93,4 @@ func readKey(ctx *kong.DecodeContext, target reflect.Value) error {
 	key, err := task.ParseKey(strings.TrimSpace(text))
 	target.Set(reflect.ValueOf(key))
 	return err
-}
-
-// sizeFlag is bytes, written as in a job file, such as 64MiB; a plain number is MiB.
-type sizeFlag uint64
-
-// UnmarshalText reads the flag's value.
-func (f *sizeFlag) UnmarshalText(b []byte) (err error) {
-	var n uint64
-	if mib, plain := strconv.ParseUint(string(b), 10, 64); plain == nil {
-		if n = mib << 20; n>>20 != mib {
-			return fmt.Errorf("%s MiB is out of range", b)
-		}
-	} else if n, err = publisher.ParseBytes(string(b)); err != nil {
-		return err
-	}
-	*f = sizeFlag(n)
-	return nil
-}
-
-// String is the size as the flag takes it, in the unit that makes it shortest.
-func (f sizeFlag) String() string {
-	n := uint64(f)
-	if n%(1<<20) == 0 {
-		return strconv.FormatUint(n>>20, 10)
-	}
-	text := strconv.FormatUint(n, 10) + "B"
-	for _, unit := range []struct {
-		name string
-		size uint64
-	}{{"kB", 1e3}, {"MB", 1e6}, {"GB", 1e9}, {"KiB", 1 << 10}} {
-		if t := strconv.FormatUint(n/unit.size, 10) + unit.name; n%unit.size == 0 && len(t) < len(text) {
-			text = t
-		}
-	}
-	return text
-}
-
-// checkMemory rounds memory up to whole pages, and refuses what no task may have.
-func (f *sizeFlag) checkMemory() error {
-	if *f == 0 || uint64(*f) > task.MaxMemory {
-		return terminal.Usagef("--memory %s: want 1 to %d MiB, or a size with its unit", f, task.MaxMemory>>20)
-	}
-	*f = (*f + task.WasmPage - 1) / task.WasmPage * task.WasmPage
-	return nil
 }

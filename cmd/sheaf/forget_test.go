@@ -18,6 +18,7 @@ import (
 	"time"
 
 	"github.com/sheafgrid/sheaf/coordinator"
+	"github.com/sheafgrid/sheaf/coordinator/admin"
 	"github.com/sheafgrid/sheaf/internal/fsutil"
 	"github.com/sheafgrid/sheaf/internal/lab/kernels"
 	"github.com/sheafgrid/sheaf/internal/lab/processes"
@@ -51,7 +52,7 @@ func coordinatorWithClock() {
 	first := flags.Bool("bootstrap", false, "")
 	err := flags.Parse(os.Args[2:])
 	if *first {
-		cfg.Bootstrap, err = (&coordinatorCommand{Data: cfg.Dir}).bootstrap()
+		cfg.Bootstrap, err = admin.Bootstrap(cfg.Dir, nil)
 	}
 	go func() {
 		for _, err := os.Stat(dayLater); err != nil; _, err = os.Stat(dayLater) {
@@ -241,7 +242,7 @@ func TestForgottenJobsLeaveBucketAndMirror(t *testing.T) {
 		os.WriteFile(filepath.Join(dir, "job.yaml"), []byte("name: noise\nprogram: noise.wasm\ninputs: [input]\nsplit: {range: {to: 1, step: 1}}\n"), 0o644)))
 	sheaf("job", "submit", dir)
 	m, err := mirror.Open(mirror.Config{
-		Dir: filepath.Join(dir, "mirror"), Space: mirror.MinSpace, Source: newMirrored(n.remote(&counting{bytes: map[string]int64{}})), Logger: slog.New(slog.DiscardHandler),
+		Dir: filepath.Join(dir, "mirror"), Space: mirror.MinSpace, Source: mirror.NewCluster(n.remote(&counting{bytes: map[string]int64{}})), Logger: slog.New(slog.DiscardHandler),
 	})
 	must(err)
 	defer m.Close()
@@ -266,18 +267,5 @@ func TestForgottenJobsLeaveBucketAndMirror(t *testing.T) {
 	sheaf("job", "forget", "noise", "--yes")
 	if inBucket, inMirror := daysLater(3); inBucket != 0 || inMirror != 0 {
 		t.Errorf("three days after it was forgotten, the bucket has %d bytes and the mirror %d blobs", inBucket, inMirror)
-	}
-}
-
-func TestUsageIsGroupedAndStaysText(t *testing.T) {
-	all := []protocol.Usage{
-		{Month: "2026-11", Account: task.Key{1}, Name: "=cmd|' /c calc'!A0", Project: "a", Jobs: 1, Disk: 10},
-		{Month: "2026-12", Account: task.Key{1}, Name: "=cmd|' /c calc'!A0", Project: "b", Jobs: 2, Work: 5, Transfer: 7},
-		{Month: "2026-12", Account: task.Key{2}, Name: "Ada; Bo", Project: "c", Jobs: 1, Disk: 20, Unmeasured: 1},
-	}
-	c, got := &operatorUsageCommand{By: []string{"account"}}, &strings.Builder{}
-	want := fmt.Sprintf("account,account_name,jobs,disk_bytes,work_credits,transfer_bytes,unmeasured_jobs\n%s,\"Ada; Bo\",1,20,0,0,1\n%s,'=cmd|' /c calc'!A0,3,10,5,7,0\n", task.Key{2}, task.Key{1})
-	if err := c.writeCSV(got, c.group(all)); err != nil || got.String() != want {
-		t.Errorf("got %v and\n%swant\n%s", err, got, want)
 	}
 }

@@ -6,6 +6,7 @@ import (
 	"path/filepath"
 
 	"github.com/sheafgrid/sheaf/internal/licenses"
+	"github.com/sheafgrid/sheaf/internal/userdir"
 	"github.com/sheafgrid/sheaf/publisher/cpython"
 )
 
@@ -13,7 +14,7 @@ type licensesCommand struct{}
 
 func (*licensesCommand) Run(a *app) error {
 	text := licenses.Text()
-	if runtime, err := (cpython.Tools{Cache: pythonTools(a, nil).Cache}).Runtime(a.Context); err == nil {
+	if runtime, err := (cpython.Tools{Cache: userdir.Cache()}).Runtime(a.Context); err == nil {
 		notices, _ := os.ReadFile(filepath.Join(filepath.Dir(runtime), "python-licenses.txt")) // a cluster's runtime has none
 		text += string(notices)
 	}

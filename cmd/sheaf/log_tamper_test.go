@@ -12,8 +12,9 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/sheafgrid/sheaf/coordinator/ledgerlog"
 	"github.com/sheafgrid/sheaf/coordinator/ledgerlog/audit"
+	"github.com/sheafgrid/sheaf/coordinator/ledgerlog/verify"
+	"github.com/sheafgrid/sheaf/internal/publiclog"
 	"github.com/sheafgrid/sheaf/internal/terminal"
 	"github.com/sheafgrid/sheaf/protocol"
 	"github.com/sheafgrid/sheaf/task"
@@ -101,41 +102,41 @@ var tampering = map[string]struct {
 	fault  string
 	change func(*forged)
 }{
-	"a byte of an entry": {ledgerlog.FaultEntry, func(f *forged) {
+	"a byte of an entry": {publiclog.FaultEntry, func(f *forged) {
 		f.onDisk(entriesFile, func(b []byte) []byte { b[len(b)-20] ^= 1; return b })
 	}},
-	"a byte of a tile": {ledgerlog.FaultTile, func(f *forged) {
+	"a byte of a tile": {publiclog.FaultTile, func(f *forged) {
 		f.onDisk(hashesFile, func(b []byte) []byte { b[99] ^= 1; return b })
 	}},
-	"a tile cut short": {ledgerlog.FaultTile, func(f *forged) { f.onDisk(hashesFile, func(b []byte) []byte { return b[:40] }) }},
-	"no tile":          {ledgerlog.FaultMissing, func(f *forged) { f.onDisk(hashesFile, func([]byte) []byte { return nil }) }},
-	"a bundle cut short": {ledgerlog.FaultBundle, func(f *forged) {
+	"a tile cut short": {publiclog.FaultTile, func(f *forged) { f.onDisk(hashesFile, func(b []byte) []byte { return b[:40] }) }},
+	"no tile":          {publiclog.FaultMissing, func(f *forged) { f.onDisk(hashesFile, func([]byte) []byte { return nil }) }},
+	"a bundle cut short": {publiclog.FaultBundle, func(f *forged) {
 		f.onDisk(entriesFile, func(b []byte) []byte { return b[:len(b)-3] })
 	}},
-	"an entry dropped from its bundle": {ledgerlog.FaultBundle, func(f *forged) {
+	"an entry dropped from its bundle": {publiclog.FaultBundle, func(f *forged) {
 		f.onDisk(entriesFile, splits(f.t, func(e [][]byte) [][]byte { return e[:len(e)-1] }))
 	}},
-	"an entry added to its bundle": {ledgerlog.FaultBundle, func(f *forged) {
+	"an entry added to its bundle": {publiclog.FaultBundle, func(f *forged) {
 		f.onDisk(entriesFile, splits(f.t, func(e [][]byte) [][]byte { return append(e, e[3]) }))
 	}},
-	"two entries swapped": {ledgerlog.FaultEntry, func(f *forged) {
+	"two entries swapped": {publiclog.FaultEntry, func(f *forged) {
 		f.onDisk(entriesFile, splits(f.t, func(e [][]byte) [][]byte { e[7], e[8] = e[8], e[7]; return e }))
 	}},
-	"signed by somebody else": {ledgerlog.FaultSignature, func(f *forged) { f.key = seed(2) }},
-	"a checkpoint with another size": {ledgerlog.FaultSignature, func(f *forged) {
+	"signed by somebody else": {publiclog.FaultSignature, func(f *forged) { f.key = seed(2) }},
+	"a checkpoint with another size": {publiclog.FaultSignature, func(f *forged) {
 		f.onDisk("checkpoint", func(b []byte) []byte { return bytes.Replace(b, []byte("\n20\n"), []byte("\n19\n"), 1) })
 	}},
-	"more entries than there can be": {ledgerlog.FaultCheckpoint, func(f *forged) { f.size = math.MaxInt64 }},
-	"more entries than there are":    {ledgerlog.FaultMissing, func(f *forged) { f.size = 1 << 39 }},
-	"the last entries taken back": {ledgerlog.FaultRewind, func(f *forged) {
+	"more entries than there can be": {publiclog.FaultCheckpoint, func(f *forged) { f.size = math.MaxInt64 }},
+	"more entries than there are":    {publiclog.FaultMissing, func(f *forged) { f.size = 1 << 39 }},
+	"the last entries taken back": {publiclog.FaultRewind, func(f *forged) {
 		f.earlier(honest(f.t))
 		f.entries = f.entries[:11]
 	}},
-	"another past": {ledgerlog.FaultFork, func(f *forged) {
+	"another past": {publiclog.FaultFork, func(f *forged) {
 		f.earlier(honest(f.t))
 		edit(f, 12, func(e *protocol.AnnouncedErratum) { *e = *corrects(18) })
 	}},
-	"an entry dropped, and signed again": {ledgerlog.FaultFork, func(f *forged) {
+	"an entry dropped, and signed again": {publiclog.FaultFork, func(f *forged) {
 		f.earlier(honest(f.t))
 		f.entries = append(slices.Delete(f.entries, 3, 4), said{at: 3 * day, what: broken(accounts(2), 1, 0)})
 	}},
@@ -286,7 +287,7 @@ func TestLogOnAWebServer(t *testing.T) {
 	server := httptest.NewServer(http.StripPrefix("/logs/one", http.FileServer(http.Dir(dir))))
 	defer server.Close()
 	out, code := verifyLog(t, "--json", "--server", server.URL+"/logs/one/")
-	var v logVerified
+	var v verify.Report
 	if err := json.Unmarshal([]byte(out), &v); err != nil || code != terminal.ExitInvalid || v.OK || v.Size != 20 || len(v.Problems) != 1 || v.Problems[0].Entry != 19 || v.Problems[0].Fault != audit.FaultDayOrder {
 		t.Errorf("exit %d, %v: %s", code, err, out)
 	}

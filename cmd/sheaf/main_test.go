@@ -34,6 +34,7 @@ import (
 	"github.com/sheafgrid/sheaf/internal/native"
 	"github.com/sheafgrid/sheaf/internal/sandbox"
 	"github.com/sheafgrid/sheaf/protocol"
+	"github.com/sheafgrid/sheaf/publisher/local"
 	"github.com/sheafgrid/sheaf/task"
 )
 
@@ -49,6 +50,7 @@ func needsLong(t *testing.T) {
 // TestMain lets scripts, and the processes they start, run this test binary as
 // the program itself.
 func TestMain(m *testing.M) {
+	local.Init()
 	if err := os.Setenv(sandbox.Urgent, "1"); err != nil { // other packages' tests run beside these
 		panic(err) // the name is a good one
 	}
@@ -68,9 +70,16 @@ func TestMain(m *testing.M) {
 // The scripts in testdata/script are the command line's stories: each line is
 // what a person types, with what must come back. $P1 to $P8 are free ports.
 func TestScripts(t *testing.T) {
-	var given sync.Map // no port is given to two scripts: one may use it long after it was found free
-	testscript.Run(t, testscript.Params{
-		Dir: filepath.Join("testdata", "script"),
+	testscript.Run(t, scriptsIn(filepath.Join("testdata", "script")))
+}
+
+// given holds the ports that scripts have been given. A script may use its port long after the port was found free.
+var given sync.Map
+
+// scriptsIn returns the environment and the commands for the scripts in dir.
+func scriptsIn(dir string) testscript.Params {
+	return testscript.Params{
+		Dir: dir,
 		Setup: func(e *testscript.Env) error {
 			for i := 1; i <= 8; {
 				port, err := freeport.Loopback(1)
@@ -138,7 +147,7 @@ func TestScripts(t *testing.T) {
 			"lavapipe":     lavapipe,
 			"image":        makeImage,
 		},
-	})
+	}
 }
 
 // certificates writes certificates for 127.0.0.1, good and bad, and has later commands trust their authority.

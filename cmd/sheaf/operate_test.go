@@ -5,6 +5,7 @@ import (
 	"cmp"
 	"context"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"io"
 	"log/slog"
@@ -13,10 +14,10 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
-	"sync/atomic"
 	"testing"
 	"time"
 
+	"github.com/sheafgrid/sheaf/coordinator/admin"
 	"github.com/sheafgrid/sheaf/coordinator/backup"
 	"github.com/sheafgrid/sheaf/internal/identity"
 	"github.com/sheafgrid/sheaf/internal/lab/bench"
@@ -238,16 +239,22 @@ func readAllThrough(t *testing.T, b *bench.LoadedCluster, p *processes.Process) 
 		t.Fatal(err)
 	}
 	r, err := remote.Open(remote.Config{
-		URLs: []string{p.URL}, Patience: time.Minute, Random: newRandom(), Logger: slog.New(slog.DiscardHandler), Transport: onlyTo{p.URL},
+		URLs: []string{p.URL}, Patience: time.Minute, Random: remote.NewRandom(), Logger: slog.New(slog.DiscardHandler), Transport: onlyTo{p.URL},
 	})
 	if err != nil {
 		t.Fatal(err)
 	}
 	defer r.Close()
-	if _, err := (&serverFlags{Timeout: time.Minute}).find(&app{Context: t.Context(), Stderr: io.Discard}, r, new(atomic.Value)); err != nil {
-		t.Fatal(err)
+	for deadline := time.Now().Add(time.Minute); ; time.Sleep(100 * time.Millisecond) {
+		_, err := r.Cluster(t.Context())
+		if err == nil {
+			break
+		}
+		if !errors.Is(err, remote.ErrUnreachable) || time.Now().After(deadline) {
+			t.Fatal(err)
+		}
 	}
-	if _, err := backup.Take(t.Context(), operatorSource{&session{Account: account.New(r, key)}}, filepath.Join(b.Dir, "through.backup"), nil); err != nil {
+	if _, err := backup.Take(t.Context(), admin.New(account.New(r, key)), filepath.Join(b.Dir, "through.backup"), nil); err != nil {
 		t.Fatal(err)
 	}
 }

@@ -39,7 +39,7 @@ func allWritten() []written {
 		{"rules", "projects: all\ncores: 2\nunless_running:\n  - größe\n", func(_ string, b []byte) (any, error) {
 			return rules.Parse(b, &plan.Machine{Cores: 2})
 		}},
-		{"policy", "vouchers: 3\nfloors:\n  civic: 5%\n", func(_ string, b []byte) (any, error) { return readPolicy(b, charter.Default()) }},
+		{"policy", "vouchers: 3\nfloors:\n  civic: 5%\n", func(_ string, b []byte) (any, error) { return policyfile.Read(b, charter.Default()) }},
 		{"trust scenario", "hosts: 50\ngroups:\n  - name: größe\n", func(_ string, b []byte) (any, error) { return trust.Parse(b) }},
 		{"fleet scenario", "days: 2\ncarbon:\n  DE: 100\n", func(_ string, b []byte) (any, error) { return utility.Parse(b) }},
 		{"machine", "mon-fri:\n  8:30: on, used\n", func(_ string, b []byte) (any, error) { return script.Parse(b, time.UTC) }},

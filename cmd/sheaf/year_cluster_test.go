@@ -13,6 +13,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/sheafgrid/sheaf/coordinator/ledgerlog/verify"
 	"github.com/sheafgrid/sheaf/examples"
 	"github.com/sheafgrid/sheaf/internal/identity"
 	"github.com/sheafgrid/sheaf/internal/lab/freeport"
@@ -50,7 +51,7 @@ type year struct {
 
 	jobs        []*yearJob
 	beforeBan   int // how many of them were submitted before
-	firstLog    logVerified
+	firstLog    verify.Report
 	times       []task.Millis // the cluster's, at the end of each month
 	lost, twice []string      // reports that were accepted and are gone; tasks that were credited twice
 }

@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/sheafgrid/sheaf/coordinator/ledgerlog/verify"
 	"github.com/sheafgrid/sheaf/protocol"
 	"github.com/sheafgrid/sheaf/task"
 )
@@ -135,11 +136,11 @@ func (y *year) keyIsRefused() {
 }
 
 func (y *year) logContinues() {
-	var whole, since logVerified
+	var whole, since verify.Report
 	y.ask(&whole, "log", "verify")
 	y.ask(&since, "log", "verify", "--since", "january.checkpoint", "--since-key", y.firstLog.Key)
 	y.promise(whole.OK && since.OK && y.firstLog.Size > 0 && whole.Size > y.firstLog.Size,
-		"The public log verifies, and its %s continue January's %d", entriesText(whole.Size), y.firstLog.Size)
+		"The public log verifies, and its %d entries continue January's %d", whole.Size, y.firstLog.Size)
 }
 
 func (y *year) ledgerBalances() {

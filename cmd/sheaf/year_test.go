@@ -41,7 +41,7 @@ func (y *year) january() {
 	y.untilAllAreDone()
 	y.sheaf("job", "fetch", first.id.String(), "--out", "january", "--account", scientistKey)
 	y.ask(&y.firstLog, "log", "verify", "--save", "january.checkpoint")
-	y.say("A scientist fetches her first job, and saves a checkpoint of the public log: %s.", entriesText(y.firstLog.Size))
+	y.say("A scientist fetches her first job, and saves a checkpoint of the public log: %d entries.", y.firstLog.Size)
 }
 
 func (y *year) february() {

@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"github.com/sheafgrid/sheaf/coordinator/ledgerlog"
+	"github.com/sheafgrid/sheaf/internal/publiclog"
 )
 
 // Whatever stands in the place of a file of a log, it is refused, unless it is the file.
@@ -36,11 +37,11 @@ func FuzzAnyFile(f *testing.F) {
 			same = bytes.Equal(b, other)
 			return other
 		}
-		r, err := ledgerlog.Open(t.Context(), source{log, change}, key)
+		r, err := publiclog.Open(t.Context(), source{log, change}, key)
 		if err == nil {
 			err = r.Entries(t.Context(), 0, r.Size, func(uint64, []byte) error { return nil })
 		}
-		if same != (err == nil) || err != nil && !errors.Is(err, ledgerlog.ErrWrong) {
+		if same != (err == nil) || err != nil && !errors.Is(err, publiclog.ErrWrong) {
 			t.Errorf("the same bytes: %v, and it is read with %v", same, err)
 		}
 	})

@@ -11,6 +11,7 @@ import (
 
 	"github.com/sheafgrid/sheaf/coordinator/ledgerlog"
 	"github.com/sheafgrid/sheaf/coordinator/state"
+	"github.com/sheafgrid/sheaf/internal/publiclog"
 	"github.com/sheafgrid/sheaf/protocol"
 	"github.com/sheafgrid/sheaf/storage"
 	"github.com/sheafgrid/sheaf/task"
@@ -106,22 +107,22 @@ func (s source) Read(ctx context.Context, path string, limit int64) (b []byte, e
 		b = s.change(path, b)
 	}
 	if err == nil && int64(len(b)) > limit { // as Folder does
-		err = fmt.Errorf("%w: %s has %d bytes, at most %d were wanted", ledgerlog.ErrWrong, path, len(b), limit)
+		err = fmt.Errorf("%w: %s has %d bytes, at most %d were wanted", publiclog.ErrWrong, path, len(b), limit)
 	}
 	return b, err
 }
 
-func open(t *testing.T, log *ledgerlog.Log, change func(string, []byte) []byte) (*ledgerlog.Reader, error) {
+func open(t *testing.T, log *ledgerlog.Log, change func(string, []byte) []byte) (*publiclog.Reader, error) {
 	t.Helper()
 	key, err := log.Key()
 	if err != nil {
 		t.Fatal(err)
 	}
-	return ledgerlog.Open(t.Context(), source{log, change}, key)
+	return publiclog.Open(t.Context(), source{log, change}, key)
 }
 
 // readAll reads every entry, and proves each in both ways.
-func readAll(t *testing.T, r *ledgerlog.Reader, key string) {
+func readAll(t *testing.T, r *publiclog.Reader, key string) {
 	t.Helper()
 	var tree task.Tree
 	err := r.Entries(t.Context(), 0, r.Size, func(i uint64, e []byte) error {
@@ -136,7 +137,7 @@ func readAll(t *testing.T, r *ledgerlog.Reader, key string) {
 		if err != nil {
 			return err
 		}
-		p, err := ledgerlog.OpenProof(proof.Text(), key)
+		p, err := publiclog.OpenProof(proof.Text(), key)
 		if err == nil && (p.Index != i || !bytes.Equal(p.Entry, e) || p.Checkpoint != r.Checkpoint) {
 			err = fmt.Errorf("the proof of entry %d is read as %+v", i, p)
 		}
@@ -152,7 +153,7 @@ func readAll(t *testing.T, r *ledgerlog.Reader, key string) {
 func TestLogIsReadAndProved(t *testing.T) {
 	n := newNode(t)
 	log := ledgerlog.New(n, n)
-	var before []ledgerlog.Checkpoint
+	var before []publiclog.Checkpoint
 	for _, step := range []struct{ releases, bundles int }{{0, 0}, {1, 0}, {254 - begun, 0}, {1, 0}, {0, 1}, {1, 0}, {600, 0}, {0, 1}, {0, 1}} {
 		n.release(step.releases)
 		for range step.bundles {
@@ -185,7 +186,7 @@ func TestLogIsReadAndProved(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if err := r.Extends(t.Context(), ledgerlog.Checkpoint{Origin: r.Origin, Size: r.Size + 1}); !errors.Is(err, ledgerlog.ErrWrong) {
+	if err := r.Extends(t.Context(), publiclog.Checkpoint{Origin: r.Origin, Size: r.Size + 1}); !errors.Is(err, publiclog.ErrWrong) {
 		t.Errorf("a log that has lost an entry: %v", err)
 	}
 }
@@ -212,7 +213,7 @@ func TestChangedLogIsRefused(t *testing.T) {
 			if err == nil {
 				err = r.Entries(t.Context(), 0, r.Size, func(uint64, []byte) error { return nil })
 			}
-			if !met || !errors.Is(err, ledgerlog.ErrWrong) {
+			if !met || !errors.Is(err, publiclog.ErrWrong) {
 				t.Fatalf("%s was changed (%v), and the log read with %v", file, met, err)
 			}
 		}
@@ -238,7 +239,7 @@ func TestChangedProofIsRefused(t *testing.T) {
 		for _, bit := range []byte{1, 32} {
 			changed := bytes.Clone(text)
 			changed[i] ^= bit
-			if p, err := ledgerlog.OpenProof(changed, key); !errors.Is(err, ledgerlog.ErrWrong) {
+			if p, err := publiclog.OpenProof(changed, key); !errors.Is(err, publiclog.ErrWrong) {
 				t.Errorf("with byte %d changed it is read as %+v, %v", i, p, err)
 			}
 		}
@@ -261,15 +262,15 @@ func TestCheckpointOfAnotherLog(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	_, err = ledgerlog.OpenCheckpoint(signed, key)
-	expectFault(t, err, ledgerlog.FaultOther)
+	_, err = publiclog.OpenCheckpoint(signed, key)
+	expectFault(t, err, publiclog.FaultOther)
 	own, err := ledgerlog.New(one, one).Checkpoint()
 	if err != nil {
 		t.Fatal(err)
 	}
 	own[len(own)-10] ^= 1
-	_, err = ledgerlog.OpenCheckpoint(own, key)
-	expectFault(t, err, ledgerlog.FaultSignature)
+	_, err = publiclog.OpenCheckpoint(own, key)
+	expectFault(t, err, publiclog.FaultSignature)
 }
 
 func TestTilesHaveOneName(t *testing.T) {
@@ -310,10 +311,10 @@ func TestKeyFollowsFromTheSecret(t *testing.T) {
 		t.Fatal(err)
 	}
 	renewed, _ := other.Key()
-	if _, err := ledgerlog.OpenCheckpoint(signed, renewed); !errors.Is(err, ledgerlog.ErrWrong) {
+	if _, err := publiclog.OpenCheckpoint(signed, renewed); !errors.Is(err, publiclog.ErrWrong) {
 		t.Errorf("a checkpoint of before the restore is taken for one of after it: %v", err)
 	}
-	if _, err := ledgerlog.OpenCheckpoint(signed, first+"\n"); err != nil {
+	if _, err := publiclog.OpenCheckpoint(signed, first+"\n"); err != nil {
 		t.Error(err)
 	}
 	if _, err := ledgerlog.New(&node{s: state.New()}, a).Checkpoint(); !protocol.HasCode(err, protocol.CodeOverloaded) {

@@ -10,22 +10,23 @@ import (
 
 	"github.com/sheafgrid/sheaf/coordinator/ledgerlog"
 	"github.com/sheafgrid/sheaf/coordinator/state"
+	"github.com/sheafgrid/sheaf/internal/publiclog"
 	"github.com/sheafgrid/sheaf/task/charter"
 )
 
-func mirror(t *testing.T, log *ledgerlog.Log, dir string, change func(string, []byte) []byte) (ledgerlog.Mirrored, error) {
+func mirror(t *testing.T, log *ledgerlog.Log, dir string, change func(string, []byte) []byte) (publiclog.Mirrored, error) {
 	t.Helper()
 	key, err := log.Key()
 	if err != nil {
 		t.Fatal(err)
 	}
-	return ledgerlog.Mirror(t.Context(), source{log, change}, key, ledgerlog.Folder(dir), func(uint64, uint64) {})
+	return publiclog.Mirror(t.Context(), source{log, change}, key, publiclog.Folder(dir), func(uint64, uint64) {})
 }
 
 // expectFault wants an error that names what is wrong.
 func expectFault(t *testing.T, err error, fault string) {
 	t.Helper()
-	var w *ledgerlog.Wrong
+	var w *publiclog.Wrong
 	if !errors.As(err, &w) || w.Fault != fault || !strings.Contains(err.Error(), fault) {
 		t.Errorf("got %v, want a %s", err, fault)
 	}
@@ -44,14 +45,14 @@ func TestMirrorIsALog(t *testing.T) {
 			t.Fatalf("the copy had %d entries, %v; want %d", m.Before, err, had)
 		}
 		had = m.Size
-		r, err := ledgerlog.Open(t.Context(), ledgerlog.Folder(dir), key)
+		r, err := publiclog.Open(t.Context(), publiclog.Folder(dir), key)
 		if err != nil || r.Size != had {
 			t.Fatalf("the copy is read as %+v, %v", r, err)
 		}
 		readAll(t, r, key)
 	}
 	again := t.TempDir()
-	if _, err := ledgerlog.Mirror(t.Context(), ledgerlog.Folder(dir), key, ledgerlog.Folder(again), func(uint64, uint64) {}); err != nil {
+	if _, err := publiclog.Mirror(t.Context(), publiclog.Folder(dir), key, publiclog.Folder(again), func(uint64, uint64) {}); err != nil {
 		t.Error(err)
 	}
 	if parts, _ := filepath.Glob(filepath.Join(dir, "tile", "*", "*.p")); len(parts) != 3 {
@@ -76,10 +77,10 @@ func TestMirrorGoesOn(t *testing.T) {
 		return b
 	}
 	key, _ := log.Key()
-	if _, err := ledgerlog.Mirror(ctx, source{log, count}, key, ledgerlog.Folder(dir), func(uint64, uint64) {}); err == nil {
+	if _, err := publiclog.Mirror(ctx, source{log, count}, key, publiclog.Folder(dir), func(uint64, uint64) {}); err == nil {
 		t.Fatal("it was not interrupted")
 	}
-	if _, err := ledgerlog.Open(t.Context(), ledgerlog.Folder(dir), key); err == nil {
+	if _, err := publiclog.Open(t.Context(), publiclog.Folder(dir), key); err == nil {
 		t.Error("half a copy can be read as a log")
 	}
 	if _, err := mirror(t, log, dir, count); err != nil || read != 5 {
@@ -101,14 +102,14 @@ func TestMirrorKeepsWhatContradicts(t *testing.T) {
 	short := newNode(t)
 	short.release(300)
 	_, err := mirror(t, ledgerlog.New(short, short), dir, nil)
-	expectFault(t, err, ledgerlog.FaultRewind)
+	expectFault(t, err, publiclog.FaultRewind)
 
 	other := newNode(t)
 	other.release(300 - begun)
 	other.apply(&state.Admit{Request: other.request(operator), Project: "p", Class: charter.Education})
 	other.release(199)
 	_, err = mirror(t, ledgerlog.New(other, other), dir, nil)
-	expectFault(t, err, ledgerlog.FaultFork)
+	expectFault(t, err, publiclog.FaultFork)
 	if !strings.Contains(err.Error(), "entry 300 is another one") {
 		t.Errorf("the first entry that differs is number 300: %v", err)
 	}
@@ -120,7 +121,7 @@ func TestMirrorKeepsWhatContradicts(t *testing.T) {
 		if !strings.Contains(e, "500-") {
 			continue
 		}
-		r, err := ledgerlog.Open(t.Context(), ledgerlog.Folder(e), key)
+		r, err := publiclog.Open(t.Context(), publiclog.Folder(e), key)
 		if err == nil {
 			err = r.Entries(t.Context(), 300, 301, func(uint64, []byte) error { return nil })
 		}
@@ -154,7 +155,7 @@ func TestMirrorLeavesWhatWasChanged(t *testing.T) {
 		t.Fatal(err)
 	}
 	_, err = mirror(t, log, dir, nil)
-	expectFault(t, err, ledgerlog.FaultCopy)
+	expectFault(t, err, publiclog.FaultCopy)
 	if now, _ := os.ReadFile(path); string(now) != string(b) {
 		t.Error("it was written over")
 	}
@@ -164,7 +165,7 @@ func TestMirrorLeavesWhatWasChanged(t *testing.T) {
 		t.Fatal(err)
 	}
 	_, err = mirror(t, ledgerlog.New(renewed, renewed), dir, nil)
-	expectFault(t, err, ledgerlog.FaultOther)
+	expectFault(t, err, publiclog.FaultOther)
 }
 
 // files lists a folder's files with their lengths.

@@ -61,6 +61,10 @@ contents:
   - src: SECURITY.md
     dst: /usr/share/doc/sheaf/SECURITY.md
     file_info: {mode: 0644}
+  - src: ${SHARE}/
+    dst: /usr/share
+    expand: true
+    file_info: {mode: 0644}
   - src: docs/
     dst: /usr/share/doc/sheaf/docs
     file_info: {mode: 0644}

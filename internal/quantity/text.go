@@ -97,3 +97,20 @@ func Printable(s string) string {
 		return c
 	}, s)
 }
+
+// SizeFlagText returns the shortest exact spelling of a size for a flag in which a plain number means MiB.
+func SizeFlagText(n uint64) string {
+	if n%(1<<20) == 0 {
+		return strconv.FormatUint(n>>20, 10)
+	}
+	text := strconv.FormatUint(n, 10) + "B"
+	for _, unit := range []struct {
+		name string
+		size uint64
+	}{{"kB", 1e3}, {"MB", 1e6}, {"GB", 1e9}, {"KiB", 1 << 10}} {
+		if t := strconv.FormatUint(n/unit.size, 10) + unit.name; n%unit.size == 0 && len(t) < len(text) {
+			text = t
+		}
+	}
+	return text
+}

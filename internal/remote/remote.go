@@ -414,3 +414,6 @@ func (s *Session) call(ctx context.Context, purpose protocol.Purpose, payload an
 	}
 	return reply.Done, nil
 }
+
+// NewRandom returns a generator that spreads requests over time. Nothing secret depends on it.
+func NewRandom() *rand.Rand { return rand.New(rand.NewPCG(rand.Uint64(), rand.Uint64())) }

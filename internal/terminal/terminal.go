@@ -214,3 +214,23 @@ func InRange(flag string, n, least, most int64, unit string) error {
 func OutliveReaders() {
 	signal.Notify(make(chan os.Signal, 1), syscall.SIGPIPE)
 }
+
+// Warn writes a remark to standard error, with or without --json.
+func (a *Terminal) Warn(format string, args ...any) {
+	fmt.Fprintf(a.Stderr, "sheaf: "+format+"\n", args...)
+}
+
+// DrawEvery is the shortest time between two updates of a progress bar.
+const DrawEvery = 100 * time.Millisecond
+
+// ReadingBar is like Progress, for the bytes of files that are being read.
+func (a *Terminal) ReadingBar() (tell func(read, all int64), end func()) {
+	draw, end := a.ProgressIn(func(n uint64) string { return quantity.BytesText(int64(n)) })
+	drawn := time.Now()
+	return func(read, all int64) {
+		if now := time.Now(); now.Sub(drawn) >= DrawEvery {
+			drawn = now
+			draw(uint64(read), uint64(all))
+		}
+	}, end
+}

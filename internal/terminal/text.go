@@ -6,8 +6,12 @@ import (
 	"path/filepath"
 	"regexp"
 	"strings"
+	"time"
 	"unicode"
 	"unicode/utf8"
+
+	"github.com/sheafgrid/sheaf/internal/quantity"
+	"github.com/sheafgrid/sheaf/task"
 )
 
 // textWidth is how wide text is that is folded for people.
@@ -87,4 +91,14 @@ func Printable(s string) string {
 func Round(v float64, digits int) float64 {
 	p := math.Pow10(digits)
 	return math.Round(v*p) / p
+}
+
+// DateText formats a cluster time in UTC.
+func DateText(t task.Millis) string {
+	return time.UnixMilli(int64(t)).UTC().Format(time.DateTime)
+}
+
+// MillisText formats a duration that is given in milliseconds, rounded to seconds.
+func MillisText(ms uint64) string {
+	return quantity.DurationText((time.Duration(min(ms, math.MaxInt64/1_000_000)) * time.Millisecond).Round(time.Second))
 }

@@ -1,14 +1,16 @@
-// Package account does at a cluster what the owner of a key may do there: create projects, publish programs and submit
-// jobs.
+// Package account connects to a cluster and sends requests in the name of a publisher or an operator. It is not an API;
+// programs use package cluster.
 package account
 
 import (
+	"bytes"
 	"cmp"
 	"context"
 	"crypto/ed25519"
 	"errors"
 	"fmt"
 	"io"
+	"log/slog"
 
 	"github.com/sheafgrid/sheaf/internal/identity"
 	"github.com/sheafgrid/sheaf/internal/quantity"
@@ -22,13 +24,14 @@ import (
 type Account struct {
 	Remote *remote.Remote
 	Key    ed25519.PrivateKey // nil: it can only read what is public
+	Config Config             // set by Connect
 
 	session *remote.Session
 }
 
 // New returns the account that a key belongs to.
 func New(r *remote.Remote, key ed25519.PrivateKey) *Account {
-	return &Account{Remote: r, Key: key, session: r.NewSession(key)}
+	return &Account{Remote: r, Key: key, Config: Config{Logger: slog.New(slog.DiscardHandler)}, session: r.NewSession(key)}
 }
 
 // Name is the account's public name.
@@ -37,6 +40,34 @@ func (a *Account) Name() string { return identity.Name(protocol.PublicKey(a.Key)
 // Call sends a numbered request.
 func (a *Account) Call(ctx context.Context, purpose protocol.Purpose, payload any) (*protocol.Done, error) {
 	return a.session.Call(ctx, purpose, payload)
+}
+
+// CheckUpgraded rejects a cluster that still has coordinators of the first release. They know neither roles nor bans,
+// and their answers would look as if they were not coordinators at all.
+func (a *Account) CheckUpgraded(ctx context.Context) error {
+	v, err := a.Remote.Cluster(ctx)
+	if err == nil && v.NewestMeter == 0 { // unlike the cluster's version, it is right from a new cluster's first moment
+		return errors.New("some coordinators of this cluster are too old for this command; upgrade all of them first")
+	}
+	return err
+}
+
+// CallUpgraded is Call for requests that the first release does not know.
+func (a *Account) CallUpgraded(ctx context.Context, purpose protocol.Purpose, payload any) (*protocol.Done, error) {
+	if err := a.CheckUpgraded(ctx); err != nil {
+		return nil, err
+	}
+	return a.Call(ctx, purpose, payload)
+}
+
+// UploadProgram uploads and publishes a program. Errors refer to it by the name file.
+func (a *Account) UploadProgram(ctx context.Context, project, app, file string, p *publisher.Program) (*protocol.Done, error) {
+	digest := task.Sum(p.Module)
+	open := func() (io.ReadCloser, error) { return io.NopCloser(bytes.NewReader(p.Module)), nil }
+	if err := a.Remote.Upload(ctx, a.Key, protocol.PathBlobs, digest, int64(len(p.Module)), open); err != nil {
+		return nil, fmt.Errorf("uploading %s: %w", file, err)
+	}
+	return a.Publish(ctx, project, app, digest, p.Meter)
 }
 
 // Publish signs and publishes an uploaded program.
@@ -64,9 +95,12 @@ func (a *Account) Submit(ctx context.Context, plan *publisher.Plan, within task.
 	return a.submit(ctx, protocol.PurposeSubmit, protocol.Submit{Project: plan.Project, Spec: protocol.EncodeSpec(&plan.Spec), Within: within, Keep: plan.Keep})
 }
 
-// SubmitChain is Submit for a chain.
-func (a *Account) SubmitChain(ctx context.Context, plan *publisher.ChainPlan, say func(format string, args ...any)) (task.JobID, error) {
+// SubmitChain is Submit for a chain. If the chain is an ordinary job, it is submitted as a job; only then does within apply.
+func (a *Account) SubmitChain(ctx context.Context, plan *publisher.ChainPlan, within task.Millis, say func(format string, args ...any)) (task.JobID, error) {
 	plan.Project = cmp.Or(plan.Project, a.Name())
+	if job := plan.Job(); job != nil {
+		return a.Submit(ctx, job, within, say)
+	}
 	if err := a.provide(ctx, plan.Project, plan.Blobs, say); err != nil {
 		return task.JobID{}, err
 	}

@@ -17,6 +17,7 @@ import (
 	"strings"
 
 	"github.com/sheafgrid/sheaf/internal/boinc"
+	"github.com/sheafgrid/sheaf/internal/fsutil"
 	"github.com/sheafgrid/sheaf/task"
 )
 
@@ -38,6 +39,7 @@ type project struct {
 	unlisted bool              // nothing says which files of a loose folder are the application's
 	wrapper  *element          // job.xml; nil without one
 	input    *element
+	workunit *element // the input template's <workunit>
 	output   *element
 	jobs     []job
 }
@@ -71,6 +73,7 @@ func read(ctx context.Context, from Source) (p *project, err error) {
 	if p.output, err = p.template(ctx, "output", p.OutputTemplate, "result", "_out", "_result"); err != nil {
 		return nil, err
 	}
+	p.workunit = p.input.first("workunit")
 	return p, p.readJobs(ctx)
 }
 
@@ -78,7 +81,7 @@ func read(ctx context.Context, from Source) (p *project, err error) {
 func folders(dir string) (names []string) {
 	entries, _ := os.ReadDir(dir)
 	for _, e := range entries {
-		if info, err := os.Stat(filepath.Join(dir, e.Name())); err == nil && info.IsDir() && e.Name()[0] != '.' {
+		if fsutil.IsDir(filepath.Join(dir, e.Name())) && e.Name()[0] != '.' {
 			names = append(names, e.Name())
 		}
 	}
@@ -232,7 +235,8 @@ func parseJobs(text string) (jobs []job, err error) {
 			}
 			rest = rest[1:]
 		}
-		if jobs = append(jobs, j); len(jobs) > task.MaxRows {
+		jobs = append(jobs, j)
+		if len(jobs) > task.MaxRows {
 			return nil, fmt.Errorf("it has more than %d jobs; import them in parts", task.MaxRows)
 		}
 	}

@@ -9,7 +9,6 @@ import (
 	"path/filepath"
 	"regexp"
 	"slices"
-	"strconv"
 	"strings"
 
 	"github.com/sheafgrid/sheaf/internal/fsutil"
@@ -37,7 +36,7 @@ type Import struct {
 	inputs     map[string]string // paths, by their names under /in
 	stdin      string
 	lines      [][]string // the arguments of each task
-	obstacles  Obstacles
+	obstacles  []string
 }
 
 // Read reads an application. Where its files are good and it cannot run in Sheaf, the error is Obstacles.
@@ -47,7 +46,8 @@ func Read(ctx context.Context, from Source) (*Import, error) {
 		return nil, err
 	}
 	m := &Import{App: p.App, Tasks: len(p.jobs), Notes: []string{}, project: p, inputs: map[string]string{}}
-	if m.readWrapper(); len(m.obstacles) == 0 {
+	m.readWrapper()
+	if len(m.obstacles) == 0 {
 		if err := m.readProgram(ctx); err != nil {
 			return nil, err
 		}
@@ -56,7 +56,7 @@ func Read(ctx context.Context, from Source) (*Import, error) {
 		m.reviewTemplates()
 	}
 	if len(m.obstacles) > 0 {
-		return nil, m.obstacles
+		return nil, Obstacles(m.obstacles)
 	}
 	return m, nil
 }
@@ -70,7 +70,7 @@ func addOnce(list *[]string, format string, args ...any) {
 func (m *Import) note(format string, args ...any) { addOnce(&m.Notes, format, args...) }
 
 func (m *Import) refuse(format string, args ...any) {
-	addOnce((*[]string)(&m.obstacles), format, args...)
+	addOnce(&m.obstacles, format, args...)
 }
 
 const useContainer = "Put it into a container image (docs/use/containers.md)."
@@ -164,7 +164,7 @@ var resolved = regexp.MustCompile(`boinc_resolve\(([^)]*)\)`)
 
 func (m *Import) readCommandLines() {
 	for _, j := range m.project.jobs {
-		line := cmp.Or(j.commandLine, m.project.input.first("workunit").text("command_line"))
+		line := cmp.Or(j.commandLine, m.project.workunit.text("command_line"))
 		if m.step != nil && line != "" && !m.step.has("append_cmdline_args") {
 			m.note("The jobs' own command lines are left out, as the wrapper does without <append_cmdline_args/>.")
 			line = ""
@@ -176,7 +176,9 @@ func (m *Import) readCommandLines() {
 				m.refuse("The command line uses %s, which tasks do not have. Name files by their logical names, and use no graphics card.", macro)
 			}
 		}
-		if m.lines = append(m.lines, words(line)); len(m.lines[0]) != len(m.lines[len(m.lines)-1]) {
+		args := words(line)
+		m.lines = append(m.lines, args)
+		if len(args) != len(m.lines[0]) {
 			m.refuse("The jobs' command lines have different numbers of words. Give all jobs the same flags, or import each kind by itself.")
 		}
 	}
@@ -186,7 +188,7 @@ func (m *Import) readCommandLines() {
 // create_work, the order in the template counts, and not <number> or <file_number>.
 func (m *Import) inputsOf(j job) map[string]string {
 	infos, given, names := m.project.input.all("file_info"), j.files, map[string]string{}
-	for i, ref := range m.project.input.first("workunit").all("file_ref") {
+	for i, ref := range m.project.workunit.all("file_ref") {
 		name, physical := ref.text("open_name"), ""
 		switch {
 		case i < len(infos) && infos[i].text("physical_name") != "":
@@ -279,8 +281,9 @@ func (m *Import) addInput(name, physical string) {
 	case len(m.inputs) >= task.MaxInputs:
 		m.refuse("The jobs have more than %d input files. Import them in parts, or join the files and cut them with split.lines (docs/use/jobs.md).", task.MaxInputs)
 	default:
-		if m.inputs[name] = m.project.locate(physical); m.inputs[name] == "" {
-			m.inputs[name] = physical
+		path = m.project.locate(physical)
+		m.inputs[name] = cmp.Or(path, physical)
+		if path == "" {
 			m.refuse("The input %q is neither in %s nor in its folder download. Put it there, or list each job's files with --jobs.", physical, m.project.Dir)
 		}
 	}
@@ -308,11 +311,11 @@ func rename(line []string, paths map[string]string) {
 }
 
 func (m *Import) reviewTemplates() {
-	unit := m.project.input.first("workunit")
-	if bound := unit.number("rsc_memory_bound"); bound > float64(task.MaxMemory) {
-		m.note("A task has at most 4 GiB of memory, and the template asks for %s GiB.", strconv.FormatFloat(bound/(1<<30), 'f', 1, 64))
+	bound := m.project.workunit.number("rsc_memory_bound")
+	if bound > float64(task.MaxMemory) {
+		m.note("A task has at most 4 GiB of memory, and the template asks for %.1f GiB.", bound/(1<<30))
 	}
-	if unit.number("rsc_memory_bound") > 0 {
+	if bound > 0 {
 		m.note("BOINC lets a job take more memory than rsc_memory_bound, and Sheaf does not. If tasks run out of it, raise limits.memory.")
 	}
 	if m.project.unlisted {

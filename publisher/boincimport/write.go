@@ -15,7 +15,6 @@ import (
 	"slices"
 	"strconv"
 	"strings"
-	"time"
 
 	"github.com/sheafgrid/sheaf/internal/fsutil"
 	"github.com/sheafgrid/sheaf/publisher"
@@ -91,51 +90,50 @@ func (m *Import) Handle() string {
 	return cmp.Or(strings.Trim(name[:min(len(name), task.MaxHandleBytes)], "-"), "imported")
 }
 
+// jobFile returns the text of the job file, with paths relative to dir. table says whether the jobs come from a table.
 func (m *Import) jobFile(dir string, args []string, table bool) []byte {
-	b := fmt.Appendf(nil, "# Imported from BOINC.\nname: %q\napp: %q\n", m.App, m.Handle())
+	var b []byte
+	write := func(format string, args ...any) { b = fmt.Appendf(b, format, args...) }
+	write("# Imported from BOINC.\nname: %q\napp: %q\n", m.App, m.Handle())
 	if m.InImage {
-		b = fmt.Appendf(b, "image: %s\ncommand: [/%s]\n", imageName, inImage)
+		write("image: %s\ncommand: [/%s]\n", imageName, inImage)
 	} else {
-		b = fmt.Appendf(b, "program: %q\n", relative(dir, m.Program))
+		write("program: %q\n", relative(dir, m.Program))
 	}
 	for i, a := range args {
 		args[i] = strconv.Quote(a)
 	}
 	if len(args) > 0 {
-		b = fmt.Appendf(b, "args: [%s]\n", strings.Join(args, ", "))
+		write("args: [%s]\n", strings.Join(args, ", "))
 	}
 	if len(m.inputs) > 0 {
-		b = append(b, "inputs:\n"...)
+		write("inputs:\n")
 	}
 	for _, name := range slices.Sorted(maps.Keys(m.inputs)) {
-		b = fmt.Appendf(b, "  - {path: %q, file: %q}\n", name, relative(dir, m.inputs[name]))
+		write("  - {path: %q, file: %q}\n", name, relative(dir, m.inputs[name]))
 	}
 	if m.stdin != "" {
-		b = fmt.Appendf(b, "stdin: %q\n", m.stdin)
+		write("stdin: %q\n", m.stdin)
 	}
 	if table {
-		b = fmt.Appendf(b, "split: {table: %s}\n", tableName)
+		write("split: {table: %s}\n", tableName)
 	} else {
-		b = append(b, "split: {range: {to: 1, step: 1}} # one task\n"...)
+		write("split: {range: {to: 1, step: 1}} # one task\n")
 	}
-	return m.appendLimits(m.appendCheck(b))
-}
-
-func (m *Import) appendCheck(b []byte) []byte {
-	unit := m.project.input.first("workunit")
+	unit := m.project.workunit
 	quorum := min(math.Ceil(cmp.Or(unit.number("min_quorum"), 2)), task.MaxReplicate)
-	b = fmt.Appendf(b, "check:\n  replicate: %.0f # min_quorum, or else 2\n", quorum)
+	write("check:\n  replicate: %.0f # min_quorum, or else 2\n", quorum)
 	if most := unit.number("max_total_results"); most > 0 {
-		b = fmt.Appendf(b, "  max_attempts: %.0f # max_total_results\n", min(max(most, quorum), task.MaxAttempts))
+		write("  max_attempts: %.0f # max_total_results\n", min(max(most, quorum), task.MaxAttempts))
 	}
-	return b
+	return m.appendLimits(b)
 }
 
 // appendLimits takes the defaults of create_work where the templates say nothing.
 func (m *Import) appendLimits(b []byte) []byte {
 	const mebibyte, day = 1 << 20, 24 * 3600
-	unit := m.project.input.first("workunit")
-	longest := (time.Duration(task.MaxDeadline) * time.Millisecond).Seconds()
+	unit := m.project.workunit
+	longest := float64(task.MaxDeadline) / 1000
 	deadline := math.Ceil(min(cmp.Or(unit.number("delay_bound"), 7*day), longest))
 	cpu := math.Ceil(min(cmp.Or(unit.number("rsc_fpops_bound")/1e9, day), deadline))
 	wall := math.Ceil(min(cmp.Or(m.step.number("time_limit"), deadline), deadline))

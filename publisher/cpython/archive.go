@@ -132,8 +132,8 @@ func (c compiler) compile(ctx context.Context, name string, files Files) (*zip.R
 	if kept := c.cached(key); kept != nil {
 		return openZip(kept)
 	}
-	if len(b) >= slowToCompile {
-		c.say("compiling %s for the sandbox; this is done once", name)
+	if len(b) >= slowToCompile && c.Say != nil {
+		c.Say("compiling %s for the sandbox; this is done once", name)
 	}
 	if b, err = c.Run(ctx, c.runtime, []string{"-c", precompileSource}, Files{"sources.zip": b}); err != nil {
 		return nil, err

@@ -16,6 +16,7 @@ import (
 
 // Build compiles the runtime with deploy/python/build.sh from recipe into the cache. The script
 // shows its progress on stderr, and may ask a question if stdin is a terminal. Finished steps survive an interruption.
+// Cancelling ctx stops the script and the compilers that it has started.
 func (t Tools) Build(ctx context.Context, recipe fs.FS, stdin io.Reader, stderr io.Writer) error {
 	switch {
 	case runtime.GOOS != "linux":
@@ -34,6 +35,7 @@ func (t Tools) Build(ctx context.Context, recipe fs.FS, stdin io.Reader, stderr 
 	path := filepath.Join(t.Cache, RuntimeName)
 	script := exec.CommandContext(ctx, "sh", filepath.Join(dir, "deploy", "python", "build.sh"), path)
 	script.Stdin, script.Stderr, script.WaitDelay = stdin, stderr, time.Second
+	script.Cancel = func() error { return terminateTree(script.Process) }
 	if err := script.Run(); err != nil {
 		return fmt.Errorf("%s was not built (%w). %s", RuntimeName, cmp.Or(ctx.Err(), err), otherSources)
 	}

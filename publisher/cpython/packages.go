@@ -18,6 +18,8 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+
+	"github.com/sheafgrid/sheaf/internal/fsutil"
 )
 
 // Bounds on one package. The sandbox holds it in memory while it is compiled.
@@ -44,7 +46,7 @@ func (t Tools) sources(ctx context.Context, dir string, packages []string) ([]so
 		}
 		wheel := strings.HasSuffix(name, ".whl")
 		switch {
-		case isDir(local):
+		case fsutil.IsDir(local):
 			places, err := folderPlaces(local)
 			if err != nil {
 				return nil, fmt.Errorf("%s: %w", name, err)
@@ -79,7 +81,7 @@ func folderPlaces(dir string) (map[string]string, error) {
 	if has("__init__.py") || !has("pyproject.toml") && !has("setup.py") {
 		return map[string]string{filepath.Base(dir): dir}, nil
 	}
-	if src := filepath.Join(dir, "src"); isDir(src) {
+	if src := filepath.Join(dir, "src"); fsutil.IsDir(src) {
 		dir = src
 	}
 	entries, err := os.ReadDir(dir)
@@ -196,7 +198,8 @@ func (c *contents) add(fsys fs.FS, root, as string) error {
 		}
 		defer f.Close()
 		c.files[name], err = io.ReadAll(io.LimitReader(f, maxPackageBytes-c.size+1))
-		if c.size += int64(len(c.files[name])); c.size > maxPackageBytes || len(c.files) > maxPackageFiles {
+		c.size += int64(len(c.files[name]))
+		if c.size > maxPackageBytes || len(c.files) > maxPackageFiles {
 			return fmt.Errorf("it has more than %d MiB or %d files; move its data to the job's inputs", maxPackageBytes>>20, maxPackageFiles)
 		}
 		return err

@@ -46,12 +46,6 @@ type Tools struct {
 	Say func(format string, args ...any)
 }
 
-func (t Tools) say(format string, args ...any) {
-	if t.Say != nil {
-		t.Say(format, args...)
-	}
-}
-
 // Runtime returns the path of the runtime: $SHEAF_PYTHON, the one installed with this program, or the one in the cache.
 func (t Tools) Runtime(ctx context.Context) (string, error) {
 	if path := os.Getenv("SHEAF_PYTHON"); path != "" {
@@ -94,9 +88,4 @@ func programDir() string {
 func isFile(path string) bool {
 	info, err := os.Stat(path)
 	return err == nil && info.Mode().IsRegular()
-}
-
-func isDir(path string) bool {
-	info, err := os.Stat(path)
-	return err == nil && info.IsDir()
 }

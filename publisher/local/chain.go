@@ -50,7 +50,8 @@ func OpenChain(plan *publisher.ChainPlan, journals, dir string) (c *Chain, err e
 	c = &Chain{plan: plan, journals: journals, passing: dir == "", ends: map[string]*publisher.JobFolder{}}
 	m := publisher.ChainManifest{Project: cmp.Or(plan.Project, "local")}
 	id := task.Sum(protocol.EncodeChain(&plan.Chain))
-	if copy(m.Chain[:], id[:]); c.passing {
+	copy(m.Chain[:], id[:])
+	if c.passing {
 		dir = filepath.Join(journals, chainPrefix+task.Sum([]byte(m.Project+"/"+plan.Chain.Name)).Short())
 		if err := os.MkdirAll(journals, 0o700); err != nil {
 			return nil, fmt.Errorf("results cannot be kept in %s: %w", journals, err)
@@ -70,7 +71,8 @@ const chainPrefix = "chain-"
 
 // Close gives the folder up. One that nobody has asked for is removed, unless it is to be kept.
 func (c *Chain) Close(keep bool) error {
-	if c.Folder.Close(); c.passing && !keep {
+	c.Folder.Close()
+	if c.passing && !keep {
 		return os.RemoveAll(c.Folder.Dir)
 	}
 	return nil
@@ -88,7 +90,8 @@ func (c *Chain) Run(ctx context.Context, runner sandbox.Runner, cores int, w Wat
 			}
 			dir := c.Folder.JobDir(i, r.Number)
 			var err error
-			if r.Reused = holds(ctx, dir, plan); !r.Reused {
+			r.Reused = holds(ctx, dir, plan)
+			if !r.Reused {
 				err = c.compute(ctx, runner, cores, plan, dir, r, w)
 			}
 			if err == nil {
@@ -97,17 +100,45 @@ func (c *Chain) Run(ctx context.Context, runner sandbox.Runner, cores int, w Wat
 			if err != nil {
 				return fmt.Errorf("%s: %w", r, err)
 			}
+			c.Folder.Add(i, publisher.ManifestRound{Job: r.Manifest.Job})
 			if err := w.Round(r); err != nil {
 				return err
 			}
-			c.Folder.Add(i, publisher.ManifestRound{Job: r.Manifest.Job})
 			c.ends[s.Name], roots[i] = r.JobFolder, append(roots[i], r.Roots())
-			if more = c.goesOn(r); c.Stop != nil {
+			more = c.goesOn(r)
+			if c.Stop != nil {
 				return c.Folder.Finish(ctx, "stopped", task.Digest{})
 			}
 		}
 	}
 	return c.Folder.Finish(ctx, "done", task.ChainRoot(roots))
+}
+
+// Status returns the chain's progress. While Run is active, only a Watcher may call it.
+func (c *Chain) Status() publisher.Status {
+	m := &c.Folder.Manifest
+	v := protocol.JobView{Job: m.Chain, Name: m.Name, Project: m.Project, State: m.State, ResultRoot: m.ResultRoot, Chain: &protocol.ChainView{AllSteps: len(m.Steps)}}
+	for i, s := range c.Folder.Chain.Steps {
+		v.Chain.Rounds += len(m.Steps[i].Rounds)
+		v.Chain.MaxRounds += int(max(1, s.Rounds))
+	}
+	if c.Stop != nil {
+		v.SetStop(c.Stop)
+	}
+	return publisher.StatusOf(v)
+}
+
+// LastJob returns the latest finished job of a step, or nil.
+func (c *Chain) LastJob(step string) *publisher.JobFolder { return c.ends[step] }
+
+// FailedFinalStep returns the first of publisher.FinalSteps that has failed tasks, or "".
+func (c *Chain) FailedFinalStep() string {
+	for _, step := range publisher.FinalSteps(c.Folder.Chain) {
+		if job := c.ends[step]; job != nil && job.Failure != "" {
+			return step
+		}
+	}
+	return ""
 }
 
 // String names the job for people.

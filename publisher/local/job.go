@@ -1,8 +1,8 @@
-// Package local runs a whole job on this machine, without a cluster.
+// Package local runs jobs and chains on this machine, without a cluster. Programs use Init, New and Machine, which
+// implements publisher.Backend. The other names serve the sheaf command, and may change.
 //
-// It promises the results and roots that a cluster would give: tasks are made, laid out and limited in the same way.
-// Each is computed once, since nobody here has a reason to lie. Job.Run owns the goroutines that it starts, and each
-// program runs in the sandbox. The package opens no connection.
+// The results and roots are the same as on a cluster, because tasks are created, laid out and limited in the same way.
+// Each task is computed once, in the sandbox. The package opens no network connection.
 package local
 
 import (
@@ -33,7 +33,7 @@ type Job struct {
 
 	project string
 	journal *journal
-	done    bool
+	state   publisher.State
 }
 
 // Open prepares a job. Its results are kept below the folder journals until it is closed.
@@ -41,7 +41,7 @@ func Open(plan *publisher.Plan, journals string) (j *Job, err error) {
 	if n := plan.Spec.Count(0); n > table.MaxRows {
 		return nil, fmt.Errorf("the job has %s tasks, and one machine takes %s; let each task do more, or submit the job to a cluster", quantity.Grouped(n), quantity.Grouped(table.MaxRows))
 	}
-	j = &Job{Spec: plan.Spec, Files: NewFiles(plan), project: cmp.Or(plan.Project, "local")}
+	j = &Job{Spec: plan.Spec, Files: NewFiles(plan), project: cmp.Or(plan.Project, "local"), state: publisher.Running}
 	computeOnce(&j.Spec)
 	name := task.Sum(protocol.EncodeSpec(&j.Spec))
 	copy(j.ID[:], name[:])
@@ -81,7 +81,8 @@ func (j *Job) Run(ctx context.Context, runner sandbox.Runner, cores int, ended f
 				}
 				mu.Lock()
 				defer mu.Unlock()
-				if j.Results[level][i] = r; reused {
+				j.Results[level][i] = r
+				if reused {
 					j.Reused++
 				}
 				return ended(level, i, r)
@@ -91,7 +92,7 @@ func (j *Job) Run(ctx context.Context, runner sandbox.Runner, cores int, ended f
 			return cmp.Or(ctx.Err(), err)
 		}
 	}
-	j.done = true
+	j.state = publisher.Done
 	return nil
 }
 

@@ -1,11 +1,13 @@
 package local
 
 import (
+	"cmp"
 	"context"
 	"io"
 
 	"github.com/sheafgrid/sheaf/protocol"
 	"github.com/sheafgrid/sheaf/publisher"
+	"github.com/sheafgrid/sheaf/publisher/table"
 	"github.com/sheafgrid/sheaf/task"
 )
 
@@ -33,24 +35,41 @@ func (j *Job) Save(ctx context.Context, dir string) error {
 	return err
 }
 
+// Table returns a row for each task, with the results so far.
+func (j *Job) Table(ctx context.Context, reader table.Reader) (t table.Table, err error) {
+	t.Rows, err = table.Rows(j.ID, &j.Spec, j.Files.Blobs(ctx))
+	for i, r := range j.Results[0] {
+		if err == nil && r != nil {
+			err = cmp.Or(ctx.Err(), r.ReadRow(&t.Rows[i], reader))
+		}
+	}
+	return t, err
+}
+
+// ReadRow puts the result into its task's row.
+func (r *Result) ReadRow(row *table.Row, reader table.Reader) error {
+	return reader.ReadOutputs(row, table.Result{Exit: r.Exit, Why: r.Why}, r.Outputs, func(k int) (io.Reader, error) { return r.output(k), nil })
+}
+
 // source answers a fetch. A job that is computed once has neither errata nor lots.
 type source struct{ job *Job }
 
 func (source) Cluster(context.Context) (task.ClusterID, error) { return task.ClusterID{}, nil }
 
-func (s source) Job(context.Context, task.JobID) (protocol.JobView, error) {
-	j := s.job
-	v := protocol.JobView{Job: j.ID, Project: j.project, State: "running", AllLevels: j.Spec.Levels()}
+func (s source) Job(context.Context, task.JobID) (protocol.JobView, error) { return s.job.view(), nil }
+
+func (j *Job) view() protocol.JobView {
+	v := protocol.JobView{Job: j.ID, Name: j.Spec.Name, Project: j.project, State: string(j.state), AllLevels: j.Spec.Levels()}
 	for level := range v.AllLevels {
 		v.Levels = append(v.Levels, protocol.LevelView{Level: level, Tasks: j.Spec.Count(level)})
 	}
-	if j.done {
-		v.State, v.ResultRoot = "done", j.Root(0)
+	if j.state == publisher.Done {
+		v.ResultRoot = j.Root(0)
 		if v.AllLevels > 1 {
 			v.ReduceRoot = j.Root(v.AllLevels - 1)
 		}
 	}
-	return v, nil
+	return v
 }
 
 func (s source) Spec(context.Context, task.JobID) ([]byte, error) {

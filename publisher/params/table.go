@@ -135,6 +135,11 @@ func newTableReader(text string) *tableReader {
 	return r
 }
 
+// notef adds a note for the table's author.
+func (r *tableReader) notef(format string, args ...any) {
+	r.Notes = append(r.Notes, fmt.Sprintf(format, args...))
+}
+
 func (r *tableReader) line() int {
 	line, _ := r.csv.FieldPos(0)
 	return r.skipped + line
@@ -144,7 +149,7 @@ func (r *tableReader) line() int {
 func (r *tableReader) next() ([]string, error) {
 	for {
 		row, err := r.csv.Read()
-		if wrong := (*csv.ParseError)(nil); errors.As(err, &wrong) {
+		if wrong, ok := errors.AsType[*csv.ParseError](err); ok {
 			return nil, fmt.Errorf(`line %d: a quotation mark is not closed, or stands within a value; put the whole value in quotes, and double those inside: "5"" disk"`, r.skipped+wrong.StartLine)
 		}
 		if err != nil {
@@ -179,7 +184,7 @@ func (r *tableReader) header() (err error) {
 		}
 		name := strings.Join(strings.Fields(notInName.ReplaceAllString(title, " ")), "_")
 		if name != title {
-			r.Notes = append(r.Notes, fmt.Sprintf("the column %q is called {%s}", quantity.Clip(title, 80), quantity.Clip(name, 80)))
+			r.notef("the column %q is called {%s}", quantity.Clip(title, 80), quantity.Clip(name, 80))
 		}
 		r.Columns = append(r.Columns, task.Column{Name: name})
 	}
@@ -207,7 +212,7 @@ func (r *tableReader) add(row []string) error {
 		case v == "":
 		case k == 0: // as pandas and R number their rows
 			if r.Rows == 0 {
-				r.Notes = append(r.Notes, "the first column has no name, and is left out")
+				r.notef("the first column has no name, and is left out")
 			}
 		default:
 			return fmt.Errorf("the value %q is in no column that the first row names; write fractions with a point, put values with a %q in quotes, and delete any title above the names", quantity.Clip(v, 40), r.csv.Comma)
@@ -241,7 +246,8 @@ func (r *tableReader) value(v string) (string, error) {
 		}
 	}
 	if r.csv.Comma == ';' && !r.points && withThousands.MatchString(v) {
-		r.points, r.Notes = true, append(r.Notes, fmt.Sprintf("line %d: programs get %s with its point; leave that out if it marks thousands", r.line(), v))
+		r.points = true
+		r.notef("line %d: programs get %s with its point; leave that out if it marks thousands", r.line(), v)
 	}
 	for _, c := range v {
 		if !unicode.IsPrint(c) {
@@ -257,7 +263,8 @@ func (r *tableReader) value(v string) (string, error) {
 		v, note = pointed, "it has decimal commas, so programs get %s as %s"
 	}
 	if !r.commas {
-		r.commas, r.Notes = true, append(r.Notes, fmt.Sprintf(note, quantity.Clip(written, 40), quantity.Clip(pointed, 40)))
+		r.commas = true
+		r.notef(note, quantity.Clip(written, 40), quantity.Clip(pointed, 40))
 	}
 	return v, nil
 }
@@ -268,7 +275,7 @@ func (r *tableReader) finish() (Table, error) {
 	}
 	for i, c := range r.Columns {
 		if k := r.kinds[i]; k.line > 0 && 2*k.numbers >= r.Rows {
-			r.Notes = append(r.Notes, fmt.Sprintf("line %d: %s is %q, and a number in other rows; programs get it as it is", k.line, c.Name, quantity.Clip(k.other, 40)))
+			r.notef("line %d: %s is %q, and a number in other rows; programs get it as it is", k.line, c.Name, quantity.Clip(k.other, 40))
 		}
 	}
 	r.Seal()

@@ -126,7 +126,8 @@ func (p *Plot) gather(lines []table.Line, x, y, by *table.Column) (err error) {
 			p.drawn++
 		}
 	}
-	if p.unused = all - p.drawn; p.drawn == 0 {
+	p.unused = all - p.drawn
+	if p.drawn == 0 {
 		return ErrEmpty
 	}
 	return nil
@@ -202,7 +203,8 @@ func (p *Plot) bin() {
 	x.low, x.high = first, first+float64(len(heights))*width
 	x.pad(0.02)
 	p.y = axis{name: "rows", log: strings.Contains(p.Log, "y")}
-	if p.y.high = p.y.scaled(1.08 * float64(slices.Max(heights))); p.y.log {
+	p.y.high = p.y.scaled(1.08 * float64(slices.Max(heights)))
+	if p.y.log {
 		p.y.low = p.y.scaled(0.5)
 	}
 }
@@ -264,7 +266,8 @@ func (p *Plot) Numbers() (head []string, rows [][]string) {
 			rows = append(rows, row)
 		}
 	}
-	switch head = line(p.By, p.X, "rows"); {
+	head = line(p.By, p.X, "rows")
+	switch {
 	case p.Y == "":
 		return head, rows
 	case means:

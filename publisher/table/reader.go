@@ -71,6 +71,27 @@ func (r Reader) Read(row *Row, result Result) error {
 	return nil
 }
 
+// ReadOutputs is Read for a result whose streams are among a task's output files. It calls open with the index of each
+// file that the row needs, reads that file to its end, and closes it if it is an io.Closer. After an error, the row is
+// unchanged.
+func (r Reader) ReadOutputs(row *Row, result Result, files task.OutputList, open func(file int) (io.Reader, error)) (err error) {
+	for k, f := range files {
+		stream := &result.Stdout
+		if f.Name == task.OutputStderr && result.Exit != 0 {
+			stream = &result.Stderr
+		} else if f.Name != task.OutputStdout {
+			continue
+		}
+		if *stream, err = open(k); err != nil {
+			return err
+		}
+		if closer, ok := (*stream).(io.Closer); ok {
+			defer closer.Close()
+		}
+	}
+	return r.Read(row, result)
+}
+
 func (r Reader) parse(row *Row, text string) {
 	all := records(text)
 	if r.Pattern != nil {

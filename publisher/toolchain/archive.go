@@ -8,6 +8,8 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+
+	"github.com/sheafgrid/sheaf/internal/fsutil"
 )
 
 // indexArchives replaces each library that has no index of its symbols by a copy in scratch that has one. GNU ar cannot
@@ -46,7 +48,7 @@ func archiveOf(arg string, folders []string) string {
 	if name, ok := strings.CutPrefix(arg, "-l"); ok {
 		for _, folder := range folders {
 			path := filepath.Join(folder, "lib"+name+".a")
-			if _, err := os.Stat(path); err == nil {
+			if fsutil.Exists(path) {
 				return path
 			}
 		}

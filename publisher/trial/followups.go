@@ -2,12 +2,12 @@ package trial
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"os"
 	"path/filepath"
-	"slices"
 	"time"
 
 	"github.com/sheafgrid/sheaf/internal/sandbox"
@@ -28,13 +28,11 @@ func (t *trial) compare(ctx context.Context, samples []*Sample) error {
 			if r.Err != nil || r.Exit != first.Exit || r.Outputs.Digest() == first.Outputs.Digest() {
 				continue
 			}
-			t.tell(Progress{All: 1})
 			said, err := t.examine(ctx, c.Comparison(t.share(r), t.share(first)))
 			if err != nil {
 				return fmt.Errorf("comparing results of task %d: %w", s.Index, err)
 			}
 			r.Equal, r.Differs = said == "", said
-			t.tell(Progress{Done: 1})
 		}
 		for i := range s.Runs[1:] {
 			s.Runs[1+i].Contents = nil
@@ -54,11 +52,9 @@ func (t *trial) prove(ctx context.Context, samples []*Sample) (err error) {
 		if r.Err != nil || r.Exit != 0 {
 			continue
 		}
-		t.tell(Progress{All: 1})
 		if s.Refused, err = t.examine(ctx, p.Proof(&s.task, t.share(r))); err != nil {
 			return fmt.Errorf("checking the result of task %d: %w", s.Index, err)
 		}
-		t.tell(Progress{Done: 1})
 	}
 	return nil
 }
@@ -71,24 +67,22 @@ func (t *trial) share(r *Run) task.OutputList {
 	return r.Outputs
 }
 
-// examine runs a program that says whether results are right. It returns what it says, and nothing where they are.
+// examine runs the job's comparison or proof program. It returns the program's objection, or "" if it accepts the results.
 func (t *trial) examine(ctx context.Context, e task.Exam) (said string, err error) {
+	t.tell(Progress{All: 1})
+	defer t.tell(Progress{Done: 1})
 	q, err := t.files.Exam(ctx, e)
 	if err != nil {
 		return "", err
 	}
-	runner := t.Runner
-	runner.Engine = t.Engines[0]
-	o, err := runner.Run(ctx, q, func(sandbox.Progress) { t.tell(Progress{}) })
+	o, err := t.execute(ctx, t.Engines[0], q)
 	switch {
 	case ctx.Err() != nil:
 		return "", ctx.Err()
 	case err != nil:
 		return fmt.Sprintf("it could not be run: %v", err), nil
-	case o.Exit != 0 && o.Diagnostic != "":
-		return o.Diagnostic, nil
 	case o.Exit != 0:
-		return o.Exit.String(), nil
+		return cmp.Or(o.Diagnostic, o.Exit.String()), nil
 	}
 	return "", nil
 }
@@ -148,7 +142,8 @@ func (t *trial) reduceGroups(ctx context.Context, level uint8, groups [][]*Run) 
 // saved, as when a machine is switched off, and goes on from there.
 func (t *trial) restart(ctx context.Context, samples []*Sample, engines []sandbox.Engine) error {
 	for _, s := range samples {
-		if !canBeSaved(s.request.Module) || s.CPU() == 0 || s.First().Exit != 0 {
+		info, err := wasm.Inspect(s.request.Module)
+		if err != nil || SavedBy(&info) == "" || s.CPU() == 0 || s.First().Exit != 0 {
 			continue
 		}
 		t.tell(Progress{All: len(engines)})
@@ -167,14 +162,6 @@ func (t *trial) restart(ctx context.Context, samples []*Sample, engines []sandbo
 	return nil
 }
 
-// canBeSaved reports whether a program runs in steps, or keeps checkpoints of its own.
-func canBeSaved(module []byte) bool {
-	info, err := wasm.Inspect(module)
-	return err == nil && (info.Steps || slices.ContainsFunc(info.Imports, func(in wasm.Import) bool {
-		return in.Module == wasm.SheafModule && in.Name == wasm.CheckpointedImport
-	}))
-}
-
 // restartOnce ends a run when it is first saved, at the soonest after every, and has it go on.
 func (t *trial) restartOnce(ctx context.Context, s *Sample, e sandbox.Engine, every time.Duration) (Run, error) {
 	dir, err := os.MkdirTemp("", "sheaf-trial-")
@@ -187,15 +174,14 @@ func (t *trial) restartOnce(ctx context.Context, s *Sample, e sandbox.Engine, ev
 	run := Run{Engine: e}
 	q, fetched := counting(s.request)
 	q.Checkpoint = &sandbox.Checkpoint{Path: filepath.Join(dir, "state"), Every: max(time.Microsecond, every), Kept: end}
-	runner := t.Runner
-	runner.Engine = e
-	run.Outcome, run.Err = runner.Run(first, q, func(sandbox.Progress) { t.tell(Progress{}) })
+	run.Outcome, run.Err = t.execute(first, e, q)
 	saved := first.Err() != nil && ctx.Err() == nil
 	if saved && (run.Err == nil || errors.Is(run.Err, context.Canceled)) { // a quick program finishes before it is stopped
 		run.Restarted = true
-		run.Outcome, run.Err = runner.Run(ctx, q, func(sandbox.Progress) { t.tell(Progress{}) })
+		run.Outcome, run.Err = t.execute(ctx, e, q)
 	}
-	if run.Fetched = fetched(); t.Plan.Spec.Compare == nil {
+	run.Fetched = fetched()
+	if t.Plan.Spec.Compare == nil {
 		run.Contents = nil
 	}
 	return run, ctx.Err()

@@ -1,13 +1,13 @@
-// Package trial runs some tasks of a job on this machine, each several times on each engine, so that its publisher can
-// judge whether it is fit for volunteers before they compute it.
+// Package trial tries programs and jobs on this machine before volunteers compute them. Inspect examines a program
+// without running it. Try runs a sample of a job's tasks, several times on each engine. Judge decides from those runs
+// whether the job is fit for volunteers, and Report.Quote estimates what it would cost on a cluster.
 //
-// It promises that a program sees what it will see on a volunteer's machine: tasks are made as a coordinator makes
-// them, laid out as a client lays them out, and meet the same limits. A reduction runs on what the tasks left. What
-// came of it is told, not judged. A program that can be saved is also ended in between, and goes on from its
-// checkpoint.
+// A program sees exactly what it will see on a volunteer's machine: tasks are split as a coordinator splits them, are
+// laid out as a client lays them out, and have the same limits. A reduction runs on the outputs of the sampled tasks. A
+// program that supports checkpoints is also interrupted and resumed.
 //
-// Try owns the goroutines that it starts, and each program runs in a process of its own (package sandbox). It opens no
-// connection, and writes nothing but checkpoints, to a temporary folder that it removes.
+// Try owns the goroutines that it starts, and each program runs in its own process (package sandbox). Try opens no
+// connection, and writes only checkpoints, to a temporary directory that it removes.
 package trial
 
 import (
@@ -147,9 +147,7 @@ func (t *trial) measure(ctx context.Context, samples []*Sample) error {
 	t.tell(Progress{All: 1})
 	q := samples[i].request
 	q.Limits.Work, q.Limits.Wall = min(q.Limits.Work, task.MaxWork/beyond)*beyond, patience
-	runner := t.Runner
-	runner.Engine = t.Engines[0]
-	o, err := runner.Run(ctx, q, func(sandbox.Progress) { t.tell(Progress{}) })
+	o, err := t.execute(ctx, t.Engines[0], q)
 	if ctx.Err() != nil {
 		return ctx.Err()
 	}
@@ -164,10 +162,8 @@ func (t *trial) measure(ctx context.Context, samples []*Sample) error {
 func choose(count uint64, n int) []uint64 {
 	n = int(min(count, uint64(max(1, n))))
 	list := make([]uint64, n)
-	for i := range list {
-		if i > 0 {
-			list[i] = uint64(i) * (count - 1) / uint64(n-1)
-		}
+	for i := 1; i < n; i++ {
+		list[i] = uint64(i) * (count - 1) / uint64(n-1)
 	}
 	return list
 }
@@ -251,6 +247,13 @@ func (t *trial) runOnce(ctx context.Context, s *Sample, run *Run) error {
 	return nil
 }
 
+// execute runs a request on an engine, and keeps the progress display alive meanwhile.
+func (t *trial) execute(ctx context.Context, e sandbox.Engine, q sandbox.Request) (sandbox.Outcome, error) {
+	runner := t.Runner
+	runner.Engine = e
+	return runner.Run(ctx, q, func(sandbox.Progress) { t.tell(Progress{}) })
+}
+
 func (t *trial) tell(more Progress) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -299,22 +302,20 @@ func (t *trial) sample(ctx context.Context, level uint8, i uint64, page []byte) 
 	return s, err
 }
 
-// counting counts the bytes of inputs that a client would fetch: of large ones only the pieces that are read.
+// counting returns a copy of a request that counts the input bytes that a client would download. For a large input,
+// only the pieces that the program reads are counted.
 func counting(q sandbox.Request) (counted sandbox.Request, fetched func() int64) {
-	n := new(atomic.Int64)
-	inputs := make([]sandbox.InputFile, len(q.Inputs))
+	var n atomic.Int64
+	q.Inputs = slices.Clone(q.Inputs)
 	for i, in := range q.Inputs {
 		if in.Piece == nil {
 			n.Add(in.Size)
-		} else {
-			piece := in.Piece
-			in.Piece = func(ctx context.Context, k int64, b []byte) error {
-				n.Add(int64(len(b)))
-				return piece(ctx, k, b)
-			}
+			continue
 		}
-		inputs[i] = in
+		q.Inputs[i].Piece = func(ctx context.Context, k int64, b []byte) error {
+			n.Add(int64(len(b)))
+			return in.Piece(ctx, k, b)
+		}
 	}
-	q.Inputs = inputs
 	return q, n.Load
 }

@@ -1,6 +1,6 @@
 // Package audit checks what the entries of a cluster's public log say.
 //
-// That the log is the one that was signed, package ledgerlog proves. But a cluster can sign what cannot be: that a task
+// That the log is the one that was signed, package publiclog proves. But a cluster can sign what cannot be: that a task
 // was final twice, a root that does not follow from its parts, a share that was not what was promised. Audit reads the
 // entries in their order, and reports each that contradicts itself, or one before it.
 //

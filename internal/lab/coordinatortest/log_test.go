@@ -10,9 +10,9 @@ import (
 	"time"
 
 	"github.com/sheafgrid/sheaf/coordinator/backup"
-	"github.com/sheafgrid/sheaf/coordinator/ledgerlog"
 	"github.com/sheafgrid/sheaf/coordinator/state"
 	"github.com/sheafgrid/sheaf/internal/lab/coordinatortest"
+	"github.com/sheafgrid/sheaf/internal/publiclog"
 	"github.com/sheafgrid/sheaf/protocol"
 	"github.com/sheafgrid/sheaf/task"
 )
@@ -86,7 +86,7 @@ func TestPublicLogIsKept(t *testing.T) {
 		}
 
 		key := string(c.Get(protocol.PathLog + "key"))
-		r, err := ledgerlog.Open(t.Context(), logAt{c, c.Nodes[0]}, key)
+		r, err := publiclog.Open(t.Context(), logAt{c, c.Nodes[0]}, key)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -97,7 +97,7 @@ func TestPublicLogIsKept(t *testing.T) {
 			if n.Running() == nil {
 				continue
 			}
-			r, err := ledgerlog.Open(t.Context(), logAt{c, n}, key)
+			r, err := publiclog.Open(t.Context(), logAt{c, n}, key)
 			if err == nil {
 				err = r.Extends(t.Context(), before)
 			}

@@ -9,9 +9,9 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/sheafgrid/sheaf/coordinator/ledgerlog"
 	"github.com/sheafgrid/sheaf/coordinator/state"
 	"github.com/sheafgrid/sheaf/internal/lab/coordinatortest"
+	"github.com/sheafgrid/sheaf/internal/publiclog"
 	"github.com/sheafgrid/sheaf/protocol"
 	"github.com/sheafgrid/sheaf/publisher"
 	"github.com/sheafgrid/sheaf/task"
@@ -43,7 +43,7 @@ func (f fetched) Keys(ctx context.Context, epochs []uint32) (publisher.ProvedKey
 		if err != nil {
 			return keys, err
 		}
-		r, err := ledgerlog.Open(ctx, logAt{f.c, f.c.LeaderNode()}, keys.Log)
+		r, err := publiclog.Open(ctx, logAt{f.c, f.c.LeaderNode()}, keys.Log)
 		if err != nil {
 			return keys, err
 		}
@@ -57,7 +57,7 @@ func (f fetched) Keys(ctx context.Context, epochs []uint32) (publisher.ProvedKey
 }
 
 func openProof(proof []byte, logKey string) ([]byte, error) {
-	p, err := ledgerlog.OpenProof(proof, logKey)
+	p, err := publiclog.OpenProof(proof, logKey)
 	if err != nil {
 		return nil, err
 	}

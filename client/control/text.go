@@ -1,0 +1,71 @@
+package control
+
+import (
+	"cmp"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/sheafgrid/sheaf/client/plan"
+	"github.com/sheafgrid/sheaf/internal/quantity"
+	"github.com/sheafgrid/sheaf/internal/terminal"
+)
+
+// Remedies tells the owner what would make a waiting client compute, for each reason to wait.
+var Remedies = map[plan.Code]string{
+	plan.CodePaused:    "To go on: sheaf client resume",
+	plan.CodeNoProject: "To let one compute here: sheaf client allow PROJECT",
+	plan.CodeNoCores:   "To offer some: sheaf client set cores=2",
+	plan.CodeNoMemory:  "To offer some: sheaf client set memory_mib=1024",
+	plan.CodeInUse:     "To compute meanwhile, too: sheaf client set cores_in_use=1",
+	plan.CodeBattery:   "To compute on battery, too: sheaf client set on_battery=50",
+	plan.CodeVolume:    "To let more through: sheaf client set network_mib_per_day=1000, or any",
+	plan.CodeMetered:   "To transfer over such networks, too: sheaf client set metered=yes",
+	plan.CodeLoad:      "To compute beside them: sheaf client set others_percent=any",
+	plan.CodeCrowded:   "To compute beside them: sheaf client set others_percent=any",
+	plan.CodeHeat:      "To let them get hotter: sheaf client set celsius=90, or any",
+	plan.CodePrograms:  "To compute beside it: sheaf client set unless_running=",
+	plan.CodeHours:     "To compute at any time: sheaf client set hours=",
+	plan.CodePower:     "To take any power: sheaf client set power_below=any power_hours=any",
+	plan.CodeSun:       "To compute without the sun, too: sheaf client set solar_watts=any",
+	plan.CodeUnknown:   "To see which setting needs it, and to change it: sheaf client set",
+	plan.CodeFinishing: "To take new work again: sheaf client resume",
+}
+
+// ProjectsText lists the allowed projects, including their permission to run native programs and their weights.
+func (r Rules) ProjectsText() string {
+	text := cmp.Or(strings.Join(r.Projects, ", "), "none")
+	if r.All {
+		text = "all"
+	}
+	if len(r.Native) > 0 {
+		text += "; native programs of " + strings.Join(r.Native, ", ")
+	}
+	if len(r.Weights) > 0 {
+		text += "; by weight, " + WeightsText(r.Weights)
+	}
+	return text
+}
+
+// WeightsText formats the weights of projects, as in "a 3, b 2, others 1".
+func WeightsText(weights map[string]int) (text string) {
+	for _, p := range slices.Sorted(maps.Keys(weights)) {
+		text += fmt.Sprintf("%s %d, ", p, weights[p])
+	}
+	return text + "others 1"
+}
+
+// SecondsText formats a duration from a status, rounded to whole seconds.
+func SecondsText(seconds float64) string {
+	return quantity.DurationText(time.Duration(seconds+0.5) * time.Second)
+}
+
+// Summary describes the GPU's activity in one line.
+func (c *Card) Summary() string {
+	if c.Name == "" {
+		return c.Text
+	}
+	return fmt.Sprintf("%s, %s so far. %s", c.Name, terminal.Plural(c.Products, "product"), c.Text)
+}

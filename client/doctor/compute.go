@@ -1,0 +1,128 @@
+package doctor
+
+import (
+	"cmp"
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"os"
+	"time"
+
+	"github.com/sheafgrid/sheaf/client"
+	"github.com/sheafgrid/sheaf/client/control"
+	"github.com/sheafgrid/sheaf/client/manage"
+	"github.com/sheafgrid/sheaf/client/plan"
+	"github.com/sheafgrid/sheaf/client/rules"
+	"github.com/sheafgrid/sheaf/client/service"
+	"github.com/sheafgrid/sheaf/internal/fsutil"
+	"github.com/sheafgrid/sheaf/internal/gpu"
+	"github.com/sheafgrid/sheaf/internal/matrix"
+	"github.com/sheafgrid/sheaf/internal/quantity"
+	"github.com/sheafgrid/sheaf/internal/sandbox"
+)
+
+// checkSandbox runs the probe in the same way as a real task.
+func (d Doctor) checkSandbox(ctx context.Context) Finding {
+	const remedy = "Programs cannot run here. Start the client from a terminal with --verbose to see more; on old or hardened systems its service may forbid new processes."
+	command, err := sandbox.ChildCommand()
+	if err != nil {
+		return failed("sandbox", err, remedy)
+	}
+	o, err := sandbox.Runner{Command: command}.Run(ctx, d.Probe, nil)
+	if errors.Is(err, sandbox.ErrWallLimit) {
+		return failed("sandbox", errors.New("a small program did not end within a minute"), "Try again when other programs are less busy: Sheaf's tasks run only when nothing else does.")
+	}
+	if err == nil && o.Exit != 0 {
+		err = fmt.Errorf("a test program ended with: %s", o.Exit)
+	}
+	if err != nil {
+		return failed("sandbox", err, remedy)
+	}
+	walls := "two walls behind WebAssembly"
+	if o.Landlock < sandbox.EnoughLandlock {
+		walls = "one wall behind WebAssembly; Linux 6.7 and later have two"
+	}
+	return passed("sandbox", "programs run, with %s", walls)
+}
+
+// checkNativeAsOwner runs CheckNative as the user who owns the data directory. Root's tasks run as nobody, who cannot
+// enter that directory, and root is exempt from restrictions that apply to the client.
+func checkNativeAsOwner(ctx context.Context, dir string) (f Finding) {
+	limited, cancel := context.WithTimeout(ctx, 3*time.Minute)
+	defer cancel()
+	cmd := service.AsOwnerOf(limited, dir, "client", "doctor", "--only-native", "--json", "--data", dir)
+	if cmd == nil {
+		return CheckNative(ctx, dir)
+	}
+	out, err := cmd.Output()
+	if err = cmp.Or(err, json.Unmarshal(out, &f)); err != nil {
+		return passed("native", "not checked (%v); run this command as the owner of %s", err, dir)
+	}
+	return f
+}
+
+// CheckNative checks whether native programs and container images can run. If they cannot, that is a problem only if
+// the owner has allowed them.
+func CheckNative(ctx context.Context, dir string) Finding {
+	r, err := rules.Load(manage.RulesFile(dir), &plan.Machine{})
+	allowed := err == nil && len(r.Native) > 0
+	command, err := sandbox.ChildCommand()
+	if err == nil {
+		err = sandbox.Runner{Command: command}.TryNative(ctx)
+	}
+	switch {
+	case err != nil && allowed:
+		return failed("native", err, "Native programs are skipped until then; others run.")
+	case err != nil:
+		return passed("native", "cannot run here, and you do not allow them (%v)", err)
+	}
+	if !fsutil.IsDir(dir) {
+		dir = os.TempDir()
+	}
+	err = sandbox.Runner{Command: command, Eager: true}.TryImage(ctx, dir)
+	switch {
+	case err != nil && allowed:
+		return failed("native", err, "Container images are skipped until then; others run.")
+	case err != nil:
+		return passed("native", "can run, if you allow them for a project, but no container images (%v)", err)
+	}
+	return passed("native", "can run, if you allow them for a project; so can container images of up to %s (disk_mib)", quantity.BytesText(client.ImageRoom(&r)))
+}
+
+// checkGPUs reports what each GPU can do, and returns a finding about the client's use of the best GPU. running is nil
+// unless a running client may use a GPU. A missing GPU is a problem only if the owner has allowed its use.
+func (d Doctor) checkGPUs(ctx context.Context, r plan.Rules, running *control.Card) Finding {
+	const name = "graphics"
+	wanted := r.When.Card
+	cards, failures, err := gpu.Helper{Eager: true}.Survey(ctx)
+	for _, f := range failures { // not an alarm, since the other driver may be all that the card needs
+		d.Report(passed(f.API, "not available: %v", f.Err))
+	}
+	for _, card := range cards {
+		d.Report(passed(card.ID, "%s (%s)", card.Name, card.Driver))
+		for _, t := range matrix.Types {
+			d.Report(passed(card.ID, "%s: %s", t, card.Types[t]))
+		}
+	}
+	var best gpu.Card
+	if err == nil {
+		best, err = gpu.Best(cards, wanted.Always)
+	}
+	switch {
+	case err != nil && wanted.Allowed:
+		return failed(name, err, "Tasks use the processor until then. To do without a card: sheaf client set gpu=no")
+	case err != nil:
+		return passed(name, "off, and not possible now: %v", err)
+	case !wanted.Allowed:
+		f := passed(name, "off; %s could be used", best.Name)
+		f.Remedy = "To allow it: sheaf client set gpu=yes"
+		return f
+	case running == nil:
+		return passed(name, "%s is allowed", best.Name)
+	case running.Failed:
+		return failed(name, errors.New(running.Summary()),
+			"To try it again: sheaf client set gpu=no, then gpu=yes. A service must be let at the card first: docs/use/graphics-cards.md")
+	}
+	return passed(name, "%s", running.Summary())
+}

@@ -1,0 +1,71 @@
+package doctor
+
+import (
+	"errors"
+	"fmt"
+	"io/fs"
+	"os"
+	"strings"
+
+	"github.com/sheafgrid/sheaf/client/machine"
+	"github.com/sheafgrid/sheaf/client/manage"
+	"github.com/sheafgrid/sheaf/client/plan"
+	"github.com/sheafgrid/sheaf/client/rules"
+	"github.com/sheafgrid/sheaf/client/steer"
+	"github.com/sheafgrid/sheaf/internal/fsutil"
+	"github.com/sheafgrid/sheaf/internal/identity"
+	"github.com/sheafgrid/sheaf/internal/quantity"
+	"github.com/sheafgrid/sheaf/internal/terminal"
+	"github.com/sheafgrid/sheaf/protocol"
+)
+
+// minFreeSpace is enough disk space, in bytes, for a typical program with its inputs and outputs.
+const minFreeSpace = 1 << 30
+
+// checkDirectory checks that the data directory is writable and has enough free space.
+func checkDirectory(dir string) Finding {
+	probe, err := os.CreateTemp(dir, "doctor-*")
+	if err != nil {
+		return failed("data folder", err, "Change the folder's permissions, or name another one with --data.")
+	}
+	_ = errors.Join(probe.Close(), os.Remove(probe.Name())) // an empty file does no harm
+	free, _, err := fsutil.Space(dir)
+	if err == nil && free < minFreeSpace {
+		return failed("data folder", fmt.Errorf("the disk of %s has %s left", dir, quantity.BytesText(free)), "Free some space: a gigabyte is enough for most programs.")
+	}
+	return passed("data folder", "%s, with %s free", dir, quantity.BytesText(free))
+}
+
+// checkRules checks that the rules are valid, allow a project, and need only what this machine can measure.
+func (d Doctor) checkRules() Finding {
+	here := machine.Here()
+	r, err := rules.Load(manage.RulesFile(d.Dir), here)
+	unmeasurable := r.When.Missing(here.Senses.Known) | r.When.Needs()&^here.Senses.Known&plan.SenseNetwork
+	switch {
+	case rules.Missing(err) && d.fresh:
+		return passed("rules", "will be created at the first start")
+	case err != nil:
+		return failed("rules", err, "Correct the file, or delete it and start with: sheaf client --allow PROJECT")
+	case !r.AllowAll && len(r.Allow) == 0 && !d.fresh:
+		return failed("rules", errors.New("no project may compute here"), "Allow one: sheaf client allow PROJECT")
+	case unmeasurable&plan.SenseClock != 0:
+		return failed("rules", errors.New("they name hours, but TZ names no time zone"), "Set it where the client is started, as in TZ=Europe/Berlin, or remove it.")
+	case unmeasurable != 0:
+		return failed("rules", fmt.Errorf("they need something that this machine cannot measure: %s", unmeasurable), "Remove that setting: sheaf client set shows all, sheaf client preset standard resets them.")
+	}
+	f := passed("rules", "%s at once; projects: %s", terminal.Plural(r.Cores, "task"), steer.View(r, here).ProjectsText())
+	f.Remedy = strings.Join(d.Warnings(r, here), " ")
+	return f
+}
+
+// checkKey checks that a key file can be read.
+func (d Doctor) checkKey(name, path string, kind identity.Kind) Finding {
+	key, err := identity.Load(path, kind)
+	if errors.Is(err, fs.ErrNotExist) && d.fresh {
+		return passed(name, "will be created at the first start")
+	}
+	if err != nil {
+		return failed(name, err, "Restore the file from a copy. Without it, the client makes a new key at its next start, and is somebody new.")
+	}
+	return passed(name, "%s", identity.Name(protocol.PublicKey(key)))
+}

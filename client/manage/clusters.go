@@ -1,0 +1,58 @@
+package manage
+
+import (
+	"cmp"
+	"context"
+	"crypto/ed25519"
+	"log/slog"
+	"slices"
+	"strings"
+
+	"github.com/sheafgrid/sheaf/client/control"
+	"github.com/sheafgrid/sheaf/client/plan"
+	"github.com/sheafgrid/sheaf/internal/remote"
+	"github.com/sheafgrid/sheaf/protocol"
+)
+
+// Connect is like remote.Open, but supplies the source of randomness, and logs nothing unless cfg has a logger.
+func Connect(cfg remote.Config) (*remote.Remote, error) {
+	cfg.Random, cfg.Logger = remote.NewRandom(), cmp.Or(cfg.Logger, discard)
+	return remote.Open(cfg)
+}
+
+var discard = slog.New(slog.DiscardHandler)
+
+// Call sends a single request, signed with key, to a cluster.
+func Call(ctx context.Context, cfg remote.Config, key ed25519.PrivateKey, purpose protocol.Purpose, request any) error {
+	r, err := Connect(cfg)
+	if err != nil {
+		return err
+	}
+	defer r.Close()
+	_, err = r.NewSession(key).Call(ctx, purpose, request)
+	return err
+}
+
+// ClusterName returns the name by which a control.Change refers to a cluster. The owner may give the address of any of
+// the cluster's coordinators, or a prefix of its ID. Unknown text is returned as it is, so that the change's error
+// can quote it.
+func ClusterName(text string, all []control.Cluster) string {
+	wanted := addressOf(text)
+	if !strings.Contains(text, "://") {
+		wanted = addressOf("://" + text)
+	}
+	for _, k := range all {
+		matches := func(url string) bool { return addressOf(url) == wanted }
+		if k.Name != text && !slices.ContainsFunc(k.Members, matches) && (len(text) < 4 || !strings.HasPrefix(k.ID.String(), text)) {
+			continue
+		}
+		if k.First {
+			return control.First
+		}
+		return k.Name
+	}
+	return text
+}
+
+// addressOf returns a URL without its scheme, which is how owners name clusters.
+func addressOf(url string) string { return (&plan.Cluster{URL: url}).Name() }

@@ -1,0 +1,148 @@
+package manage
+
+import (
+	"context"
+	"crypto/ed25519"
+	"errors"
+	"fmt"
+	"os"
+	"path/filepath"
+	"slices"
+	"time"
+
+	"github.com/sheafgrid/sheaf/client"
+	"github.com/sheafgrid/sheaf/client/control"
+	"github.com/sheafgrid/sheaf/client/plan"
+	"github.com/sheafgrid/sheaf/client/rules"
+	"github.com/sheafgrid/sheaf/client/steer"
+	"github.com/sheafgrid/sheaf/internal/identity"
+	"github.com/sheafgrid/sheaf/internal/remote"
+	"github.com/sheafgrid/sheaf/internal/sandbox"
+	"github.com/sheafgrid/sheaf/internal/terminal"
+	"github.com/sheafgrid/sheaf/protocol"
+	"github.com/sheafgrid/sheaf/task"
+)
+
+// leaveTimeout limits how long leaving may take, for all clusters together.
+const leaveTimeout = time.Minute
+
+// Departure describes how a machine stops volunteering.
+type Departure struct {
+	Dir       string // the client's data directory
+	Account   string // the account key's path, from AccountFile
+	Version   string // of this program
+	PlainHTTP bool
+	Delete    bool // also erase the public names from the clusters, and delete the client's files
+	Anyway    bool // continue even if a cluster does not answer
+}
+
+// Leave stops the client, returns its tasks to their clusters, and denies all projects. It never deletes files that
+// are not the client's. namesKept reports that, because of Anyway, a cluster still has the names.
+func (d Departure) Leave(ctx context.Context) (namesKept bool, err error) {
+	account, err := LoadAccount(d.Dir, d.Account)
+	if err != nil {
+		return false, err
+	}
+	ctx, cancel := context.WithTimeout(ctx, leaveTimeout)
+	defer cancel()
+	if err := d.stopClient(ctx, protocol.PublicKey(account)); err != nil && !d.Anyway {
+		return false, err
+	}
+	hostKeys, err := filepath.Glob(filepath.Join(d.Dir, steer.Folder, "*", hostKeyFile)) // each cluster has its own
+	if err != nil {
+		return false, err
+	}
+	hostKeys = slices.Insert(hostKeys, 0, HostKeyFile(d.Dir))
+	coordinators := map[string][]string{}
+	for _, path := range hostKeys {
+		if coordinators[path], err = d.returnTasks(ctx, filepath.Dir(path)); err != nil && !d.Anyway {
+			return false, err
+		}
+	}
+	if err := d.denyAll(); err != nil || !d.Delete {
+		return false, err
+	}
+	for _, path := range hostKeys {
+		if err := d.eraseNames(ctx, account, path, coordinators[path]); err != nil {
+			if !d.Anyway {
+				return false, fmt.Errorf("the cluster has not erased the names, so nothing was deleted here: %w. Try again later, or do without with --anyway", err)
+			}
+			namesKept = true
+		}
+	}
+	for _, name := range clientFiles {
+		if err := os.RemoveAll(filepath.Join(d.Dir, name)); err != nil {
+			return false, err
+		}
+	}
+	_ = os.Remove(d.Dir) // the directory stays if it contains other files
+	return namesKept, nil
+}
+
+// stopClient tells a running client to return its tasks, and waits for it to exit. The client must belong to account.
+func (d Departure) stopClient(ctx context.Context, account task.Key) error {
+	if s, err := control.Ask(ctx, d.Dir, nil); err == nil && s.Owner != account {
+		return fmt.Errorf("the client with %s belongs to the account %s, and %s is the key of another one; name the right one with --account", d.Dir, s.Account, d.Account)
+	}
+	_, err := control.Ask(ctx, d.Dir, &control.Change{Deny: []string{control.All}, Paused: new(false), Finishing: new(true)})
+	for err == nil {
+		if !pause(ctx) {
+			return fmt.Errorf("the client has not ended within %s: its cluster does not take what it has. It will end when it does; then say this again", leaveTimeout)
+		}
+		_, err = control.Ask(ctx, d.Dir, nil)
+	}
+	if errors.Is(err, control.ErrNotRunning) || ctx.Err() == nil {
+		return nil // the client exited, possibly in the middle of a request
+	}
+	return err
+}
+
+// returnTasks delivers the results and tasks that are left in a directory's journal. It returns the URLs of the
+// cluster's coordinators.
+func (d Departure) returnTasks(ctx context.Context, dir string) (urls []string, err error) {
+	cfg := client.Config{
+		Dir: dir, PlainHTTP: d.PlainHTTP, AccountKey: d.Account, Rules: plan.Rules{Finishing: true, Memory: 1, Cores: 1},
+		Sandbox: sandbox.Runner{}, Random: remote.NewRandom(), Logger: discard,
+	}
+	agent, err := client.Open(cfg)
+	for errors.Is(err, client.ErrInUse) && pause(ctx) { // a client that is exiting holds the lock a moment longer
+		agent, err = client.Open(cfg)
+	}
+	if errors.Is(err, protocol.ErrBadAddress) {
+		return nil, nil // the client has never reached a cluster
+	}
+	if err != nil {
+		return nil, err
+	}
+	err = agent.Run(ctx)
+	left := len(agent.Status().Tasks)
+	urls = client.URLs(agent.Status().Members)
+	if err = errors.Join(err, agent.Close()); err == nil && left > 0 {
+		err = fmt.Errorf("%s could not be given back within %s: no coordinator answers. Say this again when one does", terminal.Plural(left, "task"), leaveTimeout)
+	}
+	return urls, err
+}
+
+// denyAll changes the saved rules so that no project of any cluster runs at the next start.
+func (d Departure) denyAll() error {
+	none, here := control.Change{Deny: []string{control.All}}, &plan.Machine{}
+	r, err := rules.Load(RulesFile(d.Dir), here)
+	if err != nil {
+		r = plan.Rules{Memory: 1, Cores: 1}
+	}
+	if r, err = none.Apply(r, here); err != nil {
+		return err
+	}
+	return rules.Save(RulesFile(d.Dir), r, here)
+}
+
+// eraseNames makes a cluster forget the names of the machine and the account, by enrolling again without names.
+func (d Departure) eraseNames(ctx context.Context, account ed25519.PrivateKey, hostKey string, urls []string) error {
+	host, err := identity.Load(hostKey, identity.Host)
+	if err != nil || len(urls) == 0 {
+		return err // without URLs, the client has never reached a cluster
+	}
+	return Call(ctx, remote.Config{URLs: urls, PlainHTTP: d.PlainHTTP, Patience: leaveTimeout}, host, protocol.PurposeEnrol, protocol.Enrol{
+		Account: protocol.PublicKey(account), Certificate: protocol.Certify(account, protocol.PublicKey(host)), Facts: protocol.HostFacts{Client: d.Version},
+	})
+}

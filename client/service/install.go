@@ -1,0 +1,109 @@
+package service
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"slices"
+
+	"github.com/sheafgrid/sheaf/client/control"
+	"github.com/sheafgrid/sheaf/client/machine"
+	"github.com/sheafgrid/sheaf/client/manage"
+	"github.com/sheafgrid/sheaf/client/plan"
+	"github.com/sheafgrid/sheaf/client/rules"
+)
+
+// RulesFunc returns the rules that a new service starts with.
+type RulesFunc func(*plan.Machine) (plan.Rules, error)
+
+// Install saves the rules, starts the service, and waits for the client to answer. If the service cannot be started,
+// all changes are undone. A service that starts but does not answer stays installed, so that its log can be read.
+func (u *Unit) Install(ctx context.Context, ownRules RulesFunc) error {
+	if u.pathErr != nil {
+		return u.pathErr
+	}
+	if u.Installed() {
+		return fmt.Errorf("it is a service already, by %s; to change how it starts, take that back first: sheaf client uninstall", u.Path)
+	}
+	if _, err := control.Ask(ctx, u.Data, nil); !errors.Is(err, control.ErrNotRunning) {
+		return fmt.Errorf("a client runs with %s; end it first, and what it has goes on as the service", u.Data)
+	}
+	if err := u.checkManager(ctx); err != nil {
+		return err
+	}
+	made := &undoLog{}
+	if err := u.setUp(ctx, ownRules, made); err != nil {
+		return errors.Join(err, made.undo())
+	}
+	if err := manage.WaitForStart(ctx, u.Data); err != nil {
+		return fmt.Errorf("the service was started, but the client does not answer (%w); why is in its log: %s. To take it back: %s", err, u.Logs(), u.Command("uninstall"))
+	}
+	return nil
+}
+
+// setUp makes the installation's changes, and records in made how to undo them.
+func (u *Unit) setUp(ctx context.Context, ownRules RulesFunc, made *undoLog) error {
+	if err := errors.Join(made.record(u.Data), made.record(manage.RulesFile(u.Data))); err != nil {
+		return err
+	}
+	if err := os.MkdirAll(u.Data, 0o700); err != nil {
+		return fmt.Errorf("data folder: %w", err)
+	}
+	here := machine.Here()
+	r, err := ownRules(here)
+	if err == nil {
+		err = rules.Save(manage.RulesFile(u.Data), r, here)
+	}
+	if err == nil && u.System {
+		err = u.setUpHome(ctx, made)
+	}
+	if err != nil {
+		return err
+	}
+	return errors.Join(made.record(u.Path), u.register(ctx))
+}
+
+// Uninstall stops and removes the service. The client's keys and data are kept.
+func (u *Unit) Uninstall(ctx context.Context) error {
+	if u.Path != "" && !u.Installed() {
+		return cmp.Or(u.pathErr, fmt.Errorf("it is no service: there is no %s", u.Path))
+	}
+	return u.unregister(ctx)
+}
+
+// undoLog holds the steps that undo a failed installation.
+type undoLog []func() error
+
+// record notes how to restore a file or directory that is about to be written.
+func (t *undoLog) record(path string) error {
+	b, err := os.ReadFile(path)
+	switch info, statErr := os.Stat(path); {
+	case errors.Is(err, fs.ErrNotExist):
+		first := path // the topmost missing directory, since parents are created too
+		for parent := filepath.Dir(first); parent != first; parent = filepath.Dir(first) {
+			if _, err := os.Lstat(parent); err == nil {
+				break
+			}
+			first = parent
+		}
+		*t = append(*t, func() error { return os.RemoveAll(first) })
+	case statErr == nil && info.IsDir():
+	case err != nil:
+		return err
+	default:
+		*t = append(*t, func() error { return os.WriteFile(path, b, info.Mode().Perm()) })
+	}
+	return nil
+}
+
+// undo reverts the recorded changes, newest first.
+func (t *undoLog) undo() (all error) {
+	for _, back := range slices.Backward(*t) {
+		all = errors.Join(all, back())
+	}
+	return all
+}

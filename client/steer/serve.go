@@ -1,0 +1,40 @@
+package steer
+
+import (
+	"context"
+	"sync"
+
+	"github.com/sheafgrid/sheaf/client/control"
+	"github.com/sheafgrid/sheaf/client/machine"
+)
+
+// Serve calls Run, and meanwhile keeps the diary, watches the rules file, handles system sleep and answers the control
+// socket. If notify is set, it also shows desktop notifications. Each extra function runs in its own goroutine, and
+// must return when its context is done. Serve returns when all of them have.
+func (c *Client) Serve(ctx context.Context, notify bool, extra ...func(context.Context)) error {
+	var background sync.WaitGroup
+	defer background.Wait()
+	ctx, stop := context.WithCancel(ctx)
+	defer stop()
+	if notify {
+		extra = append(extra, c.notify)
+	}
+	for _, f := range append(extra, c.Tally, c.watchRules, c.keepDiary) {
+		background.Go(func() { f(ctx) })
+	}
+	background.Go(func() { machine.FollowSleep(ctx, c) })
+	background.Go(func() {
+		listener, err := control.Listen(c.Config.Dir)
+		if err == nil {
+			err = control.Serve(ctx, listener, c)
+		}
+		if err != nil {
+			c.Config.Logger.Warn("it cannot be steered from elsewhere", "error", err)
+		}
+	})
+	err := c.Run(ctx)
+	if err != nil && ctx.Err() == nil && notify {
+		c.NotifyEnd(ctx, machine.Notify, err)
+	}
+	return err
+}

@@ -1,0 +1,49 @@
+package update
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"path/filepath"
+	"time"
+
+	"github.com/sheafgrid/sheaf/internal/pace"
+)
+
+// Merge checks the key and the URL in given, and copies those that are set to w. It never replaces a trusted key.
+func (u *Updater) Merge(w *Wishes, given Wishes) error {
+	switch err := given.Validate(); {
+	case err != nil:
+		return err
+	case given.Key == "":
+	case u.Key != "" && u.Key != given.Key:
+		return errors.New("this program was built with another key, and trusts no other one")
+	case w.Key != "" && w.Key != given.Key:
+		return fmt.Errorf("another key is trusted already; if you are sure that it has changed, take the old one out of %s first", filepath.Join(u.Dir, wishesName))
+	default:
+		w.Key = given.Key
+	}
+	w.From = cmp.Or(given.From, w.From)
+	return nil
+}
+
+// requestTimeout limits how long a running client may take to download and test a version.
+const requestTimeout = 30 * time.Minute
+
+// Request asks the client that is running in dir to update itself, and waits for the outcome. w holds the owner's
+// current preferences.
+func Request(ctx context.Context, dir string, w Wishes) (r Record, err error) {
+	w.Asked++
+	if err := w.Save(dir); err != nil {
+		return r, err
+	}
+	waiting, cancel := context.WithTimeout(ctx, requestTimeout)
+	defer cancel()
+	for pace.Sleep(waiting, 200*time.Millisecond) {
+		if r, err = LoadRecord(dir); err != nil || r.Answered >= w.Asked {
+			return r, err
+		}
+	}
+	return r, cmp.Or(ctx.Err(), fmt.Errorf("the client has not answered after %s; what it does is in its log", requestTimeout))
+}

@@ -1,0 +1,139 @@
+//go:build unix
+
+package main
+
+import (
+	"bytes"
+	"context"
+	"errors"
+	"fmt"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/sheafgrid/sheaf/internal/lab/slow"
+	"github.com/sheafgrid/sheaf/internal/userdir"
+	"github.com/sheafgrid/sheaf/publisher"
+	"github.com/sheafgrid/sheaf/publisher/cluster"
+	"github.com/sheafgrid/sheaf/publisher/local"
+	"github.com/sheafgrid/sheaf/publisher/table"
+	"github.com/sheafgrid/sheaf/task"
+)
+
+// backendJobs are job files for testdata/add.wasm, without their common lines.
+var backendJobs = map[string]string{
+	"sweep/job.yaml":        "args: ['{x}', 10]\nsplit: {grid: {x: 1..3}}",
+	"failing/job.yaml":      "args: ['{x}', fail=2]\nsplit: {grid: {x: 1..3}}",
+	"steps/first.yaml":      "args: [100]",
+	"steps/second.yaml":     "args: ['{x}']\nafter: first\nsplit: {grid: {x: 1..2}}",
+	"lastfails/first.yaml":  "args: [7]",
+	"lastfails/second.yaml": "args: [fail=7]\nafter: first",
+	"stops/first.yaml":      "args: [8, fail=8]",
+	"stops/second.yaml":     "after: first",
+	"rounds/job.yaml":       "args: [5]\nrounds: 3",
+	"long/job.yaml":         "args: ['{x}']\nsplit: {grid: {x: 1..50000}}",
+	"longchain/job.yaml":    "args: [1]\nrounds: 5000",
+}
+
+func TestBackendsAgree(t *testing.T) {
+	slow.Test(t)
+	f := startFleet(t)
+	if _, err := f.AddClient("volunteer", "--cores", "2"); err != nil {
+		t.Fatal(err)
+	}
+	example := filepath.Join(f.Dir, "example")
+	if out, err := exec.Command("go", "build", "-o", example, "../../examples/golang").CombinedOutput(); err != nil {
+		t.Fatalf("%v: %s", err, out)
+	}
+	program, err := filepath.Abs("testdata/add.wasm")
+	t.Chdir(t.TempDir())
+	t.Setenv("XDG_DATA_HOME", t.TempDir())
+	t.Setenv("XDG_CACHE_HOME", t.TempDir())
+	for name, text := range backendJobs {
+		text = fmt.Sprintf("program: %q\ncheck: {replicate: 1}\n%s\n", program, text)
+		err = errors.Join(err, os.MkdirAll(filepath.Dir(name), 0o755), os.WriteFile(name, []byte(text), 0o644))
+	}
+	machine, machineErr := local.New(local.Config{})
+	client, clientErr := cluster.Connect(t.Context(), cluster.Config{Servers: f.URLs()})
+	if err := errors.Join(err, machineErr, clientErr); err != nil {
+		t.Fatal(err)
+	}
+	defer client.Close()
+	defer machine.Close()
+
+	for _, c := range []struct{ dir, outcome, row string }{
+		{"sweep", "done 3/3 code=\n", "\n2,3,0,13\n"},
+		{"failing", "done 3/3 code=tasks_failed\n", ",failed,"},
+		{"steps", "done 2/2 code=\n", "\n1,2,0,102\n"},
+		{"lastfails", "done 2/2 code=tasks_failed\n", ",failed,"},
+		{"stops", "stopped 1/2 code=chain_stopped\n", ",failed,"},
+		{"rounds", "done 3/3 code=\n", "\n2,3,0,15\n"},
+	} {
+		here, there := runOn(t, machine, c.dir, false), runOn(t, client, c.dir, false)
+		if here != there || !strings.HasPrefix(here, c.outcome) || !strings.Contains(here, c.row) {
+			t.Errorf("%s: want %q and %q on both backends\nthis machine: %s\nthe cluster: %s", c.dir, c.outcome, c.row, here, there)
+		}
+	}
+	for server, backend := range map[string]publisher.Backend{"": machine, f.URLs()[0]: client} {
+		t.Setenv("SHEAF_SERVER", server)
+		out, err := exec.Command(example, "sweep", "steps").CombinedOutput()
+		if err != nil || !bytes.Contains(out, []byte("2,3,0,13\n")) || !bytes.HasSuffix(out, []byte("1,2,0,102\n")) {
+			t.Errorf("the example on %T: %v\n%s", backend, err, out)
+		}
+		for _, dir := range []string{"long", "longchain"} {
+			if got, _, _ := strings.Cut(runOn(t, backend, dir, true), "\n"); !strings.HasSuffix(got, "code=cancelled") {
+				t.Errorf("%s on %T ended with %q", dir, backend, got)
+			}
+		}
+		_, watchErr := backend.Watch(t.Context(), task.JobID{1}, nil)
+		for _, err := range []error{watchErr, backend.Cancel(t.Context(), task.JobID{1}), backend.Fetch(t.Context(), task.JobID{1}, "nowhere")} {
+			if publisher.CodeOf(err) != publisher.CodeNotFound {
+				t.Errorf("an unknown job on %T: %v", backend, err)
+			}
+		}
+	}
+	err = machine.Close()
+	if left, _ := os.ReadDir(userdir.Work("runs")); err != nil || len(left) > 0 {
+		t.Errorf("Close returned %v, and left %v", err, left)
+	}
+}
+
+// runOn runs a job, and returns its outcome, root and table. It also fetches and verifies the results, both while the
+// job runs and afterwards. With cancel, the job is cancelled after its first result.
+func runOn(t *testing.T, backend publisher.Backend, dir string, cancel bool) string {
+	t.Helper()
+	ctx, stop := context.WithTimeout(t.Context(), 3*time.Minute)
+	defer stop()
+	check := func(err error) {
+		t.Helper()
+		if err != nil {
+			t.Fatalf("%s on %T: %v", dir, backend, err)
+		}
+	}
+	file, err := publisher.LoadChain(dir)
+	check(err)
+	id, err := backend.Submit(ctx, file)
+	check(err)
+	out, rows := t.TempDir(), table.Table{}
+	status, outcome := backend.Watch(ctx, id, func(s publisher.Status) {
+		rows, err = backend.Table(ctx, id, table.Reader{})
+		check(err)
+		check(backend.Fetch(ctx, id, out))
+		if cancel && s.Done > 0 {
+			check(backend.Cancel(ctx, id))
+		}
+	})
+	if options := (publisher.VerifyOptions{ResultRoot: status.Root}); file.Job() != nil {
+		_, err = publisher.Verify(ctx, out, options)
+	} else {
+		_, err = publisher.VerifyChain(ctx, out, options)
+	}
+	check(err)
+	var text strings.Builder
+	fmt.Fprintf(&text, "%s %d/%d code=%s\n%s\n", status.State, status.Done, status.Total, publisher.CodeOf(outcome), status.Root)
+	check(rows.Sheet().WriteCSV(&text))
+	return text.String()
+}

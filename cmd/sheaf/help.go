@@ -1,0 +1,128 @@
+package main
+
+import (
+	"cmp"
+	_ "embed"
+	"errors"
+	"fmt"
+	"io"
+	"slices"
+	"strings"
+
+	"github.com/alecthomas/kong"
+
+	"github.com/sheafgrid/sheaf/internal/terminal"
+	"github.com/sheafgrid/sheaf/internal/yamlfile"
+)
+
+// firstHelp is printed when no command is given. It fits on one screen.
+const firstHelp = `Sheaf: volunteers' computers work for science, and every result is checked.
+
+For volunteers
+  sheaf client             let this computer work for others
+  sheaf client status      see what it does, and why
+  sheaf client pause       stop at once; go on with: sheaf client resume
+  sheaf client set         choose when it works, and how much it may use
+
+For scientists
+  sheaf example            get an example job to start from
+  sheaf job run            run a script or a job on this computer
+  sheaf cc                 compile C for volunteers; C++: sheaf c++
+  sheaf app check          see whether a job is fit for volunteers
+  sheaf job submit         submit a job
+  sheaf job watch          follow it until it ends
+  sheaf job fetch          download its results
+  sheaf verify             check downloaded results, offline
+
+For operators
+  sheaf coordinator        run a node of a cluster
+  sheaf operator health    check that all nodes are well
+  sheaf operator backup    back up a running cluster
+
+To see it all at work on this computer
+  sheaf demo
+
+More help
+  sheaf help COMMAND       what a command does, its flags, and an example
+  sheaf help all           all commands
+
+Every command takes --json, for programs. Exit codes: 0 done, 1 failed,
+2 wrong command line, 3 a check found something wrong, 4 no coordinator answers
+or leads, 5 the job has tasks that ended with an error, 130 interrupted.
+`
+
+// wantsFirstHelp reports whether a command line names no command.
+func wantsFirstHelp(args []string) bool {
+	return len(args) == 0 ||
+		(slices.Contains(args, "--help") || slices.Contains(args, "-h")) && !slices.ContainsFunc(args, func(a string) bool { return !strings.HasPrefix(a, "-") })
+}
+
+// helpTexts holds the text that follows the summary in each command's help.
+//
+//go:embed help.txt
+var helpTexts string
+
+// explain attaches these texts to a command and its subcommands.
+func explain(n *kong.Node) {
+	if _, text, ok := strings.Cut(helpTexts, "\n== "+strings.TrimPrefix(n.FullPath(), "sheaf ")+"\n"); ok {
+		n.Detail, _, _ = strings.Cut(text, "\n== ")
+		n.Detail = strings.TrimSpace(n.Detail)
+	}
+	for _, child := range n.Children {
+		explain(child)
+	}
+}
+
+type helpCommand struct {
+	Command []string `arg:"" optional:"" help:"The command to explain, or all for a list of them." placeholder:"COMMAND"`
+}
+
+func (c *helpCommand) Run(a *app) error {
+	if len(c.Command) == 0 {
+		_, err := io.WriteString(a.Stdout, firstHelp)
+		return err
+	}
+	if slices.Equal(c.Command, []string{"all"}) {
+		c.Command = nil
+	}
+	parser, err := newParser(&commands{}, a.Stdout, a.Stderr, func(int) {})
+	if err != nil {
+		return err
+	}
+	if found, err := kong.Trace(parser, c.Command); err != nil || found.Error != nil {
+		return terminal.Usagef("%w; see: sheaf help all", cmp.Or(err, found.Error))
+	}
+	_, _ = parser.Parse(append([]string{"--help"}, c.Command...)) // which goes on after the help, since nothing ends it
+	return nil
+}
+
+// meant returns a suggestion for a mistyped command line, or "".
+func meant(err error) string {
+	if c := commandOf(err); strings.HasPrefix(err.Error(), "unknown flag") && (c == "sheaf job run" || c == "sheaf job submit") {
+		return "; write your program's own flags last, behind --"
+	}
+	var wrong *kong.ParseError
+	word, found := strings.CutPrefix(err.Error(), "unexpected argument ")
+	if !found || !errors.As(err, &wrong) || wrong.Context == nil || wrong.Context.Selected() == nil || wrong.Context.Selected().Parent == nil {
+		return ""
+	}
+	var names []string
+	for _, n := range wrong.Context.Selected().Parent.Children {
+		names = append(names, n.Name)
+	}
+	if name := yamlfile.Nearest(word, names); name != "" {
+		return fmt.Sprintf("; did you mean %q?", name)
+	}
+	return ""
+}
+
+// commandOf returns the part of a wrong command line that was a valid command.
+func commandOf(err error) string {
+	var wrong *kong.ParseError
+	if errors.As(err, &wrong) && wrong.Context != nil {
+		if node := wrong.Context.Selected(); node != nil {
+			return node.FullPath()
+		}
+	}
+	return "sheaf"
+}

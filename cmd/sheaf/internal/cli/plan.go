@@ -1,0 +1,54 @@
+package cli
+
+import (
+	"context"
+	"fmt"
+	"os"
+	"strings"
+	"time"
+
+	"github.com/sheafgrid/sheaf/internal/fsutil"
+	"github.com/sheafgrid/sheaf/internal/terminal"
+	"github.com/sheafgrid/sheaf/publisher"
+	"github.com/sheafgrid/sheaf/publisher/cpython"
+	"github.com/sheafgrid/sheaf/publisher/local"
+)
+
+// ScriptFlags take the place of a job file's packages and runtime, for a script without a job file.
+type ScriptFlags struct {
+	Package []string `help:"For a script: a package in pure Python, by its name or path. Repeat it for several." sep:"none" placeholder:"NAME"`
+	Runtime string   `help:"For a script: your own build of python.wasm." placeholder:"FILE"`
+}
+
+// Python returns the tools for scripts. If no runtime is installed, they download it from the cluster. Commands that
+// work on this machine use the zero ServerFlags.
+func (f ServerFlags) Python(a *terminal.Terminal) cpython.Tools {
+	tools := local.PythonTools(a.Warn)
+	tools.Fetch = func(ctx context.Context, path string) error {
+		from := f
+		if len(f.Server) == 0 {
+			servers := os.Getenv("SHEAF_SERVER")
+			if fsutil.Exists(path) || servers == "" {
+				return nil // local work waits for a cluster only if it must
+			}
+			from = ServerFlags{Server: strings.Split(servers, ","), Timeout: 10 * time.Second}
+		}
+		s, err := from.Reader(a)
+		if err != nil {
+			return fmt.Errorf("asking the cluster for Python's runtime: %w", err)
+		}
+		return s.FetchPython(ctx, path)
+	}
+	return tools
+}
+
+// Plan reads the files that a job or a chain names, with a progress bar, and prints any warnings. find is as in
+// publisher.PlanOptions.
+func (f ServerFlags) Plan(a *terminal.Terminal, file *publisher.ChainFile, find publisher.FindJob) (*publisher.ChainPlan, error) {
+	draw, erase := a.ReadingBar()
+	defer erase()
+	return file.PlanWith(a.Context, publisher.PlanOptions{Python: f.Python(a), Find: find, Progress: draw, Warn: func(format string, args ...any) {
+		erase()
+		a.Warn(format, args...)
+	}})
+}

@@ -1,0 +1,227 @@
+package jobs
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/sheafgrid/sheaf/cmd/sheaf/internal/cli"
+	"github.com/sheafgrid/sheaf/internal/fsutil"
+	"github.com/sheafgrid/sheaf/internal/image"
+	"github.com/sheafgrid/sheaf/internal/terminal"
+	"github.com/sheafgrid/sheaf/publisher"
+	"github.com/sheafgrid/sheaf/publisher/cluster"
+	"github.com/sheafgrid/sheaf/publisher/cpython"
+	"github.com/sheafgrid/sheaf/publisher/local"
+	"github.com/sheafgrid/sheaf/publisher/params"
+	"github.com/sheafgrid/sheaf/publisher/table"
+	"github.com/sheafgrid/sheaf/task"
+)
+
+// continueFlags are shared by the commands that add a job to a sweep.
+type continueFlags struct {
+	Watch bool `help:"Watch the new job until it ends."`
+	limitFlags
+	yesFlag
+	cli.ServerFlags
+}
+
+// sweep reads the sweep that the named job belongs to.
+func (f *continueFlags) sweep(a *app, name string) (*cli.Session, *cluster.Sweep, error) {
+	if err := f.change(&task.Limits{}); err != nil {
+		return nil, nil, err
+	}
+	s, id, err := f.ReaderOf(a, name)
+	if err != nil {
+		return nil, nil, err
+	}
+	sw, err := s.Sweep(a.Context, id)
+	return s, sw, err
+}
+
+func (f *continueFlags) planFile(a *app, path string) (*publisher.Plan, error) {
+	file, err := publisher.Load(path)
+	if err != nil {
+		return nil, err
+	}
+	return f.planJob(a, file)
+}
+
+func (f *continueFlags) planJob(a *app, file *publisher.JobFile) (*publisher.Plan, error) {
+	if file.Step != nil {
+		return file.Plan(a.Context) // which rejects a step of a chain
+	}
+	plan, err := f.Plan(a, file.Chain(), nil)
+	if err != nil {
+		return nil, err
+	}
+	return plan.Job(), nil
+}
+
+// submit adds jobs to a sweep. what is the noun for their tasks.
+func (f *continueFlags) submit(a *app, s *cli.Session, sw *cluster.Sweep, plans []*publisher.Plan, what string) error {
+	first := sw.First.Job
+	if len(plans) == 0 {
+		a.Print(submission{Continues: first})
+		return nil
+	}
+	tasks := uint64(0)
+	for _, p := range plans {
+		if err := cmp.Or(f.change(&p.Spec.Limits), p.Spec.Validate()); err != nil {
+			return err
+		}
+		tasks += p.Spec.Count(0)
+	}
+	if err := f.confirm(a, tasks); err != nil {
+		return err
+	}
+	var jobs []task.JobID
+	for _, p := range plans {
+		id, err := s.Continue(a.Context, sw, p, a.Say)
+		if err != nil {
+			return cli.IfNotFound(err, "the cluster drops the inputs of jobs that have ended, so name the job file behind the job")
+		}
+		jobs = append(jobs, id)
+		a.Print(submission{Job: id, Tasks: p.Spec.Count(0), Continues: first, Project: p.Project, Name: &p.Spec.Name})
+		a.Say("Submitted %s as job %s, which continues job %s.", terminal.Plural(p.Spec.Count(0), what), id, first)
+	}
+	if sw.Specs[0].Reduce != nil {
+		a.Say("The reduction is not run again: its result covers only the first job.")
+	}
+	a.Say("See all results as one table with: sheaf job table %s --server %s", first, s.Servers())
+	var worst error
+	for _, id := range jobs {
+		if !f.Watch {
+			a.Say("%s", id)
+		} else if a.Context.Err() == nil {
+			worst = cmp.Or(watch(a, s, id), worst)
+		}
+	}
+	return worst
+}
+
+type extendCommand struct {
+	Job    string   `arg:"" help:"The job's id or name."`
+	Points []string `arg:"" sep:"none" help:"More values, such as seed=101..200; or a CSV file with more rows; or the job file with a larger split."`
+	continueFlags
+}
+
+func (c *extendCommand) Run(a *app) error {
+	s, sw, err := c.sweep(a, c.Job)
+	if err != nil {
+		return err
+	}
+	plan := &publisher.Plan{Spec: *sw.Specs[len(sw.Specs)-1]} // the latest build and limits
+	var more task.Split
+	var blobs table.Blobs
+	if len(c.Points) == 1 && isJobFile(c.Points[0]) {
+		if plan, err = c.planFile(a, c.Points[0]); err != nil {
+			return err
+		}
+		files := local.NewFiles(plan)
+		defer files.Close()
+		more, blobs = plan.Spec.Split, files.Blobs(a.Context)
+	} else if more, blobs, err = c.given(a); err != nil {
+		return err
+	}
+	next, err := plan.Extend(sw.Rows, more, blobs)
+	if err != nil {
+		return err
+	}
+	if len(next) == 0 {
+		a.Say("The sweep has all of these points already. Nothing was submitted.")
+	}
+	return c.submit(a, s, sw, next, "new task")
+}
+
+// given reads points from the command line, or from the table that it names.
+func (c *extendCommand) given(a *app) (task.Split, table.Blobs, error) {
+	grid, _, err := params.ParseGrid(c.Points)
+	switch {
+	case err != nil:
+		return task.Split{}, nil, terminal.WithExit(err, terminal.ExitUsage)
+	case len(grid) == len(c.Points):
+		return task.Split{Kind: task.SplitGrid, Grid: grid}, nil, nil
+	case len(c.Points) > 1:
+		return task.Split{}, nil, terminal.Usagef("give values such as seed=101..200 beta=0.4,0.5, or one file")
+	}
+	name := c.Points[0]
+	b, err := fsutil.ReadSmall(a.Context, name, task.MaxTableBytes)
+	if err != nil {
+		return task.Split{}, nil, fmt.Errorf("%w; give values such as seed=101..200, a CSV file or a job file", err)
+	}
+	t, err := params.ReadTable(name, b)
+	if err != nil {
+		return task.Split{}, nil, fmt.Errorf("%s: %w", name, err)
+	}
+	for _, note := range t.Notes {
+		a.Warn("%s: %s", name, note)
+	}
+	return task.Split{Kind: task.SplitTable, Table: &t.Table}, t.Blob, nil
+}
+
+type retryCommand struct {
+	Job  string `arg:"" help:"The job's id or name."`
+	File string `arg:"" optional:"" help:"A new build of the program, or the job file with what has changed."`
+	cli.ScriptFlags
+	continueFlags
+}
+
+func (c *retryCommand) Run(a *app) error {
+	if (len(c.Package) > 0 || c.Runtime != "") && !cpython.IsScript(c.File) {
+		return terminal.Usagef("--package, --runtime: name the script behind the job")
+	}
+	s, sw, err := c.sweep(a, c.Job)
+	if err != nil {
+		return err
+	}
+	var plans []*publisher.Plan
+	certain := false // some task would certainly fail again
+	for i, rows := range sw.Failed {
+		if len(rows) == 0 {
+			continue
+		}
+		plan, err := c.plan(a, sw.Specs[i])
+		if err != nil {
+			return err
+		}
+		plans = append(plans, plan.Retry(rows)...)
+		certain = certain || slices.ContainsFunc(rows, func(r table.Row) bool { return r.Exit != task.ExitFailed })
+	}
+	if len(plans) == 0 {
+		a.Say("No failed task is left to run again. Nothing was submitted.")
+	} else if certain && c.File == "" && c.limitFlags == (limitFlags{}) {
+		a.Say("A program that ended with an error will do so again. To change that, name a new build, or other limits such as --memory 1GiB.")
+	}
+	return c.submit(a, s, sw, plans, "failed task")
+}
+
+// plan returns the plan that replaces an old job.
+func (c *retryCommand) plan(a *app, old *task.JobSpec) (*publisher.Plan, error) {
+	if c.File == "" {
+		return &publisher.Plan{Spec: *old}, nil
+	}
+	if isJobFile(c.File) {
+		return c.planFile(a, c.File)
+	}
+	if old.Image != nil || image.Is(c.File) {
+		return nil, terminal.Usagef("an image goes with a command; name a job file that has both")
+	}
+	if wasScript := len(old.Args) > 0 && strings.HasPrefix(old.Args[0], "/in/") && cpython.IsScript(old.Args[0]); wasScript != cpython.IsScript(c.File) {
+		return nil, terminal.Usagef("only one of %s and the job's program is a Python script; name a job file to change that", c.File)
+	}
+	file, err := (&jobFlags{File: c.File, ScriptFlags: c.ScriptFlags}).program()
+	if err != nil {
+		return nil, err
+	}
+	file.Limits = old.Limits
+	if err := c.change(&file.Limits); err != nil {
+		return nil, err
+	}
+	plan, err := c.planJob(a, file)
+	if err != nil {
+		return nil, err
+	}
+	return plan.InPlaceOf(old), nil
+}

@@ -1,0 +1,90 @@
+package jobs
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/sheafgrid/sheaf/internal/terminal"
+	"github.com/sheafgrid/sheaf/protocol"
+	"github.com/sheafgrid/sheaf/publisher/cluster"
+)
+
+const maxTracebackLines = 100
+
+// showTaskErrors prints how many tasks failed in each way, and how to reproduce the first of them.
+func showTaskErrors(a *app, j protocol.JobView, kinds []cluster.Failure, servers string) {
+	if len(kinds) == 0 {
+		return
+	}
+	a.Say("")
+	a.Say("Tasks that ended with an error, by kind:")
+	var found, all uint64
+	for _, l := range j.Levels {
+		all += l.Errors + l.Failed
+	}
+	var left *cluster.Failure // the first failure of level 0 whose outputs can be fetched
+	again, whole := "", true
+	for i, e := range kinds {
+		found += e.Tasks
+		where := ""
+		if e.Level > 0 {
+			where = " of " + terminal.LevelName(e.Level)
+		}
+		a.Say("  %-12s %s; first task %d%s", terminal.Plural(e.Tasks, "task")+":", e.Ended, e.First, where)
+		if len(e.Parameters) > 0 {
+			a.Say("               parameters:%s", pairsText(e.Parameters))
+		}
+		if e.Stderr != "" {
+			showStderr(a, e, whole)
+			whole = false
+		}
+		if e.Advice != "" {
+			a.Say("               %s", e.Advice)
+		}
+		if e.Again != "" {
+			a.Say("               run it here: %s", e.Again)
+			again = e.Again
+		}
+		if left == nil && e.Level == 0 && e.Exit <= 63 && !e.Provisional {
+			left = &kinds[i]
+		}
+	}
+	if all > found {
+		a.Say("  and %s more, which are not counted here", terminal.Plural(all-found, "task"))
+	}
+	showPlaceholders(a, again)
+	if left != nil {
+		a.Say("What one left:  sheaf job fetch %s --out DIR --server %s, and then in DIR/tasks/%010d", j.Job, servers, left.First)
+	}
+}
+
+// showStderr prints a task's standard error, either whole or as a one-line summary.
+func showStderr(a *app, e cluster.Failure, whole bool) {
+	lines := strings.Split(strings.TrimSpace(e.Traceback), "\n")
+	if !whole || len(lines) == 1 {
+		a.Say("               it wrote: %s", e.Stderr)
+		return
+	}
+	a.Say("               it wrote:")
+	if over := len(lines) - maxTracebackLines; over > 1 {
+		lines = slices.Replace(lines, maxTracebackLines/4, maxTracebackLines/4+over, fmt.Sprintf("… %d lines more …", over))
+	}
+	for _, line := range lines {
+		a.Say("                 %s", terminal.Printable(strings.TrimRight(line, "\r")))
+	}
+}
+
+// showPlaceholders explains the placeholders in a command that reruns a task.
+func showPlaceholders(a *app, command string) {
+	var all []string
+	command, _, _ = strings.Cut(command, " -- ")
+	for _, text := range []string{"PROGRAM.wasm with your file", "IMAGE.tar with your image", "PACKAGE with the job's package (repeat the flag for several)", "DIR with a folder that has the job's inputs"} {
+		if slices.Contains(strings.Fields(command), strings.Fields(text)[0]) {
+			all = append(all, text)
+		}
+	}
+	if len(all) > 0 {
+		a.Say("Replace %s.", strings.Join(all, ", and "))
+	}
+}

@@ -1,0 +1,220 @@
+package jobs
+
+import (
+	"errors"
+	"fmt"
+	"io"
+	"path/filepath"
+	"strings"
+	"time"
+
+	"github.com/sheafgrid/sheaf/cmd/sheaf/internal/cli"
+	"github.com/sheafgrid/sheaf/internal/quantity"
+	"github.com/sheafgrid/sheaf/internal/terminal"
+	"github.com/sheafgrid/sheaf/protocol"
+	"github.com/sheafgrid/sheaf/publisher"
+	"github.com/sheafgrid/sheaf/publisher/cluster"
+	"github.com/sheafgrid/sheaf/publisher/table"
+	"github.com/sheafgrid/sheaf/task"
+)
+
+type fetchCommand struct {
+	Job         string `arg:"" help:"The job's id or name."`
+	Out         string `help:"Folder for the results: a new or empty one, or that of an earlier fetch of the same job." required:"" placeholder:"DIR"`
+	OnlyReduced bool   `help:"If the job has a reduction, fetch only its output."`
+	OnlyLast    bool   `help:"If it is a chain, fetch only its last job."`
+	cli.ServerFlags
+}
+
+func (c *fetchCommand) Run(a *app) error {
+	terminal.OutliveReaders()
+	s, id, err := c.ReaderOf(a, c.Job)
+	if err != nil {
+		return err
+	}
+	j, err := s.KeptJob(a.Context, id)
+	if err == nil && j.Chain != nil && c.OnlyLast {
+		j, err = lastJob(a, s, j)
+	}
+	if err != nil {
+		return err
+	}
+	width, people := a.Width()
+	last := time.Now()
+	progress := func(p publisher.Progress) {
+		if people && j.Chain == nil && time.Since(last) > 200*time.Millisecond {
+			last = time.Now()
+			line := fmt.Sprintf("%s %d of %d outputs, %s", terminal.Bar(p.Files, p.AllFiles, 24), p.Files, p.AllFiles, quantity.BytesText(p.Bytes))
+			fmt.Fprintf(a.Stdout, "\r\x1b[K%s", terminal.ClipLine(line, width))
+		}
+	}
+	jobDone, erase := a.Progress()
+	f, err := s.Download(a.Context, j, c.Out, publisher.FetchOptions{OnlyReduced: c.OnlyReduced, Progress: progress}, jobDone)
+	erase()
+	if publisher.CodeOf(err) == publisher.CodeUnavailable || errors.Is(err, io.ErrUnexpectedEOF) {
+		return fmt.Errorf("%w; run the same command again to continue", err)
+	} else if err != nil {
+		return err
+	}
+	a.Print(c.report(j, f))
+	what, dir, details := outputsText(f.Files, f.Reduced), c.Out, c.showJob
+	if j.Chain != nil {
+		what, dir, details = terminal.Plural(f.Jobs, "job")+" with "+terminal.Plural(f.Files, "output"), filepath.Join(c.Out, "steps"), showFetchedChain
+	}
+	a.Say("Fetched %s (%s) into %s.", what, quantity.BytesText(f.Bytes), dir)
+	shortfall{f.Released, f.Errors, f.Failed, f.Empty, f.Unreduced}.tell(a, j.Job, s.Servers())
+	details(a, j, f)
+	a.Say("Check it at any time, offline, with: sheaf verify %s", terminal.ShellWord(c.Out))
+	return nil
+}
+
+// lastJob returns the job that ends a chain.
+func lastJob(a *app, s *cli.Session, j protocol.JobView) (protocol.JobView, error) {
+	step, last := cluster.LatestJob(j.Chain)
+	if !publisher.Done.Is(j.State) || step < 0 {
+		return j, fmt.Errorf("the chain %s is %s, so it has no last result; without --only-last you get what there is", j.Job, j.State)
+	}
+	if j.Chain.Marked > 0 {
+		fmt.Fprintln(a.Stderr, markedText(j.Chain.Marked))
+	}
+	return s.Job(a.Context, last)
+}
+
+// fetchReport is what sheaf job fetch prints with --json. The counts are those of publisher.Fetched.
+type fetchReport struct {
+	Bytes       int64       `json:"bytes"`
+	Complete    bool        `json:"complete"`
+	Errata      uint64      `json:"errata,omitempty"`
+	Errors      uint64      `json:"errors"`
+	Failed      uint64      `json:"failed"`
+	Files       uint64      `json:"files"`
+	Job         task.JobID  `json:"job"`
+	Jobs        *int        `json:"jobs,omitempty"`   // of a chain
+	Marked      *int        `json:"marked,omitempty"` // of a chain
+	Out         string      `json:"out"`
+	Provisional uint64      `json:"provisional,omitempty"`
+	ReduceRoot  task.Digest `json:"reduce_root,omitzero"`
+	Reduced     uint64      `json:"reduced"`
+	Unreduced   uint64      `json:"reduction_errors"`
+	Result      string      `json:"result,omitempty"` // the directory with a chain's last result
+	ResultRoot  task.Digest `json:"result_root,omitzero"`
+	Released    uint64      `json:"results"`
+	Reused      uint64      `json:"reused"`
+	State       string      `json:"state"`
+	Table       string      `json:"table,omitempty"`
+	Empty       uint64      `json:"without_output"`
+}
+
+func (c *fetchCommand) report(j protocol.JobView, f *publisher.FetchedChain) fetchReport {
+	r := fetchReport{
+		Job: j.Job, Out: c.Out, Files: f.Files, Bytes: f.Bytes, Reused: f.Reused, Reduced: f.Reduced, Errata: f.Errata,
+		Released: f.Released, Errors: f.Errors, Failed: f.Failed, Empty: f.Empty, Unreduced: f.Unreduced,
+	}
+	if j.Chain != nil {
+		m := &f.Folder.Manifest
+		r.State, r.ResultRoot, r.Jobs, r.Marked = m.State, m.ResultRoot, &f.Jobs, &j.Chain.Marked
+		if publisher.Done.Is(m.State) {
+			r.Complete, r.Result = true, f.Folder.ResultDir()
+		}
+		return r
+	}
+	m := f.Manifest
+	r.State, r.ResultRoot, r.ReduceRoot, r.Complete = m.State, m.ResultRoot, m.ReduceRoot, m.Complete()
+	if m.Provisional != nil {
+		r.Provisional = m.Provisional.Count
+	}
+	if m.HasTable() {
+		r.Table = filepath.Join(c.Out, publisher.TableName)
+	}
+	return r
+}
+
+func (c *fetchCommand) showJob(a *app, _ protocol.JobView, f *publisher.FetchedChain) {
+	m := f.Manifest
+	switch l := m.Levels[0]; {
+	case m.Complete():
+	case publisher.Cancelled.Is(m.State):
+		a.Say("The job was cancelled when %d of %s were final. There will be no more.", l.Released, terminal.Plural(l.Tasks, "task"))
+	default:
+		a.Say("The job is %s; %d of %s are final so far.", m.State, l.Released, terminal.Plural(l.Tasks, "task"))
+	}
+	if p := m.Provisional; p != nil {
+		a.Say("Not final:    %s, in %s; provisional.ndjson lists them.", terminal.Plural(p.Count, "result"), filepath.Join(c.Out, "provisional"))
+		if publisher.Running.Is(m.State) {
+			a.Say("Fetch into the same folder again later: final results then take their place.")
+		}
+	}
+	if m.HasTable() {
+		a.Say("Table:        %s", filepath.Join(c.Out, publisher.TableName))
+	} else if m.Spec.Collect == task.CollectTable && !c.OnlyReduced {
+		a.Say("There is no %s: a table holds at most %s tasks.", publisher.TableName, quantity.Grouped(table.MaxRows))
+	}
+	if e := m.Errata; e != nil {
+		a.Say("%s turned out to be wrong after they became final. The files stay as they were, because the result root covers them. The right ones are in %s; errata.ndjson lists them.",
+			terminal.Plural(e.Count, "result"), filepath.Join(c.Out, "errata"))
+	}
+	if !m.ResultRoot.IsZero() {
+		a.Say("Result root:  %s", m.ResultRoot)
+	}
+}
+
+func showFetchedChain(a *app, j protocol.JobView, f *publisher.FetchedChain) {
+	if f.Errata > 0 {
+		a.Say("%s turned out to be wrong after they became final. The right ones are in the folders errata of their jobs.", terminal.Plural(f.Errata, "result"))
+	}
+	showMarked(a, j.Chain)
+	switch m := &f.Folder.Manifest; publisher.State(m.State) {
+	case publisher.Done:
+		a.Say("Last result:  %s", f.Folder.ResultDir())
+		a.Say("Result root:  %s", m.ResultRoot)
+	case publisher.Running:
+		a.Say("The chain is running. Fetch into the same folder again later to get the rest.")
+	default:
+		a.Say("The chain is %s; there will be no more. %s", m.State, j.WaitsFor)
+	}
+}
+
+// shortfall counts the tasks of a job that did not exit with 0.
+type shortfall struct {
+	Tasks  uint64 // with a result
+	Errors uint64 // the program ended with an error or a trap
+	Failed uint64 // the attempts ran out
+	Empty  uint64 // of both: left no output
+
+	Unreduced uint64 // tasks of the reduction that did not end with 0
+}
+
+// tell prints these counts, if any task failed, and the command that shows why. servers is the value of --server.
+func (f shortfall) tell(a *app, job task.JobID, servers string) {
+	if f.Errors+f.Failed+f.Unreduced == 0 {
+		return
+	}
+	var kinds []string
+	if f.Errors > 0 {
+		kinds = append(kinds, fmt.Sprintf("%d ended with an error of the program", f.Errors))
+	}
+	if f.Failed > 0 {
+		kinds = append(kinds, fmt.Sprintf("%d failed because the attempts ran out", f.Failed))
+	}
+	if len(kinds) > 0 {
+		text := strings.Join(kinds, " and ")
+		if f.Empty > 0 {
+			text += fmt.Sprintf("; %d of them left no output", f.Empty)
+		}
+		a.Say("Not all tasks ended well: of %s, %s.", terminal.Plural(f.Tasks, "task"), text)
+	}
+	if f.Unreduced > 0 {
+		a.Say("Not all of the reduction ended well: %s of it ended with an error of the program, or failed.", terminal.Plural(f.Unreduced, "task"))
+	}
+	a.Say("See why with:  sheaf job show %s --server %s", job, servers)
+}
+
+// outputsText formats a number of outputs. It mentions the reduction's separately, since there would otherwise be more
+// outputs than results.
+func outputsText(files, reduced uint64) string {
+	text := terminal.Plural(files, "output")
+	if reduced > 0 {
+		text += fmt.Sprintf(", %d of them of the reduction", reduced)
+	}
+	return text
+}

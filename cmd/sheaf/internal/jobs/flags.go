@@ -1,0 +1,113 @@
+package jobs
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"os"
+	"path/filepath"
+	"strings"
+
+	"github.com/sheafgrid/sheaf/cmd/sheaf/internal/cli"
+	"github.com/sheafgrid/sheaf/internal/fsutil"
+	"github.com/sheafgrid/sheaf/internal/image"
+	"github.com/sheafgrid/sheaf/internal/quantity"
+	"github.com/sheafgrid/sheaf/internal/terminal"
+	"github.com/sheafgrid/sheaf/publisher"
+	"github.com/sheafgrid/sheaf/publisher/cpython"
+	"github.com/sheafgrid/sheaf/task"
+)
+
+// jobFlags describe a job: by its file, or by a program and its parameters.
+type jobFlags struct {
+	File  string   `arg:"" help:"The job file, the folder with job.yaml, a folder of job files, a program, or a container image." placeholder:"FILE"`
+	Args  []string `arg:"" optional:"" sep:"none" help:"A program's arguments. Those such as seed=1..100 or beta=0.1,0.2 are parameters: each combination of their values is a task."`
+	Table string   `help:"For a program: a CSV file with a row of parameters for each task." placeholder:"FILE"`
+	Input []string `help:"For a program: a file that it reads. Repeat it for several." sep:"none" placeholder:"FILE"`
+	Stdin string   `help:"For a program: a file that it reads as standard input." placeholder:"FILE"`
+	cli.ScriptFlags
+	limitFlags
+	yesFlag
+}
+
+func isJobFile(path string) bool {
+	ext := strings.ToLower(filepath.Ext(path))
+	return ext == ".yaml" || ext == ".yml" || fsutil.IsDir(path) && !image.Is(path)
+}
+
+func (f *jobFlags) load() (chain *publisher.ChainFile, err error) {
+	switch described := len(f.Args)+len(f.Input)+len(f.Package) > 0 || f.Table != "" || f.Stdin != "" || f.Runtime != ""; {
+	case described && isJobFile(f.File):
+		return nil, terminal.Usagef("%s is a job file, so arguments, parameters, inputs and packages belong into it; or name the program in its place", f.File)
+	case described || cpython.IsScript(f.File) || image.Is(f.File):
+		chain = &publisher.ChainFile{Steps: make([]*publisher.JobFile, 1)}
+		chain.Steps[0], err = f.program()
+	default:
+		chain, err = publisher.LoadChain(f.File)
+	}
+	if err != nil {
+		return nil, err
+	}
+	for _, file := range chain.Steps {
+		err = cmp.Or(err, f.change(&file.Limits))
+	}
+	return chain, err
+}
+
+func (f *jobFlags) program() (*publisher.JobFile, error) {
+	dir, err := os.Getwd()
+	if err != nil {
+		return nil, err
+	}
+	file, err := publisher.CommandLine{Program: f.File, Args: f.Args, Table: f.Table, Inputs: f.Input, Stdin: f.Stdin, Packages: f.Package, Runtime: f.Runtime}.JobFile(dir)
+	if err != nil {
+		return nil, terminal.WithExit(err, terminal.ExitUsage)
+	}
+	return file, nil
+}
+
+// limitFlags override the limits of a job's tasks.
+type limitFlags struct {
+	Work   string `help:"Limit on a task's instructions, such as 50T." placeholder:"N"`
+	Memory string `help:"Limit on a task's memory, such as 1GiB." placeholder:"SIZE"`
+	Output string `help:"Limit on a task's outputs, such as 100MiB." placeholder:"SIZE"`
+	Wall   string `help:"Limit on a task's time, such as 4h." placeholder:"TIME"`
+}
+
+func (f *limitFlags) change(l *task.Limits) error {
+	err := cmp.Or(
+		setLimit(&l.Work, "--work", f.Work, publisher.ParseWork),
+		setLimit(&l.Memory, "--memory", f.Memory, publisher.ParseMemory),
+		setLimit(&l.Output, "--output", f.Output, publisher.ParseBytes),
+		setLimit(&l.Wall, "--wall", f.Wall, publisher.ParseDuration),
+	)
+	if f.Wall != "" {
+		l.Deadline = max(l.Deadline, min(2*l.Wall, task.MaxDeadline))
+	}
+	return err
+}
+
+func setLimit[T any](limit *T, flag, text string, parse func(string) (T, error)) (err error) {
+	if text == "" {
+		return nil
+	}
+	if *limit, err = parse(text); err != nil {
+		return terminal.Usagef("%s %s: %v", flag, text, err)
+	}
+	return nil
+}
+
+type yesFlag struct {
+	Yes bool `short:"y" help:"Do not ask before a million tasks or more."`
+}
+
+// manyTasks is a number of tasks that suggests a typing error.
+const manyTasks = 1_000_000
+
+// confirm asks a user at a terminal whether a very large job is intended. Scripts are never asked.
+func (f yesFlag) confirm(a *app, tasks uint64) error {
+	if f.Yes || tasks < manyTasks || !a.CanAsk() {
+		return nil
+	}
+	return a.Ask(fmt.Sprintf("This job has %s tasks. Go on?", quantity.Grouped(tasks)), errors.New("nothing was started"))
+}

@@ -1,0 +1,77 @@
+// Package jobs has the publisher's commands: sheaf job and sheaf verify. They parse flags and print; the work is done
+// by the packages publisher/cluster and publisher/local.
+package jobs
+
+import (
+	"fmt"
+	"strconv"
+
+	"github.com/sheafgrid/sheaf/cmd/sheaf/internal/cli"
+	"github.com/sheafgrid/sheaf/cmd/sheaf/internal/logs"
+	"github.com/sheafgrid/sheaf/cmd/sheaf/internal/programs"
+	"github.com/sheafgrid/sheaf/internal/quantity"
+	"github.com/sheafgrid/sheaf/internal/terminal"
+)
+
+type app = terminal.Terminal
+
+// Command is sheaf job.
+type Command struct {
+	Run    runCommand            `cmd:"" help:"Run a whole job on this machine, without a cluster."`
+	Submit submitCommand         `cmd:"" help:"Submit a job."`
+	Quote  programs.QuoteCommand `cmd:"" help:"Estimate what a job will cost, and how long it will take."`
+	Bill   logs.BillCommand      `cmd:"" help:"Show what a job has cost, and check it against the public log."`
+	List   listCommand           `cmd:"" help:"List the cluster's jobs, newest first."`
+	Show   showCommand           `cmd:"" help:"Show the state of a job."`
+	Watch  watchCommand          `cmd:"" help:"Follow a job until it ends."`
+	Table  tableCommand          `cmd:"" help:"Show a job's parameters and results as a table, a CSV file or a plot."`
+	Fetch  fetchCommand          `cmd:"" help:"Download a job's results into a folder."`
+	Extend extendCommand         `cmd:"" help:"Add points to a sweep."`
+	Retry  retryCommand          `cmd:"" help:"Run only the failed tasks again, with other limits or a new build."`
+	Cancel cancelCommand         `cmd:"" help:"Cancel one of your jobs."`
+	Forget forgetCommand         `cmd:"" help:"Delete the results and inputs of one of your jobs from the cluster."`
+}
+
+// maxListed is how many jobs or steps a remark names.
+const maxListed = 10
+
+type listCommand struct {
+	Limit int `help:"How many." default:"20"`
+	cli.ServerFlags
+}
+
+func (c *listCommand) Run(a *app) error {
+	if err := terminal.InRange("--limit", int64(c.Limit), 1, 1e6, "jobs"); err != nil {
+		return err
+	}
+	s, err := c.Reader(a)
+	if err != nil {
+		return err
+	}
+	jobs, err := s.Jobs(a.Context)
+	if err != nil {
+		return err
+	}
+	jobs = jobs[:min(len(jobs), c.Limit)]
+	a.Print(jobs)
+	if len(jobs) == 0 {
+		a.Say("No job has been submitted to this cluster yet. Submit one with: sheaf job submit FILE --server %s", s.Servers())
+		return nil
+	}
+	var rows [][]string
+	for _, j := range jobs {
+		var final string
+		if j.Chain != nil {
+			final = fmt.Sprintf("%s/%s jobs", quantity.Grouped(uint64(j.Chain.Rounds)), quantity.Grouped(uint64(j.Chain.MaxRounds)))
+		} else {
+			final = fmt.Sprintf("%d/%d", j.Levels[0].Released, j.Levels[0].Tasks)
+		}
+		if bad := j.ErrorsText(strconv.Itoa); bad != "" {
+			final += ", " + bad
+		}
+		rows = append(rows, []string{j.Job.String(), j.State, final, cli.KeptCell(j), j.Project, j.Name})
+	}
+	a.Table([]string{"JOB", "STATE", "FINAL", "KEPT", "PROJECT", "NAME"}, rows)
+	warnOfLosses(a, s)
+	return nil
+}

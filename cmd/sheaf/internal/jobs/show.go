@@ -1,0 +1,197 @@
+package jobs
+
+import (
+	"fmt"
+	"time"
+
+	"github.com/sheafgrid/sheaf/cmd/sheaf/internal/cli"
+	"github.com/sheafgrid/sheaf/internal/quantity"
+	"github.com/sheafgrid/sheaf/internal/terminal"
+	"github.com/sheafgrid/sheaf/protocol"
+	"github.com/sheafgrid/sheaf/publisher"
+	"github.com/sheafgrid/sheaf/publisher/cluster"
+	"github.com/sheafgrid/sheaf/task"
+)
+
+type showCommand struct {
+	Job string `arg:"" help:"The job's id or name."`
+	cli.ServerFlags
+}
+
+func (c *showCommand) Run(a *app) error {
+	s, id, err := c.ReaderOf(a, c.Job)
+	if err != nil {
+		return err
+	}
+	return show(a, s, id)
+}
+
+func show(a *app, s *cli.Session, id task.JobID) error {
+	j, err := s.Job(a.Context, id)
+	if err != nil {
+		return err
+	}
+	if j.Chain != nil {
+		a.Print(j)
+		showChain(a, j)
+		showSteps(a, j.Chain)
+		return nil
+	}
+	kinds, err := s.Failures(a.Context, j)
+	if err != nil {
+		return err
+	}
+	if a.JSON {
+		a.Print(struct {
+			protocol.JobView
+			TaskErrors []cluster.Failure `json:"task_errors,omitempty"`
+		}{j, kinds})
+		return nil
+	}
+	spec, _ := s.Spec(a.Context, j.Job) // the job can be shown without it
+	showJob(a, j, spec)
+	showTaskErrors(a, j, kinds, s.Servers())
+	return nil
+}
+
+// showJob prints the state of a job. spec may be nil.
+func showJob(a *app, j protocol.JobView, spec *task.JobSpec) {
+	a.Say("Job %s  %s", j.Job, j.Name)
+	a.Say("  project      %s", j.Project)
+	a.Say("  state        %s", j.State)
+	if j.PartOf != nil {
+		a.Say("  part of      %s", placeText(j.PartOf))
+	}
+	a.Say("  check        each task %s", cli.CheckText(j.Replicate, j.Bound, !j.Proof.IsZero()))
+	if !j.Compare.IsZero() {
+		a.Say("  compare      where bytes differ, the program %s says whether results are equal", j.Compare.Short())
+	}
+	showWishes(a, spec, j.Submitted)
+	for _, l := range j.Levels {
+		name := terminal.LevelName(l.Level)
+		text := fmt.Sprintf("%d of %d final, %d begun", l.Released, l.Tasks, l.Begun)
+		if l.Failed > 0 {
+			text += fmt.Sprintf(", %d failed", l.Failed)
+		}
+		if l.Errors > 0 {
+			text += fmt.Sprintf(", %d ended with an error of the program", l.Errors)
+		}
+		a.Say("  %-12s %s", name, text)
+	}
+	if j.Reused > 0 {
+		a.Say("  reused       %s taken over from earlier jobs, and not computed again", terminal.Plural(j.Reused, "result"))
+	}
+	showDecided(a, j)
+	if p := j.Progress; p != nil {
+		a.Say("  attempts     %d handed out, %d returned, %d of them wrong%s", p.Attempts, p.Returned, p.Wrong, perResultText(j))
+		if text := wrongText(j); text != "" {
+			a.Say("  wrong        %s", text)
+		}
+		if p.Disputed > 0 {
+			a.Say("  disputed     %s, left to your referee", terminal.Plural(p.Disputed, "task"))
+		}
+		a.Say("  credit       %s", quantity.Grouped(uint64(max(0, p.Credit))))
+		if e := p.Energy; e != nil {
+			a.Say("  energy       %s for each accepted result, checks included; modelled from the work, not measured", e)
+		}
+	}
+	showEnd(a, j)
+	if publisher.Running.Is(j.State) {
+		accepted, when := "enough equal results came back", ""
+		if j.Bound > 0 {
+			accepted, when = "a result came back, and whoever checked it agrees, until its machine is found to have returned a wrong one", ", once no more of them can be wrong than the bound allows"
+		}
+		a.Say("Begun: handed out at least once. Accepted: %s; only the publisher can fetch it. Final: released for all to fetch, in groups of up to 4,096 tasks%s.", accepted, when)
+	}
+}
+
+// showEnd prints the outcome of a job or a chain, or what it is waiting for.
+func showEnd(a *app, j protocol.JobView) {
+	if j.Errata > 0 {
+		a.Say("  errata       %s turned out to be wrong later; sheaf job fetch also gets the right ones", terminal.Plural(j.Errata, "result"))
+	}
+	if !j.ResultRoot.IsZero() {
+		a.Say("  result root  %s", j.ResultRoot)
+	}
+	if !j.ReduceRoot.IsZero() {
+		a.Say("  reduce root  %s", j.ReduceRoot)
+	}
+	if j.Finished > 0 {
+		a.Say("  took         %s", quantity.DurationText(time.Duration(j.Finished-j.Submitted)*time.Millisecond))
+	}
+	if j.Reason != "" {
+		a.Say("  cancelled    by an operator: %s", terminal.Printable(j.Reason))
+	}
+	showRetention(a, j)
+	if j.WaitsFor != "" {
+		a.Say("  %s", j.WaitsFor)
+	}
+	if j.WaitsSince != 0 {
+		a.Say("  last change  %s UTC", terminal.DateText(j.WaitsSince))
+	}
+	if j.Helps != "" {
+		a.Say("  would help   %s", j.Helps)
+	}
+}
+
+// wrongText says how many results of a job with an error-rate bound may be wrong.
+func wrongText(j protocol.JobView) string {
+	p := j.Progress
+	switch {
+	case j.Bound == 0 || p.WrongAtMost == 0:
+		return ""
+	case p.WrongAtMost > j.Bound && publisher.Done.Is(j.State):
+		return "too few results to say more of them than that others confirmed each"
+	case p.WrongAtMost > task.BoundScale/4:
+		return "too few results yet to say how many"
+	}
+	text := fmt.Sprintf("at most %.2g %% of the results, at 95 %% confidence", float64(p.WrongAtMost)*100/task.BoundScale)
+	if publisher.Running.Is(j.State) {
+		text += "; they are final once that is within the bound"
+	}
+	return text
+}
+
+// perResultText gives the cost of checking a job with an error-rate bound: returned results per accepted result.
+func perResultText(j protocol.JobView) string {
+	if j.Bound == 0 || len(j.Levels) != 1 || j.Progress.Accepted <= j.Reused {
+		return ""
+	}
+	return fmt.Sprintf("; %.2f returned for each accepted one", float64(j.Progress.Returned)/float64(j.Progress.Accepted-j.Reused))
+}
+
+// showDecided prints the number of tasks whose results are accepted but not final.
+func showDecided(a *app, j protocol.JobView) {
+	decided, tasks := unreleased(j)
+	p := j.Progress
+	switch {
+	case j.Forgotten():
+	case p != nil && publisher.Running.Is(j.State):
+		text := fmt.Sprintf("%d of %d", p.Accepted, tasks)
+		if p.Failed > 0 {
+			text += fmt.Sprintf(", and %d failed", p.Failed)
+		}
+		if decided > 0 {
+			text += fmt.Sprintf("; %d of them not final yet", decided)
+		}
+		a.Say("  accepted     %s (only the publisher sees this, while the job runs)", text)
+	case publisher.Cancelled.Is(j.State) && decided > 0 && fetchable(p):
+		a.Say("  not final    %d of %d were decided; only the publisher can fetch them", decided, tasks)
+	case publisher.Cancelled.Is(j.State) && decided > 0:
+		a.Say("  lost         %d of %d were decided and not final, so they cannot be fetched", decided, tasks)
+	}
+}
+
+// showWishes prints the regions and the delay that the publisher asked for, which often explain why a job waits.
+// spec may be nil.
+func showWishes(a *app, spec *task.JobSpec, submitted task.Millis) {
+	if spec == nil {
+		return
+	}
+	for _, text := range cli.WhereText(spec.Regions) {
+		a.Say("  where        %s", text)
+	}
+	if spec.Slack > 0 {
+		a.Say("  slack        it may wait for cleaner power until %s UTC", terminal.DateText(submitted+spec.Slack))
+	}
+}

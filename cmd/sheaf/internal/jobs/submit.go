@@ -1,0 +1,150 @@
+package jobs
+
+import (
+	"cmp"
+	"fmt"
+	"reflect"
+	"strings"
+	"time"
+
+	"github.com/sheafgrid/sheaf/cmd/sheaf/internal/cli"
+	"github.com/sheafgrid/sheaf/internal/terminal"
+	"github.com/sheafgrid/sheaf/protocol"
+	"github.com/sheafgrid/sheaf/publisher"
+	"github.com/sheafgrid/sheaf/publisher/cluster"
+	"github.com/sheafgrid/sheaf/task"
+)
+
+type submitCommand struct {
+	jobFlags
+	Project string        `help:"The project that the job belongs to. Default: that of the job file, or one named after your account." placeholder:"NAME"`
+	Watch   bool          `help:"Watch the job until it ends."`
+	Within  time.Duration `help:"Ask the cluster to promise that the job is done in this time, such as 36h or 2d. The public log tells whether the promise was kept." placeholder:"TIME"`
+	tableFlags
+	cli.ServerFlags
+}
+
+// submission is what the commands that start a job print with --json.
+type submission struct {
+	Continues task.JobID `json:"continues,omitzero"`
+	Job       task.JobID `json:"job,omitzero"` // missing, with name and project, if there was nothing to submit
+	Name      *string    `json:"name,omitempty"`
+	Project   string     `json:"project,omitempty"`
+	Steps     int        `json:"steps,omitempty"` // of a chain
+	Tasks     uint64     `json:"tasks"`
+}
+
+func (c *submitCommand) Run(a *app) error {
+	p, err := c.printer(a)
+	if err != nil {
+		return err
+	}
+	if err := task.CheckHandle(c.Project); c.Project != "" && err != nil {
+		return terminal.Usagef("--project: %v", err)
+	}
+	if c.CSV == "-" { // standard output is reserved for the table
+		aside := *a
+		aside.Stdout, a = a.Stderr, &aside
+	}
+	s, id, err := c.submit(a)
+	if err != nil {
+		return err
+	}
+	if !a.JSON {
+		showTerms(a, s, id)
+	}
+	switch {
+	case c.wantsTable():
+		return p.await(a, s, id)
+	case c.Watch:
+		return watch(a, s, id)
+	}
+	a.Say("Watch it with:         sheaf job watch %s --server %s", id, s.Servers())
+	showNextSteps(a, s, id)
+	a.Say("%s", id)
+	return nil
+}
+
+func (c *submitCommand) wantsTable() bool { return !reflect.ValueOf(c.tableFlags).IsZero() }
+
+// submit starts the job. An ordinary job's files are checked before the cluster is contacted; a chain may have to look
+// up other jobs first.
+func (c *submitCommand) submit(a *app) (s *cli.Session, id task.JobID, err error) {
+	file, err := c.load()
+	if err != nil {
+		return nil, id, err
+	}
+	var find publisher.FindJob
+	if file.Job() == nil {
+		if c.Within != 0 {
+			return nil, id, terminal.Usagef("--within: a cluster promises a time only for a single job, and %s is a chain; submit it without --within", c.File)
+		}
+		if s, err = c.Connect(a); err != nil {
+			return nil, id, err
+		}
+		find = s.Finder(a.Context, func(name string, jobs []protocol.JobView) { s.Choose(a, name, jobs) })
+	}
+	file.Project = cmp.Or(c.Project, file.Project)
+	plan, err := c.Plan(a, file, find)
+	if err == nil {
+		err = c.confirm(a, plan.MaxTasks())
+	}
+	if err == nil && s == nil {
+		s, err = c.Connect(a)
+	}
+	if err != nil {
+		return nil, id, err
+	}
+	if id, err = s.SubmitChain(a.Context, plan, task.Millis(c.Within.Milliseconds()), a.Say); err != nil {
+		return nil, id, err
+	}
+	result, what := submission{Job: id, Name: &plan.Chain.Name, Project: plan.Project, Tasks: plan.MaxTasks()}, chainText(&plan.Chain)
+	if job := plan.Job(); job != nil {
+		what += ", each " + cli.CheckText(job.Spec.Check.Replicate, job.Spec.Check.Bound, job.Spec.Prove != nil)
+	} else {
+		result.Steps = len(plan.Chain.Steps)
+	}
+	a.Print(result)
+	a.Say("Submitted %s of project %s as job %s: %s.", plan.Chain.Name, plan.Project, id, what)
+	if c.Within > 0 {
+		a.Say("Agreed with the cluster: it is to be done within %s.", terminal.MillisText(uint64(c.Within.Milliseconds())))
+	}
+	if result.Steps > 0 && !c.Watch && !a.JSON && !c.wantsTable() { // watching prints each job anyway
+		showReused(a, s.AwaitReuse(a.Context, id))
+	}
+	return s, id, nil
+}
+
+// showTerms warns if a new job has to wait for others, or if its results will expire. These are only remarks, so
+// errors are ignored.
+func showTerms(a *app, s *cli.Session, id task.JobID) {
+	j, err := s.Job(a.Context, id)
+	if err != nil {
+		return
+	}
+	if s.YieldsToOthers(a.Context, j) {
+		a.Say("Nobody has vouched for your account yet, so your jobs get only the computing power that others leave, and others have work now. Ask the operator, or two publishers whom somebody vouched for, to run: sheaf vouch %s --server %s", j.Publisher, s.Servers())
+	}
+	if r := j.Retention; r != nil && r.Forgotten == 0 {
+		a.Say("Its results are kept for %s after its end, %s.", cli.KeepText(cluster.RetentionPeriod(j)), r.Why())
+	}
+	warnOfLosses(a, s)
+}
+
+// showReused names the steps that a new chain does not have to compute again.
+func showReused(a *app, steps []protocol.StepView) {
+	var names []string
+	for _, step := range steps {
+		if n := reusedRounds(&step); n > 0 && step.MaxRounds > 0 {
+			names = append(names, terminal.Plural(n, "round")+" of "+step.Name)
+		} else if n > 0 {
+			names = append(names, step.Name)
+		}
+	}
+	if len(names) > maxListed {
+		names = append(names[:maxListed:maxListed], fmt.Sprintf("and %d more", len(names)-maxListed))
+	}
+	if len(names) > 0 {
+		a.Say("Taken over so far, and not computed again: %s.", terminal.Printable(strings.Join(names, ", ")))
+	}
+}

@@ -1,0 +1,266 @@
+package jobs
+
+import (
+	"bytes"
+	"cmp"
+	"errors"
+	"fmt"
+	"os"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strings"
+
+	"github.com/sheafgrid/sheaf/internal/fsutil"
+	"github.com/sheafgrid/sheaf/internal/quantity"
+	"github.com/sheafgrid/sheaf/internal/terminal"
+	"github.com/sheafgrid/sheaf/protocol"
+	"github.com/sheafgrid/sheaf/publisher"
+	"github.com/sheafgrid/sheaf/publisher/plot"
+	"github.com/sheafgrid/sheaf/publisher/table"
+	"github.com/sheafgrid/sheaf/task"
+)
+
+// tableFlags say how to read what tasks printed, and how to present the table.
+type tableFlags struct {
+	CSV     string   `help:"Write the table to a CSV file; - is standard output." placeholder:"FILE"`
+	Plot    string   `help:"Draw a plot, here and into plot.svg. You can add by=COLUMN, log=xy and out=FILE.svg. One column gives a histogram; auto chooses for you." placeholder:"x=COL,y=COL"`
+	Pattern string   `help:"Find the values with a regular expression, such as 'pi is (?P<pi>[0-9.]+)'." placeholder:"REGEXP"`
+	Columns []string `help:"Names for columns that tasks print without a header." placeholder:"NAME"`
+	Lines   bool     `help:"Make a row of each line of results, where a task prints several."`
+	Stdout  bool     `help:"Add all that each task printed."`
+	Follow  bool     `help:"Print each row as it comes, until the job ends."`
+}
+
+// Limits for a table on the screen.
+const (
+	screenRows = 40
+	screenCell = 60 // characters
+)
+
+// tablePrinter prints a table as tableFlags specify.
+type tablePrinter struct {
+	table.Reader
+	a        *app
+	flags    tableFlags
+	plot     plot.Options
+	plotFile string
+	report   tableReport
+	rounds   bool // the rows are a chain's rounds, and not tasks
+	told     bool // the rows are already on the screen
+}
+
+// printer checks the flags, so that an error in them is reported before any long work.
+func (f *tableFlags) printer(a *app) (p *tablePrinter, err error) {
+	p = &tablePrinter{a: a, flags: *f, Reader: table.Reader{Columns: f.Columns, Lines: f.Lines, Stdout: f.Stdout}}
+	if f.Pattern != "" {
+		if _, err := regexp.Compile(f.Pattern); err != nil {
+			return nil, terminal.Usagef("--pattern: %v", err)
+		}
+		p.Pattern = regexp.MustCompile("(?m)" + f.Pattern)
+	}
+	if f.Plot != "" {
+		if p.plot, p.plotFile, err = plot.Parse(f.Plot); err != nil {
+			return nil, terminal.Usagef("--plot: %v", err)
+		}
+		p.plotFile = cmp.Or(p.plotFile, "plot.svg")
+		if !strings.EqualFold(filepath.Ext(p.plotFile), ".svg") {
+			return nil, terminal.Usagef("--plot: plots are SVG files, so %s must end with .svg", p.plotFile)
+		}
+	}
+	if slices.Contains(f.Columns, "") {
+		return nil, terminal.Usagef("--columns: one of the names is empty")
+	}
+	if f.CSV == "-" && a.JSON {
+		return nil, terminal.Usagef("--csv - and --json both write to standard output; give --csv a file")
+	}
+	return p, cmp.Or(checkTarget("--csv", f.CSV), checkTarget("--plot", p.plotFile))
+}
+
+func checkTarget(flag, path string) error {
+	if fsutil.IsDir(path) {
+		return terminal.Usagef("%s: %s is a folder; name a file", flag, path)
+	}
+	if !fsutil.IsDir(filepath.Dir(path)) {
+		return terminal.Usagef("%s: there is no folder %s; create it first", flag, filepath.Dir(path))
+	}
+	return nil
+}
+
+// say prints a line of text. It uses standard error if standard output carries CSV.
+func (p *tablePrinter) say(format string, args ...any) {
+	if p.flags.CSV == "-" {
+		fmt.Fprintf(p.a.Stderr, format+"\n", args...)
+	} else {
+		p.a.Say(format, args...)
+	}
+}
+
+// row prints a new or changed row, if --follow is set.
+func (p *tablePrinter) row(r *table.Row) {
+	if !p.flags.Follow {
+		return
+	}
+	p.a.Print(r)
+	result := pairsText(r.Values)
+	if r.State == table.Failed {
+		result = " " + screenText(r.Problem())
+	}
+	p.say("%5d %s  %s:%s", r.Index, pairsText(r.Parameters), r.State, result)
+}
+
+// rows calls row for every row that has a result.
+func (p *tablePrinter) rows(t table.Table) {
+	for i := range t.Rows {
+		if t.Rows[i].State != table.Waiting {
+			p.row(&t.Rows[i])
+		}
+	}
+}
+
+// pairsText formats fields as name=value, each with a leading space.
+func pairsText(fields table.Fields) string {
+	var b strings.Builder
+	for _, f := range fields {
+		b.WriteString(" " + screenText(f.Name) + "=" + screenText(f.Text))
+	}
+	return b.String()
+}
+
+func screenText(s string) string {
+	return terminal.ClipLine(terminal.Printable(strings.ReplaceAll(s, "\n", " ")), screenCell)
+}
+
+// finish prints the complete table with the job's name and state, and writes the CSV file and the plot.
+func (p *tablePrinter) finish(t table.Table, name, state string) error {
+	sheet := t.Sheet()
+	if f := p.flags; f.CSV == "" && f.Plot == "" && !f.Follow && !p.a.JSON && !p.told {
+		p.show(sheet)
+	}
+	p.say("%s", p.summary(t, name, state))
+	for _, note := range t.Notes() {
+		p.say("%s", terminal.Fold("", note))
+	}
+	if err := errors.Join(p.writeCSV(sheet), p.writePlot(sheet)); err != nil {
+		return err
+	}
+	r := &p.report
+	r.Parameters, r.Columns = t.Names()
+	r.State, r.Tasks, r.Failed, r.Waiting = state, len(t.Rows), t.Count(table.Failed), t.Count(table.Waiting)
+	if !p.flags.Follow {
+		r.Rows = t.Rows
+	}
+	p.a.Print(r)
+	return nil
+}
+
+// tableReport is the last object that a command with a table prints with --json. Only sheaf job run sets the optional
+// fields, except for Rows.
+type tableReport struct {
+	Columns    []string           `json:"columns"`
+	Failed     int                `json:"failed"`
+	Helps      string             `json:"helps,omitempty"` // what to do about a chain that has stopped
+	Job        task.JobID         `json:"job,omitzero"`
+	Jobs       *int               `json:"jobs,omitempty"` // of a chain
+	Parameters []string           `json:"parameters"`
+	ReduceRoot task.Digest        `json:"reduce_root,omitzero"`
+	Result     string             `json:"result,omitempty"` // the directory with a chain's last result
+	ResultRoot task.Digest        `json:"result_root,omitzero"`
+	Reused     *uint64            `json:"reused,omitempty"` // results of a job, or jobs of a chain
+	Rows       []table.Row        `json:"rows,omitzero"`    // missing with --follow, which has printed them
+	State      string             `json:"state"`
+	Stop       *protocol.StopView `json:"stop,omitempty"`
+	Tasks      int                `json:"tasks"`
+	Waiting    int                `json:"waiting"`
+	WaitsFor   string             `json:"waits_for,omitempty"` // why a chain has stopped
+}
+
+func (p *tablePrinter) summary(t table.Table, name, state string) string {
+	waiting := "without a result"
+	if publisher.Running.Is(state) {
+		waiting = "waiting"
+	}
+	var parts []string
+	add := func(s table.State, words string) {
+		if n := t.Count(s); n > 0 {
+			parts = append(parts, quantity.Grouped(uint64(n))+" "+words)
+		}
+	}
+	add(table.Final, "final")
+	add(table.Accepted, "accepted but not final")
+	add(table.Failed, "failed")
+	add(table.Waiting, waiting)
+	rows := "Tasks"
+	if p.rounds {
+		rows = "Rounds"
+	}
+	return fmt.Sprintf("%s is %s. %s: %s.", cmp.Or(terminal.Printable(name), "The job"), state, rows, cmp.Or(strings.Join(parts, ", "), "none"))
+}
+
+// show prints a table. On a terminal, a long table is cut to its first and last results.
+func (p *tablePrinter) show(s table.Sheet) {
+	lines := s.Lines
+	_, people := p.a.Width()
+	long := people && len(lines) > screenRows
+	if decided := slices.DeleteFunc(slices.Clone(lines), func(l table.Line) bool { return l.State == table.Waiting }); long && len(decided) > 0 {
+		lines = decided
+	}
+	rows, shown := [][]string{s.Names()}, 0
+	for i, l := range lines {
+		if !long || i < screenRows/4 || i >= len(lines)-screenRows/4 {
+			rows, shown = append(rows, s.Cells(l)), shown+1
+		} else if i == screenRows/4 {
+			rows = append(rows, []string{"…"})
+		}
+	}
+	for _, row := range rows {
+		for i := range row {
+			row[i] = screenText(row[i])
+		}
+	}
+	p.a.Table(rows[0], rows[1:])
+	p.say("")
+	if long {
+		p.say("These are %d of %s rows. --csv FILE writes all of them, --plot auto draws them.", shown, quantity.Grouped(uint64(len(s.Lines))))
+	}
+}
+
+func (p *tablePrinter) writeCSV(s table.Sheet) error {
+	switch p.flags.CSV {
+	case "":
+		return nil
+	case "-":
+		return s.WriteCSV(p.a.Stdout)
+	}
+	var b bytes.Buffer
+	if err := s.WriteCSV(&b); err != nil {
+		return err
+	}
+	if err := os.WriteFile(p.flags.CSV, b.Bytes(), 0o666); err != nil { // in place: it may be a pipe
+		return fmt.Errorf("--csv: %w", err)
+	}
+	p.say("Wrote %s to %s, with the columns %s.", terminal.Plural(len(s.Lines), "row"), p.flags.CSV, terminal.ClipLine(terminal.Printable(strings.Join(s.Names(), ", ")), 200))
+	return nil
+}
+
+func (p *tablePrinter) writePlot(s table.Sheet) error {
+	if p.flags.Plot == "" {
+		return nil
+	}
+	drawn, err := plot.New(s, p.plot)
+	if err != nil {
+		if p.flags.CSV == "" && !p.flags.Follow {
+			p.show(s) // results that took long must not be lost
+		}
+		if errors.Is(err, plot.ErrEmpty) {
+			return fmt.Errorf("--plot: %w", err)
+		}
+		return terminal.Usagef("--plot: %v", err)
+	}
+	if err := os.WriteFile(p.plotFile, []byte(drawn.SVG(800)), 0o666); err != nil {
+		return fmt.Errorf("--plot: %w", err)
+	}
+	width, _ := p.a.Width()
+	p.say("\n%s\n\nWrote the plot to %s.", drawn.Text(min(max(cmp.Or(width, 80), 60), 100)), p.plotFile)
+	return nil
+}

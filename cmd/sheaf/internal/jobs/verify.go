@@ -1,0 +1,176 @@
+package jobs
+
+import (
+	"errors"
+	"fmt"
+	"io/fs"
+
+	"github.com/sheafgrid/sheaf/internal/publiclog"
+	"github.com/sheafgrid/sheaf/internal/quantity"
+	"github.com/sheafgrid/sheaf/internal/terminal"
+	"github.com/sheafgrid/sheaf/publisher"
+	"github.com/sheafgrid/sheaf/task"
+)
+
+// VerifyCommand is sheaf verify.
+type VerifyCommand struct {
+	Dir        string      `arg:"" help:"Folder that sheaf job fetch wrote." placeholder:"DIR"`
+	Root       task.Digest `help:"The result root, as the job's page shows it." placeholder:"DIGEST"`
+	ReduceRoot task.Digest `help:"The root of the reduction, as the job's page shows it." placeholder:"DIGEST"`
+	LogKey     string      `help:"The key of the cluster's public log, if you know it." placeholder:"KEY"`
+}
+
+// verifyResult is what --json prints.
+type verifyResult struct {
+	OK          bool                `json:"ok"`
+	Job         task.JobID          `json:"job"`
+	Released    uint64              `json:"results"`
+	Failed      uint64              `json:"failed"`
+	Errors      uint64              `json:"errors"`
+	Empty       uint64              `json:"without_output"`
+	Files       uint64              `json:"files"`
+	Reduced     uint64              `json:"reduced"`
+	Unreduced   uint64              `json:"reduction_errors"`
+	Bytes       int64               `json:"bytes"`
+	ResultRoot  task.Digest         `json:"result_root,omitzero"`
+	ReduceRoot  task.Digest         `json:"reduce_root,omitzero"`
+	Checked     uint64              `json:"checked,omitempty"`      // results of a job with a bound that others confirmed
+	Lots        uint64              `json:"lots_drawn,omitempty"`   // random draws that were repeated
+	Waiting     uint64              `json:"lots_waiting,omitempty"` // draws whose key or evidence is not published yet
+	Provisional uint64              `json:"provisional,omitempty"`  // additional results that were not final
+	TakenOver   uint64              `json:"taken_over,omitempty"`   // results from earlier jobs
+	Problems    []publisher.Problem `json:"problems,omitempty"`
+	More        int                 `json:"more_problems,omitempty"`
+	Chain       *verifiedChain      `json:"chain,omitempty"`
+}
+
+// verifiedChain holds the extra fields for a chain. The counts in verifyResult then cover all of the chain's jobs.
+type verifiedChain struct {
+	State   string       `json:"state"`
+	Jobs    int          `json:"jobs"`
+	Marked  int          `json:"marked,omitempty"`  // jobs that used a result which was corrected later
+	Outside []task.JobID `json:"outside,omitempty"` // jobs outside the directory whose results the chain read
+}
+
+func (v *verifiedChain) show(a *app) {
+	a.Say("It is a chain of %s. Each is the one that follows from the chain and the results before it.", terminal.Plural(v.Jobs, "job"))
+	if !publisher.Done.Is(v.State) {
+		a.Say("The chain was %s when this folder was written, so it has no root.", terminal.Printable(v.State))
+	}
+	if v.Marked > 0 {
+		a.Say("%s", markedText(v.Marked))
+	}
+	for _, job := range v.Outside {
+		a.Say("It also read the result of job %s, which is not in this folder, so that was not compared.", job)
+	}
+}
+
+func (c *VerifyCommand) Run(a *app) error {
+	options := publisher.VerifyOptions{ResultRoot: c.Root, ReduceRoot: c.ReduceRoot, LogKey: c.LogKey, OpenProof: openProof}
+	if publisher.IsChainFolder(c.Dir) {
+		return c.ofChain(a, options)
+	}
+	report, err := publisher.Verify(a.Context, c.Dir, options)
+	if errors.Is(err, fs.ErrNotExist) {
+		return fmt.Errorf("%s: %w; name the folder that was fetched with: sheaf job fetch ID --out DIR --server URL", c.Dir, err)
+	}
+	if err != nil && !errors.Is(err, publisher.ErrNotVerified) {
+		return fmt.Errorf("%s: %w", c.Dir, err)
+	}
+	return c.finish(a, newVerifyResult(report, err == nil))
+}
+
+func (c *VerifyCommand) ofChain(a *app, options publisher.VerifyOptions) error {
+	report, err := publisher.VerifyChain(a.Context, c.Dir, options)
+	if err != nil && !errors.Is(err, publisher.ErrNotVerified) {
+		return fmt.Errorf("%s: %w", c.Dir, err)
+	}
+	r := newVerifyResult(&report.Report, err == nil)
+	if m := report.Chain; m != nil {
+		r.Job, r.ResultRoot = m.Chain, m.ResultRoot
+		r.Chain = &verifiedChain{State: m.State, Jobs: report.Jobs, Marked: report.Marked, Outside: report.Outside}
+	}
+	return c.finish(a, r)
+}
+
+func newVerifyResult(report *publisher.Report, ok bool) verifyResult {
+	r := verifyResult{
+		OK: ok, Released: report.Released, Failed: report.Failed, Errors: report.Errors,
+		Empty: report.Empty, Files: report.Files, Reduced: report.Reduced, Unreduced: report.Unreduced, Bytes: report.Bytes,
+		Checked: report.Checked, Lots: report.Lots, Waiting: report.Waiting, Problems: report.Problems, More: report.More,
+		Provisional: report.Provisional, TakenOver: report.TakenOver,
+	}
+	if m := report.Manifest; m != nil {
+		r.Job, r.ResultRoot, r.ReduceRoot = m.Job, m.ResultRoot, m.ReduceRoot
+	}
+	return r
+}
+
+func (c *VerifyCommand) finish(a *app, r verifyResult) error {
+	a.Print(r)
+	c.show(a, r)
+	if !r.OK {
+		return terminal.Told(terminal.ExitInvalid)
+	}
+	return nil
+}
+
+// openProof reads a proof of an entry of a public log.
+func openProof(proof []byte, logKey string) ([]byte, error) {
+	p, err := publiclog.OpenProof(proof, logKey)
+	if err != nil {
+		return nil, err
+	}
+	return p.Entry, nil
+}
+
+func (c *VerifyCommand) show(a *app, r verifyResult) {
+	for _, p := range r.Problems {
+		a.Say("WRONG  %s", p)
+	}
+	if r.More > 0 {
+		a.Say("WRONG  and %s more", terminal.Plural(r.More, "problem"))
+	}
+	if !r.OK {
+		a.Say("NOT verified: %s is incomplete, or was changed after the download. Fetch it again, or ask where it came from.", c.Dir)
+		return
+	}
+	switch {
+	case r.Released == 0 && r.Provisional > 0:
+		a.Say("No task of job %s was final when you fetched it.", r.Job)
+	case r.Released == 0:
+		a.Say("There are no results here: no task of job %s was final when you fetched it.", r.Job)
+	case r.Files == 0:
+		a.Say("There are no outputs here. What is here, %s, belongs to job %s.", terminal.Plural(r.Released, "result"), r.Job)
+	default:
+		a.Say("Verified: all %s of job %s belong to it, and so do %s (%s).", terminal.Plural(r.Released, "result"), r.Job, outputsText(r.Files, r.Reduced), quantity.BytesText(r.Bytes))
+	}
+	if r.Chain != nil {
+		r.Chain.show(a)
+	}
+	shortfall{r.Released, r.Errors, r.Failed, r.Empty, r.Unreduced}.tell(a, r.Job, "URL")
+	if r.Provisional > 0 {
+		a.Say("Not final: %s in provisional.ndjson. The files are as they were fetched, but no root covers them.", terminal.Plural(r.Provisional, "result"))
+	}
+	if r.TakenOver > 0 {
+		a.Say("Reused: %s, computed and checked in the earlier jobs that results-0.ndjson names.", terminal.Plural(r.TakenOver, "result"))
+	}
+	if r.Lots > 0 {
+		a.Say("A lottery chose results that others had to confirm. Repeated it for %s: all chosen results were confirmed. (%d were confirmed.)", terminal.Plural(r.Lots, "result"), r.Checked)
+		if settled := r.Released - min(r.Released, r.Failed+r.Lots+r.Waiting+r.TakenOver); settled > 0 {
+			a.Say("For about %s, others had returned something else. A referee or more volunteers decided.", terminal.Plural(settled, "result"))
+		}
+	}
+	if r.Waiting > 0 {
+		a.Say("The lottery for %s can be checked when its key is published, usually soon after the job has ended. Then fetch the job again.", terminal.Plural(r.Waiting, "result"))
+	}
+	if !r.ResultRoot.IsZero() {
+		a.Say("Result root:  %s", r.ResultRoot)
+	}
+	if !r.ReduceRoot.IsZero() {
+		a.Say("Reduce root:  %s", r.ReduceRoot)
+	}
+	if c.Root.IsZero() && !r.ResultRoot.IsZero() {
+		a.Say("To be sure that nobody replaced the whole folder, compare the root with the one on the job's page.")
+	}
+}

@@ -1,0 +1,118 @@
+package logs
+
+import (
+	"cmp"
+	"fmt"
+
+	"github.com/sheafgrid/sheaf/coordinator/ledgerlog/verify"
+	"github.com/sheafgrid/sheaf/internal/fsutil"
+	"github.com/sheafgrid/sheaf/internal/publiclog"
+	"github.com/sheafgrid/sheaf/internal/terminal"
+)
+
+type verifyCommand struct {
+	Since   string `help:"File with an earlier checkpoint. Checks that the log continues it, and reads only what is new." type:"path" placeholder:"FILE"`
+	OldKey  string `help:"With --since: the key that the log had then, if the cluster was restored from a backup since." name:"since-key" placeholder:"KEY"`
+	Save    string `help:"File for the new checkpoint, for --since next time. It may be the same file." type:"path" placeholder:"FILE"`
+	Sheaves bool   `help:"Also compare the log with the evidence for results that the cluster keeps, and repeat the lotteries that chose which results to check."`
+	sourceFlags
+}
+
+func (c *verifyCommand) Run(a *app) error {
+	if c.OldKey != "" && c.Since == "" {
+		return terminal.Usagef("--since-key is the key of an earlier checkpoint: name that with --since FILE")
+	}
+	var earlier []byte
+	if c.Since != "" {
+		var err error
+		if earlier, err = fsutil.ReadSmall(a.Context, c.Since, publiclog.MaxProof); err != nil {
+			return fmt.Errorf("--since: %w", err)
+		}
+	}
+	r, err := c.open(a)
+	if err != nil {
+		return err
+	}
+	var since *uint64
+	if c.Since != "" {
+		old, err := publiclog.OpenCheckpoint(earlier, cmp.Or(c.OldKey, c.Key))
+		if err != nil {
+			return withExitCode(fmt.Errorf("--since %s: %w; if the cluster was restored from a backup since, its log has another key: give the earlier one with --since-key", c.Since, err))
+		}
+		if err := r.Extends(a.Context, old); err != nil {
+			return withExitCode(fmt.Errorf("--since %s: %w", c.Since, err))
+		}
+		since = &old.Size
+	}
+	tell, end := a.Progress()
+	v, err := verify.Log(a.Context, r, since, c.Sheaves, tell)
+	end()
+	if err != nil {
+		return withExitCode(err)
+	}
+	if c.Sheaves {
+		s, err := c.Reader(a)
+		if err != nil {
+			return fmt.Errorf("--sheaves needs a coordinator: %w", err)
+		}
+		if err := v.CompareEvidence(a.Context, s.Source()); err != nil {
+			return err
+		}
+	}
+	if c.Save != "" && v.OK {
+		if err := fsutil.Save(c.Save, r.Signed, 0o644); err != nil {
+			return fmt.Errorf("--save: %w", err)
+		}
+	}
+	a.Print(v)
+	showReport(a, v)
+	if !v.OK {
+		return terminal.Told(terminal.ExitInvalid)
+	}
+	return nil
+}
+
+func showReport(a *app, v *verify.Report) {
+	for _, p := range v.Problems {
+		a.Say("WRONG  %v", p)
+	}
+	if v.More > 0 {
+		a.Say("WRONG  and %s more", terminal.Plural(v.More, "problem"))
+	}
+	if v.OK {
+		a.Say("Verified: the log of cluster %s has %s, under the root that it signed.", v.Origin, entriesText(v.Size))
+	} else {
+		a.Say("NOT verified: cluster %s signed this log, but its entries contradict each other. Ask its operator, and keep a copy: sheaf log mirror DIR", v.Origin)
+	}
+	if v.Since != nil {
+		a.Say("It continues the earlier checkpoint of %s. Read %d new ones.", entriesText(*v.Since), v.Read)
+	}
+	c := &v.Checked
+	a.Say("Correct bills: %d. Promised times: %d kept, %d broken.", c.Bills, c.Kept, c.Broken)
+	a.Say("Days on which each class got its guaranteed share: %d of %d.", c.Floors, c.Days)
+	a.Say("Consistent releases: %d. Lottery keys chosen before the draw: %d.", c.Releases, c.Keys)
+	if c.Unsure > 0 {
+		a.Say("Bills, days and keys that could not be checked without earlier entries: %d.", c.Unsure)
+	}
+	if v.Evidence != nil {
+		showEvidence(a, v.Evidence)
+	}
+	if v.Unknown > 0 {
+		a.Say("Not checked: %s of kinds that this program does not know. A newer one may know them.", entriesText(v.Unknown))
+	}
+	a.Say("Root:  %s", v.Root)
+	a.Say("Key:   %s", v.Key)
+}
+
+func showEvidence(a *app, e *verify.Evidence) {
+	a.Say("Compared the log with the evidence for %s of tasks.", terminal.Plural(e.Chunks, "group"))
+	if e.Missing > 0 {
+		a.Say("The evidence for %d more is not there yet. It follows soon after the release.", e.Missing)
+	}
+	if e.Forgotten > 0 {
+		a.Say("Not checked: the evidence for %s of tasks is deleted, since the log says that their jobs are forgotten.", terminal.Plural(e.Forgotten, "group"))
+	}
+	if e.Lots+e.Waiting > 0 {
+		a.Say("Repeated the lottery for %s; others confirmed %d of them. %d more can be checked when their keys are published.", terminal.Plural(e.Lots, "result"), e.Checked, e.Waiting)
+	}
+}

@@ -1,0 +1,100 @@
+// Package manual generates the reference pages, the man pages and shell completion from the definitions of the
+// commands, so that they always agree with --help.
+package manual
+
+import (
+	"cmp"
+	"maps"
+	"slices"
+	"strings"
+
+	"github.com/alecthomas/kong"
+
+	"github.com/sheafgrid/sheaf/client/plan"
+)
+
+// entry is a term with its explanation, such as a flag and its help.
+type entry struct{ term, text string }
+
+// list is a titled list of entries.
+type list struct {
+	title   string
+	entries []entry
+}
+
+func subcommands(n *kong.Node) []*kong.Node {
+	return slices.DeleteFunc(slices.Clone(n.Children), func(child *kong.Node) bool { return child.Hidden })
+}
+
+// allCommands returns a command and all its visible descendants.
+func allCommands(n *kong.Node) []*kong.Node {
+	all := []*kong.Node{n}
+	for _, child := range subcommands(n) {
+		all = append(all, allCommands(child)...)
+	}
+	return all
+}
+
+func usage(n *kong.Node) string { return "sheaf " + strings.TrimSpace(n.Summary()) }
+
+// listsOf returns the lists on a command's page. The page of sheaf itself also has the settings and the environment.
+func listsOf(n *kong.Node) []list {
+	var commands, options []entry
+	for _, child := range subcommands(n) {
+		commands = append(commands, entry{child.FullPath(), child.Help})
+	}
+	for _, argument := range n.Positional {
+		options = append(options, entry{argument.Summary(), argument.Help})
+	}
+	for _, f := range n.Flags {
+		if !f.Hidden {
+			options = append(options, entry{f.String(), kong.DefaultHelpValueFormatter(f.Value)})
+		}
+	}
+	lists := []list{{"Commands", commands}, {"Options", options}}
+	if n.Parent == nil {
+		lists = append(lists, list{"Settings of sheaf client set", settings()}, list{"Environment", environment(n)})
+	}
+	return slices.DeleteFunc(lists, func(l list) bool { return len(l.entries) == 0 })
+}
+
+func settings() (entries []entry) {
+	for _, s := range new(plan.Rules).Settings() {
+		entries = append(entries, entry{s.Name, s.About})
+	}
+	return entries
+}
+
+// environment returns the variables that stand for flags, and all others, by name.
+func environment(root *kong.Node) (entries []entry) {
+	texts := maps.Clone(variables)
+	for _, n := range allCommands(root) {
+		for _, f := range n.Flags {
+			for _, name := range f.Envs {
+				texts[name] = cmp.Or(texts[name], "The default for --"+f.Name+". "+f.Help)
+			}
+		}
+	}
+	for _, name := range slices.Sorted(maps.Keys(texts)) {
+		entries = append(entries, entry{name, texts[name]})
+	}
+	return entries
+}
+
+// variables explains the environment variables that have no flag. A test finds any that are missing.
+var variables = map[string]string{
+	"SHEAF_CLANG":          "The clang that sheaf cc and sheaf c++ use.",
+	"SHEAF_EAGER":          "If set, tasks run at normal priority instead of yielding to other programs. It is meant for tests and demonstrations.",
+	"SHEAF_GPU_HELPER":     "The path of sheaf-gpu, if it is neither next to sheaf nor on PATH.",
+	"SHEAF_GPU_TRY_FLOATS": "If set, a software GPU may multiply floating-point matrices even if it does not promise to keep subnormal numbers.",
+	"SHEAF_HOST_PYTHON":    "The Python interpreter that locates or downloads a job's packages.",
+	"SHEAF_KERNELS":        "The CPU code for matrix products, such as avx2. The default is the fastest code that the CPU supports.",
+	"SHEAF_PROGRAM":        "The sheaf executable that the Python package runs.",
+	"SHEAF_PYTHON":         "The path of python.wasm, the runtime for scripts.",
+	"SHEAF_S3_ACCESS_KEY":  "The access key for a coordinator's S3 bucket.",
+	"SHEAF_S3_SECRET_KEY":  "The secret key for a coordinator's S3 bucket.",
+	"SHEAF_WITHOUT_PYTHON": "If set, pip installs Sheaf from source without building python.wasm.",
+	"WASI_SDK_PATH":        "The WASI SDK that sheaf cc and sheaf c++ use, unless SHEAF_CLANG is set.",
+	"XDG_CACHE_HOME":       "On Linux, Sheaf keeps compiled code, images and local results in the directory sheaf below this directory. The default is ~/.cache.",
+	"XDG_DATA_HOME":        "Sheaf keeps keys and data in the directory sheaf below this directory. The default is ~/.local/share.",
+}

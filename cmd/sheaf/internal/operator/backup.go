@@ -1,0 +1,136 @@
+package operator
+
+import (
+	"errors"
+	"fmt"
+	"log/slog"
+	"os"
+	"time"
+
+	"github.com/sheafgrid/sheaf/coordinator"
+	"github.com/sheafgrid/sheaf/coordinator/backup"
+	"github.com/sheafgrid/sheaf/internal/fsutil"
+	"github.com/sheafgrid/sheaf/internal/quantity"
+	"github.com/sheafgrid/sheaf/internal/terminal"
+	"github.com/sheafgrid/sheaf/task"
+)
+
+type backupCommand struct {
+	To   string `arg:"" name:"file" help:"File for the backup, or a folder, in which the file gets a name with the cluster and the time." placeholder:"FILE|DIR" type:"path"`
+	Keep uint   `help:"Keep this many of the cluster's backups in the folder, and delete older ones once the new one is checked. Default: keep all." placeholder:"N"`
+	operatorFlags
+}
+
+func (c *backupCommand) Run(a *app) error {
+	terminal.OutliveReaders()
+	if c.Keep > 0 && !fsutil.IsDir(c.To) {
+		return terminal.Usagef("--keep needs a folder, and %s is none; create it first", c.To)
+	}
+	s, err := c.operator(a)
+	if err != nil {
+		return err
+	}
+	path := fsutil.Follow(c.To) // the backup is renamed at the end, which would replace a symbolic link
+	if fsutil.IsDir(path) {
+		if path, err = backup.PathIn(path, s.Remote.ClusterID(), time.Now()); err != nil {
+			return err
+		}
+	}
+	began, shown := time.Now(), &progressLine{a: a}
+	m, err := backup.Take(a.Context, s, path, func(p backup.Progress) {
+		shown.show("%s, %s; %d of %d sheaves are whole", terminal.Plural(p.Blobs, "blob"), quantity.BytesText(p.Bytes), p.Sealed, p.Sheaves)
+	})
+	shown.clear()
+	if err != nil {
+		return err
+	}
+	info, err := os.Stat(path)
+	if err != nil {
+		return err
+	}
+	if err := s.ReportBackup(a.Context, m.Index); err != nil {
+		a.Warn("the backup is good, but no coordinator has noted it for pages and alerts: %v", err)
+	}
+	deleted, err := backup.Prune(path, m.Cluster, c.Keep)
+	a.Print(struct {
+		File    string   `json:"file"`
+		Deleted []string `json:"deleted,omitempty"`
+		Bytes   int64    `json:"bytes"`
+		Seconds float64  `json:"seconds"`
+		backup.Manifest
+	}{path, deleted, info.Size(), secondsSince(began), m})
+	a.Say("Backed cluster %s up into %s, as of entry %d of its log: %s of programs and inputs, %s of results, %s, in %s.", m.Cluster, path, m.Index,
+		terminal.Plural(m.Public, "blob"), terminal.Plural(m.Outputs, "blob"), quantity.BytesText(info.Size()), quantity.DurationText(time.Since(began)))
+	if m.Gone > 0 {
+		a.Say("%s of finished jobs were no longer there.", terminal.Plural(m.Gone, "blob"))
+	}
+	a.Say("The backup was read back and checked. State digest: %s", m.State)
+	for _, old := range deleted {
+		a.Say("Deleted the older backup %s.", old)
+	}
+	return err
+}
+
+type restoreCommand struct {
+	File    string         `arg:"" help:"The backup." placeholder:"FILE" type:"path"`
+	Data    string         `help:"Data folder for the new node: a new or empty one." required:"" placeholder:"DIR" type:"path"`
+	Name    string         `help:"Name for the new node, which no node had before. By default, one is made up." placeholder:"NAME"`
+	Cluster task.ClusterID `help:"Refuse the backup unless it is of this cluster." placeholder:"ID"`
+	Key     string         `name:"cluster-key" help:"The file cluster.key of an old coordinator. With it, addresses with a fingerprint stay good." placeholder:"FILE" type:"path"`
+	Fork    bool           `help:"Make a separate cluster, to try the backup while the old cluster runs. The volunteers stay with the old one."`
+	Quota   int64          `help:"Space for inputs, and again for outputs, such as 10GiB. 0 means no limit." default:"0" placeholder:"SIZE" type:"bytes"`
+}
+
+func (c *restoreCommand) Run(a *app) error {
+	terminal.OutliveReaders()
+	if err := terminal.InRange("--quota", c.Quota, 0, 1<<60, "bytes"); err != nil {
+		return err
+	}
+	if err := task.CheckHandle(c.Name); c.Name != "" && err != nil {
+		return terminal.Usagef("--name: %w", err)
+	}
+	if _, err := os.Stat(c.File); errors.Is(err, os.ErrNotExist) {
+		return fmt.Errorf("there is no backup %s", c.File)
+	}
+	began := time.Now()
+	done, err := coordinator.Restore(a.Context, coordinator.RestoreConfig{
+		File: c.File, Dir: c.Data, Name: task.NodeID(c.Name), Cluster: c.Cluster, Fork: c.Fork, Quota: c.Quota, ClusterKey: c.Key,
+		Logger: terminal.Logger(a.Stderr, slog.LevelWarn),
+	})
+	if errors.Is(err, backup.ErrCut) || errors.Is(err, backup.ErrDamaged) {
+		return terminal.WithExit(err, terminal.ExitInvalid)
+	}
+	if err != nil {
+		return err
+	}
+	m := done.Manifest
+	a.Print(struct {
+		coordinator.Restored
+		Data    string  `json:"data"`
+		Seconds float64 `json:"seconds"`
+	}{done, c.Data, secondsSince(began)})
+	a.Say("Restored cluster %s, as it was at entry %d of its log, into %s: %s of programs and inputs, %s of results, in %s.",
+		m.Cluster, m.Index, c.Data, terminal.Plural(m.Public, "blob"), terminal.Plural(m.Outputs, "blob"), quantity.DurationText(time.Since(began)))
+	a.Say("Taken at:       %s", time.UnixMilli(m.Wall).Format(time.RFC3339))
+	if c.Fork {
+		a.Say("Its new id:     %s", done.Cluster)
+	}
+	a.Say("Start the node: sheaf coordinator --data %s --listen HOST:PORT", c.Data)
+	for _, old := range done.Members {
+		if c.Fork {
+			a.Say("Taken from:     %s (node %s, which goes on as it is)", old.URL, old.Node)
+		} else {
+			a.Say("Was reached at: %s (node %s, which must never run again)", old.URL, old.Node)
+		}
+	}
+	switch {
+	case c.Key != "":
+		a.Say("Volunteers go on by themselves at these addresses. Keep %s for the next restore: the new nodes do not have it.", c.Key)
+	case done.NewFingerprint && !c.Fork:
+		a.Say("WARNING: volunteers know the cluster by a fingerprint that this node does not have. Unless it shows the old certificate (--tls-cert), each of them needs a new address. To spare them that, delete %s and restore again with --cluster-key FILE: the file cluster.key of an old data folder.", c.Data)
+	}
+	if !c.Fork {
+		a.Say("Keep the operator's key: operator.key is in an old data folder, not in the backup. Copy it before you delete that folder.")
+	}
+	return nil
+}

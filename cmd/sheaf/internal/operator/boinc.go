@@ -1,0 +1,175 @@
+package operator
+
+import (
+	"fmt"
+	"io"
+	"path/filepath"
+	"slices"
+
+	"github.com/sheafgrid/sheaf/cmd/sheaf/internal/cli"
+	"github.com/sheafgrid/sheaf/coordinator/admin"
+	gateway "github.com/sheafgrid/sheaf/coordinator/boinc"
+	"github.com/sheafgrid/sheaf/internal/boinc"
+	"github.com/sheafgrid/sheaf/internal/quantity"
+	"github.com/sheafgrid/sheaf/internal/terminal"
+	"github.com/sheafgrid/sheaf/internal/userdir"
+	"github.com/sheafgrid/sheaf/protocol"
+	"github.com/sheafgrid/sheaf/publisher/account"
+)
+
+type boincCommand struct {
+	Enable  boincEnableCommand  `cmd:"" help:"Turn BOINC on for the whole cluster, or give its volunteers a new version."`
+	Disable boincDisableCommand `cmd:"" help:"Turn BOINC clients away. Their accounts stay."`
+	Key     boincKeyCommand     `cmd:"" help:"Make the code-signing key."`
+	Sign    boincSignCommand    `cmd:"" help:"Sign this program, or a release, for coordinators to serve."`
+	Rotate  boincRotateCommand  `cmd:"" help:"Replace the code-signing key. Clients follow by themselves."`
+}
+
+type boincEnableCommand struct {
+	Dir       string `arg:"" optional:"" help:"Folder from sheaf operator boinc sign, to publish as it is. Without it, this command signs first." type:"path"`
+	Release   string `help:"Folder with a release of this version, whose programs to sign. Default: this program." type:"path" placeholder:"DIR"`
+	StartOver bool   `help:"With a folder: publish it although attached clients do not trust its key. They must all attach again."`
+	boincKeyFlag
+	operatorFlags
+}
+
+func (c *boincEnableCommand) Run(a *app) error {
+	switch {
+	case c.Dir != "" && c.Release != "":
+		return terminal.Usagef("give either a signed folder or --release")
+	case c.Dir == "" && c.StartOver:
+		return terminal.Usagef("--start-over needs a folder; make one with: sheaf operator boinc sign DIR --key FILE")
+	}
+	s, err := c.upgradedOperator(a)
+	if err != nil {
+		return err
+	}
+	if _, err := s.Members(a.Context); err != nil { // do not create a signing key for a user who is not an operator
+		return err
+	}
+	// A new certificate may take a few seconds to be announced.
+	cluster, err := s.AwaitCluster(a.Context, func(v protocol.ClusterView) error { return gateway.CheckMembers(v.Members) })
+	if err != nil {
+		return err
+	}
+	signed, err := c.application(a, s)
+	if err != nil {
+		return err
+	}
+	for _, v := range signed.Versions {
+		a.Say("Uploading the program for %s (%s).", v.Platform, quantity.BytesText(v.Size))
+		err := s.Remote.Upload(a.Context, s.Key, protocol.PathBlobs, v.SHA256, v.Size, func() (io.ReadCloser, error) { return signed.Open(v.File) })
+		if err != nil {
+			return err
+		}
+	}
+	done, err := s.Call(a.Context, protocol.PurposeServeBOINC, protocol.BOINCApplication{List: string(signed.List()), StartOver: c.StartOver})
+	if err != nil {
+		return err
+	}
+	when, err := switchBOINC(a, s, true)
+	if err != nil {
+		return err
+	}
+	url := c.projectURL(cluster)
+	a.Print(struct {
+		Existed     bool            `json:"existed"`
+		Fingerprint string          `json:"fingerprint"`
+		URL         string          `json:"url"`
+		Versions    []boinc.Version `json:"versions"`
+	}{done.Existed, signed.Key.Fingerprint(), url, signed.Versions})
+	a.Say("Published with key %s:", signed.Key.Fingerprint())
+	showBOINCVersions(a, signed)
+	a.Say("All coordinators serve BOINC %s. Volunteers add this project: %s", when, url)
+	sayOutdatedBOINC(a, signed, cluster.MinClient)
+	return nil
+}
+
+// projectURL returns the address for volunteers. It prefers the address that the user gave, if that belongs to a
+// member.
+func (c *boincEnableCommand) projectURL(cluster protocol.ClusterView) string {
+	url := account.BaseURL(c.Server[0])
+	if len(cluster.Members) > 0 && !slices.ContainsFunc(cluster.Members, func(m protocol.Member) bool { return m.URL == url }) {
+		url = cluster.Members[0].URL
+	}
+	return url + "/"
+}
+
+// application opens the signed folder, or signs this program as the successor of the cluster's application.
+func (c *boincEnableCommand) application(a *app, s *session) (*boinc.Application, error) {
+	served, err := s.BOINCApplication(a.Context)
+	if err != nil {
+		return nil, err
+	}
+	if c.Dir != "" {
+		signed, err := boinc.OpenApplication(a.Context, c.Dir)
+		if err != nil || c.StartOver {
+			return signed, err
+		}
+		return signed, signed.CheckReplaces(served) // before the upload
+	}
+	programs, err := admin.BOINCPrograms(a.Context, c.Release, cli.Version)
+	if err != nil {
+		return nil, err
+	}
+	dir := filepath.Join(userdir.Data(), "boinc")
+	if served != nil {
+		keys, err := c.load(a)
+		if err != nil || !keys.Has(served.Key) {
+			return nil, fmt.Errorf("attached clients trust the code-signing key %s, which is not in %s; name its file with --key", served.Key.Fingerprint(), c.Key)
+		}
+		err = boinc.CatchUp(a.Context, dir, served, func(v boinc.Version) ([]byte, error) {
+			a.Say("Downloading the current program for %s.", v.Platform)
+			return s.Read(a.Context, gateway.ProgramPath(v), v.Size)
+		})
+		if err != nil {
+			return nil, err
+		}
+	}
+	keys, err := c.keysFor(a, dir)
+	if err != nil {
+		return nil, err
+	}
+	return boinc.Sign(a.Context, dir, keys, programs)
+}
+
+func sayOutdatedBOINC(a *app, signed *boinc.Application, minimum string) {
+	if signed != nil && slices.ContainsFunc(signed.Versions, func(v boinc.Version) bool { return protocol.Outdated(v.Sheaf, minimum) }) {
+		a.Say("BOINC clients whose program is older than %s get no work. Publish a newer release with: sheaf operator boinc enable --release DIR", minimum)
+	}
+}
+
+// switchBOINC sets boinc.enabled in the policy, and returns when that takes effect, in words.
+func switchBOINC(a *app, s *session, on bool) (when string, err error) {
+	v, err := s.Policy(a.Context)
+	if err != nil {
+		return "", err
+	}
+	next := v.Latest()
+	if next.BoincOff == on {
+		next.BoincOff = !on
+		_, err = s.CallUpgraded(a.Context, protocol.PurposeSetPolicy, protocol.SetPolicy{Policy: next})
+	}
+	if days := v.Policy.Days(&next); days > 0 && v.Policy.BoincOff == on {
+		return fmt.Sprintf("within %s, when the pending policy takes effect", terminal.Plural(int(days), "day")), err
+	}
+	return "from now on", err
+}
+
+type boincDisableCommand struct{ operatorFlags }
+
+func (c *boincDisableCommand) Run(a *app) error {
+	s, err := c.operator(a)
+	if err != nil {
+		return err
+	}
+	when, err := switchBOINC(a, s, false)
+	if err != nil {
+		return err
+	}
+	a.Print(struct {
+		Enabled bool `json:"enabled"`
+	}{false})
+	a.Say("BOINC clients are turned away %s. Their accounts and credit stay.", when)
+	return nil
+}

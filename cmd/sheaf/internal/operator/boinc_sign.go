@@ -1,0 +1,181 @@
+package operator
+
+import (
+	"errors"
+	"fmt"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"slices"
+	"syscall"
+
+	"github.com/sheafgrid/sheaf/cmd/sheaf/internal/cli"
+	"github.com/sheafgrid/sheaf/coordinator/admin"
+	"github.com/sheafgrid/sheaf/internal/boinc"
+	"github.com/sheafgrid/sheaf/internal/fsutil"
+	"github.com/sheafgrid/sheaf/internal/quantity"
+	"github.com/sheafgrid/sheaf/internal/terminal"
+)
+
+const maxKeyFile = 1 << 20 // bytes
+
+type boincKeyFlag struct {
+	Key string `help:"File with the code-signing key." default:"${dataHome}/boinc.key" type:"path" placeholder:"FILE"`
+}
+
+func (f *boincKeyFlag) load(a *app) (boinc.Keys, error) {
+	b, err := fsutil.ReadSmall(a.Context, f.Key, maxKeyFile)
+	if err != nil {
+		return nil, fmt.Errorf("%w; name the file with the code-signing key with --key", err)
+	}
+	keys, err := boinc.DecodeKeys(b)
+	if err != nil {
+		return nil, fmt.Errorf("%s is no code-signing key (%w); name the right file with --key", f.Key, err)
+	}
+	return keys, nil
+}
+
+// extend creates a key, and saves it in front of the earlier keys.
+func (f *boincKeyFlag) extend(earlier boinc.Keys) (boinc.Keys, error) {
+	key, err := boinc.NewKey()
+	if err != nil {
+		return nil, err
+	}
+	keys := slices.Concat(boinc.Keys{key}, earlier[:min(len(earlier), boinc.MaxKeys-1)])
+	if err := fsutil.MkdirAllSync(filepath.Dir(f.Key), 0o700); err != nil {
+		return nil, err
+	}
+	return keys, fsutil.WriteFileAtomic(fsutil.Follow(f.Key), keys.Encode(), 0o600)
+}
+
+func (f *boincKeyFlag) create(a *app) (boinc.Keys, error) {
+	keys, err := f.extend(nil)
+	if err == nil {
+		a.Say("Created key %s in %s. Keep a copy, and keep it secret.", keys[0].Public().Fingerprint(), f.Key)
+		a.Say("It is RSA of 1,024 bits over MD5. That is weak, and BOINC clients accept nothing else.")
+	}
+	return keys, err
+}
+
+// keysFor loads the keys for signing a directory. It creates a key only if the directory was never signed, because
+// clients would not trust a second key.
+func (f *boincKeyFlag) keysFor(a *app, dir string) (boinc.Keys, error) {
+	if info, err := os.Stat(dir); err == nil && !info.IsDir() {
+		return nil, fmt.Errorf("%s is a file; name a folder for the signed programs, and the key with --key", dir)
+	}
+	if below, err := filepath.Rel(dir, f.Key); err == nil && filepath.IsLocal(below) {
+		return nil, fmt.Errorf("the key %s must not lie in %s, which every coordinator gets; keep it elsewhere, and name it with --key", f.Key, dir)
+	}
+	keys, err := f.load(a)
+	switch {
+	case !errors.Is(err, fs.ErrNotExist):
+		return keys, err
+	case fsutil.Exists(filepath.Join(dir, boinc.ListName)):
+		return nil, fmt.Errorf("there is no key in %s; name the one that signed %s with --key", f.Key, dir)
+	}
+	return f.create(a)
+}
+
+type boincKeyCommand struct{ boincKeyFlag }
+
+func (c *boincKeyCommand) Run(a *app) error {
+	keys, err := c.load(a)
+	existed := err == nil
+	if errors.Is(err, fs.ErrNotExist) {
+		keys, err = c.create(a)
+	}
+	if err != nil {
+		return err
+	}
+	public := keys[0].Public()
+	a.Print(struct {
+		Existed     bool            `json:"existed"`
+		File        string          `json:"file"`
+		Fingerprint string          `json:"fingerprint"`
+		Key         boinc.PublicKey `json:"key"`
+	}{existed, c.Key, public.Fingerprint(), public})
+	if existed {
+		a.Say("Key %s is in %s already.", public.Fingerprint(), c.Key)
+	}
+	return nil
+}
+
+type boincSignCommand struct {
+	boincFolder
+	Release string `help:"Folder with a release of this version, whose programs to sign. Default: this program." type:"path" placeholder:"DIR"`
+	boincKeyFlag
+}
+
+func (c *boincSignCommand) Run(a *app) error {
+	programs, err := admin.BOINCPrograms(a.Context, c.Release, cli.Version)
+	if err != nil {
+		return err
+	}
+	keys, err := c.keysFor(a, c.Dir)
+	if err != nil {
+		return err
+	}
+	return c.sign(a, keys, programs)
+}
+
+type boincFolder struct {
+	Dir string `arg:"" optional:"" help:"Folder for the signed programs." default:"${dataHome}/boinc" type:"path"`
+}
+
+func (f *boincFolder) sign(a *app, keys boinc.Keys, programs []boinc.Program) error {
+	signed, err := boinc.Sign(a.Context, f.Dir, keys, programs)
+	if errors.Is(err, boinc.ErrOtherKey) {
+		return fmt.Errorf("%w; name that key with --key. If it is lost, sign into a new folder; every volunteer must then attach again", err)
+	}
+	if err != nil {
+		return err
+	}
+	a.Print(struct {
+		Fingerprint string          `json:"fingerprint"`
+		Folder      string          `json:"folder"`
+		Versions    []boinc.Version `json:"versions"`
+	}{signed.Key.Fingerprint(), f.Dir, signed.Versions})
+	a.Say("Signed with key %s, in %s:", signed.Key.Fingerprint(), f.Dir)
+	showBOINCVersions(a, signed)
+	a.Say("Publish it with: sheaf operator boinc enable %s", terminal.ShellWord(f.Dir))
+	a.Say("Older coordinators each need a copy instead: sheaf coordinator --boinc --boinc-application %s", terminal.ShellWord(f.Dir))
+	return nil
+}
+
+func showBOINCVersions(a *app, signed *boinc.Application) {
+	var rows [][]string
+	for _, v := range signed.Versions {
+		rows = append(rows, []string{string(v.Platform), v.Label(), terminal.Printable(v.Sheaf), quantity.BytesText(v.Size)})
+	}
+	a.Say("")
+	a.Table([]string{"PLATFORM", "VERSION IN BOINC", "SHEAF", "SIZE"}, rows)
+	a.Say("")
+}
+
+type boincRotateCommand struct {
+	boincFolder
+	boincKeyFlag
+}
+
+func (c *boincRotateCommand) Run(a *app) error {
+	signed, err := boinc.OpenApplication(a.Context, c.Dir)
+	if errors.Is(err, fs.ErrNotExist) || errors.Is(err, syscall.ENOTDIR) {
+		return fmt.Errorf("nothing is signed in %s; name the folder that sheaf operator boinc sign made", c.Dir)
+	}
+	if err != nil {
+		return err
+	}
+	keys, err := c.keysFor(a, c.Dir)
+	if err != nil {
+		return err
+	}
+	// If the directory is not signed with the newest key, either a rotation was interrupted or the keys are wrong.
+	// sign finishes the rotation, or reports the error.
+	if keys[0].Public() == signed.Key {
+		if keys, err = c.extend(keys); err != nil {
+			return err
+		}
+		a.Say("Key %s replaces key %s in %s. Renew your copy of that file.", keys[0].Public().Fingerprint(), signed.Key.Fingerprint(), c.Key)
+	}
+	return c.sign(a, keys, nil)
+}

@@ -1,0 +1,231 @@
+package operator
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io/fs"
+	"log/slog"
+	"net/netip"
+	"strings"
+	"sync"
+	"time"
+
+	"github.com/sheafgrid/sheaf/cmd/sheaf/internal/cli"
+	"github.com/sheafgrid/sheaf/coordinator"
+	"github.com/sheafgrid/sheaf/coordinator/admin"
+	gateway "github.com/sheafgrid/sheaf/coordinator/boinc"
+	"github.com/sheafgrid/sheaf/coordinator/consensus"
+	"github.com/sheafgrid/sheaf/coordinator/httpapi"
+	"github.com/sheafgrid/sheaf/coordinator/members"
+	"github.com/sheafgrid/sheaf/internal/boinc"
+	"github.com/sheafgrid/sheaf/internal/download"
+	"github.com/sheafgrid/sheaf/internal/halt"
+	"github.com/sheafgrid/sheaf/internal/remote"
+	"github.com/sheafgrid/sheaf/internal/sandbox"
+	"github.com/sheafgrid/sheaf/internal/terminal"
+	"github.com/sheafgrid/sheaf/protocol"
+	"github.com/sheafgrid/sheaf/task"
+)
+
+// CoordinatorCommand is sheaf coordinator.
+type CoordinatorCommand struct {
+	Data      string `help:"Data folder of this node, created if necessary." required:"" placeholder:"DIR"`
+	Listen    string `help:"Address for clients and browsers. Default: ${default}." default:"127.0.0.1:7710" placeholder:"HOST:PORT"`
+	Raft      string `help:"Address for the other coordinators; default: --listen with a port 1000 higher." placeholder:"HOST:PORT"`
+	Advertise string `help:"URL at which clients reach this node, if it differs from --listen." placeholder:"URL"`
+	Name      string `help:"Name for a new node. By default, one is made up." placeholder:"NAME"`
+	Bootstrap bool   `help:"Start a new cluster with this node. Only needed the first time."`
+	Join      string `help:"URL of a node of the cluster to join. Later, only needed if all nodes have moved." placeholder:"URL"`
+	Replace   string `help:"With --join: replace this node, which is lost for good. Only needed the first time." placeholder:"NAME"`
+	Token     string `help:"With --join: a token from sheaf operator token. Not needed if the whole cluster runs on this machine." env:"SHEAF_JOIN_TOKEN" placeholder:"TOKEN"`
+	httpsFlags
+	Publisher  []task.Key     `help:"With --bootstrap: only these accounts may publish. Default: anybody." placeholder:"KEY"`
+	Quota      int64          `help:"Space for inputs, and again for outputs, such as 10GiB. 0 means no limit." default:"0" placeholder:"SIZE" type:"bytes"`
+	DebugAddr  string         `help:"Address for Go's profiler (pprof), on this machine only, such as 127.0.0.1:6060." placeholder:"HOST:PORT"`
+	CopyRate   cli.Size       `help:"How much this node may copy per second when coordinators join or leave, in MiB or with a unit. 0 means no limit. Default: ${default}." default:"100" placeholder:"SIZE"`
+	Timing     string         `help:"How far apart the coordinators are: lan for a few milliseconds, wan for up to 300 ms. Use the same on all of them. Default: ${default}." default:"lan" enum:"lan,wan"`
+	Reserve    cli.Size       `help:"Disk space that uploads must leave free, in MiB or with a unit, such as 2GiB. Default: 1GiB." default:"1024" placeholder:"SIZE"`
+	S3         s3Flags        `embed:"" prefix:"s3-"`
+	Scrub      cli.Size       `help:"How much stored data is checked for damage per second, in MiB or with a unit. 0 turns this off. Default: 4 MiB." default:"4" placeholder:"SIZE"`
+	Most       int            `help:"How many clients may be connected. Beyond that, the longest idle connections are closed. Default: ${default}." name:"max-connections" default:"8192" placeholder:"N"`
+	PerAddress int            `help:"How many connections one address may have (with IPv6, one /64 network). Use 0, no limit, for a proxy on another machine. Default: ${default}." name:"max-connections-per-address" default:"512" placeholder:"N"`
+	Shared     []netip.Prefix `help:"Networks that many people share, such as a university's. Machines in them may check each other's results. Private networks always count as shared." name:"shared-network" placeholder:"CIDR"`
+	Power      []string       `help:"Where to read how clean a region's power is, such as GB=gb or DE=electricitymaps. Jobs with slack then wait for clean hours. Can be repeated. docs/run/operating.md lists the sources." placeholder:"REGION=SOURCE" sep:"none"`
+	Release    string         `help:"Folder with a release, whose programs and packages the page /give offers; or off, to offer nothing. Default: it offers this program." placeholder:"DIR"`
+	BOINC      bool           `help:"Serve BOINC clients from a signed folder on this machine. Not needed after sheaf operator boinc enable." name:"boinc"`
+	Signed     string         `help:"With --boinc: the folder that sheaf operator boinc sign made, if it was given one." name:"boinc-application" default:"${dataHome}/boinc" type:"path" placeholder:"DIR"`
+	Verbose    bool           `help:"Also log what Raft does." short:"v"`
+}
+
+// exitTimeout is how long a coordinator may keep running after SIGTERM, even if it is still starting. A running node
+// gives up sooner by itself, and logs why.
+const exitTimeout = 25 * time.Second
+
+// Run runs a node until it is interrupted or fails.
+func (c *CoordinatorCommand) Run(a *app) error {
+	return halt.Run(a.Context, exitTimeout, func() error { return c.run(a) })
+}
+
+func (c *CoordinatorCommand) run(a *app) error {
+	terminal.OutliveReaders()
+	level := slog.LevelInfo
+	if c.Verbose {
+		level = slog.LevelDebug
+	}
+	log := slog.New(slog.NewTextHandler(a.Stderr, &slog.HandlerOptions{Level: level}))
+	cfg := coordinator.Config{
+		Dir: c.Data, Listen: c.Listen, Raft: c.Raft, Advertise: c.Advertise, Name: task.NodeID(c.Name),
+		Join: c.Join, Replace: task.NodeID(c.Replace), Token: c.Token, HTTPS: c.https(), Quota: c.Quota, Reserve: int64(c.Reserve), Scrub: int64(c.Scrub), CopyRate: int64(c.CopyRate), Logger: log,
+		MaxConnections: c.Most, MaxPerHost: c.PerAddress, SharedNetworks: c.Shared, Program: cli.Version, S3Hidden: c.S3.Hidden,
+	}
+	if c.Timing == "wan" {
+		cfg.Timing = consensus.TimingWAN()
+	}
+	if err := c.check(); err != nil {
+		return err
+	}
+	for _, text := range c.Power {
+		s, err := coordinator.ParsePowerSource(text)
+		if err != nil {
+			return terminal.Usagef("--power %w", err)
+		}
+		cfg.Power = append(cfg.Power, s)
+	}
+	var err error
+	if cfg.Inspect, err = inspector(log); err != nil {
+		return err
+	}
+	if cfg.S3, err = c.S3.config(a.Context); err != nil {
+		return err
+	}
+	if cfg.BOINC, err = c.boinc(a); err != nil {
+		return err
+	}
+	if cfg.Downloads, err = c.downloads(log); err != nil {
+		return err
+	}
+	defer cfg.Downloads.Close()
+	if c.Bootstrap {
+		if c.Join != "" {
+			return terminal.Usagef("--bootstrap makes a new cluster, --join joins one: give only one of them")
+		}
+		if cfg.Bootstrap, err = admin.Bootstrap(c.Data, c.Publisher); err != nil {
+			return err
+		}
+	}
+	debug, err := newDebugServer(c.DebugAddr)
+	if err != nil {
+		return err
+	}
+	node, err := coordinator.Open(a.Context, cfg)
+	if err != nil {
+		return err
+	}
+	if err := node.WriteScrapeFiles(); err != nil {
+		return err
+	}
+	c.announce(a, node.Info())
+	return debug.serveDuring(a.Context, node.Run)
+}
+
+// downloads returns the programs that the node offers to new volunteers, or nil.
+func (c *CoordinatorCommand) downloads(log *slog.Logger) (*download.Offer, error) {
+	switch c.Release {
+	case "off":
+		return nil, nil
+	case "":
+		offer, err := download.Running()
+		if err != nil {
+			log.Warn("the page /give offers no program, because this one cannot be read", "error", err)
+		}
+		return offer, nil
+	}
+	offer, err := download.OpenRelease(c.Release)
+	if err != nil {
+		return nil, terminal.Usagef("--release: %w", err)
+	}
+	return offer, nil
+}
+
+// boinc returns the configuration for serving BOINC clients from a local directory, or nil.
+func (c *CoordinatorCommand) boinc(a *app) (*gateway.Config, error) {
+	if !c.BOINC {
+		return nil, nil
+	}
+	signed, err := boinc.OpenApplication(a.Context, c.Signed)
+	switch {
+	case errors.Is(err, fs.ErrNotExist):
+		return nil, terminal.Usagef("--boinc needs a signed application, and %s has none; remove the flag and run sheaf operator boinc enable, or name a signed folder with --boinc-application DIR", c.Signed)
+	case err != nil:
+		return nil, fmt.Errorf("--boinc-application: %w", err)
+	}
+	return &gateway.Config{Application: signed, Folder: c.Signed}, nil
+}
+
+// announce prints the node's identity, and the commands that the user may want to run next.
+func (c *CoordinatorCommand) announce(a *app, info coordinator.Info) {
+	a.Print(struct {
+		Cluster task.ClusterID `json:"cluster"`
+		Node    task.NodeID    `json:"node"`
+		Raft    string         `json:"raft"`
+		URL     string         `json:"url"`
+	}{info.Cluster, info.Node, info.Raft, info.URL})
+	url, plain := terminal.ShellWord(info.URL), ""
+	if strings.HasPrefix(info.URL, "http://") && !remote.IsLoopback(info.URL) {
+		plain = " --plain-http"
+	}
+	a.Say("Coordinator %s of cluster %s.", info.Node, info.Cluster)
+	a.Say("Status page:        %s", info.URL)
+	if members.Loopback(c.Listen) && members.Loopback(info.Raft) {
+		a.Say("Add a coordinator:  sheaf coordinator --data DIR --listen HOST:PORT --join %s", url)
+	} else {
+		a.Say("Add a coordinator:  sheaf operator token --data %s", terminal.ShellWord(c.Data))
+	}
+	a.Say("Volunteer:          sheaf client --join %s --allow all%s", url, plain)
+	if c.BOINC {
+		a.Say("Add in BOINC:       %s/", info.URL)
+	}
+	a.Say("Submit a job:       sheaf job submit FILE --server %s%s", url, plain)
+	if c.Bootstrap && strings.Contains(info.URL, "#") {
+		a.Say("Keep copies of:     operator.key and %s, from %s. No backup has them, and a restore needs them.", members.ClusterKeyFile, c.Data)
+	}
+}
+
+// check rejects flags that would otherwise fail much later, or be retried forever.
+func (c *CoordinatorCommand) check() error {
+	if _, err := protocol.ParseAddress(c.Join); c.Join != "" && err != nil {
+		return terminal.Usagef("--join: %w", err)
+	}
+	if c.Quota < 0 {
+		return terminal.Usagef("--quota %d: want a number of bytes, or 0 for no limit", c.Quota)
+	}
+	if c.Most < 16 || c.Most > 1<<20 || c.PerAddress < 0 {
+		return terminal.Usagef("--max-connections %d --max-connections-per-address %d: want 16 to %d connections, and 0 (no limit) or more of one address", c.Most, c.PerAddress, 1<<20)
+	}
+	if c.Reserve > 1<<50 || c.Scrub > 1<<40 {
+		return terminal.Usagef("--reserve or --scrub: want a size like 2GiB")
+	}
+	return cli.CheckDataDir(c.Data, cli.ClientMark, "a volunteer's client")
+}
+
+// inspector returns a function that validates uploaded modules in a child process, which keeps untrusted bytes and
+// their memory use out of the coordinator. If no child can be started, it validates them in this process.
+func inspector(log *slog.Logger) (httpapi.Inspect, error) {
+	command, err := sandbox.ChildCommand()
+	if err != nil {
+		return nil, err
+	}
+	runner := sandbox.Runner{Command: command, Eager: true}
+	var once sync.Once
+	return func(ctx context.Context, module []byte, meter uint16, memory uint64) (uint32, error) {
+		pages, err := runner.Inspect(ctx, module, meter, memory)
+		if err == nil || errors.Is(err, sandbox.ErrBadProgram) || errors.Is(err, sandbox.ErrMeter) || ctx.Err() != nil {
+			return pages, err
+		}
+		once.Do(func() {
+			log.Warn("published programs are looked through in the coordinator's own process, since none of their own can be started", "error", err)
+		})
+		return httpapi.InspectHere(ctx, module, meter, memory)
+	}, nil
+}

@@ -1,0 +1,64 @@
+package operator
+
+import (
+	"cmp"
+	"context"
+	"os"
+
+	"github.com/sheafgrid/sheaf/coordinator"
+	"github.com/sheafgrid/sheaf/internal/terminal"
+	"github.com/sheafgrid/sheaf/storage/s3"
+)
+
+// httpsFlags configure the encryption between clients and a coordinator.
+type httpsFlags struct {
+	TLS           string   `help:"Encryption if you give no certificate: auto makes one, unless only this machine can connect; own always makes one; off uses HTTP, for a proxy that does HTTPS. Default: auto." name:"tls" enum:"auto,own,off" default:"auto" placeholder:"MODE"`
+	TLSCert       string   `help:"File with the certificate and its chain (PEM). It is read again when it changes." name:"tls-cert" type:"path" placeholder:"FILE"`
+	TLSKey        string   `help:"File with the certificate's key (PEM)." name:"tls-key" type:"path" placeholder:"FILE"`
+	ACME          []string `help:"Get a certificate for this name from Let's Encrypt. You accept its terms. Port 443 of the name must lead to --listen or --acme-listen." name:"acme" placeholder:"DOMAIN"`
+	ACMEListen    string   `help:"With --acme: also answer the authority here, usually :443, so that clients can keep their port." name:"acme-listen" placeholder:"HOST:PORT"`
+	ACMEEmail     string   `help:"With --acme: your e-mail address, for the authority's warnings." name:"acme-email" placeholder:"ADDRESS"`
+	ACMEDirectory string   `help:"With --acme: another authority than Let's Encrypt." name:"acme-directory" placeholder:"URL"`
+}
+
+func (f *httpsFlags) https() coordinator.HTTPS {
+	return coordinator.HTTPS{
+		Encryption: coordinator.Encryption(f.TLS), Cert: f.TLSCert, Key: f.TLSKey,
+		Domains: f.ACME, Email: f.ACMEEmail, Directory: f.ACMEDirectory, Challenges: f.ACMEListen,
+	}
+}
+
+// A bucket's keys are passed in environment variables, because every user of the machine can read flags.
+const (
+	accessKeyVariable = "SHEAF_S3_ACCESS_KEY"
+	secretKeyVariable = "SHEAF_S3_SECRET_KEY"
+)
+
+// s3Flags say which bucket a cluster keeps its blobs in.
+type s3Flags struct {
+	Endpoint string `help:"Keep programs, inputs and large outputs on this S3 server instead of the coordinators' disks. All coordinators must use it from the beginning. Its keys are in SHEAF_S3_ACCESS_KEY and SHEAF_S3_SECRET_KEY, or in --s3-keys." placeholder:"URL"`
+	Bucket   string `help:"The bucket, which must exist." placeholder:"NAME"`
+	Region   string `help:"The bucket's region. Default: us-east-1." placeholder:"NAME"`
+	Prefix   string `help:"Prefix for the names of all objects." placeholder:"NAME"`
+	Hidden   bool   `help:"Clients cannot reach the S3 server, so the coordinators pass everything on. By default, clients use it directly."`
+	Keys     string `help:"File of two lines, the access key and the secret key." type:"path" placeholder:"FILE"`
+}
+
+// config returns the bucket's configuration, or nil if the flags name no bucket.
+func (f *s3Flags) config(ctx context.Context) (*s3.Config, error) {
+	if f.Endpoint == "" {
+		if f.Bucket+f.Keys+f.Region+f.Prefix != "" {
+			return nil, terminal.Usagef("--s3-bucket and the like say nothing without --s3-endpoint URL")
+		}
+		return nil, nil
+	}
+	c := s3.Config{Endpoint: f.Endpoint, Bucket: f.Bucket, Region: f.Region, Prefix: f.Prefix, Keys: s3.NewKeys(os.Getenv(accessKeyVariable), os.Getenv(secretKeyVariable))}
+	var err error
+	if f.Keys != "" {
+		c.Keys, err = s3.ReadKeys(ctx, f.Keys)
+	}
+	if err := cmp.Or(err, c.Validate()); err != nil {
+		return nil, terminal.WithExit(err, terminal.ExitUsage)
+	}
+	return &c, nil
+}

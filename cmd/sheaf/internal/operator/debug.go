@@ -1,0 +1,66 @@
+package operator
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"net"
+	"net/http"
+	"net/http/pprof"
+	"time"
+
+	"golang.org/x/sync/errgroup"
+
+	"github.com/sheafgrid/sheaf/internal/terminal"
+)
+
+// debugServer serves Go's profiler to users of this machine.
+type debugServer struct {
+	listener net.Listener
+	server   *http.Server
+}
+
+// newDebugServer listens on a loopback address. It rejects other addresses, because profiles reveal memory and cost CPU
+// time. It returns nil if the address is empty.
+func newDebugServer(address string) (*debugServer, error) {
+	if address == "" {
+		return nil, nil
+	}
+	host, _, err := net.SplitHostPort(address)
+	if err != nil {
+		return nil, terminal.Usagef("--debug-addr %q: want HOST:PORT, such as 127.0.0.1:6060", address)
+	}
+	if !net.ParseIP(host).IsLoopback() {
+		return nil, terminal.Usagef("--debug-addr %q: profiles show what is in memory, so only an address of this machine is allowed, such as 127.0.0.1:6060", address)
+	}
+	l, err := net.Listen("tcp", address)
+	if err != nil {
+		return nil, fmt.Errorf("listening for profilers on %s: %w; choose another address with --debug-addr", address, err)
+	}
+	mux := http.NewServeMux()
+	mux.HandleFunc("/debug/pprof/", pprof.Index)
+	mux.HandleFunc("/debug/pprof/cmdline", pprof.Cmdline)
+	mux.HandleFunc("/debug/pprof/profile", pprof.Profile)
+	mux.HandleFunc("/debug/pprof/symbol", pprof.Symbol)
+	mux.HandleFunc("/debug/pprof/trace", pprof.Trace)
+	return &debugServer{listener: l, server: &http.Server{Handler: mux, ReadHeaderTimeout: 10 * time.Second}}, nil
+}
+
+// serveDuring serves profiles until run returns.
+func (d *debugServer) serveDuring(ctx context.Context, run func(context.Context) error) error {
+	if d == nil {
+		return run(ctx)
+	}
+	g, ctx := errgroup.WithContext(ctx)
+	g.Go(func() error {
+		if err := d.server.Serve(d.listener); !errors.Is(err, http.ErrServerClosed) {
+			return fmt.Errorf("profiler: %w", err)
+		}
+		return nil
+	})
+	g.Go(func() error {
+		defer d.server.Close()
+		return run(ctx)
+	})
+	return g.Wait()
+}

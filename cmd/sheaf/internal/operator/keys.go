@@ -1,0 +1,196 @@
+package operator
+
+import (
+	"crypto/rand"
+	"errors"
+	"fmt"
+	"io/fs"
+
+	"github.com/sheafgrid/sheaf/coordinator/members"
+	"github.com/sheafgrid/sheaf/internal/identity"
+	"github.com/sheafgrid/sheaf/internal/terminal"
+	"github.com/sheafgrid/sheaf/protocol"
+	"github.com/sheafgrid/sheaf/task"
+)
+
+type keysCommand struct {
+	List    keysListCommand    `cmd:"" default:"withargs" help:"List the operators and their roles."`
+	New     keysNewCommand     `cmd:"" help:"Make a key for yourself, and print what an admin needs to add it."`
+	Add     keysAddCommand     `cmd:"" help:"Give a key a role."`
+	Remove  keysRemoveCommand  `cmd:"" help:"Take a key's role back."`
+	Replace keysReplaceCommand `cmd:"" help:"Replace a lost key, on a coordinator's own machine."`
+}
+
+type keysListCommand struct{ operatorFlags }
+
+func (c *keysListCommand) Run(a *app) error {
+	s, err := c.reader(a)
+	if err != nil {
+		return err
+	}
+	all, err := s.Operators(a.Context)
+	if err != nil {
+		return err
+	}
+	var rows [][]string
+	for _, o := range all {
+		a.Print(o)
+		row := []string{terminal.Printable(o.Name), o.Role.String(), o.Key.String(), ""}
+		if s.Key != nil && o.Key == protocol.PublicKey(s.Key) {
+			row[3] = "(you)"
+		}
+		rows = append(rows, row)
+	}
+	a.Table([]string{"NAME", "ROLE", "KEY", ""}, rows)
+	return nil
+}
+
+type keysNewCommand struct {
+	File string `arg:"" help:"Where to keep the key." type:"path"`
+}
+
+func (c *keysNewCommand) Run(a *app) error {
+	private, created, err := identity.LoadOrCreate(c.File, identity.Account, rand.Reader)
+	if err != nil {
+		return err
+	}
+	key := protocol.PublicKey(private)
+	a.Print(struct {
+		Existed bool     `json:"existed"`
+		File    string   `json:"file"`
+		Key     task.Key `json:"key"`
+	}{!created, c.File, key})
+	if created {
+		a.Say("Created a key in %s. Keep a copy, and keep it secret.", c.File)
+	} else {
+		a.Say("There is a key in %s already.", c.File)
+	}
+	a.Say("An admin gives it a role with:")
+	a.Say("")
+	a.Say("    sheaf operator keys add %s --name NAME --role ROLE", key)
+	return nil
+}
+
+type keysAddCommand struct {
+	Key  task.Key      `arg:"" help:"The public key, as sheaf operator keys new prints it."`
+	Role protocol.Role `help:"The role: admin, moderator or read-only." required:"" placeholder:"ROLE"`
+	Name string        `help:"Whose key it is. Anybody can read the name." placeholder:"NAME"`
+	operatorFlags
+}
+
+func (c *keysAddCommand) Run(a *app) error {
+	if c.Role == protocol.RoleNone {
+		return terminal.Usagef("--role: want admin, moderator or read-only; sheaf operator keys remove takes a role back")
+	}
+	s, err := c.operator(a)
+	if err != nil {
+		return err
+	}
+	done, err := s.CallUpgraded(a.Context, protocol.PurposeSetOperator, protocol.Operator{Key: c.Key, Name: c.Name, Role: c.Role})
+	if err != nil {
+		return err
+	}
+	o, err := s.FindOperator(a.Context, c.Key.String())
+	if err != nil {
+		return err
+	}
+	a.Print(struct {
+		Existed bool `json:"existed"`
+		protocol.Operator
+	}{done.Existed, o})
+	a.Say("The key of %s has the role %s %s.", o.Name, o.Role, alreadyOrNow(done))
+	return nil
+}
+
+type keysRemoveCommand struct {
+	Operator string `arg:"" help:"The operator's name or key."`
+	operatorFlags
+}
+
+func (c *keysRemoveCommand) Run(a *app) error {
+	s, err := c.operator(a)
+	if err != nil {
+		return err
+	}
+	o, err := s.FindOperator(a.Context, c.Operator)
+	if err != nil {
+		return err
+	}
+	if _, err := s.CallUpgraded(a.Context, protocol.PurposeSetOperator, protocol.Operator{Key: o.Key}); err != nil {
+		return err
+	}
+	a.Print(struct {
+		HadRole protocol.Role `json:"had_role"`
+		Key     task.Key      `json:"key"`
+		Name    string        `json:"name"`
+	}{o.Role, o.Key, o.Name})
+	a.Say("The key of %s has no role any more. The public log says so.", o.Name)
+	if o.Role == protocol.RoleAdmin {
+		a.Say("Join tokens that it made stay valid until they expire: watch sheaf operator members.")
+	}
+	return nil
+}
+
+type keysReplaceCommand struct {
+	Lost string `arg:"" help:"The name or the public key of the lost key, as sheaf operator keys lists it."`
+	Data string `help:"Data folder of a coordinator on this machine." required:"" type:"path" placeholder:"DIR"`
+	operatorFlags
+}
+
+func (c *keysReplaceCommand) Run(a *app) error {
+	node, err := members.ReadIdentity(c.Data)
+	if errors.Is(err, fs.ErrNotExist) {
+		return fmt.Errorf("%s is no data folder of a coordinator; name that of a member with --data", c.Data)
+	}
+	if err != nil {
+		return err
+	}
+	nodeKey, err := members.NodeKey(c.Data)
+	if err != nil {
+		return err
+	}
+	if len(c.Server) == 0 {
+		c.Server = []string{node.URL}
+	}
+	s, err := c.reader(a)
+	if err != nil {
+		return err
+	}
+	lost, err := s.FindOperator(a.Context, c.Lost)
+	if err != nil {
+		return err
+	}
+	cluster, err := s.Remote.Cluster(a.Context)
+	if err != nil {
+		return err
+	}
+	if cluster.Cluster != node.Cluster {
+		return fmt.Errorf("%s belongs to cluster %s, and %s to cluster %s; name the right one with --server", c.Data, node.Cluster, s.Servers(), cluster.Cluster)
+	}
+	if _, err := s.EnsureKey(); err != nil {
+		return err
+	}
+	key, request := protocol.PublicKey(s.Key), protocol.ReplaceOperator{Lost: lost.Key, At: cluster.Time}
+	if err := request.Sign(rand.Reader, nodeKey, node.Cluster, key); err != nil {
+		return err
+	}
+	done, err := s.CallUpgraded(a.Context, protocol.PurposeReplaceOperator, request)
+	if err != nil {
+		return err
+	}
+	a.Print(struct {
+		Existed bool          `json:"existed"`
+		File    string        `json:"file"`
+		Key     task.Key      `json:"key"`
+		Lost    task.Key      `json:"lost"`
+		Name    string        `json:"name"`
+		Role    protocol.Role `json:"role"`
+	}{done.Existed, c.Account, key, lost.Key, lost.Name, lost.Role})
+	if done.Existed {
+		a.Say("The key in %s is that of %s already.", c.Account, lost.Name)
+		return nil
+	}
+	a.Say("The key of %s, with the role %s, is in %s now. Keep a copy, and keep it secret.", lost.Name, lost.Role, c.Account)
+	a.Say("The old key has no role any more. The public log says so.")
+	return nil
+}

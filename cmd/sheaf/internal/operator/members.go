@@ -1,0 +1,225 @@
+package operator
+
+import (
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"time"
+
+	"github.com/sheafgrid/sheaf/coordinator/admin"
+	"github.com/sheafgrid/sheaf/coordinator/members"
+	"github.com/sheafgrid/sheaf/internal/quantity"
+	"github.com/sheafgrid/sheaf/internal/terminal"
+	"github.com/sheafgrid/sheaf/protocol"
+	"github.com/sheafgrid/sheaf/publisher/account"
+	"github.com/sheafgrid/sheaf/task"
+)
+
+type membersCommand struct{ operatorFlags }
+
+func (c *membersCommand) Run(a *app) error {
+	s, err := c.operator(a)
+	if err != nil {
+		return err
+	}
+	v, err := s.MembersOrStale(a.Context)
+	if err != nil {
+		return err
+	}
+	a.Print(v)
+	showMembers(a, &v)
+	return nil
+}
+
+func showMembers(a *app, v *protocol.MembersView) {
+	var rows [][]string
+	for _, m := range v.Members {
+		role := m.Role
+		if m.Leader {
+			role = "leader"
+		}
+		row := []string{string(m.Node), role, m.URL, m.Raft}
+		if m.Reached {
+			row = append(row, contactText(m.LastContact), fmt.Sprint(m.Applied), quantity.BytesText(m.LogBytes), m.Digest, freeText(m.DiskFree), m.Program)
+		} else {
+			row = append(row, "no answer")
+		}
+		rows = append(rows, row)
+	}
+	a.Table([]string{"NAME", "ROLE", "URL", "RAFT", "LEADER SEEN", "APPLIED", "LOG", "STATE", "DISK FREE", "PROGRAM"}, rows)
+	for _, m := range v.Members {
+		switch m.Role {
+		case protocol.RoleJoining:
+			a.Say("%s has copied %s (%s), but has no vote yet%s.", m.Node, terminal.Plural(m.Copied, "blob"), quantity.BytesText(m.CopiedBytes), admin.Because(m.Waits))
+		case protocol.RoleLeaving:
+			a.Say("%s is being removed, and keeps its vote until then%s.", m.Node, admin.Because(m.Waits))
+		}
+	}
+}
+
+func contactText(ms int64) string {
+	if ms < 0 {
+		return "never"
+	}
+	return quantity.DurationText(time.Duration(ms)*time.Millisecond) + " ago"
+}
+
+func freeText(bytes int64) string {
+	if bytes < 0 {
+		return "unknown"
+	}
+	return quantity.BytesText(bytes)
+}
+
+type healthCommand struct{ operatorFlags }
+
+func (c *healthCommand) Run(a *app) error {
+	s, err := c.operator(a)
+	if err != nil {
+		return err
+	}
+	v, err := s.MembersOrStale(a.Context)
+	if err != nil {
+		return err
+	}
+	a.Print(struct {
+		Leader  task.NodeID `json:"leader"`
+		Members int         `json:"members"`
+		OK      bool        `json:"ok"`
+		Reasons []string    `json:"reasons"`
+	}{v.Leader, len(v.Members), v.OK, append([]string{}, v.Reasons...)})
+	if v.OK {
+		a.Say("%s, led by %s: all is well.", terminal.Plural(len(v.Members), "coordinator"), v.Leader)
+	}
+	for _, r := range v.Reasons {
+		a.Say("%s.", r)
+	}
+	if !v.OK {
+		return terminal.Told(terminal.ExitFailed)
+	}
+	return nil
+}
+
+type transferCommand struct {
+	Name task.NodeID `arg:"" optional:"" help:"The new leader. Without a name, the one that is most up to date."`
+	operatorFlags
+}
+
+func (c *transferCommand) Run(a *app) error {
+	s, err := c.operator(a)
+	if err != nil {
+		return err
+	}
+	before, after, err := s.Transfer(a.Context, c.Name)
+	if err != nil {
+		return err
+	}
+	a.Print(struct {
+		Before task.NodeID `json:"before"`
+		Leader task.NodeID `json:"leader"`
+	}{before, after})
+	a.Say("%s leads now.", after)
+	return nil
+}
+
+type addCommand struct {
+	Name task.NodeID   `arg:"" help:"The new coordinator, or one that you want to keep after all."`
+	Wait time.Duration `help:"How long to wait until it has its vote." default:"10m"`
+	operatorFlags
+}
+
+func (c *addCommand) Run(a *app) error {
+	s, err := c.operator(a)
+	if err != nil {
+		return err
+	}
+	if err := s.AwaitVote(a.Context, c.Name, c.Wait, a.Say); err != nil {
+		return err
+	}
+	a.Print(struct {
+		Node task.NodeID `json:"node"`
+		Role string      `json:"role"`
+	}{c.Name, protocol.RoleVoter})
+	a.Say("%s has its vote.", c.Name)
+	return nil
+}
+
+type removeCommand struct {
+	Name task.NodeID   `arg:"" help:"The coordinator to remove."`
+	Wait time.Duration `help:"How long this command waits. The cluster finishes the removal in any case." default:"10m"`
+	operatorFlags
+}
+
+func (c *removeCommand) Run(a *app) error {
+	s, err := c.operator(a)
+	if err != nil {
+		return err
+	}
+	left, existed, err := s.Remove(a.Context, c.Name, c.Wait, a.Say)
+	if err != nil {
+		return err
+	}
+	a.Print(struct {
+		Existed bool        `json:"existed"`
+		Members int         `json:"members"`
+		Node    task.NodeID `json:"node"`
+		Removed bool        `json:"removed"`
+	}{existed, left, c.Name, true})
+	a.Say("%s is removed; %s left.", c.Name, terminal.Count(left, "coordinator is", "coordinators are"))
+	if inFolderOf(c.Account, c.Name) {
+		a.Say("Its data folder has your key: copy %s elsewhere before you delete the folder.", c.Account)
+	}
+	return nil
+}
+
+// inFolderOf reports whether a key file is in the data directory of the named coordinator.
+func inFolderOf(keyFile string, name task.NodeID) bool {
+	b, err := os.ReadFile(members.IdentityFile(filepath.Dir(keyFile)))
+	var id struct {
+		Node task.NodeID `json:"node"`
+	}
+	return err == nil && json.Unmarshal(b, &id) == nil && id.Node == name
+}
+
+type tokenCommand struct {
+	Data  string        `help:"Data folder of a coordinator on this machine. Without it, the command asks the cluster, as its operator." type:"path" placeholder:"DIR"`
+	Valid time.Duration `help:"How long the token is valid. Default: ${default}." default:"24h" placeholder:"TIME"`
+	operatorFlags
+}
+
+func (c *tokenCommand) Run(a *app) error {
+	if c.Valid < protocol.MinTokenLife || c.Valid > protocol.MaxTokenLife {
+		return terminal.Usagef("--valid %s: want %s to %s", c.Valid, protocol.MinTokenLife, protocol.MaxTokenLife)
+	}
+	t, err := c.token(a)
+	if err != nil {
+		return err
+	}
+	a.Print(t)
+	a.Say("One more coordinator can join until %s, on its machine, with:", t.Until.Local().Format("2006-01-02 15:04 MST"))
+	a.Say("")
+	a.Say("    SHEAF_JOIN_TOKEN=%s sheaf coordinator --data DIR --name NAME --listen HOST:PORT --join %s", t.Token, terminal.ShellWord(t.Join))
+	a.Say("")
+	a.Say("If it replaces a coordinator that is lost for good, add: --replace NAME-OF-THAT-ONE")
+	a.Say("To wait until it has its vote: sheaf operator add NAME")
+	return nil
+}
+
+// token creates a join token from a local data directory, or requests it from the cluster.
+func (c *tokenCommand) token(a *app) (t protocol.JoinTokenView, err error) {
+	if c.Data != "" {
+		t, err = members.Invite(c.Data, time.Now(), c.Valid)
+		if errors.Is(err, fs.ErrNotExist) {
+			err = fmt.Errorf("%s is no data folder of a coordinator; name that of a member with --data", c.Data)
+		}
+		return t, err
+	}
+	s, err := c.operator(a)
+	if err != nil {
+		return t, err
+	}
+	return account.Get[protocol.JoinTokenView](a.Context, s.Account, fmt.Sprintf("%s%d", protocol.PathJoinToken, int64(c.Valid/time.Second)))
+}

@@ -1,0 +1,94 @@
+// Package operator implements the commands that run and administer a cluster: sheaf coordinator, sheaf mirror, sheaf
+// operator and sheaf vouch.
+package operator
+
+import (
+	"errors"
+	"fmt"
+
+	"github.com/sheafgrid/sheaf/cmd/sheaf/internal/cli"
+	"github.com/sheafgrid/sheaf/coordinator/admin"
+	"github.com/sheafgrid/sheaf/internal/terminal"
+	"github.com/sheafgrid/sheaf/protocol"
+)
+
+type (
+	app     = terminal.Terminal
+	session = admin.Client
+)
+
+// Command is sheaf operator.
+type Command struct {
+	Members     membersCommand        `cmd:"" help:"Show the state of each coordinator."`
+	Health      healthCommand         `cmd:"" help:"Check whether all coordinators are well."`
+	Add         addCommand            `cmd:"" help:"Wait until a new coordinator has its vote, or keep one that you were removing."`
+	Remove      removeCommand         `cmd:"" help:"Remove a coordinator for good, after copying what it stores."`
+	Transfer    transferCommand       `cmd:"" help:"Let another coordinator lead."`
+	Keys        keysCommand           `cmd:"" help:"List, add, remove and replace the keys of operators."`
+	Publishers  publishersCommand     `cmd:"" help:"Show or choose who may publish programs and submit jobs."`
+	Accounts    accountsCommand       `cmd:"" help:"List accounts."`
+	Machines    machinesCommand       `cmd:"" help:"List volunteers' machines."`
+	MinVersion  minVersionCommand     `cmd:"" help:"Show or set the oldest client version that gets work."`
+	Ban         banCommand            `cmd:"" help:"Keep an account or a machine out for some time."`
+	Unban       unbanCommand          `cmd:"" help:"Lift a ban."`
+	Bans        bansCommand           `cmd:"" help:"List the bans that hold now."`
+	Cancel      cancelCommand         `cmd:"" help:"Cancel anybody's job."`
+	Forget      forgetCommand         `cmd:"" help:"Delete the results of anybody's jobs, after a notice."`
+	Usage       usageCommand          `cmd:"" help:"Show who uses how much disk, work and transfer."`
+	Policy      policyCommand         `cmd:"" help:"Show or change how computing power is shared, and what it costs."`
+	Admit       admitCommand          `cmd:"" help:"Put a project into a class: newcomer, education, civic or open."`
+	Mirror      announceMirrorCommand `cmd:"" help:"Announce a mirror, or remove one."`
+	Python      pythonCommand         `cmd:"" help:"Publish the runtime for Python, for publishers who have none."`
+	BOINC       boincCommand          `cmd:"" help:"Serve BOINC clients, and sign the program that they run." name:"boinc"`
+	Certificate certificateCommand    `cmd:"" help:"Install, renew, show or remove a coordinator's public certificate."`
+	Backup      backupCommand         `cmd:"" help:"Back up a running cluster."`
+	Fsck        fsckCommand           `cmd:"" help:"Check a backup, or the data folder of a stopped node."`
+	Restore     restoreCommand        `cmd:"" help:"Make the first node of a new cluster from a backup."`
+	Token       tokenCommand          `cmd:"" help:"Make a token with which one more coordinator can join."`
+	Storage     storageCommand        `cmd:"" help:"Show how much space the coordinators' disks have."`
+	Task        taskCommand           `cmd:"" help:"Show what each machine returned for a task, and where results differ."`
+}
+
+// operatorFlags say which cluster to administer, and with which key.
+type operatorFlags struct{ cli.ServerFlags }
+
+// operator connects to the cluster with an operator key. It never creates a key, because a new key would have no role.
+func (f *operatorFlags) operator(a *app) (*session, error) {
+	s, err := f.reader(a)
+	if err == nil && s.Key == nil {
+		return nil, fmt.Errorf("there is no key in %s; name an operator's key with --account or SHEAF_ACCOUNT. The first one is operator.key in the data folder of the cluster's first node", f.Account)
+	}
+	return s, err
+}
+
+// upgradedOperator is like operator, but requires cluster version 3. A new cluster needs a moment to reach that
+// version.
+func (f *operatorFlags) upgradedOperator(a *app) (*session, error) {
+	s, err := f.operator(a)
+	if err != nil {
+		return nil, err
+	}
+	_, err = s.AwaitCluster(a.Context, func(v protocol.ClusterView) error {
+		if v.Version < 3 {
+			return errors.New("some coordinators are too old for this command; upgrade all of them first (sheaf operator members shows their versions)")
+		}
+		return nil
+	})
+	return s, err
+}
+
+// reader connects to the cluster for a command that needs no key.
+func (f *operatorFlags) reader(a *app) (*session, error) {
+	s, err := f.Reader(a)
+	if err != nil {
+		return nil, err
+	}
+	return admin.New(s.Account), nil
+}
+
+func alreadyOrNow(done *protocol.Done) string {
+	if done.Existed {
+		return "already"
+	}
+	return "now"
+}

@@ -1,0 +1,119 @@
+package operator
+
+import (
+	"fmt"
+	"net/url"
+	"time"
+
+	"github.com/sheafgrid/sheaf/cmd/sheaf/internal/cli"
+	"github.com/sheafgrid/sheaf/internal/fsutil"
+	"github.com/sheafgrid/sheaf/internal/policyfile"
+	"github.com/sheafgrid/sheaf/internal/terminal"
+	"github.com/sheafgrid/sheaf/protocol"
+	"github.com/sheafgrid/sheaf/task"
+	"github.com/sheafgrid/sheaf/task/charter"
+)
+
+type policyCommand struct {
+	Set string `help:"File with the changes. Without --yes, only shows what would change." type:"path" placeholder:"FILE"`
+	Yes bool   `help:"Announce the change in the public log."`
+	operatorFlags
+}
+
+func (c *policyCommand) Run(a *app) error {
+	if c.Set == "" {
+		return c.show(a)
+	}
+	b, err := fsutil.ReadSmall(a.Context, c.Set, policyfile.MaxSize)
+	if err != nil {
+		return fmt.Errorf("--set: %w", err)
+	}
+	s, err := c.operator(a)
+	if err != nil {
+		return err
+	}
+	v, err := s.Policy(a.Context)
+	if err != nil {
+		return err
+	}
+	latest := v.Latest()
+	next, err := policyfile.Read(b, latest)
+	if err != nil {
+		return terminal.WithExit(fmt.Errorf("%s: %w", c.Set, err), terminal.ExitInvalid)
+	}
+	changes := policyfile.Changes(&latest, &next)
+	days := v.Policy.Days(&next)
+	if next.Keep != latest.Keep && next.Keep > 0 {
+		if err := showLosses(a, s, &next, v.Time+task.Millis(days)*charter.Day); err != nil {
+			return err
+		}
+	}
+	if len(changes) > 0 && c.Yes {
+		if _, err := s.Call(a.Context, protocol.PurposeSetPolicy, protocol.SetPolicy{Policy: next}); err != nil {
+			return err
+		}
+	}
+	a.Print(struct {
+		Changes   int            `json:"changes"`
+		Announced bool           `json:"announced"`
+		Days      uint16         `json:"days"` // until it takes effect
+		Policy    charter.Policy `json:"policy"`
+	}{len(changes), c.Yes && len(changes) > 0, days, next})
+	if len(changes) == 0 {
+		a.Say("%s says what holds already, or was announced. Nothing is to be changed.", c.Set)
+		return nil
+	}
+	a.Table([]string{"RULE", "LATEST", "THEN"}, changes)
+	a.Say("")
+	when := "at once"
+	if days > 0 {
+		when = fmt.Sprintf("in %s, as the present policy promises", terminal.Plural(int(days), "day"))
+	}
+	if c.Yes {
+		a.Say("Announced in the public log. It takes effect %s.", when)
+	} else {
+		a.Say("Nothing is changed yet. With --yes the change is announced, and takes effect %s.", when)
+	}
+	return nil
+}
+
+func (c *policyCommand) show(a *app) error {
+	s, err := c.reader(a)
+	if err != nil {
+		return err
+	}
+	v, err := s.Policy(a.Context)
+	if err != nil {
+		return err
+	}
+	a.Print(v)
+	a.Say("# Policy %d, which holds now.", v.Policy.Version)
+	a.Say("%s", policyfile.Text(&v.Policy))
+	if v.Coming != nil {
+		from := time.Now().Add(time.Duration(v.From-v.Time) * time.Millisecond) // by this machine's clock
+		a.Say("# From %s on, as policy %d:", from.Format("2006-01-02 15:04"), v.Coming.Version)
+		for _, r := range policyfile.Changes(&v.Policy, v.Coming) {
+			a.Say("#   %s: %s instead of %s", r[0], r[2], r[1])
+		}
+	}
+	return nil
+}
+
+// showLosses prints how many additional jobs a policy deletes as soon as it takes effect.
+func showLosses(a *app, s *session, next *charter.Policy, from task.Millis) error {
+	if err := s.CheckUpgraded(a.Context); err != nil {
+		return err
+	}
+	before := max(1, from-task.Millis(next.Keep)*charter.Day)
+	jobs, err := s.Kept(a.Context, url.Values{"ended_before": {fmt.Sprint(int64(before))}})
+	lost, bytes := 0, uint64(0)
+	for _, j := range jobs {
+		if r := j.Retention; r == nil || r.Until > from {
+			lost, bytes = lost+1, bytes+j.Stored
+		}
+	}
+	if lost > 0 {
+		a.Say("The new keep deletes the results of %s%s as soon as it takes effect.", terminal.Plural(lost, "job"), cli.SizeText(bytes))
+	}
+	return err
+}

@@ -1,0 +1,147 @@
+package operator
+
+import (
+	"cmp"
+	"slices"
+
+	"github.com/sheafgrid/sheaf/cmd/sheaf/internal/cli"
+	"github.com/sheafgrid/sheaf/coordinator/admin"
+	"github.com/sheafgrid/sheaf/internal/terminal"
+	"github.com/sheafgrid/sheaf/protocol"
+	"github.com/sheafgrid/sheaf/task"
+	"github.com/sheafgrid/sheaf/task/charter"
+)
+
+type publishersCommand struct {
+	Anyone bool       `help:"Anyone may publish."`
+	Only   []task.Key `help:"Only these accounts may publish." placeholder:"KEY"`
+	Add    []task.Key `help:"Put these accounts on the list." placeholder:"KEY"`
+	Remove []task.Key `help:"Take these accounts off the list." placeholder:"KEY"`
+	operatorFlags
+}
+
+func (c *publishersCommand) Run(a *app) error {
+	only, change := len(c.Only) > 0, len(c.Add)+len(c.Remove) > 0
+	if c.Anyone && only || (c.Anyone || only) && change {
+		return terminal.Usagef("give either --anyone or --only KEY; --add and --remove go without them")
+	}
+	if i := slices.IndexFunc(c.Add, func(key task.Key) bool { return slices.Contains(c.Remove, key) }); i >= 0 {
+		return terminal.Usagef("%s is to be both added and removed; choose one", c.Add[i])
+	}
+	s, err := c.operator(a)
+	switch {
+	case err != nil:
+		return err
+	case c.Anyone || only:
+		return c.set(a, s)
+	case change:
+		if err := c.change(a, s); err != nil {
+			return err
+		}
+	}
+	return showPublishers(a, s)
+}
+
+func (c *publishersCommand) set(a *app, s *session) error {
+	if _, err := s.Call(a.Context, protocol.PurposeSetPublishers, protocol.SetPublishers{Anyone: c.Anyone, Listed: c.Only}); err != nil {
+		return err
+	}
+	a.Print(struct {
+		Anyone bool       `json:"anyone"`
+		Only   []task.Key `json:"only"`
+	}{c.Anyone, c.Only})
+	if c.Anyone {
+		a.Say("Now anybody may publish.")
+	} else {
+		a.Say("Now only %s may publish. Running jobs continue.", terminal.Plural(len(c.Only), "account"))
+	}
+	return nil
+}
+
+func (c *publishersCommand) change(a *app, s *session) error {
+	done, err := s.CallUpgraded(a.Context, protocol.PurposeChangePublishers, protocol.ChangePublishers{Add: c.Add, Remove: c.Remove})
+	switch {
+	case err != nil:
+		return err
+	case done.Existed:
+		a.Say("The list was like that already.")
+	case len(c.Remove) > 0:
+		a.Say("Changed the list. Running jobs continue; sheaf operator cancel ends one.")
+	default:
+		a.Say("Changed the list.")
+	}
+	return nil
+}
+
+func showPublishers(a *app, s *session) error {
+	v, err := admin.GetUpgraded[protocol.PublishersView](a.Context, s, protocol.PathPublishers)
+	if err != nil {
+		return err
+	}
+	a.Print(v)
+	switch {
+	case v.Anyone:
+		a.Say("Anybody may publish.")
+	case len(v.Listed) == 0:
+		a.Say("Only admins may publish.")
+	default:
+		a.Say("Admins and %s may publish:", terminal.Plural(len(v.Listed), "account"))
+		var rows [][]string
+		for _, p := range v.Listed {
+			rows = append(rows, []string{p.Key.String(), cmp.Or(terminal.Printable(p.Name), "(has not been here yet)")})
+		}
+		a.Table([]string{"KEY", "NAME"}, rows)
+	}
+	return nil
+}
+
+type admitCommand struct {
+	Project string        `arg:"" help:"The project's name."`
+	Class   charter.Class `help:"The class: open, newcomer, education or civic." required:"" placeholder:"CLASS"`
+	operatorFlags
+}
+
+func (c *admitCommand) Run(a *app) error {
+	s, err := c.operator(a)
+	if err != nil {
+		return err
+	}
+	done, err := s.Call(a.Context, protocol.PurposeAdmit, protocol.Admit{Project: c.Project, Class: c.Class})
+	if err != nil {
+		return err
+	}
+	a.Print(struct {
+		Class   charter.Class `json:"class"`
+		Existed bool          `json:"existed"`
+		Project string        `json:"project"`
+	}{c.Class, done.Existed, c.Project})
+	a.Say("The project %s belongs to the class %s %s.", c.Project, c.Class, alreadyOrNow(done))
+	return nil
+}
+
+// VouchCommand is sheaf vouch.
+type VouchCommand struct {
+	Key task.Key `arg:"" help:"The account's key: the line \"public\" of its account.key says."`
+	cli.ServerFlags
+}
+
+func (c *VouchCommand) Run(a *app) error {
+	s, err := c.Connect(a)
+	if err != nil {
+		return err
+	}
+	done, err := s.Call(a.Context, protocol.PurposeVouch, protocol.Vouch{Account: c.Key})
+	if err != nil {
+		return err
+	}
+	a.Print(struct {
+		Account task.Key `json:"account"`
+		Existed bool     `json:"existed"`
+	}{c.Key, done.Existed})
+	if done.Existed {
+		a.Say("You, or enough others, have vouched for account %s before.", c.Key)
+	} else {
+		a.Say("You vouched for account %s. The public log says so.", c.Key)
+	}
+	return nil
+}

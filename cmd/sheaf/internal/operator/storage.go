@@ -1,0 +1,65 @@
+package operator
+
+import (
+	"context"
+
+	"github.com/sheafgrid/sheaf/internal/quantity"
+	"github.com/sheafgrid/sheaf/internal/terminal"
+	"github.com/sheafgrid/sheaf/protocol"
+)
+
+type storageCommand struct{ operatorFlags }
+
+func (c *storageCommand) Run(a *app) error {
+	s, err := c.Reader(a)
+	if err != nil {
+		return err
+	}
+	for i, url := range c.Server {
+		ctx, cancel := context.WithTimeout(a.Context, c.Timeout)
+		var v protocol.StorageView
+		err := s.Remote.GetJSONAt(ctx, url, protocol.PathStorage, &v)
+		cancel()
+		if err != nil {
+			return err
+		}
+		a.Print(v)
+		if i > 0 {
+			a.Say("")
+		}
+		sayStorage(a, &v)
+	}
+	return nil
+}
+
+func sayStorage(a *app, v *protocol.StorageView) {
+	a.Say("Coordinator %s: %s free on its disk; below %s, uploads are refused.", v.Node, quantity.BytesText(v.Free), quantity.BytesText(v.Reserve))
+	if v.Bucket != "" {
+		a.Say("Blobs are in the bucket %s; what follows is on this disk.", v.Bucket)
+	}
+	a.Say("Programs, inputs, sheaves: %s%s", blobsText(v.Public.Bytes, v.Public.Blobs), quotaText(v.Public.Quota))
+	a.Say("Outputs:                   %s%s", blobsText(v.Outputs.Bytes, v.Outputs.Blobs), quotaText(v.Outputs.Quota))
+	k := v.Scrub
+	a.Say("Checked for damage:        %s, at %s a second; %d damaged, %d of them repaired", blobsText(k.Bytes, k.Blobs), quantity.BytesText(k.Pace), k.Damaged, k.Repaired)
+	for _, lost := range k.Lost {
+		a.Say("    not repaired: %s", lost)
+	}
+	a.Say("Deleted as unused:         %s", blobsText(v.Collect.Bytes, v.Collect.Blobs))
+	if v.Bucket != "" {
+		a.Say("    from the bucket, while this coordinator led; %s put aside, and %s of uploads removed", blobsText(v.Collect.AsideBytes, v.Collect.Aside), terminal.Plural(v.Collect.Unfinished, "beginning"))
+	}
+	if v.Collect.Failed != "" {
+		a.Say("    nothing could be deleted last time: %s", v.Collect.Failed)
+	}
+}
+
+func blobsText(bytes, blobs int64) string {
+	return quantity.BytesText(bytes) + " in " + terminal.Plural(blobs, "blob")
+}
+
+func quotaText(quota int64) string {
+	if quota == 0 {
+		return ""
+	}
+	return ", of a quota of " + quantity.BytesText(quota)
+}

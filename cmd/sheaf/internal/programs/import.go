@@ -1,0 +1,74 @@
+package programs
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+
+	"github.com/sheafgrid/sheaf/internal/terminal"
+	"github.com/sheafgrid/sheaf/publisher"
+	"github.com/sheafgrid/sheaf/publisher/boincimport"
+)
+
+// ImportCommand is sheaf import.
+type ImportCommand struct {
+	BOINC importBOINCCommand `cmd:"" help:"Make a job file of an application of a BOINC project." name:"boinc"`
+}
+
+type importBOINCCommand struct {
+	Dir            string `arg:"" help:"The project's folder, or one with an application's files and templates."`
+	App            string `help:"The application, if the project has several." placeholder:"NAME"`
+	Jobs           string `help:"File with a line for each job, as create_work --stdin reads it. Default: one job." placeholder:"FILE"`
+	InputTemplate  string `help:"Default: templates/NAME_in." placeholder:"FILE"`
+	OutputTemplate string `help:"Default: templates/NAME_out." placeholder:"FILE"`
+	Out            string `help:"New folder for the job file. Default: NAME-job." placeholder:"DIR"`
+}
+
+// importResult is the JSON answer. It has either the import and its job file, or the obstacles.
+type importResult struct {
+	Import    *boincimport.Import `json:"import,omitempty"`
+	JobFile   string              `json:"job_file,omitempty"`
+	Obstacles []string            `json:"obstacles,omitempty"`
+	OK        bool                `json:"ok"`
+}
+
+func (c *importBOINCCommand) Run(a *app) error {
+	m, err := boincimport.Read(a.Context, boincimport.Source{
+		Dir: c.Dir, App: c.App, Jobs: c.Jobs, InputTemplate: c.InputTemplate, OutputTemplate: c.OutputTemplate,
+	})
+	if obstacles, ok := errors.AsType[boincimport.Obstacles](err); ok {
+		a.Print(importResult{Obstacles: obstacles})
+		a.Say("This application cannot be imported as it is. Nothing was written.")
+		sayPoints(a, obstacles)
+		return terminal.Told(terminal.ExitInvalid)
+	}
+	if err != nil {
+		return err
+	}
+	path, err := m.Write(cmp.Or(c.Out, m.Handle()+"-job"))
+	if err != nil {
+		return err
+	}
+	if _, err := publisher.Load(path); err != nil {
+		return fmt.Errorf("%s was written, and needs a change by hand: %w", path, err)
+	}
+	a.Print(importResult{OK: true, JobFile: path, Import: m})
+	form := "as a native program"
+	if m.InImage {
+		form = "in a small image, which gives it a folder like BOINC's slot"
+	}
+	a.Say("Wrote %s, with %s.", path, terminal.Plural(m.Tasks, "task"))
+	a.Say("It runs %s %s.", terminal.Printable(m.Program), form)
+	a.Say("\nWhat differs from BOINC:")
+	sayPoints(a, append(m.Notes, "Only volunteers with Linux who allow your project's native programs get these tasks; BOINC clients never do. "+
+		"As WebAssembly it would reach everybody (docs/use/porting.md)."))
+	a.Say("\nTry it on this machine:\n\n    sheaf job run %s", terminal.ShellWord(path))
+	return nil
+}
+
+// sayPoints prints a bulleted list.
+func sayPoints(a *app, points []string) {
+	for _, p := range points {
+		a.Say("%s", terminal.Fold("  * ", terminal.Printable(p)))
+	}
+}

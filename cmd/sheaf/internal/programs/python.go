@@ -1,0 +1,61 @@
+package programs
+
+import (
+	"bytes"
+	"fmt"
+
+	"github.com/sheafgrid/sheaf"
+	"github.com/sheafgrid/sheaf/cmd/sheaf/internal/cli"
+	"github.com/sheafgrid/sheaf/internal/quantity"
+	"github.com/sheafgrid/sheaf/internal/terminal"
+	"github.com/sheafgrid/sheaf/publisher/cpython"
+	"github.com/sheafgrid/sheaf/publisher/local"
+	"github.com/sheafgrid/sheaf/task"
+)
+
+type appPythonCommand struct {
+	Build bool `help:"Build the runtime from source first. It needs Debian 12, and takes about ten minutes."`
+	cli.ServerFlags
+}
+
+func (c *appPythonCommand) Run(a *app) error {
+	tools := c.Python(a)
+	if c.Build {
+		tools.Fetch = nil
+		if err := tools.Build(a.Context, sheaf.PythonRecipe, a.Stdin, a.Stderr); err != nil {
+			return err
+		}
+	}
+	p, path, err := LoadRuntime(a.Context, tools, "")
+	if err != nil {
+		return err
+	}
+	name, err := PythonVersion(a, path, p.Module)
+	if err != nil {
+		return err
+	}
+	digest := task.Sum(p.Module)
+	a.Print(struct {
+		Bytes   int         `json:"bytes"`
+		File    string      `json:"file"`
+		Program task.Digest `json:"program"`
+		Python  string      `json:"python"`
+	}{len(p.Module), path, digest, name})
+	a.Say("Scripts run with %s.\n", name)
+	a.Item("file", "%s", path)
+	a.Item("size", "%s", quantity.BytesText(len(p.Module)))
+	a.Item("digest", "%s", digest)
+	return nil
+}
+
+// PythonVersion runs a runtime and returns its version. This also proves that the module really is Python.
+func PythonVersion(a *app, path string, module []byte) (string, error) {
+	out, err := local.PythonTools(a.Warn).Run(a.Context, module, []string{"-c", "import sys; print('Python', sys.version.split()[0], end='')"}, nil)
+	if err == nil && !bytes.HasPrefix(out, []byte("Python 3")) {
+		err = fmt.Errorf("it does not run Python; want a build of %s", cpython.RuntimeName)
+	}
+	if err != nil {
+		return "", fmt.Errorf("%s: %w", path, err)
+	}
+	return terminal.Printable(string(out)), nil
+}

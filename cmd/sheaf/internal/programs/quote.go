@@ -1,0 +1,174 @@
+package programs
+
+import (
+	"fmt"
+
+	"github.com/sheafgrid/sheaf/client/machine"
+	"github.com/sheafgrid/sheaf/cmd/sheaf/internal/cli"
+	"github.com/sheafgrid/sheaf/internal/quantity"
+	"github.com/sheafgrid/sheaf/internal/sandbox"
+	"github.com/sheafgrid/sheaf/internal/terminal"
+	"github.com/sheafgrid/sheaf/protocol"
+	"github.com/sheafgrid/sheaf/publisher/trial"
+	"github.com/sheafgrid/sheaf/task"
+	"github.com/sheafgrid/sheaf/task/charter"
+)
+
+// QuoteCommand is sheaf job quote.
+type QuoteCommand struct {
+	File  string `arg:"" help:"The job file, the folder with job.yaml, or a folder of job files." placeholder:"FILE"`
+	Tasks int    `help:"How many tasks to try." default:"3"`
+	cli.ServerFlags
+}
+
+// joulesPerCredit matches the cluster's estimate for finished jobs, so that the two can be compared. It assumes that a
+// core executes a billion instructions per second.
+const joulesPerCredit = machine.WattsEach / 1000.0
+
+func (c *QuoteCommand) Run(a *app) error {
+	return tryEach(a, c.ServerFlags, c.File, c.Tasks, c.quote)
+}
+
+// quote tries one job, and prints its cost.
+func (c *QuoteCommand) quote(a *app, job candidate) error {
+	plan := job.plan
+	s, err := c.Reader(a) // a missing cluster is reported before the trial, which may be slow
+	if err != nil {
+		return err
+	}
+	if plan.Project == "" && s.Key != nil {
+		plan.Project = s.Name()
+	} else if plan.Project == "" {
+		plan.Project = "your-first-project"
+	}
+	f, err := job.try(a, sandbox.Engines()[:1])
+	if err != nil {
+		return err
+	}
+	if !f.Fit {
+		return terminal.WithExit(fmt.Errorf("%s is not fit for volunteers yet, so nobody can say what it would cost: %s See: sheaf app check %s", f.Job, f.Problems[0], terminal.ShellWord(c.File)), terminal.ExitInvalid)
+	}
+	q, err := f.Quote(a.Context, s.Account, joulesPerCredit)
+	if err != nil {
+		return err
+	}
+	q.Step, q.Rounds = job.step.Name, job.step.Rounds
+	a.Print(q)
+	job.announce(a)
+	showQuote(a, q, plan.Spec.Slack)
+	return nil
+}
+
+// showQuote prints a quote. slack is how long the job may wait for cleaner power.
+func showQuote(a *app, q trial.Quote, slack task.Millis) {
+	v := &q.Cluster
+	a.Say("%s of the project %s, by %d of its %s:", q.Job, q.Project, q.Tried, terminal.Plural(q.Tasks, "task"))
+	a.Item("cost", "about %s credits, with all checks%s.", quantity.WorkText(q.Bill.Total), partsText(q.Bill))
+	if q.Rounds > 1 {
+		a.Item("rounds", "up to %d: about %s credits in all, if each is like this one.", q.Rounds, quantity.WorkText(q.Bill.Total*uint64(q.Rounds)))
+	}
+	a.Item("share", "%s %s", shareText(v), classText(v))
+	unable := v.Cores > 0 && v.Able < q.Accounts
+	switch {
+	case unable:
+		a.Item("wait", "forever, as things are: each task needs machines of %s, and in the last hour only those of %d could run it. A task may use %s of memory.", terminal.Plural(q.Accounts, "account"), v.Able, quantity.BytesText(q.Counted.Memory))
+	case len(q.Regions) > 0:
+		a.Item("wait", "not known: it runs only in %s, and forecasts are for jobs that run anywhere. If nobody is there, it waits forever.", cli.RegionsText(q.Regions))
+	case v.Wait.Most == 0:
+		a.Item("wait", "not known: no job of the class %s had a result lately.", v.Class)
+	default:
+		a.Item("wait", "%s until its first result%s.%s", terminal.MillisText(v.Wait.Half), mostText("; 9 of 10 jobs wait %s at most", v.Wait), accuracyText(v.Forecasts, v.Held))
+	}
+	switch {
+	case unable || len(q.Regions) > 0: // the line about waiting has explained why there is no forecast
+	case q.Finish.Most == 0:
+		a.Item("done", "not known: no job of its size ended lately. %s", computingText(q))
+	default:
+		a.Item("done", "in %s%s.%s", terminal.MillisText(q.Finish.Half), mostText("; 9 of 10 jobs of its size in %s at most", q.Finish), accuracyText(v.Runs, v.RunsHeld))
+	}
+	if slack > 0 {
+		a.Item("slack", "it may also wait up to %s for cleaner power.", terminal.MillisText(uint64(slack)))
+	}
+	a.Item("energy", "%s, estimated from the work.", energyText(q.WattHour))
+	a.Say("Nothing was submitted.")
+}
+
+// mostText formats a forecast's 90th percentile, or returns "" if it would read the same as the median.
+func mostText(format string, f charter.Forecast) string {
+	if most := terminal.MillisText(f.Most); most != terminal.MillisText(f.Half) {
+		return fmt.Sprintf(format, most)
+	}
+	return ""
+}
+
+// shareText describes the job's share of the volunteers' machines.
+func shareText(v *protocol.QuoteView) string {
+	switch {
+	case v.Cores == 0:
+		return "no machine was here in the last hour."
+	case v.Share == 1000:
+		return fmt.Sprintf("all of the volunteers' machines, which offer %s now.", terminal.Plural(v.Cores, "core"))
+	}
+	return fmt.Sprintf("about %s of the volunteers' machines, which offer %s now. Others have work, too.", percentText(v.Share), terminal.Plural(v.Cores, "core"))
+}
+
+// classText explains what the job's scheduling class guarantees.
+func classText(v *protocol.QuoteView) string {
+	floor := v.Policy.Floors.Of(v.Class)
+	switch {
+	case v.Class == charter.Guest:
+		return "Nobody has vouched for your account, so it is a guest: guests get what others leave."
+	case floor > 0:
+		return fmt.Sprintf("Its class, %s, always gets at least %s when it has work.", v.Class, percentText(floor))
+	}
+	return fmt.Sprintf("The job belongs to the class %s.", v.Class)
+}
+
+// computingText says how long the tasks take on the job's share of the machines, not counting any wait.
+func computingText(q trial.Quote) string {
+	share := float64(q.Cluster.Cores) * float64(q.Cluster.Share) / 1000
+	if share == 0 {
+		return fmt.Sprintf("It takes %s of one core like this one.", q.Core)
+	}
+	return fmt.Sprintf("Computing takes %s on that share, if its cores are like this one.", q.Core/trial.Seconds(min(share, float64(q.Attempts))))
+}
+
+// accuracyText says how many of the cluster's earlier forecasts were right.
+func accuracyText(given, right uint64) string {
+	if given == 0 {
+		return " No such forecast could be tested yet."
+	}
+	return fmt.Sprintf(" Of %s so far, %d were right.", terminal.Plural(given, "such forecast"), right)
+}
+
+// partsText itemizes a bill, or returns "" if work is its only item.
+func partsText(b charter.Bill) string {
+	if b.Total == b.Work {
+		return ""
+	}
+	text := fmt.Sprintf(": %s for work", quantity.WorkText(b.Work))
+	for _, x := range []struct {
+		credits uint64
+		what    string
+	}{{b.Memory, "more memory than comes with a core"}, {b.Transfer, "transfer"}, {b.Storage, "storage"}} {
+		if x.credits > 0 {
+			text += fmt.Sprintf(", %s for %s", quantity.WorkText(x.credits), x.what)
+		}
+	}
+	return text
+}
+
+// percentText formats a share that is given in thousandths.
+func percentText(permille uint16) string { return fmt.Sprintf("%g %%", float64(permille)/10) }
+
+// energyText formats an amount of energy in a convenient unit.
+func energyText(wattHours float64) string {
+	units, v, i := []string{"mWh", "Wh", "kWh", "MWh"}, 1000*wattHours, 0
+	for ; v >= 999.5 && i < len(units)-1; i++ {
+		v /= 1000
+	}
+	if v < 0.1 {
+		return "less than 0.1 mWh"
+	}
+	return fmt.Sprintf("about %.3g %s", v, units[i])
+}

@@ -1,0 +1,161 @@
+package programs
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/sheafgrid/sheaf/internal/fsutil"
+	"github.com/sheafgrid/sheaf/internal/gpu"
+	"github.com/sheafgrid/sheaf/internal/image"
+	"github.com/sheafgrid/sheaf/internal/sandbox"
+	"github.com/sheafgrid/sheaf/internal/terminal"
+	"github.com/sheafgrid/sheaf/internal/wasm"
+	"github.com/sheafgrid/sheaf/publisher/local"
+	"github.com/sheafgrid/sheaf/publisher/trial"
+	"github.com/sheafgrid/sheaf/task"
+)
+
+func (c *taskRunCommand) Run(a *app) error {
+	if err := cmp.Or(c.parseArgs(), c.checkLimits(), c.checkOut()); err != nil {
+		return err
+	}
+	p, err := c.load(a, c.Program)
+	if err != nil {
+		return err
+	}
+	if err := c.checkProgram(p); err != nil {
+		return err
+	}
+	var inputs trial.Inputs
+	defer inputs.Close()
+	if err := inputs.Open(c.In, c.Stdin); err != nil {
+		return err
+	}
+	q := sandbox.Request{
+		Module: p.Module, Meter: p.Meter, Args: c.Args, Seed: c.Seed, Inputs: slices.Clone(inputs.Files), Stdin: inputs.Stdin,
+		Limits: task.Limits{
+			Work: c.work(), Memory: uint64(c.Memory), Output: uint64(c.Output),
+			Wall: task.Millis(c.Wall.Milliseconds()), Deadline: task.MaxDeadline,
+		},
+	}
+	if p.script != nil {
+		q.Inputs = local.WithFiles(q.Inputs, p.script.Files)
+		q.Args = slices.Insert(q.Args, 0, p.script.Path())
+	}
+	if p.image != nil {
+		if err := useImage(a, &q, c.Program, p.image); err != nil {
+			return err
+		}
+	}
+	return c.execute(a, p, q)
+}
+
+// useImage makes a request run its command in an image. The request must already have its inputs, because the command
+// may be one of them.
+func useImage(a *app, q *sandbox.Request, path string, saved *image.Saved) error {
+	if len(q.Args) == 0 {
+		q.Args = saved.Command(nil, strings.Clone)
+	}
+	if len(q.Args) == 0 {
+		return terminal.Usagef("%s names no command of its own; give one: sheaf task run %s -- COMMAND", path, terminal.ShellWord(path))
+	}
+	var inputs []string
+	for _, in := range q.Inputs {
+		inputs = append(inputs, in.Path)
+	}
+	q.Layers = func(l image.Layer) (io.ReadCloser, error) { return saved.Open(a.Context, l) }
+	return explainProgram(path, saved.CheckCommand(q.Args[0], inputs))
+}
+
+// execute runs the request, saves its outputs, and prints the result.
+func (c *taskRunCommand) execute(a *app, p program, q sandbox.Request) error {
+	runner, err := local.NewRunner(a.Warn)
+	if err != nil {
+		return err
+	}
+	runner.Engine = sandbox.Engine(c.Engine)
+	if c.GPU {
+		if runner.Card, err = bestGPU(a.Context); err != nil {
+			return fmt.Errorf("--gpu: %w", err)
+		}
+	}
+	if c.Checkpoint != "" {
+		if err := c.useCheckpoint(a, &q); err != nil {
+			return err
+		}
+	} else if c.State != "" { // the sandbox can resume only if it has a file for new checkpoints
+		scratch, err := os.MkdirTemp("", "sheaf-")
+		if err != nil {
+			return err
+		}
+		defer os.RemoveAll(scratch)
+		q.Checkpoint = &sandbox.Checkpoint{Path: filepath.Join(scratch, "state"), From: c.State, Precious: true, Every: 24 * time.Hour}
+	}
+	began := time.Now()
+	o, err := runner.Run(a.Context, q, nil)
+	if c.Contract == "" && p.Contract() == wasm.W2 && (errors.Is(err, sandbox.ErrOtherCheckpoint) || errors.Is(err, sandbox.ErrCheckpoint)) {
+		q.Meter = p.Under(wasm.W1).Meter // the checkpoint may have been written under the older contract
+		o, err = runner.Run(a.Context, q, nil)
+	}
+	if err != nil {
+		return c.explain(err)
+	}
+	took := time.Since(began)
+	if c.Out != "" {
+		if err := trial.SaveOutputs(c.Out, o); err != nil {
+			return err
+		}
+	}
+	if c.Checkpoint != "" && o.Exit != task.ExitWorkLimit { // at the work limit, the user may want to resume
+		if err := os.Remove(c.Checkpoint); err != nil && !errors.Is(err, fs.ErrNotExist) {
+			return fmt.Errorf("the program is done, and its checkpoint can go: %w", err)
+		}
+	}
+	return c.show(a, p, o, took, runner.Card)
+}
+
+// bestGPU returns the best GPU, set up to compute every matrix product even if the CPU would be faster.
+func bestGPU(ctx context.Context) (*gpu.Lender, error) {
+	helper := gpu.Helper{Eager: true}
+	cards, err := helper.Cards(ctx)
+	if err != nil {
+		return nil, err
+	}
+	best, err := gpu.Best(cards, true)
+	if err != nil {
+		return nil, err
+	}
+	return helper.Lend(best), nil
+}
+
+// useCheckpoint makes a request write its checkpoints to the file of --checkpoint, and resume from that file.
+func (c *taskRunCommand) useCheckpoint(a *app, q *sandbox.Request) error {
+	if c.CheckpointEvery < time.Millisecond {
+		return terminal.Usagef("--checkpoint-every %s: want 1ms or more", c.CheckpointEvery)
+	}
+	if dir := filepath.Dir(c.Checkpoint); !fsutil.IsDir(dir) {
+		return terminal.Usagef("--checkpoint %s: there is no folder %s", c.Checkpoint, dir)
+	}
+	if info, err := os.Stat(c.Checkpoint); err == nil && !info.Mode().IsRegular() {
+		return terminal.Usagef("--checkpoint %s: that is no ordinary file, and the checkpoint is replaced each time that it is written; name another one", c.Checkpoint)
+	}
+	c.Checkpoint = fsutil.Follow(c.Checkpoint)
+	inputs, err := trial.SumInputs(q.Inputs)
+	if err != nil {
+		return err
+	}
+	q.Checkpoint = &sandbox.Checkpoint{
+		Path: c.Checkpoint, From: c.State, Precious: true, Task: inputs, Every: c.CheckpointEvery,
+		Tell: func(text string) { fmt.Fprintf(a.Stderr, "The program %s.\n", text) },
+	}
+	return nil
+}

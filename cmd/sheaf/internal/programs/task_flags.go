@@ -1,0 +1,156 @@
+package programs
+
+import (
+	"errors"
+	"fmt"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"strings"
+	"time"
+
+	"github.com/sheafgrid/sheaf/cmd/sheaf/internal/cli"
+	"github.com/sheafgrid/sheaf/internal/sandbox"
+	"github.com/sheafgrid/sheaf/internal/terminal"
+	"github.com/sheafgrid/sheaf/internal/yamlfile"
+	"github.com/sheafgrid/sheaf/publisher"
+	"github.com/sheafgrid/sheaf/publisher/trial"
+	"github.com/sheafgrid/sheaf/task"
+)
+
+// TaskCommand is sheaf task.
+type TaskCommand struct {
+	Run taskRunCommand `cmd:"" help:"Run a program once, as a volunteer's machine would."`
+}
+
+type taskRunCommand struct {
+	Program string        `arg:"" help:"The program: a Python script, a WebAssembly module, an executable for Linux that needs no libraries, or a container image." placeholder:"PROGRAM"`
+	Args    []string      `arg:"" optional:"" help:"Its arguments, after --; for an image, the command." passthrough:""`
+	In      string        `help:"Folder with input files, which the program finds in /in." placeholder:"DIR"`
+	Stdin   string        `help:"File that the program reads as standard input. It is in /in, too." placeholder:"FILE"`
+	Out     string        `help:"Folder for the files that it writes to /out: a new or empty one." placeholder:"DIR"`
+	Seed    uint64        `help:"Seed for random numbers." default:"0"`
+	Work    *workFlag     `help:"Limit on counted instructions, such as 20M or 1G; for a native program, on nanoseconds of processor time. Default: 1T; 20T for a script." placeholder:"N"`
+	Memory  cli.Size      `help:"Limit on its memory, in MiB or with a unit, such as 64MiB. Default: 1024." default:"1024" placeholder:"SIZE"`
+	Output  cli.Size      `help:"Limit on its outputs, in MiB or with a unit, such as 10kB. Default: 64." default:"64" placeholder:"SIZE"`
+	Wall    time.Duration `help:"Limit on time." default:"1h"`
+	Engine  engineFlag    `help:"Engine for WebAssembly: ${engines}. All give the same result. The first is the default." placeholder:"NAME"`
+	GPU     bool          `name:"gpu" help:"Compute its matrix products on the graphics card, even if that is slower. The result is the same. Linux only."`
+
+	programFlags
+
+	Checkpoint      string        `help:"File for the program's state while it runs, if it can be saved. If the run is interrupted or reaches a limit, the same command continues from there, also with higher limits." placeholder:"FILE"`
+	CheckpointEvery time.Duration `help:"How often it is written." default:"1m"`
+	State           string        `help:"Start from the state in this file, which sheaf operator task downloaded." placeholder:"FILE"`
+}
+
+// engineFlag selects one of this build's engines by name.
+type engineFlag sandbox.Engine
+
+// UnmarshalText reads the flag's value.
+func (e *engineFlag) UnmarshalText(b []byte) error {
+	engine, err := sandbox.ParseEngine(string(b))
+	*e = engineFlag(engine)
+	return err
+}
+
+// workFlag is a number of instructions, written as in a job file: 1000000, 20M, 1G.
+type workFlag uint64
+
+// UnmarshalText reads the flag's value.
+func (w *workFlag) UnmarshalText(b []byte) error {
+	n, err := publisher.ParseWork(string(b))
+	*w = workFlag(n)
+	return err
+}
+
+// work returns the work limit, which has the same default as in a job file.
+func (c *taskRunCommand) work() uint64 {
+	if c.Work != nil {
+		return uint64(*c.Work)
+	}
+	return publisher.DefaultWork(c.Program)
+}
+
+// taskRunFlags are suggested if one of the program's arguments looks like a misplaced flag.
+var taskRunFlags = []string{"--in", "--stdin", "--out", "--seed", "--work", "--memory", "--output", "--wall", "--engine", "--gpu", "--contract", "--package", "--runtime", "--checkpoint", "--checkpoint-every", "--state", "--json", "--help"}
+
+// parseArgs removes the -- before the program's arguments. If there is no --, it rejects arguments that look like
+// flags, because they were probably meant for sheaf.
+func (c *taskRunCommand) parseArgs() error {
+	if len(c.Args) > 0 && c.Args[0] == "--" {
+		c.Args = c.Args[1:]
+		return nil
+	}
+	for _, word := range c.Args {
+		name, _, _ := strings.Cut(word, "=")
+		if len(name) < 2 || name[0] != '-' || name[1] >= '0' && name[1] <= '9' || name[1] == '.' {
+			continue
+		}
+		meant := ""
+		if known := yamlfile.Nearest(name, taskRunFlags); known == name {
+			meant = "flags come before them; "
+		} else if known != "" {
+			meant = "did you mean " + known + "? "
+		}
+		return terminal.Usagef("%q is among the program's arguments; %s(arguments of the program come after --)", name, meant)
+	}
+	return nil
+}
+
+// checkLimits rejects limits that no task may have.
+func (c *taskRunCommand) checkLimits() error {
+	if c.work() == 0 || c.work() > task.MaxWork {
+		return terminal.Usagef("--work %d: want 1 to %d instructions", c.work(), task.MaxWork)
+	}
+	if most := time.Duration(task.MaxDeadline) * time.Millisecond; c.Wall < time.Millisecond || c.Wall > most {
+		return terminal.Usagef("--wall %s: want 1ms to %.0fh", c.Wall, most.Hours())
+	}
+	if uint64(c.Output) > task.MaxOutput {
+		return terminal.Usagef("--output %s: want 0 to %d MiB", c.Output, task.MaxOutput>>20)
+	}
+	return c.Memory.CheckMemory()
+}
+
+// checkOut rejects an output directory in which the outputs could mix with other files, or overwrite them.
+func (c *taskRunCommand) checkOut() error {
+	if c.Out == "" {
+		return nil
+	}
+	if c.Checkpoint != "" && filepath.Dir(c.Checkpoint) == filepath.Clean(c.Out) {
+		return terminal.Usagef("--checkpoint %s: that is in the folder for outputs; name a file elsewhere", c.Checkpoint)
+	}
+	entries, err := os.ReadDir(c.Out)
+	switch {
+	case errors.Is(err, fs.ErrNotExist):
+		return nil
+	case err != nil:
+		return fmt.Errorf("folder for outputs: %w; name another one with --out", err)
+	case len(entries) > 0:
+		return fmt.Errorf("the folder %s is not empty, it holds %q; give another one with --out", c.Out, entries[0].Name())
+	}
+	return nil
+}
+
+// checkProgram rejects flags that do not suit the program.
+func (c *taskRunCommand) checkProgram(p program) error {
+	native, saves := p.Platform().Native(), c.Checkpoint != "" || c.State != ""
+	engine, need, limit := sandbox.Engine(c.Engine), trial.StartMemory(p.Program), trial.ToMiB(uint64(c.Memory))
+	switch {
+	case native && engine != 0 && engine != sandbox.EngineCompiler:
+		return terminal.Usagef("--engine %s: %s is a native program, which no engine runs; leave that out", engine, c.Program)
+	case native && c.GPU:
+		return terminal.Usagef("--gpu: %s is a native program, and only WebAssembly can use a graphics card; leave that out", c.Program)
+	case need > limit:
+		smaller := ""
+		if p.script == nil {
+			smaller = ", or make global arrays and the stack (-Wl,-z,stack-size) smaller"
+		}
+		return fmt.Errorf("%s needs %s of memory to start, and may have %s: give it more with --memory%s", c.Program, need, limit, smaller)
+	case saves && native:
+		return terminal.Usagef("--checkpoint, --state: the state of a native program cannot be kept; leave that out")
+	case saves && trial.SavedBy(&p.Info) == "":
+		return terminal.Usagef("--checkpoint, --state: %s cannot be saved; leave that out, or have the program %s", c.Program, howToSave)
+	}
+	return nil
+}

@@ -1,0 +1,123 @@
+package volunteer
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"runtime"
+
+	"github.com/sheafgrid/sheaf/client/manage"
+	"github.com/sheafgrid/sheaf/client/service"
+	"github.com/sheafgrid/sheaf/cmd/sheaf/internal/cli"
+	"github.com/sheafgrid/sheaf/internal/remote"
+	"github.com/sheafgrid/sheaf/internal/userdir"
+)
+
+type installCommand struct {
+	Print bool `help:"Only show the service's definition."`
+	runCommand
+}
+
+func (c *installCommand) Run(a *app) error {
+	u, err := c.unit()
+	if err != nil {
+		return badUsage(err)
+	}
+	if c.Print {
+		if a.JSON {
+			a.Print(struct {
+				Text string `json:"text"`
+			}{u.Text()})
+		} else {
+			fmt.Fprint(a.Stdout, u.Text())
+		}
+		return nil
+	}
+	if err := u.Install(a.Context, c.ownRules); err != nil {
+		return err
+	}
+	a.Print(struct {
+		Data    string `json:"data"`
+		Logs    string `json:"logs"`
+		Path    string `json:"path"`
+		Program string `json:"program"`
+		Service string `json:"service"`
+	}{u.Data, u.Logs(), u.Path, u.Program, service.Name})
+	a.Say("The client now runs as a service. It starts %s, and restarts if it fails.", map[bool]string{true: "with the machine", false: "when you log in"}[u.System])
+	a.Item("program", "%s", u.Program)
+	if u.Path != "" {
+		a.Item("service", "%s", u.Path)
+	}
+	a.Item("data", "%s", c.Data)
+	a.Item("log", "%s", u.Logs())
+	a.Item("status", "%s", u.Command("status"))
+	a.Item("undo", "%s", u.Command("uninstall"))
+	if runtime.GOOS == "linux" && !u.System {
+		a.Say("To let it run even while you are logged out: loginctl enable-linger")
+	}
+	return nil
+}
+
+// unit checks the flags, fills in c.Data, and returns the service that they describe. Projects and limits are not among
+// the service's arguments: they are saved in the rules file, so that the owner's later changes survive a restart.
+func (c *installCommand) unit() (*service.Unit, error) {
+	u := service.New(service.SystemWide())
+	switch {
+	case c.RefereeFor != "":
+		return nil, errors.New("--referee-for: a referee is no service of this kind; start it by hand, or with a unit of your own")
+	case !u.System:
+		u.Data, u.Account = cmp.Or(c.Data, u.Data), c.Account
+	case c.Data != "":
+		return nil, fmt.Errorf("--data: the client of the whole machine has its data in %s", service.Home)
+	case c.Account != userdir.AccountFile():
+		u.KeyFrom = c.Account
+	}
+	c.Data = u.Data
+	if err := c.checkFlags(); err != nil {
+		return nil, err
+	}
+	args := []string{"client", "run", "--data", u.Data, "--account", u.Account}
+	for _, url := range c.Join {
+		r, err := manage.Connect(remote.Config{URLs: []string{url}, PlainHTTP: c.PlainHTTP}) // checks the URL without sending anything
+		if err != nil {
+			return nil, fmt.Errorf("--join: %w", err)
+		}
+		r.Close()
+		args = append(args, "--join", url)
+	}
+	if c.Name != "" {
+		args = append(args, "--name", c.Name)
+	}
+	if c.Trail != "" {
+		args = append(args, "--trail", c.Trail)
+	}
+	args = append(args, "--page", c.Page)
+	if c.PlainHTTP {
+		args = append(args, "--plain-http")
+	}
+	if c.Verbose {
+		args = append(args, "--verbose")
+	}
+	u.Args, u.Version = args, cli.Version
+	return u, u.UseThisProgram()
+}
+
+type uninstallCommand struct{}
+
+func (*uninstallCommand) Run(a *app) error {
+	u := service.New(service.SystemWide())
+	if err := u.Uninstall(a.Context); err != nil {
+		return err
+	}
+	a.Print(struct {
+		Account string `json:"account"`
+		Data    string `json:"data"`
+		Service string `json:"service"`
+	}{u.Account, u.Data, service.Name})
+	a.Say("The client has ended, and the service is removed.")
+	a.Say("Your account's key is still in %s, and the rest in %s, unless you named other places.", u.Account, u.Data)
+	if !u.System {
+		a.Say("To start it by hand: sheaf client")
+	}
+	return nil
+}

@@ -1,0 +1,119 @@
+package volunteer
+
+import (
+	"cmp"
+	"slices"
+	"strings"
+
+	"github.com/sheafgrid/sheaf/client/control"
+	"github.com/sheafgrid/sheaf/internal/terminal"
+	"github.com/sheafgrid/sheaf/internal/yamlfile"
+)
+
+type projectsCommand struct{ dataFlag }
+
+func (c *projectsCommand) Run(a *app) error {
+	projects, err := read(a, c.Data, control.AskProjects)
+	if err != nil {
+		return err
+	}
+	a.Print(projects)
+	if len(projects) == 0 {
+		a.Say("The cluster has no project yet.")
+		return nil
+	}
+	var rows [][]string
+	for _, p := range projects {
+		state := "no"
+		switch {
+		case p.Native:
+			state = "yes, native programs, too"
+		case p.Allowed:
+			state = "yes"
+		}
+		rows = append(rows, []string{p.Name, state, percentCell(p.Part), cmp.Or(p.Class, "-"), groupedText(p.Credit), p.About})
+	}
+	a.Table([]string{"PROJECT", "ALLOWED", "PART", "CLASS", "EARNED BY ALL", "WHAT FOR"}, rows)
+	return nil
+}
+
+type allowCommand struct {
+	Project []string `arg:"" help:"Names of projects, or all, which includes future ones."`
+	Weight  *int     `help:"How large a share of the work each gets; the others have 1. Use 0 to undo this." placeholder:"N"`
+	dataFlag
+}
+
+func (c *allowCommand) Run(a *app) error {
+	change, weighed := control.Change{Allow: c.Project}, ""
+	if c.Weight != nil {
+		if slices.Contains(c.Project, control.All) {
+			return terminal.Usagef("a weight is for single projects; name them")
+		}
+		change.Weights = map[string]int{}
+		for _, p := range c.Project {
+			change.Weights[p] = *c.Weight
+		}
+		weighed = " What part of the work each gets: sheaf client projects"
+	}
+	err := c.changeAndShow(a, change, func(r control.Rules) {
+		names := strings.Join(c.Project, ", ")
+		if r.All && !slices.Contains(c.Project, control.All) {
+			a.Say("Every project may compute here, %s too.%s To let only some: sheaf client deny all, and then allow them.", names, weighed)
+			return
+		}
+		a.Say("Allowed now: %s.%s", names, weighed)
+	})
+	if err != nil || a.JSON {
+		return err
+	}
+	if projects, err := control.AskProjects(a.Context, c.Data); err == nil { // otherwise the names cannot be checked
+		sayUnknown(a, c.Project, projects)
+	}
+	return nil
+}
+
+// sayUnknown warns about allowed names that are not projects of the cluster.
+func sayUnknown(a *app, allowed []string, projects []control.Project) {
+	var names []string
+	classes := map[string][]string{}
+	for _, p := range projects {
+		if p.Known {
+			names = append(names, p.Name)
+			classes[p.Class] = append(classes[p.Class], p.Name)
+		}
+	}
+	for _, p := range allowed {
+		switch meant := yamlfile.Nearest(p, names); {
+		case slices.Contains(names, p):
+		case len(classes[p]) > 0:
+			a.Say("%s is a class, not a project. To allow its present projects: sheaf client allow %s", p, strings.Join(classes[p], " "))
+		case p == control.All:
+		case meant != "":
+			a.Say("The cluster has no project %s; did you mean %s?", p, meant)
+		default:
+			a.Say("The cluster has no project %s yet.", p)
+		}
+	}
+}
+
+type denyCommand struct {
+	Project []string `arg:"" help:"Names of projects, or all."`
+	dataFlag
+}
+
+func (c *denyCommand) Run(a *app) error {
+	before, _, _ := c.ask(a, nil) // the next call reports any error
+	return c.changeAndShow(a, control.Change{Deny: c.Project}, func(now control.Rules) {
+		a.Say("No longer allowed: %s. The client returns its tasks.", strings.Join(c.Project, ", "))
+		if !slices.Contains(c.Project, control.All) && allowsFewer(before.Rules, now) {
+			a.Say("Until now, you allowed every project, even future ones. Now only these are allowed: %s. Allow new ones by name.", now.ProjectsText())
+		}
+	})
+}
+
+// allowsFewer reports whether a change ended the blanket permission for all projects of some cluster.
+func allowsFewer(before, now control.Rules) bool {
+	return before.All && !now.All || slices.ContainsFunc(before.Projects, func(p string) bool {
+		return strings.HasPrefix(p, control.All+"@") && !slices.Contains(now.Projects, p)
+	})
+}

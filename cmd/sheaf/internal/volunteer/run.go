@@ -1,0 +1,235 @@
+package volunteer
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"os"
+	"path/filepath"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/sheafgrid/sheaf/client"
+	"github.com/sheafgrid/sheaf/client/diary"
+	"github.com/sheafgrid/sheaf/client/machine"
+	"github.com/sheafgrid/sheaf/client/manage"
+	"github.com/sheafgrid/sheaf/client/page"
+	"github.com/sheafgrid/sheaf/client/plan"
+	"github.com/sheafgrid/sheaf/client/rules"
+	"github.com/sheafgrid/sheaf/client/steer"
+	"github.com/sheafgrid/sheaf/client/update"
+	"github.com/sheafgrid/sheaf/cmd/sheaf/internal/cli"
+	"github.com/sheafgrid/sheaf/internal/gpu"
+	"github.com/sheafgrid/sheaf/internal/lab/liar"
+	"github.com/sheafgrid/sheaf/internal/lab/script"
+	"github.com/sheafgrid/sheaf/internal/remote"
+	"github.com/sheafgrid/sheaf/internal/sandbox"
+	"github.com/sheafgrid/sheaf/internal/terminal"
+	"github.com/sheafgrid/sheaf/internal/usage"
+	"github.com/sheafgrid/sheaf/internal/userdir"
+	"github.com/sheafgrid/sheaf/task"
+)
+
+type runCommand struct {
+	Join        []string  `help:"URL of any coordinator of the cluster. Needed only the first time." placeholder:"URL"`
+	Allow       []string  `help:"Projects that may run here, separated by commas, or all." placeholder:"PROJECT"`
+	AllowNative []string  `help:"Projects that may also run native programs here, separated by commas. Native programs cannot see your files or use the network, but only the kernel holds them back. Linux only." placeholder:"PROJECT"`
+	RefereeFor  string    `help:"Do not volunteer, but decide where volunteers' results differ in this project of yours." placeholder:"PROJECT"`
+	Account     string    `help:"File with your account's key, created if necessary. Use the same one on all your machines. Default: ${default}." default:"${accountFile}" type:"path" placeholder:"FILE"`
+	Data        string    `help:"Folder for the client's data. Default: ${dataHome}/client; another one with --referee-for." type:"path" placeholder:"DIR"`
+	Cores       int       `help:"How many tasks run at once. At first, half of the processors." default:"0" placeholder:"N"`
+	Memory      *cli.Size `help:"How much memory a task may use, in MiB or with a unit, such as 2GiB. At first, 1 GiB." placeholder:"SIZE"`
+	GPU         bool      `name:"gpu" help:"Let tasks multiply matrices on the graphics card, as with: sheaf client set gpu=yes. Linux only."`
+	Name        string    `help:"Public name of this machine and account. By default, one is made up." placeholder:"NAME"`
+	Trail       string    `help:"Write each accepted report to this file, as a line of JSON." type:"path" placeholder:"FILE"`
+	Page        string    `help:"Address of the client's page, on this machine only; or off. If the port is in use, it takes another one." default:"127.0.0.1:7780" placeholder:"HOST:PORT"`
+	Verbose     bool      `help:"Log everything that the client does." short:"v"`
+	cli.PlainFlag
+	machineFlags
+
+	Lie     int    `hidden:"" help:"Return wrong results for so many of a hundred tasks; for demonstrations on one machine."`
+	LieSeed uint64 `hidden:"" default:"1" help:"About which tasks, and what; clients with the same number agree."`
+	LieFrom uint64 `hidden:"" help:"After so many tasks."`
+}
+
+// Run volunteers this machine until it is interrupted.
+func (c *runCommand) Run(a *app) error {
+	terminal.OutliveReaders()
+	command, err := sandbox.ChildCommand()
+	if err != nil {
+		return err
+	}
+	if c.Data == "" && c.RefereeFor != "" {
+		c.Data = filepath.Join(userdir.Data(), "referee-"+c.RefereeFor)
+	}
+	c.Data = cmp.Or(c.Data, manage.DefaultDir())
+	a.Rewrite = AimAt(c.Data)
+	if err := checkDataDir(c.Data); err != nil {
+		return err
+	}
+	c.Account, c.Name = manage.AccountFile(c.Data, c.Account), cmp.Or(c.Name, manage.Name(c.Data))
+	if err := c.checkFlags(); err != nil {
+		return badUsage(err)
+	}
+	sensors, err := c.openSensors(a.Context, c.Data)
+	if err != nil {
+		return err
+	}
+	defer sensors.Close()
+	if err := os.MkdirAll(c.Data, 0o700); err != nil {
+		return fmt.Errorf("data folder: %w", err)
+	}
+	here := machine.ForTasks(sensors.Known(time.Now()))
+	own, err := c.ownRules(here)
+	if err != nil {
+		return err
+	}
+
+	screen := newScreen(a)
+	log := screen.logger(c.Verbose)
+	if len(own.Native) > 0 {
+		if err := (sandbox.Runner{Command: command, Eager: true}).TryNative(a.Context); err != nil {
+			a.Say("Native programs are left out: %v.", err)
+			screen.noNative = true
+		}
+	}
+	cluster, err := c.introduce(a, log, own)
+	if err != nil {
+		return err
+	}
+	if c.RefereeFor != "" {
+		a.Say("It is a referee: it computes only tasks for which volunteers returned different results.")
+	}
+
+	group, err := sandbox.OwnGroup()
+	if err != nil {
+		log.Warn("the system gave this client a control group that it cannot use; it watches its tasks by itself", "error", err)
+	}
+	owner := &steer.Client{Rules: manage.RulesFile(c.Data), Here: *here, Intensity: sensors.Intensity}
+	if owner.Diary, err = diary.Open(filepath.Join(c.Data, diary.FileName)); err != nil {
+		log.Warn("the record of earlier days cannot be read", "error", err)
+	}
+	var restarting atomic.Bool // the client keeps its tasks on exit, because an update restarts it at once
+	restarting.Store(onTrial())
+	player, simulated := sensors.(*script.Player)
+	code := sandbox.NewCodeCache(filepath.Join(c.Data, "code"), userdir.CodeCacheSize)
+	tell := func(e client.Event) { screen.event(e); owner.Event(e) }
+	card := gpu.NewLender(gpu.Helper{}, func(why error) { tell(client.CardEvent(why)) })
+	defer card.Allow(gpu.Off, false)
+	owner.Config = client.Config{
+		Dir: c.Data, URLs: c.Join, PlainHTTP: c.PlainHTTP, AccountKey: c.Account, AccountName: c.Name, HostName: c.Name, Version: cli.Version,
+		Referee: c.RefereeFor, Rules: own, Sandbox: sandbox.Runner{Command: command, Code: code, Group: group, Card: card}, Code: code, Random: remote.NewRandom(), Logger: log, Trail: c.Trail,
+		Observe: screen.event, Feel: sensors.Feel, Slept: machine.Slept, Card: card,
+		Returns: restarting.Load,
+		RunsImages: sync.OnceValue(func() bool {
+			err := sandbox.Runner{Command: command, Eager: true}.TryImage(a.Context, c.Data)
+			if err != nil {
+				screen.say(fmt.Sprintf("Container images are left out: %v. Once that is mended, start the client again.", err))
+			}
+			return err == nil
+		}),
+		Sense: func() plan.Machine {
+			m := plan.Machine{Cores: here.Cores, Memory: here.Memory, Asleep: simulated && !player.Awake(time.Now())}
+			if !screen.noNative {
+				m.Platform = sandbox.NativePlatform()
+			}
+			return m
+		},
+	}
+	if !urgent() {
+		owner.Config.Processors = usage.Now // tasks yield to other programs
+	}
+	if c.Lie > 0 {
+		lies := liar.Lies{Seed: c.LieSeed, Percent: c.Lie, After: c.LieFrom}
+		if err := lies.Install(&owner.Config); err != nil {
+			return badUsage(err)
+		}
+	}
+
+	if err := owner.Open(); err != nil {
+		if errors.Is(err, client.ErrBadConfig) {
+			return badUsage(err)
+		}
+		return err
+	}
+	servePage, err := c.finishSetup(a, owner, cluster)
+	if err != nil {
+		return errors.Join(err, owner.Close())
+	}
+
+	ctx, stop := context.WithCancel(a.Context)
+	defer stop()
+	var restart func(*app) error
+	notify := !simulated && c.Lie == 0 && !urgent() && !onTrial() // demos, tests and trials have no owner to notify
+	err = owner.Serve(ctx, notify, sensors.Run, servePage,
+		func(ctx context.Context) { screen.follow(ctx, owner) },
+		func(ctx context.Context) { followScript(ctx, player, tell) },
+		func(ctx context.Context) {
+			if restart = awaitUpdate(ctx, owner); restart != nil {
+				restarting.Store(true)
+				stop()
+			}
+		})
+	kept := len(owner.Status().Tasks)
+	err = errors.Join(err, owner.Close())
+	screen.end()
+	if err == nil && a.Context.Err() == nil && restart != nil {
+		err = restart(a)
+	}
+	if a.Context.Err() == nil || err != nil && !errors.Is(err, context.Canceled) {
+		return err
+	}
+	if kept == 0 {
+		a.Say("Stopped. No task is left here.")
+	} else {
+		a.Say("Stopped. Left for the next start: %s, in %s.", terminal.Plural(kept, "task"), c.Data)
+	}
+	if c.RefereeFor != "" {
+		a.Say("For an hour, tasks of %s on which volunteers disagree wait for this referee. Then more volunteers decide.", c.RefereeFor)
+	}
+	return nil // Ctrl-C is the normal way to stop a client
+}
+
+// finishSetup does the steps that need the lock on the data directory: it saves the owner's choices, checks that the
+// directory belongs to the cluster in --join, and opens the client's page. It returns a function that serves the page.
+func (c *runCommand) finishSetup(a *app, owner *steer.Client, cluster task.ClusterID) (func(context.Context), error) {
+	if err := errors.Join(rules.Save(owner.Rules, owner.Config.Rules, &owner.Here), manage.Remember(c.Data, c.Account, c.Name)); err != nil {
+		return nil, fmt.Errorf("keeping the rules: %w", err)
+	}
+	st := owner.Status()
+	if !st.Cluster.IsZero() && !cluster.IsZero() && st.Cluster != cluster {
+		return nil, fmt.Errorf("the data folder %s belongs to cluster %s, and %s is another cluster (%s). To compute for both, by share: sheaf client join %[3]s. Or give it a folder of its own with --data DIR",
+			c.Data, st.Cluster, c.Join[0], cluster)
+	}
+	a.Say("This machine is %s, of account %s. Its keys and journal are in %s.", st.Host, st.Account, c.Data)
+	if c.Page == "off" {
+		return func(context.Context) {}, nil
+	}
+	secret, err := manage.PageSecret(c.Data)
+	if err != nil {
+		return nil, terminal.Usagef("the page's secret: %w", err)
+	}
+	p, err := page.New(page.Config{Machine: owner, Secret: secret, Logger: owner.Config.Logger, Diagnostics: func() string { return page.Diagnostics(owner.Status(), cli.Version) }})
+	if err != nil {
+		return nil, err
+	}
+	listener, err := page.Listen(c.Page)
+	if err != nil {
+		return nil, terminal.Usagef("--page %s: %w", c.Page, err)
+	}
+	owner.Page, owner.Code = fmt.Sprintf("http://%s/", listener.Addr()), p.Login
+	a.Say("To see and control it in a browser: sheaf client open")
+	return func(ctx context.Context) {
+		if err := p.Serve(ctx, listener); err != nil {
+			p.Logger.Warn("its page is not shown", "error", err)
+		}
+	}, nil
+}
+
+// urgent reports whether a demo or a test is waiting for this client's tasks.
+func urgent() bool { return os.Getenv(sandbox.Urgent) != "" }
+
+// onTrial reports whether an older version has started this process to test an update.
+func onTrial() bool { return os.Getenv(update.TrialMark) != "" }

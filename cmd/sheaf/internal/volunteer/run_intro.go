@@ -1,0 +1,158 @@
+package volunteer
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"log/slog"
+	"strings"
+	"time"
+
+	"github.com/sheafgrid/sheaf/client/control"
+	"github.com/sheafgrid/sheaf/client/machine"
+	"github.com/sheafgrid/sheaf/client/manage"
+	"github.com/sheafgrid/sheaf/client/plan"
+	"github.com/sheafgrid/sheaf/internal/quantity"
+	"github.com/sheafgrid/sheaf/internal/remote"
+	"github.com/sheafgrid/sheaf/internal/terminal"
+	"github.com/sheafgrid/sheaf/internal/yamlfile"
+	"github.com/sheafgrid/sheaf/protocol"
+	"github.com/sheafgrid/sheaf/publisher"
+	"github.com/sheafgrid/sheaf/task"
+)
+
+// introduce tells the owner what this machine is about to run, and returns the cluster's ID if the cluster answers. An
+// unreachable cluster is not an error, because the client keeps trying.
+func (c *runCommand) introduce(a *app, log *slog.Logger, rules plan.Rules) (cluster task.ClusterID, err error) {
+	if len(c.Join) == 0 {
+		a.Say("It continues with the cluster that it knows.")
+		sayAllowed(a, rules, nil)
+		return cluster, nil
+	}
+	r, err := manage.Connect(remote.Config{URLs: c.Join, PlainHTTP: c.PlainHTTP, Patience: 5 * time.Second, Logger: log})
+	if err != nil {
+		return cluster, badUsage(err)
+	}
+	defer r.Close()
+	view, err := r.Cluster(a.Context)
+	switch {
+	case errors.Is(err, remote.ErrUnreachable):
+		a.Say("%v. The client keeps trying.", err)
+		sayAllowed(a, rules, nil)
+		return cluster, nil
+	case err != nil && a.Context.Err() == nil && manage.HasRun(c.Data): // a service repeats its first --join
+		a.Say("The address in --join does not work (%v). Trying the coordinators that this client already knows.", err)
+		sayAllowed(a, rules, nil)
+		return cluster, nil
+	case err != nil:
+		return cluster, err
+	}
+	projects := []protocol.ProjectView{}
+	if err := r.GetJSON(a.Context, protocol.PathProjects, &projects, nil); err != nil {
+		return view.Cluster, nil // the client learns about the projects later
+	}
+	if text := missingProject(c.RefereeFor, projects); c.RefereeFor != "" && text != "" {
+		return view.Cluster, fmt.Errorf("--referee-for %s: %s A project begins with its first job: submit that, with the same account", c.RefereeFor, text)
+	}
+	a.Say("Cluster %s.", view.Cluster)
+	sayAllowed(a, rules, projects)
+	return view.Cluster, nil
+}
+
+// sayAllowed prints which projects will run, and within which limits. projects lists the cluster's projects, and is nil
+// if the cluster could not be asked.
+func sayAllowed(a *app, rules plan.Rules, projects []protocol.ProjectView) {
+	if rules.Paused && (rules.PausedUntil.IsZero() || time.Now().Before(rules.PausedUntil)) {
+		a.Say("It is paused. To go on: sheaf client resume")
+	}
+	here := machine.ForTasks(0)
+	a.Say("On up to %s, at the lowest priority, with up to %s of memory for each task, it will run:", terminal.Plural(rules.Cores, "core"), quantity.BytesText(here.Offers(&rules)))
+	for _, p := range projects {
+		if rules.Allows(p.Name) {
+			a.Say("    %-20s %s (by %s...)", p.Name, cmp.Or(p.Description, "no description"), p.Owner.String()[:12])
+		}
+	}
+	switch {
+	case rules.AllowAll && projects == nil:
+		a.Say("    every project of the cluster, because you allowed all.")
+	case rules.AllowAll && len(projects) == 0:
+		a.Say("    every future project, because you allowed all. The cluster has none yet.")
+	case rules.AllowAll:
+		a.Say("    and every future project, because you allowed all.")
+	case len(rules.Allow) == 0:
+		text := "nothing: you have allowed no project."
+		if projects != nil {
+			text += " Projects here: " + projectNames(projects) + "."
+		}
+		a.Say("    %s Allow some while it runs: sheaf client allow NAME, or all.", text)
+	}
+	for _, name := range rules.Allow {
+		if projects == nil {
+			a.Say("    %s", name)
+		} else if text := missingProject(name, projects); text != "" {
+			a.Say("    %-20s %s", name, text)
+		}
+	}
+	if len(rules.Native) > 0 {
+		a.Say("Native programs, which only the kernel holds back, may run of %s.", strings.Join(rules.Native, ", "))
+	}
+	if rules.When.Card.Allowed {
+		a.Say("Tasks may multiply matrices on the graphics card. To turn that off: sheaf client set gpu=no")
+	}
+	if len(rules.Weights) > 0 {
+		a.Say("Its work is divided by weight: %s.", control.WeightsText(rules.Weights))
+	}
+	if text := rules.When.About(); text != "" {
+		a.Say("When: %s. To change that: sheaf client preset, or set.", text)
+	}
+	for _, text := range limitWarnings(rules, here) {
+		a.Say("%s", text)
+	}
+}
+
+// limitWarnings returns warnings about limits that the owner probably did not intend.
+func limitWarnings(rules plan.Rules, m *plan.Machine) (texts []string) {
+	if text := coresWarning(m.Cores, rules.Cores); text != "" {
+		texts = append(texts, text)
+	}
+	if m.Offers(&rules) < rules.Memory {
+		texts = append(texts, fmt.Sprintf("This machine has %s for tasks, so no task gets more.", quantity.BytesText(m.Memory)))
+	}
+	if rules.Memory < publisher.DefaultMemory {
+		texts = append(texts, fmt.Sprintf("It gets only tasks that need so little memory. Most jobs ask for %s. Offer more with --memory.", quantity.BytesText(publisher.DefaultMemory)))
+	}
+	return texts
+}
+
+// coresWarning returns a warning if the owner offers more CPUs than the machine has, and "" otherwise.
+func coresWarning(processors, offered int) string {
+	if offered <= processors {
+		return ""
+	}
+	return fmt.Sprintf("This machine has %s, so it runs no more tasks than that at once.", terminal.Plural(processors, "processor"))
+}
+
+// missingProject returns a warning with a suggestion if the cluster has no project of this name, and "" otherwise.
+func missingProject(name string, projects []protocol.ProjectView) string {
+	var names []string
+	for _, p := range projects {
+		if p.Name == name {
+			return ""
+		}
+		names = append(names, p.Name)
+	}
+	text := "this cluster does not have it yet"
+	if meant := yamlfile.Nearest(name, names); meant != "" {
+		return text + "; did you mean " + meant + "?"
+	}
+	return text + "; it has " + projectNames(projects) + "."
+}
+
+// projectNames lists the first 20 projects, or says that there are none.
+func projectNames(projects []protocol.ProjectView) string {
+	var names []string
+	for _, p := range firstN(projects, 20) {
+		names = append(names, p.Name)
+	}
+	return cmp.Or(strings.Join(names, ", "), "none yet")
+}

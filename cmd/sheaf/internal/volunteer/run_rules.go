@@ -1,0 +1,98 @@
+package volunteer
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"slices"
+
+	"github.com/sheafgrid/sheaf/client/control"
+	"github.com/sheafgrid/sheaf/client/manage"
+	"github.com/sheafgrid/sheaf/client/plan"
+	"github.com/sheafgrid/sheaf/client/rules"
+	"github.com/sheafgrid/sheaf/internal/terminal"
+	"github.com/sheafgrid/sheaf/task"
+)
+
+// checkFlags rejects invalid or contradictory flags before anything is written. It rounds --memory up to whole pages.
+func (c *runCommand) checkFlags() error {
+	if c.Memory != nil {
+		if err := c.Memory.CheckMemory(); err != nil {
+			return err
+		}
+	}
+	if c.RefereeFor != "" {
+		if len(c.Allow)+len(c.AllowNative) > 0 {
+			return errors.New("--referee-for: a referee computes for no project but its own; leave --allow and --allow-native out, or start another client for them")
+		}
+		if err := task.CheckHandle(c.RefereeFor); err != nil {
+			return fmt.Errorf("--referee-for: %w", err)
+		}
+	}
+	if slices.Contains(c.AllowNative, control.All) {
+		return errors.New("--allow-native all: native programs are allowed for one project at a time; name those that you trust")
+	}
+	r := unconditional
+	c.applyFlags(&r)
+	err := r.Validate()
+	if err == nil && len(c.Join) == 0 && !manage.HasRun(c.Data) {
+		return errors.New("which cluster? Name one of its coordinators with --join URL")
+	}
+	return err
+}
+
+// unconditional holds the initial rules of a client that computes regardless of what else the machine is doing.
+var unconditional = plan.Rules{Memory: plan.UsualMemory, When: plan.Conditions{Grace: plan.UsualGrace, Load: plan.AllLoad}}
+
+// applyFlags overrides the projects, cores and memory in r with the flags that were given. --allow replaces the allowed
+// projects, whereas --allow-native only adds to them.
+func (c *runCommand) applyFlags(r *plan.Rules) {
+	if len(c.Allow) > 0 || c.RefereeFor != "" {
+		r.AllowAll, r.Allow, r.Native = false, nil, nil
+	}
+	if c.RefereeFor != "" {
+		r.Allow = []string{c.RefereeFor}
+	}
+	for _, p := range c.Allow {
+		if p == control.All {
+			r.AllowAll = true
+		} else {
+			r.Allow = append(r.Allow, p)
+		}
+	}
+	for _, p := range c.AllowNative {
+		if !r.Allows(p) {
+			r.Allow = append(r.Allow, p)
+		}
+		if !r.AllowsNative(p) {
+			r.Native = append(r.Native, p)
+		}
+	}
+	r.DropWeights()
+	r.Cores = cmp.Or(c.Cores, r.Cores)
+	if c.Memory != nil {
+		r.Memory = uint64(*c.Memory)
+	}
+}
+
+// ownRules returns the saved rules, overridden by the flags. At the first start, a volunteer who gives no --cores gets
+// the standard preset. The caller saves the result once it has the data directory to itself.
+func (c *runCommand) ownRules(m *plan.Machine) (plan.Rules, error) {
+	r, err := rules.Load(manage.RulesFile(c.Data), m)
+	switch {
+	case rules.Missing(err):
+		r = unconditional
+		r.Cores = max(1, m.Cores/2)
+		if c.Cores == 0 && c.RefereeFor == "" {
+			r.When, r.Cores = plan.Usual(m).When, plan.Usual(m).Cores
+		}
+	case err != nil:
+		return r, terminal.Usagef("%w\nCorrect the file, or delete it and use --allow and --cores", err)
+	}
+	c.applyFlags(&r)
+	r.Finishing = false // starting the client cancels an earlier "sheaf client finish"
+	if c.GPU {
+		r.When.Card.Allowed = true
+	}
+	return r, nil
+}

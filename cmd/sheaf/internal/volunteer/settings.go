@@ -1,0 +1,147 @@
+package volunteer
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/sheafgrid/sheaf/client/control"
+	"github.com/sheafgrid/sheaf/client/machine"
+	"github.com/sheafgrid/sheaf/client/plan"
+	"github.com/sheafgrid/sheaf/client/steer"
+	"github.com/sheafgrid/sheaf/internal/quantity"
+	"github.com/sheafgrid/sheaf/internal/terminal"
+)
+
+type pauseCommand struct {
+	For string `arg:"" optional:"" help:"How long, such as 30m, 8h or 3d. Without it, until you resume." placeholder:"TIME"`
+	dataFlag
+}
+
+func (c *pauseCommand) Run(a *app) error {
+	change := control.Change{Paused: new(true)}
+	if c.For == "" {
+		return c.change(a, change, "Paused: nothing runs until sheaf client resume")
+	}
+	length, err := quantity.Duration(c.For)
+	if err != nil || length <= 0 || length > 366*24*time.Hour {
+		return terminal.Usagef("%.40q is no length of a pause; write it as 30m, 8h or 3d", c.For)
+	}
+	until := time.Now().Add(length).Truncate(time.Second)
+	change.PausedUntil = new(until.UTC())
+	return c.change(a, change, fmt.Sprintf("Paused until %s. To go on sooner: sheaf client resume", until.Format("15:04 on 2 January")))
+}
+
+type resumeCommand struct{ dataFlag }
+
+func (c *resumeCommand) Run(a *app) error {
+	return c.change(a, control.Change{Paused: new(false), Finishing: new(false)}, "It continues.")
+}
+
+type finishCommand struct{ dataFlag }
+
+func (c *finishCommand) Run(a *app) error {
+	if _, err := control.Ask(a.Context, c.Data, nil); err != nil {
+		return notRunning(err)
+	}
+	return c.change(a, control.Change{Finishing: new(true)}, "It finishes its tasks, takes no new ones, and then ends.")
+}
+
+type presetCommand struct {
+	Preset string `arg:"" enum:"quiet,standard,max" help:"quiet: you will not notice it. standard: half of the processors, fewer while you use the machine. max: all processors."`
+	dataFlag
+}
+
+func (c *presetCommand) Run(a *app) error {
+	return c.changeAndShow(a, control.Change{Preset: c.Preset}, func(r control.Rules) {
+		for _, p := range r.Presets {
+			if p.Name == c.Preset {
+				a.Say("The preset is %s now: %s.", p.Name, p.About)
+			}
+		}
+		sayUnmeasurable(a, r)
+	})
+}
+
+type noticesCommand struct {
+	Turn string `arg:"" optional:"" help:"on or off. Without it, shows which it is." placeholder:"on|off"`
+	dataFlag
+}
+
+func (c *noticesCommand) Run(a *app) error {
+	if !slices.Contains([]string{"", "on", "off"}, c.Turn) {
+		return terminal.Usagef("notices can be on or off, not %.40q", c.Turn)
+	}
+	if _, _, err := c.ask(a, nil); err != nil {
+		return err
+	}
+	if c.Turn != "" {
+		if err := steer.SetNotices(c.Data, c.Turn == "on"); err != nil {
+			return err
+		}
+	}
+	on := steer.Notices(c.Data)
+	a.Print(struct {
+		Notices bool `json:"notices"`
+	}{on})
+	if on {
+		a.Say("Notices are on: a Linux desktop tells you once when the client needs you. To turn them off: sheaf client notices off")
+	} else {
+		a.Say("Notices are off. To turn them on: sheaf client notices on")
+	}
+	return nil
+}
+
+type setCommand struct {
+	Settings []string `arg:"" optional:"" help:"Settings to change, such as cores=2." placeholder:"NAME=VALUE"`
+	dataFlag
+}
+
+func (c *setCommand) Run(a *app) error {
+	change := control.Change{}
+	for _, s := range c.Settings {
+		name, value, ok := strings.Cut(s, "=")
+		if !ok {
+			return terminal.Usagef("%q changes nothing; write it as NAME=VALUE, such as cores=2", s)
+		}
+		change.Set = append(change.Set, control.Setting{Name: strings.TrimSpace(name), Value: value})
+	}
+	return c.changeAndShow(a, change, func(r control.Rules) {
+		if len(change.Set) > 0 {
+			r.Settings = slices.DeleteFunc(r.Settings, func(s plan.Setting) bool {
+				return !slices.ContainsFunc(change.Set, func(c control.Setting) bool { return c.Name == s.Name })
+			})
+			r.Unfelt = "" // mentioned only when all settings are listed
+		}
+		sayRules(a, r)
+	})
+}
+
+// sayRules prints a table of settings, followed by any warnings.
+func sayRules(a *app, r control.Rules) {
+	var rows [][]string
+	cores := 0
+	for _, s := range r.Settings {
+		rows = append(rows, []string{s.Name, cmp.Or(s.Value, "-"), s.About})
+		if s.Name == "cores" {
+			cores, _ = strconv.Atoi(s.Value) // zero causes no warning
+		}
+	}
+	a.Table([]string{"SETTING", "VALUE", ""}, rows)
+	if warning := coresWarning(machine.OwnLimits().Cores, cores); warning != "" {
+		a.Say("\n%s", warning)
+	}
+	sayUnmeasurable(a, r)
+}
+
+// sayUnmeasurable prints which conditions this machine cannot measure, and the consequence.
+func sayUnmeasurable(a *app, r control.Rules) {
+	if r.Missing != "" {
+		a.Say("\nWith these settings nothing runs, because one needs something that this machine cannot measure: %s. Set it to any, to yes, or to nothing.", r.Missing)
+	} else if r.Unfelt != "" {
+		a.Say("\nThis machine cannot measure: %s. Presets leave out settings that need it, because nothing would run.", r.Unfelt)
+	}
+}

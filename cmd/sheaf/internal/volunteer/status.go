@@ -1,0 +1,136 @@
+package volunteer
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/sheafgrid/sheaf/client/control"
+	"github.com/sheafgrid/sheaf/client/machine"
+	"github.com/sheafgrid/sheaf/client/plan"
+)
+
+type statusCommand struct{ dataFlag }
+
+func (c *statusCommand) Run(a *app) error {
+	s, running, err := c.ask(a, nil)
+	if err != nil {
+		return err
+	}
+	if a.JSON {
+		a.Print(s)
+		return nil
+	}
+	sayWhy(a, s)
+	a.Say("")
+	if running {
+		a.Item("machine", "%s, of account %s", s.Host, s.Account)
+		a.Item("results", "%d since it was started, %d of them taken by the cluster so far", s.Computed, s.Accepted)
+	}
+	a.Item("projects", "%s", s.Rules.ProjectsText())
+	if s.Card != nil {
+		a.Item("graphics", "%s", s.Card.Summary())
+	}
+	if s.CacheFailure != "" {
+		a.Item("cache", "failed when it was last used, so other sources took over: %s. Check it with: sheaf client doctor", s.CacheFailure)
+	}
+	cardAllowed := slices.ContainsFunc(s.Rules.Settings, func(limit plan.Setting) bool { return limit.Name == "gpu" && limit.Value != "no" })
+	var limits []string
+	for _, limit := range s.Rules.Settings {
+		if limit.Value != "" && limit.Value != "any" && (cardAllowed || !strings.HasPrefix(limit.Name, "gpu")) {
+			limits = append(limits, limit.Name+" "+limit.Value)
+		}
+	}
+	a.Item("limits", "%s", strings.Join(limits, ", "))
+	if len(s.Tasks) > 0 {
+		a.Say("")
+		sayTasks(a, s.Tasks)
+	}
+	return nil
+}
+
+type whyCommand struct{ dataFlag }
+
+func (c *whyCommand) Run(a *app) error {
+	s, _, err := c.ask(a, nil)
+	if err != nil {
+		return err
+	}
+	if a.JSON {
+		a.Print(struct {
+			Code     plan.Code `json:"reason"`
+			Text     string    `json:"text"`
+			Change   string    `json:"change,omitempty"`   // what would make the client compute
+			Programs []string  `json:"programs,omitempty"` // the programs that tasks yield to
+		}{s.Code, s.Text, a.Rewritten(control.Remedies[s.Code]), busyPrograms(s.Code)})
+		return nil
+	}
+	sayWhy(a, s)
+	return nil
+}
+
+// sayWhy prints why the client is computing or waiting, and what would change that.
+func sayWhy(a *app, s control.Status) {
+	if s.Mistake != "" {
+		a.Say("The rules file has a mistake, so the earlier rules still apply: %s", s.Mistake)
+	}
+	a.Say("%s", s.Text)
+	if names := busyPrograms(s.Code); len(names) > 0 {
+		a.Say("Busiest now: %s.", strings.Join(names, ", "))
+	}
+	if what := control.Remedies[s.Code]; what != "" {
+		a.Say("%s", what)
+	}
+}
+
+// busyPrograms returns the programs that tasks are yielding to, or nil if tasks wait for another reason.
+func busyPrograms(why plan.Code) []string {
+	if why != plan.CodeLoad && why != plan.CodeCrowded {
+		return nil
+	}
+	return machine.Busiest()
+}
+
+type tasksCommand struct{ dataFlag }
+
+func (c *tasksCommand) Run(a *app) error {
+	s, running, err := c.ask(a, nil)
+	if err != nil {
+		return err
+	}
+	a.Print(s.Tasks)
+	switch {
+	case !running:
+		a.Say("%s", s.Text)
+	case len(s.Tasks) == 0:
+		a.Say("It has no tasks now. %s", s.Text)
+	}
+	if len(s.Tasks) > 0 {
+		sayTasks(a, s.Tasks)
+	}
+	return nil
+}
+
+// sayTasks prints a table of the client's tasks.
+func sayTasks(a *app, tasks []control.Task) {
+	var rows [][]string
+	for _, t := range tasks {
+		ran, left := "-", "-"
+		if t.Runs {
+			ran, left = control.SecondsText(t.Seconds), "not known yet"
+		}
+		if t.Left != nil {
+			left = control.SecondsText(*t.Left)
+		}
+		rows = append(rows, []string{t.Project + "/" + t.App, fmt.Sprint(t.Index), ran, percentCell(t.Percent()), left, t.Text})
+	}
+	a.Table([]string{"FOR", "TASK", "RUNS FOR", "DONE", "LEFT", ""}, rows)
+}
+
+// percentCell formats a percentage for a table, with a dash for zero.
+func percentCell(percent int) string {
+	if percent <= 0 {
+		return "-"
+	}
+	return fmt.Sprintf("%d %%", percent)
+}

@@ -1,0 +1,90 @@
+// Package volunteer implements "sheaf client": the commands that run a volunteer's client, and that inspect and control
+// it from another process. The work is done by the packages under client.
+package volunteer
+
+import (
+	"path/filepath"
+	"regexp"
+	"strings"
+
+	"github.com/sheafgrid/sheaf/client/manage"
+	"github.com/sheafgrid/sheaf/client/service"
+	"github.com/sheafgrid/sheaf/cmd/sheaf/internal/cli"
+	"github.com/sheafgrid/sheaf/internal/fsutil"
+	"github.com/sheafgrid/sheaf/internal/terminal"
+)
+
+type app = terminal.Terminal
+
+// Command is the grammar of "sheaf client".
+type Command struct {
+	Run      runCommand      `cmd:"" default:"withargs" help:"Let this machine compute for science. You can leave out the word run."`
+	Status   statusCommand   `cmd:"" help:"Show what the client does, and why."`
+	Top      topCommand      `cmd:"" help:"Watch the client live in this terminal."`
+	Why      whyCommand      `cmd:"" help:"Explain why it works or waits, and what would change that."`
+	Tasks    tasksCommand    `cmd:"" help:"List its tasks, and why each runs or waits."`
+	Credit   creditCommand   `cmd:"" help:"Show what it earned each day, and what its results were part of."`
+	Energy   energyCommand   `cmd:"" help:"Show how much electricity its tasks used each day."`
+	Projects projectsCommand `cmd:"" help:"List the cluster's projects, and which of them you allow."`
+	Pause    pauseCommand    `cmd:"" help:"Stop all work at once, for some time or until you resume it."`
+	Resume   resumeCommand   `cmd:"" help:"Continue after a pause."`
+	Finish   finishCommand   `cmd:"" help:"Finish the current tasks, then end."`
+	Allow    allowCommand    `cmd:"" help:"Allow projects to run here."`
+	Deny     denyCommand     `cmd:"" help:"Stop allowing projects."`
+	Preset   presetCommand   `cmd:"" help:"Choose a set of limits: quiet, standard or max."`
+	Open     openCommand     `cmd:"" help:"Open the client's page in your browser."`
+	Invite   inviteCommand   `cmd:"" help:"Print a link that lets a browser tab compute for your account."`
+	Join     joinCommand     `cmd:"" help:"Compute for another cluster as well."`
+	Clusters clustersCommand `cmd:"" help:"List its clusters, and change the share of each."`
+	Appear   appearCommand   `cmd:"" help:"Show your name, and team, on the public list of volunteers."`
+	Hide     hideCommand     `cmd:"" help:"Remove your name from the public list."`
+	Leave    leaveCommand    `cmd:"" help:"Stop for good, or leave one cluster."`
+	Doctor   doctorCommand   `cmd:"" help:"Find out what keeps this machine from working, and how to fix it."`
+	Set      setCommand      `cmd:"" help:"Show and change how much it may use, and when."`
+	Notices  noticesCommand  `cmd:"" help:"Turn notices on the desktop on or off."`
+	Update   updateCommand   `cmd:"" help:"Update to the newest version."`
+
+	Install   installCommand   `cmd:"" help:"Install the client as a service that starts by itself."`
+	Uninstall uninstallCommand `cmd:"" help:"Remove the service. Your keys and data stay."`
+}
+
+// Managed returns a context that is cancelled when the service manager stops this process.
+var Managed = service.Managed
+
+// DefaultData returns the data directory that commands use without --data.
+func DefaultData() string { return chooseData(manage.DefaultDir(), service.Home) }
+
+// chooseData prefers the user's own client, and falls back to the system-wide service if only that exists.
+func chooseData(own, serviceHome string) string {
+	if !fsutil.Exists(own) && fsutil.Exists(serviceHome) {
+		return filepath.Join(serviceHome, "client")
+	}
+	return own
+}
+
+// clientCommandPattern matches a command that a message suggests.
+var clientCommandPattern = regexp.MustCompile(`sheaf client( [a-z]+)?( --data)?`)
+
+// AimAt returns a function that adds --data to the client commands in a message, so that the user can copy them. It
+// returns nil for the default data directory.
+func AimAt(data string) func(text string) string {
+	if data == "" || data == manage.DefaultDir() {
+		return nil
+	}
+	return func(text string) string {
+		return clientCommandPattern.ReplaceAllStringFunc(text, func(command string) string {
+			if strings.HasSuffix(command, " --data") || strings.HasSuffix(command, "install") { // there is only one service
+				return command
+			}
+			return command + " --data " + terminal.ShellWord(data)
+		})
+	}
+}
+
+// badUsage marks an error as a mistake in the command line.
+func badUsage(err error) error { return terminal.WithExit(err, terminal.ExitUsage) }
+
+// checkDataDir rejects a coordinator's data directory.
+func checkDataDir(dir string) error {
+	return cli.CheckDataDir(dir, cli.CoordinatorMark, "a coordinator")
+}

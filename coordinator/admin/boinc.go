@@ -1,0 +1,81 @@
+package admin
+
+import (
+	"bytes"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"path/filepath"
+
+	"github.com/sheafgrid/sheaf/internal/boinc"
+	"github.com/sheafgrid/sheaf/internal/download"
+	"github.com/sheafgrid/sheaf/internal/fsutil"
+	"github.com/sheafgrid/sheaf/internal/wasm"
+	"github.com/sheafgrid/sheaf/protocol"
+	"github.com/sheafgrid/sheaf/publisher/account"
+	"github.com/sheafgrid/sheaf/task"
+)
+
+// BOINCApplication returns the application that the cluster serves, or nil.
+func (c *Client) BOINCApplication(ctx context.Context) (*boinc.Application, error) {
+	v, err := account.Get[protocol.BOINCApplication](ctx, c.Account, protocol.PathBOINC)
+	if err != nil || v.List == "" {
+		return nil, err
+	}
+	return boinc.DecodeList([]byte(v.List))
+}
+
+// BOINCPrograms reads the programs to sign from a release directory, or reads the running program if release is empty.
+// version is the running program's version.
+func BOINCPrograms(ctx context.Context, release, version string) (programs []boinc.Program, err error) {
+	offer, err := openRelease(ctx, release, version)
+	if err != nil {
+		return nil, err
+	}
+	defer offer.Close()
+	catalog, err := offer.Catalog()
+	if err != nil {
+		return nil, err
+	}
+	for _, f := range catalog.Files {
+		platform := boinc.PlatformOf(task.Platform{OS: f.OS, Arch: f.Arch})
+		content, ok := offer.Open(f.Name)
+		if !ok || f.Kind != download.Program || platform == "" {
+			continue
+		}
+		p := boinc.Program{Platform: platform, Sheaf: version, Meter: wasm.NewestMeter, Bytes: make([]byte, content.Size())}
+		if _, err := io.ReadFull(content, p.Bytes); err != nil {
+			return nil, err
+		}
+		if task.Sum(p.Bytes) != f.SHA256 {
+			return nil, fmt.Errorf("%s has changed while it was read; run the command again", f.Name)
+		}
+		if !bytes.Contains(p.Bytes, []byte(boinc.Command)) {
+			return nil, fmt.Errorf("%s is too old to run under BOINC; sign a newer release", f.Name)
+		}
+		programs = append(programs, p)
+	}
+	if len(programs) == 0 {
+		return nil, errors.New("there is no program for a system that BOINC runs on; name a whole release with --release")
+	}
+	return programs, nil
+}
+
+const maxChecksums = 1 << 20 // bytes in a release's list of checksums
+
+// openRelease opens a release, or the running program. It rejects other versions, because this program does not know
+// which tasks they can run.
+func openRelease(ctx context.Context, dir, version string) (*download.Offer, error) {
+	if dir == "" {
+		return download.Running()
+	}
+	sums, err := fsutil.ReadSmall(ctx, filepath.Join(dir, download.SumsName), maxChecksums)
+	if err != nil {
+		return nil, fmt.Errorf("%s is no release (%v); name a folder with the release's SHA256SUMS and programs, such as sheaf-windows-amd64.exe", dir, err)
+	}
+	if !bytes.Contains(sums, []byte("sheaf-"+version+"-")) {
+		return nil, fmt.Errorf("the release in %s is not of version %s, as this sheaf is; sign it with its own sheaf", dir, version)
+	}
+	return download.OpenRelease(dir)
+}

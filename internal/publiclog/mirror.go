@@ -1,0 +1,287 @@
+package publiclog
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"io/fs"
+	"os"
+	"path"
+	"path/filepath"
+	"sort"
+	"strings"
+
+	"golang.org/x/mod/sumdb/tlog"
+
+	"github.com/sheafgrid/sheaf/internal/fsutil"
+	"github.com/sheafgrid/sheaf/protocol"
+	"github.com/sheafgrid/sheaf/task"
+)
+
+// Files of a copy beside those of the log.
+const (
+	pathKey      = "key"
+	pathNext     = "checkpoint.next" // the checkpoint of an unfinished copy
+	pathLock     = "mirror.lock"
+	pathEvidence = "evidence/" // files from the log that contradict the copy
+)
+
+// Mirrored is the result of Mirror.
+type Mirrored struct {
+	*Reader
+	Before uint64 // entries that the copy had
+}
+
+// Mirror brings a copy of a log up to the log's newest checkpoint. Every file is proved before it is written, and the
+// checkpoint comes last, so the copy is always whole; an interrupted copy is resumed.
+//
+// If the log contradicts the copy, the copy is left unchanged, and the evidence is saved in a subdirectory that the
+// error names.
+func Mirror(ctx context.Context, source Source, key string, dir Folder, tell func(done, all uint64)) (m Mirrored, err error) {
+	if err := fsutil.MkdirAllSync(string(dir), 0o755); err != nil {
+		return m, err
+	}
+	unlock, err := fsutil.Lock(dir.path(pathLock))
+	if err != nil {
+		return m, err
+	}
+	defer unlock()
+	if err := dir.claim(ctx, key); err != nil {
+		return m, err
+	}
+	seen := &recorder{source, map[string][]byte{pathKey: []byte(key + "\n")}}
+	if m.Reader, err = Open(ctx, seen, key); err != nil {
+		return m, err
+	}
+	from, err := dir.resume(ctx, &m, key)
+	if errors.Is(err, ErrWrong) {
+		return m, fmt.Errorf("%w; %w", err, dir.saveEvidence(seen, m.Checkpoint))
+	}
+	if err != nil {
+		return m, err
+	}
+	m.source = source
+	if err := dir.replace(pathNext, m.Signed); err != nil {
+		return m, err
+	}
+	if err := dir.copy(ctx, m.Reader, from, m.Before, tell); err != nil {
+		return m, err
+	}
+	if err := dir.replace(pathCheckpoint, m.Signed); err != nil {
+		return m, err
+	}
+	return m, errors.Join(dir.remove(pathNext), dir.tidy(m.Before, m.Size))
+}
+
+// claim stores the key in a new directory, or checks that an existing copy has the same key.
+func (f Folder) claim(ctx context.Context, key string) error {
+	b, err := f.Read(ctx, pathKey, maxCheckpoint)
+	switch had := strings.TrimSpace(string(b)); {
+	case errors.Is(err, fs.ErrNotExist):
+		if f.has(pathCheckpoint) || f.has(pathTiles) {
+			return fmt.Errorf("%s has a log, and no file %s that says whose; name an empty folder", f, pathKey)
+		}
+		return f.replace(pathKey, []byte(key+"\n"))
+	case err != nil:
+		return err
+	case had != key:
+		return wrong(FaultOther, "%s has the log with the key %s, this one has the key %s. After a restore from a backup a cluster's log has another key: copy it into a folder of its own", f, had, key)
+	}
+	return nil
+}
+
+// resume checks that the log extends both the copy and any interrupted update of the copy. It returns the first bundle
+// that may be missing.
+func (f Folder) resume(ctx context.Context, m *Mirrored, key string) (from uint64, err error) {
+	for _, name := range []string{pathCheckpoint, pathNext} {
+		signed, err := f.Read(ctx, name, maxCheckpoint)
+		if errors.Is(err, fs.ErrNotExist) {
+			continue
+		}
+		if err != nil {
+			return 0, err
+		}
+		old, err := OpenCheckpoint(signed, key)
+		if err != nil {
+			return 0, fmt.Errorf("%s: %w", f.path(name), err)
+		}
+		if err := f.checkExtends(ctx, m.Reader, old, key); err != nil {
+			return 0, err
+		}
+		if name == pathCheckpoint {
+			m.Before, from = old.Size, old.Size/protocol.BundleEntries
+			continue
+		}
+		for from < old.Size/protocol.BundleEntries && f.has(pathTiles+tilePath(bundleTile(from))) {
+			from++
+		}
+	}
+	return from, nil
+}
+
+// checkExtends is like Reader.Extends, but its error names the first entry that changed, if possible.
+func (f Folder) checkExtends(ctx context.Context, now *Reader, old Checkpoint, key string) error {
+	err := now.Extends(ctx, old)
+	if !errors.Is(err, ErrWrong) || !f.has(pathCheckpoint) {
+		return err
+	}
+	before, wrongCopy := Open(ctx, f, key)
+	if wrongCopy != nil {
+		return err
+	}
+	i, unread := firstDifference(ctx, before, now)
+	if unread == nil && i < min(before.Size, now.Size) {
+		return wrong(FaultFork, "entry %d is another one than before. It showed %d entries then, and %d now, and has signed both", i, before.Size, now.Size)
+	}
+	return err
+}
+
+// firstDifference finds the first entry that differs in two logs, or the size of the smaller one.
+func firstDifference(ctx context.Context, a, b *Reader) (i uint64, err error) {
+	root := func(r *Reader, n int) tlog.Hash {
+		h, failed := prove(ctx, r, func(reader tlog.HashReader) (tlog.Hash, error) { return tlog.TreeHash(int64(n), reader) })
+		err = errors.Join(err, failed)
+		return h
+	}
+	n := sort.Search(int(min(a.Size, b.Size)), func(n int) bool { return root(a, n+1) != root(b, n+1) })
+	if err == nil && uint64(n) < min(a.Size, b.Size) { // read the entry, so that the evidence includes it
+		_, err = b.bundle(ctx, uint64(n)/protocol.BundleEntries)
+	}
+	return uint64(n), err
+}
+
+func (f Folder) copy(ctx context.Context, r *Reader, from, before uint64, tell func(done, all uint64)) error {
+	for n := from; n*protocol.BundleEntries < r.Size; n++ {
+		entries, err := r.bundle(ctx, n)
+		if err != nil {
+			return err
+		}
+		var hashes, bundle []byte
+		for _, e := range entries {
+			h := task.LeafHash(e)
+			hashes, bundle = append(hashes, h[:]...), protocol.AppendBundled(bundle, e)
+		}
+		t := bundleTile(n)
+		t.W = len(entries)
+		if err := f.add(pathTiles+tilePath(tlog.Tile{H: TileHeight, N: t.N, W: t.W}), hashes); err != nil {
+			return err
+		}
+		if err := f.add(pathTiles+tilePath(t), bundle); err != nil { // written last, because resume looks only for the bundle
+			return err
+		}
+		tell(n*protocol.BundleEntries+uint64(len(entries)), r.Size)
+	}
+	for _, t := range tlog.NewTiles(TileHeight, int64(before), int64(r.Size)) {
+		if t.L == 0 {
+			continue
+		}
+		b, err := prove(ctx, r, func(h tlog.HashReader) ([]byte, error) { return tlog.ReadTileData(t, h) })
+		if err != nil {
+			return err
+		}
+		if err := f.add(pathTiles+tilePath(t), b); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// bundleTile returns package tlog's name for a full bundle.
+func bundleTile(n uint64) tlog.Tile {
+	return tlog.Tile{H: TileHeight, L: -1, N: int64(n), W: protocol.BundleEntries}
+}
+
+// tidy removes the partial tiles and bundles that full files have replaced.
+func (f Folder) tidy(before, size uint64) error {
+	for level := range 64/TileHeight - 1 {
+		n := before >> (TileHeight * (level + 1)) // the tile that was the last one
+		if n == size>>(TileHeight*(level+1)) {
+			continue // and still is
+		}
+		for _, l := range []int{level, -1} {
+			if l < 0 && level > 0 {
+				continue
+			}
+			if err := f.remove(pathTiles + tilePath(tlog.Tile{H: TileHeight, L: l, N: int64(n), W: 1 << TileHeight}) + ".p"); err != nil {
+				return err
+			}
+		}
+	}
+	return nil
+}
+
+// saveEvidence saves the files that contradict the copy in a directory that can be read as a log. It always returns an
+// error, which says where they are.
+func (f Folder) saveEvidence(seen *recorder, c Checkpoint) error {
+	name := path.Join(pathEvidence, fmt.Sprintf("%d-%s", c.Size, c.Root.Short()))
+	dir := Folder(f.path(name))
+	for path, b := range seen.files {
+		if err := dir.add(path, b); err != nil {
+			return fmt.Errorf("keeping the evidence: %w", err)
+		}
+	}
+	return fmt.Errorf("the copy was left as it is. What the log showed, as it was signed, is in %s; show both to others who use the cluster", dir)
+}
+
+// recorder remembers the files that were read from a Source.
+type recorder struct {
+	Source
+	files map[string][]byte
+}
+
+func (r *recorder) Read(ctx context.Context, path string, limit int64) ([]byte, error) {
+	b, err := r.Source.Read(ctx, path, limit)
+	if err == nil {
+		r.files[path] = b
+	}
+	return b, err
+}
+
+// Folder is a directory with a copy of a log's files. Any web server can serve the log from it.
+type Folder string
+
+func (f Folder) Read(_ context.Context, path string, limit int64) ([]byte, error) {
+	file, err := os.Open(f.path(path))
+	if err != nil {
+		return nil, err
+	}
+	defer file.Close()
+	b, err := io.ReadAll(io.LimitReader(file, limit+1))
+	if err == nil && int64(len(b)) > limit {
+		err = wrong(FaultCopy, "%s has more than %d bytes", f.path(path), limit)
+	}
+	return b, err
+}
+
+func (f Folder) path(path string) string { return filepath.Join(string(f), filepath.FromSlash(path)) }
+
+func (f Folder) has(path string) bool { return fsutil.Exists(f.path(path)) }
+
+func (f Folder) replace(path string, b []byte) error {
+	if err := fsutil.MkdirAllSync(filepath.Dir(f.path(path)), 0o755); err != nil {
+		return err
+	}
+	return fsutil.WriteFileAtomic(f.path(path), b, 0o644)
+}
+
+// add writes an immutable file. If the file exists with other contents, add fails and leaves it for inspection.
+func (f Folder) add(path string, b []byte) error {
+	old, err := os.ReadFile(f.path(path))
+	switch {
+	case errors.Is(err, fs.ErrNotExist):
+		return f.replace(path, b)
+	case err != nil:
+		return err
+	case string(old) != string(b):
+		return wrong(FaultCopy, "%s is not what the log has there, and was left as it is. If the disk has damaged it, remove it and try again", f.path(path))
+	}
+	return nil
+}
+
+func (f Folder) remove(path string) error {
+	if err := os.RemoveAll(f.path(path)); err != nil {
+		return fmt.Errorf("tidying up the copy: %w", err)
+	}
+	return nil
+}

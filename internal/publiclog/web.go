@@ -1,0 +1,54 @@
+package publiclog
+
+import (
+	"bytes"
+	"context"
+	"fmt"
+	"io"
+	"io/fs"
+	"net/http"
+	"time"
+)
+
+// Web is a copy of a log on an ordinary web server.
+type Web struct {
+	URL     string        // ends with a slash
+	Timeout time.Duration // for each file
+}
+
+// HasLog reports whether the server has a file that looks like a signed checkpoint.
+func (w Web) HasLog(ctx context.Context) bool {
+	b, err := w.Read(ctx, pathCheckpoint, maxCheckpoint)
+	return err == nil && bytes.Contains(b, []byte("\n\n— "))
+}
+
+// Read downloads a file of at most limit bytes.
+func (w Web) Read(ctx context.Context, path string, limit int64) ([]byte, error) {
+	ctx, cancel := context.WithTimeout(ctx, w.Timeout)
+	defer cancel()
+	url := w.URL + path
+	req, err := http.NewRequestWithContext(ctx, http.MethodGet, url, nil)
+	if err != nil {
+		return nil, err
+	}
+	resp, err := http.DefaultClient.Do(req)
+	if err != nil {
+		return nil, err
+	}
+	defer resp.Body.Close()
+	switch resp.StatusCode {
+	case http.StatusOK:
+	case http.StatusNotFound, http.StatusGone:
+		return nil, fmt.Errorf("%s: %s: %w", url, resp.Status, fs.ErrNotExist)
+	default:
+		return nil, fmt.Errorf("%s: the web server says %s", url, resp.Status)
+	}
+	b, err := io.ReadAll(io.LimitReader(resp.Body, limit+1))
+	if err != nil {
+		return nil, fmt.Errorf("%s: %w", url, err)
+	}
+	if int64(len(b)) > limit {
+		return nil, fmt.Errorf("%s has more than %d bytes", url, limit)
+	}
+	return b, nil
+}

@@ -1,0 +1,169 @@
+package account
+
+import (
+	"cmp"
+	"context"
+	crand "crypto/rand"
+	"errors"
+	"fmt"
+	"log/slog"
+	"slices"
+	"strings"
+	"sync/atomic"
+	"time"
+
+	"github.com/sheafgrid/sheaf/internal/identity"
+	"github.com/sheafgrid/sheaf/internal/remote"
+	"github.com/sheafgrid/sheaf/internal/userdir"
+	"github.com/sheafgrid/sheaf/publisher"
+)
+
+// Config says which cluster to connect to, and with which account.
+type Config struct {
+	Servers   []string      // URLs of one or more coordinators
+	KeyFile   string        // the account's key; the default is the sheaf command's
+	Timeout   time.Duration // how long to keep trying an unreachable cluster; the default is a minute
+	PlainHTTP bool          // allows unencrypted HTTP to other machines
+	Logger    *slog.Logger  // is told about slow steps and warnings; nil discards them
+}
+
+const (
+	// SlowAnswer is how long a user waits before being told that the cluster has not answered yet.
+	SlowAnswer = 2 * time.Second
+	// firstRetry is short, because people run the next command right after starting a coordinator.
+	firstRetry = 50 * time.Millisecond
+	// othersAfter is how long the named coordinators may be silent before the other members are asked too.
+	othersAfter = time.Second
+)
+
+// Connect finds the cluster. If the key file cannot be read, the account can only read public data until EnsureKey
+// succeeds. The caller must close the account's Remote.
+func Connect(ctx context.Context, c Config) (*Account, error) {
+	c.KeyFile, c.Timeout = cmp.Or(c.KeyFile, userdir.AccountFile()), cmp.Or(c.Timeout, time.Minute)
+	c.Logger = cmp.Or(c.Logger, slog.New(slog.DiscardHandler))
+	clusters := readKnown(knownFile())
+	named, err := c.open(remote.Config{URLs: c.Servers, Fingerprint: clusters.fingerprintFor(c.Servers)})
+	if err != nil {
+		return nil, publisher.CodeUsage.Errorf("%w", err)
+	}
+	others := c.otherMembers(clusters)
+	r, err := c.find(ctx, named, others)
+	given := c.Servers
+	if r != named { // the named addresses have not confirmed that they belong to this cluster
+		named.Close()
+		given = nil
+	}
+	if others != nil && r != others {
+		others.Close()
+	}
+	if err != nil {
+		return nil, cmp.Or(ctx.Err(), err)
+	}
+	remember(knownFile(), r, given)
+	key, _ := identity.Load(c.KeyFile, identity.Account)
+	a := New(r, key)
+	a.Config = c
+	return a, nil
+}
+
+// EnsureKey loads the account's key, and creates the key file if it does not exist.
+func (a *Account) EnsureKey() (created bool, err error) {
+	a.Key, created, err = identity.LoadOrCreate(a.Config.KeyFile, identity.Account, crand.Reader)
+	a.session = a.Remote.NewSession(a.Key)
+	return created, err
+}
+
+// Servers returns the text that follows --server in a command for this cluster.
+func (a *Account) Servers() string {
+	text := strings.Join(a.Config.Servers, ",")
+	if a.Config.PlainHTTP {
+		text += " --plain-http"
+	}
+	return text
+}
+
+func (c *Config) open(r remote.Config) (*remote.Remote, error) {
+	r.PlainHTTP, r.Patience, r.Random, r.Logger = c.PlainHTTP, c.Timeout, remote.NewRandom(), c.Logger
+	return remote.Open(r)
+}
+
+// find waits until a named coordinator or another member answers. It retries only while they are unreachable.
+func (c *Config) find(ctx context.Context, named, others *remote.Remote) (*remote.Remote, error) {
+	ctx, cancel := context.WithTimeout(ctx, c.Timeout)
+	defer cancel()
+	var reason atomic.Value // a coordinator that is still starting gives a better reason
+	reason.Store(fmt.Sprintf("no answer from %s yet", strings.Join(c.Servers, ", ")))
+	slow := time.AfterFunc(SlowAnswer, func() {
+		if c.Timeout > SlowAnswer && ctx.Err() == nil {
+			c.Logger.Info(fmt.Sprintf("%s; trying on for up to %g s", reason.Load(), c.Timeout.Seconds()))
+		}
+	})
+	defer slow.Stop()
+	var last error // the last error before the timeout names the real cause
+	for wait := firstRetry; ; wait = min(2*wait, time.Second) {
+		r, err := c.either(ctx, named, others)
+		if ctx.Err() != nil && last != nil {
+			return nil, last
+		}
+		if !errors.Is(err, remote.ErrUnreachable) {
+			return r, err
+		}
+		last = err
+		if errors.Is(err, remote.ErrNotYet) {
+			reason.Store(err.Error())
+		}
+		select {
+		case <-ctx.Done():
+			return nil, last
+		case <-time.After(wait):
+		}
+	}
+}
+
+// either asks the named coordinators, and also the other members if the answer is slow or does not come. Its error
+// is always about the named coordinators.
+func (c *Config) either(ctx context.Context, named, others *remote.Remote) (*remote.Remote, error) {
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	answer := make(chan error, 1)
+	go func() {
+		_, err := named.Cluster(ctx)
+		answer <- err
+	}()
+	var err error
+	waiting := false
+	select {
+	case err = <-answer:
+	case <-time.After(othersAfter):
+		waiting = true
+	}
+	if others != nil && (waiting || errors.Is(err, remote.ErrUnreachable)) {
+		if view, err := others.Cluster(ctx); err == nil {
+			c.Logger.Info(fmt.Sprintf("%s does not answer; %s of the same cluster does", strings.Join(c.Servers, ", "), view.Node))
+			return others, nil
+		}
+	}
+	if waiting {
+		err = <-answer
+	}
+	if err != nil {
+		return nil, err
+	}
+	return named, nil
+}
+
+// otherMembers returns a connection to the other members of the cluster that last had the named addresses, or nil.
+func (c *Config) otherMembers(clusters knownClusters) *remote.Remote {
+	known, _ := clusters.find(c.Servers)
+	var urls []string
+	for _, m := range known.Members {
+		if !slices.ContainsFunc(c.Servers, func(named string) bool { return BaseURL(named) == BaseURL(m.URL) }) {
+			urls = append(urls, m.URL)
+		}
+	}
+	if len(urls) == 0 {
+		return nil
+	}
+	r, _ := c.open(remote.Config{URLs: urls, Cluster: known.Cluster, Fingerprint: known.Fingerprint}) // they may need PlainHTTP
+	return r
+}

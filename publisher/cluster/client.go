@@ -1,0 +1,161 @@
+// Package cluster runs jobs on a Sheaf cluster. Its Client implements publisher.Backend, and adds what only a cluster
+// has: job names, sweeps that grow, and retention.
+//
+// A Client retries at other coordinators when a coordinator fails, and checks every output against its digest.
+package cluster
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"os"
+	"path/filepath"
+
+	"github.com/sheafgrid/sheaf/internal/fsutil"
+	"github.com/sheafgrid/sheaf/internal/userdir"
+	"github.com/sheafgrid/sheaf/protocol"
+	"github.com/sheafgrid/sheaf/publisher"
+	"github.com/sheafgrid/sheaf/publisher/account"
+	"github.com/sheafgrid/sheaf/publisher/cpython"
+	"github.com/sheafgrid/sheaf/task"
+)
+
+// Config says which cluster to connect to, and with which account. Only Servers is required.
+type Config = account.Config
+
+// Client is a publisher's connection to a cluster.
+type Client struct {
+	account *account.Account
+}
+
+var _ publisher.Backend = (*Client)(nil)
+
+// Connect waits until a coordinator answers. If the account's key file does not exist, Connect creates it.
+func Connect(ctx context.Context, config Config) (*Client, error) {
+	a, err := account.Connect(ctx, config)
+	if err != nil {
+		return nil, err
+	}
+	if _, err := a.EnsureKey(); err != nil {
+		a.Remote.Close()
+		return nil, err
+	}
+	return New(a), nil
+}
+
+// New returns a Client for an account that is already connected.
+func New(a *account.Account) *Client { return &Client{a} }
+
+// Close closes the connections. Jobs keep running.
+func (c *Client) Close() error {
+	c.account.Remote.Close()
+	return nil
+}
+
+func (c *Client) logf(format string, args ...any) {
+	c.account.Config.Logger.Info(fmt.Sprintf(format, args...))
+}
+
+// Submit uploads the job's files, publishes its programs, and starts the job. All of these become public.
+func (c *Client) Submit(ctx context.Context, job *publisher.ChainFile) (task.JobID, error) {
+	plan, err := job.PlanWith(ctx, publisher.PlanOptions{Python: cpython.Tools{Cache: userdir.Cache(), Fetch: c.FetchPython, Say: c.logf}, Find: c.Finder(ctx, nil), Warn: c.logf})
+	if err != nil {
+		return task.JobID{}, err
+	}
+	return c.account.SubmitChain(ctx, plan, 0, c.logf)
+}
+
+// Job returns the current view of a job or a chain. Only the job's publisher sees results that are not final.
+func (c *Client) Job(ctx context.Context, id task.JobID) (protocol.JobView, error) {
+	j, err := account.Get[protocol.JobView](ctx, c.account, protocol.JobPath(id))
+	if protocol.HasCode(err, protocol.CodeNotFound) {
+		err = fmt.Errorf("%w; %s", err, c.listHint())
+	}
+	return j, err
+}
+
+// listHint is the remedy for a job that does not exist.
+func (c *Client) listHint() string {
+	return "see which there are with: sheaf job list --server " + c.account.Servers()
+}
+
+// Jobs returns the cluster's jobs, newest first.
+func (c *Client) Jobs(ctx context.Context) ([]protocol.JobView, error) { return c.list(ctx, "") }
+
+func (c *Client) list(ctx context.Context, query string) ([]protocol.JobView, error) {
+	return account.Get[[]protocol.JobView](ctx, c.account, protocol.PathJobs+query)
+}
+
+// Owns reports whether the client's account published the job.
+func (c *Client) Owns(j protocol.JobView) bool {
+	return c.account.Key != nil && j.Publisher == protocol.PublicKey(c.account.Key)
+}
+
+// Spec returns the specification that a job was submitted with.
+func (c *Client) Spec(ctx context.Context, job task.JobID) (*task.JobSpec, error) {
+	b, err := c.account.Read(ctx, protocol.SpecPath(job), protocol.MaxSpec)
+	if err != nil {
+		return nil, err
+	}
+	return protocol.DecodeSpec(b)
+}
+
+// chain returns the specification that a chain was submitted with.
+func (c *Client) chain(ctx context.Context, id task.JobID) (*task.Chain, error) {
+	b, err := c.account.Read(ctx, protocol.SpecPath(id), protocol.MaxChain)
+	if err != nil {
+		return nil, err
+	}
+	return protocol.DecodeChain(b)
+}
+
+// Cancel stops a job of the client's account.
+func (c *Client) Cancel(ctx context.Context, id task.JobID) error {
+	_, _, err := c.CancelRunning(ctx, id)
+	return err
+}
+
+// CancelRunning is like Cancel. It also returns how far the job came, and reports whether it was still running.
+func (c *Client) CancelRunning(ctx context.Context, id task.JobID) (j protocol.JobView, cancelled bool, err error) {
+	if j, err = c.Job(ctx, id); err != nil {
+		return j, false, err
+	}
+	done, err := c.account.Call(ctx, protocol.PurposeCancel, protocol.Cancel{Job: id})
+	if err != nil || done.Existed {
+		return j, false, err
+	}
+	if after, err := c.Job(ctx, id); err == nil && after.Progress != nil {
+		j = after // otherwise the slightly older view has to do
+	}
+	return j, true, nil
+}
+
+// maxRuntime is the size of the largest program that a cluster accepts.
+const maxRuntime = 32 << 20
+
+// FetchPython downloads the cluster's Python runtime to path, unless the file is already that runtime. If the cluster
+// has no runtime, any existing file is accepted.
+func (c *Client) FetchPython(ctx context.Context, path string) error {
+	v, err := account.Get[protocol.PythonView](ctx, c.account, protocol.PathPython)
+	if err != nil && !protocol.HasCode(err, protocol.CodeNotFound) { // an older coordinator has no such route
+		return err
+	}
+	if kept, err := os.ReadFile(path); err == nil && (v.Program.IsZero() || task.Sum(kept) == v.Program) {
+		return nil
+	}
+	if v.Program.IsZero() {
+		return fmt.Errorf("%w or in the cluster. Its operator publishes it once with: sheaf operator python --account operator.key --server %s", cpython.ErrNoRuntime, c.account.Servers())
+	}
+	c.logf("fetching Python's runtime %s from the cluster; this is done once", v.Program.Short())
+	b, err := c.account.Read(ctx, protocol.PathBlobs+v.Program.String(), maxRuntime)
+	if err == nil && task.Sum(b) != v.Program {
+		err = errors.New("what came has another digest; try again, or tell the cluster's operator")
+	}
+	if err != nil {
+		return fmt.Errorf("fetching Python's runtime: %w", err)
+	}
+	if err := os.MkdirAll(filepath.Dir(path), 0o700); err != nil {
+		return err
+	}
+	return fsutil.WriteFileAtomic(path, b, 0o644)
+}

@@ -1,0 +1,133 @@
+package cluster
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"io"
+	"strconv"
+	"strings"
+
+	"github.com/sheafgrid/sheaf/internal/publiclog"
+	"github.com/sheafgrid/sheaf/protocol"
+	"github.com/sheafgrid/sheaf/publisher"
+	"github.com/sheafgrid/sheaf/publisher/account"
+	"github.com/sheafgrid/sheaf/task"
+)
+
+// Fetch downloads a job's results into dir; see publisher.Backend.
+func (c *Client) Fetch(ctx context.Context, id task.JobID, dir string) error {
+	j, err := c.KeptJob(ctx, id)
+	if err == nil {
+		_, err = c.Download(ctx, j, dir, publisher.FetchOptions{}, func(uint64, uint64) {})
+	}
+	return err
+}
+
+// Download is like Fetch, but takes options and reports what it wrote. The report has a Manifest for an ordinary job,
+// and a Folder for a chain. jobDone is called after each job of a chain.
+func (c *Client) Download(ctx context.Context, j protocol.JobView, dir string, options publisher.FetchOptions, jobDone func(done, all uint64)) (*publisher.FetchedChain, error) {
+	var from publisher.Source = source{c}
+	if c.Owns(j) {
+		from = ownSource{source{c}}
+	}
+	if j.Chain == nil {
+		f, err := publisher.Fetch(ctx, from, j.Job, dir, options)
+		if err != nil {
+			return nil, err
+		}
+		return &publisher.FetchedChain{Fetched: *f, Jobs: 1, Errata: cmp.Or(f.Manifest.Errata, &publisher.ManifestErrata{}).Count}, nil
+	}
+	chain, err := c.chain(ctx, j.Job)
+	if err != nil {
+		return nil, err
+	}
+	return publisher.FetchChain(ctx, from, &j, chain, dir, options, jobDone)
+}
+
+// Source returns the cluster as a source of public results.
+func (c *Client) Source() publisher.Source { return source{c} }
+
+type source struct{ *Client }
+
+func (s source) Cluster(ctx context.Context) (task.ClusterID, error) {
+	v, err := s.account.Remote.Cluster(ctx)
+	return v.Cluster, err
+}
+
+func (s source) Spec(ctx context.Context, id task.JobID) ([]byte, error) {
+	return s.account.Read(ctx, protocol.SpecPath(id), protocol.MaxSpec)
+}
+
+func (s source) Results(ctx context.Context, id task.JobID, level uint8, from uint64, limit int) (page protocol.ResultPage, err error) {
+	err = s.account.Remote.GetJSON(ctx, protocol.ResultsPath(id, level, from, limit), &page, nil)
+	return page, err
+}
+
+func (s source) Errata(ctx context.Context, id task.JobID, from uint64, limit int) (page protocol.ErratumPage, err error) {
+	err = s.account.Remote.GetJSON(ctx, protocol.ErrataPath(id, from, limit), &page, nil)
+	return page, err
+}
+
+func (s source) Sheaves(ctx context.Context, id task.JobID, level uint8, from uint64, limit int) (page protocol.SheafPage, err error) {
+	err = s.account.Remote.GetJSON(ctx, protocol.SheavesPath(id, level, from, limit), &page, nil)
+	return page, err
+}
+
+func (s source) Blob(ctx context.Context, digest task.Digest, limit int64) ([]byte, error) {
+	return s.account.Read(ctx, protocol.PathBlobs+digest.String(), limit)
+}
+
+// Keys returns the published keys of some epochs, each with a proof that it is in the public log.
+func (s source) Keys(ctx context.Context, epochs []uint32) (keys publisher.ProvedKeys, err error) {
+	entries := map[uint32]uint64{}
+	for _, epoch := range epochs {
+		b, err := s.account.Read(ctx, protocol.KeyPath(epoch), 32)
+		if protocol.HasCode(err, protocol.CodeNotFound) {
+			continue
+		}
+		if err == nil {
+			entries[epoch], err = strconv.ParseUint(strings.TrimSpace(string(b)), 10, 64)
+		}
+		if err != nil {
+			return keys, fmt.Errorf("epoch %d: %w", epoch, err)
+		}
+	}
+	if keys.Log, err = publiclog.ReadKey(ctx, s.account.Log()); err != nil {
+		return keys, err
+	}
+	r, err := publiclog.Open(ctx, s.account.Log(), keys.Log)
+	if err != nil {
+		return keys, err
+	}
+	keys.Proofs = map[uint32][]byte{}
+	for epoch, entry := range entries {
+		p, err := r.Prove(ctx, entry)
+		if err != nil {
+			return keys, err
+		}
+		keys.Proofs[epoch] = p.Text()
+	}
+	return keys, nil
+}
+
+func (s source) Output(ctx context.Context, id task.JobID, level uint8, index uint64, file int) (io.ReadCloser, error) {
+	return s.account.Open(ctx, protocol.OutputPath(id, level, index, file), 0, nil)
+}
+
+// ownSource implements publisher.ProvisionalSource for the job's publisher.
+type ownSource struct{ source }
+
+func (s ownSource) AcceptedResults(ctx context.Context, id task.JobID, from uint64, limit int) (protocol.ResultPage, error) {
+	return s.results(ctx, id, 0, protocol.ResultsQuery{From: from, Limit: limit})
+}
+
+func (s ownSource) AcceptedOutput(ctx context.Context, id task.JobID, index uint64, file int) (io.ReadCloser, error) {
+	return s.account.Open(ctx, protocol.AcceptedOutputPath(id, 0, index, file), 0, s.account.Key)
+}
+
+// results returns a page of results. For the job's publisher, it includes results that are not final.
+func (c *Client) results(ctx context.Context, id task.JobID, level uint8, query protocol.ResultsQuery) (protocol.ResultPage, error) {
+	query.Accepted = true
+	return account.Get[protocol.ResultPage](ctx, c.account, query.Path(id, level))
+}

@@ -1,0 +1,63 @@
+package cluster
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/sheafgrid/sheaf/internal/quantity"
+	"github.com/sheafgrid/sheaf/internal/terminal"
+	"github.com/sheafgrid/sheaf/internal/wasm"
+	"github.com/sheafgrid/sheaf/task"
+)
+
+// RerunCommand returns a command that runs a task on this machine, or "" if the job's specification does not say enough.
+func (c *Client) RerunCommand(ctx context.Context, id task.JobID, level uint8, index uint64) string {
+	kinds := []Failure{{Level: level, First: index}}
+	c.addAgain(ctx, id, kinds)
+	return kinds[0].Again
+}
+
+// runAgain returns the command that runs a task exactly as a volunteer did.
+func runAgain(t *task.Task) string {
+	words, args := programWords(t)
+	words = append(words, fmt.Sprintf("--seed %d --work %d --memory %s", t.Seed, t.Limits.Work, quantity.SizeFlagText(t.Limits.Memory)))
+	if wall := time.Duration(t.Limits.Wall) * time.Millisecond; wall != time.Hour { // the default
+		words = append(words, "--wall "+wall.String())
+	}
+	if len(args) > 0 {
+		words = append(words, "--")
+	}
+	for _, arg := range args {
+		words = append(words, terminal.ShellWord(arg))
+	}
+	return strings.Join(words, " ")
+}
+
+// programWords returns the start of that command, and the program's arguments. A script's modules need not be named.
+func programWords(t *task.Task) (words, args []string) {
+	words, args = []string{"sheaf task run", "PROGRAM.wasm"}, t.Args
+	inputs := slices.Clone(t.Inputs)
+	if task.IsImage(t.Meter) {
+		words[1] = "IMAGE.tar"
+	} else if len(args) > 0 && strings.HasPrefix(args[0], "/in/") && strings.HasSuffix(args[0], ".py") {
+		words[1], args = terminal.ShellWord(strings.TrimPrefix(args[0], "/in/")), args[1:]
+		packages := func(in task.InputRange) bool { return in.Path == "packages.zip" }
+		if slices.ContainsFunc(inputs, packages) {
+			words = append(words, "--package PACKAGE")
+		}
+		inputs = slices.DeleteFunc(inputs, func(in task.InputRange) bool { return packages(in) || strings.HasSuffix(in.Path, ".py") })
+	}
+	if len(inputs) > 0 {
+		words = append(words, "--in DIR")
+	}
+	if wasm.ContractOf(t.Meter) == wasm.W2 {
+		words = append(words, "--contract w2")
+	}
+	if t.Stdin != "" {
+		words = append(words, "--stdin "+terminal.ShellWord("DIR/"+t.Stdin))
+	}
+	return words, args
+}

@@ -1,0 +1,289 @@
+package cluster
+
+import (
+	"bytes"
+	"context"
+	"crypto/sha256"
+	"errors"
+	"fmt"
+	"hash"
+	"io"
+	"slices"
+	"sync/atomic"
+
+	"golang.org/x/sync/errgroup"
+
+	"github.com/sheafgrid/sheaf/protocol"
+	"github.com/sheafgrid/sheaf/publisher"
+	"github.com/sheafgrid/sheaf/publisher/table"
+	"github.com/sheafgrid/sheaf/task"
+)
+
+// sweep keeps the table of a job, and of the jobs that extend or retry it, up to date with a cluster.
+type sweep struct {
+	table.Sweep
+	client *Client
+	named  task.JobID  // any job of the sweep
+	jobs   []*sweepJob // oldest first
+
+	options   TableOptions
+	exitsOnly bool // the tasks' outputs are not read
+}
+
+type sweepJob struct {
+	view    protocol.JobView
+	spec    *task.JobSpec
+	rows    []table.Row
+	held    []heldResult           // for each row
+	settled uint64                 // all tasks before this index are final
+	tags    map[uint64]task.Digest // identify the pages of results that were read, by their first task
+	errata  uint64                 // the number of corrections that were read
+}
+
+// heldResult says which result a row shows. It is zero for a row without a result.
+type heldResult struct {
+	protocol.Outcome
+	final bool
+}
+
+const (
+	tablePage     = 1024 // tasks: all their small outputs fit into one answer
+	tableFetchers = 8    // larger outputs at a time
+	maxIndexBlob  = 64 << 20
+)
+
+// current returns the latest running job, or the latest job if all have ended.
+func (sw *sweep) current() protocol.JobView {
+	for _, j := range slices.Backward(sw.jobs) {
+		if publisher.Running.Is(j.view.State) {
+			return j.view
+		}
+	}
+	return sw.jobs[len(sw.jobs)-1].view
+}
+
+// update reads what has changed. Jobs are read before their results, so that a finished job has all its rows.
+func (sw *sweep) update(ctx context.Context) error {
+	if err := sw.updateJobs(ctx); err != nil {
+		return err
+	}
+	for _, j := range slices.Backward(sw.jobs) { // newest first, so that superseded rows are not reported
+		if err := sw.updateErrata(ctx, j); err != nil {
+			return err
+		}
+		if err := sw.updateResults(ctx, j); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func (sw *sweep) updateJobs(ctx context.Context) error {
+	c := sw.client
+	views, err := c.jobsOfSweep(ctx, sw.named)
+	if err != nil {
+		return err
+	}
+	for _, v := range views {
+		if i := slices.IndexFunc(sw.jobs, func(j *sweepJob) bool { return j.view.Job == v.Job }); i >= 0 {
+			sw.jobs[i].view = v
+			continue
+		}
+		spec, err := c.Spec(ctx, v.Job)
+		if err != nil {
+			return err
+		}
+		rows, err := table.Rows(v.Job, spec, c.blobs(ctx))
+		if err != nil {
+			return err
+		}
+		sw.Add(rows)
+		sw.jobs = append(sw.jobs, &sweepJob{view: v, spec: spec, rows: rows, held: make([]heldResult, len(rows)), tags: map[uint64]task.Digest{}})
+	}
+	return nil
+}
+
+// jobsOfSweep returns the jobs of the same sweep that still have their results, oldest first.
+func (c *Client) jobsOfSweep(ctx context.Context, id task.JobID) ([]protocol.JobView, error) {
+	named, err := c.KeptJob(ctx, id)
+	if err != nil {
+		return nil, err
+	}
+	first := named
+	if !named.Continues.IsZero() {
+		if first, err = c.Job(ctx, named.Continues); err != nil {
+			return nil, err
+		}
+	}
+	later, err := c.list(ctx, "?continues="+first.Job.String())
+	later = slices.DeleteFunc(later, func(j protocol.JobView) bool { return j.Continues != first.Job }) // older coordinators ignore the filter
+	slices.Reverse(later)
+	return slices.DeleteFunc(slices.Insert(later, 0, first), protocol.JobView.Forgotten), err
+}
+
+func (c *Client) blobs(ctx context.Context) table.Blobs {
+	return func(digest task.Digest) ([]byte, error) {
+		b, err := source{c}.Blob(ctx, digest, maxIndexBlob)
+		if err == nil && task.Sum(b) != digest {
+			err = fmt.Errorf("blob %s: %w", digest.Short(), errOtherBytes)
+		}
+		return b, err
+	}
+}
+
+var errOtherBytes = publisher.CodeCheckFailed.Errorf("the cluster sent other bytes than it listed; try again")
+
+// updateErrata replaces final results that turned out to be wrong. A new correction may appear anywhere in the
+// list.
+func (sw *sweep) updateErrata(ctx context.Context, j *sweepJob) error {
+	for from := uint64(0); j.errata != j.view.Errata; {
+		page, err := sw.client.Source().Errata(ctx, j.view.Job, from, protocol.MaxPage)
+		if err != nil {
+			return err
+		}
+		for _, e := range page.Errata {
+			if e.Level > 0 || e.Index >= uint64(len(j.rows)) || j.held[e.Index].Outcome == e.Now {
+				continue
+			}
+			right, err := sw.client.Source().Results(ctx, e.By.Job, 0, e.By.Task, 1)
+			if err != nil {
+				return err
+			}
+			if len(right.Results) != 1 {
+				return fmt.Errorf("the result of task %d was wrong, and the cluster did not send the right one; try again", e.Index)
+			}
+			if err := sw.read(ctx, &j.rows[e.Index], e.By.Job, right.Results[0]); err != nil {
+				return err
+			}
+			j.held[e.Index] = heldResult{e.Now, true}
+			sw.tell(&j.rows[e.Index])
+		}
+		if page.Done || page.Next <= from {
+			j.errata = j.view.Errata
+		}
+		from = page.Next
+	}
+	return nil
+}
+
+func (sw *sweep) updateResults(ctx context.Context, j *sweepJob) error {
+	all := uint64(len(j.rows))
+	for j.settled < all && j.held[j.settled].final {
+		j.settled++
+	}
+	for from := j.settled; from < all; {
+		if sw.options.Progress != nil {
+			sw.options.Progress(from, all)
+		}
+		query := protocol.ResultsQuery{From: from, Limit: tablePage, Inline: !sw.exitsOnly, Known: j.tags[from]}
+		page, err := sw.client.results(ctx, j.view.Job, 0, query)
+		if err != nil {
+			return err
+		}
+		if page.Next <= from || page.Next > all {
+			return fmt.Errorf("job %s has %d tasks, and the cluster sent results from %d to %d", j.view.Job, all, from, page.Next)
+		}
+		if !page.Unchanged {
+			if err := sw.take(ctx, j, from, page); err != nil {
+				return err
+			}
+		}
+		from = page.Next
+	}
+	return nil
+}
+
+// take updates rows from a page. A result that is not final may be withdrawn, even while it is being read.
+func (sw *sweep) take(ctx context.Context, j *sweepJob, from uint64, page protocol.ResultPage) error {
+	results := map[uint64]protocol.ResultView{}
+	for _, r := range page.Results {
+		results[r.Index] = r
+	}
+	before := slices.Clone(j.held[from:page.Next])
+	var outdated atomic.Bool
+	g, ctx := errgroup.WithContext(ctx)
+	g.SetLimit(tableFetchers)
+	for i := from; i < page.Next; i++ {
+		r, decided := results[i]
+		now := heldResult{protocol.Outcome{Exit: r.Exit, Output: r.Output}, decided && !r.Provisional}
+		switch row, held := &j.rows[i], &j.held[i]; {
+		case held.final || *held == now:
+		case !decided:
+			*held, *row = now, table.Row{Index: row.Index, Job: row.Job, Task: i, Spec: row.Spec, Parameters: row.Parameters}
+		case held.Outcome == now.Outcome:
+			*held = now
+			if row.State == table.Accepted {
+				row.State = table.Final
+			}
+		default:
+			g.Go(func() error {
+				err := sw.read(ctx, row, row.Job, r)
+				if r.Provisional && publisher.Running.Is(j.view.State) && (errors.Is(err, errOtherBytes) || protocol.HasCode(err, protocol.CodeNotFound)) {
+					outdated.Store(true)
+					return nil
+				}
+				*held = now
+				return err
+			})
+		}
+	}
+	if err := g.Wait(); err != nil {
+		return err
+	}
+	for k, was := range before {
+		if i := from + uint64(k); j.held[i].Outcome != was.Outcome || sw.options.Releases && j.held[i] != was && was.Exit == 0 {
+			sw.tell(&j.rows[i])
+		}
+	}
+	j.tags[from] = page.Tag
+	if outdated.Load() {
+		delete(j.tags, from)
+	}
+	return nil
+}
+
+// tell reports a changed row, unless a later job's row hides it.
+func (sw *sweep) tell(row *table.Row) {
+	if shown := sw.Row(row.Index); sw.options.Changed != nil && (shown == row || row.State == table.Waiting) {
+		sw.options.Changed(shown)
+	}
+}
+
+// read puts a result into its row. After an error, the row is unchanged.
+func (sw *sweep) read(ctx context.Context, row *table.Row, job task.JobID, r protocol.ResultView) error {
+	if sw.exitsOnly {
+		r.Files = nil
+	}
+	err := sw.options.Reader.ReadOutputs(row, table.Result{Exit: r.Exit, Why: r.Why, Provisional: r.Provisional}, r.Files, func(k int) (_ io.Reader, err error) {
+		inline := r.Stdout
+		if r.Files[k].Name == task.OutputStderr {
+			inline = r.Stderr
+		}
+		body := io.NopCloser(bytes.NewReader(inline))
+		if inline == nil {
+			body, err = ownSource{source{sw.client}}.AcceptedOutput(ctx, job, r.Index, k)
+		}
+		return &checkedOutput{body, r.Files[k], sha256.New()}, err
+	})
+	if err != nil {
+		return fmt.Errorf("outputs of task %d: %w", row.Task, err)
+	}
+	return nil
+}
+
+// checkedOutput fails with errOtherBytes if an output is longer than listed, or has a different digest.
+type checkedOutput struct {
+	io.ReadCloser
+	want task.OutputFile // Size counts down
+	sum  hash.Hash
+}
+
+func (o *checkedOutput) Read(p []byte) (int, error) {
+	n, err := o.ReadCloser.Read(p)
+	o.sum.Write(p[:n])
+	o.want.Size -= int64(n)
+	if o.want.Size < 0 || err == io.EOF && task.Digest(o.sum.Sum(nil)) != o.want.Digest {
+		err = errOtherBytes
+	}
+	return n, err
+}

@@ -1,0 +1,102 @@
+package cluster
+
+import (
+	"context"
+	"slices"
+
+	"github.com/sheafgrid/sheaf/internal/terminal"
+	"github.com/sheafgrid/sheaf/protocol"
+	"github.com/sheafgrid/sheaf/publisher"
+	"github.com/sheafgrid/sheaf/publisher/table"
+	"github.com/sheafgrid/sheaf/task"
+)
+
+// TableOptions control ReadTable. Any of the functions may be nil.
+type TableOptions struct {
+	Reader   table.Reader
+	Follow   bool                             // keep reading until the job has ended
+	Changed  func(*table.Row)                 // is called when a row gets a result, loses it, or gets a different result
+	Releases bool                             // also call Changed when a result becomes final
+	Progress func(done, all uint64)           // is called before each page of results
+	Note     func(format string, args ...any) // receives remarks for the user, such as why the job is waiting
+}
+
+// JobTable is a table together with the job that it belongs to.
+type JobTable struct {
+	Table  table.Table
+	Job    protocol.JobView // the sweep's current job, or a chain that has rounds or has not started a job
+	Jobs   int              // in the sweep
+	Rounds bool             // the rows are rounds, not tasks
+}
+
+// Table returns a job's results so far; see publisher.Backend. It includes the jobs that extend or retry the job, and
+// corrections of wrong results.
+func (c *Client) Table(ctx context.Context, id task.JobID, reader table.Reader) (table.Table, error) {
+	t, err := c.ReadTable(ctx, id, TableOptions{Reader: reader})
+	return t.Table, err
+}
+
+// ReadTable is like Table, and can report rows as they arrive.
+func (c *Client) ReadTable(ctx context.Context, id task.JobID, o TableOptions) (t JobTable, err error) {
+	if o.Note == nil {
+		o.Note = c.logf
+	}
+	reported := map[task.JobID]bool{}
+	err = poll(ctx, func() (_ bool, err error) {
+		if t.Job, err = c.KeptJob(ctx, id); err != nil || t.Job.Chain == nil {
+			return false, err
+		}
+		t.Table, t.Rounds = publisher.RoundsTable(t.Job.Chain, o.Reader)
+		for _, row := range t.Table.Rows {
+			if row.State != table.Waiting && !reported[row.Job] && o.Changed != nil {
+				reported[row.Job] = true
+				o.Changed(&row)
+			}
+		}
+		step, _ := LatestJob(t.Job.Chain)
+		return o.Follow && publisher.Running.Is(t.Job.State) && (t.Rounds || step < len(t.Job.Chain.Steps)-1), nil
+	})
+	if err != nil || t.Rounds {
+		return t, err
+	}
+	if chain := t.Job.Chain; chain != nil {
+		step, job := LatestJob(chain)
+		if step < 0 {
+			return t, nil
+		}
+		o.Note("The chain %s is %s. This is the table of its step %s.", t.Job.Name, t.Job.State, chain.Steps[step].Name)
+		id = job
+	}
+	return c.readSweep(ctx, id, o)
+}
+
+func (c *Client) readSweep(ctx context.Context, id task.JobID, o TableOptions) (JobTable, error) {
+	sw, reason := &sweep{client: c, named: id, options: o}, ""
+	err := poll(ctx, func() (bool, error) {
+		if err := sw.update(ctx); err != nil {
+			return false, err
+		}
+		j := sw.current()
+		more := o.Follow && publisher.Running.Is(j.State)
+		if more && j.Helps != "" && j.WaitsFor != reason {
+			reason = j.WaitsFor
+			o.Note("%s", terminal.Printable(reason))
+		}
+		return more, nil
+	})
+	if err != nil {
+		return JobTable{}, err
+	}
+	return JobTable{sw.Table(), sw.current(), len(sw.jobs), false}, nil
+}
+
+// LatestJob returns the index of the last step that has started, and that step's latest job. The index is -1 if no step
+// has started.
+func LatestJob(c *protocol.ChainView) (step int, job task.JobID) {
+	for i, s := range slices.Backward(c.Steps) {
+		if n := len(s.Rounds); n > 0 {
+			return i, s.Rounds[n-1].Job
+		}
+	}
+	return -1, job
+}

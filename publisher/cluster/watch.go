@@ -1,0 +1,131 @@
+package cluster
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/sheafgrid/sheaf/protocol"
+	"github.com/sheafgrid/sheaf/publisher"
+	"github.com/sheafgrid/sheaf/task"
+	"github.com/sheafgrid/sheaf/task/charter"
+)
+
+// pollEvery is how often a running job is polled.
+const pollEvery = 500 * time.Millisecond
+
+// Watch waits until a job has ended; see publisher.Backend.
+func (c *Client) Watch(ctx context.Context, id task.JobID, progress func(publisher.Status)) (status publisher.Status, err error) {
+	err = poll(ctx, func() (bool, error) {
+		j, err := c.Job(ctx, id)
+		if err != nil {
+			return false, err
+		}
+		status = publisher.StatusOf(j)
+		if progress != nil {
+			progress(status)
+		}
+		return status.State == publisher.Running, nil
+	})
+	if err != nil {
+		return status, err
+	}
+	return status, c.outcome(ctx, status.View)
+}
+
+// poll calls check at once, and then after every pollEvery for as long as check asks for more.
+func poll(ctx context.Context, check func() (more bool, err error)) error {
+	for {
+		more, err := check()
+		if err != nil || !more {
+			return err
+		}
+		select {
+		case <-ctx.Done():
+			return ctx.Err()
+		case <-time.After(pollEvery):
+		}
+	}
+}
+
+// outcome returns nil if a job that has ended was successful. For a chain, it also checks the final steps' tasks.
+func (c *Client) outcome(ctx context.Context, j protocol.JobView) error {
+	err := publisher.StatusOf(j).Err()
+	if publisher.CodeOf(err) == publisher.CodeTasksFailed {
+		return fmt.Errorf("%w; see them with: sheaf job show %s --server %s", err, j.Job, c.account.Servers())
+	}
+	if err != nil || j.Chain == nil {
+		return err
+	}
+	chain, err := c.chain(ctx, j.Job)
+	if err != nil {
+		return err
+	}
+	final := publisher.FinalSteps(chain)
+	for _, step := range j.Chain.Steps {
+		if step.MaxRounds == 0 && len(step.Rounds) == 1 && slices.Contains(final, step.Name) {
+			job, err := c.Job(ctx, step.Rounds[0].Job)
+			if err == nil {
+				job.Chain = nil // chains do not nest, whatever the coordinator says
+				err = c.outcome(ctx, job)
+			}
+			if err != nil {
+				return fmt.Errorf("%s: %w", step.Name, err)
+			}
+		}
+	}
+	return nil
+}
+
+// CurrentJob returns a running job of a chain. If there is none, or it cannot be read, it returns the chain itself.
+func (c *Client) CurrentJob(ctx context.Context, chain protocol.JobView) protocol.JobView {
+	for _, s := range chain.Chain.Steps {
+		if n := len(s.Rounds); n > 0 && publisher.Running.Is(s.Rounds[n-1].State) {
+			if j, err := c.Job(ctx, s.Rounds[n-1].Job); err == nil {
+				return j
+			}
+			break
+		}
+	}
+	return chain
+}
+
+// How long AwaitReuse waits after the latest reused job, and in total.
+const (
+	reuseQuiet    = 300 * time.Millisecond
+	reusePatience = 5 * time.Second
+)
+
+// AwaitReuse waits briefly while a new chain reuses the jobs of earlier chains, and returns its steps. It returns nil
+// if the chain cannot be read.
+func (c *Client) AwaitReuse(ctx context.Context, id task.JobID) []protocol.StepView {
+	began, changed, reused := time.Now(), time.Now(), 0
+	for {
+		j, err := c.Job(ctx, id)
+		if err != nil || j.Chain == nil {
+			return nil
+		}
+		if j.Chain.Reused > reused {
+			changed, reused = time.Now(), j.Chain.Reused
+		}
+		if !publisher.Running.Is(j.State) || time.Since(changed) >= reuseQuiet || time.Since(began) >= reusePatience {
+			return j.Chain.Steps
+		}
+		time.Sleep(reuseQuiet / 6)
+	}
+}
+
+// YieldsToOthers reports whether a guest's job has to wait because other classes of projects have work. It reports
+// false if that cannot be found out.
+func (c *Client) YieldsToOthers(ctx context.Context, j protocol.JobView) bool {
+	var shares protocol.SharesView
+	if j.Class == charter.Guest && c.account.Remote.GetJSON(ctx, protocol.PathShares, &shares, nil) == nil {
+		for _, class := range shares.Classes {
+			if class.Class != charter.Guest && class.Waiting > 0 {
+				return true
+			}
+		}
+	}
+	return false
+}

@@ -1,0 +1,192 @@
+package local
+
+import (
+	"cmp"
+	"context"
+	crand "crypto/rand"
+	"errors"
+	"fmt"
+	"log/slog"
+	"os"
+	"runtime"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/sheafgrid/sheaf/internal/sandbox"
+	"github.com/sheafgrid/sheaf/publisher"
+	"github.com/sheafgrid/sheaf/publisher/table"
+	"github.com/sheafgrid/sheaf/task"
+)
+
+// initialized records that Init has been called. Without Init, every task would run the caller's main function again.
+var initialized bool
+
+// Init must be called at the start of main (or TestMain) in a program that uses a Machine. Each task runs in a new,
+// sandboxed process of the same executable. In such a process, Init runs the task and exits; otherwise it returns at once.
+func Init() {
+	if child := sandbox.Child(os.Args[1:]); child != nil {
+		os.Exit(child(os.Stdin, os.Stdout))
+	}
+	initialized = true
+}
+
+// Config configures a Machine. The zero value is ready to use.
+type Config struct {
+	Cores  int          // how many tasks run at the same time; the default is one for each CPU
+	Logger *slog.Logger // is told about slow steps and warnings; nil discards them
+}
+
+// Machine runs jobs on this machine, one job at a time. It keeps their results in the user's cache directory until it
+// is closed.
+type Machine struct {
+	cores  int
+	logf   func(format string, args ...any)
+	runner sandbox.Runner
+	turn   chan struct{} // is full while a job is computing
+
+	mu     sync.Mutex
+	runs   []*run // oldest first
+	closed bool
+}
+
+var _ publisher.Backend = (*Machine)(nil)
+
+// New returns a Machine, which the caller must close.
+func New(config Config) (_ *Machine, err error) {
+	if !initialized {
+		return nil, publisher.CodeUsage.Errorf("local.Init has not been called; call it at the start of main")
+	}
+	if config.Cores < 0 {
+		return nil, publisher.CodeUsage.Errorf("the number of cores is %d; it must not be negative", config.Cores)
+	}
+	logger := cmp.Or(config.Logger, slog.New(slog.DiscardHandler))
+	m := &Machine{cores: cmp.Or(config.Cores, runtime.GOMAXPROCS(0)), turn: make(chan struct{}, 1)}
+	m.logf = func(format string, args ...any) { logger.Info(fmt.Sprintf(format, args...)) }
+	m.runner, err = NewRunner(m.logf)
+	return m, err
+}
+
+// Submit starts a job; see publisher.Backend. The job's files must not change until the job has ended.
+func (m *Machine) Submit(ctx context.Context, job *publisher.ChainFile) (id task.JobID, err error) {
+	plan, err := job.PlanWith(ctx, publisher.PlanOptions{Python: PythonTools(m.logf), Warn: m.logf})
+	if err != nil {
+		return id, err
+	}
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	if m.closed {
+		return id, publisher.CodeUsage.Errorf("the machine is closed")
+	}
+	crand.Read(id[:]) // as on a cluster, every submission is a new job
+	w, err := openWork(plan, id)
+	if err != nil {
+		return task.JobID{}, err
+	}
+	ctx, cancel := context.WithCancel(context.WithoutCancel(ctx))
+	r := &run{work: w, id: id, cancel: cancel, ended: make(chan struct{})}
+	m.runs = append(m.runs, r)
+	go func() {
+		defer close(r.ended)
+		select {
+		case m.turn <- struct{}{}:
+			defer func() { <-m.turn }()
+		case <-ctx.Done(): // compute then only records the cancellation
+		}
+		if err := w.compute(ctx, m.runner, m.cores); !errors.Is(err, context.Canceled) {
+			r.err = err
+		}
+	}()
+	return id, nil
+}
+
+// run is a job that was submitted to a Machine.
+type run struct {
+	work
+	id     task.JobID
+	cancel context.CancelFunc
+	ended  chan struct{}
+	err    error // a failure that the status does not show; valid once ended is closed
+}
+
+func (m *Machine) find(id task.JobID) (*run, error) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	i := slices.IndexFunc(m.runs, func(r *run) bool { return r.id == id })
+	if i < 0 {
+		return nil, publisher.CodeNotFound.Errorf("job %s was not submitted to this machine, or the machine is closed", id)
+	}
+	return m.runs[i], nil
+}
+
+// Watch waits until a job has ended; see publisher.Backend. If the machine itself fails, for example because its disk
+// is full, the job is cancelled and Watch returns the cause.
+func (m *Machine) Watch(ctx context.Context, id task.JobID, progress func(publisher.Status)) (publisher.Status, error) {
+	r, err := m.find(id)
+	if err != nil {
+		return publisher.Status{}, err
+	}
+	for {
+		status := r.status()
+		if progress != nil {
+			progress(status)
+		}
+		if status.State != publisher.Running {
+			<-r.ended // compute is about to return
+			return status, cmp.Or(r.err, status.Err())
+		}
+		select {
+		case <-ctx.Done():
+			return status, ctx.Err()
+		case <-r.ended:
+		case <-time.After(500 * time.Millisecond):
+		}
+	}
+}
+
+// Table returns a job's results so far; see publisher.Backend.
+func (m *Machine) Table(ctx context.Context, id task.JobID, reader table.Reader) (table.Table, error) {
+	r, err := m.find(id)
+	if err != nil {
+		return table.Table{}, err
+	}
+	return r.table(ctx, reader)
+}
+
+// Fetch copies a job's results into dir; see publisher.Backend.
+func (m *Machine) Fetch(ctx context.Context, id task.JobID, dir string) error {
+	r, err := m.find(id)
+	if err != nil {
+		return err
+	}
+	return r.save(ctx, dir)
+}
+
+// Cancel stops a job, and waits until its tasks have exited.
+func (m *Machine) Cancel(ctx context.Context, id task.JobID) error {
+	r, err := m.find(id)
+	if err != nil {
+		return err
+	}
+	r.cancel()
+	select {
+	case <-r.ended:
+		return nil
+	case <-ctx.Done():
+		return ctx.Err()
+	}
+}
+
+// Close cancels all jobs, and deletes the results that the machine has kept. Fetched directories stay.
+func (m *Machine) Close() (err error) {
+	m.mu.Lock()
+	runs := m.runs
+	m.runs, m.closed = nil, true
+	m.mu.Unlock()
+	for _, r := range slices.Backward(runs) { // so that waiting jobs do not start
+		r.cancel()
+		<-r.ended
+		err = errors.Join(err, r.close())
+	}
+	return err
+}

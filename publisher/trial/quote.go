@@ -1,0 +1,62 @@
+package trial
+
+import (
+	"context"
+	"math"
+
+	"github.com/sheafgrid/sheaf/protocol"
+	"github.com/sheafgrid/sheaf/publisher/account"
+	"github.com/sheafgrid/sheaf/task"
+	"github.com/sheafgrid/sheaf/task/charter"
+)
+
+// Quote estimates a job's cost and duration on a cluster. Its JSON form is the answer of sheaf job quote.
+type Quote struct {
+	Job      string             `json:"job"`
+	Project  string             `json:"project"`
+	Tasks    uint64             `json:"tasks"`
+	Tried    int                `json:"tried"`
+	Attempts uint64             `json:"attempts"` // including checks
+	Counted  charter.Job        `json:"counted"`
+	Bill     charter.Bill       `json:"bill"`
+	Finish   charter.Forecast   `json:"finish_ms"` // zero if there is no forecast
+	Core     Seconds            `json:"core_seconds"`
+	WattHour float64            `json:"watt_hours_estimated"`
+	Accounts int                `json:"accounts"`          // how many accounts must compute or check each task
+	Regions  []task.Region      `json:"regions,omitempty"` // the job runs only in these regions
+	Cluster  protocol.QuoteView `json:"cluster"`
+	Step     string             `json:"step,omitempty"`   // set by the caller for a step of a chain
+	Rounds   uint32             `json:"rounds,omitempty"` // the step's maximum; the other fields describe its first round
+}
+
+// Quote asks a cluster for its prices and forecasts, and applies them to the estimate for a job that is fit.
+func (f *Report) Quote(ctx context.Context, a *account.Account, joulesPerCredit float64) (q Quote, err error) {
+	spec := &f.Plan.Spec
+	q = Quote{
+		Job: f.Job, Project: f.Project, Tasks: f.Tasks, Tried: len(f.Samples), Attempts: f.Whole.Attempts, Counted: protocol.Counted(spec),
+		Accounts: accountsFor(spec), Core: f.Whole.CoreSeconds, WattHour: f.Whole.Credits * joulesPerCredit / 3600,
+	}
+	if spec.Regions != nil {
+		q.Regions = spec.Regions.Require
+	}
+	q.Counted.Credit, q.Counted.Tasks = uint64(math.Ceil(f.Whole.Credits)), q.Attempts
+	q.Cluster, err = account.Get[protocol.QuoteView](ctx, a, protocol.QuotePath(f.Project, q.Counted.Credit, spec.Limits.Memory, spec.Meter))
+	if err != nil {
+		return q, err
+	}
+	q.Finish = q.Cluster.Finish()
+	q.Counted.Millis = q.Finish.Half
+	q.Bill = q.Cluster.Policy.Prices.Bill(q.Counted)
+	return q, nil
+}
+
+// accountsFor returns how many accounts a task needs before its result can be accepted.
+func accountsFor(spec *task.JobSpec) int {
+	switch {
+	case task.PlatformOf(spec.Meter).Native() && spec.Compare != nil:
+		return 1 // the accounts may have different kinds of machines, which the cluster counts separately
+	case spec.Check.Bound > 0 || spec.Prove != nil:
+		return 2
+	}
+	return spec.Check.Quorum()
+}
