@@ -59,8 +59,8 @@ Description-Content-Type: text/markdown
 
 def source_version() -> str:
     """What the program calls itself where no release has named it."""
-    sources = b"".join(file.read_bytes() for file in (ROOT / "cmd/sheaf").glob("*.go"))
-    return str(re.findall(r'^var version = "(.+)"', sources.decode(), re.MULTILINE)[0])
+    sources = (ROOT / "cmd/sheaf/internal/cli/version.go").read_bytes()
+    return str(re.findall(r'^var Version = "(.+)"', sources.decode(), re.MULTILINE)[0])
 
 
 def python_version(version: str) -> str:

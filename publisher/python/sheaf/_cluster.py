@@ -14,7 +14,7 @@ from . import _task
 from ._errors import Error
 from ._followed import Followed
 from ._futures import Batches, calls_of
-from ._job import Job, Program, anchored, axis, reworded
+from ._job import Job, Program, anchored, axis
 from ._program import call
 from ._rounds import Run
 from ._rounds_job import START, RoundsJob
@@ -219,10 +219,7 @@ class Cluster(Executor):
         shown, id = keys.pop("progress", True), keys.pop("out", str(job.folder / "results"))
         file = job.write(keys)
         if self._server:
-            try:
-                id = call("job", "submit", file, "--yes", *self._server)["job"]
-            except Error as error:
-                raise Error(reworded(str(error))) from None
+            id = call("job", "submit", file, "--yes", *self._server)["job"]
             command = ["job", "table", id]
         else:
             command = ["job", "run", file, "--out", id, *([f"--cores={self._cores}"] if self._cores else [])]

@@ -8,9 +8,16 @@ from typing import Any
 
 
 class Error(Exception):
-    """The base of this package's exceptions, and what the `sheaf` program refused."""
+    """The base of this package's exceptions, also raised for errors of the `sheaf` program."""
 
     __module__ = "sheaf"
+
+    code: str = "failed"
+    """The kind of error, such as "job_file" or "unavailable". Unlike the message, it never changes."""
+
+    def __init__(self, *args: object, code: str | None = None) -> None:
+        super().__init__(*args)
+        self.code = code or self.code
 
 
 class CannotTravel(Error, TypeError):
@@ -24,12 +31,17 @@ class Stopped(Error):
 
     __module__ = "sheaf"
 
+    code = "chain_stopped"
+    cause: str | None = None
+    """Why the chain stopped, such as "round_failed" or "never_enough". None if the cluster does not report it."""
+
 
 class TaskError(Error):
     """A task failed. If it raised a built-in exception, such as ValueError, this is an instance of that, too."""
 
     __module__ = "sheaf"
 
+    code = "tasks_failed"
     parameters: dict[str, Any]
     exit: int | None
     traceback: str

@@ -15,7 +15,7 @@ from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
 from ._errors import Error, Stopped
-from ._job import Job, reworded
+from ._job import Job
 from ._program import Command, call
 from ._progress import DRAW_EVERY, Progress
 from ._row import printable
@@ -52,7 +52,7 @@ class Followed(abc.ABC):
         self._progress = None if quiet else Progress()
         self._changed = threading.Condition()  # guards what follows, and the rows or rounds
         self._ended = False
-        self._error: str | None = None
+        self._error: Error | None = None
         self._command = Command(*command, *server)
         threading.Thread(target=self._follow, daemon=True).start()
 
@@ -75,12 +75,13 @@ class Followed(abc.ABC):
                 self._read(line)
         except Exception as error:  # noqa: BLE001 - it is raised where somebody waits
             if self.state == "running":  # later, it only says that tasks failed
-                self._error = reworded(str(error))
+                again = f'\nThe job may still be running. Find it again with: cluster.job("{self.id}")'
+                self._error = Error(f"{error}{again if self._server else ''}", code=getattr(error, "code", None))
         try:
             if self.state == "stopped":
                 self._error = explained(self.id, self._server, line)
         except Exception as error:  # noqa: BLE001 - the same
-            self._error = f"{self.name} has stopped, and the reason cannot be read: {error}"
+            self._error = Stopped(f"{self.name} has stopped, and the reason cannot be read: {error}")
         finally:
             with self._changed:
                 self._ended = True
@@ -109,10 +110,7 @@ class Followed(abc.ABC):
             if self._progress:
                 self._progress.clear()
         if self._error and not ready():
-            if self.state == "stopped":
-                raise Stopped(self._error)
-            again = f'\nThe job may go on. Find it again with: cluster.job("{self.id}")' if self._server else ""
-            raise Error(self._error + again)
+            raise self._error
 
     def done(self) -> bool:
         """Whether no more results will come."""

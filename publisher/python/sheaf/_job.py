@@ -224,10 +224,3 @@ def _input(item: Any) -> dict[str, str]:
     file = Path(given["file"])
     name = file.name if file.is_absolute() or ".." in file.parts else file.as_posix()
     return {"path": name, **given, "file": os.path.abspath(file)}
-
-
-def reworded(error: str) -> str:
-    """An error about the job file, for somebody who never saw that file."""
-    error = re.sub(r"(?m)^.*sheaf-\w+[/\\]job\.yaml(:\d+)?: ", "", error)
-    error = re.sub(r"^after\.(\S+): there is no \S+ beside this file, and ", r"\1: ", error)
-    return re.sub("`packages:` in the job file.*", "cluster.options(packages=[...]).", error)

@@ -38,6 +38,14 @@ def _stop(process: subprocess.Popen[str]) -> None:
         process.wait()
 
 
+def _error(report: dict[str, Any]) -> Error:
+    """Converts a command's error. The job file's name and lines are left out, since the user never sees that file."""
+    lines = [mistake["text"] for mistake in report.get("mistakes", ())] or [report["error"]]
+    if report.get("code") == "job_file":
+        lines.append("In Python, set job file keys as options, for example: cluster.options(packages=[...])")
+    return Error("\n".join(lines), code=report.get("code"))
+
+
 class Command:
     """A running command. Iterating gives the JSON that it prints, and raises what it refuses."""
 
@@ -77,7 +85,7 @@ class Command:
                 for line in process.stdout or ():
                     answer = json.loads(line)
                     if isinstance(answer, dict) and answer.get("ok") is False and "error" in answer:
-                        raise Error(answer["error"])
+                        raise _error(answer)
                     yield answer
                 process.wait()
             finally:

@@ -2,15 +2,21 @@
 
 from __future__ import annotations
 
-import re
 import tempfile
 from collections.abc import Mapping, Sequence
 from pathlib import Path
 from typing import Any
 
 from . import _values
+from ._errors import Stopped
 from ._program import call
 from ._row import Row, printable
+
+# These replace the remedies that the sheaf program gives in terms of job files.
+REMEDIES = {
+    "never_enough": "Have combine call sheaf.enough() when it is done, or allow more rounds, and run it again.",
+    "source_failed": "Fix the cause, or use cluster.options(partial=True) to continue without the failed tasks.",
+}
 
 
 def reduced(job: str, server: Sequence[str], file: str) -> str:
@@ -22,19 +28,27 @@ def reduced(job: str, server: Sequence[str], file: str) -> str:
         return path.read_text(encoding="utf-8", errors="replace") if path.is_file() else ""
 
 
-def explained(id: str, server: Sequence[str], told: Mapping[str, Any]) -> str:
-    """The cluster's sentences about a chain that has stopped, and the traceback that led to them."""
+def explained(id: str, server: Sequence[str], told: Mapping[str, Any]) -> Stopped:
+    """Returns the exception for a chain that has stopped, with the traceback of a failed task if there is one."""
     view = call("job", "show", id, *server) if server else told
     if "waits_for" not in view:
-        return f"The rounds in {id} have stopped. Start them again to hear why: what is done is not computed again."
-    text = printable(f"{view['waits_for']} {view.get('helps', '')}")
-    text = text.replace("Have the program create /out/enough", "Have combine call sheaf.enough()")
-    text = re.sub(r"write partial: yes in \S+", "use cluster.options(partial=True)", text)
-    if "tasks that failed" not in text:
-        return text
-    named = re.search(r"sheaf job show (\w+)", text)
-    jobs = named.groups() if server and named else sorted(map(str, Path(id).glob("steps/*/[0-9]*")))
-    return f"{text}\n\n{_failure(jobs[-1], server)}".rstrip() if jobs else text
+        return Stopped(f"The rounds in {id} have stopped. Run them again to see why; finished rounds are reused.")
+    chain = view.get("chain", view)
+    stop = chain.get("stop", {})  # missing if the cluster runs an older release
+    cause = stop.get("cause")
+    text = printable(f"{view['waits_for']} {REMEDIES.get(cause) or view.get('helps', '')}")
+    if cause in ("round_failed", "source_failed", None):
+        if not server:
+            jobs = sorted(map(str, Path(id).glob("steps/*/[0-9]*")))
+        elif "job" in stop:
+            jobs = [stop["job"]]
+        else:
+            jobs = [round["job"] for step in chain["steps"] for round in step["rounds"]]
+        if jobs:
+            text = f"{text}\n\n{_failure(jobs[-1], server)}".rstrip()
+    error = Stopped(text)
+    error.cause = cause
+    return error
 
 
 def _failure(job: str, server: Sequence[str]) -> str:

@@ -1,5 +1,6 @@
 """Tables and futures, on this machine's cores."""
 
+import codecs
 import concurrent.futures
 from pathlib import Path
 
@@ -91,8 +92,10 @@ def test_mistakes(monkeypatch):
         sheaf.local().map(ratio, a=1, b=[])
     with pytest.raises(ValueError, match="at most 2,000,000 rows"):
         sheaf.local().map(ratio, a=range(10**4), b=range(10**4))
-    with pytest.raises(sheaf.Error, match=r"limts.*limits"):
+    with pytest.raises(sheaf.Error, match=codecs.encode("limts.*limits", "rot13")) as caught:  # see conftest.py
         sheaf.local(limts={}).submit(abs, 1).result()
+    assert caught.value.code == "job_file"
+    assert codecs.encode("job.yaml", "rot13") not in str(caught.value)
     with pytest.raises(sheaf.TaskError, match="a result of the type range cannot travel back"):
         sheaf.local().submit(range, 1).result()
     with pytest.raises(sheaf.TaskError, match="Allow more with"):

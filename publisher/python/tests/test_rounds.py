@@ -58,15 +58,16 @@ def test_results_of_other_jobs():
 @pytest.mark.parametrize(
     ("work", "combine", "said"),
     [
-        (lambda state, n: 1 / n, max, r"(?s)Round 1 .* failed.*task 0 \(n=0\).*1 / n.*ZeroDivisionError"),
+        (lambda state, n: 1 / n, max, r"(?s)task 0 \(n=0\).*1 / n.*ZeroDivisionError"),
         (lambda state, n: n, lambda state, results: results[2], r"(?s)combine failed.*results\[2\].*IndexError"),
-        (lambda state, n: n, lambda state, results: state, "no round has said enough"),
+        (lambda state, n: n, lambda state, results: state, "Have combine call sheaf.enough"),
     ],
 )
 def test_stopped(work, combine, said):
     run = sheaf.local().rounds(work, combine, start=0, rounds={"at_most": 1}, n=range(2))
-    with pytest.raises(sheaf.Stopped, match=said):
+    with pytest.raises(sheaf.Stopped, match=said) as caught:
         run.result()
+    assert caught.value.cause == ("never_enough" if "enough" in said else "round_failed")
     assert len(run.rounds(wait=False)) == ("enough" in said)
 
 
