@@ -13,6 +13,9 @@ short() {
 
   step "the package: ruff, mypy and pytest"
   publisher/python/check.sh
+
+  step "the tutorial"
+  tests ./cmd/sheaf -run TestTutorial
 }
 
 long() {
