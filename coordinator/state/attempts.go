@@ -72,14 +72,8 @@ func (s *Attempts) each(fn func(slot uint32, a *Attempt)) {
 // forgetAttempt lets go of an attempt, and of what there is beside it.
 func (s *Work) forgetAttempt(slot uint32) {
 	s.trails.Forget(slot)
-	s.trust.kinds.Forget(slot)
-	s.trust.forgetVote(slot)
+	s.trust.forgetResult(slot)
 	s.attempts.putBack(slot)
-}
-
-// attemptsAt goes through the attempts at a task that has a record, the latest first.
-func (s *Work) attemptsAt(stage task.StageID, i uint64) iter.Seq2[uint32, *Attempt] {
-	return s.attempts.of(s.tasks[stage].tasks.At(i))
 }
 
 // of goes through the attempts that the record of a task names, the latest first.
@@ -152,21 +146,18 @@ type Assignment struct {
 	Index uint64       `msgpack:"i"`
 }
 
-// apply carries out one contact of a host: first what it returned or lost, then what was picked for it.
-func (c *Exchange) apply(s *State) Answer {
-	id, ok := s.Registry.hostOf[c.Request.Key]
+func (c *Exchange) apply(s *State) Answer { return s.Work.exchange(c) }
+
+// exchange carries out one contact of a host: first what it returned or lost, then what was picked for it.
+func (s *Work) exchange(c *Exchange) Answer {
+	id, ok := s.registry.hostOf[c.Request.Key]
 	if !ok {
 		return refusal(protocol.Refuse(protocol.CodeUnknownKey, "host %s is not enrolled", c.Request.Key))
 	}
-	if why := s.Registry.HostBanned(s.Host(id), s.cluster.Now); why != nil {
+	if why := s.registry.HostBanned(s.registry.hosts.At(id), s.cluster.Now); why != nil {
 		return refusal(why)
 	}
-	s.Registry.setSeen(id, s.cluster.Now)
-	if c.Facts != nil {
-		s.Registry.setFacts(id, c.Facts)
-		h := s.Registry.hosts.Edit(id)
-		h.Network, h.Grams = c.Network, c.Grams
-	}
+	s.registry.recordContact(id, c)
 	var answer Answer
 	if n := len(c.Reports); n > 0 {
 		answer.Acks = make([]byte, 0, n)
@@ -176,23 +167,23 @@ func (c *Exchange) apply(s *State) Answer {
 	}
 	for _, r := range c.Reports {
 		if c.Word != WordUnweighed && (r.Refused || r.Failure != protocol.FailureNone) {
-			s.Work.weighFailure(id, r, c.Word)
+			s.weighFailure(id, r, c.Word)
 		}
-		answer.Acks = append(answer.Acks, byte(s.Work.report(id, r)))
+		answer.Acks = append(answer.Acks, byte(s.report(id, r)))
 	}
 	for _, dropped := range c.Dropped {
-		if slot, a := s.Work.attempts.find(dropped); a != nil && a.Host == id && a.State == AttemptOpen {
-			s.Trust.giveUp(a)
+		if slot, a := s.attempts.find(dropped); a != nil && a.Host == id && a.State == AttemptOpen {
+			s.trust.giveUp(a)
 			if c.Word != WordUnweighed {
-				s.Work.excuse(slot)
-				s.Work.attempts.Edit(slot).Deadline = s.cluster.Now // its account need not wait for that (Taken)
+				s.excuse(slot)
+				s.attempts.Edit(slot).Deadline = s.cluster.Now // its account need not wait for that (Taken)
 			}
-			s.Work.closeAttempt(slot, AttemptDropped)
+			s.closeAttempt(slot, AttemptDropped)
 		}
 	}
 	for _, pick := range inOrder(c.Assign) {
-		if slot, ok := s.Work.assign(id, pick); ok {
-			answer.Attempts = append(answer.Attempts, attemptID(slot, s.Work.attempts.At(slot)))
+		if slot, ok := s.assign(id, pick); ok {
+			answer.Attempts = append(answer.Attempts, attemptID(slot, s.attempts.At(slot)))
 		}
 	}
 	return answer
@@ -230,37 +221,33 @@ func (s *Work) assign(host task.HostID, pick Assignment) (slot uint32, ok bool) 
 	if s.sealed(pick.Stage, pick.Index) {
 		return 0, false
 	}
-	t := s.tasks[pick.Stage].tasks.Edit(pick.Index)
-	life := s.trust.lifeOf(host, s.versionOf(pick.Stage))
-	if s.trust.lives.At(life).room(s.cluster.Now, s.registry.hosts.At(host).Facts.Cores) == 0 || !s.MayHave(pick.Stage, pick.Index, host) || !s.mayCompute(pick.Stage, pick.Index, host) {
+	if s.trust.Room(pick.Stage, host, s.cluster.Now) == 0 || !s.MayHave(pick.Stage, pick.Index, host) || !s.mayCompute(pick.Stage, pick.Index, host) {
 		return 0, false
 	}
 	wait := spec.LimitsOf(st.Level).Deadline
 	if s.registry.hosts.At(host).Referee != 0 {
 		wait = min(wait, refereeWait+spec.LimitsOf(st.Level).Wall) // its owner's machine: it is there, or it is gone
 	}
-	first := t.Last == 0
-	s.makeRoom(st.Job, t)
-	slot = s.attempts.take(Attempt{
-		Previous: t.Last, Stage: pick.Stage, Index: uint32(pick.Index), Host: host, State: AttemptOpen,
-		Deadline: s.cluster.Now + wait,
+	s.changeTask(pick.Stage, pick.Index, func(t *Task) {
+		if spec.Reuse && st.Level == 0 && t.Last == 0 {
+			s.stages.Edit(pick.Stage).Given++
+		}
+		s.makeRoom(st.Job, t)
+		slot = s.attempts.take(Attempt{
+			Previous: t.Last, Stage: pick.Stage, Index: uint32(pick.Index), Host: host, State: AttemptOpen,
+			Deadline: s.cluster.Now + wait,
+		})
+		t.Last = slot
+		t.Want -= min(t.Want, 1) // who is on trial gets what nobody waits for
+		t.Open++
+		t.Tries++
 	})
-	t.Last = slot
-	t.Want -= min(t.Want, 1) // who is on trial gets what nobody waits for
-	t.Open++
-	t.Tries++
-	if spec.Reuse && st.Level == 0 && first {
-		s.stages.Edit(pick.Stage).Given++
-	}
-	s.noteTask(pick.Stage, pick.Index, t)
 	j := s.jobs.Edit(st.Job)
 	if j.Attempts, j.Moved = j.Attempts+1, s.cluster.Now; j.Attempts == 1 {
 		j.Terms.Begun = s.cluster.Now
 	}
 	s.opened(slot)
-	if s.trust.lives.At(life).Fails > 0 {
-		s.trust.lives.Edit(life).take(s.cluster.Now, s.registry.hosts.At(host).Facts.Cores)
-	}
+	s.trust.pace(pick.Stage, host)
 	return slot, true
 }
 
@@ -273,17 +260,17 @@ func (s *Work) extend(stage task.StageID, i uint64) {
 			tables.chunks.Append(Chunk{})
 		}
 		if st.Bound != 0 {
-			tables.audits.Append(Audit{})
+			s.trust.addAudit(stage)
 		}
 		t := Task{Want: replicate}
 		tables.tasks.Append(t)
-		s.noteTask(stage, st.Cursor, &t)
+		s.indexTask(stage, st.Cursor, &t)
 		st.Cursor++
 		if st.Cursor%ChunkTasks == 0 || st.Cursor == st.Count {
 			if st.Bound != 0 {
 				tables.chunks.Edit((st.Cursor - 1) / ChunkTasks).Begun = s.registry.versions.At(s.versionOf(stage)).Fleet.Firsts
 			}
-			s.noteChunk(stage, (st.Cursor-1)/ChunkTasks)
+			s.indexChunk(stage, (st.Cursor-1)/ChunkTasks)
 		}
 	}
 }
@@ -322,22 +309,20 @@ func (s *Work) closeAttempt(slot uint32, end AttemptState) {
 	s.closed(slot)
 	a := s.attempts.Edit(slot)
 	a.State = end
-	t := s.tasks[a.Stage].tasks.Edit(uint64(a.Index))
-	t.Open--
-	if s.stages.At(a.Stage).Bound != 0 {
-		if t.State == TaskLive {
-			s.trust.judgeVotes(a.Stage, uint64(a.Index))
+	stage, i := a.Stage, uint64(a.Index)
+	s.changeTask(stage, i, func(t *Task) {
+		t.Open--
+		switch {
+		case t.State != TaskLive:
+		case s.trust.HasBound(stage):
+			s.trust.judgeVotes(stage, i)
+		default:
+			if t.Tries+t.Want < s.checkOf(stage).MaxAttempts {
+				t.Want++
+			}
+			s.trust.weighResults(stage, i)
 		}
-		return
-	}
-	check := s.checkOf(a.Stage)
-	if t.State == TaskLive {
-		if t.Tries+t.Want < check.MaxAttempts {
-			t.Want++
-		}
-		s.trust.weighResults(a.Stage, uint64(a.Index))
-	}
-	s.noteTask(a.Stage, uint64(a.Index), t)
+	})
 }
 
 // Expire ends open attempts whose deadline has passed.

@@ -64,12 +64,7 @@ func (c *SetBan) apply(s *State) Answer {
 		return Answer{Existed: true}
 	}
 	s.Log.add(&said)
-	if account != 0 {
-		s.Registry.accounts.Edit(account).Ban = ban
-	}
-	if host != 0 {
-		s.Registry.hosts.Edit(host).Ban = ban
-	}
+	s.Registry.setBan(account, host, ban)
 	if ban != nil && account != 0 {
 		s.expel(account, ban)
 	}
@@ -77,6 +72,16 @@ func (c *SetBan) apply(s *State) Answer {
 		s.Work.dropAttempts(host)
 	}
 	return Answer{}
+}
+
+// setBan sets or lifts the ban of an account and a host, either of which may be 0.
+func (s *Registry) setBan(account task.AccountID, host task.HostID, ban *Ban) {
+	if account != 0 {
+		s.accounts.Edit(account).Ban = ban
+	}
+	if host != 0 {
+		s.hosts.Edit(host).Ban = ban
+	}
 }
 
 func (c *SetBan) refuse(s *State, account task.AccountID, host task.HostID) *protocol.Error {
@@ -105,7 +110,7 @@ func (c *SetBan) refuse(s *State, account task.AccountID, host task.HostID) *pro
 func (s *State) expel(account task.AccountID, ban *Ban) {
 	s.Registry.setListing(account, "", "")
 	for _, job := range s.runningOf(account) {
-		s.cancelAsOperator(job, ban.By, ban.Reason)
+		s.cancel(job, ban.By, ban.Reason)
 	}
 	var hosts []task.HostID
 	for id := range s.Registry.HostsOf(account) {
@@ -140,29 +145,6 @@ func (s *Work) dropAttempts(host task.HostID) {
 			s.closeAttempt(slot, AttemptDropped)
 		}
 	}
-}
-
-// cancelAsOperator ends anybody's job or chain, and keeps the reason for its publisher.
-func (s *State) cancelAsOperator(id task.JobID, by task.Key, reason string) Answer {
-	chain, isChain := s.Chains.numbers[id]
-	number, isJob := s.Work.numbers[id]
-	switch j := s.Work.jobs.At(number); {
-	case !isChain && !isJob:
-		return refusal(protocol.Refuse(protocol.CodeNotFound, "there is no job %s", id))
-	case isChain && s.Chains.chains.At(chain).State != JobRunning, isJob && j.State != JobRunning:
-		return Answer{Job: id, Existed: true}
-	case j.Of != 0:
-		return refusal(protocol.Refuse(protocol.CodeNotAllowed, "job %s checks results of another one, and ends by itself", id))
-	}
-	s.Log.add(&protocol.AnnouncedCancel{Job: id, By: by})
-	if isChain {
-		s.Chains.chains.Edit(chain).Reason = reason
-		s.Chains.end(chain, JobCancelled)
-	} else {
-		s.Work.jobs.Edit(number).Reason = reason
-		s.Work.cancelJob(number)
-	}
-	return Answer{Job: id}
 }
 
 // bans: the banned hold no task, run no job, and are on no list. Only a cancelled job has an operator's reason.

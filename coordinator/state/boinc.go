@@ -15,6 +15,7 @@ import (
 type Boinc struct {
 	cluster  *Cluster
 	registry *Registry
+	work     *Work
 	accounts pages.Table[uint32, BoincAccount]
 	hosts    pages.Table[uint32, BoincHost]
 
@@ -54,9 +55,9 @@ type BoincHost struct {
 	Average int64       `msgpack:"v" since:"2"` // credit a day until then
 }
 
-func newBoinc(c *Cluster, r *Registry) Boinc {
+func newBoinc(c *Cluster, r *Registry, w *Work) Boinc {
 	return Boinc{
-		cluster: c, registry: r,
+		cluster: c, registry: r, work: w,
 		placeOf: map[task.AccountID]uint32{}, byEmail: map[BoincHash]uint32{}, hostsOf: map[task.AccountID][]uint32{},
 	}
 }

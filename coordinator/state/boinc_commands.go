@@ -52,23 +52,24 @@ type CreateBoincAccount struct {
 	Public       BoincHash    `msgpack:"e"`
 }
 
-// apply makes the account, unless its address has one: then that one stays as it is, and the answer says Existed.
-func (c *CreateBoincAccount) apply(s *State) Answer {
-	b := &s.Boinc
-	if _, ok := b.byEmail[c.Login.Email]; ok {
+func (c *CreateBoincAccount) apply(s *State) Answer { return s.Boinc.create(c) }
+
+// create makes the account, unless its address has one: then that one stays as it is, and the answer says Existed.
+func (s *Boinc) create(c *CreateBoincAccount) Answer {
+	if _, ok := s.byEmail[c.Login.Email]; ok {
 		return Answer{Existed: true}
 	}
-	if s.Registry.knows(c.Key) {
+	if s.registry.knows(c.Key) {
 		return refusal(protocol.Refuse(protocol.CodeConflict, "the key %s is in use", c.Key))
 	}
-	if !b.mayAllow(c.Consent.Allow, c.Consent.Asked) {
+	if !s.mayAllow(c.Consent.Allow, c.Consent.Asked) {
 		return badConsent()
 	}
-	id := s.Registry.newAccount(c.Key, c.Name)
-	place := b.accounts.Append(BoincAccount{
+	id := s.registry.newAccount(c.Key, c.Name)
+	place := s.accounts.Append(BoincAccount{
 		Account: id, Login: c.Login, Allow: slices.Clone(c.Consent.Allow), Asked: c.Consent.Asked, CrossProject: c.CrossProject, Public: c.Public,
 	})
-	b.placeOf[id], b.byEmail[c.Login.Email] = place, place
+	s.placeOf[id], s.byEmail[c.Login.Email] = place, place
 	return Answer{}
 }
 
@@ -88,18 +89,20 @@ type BoincListing struct {
 	Team   string `msgpack:"t,omitempty"` // only if it is
 }
 
-func (c *ChangeBoincAccount) apply(s *State) Answer {
-	was, ok := s.Boinc.ByKey(c.Key)
+func (c *ChangeBoincAccount) apply(s *State) Answer { return s.Boinc.change(c) }
+
+func (s *Boinc) change(c *ChangeBoincAccount) Answer {
+	was, ok := s.ByKey(c.Key)
 	if !ok {
 		return noBoincAccount()
 	}
-	if c.Consent != nil && !s.Boinc.mayAllow(c.Consent.Allow, c.Consent.Asked) {
+	if c.Consent != nil && !s.mayAllow(c.Consent.Allow, c.Consent.Asked) {
 		return badConsent()
 	}
-	if why := c.appear(s, was.Account); why != nil {
+	if why := c.appear(s.registry, was.Account); why != nil {
 		return refusal(why)
 	}
-	b := s.Boinc.accounts.Edit(s.Boinc.placeOf[was.Account])
+	b := s.accounts.Edit(s.placeOf[was.Account])
 	if c.Consent != nil {
 		b.Allow, b.Asked = slices.Clone(c.Consent.Allow), c.Consent.Asked
 	}
@@ -113,8 +116,8 @@ func (c *ChangeBoincAccount) apply(s *State) Answer {
 }
 
 // appear changes name and listing, by the rules that hold for every account.
-func (c *ChangeBoincAccount) appear(s *State, id task.AccountID) *protocol.Error {
-	a := s.Account(id)
+func (c *ChangeBoincAccount) appear(r *Registry, id task.AccountID) *protocol.Error {
+	a := r.accounts.At(id)
 	name, listing := a.Name, BoincListing{Listed: a.Listed != "", Team: a.Team}
 	if c.Name != "" {
 		name = c.Name
@@ -126,10 +129,10 @@ func (c *ChangeBoincAccount) appear(s *State, id task.AccountID) *protocol.Error
 	if listing.Listed {
 		appear.Name = name
 	}
-	if why := appear.apply(s).Error; why != nil {
+	if why := r.appear(&appear).Error; why != nil {
 		return why
 	}
-	s.Registry.accounts.Edit(id).Name = name
+	r.rename(id, name)
 	return nil
 }
 
@@ -140,18 +143,20 @@ type SetBoincLogin struct {
 	Public BoincHash  `msgpack:"e"` // zero: it stays
 }
 
-func (c *SetBoincLogin) apply(s *State) Answer {
-	was, ok := s.Boinc.ByKey(c.Key)
+func (c *SetBoincLogin) apply(s *State) Answer { return s.Boinc.setLogin(c) }
+
+func (s *Boinc) setLogin(c *SetBoincLogin) Answer {
+	was, ok := s.ByKey(c.Key)
 	if !ok {
 		return noBoincAccount()
 	}
-	place := s.Boinc.placeOf[was.Account]
-	if other, ok := s.Boinc.byEmail[c.Login.Email]; ok && other != place {
+	place := s.placeOf[was.Account]
+	if other, ok := s.byEmail[c.Login.Email]; ok && other != place {
 		return emailTaken()
 	}
-	b := s.Boinc.accounts.Edit(place)
-	delete(s.Boinc.byEmail, b.Login.Email)
-	b.Login, s.Boinc.byEmail[c.Login.Email] = c.Login, place
+	b := s.accounts.Edit(place)
+	delete(s.byEmail, b.Login.Email)
+	b.Login, s.byEmail[c.Login.Email] = c.Login, place
 	if c.Public != (BoincHash{}) {
 		b.Public = c.Public
 	}
@@ -163,25 +168,25 @@ type CloseBoincAccount struct {
 	Key task.Key `msgpack:"k"`
 }
 
-// apply also gives the tasks that its hosts hold to others: they cannot report them any more.
-func (c *CloseBoincAccount) apply(s *State) Answer {
-	id := s.Registry.accountOf[c.Key]
-	place, ok := s.Boinc.placeOf[id]
+func (c *CloseBoincAccount) apply(s *State) Answer { return s.Boinc.close(c) }
+
+// close also gives the tasks that its hosts hold to others: they cannot report them any more.
+func (s *Boinc) close(c *CloseBoincAccount) Answer {
+	id := s.registry.accountOf[c.Key]
+	place, ok := s.placeOf[id]
 	if !ok {
 		return noBoincAccount()
 	}
-	if s.Boinc.accounts.At(place).Closed {
+	if s.accounts.At(place).Closed {
 		return Answer{Existed: true}
 	}
-	b := s.Boinc.accounts.Edit(place)
-	delete(s.Boinc.byEmail, b.Login.Email)
+	b := s.accounts.Edit(place)
+	delete(s.byEmail, b.Login.Email)
 	*b = BoincAccount{Account: id, Closed: true}
-	s.Registry.accounts.Edit(id).Name = nameless(c.Key)
-	s.Registry.setListing(id, "", "")
-	s.Boinc.Hosts(id, func(host task.HostID, _ BoincCredit) {
-		h := s.Registry.hosts.Edit(host)
-		h.Name = namelessHost(h.Key)
-		s.Work.dropAttempts(host)
+	s.registry.eraseName(id)
+	s.Hosts(id, func(host task.HostID, _ BoincCredit) {
+		s.registry.eraseHostName(host)
+		s.work.dropAttempts(host)
 	})
 	return Answer{}
 }

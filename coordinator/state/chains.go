@@ -31,6 +31,7 @@ type Chains struct {
 	latest  map[jobKind]task.JobNumber       // of the jobs that chains began
 	began   map[task.JobNumber]uint32        // the round that began each of them
 	uses    map[task.JobNumber][]ChainNumber // the chains that began each of them, or took it over
+	events  uint64                           // changes of chains; see Events
 }
 
 // Places in the tables of Chains.
@@ -143,12 +144,17 @@ func (c *SubmitChain) apply(s *State) Answer {
 		}
 		chain.MaxRounds += max(step.Rounds, 1)
 	}
-	number := s.Chains.chains.Append(chain)
-	for i := range spec.Steps {
-		s.Chains.steps.Append(Step{Chain: number, Spec: wire.Marshal(&spec.Steps[i])})
-	}
-	s.Chains.noteChain(number, spec.Steps)
+	s.Chains.add(chain, spec.Steps)
 	return Answer{Job: chain.ID}
+}
+
+// add records a new chain and its steps.
+func (s *Chains) add(chain Chain, steps []task.Step) {
+	number := s.chains.Append(chain)
+	for i := range steps {
+		s.steps.Append(Step{Chain: number, Spec: wire.Marshal(&steps[i])})
+	}
+	s.indexChain(number, steps)
 }
 
 // exists reports whether a job or a chain has an id.
@@ -158,8 +164,8 @@ func (s *Chains) exists(id task.JobID) bool {
 	return job || chain
 }
 
-// noteChain files a chain, given its steps.
-func (s *Chains) noteChain(number ChainNumber, steps []task.Step) {
+// indexChain files a chain, given its steps.
+func (s *Chains) indexChain(number ChainNumber, steps []task.Step) {
 	chain, named := s.chains.At(number), map[string]StepNumber{}
 	s.numbers[chain.ID] = number
 	if chain.State == JobRunning {
@@ -173,7 +179,7 @@ func (s *Chains) noteChain(number ChainNumber, steps []task.Step) {
 		named[x.spec.Name] = chain.First + StepNumber(i)
 		s.index = append(s.index, x)
 	}
-	s.work.events++
+	s.events++
 }
 
 // BeginRound begins the next job of a step. The results that it reads are on a majority of nodes, for volunteers.
@@ -184,41 +190,45 @@ type BeginRound struct {
 	Errata  uint32       `msgpack:"e"` // of the whole cluster when the results were read (Move.Errata)
 }
 
-// apply does nothing unless the round is due. It takes over an equal job that is done.
 func (c *BeginRound) apply(s *State) (_ Answer) {
-	move, due := s.Chains.move(c.Step)
-	if !due || move.Kind != MoveBegin || move.Round != c.Round || move.Errata != c.Errata {
-		return
-	}
-	number, step := s.Chains.steps.At(c.Step).Chain, s.Chains.index[c.Step].spec
-	chain, encoded := s.Chains.chains.At(number), protocol.EncodeSpec(step.Round(c.Round, c.Results))
-	spec, err := protocol.DecodeSpec(encoded)
-	id := task.RoundID(chain.ID, int(c.Step-chain.First), c.Round)
-	if err != nil || s.Chains.exists(id) { // to do nothing would leave it due for ever
-		s.Chains.stop(number, task.Stop{Cause: task.StopNotAllowed, Step: step.Name})
-		return
-	}
-	round := Round{Step: c.Step, Job: s.Chains.latest[jobKind{chain.Project, task.Sum(encoded)}]}
-	if round.Reused = round.Job != 0 && s.Work.mayTakeOver(round.Job); round.Reused {
-		s.Chains.chains.Edit(number).Reused++
-	} else {
-		job, _ := s.Work.newJob(id, chain.Account, chain.Project, spec) // its programs were there when the chain came
-		job.Spec, job.Whole = encoded, step.Rounds > 0
-		round.Job = s.Work.addJob(job, spec, spec.Split.Index())
-		s.Shares.agree(round.Job, &SubmitJob{})
-	}
-	s.Chains.noteRound(s.Chains.rounds.Append(round))
+	s.Chains.beginRound(c)
 	return
 }
 
-func (s *Chains) noteRound(place uint32) {
+// beginRound does nothing unless the round is due. It takes over an equal job that is done.
+func (s *Chains) beginRound(c *BeginRound) {
+	move, due := s.move(c.Step)
+	if !due || move.Kind != MoveBegin || move.Round != c.Round || move.Errata != c.Errata {
+		return
+	}
+	number, step := s.steps.At(c.Step).Chain, s.index[c.Step].spec
+	chain, encoded := s.chains.At(number), protocol.EncodeSpec(step.Round(c.Round, c.Results))
+	spec, err := protocol.DecodeSpec(encoded)
+	id := task.RoundID(chain.ID, int(c.Step-chain.First), c.Round)
+	if err != nil || s.exists(id) { // to do nothing would leave it due for ever
+		s.stop(number, task.Stop{Cause: task.StopNotAllowed, Step: step.Name})
+		return
+	}
+	round := Round{Step: c.Step, Job: s.latest[jobKind{chain.Project, task.Sum(encoded)}]}
+	if round.Reused = round.Job != 0 && s.work.mayTakeOver(round.Job); round.Reused {
+		s.chains.Edit(number).Reused++
+	} else {
+		job, _ := s.work.newJob(id, chain.Account, chain.Project, spec) // its programs were there when the chain came
+		job.Spec, job.Whole = encoded, step.Rounds > 0
+		job.Terms = s.shares.agree(&job, spec, &SubmitJob{})
+		round.Job = s.work.addJob(job, spec, spec.Split.Index())
+	}
+	s.indexRound(s.rounds.Append(round))
+}
+
+func (s *Chains) indexRound(place uint32) {
 	r := s.rounds.At(place)
 	s.index[r.Step].rounds = append(s.index[r.Step].rounds, place)
 	s.uses[r.Job] = append(s.uses[r.Job], s.steps.At(r.Step).Chain)
 	if j := s.work.jobs.At(r.Job); !r.Reused {
 		s.latest[jobKind{j.Project, task.Sum(j.Spec)}], s.began[r.Job] = r.Job, place
 	}
-	s.work.events++
+	s.events++
 }
 
 // EndRound says what the result of a round's job holds.
@@ -231,29 +241,33 @@ type EndRound struct {
 	Errata  uint32     `msgpack:"e"`           // as in BeginRound
 }
 
-// apply does nothing unless that is due. It ends the step after its last round, and the chain after its last step.
 func (c *EndRound) apply(s *State) (_ Answer) {
-	move, due := s.Chains.move(c.Step)
+	s.Chains.endRound(c)
+	return
+}
+
+// endRound does nothing unless that is due. It ends the step after its last round, and the chain after its last step.
+func (s *Chains) endRound(c *EndRound) {
+	move, due := s.move(c.Step)
 	if !due || move.Kind != MoveEnd || move.Round != c.Round || move.Errata != c.Errata || len(c.Printed) > protocol.MaxPrinted {
 		return
 	}
-	number, x := s.Chains.steps.At(c.Step).Chain, &s.Chains.index[c.Step]
-	round, chain := s.Chains.rounds.Edit(x.rounds[c.Round-1]), s.Chains.chains.Edit(number)
+	number, x := s.steps.At(c.Step).Chain, &s.index[c.Step]
+	round, chain := s.rounds.Edit(x.rounds[c.Round-1]), s.chains.Edit(number)
 	round.Ended, round.Printed = true, c.Printed
 	chain.Rounds++
-	s.Work.events++
+	s.events++
 	switch last := c.Round >= x.spec.Rounds; {
 	case c.Empty && x.spec.Rounds > 0:
-		s.Chains.stop(number, s.Chains.ownStop(task.StopNothing, c.Step, c.Round))
+		s.stop(number, s.ownStop(task.StopNothing, c.Step, c.Round))
 	case last && x.spec.UntilEnough && !c.Enough:
-		s.Chains.stop(number, s.Chains.ownStop(task.StopNeverEnough, c.Step, c.Round))
+		s.stop(number, s.ownStop(task.StopNeverEnough, c.Step, c.Round))
 	case last || c.Enough:
-		s.Chains.steps.Edit(c.Step).Done = true
+		s.steps.Edit(c.Step).Done = true
 		if chain.Done++; chain.Done == chain.Steps {
-			s.Chains.end(number, JobDone)
+			s.end(number, JobDone)
 		}
 	}
-	return
 }
 
 // StopChain ends the chain of a step that cannot go on.
@@ -274,17 +288,10 @@ func (s *Chains) stop(number ChainNumber, why task.Stop) {
 	s.end(number, JobStopped)
 }
 
-// cancel is CancelJob for a chain.
-func (s *Chains) cancel(number ChainNumber, by task.AccountID) Answer {
-	chain := s.chains.At(number)
-	switch {
-	case chain.Account != by:
-		return refusal(protocol.Refuse(protocol.CodeNotAllowed, "job %s belongs to another account", chain.ID))
-	case chain.State != JobRunning:
-		return Answer{Job: chain.ID, Existed: true}
-	}
+// cancel ends a running chain. The reason is an operator's, or empty.
+func (s *Chains) cancel(number ChainNumber, reason string) {
+	s.chains.Edit(number).Reason = reason
 	s.end(number, JobCancelled)
-	return Answer{Job: chain.ID}
 }
 
 // end ends a chain that runs, and its jobs with it.
@@ -294,10 +301,10 @@ func (s *Chains) end(number ChainNumber, state JobState) {
 	s.running = slices.DeleteFunc(s.running, func(n ChainNumber) bool { return n == number })
 	for _, x := range s.index[chain.First:][:chain.Steps] {
 		if r := s.lastRound(&x); r != nil && s.work.jobs.At(r.Job).State == JobRunning {
-			s.work.cancelJob(r.Job)
+			s.work.cancelJob(r.Job, "")
 		}
 	}
-	s.work.events++
+	s.events++
 }
 
 // lastRound is nil where a step has not begun.

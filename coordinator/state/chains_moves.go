@@ -41,7 +41,7 @@ type Source struct {
 }
 
 // Events rises whenever Moves may have changed. It is no part of the digest, and begins anew with Restore.
-func (s *Chains) Events() uint64 { return s.work.events }
+func (s *Chains) Events() uint64 { return s.events + s.work.events }
 
 // Running are the chains that run, the oldest first. The caller must not keep or change the list.
 func (s *Chains) Running() []ChainNumber { return s.running }
@@ -175,7 +175,7 @@ func (s *Chains) sourceStop(cause task.StopCause, step StepNumber, round uint32,
 }
 
 // settled reports whether a job is done, and none of its results is being computed again for an erratum.
-func (s *Trust) settled(job task.JobNumber) bool {
+func (s *reviser) settled(job task.JobNumber) bool {
 	j := s.work.jobs.At(job)
 	return j.State == JobDone && j.Exam == 0 && !slices.ContainsFunc(j.Stages, s.unrevised.Has)
 }
@@ -185,13 +185,13 @@ func (s *Work) failedInPart(job task.JobNumber) bool {
 	return slices.ContainsFunc(s.jobs.At(job).Stages, func(id task.StageID) bool {
 		st := s.stages.At(id)
 		return s.stageReleased(id) && st.Errors+st.Failed > 0 ||
-			slices.ContainsFunc(s.index[id].errata, func(place uint32) bool { return s.trust.errata.At(place).Now.Exit != 0 })
+			slices.ContainsFunc(s.trust.errataOf[id], func(place uint32) bool { return s.trust.errata.At(place).Now.Exit != 0 })
 	})
 }
 
 // mayTakeOver reports whether a job is done and kept, and would end no better if it ran again: no attempts ran out, and no error
 // rests on one host's word.
-func (s *Work) mayTakeOver(job task.JobNumber) bool {
+func (s *jobTable) mayTakeOver(job task.JobNumber) bool {
 	return s.jobs.At(job).State == JobDone && !s.isForgotten(job) && !slices.ContainsFunc(s.jobs.At(job).Stages, func(id task.StageID) bool {
 		st := s.stages.At(id)
 		return st.Failed > 0 || st.Errors > 0 && s.specs[job].CheckOf(st.Level).Replicate < confirmed

@@ -98,7 +98,7 @@ func (s *Chains) rebuild() error {
 		if err != nil {
 			return fmt.Errorf("chain %d: %w", number, err)
 		}
-		s.noteChain(number, steps)
+		s.indexChain(number, steps)
 	}
 	if len(s.index) != int(s.steps.Len()) {
 		return fmt.Errorf("%d steps belong to no chain", int(s.steps.Len())-len(s.index))
@@ -107,7 +107,7 @@ func (s *Chains) rebuild() error {
 		if r.Step >= s.steps.Len() || !s.work.jobs.Names(r.Job) {
 			return fmt.Errorf("round %d names something that is not there", place)
 		}
-		s.noteRound(place)
+		s.indexRound(place)
 	}
 	return nil
 }

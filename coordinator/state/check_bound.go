@@ -15,7 +15,7 @@ import (
 func (c *checker) audited(stage task.StageID, i uint64, t *Task) {
 	s := c.s
 	x := s.Work.tasks[stage].audits.At(i)
-	votes, first, running := 0, false, s.Work.jobs.At(s.Work.stages.At(stage).Job).State == JobRunning
+	votes, first, running := 0, false, s.Work.jobOf(stage).State == JobRunning
 	for slot, a := range s.Work.attempts.of(t) {
 		v := s.Trust.votes.Of(slot)
 		if v.Life != 0 {
@@ -173,7 +173,7 @@ func (s *Trust) boundsFit(bad func(string, any) error) error {
 }
 
 // votesFit: the votes of a life are a list.
-func (s *Trust) votesFit(bad func(string, any) error) (wrong error) {
+func (s *ballots) votesFit(bad func(string, any) error) (wrong error) {
 	s.work.attempts.each(func(slot uint32, _ *Attempt) {
 		v := s.votes.Of(slot)
 		if v.Life == 0 {

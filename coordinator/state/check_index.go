@@ -28,7 +28,7 @@ func (c *checker) index() {
 	c.expect(r.roster.equal(&q.roster), "index: the roster has %+v, the hosts give %+v, or they differ in their members", r.roster.counts, q.roster.counts)
 	c.expect(s.Boinc.sameIndex(&again.Boinc), "index: BOINC accounts or their hosts are not found")
 	t, u := &s.Trust, &again.Trust
-	c.expect(maps.Equal(t.present, u.present) && slices.Equal(t.examined, u.examined), "index: jobs %v are being examined, the index has %v", u.examined, t.examined)
+	c.expect(maps.Equal(t.present, u.present) && t.examined.Equal(&u.examined), "index: jobs %v are being examined, the index has %v", slices.Collect(u.examined.From(0)), slices.Collect(t.examined.From(0)))
 	c.workIndex(&s.Work, &again.Work)
 	for _, x := range []struct {
 		with           string
@@ -39,7 +39,7 @@ func (c *checker) index() {
 		{"chunks to be sealed", &s.Work.sealable, &again.Work.sealable},
 		{"a level above to be opened", &s.Work.last, &again.Work.last},
 		{"earlier results to be searched", &s.Work.searching, &again.Work.searching},
-		{"tasks for a referee", &t.disputed, &u.disputed},
+		{"tasks for a referee", &s.Work.disputed, &again.Work.disputed},
 		{"results to be looked through", &t.unrevised, &u.unrevised},
 		{"lots to be drawn again", &t.redraw, &u.redraw},
 	} {
@@ -51,7 +51,6 @@ func (c *checker) index() {
 func (c *checker) workIndex(w, again *Work) {
 	c.expect(maps.Equal(w.numbers, again.numbers) && slices.Equal(w.active, again.active), "index: jobs %v run, the index has %v", again.active, w.active)
 	c.expect(w.attempts.free.Equal(&again.attempts.free), "index: taken slots are free, or free ones are not")
-	c.expect(slices.Equal(w.projectOpen, again.projectOpen), "index: projects have %v attempts out, the index has %v", again.projectOpen, w.projectOpen)
 	for i := range again.held {
 		c.expect(slices.Equal(slices.Sorted(slices.Values(w.held[i])), slices.Sorted(slices.Values(again.held[i]))), "index: host %d holds attempts %v, the index has %v", i, again.held[i], w.held[i])
 	}

@@ -16,8 +16,8 @@ type chunkIndex struct {
 	ripe     pages.Set[uint64] // tasks to be judged
 	soonest  task.Millis       // a time before which none of its open attempts expires
 	attempts int               // that are out
-	backlog  backlog           // of a stage with a bound, if it was summed since it changed last
-	summed   bool
+	backlog  backlog           `owner:"Trust"` // of a stage with a bound, if it was summed since it changed last
+	summed   bool              `owner:"Trust"`
 }
 
 // stageIndex finds a stage's tasks and chunks by what is to be done with them.
@@ -37,9 +37,6 @@ type stageIndex struct {
 	// Of chunks that have late tasks: the tasks beside those, while the chunk is not released in full, and while it is
 	// not sealed in full.
 	early, earlySealed uint64
-
-	cases  map[uint32]uint32 // by life: the place of its case
-	errata []uint32          // places of the corrections of its results
 }
 
 // chunk is the index of a chunk, made when it is first asked for.

@@ -89,12 +89,12 @@ func (x *holdings) newDay() {
 	}
 }
 
-// today is when the present day began.
-func (s *Shares) today() task.Millis { return task.Millis(s.cluster.Day.Number) * charter.Day }
+// today returns when the present day began.
+func (c *Cluster) today() task.Millis { return task.Millis(c.Day.Number) * charter.Day }
 
 // announceConcentration says at the end of a day whether a few have much of the fleet.
 func (s *Shares) announceConcentration() {
-	x := &s.holdings
+	x := &s.registry.holdings
 	a := protocol.AnnouncedConcentration{
 		Day: s.cluster.Day.Number, Unsaid: x.countries[0][heldHosts], Regions: concentration(x.countries[1:]), Operators: concentration(x.accounts),
 	}
@@ -141,8 +141,8 @@ func (c *checker) holdings() {
 	s := c.s
 	var want holdings
 	for i := task.HostID(1); i < s.Registry.hosts.Len(); i++ {
-		want.file(s.Registry.hosts.At(i), s.Shares.today())
+		want.file(s.Registry.hosts.At(i), s.cluster.today())
 	}
-	got := &s.Shares.holdings
+	got := &s.Registry.holdings
 	c.expect(got.countries == want.countries && slices.Equal(got.accounts, want.accounts), "accounts have %v of the fleet, their hosts give %v", got.accounts, want.accounts)
 }

@@ -27,7 +27,7 @@ func BenchmarkConcentration(b *testing.B) {
 	}
 	for b.Loop() {
 		s.Shares.announceConcentration()
-		s.Shares.holdings.newDay()
+		s.Registry.holdings.newDay()
 	}
 }
 

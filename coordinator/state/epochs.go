@@ -76,6 +76,9 @@ func (c *NextEpoch) apply(s *State) (_ Answer) {
 	return
 }
 
+// enter counts a result that takes part in the draws of an epoch.
+func (s *Epochs) enter(epoch uint32) { s.table.Edit(epoch).Drawn++ }
+
 // forget notes that a result that took part in the lots of an epoch is sealed. With the last one the epoch ends, so
 // that whoever has the results need not wait for its key.
 func (s *Epochs) forget(epoch uint32) {

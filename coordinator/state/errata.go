@@ -40,43 +40,49 @@ type Correction struct {
 }
 
 func (c *Revise) apply(s *State) (_ Answer) {
+	s.Work.revise(c)
+	return
+}
+
+func (s *Work) revise(c *Revise) {
 	n := len(c.Exams)
-	if c.Again && s.Work.stages.Names(c.Stage) && s.Trust.outdated(c.Stage) {
-		st := s.Work.stages.Edit(c.Stage)
-		st.Before, st.Revised = st.AsOf, 0
-		s.Trust.noteRevisions(st.Job)
+	if c.Again && s.stages.Names(c.Stage) && s.trust.outdated(c.Stage) {
+		st := s.stages.Edit(c.Stage)
+		st.Before = st.AsOf
+		s.setRevised(c.Stage, 0)
 		return
 	}
-	if c.Again || !s.Work.stages.Names(c.Stage) || !s.Trust.unrevised.Has(c.Stage) || n > task.MaxExams || n > 0 && c.Index.IsZero() {
+	if c.Again || !s.stages.Names(c.Stage) || !s.trust.unrevised.Has(c.Stage) || n > task.MaxExams || n > 0 && c.Index.IsZero() {
 		return
 	}
-	st := s.Work.stages.Edit(c.Stage)
+	st := s.stages.Edit(c.Stage)
 	if c.Next <= st.Revised || c.Next > st.Count {
 		return
 	}
 	for _, e := range c.Exams {
-		if e.Index >= c.Next || e.Host >= s.Registry.hosts.Len() {
+		if e.Index >= c.Next || e.Host >= s.registry.hosts.Len() {
 			return
 		}
 	}
 	if st.Revised == 0 {
-		st.AsOf = s.Registry.versions.At(s.Work.versionOf(c.Stage)).Ends
+		st.AsOf = s.registry.versions.At(s.versionOf(c.Stage)).Ends
 	}
-	st.Revised = c.Next
+	s.setRevised(c.Stage, c.Next)
 	if n > 0 {
-		program := s.Work.jobs.At(st.Job).Map
-		if st.Level > 0 {
-			program = s.Work.jobs.At(st.Job).Reduce
-		}
-		s.Trust.beginExam(c.Stage, program, c.Exams, c.Index)
+		s.beginExam(c.Stage, s.versionOf(c.Stage), c.Exams, c.Index)
 	}
-	s.Trust.noteRevisions(st.Job)
-	return
+}
+
+// setRevised records how many of a stage's released results were searched for wrong results.
+func (s *Work) setRevised(stage task.StageID, tasks uint64) {
+	st := s.stages.Edit(stage)
+	st.Revised = tasks
+	s.advanced(st.Job)
 }
 
 // toRevise reports whether released results of a stage are to be looked through now: those of level 0 for hosts that
 // were found out, those above for results that they read.
-func (s *Trust) toRevise(stage task.StageID) bool {
+func (s *reviser) toRevise(stage task.StageID) bool {
 	st := s.work.stages.At(stage)
 	j := s.work.jobs.At(st.Job)
 	if st.Revised == st.Count || j.State != JobDone || j.Exam != 0 || s.work.compared(stage) || s.work.isForgotten(st.Job) {
@@ -93,7 +99,7 @@ func (s *Trust) toRevise(stage task.StageID) bool {
 const revisable task.Millis = 30 * 24 * 60 * 60 * 1000
 
 // outdated reports whether hosts were found out since the released results of a stage were looked through.
-func (s *Trust) outdated(stage task.StageID) bool {
+func (s *reviser) outdated(stage task.StageID) bool {
 	st := s.work.stages.At(stage)
 	j := s.work.jobs.At(st.Job)
 	return st.Bound != 0 && j.State == JobDone && j.Exam == 0 && st.Revised == st.Count && s.cluster.serviceTime()-j.ended() < revisable && !s.work.compared(stage) &&
@@ -101,7 +107,7 @@ func (s *Trust) outdated(stage task.StageID) bool {
 }
 
 // Outdated finds such a stage, from one on.
-func (s *Trust) Outdated(from task.StageID) (task.StageID, bool) {
+func (s *reviser) Outdated(from task.StageID) (task.StageID, bool) {
 	for id := max(from, 1); id < s.work.stages.Len(); id++ {
 		if s.outdated(id) {
 			return id, true
@@ -110,9 +116,9 @@ func (s *Trust) Outdated(from task.StageID) (task.StageID, bool) {
 	return 0, false
 }
 
-// noteRevisions files the stages of a job under what is to be done with them.
-func (s *Trust) noteRevisions(job task.JobNumber) {
-	s.work.events++
+// jobAdvanced updates the indexes of examinations and revisions. Work.advanced calls it.
+func (s *reviser) jobAdvanced(job task.JobNumber) {
+	s.examined.Put(job, s.work.jobs.At(job).Exam != 0)
 	for _, stage := range s.work.jobs.At(job).Stages {
 		s.unrevised.Put(stage, s.toRevise(stage))
 	}
@@ -120,7 +126,7 @@ func (s *Trust) noteRevisions(job task.JobNumber) {
 
 // NextUnrevised finds a stage whose job has ended and whose released results were not all looked through, and the first
 // task whose result was not.
-func (s *Trust) NextUnrevised() (stage task.StageID, from uint64, ok bool) {
+func (s *reviser) NextUnrevised() (stage task.StageID, from uint64, ok bool) {
 	if stage, ok = s.unrevised.Next(0); ok {
 		from = s.work.stages.At(stage).Revised
 	}
@@ -129,7 +135,7 @@ func (s *Trust) NextUnrevised() (stage task.StageID, from uint64, ok bool) {
 
 // LifeOver reports whether a host was found out in a life since the results of a stage were looked through last, and
 // which host it is.
-func (s *Trust) LifeOver(stage task.StageID, life uint32) (task.HostID, bool) {
+func (s *reputation) LifeOver(stage task.StageID, life uint32) (task.HostID, bool) {
 	if !s.lives.Names(life) {
 		return 0, false
 	}
@@ -138,7 +144,7 @@ func (s *Trust) LifeOver(stage task.StageID, life uint32) (task.HostID, bool) {
 }
 
 // AnyOver reports whether any host was found out with a program.
-func (s *Trust) AnyOver(version task.VersionID) bool {
+func (s *reputation) AnyOver(version task.VersionID) bool {
 	for _, l := range s.lives.From(1) {
 		if l.Version == version && l.State == LifeOver {
 			return true
@@ -148,7 +154,7 @@ func (s *Trust) AnyOver(version task.VersionID) bool {
 }
 
 // correct announces what a revision found.
-func (s *Trust) correct(stage task.StageID, exam task.JobNumber, exams []Exam, errata []Erratum) {
+func (s *reviser) correct(stage task.StageID, exam task.JobNumber, exams []Exam, errata []Erratum) {
 	st := s.work.stages.At(stage)
 	for _, e := range errata {
 		k := slices.IndexFunc(exams, func(x Exam) bool { return x.Index == e.Index })
@@ -159,9 +165,9 @@ func (s *Trust) correct(stage task.StageID, exam task.JobNumber, exams []Exam, e
 		if known := s.correction(stage, e.Index); known != nil && known.Now == now {
 			continue
 		}
-		s.noteErratum(s.errata.Append(Correction{Stage: stage, Index: e.Index, Exam: exam, Task: uint64(k), Now: now}))
+		s.indexErratum(s.errata.Append(Correction{Stage: stage, Index: e.Index, Exam: exam, Task: uint64(k), Now: now}))
 		if j := s.work.jobs.At(st.Job); int(st.Level)+1 < len(j.Stages) {
-			s.work.stages.Edit(j.Stages[st.Level+1]).Revised = 0 // what was made of it is to be made anew
+			s.work.setRevised(j.Stages[st.Level+1], 0) // what was made of it is to be made anew
 		}
 		s.log.add(&protocol.AnnouncedErratum{
 			Job: s.work.jobs.At(st.Job).ID, Level: st.Level, Task: e.Index, Was: e.Was, Now: &now,
@@ -171,21 +177,21 @@ func (s *Trust) correct(stage task.StageID, exam task.JobNumber, exams []Exam, e
 	}
 }
 
-// noteErratum files a correction, in the place of an older one of the same task.
-func (s *Trust) noteErratum(place uint32) {
+// indexErratum files a correction, in the place of an older one of the same task.
+func (s *reviser) indexErratum(place uint32) {
 	c := s.errata.At(place)
-	x := &s.work.index[c.Stage]
-	k := slices.IndexFunc(x.errata, func(p uint32) bool { return s.errata.At(p).Index == c.Index })
+	known := s.errataOf[c.Stage]
+	k := slices.IndexFunc(known, func(p uint32) bool { return s.errata.At(p).Index == c.Index })
 	if k < 0 {
-		x.errata = append(x.errata, place)
+		s.errataOf[c.Stage] = append(known, place)
 		return
 	}
-	x.errata[k] = place
+	known[k] = place
 }
 
-// correction is the newest one of a task, or nil.
-func (s *Trust) correction(stage task.StageID, i uint64) *Correction {
-	for _, p := range s.work.index[stage].errata {
+// correction returns the newest one of a task, or nil.
+func (s *reviser) correction(stage task.StageID, i uint64) *Correction {
+	for _, p := range s.errataOf[stage] {
 		if c := s.errata.At(p); c.Index == i {
 			return c
 		}
@@ -193,12 +199,12 @@ func (s *Trust) correction(stage task.StageID, i uint64) *Correction {
 	return nil
 }
 
-// Errata is how many released results of a stage turned out to be wrong.
-func (s *Trust) Errata(stage task.StageID) uint64 { return uint64(len(s.work.index[stage].errata)) }
+// Errata returns how many released results of a stage turned out to be wrong.
+func (s *reviser) Errata(stage task.StageID) uint64 { return uint64(len(s.errataOf[stage])) }
 
 // Corrections calls fn for each of them, from one of them on, until it returns false.
-func (s *Trust) Corrections(stage task.StageID, from uint64, fn func(*Correction) bool) {
-	for _, place := range s.work.index[stage].errata[min(from, s.Errata(stage)):] {
+func (s *reviser) Corrections(stage task.StageID, from uint64, fn func(*Correction) bool) {
+	for _, place := range s.errataOf[stage][min(from, s.Errata(stage)):] {
 		if !fn(s.errata.At(place)) {
 			return
 		}

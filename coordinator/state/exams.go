@@ -8,7 +8,6 @@ import (
 
 	"github.com/sheafgrid/sheaf/protocol"
 	"github.com/sheafgrid/sheaf/task"
-	"github.com/sheafgrid/sheaf/validation"
 )
 
 // Where a job's results come with proofs (task.Prove), no two of them are compared. The leader has batches of them
@@ -47,12 +46,6 @@ const (
 	ExamUnsaid             // the program was not run to its end
 )
 
-// proved reports whether the results of a stage are checked by proofs.
-func (s *Work) proved(stage task.StageID) bool {
-	st := s.stages.At(stage)
-	return st.Level == 0 && s.specs[st.Job].Prove != nil
-}
-
 // provable reports whether a task has a result whose proof is to be checked. Where programs end with an error there is
 // nothing to prove: then two accounts must say the same.
 func (s *Trust) provable(t *Task) bool {
@@ -75,7 +68,7 @@ func (c *Examine) apply(s *State) (_ Answer) {
 		return
 	}
 	if s.Work.proved(c.Stage) && s.Trust.areProofs(c.Stage, c.Exams) || s.Work.compared(c.Stage) && s.Trust.areUnsorted(c.Stage, c.Exams) {
-		s.Trust.beginExam(c.Stage, j.Examiner, c.Exams, c.Index)
+		s.Work.beginExam(c.Stage, j.Examiner, c.Exams, c.Index)
 	}
 	return
 }
@@ -91,19 +84,44 @@ func (s *Trust) areProofs(stage task.StageID, exams []Exam) bool {
 }
 
 // beginExam begins a job that checks results of a stage with a program.
-func (s *Trust) beginExam(stage task.StageID, program task.VersionID, exams []Exam, index task.Digest) {
-	number := s.work.stages.At(stage).Job
-	j := s.work.jobs.At(number)
-	spec := s.work.specs[number].Examine(s.work.stages.At(stage).Level, task.Exams{Count: uint32(len(exams)), Index: index})
-	id := task.Sum(binary.BigEndian.AppendUint64(append([]byte("sheaf examination\n"), j.ID[:]...), uint64(s.work.jobs.Len())))
+func (s *Work) beginExam(stage task.StageID, program task.VersionID, exams []Exam, index task.Digest) {
+	number := s.stages.At(stage).Job
+	j := s.jobs.At(number)
+	spec := s.specs[number].Examine(s.stages.At(stage).Level, task.Exams{Count: uint32(len(exams)), Index: index})
+	id := task.Sum(binary.BigEndian.AppendUint64(append([]byte("sheaf examination\n"), j.ID[:]...), uint64(s.jobs.Len())))
 	exam := Job{
 		ID: task.JobID(id[:len(task.JobID{})]), Account: j.Account, Project: j.Project, Map: program,
-		Spec: protocol.EncodeSpec(spec), State: JobRunning, Submitted: s.cluster.Now, LeaptAtStart: s.cluster.Leapt, Of: stage, Exams: slices.Clone(exams), Few: s.few(),
+		Spec: protocol.EncodeSpec(spec), State: JobRunning, Submitted: s.cluster.Now, LeaptAtStart: s.cluster.Leapt, Of: stage, Exams: slices.Clone(exams), Few: s.trust.few(),
 	}
-	s.work.jobs.Edit(number).Exam = s.work.addJob(exam, spec, index)
-	k, _ := slices.BinarySearch(s.examined, number)
-	s.examined = slices.Insert(s.examined, k, number)
+	s.setExam(number, s.addJob(exam, spec, index))
 }
+
+// setExam records which job examines another job's results; 0 means none.
+func (s *Work) setExam(job, exam task.JobNumber) {
+	s.jobs.Edit(job).Exam = exam
+	s.advanced(job)
+}
+
+// endExam detaches an examination from the job that it checks, and cancels it if it is still running.
+func (s *Work) endExam(exam task.JobNumber) {
+	if s.jobs.At(exam).State == JobRunning {
+		s.stopJob(exam)
+	}
+	s.jobs.Edit(exam).Exams = nil
+	s.setExam(s.ownerOf(exam), 0)
+}
+
+// countUnsaid counts a job's consecutive examinations that gave no verdict at all.
+func (s *jobTable) countUnsaid(job task.JobNumber, verdicts []byte) {
+	j := s.jobs.Edit(job)
+	j.Unsaid++
+	if slices.ContainsFunc(verdicts, func(said byte) bool { return said != ExamUnsaid }) {
+		j.Unsaid = 0
+	}
+}
+
+// allowSelfChecks lets volunteers check their own results in an examination, because too few others are left.
+func (s *jobTable) allowSelfChecks(exam task.StageID) { s.editJobOf(exam).Few = true }
 
 // apply takes the verdicts of an examination.
 func (c *Conclude) apply(s *State) (_ Answer) {
@@ -118,31 +136,20 @@ func (c *Conclude) apply(s *State) (_ Answer) {
 	if s.Work.jobs.At(number).Exam != c.Job || !done && len(c.Right)+len(c.Errata) > 0 {
 		return
 	}
-	if late {
-		s.Work.stopJob(c.Job)
-	}
-	s.Work.jobs.Edit(c.Job).Exams = nil
-	s.Work.jobs.Edit(number).Exam = 0
-	s.Work.events++
-	s.Trust.examined = slices.DeleteFunc(s.Trust.examined, func(n task.JobNumber) bool { return n == number })
+	s.Work.endExam(c.Job)
 	if revision {
 		if late {
-			s.Work.stages.Edit(stage).Revised = exams[0].Index
+			s.Work.setRevised(stage, exams[0].Index)
 		}
 		known := s.Trust.errata.Len()
 		if s.Trust.correct(stage, c.Job, exams, c.Errata); s.Trust.errata.Len() > known {
 			s.Chains.mark(number)
 		}
-		s.Trust.noteRevisions(number)
 	}
-	switch {
-	case !done || revision || s.Work.jobs.At(number).State != JobRunning:
+	if !done || revision || s.Work.jobs.At(number).State != JobRunning {
 		return
-	case slices.ContainsFunc(c.Right, func(said byte) bool { return said != ExamUnsaid }):
-		s.Work.jobs.Edit(number).Unsaid = 0
-	default:
-		s.Work.jobs.Edit(number).Unsaid++
 	}
+	s.Work.countUnsaid(number, c.Right)
 	if s.Work.proved(stage) {
 		s.Trust.takeProofs(stage, exams, c.Right)
 		return
@@ -155,24 +162,25 @@ func (c *Conclude) apply(s *State) (_ Answer) {
 func (s *Trust) takeProofs(stage task.StageID, exams []Exam, right []byte) {
 	for k, e := range exams {
 		slot, a := s.work.attempts.find(e.Attempt)
-		if a == nil || a.State != AttemptReported || s.work.tasks[stage].tasks.At(e.Index).State != TaskLive {
+		if a == nil || a.State != AttemptReported || s.work.taskAt(stage, e.Index).State != TaskLive {
 			continue
 		}
-		t := s.work.tasks[stage].tasks.Edit(e.Index)
+		t := s.work.taskAt(stage, e.Index)
 		switch right[k] {
 		case ExamRight:
 			if s.holds(Verdict{Stage: stage, Index: e.Index, Winner: e.Attempt}, t) {
-				s.accept(slot, t)
+				s.work.accept(stage, e.Index, slot, s.settleAll)
 			}
 		case ExamWrong:
-			if s.refuse(slot, t); t.Ripe {
+			s.work.reject(slot)
+			if t.Want == 0 && t.Open == 0 && t.Tries < s.work.checkOf(stage).MaxAttempts {
+				s.work.retry(stage, e.Index, 1)
+			} else if t.Ripe {
 				s.weighResults(stage, e.Index)
 			}
 		default:
 			s.unsaid(stage, e.Index)
-			continue
 		}
-		s.work.noteTask(stage, e.Index, t)
 	}
 }
 
@@ -183,32 +191,21 @@ const mostUnsaid = 5
 // unsaid leaves a result to a further examination. After many the task ends without a result, and nobody is to blame.
 // It reports false where the task has its result already.
 func (s *Trust) unsaid(stage task.StageID, i uint64) bool {
-	switch t := s.work.tasks[stage].tasks.At(i); {
-	case s.work.jobs.At(s.work.stages.At(stage).Job).Unsaid < mostUnsaid:
+	switch t := s.work.taskAt(stage, i); {
+	case s.work.jobOf(stage).Unsaid < mostUnsaid:
 	case t.State != TaskLive:
 		return false
 	case t.Open == 0:
-		s.failTask(stage, i, FailDisagree)
+		s.work.failTask(stage, i, FailDisagree)
 	}
 	return true
-}
-
-// refuse says of a result that its proof does not hold. Its task wants another one.
-func (s *Trust) refuse(slot uint32, t *Task) {
-	a := s.work.attempts.Edit(slot)
-	a.State = AttemptWrong
-	s.work.jobs.Edit(s.work.stages.At(a.Stage).Job).Wrong++
-	s.fail(a.Stage, a.Host)
-	if t.Want == 0 && t.Open == 0 && t.Tries < s.work.checkOf(a.Stage).MaxAttempts {
-		t.Want, t.Ripe = 1, false
-	}
 }
 
 // examinee reports whether a task of an examination checks a result of the account's. It may not say what is right of
 // it, unless too few others are there, or too few are left (StopWaiting): then no verdict counts without somebody
 // else's.
 func (s *Trust) examinee(stage task.StageID, i uint64, account task.AccountID) bool {
-	j := s.work.jobs.At(s.work.stages.At(stage).Job)
+	j := s.work.jobOf(stage)
 	if i >= uint64(len(j.Exams)) || j.Few {
 		return false
 	}
@@ -270,8 +267,8 @@ func (s *Trust) sampleOnline(yield func(task.HostID, *Host) bool) {
 }
 
 // Examined calls fn for each job whose results are being examined, with the examination.
-func (s *Trust) Examined(fn func(job, exam task.JobNumber)) {
-	for _, n := range s.examined {
+func (s *reviser) Examined(fn func(job, exam task.JobNumber)) {
+	for n := range s.examined.From(0) {
 		fn(n, s.work.jobs.At(n).Exam)
 	}
 }
@@ -281,26 +278,8 @@ func (s *Trust) Examined(fn func(job, exam task.JobNumber)) {
 // first of another. What is of one kind counts as equal: so nothing depends on who is compared with whom, and equal
 // results lie no further from each other than two tolerances.
 
-// compared reports whether a program compares the results of a stage.
-func (s *Work) compared(stage task.StageID) bool {
-	return s.specs[s.stages.At(stage).Job].Compare != nil
-}
-
-// vote is a result as validation sees it: that of a kind has the output of its first one.
-func (s *Trust) vote(slot uint32) validation.Vote {
-	a := s.work.attempts.At(slot)
-	v := validation.Vote{Exit: a.Exit, Output: a.Output, Work: a.Work}
-	if first := s.kinds.Of(slot); first != 0 {
-		v.Output = s.work.attempts.At(first).Output
-	}
-	return v
-}
-
-// VoteOf is what an attempt's result counts as.
-func (s *Trust) VoteOf(id task.AttemptID) validation.Vote { return s.vote(uint32(id & math.MaxUint32)) }
-
 // sort finds the kind of a result that came, as far as bytes can tell.
-func (s *Trust) sort(slot uint32) {
+func (s *ballots) sort(slot uint32) {
 	a := s.work.attempts.At(slot)
 	if !s.work.compared(a.Stage) {
 		return
@@ -317,9 +296,9 @@ func (s *Trust) sort(slot uint32) {
 	s.kinds.Set(slot, first)
 }
 
-// Unsorted is what has to be compared to find the kind of a result at a task: it, with the first one of every kind that
+// Unsorted returns what has to be compared to find the kind of a result at a task: it, with the first one of every kind that
 // it may be of. There is none where all kinds are known.
-func (s *Trust) Unsorted(stage task.StageID, i uint64) (pairs []Exam) {
+func (s *ballots) Unsorted(stage task.StageID, i uint64) (pairs []Exam) {
 	if !s.work.compared(stage) || !s.work.hasRecord(stage, i) {
 		return nil
 	}
@@ -342,10 +321,10 @@ func (s *Trust) Unsorted(stage task.StageID, i uint64) (pairs []Exam) {
 }
 
 // unsorted reports whether the kind of a result at a task is not known yet.
-func (s *Trust) unsorted(stage task.StageID, i uint64) bool { return len(s.Unsorted(stage, i)) > 0 }
+func (s *ballots) unsorted(stage task.StageID, i uint64) bool { return len(s.Unsorted(stage, i)) > 0 }
 
 // areUnsorted reports whether results are to be compared as an examination has it.
-func (s *Trust) areUnsorted(stage task.StageID, exams []Exam) bool {
+func (s *ballots) areUnsorted(stage task.StageID, exams []Exam) bool {
 	for i := uint64(0); len(exams) > 0; {
 		want := s.Unsorted(stage, exams[0].Index)
 		if exams[0].Index < i || len(want) == 0 || len(want) > len(exams) || !slices.Equal(want, exams[:len(want)]) || s.work.taskReleased(stage, exams[0].Index) {
@@ -358,12 +337,10 @@ func (s *Trust) areUnsorted(stage task.StageID, exams []Exam) bool {
 
 // hold makes a task wait until the kinds of its results are known.
 func (s *Trust) hold(stage task.StageID, i uint64) {
-	if t := s.work.tasks[stage].tasks.At(i); t.State == TaskAccepted && s.HasBound(stage) && !s.work.tasks[stage].audits.At(i).Settled {
-		s.reopen(stage, i)
+	if t := s.work.taskAt(stage, i); t.State == TaskAccepted && s.HasBound(stage) && !s.auditAt(stage, i).Settled {
+		s.work.reopen(stage, i)
 	}
-	t := s.work.tasks[stage].tasks.Edit(i)
-	t.Ripe = true
-	s.work.noteTask(stage, i, t)
+	s.work.setRipe(stage, i, true)
 }
 
 // sorted takes the verdicts of an examination on which results are equal, and goes on with their tasks.
@@ -388,7 +365,7 @@ func (s *Trust) sorted(stage task.StageID, pairs []Exam, equal []byte) {
 				continue // it is looked at once more
 			}
 			// Nobody can say so late that it is wrong.
-			like = s.kinds.Of(s.work.tasks[stage].tasks.At(result.Index).Accepted)
+			like = s.kinds.Of(s.work.taskAt(stage, result.Index).Accepted)
 		}
 		s.kinds.Set(slot, like)
 		if !s.unsorted(stage, result.Index) {
@@ -399,9 +376,8 @@ func (s *Trust) sorted(stage task.StageID, pairs []Exam, equal []byte) {
 
 // goOn judges a task whose results' kinds are known again.
 func (s *Trust) goOn(stage task.StageID, i uint64) {
-	t := s.work.tasks[stage].tasks.Edit(i)
-	t.Ripe = false
-	switch {
+	s.work.setRipe(stage, i, false)
+	switch t := s.work.taskAt(stage, i); {
 	case s.HasBound(stage):
 		s.judgeVotes(stage, i)
 	case t.State == TaskLive:
@@ -409,7 +385,6 @@ func (s *Trust) goOn(stage task.StageID, i uint64) {
 	case t.State == TaskAccepted:
 		s.settleAll(t)
 	}
-	s.work.noteTask(stage, i, t)
 }
 
 // packKind packs a kind for a snapshot: most places have none.
@@ -418,7 +393,7 @@ func packKind(b []byte, first *uint32) []byte { return binary.AppendUvarint(b, u
 func unpackKind(u *unpacker, first *uint32) { *first = uint32(u.number(math.MaxUint32)) }
 
 // kindsFit: a kind is named after a result at the same task, which is of that kind.
-func (s *Trust) kindsFit() (wrong error) {
+func (s *ballots) kindsFit() (wrong error) {
 	s.work.attempts.each(func(slot uint32, a *Attempt) {
 		first := s.kinds.Of(slot)
 		if first == 0 {

@@ -63,7 +63,7 @@ func (s *Work) excuse(slot uint32) {
 	a := s.attempts.Edit(slot)
 	a.Failure |= excusedMark
 	s.tasks[a.Stage].tasks.Edit(uint64(a.Index)).Tries--
-	s.jobs.Edit(s.stages.At(a.Stage).Job).Excused++
+	s.editJobOf(a.Stage).Excused++
 }
 
 // makeRoom forgets the oldest excused attempt at a task that has many, as if it had never been handed out: tasks can be

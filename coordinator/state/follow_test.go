@@ -14,7 +14,7 @@ type standing struct {
 	running       bool
 	stage         task.StageID
 	count, cursor uint64
-	open, project int
+	open          int
 	waiting       uint64
 }
 
@@ -27,7 +27,7 @@ func standingOf(s *state.State, n task.JobNumber) standing {
 	}
 	return standing{
 		running: true, stage: id, count: st.Count, cursor: st.Cursor,
-		open: s.StageOpen(id), project: s.ProjectOpen(j.Project), waiting: s.WaitingCount(id),
+		open: s.StageOpen(id), waiting: s.WaitingCount(id),
 	}
 }
 
@@ -63,7 +63,6 @@ func TestChangedLeavesNothingOut(t *testing.T) {
 				steps++
 				now := standingOf(c.s, n)
 				was, ok := known[n]
-				was.project = now.project // told on account of the job that changed it
 				if (ok || now.running) && was != now {
 					t.Fatalf("seed %d: job %d is %+v, known is %+v", seed, n, now, was)
 				}
@@ -89,10 +88,10 @@ func TestChangedTellsOfProjects(t *testing.T) {
 		c.step()
 		var list []task.JobNumber
 		if list, moment = c.s.Changed(moment, nil); len(list) > 0 {
-			known = c.s.ProjectOpen(1)
+			known = projectOpen(c.s, 1)
 		}
-		if known != c.s.ProjectOpen(1) {
-			t.Fatalf("%d attempts of the project are out, known are %d", c.s.ProjectOpen(1), known)
+		if known != projectOpen(c.s, 1) {
+			t.Fatalf("%d attempts of the project are out, known are %d", projectOpen(c.s, 1), known)
 		}
 	}
 }
@@ -137,4 +136,14 @@ func TestExpiredFindsAllThatIsOverdue(t *testing.T) {
 			t.Errorf("seed %d: nothing was overdue", seed)
 		}
 	}
+}
+
+// projectOpen returns how many attempts of a project are out.
+func projectOpen(s *state.State, project task.ProjectID) (open int) {
+	for stage := task.StageID(1); stage <= s.Stages(); stage++ {
+		if j, _ := s.Job(s.JobOf(stage)); j.Project == project {
+			open += s.StageOpen(stage)
+		}
+	}
+	return open
 }

@@ -141,23 +141,32 @@ func (s *State) forget(h Holding) {
 	}
 	r.Forgotten = max(1, s.cluster.Now)
 	jobs := s.OwnJobs(h)
-	s.retain(h, r)
 	if h.IsChain {
-		s.Chains.erasePrinted(h.Chain)
+		s.Chains.retain(h.Chain, r)
 	}
 	s.Log.add(&protocol.AnnouncedForget{Job: h.ID, Cause: r.Cause, By: r.By})
 	for _, n := range jobs {
-		j := s.Work.jobs.Edit(n)
-		j.Retention = r
-		s.Work.forgotten++
+		s.Work.retain(n, r)
 		if h.IsChain {
-			s.Log.add(&protocol.AnnouncedForget{Job: j.ID, Chain: h.ID, Cause: r.Cause, By: r.By})
+			s.Log.add(&protocol.AnnouncedForget{Job: s.Work.jobs.At(n).ID, Chain: h.ID, Cause: r.Cause, By: r.By})
 		}
 	}
 }
 
-// erasePrinted drops the one part of a chain's results that is in the state itself.
-func (s *Chains) erasePrinted(number ChainNumber) {
+// retain records how long a job is kept, or that it is now forgotten.
+func (s *jobTable) retain(n task.JobNumber, r Retention) {
+	s.jobs.Edit(n).Retention = r
+	if r.Forgotten != 0 {
+		s.forgotten++
+	}
+}
+
+// retain does the same for a chain. Forgetting erases the printed lines, the only results that the state itself holds.
+func (s *Chains) retain(number ChainNumber, r Retention) {
+	s.chains.Edit(number).Retention = r
+	if r.Forgotten == 0 {
+		return
+	}
 	for step := range s.Steps(number) {
 		for _, place := range s.index[step].rounds {
 			s.rounds.Edit(place).Printed = ""
@@ -167,9 +176,9 @@ func (s *Chains) erasePrinted(number ChainNumber) {
 
 func (s *State) retain(h Holding, r Retention) {
 	if h.IsChain {
-		s.Chains.chains.Edit(h.Chain).Retention = r
+		s.Chains.retain(h.Chain, r)
 	} else {
-		s.Work.jobs.Edit(h.Job).Retention = r
+		s.Work.retain(h.Job, r)
 	}
 }
 
@@ -197,18 +206,6 @@ func (s *State) RetentionOf(n task.JobNumber) Retention { return s.Work.owner(n)
 
 // ForgottenJobs is how many jobs are forgotten; it only rises.
 func (s *State) ForgottenJobs() uint64 { return s.Work.forgotten }
-
-func (s *Work) isForgotten(n task.JobNumber) bool { return s.owner(n).Retention.Forgotten != 0 }
-
-// ownerOf is the job whose results an examination checks; any other job is its own.
-func (s *Work) ownerOf(n task.JobNumber) task.JobNumber {
-	if of := s.jobs.At(n).Of; of != 0 {
-		return s.stages.At(of).Job
-	}
-	return n
-}
-
-func (s *Work) owner(n task.JobNumber) *Job { return s.jobs.At(s.ownerOf(n)) }
 
 // forgetting: what is forgotten has ended and is needed by nobody, and a round is forgotten exactly if all chains are
 // that have it.

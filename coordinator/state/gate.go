@@ -48,21 +48,18 @@ func (g Gate) Waits(few uint64) bool {
 	return g.Hope <= g.Tolerated || g.Tasks < few
 }
 
-// HasBound reports whether the job of a stage has a bound on wrong results there.
-func (s *Trust) HasBound(stage task.StageID) bool { return s.work.stages.At(stage).Bound != 0 }
-
-// Gate is that of a stage with a bound for some chunks that are not released.
-func (s *Trust) Gate(stage task.StageID, chunks []uint64) Gate {
+// Gate returns that of a stage with a bound for some chunks that are not released.
+func (s *auditor) Gate(stage task.StageID, chunks []uint64) Gate {
 	return s.newEstimate(stage, chunks).gate(&validation.Rates{})
 }
 
-// Outlook is what is known of the wrong results of a stage with a bound among all that there are, released or not.
+// Outlook returns what is known of the wrong results of a stage with a bound among all that there are, released or not.
 // Unlike Gate it may be asked by several at once.
-func (s *Trust) Outlook(stage task.StageID) Gate {
-	e := &estimate{trust: s, stage: stage, bound: s.boundOf(stage), due: backlog{least: noRates()}}
+func (s *auditor) Outlook(stage task.StageID) Gate {
+	e := &estimate{auditor: s, stage: stage, bound: s.boundOf(stage), due: backlog{least: noRates()}}
 	x := &s.work.index[stage]
 	for c := x.first; c < x.first+uint64(len(x.chunks)); c++ {
-		if x.at(c) != nil && !s.work.tasks[stage].chunks.At(c).Released {
+		if x.at(c) != nil && !s.work.chunkAt(stage, c).Released {
 			sum := s.sumBacklog(stage, c)
 			e.due.add(&sum)
 			e.chunks = append(e.chunks, c)
@@ -73,7 +70,7 @@ func (s *Trust) Outlook(stage task.StageID) Gate {
 
 // estimate is what a gate is reckoned from.
 type estimate struct {
-	trust  *Trust
+	*auditor
 	stage  task.StageID
 	bound  *Bound
 	chunks []uint64 // ascending
@@ -81,11 +78,11 @@ type estimate struct {
 	alone  bool     // what is released already does not count
 }
 
-// newEstimate is that of some chunks together with all that is released. What was released cannot be taken back: if
+// newEstimate returns that of some chunks together with all that is released. What was released cannot be taken back: if
 // more of it turns out to be wrong than was thought then, and nothing else is to come that would make up for it, the
 // last chunks have to keep the bound by themselves, and do not wait for ever.
-func (s *Trust) newEstimate(stage task.StageID, chunks []uint64) *estimate {
-	e := &estimate{trust: s, stage: stage, bound: s.boundOf(stage), due: backlog{least: noRates()}}
+func (s *auditor) newEstimate(stage task.StageID, chunks []uint64) *estimate {
+	e := &estimate{auditor: s, stage: stage, bound: s.boundOf(stage), due: backlog{least: noRates()}}
 	e.alone = s.work.Idle(stage) && !e.gate(&validation.Rates{}).Open()
 	e.chunks = chunks
 	for _, c := range chunks {
@@ -108,7 +105,7 @@ func (e *estimate) gate(least *validation.Rates) Gate {
 	b := e.bound
 	d := b.Steering.Detection(b.Agreement.Rate())
 	var sum validation.Estimate
-	open, cases := validation.Results(0), &e.trust.work.tasks[e.stage].cases
+	open, cases := validation.Results(0), &e.work.tasks[e.stage].cases
 	for _, k := range cases.From(0) {
 		life, _ := d.Life(k.Wrongs, least, e.counts)
 		sum.Add(life)
@@ -130,7 +127,7 @@ func (e *estimate) gate(least *validation.Rates) Gate {
 	g.Wrong, g.Upper = sum.Wrong, sum.Upper(missed)
 	sum.Wrong -= open
 	g.Hope = sum.Upper(missed)
-	g.Tolerated = validation.Tolerated(e.trust.work.checkOf(e.stage).Bound, g.Tasks)
+	g.Tolerated = validation.Tolerated(e.work.checkOf(e.stage).Bound, g.Tasks)
 	return g
 }
 
@@ -145,7 +142,7 @@ func (s *Trust) MayRelease(stage task.StageID, chunk uint64) bool {
 		return false
 	}
 	st, fleet := s.work.stages.At(stage), &s.registry.versions.At(s.work.versionOf(stage)).Fleet
-	return st.Cursor == st.Count || fleet.Firsts >= s.work.tasks[stage].chunks.At(chunk).Begun+escrow*fleet.hosts()
+	return st.Cursor == st.Count || fleet.Firsts >= s.work.chunkAt(stage, chunk).Begun+escrow*fleet.hosts()
 }
 
 // passes reports whether some chunks of a stage with a bound may be released together.
@@ -163,7 +160,7 @@ func (s *Trust) passes(stage task.StageID, chunks []uint64) bool {
 
 // finalise notes that a chunk is released: its results count for good, and their lots are not held against other rates
 // any more.
-func (s *Trust) finalise(stage task.StageID, chunk uint64) {
+func (s *auditor) finalise(stage task.StageID, chunk uint64) {
 	back, b := *s.backlogOf(stage, chunk), s.editBound(stage)
 	var all uint64
 	for i, n := range back.results {
@@ -226,19 +223,19 @@ func (b *backlog) add(o *backlog) {
 	}
 }
 
-// backlog is that of the whole stage.
-func (s *Trust) backlog(stage task.StageID) backlog {
+// backlog returns that of the whole stage.
+func (s *auditor) backlog(stage task.StageID) backlog {
 	sum, x := backlog{least: noRates()}, &s.work.index[stage]
 	for c := x.first; c < x.first+uint64(len(x.chunks)); c++ {
-		if x.at(c) != nil && !s.work.tasks[stage].chunks.At(c).Released {
+		if x.at(c) != nil && !s.work.chunkAt(stage, c).Released {
 			sum.add(s.backlogOf(stage, c))
 		}
 	}
 	return sum
 }
 
-// backlogOf is that of one chunk. It is summed again when something has changed.
-func (s *Trust) backlogOf(stage task.StageID, c uint64) *backlog {
+// backlogOf returns that of one chunk. It is summed again when something has changed.
+func (s *auditor) backlogOf(stage task.StageID, c uint64) *backlog {
 	k := s.work.index[stage].chunk(c)
 	if !k.summed {
 		k.backlog, k.summed = s.sumBacklog(stage, c), true
@@ -247,7 +244,7 @@ func (s *Trust) backlogOf(stage task.StageID, c uint64) *backlog {
 }
 
 // sumBacklog sums that of one chunk up, and keeps nothing.
-func (s *Trust) sumBacklog(stage task.StageID, c uint64) backlog {
+func (s *auditor) sumBacklog(stage task.StageID, c uint64) backlog {
 	sum, tables := backlog{least: noRates()}, s.work.tasks[stage]
 	for i := c * ChunkTasks; i < min((c+1)*ChunkTasks, tables.audits.Len()); i++ {
 		x := tables.audits.At(i)
@@ -263,23 +260,17 @@ func (s *Trust) sumBacklog(stage task.StageID, c uint64) backlog {
 	return sum
 }
 
-// Idle reports whether nothing is to come at a stage.
-func (s *Work) Idle(stage task.StageID) bool {
-	st, x := s.stages.At(stage), &s.index[stage]
-	return st.Cursor == st.Count && x.open == 0 && x.wanting == 0 && x.ripe.Len() == 0
-}
-
 // AllChecked reports whether nothing is to come at a stage, and every result was confirmed by as many hosts as are ever
 // asked, or there are. Then they are released, be it that too few tasks or hosts are left to show that the bound holds:
 // nobody is served by a small job that waits for ever.
-func (s *Trust) AllChecked(stage task.StageID) bool {
+func (s *auditor) AllChecked(stage task.StageID) bool {
 	b := s.boundOf(stage)
 	return b != nil && b.Tried == b.Results+1 && s.work.Idle(stage)
 }
 
-// Few is how many results of a stage are too few to raise rates for, as long as others are to come: of more of them
+// Few returns how many results of a stage are too few to raise rates for, as long as others are to come: of more of them
 // more can be said. Of a single chunk nothing can, but by checking nearly everything.
-func (s *Trust) Few(stage task.StageID) uint64 {
+func (s *auditor) Few(stage task.StageID) uint64 {
 	if s.work.Idle(stage) {
 		return 0
 	}
@@ -288,7 +279,7 @@ func (s *Trust) Few(stage task.StageID) uint64 {
 
 // areDue reports whether chunks of a stage, in ascending order, may be released as far as their own tasks are
 // concerned.
-func (s *Trust) areDue(stage task.StageID, chunks []uint64) bool {
+func (s *auditor) areDue(stage task.StageID, chunks []uint64) bool {
 	for i, c := range chunks {
 		if i > 0 && chunks[i-1] >= c || !s.work.decidedAll(stage, c) {
 			return false

@@ -98,13 +98,13 @@ type lifeKey struct {
 	version task.VersionID
 }
 
-// lifeOf is the place of a host's present life with an app version; 0 if it has none yet.
-func (s *Trust) lifeOf(host task.HostID, version task.VersionID) uint32 {
+// lifeOf returns the place of a host's present life with an app version; 0 if it has none yet.
+func (s *reputation) lifeOf(host task.HostID, version task.VersionID) uint32 {
 	return s.present[lifeKey{host, version}]
 }
 
-// live is the place of a host's present life, begun if there is none.
-func (s *Trust) live(host task.HostID, version task.VersionID) uint32 {
+// live returns the place of a host's present life, begun if there is none.
+func (s *reputation) live(host task.HostID, version task.VersionID) uint32 {
 	place := s.lifeOf(host, version)
 	switch l := s.lives.At(place); {
 	case place == 0:
@@ -115,30 +115,27 @@ func (s *Trust) live(host task.HostID, version task.VersionID) uint32 {
 	return place
 }
 
-func (s *Trust) beginLife(l Life) uint32 {
+func (s *reputation) beginLife(l Life) uint32 {
 	place := s.lives.Append(l)
 	s.present[lifeKey{l.Host, l.Version}] = place
 	return place
 }
 
-// versionOf is the app version that computes a stage.
-func (s *Work) versionOf(stage task.StageID) task.VersionID {
-	st := s.stages.At(stage)
-	j := s.jobs.At(st.Job)
-	if st.Level > 0 {
-		return j.Reduce
-	}
-	return j.Map
-}
-
 // appear counts a result that a life returns, and returns its stratum before it.
-func (s *Trust) appear(place uint32) (stratum uint8) {
+func (s *reputation) appear(place uint32) (stratum uint8) {
 	l := s.lives.Edit(place)
 	stratum = validation.StratumOf(l.Tenure)
 	checked := l.mayCheck()
 	l.Tenure++
 	l.GivenUp <<= 1
-	c := &s.registry.versions.Edit(l.Version).Fleet
+	l.Era = s.registry.countPresent(l, checked)
+	return stratum
+}
+
+// countPresent counts a host that returned a result in its version's fleet, and returns the present era. checked says
+// whether the host could already check others before this result.
+func (s *Registry) countPresent(l *Life, checked bool) (era uint32) {
+	c := &s.versions.Edit(l.Version).Fleet
 	if c.Firsts >= c.Ends {
 		c.Era++
 		c.HostsBefore, c.CheckersBefore = c.Hosts, c.Checkers
@@ -147,27 +144,42 @@ func (s *Trust) appear(place uint32) (stratum uint8) {
 		c.Ends = c.Firsts + eraResults*max(uint64(c.HostsBefore), 16)
 	}
 	if l.Era != c.Era {
-		l.Era, checked = c.Era, false
+		checked = false
 		c.Hosts++
-		c.meet(s.registry.hosts.At(l.Host).Network)
+		c.meet(s.hosts.At(l.Host).Network)
 	}
 	if !checked && l.mayCheck() {
 		c.Checkers++
 	}
-	return stratum
+	return c.Era
+}
+
+// countFirst counts a result that was the first at its task.
+func (s *Registry) countFirst(version task.VersionID) { s.versions.Edit(version).Fleet.Firsts++ }
+
+// countEnd counts a life with a version that has ended, and returns how many have.
+func (s *Registry) countEnd(version task.VersionID) uint32 {
+	v := s.versions.Edit(version)
+	v.Ends++
+	return v.Ends
+}
+
+// strike records the program for which a host returned a wrong result.
+func (s *Registry) strike(host task.HostID, version task.VersionID) {
+	s.hosts.Edit(host).Struck = version
 }
 
 // giveUp notes that a host did not bring the result of an attempt.
-func (s *Trust) giveUp(a *Attempt) {
+func (s *reputation) giveUp(a *Attempt) {
 	if place := s.lifeOf(a.Host, s.work.versionOf(a.Stage)); place != 0 {
 		l := s.lives.Edit(place)
 		l.GivenUp = l.GivenUp<<1 | 1
 	}
 }
 
-// StandingAt is what a host may do at a stage. Once there is nothing new to compute, nobody can earn the right to check
+// StandingAt returns what a host may do at a stage. Once there is nothing new to compute, nobody can earn the right to check
 // any more: then it is enough to have earned it once, and in a small fleet all may.
-func (s *Trust) StandingAt(stage task.StageID, host task.HostID) validation.Standing {
+func (s *reputation) StandingAt(stage task.StageID, host task.HostID) validation.Standing {
 	st := s.work.stages.At(stage)
 	if st.Bound == 0 {
 		return validation.Checks
@@ -193,25 +205,10 @@ func (s *Trust) StandingAt(stage task.StageID, host task.HostID) validation.Stan
 	return validation.Computes
 }
 
-// Life is the present life of a host with an app version, if it has one.
-func (s *Trust) Life(host task.HostID, version task.VersionID) (Life, bool) {
+// Life returns the present life of a host with an app version, if it has one.
+func (s *reputation) Life(host task.HostID, version task.VersionID) (Life, bool) {
 	place := s.lifeOf(host, version)
 	return *s.lives.At(place), place != 0
-}
-
-// Audit is how a task of a stage with a bound is checked, as long as there is a record of it.
-func (s *Trust) Audit(stage task.StageID, i uint64) (Audit, bool) {
-	if !s.HasBound(stage) || !s.work.hasRecord(stage, i) {
-		return Audit{}, false
-	}
-	return *s.work.tasks[stage].audits.At(i), true
-}
-
-// CheckedLeast reports whether the results of a host with such a tenure are drawn for a check as rarely as those of any
-// other, at a stage with a bound.
-func (s *Trust) CheckedLeast(stage task.StageID, tenure uint32) bool {
-	rates := &s.boundOf(stage).Steering.Rates
-	return rates[validation.StratumOf(tenure)] == slices.Min(rates[:])
 }
 
 // Hosts of one network may belong to one person, so they do not check each other (T2). The state has no address: it
@@ -251,4 +248,53 @@ func (s *Work) Near(stage task.StageID, i uint64, host task.HostID) bool {
 		}
 	}
 	return false
+}
+
+// confirm notes that others returned the same as a host.
+func (s *reputation) confirm(life uint32) {
+	l := s.lives.Edit(life)
+	l.Clean++
+	if l.State != LifeTrial || l.Trials == 0 { // it has passed already
+		return
+	}
+	if l.Trials--; l.Trials == 0 {
+		s.beginLife(Life{Host: l.Host, Version: l.Version, Strikes: l.Strikes, Fails: l.Fails, Next: l.Next})
+	}
+}
+
+// convict ends the life of a host that returned a wrong result, and the one that it has begun since, if any. From now
+// on none of its votes counts; the tasks that it voted on are looked at page by page (Void).
+func (s *reputation) convict(life uint32, why *Finding) {
+	l := *s.lives.At(life)
+	if l.State == LifeOver {
+		return
+	}
+	s.endLife(life)
+	strikes := l.Strikes
+	if present := s.lifeOf(l.Host, l.Version); present != life {
+		strikes = max(strikes, s.lives.At(present).Strikes)
+		s.endLife(present)
+	}
+	next := Life{Host: l.Host, Version: l.Version, Strikes: strikes + 1, State: LifeTrial, Trials: trials, Found: why, Fails: l.Fails, Next: l.Next}
+	if next.Strikes >= mostStrikes {
+		next.State, next.Trials = LifeBarred, 0
+	}
+	s.beginLife(next)
+	s.registry.strike(l.Host, l.Version)
+}
+
+func (s *reputation) endLife(life uint32) {
+	l := s.lives.Edit(life)
+	l.State, l.End = LifeOver, s.registry.countEnd(l.Version)
+	s.over.Put(life, l.Last != 0)
+}
+
+// Struck returns the latest finding about a host, with what it may do since: nil where there is none, or the host has made
+// up for it.
+func (s *reputation) Struck(id task.HostID) (*Finding, Life) {
+	l, ok := s.Life(id, s.registry.hosts.At(id).Struck)
+	if !ok || l.State != LifeTrial && l.State != LifeBarred {
+		return nil, Life{}
+	}
+	return l.Found, l
 }

@@ -54,13 +54,13 @@ func (s *Work) programsOf(j *Job) (all []task.Digest) {
 
 // announceRelease says what is final of a chunk.
 func (s *Work) announceRelease(stage task.StageID, c uint64) {
-	st, chunk := s.stages.At(stage), s.tasks[stage].chunks.At(c)
+	st, chunk := s.stages.At(stage), s.chunkAt(stage, c)
 	a := protocol.AnnouncedRelease{
 		Job: s.jobs.At(st.Job).ID, Level: st.Level, First: c * ChunkTasks, Tasks: s.sizeOf(stage, c),
 		Failed: chunk.Failed, Errors: chunk.Errors, Root: chunk.Root, LevelRoot: st.Root,
 	}
 	if of := s.jobs.At(st.Job).Of; of != 0 {
-		a.Of = s.jobs.At(s.stages.At(of).Job).ID
+		a.Of = s.jobOf(of).ID
 	}
 	if o := s.overflowed(stage, c); o != nil && !chunk.Released {
 		a.Late = uint64(len(o.Late))
@@ -72,7 +72,7 @@ func (s *Work) announceRelease(stage task.StageID, c uint64) {
 		a.Others = task.Sum(others)
 	}
 	s.log.add(&a)
-	s.shares.waited(st.Job)
+	s.waited(st.Job)
 }
 
 // announceVerdict says that a host was found out by a wrong result, in a job with a bound. It is told with the release
@@ -96,20 +96,24 @@ type Bundle struct {
 	Digest task.Digest `msgpack:"d"`
 }
 
-// apply drops the oldest entries. They are on a majority of disks, as the blob that the command names.
 func (c *Bundle) apply(s *State) (_ Answer) {
-	number, body, ok := s.Log.FullBundle()
+	s.Log.bundle(c)
+	return
+}
+
+// bundle drops the oldest entries. They are on a majority of disks, as the blob that the command names.
+func (s *Log) bundle(c *Bundle) {
+	number, body, ok := s.FullBundle()
 	if !ok || c.Number != number || c.Digest != task.Sum(body) {
 		return
 	}
 	from, to := number*protocol.BundleEntries, (number+1)*protocol.BundleEntries
 	var tree task.Tree
 	for i := from; i < to; i++ {
-		tree.Add(*s.Log.entries.At(i))
+		tree.Add(*s.entries.At(i))
 	}
-	s.Log.bundles.Append(Bundled{Digest: c.Digest, Root: tree.Root()})
-	s.Log.entries.Drop(from, to)
-	return
+	s.bundles.Append(Bundled{Digest: c.Digest, Root: tree.Root()})
+	s.entries.Drop(from, to)
 }
 
 // FullBundle is the next bundle that may leave the state, and its number.
@@ -150,6 +154,8 @@ func (l *Log) restored() {
 		l.entries.Skip(l.bundles.Len() * protocol.BundleEntries)
 	}
 }
+
+func (l *Log) rebuild() { l.tree = l.wholeTree() }
 
 // fits: what is in no bundle is there, and can be put into one.
 func (l *Log) fits() error {

@@ -56,18 +56,27 @@ type SetMember struct {
 	Member Member `msgpack:"m"`
 }
 
-func (c *SetMember) apply(s *State) Answer {
-	if why := s.Members.refuse(&c.Member); why != nil {
+func (c *SetMember) apply(s *State) Answer { return s.Members.set(c) }
+
+func (s *Members) set(c *SetMember) Answer {
+	if why := s.refuse(&c.Member); why != nil {
 		return refusal(why)
 	}
-	i, ok := s.Members.byNode[c.Member.Node]
+	i, ok := s.byNode[c.Member.Node]
 	if !ok {
-		i = s.Members.table.Append(Member{})
-		s.Members.byNode[c.Member.Node] = i
+		i = s.table.Append(Member{})
+		s.byNode[c.Member.Node] = i
 	}
-	*s.Members.table.Edit(i) = c.Member
+	*s.table.Edit(i) = c.Member
 	s.cluster.Changes++
 	return Answer{}
+}
+
+// removeAll marks every member as removed, when a backup is restored.
+func (s *Members) removeAll() {
+	for i := range s.table.From(1) {
+		s.table.Edit(i).Removed = true
+	}
 }
 
 // Operate is an operator's wish about the coordinators: that one is to be removed, or that another is to lead.
@@ -78,9 +87,11 @@ type Operate struct {
 	Mirror  protocol.Mirror `msgpack:"m,omitempty"` // in place of a node, where it is about a mirror
 }
 
-// apply carries out an operator's wish about the coordinators. A leadership is handed on by the leader, after the log
+func (c *Operate) apply(s *State) Answer { return s.Members.operate(c) }
+
+// operate carries out an operator's wish about the coordinators. A leadership is handed on by the leader, after the log
 // has the wish; here it only gets its number.
-func (c *Operate) apply(s *State) Answer {
+func (s *Members) operate(c *Operate) Answer {
 	if why := s.cluster.permit(c.Request.Key, protocol.RoleAdmin, "change its members"); why != nil {
 		return refusal(why)
 	}
@@ -91,17 +102,17 @@ func (c *Operate) apply(s *State) Answer {
 		return s.setMirror(c)
 	}
 	leaving := c.Action == protocol.ActionRemove
-	i, ok := s.Members.byNode[c.Node]
+	i, ok := s.byNode[c.Node]
 	if !ok {
 		return refusal(protocol.Refuse(protocol.CodeInvalid, "no coordinator is called %s", c.Node))
 	}
-	switch m := s.Members.table.At(i); {
+	switch m := s.table.At(i); {
 	case m.Removed && !leaving:
 		return refusal(protocol.Refuse(protocol.CodeConflict, "node %s was removed; a new coordinator joins with an empty folder and a new --name", c.Node))
 	case m.Removed || m.Leaving == leaving:
 		return Answer{Existed: true}
 	}
-	s.Members.table.Edit(i).Leaving = leaving
+	s.table.Edit(i).Leaving = leaving
 	s.cluster.Changes++
 	return Answer{}
 }
@@ -137,9 +148,14 @@ func (c *SetPublishers) apply(s *State) Answer {
 	if why := s.cluster.permit(c.Request.Key, protocol.RoleAdmin, "change who publishes"); why != nil {
 		return refusal(why)
 	}
-	s.cluster.Anyone, s.cluster.Publishers = c.Anyone, sortedKeys(c.Listed)
-	s.Shares.noteListed()
+	s.setPublishers(c.Anyone, sortedKeys(c.Listed))
 	return Answer{}
+}
+
+// setPublishers records who may publish. Listed publishers are not guests, so their projects may change class.
+func (s *State) setPublishers(anyone bool, listed []task.Key) {
+	s.cluster.Anyone, s.cluster.Publishers = anyone, listed
+	s.Shares.reclassify()
 }
 
 func sortedKeys(keys []task.Key) []task.Key {
@@ -197,4 +213,25 @@ func known(c Command) error {
 		return fmt.Errorf("the cluster was raised to version %d, this program knows version %d: %w", r.Version, Newest, ErrNewer)
 	}
 	return nil
+}
+
+// setMirror has clients hear of a mirror, or not any more.
+func (s *Members) setMirror(c *Operate) Answer {
+	at := slices.IndexFunc(s.cluster.Mirrors, func(m protocol.Mirror) bool { return m.URL == c.Mirror.URL })
+	switch mirrors := slices.Clone(s.cluster.Mirrors); {
+	case c.Action == protocol.ActionForget && at < 0:
+		return refusal(protocol.Refuse(protocol.CodeNotFound, "there is no mirror at %s", c.Mirror.URL))
+	case c.Action == protocol.ActionForget:
+		s.cluster.Mirrors = slices.Delete(mirrors, at, at+1)
+	case at >= 0 && mirrors[at] == c.Mirror:
+		return Answer{Existed: true}
+	case at >= 0:
+		mirrors[at] = c.Mirror
+		s.cluster.Mirrors = mirrors
+	case len(mirrors) >= protocol.MaxMirrors:
+		return refusal(protocol.Refuse(protocol.CodeTooLarge, "there are %d mirrors already, which is all that can be", len(mirrors)))
+	default:
+		s.cluster.Mirrors = append(mirrors, c.Mirror)
+	}
+	return Answer{}
 }

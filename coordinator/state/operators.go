@@ -149,15 +149,7 @@ func (s *State) setOperators(all []protocol.Operator) {
 	for _, o := range all {
 		s.Registry.account(o.Key, o.Name) // requests of strangers do not reach the log
 	}
-	s.Shares.noteListed()
-}
-
-// noteListed files all projects and running jobs anew: admins and listed publishers are no guests.
-func (s *Shares) noteListed() {
-	s.countClasses()
-	for _, n := range s.work.active {
-		s.noteJob(n)
-	}
+	s.Shares.reclassify() // admins are not guests
 }
 
 // ChangePublishers changes the list of publishers by some accounts, whatever others have done to it meanwhile.
@@ -181,8 +173,7 @@ func (c *ChangePublishers) apply(s *State) Answer {
 	case slices.Equal(listed, s.cluster.Publishers):
 		return Answer{Existed: true}
 	}
-	s.cluster.Publishers = listed
-	s.Shares.noteListed()
+	s.setPublishers(false, listed)
 	return Answer{}
 }
 

@@ -35,7 +35,7 @@ func (s *Work) MayOvertake(a *Attempt) bool {
 	if a.State != AttemptOpen || s.registry.hosts.At(a.Host).Referee != 0 {
 		return false
 	}
-	t := s.tasks[a.Stage].tasks.At(uint64(a.Index))
+	t := s.taskAt(a.Stage, uint64(a.Index))
 	return t.State == TaskLive && t.Want == 0 && !t.Disputed && 2*int(t.Tries) < int(s.checkOf(a.Stage).MaxAttempts)
 }
 

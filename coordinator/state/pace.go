@@ -25,15 +25,22 @@ const (
 )
 
 // fail counts a failure of a host with the program of a stage.
-func (s *Trust) fail(stage task.StageID, host task.HostID) {
+func (s *reputation) fail(stage task.StageID, host task.HostID) {
 	l := s.lives.Edit(s.live(host, s.work.versionOf(stage)))
 	l.Fails = min(l.Fails+1, mostFails)
 }
 
 // succeed counts a result that was accepted.
-func (s *Trust) succeed(stage task.StageID, host task.HostID) {
+func (s *reputation) succeed(stage task.StageID, host task.HostID) {
 	if place := s.lifeOf(host, s.work.versionOf(stage)); s.lives.At(place).Fails > 0 {
 		s.lives.Edit(place).Fails--
+	}
+}
+
+// pace counts a task that a host was given, if its failures have slowed it down.
+func (s *reputation) pace(stage task.StageID, host task.HostID) {
+	if life := s.lifeOf(host, s.work.versionOf(stage)); s.lives.At(life).Fails > 0 {
+		s.lives.Edit(life).take(s.cluster.Now, s.registry.hosts.At(host).Facts.Cores)
 	}
 }
 
@@ -64,7 +71,7 @@ func (l *Life) room(now task.Millis, cores uint16) int {
 	return int(1 + (free-1)/pause)
 }
 
-// Room is how many tasks of a stage's program a host may be given at a time.
-func (s *Trust) Room(stage task.StageID, host task.HostID, now task.Millis) int {
+// Room returns how many tasks of a stage's program a host may be given at a time.
+func (s *reputation) Room(stage task.StageID, host task.HostID, now task.Millis) int {
 	return s.lives.At(s.lifeOf(host, s.work.versionOf(stage))).room(now, s.registry.hosts.At(host).Facts.Cores)
 }

@@ -1,8 +1,6 @@
 package state
 
 import (
-	"slices"
-
 	"github.com/sheafgrid/sheaf/protocol"
 	"github.com/sheafgrid/sheaf/task"
 	"github.com/sheafgrid/sheaf/validation"
@@ -21,7 +19,7 @@ func (s *Registry) setFacts(id task.HostID, f *protocol.HostFacts) {
 	if h.Facts.Class() != f.Class() {
 		h.Changed = s.cluster.Now
 	}
-	s.shares.holdings.move(h, f.Region, s.shares.today())
+	s.holdings.move(h, f.Region, s.cluster.today())
 	s.roster.setActive(id, h, false)
 	s.roster.setOnline(id, h, false)
 	h.Facts = *f
@@ -72,7 +70,7 @@ const mostRepeated = 12
 
 // MayHave reports whether a task waits for an attempt that a host may make.
 func (s *Work) MayHave(stage task.StageID, i uint64, host task.HostID) bool {
-	t := s.tasks[stage].tasks.At(i)
+	t := s.taskAt(stage, i)
 	if s.registry.hosts.At(host).Referee != 0 {
 		return t.State == TaskLive && t.Want > 0 && t.Disputed && s.trust.awaitsReferee(stage, i, host)
 	}
@@ -122,7 +120,7 @@ func (s *State) Lands(stage task.StageID, i uint64, country task.Region) (here, 
 
 // Inland reports whether half of a stage's audits were decided within one country each, so that the next one had better
 // not be. It has a bound.
-func (s *Trust) Inland(stage task.StageID) bool {
+func (s *auditor) Inland(stage task.StageID) bool {
 	b := s.boundOf(stage)
 	return b != nil && 2*b.Inland >= max(b.Checked, 1)
 }
@@ -146,25 +144,4 @@ func (s *Trust) countInland(stage task.StageID, t *Task) {
 	if !abroad {
 		b.Inland++
 	}
-}
-
-// setMirror has clients hear of a mirror, or not any more.
-func (s *State) setMirror(c *Operate) Answer {
-	at := slices.IndexFunc(s.cluster.Mirrors, func(m protocol.Mirror) bool { return m.URL == c.Mirror.URL })
-	switch mirrors := slices.Clone(s.cluster.Mirrors); {
-	case c.Action == protocol.ActionForget && at < 0:
-		return refusal(protocol.Refuse(protocol.CodeNotFound, "there is no mirror at %s", c.Mirror.URL))
-	case c.Action == protocol.ActionForget:
-		s.cluster.Mirrors = slices.Delete(mirrors, at, at+1)
-	case at >= 0 && mirrors[at] == c.Mirror:
-		return Answer{Existed: true}
-	case at >= 0:
-		mirrors[at] = c.Mirror
-		s.cluster.Mirrors = mirrors
-	case len(mirrors) >= protocol.MaxMirrors:
-		return refusal(protocol.Refuse(protocol.CodeTooLarge, "there are %d mirrors already, which is all that can be", len(mirrors)))
-	default:
-		s.cluster.Mirrors = append(mirrors, c.Mirror)
-	}
-	return Answer{}
 }

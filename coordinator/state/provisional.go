@@ -20,9 +20,9 @@ func (j *Job) ShowsProvisional() bool { return j.Rules >= provisionalSince && j.
 // disclosed reports whether the publisher can read a result of a task that has a record, or could at some time.
 func (s *Work) disclosed(stage task.StageID, i uint64) bool {
 	st := s.stages.At(stage)
-	known := s.tasks[stage].tasks.At(i).State == TaskAccepted
+	known := s.taskAt(stage, i).State == TaskAccepted
 	if st.Bound != 0 { // where a verdict may be taken back
-		x := s.tasks[stage].audits.At(i)
+		x := s.trust.auditAt(stage, i)
 		known = x.Disclosed || x.Settled
 	}
 	return known && s.jobs.At(st.Job).ShowsProvisional()
@@ -30,13 +30,13 @@ func (s *Work) disclosed(stage task.StageID, i uint64) bool {
 
 // couldCopy reports whether an account may know the result of a task without computing it.
 func (s *Work) couldCopy(stage task.StageID, i uint64, account task.AccountID) bool {
-	return account == s.jobs.At(s.stages.At(stage).Job).Account && s.disclosed(stage, i)
+	return account == s.jobOf(stage).Account && s.disclosed(stage, i)
 }
 
 // disclose lets the publisher read a result that was accepted at a stage with a bound. It may have to be checked later,
 // so it stays hidden where the publisher's machines may be the only ones left for that.
 func (s *Trust) disclose(stage task.StageID, i uint64) {
-	j := s.work.jobs.At(s.work.stages.At(stage).Job)
+	j := s.work.jobOf(stage)
 	if j.ShowsProvisional() && (s.dispensable(j.Account) || s.work.returnedBy(stage, i, j.Account)) {
 		s.work.tasks[stage].audits.Edit(i).Disclosed = true
 	}
@@ -61,7 +61,7 @@ func (s *Work) returnedBy(stage task.StageID, i uint64, account task.AccountID) 
 
 // provisional reports whether a task has a verdict that its publisher may read, and nobody else.
 func (s *Work) provisional(stage task.StageID, i uint64) bool {
-	j := s.jobs.At(s.stages.At(stage).Job)
+	j := s.jobOf(stage)
 	t, ok := s.task(stage, i)
 	switch {
 	case !ok || t.State == TaskLive || !j.ShowsProvisional() || s.taskReleased(stage, i):

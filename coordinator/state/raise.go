@@ -26,7 +26,7 @@ type Redraw struct {
 const redrawn = 16
 
 // NextRedraw finds a stage, from a number on, with lots to be held against a raised rate.
-func (s *Trust) NextRedraw(from task.StageID) (task.StageID, bool) {
+func (s *auditor) NextRedraw(from task.StageID) (task.StageID, bool) {
 	return s.redraw.Next(from)
 }
 
@@ -41,23 +41,28 @@ func (s *Trust) MayRaise(stage task.StageID) bool {
 // and cost nothing more.
 const raisesPerJob = 5
 
-// apply raises rates, if the gate is shut: one by one step while results are still to come, which help, too; at the end
-// of the stage all that it takes, so that a job does not end in many small rounds.
 func (c *Raise) apply(s *State) (_ Answer) {
-	if !s.Work.stages.Names(c.Stage) || !s.Trust.MayRaise(c.Stage) || !s.Trust.areDue(c.Stage, c.Chunks) {
+	s.Trust.raise(c)
+	return
+}
+
+// raise raises rates, if the gate is shut: one by one step while results are still to come, which help, too; at the end
+// of the stage all that it takes, so that a job does not end in many small rounds.
+func (s *Trust) raise(c *Raise) {
+	if !s.work.stages.Names(c.Stage) || !s.MayRaise(c.Stage) || !s.areDue(c.Stage, c.Chunks) {
 		return
 	}
-	back := s.Trust.backlog(c.Stage)
-	b, st := s.Trust.editBound(c.Stage), s.Work.stages.At(c.Stage)
-	e := s.Trust.newEstimate(c.Stage, c.Chunks)
+	back := s.backlog(c.Stage)
+	b, st := s.editBound(c.Stage), s.work.stages.At(c.Stage)
+	e := s.newEstimate(c.Stage, c.Chunks)
 	now := e.gate(&validation.Rates{})
-	if now.Open() || now.Waits(s.Trust.Few(c.Stage)) && !s.Work.Idle(c.Stage) {
+	if now.Open() || now.Waits(s.Few(c.Stage)) && !s.work.Idle(c.Stage) {
 		return
 	}
 	b.Hold = b.Results + min(st.Count, window)/raisesPerJob
 	most := uint64(1)
 	if st.Cursor == st.Count {
-		most = max(most, raiseWork/(1+uint64(s.Work.tasks[c.Stage].cases.Len())))
+		most = max(most, raiseWork/(1+uint64(s.work.tasks[c.Stage].cases.Len())))
 	}
 	least := validation.Rates{}
 	for n := uint64(0); n < most && !now.Open(); n++ {
@@ -67,7 +72,7 @@ func (c *Raise) apply(s *State) (_ Answer) {
 		}
 		least, now = best, e.gate(&best)
 	}
-	if least == (validation.Rates{}) && s.Work.Idle(c.Stage) {
+	if least == (validation.Rates{}) && s.work.Idle(c.Stage) {
 		least = back.all()
 	}
 	if least == (validation.Rates{}) {
@@ -79,14 +84,13 @@ func (c *Raise) apply(s *State) (_ Answer) {
 		least[best] = validation.Always
 	}
 	b.Least = least
-	cases := &s.Work.tasks[c.Stage].cases
+	cases := &s.work.tasks[c.Stage].cases
 	for i := range cases.Len() {
 		k := cases.Edit(i)
 		k.Wrongs = raised(k.Wrongs, &least)
 	}
-	b.Redraw = s.Work.index[c.Stage].first + 1
-	s.Trust.redraw.Put(c.Stage, true)
-	return
+	b.Redraw = s.work.index[c.Stage].first + 1
+	s.redraw.Put(c.Stage, true)
 }
 
 // raiseWork bounds what one command looks at to find the rates that it takes, in cases.
@@ -177,7 +181,7 @@ const mostDepth = 4
 // wrong ones; -1 where there is none.
 func (e *estimate) deepen(b *Bound, back *backlog) (best int) {
 	d := b.Steering.Detection(b.Agreement.Rate())
-	hosts := e.trust.registry.versions.At(e.trust.work.versionOf(e.stage)).Fleet.hosts()
+	hosts := e.registry.versions.At(e.work.versionOf(e.stage)).Fleet.hosts()
 	best = -1
 	var most validation.Results
 	for i, n := range back.results {
@@ -194,24 +198,28 @@ func (e *estimate) deepen(b *Bound, back *backlog) (best int) {
 	return best
 }
 
-// apply holds the lots of the next chunks against the raised rate.
 func (c *Redraw) apply(s *State) (_ Answer) {
-	if !s.Work.stages.Names(c.Stage) || s.Trust.boundOf(c.Stage) == nil {
+	s.Trust.drawAgain(c)
+	return
+}
+
+// drawAgain holds the lots of the next chunks against the raised rate.
+func (s *Trust) drawAgain(c *Redraw) {
+	if !s.work.stages.Names(c.Stage) || s.boundOf(c.Stage) == nil {
 		return
 	}
-	b, chunks := s.Trust.editBound(c.Stage), &s.Work.tasks[c.Stage].chunks
+	b, chunks := s.editBound(c.Stage), &s.work.tasks[c.Stage].chunks
 	for n := 0; b.Redraw != 0 && n < redrawn; n++ {
 		chunk := b.Redraw - 1
 		if b.Redraw++; chunk >= chunks.Len() {
 			b.Redraw = 0
-			s.Trust.redraw.Put(c.Stage, false)
+			s.redraw.Put(c.Stage, false)
 			return
 		}
 		if !chunks.At(chunk).Released {
-			s.Trust.redrawChunk(c.Stage, chunk, b)
+			s.redrawChunk(c.Stage, chunk, b)
 		}
 	}
-	return
 }
 
 func (s *Trust) redrawChunk(stage task.StageID, chunk uint64, b *Bound) {
@@ -232,7 +240,7 @@ func (s *Trust) redrawChunk(stage task.StageID, chunk uint64, b *Bound) {
 }
 
 // steer looks at the rates for the results to come, now and then.
-func (s *Trust) steer(stage task.StageID) {
+func (s *auditor) steer(stage task.StageID) {
 	b, st := s.boundOf(stage), s.work.stages.At(stage)
 	if b.Results < b.Step {
 		return

@@ -36,12 +36,6 @@ func (s *Registry) refereeFor(c *Enrol) (task.ProjectID, *protocol.Error) {
 	return id, nil
 }
 
-// addReferee makes a host one of those that a project's disputes wait for.
-func (s *Registry) addReferee(project task.ProjectID, host task.HostID) {
-	p := s.projects.Edit(project)
-	p.Referees = append(slices.Clone(p.Referees[max(0, len(p.Referees)+1-mostReferees):]), host)
-}
-
 // settles reports whether a host is a referee for a job's project.
 func (s *Trust) settles(host task.HostID, job task.JobNumber) bool {
 	h := s.registry.hosts.At(host)
@@ -132,15 +126,14 @@ func (s *Trust) awaitsReferee(stage task.StageID, i uint64, host task.HostID) bo
 
 // refer makes a task wait for a referee's ruling.
 func (s *Trust) refer(stage task.StageID, i uint64) {
-	s.reopen(stage, i)
-	t := s.work.tasks[stage].tasks.Edit(i)
-	t.Disputed, t.Want = true, 1
-	for _, a := range s.work.attempts.of(t) {
+	s.work.reopen(stage, i)
+	want := uint8(1)
+	for _, a := range s.work.attemptsAt(stage, i) {
 		if a.State == AttemptOpen && s.awaitsReferee(stage, i, a.Host) {
-			t.Want = 0
+			want = 0
 		}
 	}
-	s.work.noteTask(stage, i, t)
+	s.work.want(stage, i, want, true)
 }
 
 // Disputed are the results in force at a task, if hosts with the processor of a referee that was given the task
@@ -167,8 +160,8 @@ func (s *Trust) Disputed(attempt task.AttemptID) (results []task.AttemptID) {
 }
 
 // refuted reports whether an attempt at a released task was shown to be wrong by a referee that left no result, and is.
-func (s *Trust) refuted(slot uint32, a *Attempt) bool {
-	t := s.work.tasks[a.Stage].tasks.At(uint64(a.Index))
+func (s *ballots) refuted(slot uint32, a *Attempt) bool {
+	t := s.work.taskAt(a.Stage, uint64(a.Index))
 	return a.State == AttemptVoid && s.votes.Of(slot).Refuted && t.State == TaskAccepted && !s.vote(slot).Agrees(s.vote(t.Accepted), s.work.SpreadOf(a.Stage))
 }
 
@@ -179,7 +172,7 @@ func (s *Trust) refute(slot uint32, wrong []task.AttemptID) protocol.Ack {
 	if a.State != AttemptOpen || !s.HasBound(a.Stage) || !s.settles(a.Host, s.work.stages.At(a.Stage).Job) {
 		return s.work.giveBack(slot, protocol.FailureProgram, protocol.AckRefused)
 	}
-	first := s.work.tasks[a.Stage].audits.At(uint64(a.Index)).First
+	first := s.auditAt(a.Stage, uint64(a.Index)).First
 	checked, agreed := s.checkedFirst(a.Stage, uint64(a.Index))
 	for _, id := range wrong {
 		if k, other := s.work.attempts.find(id); other != nil && other.Stage == a.Stage && other.Index == a.Index && s.inForce(k, other) {
@@ -208,6 +201,16 @@ func (s *Registry) errsOn(version task.VersionID, host task.HostID) bool {
 	return len(erring) > 0 && slices.Contains(erring, s.processor(host))
 }
 
+// addErring records that a program gives wrong results on a kind of CPU, and reports whether that is new.
+func (s *Registry) addErring(version task.VersionID, processor string) bool {
+	v := s.versions.Edit(version)
+	if slices.Contains(v.Erring, processor) {
+		return false
+	}
+	v.Erring = append(slices.Clone(v.Erring), processor)
+	return true
+}
+
 // reproduced reports whether a referee with the same processor as a host found the same at a task.
 func (s *Trust) reproduced(slot uint32) bool {
 	a := s.work.attempts.At(slot)
@@ -221,9 +224,8 @@ func (s *Trust) reproduced(slot uint32) bool {
 
 // excuse takes a wrong result out that is the engine's fault.
 func (s *Trust) excuse(slot uint32) {
-	a := s.work.attempts.Edit(slot)
-	a.State = AttemptVoid
-	s.work.tasks[a.Stage].tasks.Edit(uint64(a.Index)).Reported--
+	s.work.void(slot)
+	a := s.work.attempts.At(slot)
 	s.distrust(s.work.versionOf(a.Stage), s.registry.processor(a.Host))
 	if life := s.votes.Of(slot).Life; life != 0 {
 		s.votes.Edit(slot).Resolved = true
@@ -235,12 +237,10 @@ func (s *Trust) excuse(slot uint32) {
 
 // distrust takes a program from a kind of processor. The lives of all such hosts with it end, as if each had been found
 // out, but without a strike.
-func (s *Trust) distrust(version task.VersionID, processor string) {
-	v := s.registry.versions.Edit(version)
-	if slices.Contains(v.Erring, processor) {
+func (s *reputation) distrust(version task.VersionID, processor string) {
+	if !s.registry.addErring(version, processor) {
 		return
 	}
-	v.Erring = append(slices.Clone(v.Erring), processor)
 	for i, l := range s.lives.From(1) {
 		if l.Version == version && l.State != LifeOver && s.registry.processor(l.Host) == processor {
 			s.endLife(i)
@@ -250,6 +250,5 @@ func (s *Trust) distrust(version task.VersionID, processor string) {
 
 // NextDisputed finds the first stage, from one on, with tasks that wait for a referee.
 func (s *Trust) NextDisputed(from task.StageID) (task.StageID, bool) {
-	stage, ok := s.disputed.Next(from)
-	return stage, ok
+	return s.work.disputed.Next(from)
 }

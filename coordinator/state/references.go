@@ -152,8 +152,8 @@ func (s *State) KeptParts(stage task.StageID, from, to uint64, fn func(Part)) (m
 }
 
 // eachPart calls fn for what was sealed of a chunk and kept; late tasks come last.
-func (s *Work) eachPart(stage task.StageID, c uint64, fn func(Part)) {
-	k, size := s.tasks[stage].chunks.At(c), s.sizeOf(stage, c)
+func (s *taskTable) eachPart(stage task.StageID, c uint64, fn func(Part)) {
+	k, size := s.chunkAt(stage, c), s.sizeOf(stage, c)
 	var late []uint16
 	if o := s.overflowed(stage, c); o != nil {
 		if late = o.Late; o.Sealed {

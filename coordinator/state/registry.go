@@ -2,6 +2,7 @@ package state
 
 import (
 	"fmt"
+	"slices"
 
 	"github.com/sheafgrid/sheaf/coordinator/state/pages"
 	"github.com/sheafgrid/sheaf/protocol"
@@ -25,6 +26,7 @@ type Registry struct {
 	appOf     map[appKey]task.AppID
 	versionOf map[versionKey]task.VersionID
 	roster    roster
+	holdings  holdings // what accounts and countries have of the fleet
 }
 
 type appKey struct {
@@ -52,8 +54,7 @@ func (s *Registry) rebuild() {
 		s.roster.listed.Put(i, a.Listed != "")
 	}
 	for i, h := range s.hosts.From(1) {
-		s.hostOf[h.Key] = i
-		s.roster.enrol(i, h)
+		s.indexHost(i, h)
 	}
 	for i, p := range s.projects.From(1) {
 		s.projectOf[p.Name] = i
@@ -84,21 +85,14 @@ func (c *Enrol) apply(s *State) Answer {
 		return refusal(err)
 	}
 	if id, ok := s.Registry.hostOf[c.Request.Key]; ok {
-		h := s.Registry.hosts.Edit(id)
+		h := s.Host(id)
 		if owner := s.Registry.accounts.At(h.Account); owner.Key != c.Account {
 			return refusal(protocol.Refuse(protocol.CodeConflict, "this host is enrolled under another account (%s); use a new data folder for this one", owner.Key))
 		}
 		if h.Referee != project {
 			return refusal(protocol.Refuse(protocol.CodeConflict, "this host is enrolled already, and a referee is one from the beginning, and for one project; use a new data folder for this one"))
 		}
-		h.Name = c.HostName
-		s.Registry.setSeen(id, s.cluster.Now)
-		if c.HostName == "" && c.AccountName == "" {
-			h.Name = namelessHost(h.Key)
-			s.Registry.accounts.Edit(h.Account).Name = nameless(c.Account)
-			s.Registry.setListing(h.Account, "", "")
-		}
-		s.Registry.setFacts(id, &c.Facts)
+		s.Registry.enrolAgain(id, c)
 		return Answer{Existed: true}
 	}
 	if _, ok := s.Registry.accountOf[c.Request.Key]; ok || c.Request.Key == c.Account {
@@ -108,19 +102,51 @@ func (c *Enrol) apply(s *State) Answer {
 		return refusal(why)
 	}
 	account := s.Registry.account(c.Account, c.AccountName)
-	id := s.Registry.hosts.Append(Host{
-		Key: c.Request.Key, Account: account, Name: c.HostName,
-		Created: s.cluster.Now, Seen: s.cluster.Now, Leapt: s.Registry.leapt(), Facts: c.Facts, Referee: project,
-	})
-	if project != 0 {
-		s.Registry.addReferee(project, id)
-	}
-	s.Registry.hostOf[c.Request.Key] = id
-	s.Registry.roster.enrol(id, s.Registry.hosts.At(id))
-	s.Boinc.adopt(account, id)
-	s.Work.held = append(s.Work.held, nil)
-	s.Shares.holdings.file(s.Registry.hosts.At(id), s.Shares.today())
+	s.Boinc.adopt(account, s.Registry.addHost(c, account, project))
+	s.Work.addHost()
 	return Answer{}
+}
+
+// addHost records a new host. A referee joins those that its project's disputes wait for.
+func (s *Registry) addHost(c *Enrol, account task.AccountID, referee task.ProjectID) task.HostID {
+	id := s.hosts.Append(Host{
+		Key: c.Request.Key, Account: account, Name: c.HostName,
+		Created: s.cluster.Now, Seen: s.cluster.Now, Leapt: s.leapt(), Facts: c.Facts, Referee: referee,
+	})
+	if referee != 0 {
+		p := s.projects.Edit(referee)
+		p.Referees = append(slices.Clone(p.Referees[max(0, len(p.Referees)+1-mostReferees):]), id)
+	}
+	s.indexHost(id, s.hosts.At(id))
+	return id
+}
+
+func (s *Registry) indexHost(id task.HostID, h *Host) {
+	s.hostOf[h.Key] = id
+	s.roster.enrol(id, h)
+	s.holdings.file(h, s.cluster.today())
+}
+
+// enrolAgain renews a known host's name and facts.
+func (s *Registry) enrolAgain(id task.HostID, c *Enrol) {
+	h := s.hosts.Edit(id)
+	h.Name = c.HostName
+	s.setSeen(id, s.cluster.Now)
+	if c.HostName == "" && c.AccountName == "" {
+		s.eraseHostName(id)
+		s.eraseName(h.Account)
+	}
+	s.setFacts(id, &c.Facts)
+}
+
+// recordContact records that a host called, and what it said about itself.
+func (s *Registry) recordContact(id task.HostID, c *Exchange) {
+	s.setSeen(id, s.cluster.Now)
+	if c.Facts != nil {
+		s.setFacts(id, c.Facts)
+		h := s.hosts.Edit(id)
+		h.Network, h.Grams = c.Network, c.Grams
+	}
 }
 
 // account is the account of a key, made when it is new.
@@ -134,7 +160,19 @@ func (s *Registry) account(key task.Key, name string) task.AccountID {
 // nameless is what an account is called that has no name.
 func nameless(key task.Key) string { return fmt.Sprintf("account-%x", key[:4]) }
 
-func namelessHost(key task.Key) string { return fmt.Sprintf("host-%x", key[:4]) }
+func (s *Registry) rename(id task.AccountID, name string) { s.accounts.Edit(id).Name = name }
+
+// eraseName makes an account anonymous, and takes it off the list of volunteers.
+func (s *Registry) eraseName(id task.AccountID) {
+	s.rename(id, nameless(s.accounts.At(id).Key))
+	s.setListing(id, "", "")
+}
+
+// eraseHostName replaces a host's name with the start of its key.
+func (s *Registry) eraseHostName(id task.HostID) {
+	h := s.hosts.Edit(id)
+	h.Name = fmt.Sprintf("host-%x", h.Key[:4])
+}
 
 func (s *Registry) newAccount(key task.Key, name string) task.AccountID {
 	if name == "" {
@@ -152,14 +190,16 @@ type Appear struct {
 	Team    string `msgpack:"t,omitempty"`
 }
 
-// apply puts an account among the volunteers, or takes it off the list, its team included. Nobody is listed who did not
+func (c *Appear) apply(s *State) Answer { return s.Registry.appear(c) }
+
+// appear puts an account among the volunteers, or takes it off the list, its team included. Nobody is listed who did not
 // ask for it.
-func (c *Appear) apply(s *State) Answer {
-	id, ok := s.Registry.accountOf[c.Request.Key]
+func (s *Registry) appear(c *Appear) Answer {
+	id, ok := s.accountOf[c.Request.Key]
 	if !ok {
 		return refusal(protocol.Refuse(protocol.CodeUnknownKey, "account %s is not known here; it is once it has a machine or a project", c.Request.Key))
 	}
-	if why := s.Registry.AccountBanned(c.Request.Key, s.cluster.Now); why != nil && c.Name != "" {
+	if why := s.AccountBanned(c.Request.Key, s.cluster.Now); why != nil && c.Name != "" {
 		return refusal(why)
 	}
 	if c.Team != "" {
@@ -170,10 +210,10 @@ func (c *Appear) apply(s *State) Answer {
 			return refusal(protocol.Refuse(protocol.CodeInvalid, "the team %s cannot list an account without a name", c.Team))
 		}
 	}
-	if a := s.Registry.accounts.At(id); a.Listed == c.Name && a.Team == c.Team {
+	if a := s.accounts.At(id); a.Listed == c.Name && a.Team == c.Team {
 		return Answer{Existed: true}
 	}
-	s.Registry.setListing(id, c.Name, c.Team)
+	s.setListing(id, c.Name, c.Team)
 	return Answer{}
 }
 
@@ -186,41 +226,42 @@ type CreateProject struct {
 	Describe    bool   `msgpack:"u,omitempty"` // a project of the sender's that is there gets the description, too
 }
 
-// apply makes a project of the sender's. Making it again changes nothing but the description, where that is asked for;
+func (c *CreateProject) apply(s *State) Answer { return s.Registry.createProject(c) }
+
+// createProject makes a project of the sender's. Making it again changes nothing but the description, where that is asked for;
 // a name that is somebody else's is refused.
-func (c *CreateProject) apply(s *State) Answer {
+func (s *Registry) createProject(c *CreateProject) Answer {
 	if err := task.CheckHandle(c.Name); err != nil {
 		return refusal(protocol.Refuse(protocol.CodeInvalid, "project: %v", err))
 	}
-	if id, ok := s.Registry.projectOf[c.Name]; ok {
-		p := s.Registry.projects.At(id)
-		if s.Registry.accounts.At(p.Owner).Key != c.Request.Key {
+	if id, ok := s.projectOf[c.Name]; ok {
+		p := s.projects.At(id)
+		if s.accounts.At(p.Owner).Key != c.Request.Key {
 			return refusal(protocol.Refuse(protocol.CodeConflict, "the project %q belongs to another account; choose another name", c.Name))
 		}
 		if c.Describe && p.Description != c.Description {
-			if _, err := s.Registry.ownProject(c.Request.Key, c.Name); err != nil { // who may not publish any more may not write here either
+			if _, err := s.ownProject(c.Request.Key, c.Name); err != nil { // who may not publish any more may not write here either
 				return refusal(err)
 			}
-			s.Registry.projects.Edit(id).Description = c.Description
+			s.projects.Edit(id).Description = c.Description
 		}
 		return Answer{Existed: true}
 	}
-	if why := s.Registry.AccountBanned(c.Request.Key, s.cluster.Now); why != nil {
+	if why := s.AccountBanned(c.Request.Key, s.cluster.Now); why != nil {
 		return refusal(why)
 	}
-	if !s.Registry.mayPublish(c.Request.Key) {
+	if !s.mayPublish(c.Request.Key) {
 		return refusal(protocol.Refuse(protocol.CodeNotAllowed, "this cluster lists who may publish, and account %s is not on the list; ask its operator", c.Request.Key))
 	}
-	if _, host := s.Registry.hostOf[c.Request.Key]; host {
+	if _, host := s.hostOf[c.Request.Key]; host {
 		return refusal(protocol.Refuse(protocol.CodeConflict, "key %s is a host's; a project belongs to an account, which has a key of its own", c.Request.Key))
 	}
-	owner := s.Registry.account(c.Request.Key, c.AccountName)
-	id := s.Registry.projects.Append(Project{
+	owner := s.account(c.Request.Key, c.AccountName)
+	id := s.projects.Append(Project{
 		Name: c.Name, Description: c.Description, Owner: owner, Created: s.cluster.Now,
 	})
-	s.Registry.projectOf[c.Name] = id
-	s.Work.projectOpen = append(s.Work.projectOpen, 0)
-	s.Shares.countClass(id)
+	s.projectOf[c.Name] = id
+	s.shares.countClass(id)
 	return Answer{}
 }
 
@@ -237,9 +278,11 @@ type Publish struct {
 	Image bool `msgpack:"i,omitempty" since:"2"`
 }
 
-// apply adds a build of an app, and the app when it is new.
-func (c *Publish) apply(s *State) Answer {
-	project, err := s.Registry.ownProject(c.Request.Key, c.Project)
+func (c *Publish) apply(s *State) Answer { return s.Registry.publish(c) }
+
+// publish adds a build of an app, and the app when it is new.
+func (s *Registry) publish(c *Publish) Answer {
+	project, err := s.ownProject(c.Request.Key, c.Project)
 	if err != nil {
 		return refusal(err)
 	}
@@ -247,23 +290,23 @@ func (c *Publish) apply(s *State) Answer {
 		return refusal(protocol.Refuse(protocol.CodeInvalid, "app: %v", err))
 	}
 	appKey := appKey{project, c.App}
-	app, ok := s.Registry.appOf[appKey]
+	app, ok := s.appOf[appKey]
 	versionKey := versionKey{project, c.Program, c.Meter}
-	if id, known := s.Registry.versionOf[versionKey]; known {
+	if id, known := s.versionOf[versionKey]; known {
 		// A job names a program, not an app: it must be clear which one it is.
-		if of := s.Registry.versions.At(id).App; of != app {
-			return refusal(protocol.Refuse(protocol.CodeConflict, "the program %s is published as app %q of project %q already; publish it under that name", c.Program.Short(), s.Registry.apps.At(of).Name, c.Project))
+		if of := s.versions.At(id).App; of != app {
+			return refusal(protocol.Refuse(protocol.CodeConflict, "the program %s is published as app %q of project %q already; publish it under that name", c.Program.Short(), s.apps.At(of).Name, c.Project))
 		}
 		return Answer{Existed: true}
 	}
 	if !ok {
-		app = s.Registry.apps.Append(App{Project: project, Name: c.App})
-		s.Registry.appOf[appKey] = app
+		app = s.apps.Append(App{Project: project, Name: c.App})
+		s.appOf[appKey] = app
 	}
-	s.Registry.versionOf[versionKey] = s.Registry.versions.Append(Version{
+	s.versionOf[versionKey] = s.versions.Append(Version{
 		App: app, Program: c.Program, Meter: c.Meter, Signature: c.Signature, Published: s.cluster.Now,
 	})
-	s.Registry.announceVersion(c)
+	s.announceVersion(c)
 	return Answer{}
 }
 

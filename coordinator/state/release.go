@@ -29,11 +29,11 @@ func (c *Release) apply(s *State) (_ Answer) {
 }
 
 // decidedAll reports whether a chunk is only to be released: every task of it has its verdict.
-func (s *Work) decidedAll(stage task.StageID, c uint64) bool {
-	if !s.hasChunk(stage, c) || s.jobs.At(s.stages.At(stage).Job).State != JobRunning {
+func (s *taskTable) decidedAll(stage task.StageID, c uint64) bool {
+	if !s.hasChunk(stage, c) || s.jobOf(stage).State != JobRunning {
 		return false
 	}
-	chunk := s.tasks[stage].chunks.At(c)
+	chunk := s.chunkAt(stage, c)
 	return !chunk.Released && uint64(chunk.Decided) == s.sizeOf(stage, c)
 }
 
@@ -59,7 +59,7 @@ func (s *Work) releaseChunk(stage task.StageID, c uint64) {
 	chunk := tables.chunks.Edit(c)
 	chunk.Released, chunk.Root = true, root
 	s.stages.Edit(stage).Released++
-	s.noteChunk(stage, c)
+	s.indexChunk(stage, c)
 	s.finishStage(stage)
 	s.announceRelease(stage, c)
 	if job := s.stages.At(stage).Job; s.jobs.At(job).State == JobDone {
@@ -89,14 +89,14 @@ func (s *Work) releaseTasks(stage task.StageID, c uint64, among func(i uint64) b
 }
 
 // leaves gives what the result tree says of the tasks of a chunk, each until the next is asked for.
-func (s *Work) leaves(stage task.StageID, c uint64) func(i uint64) []byte {
+func (s *taskTable) leaves(stage task.StageID, c uint64) func(i uint64) []byte {
 	room := make([]byte, 0, task.LeafSize)
 	return func(i uint64) []byte { return s.appendLeaf(room, stage, c*ChunkTasks+i) }
 }
 
 // appendLeaf appends what the result tree says of a decided task.
-func (s *Work) appendLeaf(b []byte, stage task.StageID, i uint64) []byte {
-	t := s.tasks[stage].tasks.At(i)
+func (s *taskTable) appendLeaf(b []byte, stage task.StageID, i uint64) []byte {
+	t := s.taskAt(stage, i)
 	if t.State == TaskFailed {
 		return append(b, task.FailedLeaf(i)...)
 	}
@@ -108,25 +108,21 @@ func (s *Work) appendLeaf(b []byte, stage task.StageID, i uint64) []byte {
 }
 
 func (s *Work) releaseTask(stage task.StageID, i uint64, job task.JobNumber) {
-	if t := s.tasks[stage].tasks.At(i); t.Ripe { // a result came late that nobody has compared yet, and nobody will
-		t = s.tasks[stage].tasks.Edit(i)
-		t.Ripe = false
-		s.noteTask(stage, i, t)
+	if s.taskAt(stage, i).Ripe { // a result came late that nobody has compared yet, and nobody will
+		s.setRipe(stage, i, false)
 	}
+	project := s.jobs.At(job).Project
 	for slot, a := range s.attemptsAt(stage, i) {
 		switch a.State {
 		case AttemptValid:
-			h := s.registry.hosts.Edit(a.Host)
-			h.Valid++
-			s.shares.holdings.add(h, heldDecisions, 1)
-			s.earn(a, job)
+			s.registry.countReleased(a, project)
 		case AttemptWrong:
-			s.registry.hosts.Edit(a.Host).Wrong++
+			s.registry.countReleased(a, project)
 			s.trust.announceVerdict(a)
 		case AttemptVoid:
 			if s.trust.refuted(slot, a) {
 				s.jobs.Edit(job).Wrong++
-				s.registry.hosts.Edit(a.Host).Wrong++
+				s.registry.countReleased(a, project)
 				s.trust.announceVerdict(a)
 			}
 		case AttemptOpen:
@@ -160,71 +156,46 @@ type Overflow struct {
 	Chunk uint64       `msgpack:"c"`
 }
 
-// apply releases a chunk without its late tasks, those few that have no verdict yet, so that they do not keep the
+func (c *Overflow) apply(s *State) (_ Answer) {
+	s.Work.releaseEarly(c)
+	return
+}
+
+// releaseEarly releases a chunk without its late tasks, those few that have no verdict yet, so that they do not keep the
 // records of all the others. They stay in the table of tasks and go on like any other task there: nothing that hands
 // out, reports, expires or judges knows a difference. What the chunk's root needs of the others is kept as a pruned
 // tree. Which chunk is worth it, and when, is the leader's to say.
-func (c *Overflow) apply(s *State) (_ Answer) {
-	if !s.Work.hasChunk(c.Stage, c.Chunk) || !s.Work.mayOverflow(c.Stage, c.Chunk) {
+func (s *Work) releaseEarly(c *Overflow) {
+	if !s.hasChunk(c.Stage, c.Chunk) || !s.mayOverflow(c.Stage, c.Chunk) {
 		return
 	}
-	tables, first, size := s.Work.tasks[c.Stage], c.Chunk*ChunkTasks, s.Work.sizeOf(c.Stage, c.Chunk)
+	tables, first, size := s.tasks[c.Stage], c.Chunk*ChunkTasks, s.sizeOf(c.Stage, c.Chunk)
 	o := Overflowed{Stage: c.Stage, Chunk: c.Chunk}
 	for i := range size {
 		if tables.tasks.At(first+i).State == TaskLive {
 			o.Late = append(o.Late, uint16(i))
 		}
 	}
-	o.Hashes = task.Prune(size, o.Late, s.Work.leaves(c.Stage, c.Chunk))
-	tables.chunks.Edit(c.Chunk).Overflow = s.Work.overflow.Append(o)
-	s.Work.releaseTasks(c.Stage, c.Chunk, func(i uint64) bool { return !o.isLate(i) })
-	s.Work.index[c.Stage].early += size - uint64(len(o.Late))
-	s.Work.noteChunk(c.Stage, c.Chunk)
-	s.Work.announceRelease(c.Stage, c.Chunk)
-	return
+	o.Hashes = task.Prune(size, o.Late, s.leaves(c.Stage, c.Chunk))
+	tables.chunks.Edit(c.Chunk).Overflow = s.overflow.Append(o)
+	s.releaseTasks(c.Stage, c.Chunk, func(i uint64) bool { return !o.isLate(i) })
+	s.index[c.Stage].early += size - uint64(len(o.Late))
+	s.indexChunk(c.Stage, c.Chunk)
+	s.announceRelease(c.Stage, c.Chunk)
 }
 
 // mayOverflow reports whether a chunk can be released without some tasks: all of it has been begun, and few tasks are
 // undecided, but not all. With a bound on wrong results the verdicts of a chunk stand and fall together.
-func (s *Work) mayOverflow(stage task.StageID, c uint64) bool {
-	st, chunk, size := s.stages.At(stage), s.tasks[stage].chunks.At(c), s.sizeOf(stage, c)
+func (s *taskTable) mayOverflow(stage task.StageID, c uint64) bool {
+	st, chunk, size := s.stages.At(stage), s.chunkAt(stage, c), s.sizeOf(stage, c)
 	undecided := size - uint64(chunk.Decided)
 	return s.jobs.At(st.Job).State == JobRunning && !chunk.Released && chunk.Overflow == 0 && st.Bound == 0 &&
 		st.Cursor >= c*ChunkTasks+size && chunk.Decided > 0 && undecided > 0 && undecided <= MaxOverflow
 }
 
-// overflowed is what there is beside a chunk that was released without its late tasks, or nil for any other.
-func (s *Work) overflowed(stage task.StageID, c uint64) *Overflowed {
-	if place := s.tasks[stage].chunks.At(c).Overflow; place != 0 {
-		return s.overflow.At(place)
-	}
-	return nil
-}
-
-// taskReleased reports whether the result of a task that was touched is final.
-func (s *Work) taskReleased(stage task.StageID, i uint64) bool {
-	c := i / ChunkTasks
-	if s.tasks[stage].chunks.At(c).Released {
-		return true
-	}
-	o := s.overflowed(stage, c)
-	return o != nil && !o.isLate(i)
-}
-
-// hasRecord reports whether there is a record of a task: it was touched, and not sealed.
-func (s *Work) hasRecord(stage task.StageID, i uint64) bool {
-	tasks := &s.tasks[stage].tasks
-	return tasks.Has(i) && tasks.At(i).State != TaskGone
-}
-
-// sizeOf is how many tasks a chunk has.
-func (s *Work) sizeOf(stage task.StageID, c uint64) uint64 {
-	return chunkSize(s.stages.At(stage).Count, c)
-}
-
 // overflowFits: the late tasks of a chunk are some of it, with the tree of the others.
-func (s *Work) overflowFits(id task.StageID, c uint64) bool {
-	chunk := s.tasks[id].chunks.At(c)
+func (s *taskTable) overflowFits(id task.StageID, c uint64) bool {
+	chunk := s.chunkAt(id, c)
 	if chunk.Overflow == 0 {
 		return true
 	}
@@ -245,10 +216,10 @@ func (s *Work) overflowFits(id task.StageID, c uint64) bool {
 
 // kept reports whether a table has something of a task, and whether that is a record, or only says that it is sealed
 // (dropAround).
-func (s *Work) kept(id task.StageID, i uint64) (there, record bool) {
+func (s *taskTable) kept(id task.StageID, i uint64) (there, record bool) {
 	o := s.overflowed(id, i/ChunkTasks)
 	switch {
-	case s.tasks[id].chunks.At(i / ChunkTasks).Sealed:
+	case s.chunkAt(id, i/ChunkTasks).Sealed:
 		return false, false
 	case o == nil || !o.Sealed:
 		return true, true
@@ -261,7 +232,7 @@ func (s *Work) kept(id task.StageID, i uint64) (there, record bool) {
 // others is there until the chunk has its root.
 func (c *checker) overflowed(id task.StageID, k uint64, n verdicts) {
 	s := c.s
-	chunk, o := s.Work.tasks[id].chunks.At(k), s.Work.overflowed(id, k)
+	chunk, o := s.Work.chunkAt(id, k), s.Work.overflowed(id, k)
 	if o == nil {
 		c.expect(chunk.Released || chunk.Errors == 0, "stage %d: chunk %d counts errors before its release", id, k)
 		return
@@ -274,7 +245,7 @@ func (c *checker) overflowed(id task.StageID, k uint64, n verdicts) {
 		return
 	}
 	for i := k * ChunkTasks; i < k*ChunkTasks+s.Work.sizeOf(id, k); i++ {
-		t := s.Work.tasks[id].tasks.At(i)
+		t := s.Work.taskAt(id, i)
 		c.expect(o.isLate(i) || t.State != TaskLive && t.Open == 0, "T6: task %d of stage %d is released without a verdict", i, id)
 	}
 }

@@ -1,6 +1,8 @@
 package state
 
 import (
+	"cmp"
+
 	"github.com/sheafgrid/sheaf/internal/planted"
 	"github.com/sheafgrid/sheaf/protocol"
 	"github.com/sheafgrid/sheaf/task"
@@ -20,7 +22,7 @@ func (s *Work) report(host task.HostID, r Report) protocol.Ack {
 	switch {
 	case a.State == AttemptReported || a.State == AttemptValid || a.State == AttemptWrong:
 		if a.State == AttemptValid && planted.Is(planted.DoubleCredit) {
-			s.grant(a, st.Job)
+			s.grant(a)
 		}
 		return protocol.AckDuplicate
 	case s.jobs.At(st.Job).State == JobCancelled:
@@ -58,7 +60,7 @@ func (s *Work) Outlived(a *Attempt) bool {
 	case validation.Barred, validation.Unfit:
 		return true
 	case validation.Repeats:
-		return s.tasks[a.Stage].tasks.At(uint64(a.Index)).State != TaskAccepted
+		return s.taskAt(a.Stage, uint64(a.Index)).State != TaskAccepted
 	}
 	return false
 }
@@ -73,9 +75,9 @@ func (s *Work) giveBack(slot uint32, why protocol.Failure, ack protocol.Ack) pro
 	return ack
 }
 
-// possible is as much of the work that a host counted as one core can have done since it was given the task. Only where
+// possible returns as much of the work that a host counted as one core can have done since it was given the task. Only where
 // others cannot count the same does it matter: there is no telling otherwise how much it was.
-func (s *Work) possible(a *Attempt, work uint64) uint64 {
+func (s *jobTable) possible(a *Attempt, work uint64) uint64 {
 	if s.SpreadOf(a.Stage) != validation.AnyWork {
 		return work
 	}
@@ -95,80 +97,44 @@ func (s *Work) possible(a *Attempt, work uint64) uint64 {
 	return min(work, uint64(max(0, s.cluster.Now-given)+1)*most)
 }
 
+// recordResult stores the result of an attempt, and has it judged.
 func (s *Work) recordResult(slot uint32, late bool, r Report) {
 	a := s.attempts.Edit(slot)
-	t := s.tasks[a.Stage].tasks.Edit(uint64(a.Index))
-	if late {
-		t.Want -= min(t.Want, 1)
-	} else {
-		s.closed(slot)
-		t.Open--
-	}
-	a.State = AttemptReported
-	a.Exit, a.Work, a.Output = r.Exit, s.possible(a, r.Work), r.Output
-	a.Failure = protocol.FailureNone // it may have been overtaken
-	s.trails.Set(slot, r.Trail)
-	s.trust.sort(slot)
-	t.Reported++
-	j := s.jobs.Edit(s.stages.At(a.Stage).Job)
+	s.changeTask(a.Stage, uint64(a.Index), func(t *Task) {
+		if late {
+			t.Want -= min(t.Want, 1)
+		} else {
+			s.closed(slot)
+			t.Open--
+		}
+		a.State = AttemptReported
+		a.Exit, a.Work, a.Output = r.Exit, s.possible(a, r.Work), r.Output
+		a.Failure = protocol.FailureNone // it may have been overtaken
+		s.trails.Set(slot, r.Trail)
+		t.Reported++
+		s.countResult(a)
+		s.trust.judgeResult(slot, t, r.Nonce)
+	})
+}
+
+// countResult counts a new result for its job. The electricity of an examination counts for the job that it checks.
+func (s *Work) countResult(a *Attempt) {
+	j, h := s.editJobOf(a.Stage), s.registry.hosts.At(a.Host)
+	s.cluster.Day.Results++
 	j.Returned++
-	s.shares.arrived(j)
-	s.shares.came(a, j)
-	s.shares.power(a, j)
-	if s.stages.At(a.Stage).Bound != 0 {
-		s.trust.weigh(slot, r.Nonce)
-		return
-	}
+	j.Moved = s.cluster.Now
 	switch {
-	case t.State == TaskLive:
-		s.trust.weighResults(a.Stage, uint64(a.Index))
-	case t.State == TaskAccepted && s.trust.unsorted(a.Stage, uint64(a.Index)):
-		t.Ripe = true
-	case t.State == TaskAccepted:
-		// It was handed out before the verdict: it is paid like the others.
-		s.trust.settle(slot, s.trust.vote(t.Accepted))
+	case !j.countsAccepted():
+		j.Used += s.shares.use(a, j.Project)
+	case h.Paid():
+		j.Credible++
 	}
-	s.noteTask(a.Stage, uint64(a.Index), t)
-}
-
-// The ledger is double-entry: whatever a host gains, the project that asked for the work owes. Every change to a
-// balance is one of the functions here, so that all balances together are zero at every index (C1).
-
-// grant credits an attempt at its verdict, pending until its release.
-func (s *Work) grant(a *Attempt, job task.JobNumber) {
-	credit := a.Credit()
-	s.registry.hosts.Edit(a.Host).Pending += credit
-	s.trust.succeed(a.Stage, a.Host)
-	j := s.jobs.Edit(job)
-	j.Credit += credit
-	if j.countsAccepted() {
-		j.Counted++
-		s.shares.use(a, j)
+	if j.Of != 0 {
+		j = s.editJobOf(j.Of)
+	} else if j.Terms.First == 0 {
+		j.Terms.First = s.cluster.Now
 	}
-	s.registry.projects.Edit(j.Project).Pending -= credit
-}
-
-// revoke takes back the credit of an attempt whose verdict does not stand any more.
-func (s *Work) revoke(a *Attempt, job task.JobNumber) {
-	credit := a.Credit()
-	s.registry.hosts.Edit(a.Host).Pending -= credit
-	j := s.jobs.Edit(job)
-	j.Credit -= credit
-	if j.countsAccepted() {
-		j.Counted--
-		s.shares.unuse(a, j)
-	}
-	s.registry.projects.Edit(j.Project).Pending += credit
-}
-
-// earn makes the credit of an attempt final.
-func (s *Work) earn(a *Attempt, job task.JobNumber) {
-	h := s.registry.hosts.Edit(a.Host)
-	credit := a.Credit()
-	h.Pending -= credit
-	h.Earned += credit
-	s.shares.holdings.add(h, heldCredit, uint64(credit))
-	p := s.registry.projects.Edit(s.jobs.At(job).Project)
-	p.Pending += credit
-	p.Spent -= credit
+	work := max(1, a.Work/validation.WorkPerCredit)
+	j.Work += work
+	j.Carbon += work * uint64(cmp.Or(h.Grams, usualGrams))
 }

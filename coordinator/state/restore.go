@@ -35,21 +35,7 @@ func Restore(r io.Reader) (*State, error) {
 	if n, err := r.Read(make([]byte, 1)); n != 0 || !errors.Is(err, io.EOF) {
 		return nil, fmt.Errorf("%w: there are bytes behind its end", ErrSnapshot)
 	}
-	if len(s.Work.tasks) == 0 {
-		s.Work.tasks = []*stageTables{nil}
-	}
-	for len(s.Work.tasks) < int(s.Work.stages.Len()) {
-		s.Work.tasks = append(s.Work.tasks, newStageTables(&s.copies))
-	}
-	for i := task.StageID(1); i < s.Work.stages.Len(); i++ {
-		t, cursor := &s.Work.tasks[i].tasks, s.Work.stages.At(i).Cursor
-		if t.Len() < cursor && cursor <= task.MaxTasks && t.Len()%pages.Size == 0 {
-			t.Skip(cursor)
-		}
-		if a := &s.Work.tasks[i].audits; s.Work.stages.At(i).Bound != 0 && a.Len() < cursor && cursor <= task.MaxTasks && a.Len()%pages.Size == 0 {
-			a.Skip(cursor)
-		}
-	}
+	s.skipSealed()
 	s.Log.restored()
 	if err := s.fits(); err != nil {
 		return nil, fmt.Errorf("%w: %w", ErrSnapshot, err)
@@ -58,6 +44,23 @@ func Restore(r io.Reader) (*State, error) {
 		return nil, fmt.Errorf("%w: %w", ErrSnapshot, err)
 	}
 	return s, nil
+}
+
+// skipSealed extends the tables of each stage to its cursor: a snapshot has no pages for sealed tasks at their end.
+func (s *State) skipSealed() {
+	s.Work.addStageTables()
+	for i, st := range s.Work.stages.From(1) {
+		skipTo(&s.Work.tasks[i].tasks, st.Cursor)
+		if st.Bound != 0 {
+			skipTo(&s.Work.tasks[i].audits, st.Cursor)
+		}
+	}
+}
+
+func skipTo[V any](t *pages.Table[uint64, V], cursor uint64) {
+	if t.Len() < cursor && cursor <= task.MaxTasks && t.Len()%pages.Size == 0 {
+		t.Skip(cursor)
+	}
 }
 
 type restorer struct {
@@ -133,9 +136,7 @@ func (in *restorer) readStage(section uint16, payload []byte) error {
 	if !s.Work.stages.Names(head.Stage) || s.Work.stages.At(head.Stage).Cursor > task.MaxTasks {
 		return fmt.Errorf("tasks of stage %d, there are %d stages: %w", head.Stage, s.Work.stages.Len()-1, wire.ErrMalformed)
 	}
-	for len(s.Work.tasks) < int(s.Work.stages.Len()) {
-		s.Work.tasks = append(s.Work.tasks, newStageTables(&s.copies))
-	}
+	s.Work.addStageTables()
 	t, cursor := s.Work.tasks[head.Stage], s.Work.stages.At(head.Stage).Cursor
 	switch section {
 	case sectionTasks:
@@ -259,7 +260,7 @@ func (s *Work) jobsFit(bad func(string, any) error) error {
 }
 
 // tasksFit: a task has a record unless it is sealed, and its attempts are a chain that ends.
-func (s *Work) tasksFit(id task.StageID, bad func(string, any) error) error {
+func (s *taskTable) tasksFit(id task.StageID, bad func(string, any) error) error {
 	tables := s.tasks[id]
 	for i := range tables.tasks.Len() {
 		there, record := s.kept(id, i)
@@ -321,9 +322,7 @@ func (s *State) Renew(r Renewal) error {
 		s.Registry.age()
 	}
 	s.cluster.Serials += serialLeap
-	for i := uint32(1); i < s.Members.table.Len(); i++ {
-		s.Members.table.Edit(i).Removed = true
-	}
+	s.Members.removeAll()
 	s.leap(r.Now, func() {
 		s.Log.add(&protocol.AnnouncedRestore{Cluster: s.cluster.ID})
 		s.Epochs.renew(r.Secret)

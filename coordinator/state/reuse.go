@@ -49,44 +49,40 @@ func (st *Stage) Begun() uint64 {
 	return st.Reused + st.Given
 }
 
-// apply accepts the results that may be taken over. The tasks of the others are computed.
 func (c *Reuse) apply(s *State) (_ Answer) {
-	w := &s.Work
-	if !w.stages.Names(c.Stage) || !w.searching.Has(c.Stage) {
+	s.Work.reuse(c)
+	return
+}
+
+// reuse accepts the results that may be taken over. The tasks of the others are computed.
+func (s *Work) reuse(c *Reuse) {
+	if !s.stages.Names(c.Stage) || !s.searching.Has(c.Stage) {
 		return
 	}
-	st := w.stages.Edit(c.Stage)
+	st := s.stages.Edit(c.Stage)
 	if c.From != st.Searched() || c.Next <= c.From || c.Next > st.Count || c.Next < st.Count && c.Next%ChunkTasks != 0 {
 		return
 	}
 	end := min(c.Next, c.From+ChunkTasks, st.Cursor+2*ReuseWindow)
 	var taken []Reused
 	for _, r := range c.Results {
-		if r.Index >= max(c.From, st.Cursor) && r.Index < end && st.Reused < MaxReused && w.mayReuse(c.Stage, &r) {
-			w.acceptReused(c.Stage, r.Index)
+		if r.Index >= max(c.From, st.Cursor) && r.Index < end && st.Reused < MaxReused && s.mayReuse(c.Stage, &r) {
+			s.acceptReused(c.Stage, r.Index)
 			taken = append(taken, r)
 		}
 	}
 	if len(taken) > 0 {
-		w.tasks[c.Stage].chunks.Edit(c.From / ChunkTasks).Reused = taken
+		s.tasks[c.Stage].chunks.Edit(c.From / ChunkTasks).Reused = taken
 	}
 	st.Unsearched = st.Count - c.Next
-	w.noteStage(c.Stage)
-	s.Shares.noteJob(st.Job)
-	return
+	s.indexStage(c.Stage)
+	s.touch(st.Job)
 }
 
 func (s *Work) acceptReused(stage task.StageID, i uint64) {
 	s.extend(stage, i)
-	t, st := s.tasks[stage].tasks.Edit(i), s.stages.Edit(stage)
-	*t = Task{State: TaskAccepted}
-	if st.Bound != 0 {
-		s.trust.editAudit(stage, i).Settled = true // no lot is drawn, and the estimate is of the others
-	}
-	st.Accepted++
-	st.Reused++
-	s.decided(stage, i)
-	s.noteTask(stage, i, t)
+	s.stages.Edit(stage).Reused++
+	s.accept(stage, i, 0, func(*Task) { s.trust.exempt(stage, i) })
 }
 
 // reused reports whether a task has its result from an earlier job.
@@ -97,12 +93,12 @@ func (s *Work) mayReuse(stage task.StageID, r *Reused) bool {
 	return s.isFinal(r) && s.isSource(r.Origin, stage) && s.trust.correction(r.Origin, r.Task) == nil
 }
 
-func (s *Work) isFinal(r *Reused) bool {
+func (s *taskTable) isFinal(r *Reused) bool {
 	return s.stages.Names(r.Origin) && r.Task < s.stages.At(r.Origin).Cursor && s.taskReleased(r.Origin, r.Task)
 }
 
 // isSource reports whether a stage may give results to another. Only jobs that ask for reuse seed their tasks alike.
-func (s *Work) isSource(source, stage task.StageID) bool {
+func (s *jobTable) isSource(source, stage task.StageID) bool {
 	earlier, later := s.stages.At(source).Job, s.stages.At(stage).Job
 	if earlier >= later || s.stages.At(source).Level != 0 || s.jobs.At(earlier).Account != s.jobs.At(later).Account {
 		return false
@@ -151,8 +147,8 @@ func (s *State) Sources(stage task.StageID) (all []task.StageID) {
 	return all
 }
 
-// Reused is the result that a task has taken over, until it is sealed; nil for any other task.
-func (s *Work) Reused(stage task.StageID, i uint64) *Reused {
+// Reused returns the result that a task has taken over, until it is sealed; nil for any other task.
+func (s *taskTable) Reused(stage task.StageID, i uint64) *Reused {
 	if chunk, ok := s.chunk(stage, i/ChunkTasks); ok {
 		if k, ok := slices.BinarySearchFunc(chunk.Reused, i, func(r Reused, i uint64) int { return cmp.Compare(r.Index, i) }); ok {
 			return &chunk.Reused[k]
@@ -162,9 +158,9 @@ func (s *Work) Reused(stage task.StageID, i uint64) *Reused {
 }
 
 // reusedFits: a chunk has a final result for each of its tasks that was accepted without an attempt, and no other.
-func (s *Work) reusedFits(stage task.StageID, c uint64) bool {
-	left := s.tasks[stage].chunks.At(c).Reused
-	if s.tasks[stage].chunks.At(c).Sealed {
+func (s *taskTable) reusedFits(stage task.StageID, c uint64) bool {
+	left := s.chunkAt(stage, c).Reused
+	if s.chunkAt(stage, c).Sealed {
 		return len(left) == 0
 	}
 	for i, t := range s.tasks[stage].in(c) {

@@ -198,8 +198,8 @@ func (s *Registry) refile(set *pages.Set[task.HostID]) {
 // setSeen records when a host was last in contact. That brings a retired host back.
 func (s *Registry) setSeen(id task.HostID, at task.Millis) {
 	h := s.hosts.Edit(id)
-	if h.Seen < s.shares.today() && at >= s.shares.today() {
-		s.shares.holdings.add(h, heldHosts, 1)
+	if h.Seen < s.cluster.today() && at >= s.cluster.today() {
+		s.holdings.add(h, heldHosts, 1)
 	}
 	if h.Seen/minute != at/minute {
 		s.roster.setOnline(id, h, false)
@@ -309,7 +309,7 @@ func (s *Registry) ContributionOf(account task.AccountID) (Contribution, bool) {
 	if !a.volunteer {
 		return Contribution{}, false
 	}
-	has := s.shares.holdings.accounts[account]
+	has := s.holdings.accounts[account]
 	return Contribution{Hosts: int(a.computing), Valid: has[heldDecisions], Credit: int64(has[heldCredit])}, true
 }
 

@@ -21,64 +21,68 @@ type Seal struct {
 	Bytes uint64       `msgpack:"b,omitempty" since:"2,omit"` // of the sheaf, the pack, and the outputs that are too large for it
 }
 
-// apply drops the records of a chunk. What they said is in its sheaf, and what is needed of it here in the chunk: its
+func (c *Seal) apply(s *State) (_ Answer) {
+	s.Work.seal(c)
+	return
+}
+
+// seal drops the records of a chunk. What they said is in its sheaf, and what is needed of it here in the chunk: its
 // root and its counts. A chunk of a cancelled job is not released: its attempts are ended, and those
 // with a verdict are paid. A chunk that was released without its late tasks is sealed in two parts: first the others,
 // and the late ones once they too are released, or their job is cancelled.
-func (c *Seal) apply(s *State) (_ Answer) {
-	if !s.Work.hasChunk(c.Stage, c.Chunk) {
+func (s *Work) seal(c *Seal) {
+	if !s.hasChunk(c.Stage, c.Chunk) {
 		return
 	}
-	st := s.Work.stages.At(c.Stage)
-	chunk, o := s.Work.tasks[c.Stage].chunks.At(c.Chunk), s.Work.overflowed(c.Stage, c.Chunk)
+	st := s.stages.At(c.Stage)
+	chunk, o := s.chunkAt(c.Stage, c.Chunk), s.overflowed(c.Stage, c.Chunk)
 	before := o != nil && !o.Sealed // the part that does not wait for the late ones
 	released := before || chunk.Released
-	if !s.Work.mayBeSealed(st, chunk) || c.Late != (o != nil && !before) || !s.Work.sheafFits(st, released, c.Sheaf) {
+	if !s.mayBeSealed(st, chunk) || c.Late != (o != nil && !before) || !s.sheafFits(st, released, c.Sheaf) {
 		return
 	}
-	s.Work.jobs.Edit(s.Work.ownerOf(st.Job)).Stored += c.Bytes
-	tasks, x := &s.Work.tasks[c.Stage].tasks, &s.Work.index[c.Stage]
-	edited := s.Work.stages.Edit(c.Stage)
+	s.jobs.Edit(s.ownerOf(st.Job)).Stored += c.Bytes
+	tasks, x := &s.tasks[c.Stage].tasks, &s.index[c.Stage]
+	edited := s.stages.Edit(c.Stage)
 	from, to := c.Chunk*ChunkTasks, min((c.Chunk+1)*ChunkTasks, tasks.Len())
 	failed := uint32(0)
 	for i := from; i < to; i++ {
-		if !s.Work.hasRecord(c.Stage, i) || before && o.isLate(i) {
+		if !s.hasRecord(c.Stage, i) || before && o.isLate(i) {
 			continue
 		}
 		t := tasks.At(i)
 		if t.State == TaskFailed && !released {
 			failed++
 		}
-		for slot := range s.Work.attempts.of(t) {
-			s.Work.freeAttempt(slot, edited, released)
+		for slot := range s.attempts.of(t) {
+			s.freeAttempt(slot, edited, released)
 		}
 	}
-	s.Work.tasks[c.Stage].chunks.Edit(c.Chunk).Reused = nil // none of them is late
+	s.tasks[c.Stage].chunks.Edit(c.Chunk).Reused = nil // none of them is late
 	if before {
-		s.Work.dropAround(tasks, o, from, to)
-		o = s.Work.overflow.Edit(chunk.Overflow)
+		s.dropAround(tasks, o, from, to)
+		o = s.overflow.Edit(chunk.Overflow)
 		o.Sealed, o.Sheaf, o.Pack = true, c.Sheaf, c.Pack
 		x.earlySealed += to - from - uint64(len(o.Late))
-		s.Work.noteChunk(c.Stage, c.Chunk)
+		s.indexChunk(c.Stage, c.Chunk)
 		return
 	}
 	tasks.Drop(from, to)
-	s.Work.tasks[c.Stage].audits.Drop(from, min(to, s.Work.tasks[c.Stage].audits.Len()))
+	s.trust.forgetAudits(c.Stage, from, to)
 	if o != nil {
 		x.earlySealed -= to - from - uint64(len(o.Late))
 	}
-	sealed := s.Work.tasks[c.Stage].chunks.Edit(c.Chunk)
+	sealed := s.tasks[c.Stage].chunks.Edit(c.Chunk)
 	sealed.Sealed, sealed.Sheaf, sealed.Pack, sealed.Failed = true, c.Sheaf, c.Pack, sealed.Failed+failed
 	edited.Sealed++
 	x.sealed(c.Chunk)
-	s.Work.noteStage(c.Stage)
-	s.Work.gatherEvidence(c.Stage)
-	return
+	s.indexStage(c.Stage)
+	s.gatherEvidence(c.Stage)
 }
 
 // sheafFits reports whether tasks may be sealed with a sheaf, or without: released ones need one, and others may have
 // one for the publisher to read.
-func (s *Work) sheafFits(st *Stage, released bool, sheaf task.Digest) bool {
+func (s *jobTable) sheafFits(st *Stage, released bool, sheaf task.Digest) bool {
 	if sheaf.IsZero() {
 		return !released
 	}
@@ -87,7 +91,7 @@ func (s *Work) sheafFits(st *Stage, released bool, sheaf task.Digest) bool {
 
 // dropAround drops the records of a chunk's tasks but for the late ones: whole pages, and what stands beside a late one
 // is marked as gone.
-func (s *Work) dropAround(tasks *pages.Table[uint64, Task], o *Overflowed, from, to uint64) {
+func (s *taskTable) dropAround(tasks *pages.Table[uint64, Task], o *Overflowed, from, to uint64) {
 	for page := from; page < to; page += pages.Size {
 		end := min(page+pages.Size, to)
 		if !o.anyLate(page, end) {
@@ -107,10 +111,10 @@ func (s *Work) freeAttempt(slot uint32, st *Stage, released bool) {
 	a := *s.attempts.At(slot)
 	if a.State == AttemptOpen { // of a cancelled job
 		s.closed(slot)
-		s.shares.noteJob(st.Job)
+		s.touch(st.Job)
 	}
 	if !released && a.State == AttemptValid {
-		s.earn(&a, st.Job)
+		s.registry.earn(&a, s.jobs.At(st.Job).Project)
 	}
 	st.SealedAttempts++
 	st.SealedCredit += a.Credit()
@@ -119,7 +123,7 @@ func (s *Work) freeAttempt(slot uint32, st *Stage, released bool) {
 
 // gatherEvidence computes the root over a stage's sheaves when its last chunk is sealed: a leaf for each, its digest.
 // That of late tasks follows the other one of its chunk.
-func (s *Work) gatherEvidence(id task.StageID) {
+func (s *taskTable) gatherEvidence(id task.StageID) {
 	st := s.stages.At(id)
 	if !s.stageReleased(id) || st.Sealed != st.Released {
 		return
@@ -133,28 +137,19 @@ func (s *Work) gatherEvidence(id task.StageID) {
 }
 
 // mayBeSealed reports whether some records of a chunk may go: they are released, or never will be.
-func (s *Work) mayBeSealed(st *Stage, chunk *Chunk) bool {
+func (s *taskTable) mayBeSealed(st *Stage, chunk *Chunk) bool {
 	return !chunk.Sealed && (chunk.Released || s.jobs.At(st.Job).State == JobCancelled ||
 		chunk.Overflow != 0 && !s.overflow.At(chunk.Overflow).Sealed)
 }
 
-// sealed reports whether the record of a touched task has gone.
-func (s *Work) sealed(stage task.StageID, i uint64) bool {
-	return i < s.tasks[stage].tasks.Len() && !s.hasRecord(stage, i)
-}
-
-func (s *Work) hasChunk(stage task.StageID, chunk uint64) bool {
-	return s.stages.Names(stage) && chunk < s.tasks[stage].chunks.Len()
-}
-
-// noteChunk files a chunk under what is to be done with it.
-func (s *Work) noteChunk(stage task.StageID, c uint64) {
-	st, chunk, x := s.stages.At(stage), s.tasks[stage].chunks.At(c), &s.index[stage]
+// indexChunk files a chunk under what is to be done with it.
+func (s *Work) indexChunk(stage task.StageID, c uint64) {
+	st, chunk, x := s.stages.At(stage), s.chunkAt(stage, c), &s.index[stage]
 	running := s.jobs.At(st.Job).State == JobRunning
 	x.ready.Put(c, running && !chunk.Released && uint64(chunk.Decided) == chunkSize(st.Count, c))
 	x.sealable.Put(c, s.mayBeSealed(st, chunk))
 	x.lagging.Put(c, s.mayOverflow(stage, c))
-	s.noteStage(stage)
+	s.indexStage(stage)
 }
 
 // ends says how a sheaf calls the states of attempts.
@@ -173,7 +168,7 @@ func (s *State) Collect(stage task.StageID, chunk uint64, room *SheafRoom) (kept
 	if o != nil && !o.Sealed {
 		return s.Work.gather(stage, chunk, room, func(i uint64) bool { return !o.isLate(i) }), false
 	}
-	if first := chunk * ChunkTasks; !s.Work.tasks[stage].chunks.At(chunk).Released {
+	if first := chunk * ChunkTasks; !s.Work.chunkAt(stage, chunk).Released {
 		return s.Work.Provisional(stage, first, first+s.Work.sizeOf(stage, chunk), room), o != nil
 	}
 	return s.Work.Recorded(stage, chunk, room), o != nil
@@ -236,12 +231,12 @@ func (s *Work) gatherRange(stage task.StageID, from, to uint64, room *SheafRoom,
 		t := sheaves.Task{Missing: true}
 		switch {
 		case !among(i):
-		case s.tasks[stage].tasks.At(i).reused():
+		case s.taskAt(stage, i).reused():
 			t = g.reused(s.Reused(stage, i))
 		default:
-			t = g.task(s.tasks[stage].tasks.At(i))
+			t = g.task(s.taskAt(stage, i))
 			if st.Bound != 0 {
-				g.audit(&t, s.tasks[stage].audits.At(i))
+				g.audit(&t, s.trust.auditAt(stage, i))
 			}
 		}
 		g.sheaf.Tasks = append(g.sheaf.Tasks, t)
@@ -281,7 +276,7 @@ func (g *gathering) task(t *Task) sheaves.Task {
 }
 
 func (g *gathering) reused(r *Reused) sheaves.Task {
-	job := g.work.jobs.At(g.work.stages.At(r.Origin).Job)
+	job := g.work.jobOf(r.Origin)
 	return sheaves.Task{Result: sheaves.Result{Work: r.Work, Output: r.Output}, Origin: sheaves.Origin{Job: job.ID, Index: r.Task}}
 }
 

@@ -123,16 +123,20 @@ type ForgetSessions struct {
 	Before task.Millis `msgpack:"b"`
 }
 
-// apply drops sessions that have not been used for long.
 func (c *ForgetSessions) apply(s *State) (_ Answer) {
-	before := s.ServiceTime(min(c.Before, s.cluster.Now-SessionKept))
-	for i, r := range s.Sessions.table.From(1) {
+	s.Sessions.forget(c)
+	return
+}
+
+// forget drops sessions that have not been used for long.
+func (s *Sessions) forget(c *ForgetSessions) {
+	before := min(c.Before, s.cluster.Now-SessionKept) - s.cluster.Leapt // in service time
+	for i, r := range s.table.From(1) {
 		if r.Closed || r.Touched >= before {
 			continue
 		}
-		delete(s.Sessions.places, sessionKey{r.Key, r.ID})
-		*s.Sessions.table.Edit(i) = Session{Closed: true}
-		s.Sessions.free.Put(i, true)
+		delete(s.places, sessionKey{r.Key, r.ID})
+		*s.table.Edit(i) = Session{Closed: true}
+		s.free.Put(i, true)
 	}
-	return
 }

@@ -25,7 +25,6 @@ type Shares struct {
 	classProjects [charter.Classes]uint32 // projects, by class
 	waitsIn       []uint8                 // by JobNumber: the class in which it has work waiting, from 1 on; 0: none
 	classWaits    [charter.Classes]uint32 // how many of them, by class
-	holdings      holdings                // what accounts and countries have of the fleet
 	used          []uint64                // of the fleet in the last days, by AccountID (Project.Used); newer accounts are not in it
 	usual         uint64                  // mean of those that used something
 	slackEnds     task.Millis             // when the first of those does that running jobs have; 0: none has any
@@ -36,9 +35,6 @@ func newShares(c *Cluster, l *Log, r *Registry, w *Work) Shares {
 }
 
 func (s *Shares) rebuild() {
-	for _, h := range s.registry.hosts.From(1) {
-		s.holdings.file(h, s.today())
-	}
 	s.countClasses()
 	s.countUse()
 }
@@ -79,29 +75,17 @@ func (j *Job) Use() (credits, results, further uint64) {
 	return j.Used, j.Counted, max(waiting(j.Credible), min(waiting(j.Returned), onTrust))
 }
 
-// came counts a result that has come.
-func (s *Shares) came(a *Attempt, j *Job) {
-	s.cluster.Day.Results++
-	switch {
-	case !j.countsAccepted():
-		s.use(a, j)
-	case s.registry.hosts.At(a.Host).Paid():
-		j.Credible++
-	}
-}
-
 // usage is what a result took of the fleet.
 func (s *Shares) usage(a *Attempt) uint64 {
 	st := s.work.stages.At(a.Stage)
 	return s.cluster.Policy.Prices.Usage(max(1, a.Work/validation.WorkPerCredit), s.work.specs[st.Job].LimitsOf(st.Level).Memory)
 }
 
-// use counts that.
-func (s *Shares) use(a *Attempt, j *Job) {
+// use adds a result's usage to the day's account, and returns it.
+func (s *Shares) use(a *Attempt, project task.ProjectID) uint64 {
 	used := s.usage(a)
-	j.Used += used
-	s.registry.projects.Edit(j.Project).Today += used
-	class, d := s.ClassOf(j.Project), &s.cluster.Day
+	s.registry.addUse(project, int64(used))
+	class, d := s.ClassOf(project), &s.cluster.Day
 	d.Used[class] += used
 	reclaim := task.Millis(s.cluster.Policy.Lent) * 60_000
 	for c, since := range s.cluster.Asking {
@@ -112,15 +96,14 @@ func (s *Shares) use(a *Attempt, j *Job) {
 			}
 		}
 	}
+	return used
 }
 
 // unuse takes it back with the verdict, as far as the present day's account has it.
-func (s *Shares) unuse(a *Attempt, j *Job) {
-	used, p := s.usage(a), s.registry.projects.Edit(j.Project)
-	j.Used -= min(j.Used, used)
-	class, d := s.ClassOf(j.Project), &s.cluster.Day
-	used = min(used, p.Today, d.Used[class])
-	p.Today -= used
+func (s *Shares) unuse(a *Attempt, project task.ProjectID) {
+	class, d := s.ClassOf(project), &s.cluster.Day
+	used := min(s.usage(a), s.registry.projects.At(project).Today, d.Used[class])
+	s.registry.addUse(project, -int64(used))
 	d.Used[class] -= used
 	d.Got[class] -= min(d.Got[class], used)
 	for c := range d.While {
@@ -139,20 +122,16 @@ func (s *Shares) turnDay() {
 	}
 	s.announceDay()
 	days := today - s.cluster.Day.Number
+	s.registry.turnDay(days)
 	for i, p := range s.registry.projects.From(1) {
-		if p.Used+p.Today > 0 || p.Until != 0 {
-			p = s.registry.projects.Edit(i)
-			p.Used, p.Today = fade(p.Used+p.Today, days), 0
-			if p.Until != 0 && p.Until <= s.cluster.Now {
-				s.classify(i, charter.Open, 0)
-			}
+		if p.Until != 0 && p.Until <= s.cluster.Now {
+			s.registry.classify(i, charter.Open, 0)
 		}
 	}
 	before := uint64(0)
 	if days == 1 {
 		before = s.cluster.Day.total()
 	}
-	s.holdings.newDay()
 	s.cluster.Day = Day{Number: today, Before: before}
 	s.countUse()
 	for i := range s.cluster.Waits {
@@ -162,8 +141,24 @@ func (s *Shares) turnDay() {
 		s.cluster.Runs[i].Fade(days)
 	}
 	for _, n := range s.work.active {
-		s.noteJob(n) // what its project used counts anew
+		s.work.touch(n) // what its project used counts anew
 	}
+}
+
+// addUse changes how much of the fleet a project has used today.
+func (s *Registry) addUse(id task.ProjectID, credits int64) {
+	s.projects.Edit(id).Today += uint64(credits)
+}
+
+// turnDay lets the projects' use fade by some days, and forgets which hosts were seen today.
+func (s *Registry) turnDay(days uint32) {
+	for i, p := range s.projects.From(1) {
+		if p.Used+p.Today > 0 {
+			p = s.projects.Edit(i)
+			p.Used, p.Today = fade(p.Used+p.Today, days), 0
+		}
+	}
+	s.holdings.newDay()
 }
 
 // fade is what is left of a use after some days: half of it after 7.
@@ -235,23 +230,14 @@ func (s *Shares) Today() protocol.AnnouncedDay {
 // ClassWaits is how many jobs of each class have tasks that nobody computes yet.
 func (s *Shares) ClassWaits() [charter.Classes]uint32 { return s.classWaits }
 
-// noteWork files a job of which a task changed. Its class did not change by that.
-func (s *Shares) noteWork(n task.JobNumber) {
-	in := s.waitsIn
-	if uint64(n) < uint64(len(in)) && s.work.jobs.At(n).State == JobRunning && s.waits(n) == (in[n] != 0) {
-		s.work.changes.note(n)
-		return
-	}
-	s.noteJob(n)
-}
-
-// noteJob files a job as changed, and under its class where it has work that waits.
-func (s *Shares) noteJob(n task.JobNumber) {
-	s.work.changes.note(n)
+// jobChanged counts a job in its class while it has work waiting, and tracks when its slack ends. Work.touch calls it.
+func (s *Shares) jobChanged(n task.JobNumber) {
 	j := s.work.jobs.At(n)
 	class := uint8(0) // that it waits in, counted from 1
 	if j.State == JobRunning {
-		s.noteSlack(n)
+		if due := s.Due(n); due > s.cluster.Now && (s.slackEnds == 0 || due < s.slackEnds) {
+			s.slackEnds = due
+		}
 		if s.waits(n) {
 			class = 1 + uint8(s.ClassOf(j.Project))
 		}
@@ -294,14 +280,11 @@ func (c *checker) shares() {
 			waits[s.Shares.ClassOf(s.Work.jobs.At(n).Project)]++
 		}
 	}
-	counted, usual := s.Shares.used, s.Shares.usual
-	s.Shares.countUse()
-	c.expect(usual == s.Shares.usual && slices.Equal(counted, s.Shares.used[:len(counted)]), "accounts used %v in the last days, counted are %v", s.Shares.used, counted)
-	s.Shares.used = counted
-	classes, there := slices.Clone(s.Shares.classes), s.Shares.classProjects
-	s.Shares.countClasses()
-	c.expect(slices.Equal(classes, s.Shares.classes) && there == s.Shares.classProjects,
-		"projects have classes %v, %v of each, counted are %v and %v", s.Shares.classes, s.Shares.classProjects, classes, there)
+	kept, again := &s.Shares, newShares(&s.cluster, &s.Log, &s.Registry, &s.Work)
+	again.rebuild()
+	c.expect(kept.usual == again.usual && slices.Equal(kept.used, again.used[:len(kept.used)]), "accounts used %v in the last days, counted are %v", again.used, kept.used)
+	c.expect(slices.Equal(kept.classes, again.classes) && kept.classProjects == again.classProjects,
+		"projects have classes %v, %v of each, counted are %v and %v", again.classes, again.classProjects, kept.classes, kept.classProjects)
 	for class, n := range waits {
 		c.expect((n > 0) == (s.cluster.Asking[class] != 0), "%d jobs of class %v wait, since %d", n, charter.Class(class), s.cluster.Asking[class])
 	}
@@ -372,23 +355,24 @@ func (c *Admit) apply(s *State) Answer {
 	if c.Class == charter.Newcomer {
 		until = s.cluster.Now + task.Millis(s.cluster.Policy.Newcomers)*charter.Day
 	}
-	s.Shares.classify(id, c.Class, until)
+	s.Registry.classify(id, c.Class, until)
 	return Answer{}
 }
 
-func (s *Shares) classify(id task.ProjectID, class charter.Class, until task.Millis) {
-	p := s.registry.projects.Edit(id)
+func (s *Registry) classify(id task.ProjectID, class charter.Class, until task.Millis) {
+	p := s.projects.Edit(id)
 	p.Class, p.Until = class, until
 	s.log.add(&protocol.AnnouncedClass{Project: p.Name, Class: class, Until: until})
-	s.countClasses()
-	s.noteProject(id)
+	s.shares.reclassify()
 }
 
-// noteProject files the running jobs of a project anew.
-func (s *Shares) noteProject(id task.ProjectID) {
+// reclassify recomputes the projects' classes, and moves running jobs to their new class.
+func (s *Shares) reclassify() {
+	before := slices.Clone(s.classes)
+	s.countClasses()
 	for _, n := range s.work.active {
-		if s.work.jobs.At(n).Project == id {
-			s.noteJob(n)
+		if id := s.work.jobs.At(n).Project; s.classes[id] != before[id] {
+			s.work.touch(n)
 		}
 	}
 }

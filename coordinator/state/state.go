@@ -4,18 +4,20 @@
 // random number, ranges over no map where order could show, holds no float, and does no I/O. Times and random numbers
 // come in with the entry. Every replica that applied the same entries has the same Digest (R3).
 //
-// Apply holds facts, preconditions and transitions: "task 7 waits, so host 3 may have it until T". What was chosen
-// (which task) or judged (which result) arrives as a command; Apply checks that it still holds, and otherwise refuses
-// with a *protocol.Error or skips that part. A command it cannot decode stops the node (R4): that is the caller's to
-// enforce, by not going on after an error of DecodeEntry.
+// Apply holds facts, preconditions and transitions: "task 7 waits, so host 3 may have it until T". What the leader chose
+// (which task) or read from blobs arrives as a command; Apply checks that it still holds, and otherwise rejects it with
+// a *protocol.Error or skips that part. Apply itself judges results as they arrive: only jobs from before version 2 of
+// the cluster get their verdicts by a command (Judge). A command that cannot be decoded must stop the node (R4), so the
+// caller must not continue after an error from DecodeEntry.
 //
 // Every kind of entity lives in a Table: pages of records, copied when they change after a Freeze, so that a snapshot
 // is taken in microseconds and written by another goroutine while Apply goes on. Records hold no pointers into other
 // records; slices and strings in them are never changed in place.
 //
 // The parts of a State own their tables, and the maps and sets by which they find records: those follow from the
-// tables, are built anew by Restore, and are no part of the digest. Each command has an apply method beside its fields,
-// which is where to begin to read what it does.
+// tables, are built anew by Restore, and are no part of the digest. Any part may read another part, but only a part's
+// own methods write its tables, records and indexes; internal/lab/ownercheck enforces that. The Cluster record is shared
+// by all parts. To see what a command does, start at the apply method beside its fields.
 //
 // Apply and Freeze must not run at the same time as anything else on a State. Everything that only reads may run
 // concurrently with other readers.
@@ -68,7 +70,7 @@ func connected() *State {
 	s.Work = newWork(s)
 	s.Trust = newTrust(s)
 	s.Chains = newChains(s)
-	s.Boinc = newBoinc(&s.cluster, &s.Registry)
+	s.Boinc = newBoinc(&s.cluster, &s.Registry, &s.Work)
 	s.Epochs = Epochs{cluster: &s.cluster, log: &s.Log}
 	for _, t := range s.tables() {
 		t.follow(&s.copies)
@@ -109,3 +111,20 @@ func (s *State) apply(c Command) Result {
 }
 
 func refusal(e *protocol.Error) Answer { return Answer{Error: e} }
+
+// rebuild derives from the tables what is found by maps and sets.
+func (s *State) rebuild() error {
+	asking := s.cluster.Asking
+	defer func() { s.cluster.Asking = asking }() // filing jobs anew does not begin their waits anew
+	s.Members.rebuild()
+	s.Registry.rebuild()
+	s.Boinc.rebuild()
+	s.Sessions.rebuild()
+	s.Log.rebuild()
+	s.Shares.rebuild()
+	if err := s.Work.rebuild(); err != nil {
+		return err
+	}
+	s.Trust.rebuild()
+	return s.Chains.rebuild()
+}

@@ -16,11 +16,11 @@ type StopWaiting struct {
 }
 
 func (c *StopWaiting) apply(s *State) (_ Answer) {
-	if !s.Work.stages.Names(c.Stage) || s.Work.jobs.At(s.Work.stages.At(c.Stage).Job).State != JobRunning {
+	if !s.Work.stages.Names(c.Stage) || s.Work.jobOf(c.Stage).State != JobRunning {
 		return
 	}
 	if s.Trust.fewerLeft(c.Stage) {
-		s.Work.jobs.Edit(s.Work.stages.At(c.Stage).Job).Few = true
+		s.Work.allowSelfChecks(c.Stage)
 	}
 	i, ok := s.Trust.refereeLeft(c.Stage, 0)
 	for n := uint32(0); ok && n < c.Most; n++ {
@@ -37,7 +37,7 @@ func (c *StopWaiting) apply(s *State) (_ Answer) {
 
 // fewerLeft reports whether a stage is an examination that was begun when more volunteers were there.
 func (s *Trust) fewerLeft(stage task.StageID) bool {
-	j := s.work.jobs.At(s.work.stages.At(stage).Job)
+	j := s.work.jobOf(stage)
 	return j.Of != 0 && !j.Few && s.few()
 }
 
@@ -123,7 +123,7 @@ func (s *Trust) settleForLess(stage task.StageID, i uint64) {
 	s.editAudit(stage, i).Need = uint8(votes)
 	switch lead {
 	case 0:
-		s.failTask(stage, i, FailDisagree)
+		s.work.failTask(stage, i, FailDisagree)
 	case votes:
 		s.judgeVotes(stage, i)
 	default:
@@ -144,7 +144,7 @@ func (s *Trust) Stuck() (task.StageID, bool) {
 			return stage, true
 		}
 	}
-	for _, n := range s.examined {
+	for n := range s.examined.From(0) {
 		if stage := s.work.current(s.work.jobs.At(n).Exam); s.fewerLeft(stage) {
 			return stage, true
 		}

@@ -6,7 +6,6 @@ import (
 	"github.com/sheafgrid/sheaf/protocol"
 	"github.com/sheafgrid/sheaf/task"
 	"github.com/sheafgrid/sheaf/task/charter"
-	"github.com/sheafgrid/sheaf/validation"
 )
 
 // When a job is submitted, what holds for it until its end is announced, and once it has ended, what it cost. Whoever
@@ -28,44 +27,35 @@ type Terms struct {
 // MaxWithin is the longest time that can be agreed on for a job.
 const MaxWithin task.Millis = 366 * charter.Day
 
-// agree announces what holds for a new job.
-func (s *Shares) agree(number task.JobNumber, c *SubmitJob) {
-	j := s.work.jobs.Edit(number)
-	j.Terms = Terms{
+// agree announces the terms of a new job, and returns them.
+func (s *Shares) agree(j *Job, spec *task.JobSpec, c *SubmitJob) Terms {
+	terms := Terms{
 		Policy: s.cluster.Policy.Version, Prices: s.cluster.Policy.Prices, Class: s.ClassOf(j.Project),
 		Wait: charter.Forecast{Half: c.Half, Most: c.Most},
 	}
 	if c.Within > 0 {
-		j.Terms.Due = s.cluster.Now + c.Within
+		terms.Due = s.cluster.Now + c.Within
 	}
-	spec := s.work.specs[number]
 	counted := protocol.Counted(spec)
 	where := task.Regions{}
 	if spec.Regions != nil {
 		where = *spec.Regions
 	}
 	s.log.add(&protocol.AnnouncedAgreement{
-		Job: j.ID, Project: s.registry.projects.At(j.Project).Name, Class: j.Terms.Class, Programs: s.work.programsOf(j), Policy: j.Terms.Policy, Prices: j.Terms.Prices,
+		Job: j.ID, Project: s.registry.projects.At(j.Project).Name, Class: terms.Class, Programs: s.work.programsOf(j), Policy: terms.Policy, Prices: terms.Prices,
 		Tasks: spec.Count(0), Memory: counted.Memory, Inputs: counted.Inputs, Reads: counted.Reads,
-		Replicate: spec.Check.Replicate, Bound: spec.Check.Bound, Require: where.Require, Prefer: where.Prefer, Due: j.Terms.Due, Wait: j.Terms.Wait,
+		Replicate: spec.Check.Replicate, Bound: spec.Check.Bound, Require: where.Require, Prefer: where.Prefer, Due: terms.Due, Wait: terms.Wait,
 	})
-}
-
-// arrived notes the first result of a job.
-func (s *Shares) arrived(j *Job) {
-	j.Moved = s.cluster.Now
-	if j.Terms.First == 0 && j.Of == 0 {
-		j.Terms.First = s.cluster.Now
-	}
+	return terms
 }
 
 // waited counts how long the first result of a job was waited for, once some of it is final or it has ended: before,
 // nobody may see whether somebody has returned one (T3).
-func (s *Shares) waited(number task.JobNumber) {
-	if j := s.work.jobs.At(number); j.Terms.First == 0 || j.Terms.Known {
+func (s *jobTable) waited(number task.JobNumber) {
+	if j := s.jobs.At(number); j.Terms.First == 0 || j.Terms.Known {
 		return
 	}
-	j := s.work.jobs.Edit(number)
+	j := s.jobs.Edit(number)
 	j.Terms.Known = true
 	s.cluster.Waits[j.Terms.Class].Add(uint64(j.Terms.First-j.Submitted), j.Terms.Wait)
 }
@@ -76,7 +66,7 @@ func (s *Shares) bill(number task.JobNumber) {
 	if j.Of != 0 { // it belongs to another one, which pays for it
 		return
 	}
-	s.waited(number)
+	s.work.waited(number)
 	counted := s.Counted(number)
 	a := protocol.AnnouncedBill{
 		Job: j.ID, Cancelled: j.State == JobCancelled, Counted: counted, Checks: j.Terms.Checks, Bill: j.Terms.Prices.Bill(counted), Late: j.late(), Electricity: s.Electricity(number),
@@ -233,13 +223,6 @@ func (s *Shares) waits(n task.JobNumber) bool {
 	return (st.Cursor < st.Count || s.work.index[stage].wanting > 0) && s.Due(n) <= s.cluster.Now
 }
 
-// noteSlack remembers the next time at which the slack of a running job ends.
-func (s *Shares) noteSlack(n task.JobNumber) {
-	if due := s.Due(n); due > s.cluster.Now && (s.slackEnds == 0 || due < s.slackEnds) {
-		s.slackEnds = due
-	}
-}
-
 // endSlack files the jobs anew that have no time left since the last entry.
 func (s *Shares) endSlack() {
 	if s.slackEnds == 0 || s.slackEnds > s.cluster.Now {
@@ -248,28 +231,13 @@ func (s *Shares) endSlack() {
 	s.slackEnds = 0
 	for _, n := range s.work.active {
 		if s.Due(n) != 0 {
-			s.noteJob(n)
+			s.work.touch(n)
 		}
 	}
 }
 
 // usualGrams is what a kWh costs where it is not known, in grams of CO2e (carbon.Rough).
 const usualGrams = 450
-
-// power counts the electricity that a result took, for the job that it was computed for: an examination belongs to
-// another one.
-func (s *Shares) power(a *Attempt, j *Job) {
-	if j.Of != 0 {
-		j = s.work.jobs.Edit(s.work.stages.At(j.Of).Job)
-	}
-	grams := uint64(s.registry.hosts.At(a.Host).Grams)
-	if grams == 0 {
-		grams = usualGrams
-	}
-	work := max(1, a.Work/validation.WorkPerCredit)
-	j.Work += work
-	j.Carbon += work * grams
-}
 
 // Electricity is what all results of a job took, for those that it computed and accepted.
 func (s *Shares) Electricity(n task.JobNumber) protocol.Electricity {

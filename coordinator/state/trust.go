@@ -5,31 +5,69 @@ import (
 	"github.com/sheafgrid/sheaf/task"
 )
 
-// Trust says which results are right, and whom to believe. It judges what Work has: so it changes tasks and attempts,
-// too.
+// Trust is the part that decides which results are right, and whom to believe. It judges the tasks of Work, and asks
+// Work to carry out each verdict (transitions.go). Its records lie in four components, which never judge a task.
 type Trust struct {
+	neighbours
+	ballots
+	auditor
+	reviser
+}
+
+// neighbours are the parts that Trust and its components read and call.
+type neighbours struct {
 	cluster  *Cluster
 	log      *Log
 	registry *Registry
 	work     *Work
 	epochs   *Epochs
+}
 
-	kinds  pages.Sparse[uint32, uint32] // of results that a program compares: the slot of the first one of the kind
-	votes  pages.Sparse[uint32, Vote]   // of attempts at jobs with a bound
-	lives  pages.Table[uint32, Life]
+// reputation records how reliable each host has been with each program, and says what the host may do.
+type reputation struct {
+	neighbours
+	lives   pages.Table[uint32, Life]
+	present map[lifeKey]uint32 // the latest life of each host with each version
+	over    pages.Set[uint32]  // lives that are over, of which votes still stand
+}
+
+// ballots record what each result counts as, and tally the votes at a task.
+type ballots struct {
+	reputation
+	kinds pages.Sparse[uint32, uint32] // of results that a program compares: the slot of the first result of the same kind
+	votes pages.Sparse[uint32, Vote]   // of attempts at jobs with a bound
+}
+
+// auditor keeps the spot-check rates of each stage with a bound, and estimates how many of its results are wrong.
+type auditor struct {
+	neighbours
 	bounds pages.Table[uint32, Bound]
-	errata pages.Table[uint32, Correction]
+	caseAt map[caseKey]uint32      // indexes in stageTables.cases
+	redraw pages.Set[task.StageID] // with lots to be held against a raised rate
+}
 
-	present   map[lifeKey]uint32      // lives
-	over      pages.Set[uint32]       // lives that are over, of which votes still stand
-	examined  []task.JobNumber        // whose results are being examined
-	disputed  pages.Set[task.StageID] // of running jobs, with tasks that wait for a referee
-	unrevised pages.Set[task.StageID] // of ended jobs, whose released results are to be looked through
-	redraw    pages.Set[task.StageID] // with lots to be held against a raised rate
+type caseKey struct {
+	stage task.StageID
+	life  uint32
+}
+
+// reviser tracks which jobs are being examined or revised, and keeps the corrections of released results.
+type reviser struct {
+	neighbours
+	errata    pages.Table[uint32, Correction]
+	errataOf  map[task.StageID][]uint32 // the newest correction of each corrected task
+	examined  pages.Set[task.JobNumber] // whose results are being examined
+	unrevised pages.Set[task.StageID]   // of ended jobs, whose released results are to be looked through
 }
 
 func newTrust(s *State) Trust {
-	return Trust{cluster: &s.cluster, log: &s.Log, registry: &s.Registry, work: &s.Work, epochs: &s.Epochs, present: map[lifeKey]uint32{}}
+	n := neighbours{&s.cluster, &s.Log, &s.Registry, &s.Work, &s.Epochs}
+	return Trust{
+		n,
+		ballots{reputation: reputation{neighbours: n, present: map[lifeKey]uint32{}}},
+		auditor{neighbours: n, caseAt: map[caseKey]uint32{}},
+		reviser{neighbours: n, errataOf: map[task.StageID][]uint32{}},
+	}
 }
 
 func (s *Trust) rebuild() {
@@ -40,15 +78,15 @@ func (s *Trust) rebuild() {
 	for _, b := range s.bounds.From(1) {
 		s.redraw.Put(b.Stage, b.Redraw != 0)
 	}
-	for i, j := range s.work.jobs.From(1) {
-		if j.Exam != 0 {
-			s.examined = append(s.examined, i)
+	for stage := range s.work.stages.From(1) {
+		for i, c := range s.work.tasks[stage].cases.From(0) {
+			s.caseAt[caseKey{stage, c.Life}] = i
 		}
 	}
 	for i := range s.errata.From(1) {
-		s.noteErratum(i)
+		s.indexErratum(i)
 	}
 	for i := range s.work.jobs.From(1) {
-		s.noteRevisions(i)
+		s.jobAdvanced(i)
 	}
 }

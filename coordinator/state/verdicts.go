@@ -17,24 +17,43 @@ import (
 // judgedAtOnce is the version since which no verdict goes through the log.
 const judgedAtOnce = 2
 
+// judgeResult does what follows from a result that was just recorded at a task.
+func (s *Trust) judgeResult(slot uint32, t *Task, nonce uint64) {
+	a := s.work.attempts.At(slot)
+	stage, i := a.Stage, uint64(a.Index)
+	s.sort(slot)
+	switch {
+	case s.HasBound(stage):
+		s.weigh(slot, nonce)
+	case t.State == TaskLive:
+		s.weighResults(stage, i)
+	case t.State == TaskAccepted && s.unsorted(stage, i):
+		s.work.setRipe(stage, i, true)
+	case t.State == TaskAccepted:
+		// It was handed out before the verdict: it is paid like the others.
+		s.work.settle(slot, s.vote(t.Accepted))
+	}
+}
+
 // weighResults judges a task when enough results are in that they might agree, or nothing more is coming.
 func (s *Trust) weighResults(stage task.StageID, i uint64) {
-	t := s.work.tasks[stage].tasks.Edit(i)
+	t := s.work.taskAt(stage, i)
 	if int(t.Reported) < s.work.checkOf(stage).Quorum() && (t.Want > 0 || t.Open > 0) {
 		return
 	}
-	t.Ripe = true
-	if j := s.work.jobs.At(s.work.stages.At(stage).Job); j.Rules >= judgedAtOnce && j.State == JobRunning {
+	if j := s.work.jobOf(stage); j.Rules >= judgedAtOnce && j.State == JobRunning {
 		if v, ok := s.verdict(stage, i); ok {
-			s.settleBy(v, t)
+			s.settleBy(v)
+			return
 		}
 	}
+	s.work.setRipe(stage, i, true)
 }
 
 // Verdicts are those that the leader sends through the log: on tasks of old jobs, so many at most.
 func (s *Trust) Verdicts(most int) (all []Verdict) {
 	for stage, ok := s.work.ripe.Next(0); ok; stage, ok = s.work.ripe.Next(stage + 1) {
-		if s.work.jobs.At(s.work.stages.At(stage).Job).Rules >= judgedAtOnce {
+		if s.work.jobOf(stage).Rules >= judgedAtOnce {
 			continue
 		}
 		for i, ok := s.work.index[stage].nextRipe(0); ok && len(all) < most; i, ok = s.work.index[stage].nextRipe(i + 1) {
@@ -48,7 +67,7 @@ func (s *Trust) Verdicts(most int) (all []Verdict) {
 
 // verdict is what the results at a task come to. There is none as long as a program has to say more of them.
 func (s *Trust) verdict(stage task.StageID, i uint64) (v Verdict, ok bool) {
-	t, check, proved := s.work.tasks[stage].tasks.At(i), s.work.checkOf(stage), s.work.proved(stage)
+	t, check, proved := s.work.taskAt(stage, i), s.work.checkOf(stage), s.work.proved(stage)
 	if proved {
 		check.Replicate = 2 // of programs that ended with an error
 	}
@@ -89,15 +108,14 @@ func (s *Trust) judge(v Verdict) {
 	if !s.work.stages.Names(v.Stage) || !s.work.hasRecord(v.Stage, v.Index) {
 		return
 	}
-	t := s.work.tasks[v.Stage].tasks.Edit(v.Index)
-	if t.State != TaskLive || s.work.jobs.At(s.work.stages.At(v.Stage).Job).State != JobRunning ||
+	t := s.work.taskAt(v.Stage, v.Index)
+	if t.State != TaskLive || s.work.jobOf(v.Stage).State != JobRunning ||
 		v.Winner != 0 && (s.work.proved(v.Stage) && s.provable(t) || s.unsorted(v.Stage, v.Index)) {
 		return // an examination has to say so
 	}
 	if s.holds(v, t) {
-		s.settleBy(v, t)
+		s.settleBy(v)
 	}
-	s.work.noteTask(v.Stage, v.Index, t)
 }
 
 // holds reports whether a verdict may be recorded: a winner needs its quorum, anything else that nothing is out.
@@ -123,64 +141,25 @@ func (s *Trust) holds(v Verdict, t *Task) bool {
 }
 
 // settleBy has a verdict take effect.
-func (s *Trust) settleBy(v Verdict, t *Task) {
+func (s *Trust) settleBy(v Verdict) {
 	switch {
 	case v.Winner != 0:
 		slot, _ := s.work.attempts.find(v.Winner)
-		s.accept(slot, t)
+		s.work.accept(v.Stage, v.Index, slot, s.settleAll)
 	case v.Fail != FailNone:
-		s.failTask(v.Stage, v.Index, v.Fail)
+		s.work.failTask(v.Stage, v.Index, v.Fail)
 	default:
-		t.Want, t.Ripe = t.Want+v.More, false // or it waits for attempts that are out
+		s.work.retry(v.Stage, v.Index, v.More) // or it waits for attempts that are out
 	}
-}
-
-// accept makes a result that of its task.
-func (s *Trust) accept(slot uint32, t *Task) {
-	a := s.work.attempts.At(slot)
-	t.State, t.Accepted, t.Want, t.Ripe = TaskAccepted, slot, 0, false
-	s.work.stages.Edit(a.Stage).Accepted++
-	s.settleAll(t)
-	s.work.decided(a.Stage, uint64(a.Index))
 }
 
 // settleAll says of each result at an accepted task whether it was right.
 func (s *Trust) settleAll(t *Task) {
 	for k, a := range s.work.attempts.of(t) {
 		if a.State == AttemptReported {
-			s.settle(k, s.vote(t.Accepted))
+			s.work.settle(k, s.vote(t.Accepted))
 		}
 	}
-}
-
-// decided counts a task that has its verdict towards its chunk.
-func (s *Work) decided(stage task.StageID, i uint64) {
-	c := i / ChunkTasks
-	s.tasks[stage].chunks.Edit(c).Decided++
-	s.noteChunk(stage, c)
-}
-
-// SpreadOf is by how much the work counts of right results of a stage may differ.
-func (s *Work) SpreadOf(stage task.StageID) validation.Spread {
-	if s.compared(stage) {
-		return validation.AnyWork
-	}
-	st := s.stages.At(stage)
-	return validation.SpreadOf(s.specs[st.Job].MeterOf(st.Level))
-}
-
-// settle says of one reported attempt whether it was right, and grants its credit. Audits and first attempts are paid
-// alike.
-func (s *Trust) settle(slot uint32, accepted validation.Vote) {
-	vote, a := s.vote(slot), s.work.attempts.Edit(slot)
-	number := s.work.stages.At(a.Stage).Job
-	a.settle(vote, accepted, s.work.SpreadOf(a.Stage))
-	if a.State == AttemptWrong {
-		s.work.jobs.Edit(number).Wrong++
-		s.fail(a.Stage, a.Host)
-		return
-	}
-	s.work.grant(a, number)
 }
 
 // settle compares a result with the accepted one. What is right has the work of that from here on, so that all are paid
@@ -195,10 +174,4 @@ func (a *Attempt) settle(vote, accepted validation.Vote, spread validation.Sprea
 		a.Failure = protocol.FailureEngine
 	}
 	a.State, a.Work = AttemptValid, accepted.Work
-}
-
-// checkOf says how the tasks of a stage are checked.
-func (s *Work) checkOf(stage task.StageID) task.Check {
-	st := s.stages.At(stage)
-	return s.specs[st.Job].CheckOf(st.Level)
 }

@@ -144,23 +144,11 @@ func (s *State) JobOf(id task.StageID) task.JobNumber { return s.Work.stages.At(
 // CurrentStage is the highest level of a job that was opened.
 func (s *State) CurrentStage(n task.JobNumber) task.StageID { return s.Work.current(n) }
 
-func (s *Work) current(n task.JobNumber) task.StageID {
-	stages := s.jobs.At(n).Stages
-	return stages[len(stages)-1]
-}
-
 // StageReleased reports whether all chunks of a stage are released.
 func (s *State) StageReleased(id task.StageID) bool { return s.Work.stageReleased(id) }
 
 // Task is the record of a task; there is none at or above the stage's cursor, and none of a sealed one.
 func (s *State) Task(stage task.StageID, i uint64) (*Task, bool) { return s.Work.task(stage, i) }
-
-func (s *Work) task(stage task.StageID, i uint64) (*Task, bool) {
-	if !s.hasRecord(stage, i) {
-		return nil, false
-	}
-	return s.tasks[stage].tasks.At(i), true
-}
 
 // TaskReleased reports whether the result of a task is final.
 func (s *State) TaskReleased(stage task.StageID, i uint64) bool {
@@ -169,7 +157,7 @@ func (s *State) TaskReleased(stage task.StageID, i uint64) bool {
 
 // Waiting finds the next task of a stage that wants an attempt of a host of some standing, from a number on. Tasks that
 // were never touched are not among them.
-func (s *Work) Waiting(stage task.StageID, from uint64, standing validation.Standing) (uint64, bool) {
+func (s *taskTable) Waiting(stage task.StageID, from uint64, standing validation.Standing) (uint64, bool) {
 	return s.index[stage].nextWaiting(from, standing)
 }
 
@@ -196,9 +184,6 @@ func (s *State) NextReady(from task.StageID) (task.StageID, bool) {
 func (s *State) NextReleased(from task.StageID) (task.StageID, bool) {
 	return s.Work.last.Next(from)
 }
-
-// ProjectOpen is how many attempts of a project are out.
-func (s *State) ProjectOpen(id task.ProjectID) int { return s.Work.projectOpen[id] }
 
 // StageOpen is how many attempts of a stage are out.
 func (s *State) StageOpen(id task.StageID) int { return s.Work.index[id].open }
@@ -278,13 +263,6 @@ func (s *State) Chunk(stage task.StageID, chunk uint64) (*Chunk, bool) {
 	return s.Work.chunk(stage, chunk)
 }
 
-func (s *Work) chunk(stage task.StageID, chunk uint64) (*Chunk, bool) {
-	if !s.hasChunk(stage, chunk) {
-		return nil, false
-	}
-	return s.tasks[stage].chunks.At(chunk), true
-}
-
 // Released is how many tasks of a stage are released.
 func (s *State) Released(stage task.StageID) uint64 {
 	return s.Work.index[stage].early +
@@ -297,8 +275,8 @@ func (s *State) Sealed(stage task.StageID) uint64 {
 		s.Work.tasksIn(stage, s.Work.stages.At(stage).Sealed, func(c *Chunk) bool { return c.Sealed })
 }
 
-// tasksIn is how many tasks lie in some chunks: the last one of the stage has fewer than the others.
-func (s *Work) tasksIn(stage task.StageID, chunks uint64, among func(*Chunk) bool) uint64 {
+// tasksIn returns how many tasks lie in some chunks: the last one of the stage has fewer than the others.
+func (s *taskTable) tasksIn(stage task.StageID, chunks uint64, among func(*Chunk) bool) uint64 {
 	count := s.stages.At(stage).Count
 	last := chunksOf(count) - 1
 	n := chunks * ChunkTasks
@@ -311,12 +289,16 @@ func (s *Work) tasksIn(stage task.StageID, chunks uint64, among func(*Chunk) boo
 // Expired collects up to limit open attempts whose deadline is not after now. It corrects the index's estimates as it
 // goes, so only one goroutine may call it, and never at the same time as Apply.
 func (s *State) Expired(now task.Millis, limit int) []task.AttemptID {
+	return s.Work.expired(now, limit)
+}
+
+func (s *taskTable) expired(now task.Millis, limit int) []task.AttemptID {
 	var expired []task.AttemptID
 	var scanned []deadline
-	h := &s.Work.deadlines
+	h := &s.deadlines
 	for len(h.order) > 0 && h.order[0].soonest <= now && len(expired) < limit {
 		stage := h.order[0].stage
-		scanned = append(scanned, deadline{stage, s.Work.scanStage(stage, now, limit, &expired)})
+		scanned = append(scanned, deadline{stage, s.scanStage(stage, now, limit, &expired)})
 		h.drop(stage)
 	}
 	for _, d := range scanned {
@@ -327,7 +309,7 @@ func (s *State) Expired(now task.Millis, limit int) []task.AttemptID {
 
 // scanStage adds a stage's expired attempts, up to limit or somewhat more of all, and returns when the next of its
 // attempts may expire.
-func (s *Work) scanStage(stage task.StageID, now task.Millis, limit int, expired *[]task.AttemptID) task.Millis {
+func (s *taskTable) scanStage(stage task.StageID, now task.Millis, limit int, expired *[]task.AttemptID) task.Millis {
 	x, soonest := &s.index[stage], never
 	for n, k := range x.chunks {
 		if k == nil || k.attempts == 0 {
@@ -343,7 +325,7 @@ func (s *Work) scanStage(stage task.StageID, now task.Millis, limit int, expired
 
 // scanChunk adds a chunk's expired attempts and returns when the next of its attempts expires. Those it adds count as
 // not yet expired, so that they are found again should the entry that ends them be lost.
-func (s *Work) scanChunk(stage task.StageID, chunk uint64, now task.Millis, expired *[]task.AttemptID) task.Millis {
+func (s *taskTable) scanChunk(stage task.StageID, chunk uint64, now task.Millis, expired *[]task.AttemptID) task.Millis {
 	soonest := never
 	for _, t := range s.tasks[stage].in(chunk) {
 		if t.Open == 0 {

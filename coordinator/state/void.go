@@ -8,7 +8,7 @@ import (
 )
 
 // voidable reports whether votes of a life still stand that is over.
-func (s *Trust) voidable(life uint32) bool {
+func (s *reputation) voidable(life uint32) bool {
 	l := s.lives.At(life)
 	return l.State == LifeOver && l.Last != 0
 }
@@ -20,34 +20,36 @@ type Void struct {
 }
 
 // Voiding reports whether votes of lives that are over still stand somewhere.
-func (s *Trust) Voiding() bool { return s.over.Len() > 0 }
+func (s *reputation) Voiding() bool { return s.over.Len() > 0 }
 
 func (c *Void) apply(s *State) (_ Answer) {
+	s.Trust.void(c)
+	return
+}
+
+func (s *Trust) void(c *Void) {
 	for range c.Most {
-		life, ok := s.Trust.over.Next(0)
+		life, ok := s.over.Next(0)
 		if !ok {
 			return
 		}
-		slot := s.Trust.lives.At(life).Last
-		s.Trust.unlink(slot)
-		s.Trust.over.Put(life, s.Trust.lives.At(life).Last != 0)
-		s.Trust.voidVote(slot)
+		slot := s.lives.At(life).Last
+		s.unlink(slot)
+		s.over.Put(life, s.lives.At(life).Last != 0)
+		s.voidVote(slot)
 	}
-	return
 }
 
 func (s *Trust) voidVote(slot uint32) {
 	a := s.work.attempts.At(slot)
 	stage, i := a.Stage, uint64(a.Index)
-	x, t := s.work.tasks[stage].audits.At(i), s.work.tasks[stage].tasks.At(i)
-	if x.Settled || t.State == TaskFailed || a.State != AttemptReported && a.State != AttemptValid || s.work.taskReleased(stage, i) || s.work.jobs.At(s.work.stages.At(stage).Job).State != JobRunning {
+	x, t := s.auditAt(stage, i), s.work.taskAt(stage, i)
+	if x.Settled || t.State == TaskFailed || a.State != AttemptReported && a.State != AttemptValid || s.work.taskReleased(stage, i) || s.work.jobOf(stage).State != JobRunning {
 		return
 	}
-	s.reopen(stage, i)
-	s.work.attempts.Edit(slot).State = AttemptVoid
-	t = s.work.tasks[stage].tasks.Edit(i)
-	t.Reported--
-	next, votes := s.earliest(t)
+	s.work.reopen(stage, i)
+	s.work.void(slot)
+	next, votes := s.earliest(s.work.taskAt(stage, i))
 	y := s.editAudit(stage, i)
 	if y.First == slot {
 		v := s.votes.Edit(slot)
@@ -71,7 +73,7 @@ func (s *Trust) voidVote(slot uint32) {
 // checkedFirst reports whether anybody has checked the first vote in force at a task, and whether who did so first
 // agrees with it.
 func (s *Trust) checkedFirst(stage task.StageID, i uint64) (checked, agreed bool) {
-	t, x := s.work.tasks[stage].tasks.At(i), s.work.tasks[stage].audits.At(i)
+	t, x := s.work.taskAt(stage, i), s.auditAt(stage, i)
 	first, spread := s.vote(x.First), s.work.SpreadOf(stage)
 	for slot, a := range s.work.attempts.of(t) {
 		if slot != x.First && s.votes.Of(slot).Life != 0 && a.State.hasResult() {
@@ -83,7 +85,7 @@ func (s *Trust) checkedFirst(stage task.StageID, i uint64) (checked, agreed bool
 
 // foundFirst notes that the first vote in force at a task is wrong.
 func (s *Trust) foundFirst(stage task.StageID, i uint64) {
-	x := s.work.tasks[stage].audits.At(i)
+	x := s.auditAt(stage, i)
 	checked, agreed := s.checkedFirst(stage, i)
 	v := s.votes.Edit(x.First)
 	v.Lot, v.Rate, v.Stratum, v.First, v.Checked = x.Lot, x.Rate, x.Stratum, true, checked
@@ -93,7 +95,7 @@ func (s *Trust) foundFirst(stage task.StageID, i uint64) {
 // resolve compares the votes that were the first ones at a task, and do not count any more, with what its result turned
 // out to be. So it becomes known how many wrong results their hosts had returned.
 func (s *Trust) resolve(stage task.StageID, i uint64) {
-	t := s.work.tasks[stage].tasks.At(i)
+	t := s.work.taskAt(stage, i)
 	truth, spread := s.vote(t.Accepted), s.work.SpreadOf(stage)
 	for slot, a := range s.work.attempts.of(t) {
 		if v := s.votes.Of(slot); a.State == AttemptVoid && v.First {
@@ -154,23 +156,20 @@ func (s *Trust) uncount(stage task.StageID, slot uint32) {
 
 func byPlace(w validation.Wrong, place uint32) int { return int(w.Place) - int(place) }
 
-// caseOf is what is known of a life's wrong results at a stage, to be changed.
-func (s *Trust) caseOf(stage task.StageID, life uint32) *Case {
-	cases, places := &s.work.tasks[stage].cases, &s.work.index[stage].cases
-	if place, ok := (*places)[life]; ok {
-		return cases.Edit(place)
+// caseOf returns what is known of a life's wrong results at a stage, to be changed.
+func (s *auditor) caseOf(stage task.StageID, life uint32) *Case {
+	cases, key := &s.work.tasks[stage].cases, caseKey{stage, life}
+	place, ok := s.caseAt[key]
+	if !ok {
+		place = cases.Append(Case{Life: life})
+		s.caseAt[key] = place
 	}
-	if *places == nil {
-		*places = map[uint32]uint32{}
-	}
-	place := cases.Append(Case{Life: life})
-	(*places)[life] = place
 	return cases.Edit(place)
 }
 
 // assess brings what a case adds to the stage's window to what is known now. Until it is known of all results whether
 // they were wrong, that is nothing.
-func (s *Trust) assess(stage task.StageID, c *Case) {
+func (s *auditor) assess(stage task.StageID, c *Case) {
 	b := s.editBound(stage)
 	d := b.Steering.Detection(b.Agreement.Rate())
 	is, stratum := d.Life(c.Wrongs, &validation.Rates{}, func(*validation.Wrong) bool { return true })

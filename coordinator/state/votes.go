@@ -1,8 +1,6 @@
 package state
 
 import (
-	"iter"
-
 	"github.com/sheafgrid/sheaf/task"
 	"github.com/sheafgrid/sheaf/validation"
 )
@@ -16,7 +14,7 @@ func (s *Trust) weigh(slot uint32, nonce uint64) {
 	a := s.work.attempts.At(slot)
 	stage, i := a.Stage, uint64(a.Index)
 	if s.registry.hosts.At(a.Host).Referee != 0 {
-		if s.work.tasks[stage].audits.At(i).Settled || s.work.tasks[stage].tasks.At(i).State == TaskFailed {
+		if s.auditAt(stage, i).Settled || s.work.taskAt(stage, i).State == TaskFailed {
 			s.judgeVotes(stage, i)
 		} else {
 			s.dispute(stage, i)
@@ -28,7 +26,7 @@ func (s *Trust) weigh(slot uint32, nonce uint64) {
 	stratum := s.appear(life)
 	s.link(slot, Vote{Nonce: nonce, Life: life, Place: place, Epoch: s.cluster.Epoch})
 	s.editBound(stage).Results++
-	if x := s.work.tasks[stage].audits.At(i); x.First == 0 && !x.Settled && s.work.tasks[stage].tasks.At(i).State != TaskFailed {
+	if x := s.auditAt(stage, i); x.First == 0 && !x.Settled && s.work.taskAt(stage, i).State != TaskFailed {
 		s.draw(slot, stratum)
 	}
 	s.judgeVotes(stage, i)
@@ -50,22 +48,15 @@ func (s *Trust) draw(slot uint32, stratum uint8) {
 	}
 	s.editAudit(a.Stage, uint64(a.Index)).restart(x)
 	b.Steering.Window.Count(stratum)
-	s.registry.versions.Edit(s.work.versionOf(a.Stage)).Fleet.Firsts++
-}
-
-// editAudit is how a task is checked, to be changed.
-func (s *Trust) editAudit(stage task.StageID, i uint64) *Audit {
-	s.work.index[stage].chunk(i / ChunkTasks).summed = false
-	return s.work.tasks[stage].audits.Edit(i)
+	s.registry.countFirst(s.work.versionOf(a.Stage))
 }
 
 // judgeVotes does what follows from the votes at a task.
 func (s *Trust) judgeVotes(stage task.StageID, i uint64) {
-	t, x := s.work.tasks[stage].tasks.At(i), s.work.tasks[stage].audits.At(i)
+	t, x := s.work.taskAt(stage, i), s.auditAt(stage, i)
 	switch {
 	case t.State == TaskFailed:
-		s.work.noteTask(stage, i, t) // nobody waits for it
-		return
+		return // nobody waits for it
 	case s.unsorted(stage, i):
 		s.hold(stage, i)
 		return
@@ -79,8 +70,7 @@ func (s *Trust) judgeVotes(stage task.StageID, i uint64) {
 		s.await(stage, i)
 		return
 	case s.lives.At(s.votes.Of(x.First).Life).State == LifeOver:
-		s.work.noteTask(stage, i, t) // it is void, and the task is looked at again when it goes
-		return
+		return // it is void, and the task is looked at again when it goes
 	}
 	votes, agree := s.votesAt(stage, t, x)
 	switch {
@@ -95,51 +85,19 @@ func (s *Trust) judgeVotes(stage task.StageID, i uint64) {
 	}
 }
 
-// inForce reports whether a result counts as a vote: those of lives that are over do not, from that moment on.
-func (s *Trust) inForce(slot uint32, a *Attempt) bool {
-	life := s.votes.Of(slot).Life // 0: it is the referee's
-	return (a.State == AttemptReported || a.State == AttemptValid) && life != 0 && s.lives.At(life).State != LifeOver
-}
-
-// votesOf goes through the votes in force at a task, the latest first.
-func (s *Trust) votesOf(t *Task) iter.Seq2[uint32, *Attempt] {
-	return func(yield func(uint32, *Attempt) bool) {
-		for slot, a := range s.work.attempts.of(t) {
-			if s.inForce(slot, a) && !yield(slot, a) {
-				return
-			}
-		}
-	}
-}
-
-// votesAt counts the votes in force at a task, and says whether they agree.
-func (s *Trust) votesAt(stage task.StageID, t *Task, x *Audit) (votes int, agree bool) {
-	first, spread := s.vote(x.First), s.work.SpreadOf(stage)
-	agree = true
-	for slot := range s.votesOf(t) {
-		votes++
-		agree = agree && first.Agrees(s.vote(slot), spread)
-	}
-	return votes, agree
-}
-
 // await makes a task wait for one further result, of whoever may bring it.
 func (s *Trust) await(stage task.StageID, i uint64) {
-	s.reopen(stage, i)
-	t := s.work.tasks[stage].tasks.Edit(i)
-	t.Disputed, t.Want = false, 0
-	if t.Open == 0 {
-		if s.exhausted(stage, t) {
-			why := FailReason(FailNoResult)
-			if s.work.tasks[stage].audits.At(i).First != 0 {
-				why = FailDisagree
-			}
-			s.failTask(stage, i, why)
-			return
-		}
-		t.Want = 1
+	s.work.reopen(stage, i)
+	switch t := s.work.taskAt(stage, i); {
+	case t.Open > 0:
+		s.work.want(stage, i, 0, false)
+	case !s.exhausted(stage, t):
+		s.work.want(stage, i, 1, false)
+	case s.auditAt(stage, i).First != 0:
+		s.work.failTask(stage, i, FailDisagree)
+	default:
+		s.work.failTask(stage, i, FailNoResult)
 	}
-	s.work.noteTask(stage, i, t)
 }
 
 // mostTries bounds the attempts at one task, whatever became of them.
@@ -157,74 +115,28 @@ func (s *Trust) exhausted(stage task.StageID, t *Task) bool {
 	return tries >= int(s.work.checkOf(stage).MaxAttempts) || t.Tries >= mostTries
 }
 
-// failTask ends a task without a result.
-func (s *Trust) failTask(stage task.StageID, i uint64, why FailReason) {
-	t := s.work.tasks[stage].tasks.Edit(i)
-	t.State, t.Fail, t.Want, t.Disputed, t.Ripe = TaskFailed, why, 0, false, false
-	s.work.stages.Edit(stage).Failed++
-	s.work.decided(stage, i)
-	s.work.noteTask(stage, i, t)
-}
-
 // acceptVotes makes the result on which all votes agree that of the task. Until the release it may be taken back.
 func (s *Trust) acceptVotes(stage task.StageID, i uint64, votes int) {
-	t, x := s.work.tasks[stage].tasks.Edit(i), s.work.tasks[stage].audits.At(i)
-	t.Want, t.Disputed, t.Accepted = 0, false, x.First
-	if t.State == TaskLive {
-		t.State = TaskAccepted
-		s.work.stages.Edit(stage).Accepted++
-		s.work.decided(stage, i)
-		if votes > 1 {
-			s.countInland(stage, t)
+	first := s.auditAt(stage, i).First
+	if t := s.work.taskAt(stage, i); t.State == TaskLive && votes > 1 {
+		s.countInland(stage, t)
+	}
+	s.work.accept(stage, i, first, func(t *Task) {
+		s.disclose(stage, i)
+		accepted := s.vote(first)
+		for _, a := range s.votesOf(t) {
+			accepted.Work = min(accepted.Work, a.Work) // nobody gains by having counted more
 		}
-	}
-	s.disclose(stage, i)
-	accepted := s.vote(x.First)
-	for _, a := range s.votesOf(t) {
-		accepted.Work = min(accepted.Work, a.Work) // nobody gains by having counted more
-	}
-	for slot, a := range s.votesOf(t) {
-		if a.State == AttemptReported {
-			s.settle(slot, accepted)
-			if votes > 1 {
-				s.confirm(s.votes.Of(slot).Life)
+		for slot, a := range s.votesOf(t) {
+			if a.State == AttemptReported {
+				s.work.settle(slot, accepted)
+				if votes > 1 {
+					s.confirm(s.votes.Of(slot).Life)
+				}
 			}
 		}
-	}
-	s.resolve(stage, i)
-	s.work.noteTask(stage, i, t)
-}
-
-// confirm notes that others returned the same as a host.
-func (s *Trust) confirm(life uint32) {
-	l := s.lives.Edit(life)
-	l.Clean++
-	if l.State != LifeTrial || l.Trials == 0 { // it has passed already
-		return
-	}
-	if l.Trials--; l.Trials == 0 {
-		s.beginLife(Life{Host: l.Host, Version: l.Version, Strikes: l.Strikes, Fails: l.Fails, Next: l.Next})
-	}
-}
-
-// reopen takes the verdict on a task back, with the credit for it.
-func (s *Trust) reopen(stage task.StageID, i uint64) {
-	t := s.work.tasks[stage].tasks.Edit(i)
-	if t.State != TaskAccepted {
-		return
-	}
-	t.State, t.Accepted = TaskLive, 0
-	s.work.stages.Edit(stage).Accepted--
-	c := i / ChunkTasks
-	s.work.tasks[stage].chunks.Edit(c).Decided--
-	s.work.noteChunk(stage, c)
-	job := s.work.stages.At(stage).Job
-	for slot, a := range s.work.attempts.of(t) {
-		if a.State == AttemptValid {
-			s.work.revoke(a, job)
-			s.work.attempts.Edit(slot).State = AttemptReported
-		}
-	}
+		s.resolve(stage, i)
+	})
 }
 
 // Audit is how a task of a stage with a bound is checked.
@@ -281,74 +193,9 @@ type Bound struct {
 	Redraw    uint64                    `msgpack:"w"`           // the next chunk that it has not come to, plus 1; 0: it is done
 }
 
-// boundOf is what there is of a stage with a bound; nil for any other.
-func (s *Trust) boundOf(stage task.StageID) *Bound {
-	if place := s.work.stages.At(stage).Bound; place != 0 {
-		return s.bounds.At(place)
-	}
-	return nil
-}
-
-func (s *Trust) editBound(stage task.StageID) *Bound {
-	return s.bounds.Edit(s.work.stages.At(stage).Bound)
-}
-
 // steps is how many results lie between two looks at the rates: a 200th of the tasks, of which a window has a million
 // at most.
 func steps(count uint64) uint64 { return max(16, min(count, window)/200) }
 
 // window is how many tasks the estimate of a stage goes back.
 const window = 1_000_000
-
-// link puts a vote behind the others of its life.
-func (s *Trust) link(slot uint32, v Vote) {
-	l := s.lives.Edit(v.Life)
-	v.Older = l.Last
-	if l.Last != 0 {
-		s.votes.Edit(l.Last).Newer = slot
-	}
-	l.Last = slot
-	s.votes.Set(slot, v)
-	s.epochs.table.Edit(v.Epoch).Drawn++
-}
-
-// unlink takes a vote out of the list of its life, before it is forgotten or void.
-func (s *Trust) unlink(slot uint32) {
-	v := s.votes.Of(slot)
-	if v.Life == 0 {
-		return
-	}
-	if v.Newer != 0 {
-		s.votes.Edit(v.Newer).Older = v.Older
-	} else if l := s.lives.At(v.Life); l.Last == slot {
-		s.lives.Edit(v.Life).Last = v.Older
-	}
-	if v.Older != 0 {
-		s.votes.Edit(v.Older).Newer = v.Newer
-	}
-	if v.Newer != 0 || v.Older != 0 {
-		w := s.votes.Edit(slot)
-		w.Newer, w.Older = 0, 0
-	}
-}
-
-// forgetVote lets go of the vote of an attempt whose chunk is sealed.
-func (s *Trust) forgetVote(slot uint32) {
-	v := s.votes.Of(slot)
-	if v.Life == 0 {
-		return
-	}
-	s.unlink(slot)
-	s.votes.Forget(slot)
-	s.epochs.forget(v.Epoch)
-	s.over.Put(v.Life, s.voidable(v.Life))
-}
-
-// earliest is the first vote in force at a task, and how many there are.
-func (s *Trust) earliest(t *Task) (first uint32, votes int) {
-	for slot := range s.votesOf(t) {
-		first = slot
-		votes++
-	}
-	return first, votes
-}

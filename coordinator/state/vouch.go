@@ -17,47 +17,49 @@ type Vouch struct {
 	Account task.Key `msgpack:"a"`
 }
 
-// apply notes that the sender knows an account. The word of a moderator or an admin is enough.
-func (c *Vouch) apply(s *State) Answer {
-	from, ok := s.Registry.accountOf[c.Request.Key]
+func (c *Vouch) apply(s *State) Answer { return s.Registry.vouch(c) }
+
+// vouch notes that the sender knows an account. The word of a moderator or an admin is enough.
+func (s *Registry) vouch(c *Vouch) Answer {
+	from, ok := s.accountOf[c.Request.Key]
 	if !ok {
 		return refusal(protocol.Refuse(protocol.CodeUnknownKey, "account %s is not known here", c.Request.Key))
 	}
-	id, ok := s.Registry.accountOf[c.Account]
+	id, ok := s.accountOf[c.Account]
 	if !ok {
 		return refusal(protocol.Refuse(protocol.CodeNotFound, "account %s is not known here; it is once it has a project or a machine", c.Account))
 	}
-	if why := s.Registry.AccountBanned(c.Request.Key, s.cluster.Now); why != nil {
+	if why := s.AccountBanned(c.Request.Key, s.cluster.Now); why != nil {
 		return refusal(why)
 	}
 	operator := s.cluster.Role(c.Request.Key) >= protocol.RoleModerator
 	policy := &s.cluster.Policy
-	switch a := s.Registry.accounts.At(from); {
+	switch a := s.accounts.At(from); {
 	case from == id:
 		return refusal(protocol.Refuse(protocol.CodeInvalid, "an account cannot vouch for itself"))
-	case s.Registry.vouchedFor(id) || slices.Contains(s.Registry.accounts.At(id).Vouchers, from):
+	case s.vouchedFor(id) || slices.Contains(s.accounts.At(id).Vouchers, from):
 		return Answer{Existed: true}
-	case !operator && !s.Registry.vouchedFor(from):
+	case !operator && !s.vouchedFor(from):
 		return refusal(protocol.Refuse(protocol.CodeNotAllowed, "nobody has vouched for account %s itself, so it can vouch for nobody", a.Key))
-	case !operator && s.Registry.vouchedLately(a) >= int(policy.Vouches):
+	case !operator && s.vouchedLately(a) >= int(policy.Vouches):
 		return refusal(protocol.Refuse(protocol.CodeNotAllowed, "an account may vouch for %d others in %d days; the operator can vouch for more", policy.Vouches, quarter/charter.Day))
 	}
 	if operator {
-		s.Registry.accounts.Edit(id).Known = true
+		s.accounts.Edit(id).Known = true
 	} else {
-		a := s.Registry.accounts.Edit(from)
-		a.Vouched = append(slices.DeleteFunc(slices.Clone(a.Vouched), s.Registry.longAgo), s.cluster.Now)
-		b := s.Registry.accounts.Edit(id)
+		a := s.accounts.Edit(from)
+		a.Vouched = append(slices.DeleteFunc(slices.Clone(a.Vouched), s.longAgo), s.cluster.Now)
+		b := s.accounts.Edit(id)
 		b.Vouchers = append(slices.Clone(b.Vouchers), from)
 		b.Known = len(b.Vouchers) >= int(policy.Vouchers)
 	}
 	if operator && c.Request.Key != s.cluster.Operator {
-		s.Log.add(&protocol.AnnouncedKnown{Account: c.Account, By: c.Request.Key})
+		s.log.add(&protocol.AnnouncedKnown{Account: c.Account, By: c.Request.Key})
 	} else {
-		s.Log.add(&protocol.AnnouncedVouch{Account: c.Account, By: c.Request.Key})
+		s.log.add(&protocol.AnnouncedVouch{Account: c.Account, By: c.Request.Key})
 	}
-	if s.Registry.accounts.At(id).Known {
-		s.Shares.noteOwner(id)
+	if s.accounts.At(id).Known {
+		s.shares.reclassify()
 	}
 	return Answer{}
 }
@@ -71,16 +73,6 @@ func (s *Registry) vouchedLately(a *Account) (n int) {
 		}
 	}
 	return n
-}
-
-// noteOwner files the running jobs of an account's projects anew.
-func (s *Shares) noteOwner(id task.AccountID) {
-	s.countClasses()
-	for _, n := range s.work.active {
-		if s.registry.projects.At(s.work.jobs.At(n).Project).Owner == id {
-			s.noteJob(n)
-		}
-	}
 }
 
 // vouchedFor reports whether somebody vouched for an account: the operator, who did so too for those whom he lets

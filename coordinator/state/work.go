@@ -2,45 +2,29 @@ package state
 
 import (
 	"cmp"
-	"iter"
 	"slices"
 
 	"github.com/sheafgrid/sheaf/coordinator/state/pages"
 	"github.com/sheafgrid/sheaf/protocol"
 	"github.com/sheafgrid/sheaf/task"
 	"github.com/sheafgrid/sheaf/task/charter"
-	"github.com/sheafgrid/sheaf/validation"
 )
 
-// Work is all jobs, their tasks, and who computes them.
+// Work is the part that owns all jobs, their tasks and their attempts. It carries out their transitions on top of two
+// layers, jobTable and taskTable, which know no other part.
 type Work struct {
-	cluster  *Cluster
-	copies   *pages.Copies
+	taskTable
 	log      *Log
 	registry *Registry
 	shares   *Shares
 	trust    *Trust
 
-	jobs     pages.Table[task.JobNumber, Job]
-	stages   pages.Table[task.StageID, Stage]
-	tasks    []*stageTables // by StageID
-	attempts Attempts
-	overflow pages.Table[uint32, Overflowed]   // of chunks that were released without some tasks
-	trails   pages.Sparse[uint32, task.Digest] // of what the programs of attempts went through (task.Trail)
-
-	numbers     map[task.JobID]task.JobNumber
-	specs       []*task.JobSpec  // by JobNumber, decoded
-	active      []task.JobNumber // running, in the order of submission
-	index       []stageIndex     // by StageID
-	held        [][]uint32       // by HostID: slots of its open attempts
-	projectOpen []int            // by ProjectID: open attempts
-	deadlines   deadlines        // stages with attempts out
-	changes     changes          // jobs, by when they changed
-	events      uint64           // Chains.Events
-	forgotten   uint64           // jobs
+	changes changes // jobs, by when they changed
+	events  uint64  // changes that chains may be waiting for; see Chains.Events
 
 	// Stages by what is to be done with them.
 	ripe      pages.Set[task.StageID] // of running jobs, with tasks to be judged
+	disputed  pages.Set[task.StageID] // of running jobs, with tasks that wait for a referee
 	ready     pages.Set[task.StageID] // with chunks to be released
 	sealable  pages.Set[task.StageID] // with chunks whose records may go
 	last      pages.Set[task.StageID] // released ones of running jobs, with a level above that is to be opened
@@ -48,83 +32,29 @@ type Work struct {
 }
 
 func newWork(s *State) Work {
-	return Work{
-		cluster: &s.cluster, copies: &s.copies, log: &s.Log, registry: &s.Registry, shares: &s.Shares, trust: &s.Trust,
-		tasks: []*stageTables{nil}, attempts: Attempts{cluster: &s.cluster}, numbers: map[task.JobID]task.JobNumber{}, specs: []*task.JobSpec{nil},
-		index: []stageIndex{{}}, held: [][]uint32{nil}, projectOpen: []int{0},
+	jobs := jobTable{cluster: &s.cluster, numbers: map[task.JobID]task.JobNumber{}, specs: []*task.JobSpec{nil}}
+	tasks := taskTable{
+		jobTable: jobs, copies: &s.copies, tasks: []*stageTables{nil}, attempts: Attempts{cluster: &s.cluster},
+		index: []stageIndex{{}}, held: [][]uint32{nil},
 	}
+	return Work{taskTable: tasks, log: &s.Log, registry: &s.Registry, shares: &s.Shares, trust: &s.Trust}
 }
 
-// stageTables hold the records of one stage's tasks.
-type stageTables struct {
-	tasks  pages.Table[uint64, Task]  // place i is task i; there are Stage.Cursor of them
-	chunks pages.Table[uint64, Chunk] // place c holds tasks c·ChunkTasks and following
-	// Of a stage with a bound.
-	audits pages.Table[uint64, Audit] // at the places of the tasks
-	cases  pages.Table[uint32, Case]
+// touch tells the scheduler and Shares that a job's claim on the fleet may have changed.
+func (s *Work) touch(job task.JobNumber) {
+	s.changes.note(job)
+	s.shares.jobChanged(job)
 }
 
-// in goes through the records of a chunk's tasks.
-func (t *stageTables) in(chunk uint64) iter.Seq2[uint64, *Task] {
-	return func(yield func(uint64, *Task) bool) {
-		for i, r := range t.tasks.From(chunk * ChunkTasks) {
-			if i >= (chunk+1)*ChunkTasks || r.State != TaskGone && !yield(i, r) {
-				return
-			}
-		}
-	}
+// advanced tells Trust and Chains that a job has ended, or that its examination or revision has moved on.
+func (s *Work) advanced(job task.JobNumber) {
+	s.events++
+	s.trust.jobAdvanced(job)
 }
 
-func newStageTables(copies *pages.Copies) *stageTables {
-	t := &stageTables{}
-	t.tasks.Follow(copies)
-	t.chunks.Follow(copies)
-	t.chunks.StartSmall() // it stays for good, and most stages have one chunk
-	t.audits.Follow(copies)
-	t.cases.Follow(copies)
-	return t
-}
-
-func (t *stageTables) freeze() *stageTables {
-	return &stageTables{tasks: t.tasks.Freeze(), chunks: t.chunks.Freeze(), audits: t.audits.Freeze(), cases: t.cases.Freeze()}
-}
-
-// opened files an attempt that is now out.
-func (s *Work) opened(slot uint32) {
-	a := s.attempts.At(slot)
-	s.held[a.Host] = append(s.held[a.Host], slot)
-	s.projectOpen[s.projectOf(a.Stage)]++
-	st := &s.index[a.Stage]
-	st.open++
-	k := st.chunk(uint64(a.Index) / ChunkTasks)
-	k.attempts++
-	k.soonest = min(k.soonest, a.Deadline)
-	s.deadlines.lower(a.Stage, a.Deadline)
-}
-
-// closed files an attempt that is no longer out; its record still says open.
-func (s *Work) closed(slot uint32) {
-	a := s.attempts.At(slot)
-	s.projectOpen[s.projectOf(a.Stage)]--
-	st := &s.index[a.Stage]
-	st.open--
-	st.chunk(uint64(a.Index)/ChunkTasks).attempts--
-	if st.open == 0 {
-		s.deadlines.drop(a.Stage)
-	}
-	open := s.held[a.Host]
-	k := slices.Index(open, slot)
-	open[k] = open[len(open)-1]
-	s.held[a.Host] = open[:len(open)-1]
-}
-
-func (s *Work) projectOf(stage task.StageID) task.ProjectID {
-	return s.jobs.At(s.stages.At(stage).Job).Project
-}
-
-// noteTask files a task under what is to be done with it. It is called when anything about the task has changed, be it
+// indexTask files a task under what is to be done with it. It is called when anything about the task has changed, be it
 // which of its attempts are out.
-func (s *Work) noteTask(stage task.StageID, i uint64, t *Task) {
+func (s *Work) indexTask(stage task.StageID, i uint64, t *Task) {
 	x, number := &s.index[stage], s.stages.At(stage).Job
 	before, disputes := x.ripe.Len(), x.disputes
 	x.note(i, t)
@@ -132,18 +62,18 @@ func (s *Work) noteTask(stage task.StageID, i uint64, t *Task) {
 		s.ripe.Put(stage, before == 0 && s.jobs.At(number).State == JobRunning)
 	}
 	if (disputes > 0) != (x.disputes > 0) {
-		s.trust.disputed.Put(stage, disputes == 0 && s.jobs.At(number).State == JobRunning)
+		s.disputed.Put(stage, disputes == 0 && s.jobs.At(number).State == JobRunning)
 	}
-	s.shares.noteWork(number)
+	s.touch(number)
 }
 
-// noteStage files a stage under what is to be done with it.
-func (s *Work) noteStage(stage task.StageID) {
+// indexStage files a stage under what is to be done with it.
+func (s *Work) indexStage(stage task.StageID) {
 	x, st := &s.index[stage], s.stages.At(stage)
 	j := s.jobs.At(st.Job)
 	running := j.State == JobRunning
 	s.ripe.Put(stage, running && x.ripe.Len() > 0)
-	s.trust.disputed.Put(stage, running && x.disputes > 0)
+	s.disputed.Put(stage, running && x.disputes > 0)
 	s.ready.Put(stage, running && x.ready.Len() > 0)
 	s.searching.Put(stage, running && st.Unsearched > 0)
 	s.sealable.Put(stage, x.sealable.Len() > 0)
@@ -153,26 +83,8 @@ func (s *Work) noteStage(stage task.StageID) {
 // spoiled reports whether a job is not worth its reduction: every task of it counts, and one has failed.
 func (s *Work) spoiled(job task.JobNumber) bool { return s.jobs.At(job).Whole && s.failedInPart(job) }
 
-// rebuild derives from the tables what is found by maps and sets.
-func (s *State) rebuild() error {
-	asking := s.cluster.Asking
-	defer func() { s.cluster.Asking = asking }() // filing jobs anew does not begin their waits anew
-	s.Members.rebuild()
-	s.Registry.rebuild()
-	s.Boinc.rebuild()
-	s.Sessions.rebuild()
-	s.Log.tree = s.Log.wholeTree()
-	s.Shares.rebuild()
-	if err := s.Work.rebuild(); err != nil {
-		return err
-	}
-	s.Trust.rebuild()
-	return s.Chains.rebuild()
-}
-
 func (s *Work) rebuild() error {
 	s.held = make([][]uint32, s.registry.hosts.Len())
-	s.projectOpen = make([]int, s.registry.projects.Len())
 	for i, j := range s.jobs.From(1) {
 		spec, err := protocol.DecodeSpec(j.Spec)
 		if err != nil {
@@ -190,10 +102,10 @@ func (s *Work) rebuild() error {
 	s.index = make([]stageIndex, s.stages.Len())
 	for id := range s.stages.From(1) {
 		s.rebuildChunks(id)
-		s.noteStage(id)
+		s.indexStage(id)
 	}
 	for _, n := range s.active {
-		s.shares.noteJob(n)
+		s.touch(n)
 	}
 	for slot := uint32(1); slot < s.attempts.Len(); slot++ {
 		switch {
@@ -208,12 +120,6 @@ func (s *Work) rebuild() error {
 
 func (s *Work) rebuildChunks(id task.StageID) {
 	x, tables := &s.index[id], s.tasks[id]
-	if tables.cases.Len() > 0 {
-		x.cases = map[uint32]uint32{}
-	}
-	for i := range tables.cases.Len() {
-		x.cases[tables.cases.At(i).Life] = i
-	}
 	for c, chunk := range tables.chunks.From(0) {
 		if chunk.Sealed {
 			x.chunks = append(x.chunks, nil)
@@ -221,7 +127,7 @@ func (s *Work) rebuildChunks(id task.StageID) {
 		} else {
 			x.chunk(c)
 			for i, t := range tables.in(c) {
-				s.noteTask(id, i, t)
+				s.indexTask(id, i, t)
 			}
 		}
 		if o := s.overflowed(id, c); o != nil {
@@ -233,7 +139,7 @@ func (s *Work) rebuildChunks(id task.StageID) {
 				x.earlySealed += others
 			}
 		}
-		s.noteChunk(id, c)
+		s.indexChunk(id, c)
 	}
 }
 
@@ -276,7 +182,8 @@ func (c *SubmitJob) apply(s *State) Answer {
 	case c.Within > 0 && spec.Slack >= c.Within:
 		return refusal(protocol.Refuse(protocol.CodeInvalid, "the job may wait %d minutes for cleaner power, its slack, and is to be done within %d; give it less slack, or more time", spec.Slack/60_000, c.Within/60_000))
 	}
-	s.Shares.agree(s.Work.addJob(job, spec, spec.Split.Index()), c)
+	job.Terms = s.Shares.agree(&job, spec, c)
+	s.Work.addJob(job, spec, spec.Split.Index())
 	return Answer{Job: job.ID}
 }
 
@@ -313,20 +220,19 @@ func (s *Work) addJob(job Job, spec *task.JobSpec, index task.Digest) task.JobNu
 func (s *Work) addStage(number task.JobNumber, level uint8, spec *task.JobSpec, index task.Digest) {
 	id := s.stages.Append(Stage{Job: number, Level: level, Count: spec.Count(level), Index: index})
 	if spec.CheckOf(level).Bound > 0 {
-		place := s.trust.bounds.Append(Bound{Stage: id, Steering: validation.NewSteering(), Lowest: noRates(), Step: steps(spec.Count(level))})
-		s.stages.Edit(id).Bound = place
+		s.stages.Edit(id).Bound = s.trust.addBound(id, spec.Count(level))
 	}
 	if level == 0 && spec.Reuse {
 		s.stages.Edit(id).Unsearched = spec.Count(0)
 	}
-	s.tasks = append(s.tasks, newStageTables(s.copies))
+	s.addStageTables()
 	s.index = append(s.index, stageIndex{})
 	j := s.jobs.Edit(number)
 	j.Stages = append(append([]task.StageID(nil), j.Stages...), id)
 	for _, below := range j.Stages {
-		s.noteStage(below)
+		s.indexStage(below)
 	}
-	s.shares.noteJob(number)
+	s.touch(number)
 }
 
 // OpenStage begins the next level of a job's reduction, once the level below is released. The pages that Index lists
@@ -369,31 +275,37 @@ func (c *CancelJob) apply(s *State) Answer {
 		if why := s.cluster.permit(c.Request.Key, protocol.RoleModerator, "cancel the jobs of others"); why != nil {
 			return refusal(why)
 		}
-		return s.cancelAsOperator(c.Job, c.Request.Key, c.Reason)
 	}
-	if chain, ok := s.Chains.numbers[c.Job]; ok {
-		return s.Chains.cancel(chain, s.Registry.accountOf[c.Request.Key])
-	}
-	number, ok := s.Work.numbers[c.Job]
-	if !ok {
-		return refusal(protocol.Refuse(protocol.CodeNotFound, "there is no job %s", c.Job))
-	}
-	j := s.Work.jobs.At(number)
-	if s.Registry.accounts.At(j.Account).Key != c.Request.Key {
-		return refusal(protocol.Refuse(protocol.CodeNotAllowed, "job %s belongs to another account", c.Job))
-	}
-	if j.Of != 0 {
-		return refusal(protocol.Refuse(protocol.CodeNotAllowed, "job %s checks results of another one, and ends by itself", c.Job))
-	}
-	if j.State != JobRunning {
-		return Answer{Job: c.Job, Existed: true}
-	}
-	s.Work.cancelJob(number)
-	return Answer{Job: c.Job}
+	return s.cancel(c.Job, c.Request.Key, c.Reason)
 }
 
-// cancelJob ends a job that runs, with its examination, and bills it.
-func (s *Work) cancelJob(number task.JobNumber) {
+// cancel ends a job or a chain. With a reason, the key acts as an operator, and the public log says so.
+func (s *State) cancel(id task.JobID, by task.Key, reason string) Answer {
+	h, _ := s.Holding(id) // rounds and examinations can be named, too
+	operator := reason != ""
+	switch {
+	case !s.Chains.exists(id):
+		return refusal(protocol.Refuse(protocol.CodeNotFound, "there is no job %s", id))
+	case !operator && s.Account(h.Account).Key != by:
+		return refusal(protocol.Refuse(protocol.CodeNotAllowed, "job %s belongs to another account", id))
+	case s.Work.jobs.At(h.Job).Of != 0 && (!operator || h.State == JobRunning):
+		return refusal(protocol.Refuse(protocol.CodeNotAllowed, "job %s checks results of another one, and ends by itself", id))
+	case h.State != JobRunning:
+		return Answer{Job: id, Existed: true}
+	case operator:
+		s.Log.add(&protocol.AnnouncedCancel{Job: id, By: by})
+	}
+	if h.IsChain {
+		s.Chains.cancel(h.Chain, reason)
+	} else {
+		s.Work.cancelJob(h.Job, reason)
+	}
+	return Answer{Job: id}
+}
+
+// cancelJob ends a job that runs, with its examination, and bills it. The reason is an operator's, or empty.
+func (s *Work) cancelJob(number task.JobNumber, reason string) {
+	s.jobs.Edit(number).Reason = reason
 	if exam := s.jobs.At(number).Exam; exam != 0 && s.jobs.At(exam).State == JobRunning {
 		s.stopJob(exam)
 	}
@@ -406,9 +318,9 @@ func (s *Work) stopJob(number task.JobNumber) {
 	s.endJob(number, JobCancelled)
 	for _, id := range s.jobs.At(number).Stages {
 		for c := range s.tasks[id].chunks.Len() {
-			s.noteChunk(id, c) // what is left of them may go
+			s.indexChunk(id, c) // what is left of them may go
 		}
-		s.noteStage(id) // it may have no chunk yet
+		s.indexStage(id) // it may have no chunk yet
 	}
 }
 
@@ -421,13 +333,8 @@ func (s *Work) endJob(number task.JobNumber, end JobState) {
 	if k, ok := slices.BinarySearch(s.active, number); ok {
 		s.active = slices.Delete(s.active, k, k+1)
 	}
-	s.shares.noteJob(number)
-	s.trust.noteRevisions(number)
-}
-
-func (s *Work) stageReleased(id task.StageID) bool {
-	st := s.stages.At(id)
-	return st.Released == chunksOf(st.Count)
+	s.touch(number)
+	s.advanced(number)
 }
 
 // chunksOf is how many chunks n tasks make.

@@ -1,0 +1,70 @@
+package state
+
+import (
+	"slices"
+
+	"github.com/sheafgrid/sheaf/task"
+	"github.com/sheafgrid/sheaf/validation"
+)
+
+// HasBound reports whether the job of a stage has a bound on wrong results there.
+func (s *auditor) HasBound(stage task.StageID) bool { return s.work.stages.At(stage).Bound != 0 }
+
+// boundOf returns what there is of a stage with a bound; nil for any other.
+func (s *auditor) boundOf(stage task.StageID) *Bound {
+	if place := s.work.stages.At(stage).Bound; place != 0 {
+		return s.bounds.At(place)
+	}
+	return nil
+}
+
+func (s *auditor) editBound(stage task.StageID) *Bound {
+	return s.bounds.Edit(s.work.stages.At(stage).Bound)
+}
+
+// addBound creates the record of a new stage's bound, and returns its index.
+func (s *auditor) addBound(stage task.StageID, tasks uint64) uint32 {
+	return s.bounds.Append(Bound{Stage: stage, Steering: validation.NewSteering(), Lowest: noRates(), Step: steps(tasks)})
+}
+
+// Audit returns how a task of a stage with a bound is checked, as long as there is a record of it.
+func (s *auditor) Audit(stage task.StageID, i uint64) (Audit, bool) {
+	if !s.HasBound(stage) || !s.work.hasRecord(stage, i) {
+		return Audit{}, false
+	}
+	return *s.auditAt(stage, i), true
+}
+
+// auditAt returns how a task of a stage with a bound is checked.
+func (s *auditor) auditAt(stage task.StageID, i uint64) *Audit {
+	return s.work.tasks[stage].audits.At(i)
+}
+
+// editAudit returns how a task is checked, to be changed.
+func (s *auditor) editAudit(stage task.StageID, i uint64) *Audit {
+	s.work.index[stage].chunk(i / ChunkTasks).summed = false
+	return s.work.tasks[stage].audits.Edit(i)
+}
+
+// addAudit creates the audit of a stage's next task.
+func (s *auditor) addAudit(stage task.StageID) { s.work.tasks[stage].audits.Append(Audit{}) }
+
+// forgetAudits drops the audits, if there are any, of the sealed tasks from ≤ i < to.
+func (s *auditor) forgetAudits(stage task.StageID, from, to uint64) {
+	audits := &s.work.tasks[stage].audits
+	audits.Drop(from, min(to, audits.Len()))
+}
+
+// exempt settles a reused result without a random draw. The estimate of wrong results covers only the other tasks.
+func (s *auditor) exempt(stage task.StageID, i uint64) {
+	if s.HasBound(stage) {
+		s.editAudit(stage, i).Settled = true
+	}
+}
+
+// CheckedLeast reports whether the results of a host with such a tenure are drawn for a check as rarely as those of any
+// other, at a stage with a bound.
+func (s *auditor) CheckedLeast(stage task.StageID, tenure uint32) bool {
+	rates := &s.boundOf(stage).Steering.Rates
+	return rates[validation.StratumOf(tenure)] == slices.Min(rates[:])
+}

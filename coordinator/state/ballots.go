@@ -1,0 +1,131 @@
+package state
+
+import (
+	"iter"
+	"math"
+
+	"github.com/sheafgrid/sheaf/task"
+	"github.com/sheafgrid/sheaf/validation"
+)
+
+// vote returns a result as validation sees it: that of a kind has the output of its first one.
+func (s *ballots) vote(slot uint32) validation.Vote {
+	a := s.work.attempts.At(slot)
+	v := validation.Vote{Exit: a.Exit, Output: a.Output, Work: a.Work}
+	if first := s.kinds.Of(slot); first != 0 {
+		v.Output = s.work.attempts.At(first).Output
+	}
+	return v
+}
+
+// VoteOf returns what an attempt's result counts as.
+func (s *ballots) VoteOf(id task.AttemptID) validation.Vote {
+	return s.vote(uint32(id & math.MaxUint32))
+}
+
+// inForce reports whether a result counts as a vote: those of lives that are over do not, from that moment on.
+func (s *ballots) inForce(slot uint32, a *Attempt) bool {
+	life := s.votes.Of(slot).Life // 0: it is the referee's
+	return (a.State == AttemptReported || a.State == AttemptValid) && life != 0 && s.lives.At(life).State != LifeOver
+}
+
+// votesOf goes through the votes in force at a task, the latest first.
+func (s *ballots) votesOf(t *Task) iter.Seq2[uint32, *Attempt] {
+	return func(yield func(uint32, *Attempt) bool) {
+		for slot, a := range s.work.attempts.of(t) {
+			if s.inForce(slot, a) && !yield(slot, a) {
+				return
+			}
+		}
+	}
+}
+
+// votesAt counts the votes in force at a task, and says whether they agree.
+func (s *ballots) votesAt(stage task.StageID, t *Task, x *Audit) (votes int, agree bool) {
+	first, spread := s.vote(x.First), s.work.SpreadOf(stage)
+	agree = true
+	for slot := range s.votesOf(t) {
+		votes++
+		agree = agree && first.Agrees(s.vote(slot), spread)
+	}
+	return votes, agree
+}
+
+// earliest returns the first vote in force at a task, and how many there are.
+func (s *ballots) earliest(t *Task) (first uint32, votes int) {
+	for slot := range s.votesOf(t) {
+		first = slot
+		votes++
+	}
+	return first, votes
+}
+
+// leader finds the result with the most votes at a task: the slot of one of them, by how many it leads, and how many
+// there are.
+func (s *ballots) leader(stage task.StageID, i uint64) (slot uint32, lead, votes int) {
+	spread, t := s.work.SpreadOf(stage), s.work.taskAt(stage, i)
+	best, second := 0, 0
+	for k := range s.votesOf(t) {
+		votes++
+		same, earlier := 0, false
+		for m := range s.votesOf(t) {
+			if s.vote(k).Agrees(s.vote(m), spread) {
+				same++
+				earlier = earlier || m != k && same == 1
+			}
+		}
+		switch {
+		case earlier: // its group was counted
+		case same > best:
+			best, second, slot = same, best, k
+		default:
+			second = max(second, same)
+		}
+	}
+	return slot, best - second, votes
+}
+
+// link puts a vote behind the others of its life.
+func (s *ballots) link(slot uint32, v Vote) {
+	l := s.lives.Edit(v.Life)
+	v.Older = l.Last
+	if l.Last != 0 {
+		s.votes.Edit(l.Last).Newer = slot
+	}
+	l.Last = slot
+	s.votes.Set(slot, v)
+	s.epochs.enter(v.Epoch)
+}
+
+// unlink takes a vote out of the list of its life, before it is forgotten or void.
+func (s *ballots) unlink(slot uint32) {
+	v := s.votes.Of(slot)
+	if v.Life == 0 {
+		return
+	}
+	if v.Newer != 0 {
+		s.votes.Edit(v.Newer).Older = v.Older
+	} else if l := s.lives.At(v.Life); l.Last == slot {
+		s.lives.Edit(v.Life).Last = v.Older
+	}
+	if v.Older != 0 {
+		s.votes.Edit(v.Older).Newer = v.Newer
+	}
+	if v.Newer != 0 || v.Older != 0 {
+		w := s.votes.Edit(slot)
+		w.Newer, w.Older = 0, 0
+	}
+}
+
+// forgetResult drops the kind and the vote of an attempt whose record goes.
+func (s *ballots) forgetResult(slot uint32) {
+	s.kinds.Forget(slot)
+	v := s.votes.Of(slot)
+	if v.Life == 0 {
+		return
+	}
+	s.unlink(slot)
+	s.votes.Forget(slot)
+	s.epochs.forget(v.Epoch)
+	s.over.Put(v.Life, s.voidable(v.Life))
+}

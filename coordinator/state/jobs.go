@@ -1,0 +1,88 @@
+package state
+
+import (
+	"github.com/sheafgrid/sheaf/coordinator/state/pages"
+	"github.com/sheafgrid/sheaf/task"
+	"github.com/sheafgrid/sheaf/validation"
+)
+
+// jobTable is the lowest layer of Work: jobs, their stages, and what their specifications say about each stage.
+type jobTable struct {
+	cluster *Cluster
+	jobs    pages.Table[task.JobNumber, Job]
+	stages  pages.Table[task.StageID, Stage]
+
+	numbers   map[task.JobID]task.JobNumber
+	specs     []*task.JobSpec  // by JobNumber, decoded
+	active    []task.JobNumber // running, in the order of submission
+	forgotten uint64           // jobs
+}
+
+// jobOf returns the job that a stage belongs to.
+func (s *jobTable) jobOf(stage task.StageID) *Job { return s.jobs.At(s.stages.At(stage).Job) }
+
+// editJobOf returns the same record, to be changed.
+func (s *jobTable) editJobOf(stage task.StageID) *Job { return s.jobs.Edit(s.stages.At(stage).Job) }
+
+func (s *jobTable) current(n task.JobNumber) task.StageID {
+	stages := s.jobs.At(n).Stages
+	return stages[len(stages)-1]
+}
+
+// versionOf returns the app version that computes a stage.
+func (s *jobTable) versionOf(stage task.StageID) task.VersionID {
+	st := s.stages.At(stage)
+	j := s.jobs.At(st.Job)
+	if st.Level > 0 {
+		return j.Reduce
+	}
+	return j.Map
+}
+
+// checkOf says how the tasks of a stage are checked.
+func (s *jobTable) checkOf(stage task.StageID) task.Check {
+	st := s.stages.At(stage)
+	return s.specs[st.Job].CheckOf(st.Level)
+}
+
+// SpreadOf returns by how much the work counts of right results of a stage may differ.
+func (s *jobTable) SpreadOf(stage task.StageID) validation.Spread {
+	if s.compared(stage) {
+		return validation.AnyWork
+	}
+	st := s.stages.At(stage)
+	return validation.SpreadOf(s.specs[st.Job].MeterOf(st.Level))
+}
+
+// proved reports whether the results of a stage are checked by proofs.
+func (s *jobTable) proved(stage task.StageID) bool {
+	st := s.stages.At(stage)
+	return st.Level == 0 && s.specs[st.Job].Prove != nil
+}
+
+// compared reports whether a program compares the results of a stage.
+func (s *jobTable) compared(stage task.StageID) bool {
+	return s.specs[s.stages.At(stage).Job].Compare != nil
+}
+
+func (s *jobTable) stageReleased(id task.StageID) bool {
+	st := s.stages.At(id)
+	return st.Released == chunksOf(st.Count)
+}
+
+// sizeOf returns how many tasks a chunk has.
+func (s *jobTable) sizeOf(stage task.StageID, c uint64) uint64 {
+	return chunkSize(s.stages.At(stage).Count, c)
+}
+
+// ownerOf returns the job whose results an examination checks; any other job is its own.
+func (s *jobTable) ownerOf(n task.JobNumber) task.JobNumber {
+	if of := s.jobs.At(n).Of; of != 0 {
+		return s.stages.At(of).Job
+	}
+	return n
+}
+
+func (s *jobTable) owner(n task.JobNumber) *Job { return s.jobs.At(s.ownerOf(n)) }
+
+func (s *jobTable) isForgotten(n task.JobNumber) bool { return s.owner(n).Retention.Forgotten != 0 }

@@ -1,0 +1,154 @@
+package state
+
+import (
+	"iter"
+	"slices"
+
+	"github.com/sheafgrid/sheaf/coordinator/state/pages"
+	"github.com/sheafgrid/sheaf/task"
+)
+
+// taskTable is the layer of Work that stores and finds the tasks, chunks and attempts of all stages.
+type taskTable struct {
+	jobTable
+	copies   *pages.Copies
+	tasks    []*stageTables // by StageID
+	attempts Attempts
+	overflow pages.Table[uint32, Overflowed]   // of chunks that were released without some tasks
+	trails   pages.Sparse[uint32, task.Digest] // the checkpoint hashes of attempts (task.Trail)
+
+	index     []stageIndex // by StageID
+	held      [][]uint32   // by HostID: slots of its open attempts
+	deadlines deadlines    // stages with attempts out
+}
+
+// stageTables hold the records of one stage's tasks.
+type stageTables struct {
+	tasks  pages.Table[uint64, Task]  // place i is task i; there are Stage.Cursor of them
+	chunks pages.Table[uint64, Chunk] // place c holds tasks c·ChunkTasks and following
+	// A stage with a bound also has these tables. They are stored with its tasks, but only Trust writes them.
+	audits pages.Table[uint64, Audit] `owner:"Trust"` // at the places of the tasks
+	cases  pages.Table[uint32, Case]  `owner:"Trust"`
+}
+
+// in goes through the records of a chunk's tasks.
+func (t *stageTables) in(chunk uint64) iter.Seq2[uint64, *Task] {
+	return func(yield func(uint64, *Task) bool) {
+		for i, r := range t.tasks.From(chunk * ChunkTasks) {
+			if i >= (chunk+1)*ChunkTasks || r.State != TaskGone && !yield(i, r) {
+				return
+			}
+		}
+	}
+}
+
+// addStageTables creates the tables of all stages that have none yet.
+func (s *taskTable) addStageTables() {
+	for len(s.tasks) < int(s.stages.Len()) {
+		t := &stageTables{}
+		t.tasks.Follow(s.copies)
+		t.chunks.Follow(s.copies)
+		t.chunks.StartSmall() // it stays for good, and most stages have one chunk
+		t.audits.Follow(s.copies)
+		t.cases.Follow(s.copies)
+		s.tasks = append(s.tasks, t)
+	}
+}
+
+func (t *stageTables) freeze() *stageTables {
+	return &stageTables{tasks: t.tasks.Freeze(), chunks: t.chunks.Freeze(), audits: t.audits.Freeze(), cases: t.cases.Freeze()}
+}
+
+// addHost makes space for the attempts of a host that has just enrolled.
+func (s *taskTable) addHost() { s.held = append(s.held, nil) }
+
+// taskAt returns the record of a task, which must have one. It is valid until the task is changed.
+func (s *taskTable) taskAt(stage task.StageID, i uint64) *Task { return s.tasks[stage].tasks.At(i) }
+
+// chunkAt returns the record of a chunk, which must have one.
+func (s *taskTable) chunkAt(stage task.StageID, c uint64) *Chunk { return s.tasks[stage].chunks.At(c) }
+
+func (s *taskTable) task(stage task.StageID, i uint64) (*Task, bool) {
+	if !s.hasRecord(stage, i) {
+		return nil, false
+	}
+	return s.taskAt(stage, i), true
+}
+
+// hasRecord reports whether there is a record of a task: it was touched, and not sealed.
+func (s *taskTable) hasRecord(stage task.StageID, i uint64) bool {
+	tasks := &s.tasks[stage].tasks
+	return tasks.Has(i) && tasks.At(i).State != TaskGone
+}
+
+// sealed reports whether the record of a touched task has gone.
+func (s *taskTable) sealed(stage task.StageID, i uint64) bool {
+	return i < s.tasks[stage].tasks.Len() && !s.hasRecord(stage, i)
+}
+
+// taskReleased reports whether the result of a task that was touched is final.
+func (s *taskTable) taskReleased(stage task.StageID, i uint64) bool {
+	c := i / ChunkTasks
+	if s.chunkAt(stage, c).Released {
+		return true
+	}
+	o := s.overflowed(stage, c)
+	return o != nil && !o.isLate(i)
+}
+
+func (s *taskTable) chunk(stage task.StageID, chunk uint64) (*Chunk, bool) {
+	if !s.hasChunk(stage, chunk) {
+		return nil, false
+	}
+	return s.chunkAt(stage, chunk), true
+}
+
+func (s *taskTable) hasChunk(stage task.StageID, chunk uint64) bool {
+	return s.stages.Names(stage) && chunk < s.tasks[stage].chunks.Len()
+}
+
+// overflowed returns what there is beside a chunk that was released without its late tasks, or nil for any other.
+func (s *taskTable) overflowed(stage task.StageID, c uint64) *Overflowed {
+	if place := s.chunkAt(stage, c).Overflow; place != 0 {
+		return s.overflow.At(place)
+	}
+	return nil
+}
+
+// attemptsAt goes through the attempts at a task that has a record, the latest first.
+func (s *taskTable) attemptsAt(stage task.StageID, i uint64) iter.Seq2[uint32, *Attempt] {
+	return s.attempts.of(s.taskAt(stage, i))
+}
+
+// Idle reports whether nothing is to come at a stage.
+func (s *taskTable) Idle(stage task.StageID) bool {
+	st, x := s.stages.At(stage), &s.index[stage]
+	return st.Cursor == st.Count && x.open == 0 && x.wanting == 0 && x.ripe.Len() == 0
+}
+
+// opened files an attempt that is now out.
+func (s *taskTable) opened(slot uint32) {
+	a := s.attempts.At(slot)
+	s.held[a.Host] = append(s.held[a.Host], slot)
+	st := &s.index[a.Stage]
+	st.open++
+	k := st.chunk(uint64(a.Index) / ChunkTasks)
+	k.attempts++
+	k.soonest = min(k.soonest, a.Deadline)
+	s.deadlines.lower(a.Stage, a.Deadline)
+}
+
+// closed files an attempt that is no longer out; its record still says open.
+func (s *taskTable) closed(slot uint32) {
+	a := s.attempts.At(slot)
+	st := &s.index[a.Stage]
+	st.open--
+	st.chunk(uint64(a.Index)/ChunkTasks).attempts--
+	if st.open == 0 {
+		s.deadlines.drop(a.Stage)
+	}
+	open := s.held[a.Host]
+	k := slices.Index(open, slot)
+	open[k] = open[len(open)-1]
+	s.held[a.Host] = open[:len(open)-1]
+}
