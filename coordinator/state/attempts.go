@@ -2,6 +2,8 @@ package state
 
 import (
 	"iter"
+	"maps"
+	"slices"
 
 	"github.com/sheafgrid/sheaf/coordinator/state/pages"
 	"github.com/sheafgrid/sheaf/internal/planted"
@@ -60,11 +62,11 @@ func (s *Attempts) putBack(slot uint32) {
 	}
 }
 
-// each calls fn for each attempt that has a slot, in the order of slots.
-func (s *Attempts) each(fn func(slot uint32, a *Attempt)) {
+// all yields each attempt that has a slot, in the order of slots.
+func (s *Attempts) all(yield func(uint32, *Attempt) bool) {
 	for i, a := range s.From(1) {
-		if a.State != AttemptNone {
-			fn(i, a)
+		if a.State != AttemptNone && !yield(i, a) {
+			return
 		}
 	}
 }
@@ -152,19 +154,14 @@ func (c *Exchange) apply(s *State) Answer { return s.Work.exchange(c) }
 func (s *Work) exchange(c *Exchange) Answer {
 	id, ok := s.registry.hostOf[c.Request.Key]
 	if !ok {
-		return refusal(protocol.Refuse(protocol.CodeUnknownKey, "host %s is not enrolled", c.Request.Key))
+		return refuse(protocol.CodeUnknownKey, "host %s is not enrolled", c.Request.Key)
 	}
 	if why := s.registry.HostBanned(s.registry.hosts.At(id), s.cluster.Now); why != nil {
 		return refusal(why)
 	}
 	s.registry.recordContact(id, c)
 	var answer Answer
-	if n := len(c.Reports); n > 0 {
-		answer.Acks = make([]byte, 0, n)
-	}
-	if n := len(c.Assign); n > 0 {
-		answer.Attempts = make([]task.AttemptID, 0, n)
-	}
+	answer.Acks, answer.Attempts = slices.Grow(answer.Acks, len(c.Reports)), slices.Grow(answer.Attempts, len(c.Assign))
 	for _, r := range c.Reports {
 		if c.Word != WordUnweighed && (r.Refused || r.Failure != protocol.FailureNone) {
 			s.weighFailure(id, r, c.Word)
@@ -182,7 +179,7 @@ func (s *Work) exchange(c *Exchange) Answer {
 		}
 	}
 	for _, pick := range inOrder(c.Assign) {
-		if slot, ok := s.assign(id, pick); ok {
+		if slot, ok := s.assign(id, pick.Stage, pick.Index); ok {
 			answer.Attempts = append(answer.Attempts, attemptID(slot, s.attempts.At(slot)))
 		}
 	}
@@ -194,47 +191,41 @@ func inOrder(picks []Assignment) []Assignment {
 	if !planted.Is(planted.MapOrder) {
 		return picks
 	}
-	set, shuffled := map[Assignment]bool{}, []Assignment(nil)
+	set := map[Assignment]bool{}
 	for _, p := range picks {
 		set[p] = true
 	}
-	for p := range set {
-		shuffled = append(shuffled, p)
-	}
-	return shuffled
+	return slices.Collect(maps.Keys(set))
 }
 
 // assign gives a task to a host, if it still waits, none of the account's other attempts at it counts (T2), and a
 // native program's task is for such a machine. A pick that no longer holds is skipped.
-func (s *Work) assign(host task.HostID, pick Assignment) (slot uint32, ok bool) {
-	if !s.stages.Names(pick.Stage) {
+func (s *Work) assign(host task.HostID, stage task.StageID, i uint64) (slot uint32, ok bool) {
+	if !s.stages.Names(stage) {
 		return 0, false
 	}
-	st := s.stages.At(pick.Stage)
+	st := s.stages.At(stage)
 	spec := s.specs[st.Job]
-	if pick.Index >= min(st.Searched(), st.Cursor+maxAhead) || s.jobs.At(st.Job).State != JobRunning {
+	if i >= min(st.Searched(), st.Cursor+maxAhead) || !s.running(stage) {
 		return 0, false
 	}
-	if pick.Index >= st.Cursor {
-		s.extend(pick.Stage, pick.Index)
+	if i >= st.Cursor {
+		s.extend(stage, i)
 	}
-	if s.sealed(pick.Stage, pick.Index) {
-		return 0, false
-	}
-	if s.trust.Room(pick.Stage, host, s.cluster.Now) == 0 || !s.MayHave(pick.Stage, pick.Index, host) || !s.mayCompute(pick.Stage, pick.Index, host) {
+	if !s.hasRecord(stage, i) || s.trust.Room(stage, host, s.cluster.Now) == 0 || !s.mayTake(stage, i, host) {
 		return 0, false
 	}
 	wait := spec.LimitsOf(st.Level).Deadline
-	if s.registry.hosts.At(host).Referee != 0 {
+	if s.registry.isReferee(host) {
 		wait = min(wait, refereeWait+spec.LimitsOf(st.Level).Wall) // its owner's machine: it is there, or it is gone
 	}
-	s.changeTask(pick.Stage, pick.Index, func(t *Task) {
+	s.changeTask(stage, i, func(t *Task) {
 		if spec.Reuse && st.Level == 0 && t.Last == 0 {
-			s.stages.Edit(pick.Stage).Given++
+			s.stages.Edit(stage).Given++
 		}
 		s.makeRoom(st.Job, t)
 		slot = s.attempts.take(Attempt{
-			Previous: t.Last, Stage: pick.Stage, Index: uint32(pick.Index), Host: host, State: AttemptOpen,
+			Previous: t.Last, Stage: stage, Index: uint32(i), Host: host, State: AttemptOpen,
 			Deadline: s.cluster.Now + wait,
 		})
 		t.Last = slot
@@ -243,11 +234,12 @@ func (s *Work) assign(host task.HostID, pick Assignment) (slot uint32, ok bool) 
 		t.Tries++
 	})
 	j := s.jobs.Edit(st.Job)
-	if j.Attempts, j.Moved = j.Attempts+1, s.cluster.Now; j.Attempts == 1 {
+	j.Attempts, j.Moved = j.Attempts+1, s.cluster.Now
+	if j.Attempts == 1 {
 		j.Terms.Begun = s.cluster.Now
 	}
 	s.opened(slot)
-	s.trust.pace(pick.Stage, host)
+	s.trust.pace(stage, host)
 	return slot, true
 }
 
@@ -268,7 +260,7 @@ func (s *Work) extend(stage task.StageID, i uint64) {
 		st.Cursor++
 		if st.Cursor%ChunkTasks == 0 || st.Cursor == st.Count {
 			if st.Bound != 0 {
-				tables.chunks.Edit((st.Cursor - 1) / ChunkTasks).Begun = s.registry.versions.At(s.versionOf(stage)).Fleet.Firsts
+				tables.chunks.Edit((st.Cursor - 1) / ChunkTasks).Begun = s.programOf(stage).Fleet.Firsts
 			}
 			s.indexChunk(stage, (st.Cursor-1)/ChunkTasks)
 		}
@@ -309,7 +301,7 @@ func (s *Work) closeAttempt(slot uint32, end AttemptState) {
 	s.closed(slot)
 	a := s.attempts.Edit(slot)
 	a.State = end
-	stage, i := a.Stage, uint64(a.Index)
+	stage, i := a.task()
 	s.changeTask(stage, i, func(t *Task) {
 		t.Open--
 		switch {

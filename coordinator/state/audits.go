@@ -10,7 +10,7 @@ import (
 // HasBound reports whether the job of a stage has a bound on wrong results there.
 func (s *auditor) HasBound(stage task.StageID) bool { return s.work.stages.At(stage).Bound != 0 }
 
-// boundOf returns what there is of a stage with a bound; nil for any other.
+// boundOf returns the record of a stage's bound, or nil if the stage has no bound.
 func (s *auditor) boundOf(stage task.StageID) *Bound {
 	if place := s.work.stages.At(stage).Bound; place != 0 {
 		return s.bounds.At(place)
@@ -42,7 +42,7 @@ func (s *auditor) auditAt(stage task.StageID, i uint64) *Audit {
 
 // editAudit returns how a task is checked, to be changed.
 func (s *auditor) editAudit(stage task.StageID, i uint64) *Audit {
-	s.work.index[stage].chunk(i / ChunkTasks).summed = false
+	s.work.index[stage].at(i / ChunkTasks).summed = false
 	return s.work.tasks[stage].audits.Edit(i)
 }
 

@@ -8,7 +8,7 @@ import (
 	"github.com/sheafgrid/sheaf/validation"
 )
 
-// vote returns a result as validation sees it: that of a kind has the output of its first one.
+// vote returns a result as validation sees it. Results of one kind all have the output of the first of them.
 func (s *ballots) vote(slot uint32) validation.Vote {
 	a := s.work.attempts.At(slot)
 	v := validation.Vote{Exit: a.Exit, Output: a.Output, Work: a.Work}
@@ -21,6 +21,11 @@ func (s *ballots) vote(slot uint32) validation.Vote {
 // VoteOf returns what an attempt's result counts as.
 func (s *ballots) VoteOf(id task.AttemptID) validation.Vote {
 	return s.vote(uint32(id & math.MaxUint32))
+}
+
+// agree reports whether two results at one task count as equal.
+func (s *ballots) agree(slot, other uint32) bool {
+	return s.vote(slot).Agrees(s.vote(other), s.work.SpreadOf(s.work.attempts.At(slot).Stage))
 }
 
 // inForce reports whether a result counts as a vote: those of lives that are over do not, from that moment on.
@@ -41,12 +46,11 @@ func (s *ballots) votesOf(t *Task) iter.Seq2[uint32, *Attempt] {
 }
 
 // votesAt counts the votes in force at a task, and says whether they agree.
-func (s *ballots) votesAt(stage task.StageID, t *Task, x *Audit) (votes int, agree bool) {
-	first, spread := s.vote(x.First), s.work.SpreadOf(stage)
+func (s *ballots) votesAt(t *Task, first uint32) (votes int, agree bool) {
 	agree = true
 	for slot := range s.votesOf(t) {
 		votes++
-		agree = agree && first.Agrees(s.vote(slot), spread)
+		agree = agree && s.agree(first, slot)
 	}
 	return votes, agree
 }
@@ -63,13 +67,13 @@ func (s *ballots) earliest(t *Task) (first uint32, votes int) {
 // leader finds the result with the most votes at a task: the slot of one of them, by how many it leads, and how many
 // there are.
 func (s *ballots) leader(stage task.StageID, i uint64) (slot uint32, lead, votes int) {
-	spread, t := s.work.SpreadOf(stage), s.work.taskAt(stage, i)
+	t := s.work.taskAt(stage, i)
 	best, second := 0, 0
 	for k := range s.votesOf(t) {
 		votes++
 		same, earlier := 0, false
 		for m := range s.votesOf(t) {
-			if s.vote(k).Agrees(s.vote(m), spread) {
+			if s.agree(k, m) {
 				same++
 				earlier = earlier || m != k && same == 1
 			}
@@ -100,9 +104,6 @@ func (s *ballots) link(slot uint32, v Vote) {
 // unlink takes a vote out of the list of its life, before it is forgotten or void.
 func (s *ballots) unlink(slot uint32) {
 	v := s.votes.Of(slot)
-	if v.Life == 0 {
-		return
-	}
 	if v.Newer != 0 {
 		s.votes.Edit(v.Newer).Older = v.Older
 	} else if l := s.lives.At(v.Life); l.Last == slot {
@@ -111,10 +112,9 @@ func (s *ballots) unlink(slot uint32) {
 	if v.Older != 0 {
 		s.votes.Edit(v.Older).Newer = v.Newer
 	}
-	if v.Newer != 0 || v.Older != 0 {
-		w := s.votes.Edit(slot)
-		w.Newer, w.Older = 0, 0
-	}
+	w := s.votes.Edit(slot)
+	w.Newer, w.Older = 0, 0
+	s.over.Put(v.Life, s.voidable(v.Life))
 }
 
 // forgetResult drops the kind and the vote of an attempt whose record goes.
@@ -127,5 +127,4 @@ func (s *ballots) forgetResult(slot uint32) {
 	s.unlink(slot)
 	s.votes.Forget(slot)
 	s.epochs.forget(v.Epoch)
-	s.over.Put(v.Life, s.voidable(v.Life))
 }

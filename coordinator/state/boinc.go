@@ -55,14 +55,8 @@ type BoincHost struct {
 	Average int64       `msgpack:"v" since:"2"` // credit a day until then
 }
 
-func newBoinc(c *Cluster, r *Registry, w *Work) Boinc {
-	return Boinc{
-		cluster: c, registry: r, work: w,
-		placeOf: map[task.AccountID]uint32{}, byEmail: map[BoincHash]uint32{}, hostsOf: map[task.AccountID][]uint32{},
-	}
-}
-
 func (s *Boinc) rebuild() {
+	s.placeOf, s.byEmail, s.hostsOf = map[task.AccountID]uint32{}, map[BoincHash]uint32{}, map[task.AccountID][]uint32{}
 	for i, b := range s.accounts.From(0) {
 		s.placeOf[b.Account] = i
 		if !b.Closed {

@@ -1,6 +1,7 @@
 package state
 
 import (
+	"cmp"
 	"slices"
 
 	"github.com/sheafgrid/sheaf/protocol"
@@ -31,15 +32,11 @@ func (s *Boinc) mayAllow(allow []task.ProjectID, asked task.ProjectID) bool {
 }
 
 func badConsent() Answer {
-	return refusal(protocol.Refuse(protocol.CodeInvalid, "an account can allow at most %d projects, and only those that it was shown", MaxBoincAllowed))
-}
-
-func emailTaken() Answer {
-	return refusal(protocol.Refuse(protocol.CodeConflict, "another account has this email address"))
+	return refuse(protocol.CodeInvalid, "an account can allow at most %d projects, and only those that it was shown", MaxBoincAllowed)
 }
 
 func noBoincAccount() Answer {
-	return refusal(protocol.Refuse(protocol.CodeUnknownKey, "there is no such BOINC account"))
+	return refuse(protocol.CodeUnknownKey, "there is no such BOINC account")
 }
 
 // CreateBoincAccount makes an account for BOINC's clients.
@@ -60,12 +57,12 @@ func (s *Boinc) create(c *CreateBoincAccount) Answer {
 		return Answer{Existed: true}
 	}
 	if s.registry.knows(c.Key) {
-		return refusal(protocol.Refuse(protocol.CodeConflict, "the key %s is in use", c.Key))
+		return refuse(protocol.CodeConflict, "the key %s is in use", c.Key)
 	}
 	if !s.mayAllow(c.Consent.Allow, c.Consent.Asked) {
 		return badConsent()
 	}
-	id := s.registry.newAccount(c.Key, c.Name)
+	id := s.registry.account(c.Key, c.Name)
 	place := s.accounts.Append(BoincAccount{
 		Account: id, Login: c.Login, Allow: slices.Clone(c.Consent.Allow), Asked: c.Consent.Asked, CrossProject: c.CrossProject, Public: c.Public,
 	})
@@ -106,22 +103,15 @@ func (s *Boinc) change(c *ChangeBoincAccount) Answer {
 	if c.Consent != nil {
 		b.Allow, b.Asked = slices.Clone(c.Consent.Allow), c.Consent.Asked
 	}
-	if c.CrossProject != (BoincHash{}) {
-		b.CrossProject = c.CrossProject
-	}
-	if c.Public != (BoincHash{}) {
-		b.Public = c.Public
-	}
+	b.CrossProject = cmp.Or(c.CrossProject, b.CrossProject)
+	b.Public = cmp.Or(c.Public, b.Public)
 	return Answer{}
 }
 
 // appear changes name and listing, by the rules that hold for every account.
 func (c *ChangeBoincAccount) appear(r *Registry, id task.AccountID) *protocol.Error {
 	a := r.accounts.At(id)
-	name, listing := a.Name, BoincListing{Listed: a.Listed != "", Team: a.Team}
-	if c.Name != "" {
-		name = c.Name
-	}
+	name, listing := cmp.Or(c.Name, a.Name), BoincListing{Listed: a.Listed != "", Team: a.Team}
 	if c.Listing != nil {
 		listing = *c.Listing
 	}
@@ -152,14 +142,12 @@ func (s *Boinc) setLogin(c *SetBoincLogin) Answer {
 	}
 	place := s.placeOf[was.Account]
 	if other, ok := s.byEmail[c.Login.Email]; ok && other != place {
-		return emailTaken()
+		return refuse(protocol.CodeConflict, "another account has this email address")
 	}
 	b := s.accounts.Edit(place)
 	delete(s.byEmail, b.Login.Email)
 	b.Login, s.byEmail[c.Login.Email] = c.Login, place
-	if c.Public != (BoincHash{}) {
-		b.Public = c.Public
-	}
+	b.Public = cmp.Or(c.Public, b.Public)
 	return Answer{}
 }
 

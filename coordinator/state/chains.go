@@ -113,9 +113,10 @@ type SubmitChain struct {
 }
 
 func (c *SubmitChain) apply(s *State) Answer {
-	project, refuse := s.Registry.ownProject(c.Request.Key, c.Project)
-	if refuse = cmp.Or(refuse, refuseKeep(c.Keep)); refuse != nil {
-		return refusal(refuse)
+	project, why := s.Registry.ownProject(c.Request.Key, c.Project)
+	why = cmp.Or(why, refuseKeep(c.Keep))
+	if why != nil {
+		return refusal(why)
 	}
 	spec, err := protocol.DecodeChain(c.Chain)
 	if err != nil {
@@ -127,19 +128,19 @@ func (c *SubmitChain) apply(s *State) Answer {
 		Retention: Retention{Keep: c.Keep},
 	}
 	if s.Chains.exists(chain.ID) {
-		return refusal(protocol.Refuse(protocol.CodeConflict, "job %s exists", chain.ID))
+		return refuse(protocol.CodeConflict, "job %s exists", chain.ID)
 	}
 	for i := range spec.Steps {
 		step := &spec.Steps[i]
-		if _, refuse := s.Work.newJob(chain.ID, chain.Account, project, &step.Job); refuse != nil {
-			return refusal(refuse)
+		if _, why := s.Work.newJob(chain.ID, chain.Account, project, &step.Job); why != nil {
+			return refusal(why)
 		}
 		for _, l := range step.After {
 			if !l.Job.IsZero() && (!s.Chains.exists(l.Job) || s.Work.jobs.At(s.Work.numbers[l.Job]).Of != 0) { // examinations read what is not released
-				return refusal(protocol.Refuse(protocol.CodeNotFound, "%s comes after the job %s, which is not in this cluster", step.Name, l.Job))
+				return refuse(protocol.CodeNotFound, "%s comes after the job %s, which is not in this cluster", step.Name, l.Job)
 			}
 			if !l.Job.IsZero() && s.gone(l.Job) {
-				return refusal(protocol.Refuse(protocol.CodeNotFound, "%s comes after the job %s, which is forgotten; submit that one again first", step.Name, l.Job))
+				return refuse(protocol.CodeNotFound, "%s comes after the job %s, which is forgotten; submit that one again first", step.Name, l.Job)
 			}
 		}
 		chain.MaxRounds += max(step.Rounds, 1)
@@ -164,7 +165,7 @@ func (s *Chains) exists(id task.JobID) bool {
 	return job || chain
 }
 
-// indexChain files a chain, given its steps.
+// indexChain adds a chain and its steps to the indexes.
 func (s *Chains) indexChain(number ChainNumber, steps []task.Step) {
 	chain, named := s.chains.At(number), map[string]StepNumber{}
 	s.numbers[chain.ID] = number
@@ -210,7 +211,8 @@ func (s *Chains) beginRound(c *BeginRound) {
 		return
 	}
 	round := Round{Step: c.Step, Job: s.latest[jobKind{chain.Project, task.Sum(encoded)}]}
-	if round.Reused = round.Job != 0 && s.work.mayTakeOver(round.Job); round.Reused {
+	round.Reused = round.Job != 0 && s.work.mayTakeOver(round.Job)
+	if round.Reused {
 		s.chains.Edit(number).Reused++
 	} else {
 		job, _ := s.work.newJob(id, chain.Account, chain.Project, spec) // its programs were there when the chain came
@@ -264,7 +266,8 @@ func (s *Chains) endRound(c *EndRound) {
 		s.stop(number, s.ownStop(task.StopNeverEnough, c.Step, c.Round))
 	case last || c.Enough:
 		s.steps.Edit(c.Step).Done = true
-		if chain.Done++; chain.Done == chain.Steps {
+		chain.Done++
+		if chain.Done == chain.Steps {
 			s.end(number, JobDone)
 		}
 	}
@@ -326,7 +329,8 @@ func (s *Chains) mark(corrected task.JobNumber) {
 			}
 			number := s.steps.At(r.Step).Chain
 			s.rounds.Edit(place).Marked = true
-			if s.chains.Edit(number).Marked++; s.chains.At(number).State == JobRunning {
+			s.chains.Edit(number).Marked++
+			if s.chains.At(number).State == JobRunning {
 				s.stop(number, s.sourceStop(task.StopCorrected, r.Step, uint32(before)+1, from))
 			}
 		}

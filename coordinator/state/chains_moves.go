@@ -49,8 +49,7 @@ func (s *Chains) Running() []ChainNumber { return s.running }
 // Moves is what is due in all chains.
 func (s *Chains) Moves() (due []Move) {
 	for _, number := range s.running {
-		chain := s.chains.At(number)
-		for step := chain.First; step < chain.First+chain.Steps; step++ {
+		for step := range s.Steps(number) {
 			if m, ok := s.move(step); ok {
 				due = append(due, m)
 			}
@@ -61,7 +60,7 @@ func (s *Chains) Moves() (due []Move) {
 
 // move is what is due at a step, if anything is.
 func (s *Chains) move(step StepNumber) (m Move, due bool) {
-	if step >= s.steps.Len() || s.steps.At(step).Done || s.chains.At(s.steps.At(step).Chain).State != JobRunning {
+	if step >= s.steps.Len() || s.steps.At(step).Done || s.chainOf(step).State != JobRunning {
 		return m, false
 	}
 	x := &s.index[step]
@@ -70,7 +69,7 @@ func (s *Chains) move(step StepNumber) (m Move, due bool) {
 	if last != nil && !last.Ended {
 		return s.endMove(m, last.Job)
 	}
-	if owner := s.chains.At(s.steps.At(step).Chain).Account; !s.work.registry.mayPublish(s.work.registry.accounts.At(owner).Key) {
+	if owner := s.chainOf(step).Account; !s.work.registry.MayPublish(s.work.registry.accounts.At(owner).Key) {
 		m.Kind, m.Stop = MoveStop, task.Stop{Cause: task.StopNotAllowed, Step: x.spec.Name}
 		return m, true
 	}

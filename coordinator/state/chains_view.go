@@ -17,6 +17,9 @@ func (s *Chains) Len() ChainNumber { return s.chains.Len() }
 // At is a chain's record.
 func (s *Chains) At(number ChainNumber) *Chain { return s.chains.At(number) }
 
+// chainOf returns the chain that a step belongs to.
+func (s *Chains) chainOf(step StepNumber) *Chain { return s.chains.At(s.steps.At(step).Chain) }
+
 // ByID finds a chain.
 func (s *Chains) ByID(id task.JobID) (ChainNumber, bool) {
 	number, ok := s.numbers[id]
@@ -70,7 +73,7 @@ func (s *Chains) PlaceOf(job task.JobNumber) *protocol.ChainPlace {
 	step := s.rounds.At(place).Step
 	x := &s.index[step]
 	before, _ := slices.BinarySearch(x.rounds, place)
-	return &protocol.ChainPlace{Chain: s.chains.At(s.steps.At(step).Chain).ID, Step: x.spec.Name, Round: min(uint32(before)+1, x.spec.Rounds)}
+	return &protocol.ChainPlace{Chain: s.chainOf(step).ID, Step: x.spec.Name, Round: min(uint32(before)+1, x.spec.Rounds)}
 }
 
 // Unfinished goes through what the steps of running chains will still read: their own jobs, or those of their last
@@ -105,7 +108,7 @@ func (s *Chains) rebuild() error {
 	}
 	for place, r := range s.rounds.From(0) {
 		if r.Step >= s.steps.Len() || !s.work.jobs.Names(r.Job) {
-			return fmt.Errorf("round %d names something that is not there", place)
+			return dangling("round", place)
 		}
 		s.indexRound(place)
 	}
@@ -125,7 +128,7 @@ func (s *Chains) readSteps(number ChainNumber, chain *Chain) ([]task.Step, error
 		}
 		absent := func(l task.Link) bool { return !l.Job.IsZero() && !s.exists(l.Job) }
 		if step.Chain != number || slices.ContainsFunc(spec.Steps[i].After, absent) {
-			return nil, fmt.Errorf("step %d names something that is not there", i)
+			return nil, dangling("step", i)
 		}
 	}
 	return spec.Steps, spec.Validate()

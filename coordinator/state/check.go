@@ -4,7 +4,6 @@ import (
 	"errors"
 	"fmt"
 
-	"github.com/sheafgrid/sheaf/coordinator/state/pages"
 	"github.com/sheafgrid/sheaf/task"
 )
 
@@ -19,7 +18,10 @@ func (s *State) CheckFrom(entry uint64) error {
 	c := checker{s: s, entry: entry}
 	c.apps()
 	c.ledger()
-	c.stages()
+	for id := range s.Work.stages.From(1) {
+		c.stage(id)
+		c.reuse(id)
+	}
 	c.attempts()
 	c.bounds()
 	c.chains()
@@ -30,7 +32,6 @@ func (s *State) CheckFrom(entry uint64) error {
 	c.publicLog()
 	c.shares()
 	c.terms()
-	c.holdings()
 	c.electricity()
 	c.index()
 	return errors.Join(c.errs...)
@@ -51,10 +52,10 @@ func (c *checker) expect(ok bool, format string, args ...any) {
 // apps: each has a version, the one that made it.
 func (c *checker) apps() {
 	published := make([]bool, c.s.Registry.apps.Len())
-	for i := task.VersionID(1); i < c.s.Registry.versions.Len(); i++ {
-		published[c.s.Registry.versions.At(i).App] = true
+	for _, v := range c.s.Registry.versions.From(1) {
+		published[v.App] = true
 	}
-	for i := task.AppID(1); i < c.s.Registry.apps.Len(); i++ {
+	for i := range c.s.Registry.apps.From(1) {
 		c.expect(published[i], "app %d has no version", i)
 	}
 }
@@ -66,18 +67,18 @@ func (c *checker) ledger() {
 	earned := make([]int64, s.Registry.hosts.Len())
 	perJob := make([]int64, s.Work.jobs.Len())
 	var gone int64 // credit of attempts whose records are sealed
-	s.Work.attempts.each(func(i uint32, a *Attempt) {
+	for i, a := range s.Work.attempts.all {
 		if a.State != AttemptValid {
-			return
+			continue
 		}
 		c.expect(a.Credit() > 0, "C1: attempt %d is valid and has no credit", i)
-		if s.Work.taskReleased(a.Stage, uint64(a.Index)) {
+		if s.Work.taskReleased(a.task()) {
 			earned[a.Host] += a.Credit()
 		} else {
 			pending[a.Host] += a.Credit()
 		}
-		perJob[s.Work.stages.At(a.Stage).Job] += a.Credit()
-	})
+		perJob[s.JobOf(a.Stage)] += a.Credit()
+	}
 	for _, st := range s.Work.stages.From(1) {
 		gone += st.SealedCredit
 		perJob[st.Job] += st.SealedCredit
@@ -94,22 +95,15 @@ func (c *checker) ledger() {
 		sum += p.Pending + p.Spent
 	}
 	c.expect(sum == 0, "C1: the balances sum to %d", sum)
-	for i := task.JobNumber(1); i < s.Work.jobs.Len(); i++ {
-		c.expect(s.Work.jobs.At(i).Credit == perJob[i], "C1: job %d granted %d, its attempts give %d", i, s.Work.jobs.At(i).Credit, perJob[i])
-	}
-}
-
-func (c *checker) stages() {
-	for id := task.StageID(1); id < c.s.Work.stages.Len(); id++ {
-		c.stage(id)
-		c.reuse(id)
+	for i, j := range s.Work.jobs.From(1) {
+		c.expect(j.Credit == perJob[i], "C1: job %d granted %d, its attempts give %d", i, j.Credit, perJob[i])
 	}
 }
 
 // stage: its counts are those of its chunks, and theirs those of their tasks.
 func (c *checker) stage(id task.StageID) {
 	s := c.s
-	st, tables := s.Work.stages.At(id), s.Work.tasks[id]
+	st, tables := s.Stage(id), s.Work.tasks[id]
 	var accepted, failed, released, sealed, ended uint64
 	for k, chunk := range tables.chunks.From(0) {
 		n := c.chunk(id, k, chunk)
@@ -186,7 +180,8 @@ func (c *checker) task(stage task.StageID, i uint64, t *Task) {
 	accounts := map[task.AccountID]bool{}
 	credited := map[task.HostID]bool{}
 	for slot, a := range s.Work.attempts.of(t) {
-		if records++; !a.Excused() {
+		records++
+		if !a.Excused() {
 			tries++
 		}
 		c.expect(!a.Excused() || a.State == AttemptReturned || a.State == AttemptDropped, "attempt %d is excused in state %d", slot, a.State)
@@ -197,8 +192,8 @@ func (c *checker) task(stage task.StageID, i uint64, t *Task) {
 		if a.State == AttemptReported || a.State == AttemptValid || a.State == AttemptWrong {
 			reported++
 		}
-		if a.State.Counts() && s.Registry.hosts.At(a.Host).Referee == 0 {
-			account := s.Registry.hosts.At(a.Host).Account
+		if a.State.Counts() && !s.Registry.isReferee(a.Host) {
+			account := s.Host(a.Host).Account
 			c.expect(!accounts[account], "T2: task %d of stage %d has two attempts of account %d", i, stage, account)
 			accounts[account] = true
 		}
@@ -211,7 +206,7 @@ func (c *checker) task(stage task.StageID, i uint64, t *Task) {
 	c.expect(records == tries || records <= task.MaxAttempts, "task %d of stage %d keeps %d attempts, more than a sheaf holds", i, stage, records)
 	c.expect(t.Open == open && t.Reported == reported && t.Tries == tries,
 		"task %d of stage %d counts %d open, %d reported, %d tries; its attempts give %d, %d, %d", i, stage, t.Open, t.Reported, t.Tries, open, reported, tries)
-	if s.Work.stages.At(stage).Bound != 0 {
+	if s.Stage(stage).Bound != 0 {
 		c.audited(stage, i, t)
 		return
 	}
@@ -238,7 +233,7 @@ func (c *checker) accepted(stage task.StageID, i uint64, t *Task) {
 			c.expect(s.Trust.vote(slot) == s.Trust.vote(t.Accepted), "task %d of stage %d: a valid attempt differs from the accepted one", i, stage)
 		}
 		if a.State == AttemptWrong && !s.Work.proved(stage) {
-			c.expect(!s.Trust.vote(slot).Agrees(s.Trust.vote(t.Accepted), s.Work.SpreadOf(stage)), "T5: task %d of stage %d: a right attempt is called wrong", i, stage)
+			c.expect(!s.Trust.agree(slot, t.Accepted), "T5: task %d of stage %d: a right attempt is called wrong", i, stage)
 		}
 	}
 	quorum := s.Work.checkOf(stage).Quorum()
@@ -250,10 +245,10 @@ func (c *checker) attempts() {
 	valid := make([]uint64, s.Registry.hosts.Len())
 	wrong := make([]uint64, s.Registry.hosts.Len())
 	made := make([]uint64, s.Work.jobs.Len())
-	s.Work.attempts.each(func(i uint32, a *Attempt) {
-		made[s.Work.stages.At(a.Stage).Job]++
-		if !s.Work.taskReleased(a.Stage, uint64(a.Index)) {
-			return
+	for i, a := range s.Work.attempts.all {
+		made[s.JobOf(a.Stage)]++
+		if !s.Work.taskReleased(a.task()) {
+			continue
 		}
 		c.expect(a.State != AttemptOpen, "attempt %d is open at a released task", i)
 		if a.State == AttemptValid {
@@ -262,16 +257,16 @@ func (c *checker) attempts() {
 		if a.State == AttemptWrong {
 			wrong[a.Host]++
 		}
-	})
-	for i := task.StageID(1); i < s.Work.stages.Len(); i++ {
-		made[s.Work.stages.At(i).Job] += s.Work.stages.At(i).SealedAttempts
+	}
+	for _, st := range s.Work.stages.From(1) {
+		made[st.Job] += st.SealedAttempts
 	}
 	for i, h := range s.Registry.hosts.From(1) {
 		c.expect(h.Valid >= valid[i] && h.Wrong >= wrong[i], "host %d counts %d valid and %d wrong, its attempts give %d and %d", i, h.Valid, h.Wrong, valid[i], wrong[i])
 	}
-	for i := task.JobNumber(1); i < s.Work.jobs.Len(); i++ {
-		c.expect(s.Work.jobs.At(i).Attempts == made[i], "job %d counts %d attempts, there are %d", i, s.Work.jobs.At(i).Attempts, made[i])
+	for i, j := range s.Work.jobs.From(1) {
+		c.expect(j.Attempts == made[i], "job %d counts %d attempts, there are %d", i, j.Attempts, made[i])
 	}
-	err := errors.Join(pages.SparseFits(&s.Work.trails, &s.Work.attempts.Table, (*Attempt).hasResult), pages.SparseFits(&s.Trust.kinds, &s.Work.attempts.Table, (*Attempt).hasResult), pages.SparseFits(&s.Trust.votes, &s.Work.attempts.Table, (*Attempt).hasResult))
+	err := errors.Join(fitsResults(&s.Work.trails, &s.Work.attempts), fitsResults(&s.Trust.kinds, &s.Work.attempts), fitsResults(&s.Trust.votes, &s.Work.attempts))
 	c.expect(err == nil, "trails, kinds or votes: %v", err)
 }

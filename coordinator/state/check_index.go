@@ -11,11 +11,8 @@ import (
 // index: what is derived from the tables is what deriving it again gives.
 func (c *checker) index() {
 	s, again := c.s, connected()
-	again.cluster, again.Work.tasks = s.cluster, s.Work.tasks
-	from := s.tables()
-	for i, t := range again.tables() {
-		t.freeze(from[i].stored)
-	}
+	again.shareTables(s)
+	again.Work.tasks = s.Work.tasks
 	if err := again.rebuild(); err != nil {
 		c.expect(false, "index: %v", err)
 		return
@@ -26,25 +23,24 @@ func (c *checker) index() {
 	c.expect(maps.Equal(r.accountOf, q.accountOf) && maps.Equal(r.hostOf, q.hostOf) && maps.Equal(r.projectOf, q.projectOf) && maps.Equal(r.appOf, q.appOf) && maps.Equal(r.versionOf, q.versionOf),
 		"index: accounts, hosts, projects or programs are not found")
 	c.expect(r.roster.equal(&q.roster), "index: the roster has %+v, the hosts give %+v, or they differ in their members", r.roster.counts, q.roster.counts)
+	got, want := &r.holdings, &q.holdings
+	c.expect(got.countries == want.countries && slices.Equal(got.accounts, want.accounts), "accounts have %v of the fleet, their hosts give %v", got.accounts, want.accounts)
 	c.expect(s.Boinc.sameIndex(&again.Boinc), "index: BOINC accounts or their hosts are not found")
 	t, u := &s.Trust, &again.Trust
 	c.expect(maps.Equal(t.present, u.present) && t.examined.Equal(&u.examined), "index: jobs %v are being examined, the index has %v", slices.Collect(u.examined.From(0)), slices.Collect(t.examined.From(0)))
+	c.expect(maps.Equal(t.caseAt, u.caseAt) && maps.EqualFunc(t.errataOf, u.errataOf, slices.Equal), "index: cases or corrections are not found")
 	c.workIndex(&s.Work, &again.Work)
-	for _, x := range []struct {
-		with           string
-		found, derived *pages.Set[task.StageID]
-	}{
-		{"tasks to be judged", &s.Work.ripe, &again.Work.ripe},
-		{"chunks to be released", &s.Work.ready, &again.Work.ready},
-		{"chunks to be sealed", &s.Work.sealable, &again.Work.sealable},
-		{"a level above to be opened", &s.Work.last, &again.Work.last},
-		{"earlier results to be searched", &s.Work.searching, &again.Work.searching},
-		{"tasks for a referee", &s.Work.disputed, &again.Work.disputed},
-		{"results to be looked through", &t.unrevised, &u.unrevised},
-		{"lots to be drawn again", &t.redraw, &u.redraw},
-	} {
-		c.expect(x.found.Equal(x.derived), "index: stages with %s are not found, or others are", x.with)
+	stages := func(with string, found, derived *pages.Set[task.StageID]) {
+		c.expect(found.Equal(derived), "index: stages with %s are not found, or others are", with)
 	}
+	stages("tasks to be judged", &s.Work.ripe, &again.Work.ripe)
+	stages("chunks to be released", &s.Work.ready, &again.Work.ready)
+	stages("chunks to be sealed", &s.Work.sealable, &again.Work.sealable)
+	stages("a level above to be opened", &s.Work.last, &again.Work.last)
+	stages("earlier results to be searched", &s.Work.searching, &again.Work.searching)
+	stages("tasks for a referee", &s.Work.disputed, &again.Work.disputed)
+	stages("results to be looked through", &t.unrevised, &u.unrevised)
+	stages("lots to be drawn again", &t.redraw, &u.redraw)
 }
 
 // workIndex: jobs, tasks and attempts are found where they are looked for.
@@ -69,7 +65,8 @@ func (c *checker) workIndex(w, again *Work) {
 		c.expect(x.waiting.Equal(&y.waiting) && x.fresh.Equal(&y.fresh) && x.disputed.Equal(&y.disputed) && x.ripe.Equal(&y.ripe), "index: chunks of stage %d with something to be done are not found", id)
 		for n := range w.tasks[id].chunks.Len() {
 			a, b := x.at(n), y.at(n)
-			if c.expect((a == nil) == (b == nil), "index: chunk %d of stage %d is indexed although it is sealed, or the other way round", n, id); a == nil || b == nil {
+			c.expect((a == nil) == (b == nil), "index: chunk %d of stage %d is indexed although it is sealed, or the other way round", n, id)
+			if a == nil || b == nil {
 				continue
 			}
 			c.expect(a.attempts == b.attempts && a.soonest <= b.soonest, "index: attempts in chunk %d of stage %d expire before it is looked at", n, id)

@@ -117,8 +117,8 @@ func (x *stageIndex) nextRipe(from uint64) (uint64, bool) {
 }
 
 func (x *stageIndex) next(chunks *pages.Set[uint64], of func(*chunkIndex) *pages.Set[uint64], from uint64) (uint64, bool) {
-	for c, ok := chunks.Next(from / ChunkTasks); ok; c, ok = chunks.Next(c + 1) {
-		if i, ok := of(x.chunk(c)).Next(max(from, c*ChunkTasks) - c*ChunkTasks); ok {
+	for c := range chunks.From(from / ChunkTasks) {
+		if i, ok := of(x.at(c)).Next(max(from, c*ChunkTasks) - c*ChunkTasks); ok {
 			return c*ChunkTasks + i, true
 		}
 	}
@@ -139,9 +139,7 @@ type deadline struct {
 
 // lower notes that an attempt of a stage expires at a time.
 func (h *deadlines) lower(stage task.StageID, at task.Millis) {
-	for uint64(len(h.place)) <= uint64(stage) {
-		h.place = append(h.place, 0)
-	}
+	h.place = extendTo(h.place, stage)
 	k := int(h.place[stage]) - 1
 	if k < 0 {
 		heap.Push(h, deadline{stage, at})
@@ -197,9 +195,7 @@ func (c *changes) moment() uint64 { return c.count + 1 }
 // note puts a job at the end of the list.
 func (c *changes) note(n task.JobNumber) {
 	c.count++
-	for uint64(len(c.jobs)) <= uint64(n) {
-		c.jobs = append(c.jobs, changed{})
-	}
+	c.jobs = extendTo(c.jobs, n)
 	j := &c.jobs[n]
 	if c.latest != n {
 		if j.moment != 0 {

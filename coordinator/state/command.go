@@ -150,25 +150,15 @@ const frameEntry uint16 = 16
 
 // Entry is one log entry: the commands of many requests, and the cluster time at which the leader wrote it (R5).
 type Entry struct {
-	Now      task.Millis
-	Commands [][]byte // each made by EncodeCommand
-}
-
-type entryBytes struct {
 	Now      task.Millis `msgpack:"n"`
-	Commands [][]byte    `msgpack:"c,omitempty"`
+	Commands [][]byte    `msgpack:"c,omitempty"` // each made by EncodeCommand
 }
 
 // EncodeCommand is a command as an entry holds it.
 func EncodeCommand(c Command) []byte { return wire.SealValue(numbers[reflect.TypeOf(c)], c) }
 
-// AppendCommand appends a command as an entry holds it.
-func AppendCommand(b []byte, c Command) []byte {
-	return wire.AppendSealed(b, numbers[reflect.TypeOf(c)], c)
-}
-
 // EncodeEntry is an entry as the log holds it.
-func EncodeEntry(e Entry) []byte { return wire.SealValue(frameEntry, (*entryBytes)(&e)) }
+func EncodeEntry(e Entry) []byte { return wire.SealValue(frameEntry, &e) }
 
 // DecodeEntry reads a log entry. An error means that this node must stop: the log is damaged, or written by a newer
 // program (R4).
@@ -208,7 +198,7 @@ func (r *CommandRoom) DecodeEntry(b []byte) (now task.Millis, commands []Command
 	if kind != frameEntry {
 		return 0, nil, fmt.Errorf("log entry: frame of kind %d: %w", kind, wire.ErrMalformed)
 	}
-	e := entryBytes{Commands: r.commands[:0]}
+	e := Entry{Commands: r.commands[:0]}
 	if err := wire.Unmarshal(payload, &e, wire.Shared, wire.Reused); err != nil {
 		return 0, nil, fmt.Errorf("log entry: %w", err)
 	}

@@ -44,9 +44,7 @@ func (x *holdings) add(h *Host, kind int, n uint64) {
 	if h.Referee != 0 {
 		return
 	}
-	for len(x.accounts) <= int(h.Account) {
-		x.accounts = append(x.accounts, holding{})
-	}
+	x.accounts = extendTo(x.accounts, h.Account)
 	x.accounts[h.Account][kind] += n
 	x.countries[countryPlace(h.Facts.Region)][kind] += n
 }
@@ -134,15 +132,4 @@ func squares(all []holding, kind int) uint16 {
 	high, low := bits.Mul64(sum, 10_000)
 	whole, _ := bits.Div64(high, low, total*total)
 	return uint16(whole)
-}
-
-// holdings: what is kept up to date is what looking at all hosts gives.
-func (c *checker) holdings() {
-	s := c.s
-	var want holdings
-	for i := task.HostID(1); i < s.Registry.hosts.Len(); i++ {
-		want.file(s.Registry.hosts.At(i), s.cluster.today())
-	}
-	got := &s.Registry.holdings
-	c.expect(got.countries == want.countries && slices.Equal(got.accounts, want.accounts), "accounts have %v of the fleet, their hosts give %v", got.accounts, want.accounts)
 }

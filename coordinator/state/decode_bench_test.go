@@ -18,7 +18,7 @@ func BenchmarkDecodeEntry(b *testing.B) {
 			x.Reports = append(x.Reports, state.Report{Attempt: task.AttemptID(1<<20 + i*batch + k), Work: 12345, Output: task.Sum([]byte{byte(i), byte(k)})})
 			x.Assign = append(x.Assign, state.Assignment{Stage: 3, Index: uint64(1<<20 + k)})
 		}
-		e.Commands = append(e.Commands, state.AppendCommand(nil, x))
+		e.Commands = append(e.Commands, state.EncodeCommand(x))
 	}
 	encoded := state.EncodeEntry(e)
 	b.SetBytes(int64(len(encoded)))

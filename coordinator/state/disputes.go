@@ -17,7 +17,7 @@ func (s *Trust) dispute(stage task.StageID, i uint64) {
 		return
 	}
 	leader, lead, votes := s.leader(stage, i)
-	fleet := &s.registry.versions.At(s.work.versionOf(stage)).Fleet
+	fleet := &s.work.programOf(stage).Fleet
 	if lead >= 2 || votes >= mostVotes || lead > 0 && uint64(votes) >= fleet.hosts() { // there is nobody else to ask
 		s.settleTask(stage, i, leader)
 		return
@@ -34,7 +34,7 @@ func (s *Trust) settleTask(stage task.StageID, i uint64, slot uint32) {
 	x := s.editAudit(stage, i)
 	truth := s.vote(slot)
 	s.work.reopen(stage, i)
-	if x.First != 0 && !truth.Agrees(s.vote(x.First), s.work.SpreadOf(stage)) {
+	if x.First != 0 && !s.agree(slot, x.First) {
 		s.foundFirst(stage, i)
 	}
 	x.Settled = true

@@ -83,7 +83,8 @@ func (s *Epochs) enter(epoch uint32) { s.table.Edit(epoch).Drawn++ }
 // that whoever has the results need not wait for its key.
 func (s *Epochs) forget(epoch uint32) {
 	e := s.table.Edit(epoch)
-	if e.Drawn--; e.Drawn > 0 {
+	e.Drawn--
+	if e.Drawn > 0 {
 		return
 	}
 	if epoch == s.cluster.Epoch {
@@ -117,7 +118,7 @@ func (s *Epochs) announce(epoch uint32, whole bool) {
 func (s *Epochs) renew(secret []byte) {
 	present := s.cluster.Epoch
 	s.table.Append(Epoch{Began: s.cluster.Now})
-	for i := uint32(1); i < s.table.Len(); i++ {
+	for i := range s.table.From(1) {
 		if s.table.At(i).Told == 0 {
 			s.table.Edit(i).Key = s.Key(i)
 		}

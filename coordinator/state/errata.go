@@ -5,6 +5,7 @@ import (
 
 	"github.com/sheafgrid/sheaf/protocol"
 	"github.com/sheafgrid/sheaf/task"
+	"github.com/sheafgrid/sheaf/task/charter"
 )
 
 // What is released stays. But a host may be found out after results of its were that nobody else had confirmed. When a
@@ -65,7 +66,7 @@ func (s *Work) revise(c *Revise) {
 		}
 	}
 	if st.Revised == 0 {
-		st.AsOf = s.registry.versions.At(s.versionOf(c.Stage)).Ends
+		st.AsOf = s.programOf(c.Stage).Ends
 	}
 	s.setRevised(c.Stage, c.Next)
 	if n > 0 {
@@ -96,14 +97,14 @@ func (s *reviser) toRevise(stage task.StageID) bool {
 }
 
 // revisable is for how long after its end a job's results are looked through again.
-const revisable task.Millis = 30 * 24 * 60 * 60 * 1000
+const revisable task.Millis = 30 * charter.Day
 
 // outdated reports whether hosts were found out since the released results of a stage were looked through.
 func (s *reviser) outdated(stage task.StageID) bool {
 	st := s.work.stages.At(stage)
 	j := s.work.jobs.At(st.Job)
 	return st.Bound != 0 && j.State == JobDone && j.Exam == 0 && st.Revised == st.Count && s.cluster.serviceTime()-j.ended() < revisable && !s.work.compared(stage) &&
-		s.registry.versions.At(s.work.versionOf(stage)).Ends > st.AsOf && !s.work.isForgotten(st.Job)
+		s.work.programOf(stage).Ends > st.AsOf && !s.work.isForgotten(st.Job)
 }
 
 // Outdated finds such a stage, from one on.
@@ -127,7 +128,8 @@ func (s *reviser) jobAdvanced(job task.JobNumber) {
 // NextUnrevised finds a stage whose job has ended and whose released results were not all looked through, and the first
 // task whose result was not.
 func (s *reviser) NextUnrevised() (stage task.StageID, from uint64, ok bool) {
-	if stage, ok = s.unrevised.Next(0); ok {
+	stage, ok = s.unrevised.Next(0)
+	if ok {
 		from = s.work.stages.At(stage).Revised
 	}
 	return stage, from, ok
@@ -177,7 +179,7 @@ func (s *reviser) correct(stage task.StageID, exam task.JobNumber, exams []Exam,
 	}
 }
 
-// indexErratum files a correction, in the place of an older one of the same task.
+// indexErratum adds a correction to the index, replacing any older correction of the same task.
 func (s *reviser) indexErratum(place uint32) {
 	c := s.errata.At(place)
 	known := s.errataOf[c.Stage]
@@ -189,7 +191,7 @@ func (s *reviser) indexErratum(place uint32) {
 	known[k] = place
 }
 
-// correction returns the newest one of a task, or nil.
+// correction returns the newest correction of a task, or nil.
 func (s *reviser) correction(stage task.StageID, i uint64) *Correction {
 	for _, p := range s.errataOf[stage] {
 		if c := s.errata.At(p); c.Index == i {

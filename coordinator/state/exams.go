@@ -3,7 +3,6 @@ package state
 import (
 	"encoding/binary"
 	"fmt"
-	"math"
 	"slices"
 
 	"github.com/sheafgrid/sheaf/protocol"
@@ -62,7 +61,7 @@ func (c *Examine) apply(s *State) (_ Answer) {
 	if !s.Work.stages.Names(c.Stage) || n == 0 || n > task.MaxExams || c.Index.IsZero() {
 		return
 	}
-	number := s.Work.stages.At(c.Stage).Job
+	number := s.JobOf(c.Stage)
 	j := s.Work.jobs.At(number)
 	if j.State != JobRunning || j.Exam != 0 {
 		return
@@ -91,7 +90,7 @@ func (s *Work) beginExam(stage task.StageID, program task.VersionID, exams []Exa
 	id := task.Sum(binary.BigEndian.AppendUint64(append([]byte("sheaf examination\n"), j.ID[:]...), uint64(s.jobs.Len())))
 	exam := Job{
 		ID: task.JobID(id[:len(task.JobID{})]), Account: j.Account, Project: j.Project, Map: program,
-		Spec: protocol.EncodeSpec(spec), State: JobRunning, Submitted: s.cluster.Now, LeaptAtStart: s.cluster.Leapt, Of: stage, Exams: slices.Clone(exams), Few: s.trust.few(),
+		Spec: protocol.EncodeSpec(spec), Of: stage, Exams: slices.Clone(exams), Few: s.trust.few(),
 	}
 	s.setExam(number, s.addJob(exam, spec, index))
 }
@@ -130,7 +129,7 @@ func (c *Conclude) apply(s *State) (_ Answer) {
 	}
 	exam := s.Work.jobs.At(c.Job)
 	stage, exams, late := exam.Of, exam.Exams, exam.State == JobRunning
-	number := s.Work.stages.At(stage).Job
+	number := s.JobOf(stage)
 	revision := len(exams) > 0 && exams[0].Attempt == 0
 	done := exam.State == JobDone && (revision || len(c.Right) == len(exams))
 	if s.Work.jobs.At(number).Exam != c.Job || !done && len(c.Right)+len(c.Errata) > 0 {
@@ -142,7 +141,8 @@ func (c *Conclude) apply(s *State) (_ Answer) {
 			s.Work.setRevised(stage, exams[0].Index)
 		}
 		known := s.Trust.errata.Len()
-		if s.Trust.correct(stage, c.Job, exams, c.Errata); s.Trust.errata.Len() > known {
+		s.Trust.correct(stage, c.Job, exams, c.Errata)
+		if s.Trust.errata.Len() > known {
 			s.Chains.mark(number)
 		}
 	}
@@ -285,9 +285,10 @@ func (s *ballots) sort(slot uint32) {
 		return
 	}
 	first := slot
-	for k, other := range s.work.attemptsAt(a.Stage, uint64(a.Index)) {
+	for k, other := range s.work.attemptsAt(a.task()) {
 		if k != slot && other.hasResult() && other.Exit == a.Exit {
-			if first = 0; other.Output == a.Output && s.kinds.Of(k) != 0 {
+			first = 0
+			if other.Output == a.Output && s.kinds.Of(k) != 0 {
 				s.kinds.Set(slot, s.kinds.Of(k))
 				return
 			}
@@ -296,8 +297,8 @@ func (s *ballots) sort(slot uint32) {
 	s.kinds.Set(slot, first)
 }
 
-// Unsorted returns what has to be compared to find the kind of a result at a task: it, with the first one of every kind that
-// it may be of. There is none where all kinds are known.
+// Unsorted returns the comparisons that find the kind of a result at a task: one with the first result of each kind
+// that it may belong to. It returns nothing if all kinds are known.
 func (s *ballots) Unsorted(stage task.StageID, i uint64) (pairs []Exam) {
 	if !s.work.compared(stage) || !s.work.hasRecord(stage, i) {
 		return nil
@@ -387,21 +388,16 @@ func (s *Trust) goOn(stage task.StageID, i uint64) {
 	}
 }
 
-// packKind packs a kind for a snapshot: most places have none.
-func packKind(b []byte, first *uint32) []byte { return binary.AppendUvarint(b, uint64(*first)) }
-
-func unpackKind(u *unpacker, first *uint32) { *first = uint32(u.number(math.MaxUint32)) }
-
 // kindsFit: a kind is named after a result at the same task, which is of that kind.
-func (s *ballots) kindsFit() (wrong error) {
-	s.work.attempts.each(func(slot uint32, a *Attempt) {
+func (s *ballots) kindsFit() error {
+	for slot, a := range s.work.attempts.all {
 		first := s.kinds.Of(slot)
 		if first == 0 {
-			return
+			continue
 		}
 		if !s.work.attempts.Has(first) || s.kinds.Of(first) != first || s.work.attempts.At(first).Stage != a.Stage || s.work.attempts.At(first).Index != a.Index {
-			wrong = fmt.Errorf("attempt %d is of the kind of %d, which is none", slot, first)
+			return fmt.Errorf("attempt %d is of the kind of %d, which is none", slot, first)
 		}
-	})
-	return wrong
+	}
+	return nil
 }

@@ -38,12 +38,11 @@ func (s *Work) weighFailure(host task.HostID, r Report, word Word) {
 	if a == nil || a.Host != host || a.State != AttemptOpen {
 		return
 	}
-	st := s.stages.At(a.Stage)
-	limits := s.specs[st.Job].LimitsOf(st.Level)
+	limits := s.limitsOf(a.Stage)
 	switch {
 	case r.Failure == protocol.FailureWall && s.cluster.Now-(a.Deadline-limits.Deadline) >= limits.Wall:
 	case r.Failure != protocol.FailureAbandoned && word == WordBelieved:
-	case s.failedLately(a.Stage, uint64(a.Index)):
+	case s.failedLately(a.task()):
 		s.excuse(slot)
 	}
 }
@@ -62,7 +61,7 @@ func (s *Work) failedLately(stage task.StageID, i uint64) bool {
 func (s *Work) excuse(slot uint32) {
 	a := s.attempts.Edit(slot)
 	a.Failure |= excusedMark
-	s.tasks[a.Stage].tasks.Edit(uint64(a.Index)).Tries--
+	s.editTask(a.task()).Tries--
 	s.editJobOf(a.Stage).Excused++
 }
 

@@ -26,7 +26,7 @@ func (c *Forget) apply(s *State) Answer {
 	case why != nil:
 		return refusal(why)
 	case s.Account(h.Account).Key != c.Request.Key:
-		return refusal(protocol.Refuse(protocol.CodeNotAllowed, "job %s belongs to another account", c.Job))
+		return refuse(protocol.CodeNotAllowed, "job %s belongs to another account", c.Job)
 	case h.Forgotten != 0 || h.Cause == protocol.ForgetPublisher:
 		return Answer{Job: c.Job, Existed: true}
 	}

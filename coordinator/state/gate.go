@@ -48,7 +48,7 @@ func (g Gate) Waits(few uint64) bool {
 	return g.Hope <= g.Tolerated || g.Tasks < few
 }
 
-// Gate returns that of a stage with a bound for some chunks that are not released.
+// Gate returns the estimate of wrong results that decides whether some chunks of a stage may be released.
 func (s *auditor) Gate(stage task.StageID, chunks []uint64) Gate {
 	return s.newEstimate(stage, chunks).gate(&validation.Rates{})
 }
@@ -57,13 +57,10 @@ func (s *auditor) Gate(stage task.StageID, chunks []uint64) Gate {
 // Unlike Gate it may be asked by several at once.
 func (s *auditor) Outlook(stage task.StageID) Gate {
 	e := &estimate{auditor: s, stage: stage, bound: s.boundOf(stage), due: backlog{least: noRates()}}
-	x := &s.work.index[stage]
-	for c := x.first; c < x.first+uint64(len(x.chunks)); c++ {
-		if x.at(c) != nil && !s.work.chunkAt(stage, c).Released {
-			sum := s.sumBacklog(stage, c)
-			e.due.add(&sum)
-			e.chunks = append(e.chunks, c)
-		}
+	e.chunks = s.unreleased(stage)
+	for _, c := range e.chunks {
+		sum := s.sumBacklog(stage, c)
+		e.due.add(&sum)
 	}
 	return e.gate(&validation.Rates{})
 }
@@ -78,16 +75,13 @@ type estimate struct {
 	alone  bool     // what is released already does not count
 }
 
-// newEstimate returns that of some chunks together with all that is released. What was released cannot be taken back: if
-// more of it turns out to be wrong than was thought then, and nothing else is to come that would make up for it, the
-// last chunks have to keep the bound by themselves, and do not wait for ever.
+// newEstimate returns the estimate for some chunks together with all released results. A release cannot be undone. So
+// if released results turn out worse than estimated, and no further results can make up for that, the last chunks must
+// keep the bound by themselves instead of waiting forever.
 func (s *auditor) newEstimate(stage task.StageID, chunks []uint64) *estimate {
 	e := &estimate{auditor: s, stage: stage, bound: s.boundOf(stage), due: backlog{least: noRates()}}
 	e.alone = s.work.Idle(stage) && !e.gate(&validation.Rates{}).Open()
-	e.chunks = chunks
-	for _, c := range chunks {
-		e.due.add(s.backlogOf(stage, c))
-	}
+	e.chunks, e.due = chunks, s.backlog(stage, chunks)
 	return e
 }
 
@@ -120,7 +114,8 @@ func (e *estimate) gate(least *validation.Rates) Gate {
 	}
 	var missed validation.Results
 	for i, n := range e.due.results {
-		if n += released[i]; n > 0 && n >= g.Tasks/100 {
+		n += released[i]
+		if n > 0 && n >= g.Tasks/100 {
 			missed = max(missed, validation.Missed(d.Of(min(lowest[i], max(e.due.least[i], least[i])), uint8(i))))
 		}
 	}
@@ -141,7 +136,7 @@ func (s *Trust) MayRelease(stage task.StageID, chunk uint64) bool {
 	if s.Voiding() || b.Redraw != 0 {
 		return false
 	}
-	st, fleet := s.work.stages.At(stage), &s.registry.versions.At(s.work.versionOf(stage)).Fleet
+	st, fleet := s.work.stages.At(stage), &s.work.programOf(stage).Fleet
 	return st.Cursor == st.Count || fleet.Firsts >= s.work.chunkAt(stage, chunk).Begun+escrow*fleet.hosts()
 }
 
@@ -223,20 +218,28 @@ func (b *backlog) add(o *backlog) {
 	}
 }
 
-// backlog returns that of the whole stage.
-func (s *auditor) backlog(stage task.StageID) backlog {
-	sum, x := backlog{least: noRates()}, &s.work.index[stage]
-	for c := x.first; c < x.first+uint64(len(x.chunks)); c++ {
-		if x.at(c) != nil && !s.work.chunkAt(stage, c).Released {
-			sum.add(s.backlogOf(stage, c))
+// unreleased returns the chunks of a stage that have records and are not released, in ascending order.
+func (s *auditor) unreleased(stage task.StageID) (chunks []uint64) {
+	for c, chunk := range s.work.tasks[stage].chunks.From(s.work.index[stage].first) {
+		if !chunk.Sealed && !chunk.Released {
+			chunks = append(chunks, c)
 		}
+	}
+	return chunks
+}
+
+// backlog returns the sum of the backlogs of some chunks.
+func (s *auditor) backlog(stage task.StageID, chunks []uint64) backlog {
+	sum := backlog{least: noRates()}
+	for _, c := range chunks {
+		sum.add(s.backlogOf(stage, c))
 	}
 	return sum
 }
 
-// backlogOf returns that of one chunk. It is summed again when something has changed.
+// backlogOf returns the backlog of one chunk. The sum is cached until an audit in the chunk changes.
 func (s *auditor) backlogOf(stage task.StageID, c uint64) *backlog {
-	k := s.work.index[stage].chunk(c)
+	k := s.work.index[stage].at(c)
 	if !k.summed {
 		k.backlog, k.summed = s.sumBacklog(stage, c), true
 	}
@@ -245,9 +248,9 @@ func (s *auditor) backlogOf(stage task.StageID, c uint64) *backlog {
 
 // sumBacklog sums that of one chunk up, and keeps nothing.
 func (s *auditor) sumBacklog(stage task.StageID, c uint64) backlog {
-	sum, tables := backlog{least: noRates()}, s.work.tasks[stage]
-	for i := c * ChunkTasks; i < min((c+1)*ChunkTasks, tables.audits.Len()); i++ {
-		x := tables.audits.At(i)
+	sum := backlog{least: noRates()}
+	for i := range s.work.tasks[stage].in(c) {
+		x := s.auditAt(stage, i)
 		if x.First == 0 {
 			continue
 		}

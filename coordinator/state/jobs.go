@@ -24,6 +24,10 @@ func (s *jobTable) jobOf(stage task.StageID) *Job { return s.jobs.At(s.stages.At
 // editJobOf returns the same record, to be changed.
 func (s *jobTable) editJobOf(stage task.StageID) *Job { return s.jobs.Edit(s.stages.At(stage).Job) }
 
+// running reports whether a stage's job is running.
+func (s *jobTable) running(stage task.StageID) bool { return s.jobOf(stage).State == JobRunning }
+
+// current returns the highest level of a job that was opened.
 func (s *jobTable) current(n task.JobNumber) task.StageID {
 	stages := s.jobs.At(n).Stages
 	return stages[len(stages)-1]
@@ -39,10 +43,22 @@ func (s *jobTable) versionOf(stage task.StageID) task.VersionID {
 	return j.Map
 }
 
-// checkOf says how the tasks of a stage are checked.
+// checkOf returns how the tasks of a stage are checked.
 func (s *jobTable) checkOf(stage task.StageID) task.Check {
 	st := s.stages.At(stage)
 	return s.specs[st.Job].CheckOf(st.Level)
+}
+
+// limitsOf returns the limits of a stage's tasks.
+func (s *jobTable) limitsOf(stage task.StageID) task.Limits {
+	st := s.stages.At(stage)
+	return s.specs[st.Job].LimitsOf(st.Level)
+}
+
+// platformOf returns what a stage's program runs on.
+func (s *jobTable) platformOf(stage task.StageID) task.Platform {
+	st := s.stages.At(stage)
+	return task.PlatformOf(s.specs[st.Job].MeterOf(st.Level))
 }
 
 // SpreadOf returns by how much the work counts of right results of a stage may differ.

@@ -55,10 +55,8 @@ func (s *State) leap(to task.Millis, arrived func()) {
 // postpone moves the deadlines of all attempts: those that are closed still say for how long others wait. The index
 // keeps its estimates, which may be early.
 func (s *taskTable) postpone(by task.Millis) {
-	for slot, a := range s.attempts.From(1) {
-		if a.State != AttemptNone {
-			s.attempts.Edit(slot).Deadline += by
-		}
+	for slot := range s.attempts.all {
+		s.attempts.Edit(slot).Deadline += by
 	}
 }
 

@@ -93,6 +93,11 @@ func (l *Life) mayCheck() bool {
 	return l.State == LifeActive && validation.MayCheck(l.Tenure, l.Clean, bits.OnesCount64(l.GivenUp))
 }
 
+// successor returns the host's next life, which keeps only its strikes and its pace.
+func (l *Life) successor() Life {
+	return Life{Host: l.Host, Version: l.Version, Strikes: l.Strikes, Fails: l.Fails, Next: l.Next}
+}
+
 type lifeKey struct {
 	host    task.HostID
 	version task.VersionID
@@ -101,6 +106,11 @@ type lifeKey struct {
 // lifeOf returns the place of a host's present life with an app version; 0 if it has none yet.
 func (s *reputation) lifeOf(host task.HostID, version task.VersionID) uint32 {
 	return s.present[lifeKey{host, version}]
+}
+
+// lifeAt is lifeOf for the app version that computes a stage.
+func (s *reputation) lifeAt(stage task.StageID, host task.HostID) uint32 {
+	return s.lifeOf(host, s.work.versionOf(stage))
 }
 
 // live returns the place of a host's present life, begun if there is none.
@@ -171,7 +181,7 @@ func (s *Registry) strike(host task.HostID, version task.VersionID) {
 
 // giveUp notes that a host did not bring the result of an attempt.
 func (s *reputation) giveUp(a *Attempt) {
-	if place := s.lifeOf(a.Host, s.work.versionOf(a.Stage)); place != 0 {
+	if place := s.lifeAt(a.Stage, a.Host); place != 0 {
 		l := s.lives.Edit(place)
 		l.GivenUp = l.GivenUp<<1 | 1
 	}
@@ -239,7 +249,7 @@ func (c *Fleet) networks() int { return max(len(c.Networks), len(c.NetworksBefor
 // Near reports whether a host of the same network has an attempt at a task of a stage with a bound.
 func (s *Work) Near(stage task.StageID, i uint64, host task.HostID) bool {
 	network := s.registry.hosts.At(host).Network
-	if network == 0 || s.registry.versions.At(s.versionOf(stage)).Fleet.networks() < fewNetworks {
+	if network == 0 || s.programOf(stage).Fleet.networks() < fewNetworks {
 		return false
 	}
 	for _, a := range s.attemptsAt(stage, i) {
@@ -257,8 +267,9 @@ func (s *reputation) confirm(life uint32) {
 	if l.State != LifeTrial || l.Trials == 0 { // it has passed already
 		return
 	}
-	if l.Trials--; l.Trials == 0 {
-		s.beginLife(Life{Host: l.Host, Version: l.Version, Strikes: l.Strikes, Fails: l.Fails, Next: l.Next})
+	l.Trials--
+	if l.Trials == 0 {
+		s.beginLife(l.successor())
 	}
 }
 
@@ -275,7 +286,8 @@ func (s *reputation) convict(life uint32, why *Finding) {
 		strikes = max(strikes, s.lives.At(present).Strikes)
 		s.endLife(present)
 	}
-	next := Life{Host: l.Host, Version: l.Version, Strikes: strikes + 1, State: LifeTrial, Trials: trials, Found: why, Fails: l.Fails, Next: l.Next}
+	next := l.successor()
+	next.Strikes, next.State, next.Trials, next.Found = strikes+1, LifeTrial, trials, why
 	if next.Strikes >= mostStrikes {
 		next.State, next.Trials = LifeBarred, 0
 	}

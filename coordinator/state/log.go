@@ -32,13 +32,6 @@ func (s *Log) add(a protocol.Announcement) {
 	s.tree.Add(text)
 }
 
-// announceVersion says which program volunteers' machines may run from now on.
-func (s *Registry) announceVersion(c *Publish) {
-	s.log.add(&protocol.AnnouncedVersion{
-		Project: c.Project, App: c.App, Program: c.Program, Size: c.Size, Meter: c.Meter, Native: task.PlatformOf(c.Meter).String(),
-	})
-}
-
 // programsOf are the programs that a job's tasks run, each once.
 func (s *Work) programsOf(j *Job) (all []task.Digest) {
 	for _, version := range []task.VersionID{j.Map, j.Reduce, j.Examiner} {
@@ -50,6 +43,11 @@ func (s *Work) programsOf(j *Job) (all []task.Digest) {
 		}
 	}
 	return all
+}
+
+// programOf returns the record of the app version that computes a stage.
+func (s *Work) programOf(stage task.StageID) *Version {
+	return s.registry.versions.At(s.versionOf(stage))
 }
 
 // announceRelease says what is final of a chunk.
@@ -82,10 +80,9 @@ func (s *Trust) announceVerdict(a *Attempt) {
 	if st.Bound == 0 {
 		return
 	}
-	job := s.work.jobs.At(st.Job)
 	s.log.add(&protocol.AnnouncedVerdict{
-		Host: s.registry.hosts.At(a.Host).Key, Program: s.registry.versions.At(s.work.versionOf(a.Stage)).Program,
-		Job: job.ID, Level: st.Level, Task: uint64(a.Index),
+		Host: s.registry.hosts.At(a.Host).Key, Program: s.work.programOf(a.Stage).Program,
+		Job: s.work.jobOf(a.Stage).ID, Level: st.Level, Task: uint64(a.Index),
 		Evidence: task.Sum(s.work.appendLeaf(task.Leaf(uint64(a.Index), a.Exit, a.Output), a.Stage, uint64(a.Index))),
 	})
 }
@@ -107,25 +104,23 @@ func (s *Log) bundle(c *Bundle) {
 	if !ok || c.Number != number || c.Digest != task.Sum(body) {
 		return
 	}
-	from, to := number*protocol.BundleEntries, (number+1)*protocol.BundleEntries
+	from, to := s.bundled(), s.bundled()+protocol.BundleEntries
 	var tree task.Tree
-	for i := from; i < to; i++ {
-		tree.Add(*s.entries.At(i))
-	}
+	s.Entries(from, to, tree.Add)
 	s.bundles.Append(Bundled{Digest: c.Digest, Root: tree.Root()})
 	s.entries.Drop(from, to)
 }
 
 // FullBundle is the next bundle that may leave the state, and its number.
 func (s *Log) FullBundle() (number uint64, body []byte, ok bool) {
-	number = s.bundles.Len()
-	if s.entries.Len() < (number+1)*protocol.BundleEntries {
+	end := s.bundled() + protocol.BundleEntries
+	if s.entries.Len() < end {
 		return 0, nil, false
 	}
-	s.Entries(number*protocol.BundleEntries, (number+1)*protocol.BundleEntries, func(entry []byte) {
+	s.Entries(0, end, func(entry []byte) {
 		body = protocol.AppendBundled(body, entry)
 	})
-	return number, body, true
+	return s.bundles.Len(), body, true
 }
 
 // Tree is the size and the root of the public log.
@@ -133,9 +128,12 @@ func (s *Log) Tree() (size uint64, root task.Digest) {
 	return s.tree.Size(), s.tree.Root()
 }
 
+// bundled returns how many entries are in bundles.
+func (s *Log) bundled() uint64 { return s.bundles.Len() * protocol.BundleEntries }
+
 // Entries calls fn for the entries from ≤ i < to that are in no bundle. Nobody may change one.
 func (s *Log) Entries(from, to uint64, fn func(entry []byte)) {
-	for i := max(from, s.bundles.Len()*protocol.BundleEntries); i < min(to, s.entries.Len()); i++ {
+	for i := max(from, s.bundled()); i < min(to, s.entries.Len()); i++ {
 		fn(*s.entries.At(i))
 	}
 }
@@ -151,7 +149,7 @@ func (s *Log) Bundles(from, to uint64, fn func(*Bundled)) uint64 {
 // restored puts the entries behind those in bundles: a snapshot has the bundles first, and perhaps no entry.
 func (l *Log) restored() {
 	if l.entries.Len() == 0 {
-		l.entries.Skip(l.bundles.Len() * protocol.BundleEntries)
+		l.entries.Skip(l.bundled())
 	}
 }
 
@@ -159,7 +157,7 @@ func (l *Log) rebuild() { l.tree = l.wholeTree() }
 
 // fits: what is in no bundle is there, and can be put into one.
 func (l *Log) fits() error {
-	first := l.bundles.Len() * protocol.BundleEntries
+	first := l.bundled()
 	if l.entries.Len() < first || l.entries.First() != first {
 		return errors.New("the public log has a gap")
 	}
@@ -177,9 +175,7 @@ func (l *Log) wholeTree() (t task.Tree) {
 	for b := range l.bundles.Len() {
 		t.AddSubtree(l.bundles.At(b).Root, protocol.BundleEntries)
 	}
-	for i := l.bundles.Len() * protocol.BundleEntries; i < l.entries.Len(); i++ {
-		t.Add(*l.entries.At(i))
-	}
+	l.Entries(0, l.entries.Len(), t.Add)
 	return t
 }
 
@@ -197,7 +193,7 @@ func (c *checker) publicLog() {
 	for b := range l.bundles.Len() {
 		c.expect(!l.bundles.At(b).Digest.IsZero(), "bundle %d of the public log is nowhere", b)
 	}
-	for i := max(c.entry, l.bundles.Len()*protocol.BundleEntries); i < l.entries.Len(); i++ {
+	for i := max(c.entry, l.bundled()); i < l.entries.Len(); i++ {
 		e, err := protocol.DecodeLogEntry(*l.entries.At(i))
 		c.expect(err == nil && e.What != nil && e.Time <= c.s.cluster.Now, "entry %d of the public log says nothing: %v", i, err)
 	}

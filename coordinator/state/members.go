@@ -1,10 +1,10 @@
 package state
 
 import (
+	"bytes"
 	"errors"
 	"fmt"
 	"slices"
-	"sort"
 
 	"github.com/sheafgrid/sheaf/coordinator/state/pages"
 	"github.com/sheafgrid/sheaf/protocol"
@@ -19,9 +19,8 @@ type Members struct {
 	byNode  map[task.NodeID]uint32
 }
 
-func newMembers(c *Cluster) Members { return Members{cluster: c, byNode: map[task.NodeID]uint32{}} }
-
 func (s *Members) rebuild() {
+	s.byNode = map[task.NodeID]uint32{}
 	for i, m := range s.table.From(1) {
 		s.byNode[m.Node] = i
 	}
@@ -38,13 +37,13 @@ type InitCluster struct {
 
 func (c *InitCluster) apply(s *State) Answer {
 	if !s.cluster.ID.IsZero() {
-		return refusal(protocol.Refuse(protocol.CodeConflict, "the cluster was initialised before, as %s", s.cluster.ID))
+		return refuse(protocol.CodeConflict, "the cluster was initialised before, as %s", s.cluster.ID)
 	}
 	s.cluster.ID, s.cluster.Secret, s.cluster.Operator = c.ID, c.Secret, c.Operator
 	s.cluster.Anyone, s.cluster.Publishers = c.Anyone, sortedKeys(c.Publishers)
 	s.cluster.Policy = charter.Default()
 	s.cluster.Day.Number = dayOf(s.cluster.Now)
-	s.Registry.newAccount(c.Operator, "operator")
+	s.Registry.account(c.Operator, "operator")
 	s.Log.add(&protocol.AnnouncedPolicy{From: s.cluster.Now, Policy: s.cluster.Policy})
 	s.Epochs.announce(1, false)
 	s.Epochs.begin()
@@ -104,11 +103,11 @@ func (s *Members) operate(c *Operate) Answer {
 	leaving := c.Action == protocol.ActionRemove
 	i, ok := s.byNode[c.Node]
 	if !ok {
-		return refusal(protocol.Refuse(protocol.CodeInvalid, "no coordinator is called %s", c.Node))
+		return refuse(protocol.CodeInvalid, "no coordinator is called %s", c.Node)
 	}
 	switch m := s.table.At(i); {
 	case m.Removed && !leaving:
-		return refusal(protocol.Refuse(protocol.CodeConflict, "node %s was removed; a new coordinator joins with an empty folder and a new --name", c.Node))
+		return refuse(protocol.CodeConflict, "node %s was removed; a new coordinator joins with an empty folder and a new --name", c.Node)
 	case m.Removed || m.Leaving == leaving:
 		return Answer{Existed: true}
 	}
@@ -129,8 +128,8 @@ func (s *Members) refuse(m *Member) *protocol.Error {
 			return protocol.Refuse(protocol.CodeConflict, "node %s has joined already; if it lost its data folder, join under a new --name with --replace %s", m.Node, m.Node)
 		}
 	}
-	for i := uint32(1); i < s.table.Len() && m.Token != 0; i++ {
-		if other := s.table.At(i); other.Token == m.Token && other.Node != m.Node {
+	for _, other := range s.table.From(1) {
+		if m.Token != 0 && other.Token == m.Token && other.Node != m.Node {
 			return protocol.Refuse(protocol.CodeConflict, "the join token was used already, by node %s; each lets one node join: make another one with sheaf operator token, and if you do not know that node, have it removed", other.Node)
 		}
 	}
@@ -160,13 +159,13 @@ func (s *State) setPublishers(anyone bool, listed []task.Key) {
 
 func sortedKeys(keys []task.Key) []task.Key {
 	sorted := slices.Clone(keys)
-	sort.Slice(sorted, func(i, k int) bool { return string(sorted[i][:]) < string(sorted[k][:]) })
+	slices.SortFunc(sorted, func(a, b task.Key) int { return bytes.Compare(a[:], b[:]) })
 	return slices.Compact(sorted)
 }
 
-// mayPublish reports whether a key may make projects and submit jobs.
-func (s *Registry) mayPublish(key task.Key) bool {
-	return s.cluster.Anyone || s.cluster.Role(key) == protocol.RoleAdmin || slices.Contains(s.cluster.Publishers, key)
+// MayPublish reports whether a key may make projects and submit jobs.
+func (s *Registry) MayPublish(key task.Key) bool {
+	return s.cluster.Anyone || s.admitted(key)
 }
 
 // ErrNewer is wrapped where a log or a snapshot needs a newer program than this one. Nothing is damaged, and nothing
@@ -192,7 +191,7 @@ func (m *Member) Knows() uint16 { return max(m.Version, firstVersion) }
 // apply goes up one by one, and only as far as every member follows.
 func (c *RaiseVersion) apply(s *State) Answer {
 	if c.Version != s.Version()+1 {
-		return refusal(protocol.Refuse(protocol.CodeConflict, "the cluster has version %d, which is not followed by %d", s.Version(), c.Version))
+		return refuse(protocol.CodeConflict, "the cluster has version %d, which is not followed by %d", s.Version(), c.Version)
 	}
 	var behind *Member
 	s.Members.All(func(m *Member) {
@@ -201,7 +200,7 @@ func (c *RaiseVersion) apply(s *State) Answer {
 		}
 	})
 	if behind != nil {
-		return refusal(protocol.Refuse(protocol.CodeConflict, "node %s knows version %d of the cluster, not %d", behind.Node, behind.Knows(), c.Version))
+		return refuse(protocol.CodeConflict, "node %s knows version %d of the cluster, not %d", behind.Node, behind.Knows(), c.Version)
 	}
 	s.cluster.Version = c.Version
 	return Answer{}
@@ -220,7 +219,7 @@ func (s *Members) setMirror(c *Operate) Answer {
 	at := slices.IndexFunc(s.cluster.Mirrors, func(m protocol.Mirror) bool { return m.URL == c.Mirror.URL })
 	switch mirrors := slices.Clone(s.cluster.Mirrors); {
 	case c.Action == protocol.ActionForget && at < 0:
-		return refusal(protocol.Refuse(protocol.CodeNotFound, "there is no mirror at %s", c.Mirror.URL))
+		return refuse(protocol.CodeNotFound, "there is no mirror at %s", c.Mirror.URL)
 	case c.Action == protocol.ActionForget:
 		s.cluster.Mirrors = slices.Delete(mirrors, at, at+1)
 	case at >= 0 && mirrors[at] == c.Mirror:
@@ -229,7 +228,7 @@ func (s *Members) setMirror(c *Operate) Answer {
 		mirrors[at] = c.Mirror
 		s.cluster.Mirrors = mirrors
 	case len(mirrors) >= protocol.MaxMirrors:
-		return refusal(protocol.Refuse(protocol.CodeTooLarge, "there are %d mirrors already, which is all that can be", len(mirrors)))
+		return refuse(protocol.CodeTooLarge, "there are %d mirrors already, which is all that can be", len(mirrors))
 	default:
 		s.cluster.Mirrors = append(mirrors, c.Mirror)
 	}

@@ -67,7 +67,8 @@ func (c *SetOperator) apply(s *State) Answer {
 	case o.Role == protocol.RoleNone:
 		all = slices.Delete(all, at, at+1)
 	default:
-		if o.Name = cmp.Or(o.Name, all[at].Name); o == all[at] {
+		o.Name = cmp.Or(o.Name, all[at].Name)
+		if o == all[at] {
 			return Answer{Existed: true}
 		}
 		all[at] = o
@@ -95,13 +96,13 @@ func (c *ReplaceOperator) apply(s *State) Answer {
 	at := placeOf(all, c.Lost)
 	switch m, ok := s.Members.Get(c.Node); {
 	case !ok || m.Removed || m.Joining:
-		return refusal(protocol.Refuse(protocol.CodeNotAllowed, "node %s is not a full member of the cluster; use the data folder of one that is", c.Node))
+		return refuse(protocol.CodeNotAllowed, "node %s is not a full member of the cluster; use the data folder of one that is", c.Node)
 	case at < 0:
-		return refusal(protocol.Refuse(protocol.CodeNotFound, "key %s is no operator's; sheaf operator keys lists them", c.Lost))
+		return refuse(protocol.CodeNotFound, "key %s is no operator's; sheaf operator keys lists them", c.Lost)
 	case c.Lost == c.Request.Key:
 		return Answer{Existed: true}
 	case s.cluster.Role(c.Request.Key) != protocol.RoleNone:
-		return refusal(protocol.Refuse(protocol.CodeConflict, "key %s is an operator's already; name a new file with --account", c.Request.Key))
+		return refuse(protocol.CodeConflict, "key %s is an operator's already; name a new file with --account", c.Request.Key)
 	}
 	all[at].Key = c.Request.Key
 	if why := s.Registry.refuseOperators(all); why != nil {
@@ -164,12 +165,12 @@ func (c *ChangePublishers) apply(s *State) Answer {
 		return refusal(why)
 	}
 	if s.cluster.Anyone {
-		return refusal(protocol.Refuse(protocol.CodeConflict, "anybody may publish here, so there is no list to change; begin one with --only KEY, or keep one account out with sheaf operator ban"))
+		return refuse(protocol.CodeConflict, "anybody may publish here, so there is no list to change; begin one with --only KEY, or keep one account out with sheaf operator ban")
 	}
 	listed := slices.DeleteFunc(sortedKeys(slices.Concat(s.cluster.Publishers, c.Add)), func(key task.Key) bool { return slices.Contains(c.Remove, key) })
 	switch {
 	case len(listed) > protocol.MaxPublishers:
-		return refusal(protocol.Refuse(protocol.CodeTooLarge, "%d publishers, at most %d can be listed", len(listed), protocol.MaxPublishers))
+		return refuse(protocol.CodeTooLarge, "%d publishers, at most %d can be listed", len(listed), protocol.MaxPublishers)
 	case slices.Equal(listed, s.cluster.Publishers):
 		return Answer{Existed: true}
 	}

@@ -32,10 +32,10 @@ func (c *Overtake) apply(s *State) (_ Answer) {
 // MayOvertake reports whether somebody else may be given the task of an open attempt, too. Half of the attempts at a
 // task are kept for results that differ, or do not come.
 func (s *Work) MayOvertake(a *Attempt) bool {
-	if a.State != AttemptOpen || s.registry.hosts.At(a.Host).Referee != 0 {
+	if a.State != AttemptOpen || s.registry.isReferee(a.Host) {
 		return false
 	}
-	t := s.taskAt(a.Stage, uint64(a.Index))
+	t := s.taskAt(a.task())
 	return t.State == TaskLive && t.Want == 0 && !t.Disputed && 2*int(t.Tries) < int(s.checkOf(a.Stage).MaxAttempts)
 }
 
@@ -72,7 +72,7 @@ func (s *Work) isFirst(slot uint32) bool {
 	if a.State != AttemptExpired || a.Failure != overtaken {
 		return false
 	}
-	t := s.tasks[a.Stage].tasks.Edit(uint64(a.Index))
+	t := s.editTask(a.task())
 	for k := t.Last; k != slot; k = s.attempts.At(k).Previous {
 		switch state := s.attempts.At(k).State; {
 		case state == AttemptOpen && next == 0:
@@ -87,7 +87,7 @@ func (s *Work) isFirst(slot uint32) bool {
 	other := s.attempts.Edit(next)
 	other.State = AttemptExpired
 	t.Want++
-	if !s.MayHave(a.Stage, uint64(a.Index), a.Host) || !s.mayCompute(a.Stage, uint64(a.Index), a.Host) {
+	if !s.mayTake(a.Stage, uint64(a.Index), a.Host) {
 		other.State = AttemptOpen
 		t.Want--
 		return false
@@ -108,7 +108,8 @@ func (s *State) Out(stage task.StageID, chunks int, fn func(id task.AttemptID, a
 		if k == nil || k.attempts == 0 {
 			continue
 		}
-		if looked++; looked > chunks {
+		looked++
+		if looked > chunks {
 			return chunks
 		}
 		var work, results, least uint64
@@ -141,7 +142,7 @@ func (s *State) Out(stage task.StageID, chunks int, fn func(id task.AttemptID, a
 // Ending are the stages with attempts out of which every task was handed out.
 func (s *State) Ending() (stages []task.StageID) {
 	for _, d := range s.Work.deadlines.order {
-		if st := s.Work.stages.At(d.stage); st.Cursor == st.Count && s.Work.jobs.At(st.Job).State == JobRunning {
+		if st := s.Stage(d.stage); st.Cursor == st.Count && s.Work.running(d.stage) {
 			stages = append(stages, d.stage)
 		}
 	}
@@ -150,6 +151,5 @@ func (s *State) Ending() (stages []task.StageID) {
 
 // Given is when an attempt was handed out, as its deadline tells.
 func (s *State) Given(a *Attempt) task.Millis {
-	st := s.Work.stages.At(a.Stage)
-	return a.Deadline - s.Work.specs[st.Job].LimitsOf(st.Level).Deadline
+	return a.Deadline - s.Work.limitsOf(a.Stage).Deadline
 }

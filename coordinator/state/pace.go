@@ -32,14 +32,14 @@ func (s *reputation) fail(stage task.StageID, host task.HostID) {
 
 // succeed counts a result that was accepted.
 func (s *reputation) succeed(stage task.StageID, host task.HostID) {
-	if place := s.lifeOf(host, s.work.versionOf(stage)); s.lives.At(place).Fails > 0 {
+	if place := s.lifeAt(stage, host); s.lives.At(place).Fails > 0 {
 		s.lives.Edit(place).Fails--
 	}
 }
 
 // pace counts a task that a host was given, if its failures have slowed it down.
 func (s *reputation) pace(stage task.StageID, host task.HostID) {
-	if life := s.lifeOf(host, s.work.versionOf(stage)); s.lives.At(life).Fails > 0 {
+	if life := s.lifeAt(stage, host); s.lives.At(life).Fails > 0 {
 		s.lives.Edit(life).take(s.cluster.Now, s.registry.hosts.At(host).Facts.Cores)
 	}
 }
@@ -73,5 +73,5 @@ func (l *Life) room(now task.Millis, cores uint16) int {
 
 // Room returns how many tasks of a stage's program a host may be given at a time.
 func (s *reputation) Room(stage task.StageID, host task.HostID, now task.Millis) int {
-	return s.lives.At(s.lifeOf(host, s.work.versionOf(stage))).room(now, s.registry.hosts.At(host).Facts.Cores)
+	return s.lives.At(s.lifeAt(stage, host)).room(now, s.registry.hosts.At(host).Facts.Cores)
 }

@@ -9,6 +9,7 @@ import (
 	"github.com/sheafgrid/sheaf/internal/wire"
 	"github.com/sheafgrid/sheaf/protocol"
 	"github.com/sheafgrid/sheaf/task"
+	"github.com/sheafgrid/sheaf/validation"
 )
 
 // There are millions of tasks and attempts, and a node is not ready before it has read them all: a snapshot has their
@@ -23,20 +24,12 @@ type packedSection struct {
 }
 
 func packTask(b []byte, t *Task) []byte {
-	ripe := byte(0)
-	if t.Ripe {
-		ripe = 1
-	}
-	if t.Disputed {
-		ripe |= 2
-	}
-	b = binary.AppendUvarint(b, uint64(t.Last))
-	b = binary.AppendUvarint(b, uint64(t.Accepted))
-	return append(b, byte(t.State), byte(t.Fail), t.Want, t.Open, t.Reported, t.Tries, ripe)
+	b = appendNumbers(b, t.Last, t.Accepted)
+	return append(b, byte(t.State), byte(t.Fail), t.Want, t.Open, t.Reported, t.Tries, flags(t.Ripe, t.Disputed))
 }
 
 func unpackTask(u *unpacker, t *Task) {
-	t.Last, t.Accepted = uint32(u.number(math.MaxUint32)), uint32(u.number(math.MaxUint32))
+	t.Last, t.Accepted = u.uint32(), u.uint32()
 	t.State, t.Fail = TaskState(u.octet(byte(TaskGone))), FailReason(u.octet(byte(FailProof)))
 	t.Want, t.Open, t.Reported, t.Tries = u.octet(math.MaxUint8), u.octet(math.MaxUint8), u.octet(math.MaxUint8), u.octet(math.MaxUint8)
 	ripe := u.octet(3)
@@ -55,13 +48,9 @@ func packAttempt(b []byte, a *Attempt) []byte {
 	if a.State == AttemptNone {
 		return b // a free slot has nothing
 	}
-	b = binary.AppendUvarint(b, uint64(a.Serial))
-	b = binary.AppendUvarint(b, uint64(a.Previous))
-	b = binary.AppendUvarint(b, uint64(a.Stage))
-	b = binary.AppendUvarint(b, uint64(a.Index))
-	b = binary.AppendUvarint(b, uint64(a.Host))
+	b = appendNumbers(b, a.Serial, a.Previous, uint32(a.Stage), a.Index, uint32(a.Host))
 	b = binary.AppendUvarint(append(b, byte(a.Failure)), uint64(a.Deadline))
-	if !a.State.hasResult() {
+	if !a.hasResult() {
 		return b
 	}
 	b = binary.AppendUvarint(b, uint64(a.Exit))
@@ -73,14 +62,106 @@ func unpackAttempt(u *unpacker, a *Attempt) {
 	if a.State == AttemptNone {
 		return
 	}
-	a.Serial = uint32(u.number(math.MaxUint32))
-	a.Previous, a.Stage = uint32(u.number(math.MaxUint32)), task.StageID(u.number(math.MaxUint32))
-	a.Index, a.Host = uint32(u.number(math.MaxUint32)), task.HostID(u.number(math.MaxUint32))
+	a.Serial = u.uint32()
+	a.Previous, a.Stage = u.uint32(), task.StageID(u.uint32())
+	a.Index, a.Host = u.uint32(), task.HostID(u.uint32())
 	a.Failure, a.Deadline = protocol.Failure(u.octet(math.MaxUint8)), task.Millis(u.number(math.MaxInt64))
-	if a.State.hasResult() {
+	if a.hasResult() {
 		a.Exit, a.Work = task.Exit(u.number(math.MaxUint16)), u.number(math.MaxUint64)
 		copy(a.Output[:], u.take(len(a.Output)))
 	}
+}
+
+func packAudit(b []byte, x *Audit) []byte {
+	b = append(b, flags(x.First != 0, x.Settled, x.Sampled, x.Disclosed))
+	if *x == (Audit{Settled: x.Settled, Sampled: x.Sampled, Disclosed: x.Disclosed}) {
+		return b
+	}
+	return append(appendNumbers(b, x.First, uint32(x.Lot), uint32(x.Rate)), x.Stratum, x.Need)
+}
+
+func unpackAudit(u *unpacker, x *Audit) {
+	f := u.octet(15)
+	x.Settled, x.Sampled, x.Disclosed = f&2 != 0, f&4 != 0, f&8 != 0
+	if f&1 == 0 {
+		return
+	}
+	x.First = u.uint32()
+	x.Lot, x.Rate = u.rate(), u.rate()
+	x.Stratum, x.Need = u.octet(validation.Strata-1), u.octet(math.MaxUint8)
+	if x.First == 0 {
+		u.fail("a first vote is none")
+	}
+}
+
+func packVote(b []byte, v *Vote) []byte {
+	if *v == (Vote{}) {
+		return append(b, 0)
+	}
+	b = append(b, 1|flags(false, v.First, v.Checked, v.Counted, v.Resolved, v.Refuted, v.Differed), v.Stratum)
+	b = binary.BigEndian.AppendUint64(b, v.Nonce)
+	return appendNumbers(b, v.Life, v.Place, v.Epoch, v.Older, v.Newer, uint32(v.Lot), uint32(v.Rate))
+}
+
+func unpackVote(u *unpacker, v *Vote) {
+	f := u.octet(127)
+	if f == 0 {
+		return
+	}
+	v.First, v.Checked, v.Counted, v.Resolved = f&2 != 0, f&4 != 0, f&8 != 0, f&16 != 0
+	v.Refuted, v.Differed = f&32 != 0, f&64 != 0
+	v.Stratum = u.octet(validation.Strata - 1)
+	if nonce := u.take(8); nonce != nil {
+		v.Nonce = binary.BigEndian.Uint64(nonce)
+	}
+	for _, n := range [...]*uint32{&v.Life, &v.Place, &v.Epoch, &v.Older, &v.Newer} {
+		*n = u.uint32()
+	}
+	v.Lot, v.Rate = u.rate(), u.rate()
+	if f&1 == 0 || v.Life == 0 {
+		u.fail("a vote is of no life")
+	}
+}
+
+// packKind packs a kind for a snapshot: most places have none.
+func packKind(b []byte, first *uint32) []byte { return binary.AppendUvarint(b, uint64(*first)) }
+
+func unpackKind(u *unpacker, first *uint32) { *first = u.uint32() }
+
+// packTrail packs a trail for a snapshot: most places have none.
+func packTrail(b []byte, t *task.Digest) []byte {
+	if t.IsZero() {
+		return append(b, 0)
+	}
+	return append(append(b, 1), t[:]...)
+}
+
+func unpackTrail(u *unpacker, t *task.Digest) {
+	if u.octet(1) == 0 {
+		return
+	}
+	copy(t[:], u.take(len(t)))
+	if t.IsZero() {
+		u.fail("a trail is none")
+	}
+}
+
+// flags packs what is true or not into one byte.
+func flags(all ...bool) (b byte) {
+	for i, is := range all {
+		if is {
+			b |= 1 << i
+		}
+	}
+	return b
+}
+
+// appendNumbers appends each number as a uvarint.
+func appendNumbers(b []byte, numbers ...uint32) []byte {
+	for _, n := range numbers {
+		b = binary.AppendUvarint(b, uint64(n))
+	}
+	return b
 }
 
 // unpacker reads what was packed. After a mistake it gives zeroes, and says so at the end.
@@ -109,6 +190,12 @@ func (u *unpacker) number(most uint64) uint64 {
 	}
 	u.rest = u.rest[n:]
 	return v
+}
+
+func (u *unpacker) uint32() uint32 { return uint32(u.number(math.MaxUint32)) }
+
+func (u *unpacker) rate() validation.Rate {
+	return validation.Rate(u.number(uint64(validation.Always)))
 }
 
 func (u *unpacker) octet(most byte) byte {

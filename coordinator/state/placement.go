@@ -11,7 +11,7 @@ import (
 // confirms.
 
 // Class is which machines a host is like.
-func (s *State) Class(id task.HostID) task.Class { return s.Registry.hosts.At(id).Facts.Class() }
+func (s *State) Class(id task.HostID) task.Class { return s.Host(id).Facts.Class() }
 
 // setFacts notes what a host says of itself now.
 func (s *Registry) setFacts(id task.HostID, f *protocol.HostFacts) {
@@ -35,8 +35,7 @@ func (s *Work) Alike(stage task.StageID, i uint64, class task.Class) bool {
 	if !s.hasRecord(stage, i) || s.compared(stage) {
 		return true
 	}
-	st := s.stages.At(stage)
-	lasts := s.specs[st.Job].LimitsOf(st.Level).Deadline
+	lasts := s.limitsOf(stage).Deadline
 	free := true
 	for _, a := range s.attemptsAt(stage, i) {
 		if h := s.registry.hosts.At(a.Host); a.State.Counts() && (h.Changed == 0 || a.Deadline-lasts > h.Changed) {
@@ -52,17 +51,21 @@ func (s *Work) Alike(stage task.StageID, i uint64, class task.Class) bool {
 // mayCompute reports whether a host is where its job wants a task to run, and of the kind of machine that it needs.
 // WebAssembly runs on all.
 func (s *Work) mayCompute(stage task.StageID, i uint64, host task.HostID) bool {
-	st := s.stages.At(stage)
-	spec := s.specs[st.Job]
-	if h := s.registry.hosts.At(host); h.Referee == 0 && !spec.Regions.Admit(h.Facts.Region) {
+	h, spec := s.registry.hosts.At(host), s.specs[s.stages.At(stage).Job]
+	if h.Referee == 0 && !spec.Regions.Admit(h.Facts.Region) {
 		return false // a referee is the publisher's own, wherever he has it
 	}
-	needs := task.PlatformOf(spec.MeterOf(st.Level))
+	needs := s.platformOf(stage)
 	if !needs.Native() {
 		return true
 	}
-	class := s.registry.hosts.At(host).Facts.Class()
+	class := h.Facts.Class()
 	return class.Platform == needs && s.Alike(stage, i, class)
+}
+
+// mayTake reports whether a task waits for a host, and can run on it.
+func (s *Work) mayTake(stage task.StageID, i uint64, host task.HostID) bool {
+	return s.MayHave(stage, i, host) && s.mayCompute(stage, i, host)
 }
 
 // mostRepeated bounds the attempts at a task that hosts on trial repeat.
@@ -71,7 +74,7 @@ const mostRepeated = 12
 // MayHave reports whether a task waits for an attempt that a host may make.
 func (s *Work) MayHave(stage task.StageID, i uint64, host task.HostID) bool {
 	t := s.taskAt(stage, i)
-	if s.registry.hosts.At(host).Referee != 0 {
+	if s.registry.isReferee(host) {
 		return t.State == TaskLive && t.Want > 0 && t.Disputed && s.trust.awaitsReferee(stage, i, host)
 	}
 	switch standing := s.trust.StandingAt(stage, host); {
@@ -108,7 +111,7 @@ func (s *Work) Known(stage task.StageID, from uint64, host task.HostID) (uint64,
 func (s *State) Lands(stage task.StageID, i uint64, country task.Region) (here, elsewhere bool) {
 	for _, a := range s.Work.attemptsAt(stage, i) {
 		if a.State.Counts() {
-			if s.Registry.hosts.At(a.Host).Facts.Region.Country() == country {
+			if s.Host(a.Host).Facts.Region.Country() == country {
 				here = true
 			} else {
 				elsewhere = true

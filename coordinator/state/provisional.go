@@ -61,10 +61,12 @@ func (s *Work) returnedBy(stage task.StageID, i uint64, account task.AccountID) 
 
 // provisional reports whether a task has a verdict that its publisher may read, and nobody else.
 func (s *Work) provisional(stage task.StageID, i uint64) bool {
-	j := s.jobOf(stage)
-	t, ok := s.task(stage, i)
+	if !s.hasRecord(stage, i) {
+		return false
+	}
+	j, t := s.jobOf(stage), s.taskAt(stage, i)
 	switch {
-	case !ok || t.State == TaskLive || !j.ShowsProvisional() || s.taskReleased(stage, i):
+	case t.State == TaskLive || !j.ShowsProvisional() || s.taskReleased(stage, i):
 		return false
 	case t.State == TaskFailed:
 		return true

@@ -42,27 +42,27 @@ func (s *Trust) MayRaise(stage task.StageID) bool {
 const raisesPerJob = 5
 
 func (c *Raise) apply(s *State) (_ Answer) {
-	s.Trust.raise(c)
+	s.Trust.raise(c.Stage, c.Chunks)
 	return
 }
 
 // raise raises rates, if the gate is shut: one by one step while results are still to come, which help, too; at the end
 // of the stage all that it takes, so that a job does not end in many small rounds.
-func (s *Trust) raise(c *Raise) {
-	if !s.work.stages.Names(c.Stage) || !s.MayRaise(c.Stage) || !s.areDue(c.Stage, c.Chunks) {
+func (s *Trust) raise(stage task.StageID, chunks []uint64) {
+	if !s.work.stages.Names(stage) || !s.MayRaise(stage) || !s.areDue(stage, chunks) {
 		return
 	}
-	back := s.backlog(c.Stage)
-	b, st := s.editBound(c.Stage), s.work.stages.At(c.Stage)
-	e := s.newEstimate(c.Stage, c.Chunks)
+	back := s.backlog(stage, s.unreleased(stage))
+	b, st := s.editBound(stage), s.work.stages.At(stage)
+	e := s.newEstimate(stage, chunks)
 	now := e.gate(&validation.Rates{})
-	if now.Open() || now.Waits(s.Few(c.Stage)) && !s.work.Idle(c.Stage) {
+	if now.Open() || now.Waits(s.Few(stage)) && !s.work.Idle(stage) {
 		return
 	}
 	b.Hold = b.Results + min(st.Count, window)/raisesPerJob
 	most := uint64(1)
 	if st.Cursor == st.Count {
-		most = max(most, raiseWork/(1+uint64(s.work.tasks[c.Stage].cases.Len())))
+		most = max(most, raiseWork/(1+uint64(s.work.tasks[stage].cases.Len())))
 	}
 	least := validation.Rates{}
 	for n := uint64(0); n < most && !now.Open(); n++ {
@@ -72,7 +72,7 @@ func (s *Trust) raise(c *Raise) {
 		}
 		least, now = best, e.gate(&best)
 	}
-	if least == (validation.Rates{}) && s.work.Idle(c.Stage) {
+	if least == (validation.Rates{}) && s.work.Idle(stage) {
 		least = back.all()
 	}
 	if least == (validation.Rates{}) {
@@ -84,13 +84,13 @@ func (s *Trust) raise(c *Raise) {
 		least[best] = validation.Always
 	}
 	b.Least = least
-	cases := &s.work.tasks[c.Stage].cases
+	cases := &s.work.tasks[stage].cases
 	for i := range cases.Len() {
 		k := cases.Edit(i)
 		k.Wrongs = raised(k.Wrongs, &least)
 	}
-	b.Redraw = s.work.index[c.Stage].first + 1
-	s.redraw.Put(c.Stage, true)
+	b.Redraw = s.work.index[stage].first + 1
+	s.redraw.Put(stage, true)
 }
 
 // raiseWork bounds what one command looks at to find the rates that it takes, in cases.
@@ -181,7 +181,7 @@ const mostDepth = 4
 // wrong ones; -1 where there is none.
 func (e *estimate) deepen(b *Bound, back *backlog) (best int) {
 	d := b.Steering.Detection(b.Agreement.Rate())
-	hosts := e.registry.versions.At(e.work.versionOf(e.stage)).Fleet.hosts()
+	hosts := e.work.programOf(e.stage).Fleet.hosts()
 	best = -1
 	var most validation.Results
 	for i, n := range back.results {
@@ -199,40 +199,40 @@ func (e *estimate) deepen(b *Bound, back *backlog) (best int) {
 }
 
 func (c *Redraw) apply(s *State) (_ Answer) {
-	s.Trust.drawAgain(c)
+	s.Trust.drawAgain(c.Stage)
 	return
 }
 
 // drawAgain holds the lots of the next chunks against the raised rate.
-func (s *Trust) drawAgain(c *Redraw) {
-	if !s.work.stages.Names(c.Stage) || s.boundOf(c.Stage) == nil {
+func (s *Trust) drawAgain(stage task.StageID) {
+	if !s.work.stages.Names(stage) || s.boundOf(stage) == nil {
 		return
 	}
-	b, chunks := s.editBound(c.Stage), &s.work.tasks[c.Stage].chunks
+	b, chunks := s.editBound(stage), &s.work.tasks[stage].chunks
 	for n := 0; b.Redraw != 0 && n < redrawn; n++ {
 		chunk := b.Redraw - 1
-		if b.Redraw++; chunk >= chunks.Len() {
+		b.Redraw++
+		if chunk >= chunks.Len() {
 			b.Redraw = 0
-			s.redraw.Put(c.Stage, false)
+			s.redraw.Put(stage, false)
 			return
 		}
 		if !chunks.At(chunk).Released {
-			s.redrawChunk(c.Stage, chunk, b)
+			s.redrawChunk(stage, chunk, b)
 		}
 	}
 }
 
 func (s *Trust) redrawChunk(stage task.StageID, chunk uint64, b *Bound) {
-	audits := &s.work.tasks[stage].audits
-	for i := chunk * ChunkTasks; i < min((chunk+1)*ChunkTasks, audits.Len()); i++ {
-		x := audits.At(i)
-		rate := b.Least[x.Stratum]
-		if need := 1 + b.Steering.Depth[x.Stratum]; x.First == 0 || x.Settled || x.Rate >= rate && (rate == 0 || x.Need >= need) {
+	for i := range s.work.tasks[stage].in(chunk) {
+		x := s.auditAt(stage, i)
+		rate, need := b.Least[x.Stratum], 1+b.Steering.Depth[x.Stratum]
+		if x.First == 0 || x.Settled || x.Rate >= rate && (rate == 0 || x.Need >= need) {
 			continue
 		}
 		y := s.editAudit(stage, i)
 		y.Rate = max(y.Rate, rate)
-		if need := 1 + b.Steering.Depth[y.Stratum]; y.Lot < y.Rate && y.Need < need {
+		if y.Lot < y.Rate && y.Need < need {
 			y.Need = need
 			s.judgeVotes(stage, i)
 		}

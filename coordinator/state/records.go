@@ -270,6 +270,9 @@ func (o *Overflowed) isLate(i uint64) bool {
 	return o.anyLate(i, i+1)
 }
 
+// isEarly reports whether a task was released without waiting for the late tasks.
+func (o *Overflowed) isEarly(i uint64) bool { return !o.isLate(i) }
+
 // anyLate reports whether one of some consecutive tasks of the chunk drags on.
 func (o *Overflowed) anyLate(from, to uint64) bool {
 	k, _ := slices.BinarySearch(o.Late, uint16(from%ChunkTasks))
@@ -357,6 +360,9 @@ func (a *Attempt) Credit() int64 {
 	}
 	return validation.Credit(a.Work)
 }
+
+// task returns the stage and the number of the attempt's task.
+func (a *Attempt) task() (task.StageID, uint64) { return a.Stage, uint64(a.Index) }
 
 // Session is a sender's run of numbered requests, with what rebuilds the answer to the last one (R2).
 type Session struct {

@@ -36,6 +36,9 @@ func (s *Registry) refereeFor(c *Enrol) (task.ProjectID, *protocol.Error) {
 	return id, nil
 }
 
+// isReferee reports whether a host is enrolled as a referee.
+func (s *Registry) isReferee(host task.HostID) bool { return s.hosts.At(host).Referee != 0 }
+
 // settles reports whether a host is a referee for a job's project.
 func (s *Trust) settles(host task.HostID, job task.JobNumber) bool {
 	h := s.registry.hosts.At(host)
@@ -44,7 +47,7 @@ func (s *Trust) settles(host task.HostID, job task.JobNumber) bool {
 
 // isReferees reports whether an attempt is a referee's, with a result.
 func (s *Trust) isReferees(a *Attempt) bool {
-	return a.State.hasResult() && s.registry.hosts.At(a.Host).Referee != 0
+	return a.hasResult() && s.registry.isReferee(a.Host)
 }
 
 // refereeResult is the slot of the referee's result at a task: of the one that was enrolled first, where several have
@@ -61,14 +64,12 @@ func (s *Trust) refereeResult(stage task.StageID, i uint64) (ruling uint32) {
 // refereed reports whether a stage has a referee that can be waited for: one with a kind of processor, or, where that
 // is "", any.
 func (s *Trust) refereed(stage task.StageID, processor string) bool {
-	st := s.work.stages.At(stage)
-	spec := s.work.specs[st.Job]
-	if task.PlatformOf(spec.MeterOf(st.Level)).Native() {
+	if s.work.platformOf(stage).Native() {
 		return false
 	}
-	for _, id := range s.registry.projects.At(s.work.jobs.At(st.Job).Project).Referees {
+	for _, id := range s.registry.projects.At(s.work.jobOf(stage).Project).Referees {
 		h := s.registry.hosts.At(id)
-		if s.cluster.Now-h.Seen < refereeWait && (h.Facts.Memory == 0 || h.Facts.Memory >= spec.LimitsOf(st.Level).Memory) &&
+		if s.cluster.Now-h.Seen < refereeWait && (h.Facts.Memory == 0 || h.Facts.Memory >= s.work.limitsOf(stage).Memory) &&
 			(processor == "" || processor == h.Facts.Arch) {
 			return true
 		}
@@ -84,7 +85,7 @@ func (s *Trust) mayRefer(stage task.StageID, i uint64, processor string) bool {
 	}
 	failed := 0
 	for _, a := range s.work.attemptsAt(stage, i) {
-		if a.State != AttemptOpen && a.State != AttemptTold && !a.State.hasResult() && s.registry.hosts.At(a.Host).Referee != 0 {
+		if a.State != AttemptOpen && a.State != AttemptTold && !a.hasResult() && s.registry.isReferee(a.Host) {
 			failed++
 		}
 	}
@@ -98,9 +99,9 @@ func (s *Trust) nextReferee(stage task.StageID, i uint64) (processor string, mor
 	if ruling == 0 {
 		return "", s.mayRefer(stage, i, "")
 	}
-	truth, spread := s.work.attempts.At(ruling), s.work.SpreadOf(stage)
+	truth := s.work.attempts.At(ruling)
 	for slot, a := range s.work.attemptsAt(stage, i) {
-		if p := s.registry.processor(a.Host); s.inForce(slot, a) && p != s.registry.processor(truth.Host) && !s.vote(slot).Agrees(s.vote(ruling), spread) &&
+		if p := s.registry.processor(a.Host); s.inForce(slot, a) && p != s.registry.processor(truth.Host) && !s.agree(slot, ruling) &&
 			!s.refereedOn(stage, i, p) && s.mayRefer(stage, i, p) {
 			return p, true
 		}
@@ -140,7 +141,7 @@ func (s *Trust) refer(stage task.StageID, i uint64) {
 // returned them, and they differ; otherwise none.
 func (s *Trust) Disputed(attempt task.AttemptID) (results []task.AttemptID) {
 	_, a := s.work.attempts.find(attempt)
-	if a == nil || a.State != AttemptOpen || !s.HasBound(a.Stage) || s.registry.hosts.At(a.Host).Referee == 0 || s.work.compared(a.Stage) {
+	if a == nil || a.State != AttemptOpen || !s.HasBound(a.Stage) || !s.registry.isReferee(a.Host) || s.work.compared(a.Stage) {
 		return nil
 	}
 	i, differ := uint64(a.Index), false
@@ -161,8 +162,8 @@ func (s *Trust) Disputed(attempt task.AttemptID) (results []task.AttemptID) {
 
 // refuted reports whether an attempt at a released task was shown to be wrong by a referee that left no result, and is.
 func (s *ballots) refuted(slot uint32, a *Attempt) bool {
-	t := s.work.taskAt(a.Stage, uint64(a.Index))
-	return a.State == AttemptVoid && s.votes.Of(slot).Refuted && t.State == TaskAccepted && !s.vote(slot).Agrees(s.vote(t.Accepted), s.work.SpreadOf(a.Stage))
+	t := s.work.taskAt(a.task())
+	return a.State == AttemptVoid && s.votes.Of(slot).Refuted && t.State == TaskAccepted && !s.agree(slot, t.Accepted)
 }
 
 // refute takes a referee's ruling that results of others at the task are wrong. Their hosts are found out. What is right
@@ -172,8 +173,8 @@ func (s *Trust) refute(slot uint32, wrong []task.AttemptID) protocol.Ack {
 	if a.State != AttemptOpen || !s.HasBound(a.Stage) || !s.settles(a.Host, s.work.stages.At(a.Stage).Job) {
 		return s.work.giveBack(slot, protocol.FailureProgram, protocol.AckRefused)
 	}
-	first := s.auditAt(a.Stage, uint64(a.Index)).First
-	checked, agreed := s.checkedFirst(a.Stage, uint64(a.Index))
+	first := s.auditAt(a.task()).First
+	checked, agreed := s.checkedFirst(a.task())
 	for _, id := range wrong {
 		if k, other := s.work.attempts.find(id); other != nil && other.Stage == a.Stage && other.Index == a.Index && s.inForce(k, other) {
 			v := s.votes.Edit(k)
@@ -214,8 +215,8 @@ func (s *Registry) addErring(version task.VersionID, processor string) bool {
 // reproduced reports whether a referee with the same processor as a host found the same at a task.
 func (s *Trust) reproduced(slot uint32) bool {
 	a := s.work.attempts.At(slot)
-	for k, other := range s.work.attemptsAt(a.Stage, uint64(a.Index)) {
-		if s.isReferees(other) && s.registry.processor(other.Host) == s.registry.processor(a.Host) && s.vote(k).Agrees(s.vote(slot), s.work.SpreadOf(a.Stage)) {
+	for k, other := range s.work.attemptsAt(a.task()) {
+		if s.isReferees(other) && s.registry.processor(other.Host) == s.registry.processor(a.Host) && s.agree(k, slot) {
 			return true
 		}
 	}

@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"github.com/sheafgrid/sheaf/task"
+	"github.com/sheafgrid/sheaf/task/charter"
 	"github.com/sheafgrid/sheaf/task/sheaves"
 )
 
@@ -11,7 +12,7 @@ import (
 // sheaf or a list of outputs, is nobody's.
 
 // UnusedKept is how long a blob is kept that nobody refers to, or no longer, in service time.
-const UnusedKept task.Millis = 24 * 60 * 60 * 1000
+const UnusedKept task.Millis = charter.Day
 
 // ProgramDigests calls fn for each published program, unless only forgotten jobs ran it: whoever verifies a result years
 // later may want to run it again. That is asked of each project that has published it, so that nobody can have another's
@@ -156,7 +157,8 @@ func (s *taskTable) eachPart(stage task.StageID, c uint64, fn func(Part)) {
 	k, size := s.chunkAt(stage, c), s.sizeOf(stage, c)
 	var late []uint16
 	if o := s.overflowed(stage, c); o != nil {
-		if late = o.Late; o.Sealed {
+		late = o.Late
+		if o.Sealed {
 			fn(Part{Chunk: c, Sheaf: o.Sheaf, Pack: o.Pack, size: size, late: late})
 		}
 	}

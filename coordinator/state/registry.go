@@ -1,6 +1,7 @@
 package state
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 
@@ -40,14 +41,9 @@ type versionKey struct {
 	meter   uint16
 }
 
-func newRegistry(c *Cluster, l *Log, s *Shares) Registry {
-	return Registry{
-		cluster: c, log: l, shares: s, accountOf: map[task.Key]task.AccountID{}, hostOf: map[task.Key]task.HostID{},
-		projectOf: map[string]task.ProjectID{}, appOf: map[appKey]task.AppID{}, versionOf: map[versionKey]task.VersionID{}, roster: newRoster(),
-	}
-}
-
 func (s *Registry) rebuild() {
+	s.accountOf, s.hostOf, s.projectOf = map[task.Key]task.AccountID{}, map[task.Key]task.HostID{}, map[string]task.ProjectID{}
+	s.appOf, s.versionOf, s.roster = map[appKey]task.AppID{}, map[versionKey]task.VersionID{}, newRoster()
 	s.age()
 	for i, a := range s.accounts.From(1) {
 		s.accountOf[a.Key] = i
@@ -86,17 +82,17 @@ func (c *Enrol) apply(s *State) Answer {
 	}
 	if id, ok := s.Registry.hostOf[c.Request.Key]; ok {
 		h := s.Host(id)
-		if owner := s.Registry.accounts.At(h.Account); owner.Key != c.Account {
-			return refusal(protocol.Refuse(protocol.CodeConflict, "this host is enrolled under another account (%s); use a new data folder for this one", owner.Key))
+		if owner := s.Account(h.Account); owner.Key != c.Account {
+			return refuse(protocol.CodeConflict, "this host is enrolled under another account (%s); use a new data folder for this one", owner.Key)
 		}
 		if h.Referee != project {
-			return refusal(protocol.Refuse(protocol.CodeConflict, "this host is enrolled already, and a referee is one from the beginning, and for one project; use a new data folder for this one"))
+			return refuse(protocol.CodeConflict, "this host is enrolled already, and a referee is one from the beginning, and for one project; use a new data folder for this one")
 		}
 		s.Registry.enrolAgain(id, c)
 		return Answer{Existed: true}
 	}
 	if _, ok := s.Registry.accountOf[c.Request.Key]; ok || c.Request.Key == c.Account {
-		return refusal(protocol.Refuse(protocol.CodeConflict, "a host needs a key of its own, this one is an account's"))
+		return refuse(protocol.CodeConflict, "a host needs a key of its own, this one is an account's")
 	}
 	if why := s.Registry.AccountBanned(c.Account, s.cluster.Now); why != nil {
 		return refusal(why)
@@ -154,7 +150,9 @@ func (s *Registry) account(key task.Key, name string) task.AccountID {
 	if id, ok := s.accountOf[key]; ok {
 		return id
 	}
-	return s.newAccount(key, name)
+	id := s.accounts.Append(Account{Key: key, Name: cmp.Or(name, nameless(key)), Created: s.cluster.Now})
+	s.accountOf[key] = id
+	return id
 }
 
 // nameless is what an account is called that has no name.
@@ -174,15 +172,6 @@ func (s *Registry) eraseHostName(id task.HostID) {
 	h.Name = fmt.Sprintf("host-%x", h.Key[:4])
 }
 
-func (s *Registry) newAccount(key task.Key, name string) task.AccountID {
-	if name == "" {
-		name = nameless(key)
-	}
-	id := s.accounts.Append(Account{Key: key, Name: name, Created: s.cluster.Now})
-	s.accountOf[key] = id
-	return id
-}
-
 // Appear lists the sender among the volunteers, or takes it off the list.
 type Appear struct {
 	Request `msgpack:"q"`
@@ -197,17 +186,17 @@ func (c *Appear) apply(s *State) Answer { return s.Registry.appear(c) }
 func (s *Registry) appear(c *Appear) Answer {
 	id, ok := s.accountOf[c.Request.Key]
 	if !ok {
-		return refusal(protocol.Refuse(protocol.CodeUnknownKey, "account %s is not known here; it is once it has a machine or a project", c.Request.Key))
+		return refuse(protocol.CodeUnknownKey, "account %s is not known here; it is once it has a machine or a project", c.Request.Key)
 	}
 	if why := s.AccountBanned(c.Request.Key, s.cluster.Now); why != nil && c.Name != "" {
 		return refusal(why)
 	}
 	if c.Team != "" {
 		if err := task.CheckHandle(c.Team); err != nil {
-			return refusal(protocol.Refuse(protocol.CodeInvalid, "team: %v", err))
+			return refuse(protocol.CodeInvalid, "team: %v", err)
 		}
 		if c.Name == "" {
-			return refusal(protocol.Refuse(protocol.CodeInvalid, "the team %s cannot list an account without a name", c.Team))
+			return refuse(protocol.CodeInvalid, "the team %s cannot list an account without a name", c.Team)
 		}
 	}
 	if a := s.accounts.At(id); a.Listed == c.Name && a.Team == c.Team {
@@ -232,12 +221,12 @@ func (c *CreateProject) apply(s *State) Answer { return s.Registry.createProject
 // a name that is somebody else's is refused.
 func (s *Registry) createProject(c *CreateProject) Answer {
 	if err := task.CheckHandle(c.Name); err != nil {
-		return refusal(protocol.Refuse(protocol.CodeInvalid, "project: %v", err))
+		return refuse(protocol.CodeInvalid, "project: %v", err)
 	}
 	if id, ok := s.projectOf[c.Name]; ok {
 		p := s.projects.At(id)
 		if s.accounts.At(p.Owner).Key != c.Request.Key {
-			return refusal(protocol.Refuse(protocol.CodeConflict, "the project %q belongs to another account; choose another name", c.Name))
+			return refuse(protocol.CodeConflict, "the project %q belongs to another account; choose another name", c.Name)
 		}
 		if c.Describe && p.Description != c.Description {
 			if _, err := s.ownProject(c.Request.Key, c.Name); err != nil { // who may not publish any more may not write here either
@@ -250,11 +239,11 @@ func (s *Registry) createProject(c *CreateProject) Answer {
 	if why := s.AccountBanned(c.Request.Key, s.cluster.Now); why != nil {
 		return refusal(why)
 	}
-	if !s.mayPublish(c.Request.Key) {
-		return refusal(protocol.Refuse(protocol.CodeNotAllowed, "this cluster lists who may publish, and account %s is not on the list; ask its operator", c.Request.Key))
+	if !s.MayPublish(c.Request.Key) {
+		return refuse(protocol.CodeNotAllowed, "this cluster lists who may publish, and account %s is not on the list; ask its operator", c.Request.Key)
 	}
 	if _, host := s.hostOf[c.Request.Key]; host {
-		return refusal(protocol.Refuse(protocol.CodeConflict, "key %s is a host's; a project belongs to an account, which has a key of its own", c.Request.Key))
+		return refuse(protocol.CodeConflict, "key %s is a host's; a project belongs to an account, which has a key of its own", c.Request.Key)
 	}
 	owner := s.account(c.Request.Key, c.AccountName)
 	id := s.projects.Append(Project{
@@ -287,7 +276,7 @@ func (s *Registry) publish(c *Publish) Answer {
 		return refusal(err)
 	}
 	if err := task.CheckHandle(c.App); err != nil {
-		return refusal(protocol.Refuse(protocol.CodeInvalid, "app: %v", err))
+		return refuse(protocol.CodeInvalid, "app: %v", err)
 	}
 	appKey := appKey{project, c.App}
 	app, ok := s.appOf[appKey]
@@ -295,7 +284,7 @@ func (s *Registry) publish(c *Publish) Answer {
 	if id, known := s.versionOf[versionKey]; known {
 		// A job names a program, not an app: it must be clear which one it is.
 		if of := s.versions.At(id).App; of != app {
-			return refusal(protocol.Refuse(protocol.CodeConflict, "the program %s is published as app %q of project %q already; publish it under that name", c.Program.Short(), s.apps.At(of).Name, c.Project))
+			return refuse(protocol.CodeConflict, "the program %s is published as app %q of project %q already; publish it under that name", c.Program.Short(), s.apps.At(of).Name, c.Project)
 		}
 		return Answer{Existed: true}
 	}
@@ -306,14 +295,16 @@ func (s *Registry) publish(c *Publish) Answer {
 	s.versionOf[versionKey] = s.versions.Append(Version{
 		App: app, Program: c.Program, Meter: c.Meter, Signature: c.Signature, Published: s.cluster.Now,
 	})
-	s.announceVersion(c)
+	s.log.add(&protocol.AnnouncedVersion{
+		Project: c.Project, App: c.App, Program: c.Program, Size: c.Size, Meter: c.Meter, Native: task.PlatformOf(c.Meter).String(),
+	})
 	return Answer{}
 }
 
 // MaySubmit returns why a key may not submit to a project, or nil. Whether a ban holds, the caller's clock says better.
 func (s *Registry) MaySubmit(key task.Key, project string) error {
-	if _, refuse := s.publishesIn(key, project); refuse != nil {
-		return refuse
+	if _, why := s.publishesIn(key, project); why != nil {
+		return why
 	}
 	return nil
 }
@@ -334,7 +325,7 @@ func (s *Registry) publishesIn(key task.Key, name string) (task.ProjectID, *prot
 	if s.accounts.At(s.projects.At(id).Owner).Key != key {
 		return 0, protocol.Refuse(protocol.CodeNotAllowed, "the project %q belongs to another account", name)
 	}
-	if !s.mayPublish(key) {
+	if !s.MayPublish(key) {
 		return 0, protocol.Refuse(protocol.CodeNotAllowed, "account %s may no longer publish in this cluster; ask its operator", key)
 	}
 	return id, nil

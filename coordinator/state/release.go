@@ -30,7 +30,7 @@ func (c *Release) apply(s *State) (_ Answer) {
 
 // decidedAll reports whether a chunk is only to be released: every task of it has its verdict.
 func (s *taskTable) decidedAll(stage task.StageID, c uint64) bool {
-	if !s.hasChunk(stage, c) || s.jobOf(stage).State != JobRunning {
+	if !s.hasChunk(stage, c) || !s.running(stage) {
 		return false
 	}
 	chunk := s.chunkAt(stage, c)
@@ -69,23 +69,20 @@ func (s *Work) releaseChunk(stage task.StageID, c uint64) {
 
 // releaseTasks makes the results of some tasks of a chunk final.
 func (s *Work) releaseTasks(stage task.StageID, c uint64, among func(i uint64) bool) {
-	tables, job := s.tasks[stage], s.stages.At(stage).Job
-	failed, errors := uint32(0), uint32(0)
-	for i := c * ChunkTasks; i < c*ChunkTasks+s.sizeOf(stage, c); i++ {
+	chunk := s.tasks[stage].chunks.Edit(c)
+	for i := range s.tasks[stage].in(c) {
 		if !among(i) {
 			continue
 		}
-		s.releaseTask(stage, i, job)
-		switch t := tables.tasks.At(i); {
+		s.releaseTask(stage, i)
+		switch t := s.taskAt(stage, i); {
 		case t.State == TaskFailed:
-			failed++
+			chunk.Failed++
 		case s.attempts.At(t.Accepted).Exit != 0:
-			errors++
+			chunk.Errors++
+			s.stages.Edit(stage).Errors++
 		}
 	}
-	chunk := tables.chunks.Edit(c)
-	chunk.Failed, chunk.Errors = chunk.Failed+failed, chunk.Errors+errors
-	s.stages.Edit(stage).Errors += uint64(errors)
 }
 
 // leaves gives what the result tree says of the tasks of a chunk, each until the next is asked for.
@@ -107,11 +104,11 @@ func (s *taskTable) appendLeaf(b []byte, stage task.StageID, i uint64) []byte {
 	return task.AppendLeaf(b, i, a.Exit, a.Output)
 }
 
-func (s *Work) releaseTask(stage task.StageID, i uint64, job task.JobNumber) {
+func (s *Work) releaseTask(stage task.StageID, i uint64) {
 	if s.taskAt(stage, i).Ripe { // a result came late that nobody has compared yet, and nobody will
 		s.setRipe(stage, i, false)
 	}
-	project := s.jobs.At(job).Project
+	project := s.jobOf(stage).Project
 	for slot, a := range s.attemptsAt(stage, i) {
 		switch a.State {
 		case AttemptValid:
@@ -121,7 +118,7 @@ func (s *Work) releaseTask(stage task.StageID, i uint64, job task.JobNumber) {
 			s.trust.announceVerdict(a)
 		case AttemptVoid:
 			if s.trust.refuted(slot, a) {
-				s.jobs.Edit(job).Wrong++
+				s.editJobOf(stage).Wrong++
 				s.registry.countReleased(a, project)
 				s.trust.announceVerdict(a)
 			}
@@ -137,10 +134,9 @@ func (s *Work) finishStage(id task.StageID) {
 		return
 	}
 	st := s.stages.Edit(id)
-	chunks := &s.tasks[id].chunks
 	var tree task.Tree
-	for c := range chunks.Len() {
-		tree.AddSubtree(chunks.At(c).Root, chunkSize(st.Count, c))
+	for c, chunk := range s.tasks[id].chunks.From(0) {
+		tree.AddSubtree(chunk.Root, chunkSize(st.Count, c))
 	}
 	st.Root = tree.Root()
 	s.events++
@@ -157,7 +153,7 @@ type Overflow struct {
 }
 
 func (c *Overflow) apply(s *State) (_ Answer) {
-	s.Work.releaseEarly(c)
+	s.Work.releaseEarly(c.Stage, c.Chunk)
 	return
 }
 
@@ -165,23 +161,23 @@ func (c *Overflow) apply(s *State) (_ Answer) {
 // records of all the others. They stay in the table of tasks and go on like any other task there: nothing that hands
 // out, reports, expires or judges knows a difference. What the chunk's root needs of the others is kept as a pruned
 // tree. Which chunk is worth it, and when, is the leader's to say.
-func (s *Work) releaseEarly(c *Overflow) {
-	if !s.hasChunk(c.Stage, c.Chunk) || !s.mayOverflow(c.Stage, c.Chunk) {
+func (s *Work) releaseEarly(stage task.StageID, chunk uint64) {
+	if !s.hasChunk(stage, chunk) || !s.mayOverflow(stage, chunk) {
 		return
 	}
-	tables, first, size := s.tasks[c.Stage], c.Chunk*ChunkTasks, s.sizeOf(c.Stage, c.Chunk)
-	o := Overflowed{Stage: c.Stage, Chunk: c.Chunk}
-	for i := range size {
-		if tables.tasks.At(first+i).State == TaskLive {
-			o.Late = append(o.Late, uint16(i))
+	tables, size := s.tasks[stage], s.sizeOf(stage, chunk)
+	o := Overflowed{Stage: stage, Chunk: chunk}
+	for i, t := range tables.in(chunk) {
+		if t.State == TaskLive {
+			o.Late = append(o.Late, uint16(i%ChunkTasks))
 		}
 	}
-	o.Hashes = task.Prune(size, o.Late, s.leaves(c.Stage, c.Chunk))
-	tables.chunks.Edit(c.Chunk).Overflow = s.overflow.Append(o)
-	s.releaseTasks(c.Stage, c.Chunk, func(i uint64) bool { return !o.isLate(i) })
-	s.index[c.Stage].early += size - uint64(len(o.Late))
-	s.indexChunk(c.Stage, c.Chunk)
-	s.announceRelease(c.Stage, c.Chunk)
+	o.Hashes = task.Prune(size, o.Late, s.leaves(stage, chunk))
+	tables.chunks.Edit(chunk).Overflow = s.overflow.Append(o)
+	s.releaseTasks(stage, chunk, o.isEarly)
+	s.index[stage].early += size - uint64(len(o.Late))
+	s.indexChunk(stage, chunk)
+	s.announceRelease(stage, chunk)
 }
 
 // mayOverflow reports whether a chunk can be released without some tasks: all of it has been begun, and few tasks are
@@ -189,7 +185,7 @@ func (s *Work) releaseEarly(c *Overflow) {
 func (s *taskTable) mayOverflow(stage task.StageID, c uint64) bool {
 	st, chunk, size := s.stages.At(stage), s.chunkAt(stage, c), s.sizeOf(stage, c)
 	undecided := size - uint64(chunk.Decided)
-	return s.jobs.At(st.Job).State == JobRunning && !chunk.Released && chunk.Overflow == 0 && st.Bound == 0 &&
+	return s.running(stage) && !chunk.Released && chunk.Overflow == 0 && st.Bound == 0 &&
 		st.Cursor >= c*ChunkTasks+size && chunk.Decided > 0 && undecided > 0 && undecided <= MaxOverflow
 }
 
@@ -244,8 +240,7 @@ func (c *checker) overflowed(id task.StageID, k uint64, n verdicts) {
 	if o.Sealed {
 		return
 	}
-	for i := k * ChunkTasks; i < k*ChunkTasks+s.Work.sizeOf(id, k); i++ {
-		t := s.Work.taskAt(id, i)
+	for i, t := range s.Work.tasks[id].in(k) {
 		c.expect(o.isLate(i) || t.State != TaskLive && t.Open == 0, "T6: task %d of stage %d is released without a verdict", i, id)
 	}
 }

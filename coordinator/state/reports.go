@@ -17,7 +17,6 @@ func (s *Work) report(host task.HostID, r Report) protocol.Ack {
 	if a == nil || a.Host != host {
 		return protocol.AckGone
 	}
-	st := s.stages.At(a.Stage)
 	late := a.State == AttemptExpired
 	switch {
 	case a.State == AttemptReported || a.State == AttemptValid || a.State == AttemptWrong:
@@ -25,9 +24,9 @@ func (s *Work) report(host task.HostID, r Report) protocol.Ack {
 			s.grant(a)
 		}
 		return protocol.AckDuplicate
-	case s.jobs.At(st.Job).State == JobCancelled:
+	case s.jobOf(a.Stage).State == JobCancelled:
 		return s.giveBack(slot, protocol.FailureNone, protocol.AckCancelled)
-	case s.taskReleased(a.Stage, uint64(a.Index)):
+	case s.taskReleased(a.task()):
 		return protocol.AckUnneeded // the release has ended the attempt
 	case a.State != AttemptOpen && !late:
 		return protocol.AckGone
@@ -41,7 +40,7 @@ func (s *Work) report(host task.HostID, r Report) protocol.Ack {
 		return s.giveBack(slot, r.Failure, protocol.AckAccepted)
 	case len(r.Refuted) > 0:
 		return s.trust.refute(slot, r.Refuted)
-	case late && (!s.MayHave(a.Stage, uint64(a.Index), host) || !s.mayCompute(a.Stage, uint64(a.Index), host)) && !s.isFirst(slot):
+	case late && !s.mayTake(a.Stage, uint64(a.Index), host) && !s.isFirst(slot):
 		return protocol.AckGone
 	case s.Outlived(a):
 		return s.giveBack(slot, protocol.FailureNone, protocol.AckUnneeded)
@@ -60,7 +59,7 @@ func (s *Work) Outlived(a *Attempt) bool {
 	case validation.Barred, validation.Unfit:
 		return true
 	case validation.Repeats:
-		return s.taskAt(a.Stage, uint64(a.Index)).State != TaskAccepted
+		return s.taskAt(a.task()).State != TaskAccepted
 	}
 	return false
 }
@@ -81,18 +80,16 @@ func (s *jobTable) possible(a *Attempt, work uint64) uint64 {
 	if s.SpreadOf(a.Stage) != validation.AnyWork {
 		return work
 	}
-	st := s.stages.At(a.Stage)
-	spec := s.specs[st.Job]
 	most := uint64(validation.WorkPerCredit) // in a millisecond
-	if !task.PlatformOf(spec.MeterOf(st.Level)).Native() {
+	if !s.platformOf(a.Stage).Native() {
 		most *= 10 // no processor does ten instructions in a nanosecond
 	}
-	given := a.Deadline - spec.LimitsOf(st.Level).Deadline
+	given := a.Deadline - s.limitsOf(a.Stage).Deadline
 	if a.Failure == overtaken { // its deadline was another one
-		given = max(given, s.jobs.At(st.Job).Submitted)
+		given = max(given, s.jobOf(a.Stage).Submitted)
 	}
 	if given <= s.cluster.Resumed { // its host went on computing during outages, which its deadline was moved over
-		given -= s.cluster.Leapt - s.jobs.At(st.Job).LeaptAtStart
+		given -= s.cluster.Leapt - s.jobOf(a.Stage).LeaptAtStart
 	}
 	return min(work, uint64(max(0, s.cluster.Now-given)+1)*most)
 }

@@ -35,24 +35,25 @@ func Restore(r io.Reader) (*State, error) {
 	if n, err := r.Read(make([]byte, 1)); n != 0 || !errors.Is(err, io.EOF) {
 		return nil, fmt.Errorf("%w: there are bytes behind its end", ErrSnapshot)
 	}
-	s.skipSealed()
+	skipSealed(&s.Work)
 	s.Log.restored()
-	if err := s.fits(); err != nil {
-		return nil, fmt.Errorf("%w: %w", ErrSnapshot, err)
+	err := s.fits()
+	if err == nil {
+		err = s.rebuild()
 	}
-	if err := s.rebuild(); err != nil {
+	if err != nil {
 		return nil, fmt.Errorf("%w: %w", ErrSnapshot, err)
 	}
 	return s, nil
 }
 
 // skipSealed extends the tables of each stage to its cursor: a snapshot has no pages for sealed tasks at their end.
-func (s *State) skipSealed() {
-	s.Work.addStageTables()
-	for i, st := range s.Work.stages.From(1) {
-		skipTo(&s.Work.tasks[i].tasks, st.Cursor)
+func skipSealed(w *Work) {
+	w.addStageTables()
+	for i, st := range w.stages.From(1) {
+		skipTo(&w.tasks[i].tasks, st.Cursor)
 		if st.Bound != 0 {
-			skipTo(&s.Work.tasks[i].audits, st.Cursor)
+			skipTo(&w.tasks[i].audits, st.Cursor)
 		}
 	}
 }
@@ -133,11 +134,11 @@ func (in *restorer) readStage(section uint16, payload []byte) error {
 	if err := wire.UnmarshalLax(payload, &head); err != nil {
 		return err
 	}
-	if !s.Work.stages.Names(head.Stage) || s.Work.stages.At(head.Stage).Cursor > task.MaxTasks {
+	if !s.Work.stages.Names(head.Stage) || s.Stage(head.Stage).Cursor > task.MaxTasks {
 		return fmt.Errorf("tasks of stage %d, there are %d stages: %w", head.Stage, s.Work.stages.Len()-1, wire.ErrMalformed)
 	}
 	s.Work.addStageTables()
-	t, cursor := s.Work.tasks[head.Stage], s.Work.stages.At(head.Stage).Cursor
+	t, cursor := s.Work.tasks[head.Stage], s.Stage(head.Stage).Cursor
 	switch section {
 	case sectionTasks:
 		return unpackPage(payload, &t.tasks, cursor, unpackTask)
@@ -177,9 +178,7 @@ func readPage[K pages.Key, V any](payload []byte, t *pages.Table[K, V]) error {
 // fits checks that every number in a record names a record that is there, so that a snapshot with an intact digest and
 // wrong content cannot make Apply run out of bounds.
 func (s *State) fits() error {
-	bad := func(what string, i any) error {
-		return fmt.Errorf("%s %v names something that is not there", what, i)
-	}
+	r := &s.Registry
 	for _, t := range s.tables() {
 		if t.missing() {
 			return fmt.Errorf("there are no %s", t.name)
@@ -188,103 +187,111 @@ func (s *State) fits() error {
 	if s.Work.attempts.Len()%pages.Size != 0 || !s.Work.attempts.Has(0) {
 		return errors.New("attempts are not on whole pages")
 	}
-	for i, h := range s.Registry.hosts.From(1) {
-		if !s.Registry.accounts.Names(h.Account) || h.Referee >= s.Registry.projects.Len() || h.Struck >= s.Registry.versions.Len() {
-			return bad("host", i)
+	for i, h := range r.hosts.From(1) {
+		if !r.accounts.Names(h.Account) || h.Referee >= r.projects.Len() || h.Struck >= r.versions.Len() {
+			return dangling("host", i)
 		}
 	}
-	for i, p := range s.Registry.projects.From(1) {
-		absent := func(h task.HostID) bool { return h >= s.Registry.hosts.Len() }
-		if !s.Registry.accounts.Names(p.Owner) || slices.ContainsFunc(p.Referees, absent) {
-			return bad("project", i)
+	for i, p := range r.projects.From(1) {
+		absent := func(h task.HostID) bool { return h >= r.hosts.Len() }
+		if !r.accounts.Names(p.Owner) || slices.ContainsFunc(p.Referees, absent) {
+			return dangling("project", i)
 		}
 	}
-	for i := task.AppID(1); i < s.Registry.apps.Len(); i++ {
-		if !s.Registry.projects.Names(s.Registry.apps.At(i).Project) {
-			return bad("app", i)
+	for i, a := range r.apps.From(1) {
+		if !r.projects.Names(a.Project) {
+			return dangling("app", i)
 		}
 	}
-	for i := task.VersionID(1); i < s.Registry.versions.Len(); i++ {
-		if a := s.Registry.versions.At(i).App; !s.Registry.apps.Names(a) {
-			return bad("app version", i)
+	for i, v := range r.versions.From(1) {
+		if !r.apps.Names(v.App) {
+			return dangling("app version", i)
 		}
 	}
 	if err := errors.Join(s.Log.fits(), s.Boinc.fits()); err != nil {
 		return err
 	}
-	return s.Work.jobsFit(bad)
+	return s.Work.jobsFit()
 }
 
-func (s *Work) jobsFit(bad func(string, any) error) error {
+// dangling returns the error for a record that refers to a missing record.
+func dangling(what string, i any) error {
+	return fmt.Errorf("%s %v names something that is not there", what, i)
+}
+
+// fitsResults checks that a sparse table has values only for attempts with a result.
+func fitsResults[V comparable](t *pages.Sparse[uint32, V], of *Attempts) error {
+	return pages.SparseFits(t, &of.Table, (*Attempt).hasResult)
+}
+
+func (s *Work) jobsFit() error {
+	r := s.registry
 	for i, j := range s.jobs.From(1) {
-		ok := s.registry.accounts.Names(j.Account) && s.registry.projects.Names(j.Project) &&
-			s.registry.versions.Names(j.Map) && j.Reduce < s.registry.versions.Len() && len(j.Stages) > 0 &&
-			j.Examiner < s.registry.versions.Len() && j.Of < s.stages.Len() && j.Exam < s.jobs.Len() && (j.Exam == 0 || s.jobs.At(j.Exam).Of != 0 && len(s.jobs.At(j.Exam).Exams) > 0) &&
-			!slices.ContainsFunc(j.Exams, func(e Exam) bool { return max(e.Host, e.Other) >= s.registry.hosts.Len() })
+		ok := r.accounts.Names(j.Account) && r.projects.Names(j.Project) &&
+			r.versions.Names(j.Map) && j.Reduce < r.versions.Len() && len(j.Stages) > 0 &&
+			j.Examiner < r.versions.Len() && j.Of < s.stages.Len() && j.Exam < s.jobs.Len() && (j.Exam == 0 || s.jobs.At(j.Exam).Of != 0 && len(s.jobs.At(j.Exam).Exams) > 0) &&
+			!slices.ContainsFunc(j.Exams, func(e Exam) bool { return max(e.Host, e.Other) >= r.hosts.Len() })
 		for _, id := range j.Stages {
 			ok = ok && s.stages.Names(id) && s.stages.At(id).Job == i
 		}
 		if !ok {
-			return bad("job", i)
+			return dangling("job", i)
 		}
 	}
 	for i, st := range s.stages.From(1) {
 		if !s.jobs.Names(st.Job) || st.Unsearched > st.Count || st.Cursor != s.tasks[i].tasks.Len() || chunksOf(st.Cursor) != s.tasks[i].chunks.Len() {
-			return bad("stage", i)
+			return dangling("stage", i)
 		}
 		for c := range s.tasks[i].chunks.Len() {
 			if !s.overflowFits(i, c) || !s.reusedFits(i, c) {
-				return bad("chunk", c)
+				return dangling("chunk", c)
 			}
 		}
-		if err := s.tasksFit(i, bad); err != nil {
+		if err := s.tasksFit(i); err != nil {
 			return err
 		}
 	}
 	for i, c := range s.trust.errata.From(1) {
 		if !s.stages.Names(c.Stage) || !s.jobs.Names(c.Exam) {
-			return bad("erratum", i)
+			return dangling("erratum", i)
 		}
 	}
-	var wrong error
-	s.attempts.each(func(i uint32, a *Attempt) {
-		if !s.registry.hosts.Names(a.Host) || !s.stages.Names(a.Stage) ||
-			!s.hasRecord(a.Stage, uint64(a.Index)) || !s.attempts.Has(a.Previous) {
-			wrong = bad("attempt", i)
+	for i, a := range s.attempts.all {
+		if !r.hosts.Names(a.Host) || !s.stages.Names(a.Stage) ||
+			!s.hasRecord(a.task()) || !s.attempts.Has(a.Previous) {
+			return dangling("attempt", i)
 		}
-	})
-	if wrong == nil {
-		wrong = errors.Join(pages.SparseFits(&s.trails, &s.attempts.Table, (*Attempt).hasResult), pages.SparseFits(&s.trust.kinds, &s.attempts.Table, (*Attempt).hasResult), s.trust.kindsFit(), s.trust.boundsFit(bad))
 	}
-	return wrong
+	return errors.Join(fitsResults(&s.trails, &s.attempts), fitsResults(&s.trust.kinds, &s.attempts), s.trust.kindsFit(), s.trust.boundsFit())
 }
 
 // tasksFit: a task has a record unless it is sealed, and its attempts are a chain that ends.
-func (s *taskTable) tasksFit(id task.StageID, bad func(string, any) error) error {
+func (s *taskTable) tasksFit(id task.StageID) error {
 	tables := s.tasks[id]
 	for i := range tables.tasks.Len() {
 		there, record := s.kept(id, i)
 		if tables.tasks.Has(i) != there || there && !record && *tables.tasks.At(i) != (Task{State: TaskGone}) {
-			return bad("chunk", i/ChunkTasks)
+			return dangling("chunk", i/ChunkTasks)
 		}
 		if !record {
 			continue
 		}
 		t := tables.tasks.At(i)
 		if t.State == TaskGone {
-			return bad("task", i)
+			return dangling("task", i)
 		}
 		tries := 0
 		for slot := t.Last; slot != 0; slot = s.attempts.At(slot).Previous {
-			if tries++; !s.attempts.Has(slot) || tries > math.MaxUint8 {
-				return bad("task", i)
+			tries++
+			if !s.attempts.Has(slot) || tries > math.MaxUint8 {
+				return dangling("task", i)
 			}
 			if a := s.attempts.At(slot); a.Stage != id || uint64(a.Index) != i || a.State == AttemptNone {
-				return bad("task", i)
+				return dangling("task", i)
 			}
 		}
 		if !s.attempts.Has(t.Accepted) {
-			return bad("task", i)
+			return dangling("task", i)
 		}
 	}
 	return nil

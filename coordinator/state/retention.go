@@ -132,7 +132,8 @@ func (s *State) Needs() *Needs { return &Needs{s: s} }
 // Of is a job that needs the results of a holding; zero if none does.
 func (x *Needs) Of(h Holding) (by task.JobID) {
 	for _, n := range x.s.OwnJobs(h) {
-		if by = x.ofJob(n); !by.IsZero() {
+		by = x.ofJob(n)
+		if !by.IsZero() {
 			break
 		}
 	}

@@ -129,7 +129,7 @@ func Reusable(kept *sheaves.Sheaf, i uint64) bool {
 
 // NextSearch finds a stage, from one on, that will soon have nothing to hand out unless its search goes on.
 func (s *Work) NextSearch(from task.StageID) (task.StageID, bool) {
-	for stage, ok := s.searching.Next(from); ok; stage, ok = s.searching.Next(stage + 1) {
+	for stage := range s.searching.From(from) {
 		if st := s.stages.At(stage); st.Searched()-st.Cursor+s.index[stage].wanting < ReuseWindow {
 			return stage, true
 		}

@@ -98,9 +98,7 @@ func onlineSince(now task.Millis) task.Millis { return now/minute*minute - Onlin
 
 // enrol adds the newest host.
 func (r *roster) enrol(id task.HostID, h *Host) {
-	if n := int(h.Account) + 1 - len(r.accounts); n > 0 {
-		r.accounts = append(r.accounts, make([]accountHosts, n)...)
-	}
+	r.accounts = extendTo(r.accounts, h.Account)
 	a := &r.accounts[h.Account]
 	r.earlier, a.latest = append(r.earlier, a.latest), id
 	if h.Referee == 0 {
@@ -223,10 +221,11 @@ func (s *Registry) setListing(id task.AccountID, name, team string) {
 	s.roster.listed.Put(id, name != "")
 }
 
-func (s *Registry) hostsIn(set *pages.Set[task.HostID], from task.HostID) iter.Seq2[task.HostID, *Host] {
-	return func(yield func(task.HostID, *Host) bool) {
+// recordsIn returns the records whose numbers are in a set, from a number on.
+func recordsIn[K pages.Key, V any](t *pages.Table[K, V], set *pages.Set[K], from K) iter.Seq2[K, *V] {
+	return func(yield func(K, *V) bool) {
 		for id := range set.From(from) {
-			if !yield(id, s.hosts.At(id)) {
+			if !yield(id, t.At(id)) {
 				return
 			}
 		}
@@ -235,11 +234,13 @@ func (s *Registry) hostsIn(set *pages.Set[task.HostID], from task.HostID) iter.S
 
 // ActiveHosts returns the hosts that are not retired, from a number on, in the order of enrolment.
 func (s *Registry) ActiveHosts(from task.HostID) iter.Seq2[task.HostID, *Host] {
-	return s.hostsIn(&s.roster.active, from)
+	return recordsIn(&s.hosts, &s.roster.active, from)
 }
 
 // OnlineHosts returns the hosts that were online at the last entry, in the order of enrolment.
-func (s *Registry) OnlineHosts() iter.Seq2[task.HostID, *Host] { return s.hostsIn(&s.roster.online, 1) }
+func (s *Registry) OnlineHosts() iter.Seq2[task.HostID, *Host] {
+	return recordsIn(&s.hosts, &s.roster.online, 1)
+}
 
 // AllHosts returns all hosts that ever enrolled, from a number on. It is for rare requests only.
 func (s *Registry) AllHosts(from task.HostID) iter.Seq2[task.HostID, *Host] {
@@ -287,13 +288,7 @@ func (s *Registry) AllAccounts(from task.AccountID) iter.Seq2[task.AccountID, *A
 
 // ListedAccounts returns the accounts that asked to be listed, from a number on, the oldest first.
 func (s *Registry) ListedAccounts(from task.AccountID) iter.Seq2[task.AccountID, *Account] {
-	return func(yield func(task.AccountID, *Account) bool) {
-		for id := range s.roster.listed.From(from) {
-			if !yield(id, s.accounts.At(id)) {
-				return
-			}
-		}
-	}
+	return recordsIn(&s.accounts, &s.roster.listed, from)
 }
 
 // Contribution is what an account's hosts have given. Referees are left out.

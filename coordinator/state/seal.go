@@ -34,50 +34,50 @@ func (s *Work) seal(c *Seal) {
 	if !s.hasChunk(c.Stage, c.Chunk) {
 		return
 	}
-	st := s.stages.At(c.Stage)
-	chunk, o := s.chunkAt(c.Stage, c.Chunk), s.overflowed(c.Stage, c.Chunk)
+	stage, tables := c.Stage, s.tasks[c.Stage]
+	st := s.stages.At(stage)
+	chunk, o := s.chunkAt(stage, c.Chunk), s.overflowed(stage, c.Chunk)
 	before := o != nil && !o.Sealed // the part that does not wait for the late ones
 	released := before || chunk.Released
 	if !s.mayBeSealed(st, chunk) || c.Late != (o != nil && !before) || !s.sheafFits(st, released, c.Sheaf) {
 		return
 	}
 	s.jobs.Edit(s.ownerOf(st.Job)).Stored += c.Bytes
-	tasks, x := &s.tasks[c.Stage].tasks, &s.index[c.Stage]
-	edited := s.stages.Edit(c.Stage)
+	tasks, x := &tables.tasks, &s.index[stage]
+	st = s.stages.Edit(stage)
 	from, to := c.Chunk*ChunkTasks, min((c.Chunk+1)*ChunkTasks, tasks.Len())
 	failed := uint32(0)
-	for i := from; i < to; i++ {
-		if !s.hasRecord(c.Stage, i) || before && o.isLate(i) {
+	for i, t := range tables.in(c.Chunk) {
+		if before && o.isLate(i) {
 			continue
 		}
-		t := tasks.At(i)
 		if t.State == TaskFailed && !released {
 			failed++
 		}
 		for slot := range s.attempts.of(t) {
-			s.freeAttempt(slot, edited, released)
+			s.freeAttempt(slot, st, released)
 		}
 	}
-	s.tasks[c.Stage].chunks.Edit(c.Chunk).Reused = nil // none of them is late
+	tables.chunks.Edit(c.Chunk).Reused = nil // none of them is late
 	if before {
 		s.dropAround(tasks, o, from, to)
 		o = s.overflow.Edit(chunk.Overflow)
 		o.Sealed, o.Sheaf, o.Pack = true, c.Sheaf, c.Pack
 		x.earlySealed += to - from - uint64(len(o.Late))
-		s.indexChunk(c.Stage, c.Chunk)
+		s.indexChunk(stage, c.Chunk)
 		return
 	}
 	tasks.Drop(from, to)
-	s.trust.forgetAudits(c.Stage, from, to)
+	s.trust.forgetAudits(stage, from, to)
 	if o != nil {
 		x.earlySealed -= to - from - uint64(len(o.Late))
 	}
-	sealed := s.tasks[c.Stage].chunks.Edit(c.Chunk)
+	sealed := tables.chunks.Edit(c.Chunk)
 	sealed.Sealed, sealed.Sheaf, sealed.Pack, sealed.Failed = true, c.Sheaf, c.Pack, sealed.Failed+failed
-	edited.Sealed++
+	st.Sealed++
 	x.sealed(c.Chunk)
-	s.indexStage(c.Stage)
-	s.gatherEvidence(c.Stage)
+	s.indexStage(stage)
+	s.gatherEvidence(stage)
 }
 
 // sheafFits reports whether tasks may be sealed with a sheaf, or without: released ones need one, and others may have
@@ -129,8 +129,7 @@ func (s *taskTable) gatherEvidence(id task.StageID) {
 		return
 	}
 	var tree task.Tree
-	chunks := &s.tasks[id].chunks
-	for c := range chunks.Len() {
+	for c := range s.tasks[id].chunks.Len() {
 		s.eachPart(id, c, func(p Part) { tree.Add(p.Sheaf[:]) })
 	}
 	s.stages.Edit(id).Evidence = tree.Root()
@@ -142,11 +141,10 @@ func (s *taskTable) mayBeSealed(st *Stage, chunk *Chunk) bool {
 		chunk.Overflow != 0 && !s.overflow.At(chunk.Overflow).Sealed)
 }
 
-// indexChunk files a chunk under what is to be done with it.
+// indexChunk updates the sets of chunks that may be released or sealed.
 func (s *Work) indexChunk(stage task.StageID, c uint64) {
 	st, chunk, x := s.stages.At(stage), s.chunkAt(stage, c), &s.index[stage]
-	running := s.jobs.At(st.Job).State == JobRunning
-	x.ready.Put(c, running && !chunk.Released && uint64(chunk.Decided) == chunkSize(st.Count, c))
+	x.ready.Put(c, s.decidedAll(stage, c))
 	x.sealable.Put(c, s.mayBeSealed(st, chunk))
 	x.lagging.Put(c, s.mayOverflow(stage, c))
 	s.indexStage(stage)
@@ -166,7 +164,7 @@ func (s *State) Collect(stage task.StageID, chunk uint64, room *SheafRoom) (kept
 	}
 	o := s.Work.overflowed(stage, chunk)
 	if o != nil && !o.Sealed {
-		return s.Work.gather(stage, chunk, room, func(i uint64) bool { return !o.isLate(i) }), false
+		return s.Work.gather(stage, chunk, room, o.isEarly), false
 	}
 	if first := chunk * ChunkTasks; !s.Work.chunkAt(stage, chunk).Released {
 		return s.Work.Provisional(stage, first, first+s.Work.sizeOf(stage, chunk), room), o != nil
@@ -205,15 +203,10 @@ func (s *Work) Recorded(stage task.StageID, chunk uint64, room *SheafRoom) *shea
 	if !ok || k.Sealed {
 		return nil
 	}
-	switch o := s.overflowed(stage, chunk); {
-	case k.Released && (o == nil || !o.Sealed):
-		return s.gather(stage, chunk, room, func(uint64) bool { return true })
-	case k.Released:
-		return s.gather(stage, chunk, room, o.isLate)
-	case o != nil && !o.Sealed:
-		return s.gather(stage, chunk, room, func(i uint64) bool { return !o.isLate(i) })
+	if o := s.overflowed(stage, chunk); !k.Released && (o == nil || o.Sealed) {
+		return nil
 	}
-	return nil
+	return s.gather(stage, chunk, room, func(i uint64) bool { return s.hasRecord(stage, i) && s.taskReleased(stage, i) })
 }
 
 // gather is the sheaf of some tasks of a chunk.
@@ -339,21 +332,4 @@ func (s *State) TrailOf(id task.AttemptID) task.Digest {
 		return task.Digest{}
 	}
 	return s.Work.trails.Of(slot)
-}
-
-// packTrail packs a trail for a snapshot: most places have none.
-func packTrail(b []byte, t *task.Digest) []byte {
-	if t.IsZero() {
-		return append(b, 0)
-	}
-	return append(append(b, 1), t[:]...)
-}
-
-func unpackTrail(u *unpacker, t *task.Digest) {
-	if u.octet(1) == 0 {
-		return
-	}
-	if copy(t[:], u.take(len(t))); t.IsZero() {
-		u.fail("a trail is none")
-	}
 }

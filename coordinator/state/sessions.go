@@ -5,6 +5,7 @@ import (
 	"github.com/sheafgrid/sheaf/internal/planted"
 	"github.com/sheafgrid/sheaf/protocol"
 	"github.com/sheafgrid/sheaf/task"
+	"github.com/sheafgrid/sheaf/task/charter"
 )
 
 // SessionOpenWindow is how far the time in a session's first request may lie from cluster time: before it, because
@@ -13,7 +14,7 @@ import (
 const SessionOpenWindow task.Millis = 60 * 60 * 1000
 
 // SessionKept is how long a session is kept after its last request.
-const SessionKept task.Millis = 30 * 24 * 60 * 60 * 1000
+const SessionKept task.Millis = 30 * charter.Day
 
 type sessionKey struct {
 	key task.Key
@@ -29,11 +30,8 @@ type Sessions struct {
 	free     pages.Set[uint32] // places of closed ones
 }
 
-func newSessions(c *Cluster, r *Registry) Sessions {
-	return Sessions{cluster: c, registry: r, places: map[sessionKey]uint32{}}
-}
-
 func (s *Sessions) rebuild() {
+	s.places = map[sessionKey]uint32{}
 	for i, r := range s.table.From(1) {
 		if r.Closed {
 			s.free.Put(i, true)

@@ -30,10 +30,6 @@ type Shares struct {
 	slackEnds     task.Millis             // when the first of those does that running jobs have; 0: none has any
 }
 
-func newShares(c *Cluster, l *Log, r *Registry, w *Work) Shares {
-	return Shares{cluster: c, log: l, registry: r, work: w, classes: []charter.Class{0}}
-}
-
 func (s *Shares) rebuild() {
 	s.countClasses()
 	s.countUse()
@@ -77,8 +73,7 @@ func (j *Job) Use() (credits, results, further uint64) {
 
 // usage is what a result took of the fleet.
 func (s *Shares) usage(a *Attempt) uint64 {
-	st := s.work.stages.At(a.Stage)
-	return s.cluster.Policy.Prices.Usage(max(1, a.Work/validation.WorkPerCredit), s.work.specs[st.Job].LimitsOf(st.Level).Memory)
+	return s.cluster.Policy.Prices.Usage(max(1, a.Work/validation.WorkPerCredit), s.work.limitsOf(a.Stage).Memory)
 }
 
 // use adds a result's usage to the day's account, and returns it.
@@ -120,7 +115,10 @@ func (s *Shares) turnDay() {
 	if s.cluster.ID.IsZero() || today == s.cluster.Day.Number {
 		return
 	}
-	s.announceDay()
+	if a := s.Today(); a.Used > 0 { // a day on which nobody computed is not announced
+		s.announceConcentration()
+		s.log.add(&a)
+	}
 	days := today - s.cluster.Day.Number
 	s.registry.turnDay(days)
 	for i, p := range s.registry.projects.From(1) {
@@ -198,13 +196,6 @@ func (s *Shares) Burden(id task.ProjectID) uint64 {
 	return 865 + 135*used/usual
 }
 
-func (s *Shares) announceDay() {
-	if a := s.Today(); a.Used > 0 { // a day on which nobody computed says nothing
-		s.announceConcentration()
-		s.log.add(&a)
-	}
-}
-
 // Today is the account of the present day, so far.
 func (s *Shares) Today() protocol.AnnouncedDay {
 	d := &s.cluster.Day
@@ -243,18 +234,18 @@ func (s *Shares) jobChanged(n task.JobNumber) {
 		}
 	}
 
-	for uint64(len(s.waitsIn)) <= uint64(n) {
-		s.waitsIn = append(s.waitsIn, 0)
-	}
+	s.waitsIn = extendTo(s.waitsIn, n)
 	if before := s.waitsIn[n]; before != class {
 		s.waitsIn[n] = class
 		if before != 0 {
-			if s.classWaits[before-1]--; s.classWaits[before-1] == 0 {
+			s.classWaits[before-1]--
+			if s.classWaits[before-1] == 0 {
 				s.cluster.Asking[before-1] = 0
 			}
 		}
 		if class != 0 {
-			if s.classWaits[class-1]++; s.classWaits[class-1] == 1 {
+			s.classWaits[class-1]++
+			if s.classWaits[class-1] == 1 {
 				s.cluster.Asking[class-1] = max(1, s.cluster.Now)
 			}
 		}
@@ -264,14 +255,13 @@ func (s *Shares) jobChanged(n task.JobNumber) {
 // shares: the day's account is that of its projects, and a class waits with its jobs.
 func (c *checker) shares() {
 	s := c.s
-	var used, projects uint64
+	used, projects := s.cluster.Day.total(), uint64(0)
 	for class := range charter.Classes {
 		d := &s.cluster.Day
-		used += d.Used[class]
 		c.expect(d.Got[class] <= d.Used[class] && d.Got[class] <= d.While[class], "F1: class %v got %d, used %d, of %d", charter.Class(class), d.Got[class], d.Used[class], d.While[class])
 	}
-	for i := task.ProjectID(1); i < s.Registry.projects.Len(); i++ {
-		projects += s.Registry.projects.At(i).Today
+	for _, p := range s.Registry.projects.From(1) {
+		projects += p.Today
 	}
 	c.expect(used == projects, "classes used %d today, projects %d", used, projects)
 	var waits [charter.Classes]uint32
@@ -280,7 +270,7 @@ func (c *checker) shares() {
 			waits[s.Shares.ClassOf(s.Work.jobs.At(n).Project)]++
 		}
 	}
-	kept, again := &s.Shares, newShares(&s.cluster, &s.Log, &s.Registry, &s.Work)
+	kept, again := &s.Shares, Shares{cluster: &s.cluster, registry: &s.Registry}
 	again.rebuild()
 	c.expect(kept.usual == again.usual && slices.Equal(kept.used, again.used[:len(kept.used)]), "accounts used %v in the last days, counted are %v", again.used, kept.used)
 	c.expect(slices.Equal(kept.classes, again.classes) && kept.classProjects == again.classProjects,
@@ -304,7 +294,7 @@ func (c *SetPolicy) apply(s *State) Answer {
 		return refusal(why)
 	}
 	if err := c.Policy.Check(); err != nil {
-		return refusal(protocol.Refuse(protocol.CodeInvalid, "%v", err))
+		return refuse(protocol.CodeInvalid, "%v", err)
 	}
 	now, latest, p := &s.cluster.Policy, s.Shares.latestPolicy(), c.Policy
 	p.Version = latest.Version
@@ -312,7 +302,7 @@ func (c *SetPolicy) apply(s *State) Answer {
 	case p == latest:
 		return Answer{Existed: true}
 	case c.Policy.Version != latest.Version: // it would undo what somebody else has decided
-		return refusal(protocol.Refuse(protocol.CodeConflict, "the policy was changed meanwhile: version %d is the latest, and this is a change of version %d; look at it, and change that one", latest.Version, c.Policy.Version))
+		return refuse(protocol.CodeConflict, "the policy was changed meanwhile: version %d is the latest, and this is a change of version %d; look at it, and change that one", latest.Version, c.Policy.Version)
 	}
 	p.Version++
 	s.cluster.Coming, s.cluster.From = p, s.cluster.Now+task.Millis(now.Days(&p))*charter.Day
@@ -343,12 +333,12 @@ func (c *Admit) apply(s *State) Answer {
 	}
 	id, ok := s.Registry.projectOf[c.Project]
 	if !ok {
-		return refusal(protocol.Refuse(protocol.CodeNotFound, "there is no project %q", c.Project))
+		return refuse(protocol.CodeNotFound, "there is no project %q", c.Project)
 	}
 	if c.Class >= charter.Guest {
-		return refusal(protocol.Refuse(protocol.CodeInvalid, "a project is a guest's as long as nobody vouches for its account; admit it as open, newcomer, education or civic"))
+		return refuse(protocol.CodeInvalid, "a project is a guest's as long as nobody vouches for its account; admit it as open, newcomer, education or civic")
 	}
-	if p := s.Registry.projects.At(id); p.Class == c.Class && p.Until == 0 {
+	if p := s.Project(id); p.Class == c.Class && p.Until == 0 {
 		return Answer{Existed: true}
 	}
 	until := task.Millis(0)
@@ -368,7 +358,7 @@ func (s *Registry) classify(id task.ProjectID, class charter.Class, until task.M
 
 // reclassify recomputes the projects' classes, and moves running jobs to their new class.
 func (s *Shares) reclassify() {
-	before := slices.Clone(s.classes)
+	before := s.classes
 	s.countClasses()
 	for _, n := range s.work.active {
 		if id := s.work.jobs.At(n).Project; s.classes[id] != before[id] {
@@ -379,15 +369,6 @@ func (s *Shares) reclassify() {
 
 // ClassOf is the class for which a project counts.
 func (s *Shares) ClassOf(id task.ProjectID) charter.Class { return s.classes[id] }
-
-// findClass says it from the records.
-func (s *Shares) findClass(id task.ProjectID) charter.Class {
-	p := s.registry.projects.At(id)
-	if p.Class == charter.Open && !s.registry.vouchedFor(p.Owner) {
-		return charter.Guest
-	}
-	return p.Class
-}
 
 // Floors are the parts of the fleet, in ‰, that classes get whenever they have work. For a class to which no project
 // belongs nothing is kept.
@@ -402,15 +383,19 @@ func (s *Shares) Floors() (floors [charter.Classes]uint16) {
 
 // countClasses finds the class of each project anew, after somebody was vouched for or a project admitted.
 func (s *Shares) countClasses() {
-	s.classes, s.classProjects = s.classes[:1], [charter.Classes]uint32{}
-	for i := task.ProjectID(1); i < s.registry.projects.Len(); i++ {
+	s.classes, s.classProjects = []charter.Class{0}, [charter.Classes]uint32{}
+	for i := range s.registry.projects.From(1) {
 		s.countClass(i)
 	}
 }
 
 // countClass adds a project that comes behind all others.
 func (s *Shares) countClass(id task.ProjectID) {
-	class := s.findClass(id)
+	p := s.registry.projects.At(id)
+	class := p.Class
+	if class == charter.Open && !s.registry.vouchedFor(p.Owner) {
+		class = charter.Guest
+	}
 	s.classes = append(s.classes, class)
 	s.classProjects[class]++
 }

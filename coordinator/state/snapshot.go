@@ -74,7 +74,7 @@ type endSection struct {
 
 // stored is a table that a snapshot holds.
 type stored interface {
-	follow(*pages.Copies)
+	Follow(*pages.Copies)
 	begin()             // adds the record that nobody names
 	freeze(from stored) // makes it what the same table of another state is now
 	write(io.Writer, uint16) error
@@ -93,81 +93,85 @@ type section struct {
 // alone.
 func (s *State) tables() []section {
 	r, w, t := &s.Registry, &s.Work, &s.Trust
-	slots := func() uint64 { return uint64(w.attempts.Len()) }
 	return []section{
-		{sectionMembers, "members", plain[uint32, Member]{&s.Members.table}},
-		{sectionAccounts, "accounts", plain[task.AccountID, Account]{&r.accounts}},
-		{sectionHosts, "hosts", plain[task.HostID, Host]{&r.hosts}},
-		{sectionProjects, "projects", plain[task.ProjectID, Project]{&r.projects}},
-		{sectionApps, "apps", plain[task.AppID, App]{&r.apps}},
-		{sectionVersions, "versions", plain[task.VersionID, Version]{&r.versions}},
-		{sectionJobs, "jobs", plain[task.JobNumber, Job]{&w.jobs}},
-		{sectionStages, "stages", plain[task.StageID, Stage]{&w.stages}},
-		{sectionAttempts, "attempts", packed[uint32, Attempt]{&w.attempts.Table, packAttempt, unpackAttempt, func() uint64 { return s.cluster.Attempts + 1 }}},
-		{sectionSessions, "sessions", plain[uint32, Session]{&s.Sessions.table}},
-		{sectionOverflow, "overflow", plain[uint32, Overflowed]{&w.overflow}},
-		{sectionTrails, "trails", packed[uint32, task.Digest]{&w.trails.Table, packTrail, unpackTrail, slots}},
-		{sectionKinds, "kinds", packed[uint32, uint32]{&t.kinds.Table, packKind, unpackKind, slots}},
-		{sectionVotes, "votes", packed[uint32, Vote]{&t.votes.Table, packVote, unpackVote, slots}},
-		{sectionLives, "lives", plain[uint32, Life]{&t.lives}},
-		{sectionBounds, "bounds", plain[uint32, Bound]{&t.bounds}},
-		{sectionEpochs, "epochs", plain[uint32, Epoch]{&s.Epochs.table}},
-		{sectionErrata, "errata", plain[uint32, Correction]{&t.errata}},
-		{sectionBundles, "bundles", list[uint64, Bundled]{plain[uint64, Bundled]{&s.Log.bundles}}},
-		{sectionLog, "log", list[uint64, []byte]{plain[uint64, []byte]{&s.Log.entries}}},
-		{sectionChains, "chains", list[ChainNumber, Chain]{plain[ChainNumber, Chain]{&s.Chains.chains}}},
-		{sectionSteps, "steps", list[StepNumber, Step]{plain[StepNumber, Step]{&s.Chains.steps}}},
-		{sectionRounds, "rounds", list[uint32, Round]{plain[uint32, Round]{&s.Chains.rounds}}},
-		{sectionBoincAccounts, "BOINC accounts", list[uint32, BoincAccount]{plain[uint32, BoincAccount]{&s.Boinc.accounts}}},
-		{sectionBoincHosts, "BOINC hosts", list[uint32, BoincHost]{plain[uint32, BoincHost]{&s.Boinc.hosts}}},
+		{sectionMembers, "members", plain(&s.Members.table)},
+		{sectionAccounts, "accounts", plain(&r.accounts)},
+		{sectionHosts, "hosts", plain(&r.hosts)},
+		{sectionProjects, "projects", plain(&r.projects)},
+		{sectionApps, "apps", plain(&r.apps)},
+		{sectionVersions, "versions", plain(&r.versions)},
+		{sectionJobs, "jobs", plain(&w.jobs)},
+		{sectionStages, "stages", plain(&w.stages)},
+		{sectionAttempts, "attempts", packed(&w.attempts.Table, packAttempt, unpackAttempt, func() uint64 { return s.cluster.Attempts + 1 })},
+		{sectionSessions, "sessions", plain(&s.Sessions.table)},
+		{sectionOverflow, "overflow", plain(&w.overflow)},
+		{sectionTrails, "trails", packed(&w.trails.Table, packTrail, unpackTrail, s.AttemptSlots)},
+		{sectionKinds, "kinds", packed(&t.kinds.Table, packKind, unpackKind, s.AttemptSlots)},
+		{sectionVotes, "votes", packed(&t.votes.Table, packVote, unpackVote, s.AttemptSlots)},
+		{sectionLives, "lives", plain(&t.lives)},
+		{sectionBounds, "bounds", plain(&t.bounds)},
+		{sectionEpochs, "epochs", plain(&s.Epochs.table)},
+		{sectionErrata, "errata", plain(&t.errata)},
+		{sectionBundles, "bundles", list(&s.Log.bundles)},
+		{sectionLog, "log", list(&s.Log.entries)},
+		{sectionChains, "chains", list(&s.Chains.chains)},
+		{sectionSteps, "steps", list(&s.Chains.steps)},
+		{sectionRounds, "rounds", list(&s.Chains.rounds)},
+		{sectionBoincAccounts, "BOINC accounts", list(&s.Boinc.accounts)},
+		{sectionBoincHosts, "BOINC hosts", list(&s.Boinc.hosts)},
 	}
 }
 
-// plain is a table of which nobody is named by place 0.
-type plain[K pages.Key, V any] struct{ *pages.Table[K, V] }
-
-func (t plain[K, V]) follow(c *pages.Copies) { t.Follow(c) }
-func (t plain[K, V]) begin()                 { t.Append(*new(V)) }
-func (t plain[K, V]) freeze(from stored)     { *t.Table = from.(plain[K, V]).Freeze() }
-func (t plain[K, V]) missing() bool          { return t.Len() == 0 }
-
-func (t plain[K, V]) write(w io.Writer, section uint16) error {
-	return writeTable(w, section, 0, t.Table)
-}
-func (t plain[K, V]) read(payload []byte) error { return readPage(payload, t.Table) }
-
-// list is a table that begins with place 0.
-type list[K pages.Key, V any] struct{ plain[K, V] }
-
-func (t list[K, V]) begin()             {}
-func (t list[K, V]) freeze(from stored) { t.plain.freeze(from.(list[K, V]).plain) }
-func (t list[K, V]) missing() bool      { return false }
-
-// packed is a table whose records are packed by hand. Pages of it may have been dropped.
-type packed[K pages.Key, V any] struct {
+// storedTable implements stored.
+type storedTable[K pages.Key, V any] struct {
 	*pages.Table[K, V]
+	reserved bool // index 0 holds an empty record that nothing refers to
+	// These are set if the records are packed by hand.
 	pack   func([]byte, *V) []byte
 	unpack func(*unpacker, *V)
-	most   func() uint64 // records that there may be
+	most   func() uint64 // how many records there may be
 }
 
-func (t packed[K, V]) follow(c *pages.Copies) { t.Follow(c) }
-func (t packed[K, V]) begin()                 {}
-func (t packed[K, V]) freeze(from stored)     { *t.Table = from.(packed[K, V]).Freeze() }
-func (t packed[K, V]) missing() bool          { return false }
-
-func (t packed[K, V]) write(w io.Writer, section uint16) error {
-	return writePacked(w, section, 0, t.Table, t.pack)
+// plain describes a table whose records are numbered from 1.
+func plain[K pages.Key, V any](t *pages.Table[K, V]) stored {
+	return storedTable[K, V]{Table: t, reserved: true}
 }
 
-func (t packed[K, V]) read(payload []byte) error {
-	return unpackPage(payload, t.Table, t.most(), t.unpack)
+// list describes a table whose records are numbered from 0.
+func list[K pages.Key, V any](t *pages.Table[K, V]) stored { return storedTable[K, V]{Table: t} }
+
+// packed describes a table whose records are packed by hand. Some of its pages may have been dropped.
+func packed[V any](t *pages.Table[uint32, V], pack func([]byte, *V) []byte, unpack func(*unpacker, *V), most func() uint64) stored {
+	return storedTable[uint32, V]{Table: t, pack: pack, unpack: unpack, most: most}
+}
+
+func (t storedTable[K, V]) freeze(from stored) { *t.Table = from.(storedTable[K, V]).Freeze() }
+func (t storedTable[K, V]) missing() bool      { return t.reserved && t.Len() == 0 }
+
+func (t storedTable[K, V]) begin() {
+	if t.reserved {
+		t.Append(*new(V))
+	}
+}
+
+func (t storedTable[K, V]) write(w io.Writer, section uint16) error {
+	if t.pack != nil {
+		return writePacked(w, section, 0, t.Table, t.pack)
+	}
+	return writeTable(w, section, 0, t.Table)
+}
+
+func (t storedTable[K, V]) read(payload []byte) error {
+	if t.unpack != nil {
+		return unpackPage(payload, t.Table, t.most(), t.unpack)
+	}
+	return readPage(payload, t.Table)
 }
 
 // Frozen is a State as it was when it was frozen. It may be written while the State goes on, by one goroutine at a
 // time, and must be released.
 type Frozen struct {
-	state  State
+	state  State // only its tables: its parts are not connected, and have no indexes
 	copies *pages.Copies
 }
 
@@ -175,11 +179,7 @@ type Frozen struct {
 func (s *State) Freeze() *Frozen {
 	s.copies.Begin()
 	f := &Frozen{copies: &s.copies}
-	f.state.cluster = s.cluster
-	from := s.tables()
-	for i, t := range f.state.tables() {
-		t.freeze(from[i].stored)
-	}
+	f.state.shareTables(s)
 	f.state.Work.tasks = make([]*stageTables, len(s.Work.tasks))
 	for i, t := range s.Work.tasks {
 		if t != nil {
@@ -187,6 +187,15 @@ func (s *State) Freeze() *Frozen {
 		}
 	}
 	return f
+}
+
+// shareTables gives s another state's cluster record and frozen copies of its tables, except those of single stages.
+func (s *State) shareTables(other *State) {
+	s.cluster = other.cluster
+	from := other.tables()
+	for i, t := range s.tables() {
+		t.freeze(from[i].stored)
+	}
 }
 
 // Release lets Apply change pages in place again. It must be called once.
@@ -224,7 +233,7 @@ func (s *State) writeSections(w io.Writer) error {
 		var err error
 		switch t.number { // tables of single stages lie between the others
 		case sectionAttempts:
-			err = s.writeTasks(w)
+			err = s.Work.writeTasks(w)
 		case sectionChains:
 			err = s.writeAudits(w)
 		}
@@ -238,9 +247,9 @@ func (s *State) writeSections(w io.Writer) error {
 	return nil
 }
 
-func (s *State) writeTasks(w io.Writer) error {
-	for id := task.StageID(1); id < s.Work.stages.Len(); id++ {
-		of := s.Work.tasks[id]
+func (s *taskTable) writeTasks(w io.Writer) error {
+	for id := range s.stages.From(1) {
+		of := s.tasks[id]
 		if err := errors.Join(writePacked(w, sectionTasks, id, &of.tasks, packTask), writeTable(w, sectionChunks, id, &of.chunks)); err != nil {
 			return err
 		}

@@ -56,24 +56,25 @@ func New() *State {
 		t.begin()
 	}
 	s.Work.attempts.grow()
+	_ = s.rebuild() // there is no job or chain that could fail to decode
 	return s
 }
 
-// connected is a state without records, whose parts know the others that they need.
+// connected returns a state whose parts know each other. It has no records, and rebuild must still make its indexes.
 func connected() *State {
 	s := &State{}
-	s.Members = newMembers(&s.cluster)
-	s.Sessions = newSessions(&s.cluster, &s.Registry)
+	s.Members = Members{cluster: &s.cluster}
+	s.Sessions = Sessions{cluster: &s.cluster, registry: &s.Registry}
 	s.Log = Log{cluster: &s.cluster}
-	s.Registry = newRegistry(&s.cluster, &s.Log, &s.Shares)
-	s.Shares = newShares(&s.cluster, &s.Log, &s.Registry, &s.Work)
+	s.Registry = Registry{cluster: &s.cluster, log: &s.Log, shares: &s.Shares}
+	s.Shares = Shares{cluster: &s.cluster, log: &s.Log, registry: &s.Registry, work: &s.Work}
 	s.Work = newWork(s)
 	s.Trust = newTrust(s)
 	s.Chains = newChains(s)
-	s.Boinc = newBoinc(&s.cluster, &s.Registry, &s.Work)
+	s.Boinc = Boinc{cluster: &s.cluster, registry: &s.Registry, work: &s.Work}
 	s.Epochs = Epochs{cluster: &s.cluster, log: &s.Log}
 	for _, t := range s.tables() {
-		t.follow(&s.copies)
+		t.Follow(&s.copies)
 	}
 	s.Work.attempts.Recycle()
 	return s
@@ -112,6 +113,11 @@ func (s *State) apply(c Command) Result {
 
 func refusal(e *protocol.Error) Answer { return Answer{Error: e} }
 
+// refuse returns the answer that rejects a command with a code and a message.
+func refuse(code protocol.Code, format string, args ...any) Answer {
+	return refusal(protocol.Refuse(code, format, args...))
+}
+
 // rebuild derives from the tables what is found by maps and sets.
 func (s *State) rebuild() error {
 	asking := s.cluster.Asking
@@ -127,4 +133,12 @@ func (s *State) rebuild() error {
 	}
 	s.Trust.rebuild()
 	return s.Chains.rebuild()
+}
+
+// extendTo appends zero values to a slice until it has an element with an index.
+func extendTo[K pages.Key, V any](list []V, i K) []V {
+	for K(len(list)) <= i {
+		list = append(list, *new(V))
+	}
+	return list
 }

@@ -1,7 +1,10 @@
 package state
 
 import (
+	"slices"
+
 	"github.com/sheafgrid/sheaf/task"
+	"github.com/sheafgrid/sheaf/task/charter"
 	"github.com/sheafgrid/sheaf/validation"
 )
 
@@ -16,7 +19,7 @@ type StopWaiting struct {
 }
 
 func (c *StopWaiting) apply(s *State) (_ Answer) {
-	if !s.Work.stages.Names(c.Stage) || s.Work.jobOf(c.Stage).State != JobRunning {
+	if !s.Work.stages.Names(c.Stage) || !s.Work.running(c.Stage) {
 		return
 	}
 	if s.Trust.fewerLeft(c.Stage) {
@@ -43,14 +46,16 @@ func (s *Trust) fewerLeft(stage task.StageID) bool {
 
 // refereeLeft finds the first task of a stage, from a number on, that waits for a referee that is not there.
 func (s *Trust) refereeLeft(stage task.StageID, from uint64) (uint64, bool) {
-	i, ok := s.work.Waiting(stage, from, validation.Settles)
-	for ok {
+	for {
+		i, ok := s.work.Waiting(stage, from, validation.Settles)
+		if !ok {
+			return 0, false
+		}
 		if _, more := s.nextReferee(stage, i); !more {
 			return i, true
 		}
-		i, ok = s.work.Waiting(stage, i+1, validation.Settles)
+		from = i + 1
 	}
-	return 0, false
 }
 
 const (
@@ -73,11 +78,7 @@ func (s *Trust) nobodyLeft(stage task.StageID, from uint64) (uint64, bool) {
 		if _, lead, votes := s.leader(stage, i); votes < 2 || lead == 0 && !s.undecidable(stage, i) {
 			continue
 		}
-		somebody := false
-		for _, host := range there {
-			somebody = somebody || s.work.MayHave(stage, i, host)
-		}
-		if !somebody {
+		if !slices.ContainsFunc(there, func(host task.HostID) bool { return s.work.MayHave(stage, i, host) }) {
 			return i, true
 		}
 	}
@@ -85,7 +86,7 @@ func (s *Trust) nobodyLeft(stage task.StageID, from uint64) (uint64, bool) {
 }
 
 // tieWait is how long after the deadlines somebody is waited for who decides.
-const tieWait task.Millis = 24 * 60 * 60 * 1000
+const tieWait task.Millis = charter.Day
 
 // undecidable reports whether nobody has come to decide a task for long.
 func (s *Trust) undecidable(stage task.StageID, i uint64) bool {
@@ -133,7 +134,7 @@ func (s *Trust) settleForLess(stage task.StageID, i uint64) {
 
 // Stuck finds a stage with tasks that wait for somebody who does not come. It looks at all that wait for a referee.
 func (s *Trust) Stuck() (task.StageID, bool) {
-	for stage, ok := s.NextDisputed(0); ok; stage, ok = s.NextDisputed(stage + 1) {
+	for stage := range s.work.disputed.From(0) {
 		if _, found := s.refereeLeft(stage, 0); found {
 			return stage, true
 		}

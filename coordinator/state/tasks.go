@@ -45,14 +45,18 @@ func (t *stageTables) in(chunk uint64) iter.Seq2[uint64, *Task] {
 // addStageTables creates the tables of all stages that have none yet.
 func (s *taskTable) addStageTables() {
 	for len(s.tasks) < int(s.stages.Len()) {
-		t := &stageTables{}
-		t.tasks.Follow(s.copies)
-		t.chunks.Follow(s.copies)
-		t.chunks.StartSmall() // it stays for good, and most stages have one chunk
-		t.audits.Follow(s.copies)
-		t.cases.Follow(s.copies)
-		s.tasks = append(s.tasks, t)
+		s.tasks = append(s.tasks, newStageTables(s.copies))
 	}
+}
+
+func newStageTables(copies *pages.Copies) *stageTables {
+	t := &stageTables{}
+	t.tasks.Follow(copies)
+	t.chunks.Follow(copies)
+	t.chunks.StartSmall() // it stays for good, and most stages have one chunk
+	t.audits.Follow(copies)
+	t.cases.Follow(copies)
+	return t
 }
 
 func (t *stageTables) freeze() *stageTables {
@@ -65,25 +69,16 @@ func (s *taskTable) addHost() { s.held = append(s.held, nil) }
 // taskAt returns the record of a task, which must have one. It is valid until the task is changed.
 func (s *taskTable) taskAt(stage task.StageID, i uint64) *Task { return s.tasks[stage].tasks.At(i) }
 
+// editTask returns the same record, to be changed. Work.changeTask also updates the indexes.
+func (s *taskTable) editTask(stage task.StageID, i uint64) *Task { return s.tasks[stage].tasks.Edit(i) }
+
 // chunkAt returns the record of a chunk, which must have one.
 func (s *taskTable) chunkAt(stage task.StageID, c uint64) *Chunk { return s.tasks[stage].chunks.At(c) }
-
-func (s *taskTable) task(stage task.StageID, i uint64) (*Task, bool) {
-	if !s.hasRecord(stage, i) {
-		return nil, false
-	}
-	return s.taskAt(stage, i), true
-}
 
 // hasRecord reports whether there is a record of a task: it was touched, and not sealed.
 func (s *taskTable) hasRecord(stage task.StageID, i uint64) bool {
 	tasks := &s.tasks[stage].tasks
 	return tasks.Has(i) && tasks.At(i).State != TaskGone
-}
-
-// sealed reports whether the record of a touched task has gone.
-func (s *taskTable) sealed(stage task.StageID, i uint64) bool {
-	return i < s.tasks[stage].tasks.Len() && !s.hasRecord(stage, i)
 }
 
 // taskReleased reports whether the result of a task that was touched is final.
@@ -107,7 +102,7 @@ func (s *taskTable) hasChunk(stage task.StageID, chunk uint64) bool {
 	return s.stages.Names(stage) && chunk < s.tasks[stage].chunks.Len()
 }
 
-// overflowed returns what there is beside a chunk that was released without its late tasks, or nil for any other.
+// overflowed returns the overflow record of a chunk that was released without its late tasks, or nil.
 func (s *taskTable) overflowed(stage task.StageID, c uint64) *Overflowed {
 	if place := s.chunkAt(stage, c).Overflow; place != 0 {
 		return s.overflow.At(place)

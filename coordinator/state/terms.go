@@ -1,6 +1,7 @@
 package state
 
 import (
+	"cmp"
 	"math/bits"
 
 	"github.com/sheafgrid/sheaf/protocol"
@@ -76,7 +77,10 @@ func (s *Shares) bill(number task.JobNumber) {
 	}
 	s.log.add(&a)
 	s.cluster.Promises.count(j)
-	s.ran(j, counted.Credit)
+	if j.State == JobDone && j.Terms.First != 0 { // count how long it ran after its first result, against the forecast
+		runs := s.RunsOf(counted.Credit)
+		runs.Add(uint64(j.Finished-j.Terms.First), runs.Forecast(nil))
+	}
 }
 
 // Counted is what the bill of a job goes by; of one that runs, so far and without its time.
@@ -125,10 +129,7 @@ func (s *Shares) Forecast(class charter.Class, now task.Millis) charter.Forecast
 		if j.Terms.Class != class || j.Terms.Known || j.Of != 0 {
 			continue
 		}
-		until := now
-		if j.Terms.Begun != 0 {
-			until = j.Terms.Begun
-		}
+		until := cmp.Or(j.Terms.Begun, now)
 		going = append(going, uint64(max(0, until-j.Submitted)))
 	}
 	return s.cluster.Waits[class].Forecast(going)
@@ -163,14 +164,6 @@ const runSizes = 12
 
 // runSize files a job by what it costs in credits.
 func runSize(credit uint64) int { return min(bits.Len64(credit)/4, runSizes-1) }
-
-// ran counts how long a job ran from its first result on, and holds what would have been forecast for it against that.
-func (s *Shares) ran(j *Job, credit uint64) {
-	if j.State == JobDone && j.Terms.First != 0 {
-		runs := &s.cluster.Runs[runSize(credit)]
-		runs.Add(uint64(j.Finished-j.Terms.First), runs.Forecast(nil))
-	}
-}
 
 // RunsOf is what is known of how long jobs run after their first result with which volunteers earn about so much
 // credit.

@@ -12,7 +12,7 @@ import (
 //
 // The moment of that update is part of the digest: it sets Cluster.Asking, which Shares.use reads.
 func (s *Work) changeTask(stage task.StageID, i uint64, change func(*Task)) {
-	t := s.tasks[stage].tasks.Edit(i)
+	t := s.editTask(stage, i)
 	change(t)
 	s.indexTask(stage, i, t)
 }
@@ -58,7 +58,7 @@ func (s *Work) failTask(stage task.StageID, i uint64, why FailReason) {
 
 // reopen takes back the verdict on an accepted task, with the credit for it. The task wants no attempt yet.
 func (s *Work) reopen(stage task.StageID, i uint64) {
-	t := s.tasks[stage].tasks.Edit(i)
+	t := s.editTask(stage, i)
 	if t.State != TaskAccepted {
 		return
 	}
@@ -102,7 +102,7 @@ func (s *Work) reject(slot uint32) {
 func (s *Work) void(slot uint32) {
 	a := s.attempts.Edit(slot)
 	a.State = AttemptVoid
-	t := s.tasks[a.Stage].tasks.Edit(uint64(a.Index))
+	t := s.editTask(a.task())
 	t.Reported--
 	if t.State == TaskLive { // the indexes ignore the results of other tasks
 		s.indexTask(a.Stage, uint64(a.Index), t)

@@ -20,7 +20,7 @@ const judgedAtOnce = 2
 // judgeResult does what follows from a result that was just recorded at a task.
 func (s *Trust) judgeResult(slot uint32, t *Task, nonce uint64) {
 	a := s.work.attempts.At(slot)
-	stage, i := a.Stage, uint64(a.Index)
+	stage, i := a.task()
 	s.sort(slot)
 	switch {
 	case s.HasBound(stage):
@@ -52,7 +52,7 @@ func (s *Trust) weighResults(stage task.StageID, i uint64) {
 
 // Verdicts are those that the leader sends through the log: on tasks of old jobs, so many at most.
 func (s *Trust) Verdicts(most int) (all []Verdict) {
-	for stage, ok := s.work.ripe.Next(0); ok; stage, ok = s.work.ripe.Next(stage + 1) {
+	for stage := range s.work.ripe.From(0) {
 		if s.work.jobOf(stage).Rules >= judgedAtOnce {
 			continue
 		}
@@ -109,7 +109,7 @@ func (s *Trust) judge(v Verdict) {
 		return
 	}
 	t := s.work.taskAt(v.Stage, v.Index)
-	if t.State != TaskLive || s.work.jobOf(v.Stage).State != JobRunning ||
+	if t.State != TaskLive || !s.work.running(v.Stage) ||
 		v.Winner != 0 && (s.work.proved(v.Stage) && s.provable(t) || s.unsorted(v.Stage, v.Index)) {
 		return // an examination has to say so
 	}

@@ -44,9 +44,6 @@ func (s *Members) Get(node task.NodeID) (*Member, bool) {
 	return s.table.At(i), true
 }
 
-// MayPublish reports whether a key may make projects and submit jobs.
-func (s *Registry) MayPublish(key task.Key) bool { return s.mayPublish(key) }
-
 // HostByKey finds a host.
 func (s *State) HostByKey(key task.Key) (task.HostID, *Host, bool) {
 	id, ok := s.Registry.hostOf[key]
@@ -82,8 +79,8 @@ func (s *State) ProjectByName(name string) (task.ProjectID, bool) {
 
 // Projects calls fn for each project, in the order of creation.
 func (s *State) Projects(fn func(task.ProjectID, *Project)) {
-	for i := task.ProjectID(1); i < s.Registry.projects.Len(); i++ {
-		fn(i, s.Registry.projects.At(i))
+	for i, p := range s.Registry.projects.From(1) {
+		fn(i, p)
 	}
 }
 
@@ -101,8 +98,8 @@ func (s *State) ProgramVersion(id task.VersionID) (*Version, *App) {
 
 // Versions calls fn for each app version, in the order of publishing.
 func (s *State) Versions(fn func(*Version)) {
-	for i := task.VersionID(1); i < s.Registry.versions.Len(); i++ {
-		fn(s.Registry.versions.At(i))
+	for _, v := range s.Registry.versions.From(1) {
+		fn(v)
 	}
 }
 
@@ -148,7 +145,12 @@ func (s *State) CurrentStage(n task.JobNumber) task.StageID { return s.Work.curr
 func (s *State) StageReleased(id task.StageID) bool { return s.Work.stageReleased(id) }
 
 // Task is the record of a task; there is none at or above the stage's cursor, and none of a sealed one.
-func (s *State) Task(stage task.StageID, i uint64) (*Task, bool) { return s.Work.task(stage, i) }
+func (s *State) Task(stage task.StageID, i uint64) (*Task, bool) {
+	if !s.Work.hasRecord(stage, i) {
+		return nil, false
+	}
+	return s.Work.taskAt(stage, i), true
+}
 
 // TaskReleased reports whether the result of a task is final.
 func (s *State) TaskReleased(stage task.StageID, i uint64) bool {
@@ -196,7 +198,7 @@ func (s *State) Attempt(id task.AttemptID) (*Attempt, bool) {
 
 // Attempts calls fn for each attempt at a task, the latest first.
 func (s *State) Attempts(stage task.StageID, i uint64, fn func(task.AttemptID, *Attempt)) {
-	t, ok := s.Work.task(stage, i)
+	t, ok := s.Task(stage, i)
 	if !ok {
 		return
 	}
@@ -247,11 +249,11 @@ func (s *State) DragsOn(stage task.StageID, chunk uint64) bool {
 
 // NextSealable finds a chunk of whose records some may go, from a chunk of a stage on.
 func (s *State) NextSealable(from task.StageID, after uint64) (stage task.StageID, chunk uint64, ok bool) {
-	for id, more := s.Work.sealable.Next(from); more; id, more = s.Work.sealable.Next(id + 1) {
+	for id := range s.Work.sealable.From(from) {
 		if id != from {
 			after = 0
 		}
-		if chunk, ok = s.Work.index[id].sealable.Next(after); ok {
+		if chunk, ok := s.Work.index[id].sealable.Next(after); ok {
 			return id, chunk, true
 		}
 	}

@@ -35,16 +35,15 @@ func (s *Trust) void(c *Void) {
 		}
 		slot := s.lives.At(life).Last
 		s.unlink(slot)
-		s.over.Put(life, s.lives.At(life).Last != 0)
 		s.voidVote(slot)
 	}
 }
 
 func (s *Trust) voidVote(slot uint32) {
 	a := s.work.attempts.At(slot)
-	stage, i := a.Stage, uint64(a.Index)
+	stage, i := a.task()
 	x, t := s.auditAt(stage, i), s.work.taskAt(stage, i)
-	if x.Settled || t.State == TaskFailed || a.State != AttemptReported && a.State != AttemptValid || s.work.taskReleased(stage, i) || s.work.jobOf(stage).State != JobRunning {
+	if x.Settled || t.State == TaskFailed || a.State != AttemptReported && a.State != AttemptValid || s.work.taskReleased(stage, i) || !s.work.running(stage) {
 		return
 	}
 	s.work.reopen(stage, i)
@@ -64,7 +63,7 @@ func (s *Trust) voidVote(slot uint32) {
 	case y.First == 0:
 		y.restart(Audit{})
 	case votes > 0:
-		others := s.registry.versions.At(s.work.versionOf(stage)).Fleet.hosts() - 1 // in a small fleet nobody else may be left to ask
+		others := s.work.programOf(stage).Fleet.hosts() - 1 // in a small fleet nobody else may be left to ask
 		y.Rate, y.Need = validation.Always, max(y.Need, uint8(min(uint64(votes)+1, max(others, 2))))
 	}
 	s.judgeVotes(stage, i)
@@ -73,11 +72,10 @@ func (s *Trust) voidVote(slot uint32) {
 // checkedFirst reports whether anybody has checked the first vote in force at a task, and whether who did so first
 // agrees with it.
 func (s *Trust) checkedFirst(stage task.StageID, i uint64) (checked, agreed bool) {
-	t, x := s.work.taskAt(stage, i), s.auditAt(stage, i)
-	first, spread := s.vote(x.First), s.work.SpreadOf(stage)
-	for slot, a := range s.work.attempts.of(t) {
-		if slot != x.First && s.votes.Of(slot).Life != 0 && a.State.hasResult() {
-			checked, agreed = true, first.Agrees(s.vote(slot), spread) // the last one met is who checked it first
+	first := s.auditAt(stage, i).First
+	for slot, a := range s.work.attemptsAt(stage, i) {
+		if slot != first && s.votes.Of(slot).Life != 0 && a.hasResult() {
+			checked, agreed = true, s.agree(first, slot) // the last one met is who checked it first
 		}
 	}
 	return checked, agreed
@@ -96,10 +94,9 @@ func (s *Trust) foundFirst(stage task.StageID, i uint64) {
 // out to be. So it becomes known how many wrong results their hosts had returned.
 func (s *Trust) resolve(stage task.StageID, i uint64) {
 	t := s.work.taskAt(stage, i)
-	truth, spread := s.vote(t.Accepted), s.work.SpreadOf(stage)
 	for slot, a := range s.work.attempts.of(t) {
 		if v := s.votes.Of(slot); a.State == AttemptVoid && v.First {
-			wrong := !truth.Agrees(s.vote(slot), spread)
+			wrong := !s.agree(t.Accepted, slot)
 			if !v.Resolved {
 				s.votes.Edit(slot).Resolved = true
 				c := s.caseOf(stage, v.Life)

@@ -12,8 +12,8 @@ import (
 // weigh takes a result at a task of a stage with a bound.
 func (s *Trust) weigh(slot uint32, nonce uint64) {
 	a := s.work.attempts.At(slot)
-	stage, i := a.Stage, uint64(a.Index)
-	if s.registry.hosts.At(a.Host).Referee != 0 {
+	stage, i := a.task()
+	if s.registry.isReferee(a.Host) {
 		if s.auditAt(stage, i).Settled || s.work.taskAt(stage, i).State == TaskFailed {
 			s.judgeVotes(stage, i)
 		} else {
@@ -46,7 +46,7 @@ func (s *Trust) draw(slot uint32, stratum uint8) {
 	if x.Lot < x.Rate {
 		x.Need += b.Steering.Depth[stratum]
 	}
-	s.editAudit(a.Stage, uint64(a.Index)).restart(x)
+	s.editAudit(a.task()).restart(x)
 	b.Steering.Window.Count(stratum)
 	s.registry.countFirst(s.work.versionOf(a.Stage))
 }
@@ -72,7 +72,7 @@ func (s *Trust) judgeVotes(stage task.StageID, i uint64) {
 	case s.lives.At(s.votes.Of(x.First).Life).State == LifeOver:
 		return // it is void, and the task is looked at again when it goes
 	}
-	votes, agree := s.votesAt(stage, t, x)
+	votes, agree := s.votesAt(t, x.First)
 	switch {
 	case !agree:
 		s.dispute(stage, i)
@@ -108,7 +108,7 @@ const mostTries = task.MaxAttempts
 func (s *Trust) exhausted(stage task.StageID, t *Task) bool {
 	tries := 0
 	for _, a := range s.work.attempts.of(t) {
-		if a.State != AttemptVoid && a.State != AttemptWrong && !a.Excused() && s.registry.hosts.At(a.Host).Referee == 0 {
+		if a.State != AttemptVoid && a.State != AttemptWrong && !a.Excused() && !s.registry.isReferee(a.Host) {
 			tries++
 		}
 	}

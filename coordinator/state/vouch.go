@@ -23,11 +23,11 @@ func (c *Vouch) apply(s *State) Answer { return s.Registry.vouch(c) }
 func (s *Registry) vouch(c *Vouch) Answer {
 	from, ok := s.accountOf[c.Request.Key]
 	if !ok {
-		return refusal(protocol.Refuse(protocol.CodeUnknownKey, "account %s is not known here", c.Request.Key))
+		return refuse(protocol.CodeUnknownKey, "account %s is not known here", c.Request.Key)
 	}
 	id, ok := s.accountOf[c.Account]
 	if !ok {
-		return refusal(protocol.Refuse(protocol.CodeNotFound, "account %s is not known here; it is once it has a project or a machine", c.Account))
+		return refuse(protocol.CodeNotFound, "account %s is not known here; it is once it has a project or a machine", c.Account)
 	}
 	if why := s.AccountBanned(c.Request.Key, s.cluster.Now); why != nil {
 		return refusal(why)
@@ -36,19 +36,19 @@ func (s *Registry) vouch(c *Vouch) Answer {
 	policy := &s.cluster.Policy
 	switch a := s.accounts.At(from); {
 	case from == id:
-		return refusal(protocol.Refuse(protocol.CodeInvalid, "an account cannot vouch for itself"))
+		return refuse(protocol.CodeInvalid, "an account cannot vouch for itself")
 	case s.vouchedFor(id) || slices.Contains(s.accounts.At(id).Vouchers, from):
 		return Answer{Existed: true}
 	case !operator && !s.vouchedFor(from):
-		return refusal(protocol.Refuse(protocol.CodeNotAllowed, "nobody has vouched for account %s itself, so it can vouch for nobody", a.Key))
-	case !operator && s.vouchedLately(a) >= int(policy.Vouches):
-		return refusal(protocol.Refuse(protocol.CodeNotAllowed, "an account may vouch for %d others in %d days; the operator can vouch for more", policy.Vouches, quarter/charter.Day))
+		return refuse(protocol.CodeNotAllowed, "nobody has vouched for account %s itself, so it can vouch for nobody", a.Key)
+	case !operator && len(s.recentVouches(a)) >= int(policy.Vouches):
+		return refuse(protocol.CodeNotAllowed, "an account may vouch for %d others in %d days; the operator can vouch for more", policy.Vouches, quarter/charter.Day)
 	}
 	if operator {
 		s.accounts.Edit(id).Known = true
 	} else {
 		a := s.accounts.Edit(from)
-		a.Vouched = append(slices.DeleteFunc(slices.Clone(a.Vouched), s.longAgo), s.cluster.Now)
+		a.Vouched = append(s.recentVouches(a), s.cluster.Now)
 		b := s.accounts.Edit(id)
 		b.Vouchers = append(slices.Clone(b.Vouchers), from)
 		b.Known = len(b.Vouchers) >= int(policy.Vouchers)
@@ -64,19 +64,12 @@ func (s *Registry) vouch(c *Vouch) Answer {
 	return Answer{}
 }
 
-func (s *Registry) longAgo(at task.Millis) bool { return at <= s.cluster.Now-quarter }
-
-func (s *Registry) vouchedLately(a *Account) (n int) {
-	for _, at := range a.Vouched {
-		if !s.longAgo(at) {
-			n++
-		}
-	}
-	return n
+// recentVouches returns a new list of the times at which an account vouched for others in the last quarter.
+func (s *Registry) recentVouches(a *Account) []task.Millis {
+	return slices.DeleteFunc(slices.Clone(a.Vouched), func(at task.Millis) bool { return at <= s.cluster.Now-quarter })
 }
 
-// vouchedFor reports whether somebody vouched for an account: the operator, who did so too for those whom he lets
-// publish, or enough others.
+// vouchedFor reports whether an operator or enough other accounts vouched for an account, or it is a listed publisher.
 func (s *Registry) vouchedFor(id task.AccountID) bool {
 	a := s.accounts.At(id)
 	return a.Known || s.admitted(a.Key)

@@ -33,10 +33,7 @@ type Work struct {
 
 func newWork(s *State) Work {
 	jobs := jobTable{cluster: &s.cluster, numbers: map[task.JobID]task.JobNumber{}, specs: []*task.JobSpec{nil}}
-	tasks := taskTable{
-		jobTable: jobs, copies: &s.copies, tasks: []*stageTables{nil}, attempts: Attempts{cluster: &s.cluster},
-		index: []stageIndex{{}}, held: [][]uint32{nil},
-	}
+	tasks := taskTable{jobTable: jobs, copies: &s.copies, tasks: []*stageTables{nil}, attempts: Attempts{cluster: &s.cluster}}
 	return Work{taskTable: tasks, log: &s.Log, registry: &s.Registry, shares: &s.Shares, trust: &s.Trust}
 }
 
@@ -52,36 +49,34 @@ func (s *Work) advanced(job task.JobNumber) {
 	s.trust.jobAdvanced(job)
 }
 
-// indexTask files a task under what is to be done with it. It is called when anything about the task has changed, be it
-// which of its attempts are out.
+// indexTask updates the indexes after a task or its open attempts have changed.
 func (s *Work) indexTask(stage task.StageID, i uint64, t *Task) {
-	x, number := &s.index[stage], s.stages.At(stage).Job
-	before, disputes := x.ripe.Len(), x.disputes
+	x, running := &s.index[stage], s.running(stage)
 	x.note(i, t)
-	if (before > 0) != (x.ripe.Len() > 0) {
-		s.ripe.Put(stage, before == 0 && s.jobs.At(number).State == JobRunning)
-	}
-	if (disputes > 0) != (x.disputes > 0) {
-		s.disputed.Put(stage, disputes == 0 && s.jobs.At(number).State == JobRunning)
-	}
-	s.touch(number)
+	s.ripe.Put(stage, running && x.ripe.Len() > 0)
+	s.disputed.Put(stage, running && x.disputes > 0)
+	s.touch(s.stages.At(stage).Job)
 }
 
-// indexStage files a stage under what is to be done with it.
+// indexStage updates the sets of stages for which something is due.
 func (s *Work) indexStage(stage task.StageID) {
 	x, st := &s.index[stage], s.stages.At(stage)
-	j := s.jobs.At(st.Job)
-	running := j.State == JobRunning
+	running := s.running(stage)
 	s.ripe.Put(stage, running && x.ripe.Len() > 0)
 	s.disputed.Put(stage, running && x.disputes > 0)
 	s.ready.Put(stage, running && x.ready.Len() > 0)
 	s.searching.Put(stage, running && st.Unsearched > 0)
 	s.sealable.Put(stage, x.sealable.Len() > 0)
-	s.last.Put(stage, running && stage == j.Stages[len(j.Stages)-1] && s.stageReleased(stage) && s.specs[st.Job].Count(st.Level+1) > 0 && !s.spoiled(st.Job))
+	s.last.Put(stage, s.mayOpenAbove(stage))
 }
 
-// spoiled reports whether a job is not worth its reduction: every task of it counts, and one has failed.
-func (s *Work) spoiled(job task.JobNumber) bool { return s.jobs.At(job).Whole && s.failedInPart(job) }
+// mayOpenAbove reports whether the level above a stage is due. A job of which every task counts (Job.Whole) is not
+// reduced if a task has failed.
+func (s *Work) mayOpenAbove(stage task.StageID) bool {
+	st := s.stages.At(stage)
+	return s.stageReleased(stage) && s.running(stage) && stage == s.current(st.Job) && s.specs[st.Job].Count(st.Level+1) > 0 &&
+		!(s.jobOf(stage).Whole && s.failedInPart(st.Job))
+}
 
 func (s *Work) rebuild() error {
 	s.held = make([][]uint32, s.registry.hosts.Len())
@@ -156,9 +151,10 @@ type SubmitJob struct {
 }
 
 func (c *SubmitJob) apply(s *State) Answer {
-	project, refuse := s.Registry.ownProject(c.Request.Key, c.Project)
-	if refuse = cmp.Or(refuse, refuseKeep(c.Keep)); refuse != nil {
-		return refusal(refuse)
+	project, why := s.Registry.ownProject(c.Request.Key, c.Project)
+	why = cmp.Or(why, refuseKeep(c.Keep))
+	if why != nil {
+		return refusal(why)
 	}
 	spec, err := protocol.DecodeSpec(c.Spec)
 	if err != nil {
@@ -166,58 +162,59 @@ func (c *SubmitJob) apply(s *State) Answer {
 	}
 	id := task.NewJobID(c.Request.Key, c.Request.Session, c.Request.Number)
 	if s.Chains.exists(id) {
-		return refusal(protocol.Refuse(protocol.CodeConflict, "job %s exists", id))
+		return refuse(protocol.CodeConflict, "job %s exists", id)
 	}
 	if first, ok := s.Work.numbers[spec.Continues]; !spec.Continues.IsZero() && (!ok || s.Work.jobs.At(first).Project != project) {
-		return refusal(protocol.Refuse(protocol.CodeNotFound, "project %q has no job %s that this one could continue", c.Project, spec.Continues))
+		return refuse(protocol.CodeNotFound, "project %q has no job %s that this one could continue", c.Project, spec.Continues)
 	}
-	job, refuse := s.Work.newJob(id, s.Registry.accountOf[c.Request.Key], project, spec)
-	if refuse != nil {
-		return refusal(refuse)
+	job, why := s.Work.newJob(id, s.Registry.accountOf[c.Request.Key], project, spec)
+	if why != nil {
+		return refusal(why)
 	}
 	job.Spec, job.Retention.Keep = c.Spec, c.Keep
 	switch {
 	case c.Within < 0 || c.Within > MaxWithin:
-		return refusal(protocol.Refuse(protocol.CodeInvalid, "the job asks for %d days in which it is to be done; at most 366 can be agreed on", c.Within/charter.Day))
+		return refuse(protocol.CodeInvalid, "the job asks for %d days in which it is to be done; at most 366 can be agreed on", c.Within/charter.Day)
 	case c.Within > 0 && spec.Slack >= c.Within:
-		return refusal(protocol.Refuse(protocol.CodeInvalid, "the job may wait %d minutes for cleaner power, its slack, and is to be done within %d; give it less slack, or more time", spec.Slack/60_000, c.Within/60_000))
+		return refuse(protocol.CodeInvalid, "the job may wait %d minutes for cleaner power, its slack, and is to be done within %d; give it less slack, or more time", spec.Slack/60_000, c.Within/60_000)
 	}
 	job.Terms = s.Shares.agree(&job, spec, c)
 	s.Work.addJob(job, spec, spec.Split.Index())
 	return Answer{Job: job.ID}
 }
 
-// newJob is the record of a job, but for its Spec. It refuses one whose programs the project has not published.
-func (s *Work) newJob(id task.JobID, account task.AccountID, project task.ProjectID, spec *task.JobSpec) (job Job, refuse *protocol.Error) {
+// newJob returns a record for addJob, without its Spec. It rejects a job whose programs the project has not published.
+func (s *Work) newJob(id task.JobID, account task.AccountID, project task.ProjectID, spec *task.JobSpec) (job Job, why *protocol.Error) {
 	version := func(program task.Digest, meter uint16, what string) task.VersionID {
 		v, ok := s.registry.versionOf[versionKey{project, program, meter}]
-		if !ok && refuse == nil {
-			refuse = protocol.Refuse(protocol.CodeNotFound, "the program %s%s is not published in project %q; publish it first", program.Short(), what, s.registry.projects.At(project).Name)
+		if !ok && why == nil {
+			why = protocol.Refuse(protocol.CodeNotFound, "the program %s%s is not published in project %q; publish it first", program.Short(), what, s.registry.projects.At(project).Name)
 		}
 		return v
 	}
-	job = Job{ID: id, Account: account, Project: project, Map: version(spec.Program, spec.Meter, ""), State: JobRunning, Submitted: s.cluster.Now, LeaptAtStart: s.cluster.Leapt}
+	job = Job{ID: id, Account: account, Project: project, Map: version(spec.Program, spec.Meter, "")}
 	if spec.Reduce != nil {
 		job.Reduce = version(spec.Reduce.Program, spec.Reduce.Meter, " of the reduction")
 	}
 	if program, meter := spec.Examiner(); !program.IsZero() {
 		job.Examiner = version(program, meter, " that checks the results")
 	}
-	return job, refuse
+	return job, why
 }
 
 // addJob begins a job.
 func (s *Work) addJob(job Job, spec *task.JobSpec, index task.Digest) task.JobNumber {
-	job.Rules = s.cluster.Version
+	job.State, job.Submitted, job.LeaptAtStart, job.Rules = JobRunning, s.cluster.Now, s.cluster.Leapt, s.cluster.Version
 	number := s.jobs.Append(job)
 	s.numbers[job.ID] = number
 	s.specs = append(s.specs, spec)
 	s.active = append(s.active, number)
-	s.addStage(number, 0, spec, index)
+	s.addStage(number, 0, index)
 	return number
 }
 
-func (s *Work) addStage(number task.JobNumber, level uint8, spec *task.JobSpec, index task.Digest) {
+func (s *Work) addStage(number task.JobNumber, level uint8, index task.Digest) {
+	spec := s.specs[number]
 	id := s.stages.Append(Stage{Job: number, Level: level, Count: spec.Count(level), Index: index})
 	if spec.CheckOf(level).Bound > 0 {
 		s.stages.Edit(id).Bound = s.trust.addBound(id, spec.Count(level))
@@ -228,7 +225,7 @@ func (s *Work) addStage(number task.JobNumber, level uint8, spec *task.JobSpec, 
 	s.addStageTables()
 	s.index = append(s.index, stageIndex{})
 	j := s.jobs.Edit(number)
-	j.Stages = append(append([]task.StageID(nil), j.Stages...), id)
+	j.Stages = append(slices.Clone(j.Stages), id)
 	for _, below := range j.Stages {
 		s.indexStage(below)
 	}
@@ -245,18 +242,10 @@ type OpenStage struct {
 
 // apply begins the next level of a reduction. It does nothing unless the level below is released and this one is next.
 func (c *OpenStage) apply(s *State) (_ Answer) {
-	if !s.Work.jobs.Names(c.Job) {
-		return
+	w := &s.Work
+	if w.jobs.Names(c.Job) && int(c.Level) == len(w.jobs.At(c.Job).Stages) && w.mayOpenAbove(w.current(c.Job)) {
+		w.addStage(c.Job, c.Level, c.Index)
 	}
-	j := s.Work.jobs.At(c.Job)
-	spec := s.Work.specs[c.Job]
-	if j.State != JobRunning || int(c.Level) != len(j.Stages) || spec.Count(c.Level) == 0 || s.Work.spoiled(c.Job) {
-		return
-	}
-	if !s.Work.stageReleased(j.Stages[len(j.Stages)-1]) {
-		return
-	}
-	s.Work.addStage(c.Job, c.Level, spec, c.Index)
 	return
 }
 
@@ -285,11 +274,11 @@ func (s *State) cancel(id task.JobID, by task.Key, reason string) Answer {
 	operator := reason != ""
 	switch {
 	case !s.Chains.exists(id):
-		return refusal(protocol.Refuse(protocol.CodeNotFound, "there is no job %s", id))
+		return refuse(protocol.CodeNotFound, "there is no job %s", id)
 	case !operator && s.Account(h.Account).Key != by:
-		return refusal(protocol.Refuse(protocol.CodeNotAllowed, "job %s belongs to another account", id))
+		return refuse(protocol.CodeNotAllowed, "job %s belongs to another account", id)
 	case s.Work.jobs.At(h.Job).Of != 0 && (!operator || h.State == JobRunning):
-		return refusal(protocol.Refuse(protocol.CodeNotAllowed, "job %s checks results of another one, and ends by itself", id))
+		return refuse(protocol.CodeNotAllowed, "job %s checks results of another one, and ends by itself", id)
 	case h.State != JobRunning:
 		return Answer{Job: id, Existed: true}
 	case operator:
@@ -327,8 +316,8 @@ func (s *Work) stopJob(number task.JobNumber) {
 func (s *Work) endJob(number task.JobNumber, end JobState) {
 	j := s.jobs.Edit(number)
 	j.State, j.Finished, j.LeaptAtEnd = end, s.cluster.Now, s.cluster.Leapt
-	if of := s.stages.At(j.Of).Job; j.Of != 0 && s.jobs.At(of).State == JobRunning {
-		s.jobs.Edit(of).Terms.Checks += uint64(j.Credit)
+	if j.Of != 0 && s.running(j.Of) {
+		s.editJobOf(j.Of).Terms.Checks += uint64(j.Credit)
 	}
 	if k, ok := slices.BinarySearch(s.active, number); ok {
 		s.active = slices.Delete(s.active, k, k+1)
