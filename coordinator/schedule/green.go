@@ -57,9 +57,9 @@ type green struct {
 
 // slot is half an hour of a place.
 type slot struct {
-	step, place int
-	grams       uint16
-	free        uint64 // credits that hosts can compute in it
+	step  int
+	grams uint16
+	free  uint64 // credits that hosts can compute in it
 }
 
 // add has a new job wait for the next plan, if it may.
@@ -81,15 +81,14 @@ func (o *Overlay) replan(p *Power) {
 	}
 	g.power, g.least, g.opens = p, 0, nil
 	g.patient = slices.DeleteFunc(g.patient, func(j *job) bool { return !j.Running || j.Due == 0 })
+	g.survey()
 	if len(g.patient) == 0 {
-		g.survey()
 		return
 	}
 	limits, worst := []int32{anyPower}, int32(0)
 	if p != nil {
 		limits, worst = o.limits()
 	}
-	g.survey()
 	for _, j := range g.patient {
 		j.limit, j.least = limits[o.aim(j, len(limits))], g.least
 		if p != nil && j.Results == 0 && p.Now >= j.Asked+(j.Due-j.Asked)/2 {
@@ -159,7 +158,8 @@ func (o *Overlay) limits() (limits []int32, worst int32) {
 	limits = make([]int32, len(needs))
 	for aim, need := range needs {
 		last := int32(0)
-		if limits[aim], last = fill(slots, aim, need); last != anyPower {
+		limits[aim], last = fill(slots, aim, need)
+		if last != anyPower {
 			worst = max(worst, last)
 		}
 	}
@@ -178,7 +178,7 @@ func (p *Power) slots() (all []slot, steps int) {
 		}
 		for i := range p.Places {
 			if at := &p.Places[i]; step < len(at.Grams) {
-				all = append(all, slot{step, i, at.Grams[step], uint64(at.Cores[step]) * p.Speed * (length / 1000) / 3600})
+				all = append(all, slot{step, at.Grams[step], uint64(at.Cores[step]) * p.Speed * (length / 1000) / 3600})
 			}
 		}
 	}
@@ -199,7 +199,8 @@ func fill(slots []slot, before int, need uint64) (now, last int32) {
 		took := min(need, s.free)
 		s.free -= took
 		need -= took
-		if last = int32(s.grams); s.step == 0 {
+		last = int32(s.grams)
+		if s.step == 0 {
 			now = last
 		}
 	}

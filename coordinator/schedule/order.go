@@ -49,7 +49,8 @@ func (o *order[T]) file(x *item[T], in bool, need, served uint64) {
 			}
 			return
 		}
-		if heap.Remove(e, x.place); len(e.items) == 0 {
+		heap.Remove(e, x.place)
+		if len(e.items) == 0 {
 			o.needs = slices.Delete(o.needs, k, k+1)
 		}
 	}

@@ -1,6 +1,7 @@
 package schedule
 
 import (
+	"cmp"
 	"math"
 	"slices"
 
@@ -65,10 +66,7 @@ var nothing = &picked{}
 
 // of is what is known of a task, to be read.
 func (x *stagePicks) of(i uint64) *picked {
-	if t := x.tasks[i]; t != nil {
-		return t
-	}
-	return nothing
+	return cmp.Or(x.tasks[i], nothing)
 }
 
 // tidy forgets a task of which nothing is known any more.
@@ -105,16 +103,14 @@ func NewOverlay() *Overlay {
 
 // of are the picks of a stage.
 func (o *Overlay) of(stage task.StageID) *stagePicks {
-	if p := o.stages[stage]; p != nil {
-		return p
-	}
-	return noPicks
+	return cmp.Or(o.stages[stage], noPicks)
 }
 
 func (o *Overlay) add(p Pick, j *job, h *Host) {
 	x := j.picked
 	if x == noPicks {
-		if x = o.spare; x == nil {
+		x = o.spare
+		if x == nil {
 			x = &stagePicks{tasks: map[uint64]*picked{}}
 		}
 		x.job, o.spare = j, nil
@@ -163,7 +159,8 @@ func (o *Overlay) Settle(picks []Pick, applied bool, h Host) {
 			continue
 		}
 		j := x.job
-		if o.hosts[h.ID] -= n; o.hosts[h.ID] <= 0 {
+		o.hosts[h.ID] -= n
+		if o.hosts[h.ID] <= 0 {
 			delete(o.hosts, h.ID)
 		}
 		if x.pending == 0 {

@@ -199,7 +199,8 @@ func (c *contact) preferred(n int) (picks []Pick) {
 	c.host.AllowAll = false
 	for i := range c.host.Prefer {
 		p := &c.host.Prefer[i]
-		if c.allowed = c.groupsOf(p, all); len(c.allowed) > 0 {
+		c.allowed = c.groupsOf(p, all)
+		if len(c.allowed) > 0 {
 			picks = c.take(picks, len(picks)+p.Of(n-len(picks)))
 		}
 	}
@@ -268,7 +269,8 @@ func (c *contact) leavesAbroad(j *job, i uint64, given *picked) bool {
 	}
 	if i < j.Cursor {
 		has, elsewhere := c.view.Lands(j.Stage, i, country)
-		if here = here || has; elsewhere {
+		here = here || has
+		if elsewhere {
 			return false
 		}
 	}

@@ -131,7 +131,10 @@ func (o *Overlay) look(v View, n task.JobNumber) {
 func (o *Overlay) file(j *job) {
 	o.charge(j)
 	o.countWaiting(j)
-	q := j.belongs()
+	q := j.gives()
+	if j.aside {
+		q = nowhere
+	}
 	if j.queue != q {
 		j.leave()
 	}
@@ -177,14 +180,6 @@ func (o *Overlay) fileProject(p *project) {
 	}
 }
 
-// belongs is the queue in which a job has its place.
-func (j *job) belongs() int {
-	if j.aside {
-		return nowhere
-	}
-	return j.gives()
-}
-
 // gives is the queue for what the job has to give, be it to this host or others.
 func (j *job) gives() int {
 	rest := j.next() < j.Count
@@ -202,14 +197,14 @@ func (j *job) gives() int {
 // next is the first task that was neither begun nor picked.
 func (j *job) next() uint64 { return max(j.Cursor, j.picked.cursor) }
 
-// before reports whether it is j's turn before k's, which may be nil: that of the project whose turn it is; in it that
-// of the job with fewer attempts out, then of the older job.
+// before reports whether job j comes before job k. Their projects' shares decide. Within a project, a job that prefers
+// the host's region comes first, then the job with fewer attempts out, then the older job.
 func (o *Overlay) before(j, k *job) bool {
-	if k != nil && j.project == k.project && j.group.here() != k.group.here() {
+	switch {
+	case j.project != k.project:
+		return o.shares.before(j.project, k.project)
+	case j.group.here() != k.group.here():
 		return j.group.here()
 	}
-	if k == nil || j.project == k.project {
-		return k == nil || j.place.turn.before(k.place.turn)
-	}
-	return o.shares.before(j.project, k.project)
+	return j.place.turn.before(k.place.turn)
 }

@@ -1,9 +1,9 @@
 package schedule
 
 import (
+	"cmp"
+	"fmt"
 	"slices"
-	"strconv"
-	"strings"
 
 	"github.com/sheafgrid/sheaf/task"
 	"github.com/sheafgrid/sheaf/task/charter"
@@ -53,15 +53,8 @@ func (o *Overlay) areaFor(p *project, f *JobFacts) *area {
 	} else if meter == 0 {
 		return nil
 	}
-	var key strings.Builder
-	key.WriteString(strconv.Itoa(int(meter)) + strconv.FormatBool(f.multiplies()))
-	for _, list := range [][]task.Region{regions.Require, regions.Prefer} {
-		for _, r := range list {
-			key.WriteString(string(r) + " ")
-		}
-		key.WriteByte('|')
-	}
-	h := o.areas[key.String()]
+	key := fmt.Sprintf("%d %t %q %q", meter, f.multiplies(), regions.Require, regions.Prefer)
+	h := o.areas[key]
 	if h != nil && p.stands(h) {
 		return h
 	}
@@ -69,7 +62,7 @@ func (o *Overlay) areaFor(p *project, f *JobFacts) *area {
 		return nil
 	}
 	if h == nil {
-		h = &area{key: key.String(), regions: regions, meter: meter, multiplies: f.multiplies()}
+		h = &area{key: key, regions: regions, meter: meter, multiplies: f.multiplies()}
 		if len(o.areas) >= maxAreas || slices.ContainsFunc(h.regionsOf(), func(r task.Region) bool { return len(o.in[r]) >= maxPerRegion }) {
 			return nil
 		}
@@ -96,10 +89,7 @@ func (h *area) regionsOf() []task.Region {
 
 // areaOf is the area in which a group stands.
 func (o *Overlay) areaOf(g *group) *area {
-	if g.kind.area == nil {
-		return &o.anywhere
-	}
-	return g.kind.area
+	return cmp.Or(g.kind.area, &o.anywhere)
 }
 
 // here reports whether the jobs of a group prefer the region of the host that asks.

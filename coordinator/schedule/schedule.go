@@ -14,6 +14,7 @@
 package schedule
 
 import (
+	"cmp"
 	"math"
 	"slices"
 
@@ -85,10 +86,7 @@ func (c *contact) why(got, want, room int) task.Reason {
 func begin(v View, o *Overlay, h Host, rnd func(n uint64) uint64) *contact {
 	o.catchUp(v)
 	o.contacts++
-	c := &contact{view: v, overlay: o, host: h, memory: h.Memory, rnd: rnd, reason: task.ReasonNoJobs}
-	if h.Memory == 0 {
-		c.memory = math.MaxUint64
-	}
+	c := &contact{view: v, overlay: o, host: h, memory: cmp.Or(h.Memory, math.MaxUint64), rnd: rnd, reason: task.ReasonNoJobs}
 	if h.Referee == 0 {
 		c.abroad = o.latest.meet(h.Region.Country(), h.Now)
 		c.keptFree = h.AllowAll && o.shares.keeps(h.ID)
@@ -122,7 +120,6 @@ type contact struct {
 func (c *contact) findAllowed() {
 	o := c.overlay
 	running := 0
-	c.allowed = nil
 	for _, name := range c.host.Allow {
 		if c.host.AllowAll {
 			break
@@ -211,7 +208,8 @@ func (c *contact) take(picks []Pick, n int) []Pick {
 	run := 0 // further tasks that it may give in a row
 	for len(picks) < n && (!c.onlyShort || c.wasted < maxWasted) {
 		if run == 0 || j.gives() == nowhere {
-			if j = c.next(); j == nil {
+			j = c.next()
+			if j == nil {
 				break
 			}
 			run = max(1, n/runs)
@@ -260,7 +258,8 @@ func (c *contact) take(picks []Pick, n int) []Pick {
 		}
 		j.project.helpers.add(c.host.Account)
 		j.fastest.meet(&c.host, stillHelps)
-		if j.visit.room--; c.host.Rank == Untried {
+		j.visit.room--
+		if c.host.Rank == Untried {
 			c.host.Rank = Second
 		}
 		if picks == nil {
@@ -279,7 +278,8 @@ func (c *contact) next() *job {
 	case c.wasted < maxWasted/2:
 		w = c.first(waiting)
 	case c.wasted < maxWasted:
-		if w = c.any(waiting); w != nil {
+		w = c.any(waiting)
+		if w != nil {
 			return w
 		}
 	}
@@ -301,23 +301,15 @@ func (c *contact) first(q int) *job {
 			}
 		}
 	}
-	if len(c.allowed) > 0 {
-		g = c.firstNamed(g, q)
-	}
-	if g == nil {
-		return nil
-	}
-	return c.firstOf(g, q)
-}
-
-// firstNamed is the group whose turn it is: g, or one that the host allows by name.
-func (c *contact) firstNamed(g *group, q int) *group {
 	for _, k := range c.allowed {
 		if c.has(k, q) && (g == nil || c.before(k, g, q)) {
 			g = k
 		}
 	}
-	return g
+	if g == nil {
+		return nil
+	}
+	return c.firstOf(g, q)
 }
 
 // has reports whether a group that the host allows by name has a job for it.
@@ -332,10 +324,7 @@ func (c *contact) firstOf(g *group, q int) *job { return g.queues[q].jobs.next(c
 // jobs, those first that prefer the host's region.
 func (c *contact) before(g, k *group, q int) bool {
 	if g.project == k.project {
-		if a, b := g.here(), k.here(); a != b {
-			return a
-		}
-		return c.firstOf(g, q).place.turn.before(c.firstOf(k, q).place.turn)
+		return c.overlay.before(c.firstOf(g, q), c.firstOf(k, q))
 	}
 	return c.overlay.shares.before(g.project, k.project)
 }
@@ -372,21 +361,16 @@ func (c *contact) waits(q int) bool {
 	return false
 }
 
+// reasonRanks lists the reasons, from the least informative to the most.
+var reasonRanks = []task.Reason{
+	task.ReasonNone, task.ReasonNoJobs, task.ReasonInFlight, task.ReasonOverloaded, task.ReasonFaster, task.ReasonPower,
+	task.ReasonLent, task.ReasonGaveBack, task.ReasonTrial, task.ReasonFailing, task.ReasonEngine, task.ReasonBrowser, task.ReasonRegion, task.ReasonPlatform, task.ReasonClass,
+	task.ReasonNative, task.ReasonImage, task.ReasonOutdated, task.ReasonMemory, task.ReasonNotAllowed, task.ReasonAllGiven, task.ReasonBarred,
+}
+
 // because notes a reason, unless a known one says more: what a person could change outranks what only waiting can.
 func (c *contact) because(why task.Reason) {
-	rank := func(r task.Reason) int {
-		for i, known := range [...]task.Reason{
-			task.ReasonNone, task.ReasonNoJobs, task.ReasonInFlight, task.ReasonOverloaded, task.ReasonFaster, task.ReasonPower,
-			task.ReasonLent, task.ReasonGaveBack, task.ReasonTrial, task.ReasonFailing, task.ReasonEngine, task.ReasonBrowser, task.ReasonRegion, task.ReasonPlatform, task.ReasonClass,
-			task.ReasonNative, task.ReasonImage, task.ReasonOutdated, task.ReasonMemory, task.ReasonNotAllowed, task.ReasonAllGiven, task.ReasonBarred,
-		} {
-			if r == known {
-				return i
-			}
-		}
-		return -1
-	}
-	if rank(why) > rank(c.reason) {
+	if slices.Index(reasonRanks, why) > slices.Index(reasonRanks, c.reason) {
 		c.reason = why
 	}
 }

@@ -91,7 +91,8 @@ func (o *Overlay) countWaiting(j *job) {
 	j.waiting = waiting
 	switch p := j.project; {
 	case !waiting:
-		if p.waiting--; p.waiting == 0 {
+		p.waiting--
+		if p.waiting == 0 {
 			o.shares.enter(p, -1)
 		}
 	case p.waiting > 0:
@@ -176,7 +177,8 @@ func (s *shares) taskOf(f *JobFacts) uint64 {
 func (o *Overlay) charge(j *job) {
 	s, p := &o.shares, j.project
 	each := s.taskOf(&j.JobFacts)
-	if s.size[p.class] = each; j.Results > 0 {
+	s.size[p.class] = each
+	if j.Results > 0 {
 		s.typical = max(1, (15*s.typical+each)/16)
 	}
 	out := j.Open + j.picked.pending
@@ -272,7 +274,8 @@ type member struct {
 
 // add counts a task of an account.
 func (h *helpers) add(a task.AccountID) {
-	if h.all++; h.all >= recentTasks {
+	h.all++
+	if h.all >= recentTasks {
 		h.all, h.missed = h.all/2, h.missed/2
 		for i := range h.members {
 			h.members[i].tasks /= 2
