@@ -69,7 +69,7 @@ var confined = map[string][]string{
 	module + "/internal/gpu/vulkan":     {"cmd/sheaf-gpu"},
 	module + "/internal/gpu/cuda":       {"cmd/sheaf-gpu"},
 	"github.com/oasisprotocol":          {"internal/signatures"},
-	"golang.org/x/tools":                {"internal/lab/lockcheck"},
+	"golang.org/x/tools":                {"internal/lab/lockcheck", "internal/lab/ownercheck"},
 	"golang.org/x/mod":                  {"coordinator/ledgerlog", "internal/publiclog"},
 	"github.com/godbus/dbus/v5":         {"client/machine", "internal/lab/desk"},
 	"github.com/anishathalye/porcupine": {"internal/lab/histories"},
