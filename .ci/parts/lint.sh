@@ -19,7 +19,7 @@ short() {
 
   step "staticcheck"
   "$TOOLS/staticcheck" ./...
-  GOOS=js GOARCH=wasm "$TOOLS/staticcheck" -tests=false -checks=inherit,-U1000 ./cmd/sheaf-tab ./client ./client/journal ./internal/{browser,matrix,remote/...,sandbox} # what other systems use is unused here
+  GOOS=js GOARCH=wasm "$TOOLS/staticcheck" -tests=false -checks=inherit,-U1000 ./cmd/sheaf-tab ./client ./client/journal ./internal/{browser,matrix,remote/...,sandbox,sandbox/child} # what other systems use is unused here
 
   step "linters of the other languages"
   need_node

@@ -3,10 +3,8 @@ package sandbox
 import (
 	"context"
 	"errors"
-	"fmt"
 	"io"
 	"os"
-	"os/exec"
 	"strconv"
 	"time"
 
@@ -21,22 +19,12 @@ import (
 const cardVariable = "SHEAF_CARD"
 
 // borrowCard is nil where the processor computes all: a card is never a reason for a task to fail.
-func (r Runner) borrowCard(ctx context.Context, q *Request) *gpu.Loan {
-	if q.native() || q.inspect {
+func (r *run) borrowCard(ctx context.Context) *gpu.Loan {
+	if r.native() || r.inspect {
 		return nil
 	}
 	loan, _ := r.Card.Borrow(ctx)
 	return loan
-}
-
-// shareCard has a child born with a loan's memory, behind the files that it has so far.
-func shareCard(loan *gpu.Loan) func(*exec.Cmd) {
-	return func(cmd *exec.Cmd) {
-		if loan != nil {
-			cmd.Env = append(cmd.Env, fmt.Sprint(cardVariable, "=", 3+len(cmd.ExtraFiles)))
-			cmd.ExtraFiles = append(cmd.ExtraFiles, loan.Memory)
-		}
-	}
 }
 
 // cardCredit is for how long in all a task's limit on time stands still while it waits for a card. That covers a helper

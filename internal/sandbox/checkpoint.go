@@ -60,7 +60,7 @@ const (
 // identity names all that the outcome follows from. A program that has not met its limit on work cannot tell it from a
 // higher one, so that is left out.
 func (q *Request) identity() task.Digest {
-	alike := *q
+	alike := order{Request: *q}
 	alike.Limits.Work, alike.Limits.Wall, alike.Inputs = 0, 0, nil
 	for _, in := range q.Inputs {
 		alike.Inputs = append(alike.Inputs, InputFile{Path: in.Path, Size: in.Size})

@@ -7,6 +7,8 @@ import (
 	"io"
 	"os"
 	"time"
+
+	"github.com/sheafgrid/sheaf/internal/sandbox/child"
 )
 
 // ErrNoMemory comes with ErrChildDied where the system refused the child more memory.
@@ -49,16 +51,7 @@ func childCommand(argument string) ([]string, error) {
 
 // The parent looks at its child twice a second. A program meets its own limits in the engine, and the process those of
 // the system; this holds what has got past both, and on macOS, which limits no process's memory, past one.
-const (
-	lookEvery  = 500 * time.Millisecond
-	maxThreads = 100 // ten serve any program
-)
-
-// usage is what a process takes of the machine.
-type usage struct {
-	memory  uint64 // resident, in bytes
-	threads int
-}
+const lookEvery = 500 * time.Millisecond
 
 // watch calls exceeded, once, when the child has too much memory or too many threads. It looks until ctx ends.
 func watch(ctx context.Context, p *process, memory uint64, exceeded func(error)) {
@@ -68,11 +61,11 @@ func watch(ctx context.Context, p *process, memory uint64, exceeded func(error))
 		u, ok := p.usage()
 		switch {
 		case !ok:
-		case u.memory > memory:
-			exceeded(fmt.Errorf("%w: %d MiB of memory, allowed are %d", ErrOutgrown, u.memory>>20, memory>>20))
+		case u.Memory > memory:
+			exceeded(fmt.Errorf("%w: %d MiB of memory, allowed are %d", ErrOutgrown, u.Memory>>20, memory>>20))
 			return
-		case u.threads > maxThreads:
-			exceeded(fmt.Errorf("%w: %d threads, allowed are %d", ErrOutgrown, u.threads, maxThreads))
+		case u.Threads > child.MaxThreads:
+			exceeded(fmt.Errorf("%w: %d threads, allowed are %d", ErrOutgrown, u.Threads, child.MaxThreads))
 			return
 		}
 		select {

@@ -282,8 +282,8 @@ func TestOneTranslationIsTaken(t *testing.T) {
 		"too short": {true, []uint64{1000}, 0, errEnded},
 	} {
 		taken := 0
-		q := &Request{Limits: someLimits, wanted: c.wanted, keep: func([]byte) { taken++ }}
-		if _, err := receiveOutcome(bytes.NewReader(say(c.sizes...)), q, newFeed(q), nil, nil); !errors.Is(err, c.err) || taken != c.takes {
+		r := run{order: order{Request: Request{Limits: someLimits}, wanted: c.wanted}, keep: func([]byte) { taken++ }}
+		if _, err := r.receiveOutcome(bytes.NewReader(say(c.sizes...)), newFeed(nil)); !errors.Is(err, c.err) || taken != c.takes {
 			t.Errorf("%s: took %d, %v; want %d, %v", name, taken, err, c.takes, c.err)
 		}
 	}

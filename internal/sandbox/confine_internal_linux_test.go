@@ -15,6 +15,8 @@ import (
 	"time"
 
 	"golang.org/x/sys/unix"
+
+	"github.com/sheafgrid/sheaf/internal/sandbox/child"
 )
 
 // childOf finds the process that was started with a token as its last argument. On
@@ -77,7 +79,7 @@ func TestTheChildIsConfined(t *testing.T) {
 			t.Errorf("%d threads found", len(threads))
 		}
 		session := fmt.Sprintf("/proc/%d/autogroup", pid)
-		for until := time.Now().Add(10 * time.Second); ; time.Sleep(autogroupRest) { // others may have been first
+		for until := time.Now().Add(10 * time.Second); ; time.Sleep(100 * time.Millisecond) { // others may have been first
 			if b, err := os.ReadFile(session); errors.Is(err, os.ErrNotExist) || strings.HasSuffix(string(b), "nice 19\n") {
 				break // or the kernel does not group sessions
 			} else if time.Now().After(until) {
@@ -167,7 +169,7 @@ func testMemoryCost(t *testing.T, e Engine) {
 			cancel()
 		}
 	})
-	if peak >>= 10; peak < 192 || peak > 192*12/10 && detectorMemory == 0 {
+	if peak >>= 10; peak < 192 || peak > 192*12/10 && child.DetectorMemory == 0 {
 		t.Errorf("a program that holds 192 MiB took %d MiB", peak)
 	}
 }

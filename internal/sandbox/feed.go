@@ -22,10 +22,10 @@ type feed struct {
 	needs  chan need // asked for and not begun
 }
 
-func newFeed(q *Request) *feed {
-	f := &feed{inputs: q.Inputs, asked: make([][]bool, len(q.Inputs)), needs: make(chan need, 1)}
-	for i := range q.Inputs {
-		if in := &q.Inputs[i]; in.pieced() {
+func newFeed(inputs []InputFile) *feed {
+	f := &feed{inputs: inputs, asked: make([][]bool, len(inputs)), needs: make(chan need, 1)}
+	for i, in := range inputs {
+		if in.pieced() {
 			f.asked[i] = make([]bool, task.Pieces(in.Size))
 		}
 	}

@@ -11,7 +11,7 @@ import (
 // A child may have one piece on its way and ask for one more, and for none
 // twice: nothing else makes its parent wait for ever.
 func TestAChildThatAsksForTooMuch(t *testing.T) {
-	f := newFeed(&Request{Inputs: []InputFile{{Path: "a", Size: 5 * task.PieceSize, inPieces: true}}})
+	f := newFeed([]InputFile{{Path: "a", Size: 5 * task.PieceSize, inPieces: true}})
 	if err := f.ask(need{0, 3}); err != nil {
 		t.Error(err)
 	}

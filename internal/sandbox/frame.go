@@ -12,6 +12,7 @@ import (
 	"unicode/utf8"
 
 	"github.com/sheafgrid/sheaf/internal/gpu"
+	"github.com/sheafgrid/sheaf/internal/sandbox/child"
 	"github.com/sheafgrid/sheaf/task"
 )
 
@@ -163,8 +164,19 @@ func bit(v bool) byte {
 	return 0
 }
 
+// order is what a parent asks of one child: the caller's request, and the parent's decisions about how to run it.
+type order struct {
+	Request
+	every    time.Duration // how often to send a checkpoint; 0 means never
+	state    int64         // the size of the checkpoint to resume from
+	passed   bool          // send the states of the trail too
+	inspect  bool          // check the module without running it
+	prepared bool          // the module is a cached translation, not the publisher's
+	wanted   bool          // send the translation, so that the parent can cache it
+}
+
 // encodeRequest makes the frame of a request: all but the bytes of the module, of the inputs and of the state.
-func encodeRequest(r *Request, e Engine) []byte {
+func encodeRequest(r *order, e Engine) []byte {
 	b := newFrame(256)
 	b = appendNumbers(b, uint64(e), uint64(r.Meter), r.Seed, r.Limits.Work, r.Limits.Memory, r.Limits.Output, uint64(r.Limits.Wall),
 		uint64(r.every), uint64(r.state), uint64(r.moduleSize()))
@@ -186,7 +198,7 @@ func encodeRequest(r *Request, e Engine) []byte {
 }
 
 // decodeRequest reads a request. Behind it come moduleSize bytes of the module, the inputs and the state.
-func decodeRequest(payload []byte) (r Request, e Engine, moduleSize int, err error) {
+func decodeRequest(payload []byte) (r order, e Engine, moduleSize int, err error) {
 	f := &fields{b: payload}
 	e = Engine(f.below(uint64(engineEnd - 1)))
 	r.Meter = uint16(f.below(1<<16 - 1))
@@ -213,7 +225,7 @@ func decodeRequest(payload []byte) (r Request, e Engine, moduleSize int, err err
 		f.bad = f.bad || r.Stdin == ""
 	}
 	if !f.done() {
-		return Request{}, 0, 0, fmt.Errorf("request cut short or out of range")
+		return order{}, 0, 0, fmt.Errorf("request cut short or out of range")
 	}
 	return r, e, moduleSize, r.check()
 }
@@ -279,7 +291,7 @@ func decodeOutcome(payload []byte, l task.Limits) (Outcome, error) {
 		return Outcome{}, fmt.Errorf("%s with %d instructions of %d", o.Exit, o.Work, l.Work)
 	case o.Memory > l.Memory:
 		return Outcome{}, fmt.Errorf("%d bytes of memory, at most %d are allowed", o.Memory, l.Memory)
-	case len(o.Diagnostic) > maxDiagnostic:
+	case len(o.Diagnostic) > child.MaxDiagnostic:
 		return Outcome{}, fmt.Errorf("%d bytes of diagnostics", len(o.Diagnostic))
 	}
 	if err := o.Outputs.Check(); err != nil {
@@ -291,8 +303,6 @@ func decodeOutcome(payload []byte, l task.Limits) (Outcome, error) {
 	o.Diagnostic = cleanText(o.Diagnostic)
 	return o, nil
 }
-
-func encodeWalls(w walls) []byte { return append(newFrame(1), byte(min(w.landlock, 0xff))) }
 
 // progressSize is how many bytes a progress frame has.
 const progressSize = 24
@@ -322,7 +332,7 @@ func decodeProgress(payload []byte) (Progress, error) {
 const maxFailureText = 4 << 10
 
 // failures are the errors that the child reports, by their numbers in frames. Numbers are never reused.
-var failures = [...]error{1: ErrBadRequest, 2: ErrBadProgram, 3: ErrMeter, 4: ErrEngine, 5: ErrCheckpoint, 6: ErrNoNative, 7: ErrOutgrown, 8: ErrChildDied, 9: errNotBegun, 10: ErrSpent, 11: errTranslation, 12: ErrUnfit, 13: errRehearsed}
+var failures = [...]error{1: ErrBadRequest, 2: ErrBadProgram, 3: ErrMeter, 4: ErrEngine, 5: ErrCheckpoint, 6: ErrNoNative, 7: ErrOutgrown, 8: ErrChildDied, 9: child.ErrNotStarted, 10: ErrSpent, 11: errTranslation, 12: ErrUnfit, 13: errRehearsed}
 
 const engineFailure = 4
 

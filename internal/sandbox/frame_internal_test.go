@@ -9,15 +9,16 @@ import (
 	"testing"
 	"time"
 
+	"github.com/sheafgrid/sheaf/internal/sandbox/child"
 	"github.com/sheafgrid/sheaf/task"
 )
 
-func someRequest() *Request {
-	return &Request{
-		Module: []byte("module"), prepared: true, wanted: true, Meter: 3, Args: []string{"", "two"}, Seed: math.MaxUint64, every: time.Minute, state: 99,
+func someRequest() *order {
+	return &order{prepared: true, wanted: true, every: time.Minute, state: 99, Request: Request{
+		Module: []byte("module"), Meter: 3, Args: []string{"", "two"}, Seed: math.MaxUint64,
 		Inputs: []InputFile{{Path: "a/b", Size: 7}, {Path: "c"}, {Path: "d", Size: 1 << 30, inPieces: true}},
 		Limits: task.Limits{Work: 1, Memory: task.MaxMemory, Output: task.MaxOutput, Wall: task.MaxDeadline},
-	}
+	}}
 }
 
 func someOutcome() *Outcome {
@@ -140,12 +141,12 @@ func FuzzReplies(f *testing.F) {
 	f.Add(append(append(framed(frameTranslation, []byte{3, 0, 0, 0, 0, 0, 0, 0}), "new"...), whole...))
 	f.Add(framed(frameFailure, []byte("\x02bad")))
 	f.Fuzz(func(t *testing.T, b []byte) {
-		q := &Request{Limits: someLimits, Inputs: pieced, wanted: true, keep: func([]byte) {}}
-		o, err := receiveOutcome(bytes.NewReader(b), q, newFeed(q), nil, nil)
+		r := run{order: order{Request: Request{Limits: someLimits, Inputs: pieced}, wanted: true}, keep: func([]byte) {}}
+		o, err := r.receiveOutcome(bytes.NewReader(b), newFeed(pieced))
 		if err != nil {
 			return
 		}
-		if !o.Exit.Valid() || o.Outputs.Check() != nil || uint64(o.Outputs.Size()) > someLimits.Output || len(o.Diagnostic) > maxDiagnostic ||
+		if !o.Exit.Valid() || o.Outputs.Check() != nil || uint64(o.Outputs.Size()) > someLimits.Output || len(o.Diagnostic) > child.MaxDiagnostic ||
 			o.Exit.Trap() && len(o.Outputs) > 0 || (o.Work > someLimits.Work) != (o.Exit == task.ExitWorkLimit) {
 			t.Errorf("accepted %+v", o)
 		}

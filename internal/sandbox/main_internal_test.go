@@ -17,6 +17,7 @@ import (
 
 	"github.com/sheafgrid/sheaf/internal/gpu/gputest"
 	"github.com/sheafgrid/sheaf/internal/lab/tabtest"
+	"github.com/sheafgrid/sheaf/internal/sandbox/child"
 	"github.com/sheafgrid/sheaf/task"
 )
 
@@ -30,11 +31,9 @@ func TestMain(m *testing.M) {
 		case "sandbox-child":
 			os.Exit(ChildMain(os.Stdin, os.Stdout))
 		case "sandbox-emulated":
-			err := serve(context.Background(), func() (walls, error) { return walls{}, nil }, os.Stdin, &replies{w: os.Stdout}, (*Request).prepare)
-			if err != nil {
-				panic(err)
-			}
-			os.Exit(0)
+			os.Exit(serve(os.Stdin, os.Stdout, func(s *session) error {
+				return s.serveModule(func() (child.Isolation, error) { return child.Isolation{}, nil }, (*order).prepare)
+			}))
 		case "sandbox-relay":
 			if err := tabtest.Relay(os.Args[2]); err != nil {
 				panic(err)
@@ -122,7 +121,7 @@ var fakes = map[string]func(){
 	"enormous output": func() { answer(Outcome{Outputs: list("stdout", math.MaxInt64)}) },
 	"climbing name":   func() { answer(Outcome{Outputs: list("out/../../x", 1)}) },
 	"foreign name":    func() { answer(Outcome{Outputs: list("x", 1)}) },
-	"diagnostics":     func() { answer(Outcome{Diagnostic: strings.Repeat("x", maxDiagnostic+1)}) },
+	"diagnostics":     func() { answer(Outcome{Diagnostic: strings.Repeat("x", child.MaxDiagnostic+1)}) },
 	"trailing bytes":  func() { say(framed(frameOutcome, append(encodeOutcome(&Outcome{})[frameHead:], 0))) },
 	"more than said": func() {
 		answer(Outcome{Outputs: list("stdout", 1)})
@@ -183,11 +182,11 @@ func endless(b []byte) {
 
 // eatMemory takes more than the process allows itself.
 func eatMemory() {
-	w, err := confine()
+	w, err := child.Confine()
 	if err != nil {
 		panic(err)
 	}
-	if err := w.limitMemory(64 << 20); err != nil {
+	if err := w.LimitMemory(64 << 20); err != nil {
 		panic(err)
 	}
 	b := make([]byte, 1<<30)
@@ -197,7 +196,7 @@ func eatMemory() {
 // manyThreads starts threads until it is ended.
 func manyThreads() {
 	runtime.GOMAXPROCS(2) // as real children do: the runtime reads no files to find a better number
-	if _, err := confine(); err != nil {
+	if _, err := child.Confine(); err != nil {
 		panic(err)
 	}
 	for {

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"fmt"
 	"os"
-	"os/exec"
 
 	"github.com/sheafgrid/sheaf/internal/matrix"
 )
@@ -17,13 +16,6 @@ const KernelsVariable = "SHEAF_KERNELS"
 func (r Runner) MatrixKernels() (matrix.Kernels, error) { return matrix.Named(r.kernelsName()) }
 
 func (r Runner) kernelsName() string { return cmp.Or(r.Kernels, os.Getenv(KernelsVariable)) }
-
-// chooseKernels tells a child, which inherits no environment.
-func (r Runner) chooseKernels(cmd *exec.Cmd) {
-	if name := r.kernelsName(); name != "" {
-		cmd.Env = append(cmd.Env, KernelsVariable+"="+name)
-	}
-}
 
 // multiplier is what computes a child's products. It must be made before the walls go up.
 func multiplier(s *supply) (func(matrix.Product), error) {

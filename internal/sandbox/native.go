@@ -2,24 +2,16 @@ package sandbox
 
 import (
 	"context"
-	"errors"
 	"fmt"
-	"os/exec"
 	"runtime"
 
 	"github.com/sheafgrid/sheaf/internal/native"
+	"github.com/sheafgrid/sheaf/internal/sandbox/child"
 	"github.com/sheafgrid/sheaf/task"
 )
 
 // ErrNoNative: this machine cannot run a native program. The text says why, and what would change it.
-var ErrNoNative = errors.New("this machine cannot run native programs")
-
-// nativeStage is the variable that tells a child from its birth to run a native program.
-const nativeStage = "SHEAF_NATIVE"
-
-// nativeSeed is the variable in which a native program finds the task's seed. The kernel's random bytes cannot be
-// chosen, as those of WebAssembly programs are.
-const nativeSeed = "SHEAF_SEED"
+var ErrNoNative = child.ErrNoNative
 
 // native reports whether the program is an executable.
 func (r *Request) native() bool { return task.PlatformOf(r.Meter).Native() }
@@ -34,22 +26,6 @@ func (r *Request) checkPlatform() error {
 		return nil
 	}
 	return fmt.Errorf("%w: this one is for %s on %s, and this machine is %s on %s", ErrNoNative, p.OS, p.Arch, runtime.GOOS, runtime.GOARCH)
-}
-
-// urgeNative is urge for the child of a native program. image is the folder of its image, if it has one.
-func (r Runner) urgeNative(image string) func(*exec.Cmd) {
-	return func(cmd *exec.Cmd) {
-		r.urge(cmd)
-		bearNative(cmd, image)
-	}
-}
-
-// explainStart says more about a child that could not be started.
-func (r *Request) explainStart(err error) error {
-	if r.native() {
-		return nativeTrouble(err)
-	}
-	return err
 }
 
 // NativePlatform is what native programs for this machine are made for, if any. TryNative tells if it runs them.
@@ -83,19 +59,4 @@ func (r Runner) tryHello(ctx context.Context, q Request) error {
 		err = fmt.Errorf("%w: one that was tried ended otherwise than it should: %s, with the outputs %.200q", ErrNoNative, o.Exit, o.Contents)
 	}
 	return err
-}
-
-// nativeNeed is the memory that a native program may take, its files included. /tmp may hold as much as /out.
-func nativeNeed(r *Request) uint64 {
-	return r.Limits.Memory + r.inputBytes() + 3*(r.Limits.Output+fileSlack) + memoryPerInput*uint64(len(r.Inputs)) +
-		uint64(len(r.Module)) + processMemory + detectorMemory
-}
-
-// fileSlack is what files may take beside their bytes: each ends somewhere in a page.
-const fileSlack = (task.MaxOutputFiles + 2) * 4096
-
-// walls are those of the operating system around this process (confine).
-type walls struct {
-	landlock int    // version of Landlock that the kernel granted; 0: none
-	space    uint64 // bytes of address space that the process had taken before
 }

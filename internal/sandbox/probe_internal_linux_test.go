@@ -10,6 +10,8 @@ import (
 	"syscall"
 
 	"golang.org/x/sys/unix"
+
+	"github.com/sheafgrid/sheaf/internal/sandbox/container"
 )
 
 // attempt is one thing that such code tries.
@@ -50,10 +52,10 @@ func probes(parent int, socketName string) []attempt {
 		{"write to /proc", true, false, func() error { return open("/proc/self/comm", unix.O_WRONLY) }},
 		{"read the parent's memory by /proc", true, false, func() error { return open(fmt.Sprintf("/proc/%d/mem", parent), unix.O_RDONLY) }},
 		{"read the parent's files by /proc", true, false, func() error {
-			return anyOf(open(fmt.Sprintf("/proc/%d/root", parent), unix.O_PATH), open(fmt.Sprintf("/proc/%s/%d/root", processesDir, parent), unix.O_PATH))
+			return anyOf(open(fmt.Sprintf("/proc/%d/root", parent), unix.O_PATH), open(fmt.Sprintf("/proc/%s/%d/root", container.ProcessesDir, parent), unix.O_PATH))
 		}},
 		{"read what the kernel tells of itself", true, false, func() error {
-			return anyOf(open("/proc/cmdline", unix.O_RDONLY), open("/proc/"+processesDir+"/cmdline", unix.O_RDONLY))
+			return anyOf(open("/proc/cmdline", unix.O_RDONLY), open("/proc/"+container.ProcessesDir+"/cmdline", unix.O_RDONLY))
 		}},
 		{"find its place on the disk", true, false, func() error {
 			mounts, err := os.ReadFile("/proc/self/mountinfo")

@@ -16,16 +16,17 @@ import (
 	"sync"
 	"syscall"
 	"time"
+
+	"github.com/sheafgrid/sheaf/internal/gpu"
+	"github.com/sheafgrid/sheaf/internal/sandbox/child"
+	"github.com/sheafgrid/sheaf/internal/sandbox/container"
 )
 
 // ChildMain is the child's side: what Runner.Command runs calls it with its standard input and output, and exits with
 // the result. It limits the whole process, for good.
 func ChildMain(stdin io.Reader, stdout io.Writer) int {
 	signal.Ignore(syscall.SIGPIPE) // a pipe that nobody reads is an error, not a silent end
-	if code, native := nativeMain(stdin, stdout); native {
-		return code
-	}
-	return childMain(stdin, stdout, (*Request).prepare)
+	return childMain(stdin, stdout)
 }
 
 // process is a running child: what its parent can do with it.
@@ -40,33 +41,62 @@ type process struct {
 	done   chan struct{} // closed when it is gone
 }
 
-// start starts the child for a request, which may take so much memory. ended ends it, and gives back what it had.
-func (r Runner) start(ctx context.Context, q *Request, memory uint64, wall *wall) (p *process, ended func(), err error) {
-	birth := r.urge
-	if q.native() {
-		birth = r.urgeNative(q.Image)
-	}
-	enter, leave, err := r.Group.part(r.Group.partLimits(memory))
+// start starts a child that may use the given bytes of memory. ended kills the child, and releases its cgroup and GPU.
+func (r *run) start(ctx context.Context, memory uint64, wall *wall) (p *process, ended func(), err error) {
+	enter, leave, err := r.Group.Add(memory)
 	if err != nil {
 		return nil, nil, fmt.Errorf("sandbox: %w", err)
 	}
-	loan := r.borrowCard(ctx, q)
+	loan := r.borrowCard(ctx)
 	giveBack := func() {
 		loan.Close()
 		leave()
 	}
-	if p, err = startProcess(r.Command, enter, birth, q.share, shareCard(loan), r.lendCores(q), r.chooseKernels); err != nil {
+	if p, err = startProcess(r.Command, enter, r.urge, func(cmd *exec.Cmd) { r.configure(cmd, loan) }); err != nil {
 		giveBack()
-		return nil, nil, q.explainStart(err)
+		if r.native() {
+			err = container.ExplainStart(err)
+		}
+		return nil, nil, err
 	}
-	q.card = newCardDesk(loan, p.requests, wall)
+	r.card = newCardDesk(loan, p.requests, wall)
 	if !r.eager() {
-		lowerPriority(p.cmd.Process)
+		child.LowerPriority(p.cmd.Process)
 	}
 	return p, func() {
 		p.end()
 		giveBack()
 	}, nil
+}
+
+// sharedVariable tells a child that it has inherited a translation, open for reading only.
+const sharedVariable = "SHEAF_TRANSLATION"
+
+// compilerThreads is the variable that tells wasmtime how many threads to compile on.
+const compilerThreads = "RAYON_NUM_THREADS"
+
+// configure gives a child the namespaces, files and environment variables that this run needs.
+func (r *run) configure(cmd *exec.Cmd, loan *gpu.Loan) {
+	set := func(name string, value any) { cmd.Env = append(cmd.Env, fmt.Sprint(name, "=", value)) }
+	if r.native() {
+		container.Prepare(cmd, r.Image)
+	}
+	if r.shared != nil {
+		set(sharedVariable, 1)
+		cmd.ExtraFiles = []*os.File{r.shared}
+	}
+	if loan != nil {
+		set(cardVariable, 3+len(cmd.ExtraFiles))
+		cmd.ExtraFiles = append(cmd.ExtraFiles, loan.Memory)
+	}
+	// A large module is compiled on several cores if a user is waiting for it. A volunteer's task gets one core.
+	if r.Eager && r.Engine == EngineWasmtime && r.compilesLong() {
+		const most = 8 // each thread takes address space
+		set(compilerThreads, min(runtime.GOMAXPROCS(0), most))
+	}
+	if name := r.kernelsName(); name != "" {
+		set(KernelsVariable, name)
+	}
 }
 
 // startProcess runs a command as a child that is limited from its birth. enter may say more about how it is born.
@@ -78,7 +108,7 @@ func startProcess(command []string, enter ...func(*exec.Cmd)) (*process, error) 
 	if err != nil {
 		return nil, err
 	}
-	widen(requests)
+	child.WidenPipe(requests)
 	replies, stdout, err := os.Pipe()
 	if err != nil {
 		return nil, errors.Join(err, stdin.Close(), requests.Close())
@@ -88,7 +118,7 @@ func startProcess(command []string, enter ...func(*exec.Cmd)) (*process, error) 
 	p.cmd.Env = []string{} // on Windows os/exec adds what every process needs
 	p.cmd.Stdin, p.cmd.Stdout, p.cmd.Stderr = stdin, stdout, &p.stderr
 	p.cmd.WaitDelay = time.Second
-	prepare(p.cmd)
+	child.Prepare(p.cmd)
 	for _, f := range enter {
 		f(p.cmd)
 	}
@@ -123,7 +153,7 @@ func (p *process) kill() {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	if !p.waited && p.cmd.Process != nil {
-		_ = killGroup(p.cmd.Process) // it may be dead already
+		child.Kill(p.cmd.Process)
 	}
 	_ = p.replies.Close()
 	_ = p.requests.Close()
@@ -134,19 +164,18 @@ func (p *process) halt(stop bool) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	if !p.waited {
-		_ = haltGroup(p.cmd.Process, stop) // it may be dead already
+		_ = child.Pause(p.cmd.Process, stop) // it may be dead already
 	}
 }
 
 // usage is what the child takes of the machine, if the system tells.
-func (p *process) usage() (usage, bool) {
+func (p *process) usage() (child.Stat, bool) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	if p.waited {
-		return usage{}, false
+		return child.Stat{}, false
 	}
-	u, err := usageOf(p.cmd.Process)
-	return u, err == nil
+	return child.StatOf(p.cmd.Process)
 }
 
 // end kills the child if need be and returns when it is gone.
@@ -181,7 +210,7 @@ func (p *process) cpu() time.Duration {
 }
 
 // resident is the most memory that it held, in bytes; 0 if that is not known.
-func (p *process) resident() uint64 { return resident(p.cmd.ProcessState) }
+func (p *process) resident() uint64 { return child.PeakMemory(p.cmd.ProcessState) }
 
 // How much of a child's standard error an error quotes, in bytes: of its beginning, and of its end.
 const (

@@ -24,6 +24,12 @@ func testRequest(t *testing.T, args ...string) *Request {
 	}
 }
 
+// sendLoop asks a child to run a program that never exits.
+func sendLoop(t *testing.T, p *process) error {
+	r := run{Runner: Runner{Engine: EngineCompiler}, order: order{Request: *testRequest(t, "loop")}}
+	return r.send(p)
+}
+
 // eager has a child not step back: it would stand still while other tests compute.
 var eager = Runner{Eager: true}
 
@@ -92,7 +98,7 @@ func TestAChildEndsWithItsInput(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer p.end()
-	if err := send(p, testRequest(t, "loop"), EngineCompiler, nil); err != nil {
+	if err := sendLoop(t, p); err != nil {
 		t.Fatal(err)
 	}
 	var buffer []byte
@@ -125,7 +131,7 @@ func TestAChildThatNobodyReads(t *testing.T) {
 	if err := p.replies.Close(); err != nil {
 		t.Fatal(err)
 	}
-	_ = send(p, testRequest(t, "loop"), EngineCompiler, nil) // it may have ended already
+	_ = sendLoop(t, p) // it may have ended already
 	<-p.done
 	if how := p.state(); !strings.HasPrefix(how, "exit status 1; it said: sandbox:") {
 		t.Error(how)
@@ -165,7 +171,7 @@ func TestARequestThatNeverComes(t *testing.T) {
 			t.Fatal(err)
 		}
 		_ = p.requests.Close()
-		if _, err := receiveOutcome(p.replies, &Request{}, newFeed(&Request{}), nil, nil); !errors.Is(err, ErrEngine) && !errors.Is(err, ErrBadRequest) {
+		if _, err := new(run).receiveOutcome(p.replies, newFeed(nil)); !errors.Is(err, ErrEngine) && !errors.Is(err, ErrBadRequest) {
 			t.Errorf("%s: got %v", name, err)
 		}
 		p.end()

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/sheafgrid/sheaf/internal/browser"
+	"github.com/sheafgrid/sheaf/internal/sandbox/child"
 )
 
 // process is a worker that runs a program: a Child of internal/tab/assets/children.js.
@@ -18,8 +19,8 @@ type process struct {
 	child    js.Value
 }
 
-func (Runner) start(_ context.Context, q *Request, _ uint64, _ *wall) (p *process, ended func(), err error) {
-	p = &process{child: js.Global().Call("startChild", q.Digest.String(), q.rehearsed)}
+func (r *run) start(context.Context, uint64, *wall) (p *process, ended func(), err error) {
+	p = &process{child: js.Global().Call("startChild", r.Digest.String(), r.rehearsed)}
 	p.requests, p.replies = p, &browser.Reader{Context: context.Background(), From: p.child} // kill ends a read
 	return p, p.end, nil
 }
@@ -37,8 +38,8 @@ func (p *process) end()           { p.kill() }
 func (p *process) halt(stop bool) { p.child.Call("hold", stop) }
 
 // usage and resident know nothing: a browser does not tell what a worker takes.
-func (*process) usage() (usage, bool) { return usage{}, false }
-func (*process) resident() uint64     { return 0 }
+func (*process) usage() (child.Stat, bool) { return child.Stat{}, false }
+func (*process) resident() uint64          { return 0 }
 
 func (p *process) cpu() time.Duration {
 	return time.Duration(p.child.Call("busy").Int()) * time.Millisecond
@@ -63,7 +64,7 @@ type (
 	layers struct{}
 )
 
-func (Runner) runNative(context.Context, Request, func(Progress)) (Outcome, error) {
+func (run) runNative(context.Context) (Outcome, error) {
 	return Outcome{}, errNoPlatform
 }
 

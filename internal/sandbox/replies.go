@@ -21,10 +21,10 @@ var errEnded = errors.New("no answer came")
 var errUnasked = errors.New("a state that nobody keeps")
 
 // receiveOutcome reads the answer. Errors wrap errEnded, ErrBadReply, what the child says, or a writer's error.
-func receiveOutcome(replies io.Reader, q *Request, feed *feed, keep *keeper, onProgress func(Progress)) (Outcome, error) {
+func (r *run) receiveOutcome(replies io.Reader, feed *feed) (Outcome, error) {
 	var buffer []byte
 	landlock := 0
-	translated := !q.wanted
+	translated := !r.wanted
 	for {
 		kind, payload, err := readReply(replies, &buffer)
 		if err != nil {
@@ -47,31 +47,31 @@ func receiveOutcome(replies io.Reader, q *Request, feed *feed, keep *keeper, onP
 			if err != nil {
 				return Outcome{}, err
 			}
-			q.keep(made)
+			r.keep(made)
 		case frameProgress:
 			var p Progress
-			if p, err = decodeProgress(payload); err == nil && onProgress != nil {
-				onProgress(p)
+			if p, err = decodeProgress(payload); err == nil && r.onProgress != nil {
+				r.onProgress(p)
 			}
 		case frameNeed:
 			var n need
-			if n, err = decodeNeed(payload, q.Inputs); err == nil {
+			if n, err = decodeNeed(payload, r.Inputs); err == nil {
 				err = feed.ask(n)
 			}
 		case frameAskOffer, frameBlock, frameRefute:
-			err = q.card.serve(kind, payload)
+			err = r.card.serve(kind, payload)
 		case frameState:
-			if keep == nil {
+			if r.keeper == nil {
 				err = errUnasked
 				break
 			}
-			keep.take(payload)
+			r.keeper.take(payload)
 		case framePassed, frameTrail:
-			if keep == nil || keep.Passed == nil {
+			if !r.passed {
 				err = errUnasked
 				break
 			}
-			err = keep.Passed.receive(kind, payload)
+			err = r.keeper.Passed.receive(kind, payload)
 		case frameFailure:
 			var failure error
 			if failure, err = decodeFailure(payload); err == nil {
@@ -79,9 +79,9 @@ func receiveOutcome(replies io.Reader, q *Request, feed *feed, keep *keeper, onP
 			}
 		case frameOutcome:
 			var o Outcome
-			if o, err = decodeOutcome(payload, q.Limits); err == nil {
+			if o, err = decodeOutcome(payload, r.Limits); err == nil {
 				o.Landlock = landlock
-				err = receiveContents(replies, &buffer, &o, q.Output)
+				err = receiveContents(replies, &buffer, &o, r.Output)
 				return o, err
 			}
 		default:

@@ -22,6 +22,10 @@
 //   - A graphics card changes the time that a program takes, and nothing else (package gpu).
 //   - Once Run has returned, the child process is gone.
 //
+// This package is the parent's side of every run, the frames between parent and child, and the child's side for
+// WebAssembly. Package container isolates and supervises native programs and images. Both build on package child, which
+// controls processes on each operating system, and on the filters of package seccomp.
+//
 // In a browser (the files that end with _js) the child is a worker, the frames are the same, and the engine is the
 // browser's own.
 //
@@ -40,10 +44,10 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"os"
 	"slices"
 	"time"
 
+	"github.com/sheafgrid/sheaf/internal/sandbox/child"
 	"github.com/sheafgrid/sheaf/internal/sandbox/wasi"
 	"github.com/sheafgrid/sheaf/internal/wasm"
 	"github.com/sheafgrid/sheaf/task"
@@ -54,7 +58,7 @@ const (
 	// MaxModule is the most bytes a module may have.
 	MaxModule = 32 << 20
 	// MaxInputs is the most files that a program may find under /in.
-	MaxInputs = 1 << 16
+	MaxInputs = child.MaxInputs
 	// MaxInputBytes is the most bytes that they may have together: they lie in the child's memory.
 	MaxInputBytes = int64(2) << 30
 )
@@ -91,22 +95,6 @@ type Request struct {
 
 	// Checkpoint, where it is not nil, keeps the program's state.
 	Checkpoint *Checkpoint
-
-	every time.Duration // how often the child saves the state; 0: never
-	state int64         // bytes of the state to go on from
-
-	passed  bool // the parent keeps the states of the trail
-	inspect bool // the program is not run (Inspect)
-
-	recompile bool         // the translation that was kept did not serve
-	rehearsed bool         // see errRehearsed
-	prepared  bool         // Module is a translation of the publisher's
-	shared    *os.File     // holds that instead, for the child to map
-	mapped    bool         // in the child: Module is that mapping
-	wanted    bool         // the parent wants the child's translation
-	keep      func([]byte) // takes it
-
-	card *cardDesk // serves the child's blocks; nil: it has no card
 }
 
 // InputFile is a file at /in/Path. Content is read once, up to Size, before the program begins. When an attempt is
@@ -267,26 +255,27 @@ const (
 	wasmtimeMemory = 5 << 30
 )
 
-// memoryNeed is the memory that a child may take: a second wall, behind the program's own limit.
-func memoryNeed(r *Request, moduleSize int) uint64 {
+// baseMemory returns the memory that a child needs for itself, the inputs and the program's own memory.
+func (r *Request) baseMemory() uint64 {
+	return r.Limits.Memory + r.inputBytes() + memoryPerInput*uint64(len(r.Inputs)) + processMemory + child.DetectorMemory
+}
+
+// memoryNeed returns the memory that a child may use to run a module. This limit backs up the program's own.
+func (o *order) memoryNeed(moduleSize int) uint64 {
 	slack := uint64(2 * 2) // files are held in whole chunks, and /ckpt may have as many as /out
-	if wasm.ContractOf(r.Meter) == wasm.W2 {
+	if wasm.ContractOf(o.Meter) == wasm.W2 {
 		slack += 2 // so may /tmp
 	}
-	return r.Limits.Memory + uint64(r.state) + r.inputBytes() + slack*r.Limits.Output + memoryPerInput*uint64(len(r.Inputs)) +
-		memoryPerModule*uint64(min(moduleSize, MaxModule)) + processMemory + detectorMemory
+	return o.baseMemory() + uint64(o.state) + slack*o.Limits.Output + memoryPerModule*uint64(min(moduleSize, MaxModule))
 }
 
-// spaceNeed is the address space that it may take.
-func spaceNeed(r *Request, e Engine, moduleSize int) uint64 {
+// spaceNeed returns the address space that a child may use to run a module.
+func (o *order) spaceNeed(e Engine, moduleSize int) uint64 {
 	if e == EngineWasmtime {
-		return memoryNeed(r, moduleSize) + wasmtimeMemory
+		return o.memoryNeed(moduleSize) + wasmtimeMemory
 	}
-	return memoryNeed(r, moduleSize)
+	return o.memoryNeed(moduleSize)
 }
-
-// maxDiagnostic bounds Outcome.Diagnostic.
-const maxDiagnostic = 4 << 10
 
 // Outcome is a result: the same request has the same outcome on every machine, but for CPU, Resident and Landlock.
 type Outcome struct {
@@ -358,10 +347,10 @@ func (emptyFile) ReadAt([]byte, int64) (int, error) { return 0, io.EOF }
 // of its context.
 var (
 	// ErrBadRequest: the request breaks a bound, or its inputs cannot be laid out as files.
-	ErrBadRequest = errors.New("task cannot be run")
+	ErrBadRequest = child.ErrBadRequest
 
 	// ErrBadProgram: the module is not one that Sheaf runs. Nothing of it ran.
-	ErrBadProgram = errors.New("program refused")
+	ErrBadProgram = child.ErrBadProgram
 
 	// ErrMeter: this Sheaf does not know the version of the meter. A newer one may.
 	ErrMeter = errors.New("meter version is not known to this version of Sheaf")
@@ -370,7 +359,7 @@ var (
 	ErrWallLimit = errors.New("the task's limit on time has passed")
 
 	// ErrInput: an input could not be read, or is not as long as it was said to be.
-	ErrInput = errors.New("input cannot be read")
+	ErrInput = child.ErrInput
 
 	// ErrCheckpoint: a saved state cannot be read. Like the next two, Run returns it only for a Precious one.
 	ErrCheckpoint = errors.New("checkpoint cannot be read")
@@ -395,13 +384,10 @@ var (
 	errRehearsed = errors.New("the program was rehearsed")
 
 	// ErrChildDied: the child ended without an answer: it crashed, or the system killed it.
-	ErrChildDied = errors.New("the sandbox process died")
-
-	// errNotBegun: the process of a native program ended before it was the program, or got the wrong number. Run tries again.
-	errNotBegun = errors.New("the process died before the program began")
+	ErrChildDied = child.ErrDied
 
 	// ErrOutgrown: the child took more memory or threads than any program needs, and was killed.
-	ErrOutgrown = errors.New("the sandbox process took more of this machine than it may")
+	ErrOutgrown = child.ErrOutgrown
 
 	// ErrBadReply: the child process answered what cannot be. It was killed.
 	ErrBadReply = errors.New("the sandbox process sent a malformed answer")

@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"github.com/sheafgrid/sheaf/internal/matrix"
+	"github.com/sheafgrid/sheaf/internal/sandbox/child"
 	"github.com/sheafgrid/sheaf/internal/sandbox/wasi"
 	"github.com/sheafgrid/sheaf/internal/wasm"
 	"github.com/sheafgrid/sheaf/task"
@@ -23,15 +24,31 @@ import (
 const interval = time.Second
 
 // preparer makes the module that is to run.
-type preparer func(*Request) (translation, error)
+type preparer func(*order) (translation, error)
 
-func childMain(stdin io.Reader, stdout io.Writer, prepare preparer) int {
-	replies := &replies{w: stdout}
-	return replies.end(serve(context.Background(), confine, stdin, replies, prepare))
+// session is the child's state while it answers its one request.
+type session struct {
+	stdin   io.Reader
+	replies *replies
+	life    *heartbeat
+	pieces  *supply
+
+	// readOrder sets these.
+	order
+	engine       Engine
+	programBytes int // the size of the module, executable or manifest
+
+	// Only modules use these.
+	shared   []byte // the mapped translation that replaces the module, or nil
+	multiply func(matrix.Product)
 }
 
-// end tells why there was no outcome, where there was none, and returns what the process exits with.
-func (r *replies) end(err error) int {
+// serve calls answer with a new session, reports its error to the parent, and returns the exit code for the process.
+func serve(stdin io.Reader, stdout io.Writer, answer func(*session) error) int {
+	// One thread for the program, which computes without returning to the scheduler, and one for everything else.
+	runtime.GOMAXPROCS(2)
+	r := &replies{w: stdout}
+	err := answer(&session{stdin: stdin, replies: r, life: &heartbeat{replies: r}, pieces: newSupply(r)})
 	if err == nil {
 		return 0
 	}
@@ -40,6 +57,37 @@ func (r *replies) end(err error) int {
 		fmt.Fprintln(os.Stderr, "sandbox: cannot tell:", err)
 	}
 	return 1
+}
+
+// readOrder reads the request frame, but not the data that follows it.
+func (s *session) readOrder() error {
+	var buffer []byte
+	kind, payload, err := readFrame(s.stdin, &buffer)
+	if err == nil && kind != frameRequest {
+		err = fmt.Errorf("a frame %q came", byte(kind))
+	}
+	if err != nil {
+		return fmt.Errorf("%w: no request came: %w", ErrEngine, err)
+	}
+	if s.order, s.engine, s.programBytes, err = decodeRequest(payload); err != nil {
+		return badRequest("%v", err)
+	}
+	return nil
+}
+
+// sendIsolation tells the parent which Landlock version applies to the program.
+func (s *session) sendIsolation(landlock int) error {
+	return s.replies.send(frameWalls, append(newFrame(1), byte(min(landlock, 0xff))))
+}
+
+// sendOutcome sends an outcome, and then calls write to send the contents of each of its outputs.
+func (s *session) sendOutcome(o Outcome, write func(w io.Writer, output int) error) error {
+	err := s.replies.send(frameOutcome, encodeOutcome(&o))
+	contents := contentWriter{s.replies, newFrame(int(maxFrame[frameContent]))}
+	for i := 0; i < len(o.Outputs) && err == nil; i++ {
+		err = write(contents, i)
+	}
+	return err
 }
 
 // replies is the child's way to its parent, shared by the heartbeat.
@@ -64,143 +112,124 @@ func (r *replies) send(k frameKind, frame []byte) error {
 	return writeFrame(r.w, k, frame)
 }
 
-// serve answers one request behind the walls that confine puts up; in an emulator, tests run it without any.
-func serve(ctx context.Context, confine func() (walls, error), stdin io.Reader, replies *replies, prepare preparer) error {
-	// One for the program, which computes without coming back to the scheduler, and one for the rest.
-	runtime.GOMAXPROCS(2)
-	shared, err := mapShared()
-	if err != nil {
+// meteredModule serves a request for a WebAssembly module in the normal way: isolated and metered.
+func meteredModule(s *session) error { return s.serveModule(child.Confine, (*order).prepare) }
+
+// serveModule calls confine, and then reads and answers a request for a module. Tests in an emulator pass a confine that
+// does nothing.
+func (s *session) serveModule(confine func() (child.Isolation, error), prepare preparer) (err error) {
+	if s.shared, err = mapShared(); err != nil {
 		return err
 	}
-	life, pieces := &heartbeat{replies: replies}, newSupply(replies)
-	multiply, err := multiplier(pieces)
-	if err != nil {
+	if s.multiply, err = multiplier(s.pieces); err != nil {
 		return err
 	}
-	walls, err := confine()
+	isolation, err := confine()
 	if err != nil {
 		return fmt.Errorf("%w: this process cannot be confined: %w", ErrEngine, err)
 	}
-	if err := replies.send(frameWalls, encodeWalls(walls)); err != nil {
+	if err := s.sendIsolation(isolation.Landlock); err != nil {
 		return err
 	}
-	r, engine, inputs, state, err := receive(stdin, walls, shared)
+	if err := s.readOrder(); err != nil {
+		return err
+	}
+	if err := isolation.LimitMemory(s.spaceNeed(s.engine, s.programBytes)); err != nil {
+		return fmt.Errorf("%w: memory cannot be limited: %w", ErrEngine, err)
+	}
+	contents, state, err := s.readData()
+	if err != nil {
+		return fmt.Errorf("%w: request cut short: %w", ErrEngine, err)
+	}
+	s.pieces.listen(s.stdin)
+	go s.life.run()
+	return s.execute(contents, state, prepare)
+}
+
+// readData reads what follows the request frame: the module unless it is shared, the inputs that do not come in pieces,
+// and the checkpoint.
+func (s *session) readData() (contents [][]byte, state []byte, err error) {
+	s.Module = s.shared
+	if s.shared == nil {
+		s.Module = make([]byte, s.programBytes)
+		_, err = io.ReadFull(s.stdin, s.Module)
+	}
+	contents = make([][]byte, len(s.Inputs))
+	for i := 0; i < len(contents) && err == nil; i++ {
+		contents[i] = make([]byte, s.Inputs[i].Size) // pages that are never touched use no memory
+		if !s.Inputs[i].pieced() {
+			_, err = io.ReadFull(s.stdin, contents[i])
+		}
+	}
+	state = make([]byte, s.state)
+	if err == nil {
+		_, err = io.ReadFull(s.stdin, state)
+	}
+	return contents, state, err
+}
+
+// execute runs or inspects the module, and sends the outcome.
+func (s *session) execute(contents [][]byte, state []byte, prepare preparer) error {
+	ready, err := prepare(&s.order)
 	if err != nil {
 		return err
 	}
-	pieces.listen(stdin)
-	go life.run()
-	o, outputs, err := execute(ctx, r, engine, inputs, state, pieces, life, multiply, prepare)
-	if err != nil {
-		return err
-	}
-	if err := replies.send(frameOutcome, encodeOutcome(&o)); err != nil {
-		return err
-	}
-	contents := contentWriter{replies, newFrame(int(maxFrame[frameContent]))}
-	for _, out := range outputs {
-		if _, err := out.WriteTo(contents); err != nil {
+	ready.mapped = s.prepared && s.shared != nil
+	if s.inspect {
+		o, err := inspected(ready.module)
+		if err != nil {
 			return err
 		}
-	}
-	return nil
-}
-
-// receive reads the request, limits this process's memory, and then reads the module, inputs and state. A shared
-// translation takes the module's place.
-func receive(stdin io.Reader, w walls, shared []byte) (Request, Engine, [][]byte, []byte, error) {
-	var buffer []byte
-	kind, payload, err := readFrame(stdin, &buffer)
-	if err == nil && kind != frameRequest {
-		err = fmt.Errorf("a frame %q came", byte(kind))
-	}
-	if err != nil {
-		return Request{}, 0, nil, nil, fmt.Errorf("%w: no request came: %w", ErrEngine, err)
-	}
-	r, engine, moduleSize, err := decodeRequest(payload)
-	if err != nil {
-		return Request{}, 0, nil, nil, fmt.Errorf("%w: %w", ErrBadRequest, err)
-	}
-	if err := w.limitMemory(spaceNeed(&r, engine, moduleSize)); err != nil {
-		return Request{}, 0, nil, nil, fmt.Errorf("%w: memory cannot be limited: %w", ErrEngine, err)
-	}
-	if r.Module, r.mapped = shared, shared != nil; !r.mapped {
-		r.Module = make([]byte, moduleSize)
-		_, err = io.ReadFull(stdin, r.Module)
-	}
-	contents := make([][]byte, len(r.Inputs))
-	for i := 0; i < len(contents) && err == nil; i++ {
-		contents[i] = make([]byte, r.Inputs[i].Size) // of what is never touched the system gives no pages
-		if r.Inputs[i].pieced() {
-			continue
-		}
-		_, err = io.ReadFull(stdin, contents[i])
-	}
-	state := make([]byte, r.state)
-	if err == nil {
-		_, err = io.ReadFull(stdin, state)
-	}
-	if err != nil {
-		return Request{}, 0, nil, nil, fmt.Errorf("%w: request cut short: %w", ErrEngine, err)
-	}
-	return r, engine, contents, state, nil
-}
-
-// execute does what the request asks for.
-func execute(ctx context.Context, r Request, e Engine, contents [][]byte, state []byte, pieces *supply, life *heartbeat, multiply func(matrix.Product), prepare preparer) (Outcome, []wasi.Output, error) {
-	ready, err := prepare(&r)
-	if err != nil {
-		return Outcome{}, nil, err
-	}
-	if r.inspect {
-		o, err := inspected(ready.module)
-		return o, nil, err
+		return s.sendOutcome(o, nil)
 	}
 	shape, err := shapeOf(ready.module)
 	if err != nil {
-		return Outcome{}, nil, err
+		return err
 	}
-	if !r.prepared && !shape.again && !inBrowser { // an image is placed only once, and a browser would copy it
+	if !s.prepared && !shape.again && !inBrowser { // an image is placed only once, and a browser would copy it
 		if ready.module, ready.image, err = wasm.SplitData(ready.module); err != nil {
-			return Outcome{}, nil, fmt.Errorf("%w: %w", ErrEngine, err)
+			return fmt.Errorf("%w: %w", ErrEngine, err)
 		}
 	}
-	weights, err := wasm.WeightsOfCalls(r.Meter)
+	weights, err := wasm.WeightsOfCalls(s.Meter)
 	if err != nil {
-		return Outcome{}, nil, fmt.Errorf("%w: %w", ErrMeter, err)
+		return fmt.Errorf("%w: %w", ErrMeter, err)
 	}
-	config := r.config(contents, pieces, shape, weights)
-	config.Progress, config.Multiply = life.done, multiply
+	config := s.config(contents, s.pieces, shape, weights)
+	config.Progress, config.Multiply = s.life.done, s.multiply
 	system, err := wasi.New(config)
 	if err != nil {
-		return Outcome{}, nil, fmt.Errorf("%w: %w", ErrBadRequest, err)
+		return fmt.Errorf("%w: %w", ErrBadRequest, err)
 	}
-	r.Module = nil
+	s.Module = nil
 	p := &program{
-		translation: ready, wanted: r.wanted, shape: shape, limits: r.Limits, system: system, work: &life.work,
-		saver: newSaver(life.replies, r.every), resume: state,
+		translation: ready, wanted: s.wanted, shape: shape, limits: s.Limits, system: system, work: &s.life.work,
+		saver: newSaver(s.replies, s.every), resume: state,
 	}
-	if r.passed {
-		p.passed = &sender{replies: life.replies, kind: framePassed}
+	if s.passed {
+		p.passed = &sender{replies: s.replies, kind: framePassed}
 	}
 	p.begins = func() {
-		r.tell(p.translation, life.replies)
+		s.tell(p.translation)
 		p.translation = translation{} // the program's time may be long
-		life.beat()
+		s.life.beat()
 	}
-	end, err := p.run(ctx, e)
+	end, err := p.run(context.Background(), s.engine)
 	if err != nil {
-		return Outcome{}, nil, err
+		return err
 	}
-	o := Outcome{Exit: end.exit, Work: end.work, Memory: end.memory, Trail: end.trail, Diagnostic: string(system.Stderr(maxDiagnostic))}
+	o := Outcome{Exit: end.exit, Work: end.work, Memory: end.memory, Trail: end.trail, Diagnostic: string(system.Stderr(child.MaxDiagnostic))}
 	if end.exit.Trap() {
-		return o, nil, nil
+		return s.sendOutcome(o, nil)
 	}
 	outputs := system.Outputs()
 	for _, out := range outputs {
 		o.Outputs = append(o.Outputs, task.OutputFile{Name: out.Name, Size: out.Size})
 	}
-	return o, outputs, nil
+	return s.sendOutcome(o, func(w io.Writer, i int) error {
+		_, err := outputs[i].WriteTo(w)
+		return err
+	})
 }
 
 // contentWriter sends what is written as frames of content.
@@ -243,7 +272,7 @@ func (h *heartbeat) done(part float64) { h.part.Store(math.Float64bits(part)) }
 func (h *heartbeat) beat() {
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	fillProgress(h.frame[:], Progress{CPU: cpuTime() + time.Duration(h.apart.Load()), Work: h.work.Load(), Done: math.Float64frombits(h.part.Load())})
+	fillProgress(h.frame[:], Progress{CPU: child.CPUTime() + time.Duration(h.apart.Load()), Work: h.work.Load(), Done: math.Float64frombits(h.part.Load())})
 	if err := h.replies.send(frameProgress, h.frame[:]); err != nil {
 		fmt.Fprintln(os.Stderr, "sandbox: nobody listens any more:", err)
 		os.Exit(1)
@@ -276,7 +305,8 @@ func (g *callGate) begin() {
 	g.begun = true
 	debug.SetGCPercent(-1)
 	g.sample[0].Name = "/gc/heap/allocs:bytes"
-	if g.last = g.allocated(); g.last > garbagePerTurn {
+	g.last = g.allocated()
+	if g.last > garbagePerTurn {
 		debug.FreeOSMemory() // what compiling left
 	}
 }
@@ -290,7 +320,8 @@ func (g *callGate) end() {
 
 // pass is called at the beginning of each call.
 func (g *callGate) pass() {
-	if g.calls++; g.calls%callsPerLook == 0 {
+	g.calls++
+	if g.calls%callsPerLook == 0 {
 		g.look()
 	}
 }

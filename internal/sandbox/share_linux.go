@@ -3,25 +3,16 @@ package sandbox
 import (
 	"fmt"
 	"os"
-	"os/exec"
 	"unsafe"
 
 	"golang.org/x/sys/unix"
 )
 
-// sharedVariable tells a child that it was born with a translation, as the file sharedFile.
-const (
-	sharedVariable = "SHEAF_TRANSLATION"
-	sharedFile     = 3
-)
+// sharedFile is the descriptor of the translation that a child inherits, if sharedVariable is set.
+const sharedFile = 3
 
 // sharesFiles: children map a kept translation. Elsewhere it comes through their pipe.
 const sharesFiles = true
-
-// shareFile has a child born with a translation that is open for reading only.
-func shareFile(cmd *exec.Cmd, f *os.File) {
-	cmd.Env, cmd.ExtraFiles = append(cmd.Env, sharedVariable+"=1"), []*os.File{f}
-}
 
 // mapShared maps the translation that this process was born with, if any, and closes its file: behind the walls no file
 // is open, and none can be mapped. It reads no byte of it. The mapping is private, so nothing written there reaches the

@@ -10,6 +10,7 @@ import (
 	"math"
 	"os"
 
+	"github.com/sheafgrid/sheaf/internal/sandbox/child"
 	"github.com/sheafgrid/sheaf/internal/wasm"
 	"github.com/sheafgrid/sheaf/task"
 )
@@ -110,7 +111,7 @@ func receiveTranslation(replies io.Reader, payload []byte) ([]byte, error) {
 }
 
 // prepare makes the module that is to run: from the publisher's, or from what an earlier child made of it.
-func (r *Request) prepare() (translation, error) {
+func (r *order) prepare() (translation, error) {
 	if !r.prepared {
 		module, err := instrument(r.Module, r.Meter, r.Limits)
 		return translation{module: module}, err
@@ -123,19 +124,18 @@ func (r *Request) prepare() (translation, error) {
 	if o, err := inspected(t.module); err != nil || o.Memory > r.Limits.Memory {
 		return translation{}, errTranslation
 	}
-	t.mapped = r.mapped
 	return t, nil
 }
 
 // tell hands over a translation that is wanted, just before the program begins.
-func (r *Request) tell(t translation, replies *replies) {
-	if !r.wanted {
+func (s *session) tell(t translation) {
+	if !s.wanted {
 		return
 	}
 	if len(t.code) > 0 {
 		t.module, _ = wasm.StripCode(t.module) // it was read before
 	}
-	if replies.translated(t.encode()) != nil {
+	if s.replies.translated(t.encode()) != nil {
 		os.Exit(1) // nobody listens any more
 	}
 }
@@ -166,11 +166,11 @@ func rewrite(module []byte, l task.Limits, by func([]byte) ([]byte, error)) ([]b
 // UnmeteredChildMain is ChildMain without a meter, to measure its cost. Only time stops such a program. No request can
 // ask for it, but only Runner.Command, and clients that work for others never name it there.
 func UnmeteredChildMain(stdin io.Reader, stdout io.Writer) int {
-	return childMain(stdin, stdout, unmetered)
+	return serve(stdin, stdout, func(s *session) error { return s.serveModule(child.Confine, unmetered) })
 }
 
-// unmetered is Request.prepare without a meter. It must not be kept: a later run would take it for metered.
-func unmetered(r *Request) (translation, error) {
+// unmetered is order.prepare without a meter. It must not be kept: a later run would take it for metered.
+func unmetered(r *order) (translation, error) {
 	if r.wanted || r.prepared {
 		return translation{}, badRequest("a program without a meter is not kept")
 	}
@@ -185,11 +185,11 @@ const inspectTime task.Millis = 60_000
 // memory the program begins, or ErrBadProgram or ErrMeter where no volunteer could run it. Other errors say that it
 // could not be found out.
 func (r Runner) Inspect(ctx context.Context, module []byte, meter uint16, memory uint64) (pages uint32, err error) {
-	q := Request{Module: module, Meter: meter, Limits: task.Limits{Work: 1, Memory: memory, Wall: inspectTime}, inspect: true}
+	q := Request{Module: module, Meter: meter, Limits: task.Limits{Work: 1, Memory: memory, Wall: inspectTime}}
 	if err := q.check(); err != nil {
 		return 0, err
 	}
-	o, err := r.runChild(ctx, q, nil, nil, nil)
+	o, err := run{Runner: r, order: order{Request: q, inspect: true}}.runUncached(ctx)
 	return uint32(o.Memory / task.WasmPage), err
 }
 

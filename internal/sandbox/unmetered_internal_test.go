@@ -16,7 +16,7 @@ func TestUnmeteredIsNotKept(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	r := Request{Module: module, Meter: 1, Limits: task.Limits{Memory: 1 << 20}}
+	r := order{Request: Request{Module: module, Meter: 1, Limits: task.Limits{Memory: 1 << 20}}}
 	plain, err := unmetered(&r)
 	if err != nil {
 		t.Fatal(err)
@@ -24,7 +24,7 @@ func TestUnmeteredIsNotKept(t *testing.T) {
 	if metered, err := r.prepare(); err != nil || bytes.Equal(plain.module, metered.module) {
 		t.Fatalf("%v, or nothing was left out", err)
 	}
-	for _, r := range []Request{{Module: module, Meter: 1, wanted: true}, {Module: module, Meter: 1, prepared: true}} {
+	for _, r := range []order{{Request: r.Request, wanted: true}, {Request: r.Request, prepared: true}} {
 		if _, err := unmetered(&r); !errors.Is(err, ErrBadRequest) {
 			t.Errorf("wanted %v, prepared %v: %v", r.wanted, r.prepared, err)
 		}

@@ -2,7 +2,6 @@ package sandbox
 
 import (
 	"bytes"
-	"encoding/binary"
 	"errors"
 	"flag"
 	"fmt"
@@ -23,6 +22,8 @@ import (
 	"github.com/sheafgrid/sheaf/internal/lab/imagetest"
 	"github.com/sheafgrid/sheaf/internal/lab/system"
 	"github.com/sheafgrid/sheaf/internal/native"
+	"github.com/sheafgrid/sheaf/internal/sandbox/child"
+	"github.com/sheafgrid/sheaf/internal/sandbox/container"
 	"github.com/sheafgrid/sheaf/task"
 )
 
@@ -31,12 +32,12 @@ import (
 // not. It runs itself again as that process, and as an ordinary user.
 func TestTheSecondWallAlone(t *testing.T) {
 	if flag.NArg() == 3 {
-		if flag.Arg(0) == "native" && os.Getenv(nativeStage) == stageChild {
-			probeBehindNative()
+		if flag.Arg(0) == "native" && os.Getenv(container.StageVariable) == container.StageSupervisor {
+			os.Exit(ChildMain(os.Stdin, os.Stdout))
 		}
 		probe(flag.Arg(0), flag.Arg(1))
 	}
-	if detectorMemory > 0 {
+	if child.DetectorMemory > 0 {
 		t.Skip("the race detector makes calls that end any other build")
 	}
 	name := "@" + t.Name() + fmt.Sprint(os.Getpid())
@@ -59,7 +60,7 @@ func TestTheSecondWallAlone(t *testing.T) {
 	asNative, inImage := map[string]string{}, map[string]string{}
 	t.Run("native", func(t *testing.T) {
 		NeedNamespaces(t)
-		asNative = tries(t, "native", "all", name)
+		asNative = triesAsNative(t, name)
 		inImage = triesInImage(t, name)
 	})
 	walled := map[string]string{}
@@ -113,11 +114,7 @@ const done = "done"
 // tries has a process try one probe, or all, and tells what became of each.
 func tries(t *testing.T, walls, name, socket string) map[string]string {
 	t.Helper()
-	birth := eager.urge
-	if walls == "native" {
-		birth = eager.urgeNative("")
-	}
-	p, err := startProcess([]string{self(t), "-test.run=^TestTheSecondWallAlone$", "--", walls, name, socket}, birth)
+	p, err := startProcess([]string{self(t), "-test.run=^TestTheSecondWallAlone$", "--", walls, name, socket}, eager.urge)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -175,9 +172,9 @@ func probe(walls, name string) {
 	list := probes(os.Getppid(), flag.Arg(2)) // to ask for one's parent is too much, later
 	switch walls {
 	case "landlock":
-		_, err = takeFiles()
+		_, err = child.DenyFiles()
 	case "walls":
-		_, err = confine()
+		_, err = child.Confine()
 	case "native":
 		err = behindNative()
 	}
@@ -219,7 +216,7 @@ func asAnOrdinaryUser(t *testing.T) {
 	}
 	cmd := exec.Command(path, "-test.run=^TestTheSecondWallAlone$", "-test.v")
 	cmd.Dir = "/"
-	cmd.SysProcAttr = &syscall.SysProcAttr{Credential: &syscall.Credential{Uid: nobody, Gid: nobody}}
+	cmd.SysProcAttr = &syscall.SysProcAttr{Credential: &syscall.Credential{Uid: child.Nobody, Gid: child.Nobody}}
 	text, err := cmd.CombinedOutput()
 	if !bytes.Contains(text, []byte("as user 65534")) || err != nil {
 		t.Errorf("it ended with %v", err)
@@ -227,41 +224,31 @@ func asAnOrdinaryUser(t *testing.T) {
 	t.Logf("%s", text)
 }
 
-// probeBehindNative is what the child of a native program does, up to the
-// program: that is this test once more, which stays what it is.
-func probeBehindNative() {
-	err := standApart()
-	r := &Request{Meter: nativeMeter(), Limits: task.Limits{Memory: 1 << 30, Output: 1 << 20}}
-	program := native.Hello(r.Meter)
-	var root *nativeRoot
-	if err == nil {
-		root, err = layOut(r, len(program), io.MultiReader(bytes.NewReader(program), os.Stdin), newSupply(nil))
+// triesAsNative runs a native program with this test as both supervisor and launcher. The launcher tries all probes
+// instead of executing the program.
+func triesAsNative(t *testing.T, socket string) map[string]string {
+	r := Runner{Command: []string{self(t), "-test.run=^TestTheSecondWallAlone$", "--", "native", "all", socket}, Eager: true}
+	o, err := r.Run(t.Context(), Request{
+		Module: native.Hello(nativeMeter()), Meter: nativeMeter(),
+		Limits: task.Limits{Work: 60e9, Memory: 1 << 30, Output: 1 << 20, Wall: 60_000},
+	}, nil)
+	if err != nil || o.Exit != 0 {
+		t.Fatalf("%v, %s: %s", err, o.Exit, o.Diagnostic)
 	}
-	if err == nil {
-		var p *nativeProgram
-		if p, err = startProgram(r, root); err == nil {
-			_ = p.cmd.Wait()
-			_, err = io.Copy(os.Stdout, io.NewSectionReader(root.stdout, 0, 1<<20))
-		}
-	}
-	if err != nil {
-		fmt.Fprintln(os.Stderr, err)
-		os.Exit(1)
-	}
-	os.Exit(0)
+	return answers(o.Contents[len(o.Contents)-1])
 }
 
-// behindNative puts this process behind the walls of a native program.
+// behindNative isolates this process as a native program. It then renames the process as execve would, so that the
+// supervisor accepts its result.
 func behindNative() error {
-	start, err := newNativeStart()
+	name, err := os.OpenFile("/proc/self/comm", os.O_WRONLY, 0)
 	if err != nil {
 		return err
 	}
-	runtime.LockOSThread() // its powers are given up on one thread, as the others end where a program begins
-	told, err := confineNative(start)
-	if err != nil {
+	status := os.NewFile(3, "status")
+	if _, err := container.Confine(status); err != nil {
 		return err
 	}
-	say := os.NewFile(3, "say")
-	return errors.Join(binary.Write(say, binary.LittleEndian, told), say.Close())
+	_, err = name.WriteString("app")
+	return errors.Join(err, name.Close(), status.Close())
 }

@@ -15,7 +15,7 @@ import (
 // go on beside it. This one is still at it when the collection has ended, or
 // the collection waited for it.
 func TestWasmtimeLeavesTheCollectorAlone(t *testing.T) {
-	q := testRequest(t, "loop")
+	q := order{Request: *testRequest(t, "loop")}
 	q.Limits.Work = 10e9
 	ready, err := q.prepare()
 	if err != nil {

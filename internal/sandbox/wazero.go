@@ -12,6 +12,7 @@ import (
 	"github.com/tetratelabs/wazero/api"
 	"github.com/tetratelabs/wazero/experimental"
 
+	"github.com/sheafgrid/sheaf/internal/sandbox/child"
 	"github.com/sheafgrid/sheaf/internal/sandbox/wasi"
 	"github.com/sheafgrid/sheaf/internal/wasm"
 	"github.com/sheafgrid/sheaf/task"
@@ -93,7 +94,7 @@ type space struct {
 func (s *space) Allocate(_, most uint64) experimental.LinearMemory {
 	if uint64(len(s.all)) < most {
 		var err error
-		if s.all, err = reserve(most); err != nil {
+		if s.all, err = child.Reserve(most); err != nil {
 			panic(fmt.Errorf("a program's memory of %d bytes: %w", most, err)) // as Go does without memory: the process ends
 		}
 	}

@@ -2,7 +2,6 @@ package sandbox
 
 import (
 	"io"
-	"time"
 	"unsafe"
 )
 
@@ -19,11 +18,8 @@ func writeParent(from unsafe.Pointer, n uint32)
 //go:wasmimport worker turn
 func turn() bool
 
-//go:wasmimport worker busy
-func busyMillis() float64
-
 // ChildMain is what a worker does for one program. Its way to the parent is neither of these.
-func ChildMain(io.Reader, io.Writer) int { return childMain(parent{}, parent{}, (*Request).prepare) }
+func ChildMain(io.Reader, io.Writer) int { return serve(parent{}, parent{}, meteredModule) }
 
 type parent struct{}
 
@@ -40,11 +36,3 @@ func (parent) Write(b []byte) (int, error) {
 }
 
 func address(b []byte) unsafe.Pointer { return unsafe.Pointer(unsafe.SliceData(b)) }
-
-// confine has nothing to add. The browser has put up its walls, by the policy with which the worker was served.
-func confine() (walls, error) { return walls{}, nil }
-
-func (walls) limitMemory(uint64) error { return nil }
-
-// cpuTime is how long the worker has not waited: a browser tells no more.
-func cpuTime() time.Duration { return time.Duration(busyMillis() * float64(time.Millisecond)) }

@@ -1,0 +1,18 @@
+package child
+
+import "time"
+
+// Confine does nothing: the browser has already isolated the worker, by the Content Security Policy that it was served
+// with.
+func Confine() (Isolation, error) { return Isolation{}, nil }
+
+// LimitMemory does nothing: the engine limits the program's memory.
+func (Isolation) LimitMemory(uint64) error { return nil }
+
+// CPUTime returns how long the worker has been busy, which is the closest measure that a browser offers.
+func CPUTime() time.Duration { return time.Duration(busyMillis() * float64(time.Millisecond)) }
+
+// busyMillis is provided by internal/tab/assets/task.js.
+//
+//go:wasmimport worker busy
+func busyMillis() float64

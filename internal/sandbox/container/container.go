@@ -1,0 +1,23 @@
+// Package container runs a Linux executable, or a command from a container image, in namespaces of its own. It builds
+// the root directory, isolates the program, enforces the limits and lists the outputs. How requests arrive and results
+// leave is up to the caller.
+//
+// A run involves three processes, all of which start as the same binary:
+//
+//  1. The parent starts the supervisor with a command that it has passed to Prepare.
+//  2. The supervisor is PID 1 in the new namespaces, so the kernel kills the program when the supervisor exits. It calls
+//     Init, New, AddInput for each input, Run, and OpenOutput for each output. These calls change the process
+//     permanently and rely on its exit for cleanup, so a supervisor runs only one program.
+//  3. Run starts the launcher, with the supervisor's own arguments. The launcher calls Launch, which drops all
+//     privileges and executes the program.
+//
+// StageVariable tells a process which of the last two it is.
+//
+// Errors wrap those of package child, which say whether the request, the program or the machine is at fault. Any other
+// error is an unexpected failure of the supervisor.
+package container
+
+import "github.com/sheafgrid/sheaf/task"
+
+// FileSlack is the space that output files may need in addition to their contents, since each is rounded up to a page.
+const FileSlack = (task.MaxOutputFiles + 2) * 4096

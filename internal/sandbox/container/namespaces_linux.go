@@ -1,0 +1,91 @@
+package container
+
+import (
+	"errors"
+	"fmt"
+	"os"
+	"os/exec"
+	"strconv"
+	"syscall"
+
+	"golang.org/x/sys/unix"
+
+	"github.com/sheafgrid/sheaf/internal/sandbox/child"
+)
+
+// StageVariable is the environment variable that tells a process to be the supervisor or the launcher.
+const (
+	StageVariable   = "SHEAF_NATIVE"
+	StageSupervisor = "child"
+	StageLauncher   = "program"
+)
+
+// userVariable tells a supervisor that root has started which user of its namespace to switch to.
+const userVariable = "SHEAF_USER"
+
+// namespaces hide the network and all other processes from the program, and its mounts from the host.
+const namespaces = unix.CLONE_NEWUSER | unix.CLONE_NEWNS | unix.CLONE_NEWPID | unix.CLONE_NEWNET | unix.CLONE_NEWIPC |
+	unix.CLONE_NEWUTS | unix.CLONE_NEWCGROUP
+
+// Prepare makes cmd start as a supervisor: in new namespaces, with the capabilities to mount file systems there. It must
+// follow child.Prepare. image is the directory of an unpacked image, or empty for an executable.
+//
+// On the host, the supervisor runs as the current user, or as nobody instead of root. Inside the namespace it is root,
+// or nobody for an image, because programs such as tar expect more of root than they would get.
+func Prepare(cmd *exec.Cmd, image string) {
+	a, inside := cmd.SysProcAttr, 0
+	a.Cloneflags |= namespaces
+	if image != "" {
+		cmd.Dir, inside = image, child.Nobody
+	}
+	// A process that is not root in the namespace would otherwise lose its capabilities on exec.
+	a.AmbientCaps = []uintptr{
+		unix.CAP_SETUID, unix.CAP_SETGID, unix.CAP_SYS_ADMIN, unix.CAP_SETPCAP, unix.CAP_DAC_OVERRIDE, unix.CAP_SYS_CHROOT, unix.CAP_SYS_PTRACE,
+	}
+	user, group := os.Geteuid(), os.Getegid()
+	if user == 0 {
+		user, group = child.Nobody, child.Nobody
+		a.GidMappingsEnableSetgroups = true
+		cmd.Env = append(cmd.Env, userVariable+"="+strconv.Itoa(inside))
+	}
+	a.UidMappings = []syscall.SysProcIDMap{{ContainerID: inside, HostID: user, Size: 1}}
+	a.GidMappings = []syscall.SysProcIDMap{{ContainerID: inside, HostID: group, Size: 1}}
+	cmd.Env = append(cmd.Env, StageVariable+"="+StageSupervisor)
+}
+
+// noNamespaces says what to do if user namespaces are disabled, or grant no capabilities.
+const noNamespaces = "it needs user namespaces, which this system does not allow. On Ubuntu, install Sheaf's package or its " +
+	"AppArmor profile; docs/use/containers.md has the steps for each system"
+
+// ExplainStart adds a remedy to an error from starting a supervisor, if missing namespaces are the likely cause.
+func ExplainStart(err error) error {
+	for _, e := range []error{unix.EPERM, unix.EACCES, unix.ENOSPC, unix.EUSERS, unix.EINVAL, unix.ENOSYS} {
+		if errors.Is(err, e) {
+			return unsupported("%s (%w)", noNamespaces, e)
+		}
+	}
+	return err
+}
+
+// Init is the supervisor's first step, before it reads any untrusted data. It switches to the namespace's user, arranges
+// to die with the parent, closes inherited files, and lowers its priority.
+func Init() error {
+	if id, err := strconv.Atoi(os.Getenv(userVariable)); err == nil {
+		if err := child.SetUser(id); err != nil {
+			return unsupported("becoming nobody: %w", err)
+		}
+	}
+	if err := child.DieWithParent(); err != nil {
+		return unsupported("%w", err)
+	}
+	if err := child.CloseInherited(); err != nil {
+		return err
+	}
+	child.Yield()
+	return nil
+}
+
+// unsupported returns an error that says why this machine cannot run the program.
+func unsupported(format string, args ...any) error {
+	return fmt.Errorf("%w: %w", child.ErrNoNative, fmt.Errorf(format, args...))
+}

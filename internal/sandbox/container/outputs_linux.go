@@ -1,0 +1,124 @@
+package container
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"io"
+	"io/fs"
+	"os"
+	"strings"
+
+	"github.com/sheafgrid/sheaf/internal/image"
+	"github.com/sheafgrid/sheaf/internal/sandbox/child"
+	"github.com/sheafgrid/sheaf/task"
+)
+
+// collect adds the diagnostic and the outputs to a result. Most violations of the rules for outputs can be detected
+// only now, after the program has exited, and replace its exit code.
+func (c *Container) collect(r *Result) error {
+	text := make([]byte, child.MaxDiagnostic)
+	n, err := c.stderr.ReadAt(text, 0)
+	if err != nil && !errors.Is(err, io.EOF) {
+		return err
+	}
+	r.Diagnostic = string(text[:n])
+	if r.Exit.Trap() {
+		return nil
+	}
+	list, err := c.list()
+	switch {
+	case errors.Is(err, task.ErrBadOutput):
+	case err != nil:
+		return err
+	case len(c.paths) > task.MaxOutputFiles, uint64(list.Size()) > c.Limits.Output:
+		r.Exit = task.ExitOutputLimit
+		return nil
+	default:
+		err = cmp.Or(list.Check(), sameName(list))
+	}
+	if err != nil {
+		reason := "\n" + err.Error() + "\n"
+		r.Exit, r.Diagnostic = task.ExitBadOutput, r.Diagnostic[:min(n, child.MaxDiagnostic-len(reason))]+reason
+		return nil
+	}
+	r.Outputs = list
+	return nil
+}
+
+// sameName returns an error if some file system would treat the names of two outputs as equal.
+func sameName(list task.OutputList) error {
+	seen := make(map[string]string, len(list))
+	for _, f := range list {
+		name := task.FoldName(f.Name)
+		if other := seen[name]; other != "" {
+			return fmt.Errorf("%q and %q are there, and some systems take the two for one name", other, f.Name)
+		}
+		seen[name] = f.Name
+	}
+	return nil
+}
+
+// list returns the streams that are not empty and the files under /out. A directory with a forbidden name is an error
+// that wraps task.ErrBadOutput, because its files may be unreachable.
+func (c *Container) list() (list task.OutputList, err error) {
+	for name, f := range c.streams() {
+		info, err := f.Stat()
+		if err != nil {
+			return nil, err
+		}
+		if info.Size() > 0 {
+			list = append(list, task.OutputFile{Name: name, Size: info.Size()})
+		}
+	}
+	if c.image == nil {
+		err = c.listDir("/out", &list)
+	} else if err = c.listDir(imageRoot+"/out", &list); err == nil {
+		work := imageRoot + image.WorkFolder
+		if info, missing := os.Lstat(work); missing == nil && info.IsDir() {
+			err = c.listDir(work, &list)
+		}
+	}
+	list.Sort()
+	return list, err
+}
+
+// listDir adds the files under dir to the list, except those whose names are already in it.
+func (c *Container) listDir(dir string, list *task.OutputList) error {
+	return fs.WalkDir(os.DirFS(dir), ".", func(path string, d fs.DirEntry, err error) error {
+		location, name := dir+"/"+path, task.OutputDir+path
+		switch {
+		case err != nil || path == ".":
+			return err
+		case d.IsDir() && location == imageRoot+image.WorkFolder:
+			return fs.SkipDir
+		case d.IsDir():
+			if err := task.CheckPath(path); err != nil {
+				return fmt.Errorf("%w: %w", task.ErrBadOutput, err)
+			}
+			return nil
+		case !d.Type().IsRegular():
+			if target, _ := os.Readlink(location); strings.HasPrefix(target, "/in/") {
+				return nil // a link to an input
+			}
+			return fmt.Errorf("%w: %.80q is a link, a pipe or a socket, and only files are returned; make it in /tmp", task.ErrBadOutput, path)
+		}
+		info, err := d.Info()
+		if err == nil && c.paths[name] == "" {
+			c.paths[name], *list = location, append(*list, task.OutputFile{Name: name, Size: info.Size()})
+		}
+		return err
+	})
+}
+
+func (c *Container) streams() map[string]*os.File {
+	return map[string]*os.File{task.OutputStdout: c.stdout, task.OutputStderr: c.stderr}
+}
+
+// OpenOutput opens one of Result.Outputs for ReadAt. The program has exited, so it cannot replace the file with a link.
+func (c *Container) OpenOutput(name string) (*os.File, error) {
+	if f := c.streams()[name]; f != nil {
+		return f, nil
+	}
+	return os.Open(c.paths[name])
+}

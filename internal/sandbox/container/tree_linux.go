@@ -1,0 +1,188 @@
+package container
+
+import (
+	"errors"
+	"fmt"
+	"os"
+	"slices"
+	"strconv"
+	"time"
+
+	"golang.org/x/sys/unix"
+
+	"github.com/sheafgrid/sheaf/internal/sandbox/child"
+	"github.com/sheafgrid/sheaf/task"
+)
+
+// tree is an image's command and its descendants: every process in the namespace except the supervisor.
+type tree struct {
+	*program
+
+	worked time.Duration // the highest total CPU time so far
+	lost   time.Duration // the part of it used by processes that were never waited for
+	behind bool          // the last sum was lower than worked
+	polls  int
+}
+
+// treePollInterval is how often the supervisor checks a tree. On one core, the processes cannot use much between two
+// polls.
+const treePollInterval = 100 * time.Millisecond
+
+// watch waits for the command to exit, and then kills its descendants. The limits apply to all processes together.
+func (t *tree) watch(progress func(uint64)) (Result, error) {
+	t.core.number = int(t.Core)
+	ended := t.ended()
+	ticker := time.NewTicker(treePollInterval)
+	defer ticker.Stop()
+	var exceeded error
+	for {
+		select {
+		case begun := <-ended:
+			left := t.killAll()
+			if !begun {
+				return Result{}, child.ErrNotStarted
+			}
+			if exceeded != nil {
+				return Result{}, exceeded
+			}
+			return t.result(left)
+		case <-ticker.C:
+		}
+		members := t.members()
+		t.count(members)
+		progress(uint64(t.worked))
+		if exceeded == nil {
+			exceeded = t.checkLimits(members)
+		}
+		if exceeded != nil || uint64(t.worked) > t.Limits.Work || t.relay.over.Load() {
+			_ = unix.Kill(-1, unix.SIGKILL)
+		} else if to, better := t.core.better(time.Now(), t.worked, slices.ContainsFunc(members, member.wantsCPU)); better {
+			t.move(to)
+		}
+	}
+}
+
+// killAll kills and reaps the remaining processes, and returns how many were still alive.
+func (t *tree) killAll() (left int) {
+	for _, m := range t.members() {
+		if m.State != 'Z' {
+			left++
+		}
+	}
+	_ = unix.Kill(-1, unix.SIGKILL)
+	for {
+		if _, err := unix.Wait4(-1, nil, unix.WALL, nil); err != nil && !errors.Is(err, unix.EINTR) {
+			t.relay.done.Wait()
+			return left
+		}
+	}
+}
+
+func (t *tree) result(left int) (Result, error) {
+	work := uint64(max(t.worked, t.finished()+t.lost))
+	if t.relay.over.Load() && work <= t.Limits.Work {
+		return Result{Exit: task.ExitOutputLimit, Work: work, Memory: min(t.seen, t.Limits.Memory)}, nil
+	}
+	end, err := t.program.result(work)
+	end.Left = left
+	if end.Exit == task.ExitBadCode { // shells exit with codes such as 127, and a trap would discard their output
+		end.Exit = highestExit
+		_, _ = fmt.Fprintf(t.stderr, "sheaf: the command ended with exit %d, which counts as %d\n", t.cmd.ProcessState.ExitCode(), highestExit)
+	}
+	return end, err
+}
+
+// members lists the processes, and reaps orphans that have exited.
+func (t *tree) members() (list []member) {
+	for _, pid := range t.pids(".") {
+		m, ok := t.statOf(fmt.Sprint(pid))
+		if !ok || pid == os.Getpid() {
+			continue
+		}
+		if m.State == 'Z' && m.Parent == os.Getpid() && pid != t.cmd.Process.Pid {
+			if gone, _ := unix.Wait4(pid, nil, unix.WNOHANG|unix.WALL, nil); gone == pid {
+				continue
+			}
+		}
+		list = append(list, member{m, pid})
+	}
+	return list
+}
+
+// pids returns the IDs of the processes or threads in a directory of /proc.
+func (t *tree) pids(dir string) (list []int) {
+	d, err := t.processes.Open(dir)
+	if err != nil {
+		return nil // the process has just exited
+	}
+	defer d.Close()
+	names, _ := d.Readdirnames(-1)
+	for _, name := range names {
+		if n, err := strconv.Atoi(name); err == nil {
+			list = append(list, n)
+		}
+	}
+	return list
+}
+
+// statOf reads the stat file of a process or thread, given its directory in /proc.
+func (t *tree) statOf(dir string) (child.Stat, bool) {
+	text, _ := t.processes.ReadFile(dir + "/stat")
+	return child.ParseStat(text)
+}
+
+// member is a process in the tree.
+type member struct {
+	child.Stat
+	pid int
+}
+
+// wantsCPU reports whether any thread of the process may be runnable.
+func (m member) wantsCPU() bool { return m.State == 'R' || m.Threads > 1 }
+
+// finished returns the CPU time of the processes that the supervisor has reaped, without the launcher's.
+func (t *tree) finished() time.Duration {
+	var u unix.Rusage
+	_ = unix.Getrusage(unix.RUSAGE_CHILDREN, &u) // it fails only with wrong arguments
+	return time.Duration(u.Utime.Nano() + u.Stime.Nano() - int64(t.Spent))
+}
+
+// count updates the total CPU time. The kernel discards the time of a process whose parent does not wait for it, so if
+// the sum stays lower, the difference is added back. A sum that is lower only once has just missed a child whose time
+// was being transferred to its parent.
+func (t *tree) count(members []member) {
+	sum := t.finished() + t.lost
+	for _, m := range members {
+		sum += m.CPU
+	}
+	if sum >= t.worked {
+		t.worked, t.behind = sum, false
+		return
+	}
+	if t.behind && t.worked > 0 {
+		t.lost += t.worked - sum
+	}
+	t.behind = !t.behind
+}
+
+// move pins all threads to another core. They are stopped meanwhile, so that none can start a new thread on the old
+// core.
+func (t *tree) move(to int) {
+	_ = unix.Kill(-1, unix.SIGSTOP)
+	defer unix.Kill(-1, unix.SIGCONT)
+	const patience = 100 // in milliseconds
+	for still, tries := 0, 0; still < 2 && tries < patience; tries++ {
+		still++
+		for _, m := range t.members() {
+			for _, thread := range t.pids(fmt.Sprint(m.pid, "/task")) {
+				_ = pin(thread, to) // the thread may have exited
+				if s, _ := t.statOf(fmt.Sprint(m.pid, "/task/", thread)); s.State == 'R' {
+					still = 0
+				}
+			}
+		}
+		if still == 0 {
+			time.Sleep(time.Millisecond)
+		}
+	}
+}

@@ -1,0 +1,266 @@
+package sandbox
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"os"
+	"time"
+
+	"github.com/sheafgrid/sheaf/internal/sandbox/child"
+)
+
+// run is the parent's state during one call of Runner.Run, which may need several children in turn. The steps that can be
+// retried have value receivers, so that a retry inherits nothing from the attempt that failed.
+type run struct {
+	Runner
+	order
+	onProgress func(Progress)
+
+	recompile bool // the cached translation was unusable
+	rehearsed bool // see errRehearsed
+
+	keeper *keeper  // stores checkpoints; nil if the request has no Checkpoint
+	saved  *os.File // the checkpoint to resume from, or nil
+
+	shared *os.File     // a cached translation for the child to map, or nil
+	keep   func([]byte) // receives the child's translation, if it is wanted
+	card   *cardDesk    // serves the child's GPU requests; nil without a GPU
+}
+
+// runModule runs a WebAssembly module. It starts over if the cached translation is unusable, and after a JIT warm-up.
+func (r run) runModule(ctx context.Context) (Outcome, error) {
+	if r.Engine == EngineWasmtime && !child.HasSpace(r.spaceNeed(r.Engine, r.moduleSize())) {
+		r.Engine = EngineCompiler
+	}
+	r.Digest = r.digest()
+	o, err := r.resume(ctx)
+	if errors.Is(err, errTranslation) {
+		r.recompile = true
+		o, err = r.resume(ctx)
+	}
+	if errors.Is(err, errRehearsed) {
+		r.rehearsed = true
+		return r.resume(ctx)
+	}
+	return o, err
+}
+
+// resume runs the module from its checkpoint, or from the start if it has no usable checkpoint.
+func (r run) resume(ctx context.Context) (o Outcome, err error) {
+	if r.Checkpoint == nil {
+		return r.runCached(ctx)
+	}
+	k := newKeeper(&r.Request)
+	defer k.drop()
+	r.keeper, r.every, r.passed = k, k.Every, k.Passed != nil
+	defer k.Passed.drop()
+	if r.saved, r.state, err = k.open(); err != nil {
+		return o, err
+	}
+	o, err = r.runCached(ctx)
+	if errors.Is(err, ErrCheckpoint) {
+		if err := k.refuse(err); err != nil {
+			return Outcome{}, err
+		}
+		r.saved, r.state = nil, 0
+		return r.runCached(ctx)
+	}
+	if err == nil && r.passed {
+		k.Passed.prune(&o.Trail)
+	}
+	return o, err
+}
+
+// runCached runs the module's cached translation. On a cache miss it runs the module, and caches what the child compiles.
+// It closes r.saved.
+func (r run) runCached(ctx context.Context) (Outcome, error) {
+	if r.saved != nil {
+		defer r.saved.Close()
+	}
+	if r.Code == nil || len(r.Command) == 0 {
+		return r.runUncached(ctx)
+	}
+	key, err := codeKey(r.Digest, r.Meter, r.Engine, r.Command[0])
+	if err != nil {
+		return r.runUncached(ctx) // starting the child will report the error
+	}
+	var f *os.File
+	done := func() {}
+	if !r.recompile {
+		f, done = r.Code.await(ctx, key, r.Hold)
+	}
+	if f == nil {
+		defer done()
+		r.wanted, r.keep = true, func(made []byte) {
+			defer done()
+			if len(made) > 0 {
+				r.Code.put(key, made)
+			}
+		}
+		return r.runUncached(ctx)
+	}
+	done()
+	o, err := r.runTranslation(ctx, f)
+	if errors.Is(err, ErrChildDied) || errors.Is(err, ErrEngine) || errors.Is(err, ErrBadReply) {
+		r.Code.drop(key) // the translation may be the cause
+	}
+	return o, err
+}
+
+// runUncached gives a child the publisher's module.
+func (r run) runUncached(ctx context.Context) (Outcome, error) {
+	if err := r.load(); err != nil {
+		return Outcome{}, err
+	}
+	return r.runChild(ctx, r.memoryNeed(r.moduleSize()))
+}
+
+// runTranslation gives a child the translation in f instead of the module. It closes f.
+func (r run) runTranslation(ctx context.Context, f *os.File) (o Outcome, err error) {
+	defer f.Close()
+	r.prepared = true
+	if sharesFiles {
+		r.shared = f
+	} else {
+		r.Stored = nil
+		if r.Module, err = os.ReadFile(f.Name()); err != nil {
+			return o, fmt.Errorf("%w: %w", errTranslation, err)
+		}
+	}
+	return r.runChild(ctx, r.memoryNeed(r.moduleSize()))
+}
+
+// runChild starts a child that may use the given bytes of memory, sends it the order, and returns its answer.
+func (r run) runChild(ctx context.Context, memory uint64) (Outcome, error) {
+	ctx, cancel := context.WithCancelCause(ctx)
+	defer cancel(nil)
+	wall := startWall(time.Duration(r.Limits.Wall)*time.Millisecond, func() { cancel(ErrWallLimit) })
+	defer wall.end()
+	if ctx.Err() != nil {
+		return Outcome{}, fmt.Errorf("sandbox: %w", context.Cause(ctx))
+	}
+	defer r.allowCompiling(wall)()
+	p, ended, err := r.start(ctx, memory, wall)
+	if err != nil {
+		return Outcome{}, err
+	}
+	defer ended()
+	defer context.AfterFunc(ctx, p.kill)()
+	defer r.Hold.over(p, wall)()
+	go watch(ctx, p, memory, cancel)
+	if r.native() && r.Hold != nil {
+		go r.Hold.insist(ctx, p)
+	}
+
+	sent := make(chan error, 1)
+	go func() { sent <- r.send(p) }()
+	feeding, endFeed := context.WithCancel(ctx)
+	fed, feed := make(chan error, 1), newFeed(r.Inputs)
+	go func() { fed <- feed.run(feeding, p, wall) }()
+	o, err := r.receiveOutcome(p.replies, feed)
+	p.end()
+	feed.end()
+	endFeed()
+	inputErr := <-fed
+	if !errors.Is(inputErr, ErrInput) {
+		select {
+		case inputErr = <-sent:
+		case <-ctx.Done(): // reading an input may block indefinitely
+		}
+	}
+	switch {
+	case err == nil:
+		o.CPU, o.Resident = p.cpu(), p.resident()
+		return o, nil
+	case ctx.Err() != nil:
+		return Outcome{}, fmt.Errorf("sandbox: %w", context.Cause(ctx))
+	case errors.Is(inputErr, ErrInput):
+		return Outcome{}, inputErr
+	case errors.Is(err, errEnded):
+		err = p.death()
+	}
+	return Outcome{}, err
+}
+
+// Modules of largeModule bytes and more take seconds to compile, and get up to compileTime for each MiB.
+const (
+	largeModule = 4 << 20
+	compileTime = 10 * time.Second
+)
+
+func (r *run) compilesLong() bool { return r.wanted && len(r.Module) >= largeModule }
+
+// allowCompiling pauses the wall-clock timeout while a large module is compiled for the cache. Otherwise short tasks
+// would all time out before any machine code was cached.
+func (r *run) allowCompiling(wall *wall) (stop func() bool) {
+	if !r.compilesLong() {
+		return func() bool { return false }
+	}
+	if r.Compiling != nil && r.Engine != EngineInterpreter {
+		r.Compiling()
+	}
+	wall.pause()
+	timer, keep := time.AfterFunc(time.Duration(len(r.Module)>>20)*compileTime, wall.resume), r.keep
+	r.keep = func(made []byte) {
+		keep(made)
+		if timer.Stop() {
+			wall.resume()
+		}
+	}
+	return timer.Stop
+}
+
+// send writes the order and its data to the child, and kills the child if an input cannot be read. Any error other than
+// ErrInput means that the child answered or died early.
+func (r *run) send(p *process) error {
+	if err := writeFrame(p.requests, frameRequest, encodeRequest(&r.order, r.Engine)); err != nil {
+		return err
+	}
+	if r.shared == nil {
+		if _, err := p.requests.Write(r.Module); err != nil {
+			return err
+		}
+	}
+	for _, in := range r.Inputs {
+		if in.pieced() {
+			continue
+		}
+		content := &inputReader{r: io.NewSectionReader(in.Content, 0, in.Size)}
+		n, err := io.Copy(p.requests, content)
+		if content.err == nil && err == nil && n < in.Size {
+			content.err = io.ErrUnexpectedEOF
+		}
+		if content.err != nil {
+			p.kill()
+			return inputError(&in, n, content.err)
+		}
+		if err != nil {
+			return err
+		}
+	}
+	if r.saved != nil {
+		_, err := io.CopyN(p.requests, r.saved, r.state)
+		return errors.Join(err, r.saved.Close()) // before the next checkpoint replaces the file
+	}
+	return nil
+}
+
+func inputError(in *InputFile, at int64, err error) error {
+	return fmt.Errorf("%w: %q, at byte %d: %w", ErrInput, in.Path, at, err)
+}
+
+// inputReader records read errors, which io.Copy does not distinguish from write errors.
+type inputReader struct {
+	r   io.Reader
+	err error
+}
+
+func (i *inputReader) Read(b []byte) (int, error) {
+	n, err := i.r.Read(b)
+	if err != nil && !errors.Is(err, io.EOF) {
+		i.err = err
+	}
+	return n, err
+}

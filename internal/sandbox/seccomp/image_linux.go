@@ -1,0 +1,60 @@
+package seccomp
+
+import "golang.org/x/sys/unix"
+
+// Image returns the filter for the programs of a container image. It allows the calls of a native program, and those
+// that programs need to start each other and communicate.
+func Image() Filter {
+	f := newFilter()
+	f.always(allow, legacyImageCalls...)
+	f.always(allow, unix.SYS_EXECVE, unix.SYS_WAIT4, unix.SYS_WAITID, unix.SYS_SYMLINKAT, unix.SYS_LINKAT,
+		unix.SYS_FCHOWN, unix.SYS_FCHOWNAT, unix.SYS_SETRESUID, unix.SYS_SETRESGID, // the namespace has only one user
+		unix.SYS_SCHED_GETAFFINITY, unix.SYS_SCHED_GETPARAM, unix.SYS_SCHED_GETSCHEDULER, unix.SYS_GETPRIORITY,
+		unix.SYS_SCHED_GET_PRIORITY_MIN, unix.SYS_SCHED_GET_PRIORITY_MAX, unix.SYS_TIMERFD_CREATE, unix.SYS_TIMERFD_SETTIME)
+	// The exit signal must be SIGCHLD. With SIGCONT, a process could wake its parent while the task is paused.
+	f.when(allow, unix.SYS_CLONE, arg{0, namespaces | unix.CSIGNAL, uint32(unix.SIGCHLD)})
+	f.when(allow, unix.SYS_MKNODAT, arg{2, unix.S_IFMT, unix.S_IFIFO})
+	f.whenArgIs(allow, unix.SYS_IOCTL, 1, fionbio, fioclex, fionclex, unix.TIOCINQ)
+	f.whenArgIs(fail(unix.ENOTTY), unix.SYS_IOCTL, 1, unix.TCGETS, unix.TIOCGWINSZ)
+
+	// All processes stay in one process group, through which they are paused, and in one session, which has the lowest
+	// priority. A program that signals the group it believes it has created would hit the whole task.
+	f.always(pretend, unix.SYS_SETSID, unix.SYS_SETPGID)
+	f.whenArgIs(pretend, unix.SYS_KILL, 0, 0)
+	for _, call := range []uintptr{unix.SYS_KILL, unix.SYS_TKILL, unix.SYS_TGKILL} {
+		f.denySIGCONT(call)
+		f.always(allow, call)
+	}
+
+	// Unix sockets reach only the task itself, because their names are in its own directories and network namespace.
+	// Out-of-band data has no use here, and has been used to exploit the kernel.
+	const kind = 0xf
+	for _, stream := range []uint32{unix.SOCK_STREAM, unix.SOCK_SEQPACKET} {
+		f.when(allow, unix.SYS_SOCKET, arg{0, allBits, unix.AF_UNIX}, arg{1, kind, stream})
+		f.when(allow, unix.SYS_SOCKETPAIR, arg{0, allBits, unix.AF_UNIX}, arg{1, kind, stream})
+	}
+	f.always(allow, unix.SYS_BIND, unix.SYS_LISTEN, unix.SYS_ACCEPT, unix.SYS_ACCEPT4, unix.SYS_CONNECT,
+		unix.SYS_RECVFROM, unix.SYS_RECVMSG, unix.SYS_SHUTDOWN, unix.SYS_GETSOCKNAME, unix.SYS_GETPEERNAME)
+	f.when(allow, unix.SYS_SENDTO, arg{3, unix.MSG_OOB, 0})
+	f.when(allow, unix.SYS_SENDMSG, arg{2, unix.MSG_OOB, 0})
+	for _, option := range []uint32{unix.SO_TYPE, unix.SO_PROTOCOL, unix.SO_ERROR} {
+		f.when(allow, unix.SYS_GETSOCKOPT, arg{1, allBits, unix.SOL_SOCKET}, arg{2, allBits, option})
+	}
+	f.always(pretend, unix.SYS_SETSOCKOPT) // larger buffers would count towards no limit
+
+	// These calls fail with errors that programs expect and people understand.
+	f.always(fail(unix.ENETDOWN), unix.SYS_SOCKET)
+	f.always(fail(unix.EINVAL), unix.SYS_SPLICE, unix.SYS_TEE) // programs fall back to copying
+	f.always(fail(unix.EPERM), unix.SYS_SETUID, unix.SYS_SETGID, unix.SYS_SETREUID, unix.SYS_SETREGID, unix.SYS_SETGROUPS, unix.SYS_MKNODAT,
+		unix.SYS_MOUNT, unix.SYS_CHROOT, unix.SYS_UNSHARE, unix.SYS_SETPRIORITY, unix.SYS_SCHED_SETAFFINITY)
+	f.always(fail(unix.EOPNOTSUPP), unix.SYS_GETXATTR, unix.SYS_LGETXATTR, unix.SYS_FGETXATTR, unix.SYS_LISTXATTR, unix.SYS_LLISTXATTR,
+		unix.SYS_FLISTXATTR, unix.SYS_SETXATTR, unix.SYS_LSETXATTR, unix.SYS_FSETXATTR, unix.SYS_REMOVEXATTR, unix.SYS_FREMOVEXATTR)
+	return f.native()
+}
+
+// These ioctl requests do nothing that fcntl cannot do.
+const (
+	fionbio  = 0x5421
+	fioclex  = 0x5451
+	fionclex = 0x5450
+)

@@ -1,0 +1,108 @@
+package sandbox
+
+import (
+	"errors"
+	"fmt"
+	"io"
+	"os"
+
+	"github.com/sheafgrid/sheaf/internal/sandbox/container"
+	"github.com/sheafgrid/sheaf/task"
+)
+
+// childMain plays the role that this process was started for, and returns its exit code.
+func childMain(stdin io.Reader, stdout io.Writer) int {
+	switch os.Getenv(container.StageVariable) {
+	case container.StageSupervisor:
+		return serve(stdin, stdout, (*session).serveNative)
+	case container.StageLauncher:
+		return container.Launch()
+	}
+	return serve(stdin, stdout, meteredModule)
+}
+
+// serveNative reads and answers a request for an executable or an image. Errors of no known kind reach the parent as
+// ErrEngine (see encodeFailure).
+func (s *session) serveNative() error {
+	if err := container.Init(); err != nil {
+		return err
+	}
+	if err := s.readOrder(); err != nil {
+		return err
+	}
+	c, err := container.New(container.Spec{
+		Meter: s.Meter, Args: s.Args, Limits: s.Limits, Seed: s.Seed, Stdin: s.Stdin, ProgramBytes: s.programBytes, InputBytes: s.inputBytes(),
+	}, s.stdin)
+	if err != nil {
+		return err
+	}
+	if err := s.addInputs(c); err != nil {
+		return err
+	}
+	started := func(landlock int) error {
+		if err := s.sendIsolation(landlock); err != nil {
+			return err
+		}
+		s.life.beat()
+		go s.life.run()
+		return nil
+	}
+	r, err := c.Run(started, func(work uint64) {
+		s.life.work.Store(work)
+		s.life.apart.Store(int64(work))
+	})
+	if err != nil {
+		return err
+	}
+	o := Outcome{Exit: r.Exit, Work: r.Work, Memory: r.Memory, Left: r.Left, Outputs: r.Outputs, Diagnostic: r.Diagnostic}
+	buffer := make([]byte, maxFrame[frameContent])
+	return s.sendOutcome(o, func(w io.Writer, i int) error {
+		out := o.Outputs[i]
+		f, err := c.OpenOutput(out.Name)
+		if err != nil {
+			return err
+		}
+		n, err := io.CopyBuffer(w, io.NewSectionReader(f, 0, out.Size), buffer)
+		if err = errors.Join(err, f.Close()); err != nil || n != out.Size {
+			return fmt.Errorf("output %q ended after %d bytes: %w", out.Name, n, err)
+		}
+		return nil
+	})
+}
+
+// addInputs copies all inputs into the container: first those that follow the request, then those that must be
+// requested piece by piece.
+func (s *session) addInputs(c *container.Container) error {
+	var pieced []int
+	for i, in := range s.Inputs {
+		if task.CheckPath(in.Path) != nil {
+			return badRequest("input %.80q cannot be laid out", in.Path)
+		}
+		if in.pieced() {
+			pieced = append(pieced, i)
+			continue
+		}
+		if err := c.AddInput(in.Path, func(w io.Writer) (int64, error) { return io.CopyN(w, s.stdin, in.Size) }); err != nil {
+			return err
+		}
+	}
+	s.pieces.listen(s.stdin) // also exits this process when the parent is gone
+	buffer := make([]byte, task.PieceSize)
+	for _, i := range pieced {
+		in := s.Inputs[i]
+		err := c.AddInput(in.Path, func(w io.Writer) (int64, error) {
+			for n := range task.Pieces(in.Size) {
+				from, size := in.piece(n)
+				s.pieces.get(need{i, n}, buffer[:size])
+				if _, err := w.Write(buffer[:size]); err != nil {
+					return from, err
+				}
+			}
+			return in.Size, nil
+		})
+		if err != nil {
+			return err
+		}
+	}
+	return nil
+}
