@@ -136,6 +136,14 @@ const (
 	UnknownSize = int64(-1)
 )
 
+// About adds the name of a blob to an error. It returns nil for nil.
+func About(digest task.Digest, err error) error {
+	if err == nil {
+		return nil
+	}
+	return fmt.Errorf("blob %s: %w", digest, err)
+}
+
 // CheckSize refuses a size that is beyond limit bytes (ErrTooLarge) or negative (ErrMismatch).
 func CheckSize(digest task.Digest, size, limit int64) error {
 	if size < 0 {
@@ -164,6 +172,19 @@ func CheckBatch(blobs []Small, limit int64) error {
 		b.proven = true
 	}
 	return nil
+}
+
+// Distinct returns a copy of a batch that has only the first blob with each digest.
+func Distinct(blobs []Small) []Small {
+	seen := make(map[task.Digest]bool, len(blobs))
+	once := make([]Small, 0, len(blobs))
+	for _, b := range blobs {
+		if !seen[b.Digest] {
+			seen[b.Digest] = true
+			once = append(once, b)
+		}
+	}
+	return once
 }
 
 // Shared is a store that several nodes use at the same time. None of them can keep the others from putting, or from

@@ -98,7 +98,7 @@ const maxEmptyReads = 100
 func (b *Body) some(ctx context.Context, buf []byte) (int, error) {
 	for range maxEmptyReads {
 		if err := ctx.Err(); err != nil {
-			return 0, fmt.Errorf("blob %s: %w", b.digest, err)
+			return 0, About(b.digest, err)
 		}
 		n, err := b.r.Read(buf)
 		switch {
@@ -117,11 +117,29 @@ func (b *Body) some(ctx context.Context, buf []byte) (int, error) {
 	return 0, fmt.Errorf("blob %s: %w after %d bytes: %w", b.digest, ErrSource, b.read, io.ErrNoProgress)
 }
 
+// ReadChunks implements ReadAt for a blob of size bytes that is stored in chunks of ChunkSize. read copies bytes from
+// one chunk, starting at an offset within it, and returns how many it copied.
+func ReadChunks(digest task.Digest, size int64, p []byte, off int64, read func(p []byte, chunk int64, within int) (int, error)) (n int, err error) {
+	if off < 0 {
+		return 0, fmt.Errorf("blob %s: read at offset %d: %w", digest, off, fs.ErrInvalid)
+	}
+	for n < len(p) && err == nil {
+		at := off + int64(n)
+		if at >= size {
+			return n, io.EOF
+		}
+		var k int
+		k, err = read(p[n:], at/ChunkSize, int(at%ChunkSize))
+		n += k
+	}
+	return n, err
+}
+
 // BytesBlob is a blob that is in memory. The bytes must not change any more.
-func BytesBlob(b []byte) Blob { return &bytesBlob{bytes: b} }
+func BytesBlob(b []byte) Blob { return &bytesBlob{bytes: *bytes.NewReader(b)} }
 
 type bytesBlob struct {
-	bytes  []byte
+	bytes  bytes.Reader
 	closed atomic.Bool
 }
 
@@ -132,14 +150,8 @@ func (b *bytesBlob) ReadAt(p []byte, off int64) (int, error) {
 		return 0, fs.ErrClosed
 	case off < 0:
 		return 0, fmt.Errorf("read at offset %d: %w", off, fs.ErrInvalid)
-	case off >= int64(len(b.bytes)):
-		return 0, io.EOF
 	}
-	n := copy(p, b.bytes[off:])
-	if n < len(p) {
-		return n, io.EOF
-	}
-	return n, nil
+	return b.bytes.ReadAt(p, off)
 }
 
 // Close implements io.Closer.
@@ -149,7 +161,7 @@ func (b *bytesBlob) Close() error {
 }
 
 // Size implements Blob.
-func (b *bytesBlob) Size() int64 { return int64(len(b.bytes)) }
+func (b *bytesBlob) Size() int64 { return b.bytes.Size() }
 
 // SmallReader reads the bytes of a blob. Who takes a reader and looks for one of these finds the blob, and need not
 // hash it again.
@@ -170,7 +182,7 @@ func ReadAll(ctx context.Context, blobs Blobs, digest task.Digest, limit int64) 
 	}
 	b, err := readAll(ctx, blob, digest, limit)
 	if e := blob.Close(); err == nil && e != nil {
-		return nil, fmt.Errorf("blob %s: %w", digest, e)
+		return nil, About(digest, e)
 	}
 	return b, err
 }
@@ -183,7 +195,7 @@ func readAll(ctx context.Context, blob Blob, digest task.Digest, limit int64) ([
 	var b []byte
 	for int64(len(b)) < size {
 		if err := ctx.Err(); err != nil {
-			return nil, fmt.Errorf("blob %s: %w", digest, err)
+			return nil, About(digest, err)
 		}
 		// Room grows with what was really read: a damaged store may claim any size.
 		n := int(min(ChunkSize, size-int64(len(b))))

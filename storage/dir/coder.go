@@ -231,27 +231,24 @@ func (c *cache) take(key chunkKey) *slot {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	for {
-		var free *slot
+		var best *slot
 		for _, s := range c.slots {
 			if s.key == key && key != (chunkKey{}) {
-				return c.mark(s, key)
+				best = s
+				break
 			}
-			if s.users == 0 && (free == nil || s.used < free.used) {
-				free = s
+			if s.users == 0 && (best == nil || s.used < best.used) {
+				best = s
 			}
 		}
-		if free != nil {
-			return c.mark(free, key)
+		if best != nil {
+			c.clock++
+			best.key, best.used = key, c.clock
+			best.users++
+			return best
 		}
 		c.idle.Wait()
 	}
-}
-
-func (c *cache) mark(s *slot, key chunkKey) *slot {
-	c.clock++
-	s.key, s.used = key, c.clock
-	s.users++
-	return s
 }
 
 func (c *cache) give(s *slot) {

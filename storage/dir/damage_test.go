@@ -40,9 +40,7 @@ func putSim(t testing.TB, s *Store, b []byte) task.Digest {
 // setFile puts bytes where a blob's file is, and forgets what was read before.
 func setFile(t testing.TB, s *Store, disk *simDisk, d task.Digest, b []byte) {
 	t.Helper()
-	var all [shards]bool
-	all[d[0]] = true
-	if err := s.makeShards(&all); err != nil {
+	if err := s.makeShards(int(d[0])); err != nil {
 		t.Fatal(err)
 	}
 	disk.Put(blobName(d), b)

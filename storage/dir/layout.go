@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"io"
 	"io/fs"
 	"slices"
 	"strconv"
@@ -86,12 +85,8 @@ func readFormat(d folder.Disk) (string, error) {
 		return "", err
 	}
 	defer f.Close()
-	var b [32]byte
-	n, err := f.ReadAt(b[:], 0)
-	if err != nil && !errors.Is(err, io.EOF) {
-		return "", err
-	}
-	return string(b[:n]), nil
+	b, err := folder.ReadUpTo(f, make([]byte, 32), 0)
+	return string(b), err
 }
 
 // writeFormat turns an empty directory into a store, or changes a store's version. The format file is durable before
@@ -112,7 +107,7 @@ func writeFormat(d folder.Disk, version int) error {
 
 // emptyTmp makes the directory for temporary files, or removes what Puts left in it that never ended.
 func emptyTmp(d folder.Disk) error {
-	if err := d.Mkdir(tmpName); err == nil || !errors.Is(err, fs.ErrExist) {
+	if err := d.Mkdir(tmpName); !errors.Is(err, fs.ErrExist) {
 		return err
 	}
 	names, err := d.List(tmpName)
@@ -149,9 +144,6 @@ type shardSet struct {
 func (s *shardSet) hide(d task.Digest) {
 	s.newMu.Lock()
 	defer s.newMu.Unlock()
-	if s.unsynced == nil {
-		s.unsynced = map[task.Digest]bool{}
-	}
 	s.unsynced[d] = true
 }
 
@@ -177,15 +169,11 @@ func (s *shardSet) find(d folder.Disk) error {
 	if err != nil {
 		return err
 	}
-	is := make(map[string]bool, len(names))
-	for _, n := range names {
-		is[n] = true
-	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	for i := range s.made {
 		name := shardName(i)
-		if !is[name] {
+		if !slices.Contains(names, name) {
 			continue
 		}
 		if err := d.SyncDir(name); err != nil {
@@ -203,29 +191,23 @@ func (s *shardSet) has(i int) bool {
 }
 
 // makeShards makes those of the wanted shards that are missing, durably, with one sync.
-func (s *Store) makeShards(wanted *[shards]bool) error {
+func (s *Store) makeShards(wanted ...int) error {
 	s.shards.mu.Lock()
 	defer s.shards.mu.Unlock()
-	missing := *wanted
-	some := false
-	for i := range missing {
-		missing[i] = missing[i] && !s.shards.made[i]
-		if !missing[i] {
-			continue
-		}
-		some = true
+	missing := slices.DeleteFunc(slices.Clone(wanted), func(i int) bool { return s.shards.made[i] })
+	if len(missing) == 0 {
+		return nil
+	}
+	for _, i := range missing {
 		if err := s.disk.Mkdir(shardName(i)); err != nil && !errors.Is(err, fs.ErrExist) {
 			return err
 		}
 	}
-	if !some {
-		return nil
-	}
 	if err := s.use.Wrote(s.disk.SyncDir(".")); err != nil {
 		return err
 	}
-	for i := range missing {
-		s.shards.made[i] = s.shards.made[i] || missing[i]
+	for _, i := range missing {
+		s.shards.made[i] = true
 	}
 	return nil
 }
@@ -330,19 +312,12 @@ func (s *Store) count(ctx context.Context) error {
 		if err := ctx.Err(); err != nil {
 			return err
 		}
-		if !s.shards.has(i) {
-			continue
-		}
-		shard := shardName(i)
-		names, err := s.disk.List(shard)
+		entries, err := s.appendFiles(nil, i)
 		if err != nil {
 			return err
 		}
-		for _, n := range names {
-			if _, ok := parseBlobName(shard, n); !ok {
-				continue
-			}
-			size, err := s.disk.Size(shard + "/" + n)
+		for _, e := range entries {
+			size, err := s.disk.Size(blobName(e.Digest))
 			if errors.Is(err, fs.ErrNotExist) {
 				continue
 			}

@@ -1,6 +1,7 @@
 package dir
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -26,21 +27,26 @@ func (s *Store) Put(ctx context.Context, digest task.Digest, size int64, r io.Re
 	if err := storage.CheckSize(digest, size, s.config.MaxBlob); err != nil {
 		return err
 	}
-	if size <= storage.MaxSmallSize && s.goesIntoVolume(digest) {
-		return s.putSmall(ctx, digest, size, r)
+	small, room := size <= storage.MaxSmallSize && s.goesIntoVolume(digest), maxFileSize(size)
+	if small {
+		room = maxRecordSize(size)
 	}
-	room := maxFileSize(size)
 	if err := s.usage.reserve(room); err != nil {
-		return fmt.Errorf("blob %s: %w", digest, err)
+		return storage.About(digest, err)
 	}
 	defer s.usage.release(room)
 
+	if small {
+		blob, err := storage.ReadSmall(ctx, digest, size, r)
+		if err != nil {
+			return err
+		}
+		return diskError(digest, s.putInVolumes(ctx, []storage.Small{blob}))
+	}
 	name := s.tempName()
 	length, err := s.receive(ctx, name, header{digest: digest, size: size}, r)
 	if err == nil {
-		var shard [shards]bool
-		shard[digest[0]] = true
-		err = diskError(digest, s.makeShards(&shard))
+		err = diskError(digest, s.makeShards(int(digest[0])))
 	}
 	if err == nil {
 		err = s.publish(name, digest, length)
@@ -58,20 +64,6 @@ func (s *Store) Put(ctx context.Context, digest task.Digest, size int64, r io.Re
 	}
 	s.shards.show(digest)
 	return nil
-}
-
-// putSmall reads a blob into memory and stores it in a volume.
-func (s *Store) putSmall(ctx context.Context, digest task.Digest, size int64, r io.Reader) error {
-	room := maxRecordSize(size)
-	if err := s.usage.reserve(room); err != nil {
-		return fmt.Errorf("blob %s: %w", digest, err)
-	}
-	defer s.usage.release(room)
-	blob, err := storage.ReadSmall(ctx, digest, size, r)
-	if err != nil {
-		return err
-	}
-	return diskError(digest, s.putInVolumes(ctx, []storage.Small{blob}))
 }
 
 func (s *Store) tempName() string {
@@ -93,10 +85,7 @@ func (s *Store) receive(ctx context.Context, name string, h header, r io.Reader)
 	if err == nil {
 		err = w.finish()
 	}
-	if e := f.Close(); err == nil && e != nil {
-		err = diskError(h.digest, e)
-	}
-	return w.written, err
+	return w.written, cmp.Or(err, diskError(h.digest, f.Close()))
 }
 
 // writer writes one blob's file from the front to the back.
@@ -142,7 +131,7 @@ func (w *writer) copy(ctx context.Context, body *storage.Body) error {
 func (w *writer) chunk(ctx context.Context, chunk []byte) error {
 	k, err := w.store.packers.take(ctx)
 	if err != nil {
-		return fmt.Errorf("blob %s: %w", w.header.digest, err)
+		return storage.About(w.header.digest, err)
 	}
 	defer w.store.packers.give(k)
 	k.out = append(k.out, w.pending...)
@@ -154,7 +143,7 @@ func (w *writer) chunk(ctx context.Context, chunk []byte) error {
 	var e entry
 	k.out, e, err = k.pack(k.out, chunk, sum, w.offset)
 	if err != nil {
-		return fmt.Errorf("blob %s: %w", w.header.digest, err)
+		return storage.About(w.header.digest, err)
 	}
 	w.table = e.append(w.table, w.header.digest, w.index)
 	w.offset += int64(e.length)
@@ -193,7 +182,7 @@ func (s *Store) PutBatch(ctx context.Context, blobs []storage.Small) error {
 	if err := storage.CheckBatch(blobs, s.config.MaxBlob); err != nil {
 		return err
 	}
-	once := distinct(blobs)
+	once := storage.Distinct(blobs)
 	room := roomFor(once)
 	if err := s.usage.reserve(room); err != nil {
 		return fmt.Errorf("batch of %d blobs: %w", len(blobs), err)
@@ -231,11 +220,13 @@ func roomFor(blobs []storage.Small) (room int64) {
 
 // putInFiles writes all files, then syncs them, then gives them their names, then syncs each directory once.
 func (s *Store) putInFiles(ctx context.Context, blobs []storage.Small) error {
-	var touched [shards]bool
+	var touched []int
 	for _, b := range blobs {
-		touched[b.Digest[0]] = true
+		touched = append(touched, int(b.Digest[0]))
 	}
-	if err := s.makeShards(&touched); err != nil {
+	slices.Sort(touched)
+	touched = slices.Compact(touched)
+	if err := s.makeShards(touched...); err != nil {
 		return folder.NoSpace(err)
 	}
 	for part := range slices.Chunk(blobs, batchFiles) {
@@ -243,7 +234,8 @@ func (s *Store) putInFiles(ctx context.Context, blobs []storage.Small) error {
 			return err
 		}
 	}
-	if err := s.syncShards(&touched); err != nil {
+	err := parallel(touched, func(i int) error { return s.use.Wrote(s.disk.SyncDir(shardName(i))) })
+	if err != nil {
 		return err
 	}
 	for _, b := range blobs {
@@ -252,58 +244,38 @@ func (s *Store) putInFiles(ctx context.Context, blobs []storage.Small) error {
 	return nil
 }
 
-// distinct leaves one of each blob.
-func distinct(blobs []storage.Small) []storage.Small {
-	seen := make(map[task.Digest]bool, len(blobs))
-	once := make([]storage.Small, 0, len(blobs))
-	for _, b := range blobs {
-		if !seen[b.Digest] {
-			seen[b.Digest] = true
-			once = append(once, b)
-		}
-	}
-	return once
-}
-
 // batchFile is a file of a batch that has no name yet.
 type batchFile struct {
 	file   folder.File // nil once it is closed
 	temp   string
 	digest task.Digest
 	length int64
-	err    error // of its sync
 }
 
 func (s *Store) putPart(ctx context.Context, part []storage.Small) error {
 	files, err := s.writePart(ctx, part)
 	defer func() {
-		for i := range files {
-			if files[i].file != nil {
-				_ = files[i].file.Close()
+		for _, f := range files {
+			if f.file != nil {
+				_ = f.file.Close()
 			}
-			if files[i].temp != "" {
-				s.discard(files[i].temp)
+			if f.temp != "" {
+				s.discard(f.temp)
 			}
 		}
 	}()
 	if err != nil {
 		return err
 	}
-	parallel(len(files), func(i int) {
-		f := &files[i]
-		f.err = s.use.Wrote(f.file.Sync())
-		if e := f.file.Close(); f.err == nil {
-			f.err = e
-		}
+	err = parallel(files, func(f *batchFile) error {
+		err := cmp.Or(s.use.Wrote(f.file.Sync()), f.file.Close())
 		f.file = nil
+		return diskError(f.digest, err)
 	})
-	for i := range files {
-		if err := files[i].err; err != nil {
-			return diskError(files[i].digest, err)
-		}
+	if err != nil {
+		return err
 	}
-	for i := range files {
-		f := &files[i]
+	for _, f := range files {
 		if err := s.publish(f.temp, f.digest, f.length); err != nil {
 			return err
 		}
@@ -313,27 +285,26 @@ func (s *Store) putPart(ctx context.Context, part []storage.Small) error {
 }
 
 // writePart writes files and leaves them open. After an error it returns those that it made.
-func (s *Store) writePart(ctx context.Context, part []storage.Small) ([]batchFile, error) {
+func (s *Store) writePart(ctx context.Context, part []storage.Small) (files []*batchFile, err error) {
 	k, err := s.packers.take(ctx)
 	if err != nil {
 		return nil, err
 	}
 	defer s.packers.give(k)
-	files := make([]batchFile, 0, len(part))
 	for _, b := range part {
 		if err := ctx.Err(); err != nil {
 			return files, err
 		}
 		k.out, err = k.appendFile(k.out[:0], b)
 		if err != nil {
-			return files, fmt.Errorf("blob %s: %w", b.Digest, err)
+			return files, storage.About(b.Digest, err)
 		}
 		temp := s.tempName()
 		f, err := s.disk.Create(temp)
 		if err != nil {
 			return files, diskError(b.Digest, err)
 		}
-		files = append(files, batchFile{file: f, temp: temp, digest: b.Digest, length: int64(len(k.out))})
+		files = append(files, &batchFile{file: f, temp: temp, digest: b.Digest, length: int64(len(k.out))})
 		if _, err := f.Write(k.out); err != nil {
 			return files, diskError(b.Digest, err)
 		}
@@ -355,33 +326,19 @@ func (k *packer) appendFile(out []byte, b storage.Small) ([]byte, error) {
 	return e.append(out, b.Digest, 0), nil
 }
 
-func (s *Store) syncShards(touched *[shards]bool) error {
-	var which []int
-	for i, t := range touched {
-		if t {
-			which = append(which, i)
-		}
-	}
-	errs := make([]error, len(which))
-	parallel(len(which), func(i int) { errs[i] = s.use.Wrote(s.disk.SyncDir(shardName(which[i]))) })
-	for _, err := range errs {
-		if err != nil {
-			return folder.NoSpace(err)
-		}
-	}
-	return nil
-}
-
-// parallel calls do for 0 to n-1, a few at a time, and waits for all.
-func parallel(n int, do func(i int)) {
+// parallel calls do for every item, a few at a time. It waits for all calls, and returns the error of the first item
+// that failed.
+func parallel[T any](items []T, do func(T) error) error {
+	errs := make([]error, len(items))
 	var next atomic.Int64
 	var all sync.WaitGroup
-	for range min(n, batchSyncs) {
+	for range min(len(items), batchSyncs) {
 		all.Go(func() {
-			for i := next.Add(1) - 1; i < int64(n); i = next.Add(1) - 1 {
-				do(int(i))
+			for i := next.Add(1) - 1; i < int64(len(items)); i = next.Add(1) - 1 {
+				errs[i] = do(items[i])
 			}
 		})
 	}
 	all.Wait()
+	return cmp.Or(errs...)
 }

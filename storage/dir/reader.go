@@ -2,6 +2,7 @@ package dir
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"crypto/sha256"
 	"errors"
@@ -52,7 +53,7 @@ func (s *Store) openStored(digest task.Digest) (*stored, error) {
 		return readHeader(record, record.Length(), digest, s.config.Path+"/"+record.Name())
 	}
 	if !errors.Is(err, storage.ErrNotFound) {
-		return nil, fmt.Errorf("blob %s: %w", digest, folder.BadSector(err))
+		return nil, folder.ReadError(digest, err)
 	}
 	name := blobName(digest)
 	f, err := s.disk.Open(name, false)
@@ -64,12 +65,12 @@ func (s *Store) openStored(digest task.Digest) (*stored, error) {
 		return nil, fmt.Errorf("blob %s: %w", digest, storage.ErrNotFound)
 	}
 	if err != nil {
-		return nil, fmt.Errorf("blob %s: %w", digest, folder.BadSector(err))
+		return nil, folder.ReadError(digest, err)
 	}
 	length, err := f.Length()
 	if err != nil {
 		_ = f.Close()
-		return nil, fmt.Errorf("blob %s: %w", digest, folder.BadSector(err))
+		return nil, folder.ReadError(digest, err)
 	}
 	return readHeader(f, length, digest, s.config.Path+"/"+name)
 }
@@ -81,12 +82,11 @@ func readHeader(f source, length int64, digest task.Digest, path string) (_ *sto
 			_ = f.Close()
 		}
 	}()
-	var b [headerSize]byte
-	n, err := f.ReadAt(b[:], 0)
-	if err != nil && !errors.Is(err, io.EOF) {
-		return nil, fmt.Errorf("blob %s: %w", digest, folder.BadSector(err))
+	b, err := folder.ReadUpTo(f, make([]byte, headerSize), 0)
+	if err != nil {
+		return nil, folder.ReadError(digest, err)
 	}
-	h, err := parseHeader(b[:n], digest, length)
+	h, err := parseHeader(b, digest, length)
 	if err != nil {
 		return nil, fmt.Errorf("blob %s: %w: %s: %w", digest, storage.ErrCorrupt, path, err)
 	}
@@ -146,7 +146,7 @@ func (b *stored) readFull(p []byte, offset int64) error {
 	case errors.Is(err, io.EOF):
 		return fmt.Errorf("blob %s: %w: %s ends at byte %d", b.header.digest, storage.ErrCorrupt, b.path, offset+int64(n))
 	}
-	return fmt.Errorf("blob %s: %w", b.header.digest, folder.BadSector(err))
+	return folder.ReadError(b.header.digest, err)
 }
 
 func (b *stored) corrupt(i int64, why error) error {
@@ -162,33 +162,18 @@ type blob struct {
 
 // ReadAt implements io.ReaderAt.
 func (b *blob) ReadAt(p []byte, off int64) (int, error) {
-	switch {
-	case b.closed.Load():
-		return 0, fmt.Errorf("blob %s: %w", b.header.digest, fs.ErrClosed)
-	case off < 0:
-		return 0, fmt.Errorf("blob %s: read at offset %d: %w", b.header.digest, off, fs.ErrInvalid)
+	if b.closed.Load() {
+		return 0, storage.About(b.header.digest, fs.ErrClosed)
 	}
-	n := 0
-	for n < len(p) {
-		at := off + int64(n)
-		if at >= b.header.size {
-			return n, io.EOF
-		}
-		i := at / storage.ChunkSize
-		key := chunkKey{blob: b.header.digest, index: i}
-		k, err := b.cache.read(key, p[n:], int(at%storage.ChunkSize), func(u *unpacker) ([]byte, error) {
+	return storage.ReadChunks(b.header.digest, b.header.size, p, off, func(p []byte, i int64, within int) (int, error) {
+		return b.cache.read(chunkKey{b.header.digest, i}, p, within, func(u *unpacker) ([]byte, error) {
 			e, err := b.entry(i)
 			if err != nil {
 				return nil, err
 			}
 			return b.chunk(u, i, e)
 		})
-		n += k
-		if err != nil {
-			return n, err
-		}
-	}
-	return n, nil
+	})
 }
 
 // Close implements io.Closer.
@@ -241,10 +226,7 @@ func (s *Store) verify(ctx context.Context, digest task.Digest, pace Pace) error
 		return err
 	}
 	err = s.verifyStored(ctx, b, pace)
-	if e := b.file.Close(); err == nil && e != nil {
-		err = fmt.Errorf("blob %s: %w", digest, e)
-	}
-	return err
+	return cmp.Or(err, storage.About(digest, b.file.Close()))
 }
 
 // verifyStored checks what reading a range cannot: that the chunks follow each other without gaps, and that together
@@ -264,7 +246,7 @@ func (s *Store) verifyStored(ctx context.Context, b *stored, pace Pace) error {
 			return err
 		}
 		if err := ctx.Err(); err != nil {
-			return fmt.Errorf("blob %s: %w", b.header.digest, err)
+			return storage.About(b.header.digest, err)
 		}
 		err = s.cache.borrow(func(u *unpacker) error {
 			chunk, err := b.chunk(u, i, e)
@@ -283,8 +265,6 @@ func (s *Store) verifyStored(ctx context.Context, b *stored, pace Pace) error {
 	}
 	return nil
 }
-
-func less(a, b task.Digest) bool { return bytes.Compare(a[:], b[:]) < 0 }
 
 // List implements storage.Blobs. It reads the header of each file, and keeps the names of one shard, a 256th of all, in
 // memory.
@@ -313,12 +293,12 @@ func (s *Store) List(ctx context.Context, fn func(task.Digest, int64) error) err
 // walk calls fn for every blob from a digest on, in their order. The size is unknown for blobs that have their own file.
 func (s *Store) walk(ctx context.Context, from task.Digest, fn func(digest task.Digest, size int64) error) error {
 	for i := int(from[0]); i < shards; i++ {
-		entries, err := s.listShard(i)
+		entries, err := s.appendFiles(s.volumes.List(byte(i)), i)
 		if err != nil {
 			return s.use.About(err)
 		}
 		for _, e := range entries {
-			if less(e.Digest, from) {
+			if bytes.Compare(e.Digest[:], from[:]) < 0 {
 				continue
 			}
 			if err := ctx.Err(); err != nil {
@@ -332,9 +312,8 @@ func (s *Store) walk(ctx context.Context, from task.Digest, fn func(digest task.
 	return nil
 }
 
-// listShard returns the blobs whose digests begin with the byte i, in their order.
-func (s *Store) listShard(i int) ([]volumes.Entry, error) {
-	entries := s.volumes.List(byte(i))
+// appendFiles adds the blobs that have a file in shard i to a sorted list, and keeps it sorted and free of duplicates.
+func (s *Store) appendFiles(entries []volumes.Entry, i int) ([]volumes.Entry, error) {
 	if !s.shards.has(i) {
 		return entries, nil
 	}

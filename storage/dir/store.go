@@ -56,6 +56,7 @@
 package dir
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -114,11 +115,12 @@ func Open(ctx context.Context, c Config) (*Store, error) {
 }
 
 func newStore(c Config, d folder.Disk) *Store {
-	c = c.withDefaults()
+	c.MaxBlob, c.Coders = cmp.Or(c.MaxBlob, storage.MaxBlobSize), cmp.Or(c.Coders, defaultCoders)
 	s := &Store{config: c, disk: d, packers: newPackers(c.Coders), cache: newCache(c.Coders)}
 	s.use.Name = "blob store " + c.Path
 	s.buffers.New = func() any { return new([storage.ChunkSize]byte) }
 	s.usage.quota = c.Quota
+	s.shards.unsynced = map[task.Digest]bool{}
 	return s
 }
 
@@ -139,7 +141,7 @@ func openOn(ctx context.Context, c Config, d folder.Disk) (*Store, error) {
 		err = s.load(ctx)
 	}
 	if err != nil {
-		return nil, fmt.Errorf("blob store %s: %w", c.Path, err)
+		return nil, s.use.About(err)
 	}
 	return s, nil
 }
@@ -175,18 +177,12 @@ func (s *Store) Close() error {
 		err = nil // the blobs come back, as after a power cut
 	}
 	s.volumes.Close()
-	if err := errors.Join(err, s.disk.Close()); err != nil {
-		return s.use.About(err)
-	}
-	return nil
+	return s.use.About(errors.Join(err, s.disk.Close()))
 }
 
 // diskError names the blob that an error of the disk is about. nil stays nil.
 func diskError(digest task.Digest, err error) error {
-	if err == nil {
-		return nil
-	}
-	return fmt.Errorf("blob %s: %w", digest, folder.NoSpace(err))
+	return storage.About(digest, folder.NoSpace(err))
 }
 
 // Has implements storage.Blobs.
@@ -264,16 +260,6 @@ func (c Config) Validate() error {
 	return nil
 }
 
-func (c Config) withDefaults() Config {
-	if c.MaxBlob == 0 {
-		c.MaxBlob = storage.MaxBlobSize
-	}
-	if c.Coders == 0 {
-		c.Coders = defaultCoders
-	}
-	return c
-}
-
 // OpenReadOnly opens the store in a directory for looking: nothing is written there, no lock is taken, and nobody else
 // may have it open. What would change something fails with fs.ErrPermission.
 func OpenReadOnly(ctx context.Context, c Config) (*Store, error) {
@@ -295,7 +281,7 @@ func OpenReadOnly(ctx context.Context, c Config) (*Store, error) {
 	}
 	if err != nil {
 		_ = d.Close()
-		return nil, fmt.Errorf("blob store %s: %w", c.Path, err)
+		return nil, s.use.About(err)
 	}
 	return s, nil
 }

@@ -53,10 +53,7 @@ func (s *Store) Maintain(ctx context.Context) (more bool, err error) {
 	}
 	defer s.use.Leave()
 	more, err = s.volumes.Maintain(ctx)
-	if err != nil {
-		return more, s.use.About(err)
-	}
-	return more, nil
+	return more, s.use.About(err)
 }
 
 // Damage returns what Open found wrong with the tables of volumes. Damage to the blobs themselves is found by Scrub.
@@ -113,7 +110,7 @@ func (s *Store) encodeRecords(ctx context.Context, blobs []storage.Small, buffer
 		start := len(out)
 		out, err = k.appendFile(append(out, make([]byte, volumes.Overhead)...), b)
 		if err != nil {
-			return nil, fmt.Errorf("blob %s: %w", b.Digest, err)
+			return nil, storage.About(b.Digest, err)
 		}
 		records[i] = volumes.Record{Entry: volumes.Entry{Digest: b.Digest, Size: int64(len(b.Bytes))}, Bytes: out[start:]}
 	}

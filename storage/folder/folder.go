@@ -84,6 +84,15 @@ func WriteFile(d Disk, name string, b []byte) error {
 	return errors.Join(err, f.Close())
 }
 
+// ReadUpTo reads into buf from offset, and returns the part that it filled. Reaching the end of the file is not an error.
+func ReadUpTo(f io.ReaderAt, buf []byte, offset int64) ([]byte, error) {
+	n, err := f.ReadAt(buf, offset)
+	if errors.Is(err, io.EOF) {
+		err = nil
+	}
+	return buf[:n], err
+}
+
 // osDisk is a directory of the operating system. os.Root keeps every name inside of it, and on Windows renames and
 // removes files that are open.
 type osDisk struct {

@@ -1,6 +1,7 @@
 package folder
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -10,6 +11,7 @@ import (
 
 	"github.com/sheafgrid/sheaf/internal/fsutil"
 	"github.com/sheafgrid/sheaf/storage"
+	"github.com/sheafgrid/sheaf/task"
 )
 
 // Use counts the calls that a store is in, until it is closed. After a write or a sync that failed, for another reason
@@ -24,8 +26,13 @@ type Use struct {
 	calls  sync.WaitGroup
 }
 
-// About names the store that an error is about.
-func (u *Use) About(err error) error { return fmt.Errorf("%s: %w", u.Name, err) }
+// About adds the name of the store to an error. It returns nil for nil.
+func (u *Use) About(err error) error {
+	if err == nil {
+		return nil
+	}
+	return fmt.Errorf("%s: %w", u.Name, err)
+}
 
 // Enter begins a call; without an error, the caller must call Leave.
 func (u *Use) Enter(ctx context.Context) error {
@@ -79,9 +86,7 @@ func (u *Use) Wrote(err error) error {
 func (u *Use) Break(err error) error {
 	u.mu.Lock()
 	defer u.mu.Unlock()
-	if u.broken == nil {
-		u.broken = err
-	}
+	u.broken = cmp.Or(u.broken, err)
 	return err
 }
 
@@ -103,6 +108,11 @@ func BadSector(err error) error {
 		return fmt.Errorf("%w: %w", storage.ErrCorrupt, err)
 	}
 	return err
+}
+
+// ReadError applies BadSector to an error, and names the blob that could not be read.
+func ReadError(digest task.Digest, err error) error {
+	return fmt.Errorf("blob %s: %w", digest, BadSector(err))
 }
 
 // NoSpace gives an error of the disk its sentinel, if it says that the disk is full.

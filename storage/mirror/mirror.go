@@ -220,7 +220,7 @@ func (m *Mirror) serveBlob(w http.ResponseWriter, r *http.Request) {
 	m.serve(w, r, d, func(b storage.Blob) error {
 		parts.SetHeaders(w.Header(), b)
 		w.Header().Set("ETag", `"`+d.String()+`"`)
-		checked := readerAtFunc(func(p []byte, off int64) (int, error) {
+		checked := readerAt(func(p []byte, off int64) (int, error) {
 			n, err := b.ReadAt(p, off)
 			m.dropIfDamaged(d, err) // ServeContent does not return the error
 			return n, err
@@ -229,11 +229,6 @@ func (m *Mirror) serveBlob(w http.ResponseWriter, r *http.Request) {
 		return nil
 	})
 }
-
-type readerAtFunc func(p []byte, off int64) (int, error)
-
-// ReadAt implements io.ReaderAt.
-func (f readerAtFunc) ReadAt(p []byte, off int64) (int, error) { return f(p, off) }
 
 // dropIfDamaged deletes a blob if a read found it damaged, so that the next request fetches it again.
 func (m *Mirror) dropIfDamaged(d task.Digest, readErr error) {

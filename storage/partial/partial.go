@@ -15,9 +15,7 @@ import (
 	"bufio"
 	"cmp"
 	"context"
-	"crypto/sha256"
 	"encoding/binary"
-	"encoding/hex"
 	"errors"
 	"fmt"
 	"io"
@@ -30,6 +28,7 @@ import (
 
 	"github.com/sheafgrid/sheaf/internal/fsutil"
 	"github.com/sheafgrid/sheaf/storage"
+	"github.com/sheafgrid/sheaf/storage/folder"
 	"github.com/sheafgrid/sheaf/task"
 )
 
@@ -50,15 +49,11 @@ type Owner struct {
 	Size   int64 // of the whole blob, in bytes
 }
 
-// ID names the upload, and says nothing about it.
-func (o Owner) ID() string { return o.name() }
-
-// name is the file of an upload.
-func (o Owner) name() string {
+// ID returns the name of the upload and of its file. It reveals nothing about the upload.
+func (o Owner) ID() string {
 	b := append([]byte("sheaf partial 1\n"+o.Area+"\n"), o.Key[:]...)
 	b = append(b, o.Digest[:]...)
-	sum := sha256.Sum256(binary.BigEndian.AppendUint64(b, uint64(o.Size)))
-	return hex.EncodeToString(sum[:])
+	return task.Sum(binary.BigEndian.AppendUint64(b, uint64(o.Size))).String()
 }
 
 // Store keeps beginnings in a directory that is its own. Open one, and Close it.
@@ -105,12 +100,12 @@ func (s *Store) Close() error { return s.root.Close() }
 
 // Length is how many bytes of an upload are here.
 func (s *Store) Length(o Owner) (int64, error) {
-	info, err := s.root.Lstat(o.name())
+	info, err := s.root.Lstat(o.ID())
 	if errors.Is(err, fs.ErrNotExist) {
 		return 0, nil
 	}
 	if err != nil {
-		return 0, fmt.Errorf("upload of blob %s: %w", o.Digest.Short(), err)
+		return 0, o.about(err)
 	}
 	return info.Size(), nil
 }
@@ -132,7 +127,8 @@ func (s *Store) enter(name string) (t *turn, mine uint64, leave func()) {
 	return t, mine, func() {
 		s.mu.Lock()
 		defer s.mu.Unlock()
-		if t.users--; t.users == 0 {
+		t.users--
+		if t.users == 0 {
 			delete(s.turns, name)
 		}
 	}
@@ -141,9 +137,9 @@ func (s *Store) enter(name string) (t *turn, mine uint64, leave func()) {
 // Append adds what r delivers from byte offset on, and returns how many bytes are here then, also when r fails: what
 // came is kept. More bytes than the blob has are storage.ErrMismatch. An error of r is storage.ErrSource.
 func (s *Store) Append(ctx context.Context, o Owner, offset int64, r io.Reader) (length int64, err error) {
-	t, mine, leave := s.enter(o.name())
+	t, mine, leave := s.enter(o.ID())
 	defer leave()
-	f := &file{store: s, name: o.name(), turn: t, mine: mine}
+	f := &file{store: s, name: o.ID(), turn: t, mine: mine}
 	at, err := f.open()
 	if err != nil {
 		return 0, o.about(err)
@@ -200,9 +196,9 @@ func fillBuffer(r io.Reader, buf []byte) (n int, err error) {
 // Finish hands the whole of an upload to store, which verifies and keeps it. If it does, or if the bytes are not the
 // blob's, they are forgotten here.
 func (s *Store) Finish(o Owner, store func(io.Reader) error) error {
-	_, _, leave := s.enter(o.name())
+	_, _, leave := s.enter(o.ID())
 	defer leave()
-	f, err := s.root.Open(o.name())
+	f, err := s.root.Open(o.ID())
 	if errors.Is(err, fs.ErrNotExist) && o.Size == 0 {
 		return store(strings.NewReader("")) // nothing had to come
 	}
@@ -217,7 +213,7 @@ func (s *Store) Finish(o Owner, store func(io.Reader) error) error {
 		return o.about(e)
 	}
 	if err == nil || errors.Is(err, storage.ErrMismatch) {
-		if e := s.remove(o.name()); e != nil {
+		if e := s.remove(o.ID()); e != nil {
 			return errors.Join(err, o.about(e))
 		}
 	}
@@ -244,13 +240,10 @@ func (s *Store) Expire(before time.Time) error {
 
 // about names the upload that an error is about. nil stays nil.
 func (o Owner) about(err error) error {
-	switch {
-	case err == nil:
+	if err == nil {
 		return nil
-	case fsutil.IsNoSpace(err):
-		err = fmt.Errorf("%w: %w", storage.ErrNoSpace, err)
 	}
-	return fmt.Errorf("upload of blob %s: %w", o.Digest.Short(), err)
+	return fmt.Errorf("upload of blob %s: %w", o.Digest.Short(), folder.NoSpace(err))
 }
 
 // file is that of a beginning while somebody sends more of it.
@@ -338,26 +331,23 @@ func (s *Store) tooMany() bool {
 // dropLeast drops beginnings that nobody is at until there are an eighth fewer than may be, so that it need not look
 // again soon. Those of which the least has come go first, and of these the oldest.
 func (s *Store) dropLeast() error {
-	type beginning struct {
-		name string
-		size int64
-		at   time.Time
-	}
 	entries, err := fs.ReadDir(s.root.FS(), ".")
 	if err != nil {
 		return err
 	}
-	all := make([]beginning, 0, len(entries))
+	all := make([]fs.FileInfo, 0, len(entries))
 	for _, e := range entries {
 		if info, err := e.Info(); err == nil { // else it is gone
-			all = append(all, beginning{e.Name(), info.Size(), info.ModTime()})
+			all = append(all, info)
 		}
 	}
-	slices.SortFunc(all, func(a, b beginning) int { return cmp.Or(cmp.Compare(a.size, b.size), a.at.Compare(b.at)) })
+	slices.SortFunc(all, func(a, b fs.FileInfo) int {
+		return cmp.Or(cmp.Compare(a.Size(), b.Size()), a.ModTime().Compare(b.ModTime()))
+	})
 	some := s.most / 8
 	left := len(all)
 	for i := 0; i < len(all) && left > s.most-some; i++ {
-		removed, err := s.removeIdle(all[i].name)
+		removed, err := s.removeIdle(all[i].Name())
 		if err != nil {
 			return err
 		}

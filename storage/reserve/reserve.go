@@ -7,6 +7,7 @@
 package reserve
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"io"
@@ -107,7 +108,7 @@ func (s *Store) Put(ctx context.Context, digest task.Digest, size int64, r io.Re
 	}
 	release, err := s.disk.Take(1, max(size, 0))
 	if err != nil {
-		return fmt.Errorf("blob %s: %w", digest, err)
+		return storage.About(digest, err)
 	}
 	defer release()
 	return s.Blobs.Put(ctx, digest, size, r)
@@ -116,14 +117,11 @@ func (s *Store) Put(ctx context.Context, digest task.Digest, size int64, r io.Re
 func (s *Store) putLong(ctx context.Context, digest task.Digest, size int64, r io.Reader) error {
 	body, err := NewBody(func(left int64) (func(), error) { return s.disk.Take(1, left) }, size, r)
 	if err != nil {
-		return fmt.Errorf("blob %s: %w", digest, err)
+		return storage.About(digest, err)
 	}
 	defer body.Release()
 	err = s.Blobs.Put(ctx, digest, size, body)
-	if full := body.Refused(); full != nil {
-		return fmt.Errorf("blob %s: %w", digest, full)
-	}
-	return err
+	return cmp.Or(storage.About(digest, body.Refused()), err)
 }
 
 // PutBatch implements storage.Blobs.

@@ -26,10 +26,8 @@ const maxErrorBody = 4096
 
 // asideName orders the stamps of one blob as their numbers are.
 func (s *Store) asideName(d task.Digest, stamp int64) string {
-	return fmt.Sprintf("%s%020d", s.asidesOf(d), stamp)
+	return fmt.Sprintf("%saside/%s/%020d", s.prefix, d, stamp)
 }
-
-func (s *Store) asidesOf(d task.Digest) string { return s.prefix + "aside/" + d.String() + "/" }
 
 // PutAside implements storage.Shared. The list of the blob's chunks stays, so that the blob can be brought back by one
 // copy.
@@ -49,7 +47,7 @@ func (s *Store) PutAside(ctx context.Context, digest task.Digest, stamp int64, m
 	}
 	u, err := s.core.Presign(ctx, http.MethodDelete, s.bucket, s.blobName(digest), removalTime, nil)
 	if err != nil {
-		return s.about(aboutBlob(digest), err)
+		return s.aboutBlob(digest, err)
 	}
 	if err := may(); err != nil { // nothing is removed; the copy would only take room
 		if left := s.DropAside(context.WithoutCancel(ctx), storage.Aside{Digest: digest, Size: size, Stamp: stamp}); left != nil {
@@ -64,11 +62,11 @@ func (s *Store) PutAside(ctx context.Context, digest task.Digest, stamp int64, m
 func (s *Store) sendRemoval(ctx context.Context, digest task.Digest, url string) error {
 	req, err := http.NewRequestWithContext(ctx, http.MethodDelete, url, http.NoBody)
 	if err != nil {
-		return s.about(aboutBlob(digest), errors.New("a removal cannot be signed")) // not err: it shows the signature
+		return s.aboutBlob(digest, errors.New("a removal cannot be signed")) // not err: it shows the signature
 	}
 	res, err := s.transport.RoundTrip(req)
 	if err != nil {
-		return s.about(aboutBlob(digest), err)
+		return s.aboutBlob(digest, err)
 	}
 	defer res.Body.Close()
 	_, _ = io.CopyN(io.Discard, res.Body, maxErrorBody) // the connection is used again
@@ -76,7 +74,7 @@ func (s *Store) sendRemoval(ctx context.Context, digest task.Digest, url string)
 	case http.StatusOK, http.StatusNoContent, http.StatusNotFound:
 		return nil
 	}
-	return fmt.Errorf("%s: %w: S3 server %s, bucket %s: a removal was refused: %s", aboutBlob(digest), storage.ErrUnavailable, s.host, s.bucket, res.Status)
+	return fmt.Errorf("blob %s: %w: S3 server %s, bucket %s: a removal was refused: %s", digest, storage.ErrUnavailable, s.host, s.bucket, res.Status)
 }
 
 // copyOf copies an object of so many bytes to another name, on the server.
@@ -89,7 +87,7 @@ func (s *Store) copyOf(ctx context.Context, digest task.Digest, size int64, from
 		dst.PartSize = uint64(partOf(size))
 		_, err = s.core.ComposeObject(ctx, dst, src)
 	}
-	return s.about(aboutBlob(digest), err)
+	return s.aboutBlob(digest, err)
 }
 
 // bringBack returns a blob that was put aside to its place. why says that it is not there; it is returned if it is not
@@ -112,11 +110,7 @@ func (s *Store) bringBack(ctx context.Context, digest task.Digest, why error) er
 
 // InPlace implements storage.Shared.
 func (s *Store) InPlace(ctx context.Context, digest task.Digest) (bool, error) {
-	_, err := s.statHere(ctx, digest)
-	if errors.Is(err, storage.ErrNotFound) {
-		return false, nil
-	}
-	return err == nil, err
+	return exists(s.statHere(ctx, digest))
 }
 
 // ListAside implements storage.Shared.
@@ -153,7 +147,7 @@ func (s *Store) DropAside(ctx context.Context, a storage.Aside) error {
 // remove removes objects of a blob, one after the other.
 func (s *Store) remove(ctx context.Context, digest task.Digest, names ...string) error {
 	for _, name := range names {
-		err := s.about(aboutBlob(digest), s.core.RemoveObject(ctx, s.bucket, name, minio.RemoveObjectOptions{}))
+		err := s.aboutBlob(digest, s.core.RemoveObject(ctx, s.bucket, name, minio.RemoveObjectOptions{}))
 		if err != nil && !errors.Is(err, storage.ErrNotFound) {
 			return err
 		}

@@ -35,57 +35,55 @@ const (
 // Put implements storage.Blobs.
 func (s *Store) Put(ctx context.Context, digest task.Digest, size int64, r io.Reader) error {
 	if err := ctx.Err(); err != nil {
-		return fmt.Errorf("blob %s: %w", digest, err)
+		return storage.About(digest, err)
 	}
 	if err := storage.CheckSize(digest, size, storage.MaxBlobSize); err != nil {
 		return err
 	}
-	v := newVerified(ctx, storage.NewBody(digest, size, r), size, func(chunks []task.Digest) error {
-		return s.putList(ctx, digest, chunks)
-	})
-	err := s.send(ctx, digest, size, v)
+	v := s.verify(ctx, digest, size, r)
+	err := s.send(ctx, v)
 	if v.err != nil && !errors.Is(v.err, io.EOF) {
 		return v.err // what the server says of a body that broke off does not matter
 	}
-	return s.about(aboutBlob(digest), err)
+	return s.aboutBlob(digest, err)
 }
 
 // send sends a verified body to a blob's place.
-func (s *Store) send(ctx context.Context, digest task.Digest, size int64, v *verified) error {
-	if size > storage.ChunkSize && size <= maxParts*keptPart {
+func (s *Store) send(ctx context.Context, v *verified) error {
+	if v.size > storage.ChunkSize && v.size <= maxParts*keptPart {
 		select {
 		case s.keeps <- struct{}{}:
 			defer func() { <-s.keeps }()
 		default:
-			return s.stream(ctx, digest, size, v)
+			return s.stream(ctx, v)
 		}
 	}
 	switch {
-	case size <= keptPart:
-		b := bytes.NewBuffer(make([]byte, 0, size+bytes.MinRead))
+	case v.size <= keptPart:
+		b := bytes.NewBuffer(make([]byte, 0, v.size+bytes.MinRead))
 		if _, err := b.ReadFrom(v); err != nil {
 			return err
 		}
-		return s.putBytes(ctx, s.blobName(digest), b.Bytes())
-	case size <= maxParts*keptPart:
-		return s.sendParts(ctx, digest, size, v, make([]byte, keptPart))
+		return s.putBytes(ctx, s.blobName(v.digest), b.Bytes())
+	case v.size <= maxParts*keptPart:
+		return s.sendParts(ctx, v, make([]byte, keptPart))
 	}
-	return s.stream(ctx, digest, size, v)
+	return s.stream(ctx, v)
 }
 
 // stream sends a body as it comes: it cannot be sent again.
-func (s *Store) stream(ctx context.Context, digest task.Digest, size int64, v *verified) error {
-	if size <= maxSingle {
-		_, err := s.core.PutObject(ctx, s.bucket, s.blobName(digest), v, size, "", "", minio.PutObjectOptions{})
+func (s *Store) stream(ctx context.Context, v *verified) error {
+	if v.size <= maxSingle {
+		_, err := s.core.PutObject(ctx, s.bucket, s.blobName(v.digest), v, v.size, "", "", minio.PutObjectOptions{})
 		return err
 	}
-	return s.sendParts(ctx, digest, size, v, nil)
+	return s.sendParts(ctx, v, nil)
 }
 
 // sendParts sends what is too large for one request, in parts that are kept until they have arrived; where kept is nil,
 // as they come. The blob is there once all parts are, at once.
-func (s *Store) sendParts(ctx context.Context, digest task.Digest, size int64, v *verified, kept []byte) (err error) {
-	name := s.blobName(digest)
+func (s *Store) sendParts(ctx context.Context, v *verified, kept []byte) (err error) {
+	name := s.blobName(v.digest)
 	upload, err := s.core.NewMultipartUpload(ctx, s.bucket, name, minio.PutObjectOptions{})
 	if err != nil {
 		return err
@@ -96,13 +94,13 @@ func (s *Store) sendParts(ctx context.Context, digest task.Digest, size int64, v
 			_ = s.core.AbortMultipartUpload(context.WithoutCancel(ctx), s.bucket, name, upload)
 		}
 	}()
-	part := partOf(size)
+	part := partOf(v.size)
 	if kept != nil {
 		part = int64(len(kept))
 	}
 	var parts []minio.CompletePart
-	for at := int64(0); at < size; at += part {
-		n := min(part, size-at)
+	for at := int64(0); at < v.size; at += part {
+		n := min(part, v.size-at)
 		body, options := io.LimitReader(v, n), minio.PutObjectPartOptions{}
 		if kept != nil {
 			if _, err := io.ReadFull(v, kept[:n]); err != nil {
@@ -140,7 +138,7 @@ func (s *Store) putList(ctx context.Context, digest task.Digest, chunks []task.D
 		b = append(b, c[:]...)
 	}
 	sum := task.Sum(b)
-	return s.about(aboutBlob(digest), s.putBytes(ctx, s.listName(digest), append(b, sum[:]...)))
+	return s.aboutBlob(digest, s.putBytes(ctx, s.listName(digest), append(b, sum[:]...)))
 }
 
 // PutBatch implements storage.Blobs.
@@ -153,14 +151,8 @@ func (s *Store) PutBatch(ctx context.Context, blobs []storage.Small) error {
 	}
 	g, ctx := errgroup.WithContext(ctx)
 	g.SetLimit(batchAtOnce)
-	sent := make(map[task.Digest]bool, len(blobs))
-	for i := range blobs {
-		b := &blobs[i]
-		if sent[b.Digest] {
-			continue
-		}
-		sent[b.Digest] = true
-		g.Go(func() error { return s.about(aboutBlob(b.Digest), s.putBytes(ctx, s.blobName(b.Digest), b.Bytes)) })
+	for _, b := range storage.Distinct(blobs) {
+		g.Go(func() error { return s.aboutBlob(b.Digest, s.putBytes(ctx, s.blobName(b.Digest), b.Bytes)) })
 	}
 	return g.Wait()
 }
@@ -168,9 +160,12 @@ func (s *Store) PutBatch(ctx context.Context, blobs []storage.Small) error {
 // verified is the body of a blob that holds its last chunk back until all of it is known to be right: a server gets
 // either the blob, or a body that is cut short, which it must not keep.
 type verified struct {
+	ctx    context.Context
+	store  *Store
+	digest task.Digest
+	size   int64
 	body   *storage.Body
-	next   func(buf []byte) ([]byte, error)
-	right  func(chunks []task.Digest) error // called once, before the last chunk is given away
+
 	chunks []task.Digest
 	ready  []byte // may be given away
 	held   []byte // may be the last
@@ -178,12 +173,10 @@ type verified struct {
 	err    error // that there is nothing more: io.EOF, or why
 }
 
-func newVerified(ctx context.Context, body *storage.Body, size int64, right func([]task.Digest) error) *verified {
+// verify returns a reader that checks the bytes of a blob, and stores the list of its chunks once they have proved right.
+func (s *Store) verify(ctx context.Context, digest task.Digest, size int64, r io.Reader) *verified {
 	n := min(max(size, 1), storage.ChunkSize)
-	return &verified{
-		body: body, right: right, free: make([]byte, n), held: make([]byte, 0, n),
-		next: func(buf []byte) ([]byte, error) { return body.Next(ctx, buf) },
-	}
+	return &verified{ctx: ctx, store: s, digest: digest, size: size, body: storage.NewBody(digest, size, r), free: make([]byte, n), held: make([]byte, 0, n)}
 }
 
 // Read implements io.Reader.
@@ -201,14 +194,14 @@ func (v *verified) Read(p []byte) (int, error) {
 
 // fetch reads a chunk, and lets go of the one before.
 func (v *verified) fetch() {
-	chunk, err := v.next(v.free[:cap(v.free)])
+	chunk, err := v.body.Next(v.ctx, v.free[:cap(v.free)])
 	switch {
 	case err == nil:
 		v.chunks = append(v.chunks, task.Sum(chunk))
 		v.ready, v.held, v.free = v.held, chunk, v.held
 		return
 	case errors.Is(err, io.EOF):
-		if err = v.right(v.chunks); err == nil {
+		if err = v.store.putList(v.ctx, v.digest, v.chunks); err == nil {
 			v.ready, v.held, err = v.held, nil, io.EOF
 		}
 	}
@@ -229,7 +222,7 @@ const urlTime = time.Hour
 func (s *Store) DownloadURL(ctx context.Context, digest task.Digest) (string, error) {
 	u, err := s.core.PresignedGetObject(ctx, s.bucket, s.blobName(digest), urlTime, nil)
 	if err != nil {
-		return "", s.about(aboutBlob(digest), err)
+		return "", s.aboutBlob(digest, err)
 	}
 	return u.String(), nil
 }
@@ -255,16 +248,13 @@ func (s *Store) Accept(ctx context.Context, id string, digest task.Digest, size 
 	name := s.incomingName(id)
 	r, info, _, err := s.core.GetObject(ctx, s.bucket, name, minio.GetObjectOptions{})
 	if err != nil {
-		return s.about(aboutBlob(digest), err)
+		return s.aboutBlob(digest, err)
 	}
 	defer r.Close()
 	if info.Size != size {
 		err = fmt.Errorf("blob %s: %d bytes were sent, %d were announced: %w", digest, info.Size, size, storage.ErrMismatch)
 	} else {
-		v := newVerified(ctx, storage.NewBody(digest, size, r), size, func(chunks []task.Digest) error {
-			return s.putList(ctx, digest, chunks)
-		})
-		_, err = io.Copy(io.Discard, v)
+		_, err = io.Copy(io.Discard, s.verify(ctx, digest, size, r))
 	}
 	if errors.Is(err, storage.ErrSource) { // what failed to be read is the server's
 		return fmt.Errorf("%w: %w", storage.ErrUnavailable, err)
@@ -274,7 +264,7 @@ func (s *Store) Accept(ctx context.Context, id string, digest task.Digest, size 
 		_, err = s.core.Client.CopyObject(ctx,
 			minio.CopyDestOptions{Bucket: s.bucket, Object: s.blobName(digest)},
 			minio.CopySrcOptions{Bucket: s.bucket, Object: name, MatchETag: info.ETag})
-		err = s.about(aboutBlob(digest), err)
+		err = s.aboutBlob(digest, err)
 	}
 	if err == nil || errors.Is(err, storage.ErrMismatch) {
 		_ = s.core.RemoveObject(ctx, s.bucket, name, minio.RemoveObjectOptions{}) // else as an unfinished one

@@ -18,7 +18,7 @@ import (
 // kept.
 func (s *Store) Open(ctx context.Context, digest task.Digest) (storage.Blob, error) {
 	if err := ctx.Err(); err != nil {
-		return nil, fmt.Errorf("blob %s: %w", digest, err)
+		return nil, storage.About(digest, err)
 	}
 	size, err := s.stat(ctx, digest)
 	if err != nil {
@@ -47,7 +47,7 @@ func (s *Store) list(ctx context.Context, digest task.Digest, size int64) ([]tas
 	each := int64(len(task.Digest{}))
 	want := (n + 1) * each
 	r, _, _, err := s.core.GetObject(ctx, s.bucket, s.listName(digest), minio.GetObjectOptions{})
-	if err = s.about(aboutBlob(digest), err); err != nil {
+	if err = s.aboutBlob(digest, err); err != nil {
 		if errors.Is(err, storage.ErrNotFound) {
 			return s.listless(ctx, digest, size)
 		}
@@ -56,37 +56,34 @@ func (s *Store) list(ctx context.Context, digest task.Digest, size int64) ([]tas
 	defer r.Close()
 	b, err := io.ReadAll(io.LimitReader(r, want+1))
 	if err != nil {
-		return nil, s.about(aboutBlob(digest), err)
+		return nil, s.aboutBlob(digest, err)
 	}
 	if int64(len(b)) != want || task.Sum(b[:n*each]) != task.Digest(b[n*each:]) {
 		return nil, fmt.Errorf("blob %s: %w: the list of its chunks is not one of %d", digest, storage.ErrCorrupt, n)
 	}
 	chunks := make([]task.Digest, n)
 	for i := range chunks {
-		chunks[i] = task.Digest(b[int64(i)*each : (int64(i)+1)*each])
+		chunks[i] = task.Digest(b[int64(i)*each:])
 	}
 	return chunks, nil
 }
 
 // listless makes the list of a blob that has none, from the blob itself: a list goes with what was put aside, and the
 // blob may have been put again meanwhile.
-func (s *Store) listless(ctx context.Context, digest task.Digest, size int64) (chunks []task.Digest, err error) {
+func (s *Store) listless(ctx context.Context, digest task.Digest, size int64) ([]task.Digest, error) {
 	r, _, _, err := s.core.GetObject(ctx, s.bucket, s.blobName(digest), minio.GetObjectOptions{})
 	if err != nil {
-		return nil, s.about(aboutBlob(digest), err)
+		return nil, s.aboutBlob(digest, err)
 	}
 	defer r.Close()
-	v := newVerified(ctx, storage.NewBody(digest, size, r), size, func(of []task.Digest) error {
-		chunks = of
-		return s.putList(ctx, digest, of)
-	})
+	v := s.verify(ctx, digest, size, r)
 	switch _, err = io.Copy(io.Discard, v); {
 	case errors.Is(err, storage.ErrMismatch):
 		return nil, fmt.Errorf("blob %s: %w: it has another digest", digest, storage.ErrCorrupt)
 	case errors.Is(err, storage.ErrSource): // what failed to be read is the server's
 		return nil, fmt.Errorf("%w: %w", storage.ErrUnavailable, err)
 	}
-	return chunks, err
+	return v.chunks, err
 }
 
 // fetch reads the bytes from ≤ i < to of a blob, also of one that is put aside meanwhile.
@@ -103,16 +100,16 @@ func (s *Store) fetch(ctx context.Context, digest task.Digest, from, to int64) (
 func (s *Store) fetchHere(ctx context.Context, digest task.Digest, from, to int64) ([]byte, error) {
 	var o minio.GetObjectOptions
 	if err := o.SetRange(from, to-1); err != nil {
-		return nil, fmt.Errorf("blob %s: %w", digest, err)
+		return nil, storage.About(digest, err)
 	}
 	r, _, _, err := s.core.GetObject(ctx, s.bucket, s.blobName(digest), o)
 	if err != nil {
-		return nil, s.about(aboutBlob(digest), err)
+		return nil, s.aboutBlob(digest, err)
 	}
 	defer r.Close()
 	b := make([]byte, to-from)
 	if _, err := io.ReadFull(r, b); err != nil {
-		return nil, s.about(aboutBlob(digest), err)
+		return nil, s.aboutBlob(digest, err)
 	}
 	return b, nil
 }
@@ -147,39 +144,25 @@ func (b *blob) Close() error {
 func (b *blob) ReadAt(p []byte, off int64) (int, error) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	switch {
-	case b.closed:
-		return 0, fmt.Errorf("blob %s: %w", b.digest, fs.ErrClosed)
-	case off < 0:
-		return 0, fmt.Errorf("blob %s: read at offset %d: %w", b.digest, off, fs.ErrInvalid)
+	if b.closed {
+		return 0, storage.About(b.digest, fs.ErrClosed)
 	}
-	n := 0
-	for n < len(p) {
-		at := off + int64(n)
-		if at >= b.size {
-			return n, io.EOF
-		}
-		if err := b.load(at / storage.ChunkSize); err != nil {
-			return n, err
-		}
-		n += copy(p[n:], b.chunk[at%storage.ChunkSize:])
-	}
-	return n, nil
+	return storage.ReadChunks(b.digest, b.size, p, off, b.readChunk)
 }
 
-// load fetches and checks a chunk. The caller holds the lock.
-func (b *blob) load(i int64) error {
-	if b.loaded == i {
-		return nil
+// readChunk copies from chunk i into p. It fetches and checks the chunk, unless that was the last one read. The caller
+// holds the lock.
+func (b *blob) readChunk(p []byte, i int64, within int) (int, error) {
+	if b.loaded != i {
+		from := i * storage.ChunkSize
+		chunk, err := b.fetch(from, min(from+storage.ChunkSize, b.size))
+		if err != nil {
+			return 0, err
+		}
+		if task.Sum(chunk) != b.chunks[i] {
+			return 0, fmt.Errorf("blob %s: %w: chunk %d of %d has another digest", b.digest, storage.ErrCorrupt, i+1, len(b.chunks))
+		}
+		b.loaded, b.chunk = i, chunk
 	}
-	from := i * storage.ChunkSize
-	chunk, err := b.fetch(from, min(from+storage.ChunkSize, b.size))
-	if err != nil {
-		return err
-	}
-	if task.Sum(chunk) != b.chunks[i] {
-		return fmt.Errorf("blob %s: %w: chunk %d of %d has another digest", b.digest, storage.ErrCorrupt, i+1, len(b.chunks))
-	}
-	b.loaded, b.chunk = i, chunk
-	return nil
+	return copy(p, b.chunk[within:]), nil
 }

@@ -16,6 +16,7 @@
 package s3
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -69,13 +70,9 @@ func New(c Config) (*Store, error) {
 		ResponseHeaderTimeout: answerTimeout, MaxIdleConnsPerHost: 32, IdleConnTimeout: 30 * time.Second,
 		DisableCompression: true, // or a range would not be what it says
 	}
-	region := c.Region
-	if region == "" {
-		region = "us-east-1"
-	}
 	core, err := minio.NewCore(u.Host, &minio.Options{
 		Creds: credentials.NewStaticV4(c.Keys.access, c.Keys.secret, ""), Secure: u.Scheme == "https",
-		Region: region, Transport: transport, MaxRetries: tries, BucketLookup: minio.BucketLookupPath,
+		Region: cmp.Or(c.Region, "us-east-1"), Transport: transport, MaxRetries: tries, BucketLookup: minio.BucketLookupPath,
 	})
 	if err != nil {
 		return nil, fmt.Errorf("S3 server %s: %w", u.Host, err)
@@ -127,11 +124,16 @@ func (s *Store) about(what string, err error) error {
 	return fmt.Errorf("%s%w: S3 server %s: %w", what, storage.ErrUnavailable, s.host, err)
 }
 
-func aboutBlob(d task.Digest) string { return "blob " + d.String() }
+// aboutBlob is about for an error that concerns one blob.
+func (s *Store) aboutBlob(d task.Digest, err error) error { return s.about("blob "+d.String(), err) }
 
 // Has implements storage.Blobs.
 func (s *Store) Has(ctx context.Context, digest task.Digest) (bool, error) {
-	_, err := s.stat(ctx, digest)
+	return exists(s.stat(ctx, digest))
+}
+
+// exists converts the result of stat or statHere into that of Has.
+func exists(_ int64, err error) (bool, error) {
 	if errors.Is(err, storage.ErrNotFound) {
 		return false, nil
 	}
@@ -152,7 +154,7 @@ func (s *Store) stat(ctx context.Context, digest task.Digest) (int64, error) {
 // statHere is the size of a blob that is in its place.
 func (s *Store) statHere(ctx context.Context, digest task.Digest) (int64, error) {
 	info, err := s.core.StatObject(ctx, s.bucket, s.blobName(digest), minio.StatObjectOptions{})
-	return info.Size, s.about(aboutBlob(digest), err)
+	return info.Size, s.aboutBlob(digest, err)
 }
 
 // Delete implements storage.Blobs.

@@ -2,12 +2,11 @@ package segments
 
 import (
 	"context"
-	"errors"
 	"fmt"
-	"io"
 	"slices"
 	"time"
 
+	"github.com/sheafgrid/sheaf/storage/folder"
 	"github.com/sheafgrid/sheaf/task"
 )
 
@@ -35,22 +34,13 @@ func (s *Store) groups() []uint64 {
 // next Open the group is there again, as far as its segments still are, and has to be dropped again. Segments of which
 // nothing is needed any more are deleted.
 func (s *Store) DropGroup(ctx context.Context, group uint64) error {
-	if err := s.use.EnterWrite(ctx); err != nil {
-		return err
-	}
-	defer s.use.Leave()
-	err := s.inTurn(func() ([]*segment, error) {
+	return s.forget(ctx, func() {
 		s.mu.Lock()
+		defer s.mu.Unlock()
 		for number, c := range s.index.drop(group) {
 			s.segment(number).loseMany(c)
 		}
-		s.mu.Unlock()
-		return s.takeSpent(false), nil
 	})
-	if err != nil {
-		return s.use.About(err)
-	}
-	return nil
 }
 
 // window is how much EachOf reads at once, in bytes: more than any record has.
@@ -87,36 +77,29 @@ func (s *Store) EachOf(ctx context.Context, groups []uint64, fn func(digest task
 // eachAt reads records of one segment, in windows. A place is the segment's number, in the upper 32 bits, and the
 // offset.
 func (s *Store) eachAt(ctx context.Context, places, groups []uint64, fn func(task.Digest, []byte) error) error {
-	s.mu.RLock()
-	g := s.segment(uint32(places[0] >> 32))
-	var size int64
-	if g != nil {
-		g.users.Add(1)
-		size = g.size
-	}
-	s.mu.RUnlock()
+	g, size := s.acquire(uint32(places[0] >> 32))
 	if g == nil {
 		return nil
 	}
 	defer g.leave()
 	whole := s.windows.Get().(*[window]byte)
 	defer s.windows.Put(whole)
-	buf := whole[:min(window, size)]
-	base, have := int64(0), int64(0) // what buf holds
+	var buf []byte // the part of the segment that was read last
+	var base int64 // where it begins
 	for _, p := range places {
 		if err := ctx.Err(); err != nil {
 			return s.use.About(err)
 		}
 		at := location{segment: g.number, offset: uint32(p)}
 		offset := int64(at.offset)
-		h, body := recordAt(buf, base, have, at)
-		if body == nil && (offset != base || have == 0) {
-			n, err := g.file.ReadAt(buf, offset)
-			if err != nil && !errors.Is(err, io.EOF) {
+		h, body := recordAt(buf, base, at)
+		if body == nil && (offset != base || len(buf) == 0) {
+			read, err := folder.ReadUpTo(g.file, whole[:min(window, size)], offset)
+			if err != nil {
 				return fmt.Errorf("segments %s: %s: %w", s.config.Path, segmentName(g.number), err)
 			}
-			base, have = offset, int64(n)
-			h, body = recordAt(buf, base, have, at)
+			buf, base = read, offset
+			h, body = recordAt(buf, base, at)
 		}
 		if body == nil || !slices.Contains(groups, h.group) || !h.matches(body) {
 			continue
@@ -128,10 +111,10 @@ func (s *Store) eachAt(ctx context.Context, places, groups []uint64, fn func(tas
 	return nil
 }
 
-// recordAt is the record at a place, if all of it is among the have bytes of buf, which begin at base in the segment.
-// Its body is nil if it is not.
-func recordAt(buf []byte, base, have int64, at location) (h recordHeader, body []byte) {
-	from := int64(at.offset) - base
+// recordAt returns the record at a location if all of it is in buf, which begins at base in the segment. Otherwise the
+// body is nil.
+func recordAt(buf []byte, base int64, at location) (h recordHeader, body []byte) {
+	from, have := int64(at.offset)-base, int64(len(buf))
 	if from < 0 || from+recordHeaderSize > have {
 		return h, nil
 	}
@@ -154,21 +137,16 @@ func (s *Store) Drop(ctx context.Context, digests []task.Digest) error {
 		return err
 	}
 	defer s.use.Leave()
-	for len(digests) > 0 {
+	for some := range slices.Chunk(digests, dropAtOnce) {
 		if err := ctx.Err(); err != nil {
 			return s.use.About(err)
 		}
-		n := min(dropAtOnce, len(digests))
-		if err := s.inTurn(func() ([]*segment, error) { return s.drop(digests[:n]), nil }); err != nil {
+		if err := s.inTurn(func() ([]*segment, error) { return s.drop(some), nil }); err != nil {
 			return s.use.About(err)
 		}
-		digests = digests[n:]
 	}
 	// Notes are written last: by now most of the segments that they would be about are gone.
-	if err := s.inTurn(func() ([]*segment, error) { return nil, s.flushNotes() }); err != nil {
-		return s.use.About(err)
-	}
-	return nil
+	return s.use.About(s.inTurn(func() ([]*segment, error) { return nil, s.flushNotes() }))
 }
 
 // drop forgets some blobs and returns the segments of which nothing is needed any more.
@@ -238,7 +216,8 @@ func (s *Store) placesAlone() (places []uint64) {
 	for i, more := 0, true; more; i++ {
 		s.mu.RLock()
 		alone := s.index.groups[0]
-		if more = alone != nil && i < len(alone.tables); more {
+		more = alone != nil && i < len(alone.tables)
+		if more {
 			places = alone.tables[i].appendPlaces(places)
 		}
 		s.mu.RUnlock()
@@ -249,39 +228,34 @@ func (s *Store) placesAlone() (places []uint64) {
 
 // aloneAt reads the header at a place, and reports whether a blob that stands alone is still there.
 func (s *Store) aloneAt(at location) (h recordHeader, ok bool, err error) {
-	s.mu.RLock()
-	g := s.segment(at.segment)
-	if g != nil {
-		g.users.Add(1)
-	}
-	s.mu.RUnlock()
+	g, _ := s.acquire(at.segment)
 	if g == nil {
 		return h, false, nil
 	}
 	defer g.leave()
-	var b [recordHeaderSize]byte
-	n, err := g.file.ReadAt(b[:], int64(at.offset))
-	if err != nil && !errors.Is(err, io.EOF) {
+	b, err := folder.ReadUpTo(g.file, make([]byte, recordHeaderSize), int64(at.offset))
+	if err != nil {
 		return h, false, fmt.Errorf("%s: %w", segmentName(g.number), err)
 	}
-	if h, ok = parseHeader(b[:n], at); !ok {
-		return h, false, nil
-	}
-	s.mu.RLock()
-	defer s.mu.RUnlock()
-	return h, s.index.has(0, s.index.key(name{digest: h.digest}), at), nil
+	h, ok = parseHeader(b, at)
+	return h, ok && s.isIndexed(name{digest: h.digest}, at), nil
 }
 
 // Forget drops a blob that stands alone as DropGroup drops a group: at once, and without a note. After the next Open it
 // is there again, as far as its segment still is. So however many are dropped, nothing is written for it, and no note
 // about them has to be carried along.
 func (s *Store) Forget(ctx context.Context, digest task.Digest) error {
+	return s.forget(ctx, func() { s.unindex(digest) })
+}
+
+// forget calls unindex while nobody else writes, and then deletes the segments that are no longer needed.
+func (s *Store) forget(ctx context.Context, unindex func()) error {
 	if err := s.use.EnterWrite(ctx); err != nil {
 		return err
 	}
 	defer s.use.Leave()
-	if err := s.inTurn(func() ([]*segment, error) { s.unindex(digest); return s.takeSpent(false), nil }); err != nil {
-		return s.use.About(err)
-	}
-	return nil
+	return s.use.About(s.inTurn(func() ([]*segment, error) {
+		unindex()
+		return s.takeSpent(false), nil
+	}))
 }

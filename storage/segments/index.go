@@ -200,7 +200,8 @@ func (t *table) home(key uint64) int {
 }
 
 func (t *table) after(i int) int {
-	if i++; i == len(t.entries) {
+	i++
+	if i == len(t.entries) {
 		return 0
 	}
 	return i

@@ -34,14 +34,9 @@ func (s *Store) PutAccepted(ctx context.Context, blobs []storage.Small) error {
 	}
 	defer s.use.Leave()
 	var missing []storage.Small
-	for i := range blobs {
-		m, ok, err := s.locate(name{blobs[i].Group, blobs[i].Digest}, make([]byte, firstRead))
-		if ok {
-			_, err = m.checked(blobs[i].Digest, MaxBlobSize, err)
-			m.segment.leave()
-		}
-		if !ok || err != nil {
-			missing = append(missing, blobs[i])
+	for _, b := range blobs {
+		if _, ok := s.intact(name{b.Group, b.Digest}, MaxBlobSize); !ok {
+			missing = append(missing, b)
 		}
 	}
 	return s.put(ctx, missing, true)
@@ -234,20 +229,21 @@ func (s *Store) begin() (*appender, error) {
 	}
 	a := &appender{store: s, segment: g, offset: g.size}
 	s.out = s.out[:0]
-	s.pending = slices.DeleteFunc(s.pending, func(at location) bool { return s.segment(at.segment) == nil })
+	s.pending = slices.DeleteFunc(s.pending, s.isGone)
 	a.noted = min(len(s.pending), notesAtOnce)
-	for notes := range slices.Chunk(s.pending[:a.noted], maxNotes) {
-		if err := a.addNotes(notes); err != nil {
-			return nil, err
-		}
-	}
-	return a, nil
+	return a, a.addNotes(s.pending[:a.noted])
 }
 
+// addNotes appends notes, in as many records as they need.
 func (a *appender) addNotes(notes []location) error {
-	body := appendNotes(nil, notes)
-	_, err := a.add(recordHeader{kind: kindNotes, length: len(body), sum: crc32.Checksum(body, castagnoli), digest: sha256.Sum256(body)}, body)
-	return err
+	for some := range slices.Chunk(notes, maxNotes) {
+		body := appendNotes(nil, some)
+		h := recordHeader{kind: kindNotes, length: len(body), sum: crc32.Checksum(body, castagnoli), digest: sha256.Sum256(body)}
+		if _, err := a.add(h, body); err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 // add appends a record and returns its place.
@@ -303,8 +299,8 @@ func (a *appender) finish(sync bool) error {
 // undo cuts off what a full disk did not take whole. Any other error was the last of the store.
 func (a *appender) undo(err error) error {
 	if fsutil.IsNoSpace(err) {
-		if e := a.segment.file.Truncate(a.segment.size); e != nil {
-			return a.store.use.Break(e)
+		if e := a.abandon(); e != nil {
+			return e
 		}
 	}
 	return a.store.use.Wrote(err)
@@ -313,7 +309,7 @@ func (a *appender) undo(err error) error {
 // flushNotes writes all notes that are pending. On a full disk they stay so.
 func (s *Store) flushNotes() error {
 	for len(s.pending) > 0 {
-		s.pending = slices.DeleteFunc(s.pending, func(at location) bool { return s.segment(at.segment) == nil })
+		s.pending = slices.DeleteFunc(s.pending, s.isGone)
 		if len(s.pending) == 0 {
 			return nil
 		}

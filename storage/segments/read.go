@@ -71,8 +71,9 @@ func (s *Store) locateAnywhere(digest task.Digest, buf []byte) (m match, ok bool
 		if ok {
 			m.segment.leave()
 		}
-		if m, ok, err = other, true, e; !m.blurred {
-			return m, ok, err
+		m, ok, err = other, true, e
+		if !m.blurred {
+			break
 		}
 	}
 	return m, ok, err
@@ -93,34 +94,30 @@ func (s *Store) Get(ctx context.Context, digest task.Digest, limit int64) ([]byt
 	body, err := m.checked(digest, limit, err)
 	m.segment.leave()
 	if errors.Is(err, storage.ErrCorrupt) {
-		if other, ok := s.another(digest, limit); ok {
-			return other, nil
+		for _, group := range append(s.groups(), 0) {
+			if other, ok := s.intact(name{group, digest}, limit); ok {
+				return other, nil
+			}
 		}
 	}
 	return body, err
 }
 
-// another looks for a whole copy of a blob of which one is damaged.
-func (s *Store) another(digest task.Digest, limit int64) ([]byte, bool) {
-	buf := make([]byte, firstRead)
-	for _, group := range append(s.groups(), 0) {
-		m, ok, err := s.locate(name{group, digest}, buf)
-		if !ok {
-			continue
-		}
-		body, err := m.checked(digest, limit, err)
-		m.segment.leave()
-		if err == nil {
-			return body, true
-		}
+// intact returns the bytes of a blob in one group, and false if that copy is missing, damaged or larger than limit.
+func (s *Store) intact(n name, limit int64) ([]byte, bool) {
+	m, ok, err := s.locate(n, make([]byte, firstRead))
+	if !ok {
+		return nil, false
 	}
-	return nil, false
+	defer m.segment.leave()
+	body, err := m.checked(n.digest, limit, err)
+	return body, err == nil
 }
 
 // checked returns the bytes of a blob that was looked up, with an error or none, after comparing them with its digest.
 func (m *match) checked(digest task.Digest, limit int64, err error) ([]byte, error) {
 	if err != nil {
-		return nil, fmt.Errorf("blob %s: %w", digest, folder.BadSector(err))
+		return nil, folder.ReadError(digest, err)
 	}
 	if m.blurred {
 		return nil, m.corrupt(digest, "its header makes no sense")
@@ -130,7 +127,7 @@ func (m *match) checked(digest task.Digest, limit int64, err error) ([]byte, err
 	}
 	body, err := m.body()
 	if err != nil {
-		return nil, fmt.Errorf("blob %s: %w", digest, folder.BadSector(err))
+		return nil, folder.ReadError(digest, err)
 	}
 	if got := task.Sum(body); got != digest {
 		return nil, m.corrupt(digest, fmt.Sprintf("its %d bytes have digest %s", len(body), got))
@@ -146,11 +143,8 @@ func (m *match) body() ([]byte, error) {
 	}
 	body := make([]byte, m.header.length)
 	done := copy(body, m.read[recordHeaderSize:])
-	n, err := m.segment.file.ReadAt(body[done:], int64(m.at.offset)+recordHeaderSize+int64(done))
-	if err != nil && !errors.Is(err, io.EOF) {
-		return nil, err
-	}
-	return body[:done+n], nil
+	rest, err := folder.ReadUpTo(m.segment.file, body[done:], int64(m.at.offset)+recordHeaderSize+int64(done))
+	return body[:done+len(rest)], err
 }
 
 func (m *match) corrupt(digest task.Digest, why string) error {
@@ -167,10 +161,7 @@ func (s *Store) Has(ctx context.Context, digest task.Digest) (bool, error) {
 	if ok {
 		m.segment.leave()
 	}
-	if err != nil {
-		return false, fmt.Errorf("blob %s: %w", digest, err)
-	}
-	return ok, nil
+	return ok && err == nil, storage.About(digest, err)
 }
 
 // HasIn reports whether a blob is there as one of a group. See Has.
@@ -183,10 +174,7 @@ func (s *Store) HasIn(ctx context.Context, group uint64, digest task.Digest) (bo
 	if ok {
 		m.segment.leave()
 	}
-	if err != nil {
-		return false, fmt.Errorf("blob %s: %w", digest, err)
-	}
-	return ok, nil
+	return ok && err == nil, storage.About(digest, err)
 }
 
 // Each calls fn for every blob, in the order in which they stand on the disk, on the caller's goroutine; fn may call
@@ -273,25 +261,20 @@ func (s *Store) eachIn(ctx context.Context, g *segment, size int64, fn func(*fou
 		if err != nil {
 			return fmt.Errorf("segments %s: %s: %w", s.config.Path, segmentName(g.number), err)
 		}
-		if f.header.kind == kindNotes {
-			continue
-		}
-		if f.gap {
-			if err := fn(&f); err != nil {
-				return err
-			}
-			continue
-		}
-		s.mu.RLock()
-		counts := s.index.has(f.header.group, s.index.key(f.header.name()), location{g.number, uint32(f.offset)})
-		s.mu.RUnlock()
-		if !counts {
+		if f.header.kind == kindNotes || !f.gap && !s.isIndexed(f.header.name(), location{g.number, uint32(f.offset)}) {
 			continue
 		}
 		if err := fn(&f); err != nil {
 			return err
 		}
 	}
+}
+
+// isIndexed reports whether the record at a location is the current copy of a blob.
+func (s *Store) isIndexed(n name, at location) bool {
+	s.mu.RLock()
+	defer s.mu.RUnlock()
+	return s.index.has(n.group, s.index.key(n), at)
 }
 
 // Scrub reads all blobs from the disk, in the order in which they stand there, and compares each with its digest. It

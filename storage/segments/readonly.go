@@ -51,7 +51,8 @@ func Inspect(ctx context.Context, path string, damaged func(error)) (blobs int64
 		return 0, err
 	}
 	err = in.each(ctx, in.look)
-	if in.again = true; err == nil && len(in.lost) > 0 {
+	in.again = true
+	if err == nil && len(in.lost) > 0 {
 		err = in.each(ctx, in.find)
 	}
 	var lost []error
@@ -108,12 +109,11 @@ func (s *inspected) scan(ctx context.Context, f folder.File, number uint32, fn f
 	if s.size, err = f.Length(); err != nil {
 		return err
 	}
-	var b [segmentHeaderSize]byte
-	n, err := f.ReadAt(b[:], 0)
-	if err != nil && !errors.Is(err, io.EOF) {
+	b, err := folder.ReadUpTo(f, make([]byte, segmentHeaderSize), 0)
+	if err != nil {
 		return err
 	}
-	if err := checkSegmentHeader(b[:n], number); err != nil && (s.size > segmentHeaderSize || !s.last) && !s.again {
+	if err := checkSegmentHeader(b, number); err != nil && (s.size > segmentHeaderSize || !s.last) && !s.again {
 		s.tell(s.damaged(0, "%v", err))
 	}
 	for scan := newScanner(f, number, s.size); ctx.Err() == nil; {

@@ -68,10 +68,7 @@ func (s *Store) recover(ctx context.Context) error {
 		s.newest = n
 	}
 	s.recoverDamaged()
-	if err := s.disk.SyncDir("."); err != nil {
-		return s.use.About(err)
-	}
-	return nil
+	return s.use.About(s.disk.SyncDir("."))
 }
 
 // recoverSegment reads one segment, in the order of their numbers.
@@ -118,12 +115,11 @@ func (s *Store) recoverSegment(ctx context.Context, number uint32, last bool) er
 // recoverHeader looks at how a segment begins. A file that does not even hold a whole header was being made when the
 // process ended; it is deleted, and begun is false.
 func (s *Store) recoverHeader(g *segment) (begun bool, err error) {
-	var b [segmentHeaderSize]byte
-	n, err := g.file.ReadAt(b[:], 0)
-	if err != nil && !errors.Is(err, io.EOF) {
+	b, err := folder.ReadUpTo(g.file, make([]byte, segmentHeaderSize), 0)
+	if err != nil {
 		return false, err
 	}
-	err = checkSegmentHeader(b[:n], g.number)
+	err = checkSegmentHeader(b, g.number)
 	switch {
 	case err == nil:
 		return true, nil
@@ -336,14 +332,13 @@ func (s *scanner) read(offset int64, n int) ([]byte, error) {
 			s.buf = make([]byte, 0, max(recordHeaderSize+maxBody, min(readAhead, s.size)))
 		}
 		s.base = offset
-		s.buf = s.buf[:min(int64(cap(s.buf)), s.size-offset)]
-		k, err := s.file.ReadAt(s.buf, offset)
-		if err != nil && !errors.Is(err, io.EOF) {
+		read, err := folder.ReadUpTo(s.file, s.buf[:min(int64(cap(s.buf)), s.size-offset)], offset)
+		if err != nil {
 			s.buf = s.buf[:0]
 			return nil, err
 		}
-		s.buf = s.buf[:k]
-		end = min(end, offset+int64(k))
+		s.buf = read
+		end = min(end, offset+int64(len(read)))
 	}
 	return s.buf[offset-s.base : end-s.base], nil
 }

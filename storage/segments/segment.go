@@ -1,6 +1,7 @@
 package segments
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -10,9 +11,8 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/sheafgrid/sheaf/storage/folder"
-
 	"github.com/sheafgrid/sheaf/internal/fsutil"
+	"github.com/sheafgrid/sheaf/storage/folder"
 )
 
 // segment is one file and what is known of it.
@@ -56,13 +56,7 @@ func (g *segment) gain(size int64) {
 }
 
 // lose is the reverse of gain; a size that damage hides is 0.
-func (g *segment) lose(size int64) {
-	g.blobs--
-	g.live -= size
-	if g.blobs == 0 {
-		g.live = 0
-	}
-}
+func (g *segment) lose(size int64) { g.loseMany(share{1, size}) }
 
 // loseMany is lose for many blobs.
 func (g *segment) loseMany(c share) {
@@ -75,12 +69,27 @@ func (g *segment) loseMany(c share) {
 
 // segment returns the segment of a number, nil if there is none. The caller holds mu or turn.
 func (s *Store) segment(number uint32) *segment {
-	i, ok := slices.BinarySearchFunc(s.segments, number, func(g *segment, n uint32) int { return int(int64(g.number) - int64(n)) })
+	i, ok := slices.BinarySearchFunc(s.segments, number, func(g *segment, n uint32) int { return cmp.Compare(g.number, n) })
 	if !ok {
 		return nil
 	}
 	return s.segments[i]
 }
+
+// acquire returns a segment and its size, or nil if it has been deleted. The caller must leave the segment.
+func (s *Store) acquire(number uint32) (*segment, int64) {
+	s.mu.RLock()
+	defer s.mu.RUnlock()
+	g := s.segment(number)
+	if g == nil {
+		return nil, 0
+	}
+	g.users.Add(1)
+	return g, g.size
+}
+
+// isGone reports whether the segment of a location has been deleted. The caller holds mu or turn.
+func (s *Store) isGone(at location) bool { return s.segment(at.segment) == nil }
 
 func (s *Store) isOldest(g *segment) bool { return s.segments[0] == g }
 
@@ -174,7 +183,7 @@ func (s *Store) unlink(spent []*segment) error {
 			continue
 		}
 		if err := s.disk.Remove(segmentName(g.number)); err != nil {
-			return fmt.Errorf("segments %s: %w", s.config.Path, err)
+			return s.use.About(err)
 		}
 		g.gone, some = true, true
 	}
@@ -336,10 +345,8 @@ func (s *Store) move(g *segment) error {
 		moved = append(moved, m)
 		bytes += m.size
 	}
-	for some := range slices.Chunk(notes, maxNotes) {
-		if err := a.addNotes(some); err != nil {
-			return err
-		}
+	if err := a.addNotes(notes); err != nil {
+		return err
 	}
 	if err := a.finish(true); err != nil {
 		return err
@@ -362,7 +369,7 @@ func (s *Store) move(g *segment) error {
 // stillNeeded returns the notes that are about other segments that exist.
 func (s *Store) stillNeeded(g *segment, notes []location) []location {
 	return slices.DeleteFunc(notes, func(at location) bool {
-		return at.segment == g.number || s.segment(at.segment) == nil
+		return at.segment == g.number || s.isGone(at)
 	})
 }
 

@@ -66,15 +66,15 @@
 package segments
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"sync"
 	"time"
 
-	"github.com/sheafgrid/sheaf/storage/folder"
-
 	"github.com/sheafgrid/sheaf/storage"
+	"github.com/sheafgrid/sheaf/storage/folder"
 )
 
 // Store is a directory of segments. Open one, and Close it. All its methods may be called at the same time from
@@ -133,9 +133,10 @@ func Open(ctx context.Context, c Config) (*Store, error) {
 
 // openOn opens the store on a disk that nobody else uses.
 func openOn(ctx context.Context, c Config, d folder.Disk) (*Store, error) {
+	c.SegmentBytes = cmp.Or(c.SegmentBytes, defaultSegmentBytes)
 	s := &Store{
 		windows: sync.Pool{New: func() any { return new([window]byte) }},
-		config:  c.withDefaults(), disk: d,
+		config:  c, disk: d,
 		index: newIndex(), damaged: map[location]recordHeader{},
 	}
 	s.use.Name = "segments " + c.Path
@@ -160,13 +161,7 @@ func (s *Store) Close() error {
 		}
 	}
 	s.closeFiles()
-	if e := s.disk.Close(); err == nil {
-		err = e
-	}
-	if err != nil {
-		return s.use.About(err)
-	}
-	return nil
+	return s.use.About(cmp.Or(err, s.disk.Close()))
 }
 
 func (s *Store) closeFiles() {
@@ -225,11 +220,4 @@ func (c Config) Validate() error {
 		return fmt.Errorf("segments %s: segments of %d bytes, allowed are %d to %d", c.Path, c.SegmentBytes, minSegmentBytes, MaxSegmentBytes)
 	}
 	return nil
-}
-
-func (c Config) withDefaults() Config {
-	if c.SegmentBytes == 0 {
-		c.SegmentBytes = defaultSegmentBytes
-	}
-	return c
 }

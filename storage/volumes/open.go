@@ -50,7 +50,7 @@ func (s *Set) load(number uint32) (err error) {
 	if err != nil {
 		return err
 	}
-	damaged := t.count(stateDamaged)
+	damaged := len(t.with(stateDamaged))
 	if damaged > 0 {
 		s.damage = append(s.damage, fmt.Errorf("%s: %w: %d slots of its table fail their checksums", volumeName(number), storage.ErrCorrupt, damaged))
 		if err := t.restoreDamaged(); err != nil {
@@ -63,11 +63,12 @@ func (s *Set) load(number uint32) (err error) {
 	if t.ioError {
 		s.damage = append(s.damage, fmt.Errorf("%s: %w: the disk cannot read a part of it, so records may be missing", volumeName(number), storage.ErrCorrupt))
 	}
-	for _, l := range t.with(stateLive) {
+	live, deleted := t.with(stateLive), t.with(stateDeleted)
+	for _, l := range live {
 		s.index.load(l)
 	}
-	if (t.count(stateDeleted) > 0 || t.count(stateLive) == 0) && !t.ioError {
-		s.index.discard(number, t.with(stateDeleted)...)
+	if (len(deleted) > 0 || len(live) == 0) && !t.ioError {
+		s.index.discard(number, deleted...)
 	}
 	if s.use.MayWrite() != nil { // the store is open for reading
 		return nil

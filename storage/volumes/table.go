@@ -63,15 +63,6 @@ func (t *table) with(st state) (slots []location) {
 	return slots
 }
 
-func (t *table) count(st state) (n int) {
-	for _, has := range t.states {
-		if has == st {
-			n++
-		}
-	}
-	return n
-}
-
 func (t *table) set(st state, l location) {
 	t.states[l.slot], t.slots[l.slot], t.changed = st, l, true
 }
