@@ -83,7 +83,7 @@ func (r *Remote) exchange(ctx context.Context, method, path string, body []byte,
 		case err != nil:
 			return unreachable(at.Base, err)
 		case method == http.MethodPost && int64(len(b)) > limit:
-			return fmt.Errorf("%w from %s: more than %d bytes", ErrMalformed, at.Base, limit)
+			return malformed(at.Base, "more than %d bytes", limit)
 		}
 		return nil
 	})
@@ -149,7 +149,7 @@ func (r *Remote) getJSON(ctx context.Context, at protocol.Address, path string, 
 		if !isJSON(resp) {
 			return foreign(at.Base, resp)
 		}
-		return fmt.Errorf("%w from %s: %w", ErrMalformed, at.Base, err)
+		return malformed(at.Base, "%w", err)
 	}
 	return nil
 }
@@ -167,9 +167,7 @@ func (r *Remote) roundTrip(at protocol.Address, req *http.Request) (*http.Respon
 	ctx, stop := r.monitor(req.Context(), at)
 	resp, err := r.lines.client(at).Do(req.WithContext(ctx))
 	if err != nil {
-		if cause := context.Cause(ctx); cause != nil {
-			err = cause // says more than "context canceled"
-		}
+		err = cmp.Or(context.Cause(ctx), err) // the cause says more than "context canceled"
 		stop()
 		var own *ownError
 		if errors.As(err, &own) {
@@ -183,7 +181,7 @@ func (r *Remote) roundTrip(at protocol.Address, req *http.Request) (*http.Respon
 
 func readAll(base string, resp *http.Response, limit int64) ([]byte, error) {
 	if resp.ContentLength > limit {
-		return nil, fmt.Errorf("%w from %s: %d bytes, at most %d are taken", ErrMalformed, base, resp.ContentLength, limit)
+		return nil, malformed(base, "%d bytes, at most %d are taken", resp.ContentLength, limit)
 	}
 	return readAllFrom(base, resp.Body, limit)
 }
@@ -194,7 +192,7 @@ func readAllFrom(base string, r io.Reader, limit int64) ([]byte, error) {
 	case err != nil:
 		return nil, unreachable(base, err)
 	case int64(len(b)) > limit:
-		return nil, fmt.Errorf("%w from %s: more than %d bytes", ErrMalformed, base, limit)
+		return nil, malformed(base, "more than %d bytes", limit)
 	}
 	return b, nil
 }
@@ -281,6 +279,14 @@ var ErrBlocked = errors.New("something on the way")
 // ErrMalformed is wrapped where a coordinator's answer cannot be read.
 var ErrMalformed = errors.New("malformed answer")
 
+// malformed returns an ErrMalformed that says what is wrong with the answer from base.
+func malformed(base, format string, args ...any) error {
+	return fmt.Errorf("%w from %s: %w", ErrMalformed, base, fmt.Errorf(format, args...))
+}
+
+// isRefusal reports whether an error is a coordinator's own answer.
+func isRefusal(err error) bool { return errors.As(err, new(*protocol.Error)) }
+
 // errNotReady: a coordinator has just started. It is wrapped together with ErrUnreachable: waiting helps.
 var errNotReady = errors.New("is starting, or is not part of a cluster yet")
 
@@ -323,8 +329,7 @@ func (e *ownError) Unwrap() error { return e.err }
 
 // final reports whether it is of no use to ask again, or somebody else.
 func final(err error) bool {
-	var own *ownError
-	if errors.As(err, &own) {
+	if errors.As(err, new(*ownError)) {
 		return true
 	}
 	var refusal *protocol.Error

@@ -19,6 +19,6 @@ func (*lines) connect(*line, protocol.Address) {}
 // unreachable cannot say why: a browser does not tell.
 func unreachable(base string, _ error) error { return fmt.Errorf("%w at %s", ErrUnreachable, base) }
 
-func shrinks(int64, func() (io.ReadCloser, error)) (bool, error) { return false, nil }
+func shrinks(int64, Opener) (bool, error) { return false, nil }
 
 func compressed(plain io.Reader) (r io.Reader, end func()) { return plain, func() {} }

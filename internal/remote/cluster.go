@@ -35,7 +35,7 @@ func (r *Remote) Cluster(ctx context.Context) (protocol.ClusterView, error) {
 	if err != nil {
 		r.noteTrouble(err)
 		if ctx.Err() != nil {
-			err = r.interrupted(ctx, err)
+			err = interrupted(ctx, err)
 		}
 		return protocol.ClusterView{}, err
 	}
@@ -92,7 +92,7 @@ func (r *Remote) clusterAt(ctx context.Context, at protocol.Address) (protocol.C
 	case view.Protocol != protocol.Version:
 		return view, &ownError{protocol.Refuse(protocol.CodeVersion, "%s speaks protocol version %d, this program version %d; update the older of the two", base, view.Protocol, protocol.Version)}
 	case view.Time < 0:
-		return view, fmt.Errorf("%w from %s: a negative time", ErrMalformed, base)
+		return view, malformed(base, "a negative time")
 	}
 	if err := r.belongs(base, view.Cluster); err != nil {
 		return view, err
@@ -201,9 +201,12 @@ func (o *round) add(err error) {
 	}
 }
 
+// question sends one request to one coordinator, and handles the answer.
+type question func(ctx context.Context, at protocol.Address) error
+
 // askAll asks each coordinator once, until one answers. done reports that the error is nil or final. Whom to ask next
 // is looked up each time: while one said nothing, others may have said who leads.
-func (r *Remote) askAll(ctx context.Context, o *round, order func() []protocol.Address, ask func(ctx context.Context, at protocol.Address) error) (done bool, err error) {
+func (r *Remote) askAll(ctx context.Context, o *round, order func() []protocol.Address, ask question) (done bool, err error) {
 	for asked := []protocol.Address(nil); ; {
 		rest := slices.DeleteFunc(order(), func(a protocol.Address) bool { return slices.Contains(asked, a) })
 		if len(rest) == 0 || len(asked) == 2*maxMembers {
@@ -219,14 +222,13 @@ func (r *Remote) askAll(ctx context.Context, o *round, order func() []protocol.A
 }
 
 func (r *Remote) heed(ctx context.Context, o *round, at protocol.Address, err error) (done bool) {
-	var refusal *protocol.Error
-	if err == nil || errors.As(err, &refusal) {
+	if err == nil || isRefusal(err) {
 		r.answered(at)
 	}
 	if err == nil || final(err) || ctx.Err() != nil {
 		return true
 	}
-	if refusal == nil {
+	if !isRefusal(err) {
 		r.failedAt(at)
 	}
 	o.add(err)
@@ -234,12 +236,12 @@ func (r *Remote) heed(ctx context.Context, o *round, at protocol.Address, err er
 }
 
 // try asks coordinators until one answers, one refuses for good, patience ends, or ctx does.
-func (r *Remote) try(ctx context.Context, ask func(ctx context.Context, at protocol.Address) error) error {
+func (r *Remote) try(ctx context.Context, ask question) error {
 	return r.tryInOrder(ctx, r.order, ask)
 }
 
 // tryInOrder is try with the caller's order of coordinators.
-func (r *Remote) tryInOrder(ctx context.Context, order func() []protocol.Address, ask func(ctx context.Context, at protocol.Address) error) error {
+func (r *Remote) tryInOrder(ctx context.Context, order func() []protocol.Address, ask question) error {
 	began, missing, told := time.Now(), 0, false
 	for n := 0; ; n++ {
 		var o round
@@ -254,7 +256,7 @@ func (r *Remote) tryInOrder(ctx context.Context, order func() []protocol.Address
 			}
 			return nil
 		case ctx.Err() != nil:
-			return r.interrupted(ctx, err)
+			return interrupted(ctx, err)
 		case done, missing == missingRounds:
 			return err
 		}
@@ -271,12 +273,12 @@ func (r *Remote) tryInOrder(ctx context.Context, order func() []protocol.Address
 			r.cfg.Logger.Warn("the cluster cannot do that yet; trying on", "error", err)
 		}
 		if !sleep(ctx, pause) {
-			return r.interrupted(ctx, err)
+			return interrupted(ctx, err)
 		}
 	}
 }
 
-func (r *Remote) interrupted(ctx context.Context, last error) error {
+func interrupted(ctx context.Context, last error) error {
 	if last == nil || errors.Is(last, ctx.Err()) {
 		return context.Cause(ctx)
 	}
@@ -310,12 +312,10 @@ func (r *Remote) pause(n int, passed, advice time.Duration) time.Duration {
 }
 
 func sleep(ctx context.Context, d time.Duration) bool {
-	t := time.NewTimer(d)
-	defer t.Stop()
 	select {
 	case <-ctx.Done():
 		return false
-	case <-t.C:
+	case <-time.After(d):
 		return true
 	}
 }

@@ -39,7 +39,7 @@ func compressed(plain io.Reader) (r io.Reader, end func()) {
 	}
 }
 
-func shrinks(size int64, open func() (io.ReadCloser, error)) (bool, error) {
+func shrinks(size int64, open Opener) (bool, error) {
 	if size < minCompress {
 		return false, nil
 	}

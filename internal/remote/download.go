@@ -37,7 +37,7 @@ func (r *Remote) Get(ctx context.Context, path string, offset, length int64, w i
 	for {
 		before := d.at
 		err := r.try(ctx, d.ask)
-		if err == nil || !errors.Is(err, errMoved) || d.at == before {
+		if !errors.Is(err, errMoved) || d.at == before {
 			return err
 		}
 	}
@@ -89,14 +89,14 @@ func (d *download) accept(base string, resp *http.Response) error {
 	switch resp.StatusCode {
 	case http.StatusOK:
 		if d.at > 0 {
-			return fmt.Errorf("%w from %s: the whole of %s came where a part was asked for", ErrMalformed, base, d.path)
+			return malformed(base, "the whole of %s came where a part was asked for", d.path)
 		}
 	case http.StatusPartialContent:
 		// "bytes 5-9/20"; where a coordinator passed the answer on it may be missing.
 		text, ok := strings.CutPrefix(resp.Header.Get("Content-Range"), "bytes ")
 		from, _, _ := strings.Cut(text, "-")
 		if n, err := strconv.ParseInt(from, 10, 64); ok && (err != nil || n != d.at) {
-			return fmt.Errorf("%w from %s: bytes from %s on where %d was asked for", ErrMalformed, base, clip(from), d.at)
+			return malformed(base, "bytes from %s on where %d was asked for", clip(from), d.at)
 		}
 	case http.StatusRequestedRangeNotSatisfiable:
 		if d.left == ToTheEnd && d.begun {
@@ -107,7 +107,7 @@ func (d *download) accept(base string, resp *http.Response) error {
 		return refusal(base, resp)
 	}
 	if enc := resp.Header.Get("Content-Encoding"); enc != "" && enc != "identity" {
-		return fmt.Errorf("%w from %s: it is encoded with %q", ErrMalformed, base, clip(enc))
+		return malformed(base, "it is encoded with %q", clip(enc))
 	}
 	return nil
 }
@@ -149,16 +149,13 @@ func (d *download) Write(b []byte) (int, error) {
 	return n, nil
 }
 
-// directURL checks the URL of another server that a coordinator names: it must not be on this machine, or its link.
-func (r *Remote) directURL(text string) (string, bool) {
+// allowsURL reports whether this machine may call another server at a URL that a coordinator has named.
+func (r *Remote) allowsURL(text string) bool {
 	u, err := url.Parse(text)
 	if !direct || err != nil || u.Scheme != "http" && u.Scheme != "https" || u.Host == "" || u.User != nil || len(text) > 8<<10 {
-		return "", false
+		return false
 	}
-	if kind := local(u.Hostname()); kind != "" && !r.configured(kind) || kind != "loopback" && r.cfg.LoopbackOnly {
-		return "", false
-	}
-	return text, true
+	return r.allows(u.Hostname())
 }
 
 func (r *Remote) elsewhere(req *http.Request) (*http.Response, error) {
@@ -168,13 +165,13 @@ func (r *Remote) elsewhere(req *http.Request) (*http.Response, error) {
 // follow repeats a download at the server, such as a bucket, to which a coordinator redirects.
 func (r *Remote) follow(ctx context.Context, at protocol.Address, redirect *http.Response, header http.Header) (*http.Response, error) {
 	defer drain(redirect.Body)
-	target, ok := r.directURL(redirect.Header.Get("Location"))
-	if !ok {
-		return nil, fmt.Errorf("%w from %s: it names a place that must not be called", ErrMalformed, at.Base)
+	target := redirect.Header.Get("Location")
+	if !r.allowsURL(target) {
+		return nil, malformed(at.Base, "it names a place that must not be called")
 	}
 	req, err := http.NewRequestWithContext(ctx, http.MethodGet, target, nil)
 	if err != nil {
-		return nil, fmt.Errorf("%w from %s: it names a place that cannot be called", ErrMalformed, at.Base)
+		return nil, malformed(at.Base, "it names a place that cannot be called")
 	}
 	for _, k := range []string{"Range", "Accept-Encoding"} {
 		if v := header.Get(k); v != "" {
@@ -198,8 +195,7 @@ func (r *Remote) follow(ctx context.Context, at protocol.Address, redirect *http
 
 // direct sends the blob to a URL that the coordinator signed, and reports whether that worked.
 func (u *upload) direct(ctx context.Context, target string) bool {
-	target, ok := u.remote.directURL(target)
-	if !ok {
+	if !u.remote.allowsURL(target) {
 		return false
 	}
 	content, err := u.open()
@@ -220,24 +216,13 @@ func (u *upload) direct(ctx context.Context, target string) bool {
 		return false
 	}
 	drain(resp.Body)
-	if resp.StatusCode/100 != 2 {
-		return false
-	}
-	return u.sent(ctx)
+	return resp.StatusCode/100 == 2 && u.sent(ctx)
 }
 
 func (u *upload) sent(ctx context.Context) bool {
 	ctx, _, stop := watch(ctx, u.settleTime())
 	defer stop()
-	req, err := http.NewRequestWithContext(ctx, http.MethodPut, u.url, http.NoBody)
-	if err != nil {
-		return false
-	}
-	req.Header = u.header.Clone()
-	req.Header.Del("Content-Encoding")
-	req.Header.Set(protocol.HeaderOffset, "0")
-	req.Header.Set(protocol.HeaderDirect, protocol.DirectSent)
-	resp, err := u.remote.roundTrip(u.at, req)
+	resp, err := u.announce(ctx, "0", protocol.DirectSent)
 	if err != nil {
 		return false
 	}

@@ -63,7 +63,7 @@ func (l *mirrorList) get(ctx context.Context, r *Remote) []protocol.Mirror {
 
 // mayCall applies the same rules to an announced mirror as to a member.
 func (r *Remote) mayCall(mirror string) error {
-	if _, ok := r.directURL(mirror); !ok {
+	if !r.allowsURL(mirror) {
 		return errors.New("its address is not one that this client may call")
 	}
 	if r.cfg.readable(protocol.Address{Base: mirror}) {

@@ -2,6 +2,7 @@ package remote
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -127,10 +128,7 @@ func (q *request) get(ctx context.Context, address string, header http.Header) (
 	req.Header = header
 	resp, err := q.remote.lines.client(q.source.at).Do(req)
 	if err != nil {
-		if cause := context.Cause(ctx); cause != nil {
-			err = cause // says more than "context canceled"
-		}
-		return nil, q.broken(err)
+		return nil, q.broken(cmp.Or(context.Cause(ctx), err)) // the cause says more than "context canceled"
 	}
 	return resp, nil
 }
@@ -143,7 +141,7 @@ func (q *request) acceptRange(resp *http.Response) error {
 		return protocol.Refuse(protocol.CodeInvalid, "blob %s has no byte %d", q.blob.Short(), q.offset)
 	default:
 		err := refusal(q.source.at.Base, resp)
-		if q.source.kind == coordinator || errors.As(err, new(*protocol.Error)) {
+		if q.source.kind == coordinator || isRefusal(err) {
 			return err
 		}
 		return fmt.Errorf("it answered %s", clip(quantity.Printable(resp.Status)))
@@ -202,14 +200,11 @@ func (q *request) read(resp *http.Response, body io.Reader) error {
 	if n == want {
 		return nil
 	}
-	if err == nil {
-		err = io.ErrUnexpectedEOF
-	}
-	return q.broken(fmt.Errorf("the download broke off after %d of %d bytes: %w", n, want, err))
+	return q.broken(fmt.Errorf("the download broke off after %d of %d bytes: %w", n, want, cmp.Or(err, io.ErrUnexpectedEOF)))
 }
 
 func (q *request) malformed(format string, args ...any) error {
-	return fmt.Errorf("%w from %s: %s", ErrMalformed, q.source.at.Base, fmt.Sprintf(format, args...))
+	return malformed(q.source.at.Base, format, args...)
 }
 
 // broken explains a failed connection. The advice that suits a coordinator would mislead about a mirror.

@@ -66,8 +66,7 @@ func (p *placement) run(ctx context.Context) error {
 // outage.
 func (p *placement) failed(ctx context.Context, at protocol.Address, err error, first bool) {
 	pause, level := avoidSilent, slog.LevelInfo
-	var refusal *protocol.Error
-	if errors.As(err, &refusal) {
+	if isRefusal(err) {
 		p.refused, pause = true, avoidRefusing
 	}
 	switch {
@@ -100,7 +99,7 @@ func (p *placement) order() []protocol.Address {
 		switch {
 		case a == p.holder:
 			return 0
-		case rank(r.failed[a], now) > 0 || now.Before(r.lines.client(a).avoidedUntil):
+		case r.justFailed(a) || now.Before(r.lines.client(a).avoidedUntil):
 			return 3
 		case !slices.Contains(r.addresses, a):
 			return 2
@@ -110,7 +109,8 @@ func (p *placement) order() []protocol.Address {
 	slices.SortStableFunc(all, func(a, b protocol.Address) int { return cmp.Compare(a.Base, b.Base) })
 	var classes [4][]protocol.Address
 	for _, a := range all {
-		classes[class(a)] = append(classes[class(a)], a)
+		c := class(a)
+		classes[c] = append(classes[c], a)
 	}
 	var order []protocol.Address
 	for _, members := range classes {
@@ -142,7 +142,7 @@ func (p *placement) findHolder(ctx context.Context) {
 	r := p.remote
 	all := r.order()
 	r.mu.Lock()
-	all = slices.DeleteFunc(all, func(a protocol.Address) bool { return rank(r.failed[a], time.Now()) > 0 })
+	all = slices.DeleteFunc(all, r.justFailed)
 	r.mu.Unlock()
 	if len(all) < 2 {
 		return

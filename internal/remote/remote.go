@@ -180,10 +180,7 @@ func (r *Remote) learn(members []protocol.Member, leader task.NodeID) {
 	var addresses []protocol.Address
 	for _, m := range members {
 		a, err := protocol.ParseAddress(m.URL)
-		if err != nil || len(known) == maxMembers || len(m.Node) > 200 || r.cfg.readable(a) {
-			continue
-		}
-		if kind := local(a.Hostname()); kind != "" && !r.configured(kind) || kind != "loopback" && r.cfg.LoopbackOnly {
+		if err != nil || len(known) == maxMembers || len(m.Node) > 200 || r.cfg.readable(a) || !r.allows(a.Hostname()) {
 			continue
 		}
 		known = append(known, protocol.Member{Node: m.Node, URL: a.String()})
@@ -202,11 +199,14 @@ func (c *Config) readable(a protocol.Address) bool {
 	return !c.PlainHTTP && !a.Encrypted() && local(a.Hostname()) != "loopback"
 }
 
-func (r *Remote) configured(kind string) bool {
-	return slices.ContainsFunc(r.cfg.URLs, func(u string) bool {
-		a, err := protocol.ParseAddress(u)
-		return err == nil && local(a.Hostname()) == kind
-	})
+// allows reports whether this machine may call a host that a coordinator has named. A loopback or link-local host is
+// allowed only if the user gave an address of the same kind.
+func (r *Remote) allows(host string) bool {
+	kind := local(host)
+	if r.cfg.LoopbackOnly && kind != "loopback" {
+		return false
+	}
+	return kind == "" || slices.ContainsFunc(r.given, func(a protocol.Address) bool { return local(a.Hostname()) == kind })
 }
 
 // Members are the coordinators that the last answer named. The caller owns the list.
@@ -221,37 +221,26 @@ func (r *Remote) Members() []protocol.Member {
 func (r *Remote) order() []protocol.Address {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	var all []protocol.Address
-	add := func(a protocol.Address) {
-		if a.Base != "" && !slices.Contains(all, a) {
-			all = append(all, a)
-		}
-	}
+	var first, healthy, failed []protocol.Address
 	for i, m := range r.members {
 		if m.Node == r.leader {
-			add(r.addresses[i])
+			first = append(first, r.addresses[i])
 		}
 	}
-	add(r.preferred)
-	for _, a := range r.addresses {
-		add(a)
+	for _, a := range slices.Concat(append(first, r.preferred), r.addresses, r.given) {
+		switch {
+		case a.Base == "", slices.Contains(healthy, a), slices.Contains(failed, a):
+		case r.justFailed(a):
+			failed = append(failed, a)
+		default:
+			healthy = append(healthy, a)
+		}
 	}
-	for _, a := range r.given {
-		add(a)
-	}
-	now := time.Now()
-	slices.SortStableFunc(all, func(a, b protocol.Address) int {
-		return rank(r.failed[a], now) - rank(r.failed[b], now)
-	})
-	return all
+	return append(healthy, failed...)
 }
 
-func rank(failed, now time.Time) int {
-	if !failed.IsZero() && now.Sub(failed) < coolOff {
-		return 1
-	}
-	return 0
-}
+// justFailed reports whether an address failed to answer within the last coolOff. The caller holds mu.
+func (r *Remote) justFailed(a protocol.Address) bool { return time.Since(r.failed[a]) < coolOff }
 
 func (r *Remote) answered(a protocol.Address) {
 	r.mu.Lock()
@@ -325,11 +314,11 @@ func (r *Remote) sendTo(ctx context.Context, at protocol.Address, frame []byte) 
 	reply, err := protocol.DecodeReply(b)
 	switch {
 	case err != nil:
-		return nil, fmt.Errorf("%w from %s: %w", ErrMalformed, base, err)
+		return nil, malformed(base, "%w", err)
 	case reply.Error != nil:
 		return nil, r.misdirected(ctx, at, known(reply.Error))
 	case (reply.Exchange == nil) == (reply.Done == nil):
-		return nil, fmt.Errorf("%w from %s: it holds no answer, or two", ErrMalformed, base)
+		return nil, malformed(base, "it holds no answer, or two")
 	}
 	return reply, nil
 }
@@ -403,9 +392,8 @@ func (s *Session) call(ctx context.Context, purpose protocol.Purpose, payload an
 	}
 	e.Sign(s.key)
 	reply, err := s.remote.Request(ctx, e)
-	var refusal *protocol.Error
 	switch {
-	case errors.As(err, &refusal):
+	case isRefusal(err):
 		return nil, err
 	case err != nil:
 		return nil, fmt.Errorf("whether the request was carried out is not known: %w", err)

@@ -24,18 +24,21 @@ const (
 	settleRate     = 8 << 20   // how fast, at least, a coordinator is expected to store what has arrived, in bytes a second
 )
 
+// Opener returns the uncompressed bytes of an upload from their beginning. It is called again for each retry.
+type Opener = func() (io.ReadCloser, error)
+
 // Upload stores a blob under a path, such as protocol.PathBlobs, through any member. open returns the plain bytes each
 // time that they are sent, until they are stored or permanently refused.
-func (r *Remote) Upload(ctx context.Context, key ed25519.PrivateKey, path string, blob task.Digest, size int64, open func() (io.ReadCloser, error)) error {
+func (r *Remote) Upload(ctx context.Context, key ed25519.PrivateKey, path string, blob task.Digest, size int64, open Opener) error {
 	return r.store(ctx, key, path, 0, blob, size, open)
 }
 
 // UploadOutput is Upload for an output of an attempt.
-func (r *Remote) UploadOutput(ctx context.Context, key ed25519.PrivateKey, attempt task.AttemptID, blob task.Digest, size int64, open func() (io.ReadCloser, error)) error {
+func (r *Remote) UploadOutput(ctx context.Context, key ed25519.PrivateKey, attempt task.AttemptID, blob task.Digest, size int64, open Opener) error {
 	return r.store(ctx, key, protocol.OutputsPath(attempt), attempt, blob, size, open)
 }
 
-func (r *Remote) store(ctx context.Context, key ed25519.PrivateKey, path string, attempt task.AttemptID, blob task.Digest, size int64, open func() (io.ReadCloser, error)) error {
+func (r *Remote) store(ctx context.Context, key ed25519.PrivateKey, path string, attempt task.AttemptID, blob task.Digest, size int64, open Opener) error {
 	compress, err := shrinks(size, open)
 	if err != nil {
 		return fmt.Errorf("upload of %s: %w", blob.Short(), err)
@@ -71,7 +74,7 @@ type upload struct {
 	header   http.Header
 	size     int64
 	compress bool
-	open     func() (io.ReadCloser, error)
+	open     Opener
 
 	refusals int          // for being overloaded
 	reached  atomic.Int64 // the end of the furthest bytes that were sent there
@@ -83,8 +86,7 @@ func (u *upload) send(ctx context.Context) error {
 	narrow := u.remote.lines.client(u.at).narrow.Load()
 	if u.size < resumeFrom && (!narrow || u.size <= pieceSize) {
 		err := u.sendFrom(ctx, 0, false)
-		var refusal *protocol.Error
-		if err == nil || u.size <= pieceSize || final(err) || errors.As(err, &refusal) {
+		if err == nil || u.size <= pieceSize || final(err) || isRefusal(err) {
 			return err
 		}
 		narrow = true
@@ -94,7 +96,8 @@ func (u *upload) send(ctx context.Context) error {
 	for begun := int64(-1); ; {
 		at, elsewhere, err := u.where(ctx)
 		if err == nil && elsewhere != "" && !tried {
-			if tried = true; u.direct(ctx, elsewhere) {
+			tried = true
+			if u.direct(ctx, elsewhere) {
 				return nil
 			}
 		}
@@ -149,30 +152,35 @@ func (u *upload) sendFrom(ctx context.Context, at int64, narrow bool) error {
 	}
 }
 
+// announce sends the upload's headers without a body, with the given values for HeaderOffset and HeaderDirect.
+func (u *upload) announce(ctx context.Context, offset, direct string) (*http.Response, error) {
+	req, err := http.NewRequestWithContext(ctx, http.MethodPut, u.url, http.NoBody)
+	if err != nil {
+		return nil, &ownError{err}
+	}
+	req.Header = u.header.Clone()
+	req.Header.Set(protocol.HeaderOffset, offset)
+	req.Header.Set(protocol.HeaderDirect, direct)
+	return u.remote.roundTrip(u.at, req)
+}
+
 func (u *upload) where(ctx context.Context) (at int64, elsewhere string, err error) {
 	ctx, cancel := context.WithTimeoutCause(ctx, stallTimeout, errStalled)
 	defer cancel()
-	req, err := http.NewRequestWithContext(ctx, http.MethodPut, u.url, http.NoBody)
-	if err != nil {
-		return 0, "", &ownError{err}
-	}
-	req.Header = u.header.Clone()
-	req.Header.Set(protocol.HeaderOffset, protocol.OffsetUnknown)
-	req.Header.Set(protocol.HeaderDirect, protocol.DirectWanted)
-	resp, err := u.remote.roundTrip(u.at, req)
+	resp, err := u.announce(ctx, protocol.OffsetUnknown, protocol.DirectWanted)
 	if err != nil {
 		return 0, "", err
 	}
 	defer drain(resp.Body)
 	if resp.StatusCode != http.StatusAccepted {
 		if resp.StatusCode/100 == 2 {
-			return 0, "", fmt.Errorf("%w from %s: it does not say where to go on with an upload", ErrMalformed, u.at.Base)
+			return 0, "", malformed(u.at.Base, "it does not say where to go on with an upload")
 		}
 		return 0, "", refusal(u.at.Base, resp)
 	}
 	at, err = strconv.ParseInt(resp.Header.Get(protocol.HeaderOffset), 10, 64)
 	if err != nil || at < 0 || at > u.size {
-		return 0, "", fmt.Errorf("%w from %s: an upload of %d bytes should go on at %q", ErrMalformed, u.at.Base, u.size, clip(resp.Header.Get(protocol.HeaderOffset)))
+		return 0, "", malformed(u.at.Base, "an upload of %d bytes should go on at %q", u.size, clip(resp.Header.Get(protocol.HeaderOffset)))
 	}
 	return at, resp.Header.Get(protocol.HeaderUploadURL), nil
 }
@@ -198,7 +206,8 @@ func (u *upload) part(ctx context.Context, content io.Reader, at, left int64) (w
 		return false, &ownError{err}
 	}
 	req.Header = u.header.Clone()
-	if req.ContentLength = left; u.compress && left > 0 {
+	req.ContentLength = left
+	if u.compress && left > 0 {
 		req.ContentLength = -1
 		req.Header.Set("Content-Encoding", "zstd")
 	}
@@ -223,7 +232,7 @@ func (u *upload) part(ctx context.Context, content io.Reader, at, left int64) (w
 	case resp.StatusCode == http.StatusAccepted && at+left < u.size && resp.Header.Get(protocol.HeaderOffset) == strconv.FormatInt(at+left, 10):
 		return false, nil
 	case resp.StatusCode == http.StatusAccepted:
-		return false, fmt.Errorf("%w from %s: a part of an upload is not the whole", ErrMalformed, u.at.Base)
+		return false, malformed(u.at.Base, "a part of an upload is not the whole")
 	case resp.StatusCode == http.StatusNoContent:
 		return true, nil
 	}
@@ -260,7 +269,7 @@ func (u *upload) outcome(body io.Reader) error {
 	var e protocol.Error
 	switch err := json.Unmarshal(b, &e); {
 	case err != nil:
-		return fmt.Errorf("%w from %s: %w", ErrMalformed, u.at.Base, err)
+		return malformed(u.at.Base, "%w", err)
 	case e.Code != protocol.CodeOK:
 		return known(&e)
 	}
