@@ -3,6 +3,7 @@ package image
 import (
 	"archive/tar"
 	"bytes"
+	"cmp"
 	"context"
 	"errors"
 	"io"
@@ -103,7 +104,8 @@ func listTar(ctx context.Context, file string) (*tarFile, error) {
 		if !savedName.MatchString(name) || members > maxMembers {
 			return nil, errRootFolder
 		}
-		if all += min(h.Size, maxPlain+1); all > maxPlain {
+		all += min(h.Size, maxPlain+1)
+		if all > maxPlain {
 			return nil, errTooLarge
 		}
 		switch h.Typeflag {
@@ -137,10 +139,8 @@ func (a *tarFile) entries(ctx context.Context) (entries *tar.Reader, close func(
 }
 
 func (a *tarFile) member(name string) string {
-	if name = path.Clean(name); a.aliases[name] != "" {
-		return a.aliases[name]
-	}
-	return name
+	name = path.Clean(name)
+	return cmp.Or(a.aliases[name], name)
 }
 
 func (a *tarFile) size(name string) (int64, bool) {

@@ -89,7 +89,8 @@ type bounded struct {
 
 func (b *bounded) Read(p []byte) (int, error) {
 	n, err := b.Reader.Read(p)
-	if b.read += int64(n); b.read > b.most {
+	b.read += int64(n)
+	if b.read > b.most {
 		return 0, errTooLarge
 	}
 	return n, err

@@ -57,8 +57,7 @@ func describe(ctx context.Context, a archive) (*contents, error) {
 	var index document
 	err := readJSON(ctx, a, "index.json", &index)
 	if err == nil {
-		visits := 0
-		found, err = follow(ctx, a, index, &visits)
+		found, err = follow(ctx, a, index, new(int))
 	} else if errors.Is(err, fs.ErrNotExist) {
 		found, err = fromManifest(ctx, a)
 	}
@@ -116,7 +115,8 @@ func follow(ctx context.Context, a archive, d document, visits *int) (found []*c
 		return []*contents{c}, readJSON(ctx, a, blobName(a, d.Config), &c.config)
 	}
 	for _, m := range d.Manifests {
-		if *visits++; *visits > maxVisits {
+		*visits++
+		if *visits > maxVisits {
 			return nil, errSeveral
 		}
 		var inner document

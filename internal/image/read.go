@@ -47,9 +47,10 @@ func Read(ctx context.Context, file string, tell func(read, all int64)) (*Saved,
 	var all int64
 	for _, name := range c.layers {
 		size, ok := from.size(name)
-		if all += size; !ok {
+		if !ok {
 			return nil, errCutShort
 		}
+		all += size
 	}
 	memo := newMemo(file, c, all)
 	found, known := memo.load()
@@ -148,7 +149,8 @@ func (s *Saved) finish(c *config) error {
 	s.Arch, s.Environment, s.Unpacked = c.Architecture, c.Config.Env, s.tree.used
 	s.Count = s.tree.files - len(mountPoints)
 	programs := map[uint16]int{}
-	if s.tree.root.programs(programs); len(programs) == 0 {
+	s.tree.root.programs(programs)
+	if len(programs) == 0 {
 		return refuse("holds no program for Linux; it needs a whole root folder, with /usr and /lib at its top")
 	}
 	if s.Arch == "" {

@@ -2,6 +2,8 @@ package image
 
 import (
 	"archive/tar"
+	"cmp"
+	"encoding/binary"
 	"fmt"
 	"io"
 	"maps"
@@ -67,7 +69,8 @@ func newTree(to disk, room int64) (*tree, error) {
 
 // count takes room for a file, before a byte of it is read.
 func (t *tree) count(size int64) error {
-	if t.files++; t.files > MaxFiles {
+	t.files++
+	if t.files > MaxFiles {
 		return refuse("has more than %s files; leave out what the command does not need", quantity.Grouped(uint64(MaxFiles)))
 	}
 	if size >= 0 && size <= t.room {
@@ -248,7 +251,8 @@ func (t *tree) walk(name string, making bool) (at string, n *node, err error) {
 		case n == nil || n.Kind == tar.TypeSymlink:
 			return "", nil, nil
 		default:
-			if way, at = append(way, n), next; making {
+			way, at = append(way, n), next
+			if making {
 				n.layer = t.layer
 			}
 		}
@@ -292,16 +296,13 @@ func (h *head) machine() uint16 {
 	if len(h.first) < elfMachine+2 || string(h.first[:4]) != "\x7fELF" {
 		return 0
 	}
-	return uint16(h.first[elfMachine]) | uint16(h.first[elfMachine+1])<<8
+	return binary.LittleEndian.Uint16(h.first[elfMachine:])
 }
 
 // archOf names a processor as images do.
 func archOf(machine uint16) string {
 	known := map[uint16]string{3: "386", 21: "ppc64le", 40: "arm", 62: "amd64", 183: "arm64", 243: "riscv64", 22 << 8: "s390x"}
-	if arch := known[machine]; arch != "" {
-		return arch
-	}
-	return fmt.Sprintf("processor %d", machine)
+	return cmp.Or(known[machine], fmt.Sprintf("processor %d", machine))
 }
 
 // programs counts the executables in a folder, by their processors.

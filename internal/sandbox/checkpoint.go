@@ -11,6 +11,7 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"time"
 
@@ -66,8 +67,7 @@ func (q *Request) identity() task.Digest {
 		alike.Inputs = append(alike.Inputs, InputFile{Path: in.Path, Size: in.Size})
 	}
 	module := q.digest()
-	all := append(append([]byte(checkpointMagic), q.Checkpoint.Task[:]...), module[:]...)
-	return task.Sum(append(all, encodeRequest(&alike, 0)...))
+	return task.Sum(slices.Concat([]byte(checkpointMagic), q.Checkpoint.Task[:], module[:], encodeRequest(&alike, 0)))
 }
 
 // keeper keeps the states that a child sends. One goroutine calls its methods.
@@ -173,17 +173,17 @@ func (k *keeper) verify(f *os.File) (int64, error) {
 	if size <= 0 || size > maxCheckpoint {
 		return 0, fmt.Errorf("%w: it has %d bytes", ErrCheckpoint, info.Size())
 	}
-	if [sha256.Size]byte(head[len(checkpointMagic):]) != [sha256.Size]byte(k.identity) {
+	if task.Digest(head[len(checkpointMagic):]) != k.identity {
 		return 0, ErrOtherCheckpoint
 	}
 	if _, err := io.CopyN(h, f, size); err != nil {
 		return 0, err
 	}
-	var sum [sha256.Size]byte
+	var sum task.Digest
 	if _, err := io.ReadFull(f, sum[:]); err != nil {
 		return 0, err
 	}
-	if sum != [sha256.Size]byte(h.Sum(nil)) {
+	if sum != task.Digest(h.Sum(nil)) {
 		return 0, fmt.Errorf("%w: it is damaged", ErrCheckpoint)
 	}
 	_, err = f.Seek(int64(checkpointHead), io.SeekStart)
@@ -194,27 +194,21 @@ func (k *keeper) verify(f *os.File) (int64, error) {
 func (k *keeper) take(block []byte) {
 	var err error
 	if !k.started {
-		k.started = true
 		err = k.begin()
 	}
-	if len(block) == 0 {
-		k.started = false
-	}
-	if k.next == nil && err == nil {
-		return
-	}
-	if err == nil {
-		err = k.write(block)
-	}
-	if err == nil && len(block) == 0 {
-		err = k.complete()
-	}
+	k.started = len(block) > 0
 	switch {
-	case err != nil:
+	case err != nil, k.next == nil:
+	case len(block) > 0:
+		err = k.add(binary.AppendUvarint(nil, uint64(len(block))), block)
+	default:
+		if err = k.complete(); err == nil {
+			k.Kept()
+		}
+	}
+	if err != nil {
 		k.Tell(fmt.Sprintf("has no newer checkpoint: %s", err))
 		k.drop()
-	case len(block) == 0:
-		k.Kept()
 	}
 }
 
@@ -235,13 +229,6 @@ func (k *keeper) begin() error {
 
 func (k *keeper) nextPath() string { return k.Path + ".next" }
 
-func (k *keeper) write(block []byte) error {
-	if len(block) == 0 {
-		return k.add(k.hash.Sum(nil))
-	}
-	return k.add(binary.AppendUvarint(nil, uint64(len(block))), block)
-}
-
 func (k *keeper) add(parts ...[]byte) error {
 	for _, b := range parts {
 		k.size += int64(len(b))
@@ -256,8 +243,11 @@ func (k *keeper) add(parts ...[]byte) error {
 	return nil
 }
 
-// complete puts the next file in the place of the one before, for good.
+// complete appends the checksum to the next file, and durably replaces the previous checkpoint with it.
 func (k *keeper) complete() error {
+	if err := k.add(k.hash.Sum(nil)); err != nil {
+		return err
+	}
 	err := errors.Join(k.next.Sync(), k.next.Close())
 	k.next = nil
 	if err == nil {

@@ -2,7 +2,6 @@ package sandbox
 
 import (
 	"context"
-	"crypto/sha256"
 	"encoding/binary"
 	"fmt"
 	"hash/crc32"
@@ -53,9 +52,8 @@ func codeKey(module task.Digest, meter uint16, e Engine, executable string) (str
 	if err != nil {
 		return "", err
 	}
-	h := sha256.New()
-	fmt.Fprintln(h, "sheaf code 2", module, meter, e, self.Size(), self.ModTime().UnixNano(), buildAndProcessor())
-	return fmt.Sprintf("%x", h.Sum(nil)), nil
+	text := fmt.Appendln(nil, "sheaf code 2", module, meter, e, self.Size(), self.ModTime().UnixNano(), buildAndProcessor())
+	return task.Sum(text).String(), nil
 }
 
 var buildAndProcessor = sync.OnceValue(func() string {

@@ -94,7 +94,8 @@ func startWall(limit time.Duration, passed func()) *wall {
 func (w *wall) pause() {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	if w.pauses++; w.pauses == 1 && w.timer.Stop() {
+	w.pauses++
+	if w.pauses == 1 && w.timer.Stop() {
 		w.left -= time.Since(w.began)
 	}
 }
@@ -102,7 +103,8 @@ func (w *wall) pause() {
 func (w *wall) resume() {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	if w.pauses--; w.pauses == 0 {
+	w.pauses--
+	if w.pauses == 0 {
 		w.began = time.Now()
 		w.timer.Reset(w.left)
 	}

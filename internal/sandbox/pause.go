@@ -10,6 +10,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/sheafgrid/sheaf/internal/pace"
 	"github.com/sheafgrid/sheaf/internal/sandbox/dump"
 	"github.com/sheafgrid/sheaf/internal/wasm"
 	"github.com/sheafgrid/sheaf/task"
@@ -272,18 +273,12 @@ func (h *Hold) over(p *process, w *wall) (release func()) {
 // insist stops a native program's processes again and again while they are held. Its keeper stops and wakes it, too, and
 // may wake it in the moment between the program's stop and its own.
 func (h *Hold) insist(ctx context.Context, p *process) {
-	ticker := time.NewTicker(lookEvery)
-	defer ticker.Stop()
-	for {
-		select {
-		case <-ctx.Done():
-			return
-		case <-ticker.C:
-		}
+	_ = pace.Every(ctx, lookEvery, func() error {
 		h.mu.Lock()
+		defer h.mu.Unlock()
 		if h.held || h.throttled {
 			p.halt(true)
 		}
-		h.mu.Unlock()
-	}
+		return nil
+	})
 }

@@ -120,16 +120,16 @@ func (s *System) fileAt(fd uint32) (*descriptor, error) {
 }
 
 // onOpen serves a call whose first argument is the number of something open.
-func onOpen(serve func(*System, call, *descriptor) error) func(*System, call) error {
+func onOpen(serve descriptorHandler) handler {
 	return on((*System).at, serve)
 }
 
 // onFile serves a call whose first argument is the number of an open file.
-func onFile(serve func(*System, call, *descriptor) error) func(*System, call) error {
+func onFile(serve descriptorHandler) handler {
 	return on((*System).fileAt, serve)
 }
 
-func on(find func(*System, uint32) (*descriptor, error), serve func(*System, call, *descriptor) error) func(*System, call) error {
+func on(find func(*System, uint32) (*descriptor, error), serve descriptorHandler) handler {
 	return func(s *System, c call) error {
 		d, err := find(s, c.u32(0))
 		if err != nil {

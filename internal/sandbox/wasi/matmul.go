@@ -8,7 +8,7 @@ import (
 
 // matmul(m, n, k, a *T, lda, b *T, ldb, c *T, ldc) adds A·B to C. The order of its checks is part of the contract, since
 // it decides the error number and the work: sizes, work, then A, B and C, then overlap.
-func matmul(t matrix.Type) func(*System, call) error {
+func matmul(t matrix.Type) handler {
 	return func(s *System, c call) (err error) {
 		m, n, k := c.u32(0), c.u32(1), c.u32(2)
 		if m == 0 || n == 0 || k == 0 {

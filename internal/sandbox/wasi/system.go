@@ -119,7 +119,8 @@ func New(c Config) (*System, error) {
 	}
 	if c.Stdin != "" {
 		at, _ := layers{upper: s.in}.find(c.Stdin)
-		if s.stdin = at.node; s.stdin == nil || s.stdin.isFolder() {
+		s.stdin = at.node
+		if s.stdin == nil || s.stdin.isFolder() {
 			return nil, fmt.Errorf("%w: standard input is to be %q, which is no input", ErrBadInput, c.Stdin)
 		}
 	}
@@ -214,11 +215,17 @@ func (s *System) Stderr(n int) []byte {
 	return append(b, end...)
 }
 
+// handler implements one host function.
+type handler func(*System, call) error
+
+// descriptorHandler implements a host function whose first argument is a file descriptor, which has been looked up.
+type descriptorHandler func(*System, call, *descriptor) error
+
 // Function is one function that programs may import.
 type Function struct {
 	wasm.Import // its module, name and signature
 
-	serve func(*System, call) error
+	serve handler
 }
 
 // Functions lists what programs may import: WASI preview 1, of which some are not supported, and Sheaf's own.
@@ -251,7 +258,7 @@ func (f *Function) Call(s *System, m Memory, args []uint64, work uint64) (number
 func notServed(*System, call) error { return errNoSuchCall }
 
 // sinceW2 serves a call that contract w1 does not have.
-func sinceW2(serve func(*System, call) error) func(*System, call) error {
+func sinceW2(serve handler) handler {
 	return func(s *System, c call) error {
 		if !s.w2 {
 			return errNoSuchCall
@@ -261,7 +268,7 @@ func sinceW2(serve func(*System, call) error) func(*System, call) error {
 }
 
 // served are the functions that do something. Above each stand its parameters, as WASI names them.
-var served = map[string]func(*System, call) error{
+var served = map[string]handler{
 	"checkpointed": (*System).checkpointed,
 	"progress":     (*System).progress,
 	"matmul_i8":    matmul(matrix.Int8),
