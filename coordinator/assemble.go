@@ -6,6 +6,7 @@ import (
 	"errors"
 	"math/rand/v2"
 	"net/http"
+	"net/netip"
 	"time"
 
 	"golang.org/x/sync/errgroup"
@@ -16,16 +17,23 @@ import (
 	"github.com/sheafgrid/sheaf/coordinator/collect"
 	"github.com/sheafgrid/sheaf/coordinator/consensus"
 	"github.com/sheafgrid/sheaf/coordinator/dispatch"
+	"github.com/sheafgrid/sheaf/coordinator/forward"
 	"github.com/sheafgrid/sheaf/coordinator/front"
 	"github.com/sheafgrid/sheaf/coordinator/httpapi"
 	"github.com/sheafgrid/sheaf/coordinator/ledgerlog"
 	"github.com/sheafgrid/sheaf/coordinator/members"
+	"github.com/sheafgrid/sheaf/coordinator/requests"
+	"github.com/sheafgrid/sheaf/coordinator/site"
 	"github.com/sheafgrid/sheaf/coordinator/state"
 	"github.com/sheafgrid/sheaf/coordinator/sweep"
 	"github.com/sheafgrid/sheaf/coordinator/uplink"
+	"github.com/sheafgrid/sheaf/coordinator/uploads"
+	"github.com/sheafgrid/sheaf/coordinator/views"
+	"github.com/sheafgrid/sheaf/internal/download"
 	"github.com/sheafgrid/sheaf/internal/gate"
 	"github.com/sheafgrid/sheaf/internal/halt"
 	"github.com/sheafgrid/sheaf/internal/web"
+	"github.com/sheafgrid/sheaf/protocol"
 	"github.com/sheafgrid/sheaf/storage"
 	"github.com/sheafgrid/sheaf/task"
 )
@@ -50,7 +58,10 @@ type Parts struct {
 	Connections func() gate.Counts // of clients
 	Link        *uplink.Link       // counts their bytes, and those of peers
 	Front       *front.Front       // what clients see
-	API         httpapi.Config     // what concerns uploads, modules and networks
+	Uploads     uploads.Config     // only Partial, Room, Spare and each area's Direct
+	Inspect     requests.Inspect   // checks published modules; nil: in this process
+	Networks    []netip.Prefix     // that unrelated hosts share
+	Downloads   *download.Offer    // the files that /give offers
 }
 
 // Collected are stores from which unused blobs are deleted, and their clock.
@@ -134,7 +145,9 @@ func Assemble(p Parts) (*Assembly, error) {
 	return a, a.openAPI()
 }
 
+// openAPI builds everything that answers HTTP requests.
 func (a *Assembly) openAPI() error {
+	p, id, logger := &a.parts, &a.parts.Identity, a.parts.Logger
 	pages, err := web.New()
 	if err != nil {
 		return err
@@ -142,36 +155,63 @@ func (a *Assembly) openAPI() error {
 	public, outputs := a.blobs.In(blobs.Public), a.blobs.In(blobs.Outputs)
 	rnd := rand.New(rand.NewPCG(rand.Uint64(), rand.Uint64()))
 	tasks := dispatch.NewTasks(public)
-	a.dispatch = dispatch.New(a.Node, outputs, tasks, rnd, a.parts.Logger)
-	a.dispatch.HeedPower(a.parts.Grids)
+	a.dispatch = dispatch.New(a.Node, outputs, tasks, rnd, logger)
+	a.dispatch.HeedPower(p.Grids)
 	released := archive.New(a.Node, public, outputs)
-	a.sweep = sweep.New(a.Node, public, outputs, released, tasks, a.parts.Logger)
+	a.sweep = sweep.New(a.Node, public, outputs, released, tasks, logger)
 	a.sweep.HeedCallers(a.dispatch)
-	api := a.parts.API
-	api.Name, api.Cluster, api.Node, api.Members = a.parts.Identity.Node, a.parts.Identity.Cluster, a.Node, a.members
-	api.Dispatch, api.Archive, api.Log, api.Public, api.Outputs = a.dispatch, released, ledgerlog.New(a.Node, public), public, a.blobs.Uploads()
-	api.Forward, api.Pages, api.Patience, api.Logger = a.parts.Peers.Client(), pages, a.parts.Timing.Heartbeat, a.parts.Logger
-	api.Ready, api.Refused, api.Answered = a.ready, a.counts.refused, a.counts.answered
-	api.SeesDetails, api.Holds = a.seesDetails, a.parts.Public.Has
-	api.ServerPin, api.Fingerprint = a.parts.Front.ServerPin, a.parts.Front.Fingerprint()
-	if bucket := a.parts.Bucket; bucket != nil {
-		api.Holds = bucket.Public.InPlace
+	log := ledgerlog.New(a.Node, public)
+
+	reader := &views.Reader{Name: id.Node, Cluster: id.Cluster, Fingerprint: p.Front.Fingerprint(), Node: a.Node, Dispatch: a.dispatch, Archive: released, Log: log}
+	forwarder := forward.New(forward.Config{
+		Name: id.Node, Node: a.Node, NotYet: a.members.NotYet, Client: p.Peers.Client(), Shared: p.Networks, Patience: p.Timing.Heartbeat,
+	})
+	signed := requests.New(requests.Config{
+		Cluster: id.Cluster, Node: a.Node, Dispatch: a.dispatch, Members: a.members, Public: public, Forward: forwarder,
+		Patience: p.Timing.Heartbeat, Inspect: p.Inspect, Refusal: a.refusal, Answered: a.counts.answered, Logger: logger,
+	})
+	up, uploaded := p.Uploads, a.blobs.Uploads()
+	up.Cluster, up.Node, up.Public.Store, up.Outputs.Store = id.Cluster, a.Node, public, uploaded
+	up.Asked, up.Network, up.Refusal, up.Logger = a.dispatch.Asked, forwarder.Network, a.refusal, logger
+	receiver := uploads.New(up)
+	website := site.New(site.Config{
+		Node: a.Node, Members: a.members, Log: log, Public: public, Views: reader, Forward: forwarder, Pages: pages, OpenAPI: httpapi.OpenAPI,
+		Downloads: p.Downloads, ServerPin: p.Front.ServerPin, SeesDetails: a.seesDetails, Refusal: a.refusal, Logger: logger,
+	})
+	a.api = httpapi.New(httpapi.Config{
+		Node: a.Node, Dispatch: a.dispatch, Log: log, Members: a.members, Public: public, Outputs: uploaded, DirectPublic: up.Public.Direct,
+		Views: reader, Forward: forwarder, Requests: signed, Uploads: receiver, Site: website.Routes(),
+		Holds: p.Public.Has, Ready: a.ready, Refusal: a.refusal, Logger: logger,
+	})
+	if p.Bucket != nil {
+		a.api.Holds = p.Bucket.Public.InPlace
 	}
-	a.api = httpapi.New(api)
+
+	gateway := *cmp.Or(p.BOINC, &boinc.Config{OnDemand: true})
+	gateway.Cluster, gateway.URL, gateway.Node, gateway.Public, gateway.Pages, gateway.Logger = id.Cluster, id.URL, a.Node, public, pages, logger
+	gateway.API, gateway.Requests, gateway.Uploads, gateway.Network, gateway.SendPage = a.api, signed, receiver, forwarder.Network, website.SendPage
+	face := boinc.New(gateway)
+	a.api.BOINC, signed.BOINC, website.BOINC = face, face, face
+
 	a.outside, a.inside = http.NewServeMux(), http.NewServeMux()
 	a.outside.HandleFunc("GET "+pathMetrics, a.serveMetrics)
 	a.outside.HandleFunc("GET /healthz", a.serveLiveness)
-	gateway := *cmp.Or(a.parts.BOINC, &boinc.Config{OnDemand: true})
-	gateway.Cluster, gateway.URL, gateway.Node, gateway.API = api.Cluster, a.parts.Identity.URL, a.Node, a.api
-	gateway.Public, gateway.Pages, gateway.Logger = public, pages, api.Logger
-	face := boinc.New(gateway)
-	a.api.SetBOINC(face)
 	a.outside.Handle("/", face)
 	rest := http.NewServeMux()
 	rest.Handle("/internal/", a.blobs.Handler(a.members.Changes))
 	rest.Handle("/", face)
 	a.members.Handle(a.outside, a.inside, rest)
 	return nil
+}
+
+// refusal converts an error to the refusal that a client receives. It counts all refusals, and logs internal errors.
+func (a *Assembly) refusal(err error) *protocol.Error {
+	e := protocol.AsError(err)
+	a.counts.refused(e.Code)
+	if e.Code == protocol.CodeInternal {
+		a.parts.Logger.Error("a request failed", "error", err)
+	}
+	return e
 }
 
 // Handler answers HTTP requests of clients, publishers and browsers.

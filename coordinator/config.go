@@ -18,8 +18,8 @@ import (
 	"github.com/sheafgrid/sheaf/coordinator/consensus"
 	"github.com/sheafgrid/sheaf/coordinator/disk"
 	"github.com/sheafgrid/sheaf/coordinator/front"
-	"github.com/sheafgrid/sheaf/coordinator/httpapi"
 	"github.com/sheafgrid/sheaf/coordinator/members"
+	"github.com/sheafgrid/sheaf/coordinator/requests"
 	"github.com/sheafgrid/sheaf/internal/download"
 	"github.com/sheafgrid/sheaf/protocol"
 	"github.com/sheafgrid/sheaf/storage/s3"
@@ -51,7 +51,7 @@ type Config struct {
 	MaxPerHost     int            // of them, from one address; 0: no bound
 	SharedNetworks []netip.Prefix // of many strangers: that two hosts are in the same one says nothing
 
-	Inspect httpapi.Inspect // looks through published modules; nil: this process does
+	Inspect requests.Inspect // looks through published modules; nil: this process does
 	Logger  *slog.Logger
 	Program string // the version of the program, for the operator to see
 

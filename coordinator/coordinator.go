@@ -23,10 +23,10 @@ import (
 	"github.com/sheafgrid/sheaf/coordinator/consensus"
 	"github.com/sheafgrid/sheaf/coordinator/disk"
 	"github.com/sheafgrid/sheaf/coordinator/front"
-	"github.com/sheafgrid/sheaf/coordinator/httpapi"
 	"github.com/sheafgrid/sheaf/coordinator/members"
 	"github.com/sheafgrid/sheaf/coordinator/peers"
 	"github.com/sheafgrid/sheaf/coordinator/uplink"
+	"github.com/sheafgrid/sheaf/coordinator/uploads"
 	"github.com/sheafgrid/sheaf/internal/fsutil"
 	"github.com/sheafgrid/sheaf/internal/gate"
 	"github.com/sheafgrid/sheaf/internal/halt"
@@ -137,10 +137,8 @@ func (c *Coordinator) openParts(ctx context.Context, id members.Identity, key *e
 		},
 		Raft: raft, Public: c.disk.Public, Outputs: c.disk.Outputs, Timing: c.cfg.Timing, Now: c.cfg.Now, Connections: c.gate.Counts, Link: c.link, Front: c.front, BOINC: c.cfg.BOINC,
 		Collect: &Collected{Public: c.disk.Public, Outputs: c.disk.Outputs.Large, Small: c.disk.Outputs.Alone, Clock: c.disk.Clock, Pace: collectPace},
-		API: httpapi.Config{
-			Partial: c.disk.Uploads, Room: func(bytes int64) (func(), error) { return c.disk.Take(1, bytes) }, Inspect: c.cfg.Inspect, Shared: c.cfg.SharedNetworks,
-			Downloads: c.cfg.Downloads, Spare: c.disk.Spare,
-		},
+		Uploads: uploads.Config{Partial: c.disk.Uploads, Room: func(bytes int64) (func(), error) { return c.disk.Take(1, bytes) }, Spare: c.disk.Spare},
+		Inspect: c.cfg.Inspect, Networks: c.cfg.SharedNetworks, Downloads: c.cfg.Downloads,
 	}
 	if c.cfg.Join != "" {
 		parts.Find = start.Find
@@ -153,7 +151,7 @@ func (c *Coordinator) openParts(ctx context.Context, id members.Identity, key *e
 		parts.Collect.Public, parts.Collect.Outputs = nil, nil
 		parts.Bucket = &Bucket{Public: bucket.Public, Outputs: bucket.Outputs, Pace: collectPace}
 		if !c.cfg.S3Hidden {
-			parts.API.DirectPublic, parts.API.DirectOutputs = bucket.Public, bucket.Outputs
+			parts.Uploads.Public.Direct, parts.Uploads.Outputs.Direct = bucket.Public, bucket.Outputs
 		}
 	}
 	c.Assembly, err = Assemble(parts)

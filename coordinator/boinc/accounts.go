@@ -15,6 +15,7 @@ import (
 
 	"golang.org/x/crypto/argon2"
 
+	"github.com/sheafgrid/sheaf/coordinator/requests"
 	"github.com/sheafgrid/sheaf/coordinator/state"
 	"github.com/sheafgrid/sheaf/protocol"
 	"github.com/sheafgrid/sheaf/task"
@@ -131,7 +132,7 @@ func (s *Server) ownerOf(accountKey string) (owner, error) {
 
 // findAccount is the first step of each log-in and sign-up, and counts as one.
 func (s *Server) findAccount(r *http.Request, c credentials) (o owner, found bool, err error) {
-	if err := takeBoth(&s.limits.loginsFrom, s.cfg.API.Network(r), &s.limits.logins); err != nil {
+	if err := takeBoth(&s.limits.loginsFrom, s.cfg.Network(r), &s.limits.logins); err != nil {
 		return o, false, err
 	}
 	s.cfg.Node.View(func(st *state.State) {
@@ -221,7 +222,7 @@ func (s *Server) newAccount(r *http.Request, q signUp) (o owner, existed bool, e
 	if !invited {
 		return o, false, deny(errorNoCreation, "A new account needs a valid invitation code. Ask the operators for it, and enter it at %s%s", s.cfg.URL, pathSignUp)
 	}
-	if err := takeBoth(&s.limits.signUpsFrom, s.cfg.API.Network(r), &s.limits.signUps); err != nil {
+	if err := takeBoth(&s.limits.signUpsFrom, s.cfg.Network(r), &s.limits.signUps); err != nil {
 		return o, false, err
 	}
 	if c.Login, err = s.seal(r.Context(), a, q.emailHash(), q.password); err != nil {
@@ -253,7 +254,7 @@ func userName(text string) string {
 }
 
 func (s *Server) checkUserName(name string) error {
-	if name == "" || s.cfg.API.CheckName(name) != nil {
+	if name == "" || requests.CheckName(name) != nil {
 		return deny(errorName, "A name needs a letter or a digit, and may have at most three marks on one letter.")
 	}
 	return nil

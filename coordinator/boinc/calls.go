@@ -80,7 +80,7 @@ func (s *Server) formAtLeader(w http.ResponseWriter, r *http.Request, serve func
 	if len(r.URL.RawQuery) > maxForm {
 		return deny(errorOther, "The request is too long.")
 	}
-	if failed := s.cfg.API.AtLeader(w, r, maxForm, func(body []byte) {
+	if failed := s.cfg.Requests.AtLeader(w, r, maxForm, func(body []byte) {
 		form, malformed := url.ParseQuery(string(body) + "&" + r.URL.RawQuery)
 		if malformed != nil {
 			err = deny(errorOther, "The fields of the request cannot be read.")

@@ -144,5 +144,5 @@ func (s *Server) exchange(r *http.Request, c *contact, x *protocol.Exchange) (*p
 			e.Number++
 		}
 	})
-	return s.cfg.API.Exchange(r, e)
+	return s.cfg.Requests.Exchange(r, e)
 }

@@ -38,7 +38,7 @@ func (s *Server) sendForm(w http.ResponseWriter, kind web.BoincFormKind, entered
 			page.Terms, page.LastProject, page.ByInvitation = s.termsOfUse(st), lastInTerms(st), !st.Cluster().Policy.Invites("")
 		})
 	}
-	s.cfg.API.SendPage(w, status, func(top web.Top) web.Page { page.Top = top; return page })
+	s.cfg.SendPage(w, status, func(top web.Top) web.Page { page.Top = top; return page })
 }
 
 func (s *Server) serveSubmission(kind web.BoincFormKind, submit submission) http.HandlerFunc {
@@ -55,7 +55,7 @@ func (s *Server) serveSubmission(kind web.BoincFormKind, submit submission) http
 				d := s.denialOf(err)
 				page.Problem, page.Done, status = d.text, "", d.status()
 			}
-			s.cfg.API.SendPage(w, status, func(top web.Top) web.Page { page.Top = top; return *page })
+			s.cfg.SendPage(w, status, func(top web.Top) web.Page { page.Top = top; return *page })
 			return nil
 		})
 		if err != nil {

@@ -35,7 +35,7 @@ type contact struct {
 
 // serveScheduler answers a scheduler request with a scheduler_reply, whatever becomes of it.
 func (s *Server) serveScheduler(w http.ResponseWriter, r *http.Request) {
-	err := s.cfg.API.AtLeader(w, r, maxRequest, func(body []byte) {
+	err := s.cfg.Requests.AtLeader(w, r, maxRequest, func(body []byte) {
 		x, err := s.schedule(r, body)
 		if err != nil {
 			x = s.refuse(err)

@@ -34,15 +34,15 @@ type Node interface {
 	Verify(ctx context.Context) error // nil: it led at some moment of the call
 }
 
-// API is the coordinator's own face, as httpapi.Server has it. It answers whatever is not BOINC's.
-type API interface {
-	http.Handler
+// Requests carries out requests on the leader; see package requests.
+type Requests interface {
 	AtLeader(w http.ResponseWriter, r *http.Request, limit int64, serve func(body []byte)) error
 	Exchange(r *http.Request, e *protocol.Envelope) (*protocol.ExchangeReply, error)
+}
+
+// Uploads receives files within the quotas; see package uploads.
+type Uploads interface {
 	Moving(w http.ResponseWriter, r *http.Request) io.Reader
-	Network(r *http.Request) netip.Prefix
-	CheckName(name string) error
-	SendPage(w http.ResponseWriter, status int, page func(web.Top) web.Page)
 	Begun(o partial.Owner) (int64, error)
 	Continue(r *http.Request, o partial.Owner, offset, size int64, rest io.Reader, use func(whole io.Reader) error) error
 	PutOutput(r *http.Request, host task.Key, id task.AttemptID, f task.OutputFile, content io.Reader) error
@@ -59,7 +59,11 @@ type Config struct {
 	Cluster     task.ClusterID
 	URL         string // at which clients reach this node
 	Node        Node
-	API         API
+	API         http.Handler // answers all requests that are not BOINC's
+	Requests    Requests
+	Uploads     Uploads
+	Network     func(*http.Request) netip.Prefix
+	SendPage    func(w http.ResponseWriter, status int, page func(web.Top) web.Page)
 	Public      Store
 	Application *boinc.Application // served unless the cluster has its own; may be nil
 	Folder      string             // that Application was read from; what is signed there later takes its place. "": it stays
@@ -117,7 +121,7 @@ func (s *Server) ifEnabled(serve http.HandlerFunc) http.HandlerFunc {
 	}
 }
 
-// routes are all that is BOINC's. Whatever writes, or must not be old, goes through API.AtLeader.
+// routes are all that is BOINC's. Whatever writes, or must not be old, goes through Requests.AtLeader.
 func (s *Server) routes() map[string]http.HandlerFunc {
 	return map[string]http.HandlerFunc{
 		"GET /{$}":                                        s.serveMaster,

@@ -99,7 +99,7 @@ func (u *upload) read(e element) (err error) {
 
 // serveUpload is BOINC's file_upload_handler.
 func (s *Server) serveUpload(w http.ResponseWriter, r *http.Request) {
-	body := bufio.NewReaderSize(io.LimitReader(s.cfg.API.Moving(w, r), maxUploadHead+maxUpload), maxUploadHead)
+	body := bufio.NewReaderSize(io.LimitReader(s.cfg.Uploads.Moving(w, r), maxUploadHead+maxUpload), maxUploadHead)
 	begin, _ := body.Peek(maxUploadHead) // an error comes again when it is read up to there
 	u, length, err := parseUpload(begin)
 	if err != nil {
@@ -111,8 +111,8 @@ func (s *Server) serveUpload(w http.ResponseWriter, r *http.Request) {
 	from, err := s.senderOf(d)
 	switch {
 	case u.asksSize && !errors.Is(err, errUnknownJob):
-		begun, _ := s.cfg.API.Begun(from.file) // 0 without a ticket, or where the disk fails
-		answerSize(w, max(0, begun-1))         // a client that hears the whole size takes its file for delivered
+		begun, _ := s.cfg.Uploads.Begun(from.file) // 0 without a ticket, or where the disk fails
+		answerSize(w, max(0, begun-1))             // a client that hears the whole size takes its file for delivered
 		return
 	case err == nil:
 		d.Reports, err = s.receive(r, &u, from, body, r.ContentLength-int64(length))
@@ -136,7 +136,7 @@ func (s *Server) receive(r *http.Request, u *upload, from sender, body io.Reader
 		return s.unpack(r, u, from, body)
 	}
 	var reports []protocol.Report
-	err := s.cfg.API.Continue(r, from.file, int64(u.offset), int64(u.size), body, func(whole io.Reader) (err error) {
+	err := s.cfg.Uploads.Continue(r, from.file, int64(u.offset), int64(u.size), body, func(whole io.Reader) (err error) {
 		reports, err = s.unpack(r, u, from, whole)
 		return err
 	})
@@ -153,7 +153,7 @@ func (s *Server) unpack(r *http.Request, u *upload, from sender, whole io.Reader
 			return fmt.Errorf("%w: attempt %d is not of this job", boinc.ErrMalformed, id)
 		}
 		inMemory.N += min(f.Size, maxUpload) // these bytes only pass through
-		return s.cfg.API.PutOutput(r, from.host.key, id, f, content)
+		return s.cfg.Uploads.PutOutput(r, from.host.key, id, f, content)
 	})
 	switch _, broken := io.Copy(io.Discard, file); {
 	case broken != nil || hex.EncodeToString(sum.Sum(nil)) != u.md5:
@@ -216,7 +216,7 @@ func (s *Server) deliver(w http.ResponseWriter, r *http.Request, d *delivery) {
 
 // serveDelivery takes the reports of an upload. A host that calls this by itself can do no more than any client can.
 func (s *Server) serveDelivery(w http.ResponseWriter, r *http.Request) {
-	if err := s.cfg.API.AtLeader(w, r, maxReports, func(body []byte) { answerUpload(w, s.report(r, body)) }); err != nil {
+	if err := s.cfg.Requests.AtLeader(w, r, maxReports, func(body []byte) { answerUpload(w, s.report(r, body)) }); err != nil {
 		answerUpload(w, err)
 	}
 }
@@ -253,7 +253,7 @@ func (s *Server) report(r *http.Request, body []byte) error {
 	})
 	e := s.envelope(h.key, uploadSession, func(last uint64) uint64 { return last + 1 })
 	e.Purpose, e.Payload = protocol.PurposeExchange, wire.Marshal(&x)
-	_, err = s.cfg.API.Exchange(r, e)
+	_, err = s.cfg.Requests.Exchange(r, e)
 	return err
 }
 

@@ -104,7 +104,7 @@ func TestABrokenUploadGoesOn(t *testing.T) {
 			p.t.Fatalf("the rest, from an earlier byte: status %s", status)
 		}
 		p.WaitFor("the job to end", func() bool { return p.Job(j.Attempts[0].Task.Job).State == "done" })
-	}, func(p *coordinator.Parts) { p.API.Partial = kept })
+	}, func(p *coordinator.Parts) { p.Uploads.Partial = kept })
 }
 
 func TestARefusedUploadIsReadToItsEnd(t *testing.T) {

@@ -8,7 +8,6 @@ import (
 	"go/ast"
 	"go/parser"
 	"go/token"
-	"log/slog"
 	"maps"
 	"os"
 	"path/filepath"
@@ -21,7 +20,7 @@ import (
 
 	"github.com/google/jsonschema-go/jsonschema"
 
-	"github.com/sheafgrid/sheaf/internal/web"
+	"github.com/sheafgrid/sheaf/coordinator/site"
 	"github.com/sheafgrid/sheaf/protocol"
 	"github.com/sheafgrid/sheaf/task"
 	"github.com/sheafgrid/sheaf/task/charter"
@@ -45,20 +44,16 @@ func TestOpenAPIIsWhatTheCodeSays(t *testing.T) {
 		if err := os.WriteFile("openapi.json", b, 0o644); err != nil {
 			t.Fatal(err)
 		}
-	} else if !bytes.Equal(b, openAPI) {
+	} else if !bytes.Equal(b, OpenAPI) {
 		t.Error("openapi.json is not what the code says: go test ./coordinator/httpapi -run OpenAPI -update")
 	}
 }
 
 // TestOpenAPIHasEveryRoute finds routes that the document leaves out, and those that there are not.
 func TestOpenAPIHasEveryRoute(t *testing.T) {
-	pages, err := web.New()
-	if err != nil {
-		t.Fatal(err)
-	}
-	s := New(Config{Pages: pages, Logger: slog.New(slog.DiscardHandler), Patience: time.Second})
+	s := New(Config{Site: site.New(site.Config{}).Routes()})
 	mounted := map[string]bool{"GET /v1/storage": true, "GET /metrics": true} // by package coordinator
-	for _, p := range s.mux.patterns {
+	for p := range s.routes() {
 		p = strings.NewReplacer("{$}", "", "...}", "}").Replace(p)
 		if p == "GET /assets/" {
 			p += "{path}"

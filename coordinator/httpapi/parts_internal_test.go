@@ -20,8 +20,7 @@ func (fullStore) Open(context.Context, task.Digest) (storage.Blob, error) {
 }
 
 func TestFullCoordinatorSendsACacheToTheNextOne(t *testing.T) {
-	s, _ := leading(t, 0, 0)
-	s.cfg.Public = fullStore{}
+	s := New(Config{Public: fullStore{}, Refusal: protocol.AsError})
 	w := httptest.NewRecorder()
 	s.ServeHTTP(w, httptest.NewRequest(http.MethodGet, protocol.PartPath(task.Sum(nil), 0, 1), nil))
 	if w.Code != http.StatusTooManyRequests || !strings.Contains(w.Body.String(), "no room") {

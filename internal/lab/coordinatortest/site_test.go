@@ -46,7 +46,7 @@ func TestSiteInABrowser(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer offer.Close()
-	c := coordinatortest.NewOf(t, 3, func(p *coordinator.Parts) { p.API.Downloads = offer })
+	c := coordinatortest.NewOf(t, 3, func(p *coordinator.Parts) { p.Downloads = offer })
 	defer c.Stop()
 	describe := func(p *coordinatortest.Publisher, text string) {
 		p.Do(protocol.PurposeCreateProject, protocol.CreateProject{Name: p.Project, Description: text})

@@ -22,7 +22,7 @@ func TestViewsNeverBlock(t *testing.T) {
 	for _, f := range report.Findings {
 		t.Errorf("while the state is locked, this path %s", f)
 	}
-	for _, pkg := range []string{"archive", "boinc", "collect", "disk", "dispatch", "httpapi", "ledgerlog", "members", "schedule", "sweep"} {
+	for _, pkg := range []string{"archive", "boinc", "collect", "disk", "dispatch", "httpapi", "ledgerlog", "members", "requests", "schedule", "site", "sweep", "uploads", "views"} {
 		if !slices.ContainsFunc(report.Reached, func(fn string) bool { return strings.Contains(fn, "/coordinator/"+pkg+".") }) {
 			t.Errorf("the check reached no view in package %s", pkg)
 		}

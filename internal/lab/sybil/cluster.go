@@ -6,7 +6,6 @@ import (
 	"sync"
 	"sync/atomic"
 
-	"github.com/sheafgrid/sheaf/coordinator/httpapi"
 	"github.com/sheafgrid/sheaf/coordinator/state"
 	"github.com/sheafgrid/sheaf/internal/lab/virtual"
 	"github.com/sheafgrid/sheaf/internal/lab/wasmtest"
@@ -18,8 +17,7 @@ var clusterID = task.ClusterID{0x5b}
 
 // node is a coordinator without a log, which always leads.
 type node struct {
-	httpapi.Node // what only an operator asks for is not there
-	sessions     atomic.Uint64
+	sessions atomic.Uint64
 
 	mu      sync.Mutex
 	cluster *virtual.Cluster

@@ -9,11 +9,14 @@ import (
 	"io"
 	"log/slog"
 	"net/http"
+	"net/netip"
 	"slices"
 	"sync"
 	"time"
 
 	"github.com/sheafgrid/sheaf/coordinator/httpapi"
+	"github.com/sheafgrid/sheaf/coordinator/requests"
+	"github.com/sheafgrid/sheaf/coordinator/uploads"
 	"github.com/sheafgrid/sheaf/internal/lab/memory"
 	"github.com/sheafgrid/sheaf/internal/wire"
 	"github.com/sheafgrid/sheaf/protocol"
@@ -69,7 +72,7 @@ func (b slowBlob) ReadAt(p []byte, at int64) (int, error) {
 // alone are the members of a cluster of one.
 type (
 	alone   struct{ unasked }
-	unasked interface{ httpapi.Members }
+	unasked interface{ requests.Members }
 )
 
 // RaiseVersion has nothing to raise.
@@ -100,8 +103,12 @@ func newCounter(ctx context.Context) (*counter, error) {
 	}
 	c := &counter{node: n, disk: disk{blobs}}
 	c.server = httpapi.New(httpapi.Config{
-		Cluster: clusterID, Node: n, Members: alone{}, Public: c.disk, Spare: c.disk.spare,
-		Refused: func(protocol.Code) {}, Logger: slog.New(slog.DiscardHandler),
+		Requests: requests.New(requests.Config{Cluster: clusterID, Node: n, Members: alone{}, Public: c.disk, Refusal: protocol.AsError}),
+		Uploads: uploads.New(uploads.Config{
+			Cluster: clusterID, Node: n, Public: uploads.Area{Store: c.disk}, Spare: c.disk.spare,
+			Network: func(*http.Request) netip.Prefix { return netip.Prefix{} }, Logger: slog.New(slog.DiscardHandler),
+		}),
+		Refusal: protocol.AsError,
 	})
 	for i := range guests + 1 {
 		g := guest{ed25519.NewKeyFromSeed(bytes.Repeat([]byte{byte(i)}, ed25519.SeedSize)), fmt.Sprint("project-", i)}
@@ -216,8 +223,8 @@ func submissions(ctx context.Context, attacked bool) (time.Duration, error) {
 	return median(func(int) error { return c.submit(ctx, c.guests[guests], small) })
 }
 
-// uploads is how long a newcomer's upload takes after ten others have uploaded all they could, in ever smaller blobs.
-func uploads(ctx context.Context, attacked bool) (time.Duration, error) {
+// uploadTime returns how long a newcomer's upload takes after ten others have uploaded all they could, in ever smaller blobs.
+func uploadTime(ctx context.Context, attacked bool) (time.Duration, error) {
 	c, err := newCounter(ctx)
 	if err != nil {
 		return 0, err

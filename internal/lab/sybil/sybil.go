@@ -56,7 +56,7 @@ func Cases() []Case {
 		{"2 claim 4,000 cores and hold all tasks", job, siege{attackers: 2, attack: hoards}.play},
 		{"2 hold all, in a cluster that is busy", job, siege{attackers: 2, attack: hoards, rival: true}.play},
 		{"10 submit files that must be read", "a newcomer's submission", submissions},
-		{"10 upload without end", "a newcomer's upload", uploads},
+		{"10 upload without end", "a newcomer's upload", uploadTime},
 		{"10 return wrong results of maximal work", job, siege{attackers: 10, attack: lies, rival: true}.play},
 	}
 }

@@ -1,0 +1,135 @@
+package httpapi
+
+import (
+	"context"
+	"encoding/binary"
+	"errors"
+	"net/http"
+
+	"github.com/sheafgrid/sheaf/coordinator/answer"
+	"github.com/sheafgrid/sheaf/protocol"
+	"github.com/sheafgrid/sheaf/storage"
+	"github.com/sheafgrid/sheaf/task"
+)
+
+const maxSnapshots = 2 // sent at a time; while a snapshot is being sent, changed pages of the state exist twice
+
+// serveSnapshot sends the whole state, for backups. It holds the cluster's secret and results that are not released.
+func (s *Server) serveSnapshot(w http.ResponseWriter, r *http.Request) error {
+	if err := s.operatorOnly(r, protocol.RoleAdmin); err != nil {
+		return err
+	}
+	select {
+	case s.backups <- struct{}{}:
+		defer func() { <-s.backups }()
+	default:
+		return answer.Later(5000, "other backups are reading the state; try again when they have")
+	}
+	index, frozen := s.Node.Freeze()
+	defer frozen.Release()
+	w.Header().Set("Content-Type", answer.Binary)
+	out := stream{w}
+	_, err := out.Write(binary.BigEndian.AppendUint64(nil, index))
+	if err == nil {
+		_, err = frozen.Write(out)
+	}
+	if err != nil {
+		panic(http.ErrAbortHandler) // the client must notice that the response is truncated
+	}
+	return nil
+}
+
+func (s *Server) operatorArea(r *http.Request) (Store, error) {
+	if err := s.operatorOnly(r, protocol.RoleAdmin); err != nil {
+		return nil, err
+	}
+	switch r.PathValue("area") {
+	case "blobs":
+		return s.Public, nil
+	case "outputs":
+		return s.Outputs, nil
+	}
+	return nil, protocol.Refuse(protocol.CodeNotFound, "there are no blobs called %q; there are blobs and outputs", r.PathValue("area"))
+}
+
+const batchBytes = 8 << 20 // a batch of blobs ends once it has reached this size
+
+func (s *Server) serveOperatorBlob(w http.ResponseWriter, r *http.Request) error {
+	store, err := s.operatorArea(r)
+	if err != nil {
+		return err
+	}
+	digest, err := answer.PathDigest(r)
+	if err != nil {
+		return err
+	}
+	b, err := store.Open(r.Context(), digest)
+	return sendBlob(w, r, "blob", digest, b, err)
+}
+
+// serveOperatorBatch sends as many small blobs as fit, without those that are not found. The reader asks for these one
+// by one.
+func (s *Server) serveOperatorBatch(w http.ResponseWriter, r *http.Request) error {
+	store, err := s.operatorArea(r)
+	if err != nil {
+		return err
+	}
+	list, release, err := s.Requests.ReadBody(w, r, int64(protocol.MaxAsk))
+	defer release()
+	if err != nil {
+		return err
+	}
+	if task.Sum(list).String() != r.PathValue("sum") {
+		return protocol.Refuse(protocol.CodeMalformed, "the list of blobs is not the one that the path names")
+	}
+	asked, err := protocol.DecodeAsked(list)
+	if err != nil {
+		return protocol.Refuse(protocol.CodeMalformed, "%v", err)
+	}
+	w.Header().Set("Content-Type", answer.Binary)
+	out := stream{w}
+	left := batchBytes
+	for i := 0; i < len(asked) && left > 0; i++ {
+		b, err := s.readAsked(r.Context(), store, asked[i])
+		if err != nil {
+			if !errors.Is(err, storage.ErrNotFound) && !errors.Is(err, storage.ErrTooLarge) && r.Context().Err() == nil {
+				s.Logger.Warn("a blob for a backup cannot be read", "blob", asked[i].Blob, "error", err)
+			}
+			continue
+		}
+		if err := protocol.WriteBatchBlob(out, i, b); err != nil {
+			panic(http.ErrAbortHandler)
+		}
+		left -= len(b) + 8
+	}
+	if err := protocol.EndBatch(out); err != nil {
+		panic(http.ErrAbortHandler)
+	}
+	return nil
+}
+
+func (s *Server) readAsked(ctx context.Context, store Store, a protocol.Asked) ([]byte, error) {
+	if a.Stage != 0 {
+		return s.Views.Archive.ReadOutput(ctx, a.Stage, a.Index, a.Blob, storage.MaxSmallSize)
+	}
+	return store.ReadAll(ctx, a.Blob, storage.MaxSmallSize)
+}
+
+// serveBackupMade records that a backup is complete. A coordinator sees a backup start, but only the client knows
+// whether it finished.
+func (s *Server) serveBackupMade(_ http.ResponseWriter, r *http.Request) error {
+	if err := s.operatorOnly(r, protocol.RoleAdmin); err != nil {
+		return err
+	}
+	index, err := answer.PathNumber(r, "entry", 64)
+	if err != nil {
+		return err
+	}
+	switch last := s.Node.Status().Last; {
+	case index > last && !s.Node.Serving():
+		return answer.Later(300, "this coordinator does not have entry %d as yet; ask another one", index)
+	case index > last || index == 0:
+		return protocol.Refuse(protocol.CodeInvalid, "no backup of this cluster ends at entry %d: its log has entries 1 to %d", index, last)
+	}
+	return s.Members.NoteBackup(index)
+}

@@ -1,0 +1,62 @@
+package httpapi
+
+import (
+	"net/http"
+
+	"github.com/sheafgrid/sheaf/coordinator/answer"
+	"github.com/sheafgrid/sheaf/coordinator/state"
+	"github.com/sheafgrid/sheaf/protocol"
+	"github.com/sheafgrid/sheaf/task"
+)
+
+// reader returns the key that has signed a GET request, or zero if the signature is missing, invalid or too old.
+func (s *Server) reader(r *http.Request) task.Key {
+	key, err := task.ParseKey(r.Header.Get(protocol.HeaderKey))
+	if err != nil {
+		return task.Key{}
+	}
+	at := protocol.ParseMillis(r.Header.Get(protocol.HeaderTime))
+	now := s.Node.Now()
+	fresh := at >= now-protocol.ReadWindow && at <= now+protocol.ReadWindow
+	if !fresh || !protocol.VerifyRead(key, s.Views.Cluster, r.URL.Path, at, protocol.DecodeSignature(r.Header.Get(protocol.HeaderSignature))) {
+		return task.Key{}
+	}
+	return key
+}
+
+func (s *Server) role(key task.Key) (role protocol.Role) {
+	s.Node.View(func(v *state.State) { role = v.Cluster().Role(key) })
+	return role
+}
+
+// ofOperator restricts a reading, which the leader answers, to operators with the given role.
+func (s *Server) ofOperator(needed protocol.Role, read reading) reading {
+	return func(r *http.Request) (any, error) {
+		switch role := s.role(s.reader(r)); {
+		case role == protocol.RoleNone:
+			return nil, protocol.Refuse(protocol.CodeNotAllowed,
+				"only the cluster's operator may read this; give an operator's key with --account. The first one is the file operator.key of the data folder of the node that made the cluster")
+		case role < needed:
+			return nil, role.Lacks(needed, "read this")
+		}
+		return read(r)
+	}
+}
+
+// operatorOnly rejects a request unless an operator with the given role has signed it. It works on followers too.
+func (s *Server) operatorOnly(r *http.Request, needed protocol.Role) error {
+	key := s.reader(r)
+	switch role := s.role(key); {
+	case role >= needed:
+		return nil
+	case !s.Node.Serving():
+		// The leader knows the cluster's time, and its operators, for sure.
+		return answer.Later(300, "this coordinator does not know the operator's key, or the time, as yet; ask another one")
+	case key.IsZero():
+		return protocol.Refuse(protocol.CodeBadSignature, "this is for the cluster's operator: sign the reading with their key (--account operator.key), at the cluster's time")
+	case role == protocol.RoleNone:
+		return protocol.Refuse(protocol.CodeNotAllowed, "account %s is not the cluster's operator; sheaf operator keys lists who is. The first key is in operator.key of the data folder of the node that made the cluster", key)
+	default:
+		return role.Lacks(needed, "read this")
+	}
+}

@@ -1,0 +1,137 @@
+package httpapi
+
+import (
+	"cmp"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"net/http"
+	"strconv"
+	"time"
+
+	"github.com/sheafgrid/sheaf/coordinator/answer"
+	"github.com/sheafgrid/sheaf/coordinator/state"
+	"github.com/sheafgrid/sheaf/coordinator/views"
+	"github.com/sheafgrid/sheaf/internal/wasm"
+	"github.com/sheafgrid/sheaf/protocol"
+	"github.com/sheafgrid/sheaf/task"
+)
+
+// isSet reports whether a query parameter is 1.
+func isSet(r *http.Request, name string) bool { return answer.Query(r, name) == "1" }
+
+func (s *Server) serveCluster(w http.ResponseWriter, r *http.Request) error {
+	if err := s.Members.NotYet(); err != nil {
+		// Without a code: whoever looks for a cluster at this address waits, and gives up at a refusal.
+		w.Header().Set("Retry-After", "1")
+		w.Header().Set("Content-Type", "application/json")
+		w.WriteHeader(http.StatusServiceUnavailable)
+		_ = json.NewEncoder(w).Encode(map[string]string{"error": protocol.AsError(err).Text}) // see fail
+		return nil
+	}
+	return asJSON(plain(s.Views.ClusterView))(w, r)
+}
+
+// serveReady answers load balancers.
+func (s *Server) serveReady(w http.ResponseWriter, _ *http.Request) {
+	if err := s.Ready(); err != nil {
+		http.Error(w, "not ready: "+err.Error(), http.StatusServiceUnavailable)
+		return
+	}
+	fmt.Fprintln(w, "ready")
+}
+
+func (s *Server) digest() protocol.DigestView {
+	index, digest := s.Node.Digest()
+	return protocol.DigestView{Node: s.Views.Name, Index: index, Digest: digest}
+}
+
+func (s *Server) jobs(r *http.Request) (any, error) {
+	var first task.JobID
+	if text := answer.Query(r, "continues"); text != "" {
+		if err := first.UnmarshalText([]byte(text)); err != nil {
+			return nil, protocol.Refuse(protocol.CodeMalformed, "continues: %v", err)
+		}
+	}
+	return s.Views.Jobs(s.reader(r), answer.Query(r, "name"), first), nil
+}
+
+func (s *Server) serveSpec(w http.ResponseWriter, r *http.Request) error {
+	spec, err := s.Views.Spec(r.PathValue("job"))
+	if err == nil {
+		answer.Send(w, http.StatusOK, protocol.ContentType, "", spec)
+	}
+	return err
+}
+
+func (s *Server) kept(r *http.Request) (_ any, err error) {
+	q := r.URL.Query()
+	f := views.KeptFilter{Project: q.Get("project")}
+	if text := q.Get("publisher"); text != "" {
+		if f.Publisher, err = task.ParseKey(text); err != nil {
+			return nil, protocol.Refuse(protocol.CodeMalformed, "publisher: %v", err)
+		}
+	}
+	for name, into := range map[string]*uint64{"ended_before": &f.EndedBefore, "goes_before": &f.GoesBefore, "from": &f.From} {
+		if *into, err = strconv.ParseUint(cmp.Or(q.Get(name), "0"), 10, 62); err != nil {
+			return nil, protocol.Refuse(protocol.CodeMalformed, "%s: want a whole number", name)
+		}
+	}
+	return s.Views.Kept(f, s.reader(r)), nil
+}
+
+func (s *Server) host(r *http.Request) (any, error) {
+	key, err := task.ParseKey(r.PathValue("key"))
+	if err != nil {
+		return nil, protocol.Refuse(protocol.CodeMalformed, "host: %v", err)
+	}
+	return s.Views.Host(key, s.reader(r))
+}
+
+func (s *Server) quote(r *http.Request) (any, error) {
+	credit, err1 := answer.PathNumber(r, "credit", 64)
+	memory, err2 := answer.PathNumber(r, "memory", 64)
+	meter, err3 := answer.PathNumber(r, "meter", 16)
+	if err := errors.Join(err1, err2, err3); err != nil {
+		return nil, err
+	}
+	return s.Views.Quote(s.reader(r), r.PathValue("project"), credit, memory, uint16(meter)), nil
+}
+
+// programView lists no meters for a project or a program that is not there.
+func (s *Server) programView(r *http.Request) (any, error) {
+	digest, err := answer.PathDigest(r)
+	if err != nil {
+		return nil, err
+	}
+	out := protocol.ProgramView{Meters: []uint16{}}
+	s.Node.View(func(v *state.State) {
+		project, _ := v.ProjectByName(r.PathValue("project"))
+		for meter := wasm.BaseMeter; meter <= wasm.NewestMeter; meter++ {
+			if v.Published(project, digest, meter) {
+				out.Meters = append(out.Meters, meter)
+			}
+		}
+	})
+	return out, nil
+}
+
+func (s *Server) joinToken(r *http.Request) (any, error) {
+	seconds, err := strconv.ParseInt(r.PathValue("seconds"), 10, 64)
+	if life := time.Duration(seconds) * time.Second; err == nil && seconds <= int64(protocol.MaxTokenLife/time.Second) && life >= protocol.MinTokenLife {
+		return s.Members.JoinToken(life)
+	}
+	return nil, protocol.Refuse(protocol.CodeInvalid, "a join token is good for %s to %s, told in seconds; got %q", protocol.MinTokenLife, protocol.MaxTokenLife, r.PathValue("seconds"))
+}
+
+// roster returns a page of all accounts or of all machines, depending on the path.
+func (s *Server) roster(r *http.Request) (any, error) {
+	from, err := strconv.ParseUint(cmp.Or(answer.Query(r, "from"), "1"), 10, 32)
+	switch {
+	case err != nil:
+		return nil, protocol.Refuse(protocol.CodeMalformed, "from: expected the number that the previous page gave as next")
+	case r.URL.Path == protocol.PathAccounts:
+		return s.Views.Accounts(task.AccountID(from)), nil
+	}
+	return s.Views.Machines(task.HostID(from), isSet(r, "retired")), nil
+}

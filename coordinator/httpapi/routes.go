@@ -1,0 +1,105 @@
+package httpapi
+
+import (
+	"io"
+	"maps"
+	"net/http"
+
+	"github.com/sheafgrid/sheaf/coordinator/answer"
+	"github.com/sheafgrid/sheaf/coordinator/state"
+	"github.com/sheafgrid/sheaf/coordinator/views"
+	"github.com/sheafgrid/sheaf/internal/licenses"
+	"github.com/sheafgrid/sheaf/protocol"
+)
+
+const (
+	pathJob   = protocol.PathJobs + "/{job}"
+	pathLevel = pathJob + "/levels/{level}"
+)
+
+// routes returns all handlers. The leader answers wherever a follower's answer could be out of date.
+func (s *Server) routes() answer.Routes {
+	fresh, local := s.Forward.Fresh, s.Forward.Local
+	routes := answer.Routes{
+		"POST " + protocol.PathRequests:                             answer.Always(s.Requests.ServeHTTP),
+		"PUT " + protocol.PathBlobs + "{digest}":                    s.Uploads.ServeBlob,
+		"PUT " + protocol.PathOutputs + "{attempt}/{digest}":        s.Uploads.ServeOutput,
+		"POST " + protocol.PathOperatorBlobs + "{area}/batch/{sum}": s.serveOperatorBatch,
+		"POST " + protocol.PathBackups + "{entry}":                  s.serveBackupMade,
+	}
+	for path, serve := range map[string]answer.Handler{
+		pathJob + "/spec":                          fresh(s.serveSpec),
+		pathLevel + "/tasks/{index}/files/{file}":  fresh(s.serveOutput),
+		protocol.PathSnapshot:                      fresh(s.serveSnapshot),
+		protocol.PathStates + "{attempt}/{digest}": fresh(s.serveState),
+
+		protocol.PathLog + "checkpoint":     fresh(asText(func(*http.Request) ([]byte, error) { return s.Log.Checkpoint() })),
+		protocol.PathLog + "keys/{epoch}":   fresh(asText(s.keyEntry)),
+		protocol.PathLog + "key":            local(asText(s.logKey)),
+		protocol.PathLog + "tile/{path...}": s.serveTile,
+
+		protocol.PathBlobs + "{digest}":                s.serveBlob,
+		protocol.PartPattern:                           s.servePart(),
+		protocol.PathBlobs + "{digest}/held":           asJSON(s.held),
+		protocol.PathOperatorBlobs + "{area}/{digest}": s.serveOperatorBlob,
+
+		protocol.PathCluster:  s.serveCluster,
+		protocol.PathOverview: local(asJSON(plain(s.Views.Overview))),
+		protocol.PathLive:     answer.Always(s.feed.ServeHTTP),
+		protocol.PathNode:     asJSON(plain(func() any { return s.Node.Status().NodeView })),
+		protocol.PathDigest:   asJSON(plain(s.digest)),
+		protocol.PathOpenAPI:  answer.Always(func(w http.ResponseWriter, r *http.Request) { sendJSON(w, r, OpenAPI) }),
+		"/licenses.txt":       asText(func(*http.Request) ([]byte, error) { return []byte(licenses.Text()), nil }),
+		"/healthz":            answer.Always(func(w http.ResponseWriter, _ *http.Request) { io.WriteString(w, "ok\n") }),
+		"/readyz":             answer.Always(s.serveReady),
+	} {
+		routes["GET "+path] = serve
+	}
+	for path, read := range s.readings() {
+		routes["GET "+path] = fresh(asJSON(read))
+	}
+	maps.Copy(routes, s.Site)
+	return routes
+}
+
+// readings returns the JSON routes that the leader answers, by path.
+func (s *Server) readings() map[string]reading {
+	return map[string]reading{
+		protocol.PathJobs:       s.jobs,
+		protocol.PathKept:       s.kept,
+		pathJob:                 func(r *http.Request) (any, error) { return s.Views.Status(r.PathValue("job"), s.reader(r)) },
+		pathJob + "/errata":     s.errata,
+		pathLevel + "/results":  pageOf(s, s.Views.Results),
+		pathLevel + "/attempts": pageOf(s, s.Views.Attempts),
+		pathLevel + "/sheaves":  pageOf(s, s.Views.Sheaves),
+
+		protocol.PathHosts:            func(r *http.Request) (any, error) { return s.Views.Hosts(s.reader(r), isSet(r, "retired")), nil },
+		protocol.PathHosts + "/{key}": s.host,
+		protocol.PathProjects:         ofState(s, views.Projects),
+		protocol.PathPolicy:           ofState(s, views.Policy),
+		protocol.PathShares:           ofState(s, views.Shares),
+		protocol.PathPython:           ofState(s, func(v *state.State) any { return protocol.PythonView{Program: v.Python()} }),
+		protocol.PathMirrors:          ofState(s, func(v *state.State) any { return append([]protocol.Mirror{}, v.Cluster().Mirrors...) }),
+		protocol.PathConcentration:    ofState(s, func(v *state.State) any { return v.Cluster().Spread }),
+		protocol.PathOperators:        ofState(s, func(v *state.State) any { return v.Cluster().AllOperators() }),
+		protocol.PathDays:             func(r *http.Request) (any, error) { return s.Views.PastDays(r.Context()) },
+		protocol.PathWaits:            plain(s.Views.Waits),
+		protocol.PathPeople:           plain(func() any { return s.Views.Volunteers().PeopleView }),
+		protocol.PathBOINC:            plain(func() any { return protocol.BOINCApplication{List: s.BOINC.ApplicationList()} }),
+
+		protocol.PathQuote + "{project}/{credit}/{memory}/{meter}": s.quote,
+		protocol.PathPrograms + "{project}/{digest}":               s.programView,
+		protocol.PathDisputes + "{attempt}":                        s.dispute,
+
+		protocol.PathOperatorJobs + "{job}/levels/{level}/tasks/{index}": s.ofOperator(protocol.RoleModerator, s.taskView),
+		protocol.PathJoinToken + "{seconds}":                             s.ofOperator(protocol.RoleAdmin, s.joinToken),
+
+		protocol.PathMembers:    s.ofOperator(protocol.RoleReadOnly, func(r *http.Request) (any, error) { return s.Members.Members(r.Context()) }),
+		protocol.PathPublishers: s.ofOperator(protocol.RoleReadOnly, ofState(s, views.Publishers)),
+		protocol.PathBans:       s.ofOperator(protocol.RoleReadOnly, plain(s.Views.Bans)),
+		protocol.PathUsage:      s.ofOperator(protocol.RoleReadOnly, plain(s.Views.Usage)),
+		protocol.PathNamed:      s.ofOperator(protocol.RoleReadOnly, func(r *http.Request) (any, error) { return s.Views.Named(answer.Query(r, "name")), nil }),
+		protocol.PathAccounts:   s.ofOperator(protocol.RoleReadOnly, s.roster),
+		protocol.PathMachines:   s.ofOperator(protocol.RoleReadOnly, s.roster),
+	}
+}

@@ -1,0 +1,50 @@
+package requests
+
+import (
+	"errors"
+
+	"github.com/sheafgrid/sheaf/coordinator/answer"
+	"github.com/sheafgrid/sheaf/protocol"
+	"github.com/sheafgrid/sheaf/storage"
+	"github.com/sheafgrid/sheaf/task"
+)
+
+func (c *checker) sizeOf(what string, digest task.Digest) (int64, error) {
+	b, err := c.Public.Open(c.ctx, digest)
+	if err != nil {
+		return 0, blobRefusal(what, digest, err)
+	}
+	return b.Size(), b.Close()
+}
+
+func (c *checker) readPublic(what string, digest task.Digest, limit int64) ([]byte, error) {
+	b, err := c.Public.ReadAll(c.ctx, digest, limit)
+	return b, blobRefusal(what, digest, err)
+}
+
+// blobRefusal returns the refusal for a request that refers to an unreadable blob, or nil if err is nil.
+func blobRefusal(what string, digest task.Digest, err error) error {
+	switch {
+	case errors.Is(err, storage.ErrNoSpace):
+		return protocol.Refuse(protocol.CodeNoSpace, "%s %s: the coordinator has no room to fetch it from another one; free some of its disk (%v)", what, digest.Short(), err)
+	case errors.Is(err, storage.ErrNotFound):
+		return protocol.Refuse(protocol.CodeMissingBlob, "%s %s was not uploaded; upload it and send the request again", what, digest.Short())
+	case errors.Is(err, storage.ErrTooLarge):
+		return protocol.Refuse(protocol.CodeTooLarge, "%s %s: %v", what, digest.Short(), err)
+	}
+	return answer.Unreadable(what, digest, err)
+}
+
+// keep makes a majority keep blobs until the entry that refers to them is logged.
+func (c *checker) keep(digests ...task.Digest) error {
+	err := c.Public.Keep(c.ctx, digests...)
+	switch {
+	case err == nil:
+		return nil
+	case errors.Is(err, storage.ErrNotFound):
+		return protocol.Refuse(protocol.CodeMissingBlob, "not all that the request names is here: %v; upload it and send the request again", err)
+	case errors.Is(err, storage.ErrNoSpace):
+		return protocol.Refuse(protocol.CodeNoSpace, "the coordinators have no room for what the request names (%v)", err)
+	}
+	return answer.Later(1000, "what the request names could not be kept: %v", err)
+}

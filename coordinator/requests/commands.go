@@ -1,0 +1,186 @@
+package requests
+
+import (
+	"context"
+	"errors"
+
+	"github.com/sheafgrid/sheaf/coordinator/state"
+	"github.com/sheafgrid/sheaf/coordinator/views"
+	"github.com/sheafgrid/sheaf/protocol"
+)
+
+// execute carries out a signed request other than an exchange, by proposing a command to the log.
+func (s *Server) execute(ctx context.Context, e *protocol.Envelope) (*protocol.Done, error) {
+	q := state.RequestOf(e)
+	check := &checker{Config: &s.Config, programs: s.programs, files: s.files, ctx: ctx, q: q}
+	var result state.Result
+	var known bool
+	now := s.Node.Now()
+	stranger := false
+	var banned *protocol.Error
+	s.Node.View(func(v *state.State) {
+		result, known = v.Sessions.Precheck(q, now)
+		_, account := v.AccountByKey(q.Key)
+		stranger = !account && e.Purpose != protocol.PurposeEnrol && e.Purpose != protocol.PurposeCreateProject && e.Purpose != protocol.PurposeReplaceOperator
+		banned = v.Registry.AccountBanned(q.Key, now)
+		check.by, check.admin = sender{q.Key, v.Registry.Guest(q.Key)}, v.Cluster().Role(q.Key) == protocol.RoleAdmin
+	})
+	if stranger { // unknown keys must not be able to fill the log
+		return nil, protocol.Refuse(protocol.CodeUnknownKey, "account %s is not known in this cluster; it begins with a project (sheaf project create) or a volunteer's client", q.Key)
+	}
+	if !known {
+		// A banned account may still leave the public list, and delete its jobs.
+		if banned != nil && e.Purpose != protocol.PurposeAppear && e.Purpose != protocol.PurposeForget {
+			return nil, banned
+		}
+		c, err := check.prepare(e)
+		if err != nil {
+			return nil, err
+		}
+		if result, err = s.Node.Propose(ctx, c); err != nil {
+			return nil, err
+		}
+		if result.Answer.Error == nil {
+			s.operated(c)
+		}
+	}
+	if result.Answer.Error != nil {
+		return nil, result.Answer.Error
+	}
+	done := &protocol.Done{Job: result.Answer.Job, Existed: result.Answer.Existed, Time: s.Node.Now(), Leader: s.Node.Leader()}
+	s.Node.View(func(v *state.State) { done.Members = views.Members(v) })
+	return done, nil
+}
+
+// operated acts on an operator's command once it is in the log. A failed transfer of leadership is only logged; the
+// operator polls for the new leader.
+func (s *Server) operated(c state.Command) {
+	op, ok := c.(*state.Operate)
+	switch {
+	case !ok, op.Mirror != protocol.Mirror{}:
+	case op.Action == protocol.ActionTransfer:
+		if err := s.Members.Transfer(op.Node); err != nil {
+			s.Logger.Warn("the leadership stays where it is", "error", err)
+		}
+	default:
+		s.Members.Changed()
+	}
+}
+
+// checker checks one request and converts it to a command. Permissions are enforced later, by Apply.
+type checker struct {
+	*Config
+	programs *programs
+	files    *queues
+
+	ctx   context.Context
+	q     state.Request
+	by    sender
+	admin bool // the sender is an admin
+}
+
+// prepare decodes a request and returns its command.
+func (c *checker) prepare(e *protocol.Envelope) (state.Command, error) {
+	switch e.Purpose {
+	case protocol.PurposeEnrol:
+		return prepared(e, c.enrol)
+	case protocol.PurposeCreateProject:
+		return prepared(e, func(p *protocol.CreateProject) (state.Command, error) {
+			err := errors.Join(checkHandles(p.Name), checkText("description", p.Description, 1000), checkText("account name", p.AccountName, 64))
+			return &state.CreateProject{Request: c.q, Name: p.Name, Description: p.Description, AccountName: p.AccountName, Describe: p.Description != ""}, err
+		})
+	case protocol.PurposePublish:
+		return prepared(e, c.publish)
+	case protocol.PurposeSubmit:
+		return prepared(e, c.submit)
+	case protocol.PurposeSubmitChain:
+		return prepared(e, c.submitChain)
+	case protocol.PurposeCancel:
+		return prepared(e, c.cancel)
+	case protocol.PurposeSetOperator, protocol.PurposeReplaceOperator, protocol.PurposeChangePublishers, protocol.PurposeBan,
+		protocol.PurposeSetMinClient, protocol.PurposeServeBOINC, protocol.PurposeForget, protocol.PurposeGiveNotice:
+		return c.prepareVersioned(e)
+	case protocol.PurposeSetPublishers:
+		return prepared(e, func(p *protocol.SetPublishers) (state.Command, error) {
+			return &state.SetPublishers{Request: c.q, Anyone: p.Anyone, Listed: p.Listed}, checkListed(p.Listed)
+		})
+	case protocol.PurposeOperate:
+		return prepared(e, c.operate)
+	case protocol.PurposeAppear:
+		return prepared(e, func(p *protocol.Appear) (state.Command, error) {
+			return &state.Appear{Request: c.q, Name: p.Name, Team: p.Team}, CheckName(p.Name)
+		})
+	case protocol.PurposeSetPolicy:
+		return prepared(e, func(p *protocol.SetPolicy) (state.Command, error) {
+			return &state.SetPolicy{Request: c.q, Policy: p.Policy}, c.raiseVersion()
+		})
+	case protocol.PurposeAdmit:
+		return prepared(e, func(p *protocol.Admit) (state.Command, error) {
+			return &state.Admit{Request: c.q, Project: p.Project, Class: p.Class}, checkHandles(p.Project)
+		})
+	case protocol.PurposeVouch:
+		return prepared(e, func(p *protocol.Vouch) (state.Command, error) {
+			return &state.Vouch{Request: c.q, Account: p.Account}, nil
+		})
+	}
+	return nil, protocol.Refuse(protocol.CodeMalformed, "purpose %d is not known", e.Purpose)
+}
+
+// prepareVersioned prepares the commands that need cluster version 2 or later.
+func (c *checker) prepareVersioned(e *protocol.Envelope) (state.Command, error) {
+	if err := c.raiseVersion(); err != nil {
+		return nil, err
+	}
+	switch e.Purpose {
+	case protocol.PurposeSetOperator:
+		return prepared(e, func(p *protocol.Operator) (state.Command, error) {
+			return &state.SetOperator{Request: c.q, Operator: *p}, checkText("name", p.Name, 64)
+		})
+	case protocol.PurposeReplaceOperator:
+		return prepared(e, c.replaceOperator)
+	case protocol.PurposeSetMinClient:
+		return prepared(e, func(p *protocol.SetMinClient) (state.Command, error) {
+			if _, err := protocol.ParseReleaseVersion(p.Version); err != nil && p.Version != "" {
+				return nil, protocol.Refuse(protocol.CodeInvalid, "%v", err)
+			}
+			return &state.SetMinClient{Request: c.q, Version: p.Version}, nil
+		})
+	case protocol.PurposeServeBOINC:
+		return prepared(e, c.serveBOINC)
+	case protocol.PurposeForget:
+		return prepared(e, func(p *protocol.Forget) (state.Command, error) { return &state.Forget{Request: c.q, Job: p.Job}, nil })
+	case protocol.PurposeGiveNotice:
+		return prepared(e, c.giveNotice)
+	case protocol.PurposeBan:
+		return prepared(e, func(p *protocol.Ban) (state.Command, error) {
+			return &state.SetBan{Request: c.q, Ban: *p}, checkReason(p.Reason)
+		})
+	}
+	return prepared(e, func(p *protocol.ChangePublishers) (state.Command, error) {
+		return &state.ChangePublishers{Request: c.q, Add: p.Add, Remove: p.Remove}, errors.Join(checkListed(p.Add), checkListed(p.Remove))
+	})
+}
+
+// prepared decodes the payload of a request and passes it to prepare.
+func prepared[T any](e *protocol.Envelope, prepare func(*T) (state.Command, error)) (state.Command, error) {
+	p := new(T)
+	if err := e.Decode(p); err != nil {
+		return nil, err
+	}
+	return prepare(p)
+}
+
+// raiseVersion raises the cluster's version now if all members support that. The leader would do it shortly, but
+// scripts send requests within a new cluster's first second.
+func (c *checker) raiseVersion() error { return c.Members.RaiseVersion(c.ctx) }
+
+func (c *checker) enrol(p *protocol.Enrol) (state.Command, error) {
+	if !protocol.VerifyCertificate(p.Account, c.q.Key, p.Certificate) {
+		return nil, protocol.Refuse(protocol.CodeBadSignature, "account %s did not certify host %s", p.Account, c.q.Key)
+	}
+	err := errors.Join(checkText("account name", p.AccountName, 64), checkText("host name", p.HostName, 64), p.Facts.Check())
+	if p.Referee != "" {
+		err = errors.Join(err, checkHandles(p.Referee))
+	}
+	return &state.Enrol{Request: c.q, Account: p.Account, AccountName: p.AccountName, HostName: p.HostName, Facts: p.Facts, Referee: p.Referee}, err
+}

@@ -1,0 +1,144 @@
+package requests
+
+import (
+	"context"
+	"fmt"
+	"sync"
+
+	"github.com/sheafgrid/sheaf/coordinator/state"
+	"github.com/sheafgrid/sheaf/internal/image"
+	"github.com/sheafgrid/sheaf/internal/native"
+	"github.com/sheafgrid/sheaf/internal/wasm"
+	"github.com/sheafgrid/sheaf/protocol"
+	"github.com/sheafgrid/sheaf/task"
+)
+
+const (
+	maxProgram = 32 << 20 // bytes
+	maxChecked = 4096     // programs in the cache, which is cleared when it is full
+)
+
+func (c *checker) publish(p *protocol.Publish) (state.Command, error) {
+	if !protocol.VerifyVersion(c.q.Key, p.Project, p.App, p.Program, p.Meter, p.Signature) {
+		return nil, protocol.Refuse(protocol.CodeBadSignature, "the build is not signed by account %s", c.q.Key)
+	}
+	if (p.Meter < wasm.BaseMeter || p.Meter > wasm.NewestMeter) && !task.PlatformOf(p.Meter).Native() {
+		return nil, protocol.Refuse(protocol.CodeInvalid, "this cluster knows versions 1 to %d of the meter, and the build names %d: publish it with a sheaf of the coordinator's release", wasm.NewestMeter, p.Meter)
+	}
+	if err := checkHandles(p.Project, p.App); err != nil {
+		return nil, err
+	}
+	if err := c.checkProgram("program", p.Program, p.Meter, task.MaxMemory); err != nil {
+		return nil, err
+	}
+	if err := c.keep(p.Program); err != nil {
+		return nil, err
+	}
+	size, err := c.sizeOf("program", p.Program)
+	if err != nil {
+		return nil, err
+	}
+	command := &state.Publish{Request: c.q, Project: p.Project, App: p.App, Program: p.Program, Meter: p.Meter, Size: uint64(size), Signature: p.Signature, Image: task.IsImage(p.Meter)}
+	if command.Image {
+		err = c.raiseVersion()
+	}
+	return command, err
+}
+
+// programs caches which programs have passed the check. Checking 32 MB takes a second of CPU time, and many jobs use
+// the same program.
+type programs struct {
+	queues queues // each admits one program at a time, since a check takes many times its size in memory
+
+	mu    sync.Mutex
+	needs map[checkedProgram]uint32 // initial pages of memory
+}
+
+type checkedProgram struct {
+	digest task.Digest
+	meter  uint16
+}
+
+func newPrograms() *programs {
+	return &programs{queues: queues{newFairQueue(1, 1), newFairQueue(1, 1), newFairQueue(1, 1), newFairQueue(1, 1)}, needs: map[checkedProgram]uint32{}}
+}
+
+func (p *programs) fits(c checkedProgram, pages uint32) bool {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	n, ok := p.needs[c]
+	return ok && n <= pages
+}
+
+func (p *programs) remember(c checkedProgram, pages uint32) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if len(p.needs) >= maxChecked {
+		clear(p.needs)
+	}
+	p.needs[c] = pages
+}
+
+// checkProgram checks that volunteers can start a program: a module must fit its memory limit, and an executable must
+// match its platform.
+func (c *checker) checkProgram(what string, digest task.Digest, meter uint16, memory uint64) error {
+	key, most := checkedProgram{digest, meter}, uint32(memory/task.WasmPage)
+	if c.programs.fits(key, most) {
+		return nil
+	}
+	size, err := c.sizeOf(what, digest)
+	if err != nil {
+		return err
+	}
+	done, err := c.programs.queues.take(c.ctx, c.by, size)
+	if err != nil {
+		return err
+	}
+	defer done()
+	if c.programs.fits(key, most) { // another request checked it meanwhile
+		return nil
+	}
+	program, err := c.readPublic(what, digest, maxProgram)
+	if err != nil {
+		return err
+	}
+	var pages uint32
+	if task.PlatformOf(meter).Native() {
+		err = checkNative(program, meter)
+	} else {
+		pages, err = c.Inspect(c.ctx, program, meter, memory)
+	}
+	if err != nil && c.ctx.Err() != nil {
+		return c.ctx.Err()
+	}
+	if err != nil {
+		return protocol.Refuse(protocol.CodeInvalid, "%s %s: %v", what, digest.Short(), err)
+	}
+	c.programs.remember(key, pages)
+	return nil
+}
+
+// Inspect returns a module's initial number of memory pages, or the reason why volunteers could not run it.
+type Inspect func(ctx context.Context, module []byte, meter uint16, memory uint64) (pages uint32, err error)
+
+// InspectHere is an Inspect that runs in the calling process.
+func InspectHere(_ context.Context, module []byte, meter uint16, memory uint64) (pages uint32, err error) {
+	info, err := wasm.Check(module, wasm.ProgramRules(uint32(memory/task.WasmPage)))
+	if err == nil {
+		_, err = wasm.Rewrite(module, meter) // which may make it too large
+	}
+	return info.Memory.Min, err
+}
+
+func checkNative(program []byte, meter uint16) error {
+	meterOf := native.Meter
+	if task.IsImage(meter) {
+		meterOf = image.Meter
+	}
+	is, err := meterOf(program)
+	if err != nil || is == meter {
+		return err
+	}
+	found, want := task.PlatformOf(is), task.PlatformOf(meter)
+	return fmt.Errorf("it is for %s on %s, and was published for %s on %s", found.OS, found.Arch, want.OS, want.Arch)
+}

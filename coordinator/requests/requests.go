@@ -1,0 +1,227 @@
+// Package requests serves the signed protocol: the exchanges of hosts, and the commands of accounts.
+//
+// It checks everything that can be checked before the log. Exchanges then go to the dispatcher, and all other requests
+// become commands in the log, whose Apply checks them again. A follower verifies the signature and forwards the request
+// to the leader. The limits on what an untrusted client can cost are in body.go, shedder.go and queues.go.
+package requests
+
+import (
+	"context"
+	"log/slog"
+	"math/rand/v2"
+	"net/http"
+	"net/netip"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/sheafgrid/sheaf/coordinator/answer"
+	"github.com/sheafgrid/sheaf/coordinator/consensus"
+	"github.com/sheafgrid/sheaf/coordinator/forward"
+	"github.com/sheafgrid/sheaf/coordinator/state"
+	"github.com/sheafgrid/sheaf/protocol"
+	"github.com/sheafgrid/sheaf/storage"
+	"github.com/sheafgrid/sheaf/task"
+)
+
+// Node is the replicated state machine.
+type Node interface {
+	forward.Node
+	View(fn func(*state.State))
+	Propose(ctx context.Context, c state.Command) (state.Result, error)
+	Now() task.Millis
+}
+
+// Dispatcher assigns tasks to hosts, on the leader.
+type Dispatcher interface {
+	// Exchange carries out an exchange and fills in the reply, reusing the capacity of its slices. It retains neither the
+	// reply nor the request's bytes. from is the host's network, or zero if that is unknown.
+	Exchange(ctx context.Context, from netip.Prefix, e *protocol.Envelope, r *protocol.ExchangeReply) error
+}
+
+// Members changes the set of coordinators, on the leader.
+type Members interface {
+	CheckRemoval(ctx context.Context, node task.NodeID) error // fails if the cluster needs the member
+	Changed()                                                 // tells the leader that a removal was logged
+	RaiseVersion(ctx context.Context) error                   // raises the cluster's version if all members support a newer one
+	CheckTransfer(ctx context.Context, to task.NodeID) error  // fails if the member cannot lead
+	Transfer(to task.NodeID) error                            // hands leadership over, to any member if to is ""
+}
+
+// Store holds the public blobs.
+type Store interface {
+	Open(ctx context.Context, digest task.Digest) (storage.Blob, error)
+	ReadAll(ctx context.Context, digest task.Digest, limit int64) ([]byte, error)
+	// Keep makes a majority keep blobs until an entry that refers to them is logged.
+	Keep(ctx context.Context, digests ...task.Digest) error
+}
+
+// BOINC is the gateway for BOINC clients.
+type BOINC interface {
+	// CheckApplication returns the programs of a list, or why it cannot replace the current list.
+	CheckApplication(ctx context.Context, p *protocol.BOINCApplication) ([]task.Digest, error)
+}
+
+// Config holds the dependencies of a Server.
+type Config struct {
+	Cluster  task.ClusterID
+	Node     Node
+	Dispatch Dispatcher
+	Members  Members
+	Public   Store
+	BOINC    BOINC // may be set after New, but before the first request
+	Forward  *forward.Forwarder
+	Patience time.Duration // how long exchanges may wait before new ones are rejected
+	Inspect  Inspect       // nil means InspectHere
+	Refusal  answer.Refuser
+	Answered func(since time.Time, r *protocol.ExchangeReply) // called for every exchange; r is nil if it was rejected
+	Logger   *slog.Logger
+}
+
+// Server answers signed requests. Gateways, which authenticate hosts by another system's protocol, use AtLeader and
+// Exchange and are subject to the same limits.
+type Server struct {
+	Config
+	verifier verifier
+	shedder  *shedder
+	programs *programs
+	files    *queues      // submissions whose inputs wait to be read
+	bodies   atomic.Int64 // bytes of requests in memory (countedBody)
+	buffers  pool[[]byte] // for request bodies
+	encoded  pool[[]byte] // for encoded replies
+	replies  pool[protocol.ExchangeReply]
+}
+
+// New returns a Server.
+func New(cfg Config) *Server {
+	if cfg.Inspect == nil {
+		cfg.Inspect = InspectHere
+	}
+	return &Server{Config: cfg, shedder: newShedder(cfg.Patience, time.Now, rand.Int64N), programs: newPrograms(), files: queuesForFiles()}
+}
+
+// ServeHTTP answers a signed request with a Reply, even if the request is rejected.
+func (s *Server) ServeHTTP(w http.ResponseWriter, r *http.Request) {
+	if err := s.serve(w, r); err != nil {
+		refusal := s.Refusal(err)
+		s.reply(w, refusal.Code.HTTPStatus(), &protocol.Reply{Error: refusal})
+	}
+}
+
+func (s *Server) serve(w http.ResponseWriter, r *http.Request) error {
+	body, release, err := s.ReadBody(w, r, protocol.MaxEnvelope)
+	defer release()
+	if err != nil {
+		return err
+	}
+	e, err := protocol.ReadEnvelope(body, s.Cluster)
+	if err != nil {
+		return err
+	}
+	leave := func() {}
+	if e.Purpose == protocol.PurposeExchange && s.Node.Serving() {
+		if leave, err = s.shedder.enter(); err != nil {
+			return err
+		}
+		defer leave()
+	}
+	if !s.verifier.verify(e.Signed()) {
+		return e.BadSignature()
+	}
+	if !s.Node.Serving() {
+		leave()
+		return s.Forward.Signed(w, r, e.Purpose, body)
+	}
+	reply, err := s.carryOut(r, e)
+	leave()
+	if e.Purpose == protocol.PurposeExchange {
+		s.recycle(body) // the dispatcher retains no part of it
+	}
+	if err == nil {
+		s.reply(w, http.StatusOK, reply)
+	}
+	return err
+}
+
+// AtLeader reads a request body of at most limit bytes, and calls serve if this node leads. Otherwise it forwards the
+// request. After an error nothing has been written. serve must not retain the body.
+func (s *Server) AtLeader(w http.ResponseWriter, r *http.Request, limit int64, serve func(body []byte)) error {
+	body, release, err := s.ReadBody(w, r, limit)
+	defer release()
+	if err != nil {
+		return err
+	}
+	leads, err := s.Forward.Relay(w, r, body)
+	if leads {
+		serve(body)
+		s.recycle(body)
+	}
+	return err
+}
+
+// Exchange carries out an exchange on the leader, for a host that the caller has authenticated. The envelope needs no
+// signature.
+func (s *Server) Exchange(r *http.Request, e *protocol.Envelope) (*protocol.ExchangeReply, error) {
+	leave, err := s.shedder.enter()
+	if err != nil {
+		return nil, err
+	}
+	defer leave()
+	reply, err := s.carryOut(r, e)
+	if err != nil {
+		return nil, s.Refusal(err)
+	}
+	return reply.Exchange, nil
+}
+
+// carryOut executes an authenticated request on the leader.
+func (s *Server) carryOut(r *http.Request, e *protocol.Envelope) (reply *protocol.Reply, err error) {
+	reply = &protocol.Reply{}
+	if e.Purpose == protocol.PurposeExchange {
+		x, began := s.replies.get(), time.Now()
+		err = s.Dispatch.Exchange(r.Context(), s.Forward.Network(r), e, x)
+		if err == nil {
+			reply.Exchange = x
+		}
+		s.Answered(began, reply.Exchange)
+	} else {
+		reply.Done, err = s.execute(r.Context(), e)
+	}
+	if !logged(reply, err) && s.Node.Verify(r.Context()) != nil {
+		return nil, consensus.ErrNotLeader // the reply is based on state that may be outdated
+	}
+	return reply, err
+}
+
+// logged reports whether a reply is backed by a log entry, or only asks the client to retry.
+func logged(reply *protocol.Reply, err error) bool {
+	if err != nil {
+		return protocol.AsError(err).Temporary()
+	}
+	return reply.Done != nil || len(reply.Exchange.Acks)+len(reply.Exchange.Attempts) > 0
+}
+
+const maxEncoded = 64 << 10 // the largest buffer that is kept for encoding later replies
+
+// reply sends a Reply. Its memory may be reused before the client has received it.
+func (s *Server) reply(w http.ResponseWriter, status int, reply *protocol.Reply) {
+	buffer := s.encoded.get()
+	*buffer = reply.Append((*buffer)[:0])
+	if reply.Exchange != nil {
+		s.replies.Put(reply.Exchange)
+	}
+	answer.SendFrame(w, status, *buffer)
+	if cap(*buffer) <= maxEncoded {
+		s.encoded.Put(buffer)
+	}
+}
+
+// pool is a sync.Pool of *T.
+type pool[T any] struct{ sync.Pool }
+
+func (p *pool[T]) get() *T {
+	if v, ok := p.Get().(*T); ok {
+		return v
+	}
+	return new(T)
+}

@@ -1,0 +1,294 @@
+package requests
+
+import (
+	"bytes"
+	"cmp"
+	"errors"
+	"io"
+	"reflect"
+	"slices"
+
+	"github.com/sheafgrid/sheaf/coordinator/state"
+	"github.com/sheafgrid/sheaf/coordinator/views"
+	"github.com/sheafgrid/sheaf/internal/image"
+	"github.com/sheafgrid/sheaf/protocol"
+	"github.com/sheafgrid/sheaf/publisher"
+	"github.com/sheafgrid/sheaf/storage"
+	"github.com/sheafgrid/sheaf/task"
+	"github.com/sheafgrid/sheaf/task/charter"
+)
+
+const maxIndexBytes = 8 << 20 // limits an index's list of pages, and each page
+
+func (c *checker) submit(p *protocol.Submit) (state.Command, error) {
+	spec, err := protocol.DecodeSpec(p.Spec)
+	if err != nil {
+		return nil, err
+	}
+	if spec.Split.Kind == task.SplitExams {
+		return nil, protocol.Refuse(protocol.CodeInvalid, "split: a job is split by a range, a grid, a table or lines; exams are for coordinators alone")
+	}
+	if len(spec.Results) > 0 {
+		return nil, protocol.Refuse(protocol.CodeInvalid, "results: a job gets those of others as a step of a chain")
+	}
+	if err := c.admit(p.Project, spec); err != nil {
+		return nil, err
+	}
+	forecast, err := c.forecast(p)
+	return &state.SubmitJob{Request: c.q, Project: p.Project, Spec: p.Spec, Within: p.Within, Half: forecast.Half, Most: forecast.Most, Keep: p.Keep}, err
+}
+
+func (c *checker) submitChain(p *protocol.SubmitChain) (state.Command, error) {
+	chain, err := protocol.DecodeChain(p.Chain)
+	if err != nil {
+		return nil, err
+	}
+	specs := make([]*task.JobSpec, len(chain.Steps))
+	for i := range specs {
+		specs[i] = &chain.Steps[i].Job
+	}
+	return &state.SubmitChain{Request: c.q, Project: p.Project, Chain: p.Chain, Keep: p.Keep}, c.admit(p.Project, specs...)
+}
+
+// forecast estimates how long a job will wait for its first result, and rejects a deadline that is shorter than that.
+func (c *checker) forecast(p *protocol.Submit) (f charter.Forecast, err error) {
+	now := c.Node.Now()
+	c.Node.View(func(v *state.State) {
+		account, _ := v.AccountByKey(c.q.Key)
+		class := v.Shares.ClassFor(p.Project, account)
+		f = v.Shares.Forecast(class, now)
+		if p.Within > 0 && uint64(p.Within) < f.Most {
+			err = protocol.Refuse(protocol.CodeInvalid, "the job is to be done within %s, and 1 in 10 of the class %s waits longer than %s for its first result; ask for more time, or for none",
+				views.DurationText(p.Within), class, views.DurationText(task.Millis(f.Most)))
+		}
+	})
+	return f, err
+}
+
+// admit checks the programs and inputs of jobs, and makes a majority of nodes keep them.
+func (c *checker) admit(project string, specs ...*task.JobSpec) error {
+	var refused error
+	c.Node.View(func(v *state.State) { refused = v.Registry.MaySubmit(c.q.Key, project) })
+	if refused != nil { // before anything large is read for an unauthorized sender
+		return refused
+	}
+	job := &submission{request: c, checked: map[any]bool{}, done: func() {}}
+	for _, job.spec = range specs { // programs have their own queues
+		if err := job.checkPrograms(); err != nil {
+			return err
+		}
+	}
+	defer func() { job.done() }()
+	if err := job.takeTurn(); err != nil {
+		return err
+	}
+	for _, job.spec = range specs {
+		for _, check := range []func() error{job.checkImage, job.checkInputs, job.checkLines, job.checkTable} {
+			if err := check(); err != nil {
+				return err
+			}
+		}
+	}
+	slices.SortFunc(job.named, func(a, b task.Digest) int { return bytes.Compare(a[:], b[:]) })
+	if err := c.keep(slices.Compact(job.named)...); err != nil {
+		return err
+	}
+	return c.raiseVersion() // a job keeps the rules of the version under which it was submitted
+}
+
+// submission checks the jobs of one request in turn, and collects the blobs that they refer to.
+type submission struct {
+	request *checker
+	spec    *task.JobSpec // the job being checked
+	named   []task.Digest
+	checked map[any]bool
+	bytes   int64  // read so far, or about to be read
+	done    func() // ends the submission's turn in its queue
+}
+
+// takeTurn ends the submission's turn, and waits in the queue for its current size.
+func (j *submission) takeTurn() error {
+	j.done()
+	j.done = func() {}
+	done, err := j.request.files.take(j.request.ctx, j.request.by, j.bytes)
+	if err == nil {
+		j.done = done
+	}
+	return err
+}
+
+// reads counts bytes that the submission reads, and moves it to the queue for large submissions when necessary.
+func (j *submission) reads(bytes int64) error {
+	before := j.bytes
+	j.bytes += bytes
+	if before <= small && j.bytes > small {
+		return j.takeTurn()
+	}
+	return nil
+}
+
+// read reads a list, a page or a manifest.
+func (j *submission) read(what string, digest task.Digest, limit int64) ([]byte, error) {
+	b, err := j.request.readPublic(what, digest, limit)
+	if err != nil {
+		return nil, err
+	}
+	return b, j.reads(int64(len(b)))
+}
+
+// isNew reports whether a value is seen for the first time. The steps of a chain often share large files.
+func (j *submission) isNew(what any) bool {
+	met := j.checked[what]
+	j.checked[what] = true
+	return !met
+}
+
+func (j *submission) checkPrograms() error {
+	check := func(what string, program task.Digest, meter uint16, limits task.Limits) error {
+		j.named = append(j.named, program)
+		return j.request.checkProgram(what, program, meter, limits.Memory)
+	}
+	err := check("program", j.spec.Program, j.spec.Meter, j.spec.Limits)
+	if r := j.spec.Reduce; err == nil && r != nil {
+		err = check("program of the reduction", r.Program, r.Meter, r.Limits)
+	}
+	if p := j.spec.Prove; err == nil && p != nil {
+		err = check("program that checks the results", p.Program, p.Meter, p.Limits)
+	}
+	if c := j.spec.Compare; err == nil && c != nil {
+		err = check("program that compares the results", c.Program, c.Meter, c.Limits)
+	}
+	return err
+}
+
+// checkImage compares the layers that a job names with those that volunteers will ask for.
+func (j *submission) checkImage() error {
+	if j.spec.Image == nil {
+		return nil
+	}
+	text, err := j.read("image", j.spec.Program, maxProgram)
+	if err != nil {
+		return err
+	}
+	if m, err := image.Decode(text); err != nil || !reflect.DeepEqual(m.Needs(), j.spec.Image) {
+		return protocol.Refuse(protocol.CodeInvalid, "image %s: the job names other layers than its manifest", j.spec.Program.Short())
+	}
+	return nil
+}
+
+func (j *submission) checkInputs() error {
+	type listed struct{ blob, pieces task.Digest }
+	for _, in := range j.spec.AllInputs() {
+		file, err := j.openInput(cmp.Or(in.Path, "(a layer of the image)"), in.Blob, in.Size)
+		if err != nil {
+			return err
+		}
+		if !in.Pieces.IsZero() && j.isNew(listed{in.Blob, in.Pieces}) {
+			err = j.checkPieces(in, file)
+		}
+		if err := errors.Join(err, file.Close()); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func (j *submission) openInput(path string, digest task.Digest, size int64) (storage.Blob, error) {
+	j.named = append(j.named, digest)
+	b, err := j.request.Public.Open(j.request.ctx, digest)
+	if err == nil && b.Size() != size {
+		err = protocol.Refuse(protocol.CodeInvalid, "input %s: the job says %d bytes, the blob has %d", path, size, b.Size())
+		return nil, errors.Join(err, b.Close())
+	}
+	return b, blobRefusal("input "+path, digest, err)
+}
+
+// checkPieces compares an input with the list of its pieces. A wrong list would make each task fail.
+func (j *submission) checkPieces(in task.Input, file storage.Blob) error {
+	j.named = append(j.named, in.Pieces)
+	if err := j.reads(in.Size); err != nil {
+		return err
+	}
+	list, err := j.read("list of the pieces of input "+in.Path, in.Pieces, maxIndexBytes)
+	if err != nil {
+		return err
+	}
+	return unfit(in.Path, "the list of its pieces", publisher.CheckPieces(j.request.ctx, list, io.NewSectionReader(file, 0, file.Size()), in.Size))
+}
+
+// checkLines compares the file with its index, which must cover each line once.
+func (j *submission) checkLines() error {
+	if j.spec.Split.Kind != task.SplitLines || !j.isNew(j.spec.Split.Lines) {
+		return nil
+	}
+	l := &j.spec.Split.Lines
+	file, err := j.openInput(l.Path, l.Blob, l.Size)
+	if err != nil {
+		return err
+	}
+	defer file.Close()
+	if err := j.reads(l.Size); err != nil {
+		return err
+	}
+	page, err := j.openIndex()
+	if err != nil {
+		return err
+	}
+	return unfit(l.Path, "its index", publisher.CheckLineIndex(j.request.ctx, l, io.NewSectionReader(file, 0, file.Size()), page))
+}
+
+// checkTable reads all rows, to make sure that every task can be created.
+func (j *submission) checkTable() error {
+	if j.spec.Split.Kind != task.SplitTable {
+		return nil
+	}
+	page, err := j.openIndex()
+	if err != nil {
+		return err
+	}
+	var pages []task.Digest
+	size := 0
+	for k := range j.spec.Pages(0) {
+		b, err := page(k)
+		if err != nil {
+			return err
+		}
+		size += len(b)
+		if size > task.MaxTableBytes {
+			return protocol.Refuse(protocol.CodeTooLarge, "split.table: more than %d bytes; split a larger file by lines", task.MaxTableBytes)
+		}
+		if err := j.spec.Split.Table.CheckPage(k, b); err != nil {
+			return protocol.Refuse(protocol.CodeInvalid, "split.table: %v", err)
+		}
+		pages = append(pages, task.Sum(b))
+	}
+	if task.Sum(task.EncodeIndex(pages)) != j.spec.Split.Index() {
+		return protocol.Refuse(protocol.CodeInvalid, "split.table: its index lists more than its %d pages", len(pages))
+	}
+	return nil
+}
+
+// openIndex returns a function that reads the pages of the split's index.
+func (j *submission) openIndex() (page func(k uint64) ([]byte, error), err error) {
+	list := j.spec.Split.Index()
+	j.named = append(j.named, list)
+	index, err := j.read("index", list, maxIndexBytes)
+	return func(k uint64) ([]byte, error) {
+		digest, err := task.PageDigest(index, k)
+		if err != nil {
+			return nil, protocol.Refuse(protocol.CodeInvalid, "index %s: %v", list.Short(), err)
+		}
+		j.named = append(j.named, digest)
+		return j.read("index page", digest, maxIndexBytes)
+	}, err
+}
+
+func unfit(path, description string, err error) error {
+	if err == nil {
+		return nil
+	}
+	if e := protocol.AsError(err); e.Code != protocol.CodeInternal {
+		return e
+	}
+	return protocol.Refuse(protocol.CodeInvalid, "input %s does not fit %s: %v", path, description, err)
+}

@@ -1,0 +1,71 @@
+package requests
+
+import (
+	"errors"
+	"strings"
+	"unicode"
+	"unicode/utf8"
+
+	"github.com/sheafgrid/sheaf/protocol"
+	"github.com/sheafgrid/sheaf/task"
+)
+
+// checkHandles rejects invalid names of projects and apps. Apply would reject them too, but would store the refusal in
+// the session (R2).
+func checkHandles(names ...string) error {
+	for _, name := range names {
+		if err := task.CheckHandle(name); err != nil {
+			return protocol.Refuse(protocol.CodeInvalid, "%v", err)
+		}
+	}
+	return nil
+}
+
+func checkText(what, text string, limit int) error {
+	if len(text) > limit || !utf8.ValidString(text) {
+		return protocol.Refuse(protocol.CodeInvalid, "%s: want at most %d bytes of text", what, limit)
+	}
+	for _, r := range text {
+		if !unicode.IsPrint(r) {
+			return protocol.Refuse(protocol.CodeInvalid, "%s: the character %q cannot be shown", what, r)
+		}
+	}
+	return nil
+}
+
+// CheckName rejects a name that the public list of volunteers could not show.
+func CheckName(name string) error {
+	return errors.Join(checkText("name", name, 64), checkLegible(name))
+}
+
+// checkLegible rejects names that look empty, or whose stacked marks would cover neighbouring rows.
+func checkLegible(name string) error {
+	marks := 0
+	for _, r := range name {
+		marks++
+		if !unicode.IsMark(r) {
+			marks = 0
+		}
+		if marks > 3 {
+			return protocol.Refuse(protocol.CodeInvalid, "name %q: more than three marks on one letter", name)
+		}
+	}
+	if name != "" && !strings.ContainsFunc(name, func(r rune) bool { return unicode.IsLetter(r) || unicode.IsNumber(r) }) {
+		return protocol.Refuse(protocol.CodeInvalid, "name %q: want a letter or a digit in it", name)
+	}
+	return nil
+}
+
+func checkReason(reason string) error {
+	if reason != "" && strings.TrimSpace(reason) == "" {
+		return protocol.Refuse(protocol.CodeInvalid, "reason: it says nothing")
+	}
+	return checkText("reason", reason, protocol.MaxReason)
+}
+
+func checkListed(keys []task.Key) error {
+	if len(keys) > protocol.MaxPublishers {
+		return protocol.Refuse(protocol.CodeTooLarge, "%d publishers, at most %d can be listed", len(keys), protocol.MaxPublishers)
+	}
+	return nil
+}

@@ -1,0 +1,85 @@
+package uploads
+
+import (
+	"encoding/binary"
+	"net/http"
+	"strconv"
+	"sync"
+
+	"github.com/sheafgrid/sheaf/coordinator/state"
+	"github.com/sheafgrid/sheaf/protocol"
+	"github.com/sheafgrid/sheaf/task"
+)
+
+// announceOutput counts an upload against its attempt, and returns the size limit for all of the attempt's outputs.
+func (s *Server) announceOutput(v *state.State, id task.AttemptID, a *state.Attempt, digest task.Digest, size int64) (most int64, err error) {
+	st := v.Stage(a.Stage)
+	_, spec := v.Job(st.Job)
+	most = int64(spec.LimitsOf(st.Level).Output)
+	return most, s.attempts.announce(id, digest, size, spec.MaxOutputs(st.Level), most, func(id task.AttemptID) bool {
+		a, ok := v.Attempt(id)
+		return ok && mayReport(a)
+	})
+}
+
+func mayReport(a *state.Attempt) bool {
+	return a.State == state.AttemptOpen || a.State == state.AttemptExpired
+}
+
+// attemptQuota tracks what each attempt uploads to this node. Without a limit, one attempt could fill every disk for a
+// day.
+type attemptQuota struct {
+	mu sync.Mutex
+	by map[task.AttemptID]*announced
+}
+
+type announced struct {
+	sizes map[uint64]int64 // by the first bytes of their digests
+	bytes int64
+}
+
+const timesOver = 2 // how often an attempt may upload its outputs: a restarted program may write different files
+
+const closedAtOnce = 3 // how many old attempts are checked for eviction whenever one is added
+
+func newAttemptQuota() *attemptQuota { return &attemptQuota{by: map[task.AttemptID]*announced{}} }
+
+// announce records an upload, and rejects it if the attempt has uploaded too much. Repeating an upload is free. open
+// reports whether another attempt may still upload.
+func (u *attemptQuota) announce(id task.AttemptID, digest task.Digest, size int64, files int, bytes int64, open func(task.AttemptID) bool) error {
+	u.mu.Lock()
+	defer u.mu.Unlock()
+	a := u.by[id]
+	if a == nil {
+		looked := 0
+		for other := range u.by { // in random order
+			looked++
+			if looked > closedAtOnce {
+				break
+			}
+			if !open(other) {
+				delete(u.by, other)
+			}
+		}
+		a = &announced{sizes: map[uint64]int64{}}
+		u.by[id] = a
+	}
+	key := binary.BigEndian.Uint64(digest[:])
+	before, again := a.sizes[key]
+	more := max(size-before, 0) // a repetition with a larger size pays the difference
+	if !again && len(a.sizes) >= timesOver*files || more > timesOver*bytes-a.bytes {
+		return protocol.Refuse(protocol.CodeTooLarge, "attempt %d has uploaded %d outputs of %d bytes; its task may leave %d of %d", id, len(a.sizes), a.bytes, files, bytes)
+	}
+	a.sizes[key] = before + more
+	a.bytes += more
+	return nil
+}
+
+// announcedSize returns the size in an upload's headers, or the larger size if there are two.
+func announcedSize(r *http.Request) int64 {
+	size, err := strconv.ParseInt(r.Header.Get(protocol.HeaderSize), 10, 64)
+	if err != nil {
+		size = 0 // the upload is rejected later if it needs the header
+	}
+	return max(size, r.ContentLength, 0)
+}

@@ -1,0 +1,280 @@
+// Package uploads receives publishers' blobs and hosts' outputs: whole, in resumable parts, or through a bucket.
+//
+// Every coordinator accepts uploads. The response never reveals whether a blob was already stored (T3). Two quotas
+// protect the disk: one for each attempt (attempts.go), and one that all untrusted clients share (quota.go).
+package uploads
+
+import (
+	"bufio"
+	"context"
+	"errors"
+	"io"
+	"log/slog"
+	"net/http"
+	"net/netip"
+	"sync/atomic"
+	"time"
+
+	"github.com/sheafgrid/sheaf/coordinator/answer"
+	"github.com/sheafgrid/sheaf/coordinator/state"
+	"github.com/sheafgrid/sheaf/internal/pace"
+	"github.com/sheafgrid/sheaf/protocol"
+	"github.com/sheafgrid/sheaf/storage"
+	"github.com/sheafgrid/sheaf/storage/partial"
+	"github.com/sheafgrid/sheaf/task"
+)
+
+// Node is the replicated state machine.
+type Node interface {
+	View(fn func(*state.State))
+	Changed() <-chan struct{} // closed at the next change of the state
+	Now() task.Millis
+	Serving() bool
+}
+
+// Store writes blobs to a majority of nodes.
+type Store interface {
+	Put(ctx context.Context, digest task.Digest, size int64, r io.Reader) error
+}
+
+// Direct is a store that clients access themselves, through signed URLs. Accept verifies an upload before it counts.
+type Direct interface {
+	DownloadURL(ctx context.Context, digest task.Digest) (string, error)
+	UploadURL(ctx context.Context, id string) (string, error)
+	Accept(ctx context.Context, id string, digest task.Digest, size int64) error
+	MaxDirect() int64
+}
+
+// MinDirect is the smallest blob for which a second connection, to a Direct store, is worthwhile.
+const MinDirect = 1 << 20
+
+// Area is a destination for uploads.
+type Area struct {
+	Store  Store
+	Direct Direct // may be nil
+}
+
+// Config holds the dependencies of a Server.
+type Config struct {
+	Cluster         task.ClusterID
+	Node            Node
+	Public, Outputs Area
+	Partial         *partial.Store                                      // holds incomplete uploads; if nil, uploads cannot be resumed
+	Room            func(bytes int64) (release func(), err error)       // reserves disk space for incomplete uploads; may be nil
+	Spare           func() (int64, error)                               // returns the disk space left for blobs; nil turns the shared quota off
+	Asked           func(protocol.State) (host task.HostID, most int64) // returns the host that was asked for a checkpoint, and the size limit
+	Network         func(*http.Request) netip.Prefix
+	Refusal         answer.Refuser
+	Logger          *slog.Logger
+}
+
+// Server receives uploads.
+type Server struct {
+	Config
+	attempts      *attemptQuota
+	quota         *quota
+	decoders      decoders
+	brokenUploads pace.Seldom  // rate limit, so that clients cannot flood the log
+	stalledAt     atomic.Value // the channel from Node.Changed that stayed open for a whole followerLag
+}
+
+// New returns a Server.
+func New(cfg Config) *Server {
+	return &Server{
+		Config: cfg, attempts: newAttemptQuota(), quota: newQuota(cfg.Spare, time.Now), decoders: newDecoders(),
+		brokenUploads: pace.Seldom{Pause: 10 * time.Second},
+	}
+}
+
+// ServeBlob receives a public blob from a publisher.
+func (s *Server) ServeBlob(w http.ResponseWriter, r *http.Request) error {
+	now := s.Node.Now()
+	return s.put(w, r, "blobs", s.Public, func(v *state.State, key task.Key) (most int64, err error) {
+		switch banned := v.Registry.AccountBanned(key, now); {
+		case banned == nil && v.Registry.MayPublish(key):
+			return task.MaxInputSize, nil
+		case !s.Node.Serving():
+			// The leader may know better than this node, which may have just come up.
+			return 0, answer.Later(300, "account %s is not known here yet as one that may publish", key)
+		case banned != nil:
+			return 0, banned
+		}
+		return 0, protocol.Refuse(protocol.CodeNotAllowed, "account %s may not publish in this cluster; ask its operator", key)
+	})
+}
+
+// ServeOutput receives an output of an attempt that may still be reported, or a checkpoint that the host was asked for.
+func (s *Server) ServeOutput(w http.ResponseWriter, r *http.Request) error {
+	number, err := answer.PathNumber(r, "attempt", 64)
+	if err != nil {
+		return err
+	}
+	id := task.AttemptID(number)
+	digest, _ := task.ParseDigest(r.PathValue("digest")) // put rejects a malformed digest
+	asked, mostOfState := s.Asked(protocol.State{Attempt: id, Digest: digest})
+	now := s.Node.Now()
+	return s.put(w, r, "outputs", s.Outputs, func(v *state.State, key task.Key) (most int64, err error) {
+		host, h, known := v.HostByKey(key)
+		a, ok := v.Attempt(id)
+		switch {
+		case ok && known && a.Host == host && mayReport(a) && v.Registry.HostBanned(h, now) == nil:
+			return s.announceOutput(v, id, a, digest, announcedSize(r))
+		case known && asked == host && mostOfState > 0:
+			return mostOfState, nil
+		case !s.Node.Serving():
+			// The leader may be ahead of this node, and only the leader knows which checkpoints were requested.
+			refusal := answer.Later(300, "attempt %d is not known here yet", id)
+			if known && !ok {
+				return 0, behindError{refusal}
+			}
+			return 0, refusal
+		case !known:
+			return 0, protocol.Refuse(protocol.CodeUnknownKey, "host %s is not enrolled in this cluster", key)
+		}
+		return 0, protocol.Refuse(protocol.CodeNotAllowed, "attempt %d is not one that host %s could upload outputs of", id, key)
+	})
+}
+
+// mayUpload returns how many bytes a key may upload. It runs inside a view of the state.
+type mayUpload func(v *state.State, key task.Key) (most int64, err error)
+
+// upload is a PUT request whose sender has been authenticated and admitted.
+type upload struct {
+	w    http.ResponseWriter
+	r    *http.Request
+	to   Area
+	file partial.Owner
+	most int64 // size limit
+	by   untrusted
+}
+
+func (u *upload) checkSize(size int64) error {
+	if size > u.most {
+		return protocol.Refuse(protocol.CodeTooLarge, "blob %s has %d bytes, at most %d are allowed", u.file.Digest.Short(), size, u.most)
+	}
+	return nil
+}
+
+// put authenticates and stores an upload. It reads the whole body even if the blob is already stored (T3).
+func (s *Server) put(w http.ResponseWriter, r *http.Request, area string, to Area, allowed mayUpload) error {
+	digest, err := answer.PathDigest(r)
+	if err != nil {
+		return err
+	}
+	key, err := task.ParseKey(r.Header.Get(protocol.HeaderKey))
+	if err != nil {
+		return protocol.Refuse(protocol.CodeBadSignature, "an upload needs the header %s: %v", protocol.HeaderKey, err)
+	}
+	if !protocol.VerifyUpload(key, s.Cluster, digest, protocol.DecodeSignature(r.Header.Get(protocol.HeaderSignature))) {
+		return protocol.Refuse(protocol.CodeBadSignature, "the upload is not signed by key %s", key)
+	}
+	u := &upload{w: w, r: r, to: to, file: partial.Owner{Area: area, Key: key, Digest: digest}}
+	if err := s.admit(u, allowed); err != nil {
+		return err
+	}
+	switch offset := r.Header.Get(protocol.HeaderOffset); {
+	case offset == protocol.OffsetUnknown && s.Partial == nil:
+		return resumeAt(w, 0, nil)
+	case offset != "" && s.Partial != nil:
+		return s.resume(u)
+	}
+	size, body, done, err := s.uploadBody(u)
+	if err != nil {
+		return err
+	}
+	defer done()
+	if err := u.checkSize(size); err != nil {
+		return err
+	}
+	return finish(w, http.StatusNoContent, s.putWhole(r.Context(), to.Store, u.by, digest, size, body))
+}
+
+// finish sends an empty response if err is nil, and returns err.
+func finish(w http.ResponseWriter, status int, err error) error {
+	if err == nil {
+		w.WriteHeader(status)
+	}
+	return err
+}
+
+// behindError is a refusal that may no longer apply after the next log entries.
+type behindError struct{ error }
+
+// followerLag is how long a follower waits for the entry that allows an upload. The leader answers a host before it
+// tells its followers that the entry is committed, so the output of a short task can arrive first. Refusing it would
+// have the host send every byte again, to the leader.
+const followerLag = 250 * time.Millisecond
+
+// admit sets an upload's size limit and the quota that it counts against, or rejects the upload.
+//
+// A follower that applied nothing during a whole wait, as when its disk hangs, stops waiting until its state changes
+// again. Otherwise it would delay every upload only to refuse it.
+func (s *Server) admit(u *upload, allowed mayUpload) (err error) {
+	var timeout <-chan time.Time
+	initial := s.Node.Changed()
+	for changed := initial; ; changed = s.Node.Changed() {
+		s.Node.View(func(v *state.State) {
+			u.most, err = allowed(v, u.file.Key)
+			u.by = s.untrustedOf(v, u.r, u.file.Key)
+		})
+		behind, ok := err.(behindError)
+		if !ok {
+			return err
+		}
+		if s.stalledAt.Load() == changed {
+			return behind.error
+		}
+		if timeout == nil {
+			timeout = time.After(followerLag)
+		}
+		select {
+		case <-changed:
+		case <-timeout:
+			if changed == initial {
+				s.stalledAt.Store(changed)
+			}
+			return behind.error
+		}
+	}
+}
+
+// putWhole stores a blob that arrives in one piece, within the sender's quota.
+func (s *Server) putWhole(ctx context.Context, to Store, by untrusted, digest task.Digest, size int64, body io.Reader) error {
+	return s.quota.spend(by, size, func() error {
+		if size > smallUpload {
+			return uploadRefusal(digest, to.Put(ctx, digest, size, begun(body)))
+		}
+		small, err := storage.ReadSmall(ctx, digest, size, body) // a corrupt blob must not keep the disk busy
+		if err == nil {
+			err = to.Put(ctx, digest, size, small.Reader())
+		}
+		return uploadRefusal(digest, err)
+	})
+}
+
+const smallUpload = 16 << 10 // uploads up to this size are verified before they are stored
+
+// begun waits for the first bytes of a larger upload. A store allocates megabytes for each upload, and slow senders
+// must not tie that memory up.
+func begun(body io.Reader) io.Reader {
+	b := bufio.NewReaderSize(body, smallUpload)
+	_, _ = b.Peek(smallUpload) // a later Read returns the error again
+	return b
+}
+
+// uploadRefusal converts a store's error to a refusal. It returns nil if err is nil.
+func uploadRefusal(digest task.Digest, err error) error {
+	switch {
+	case err == nil:
+		return nil
+	case errors.Is(err, storage.ErrMismatch):
+		return protocol.Refuse(protocol.CodeInvalid, "blob %s: %v", digest.Short(), err)
+	case errors.Is(err, storage.ErrSource):
+		return protocol.Refuse(protocol.CodeMalformed, "blob %s did not arrive whole: %v", digest.Short(), err)
+	case errors.Is(err, storage.ErrTooLarge):
+		return protocol.Refuse(protocol.CodeTooLarge, "blob %s: %v", digest.Short(), err)
+	case errors.Is(err, storage.ErrNoSpace):
+		return protocol.Refuse(protocol.CodeNoSpace, "blob %s: %v", digest.Short(), err)
+	}
+	return answer.Later(1000, "blob %s could not be stored: %v", digest.Short(), err)
+}

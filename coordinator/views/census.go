@@ -1,0 +1,101 @@
+package views
+
+import (
+	"cmp"
+	"maps"
+	"math"
+	"slices"
+
+	"github.com/sheafgrid/sheaf/coordinator/state"
+	"github.com/sheafgrid/sheaf/task"
+)
+
+// eachKind calls fn for each kind of active host. It takes a new view for each perView kinds.
+func (s *Reader) eachKind(fn func(*state.HostKind)) {
+	for at, more := 0, true; more; {
+		s.Node.View(func(v *state.State) {
+			kinds := v.Registry.HostKinds()
+			for end := min(at+perView, len(kinds)); at < end; at++ {
+				fn(&kinds[at])
+			}
+			more = at < len(kinds)
+		})
+	}
+}
+
+// Census summarizes the active machines, to explain what jobs are waiting for. All jobs and readers share one census.
+// Its numbers of accounts are exact up to task.MaxReplicate, since no job needs more.
+type Census struct {
+	hosts    int                   // enrolled at the time of the count
+	online   bool                  // a machine has called lately
+	accounts []uint64              // each account's largest offer of memory, ascending
+	offers   []uint64              // how much memory machines offer, ascending
+	aside    bool                  // all connected machines have paused
+	waiting  [2]task.AccountID     // up to two accounts whose jobs have unassigned tasks
+	alike    map[task.Platform]int // the number of accounts in each platform's largest class of CPUs
+}
+
+const unsaid = math.MaxUint64 // the offer of a machine that does not say how much memory it has
+
+// roomy returns how many accounts offer at least this much memory.
+func (c *Census) roomy(memory uint64) int {
+	less, _ := slices.BinarySearch(c.accounts, memory)
+	return len(c.accounts) - less
+}
+
+// below returns the largest offer that is less than memory, or 0.
+func (c *Census) below(memory uint64) uint64 {
+	if less, _ := slices.BinarySearch(c.offers, memory); less > 0 {
+		return c.offers[less-1]
+	}
+	return 0
+}
+
+func (c *Census) othersWait(than task.AccountID) bool {
+	return c.waiting[0] != 0 && c.waiting[0] != than || c.waiting[1] != 0
+}
+
+// Census returns a cached census. It counts again after a second, or when the fleet has grown by a sixteenth, so a
+// small cluster shows each new machine at once.
+func (s *Reader) Census() *Census {
+	hosts := 0
+	s.Node.View(func(v *state.State) { hosts = v.HostCount() })
+	return s.counted.getUnless(func(last *Census) bool { return hosts > last.hosts+last.hosts/16 }, func() *Census { return s.count(hosts) })
+}
+
+func (s *Reader) count(hosts int) *Census {
+	c := &Census{hosts: hosts, alike: map[task.Platform]int{}}
+	most, members := map[task.AccountID]uint64{}, map[task.Class]map[task.AccountID]bool{}
+	s.eachKind(func(k *state.HostKind) {
+		offer := cmp.Or(k.Memory, unsaid)
+		c.offers = append(c.offers, offer)
+		if members[k.Class] == nil {
+			members[k.Class] = map[task.AccountID]bool{}
+		}
+		for _, account := range k.SomeAccounts(task.MaxReplicate) {
+			most[account], members[k.Class][account] = max(most[account], offer), true
+		}
+	})
+	c.aside = s.Dispatch.Aside()
+	s.Node.View(func(v *state.State) {
+		c.online = v.Registry.Online(v.Cluster().Now).Hosts > 0
+		for _, n := range v.ActiveJobs() {
+			j, _ := v.Job(n)
+			st := v.Stage(v.CurrentStage(n))
+			switch {
+			case st.Cursor == st.Count || j.Account == c.waiting[0]:
+			case c.waiting[0] == 0:
+				c.waiting[0] = j.Account
+			default:
+				c.waiting[1] = j.Account
+				return
+			}
+		}
+	})
+	c.accounts = slices.Sorted(maps.Values(most))
+	slices.Sort(c.offers)
+	for class, accounts := range members {
+		c.alike[class.Platform] = max(c.alike[class.Platform], len(accounts))
+	}
+	return c
+}

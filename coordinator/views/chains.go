@@ -1,0 +1,139 @@
+package views
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+
+	"github.com/sheafgrid/sheaf/coordinator/state"
+	"github.com/sheafgrid/sheaf/protocol"
+	"github.com/sheafgrid/sheaf/task"
+)
+
+// A chain is served at the same paths as a job. In lists it replaces the jobs that it started.
+
+// withChain calls fn inside a view if the ID belongs to a chain, and reports whether it does.
+func (s *Reader) withChain(text string, fn func(*state.State, state.ChainNumber)) (isChain bool) {
+	id, err := task.ParseJobID(text)
+	s.Node.View(func(v *state.State) {
+		if n, ok := v.Chains.ByID(id); ok && err == nil {
+			isChain = true
+			fn(v, n)
+		}
+	})
+	return isChain
+}
+
+// Chain returns the public view of the chain with the given ID, if there is such a chain.
+func (s *Reader) Chain(id string) (chain protocol.JobView, ok bool) {
+	there := s.Census()
+	ok = s.withChain(id, func(v *state.State, n state.ChainNumber) { chain = chainView(v, n, task.Key{}, there) })
+	return chain, ok
+}
+
+// withChains merges the newest matching chains into a list of the newest jobs, and counts the entries left out.
+func withChains(v *state.State, jobs []protocol.JobView, most int, wanted func(*state.Chain) bool) (all []protocol.JobView, more int) {
+	all = jobs
+	for n := v.Chains.Len(); n > 0; n-- {
+		switch {
+		case !wanted(v.Chains.At(n - 1)):
+		case len(all) < len(jobs)+most:
+			all = append(all, chainRow(v, n-1))
+		default:
+			more++
+		}
+	}
+	slices.SortStableFunc(all, func(a, b protocol.JobView) int { return cmp.Compare(b.Submitted, a.Submitted) })
+	return all[:min(len(all), most)], more + max(0, len(all)-most)
+}
+
+// chainRow returns a chain's summary. Its cost does not grow with the number of steps and rounds.
+func chainRow(v *state.State, n state.ChainNumber) protocol.JobView {
+	c := v.Chains.At(n)
+	out := protocol.JobView{
+		Job: c.ID, Name: c.Name, Project: v.Project(c.Project).Name, Publisher: v.Account(c.Account).Key, Class: v.Shares.ClassOf(c.Project),
+		State: jobStates[c.State], Submitted: c.Submitted, Finished: c.Finished, Collect: task.CollectFiles, Levels: []protocol.LevelView{},
+		Chain: &protocol.ChainView{
+			AllSteps: int(c.Steps), StepsDone: int(c.Done), Rounds: int(c.Rounds), MaxRounds: int(c.MaxRounds), Reused: int(c.Reused), Marked: int(c.Marked),
+		},
+	}
+	switch {
+	case c.State == state.JobStopped:
+		out.WaitsFor, out.Helps = c.Stop.Explain()
+	case c.State == state.JobDone:
+		out.Chain.MaxRounds = out.Chain.Rounds
+	}
+	addRetention(v, &out, task.Key{})
+	return out
+}
+
+// chainView returns everything that the reader may see of a chain.
+func chainView(v *state.State, n state.ChainNumber, reader task.Key, there *Census) protocol.JobView {
+	out := chainRow(v, n)
+	out.Reason = visibleReason(v, v.Chains.At(n).Reason, out.Publisher, reader)
+	addRetention(v, &out, reader)
+	var roots [][]task.RoundRoots
+	for step, spec := range v.Chains.Steps(n) {
+		one := protocol.StepView{Name: spec.Name, MaxRounds: spec.Rounds, Rounds: []protocol.RoundView{}}
+		var ofStep []task.RoundRoots
+		for _, l := range spec.After {
+			one.After = append(one.After, l.Name)
+		}
+		for r := range v.Chains.Rounds(step) {
+			j, _ := v.Job(r.Job)
+			one.Rounds = append(one.Rounds, protocol.RoundView{Job: j.ID, State: jobStates[j.State], Reused: r.Reused, Printed: r.Printed, Marked: r.Marked})
+			ofStep = append(ofStep, task.RoundRoots{First: v.Stage(j.Stages[0]).Root, Last: v.Stage(v.CurrentStage(r.Job)).Root})
+			if !r.Ended && j.State == state.JobDone && out.State == "running" {
+				one.Rounds[len(one.Rounds)-1].State = "running" // what it printed is not known yet
+			}
+			for _, stage := range j.Stages {
+				out.Errata += v.Trust.Errata(stage)
+			}
+			if j.State == state.JobRunning && out.WaitsFor == "" {
+				out.WaitsFor, out.Helps = waitsFor(v, r.Job, reader == out.Publisher, there)
+			}
+		}
+		one.State = stepState(&one, v.Chains.StepDone(step), out.State)
+		out.Chain.Steps, roots = append(out.Chain.Steps, one), append(roots, ofStep)
+	}
+	switch {
+	case out.State == "done":
+		out.ResultRoot = task.ChainRoot(roots)
+	case out.State == "running" && out.WaitsFor == "":
+		out.WaitsFor = waitsOutside(v, n)
+	}
+	return out
+}
+
+func stepState(s *protocol.StepView, done bool, ofChain string) string {
+	switch {
+	case done:
+		return "done"
+	case ofChain != "running":
+		return "cancelled"
+	case len(s.Rounds) > 0:
+		return "running"
+	}
+	return "waiting"
+}
+
+// waitsOutside explains which other job a chain waits for while none of its own jobs is running.
+func waitsOutside(v *state.State, n state.ChainNumber) string {
+	for _, spec := range v.Chains.Steps(n) {
+		for _, l := range spec.After {
+			if runs(v, l.Job) {
+				return fmt.Sprintf("%s begins when %s (job %s) is done.", spec.Name, l.Name, l.Job)
+			}
+		}
+	}
+	return "The next job is being prepared."
+}
+
+func runs(v *state.State, id task.JobID) bool {
+	if n, ok := v.JobByID(id); ok {
+		j, _ := v.Job(n)
+		return j.State == state.JobRunning
+	}
+	n, ok := v.Chains.ByID(id)
+	return ok && v.Chains.At(n).State == state.JobRunning
+}

@@ -1,0 +1,220 @@
+package views
+
+import (
+	"cmp"
+	"slices"
+	"strings"
+
+	"github.com/sheafgrid/sheaf/coordinator/state"
+	"github.com/sheafgrid/sheaf/protocol"
+	"github.com/sheafgrid/sheaf/task"
+)
+
+const maxJobsListed = 1000 // bounds the list of jobs; the newest are listed
+
+// Jobs returns the newest jobs and chains. If name or first is set, it returns only those that have this name, or that
+// continue this job.
+func (s *Reader) Jobs(reader task.Key, name string, first task.JobID) []protocol.JobView {
+	there := s.Census()
+	var newest []task.JobNumber
+	s.Node.View(func(v *state.State) {
+		newest, _ = newestJobs(v, maxJobsListed, func(_ *state.Job, spec *task.JobSpec) bool {
+			return (name == "" || spec.Name == name) && (first.IsZero() || spec.Continues == first)
+		})
+	})
+	jobs := make([]protocol.JobView, 0, len(newest))
+	for some := range slices.Chunk(newest, perView) {
+		s.Node.View(func(v *state.State) {
+			for _, n := range some {
+				jobs = append(jobs, Job(v, n, reader, there))
+			}
+		})
+	}
+	s.Node.View(func(v *state.State) {
+		jobs, _ = withChains(v, jobs, maxJobsListed, func(c *state.Chain) bool { return (name == "" || c.Name == name) && first.IsZero() })
+	})
+	return jobs
+}
+
+// LatestJobs returns the public summaries of a project's newest jobs and chains, and the number left out. Project 0
+// means all projects.
+func LatestJobs(v *state.State, most int, of task.ProjectID) (jobs []protocol.JobView, more int) {
+	newest, more := newestJobs(v, most, func(j *state.Job, _ *task.JobSpec) bool { return of == 0 || j.Project == of })
+	for _, n := range newest {
+		jobs = append(jobs, jobRow(v, n, task.Key{}))
+	}
+	jobs, further := withChains(v, jobs, most, func(c *state.Chain) bool { return of == 0 || c.Project == of })
+	return jobs, more + further
+}
+
+// standsAlone reports whether a job is shown by itself: examinations belong to other jobs, and rounds to their chains.
+func standsAlone(v *state.State, n task.JobNumber) bool {
+	j, _ := v.Job(n)
+	return j.Of == 0 && !v.Chains.Began(n)
+}
+
+// newestJobs returns the latest jobs that match, and the number left out.
+func newestJobs(v *state.State, most int, wanted func(*state.Job, *task.JobSpec) bool) (jobs []task.JobNumber, more int) {
+	for n := v.Jobs(); n > 0; n-- {
+		j, spec := v.Job(n)
+		switch {
+		case !standsAlone(v, n) || !wanted(j, spec):
+		case len(jobs) < most:
+			jobs = append(jobs, n)
+		default:
+			more++
+		}
+	}
+	return jobs, more
+}
+
+// Status returns everything that the reader may see of the job or chain with the given ID.
+func (s *Reader) Status(id string, reader task.Key) (protocol.JobView, error) {
+	there, now := s.Census(), s.Node.Now()
+	var job protocol.JobView
+	isChain := s.withChain(id, func(v *state.State, n state.ChainNumber) {
+		job = chainView(v, n, reader, there)
+		addHolding(v, &job, now)
+	})
+	if isChain {
+		return job, nil
+	}
+	var last []openAttempt
+	err := s.WithJob(id, func(v *state.State, n task.JobNumber) {
+		job = Job(v, n, reader, there)
+		if job.State == "running" && reader == job.Publisher {
+			last = openAttempts(v, n)
+		}
+		addHolding(v, &job, now)
+	})
+	job.Out = s.outstanding(last)
+	if job.Out != nil {
+		text := sentence(job.Out, s.Node.Now())
+		if !strings.HasPrefix(job.WaitsFor, lastResults) {
+			text += " " + job.WaitsFor
+		}
+		job.WaitsFor = text
+	}
+	return job, err
+}
+
+// Spec returns the encoded specification of a job or a chain.
+func (s *Reader) Spec(id string) (spec []byte, err error) {
+	isChain := s.withChain(id, func(v *state.State, n state.ChainNumber) { spec = protocol.EncodeChain(v.Chains.Spec(n)) })
+	if !isChain {
+		err = s.WithJob(id, func(v *state.State, n task.JobNumber) {
+			j, _ := v.Job(n)
+			spec = slices.Clone(j.Spec)
+		})
+	}
+	return spec, err
+}
+
+// WithJob calls fn inside a view for the job with the given ID, or returns a refusal if there is no such job.
+func (s *Reader) WithJob(text string, fn func(*state.State, task.JobNumber)) error {
+	id, err := task.ParseJobID(text)
+	if err != nil {
+		return protocol.Refuse(protocol.CodeMalformed, "%v", err)
+	}
+	s.Node.View(func(v *state.State) {
+		n, ok := v.JobByID(id)
+		switch _, isChain := v.Chains.ByID(id); {
+		case isChain:
+			err = protocol.Refuse(protocol.CodeNotFound, "%s is a chain of jobs; ask for one of those that %s lists", id, protocol.JobPath(id))
+		case !ok:
+			err = protocol.Refuse(protocol.CodeNotFound, "there is no job %s in this cluster", id)
+		default:
+			fn(v, n)
+		}
+	})
+	return err
+}
+
+// WithResults is like WithJob, but also rejects a job whose results have been deleted.
+func (s *Reader) WithResults(id string, fn func(*state.State, task.JobNumber)) error {
+	var deleted error
+	err := s.WithJob(id, func(v *state.State, n task.JobNumber) {
+		if v.Forgotten(n) {
+			deleted = jobRow(v, n, task.Key{}).CheckKept()
+		} else {
+			fn(v, n)
+		}
+	})
+	return cmp.Or(err, deleted)
+}
+
+var jobStates = map[state.JobState]string{state.JobRunning: "running", state.JobDone: "done", state.JobCancelled: "cancelled", state.JobStopped: "stopped"}
+
+// Job returns what the reader may see of a job. A list calls it a thousand times, so its cost must not grow with the fleet.
+func Job(v *state.State, n task.JobNumber, reader task.Key, there *Census) protocol.JobView {
+	out := jobRow(v, n, reader)
+	j, _ := v.Job(n)
+	out.Reason = visibleReason(v, j.Reason, out.Publisher, reader)
+	if j.State == state.JobRunning {
+		out.WaitsFor, out.Helps = waitsFor(v, n, reader == out.Publisher, there)
+		if reader == out.Publisher || j.Attempts == 0 { // only the publisher may know when a task was reassigned (T3)
+			out.WaitsSince = max(j.Submitted, j.Moved)
+		}
+	}
+	return out
+}
+
+// jobRow returns a job's summary, which does not say what the job waits for.
+func jobRow(v *state.State, n task.JobNumber, reader task.Key) protocol.JobView {
+	j, spec := v.Job(n)
+	owner := v.Account(j.Account).Key
+	out := protocol.JobView{
+		Job: j.ID, Name: spec.Name, Project: v.Project(j.Project).Name, Publisher: owner, Class: v.Shares.ClassOf(j.Project), State: jobStates[j.State],
+		Submitted: j.Submitted, Finished: j.Finished, Due: j.Terms.Due, Late: j.Terms.Due != 0 && j.Finished > j.Terms.Due, Continues: spec.Continues,
+		Replicate: spec.Check.Replicate, Bound: spec.Check.Bound, Collect: cmp.Or(spec.Collect, task.CollectFiles), AllLevels: spec.Levels(),
+		PartOf: v.Chains.PlaceOf(n),
+	}
+	for _, id := range j.Stages {
+		st := v.Stage(id)
+		l := protocol.LevelView{
+			Level: st.Level, Tasks: st.Count, Begun: st.Begun(), Released: v.Released(id), Errors: st.Errors, Root: st.Root,
+			Sealed: v.Sealed(id), Evidence: st.Evidence,
+		}
+		if l.Released == l.Tasks {
+			l.Failed = st.Failed
+		}
+		out.Levels = append(out.Levels, l)
+		out.Reused += st.Reused
+		out.Errata += v.Trust.Errata(id)
+		if st.Level == 0 {
+			out.ResultRoot = st.Root
+		} else if st.Level == spec.Levels()-1 {
+			out.ReduceRoot = st.Root
+		}
+	}
+	if reader == owner || j.State != state.JobRunning {
+		id := v.CurrentStage(n)
+		st := v.Stage(id)
+		out.Progress = &protocol.Progress{
+			Level: st.Level, Accepted: st.Accepted, Failed: st.Failed, Attempts: j.Attempts, Returned: j.Returned, Wrong: j.Wrong, Credit: j.Credit,
+			Disputed: v.Trust.Disputes(id), Readable: j.ShowsProvisional(), Energy: v.Shares.Electricity(n).Energy(),
+		}
+		if j.State != state.JobCancelled && v.Trust.HasBound(id) {
+			out.Progress.WrongAtMost = v.Trust.Outlook(id).Share()
+		}
+	}
+	addRetention(v, &out, reader)
+	if j.State != state.JobRunning && !v.Forgotten(n) {
+		out.Stored = j.Stored
+	}
+	if spec.Prove != nil {
+		out.Proof = spec.Prove.Program
+	}
+	if spec.Compare != nil {
+		out.Compare = spec.Compare.Program
+	}
+	return out
+}
+
+// visibleReason returns an operator's reason if the reader is the publisher or an operator, and "" otherwise.
+func visibleReason(v *state.State, reason string, publisher, reader task.Key) string {
+	if reader != publisher && v.Cluster().Role(reader) == protocol.RoleNone {
+		return ""
+	}
+	return reason
+}

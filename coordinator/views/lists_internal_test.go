@@ -1,0 +1,163 @@
+package views
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/sheafgrid/sheaf/coordinator/state"
+	"github.com/sheafgrid/sheaf/internal/lab/fakenode"
+	"github.com/sheafgrid/sheaf/protocol"
+	"github.com/sheafgrid/sheaf/task"
+)
+
+// idle gives nothing to anybody.
+type idle struct{ Dispatcher }
+
+func (idle) Aside() bool { return false }
+
+func leading(t testing.TB, hosts, jobs int) (*Reader, *fakenode.Leader) {
+	l := fakenode.New(t, hosts, jobs)
+	return &Reader{Node: l, Dispatch: idle{}}, l
+}
+
+// A list of jobs says of each what it waits for, and goes through the hosts once for all of them,
+// not for each: that held up the leader for seconds.
+func TestListsCountHostsOnce(t *testing.T) {
+	s, l := leading(t, 3, 5)
+	waitFor := func(want string) {
+		t.Helper()
+		jobs := s.Jobs(task.Key{}, "", task.JobID{})
+		if len(jobs) != 5 {
+			t.Errorf("%d jobs are listed, want 5", len(jobs))
+		}
+		one, err := s.Status(jobs[0].Job.String(), task.Key{})
+		if err != nil {
+			t.Fatal(err)
+		}
+		for _, j := range append(jobs, one) {
+			if !strings.Contains(j.WaitsFor, want) {
+				t.Errorf("a job waits for %q, want %q", j.WaitsFor, want)
+			}
+		}
+	}
+	waitFor("runs and allows the project science")
+
+	// What was counted is believed: nobody looks at the three hosts again.
+	s.counted.value, s.counted.made = &Census{hosts: 3}, time.Now().Add(time.Hour)
+	waitFor("No volunteer has joined")
+
+	l.Enrol(t, 3, protocol.HostFacts{OS: "linux"})
+	waitFor("runs and allows the project science")
+}
+
+// A census says what one gets by looking at each host.
+func TestCensus(t *testing.T) {
+	s, l := leading(t, 0, 0)
+	if c := s.Census(); c.roomy(0) != 0 || c.below(1) != 0 {
+		t.Errorf("without hosts there are %+v", c)
+	}
+	linux, mac := task.Platform{OS: "linux", Arch: "amd64"}, task.Platform{OS: "darwin", Arch: "arm64"}
+	for i := range 2*perView + 1 { // more than are read at a time
+		f := protocol.HostFacts{OS: linux.OS, Arch: linux.Arch, CPU: fmt.Sprint("amd64-v", i%3), Memory: uint64(i)}
+		if i%3 == 2 {
+			f = protocol.HostFacts{OS: mac.OS, Arch: mac.Arch, Memory: uint64(i)}
+		}
+		l.Enrol(t, i, f)
+	}
+	c := s.Census()
+	if c.hosts != 513 || len(c.accounts) != 513 || c.alike[linux] != 171 || c.alike[mac] != 171 {
+		t.Errorf("counted %d hosts of %d accounts, and %v alike", c.hosts, len(c.accounts), c.alike)
+	}
+	// The host that offers 0 does not say what it has, and may have enough.
+	if got := c.roomy(500); got != 14 {
+		t.Errorf("%d accounts offer 500 bytes, want 14", got)
+	}
+	if got := c.below(500); got != 499 {
+		t.Errorf("below 500 bytes the most is %d", got)
+	}
+}
+
+// What lists cost that anybody may ask for, and for how long at a time they keep entries from
+// being applied.
+func BenchmarkLists(b *testing.B) {
+	for _, size := range []struct{ hosts, jobs int }{{5000, 300}, {20_000, 1000}} {
+		s, l := leading(b, size.hosts, size.jobs)
+		for path, read := range map[string]func(){
+			"/jobs":  func() { s.Jobs(task.Key{}, "", task.JobID{}) },
+			"/hosts": func() { s.Hosts(task.Key{}, false) },
+			"/quote": func() { s.Quote(task.Key{}, "science", 1000, 1000, 1) },
+		} {
+			b.Run(fmt.Sprintf("hosts=%d/jobs=%d%s", size.hosts, size.jobs, path), func(b *testing.B) {
+				l.Longest = 0
+				for b.Loop() {
+					read()
+				}
+				b.ReportMetric(float64(l.Longest.Microseconds()), "µs-locked")
+			})
+		}
+	}
+}
+
+// counting is a leader that counts the views that readers take. A scan takes one for each perView records.
+type counting struct {
+	Node
+	views int
+}
+
+func (c *counting) View(fn func(*state.State)) {
+	c.views++
+	c.Node.View(fn)
+}
+
+func TestReadingsDoNotScanHosts(t *testing.T) {
+	cost := func(hosts int) (views int, allocations float64) {
+		s, l := leading(t, hosts, 1)
+		node := &counting{Node: l}
+		s.Node = node
+		allocations = testing.AllocsPerRun(1, func() {
+			s.count(hosts)
+			s.everybody()
+			s.shownHosts(task.Key{}, false)
+		})
+		return node.views, allocations
+	}
+	views, allocations := cost(100)
+	if v, a := cost(5000); v != views || a > 2*allocations {
+		t.Errorf("with 5,000 hosts: %d views and %.0f allocations; with 100: %d and %.0f", v, a, views, allocations)
+	}
+}
+
+func TestRetiredHostsLeaveTheLists(t *testing.T) {
+	const hosts = perView + 2 // more than are read at a time
+	s, l := leading(t, hosts, 0)
+	for i := range uint64(hosts - 1) {
+		l.Apply(t, &state.Appear{Request: l.Request(fakenode.Key(2*i + 1)), Name: fmt.Sprint("volunteer ", i)})
+	}
+	if got := s.Hosts(task.Key{}, false); len(got) != hosts-1 {
+		t.Errorf("%d hosts are listed, want %d", len(got), hosts-1)
+	}
+	l.State.Apply(2*state.RetiredAfter, nil)
+	back, gone := fakenode.Key(0), fakenode.Key(2)
+	l.Apply(t, &state.Exchange{Request: l.Request(back)})
+
+	if got := s.Hosts(task.Key{}, false); len(got) != 1 || got[0].Host != back || got[0].Retired {
+		t.Errorf("the hosts are %+v, want the one that came back", got)
+	}
+	if got := s.Hosts(task.Key{}, true); len(got) != hosts-1 || !got[1].Retired {
+		t.Errorf("%d hosts are listed with the retired ones, want %d", len(got), hosts-1)
+	}
+	if got, err := s.Host(gone, task.Key{}); err != nil || !got.Retired {
+		t.Errorf("a retired host is shown as %+v", got)
+	}
+	if got, want := fleet(l.State, l.Now()), (protocol.FleetView{Machines: hosts, Retired: hosts - 1, Active: 1}); got != want {
+		t.Errorf("the fleet is %+v, want %+v", got, want)
+	}
+	if p := s.everybody(); len(p.Accounts) != hosts-1 || p.Unlisted != 0 || len(p.Systems) != 1 || p.Systems[0].Machines != 1 {
+		t.Errorf("%d accounts are listed, %d are not, and their systems are %+v", len(p.Accounts), p.Unlisted, p.Systems)
+	}
+	if got := len(s.Census().accounts); got != 1 {
+		t.Errorf("jobs count on %d accounts, want 1", got)
+	}
+}

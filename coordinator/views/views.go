@@ -1,0 +1,117 @@
+// Package views builds everything that the JSON API and the website show from a coordinator's state, archive and
+// public log. It decides what each reader may see (T3). A reader is identified by a key that the caller has verified;
+// the zero key stands for the public.
+//
+// Functions that take a *state.State run inside the caller's view of the state, and never block. The methods of Reader
+// take their own views, so they must not be called inside one.
+package views
+
+import (
+	"context"
+	"iter"
+	"sync"
+	"time"
+
+	"github.com/sheafgrid/sheaf/coordinator/state"
+	"github.com/sheafgrid/sheaf/protocol"
+	"github.com/sheafgrid/sheaf/storage"
+	"github.com/sheafgrid/sheaf/task"
+	"github.com/sheafgrid/sheaf/task/sheaves"
+)
+
+// Node is the replicated state machine.
+type Node interface {
+	View(fn func(*state.State))
+	Now() task.Millis
+	Leader() task.NodeID
+}
+
+// Dispatcher knows which hosts are calling, on the leader.
+type Dispatcher interface {
+	Silent(host task.HostID) (since task.Millis, silent bool) // reports whether a host has stopped calling; since is 0 if unknown
+	Aside() bool                                              // reports whether all connected machines have paused
+}
+
+// Archive reads the results of decided tasks.
+type Archive interface {
+	Chunk(ctx context.Context, stage task.StageID, chunk uint64) (*sheaves.Sheaf, error)
+	Task(ctx context.Context, stage task.StageID, i uint64) (*sheaves.Task, error)
+	Provisional(ctx context.Context, stage task.StageID, from, to uint64) (*sheaves.Sheaf, error)
+	// OpenOutput opens the list of outputs of a decided task, or an output.
+	OpenOutput(ctx context.Context, stage task.StageID, i uint64, digest task.Digest) (storage.Blob, error)
+	// ReadOutput returns the bytes of such a blob, up to limit.
+	ReadOutput(ctx context.Context, stage task.StageID, i uint64, digest task.Digest, limit int64) ([]byte, error)
+}
+
+// Log is the public log.
+type Log interface {
+	// Bundle returns the entries of a bundle, which may still be incomplete.
+	Bundle(ctx context.Context, number uint64) (entries [][]byte, err error)
+}
+
+// Reader builds the views that need more than one look at the state, and caches the expensive ones. Set the exported
+// fields before first use. It is safe for concurrent use.
+type Reader struct {
+	Name        task.NodeID
+	Cluster     task.ClusterID // from the node's own files, so it is known before the state has caught up
+	Fingerprint task.Digest    // of the cluster's certificate authority; zero if this node speaks plain HTTP
+	Node        Node
+	Dispatch    Dispatcher
+	Archive     Archive
+	Log         Log
+
+	latest  Cached[protocol.OverviewView]
+	people  Cached[Volunteers]
+	counted Cached[*Census]
+	days    days
+	hours   hours
+}
+
+const freshFor = time.Second // how long a cached value is reused
+
+// Cached holds a value for a second, so that a crowd of readers costs no more than one. The zero value is ready to use.
+type Cached[T any] struct {
+	mu    sync.Mutex
+	made  time.Time
+	value T
+}
+
+// Get returns the cached value, and first calls fn to replace it if it has expired.
+func (r *Cached[T]) Get(fn func() T) T { return r.getUnless(func(T) bool { return false }, fn) }
+
+func (r *Cached[T]) getUnless(outdated func(T) bool, fn func() T) T {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if r.made.IsZero() || time.Since(r.made) >= freshFor || outdated(r.value) {
+		r.value, r.made = fn(), time.Now()
+	}
+	return r.value
+}
+
+const perView = 256 // how many records of a long list are read in one view, since a view delays Apply
+
+// records iterates over a list of the registry in order of ID, starting at the given ID.
+type records[ID ~uint32, R any] = func(*state.Registry, ID) iter.Seq2[ID, R]
+
+// scanPage calls fn for up to perView records, in one view. It returns the ID of the next record, or 0 at the end.
+func scanPage[ID ~uint32, R any](s *Reader, list records[ID, R], from ID, fn func(*state.State, ID, R)) (next ID) {
+	s.Node.View(func(v *state.State) {
+		n := 0
+		for id, record := range list(&v.Registry, max(from, 1)) {
+			if n == perView {
+				next = id
+				return
+			}
+			n++
+			fn(v, id, record)
+		}
+	})
+	return next
+}
+
+// scan calls fn for every record of a list, a page at a time.
+func scan[ID ~uint32, R any](s *Reader, list records[ID, R], fn func(*state.State, ID, R)) {
+	for next := ID(1); next != 0; {
+		next = scanPage(s, list, next, fn)
+	}
+}

@@ -1,0 +1,217 @@
+package views
+
+import (
+	"fmt"
+	"strings"
+	"time"
+
+	"github.com/sheafgrid/sheaf/coordinator/state"
+	"github.com/sheafgrid/sheaf/internal/quantity"
+	"github.com/sheafgrid/sheaf/internal/wasm"
+	"github.com/sheafgrid/sheaf/protocol"
+	"github.com/sheafgrid/sheaf/task"
+	"github.com/sheafgrid/sheaf/task/charter"
+)
+
+// waitsFor explains what a running job waits for, and what would help. Before the release, only the publisher may
+// learn whether results agreed (T3).
+func waitsFor(v *state.State, n task.JobNumber, owner bool, there *Census) (why, helps string) {
+	id := v.CurrentStage(n)
+	st := v.Stage(id)
+	j, spec := v.Job(n)
+	project, native := v.Project(j.Project).Name, task.PlatformOf(spec.MeterOf(st.Level))
+	allow := "--allow "
+	if native.Native() {
+		allow = "--allow-native "
+	}
+	join := "Volunteers who allow it: sheaf client --join URL " + allow + project
+	if st.Unsearched == st.Count {
+		return "The results of earlier jobs are being searched for those that it can reuse.", ""
+	}
+	if why, helps = lacks(spec, st.Level, there, join); why != "" {
+		return why, helps
+	}
+	switch {
+	case v.StageReleased(id):
+		return "The next level of the reduction is being prepared.", ""
+	case there.aside:
+		return "The volunteers' machines make room for their owners or for other programs now. The job goes on as soon as they may compute.",
+			"On a machine that is there for computing: sheaf client why says what it makes room for, and how to have it compute all the same."
+	case st.Begun() < st.Count && v.StageOpen(id) > 0:
+		return "Volunteers have taken some of the tasks; not all have been handed out.", ""
+	case st.Begun() == st.Count:
+		return waitsForLast(v, id, j, spec, owner), ""
+	case spec.ImageDisk(st.Level) > 0:
+		return fmt.Sprintf("It waits for volunteers that allow native programs of the project %s, run Linux on %s, and have %s of disk space for its image.",
+			project, native.Arch, mebibytes(spec.ImageDisk(st.Level))), join + "; sheaf client doctor says how large an image may be there, which disk_mib changes"
+	case native.Native():
+		return fmt.Sprintf("It waits for volunteers that allow native programs of the project %s, with the same kind of processor as enough others.", project), join
+	case spec.Regions != nil && len(spec.Regions.Require) > 0:
+		names := strings.ReplaceAll(strings.Trim(fmt.Sprint(spec.Regions.Require), "[]"), " ", " or ")
+		return fmt.Sprintf("It waits for a volunteer in %s that runs and allows the project %s: it may run nowhere else.", names, project),
+			fmt.Sprintf("%s; a machine says where it is with: sheaf client set region=%s", join, spec.Regions.Require[0])
+	case v.Shares.Due(n) > v.Cluster().Now:
+		return fmt.Sprintf("It waits for a volunteer with clean power; from %s on anybody may have it.", clock(v.Shares.Due(n), "2 January, 15:04 UTC")), join
+	case there.online && there.othersWait(j.Account):
+		return waitsForTurn(v, j)
+	}
+	if meter := spec.MeterOf(st.Level); meter > wasm.BaseMeter || st.Level == 0 && spec.Stdin != "" {
+		join += "; older versions of Sheaf cannot run its tasks, so they may have to update"
+	}
+	return fmt.Sprintf("It waits for a volunteer that runs and allows the project %s.", project), join
+}
+
+// lacks explains why the fleet cannot complete a level of a job. It returns empty strings if the fleet can.
+func lacks(spec *task.JobSpec, level uint8, there *Census, join string) (why, helps string) {
+	memory, native, check := spec.LimitsOf(level).Memory, task.PlatformOf(spec.MeterOf(level)), spec.CheckOf(level)
+	accounts, roomy := len(there.accounts), there.roomy(memory)
+	proved := spec.Prove != nil && level == 0
+	quorum := check.Quorum() // the fewest accounts that can get a result accepted
+	needs := fmt.Sprintf("results from %d different accounts", quorum)
+	if check.Bound > 0 {
+		quorum, needs = 2, "a second account to check some results"
+	}
+	if proved {
+		quorum, needs = 2, "another account to check its proof"
+	}
+	switch {
+	case accounts == 0:
+		return "No volunteer has joined this cluster yet.", join
+	case accounts < quorum && check.Bound > 0:
+		return "Some results must be checked by a second account, and volunteers of only 1 have joined.", "A volunteer with another account."
+	case accounts < quorum && proved:
+		return "The proof of each result is checked by other accounts, and volunteers of only 1 have joined.", "A volunteer with another account."
+	case accounts < quorum:
+		return fmt.Sprintf("Each task needs equal results from %d different accounts, and volunteers of only %d have joined.", quorum, accounts),
+			"Volunteers with further accounts; or a lower check.replicate in another submission."
+	case roomy < quorum:
+		return fmt.Sprintf("Each task needs %s of memory and %s; volunteers of %d offer that much (the others up to %s).", mebibytes(memory), needs, roomy, mebibytes(there.below(memory))),
+			"A lower limits.memory in another submission; or volunteers who offer more (sheaf client --memory)."
+	case native.Native() && spec.Compare == nil && there.alike[native] < quorum:
+		return fmt.Sprintf("Each task has a native program for %s on %s, and needs results from %d different accounts whose machines have the same kind of processor; of no kind have more than %d joined.",
+				native.OS, native.Arch, quorum, there.alike[native]),
+			"More volunteers with such machines; or a program that compares results (compare), which lets kinds of processors differ."
+	}
+	return "", ""
+}
+
+func waitsForLast(v *state.State, id task.StageID, j *state.Job, spec *task.JobSpec, owner bool) string {
+	st := v.Stage(id)
+	proved, waiting := spec.Prove != nil && st.Level == 0, v.WaitingCount(id) > 0
+	switch {
+	case !owner:
+		return fmt.Sprintf("Volunteers have taken the last tasks. What a machine does not return within %s goes to another one, sooner where one has nothing else to do. "+
+			"Where results differ, a further volunteer of another account is needed, or the publisher's referee.", DurationText(spec.LimitsOf(st.Level).Deadline))
+	case proved && j.Exam != 0:
+		return "Every task has been computed. The proofs of the last results are being checked."
+	case spec.Compare != nil && j.Exam != 0:
+		return "Some results do not have the same bytes, and volunteers find out whether they are equal."
+	case v.Trust.HasBound(id) && st.Accepted+st.Failed == st.Count:
+		return fmt.Sprintf("Every task has its result. Volunteers confirm some more of them, until at most %s can be wrong; then they are final.", task.BoundText(spec.CheckOf(st.Level).Bound))
+	case v.Trust.Disputes(id) > 0:
+		return fmt.Sprintf("Volunteers returned different results for some tasks (%d), and your referee settles them. It was last seen %s ago; where it is away for an hour, further volunteers decide.",
+			v.Trust.Disputes(id), refereeAway(v, j.Project))
+	case proved && j.Wrong > 0 && waiting:
+		return fmt.Sprintf("The job's proof program has refused some results (%d), and their tasks wait for a further volunteer of another account. "+
+			"Where it refuses all of a task, sheaf app check tells whether the program is right.", j.Wrong)
+	case v.Trust.Tied(id):
+		return "For some tasks as many volunteers returned one result as another, and a further one has to decide. Where none comes, those fail a day after their deadline."
+	case waiting && task.PlatformOf(spec.MeterOf(st.Level)).Native() && spec.Compare == nil:
+		return "Some tasks wait for a further volunteer of another account, with the same kind of processor as those that have computed them."
+	case waiting && v.StageOpen(id) > 0:
+		return lastResults + ", some of them once more by other accounts."
+	case waiting:
+		return "Some tasks wait for a further volunteer of another account."
+	}
+	return lastResults + "."
+}
+
+func waitsForTurn(v *state.State, j *state.Job) (why, helps string) {
+	class, name := v.Shares.ClassOf(j.Project), v.Project(j.Project).Name
+	why = fmt.Sprintf("It waits for a volunteer that runs and allows the project %s. Others have work, too; its turn comes by the rules for the class %s.", name, class)
+	if most := j.Terms.Wait.Most; most > 0 && j.Attempts == 0 { // must not reveal whether a result has arrived (T3)
+		why += fmt.Sprintf(" When it was submitted, 9 of 10 such jobs had their first result within %s.", DurationText(task.Millis(most)))
+	}
+	if class == charter.Guest {
+		return why, fmt.Sprintf("Guests get what others leave. Somebody can vouch for its account: the operator, or two accounts that are known, with sheaf vouch %s", v.Account(j.Account).Key)
+	}
+	return why, fmt.Sprintf("Volunteers who compute for it first: sheaf client --join URL --allow %s", name)
+}
+
+// refereeAway returns the time since a referee of the project was last seen, which is recorded every five minutes.
+func refereeAway(v *state.State, project task.ProjectID) string {
+	var last task.Millis
+	for _, id := range v.Project(project).Referees {
+		last = max(last, v.Host(id).Seen)
+	}
+	return DurationText((v.Cluster().Now - last) / 60_000 * 60_000)
+}
+
+const chunksAsked = 16 // how many chunks of a level are searched for open attempts
+
+type openAttempt struct {
+	host               task.HostID
+	seen, given, until task.Millis
+}
+
+// openAttempts returns the attempts that a job still waits for, once all tasks are assigned. Only the publisher may see
+// them, since they reveal who has returned a result (T3).
+func openAttempts(v *state.State, n task.JobNumber) (all []openAttempt) {
+	stage := v.CurrentStage(n)
+	if st := v.Stage(stage); st.Begun() < st.Count {
+		return nil
+	}
+	v.Out(stage, chunksAsked, func(_ task.AttemptID, a *state.Attempt, _ task.Millis) {
+		if t, ok := v.Task(stage, uint64(a.Index)); ok && t.State == state.TaskLive {
+			all = append(all, openAttempt{a.Host, v.Host(a.Host).Seen, v.Given(a), a.Deadline})
+		}
+	})
+	return all
+}
+
+func (s *Reader) outstanding(all []openAttempt) *protocol.Outstanding {
+	if len(all) == 0 {
+		return nil
+	}
+	o := &protocol.Outstanding{Tasks: uint64(len(all)), Since: all[0].given}
+	for _, a := range all {
+		o.Since, o.Until = min(o.Since, a.given), max(o.Until, a.until)
+		if since, silent := s.Dispatch.Silent(a.host); silent {
+			o.Silent++
+			o.Heard = max(o.Heard, since, a.seen)
+		}
+	}
+	return o
+}
+
+const lastResults = "The last results are being computed" // starts the explanations that sentence replaces
+
+func sentence(o *protocol.Outstanding, now task.Millis) string {
+	at := func(t task.Millis) string {
+		if max(t-now, now-t) > 12*60*60_000 {
+			return clock(t, "2 January, 15:04 UTC")
+		}
+		return clock(t, "15:04 UTC")
+	}
+	switch {
+	case o.Silent == 1:
+		return fmt.Sprintf("1 task is with a machine that last called at %s. Another one gets it as soon as it has nothing else to do, at the latest at %s.", at(o.Heard), at(o.Until))
+	case o.Silent > 0:
+		return fmt.Sprintf("%d tasks are with machines that last called at %s. Others get them as soon as they have nothing else to do, at the latest at %s.", o.Silent, at(o.Heard), at(o.Until))
+	}
+	return fmt.Sprintf(lastResults+", the first of them since %s. What is not back by %s goes to other machines.", at(o.Since), at(o.Until))
+}
+
+func clock(t task.Millis, format string) string { return time.UnixMilli(int64(t)).UTC().Format(format) }
+
+// DurationText formats a span of cluster time for messages.
+func DurationText(t task.Millis) string {
+	return quantity.DurationText(time.Duration(t) * time.Millisecond)
+}
+
+func mebibytes(n uint64) string {
+	if n >= 1<<30 && n%(1<<30) == 0 {
+		return fmt.Sprintf("%d GiB", n>>30)
+	}
+	return fmt.Sprintf("%d MiB", n>>20)
+}
