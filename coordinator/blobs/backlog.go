@@ -11,6 +11,7 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
+	"github.com/sheafgrid/sheaf/internal/pace"
 	"github.com/sheafgrid/sheaf/storage"
 	"github.com/sheafgrid/sheaf/task"
 )
@@ -136,7 +137,7 @@ var errNotMember = errors.New("the node is no longer a member")
 // catchUp copies the backlog to the peer, until the backlog is empty or the peer is removed.
 func (l *link) catchUp(ctx context.Context) {
 	log, warned := l.store.log.With("node", l.name), false
-	for pause := catchUpPause; sleep(ctx, pause); {
+	for pause := catchUpPause; pace.Sleep(ctx, pause); {
 		public, outputs := l.backlog.due(Public), l.backlog.due(Outputs)
 		behind := len(public) == catchUpStep || len(outputs) == catchUpStep
 		l.backlog.behind.Store(behind)
@@ -196,7 +197,7 @@ func (l *link) copyMissed(ctx context.Context, peer Peer, blob blobKey, large ch
 	if err := ctx.Err(); err != nil {
 		return err
 	}
-	p, err := l.store.payloadOf(ctx, blob, l.store.openLocal)
+	p, err := payloadOf(ctx, blob, l.store.local[blob.area].Open)
 	if err == nil && p.blobs == nil {
 		large <- struct{}{}
 		defer func() { <-large }()
@@ -232,15 +233,4 @@ func (l *link) peer() (Peer, error) {
 		}
 	}
 	return nil, errNotMember
-}
-
-// sleep waits, and reports whether ctx is still alive.
-func sleep(ctx context.Context, d time.Duration) bool {
-	timer := time.NewTimer(d)
-	defer timer.Stop()
-	select {
-	case <-timer.C:
-	case <-ctx.Done():
-	}
-	return ctx.Err() == nil
 }

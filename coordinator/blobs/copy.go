@@ -187,7 +187,7 @@ func (l *levelling) confirmDamage(ctx context.Context, area Area, b shortBlob) e
 		var opened io.Closer
 		var err error
 		if h.peer == nil {
-			opened, err = l.store.openLocal(ctx, area, b.Digest)
+			opened, err = l.store.local[area].Open(ctx, b.Digest)
 		} else {
 			_, opened, err = h.peer.Get(ctx, area, b.Digest, 0)
 		}

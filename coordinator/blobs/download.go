@@ -8,6 +8,7 @@ import (
 	"syscall"
 	"time"
 
+	"github.com/sheafgrid/sheaf/internal/pace"
 	"github.com/sheafgrid/sheaf/storage"
 )
 
@@ -68,7 +69,7 @@ func (d *download) resume(cause error) error {
 	_ = d.body.Close() // it has failed
 	d.store.log.Warn("the copy of a blob from a peer was interrupted; resuming", "blob", d.blob.digest.Short(), "peer", d.sources[0].Name(),
 		"received", d.offset, "bytes", d.size, "error", cause)
-	for time.Since(d.moved) < resumePatience && sleep(d.ctx, resumePause) {
+	for time.Since(d.moved) < resumePatience && pace.Sleep(d.ctx, resumePause) {
 		cause = d.reconnect()
 		if cause == nil {
 			return nil

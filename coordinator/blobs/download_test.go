@@ -63,7 +63,7 @@ func TestFetchResumesAtAnotherPeer(t *testing.T) {
 				n.nodes[1].plant(t, b)
 				n.nodes[2].plant(t, b)
 				c.fail(n.nodes[1], n.nodes[2])
-				got, err := n.nodes[0].ReadAll(t.Context(), blobs.Outputs, task.Sum(b), 2*size)
+				got, err := n.nodes[0].In(blobs.Outputs).ReadAll(t.Context(), task.Sum(b), 2*size)
 				if sent := n.nodes[2].sent.Load(); err != nil || !bytes.Equal(got, b) || sent > c.mostSent {
 					t.Errorf("read %d of %d bytes, %v; the second peer sent %d", len(got), len(b), err, sent)
 				}
@@ -80,7 +80,7 @@ func TestR1FetchGivesUp(t *testing.T) {
 		n.nodes[1].hangAt.Store(1 << 20)
 		n.nodes[2].down.Store(true)
 		began := time.Now()
-		_, err := n.nodes[0].Open(t.Context(), blobs.Outputs, task.Sum(b))
+		_, err := n.nodes[0].In(blobs.Outputs).Open(t.Context(), task.Sum(b))
 		if !errors.Is(err, blobs.ErrUnsure) || errors.Is(err, storage.ErrNotFound) || time.Since(began) > 5*time.Minute {
 			t.Errorf("got %v after %s, want ErrUnsure within five minutes", err, time.Since(began))
 		}
@@ -99,7 +99,7 @@ func TestFetchDoesNotKeepReadingABadSector(t *testing.T) {
 			return nil
 		}})
 		began := time.Now()
-		_, err := n.nodes[0].Open(t.Context(), blobs.Outputs, task.Sum(b))
+		_, err := n.nodes[0].In(blobs.Outputs).Open(t.Context(), task.Sum(b))
 		if err == nil || errors.Is(err, storage.ErrNotFound) || time.Since(began) > 10*time.Second {
 			t.Errorf("got %v after %s, want a quick failure other than ErrNotFound", err, time.Since(began))
 		}
@@ -117,7 +117,7 @@ func TestFetchIsSharedAndOutlivesItsReaders(t *testing.T) {
 			readers.Go(func() {
 				ctx, cancel := context.WithTimeout(t.Context(), 3*time.Second)
 				defer cancel()
-				if _, err := n.nodes[0].Open(ctx, blobs.Outputs, task.Sum(b)); !errors.Is(err, storage.ErrUnavailable) {
+				if _, err := n.nodes[0].In(blobs.Outputs).Open(ctx, task.Sum(b)); !errors.Is(err, storage.ErrUnavailable) {
 					t.Errorf("got %v, want ErrUnavailable", err)
 				}
 			})

@@ -1,5 +1,10 @@
 package blobs
 
+import "github.com/sheafgrid/sheaf/storage"
+
+// Local returns this node's own store for an area.
+func (s *Store) Local(area Area) storage.Blobs { return s.local[area] }
+
 // Settle waits for the transfers that are under way, and leaves the Store open.
 func (s *Store) Settle() { s.transfers.Wait() }
 

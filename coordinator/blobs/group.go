@@ -75,9 +75,7 @@ func (g *groups) join(ctx context.Context, blobs []storage.Small, background fun
 // round stores what waits, and sees to it that what came meanwhile is stored next: by another goroutine, since this
 // one's caller has its answer.
 func (g *groups) round(ctx context.Context, background func(func())) {
-	if wait := apart - time.Since(g.last); wait > 0 {
-		time.Sleep(wait)
-	}
+	time.Sleep(apart - time.Since(g.last))
 	group, all := g.take()
 	if len(group) == 0 {
 		return

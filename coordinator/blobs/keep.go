@@ -51,8 +51,8 @@ func (s *Store) keepLocal(ctx context.Context, area Area, want []task.Digest) (m
 }
 
 // Keep is Missing for blobs that must all exist: a blob that is nowhere is storage.ErrNotFound.
-func (s *Store) Keep(ctx context.Context, area Area, want ...task.Digest) error {
-	missing, err := s.Missing(ctx, area, want)
+func (p Part) Keep(ctx context.Context, want ...task.Digest) error {
+	missing, err := p.Missing(ctx, want)
 	if err == nil && len(missing) > 0 {
 		return notFound(missing[0])
 	}
@@ -61,15 +61,15 @@ func (s *Store) Keep(ctx context.Context, area Area, want ...task.Digest) error 
 
 // Missing returns the blobs that the cluster does not have. It makes sure that a majority has the others and keeps them
 // for a while, so that an entry that refers to them can be proposed. Blobs are copied only if too few nodes have them.
-func (s *Store) Missing(ctx context.Context, area Area, want []task.Digest) (missing []task.Digest, err error) {
-	ctx, err = s.stamped(ctx)
+func (p Part) Missing(ctx context.Context, want []task.Digest) (missing []task.Digest, err error) {
+	ctx, err = p.store.stamped(ctx)
 	if err != nil {
 		return nil, err
 	}
 	for some := range slices.Chunk(want, keepAtOnce) {
 		var more []task.Digest
 		err := asMembersChange(ctx, func() (err error) {
-			more, err = s.missing(ctx, area, some)
+			more, err = p.store.missing(ctx, p.area, some)
 			return err
 		})
 		if err != nil {
@@ -193,7 +193,7 @@ func (s *Store) complete(ctx context.Context, blob blobKey, c *census) error {
 			return err
 		}
 	}
-	p, err := s.payloadOf(ctx, blob, s.Open)
+	p, err := payloadOf(ctx, blob, s.In(blob.area).Open)
 	if err != nil {
 		return err
 	}

@@ -84,7 +84,7 @@ func TestGroupedBlobsGoToAMajority(t *testing.T) {
 				blob := storage.SmallOf([]byte("x"))
 				blob.Group = c.group
 				began := time.Now()
-				err = s.PutBatch(t.Context(), Outputs, []storage.Small{blob})
+				err = s.In(Outputs).PutBatch(t.Context(), []storage.Small{blob})
 				if took := time.Since(began); !errors.Is(err, c.want) || took != c.after {
 					t.Errorf("got %v after %v, want %v after %v", err, took, c.want, c.after)
 				}

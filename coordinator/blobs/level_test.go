@@ -371,7 +371,7 @@ func TestStaleMembersAreRefused(t *testing.T) {
 		t.Error("it was stored all the same")
 	}
 	c.changes[0] = 6 // it has heard of more than they have
-	if err := c.stores[0].PutBatch(context.Background(), blobs.Outputs, small); err != nil {
+	if err := c.stores[0].In(blobs.Outputs).PutBatch(context.Background(), small); err != nil {
 		t.Error(err)
 	}
 }

@@ -5,6 +5,8 @@ import (
 	"errors"
 	"fmt"
 	"time"
+
+	"github.com/sheafgrid/sheaf/internal/pace"
 )
 
 // share counts how many of some voters have a blob, or lack it.
@@ -74,12 +76,7 @@ const (
 func asMembersChange(ctx context.Context, do func() error) error {
 	for try := 1; ; try++ {
 		err := do()
-		if !errors.Is(err, ErrMembersChanged) || try == changeTries {
-			return err
-		}
-		select {
-		case <-time.After(changeWait):
-		case <-ctx.Done():
+		if !errors.Is(err, ErrMembersChanged) || try == changeTries || !pace.Sleep(ctx, changeWait) {
 			return err
 		}
 	}

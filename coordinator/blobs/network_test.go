@@ -123,7 +123,7 @@ func (n *netNode) freeze() (thaw func()) {
 }
 
 func (n *netNode) put(ctx context.Context, b []byte) error {
-	return n.Put(ctx, blobs.Outputs, task.Sum(b), int64(len(b)), bytes.NewReader(b))
+	return n.In(blobs.Outputs).Put(ctx, task.Sum(b), int64(len(b)), bytes.NewReader(b))
 }
 
 // plant stores a blob on this node alone.

@@ -22,12 +22,8 @@ const (
 
 // Put stores a blob, read from r, on a majority. Small blobs are sent to the peers from memory, in batches. Peers fetch
 // large ones from this node's disk.
-func (s *Store) Put(ctx context.Context, area Area, digest task.Digest, size int64, r io.Reader) error {
-	return s.put(ctx, s.In(area), digest, size, r)
-}
-
-func (s *Store) put(ctx context.Context, to Part, digest task.Digest, size int64, r io.Reader) error {
-	area := to.area
+func (p Part) Put(ctx context.Context, digest task.Digest, size int64, r io.Reader) error {
+	s, area := p.store, p.area
 	ctx, err := s.stamped(ctx)
 	if err != nil {
 		return err
@@ -36,20 +32,20 @@ func (s *Store) put(ctx context.Context, to Part, digest task.Digest, size int64
 		return s.local[area].Put(ctx, digest, size, r)
 	}
 	if size >= 0 && size <= storage.MaxSmallSize && s.inMemory.Load() < maxReceiving {
-		return s.putSmall(ctx, to, digest, size, r)
+		return s.putSmall(ctx, p, digest, size, r)
 	}
 	if err := s.local[area].Put(ctx, digest, size, r); err != nil {
 		return err
 	}
-	p := payload{area: area, large: digest}
+	load := payload{area: area, large: digest}
 	if size <= storage.MaxSmallSize && s.inMemory.Load() < maxInMemory { // it need not queue behind large blobs
 		s.inMemory.Add(size)
 		defer s.inMemory.Add(-size)
-		if p, err = s.payloadOf(ctx, blobKey{area, digest}, s.openLocal); err != nil {
+		if load, err = payloadOf(ctx, blobKey{area, digest}, s.local[area].Open); err != nil {
 			return err
 		}
 	}
-	if err := s.replicate(ctx, replication{payload: p, stored: true}); err != nil {
+	if err := s.replicate(ctx, replication{payload: load, stored: true}); err != nil {
 		return fmt.Errorf("%s: %w", digest.Short(), err)
 	}
 	return nil
@@ -81,14 +77,9 @@ func (s *Store) putSmall(ctx context.Context, to Part, digest task.Digest, size 
 	return nil
 }
 
-// openLocal opens this node's copy of a blob.
-func (s *Store) openLocal(ctx context.Context, area Area, digest task.Digest) (storage.Blob, error) {
-	return s.local[area].Open(ctx, digest)
-}
-
 // payloadOf returns the payload that copies a stored blob to a peer.
-func (s *Store) payloadOf(ctx context.Context, blob blobKey, open func(context.Context, Area, task.Digest) (storage.Blob, error)) (payload, error) {
-	b, err := open(ctx, blob.area, blob.digest)
+func payloadOf(ctx context.Context, blob blobKey, open func(context.Context, task.Digest) (storage.Blob, error)) (payload, error) {
+	b, err := open(ctx, blob.digest)
 	if err != nil {
 		return payload{}, err
 	}
@@ -102,11 +93,11 @@ func (s *Store) payloadOf(ctx context.Context, blob blobKey, open func(context.C
 
 // PutBatch stores small blobs on a majority, at one cost for all of them and for those of other callers at the same
 // time. It does not keep the bytes.
-func (s *Store) PutBatch(ctx context.Context, area Area, blobs []storage.Small) error {
+func (p Part) PutBatch(ctx context.Context, blobs []storage.Small) error {
 	if len(blobs) == 0 {
 		return nil
 	}
-	return s.groups[area].join(ctx, blobs, s.transfers.Go)
+	return p.store.groups[p.area].join(ctx, blobs, p.store.transfers.Go)
 }
 
 func (s *Store) putGroup(ctx context.Context, area Area, blobs []storage.Small) error {

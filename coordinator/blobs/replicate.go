@@ -1,11 +1,11 @@
 package blobs
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/sheafgrid/sheaf/task"
@@ -165,7 +165,7 @@ func (s *Store) inTurn(peers *Peers, r *replication) []Peer {
 	if len(peers.Voters) == 0 {
 		return nil
 	}
-	sorted := slices.SortedFunc(slices.Values(peers.Voters), func(a, b Peer) int { return strings.Compare(string(a.Name()), string(b.Name())) })
+	sorted := slices.SortedFunc(slices.Values(peers.Voters), func(a, b Peer) int { return cmp.Compare(a.Name(), b.Name()) })
 	first := int(r.group % uint64(len(sorted)))
 	if r.deferRest != nil {
 		first = max(0, slices.IndexFunc(sorted, func(p Peer) bool { return p.Name() > peers.Self }))

@@ -28,8 +28,8 @@ func returnResults(t *testing.T, leader *netNode, host, results int) (digests []
 		output := content(host*results+i, size)
 		list := storage.SmallOf(output[:20])
 		list.Group = uint64(i + 1)
-		err := errors.Join(leader.put(t.Context(), output), leader.Keep(t.Context(), blobs.Outputs, task.Sum(output)),
-			leader.PutBatch(t.Context(), blobs.Outputs, []storage.Small{list}))
+		err := errors.Join(leader.put(t.Context(), output), leader.In(blobs.Outputs).Keep(t.Context(), task.Sum(output)),
+			leader.In(blobs.Outputs).PutBatch(t.Context(), []storage.Small{list}))
 		if err != nil {
 			t.Errorf("R1: two of three nodes are healthy: %v", err)
 			break
@@ -127,13 +127,13 @@ func TestReadingBesideASilentPeer(t *testing.T) {
 		for i, limit := range []time.Duration{20 * time.Second, 0} {
 			b, began := content(i, 100), time.Now()
 			n.nodes[2].plant(t, b)
-			got, err := n.nodes[0].ReadAll(t.Context(), blobs.Outputs, task.Sum(b), 1000)
+			got, err := n.nodes[0].In(blobs.Outputs).ReadAll(t.Context(), task.Sum(b), 1000)
 			if err != nil || !bytes.Equal(got, b) || time.Since(began) > limit {
 				t.Errorf("read %d: got %d bytes and %v after %s", i+1, len(got), err, time.Since(began))
 			}
 		}
 		began := time.Now()
-		_, err := n.nodes[0].Open(t.Context(), blobs.Outputs, task.Digest{1})
+		_, err := n.nodes[0].In(blobs.Outputs).Open(t.Context(), task.Digest{1})
 		if !errors.Is(err, storage.ErrNotFound) || time.Since(began) > 0 {
 			t.Errorf("a blob that is nowhere: got %v after %s", err, time.Since(began))
 		}
@@ -150,7 +150,7 @@ func TestR1MissingCopiesOnlyWhatIsShort(t *testing.T) {
 		n.nodes[2].plant(t, elsewhere)
 		leader.plant(t, onlyHere)
 		n.nodes[2].plant(t, onlyThere)
-		missing, err := leader.Missing(t.Context(), blobs.Outputs, []task.Digest{task.Sum(elsewhere), task.Sum(onlyHere), task.Sum(nowhere), task.Sum(onlyThere)})
+		missing, err := leader.In(blobs.Outputs).Missing(t.Context(), []task.Digest{task.Sum(elsewhere), task.Sum(onlyHere), task.Sum(nowhere), task.Sum(onlyThere)})
 		if err != nil || !slices.Equal(missing, []task.Digest{task.Sum(nowhere)}) {
 			t.Errorf("got %v, %v; want only the blob that is nowhere", missing, err)
 		}
@@ -163,7 +163,7 @@ func TestR1MissingCopiesOnlyWhatIsShort(t *testing.T) {
 		for _, peer := range n.nodes[1:] {
 			peer.disk.Script(faulty.Fault{Op: faulty.Has, Err: errors.New("broken")})
 		}
-		if missing, err := leader.Missing(t.Context(), blobs.Outputs, []task.Digest{task.Sum(elsewhere)}); err == nil {
+		if missing, err := leader.In(blobs.Outputs).Missing(t.Context(), []task.Digest{task.Sum(elsewhere)}); err == nil {
 			t.Errorf("R1: no peer can tell, and the answer is %v", missing)
 		}
 	})
@@ -178,7 +178,7 @@ func TestReadersDoNotDelayCopies(t *testing.T) {
 		defer readers.Wait()
 		for i := range 100 {
 			readers.Go(func() {
-				if _, err := n.nodes[1].Open(t.Context(), blobs.Outputs, task.Digest{1, byte(i)}); !errors.Is(err, storage.ErrNotFound) {
+				if _, err := n.nodes[1].In(blobs.Outputs).Open(t.Context(), task.Digest{1, byte(i)}); !errors.Is(err, storage.ErrNotFound) {
 					t.Errorf("a blob that is nowhere: %v", err)
 				}
 			})

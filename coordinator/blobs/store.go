@@ -119,12 +119,10 @@ func (s *Store) Close() {
 	s.transfers.Wait()
 }
 
-// Local is this node's own store of an area.
-func (s *Store) Local(area Area) storage.Blobs { return s.local[area] }
-
 // Open returns a blob for reading, fetched from a peer if this node lacks it, or finds while it is read that its own is
 // damaged. ctx must live as long as it is read.
-func (s *Store) Open(ctx context.Context, area Area, digest task.Digest) (storage.Blob, error) {
+func (p Part) Open(ctx context.Context, digest task.Digest) (storage.Blob, error) {
+	s, area := p.store, p.area
 	local := s.local[area]
 	fetch := func(why error) (storage.Blob, error) {
 		if !errors.Is(why, storage.ErrNotFound) {
@@ -153,7 +151,8 @@ func (s *Store) Open(ctx context.Context, area Area, digest task.Digest) (storag
 
 // ReadAll returns a whole blob of at most limit bytes. A copy that turns out to be damaged is fetched again from a
 // peer.
-func (s *Store) ReadAll(ctx context.Context, area Area, digest task.Digest, limit int64) ([]byte, error) {
+func (p Part) ReadAll(ctx context.Context, digest task.Digest, limit int64) ([]byte, error) {
+	s, area := p.store, p.area
 	b, err := storage.ReadAll(ctx, s.local[area], digest, limit)
 	if !errors.Is(err, storage.ErrNotFound) && !errors.Is(err, storage.ErrCorrupt) {
 		return b, err
@@ -168,22 +167,22 @@ func (s *Store) ReadAll(ctx context.Context, area Area, digest task.Digest, limi
 }
 
 // Look returns a whole blob of at most limit bytes, this node's or a peer's. It keeps no copy of a peer's.
-func (s *Store) Look(ctx context.Context, area Area, digest task.Digest, limit int64) ([]byte, error) {
-	b, err := storage.ReadAll(ctx, s.local[area], digest, limit)
+func (p Part) Look(ctx context.Context, digest task.Digest, limit int64) ([]byte, error) {
+	b, err := storage.ReadAll(ctx, p.store.local[p.area], digest, limit)
 	if errors.Is(err, storage.ErrNotFound) || errors.Is(err, storage.ErrCorrupt) {
-		return s.readRemote(ctx, area, digest, limit)
+		return p.store.readRemote(ctx, p.area, digest, limit)
 	}
 	return b, err
 }
 
 // Publish makes an output readable for everybody: it is copied into the public area, on a majority.
-func (s *Store) Publish(ctx context.Context, digest task.Digest) error {
-	b, err := s.Open(ctx, Outputs, digest)
+func (p Part) Publish(ctx context.Context, digest task.Digest) error {
+	b, err := p.store.In(Outputs).Open(ctx, digest)
 	if err != nil {
 		return fmt.Errorf("output %s: %w", digest.Short(), err)
 	}
 	defer b.Close()
-	return s.Put(ctx, Public, digest, b.Size(), io.NewSectionReader(b, 0, b.Size()))
+	return p.store.In(Public).Put(ctx, digest, b.Size(), io.NewSectionReader(b, 0, b.Size()))
 }
 
 // Part is one area of a Store.
@@ -199,46 +198,6 @@ func (s *Store) In(area Area) Part { return Part{store: s, area: area} }
 // Uploads returns the Outputs area for uploads from hosts. Several hosts upload the same output, and each upload must take the
 // same work (T3). So that work is kept to a majority of the nodes, and the others get a small output once, a moment later.
 func (s *Store) Uploads() Part { return Part{store: s, area: Outputs, uploads: true} }
-
-// Put is Store.Put.
-func (p Part) Put(ctx context.Context, digest task.Digest, size int64, r io.Reader) error {
-	return p.store.put(ctx, p, digest, size, r)
-}
-
-// PutBatch is Store.PutBatch.
-func (p Part) PutBatch(ctx context.Context, small []storage.Small) error {
-	return p.store.PutBatch(ctx, p.area, small)
-}
-
-// Open is Store.Open.
-func (p Part) Open(ctx context.Context, digest task.Digest) (storage.Blob, error) {
-	return p.store.Open(ctx, p.area, digest)
-}
-
-// ReadAll is Store.ReadAll.
-func (p Part) ReadAll(ctx context.Context, digest task.Digest, limit int64) ([]byte, error) {
-	return p.store.ReadAll(ctx, p.area, digest, limit)
-}
-
-// Look is Store.Look.
-func (p Part) Look(ctx context.Context, digest task.Digest, limit int64) ([]byte, error) {
-	return p.store.Look(ctx, p.area, digest, limit)
-}
-
-// Keep is Store.Keep.
-func (p Part) Keep(ctx context.Context, digests ...task.Digest) error {
-	return p.store.Keep(ctx, p.area, digests...)
-}
-
-// Missing is Store.Missing.
-func (p Part) Missing(ctx context.Context, digests []task.Digest) ([]task.Digest, error) {
-	return p.store.Missing(ctx, p.area, digests)
-}
-
-// Publish is Store.Publish.
-func (p Part) Publish(ctx context.Context, digest task.Digest) error {
-	return p.store.Publish(ctx, digest)
-}
 
 // EachOf calls fn for what this node itself has of some groups of small blobs.
 func (p Part) EachOf(ctx context.Context, groups []uint64, fn func(task.Digest, []byte) error) error {

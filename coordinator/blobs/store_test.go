@@ -80,7 +80,7 @@ func newMemory(t *testing.T) *memory.Store {
 }
 
 func (c *cluster) put(node int, b []byte) error {
-	return c.stores[node].Put(context.Background(), blobs.Public, task.Sum(b), int64(len(b)), bytes.NewReader(b))
+	return c.stores[node].In(blobs.Public).Put(context.Background(), task.Sum(b), int64(len(b)), bytes.NewReader(b))
 }
 
 // copies is how many nodes have a blob themselves. A put returns with a
@@ -129,7 +129,7 @@ func TestNobodyStays(t *testing.T) {
 	}
 	small := storage.SmallOf([]byte("y"))
 	small.Group = 1
-	if err := c.stores[0].PutBatch(t.Context(), blobs.Outputs, []storage.Small{small}); !errors.Is(err, blobs.ErrNoMajority) || !strings.HasSuffix(err.Error(), blobs.ErrNoMajority.Error()) {
+	if err := c.stores[0].In(blobs.Outputs).PutBatch(t.Context(), []storage.Small{small}); !errors.Is(err, blobs.ErrNoMajority) || !strings.HasSuffix(err.Error(), blobs.ErrNoMajority.Error()) {
 		t.Errorf("in a group: got %v, want ErrNoMajority and no more", err)
 	}
 }
@@ -140,7 +140,7 @@ func TestOwnBlobsReachAMajority(t *testing.T) {
 	c := newCluster(t, 3)
 	b := bytes.Repeat([]byte("own"), 100_000)
 	own := storage.SmallOf(b)
-	if err := c.stores[0].Put(t.Context(), blobs.Public, own.Digest, int64(len(b)), own.Reader()); err != nil {
+	if err := c.stores[0].In(blobs.Public).Put(t.Context(), own.Digest, int64(len(b)), own.Reader()); err != nil {
 		t.Fatal(err)
 	}
 	clear(b)
@@ -157,7 +157,7 @@ func TestOwnBlobsReachAMajority(t *testing.T) {
 func TestBatchesReachAMajority(t *testing.T) {
 	c := newCluster(t, 3)
 	small := []storage.Small{{Digest: task.Sum([]byte("a")), Bytes: []byte("a")}, {Digest: task.EmptyDigest}}
-	if err := c.stores[1].PutBatch(context.Background(), blobs.Outputs, small); err != nil {
+	if err := c.stores[1].In(blobs.Outputs).PutBatch(context.Background(), small); err != nil {
 		t.Fatal(err)
 	}
 	for _, s := range small {
@@ -169,7 +169,7 @@ func TestBatchesReachAMajority(t *testing.T) {
 		}
 	}
 	small[0].Bytes = []byte("b")
-	if err := c.stores[1].PutBatch(context.Background(), blobs.Outputs, small); !errors.Is(err, storage.ErrMismatch) {
+	if err := c.stores[1].In(blobs.Outputs).PutBatch(context.Background(), small); !errors.Is(err, storage.ErrMismatch) {
 		t.Errorf("a wrong digest: %v", err)
 	}
 }
@@ -182,24 +182,24 @@ func TestFullDiskHereIsNotTheClusters(t *testing.T) {
 	b := []byte("no room for this")
 	small := []storage.Small{{Digest: task.Sum(b), Bytes: b}}
 	full.Script(faulty.Fault{Op: faulty.PutBatch, Call: full.Calls(faulty.PutBatch) + 1, Err: storage.ErrNoSpace})
-	if err := c.stores[0].PutBatch(context.Background(), blobs.Public, small); err != nil {
+	if err := c.stores[0].In(blobs.Public).PutBatch(context.Background(), small); err != nil {
 		t.Fatalf("R1: two of three have room: %v", err)
 	}
 	if n := c.copies(blobs.Public, small[0].Digest); n != 2 {
 		t.Errorf("it is on %d nodes, want 2", n)
 	}
 	full.Script(faulty.Fault{Op: faulty.Put, Call: full.Calls(faulty.Put) + 1, Err: storage.ErrNoSpace})
-	if got, err := c.stores[0].ReadAll(context.Background(), blobs.Public, small[0].Digest, 100); err != nil || !bytes.Equal(got, b) {
+	if got, err := c.stores[0].In(blobs.Public).ReadAll(context.Background(), small[0].Digest, 100); err != nil || !bytes.Equal(got, b) {
 		t.Errorf("read %q, %v", got, err)
 	}
 	full.Script(faulty.Fault{Op: faulty.Put, Call: full.Calls(faulty.Put) + 1, Err: storage.ErrNoSpace})
-	if got, err := c.stores[0].Open(context.Background(), blobs.Public, small[0].Digest); err != nil || got.Size() != int64(len(b)) {
+	if got, err := c.stores[0].In(blobs.Public).Open(context.Background(), small[0].Digest); err != nil || got.Size() != int64(len(b)) {
 		t.Errorf("Open on a full disk: %v", err)
 	}
 	c.down[1] = true
 	full.Script(faulty.Fault{Op: faulty.PutBatch, Call: full.Calls(faulty.PutBatch) + 1, Err: storage.ErrNoSpace})
 	other := []storage.Small{{Digest: task.Sum([]byte("x")), Bytes: []byte("x")}}
-	if err := c.stores[0].PutBatch(context.Background(), blobs.Public, other); !errors.Is(err, storage.ErrNoSpace) {
+	if err := c.stores[0].In(blobs.Public).PutBatch(context.Background(), other); !errors.Is(err, storage.ErrNoSpace) {
 		t.Errorf("R1: one of three has room: got %v, want ErrNoSpace", err)
 	}
 }
@@ -213,7 +213,7 @@ func TestLargeBatchesAreCut(t *testing.T) {
 		b := bytes.Repeat([]byte{byte(i), byte(i >> 8)}, storage.MaxSmallSize/2)
 		small = append(small, storage.Small{Digest: task.Sum(b), Bytes: b})
 	}
-	if err := c.stores[0].PutBatch(context.Background(), blobs.Outputs, small); err != nil {
+	if err := c.stores[0].In(blobs.Outputs).PutBatch(context.Background(), small); err != nil {
 		t.Fatal(err)
 	}
 	for _, s := range []storage.Small{small[0], small[39]} {
@@ -230,7 +230,7 @@ func TestReadingFetchesAndRepairs(t *testing.T) {
 	if err := c.stores[1].Local(blobs.Public).Put(context.Background(), digest, int64(len(b)), bytes.NewReader(b)); err != nil {
 		t.Fatal(err)
 	}
-	got, err := c.stores[0].ReadAll(context.Background(), blobs.Public, digest, 100)
+	got, err := c.stores[0].In(blobs.Public).ReadAll(context.Background(), digest, 100)
 	if err != nil || !bytes.Equal(got, b) {
 		t.Fatalf("got %q, %v", got, err)
 	}
@@ -239,13 +239,13 @@ func TestReadingFetchesAndRepairs(t *testing.T) {
 	}
 	// Node 0 finds its copy damaged, and takes node 1's.
 	c.inner[0].Script(faulty.Fault{Op: faulty.Open, Call: c.inner[0].Calls(faulty.Open) + 1, Err: storage.ErrCorrupt})
-	if got, err = c.stores[0].ReadAll(context.Background(), blobs.Public, digest, 100); err != nil || !bytes.Equal(got, b) {
+	if got, err = c.stores[0].In(blobs.Public).ReadAll(context.Background(), digest, 100); err != nil || !bytes.Equal(got, b) {
 		t.Errorf("after damage: got %q, %v", got, err)
 	}
-	if _, err := c.stores[2].Open(context.Background(), blobs.Public, task.Sum([]byte("nowhere"))); !errors.Is(err, storage.ErrNotFound) {
+	if _, err := c.stores[2].In(blobs.Public).Open(context.Background(), task.Sum([]byte("nowhere"))); !errors.Is(err, storage.ErrNotFound) {
 		t.Errorf("a blob that is nowhere: %v", err)
 	}
-	if missing, err := c.stores[2].Missing(context.Background(), blobs.Public, []task.Digest{task.Sum([]byte("nowhere"))}); len(missing) != 1 || err != nil {
+	if missing, err := c.stores[2].In(blobs.Public).Missing(context.Background(), []task.Digest{task.Sum([]byte("nowhere"))}); len(missing) != 1 || err != nil {
 		t.Errorf("a blob that is nowhere: %v, %v", missing, err)
 	}
 }
@@ -261,7 +261,7 @@ func TestDamageIsMendedWhileReading(t *testing.T) {
 	if n := c.copies(blobs.Public, task.Sum(b)); n != 3 {
 		t.Fatalf("it is on %d nodes", n)
 	}
-	blob, err := c.stores[0].Open(context.Background(), blobs.Public, task.Sum(b))
+	blob, err := c.stores[0].In(blobs.Public).Open(context.Background(), task.Sum(b))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -278,7 +278,7 @@ func TestDamageIsMendedWhileReading(t *testing.T) {
 		c.down[i] = i > 0
 	}
 	c.inner[0].Script(faulty.Fault{Op: faulty.ReadAt, Err: storage.ErrCorrupt})
-	blob, err = c.stores[0].Open(context.Background(), blobs.Public, task.Sum(b))
+	blob, err = c.stores[0].In(blobs.Public).Open(context.Background(), task.Sum(b))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -291,16 +291,16 @@ func TestDamageIsMendedWhileReading(t *testing.T) {
 func TestOutputsArePublishedByCopying(t *testing.T) {
 	c := newCluster(t, 3)
 	b := []byte("result")
-	if err := c.stores[0].PutBatch(context.Background(), blobs.Outputs, []storage.Small{{Digest: task.Sum(b), Bytes: b}}); err != nil {
+	if err := c.stores[0].In(blobs.Outputs).PutBatch(context.Background(), []storage.Small{{Digest: task.Sum(b), Bytes: b}}); err != nil {
 		t.Fatal(err)
 	}
-	if err := c.stores[0].Publish(context.Background(), task.Sum(b)); err != nil {
+	if err := c.stores[0].In(blobs.Outputs).Publish(context.Background(), task.Sum(b)); err != nil {
 		t.Fatal(err)
 	}
 	if n := c.copies(blobs.Public, task.Sum(b)); n != 3 {
 		t.Errorf("published on %d nodes", n)
 	}
-	if err := c.stores[0].Publish(context.Background(), task.Digest{1}); !errors.Is(err, storage.ErrNotFound) {
+	if err := c.stores[0].In(blobs.Outputs).Publish(context.Background(), task.Digest{1}); !errors.Is(err, storage.ErrNotFound) {
 		t.Errorf("publishing what is not there: %v", err)
 	}
 }
@@ -333,7 +333,7 @@ func TestR1NotMissingBecauseNobodyAnswers(t *testing.T) {
 		for _, n := range k.down {
 			c.down[n] = true
 		}
-		_, err := c.stores[2].ReadAll(t.Context(), blobs.Public, k.digest, 1<<20)
+		_, err := c.stores[2].In(blobs.Public).ReadAll(t.Context(), k.digest, 1<<20)
 		if !errors.Is(err, k.want) || errors.Is(err, storage.ErrNotFound) != (k.want == storage.ErrNotFound) {
 			t.Errorf("%s: got %v, want %v", k.name, err, k.want)
 		}

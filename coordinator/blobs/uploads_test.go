@@ -121,7 +121,7 @@ func TestLastCopyIsSentOnlyOnce(t *testing.T) {
 			return nil
 		}})
 		receiver.upload(t, output)
-		if err := leader.Keep(t.Context(), blobs.Outputs, task.Sum(output)); err != nil {
+		if err := leader.In(blobs.Outputs).Keep(t.Context(), task.Sum(output)); err != nil {
 			t.Fatal(err)
 		}
 		time.Sleep(time.Minute)
@@ -159,7 +159,7 @@ func TestSlowSendersDoNotQueueSmallBlobsBehindLargeOnes(t *testing.T) {
 		silent, sender := io.Pipe()
 		defer sender.Close()
 		for range 64 {
-			all.Go(func() { _ = node.Put(ctx, blobs.Outputs, task.Digest{1}, storage.MaxSmallSize, silent) })
+			all.Go(func() { _ = node.In(blobs.Outputs).Put(ctx, task.Digest{1}, storage.MaxSmallSize, silent) })
 		}
 		synctest.Wait()
 		began := time.Now()
