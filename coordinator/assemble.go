@@ -32,6 +32,7 @@ import (
 	"github.com/sheafgrid/sheaf/internal/download"
 	"github.com/sheafgrid/sheaf/internal/gate"
 	"github.com/sheafgrid/sheaf/internal/halt"
+	"github.com/sheafgrid/sheaf/internal/pace"
 	"github.com/sheafgrid/sheaf/internal/web"
 	"github.com/sheafgrid/sheaf/protocol"
 	"github.com/sheafgrid/sheaf/storage"
@@ -188,7 +189,7 @@ func (a *Assembly) openAPI() error {
 	}
 
 	gateway := *cmp.Or(p.BOINC, &boinc.Config{OnDemand: true})
-	gateway.Cluster, gateway.URL, gateway.Node, gateway.Public, gateway.Pages, gateway.Logger = id.Cluster, id.URL, a.Node, public, pages, logger
+	gateway.Cluster, gateway.URL, gateway.Node, gateway.Public, gateway.Logger = id.Cluster, id.URL, a.Node, public, logger
 	gateway.API, gateway.Requests, gateway.Uploads, gateway.Network, gateway.SendPage = a.api, signed, receiver, forwarder.Network, website.SendPage
 	face := boinc.New(gateway)
 	a.api.BOINC, signed.BOINC, website.BOINC = face, face, face
@@ -287,13 +288,11 @@ func (a *Assembly) lead(ctx context.Context) error {
 	if err := a.initCluster(ctx); err != nil {
 		return err
 	}
-	g, ctx := errgroup.WithContext(ctx)
-	g.Go(func() error { return a.sweep.Run(ctx) })
-	g.Go(func() error { return a.members.Lead(ctx) })
+	loops := []pace.Loop{a.sweep.Run, a.members.Lead}
 	if a.shared != nil {
-		g.Go(func() error { return a.shared.Run(ctx) })
+		loops = append(loops, a.shared.Run)
 	}
-	return g.Wait()
+	return pace.Together(ctx, loops...)
 }
 
 // initCluster writes a new cluster's first entry.

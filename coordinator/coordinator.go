@@ -8,7 +8,6 @@ package coordinator
 import (
 	"context"
 	"crypto/ecdsa"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"log/slog"
@@ -20,6 +19,7 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
+	"github.com/sheafgrid/sheaf/coordinator/answer"
 	"github.com/sheafgrid/sheaf/coordinator/consensus"
 	"github.com/sheafgrid/sheaf/coordinator/disk"
 	"github.com/sheafgrid/sheaf/coordinator/front"
@@ -119,15 +119,22 @@ func (c *Coordinator) openParts(ctx context.Context, id members.Identity, key *e
 	c.disk, err = disk.Open(ctx, disk.Config{
 		Dir: c.cfg.Dir, Quota: c.cfg.Quota, Reserve: c.cfg.Reserve, Scrub: c.cfg.Scrub, S3: c.cfg.S3, Cluster: id.Cluster, Logger: c.cfg.Logger,
 	})
+	defer func() {
+		if err != nil { // no node has taken over the log, so it must be closed here
+			for _, s := range raft.Close {
+				err = errors.Join(err, s.Close())
+			}
+		}
+	}()
 	if err := errors.Join(both.Wait(), err); err != nil {
-		return closing(err, raft)
+		return err
 	}
 	if err := checkLog(c.cfg.Dir, id, raft); err != nil {
-		return closing(err, raft)
+		return err
 	}
 	fingerprint, err := peers.FingerprintOf(key)
 	if err != nil {
-		return closing(err, raft)
+		return err
 	}
 	parts := Parts{
 		Config: members.Config{
@@ -143,7 +150,8 @@ func (c *Coordinator) openParts(ctx context.Context, id members.Identity, key *e
 	if c.cfg.Join != "" {
 		parts.Find = start.Find
 	}
-	if c.feeds = newFeeds(c.cfg.Power, c.cfg.Dir, c.cfg.Logger); len(c.feeds.all) > 0 {
+	c.feeds = newFeeds(c.cfg.Power, c.cfg.Dir, c.cfg.Logger)
+	if len(c.feeds.all) > 0 {
 		parts.Grids = c.feeds.grids
 	}
 	if bucket := c.disk.Bucket; bucket != nil {
@@ -156,7 +164,7 @@ func (c *Coordinator) openParts(ctx context.Context, id members.Identity, key *e
 	}
 	c.Assembly, err = Assemble(parts)
 	if err != nil {
-		return closing(err, raft)
+		return err
 	}
 	c.known.Store(c.members)
 	c.outside.HandleFunc("GET "+protocol.PathStorage, c.serveStorage)
@@ -165,14 +173,6 @@ func (c *Coordinator) openParts(ctx context.Context, id members.Identity, key *e
 
 // collectPace bounds what the search for unused blobs reads or copies, in bytes a second.
 const collectPace = 16 << 20
-
-// closing gives back a log that is not going to be used.
-func closing(err error, raft consensus.Stores) error {
-	for _, s := range raft.Close {
-		err = errors.Join(err, s.Close())
-	}
-	return err
-}
 
 // openRaft opens the folder's log and the port for other coordinators.
 func (c *Coordinator) openRaft(id members.Identity, key *ecdsa.PrivateKey) (consensus.Stores, error) {
@@ -268,8 +268,7 @@ func (c *Coordinator) serveStorage(w http.ResponseWriter, r *http.Request) {
 		http.Error(w, err.Error(), http.StatusServiceUnavailable)
 		return
 	}
-	w.Header().Set("Content-Type", "application/json")
-	_ = json.NewEncoder(w).Encode(v) // a reader that went away asks again
+	answer.SendJSON(w, http.StatusOK, v)
 }
 
 // Storage says how this node's disk and the blobs on it stand.

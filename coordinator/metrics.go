@@ -10,9 +10,11 @@ import (
 	"os"
 	"path/filepath"
 	"runtime"
+	"slices"
 	"strings"
 	"time"
 
+	"github.com/sheafgrid/sheaf/coordinator/answer"
 	"github.com/sheafgrid/sheaf/coordinator/disk"
 	"github.com/sheafgrid/sheaf/coordinator/members"
 	"github.com/sheafgrid/sheaf/coordinator/state"
@@ -37,9 +39,7 @@ func (a *Assembly) serveMetrics(w http.ResponseWriter, r *http.Request) {
 	}
 	var m metrics.Writer
 	a.writeMetrics(r.Context(), &m)
-	w.Header().Set("Content-Type", metrics.ContentType)
-	w.Header().Set("Cache-Control", "no-store")
-	_, _ = w.Write(m.Bytes()) // who went away asks again
+	answer.Send(w, http.StatusOK, metrics.ContentType, "no-store", m.Bytes())
 }
 
 // onThisMachine reports whether a request began on this machine, and not behind a proxy.
@@ -211,28 +211,26 @@ func writeState(m *metrics.Writer, s *state.State) {
 func (a *Assembly) writeStorage(ctx context.Context, m *metrics.Writer) {
 	areas := []struct {
 		name  string
-		usage func() (storage.Usage, error)
-	}{
-		{"inputs", func() (storage.Usage, error) { return a.parts.Public.Usage(ctx) }},
-		{"outputs", func() (storage.Usage, error) { return a.parts.Outputs.Usage(ctx) }},
-	}
+		store storage.Blobs
+	}{{"inputs", a.parts.Public}, {"outputs", a.parts.Outputs}}
 	for _, x := range areas {
-		if u, err := x.usage(); err == nil {
+		if u, err := x.store.Usage(ctx); err == nil {
 			m.Gauge("sheaf_blob_bytes", "Room that blobs take, outputs in segments included.", float64(u.Bytes), "area", x.name)
 		}
 	}
 	for _, x := range areas {
-		if u, err := x.usage(); err == nil {
+		if u, err := x.store.Usage(ctx); err == nil {
 			m.Gauge("sheaf_blobs", "Blobs on this node.", float64(u.Blobs), "area", x.name)
 		}
 	}
-	if k, ok := a.collected(); ok {
+	k, ok := a.collected()
+	if ok {
 		m.Counter("sheaf_collect_rounds_total", "Searches for unused blobs, failed ones included: on this node's disk, or, while it leads, in the bucket.", float64(k.Rounds))
 		m.Flag("sheaf_collect_failed", "Whether the last search for unused blobs failed.", k.Failed != "")
 		m.Counter("sheaf_collect_deleted_blobs_total", "Unused blobs that were deleted.", float64(k.Gone.Blobs))
 		m.Counter("sheaf_collect_deleted_bytes_total", "Their bytes, before compression.", float64(k.Gone.Bytes))
 	}
-	if k, ok := a.collected(); ok && a.shared != nil {
+	if a.shared != nil {
 		m.Counter("sheaf_collect_aside_blobs_total", "Unused blobs in the bucket that were put aside, to be deleted a day later.", float64(k.Aside.Blobs))
 		m.Counter("sheaf_collect_aside_bytes_total", "Their bytes.", float64(k.Aside.Bytes))
 		m.Counter("sheaf_collect_unfinished_total", "Unfinished uploads to the bucket that were removed.", float64(k.Broken))
@@ -324,13 +322,8 @@ func (c *counts) answered(since time.Time, r *protocol.ExchangeReply) {
 	if len(r.Attempts) > 0 {
 		c.attempts.Add(uint64(len(r.Attempts)))
 	}
-	if r.Reason == task.ReasonNone {
-		return
-	}
-	for k, reason := range reasons {
-		if r.Reason == reason {
-			c.short[k].Add(1)
-		}
+	if k := slices.Index(reasons[:], r.Reason); k >= 0 {
+		c.short[k].Add(1)
 	}
 }
 

@@ -87,7 +87,9 @@ func (f *feeds) run(ctx context.Context) error {
 	for i := range f.all {
 		asks.Go(func() { f.all[i].feed.Run(ctx) })
 	}
-	asks.Go(func() { _ = pace.Every(ctx, time.Minute, func() error { f.logChanges(); return nil }) })
+	for pace.Sleep(ctx, time.Minute) {
+		f.logChanges()
+	}
 	asks.Wait()
 	return nil
 }

@@ -1,6 +1,7 @@
 package coordinator
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"net/http"
@@ -51,10 +52,7 @@ func (c *Coordinator) Run(ctx context.Context) error {
 
 // failure returns the error of the disk or of consensus that the node cannot survive, or nil.
 func (c *Coordinator) failure() error {
-	if err := c.disk.Watch.Err(); err != nil {
-		return err
-	}
-	return c.Node.Err()
+	return cmp.Or(c.disk.Watch.Err(), c.Node.Err())
 }
 
 // serveLiveness answers /healthz. It must not take the state's lock, which a stalled node never releases.

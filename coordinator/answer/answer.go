@@ -3,6 +3,7 @@
 package answer
 
 import (
+	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
@@ -81,6 +82,9 @@ const (
 	Text   = "text/plain; charset=utf-8"
 )
 
+// Immutable is the Cache-Control header for content that never changes.
+const Immutable = "public, max-age=31536000, immutable"
+
 // Send writes a response that is complete in memory. An empty cacheControl omits that header.
 func Send(w http.ResponseWriter, status int, contentType, cacheControl string, body []byte) {
 	w.Header().Set("Content-Type", contentType)
@@ -89,6 +93,13 @@ func Send(w http.ResponseWriter, status int, contentType, cacheControl string, b
 	}
 	w.WriteHeader(status)
 	_, _ = w.Write(body) // a client that has disconnected will retry
+}
+
+// SendJSON writes a value as JSON, without headers for caches.
+func SendJSON(w http.ResponseWriter, status int, v any) {
+	w.Header().Set("Content-Type", "application/json")
+	w.WriteHeader(status)
+	_ = json.NewEncoder(w).Encode(v) // see Send
 }
 
 // SendFrame writes an encoded protocol.Reply.

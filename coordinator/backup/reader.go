@@ -16,7 +16,8 @@ import (
 	"github.com/sheafgrid/sheaf/task"
 )
 
-// Visitor takes what a backup holds. An error of it ends the reading and is returned as it is.
+// Visitor takes what a backup holds. An error of it ends the reading and is returned as it is. Bytes that a
+// visitor leaves unread are verified all the same.
 type Visitor interface {
 	// Small takes a blob whose digest is right. The bytes are the visitor's.
 	Small(ctx context.Context, area Area, b storage.Small) error
@@ -33,8 +34,8 @@ type Reader struct {
 	sum    hash.Hash // of all bytes so far
 	offset int64     // in the file
 	counts Manifest
-	sealed func(sheaf task.Digest, recordEnd int64) // nil: nobody wants to know
-	record func()                                   // called when a record is whole
+	sealed func(sheaf task.Digest) // nil: nobody wants to know
+	record func()                  // called when a record is whole
 }
 
 func newReader(r io.Reader) (*Reader, error) {
@@ -201,7 +202,7 @@ func (r *Reader) seal(plain []byte) error {
 		return err
 	}
 	if r.sealed != nil {
-		r.sealed(s.Sheaf, r.offset)
+		r.sealed(s.Sheaf)
 	}
 	return nil
 }
@@ -313,10 +314,7 @@ type checking struct{ state *state.State }
 
 func (*checking) Small(context.Context, Area, storage.Small) error { return nil }
 
-func (*checking) Large(_ context.Context, _ Area, _ task.Digest, _ int64, r io.Reader) error {
-	_, err := io.Copy(io.Discard, r)
-	return err
-}
+func (*checking) Large(context.Context, Area, task.Digest, int64, io.Reader) error { return nil }
 
 func (c *checking) Snapshot(_ context.Context, _ uint64, _ int64, r io.Reader) (err error) {
 	c.state, err = readState(r)

@@ -58,10 +58,7 @@ func (f *Filling) Large(ctx context.Context, a Area, d task.Digest, size int64, 
 }
 
 // Snapshot implements Visitor: the state was read before.
-func (f *Filling) Snapshot(_ context.Context, _ uint64, _ int64, r io.Reader) error {
-	_, err := io.Copy(io.Discard, r)
-	return err
-}
+func (f *Filling) Snapshot(context.Context, uint64, int64, io.Reader) error { return nil }
 
 // Lookup is a Library of one node's blobs that counts what is missing.
 type Lookup struct {

@@ -1,6 +1,7 @@
 package backup
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -57,9 +58,7 @@ func Take(ctx context.Context, src Source, path string, progress func(Progress))
 	} else {
 		err = errors.Join(err, w.flush()) // what came is not to come again
 	}
-	if e := w.close(); err == nil {
-		err = e
-	}
+	err = cmp.Or(err, w.close())
 	if err != nil {
 		return Manifest{}, err
 	}
@@ -159,7 +158,7 @@ func (n *Needed) key() blobKey {
 }
 
 // Sealed implements Library.
-func (t *taking) Sealed(sheaf task.Digest) bool { return t.writer.sealed[sheaf] }
+func (t *taking) Sealed(sheaf task.Digest) bool { return t.sealed[sheaf] }
 
 // Complete implements Library.
 func (t *taking) Complete(sheaf task.Digest) error { return t.complete(sheaf) }
@@ -247,19 +246,18 @@ func (t *taking) batch(ctx context.Context, needed []Needed, add func(Needed, []
 	}
 	asked := needed[:n]
 	got := make([]bool, n)
-	found, last := 0, 0
+	last := 0
 	err := t.src.Batch(ctx, asked, func(i int, b []byte) error {
 		if i < last || i >= n || task.Sum(b) != asked[i].Digest {
 			return fmt.Errorf("blob %s: %w", asked[min(max(i, 0), n-1)].Digest, storage.ErrMismatch)
 		}
 		got[i], last = true, i+1
-		found++
 		return add(asked[i], b)
 	})
 	if err != nil {
 		return nil, err
 	}
-	if found == 0 { // none is there, or small enough: one by one it shows which
+	if last == 0 { // none is there, or small enough: one by one it shows which
 		return needed[n:], t.oneByOne(ctx, asked, add)
 	}
 	var rest []Needed

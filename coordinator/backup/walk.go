@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"io"
 	"math"
+	"slices"
 
 	"github.com/sheafgrid/sheaf/coordinator/state"
 	"github.com/sheafgrid/sheaf/task"
@@ -168,8 +169,7 @@ func (w *walker) index(ctx context.Context, list task.Digest, level uint8, what 
 	if err != nil {
 		return err
 	}
-	for ; len(pages) > 0; pages = pages[min(group, len(pages)):] {
-		some := pages[:min(group, len(pages))]
+	for some := range slices.Chunk(pages, group) {
 		if level == 0 {
 			if err := w.lib.Take(ctx, some); err != nil {
 				return err
@@ -305,8 +305,7 @@ func (w *walker) liveChunk(ctx context.Context, id task.StageID, chunk uint64, w
 	if err := w.lib.Take(ctx, trails); err != nil {
 		return err
 	}
-	for ; len(lists) > 0; lists = lists[min(group, len(lists)):] {
-		some := lists[:min(group, len(lists))]
+	for some := range slices.Chunk(lists, group) {
 		var files []Needed
 		err := w.lib.Open(ctx, some, func(i int, b []byte) error {
 			list, err := task.DecodeOutputList(b)

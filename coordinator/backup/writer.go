@@ -3,7 +3,6 @@ package backup
 import (
 	"context"
 	"crypto/sha256"
-	"encoding"
 	"errors"
 	"fmt"
 	"hash"
@@ -90,7 +89,7 @@ func (w *writer) resume(ctx context.Context, cluster task.ClusterID) error {
 		return err
 	}
 	found := &resumed{writer: w}
-	r.sealed = func(sheaf task.Digest, _ int64) { found.sealed = append(found.sealed, sheaf) }
+	r.sealed = func(sheaf task.Digest) { found.sealed = append(found.sealed, sheaf) }
 	r.record = func() { found.keep(r) }
 	_, err = r.run(ctx, found)
 	switch {
@@ -133,11 +132,10 @@ func (v *resumed) Small(_ context.Context, a Area, b storage.Small) error {
 	return nil
 }
 
-// Large notes a blob once it was read whole.
-func (v *resumed) Large(_ context.Context, a Area, d task.Digest, _ int64, r io.Reader) error {
+// Large notes a blob. It counts only once the reader has verified it and calls keep.
+func (v *resumed) Large(_ context.Context, a Area, d task.Digest, _ int64, _ io.Reader) error {
 	v.blobs = append(v.blobs, blobKey{a, d, 0})
-	_, err := io.Copy(io.Discard, r)
-	return err
+	return nil
 }
 
 // Snapshot ends the reading.
@@ -158,11 +156,7 @@ func (v *resumed) keep(r *Reader) {
 
 // cloneHash copies a running SHA-256.
 func cloneHash(h hash.Hash) hash.Hash {
-	b, err := h.(encoding.BinaryMarshaler).MarshalBinary()
-	c := sha256.New()
-	if err == nil {
-		err = c.(encoding.BinaryUnmarshaler).UnmarshalBinary(b)
-	}
+	c, err := h.(hash.Cloner).Clone()
 	if err != nil {
 		panic(fmt.Sprintf("backup: SHA-256 cannot be copied: %v", err)) // it can, in every Go release
 	}

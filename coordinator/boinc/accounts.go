@@ -144,16 +144,20 @@ func (s *Server) findAccount(r *http.Request, c credentials) (o owner, found boo
 	return o, found, nil
 }
 
-func noSuchEmail() error { return deny(errorNoAccount, "No account has this email address.") }
+// knownAccount is like findAccount, but returns an error if no account has the address.
+func (s *Server) knownAccount(r *http.Request, c credentials) (owner, error) {
+	o, found, err := s.findAccount(r, c)
+	if err == nil && !found {
+		err = deny(errorNoAccount, "No account has this email address.")
+	}
+	return o, err
+}
 
 // logIn finds an account by its address and password.
 func (s *Server) logIn(r *http.Request, c credentials) (owner, error) {
-	o, found, err := s.findAccount(r, c)
-	switch {
-	case err != nil:
+	o, err := s.knownAccount(r, c)
+	if err != nil {
 		return owner{}, err
-	case !found:
-		return owner{}, noSuchEmail()
 	}
 	return s.unseal(r.Context(), o, c, deny(errorPassword, "The password is wrong."))
 }
@@ -189,7 +193,7 @@ type signUp struct {
 // answer may be lost.
 func (s *Server) createAccount(r *http.Request, q signUp) (owner, error) {
 	taken := deny(errorNotUnique, "An account has this email address already, with another password.")
-	if err := s.checkUserName(q.name); err != nil {
+	if err := checkUserName(q.name); err != nil {
 		return owner{}, err
 	}
 	o, found, err := s.findAccount(r, q.credentials)
@@ -199,14 +203,11 @@ func (s *Server) createAccount(r *http.Request, q signUp) (owner, error) {
 			return o, nil
 		}
 		if err == nil { // another request was quicker
-			o, found, err = s.findAccount(r, q.credentials)
+			o, err = s.knownAccount(r, q.credentials)
 		}
 	}
-	switch {
-	case err != nil:
+	if err != nil {
 		return owner{}, err
-	case !found:
-		return owner{}, noSuchEmail()
 	}
 	return s.unseal(r.Context(), o, q.credentials, taken)
 }
@@ -253,7 +254,7 @@ func userName(text string) string {
 	return strings.TrimSpace(strings.ToValidUTF8(name[:min(len(name), maxUserName)], ""))
 }
 
-func (s *Server) checkUserName(name string) error {
+func checkUserName(name string) error {
 	if name == "" || requests.CheckName(name) != nil {
 		return deny(errorName, "A name needs a letter or a digit, and may have at most three marks on one letter.")
 	}

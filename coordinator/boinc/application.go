@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/sheafgrid/sheaf/coordinator/state"
+	"github.com/sheafgrid/sheaf/coordinator/views"
 	"github.com/sheafgrid/sheaf/internal/boinc"
 	"github.com/sheafgrid/sheaf/protocol"
 	"github.com/sheafgrid/sheaf/storage"
@@ -81,13 +82,7 @@ func (s *Server) CheckApplication(ctx context.Context, p *protocol.BOINCApplicat
 		return nil, protocol.Refuse(protocol.CodeTooLarge, "the list of programs has %d bytes; the limit is %d", len(list), protocol.MaxBOINCList)
 	}
 	var members []protocol.Member
-	s.cfg.Node.View(func(st *state.State) {
-		st.Members.All(func(m *state.Member) {
-			if !m.Joining {
-				members = append(members, protocol.Member{Node: m.Node, URL: m.URL})
-			}
-		})
-	})
+	s.cfg.Node.View(func(st *state.State) { members = views.Members(st) })
 	a, err := boinc.DecodeList([]byte(list))
 	if err == nil {
 		err = cmp.Or(CheckMembers(members), a.CheckReplaces(current))

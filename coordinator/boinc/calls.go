@@ -137,11 +137,8 @@ func (s *Server) existsCall(x *writer, r *http.Request, form url.Values) error {
 	if err != nil {
 		return err
 	}
-	switch _, found, err := s.findAccount(r, credentials{email: email}); {
-	case err != nil:
+	if _, err := s.knownAccount(r, credentials{email: email}); err != nil {
 		return err
-	case !found:
-		return noSuchEmail()
 	}
 	writeSuccess(x, "account_out")
 	return nil

@@ -7,8 +7,8 @@ import (
 	"io"
 	"net/http"
 	"strconv"
-	"time"
 
+	"github.com/sheafgrid/sheaf/coordinator/answer"
 	"github.com/sheafgrid/sheaf/internal/boinc"
 	"github.com/sheafgrid/sheaf/storage"
 	"github.com/sheafgrid/sheaf/task"
@@ -89,11 +89,8 @@ func sendFile(w http.ResponseWriter, r *http.Request, content io.ReadSeeker, siz
 	if _, err := fmt.Sscanf(r.Header.Get("Range"), "bytes=%d-", &from); err == nil && from >= size {
 		r.Header.Del("Range") // 416 would be the end of the job
 	}
-	h := w.Header()
-	h.Set("Content-Type", "application/octet-stream")
-	h.Set("Content-Disposition", "attachment")
-	h.Set("Cache-Control", "public, max-age=31536000, immutable")
-	http.ServeContent(w, r, "", time.Time{}, content)
+	w.Header().Set("Cache-Control", answer.Immutable)
+	answer.SendFile(w, r, content)
 }
 
 // module is what a client checks a downloaded module by.

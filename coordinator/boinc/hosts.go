@@ -106,12 +106,8 @@ func (s *Server) enrol(ctx context.Context, c *contact, key task.Key) error {
 	}
 	e := s.envelope(c.host.key, schedulerSession, func(last uint64) uint64 { return uint64(place(last).nextAttach()) })
 	enrol.Request = state.RequestOf(e)
-	result, err := s.cfg.Node.Propose(ctx, enrol)
-	if err != nil {
+	if _, err := s.commit(ctx, enrol); err != nil {
 		return err
-	}
-	if result.Answer.Error != nil {
-		return result.Answer.Error
 	}
 	s.cfg.Node.View(func(st *state.State) { c.host.id, _, _ = st.HostByKey(c.host.key) })
 	return nil
@@ -122,7 +118,8 @@ func (s *Server) envelope(key task.Key, session task.SessionID, number func(last
 	e := &protocol.Envelope{Version: protocol.Version, Cluster: s.cfg.Cluster, Key: key, Session: session, Opened: s.cfg.Node.Now()}
 	s.cfg.Node.View(func(st *state.State) {
 		last, opened := st.Sessions.Last(key, session)
-		if e.Number = number(last); last > 0 {
+		e.Number = number(last)
+		if last > 0 {
 			e.Opened = opened
 		}
 	})

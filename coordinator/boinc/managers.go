@@ -50,7 +50,7 @@ func (s *Server) setInfoCall(x *writer, r *http.Request, form url.Values) error 
 	}
 	change := &state.ChangeBoincAccount{Key: o.key, Name: userName(form.Get("name"))}
 	if form.Get("name") != "" {
-		err = s.checkUserName(change.Name)
+		err = checkUserName(change.Name)
 	}
 	if err == nil && form.Get("teamid") != "" { // finding a team reads all accounts, also when nothing changes
 		err = s.limits.changes.take(o.key)

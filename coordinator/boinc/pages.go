@@ -152,7 +152,7 @@ func (s *Server) submitAccount(r *http.Request, form url.Values) (*web.BoincAcco
 		c, err = chosenProjects(o.key, form)
 		done = "Your choice is saved. It holds for all tasks that your computers get from now on."
 	case "listing":
-		c, err = s.chosenListing(o.key, form)
+		c, err = chosenListing(o.key, form)
 		done = "Your name and listing are saved."
 	case "close":
 		c = &state.CloseBoincAccount{Key: o.key}
@@ -184,7 +184,7 @@ func chosenProjects(key task.Key, form url.Values) (_ state.Command, err error) 
 	return &state.ChangeBoincAccount{Key: key, Consent: &consent}, nil
 }
 
-func (s *Server) chosenListing(key task.Key, form url.Values) (state.Command, error) {
+func chosenListing(key task.Key, form url.Values) (state.Command, error) {
 	c := &state.ChangeBoincAccount{Key: key, Name: userName(form.Get("name")), Listing: &state.BoincListing{Listed: form.Has("listed")}}
 	if c.Listing.Listed {
 		c.Listing.Team = strings.ToLower(strings.Join(strings.Fields(form.Get("team")), "-"))
@@ -192,7 +192,7 @@ func (s *Server) chosenListing(key task.Key, form url.Values) (state.Command, er
 	if team := c.Listing.Team; team != "" && task.CheckHandle(team) != nil {
 		return nil, deny(errorName, "A team's name has at most %d letters from a to z, digits and dashes.", task.MaxHandleBytes)
 	}
-	return c, s.checkUserName(c.Name)
+	return c, checkUserName(c.Name)
 }
 
 func (s *Server) accountPage(id task.AccountID, pass, done string) *web.BoincAccount {

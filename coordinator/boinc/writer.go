@@ -4,6 +4,8 @@ import (
 	"net/http"
 	"strconv"
 	"unicode/utf8"
+
+	"github.com/sheafgrid/sheaf/coordinator/answer"
 )
 
 // writer makes XML as BOINC's parser likes it: one element on each line.
@@ -55,9 +57,6 @@ func (x *writer) escaped(s string) {
 
 // send answers with what was written. The status is always 200: BOINC says inside what went wrong.
 func (x *writer) send(w http.ResponseWriter) {
-	h := w.Header()
-	h.Set("Content-Type", "text/xml; charset=utf-8")
-	h.Set("Content-Length", strconv.Itoa(len(x.b)))
-	h.Set("Cache-Control", "no-store")
-	_, _ = w.Write(x.b) // who went away asks again
+	w.Header().Set("Content-Length", strconv.Itoa(len(x.b)))
+	answer.Send(w, http.StatusOK, "text/xml; charset=utf-8", "no-store", x.b)
 }

@@ -117,15 +117,6 @@ type Report struct {
 	Failed string  // why the last round deleted nothing, or not everything; "": it did what was to be done
 }
 
-// add adds what a round did.
-func (r *Report) add(round Report) {
-	r.Rounds++
-	r.Now, r.Took, r.Failed = round.Now, round.Took, round.Failed
-	r.Gone.add(round.Gone)
-	r.Aside.add(round.Aside)
-	r.Broken += round.Broken
-}
-
 // With adds what another search of the same node took away, and what went wrong with it.
 func (r Report) With(other Report) Report {
 	r.Gone.add(other.Gone)
@@ -139,10 +130,16 @@ type reporting struct {
 	last Report
 }
 
+// note adds the outcome of a round to the report.
 func (r *reporting) note(round Report) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	r.last.add(round)
+	last := &r.last
+	last.Rounds++
+	last.Now, last.Took, last.Failed = round.Now, round.Took, round.Failed
+	last.Gone.add(round.Gone)
+	last.Aside.add(round.Aside)
+	last.Broken += round.Broken
 }
 
 // Report says how the last round went.

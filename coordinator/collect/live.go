@@ -110,26 +110,18 @@ func (c *walk) gather(ctx context.Context, since task.Millis, unknown func() (bo
 	if err := c.gatherSealed(ctx); err != nil {
 		return nil, err
 	}
-	ask, err := unknown()
+	var err error
+	l.reports, err = unknown()
+	if err == nil && l.reports {
+		err = c.gatherReports(ctx, l)
+	}
 	if err != nil {
 		return nil, err
 	}
-	for _, step := range []func(context.Context, *live) error{
-		func(ctx context.Context, l *live) error {
-			if !ask {
-				return nil
-			}
-			l.reports = true
-			return c.gatherReports(ctx, l)
-		},
-		func(ctx context.Context, l *live) error { return c.gatherJobs(ctx, l, since) },
-		func(ctx context.Context, _ *live) error { return c.gatherSealed(ctx) },
-	} {
-		if err := step(ctx, l); err != nil {
-			return nil, err
-		}
+	if err := c.gatherJobs(ctx, l, since); err != nil {
+		return nil, err
 	}
-	return l, nil
+	return l, c.gatherSealed(ctx)
 }
 
 // gatherReports finds the outputs, and the trails, of results whose records are in memory.

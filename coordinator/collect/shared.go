@@ -1,6 +1,7 @@
 package collect
 
 import (
+	"cmp"
 	"context"
 	"encoding/binary"
 	"errors"
@@ -196,9 +197,7 @@ func (c *SharedCollector) lookThrough(ctx context.Context, a sharedArea, did *Re
 			if ctx.Err() != nil || c.leader.Verify(ctx) != nil {
 				return err
 			}
-			if failed == nil {
-				failed = err
-			}
+			failed = cmp.Or(failed, err)
 			return nil
 		}
 		did.Aside.count(size)

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/sheafgrid/sheaf/coordinator/state"
+	"github.com/sheafgrid/sheaf/internal/pace"
 	"github.com/sheafgrid/sheaf/task"
 )
 
@@ -118,13 +119,8 @@ const (
 
 // keepTime keeps cluster time with the wall while this node leads. Clocks may be set right long after a power cut.
 func (n *Node) keepTime(ctx context.Context) {
-	for {
-		select {
-		case <-ctx.Done():
-			return
-		case <-time.After(compareEvery):
-			n.followWall(ctx, true)
-		}
+	for pace.Sleep(ctx, compareEvery) {
+		n.followWall(ctx, true)
 	}
 }
 

@@ -33,6 +33,7 @@ import (
 	"github.com/sheafgrid/sheaf/coordinator/state"
 	"github.com/sheafgrid/sheaf/internal/diskwatch"
 	"github.com/sheafgrid/sheaf/internal/halt"
+	"github.com/sheafgrid/sheaf/internal/pace"
 	"github.com/sheafgrid/sheaf/internal/planted"
 	"github.com/sheafgrid/sheaf/protocol"
 	"github.com/sheafgrid/sheaf/task"
@@ -340,10 +341,7 @@ func (n *Node) lead(ctx context.Context) {
 			break
 		}
 		n.cfg.Logger.Warn("the new leader cannot commit yet", "error", err)
-		select {
-		case <-ctx.Done():
-		case <-time.After(n.cfg.Timing.Heartbeat / 4):
-		}
+		pace.Sleep(ctx, n.cfg.Timing.Heartbeat/4)
 	}
 	if ctx.Err() != nil {
 		return

@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/sheafgrid/sheaf/internal/fsutil"
+	"github.com/sheafgrid/sheaf/internal/pace"
 	"github.com/sheafgrid/sheaf/task"
 )
 
@@ -156,15 +157,15 @@ func (n *Node) catchUp(ctx context.Context, voters int, others map[task.NodeID]s
 			said = time.Now()
 			log.Warn(n.Waits().Error(), "waits_for", unheard(others, heard))
 		}
-		if err := pause(ctx, askAgain); err != nil {
-			return err
+		if !pace.Sleep(ctx, askAgain) {
+			return ctx.Err()
 		}
 		n.hear(ctx, others, heard, answersWithin)
 	}
 	n.gate.floor.Store(&f)
 	for n.last().before(f.last) || n.raft.CurrentTerm() < f.term || n.Leader() == "" {
-		if err := pause(ctx, askAgain); err != nil {
-			return err
+		if !pace.Sleep(ctx, askAgain) {
+			return ctx.Err()
 		}
 	}
 	for said := time.Now(); n.cfg.Refill != nil; {
@@ -176,19 +177,10 @@ func (n *Node) catchUp(ctx context.Context, voters int, others map[task.NodeID]s
 			said = time.Now()
 			log.Warn("files that this node may have forgotten cannot be copied now; trying again", "error", err)
 		}
-		if err := pause(ctx, refillAgain); err != nil {
-			return err
+		if !pace.Sleep(ctx, refillAgain) {
+			return ctx.Err()
 		}
 	}
 	log.Info("this node has caught up, with its log and its files")
 	return ctx.Err()
-}
-
-func pause(ctx context.Context, d time.Duration) error {
-	select {
-	case <-ctx.Done():
-		return ctx.Err()
-	case <-time.After(d):
-		return nil
-	}
 }

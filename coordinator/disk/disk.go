@@ -26,6 +26,7 @@ import (
 	"github.com/sheafgrid/sheaf/coordinator/state"
 	"github.com/sheafgrid/sheaf/internal/diskwatch"
 	"github.com/sheafgrid/sheaf/internal/fsutil"
+	"github.com/sheafgrid/sheaf/internal/pace"
 	"github.com/sheafgrid/sheaf/protocol"
 	"github.com/sheafgrid/sheaf/storage"
 	"github.com/sheafgrid/sheaf/storage/dir"
@@ -172,16 +173,12 @@ func (d *Disk) newScrubber() *scrub.Scrubber {
 }
 
 func (d *Disk) expireUploads(ctx context.Context) error {
-	tick := time.NewTicker(time.Hour)
-	defer tick.Stop()
 	for {
 		if err := d.Uploads.Expire(time.Now().Add(-uploadKept)); err != nil {
 			d.cfg.Logger.Warn("beginnings of uploads could not be removed; it is tried again in an hour", "error", err)
 		}
-		select {
-		case <-ctx.Done():
+		if !pace.Sleep(ctx, time.Hour) {
 			return nil
-		case <-tick.C:
 		}
 	}
 }

@@ -14,6 +14,7 @@ import (
 	"github.com/sheafgrid/sheaf/coordinator/collect"
 	"github.com/sheafgrid/sheaf/coordinator/state"
 	"github.com/sheafgrid/sheaf/internal/diskwatch"
+	"github.com/sheafgrid/sheaf/internal/pace"
 	"github.com/sheafgrid/sheaf/storage"
 	"github.com/sheafgrid/sheaf/storage/dir"
 	"github.com/sheafgrid/sheaf/storage/reserve"
@@ -200,18 +201,12 @@ const (
 // forget drops small outputs of groups that are sealed: this node's replica says so, so a majority has the pack. It
 // gives the room back, too.
 func (o *Outputs) forget(ctx context.Context, node Node) error {
-	tick := time.NewTicker(forgetEvery)
-	defer tick.Stop()
-	for {
-		select {
-		case <-ctx.Done():
-			return nil
-		case <-tick.C:
-		}
+	return pace.Every(ctx, forgetEvery, func() error {
 		if err := o.forgetSealed(ctx, node); err != nil && ctx.Err() == nil && !errors.Is(err, storage.ErrNoSpace) && !errors.Is(err, storage.ErrUnavailable) {
 			return fmt.Errorf("outputs that were packed could not be dropped: %w", err)
 		}
-	}
+		return nil
+	})
 }
 
 func (o *Outputs) forgetSealed(ctx context.Context, node Node) error {

@@ -11,6 +11,7 @@ import (
 
 	"github.com/sheafgrid/sheaf/coordinator/consensus"
 	"github.com/sheafgrid/sheaf/coordinator/peers"
+	"github.com/sheafgrid/sheaf/internal/pace"
 	"github.com/sheafgrid/sheaf/protocol"
 )
 
@@ -123,8 +124,6 @@ func (f *Forwarder) awaitLeader(r *http.Request, before string) bool {
 	}
 	ctx, cancel := context.WithTimeout(r.Context(), electionWait)
 	defer cancel()
-	tick := time.NewTicker(leaderCheck / 5)
-	defer tick.Stop()
 	for {
 		switch now := f.leaderURL(); {
 		case now != "" && now != before, f.Node.Serving():
@@ -132,10 +131,8 @@ func (f *Forwarder) awaitLeader(r *http.Request, before string) bool {
 		case now == "":
 			before = ""
 		}
-		select {
-		case <-ctx.Done():
+		if !pace.Sleep(ctx, leaderCheck/5) {
 			return false
-		case <-tick.C:
 		}
 	}
 }

@@ -17,6 +17,7 @@ import (
 	"golang.org/x/crypto/acme/autocert"
 
 	"github.com/sheafgrid/sheaf/internal/gate"
+	"github.com/sheafgrid/sheaf/internal/pace"
 )
 
 const acmeAdvice = "check that port 443 of the name leads to --listen or --acme-listen, from everywhere"
@@ -87,10 +88,8 @@ func (f *Front) runACME(ctx context.Context) error {
 		} else {
 			pause = min(max(3*pause, firstACMEPause), longestACMEPause)
 		}
-		select {
-		case <-ctx.Done():
+		if !pace.Sleep(ctx, pause) {
 			return nil
-		case <-time.After(pause):
 		}
 	}
 }

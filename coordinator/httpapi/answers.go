@@ -77,9 +77,7 @@ func (s *Server) fail(w http.ResponseWriter, err error) {
 	if e.RetryMillis > 0 {
 		w.Header().Set("Retry-After", strconv.FormatInt((int64(e.RetryMillis)+999)/1000, 10))
 	}
-	w.Header().Set("Content-Type", "application/json")
-	w.WriteHeader(e.Code.HTTPStatus())
-	_ = json.NewEncoder(w).Encode(e) // a client that has disconnected will retry
+	answer.SendJSON(w, e.Code.HTTPStatus(), e)
 }
 
 // stream writes a response that may be slow, but must not stall.

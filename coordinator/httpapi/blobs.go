@@ -13,8 +13,6 @@ import (
 	"github.com/sheafgrid/sheaf/task"
 )
 
-const immutable = "public, max-age=31536000, immutable" // Cache-Control for content that never changes
-
 func (s *Server) serveBlob(w http.ResponseWriter, r *http.Request) error {
 	digest, err := answer.PathDigest(r)
 	if err != nil {
@@ -24,7 +22,7 @@ func (s *Server) serveBlob(w http.ResponseWriter, r *http.Request) error {
 	if err == nil && s.sendDirect(w, r, b, digest) {
 		return b.Close()
 	}
-	w.Header().Set("Cache-Control", immutable)
+	w.Header().Set("Cache-Control", answer.Immutable)
 	return sendBlob(w, r, "blob", digest, b, err)
 }
 
@@ -51,8 +49,7 @@ func (s *Server) servePart() answer.Handler {
 	}
 }
 
-// sendBlob sends a blob that was opened, or says why it could not be. Strangers wrote it, so browsers must never show
-// it.
+// sendBlob sends a blob as an attachment, since its content is untrusted. If opening it failed, it returns the refusal.
 func sendBlob(w http.ResponseWriter, r *http.Request, what string, digest task.Digest, b storage.Blob, err error) error {
 	if err != nil {
 		w.Header().Del("Cache-Control")

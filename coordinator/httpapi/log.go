@@ -40,7 +40,7 @@ func (s *Server) serveTile(w http.ResponseWriter, r *http.Request) error {
 		err = consensus.ErrNotLeader
 	}
 	if err == nil {
-		answer.Send(w, http.StatusOK, answer.Binary, immutable, b)
+		answer.Send(w, http.StatusOK, answer.Binary, answer.Immutable, b)
 	}
 	return err
 }

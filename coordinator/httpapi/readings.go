@@ -2,7 +2,6 @@ package httpapi
 
 import (
 	"cmp"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"net/http"
@@ -22,11 +21,9 @@ func isSet(r *http.Request, name string) bool { return answer.Query(r, name) == 
 
 func (s *Server) serveCluster(w http.ResponseWriter, r *http.Request) error {
 	if err := s.Members.NotYet(); err != nil {
-		// Without a code: whoever looks for a cluster at this address waits, and gives up at a refusal.
+		// The response has no error code, because a client that looks for a cluster gives up at a refusal instead of waiting.
 		w.Header().Set("Retry-After", "1")
-		w.Header().Set("Content-Type", "application/json")
-		w.WriteHeader(http.StatusServiceUnavailable)
-		_ = json.NewEncoder(w).Encode(map[string]string{"error": protocol.AsError(err).Text}) // see fail
+		answer.SendJSON(w, http.StatusServiceUnavailable, map[string]string{"error": protocol.AsError(err).Text})
 		return nil
 	}
 	return asJSON(plain(s.Views.ClusterView))(w, r)

@@ -52,7 +52,7 @@ func readRequest(w http.ResponseWriter, r *http.Request, q *joinRequest) bool {
 	_ = http.NewResponseController(w).SetReadDeadline(time.Now().Add(bodyTimeout))
 	err := json.NewDecoder(http.MaxBytesReader(w, r.Body, MaxBody)).Decode(q)
 	if err != nil {
-		sendJSON(w, http.StatusBadRequest, joinAnswer{Error: fmt.Sprintf("the request cannot be read: %v", err), Refused: true})
+		sendJSON(w, http.StatusBadRequest, refuse("the request cannot be read: %v", err).answer)
 	}
 	return err == nil
 }
@@ -69,7 +69,7 @@ func (m *Members) serveJoin(w http.ResponseWriter, r *http.Request) {
 		return
 	}
 	if err := task.CheckHandle(string(q.Node)); err != nil || q.Key.IsZero() {
-		sendJSON(w, http.StatusBadRequest, joinAnswer{Error: fmt.Sprintf("a node needs a name and a key: %v", err), Refused: true})
+		sendJSON(w, http.StatusBadRequest, refuse("a node needs a name and a key: %v", err).answer)
 		return
 	}
 	if !m.node.Serving() {
@@ -198,7 +198,7 @@ func (m *Members) admit(ctx context.Context, q joinRequest) (answer joinAnswer, 
 	}
 	before := m.present(q.Node)
 	if err := m.mayRun(ctx, q, servers, before); err != nil {
-		if r := (*refusal)(nil); errors.As(err, &r) && r.answer.NotLost {
+		if r, ok := errors.AsType[*refusal](err); ok && r.answer.NotLost {
 			m.changes.ready(q.Node, false) // it ends: the other one must not lose its vote to it
 		}
 		return answer, err
@@ -254,9 +254,7 @@ func (m *Members) waitsFor(q joinRequest) string {
 }
 
 func (m *Members) set(ctx context.Context, member state.Member) error {
-	begun := false
-	m.node.View(func(s *state.State) { begun = !s.Cluster().ID.IsZero() })
-	if !begun { // the state would refuse the member, and a refusal is final
+	if !m.created() { // the state would refuse the member, and a refusal is final
 		return errors.New("the cluster is still being created")
 	}
 	r, err := m.node.Propose(ctx, &state.SetMember{Member: member})

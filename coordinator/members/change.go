@@ -11,6 +11,7 @@ import (
 	"github.com/sheafgrid/sheaf/coordinator/blobs"
 	"github.com/sheafgrid/sheaf/coordinator/state"
 	"github.com/sheafgrid/sheaf/internal/fsutil"
+	"github.com/sheafgrid/sheaf/internal/pace"
 	"github.com/sheafgrid/sheaf/internal/planted"
 	"github.com/sheafgrid/sheaf/storage"
 	"github.com/sheafgrid/sheaf/task"
@@ -166,7 +167,7 @@ func (m *Members) changeOnce(ctx context.Context) error {
 		default:
 			continue
 		}
-		if own := (*ownDisk)(nil); errors.As(err, &own) {
+		if _, own := errors.AsType[*ownDisk](err); own {
 			return err
 		}
 		if err != nil {
@@ -272,10 +273,11 @@ func (m *Members) evenOut(ctx context.Context) error {
 		return nil // it ends
 	}
 	err = m.level(ctx, voters)
-	if own := (*ownDisk)(nil); errors.As(err, &own) {
+	if _, own := errors.AsType[*ownDisk](err); own {
 		return err
 	}
-	if m.changes.uneven = err != nil; m.changes.uneven && ctx.Err() == nil {
+	m.changes.uneven = err != nil
+	if m.changes.uneven && ctx.Err() == nil {
 		m.changes.later("", time.Since(began))
 		m.log.Debug("what was stored while the members changed is copied later", "error", err)
 	}
@@ -329,10 +331,8 @@ func (m *Members) checkQuorum(ctx context.Context, without task.NodeID, changes 
 		if err = m.checkQuorumOnce(ctx, without, changes); !errors.Is(err, errUnknownYet) {
 			break
 		}
-		select {
-		case <-ctx.Done():
+		if !pace.Sleep(ctx, knownWait) {
 			return ctx.Err()
-		case <-time.After(knownWait):
 		}
 	}
 	return err

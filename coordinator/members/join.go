@@ -25,6 +25,7 @@ import (
 
 	"github.com/sheafgrid/sheaf/coordinator/peers"
 	"github.com/sheafgrid/sheaf/coordinator/state"
+	"github.com/sheafgrid/sheaf/internal/pace"
 	"github.com/sheafgrid/sheaf/protocol"
 	"github.com/sheafgrid/sheaf/task"
 )
@@ -172,10 +173,8 @@ func (s *Start) join(ctx context.Context, key *ecdsa.PrivateKey) (id Identity, e
 			return id, err
 		}
 		s.Logger.Info("waiting for the cluster to let this node in", "url", s.Join, "why", err)
-		select {
-		case <-ctx.Done():
+		if !pace.Sleep(ctx, wait) {
 			return id, err
-		case <-time.After(wait):
 		}
 	}
 }

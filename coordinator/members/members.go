@@ -11,13 +11,12 @@ import (
 	"sync/atomic"
 	"time"
 
-	"golang.org/x/sync/errgroup"
-
 	"github.com/sheafgrid/sheaf/coordinator/blobs"
 	"github.com/sheafgrid/sheaf/coordinator/consensus"
 	"github.com/sheafgrid/sheaf/coordinator/peers"
 	"github.com/sheafgrid/sheaf/coordinator/state"
 	"github.com/sheafgrid/sheaf/internal/fsutil"
+	"github.com/sheafgrid/sheaf/internal/pace"
 	"github.com/sheafgrid/sheaf/task"
 )
 
@@ -118,28 +117,19 @@ func New(cfg Config) *Members {
 // Run has this node admitted, and looks after what it knows of the others. It returns an error when the node must not
 // run any more.
 func (m *Members) Run(ctx context.Context) error {
-	g, ctx := errgroup.WithContext(ctx)
-	g.Go(func() error { return m.seekAdmission(ctx) })
-	g.Go(func() error { return m.watchMembership(ctx) })
-	g.Go(func() error { return m.compareStates(ctx) })
-	g.Go(func() error { return m.askRegularly(ctx) })
+	loops := []pace.Loop{m.seekAdmission, m.watchMembership, m.compareStates, m.askRegularly}
 	if m.cfg.Certificate != nil {
-		g.Go(func() error { return m.announceURL(ctx) })
+		loops = append(loops, m.announceURL)
 	}
 	if m.cfg.Dir != "" {
-		g.Go(func() error { return m.keepIdentity(ctx) })
-		g.Go(func() error { return m.seen.keep(ctx, m.cfg.Dir) })
+		loops = append(loops, m.keepIdentity, func(ctx context.Context) error { return m.seen.keep(ctx, m.cfg.Dir) })
 	}
-	return g.Wait()
+	return pace.Together(ctx, loops...)
 }
 
 // Lead goes on with changes of the members, and of the cluster's version, while this node leads.
 func (m *Members) Lead(ctx context.Context) error {
-	g, ctx := errgroup.WithContext(ctx)
-	g.Go(func() error { return m.raiseVersion(ctx) })
-	g.Go(func() error { return m.changeMembers(ctx) })
-	g.Go(func() error { return m.yieldWhenFull(ctx) })
-	return g.Wait()
+	return pace.Together(ctx, m.raiseVersion, m.changeMembers, m.yieldWhenFull)
 }
 
 // Handle answers other coordinators on their port. What only members may ask for goes to rest. Clients' port tells who
@@ -169,8 +159,7 @@ func sendJSON(w http.ResponseWriter, status int, v any) {
 func (m *Members) find(node task.NodeID) (found *state.Member) {
 	m.node.View(func(s *state.State) {
 		if p, ok := s.Members.Get(node); ok {
-			copied := *p
-			found = &copied
+			found = new(*p)
 		}
 	})
 	return found
@@ -299,7 +288,8 @@ func (m *Members) keepIdentity(ctx context.Context) error {
 		}
 		select {
 		case <-ctx.Done():
-			if kept.Removed = m.removed.Load(); m.notLost.Load() && kept.Replaces != "" {
+			kept.Removed = m.removed.Load()
+			if m.notLost.Load() && kept.Replaces != "" {
 				kept.Replaces = ""
 			} else if !kept.Removed {
 				return nil

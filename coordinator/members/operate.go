@@ -251,6 +251,12 @@ func (m *Members) Behind() bool {
 	return !m.node.Serving() && (m.lags() || m.node.LastContact() > askEvery)
 }
 
+// created reports whether this node has applied the cluster's first entry.
+func (m *Members) created() (yes bool) {
+	m.node.View(func(s *state.State) { yes = !s.Cluster().ID.IsZero() })
+	return yes
+}
+
 // NotYet says why this node has nothing to show: it has just come up, and what is on its disk counts only once most
 // coordinators agree on it. Nil: it can show what it has.
 func (m *Members) NotYet() error {
@@ -258,9 +264,7 @@ func (m *Members) NotYet() error {
 		return nil
 	}
 	s := m.node.Status()
-	begun := false
-	m.node.View(func(st *state.State) { begun = !st.Cluster().ID.IsZero() })
-	if begun && (s.Serving || s.Leader != "" && s.Leader != s.Node && s.Commit > 0 && s.Commit <= s.Applied+readyLag) {
+	if m.created() && (s.Serving || s.Leader != "" && s.Leader != s.Node && s.Commit > 0 && s.Commit <= s.Applied+readyLag) {
 		m.caughtUp.Store(true)
 		return nil
 	}

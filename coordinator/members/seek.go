@@ -100,10 +100,8 @@ func (m *Members) seekAdmission(ctx context.Context) error {
 				m.log.Debug("not admitted yet", "by", p.Node, "error", err)
 			}
 		}
-		select {
-		case <-ctx.Done():
+		if !pace.Sleep(ctx, 500*time.Millisecond) {
 			return nil
-		case <-time.After(500 * time.Millisecond):
 		}
 	}
 }
@@ -114,7 +112,7 @@ func (m *Members) askAdmission(ctx context.Context, p Place) (joinAnswer, error)
 		return ask(ctx, m.cfg.Peers.ClientAt(p.Node, p.Raft), peers.URL(p.Node, pathAdmit), m.request())
 	}
 	answer, err := m.admit(ctx, m.request())
-	if refused := (*refusal)(nil); errors.As(err, &refused) {
+	if refused, ok := errors.AsType[*refusal](err); ok {
 		return refused.answer, err
 	}
 	return answer, err
@@ -167,10 +165,7 @@ func (m *Members) copyBlobs(ctx context.Context) {
 			}
 			wait = copyAgainAfter
 		}
-		select {
-		case <-ctx.Done():
-		case <-time.After(wait):
-		}
+		pace.Sleep(ctx, wait)
 	}
 }
 
@@ -223,7 +218,8 @@ func (m *Members) watchMembership(ctx context.Context) error {
 			return nil
 		case <-tick.C:
 		}
-		if silent++; m.node.Leader() != "" {
+		silent++
+		if m.node.Leader() != "" {
 			silent = 0
 		}
 		if silent == 0 || silent%outOfTouch != 0 {

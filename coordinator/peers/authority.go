@@ -177,11 +177,10 @@ func (a *Authority) identify(shown []*x509.Certificate, now time.Time) (Peer, er
 	case err != nil:
 		return Peer{}, fmt.Errorf("its certificate is not that of a coordinator: %w", err)
 	}
-	name := leaf.Subject.CommonName
-	if err := task.CheckHandle(name); err != nil {
+	if err := task.CheckHandle(leaf.Subject.CommonName); err != nil {
 		return Peer{}, fmt.Errorf("its certificate is not that of a coordinator: %w", err)
 	}
-	return Peer{Node: task.NodeID(name), Key: protocol.Fingerprint(leaf)}, nil
+	return peerOf(leaf), nil
 }
 
 // renewing is a certificate that is made anew, when it is asked for, before it ends. It has no goroutine: between two

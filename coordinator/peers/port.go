@@ -141,17 +141,10 @@ func (p *Port) Run(ctx context.Context) error {
 			if p.complaints.Due(time.Now()) {
 				p.cfg.Logger.Warn("a peer could not be let in", "error", err)
 			}
-			pause(ctx, 50*time.Millisecond)
+			pace.Sleep(ctx, 50*time.Millisecond)
 			continue
 		}
 		handshakes.Go(func() { p.welcome(ctx, conn) })
-	}
-}
-
-func pause(ctx context.Context, d time.Duration) {
-	select {
-	case <-ctx.Done():
-	case <-time.After(d):
 	}
 }
 

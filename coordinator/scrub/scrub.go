@@ -89,7 +89,7 @@ func (s *Scrubber) Run(ctx context.Context) error {
 	if s.cfg.Pace <= 0 {
 		return nil
 	}
-	rest(ctx, s.cfg.After)
+	pace.Sleep(ctx, s.cfg.After)
 	for ctx.Err() == nil {
 		began := time.Now()
 		err := s.Lap(ctx)
@@ -98,19 +98,9 @@ func (s *Scrubber) Run(ctx context.Context) error {
 			s.cfg.Logger.Warn("looking for damaged blobs was interrupted; it goes on where it was", "error", err)
 			wait = retryAfter
 		}
-		rest(ctx, wait)
+		pace.Sleep(ctx, wait)
 	}
 	return nil
-}
-
-// rest waits for so long, or until ctx ends.
-func rest(ctx context.Context, d time.Duration) {
-	t := time.NewTimer(max(d, 0))
-	defer t.Stop()
-	select {
-	case <-ctx.Done():
-	case <-t.C:
-	}
 }
 
 // Lap reads what is left of a lap: all blobs, unless an earlier one was interrupted.

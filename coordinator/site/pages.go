@@ -186,8 +186,8 @@ func (s *Site) logPage(r *http.Request, top web.Top) (web.Page, error) {
 		if err != nil {
 			return nil, err
 		}
-		for i := len(latest) - 1; i >= max(0, len(latest)-maxEntries); i-- {
-			e, err := protocol.DecodeLogEntry(latest[i])
+		for _, entry := range slices.Backward(latest[max(0, len(latest)-maxEntries):]) {
+			e, err := protocol.DecodeLogEntry(entry)
 			if err != nil {
 				return nil, err
 			}

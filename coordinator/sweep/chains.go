@@ -50,7 +50,8 @@ func (s *chaining) round(ctx context.Context) (busy bool) {
 		if err == nil {
 			_, err = s.node.ProposeSoon(ctx, c)
 		}
-		if busy = busy || err == nil; err != nil && ctx.Err() == nil {
+		busy = busy || err == nil
+		if err != nil && ctx.Err() == nil {
 			s.log.Warn("a chain cannot go on now; it is tried again", "step", m.Spec.Name, "round", m.Round, "error", err)
 			s.failed[m.Step] = time.Now()
 		}
@@ -143,14 +144,10 @@ const maxPrintedBytes = 16 << 20
 // resultOf reads the result of a job that is done, and where each task's outputs are. Of more than most tasks it reads
 // none, and it ends once it has too many files.
 func (s *chaining) resultOf(ctx context.Context, job task.JobNumber, most uint64) (result task.JobResult, places []input, err error) {
-	level := released{corrected: map[uint64]state.Correction{}}
+	var level released
 	s.node.View(func(st *state.State) {
-		level.stage = st.CurrentStage(job)
+		level = withCorrections(st, st.CurrentStage(job))
 		result.Tasks = st.Stage(level.stage).Count
-		st.Trust.Corrections(level.stage, 0, func(c *state.Correction) bool {
-			level.corrected[c.Index] = *c
-			return true
-		})
 	})
 	for i, files := uint64(0), 0; i < result.Tasks && result.Tasks <= most && files <= task.MaxResultFiles; i++ {
 		t, in, err := s.result(ctx, &level, i)

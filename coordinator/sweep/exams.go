@@ -253,11 +253,7 @@ func (s *Sweeper) revise(ctx context.Context) (bool, error) {
 			r.needed = st.Trust.AnyOver(j.Map)
 			return
 		}
-		r.below = nextLevel{job: n, id: j.ID, spec: spec, level: r.level, released: released{stage: j.Stages[r.level-1], corrected: map[uint64]state.Correction{}}}
-		st.Trust.Corrections(r.below.stage, 0, func(c *state.Correction) bool {
-			r.below.corrected[c.Index] = *c
-			return true
-		})
+		r.below = nextLevel{job: n, id: j.ID, spec: spec, level: r.level, released: withCorrections(st, j.Stages[r.level-1])}
 	})
 	if !found {
 		return false, nil

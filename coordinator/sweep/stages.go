@@ -34,6 +34,16 @@ type released struct {
 	of    input // its stage and number
 }
 
+// withCorrections returns a released level, with the corrections that are known so far.
+func withCorrections(st *state.State, stage task.StageID) released {
+	level := released{stage: stage, corrected: map[uint64]state.Correction{}}
+	st.Trust.Corrections(stage, 0, func(c *state.Correction) bool {
+		level.corrected[c.Index] = *c
+		return true
+	})
+	return level
+}
+
 // result finds a released result of a level, and where it is: the right one, if it turned out to be wrong.
 func (s *Sweeper) result(ctx context.Context, d *released, i uint64) (t *sheaves.Task, in input, err error) {
 	in = input{d.stage, i}
@@ -49,9 +59,7 @@ func (s *Sweeper) result(ctx context.Context, d *released, i uint64) (t *sheaves
 		}
 		d.of = of
 	}
-	if d.chunk != nil {
-		t = d.chunk.Task(in.index)
-	}
+	t = d.chunk.Task(in.index)
 	if t == nil {
 		err = fmt.Errorf("task %d is not released", i)
 	}
@@ -120,22 +128,16 @@ func (s *Sweeper) buildPage(ctx context.Context, d *nextLevel, i uint64, read *p
 		if t.Fail != 0 || t.Result.Exit != 0 {
 			continue
 		}
-		list, err := s.publish(ctx, in, t.Result.Output, read)
+		list, err := s.readList(ctx, in, t.Result.Output)
+		if err == nil {
+			err = s.publishList(ctx, in, list, read)
+		}
 		if err != nil {
 			return nil, fmt.Errorf("outputs of task %d: %w", k, err)
 		}
 		page.Inputs = append(page.Inputs, task.ReduceInput{Index: k, Outputs: list})
 	}
 	return page.Encode(), nil
-}
-
-// publish makes a task's outputs readable for the volunteers that reduce them.
-func (s *Sweeper) publish(ctx context.Context, in input, digest task.Digest, read *publication) (task.OutputList, error) {
-	list, err := s.readList(ctx, in, digest)
-	if err != nil {
-		return nil, err
-	}
-	return list, s.publishList(ctx, in, list, read)
 }
 
 func (s *Sweeper) readList(ctx context.Context, in input, digest task.Digest) (task.OutputList, error) {
@@ -146,6 +148,7 @@ func (s *Sweeper) readList(ctx context.Context, in input, digest task.Digest) (t
 	return task.DecodeOutputList(b)
 }
 
+// publishList makes a task's outputs readable for the volunteers whose tasks use them.
 func (s *Sweeper) publishList(ctx context.Context, in input, list task.OutputList, read *publication) error {
 	return read.outputs(ctx, list, func(f *task.OutputFile) ([]byte, error) {
 		return s.archive.ReadOutput(ctx, in.stage, in.index, f.Digest, f.Size)

@@ -78,12 +78,7 @@ func (l *Link) regulate(ctx context.Context, notices *pace.Seldom) {
 		}
 	}()
 	var t throttle
-	for last := time.Now(); ; {
-		select {
-		case <-ctx.Done():
-			return
-		case <-time.After(roundTime):
-		}
+	for last := time.Now(); pace.Sleep(ctx, roundTime); {
 		delay := queueingDelay(ctx, l.list(l.dialed))
 		transfers, now := l.list(l.transfers), time.Now()
 		if len(transfers) == 0 && l.starts.taken() == 0 { // a short download can start and close within a round

@@ -1,6 +1,7 @@
 package uploads
 
 import (
+	"cmp"
 	"errors"
 	"io"
 	"net/http"
@@ -59,10 +60,7 @@ func (s *Server) Continue(r *http.Request, o partial.Owner, offset, size int64, 
 		}
 		return verdict
 	})
-	if verdict != nil {
-		return verdict
-	}
-	return uploadRefusal(o.Digest, err)
+	return cmp.Or(verdict, uploadRefusal(o.Digest, err))
 }
 
 // PutOutput stores an attempt's output on a majority of nodes, within both quotas. If the attempt can no longer be

@@ -1,6 +1,7 @@
 package uploads
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -145,10 +146,7 @@ func (s *Server) appendWithinQuota(ctx context.Context, o partial.Owner, offset,
 	}
 	defer room.Release()
 	length, err = s.Partial.Append(ctx, o, offset, room)
-	if full := room.Refused(); full != nil {
-		return length, full
-	}
-	return length, err
+	return length, cmp.Or(room.Refused(), err)
 }
 
 // offerDirect gives the sender a URL for uploading straight to the bucket, if that is possible and worthwhile.

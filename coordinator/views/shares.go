@@ -13,8 +13,7 @@ func Policy(v *state.State) protocol.PolicyView {
 	c := v.Cluster()
 	out := protocol.PolicyView{Policy: c.Policy, Time: c.Now}
 	if c.From != 0 {
-		coming := c.Coming
-		out.Coming, out.From = &coming, c.From
+		out.Coming, out.From = new(c.Coming), c.From
 	}
 	return out
 }
@@ -29,12 +28,10 @@ func Shares(v *state.State) protocol.SharesView {
 	for _, c := range today.Classes {
 		one := protocol.ClassToday{Class: c.Class, Floor: c.Floor, Waiting: waiting[c.Class]}
 		if enough {
-			part := percent(c.Used, today.Used)
-			one.Part = &part
+			one.Part = new(percent(c.Used, today.Used))
 		}
 		if enough && c.While > 0 {
-			got := percent(c.Got, c.While)
-			one.Got = &got
+			one.Got = new(percent(c.Got, c.While))
 		}
 		out.Classes = append(out.Classes, one)
 	}
