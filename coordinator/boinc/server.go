@@ -8,67 +8,36 @@
 package boinc
 
 import (
-	"context"
-	"io"
 	"log/slog"
+	"maps"
 	"net/http"
 	"net/netip"
 	"strings"
 	"sync/atomic"
 
-	"github.com/sheafgrid/sheaf/coordinator/state"
+	"github.com/sheafgrid/sheaf/coordinator/blobs"
+	"github.com/sheafgrid/sheaf/coordinator/consensus"
+	"github.com/sheafgrid/sheaf/coordinator/requests"
+	"github.com/sheafgrid/sheaf/coordinator/uploads"
 	"github.com/sheafgrid/sheaf/internal/boinc"
 	"github.com/sheafgrid/sheaf/internal/web"
-	"github.com/sheafgrid/sheaf/protocol"
-	"github.com/sheafgrid/sheaf/storage"
-	"github.com/sheafgrid/sheaf/storage/partial"
 	"github.com/sheafgrid/sheaf/task"
 )
-
-// Node is the replicated state.
-type Node interface {
-	View(fn func(*state.State))
-	Propose(ctx context.Context, c state.Command) (state.Result, error)
-	Now() task.Millis
-	Serving() bool
-	Verify(ctx context.Context) error // nil: it led at some moment of the call
-}
-
-// Requests carries out requests on the leader; see package requests.
-type Requests interface {
-	AtLeader(w http.ResponseWriter, r *http.Request, limit int64, serve func(body []byte)) error
-	Exchange(r *http.Request, e *protocol.Envelope) (*protocol.ExchangeReply, error)
-}
-
-// Uploads receives files within the quotas; see package uploads.
-type Uploads interface {
-	Moving(w http.ResponseWriter, r *http.Request) io.Reader
-	Begun(o partial.Owner) (int64, error)
-	Continue(r *http.Request, o partial.Owner, offset, size int64, rest io.Reader, use func(whole io.Reader) error) error
-	PutOutput(r *http.Request, host task.Key, id task.AttemptID, f task.OutputFile, content io.Reader) error
-}
-
-// Store keeps blobs of one area on a majority of nodes.
-type Store interface {
-	Put(ctx context.Context, digest task.Digest, size int64, r io.Reader) error
-	Open(ctx context.Context, digest task.Digest) (storage.Blob, error)
-}
 
 // Config is what a Server is made of.
 type Config struct {
 	Cluster     task.ClusterID
 	URL         string // at which clients reach this node
-	Node        Node
+	Node        *consensus.Node
 	API         http.Handler // answers all requests that are not BOINC's
-	Requests    Requests
-	Uploads     Uploads
+	Requests    *requests.Server
+	Uploads     *uploads.Server
 	Network     func(*http.Request) netip.Prefix
 	SendPage    func(w http.ResponseWriter, status int, page func(web.Top) web.Page)
-	Public      Store
+	Public      blobs.Part
 	Application *boinc.Application // served unless the cluster has its own; may be nil
 	Folder      string             // that Application was read from; what is signed there later takes its place. "": it stays
 	OnDemand    bool               // BOINC clients are served only once the cluster has an application
-	Pages       *web.Pages
 	Logger      *slog.Logger
 }
 
@@ -92,10 +61,9 @@ type Server struct {
 func New(cfg Config) *Server {
 	cfg.URL = baseOf(cfg.URL)
 	s := &Server{cfg: cfg, turns: newTurns(), limits: newAccountLimits()}
-	for pattern, serve := range s.routes() {
-		s.mux.HandleFunc(pattern, s.ifEnabled(serve))
-	}
-	for pattern, serve := range s.accountRoutes() {
+	routes := s.routes()
+	maps.Copy(routes, s.accountRoutes())
+	for pattern, serve := range routes {
 		s.mux.HandleFunc(pattern, s.ifEnabled(serve))
 	}
 	s.mux.Handle("/", cfg.API)

@@ -12,50 +12,20 @@ import (
 	"net/http"
 	"slices"
 	"strings"
-	"time"
 
 	"github.com/sheafgrid/sheaf/coordinator/answer"
 	"github.com/sheafgrid/sheaf/coordinator/consensus"
+	"github.com/sheafgrid/sheaf/coordinator/dispatch"
 	"github.com/sheafgrid/sheaf/coordinator/forward"
+	"github.com/sheafgrid/sheaf/coordinator/ledgerlog"
+	"github.com/sheafgrid/sheaf/coordinator/members"
 	"github.com/sheafgrid/sheaf/coordinator/requests"
-	"github.com/sheafgrid/sheaf/coordinator/state"
 	"github.com/sheafgrid/sheaf/coordinator/uploads"
 	"github.com/sheafgrid/sheaf/coordinator/views"
 	"github.com/sheafgrid/sheaf/protocol"
 	"github.com/sheafgrid/sheaf/storage"
 	"github.com/sheafgrid/sheaf/task"
 )
-
-// Node is the replicated state machine.
-type Node interface {
-	View(fn func(*state.State))
-	Now() task.Millis
-	Serving() bool
-	Status() consensus.Status
-	Digest() (index uint64, digest task.Digest)
-	Freeze() (index uint64, frozen *state.Frozen)
-}
-
-// Dispatcher requests checkpoints from hosts, on the leader.
-type Dispatcher interface {
-	Ask(host task.HostID, s protocol.State, most int64) error // requests a checkpoint of up to most bytes
-	Asked(s protocol.State) (host task.HostID, most int64)    // returns the arguments of an earlier Ask, or zeros
-}
-
-// Log is the public log.
-type Log interface {
-	Checkpoint() ([]byte, error)                           // returns the signed size and root
-	Key() (string, error)                                  // returns the public key of the signatures
-	Tile(ctx context.Context, path string) ([]byte, error) // returns the immutable file at a path below "tile/"
-}
-
-// Members describes the coordinators.
-type Members interface {
-	Members(ctx context.Context) (protocol.MembersView, error)
-	NotYet() error                                                // returns an error while this node has nothing to show
-	NoteBackup(index uint64) error                                // records a complete backup up to a log entry
-	JoinToken(life time.Duration) (protocol.JoinTokenView, error) // lets one more coordinator join
-}
 
 // Store reads the blobs of one area.
 type Store interface {
@@ -65,10 +35,10 @@ type Store interface {
 
 // Config holds the dependencies of a Server.
 type Config struct {
-	Node            Node
-	Dispatch        Dispatcher
-	Log             Log
-	Members         Members
+	Node            *consensus.Node
+	Dispatch        *dispatch.Dispatcher
+	Log             *ledgerlog.Log
+	Members         *members.Members
 	Public, Outputs Store
 	DirectPublic    uploads.Direct                        // lets clients download public blobs from a bucket; may be nil
 	BOINC           interface{ ApplicationList() string } // may be set after New, but before the first request
@@ -126,8 +96,8 @@ var tabHeaders = strings.Join([]string{
 	protocol.HeaderOffset, protocol.HeaderDirect, protocol.HeaderAlive,
 }, ", ")
 
-// admitTab lets a tab that another member served do what any client may, so that it outlives that member. Pages of
-// other sites can only read. It reports whether the request was a browser's question for that, and is answered.
+// admitTab adds CORS headers for a tab that another coordinator served, so that the tab keeps working if that coordinator
+// fails. Pages of other sites can only read. It reports whether it has answered a preflight request.
 func (s *Server) admitTab(w http.ResponseWriter, r *http.Request) (answered bool) {
 	from := r.Header.Get("Origin")
 	if from == "" || !strings.HasPrefix(r.URL.Path, "/v1/") || !slices.Contains(s.Views.Origins(), from) {

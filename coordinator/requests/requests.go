@@ -10,13 +10,13 @@ import (
 	"log/slog"
 	"math/rand/v2"
 	"net/http"
-	"net/netip"
 	"sync"
 	"sync/atomic"
 	"time"
 
 	"github.com/sheafgrid/sheaf/coordinator/answer"
 	"github.com/sheafgrid/sheaf/coordinator/consensus"
+	"github.com/sheafgrid/sheaf/coordinator/dispatch"
 	"github.com/sheafgrid/sheaf/coordinator/forward"
 	"github.com/sheafgrid/sheaf/coordinator/state"
 	"github.com/sheafgrid/sheaf/protocol"
@@ -30,13 +30,6 @@ type Node interface {
 	View(fn func(*state.State))
 	Propose(ctx context.Context, c state.Command) (state.Result, error)
 	Now() task.Millis
-}
-
-// Dispatcher assigns tasks to hosts, on the leader.
-type Dispatcher interface {
-	// Exchange carries out an exchange and fills in the reply, reusing the capacity of its slices. It retains neither the
-	// reply nor the request's bytes. from is the host's network, or zero if that is unknown.
-	Exchange(ctx context.Context, from netip.Prefix, e *protocol.Envelope, r *protocol.ExchangeReply) error
 }
 
 // Members changes the set of coordinators, on the leader.
@@ -66,7 +59,7 @@ type BOINC interface {
 type Config struct {
 	Cluster  task.ClusterID
 	Node     Node
-	Dispatch Dispatcher
+	Dispatch *dispatch.Dispatcher
 	Members  Members
 	Public   Store
 	BOINC    BOINC // may be set after New, but before the first request

@@ -7,15 +7,16 @@ package site
 
 import (
 	"bytes"
-	"context"
 	"log/slog"
 	"net/http"
 	"strings"
-	"time"
 
 	"github.com/sheafgrid/sheaf/coordinator/answer"
+	"github.com/sheafgrid/sheaf/coordinator/blobs"
 	"github.com/sheafgrid/sheaf/coordinator/consensus"
 	"github.com/sheafgrid/sheaf/coordinator/forward"
+	"github.com/sheafgrid/sheaf/coordinator/ledgerlog"
+	"github.com/sheafgrid/sheaf/coordinator/members"
 	"github.com/sheafgrid/sheaf/coordinator/state"
 	"github.com/sheafgrid/sheaf/coordinator/views"
 	"github.com/sheafgrid/sheaf/internal/download"
@@ -31,31 +32,12 @@ type Node interface {
 	Status() consensus.Status
 }
 
-// Members describes the coordinators as this node last saw them.
-type Members interface {
-	Seen() []web.Member
-	Behind() bool                                  // reports whether this node lags noticeably
-	NotYet() error                                 // returns an error while this node has nothing to show
-	LastBackup() (at time.Time, age time.Duration) // returns zero if no backup is known
-}
-
-// Log is the public log.
-type Log interface {
-	views.Log
-	Key() (string, error)
-}
-
-// Store holds the public blobs.
-type Store interface {
-	ReadAll(ctx context.Context, digest task.Digest, limit int64) ([]byte, error)
-}
-
 // Config holds the dependencies of a Site.
 type Config struct {
 	Node        Node
-	Members     Members
-	Log         Log
-	Public      Store
+	Members     *members.Members
+	Log         *ledgerlog.Log
+	Public      blobs.Part
 	BOINC       interface{ Enabled() bool } // may be set after New, but before the first request
 	Views       *views.Reader
 	Forward     *forward.Forwarder

@@ -12,11 +12,10 @@ import (
 	"sync"
 	"time"
 
+	"github.com/sheafgrid/sheaf/coordinator/archive"
 	"github.com/sheafgrid/sheaf/coordinator/state"
 	"github.com/sheafgrid/sheaf/protocol"
-	"github.com/sheafgrid/sheaf/storage"
 	"github.com/sheafgrid/sheaf/task"
-	"github.com/sheafgrid/sheaf/task/sheaves"
 )
 
 // Node is the replicated state machine.
@@ -30,17 +29,6 @@ type Node interface {
 type Dispatcher interface {
 	Silent(host task.HostID) (since task.Millis, silent bool) // reports whether a host has stopped calling; since is 0 if unknown
 	Aside() bool                                              // reports whether all connected machines have paused
-}
-
-// Archive reads the results of decided tasks.
-type Archive interface {
-	Chunk(ctx context.Context, stage task.StageID, chunk uint64) (*sheaves.Sheaf, error)
-	Task(ctx context.Context, stage task.StageID, i uint64) (*sheaves.Task, error)
-	Provisional(ctx context.Context, stage task.StageID, from, to uint64) (*sheaves.Sheaf, error)
-	// OpenOutput opens the list of outputs of a decided task, or an output.
-	OpenOutput(ctx context.Context, stage task.StageID, i uint64, digest task.Digest) (storage.Blob, error)
-	// ReadOutput returns the bytes of such a blob, up to limit.
-	ReadOutput(ctx context.Context, stage task.StageID, i uint64, digest task.Digest, limit int64) ([]byte, error)
 }
 
 // Log is the public log.
@@ -57,7 +45,7 @@ type Reader struct {
 	Fingerprint task.Digest    // of the cluster's certificate authority; zero if this node speaks plain HTTP
 	Node        Node
 	Dispatch    Dispatcher
-	Archive     Archive
+	Archive     *archive.Archive
 	Log         Log
 
 	latest  Cached[protocol.OverviewView]
