@@ -17,6 +17,7 @@ import (
 	utility "github.com/sheafgrid/sheaf/internal/lab/fleet"
 	"github.com/sheafgrid/sheaf/internal/lab/script"
 	"github.com/sheafgrid/sheaf/internal/lab/trust"
+	"github.com/sheafgrid/sheaf/internal/policyfile"
 	"github.com/sheafgrid/sheaf/publisher"
 	"github.com/sheafgrid/sheaf/task/charter"
 )

@@ -127,9 +127,3 @@ func (s *Server) admitTab(w http.ResponseWriter, r *http.Request) (answered bool
 //
 //go:embed openapi.json
 var OpenAPI []byte
-
-// Inspect checks a module that is being published.
-type Inspect = requests.Inspect
-
-// InspectHere is an Inspect that runs in the calling process.
-var InspectHere = requests.InspectHere

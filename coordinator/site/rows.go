@@ -5,6 +5,7 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"io"
 
 	"github.com/sheafgrid/sheaf/coordinator/state"
 	"github.com/sheafgrid/sheaf/coordinator/views"
@@ -78,27 +79,15 @@ func (m *tableMaker) read(ctx context.Context, row *table.Row, r placedResult) e
 	if err := m.site.complete(ctx, &r); err != nil {
 		return err
 	}
-	result := table.Result{Exit: r.Exit, Why: r.Why}
-	for _, f := range r.Files {
-		into := &result.Stdout
-		if f.Name == task.OutputStderr && r.Exit != 0 {
-			into = &result.Stderr
-		} else if f.Name != task.OutputStdout {
-			continue
-		}
+	err := table.Reader{}.ReadOutputs(row, table.Result{Exit: r.Exit, Why: r.Why}, r.Files, func(k int) (io.Reader, error) {
+		f := r.Files[k]
 		if err := m.spend(f.Size, 0); err != nil {
-			return err
+			return nil, err
 		}
 		b, err := m.site.Views.Archive.ReadOutput(ctx, r.stage, r.Index, f.Digest, f.Size)
-		if err != nil {
-			return err
-		}
-		*into = bytes.NewReader(b)
-	}
-	if err := (table.Reader{}).Read(row, result); err != nil {
-		return err
-	}
-	return m.spend(0, len(row.Values))
+		return bytes.NewReader(b), err
+	})
+	return cmp.Or(err, m.spend(0, len(row.Values)))
 }
 
 // placedResult is a released result, and where its outputs are.

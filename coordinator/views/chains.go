@@ -59,7 +59,7 @@ func chainRow(v *state.State, n state.ChainNumber) protocol.JobView {
 	}
 	switch {
 	case c.State == state.JobStopped:
-		out.WaitsFor, out.Helps = c.Stop.Explain()
+		out.SetStop(&c.Stop)
 	case c.State == state.JobDone:
 		out.Chain.MaxRounds = out.Chain.Rounds
 	}

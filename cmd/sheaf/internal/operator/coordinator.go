@@ -16,8 +16,8 @@ import (
 	"github.com/sheafgrid/sheaf/coordinator/admin"
 	gateway "github.com/sheafgrid/sheaf/coordinator/boinc"
 	"github.com/sheafgrid/sheaf/coordinator/consensus"
-	"github.com/sheafgrid/sheaf/coordinator/httpapi"
 	"github.com/sheafgrid/sheaf/coordinator/members"
+	"github.com/sheafgrid/sheaf/coordinator/requests"
 	"github.com/sheafgrid/sheaf/internal/boinc"
 	"github.com/sheafgrid/sheaf/internal/download"
 	"github.com/sheafgrid/sheaf/internal/halt"
@@ -211,7 +211,7 @@ func (c *CoordinatorCommand) check() error {
 
 // inspector returns a function that validates uploaded modules in a child process, which keeps untrusted bytes and
 // their memory use out of the coordinator. If no child can be started, it validates them in this process.
-func inspector(log *slog.Logger) (httpapi.Inspect, error) {
+func inspector(log *slog.Logger) (requests.Inspect, error) {
 	command, err := sandbox.ChildCommand()
 	if err != nil {
 		return nil, err
@@ -226,6 +226,6 @@ func inspector(log *slog.Logger) (httpapi.Inspect, error) {
 		once.Do(func() {
 			log.Warn("published programs are looked through in the coordinator's own process, since none of their own can be started", "error", err)
 		})
-		return httpapi.InspectHere(ctx, module, meter, memory)
+		return requests.InspectHere(ctx, module, meter, memory)
 	}, nil
 }
