@@ -33,4 +33,8 @@ long() {
 
   step "the public site"
   tests ./internal/lab/coordinatortest -run TestSiteInABrowser -args -browser
+
+  step "the README's pictures can be made"
+  need_compilers
+  SHEAF_PYTHON=$(deploy/python/build.sh) node .ci/browser/pictures.mjs "$BUILT/tab/sheaf" "$TOOLS/pictures"
 }
