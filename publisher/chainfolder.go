@@ -210,9 +210,15 @@ func (f *ChainFolder) Finish(ctx context.Context, state string, root task.Digest
 	return f.writeManifest()
 }
 
-// CopyTo copies the jobs that the manifest lists into dir, on the same terms as CreateChainFolder.
+// CopyTo copies the jobs that the manifest lists into dir, which must be empty or hold the same chain.
 func (f *ChainFolder) CopyTo(ctx context.Context, dir string) error {
 	m := &f.Manifest
+	if ctx.Err() != nil {
+		return ctx.Err()
+	}
+	if old, err := ReadChainFolder(dir); err == nil && old.Manifest.Chain != m.Chain {
+		return fmt.Errorf("%w: %s holds the results of chain %s; choose a new directory", ErrFolder, dir, old.Manifest.Chain)
+	}
 	to, err := CreateChainFolder(dir, ChainManifest{Cluster: m.Cluster, Chain: m.Chain, Project: m.Project}, f.Chain)
 	if err != nil {
 		return err
@@ -221,7 +227,10 @@ func (f *ChainFolder) CopyTo(ctx context.Context, dir string) error {
 	for i, s := range m.Steps {
 		for k, round := range s.Rounds {
 			target := to.JobDir(i, uint32(k+1))
-			if err := cmp.Or(ctx.Err(), to.Discard(target)); err != nil {
+			if ctx.Err() != nil {
+				return ctx.Err()
+			}
+			if err := to.Discard(target); err != nil {
 				return err
 			}
 			if err := os.CopyFS(target, os.DirFS(f.JobDir(i, uint32(k+1)))); err != nil {

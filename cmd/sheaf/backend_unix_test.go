@@ -10,6 +10,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"regexp"
 	"strings"
 	"testing"
 	"time"
@@ -65,12 +66,12 @@ func TestBackendsAgree(t *testing.T) {
 	defer machine.Close()
 
 	for _, c := range []struct{ dir, outcome, row string }{
-		{"sweep", "done 3/3 code=\n", "\n2,3,0,13\n"},
+		{"sweep", "done 3/3 code=\n", "\n2,3,0,13,1\n"},
 		{"failing", "done 3/3 code=tasks_failed\n", ",failed,"},
-		{"steps", "done 2/2 code=\n", "\n1,2,0,102\n"},
+		{"steps", "done 2/2 code=\n", "\n1,2,0,102,1\n"},
 		{"lastfails", "done 2/2 code=tasks_failed\n", ",failed,"},
 		{"stops", "stopped 1/2 code=chain_stopped\n", ",failed,"},
-		{"rounds", "done 3/3 code=\n", "\n2,3,0,15\n"},
+		{"rounds", "done 3/3 code=\n", "\n2,3,0,15,JOB\n"},
 	} {
 		here, there := runOn(t, machine, c.dir, false), runOn(t, client, c.dir, false)
 		if here != there || !strings.HasPrefix(here, c.outcome) || !strings.Contains(here, c.row) {
@@ -80,7 +81,7 @@ func TestBackendsAgree(t *testing.T) {
 	for server, backend := range map[string]publisher.Backend{"": machine, f.URLs()[0]: client} {
 		t.Setenv("SHEAF_SERVER", server)
 		out, err := exec.Command(example, "sweep", "steps").CombinedOutput()
-		if err != nil || !bytes.Contains(out, []byte("2,3,0,13\n")) || !bytes.HasSuffix(out, []byte("1,2,0,102\n")) {
+		if err != nil || !bytes.Contains(out, []byte("2,3,0,13,1\n")) || !bytes.HasSuffix(out, []byte("1,2,0,102,1\n")) {
 			t.Errorf("the example on %T: %v\n%s", backend, err, out)
 		}
 		for _, dir := range []string{"long", "longchain"} {
@@ -135,5 +136,54 @@ func runOn(t *testing.T, backend publisher.Backend, dir string, cancel bool) str
 	var text strings.Builder
 	fmt.Fprintf(&text, "%s %d/%d code=%s\n%s\n", status.State, status.Done, status.Total, publisher.CodeOf(outcome), status.Root)
 	check(rows.Sheet().WriteCSV(&text))
-	return text.String()
+	return regexp.MustCompile(`(?m),[a-z2-7]{16}$`).ReplaceAllString(text.String(), ",JOB") // the IDs of rounds differ
+}
+
+func TestMachineProtectsAndReusesResults(t *testing.T) {
+	check := func(err error) {
+		t.Helper()
+		if err != nil {
+			t.Fatal(err)
+		}
+	}
+	program, err := filepath.Abs("testdata/add.wasm")
+	check(err)
+	t.Chdir(t.TempDir())
+	t.Setenv("XDG_CACHE_HOME", t.TempDir())
+	machine, err := local.New(local.Config{})
+	check(err)
+	defer machine.Close()
+	finished := func(text string) task.JobID {
+		check(os.WriteFile("job.yaml", fmt.Appendf(nil, "program: %q\n%s\n", program, text), 0o644))
+		file, err := publisher.LoadChain("job.yaml")
+		check(err)
+		id, err := machine.Submit(t.Context(), file)
+		check(err)
+		_, err = machine.Watch(t.Context(), id, nil)
+		check(err)
+		return id
+	}
+
+	first := finished("args: [1]\nrounds: 2")
+	check(machine.Fetch(t.Context(), first, "out"))
+	if err := machine.Fetch(t.Context(), finished("args: [2]\nrounds: 1"), "out"); publisher.CodeOf(err) != publisher.CodeDirectory {
+		t.Errorf("fetching another chain into the same directory: %v", err)
+	}
+	ended, cancel := context.WithCancel(t.Context())
+	cancel()
+	if err := machine.Fetch(ended, first, "out"); publisher.CodeOf(err) != publisher.CodeInterrupted {
+		t.Errorf("fetching with a cancelled context: %v", err)
+	}
+	_, err = publisher.VerifyChain(t.Context(), "out", publisher.VerifyOptions{})
+	check(err)
+	if info, err := os.Stat(userdir.Work("runs")); err != nil || info.Mode().Perm() != 0o700 {
+		t.Errorf("the cache of results is not private: %v, %v", info, err)
+	}
+
+	finished("args: ['{x}']\nreuse: yes\nsplit: {grid: {x: 1..2}}")
+	finished("args: ['{x}']\nreuse: yes\nsplit: {grid: {x: 1..3}}")
+	if journals, _ := filepath.Glob(filepath.Join(userdir.Work("runs"), "*", "results")); len(journals) != 1 {
+		t.Errorf("two jobs with reuse should share a journal, but have %q", journals)
+	}
+	check(machine.Close())
 }

@@ -12,11 +12,13 @@ import (
 	"strings"
 	"syscall"
 	"testing"
+	"time"
 
 	"golang.org/x/sys/unix"
 
 	"github.com/sheafgrid/sheaf/internal/lab/freeport"
 	"github.com/sheafgrid/sheaf/internal/lab/processes"
+	"github.com/sheafgrid/sheaf/internal/sandbox"
 )
 
 // TestReaderEnds: who reads what a command says ends, as log collectors do, and log rotation sends
@@ -180,4 +182,27 @@ func openTerminal(t *testing.T) (window, inside *os.File) {
 		t.Fatal(err)
 	}
 	return window, inside
+}
+
+// Stopping a service signals all of its processes. A task that died of that would count as a crash.
+func TestSandboxLeavesSignalsToItsParent(t *testing.T) {
+	command, commandErr := sandbox.ChildCommand()
+	read, write, err := os.Pipe()
+	if err := errors.Join(err, commandErr); err != nil {
+		t.Fatal(err)
+	}
+	defer write.Close()
+	cmd := exec.Command(command[0], command[1:]...)
+	cmd.Stdin = read
+	startProgram(t, cmd, read)
+	unread, err := write.Write([]byte{0}) // the start of a request
+	for deadline := time.Now().Add(time.Minute); err == nil && unread > 0 && time.Now().Before(deadline); time.Sleep(time.Millisecond) {
+		unread, err = unix.IoctlGetInt(int(write.Fd()), unix.TIOCINQ)
+	}
+	if err := errors.Join(err, cmd.Process.Signal(syscall.SIGTERM), write.Close()); err != nil {
+		t.Fatal(err)
+	}
+	if err := cmd.Wait(); !cmd.ProcessState.Exited() {
+		t.Errorf("the sandbox was ended by the signal: %v", err)
+	}
 }

@@ -340,7 +340,7 @@ type Session struct {
 	remote *Remote
 	key    ed25519.PrivateKey
 
-	mu     sync.Mutex // one request at a time, or numbers could overtake each other
+	turn   chan struct{} // one request at a time, or numbers could overtake each other
 	id     task.SessionID
 	opened task.Millis
 	number uint64
@@ -348,7 +348,7 @@ type Session struct {
 
 // NewSession makes a session of a key. It is opened by its first call.
 func (r *Remote) NewSession(key ed25519.PrivateKey) *Session {
-	return &Session{remote: r, key: key}
+	return &Session{remote: r, key: key, turn: make(chan struct{}, 1)}
 }
 
 // DrawSession draws the id of a new session.
@@ -363,8 +363,12 @@ func DrawSession() (task.SessionID, error) {
 // Call sends a request with a payload of package protocol and returns its answer. It is carried out at most once. Where
 // ctx ends first, nobody knows whether it was, and the error says so.
 func (s *Session) Call(ctx context.Context, purpose protocol.Purpose, payload any) (*protocol.Done, error) {
-	s.mu.Lock()
-	defer s.mu.Unlock()
+	select {
+	case s.turn <- struct{}{}:
+		defer func() { <-s.turn }()
+	case <-ctx.Done():
+		return nil, ctx.Err()
+	}
 	done, err := s.call(ctx, purpose, payload)
 	if protocol.HasCode(err, protocol.CodeSession) {
 		// The program has slept since the last call. Nothing was carried out.

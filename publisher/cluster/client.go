@@ -12,11 +12,11 @@ import (
 	"path/filepath"
 
 	"github.com/sheafgrid/sheaf/internal/fsutil"
-	"github.com/sheafgrid/sheaf/internal/userdir"
 	"github.com/sheafgrid/sheaf/protocol"
 	"github.com/sheafgrid/sheaf/publisher"
 	"github.com/sheafgrid/sheaf/publisher/account"
 	"github.com/sheafgrid/sheaf/publisher/cpython"
+	"github.com/sheafgrid/sheaf/publisher/local"
 	"github.com/sheafgrid/sheaf/task"
 )
 
@@ -57,8 +57,11 @@ func (c *Client) logf(format string, args ...any) {
 }
 
 // Submit uploads the job's files, publishes its programs, and starts the job. All of these become public.
+// A Python script is first checked in a sandbox on this machine, which requires local.Init.
 func (c *Client) Submit(ctx context.Context, job *publisher.ChainFile) (task.JobID, error) {
-	plan, err := job.PlanWith(ctx, publisher.PlanOptions{Python: cpython.Tools{Cache: userdir.Cache(), Fetch: c.FetchPython, Say: c.logf}, Find: c.Finder(ctx, nil), Warn: c.logf})
+	python := local.PythonTools(c.logf)
+	python.Fetch = c.FetchPython
+	plan, err := job.PlanWith(ctx, publisher.PlanOptions{Python: python, Find: c.Finder(ctx, nil), Warn: c.logf})
 	if err != nil {
 		return task.JobID{}, err
 	}

@@ -111,7 +111,7 @@ func (c *Client) Finder(ctx context.Context, matched func(name string, jobs []pr
 		case j.Name == name && !c.Owns(j): // any account could have taken the name
 			return id, fmt.Errorf("only another account has a job of this name; to read its result all the same, write its id, %s", id)
 		case publisher.Cancelled.Is(j.State) || publisher.Stopped.Is(j.State):
-			return id, publisher.CodeCancelled.Errorf("job %s was cancelled or has stopped, so it has no result; submit that one again first", id)
+			return id, fmt.Errorf("job %s was cancelled or has stopped, so it has no result; submit that one again first", id)
 		}
 		found[name] = id
 		return id, nil

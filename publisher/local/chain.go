@@ -53,9 +53,9 @@ func OpenChain(plan *publisher.ChainPlan, journals, dir string) (c *Chain, err e
 	copy(m.Chain[:], id[:])
 	if c.passing {
 		dir = filepath.Join(journals, chainPrefix+task.Sum([]byte(m.Project+"/"+plan.Chain.Name)).Short())
-		if err := os.MkdirAll(journals, 0o700); err != nil {
-			return nil, fmt.Errorf("results cannot be kept in %s: %w", journals, err)
-		}
+	}
+	if err := os.MkdirAll(journals, 0o700); err != nil {
+		return nil, fmt.Errorf("results cannot be kept in %s: %w", journals, err)
 	}
 	c.Folder, err = publisher.CreateChainFolder(dir, m, &plan.Chain)
 	if c.passing && errors.Is(err, publisher.ErrFolder) { // another run has it, or it is damaged
@@ -213,7 +213,10 @@ func holds(ctx context.Context, dir string, plan *publisher.Plan) bool {
 }
 
 func (c *Chain) compute(ctx context.Context, runner sandbox.Runner, cores int, plan *publisher.Plan, dir string, r Round, w Watcher) error {
-	if err := cmp.Or(ctx.Err(), c.Folder.Discard(dir)); err != nil {
+	if ctx.Err() != nil { // the results in dir may be good: checking them was interrupted
+		return ctx.Err()
+	}
+	if err := c.Folder.Discard(dir); err != nil {
 		return err
 	}
 	job, err := Open(plan, c.journals)

@@ -31,9 +31,10 @@ type Job struct {
 	Reused  uint64      // of them: computed by an earlier run
 	Keep    bool        // Close leaves the results for a later run; so it does where the job asks for reuse
 
-	project string
-	journal *journal
-	state   publisher.State
+	project  string
+	journal  *journal
+	borrowed bool // the journal belongs to an earlier job, which is closed later
+	state    publisher.State
 }
 
 // Open prepares a job. Its results are kept below the folder journals until it is closed.
@@ -64,6 +65,9 @@ func computeOnce(s *task.JobSpec) {
 // Close ends all reading of results.
 func (j *Job) Close() error {
 	j.Files.Close()
+	if j.borrowed {
+		return nil
+	}
 	return j.journal.close(j.Keep || j.Spec.Reuse)
 }
 

@@ -23,7 +23,8 @@ import (
 // records: the length of a head, its digest, the head, the outputs. Nothing is synced: what is damaged is computed
 // again.
 type journal struct {
-	dir    string
+	name   string
+	dir    string // has another name if the journal is a temporary substitute
 	unlock func() error
 	file   *os.File
 
@@ -48,7 +49,7 @@ const (
 // openJournal opens one of the journals in a folder. While another run has it, this one gets a new one.
 func openJournal(folder, name string) (j *journal, err error) {
 	forgetOld(folder)
-	j = &journal{dir: filepath.Join(folder, name), results: map[task.Digest]*Result{}}
+	j = &journal{name: name, dir: filepath.Join(folder, name), results: map[task.Digest]*Result{}}
 	if err := os.MkdirAll(j.dir, 0o700); err != nil {
 		return nil, err
 	}
@@ -135,7 +136,7 @@ func (j *journal) put(key task.Digest, o *sandbox.Outcome) (*Result, error) {
 
 func (j *journal) close(keep bool) error {
 	err := errors.Join(j.file.Close(), j.unlock())
-	if keep && j.size > 0 {
+	if keep && j.size > 0 && filepath.Base(j.dir) == j.name {
 		return err
 	}
 	return errors.Join(err, os.RemoveAll(j.dir))

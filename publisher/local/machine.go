@@ -8,9 +8,11 @@ import (
 	"fmt"
 	"log/slog"
 	"os"
+	"os/signal"
 	"runtime"
 	"slices"
 	"sync"
+	"syscall"
 	"time"
 
 	"github.com/sheafgrid/sheaf/internal/sandbox"
@@ -22,10 +24,14 @@ import (
 // initialized records that Init has been called. Without Init, every task would run the caller's main function again.
 var initialized bool
 
-// Init must be called at the start of main (or TestMain) in a program that uses a Machine. Each task runs in a new,
-// sandboxed process of the same executable. In such a process, Init runs the task and exits; otherwise it returns at once.
+// Init must be called at the start of main (or TestMain) in a program that uses a Machine or submits Python scripts.
+// Each task runs in a new, sandboxed process of the same executable. In such a process, Init runs the task and exits;
+// otherwise it returns at once.
 func Init() {
 	if child := sandbox.Child(os.Args[1:]); child != nil {
+		// A service manager signals every process of a service. Only the parent may stop a task, or the task would seem
+		// to have crashed and lose its checkpoint. Unlike Ignore, Notify is not inherited by native programs.
+		signal.Notify(make(chan os.Signal, 1), os.Interrupt, syscall.SIGTERM, syscall.SIGHUP)
 		os.Exit(child(os.Stdin, os.Stdout))
 	}
 	initialized = true
@@ -37,8 +43,8 @@ type Config struct {
 	Logger *slog.Logger // is told about slow steps and warnings; nil discards them
 }
 
-// Machine runs jobs on this machine, one job at a time. It keeps their results in the user's cache directory until it
-// is closed.
+// Machine runs jobs on this machine, one job at a time. Until it is closed, it keeps their input files open and their
+// results in the user's cache directory.
 type Machine struct {
 	cores  int
 	logf   func(format string, args ...any)
@@ -54,9 +60,6 @@ var _ publisher.Backend = (*Machine)(nil)
 
 // New returns a Machine, which the caller must close.
 func New(config Config) (_ *Machine, err error) {
-	if !initialized {
-		return nil, publisher.CodeUsage.Errorf("local.Init has not been called; call it at the start of main")
-	}
 	if config.Cores < 0 {
 		return nil, publisher.CodeUsage.Errorf("the number of cores is %d; it must not be negative", config.Cores)
 	}
@@ -79,7 +82,7 @@ func (m *Machine) Submit(ctx context.Context, job *publisher.ChainFile) (id task
 		return id, publisher.CodeUsage.Errorf("the machine is closed")
 	}
 	crand.Read(id[:]) // as on a cluster, every submission is a new job
-	w, err := openWork(plan, id)
+	w, err := m.openWork(plan, id)
 	if err != nil {
 		return task.JobID{}, err
 	}

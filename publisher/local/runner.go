@@ -14,6 +14,7 @@ import (
 	"github.com/sheafgrid/sheaf/internal/terminal"
 	"github.com/sheafgrid/sheaf/internal/userdir"
 	"github.com/sheafgrid/sheaf/internal/wasm"
+	"github.com/sheafgrid/sheaf/publisher"
 	"github.com/sheafgrid/sheaf/publisher/cpython"
 	"github.com/sheafgrid/sheaf/task"
 )
@@ -21,6 +22,9 @@ import (
 // NewRunner returns a sandbox for a user who is waiting for the result. It keeps compiled code and unpacked images in
 // the user's cache directory, and tells say about slow steps.
 func NewRunner(say func(format string, args ...any)) (r sandbox.Runner, err error) {
+	if !initialized {
+		return r, publisher.CodeUsage.Errorf("local.Init has not been called; call it at the start of main")
+	}
 	images := userdir.Work("images")
 	r.Eager = true
 	r.Compiling = sync.OnceFunc(func() { say("compiling for this machine; this is done once, and may take half a minute") })

@@ -26,7 +26,8 @@ type work interface {
 	close() error
 }
 
-func openWork(plan *publisher.ChainPlan, id task.JobID) (work, error) {
+// openWork prepares a job or a chain. The caller holds m.mu.
+func (m *Machine) openWork(plan *publisher.ChainPlan, id task.JobID) (work, error) {
 	runs := userdir.Work("runs")
 	if plan.Job() != nil {
 		job, err := Open(plan.Job(), runs)
@@ -34,7 +35,14 @@ func openWork(plan *publisher.ChainPlan, id task.JobID) (work, error) {
 			return nil, err
 		}
 		job.ID = id
-		return &jobWork{job: job, seen: job.clone(), view: job.view()}, nil
+		for _, r := range m.runs {
+			if earlier, ok := r.work.(*jobWork); ok && job.Spec.Reuse && earlier.job.journal.name == job.journal.name {
+				err = job.journal.close(true)
+				job.journal, job.borrowed = earlier.job.journal, true
+				break
+			}
+		}
+		return &jobWork{job: job, seen: job.clone(), view: job.view()}, err
 	}
 	chain, err := OpenChain(plan, runs, filepath.Join(runs, chainPrefix+id.String()))
 	if err != nil {

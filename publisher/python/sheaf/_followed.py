@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import abc
 import concurrent.futures
+import copy
 import os
 import sys
 import tempfile
@@ -110,7 +111,7 @@ class Followed(abc.ABC):
             if self._progress:
                 self._progress.clear()
         if self._error and not ready():
-            raise self._error
+            raise copy.copy(self._error)  # each waiter gets its own traceback
 
     def done(self) -> bool:
         """Whether no more results will come."""

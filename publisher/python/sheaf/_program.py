@@ -42,7 +42,7 @@ def _error(report: dict[str, Any]) -> Error:
     """Converts a command's error. The job file's name and lines are left out, since the user never sees that file."""
     lines = [mistake["text"] for mistake in report.get("mistakes", ())] or [report["error"]]
     if report.get("code") == "job_file":
-        lines.append("In Python, set job file keys as options, for example: cluster.options(packages=[...])")
+        lines.append("In Python, set the keys of a job file with cluster.options(KEY=VALUE).")
     return Error("\n".join(lines), code=report.get("code"))
 
 

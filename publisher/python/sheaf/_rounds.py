@@ -145,7 +145,7 @@ class Run(Followed):
         return self._plot({"x": "round", "y": y or names[1], "log": log}, path)
 
     def __repr__(self) -> str:
-        return self._error or self._standing()[0] + (f" (job {self.id})" if self._server else "")
+        return str(self._error or "") or self._standing()[0] + (f" (job {self.id})" if self._server else "")
 
 
 def _numbers(printed: str) -> dict[str, Any]:

@@ -189,7 +189,7 @@ class Table(Followed):
         lines = [[_short(cell) for cell in line] for line in (columns, *zip(*columns.values()))]
         if cut:
             lines.insert(1 + SHOWN // 2, ["..."] * len(columns))
-        return self._error or self._standing()[0] + (f" (job {self.id})" if self._server else ""), lines
+        return str(self._error or "") or self._standing()[0] + (f" (job {self.id})" if self._server else ""), lines
 
     def __repr__(self) -> str:
         title, lines = self._preview()

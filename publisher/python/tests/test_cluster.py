@@ -140,7 +140,7 @@ def test_cancel(machines):
     assert (table.state, table[0].ok) == ("cancelled", False)
     with pytest.raises(sheaf.Error, match=codecs.encode(f"^after.data: job {table.id}", "rot13")) as caught:
         sheaf.connect().map(lambda data: data, data=table)
-    assert caught.value.code == "cancelled"
+    assert caught.value.code == "job_file"
 
 
 LOOP = """\

@@ -67,6 +67,7 @@ def test_stopped(work, combine, said):
     run = sheaf.local().rounds(work, combine, start=0, rounds={"at_most": 1}, n=range(2))
     with pytest.raises(sheaf.Stopped, match=said) as caught:
         run.result()
+    assert repr(run) == str(caught.value)
     assert caught.value.cause == ("never_enough" if "enough" in said else "round_failed")
     assert len(run.rounds(wait=False)) == ("enough" in said)
 
