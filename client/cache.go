@@ -4,10 +4,8 @@ import (
 	"bytes"
 	"cmp"
 	"context"
-	"crypto/sha256"
 	"errors"
 	"fmt"
-	"io"
 	"os"
 	"path/filepath"
 	"slices"
@@ -16,6 +14,7 @@ import (
 	"time"
 
 	"github.com/sheafgrid/sheaf/internal/fsutil"
+	"github.com/sheafgrid/sheaf/internal/hashing"
 	"github.com/sheafgrid/sheaf/task"
 )
 
@@ -286,9 +285,8 @@ func (c *cache) verified(d task.Digest, e *cacheEntry) (*cached, error) {
 	if e.size >= largeFile && time.Since(e.whole) < verifyEvery {
 		return &cached{File: f, size: e.size}, nil
 	}
-	h := sha256.New()
-	n, err := io.Copy(h, f)
-	if err != nil || task.Digest(h.Sum(nil)) != d {
+	n, got, err := hashing.Read(f)
+	if err != nil || got != d {
 		_ = f.Close()
 		if err := os.Remove(c.path(d)); err != nil {
 			return nil, diskError(err)

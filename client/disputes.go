@@ -3,7 +3,6 @@ package client
 import (
 	"bufio"
 	"context"
-	"crypto/sha256"
 	"encoding/binary"
 	"errors"
 	"fmt"
@@ -19,6 +18,7 @@ import (
 
 	"github.com/sheafgrid/sheaf/client/journal"
 	"github.com/sheafgrid/sheaf/internal/fsutil"
+	"github.com/sheafgrid/sheaf/internal/hashing"
 	"github.com/sheafgrid/sheaf/internal/pace"
 	"github.com/sheafgrid/sheaf/internal/sandbox"
 	"github.com/sheafgrid/sheaf/protocol"
@@ -384,9 +384,9 @@ func (r *run) keepState(body io.Reader, state task.Digest) (path string, work ui
 	if err != nil {
 		return "", 0, err
 	}
-	sum := sha256.New()
+	sum := hashing.New()
 	_, err = io.Copy(io.MultiWriter(f, sum), io.LimitReader(body, r.saved.limit))
-	if err == nil && task.Digest(sum.Sum(nil)) != state {
+	if err == nil && sum.Digest() != state {
 		err = errors.New("it came with other bytes")
 	}
 	if err == nil {

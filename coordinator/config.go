@@ -21,6 +21,7 @@ import (
 	"github.com/sheafgrid/sheaf/coordinator/members"
 	"github.com/sheafgrid/sheaf/coordinator/requests"
 	"github.com/sheafgrid/sheaf/internal/download"
+	"github.com/sheafgrid/sheaf/internal/fsutil"
 	"github.com/sheafgrid/sheaf/protocol"
 	"github.com/sheafgrid/sheaf/storage/s3"
 	"github.com/sheafgrid/sheaf/task"
@@ -244,7 +245,7 @@ func (c *Config) completeHTTPS(host string, port int) error {
 // checkForBOINC refuses an address or a certificate that BOINC clients could not use safely.
 func (c *Config) checkForBOINC(kind front.Kind, a protocol.Address, outside bool) error {
 	cert, key := c.HTTPS.Cert, c.HTTPS.Key
-	if _, err := os.Stat(front.Installed(c.Dir)); err == nil && kind == front.Own {
+	if fsutil.Exists(front.Installed(c.Dir)) && kind == front.Own {
 		kind, cert, key = front.Files, front.Installed(c.Dir), front.Installed(c.Dir)
 	}
 	if kind == front.Own {

@@ -122,7 +122,7 @@ func mayRestoreInto(dir string) error {
 	if found == "" {
 		return nil
 	}
-	if _, err := os.Stat(filepath.Join(dir, restoring)); err == nil {
+	if fsutil.Exists(filepath.Join(dir, restoring)) {
 		return nil // it goes on
 	}
 	if id, err := members.ReadIdentity(dir); err == nil {

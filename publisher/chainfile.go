@@ -42,7 +42,7 @@ func (f *JobFile) Chain() *ChainFile {
 // after, or an ordinary one (ChainFile.Job). A job file brings along those of its folder that it comes after.
 func LoadChain(path string) (*ChainFile, error) {
 	path = fsutil.Find(path)
-	hasJob := exists(filepath.Join(path, JobFileName)) || exists(filepath.Join(path, shortJobFileName))
+	hasJob := fsutil.Exists(filepath.Join(path, JobFileName)) || fsutil.Exists(filepath.Join(path, shortJobFileName))
 	if paths := jobFilesIn(path); len(paths) > 0 && !hasJob {
 		return loadFolder(path, paths)
 	}

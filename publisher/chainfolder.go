@@ -87,7 +87,7 @@ func readChainManifest(root *os.Root) (*ChainManifest, error) {
 
 // IsChainFolder reports whether a folder holds a chain's results.
 func IsChainFolder(dir string) bool {
-	return exists(filepath.Join(dir, chainManifestName)) && !exists(filepath.Join(dir, manifestName))
+	return fsutil.Exists(filepath.Join(dir, chainManifestName)) && !fsutil.Exists(filepath.Join(dir, manifestName))
 }
 
 // roundFolder is where a job lies in its chain's folder. Its digits sort as the rounds do.

@@ -3,12 +3,12 @@ package publisher
 import (
 	"bytes"
 	"context"
-	"crypto/sha256"
 	"errors"
 	"fmt"
 	"io"
 	"sync"
 
+	"github.com/sheafgrid/sheaf/internal/hashing"
 	"github.com/sheafgrid/sheaf/protocol"
 	"github.com/sheafgrid/sheaf/task"
 )
@@ -265,17 +265,17 @@ func sameRoot(what string, stated, got task.Digest) error {
 
 // hashRange is the digest of a part of a file. A part that ends early is io.ErrUnexpectedEOF.
 func hashRange(ctx context.Context, r io.ReaderAt, offset, size int64) (task.Digest, error) {
-	sum := sha256.New()
+	sum := hashing.New()
 	n, err := io.CopyBuffer(sum, reading(ctx, io.NewSectionReader(r, offset, size)), make([]byte, min(copyBuffer, max(1, size))))
 	if err == nil && n != size {
 		err = io.ErrUnexpectedEOF
 	}
-	return task.Digest(sum.Sum(nil)), err
+	return sum.Digest(), err
 }
 
 // copyChecked copies an output and compares it with what the result lists. moved is told of bytes as they pass.
 func copyChecked(ctx context.Context, to io.Writer, from io.Reader, want *task.OutputFile, moved func(int64)) error {
-	sum := sha256.New()
+	sum := hashing.New()
 	buf := make([]byte, min(copyBuffer, want.Size+1))
 	for left := want.Size; ; {
 		if err := ctx.Err(); err != nil {
@@ -294,7 +294,7 @@ func copyChecked(ctx context.Context, to io.Writer, from io.Reader, want *task.O
 		case err == io.EOF && left > 0:
 			return wrongAnswer("%d bytes of %d came", want.Size-left, want.Size)
 		case err == io.EOF:
-			if got := task.Digest(sum.Sum(nil)); got != want.Digest {
+			if got := sum.Digest(); got != want.Digest {
 				return wrongAnswer("the bytes that came have digest %s, the result says %s", got, want.Digest)
 			}
 			return nil

@@ -3,8 +3,8 @@ package publisher
 import (
 	"bufio"
 	"bytes"
+	"cmp"
 	"context"
-	"crypto/sha256"
 	"errors"
 	"fmt"
 	"io"
@@ -13,6 +13,7 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
+	"github.com/sheafgrid/sheaf/internal/hashing"
 	"github.com/sheafgrid/sheaf/protocol"
 	"github.com/sheafgrid/sheaf/task"
 )
@@ -198,9 +199,7 @@ func (s *stdoutFile) finish() error {
 		return nil
 	}
 	err := s.file.Sync()
-	if e := s.file.Close(); err == nil {
-		err = e
-	}
+	err = cmp.Or(err, s.file.Close())
 	s.file = nil
 	if err == nil {
 		err = s.dir.root.Rename(stdoutPartName, stdoutName)
@@ -224,19 +223,11 @@ func (f *fetcher) results(ctx context.Context, level uint8) (*ManifestLevel, *ta
 		return l, t, nil
 	}
 	t := &tally{tasks: f.spec.Count(level)}
-	l := &ManifestLevel{Level: level, Tasks: t.tasks, Results: resultsName(level)}
-	err := f.dir.replace(l.Results, true, func(w io.Writer) error {
-		sum := sha256.New()
-		out := &counter{w: io.MultiWriter(w, sum)}
-		err := f.pages(ctx, level, t, out)
-		l.Digest, l.Bytes = task.Digest(sum.Sum(nil)), out.n
-		return err
+	sum := hashing.New()
+	err := f.dir.replace(resultsName(level), true, func(w io.Writer) error {
+		return f.pages(ctx, level, t, io.MultiWriter(w, sum))
 	})
-	if err != nil {
-		return nil, nil, err
-	}
-	l.Released, l.Failed, l.Root = t.released, t.failed, t.root()
-	return l, t, nil
+	return t.manifestLevel(level, sum), t, err
 }
 
 // earlierResults takes what an earlier fetch left, if it gives the root that the coordinator states.
@@ -249,16 +240,20 @@ func (f *fetcher) earlierResults(level uint8) (*ManifestLevel, *tally) {
 		return nil, nil
 	}
 	defer file.Close()
-	sum := sha256.New()
-	in := &counter{w: sum}
-	t, err := tallyResults(io.TeeReader(file, in), f.spec.Count(level), nil)
+	sum := hashing.New()
+	t, err := tallyResults(io.TeeReader(file, sum), f.spec.Count(level), nil)
 	if err != nil || t.root() != f.view.Levels[level].Root {
 		return nil, nil
 	}
+	return t.manifestLevel(level, sum), t
+}
+
+// manifestLevel returns the manifest's entry for the tallied level. sum has hashed the level's results file.
+func (t *tally) manifestLevel(level uint8, sum *hashing.Hasher) *ManifestLevel {
 	return &ManifestLevel{
 		Level: level, Tasks: t.tasks, Released: t.released, Failed: t.failed, Root: t.root(),
-		Results: resultsName(level), Digest: task.Digest(sum.Sum(nil)), Bytes: in.n,
-	}, t
+		Results: resultsName(level), Digest: sum.Digest(), Bytes: sum.Size,
+	}
 }
 
 // pages writes all released results of a level, one a line.
@@ -322,17 +317,6 @@ func readPages(ask func(from uint64) (protocol.ResultPage, error), t *tally, fn 
 		from = page.Next
 	}
 	return nil
-}
-
-type counter struct {
-	w io.Writer
-	n int64
-}
-
-func (c *counter) Write(b []byte) (int, error) {
-	n, err := c.w.Write(b)
-	c.n += int64(n)
-	return n, err
 }
 
 // eachResult reads the results of a level that are in the folder.

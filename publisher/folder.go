@@ -1,6 +1,7 @@
 package publisher
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -135,9 +136,7 @@ func (d *folder) replace(name string, sync bool, fill func(io.Writer) error) err
 	if err == nil && sync {
 		err = f.Sync()
 	}
-	if e := f.Close(); err == nil {
-		err = e
-	}
+	err = cmp.Or(err, f.Close())
 	if err == nil {
 		err = d.root.Rename(part, name)
 	}

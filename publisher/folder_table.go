@@ -4,7 +4,6 @@ import (
 	"bytes"
 	"cmp"
 	"context"
-	"crypto/sha256"
 	"errors"
 	"fmt"
 	"io"
@@ -12,6 +11,7 @@ import (
 	"os"
 
 	"github.com/sheafgrid/sheaf/internal/fsutil"
+	"github.com/sheafgrid/sheaf/internal/hashing"
 	"github.com/sheafgrid/sheaf/publisher/table"
 	"github.com/sheafgrid/sheaf/task"
 )
@@ -156,10 +156,9 @@ func writeTable(ctx context.Context, w io.Writer, root *os.Root, m *Manifest, sp
 	if err != nil {
 		return nil, err
 	}
-	sum := sha256.New()
-	made := &counter{w: io.MultiWriter(w, sum)}
-	err = t.Sheet().WriteCSV(made)
-	return &ManifestTable{Version: table.Version, Size: made.n, Digest: task.Digest(sum.Sum(nil))}, err
+	sum := hashing.New()
+	err = t.Sheet().WriteCSV(io.MultiWriter(w, sum))
+	return &ManifestTable{Version: table.Version, Size: sum.Size, Digest: sum.Digest()}, err
 }
 
 // table brings the parameters, and writes table.csv if the job asks for it.

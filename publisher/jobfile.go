@@ -123,7 +123,7 @@ func Load(path string) (*JobFile, error) {
 	path = fsutil.Find(path)
 	if info, err := os.Stat(path); err == nil && info.IsDir() {
 		short := filepath.Join(path, shortJobFileName)
-		if path = filepath.Join(path, JobFileName); !exists(path) && exists(short) {
+		if path = filepath.Join(path, JobFileName); !fsutil.Exists(path) && fsutil.Exists(short) {
 			path = short
 		}
 	}
@@ -138,7 +138,7 @@ func Load(path string) (*JobFile, error) {
 func (f *JobFile) load() error {
 	path := f.Path
 	switch info, err := os.Stat(path); {
-	case errors.Is(err, fs.ErrNotExist) && exists(path+".txt"):
+	case errors.Is(err, fs.ErrNotExist) && fsutil.Exists(path+".txt"):
 		return fmt.Errorf("%w: there is no file %s, but %s.txt, as editors on Windows name it; rename it", ErrJobFile, path, path)
 	case errors.Is(err, fs.ErrNotExist):
 		return fmt.Errorf("%w: there is no file %s; write one that begins like this:\n%s", ErrJobFile, path, exampleJob)
@@ -164,11 +164,6 @@ func (f *JobFile) load() error {
 	mistakes := f.parse(b)
 	_, err = f.unless(append(mistakes, f.missing()...))
 	return err
-}
-
-func exists(path string) bool {
-	_, err := os.Stat(path)
-	return err == nil
 }
 
 // unless is the job file, or an error about its mistakes.

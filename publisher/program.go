@@ -3,7 +3,6 @@ package publisher
 import (
 	"bytes"
 	"context"
-	"crypto/sha256"
 	"errors"
 	"fmt"
 	"io"
@@ -12,6 +11,7 @@ import (
 	"time"
 
 	"github.com/sheafgrid/sheaf/internal/fsutil"
+	"github.com/sheafgrid/sheaf/internal/hashing"
 	"github.com/sheafgrid/sheaf/internal/image"
 	"github.com/sheafgrid/sheaf/internal/native"
 	"github.com/sheafgrid/sheaf/internal/wasm"
@@ -204,7 +204,7 @@ func fileBlob(ctx context.Context, what, path string, limit int64, count func(in
 		return Blob{}, nil, err
 	}
 	defer f.Close()
-	sum, pieces := sha256.New(), task.PieceLister{}
+	sum, pieces := hashing.New(), task.PieceLister{}
 	n, err := io.CopyBuffer(io.MultiWriter(sum, &pieces), io.LimitReader(counting(reading(ctx, f), count), local.size+1), make([]byte, copyBuffer))
 	if err != nil {
 		return Blob{}, nil, err
@@ -212,7 +212,7 @@ func fileBlob(ctx context.Context, what, path string, limit int64, count func(in
 	if n != local.size {
 		return Blob{}, nil, fmt.Errorf("%w: it had %d bytes at first", ErrFileChanged, local.size)
 	}
-	return Blob{Digest: task.Digest(sum.Sum(nil)), Size: n, What: what, File: path, open: func(context.Context) (io.ReadCloser, error) {
+	return Blob{Digest: sum.Digest(), Size: n, What: what, File: path, open: func(context.Context) (io.ReadCloser, error) {
 		return local.reopen()
 	}}, pieces.List(), nil
 }

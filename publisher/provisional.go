@@ -2,7 +2,6 @@ package publisher
 
 import (
 	"context"
-	"crypto/sha256"
 	"errors"
 	"fmt"
 	"io"
@@ -12,6 +11,7 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
+	"github.com/sheafgrid/sheaf/internal/hashing"
 	"github.com/sheafgrid/sheaf/protocol"
 	"github.com/sheafgrid/sheaf/task"
 )
@@ -101,7 +101,7 @@ func (f *fetcher) askProvisional(ctx context.Context, source ProvisionalSource, 
 
 // listProvisional replaces the list, and removes the outputs that only the old one names. It leaves no empty list.
 func (f *fetcher) listProvisional(results resultWalk) (*ManifestProvisional, error) {
-	listed, sum := map[uint64]task.Digest{}, sha256.New()
+	listed, sum := map[uint64]task.Digest{}, hashing.New()
 	err := f.dir.replace(provisionalLinesName, true, func(w io.Writer) error {
 		err := writeResults(io.MultiWriter(w, sum), func(write func(*ResultLine) error) error {
 			return results(func(l *ResultLine) error {
@@ -120,7 +120,7 @@ func (f *fetcher) listProvisional(results resultWalk) (*ManifestProvisional, err
 	case len(listed) == 0:
 		return nil, f.dir.root.Remove(provisionalLinesName)
 	}
-	return &ManifestProvisional{Count: uint64(len(listed)), Digest: task.Digest(sum.Sum(nil))}, nil
+	return &ManifestProvisional{Count: uint64(len(listed)), Digest: sum.Digest()}, nil
 }
 
 // removeUnlisted removes the outputs of the results in the folder's list, but for some, and the folders that are empty

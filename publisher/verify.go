@@ -3,7 +3,6 @@ package publisher
 import (
 	"bytes"
 	"context"
-	"crypto/sha256"
 	"errors"
 	"fmt"
 	"io"
@@ -12,6 +11,7 @@ import (
 	"slices"
 
 	"github.com/sheafgrid/sheaf/internal/fsutil"
+	"github.com/sheafgrid/sheaf/internal/hashing"
 	"github.com/sheafgrid/sheaf/protocol"
 	"github.com/sheafgrid/sheaf/task"
 )
@@ -177,7 +177,7 @@ func (v *verifier) results(ctx context.Context, l *ManifestLevel, c *outputCheck
 		return t, false
 	}
 	defer f.Close()
-	sum := sha256.New()
+	sum := hashing.New()
 	in := io.TeeReader(reading(ctx, f), sum)
 	t, err = tallyResults(in, l.Tasks, func(r *ResultLine) error {
 		if e != nil {
@@ -204,7 +204,7 @@ func (v *verifier) results(ctx context.Context, l *ManifestLevel, c *outputCheck
 		}
 		_, _ = io.Copy(io.Discard, in)
 	}
-	if got := task.Digest(sum.Sum(nil)); got != l.Digest {
+	if got := sum.Digest(); got != l.Digest {
 		v.report.add(l.Results, "it was altered: its digest is %s, the manifest says %s", got, l.Digest)
 	}
 	return t, err == nil

@@ -51,7 +51,7 @@ func (r record) holds(a *protocol.Attempt) bool {
 // keep finishes the attempt.
 func (r record) keep(report *protocol.Report) error {
 	if attached, _ := boinc.Attached(report); len(attached) == 0 {
-		if err := os.Remove(r.outputs); err != nil && !errors.Is(err, fs.ErrNotExist) { // of a run that failed
+		if err := fsutil.RemoveIfExists(r.outputs); err != nil { // of a run that failed
 			return err
 		}
 	}

@@ -3,7 +3,6 @@ package boincapp
 import (
 	"cmp"
 	"context"
-	"crypto/sha256"
 	"errors"
 	"fmt"
 	"io"
@@ -15,6 +14,7 @@ import (
 	"github.com/sheafgrid/sheaf/client"
 	"github.com/sheafgrid/sheaf/internal/boinc"
 	"github.com/sheafgrid/sheaf/internal/fsutil"
+	"github.com/sheafgrid/sheaf/internal/hashing"
 	"github.com/sheafgrid/sheaf/internal/sandbox"
 	"github.com/sheafgrid/sheaf/protocol"
 	"github.com/sheafgrid/sheaf/task"
@@ -174,13 +174,13 @@ func (w *worker) verify(ctx context.Context, name task.Digest, content *io.Secti
 	if w.verified[in] {
 		return nil
 	}
-	sum := sha256.New()
+	sum := hashing.New()
 	for at := int64(0); at < content.Size(); at += task.PieceSize {
 		if _, err := io.Copy(sum, io.NewSectionReader(content, at, task.PieceSize)); err != nil || ctx.Err() != nil {
 			return cmp.Or(err, ctx.Err())
 		}
 	}
-	if w.verified[in] = task.Digest(sum.Sum(nil)) == in.Digest; !w.verified[in] {
+	if w.verified[in] = sum.Digest() == in.Digest; !w.verified[in] {
 		return damaged{name}
 	}
 	return nil

@@ -68,7 +68,7 @@ func Listen(dir string) (net.Listener, error) {
 	if path, err = socketOf(dir); err != nil { // somebody else may have made that folder just now
 		return nil, err
 	}
-	if err := os.Remove(path); err != nil && !errors.Is(err, fs.ErrNotExist) {
+	if err := fsutil.RemoveIfExists(path); err != nil {
 		return nil, err
 	}
 	listener, err := net.Listen("unix", path)

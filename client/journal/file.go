@@ -54,7 +54,7 @@ func (j *Journal) Close() error { return j.db.Close() }
 // create makes an empty journal under another name first, so that the file at path is always whole.
 func create(path string) error {
 	unfinished := path + ".new"
-	if err := os.Remove(unfinished); err != nil && !errors.Is(err, fs.ErrNotExist) {
+	if err := fsutil.RemoveIfExists(unfinished); err != nil {
 		return err
 	}
 	db, err := bolt.Open(unfinished, 0o600, options(false))

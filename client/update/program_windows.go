@@ -5,12 +5,14 @@ import (
 	"io/fs"
 	"os"
 	"os/exec"
+
+	"github.com/sheafgrid/sheaf/internal/fsutil"
 )
 
 // swap needs two steps: a running program can be renamed, but not replaced. A crash in between leaves it renamed.
 func (p Program) swap() error {
 	old := p.Before()
-	if err := os.Remove(old); err != nil && !errors.Is(err, fs.ErrNotExist) {
+	if err := fsutil.RemoveIfExists(old); err != nil {
 		return err
 	}
 	if err := os.Rename(p.path, old); err != nil {

@@ -4,7 +4,6 @@ import (
 	"bytes"
 	"cmp"
 	"context"
-	"crypto/sha256"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -20,6 +19,7 @@ import (
 	"aead.dev/minisign"
 
 	"github.com/sheafgrid/sheaf/internal/fsutil"
+	"github.com/sheafgrid/sheaf/internal/hashing"
 	"github.com/sheafgrid/sheaf/internal/remote"
 	"github.com/sheafgrid/sheaf/protocol"
 	"github.com/sheafgrid/sheaf/task"
@@ -242,7 +242,7 @@ func (s *Source) Program(ctx context.Context, f File, path string) error {
 	if err != nil {
 		return err
 	}
-	sum := sha256.New()
+	sum := hashing.New()
 	err = s.get(ctx, f.Name, func(r io.Reader) error {
 		n, err := io.Copy(io.MultiWriter(out, sum), io.LimitReader(r, f.Size+1))
 		switch {
@@ -250,7 +250,7 @@ func (s *Source) Program(ctx context.Context, f File, path string) error {
 			return err
 		case n != f.Size:
 			return fmt.Errorf("it does not have the %d bytes that the manifest says", f.Size)
-		case task.Digest(sum.Sum(nil)) != f.SHA256:
+		case sum.Digest() != f.SHA256:
 			return errors.New("it is not what the manifest says: its digest is another one")
 		}
 		return out.Sync()

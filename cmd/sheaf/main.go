@@ -120,7 +120,7 @@ func newParser(grammar any, stdout, stderr io.Writer, exit func(code int), overr
 		kong.Exit(exit), kong.ConfigureHelp(kong.HelpOptions{Compact: true, WrapUpperBound: 100}),
 		kong.NamedMapper("bytes", kong.MapperFunc(readBytes)), kong.TypeMapper(reflect.TypeFor[time.Duration](), kong.MapperFunc(readTime)),
 		kong.TypeMapper(reflect.TypeFor[task.Key](), kong.MapperFunc(readKey)),
-		kong.Vars{"dataHome": userdir.Data(), "clientHere": volunteer.DefaultData(), "accountFile": userdir.AccountFile(), "engines": engineNames(), "kernels": strings.Join(bench.SandboxParts(), ", ")},
+		kong.Vars{"dataHome": userdir.Data(), "clientHere": volunteer.DefaultData(), "accountFile": userdir.AccountFile(), "engines": programs.EngineNames(), "kernels": strings.Join(bench.SandboxParts(), ", ")},
 	}, overrides...)...)
 	if err == nil {
 		explain(parser.Model.Node)
@@ -180,13 +180,4 @@ func clientMeant(parsed *kong.Context) string {
 		}
 	}
 	return ""
-}
-
-// engineNames lists what this binary can run programs with.
-func engineNames() string {
-	var names []string
-	for _, e := range sandbox.Engines() {
-		names = append(names, e.String())
-	}
-	return strings.Join(names, ", ")
 }

@@ -8,6 +8,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/sheafgrid/sheaf/internal/pace"
 	"github.com/sheafgrid/sheaf/internal/quantity"
 	"github.com/sheafgrid/sheaf/internal/terminal"
 	"github.com/sheafgrid/sheaf/protocol"
@@ -148,10 +149,8 @@ func (c *Client) awaitMembers(ctx context.Context, limit time.Duration, done fun
 		case limited.Err() == nil:
 			return v, err
 		}
-		select {
-		case <-limited.Done():
+		if !pace.Sleep(limited, 300*time.Millisecond) {
 			return v, cmp.Or(ctx.Err(), fmt.Errorf("not done within %s", quantity.DurationText(limit)))
-		case <-time.After(300 * time.Millisecond):
 		}
 	}
 }

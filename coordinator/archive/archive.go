@@ -3,6 +3,7 @@
 package archive
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -217,9 +218,7 @@ func (a *Archive) open(ctx context.Context, pack task.Digest, place uint64, dige
 	if part != nil && err == nil {
 		return part, nil
 	}
-	if e := b.Close(); err == nil {
-		err = e
-	}
+	err = cmp.Or(err, b.Close())
 	if err != nil {
 		return nil, fmt.Errorf("pack %s: %w", pack.Short(), err)
 	}

@@ -42,7 +42,7 @@ type writer struct {
 
 // openWriter begins a backup, or goes on with one that was interrupted: what it holds as far as it is right.
 func openWriter(ctx context.Context, path string, cluster task.ClusterID) (*writer, error) {
-	if _, err := os.Stat(path); err == nil {
+	if fsutil.Exists(path) {
 		return nil, fmt.Errorf("%s is there already; choose another name, or move it away", path)
 	}
 	if dir, err := os.Stat(filepath.Dir(path)); err != nil || !dir.IsDir() {

@@ -42,10 +42,7 @@ func noteCopy(dir string, is bool) error {
 	case is:
 		return fsutil.WriteFileAtomic(path, []byte("This folder may be an older copy. The node removes this file when it has caught up.\n"), 0o600)
 	}
-	if err := os.Remove(path); !errors.Is(err, fs.ErrNotExist) {
-		return err
-	}
-	return nil
+	return fsutil.RemoveIfExists(path)
 }
 
 // isCopy reports whether a raft folder is a copy, or was found to be one and has not caught up since.

@@ -5,11 +5,8 @@ import (
 	"context"
 	"crypto/tls"
 	"crypto/x509"
-	"errors"
-	"io/fs"
 	"net"
 	"net/url"
-	"os"
 	"path/filepath"
 	"time"
 
@@ -32,7 +29,7 @@ func Install(dir, cert, key, host string, now time.Time) (*x509.Certificate, err
 
 // Uninstall removes an installed certificate, if there is one.
 func Uninstall(dir string) error {
-	if err := os.Remove(Installed(dir)); err != nil && !errors.Is(err, fs.ErrNotExist) {
+	if err := fsutil.RemoveIfExists(Installed(dir)); err != nil {
 		return err
 	}
 	return fsutil.SyncDir(dir)

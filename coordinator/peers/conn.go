@@ -3,6 +3,7 @@ package peers
 import (
 	"bufio"
 	"bytes"
+	"cmp"
 	"context"
 	"crypto/tls"
 	"crypto/x509"
@@ -55,9 +56,7 @@ func (c *Conn) Write(b []byte) (int, error) {
 	}
 	c.line.gather()
 	n, err := c.Conn.Write(b)
-	if e := c.line.release(); err == nil {
-		err = e
-	}
+	err = cmp.Or(err, c.line.release())
 	return n, err
 }
 

@@ -3,7 +3,6 @@ package sweep
 import (
 	"bytes"
 	"context"
-	"crypto/sha256"
 	"errors"
 	"fmt"
 	"io"
@@ -11,6 +10,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/sheafgrid/sheaf/coordinator/state"
+	"github.com/sheafgrid/sheaf/internal/hashing"
 	"github.com/sheafgrid/sheaf/internal/planted"
 	"github.com/sheafgrid/sheaf/storage"
 	"github.com/sheafgrid/sheaf/task"
@@ -242,11 +242,11 @@ func (p *pack) store(ctx context.Context) (task.Digest, error) {
 		whole := storage.SmallOf(b.Bytes())
 		return whole.Digest, p.outputs.Put(ctx, whole.Digest, size, whole.Reader())
 	}
-	sum := sha256.New()
+	sum := hashing.New()
 	if err := p.write(ctx, header, sum); err != nil {
 		return task.Digest{}, err
 	}
-	digest := task.Digest(sum.Sum(nil))
+	digest := sum.Digest()
 	r, w := io.Pipe()
 	defer r.Close() // which ends the writer, too
 	go func() { w.CloseWithError(p.write(ctx, header, w)) }()

@@ -3,12 +3,12 @@ package views
 import (
 	"cmp"
 	"context"
-	"crypto/sha256"
 	"fmt"
 	"strconv"
 
 	"github.com/sheafgrid/sheaf/coordinator/answer"
 	"github.com/sheafgrid/sheaf/coordinator/state"
+	"github.com/sheafgrid/sheaf/internal/hashing"
 	"github.com/sheafgrid/sheaf/protocol"
 	"github.com/sheafgrid/sheaf/task"
 	"github.com/sheafgrid/sheaf/task/sheaves"
@@ -93,14 +93,14 @@ func (s *Reader) Decided(ctx context.Context, l Level, fn func(i uint64, chunk *
 // Results returns a page of results. It leaves them out if the reader already has the same page.
 func (s *Reader) Results(ctx context.Context, l Level) (page protocol.ResultPage, err error) {
 	page.Results = []protocol.ResultView{}
-	tag := sha256.New()
+	tag := hashing.New()
 	page.Next, page.Done, err = s.Decided(ctx, l, func(i uint64, chunk *sheaves.Sheaf, final bool) {
 		r := Result(i, chunk.Task(i))
 		r.Provisional = !final
 		page.Results = append(page.Results, r)
 		tag.Write(strconv.AppendBool(task.Leaf(i, r.Exit, r.Output), final))
 	})
-	page.Tag = task.Digest(tag.Sum(nil))
+	page.Tag = tag.Digest()
 	if page.Tag == l.Known {
 		page.Results, page.Unchanged = page.Results[:0], true
 	}

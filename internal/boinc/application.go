@@ -2,7 +2,6 @@ package boinc
 
 import (
 	"context"
-	"crypto/sha256"
 	"encoding/json"
 	"fmt"
 	"io"
@@ -14,6 +13,7 @@ import (
 	"strings"
 
 	"github.com/sheafgrid/sheaf/internal/fsutil"
+	"github.com/sheafgrid/sheaf/internal/hashing"
 	"github.com/sheafgrid/sheaf/task"
 )
 
@@ -223,11 +223,8 @@ func measure(path string) (v Version, err error) {
 		return v, err
 	}
 	defer f.Close()
-	sum := sha256.New()
-	if v.MD5, err = SumMD5(io.TeeReader(f, sum)); err != nil {
-		return v, err
-	}
-	v.SHA256 = task.Digest(sum.Sum(nil))
-	v.Size, err = f.Seek(0, io.SeekCurrent)
+	sum := hashing.New()
+	v.MD5, err = SumMD5(io.TeeReader(f, sum))
+	v.SHA256, v.Size = sum.Digest(), sum.Size
 	return v, err
 }

@@ -2,11 +2,11 @@ package boinc
 
 import (
 	"bytes"
-	"crypto/sha256"
 	"encoding/pem"
 	"errors"
 	"io"
 
+	"github.com/sheafgrid/sheaf/internal/hashing"
 	"github.com/sheafgrid/sheaf/internal/wire"
 	"github.com/sheafgrid/sheaf/protocol"
 	"github.com/sheafgrid/sheaf/task"
@@ -73,7 +73,7 @@ func readAttached(r io.Reader, report *protocol.Report, keep Keep) error {
 		return malformed("result of attempt %d: %w", report.Attempt, err)
 	}
 	for _, f := range list {
-		sum, rest := sha256.New(), &io.LimitedReader{R: r, N: f.Size}
+		sum, rest := hashing.New(), &io.LimitedReader{R: r, N: f.Size}
 		content := io.TeeReader(rest, sum)
 		if keep != nil {
 			if err := keep(report.Attempt, f, content); err != nil {
@@ -83,7 +83,7 @@ func readAttached(r io.Reader, report *protocol.Report, keep Keep) error {
 		if _, err := io.Copy(io.Discard, content); err != nil {
 			return err
 		}
-		if rest.N > 0 || task.Digest(sum.Sum(nil)) != f.Digest {
+		if rest.N > 0 || sum.Digest() != f.Digest {
 			return malformed("result of attempt %d: output %q is not what its list says", report.Attempt, f.Name)
 		}
 	}

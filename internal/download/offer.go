@@ -7,7 +7,6 @@
 package download
 
 import (
-	"crypto/sha256"
 	"errors"
 	"fmt"
 	"io"
@@ -21,6 +20,7 @@ import (
 
 	"aead.dev/minisign"
 
+	"github.com/sheafgrid/sheaf/internal/hashing"
 	"github.com/sheafgrid/sheaf/task"
 )
 
@@ -87,7 +87,7 @@ func Running() (*Offer, error) {
 	}
 	// The first visitor waits for the digest, so that a coordinator that restarts does not.
 	return &Offer{open: map[string]*os.File{own.Name: f}, catalog: sync.OnceValues(func() (_ Catalog, err error) {
-		own.Size, own.SHA256, err = measure(f)
+		own.Size, own.SHA256, err = hashing.Read(f)
 		return Catalog{Files: []File{own}}, err
 	})}, nil
 }
@@ -129,7 +129,7 @@ func (o *Offer) read(dir string) (c Catalog, err error) {
 			continue
 		}
 		var found task.Digest
-		if f.Size, found, err = measure(o.open[f.Name]); err != nil {
+		if f.Size, found, err = hashing.Read(o.open[f.Name]); err != nil {
 			return c, err
 		}
 		if found != f.SHA256 {
@@ -230,12 +230,6 @@ func parseSums(text string) (files []File, err error) {
 		files = append(files, f)
 	}
 	return files, nil
-}
-
-func measure(f *os.File) (size int64, sum task.Digest, err error) {
-	h := sha256.New()
-	size, err = io.Copy(h, f)
-	return size, task.Digest(h.Sum(nil)), err
 }
 
 // Catalog says what is offered.

@@ -3,6 +3,7 @@
 package fsutil
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"io/fs"
@@ -79,8 +80,5 @@ func syncDir(path string) error {
 		return err
 	}
 	err = d.Sync()
-	if e := d.Close(); err == nil {
-		err = e
-	}
-	return err
+	return cmp.Or(err, d.Close())
 }

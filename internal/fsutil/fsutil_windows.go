@@ -1,6 +1,7 @@
 package fsutil
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"io/fs"
@@ -76,10 +77,7 @@ func syncDir(path string) error {
 		return unlessRefused(err)
 	}
 	err = unlessRefused(syscall.FlushFileBuffers(h))
-	if e := syscall.CloseHandle(h); err == nil {
-		err = e
-	}
-	return err
+	return cmp.Or(err, syscall.CloseHandle(h))
 }
 
 func unlessRefused(err error) error {

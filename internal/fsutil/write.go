@@ -6,6 +6,7 @@
 package fsutil
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"io"
@@ -66,10 +67,7 @@ func fill(f *os.File, data []byte, perm fs.FileMode) error {
 	if err == nil {
 		err = f.Sync()
 	}
-	if e := f.Close(); err == nil {
-		err = e
-	}
-	return err
+	return cmp.Or(err, f.Close())
 }
 
 // SyncDir puts the names in a directory onto the disk: what was created, renamed or removed in it stays so after a
@@ -134,9 +132,7 @@ func writeInto(path string, data []byte, flag int) error {
 		return fmt.Errorf("write: %w", err)
 	}
 	_, err = f.Write(data)
-	if e := f.Close(); err == nil {
-		err = e
-	}
+	err = cmp.Or(err, f.Close())
 	if err != nil {
 		return fmt.Errorf("write: %w", err)
 	}
@@ -201,4 +197,12 @@ func Shrink(f interface{ Truncate(size int64) error }, size int64, until time.Ti
 		}
 		time.Sleep(shrinkRest)
 	}
+}
+
+// RemoveIfExists removes a file or an empty directory. A path that does not exist is not an error.
+func RemoveIfExists(path string) error {
+	if err := os.Remove(path); !errors.Is(err, fs.ErrNotExist) {
+		return err
+	}
+	return nil
 }

@@ -7,7 +7,6 @@ import (
 	"crypto/sha256"
 	"errors"
 	"fmt"
-	"hash"
 	"io"
 	"io/fs"
 	"maps"
@@ -16,6 +15,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/sheafgrid/sheaf/internal/hashing"
 	"github.com/sheafgrid/sheaf/internal/yamlfile"
 	"github.com/sheafgrid/sheaf/task"
 )
@@ -117,7 +117,7 @@ func (s *Saved) readLayer(ctx context.Context, name, want string, count io.Write
 		return err
 	}
 	defer f.Close()
-	stored, content := newBlob(), sha256.New()
+	stored, content := hashing.New(), sha256.New()
 	plain, compressed, err := decompress(io.TeeReader(source{ctx, f}, io.MultiWriter(stored, count)))
 	if err != nil {
 		return damaged(err)
@@ -125,7 +125,7 @@ func (s *Saved) readLayer(ctx context.Context, name, want string, count io.Write
 	defer plain.Close()
 	shipped, to, flush := stored, io.Writer(content), func() error { return nil }
 	if !compressed { // volunteers fetch a third as much
-		shipped = newBlob()
+		shipped = hashing.New()
 		packer := newPacker(shipped)
 		to, flush = io.MultiWriter(content, packer), packer.Close
 	}
@@ -139,7 +139,7 @@ func (s *Saved) readLayer(ctx context.Context, name, want string, count io.Write
 	case strings.HasPrefix(want, "sha256:") && want != fmt.Sprintf("sha256:%x", content.Sum(nil)):
 		return refuse("is damaged: layer %d does not match its digest; save it again, in another format than zstd:chunked", len(s.Layers)+1)
 	}
-	s.Layers = append(s.Layers, shipped.layer())
+	s.Layers = append(s.Layers, Layer{shipped.Digest(), shipped.Size})
 	s.plain = append(s.plain, !compressed)
 	return nil
 }
@@ -248,21 +248,6 @@ func (s *Saved) commands(name string) (list []string) {
 	}
 	slices.Sort(list)
 	return list
-}
-
-// blob finds the digest and size of what is written to it.
-type blob struct {
-	sum  hash.Hash
-	size int64
-}
-
-func newBlob() *blob { return &blob{sum: sha256.New()} }
-
-func (b *blob) layer() Layer { return Layer{task.Digest(b.sum.Sum(nil)), b.size} }
-
-func (b *blob) Write(p []byte) (int, error) {
-	b.size += int64(len(p))
-	return b.sum.Write(p)
 }
 
 type writerFunc func([]byte)

@@ -15,6 +15,7 @@ import (
 	"time"
 
 	"github.com/sheafgrid/sheaf/internal/fsutil"
+	"github.com/sheafgrid/sheaf/internal/hashing"
 )
 
 // What an unpacked image's folder holds.
@@ -100,7 +101,7 @@ func fill(ctx context.Context, m *Manifest, dir string, open func(Layer) (io.Rea
 }
 
 func (t *tree) addBlob(l Layer, from io.Reader) error {
-	read := newBlob()
+	read := hashing.New()
 	plain, _, err := decompress(io.TeeReader(from, read))
 	if err != nil {
 		return damaged(err)
@@ -109,7 +110,7 @@ func (t *tree) addBlob(l Layer, from io.Reader) error {
 	if _, err := t.addLayer(plain); err != nil {
 		return err
 	}
-	if read.layer() != l {
+	if read.Digest() != l.Blob || read.Size != l.Size {
 		return fmt.Errorf("layer %s does not match its digest: has the image changed since it was read?", l.Blob.Short())
 	}
 	return nil

@@ -41,15 +41,8 @@ func (p *Pacer) Wait(ctx context.Context, bytes int) error {
 	p.next = p.next.Add(time.Duration(float64(bytes) / float64(p.perSecond) * float64(time.Second)))
 	wait := p.next.Sub(now)
 	p.mu.Unlock()
-	if wait < shortest {
+	if wait < shortest || !Sleep(ctx, wait) {
 		return ctx.Err()
 	}
-	t := time.NewTimer(wait)
-	defer t.Stop()
-	select {
-	case <-ctx.Done():
-		return ctx.Err()
-	case <-t.C:
-		return nil
-	}
+	return nil
 }

@@ -10,6 +10,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/sheafgrid/sheaf/internal/pace"
 	"github.com/sheafgrid/sheaf/internal/remote/http"
 	"github.com/sheafgrid/sheaf/protocol"
 	"github.com/sheafgrid/sheaf/task"
@@ -272,7 +273,7 @@ func (r *Remote) tryInOrder(ctx context.Context, order func() []protocol.Address
 			told = true
 			r.cfg.Logger.Warn("the cluster cannot do that yet; trying on", "error", err)
 		}
-		if !sleep(ctx, pause) {
+		if !pace.Sleep(ctx, pause) {
 			return interrupted(ctx, err)
 		}
 	}
@@ -309,13 +310,4 @@ func (r *Remote) pause(n int, passed, advice time.Duration) time.Duration {
 	d = d/2 + time.Duration(r.cfg.Random.Int64N(int64(d/2)+1))
 	r.mu.Unlock()
 	return max(d, min(advice, 10*longestWait))
-}
-
-func sleep(ctx context.Context, d time.Duration) bool {
-	select {
-	case <-ctx.Done():
-		return false
-	case <-time.After(d):
-		return true
-	}
 }

@@ -9,6 +9,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/sheafgrid/sheaf/internal/pace"
 	"github.com/sheafgrid/sheaf/internal/remote/http"
 	"github.com/sheafgrid/sheaf/protocol"
 	"github.com/sheafgrid/sheaf/task"
@@ -111,7 +112,7 @@ var errSilent = errors.New("it says nothing, while others answer") // the coordi
 func (r *Remote) monitor(ctx context.Context, at protocol.Address) (_ context.Context, stop func()) {
 	ctx, cancel := context.WithCancelCause(ctx)
 	go func() {
-		for next := silentAfter; sleep(ctx, next); next = min(2*next, longestSilence) {
+		for next := silentAfter; pace.Sleep(ctx, next); next = min(2*next, longestSilence) {
 			if last := r.lines.lastContact(at); !last.IsZero() && time.Since(last) < next {
 				next = silentAfter / 2
 				continue

@@ -8,6 +8,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/sheafgrid/sheaf/internal/pace"
 	"github.com/sheafgrid/sheaf/protocol"
 	"github.com/sheafgrid/sheaf/task"
 )
@@ -212,7 +213,7 @@ func (u *upload) persist(ctx context.Context) error {
 			r.cfg.Logger.Warn("an upload failed; waiting for the coordinator that has its bytes",
 				"blob", u.digest.Short(), "to", u.at.Base, "for", patience.Round(time.Second), "error", err)
 		}
-		if !sleep(ctx, r.pause(n, 0, 0)) {
+		if !pace.Sleep(ctx, r.pause(n, 0, 0)) {
 			return err
 		}
 	}

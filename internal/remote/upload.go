@@ -11,6 +11,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/sheafgrid/sheaf/internal/pace"
 	"github.com/sheafgrid/sheaf/internal/remote/http"
 	"github.com/sheafgrid/sheaf/protocol"
 	"github.com/sheafgrid/sheaf/task"
@@ -116,7 +117,7 @@ func (u *upload) send(ctx context.Context) error {
 			u.remote.cfg.Logger.Warn("an upload was interrupted; resuming it", "blob", u.digest.Short(), "to", u.at.Base,
 				"progress", fmt.Sprintf("%d of %d bytes have arrived", at, u.size), "error", last)
 		}
-		if last = u.sendFrom(ctx, at, narrow); last == nil || final(last) || !sleep(ctx, firstPause) {
+		if last = u.sendFrom(ctx, at, narrow); last == nil || final(last) || !pace.Sleep(ctx, firstPause) {
 			return last
 		}
 		if !narrow && errors.Is(last, errTooWide) {

@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/sheafgrid/sheaf/internal/identity"
+	"github.com/sheafgrid/sheaf/internal/pace"
 	"github.com/sheafgrid/sheaf/internal/remote"
 	"github.com/sheafgrid/sheaf/internal/userdir"
 	"github.com/sheafgrid/sheaf/publisher"
@@ -112,10 +113,8 @@ func (c *Config) find(ctx context.Context, named, others *remote.Remote) (*remot
 		if errors.Is(err, remote.ErrNotYet) {
 			reason.Store(err.Error())
 		}
-		select {
-		case <-ctx.Done():
+		if !pace.Sleep(ctx, wait) {
 			return nil, last
-		case <-time.After(wait):
 		}
 	}
 }

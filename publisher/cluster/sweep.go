@@ -3,16 +3,15 @@ package cluster
 import (
 	"bytes"
 	"context"
-	"crypto/sha256"
 	"errors"
 	"fmt"
-	"hash"
 	"io"
 	"slices"
 	"sync/atomic"
 
 	"golang.org/x/sync/errgroup"
 
+	"github.com/sheafgrid/sheaf/internal/hashing"
 	"github.com/sheafgrid/sheaf/protocol"
 	"github.com/sheafgrid/sheaf/publisher"
 	"github.com/sheafgrid/sheaf/publisher/table"
@@ -263,7 +262,7 @@ func (sw *sweep) read(ctx context.Context, row *table.Row, job task.JobID, r pro
 		if inline == nil {
 			body, err = ownSource{source{sw.client}}.AcceptedOutput(ctx, job, r.Index, k)
 		}
-		return &checkedOutput{body, r.Files[k], sha256.New()}, err
+		return &checkedOutput{body, r.Files[k], hashing.New()}, err
 	})
 	if err != nil {
 		return fmt.Errorf("outputs of task %d: %w", row.Task, err)
@@ -275,14 +274,14 @@ func (sw *sweep) read(ctx context.Context, row *table.Row, job task.JobID, r pro
 type checkedOutput struct {
 	io.ReadCloser
 	want task.OutputFile // Size counts down
-	sum  hash.Hash
+	sum  *hashing.Hasher
 }
 
 func (o *checkedOutput) Read(p []byte) (int, error) {
 	n, err := o.ReadCloser.Read(p)
 	o.sum.Write(p[:n])
 	o.want.Size -= int64(n)
-	if o.want.Size < 0 || err == io.EOF && task.Digest(o.sum.Sum(nil)) != o.want.Digest {
+	if o.want.Size < 0 || err == io.EOF && o.sum.Digest() != o.want.Digest {
 		err = errOtherBytes
 	}
 	return n, err

@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"github.com/sheafgrid/sheaf/internal/fsutil"
+	"github.com/sheafgrid/sheaf/internal/hashing"
 	"github.com/sheafgrid/sheaf/internal/sandbox"
 	"github.com/sheafgrid/sheaf/internal/wire"
 	"github.com/sheafgrid/sheaf/task"
@@ -102,8 +103,7 @@ func (j *journal) readRecord() bool {
 	}
 	r := &Result{Exit: head.Exit, Work: head.Work, Outputs: outputs, file: j.file, at: j.size + framing + int64(len(b))}
 	for k, f := range outputs {
-		sum := sha256.New()
-		if n, err := io.Copy(sum, r.output(k)); err != nil || n != f.Size || task.Digest(sum.Sum(nil)) != f.Digest {
+		if n, got, err := hashing.Read(r.output(k)); err != nil || n != f.Size || got != f.Digest {
 			return false
 		}
 	}

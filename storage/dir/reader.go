@@ -4,7 +4,6 @@ import (
 	"bytes"
 	"cmp"
 	"context"
-	"crypto/sha256"
 	"errors"
 	"fmt"
 	"hash/crc32"
@@ -13,6 +12,7 @@ import (
 	"slices"
 	"sync/atomic"
 
+	"github.com/sheafgrid/sheaf/internal/hashing"
 	"github.com/sheafgrid/sheaf/storage"
 	"github.com/sheafgrid/sheaf/storage/folder"
 	"github.com/sheafgrid/sheaf/storage/volumes"
@@ -232,7 +232,7 @@ func (s *Store) verify(ctx context.Context, digest task.Digest, pace Pace) error
 // verifyStored checks what reading a range cannot: that the chunks follow each other without gaps, and that together
 // they have the blob's digest.
 func (s *Store) verifyStored(ctx context.Context, b *stored, pace Pace) error {
-	sum, next := sha256.New(), int64(headerSize)
+	sum, next := hashing.New(), int64(headerSize)
 	for i := range b.header.chunks() {
 		e, err := b.entry(i)
 		if err != nil {
@@ -260,7 +260,7 @@ func (s *Store) verifyStored(ctx context.Context, b *stored, pace Pace) error {
 	if table := b.header.tableOffset(b.length); next != table {
 		return fmt.Errorf("blob %s: %w: %s: the chunks end at byte %d and the table begins at %d", b.header.digest, storage.ErrCorrupt, b.path, next, table)
 	}
-	if got := task.Digest(sum.Sum(nil)); got != b.header.digest {
+	if got := sum.Digest(); got != b.header.digest {
 		return fmt.Errorf("blob %s: %w: %s: the chunks have digest %s", b.header.digest, storage.ErrCorrupt, b.path, got)
 	}
 	return nil

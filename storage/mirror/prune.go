@@ -7,6 +7,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/sheafgrid/sheaf/internal/pace"
 	"github.com/sheafgrid/sheaf/protocol"
 	"github.com/sheafgrid/sheaf/task"
 )
@@ -20,10 +21,7 @@ func (m *Mirror) Run(ctx context.Context) {
 		if err := m.Prune(ctx); err != nil && ctx.Err() == nil {
 			m.cfg.Logger.Warn("the cluster did not say what it has deleted; it is asked again in an hour", "error", err)
 		}
-		select {
-		case <-ctx.Done():
-		case <-time.After(pruneEvery):
-		}
+		pace.Sleep(ctx, pruneEvery)
 	}
 }
 

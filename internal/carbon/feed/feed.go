@@ -23,6 +23,7 @@ import (
 
 	"github.com/sheafgrid/sheaf/internal/carbon"
 	"github.com/sheafgrid/sheaf/internal/fsutil"
+	"github.com/sheafgrid/sheaf/internal/pace"
 	"github.com/sheafgrid/sheaf/internal/textfile"
 )
 
@@ -72,10 +73,8 @@ func (f *Feed) Run(ctx context.Context) {
 	wait := askEvery - time.Since(f.curve.Made) // by the cache; long ago where there is none
 	f.mu.Unlock()
 	for failures := 0; ; {
-		select {
-		case <-ctx.Done():
+		if !pace.Sleep(ctx, max(wait, 0)) {
 			return
-		case <-time.After(max(wait, 0)):
 		}
 		if wait = askEvery; f.ask(ctx) != nil {
 			wait = min(firstRetry<<min(failures, 10), lastRetry)

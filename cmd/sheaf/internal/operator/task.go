@@ -3,7 +3,6 @@ package operator
 import (
 	"cmp"
 	"context"
-	"crypto/sha256"
 	"errors"
 	"fmt"
 	"io"
@@ -15,6 +14,8 @@ import (
 	"github.com/sheafgrid/sheaf/cmd/sheaf/internal/cli"
 	"github.com/sheafgrid/sheaf/coordinator/admin"
 	"github.com/sheafgrid/sheaf/internal/fsutil"
+	"github.com/sheafgrid/sheaf/internal/hashing"
+	"github.com/sheafgrid/sheaf/internal/pace"
 	"github.com/sheafgrid/sheaf/internal/quantity"
 	"github.com/sheafgrid/sheaf/internal/terminal"
 	"github.com/sheafgrid/sheaf/protocol"
@@ -166,16 +167,14 @@ func (c *taskCommand) receive(a *app, s *session, state task.Digest, from []task
 		if turn%len(from) != len(from)-1 {
 			continue
 		}
-		select {
-		case <-ctx.Done():
+		if !pace.Sleep(ctx, time.Second) {
 			return 0, cmp.Or(a.Context.Err(), fmt.Errorf("no machine has sent the state in %s (--timeout); the cluster goes on asking for it, so try again later: %w", quantity.DurationText(c.Timeout), err))
-		case <-time.After(time.Second):
 		}
 	}
 	defer blob.Close()
-	sum := sha256.New()
+	sum := hashing.New()
 	n, err := io.Copy(io.MultiWriter(to, sum), blob)
-	if err == nil && task.Digest(sum.Sum(nil)) != state {
+	if err == nil && sum.Digest() != state {
 		err = fmt.Errorf("state %s came with other bytes", state.Short())
 	}
 	return n, err

@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"io/fs"
 	"os"
 	"path/filepath"
 	"slices"
@@ -116,7 +115,7 @@ func (c *taskRunCommand) execute(a *app, p program, q sandbox.Request) error {
 		}
 	}
 	if c.Checkpoint != "" && o.Exit != task.ExitWorkLimit { // at the work limit, the user may want to resume
-		if err := os.Remove(c.Checkpoint); err != nil && !errors.Is(err, fs.ErrNotExist) {
+		if err := fsutil.RemoveIfExists(c.Checkpoint); err != nil {
 			return fmt.Errorf("the program is done, and its checkpoint can go: %w", err)
 		}
 	}
