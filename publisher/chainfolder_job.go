@@ -41,12 +41,9 @@ func ReadJobFolder(dir string) (*JobFolder, error) {
 		return nil, err
 	}
 	defer root.Close()
-	m, damaged, err := readManifest(root)
-	if err = cmp.Or(err, damaged); err != nil {
-		return nil, fmt.Errorf("%s is not a folder as sheaf job fetch leaves it: %w", dir, err)
-	}
-	if !m.Finished {
-		return nil, fmt.Errorf("%s is not complete: the command that wrote it was interrupted; run it again", dir)
+	m, err := readFinishedManifest(root, dir)
+	if err != nil {
+		return nil, err
 	}
 	v := verifier{root: root, report: &Report{}}
 	j := &JobFolder{Dir: dir, Manifest: m, Spec: v.specification(m), released: map[uint64]task.OutputList{}, corrected: map[uint64]ErratumLine{}, places: map[task.Digest]place{}}
@@ -162,15 +159,12 @@ const maxPrintedLine = 64 << 10
 
 // Printed is the last line that the job's result printed, if that is one task's.
 func (j *JobFolder) Printed() (string, error) {
-	r := j.Result()
-	if r.Tasks != 1 || len(r.Outputs) == 0 {
-		return "", nil
-	}
-	k := slices.IndexFunc(r.Outputs[0].Outputs, func(f task.OutputFile) bool { return f.Name == task.OutputStdout })
+	files := copied(j)
+	k := slices.IndexFunc(files, func(f task.OutputFile) bool { return f.Name == task.OutputStdout })
 	if k < 0 {
 		return "", nil
 	}
-	stdout := r.Outputs[0].Outputs[k]
+	stdout := files[k]
 	at := j.places[stdout.Digest]
 	file, _, err := openLocal(filepath.Join(j.Dir, filepath.FromSlash(at.name)))
 	if err != nil {

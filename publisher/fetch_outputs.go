@@ -31,11 +31,10 @@ func (f *fetcher) outputs(ctx context.Context, o outputs, t *tally) error {
 	g.SetLimit(f.parallel)
 	offset := int64(0)
 	err := f.eachResult(o.level, func(l *ResultLine) error {
-		for k := range l.Files {
+		for k, file := range l.Files {
 			if err := ctx.Err(); err != nil {
 				return err
 			}
-			file := l.Files[k]
 			w := wanted{job: f.job, level: o.level, index: l.Index, place: k, file: file}
 			if o.inStdout(&file) {
 				at := offset
@@ -179,15 +178,15 @@ func (f *fetcher) wholeStdout(ctx context.Context, o outputs, t *tally) bool {
 	}
 	offset := int64(0)
 	err = f.eachResult(o.level, func(l *ResultLine) error {
-		for k := range l.Files {
-			if !o.inStdout(&l.Files[k]) {
+		for _, want := range l.Files {
+			if !o.inStdout(&want) {
 				continue
 			}
-			got, err := hashRange(ctx, file, offset, l.Files[k].Size)
-			if err != nil || got != l.Files[k].Digest {
+			got, err := hashRange(ctx, file, offset, want.Size)
+			if err != nil || got != want.Digest {
 				return errNotThere
 			}
-			offset += l.Files[k].Size
+			offset += want.Size
 		}
 		return nil
 	})
@@ -198,16 +197,12 @@ func (s *stdoutFile) finish() error {
 	if s.whole {
 		return nil
 	}
-	err := s.file.Sync()
-	err = cmp.Or(err, s.file.Close())
+	err := cmp.Or(s.file.Sync(), s.file.Close())
 	s.file = nil
 	if err == nil {
 		err = s.dir.root.Rename(stdoutPartName, stdoutName)
 	}
-	if err != nil {
-		return s.dir.explain(err)
-	}
-	return nil
+	return s.dir.explain(err)
 }
 
 // abandon leaves what is there for the next fetch.

@@ -24,12 +24,10 @@ func ReadTable(dir string, r table.Reader) (t table.Table, m *Manifest, err erro
 		return t, nil, fmt.Errorf("%w: %w", ErrManifest, err)
 	}
 	defer root.Close()
-	m, damaged, err := readManifest(root)
-	switch err = cmp.Or(err, damaged); {
+	m, err = readFinishedManifest(root, dir)
+	switch {
 	case err != nil:
-		return t, nil, fmt.Errorf("%s is not a folder as sheaf job fetch leaves it: %w", dir, err)
-	case !m.Finished:
-		return t, m, fmt.Errorf("%s is not complete: the command that wrote it was interrupted; run it again", dir)
+		return t, m, err
 	case m.onlyReduced():
 		return t, m, fmt.Errorf("%s has only the output of the reduction; fetch the job again without --only-reduced", dir)
 	case m.Levels[0].Tasks > table.MaxRows:

@@ -121,7 +121,7 @@ type ProofFile struct {
 // a *JobFileError with all mistakes found; what is in the files that it names is looked at by Plan.
 func Load(path string) (*JobFile, error) {
 	path = fsutil.Find(path)
-	if info, err := os.Stat(path); err == nil && info.IsDir() {
+	if fsutil.IsDir(path) {
 		short := filepath.Join(path, shortJobFileName)
 		if path = filepath.Join(path, JobFileName); !fsutil.Exists(path) && fsutil.Exists(short) {
 			path = short
@@ -256,10 +256,7 @@ func nameOf(path, dir string) string {
 	if base == JobFileName || base == shortJobFileName {
 		return filepath.Base(dir)
 	}
-	if name := strings.TrimSuffix(base, filepath.Ext(base)); name != "" {
-		return name
-	}
-	return base
+	return cmp.Or(strings.TrimSuffix(base, filepath.Ext(base)), base)
 }
 
 // handle is a name that is unique in a cluster; a nil node has none.

@@ -254,9 +254,10 @@ func comparePage(n uint64, got, want []byte) error {
 		return bad("it has %d bytes, the file's lines give %d", len(got), len(want))
 	}
 	k := 0
-	for bytes.Equal(got[k*lineEntrySize:(k+1)*lineEntrySize], want[k*lineEntrySize:(k+1)*lineEntrySize]) {
+	for got[k] == want[k] {
 		k++
 	}
+	k /= lineEntrySize // from the first byte that differs to its entry
 	g, w := got[k*lineEntrySize:], want[k*lineEntrySize:]
 	i := n*task.LinesPerPage + uint64(k)
 	if !bytes.Equal(g[:16], w[:16]) {

@@ -339,13 +339,13 @@ func (p linePage) open(ctx context.Context) (io.ReadCloser, error) {
 		return nil
 	})
 	text, err := p.list.from(f, p.from)
+	if err == nil {
+		_, err = io.CopyBuffer(writeTo(x.add), reading(ctx, io.LimitReader(text, p.to-p.from)), make([]byte, copyBuffer))
+	}
+	if err == nil {
+		err = x.finish()
+	}
 	if err != nil {
-		return nil, fmt.Errorf("%s: %w", path, err)
-	}
-	if _, err := io.CopyBuffer(writeTo(x.add), reading(ctx, io.LimitReader(text, p.to-p.from)), make([]byte, copyBuffer)); err != nil {
-		return nil, fmt.Errorf("%s: %w", path, err)
-	}
-	if err := x.finish(); err != nil {
 		return nil, fmt.Errorf("%s: %w", path, err)
 	}
 	if task.Sum(page) != p.digest {

@@ -142,13 +142,9 @@ func (n *listNotes) wholeLine(b []byte, i int) (rest []byte, ok bool) {
 }
 
 func (n *listNotes) follow(part []byte) {
-	for {
-		i := bytes.IndexByte(part, '\n')
-		if i < 0 {
-			return
-		}
-		part = part[i+1:]
-		if n.lines++; n.lines == n.header || n.lines > n.header && (n.lines-n.header)%n.perTask == 0 {
+	for range bytes.Count(part, []byte{'\n'}) {
+		n.lines++
+		if n.lines == n.header || n.lines > n.header && (n.lines-n.header)%n.perTask == 0 {
 			n.cut = n.lines
 		}
 	}

@@ -3,6 +3,7 @@ package publisher
 import (
 	"bufio"
 	"bytes"
+	"cmp"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -305,4 +306,17 @@ func (r *resultReader) next() (l ResultLine, err error) {
 		return l, fmt.Errorf("line %d: %w: it is not in the form that a fetch writes", r.line, errBadLine)
 	}
 	return l, nil
+}
+
+// readFinishedManifest returns the manifest of a job's directory, or an error if it is damaged or unfinished.
+// An unfinished manifest is returned together with the error.
+func readFinishedManifest(root *os.Root, dir string) (*Manifest, error) {
+	m, damaged, err := readManifest(root)
+	if err = cmp.Or(err, damaged); err != nil {
+		return nil, fmt.Errorf("%s is not a folder as sheaf job fetch leaves it: %w", dir, err)
+	}
+	if !m.Finished {
+		return m, fmt.Errorf("%s is not complete: the command that wrote it was interrupted; run it again", dir)
+	}
+	return m, nil
 }

@@ -120,9 +120,9 @@ func (t *tally) add(l *ResultLine) error {
 	}
 	t.files += uint64(len(l.Files))
 	t.bytes += l.Files.Size()
-	for i := range l.Files {
-		if l.Files[i].Name == task.OutputStdout {
-			t.stdout += l.Files[i].Size
+	for _, f := range l.Files {
+		if f.Name == task.OutputStdout {
+			t.stdout += f.Size
 		}
 	}
 	t.tree.Add(l.leaf())
@@ -284,13 +284,8 @@ func (v *verifier) errata(ctx context.Context, m *Manifest, spec *task.JobSpec, 
 	if m.Errata == nil || spec == nil {
 		return nil
 	}
-	b, err := readRegular(v.root, errataLinesName, maxErrata)
-	if err != nil {
-		v.unreadable(errataLinesName, err)
-		return nil
-	}
-	if got := task.Sum(b); got != m.Errata.Digest {
-		v.report.add(errataLinesName, "it was altered: its digest is %s, the manifest says %s", got, m.Errata.Digest)
+	b, ok := v.readChecked(errataLinesName, maxErrata, m.Errata.Digest)
+	if !ok {
 		return nil
 	}
 	c := outputCheck{verifier: v}

@@ -208,7 +208,7 @@ func newSpecText(s *task.JobSpec) SpecText {
 		Name: s.Name, Program: s.Program, Meter: s.Meter, Args: s.Args, Split: newSplitText(&s.Split),
 		Check: CheckText(s.Check), Limits: LimitsText(s.Limits), Seed: s.Seed, Collect: s.Collect, Slack: s.Slack,
 		Inputs: inputTexts(s.Inputs), Continues: s.Continues, Only: s.Only.Count(), Reuse: s.Reuse, Results: inputTexts(s.Results),
-		Stdin: s.Stdin,
+		Stdin: s.Stdin, Regions: (*RegionsText)(s.Regions),
 	}
 	if p := s.Prove; p != nil {
 		t.Prove = &ProveText{Program: p.Program, Meter: p.Meter, Limits: LimitsText(p.Limits), Inputs: inputTexts(p.Inputs), Args: p.Args, Skip: p.Skip}
@@ -224,9 +224,6 @@ func newSpecText(s *task.JobSpec) SpecText {
 			t.Layers = append(t.Layers, l.Blob)
 		}
 	}
-	if s.Regions != nil {
-		t.Regions = (*RegionsText)(s.Regions)
-	}
 	return t
 }
 
@@ -241,15 +238,13 @@ func newSplitText(s *task.Split) SplitText {
 	t := SplitText{Kind: s.Kind}
 	switch s.Kind {
 	case task.SplitRange:
-		r := RangeText(s.Range)
-		t.Range = &r
+		t.Range = new(RangeText(s.Range))
 	case task.SplitGrid:
 		for _, a := range s.Grid {
 			t.Grid = append(t.Grid, AxisText{a.Name, a.Values, (*RangeText)(a.Range)})
 		}
 	case task.SplitLines:
-		l := LinesText(s.Lines)
-		t.Lines = &l
+		t.Lines = new(LinesText(s.Lines))
 	case task.SplitTable:
 		t.Table = &TableText{Rows: s.Table.Rows, Index: s.Table.Index}
 		for _, c := range s.Table.Columns {

@@ -132,13 +132,8 @@ func (v *verifier) known(file, which string, want, got task.Digest) {
 
 // specification compares spec.bin with its digest and with the manifest's words; nil: it is of no use.
 func (v *verifier) specification(m *Manifest) *task.JobSpec {
-	b, err := readRegular(v.root, specName, protocol.MaxSpec)
-	if err != nil {
-		v.unreadable(specName, err)
-		return nil
-	}
-	if got := task.Sum(b); got != m.SpecDigest {
-		v.report.add(specName, "it was altered: its digest is %s, the manifest says %s", got, m.SpecDigest)
+	b, ok := v.readChecked(specName, protocol.MaxSpec, m.SpecDigest)
+	if !ok {
 		return nil
 	}
 	spec, err := protocol.DecodeSpec(b)
@@ -261,4 +256,18 @@ func (v *verifier) unreadable(name string, err error) {
 		return
 	}
 	v.report.add(name, "it cannot be read: %v", err)
+}
+
+// readChecked reads a file whose digest a manifest states. If it is unreadable or altered, it adds that to the report.
+func (v *verifier) readChecked(name string, limit int64, want task.Digest) (_ []byte, ok bool) {
+	b, err := readRegular(v.root, name, limit)
+	if err != nil {
+		v.unreadable(name, err)
+		return nil, false
+	}
+	if got := task.Sum(b); got != want {
+		v.report.add(name, "it was altered: its digest is %s, the manifest says %s", got, want)
+		return nil, false
+	}
+	return b, true
 }

@@ -53,13 +53,8 @@ func (v *verifier) chain(dir string) *ChainFolder {
 		v.report.add(chainManifestName, "the command that wrote this folder was interrupted; run it again, it goes on from here")
 		return nil
 	}
-	b, err := readRegular(v.root, chainSpecName, protocol.MaxChain)
-	if err != nil {
-		v.unreadable(chainSpecName, err)
-		return nil
-	}
-	if got := task.Sum(b); got != m.SpecDigest {
-		v.report.add(chainSpecName, "it was altered: its digest is %s, the manifest says %s", got, m.SpecDigest)
+	b, ok := v.readChecked(chainSpecName, protocol.MaxChain, m.SpecDigest)
+	if !ok {
 		return nil
 	}
 	chain, err := protocol.DecodeChain(b)

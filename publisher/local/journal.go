@@ -166,9 +166,5 @@ func (r *Result) output(k int) *io.SectionReader {
 }
 
 func (r *Result) offset(k int) int64 {
-	at := r.at
-	for _, f := range r.Outputs[:k] {
-		at += f.Size
-	}
-	return at
+	return r.at + r.Outputs[:k].Size()
 }
