@@ -71,13 +71,12 @@ func (a Address) verify(shown []*x509.Certificate, now time.Time) error {
 		between.AddCert(c)
 	}
 	_, err := shown[0].Verify(x509.VerifyOptions{DNSName: a.Hostname(), Intermediates: between, CurrentTime: now})
-	var name x509.HostnameError
 	switch {
 	case err == nil:
 		return nil
 	case outOfDate(err):
 		return DateError(shown[0], now)
-	case errors.As(err, &name):
+	case errors.As(err, new(x509.HostnameError)):
 		return fmt.Errorf("%w: it is not for %s", ErrUntrusted, a.Hostname())
 	}
 	return fmt.Errorf("%w; if the coordinator made it itself, its address needs the fingerprint that it prints at its start, like %s/#%s…", ErrUntrusted, a.Base, pinPrefix)

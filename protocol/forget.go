@@ -1,6 +1,7 @@
 package protocol
 
 import (
+	"cmp"
 	"fmt"
 	"math"
 	"slices"
@@ -97,10 +98,7 @@ func (r *Retention) Why() string {
 	case ForgetPolicy:
 		return "by the cluster's policy"
 	}
-	who := r.Operator
-	if who == "" {
-		who = r.By.String()
-	}
+	who := cmp.Or(r.Operator, r.By.String())
 	if r.Reason == "" {
 		return fmt.Sprintf("by decision of an operator (%s)", who)
 	}

@@ -108,12 +108,7 @@ func (r *reader) uvarint() uint64 {
 }
 
 func (r *reader) bytes() []byte {
-	n := r.uvarint()
-	if n > uint64(len(r.b)) {
-		r.bad = true
-		return nil
-	}
-	return r.take(int(n))
+	return r.take(int(r.count(1)))
 }
 
 func (r *reader) literal(s string) bool { return string(r.take(len(s))) == s && !r.bad }

@@ -189,9 +189,7 @@ type Exam struct {
 
 // ExamOf is the task that checks the outputs of another one; without outputs it is the same task once more.
 func ExamOf(t *Task, outputs OutputList) Exam {
-	e := Exam{Args: t.Args, Inputs: append([]InputRange(nil), t.Inputs...), Seed: t.Seed}
-	e.Inputs = append(e.Inputs, outputsIn(ProofDir, outputs)...)
-	return e
+	return Exam{Args: t.Args, Inputs: slices.Concat(t.Inputs, outputsIn(ProofDir, outputs)), Seed: t.Seed}
 }
 
 const examPageMagic = "sheaf exam page 1\n"
@@ -200,18 +198,7 @@ const examPageMagic = "sheaf exam page 1\n"
 func EncodeExams(exams []Exam) []byte {
 	b := binary.AppendUvarint([]byte(examPageMagic), uint64(len(exams)))
 	for _, e := range exams {
-		b = binary.AppendUvarint(b, uint64(len(e.Args)))
-		for _, a := range e.Args {
-			b = appendBytes(b, a)
-		}
-		b = binary.AppendUvarint(b, uint64(len(e.Inputs)))
-		for _, in := range e.Inputs {
-			b = appendBytes(b, in.Path)
-			b = append(b, in.Blob[:]...)
-			b = binary.AppendUvarint(b, uint64(in.Offset))
-			b = binary.AppendUvarint(b, uint64(in.Length))
-			b = append(append(b, in.Digest[:]...), in.Pieces[:]...)
-		}
+		b = appendArgsAndInputs(b, e.Args, e.Inputs, true)
 		b = binary.BigEndian.AppendUint64(b, e.Seed)
 	}
 	return b

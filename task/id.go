@@ -84,10 +84,10 @@ func (k Key) IsZero() bool { return k == Key{} }
 func ParseKey(s string) (Key, error) {
 	var k Key
 	b, err := base64.RawURLEncoding.Strict().DecodeString(s)
-	if err != nil || copy(k[:], b) != len(k) || len(b) != len(k) {
+	if err != nil || len(b) != len(k) {
 		return Key{}, fmt.Errorf("key %q %w: want %d letters, digits, - and _", clip(s), ErrBadText, base64.RawURLEncoding.EncodedLen(len(k)))
 	}
-	return k, nil
+	return Key(b), nil
 }
 
 // MarshalText makes keys base64 in JSON and YAML.

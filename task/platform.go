@@ -138,7 +138,7 @@ func (s *Regions) Admit(r Region) bool { return s == nil || len(s.Require) == 0 
 func (s *Regions) Prefers(r Region) bool { return s != nil && r.inAny(s.Prefer) }
 
 func (r Region) inAny(of []Region) bool {
-	return slices.ContainsFunc(of, func(whole Region) bool { return r.In(whole) })
+	return slices.ContainsFunc(of, r.In)
 }
 
 func (s *Regions) validate() error {

@@ -47,21 +47,7 @@ func (t *Task) Sum() Digest {
 	b = binary.AppendUvarint(b, t.Index)
 	b = append(b, t.Program[:]...)
 	b = binary.AppendUvarint(b, uint64(t.Meter))
-	b = binary.AppendUvarint(b, uint64(len(t.Args)))
-	for _, a := range t.Args {
-		b = appendBytes(b, a)
-	}
-	b = binary.AppendUvarint(b, uint64(len(t.Inputs)))
-	for _, in := range t.Inputs {
-		b = appendBytes(b, in.Path)
-		b = append(b, in.Blob[:]...)
-		b = binary.AppendUvarint(b, uint64(in.Offset))
-		b = binary.AppendUvarint(b, uint64(in.Length))
-		b = append(b, in.Digest[:]...)
-		if pieces {
-			b = append(b, in.Pieces[:]...)
-		}
-	}
+	b = appendArgsAndInputs(b, t.Args, t.Inputs, pieces)
 	b = binary.AppendUvarint(b, t.Limits.Work)
 	b = binary.AppendUvarint(b, t.Limits.Memory)
 	b = binary.AppendUvarint(b, t.Limits.Output)
@@ -72,6 +58,27 @@ func (t *Task) Sum() Digest {
 		b = appendBytes(appendBytes(b, "stdin"), t.Stdin)
 	}
 	return Sum(b)
+}
+
+// appendArgsAndInputs appends the encoding that a task's checksum and a page of exams share. If pieces is set, each input
+// includes the digest of its piece list.
+func appendArgsAndInputs(b []byte, args []string, inputs []InputRange, pieces bool) []byte {
+	b = binary.AppendUvarint(b, uint64(len(args)))
+	for _, a := range args {
+		b = appendBytes(b, a)
+	}
+	b = binary.AppendUvarint(b, uint64(len(inputs)))
+	for _, in := range inputs {
+		b = appendBytes(b, in.Path)
+		b = append(b, in.Blob[:]...)
+		b = binary.AppendUvarint(b, uint64(in.Offset))
+		b = binary.AppendUvarint(b, uint64(in.Length))
+		b = append(b, in.Digest[:]...)
+		if pieces {
+			b = append(b, in.Pieces[:]...)
+		}
+	}
+	return b
 }
 
 // Key is the checksum without the job and the task's place in it. A program sees neither, so tasks with equal keys have

@@ -2,6 +2,7 @@ package plan
 
 import (
 	"cmp"
+	"maps"
 	"math"
 	"math/bits"
 	"slices"
@@ -93,12 +94,7 @@ func (p *Paces) Of(program task.Digest) Pace { return p.programs[program] }
 
 // All are those that are remembered, the latest last.
 func (p *Paces) All() []Pace {
-	var all []Pace
-	for _, k := range p.programs {
-		all = append(all, k)
-	}
-	slices.SortFunc(all, func(a, b Pace) int { return cmp.Compare(a.Last, b.Last) })
-	return all
+	return slices.SortedFunc(maps.Values(p.programs), func(a, b Pace) int { return cmp.Compare(a.Last, b.Last) })
 }
 
 // Restore are paces that All returned earlier.

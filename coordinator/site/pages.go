@@ -214,7 +214,7 @@ func (s *Site) apiPage(_ *http.Request, top web.Top) (web.Page, error) {
 	}
 	for path, methods := range d.Paths {
 		if get, ok := methods["get"]; ok && get.Description == "" && strings.HasPrefix(path, "/v1/") {
-			routes = append(routes, web.Route{Method: "GET", Path: path, About: get.Summary})
+			routes = append(routes, web.Route{Path: path, About: get.Summary})
 		}
 	}
 	slices.SortFunc(routes, func(a, b web.Route) int { return strings.Compare(a.Path, b.Path) })

@@ -13,6 +13,7 @@ import (
 	"fmt"
 	"io"
 	"math/big"
+	"slices"
 	"strings"
 
 	"github.com/sheafgrid/sheaf/task"
@@ -101,8 +102,8 @@ func (k PrivateKey) Sign(sum MD5) (Signature, error) {
 // hexLines is BOINC's text for bytes: 32 of them a line, and a line with a dot.
 func hexLines(b []byte) string {
 	var text strings.Builder
-	for ; len(b) > 0; b = b[min(32, len(b)):] {
-		text.WriteString(hex.EncodeToString(b[:min(32, len(b))]) + "\n")
+	for line := range slices.Chunk(b, 32) {
+		text.WriteString(hex.EncodeToString(line) + "\n")
 	}
 	return text.String() + "."
 }

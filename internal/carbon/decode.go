@@ -197,10 +197,8 @@ func decodeElectricityMaps(b []byte, c *Curve) error {
 			return err
 		}
 	}
-	if in.CarbonIntensity != nil {
-		if err := c.add(in.Datetime, in.Datetime, in.CarbonIntensity, 1, false); err != nil {
-			return err
-		}
+	if err := c.add(in.Datetime, in.Datetime, in.CarbonIntensity, 1, false); err != nil {
+		return err
 	}
 	c.last(MaxAge) // the latest hour counts until the next is told
 	return nil

@@ -48,11 +48,11 @@ func writeAtomic(path string, data []byte, perm fs.FileMode, old fs.FileInfo) er
 	if old != nil {
 		keepOwner(f, old)
 	}
-	if err := fill(f, data, perm); err != nil {
-		_ = os.Remove(f.Name())
-		return fmt.Errorf("write %s: %w", path, err)
+	err = fill(f, data, perm)
+	if err == nil {
+		err = os.Rename(f.Name(), path)
 	}
-	if err := os.Rename(f.Name(), path); err != nil {
+	if err != nil {
 		_ = os.Remove(f.Name())
 		return fmt.Errorf("write %s: %w", path, err)
 	}

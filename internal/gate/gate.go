@@ -18,6 +18,7 @@ package gate
 import (
 	"cmp"
 	"log/slog"
+	"maps"
 	"net"
 	"net/netip"
 	"slices"
@@ -122,9 +123,7 @@ func (g *Gate) enter(raw net.Conn) *conn {
 func (g *Gate) everybody() map[*conn]bool {
 	all := make(map[*conn]bool, g.counts.Open)
 	for _, own := range g.hosts {
-		for c := range own {
-			all[c] = true
-		}
+		maps.Copy(all, own)
 	}
 	return all
 }

@@ -44,7 +44,7 @@ func measure(module []byte, b body) (Function, error) {
 	f := Function{Bytes: b.to - b.from, Blocks: 1}
 	writtenIn, carried := map[uint32]int{}, map[uint32]bool{}
 	var in instruction
-	for r := (reader{module: module, at: b.from, end: b.to}); r.at < r.end; {
+	for r := b.reader(module); r.at < r.end; {
 		if in.decode(&r); r.err != nil {
 			return Function{}, r.err
 		}

@@ -187,7 +187,7 @@ type module struct {
 	grown     [maxTables]bool // tables that code grows, once it was validated
 	changes   bool            // code holds a lasting instruction, once it was validated
 
-	importedFunctions, importedTables, importedMemories, importedGlobals int
+	importedFunctions, importedGlobals int
 }
 
 type table struct {

@@ -183,7 +183,7 @@ func checkHeader(b []byte) error {
 		return fmt.Errorf("%w: this is a component; build a core module, for wasm32-wasip1 and not wasm32-wasip2, "+
 			"or take the core module out of it with wasm-tools", ErrNotWasm)
 	}
-	return fmt.Errorf("%w: this is version %d of the format, want 1", ErrNotWasm, uint32(b[4])|uint32(b[5])<<8|uint32(b[6])<<16|uint32(b[7])<<24)
+	return fmt.Errorf("%w: this is version %d of the format, want 1", ErrNotWasm, binary.LittleEndian.Uint32(b[4:]))
 }
 
 // guess names what people submit by mistake.
@@ -274,3 +274,6 @@ func clip(s string) string {
 	}
 	return s
 }
+
+// reader returns a reader for the function's instructions.
+func (b *body) reader(module []byte) reader { return reader{module: module, at: b.from, end: b.to} }

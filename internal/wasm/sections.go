@@ -42,10 +42,8 @@ func (m *module) readImports(r *reader) {
 			m.importedFunctions++
 		case KindTable:
 			m.tables = append(m.tables, r.table())
-			m.importedTables++
 		case KindMemory:
 			m.memories = append(m.memories, r.memory())
-			m.importedMemories++
 		case KindGlobal:
 			m.globals = append(m.globals, r.globalType())
 			m.importedGlobals++
@@ -64,7 +62,7 @@ func (m *module) readImports(r *reader) {
 
 func (m *module) readFunctions(r *reader) {
 	n := r.count("functions", maxFuncs)
-	m.functions = append(make([]uint32, 0, n+len(m.functions)), m.functions...)
+	m.functions = slices.Grow(m.functions, n)
 	for range n {
 		m.functions = append(m.functions, r.u32())
 	}

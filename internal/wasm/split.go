@@ -56,7 +56,7 @@ func ReadsActiveData(module []byte) bool {
 	}
 	var in instruction
 	for _, b := range m.bodies {
-		for r := (reader{module: module, at: b.from, end: b.to}); r.more(); {
+		for r := b.reader(module); r.more(); {
 			if in.decode(&r); in.op == opMemoryInit && active[in.index] {
 				return true
 			}

@@ -55,7 +55,7 @@ func (s *Survey) function(module []byte, b body) error {
 		in     instruction
 		frame  int // how much of what makes room on a stack was seen: the first global, less a constant
 	)
-	for r := (reader{module: module, at: b.from, end: b.to}); r.at < r.end; {
+	for r := b.reader(module); r.at < r.end; {
 		if in.decode(&r); r.err != nil {
 			return r.err
 		}

@@ -2,6 +2,7 @@ package wasm
 
 import (
 	"math"
+	"slices"
 )
 
 // tracer follows what the values of a function may be, without running it: where NaNs must be replaced, whom it calls,
@@ -87,7 +88,7 @@ func (t *tracer) function(i int) {
 		t.begin(&function, b)
 		t.effort += b.to - b.from
 		var in instruction
-		for r := (reader{module: t.m.bytes, at: b.from, end: b.to}); r.at < r.end && !t.exhausted(); t.at++ {
+		for r := b.reader(t.m.bytes); r.at < r.end && !t.exhausted(); t.at++ {
 			in.decode(&r)
 			if !t.dead.skips(in.op) {
 				t.step(&in)
@@ -129,10 +130,7 @@ func (t *tracer) listTypes(function *FuncType, b *body) (floats bool) {
 			t.types = append(t.types, g.typ)
 		}
 	}
-	for _, typ := range t.types {
-		floats = floats || typ.float()
-	}
-	return floats
+	return slices.ContainsFunc(t.types, ValueType.float)
 }
 
 // control follows instructions of structure. What goes between blocks on the stack is exact.

@@ -2,6 +2,7 @@ package wasm
 
 import (
 	"fmt"
+	"slices"
 	"sort"
 )
 
@@ -54,7 +55,7 @@ func (m *module) validateCode() error {
 func (v *validator) function(i int) error {
 	b := &v.m.bodies[i]
 	t := v.m.typeOf(v.m.importedFunctions + i)
-	v.r = reader{module: v.m.bytes, at: b.from, end: b.to}
+	v.r = b.reader(v.m.bytes)
 	v.stack, v.frames = v.stack[:0], v.frames[:0]
 	v.results = t.Results
 	v.setLocals(t.Params, b.locals)
@@ -138,11 +139,11 @@ func (v *validator) expect(want ValueType) ValueType {
 
 func (v *validator) expectAll(types []ValueType) {
 	f := &v.frames[len(v.frames)-1]
-	for i := len(types) - 1; i >= 0; i-- {
+	for _, t := range slices.Backward(types) {
 		if f.unreachable && len(v.stack) == f.height {
 			return // code that is never executed takes what it likes
 		}
-		v.expect(types[i])
+		v.expect(t)
 	}
 }
 

@@ -115,7 +115,7 @@ func (w *functionWriter) function(i int, fixes []fix) {
 	w.takeFrame()
 	w.keepConstants()
 	var in instruction
-	for r := (reader{module: w.m.bytes, at: b.from, end: b.to}); r.at < r.end; w.at++ {
+	for r := b.reader(w.m.bytes); r.at < r.end; w.at++ {
 		in.decode(&r)
 		switch {
 		case w.dead.skips(in.op):

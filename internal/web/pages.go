@@ -160,8 +160,8 @@ type API struct {
 	Routes []Route
 }
 
-// Route is a method and a path, and what is there.
-type Route struct{ Method, Path, About string }
+// Route is a path that can be read with GET, and its description.
+type Route struct{ Path, About string }
 
 // Opens reports whether a browser can show it as it stands: nothing has to be filled in, and it ends.
 func (r Route) Opens() bool { return !strings.Contains(r.Path, "{") && r.Path != protocol.PathLive }
