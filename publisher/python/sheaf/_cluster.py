@@ -35,14 +35,14 @@ def connect(
     plain_http: bool = False,
     **options: Any,
 ) -> Cluster:
-    """Finds a cluster by the URL of any of its coordinators, or by $SHEAF_SERVER.
+    """Connects to a cluster, given the URL of any of its coordinators (by default, $SHEAF_SERVER).
 
-    `account` is the file with your key; the default is that of the `sheaf` program, and is made if necessary.
-    `timeout` is how many seconds to wait for the cluster. For the rest, see `Cluster.options`.
+    `account` is your key file. It defaults to the `sheaf` command's key, which is created if necessary.
+    `timeout` is how many seconds to wait for the cluster. For other keywords, see `Cluster.options`.
     """
     server = server or os.environ.get("SHEAF_SERVER")
     if not server:
-        raise Error('which cluster? Use sheaf.connect("https://..."), set SHEAF_SERVER, or use sheaf.local()')
+        raise Error('no cluster given; use sheaf.connect("https://..."), set SHEAF_SERVER, or use sheaf.local()')
     flags = [f"--server={server if isinstance(server, str) else ','.join(server)}", f"--timeout={timeout}s"]
     if account is not None:
         flags.append(f"--account={os.path.abspath(os.path.expanduser(account))}")
@@ -53,7 +53,7 @@ def connect(
 
 
 def local(cores: int | None = None, **options: Any) -> Cluster:
-    """This machine, with all of its cores or some. It runs the same sandbox as volunteers, and needs no setup."""
+    """Returns a Cluster that runs jobs on this machine, in the same sandbox that volunteers use. No setup is needed."""
     if cores is not None and cores < 1:
         raise ValueError("cores must be at least 1")
     return Cluster([], cores, options)
@@ -75,11 +75,11 @@ class Cluster(Executor):
         return f"sheaf.connect({self._server[0].partition('=')[2]!r})" if self._server else "sheaf.local()"
 
     def options(self, **options: Any) -> Cluster:
-        """The same cluster with other settings for its jobs.
+        """Returns a Cluster with the same connection and different job options.
 
-        They are the keys of a job file, such as `project`, `name`, `packages`, `inputs`, `limits`, `check`, `seed`,
-        `reuse` and `args`. `progress=False` hides the bar. `out` is a folder that keeps the results of a local job,
-        with the files that its tasks wrote.
+        Options are job file keys, such as `project`, `name`, `packages`, `inputs`, `limits`, `check`, `seed`,
+        `reuse` and `args`. `progress=False` hides the progress bar. `out` is a directory in which to keep a local
+        job's results, including the files that its tasks wrote.
         """
         return Cluster(self._server, self._cores, {**self._options, **options})
 
@@ -92,12 +92,13 @@ class Cluster(Executor):
     def map(self, program: Any, /, *iterables: Iterable[Any], **parameters: Any) -> Table | Iterator[Any]:
         """Starts a task for each combination of the parameters, and returns their Table at once.
 
-        The program is a function, or the path of a script or of a .wasm. A function gets the parameters by their
-        names; the others get them as arguments. A number, text or dictionary is the same for all tasks.
-        For a Table or a Run, a function gets its `results()` or its `result()`; the cluster waits for them.
+        The program is a function, or the path of a script or .wasm file. A function receives the parameters as
+        keyword arguments; other programs receive them on the command line. A number, string or dictionary is passed
+        unchanged to every task. If a parameter is a Table or a Run, the cluster waits for it to finish, and the
+        function receives its `results()` or `result()`.
 
         With positional iterables, this is `Executor.map`: it yields the results in order, and takes `timeout` and
-        `chunksize`. Other keywords go to each call as they are.
+        `chunksize`. Other keywords are passed unchanged to each call.
         """
         self._check_open()
         if iterables:
@@ -118,15 +119,15 @@ class Cluster(Executor):
         rounds: int | Mapping[str, int],
         **parameters: Any,
     ) -> Run:
-        """Starts a loop that goes on in the cluster by itself, and returns its Run at once.
+        """Starts a loop that runs unattended on the cluster, and returns its Run at once.
 
             state = start
             for round in range(1, rounds + 1):
                 state = combine(state, [work(state, shard=shard) for shard in shards])
 
-        The parameters are those of `map`, with a task for each combination. Either function gets `round` if it has a
-        parameter of that name; so does `combine` get other jobs' results. It may call `sheaf.report` and
-        `sheaf.enough`. With rounds={"at_most": 500} it must call the latter in time.
+        Parameters work as in `map`, with a task for each combination. Either function receives `round` if it has a
+        parameter of that name, and `combine` receives other jobs' results in the same way. `combine` may call
+        `sheaf.report` and `sheaf.enough`. With rounds={"at_most": 500}, it must call `sheaf.enough` within 500 rounds.
         """
         self._check_open()
         axes, earlier = _sorted_out(parameters)
@@ -146,8 +147,8 @@ class Cluster(Executor):
                 job.carry(name, self._outcome(value))
             elif isinstance(value, Table) and len(value) > MAX_LINKED:
                 raise ValueError(
-                    f"{value.name} has {len(value):,} tasks, and a job reads at most {MAX_LINKED:,} results of others; "
-                    "let each task do more, or wait for them here and pass [table.results()]"
+                    f"{value.name} has {len(value):,} tasks, but a job can read at most {MAX_LINKED:,} results; "
+                    "use fewer, larger tasks, or wait for them here and pass [table.results()]"
                 )
             else:
                 job.link(name, value.id, _task.STATE if isinstance(value, Run) else "", value._classes)
@@ -172,18 +173,18 @@ class Cluster(Executor):
         self._check_open()
         rows = rows.to_dict("records") if hasattr(rows, "to_dict") else list(rows)
         if not rows or any(not isinstance(row, Mapping) or row.keys() != rows[0].keys() for row in rows):
-            raise ValueError("want one or more rows: dictionaries that all have the same keys")
+            raise ValueError("expected one or more rows: dictionaries that all have the same keys")
         job = Job(program, rows[0], grid=False)
         job.add({name: [row[name] for row in rows] for name in rows[0]})
         return self._start(job)
 
     def submit(self, fn: Callable[..., T], /, *args: Any, **kwargs: Any) -> Future[T]:
-        """Starts one call. Calls that follow one another closely become one job."""
+        """Schedules one call. Calls made in quick succession are batched into one job."""
         self._check_open()
         return self._batches.submit(fn, args, kwargs)
 
     def job(self, id: str | os.PathLike[str]) -> Any:
-        """Finds a Table or a Run again: by its id or name in a cluster, by its folder on this machine."""
+        """Returns an existing job's Table or Run, given its ID or name (on a cluster) or its directory (locally)."""
         id = os.fspath(id)
         for known in self._running:
             if id in (known.id, known.name) and not known.done():
@@ -199,7 +200,7 @@ class Cluster(Executor):
         return Table(id, view["name"], tasks, ["job", "table", id], self._server, None, quiet)
 
     def shutdown(self, wait: bool = True, *, cancel_futures: bool = False) -> None:
-        """Refuses new work, and waits for what was started."""
+        """Stops accepting new work, and waits for running jobs to finish."""
         self._closed = True
         self._batches.shutdown(wait, cancel_futures)
         for table in self._running if wait else ():
@@ -243,7 +244,7 @@ def _sorted_out(parameters: Mapping[str, Any]) -> tuple[dict[str, list[Any]], di
 
 def _in_folder(folder: str, quiet: bool) -> Table | Run:
     if not os.path.isdir(folder):
-        raise Error(f'there is no folder {folder}; a local job is kept only with sheaf.local(out="FOLDER")')
+        raise Error(f'no such directory: {folder}; a local job is kept only with sheaf.local(out="DIR")')
     id = os.path.abspath(folder)
     if any(Path(id).glob("steps/*/00001")):
         name = json.loads(Path(id, "chain.json").read_bytes())["name"]

@@ -1,4 +1,4 @@
-"""What can go wrong."""
+"""The package's exceptions."""
 
 from __future__ import annotations
 
@@ -27,7 +27,7 @@ class CannotTravel(Error, TypeError):
 
 
 class Stopped(Error):
-    """Rounds, or a job that takes another's results, cannot go on. The text says why, with a task's traceback."""
+    """A run, or a job that depends on another, cannot continue. The message gives the reason and any traceback."""
 
     __module__ = "sheaf"
 

@@ -28,7 +28,7 @@ if TYPE_CHECKING:
 
 @dataclass(frozen=True)
 class Plot:
-    """A picture, which notebooks show."""
+    """An SVG image that notebooks display inline."""
 
     svg: str = field(repr=False)
 
@@ -40,10 +40,10 @@ class Followed(abc.ABC):
     """A job, as a command tells of it line by line."""
 
     id: str
-    """What `Cluster.job` finds the job by. Of a job on this machine, it is the folder with its results."""
+    """The ID to pass to `Cluster.job`. For a local job, this is its results directory."""
     name: str
     state: str
-    """One of "running", "done", "cancelled" and "stopped" (it cannot go on from the results that it needs)."""
+    """One of "running", "done", "cancelled" and "stopped" (it cannot continue from the results that it depends on)."""
 
     def __init__(
         self, id: str, name: str, command: Sequence[str], server: Sequence[str], job: Job | None, quiet: bool
@@ -76,7 +76,7 @@ class Followed(abc.ABC):
                 self._read(line)
         except Exception as error:  # noqa: BLE001 - it is raised where somebody waits
             if self.state == "running":  # later, it only says that tasks failed
-                again = f'\nThe job may still be running. Find it again with: cluster.job("{self.id}")'
+                again = f'\nThe job may still be running. Reattach with: cluster.job("{self.id}")'
                 self._error = Error(f"{error}{again if self._server else ''}", code=getattr(error, "code", None))
         try:
             if self.state == "stopped":
@@ -103,9 +103,7 @@ class Followed(abc.ABC):
                     raise concurrent.futures.TimeoutError(self._standing()[0])
         except KeyboardInterrupt:
             if self._server:
-                print(
-                    f'\nThe job goes on in the cluster. Find it again with: cluster.job("{self.id}")', file=sys.stderr
-                )
+                print(f'\nThe job continues on the cluster. Reattach with: cluster.job("{self.id}")', file=sys.stderr)
             raise
         finally:
             if self._progress:
@@ -114,7 +112,7 @@ class Followed(abc.ABC):
             raise copy.copy(self._error)  # each waiter gets its own traceback
 
     def done(self) -> bool:
-        """Whether no more results will come."""
+        """Returns True if no more results will arrive."""
         return self._ended
 
     def wait(self, timeout: float | None = None) -> Self:
@@ -123,7 +121,7 @@ class Followed(abc.ABC):
         return self
 
     def cancel(self) -> None:
-        """Ends the job. The results that have come stay."""
+        """Cancels the job. Results received so far are kept."""
         if self._server:
             call("job", "cancel", self.id, *self._server)
         elif self.state == "running":

@@ -22,7 +22,7 @@ GATHER_AT_MOST = 2.0
 def calls_of(function: Callable[..., Any]) -> Job:
     """An empty job in which each task is one call, of this function or another."""
     if not callable(function):
-        raise TypeError(f"{function!r:.60} is no function; scripts take parameters by name: map(script, seed=range(9))")
+        raise TypeError(f"{function!r:.60} is not callable; for a script, use keywords: map(script, seed=range(9))")
     job = Job(_task.apply, ("function", "args", "kwargs"), grid=False)
     job.name = name_of(function)
     return job

@@ -52,19 +52,19 @@ class Job:
         self._paths = dict.fromkeys(earlier, "")  # where tasks find those parameters
         self._carried: list[str] = []
         if not self.values and not self._paths:
-            raise TypeError("there are no parameters; give at least one, as in map(simulate, seed=range(100))")
+            raise TypeError("no parameters given; pass at least one, as in map(simulate, seed=range(100))")
         self._function, self._file = "", ""
         if callable(program):
             self.name = name_of(program)
             self._check(program)
             self._function = self.luggage.add(self.name, program)
         elif self._paths:
-            raise TypeError("only a function takes other jobs' results; for a script, write after: in a job file")
+            raise TypeError("only functions can take other jobs' results; for a script, use 'after:' in a job file")
         elif isinstance(program, (str, os.PathLike)):
             self.name, self._file = Path(program).stem, os.path.abspath(program)
             os.stat(self._file)
         else:
-            raise TypeError(f"want a function, or the path of a script or a .wasm, not {program!r:.60}")
+            raise TypeError(f"expected a function or the path of a script or .wasm file, got {program!r:.60}")
         self.folder = Path(tempfile.mkdtemp(prefix="sheaf-"))
         weakref.finalize(self, shutil.rmtree, self.folder, ignore_errors=True)
 
@@ -89,7 +89,7 @@ class Job:
     def add(self, columns: Mapping[str, list[Any]]) -> None:
         """Gives each parameter more values: all of them, or none if one cannot travel."""
         if self._count(len(self.values[name]) + len(values) for name, values in columns.items()) > MAX_TASKS:
-            raise ValueError(f"a table has at most {MAX_TASKS:,} rows; let each task do more")
+            raise ValueError(f"a table is limited to {MAX_TASKS:,} rows; use fewer, larger tasks")
         for name, texts in {name: self._spell(name, values) for name, values in columns.items()}.items():
             self.values[name] += columns[name]
             self._texts[name] += texts

@@ -64,7 +64,7 @@ class Command:
                 creationflags=getattr(subprocess, "CREATE_NEW_PROCESS_GROUP", 0),
             )
         except OSError as error:
-            advice = "install this package with pip, which brings it, or name it with SHEAF_PROGRAM"
+            advice = "install this package with pip, which includes the executable, or set SHEAF_PROGRAM to its path"
             raise Error(f"{program} cannot be started ({error.strerror}); {advice}") from None
         self.stop = weakref.finalize(self, _stop, self._process)  # also when Python ends
         self._said: collections.deque[str] = collections.deque(maxlen=5)
@@ -92,7 +92,7 @@ class Command:
                 self.stop()
                 self._relay.join()
         if process.returncode != 0:
-            raise Error(f"the program sheaf ended with exit {process.returncode}\n{''.join(self._said)}".rstrip())
+            raise Error(f"sheaf exited with code {process.returncode}\n{''.join(self._said)}".rstrip())
 
 
 def call(*args: str) -> Any:

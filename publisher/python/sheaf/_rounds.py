@@ -23,22 +23,22 @@ class Round(Mapping[str, Any]):
     __module__ = "sheaf"
 
     number: int
-    """From 1."""
+    """The round number, starting at 1."""
     reused: bool
-    """It was taken over from an earlier call, and not computed again."""
+    """True if the round was reused from an earlier call instead of being recomputed."""
 
     def __init__(self, run: Run, number: int, job: str, reused: bool, numbers: Mapping[str, Any]) -> None:
         self.number, self.reused = number, reused
         self._run, self._job, self._cells = run, job, {"round": number, **numbers}
 
     def result(self) -> Any:
-        """The state after this round. It is fetched each time."""
+        """Returns the state after this round, fetching it on every call."""
         run = self._run
         folders = [] if run._server else sorted(Path(run.id).glob(f"steps/*/{self.number:05}"))
         text = reduced(str(folders[-1]) if folders else self._job, run._server, _task.STATE)
         if _values.HEADER not in text:
             raise Error(
-                f"round {self.number} of {run.name} left no state of Python's; get its files with sheaf job fetch"
+                f"round {self.number} of {run.name} produced no Python state; download its files with sheaf job fetch"
             )
         return _values.loads(text, run._classes)
 
@@ -56,7 +56,7 @@ class Round(Mapping[str, Any]):
 
 
 class Run(Followed):
-    """The rounds of a loop. They come in the background; what needs all of them waits."""
+    """The rounds of a loop. They arrive in the background; methods that need all rounds block until the run ends."""
 
     __module__ = "sheaf"
 
@@ -100,7 +100,7 @@ class Run(Followed):
         return text, done, most
 
     def __iter__(self) -> Iterator[Round]:
-        """Each round from the first, as soon as it has ended."""
+        """Yields each round in order, as soon as it has ended."""
         read = 0
 
         def more() -> bool:
@@ -114,31 +114,31 @@ class Run(Followed):
             read += 1
 
     def rounds(self, *, wait: bool = True) -> list[Round]:
-        """All rounds; with `wait=False`, those that have ended by now, also of a run that has stopped."""
+        """Returns all rounds. With `wait=False`, returns the rounds finished so far, even if the run has stopped."""
         return list((self.wait() if wait else self)._rounds)
 
     def result(self, timeout: float | None = None) -> Any:
-        """The state after the last round. Raises Stopped if the rounds were cancelled, or cannot go on."""
+        """Returns the state after the last round. Raises Stopped if the run was cancelled or cannot continue."""
         if self.wait(timeout).state != "done":
-            raise Stopped(f"{self.name} has not reached its end. The same call goes on from the rounds that are done.")
+            raise Stopped(f"{self.name} did not finish. Repeat the call to resume after the last finished round.")
         if not self._rounds:
-            raise Error(f"{self.name} left no state of Python's; get its files with sheaf job fetch")
+            raise Error(f"{self.name} produced no Python state; download its files with sheaf job fetch")
         return self._rounds[-1].result()
 
     def curve(self, *, wait: bool = True) -> dict[str, list[Any]]:
-        """A list for "round", and one for each number that `combine` reported."""
+        """Returns a dictionary of lists: one for "round", and one for each number that `combine` reported."""
         rounds = self.rounds(wait=wait)
         names = dict.fromkeys(["round", *(name for round in rounds for name in round)])
         return {name: [round.get(name) for round in rounds] for name in names}
 
     def to_pandas(self, *, wait: bool = True) -> Any:
-        """The curve as a DataFrame, with a row for each round."""
+        """Returns the curve as a DataFrame, with a row for each round."""
         return import_module("pandas").DataFrame(self.curve(wait=wait))
 
     def plot(
         self, y: str = "", *, log: str = "", path: str | os.PathLike[str] | None = None, wait: bool = True
     ) -> Plot:
-        """Draws a reported number over the rounds, by default the first. The rest is as in `Table.plot`."""
+        """Plots a reported value (by default the first) against the round. For other arguments, see `Table.plot`."""
         names = list(self.curve(wait=wait or not (self._server or self.done())))  # a folder is written at the end
         if len(names) < 2:
             raise Error(f"{self.name} has no curve yet; have combine call sheaf.report(loss=...)")

@@ -25,12 +25,12 @@ class RoundsJob(Job):
         earlier: Iterable[str],
     ) -> None:
         if not callable(work) or not callable(combine):
-            raise TypeError("want two functions, work and combine; for scripts, write rounds: in a job file")
+            raise TypeError("work and combine must be functions; for scripts, use 'rounds:' in a job file")
         if "round" in {*names, *earlier}:
-            raise TypeError("round is the number of the round; give the parameter another name")
+            raise TypeError("'round' is reserved for the round number; rename the parameter")
         self.most = _values.plain(rounds.get("at_most") if isinstance(rounds, Mapping) else rounds)
         if type(self.most) is not int or not 1 <= self.most <= MAX_ROUNDS:
-            raise ValueError(f'rounds is {rounds!r:.60}; want a number from 1 to {MAX_ROUNDS:,}, or {{"at_most": 500}}')
+            raise ValueError(f'rounds must be from 1 to {MAX_ROUNDS:,}, or like {{"at_most": 500}}; got {rounds!r:.60}')
         self._rounds = {"at_most": self.most} if isinstance(rounds, Mapping) else self.most
         self._work_round = _takes(work, ["round"])
         self._combine_round, self._combine_earlier = _takes(combine, ["round"]), _takes(combine, earlier)
@@ -44,7 +44,7 @@ class RoundsJob(Job):
 
     def _keys(self, options: Mapping[str, Any]) -> dict[str, Any]:
         if self.tasks > MAX_TASKS:
-            raise ValueError(f"a round has at most {MAX_TASKS:,} tasks, not {self.tasks:,}; let each task do more")
+            raise ValueError(f"a round is limited to {MAX_TASKS:,} tasks, got {self.tasks:,}; use fewer, larger tasks")
         keys = super()._keys(options)
         keys["args"] += ["round={round}"] * len(self._work_round)
         args = [self._combine, f"--tasks={self.tasks}", *self._given([START, *self._combine_earlier])]

@@ -11,10 +11,10 @@ from ._errors import TaskError, task_error
 from ._travel import name_of
 
 ADVICE = {
-    135: 'Allow more with cluster.options(limits={"work": "100T"}), or make tasks smaller.',
-    136: 'Allow more with cluster.options(limits={"output": "256MiB"}), or return less.',
+    135: 'Raise the limit with cluster.options(limits={"work": "100T"}), or make tasks smaller.',
+    136: 'Raise the limit with cluster.options(limits={"output": "256MiB"}), or return less data.',
 }
-MORE_MEMORY = 'Allow more with cluster.options(limits={"memory": "1GiB"}).'
+MORE_MEMORY = 'Raise the limit with cluster.options(limits={"memory": "1GiB"}).'
 
 
 def printable(text: str) -> str:
@@ -30,7 +30,7 @@ class Row(Mapping[str, Any]):
     index: int
     parameters: dict[str, Any]
     state: str
-    """One of "waiting", "accepted" (checked, and can still be corrected), "final" and "failed"."""
+    """One of "waiting", "accepted" (checked, but may still be corrected), "final" and "failed"."""
     exit: int | None
     stdout: str
     """What a script or program printed."""
@@ -74,13 +74,13 @@ class Row(Mapping[str, Any]):
         return None if self.ok else self._stderr.rpartition("\n")[2] or self._ended
 
     def result(self) -> Any:
-        """What the function returned, or the values that a script printed. Raises TaskError if the task failed."""
+        """Returns the function's result, or the values that a script printed. Raises TaskError if the task failed."""
         if error := self.exception():
             raise error
         return self._result
 
     def exception(self) -> TaskError | None:
-        """The task's error with its traceback, or None."""
+        """Returns the task's error with its traceback, or None."""
         if self.ok:
             return None
         given = ", ".join(f"{k}={name_of(v) if callable(v) else repr(v):.60}" for k, v in self.parameters.items())

@@ -22,7 +22,7 @@ SHOWN = 10  # rows, where a table is printed
 
 
 class Table(Followed):
-    """One row for each task of a job. It fills in the background; what needs all rows waits for them."""
+    """One row for each task of a job. It fills in the background; methods that need all rows wait for them."""
 
     __module__ = "sheaf"
 
@@ -93,7 +93,7 @@ class Table(Followed):
         return self._tasks
 
     def __iter__(self) -> Iterator[Row]:
-        """Each row once, as soon as its result is accepted or its task has failed."""
+        """Yields each row once, as soon as its result is accepted or its task has failed."""
         seen: set[int] = set()
         read = 0
 
@@ -115,20 +115,20 @@ class Table(Followed):
     @overload
     def __getitem__(self, key: str) -> list[Any]: ...
     def __getitem__(self, key: int | str) -> Row | list[Any]:
-        """A row by its task's number, or a column by its name."""
+        """Returns a row by task index, or a column by name."""
         if isinstance(key, str):
             return self._columns(self._exported(True))[key]
         return self._at(range(len(self) or len(self.wait()))[key])  # a job that waits for others has no tasks yet
 
     def rows(self, *, wait: bool = True) -> list[Row]:
-        """All rows in the order of the tasks; with `wait=False`, those that are there now."""
+        """Returns all rows in task order. With `wait=False`, returns only the rows available so far."""
         if wait:
             return [self._at(index) for index in range(len(self.wait()))]
         with self._changed:
             return [row for _, row in sorted(self._rows.items()) if row.state != "waiting"]
 
     def results(self) -> list[Any]:
-        """All results in the order of the tasks. Raises the TaskError of the first that failed."""
+        """Returns all results in task order. Raises the TaskError of the first failed task."""
         for index in range(len(self)):
             self._at(index).result()  # nobody should wait for the whole job to hear of it
         return [row.result() for row in self.rows()]
@@ -138,8 +138,8 @@ class Table(Followed):
         failed = [row for row in rows if row.state == "failed"]
         if failed and not self._warned:
             self._warned = True
-            text = f"{len(failed):,} of {len(self):,} tasks failed; see the column error. The first: {failed[0].exception()}"
-            warnings.warn(text, RuntimeWarning, stacklevel=3)
+            text = f"{len(failed):,} of {len(self):,} tasks failed; see the 'error' column."
+            warnings.warn(f"{text} First failure: {failed[0].exception()}", RuntimeWarning, stacklevel=3)
         return rows
 
     def _columns(self, rows: list[Row]) -> dict[str, list[Any]]:
@@ -151,13 +151,13 @@ class Table(Followed):
         return columns
 
     def to_pandas(self, *, wait: bool = True) -> Any:
-        """A DataFrame of parameters and results. If tasks failed, it also has the columns exit and error."""
+        """Returns a DataFrame of parameters and results, with "exit" and "error" columns if any task failed."""
         pandas = import_module("pandas")
         rows = self._exported(wait)
         return pandas.DataFrame(self._columns(rows), index=[row.index for row in rows])
 
     def to_csv(self, path: str | os.PathLike[str], *, wait: bool = True) -> None:
-        """Writes what `to_pandas` returns."""
+        """Writes a CSV file with the same columns as `to_pandas`."""
         os.stat(Path(path).parent)  # a wrong folder is told before the wait
         columns = self._columns(self._exported(wait))
         with open(path, "w", newline="", encoding="utf-8", errors="backslashreplace") as file:
@@ -174,9 +174,9 @@ class Table(Followed):
         path: str | os.PathLike[str] | None = None,
         wait: bool = True,
     ) -> Plot:
-        """Draws column y over x, with a line for each value of `by`; x alone gives a histogram.
+        """Plots column y against x, with a line for each value of `by`; x alone gives a histogram.
 
-        `log` is "x", "y" or "xy". The picture is SVG, and is also written to `path`.
+        `log` is "x", "y" or "xy". Returns an SVG image, which is also written to `path` if given.
         """
         self._exported(wait or not self._server)  # a local job's folder is written at its end
         named = {key: self._job.column(name) if self._job else name for key, name in (("x", x), ("y", y), ("by", by))}

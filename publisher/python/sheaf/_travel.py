@@ -119,9 +119,9 @@ class _Pickler(pickle.Pickler):
         try:
             self.dump(_Named(name, value))
         except Exception as error:  # noqa: BLE001 - a class may refuse with any
-            why = re.sub(r"^cannot pickle '(.+)' \w+", r"a \1 belongs to this process; make it in the task", str(error))
+            why = re.sub(r"^cannot pickle '(.+)' \w+", r"a \1 cannot be pickled; create it in the task", str(error))
             users = f" (used by {' > '.join(self.path[:-1][:8])})" if self.path[:-1] else ""
-            raise CannotTravel(f"{(self.path or [name])[-1]}{users} cannot travel: {why}") from None
+            raise CannotTravel(f"{(self.path or [name])[-1]}{users} cannot be sent to tasks: {why}") from None
         return self.out.getvalue()
 
     def reducer_override(self, obj: Any) -> Any:
@@ -171,7 +171,7 @@ class _Pickler(pickle.Pickler):
     def function(self, f: Any) -> tuple[Any, ...]:
         source = _source.source_of(f)
         if source is None and MAGIC_NUMBER != SANDBOX_BYTECODE:
-            raise CannotTravel(f"Python has not kept the source of {f.__name__}; define it in a file or a notebook")
+            raise CannotTravel(f"cannot find the source code of {f.__name__}; define it in a file or a notebook")
         code = source.compile() if source else f.__code__
         for module in _source.imports(code, f.__globals__.get("__package__") or ""):
             self.luggage.modules.want(module)

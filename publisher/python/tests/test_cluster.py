@@ -120,7 +120,7 @@ def test_ctrl_c_leaves_the_job_running(machines, tmp_path):
         [sys.executable, script], capture_output=True, text=True, timeout=PATIENCE, check=False
     ).stderr
     machines.processes["b"].send_signal(signal.SIGCONT)
-    found = re.search(r'The job goes on .* cluster.job\("(\w+)"\)', said)
+    found = re.search(r'The job continues on .* cluster.job\("(\w+)"\)', said)
     assert found, said
     table = sheaf.connect().job(found[1]).wait(PATIENCE)
     assert dict(table[1]) == {"n": 2, "word": "7", "value": ("77",)}

@@ -90,7 +90,7 @@ def test_mistakes(monkeypatch):
         sheaf.local().map(ratio, a=1, c=2)
     with pytest.raises(ValueError, match="b has no values"):
         sheaf.local().map(ratio, a=1, b=[])
-    with pytest.raises(ValueError, match="at most 2,000,000 rows"):
+    with pytest.raises(ValueError, match="limited to 2,000,000 rows"):
         sheaf.local().map(ratio, a=range(10**4), b=range(10**4))
     with pytest.raises(sheaf.Error, match=codecs.encode("limts.*limits", "rot13")) as caught:  # see conftest.py
         sheaf.local(limts={}).submit(abs, 1).result()
@@ -98,8 +98,8 @@ def test_mistakes(monkeypatch):
     assert codecs.encode("job.yaml", "rot13") not in str(caught.value)
     with pytest.raises(sheaf.TaskError, match="a result of the type range cannot travel back"):
         sheaf.local().submit(range, 1).result()
-    with pytest.raises(sheaf.TaskError, match="Allow more with"):
+    with pytest.raises(sheaf.TaskError, match="Raise the limit with"):
         sheaf.local(limits={"work": "1G"}).map(forever, n=1).results()
     monkeypatch.delenv("SHEAF_SERVER", raising=False)
-    with pytest.raises(sheaf.Error, match="which cluster"):
+    with pytest.raises(sheaf.Error, match="no cluster given"):
         sheaf.connect()

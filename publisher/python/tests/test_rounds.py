@@ -75,10 +75,10 @@ def test_stopped(work, combine, said):
 @pytest.mark.parametrize(
     ("wrong", "said"),
     [
-        ({"rounds": 0, "shard": 1}, "rounds is 0"),
+        ({"rounds": 0, "shard": 1}, "rounds must be .* got 0"),
         ({"shards": 1}, r"train\(\) cannot be called with state, shards, round"),
-        ({"shard": 1, "round": 1}, "another name"),
-        ({"shard": range(5000)}, "at most 4,096 tasks"),
+        ({"shard": 1, "round": 1}, "rename the parameter"),
+        ({"shard": range(5000)}, "limited to 4,096 tasks"),
         ({"shard": 1, "start": range(3)}, "type range cannot travel"),
     ],
 )

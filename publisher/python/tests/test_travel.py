@@ -196,10 +196,10 @@ def locked():
 @pytest.mark.parametrize(
     ("function", "x", "told"),
     [
-        (lambda x: locked(), 1, r"LOCK \(used by lambda > locked\) cannot travel: a _thread.lock"),
-        (lambda x: pandas.Series(x), 1, "pandas .* cannot travel: pandas has compiled extensions"),
-        (same, [pandas.DataFrame()], "x cannot travel: pandas"),
-        (same, [(n for n in ())], "x cannot travel: a generator"),
+        (lambda x: locked(), 1, r"LOCK \(used by lambda > locked\) cannot be sent to tasks: a _thread.lock"),
+        (lambda x: pandas.Series(x), 1, "pandas .* cannot be sent to tasks: pandas has compiled extensions"),
+        (same, [pandas.DataFrame()], "x cannot be sent to tasks: pandas"),
+        (same, [(n for n in ())], "x cannot be sent to tasks: a generator"),
     ],
 )
 def test_what_cannot_travel_is_named(function, x, told):
