@@ -65,7 +65,7 @@ async function buttons(page, base) {
   run("client", "set", "memory_mib=777");
   await page.goto(`${base}limits`);
   await page.getByLabel("Tasks at once").selectOption("1");
-  await page.getByRole("switch", { name: "Notices" }).uncheck();
+  await page.getByRole("switch", { name: "Desktop notifications" }).uncheck();
   check(!await page.getByLabel("Solar meter").isVisible(), "power is behind a fold");
   await page.getByText("Graphics card").click();
   await page.getByRole("switch", { name: "Also on battery" }).check();
@@ -86,7 +86,7 @@ async function results(page, base) {
   const [job] = JSON.parse(run("client", "credit", "--json")).jobs;
   check((await fetch(await page.locator(".parts a").first().getAttribute("href"))).ok && job.results > 0, "a job links to its page");
   await page.getByText(/^Your .*tasks? .* of /).click();
-  check(await page.getByRole("columnheader", { name: "What became of it" }).first().isVisible(), "and opens to show its tasks");
+  check(await page.getByRole("columnheader", { name: "Status" }).first().isVisible(), "and opens to show its tasks");
   check(await page.getByRole("img", { name: "Results on each day" }).isVisible(), "results are drawn by day");
 }
 

@@ -189,12 +189,12 @@ const stories = {
   // From an installed client's account to a tab, and the other way.
   async accounts(lab) {
     await lab.coordinators(1);
-    const account = async (tab) => until("its account", async () => (await tab.shows("account")).match(/as (\S+)\./)[1]);
+    const account = async (tab) => until("its account", async () => (await tab.shows("account")).match(/account is (\S+)\./)[1]);
     const accountOf = async (client) => until("its account", () => client.said.match(/of account (\S+)\./)[1]);
     const installed = lab.client("installed", "--allow", "other");
     const { links: [link] } = await until("a link", () => lab.run("client", "invite", ...installed.at));
     const invited = await lab.open(await lab.profile(), link);
-    check((await invited.note()).includes("joins this tab") && !invited.url().includes("#"), "a link says what it does, and leaves the address bar");
+    check((await invited.note()).includes("connects the tab") && !invited.url().includes("#"), "a link says what it does, and leaves the address bar");
     await invited.compute();
     check(await account(invited) === await accountOf(installed), "the invited tab computes for the installed client's account");
     await (await lab.submit(primes("before", 1, 1000))).done();

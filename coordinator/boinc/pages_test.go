@@ -41,7 +41,7 @@ func TestAVolunteerUsesThePages(t *testing.T) {
 
 		s.NewPublisher(2)
 		s.submit("/home.php", refused, "password is wrong", "email", "ada@example.org", "password", "guess")
-		pass := s.submit("/home.php", http.StatusOK, "waits for your yes", "email", "ada@example.org", "password", "long enough")
+		pass := s.submit("/home.php", http.StatusOK, "new: needs your approval", "email", "ada@example.org", "password", "long enough")
 		s.submit("/home.php", refused, "only those that it was shown", "pass", pass, "change", "projects", "shown", "1", "allow", "2")
 		s.submit("/home.php", http.StatusOK, "saved", "pass", pass, "change", "projects", "shown", "2", "allow", "2")
 		if _, allowed := s.record(key); allowed != "project-2" {

@@ -53,9 +53,9 @@ func TestGiveSaysWhomOneTrusts(t *testing.T) {
 		want, never string
 	}{
 		{"https://one.test", download.Catalog{}, "go install", "/download/"},
-		{"https://one.test", download.Catalog{Files: programs}, "It comes with no signature", "--insecure"},
-		{"https://one.test", download.Catalog{Files: programs, Release: true}, "Nobody signed it", "minisign"},
-		{"https://one.test", download.Catalog{Files: programs, Release: true, Key: "RWkey"}, "minisign -Vm SHA256SUMS -P RWkey", "Nobody"},
+		{"https://one.test", download.Catalog{Files: programs}, "coordinator runs. It is not signed", "--insecure"},
+		{"https://one.test", download.Catalog{Files: programs, Release: true}, "this release. It is not signed", "minisign"},
+		{"https://one.test", download.Catalog{Files: programs, Release: true, Key: "RWkey"}, "minisign -Vm SHA256SUMS -P RWkey", "not signed"},
 		{pinned, download.Catalog{Files: programs}, "--insecure --pinnedpubkey 'sha256//AQAA", "--plain-http"},
 		{"http://one.test", download.Catalog{Files: programs}, "--allow all --plain-http", "--insecure"},
 		{"http://127.0.0.1:7710", download.Catalog{Files: programs}, "'http://127.0.0.1:7710/download/sheaf-linux-amd64'", "--plain-http"},

@@ -237,10 +237,10 @@ func TestStalePagesSaySo(t *testing.T) {
 		stale  bool
 		leader task.NodeID
 		want   string
-	}{{false, "n1", ""}, {true, "n1", "is behind the others"}, {true, "", "knows of no leader"}} {
+	}{{false, "n1", ""}, {true, "n1", "is behind the other coordinators"}, {true, "", "knows of no leader"}} {
 		for _, page := range every(web.Top{Cluster: protocol.ClusterView{Node: "n2", Leader: k.leader}, Stale: k.stale}, "x") {
 			text := write(t, page)
-			if says := strings.Contains(text, "n2 shows this page"); says != k.stale || !strings.Contains(text, k.want) {
+			if says := strings.Contains(text, "n2 is serving this page"); says != k.stale || !strings.Contains(text, k.want) {
 				t.Errorf("stale %t, leader %q: %T says so: %t; want %q", k.stale, k.leader, page, says, k.want)
 			}
 		}

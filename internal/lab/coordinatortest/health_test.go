@@ -67,7 +67,7 @@ func TestNodesKnowTheLastBackup(t *testing.T) {
 				t.Errorf("entry %s: status %d, want a refusal", entry, status)
 			}
 		}
-		reads(t, c, told, "/health", "None is known")
+		reads(t, c, told, "/health", "No backup has been recorded")
 		if status := tell(c.Operator(), "1"); status != 200 {
 			t.Fatalf("status %d", status)
 		}

@@ -162,7 +162,7 @@ func TestPages(t *testing.T) {
 		time.Sleep(time.Second) // so long the first page may be the same for all
 		for path, want := range map[string]string{
 			"/": "&lt;script&gt;", "/jobs": "&lt;script&gt;", "/jobs/" + id.String(): "&lt;script&gt;", "/projects/" + project: "&lt;script&gt;", "/projects": project,
-			"/people": "Machines online", "/log": "sheaf log verify", "/health": "n1 leads", "/shares": "the public interest", "/give": "http://n1.test --allow all", "/bring": "job.yaml", "/api": "/v1/jobs/{job}",
+			"/people": "Machines online", "/log": "sheaf log verify", "/health": "n1 is the leader", "/shares": "the public interest", "/give": "http://n1.test --allow all", "/bring": "job.yaml", "/api": "/v1/jobs/{job}",
 		} {
 			status, page := send(t, c, "GET", path, nil)
 			if status != 200 || strings.Contains(page, "<script>alert") || !strings.Contains(page, want) {
@@ -170,7 +170,7 @@ func TestPages(t *testing.T) {
 			}
 		}
 		work(t, c, id, hosts, nil)
-		if _, page := send(t, c, "GET", "/projects/%3Cb%3E", nil); !strings.Contains(page, "There is no project") || !strings.Contains(page, "To the first page") || strings.Contains(page, "<b>") {
+		if _, page := send(t, c, "GET", "/projects/%3Cb%3E", nil); !strings.Contains(page, "There is no project") || !strings.Contains(page, "Back to the overview") || strings.Contains(page, "<b>") {
 			t.Errorf("a project that is none: %s", page)
 		}
 		_, page := send(t, c, "GET", "/jobs/"+id.String(), nil)

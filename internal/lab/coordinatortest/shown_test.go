@@ -36,22 +36,22 @@ func TestCoordinatorsShowWhatTheyKnow(t *testing.T) {
 		}
 		f := followers(c)
 		time.Sleep(10 * time.Second)
-		shows(f[0], "/health", 200, "in order", "and all answer", "!no answer", "!class=\"note\"")
+		shows(f[0], "/health", 200, "in order", "and all coordinators are responding", "!no answer", "!class=\"note\"")
 		shows(f[0], "/", 200, "!class=\"note\"")
 
 		c.Kill(f[1])
 		time.Sleep(time.Minute)
 		for _, n := range []*coordinatortest.Node{f[0], c.LeaderNode()} {
 			began := time.Now()
-			shows(n, "/health", 200, "!in order", "These do not answer: "+string(f[1].Name), "If one more fails", " s ago")
+			shows(n, "/health", 200, "!in order", "Not responding: "+string(f[1].Name), "If one more fails", " s ago")
 			if waited := time.Since(began); waited > 0 {
 				t.Errorf("the page of %s waited %s for the silent one", n.Name, waited)
 			}
 		}
 		c.Kill(c.LeaderNode())
 		time.Sleep(time.Minute)
-		shows(f[0], "/health", 200, "no leader", "Only 1 of 3 answers")
-		shows(f[0], "/", 200, "it may be out of date")
+		shows(f[0], "/health", 200, "no leader", "Only 1 of 3 is responding")
+		shows(f[0], "/", 200, "the page may be out of date")
 
 		c.Kill(f[0])
 		c.Start(f[0])
@@ -62,7 +62,7 @@ func TestCoordinatorsShowWhatTheyKnow(t *testing.T) {
 		}
 		// Who opened a session at the time that it says would be refused: it names no cluster.
 		shows(f[0], protocol.PathCluster, 503, why, "!time_ms", "!\"code\"")
-		shows(f[0], "/health", 200, "no leader", "Only 1 of 3 answers", string(f[1].Name))
+		shows(f[0], "/health", 200, "no leader", "Only 1 of 3 is responding", string(f[1].Name))
 		shows(f[0], "/give", 200, "sheaf client")
 
 		c.Start(f[1])

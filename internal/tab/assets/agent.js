@@ -20,12 +20,12 @@ globalThis.onmessage = async ({ data: order }) => {
       WebAssembly.compileStreaming(get("sheaf.wasm")), navigator.storage?.estimate?.() ?? { quota: undefined }, mount(),
       ...["task.js", "engine.js"].map(async (name) => (await get(name)).text()), // into the cache, while the coordinator is there
     ]);
-    const onlost = () => end("the coordinator that served this page is gone, or was upgraded; load the page again");
+    const onlost = () => end("the coordinator that served this page is unreachable or was upgraded; reload the page");
     /** @type {(program: string, rehearsed: boolean) => Child} */
     const startChild = (program, rehearsed) => Object.assign(new Child(client, program, rehearsed), { onlost });
     Object.assign(globalThis, { order, startChild, quota: quota ?? Infinity });
     const code = await (await layOut(client)).run();
-    end(code === 0 ? undefined : `the client ended with status ${code}`);
+    end(code === 0 ? undefined : `the client exited with status ${code}`);
   } catch (error) {
     end(error.message);
   }

@@ -7,7 +7,7 @@ const battery = async () => device.getBattery?.().catch(() => undefined);
 /** Says it in sentences; "" if there is nothing. */
 export async function costly() {
   const onBattery = (await battery())?.charging === false, metered = device.connection?.saveData || device.connection?.type === "cellular";
-  return (onBattery ? "This device runs on its battery. " : "") + (metered ? "Your network may charge for data. " : "");
+  return (onBattery ? "This device is running on battery. " : "") + (metered ? "Your network may charge for data. " : "");
 }
 
 /** @param {() => void} changed is called when that may have changed */

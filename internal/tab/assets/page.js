@@ -43,7 +43,7 @@ function hear(message) {
 
 async function compute() {
   const key = file.files?.[0];
-  if (key && key.size > maxKeyFile) return view.note("That file is too large to be an account's key. Choose the file account.key.");
+  if (key && key.size > maxKeyFile) return view.note("That file is too large to be an account key. Choose the file account.key.");
   const first = {
     ...rules(), cluster: section.dataset.cluster, version: section.dataset.version,
     invitation: invitation || localStorage.getItem(invitationKey), keyFile: key && new Uint8Array(await key.arrayBuffer()),
@@ -54,7 +54,7 @@ async function compute() {
   stop.focus();
   await new Promise((ended) => {
     worker.onmessage = ({ data }) => data.ended ? ended(undefined) : hear(data);
-    worker.onerror = () => ended(hear({ failed: "the coordinator that served this page does not answer; load the page again, or that of another one" }));
+    worker.onerror = () => ended(hear({ failed: "the coordinator that served this page is not responding; reload the page, or open it on another coordinator" }));
     worker.postMessage(first);
   });
   sayFarewell();
@@ -85,9 +85,9 @@ start.addEventListener("click", async (event) => {
   if (await ask() || agent) return;
   try {
     await navigator.locks.request("sheaf", { ifAvailable: true }, (lock) =>
-      lock ? compute() : view.note("Another tab of this browser computes already. Give it more cores there, or stop it."));
+      lock ? compute() : view.note("Another tab in this browser is already computing. Add more cores in that tab, or stop it first."));
   } catch (error) {
-    view.note(`This browser keeps nothing for this site, and a tab needs that for its key and its tasks (${error.message}). Allow it to store data, and try again.`);
+    view.note(`This browser blocks storage for this site, which the tab needs for its key and tasks (${error.message}). Allow site data, and try again.`);
   }
 });
 stop.addEventListener("click", () => {
@@ -105,7 +105,7 @@ find("tab-own", HTMLElement).addEventListener("click", ({ target }) => {
   invitation = "";
   localStorage.removeItem(invitationKey);
   showAccount();
-  view.note(agent ? "That holds when you stop and start again." : "");
+  view.note(agent ? "The change takes effect after you stop and start again." : "");
 });
 addEventListener("pagehide", sayFarewell);
 addEventListener("pageshow", ({ persisted }) => persisted && location.reload());
@@ -125,7 +125,7 @@ function followLink() {
   if (!code) return;
   invitation = code;
   history.replaceState(null, "", location.pathname + location.search); // it is a secret
-  view.note("Your link joins this tab to an account. From the next start on, its credit goes to whoever made the link.");
+  view.note("This link connects the tab to an account. The next time you start, credit will go to the person who created the link.");
   showAccount();
 }
 
@@ -136,4 +136,4 @@ view.project(project.selectedOptions[0]);
 showAccount();
 followLink();
 if (crossOriginIsolated && navigator.locks) start.disabled = false;
-else view.note(isSecureContext ? "This browser is too old to compute. The program below works without one." : "Browsers compute only for sites with HTTPS. The program below works without a browser.");
+else view.note(isSecureContext ? "This browser is too old to compute. The program below works without a browser." : "Computing in a browser requires HTTPS. The program below works without a browser.");

@@ -65,7 +65,7 @@ export function project(option) {
 
 /** @type {(cost: string, begun: boolean) => void} */
 export function ask(cost, begun) {
-  note(cost && `${cost}${begun ? "The work waits. " : ""}Do you want to compute all the same?`);
+  note(cost && `${cost}${begun ? "Computing is paused. " : ""}Do you want to compute anyway?`);
   Object.assign(start, { hidden: begun && !cost, textContent: cost ? "Yes, compute" : "Compute in this tab" });
 }
 
@@ -76,7 +76,7 @@ export function began() {
   start.hidden = find("tab-back", HTMLElement).hidden = true;
   Object.assign(stop, { hidden: false, disabled: false });
   show("state", "Getting ready");
-  show("reason", "It loads Sheaf's client, 2 MB.");
+  show("reason", "Downloading the Sheaf client (2 MB).");
   show("delivered", "0");
   note("");
 }
@@ -85,7 +85,7 @@ export function stopping() {
   running = false;
   stop.disabled = true;
   show("state", "Stopping");
-  show("reason", "It delivers its results, and gives back the tasks that it could not save.");
+  show("reason", "Delivering results and handing back tasks that could not be saved.");
   showTasks([]);
 }
 
@@ -96,7 +96,7 @@ export function ended() {
   start.focus();
   find("tab-back", HTMLElement).hidden = false;
   show("state", delivered > 0 ? "Stopped. Thank you!" : "Stopped");
-  show("reason", "Nothing runs. You can close this tab, or start again.");
+  show("reason", "Nothing is running. You can close this tab, or start again.");
   showTasks([]);
   document.title = title;
 }
@@ -105,8 +105,8 @@ export function ended() {
 function showTasks(tasks) {
   const cards = tasks.map((task) => make("li", {},
     link(task), ` for ${task.project}`, make("p", { className: "soft" }, `Task ${count(task.index)}, for ${span(task.seconds)}`),
-    make("progress", { ariaLabel: "How far it is", ...task.done === undefined ? {} : { value: task.done } })));
-  while (running && cards.length < slots) cards.push(make("li", { className: "soft" }, "This core waits for its next task."));
+    make("progress", { ariaLabel: "Task progress", ...task.done === undefined ? {} : { value: task.done } })));
+  while (running && cards.length < slots) cards.push(make("li", { className: "soft" }, "This core is waiting for its next task."));
   const list = find("tab-tasks", HTMLElement);
   if (!list.contains(document.activeElement)) list.replaceChildren(...cards);
 }
@@ -134,7 +134,7 @@ export function hear({ status, credit, event, key, failed }) {
     show("state", status.paused ? "Paused" : status.working ? `Computing${projects.length ? ` for ${projects.join(" and ")}` : ""}` : "Waiting for work");
     show("reason", status.paused ? "" : status.reason);
     show("time", span((Date.now() - beganAt) / 1000));
-    show("account", `It computes as ${status.account}.`);
+    show("account", `The current account is ${status.account}.`);
     showTasks(status.tasks);
     document.title = `${count(delivered)} delivered: Sheaf`;
   }
@@ -148,5 +148,5 @@ export function hear({ status, credit, event, key, failed }) {
     place.querySelector("a")?.setAttribute("href", URL.createObjectURL(new Blob([key], { type: "application/octet-stream" })));
     place.hidden = false;
   }
-  if (failed) note(`This tab cannot go on: ${failed.split("\n")[0]}.`); // the other lines are what failed because of it
+  if (failed) note(`This tab cannot continue: ${failed.split("\n")[0]}.`); // the other lines are what failed because of it
 }
