@@ -20,8 +20,8 @@ const firstHelp = `Sheaf: volunteers' computers work for science, and every resu
 
 For volunteers
   sheaf client             let this computer work for others
-  sheaf client status      see what it does, and why
-  sheaf client pause       stop at once; go on with: sheaf client resume
+  sheaf client status      see what it is doing, and why
+  sheaf client pause       pause now; continue with: sheaf client resume
   sheaf client set         choose when it works, and how much it may use
 
 For scientists
@@ -36,19 +36,19 @@ For scientists
 
 For operators
   sheaf coordinator        run a node of a cluster
-  sheaf operator health    check that all nodes are well
+  sheaf operator health    check that all nodes are healthy
   sheaf operator backup    back up a running cluster
 
-To see it all at work on this computer
+To see it all in action on this computer
   sheaf demo
 
 More help
   sheaf help COMMAND       what a command does, its flags, and an example
   sheaf help all           all commands
 
-Every command takes --json, for programs. Exit codes: 0 done, 1 failed,
-2 wrong command line, 3 a check found something wrong, 4 no coordinator answers
-or leads, 5 the job has tasks that ended with an error, 130 interrupted.
+Every command takes --json, for scripts. Exit codes: 0 success, 1 failure,
+2 usage error, 3 a check found a problem, 4 cluster unreachable or without a
+leader, 5 some of the job's tasks exited with an error, 130 interrupted.
 `
 
 // wantsFirstHelp reports whether a command line names no command.

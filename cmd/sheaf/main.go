@@ -69,7 +69,7 @@ type commands struct {
 
 const description = `Volunteers' computers work for science, and every result is checked.
 
-Exit codes: 0 done; 1 failed; 2 wrong command line; 3 a check found something wrong; 4 no coordinator answers, or none leads; 5 the job has tasks that ended with an error; 130 interrupted.`
+Exit codes: 0 success; 1 failure; 2 usage error; 3 a check found a problem; 4 cluster unreachable or without a leader; 5 some of the job's tasks exited with an error; 130 interrupted.`
 
 func main() {
 	local.Init()

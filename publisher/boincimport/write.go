@@ -143,7 +143,7 @@ func (m *Import) appendLimits(b []byte) []byte {
 		output += f.number("max_nbytes")
 	}
 	return fmt.Appendf(b, `limits:
-  work: %.0fG # nanoseconds of processor time: rsc_fpops_bound at 1 GFLOPS
+  work: %.0fG # nanoseconds of CPU time: rsc_fpops_bound at 1 GFLOPS
   memory: %.0fMiB # rsc_memory_bound
   output: %.0fMiB # all max_nbytes, and 1 MiB for what it prints
   wall: %.0fs # time_limit, or else the deadline

@@ -39,16 +39,16 @@ func (*benchAbuseCommand) Help() string {
     sheaf bench abuse --connections 10000 --json
     sheaf bench abuse --only accounts
 
-First, new accounts do what harm they can: they drop tasks, hoard them, return wrong results, submit large files and upload without end. Each case is played with them and without, against the coordinator's own code inside this process: tasks in virtual time, files on a disk that sleeps. Honest people's waits may double at most.
+First, new accounts abuse the cluster: they drop tasks, hoard them, return wrong results, submit large files and upload endlessly. Each case runs with and without these accounts, against the real coordinator code inside this process, using virtual time for tasks and a simulated slow disk for files. Waiting times for honest users may at most double.
 
-Then come connections. Three coordinators on this machine, each a process of its own with fsync on, take the exchanges of honest hosts at a steady rate; beside them, 20 times a second, a newcomer connects and asks who the members are. This is measured first in quiet and then under attack, all kinds at once, from this machine, so that no limit for one address helps:
+The second part tests connections. Three local coordinator processes, with fsync on, serve honest hosts at a steady rate. In addition, 20 times a second, a new client connects and requests the member list. This is measured first without attacks and then under all these attacks at once. They come from this machine, so per-address limits do not help:
 
-  connections, held and opened again when they are closed: silent; half of a head; heads, bodies and uploads by the byte; a body that never comes; answers that nobody reads; and at the port for coordinators, silent and shaking hands;
-  requests: over every limit in bytes, garbage with huge lengths, zstd bombs, blobs with another digest, wrong signatures, unknown keys, strangers at the port for coordinators.
+  connections, held open and reopened when closed: idle; partial headers; headers, bodies and uploads sent a byte at a time; a body that never arrives; unread responses; and idle or handshaking connections to the coordinators' peer port;
+  requests: over every size limit, garbage with huge lengths, zstd bombs, blobs with the wrong digest, invalid signatures, unknown keys, untrusted clients on the peer port.
 
-The attacker is a process of its own, at a low priority, since a real one has processors of his own. He opens at most 2,500 connections a second until there are enough and 1,000 after, and sends bad requests at --bad; holding connections costs him nothing.
+The attacker is a separate low-priority process, since a real attacker would use its own CPUs. It opens up to 2,500 connections a second until it has enough, then 1,000 a second, and sends bad requests at the rate given by --bad. Holding connections open costs it nothing.
 
-It counts what each kind was answered with. In the end everything that was handed out to the honest hosts is reported and accounted for. Exit code 1 if new accounts more than doubled a wait, an attack was accepted, something was lost, or a coordinator died. How much slower connections made honest clients is for the reader to judge: the figures are those of this machine.`
+The responses to each kind of attack are counted. Finally, every task assigned to an honest host is reported and accounted for. Exit code 1 if new accounts more than doubled a wait, an attack was accepted, something was lost, or a coordinator died. The slowdown caused by connection attacks is only reported, since it depends on this machine.`
 }
 
 // abuseResult is the last line of --json.

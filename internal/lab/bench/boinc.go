@@ -36,7 +36,7 @@ func (*benchBOINCCommand) Help() string {
 
     sheaf bench boinc --seconds 20
 
-Starts three coordinators on loopback, each a process of its own with fsync on. Simulated BOINC clients of eight accounts send requests as long as those of the real client. Each reports one result of 64 bytes and takes one task; two accounts must agree on each. No program is run, and no client obeys request_delay. This program shares the machine with the coordinators.
+Starts three coordinators on loopback, as separate processes with fsync on. Simulated BOINC clients of eight accounts send requests as long as those of the real client. Each reports one result of 64 bytes and takes one task; two accounts must agree on each. No program is run, and no client obeys request_delay. This program shares the machine with the coordinators.
 
 In the end, the cluster must have as many results as were acknowledged. Exit code 1 if not.`
 }

@@ -34,7 +34,7 @@ func (*benchBOINCClientCommand) Help() string {
     sheaf bench boinc-client volunteer
     sheaf bench boinc-client kills --kills 200 --json
 
-Starts three coordinators on this machine, and attaches BOINC's own client with boinccmd. Both programs must be installed (on Debian: apt install boinc-client). The client gets a folder of its own, and calls no other machine.
+Starts three coordinators on this machine, and attaches BOINC's own client with boinccmd. Both programs must be installed (on Debian: apt install boinc-client). The client gets its own directory, and contacts no other machine.
 
     attach     from attaching to the first credit
     volunteer  the same; then suspend, resume, network off and on, quit and start

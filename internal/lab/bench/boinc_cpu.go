@@ -34,7 +34,7 @@ func (*benchBOINCCPUCommand) Help() string {
 
 The same task runs under BOINC's own client, which must be installed, and under Sheaf's client, which gets it from a coordinator on this machine. Both run at the same time on the same core. So they take turns every few milliseconds, and whatever slows the machine down slows both.
 
-Under BOINC, the time is what that client would report: the sandbox and the application around it. Under Sheaf, it is that of the sandbox and the client around it. BOINC's client gets a folder of its own, and no network. Linux only. Exit code 3 if the results differ.`
+Under BOINC, the time is what that client would report: the sandbox and the application around it. Under Sheaf, it covers the sandbox and the client around it. BOINC's client gets its own directory, and no network. Linux only. Exit code 3 if the results differ.`
 }
 
 // boincCPUResult is the last line of --json. Its figures are medians of the turns.

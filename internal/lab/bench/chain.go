@@ -29,7 +29,7 @@ func (*benchChainCommand) Help() string {
 
     sheaf bench chain --jobs 100 --json
 
-Coordinators and two volunteers on this machine, each a process of its own. Both volunteers compute every task, and a task computes next to nothing. First comes a job with rounds: timed is the pause from the last needed result of a round to the first result of the next. Then comes a folder of jobs, each after the one before. Both figures include a task's start, run and report, so the cluster's own part is smaller.`
+Starts coordinators and two volunteers as local processes. Both volunteers run every task, and the tasks do almost no work. The first test is a job with rounds: it measures the delay from the last required result of one round to the first result of the next. The second is a directory of jobs, each depending on the previous job. Both figures include starting, running and reporting a task, so the cluster's own overhead is smaller.`
 }
 
 // chainResult is the last line of --json. Times are in seconds.

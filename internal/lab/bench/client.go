@@ -30,7 +30,7 @@ func (*benchClientCommand) Help() string {
 
     sheaf bench client --json
 
-A coordinator and a volunteer on this machine, each a process of its own, with a task on every processor. Measured is how long after sheaf client pause the last task still runs, by the kernel's count of its time; the same after a key of somebody who comes back, with a stand-in for GNOME on a message bus of its own; how much slower another program is on the same processors while tasks run; and what the client takes by itself when it has had nothing to do for a minute. Linux only. With --kills, a client is killed at random moments and started again: no task may be lost, and none computed again whose result was recorded. Exit code 1 unless every task stopped within a second.`
+Starts a coordinator and a volunteer as local processes, with a task on every CPU. It measures how long tasks keep running after sheaf client pause, according to the kernel's CPU accounting; the same delay after a key press, using a mock GNOME on a private message bus; how much tasks slow down another program on the same CPUs; and the client's own resource use after a minute of idling. Linux only. With --kills, a client is killed at random moments and restarted: no task may be lost, and no recorded result may be recomputed. Exit code 1 unless every task stopped within a second.`
 }
 
 // clientResult is the last line of --json.

@@ -36,22 +36,22 @@ type benchClusterCommand struct {
 
 // Help is printed below the flags.
 func (*benchClusterCommand) Help() string {
-	return `Example: what can three coordinators on this machine take, and how long does an answer take at half of that?
+	return `Example: what load can three local coordinators handle, and what is the latency at half that load?
 
     sheaf bench cluster --nodes 3 --batch 32 --seconds 20
     sheaf bench cluster --nodes 3 --batch 32 --seconds 20 --load 0.5
     sheaf bench cluster --nodes 3 --batch 32 --seconds 20 --projects 1000 --regions 50
     sheaf bench cluster --nodes 3 --batch 1 --hosts 64 --seconds 20 --output-size 100kB
 
-Starts coordinators on loopback, each a process of its own with fsync on, and simulates hosts that exchange with the leader: signed and numbered requests, one on its way for each host, with an incompressible output of --output-size for each task. No program is run, so what is measured is the coordinators, and what this program takes to load them: it shares the machine with them, and its CPU counts.
+Starts coordinator processes on loopback, with fsync on, and simulates hosts that talk to the leader. Each host has one signed, numbered request in flight, and returns an incompressible output of --output-size for each task. No programs are run, so this measures the coordinators and the load generator, which shares the machine with them and whose CPU use counts too.
 
-At --load 1.0 a host exchanges again as soon as it was answered. It does not obey the pause that coordinators ask volunteers for (after_millis): a real host calls at most ten times a second. Below 1.0 the cluster is first loaded for as long as is measured with all that it can take, and for 10 s with the part that is asked for. Hosts keep a pace then; an exchange that is late because the last one took long counts from when it was due. A host that coordinators send away because they have too much to do comes back when they say; that wait is not in the latencies.
+At --load 1.0, a host sends its next request as soon as it gets a response. It ignores the delay that coordinators ask for (after_millis); a real host sends at most ten requests a second. Below 1.0, the cluster first runs at full load for the length of the measurement, then for 10 s at the requested fraction. Hosts then send at a fixed rate, and the latency of a delayed request is measured from when it was due. A host that is turned away by overloaded coordinators retries when they tell it to; that wait is not included in the latencies.
 
-With --projects each project has a job, and hosts get tasks of all of them. Jobs of a thousand projects have a few more tasks than can be handed out in the time, so that none ends while it is measured. All of them are computed in the end, which takes a minute or two.
+With --projects, each project has a job, and hosts get tasks from all of them. With a thousand projects, jobs have slightly more tasks than can be assigned during the measurement, so that no job ends early. The remaining tasks are computed afterwards, which takes a minute or two.
 
-In the end everything that was handed out is reported, every report that was acknowledged is looked for in what the cluster shows, and a thousand outputs drawn at random are fetched and compared. Exit code 1 unless everything is accounted for.
+Finally, it reports all assigned tasks, checks that the cluster has every acknowledged report, and fetches and compares a thousand random outputs. Exit code 1 unless everything is accounted for.
 
-Where the machine is a guest whose host takes processors away (steal), the figures say little: above 5 % they do not count. Not every host says so. So the idle machine is watched for 2 s before: for how much of the time its processors stood still, and how long at most. An exchange that such a stop meets takes that much longer.`
+On a virtual machine, CPU steal makes the figures unreliable, and above 5 % they are invalid. Not every hypervisor reports steal, so the benchmark first watches the idle machine for 2 s and measures the fraction of time that its CPUs stall, and the longest stall. A stall adds directly to the latency of requests in flight.`
 }
 
 // clusterResult is the last line of --json.

@@ -28,11 +28,11 @@ func (*benchFailoverCommand) Help() string {
 
     sheaf bench failover --rounds 10 --json
 
-Three coordinators on this machine, each a process of its own with fsync on, under a steady load of simulated hosts. In each round the leader is killed with SIGKILL, and the longest time is taken in which no report was accepted, from the last before it to the first after it. Then the coordinator is started again and has to catch up.
+Runs three local coordinator processes, with fsync on, under a steady load from simulated hosts. Each round kills the leader with SIGKILL and measures the longest gap between two accepted reports. The coordinator is then restarted and must catch up.
 
-The time cannot be told more finely than reports come: with 100 exchanges a second, to about 10 ms. Hosts ask all coordinators in turn, every 20 ms each; a volunteer's client asks less often, and loses more time.
+The resolution depends on the report rate: about 10 ms at 100 exchanges a second. Hosts poll the coordinators in turn, each every 20 ms; a real client polls less often, and so loses more time.
 
-In the end everything that was handed out is reported, every report that was acknowledged is looked for, and a thousand outputs drawn at random are fetched and compared. Exit code 1 unless everything is accounted for.`
+Finally, it reports all assigned tasks, checks that the cluster has every acknowledged report, and fetches and compares a thousand random outputs. Exit code 1 unless everything is accounted for.`
 }
 
 // failoverResult is the last line of --json.

@@ -31,7 +31,7 @@ func (*benchImageCommand) Help() string {
     sheaf bench image analysis.tar --json
     sheaf bench image analysis.tar -- Rscript -e "sum(sin(1:5e7))"
 
-A start is a whole task that does nothing, from the order to the answer, once its image is unpacked. Two shell loops then run as tasks, and in the same files under unshare --root: one computes, and one starts 1,000 processes. Their CPU times are compared, with all that the sandbox itself takes. Takes about a minute. Linux only.`
+Startup time is measured with an empty task, from request to response, with its image already unpacked. Two shell loops then run both as tasks and under unshare --root on the same files: one computes, and the other starts 1,000 processes. Their CPU times are compared, including all sandbox overhead. Takes about a minute. Linux only.`
 }
 
 // imageResult is the last line of --json.

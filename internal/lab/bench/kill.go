@@ -54,7 +54,7 @@ func (*benchKillCommand) Help() string {
 
     sheaf bench kill --rounds 20 --json
 
-Three coordinators and three volunteers, each a process of its own, on this machine, with fsync on. In each round the example primes is submitted, and a process drawn at random, coordinator (the leader included) or volunteer, now and then all coordinators at once, is killed with SIGKILL at a random moment and started again. The job must complete with the known result; every report that a volunteer was told was accepted must be there in the end, nothing may be credited twice, and all coordinators must have equal states. Exit code 3 if not.`
+Starts three coordinators and three volunteers as local processes, with fsync on. Each round submits the primes example, kills a random process with SIGKILL at a random moment, and restarts it. The victim is a volunteer, a coordinator (possibly the leader), or occasionally all coordinators at once. The job must complete with the known result, every acknowledged report must survive, nothing may be credited twice, and all coordinators must have the same state. Exit code 3 otherwise.`
 }
 
 // killResult is the last line of --json.

@@ -34,7 +34,7 @@ func (*benchMatrixCommand) Help() string {
 
     sheaf bench matrix --sizes 1024 --json
 
-A task multiplies matrices of int8, float32 and float64 with each kind of kernels that this processor has, and on each graphics card. Beside it run a fast loop in plain WebAssembly and, where it and a C compiler are installed, OpenBLAS on one core. Takes one to two minutes. Exit code 1 if two ways give different results.`
+A task multiplies int8, float32 and float64 matrices with every kernel that this CPU supports, and on each GPU. The baselines are a fast loop in plain WebAssembly and OpenBLAS on one core, if OpenBLAS and a C compiler are installed. Takes one to two minutes. Exit code 1 if two implementations give different results.`
 }
 
 // matrixResult is the last line of --json.

@@ -31,7 +31,7 @@ func (*benchPythonCommand) Help() string {
 
     sheaf bench python --json
 
-A start is a whole task that prints one word, from the order to the answer, once its machine code is kept. Four programs then run as tasks and natively, and their CPU times are compared, starts included. Takes one to two minutes. Exit code 1 if a program prints something else than natively.`
+Startup time is measured with a task that prints one word, from request to response, with its compiled code already cached. Four programs then run both as tasks and natively, and their CPU times are compared, including startup. Takes one to two minutes. Exit code 1 if a program's output differs from its native output.`
 }
 
 // pythonResult is the last line of --json.

@@ -37,9 +37,9 @@ func (*benchReplaceCommand) Help() string {
 
     sheaf bench replace --times 2 --json
 
-Three coordinators on this machine, each a process of its own with fsync on, under the load of simulated hosts, which return outputs of 100 bytes, of up to 300 KiB, and some of 1.5 MiB. One after the other the coordinators, leaders too, are killed with SIGKILL at a random moment, their folders are deleted, and new ones take their places, until each was replaced so often. No disk of the beginning is left then.
+Runs three local coordinator processes, with fsync on, under load from simulated hosts that return outputs of 100 bytes, up to 300 KiB, and occasionally 1.5 MiB. Each coordinator in turn, including the leader, is killed with SIGKILL at a random moment, has its data directory deleted, and is replaced. This repeats the requested number of times, so none of the original disks remain.
 
-In the end every report that a host was told is accepted is looked for, one coordinator more is killed, and the output of every task is fetched from the other two and compared. Exit code 3 unless everything is there.`
+Finally, it looks up every acknowledged report, kills one more coordinator, and fetches and compares every task's output from the other two. Exit code 3 unless everything is intact.`
 }
 
 // replaceResult is the last line of --json.

@@ -26,20 +26,20 @@ type benchSandboxCommand struct {
 
 // Help is printed below the flags.
 func (*benchSandboxCommand) Help() string {
-	return `Example: what does a program cost in the sandbox, and how fast is a hostile one gone?
+	return `Example: what does a program cost in the sandbox, and how quickly is a hostile program stopped?
 
     sheaf bench sandbox
     sheaf bench sandbox --kernel fft,start --json
 
-Each kernel is a C program of Sheaf's own. It runs as WebAssembly in the volunteers' sandbox, once as volunteers run it and once without the code that counts its work, and natively, if there is clang to compile it with (-O3). CPU times are compared, without those of starting and compiling. Beside kernels there are
+Each kernel is a C program that comes with Sheaf. It runs as WebAssembly in the sandbox, with and without instruction metering, and natively (-O3) if clang is installed. CPU times are compared, excluding startup and compilation. Besides the kernels, there are these tests:
 
-    go          a program in Go, beside the same one natively, if there is Go to build it with
-    start       a program of 120 KB that does nothing, from the order to the answer
-    memory      what the machine gives to a program that holds 512 MiB
-    kill        programs that do not want to end, from the order to their end
-    checkpoint  64 MiB that cannot be compressed, until they are safe on the disk
+    go          a Go program, compared with its native build (if Go is installed)
+    start       a program of 120 KB that does nothing, from request to response
+    memory      the real memory use of a program that holds 512 MiB
+    kill        the time to kill programs that refuse to exit
+    checkpoint  the time to sync 64 MiB of incompressible data to disk
 
-Takes a few minutes. Exit code 3 if a kernel does not compute the same everywhere.`
+Takes a few minutes. Exit code 3 if a kernel gives different results between runs.`
 }
 
 // Things to measure beside kernels, by their names for --kernel.

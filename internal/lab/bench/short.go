@@ -28,7 +28,7 @@ func (*benchShortCommand) Help() string {
 
     sheaf bench short --json
 
-A coordinator and a volunteer on this machine, each a process of its own, and a job whose tasks compute for 5 ms. Counted are the results that the coordinator accepts. The volunteer makes way for other programs as usual, so the machine must be idle.`
+Starts a coordinator and a volunteer as local processes, runs a job of 5 ms tasks, and counts the results that the coordinator accepts. The volunteer yields to other programs as usual, so the machine must be idle.`
 }
 
 // shortResult is the last line of --json.

@@ -25,15 +25,15 @@ type benchStateCommand struct {
 
 // Help is printed below the flags.
 func (*benchStateCommand) Help() string {
-	return `Example: what do a job of a thousand million tasks, and a million tasks at once, take of a coordinator?
+	return `Example: what resources does a coordinator need for a billion-task job, and for a million tasks in progress?
 
     sheaf bench state --tasks 1000000000 --live 1000000
 
-Of a real coordinator, a process of its own with fsync on, asked over HTTP, are measured: how long submitting the job takes, what its memory has grown by when --finished tasks, after the first 300,000, were computed by two simulated hosts each, judged, released and sealed, and how long it needs until it is ready again when it was killed with --live tasks at work, and a snapshot and a log on its disk.
+The first part measures a real coordinator process over HTTP, with fsync on: the time to submit the job; its memory growth while --finished tasks (after the first 300,000) are computed by two simulated hosts each, judged, released and sealed; and the time to recover from its snapshot and log after being killed with --live tasks in progress.
 
-Of the state machine by itself, in this process, with every command encoded as in the log and tasks picked as a coordinator picks them, are measured: what the state grows by with the job, the memory of a live task of which two hosts have an attempt each, the longest time that an entry of the log waits while a snapshot of them is written and synced, and what a task of a job ten times as large costs, in CPU time.
+The second part measures the state machine alone, in this process, with the real command encoding and task selection: how much the job grows the state; the memory per live task with two attempts; the longest delay of a log entry while a snapshot is written and synced; and the CPU time per task for a job ten times as large.
 
-Takes a few minutes. A figure that misses what is wanted of it is marked; exit code 1 is for what could not be measured.`
+Takes a few minutes. Figures that miss their targets are marked. Exit code 1 if something could not be measured.`
 }
 
 // stateResult is the last line of --json.

@@ -30,9 +30,9 @@ func (*benchTrustCommand) Help() string {
 
     sheaf bench trust --tasks 20000 --bound 0.01 --json
 
-A coordinator, twelve volunteers and the publisher's referee on this machine, each a process of its own. Three volunteers are a ring: they return the same wrong result for the same tasks, one in ten. One errs in 5 % of its results. One is honest for 200 results, and returns a wrong one for every second task from then on. At the end every task is recomputed here and compared, and all lots are drawn again with sheaf verify. It takes 5 to 10 minutes for 20,000 tasks on two cores.
+Starts a coordinator, twelve volunteers and the publisher's referee as local processes. Three volunteers collude in a ring: they return the same wrong result for one task in ten. Another gets 5 % of its results wrong. A sleeper is honest for 200 results, then lies about every second task. Finally, every task is recomputed locally and compared, and sheaf verify repeats all spot-check draws. It takes 5 to 10 minutes for 20,000 tasks on two cores.
 
-Exit code 3 unless at most as many results are wrong as may be, the ring and the sleeper were found out, and nobody honest was.`
+Exit code 3 if the wrong results exceed the bound, the ring or the sleeper is not caught, or an honest volunteer is penalized.`
 }
 
 // trustVolunteer is one who takes part.

@@ -31,9 +31,9 @@ func (*Command) Help() string {
 
     sheaf demo
 
-It starts three coordinators and five volunteers, each a process of its own on this machine, through the same commands that you would type. One volunteer lies about half of its tasks. One is killed in the middle of a task and does not come back. The job is real: it trains small neural networks on handwritten digits, a grid of settings, and ranks them. In the middle the leading coordinator is killed with SIGKILL. At the end every result is recomputed here and compared.
+It starts three coordinators and five volunteers as local processes, using the same commands that you would type. One volunteer lies about half of its tasks. One is killed in the middle of a task and does not come back. The job is real: it trains small neural networks on handwritten digits over a grid of settings, and ranks them. Partway through, the leader is killed with SIGKILL. At the end every result is recomputed here and compared.
 
-Exit code 0 only if everything held; otherwise 3.`
+Exit code 0 if all checks passed; otherwise 3.`
 }
 
 // The volunteers of the demo. Their order decides who lies and who is lost.

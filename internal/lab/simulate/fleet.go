@@ -30,9 +30,9 @@ with this in crowded.yaml:
       - {name: giant, load: 100}
       - {name: newcomer, class: newcomer, count: 10, tasks: 100, every: 6}
 
-Volunteers' machines compute what projects ask for in virtual time. What hands out tasks and counts shares is what a coordinator runs; the figures are measured beside it. Each is printed with its limit, and where one is missed the exit code is 1. The same scenario and seed give the same figures, but for the seconds.
+Simulates volunteers' machines running projects' jobs in virtual time. It uses the coordinator's real scheduling and accounting code, and measures the outcome independently. Each figure is printed with its limit; the exit code is 1 if a limit is missed. The same scenario and seed give the same figures, apart from the run time.
 
-docs/build/laboratory.md says what a scenario may have, and what the figures are.`
+docs/build/laboratory.md describes the scenario format and the figures.`
 }
 
 // Run runs one scenario.

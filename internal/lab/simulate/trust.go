@@ -40,9 +40,9 @@ with this in ring.yaml:
     groups:
       - {share: 0.10, cheat: 0.1, answers: common}
 
-Simulated hosts compute a job in virtual time. What hands out tasks, judges and releases results is what a coordinator runs; only the harness knows which results are right. The same scenario and seed give the same figures, but for the seconds.
+Simulated hosts compute a job in virtual time. The coordinator's real code assigns tasks, and judges and releases results; only the harness knows which results are right. The same scenario and seed give the same figures, apart from the run time.
 
-A scenario that says nothing has 10,000 honest hosts, a million tasks, and a bound of one wrong result in a thousand. docs/build/laboratory.md says what a scenario may have, and how it is modelled.`
+By default, a scenario has 10,000 honest hosts, a million tasks, and a bound of one wrong result in a thousand. docs/build/laboratory.md describes the scenario format and the model.`
 }
 
 // Run runs one scenario, or a folder of them.

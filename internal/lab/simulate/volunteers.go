@@ -30,9 +30,9 @@ func (*simVolunteersCommand) Help() string {
     sheaf sim volunteers --machines 100 --days 60
     sheaf sim volunteers --machines 100 --days 60 --cleanest 6
 
-Volunteers' machines live in virtual time: they are switched on and off, used and left alone, unplugged and taken along; they crash, their disks are full, their networks gone, their clocks set; their owners pause them. What each does is decided by what a real client runs.
+Simulates volunteers' machines in virtual time. They are switched on and off, used and left idle, unplugged, moved and paused. They also crash, run out of disk space, lose their network and have their clocks changed. The real client code decides what each machine does.
 
-After each step it is checked that nothing runs which the owner's rules forbid, that no deadline is missed which could have been met, that no client thinks or calls all the time, and that everything has a reason. What is found is printed, and the exit code is then 3. The same seed gives the same figures, but for the seconds.`
+After each step, the simulator checks that the owner's rules are obeyed, that no achievable deadline is missed, that no client spins or polls constantly, and that every decision has a reason. Violations are printed, and the exit code is then 3. The same seed gives the same figures, apart from the run time.`
 }
 
 // Run lets them live, and says what became of them.
