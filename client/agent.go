@@ -24,7 +24,7 @@ import (
 )
 
 // ErrInUse is wrapped where another agent works in the data folder.
-var ErrInUse = errors.New("data folder is in use")
+var ErrInUse = errors.New("data directory is in use")
 
 // Agent is a volunteer's machine at work. Open makes it, Run works, Close gives its data folder back.
 type Agent struct {
@@ -66,11 +66,11 @@ func Open(cfg Config) (a *Agent, err error) {
 		}
 	}()
 	if err := fsutil.MkdirAllSync(cfg.Dir, 0o700); err != nil {
-		return a, fmt.Errorf("data folder: %w", err)
+		return a, fmt.Errorf("data directory: %w", err)
 	}
 	if a.unlock, err = fsutil.Lock(filepath.Join(cfg.Dir, "lock")); err != nil {
 		if errors.Is(err, fsutil.ErrLocked) {
-			err = fmt.Errorf("%w: %w; two clients must not share one: end that one, or give this one a folder of its own", ErrInUse, err)
+			err = fmt.Errorf("%w: %w; two clients cannot share a data directory: stop the other client, or use a different directory", ErrInUse, err)
 		}
 		return a, err
 	}
@@ -96,7 +96,7 @@ func (a *Agent) checkFolder() error {
 	for _, name := range ownFolders {
 		dir := filepath.Join(a.cfg.Dir, name)
 		if files, err := os.ReadDir(dir); err == nil && len(files) > 0 {
-			return fmt.Errorf("%w: %s is not empty, and no client has used %s; give the client a folder of its own", ErrBadConfig, dir, a.cfg.Dir)
+			return fmt.Errorf("%w: %s is not empty, and no client has used %s before; give the client its own directory", ErrBadConfig, dir, a.cfg.Dir)
 		}
 	}
 	return nil
@@ -154,7 +154,7 @@ func (a *Agent) openRemote() (err error) {
 		c.URLs = URLs(a.stored.Members)
 	}
 	if len(c.URLs) == 0 {
-		return fmt.Errorf("%w: it knows no coordinator; name one with --join URL", ErrBadConfig)
+		return fmt.Errorf("%w: no coordinator is configured; specify one with --join URL", ErrBadConfig)
 	}
 	if a.remote, err = remote.Open(c); err != nil {
 		return err
@@ -284,7 +284,7 @@ func (a *Agent) nudge() {
 // called once.
 func (a *Agent) Run(ctx context.Context) error {
 	if a.began.Swap(true) {
-		return errors.New("the agent was run before; open another one")
+		return errors.New("this agent has already been run; open a new one")
 	}
 	return newRun(a).loop(ctx)
 }
@@ -295,14 +295,14 @@ func (a *Agent) Read(ctx context.Context, path string, into any) error {
 }
 
 // ErrCopied is wrapped where another machine works with a copy of the data folder. StartAnew mends it.
-var ErrCopied = errors.New("another program uses a copy of the data folder")
+var ErrCopied = errors.New("another client is using a copy of the data directory")
 
 // overtake goes on where somebody has used the numbers of this session (R2): this machine, before its folder was
 // restored from a backup, or another one with a copy of it. Numbers above the present time are free. Only a copy needs
 // this twice.
 func (r *run) overtake(no *protocol.Error) error {
 	if r.link.overtook {
-		return fmt.Errorf("%w %s; end that one, or start this one in a folder of its own (%w)", ErrCopied, r.cfg.Dir, no)
+		return fmt.Errorf("%w %s; stop that client, or start this one with a new data directory (%w)", ErrCopied, r.cfg.Dir, no)
 	}
 	last := max(r.link.session.Last, uint64(time.Now().UnixMilli()))
 	if err := r.journal.Overtake(last); err != nil {
@@ -310,7 +310,7 @@ func (r *run) overtake(no *protocol.Error) error {
 	}
 	r.link.overtook, r.link.session.Last, r.link.request = true, last, nil
 	r.unsend()
-	r.cfg.Logger.Warn("the data folder was restored from a backup, or copied; it goes on", "folder", r.cfg.Dir)
+	r.cfg.Logger.Warn("the data directory was copied or restored from a backup; continuing", "folder", r.cfg.Dir)
 	r.again(no)
 	return nil
 }

@@ -20,7 +20,7 @@ import (
 
 var errMismatch = errors.New("does not match its digest") // the bytes do not have the digest that was asked for
 
-var errDisk = errors.New("the disk of this machine fails") // wrapped by errors of this machine's own disk
+var errDisk = errors.New("local disk error") // wrapped by errors of this machine's own disk
 
 // fullDisk tells the machine's owner what to do. Which file met the end of the disk is of no use to them.
 type fullDisk struct{ error }
@@ -28,7 +28,7 @@ type fullDisk struct{ error }
 func (e fullDisk) Unwrap() error { return e.error }
 
 func (fullDisk) Error() string {
-	return "the disk with this client's data folder is full. Free some space there; tasks then go on by themselves"
+	return "the disk that holds the client's data directory is full. Free some space there; tasks will then resume automatically"
 }
 
 func diskError(err error) error {

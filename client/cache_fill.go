@@ -119,7 +119,7 @@ func (w *growingFile) complete(d task.Digest, fetch fetchFunc) (err error) {
 
 func (w *growingFile) Write(b []byte) (int, error) {
 	if int64(len(b)) > w.limit-w.size {
-		return 0, fmt.Errorf("more bytes than were announced: it %w", errMismatch)
+		return 0, fmt.Errorf("the file is larger than expected, so it %w", errMismatch)
 	}
 	w.grown(w.size + int64(len(b)))
 	n, err := w.f.Write(b)

@@ -28,20 +28,20 @@ func (s *CardStatus) InUse(now time.Time) bool {
 func (s *CardStatus) Text(now time.Time) string {
 	switch {
 	case s.Err != nil:
-		return fmt.Sprintf("It is not used: %v.", s.Err)
+		return fmt.Sprintf("Not in use: %v.", s.Err)
 	case s.Rests.Code != "":
 		return s.Rests.Text
 	case s.Card == "":
-		return "It is being tested and measured."
+		return "Being tested and benchmarked."
 	case s.InUse(now):
-		return "It computes."
+		return "In use."
 	}
-	return "It is ready for tasks that multiply large matrices."
+	return "Ready for tasks that multiply large matrices."
 }
 
 // CardEvent tells the owner why tasks go on without a card (gpu.NewLender).
 func CardEvent(why error) Event {
-	return Event{Kind: EventCard, Text: fmt.Sprintf("The graphics card is not used: %v. Tasks go on with the processor. To learn more: sheaf client doctor", why)}
+	return Event{Kind: EventCard, Text: fmt.Sprintf("The GPU is not being used: %v. Tasks continue on the CPU. To learn more: sheaf client doctor", why)}
 }
 
 // lendCard holds the card to the owner's limits. Agents on one machine share the card, and decide alike.

@@ -86,7 +86,7 @@ func (c *computation) compute(ctx context.Context) (*journal.Result, error) {
 		disputed.ended(validation.Vote{Exit: o.Exit, Output: o.Outputs.Digest(), Work: o.Work})
 	}
 	if result := disputed.report(c.task); result != nil {
-		c.text = fmt.Sprintf("%d of the results that differ are wrong, as a part of the task shows", len(result.Report.Refuted))
+		c.text = fmt.Sprintf("recomputing part of the task shows that %d of the conflicting results are wrong", len(result.Report.Refuted))
 		return result, nil
 	}
 	if s.failed != nil {
@@ -100,7 +100,7 @@ func (c *computation) compute(ctx context.Context) (*journal.Result, error) {
 		return nil, fmt.Errorf("%w: %w", sandbox.ErrBadReply, err)
 	}
 	if !o.Exit.Valid() || len(o.Outputs) != len(s.files) {
-		return nil, fmt.Errorf("%w: exit %d with %d outputs, of which %d came", sandbox.ErrBadReply, o.Exit, len(o.Outputs), len(s.files))
+		return nil, fmt.Errorf("%w: exit code %d with %d outputs listed, %d received", sandbox.ErrBadReply, o.Exit, len(o.Outputs), len(s.files))
 	}
 	if err := s.settle(o.Outputs); err != nil {
 		return nil, err
@@ -109,18 +109,18 @@ func (c *computation) compute(ctx context.Context) (*journal.Result, error) {
 	result.Uploads = onDisk(&result.Report)
 	c.text = o.Exit.String()
 	if o.Exit.Trap() && o.Diagnostic != "" {
-		c.text += "; it said: " + note(o.Diagnostic)
+		c.text += "; stderr: " + note(o.Diagnostic)
 	}
 	return result, nil
 }
 
 func (r *run) tellWalls(landlock int) {
 	if runtime.GOOS == "linux" && landlock < sandbox.EnoughLandlock {
-		r.cfg.Logger.Warn("this system's kernel is old, or was started without Landlock: behind WebAssembly, programs are held by "+
-			"a filter of system calls alone; Linux 6.7 and later have both", "landlock", landlock)
+		r.cfg.Logger.Warn("the kernel is too old or has Landlock disabled: apart from the WebAssembly sandbox, programs are isolated by "+
+			"a seccomp filter only; Linux 6.7 and later support both seccomp and Landlock", "landlock", landlock)
 		return
 	}
-	r.cfg.Logger.Debug("walls around programs", "landlock", landlock)
+	r.cfg.Logger.Debug("sandbox isolation", "landlock", landlock)
 }
 
 func (c *computation) request() sandbox.Request {
@@ -226,7 +226,7 @@ func (r *run) fail(h *held, why protocol.Failure, text string) error {
 	if why != protocol.FailureAbandoned {
 		r.counts.Failed++
 		if why == protocol.FailureEngine && r.trouble.failed() {
-			r.inTrouble(fmt.Errorf("several tasks in a row failed here, the last one because: %s", text))
+			r.inTrouble(fmt.Errorf("several tasks in a row failed on this machine; last error: %s", text))
 		}
 	}
 	return r.finish(h, failed(h, why, text), EventFailed, fmt.Sprintf("%s: %s", why, text))

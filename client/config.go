@@ -43,7 +43,7 @@ import (
 )
 
 // ErrBadConfig is wrapped by refusals of a Config.
-var ErrBadConfig = errors.New("configuration of the client")
+var ErrBadConfig = errors.New("invalid client configuration")
 
 const maxName = 64 // bounds the public names, in bytes, as coordinators do
 
@@ -106,22 +106,22 @@ type Config struct {
 func (c *Config) Validate() error {
 	switch {
 	case c.Dir == "":
-		return fmt.Errorf("%w: no data folder is named", ErrBadConfig)
+		return fmt.Errorf("%w: no data directory specified", ErrBadConfig)
 	case c.Sandbox == nil || c.Random == nil || c.Logger == nil:
-		return fmt.Errorf("%w: no sandbox, no source of randomness or no logger was given", ErrBadConfig)
+		return fmt.Errorf("%w: a sandbox, a source of randomness and a logger are required", ErrBadConfig)
 	case c.Checkpoint < 0:
-		return fmt.Errorf("%w: a checkpoint each %s", ErrBadConfig, c.Checkpoint)
+		return fmt.Errorf("%w: negative checkpoint interval %s", ErrBadConfig, c.Checkpoint)
 	}
 	for _, name := range []string{c.AccountName, c.HostName} {
 		if len(name) > maxName || strings.ContainsFunc(name, func(r rune) bool { return !unicode.IsPrint(r) }) {
-			return fmt.Errorf("%w: the name %.80q: want at most %d bytes of printable text", ErrBadConfig, name, maxName)
+			return fmt.Errorf("%w: the name %.80q must be at most %d bytes of printable text", ErrBadConfig, name, maxName)
 		}
 	}
 	if err := c.Rules.Validate(); err != nil {
 		return fmt.Errorf("%w: %w", ErrBadConfig, err)
 	}
 	if c.LoopbackOnly && (len(c.URLs) == 0 || slices.ContainsFunc(c.URLs, func(u string) bool { return !remote.IsLoopback(u) })) {
-		return fmt.Errorf("%w: this client may speak with coordinators on this machine alone; name one of them", ErrBadConfig)
+		return fmt.Errorf("%w: this client may only connect to coordinators on this machine; specify a loopback address", ErrBadConfig)
 	}
 	return nil
 }

@@ -242,7 +242,7 @@ func (r *run) settleStates(ctx context.Context, x *protocol.ExchangeReply) {
 	r.work(func() func() error {
 		for _, s := range x.States {
 			if err := r.show(ctx, s); err != nil && ctx.Err() == nil {
-				r.cfg.Logger.Warn("a state that the coordinators want cannot be sent", "attempt", s.Attempt, "state", s.Digest.Short(), "error", err)
+				r.cfg.Logger.Warn("cannot send a checkpoint that the coordinators requested", "attempt", s.Attempt, "state", s.Digest.Short(), "error", err)
 			}
 		}
 		return func() error {
@@ -258,7 +258,7 @@ func (r *run) show(ctx context.Context, s protocol.State) error {
 	if err != nil {
 		return err
 	}
-	r.cfg.Logger.Info("sending a state that a task went through, for the coordinators", "attempt", s.Attempt, "state", s.Digest.Short(), "bytes", size)
+	r.cfg.Logger.Info("sending a checkpoint that the coordinators requested", "attempt", s.Attempt, "state", s.Digest.Short(), "bytes", size)
 	return r.remote.UploadOutput(ctx, r.who.Host, s.Attempt, s.Digest, size, func() (io.ReadCloser, error) {
 		return sandbox.OpenPassed(dir, s.Digest)
 	})
@@ -309,7 +309,7 @@ func (r *run) openDispute(ctx context.Context, a *protocol.Attempt, end context.
 	}
 	file, work, err := r.receiveState(ctx, common, d.attempts)
 	if err != nil {
-		r.cfg.Logger.Info("runs a disputed task from its beginning, because no machine sent the state where results differ", "attempt", a.ID, "error", err)
+		r.cfg.Logger.Info("running a disputed task from the start, because no machine sent the checkpoint where the results diverge", "attempt", a.ID, "error", err)
 		return d
 	}
 	d.from = file
@@ -367,7 +367,7 @@ func (r *run) receiveState(ctx context.Context, state task.Digest, from []task.A
 		want := protocol.State{Attempt: from[turn%len(from)], Digest: state}
 		size, body, err := r.remote.Open(ctx, protocol.StatePath(want), 0, r.who.Host)
 		if err == nil && size > r.saved.limit {
-			err = errors.Join(fmt.Errorf("it has %d bytes, and there is room for %d", size, r.saved.limit), body.Close())
+			err = errors.Join(fmt.Errorf("the checkpoint is %d bytes long, but there is only space for %d", size, r.saved.limit), body.Close())
 		}
 		if err == nil {
 			defer body.Close()

@@ -49,7 +49,7 @@ func (r *run) fetch(ctx context.Context, h *held) error {
 		// The first key that signed for a project here stays: a coordinator cannot give it to another owner unseen.
 		var known task.Key
 		if known, err = r.journal.Pin(v.Project, v.Publisher); err == nil && known != v.Publisher {
-			err = refuse("project %s was published by %s so far, this program is by %s", v.Project, known, v.Publisher)
+			err = refuse("project %s was previously published by %s, but this program is signed by %s", v.Project, known, v.Publisher)
 		}
 	}
 	if errors.As(err, &refusal{}) {
@@ -99,14 +99,14 @@ func (r *run) gatherInput(ctx context.Context, in *task.InputRange) (input, erro
 		list, err := r.pieceList(ctx, in)
 		return input{pieces: list}, err
 	case in.Length == 0 && in.Digest != task.EmptyDigest:
-		return input{}, fmt.Errorf("it is empty, and %w", errMismatch)
+		return input{}, fmt.Errorf("it is empty and %w", errMismatch)
 	case in.Length == 0:
 		return input{}, nil
 	}
 	f, err := r.take(ctx, span{in.Digest, in.Blob, in.Offset, in.Length})
 	if err == nil && f.size != in.Length {
 		_ = f.Close()
-		err = fmt.Errorf("it has %d bytes, %d were announced: it %w", f.size, in.Length, errMismatch)
+		err = fmt.Errorf("the file has %d bytes instead of %d, so it %w", f.size, in.Length, errMismatch)
 	}
 	return input{whole: f}, err
 }
@@ -168,7 +168,7 @@ func refuse(format string, args ...any) error { return refusal{fmt.Errorf(format
 func Vet(a *protocol.Attempt) error {
 	t := &a.Task
 	if sum := t.Sum(); sum != a.Sum {
-		return refuse("T1: the task's checksum is %s, the coordinator says %s", sum.Short(), a.Sum.Short())
+		return refuse("T1: the task's checksum is %s, but the coordinator says %s", sum.Short(), a.Sum.Short())
 	}
 	if err := vetInputs(t.Inputs); err != nil {
 		return refusal{err}
@@ -188,18 +188,18 @@ func vetInputs(inputs []task.InputRange) error {
 	total := int64(0)
 	for _, in := range inputs {
 		if in.Offset < 0 || in.Length < 0 || in.Offset > task.MaxInputSize || in.Length > task.MaxInputSize-in.Offset {
-			return fmt.Errorf("input %.80q: %d bytes from byte %d cannot be", in.Path, in.Length, in.Offset)
+			return fmt.Errorf("input %.80q: invalid range of %d bytes at offset %d", in.Path, in.Length, in.Offset)
 		}
 		if !in.Pieces.IsZero() && (in.Offset != 0 || in.Length == 0 || in.Digest != in.Blob) {
-			return fmt.Errorf("input %.80q has pieces, and is not a whole blob", in.Path)
+			return fmt.Errorf("input %.80q has a piece list, but is not a whole blob", in.Path)
 		}
 		total += in.Length
 		if total > sandbox.MaxInputBytes {
-			return fmt.Errorf("inputs of more than %d bytes", sandbox.MaxInputBytes)
+			return fmt.Errorf("the inputs exceed %d bytes", sandbox.MaxInputBytes)
 		}
 	}
 	if len(inputs) > sandbox.MaxInputs {
-		return fmt.Errorf("%d inputs, at most %d can be given to a program", len(inputs), sandbox.MaxInputs)
+		return fmt.Errorf("the task has %d inputs, but the limit is %d", len(inputs), sandbox.MaxInputs)
 	}
 	return nil
 }
@@ -301,7 +301,7 @@ func (p *pieces) end() {
 func (r *run) pieceList(ctx context.Context, in *task.InputRange) (task.PieceList, error) {
 	f, err := r.take(ctx, wholeBlob(in.Pieces, task.PieceListSize(in.Length)))
 	if err != nil {
-		return nil, fmt.Errorf("list of its pieces: %w", err)
+		return nil, fmt.Errorf("piece list: %w", err)
 	}
 	defer f.Close()
 	list := make(task.PieceList, f.size)

@@ -107,7 +107,7 @@ func (c *cache) unpack(ctx context.Context, m *image.Manifest, layer func(image.
 		f, err := layer(l)
 		if err == nil && f.size != l.Size {
 			_ = f.Close() // it was not even read
-			err = fmt.Errorf("it has %d bytes, %d were announced: it %w", f.size, l.Size, errMismatch)
+			err = fmt.Errorf("the file has %d bytes instead of %d, so it %w", f.size, l.Size, errMismatch)
 		}
 		if err != nil {
 			fetching = fmt.Errorf("layer %s: %w", l.Blob.Short(), err)

@@ -9,7 +9,7 @@ import (
 
 const unfinished = "new-"
 
-var errImage = errors.New("a browser runs no container images")
+var errImage = errors.New("container images cannot run in a browser")
 
 func imageSize(string) (int64, error)     { return 0, errImage }
 func discardImage(string) (string, error) { return "", errImage }

@@ -54,7 +54,7 @@ func (r *run) leave() error {
 	}
 	for _, h := range slices.Clone(r.queue) {
 		if h.cancelled && h.result == nil {
-			if err := r.settle(h, plan.Forget, "Others compute it."); err != nil {
+			if err := r.settle(h, plan.Forget, "Other machines will compute it."); err != nil {
 				return err
 			}
 		}

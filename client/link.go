@@ -249,7 +249,7 @@ func (r *run) answered(ctx context.Context, q *journal.Request, reply *protocol.
 	case q.Purpose == protocol.PurposeExchange && reply.Exchange != nil && len(reply.Exchange.Acks) == len(q.Reports):
 		return r.exchanged(ctx, q, reply.Exchange)
 	}
-	r.putOff(0, "A coordinator sent an answer to another question.")
+	r.putOff(0, "A coordinator sent a reply that does not match the request.")
 	r.tell(EventRefused, nil, r.contact.Trouble)
 	return nil
 }
@@ -282,7 +282,7 @@ func (r *run) exchanged(ctx context.Context, q *journal.Request, x *protocol.Exc
 	for _, id := range q.Reports {
 		h := r.find(id)
 		if h == nil || h.result == nil {
-			return fmt.Errorf("attempt %d was reported and is not held; please report this", id)
+			return fmt.Errorf("attempt %d was reported, but the client has no result for it; please report this bug", id)
 		}
 		reported = append(reported, h)
 	}
@@ -308,7 +308,7 @@ func (r *run) exchanged(ctx context.Context, q *journal.Request, x *protocol.Exc
 		r.send(Event{Kind: EventAcknowledged, Ack: x.Acks[i]}, h)
 		switch {
 		case x.Acks[i] == protocol.AckRefused && r.trouble.wasRefused():
-			r.inTrouble(errors.New("the coordinator refused several results of this machine in a row"))
+			r.inTrouble(errors.New("the coordinator rejected several results in a row from this machine"))
 		case x.Acks[i] == protocol.AckAccepted && h.result.Report.Failure == protocol.FailureNone && len(h.result.Report.Refuted) == 0:
 			r.trouble.accepted()
 			r.states.report(h.attempt.ID)
@@ -412,7 +412,7 @@ func (r *run) isolate(q *journal.Request) error {
 	if h.result.Report.Failure != protocol.FailureNone {
 		return nil // it has no result that could be left out
 	}
-	return r.withdraw(h, "its report was refused several times: "+r.contact.Trouble)
+	return r.withdraw(h, "its report was rejected several times: "+r.contact.Trouble)
 }
 
 // processor is the class of this machine's processor. The last digits of native programs' results may depend on it.

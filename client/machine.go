@@ -175,7 +175,7 @@ func (r *run) keepLearned() {
 	l.until(l.kept.Round(0))
 	err := r.journal.SetLearned(journal.Learned{At: task.Millis(l.at.UnixMilli()), Habits: l.habits, Paces: l.paces.All()}, l.shares.All())
 	if err != nil {
-		r.cfg.Logger.Warn("what was learned about this machine could not be saved", "error", err)
+		r.cfg.Logger.Warn("cannot save this machine's statistics", "error", err)
 	}
 }
 

@@ -68,7 +68,7 @@ func (o *outputs) reserve(more, all int64) error {
 	case !ever:
 		return errRoom
 	case !now:
-		return fmt.Errorf("%w to have room: outputs that wait to be sent take all that they may (disk_mib)", errDisk)
+		return fmt.Errorf("%w: outputs waiting to be uploaded have used up their disk quota (disk_mib)", errDisk)
 	}
 	o.room.reserve(more)
 	return nil
@@ -159,7 +159,7 @@ func (s *spool) inline() [][]byte {
 
 func (s *spool) settle(list task.OutputList) error {
 	if len(list) != len(s.files) {
-		return fmt.Errorf("%d outputs are listed, %d came", len(list), len(s.files))
+		return fmt.Errorf("%d outputs are listed, but %d were received", len(list), len(s.files))
 	}
 	if s.size <= protocol.MaxInline {
 		return nil

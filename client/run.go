@@ -74,7 +74,7 @@ func (r *run) loop(ctx context.Context) error {
 	}
 	r.keepLearned()
 	if fsutil.IsNoSpace(err) {
-		err = fmt.Errorf("%w; free some room on the disk and start again: what was accepted is kept", err)
+		err = fmt.Errorf("%w; free up disk space and restart the client; accepted tasks are kept", err)
 	}
 	return err
 }
@@ -250,7 +250,7 @@ func (r *run) act(ctx context.Context, rules plan.Rules, action plan.Action) err
 	}
 	h := r.find(action.Attempt)
 	if h == nil || h.stopping {
-		return fmt.Errorf("the plan wants to %s attempt %d, which is not held or is being stopped; please report this", action.Kind, action.Attempt)
+		return fmt.Errorf("the planner asked to %s attempt %d, which is not queued or is being stopped; please report this bug", action.Kind, action.Attempt)
 	}
 	switch action.Kind {
 	case plan.Fetch:
@@ -272,5 +272,5 @@ func (r *run) act(ctx context.Context, rules plan.Rules, action plan.Action) err
 		}
 		return r.settle(h, action.Kind, action.Reason.Text)
 	}
-	return fmt.Errorf("the plan wants to %s; please report this", action.Kind)
+	return fmt.Errorf("unexpected planner action %s; please report this bug", action.Kind)
 }

@@ -227,7 +227,7 @@ func (r *run) send(e Event, h *held) {
 func (r *run) found(f *protocol.Found) {
 	if f == nil && r.lastFound.Trials > 0 {
 		r.lastFound = protocol.Found{}
-		r.tell(EventFound, nil, "The tasks that this machine repeated were right. It gets work as before.")
+		r.tell(EventFound, nil, "This machine computed its test tasks correctly, and will receive work as before.")
 	}
 	if f == nil || r.lastFound == *f || task.CheckHandle(f.Project) != nil || task.CheckHandle(f.App) != nil {
 		return
@@ -237,11 +237,11 @@ func (r *run) found(f *protocol.Found) {
 	if known {
 		return // only fewer results to confirm
 	}
-	text := fmt.Sprintf("Others got another result for task %d of %s/%s (job %s). So this machine's results for that program are computed again, unless others have confirmed them. ", f.Index, f.Project, f.App, f.Job)
+	text := fmt.Sprintf("Other machines got a different result for task %d of %s/%s (job %s). This machine's results for that program will be recomputed, unless others have confirmed them. ", f.Index, f.Project, f.App, f.Job)
 	if f.Barred {
-		text += "This is its second wrong result for the program, so it gets no more tasks of it. "
+		text += "This is its second wrong result for the program, so it will receive no more tasks for that program. "
 	} else {
-		text += fmt.Sprintf("It first repeats %d known tasks. If they are right, it gets work as before. ", f.Trials)
+		text += fmt.Sprintf("It must first repeat %d tasks with known results. If it gets them right, it will receive work as before. ", f.Trials)
 	}
 	text += "The usual causes are bad memory and overclocking."
 	e := Event{Kind: EventFound, Text: text, Job: f.Job, Level: f.Level, Index: f.Index, Project: f.Project, App: f.App}

@@ -81,20 +81,20 @@ func (c *Config) complete() error {
 		return errors.New("coordinator: no logger")
 	}
 	if c.Dir == "" {
-		return errors.New("no data folder is named; give one with --data DIR")
+		return errors.New("no data directory specified; use --data DIR")
 	}
 	host, port, err := splitAddress(c.Listen)
 	if err != nil {
-		return fmt.Errorf("address for clients %q: %w; give it as --listen HOST:PORT", c.Listen, err)
+		return fmt.Errorf("invalid client address %q: %w; use --listen HOST:PORT", c.Listen, err)
 	}
 	if c.Raft == "" {
 		if port+raftPortAbove > maxPort {
-			return fmt.Errorf("address for clients %q: other coordinators would be served at port %d, which there is not; name another with --raft HOST:PORT", c.Listen, port+raftPortAbove)
+			return fmt.Errorf("client address %q: the Raft port would be %d, which is out of range; choose another with --raft HOST:PORT", c.Listen, port+raftPortAbove)
 		}
 		c.Raft = net.JoinHostPort(host, strconv.Itoa(port+raftPortAbove))
 	}
 	if _, _, err := splitAddress(c.Raft); err != nil {
-		return fmt.Errorf("address for other coordinators %q: %w; give it as --raft HOST:PORT", c.Raft, err)
+		return fmt.Errorf("invalid Raft address %q: %w; use --raft HOST:PORT", c.Raft, err)
 	}
 	if c.Wall == nil {
 		c.Wall = time.Now
@@ -116,13 +116,13 @@ func (c *Config) complete() error {
 		}
 	}
 	if c.Bootstrap != nil && c.Join != "" {
-		return errors.New("--bootstrap makes a new cluster, --join joins one: give only one of them")
+		return errors.New("--bootstrap creates a new cluster and --join joins an existing one; specify only one of them")
 	}
 	if c.Replace != "" && c.Join == "" {
-		return errors.New("--replace NAME takes the place of a member of the cluster to join: give --join URL, too")
+		return errors.New("--replace NAME replaces a member of an existing cluster, so it requires --join URL")
 	}
 	if c.MaxConnections < 0 || c.MaxPerHost < 0 {
-		return fmt.Errorf("%d connections, %d of one address: want numbers from 0 on", c.MaxConnections, c.MaxPerHost)
+		return fmt.Errorf("connection limits must not be negative, got %d in total and %d per address", c.MaxConnections, c.MaxPerHost)
 	}
 	if c.MaxConnections == 0 {
 		c.MaxConnections = DefaultConnections
@@ -136,11 +136,11 @@ func (c *Config) complete() error {
 func splitAddress(address string) (host string, port int, err error) {
 	host, text, err := net.SplitHostPort(address)
 	if err != nil {
-		return "", 0, errors.New("want HOST:PORT")
+		return "", 0, errors.New("expected HOST:PORT")
 	}
 	port, err = strconv.Atoi(text)
 	if err != nil || port < 1 || port > maxPort {
-		return "", 0, fmt.Errorf("port %q: want 1 to %d", text, maxPort)
+		return "", 0, fmt.Errorf("invalid port %q: expected 1 to %d", text, maxPort)
 	}
 	return host, port, nil
 }
@@ -182,7 +182,7 @@ func (h *HTTPS) kind(listen string) (front.Kind, error) {
 	case files && (h.Cert == "" || h.Key == ""):
 		return 0, errors.New("a certificate needs its key: give both --tls-cert and --tls-key")
 	case files && acme, chosen && (files || acme):
-		return 0, errors.New("where the certificate comes from is said twice: give one of --tls-cert with --tls-key, --acme, and --tls")
+		return 0, errors.New("more than one certificate source specified; use only one of --tls-cert (with --tls-key), --acme or --tls")
 	case h.Challenges != "" && !acme:
 		return 0, errors.New("--acme-listen needs --acme DOMAIN")
 	case files:
@@ -201,7 +201,7 @@ func (h *HTTPS) kind(listen string) (front.Kind, error) {
 		}
 		return front.Own, nil
 	}
-	return 0, fmt.Errorf("--tls %q: want auto, own or off", h.Encryption)
+	return 0, fmt.Errorf("--tls %q: expected auto, own or off", h.Encryption)
 }
 
 // completeHTTPS checks how clients connect, and finds the URL at which they reach the node.
@@ -222,7 +222,7 @@ func (c *Config) completeHTTPS(host string, port int) error {
 	}
 	if c.Advertise == "" {
 		if unspecified(host) {
-			return fmt.Errorf("clients cannot reach this node at %q; say under which address they can with --advertise %s://HOST:%d", c.Listen, scheme, port)
+			return fmt.Errorf("clients cannot reach this node at %q; specify a reachable address with --advertise %s://HOST:%d", c.Listen, scheme, port)
 		}
 		c.Advertise = scheme + "://" + net.JoinHostPort(host, strconv.Itoa(port))
 	}
@@ -233,9 +233,9 @@ func (c *Config) completeHTTPS(host string, port int) error {
 	outside := !members.Loopback(net.JoinHostPort(a.Hostname(), "1"))
 	switch {
 	case kind != front.Plain && !a.Encrypted():
-		return fmt.Errorf("--advertise %q: clients speak HTTPS with this node; write https://", c.Advertise)
+		return fmt.Errorf("--advertise %q: this node serves HTTPS; use an https:// URL", c.Advertise)
 	case !a.Encrypted() && outside && c.HTTPS.Encryption != EncryptNot:
-		return fmt.Errorf("--advertise %q: clients beyond this machine would speak plain HTTP, which anybody on the way can read and change; advertise an https:// URL, or, if that is meant, add --tls off", c.Advertise)
+		return fmt.Errorf("--advertise %q: remote clients would use plain HTTP, which can be read and modified in transit; advertise an https:// URL, or add --tls off if this is intended", c.Advertise)
 	case c.BOINC != nil:
 		return c.checkForBOINC(kind, a, outside)
 	}

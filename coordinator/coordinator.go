@@ -64,10 +64,10 @@ func Open(ctx context.Context, cfg Config) (*Coordinator, error) {
 
 func (c *Coordinator) open(ctx context.Context) (err error) {
 	if err := fsutil.MkdirAllSync(c.cfg.Dir, 0o700); err != nil {
-		return fmt.Errorf("data folder: %w", err)
+		return fmt.Errorf("data directory: %w", err)
 	}
 	if c.unlock, err = fsutil.Lock(filepath.Join(c.cfg.Dir, "lock")); err != nil {
-		return fmt.Errorf("data folder %s: %w; each coordinator needs its own (--data)", c.cfg.Dir, err)
+		return fmt.Errorf("data directory %s: %w; each coordinator needs its own (--data)", c.cfg.Dir, err)
 	}
 	if err := checkRestored(c.cfg.Dir); err != nil {
 		return err
@@ -102,7 +102,7 @@ func (c *Coordinator) open(ctx context.Context) (err error) {
 func (c *Coordinator) openGate() {
 	most := gate.Clients(c.cfg.MaxConnections)
 	if most < c.cfg.MaxConnections {
-		c.cfg.Logger.Warn("the system gives this process too few file descriptors: fewer clients can be connected than would be allowed; raise the limit (ulimit -n, LimitNOFILE under systemd)",
+		c.cfg.Logger.Warn("the file descriptor limit is too low for the configured number of client connections; raise the limit (ulimit -n, LimitNOFILE under systemd)",
 			"can", most, "allowed", c.cfg.MaxConnections)
 	}
 	c.gate = gate.New(c.link.ClientListener(c.listener), gate.Config{Limit: most, PerHost: c.cfg.MaxPerHost, Logger: c.cfg.Logger})

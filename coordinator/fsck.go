@@ -50,14 +50,14 @@ const maxDamage = 1000
 func Fsck(ctx context.Context, folder string, upTo uint64) (c Checkup, err error) {
 	c.Damage = []string{}
 	if _, err := os.Stat(members.IdentityFile(folder)); errors.Is(err, fs.ErrNotExist) {
-		return c, fmt.Errorf("%s holds no coordinator: there is no %s", folder, members.IdentityFile(folder))
+		return c, fmt.Errorf("%s is not a coordinator's data directory: %s does not exist", folder, members.IdentityFile(folder))
 	} else if err != nil {
 		return c, err
 	}
 	unlock, err := fsutil.Lock(filepath.Join(folder, "lock"))
 	switch {
 	case errors.Is(err, fsutil.ErrLocked):
-		return c, fmt.Errorf("data folder %s: %w; stop the node first", folder, err)
+		return c, fmt.Errorf("data directory %s: %w; stop the node first", folder, err)
 	case err == nil: // otherwise it cannot be written: no node can run there
 		defer func() { err = errors.Join(err, unlock()) }()
 	}
@@ -102,7 +102,7 @@ func (f *checkup) note(err error) {
 	case n < maxDamage:
 		f.Damage = append(f.Damage, err.Error())
 	case n == maxDamage:
-		f.Damage = append(f.Damage, "and more, which is not told")
+		f.Damage = append(f.Damage, "further errors omitted")
 	}
 }
 
@@ -146,7 +146,7 @@ func (f *checkup) blobs(ctx context.Context, in consensus.Inspection) error {
 		f.Example = fmt.Sprintf("%s (%s)", needed.First.Digest, needed.First.For)
 	}
 	if f.Missing > 0 && members < 2 {
-		f.note(fmt.Errorf("%d blobs that the state needs are nowhere, and there is no other coordinator that could have them; one is %s", f.Missing, f.Example))
+		f.note(fmt.Errorf("%d blobs that the state needs are missing, and there is no other coordinator to fetch them from; for example, %s", f.Missing, f.Example))
 	}
 	return errors.Join(small.Close(), public.Close(), large.Close())
 }

@@ -34,7 +34,7 @@ const pathMetrics = "/metrics"
 func (a *Assembly) serveMetrics(w http.ResponseWriter, r *http.Request) {
 	if !onThisMachine(r) && !a.showsToken(r) {
 		w.Header().Set("WWW-Authenticate", `Bearer realm="metrics"`)
-		http.Error(w, "metrics are for this cluster's operator: ask from the machine itself, or show the token in the file metrics-token of the data folder", http.StatusUnauthorized)
+		http.Error(w, "metrics are restricted to this cluster's operator; connect from the local machine, or send the token from the metrics-token file in the data directory", http.StatusUnauthorized)
 		return
 	}
 	var m metrics.Writer
@@ -103,89 +103,89 @@ func (a *Assembly) writeMetrics(ctx context.Context, m *metrics.Writer) {
 func (a *Assembly) writeNode(m *metrics.Writer) {
 	s := a.Node.Status()
 	own, _ := protocol.ParseAddress(a.parts.Identity.URL) // it was checked at the start
-	m.Gauge("sheaf_info", "1, with the node's name, cluster, program and address.", 1,
+	m.Gauge("sheaf_info", "Always 1, labelled with the node's name, cluster, program and address.", 1,
 		"node", string(s.Node), "cluster", a.parts.Identity.Cluster.String(), "version", a.parts.Program, "url", own.Base)
 	m.Gauge("sheaf_clock_offset_seconds", "How far this node's wall clock is ahead of the median of all coordinators' clocks.", a.members.ClockOffset().Seconds())
 	backupAge := math.Inf(1)
 	if at, age := a.members.LastBackup(); !at.IsZero() {
 		backupAge = age.Seconds()
 	}
-	m.Gauge("sheaf_backup_age_seconds", "Since the last backup was written and checked; +Inf: none is known.", backupAge)
-	m.Flag("sheaf_leads", "Whether this node leads and takes requests.", s.Serving)
-	m.Flag("sheaf_leader_known", "Whether this node knows who leads.", s.Leader != "")
-	m.Gauge("sheaf_time_behind_seconds", "By how much cluster time is behind the clocks of a majority; negative: ahead. On the leader.", a.Node.Behind().Seconds())
-	m.Flag("sheaf_ready", "Whether /readyz says so.", a.ready() == nil)
+	m.Gauge("sheaf_backup_age_seconds", "Time since the last backup was written and verified; +Inf if no backup is known.", backupAge)
+	m.Flag("sheaf_leads", "Whether this node is the leader and is accepting requests.", s.Serving)
+	m.Flag("sheaf_leader_known", "Whether this node knows the current leader.", s.Leader != "")
+	m.Gauge("sheaf_time_behind_seconds", "How far cluster time is behind the clocks of a majority of nodes; negative if ahead. Leader only.", a.Node.Behind().Seconds())
+	m.Flag("sheaf_ready", "Whether /readyz reports the node as ready.", a.ready() == nil)
 	end, due := a.parts.Front.End()
 	until := math.Inf(1)
 	if !end.IsZero() {
 		until = float64(end.Unix())
 	}
-	m.Gauge("sheaf_certificate_end_seconds", "When the certificate for clients ends, in Unix time; +Inf: there is none, or this node renews it.", until)
-	m.Flag("sheaf_certificate_due", "Whether that certificate should have been renewed by now.", due)
-	m.Gauge("sheaf_term", "Raft's term: it goes up with each election.", float64(s.Term))
-	m.Gauge("sheaf_log_last_index", "The last entry of the log here.", float64(s.Last))
-	m.Gauge("sheaf_log_commit_index", "The last entry that this node knows to be on a majority.", float64(s.Commit))
-	m.Gauge("sheaf_log_applied_index", "The last entry applied to the state here.", float64(s.Applied))
+	m.Gauge("sheaf_certificate_end_seconds", "When the client-facing certificate expires, in Unix time; +Inf if there is none, or if this node renews it.", until)
+	m.Flag("sheaf_certificate_due", "Whether the client-facing certificate is overdue for renewal.", due)
+	m.Gauge("sheaf_term", "The current Raft term, which increases with each election.", float64(s.Term))
+	m.Gauge("sheaf_log_last_index", "Index of the last entry in this node's log.", float64(s.Last))
+	m.Gauge("sheaf_log_commit_index", "Index of the last entry that this node knows to be committed.", float64(s.Commit))
+	m.Gauge("sheaf_log_applied_index", "Index of the last entry applied to this node's state.", float64(s.Applied))
 	if voters, err := a.Node.Voters(); err == nil {
-		m.Gauge("sheaf_voters", "Coordinators whose votes count.", float64(len(voters)))
+		m.Gauge("sheaf_voters", "Number of voting coordinators.", float64(len(voters)))
 	}
 }
 
 // writeLog writes what the log and the snapshots cost.
 func (a *Assembly) writeLog(m *metrics.Writer) {
 	x := a.Node.Measures()
-	m.Counter("sheaf_terms_led_total", "Terms in which this node came to lead.", float64(x.Terms.Value()))
-	m.Counter("sheaf_commands_total", "Commands that went through the log from here, the leader.", float64(x.Commands.Value()))
+	m.Counter("sheaf_terms_led_total", "Terms in which this node became the leader.", float64(x.Terms.Value()))
+	m.Counter("sheaf_commands_total", "Commands that this node put through the log as leader.", float64(x.Commands.Value()))
 	m.Counter("sheaf_entries_applied_total", "Entries of the log applied to the state.", float64(x.Entries.Value()))
 	m.Counter("sheaf_log_written_bytes_total", "Bytes of entries written to the log.", float64(x.LogBytes.Value()))
-	m.Durations("sheaf_propose_seconds", "From a command's coming until it is applied, on the leader.", &x.Propose)
-	m.Durations("sheaf_apply_seconds", "Applying entries that were committed together.", &x.Apply)
-	m.Durations("sheaf_log_write_seconds", "Writing entries to the log, fsync included.", &x.LogWrite)
-	m.Durations("sheaf_snapshot_seconds", "Writing a snapshot, fsync included.", &x.Persist)
+	m.Durations("sheaf_propose_seconds", "Time from receiving a command to applying it, on the leader.", &x.Propose)
+	m.Durations("sheaf_apply_seconds", "Time to apply a batch of committed entries.", &x.Apply)
+	m.Durations("sheaf_log_write_seconds", "Time to write entries to the log, including fsync.", &x.LogWrite)
+	m.Durations("sheaf_snapshot_seconds", "Time to write a snapshot, including fsync.", &x.Persist)
 	at, bytes := x.Snapshot()
 	if !at.IsZero() {
-		m.Gauge("sheaf_snapshot_age_seconds", "Since the last snapshot; not there before the first since the start.", time.Since(at).Seconds())
+		m.Gauge("sheaf_snapshot_age_seconds", "Time since the last snapshot; absent until the first snapshot after startup.", time.Since(at).Seconds())
 		m.Gauge("sheaf_snapshot_bytes", "The size of the last snapshot.", float64(bytes))
 	}
-	m.Gauge("sheaf_log_unsnapshotted_bytes", "Bytes of entries applied since the last snapshot: what a restart reads.", float64(a.Node.BytesSinceSnapshot()))
+	m.Gauge("sheaf_log_unsnapshotted_bytes", "Bytes of entries applied since the last snapshot, which a restart must replay.", float64(a.Node.BytesSinceSnapshot()))
 }
 
 // writeRequests writes what was answered.
 func (a *Assembly) writeRequests(m *metrics.Writer) {
 	c := &a.counts
-	m.Durations("sheaf_exchange_seconds", "Exchanges carried out here, the leader, refused ones included.", &c.exchanges)
+	m.Durations("sheaf_exchange_seconds", "Duration of exchanges that this node handled as leader, including rejected ones.", &c.exchanges)
 	for k := protocol.AckAccepted; int(k) < len(c.acks); k++ {
-		m.Counter("sheaf_reports_total", "Reports of hosts, by what became of them.", float64(c.acks[k].Value()), "ack", k.String())
+		m.Counter("sheaf_reports_total", "Reports from hosts, by outcome.", float64(c.acks[k].Value()), "ack", k.String())
 	}
-	m.Counter("sheaf_assignments_total", "Attempts handed out in answers.", float64(c.attempts.Value()))
+	m.Counter("sheaf_assignments_total", "Attempts assigned in responses.", float64(c.attempts.Value()))
 	for k := range c.short {
-		m.Counter("sheaf_short_answers_total", "Answers with fewer tasks than wanted, by reason.", float64(c.short[k].Value()), "reason", string(reasons[k]))
+		m.Counter("sheaf_short_answers_total", "Responses with fewer tasks than requested, by reason.", float64(c.short[k].Value()), "reason", string(reasons[k]))
 	}
 	for k := protocol.CodeMalformed; int(k) < len(c.refusals); k++ {
 		m.Counter("sheaf_refusals_total", "Requests refused here, by reason.", float64(c.refusals[k].Value()), "reason", k.String())
 	}
 	m.Counter("sheaf_refusals_total", "", float64(c.otherCodes.Value()), "reason", "unknown")
-	m.Counter("sheaf_shed_total", "Requests sent away because of too much to do.", float64(c.refusals[protocol.CodeOverloaded].Value()))
+	m.Counter("sheaf_shed_total", "Requests rejected because of overload.", float64(c.refusals[protocol.CodeOverloaded].Value()))
 	if a.parts.Connections == nil {
 		return
 	}
 	n := a.parts.Connections()
-	m.Gauge("sheaf_connections", "Connections of clients.", float64(n.Open))
-	m.Counter("sheaf_connections_total", "Connections of clients that were let in.", float64(n.Entered))
-	m.Counter("sheaf_connections_closed_total", "Connections of clients closed to make room for others, the longest waiting first.", float64(n.Cut))
-	m.Counter("sheaf_connections_refused_total", "Connections of clients turned away: all others were being served.", float64(n.Refused))
+	m.Gauge("sheaf_connections", "Open client connections.", float64(n.Open))
+	m.Counter("sheaf_connections_total", "Client connections accepted.", float64(n.Entered))
+	m.Counter("sheaf_connections_closed_total", "Client connections closed to make room for new ones, longest waiting first.", float64(n.Cut))
+	m.Counter("sheaf_connections_refused_total", "Client connections rejected because all existing connections were busy.", float64(n.Refused))
 }
 
 // writeState writes what the replicated state holds, the same on every node that has caught up.
 func writeState(m *metrics.Writer, s *state.State) {
 	t := tally(s)
 	m.Gauge("sheaf_hosts", "Hosts that have enrolled.", float64(s.HostCount()))
-	m.Gauge("sheaf_hosts_active", "Volunteers' hosts that are not retired: they called in the last 30 days.", float64(s.Registry.HostCounts().Active))
-	m.Gauge("sheaf_hosts_online", "Volunteers' hosts that called in the last 15 minutes.", float64(s.Registry.Online(s.Cluster().Now).Hosts))
+	m.Gauge("sheaf_hosts_active", "Volunteer hosts seen in the last 30 days (not retired).", float64(s.Registry.HostCounts().Active))
+	m.Gauge("sheaf_hosts_online", "Volunteer hosts seen in the last 15 minutes.", float64(s.Registry.Online(s.Cluster().Now).Hosts))
 	for k, n := range t.jobs {
 		m.Gauge("sheaf_jobs", "Jobs, by state.", float64(n), "state", jobStates[k])
 	}
-	m.Gauge("sheaf_live_tasks", "Tasks that have a record: begun, and not sealed.", float64(t.live))
+	m.Gauge("sheaf_live_tasks", "Tasks that have started and are not yet sealed.", float64(t.live))
 	for _, v := range []struct {
 		state string
 		n     uint64
@@ -197,14 +197,14 @@ func writeState(m *metrics.Writer, s *state.State) {
 	} {
 		m.Gauge("sheaf_tasks", "Tasks of running jobs: untouched, waiting for a host, decided and not released, released and not sealed.", float64(v.n), "state", v.state)
 	}
-	m.Gauge("sheaf_open_attempts", "Attempts that hosts have.", float64(t.open))
-	m.Counter("sheaf_attempts_total", "Attempts handed out, ever.", float64(t.attempts))
-	m.Counter("sheaf_results_total", "Attempts that brought a result, ever.", float64(t.returned))
-	m.Counter("sheaf_wrong_results_total", "Results found wrong, ever.", float64(t.wrong))
-	m.Counter("sheaf_verdicts_total", "Tasks decided, ever.", float64(t.accepted), "verdict", "accepted")
+	m.Gauge("sheaf_open_attempts", "Attempts currently assigned to hosts.", float64(t.open))
+	m.Counter("sheaf_attempts_total", "Total attempts assigned.", float64(t.attempts))
+	m.Counter("sheaf_results_total", "Total attempts that returned a result.", float64(t.returned))
+	m.Counter("sheaf_wrong_results_total", "Total results found to be wrong.", float64(t.wrong))
+	m.Counter("sheaf_verdicts_total", "Total tasks decided.", float64(t.accepted), "verdict", "accepted")
 	m.Counter("sheaf_verdicts_total", "", float64(t.failed), "verdict", "failed")
-	m.Counter("sheaf_sealed_tasks_total", "Tasks whose records have gone into sheaves, ever.", float64(t.sealed))
-	m.Counter("sheaf_sealed_chunks_total", "Chunks of 4,096 tasks that were sealed, ever.", float64(t.chunks))
+	m.Counter("sheaf_sealed_tasks_total", "Total tasks whose records were sealed into sheaves.", float64(t.sealed))
+	m.Counter("sheaf_sealed_chunks_total", "Total chunks of 4,096 tasks sealed.", float64(t.chunks))
 }
 
 // writeStorage writes what lies on the disk, and what room there is.
@@ -215,7 +215,7 @@ func (a *Assembly) writeStorage(ctx context.Context, m *metrics.Writer) {
 	}{{"inputs", a.parts.Public}, {"outputs", a.parts.Outputs}}
 	for _, x := range areas {
 		if u, err := x.store.Usage(ctx); err == nil {
-			m.Gauge("sheaf_blob_bytes", "Room that blobs take, outputs in segments included.", float64(u.Bytes), "area", x.name)
+			m.Gauge("sheaf_blob_bytes", "Space used by blobs, including outputs in segments.", float64(u.Bytes), "area", x.name)
 		}
 	}
 	for _, x := range areas {
@@ -225,24 +225,24 @@ func (a *Assembly) writeStorage(ctx context.Context, m *metrics.Writer) {
 	}
 	k, ok := a.collected()
 	if ok {
-		m.Counter("sheaf_collect_rounds_total", "Searches for unused blobs, failed ones included: on this node's disk, or, while it leads, in the bucket.", float64(k.Rounds))
+		m.Counter("sheaf_collect_rounds_total", "Scans for unused blobs, including failed scans, on this node's disk or (as leader) in the bucket.", float64(k.Rounds))
 		m.Flag("sheaf_collect_failed", "Whether the last search for unused blobs failed.", k.Failed != "")
 		m.Counter("sheaf_collect_deleted_blobs_total", "Unused blobs that were deleted.", float64(k.Gone.Blobs))
-		m.Counter("sheaf_collect_deleted_bytes_total", "Their bytes, before compression.", float64(k.Gone.Bytes))
+		m.Counter("sheaf_collect_deleted_bytes_total", "Bytes of unused blobs deleted, before compression.", float64(k.Gone.Bytes))
 	}
 	if a.shared != nil {
 		m.Counter("sheaf_collect_aside_blobs_total", "Unused blobs in the bucket that were put aside, to be deleted a day later.", float64(k.Aside.Blobs))
-		m.Counter("sheaf_collect_aside_bytes_total", "Their bytes.", float64(k.Aside.Bytes))
+		m.Counter("sheaf_collect_aside_bytes_total", "Bytes of unused blobs set aside for deletion.", float64(k.Aside.Bytes))
 		m.Counter("sheaf_collect_unfinished_total", "Unfinished uploads to the bucket that were removed.", float64(k.Broken))
 	}
 	if o, ok := a.parts.Outputs.(*disk.Outputs); ok {
 		u := o.SmallUsage()
-		m.Gauge("sheaf_segment_bytes", "Room that small outputs take in segments.", float64(u.Bytes))
+		m.Gauge("sheaf_segment_bytes", "Space used by small outputs in segments.", float64(u.Bytes))
 		m.Gauge("sheaf_segment_blobs", "Small outputs in segments.", float64(u.Blobs))
 	}
 	if free, total, err := fsutil.Space(a.parts.Dir); a.parts.Dir != "" && err == nil {
-		m.Gauge("sheaf_disk_free_bytes", "Room left on the disk of the data folder.", float64(free))
-		m.Gauge("sheaf_disk_bytes", "Size of the disk of the data folder.", float64(total))
+		m.Gauge("sheaf_disk_free_bytes", "Free space on the data directory's disk.", float64(free))
+		m.Gauge("sheaf_disk_bytes", "Size of the data directory's disk.", float64(total))
 	}
 }
 
@@ -260,9 +260,9 @@ func writeProcess(m *metrics.Writer) {
 	var mem runtime.MemStats
 	runtime.ReadMemStats(&mem)
 	m.Gauge("go_goroutines", "Goroutines.", float64(runtime.NumGoroutine()))
-	m.Gauge("go_memstats_heap_alloc_bytes", "Bytes of objects, dead ones that were not collected yet included.", float64(mem.HeapAlloc))
-	m.Gauge("go_memstats_sys_bytes", "Memory got from the system.", float64(mem.Sys))
-	m.Counter("go_gc_pause_seconds_total", "Time that everything stood still for the collector.", float64(mem.PauseTotalNs)/1e9)
+	m.Gauge("go_memstats_heap_alloc_bytes", "Bytes of allocated heap objects, including garbage not yet collected.", float64(mem.HeapAlloc))
+	m.Gauge("go_memstats_sys_bytes", "Memory obtained from the system.", float64(mem.Sys))
+	m.Counter("go_gc_pause_seconds_total", "Total garbage collection pause time.", float64(mem.PauseTotalNs)/1e9)
 	if u, err := usage.Of(os.Getpid()); err == nil {
 		m.Counter("process_cpu_seconds_total", "CPU time.", u.CPU.Seconds())
 		m.Gauge("process_resident_memory_bytes", "Memory that is in use.", float64(u.Resident))
@@ -272,8 +272,8 @@ func writeProcess(m *metrics.Writer) {
 		m.Gauge("process_max_fds", "The limit on open file descriptors.", float64(limit))
 	}
 	if machine, err := usage.Now(); err == nil {
-		m.Counter("sheaf_machine_steal_ticks_total", "Processor time that the machine's own host gave to others, in ticks of 10 ms.", float64(machine.Stolen))
-		m.Counter("sheaf_machine_ticks_total", "Processor time of the machine, idle time included, in ticks of 10 ms.", float64(machine.Total))
+		m.Counter("sheaf_machine_steal_ticks_total", "CPU steal time (given to other guests by the hypervisor), in ticks of 10 ms.", float64(machine.Stolen))
+		m.Counter("sheaf_machine_ticks_total", "Total CPU time of the machine, including idle time, in ticks of 10 ms.", float64(machine.Total))
 	}
 }
 

@@ -30,7 +30,7 @@ type PowerSource struct {
 func ParsePowerSource(text string) (p PowerSource, err error) {
 	region, source, ok := strings.Cut(text, "=")
 	if !ok {
-		return p, fmt.Errorf("%q: want a region and its source, as in GB=gb", text)
+		return p, fmt.Errorf("%q: expected a region and its source, such as GB=gb", text)
 	}
 	p.Region, p.Place = task.Region(region), region
 	format, address, _ := strings.Cut(source, " ")
@@ -38,7 +38,7 @@ func ParsePowerSource(text string) (p PowerSource, err error) {
 		source, p.Place = format+" "+address, place
 	}
 	if region == "" {
-		return p, fmt.Errorf("%q: no region is named", text)
+		return p, fmt.Errorf("%q: missing region", text)
 	}
 	if err := p.Region.Check(); err != nil {
 		return p, err
@@ -47,7 +47,7 @@ func ParsePowerSource(text string) (p PowerSource, err error) {
 		return p, fmt.Errorf("%q: %w", text, err)
 	}
 	if p.Source, err = carbon.ParseSource(source); err == nil && p.Source.Format == "" {
-		err = fmt.Errorf("no source is named; want one as in GB=gb")
+		err = fmt.Errorf("missing source; expected a region and its source, such as GB=gb")
 	}
 	if err != nil {
 		return p, fmt.Errorf("%q: %w", text, err)
@@ -102,9 +102,9 @@ func (f *feeds) logChanges() {
 		if p.silent != (err != nil) {
 			p.silent = err != nil
 			if p.silent {
-				f.log.Warn("nobody says how clean power is there; jobs that could wait for it do not once what is known is two hours old", "region", p.region, "error", err)
+				f.log.Warn("cannot get carbon intensity data for the region; jobs will stop waiting for cleaner power there once the data is two hours old", "region", p.region, "error", err)
 			} else {
-				f.log.Info("it is known how clean power is there", "region", p.region, "source", curve.Source)
+				f.log.Info("carbon intensity data is available for the region", "region", p.region, "source", curve.Source)
 			}
 		}
 	}

@@ -126,9 +126,9 @@ func mayRestoreInto(dir string) error {
 		return nil // it goes on
 	}
 	if id, err := members.ReadIdentity(dir); err == nil {
-		return fmt.Errorf("--data: %s is the data folder of node %s of cluster %s; a backup is restored into an empty one", dir, id.Node, id.Cluster)
+		return fmt.Errorf("--data: %s is the data directory of node %s of cluster %s; restore into an empty directory", dir, id.Node, id.Cluster)
 	}
-	return fmt.Errorf("--data: %s is not empty (it holds %s); a backup is restored into an empty folder", dir, found)
+	return fmt.Errorf("--data: %s is not empty (it contains %s); restore into an empty directory", dir, found)
 }
 
 // restorer puts one backup back.
@@ -148,7 +148,7 @@ func (r *restorer) readClusterKey() (err error) {
 	case r.cfg.ClusterKey == "":
 		return nil
 	case r.cfg.Fork:
-		return errors.New("a fork is another cluster, and must not pass for the old one; leave out this or --fork")
+		return errors.New("a fork is a separate cluster, and must not use the old cluster's identity; omit either this flag or --fork")
 	}
 	r.known, err = members.ReadClusterKey(r.cfg.ClusterKey)
 	return err
@@ -170,7 +170,7 @@ func (r *restorer) endorse() error {
 		return nil
 	}
 	if pins := r.pins(); len(pins) > 0 && !slices.Contains(pins, r.known.Fingerprint()) {
-		return fmt.Errorf("%s has the fingerprint %s, and clients know this cluster by %s; give the file %s of one of its coordinators",
+		return fmt.Errorf("%s has fingerprint %s, but this cluster's clients expect %s; specify the %s file from one of its coordinators",
 			r.cfg.ClusterKey, r.known.Fingerprint(), pins[0], members.ClusterKeyFile)
 	}
 	next, err := r.identity.CertificateAuthority()
@@ -200,7 +200,7 @@ func (r *restorer) oldClusterIsGone(ctx context.Context) error {
 		err = json.NewDecoder(io.LimitReader(res.Body, members.MaxBody)).Decode(&i)
 		_ = res.Body.Close() // what it says has been read
 		if err == nil && i.Cluster == r.manifest.Cluster {
-			return fmt.Errorf("cluster %s still runs: node %s answers at %s; stop it for good before its backup goes on elsewhere, or make another cluster of the backup, with --fork", i.Cluster, i.Node, m.URL)
+			return fmt.Errorf("cluster %s is still running: node %s is responding at %s; shut the cluster down permanently before restoring its backup, or use --fork to create a separate cluster", i.Cluster, i.Node, m.URL)
 		}
 	}
 	return nil
@@ -210,7 +210,7 @@ func (r *restorer) oldClusterIsGone(ctx context.Context) error {
 func (r *restorer) renew() error {
 	key, err := peers.NewKey()
 	if err != nil {
-		return fmt.Errorf("drawing the node's key: %w", err)
+		return fmt.Errorf("generating the node's key: %w", err)
 	}
 	// The authority is new, too: old nodes, which know its key, must not get in.
 	if r.identity, err = members.NewCluster(r.cfg.Name, nil, key); err != nil {
@@ -218,7 +218,7 @@ func (r *restorer) renew() error {
 	}
 	r.key, r.identity.Begun = key, true
 	if _, taken := r.state.Members.Get(r.identity.Node); taken {
-		return fmt.Errorf("--name %s: the cluster has had a node of that name; the new one needs another name", r.identity.Node)
+		return fmt.Errorf("--name %s: this node name has already been used in the cluster; choose another name", r.identity.Node)
 	}
 	// Cluster time went on in the old cluster after the backup (R5).
 	since := max(0, time.Now().UnixMilli()-r.manifest.Wall)
@@ -241,7 +241,7 @@ func (r *restorer) write(ctx context.Context) (done Restored, err error) {
 	}
 	unlock, err := fsutil.Lock(filepath.Join(dir, "lock"))
 	if err != nil {
-		return done, fmt.Errorf("data folder %s: %w", dir, err)
+		return done, fmt.Errorf("data directory %s: %w", dir, err)
 	}
 	defer func() { err = errors.Join(err, unlock()) }()
 	if err := fsutil.WriteFileAtomic(filepath.Join(dir, restoring), []byte(r.cfg.File+"\n"), 0o600); err != nil {
@@ -282,7 +282,7 @@ func (r *restorer) write(ctx context.Context) (done Restored, err error) {
 }
 
 // ErrRestoring is returned for a folder whose restore has not ended.
-var ErrRestoring = errors.New("a restore into the data folder has not ended")
+var ErrRestoring = errors.New("a restore into the data directory has not finished")
 
 func checkRestored(dir string) error {
 	b, err := os.ReadFile(filepath.Join(dir, restoring))
@@ -296,7 +296,7 @@ func checkRestored(dir string) error {
 	if len(b) < 4096 {
 		file = strings.TrimSpace(string(b))
 	}
-	return fmt.Errorf("%w: give the command again: sheaf operator restore %s --data %s", ErrRestoring, file, dir)
+	return fmt.Errorf("%w; run the command again: sheaf operator restore %s --data %s", ErrRestoring, file, dir)
 }
 
 // writeBlobs fills the stores, and makes sure that everything is there that the state needs.
@@ -313,7 +313,7 @@ func (r *restorer) writeBlobs(ctx context.Context) (err error) {
 		err = f.Flush(ctx)
 	}
 	if err == nil && m != r.manifest {
-		err = fmt.Errorf("%s changed while it was read", r.cfg.File)
+		err = fmt.Errorf("%s changed while it was being read", r.cfg.File)
 	}
 	if err != nil {
 		return err
@@ -323,7 +323,7 @@ func (r *restorer) writeBlobs(ctx context.Context) (err error) {
 		return err
 	}
 	if needed.Missing > 0 {
-		return fmt.Errorf("%s: %w: %d blobs that the cluster needs are not in it, the first is %s (%s)", r.cfg.File, backup.ErrDamaged, needed.Missing, needed.First.Digest, needed.First.For)
+		return fmt.Errorf("%s: %w: it is missing %d blobs that the cluster needs; the first is %s (%s)", r.cfg.File, backup.ErrDamaged, needed.Missing, needed.First.Digest, needed.First.For)
 	}
 	return nil
 }

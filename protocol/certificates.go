@@ -23,9 +23,9 @@ import (
 
 // What can be wrong with a server's certificate. The errors' texts say what a person can do.
 var (
-	ErrFingerprint = errors.New("the certificate has another fingerprint than the address")
-	ErrUntrusted   = errors.New("the certificate is of no authority that this machine trusts")
-	ErrOutOfDate   = errors.New("the certificate is not valid now")
+	ErrFingerprint = errors.New("the certificate's fingerprint differs from the one in the address")
+	ErrUntrusted   = errors.New("the certificate is not signed by an authority that this machine trusts")
+	ErrOutOfDate   = errors.New("the certificate has expired or is not yet valid")
 )
 
 // Fingerprint is the SHA-256 of a certificate's SubjectPublicKeyInfo. Renewed for the same key, it stays.
@@ -61,7 +61,7 @@ func (a Address) ClusterTLS(fingerprint task.Digest, now func() time.Time) *tls.
 
 func (a Address) verify(shown []*x509.Certificate, now time.Time) error {
 	if len(shown) == 0 {
-		return fmt.Errorf("%w: there is none", ErrUntrusted)
+		return fmt.Errorf("%w: no certificate was presented", ErrUntrusted)
 	}
 	if !a.Pin.IsZero() {
 		return VerifyPin(a.Pin, shown, now)
@@ -79,7 +79,7 @@ func (a Address) verify(shown []*x509.Certificate, now time.Time) error {
 	case errors.As(err, new(x509.HostnameError)):
 		return fmt.Errorf("%w: it is not for %s", ErrUntrusted, a.Hostname())
 	}
-	return fmt.Errorf("%w; if the coordinator made it itself, its address needs the fingerprint that it prints at its start, like %s/#%s…", ErrUntrusted, a.Base, pinPrefix)
+	return fmt.Errorf("%w; if it is self-signed, add the fingerprint that the coordinator prints at startup to the address, like %s/#%s…", ErrUntrusted, a.Base, pinPrefix)
 }
 
 // VerifyPin checks that the first of the certificates that a server showed is for the key with a fingerprint, or that
@@ -104,13 +104,13 @@ func VerifyPin(pin task.Digest, shown []*x509.Certificate, now time.Time) error 
 		}
 	}
 	if !found {
-		return fmt.Errorf("%w: it has %s, and %s is expected; ask the operator for the coordinator's address as it is now, and do not go on if it did not change: somebody may stand between", ErrFingerprint, Fingerprint(shown[len(shown)-1]), pin)
+		return fmt.Errorf("%w: got %s, expected %s; ask the operator for the coordinator's current address. If it has not changed, do not continue: someone may be intercepting the connection", ErrFingerprint, Fingerprint(shown[len(shown)-1]), pin)
 	}
 	chains, err := leaf.Verify(x509.VerifyOptions{Roots: roots, Intermediates: between, CurrentTime: now})
 	limitsNames := func(c *x509.Certificate) bool { return len(c.PermittedDNSDomains) > 0 }
 	switch {
 	case err == nil && len(leaf.DNSNames)+len(leaf.IPAddresses) == 0 && slices.ContainsFunc(chains[0], limitsNames):
-		return fmt.Errorf("%w: its issuer is trusted only for certain names, and it has no name", ErrUntrusted)
+		return fmt.Errorf("%w: its issuer is trusted only for certain names, but the certificate lists no name", ErrUntrusted)
 	case err == nil:
 		return nil
 	case outOfDate(err):
@@ -126,7 +126,7 @@ func outOfDate(err error) bool {
 
 // DateError says that a certificate is not good now, wrapping ErrOutOfDate.
 func DateError(c *x509.Certificate, now time.Time) error {
-	return fmt.Errorf("%w: it is good from %s to %s, and this machine's clock says %s; see that the clocks of both machines are right", ErrOutOfDate,
+	return fmt.Errorf("%w: it is valid from %s to %s, but this machine's clock says %s; check the clocks on both machines", ErrOutOfDate,
 		c.NotBefore.UTC().Format(time.RFC3339), c.NotAfter.UTC().Format(time.RFC3339), now.UTC().Format(time.RFC3339))
 }
 
@@ -150,7 +150,7 @@ func ConnectError(err error) error {
 }
 
 // ErrPlain is what calling a server over HTTPS comes to that speaks plain HTTP.
-var ErrPlain = errors.New("it speaks plain HTTP: write http:// in place of https://")
+var ErrPlain = errors.New("it speaks plain HTTP: use http:// instead of https://")
 
 func (p *ReplaceOperator) sum(cluster task.ClusterID, sender task.Key) []byte {
 	b := slices.Concat([]byte("sheaf replace operator 1\n"), cluster[:], sender[:], p.Lost[:])

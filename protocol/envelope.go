@@ -103,7 +103,7 @@ func (e *Envelope) Signed() signatures.Signed {
 
 // BadSignature is the refusal of a request whose signature is wrong.
 func (e *Envelope) BadSignature() *Error {
-	return Refuse(CodeBadSignature, "the signature is not that of key %s", e.Key)
+	return Refuse(CodeBadSignature, "invalid signature for key %s", e.Key)
 }
 
 // ReadEnvelope reads a request and checks its size, form and version, and the
@@ -124,11 +124,11 @@ func ReadEnvelope(b []byte, cluster task.ClusterID) (*Envelope, error) {
 	}
 	switch {
 	case e.Version != Version:
-		return nil, Refuse(CodeVersion, "the request speaks protocol version %d, this coordinator speaks %d; update the older of the two", e.Version, Version)
+		return nil, Refuse(CodeVersion, "the request uses protocol version %d, but this coordinator uses version %d; update whichever is older", e.Version, Version)
 	case e.Cluster != cluster:
-		return nil, Refuse(CodeWrongCluster, "the request is for cluster %s, this is cluster %s; use the data folder that belongs to it, or a new one", e.Cluster, cluster)
+		return nil, Refuse(CodeWrongCluster, "the request is for cluster %s, but this is cluster %s; use this cluster's data directory, or a new one", e.Cluster, cluster)
 	case e.Purpose == 0 || e.Purpose >= purposeEnd:
-		return nil, Refuse(CodeMalformed, "purpose %d is not known", e.Purpose)
+		return nil, Refuse(CodeMalformed, "unknown request purpose %d", e.Purpose)
 	case e.Number == 0:
 		return nil, Refuse(CodeMalformed, "request numbers begin at 1")
 	case e.Opened < 0:

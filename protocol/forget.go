@@ -94,15 +94,15 @@ func (r *Retention) Why() string {
 	case ForgetPublisher:
 		return "at its publisher's request"
 	case ForgetKeep:
-		return "as its job file says"
+		return "as set in its job file"
 	case ForgetPolicy:
-		return "by the cluster's policy"
+		return "under the cluster's policy"
 	}
 	who := cmp.Or(r.Operator, r.By.String())
 	if r.Reason == "" {
-		return fmt.Sprintf("by decision of an operator (%s)", who)
+		return fmt.Sprintf("at an operator's request (%s)", who)
 	}
-	return fmt.Sprintf("by decision of an operator (%s: %q)", who, r.Reason)
+	return fmt.Sprintf("at an operator's request (%s: %q)", who, r.Reason)
 }
 
 // Forgotten reports whether the job's results are deleted.
@@ -114,7 +114,7 @@ func (j JobView) CheckKept() error {
 		return nil
 	}
 	r := j.Retention
-	return Refuse(CodeNotFound, "job %s was forgotten on %s UTC, %s. Its results are deleted; submit it again to compute them anew. A folder that was fetched earlier can still be verified",
+	return Refuse(CodeNotFound, "job %s was forgotten on %s UTC, %s. Its results have been deleted; submit it again to recompute them. Results that were fetched earlier can still be verified",
 		j.Job, time.UnixMilli(int64(r.Forgotten)).UTC().Format("2006-01-02 15:04"), r.Why())
 }
 

@@ -178,12 +178,12 @@ func (m *Mirror) Check() error {
 	a, err := ParseAddress(m.URL)
 	switch {
 	case err != nil:
-		return Refuse(CodeInvalid, "address of a mirror: %v", err)
+		return Refuse(CodeInvalid, "mirror address: %v", err)
 	case a.Base != m.URL || len(m.URL) > 256:
-		return Refuse(CodeInvalid, "address of a mirror: want it as %.256s", a.Base)
+		return Refuse(CodeInvalid, "mirror address: write it as %.256s", a.Base)
 	}
 	if err := m.Region.Check(); err != nil {
-		return Refuse(CodeInvalid, "region of a mirror: %v", err)
+		return Refuse(CodeInvalid, "mirror region: %v", err)
 	}
 	return nil
 }
@@ -237,7 +237,7 @@ func ParseAddress(text string) (Address, error) {
 	base := url.URL{Scheme: u.Scheme, Host: strings.ToLower(u.Host), Path: u.Path, RawPath: u.RawPath}
 	a := Address{Base: strings.TrimRight(base.String(), "/")}
 	if len(a.Base) > maxBase {
-		return Address{}, fmt.Errorf("%q is %w: it is over %d B long when written out", clipAddress(text), ErrBadAddress, maxBase)
+		return Address{}, fmt.Errorf("%q is %w: its full form is longer than %d bytes", clipAddress(text), ErrBadAddress, maxBase)
 	}
 	if u.Fragment == "" {
 		return a, nil
@@ -248,9 +248,9 @@ func ParseAddress(text string) (Address, error) {
 	}
 	switch {
 	case !ok || err != nil || a.Pin.IsZero():
-		return Address{}, fmt.Errorf("%q is %w: behind the # belongs %s and 64 hexadecimal digits, as the coordinator printed them; copy the address whole", clipAddress(text), ErrBadAddress, pinPrefix)
+		return Address{}, fmt.Errorf("%q is %w: expected %s and 64 hex digits after the #; copy the whole address as the coordinator printed it", clipAddress(text), ErrBadAddress, pinPrefix)
 	case u.Scheme != "https":
-		return Address{}, fmt.Errorf("%q is %w: an address with a fingerprint begins with https://", clipAddress(text), ErrBadAddress)
+		return Address{}, fmt.Errorf("%q is %w: an address with a fingerprint must start with https://", clipAddress(text), ErrBadAddress)
 	}
 	return a, nil
 }

@@ -34,7 +34,7 @@ func (r Role) MarshalText() ([]byte, error) { return []byte(r.String()), nil }
 func (r *Role) UnmarshalText(text []byte) error {
 	i := slices.Index(roleNames[:], string(text))
 	if i < 0 {
-		return fmt.Errorf("there is no role %q; there are admin, moderator and read-only", text)
+		return fmt.Errorf("unknown role %q; expected admin, moderator or read-only", text)
 	}
 	*r = Role(i)
 	return nil

@@ -152,7 +152,7 @@ func EncodeAsked(all []Asked) []byte {
 // DecodeAsked reads what EncodeAsked made.
 func DecodeAsked(b []byte) ([]Asked, error) {
 	if len(b)%askedSize != 0 || len(b) > MaxAsk {
-		return nil, fmt.Errorf("a list of %d bytes, want at most %d of %d each", len(b), MaxBatch, askedSize)
+		return nil, fmt.Errorf("invalid list of %d bytes; expected at most %d entries of %d bytes each", len(b), MaxBatch, askedSize)
 	}
 	all := make([]Asked, 0, len(b)/askedSize)
 	for ; len(b) > 0; b = b[askedSize:] {
@@ -197,7 +197,7 @@ func ReadBatch(r io.Reader, limit int, fn func(place int, b []byte) error) error
 		}
 		size := binary.BigEndian.Uint32(head[:])
 		if place >= MaxBatch || uint64(size) > uint64(limit) {
-			return fmt.Errorf("a batch with blob %d of %d bytes, at most %d blobs of %d bytes are read", place, size, MaxBatch, limit)
+			return fmt.Errorf("the batch contains blob number %d with %d bytes, but is limited to %d blobs of %d bytes each", place, size, MaxBatch, limit)
 		}
 		b := make([]byte, size)
 		if _, err := io.ReadFull(r, b); err != nil {

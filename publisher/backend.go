@@ -78,7 +78,7 @@ func (s Status) Err() error {
 	}
 	switch {
 	case j.Reason != "":
-		return CodeCancelled.Errorf("job %s was cancelled by an operator. The reason: %s", j.Job, terminal.Printable(j.Reason))
+		return CodeCancelled.Errorf("job %s was cancelled by an operator. Reason: %s", j.Job, terminal.Printable(j.Reason))
 	case s.State == Cancelled:
 		return CodeCancelled.Errorf("job %s was cancelled", j.Job)
 	case s.State == Stopped:

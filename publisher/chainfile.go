@@ -87,7 +87,7 @@ func stepName(path string) string {
 func loadStep(path string) (*JobFile, error) {
 	f := &JobFile{Path: path, Step: &StepFile{}}
 	if name, renamed := strings.CutSuffix(path, ".txt"); renamed {
-		return f, fmt.Errorf("%w: there is no file %s, but %s, as editors on Windows name it; rename it", ErrJobFile, name, path)
+		return f, fmt.Errorf("%w: %s does not exist, but %s does (Windows editors often add .txt); rename it", ErrJobFile, name, path)
 	}
 	return f, f.load()
 }
@@ -112,7 +112,7 @@ func loadFolder(dir string, paths []string) (*ChainFile, error) {
 		switch {
 		case wrong[path] != nil && inputs[filepath.Join(absolute, filepath.Base(path))]:
 		case files[path].foreign:
-			warnings = append(warnings, path+" names no program, so it is left out of the chain")
+			warnings = append(warnings, path+" does not specify a program, so it is left out of the chain")
 		default:
 			steps, errs = append(steps, path), append(errs, wrong[path])
 		}
@@ -185,23 +185,23 @@ func (s *sorter) follow(f *JobFile, l AfterFile) error {
 	case len(paths) > 1:
 		return namesakes(paths)
 	case name != l.Job:
-		return f.fail(l.key, "the job file is called %s, so write %s in place of %s", filepath.Base(path), name, l.Job)
+		return f.fail(l.key, "the job file is called %s, so write %s instead of %s", filepath.Base(path), name, l.Job)
 	case name != l.Name:
-		return f.fail(l.key, "a job file of the same folder keeps its name; write after: %s, and read /in/%s/%s", name, task.ResultsDir, name)
+		return f.fail(l.key, "a job file in the same directory cannot be given an alias; write after: %s, and read its results from /in/%s/%s", name, task.ResultsDir, name)
 	case at == len(s.waiting)-1:
-		return f.fail(l.key, "%s comes after itself, so it could never begin. To go on from its own result, give it rounds; for an earlier job of this name, write that job's id", name)
+		return f.fail(l.key, "%s depends on itself, so it can never start. To continue from its own result, use rounds; to refer to an earlier job with this name, use that job's ID", name)
 	case at >= 0:
 		circle := stepName(f.Path) + " comes after " + name
 		for _, next := range s.waiting[at+1:] {
 			circle += ", which comes after " + stepName(next)
 		}
-		return f.fail(l.key, "the chain closes on itself, so no step of it could begin: %s. Take one of these out of after; to repeat a job, give it rounds", circle)
+		return f.fail(l.key, "the chain has a dependency cycle: %s. Remove one of these after entries; to repeat a job, use rounds", circle)
 	}
 	return s.visit(path)
 }
 
 func namesakes(paths []string) error {
-	return fmt.Errorf("%w: %s and %s would be steps of the same name; rename one of them", ErrJobFile, paths[0], paths[1])
+	return fmt.Errorf("%w: %s and %s would have the same step name; rename one of them", ErrJobFile, paths[0], paths[1])
 }
 
 func (s *sorter) add(f *JobFile) error {
@@ -217,7 +217,7 @@ func (s *sorter) add(f *JobFile) error {
 	}
 	if f.Project != "" {
 		if s.project = cmp.Or(s.project, f); f.Project != s.project.Project {
-			return f.fail("project", "it is %s here and %s in %s, and a chain belongs to one project; name it in one file, or the same in all", f.Project, s.project.Project, s.project.Path)
+			return f.fail("project", "set to %s here but to %s in %s; a chain belongs to one project, so set it in only one file, or use the same value in all of them", f.Project, s.project.Project, s.project.Path)
 		}
 		s.chain.Project = f.Project
 	}

@@ -69,10 +69,10 @@ func decodeChainManifest(b []byte) (*ChainManifest, error) {
 		return nil, fmt.Errorf("%w: %w", ErrManifest, err)
 	}
 	if m.Format != ManifestFormat {
-		return nil, fmt.Errorf("%w: it has format %d, and this program reads %d; update sheaf", ErrManifest, m.Format, ManifestFormat)
+		return nil, fmt.Errorf("%w: it uses format %d, but this version reads format %d; update sheaf", ErrManifest, m.Format, ManifestFormat)
 	}
 	if want, err := m.encode(); err != nil || !bytes.Equal(b, want) {
-		return nil, fmt.Errorf("%w: it was altered: its bytes do not give the checksum that it ends with", ErrManifest)
+		return nil, fmt.Errorf("%w: checksum mismatch: the file was modified", ErrManifest)
 	}
 	return m, nil
 }
@@ -149,7 +149,7 @@ func (f *ChainFolder) inspect(d *folder) error {
 	}
 	old, err := readChainManifest(d.root)
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
-		return fmt.Errorf("%w: %s: its %s is damaged (%w), so nobody can tell which chain it holds; name a new folder", ErrFolder, d.path, chainManifestName, err)
+		return fmt.Errorf("%w: %s: %s is damaged (%w), so the chain it belongs to is unknown; choose a new directory", ErrFolder, d.path, chainManifestName, err)
 	}
 	own := []string{lockName, partsName}
 	if old != nil {
@@ -157,14 +157,14 @@ func (f *ChainFolder) inspect(d *folder) error {
 	}
 	for _, e := range entries {
 		if !slices.Contains(own, e.Name()) && !litter(e.Name()) {
-			return fmt.Errorf("%w: %s holds other files, such as %q; name a new folder", ErrFolder, d.path, clip(e.Name()))
+			return fmt.Errorf("%w: %s contains other files, such as %q; choose a new directory", ErrFolder, d.path, clip(e.Name()))
 		}
 	}
 	m := &f.Manifest
 	if old == nil || old.Cluster == m.Cluster && (old.Chain == m.Chain || m.Cluster == task.ClusterID{} && old.Name == m.Name) {
 		return nil
 	}
-	return fmt.Errorf("%w: %s holds another chain, %s (%q); name a new folder", ErrFolder, d.path, old.Chain, clip(old.Name))
+	return fmt.Errorf("%w: %s contains a different chain, %s (%q); choose a new directory", ErrFolder, d.path, old.Chain, clip(old.Name))
 }
 
 // Close gives up a folder that was created.
@@ -204,7 +204,7 @@ func (f *ChainFolder) Finish(ctx context.Context, state string, root task.Digest
 		}
 	}
 	if err := f.copyResult(ctx); err != nil {
-		return fmt.Errorf("the copy of the last result: %w", err)
+		return fmt.Errorf("copying the last result: %w", err)
 	}
 	f.Manifest.Finished = true
 	return f.writeManifest()

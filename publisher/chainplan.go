@@ -112,7 +112,7 @@ func (c *ChainFile) PlanWith(ctx context.Context, o PlanOptions) (*ChainPlan, er
 
 // notHere is the FindJob for a run on this machine.
 func notHere(string) (task.JobID, error) {
-	return task.JobID{}, errors.New("a run on this machine reads no job of a cluster; put that job's file there, or use sheaf job submit")
+	return task.JobID{}, errors.New("a local run cannot read a cluster job's results; add that job file, or use sheaf job submit")
 }
 
 func (c *ChainFile) links(f *JobFile, find FindJob) (links []task.Link, err error) {
@@ -166,7 +166,7 @@ func (p *ChainPlan) chooseKeep() {
 	for i, step := range p.Chain.Steps {
 		if p.Keep > 0 && p.steps[i].Keep == 0 && !read[step.Name] {
 			p.Keep = 0
-			p.Warnings = append(p.Warnings, fmt.Sprintf("keep is not used: a chain is forgotten as a whole, and its final step %s names no keep", step.Name))
+			p.Warnings = append(p.Warnings, fmt.Sprintf("keep is ignored: a chain's results are deleted together, and its final step, %s, does not set keep", step.Name))
 		}
 	}
 }

@@ -35,12 +35,12 @@ func (f *fetcher) evidence(ctx context.Context) (*ManifestEvidence, error) {
 			return nil, err
 		}
 		if !page.Done && page.Next <= from {
-			return nil, wrongAnswer("the page of sheaves from task %d on goes on at task %d", from, page.Next)
+			return nil, wrongAnswer("the page of sheaves starting at task %d is followed by a page starting at task %d", from, page.Next)
 		}
 		for _, v := range page.Sheaves {
 			s, err := f.sheaf(ctx, v)
 			if err != nil {
-				return nil, fmt.Errorf("the sheaf of the tasks from %d on: %w", v.First, err)
+				return nil, fmt.Errorf("sheaf starting at task %d: %w", v.First, err)
 			}
 			tree.Add(v.Sheaf[:])
 			for i := range s.Tasks {
@@ -56,7 +56,7 @@ func (f *fetcher) evidence(ctx context.Context) (*ManifestEvidence, error) {
 		e.Root = tree.Root()
 	}
 	if len(f.view.Levels) > 0 {
-		if err := sameRoot("the root of the evidence", f.view.Levels[0].Evidence, e.Root); err != nil {
+		if err := sameRoot("the evidence root", f.view.Levels[0].Evidence, e.Root); err != nil {
 			return nil, err
 		}
 	}
@@ -74,7 +74,7 @@ func (f *fetcher) sheaf(ctx context.Context, v protocol.SheafView) (*sheaves.She
 			return nil, err
 		}
 		if got := task.Sum(b); got != v.Sheaf {
-			return nil, wrongAnswer("it should have the digest %s, and has %s", v.Sheaf, got)
+			return nil, wrongAnswer("expected digest %s, got %s", v.Sheaf, got)
 		}
 	}
 	s, err := sheaves.Decode(b)
@@ -94,9 +94,9 @@ func (f *fetcher) sheaf(ctx context.Context, v protocol.SheafView) (*sheaves.She
 func sheafOf(s *sheaves.Sheaf, job task.JobID, spec *task.JobSpec, first uint64) error {
 	switch tasks := spec.Count(0); {
 	case s.Job != job || s.Level != 0 || s.Bound != spec.Check.Bound:
-		return fmt.Errorf("it is of level %d of job %s, with the bound %d", s.Level, s.Job, s.Bound)
+		return fmt.Errorf("the sheaf is for level %d of job %s, with bound %d", s.Level, s.Job, s.Bound)
 	case s.First != first || first%sheaves.MaxTasks != 0 || first >= tasks || uint64(len(s.Tasks)) != min(sheaves.MaxTasks, tasks-first):
-		return fmt.Errorf("it has %d tasks from %d on", len(s.Tasks), s.First)
+		return fmt.Errorf("the sheaf has %d tasks starting at task %d", len(s.Tasks), s.First)
 	}
 	return nil
 }
@@ -108,7 +108,7 @@ func (f *fetcher) keys(ctx context.Context, epochs []uint32) (logKey string, err
 	}
 	keys, err := f.source.Keys(ctx, epochs)
 	if err != nil {
-		return "", fmt.Errorf("the keys by which lots were drawn: %w", err)
+		return "", fmt.Errorf("spot-check lottery keys: %w", err)
 	}
 	for _, epoch := range epochs {
 		if proof, ok := keys.Proofs[epoch]; ok {
@@ -143,7 +143,7 @@ func (v *verifier) evidenceOf(m *Manifest, spec *task.JobSpec, options *VerifyOp
 	}
 	e := &evidenceCheck{verifier: v, job: m.Job, spec: spec, names: map[uint64]string{}, first: task.MaxTasks}
 	if m.Evidence == nil {
-		v.report.add(manifestName, "the job has a bound on wrong results, and nothing is said of how they were checked")
+		v.report.add(manifestName, "the job has an error-rate bound, but there is no record of how its results were checked")
 		return e
 	}
 	e.list(m.Evidence.Root)
@@ -151,7 +151,7 @@ func (v *verifier) evidenceOf(m *Manifest, spec *task.JobSpec, options *VerifyOp
 		return e
 	}
 	if options.LogKey != "" && strings.TrimSpace(options.LogKey) != m.Evidence.LogKey {
-		v.report.add(manifestName, "the keys of lots are from the log with the key %s, expected is %s", m.Evidence.LogKey, options.LogKey)
+		v.report.add(manifestName, "the lottery keys come from the log with key %s, expected %s", m.Evidence.LogKey, options.LogKey)
 	}
 	if options.OpenProof != nil {
 		e.readKeys(m.Evidence.LogKey, options.OpenProof)
@@ -179,7 +179,7 @@ func (e *evidenceCheck) list(root task.Digest) {
 		got = tree.Root()
 	}
 	if got != root {
-		e.report.add(sheavesName, "files are missing, or were added: their names give the root %s, the manifest says %s", showRoot(got), showRoot(root))
+		e.report.add(sheavesName, "files were added or removed: their names hash to the root %s, but the manifest says %s", showRoot(got), showRoot(root))
 	}
 }
 
@@ -206,17 +206,17 @@ func (e *evidenceCheck) readKeys(logKey string, open func(proof []byte, logKey s
 		}
 		entry, err := open(proof, logKey)
 		if err != nil {
-			e.report.add(name, "it does not prove what key lots were drawn with: %v", err)
+			e.report.add(name, "invalid proof of the lottery key: %v", err)
 			continue
 		}
 		said, err := protocol.DecodeLogEntry(entry)
 		a, ok := said.What.(*protocol.AnnouncedEpoch)
 		if err != nil || !ok || a.Key.IsZero() || a.Epoch > math.MaxUint32 || keyName(uint32(a.Epoch)) != name {
-			e.report.add(name, "it proves something else than the key that it is named after")
+			e.report.add(name, "the proof is not for the key that the file name indicates")
 			continue
 		}
 		if task.Sum(a.Key[:]) != a.Hash {
-			e.report.add(name, "the key is not the one whose hash was announced")
+			e.report.add(name, "the key does not match the announced hash")
 			continue
 		}
 		e.lots.Add(uint32(a.Epoch), a.Key)
@@ -242,7 +242,7 @@ func (e *evidenceCheck) result(r *ResultLine) {
 	e.seen++
 	t := e.sheaf.Task(r.Index)
 	if t == nil || (t.Fail != 0) != (r.Verdict == protocol.VerdictFailed) || t.Fail == 0 && (t.Result.Exit != r.Exit || t.Result.Output != r.Output) {
-		e.report.add(e.name, "task %d: it has another result than %s", r.Index, resultsName(0))
+		e.report.add(e.name, "task %d: the result differs from the one in %s", r.Index, resultsName(0))
 		return
 	}
 	if t.Reused() || r.ReusedFrom != nil { // its lot was drawn in the job that computed it
@@ -258,7 +258,7 @@ func (e *evidenceCheck) result(r *ResultLine) {
 
 func (e *evidenceCheck) end() {
 	if e.sheaf != nil && e.seen != len(e.sheaf.Tasks) {
-		e.report.add(e.name, "it has %d tasks, and %s has results of %d of them", len(e.sheaf.Tasks), resultsName(0), e.seen)
+		e.report.add(e.name, "contains %d tasks, but %s has results for %d of them", len(e.sheaf.Tasks), resultsName(0), e.seen)
 	}
 	e.sheaf = nil
 }
@@ -266,7 +266,7 @@ func (e *evidenceCheck) end() {
 func (e *evidenceCheck) finish() {
 	e.end()
 	for _, first := range slices.Sorted(maps.Keys(e.names)) {
-		e.report.add(e.names[first], "%s has no result of its tasks", resultsName(0))
+		e.report.add(e.names[first], "%s has no results for the tasks in this file", resultsName(0))
 	}
 	e.report.Lots, e.report.Waiting, e.report.Checked = e.lots.Drawn, e.lots.Waiting, e.lots.Checked
 }
@@ -278,7 +278,7 @@ func (e *evidenceCheck) read() *sheaves.Sheaf {
 		return nil
 	}
 	if d := task.Sum(b); sheafName(e.first, d) != e.name {
-		e.report.add(e.name, "it was altered: its digest is %s", d)
+		e.report.add(e.name, "the file was modified: its digest is %s", d)
 		return nil
 	}
 	s, err := sheaves.Decode(b)
@@ -286,7 +286,7 @@ func (e *evidenceCheck) read() *sheaves.Sheaf {
 		err = sheafOf(s, e.job, e.spec, e.first)
 	}
 	if err != nil {
-		e.report.add(e.name, "it is not what it is named after: %v", err)
+		e.report.add(e.name, "the contents do not match the file name: %v", err)
 		return nil
 	}
 	return s

@@ -114,7 +114,7 @@ func newFetcher(ctx context.Context, source Source, job task.JobID, o FetchOptio
 		return nil, err
 	}
 	if o.OnlyReduced && f.spec.Reduce == nil {
-		return nil, errors.New("only the reduced outputs are asked for, and the job has no reduction")
+		return nil, errors.New("only the reduced outputs were requested, but the job has no reduction")
 	}
 	f.manifest = &Manifest{
 		Format: ManifestFormat, Cluster: cluster, Job: job, Name: f.spec.Name, Project: f.view.Project, Publisher: f.view.Publisher,
@@ -129,20 +129,20 @@ func newFetcher(ctx context.Context, source Source, job task.JobID, o FetchOptio
 // mayWrite refuses a folder that holds something else than this job.
 func (f *fetcher) mayWrite(old *Manifest) error {
 	bad := func(format string, args ...any) error {
-		return fmt.Errorf("%w: it %s; fetch into a new folder", ErrFolder, fmt.Sprintf(format, args...))
+		return fmt.Errorf("%w: it %s; fetch into a new directory", ErrFolder, fmt.Sprintf(format, args...))
 	}
 	switch {
 	case old == nil:
 		return nil
 	case old.Cluster != f.manifest.Cluster || old.Job != f.job:
-		return bad("holds job %s (%q) of cluster %s", old.Job, clip(old.Name), old.Cluster)
+		return bad("contains job %s (%q) from cluster %s", old.Job, clip(old.Name), old.Cluster)
 	case old.SpecDigest != f.manifest.SpecDigest:
-		return bad("holds this job with another specification than the coordinator now gives")
+		return bad("contains this job, but the coordinator now reports a different specification")
 	case old.Finished && !old.ResultRoot.IsZero() && old.ResultRoot != f.view.ResultRoot,
 		old.Finished && !old.ReduceRoot.IsZero() && old.ReduceRoot != f.view.ReduceRoot:
-		return bad("holds this job with result root %s, the coordinator now gives %s; compare the two", old.ResultRoot, f.view.ResultRoot)
+		return bad("contains this job with result root %s, but the coordinator now reports %s; compare the two", old.ResultRoot, f.view.ResultRoot)
 	case !old.onlyReduced() && f.manifest.onlyReduced():
-		return bad("holds the outputs of all tasks, not only the reduced ones")
+		return bad("contains the outputs of all tasks, not just the reduced outputs")
 	}
 	return nil
 }
@@ -161,7 +161,7 @@ func (f *fetcher) run(ctx context.Context) error {
 	// Before the results: so there are results of every task that has evidence.
 	var err error
 	if m.Evidence, err = f.evidence(ctx); err != nil {
-		return fmt.Errorf("how the results were checked: %w", err)
+		return fmt.Errorf("spot-check evidence: %w", err)
 	}
 	tallies := make([]*tally, f.spec.Levels())
 	for level := range f.spec.Levels() {
@@ -193,13 +193,13 @@ func (f *fetcher) run(ctx context.Context) error {
 		}
 	}
 	if m.Errata, err = f.errata(ctx, all); err != nil {
-		return fmt.Errorf("right results of what turned out to be wrong: %w", err)
+		return fmt.Errorf("corrected results: %w", err)
 	}
 	if m.Provisional, err = f.provisional(ctx); err != nil {
-		return fmt.Errorf("results that are not final: %w", err)
+		return fmt.Errorf("provisional results: %w", err)
 	}
 	if err := f.table(ctx, &m); err != nil {
-		return fmt.Errorf("the table: %w", err)
+		return fmt.Errorf("results table: %w", err)
 	}
 	m.Finished = true
 	f.manifest = &m
@@ -230,7 +230,7 @@ func (f *fetcher) writeManifest() error {
 func (f *fetcher) checkRoots(m *Manifest) error {
 	for i, l := range m.Levels {
 		if f.view.State == stateDone && l.Released != l.Tasks {
-			return wrongAnswer("the job is done, and level %d has %d results for its %d tasks", i, l.Released, l.Tasks)
+			return wrongAnswer("the job is done, but level %d has %d results for %d tasks", i, l.Released, l.Tasks)
 		}
 	}
 	last := m.Levels[len(m.Levels)-1]
@@ -258,9 +258,9 @@ func sameRoot(what string, stated, got task.Digest) error {
 	case stated.IsZero() || stated == got:
 		return nil
 	case got.IsZero():
-		return wrongAnswer("it states %s, %s, and not all results are there", what, stated)
+		return wrongAnswer("it reports %s as %s, but some results are missing", what, stated)
 	}
-	return wrongAnswer("it states %s as %s, the results give %s", what, stated, got)
+	return wrongAnswer("it reports %s as %s, but the results hash to %s", what, stated, got)
 }
 
 // hashRange is the digest of a part of a file. A part that ends early is io.ErrUnexpectedEOF.
@@ -283,7 +283,7 @@ func copyChecked(ctx context.Context, to io.Writer, from io.Reader, want *task.O
 		}
 		n, err := from.Read(buf)
 		if left -= int64(n); left < 0 {
-			return wrongAnswer("more than the %d bytes of the file came", want.Size)
+			return wrongAnswer("received more than the expected %d bytes", want.Size)
 		}
 		sum.Write(buf[:n])
 		if _, e := to.Write(buf[:n]); e != nil {
@@ -292,7 +292,7 @@ func copyChecked(ctx context.Context, to io.Writer, from io.Reader, want *task.O
 		moved(int64(n))
 		switch {
 		case err == io.EOF && left > 0:
-			return wrongAnswer("%d bytes of %d came", want.Size-left, want.Size)
+			return wrongAnswer("received only %d of %d bytes", want.Size-left, want.Size)
 		case err == io.EOF:
 			if got := sum.Digest(); got != want.Digest {
 				return wrongAnswer("the bytes that came have digest %s, the result says %s", got, want.Digest)

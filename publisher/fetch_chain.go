@@ -67,7 +67,7 @@ func checkChainView(view *protocol.JobView, chain *task.Chain) error {
 	if view.Chain == nil || !slices.EqualFunc(view.Chain.Steps, chain.Steps, func(v protocol.StepView, s task.Step) bool {
 		return fits(&s, v.Name, len(v.Rounds), view.State)
 	}) {
-		return fmt.Errorf("%w: the steps of chain %s are not those of its specification", ErrAnswer, view.Job)
+		return fmt.Errorf("%w: the steps of chain %s do not match its specification", ErrAnswer, view.Job)
 	}
 	return nil
 }

@@ -165,7 +165,7 @@ func (f *fetcher) openStdout(ctx context.Context, o outputs, t *tally) (*stdoutF
 	return s, nil
 }
 
-var errNotThere = errors.New("not there")
+var errNotThere = errors.New("not found")
 
 func (f *fetcher) wholeStdout(ctx context.Context, o outputs, t *tally) bool {
 	file, err := openRegular(f.dir.root, stdoutName)
@@ -289,12 +289,12 @@ func readPages(ask func(from uint64) (protocol.ResultPage, error), t *tally, fn 
 			return err
 		}
 		if len(page.Results) > protocol.MaxPage {
-			return wrongAnswer("a page of %d results, at most %d were asked for", len(page.Results), protocol.MaxPage)
+			return wrongAnswer("received a page of %d results, but requested at most %d", len(page.Results), protocol.MaxPage)
 		}
 		for i := range page.Results {
 			l := newResultLine(page.Results[i])
 			if l.Index < from {
-				return wrongAnswer("task %d is in the page from task %d on", l.Index, from)
+				return wrongAnswer("task %d appears in the page starting at task %d", l.Index, from)
 			}
 			if err := t.add(&l); err != nil {
 				return wrongAnswer("%v", err)
@@ -307,7 +307,7 @@ func readPages(ask func(from uint64) (protocol.ResultPage, error), t *tally, fn 
 			return nil
 		}
 		if page.Next <= from || page.Next < t.next {
-			return wrongAnswer("the page from task %d on ends at task %d and goes on at task %d", from, t.next, page.Next)
+			return wrongAnswer("the page starting at task %d ends at task %d, but the next page starts at task %d", from, t.next, page.Next)
 		}
 		from = page.Next
 	}

@@ -19,7 +19,7 @@ import (
 )
 
 // ErrFolder is wrapped by the error about a folder that a job cannot be fetched into.
-var ErrFolder = errors.New("folder cannot be used")
+var ErrFolder = errors.New("directory cannot be used")
 
 // folder is a fetched folder that is being written. All names go through os.Root, so nothing lands outside; it follows
 // no symbolic link inside either. Its methods may be called from several goroutines at once, but for close.
@@ -52,11 +52,11 @@ func (d *folder) take(inspect func(*folder) error) error {
 		return err
 	}
 	if info, err := d.root.Lstat(lockName); err == nil && !info.Mode().IsRegular() {
-		return fmt.Errorf("%w: %s: %s in it is no ordinary file", ErrFolder, d.path, lockName)
+		return fmt.Errorf("%w: %s: %s is not a regular file", ErrFolder, d.path, lockName)
 	}
 	release, err := fsutil.Lock(filepath.Join(d.path, lockName))
 	if errors.Is(err, fsutil.ErrLocked) {
-		return fmt.Errorf("%w: %s: another fetch writes into it: %w", ErrFolder, d.path, err)
+		return fmt.Errorf("%w: %s: another fetch is writing to it: %w", ErrFolder, d.path, err)
 	}
 	if err == nil {
 		d.release = release
@@ -82,7 +82,7 @@ func (d *folder) inspect(mine func(*Manifest) error) error {
 	if errors.Is(err, fs.ErrNotExist) {
 		m = nil
 	} else if err != nil && m == nil {
-		return fmt.Errorf("%w: %s: its %s is damaged (%w), so nobody can tell which job it holds; fetch into a new folder",
+		return fmt.Errorf("%w: %s: %s is damaged (%w), so the job it belongs to is unknown; fetch into a new directory",
 			ErrFolder, d.path, manifestName, err)
 	}
 	for _, e := range entries {
@@ -95,7 +95,7 @@ func (d *folder) inspect(mine func(*Manifest) error) error {
 			known = m.Spec.Collect == task.CollectTable
 		}
 		if !known && !litter(name) {
-			return fmt.Errorf("%w: %s holds other files, such as %q; name a new folder", ErrFolder, d.path, clip(name))
+			return fmt.Errorf("%w: %s contains other files, such as %q; choose a new directory", ErrFolder, d.path, clip(name))
 		}
 	}
 	return mine(m)
@@ -164,7 +164,7 @@ func (d *folder) write(name string, sync bool, b []byte) error {
 // explain adds to an error what only a person can mend.
 func (d *folder) explain(err error) error {
 	if fsutil.IsNoSpace(err) {
-		return fmt.Errorf("the disk that holds %s is full; free some space and run the same command again, it goes on from here: %w", d.path, err)
+		return fmt.Errorf("the disk that holds %s is full; free some space and run the same command again to resume: %w", d.path, err)
 	}
 	return err
 }
@@ -184,7 +184,7 @@ func (d *folder) mkdirs(name string) error {
 	}
 	info, err := d.root.Lstat(dir)
 	if err == nil && !info.IsDir() {
-		err = fmt.Errorf("%w: %s: %s in it is no folder; remove it and run the same command again", ErrFolder, d.path, dir)
+		err = fmt.Errorf("%w: %s: %s is not a directory; remove it and run the same command again", ErrFolder, d.path, dir)
 	}
 	return err
 }
@@ -218,7 +218,7 @@ func openRegular(root *os.Root, name string) (*os.File, error) {
 		return nil, err
 	}
 	if !info.Mode().IsRegular() {
-		return nil, fmt.Errorf("%s: it is %s, want a file", name, kindOf(info.Mode()))
+		return nil, fmt.Errorf("%s: expected a regular file, found %s", name, kindOf(info.Mode()))
 	}
 	return root.Open(name)
 }
@@ -226,11 +226,11 @@ func openRegular(root *os.Root, name string) (*os.File, error) {
 func kindOf(m fs.FileMode) string {
 	switch {
 	case m.IsDir():
-		return "a folder"
+		return "a directory"
 	case m&fs.ModeSymlink != 0:
 		return "a symbolic link"
 	}
-	return "no ordinary file"
+	return "an entry of another type"
 }
 
 func readRegular(root *os.Root, name string, limit int64) ([]byte, error) {
@@ -241,7 +241,7 @@ func readRegular(root *os.Root, name string, limit int64) ([]byte, error) {
 	defer f.Close()
 	b, err := io.ReadAll(io.LimitReader(f, limit+1))
 	if err == nil && int64(len(b)) > limit {
-		err = fmt.Errorf("%s: it has more than %d bytes", name, limit)
+		err = fmt.Errorf("%s is larger than %d bytes", name, limit)
 	}
 	return b, err
 }

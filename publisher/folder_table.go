@@ -31,7 +31,7 @@ func ReadTable(dir string, r table.Reader) (t table.Table, m *Manifest, err erro
 	case m.onlyReduced():
 		return t, m, fmt.Errorf("%s has only the output of the reduction; fetch the job again without --only-reduced", dir)
 	case m.Levels[0].Tasks > table.MaxRows:
-		return t, m, fmt.Errorf("%s has %d tasks, and a table at most %d; read %s instead", dir, m.Levels[0].Tasks, table.MaxRows, resultsName(0))
+		return t, m, fmt.Errorf("%s has %d tasks, but a table is limited to %d; read %s instead", dir, m.Levels[0].Tasks, table.MaxRows, resultsName(0))
 	}
 	v := verifier{root: root, report: &Report{}}
 	spec := v.specification(m)
@@ -122,7 +122,7 @@ func readIndex(root *os.Root, d task.Digest) ([]byte, error) {
 	if errors.Is(err, fs.ErrNotExist) {
 		err = fmt.Errorf("%s is missing", indexFile(d))
 	} else if err == nil && task.Sum(b) != d {
-		err = fmt.Errorf("%s was altered", indexFile(d))
+		err = fmt.Errorf("%s was modified", indexFile(d))
 	}
 	return b, err
 }
@@ -170,7 +170,7 @@ func (f *fetcher) table(ctx context.Context, m *Manifest) error {
 			return nil, err
 		}
 		if got := task.Sum(b); got != d {
-			return nil, wrongAnswer("a page of parameters should have the digest %s, and has %s", d, got)
+			return nil, wrongAnswer("page of parameters: expected digest %s, got %s", d, got)
 		}
 		return b, f.dir.write(indexFile(d), false, b)
 	})
@@ -199,9 +199,9 @@ func (v *verifier) table(ctx context.Context, m *Manifest, spec *task.JobSpec, e
 		want, err = writeTable(ctx, io.Discard, v.root, m, spec)
 	}
 	if err != nil {
-		v.report.add(TableName, "it cannot be made again: %v", err)
+		v.report.add(TableName, "cannot regenerate the table: %v", err)
 	} else if dir := (folder{root: v.root}); !dir.holds(ctx, TableName, &task.OutputFile{Size: want.Size, Digest: want.Digest}) {
-		v.report.add(TableName, "it is missing, or not the table that the outputs give")
+		v.report.add(TableName, "the table is missing or does not match the outputs")
 	}
 	return ctx.Err()
 }

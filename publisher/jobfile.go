@@ -141,11 +141,11 @@ func (f *JobFile) load() error {
 	case errors.Is(err, fs.ErrNotExist) && fsutil.Exists(path+".txt"):
 		return fmt.Errorf("%w: there is no file %s, but %s.txt, as editors on Windows name it; rename it", ErrJobFile, path, path)
 	case errors.Is(err, fs.ErrNotExist):
-		return fmt.Errorf("%w: there is no file %s; write one that begins like this:\n%s", ErrJobFile, path, exampleJob)
+		return fmt.Errorf("%w: %s does not exist; create it, starting like this:\n%s", ErrJobFile, path, exampleJob)
 	case err != nil:
 		return fmt.Errorf("%w: %w", ErrJobFile, err)
 	case !info.Mode().IsRegular():
-		return fmt.Errorf("%w: %s is no ordinary file", ErrJobFile, path)
+		return fmt.Errorf("%w: %s is not a regular file", ErrJobFile, path)
 	}
 	absolute, err := filepath.Abs(path)
 	if err != nil {
@@ -182,16 +182,16 @@ func parseJobFile(b []byte, path, dir string) (*JobFile, []Mistake) {
 }
 
 func (f *JobFile) parse(b []byte) []Mistake {
-	r := &yamlReader{yamlfile.Reader{What: "job", Most: MaxJobFile, Lines: map[string]int{}, Empty: "the file is empty; write at least\n" + exampleJob}}
+	r := &yamlReader{yamlfile.Reader{What: "job", Most: MaxJobFile, Lines: map[string]int{}, Empty: "the file is empty; a job file needs at least:\n" + exampleJob}}
 	f.lines = r.Lines
 	if native.Is(b) || bytes.HasPrefix(b, []byte("\x00asm")) {
-		return []Mistake{{Text: "this is a program, and no job file. A job file names it, and begins like this:\n" + exampleJob}}
+		return []Mistake{{Text: "this is a program, not a job file. A job file refers to the program, like this:\n" + exampleJob}}
 	}
 	n := r.Document(b)
 	if n != nil && n.Kind == yaml.MappingNode {
 		f.read(r, n)
 	} else if n != nil {
-		r.Wrong("", n, "keys with values")
+		r.Wrong("", n, "key-value pairs")
 	}
 	f.doubts = r.Doubts
 	f.foreign = n != nil && f.lines["program"]+f.lines["command"]+f.lines["args"]+f.lines["split"]+f.lines["after"]+f.lines["rounds"] == 0
@@ -219,7 +219,7 @@ func (f *JobFile) read(r *yamlReader, n *yaml.Node) {
 		f.Name = nameOf(f.Path, f.Dir)
 	} else if i := strings.IndexFunc(f.Name, func(c rune) bool { return !unicode.IsPrint(c) }); i >= 0 {
 		odd, _ := utf8.DecodeRuneInString(f.Name[i:])
-		r.Fail(k["name"], "name: %q has the invisible character %U; leave it out", clip(f.Name), odd)
+		r.Fail(k["name"], "name: %q contains the invisible character %U; remove it", clip(f.Name), odd)
 	}
 	f.Project = r.handle("project", k["project"])
 	r.program(k, f)
@@ -246,7 +246,7 @@ func (f *JobFile) read(r *yamlReader, n *yaml.Node) {
 
 // noJobFile says what a job file is to somebody who gave another file: most often the data of a job.
 func noJobFile(m Mistake) []Mistake {
-	m.Text = "this is no job file: " + m.Text + ". A job file names your data, as an input or to be split by lines, and begins like this:\n" + exampleJob
+	m.Text = "this is not a job file: " + m.Text + ". A job file refers to your data, either as an input or as a file to split by lines, and starts like this:\n" + exampleJob
 	return []Mistake{m}
 }
 
@@ -267,7 +267,7 @@ func (r *yamlReader) handle(path string, n *yaml.Node) string {
 			r.Fail(n, "%s: %v", path, err)
 		}
 	} else if n != nil && n.Kind == yaml.ScalarNode && n.Style != 0 {
-		r.Fail(n, "%s: it is empty", path)
+		r.Fail(n, "%s: must not be empty", path)
 	}
 	return s
 }
@@ -276,7 +276,7 @@ func (r *yamlReader) handle(path string, n *yaml.Node) string {
 func (r *yamlReader) file(path string, n *yaml.Node, example string) string {
 	s := r.Text(path, n, example)
 	if n != nil && n.Kind == yaml.ScalarNode && (n.Style != 0 && s == "" || strings.ContainsRune(s, 0)) {
-		r.Fail(n, "%s: %q is no path of a file, want one such as %s", path, clip(s), example)
+		r.Fail(n, "%s: %q is not a valid file path; expected a path such as %s", path, clip(s), example)
 	}
 	return s
 }
@@ -304,7 +304,7 @@ func (r *yamlReader) collect(n *yaml.Node) task.Collect {
 	case yamlfile.Is(n, string(task.CollectTable)):
 		return task.CollectTable
 	default:
-		r.Wrong("collect", n, "files (a folder for each task), concat (all standard outputs in one file) or table (parameters beside results)")
+		r.Wrong("collect", n, "files (one directory per task), concat (every task's stdout in one file) or table (parameters and results side by side)")
 	}
 	return task.CollectFiles
 }
@@ -314,16 +314,16 @@ func (r *yamlReader) keep(n *yaml.Node) task.Millis {
 	parse := func(s string) (uint64, error) {
 		keep, err := ParseDuration(s)
 		if err == nil && (keep < task.Millis(time.Hour.Milliseconds()) || keep > protocol.MaxKeep) {
-			err = errors.New("it is out of range")
+			err = errors.New("out of range")
 		}
 		return uint64(keep), err
 	}
-	return task.Millis(r.amount("keep", n, parse, 0, "a time from 1h to 100y, such as 30d or 2y"))
+	return task.Millis(r.amount("keep", n, parse, 0, "a duration from 1h to 100y, such as 30d or 2y"))
 }
 
 func (r *yamlReader) contract(n *yaml.Node) (c wasm.Contract) {
 	if n != nil && c.UnmarshalText([]byte(n.Value)) != nil {
-		r.Wrong("contract", n, "w1 (whole paths only; every volunteer has it) or w2 (a current folder, /tmp, freopen and realpath)")
+		r.Wrong("contract", n, "w1 (absolute paths only; supported by all volunteers) or w2 (adds a working directory, /tmp, freopen and realpath)")
 		return ""
 	}
 	return c

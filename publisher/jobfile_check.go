@@ -108,7 +108,7 @@ func (f *JobFile) mistake(err error) Mistake {
 		text = f.inCommand(strings.TrimPrefix(text, task.ErrBadJob.Error()+": "))
 	}
 	if at, _, unknown := strings.Cut(text, "{round} is not known"); unknown && f.Path != commandLine {
-		text = at + "{round} is the number of a round, and this job has no rounds; add a line such as\n  rounds: 100"
+		text = at + "{round} is the round number, but this job has no rounds; add a line such as\n  rounds: 100"
 	}
 	key := text
 	if i := strings.IndexAny(key, `: "`); i >= 0 {
@@ -153,7 +153,7 @@ func (r *yamlReader) inputs(key string, n *yaml.Node) []InputFile {
 			k := r.keys(at, c, "{path: more.csv, file: ../data/more.csv}", "path", "file")
 			in := InputFile{Path: r.Text(at+".path", k["path"], "more.csv"), File: r.file(at+".file", k["file"], "../data/more.csv")}
 			if k["file"] == nil {
-				r.Fail(c, "%s: the file is missing; write {path: name-under-in, file: local/path}", at)
+				r.Fail(c, "%s: the file key is missing; write {path: name-under-in, file: local/path}", at)
 			} else if k["path"] == nil {
 				in.Path = r.inPath(at, c, in.File)
 			}
@@ -196,11 +196,11 @@ func (r *yamlReader) inPath(at string, n *yaml.Node, file string) string {
 	p := path.Clean(filepath.ToSlash(file))
 	if err := task.CheckPath(p); err != nil {
 		if slashes := strings.ReplaceAll(p, `\`, "/"); task.CheckPath(slashes) == nil {
-			r.Fail(n, `%s: %s has \ in it; write %s if that parts folders, or else {path: %s, file: %s}`,
+			r.Fail(n, "%s: %s contains a backslash; write %s if it separates directories, or otherwise {path: %s, file: %s}",
 				at, clip(file), clip(slashes), nameFor(p), yamlText(clip(file)))
 			return p
 		}
-		r.Fail(n, "%s: %q cannot be the name that tasks find it by under /in; give one, as in {path: %s, file: %s}",
+		r.Fail(n, "%s: %q cannot be used as a path under /in; set the path explicitly, as in {path: %s, file: %s}",
 			at, clip(file), nameFor(p), yamlText(clip(file)))
 	}
 	return p

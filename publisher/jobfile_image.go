@@ -28,16 +28,16 @@ func (r *yamlReader) program(k map[string]*yaml.Node, f *JobFile) {
 	key, file, name := "program", f.Program, appName(f.Program)
 	switch {
 	case k["program"] != nil && k["image"] != nil:
-		r.Fail(k["program"], "program: a job with an image runs a command in it; make %s an input, and name it under command", clip(f.Program))
+		r.Fail(k["program"], "program: a job with an image uses command instead of program; add %s to inputs and run it with command", clip(f.Program))
 	case k["image"] != nil:
 		base, _, _ := strings.Cut(filepath.Base(f.Image), ".t") // .tar.gz, .tgz
 		key, file, name = "image", f.Image, appName(base)
 	case k["program"] == nil && k["command"] == nil:
-		r.Fail(nil, "it does not say what to run; add a line such as\n  program: train.wasm")
+		r.Fail(nil, "no program is specified; add a line such as\n  program: train.wasm")
 	}
 	if f.App = r.handle("app", k["app"]); k["app"] == nil && file != "" {
 		if f.App = name; name == "" {
-			r.FailAt(r.Lines[key], "%s: %q makes no name for the app; add a line such as\n  app: train", key, clip(file))
+			r.FailAt(r.Lines[key], "%s: cannot derive an app name from %q; add a line such as\n  app: train", key, clip(file))
 		}
 	}
 }
@@ -48,18 +48,18 @@ func (r *yamlReader) command(key string, n *yaml.Node, f *JobFile) (words []stri
 	case n == nil:
 		return nil
 	case r.Lines["image"] == 0:
-		r.Fail(n, "%s: that is for an image, and the job has none; add a line such as\n  image: analysis.tar\nor write program and args", key)
+		r.Fail(n, "%s: this key requires an image; add a line such as\n  image: analysis.tar\nor use program and args instead", key)
 		return nil
 	case n.Kind != yaml.ScalarNode:
 		words = r.Texts(key, n, `[Rscript, fit.R, "{seed}"]`)
 	case strings.ContainsAny(n.Value, "|&;<>$`\\\"'*?(") || strings.Contains(strings.TrimSpace(n.Value), "\n"):
-		r.Fail(n, `%s: no shell reads this text; write a list of words, or name a shell: [sh, -c, 'prepare "$1" | sort', sh, "{index}"]`, key)
+		r.Fail(n, "%s: the command is not run by a shell; write a list of arguments, or call a shell explicitly: [sh, -c, 'prepare \"$1\" | sort', sh, \"{index}\"]", key)
 		return nil
 	default:
 		words = strings.Fields(r.Text(key, n, "Rscript fit.R"))
 	}
 	if len(words) == 0 && (n.Kind == yaml.ScalarNode || n.Kind == yaml.SequenceNode && len(n.Content) == 0) {
-		r.Fail(n, "%s: it is empty; want one such as [Rscript, fit.R]", key)
+		r.Fail(n, "%s: must not be empty; expected a command such as [Rscript, fit.R]", key)
 	}
 	return words
 }
@@ -97,7 +97,7 @@ func (f *JobFile) planImage(ctx context.Context, p *Plan, tell func(read, all in
 		p.Spec.Args = saved.Command(f.Args, strings.NewReplacer("{", "{{", "}", "}}").Replace)
 	}
 	if len(p.Spec.Args) == 0 {
-		return Blob{}, 0, f.fail("image", "%s names no command of its own; add a line such as\n  command: [Rscript, fit.R]", clip(f.Image))
+		return Blob{}, 0, f.fail("image", "%s has no default command; add a line such as\n  command: [Rscript, fit.R]", clip(f.Image))
 	}
 	err = f.checkCommand(saved, "command", p.Spec.Args[0], append([]InputFile{{Path: f.Split.Lines.Path}}, f.Inputs...))
 	if d := f.Reduce; err == nil && d != nil && len(d.Command) > 0 {

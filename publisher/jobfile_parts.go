@@ -53,8 +53,8 @@ func (r *yamlReader) check(n *yaml.Node, f *JobFile) {
 	f.Checked = len(ways) > 0
 	switch {
 	case len(ways) > 1:
-		r.Fail(ways[1], "check: replicate, bound and proof are three ways of checking, and a job has one. Keep replicate to have every task "+
-			"computed by so many accounts, bound to have most of them computed once, or proof where a program can check each result")
+		r.Fail(ways[1], "check: replicate, bound and proof are mutually exclusive. Use replicate to have every task "+
+			"computed by several accounts, bound to have most tasks computed only once, or proof if a program can verify each result")
 	case k["bound"] != nil:
 		f.Check.Replicate, f.Check.Bound = 1, r.bound(k["bound"])
 	case k["proof"] != nil:
@@ -66,7 +66,7 @@ func (r *yamlReader) check(n *yaml.Node, f *JobFile) {
 		f.Proof = &ProofFile{Program: r.file("check.proof", program, "verify.wasm"), Limits: r.limits("check.limits", k["limits"], quick(r.inherited(f, program)))}
 		f.Proof.App = r.secondApp(f.Proof.Program, f, "-proof")
 	} else if k["limits"] != nil {
-		r.Fail(k["limits"], "check.limits: they are those of the program that checks proofs, and there is none")
+		r.Fail(k["limits"], "check.limits: these limits apply to the proof program, but check.proof is not set")
 	}
 }
 
@@ -96,7 +96,7 @@ func (r *yamlReader) secondApp(program string, f *JobFile, suffix string) string
 }
 
 func (r *yamlReader) bound(n *yaml.Node) uint32 {
-	const want = "the share of results that may be wrong, such as 1e-3 or 0.1 %"
+	const want = "the fraction of results that may be wrong, such as 1e-3 or 0.1 %"
 	v, ok := r.Amount("check.bound", n, func(s string) (uint64, error) {
 		v, err := quantity.Share(s, task.BoundScale)
 		if err != nil || !v.IsUint64() {
@@ -105,7 +105,7 @@ func (r *yamlReader) bound(n *yaml.Node) uint32 {
 		return v.Uint64(), nil
 	}, want)
 	if ok && (v < task.MinBound || v > task.MaxBound) {
-		r.Fail(n, "check.bound: %s is out of range; want %s, from 0.000001 (%s) to 0.1 (%s)",
+		r.Fail(n, "check.bound: %s is out of range; expected %s, from 0.000001 (%s) to 0.1 (%s)",
 			clip(n.Value), want, task.BoundText(task.MinBound), task.BoundText(task.MaxBound))
 		return 0
 	}
@@ -116,15 +116,15 @@ func (r *yamlReader) bound(n *yaml.Node) uint32 {
 func (r *yamlReader) limits(at string, n *yaml.Node, base task.Limits) task.Limits {
 	k := r.keys(at, n, "{work: 20G, memory: 64MiB, wall: 10m}", "work", "memory", "output", "wall", "deadline")
 	l := task.Limits{
-		Work:     r.amount(at+".work", k["work"], ParseWork, base.Work, "a count of instructions, such as 20G"),
+		Work:     r.amount(at+".work", k["work"], ParseWork, base.Work, "an instruction count, such as 20G"),
 		Memory:   r.amount(at+".memory", k["memory"], ParseMemory, base.Memory, "a size, such as 64MiB"),
 		Output:   r.amount(at+".output", k["output"], ParseBytes, base.Output, "a size, such as 1MiB"),
 		Wall:     r.duration(at+".wall", k["wall"], base.Wall),
 		Deadline: r.duration(at+".deadline", k["deadline"], base.Deadline),
 	}
 	if n != nil && l.Deadline < l.Wall {
-		r.Fail(n, "%s: the deadline (%s) is shorter than the time that an attempt may run, wall (%s), so slow machines would "+
-			"compute for nothing; set deadline to more than wall", at, showDuration(l.Deadline), showDuration(l.Wall))
+		r.Fail(n, "%s: the deadline (%s) is shorter than the wall-clock timeout (wall: %s), so slow machines would "+
+			"waste their work; make deadline longer than wall", at, showDuration(l.Deadline), showDuration(l.Wall))
 	}
 	return l
 }
@@ -135,9 +135,9 @@ func (r *yamlReader) reduce(n *yaml.Node, f *JobFile) *ReduceFile {
 		return nil
 	}
 	if k["program"] == nil && k["command"] == nil {
-		r.Fail(n, "reduce: the program is missing; want one such as {program: sum.wasm, fan_in: 16}")
+		r.Fail(n, "reduce: no program is specified; expected something like {program: sum.wasm, fan_in: 16}")
 	} else if k["program"] != nil && k["command"] != nil {
-		r.Fail(n, "reduce: it has a program and a command; keep one of them")
+		r.Fail(n, "reduce: program and command cannot both be set; remove one of them")
 	}
 	d := &ReduceFile{
 		Program: r.file("reduce.program", k["program"], "sum.wasm"),
@@ -209,7 +209,7 @@ func (r *yamlReader) compare(n *yaml.Node, f *JobFile) *CompareFile {
 		return nil
 	}
 	if (k["numeric"] == nil) == (k["program"] == nil) {
-		r.Fail(n, "compare: want one of numeric and program, as in %s", exampleCompare)
+		r.Fail(n, "compare: expected either numeric or program, as in %s", exampleCompare)
 		return nil
 	}
 	c := &CompareFile{Limits: r.limits("compare.limits", k["limits"], quick(r.inherited(f, k["program"])))}
@@ -219,7 +219,7 @@ func (r *yamlReader) compare(n *yaml.Node, f *JobFile) *CompareFile {
 		return c
 	}
 	if k["args"] != nil {
-		r.Fail(k["args"], "compare.args: they are for a program of yours, and numeric needs none")
+		r.Fail(k["args"], "compare.args: arguments apply only to compare.program, not to compare.numeric")
 	}
 	if k["limits"] == nil {
 		c.Limits.Memory = numeric.Memory
@@ -232,7 +232,7 @@ func (r *yamlReader) tolerance(n *yaml.Node) (t numeric.Tolerance) {
 	const example = "{abs: 1e-12, rel: 1e-9, ulps: 4}"
 	k := r.keys("compare.numeric", n, example, "abs", "rel", "ulps")
 	if n.Kind == yaml.MappingNode && len(k) == 0 {
-		r.Fail(n, "compare.numeric: it does not say by how much numbers may differ; want one or more of %s", example)
+		r.Fail(n, "compare.numeric: no tolerance is specified; expected one or more of %s", example)
 	}
 	r.Number("compare.numeric.abs", k["abs"], &t.Abs, 0, math.MaxFloat64)
 	r.Number("compare.numeric.rel", k["rel"], &t.Rel, 0, math.MaxFloat64)
@@ -251,9 +251,9 @@ func (f *JobFile) planCompare(p *Plan, second func(key, name, app string, limits
 	}
 	built, err := buildProgram(numeric.Program(), wasm.ProgramRules(uint32(c.Limits.Memory/task.WasmPage)))
 	if err != nil {
-		return f.fail("compare.limits.memory", "the program that compares numbers cannot run with that: %w", err)
+		return f.fail("compare.limits.memory", "the numeric comparison program cannot run with this limit: %w", err)
 	}
-	blob := memoryBlob("program that compares numbers", "", built.Module)
+	blob := memoryBlob("numeric comparison program", "", built.Module)
 	to.Program, to.Meter = blob.Digest, built.Meter
 	p.add(blob)
 	p.Versions = append(p.Versions, Version{App: c.App, Program: blob.Digest, Meter: built.Meter})
@@ -307,5 +307,5 @@ func (r *yamlReader) duration(path string, n *yaml.Node, missing task.Millis) ta
 		ms, err := ParseDuration(s)
 		return uint64(ms), err
 	}
-	return task.Millis(r.amount(path, n, parse, uint64(missing), "a time, such as 10m, 1h30m or 2d"))
+	return task.Millis(r.amount(path, n, parse, uint64(missing), "a duration, such as 10m, 1h30m or 2d"))
 }

@@ -22,7 +22,7 @@ func (r *yamlReader) split(n *yaml.Node, f *JobFile) SplitFile {
 		return SplitFile{Kind: task.SplitRange, Range: task.Range{To: 1, Step: 1}}
 	}
 	if n == nil {
-		r.Fail(nil, "it does not say how the job becomes tasks; add one of\n  split:\n    %s\n    %s\n    %s\n    %s",
+		r.Fail(nil, "the file does not say how to split the job into tasks; add one of\n  split:\n    %s\n    %s\n    %s\n    %s",
 			exampleSplit, "grid: {rate: [0.02, 0.05], seed: 1..100}", "table: params.csv", "lines: {file: data.txt, per_task: 100}")
 		return SplitFile{}
 	}
@@ -31,7 +31,7 @@ func (r *yamlReader) split(n *yaml.Node, f *JobFile) SplitFile {
 		return SplitFile{}
 	}
 	if len(k) != 1 {
-		r.Fail(n, "split: want exactly one of range, grid, table and lines, such as %s", exampleSplit)
+		r.Fail(n, "split: expected exactly one of range, grid, table or lines, such as %s", exampleSplit)
 		return SplitFile{}
 	}
 	switch {
@@ -50,7 +50,7 @@ func (r *yamlReader) integers(n *yaml.Node) task.Range {
 	k := r.keys("split.range", n, example, "from", "to", "step")
 	for _, must := range []string{"to", "step"} {
 		if n.Kind == yaml.MappingNode && k[must] == nil {
-			r.Fail(n, "split.range: %s is missing; want %s, where to is not part of the range", must, example)
+			r.Fail(n, "split.range: %s is missing; expected something like %s (the upper end is exclusive)", must, example)
 		}
 	}
 	return task.Range{
@@ -81,7 +81,7 @@ func (r *yamlReader) axis(path string, n *yaml.Node) task.Axis {
 		r.fractions(path, n)
 		values := r.Texts(path, n, "[0.02, 0.05]")
 		if len(values) == 1 && n.Content[0].Style == 0 && dashed.MatchString(values[0]) {
-			r.Doubt(n, "%s: [%s] is one value; for a range write %s, without brackets", path, clip(values[0]), clip(dashed.ReplaceAllString(values[0], "$1..$2")))
+			r.Doubt(n, "%s: [%s] is a single value; for a range, write %s without brackets", path, clip(values[0]), clip(dashed.ReplaceAllString(values[0], "$1..$2")))
 		}
 		return task.Axis{Values: values}
 	case n.Kind == yaml.MappingNode:
@@ -157,7 +157,7 @@ func readTable(path string) (params.Table, error) {
 	}
 	defer file.Close()
 	if local.size > task.MaxTableBytes {
-		return params.Table{}, fmt.Errorf("it has %s, and a table may have %s; split a larger file by lines", quantity.BytesText(local.size), quantity.BytesText(task.MaxTableBytes))
+		return params.Table{}, fmt.Errorf("the file is %s, but a table is limited to %s; for larger files, use split.lines", quantity.BytesText(local.size), quantity.BytesText(task.MaxTableBytes))
 	}
 	b, err := io.ReadAll(io.LimitReader(file, task.MaxTableBytes))
 	if err != nil {
@@ -192,7 +192,7 @@ var decimalComma = regexp.MustCompile(`^-?[0-9]+,[0-9]+$`)
 func (r *yamlReader) fractions(path string, n *yaml.Node) {
 	for _, v := range n.Content {
 		if v.Kind == yaml.ScalarNode && decimalComma.MatchString(v.Value) {
-			r.Doubt(v, "%s: programs get %s with its comma; write %s if it is a fraction", path, clip(v.Value), clip(strings.Replace(v.Value, ",", ".", 1)))
+			r.Doubt(v, "%s: %s is passed to the program with its comma; write %s if it is a decimal number", path, clip(v.Value), clip(strings.Replace(v.Value, ",", ".", 1)))
 			return // the others are alike
 		}
 	}

@@ -32,7 +32,7 @@ const defaultRounds = 1000
 // step reads the keys that make a job a step of a chain.
 func (r *yamlReader) step(k map[string]*yaml.Node, f *JobFile) {
 	if k["partial"] != nil && k["after"] == nil {
-		r.Fail(k["partial"], "partial: that is about the jobs that this one comes after, and it names none; add after, or leave partial out")
+		r.Fail(k["partial"], "partial: this key applies only to jobs listed under after; add after, or remove partial")
 	}
 	if k["rounds"] == nil && k["after"] == nil {
 		return
@@ -45,7 +45,7 @@ func (r *yamlReader) step(k map[string]*yaml.Node, f *JobFile) {
 }
 
 func (r *yamlReader) rounds(n *yaml.Node) (most uint32, untilEnough bool) {
-	path, want := "rounds", "a number such as 100, the words until enough, or {at_most: 500}"
+	path, want := "rounds", "a number such as 100, the phrase 'until enough', or {at_most: 500}"
 	if yamlfile.Is(n, "until enough") {
 		return defaultRounds, true
 	}
@@ -67,9 +67,9 @@ func (r *yamlReader) after(n *yaml.Node) (links []AfterFile) {
 			l.Name = l.Job
 		}
 		if err := task.CheckStepName(l.Name); err != nil && job.Kind == yaml.ScalarNode && job.Value != "" {
-			r.Fail(name, "after: %v. Name a job file of the same folder, or give a job of the cluster another name here, as in {data: JOB}", err)
+			r.Fail(name, "after: %v. Use the name of a job file in the same directory, or give a cluster job an alias, as in {data: JOB}", err)
 		} else if job.Style != 0 && job.Kind == yaml.ScalarNode && job.Value == "" {
-			r.Fail(job, "after: it is empty; name a job, such as prepare")
+			r.Fail(job, "after: must not be empty; specify a job, such as prepare")
 		}
 		links = append(links, l)
 	}

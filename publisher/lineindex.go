@@ -51,7 +51,7 @@ func (x *LineIndex) Split(path string) task.Split {
 // of more than MaxLineRange bytes is ErrLines.
 func BuildLineIndex(ctx context.Context, r io.Reader, perTask uint32, page func([]byte) error) (*LineIndex, error) {
 	if perTask == 0 {
-		return nil, fmt.Errorf("%w: lines a task must be at least 1", ErrLines)
+		return nil, fmt.Errorf("%w: the number of lines per task must be at least 1", ErrLines)
 	}
 	return newLineIndexer(perTask, 0, page).index(ctx, r)
 }
@@ -95,7 +95,7 @@ func newLineIndexer(perTask uint32, offset uint64, emit func([]byte) error) *lin
 func (x *lineIndexer) add(b []byte) error {
 	x.made.Size += int64(len(b))
 	if x.made.Size > task.MaxInputSize {
-		return fmt.Errorf("%w: it has more than %d bytes; cut it into several files and submit a job for each", ErrLines, task.MaxInputSize)
+		return fmt.Errorf("%w: it is larger than %d bytes; split it into several files and submit a job for each", ErrLines, task.MaxInputSize)
 	}
 	for len(b) > 0 {
 		taken := 0
@@ -128,11 +128,11 @@ func (x *lineIndexer) add(b []byte) error {
 func (x *lineIndexer) tooLong() error {
 	perTask, own := x.made.PerTask-x.header, x.lines-min(x.lines, x.header)
 	if own == 0 || own == 1 && !x.partial {
-		return fmt.Errorf("%w: line %d alone has more than %d MiB, the most that one task may read; break it into lines, "+
+		return fmt.Errorf("%w: line %d alone exceeds the limit of %d MiB per task; break it into shorter lines, "+
 			"or make the file an input and split another way", ErrLines, uint64(x.header)+x.made.Tasks*uint64(perTask)+1, MaxLineRange>>20)
 	}
-	return fmt.Errorf("%w: %d lines a task are too many: those of task %d have more than %d MiB, the most that one task may read; "+
-		"put fewer than %d lines into a task", ErrLines, perTask, x.made.Tasks, MaxLineRange>>20, own+1)
+	return fmt.Errorf("%w: %d lines per task is too many: task %d would exceed the limit of %d MiB per task; "+
+		"use fewer than %d lines per task", ErrLines, perTask, x.made.Tasks, MaxLineRange>>20, own+1)
 }
 
 // cut ends a group.
@@ -162,7 +162,7 @@ func tooManyTasks(perTask float64) error {
 	if perTask > 0 {
 		lines = fmt.Sprintf("about %.0f", perTask)
 	}
-	return fmt.Errorf("%w: more than %d tasks; put %s lines into a task", ErrLines, task.MaxLineTasks, lines)
+	return fmt.Errorf("%w: more than %d tasks; use %s lines per task", ErrLines, task.MaxLineTasks, lines)
 }
 
 // turn ends a page.
@@ -201,16 +201,16 @@ const lineEntrySize = 8 + 8 + len(task.Digest{})
 // file and pages.
 func CheckLineIndex(ctx context.Context, lines *task.Lines, file io.Reader, pages func(n uint64) ([]byte, error)) error {
 	if lines.PerTask == 0 || lines.Tasks == 0 || lines.Tasks > task.MaxLineTasks || lines.Size <= 0 || lines.Size > task.MaxInputSize {
-		return fmt.Errorf("%w: %d lines a task, %d tasks and %d bytes cannot be", task.ErrBadIndex, lines.PerTask, lines.Tasks, lines.Size)
+		return fmt.Errorf("%w: impossible values: %d lines per task, %d tasks, %d bytes", task.ErrBadIndex, lines.PerTask, lines.Tasks, lines.Size)
 	}
 	n, count := uint64(0), (lines.Tasks+task.LinesPerPage-1)/task.LinesPerPage
 	x, err := BuildLineIndex(ctx, io.LimitReader(file, lines.Size+1), lines.PerTask, func(want []byte) error {
 		if n == count {
-			return fmt.Errorf("%w: the file's lines make more than the %d tasks that it describes", task.ErrBadIndex, lines.Tasks)
+			return fmt.Errorf("%w: the file splits into more than the %d tasks in the index", task.ErrBadIndex, lines.Tasks)
 		}
 		got, err := pages(n)
 		if err != nil {
-			return fmt.Errorf("page %d of the lines index: %w", n, err)
+			return fmt.Errorf("page %d of the line index: %w", n, err)
 		}
 		if err := comparePage(n, got, want); err != nil {
 			return err
@@ -222,15 +222,15 @@ func CheckLineIndex(ctx context.Context, lines *task.Lines, file io.Reader, page
 	case err != nil:
 		return err
 	case x.Size != lines.Size:
-		return fmt.Errorf("%w: the file has %s bytes, the job says %d", task.ErrBadIndex, countUpTo(x.Size, lines.Size), lines.Size)
+		return fmt.Errorf("%w: the file has %s bytes, but the job specifies %d", task.ErrBadIndex, countUpTo(x.Size, lines.Size), lines.Size)
 	case x.Tasks != lines.Tasks:
-		return fmt.Errorf("%w: the file's %d lines make %d tasks of %d lines, the job says %d tasks",
+		return fmt.Errorf("%w: the file's %d lines split into %d tasks of %d lines, but the job specifies %d tasks",
 			task.ErrBadIndex, x.Lines, x.Tasks, x.PerTask, lines.Tasks)
 	case x.Blob != lines.Blob:
-		return fmt.Errorf("%w: the file has digest %s, the job says %s", task.ErrBadIndex, x.Blob, lines.Blob)
+		return fmt.Errorf("%w: the file has digest %s, but the job specifies %s", task.ErrBadIndex, x.Blob, lines.Blob)
 	}
 	if list := task.Sum(x.List()); list != lines.Index {
-		return fmt.Errorf("%w: the list of its pages has digest %s, the job says %s", task.ErrBadIndex, list, lines.Index)
+		return fmt.Errorf("%w: the page list has digest %s, but the job specifies %s", task.ErrBadIndex, list, lines.Index)
 	}
 	return nil
 }
@@ -251,7 +251,7 @@ func comparePage(n uint64, got, want []byte) error {
 		return fmt.Errorf("%w: page %d: %s", task.ErrBadIndex, n, fmt.Sprintf(format, args...))
 	}
 	if len(got) != len(want) {
-		return bad("it has %d bytes, the file's lines give %d", len(got), len(want))
+		return bad("size is %d bytes, expected %d", len(got), len(want))
 	}
 	k := 0
 	for got[k] == want[k] {
@@ -261,10 +261,10 @@ func comparePage(n uint64, got, want []byte) error {
 	g, w := got[k*lineEntrySize:], want[k*lineEntrySize:]
 	i := n*task.LinesPerPage + uint64(k)
 	if !bytes.Equal(g[:16], w[:16]) {
-		return bad("task %d has %d bytes from %d on, its lines are %d bytes from %d on",
+		return bad("task %d is listed as %d bytes at offset %d, but its lines are %d bytes at offset %d",
 			i, binary.BigEndian.Uint64(g[8:]), binary.BigEndian.Uint64(g), binary.BigEndian.Uint64(w[8:]), binary.BigEndian.Uint64(w))
 	}
-	return bad("the lines of task %d have digest %x, it says %x", i, w[16:lineEntrySize], g[16:lineEntrySize])
+	return bad("the lines of task %d have digest %x, but the index says %x", i, w[16:lineEntrySize], g[16:lineEntrySize])
 }
 
 // lineFile is a file that is split by its lines, as `split.lines` names it.
@@ -276,7 +276,7 @@ func (r *yamlReader) lineFile(n *yaml.Node) LinesFile {
 	}
 	for _, must := range []string{"file", "per_task"} {
 		if k[must] == nil {
-			r.Fail(n, "split.lines: %s is missing; want %s", must, example)
+			r.Fail(n, "split.lines: %s is missing; expected something like %s", must, example)
 		}
 	}
 	l := LinesFile{
@@ -303,7 +303,7 @@ func CheckPieces(ctx context.Context, list task.PieceList, file io.Reader, size 
 		return err
 	}
 	if n != size {
-		return fmt.Errorf("%w: the file has %s bytes, the job says %d", task.ErrBadPieces, countUpTo(n, size), size)
+		return fmt.Errorf("%w: the file has %s bytes, but the job specifies %d", task.ErrBadPieces, countUpTo(n, size), size)
 	}
 	want := l.List()
 	if bytes.Equal(list, want) {
@@ -313,5 +313,5 @@ func CheckPieces(ctx context.Context, list task.PieceList, file io.Reader, size 
 	for list.At(k) == want.At(k) {
 		k++
 	}
-	return fmt.Errorf("%w: piece %d has digest %s, it says %s", task.ErrBadPieces, k, want.At(k), list.At(k))
+	return fmt.Errorf("%w: piece %d has digest %s, but the list says %s", task.ErrBadPieces, k, want.At(k), list.At(k))
 }

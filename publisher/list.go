@@ -45,7 +45,7 @@ type listMark struct {
 // openList looks at a file before it is cut. The caller closes it.
 func openList(name, path string, perTask, header uint32) (*list, error) {
 	if perTask == 0 || perTask > math.MaxUint32-header {
-		return nil, fmt.Errorf("%w: %d lines a task and %d of a header cannot be", ErrLines, perTask, header)
+		return nil, fmt.Errorf("%w: invalid line counts: %d per task and %d in the header", ErrLines, perTask, header)
 	}
 	f, local, err := openLocal(path)
 	if err != nil {
@@ -76,7 +76,7 @@ func (l *list) size() int64 {
 
 func (l *list) look(f io.ReaderAt) error {
 	if l.local.size > task.MaxInputSize {
-		return fmt.Errorf("%w: it has %d bytes, and at most %d are allowed; cut it into several files and submit a job for each",
+		return fmt.Errorf("%w: it is %d bytes, but the limit is %d; split it into several files and submit a job for each",
 			ErrLines, l.local.size, int64(task.MaxInputSize))
 	}
 	head := make([]byte, textfile.Head)
@@ -187,7 +187,7 @@ func (l *list) leaveEmptyLines(f io.ReaderAt) error {
 		return nil
 	}
 	if l.end > l.begin {
-		return fmt.Errorf("%w: all of its lines are empty; to have tasks without any input, split by a range of numbers", ErrLines)
+		return fmt.Errorf("%w: all of its lines are empty; for tasks without input, use split.range", ErrLines)
 	}
 	return nil
 }
@@ -206,9 +206,9 @@ func (l *list) takeHeader(f io.ReaderAt) error {
 		i := bytes.IndexByte(b[size:], end)
 		switch {
 		case i < 0 && l.end-l.begin > maxHeader:
-			return fmt.Errorf("%w: its header has more than %d KiB, and every task gets a copy (split.lines.header: %d)", ErrLines, maxHeader>>10, l.lines)
+			return fmt.Errorf("%w: its header, which is copied to every task, is larger than %d KiB (split.lines.header: %d)", ErrLines, maxHeader>>10, l.lines)
 		case i < 0 || l.begin+int64(size+i+1) == l.end:
-			return fmt.Errorf("%w: it has nothing but its header (split.lines.header: %d)", ErrLines, l.lines)
+			return fmt.Errorf("%w: it contains only a header (split.lines.header: %d)", ErrLines, l.lines)
 		}
 		size += i + 1
 	}
@@ -261,7 +261,7 @@ func (t *listText) Read(b []byte) (n int, err error) {
 // Seek goes to a place counted from the beginning, as uploads do that go on.
 func (t *listText) Seek(offset int64, whence int) (int64, error) {
 	if whence != io.SeekStart || offset < 0 {
-		return 0, errors.New("want a place counted from the beginning")
+		return 0, errors.New("expected a non-negative offset from the start of the file")
 	}
 	t.r, t.at = nil, offset
 	return offset, nil
@@ -307,7 +307,7 @@ func (l *list) blobs(ctx context.Context, count func(int)) (x *LineIndex, all []
 		return nil, nil, nil, err
 	}
 	if text.at.file != l.end {
-		return nil, nil, nil, fmt.Errorf("%w: it had %d bytes at first", ErrFileChanged, l.local.size)
+		return nil, nil, nil, fmt.Errorf("%w: it was originally %d bytes", ErrFileChanged, l.local.size)
 	}
 	if l.plain = x.Size == l.local.size && !l.returns && l.lines == 0; l.plain {
 		l.marks = nil // a terabyte has a million
@@ -316,7 +316,7 @@ func (l *list) blobs(ctx context.Context, count func(int)) (x *LineIndex, all []
 		return l.open()
 	}}
 	all = append([]Blob{whole}, pages...)
-	return x, append(all, memoryBlob("list of the index of "+l.name, "", x.List())), text.notes.texts(l.name), nil
+	return x, append(all, memoryBlob("index page list for "+l.name, "", x.List())), text.notes.texts(l.name), nil
 }
 
 // linePage is one page of an index, by the part of the text that it describes.
@@ -349,7 +349,7 @@ func (p linePage) open(ctx context.Context) (io.ReadCloser, error) {
 		return nil, fmt.Errorf("%s: %w", path, err)
 	}
 	if task.Sum(page) != p.digest {
-		return nil, fmt.Errorf("%s: %w; submit the job again, and leave the file alone until it is done", path, ErrFileChanged)
+		return nil, fmt.Errorf("%s: %w; submit the job again, and do not modify the file until the command finishes", path, ErrFileChanged)
 	}
 	return io.NopCloser(bytes.NewReader(page)), nil
 }

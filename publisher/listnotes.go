@@ -171,17 +171,17 @@ func (n *listNotes) texts(name string) (list []string) {
 		n.tell()
 	}
 	if n.notText > 0 {
-		add("line %d is not UTF-8, and programs get its bytes as they are; if yours expects UTF-8, save the file as that", n.notText)
+		add("line %d is not valid UTF-8 and is passed to the program unchanged; if your program expects UTF-8, save the file in that encoding", n.notText)
 	}
 	if n.returns > 0 {
-		add("line %d has a carriage return in its middle, which programs get; if it ends a line there, save the file with one kind of line ends", n.returns)
+		add("line %d contains a carriage return, which is passed to the program; if it is meant as a line break, save the file with consistent line endings", n.returns)
 	}
 	if n.to > 0 {
 		more := ""
 		if n.more > 0 {
 			more = fmt.Sprintf(", and so are %d more", n.more)
 		}
-		add("the quoted text in lines %d to %d is cut where a task ends%s; if this is CSV, write each record in one line", n.from, n.to, more)
+		add("the quoted text in lines %d to %d is split across tasks%s; if this is CSV, put each record on a single line", n.from, n.to, more)
 	}
 	return list
 }

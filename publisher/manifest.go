@@ -123,21 +123,21 @@ func decodeManifest(b []byte) (m *Manifest, damaged, err error) {
 		return nil, nil, fmt.Errorf("%w: %w", ErrManifest, err)
 	}
 	if probe.Format > ManifestFormat {
-		return nil, nil, fmt.Errorf("%w: it has format %d, this program reads format %d; use a newer one", ErrManifest, probe.Format, ManifestFormat)
+		return nil, nil, fmt.Errorf("%w: it uses format %d, but this version reads format %d; update sheaf", ErrManifest, probe.Format, ManifestFormat)
 	}
 	m = &Manifest{}
 	if err := json.Unmarshal(b, m); err != nil {
 		return nil, nil, fmt.Errorf("%w: %w", ErrManifest, err)
 	}
 	if m.Format != ManifestFormat {
-		return nil, nil, fmt.Errorf("%w: it has format %d, want %d", ErrManifest, m.Format, ManifestFormat)
+		return nil, nil, fmt.Errorf("%w: it uses format %d, expected %d", ErrManifest, m.Format, ManifestFormat)
 	}
 	want, err := m.encode()
 	if err != nil {
 		return nil, nil, fmt.Errorf("%w: %w", ErrManifest, err)
 	}
 	if !bytes.Equal(b, want) {
-		damaged = errors.New("its bytes do not give the checksum that it ends with")
+		damaged = errors.New("checksum mismatch")
 	}
 	return m, damaged, m.check()
 }
@@ -154,21 +154,21 @@ func (m *Manifest) check() error {
 		return nil
 	}
 	if len(m.Levels) == 0 {
-		return bad("it names no levels")
+		return bad("no levels are listed")
 	}
 	for i, l := range m.Levels {
 		switch {
 		case int(l.Level) != i || l.Results != resultsName(l.Level):
-			return bad("level %d is where level %d should be, or names another file", l.Level, i)
+			return bad("level %d is listed in place of level %d, or refers to the wrong file", l.Level, i)
 		case l.Tasks == 0 || l.Tasks > task.MaxTasks || l.Released > l.Tasks || l.Failed > l.Released || l.Bytes < 0:
-			return bad("level %d: %d of %d tasks released, %d failed, cannot be", i, l.Released, l.Tasks, l.Failed)
+			return bad("level %d: impossible counts: %d of %d tasks released, %d failed", i, l.Released, l.Tasks, l.Failed)
 		case l.Root.IsZero() == (l.Released == l.Tasks):
-			return bad("level %d: a root belongs to it exactly when all its tasks are released", i)
+			return bad("level %d: must have a root if and only if all its tasks are released", i)
 		}
 	}
 	last := m.Levels[len(m.Levels)-1]
 	if m.ResultRoot != m.Levels[0].Root || last.Level > 0 && m.ReduceRoot != last.Root || last.Level == 0 && !m.ReduceRoot.IsZero() {
-		return bad("its roots are not those of its levels")
+		return bad("the job's roots do not match the roots of its levels")
 	}
 	return nil
 }
@@ -216,15 +216,15 @@ func newResultLine(v protocol.ResultView) ResultLine {
 // check refuses a line that no released task can have, or with other files than were voted on.
 func (l *ResultLine) check(tasks uint64) error {
 	if l.Index >= tasks {
-		return fmt.Errorf("task %d: the level has %d tasks", l.Index, tasks)
+		return fmt.Errorf("task %d: the level has only %d tasks", l.Index, tasks)
 	}
 	if l.Attempts < 0 || l.Agreed < 0 || l.Wrong < 0 {
-		return fmt.Errorf("task %d: it counts less than nothing", l.Index)
+		return fmt.Errorf("task %d: negative attempt count", l.Index)
 	}
 	switch l.Verdict {
 	case protocol.VerdictFailed:
 		if l.Exit != task.ExitFailed || !l.Output.IsZero() || len(l.Files) > 0 {
-			return fmt.Errorf("task %d: it failed and yet has a result", l.Index)
+			return fmt.Errorf("task %d: marked as failed, but has a result", l.Index)
 		}
 		return nil
 	case protocol.VerdictAccepted:
@@ -232,13 +232,13 @@ func (l *ResultLine) check(tasks uint64) error {
 		return fmt.Errorf("task %d: the verdict %q is neither accepted nor failed", l.Index, clip(l.Verdict))
 	}
 	if !l.Exit.Valid() {
-		return fmt.Errorf("task %d: no program can end with exit %d", l.Index, uint16(l.Exit))
+		return fmt.Errorf("task %d: invalid exit code %d", l.Index, uint16(l.Exit))
 	}
 	if err := l.Files.Check(); err != nil {
 		return fmt.Errorf("task %d: %w", l.Index, err)
 	}
 	if got := l.Files.Digest(); got != l.Output {
-		return fmt.Errorf("task %d: its list of files has digest %s, the accepted result is %s", l.Index, got, l.Output)
+		return fmt.Errorf("task %d: its file list has digest %s, but the accepted result has %s", l.Index, got, l.Output)
 	}
 	return nil
 }
@@ -258,7 +258,7 @@ func (l *ResultLine) encode(b *bytes.Buffer) error {
 	return encodeLine(b, l)
 }
 
-var errBadLine = errors.New("line cannot be read")
+var errBadLine = errors.New("invalid line")
 
 // resultReader reads results line by line, in the one form that encode gives them.
 type resultReader struct {
@@ -275,7 +275,7 @@ func newResultReader(r io.Reader) *resultReader {
 			return i, b[:i], nil
 		}
 		if end && len(b) > 0 {
-			return 0, nil, fmt.Errorf("%w: the file ends in the middle of it", errBadLine)
+			return 0, nil, fmt.Errorf("%w: unexpected end of file", errBadLine)
 		}
 		return 0, nil, nil
 	})
@@ -290,7 +290,7 @@ func (r *resultReader) next() (l ResultLine, err error) {
 		case err == nil:
 			return l, io.EOF
 		case errors.Is(err, bufio.ErrTooLong):
-			return l, fmt.Errorf("line %d: %w: it has more than %d bytes", r.line, errBadLine, maxResultLine)
+			return l, fmt.Errorf("line %d: %w: longer than %d bytes", r.line, errBadLine, maxResultLine)
 		case errors.Is(err, errBadLine):
 			return l, fmt.Errorf("line %d: %w", r.line, err)
 		default:
@@ -303,7 +303,7 @@ func (r *resultReader) next() (l ResultLine, err error) {
 	}
 	r.form.Reset()
 	if err := l.encode(&r.form); err != nil || !bytes.Equal(r.form.Bytes(), b) {
-		return l, fmt.Errorf("line %d: %w: it is not in the form that a fetch writes", r.line, errBadLine)
+		return l, fmt.Errorf("line %d: %w: not in the format that sheaf job fetch writes", r.line, errBadLine)
 	}
 	return l, nil
 }

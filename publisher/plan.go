@@ -50,7 +50,7 @@ func (f *JobFile) Plan(ctx context.Context) (*Plan, error) {
 // split by lines, with the bytes that were read and those of all.
 func (f *JobFile) PlanTelling(ctx context.Context, tell func(read, all int64)) (*Plan, error) {
 	if f.Step != nil {
-		return nil, fmt.Errorf("%w: %s has rounds or comes after another job, and only an ordinary job will do here", ErrJobFile, f.Path)
+		return nil, fmt.Errorf("%w: %s has rounds or depends on another job, but only a standalone job can be used here", ErrJobFile, f.Path)
 	}
 	return f.plan(ctx, tell)
 }
@@ -108,7 +108,7 @@ func (f *JobFile) plan(ctx context.Context, tell func(read, all int64)) (*Plan, 
 		return nil, &JobFileError{Path: f.Path, Mistakes: []Mistake{f.mistake(err)}}
 	}
 	if n := len(protocol.EncodeSpec(&p.Spec)); n > protocol.MaxSpec {
-		return nil, fmt.Errorf("%w: %s: the specification has %d bytes, at most %d are allowed; put long lists into a file and split by lines",
+		return nil, fmt.Errorf("%w: %s: the specification is %d bytes, but the limit is %d; move long lists to a file and use split.lines",
 			ErrJobFile, f.Path, n, protocol.MaxSpec)
 	}
 	return p, nil
@@ -224,7 +224,7 @@ func (f *JobFile) inputSizes() (all int64, err error) {
 	for i, in := range f.Inputs {
 		name := task.FoldName(in.Path)
 		if names[name] {
-			return 0, f.fail(fmt.Sprintf("inputs[%d]", i), "another input has the path %q, but for the bytes that spell its accents; give one of them another path", clip(in.Path))
+			return 0, f.fail(fmt.Sprintf("inputs[%d]", i), "the path %q differs from another input's only in Unicode normalization; give one of them a different path", clip(in.Path))
 		}
 		names[name] = true
 		file, local, err := openInput(f.local(in.File), f.inputRoom()-all)
@@ -265,7 +265,7 @@ func (p *Plan) input(path string, blob Blob, pieces task.PieceList) task.Input {
 	p.add(blob)
 	input := task.Input{Path: path, Blob: blob.Digest, Size: blob.Size}
 	if blob.Size >= task.PiecesFrom {
-		list := memoryBlob("list of the pieces of "+path, "", pieces)
+		list := memoryBlob("piece list for "+path, "", pieces)
 		p.add(list)
 		input.Pieces = list.Digest
 	}
@@ -301,9 +301,9 @@ func (f *JobFile) fileError(key, name string, err error) error {
 	path := f.local(name)
 	if errors.Is(err, fs.ErrNotExist) {
 		if filepath.IsAbs(filepath.FromSlash(name)) || f.Path == commandLine {
-			return f.fail(key, "there is no file %s (%w)", path, fs.ErrNotExist)
+			return f.fail(key, "cannot find %s (%w)", path, fs.ErrNotExist)
 		}
-		return f.fail(key, "there is no file %s; paths begin at the job file's folder, so %q is looked for there (%w)", path, clip(name), fs.ErrNotExist)
+		return f.fail(key, "cannot find %s; the path %q is relative to the job file's directory (%w)", path, clip(name), fs.ErrNotExist)
 	}
 	return f.fail(key, "%q (%s) cannot be used: %w", clip(name), path, err)
 }
@@ -391,16 +391,16 @@ func (l *Lots) Check(s *sheaves.Sheaf, i uint64) error {
 	}
 	if x.Settled {
 		if results < 2 && !referee {
-			return errors.New("its result is said to be settled, and nobody but one host returned any")
+			return errors.New("the result is marked as settled, but no second host returned a result")
 		}
 		return nil
 	}
 	if x.First < 1 || x.First > len(t.Attempts) || !t.Attempts[x.First-1].End.Right() || t.Attempts[x.First-1].Vote.Epoch == 0 {
-		return errors.New("no lot was drawn for its result")
+		return errors.New("no spot-check draw was made for its result")
 	}
 	rate := validation.Rate(x.Rate)
 	if least := validation.LeastRate(x.Stratum); rate < least {
-		return fmt.Errorf("its result was to be checked with a chance of %s, and none has less than %s", percent(rate), percent(least))
+		return fmt.Errorf("its spot-check probability was %s, below the minimum of %s", percent(rate), percent(least))
 	}
 	first := &t.Attempts[x.First-1]
 	key := l.keys[first.Vote.Epoch]
@@ -414,7 +414,7 @@ func (l *Lots) Check(s *sheaves.Sheaf, i uint64) error {
 		Exit: first.Result.Exit, Output: first.Result.Output, Nonce: first.Vote.Nonce,
 	})
 	if need := max(2, int(x.Need)); lot.Check < rate && agreed < need {
-		return fmt.Errorf("its result was drawn for a check (%s, below %s): %d hosts had to agree on it, and %d did", percent(lot.Check), percent(rate), need, agreed)
+		return fmt.Errorf("its result was drawn for a spot check (%s, below %s): %d hosts had to agree on it, but only %d did", percent(lot.Check), percent(rate), need, agreed)
 	}
 	return nil
 }

@@ -29,7 +29,7 @@ func (r *yamlReader) python(k map[string]*yaml.Node, f *JobFile) {
 	f.Runtime = r.file("runtime", k["runtime"], cpython.RuntimeName)
 	for _, key := range []string{"packages", "runtime"} {
 		if k[key] != nil && f.Program != "" && !f.hasScripts() {
-			r.Fail(k[key], "%s: that is for Python, and none of the job's programs is a .py file", key)
+			r.Fail(k[key], "%s: this key applies only to Python, but none of the job's programs is a .py file", key)
 		}
 	}
 }
@@ -56,7 +56,7 @@ func (f *JobFile) scripts(ctx context.Context, p *Plan) (s *scripts, err error) 
 	s = &scripts{file: f, plan: p}
 	s.runtime, err = once(f.memo, func() (shipped, error) {
 		p, err := ReadRuntime(path)
-		return ship("Python's runtime", path, p), err
+		return ship("the Python runtime", path, p), err
 	}, "runtime", path)
 	if err != nil {
 		return nil, f.fail("runtime", "%s: %w", path, err)
@@ -67,7 +67,7 @@ func (f *JobFile) scripts(ctx context.Context, p *Plan) (s *scripts, err error) 
 // program is what is signed in a script's place.
 func (s *scripts) program(key string, limits task.Limits) (Blob, uint16, error) {
 	if need := uint64(s.runtime.Info.Memory.Min) * task.WasmPage; need > limits.Memory {
-		return Blob{}, 0, s.file.fail(key, "it %w: Python needs %s of memory to start, and may have %s; raise limits.memory",
+		return Blob{}, 0, s.file.fail(key, "the script %w: Python needs %s of memory to start, but the limit is %s; raise limits.memory",
 			ErrProgram, quantity.BytesText(int64(need)), quantity.BytesText(int64(limits.Memory)))
 	}
 	return s.runtime.blob, s.runtime.Under(s.file.Contract).Meter, nil
@@ -113,12 +113,12 @@ func (s *scripts) one(ctx context.Context, key, name string, args *[]string, inp
 	for _, in := range named { // a module that the job file names stands in for the one beside the script
 		own := in.Path == script.Name && f.local(in.File) != f.local(name)
 		if own || in.Path == cpython.ArchiveName && s.packages.Zip != nil {
-			return f.fail(key, "it needs the path /in/%s, which an input has; give that input another path", in.Path)
+			return f.fail(key, "the script needs the path /in/%s, which an input already uses; give that input a different path", in.Path)
 		}
 		delete(script.Files, in.Path)
 	}
 	if n := len(script.Files) + len(named); n > task.MaxInputs {
-		return f.fail(key, "with the modules that it imports, it has %d inputs, and %d are allowed; name their folder under packages, as in [./mylib]", n, task.MaxInputs)
+		return f.fail(key, "including imported modules, the script has %d inputs, but the limit is %d; list the modules' directory under packages, as in [./mylib]", n, task.MaxInputs)
 	}
 	for _, path := range slices.Sorted(maps.Keys(script.Files)) {
 		var pieces task.PieceLister

@@ -57,7 +57,7 @@ func (p *Program) Platform() task.Platform { return task.PlatformOf(p.Meter) }
 // its content is what is wrong.
 func BuildProgram(path string, memory uint64) (*Program, error) {
 	if image.Is(path) {
-		return nil, fmt.Errorf("%w as a program: it looks like a container image, which a job file names under image, with a command", ErrProgram)
+		return nil, fmt.Errorf("%w as a program: it looks like a container image; use the image and command keys in a job file", ErrProgram)
 	}
 	file, local, err := openLocal(fsutil.Find(path))
 	if err != nil {
@@ -65,7 +65,7 @@ func BuildProgram(path string, memory uint64) (*Program, error) {
 	}
 	defer file.Close()
 	if local.size > maxProgramFile {
-		return nil, fmt.Errorf("%w: it has %d bytes, at most %d are read; build without debug information", ErrProgram, local.size, maxProgramFile)
+		return nil, fmt.Errorf("%w: it is %d bytes, but the limit is %d; build without debug information", ErrProgram, local.size, maxProgramFile)
 	}
 	b, err := io.ReadAll(io.LimitReader(file, maxProgramFile))
 	if err != nil {
@@ -116,7 +116,7 @@ func nativeProgram(b []byte) (*Program, error) {
 		return nil, fmt.Errorf("%w: %w", ErrProgram, err)
 	}
 	if len(b) > maxNative {
-		return nil, fmt.Errorf("%w: it has %d bytes, at most %d are allowed; run strip on it", ErrProgram, len(b), maxNative)
+		return nil, fmt.Errorf("%w: it is %d bytes, but the limit is %d; run strip on it", ErrProgram, len(b), maxNative)
 	}
 	return &Program{Module: b, Meter: meter, File: len(b)}, nil
 }
@@ -159,10 +159,10 @@ func openLocal(path string) (*os.File, localFile, error) {
 		return nil, localFile{}, err
 	}
 	if info.IsDir() {
-		return nil, localFile{}, errors.New("it is a folder, want a file")
+		return nil, localFile{}, errors.New("it is a directory, not a file")
 	}
 	if !info.Mode().IsRegular() {
-		return nil, localFile{}, errors.New("it is no ordinary file")
+		return nil, localFile{}, errors.New("it is not a regular file")
 	}
 	f, err := os.Open(path)
 	if err != nil {
@@ -175,14 +175,14 @@ func openLocal(path string) (*os.File, localFile, error) {
 func (l localFile) reopen() (*os.File, error) {
 	f, now, err := openLocal(l.path)
 	if errors.Is(err, fs.ErrNotExist) {
-		return nil, fmt.Errorf("%s: %w: it is gone", l.path, ErrFileChanged)
+		return nil, fmt.Errorf("%s: %w: it no longer exists", l.path, ErrFileChanged)
 	}
 	if err != nil {
 		return nil, fmt.Errorf("%s: %w", l.path, err)
 	}
 	if now.size != l.size || !now.modified.Equal(l.modified) {
 		_ = f.Close()
-		return nil, fmt.Errorf("%s: %w; submit the job again, and leave the file alone until it is done", l.path, ErrFileChanged)
+		return nil, fmt.Errorf("%s: %w; submit the job again, and do not modify the file until the command finishes", l.path, ErrFileChanged)
 	}
 	return f, nil
 }
@@ -191,8 +191,8 @@ func openInput(path string, limit int64) (*os.File, localFile, error) {
 	f, local, err := openLocal(path)
 	if err == nil && local.size > limit {
 		_ = f.Close()
-		err = fmt.Errorf("it has %d bytes, and all inputs of a task together may have %d, as volunteers hold them in memory; "+
-			"cut it into pieces, or split by its lines", local.size, maxTaskInputs)
+		err = fmt.Errorf("it is %d bytes, but a task's inputs are limited to %d bytes in total because volunteers hold them in memory; "+
+			"break it into smaller parts, or use split.lines", local.size, maxTaskInputs)
 	}
 	return f, local, err
 }
@@ -210,7 +210,7 @@ func fileBlob(ctx context.Context, what, path string, limit int64, count func(in
 		return Blob{}, nil, err
 	}
 	if n != local.size {
-		return Blob{}, nil, fmt.Errorf("%w: it had %d bytes at first", ErrFileChanged, local.size)
+		return Blob{}, nil, fmt.Errorf("%w: it was originally %d bytes", ErrFileChanged, local.size)
 	}
 	return Blob{Digest: sum.Digest(), Size: n, What: what, File: path, open: func(context.Context) (io.ReadCloser, error) {
 		return local.reopen()

@@ -207,7 +207,7 @@ func (v *verifier) provisional(ctx context.Context, m *Manifest, expected map[st
 	c := &outputCheck{verifier: v, outputs: outputs{folder: provisionalFolder}, expected: expected}
 	t, whole := v.results(ctx, &ManifestLevel{Tasks: m.Levels[0].Tasks, Results: provisionalLinesName, Digest: m.Provisional.Digest}, c, nil)
 	if whole && t.released != m.Provisional.Count {
-		v.report.add(provisionalLinesName, "it has %d results, the manifest says %d", t.released, m.Provisional.Count)
+		v.report.add(provisionalLinesName, "contains %d results, but the manifest says %d", t.released, m.Provisional.Count)
 	}
 	v.report.Files, v.report.Bytes = files, size // these count what belongs to the job for good
 	v.report.Provisional = t.released

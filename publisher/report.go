@@ -17,7 +17,7 @@ import (
 )
 
 // ErrNotVerified is wrapped by the error about a folder in which something is wrong. The report lists what.
-var ErrNotVerified = errors.New("folder is not what was fetched")
+var ErrNotVerified = errors.New("directory failed verification")
 
 const maxProblems = 100
 
@@ -103,7 +103,7 @@ func (t *tally) add(l *ResultLine) error {
 		return err
 	}
 	if l.Index < t.next {
-		return fmt.Errorf("task %d: it is out of order, or there twice", l.Index)
+		return fmt.Errorf("task %d: out of order or duplicated", l.Index)
 	}
 	t.next = l.Index + 1
 	t.released++
@@ -127,7 +127,7 @@ func (t *tally) add(l *ResultLine) error {
 	}
 	t.tree.Add(l.leaf())
 	if t.bytes < 0 {
-		return errors.New("the outputs have more bytes than can be counted")
+		return errors.New("the total output size overflows")
 	}
 	return nil
 }
@@ -199,13 +199,13 @@ func decodeErratum(line []byte, spec *task.JobSpec) (e ErratumLine, err error) {
 // check refuses a line that cannot be.
 func (e *ErratumLine) check(spec *task.JobSpec) error {
 	if e.Level >= spec.Levels() || e.Index >= spec.Count(e.Level) {
-		return fmt.Errorf("the job has no task %d of level %d", e.Index, e.Level)
+		return fmt.Errorf("the job has no task %d at level %d", e.Index, e.Level)
 	}
 	if err := e.Files.Check(); err != nil {
 		return err
 	}
 	if got := e.Files.Digest(); got != e.Now.Output || e.Was == e.Now {
-		return fmt.Errorf("task %d of level %d: its list of files has digest %s, the right result is %s", e.Index, e.Level, got, e.Now.Output)
+		return fmt.Errorf("task %d of level %d: its file list has digest %s, but the corrected result has %s", e.Index, e.Level, got, e.Now.Output)
 	}
 	return nil
 }
@@ -220,7 +220,7 @@ func (f *fetcher) errata(ctx context.Context, held []outputs) (*ManifestErrata, 
 			return nil, err
 		}
 		if !page.Done && page.Next <= from {
-			return nil, wrongAnswer("the page of errata from %d on goes on at %d", from, page.Next)
+			return nil, wrongAnswer("the page of errata starting at %d is followed by a page starting at %d", from, page.Next)
 		}
 		for _, v := range page.Errata {
 			e, err := f.erratum(ctx, v, held)
@@ -247,7 +247,7 @@ func (f *fetcher) erratum(ctx context.Context, v protocol.ErratumView, held []ou
 		return nil, err
 	}
 	if len(page.Results) != 1 || page.Results[0].Index != v.By.Task {
-		return nil, wrongAnswer("the right result should be that of task %d of job %s, which has none", v.By.Task, v.By.Job)
+		return nil, wrongAnswer("the corrected result should come from task %d of job %s, but that task has no result", v.By.Task, v.By.Job)
 	}
 	e := &ErratumLine{Level: v.Level, Index: v.Index, Was: v.Was, Now: v.Now, By: v.By, Files: page.Results[0].Files}
 	if err := e.check(f.spec); err != nil {

@@ -12,7 +12,7 @@ import (
 )
 
 // ErrAnswer is wrapped by the error about an answer that contradicts itself, or a digest.
-var ErrAnswer = errors.New("the coordinator's answer cannot be right")
+var ErrAnswer = errors.New("invalid response from the coordinator")
 
 // Source is where Fetch gets a job from, from several goroutines at once. It repeats by itself what may succeed later;
 // its errors end the fetch. Its answers are checked before they are believed.
@@ -60,17 +60,17 @@ func cleanText(s string) string { return quantity.Printable(quantity.Clip(s, 102
 // checkView refuses a job's view that does not fit what was asked for, or the job's specification.
 func checkView(view *protocol.JobView, job task.JobID, spec *task.JobSpec) error {
 	if view.Job != job {
-		return wrongAnswer("asked for job %s, it describes job %s", job, view.Job)
+		return wrongAnswer("requested job %s, but got job %s", job, view.Job)
 	}
 	if err := task.CheckHandle(view.Project); err != nil {
 		return wrongAnswer("the job's project: %v", err)
 	}
 	if len(view.Levels) > int(spec.Levels()) || view.AllLevels != spec.Levels() {
-		return wrongAnswer("job %s has %d levels, it says %d of %d", job, spec.Levels(), len(view.Levels), view.AllLevels)
+		return wrongAnswer("job %s has %d levels, but the response lists %d of %d", job, spec.Levels(), len(view.Levels), view.AllLevels)
 	}
 	for i, l := range view.Levels {
 		if int(l.Level) != i || l.Tasks != spec.Count(l.Level) {
-			return wrongAnswer("level %d of job %s has %d tasks, it says %d of level %d", i, job, spec.Count(uint8(i)), l.Tasks, l.Level)
+			return wrongAnswer("level %d of job %s has %d tasks, but the response lists %d for level %d", i, job, spec.Count(uint8(i)), l.Tasks, l.Level)
 		}
 	}
 	return nil

@@ -61,10 +61,10 @@ func (p *Plan) Retry(rows []table.Row) (plans []*Plan) {
 func (p *Plan) Extend(rows []table.Row, more task.Split, blobs table.Blobs) ([]*Plan, error) {
 	next, names := p.continuing(&rows[0]), rows[0].Spec.Parameters()
 	if len(names) == 0 {
-		return nil, errors.New("a job that is split by lines has no parameters to add to; submit the new lines as a job of their own")
+		return nil, errors.New("a job that is split by lines has no parameters to extend; submit the new lines as a separate job")
 	}
 	if rows[0].Spec.Split.Kind == task.SplitRange && more.Kind == task.SplitGrid {
-		return nil, errors.New("the job is split by a range; raise split.range.to in its job file, and name that file")
+		return nil, errors.New("the job is split by a range; raise split.range.to in its job file, and pass that file instead")
 	}
 	points, err := cross(rows, more, blobs)
 	if err != nil {
@@ -100,7 +100,7 @@ func (p *Plan) Extend(rows []table.Row, more task.Split, blobs table.Blobs) ([]*
 	return []*Plan{next}, nil
 }
 
-var errLargeSweep = fmt.Errorf("a sweep holds %s tasks; submit so many more as a job of their own", quantity.Grouped(table.MaxRows))
+var errLargeSweep = fmt.Errorf("a sweep is limited to %s tasks; submit the additional tasks as a separate job", quantity.Grouped(table.MaxRows))
 
 func pointsOf(rows []table.Row) []table.Fields {
 	points := make([]table.Fields, len(rows))

@@ -49,9 +49,9 @@ func Verify(ctx context.Context, dir string, options VerifyOptions) (*Report, er
 	case err != nil:
 		v.report.add(manifestName, "%v", err)
 	case damaged != nil:
-		v.report.add(manifestName, "it was altered: %v", damaged)
+		v.report.add(manifestName, "the file was modified: %v", damaged)
 	case !m.Finished:
-		v.report.add(manifestName, "the fetch into this folder was interrupted; run it again, it goes on from here")
+		v.report.add(manifestName, "the fetch into this directory was interrupted; run it again to resume")
 	}
 	if err == nil {
 		v.report.Manifest = m
@@ -124,9 +124,9 @@ func (v *verifier) known(file, which string, want, got task.Digest) {
 	switch {
 	case want.IsZero() || want == got:
 	case got.IsZero():
-		v.report.add(file, "not all results are here, so they have no %s root; expected is %s", which, want)
+		v.report.add(file, "some results are missing, so the %s root cannot be computed; expected %s", which, want)
 	default:
-		v.report.add(file, "the %s root is %s, expected is %s", which, got, want)
+		v.report.add(file, "the %s root is %s, expected %s", which, got, want)
 	}
 }
 
@@ -144,15 +144,15 @@ func (v *verifier) specification(m *Manifest) *task.JobSpec {
 	text, err := encodeJSON(newSpecText(spec))
 	shown, err2 := encodeJSON(&m.Spec)
 	if err != nil || err2 != nil || !bytes.Equal(text, shown) || m.Name != spec.Name {
-		v.report.add(manifestName, "it describes another job than %s", specName)
+		v.report.add(manifestName, "does not describe the same job as %s", specName)
 	}
 	if int(spec.Levels()) != len(m.Levels) {
-		v.report.add(manifestName, "it has %d levels, the job has %d", len(m.Levels), spec.Levels())
+		v.report.add(manifestName, "lists %d levels, but the job has %d", len(m.Levels), spec.Levels())
 		return nil
 	}
 	for _, l := range m.Levels {
 		if n := spec.Count(l.Level); n != l.Tasks {
-			v.report.add(manifestName, "level %d has %d tasks, the job has %d", l.Level, l.Tasks, n)
+			v.report.add(manifestName, "level %d lists %d tasks, but the job has %d", l.Level, l.Tasks, n)
 			return nil
 		}
 	}
@@ -208,10 +208,10 @@ func (v *verifier) results(ctx context.Context, l *ManifestLevel, c *outputCheck
 // compare checks what the manifest says of a level against its results.
 func (v *verifier) compare(l *ManifestLevel, t *tally) {
 	if t.released != l.Released || t.failed != l.Failed {
-		v.report.add(l.Results, "it has %d results, %d of them failed; the manifest says %d and %d", t.released, t.failed, l.Released, l.Failed)
+		v.report.add(l.Results, "contains %d results, of which %d failed, but the manifest says %d and %d", t.released, t.failed, l.Released, l.Failed)
 	}
 	if got := t.root(); got != l.Root {
-		v.report.add(l.Results, "its results give the root %s, the manifest says %s", showRoot(got), showRoot(l.Root))
+		v.report.add(l.Results, "the results hash to the root %s, but the manifest says %s", showRoot(got), showRoot(l.Root))
 	}
 }
 
@@ -235,7 +235,7 @@ func (v *verifier) extras(expected map[string]bool) error {
 		case !expected[name]:
 			v.extra(name, e)
 		case !e.IsDir() && slices.Contains([]string{tasksName, reducedName, sheavesName, keysName, errataName, provisionalName, indexName}, name):
-			v.report.add(name, "it is %s, want a folder", kindOf(e.Type()))
+			v.report.add(name, "expected a directory, found %s", kindOf(e.Type()))
 		}
 	}
 	return nil
@@ -244,9 +244,9 @@ func (v *verifier) extras(expected map[string]bool) error {
 func (v *verifier) extra(name string, e fs.DirEntry) {
 	what := "the file"
 	if e.IsDir() {
-		what = "the folder"
+		what = "the directory"
 	}
-	v.report.add(name, "%s does not belong to what was fetched; move it elsewhere", what)
+	v.report.add(name, "%s is not part of the fetched results; move it elsewhere", what)
 }
 
 // unreadable says of a file that should be there why it cannot be checked.

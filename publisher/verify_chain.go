@@ -50,7 +50,7 @@ func (v *verifier) chain(dir string) *ChainFolder {
 		return nil
 	}
 	if !m.Finished {
-		v.report.add(chainManifestName, "the command that wrote this folder was interrupted; run it again, it goes on from here")
+		v.report.add(chainManifestName, "the command that wrote this directory was interrupted; run it again to resume")
 		return nil
 	}
 	b, ok := v.readChecked(chainSpecName, protocol.MaxChain, m.SpecDigest)
@@ -65,7 +65,7 @@ func (v *verifier) chain(dir string) *ChainFolder {
 	if m.Name != chain.Name || !slices.EqualFunc(m.Steps, chain.Steps, func(held ManifestStep, s task.Step) bool {
 		return fits(&s, held.Name, len(held.Rounds), m.State)
 	}) {
-		v.report.add(chainManifestName, "it describes another chain than %s", chainSpecName)
+		v.report.add(chainManifestName, "does not describe the same chain as %s", chainSpecName)
 		return nil
 	}
 	return &ChainFolder{Dir: dir, Manifest: *m, Chain: chain}
@@ -95,7 +95,7 @@ func (v *chainVerifier) run(ctx context.Context) error {
 		}
 	}
 	for _, name := range v.folder.strays(v.root) {
-		v.report.add(name, "it does not belong to what was fetched; move it elsewhere")
+		v.report.add(name, "not part of the fetched results; move it elsewhere")
 	}
 	if len(v.report.Problems) > 0 { // what follows from damaged jobs says nothing new
 		return nil
@@ -113,7 +113,7 @@ func (v *chainVerifier) run(ctx context.Context) error {
 		root, reduced, result = task.ChainRoot(roots), last.Manifest.ReduceRoot, copied(last.JobFolder)
 	}
 	if root != m.ResultRoot {
-		v.report.add(chainManifestName, "its jobs give the root %s, the manifest says %s", showRoot(root), showRoot(m.ResultRoot))
+		v.report.add(chainManifestName, "the jobs hash to the root %s, but the manifest says %s", showRoot(root), showRoot(m.ResultRoot))
 	}
 	v.known(chainManifestName, "result", v.options.ResultRoot, root)
 	v.known(chainManifestName, "reduce", v.options.ReduceRoot, reduced)
@@ -138,7 +138,7 @@ func (v *chainVerifier) job(ctx context.Context, step int, round uint32) error {
 		return err
 	}
 	if m := &v.folder.Manifest; err == nil && (r.Manifest.Job != m.Steps[step].Rounds[round-1].Job || r.Manifest.Cluster != m.Cluster) {
-		r.add(manifestName, "it is of job %s, and %s names another", r.Manifest.Job, chainManifestName)
+		r.add(manifestName, "describes job %s, but %s lists a different job", r.Manifest.Job, chainManifestName)
 	}
 	v.report.include(name, r)
 	v.found.Jobs++
@@ -173,7 +173,7 @@ func (v *chainVerifier) step(i int) (roots []task.RoundRoots) {
 		}
 		results, marked, err := v.readBy(job, s, previous)
 		if err == nil && task.Sum(protocol.EncodeSpec(s.Round(round, results))) != job.Manifest.SpecDigest {
-			err = errors.New("it is not the job that follows from the chain and the results before it")
+			err = errors.New("the job does not match the chain's specification and the preceding results")
 		}
 		if err != nil {
 			v.report.add(roundFolder(s, round)+"/"+specName, "%v", err)
@@ -187,7 +187,7 @@ func (v *chainVerifier) step(i int) (roots []task.RoundRoots) {
 	case previous != nil && previous.Manifest.Complete() && (full || previous.Result().Enough() || previous.resultWith(nil).Enough()):
 		v.ends[s.Name] = previous
 	case v.folder.Manifest.State == stateDone:
-		v.report.add(stepsName+"/"+s.Name, "the chain is said to be done, and this step has not reached its end")
+		v.report.add(stepsName+"/"+s.Name, "the chain is marked as done, but this step has not finished")
 	}
 	return roots
 }
@@ -211,11 +211,11 @@ func (v *chainVerifier) readBy(job *JobFolder, s *task.Step, previous *link) (re
 			continue
 		}
 		if from == nil || !from.Manifest.Complete() {
-			return nil, false, fmt.Errorf("it goes on from %s, which is not done in this folder", l.Name)
+			return nil, false, fmt.Errorf("depends on %s, which is incomplete in this directory", l.Name)
 		}
 		result, stale := from.asRead(l.Name, read)
 		if from == previous && result.Enough() {
-			return nil, false, errors.New("the round before it has said enough")
+			return nil, false, errors.New("the previous round already ended the step by creating /out/enough")
 		}
 		results, marked = append(results, result.ResultFiles(l.Name)...), marked || stale || from.marked
 	}

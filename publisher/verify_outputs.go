@@ -76,11 +76,11 @@ func (c *outputCheck) segment(ctx context.Context, index uint64, f *task.OutputF
 	case ctx.Err() != nil:
 		return ctx.Err()
 	case errors.Is(err, io.ErrUnexpectedEOF):
-		c.report.add(stdoutName, "it ends before the standard output of task %d does, which is %d bytes from %d on", index, f.Size, at)
+		c.report.add(stdoutName, "the file is truncated: the standard output of task %d should be %d bytes at offset %d", index, f.Size, at)
 	case err != nil:
 		c.report.add(stdoutName, "it cannot be read: %v", err)
 	case got != f.Digest:
-		c.report.add(stdoutName, "the standard output of task %d was altered: the %d bytes from %d on have digest %s, the result says %s",
+		c.report.add(stdoutName, "the standard output of task %d was modified: the %d bytes at offset %d have digest %s, expected %s",
 			index, f.Size, at, got, f.Digest)
 	default:
 		c.right(f)
@@ -116,7 +116,7 @@ func (c *outputCheck) finish(ctx context.Context) error {
 			if info, err := file.Stat(); err != nil {
 				c.unreadable(stdoutName, err)
 			} else if info.Size() > c.offset {
-				c.report.add(stdoutName, "it has %d bytes, the standard outputs of all tasks have %d", info.Size(), c.offset)
+				c.report.add(stdoutName, "the file is %d bytes, but the standard output of all tasks totals %d", info.Size(), c.offset)
 			}
 		}
 	}
@@ -210,7 +210,7 @@ func (c *outputCheck) walk(dir string, folders map[string]bool, there map[string
 		case e.IsDir() || e.Type().IsRegular():
 			there[name] = e
 		default:
-			c.report.add(name, "it is %s, want a file", kindOf(e.Type()))
+			c.report.add(name, "expected a regular file, found %s", kindOf(e.Type()))
 		}
 	}
 }
@@ -244,7 +244,7 @@ func (c *outputCheck) file(ctx context.Context, name string, want *task.OutputFi
 	defer f.Close()
 	info, err := f.Stat()
 	if err == nil && info.Size() != want.Size {
-		c.report.add(name, "it was altered: it has %d bytes, the result says %d", info.Size(), want.Size)
+		c.report.add(name, "the file was modified: its size is %d bytes, expected %d", info.Size(), want.Size)
 		return nil
 	}
 	got := task.Digest{}
@@ -257,7 +257,7 @@ func (c *outputCheck) file(ctx context.Context, name string, want *task.OutputFi
 	case err != nil:
 		c.report.add(name, "it cannot be read: %v", err)
 	case got != want.Digest:
-		c.report.add(name, "it was altered: its digest is %s, the result says %s", got, want.Digest)
+		c.report.add(name, "the file was modified: its digest is %s, expected %s", got, want.Digest)
 	default:
 		c.right(want)
 	}

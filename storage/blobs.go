@@ -115,7 +115,7 @@ var (
 
 	// ErrUnavailable: the store is elsewhere and does not answer, or refuses to. It may pass; nothing that was stored
 	// is lost.
-	ErrUnavailable = errors.New("blobs are out of reach")
+	ErrUnavailable = errors.New("blob storage is unavailable")
 
 	// ErrSource: the reader given to Put failed. The store is not at fault.
 	ErrSource = errors.New("blob could not be read from its source")
@@ -147,10 +147,10 @@ func About(digest task.Digest, err error) error {
 // CheckSize refuses a size that is beyond limit bytes (ErrTooLarge) or negative (ErrMismatch).
 func CheckSize(digest task.Digest, size, limit int64) error {
 	if size < 0 {
-		return fmt.Errorf("blob %s: a size of %d bytes: %w", digest, size, ErrMismatch)
+		return fmt.Errorf("blob %s: invalid size %d: %w", digest, size, ErrMismatch)
 	}
 	if size > limit {
-		return fmt.Errorf("blob %s: %d bytes, at most %d are accepted: %w", digest, size, limit, ErrTooLarge)
+		return fmt.Errorf("blob %s: %d bytes exceeds the limit of %d: %w", digest, size, limit, ErrTooLarge)
 	}
 	return nil
 }

@@ -46,7 +46,7 @@ func (b *Body) Next(ctx context.Context, buf []byte) ([]byte, error) {
 		switch {
 		case n == len(buf): // an error that came with the last bytes comes again, if it matters
 		case err == io.EOF:
-			return nil, fmt.Errorf("blob %s: %d bytes came, %d were announced: %w", b.digest, b.read, b.size, ErrMismatch)
+			return nil, fmt.Errorf("blob %s: received %d bytes, expected %d: %w", b.digest, b.read, b.size, ErrMismatch)
 		case err != nil:
 			return nil, err
 		}
@@ -61,12 +61,12 @@ func (b *Body) finish(ctx context.Context) error {
 	n, err := b.some(ctx, more[:])
 	switch {
 	case n > 0:
-		return fmt.Errorf("blob %s: more than the %d bytes that were announced: %w", b.digest, b.size, ErrMismatch)
+		return fmt.Errorf("blob %s: received more than the expected %d bytes: %w", b.digest, b.size, ErrMismatch)
 	case err != io.EOF:
 		return err
 	}
 	if got := task.Digest(b.sum.Sum(nil)); got != b.digest {
-		return fmt.Errorf("blob %s: the %d bytes that came have digest %s: %w", b.digest, b.size, got, ErrMismatch)
+		return fmt.Errorf("blob %s: the %d bytes received have digest %s: %w", b.digest, b.size, got, ErrMismatch)
 	}
 	return io.EOF
 }

@@ -287,36 +287,36 @@ type Stop struct {
 
 // Explain says what happened, and what to do.
 func (s *Stop) Explain() (why, helps string) {
-	const again = "submit it again: what is done and unchanged is not computed again."
+	const again = "submit it again; finished, unchanged work is not recomputed."
 	subject := s.Step
 	if s.Round > 0 {
 		subject = fmt.Sprintf("Round %d of %s", s.Round, s.Step)
 	}
 	if s.Source != "" {
-		subject = fmt.Sprintf("%s comes after %s, which", s.Step, s.Source)
+		subject = fmt.Sprintf("%s depends on %s, which", s.Step, s.Source)
 	}
-	look := "See what its tasks wrote"
+	look := "Check the output of its tasks"
 	if !s.Job.IsZero() {
 		look += " with sheaf job show " + s.Job.String()
 	}
 	switch s.Cause {
 	case StopCancelled:
-		return subject + " was cancelled or has stopped.", "To go on, " + again
+		return subject + " was cancelled or has stopped.", "To continue, " + again
 	case StopRoundFailed:
-		return subject + " has tasks that failed, and every task of a round counts.", look + ". Mend the cause, and " + again
+		return subject + " has tasks that failed, and every task in a round must succeed.", look + ". Fix the cause, and " + again
 	case StopSourceFailed:
-		return subject + " has tasks that failed.", look + ". Mend the cause, or write partial: yes in " + s.Step + " to go on without them, and " + again
+		return subject + " has tasks that failed.", look + ". Fix the cause, or write partial: yes in " + s.Step + " to continue without them, and " + again
 	case StopNothing:
-		return subject + " printed nothing and wrote no file, so there is nothing to go on from.", "Have its last program print or write under /out, and " + again
+		return subject + " printed nothing and wrote no files, so there is no result to continue from.", "Make its last program print a result or write a file under /out, and " + again
 	case StopNeverEnough:
-		return subject + " was the last that is allowed, and no round has said enough.",
+		return subject + " was the last round allowed, but no round signalled that the work is done.",
 			"Have the program create /out/" + EnoughFile + " when it is done, or allow more rounds, and " + again
 	case StopTooLarge:
-		return subject + " left results that are " + s.Detail + ".", "Give that job a reduction that combines its results, and " + again
+		return subject + " produced results that are " + s.Detail + ".", "Give that job a reduction that combines its results, and " + again
 	case StopCorrected:
-		return subject + " had a wrong result, which was corrected after others had read it.", "To go on from the right result, " + again
+		return subject + " had a wrong result, which was corrected after later jobs had read it.", "To continue from the corrected result, " + again
 	case StopNotAllowed:
-		return subject + " was refused by the cluster.", "Ask its operator whether your account may still publish, and " + again
+		return subject + " was rejected by the cluster.", "Ask its operator whether your account may still publish, and " + again
 	}
-	return subject + " has stopped, for a reason that this version does not know.", "Update sheaf."
+	return subject + " has stopped for a reason that this version does not recognize.", "Update sheaf."
 }

@@ -59,7 +59,7 @@ func (d *Digest) UnmarshalText(b []byte) (err error) {
 
 func parseHex(dst []byte, s string) error {
 	if len(s) != hex.EncodedLen(len(dst)) {
-		return fmt.Errorf("want %d hexadecimal digits, got %d characters", hex.EncodedLen(len(dst)), len(s))
+		return fmt.Errorf("expected %d hexadecimal digits, got %d characters", hex.EncodedLen(len(dst)), len(s))
 	}
 	_, err := hex.Decode(dst, []byte(s))
 	return err

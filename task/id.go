@@ -128,7 +128,7 @@ func ParseJobID(s string) (JobID, error) {
 	var j JobID
 	b, err := jobEncoding.DecodeString(strings.ToUpper(s))
 	if err != nil || len(b) != len(j) {
-		return JobID{}, fmt.Errorf("job id %q %w: want 16 of the characters a-z, 2-7", clip(s), ErrBadText)
+		return JobID{}, fmt.Errorf("job ID %q %w: expected 16 characters from a-z and 2-7", clip(s), ErrBadText)
 	}
 	return JobID(b), nil
 }

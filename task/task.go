@@ -312,63 +312,63 @@ const (
 // Sentence says the reason, and what would change it, to a person.
 func (r Reason) Sentence() string {
 	if at, ok := strings.CutPrefix(string(r), string(ReasonPower)+" "); ok && len(at) == len(clock) {
-		return "Work waits for cleaner power at " + at + " UTC."
+		return "Work is waiting for cleaner electricity, expected at " + at + " UTC."
 	}
 	switch r {
 	case ReasonNone:
 		return "There is work."
 	case ReasonNoJobs:
-		return "No job is waiting; work comes as soon as somebody submits one."
+		return "No jobs are waiting; work will arrive as soon as one is submitted."
 	case ReasonNotAllowed:
-		return "Jobs are waiting, but only of projects that this machine does not allow; allow one of them to help it."
+		return "Jobs are waiting, but only from projects that this machine does not allow; allow one of those projects to contribute."
 	case ReasonAllGiven:
-		return "Every waiting task needs the result of somebody else; one of your machines has computed it already."
+		return "Every waiting task needs a result from another volunteer, because it has already been assigned to one of your machines."
 	case ReasonInFlight:
-		return "All tasks are being computed; there will be work when one is given back or a job is submitted."
+		return "All tasks are being computed; there will be more work when a task is given back or a job is submitted."
 	case ReasonBanned:
-		return "An operator has banned this machine or its account from the cluster, so its tasks went to others."
+		return "An operator has banned this machine or its account from the cluster, so its tasks were reassigned."
 	case ReasonHostFull:
-		return "This machine holds as many tasks as it may; it gets more when it returns some."
+		return "This machine has reached its task limit; it will get more tasks when it returns some."
 	case ReasonGaveBack:
-		return "The waiting tasks were given up a moment ago, and machines that have returned more results get them first; if those do not take them, this one gets them within five minutes."
+		return "The waiting tasks were recently abandoned, so they go first to machines that have returned more results; any that remain will be offered to this machine within five minutes."
 	case ReasonMemory:
 		return "The waiting tasks need more memory than this machine offers; raise its memory limit to help."
 	case ReasonNative:
-		return "Native programs are waiting, but only of projects whose native programs this machine does not allow; its owner may allow them, project by project."
+		return "The waiting tasks use native programs, which this machine does not allow for their projects; its owner can allow native programs for each project."
 	case ReasonPlatform:
-		return "The waiting tasks have native programs for another system or processor than this machine's."
+		return "The waiting tasks use native programs built for a different operating system or CPU."
 	case ReasonClass:
-		return "The waiting tasks have native programs, whose results are compared between machines with the same kind of processor; there are too few like this one."
+		return "The waiting tasks use native programs, whose results are compared between machines with the same kind of CPU; there are too few machines like this one."
 	case ReasonImage:
-		return "The waiting tasks run in a container image, which needs more disk space than this machine offers (disk_mib), or more than its system allows; sheaf client doctor says which."
+		return "The waiting tasks run in a container image, but this machine offers too little disk space (disk_mib) or its system cannot run the image; run sheaf client doctor to find out which."
 	case ReasonRegion:
-		return "The waiting tasks are for machines in other countries than this one's; if its owner has not said where it is, sheaf client set region=DE does, for one in Germany."
+		return "The waiting tasks are restricted to other countries; if this machine's region is not set, set it with a command such as sheaf client set region=DE (for Germany)."
 	case ReasonTrial:
-		return "A result of this machine differed from what others found, so it repeats a few known tasks first; there is none to repeat just now."
+		return "A result from this machine differed from other machines' results, so it must first repeat a few tasks with known answers; none are available right now."
 	case ReasonBarred:
-		return "Results of this machine differed from what others found, more than once, so these jobs go elsewhere. Memory that fails and overclocking are the usual causes; a new version of the program, or another project, is a new start."
+		return "This machine's results differed from other machines' results more than once, so it no longer gets these jobs. The usual causes are faulty memory and overclocking. It gets a fresh start with a new version of the program or with another project."
 	case ReasonNoDispute:
-		return "This machine settles what others disagree about, and just now there is nothing; it waits for the next time."
+		return "This machine is a referee, which settles disputed results; there are no disputes right now."
 	case ReasonEngine:
-		return "On processors like this machine's the waiting programs leave other results than elsewhere, so they go to other machines; that is no fault of this one."
+		return "The waiting programs produce different results on this kind of CPU, so they go to other machines; nothing is wrong with this machine."
 	case ReasonBrowser:
-		return "This tab has given back tasks like those that wait, so they go to others; it tries again in ten minutes."
+		return "This tab has given back similar tasks, so the waiting tasks go to other machines; it will try again in ten minutes."
 	case ReasonLent:
-		return "This machine is one of those kept for newcomers, teaching and the public interest, who have no work now; meanwhile it takes only short tasks, and those that wait are long. If you allow projects by name, it computes for them in any case."
+		return "This machine is reserved for newcomer, teaching and public-interest projects, which have no work right now. Meanwhile it takes only short tasks, but the waiting tasks are long. This restriction does not apply to projects that you allow by name."
 	case ReasonPower:
-		return "Work waits for cleaner power; it has time until then."
+		return "Work is waiting for cleaner electricity; it is not urgent."
 	case ReasonFailing:
-		return "The waiting program failed on this machine, one task after the other, so the next one comes later, in ten minutes at most; each result that is accepted halves the time."
+		return "The waiting program failed repeatedly on this machine, so its next task is delayed by up to ten minutes; each accepted result halves the delay."
 	case ReasonOutdated:
 		return "The waiting programs need a newer version of Sheaf than this machine has; update it to help with them."
 	case ReasonFaster:
-		return "The waiting tasks multiply matrices, and go first to idle machines that do that much faster; what these leave comes here in a few seconds."
+		return "The waiting tasks multiply matrices, so they go first to idle machines that are much faster at that; any that remain will be offered to this machine in a few seconds."
 	case ReasonStarting:
 		return "The coordinator has just started; it will have work in a moment."
 	case ReasonOverloaded:
-		return "The coordinator is busy; the next call comes later."
+		return "The coordinator is busy; this machine will try again later."
 	}
-	return "The coordinator gave a reason that this version does not know: " + clip(string(r)) + "."
+	return "The coordinator gave a reason that this version does not recognize: " + clip(string(r)) + "."
 }
 
 const clock = "15:04"

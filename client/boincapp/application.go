@@ -43,7 +43,7 @@ const codeRoom = 512 << 20
 func Main(ctx context.Context, args []string, stderr io.Writer) int {
 	s, err := openSlot(ctx, ".")
 	if errors.Is(err, fs.ErrNotExist) {
-		fmt.Fprintf(stderr, "sheaf: %s is for BOINC's client to run; to let this machine compute, run: sheaf client\n", boinc.Command)
+		fmt.Fprintf(stderr, "sheaf: %s is meant to be run by the BOINC client; to contribute this machine, run: sheaf client\n", boinc.Command)
 		return exitUsage
 	}
 	if err != nil {
@@ -71,7 +71,7 @@ func run(ctx context.Context, s *slot, args []string, log *slog.Logger) error {
 	}
 	l, err := openLink(s)
 	if err != nil {
-		return fmt.Errorf("reaching BOINC's client: %w", err)
+		return fmt.Errorf("connecting to the BOINC client: %w", err)
 	}
 	defer l.close()
 	if err := l.poll(); err != nil { // no task begins while an order to stand still waits
@@ -117,9 +117,9 @@ func (s *slot) conclude(why error, log *slog.Logger) int {
 		log.Info("aborted")
 		return exitAborted
 	case interrupted:
-		log.Info("stopped, to go on later", "why", i.error)
+		log.Info("stopped; will resume later", "why", i.error)
 	case errors.Is(why, fsutil.ErrLocked):
-		err = s.postpone(retryAfter, "Another process still works on this task.")
+		err = s.postpone(retryAfter, "Another process is still working on this task.")
 	case fsutil.IsNoSpace(why):
 		// Even without this file the client starts the job again, though at once.
 		_ = s.postpone(retryAfter, "The disk is full. Free some space.")
@@ -131,7 +131,7 @@ func (s *slot) conclude(why error, log *slog.Logger) int {
 		err = s.finish(code)
 	}
 	if err != nil {
-		log.Error("BOINC's client cannot be told how the job ended", "error", err)
+		log.Error("cannot report the job's outcome to the BOINC client", "error", err)
 	}
 	return code
 }

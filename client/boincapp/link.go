@@ -61,9 +61,9 @@ const (
 
 // The errors that poll returns.
 var (
-	errQuit    = errors.New("BOINC's client asked for it")
-	errAborted = errors.New("BOINC's client aborted the job")
-	errGone    = errors.New("BOINC's client is gone")
+	errQuit    = errors.New("the BOINC client asked the application to quit")
+	errAborted = errors.New("the BOINC client aborted the job")
+	errGone    = errors.New("the BOINC client is no longer responding")
 )
 
 // link is the application's end of the memory that it shares with the client.

@@ -115,7 +115,7 @@ func (s *slot) lock(ctx context.Context, log *slog.Logger) (unlock func() error,
 			break
 		}
 		if try == 0 {
-			log.Info("waits for an earlier process to leave the slot")
+			log.Info("waiting for an earlier process to release the slot")
 		}
 		if !pace.Sleep(ctx, pollEvery) {
 			return nil, interruption{context.Cause(ctx)}

@@ -20,7 +20,7 @@ func mapMemory(s *slot) (memory []byte, unmap func() error, err error) {
 	}
 	defer f.Close()
 	if info, err := f.Stat(); err != nil || info.Size() < memorySize {
-		return nil, nil, errors.Join(fmt.Errorf("%s has fewer than %d bytes", memoryFile, memorySize), err)
+		return nil, nil, errors.Join(fmt.Errorf("%s is smaller than %d bytes", memoryFile, memorySize), err)
 	}
 	memory, err = syscall.Mmap(int(f.Fd()), 0, memorySize, syscall.PROT_READ|syscall.PROT_WRITE, syscall.MAP_SHARED)
 	return memory, func() error { return syscall.Munmap(memory) }, err

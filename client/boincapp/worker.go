@@ -72,7 +72,7 @@ func (w *worker) attempt(ctx context.Context, a *protocol.Attempt, record record
 			_ = os.Remove(w.slot.resolve(boinc.OpenName(file.name))) // or the next job tries
 		}
 		report := client.ReportError(a, err)
-		w.log.Warn("a task brought no result", "attempt", a.ID, "failure", report.Failure, "note", report.Note)
+		w.log.Warn("a task produced no result", "attempt", a.ID, "failure", report.Failure, "note", report.Note)
 		return report, nil
 	}
 }
@@ -121,7 +121,7 @@ func (w *worker) admit(a *protocol.Attempt) error {
 		return fsutil.WriteFileAtomic(path, []byte(v.Publisher.String()), 0o644)
 	}
 	if err == nil && string(known) != v.Publisher.String() {
-		return fmt.Errorf("%w: project %s was published by %.50s so far, this program is by %s", sandbox.ErrBadProgram, v.Project, known, v.Publisher)
+		return fmt.Errorf("%w: project %s was previously published by %.50s, but this program is signed by %s", sandbox.ErrBadProgram, v.Project, known, v.Publisher)
 	}
 	return err
 }
@@ -143,7 +143,7 @@ func (w *worker) input(ctx context.Context, files *openFiles, in task.InputRange
 		return err
 	}
 	if file.Size() < offset+in.Length {
-		return fmt.Errorf("its file has %d bytes, and needs %d", file.Size(), offset+in.Length)
+		return fmt.Errorf("the file is %d bytes long, expected at least %d", file.Size(), offset+in.Length)
 	}
 	content := io.NewSectionReader(file, offset, in.Length)
 	if in.Pieces.IsZero() {
@@ -155,7 +155,7 @@ func (w *worker) input(ctx context.Context, files *openFiles, in task.InputRange
 		err = damaged{in.Pieces}
 	}
 	if err != nil {
-		return fmt.Errorf("the list of its pieces: %w", err)
+		return fmt.Errorf("piece list: %w", err)
 	}
 	to.Content, to.Piece = nil, func(_ context.Context, n int64, b []byte) error {
 		if read, err := content.ReadAt(b, n*task.PieceSize); read < len(b) {

@@ -19,9 +19,9 @@ import (
 
 // Why a client cannot be asked.
 var (
-	ErrNotRunning = errors.New("no client runs there")
-	ErrSilent     = errors.New("the client there does not answer")
-	ErrForeign    = errors.New("the client there is another user's") // such as a service's
+	ErrNotRunning = errors.New("no client is running in this data directory")
+	ErrSilent     = errors.New("the client is not responding")
+	ErrForeign    = errors.New("the client belongs to another user") // such as a service's
 )
 
 // Status is what a client does, and why.
@@ -226,7 +226,7 @@ const (
 	First = "first" // the cluster that a client computed for first
 )
 
-var errNoClock = errors.New("hours: the time zone of this machine is not known, since TZ names none. Set it for the client, as in TZ=Europe/Berlin, or leave it out")
+var errNoClock = errors.New("hours: this machine's time zone is unknown, because TZ is not a valid time zone. Set it for the client, for example TZ=Europe/Berlin, or unset it")
 
 // Apply returns the rules after a change, for a machine. What it refuses comes with a sentence for the owner.
 func (c *Change) Apply(r plan.Rules, m *plan.Machine) (plan.Rules, error) {
@@ -295,11 +295,11 @@ func at(r *plan.Rules, said string, change func(of *plan.Projects, project, said
 	i := find(r, name)
 	switch {
 	case further && i < 0:
-		return fmt.Errorf("%s: this machine does not compute for a cluster %s; see sheaf client clusters", said, name)
+		return fmt.Errorf("%s: this machine has not joined a cluster named %s; see sheaf client clusters", said, name)
 	case further:
 		return change(&r.Clusters[i].Projects, project, said)
 	case r.Left && len(r.Clusters) > 0:
-		return fmt.Errorf("of which cluster? Name the project as %s", Full(project, r.Clusters[0].Name()))
+		return fmt.Errorf("specify the project's cluster too, as in %s", Full(project, r.Clusters[0].Name()))
 	}
 	return change(&r.Projects, project, said)
 }
@@ -321,9 +321,9 @@ func deny(of *plan.Projects, project, said string) error {
 		*of = plan.Projects{}
 		return nil
 	case of.AllowAll:
-		return fmt.Errorf("every project is allowed, so %s cannot be taken out. Name the ones that may compute here: sheaf client deny all, then sheaf client allow PROJECT", said)
+		return fmt.Errorf("all projects are allowed, so %s cannot be denied individually. List the projects you want instead: sheaf client deny all, then sheaf client allow PROJECT", said)
 	case !slices.Contains(of.Allow, project):
-		return fmt.Errorf("the project %s is not allowed as it is", said)
+		return fmt.Errorf("project %s is not in the list of allowed projects", said)
 	}
 	is := func(other string) bool { return other == project }
 	of.Allow, of.Native = slices.DeleteFunc(slices.Clone(of.Allow), is), slices.DeleteFunc(slices.Clone(of.Native), is)
@@ -349,12 +349,12 @@ func (c *Change) clusters(r *plan.Rules) error {
 		}
 	}
 	unknown := func(name string) error {
-		return fmt.Errorf("this machine does not compute for a cluster %s; see sheaf client clusters", name)
+		return fmt.Errorf("this machine has not joined a cluster named %s; see sheaf client clusters", name)
 	}
 	for _, w := range c.Weigh {
 		weight, err := strconv.Atoi(w.Value)
 		if err != nil || weight < 1 || weight > plan.MaxWeight {
-			return fmt.Errorf("%s: %.40q is no weight; allowed are 1 to %d", w.Name, w.Value, plan.MaxWeight)
+			return fmt.Errorf("%s: invalid weight %.40q; expected 1 to %d", w.Name, w.Value, plan.MaxWeight)
 		}
 		switch i := find(r, w.Name); {
 		case w.Name == First && !r.Left:
@@ -372,7 +372,7 @@ func (c *Change) clusters(r *plan.Rules) error {
 	case i < 0 && (c.Leave != First || r.Left):
 		return unknown(c.Leave)
 	case len(r.Clusters) == 0 || len(r.Clusters) == 1 && r.Left:
-		return errors.New("it computes for no other cluster; to end the client for good: sheaf client leave")
+		return errors.New("this is the client's only cluster; to stop the client permanently: sheaf client leave")
 	case i < 0:
 		r.Left, r.First, r.Projects = true, 0, plan.Projects{}
 	default:
@@ -388,16 +388,16 @@ func (j *Join) apply(r *plan.Rules) error {
 	}
 	for i := range r.Clusters {
 		if r.Clusters[i].ID == j.ID {
-			return fmt.Errorf("%s is the cluster %s, for which this machine computes already", j.URL, r.Clusters[i].Name())
+			return fmt.Errorf("%s is the cluster %s, which this machine has already joined", j.URL, r.Clusters[i].Name())
 		}
 	}
 	switch {
 	case find(r, c.Name()) >= 0:
-		return fmt.Errorf("%s is another cluster now than the one that was joined there. Leave that one first: sheaf client leave %s", j.URL, c.Name())
+		return fmt.Errorf("%s now serves a different cluster from the one this machine joined. Leave the old cluster first: sheaf client leave %s", j.URL, c.Name())
 	case !j.First:
 		r.Clusters = append(r.Clusters, c)
 	case !r.Left:
-		return fmt.Errorf("%s is the cluster for which this machine computes already", j.URL)
+		return fmt.Errorf("this machine has already joined the cluster at %s", j.URL)
 	default:
 		r.Left, r.First, r.Projects = false, c.Weight, c.Projects
 	}

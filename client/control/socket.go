@@ -44,7 +44,7 @@ func socketOf(dir string) (string, error) {
 	own := filepath.Join(temporary, fmt.Sprintf("sheaf-%d", owner))
 	info, err = os.Lstat(own)
 	if err == nil && (!info.IsDir() || info.Mode().Perm() != 0o700 || !ownedBy(info, owner)) {
-		return "", fmt.Errorf("%s is not a folder of one user alone", own)
+		return "", fmt.Errorf("%s is not a private directory of the client's user", own)
 	}
 	return filepath.Join(own, fmt.Sprintf("%x.sock", sha256.Sum256([]byte(dir)))[:24]), nil
 }
@@ -121,7 +121,7 @@ func handler(m Machine) http.Handler {
 	mux.HandleFunc("POST /login", func(w http.ResponseWriter, r *http.Request) {
 		uid, err := strconv.Atoi(r.URL.Query().Get("user"))
 		if err != nil {
-			http.Error(w, "for whom?", http.StatusBadRequest)
+			http.Error(w, "missing or invalid user ID", http.StatusBadRequest)
 			return
 		}
 		send(w, m.Login(uid))
@@ -217,7 +217,7 @@ func call(ctx context.Context, dir, method, at string, body []byte, into any) er
 				return c, nil
 			}
 		}
-		return nil, errors.Join(fmt.Errorf("who answers at %s is not the owner of %s", path, dir), c.Close())
+		return nil, errors.Join(fmt.Errorf("the process listening on %s does not belong to the owner of %s", path, dir), c.Close())
 	}}}
 	request, err := http.NewRequestWithContext(ctx, method, "http://client"+at, bytes.NewReader(body))
 	if err != nil {
@@ -243,10 +243,10 @@ func explained(err error, dir string) error {
 	case errors.Is(err, fs.ErrNotExist), errors.Is(err, syscall.ECONNREFUSED):
 		return fmt.Errorf("%w: %s", ErrNotRunning, dir)
 	case errors.Is(err, fs.ErrPermission):
-		return fmt.Errorf("%w, and only that user and the administrator may steer it. Try: sudo sheaf client status --data %s", ErrForeign, dir)
+		return fmt.Errorf("%w, and only that user or an administrator can control it. Try: sudo sheaf client status --data %s", ErrForeign, dir)
 	case errors.Is(err, context.DeadlineExceeded):
 		who := fsutil.Holder(filepath.Join(dir, "lock"))
-		return fmt.Errorf("%w: %s. It may be frozen, or the machine too busy. Try again in a minute. If that does not help, end it (%s) and start it again: it keeps its tasks", ErrSilent, dir, who)
+		return fmt.Errorf("%w: %s. It may be frozen, or the machine may be too busy. Try again in a minute. If that does not help, stop it (%s) and restart it; it will keep its tasks", ErrSilent, dir, who)
 	}
-	return fmt.Errorf("asking the client in %s: %w", dir, err)
+	return fmt.Errorf("contacting the client in %s: %w", dir, err)
 }

@@ -15,23 +15,23 @@ import (
 
 // Remedies tells the owner what would make a waiting client compute, for each reason to wait.
 var Remedies = map[plan.Code]string{
-	plan.CodePaused:    "To go on: sheaf client resume",
-	plan.CodeNoProject: "To let one compute here: sheaf client allow PROJECT",
-	plan.CodeNoCores:   "To offer some: sheaf client set cores=2",
-	plan.CodeNoMemory:  "To offer some: sheaf client set memory_mib=1024",
-	plan.CodeInUse:     "To compute meanwhile, too: sheaf client set cores_in_use=1",
+	plan.CodePaused:    "To resume: sheaf client resume",
+	plan.CodeNoProject: "To allow a project: sheaf client allow PROJECT",
+	plan.CodeNoCores:   "To offer cores: sheaf client set cores=2",
+	plan.CodeNoMemory:  "To offer memory: sheaf client set memory_mib=1024",
+	plan.CodeInUse:     "To compute while the machine is in use: sheaf client set cores_in_use=1",
 	plan.CodeBattery:   "To compute on battery, too: sheaf client set on_battery=50",
-	plan.CodeVolume:    "To let more through: sheaf client set network_mib_per_day=1000, or any",
-	plan.CodeMetered:   "To transfer over such networks, too: sheaf client set metered=yes",
-	plan.CodeLoad:      "To compute beside them: sheaf client set others_percent=any",
-	plan.CodeCrowded:   "To compute beside them: sheaf client set others_percent=any",
-	plan.CodeHeat:      "To let them get hotter: sheaf client set celsius=90, or any",
-	plan.CodePrograms:  "To compute beside it: sheaf client set unless_running=",
+	plan.CodeVolume:    "To raise the limit: sheaf client set network_mib_per_day=1000, or any",
+	plan.CodeMetered:   "To allow metered networks: sheaf client set metered=yes",
+	plan.CodeLoad:      "To compute alongside other programs: sheaf client set others_percent=any",
+	plan.CodeCrowded:   "To compute alongside other programs: sheaf client set others_percent=any",
+	plan.CodeHeat:      "To raise the temperature limit: sheaf client set celsius=90, or any",
+	plan.CodePrograms:  "To compute while it is running: sheaf client set unless_running=",
 	plan.CodeHours:     "To compute at any time: sheaf client set hours=",
-	plan.CodePower:     "To take any power: sheaf client set power_below=any power_hours=any",
-	plan.CodeSun:       "To compute without the sun, too: sheaf client set solar_watts=any",
+	plan.CodePower:     "To ignore carbon intensity: sheaf client set power_below=any power_hours=any",
+	plan.CodeSun:       "To compute without a solar surplus: sheaf client set solar_watts=any",
 	plan.CodeUnknown:   "To see which setting needs it, and to change it: sheaf client set",
-	plan.CodeFinishing: "To take new work again: sheaf client resume",
+	plan.CodeFinishing: "To accept new tasks again: sheaf client resume",
 }
 
 // ProjectsText lists the allowed projects, including their permission to run native programs and their weights.
@@ -41,10 +41,10 @@ func (r Rules) ProjectsText() string {
 		text = "all"
 	}
 	if len(r.Native) > 0 {
-		text += "; native programs of " + strings.Join(r.Native, ", ")
+		text += "; native programs from " + strings.Join(r.Native, ", ")
 	}
 	if len(r.Weights) > 0 {
-		text += "; by weight, " + WeightsText(r.Weights)
+		text += "; weights: " + WeightsText(r.Weights)
 	}
 	return text
 }

@@ -85,7 +85,7 @@ func (d Day) Carbon() string {
 // Unpriced says for how much of the electricity nobody knows what it cost; nothing: for none.
 func (d Day) Unpriced() string {
 	if part := int(100 * (1 - d.Priced/max(d.Joules, 1e-9))); part > 0 {
-		return fmt.Sprintf("; of %d %% of the power nobody knows how clean it was", part)
+		return fmt.Sprintf("; carbon intensity is unknown for %d %% of the energy", part)
 	}
 	return ""
 }
@@ -166,7 +166,7 @@ func Open(path string) (*Diary, error) {
 	}
 	var b []byte
 	if err == nil && info.Size() > maxFile {
-		err = fmt.Errorf("it has %d bytes, at most %d make sense", info.Size(), maxFile)
+		err = fmt.Errorf("the file is %d bytes long, but the limit is %d", info.Size(), maxFile)
 	}
 	if err == nil {
 		b, err = os.ReadFile(path)
@@ -177,7 +177,7 @@ func Open(path string) (*Diary, error) {
 	if err != nil {
 		aside := path + ".damaged"
 		d.book = book{}
-		return d, errors.Join(fmt.Errorf("the diary begins anew, the old one is %s: %w", aside, err), os.Rename(path, aside))
+		return d, errors.Join(fmt.Errorf("starting a new history file; the old one was moved to %s: %w", aside, err), os.Rename(path, aside))
 	}
 	if d.book.Jobs == nil { // earlier programs kept none
 		for i := range d.book.Results {

@@ -24,24 +24,24 @@ import (
 
 // checkSandbox runs the probe in the same way as a real task.
 func (d Doctor) checkSandbox(ctx context.Context) Finding {
-	const remedy = "Programs cannot run here. Start the client from a terminal with --verbose to see more; on old or hardened systems its service may forbid new processes."
+	const remedy = "Programs cannot run on this machine. Start the client from a terminal with --verbose for details; on old or hardened systems, the service may not be allowed to start processes."
 	command, err := sandbox.ChildCommand()
 	if err != nil {
 		return failed("sandbox", err, remedy)
 	}
 	o, err := sandbox.Runner{Command: command}.Run(ctx, d.Probe, nil)
 	if errors.Is(err, sandbox.ErrWallLimit) {
-		return failed("sandbox", errors.New("a small program did not end within a minute"), "Try again when other programs are less busy: Sheaf's tasks run only when nothing else does.")
+		return failed("sandbox", errors.New("a small test program did not finish within a minute"), "Try again when the machine is less busy: Sheaf's tasks only use idle CPU time.")
 	}
 	if err == nil && o.Exit != 0 {
-		err = fmt.Errorf("a test program ended with: %s", o.Exit)
+		err = fmt.Errorf("a test program failed: %s", o.Exit)
 	}
 	if err != nil {
 		return failed("sandbox", err, remedy)
 	}
-	walls := "two walls behind WebAssembly"
+	walls := "two isolation layers in addition to WebAssembly"
 	if o.Landlock < sandbox.EnoughLandlock {
-		walls = "one wall behind WebAssembly; Linux 6.7 and later have two"
+		walls = "one isolation layer in addition to WebAssembly; Linux 6.7 and later have two"
 	}
 	return passed("sandbox", "programs run, with %s", walls)
 }
@@ -73,9 +73,9 @@ func CheckNative(ctx context.Context, dir string) Finding {
 	}
 	switch {
 	case err != nil && allowed:
-		return failed("native", err, "Native programs are skipped until then; others run.")
+		return failed("native", err, "Native programs are skipped until this is fixed; other programs still run.")
 	case err != nil:
-		return passed("native", "cannot run here, and you do not allow them (%v)", err)
+		return passed("native", "cannot run here, but you have not allowed them anyway (%v)", err)
 	}
 	if !fsutil.IsDir(dir) {
 		dir = os.TempDir()
@@ -83,9 +83,9 @@ func CheckNative(ctx context.Context, dir string) Finding {
 	err = sandbox.Runner{Command: command, Eager: true}.TryImage(ctx, dir)
 	switch {
 	case err != nil && allowed:
-		return failed("native", err, "Container images are skipped until then; others run.")
+		return failed("native", err, "Container images are skipped until this is fixed; other programs still run.")
 	case err != nil:
-		return passed("native", "can run, if you allow them for a project, but no container images (%v)", err)
+		return passed("native", "can run, if you allow them for a project, but container images cannot (%v)", err)
 	}
 	return passed("native", "can run, if you allow them for a project; so can container images of up to %s (disk_mib)", quantity.BytesText(client.ImageRoom(&r)))
 }
@@ -111,9 +111,9 @@ func (d Doctor) checkGPUs(ctx context.Context, r plan.Rules, running *control.Ca
 	}
 	switch {
 	case err != nil && wanted.Allowed:
-		return failed(name, err, "Tasks use the processor until then. To do without a card: sheaf client set gpu=no")
+		return failed(name, err, "Tasks use the CPU until this is fixed. To disable the GPU: sheaf client set gpu=no")
 	case err != nil:
-		return passed(name, "off, and not possible now: %v", err)
+		return passed(name, "off, and currently unavailable: %v", err)
 	case !wanted.Allowed:
 		f := passed(name, "off; %s could be used", best.Name)
 		f.Remedy = "To allow it: sheaf client set gpu=yes"
@@ -122,7 +122,7 @@ func (d Doctor) checkGPUs(ctx context.Context, r plan.Rules, running *control.Ca
 		return passed(name, "%s is allowed", best.Name)
 	case running.Failed:
 		return failed(name, errors.New(running.Summary()),
-			"To try it again: sheaf client set gpu=no, then gpu=yes. A service must be let at the card first: docs/use/graphics-cards.md")
+			"To try again: sheaf client set gpu=no, then gpu=yes. A service must first be given access to the GPU: see docs/use/graphics-cards.md")
 	}
 	return passed(name, "%s", running.Summary())
 }

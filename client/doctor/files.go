@@ -26,12 +26,12 @@ const minFreeSpace = 1 << 30
 func checkDirectory(dir string) Finding {
 	probe, err := os.CreateTemp(dir, "doctor-*")
 	if err != nil {
-		return failed("data folder", err, "Change the folder's permissions, or name another one with --data.")
+		return failed("data folder", err, "Change the directory's permissions, or choose another directory with --data.")
 	}
 	_ = errors.Join(probe.Close(), os.Remove(probe.Name())) // an empty file does no harm
 	free, _, err := fsutil.Space(dir)
 	if err == nil && free < minFreeSpace {
-		return failed("data folder", fmt.Errorf("the disk of %s has %s left", dir, quantity.BytesText(free)), "Free some space: a gigabyte is enough for most programs.")
+		return failed("data folder", fmt.Errorf("the disk that holds %s has only %s free", dir, quantity.BytesText(free)), "Free some space: a gigabyte is enough for most programs.")
 	}
 	return passed("data folder", "%s, with %s free", dir, quantity.BytesText(free))
 }
@@ -45,13 +45,13 @@ func (d Doctor) checkRules() Finding {
 	case rules.Missing(err) && d.fresh:
 		return passed("rules", "will be created at the first start")
 	case err != nil:
-		return failed("rules", err, "Correct the file, or delete it and start with: sheaf client --allow PROJECT")
+		return failed("rules", err, "Fix the file, or delete it and start with: sheaf client --allow PROJECT")
 	case !r.AllowAll && len(r.Allow) == 0 && !d.fresh:
-		return failed("rules", errors.New("no project may compute here"), "Allow one: sheaf client allow PROJECT")
+		return failed("rules", errors.New("no projects are allowed"), "Allow one: sheaf client allow PROJECT")
 	case unmeasurable&plan.SenseClock != 0:
-		return failed("rules", errors.New("they name hours, but TZ names no time zone"), "Set it where the client is started, as in TZ=Europe/Berlin, or remove it.")
+		return failed("rules", errors.New("hours is set, but TZ is not a valid time zone"), "Set TZ in the client's environment, for example TZ=Europe/Berlin, or unset it.")
 	case unmeasurable != 0:
-		return failed("rules", fmt.Errorf("they need something that this machine cannot measure: %s", unmeasurable), "Remove that setting: sheaf client set shows all, sheaf client preset standard resets them.")
+		return failed("rules", fmt.Errorf("a setting depends on something that this machine cannot detect: %s", unmeasurable), "Remove that setting: sheaf client set lists the settings, and sheaf client preset standard resets them.")
 	}
 	f := passed("rules", "%s at once; projects: %s", terminal.Plural(r.Cores, "task"), steer.View(r, here).ProjectsText())
 	f.Remedy = strings.Join(d.Warnings(r, here), " ")
@@ -65,7 +65,7 @@ func (d Doctor) checkKey(name, path string, kind identity.Kind) Finding {
 		return passed(name, "will be created at the first start")
 	}
 	if err != nil {
-		return failed(name, err, "Restore the file from a copy. Without it, the client makes a new key at its next start, and is somebody new.")
+		return failed(name, err, "Restore the file from a backup. Without it, the client creates a new key at its next start, which gives it a new identity.")
 	}
 	return passed(name, "%s", identity.Name(protocol.PublicKey(key)))
 }

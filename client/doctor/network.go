@@ -18,7 +18,7 @@ func (d Doctor) checkCluster(ctx context.Context, prefix string, urls []string) 
 	var problems []string
 	remedy := ""
 	if len(urls) == 0 {
-		problems, remedy = []string{"none is known"}, "Name one: sheaf client --join URL"
+		problems, remedy = []string{"no coordinator is configured"}, "Specify one: sheaf client --join URL"
 	}
 	for _, url := range urls {
 		r, err := manage.Connect(remote.Config{URLs: []string{url}, PlainHTTP: true, Patience: 5 * time.Second})
@@ -29,13 +29,13 @@ func (d Doctor) checkCluster(ctx context.Context, prefix string, urls []string) 
 		view, err := r.Cluster(ctx)
 		r.Close()
 		if err == nil {
-			d.Report(passed("cluster", "%s answers, of %d", prefix+url, len(urls)))
+			d.Report(passed("cluster", "%s is reachable (known coordinators: %d)", prefix+url, len(urls)))
 			d.Report(checkClock(time.Now(), time.UnixMilli(int64(view.Time))))
 			return
 		}
 		problems = append(problems, err.Error())
 		if !errors.Is(err, remote.ErrBlocked) { // that error includes its own remedy
-			remedy = "Check that this machine is online. If the cluster has moved, name one of its coordinators: sheaf client --join URL"
+			remedy = "Check that this machine is online. If the cluster has moved, specify one of its coordinators: sheaf client --join URL"
 		}
 	}
 	d.Report(failed("cluster", errors.New(prefix+strings.Join(problems, "; ")), remedy))
@@ -48,7 +48,7 @@ const maxClockLag = 5 * time.Minute
 // leader, and on an idle follower, so only a local clock that is behind it is certainly wrong.
 func checkClock(here, cluster time.Time) Finding {
 	if late := cluster.Sub(here); late > maxClockLag {
-		return failed("clock", fmt.Errorf("it is %s behind the cluster's", quantity.DurationText(late)), "If this machine's clock is wrong, set it. Certificates and your hours depend on it.")
+		return failed("clock", fmt.Errorf("it is %s behind the cluster's", quantity.DurationText(late)), "If this machine's clock is wrong, correct it. Certificates and the hours setting depend on it.")
 	}
 	return passed("clock", "not behind the cluster's")
 }
@@ -58,5 +58,5 @@ func checkCache(ctx context.Context, url string) Finding {
 	if err := remote.CheckCache(ctx, url); err != nil {
 		return failed("cache", fmt.Errorf("%s: %w", url, err), "Downloads use other sources meanwhile. Check the address and that the cache is running, or turn it off: sheaf client set cache=none")
 	}
-	return passed("cache", "%s answers; downloads try it first", url)
+	return passed("cache", "%s is reachable; downloads try it first", url)
 }

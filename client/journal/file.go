@@ -34,7 +34,7 @@ func Open(path string) (*Journal, error) {
 	case errors.Is(err, fs.ErrNotExist), err == nil && info.Mode().IsRegular() && info.Size() == 0: // some file systems leave it empty after a power cut
 		err = create(path)
 	case err == nil && !info.Mode().IsRegular():
-		err = fmt.Errorf("%w: it is no file", ErrDamaged)
+		err = fmt.Errorf("%w: not a regular file", ErrDamaged)
 	}
 	if err != nil {
 		return nil, j.named(err)
@@ -102,7 +102,7 @@ func (j *Journal) open(readOnly bool) (err error) {
 	var number syscall.Errno
 	switch {
 	case errors.Is(err, bolterrors.ErrTimeout):
-		return fmt.Errorf("%w: another program on this machine works with it; end that one, or give this one a folder of its own", ErrInUse)
+		return fmt.Errorf("%w by another process on this machine; stop that process, or use a different data directory", ErrInUse)
 	case err != nil && !errors.As(err, &path) && !errors.As(err, &number): // not the system's error, so bbolt's about the file
 		return fmt.Errorf("%w: %w", ErrDamaged, err)
 	}

@@ -37,7 +37,7 @@ var (
 var (
 	ErrOrder    = errors.New("request out of order")
 	ErrUnknown  = errors.New("attempt is not in the journal")
-	ErrFinished = errors.New("attempt has a result already")
+	ErrFinished = errors.New("attempt already has a result")
 )
 
 const schema uint16 = 1 // the version of what is in the file; a program reads its own and refuses later ones
@@ -61,7 +61,7 @@ func layOut(tx *transaction) error {
 func checkSchema(tx *transaction) error {
 	meta := tx.Bucket(bucketMeta)
 	if meta == nil {
-		return fmt.Errorf("%w: it is no journal of Sheaf", ErrDamaged)
+		return fmt.Errorf("%w: not a Sheaf journal", ErrDamaged)
 	}
 	var s schemaBytes
 	found, err := get(meta, keySchema, frameSchema, &s, "its version")
@@ -71,7 +71,7 @@ func checkSchema(tx *transaction) error {
 	case !found || s.Version == 0:
 		return fmt.Errorf("%w: it has no version", ErrDamaged)
 	case s.Version > schema:
-		return fmt.Errorf("%w (%d, this program knows %d); install that version", ErrNewer, s.Version, schema)
+		return fmt.Errorf("%w (format %d, but this program supports %d); install that version", ErrNewer, s.Version, schema)
 	}
 	for _, name := range [][]byte{bucketAttempts, bucketResults, bucketPublishers} {
 		if tx.Bucket(name) == nil {
@@ -87,7 +87,7 @@ func (j *Journal) named(err error) error {
 	}
 	err = fmt.Errorf("journal %s: %w", j.path, err)
 	if errors.Is(err, ErrDamaged) {
-		err = fmt.Errorf("%w; move the file away to start with an empty one: the keys stay, and what was accepted goes to other machines", err)
+		err = fmt.Errorf("%w; move the file aside to start with an empty journal: your keys are kept, and accepted tasks are reassigned to other machines", err)
 	}
 	return err
 }
@@ -128,7 +128,7 @@ func (j *Journal) Sent(r Request) error {
 		case err != nil:
 			return err
 		case pending != nil:
-			return fmt.Errorf("%w: request %d is still on its way", ErrOrder, pending.Number)
+			return fmt.Errorf("%w: request %d is still pending", ErrOrder, pending.Number)
 		case s.Last+1 != r.Number:
 			return fmt.Errorf("%w: request %d after %d", ErrOrder, r.Number, s.Last)
 		}
@@ -177,7 +177,7 @@ func (j *Journal) Answered(number uint64, a Answer) error {
 			return err
 		}
 		if pending == nil || pending.Number != number {
-			return fmt.Errorf("%w: an answer to request %d, which is not on its way", ErrOrder, number)
+			return fmt.Errorf("%w: received a reply to request %d, which is not pending", ErrOrder, number)
 		}
 		for _, id := range a.Acknowledged {
 			if !slices.Contains(pending.Reports, id) {
@@ -294,7 +294,7 @@ func notOnItsWay(tx *transaction, id task.AttemptID) error {
 		return err
 	}
 	if found && slices.Contains(r.Reports, id) {
-		return fmt.Errorf("attempt %d is reported by request %d, which is on its way: %w", id, r.Number, ErrOrder)
+		return fmt.Errorf("attempt %d is being reported by pending request %d: %w", id, r.Number, ErrOrder)
 	}
 	return nil
 }

@@ -51,7 +51,7 @@ func checkPages(path string) error {
 		return err
 	}
 	if end < 4 || end > uint64(info.Size())/size {
-		return fmt.Errorf("it says that it has %d pages of %d bytes, the file has %d bytes", end, size, info.Size())
+		return fmt.Errorf("the header declares %d pages of %d bytes, but the file has %d bytes", end, size, info.Size())
 	}
 	c := pageChecker{r: f, size: size, end: end, seen: map[uint64]bool{0: true, 1: true}}
 	return c.bucket(root, true)
@@ -90,7 +90,7 @@ func newestMeta(r io.ReaderAt, size int64) (pageSize, root, end uint64, err erro
 		}
 	}
 	if !found {
-		return 0, 0, 0, errors.New("its beginning is not that of a journal")
+		return 0, 0, 0, errors.New("invalid journal header")
 	}
 	return pageSize, root, end, nil
 }
@@ -113,23 +113,23 @@ func (c *pageChecker) bucket(root uint64, top bool) error {
 		case err != nil:
 			return err
 		case isBucket != top:
-			return errors.New("a bucket stands where a value belongs, or the reverse")
+			return errors.New("found a bucket where a value was expected, or vice versa")
 		case !isBucket:
 			return nil
 		case len(value) < bucketHead:
-			return errors.New("a bucket is cut short")
+			return errors.New("a bucket is truncated")
 		}
 		if page := binary.NativeEndian.Uint64(value); page != 0 {
 			return c.bucket(page, false)
 		}
 		page := value[bucketHead:] // a small bucket is a page inside of a value
 		if len(page) < pageHead || pageFlags(page) != pageLeaf {
-			return errors.New("a small bucket is no page")
+			return errors.New("an inline bucket is not a leaf page")
 		}
 		next := ordered()
 		return eachLeaf(page, func(key, _ []byte, isBucket bool) error {
 			if isBucket {
-				return errors.New("a small bucket holds a bucket")
+				return errors.New("an inline bucket contains another bucket")
 			}
 			return next(key)
 		})
@@ -152,14 +152,14 @@ func (c *pageChecker) tree(id uint64, depth int, visit func(key, value []byte, i
 			first := true
 			return c.tree(child, depth+1, func(k, v []byte, isBucket bool) error {
 				if first && bytes.Compare(k, key) < 0 {
-					return errors.New("a page begins before its place")
+					return errors.New("a page's first key sorts before its key in the parent page")
 				}
 				first = false
 				return visit(k, v, isBucket)
 			})
 		})
 	default:
-		err = errors.New("it is neither branch nor leaf")
+		err = errors.New("neither a branch nor a leaf page")
 	}
 	if err != nil {
 		return fmt.Errorf("page %d: %w", id, err)
@@ -169,7 +169,7 @@ func (c *pageChecker) tree(id uint64, depth int, visit func(key, value []byte, i
 
 func (c *pageChecker) page(id uint64) ([]byte, error) {
 	if id < 2 || id >= c.end {
-		return nil, fmt.Errorf("page %d is not among its %d", id, c.end)
+		return nil, fmt.Errorf("page %d is out of range (%d pages)", id, c.end)
 	}
 	head := make([]byte, pageHead)
 	if _, err := c.r.ReadAt(head, int64(id*c.size)); err != nil {
@@ -177,7 +177,7 @@ func (c *pageChecker) page(id uint64) ([]byte, error) {
 	}
 	more := uint64(binary.NativeEndian.Uint32(head[12:]))
 	if binary.NativeEndian.Uint64(head) != id || more >= c.end-id {
-		return nil, fmt.Errorf("page %d: it says that it is page %d and %d more", id, binary.NativeEndian.Uint64(head), more)
+		return nil, fmt.Errorf("page %d: invalid header (page ID %d, %d overflow pages)", id, binary.NativeEndian.Uint64(head), more)
 	}
 	for k := id; k <= id+more; k++ {
 		if c.seen[k] {
@@ -204,7 +204,7 @@ func element(page []byte, n int) (head, from []byte, err error) {
 
 func part(from []byte, at, n uint64) ([]byte, error) {
 	if at > uint64(len(from)) || n > uint64(len(from))-at {
-		return nil, errors.New("an element reaches beyond its page")
+		return nil, errors.New("an element extends past the end of its page")
 	}
 	return from[at : at+n], nil
 }
@@ -221,7 +221,7 @@ func eachLeaf(page []byte, visit func(key, value []byte, isBucket bool) error) e
 			return err
 		}
 		if u32(0) > entryBucket || u32(8) == 0 {
-			return errors.New("an element is of no kind, or has no key")
+			return errors.New("an element has an unknown type or no key")
 		}
 		if err := visit(both[:u32(8)], both[u32(8):], u32(0) == entryBucket); err != nil {
 			return err
@@ -233,7 +233,7 @@ func eachLeaf(page []byte, visit func(key, value []byte, isBucket bool) error) e
 func eachBranch(page []byte, visit func(key []byte, child uint64) error) error {
 	count := int(binary.NativeEndian.Uint16(page[10:]))
 	if count == 0 {
-		return errors.New("it leads nowhere")
+		return errors.New("empty branch page")
 	}
 	next := ordered()
 	for n := range count {

@@ -21,7 +21,7 @@ type Owner struct {
 
 func (o *Owner) role() string {
 	if o.Referee == "" {
-		return "a volunteer's"
+		return "a volunteer host"
 	}
 	return "the referee for " + o.Referee
 }
@@ -176,7 +176,7 @@ func get(b *bucket, key []byte, kind uint16, into any, what string) (found bool,
 func decode(v []byte, kind uint16, into any, what string) error {
 	got, payload, err := wire.Open(v, maxValue)
 	if err == nil && got != kind {
-		err = fmt.Errorf("a frame of kind %d stands where one of kind %d belongs", got, kind)
+		err = fmt.Errorf("found a frame of kind %d, expected kind %d", got, kind)
 	}
 	if err == nil {
 		err = wire.Unmarshal(payload, into)
@@ -203,7 +203,7 @@ func read(tx *transaction) (State, error) {
 		return State{}, err
 	}
 	if s.Request != nil && (s.Session == nil || s.Request.Number != s.Session.Last) {
-		return State{}, fmt.Errorf("%w: request %d on its way is not the session's last", ErrDamaged, s.Request.Number)
+		return State{}, fmt.Errorf("%w: pending request %d is not the session's last request", ErrDamaged, s.Request.Number)
 	}
 	err = tx.Bucket(bucketPublishers).ForEach(func(project, v []byte) error {
 		return decode(v, frameKey, &keyBytes{}, fmt.Sprintf("publisher of %q", project))
@@ -257,7 +257,7 @@ func readHeld(tx *transaction) ([]Held, error) {
 		}
 		if found {
 			if r.Report.Attempt != h.Attempt.ID {
-				return fmt.Errorf("%w: the result of attempt %d is that of %d", ErrDamaged, h.Attempt.ID, r.Report.Attempt)
+				return fmt.Errorf("%w: the result stored for attempt %d belongs to attempt %d", ErrDamaged, h.Attempt.ID, r.Report.Attempt)
 			}
 			h.Result = &r
 			results++
@@ -274,7 +274,7 @@ func readHeld(tx *transaction) ([]Held, error) {
 		return nil
 	})
 	if orphans != 0 {
-		return nil, fmt.Errorf("%w: %d results are of attempts that were not accepted", ErrDamaged, orphans)
+		return nil, fmt.Errorf("%w: %d results belong to attempts that were not accepted", ErrDamaged, orphans)
 	}
 	return all, err
 }
@@ -285,7 +285,7 @@ func decodeHeld(k, v []byte) (Held, error) {
 		return Held{}, err
 	}
 	if string(attemptKey(b.Attempt.ID)) != string(k) {
-		return Held{}, fmt.Errorf("%w: attempt %d stands under the number %x", ErrDamaged, b.Attempt.ID, k)
+		return Held{}, fmt.Errorf("%w: attempt %d is stored under the wrong key %x", ErrDamaged, b.Attempt.ID, k)
 	}
 	return Held{Attempt: b.Attempt, Deadline: time.UnixMilli(b.Deadline)}, nil
 }
@@ -302,13 +302,13 @@ func (j *Journal) SetOwner(o Owner) error {
 		case !found:
 			return put(meta, keyOwner, frameOwner, o)
 		case was.Cluster != o.Cluster:
-			return fmt.Errorf("%w cluster (%s), this is %s; use the folder that belongs to it, or a new one", ErrOther, was.Cluster, o.Cluster)
+			return fmt.Errorf("%w cluster (%s), not to %s; use this cluster's data directory, or a new one", ErrOther, was.Cluster, o.Cluster)
 		case was.Host != o.Host:
-			return fmt.Errorf("%w host (%s), the host key is that of %s; put the old key back, or move the journal away", ErrOther, was.Host, o.Host)
+			return fmt.Errorf("%w host (%s), but the host key is for %s; restore the old key, or move the journal aside", ErrOther, was.Host, o.Host)
 		case was.Account != o.Account:
-			return fmt.Errorf("%w account (%s), the account key is that of %s; put the old key back, or use a new folder", ErrOther, was.Account, o.Account)
+			return fmt.Errorf("%w account (%s), but the account key is for %s; restore the old key, or use a new data directory", ErrOther, was.Account, o.Account)
 		case was.Referee != o.Referee:
-			return fmt.Errorf("%w kind of host (%s), and this is to be %s; use a folder of its own for each", ErrOther, was.role(), o.role())
+			return fmt.Errorf("%w kind of host (%s), but this client was started as %s; use a separate data directory for each", ErrOther, was.role(), o.role())
 		}
 		return nil
 	})

@@ -306,7 +306,7 @@ func delay(ctx context.Context, manager dbus.BusObject) *os.File {
 	ctx, cancel := context.WithTimeout(ctx, beforeSleep)
 	defer cancel()
 	var fd dbus.UnixFD
-	err := manager.CallWithContext(ctx, logind+".Manager.Inhibit", dbus.FlagNoAutoStart, "sleep", "Sheaf", "Tasks stand still first.", "delay").Store(&fd)
+	err := manager.CallWithContext(ctx, logind+".Manager.Inhibit", dbus.FlagNoAutoStart, "sleep", "Sheaf", "Pausing tasks before sleep.", "delay").Store(&fd)
 	if err != nil {
 		return nil
 	}

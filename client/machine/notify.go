@@ -40,7 +40,7 @@ func Notify(ctx context.Context, title, text string) error {
 	desktop := bus.Object(notifications, "/org/freedesktop/Notifications")
 	var can []string
 	if err := desktop.CallWithContext(ctx, notifications+".GetCapabilities", 0).Store(&can); err != nil {
-		return fmt.Errorf("the desktop shows no notices: %w", err)
+		return fmt.Errorf("desktop notifications are unavailable: %w", err)
 	}
 	if slices.Contains(can, "body-markup") {
 		text = markup.Replace(text)

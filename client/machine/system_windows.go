@@ -73,7 +73,7 @@ func (p *pc) others(now time.Time) (percent int, known bool) { return p.load.oth
 
 func (p *pc) times() (usage.Machine, error) {
 	if p.job == 0 {
-		return usage.Machine{}, errors.New("what tasks take is not known")
+		return usage.Machine{}, errors.New("the resource usage of tasks is unknown")
 	}
 	var idle, kernel, programs windows.Filetime
 	if ok, _, err := getSystemTimes.Call(uintptr(unsafe.Pointer(&idle)), uintptr(unsafe.Pointer(&kernel)), uintptr(unsafe.Pointer(&programs))); ok == 0 {

@@ -41,7 +41,7 @@ const (
 const notifierName = "ext_idle_notifier_v1"
 
 // errCompositor is wrapped where a compositor does not tell, or says what nobody expects.
-var errCompositor = errors.New("the compositor does not say who is there")
+var errCompositor = errors.New("the compositor does not report user activity")
 
 // findCompositor connects to the compositor of this process's user; nil: there is none that tells.
 func findCompositor() *compositor {
@@ -152,7 +152,7 @@ func (c *compositor) until(end uint32, handle func(of uint32, event uint16, body
 		case err != nil:
 			return err
 		case of == display && event == 0:
-			return fmt.Errorf("%w: it refuses a request", errCompositor)
+			return fmt.Errorf("%w: it rejected a request", errCompositor)
 		case of == end:
 			return nil
 		}
@@ -168,7 +168,7 @@ func readEvent(r io.Reader) (of uint32, event uint16, body []byte, err error) {
 	}
 	of, rest := binary.NativeEndian.Uint32(head[:]), binary.NativeEndian.Uint32(head[4:])
 	if rest>>16 < 8 {
-		return 0, 0, nil, fmt.Errorf("%w: an event of %d bytes", errCompositor, rest>>16)
+		return 0, 0, nil, fmt.Errorf("%w: invalid event size of %d bytes", errCompositor, rest>>16)
 	}
 	body = make([]byte, rest>>16-8)
 	_, err = io.ReadFull(r, body)

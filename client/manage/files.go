@@ -66,7 +66,7 @@ func AccountFile(dir, given string) string {
 func LoadAccount(dir, given string) (ed25519.PrivateKey, error) {
 	key, err := identity.Load(AccountFile(dir, given), identity.Account)
 	if err != nil {
-		return nil, fmt.Errorf("the account that the client belongs to: %w. Name the file of its key with --account", err)
+		return nil, fmt.Errorf("loading the client's account key: %w. Specify the key file with --account", err)
 	}
 	return key, nil
 }

@@ -65,7 +65,7 @@ func (d Departure) Leave(ctx context.Context) (namesKept bool, err error) {
 	for _, path := range hostKeys {
 		if err := d.eraseNames(ctx, account, path, coordinators[path]); err != nil {
 			if !d.Anyway {
-				return false, fmt.Errorf("the cluster has not erased the names, so nothing was deleted here: %w. Try again later, or do without with --anyway", err)
+				return false, fmt.Errorf("the cluster has not erased the names, so nothing was deleted locally: %w. Try again later, or use --anyway to skip this step", err)
 			}
 			namesKept = true
 		}
@@ -82,12 +82,12 @@ func (d Departure) Leave(ctx context.Context) (namesKept bool, err error) {
 // stopClient tells a running client to return its tasks, and waits for it to exit. The client must belong to account.
 func (d Departure) stopClient(ctx context.Context, account task.Key) error {
 	if s, err := control.Ask(ctx, d.Dir, nil); err == nil && s.Owner != account {
-		return fmt.Errorf("the client with %s belongs to the account %s, and %s is the key of another one; name the right one with --account", d.Dir, s.Account, d.Account)
+		return fmt.Errorf("the client in %s belongs to account %s, but %s is the key of a different account; specify the right key with --account", d.Dir, s.Account, d.Account)
 	}
 	_, err := control.Ask(ctx, d.Dir, &control.Change{Deny: []string{control.All}, Paused: new(false), Finishing: new(true)})
 	for err == nil {
 		if !pause(ctx) {
-			return fmt.Errorf("the client has not ended within %s: its cluster does not take what it has. It will end when it does; then say this again", leaveTimeout)
+			return fmt.Errorf("the client did not exit within %s, because its cluster has not yet accepted its results and returned tasks. It will exit once that happens; then run this command again", leaveTimeout)
 		}
 		_, err = control.Ask(ctx, d.Dir, nil)
 	}
@@ -118,7 +118,7 @@ func (d Departure) returnTasks(ctx context.Context, dir string) (urls []string, 
 	left := len(agent.Status().Tasks)
 	urls = client.URLs(agent.Status().Members)
 	if err = errors.Join(err, agent.Close()); err == nil && left > 0 {
-		err = fmt.Errorf("%s could not be given back within %s: no coordinator answers. Say this again when one does", terminal.Plural(left, "task"), leaveTimeout)
+		err = fmt.Errorf("%s could not be returned within %s: no coordinator is reachable. Run this command again when the cluster is reachable", terminal.Plural(left, "task"), leaveTimeout)
 	}
 	return urls, err
 }

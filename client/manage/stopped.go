@@ -86,10 +86,10 @@ func ReadJournal(dir string, k *control.Cluster) (tasks []control.Task) {
 		of, v := &h.Attempt.Task, &h.Attempt.Version
 		t := control.Task{
 			Project: control.Full(v.Project, k.Name), App: v.App, Job: of.Job, Level: of.Level, Index: of.Index, Deadline: h.Deadline,
-			Code: plan.CodeWaiting, Text: "It is kept for the client's next start.",
+			Code: plan.CodeWaiting, Text: "Saved until the client next starts.",
 		}
 		if h.Result != nil {
-			t.Code, t.Text = plan.CodeReporting, "It has ended; the client reports it at its next start."
+			t.Code, t.Text = plan.CodeReporting, "Finished; the client will report it when it next starts."
 		}
 		tasks = append(tasks, t)
 	}

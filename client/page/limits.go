@@ -67,39 +67,39 @@ func groups(processors int) []group {
 	noLimit := one("any", "No limit")
 	return []group{
 		{Title: "How much", Fields: []field{
-			pick("cores", "Tasks at once", "Each task uses one processor.", "", cores),
-			pick("cpu_percent", "Tasks run", "Less keeps fans quiet.", " % of the time", one("100", "All the time"), numbers(" % of the time", 75, 50, 25, 10)),
-			pick("memory_mib", "Memory for a task", "Tasks that need more go to other machines.", " MiB", numbers(" MiB", 256, 512, 1024, 2048, 4096, 8192, 16384)),
+			pick("cores", "Tasks at once", "Each task uses one CPU core.", "", cores),
+			pick("cpu_percent", "Tasks run", "Lower values keep fans quiet.", " % of the time", one("100", "All the time"), numbers(" % of the time", 75, 50, 25, 10)),
+			pick("memory_mib", "Memory per task", "Tasks that need more go to other machines.", " MiB", numbers(" MiB", 256, 512, 1024, 2048, 4096, 8192, 16384)),
 			pick("disk_mib", "Disk space", "For programs, inputs and results.", " MiB", numbers(" MiB", 1024, 2048, 5120, 10240, 20480, 51200, 102400)),
 		}},
 		{Title: "When", Fields: []field{
 			pick("cores_in_use", "Tasks while you use the machine", "", "", one("any", "No extra limit"), one("0", "None"), cores),
-			pick("in_use_for", "You count as away after", "Since the last key, click or video.", "", []choice{{"1m", "1 minute"}, {"3m", "3 minutes"}, {"10m", "10 minutes"}, {"30m", "30 minutes"}, {"1h", "1 hour"}}),
+			pick("in_use_for", "You count as away after", "Time since the last keystroke, click or video playback.", "", []choice{{"1m", "1 minute"}, {"3m", "3 minutes"}, {"10m", "10 minutes"}, {"30m", "30 minutes"}, {"1h", "1 hour"}}),
 			pick("on_battery", "On battery", "", " % charge or more", one("no", "Never"), numbers(" % charge or more", 80, 50, 20), one("yes", "Always")),
-			pick("others_percent", "Stop when other programs use", "Of all processors together.", " %", numbers(" %", 10, 25, 50, 75), one("100", "All of them"), one("any", "Never stop")),
-			pick("celsius", "Stop when processors reach", "", " °C", numbers(" °C", 60, 70, 75, 80, 90), noLimit),
-			text("hours", "Only at these hours", "Such as: mon-fri 19-7, sat-sun", "At any time", "22-6", "mon-fri 19-7, sat-sun", "mon-fri 9-17", "sat-sun"),
-			text("unless_running", "Not beside these programs", "Such as: blender, zoom", "Beside any"),
+			pick("others_percent", "Stop when other programs use", "As a share of all CPU cores.", " %", numbers(" %", 10, 25, 50, 75), one("100", "All of them"), one("any", "Never stop")),
+			pick("celsius", "Stop when the CPU reaches", "", " °C", numbers(" °C", 60, 70, 75, 80, 90), noLimit),
+			text("hours", "Only at these hours", "For example: mon-fri 19-7, sat-sun", "At any time", "22-6", "mon-fri 19-7, sat-sun", "mon-fri 9-17", "sat-sun"),
+			text("unless_running", "Pause while these programs run", "For example: blender, zoom", "None"),
 		}},
-		{Title: "Network and place", Fields: []field{
-			toggle("metered", "Use networks that charge by volume", ""),
-			pick("network_mib_per_day", "Transfers a day", "After that, new work waits until tomorrow.", " MiB", numbers(" MiB", 100, 500, 1024, 5120, 20480), noLimit),
-			text("region", "Country", "Two letters, such as DE. The cluster sees it.", "Not said"),
-			text("cache", "Cache in your network", "Downloads try it first. Such as: http://cache.lan:7740", "None"),
+		{Title: "Network and location", Fields: []field{
+			toggle("metered", "Use metered networks", ""),
+			pick("network_mib_per_day", "Daily transfer limit", "After that, new work waits until tomorrow.", " MiB", numbers(" MiB", 100, 500, 1024, 5120, 20480), noLimit),
+			text("region", "Country", "Two letters, such as DE. Visible to the cluster.", "Not set"),
+			text("cache", "Cache in your network", "Downloads try it first. For example: http://cache.lan:7740", "None"),
 		}},
 		{Title: "Clean power and solar panels", Unfolds: []string{"power_below", "power_hours", "solar_watts"}, Fields: []field{
-			pick("power_below", "Only with power below", "CO₂e for a kilowatt-hour. This needs a source.", " g", noLimit, numbers(" g", 50, 100, 200, 300, 400)),
-			pick("power_hours", "Only in the cleanest", "This needs a source with a forecast.", " hours a day", noLimit, numbers(" hours a day", 4, 6, 8, 12, 18)),
-			text("power_source", "Who says how clean it is", "gb, electricitymaps, watttime, or sdk with a file.", "Nobody", "gb", "electricitymaps", "watttime"),
-			text("power_region", "Country or grid zone", "As the source calls it. The cluster does not see it.", "Not said"),
-			pick("solar_watts", "Only with a solar surplus of", "Tasks then run while there is any.", " W", noLimit, numbers(" W", 50, 100, 200, 500, 1000)),
-			text("solar_meter", "Solar meter", "A file, or an address in your network and a field.", "None"),
+			pick("power_below", "Only with carbon intensity below", "CO₂e per kilowatt-hour. Requires a data source.", " g", noLimit, numbers(" g", 50, 100, 200, 300, 400)),
+			pick("power_hours", "Only in the cleanest", "Requires a data source with a forecast.", " hours a day", noLimit, numbers(" hours a day", 4, 6, 8, 12, 18)),
+			text("power_source", "Carbon intensity source", "gb, electricitymaps, watttime, or sdk with a file.", "Nobody", "gb", "electricitymaps", "watttime"),
+			text("power_region", "Country or grid zone", "As named by the source. Not visible to the cluster.", "Not set"),
+			pick("solar_watts", "Only with a solar surplus of", "Once started, tasks run as long as there is any surplus.", " W", noLimit, numbers(" W", 50, 100, 200, 500, 1000)),
+			text("solar_meter", "Solar meter", "A file, or a URL on your network and a field name.", "None"),
 		}},
 		{Title: "Graphics card", Unfolds: []string{"gpu"}, Fields: []field{
-			pick("gpu", "Tasks may use the card", "They multiply matrices on it.", "", []choice{{"no", "Never"}, {"yes", "Where it is faster"}, {"always", "Always"}}),
+			pick("gpu", "Tasks may use the GPU", "Used for matrix multiplication.", "", []choice{{"no", "Never"}, {"yes", "When it is faster"}, {"always", "Always"}}),
 			toggle("gpu_in_use", "Also while you use the machine", ""),
 			toggle("gpu_on_battery", "Also on battery", ""),
-			pick("gpu_celsius", "Leave the card at", "Tasks go on without it.", " °C", numbers(" °C", 60, 70, 80, 90), noLimit),
+			pick("gpu_celsius", "Stop using the GPU at", "Tasks continue on the CPU.", " °C", numbers(" °C", 60, 70, 80, 90), noLimit),
 		}},
 	}
 }
@@ -147,7 +147,7 @@ func (s *Page) settings(w http.ResponseWriter, wrong string, typed []control.Set
 // limits takes the whole form: what was not touched stays as it is.
 func (s *Page) limits(w http.ResponseWriter, r *http.Request) {
 	if err := r.ParseForm(); err != nil {
-		http.Error(w, "what was sent is no form", http.StatusBadRequest)
+		http.Error(w, "invalid form data", http.StatusBadRequest)
 		return
 	}
 	c, now := control.Change{}, valuesOf(s.Machine.Status().Rules.Settings)

@@ -120,8 +120,8 @@ func (s *Page) show(w http.ResponseWriter, name, wrong string, data any) {
 	var b bytes.Buffer
 	err := s.pages.ExecuteTemplate(&b, name+".html", frame{Here: name, Status: s.Machine.Status(), Wrong: wrong, Now: time.Now(), Data: data})
 	if err != nil {
-		s.Logger.Error("a page could not be made", "page", name, "error", err)
-		http.Error(w, "the page could not be made; the client's log says why", http.StatusInternalServerError)
+		s.Logger.Error("cannot render a page", "page", name, "error", err)
+		http.Error(w, "the page could not be rendered; see the client's log for details", http.StatusInternalServerError)
 		return
 	}
 	w.Header().Set("Content-Type", "text/html; charset=utf-8")
@@ -216,7 +216,7 @@ func (s *Page) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		host = name
 	}
 	if !slices.Contains(names, strings.ToLower(host)) {
-		http.Error(w, "Open this page as localhost, on the machine that it is for.", http.StatusMisdirectedRequest)
+		http.Error(w, "Open this page through localhost, on the machine that runs the client.", http.StatusMisdirectedRequest)
 		return
 	}
 	r.Body = http.MaxBytesReader(w, r.Body, 64<<10)

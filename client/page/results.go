@@ -41,7 +41,7 @@ func chartDays(known []diary.Day, now time.Time, days int) *dayChart {
 		credit = append(credit, web.Count{Label: day(c.Today.Day), N: uint64(max(0, c.Today.Credit))})
 		results = append(results, web.Count{Label: day(c.Today.Day), N: uint64(max(0, c.Today.Results))})
 	}
-	c.Credit, c.Results = web.NewStrip("credit", "Credit on each day", credit), web.NewStrip("computed", "Results on each day", results)
+	c.Credit, c.Results = web.NewStrip("credit", "Credit per day", credit), web.NewStrip("computed", "Results per day", results)
 	if c.Credit.Sum+c.Results.Sum == 0 {
 		return nil
 	}

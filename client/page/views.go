@@ -32,16 +32,16 @@ var wouldChange = map[plan.Code]advice{
 	plan.CodeNoProject: {"Choose projects", "/projects"},
 	plan.CodeNoCores:   {"Offer cores", "/limits"},
 	plan.CodeNoMemory:  {"Offer memory", "/limits"},
-	plan.CodeInUse:     {"Compute while you use it, too", "/limits#cores_in_use"},
+	plan.CodeInUse:     {"Compute while the machine is in use", "/limits#cores_in_use"},
 	plan.CodeBattery:   {"Compute on battery, too", "/limits#on_battery"},
-	plan.CodeLoad:      {"Compute beside other programs", "/limits#others_percent"},
+	plan.CodeLoad:      {"Compute alongside other programs", "/limits#others_percent"},
 	plan.CodeHeat:      {"Allow a higher temperature", "/limits#celsius"},
-	plan.CodePrograms:  {"Compute beside that program", "/limits#unless_running"},
+	plan.CodePrograms:  {"Compute while that program runs", "/limits#unless_running"},
 	plan.CodeHours:     {"Change the hours", "/limits#hours"},
 	plan.CodeVolume:    {"Raise the daily limit", "/limits#network_mib_per_day"},
-	plan.CodeMetered:   {"Use such networks, too", "/limits#metered"},
-	plan.CodePower:     {"Use any power", "/limits#power_below"},
-	plan.CodeSun:       {"Compute without the sun, too", "/limits#solar_watts"},
+	plan.CodeMetered:   {"Allow metered networks", "/limits#metered"},
+	plan.CodePower:     {"Ignore carbon intensity", "/limits#power_below"},
+	plan.CodeSun:       {"Compute without a solar surplus", "/limits#solar_watts"},
 	plan.CodeUnknown:   {"Remove that limit", "/limits"},
 }
 
@@ -123,7 +123,7 @@ func (s *Page) pause(w http.ResponseWriter, r *http.Request) {
 	if text := r.PostFormValue("for"); text != "" {
 		d, err := quantity.Duration(text)
 		if err != nil || d <= 0 {
-			s.stay(w, r)("A pause has a length, such as 1h.")
+			s.stay(w, r)("Enter a duration for the pause, such as 1h.")
 			return
 		}
 		c.PausedUntil = new(time.Now().Add(d).UTC().Truncate(time.Second))
@@ -143,7 +143,7 @@ func (s *Page) project(w http.ResponseWriter, r *http.Request) {
 	if name := r.PostFormValue("weigh"); name != "" {
 		weight, err := strconv.Atoi(cmp.Or(r.PostFormValue("weight"), "0")) // nothing: none of its own
 		if err != nil {
-			refused("A weight is a whole number, such as 3.")
+			refused("The weight must be a whole number, such as 3.")
 			return
 		}
 		c.Weights = map[string]int{name: weight}

@@ -24,7 +24,7 @@ const (
 
 func (c *CardRules) validate() error {
 	if c.Heat != 0 && c.Heat != AnyHeat && (c.Heat < 30 || c.Heat > 120) {
-		return fmt.Errorf("a graphics card up to %d °C, allowed are 30 to 120, and any", c.Heat)
+		return fmt.Errorf("GPU temperature limit of %d °C is out of range; expected 30 to 120, or any", c.Heat)
 	}
 	return nil
 }
@@ -50,26 +50,26 @@ func CardRests(now time.Time, r Rules, m Machine) Reason {
 	unknown := c.Needs() &^ s.Known
 	grace, heat := cmp.Or(r.When.Grace, UsualGrace), cmp.Or(c.Heat, UsualCardHeat)
 	rests := func(code Code, change, why string, args ...any) Reason {
-		return because(code, "It rests, because %s. To use it all the same: sheaf client set %s", fmt.Sprintf(why, args...), change)
+		return because(code, "Idle, because %s. To use it anyway: sheaf client set %s", fmt.Sprintf(why, args...), change)
 	}
 	m.Trouble = "" // that is one cluster's, and the card is the machine's
 	switch {
 	case !c.Allowed:
-		return because(CodeNotAllowed, "It is off. To allow it: sheaf client set gpu=yes")
+		return because(CodeNotAllowed, "Disabled. To allow it: sheaf client set gpu=yes")
 	case Allowed(now, r, m) == 0:
-		return because(CodePaused, "It rests, because no task may run now.")
+		return because(CodePaused, "Idle, because tasks are not allowed to run now.")
 	case unknown&SenseUser != 0:
 		return rests(CodeUnknown, "gpu_in_use=yes", "this machine cannot tell %s", SenseUser)
 	case !c.InUse && !s.UsedAt.IsZero() && now.Before(s.UsedAt.Add(grace)):
-		return rests(CodeInUse, "gpu_in_use=yes", "somebody used the machine within %s", span(grace))
+		return rests(CodeInUse, "gpu_in_use=yes", "the machine was in use less than %s ago", span(grace))
 	case unknown&SensePower != 0:
 		return rests(CodeUnknown, "gpu_on_battery=yes", "this machine cannot tell %s", SensePower)
 	case !c.OnBattery && s.Battery:
-		return rests(CodeBattery, "gpu_on_battery=yes", "the machine runs on battery")
+		return rests(CodeBattery, "gpu_on_battery=yes", "the machine is running on battery")
 	case c.NeedsHeat() && s.CardHeat == 0:
-		return rests(CodeUnknown, "gpu_celsius=any", "this machine cannot tell how hot the card is")
+		return rests(CodeUnknown, "gpu_celsius=any", "this machine cannot read the GPU temperature")
 	case c.NeedsHeat() && s.CardHeat >= heat:
-		return because(CodeHeat, "It rests, because it reached %d °C within the last minute. Your limit is %d °C (gpu_celsius).", s.CardHeat, heat)
+		return because(CodeHeat, "Idle, because it reached %d °C within the last minute. Your limit is %d °C (gpu_celsius).", s.CardHeat, heat)
 	}
 	return Reason{}
 }

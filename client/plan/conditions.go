@@ -55,21 +55,21 @@ const (
 func (c *Conditions) Validate() error {
 	switch {
 	case c.CoresInUse < 0 || c.CoresInUse > maxCores:
-		return fmt.Errorf("cores while the machine is used: %d, allowed are 0 to %d", c.CoresInUse, maxCores)
+		return fmt.Errorf("limit of %d cores while the machine is in use is out of range; expected 0 to %d", c.CoresInUse, maxCores)
 	case c.Grace < 0 || c.Grace > 24*time.Hour:
-		return fmt.Errorf("in use for %s after the last key, allowed is at most a day", c.Grace)
+		return fmt.Errorf("idle delay of %s is out of range; expected at most a day", c.Grace)
 	case c.Battery < 0 || c.Battery > OnlyMains:
-		return fmt.Errorf("on battery down to %d %%, allowed are 0 to 100", c.Battery)
+		return fmt.Errorf("battery threshold of %d %% is out of range; expected 0 to 100", c.Battery)
 	case c.Load < 0 || c.Load > 100:
-		return fmt.Errorf("other programs use up to %d %%, allowed are 0 to 100", c.Load)
+		return fmt.Errorf("CPU threshold of %d %% for other programs is out of range; expected 0 to 100", c.Load)
 	case c.Heat != 0 && (c.Heat < 30 || c.Heat > 120):
-		return fmt.Errorf("up to %d °C, allowed are 30 to 120, and 0 for any", c.Heat)
+		return fmt.Errorf("temperature limit of %d °C is out of range; expected 30 to 120, or any", c.Heat)
 	case c.Volume < 0 || c.Volume > maxVolume:
-		return fmt.Errorf("%d MiB a day over the network, allowed are 0 to %d, and 0 for any", c.Volume, maxVolume)
+		return fmt.Errorf("transfer limit of %d MiB per day is out of range; expected 1 to %d, or any", c.Volume, maxVolume)
 	case len(c.Programs) > maxPrograms || len(c.Hours) > maxHours:
-		return fmt.Errorf("%d programs and %d times are named, allowed are at most %d and %d", len(c.Programs), len(c.Hours), maxPrograms, maxHours)
+		return fmt.Errorf("%d programs and %d time ranges are listed, but the limits are %d and %d", len(c.Programs), len(c.Hours), maxPrograms, maxHours)
 	case slices.ContainsFunc(c.Programs, func(p string) bool { return !nameable(p) }):
-		return fmt.Errorf("one of %q is a name that no program has; write it as top shows it", c.Programs)
+		return fmt.Errorf("%q contains an invalid program name; use the name that top shows", c.Programs)
 	}
 	for _, h := range c.Hours {
 		if err := h.validate(); err != nil {
@@ -124,8 +124,8 @@ const AllSenses = SenseUser | SensePower | SenseLoad | SenseHeat | SensePrograms
 func (s Sense) String() string {
 	var words []string
 	for i, w := range []string{
-		"whether somebody uses it", "whether it runs on battery", "what other programs use", "how hot it is", "which programs run",
-		"whether its network is metered", "what time it is here",
+		"whether someone is using it", "whether it is on battery", "how much CPU other programs use", "how hot it is", "which programs are running",
+		"whether its network is metered", "what the local time is",
 	} {
 		if s&(1<<i) != 0 {
 			words = append(words, w)
@@ -153,25 +153,25 @@ type Senses struct {
 // limit says how many of n tasks may run, or why none may, and when that changes by itself; zero: that depends.
 func (c *Conditions) limit(n int, s *Senses, now time.Time) (most int, why Reason, until time.Time) {
 	if missing := c.Missing(s.Known); missing != 0 {
-		return 0, because(CodeUnknown, "Nothing starts. The rules depend on something that this machine cannot tell: %s.", missing), until
+		return 0, because(CodeUnknown, "No tasks can start. Your rules depend on something that this machine cannot detect: %s.", missing), until
 	}
 	if len(c.Hours) > 0 {
 		until = now.Truncate(time.Minute).Add(time.Duration(60-now.Minute()) * time.Minute) // the next full hour, in zones of half hours, too
 		if !slices.ContainsFunc(c.Hours, func(h Hours) bool { return h.Holds(now) }) {
-			return 0, because(CodeHours, "This machine computes only at certain hours (%s). It is %s.", HoursText(c.Hours), now.Format("Monday, 15:04 MST")), until
+			return 0, because(CodeHours, "This machine computes only at certain hours (%s). It is now %s.", HoursText(c.Hours), now.Format("Monday, 15:04 MST")), until
 		}
 	}
 	switch running := s.Programs; {
 	case c.Battery == OnlyMains && s.Battery:
-		return 0, because(CodeBattery, "The machine runs on battery. Tasks go on when it is plugged in."), until
+		return 0, because(CodeBattery, "The machine is running on battery. Tasks resume when it is plugged in."), until
 	case c.Battery > 0 && s.Battery && s.Charge < c.Battery:
 		return 0, because(CodeBattery, "The battery is down to %d %%. Below %d %%, tasks wait until it is plugged in.", s.Charge, c.Battery), until
 	case c.Heat > 0 && s.Heat >= c.Heat:
-		return 0, because(CodeHeat, "A processor reached %d °C within the last minute. From %d °C on, no task runs.", s.Heat, c.Heat), until
+		return 0, because(CodeHeat, "The CPU reached %d °C within the last minute. Tasks pause at %d °C or above.", s.Heat, c.Heat), until
 	case len(c.Programs) > 0 && len(running) > 0:
-		return 0, because(CodePrograms, "%s runs. Tasks go on when it has ended.", running[0]), until
+		return 0, because(CodePrograms, "%s is running. Tasks resume when it exits.", running[0]), until
 	case c.Load > 0 && s.Load > c.Load:
-		return 0, because(CodeLoad, "Other programs used %d %% of the processors within the last minute. Above %d %%, no task runs.", s.Load, c.Load), until
+		return 0, because(CodeLoad, "Other programs used %d %% of the CPU within the last minute. Tasks pause above %d %%.", s.Load, c.Load), until
 	}
 	why, clean := c.Power.refuses(s, now)
 	if until = sooner(until, clean); why.Code != "" {
@@ -186,7 +186,7 @@ func (c *Conditions) limit(n int, s *Senses, now time.Time) (most int, why Reaso
 	}
 	until = sooner(until, free)
 	if c.CoresInUse == 0 {
-		return 0, because(CodeInUse, "Somebody uses the machine. Tasks go on when nobody has for %s.", span(c.Grace)), until
+		return 0, because(CodeInUse, "The machine is in use. Tasks resume when it has been idle for %s.", span(c.Grace)), until
 	}
 	return min(n, c.CoresInUse), Reason{}, until
 }
@@ -207,16 +207,16 @@ func (c *Conditions) About() string {
 			words = append(words, fmt.Sprintf(format, args...))
 		}
 	}
-	say(c.HeedUser && c.CoresInUse == 0, "not while somebody uses the machine")
-	say(c.HeedUser && c.CoresInUse > 0, "%s at once while somebody uses the machine", tasksText(c.CoresInUse))
+	say(c.HeedUser && c.CoresInUse == 0, "not while the machine is in use")
+	say(c.HeedUser && c.CoresInUse > 0, "%s at once while the machine is in use", tasksText(c.CoresInUse))
 	say(c.Battery == OnlyMains, "not on battery")
 	say(c.Battery > 0 && c.Battery < OnlyMains, "on battery down to %d %%", c.Battery)
-	say(c.Unmetered, "no transfers over networks that charge by volume")
+	say(c.Unmetered, "no transfers over metered networks")
 	say(c.Volume > 0, "at most %d MiB a day over the network", c.Volume)
-	say(c.Load == 0, "even while other programs need the processors")
-	say(c.Load > 0 && c.Load < AllLoad, "not while other programs use more than %d %% of the processors", c.Load)
+	say(c.Load == 0, "even while other programs need the CPU")
+	say(c.Load > 0 && c.Load < AllLoad, "not while other programs use more than %d %% of the CPU", c.Load)
 	say(c.Heat > 0, "below %d °C", c.Heat)
-	say(len(c.Programs) > 0, "not while %s runs", strings.Join(c.Programs, " or "))
+	say(len(c.Programs) > 0, "not while %s is running", strings.Join(c.Programs, " or "))
 	say(len(c.Hours) > 0, "only %s", HoursText(c.Hours))
 	return strings.Join(append(words, c.Power.about()...), "; ")
 }
@@ -249,7 +249,7 @@ var days = [...]string{"sun", "mon", "tue", "wed", "thu", "fri", "sat"}
 func ParseHours(text string) (h Hours, err error) {
 	h = Hours{First: time.Monday, Last: time.Sunday, To: 24}
 	words := strings.Fields(strings.ReplaceAll(strings.ToLower(quantity.Plain(text)), " - ", "-"))
-	wrong := fmt.Errorf("the hours %.40q are not understood; write them as in: mon-fri 19-7, sat-sun, 22-6", text)
+	wrong := fmt.Errorf("cannot parse the hours %.40q; expected something like: mon-fri 19-7, sat-sun, 22-6", text)
 	if len(words) == 0 || len(words) > 2 {
 		return h, wrong
 	}
@@ -291,7 +291,7 @@ func parseDays(word string) (first, last time.Weekday, ok bool) {
 
 func (h Hours) validate() error {
 	if h.From < 0 || h.From > 23 || h.To < 0 || h.To > 24 || h.First < 0 || h.First > 6 || h.Last < 0 || h.Last > 6 {
-		return fmt.Errorf("the hours %d-%d are none of a day; it has those from 0 to 24", h.From, h.To)
+		return fmt.Errorf("the hours %d-%d are out of range; expected 0 to 24", h.From, h.To)
 	}
 	return nil
 }
@@ -347,11 +347,11 @@ func (p *Power) Cleaner() bool { return p.Below > 0 || p.Hours > 0 }
 func (p *Power) validate() error {
 	switch {
 	case p.Below < 0 || p.Below > carbon.MaxGrams:
-		return fmt.Errorf("power below %d g of CO2e per kWh, allowed are 1 to %d, and 0 for any", p.Below, carbon.MaxGrams)
+		return fmt.Errorf("carbon intensity limit of %d g of CO2e per kWh is out of range; expected 1 to %d, or any", p.Below, carbon.MaxGrams)
 	case p.Hours < 0 || p.Hours > 24:
-		return fmt.Errorf("the %d cleanest hours of a day, allowed are 1 to 24, and 0 for any", p.Hours)
+		return fmt.Errorf("%d cleanest hours per day is out of range; expected 1 to 24, or any", p.Hours)
 	case p.Surplus < 0 || p.Surplus > maxWatts:
-		return fmt.Errorf("%d W from the sun, allowed are 1 to %d, and 0 for any", p.Surplus, maxWatts)
+		return fmt.Errorf("solar surplus of %d W is out of range; expected 1 to %d, or any", p.Surplus, maxWatts)
 	}
 	return nil
 }
@@ -385,7 +385,7 @@ func (p *Power) Look(c *carbon.Curve, trouble string, now time.Time) Grid {
 	var best []time.Time
 	if p.Hours > 0 {
 		if best, known = c.Greenest(now, p.Hours); !known {
-			return Grid{Missing: "Its source does not say how clean it will be in the next 24 hours."}
+			return Grid{Missing: "The data source has no forecast for the next 24 hours."}
 		}
 	}
 	judge := func(t time.Time) (clean, dirty, known bool) {
@@ -415,10 +415,10 @@ func (p *Power) refuses(s *Senses, now time.Time) (why Reason, until time.Time) 
 	if p.Surplus > 0 {
 		switch sun := s.Sun; {
 		case !sun.Known:
-			return because(CodeUnknown, "Tasks wait for the sun, and the surplus of solar power is not known. %s", sun.Missing), until
+			return because(CodeUnknown, "Tasks are waiting for solar power, but the current surplus is unknown. %s", sun.Missing), until
 		case s.computes && sun.Watts >= 0: // tasks use some of it themselves
 		case sun.Watts <= p.Surplus:
-			return because(CodeSun, "It waits for the sun: the surplus is %d W, and tasks need more than %d W.", max(sun.Watts, 0), p.Surplus), until
+			return because(CodeSun, "Waiting for solar power: the surplus is %d W, and tasks need more than %d W.", max(sun.Watts, 0), p.Surplus), until
 		}
 	}
 	if !p.Cleaner() {
@@ -426,16 +426,16 @@ func (p *Power) refuses(s *Senses, now time.Time) (why Reason, until time.Time) 
 	}
 	g := s.Grid
 	if !g.Known {
-		return because(CodeUnknown, "Tasks wait for clean power, and how clean it is now is not known. %s", g.Missing), until
+		return because(CodeUnknown, "Tasks are waiting for clean power, but the carbon intensity is unknown. %s", g.Missing), until
 	}
 	if g.Clean {
 		return why, g.Next
 	}
 	limit := fmt.Sprintf("your limit is %d", p.Below)
 	if !g.Dirty {
-		limit = fmt.Sprintf("other hours of the day are among the %d cleanest", p.Hours)
+		limit = fmt.Sprintf("this hour is not among the day's %d cleanest", p.Hours)
 	}
-	text := fmt.Sprintf("It waits for cleaner power: %d g/kWh now, %s", g.Grams, limit)
+	text := fmt.Sprintf("Waiting for cleaner power: %d g/kWh now, %s", g.Grams, limit)
 	if !g.Next.IsZero() {
 		text += "; expected at " + clockText(g.Next.In(now.Location()), now)
 	}
@@ -451,10 +451,10 @@ func clockText(t, now time.Time) string {
 
 func (p *Power) about() (words []string) {
 	if p.Below > 0 {
-		words = append(words, fmt.Sprintf("only with power of less than %d g of CO2e per kWh", p.Below))
+		words = append(words, fmt.Sprintf("only while carbon intensity is below %d g of CO2e per kWh", p.Below))
 	}
 	if p.Hours > 0 {
-		words = append(words, fmt.Sprintf("only in the %d hours of a day with the cleanest power", p.Hours))
+		words = append(words, fmt.Sprintf("only in the %d hours of each day with the cleanest power", p.Hours))
 	}
 	if p.Surplus > 0 {
 		words = append(words, fmt.Sprintf("only with a solar surplus of more than %d W", p.Surplus))

@@ -20,7 +20,7 @@ func (p *planner) contact() {
 	p.weigh()
 	reports, by := p.reports()
 	want, low := p.want(), p.low()
-	at, why := p.nextRoutineCall(want), because(CodeDue, "A coordinator asked to be called by now.")
+	at, why := p.nextRoutineCall(want), because(CodeDue, "A check-in with a coordinator is due.")
 	earlier := func(t time.Time, reason Reason) {
 		if !t.After(p.now) {
 			t = p.now
@@ -30,7 +30,7 @@ func (p *planner) contact() {
 		}
 	}
 	if c.NotAfter.IsZero() {
-		at, why = p.now, because(CodeDue, "This is the first call.")
+		at, why = p.now, because(CodeDue, "This is the first check-in.")
 	}
 	if reports > 0 {
 		if low {
@@ -87,12 +87,12 @@ func (p *planner) overall() Reason {
 	case running > 0 && p.idle.Code == CodeTrouble:
 		return p.idle
 	case running > 0:
-		text := "It computes " + tasksText(running)
+		text := "Computing " + tasksText(running)
 		if running >= p.cores {
-			text += ", as many as may run now"
+			text += ", the most allowed right now"
 		}
 		if c.Trouble != "" {
-			return Reason{CodeComputing, text + ". It keeps results until a coordinator takes them. " + c.Trouble}
+			return Reason{CodeComputing, text + ". Results are kept until a coordinator accepts them. " + c.Trouble}
 		}
 		return Reason{CodeComputing, text + "."}
 	case p.idle.Code != "":
@@ -104,19 +104,19 @@ func (p *planner) overall() Reason {
 	case p.cores == 0 && p.count(StageReady, StageHeld) > 0:
 		return p.whyIdle()
 	case p.count(StageAccepted, StageFetching, StageReady) > 0:
-		return because(CodePreparing, "It prepares the next task.")
+		return because(CodePreparing, "Preparing the next task.")
 	case p.rules.Finishing:
-		return because(CodeFinishing, "It is finishing: it delivers its results and takes no new tasks.")
+		return because(CodeFinishing, "Finishing: delivering results and accepting no new tasks.")
 	case c.Busy || c.NotAfter.IsZero():
-		return because(CodeCalling, "It asks a coordinator for work.")
+		return because(CodeCalling, "Asking a coordinator for work.")
 	case p.now.Before(p.queue.Declined.Until):
-		return because(CodeTooLong, "The tasks on offer take too long for this machine. It asks for others in %s.", span(p.queue.Declined.Until.Sub(p.now)))
+		return because(CodeTooLong, "The available tasks would take too long on this machine. Asking again in %s.", span(p.queue.Declined.Until.Sub(p.now)))
 	case c.Reason != "":
 		return because(CodeNoWork, "%s", c.Reason.Sentence())
 	case c.Unmet:
-		return because(CodeNoWork, "The coordinator gave no work and did not say why.")
+		return because(CodeNoWork, "The coordinator sent no work and gave no reason.")
 	}
-	return because(CodeWanted, "It will ask for work in a moment.")
+	return because(CodeWanted, "About to ask for work.")
 }
 
 // No call follows at once after one that brought nothing, and a coordinator that says "in a year" is not believed.
@@ -280,11 +280,11 @@ func (c *Conditions) barred(m *Machine) (why Reason, cut bool) {
 	s := &m.Senses
 	switch {
 	case c.Unmetered && s.Known&SenseNetwork == 0:
-		return because(CodeUnknown, "Transfers wait, because it is not known whether this network charges by volume."), true
+		return because(CodeUnknown, "Transfers are paused, because the client cannot tell whether this network is metered."), true
 	case c.Unmetered && s.Metered:
-		return because(CodeMetered, "This network charges by volume. Transfers wait for another one."), true
+		return because(CodeMetered, "This network is metered. Transfers resume on an unmetered network."), true
 	case c.Volume > 0 && m.Moved >= uint64(c.Volume)<<20:
-		return because(CodeVolume, "%s went over the network today, and the limit is %s. Transfers wait until tomorrow.",
+		return because(CodeVolume, "%s transferred today, and the limit is %s. Transfers resume tomorrow.",
 			quantity.BytesText(m.Moved), quantity.BytesText(uint64(c.Volume)<<20)), false
 	}
 	return Reason{}, false
@@ -314,5 +314,5 @@ func (p *planner) urgent() {
 		p.wake(at)
 		return
 	}
-	p.out.Actions = append(p.out.Actions, Action{Kind: Exchange, Reason: because(CodeReporting, "The deadline of a result is near.")})
+	p.out.Actions = append(p.out.Actions, Action{Kind: Exchange, Reason: because(CodeReporting, "A result's deadline is approaching.")})
 }

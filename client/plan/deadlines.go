@@ -181,9 +181,9 @@ func (p *planner) rush() {
 		case !p.fits(i):
 			continue
 		case p.queue.Attempts[i].Stage == StageReady:
-			p.begin(i, because(CodeComputing, "It goes first, because its deadline is next."))
+			p.begin(i, because(CodeComputing, "Running first, because it has the earliest deadline."))
 		default:
-			p.act(Resume, i, because(CodeComputing, "It goes on where it was paused."))
+			p.act(Resume, i, because(CodeComputing, "Resuming where it was paused."))
 		}
 		free--
 	}

@@ -169,7 +169,7 @@ func (p *planner) drop() {
 		case a.Stage == StageRunning, a.Stage == StageHeld:
 			// It goes on: its result may still count, and a coordinator says when not.
 		case !p.now.Before(a.Deadline):
-			p.act(Forget, i, because(CodeExpired, "Its deadline passed before it started, so another machine computes it."))
+			p.act(Forget, i, because(CodeExpired, "Its deadline passed before it started, so another machine will compute it."))
 		default:
 			p.wake(a.Deadline)
 		}
@@ -198,14 +198,14 @@ func (p *planner) stop() {
 	p.each(StageRunning, func(i int, a *Attempt) {
 		switch {
 		case a.Stopping:
-			p.why[i] = because(CodeStopping, "It is being stopped.")
+			p.why[i] = because(CodeStopping, "Stopping.")
 		case p.cores > 0 && p.cutOff(a):
 			p.act(Hold, i, p.barred)
 			return
 		case yields[i]:
-			p.act(Hold, i, because(CodeYields, "Another task goes first, because its deadline is nearer."))
+			p.act(Hold, i, because(CodeYields, "Waiting for another task that has an earlier deadline."))
 		case allowed > 0:
-			p.why[i] = because(CodeComputing, "It runs.")
+			p.why[i] = because(CodeComputing, "Running.")
 		case p.cores == 0:
 			p.act(Hold, i, p.whyIdle())
 		default:
@@ -216,19 +216,19 @@ func (p *planner) stop() {
 	p.each(StageFetching, func(i int, a *Attempt) {
 		switch {
 		case a.Stopping:
-			p.why[i] = because(CodeStopping, "Its download is being stopped.")
+			p.why[i] = because(CodeStopping, "Stopping the download.")
 		case p.soon == 0 && p.idle.Code != CodeAsleep: // after a sleep a download goes on where it was
 			p.act(Stop, i, p.idle)
 		case p.cut:
 			p.act(Stop, i, p.barred)
 		default:
-			p.why[i] = because(CodePreparing, "Its program and inputs are being downloaded.")
+			p.why[i] = because(CodePreparing, "Downloading the program and inputs.")
 		}
 	})
 }
 
 func (p *planner) tooMany() Reason {
-	return because(CodeTooMany, "It is paused, because only %d may run now.", p.cores)
+	return because(CodeTooMany, "Paused, because only %d may run at once right now.", p.cores)
 }
 
 // How long an attempt may be held before its process is ended. One that was never saved would start over.
@@ -253,9 +253,9 @@ func (p *planner) release() {
 		}
 		switch end := a.Since.Add(most); {
 		case a.Stopping:
-			p.why[i] = because(CodeStopping, "It is being stopped.")
+			p.why[i] = because(CodeStopping, "Stopping.")
 		case free > 0 && !p.cutOff(a):
-			p.act(Resume, i, because(CodeComputing, "It goes on where it was paused."))
+			p.act(Resume, i, because(CodeComputing, "Resuming where it was paused."))
 			free--
 		case !p.now.Before(end):
 			p.act(Stop, i, why)
@@ -290,12 +290,12 @@ func (p *planner) start() {
 		case p.cutOff(a):
 			p.why[i] = p.barred
 		case free <= 0:
-			p.why[i] = because(CodeWaiting, "It is ready and waits for a free core.")
+			p.why[i] = because(CodeWaiting, "Ready; waiting for a free core.")
 		case scarce || !p.fits(i):
 			scarce = true // else smaller ones would always go first
-			p.why[i] = because(CodeWaiting, "It is ready and waits for free memory.")
+			p.why[i] = because(CodeWaiting, "Ready; waiting for free memory.")
 		default:
-			p.begin(i, because(CodeComputing, "A core is free, and its deadline is the next."))
+			p.begin(i, because(CodeComputing, "A core is free, and this task has the earliest deadline."))
 			free--
 		}
 	})
@@ -314,12 +314,12 @@ func (p *planner) fetch() {
 		case p.barred.Code != "":
 			p.why[i] = p.barred
 		case a.RetryAt.After(p.now):
-			p.why[i] = because(CodeRetry, "Its files could not be downloaded. The next try is in %s.", span(a.RetryAt.Sub(p.now)))
+			p.why[i] = because(CodeRetry, "Download failed. Retrying in %s.", span(a.RetryAt.Sub(p.now)))
 			p.wake(a.RetryAt)
 		case room <= 0 && (!p.hurry[i] || fetching >= maxTransfers):
-			p.why[i] = because(CodeWaiting, "It waits until earlier tasks have started.")
+			p.why[i] = because(CodeWaiting, "Waiting for earlier tasks to start.")
 		default:
-			p.act(Fetch, i, because(CodePreparing, "It is among the next to run."))
+			p.act(Fetch, i, because(CodePreparing, "Due to run soon."))
 			room--
 			fetching++
 		}
@@ -332,11 +332,11 @@ func (p *planner) upload() {
 	p.each(StageUploading, func(i int, a *Attempt) {
 		switch {
 		case a.Stopping:
-			p.why[i] = because(CodeStopping, "Its upload is being stopped.")
+			p.why[i] = because(CodeStopping, "Stopping the upload.")
 		case p.cut:
 			p.act(Stop, i, p.barred)
 		default:
-			p.why[i] = because(CodeUploading, "It is done, and its output is being uploaded.")
+			p.why[i] = because(CodeUploading, "Done; uploading the output.")
 		}
 	})
 	p.each(StageFinished, func(i int, a *Attempt) {
@@ -344,22 +344,22 @@ func (p *planner) upload() {
 		case p.barred.Code != "":
 			p.why[i] = p.barred
 		case a.RetryAt.After(p.now):
-			p.why[i] = because(CodeRetry, "Its output could not be uploaded. The next try is in %s.", span(a.RetryAt.Sub(p.now)))
+			p.why[i] = because(CodeRetry, "Upload failed. Retrying in %s.", span(a.RetryAt.Sub(p.now)))
 			p.wake(a.RetryAt)
 		case room <= 0:
-			p.why[i] = because(CodeWaiting, "It is done, and its output waits for other uploads.")
+			p.why[i] = because(CodeWaiting, "Done; waiting for other uploads to finish.")
 		default:
 			p.act(Upload, i, because(CodeUploading, "Its output is too large for a report, so it is uploaded first."))
 			room--
 		}
 	})
 	p.each(StageReportable, func(i int, _ *Attempt) {
-		p.why[i] = because(CodeReporting, "It is done, and its report waits for the next call.")
+		p.why[i] = because(CodeReporting, "Done; will be reported at the next check-in.")
 		if p.barred.Code != "" {
-			p.why[i] = because(p.barred.Code, "It is done, and its report waits like other transfers, but not beyond its deadline.")
+			p.why[i] = because(p.barred.Code, "Done; will be reported when transfers resume, or before its deadline at the latest.")
 		}
 	})
 	p.each(StageSent, func(i int, _ *Attempt) {
-		p.why[i] = because(CodeReporting, "It is done, and its report waits to be confirmed.")
+		p.why[i] = because(CodeReporting, "Done; waiting for the report to be confirmed.")
 	})
 }

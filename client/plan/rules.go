@@ -99,7 +99,7 @@ func (p *Projects) CheckWeight(project string, weight int) error {
 		return fmt.Errorf("weights: the project %.80q is not allowed", project)
 	}
 	if weight < 1 || weight > MaxWeight {
-		return fmt.Errorf("weights: %s: %d cannot be; want a whole number from 1 to %d", project, weight, MaxWeight)
+		return fmt.Errorf("weights: %s: invalid weight %d; expected a whole number from 1 to %d", project, weight, MaxWeight)
 	}
 	return task.CheckHandle(project)
 }
@@ -116,7 +116,7 @@ func (p *Projects) AllowsNative(project string) bool {
 
 func (p *Projects) validate() error {
 	if most := max(len(p.Allow), len(p.Native), len(p.Weights)); most > maxAllowed {
-		return fmt.Errorf("%d projects are named, at most %d can be; allow all of them instead", most, maxAllowed)
+		return fmt.Errorf("%d projects are listed, but the limit is %d; allow all projects instead", most, maxAllowed)
 	}
 	for _, name := range p.Allow {
 		if err := task.CheckHandle(name); err != nil {
@@ -142,27 +142,27 @@ func (p *Projects) validate() error {
 // Validate refuses rules that cannot be meant, with a sentence for their owner.
 func (r *Rules) Validate() error {
 	if r.Cores < 0 || r.Cores > maxCores {
-		return fmt.Errorf("cores: %d tasks at once, allowed are 0 to %d", r.Cores, maxCores)
+		return fmt.Errorf("cores: %d is out of range; expected 0 to %d", r.Cores, maxCores)
 	}
 	if r.Share < 0 || r.Share > 100 {
-		return fmt.Errorf("%d %% of the time, allowed are 1 to 100", r.Share)
+		return fmt.Errorf("CPU share of %d %% is out of range; expected 1 to 100", r.Share)
 	}
 	return cmp.Or(r.Projects.validate(), r.validateClusters(), r.Region.Check(), r.When.Validate())
 }
 
 func (r *Rules) validateClusters() error {
 	if r.First < 0 || r.First > MaxWeight || len(r.Clusters) > maxClusters {
-		return fmt.Errorf("a weight is 1 to %d, and there are at most %d further clusters", MaxWeight, maxClusters)
+		return fmt.Errorf("weights must be from 1 to %d, and at most %d additional clusters are allowed", MaxWeight, maxClusters)
 	}
 	for i := range r.Clusters {
 		c := &r.Clusters[i]
 		switch {
 		case c.ID.IsZero() || c.Name() == "" || strings.ContainsFunc(c.URL, func(r rune) bool { return r <= ' ' || r > '~' }):
-			return errors.New("a cluster has no id, or no address such as https://coordinator.example:7710; sheaf client join URL writes both")
+			return errors.New("each cluster needs an id and a URL such as https://coordinator.example:7710; sheaf client join URL fills in both")
 		case c.Weight < 1 || c.Weight > MaxWeight:
-			return fmt.Errorf("cluster %s: the weight %d, allowed are 1 to %d", c.Name(), c.Weight, MaxWeight)
+			return fmt.Errorf("cluster %s: invalid weight %d; expected 1 to %d", c.Name(), c.Weight, MaxWeight)
 		case slices.ContainsFunc(r.Clusters[:i], func(o Cluster) bool { return o.ID == c.ID || o.Name() == c.Name() }):
-			return fmt.Errorf("cluster %s is there twice", c.Name())
+			return fmt.Errorf("cluster %s is listed twice", c.Name())
 		}
 		if err := c.Projects.validate(); err != nil {
 			return fmt.Errorf("cluster %s: %w", c.Name(), err)
@@ -243,23 +243,23 @@ func (r *Rules) cores(m *Machine, now time.Time) (most int, why Reason, until ti
 	n := min(r.Cores, m.Cores)
 	switch {
 	case r.Paused && r.PausedUntil.IsZero():
-		return 0, because(CodePaused, "It is paused. Nothing runs until you resume it."), until
+		return 0, because(CodePaused, "Paused. Nothing runs until you resume the client."), until
 	case r.Paused && now.Before(r.PausedUntil):
-		return 0, because(CodePaused, "It is paused, and resumes by itself in %s.", span(r.PausedUntil.Sub(now))), r.PausedUntil
+		return 0, because(CodePaused, "Paused; resuming automatically in %s.", span(r.PausedUntil.Sub(now))), r.PausedUntil
 	case m.Asleep:
-		return 0, because(CodeAsleep, "The machine is going to sleep. Tasks go on when it wakes up."), until
+		return 0, because(CodeAsleep, "The machine is going to sleep. Tasks resume when it wakes up."), until
 	case r.Cores <= 0:
 		return 0, because(CodeNoCores, "No cores are offered. Raise the number of cores to compute."), until
 	case m.Cores <= 0:
-		return 0, because(CodeUnknown, "Nothing starts, because the number of this machine's processors is not known."), until
+		return 0, because(CodeUnknown, "No tasks can start, because this machine's CPU count is unknown."), until
 	case r.Memory == 0:
 		return 0, because(CodeNoMemory, "No memory is offered to tasks. Raise the memory limit to compute."), until
 	case !r.AllowAll && len(r.Allow) == 0:
-		return 0, because(CodeNoProject, "No project may compute here yet. Allow one, or all."), until
+		return 0, because(CodeNoProject, "No projects are allowed yet. Allow one project, or all of them."), until
 	}
 	n, why, until = r.When.limit(n, &m.Senses, now)
 	if why.Code == "" && m.Trouble != "" && now.Before(m.TroubleUntil) {
-		why = because(CodeTrouble, "%s It tries again in %s.", m.Trouble, span(m.TroubleUntil.Sub(now)))
+		why = because(CodeTrouble, "%s Retrying in %s.", m.Trouble, span(m.TroubleUntil.Sub(now)))
 		until = sooner(until, m.TroubleUntil)
 	}
 	return n, why, until
@@ -275,11 +275,11 @@ func (r *Rules) refuses(a *Attempt, m *Machine) (Reason, bool) {
 	case !r.Allows(a.Project):
 		return because(CodeNotAllowed, "The project %s is not allowed on this machine.", a.Project), true
 	case a.Platform.Native() && !r.AllowsNative(a.Project):
-		return because(CodeNotAllowed, "Its program is native, and native programs of %s are not allowed on this machine.", a.Project), true
+		return because(CodeNotAllowed, "Its program is native, and native programs from %s are not allowed on this machine.", a.Project), true
 	case a.Platform.Native() && a.Platform != m.Platform:
-		return because(CodeNotAllowed, "Its program is for %s on %s, which this machine does not run.", a.Platform.OS, a.Platform.Arch), true
+		return because(CodeNotAllowed, "Its program is built for %s on %s, which this machine cannot run.", a.Platform.OS, a.Platform.Arch), true
 	case a.Memory > m.Offers(r) && r.Memory > 0:
-		return because(CodeMemory, "It may need %s of memory. This machine offers %s to a task.", quantity.BytesText(a.Memory), quantity.BytesText(m.Offers(r))), true
+		return because(CodeMemory, "It may need %s of memory, but this machine offers %s per task.", quantity.BytesText(a.Memory), quantity.BytesText(m.Offers(r))), true
 	}
 	return Reason{}, false
 }
@@ -317,7 +317,7 @@ func (r *Rules) Preset(name string, m *Machine) (without Sense, err error) {
 		cores = max(1, m.Cores)
 		when = Conditions{Battery: OnlyMains}
 	default:
-		return 0, fmt.Errorf("%.40q is no preset; there are %s", name, strings.Join(Presets, ", "))
+		return 0, fmt.Errorf("unknown preset %.40q; the presets are %s", name, strings.Join(Presets, ", "))
 	}
 	when.Grace, when.Unmetered = UsualGrace, true
 	without = when.Needs() &^ m.Senses.Known

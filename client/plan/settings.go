@@ -57,11 +57,11 @@ var taskFields = []field{
 		func(r *Rules, v string) error { return whole(v, "", "", &r.Cores) },
 	},
 	{
-		"cpu_percent", "percent of the time that a task runs; less keeps fans quiet",
+		"cpu_percent", "percent of the time that a task runs; lower values keep fans quiet",
 		func(r *Rules) string { return strconv.Itoa(cmp.Or(r.Share, 100)) },
 		func(r *Rules, v string) error {
 			if err := whole(v, "", "%", &r.Share); err != nil || r.Share < 1 {
-				return errors.New("want a whole number from 1 to 100")
+				return errors.New("expected a whole number from 1 to 100")
 			}
 			if r.Share == 100 {
 				r.Share = 0
@@ -75,7 +75,7 @@ var taskFields = []field{
 		func(r *Rules, v string) error { return mebibytes(v, 0, &r.Memory) },
 	},
 	{
-		"disk_mib", "disk space for programs, inputs, saved states and results",
+		"disk_mib", "disk space for programs, inputs, checkpoints and results",
 		func(r *Rules) string { return strconv.FormatUint(r.Room()>>20, 10) },
 		func(r *Rules, v string) error {
 			err := mebibytes(v, leastDisk, &r.Disk)
@@ -86,7 +86,7 @@ var taskFields = []field{
 		},
 	},
 	{
-		"cores_in_use", "tasks at once while somebody uses the machine",
+		"cores_in_use", "tasks at once while the machine is in use",
 		func(r *Rules) string {
 			if !r.When.HeedUser {
 				return anyValue
@@ -102,7 +102,7 @@ var taskFields = []field{
 		},
 	},
 	{
-		"in_use_for", "how long it counts as in use after the last key, click or video",
+		"in_use_for", "how long the machine counts as in use after the last input or video",
 		func(r *Rules) string {
 			text := strings.Replace(r.When.Grace.String(), "m0s", "m", 1) // 3m, not 3m0s
 			if short, ok := strings.CutSuffix(text, "h0m"); ok {
@@ -112,7 +112,7 @@ var taskFields = []field{
 		},
 		func(r *Rules, v string) (err error) {
 			if r.When.Grace, err = quantity.Duration(v); err != nil && !errors.As(err, new(quantity.Question)) {
-				err = errors.New("want a time such as 3m")
+				err = errors.New("expected a duration such as 3m")
 			}
 			return err
 		},
@@ -137,28 +137,28 @@ var taskFields = []field{
 				return nil
 			}
 			if err := whole(v, "", "%", &r.When.Battery); err != nil || r.When.Battery < 1 || r.When.Battery > 100 {
-				return errors.New("want yes, no, or a percentage such as 50")
+				return errors.New("expected yes, no, or a percentage such as 50")
 			}
 			return nil
 		},
 	},
 	{
-		"metered", "yes or no: whether to use networks that charge by volume",
+		"metered", "yes or no: whether to use metered networks",
 		func(r *Rules) string { return yesOrNo(!r.When.Unmetered) },
 		func(r *Rules, v string) error {
 			yes, known := yesOrAny(v)
 			if !known {
-				return errors.New("want yes or no")
+				return errors.New("expected yes or no")
 			}
 			r.When.Unmetered = !yes
 			return nil
 		},
 	},
-	limit("network_mib_per_day", "daily limit; after it, downloads, uploads and new work wait until tomorrow", "MiB", func(r *Rules) *int { return &r.When.Volume }),
-	limit("others_percent", "percent of the processors that other programs may use before tasks stop; any: tasks do not make way", "%", func(r *Rules) *int { return &r.When.Load }),
-	limit("celsius", "temperature of the processors at which tasks stop", "°C", func(r *Rules) *int { return &r.When.Heat }),
+	limit("network_mib_per_day", "daily transfer limit; once reached, transfers and new work wait until tomorrow", "MiB", func(r *Rules) *int { return &r.When.Volume }),
+	limit("others_percent", "percent of the CPU that other programs may use before tasks pause; any: tasks never yield", "%", func(r *Rules) *int { return &r.When.Load }),
+	limit("celsius", "CPU temperature at which tasks pause", "°C", func(r *Rules) *int { return &r.When.Heat }),
 	{
-		"unless_running", "programs beside which no task runs, such as [blender]",
+		"unless_running", "programs that pause all tasks while they run, such as [blender]",
 		func(r *Rules) string { return strings.Join(r.When.Programs, ", ") },
 		func(r *Rules, v string) error { r.When.Programs = list(v); return nil },
 	},
@@ -178,7 +178,7 @@ var taskFields = []field{
 		},
 	},
 	{
-		"region", "country of this machine, such as DE, or a part such as DE-BY; coordinators see it",
+		"region", "this machine's country or subdivision, such as DE or DE-BY; visible to coordinators",
 		func(r *Rules) string { return string(r.Region) },
 		func(r *Rules, v string) error {
 			region := task.Region(strings.ToUpper(v))
@@ -195,26 +195,26 @@ var taskFields = []field{
 		func(r *Rules, v string) (err error) { r.Cache, err = cacheURL(v); return err },
 	},
 	{
-		"power_region", "your country or grid zone for power, where it is not the region",
+		"power_region", "your country or grid zone for carbon intensity, if different from region",
 		func(r *Rules) string { return r.When.Power.Region },
 		func(r *Rules, v string) error { r.When.Power.Region = v; return carbon.CheckPlace(v) },
 	},
 	{
-		"power_source", "who reports how clean power is: gb, electricitymaps, watttime, or sdk with a file",
+		"power_source", "source of carbon intensity data: gb, electricitymaps, watttime, or sdk with a file",
 		func(r *Rules) string { return r.When.Power.Source.String() },
 		func(r *Rules, v string) (err error) { r.When.Power.Source, err = carbon.ParseSource(v); return err },
 	},
-	limit("power_below", "grams of CO2e per kWh; tasks run only while power causes fewer", "g", func(r *Rules) *int { return &r.When.Power.Below }),
-	limit("power_hours", "hours of each day in which tasks run, those with the cleanest power", "", func(r *Rules) *int { return &r.When.Power.Hours }),
+	limit("power_below", "grams of CO2e per kWh; tasks run only below this carbon intensity", "g", func(r *Rules) *int { return &r.When.Power.Below }),
+	limit("power_hours", "hours per day that tasks run; the hours with the cleanest power are used", "", func(r *Rules) *int { return &r.When.Power.Hours }),
 	{
-		"solar_meter", "where to read your surplus of solar power in watts: a file, or http://… in your network, and a field",
+		"solar_meter", "where to read your solar surplus in watts: a file, or http://… on your network, and a field name",
 		func(r *Rules) string { return r.When.Power.Meter },
 		func(r *Rules, v string) error {
 			r.When.Power.Meter = strings.Join(strings.Fields(v), " ")
 			return carbon.CheckAddress(v)
 		},
 	},
-	limit("solar_watts", "surplus above which tasks start; they run while there is any", "W", func(r *Rules) *int { return &r.When.Power.Surplus }),
+	limit("solar_watts", "solar surplus above which tasks start; they run until the surplus is gone", "W", func(r *Rules) *int { return &r.When.Power.Surplus }),
 }
 
 // SettingNames are those that Set knows.
@@ -241,7 +241,7 @@ func (r *Rules) Choose(name, value string) error {
 	}
 	for _, f := range fields {
 		if f.name == name && f.get(&changed) == anyValue && !strings.EqualFold(quantity.Plain(value), anyValue) {
-			return fmt.Errorf("%s: %.40q cannot be: want 1 or more, or any, which sets no limit", name, value)
+			return fmt.Errorf("%s: invalid value %.40q: expected 1 or more, or any for no limit", name, value)
 		}
 	}
 	*r = changed
@@ -252,7 +252,7 @@ func (r *Rules) Choose(name, value string) error {
 func (r *Rules) Set(name, value string) error {
 	i := slices.IndexFunc(fields, func(f field) bool { return f.name == name })
 	if i < 0 {
-		return fmt.Errorf("%.40q is no setting; there are %s", name, strings.Join(SettingNames(), ", "))
+		return fmt.Errorf("unknown setting %.40q; the settings are %s", name, strings.Join(SettingNames(), ", "))
 	}
 	changed := *r
 	err := fields[i].set(&changed, strings.TrimSpace(value))
@@ -260,7 +260,7 @@ func (r *Rules) Set(name, value string) error {
 		err = changed.Validate()
 	}
 	if err != nil {
-		return fmt.Errorf("%s: %.40q cannot be: %w", name, value, err)
+		return fmt.Errorf("%s: invalid value %.40q: %w", name, value, err)
 	}
 	*r = changed
 	return nil
@@ -273,14 +273,14 @@ func cacheURL(value string) (string, error) {
 	}
 	address, err := protocol.ParseAddress(value)
 	if err != nil && !strings.Contains(value, "/") && strings.ContainsAny(value, ".:") {
-		return "", errors.New("want a URL; add http:// in front")
+		return "", errors.New("expected a URL; add http:// in front")
 	}
 	u, unparsed := url.Parse(address.Base)
 	if err != nil || unparsed != nil {
-		return "", errors.New("want a URL such as http://cache.example.org:7740, or none")
+		return "", errors.New("expected a URL such as http://cache.example.org:7740, or none")
 	}
 	if port, err := strconv.ParseUint(u.Port(), 10, 16); u.Port() != "" && (err != nil || port == 0) {
-		return "", errors.New("want a port from 1 to 65535")
+		return "", errors.New("expected a port from 1 to 65535")
 	}
 	return address.String(), nil
 }
@@ -291,7 +291,7 @@ func mebibytes(value string, least int, to *uint64) error {
 	mib := 0
 	err := whole(value, "", "MiB", &mib)
 	if err == nil && (mib < least || mib > 1<<22) {
-		err = fmt.Errorf("allowed are %d to %d", least, 1<<22)
+		err = fmt.Errorf("expected %d to %d", least, 1<<22)
 	}
 	*to = uint64(mib) << 20
 	return err
@@ -312,9 +312,9 @@ func whole(value, none, unit string, to *int) error {
 	case errors.As(err, new(quantity.Question)):
 		return err
 	case (err != nil || !n.IsInt64()) && none != "":
-		return fmt.Errorf("want a whole number, or %s", none)
+		return fmt.Errorf("expected a whole number, or %s", none)
 	case err != nil || !n.IsInt64():
-		return errors.New("want a whole number")
+		return errors.New("expected a whole number")
 	}
 	*to = int(n.Int64())
 	return nil

@@ -14,7 +14,7 @@ import (
 // cardFields are the settings of CardRules.
 var cardFields = []field{
 	{
-		"gpu", "yes or no: whether tasks may multiply matrices on the graphics card; always: even where that is slower",
+		"gpu", "yes or no: whether tasks may multiply matrices on the GPU; always: even when that is slower",
 		func(r *Rules) string {
 			if r.When.Card.Always {
 				return "always"
@@ -25,16 +25,16 @@ var cardFields = []field{
 			yes, known := quantity.Yes(v)
 			always := strings.EqualFold(v, "always")
 			if !known && !always {
-				return errors.New("want yes, no or always")
+				return errors.New("expected yes, no or always")
 			}
 			r.When.Card.Allowed, r.When.Card.Always = yes || always, always
 			return nil
 		},
 	},
-	choice("gpu_in_use", "yes or no: whether to use the card while somebody uses the machine", func(r *Rules) *bool { return &r.When.Card.InUse }),
-	choice("gpu_on_battery", "yes or no: whether to use the card on battery", func(r *Rules) *bool { return &r.When.Card.OnBattery }),
+	choice("gpu_in_use", "yes or no: whether to use the GPU while the machine is in use", func(r *Rules) *bool { return &r.When.Card.InUse }),
+	choice("gpu_on_battery", "yes or no: whether to use the GPU on battery", func(r *Rules) *bool { return &r.When.Card.OnBattery }),
 	{
-		"gpu_celsius", "temperature of the card at which tasks go on without it",
+		"gpu_celsius", "GPU temperature at which tasks fall back to the CPU",
 		func(r *Rules) string {
 			if r.When.Card.Heat == AnyHeat {
 				return anyValue
@@ -49,7 +49,7 @@ var cardFields = []field{
 			case strings.EqualFold(quantity.Plain(v), anyValue):
 				*heat = AnyHeat
 			case *heat <= 0:
-				return errors.New("allowed are 30 to 120, and any")
+				return errors.New("expected 30 to 120, or any")
 			case *heat == UsualCardHeat:
 				*heat = 0
 			}
@@ -62,7 +62,7 @@ func choice(name, about string, of func(r *Rules) *bool) field {
 	return field{name, about, func(r *Rules) string { return yesOrNo(*of(r)) }, func(r *Rules, v string) error {
 		yes, known := yesOrAny(v)
 		if !known {
-			return errors.New("want yes or no")
+			return errors.New("expected yes or no")
 		}
 		*of(r) = yes
 		return nil

@@ -147,7 +147,7 @@ func (p *planner) whyIdle() Reason {
 	if p.idle.Code != "" || p.cores > 0 {
 		return p.idle
 	}
-	return because(CodeElsewhere, "The machine computes for another cluster now. Tasks go on when it is this one's turn.")
+	return because(CodeElsewhere, "The machine is computing for another cluster. Tasks resume when it is this cluster's turn.")
 }
 
 func (p *planner) claim() Claim {

@@ -108,10 +108,10 @@ func (p *Power) Feel(now time.Time, c *plan.Conditions, s plan.Senses) plan.Sens
 		s.Grid = c.Power.Look(&curve, trouble, now)
 	}
 	if c.Power.Surplus > 0 {
-		s.Sun = plan.Sun{Missing: "It is asked for now."}
+		s.Sun = plan.Sun{Missing: "Fetching it now."}
 		switch {
 		case w.meter == "":
-			s.Sun.Missing = "Name a meter, as in: sheaf client set solar_meter=http://192.168.1.20/status"
+			s.Sun.Missing = "Configure a meter, for example: sheaf client set solar_meter=http://192.168.1.20/status"
 		case p.meter != nil:
 			s.Sun = p.meter.sun(now)
 		}
@@ -123,17 +123,17 @@ func (p *Power) Feel(now time.Time, c *plan.Conditions, s plan.Senses) plan.Sens
 func (p *Power) curve() (c carbon.Curve, trouble string) {
 	switch {
 	case p.wish.source.Format == "":
-		return c, "Say who tells it, as in: sheaf client set power_region=GB power_source=gb"
+		return c, "Choose a data source, for example: sheaf client set power_region=GB power_source=gb"
 	case p.wish.region == "":
-		return c, "Name your country or grid zone, as in: sheaf client set power_region=DE"
+		return c, "Set your country or grid zone, for example: sheaf client set power_region=DE"
 	case p.feed == nil:
-		return c, "It is asked for now."
+		return c, "Fetching it now."
 	}
 	c, err := p.feed.Curve()
 	if err == nil {
-		return c, "Its source says nothing of now."
+		return c, "The data source has no value for the current time."
 	}
-	return c, fmt.Sprintf("Its source, %s, cannot be read: %v.", p.wish.source, err)
+	return c, fmt.Sprintf("The data source, %s, cannot be read: %v.", p.wish.source, err)
 }
 
 // Intensity is what a kilowatt-hour costs now, in grams of CO2e, and who says so. Where no source answers it is the
@@ -155,7 +155,7 @@ func (p *Power) Intensity(now time.Time) (grams int, from string) {
 		}
 	}
 	if grams, known := carbon.Average(p.wish.region); known {
-		return grams, fmt.Sprintf("average of %d, %s", carbon.AverageYear, carbon.AverageSource)
+		return grams, fmt.Sprintf("%d average, %s", carbon.AverageYear, carbon.AverageSource)
 	}
 	return 0, ""
 }
@@ -181,7 +181,7 @@ type meter struct {
 
 // newMeter takes an address or a file and, behind a space, a field.
 func newMeter(text string) *meter {
-	m := &meter{last: plan.Sun{Missing: "It is asked for now."}}
+	m := &meter{last: plan.Sun{Missing: "Fetching it now."}}
 	m.address, m.field, _ = strings.Cut(text, " ")
 	dialer := net.Dialer{Timeout: 3 * time.Second, Control: near}
 	m.client = &http.Client{
@@ -195,7 +195,7 @@ func newMeter(text string) *meter {
 func near(_, address string, _ syscall.RawConn) error {
 	at, err := netip.ParseAddrPort(address)
 	if ip := at.Addr().Unmap(); err != nil || !ip.IsPrivate() && !ip.IsLoopback() && !ip.IsLinkLocalUnicast() {
-		return errors.New("it is not in your own network")
+		return errors.New("the address is not on your local network")
 	}
 	return nil
 }
@@ -220,7 +220,7 @@ func (m *meter) sun(now time.Time) plan.Sun {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	if m.last.Known && now.Sub(m.at).Abs() > counts {
-		return plan.Sun{Missing: "The meter has not answered for a minute."}
+		return plan.Sun{Missing: "The meter has not responded for a minute."}
 	}
 	return m.last
 }
@@ -236,7 +236,7 @@ func (m *meter) read(ctx context.Context) (watts int, err error) {
 		return 0, err
 	}
 	if len(b) > maxMeter {
-		return 0, fmt.Errorf("it says more than %d bytes", maxMeter)
+		return 0, fmt.Errorf("the response exceeds %d bytes", maxMeter)
 	}
 	return wattsOf(b, m.field)
 }
@@ -244,7 +244,7 @@ func (m *meter) read(ctx context.Context) (watts int, err error) {
 func (m *meter) ask(ctx context.Context) ([]byte, error) {
 	r, err := http.NewRequestWithContext(ctx, http.MethodGet, m.address, nil)
 	if err != nil {
-		return nil, errors.New("this is no address")
+		return nil, errors.New("invalid address")
 	}
 	answer, err := m.client.Do(r)
 	if u := (*url.Error)(nil); errors.As(err, &u) {
@@ -255,7 +255,7 @@ func (m *meter) ask(ctx context.Context) ([]byte, error) {
 	}
 	defer answer.Body.Close()
 	if answer.StatusCode != http.StatusOK {
-		return nil, fmt.Errorf("it answers with status %d", answer.StatusCode)
+		return nil, fmt.Errorf("it returned HTTP status %d", answer.StatusCode)
 	}
 	return io.ReadAll(io.LimitReader(answer.Body, maxMeter+1))
 }
@@ -266,9 +266,9 @@ func recent(path string) ([]byte, error) {
 	case err != nil:
 		return nil, err
 	case !info.Mode().IsRegular() || info.Size() > maxMeter:
-		return nil, fmt.Errorf("this is no ordinary file, or it has more than %d bytes", maxMeter)
+		return nil, fmt.Errorf("not a regular file, or larger than %d bytes", maxMeter)
 	case time.Since(info.ModTime()).Abs() > oldFile:
-		return nil, fmt.Errorf("nobody wrote the file since %s", info.ModTime().Format("15:04 on 2 January"))
+		return nil, fmt.Errorf("the file has not been updated since %s", info.ModTime().Format("15:04 on 2 January"))
 	}
 	return os.ReadFile(path)
 }
@@ -282,7 +282,7 @@ func wattsOf(b []byte, field string) (int, error) {
 	if field != "" {
 		var at any
 		if err := json.Unmarshal(b, &at); err != nil {
-			return 0, errors.New("it answers no JSON")
+			return 0, errors.New("the data is not valid JSON")
 		}
 		for name := range strings.SplitSeq(field, ".") {
 			switch inside := at.(type) {
@@ -305,7 +305,7 @@ func wattsOf(b []byte, field string) (int, error) {
 	}
 	n, err := strconv.ParseFloat(text, 64)
 	if err != nil || !(n >= -maxWatts && n <= maxWatts) {
-		return 0, fmt.Errorf("%.40q is no number of watts", text)
+		return 0, fmt.Errorf("%.40q is not a valid number of watts", text)
 	}
 	return sign * int(n), nil
 }

@@ -29,7 +29,7 @@ const (
 )
 
 // ErrRules is wrapped by every error about what the file says.
-var ErrRules = errors.New("rules cannot be used")
+var ErrRules = errors.New("invalid rules")
 
 // Load reads the file for a machine. Its error wraps fs.ErrNotExist, or ErrRules where the file has a mistake.
 func Load(path string, m *plan.Machine) (plan.Rules, error) {
@@ -38,7 +38,7 @@ func Load(path string, m *plan.Machine) (plan.Rules, error) {
 		return plan.Rules{}, err
 	}
 	if !info.Mode().IsRegular() || info.Size() > maxFile {
-		return plan.Rules{}, fmt.Errorf("%w: %s is no ordinary file, or too large", ErrRules, path)
+		return plan.Rules{}, fmt.Errorf("%w: %s is not a regular file, or is too large", ErrRules, path)
 	}
 	b, err := os.ReadFile(path)
 	if err != nil {
@@ -65,7 +65,7 @@ func Save(path string, r plan.Rules, m *plan.Machine) error {
 		b = Encode(r)
 	}
 	if _, err := Parse(b, m); err != nil {
-		return fmt.Errorf("these rules could not be read again: %w", err)
+		return fmt.Errorf("the new rules could not be read back: %w", err)
 	}
 	if revised && bytes.Equal(b, old) {
 		return nil
@@ -74,7 +74,7 @@ func Save(path string, r plan.Rules, m *plan.Machine) error {
 		if err := fsutil.WriteFileAtomic(Aside(path), old, 0o600); err != nil {
 			return err
 		}
-		b = append([]byte("# What its owner wrote here is in "+filepath.Base(Aside(path))+".\n"), b...)
+		b = append([]byte("# The previous version of this file was saved as "+filepath.Base(Aside(path))+".\n"), b...)
 	}
 	return fsutil.Save(path, b, 0o600)
 }
@@ -153,7 +153,7 @@ func names(in *yamlfile.Reader, path string, n *yaml.Node, mayAll bool) (list []
 		case c.Kind != yaml.ScalarNode:
 			in.Wrong(path, c, "the name of a project")
 		case mayAll && c.Value == everyProject:
-			in.Fail(c, "all stands alone: write projects: all")
+			in.Fail(c, "all cannot be part of a list; write projects: all")
 		default:
 			list = append(list, c.Value)
 		}
@@ -197,7 +197,7 @@ func paused(in *yamlfile.Reader, n *yaml.Node) (is bool, until time.Time) {
 		return true, at
 	}
 	if _, known := quantity.Yes(n.Value); !known {
-		in.Wrong("paused", n, "yes, no, or until when, such as 2026-12-20T18:00:00Z")
+		in.Wrong("paused", n, "yes, no, or an end time such as 2026-12-20T18:00:00Z")
 		return true, until // whoever wrote it there meant to pause
 	}
 	in.Flag("paused", n, &is)
@@ -216,12 +216,12 @@ func clusters(in *yamlfile.Reader, k map[string]*yaml.Node, r *plan.Rules) {
 	if k["clusters"] == nil {
 		return
 	}
-	for i, n := range in.List("clusters", k["clusters"], "a list of clusters, as sheaf client join writes it") {
+	for i, n := range in.List("clusters", k["clusters"], "a list of clusters, as written by sheaf client join") {
 		path := fmt.Sprintf("clusters[%d]", i)
 		k, c := in.Keys(path, n, "url", "id", "weight", "projects", "native", "weights"), plan.Cluster{Weight: 1}
 		for _, name := range []string{"url", "id"} {
 			if k[name] == nil {
-				in.Fail(n, "a cluster needs its %s; sheaf client join URL writes all", name)
+				in.Fail(n, "a cluster is missing its %s; sheaf client join URL fills in all fields", name)
 			}
 		}
 		if url := k["url"]; url != nil {
@@ -281,9 +281,9 @@ func entries(r *plan.Rules) (all []entry) {
 	add := func(name, value, about string, items ...item) {
 		all = append(all, entry{name: name, value: value, about: about, items: items})
 	}
-	add("projects", allowedText(&r.Projects), "that may compute here; all: every project", named(r.Allow)...)
-	add("native", "["+strings.Join(r.Native, ", ")+"]", "those of them that may run native programs, too", named(r.Native)...)
-	add("weights", weightsText(r.Weights), "parts of the work, where projects should not get the same", weighed(r.Weights)...)
+	add("projects", allowedText(&r.Projects), "projects allowed on this machine; all: every project", named(r.Allow)...)
+	add("native", "["+strings.Join(r.Native, ", ")+"]", "allowed projects that may also run native programs", named(r.Native)...)
+	add("weights", weightsText(r.Weights), "each project's relative share of the work; equal by default", weighed(r.Weights)...)
 	all[len(all)-1].example, all[len(all)-1].none = weightsExample, "{}"
 	for _, s := range r.Settings() {
 		var items []item
@@ -303,16 +303,16 @@ func entries(r *plan.Rules) (all []entry) {
 	if r.Paused && !r.PausedUntil.IsZero() {
 		pause = r.PausedUntil.UTC().Format(time.RFC3339)
 	}
-	add("paused", pause, "true, or until when: nothing runs")
-	add("finishing", strconv.FormatBool(r.Finishing), "true: tasks are finished, and no new ones taken")
+	add("paused", pause, "true or an end time: no tasks run")
+	add("finishing", strconv.FormatBool(r.Finishing), "true: finish the current tasks and accept no new ones")
 	weight, clusters := clusterTexts(r)
-	add("weight", weight, "of the first cluster, whose projects are above, against the others; 0: it was left")
+	add("weight", weight, "relative share of the first cluster, whose projects are above; 0: you left it")
 	all[len(all)-1].none = "1"
 	list := ""
 	for _, c := range clusters {
 		list += "\n  - " + c.text
 	}
-	add("clusters", list, "the other clusters, with the projects of each that may compute here", clusters...)
+	add("clusters", list, "additional clusters, each with its allowed projects", clusters...)
 	all[len(all)-1].none = "[]"
 	return all
 }
@@ -334,7 +334,7 @@ func (e *entry) line() string {
 
 // Encode is a new file for some rules.
 func Encode(r plan.Rules) []byte {
-	text := "# What this machine does for others. The commands of sheaf client change it, and so can\n# you: a running client reads it again within seconds.\n"
+	text := "# Rules for this machine's Sheaf client. Change them with sheaf client, or edit this\n# file: a running client reloads it within seconds.\n"
 	for _, e := range entries(&r) {
 		if e.value != "" || e.none == "" || e.example != "" {
 			text += e.line()

@@ -27,10 +27,10 @@ func (u *Unit) Install(ctx context.Context, ownRules RulesFunc) error {
 		return u.pathErr
 	}
 	if u.Installed() {
-		return fmt.Errorf("it is a service already, by %s; to change how it starts, take that back first: sheaf client uninstall", u.Path)
+		return fmt.Errorf("the service is already installed (%s); to change how it starts, uninstall it first: sheaf client uninstall", u.Path)
 	}
 	if _, err := control.Ask(ctx, u.Data, nil); !errors.Is(err, control.ErrNotRunning) {
-		return fmt.Errorf("a client runs with %s; end it first, and what it has goes on as the service", u.Data)
+		return fmt.Errorf("a client is already running in %s; stop it first, and the service will resume its tasks", u.Data)
 	}
 	if err := u.checkManager(ctx); err != nil {
 		return err
@@ -40,7 +40,7 @@ func (u *Unit) Install(ctx context.Context, ownRules RulesFunc) error {
 		return errors.Join(err, made.undo())
 	}
 	if err := manage.WaitForStart(ctx, u.Data); err != nil {
-		return fmt.Errorf("the service was started, but the client does not answer (%w); why is in its log: %s. To take it back: %s", err, u.Logs(), u.Command("uninstall"))
+		return fmt.Errorf("the service was started, but the client is not responding (%w); check its log: %s. To remove the service: %s", err, u.Logs(), u.Command("uninstall"))
 	}
 	return nil
 }
@@ -51,7 +51,7 @@ func (u *Unit) setUp(ctx context.Context, ownRules RulesFunc, made *undoLog) err
 		return err
 	}
 	if err := os.MkdirAll(u.Data, 0o700); err != nil {
-		return fmt.Errorf("data folder: %w", err)
+		return fmt.Errorf("data directory: %w", err)
 	}
 	here := machine.Here()
 	r, err := ownRules(here)
@@ -70,7 +70,7 @@ func (u *Unit) setUp(ctx context.Context, ownRules RulesFunc, made *undoLog) err
 // Uninstall stops and removes the service. The client's keys and data are kept.
 func (u *Unit) Uninstall(ctx context.Context) error {
 	if u.Path != "" && !u.Installed() {
-		return cmp.Or(u.pathErr, fmt.Errorf("it is no service: there is no %s", u.Path))
+		return cmp.Or(u.pathErr, fmt.Errorf("the service is not installed: %s does not exist", u.Path))
 	}
 	return u.unregister(ctx)
 }

@@ -57,7 +57,7 @@ func (u *Unit) checkManager(ctx context.Context) error {
 	err := u.systemctl(ctx, "show", "--property=Version")
 	if err != nil {
 		program := cmp.Or(u.from, u.Program)
-		return fmt.Errorf("no systemd answers here, so nothing was installed (%w). Have this started otherwise: %s %s", err, program, strings.Join(u.Args, " "))
+		return fmt.Errorf("systemd is not available, so nothing was installed (%w). Use another service manager to run: %s %s", err, program, strings.Join(u.Args, " "))
 	}
 	return nil
 }
@@ -97,7 +97,7 @@ func (u *Unit) setUpHome(ctx context.Context, made *undoLog) error {
 	if u.KeyFrom != "" && u.KeyFrom != u.Account {
 		key, err := os.ReadFile(u.KeyFrom)
 		if err != nil {
-			return fmt.Errorf("the account's key: %w", err)
+			return fmt.Errorf("account key: %w", err)
 		}
 		if err := made.record(u.Account); err != nil {
 			return err
@@ -107,7 +107,7 @@ func (u *Unit) setUpHome(ctx context.Context, made *undoLog) error {
 		}
 	}
 	if _, err := user.Lookup(systemUser); err != nil {
-		err := run(ctx, "making the user "+systemUser, "useradd", "--system", "--user-group", "--no-create-home", "--home-dir", Home, "--shell", "/usr/sbin/nologin", systemUser)
+		err := run(ctx, "creating the user "+systemUser, "useradd", "--system", "--user-group", "--no-create-home", "--home-dir", Home, "--shell", "/usr/sbin/nologin", systemUser)
 		if err != nil {
 			return err
 		}

@@ -16,7 +16,7 @@ import (
 // manager returns the service's handle in launchd or in the Windows service manager.
 func (u *Unit) manager() (service.Service, error) {
 	return service.New(idleService{}, &service.Config{
-		Name: Name, DisplayName: "Sheaf", Description: "Computes for science with what is idle.",
+		Name: Name, DisplayName: "Sheaf", Description: "Donates idle computing time to science.",
 		Executable: u.Program, Arguments: u.Args,
 		Option: service.KeyValue{
 			"UserService": true, "LaunchdConfig": u.launchd(),

@@ -83,7 +83,7 @@ func StoppedText(data string) string {
 	u := New(data == Home+"/client")
 	unit, _ := os.ReadFile(u.Path) // missing if there is no service
 	if u.System || strings.Contains(string(unit), data) {
-		return "The client's service is not running: it was stopped, or it fails to start. See why with: " + u.Logs()
+		return "The client's service is not running: it was stopped or failed to start. See why with: " + u.Logs()
 	}
-	return "It is not running. Start it with: sheaf client"
+	return "The client is not running. Start it with: sheaf client"
 }

@@ -109,7 +109,7 @@ func (c *Client) open(k *cluster) error {
 			return err
 		}
 		k.copied, k.anew = false, true
-		cfg.Logger.Warn("another machine uses a copy of this data folder, so this one gets new keys and a new name", "folder", cfg.Dir)
+		cfg.Logger.Warn("another machine is using a copy of this data directory, so this machine gets new keys and a new name", "folder", cfg.Dir)
 	}
 	observe, name := cfg.Observe, k.name
 	cfg.Observe = func(e client.Event) {
@@ -211,7 +211,7 @@ func (c *Client) due(k *cluster, now time.Time) bool {
 func (c *Client) fail(k *cluster, err error) {
 	k.wrong, k.again = err, time.Now().Add(tryAgain)
 	if len(c.all) > 1 {
-		c.Config.Logger.Warn("a cluster has failed and is tried again later", "cluster", c.address(k), "error", err)
+		c.Config.Logger.Warn("work for a cluster failed; will retry later", "cluster", c.address(k), "error", err)
 	}
 }
 
@@ -220,7 +220,7 @@ func (c *Client) forget(k *cluster) {
 	if k.over && !k.id.IsZero() && !c.rules.Has(k.id) {
 		c.all = slices.DeleteFunc(c.all, func(o *cluster) bool { return o == k })
 		if err := k.agent.Close(); err != nil {
-			c.Config.Logger.Warn("closing the folder of a cluster that was left", "error", err)
+			c.Config.Logger.Warn("cannot close a cluster's directory after leaving it", "error", err)
 		}
 	}
 }

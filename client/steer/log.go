@@ -26,7 +26,7 @@ func (c *Client) watchRules(ctx context.Context) {
 		c.mu.Lock()
 		defer c.mu.Unlock()
 		if err := c.reread(); err != nil {
-			c.Config.Logger.Warn("the rules stay as they were", "error", err)
+			c.Config.Logger.Warn("cannot reload the rules; keeping the previous ones", "error", err)
 		}
 		return nil
 	})
@@ -108,7 +108,7 @@ func (c *Client) keepDiary(ctx context.Context) {
 	save := func() {
 		c.keepOwed()
 		if err := c.Diary.Save(); err != nil {
-			c.Config.Logger.Warn("the diary cannot be kept", "error", err)
+			c.Config.Logger.Warn("cannot save the history file", "error", err)
 		}
 	}
 	_ = pace.Every(ctx, meterEvery, func() error {
@@ -179,7 +179,7 @@ func words(e client.Event) string {
 	what := fmt.Sprintf("task %d of %s/%s", e.Index, e.Project, e.App)
 	switch e.Kind {
 	case client.EventEnrolled:
-		return "Enrolled: the cluster knows this machine."
+		return "Enrolled: this machine is registered with the cluster."
 	case client.EventComputed:
 		return "Computed " + what + "."
 	case client.EventFailed:
@@ -198,15 +198,15 @@ func words(e client.Event) string {
 func ackText(ack protocol.Ack) string {
 	switch ack {
 	case protocol.AckUnneeded:
-		return "the task was decided without it, or went to another machine"
+		return "the task was decided without it, or reassigned to another machine"
 	case protocol.AckGone:
-		return "it came too late, and another machine has the task"
+		return "it arrived too late, and the task was reassigned"
 	case protocol.AckCancelled:
 		return "its job was cancelled"
 	case protocol.AckDuplicate:
-		return "it was reported before"
+		return "it had already been reported"
 	case protocol.AckRefused:
-		return "it is not a result of that task"
+		return "it is not a valid result for that task"
 	case protocol.AckAccepted:
 	}
 	return ack.String()

@@ -151,13 +151,13 @@ const seeWhy = " More: sheaf client why"
 
 func needsOfRules(s *control.Status) (all []need) {
 	if s.Mistake != "" {
-		all = append(all, need{"mistake", "Your rules for Sheaf have a mistake", "The earlier rules still apply. " + s.Mistake, quietFor})
+		all = append(all, need{"mistake", "Your Sheaf rules contain an error", "The earlier rules still apply. " + s.Mistake, quietFor})
 	}
 	if s.Rules.Missing != "" {
-		all = append(all, need{"missing", "Sheaf cannot check one of your limits", "No task runs, because this machine cannot tell " + s.Rules.Missing + "." + seeWhy, quietFor})
+		all = append(all, need{"missing", "Sheaf cannot check one of your limits", "No tasks are running, because this machine cannot tell " + s.Rules.Missing + "." + seeWhy, quietFor})
 	}
 	if s.Code == plan.CodeNoProject {
-		all = append(all, need{"no project", "Sheaf waits for your choice", "No project may compute here yet. To choose one: sheaf client open", projectQuiet})
+		all = append(all, need{"no project", "Sheaf needs you to choose a project", "No projects are allowed yet. To choose one: sheaf client open", projectQuiet})
 	}
 	return all
 }
@@ -173,29 +173,29 @@ func needsOfCluster(cluster string, s *client.Status) (all []need) {
 	var refusal *protocol.Error
 	switch {
 	case errors.Is(s.Failure, remote.ErrNotTrusted):
-		add("untrusted", "The cluster does not prove who it is", "It shows another certificate, so this machine sends it nothing. Unless your network wants you to log in first, ask the operator for the address. More: sheaf client doctor")
+		add("untrusted", "The cluster's identity cannot be verified", "It presented an unexpected certificate, so this machine is not sending it anything. Check whether your network requires a login; otherwise, ask the operator for the current address. More: sheaf client doctor")
 	case errors.As(s.Failure, &refusal) && refusal.Code == protocol.CodeNotAllowed:
-		add("refused", "The cluster refuses this machine", "It says: "+refusal.Text)
+		add("refused", "The cluster rejected this machine", "Reason: "+refusal.Text)
 	}
 	if s.Trouble != "" {
 		all = append(all, need{"trouble", "Tasks cannot run on this machine", s.Trouble + " More: sheaf client doctor", quietFor})
 	}
 	if s.Doubted {
-		add("wrong", "Others got another result than this machine", "The usual causes are bad memory and overclocking, which can harm your own work, too. More: sheaf client credit")
+		add("wrong", "This machine's result differs from other machines' results", "The usual causes are bad memory and overclocking, which can harm your own work, too. More: sheaf client credit")
 	}
 	if s.PassedBy == task.ReasonOutdated {
-		add("outdated", "Sheaf needs an update", "The tasks that wait need a newer version. To get it: sheaf client update")
+		add("outdated", "Sheaf needs an update", "The available tasks need a newer version. To get it: sheaf client update")
 	}
 	return all
 }
 
 func stopped(cluster string, why error) need {
-	return need{control.Full("stopped", cluster), strings.TrimSuffix("Sheaf has stopped computing for "+cluster, " for "), "The reason: " + why.Error(), quietFor}
+	return need{control.Full("stopped", cluster), strings.TrimSuffix("Sheaf has stopped computing for "+cluster, " for "), "Reason: " + why.Error(), quietFor}
 }
 
 func waitsForYes(project string) need {
 	text := fmt.Sprintf("This machine is idle, and %s has work. To allow it: sheaf client allow %s", project, project)
-	return need{"project " + project, "A project waits for your yes", text, projectQuiet}
+	return need{"project " + project, "A project is waiting for your approval", text, projectQuiet}
 }
 
 // waiting are the projects that have running jobs, for a moment after the cluster was asked.

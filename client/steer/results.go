@@ -114,7 +114,7 @@ func trouble(err error) string {
 	case err == nil:
 		return ""
 	case errors.Is(err, context.DeadlineExceeded), errors.Is(err, remote.ErrUnreachable):
-		return "no coordinator answers"
+		return "no coordinator is reachable"
 	}
 	return err.Error()
 }
@@ -189,9 +189,9 @@ func told(r *diary.Result) (state, text string) {
 		if why, ok := strings.CutPrefix(r.Failed, protocol.FailureAbandoned.String()+": "); ok {
 			return "none", "It was given back. " + why
 		}
-		return "none", "It brought no result: " + r.Failed
+		return "none", "It produced no result: " + r.Failed
 	case r.Returned.IsZero():
-		return "computed", "It is done and waits to be returned."
+		return "computed", "It is done and waiting to be returned."
 	}
 	if r.Ack != protocol.AckAccepted {
 		states := map[protocol.Ack]string{protocol.AckGone: "late", protocol.AckRefused: "refused"}
@@ -206,11 +206,11 @@ func told(r *diary.Result) (state, text string) {
 	case f.State == "valid":
 		return "valid", "It counts. Nobody else computed the task."
 	case f.State == "wrong":
-		return "differs", "Others got another result, so it does not count. The usual causes are bad memory and overclocking."
+		return "differs", "Other volunteers got a different result, so it does not count. The usual causes are bad memory and overclocking."
 	case f.State == jobCancelled:
 		return "not_needed", "Its job was cancelled. It earns credit if it had been checked by then."
 	case f.State == "void":
-		return "not_needed", "Others computed it again, to be sure, and it does not count."
+		return "not_needed", "It does not count: other volunteers recomputed the task as a precaution."
 	}
 	return "not_needed", "It was not needed: others had finished the task."
 }
@@ -278,7 +278,7 @@ func (m member) projects(ctx context.Context, r plan.Rules) ([]control.Project, 
 		if !seen[name] {
 			v := view(name)
 			if err != nil {
-				v.About = "The cluster does not say now whether it has this project: " + err.Error() + "."
+				v.About = "Cannot check right now whether the cluster has this project: " + err.Error() + "."
 			}
 			out = append(out, v)
 		}
@@ -301,7 +301,7 @@ func (c *Client) listed(ctx context.Context, deny []string) (map[task.ClusterID]
 			m.asks.Unlock()
 			projects, err := m.projects(ctx, r)
 			if err != nil {
-				return nil, fmt.Errorf("every project is allowed, and the cluster does not say now which ones there are: %w. To stop all of them: sheaf client deny %s", err, control.Full(control.All, of))
+				return nil, fmt.Errorf("all projects are allowed, and the cluster's project list is unavailable: %w. To deny all of them: sheaf client deny %s", err, control.Full(control.All, of))
 			}
 			each[m.id] = []string{}
 			for _, p := range projects {

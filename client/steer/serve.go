@@ -29,7 +29,7 @@ func (c *Client) Serve(ctx context.Context, notify bool, extra ...func(context.C
 			err = control.Serve(ctx, listener, c)
 		}
 		if err != nil {
-			c.Config.Logger.Warn("it cannot be steered from elsewhere", "error", err)
+			c.Config.Logger.Warn("the control socket failed, so other commands cannot control this client", "error", err)
 		}
 	})
 	err := c.Run(ctx)

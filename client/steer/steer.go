@@ -145,7 +145,7 @@ func (c *Client) change(change *control.Change, each map[task.ClusterID][]string
 		return nil, err
 	}
 	if c.mistake != "" {
-		err = fmt.Errorf("the rules' file has a mistake: %s", c.mistake) // and must not be overwritten
+		err = fmt.Errorf("the rules file contains an error: %s", c.mistake) // and must not be overwritten
 	} else {
 		err = rules.Save(c.Rules, now, &c.Here)
 	}
@@ -154,7 +154,7 @@ func (c *Client) change(change *control.Change, each map[task.ClusterID][]string
 	}
 	if err != nil {
 		revisions, wrong := c.apply(now)
-		return revisions, errors.Join(fmt.Errorf("it holds now, but is not kept for later: %w", err), wrong)
+		return revisions, errors.Join(fmt.Errorf("the change is in effect, but could not be saved: %w", err), wrong)
 	}
 	c.read, _ = os.Stat(c.Rules) // else it is read again
 	return c.apply(now)
@@ -193,7 +193,7 @@ func (c *Client) Status() control.Status {
 			s = m.agent.Status()
 		}
 		if !m.runs && m.wrong != nil {
-			s.Reason = plan.Reason{Code: plan.CodeTrouble, Text: "It has stopped: " + m.wrong.Error()}
+			s.Reason = plan.Reason{Code: plan.CodeTrouble, Text: "Stopped: " + m.wrong.Error()}
 		}
 		if out.Host == "" {
 			out.Account, out.Host, out.Owner, out.Cluster, out.Enrolled = s.Account, s.Host, s.AccountKey, s.Cluster, s.Enrolled
@@ -231,7 +231,7 @@ func (c *Client) Status() control.Status {
 	out.Code, out.Text = together(out.Clusters)
 	out.Busy = busy(out.Code, time.Since(time.UnixMilli(c.worked.Load())))
 	if out.Rules.Finishing && out.Code == plan.CodeComputing {
-		out.Text += " It takes no new tasks, and ends when these are done."
+		out.Text += " The client is accepting no new tasks, and will exit when these are done."
 	}
 	total := 0.0
 	for _, k := range out.Clusters {
@@ -249,7 +249,7 @@ func busy(why plan.Code, sinceResult time.Duration) bool {
 	return why == plan.CodeComputing || sinceResult < 10*time.Second && slices.Contains(between, why)
 }
 
-const crowdedText = "Other programs need all processors now. Tasks go on as soon as one is free."
+const crowdedText = "Other programs are using all CPU cores. Tasks resume as soon as a core is free."
 
 // taskOf is a task as its owner sees it. One that makes way for other programs does not run.
 func taskOf(t *client.TaskStatus) control.Task {
@@ -268,7 +268,7 @@ func taskOf(t *client.TaskStatus) control.Task {
 
 func together(all []control.Cluster) (plan.Code, string) {
 	if len(all) == 0 {
-		return plan.CodeNoProject, "It computes for no cluster."
+		return plan.CodeNoProject, "Not computing for any cluster."
 	}
 	var computes, each []string
 	tasks, same, crowded := 0, true, false
@@ -286,9 +286,9 @@ func together(all []control.Cluster) (plan.Code, string) {
 	case tasks == 0 && crowded: // the others wait for its core
 		return plan.CodeCrowded, crowdedText
 	case tasks == 1:
-		return plan.CodeComputing, "It computes 1 task, " + strings.TrimPrefix(computes[0], "1 ") + "."
+		return plan.CodeComputing, "Computing 1 task, " + strings.TrimPrefix(computes[0], "1 ") + "."
 	case tasks > 0:
-		return plan.CodeComputing, fmt.Sprintf("It computes %d tasks: %s.", tasks, strings.Join(computes, ", "))
+		return plan.CodeComputing, fmt.Sprintf("Computing %d tasks: %s.", tasks, strings.Join(computes, ", "))
 	}
 	return all[0].Code, strings.Join(each, " ")
 }

@@ -31,7 +31,7 @@ func (u *Updater) probe(ctx context.Context, parts []part, version Version, path
 		return err
 	}
 	if actual != version {
-		return fmt.Errorf("the new program says that it is version %s, not %s", actual, version)
+		return fmt.Errorf("the new program reports version %s, expected %s", actual, version)
 	}
 	dir, err := os.MkdirTemp("", "sheaf-update-")
 	if err != nil {

@@ -29,7 +29,7 @@ func Running() (Program, error) {
 		path, err = filepath.EvalSymlinks(path)
 	}
 	if err != nil {
-		return Program{}, fmt.Errorf("finding this program's own file: %w", err)
+		return Program{}, fmt.Errorf("locating this program's executable: %w", err)
 	}
 	return Program{path}, nil
 }
@@ -54,15 +54,15 @@ var ErrNotMine = errors.New("this program cannot replace itself")
 
 func (p Program) lock() (release func() error, err error) {
 	if p.packaged() {
-		return nil, fmt.Errorf("%w, since %s belongs to a package", ErrNotMine, p.path)
+		return nil, fmt.Errorf("%w, because %s was installed by a package manager", ErrNotMine, p.path)
 	}
 	dir := filepath.Dir(p.path)
 	release, err = fsutil.Lock(filepath.Join(dir, "."+filepath.Base(p.path)+".lock"))
 	switch {
 	case errors.Is(err, fsutil.ErrLocked):
-		return nil, fmt.Errorf("somebody else replaces this program just now: %w", err)
+		return nil, fmt.Errorf("another process is already updating this program: %w", err)
 	case errors.Is(err, fs.ErrPermission) || errors.Is(err, syscall.EROFS):
-		return nil, fmt.Errorf("%w, since its user may not write into %s", ErrNotMine, dir)
+		return nil, fmt.Errorf("%w, because the current user cannot write to %s", ErrNotMine, dir)
 	}
 	return release, err
 }
@@ -185,7 +185,7 @@ func (t *Trial) once(ctx context.Context, path string) error {
 	cmd.WaitDelay = time.Second
 	ended, err := startBound(cmd)
 	if err != nil {
-		return fmt.Errorf("it does not start: %w", err)
+		return fmt.Errorf("it failed to start: %w", err)
 	}
 	defer func() { _ = cmd.Process.Kill() }() // where it has not ended by itself
 	var answers error
@@ -198,9 +198,9 @@ func (t *Trial) once(ctx context.Context, path string) error {
 			wait(ended, endsWithin)
 			return ctx.Err()
 		case err := <-ended:
-			return fmt.Errorf("it ended at once (%v): %s", err, words)
+			return fmt.Errorf("it exited immediately (%v): %s", err, words)
 		case <-late:
-			return fmt.Errorf("it does not answer after %s (%v): %s", within, answers, words)
+			return fmt.Errorf("it did not respond within %s (%v): %s", within, answers, words)
 		case <-time.After(askEvery):
 		}
 		asked, cancel := context.WithTimeout(ctx, 5*time.Second)
@@ -214,10 +214,10 @@ func (t *Trial) once(ctx context.Context, path string) error {
 		}
 	}
 	if err := stop(cmd); err != nil {
-		return fmt.Errorf("asking it to end: %w", err)
+		return fmt.Errorf("asking it to exit: %w", err)
 	}
 	if !wait(ended, endsWithin) {
-		return fmt.Errorf("it does not end when it is asked to, not in %s", endsWithin)
+		return fmt.Errorf("it did not exit within %s of being asked to", endsWithin)
 	}
 	return nil
 }
@@ -269,7 +269,7 @@ func (w *lastWords) String() string {
 	defer w.mu.Unlock()
 	text := strings.Join(strings.Fields(strings.ToValidUTF8(string(w.end), "")), " ")
 	if text == "" {
-		return "it said nothing"
+		return "no output"
 	}
-	return "it said: " + text
+	return "output: " + text
 }

@@ -28,7 +28,7 @@ func sameOwner(string, fs.FileInfo) error { return nil }
 
 // Restart ends this process with an error, so that the service manager starts the new program.
 func (p Program) Restart([]string) error {
-	return errors.New("the program has been replaced or tried, and must be started again: sheaf client")
+	return errors.New("the client must be restarted after an update attempt; run: sheaf client")
 }
 
 // stop ends a process. What a client has accepted is kept.

@@ -73,14 +73,14 @@ var (
 // ParseManifest reads a manifest, and refuses one that cannot be meant.
 func ParseManifest(b []byte) (m Manifest, err error) {
 	if len(b) > maxManifest {
-		return m, fmt.Errorf("the manifest has more than %d bytes", maxManifest)
+		return m, fmt.Errorf("the manifest exceeds %d bytes", maxManifest)
 	}
 	d := json.NewDecoder(bytes.NewReader(b))
 	if err := d.Decode(&m); err != nil {
 		return Manifest{}, fmt.Errorf("the manifest is damaged: %w", err)
 	}
 	if _, err := d.Token(); !errors.Is(err, io.EOF) {
-		return Manifest{}, errors.New("the manifest is damaged: something follows it")
+		return Manifest{}, errors.New("the manifest is damaged: unexpected trailing data")
 	}
 	if err := m.Validate(); err != nil {
 		return Manifest{}, err
@@ -92,16 +92,16 @@ func ParseManifest(b []byte) (m Manifest, err error) {
 func (m *Manifest) Validate() error {
 	switch {
 	case m.Format != manifestFormat:
-		return fmt.Errorf("the manifest has format %d, this program knows %d; install the new version by hand", m.Format, manifestFormat)
+		return fmt.Errorf("the manifest has format %d, but this program supports %d; install the new version manually", m.Format, manifestFormat)
 	case m.Program != "sheaf":
 		return fmt.Errorf("the manifest is for %.40q, not for sheaf", m.Program)
 	case len(m.Files) == 0 || len(m.Files) > maxFiles:
-		return fmt.Errorf("the manifest lists %d files; want 1 to %d", len(m.Files), maxFiles)
+		return fmt.Errorf("the manifest lists %d files; expected 1 to %d", len(m.Files), maxFiles)
 	}
 	for i, f := range m.Files {
 		switch {
 		case !platform.MatchString(f.Platform):
-			return fmt.Errorf("the manifest names the platform %.40q; want one such as linux/amd64", f.Platform)
+			return fmt.Errorf("invalid platform %.40q in the manifest; expected a value such as linux/amd64", f.Platform)
 		case slices.ContainsFunc(m.Files[:i], func(other File) bool { return other.Platform == f.Platform }):
 			return fmt.Errorf("the manifest has two programs for %s", f.Platform)
 		}
@@ -120,11 +120,11 @@ func (m *Manifest) Validate() error {
 func (f *File) validate() error {
 	switch {
 	case !fileName.MatchString(f.Name):
-		return fmt.Errorf("the manifest names the file %.40q; want letters, digits, dots and dashes", f.Name)
+		return fmt.Errorf("invalid file name %.40q in the manifest; expected letters, digits, dots and dashes", f.Name)
 	case f.Size <= 0 || f.Size > maxProgram:
-		return fmt.Errorf("the manifest gives %s %d bytes; want 1 to %d", f.Name, f.Size, maxProgram)
+		return fmt.Errorf("the manifest lists %s with a size of %d bytes; expected 1 to %d", f.Name, f.Size, maxProgram)
 	case f.SHA256.IsZero():
-		return fmt.Errorf("the manifest gives %s no digest", f.Name)
+		return fmt.Errorf("the manifest has no digest for %s", f.Name)
 	}
 	return nil
 }
@@ -133,7 +133,7 @@ func (f *File) validate() error {
 func (m *Manifest) For(platform string) (File, error) {
 	i := slices.IndexFunc(m.Files, func(f File) bool { return f.Platform == platform })
 	if i < 0 {
-		return File{}, fmt.Errorf("version %s is not there for %s", m.Version, platform)
+		return File{}, fmt.Errorf("version %s is not available for %s", m.Version, platform)
 	}
 	return m.Files[i], nil
 }
@@ -151,7 +151,7 @@ func (m *Manifest) Encode() ([]byte, error) {
 // ParseKey reads a public key as minisign prints it: 56 characters, alone or in its file.
 func ParseKey(text string) (k minisign.PublicKey, err error) {
 	if err := k.UnmarshalText([]byte(strings.TrimSpace(text))); err != nil {
-		return k, fmt.Errorf("%.60q is no public key of minisign, which has 56 characters and begins with RW", text)
+		return k, fmt.Errorf("%.60q is not a minisign public key; expected 56 characters starting with RW", text)
 	}
 	return k, nil
 }
@@ -159,7 +159,7 @@ func ParseKey(text string) (k minisign.PublicKey, err error) {
 // Open returns the manifest that a key has signed. It reads nothing of one that the key has not.
 func Open(manifest, signature []byte, key minisign.PublicKey) (Manifest, error) {
 	if len(manifest) > maxManifest || len(signature) > maxSignature {
-		return Manifest{}, fmt.Errorf("%w: manifest or signature are too long", ErrNotOurs)
+		return Manifest{}, fmt.Errorf("%w: the manifest or signature is too long", ErrNotOurs)
 	}
 	if !minisign.Verify(key, manifest, signature) {
 		return Manifest{}, ErrNotOurs
@@ -184,7 +184,7 @@ func NewSource(address string, key minisign.PublicKey) (*Source, error) {
 	}
 	return &Source{base: u, key: key, client: &http.Client{CheckRedirect: func(r *http.Request, via []*http.Request) error {
 		if len(via) >= 5 {
-			return errors.New("it sends one from place to place")
+			return errors.New("too many redirects")
 		}
 		return allowed(r.URL)
 	}}}, nil
@@ -193,7 +193,7 @@ func NewSource(address string, key minisign.PublicKey) (*Source, error) {
 func parseAddress(address string) (*url.URL, error) {
 	u, err := url.Parse(strings.TrimSuffix(address, "/") + "/")
 	if err != nil {
-		return nil, fmt.Errorf("the address of releases: %w", err)
+		return nil, fmt.Errorf("invalid release URL: %w", err)
 	}
 	return u, allowed(u)
 }
@@ -203,7 +203,7 @@ func allowed(u *url.URL) error {
 	if u.Host != "" && (u.Scheme == "https" || u.Scheme == "http" && remote.IsLoopback("http://"+u.Host)) {
 		return nil
 	}
-	return fmt.Errorf("releases come from https://…, not from %.200q", u.Redacted())
+	return fmt.Errorf("the release URL must start with https://, but is %.200q", u.Redacted())
 }
 
 // Manifest fetches what the newest release is.
@@ -226,7 +226,7 @@ func (s *Source) small(ctx context.Context, name string, limit int64) (b []byte,
 	err = s.get(ctx, name, func(r io.Reader) error {
 		b, err = io.ReadAll(io.LimitReader(r, limit+1))
 		if err == nil && int64(len(b)) > limit {
-			err = fmt.Errorf("it has more than %d bytes", limit)
+			err = fmt.Errorf("the response exceeds %d bytes", limit)
 		}
 		return err
 	})
@@ -260,7 +260,7 @@ func (s *Source) Program(ctx context.Context, f File, path string) error {
 		_ = os.Remove(path)
 	}
 	if fsutil.IsNoSpace(err) {
-		return fmt.Errorf("no room on the disk for %s, which takes %d MiB: %w", path, f.Size>>20+1, err)
+		return fmt.Errorf("not enough disk space for %s, which needs %d MiB: %w", path, f.Size>>20+1, err)
 	}
 	return err
 }
@@ -268,7 +268,7 @@ func (s *Source) Program(ctx context.Context, f File, path string) error {
 func (s *Source) get(ctx context.Context, name string, read func(io.Reader) error) error {
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
-	stalled := time.AfterFunc(patience, func() { cancel(fmt.Errorf("nothing came for %s", patience)) })
+	stalled := time.AfterFunc(patience, func() { cancel(fmt.Errorf("no data received for %s", patience)) })
 	defer stalled.Stop()
 	address := s.base.JoinPath(name)
 	err := func() error {
@@ -282,7 +282,7 @@ func (s *Source) get(ctx context.Context, name string, read func(io.Reader) erro
 		}
 		defer answer.Body.Close()
 		if answer.StatusCode != http.StatusOK {
-			return fmt.Errorf("the server says %s", answer.Status)
+			return fmt.Errorf("the server returned %s", answer.Status)
 		}
 		return read(alive{answer.Body, stalled})
 	}()

@@ -18,9 +18,9 @@ func (u *Updater) Merge(w *Wishes, given Wishes) error {
 		return err
 	case given.Key == "":
 	case u.Key != "" && u.Key != given.Key:
-		return errors.New("this program was built with another key, and trusts no other one")
+		return errors.New("this program has a different release key built in, and trusts only that key")
 	case w.Key != "" && w.Key != given.Key:
-		return fmt.Errorf("another key is trusted already; if you are sure that it has changed, take the old one out of %s first", filepath.Join(u.Dir, wishesName))
+		return fmt.Errorf("a different key is already trusted; if you are sure that the key has changed, remove the old one from %s first", filepath.Join(u.Dir, wishesName))
 	default:
 		w.Key = given.Key
 	}
@@ -45,5 +45,5 @@ func Request(ctx context.Context, dir string, w Wishes) (r Record, err error) {
 			return r, err
 		}
 	}
-	return r, cmp.Or(ctx.Err(), fmt.Errorf("the client has not answered after %s; what it does is in its log", requestTimeout))
+	return r, cmp.Or(ctx.Err(), fmt.Errorf("the client did not respond within %s; check its log", requestTimeout))
 }

@@ -43,8 +43,8 @@ import (
 
 // Errors of Find, each with a sentence for the owner.
 var (
-	ErrOlder = errors.New("the release is older than this program, and is not taken")
-	ErrBad   = errors.New("the newest version did not work here, and is not tried again")
+	ErrOlder = errors.New("refusing to install a release older than this program")
+	ErrBad   = errors.New("the latest version failed on this machine and will not be retried")
 )
 
 // Updater replaces the program that a client runs from.
@@ -69,7 +69,7 @@ func (u *Updater) Able(w Wishes) error {
 func (u *Updater) source(w Wishes) (*Source, error) {
 	trusted := cmp.Or(u.Key, w.Key)
 	if trusted == "" {
-		return nil, errors.New("this program trusts no key, so it can take no update. Name the publisher's once, from a place that you trust: sheaf client update --key KEY --from https://…")
+		return nil, errors.New("cannot update, because no release key is configured. Get the publisher's key from a source that you trust, and set it once: sheaf client update --key KEY --from https://…")
 	}
 	key, err := ParseKey(trusted)
 	if err != nil {
@@ -77,7 +77,7 @@ func (u *Updater) source(w Wishes) (*Source, error) {
 	}
 	from := cmp.Or(w.From, u.From)
 	if from == "" {
-		return nil, errors.New("nobody has said where releases are. Name the folder once: sheaf client update --from https://…")
+		return nil, errors.New("no release URL is configured. Set it once: sheaf client update --from https://…")
 	}
 	return NewSource(from, key)
 }
@@ -98,7 +98,7 @@ func (u *Updater) Find(ctx context.Context) (*Release, error) {
 	}
 	switch order := m.Version.Compare(u.Version); {
 	case order < 0:
-		return nil, fmt.Errorf("%w: %s offers %s, this is %s", ErrOlder, source.base.Redacted(), m.Version, u.Version)
+		return nil, fmt.Errorf("%w: %s offers %s, but this is %s", ErrOlder, source.base.Redacted(), m.Version, u.Version)
 	case order == 0:
 		return nil, nil
 	}
@@ -147,7 +147,7 @@ type Staged struct {
 func (u *Updater) Stage(ctx context.Context, r *Release) (*Staged, error) {
 	release, err := u.Program.lock()
 	if errors.Is(err, ErrNotMine) {
-		err = fmt.Errorf("%w. To take version %s: %s", err, r.Version, u.Program.byHand(r))
+		err = fmt.Errorf("%w. To install version %s: %s", err, r.Version, u.Program.byHand(r))
 	}
 	if err != nil {
 		return nil, err
@@ -196,7 +196,7 @@ func (s *Staged) Take(ctx context.Context) (said string, err error) {
 	if ctx.Err() != nil && err != nil {
 		return "", err // it begins anew at the next start
 	}
-	said = fmt.Sprintf("Version %s has taken the place of %s, which is kept as %s.", s.Version, s.u.Version, p.Before())
+	said = fmt.Sprintf("Version %s has replaced %s, which is kept as %s.", s.Version, s.u.Version, p.Before())
 	if err != nil {
 		said = err.Error()
 	}
@@ -214,9 +214,9 @@ func (s *Staged) blame(ctx context.Context, failed, oldFailed error) error {
 		return ctx.Err()
 	}
 	if oldFailed != nil {
-		return fmt.Errorf("version %s failed (%v), but version %s does not work here now either: %w", s.Version, failed, s.u.Version, oldFailed)
+		return fmt.Errorf("version %s failed (%v), but version %s currently fails on this machine too: %w", s.Version, failed, s.u.Version, oldFailed)
 	}
-	err := fmt.Errorf("version %s does not work here, and version %s goes on: %w", s.Version, s.u.Version, failed)
+	err := fmt.Errorf("version %s does not work on this machine, so version %s stays in use: %w", s.Version, s.u.Version, failed)
 	return errors.Join(err, s.u.note(func(r *Record) {
 		r.Bad = slices.DeleteFunc(r.Bad, func(b Bad) bool { return b.Version.Compare(s.u.Version) < 0 })
 		r.Bad = append(r.Bad, Bad{s.Version, s.digest(), failed.Error()})
@@ -255,7 +255,7 @@ func (u *Updater) Follow(ctx context.Context, free func() bool, random *rand.Ran
 		r, wrong := LoadRecord(u.Dir)
 		if err := errors.Join(err, wrong); err != nil {
 			if first {
-				log.Warn("no updates are looked for", "error", err)
+				log.Warn("not checking for updates", "error", err)
 			}
 			continue
 		}
@@ -278,7 +278,7 @@ func (u *Updater) Follow(ctx context.Context, free func() bool, random *rand.Ran
 		case ctx.Err() != nil: // it begins anew at the next start
 		case staged == nil:
 			if err != nil {
-				log.Warn("looking for an update", "error", err)
+				log.Warn("update check failed", "error", err)
 				text = err.Error()
 			}
 			u.keep(log, func(r *Record) {
@@ -288,7 +288,7 @@ func (u *Updater) Follow(ctx context.Context, free func() bool, random *rand.Ran
 		default:
 			staged.asked, staged.next = w.Asked, next
 			if !free() {
-				text = fmt.Sprintf("Version %s is ready. It takes over as soon as no task loses more than a minute's work by it.", staged.Version)
+				text = fmt.Sprintf("Version %s is ready. The client will switch to it as soon as no task would lose more than a minute of work.", staged.Version)
 				u.keep(log, func(r *Record) { r.Answered, r.Text, r.Failed, r.Ready = staged.asked, text, false, true })
 			}
 			for !free() && pace.Sleep(ctx, glanceEvery) { // it waits
@@ -307,7 +307,7 @@ func (u *Updater) Follow(ctx context.Context, free func() bool, random *rand.Ran
 
 func (u *Updater) keep(log *slog.Logger, change func(*Record)) {
 	if err := u.note(change); err != nil {
-		log.Warn("keeping what became of updates", "error", err)
+		log.Warn("cannot save the update status", "error", err)
 	}
 }
 
@@ -377,7 +377,7 @@ func load[T any](dir, name string) (v T, err error) {
 		err = json.Unmarshal(b, &v)
 	}
 	if err != nil {
-		return v, fmt.Errorf("%s cannot be read (%w); mend it, or remove it and say again what you want of updates", path, err)
+		return v, fmt.Errorf("%s cannot be read (%w); fix it, or delete it and configure updates again", path, err)
 	}
 	return v, nil
 }

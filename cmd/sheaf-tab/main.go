@@ -73,7 +73,7 @@ func volunteer(order js.Value) error {
 	err = agent.Run(ctx)
 	sendStatus(agent.Status())
 	if fsutil.IsNoSpace(err) { // or it could never start again, and clearing the site's data would take its key
-		err = errors.Join(errors.New("the browser has no room left for this site; the tab has dropped its cache, so start it again"),
+		err = errors.Join(errors.New("the browser has no storage space left for this site; the tab has cleared its cache, so start it again"),
 			os.RemoveAll(filepath.Join(cfg.Dir, "cache")), os.RemoveAll(filepath.Join(cfg.Dir, "code")))
 	}
 	return errors.Join(err, agent.Close())
@@ -120,7 +120,7 @@ func invited(order js.Value) (*identity.Invitation, error) {
 	if file := order.Get("keyFile"); file.Truthy() {
 		account, err := identity.Decode(browser.Bytes(file), identity.Account)
 		if err != nil {
-			return nil, fmt.Errorf("the file that you chose holds no account's key: %w", err)
+			return nil, fmt.Errorf("the file you chose does not contain an account key: %w", err)
 		}
 		invitation, err := identity.InviteNew(account, rand.Reader)
 		if err == nil {

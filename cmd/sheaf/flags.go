@@ -44,7 +44,7 @@ func readTime(ctx *kong.DecodeContext, target reflect.Value) error {
 	d, err := time.ParseDuration(text)
 	if err != nil {
 		if d, err = quantity.Duration(text); err != nil {
-			return fmt.Errorf("want a time, such as 10m, 1h30m or 2d: %w", err)
+			return fmt.Errorf("expected a duration, such as 10m, 1h30m or 2d: %w", err)
 		}
 	}
 	target.SetInt(int64(d))

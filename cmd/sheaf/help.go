@@ -99,7 +99,7 @@ func (c *helpCommand) Run(a *app) error {
 // meant returns a suggestion for a mistyped command line, or "".
 func meant(err error) string {
 	if c := commandOf(err); strings.HasPrefix(err.Error(), "unknown flag") && (c == "sheaf job run" || c == "sheaf job submit") {
-		return "; write your program's own flags last, behind --"
+		return "; put your program's own flags last, after --"
 	}
 	var wrong *kong.ParseError
 	word, found := strings.CutPrefix(err.Error(), "unexpected argument ")

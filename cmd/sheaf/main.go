@@ -40,7 +40,7 @@ import (
 
 // commands is the command line.
 type commands struct {
-	JSON bool `help:"Print JSON, for programs." name:"json"`
+	JSON bool `help:"Print machine-readable JSON." name:"json"`
 
 	Coordinator operator.CoordinatorCommand `cmd:"" help:"Run a node of a cluster."`
 	Client      volunteer.Command           `cmd:"" help:"Let this machine compute for science."`
@@ -50,13 +50,13 @@ type commands struct {
 	CXX         programs.CXXCommand         `cmd:"" passthrough:"" help:"Compile C++ for volunteers' machines." name:"c++"`
 	Job         jobs.Command                `cmd:"" help:"Submit jobs, watch them, and fetch results."`
 	Example     programs.ExampleCommand     `cmd:"" help:"Write an example job into the current directory."`
-	Import      programs.ImportCommand      `cmd:"" help:"Bring a project over from another system."`
+	Import      programs.ImportCommand      `cmd:"" help:"Import a project from another system."`
 	Vouch       operator.VouchCommand       `cmd:"" help:"Confirm that you know who owns an account."`
 	Verify      jobs.VerifyCommand          `cmd:"" help:"Check fetched results, offline."`
 	Log         logs.Command                `cmd:"" help:"Read and check the cluster's public log."`
 	Task        programs.TaskCommand        `cmd:"" help:"Try a program in the sandbox that volunteers use."`
-	Mirror      operator.MirrorCommand      `cmd:"" help:"Run a mirror: copies of programs and inputs near volunteers."`
-	Operator    operator.Command            `cmd:"" help:"Look after a cluster."`
+	Mirror      operator.MirrorCommand      `cmd:"" help:"Run a mirror, which caches programs and inputs near volunteers."`
+	Operator    operator.Command            `cmd:"" help:"Administer a cluster."`
 	Demo        demo.Command                `cmd:"" help:"See a whole cluster at work on this machine, with a cheating volunteer and failing machines."`
 	Bench       bench.Command               `cmd:"" help:"Measure Sheaf on this machine."`
 	Sim         simulate.Command            `cmd:"" help:"Simulate cheating volunteers, shared clusters, and volunteers' machines."`

@@ -26,7 +26,7 @@ func (c *Client) FindOperator(ctx context.Context, name string) (protocol.Operat
 	name = strings.TrimSpace(name) // the command line puts a space before keys that begin with a dash
 	i := slices.IndexFunc(all, func(o protocol.Operator) bool { return o.Key.String() == name || o.Name == name })
 	if i < 0 {
-		return protocol.Operator{}, publisher.CodeUsage.Errorf("no operator has the name or the key %q; sheaf operator keys lists them", name)
+		return protocol.Operator{}, publisher.CodeUsage.Errorf("no operator has the name or key %q; list operators with sheaf operator keys", name)
 	}
 	return all[i], nil
 }
@@ -45,7 +45,7 @@ func (c *Client) FindParty(ctx context.Context, name string) (none protocol.Part
 	case err != nil:
 		return none, err
 	case len(found) == 0:
-		return none, publisher.CodeUsage.Errorf("no account and no machine has the name or the key %q; list them with sheaf operator accounts and sheaf operator machines", name)
+		return none, publisher.CodeUsage.Errorf("no account or machine has the name or key %q; list them with sheaf operator accounts and sheaf operator machines", name)
 	case !slices.ContainsFunc(found, func(p protocol.PartyView) bool { return p.Key != found[0].Key }):
 		return found[0], nil
 	}
@@ -56,7 +56,7 @@ func (c *Client) FindParty(ctx context.Context, name string) (none protocol.Part
 			fmt.Fprintf(&list, " of account %s", p.Account)
 		}
 	}
-	return none, publisher.CodeUsage.Errorf("several are named %q; write account:NAME or machine:NAME, or give the key of the one that you mean:%s", bare, &list)
+	return none, publisher.CodeUsage.Errorf("the name %q is ambiguous; use account:NAME, machine:NAME, or one of these keys:%s", bare, &list)
 }
 
 // PartyKind returns "account" or "machine".

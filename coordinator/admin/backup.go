@@ -72,7 +72,7 @@ func (c *Client) ReportBackup(ctx context.Context, index uint64) error {
 	v, err := c.Remote.Cluster(ctx)
 	switch {
 	case err == nil && v.Version < reportSince:
-		err = errors.New("that needs a newer program on every coordinator")
+		err = errors.New("this requires a newer version of sheaf on every coordinator")
 	case err == nil:
 		_, err = c.Remote.Post(ctx, fmt.Sprint(protocol.PathBackups, index), nil, 0, c.Key)
 	}

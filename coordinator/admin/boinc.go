@@ -49,7 +49,7 @@ func BOINCPrograms(ctx context.Context, release, version string) (programs []boi
 			return nil, err
 		}
 		if task.Sum(p.Bytes) != f.SHA256 {
-			return nil, fmt.Errorf("%s has changed while it was read; run the command again", f.Name)
+			return nil, fmt.Errorf("%s changed while it was being read; run the command again", f.Name)
 		}
 		if !bytes.Contains(p.Bytes, []byte(boinc.Command)) {
 			return nil, fmt.Errorf("%s is too old to run under BOINC; sign a newer release", f.Name)
@@ -57,7 +57,7 @@ func BOINCPrograms(ctx context.Context, release, version string) (programs []boi
 		programs = append(programs, p)
 	}
 	if len(programs) == 0 {
-		return nil, errors.New("there is no program for a system that BOINC runs on; name a whole release with --release")
+		return nil, errors.New("found no executable for a platform that BOINC supports; specify a complete release with --release")
 	}
 	return programs, nil
 }
@@ -72,10 +72,10 @@ func openRelease(ctx context.Context, dir, version string) (*download.Offer, err
 	}
 	sums, err := fsutil.ReadSmall(ctx, filepath.Join(dir, download.SumsName), maxChecksums)
 	if err != nil {
-		return nil, fmt.Errorf("%s is no release (%v); name a folder with the release's SHA256SUMS and programs, such as sheaf-windows-amd64.exe", dir, err)
+		return nil, fmt.Errorf("%s is not a release (%v); specify a directory with the release's SHA256SUMS and executables, such as sheaf-windows-amd64.exe", dir, err)
 	}
 	if !bytes.Contains(sums, []byte("sheaf-"+version+"-")) {
-		return nil, fmt.Errorf("the release in %s is not of version %s, as this sheaf is; sign it with its own sheaf", dir, version)
+		return nil, fmt.Errorf("the release in %s does not match this sheaf's version, %s; sign it with the sheaf from that release", dir, version)
 	}
 	return download.OpenRelease(dir)
 }

@@ -15,7 +15,7 @@ import (
 // Bootstrap returns the configuration of a new cluster. It stores the first operator key in the node's data directory. If publishers is empty, anyone may publish.
 func Bootstrap(dir string, publishers []task.Key) (*members.Bootstrap, error) {
 	if err := os.MkdirAll(dir, 0o700); err != nil {
-		return nil, fmt.Errorf("data folder: %w", err)
+		return nil, fmt.Errorf("data directory: %w", err)
 	}
 	key, _, err := identity.LoadOrCreate(filepath.Join(dir, "operator.key"), identity.Account, rand.Reader)
 	if err != nil {

@@ -46,13 +46,13 @@ func FindState(v *protocol.TaskView, prefix string) (state task.Digest, from []t
 				continue
 			}
 			if !state.IsZero() && d != state {
-				return state, nil, publisher.CodeUsage.Errorf("--state %s: more than one state begins so; give more of its digest", prefix)
+				return state, nil, publisher.CodeUsage.Errorf("--state %s: more than one checkpoint has this prefix; give more of the digest", prefix)
 			}
 			state, from = d, append(from, t.Attempt)
 		}
 	}
 	if len(from) == 0 {
-		return state, nil, publisher.CodeUsage.Errorf("--state %s: no result of task %d names such a state; --json lists them", prefix, v.Index)
+		return state, nil, publisher.CodeUsage.Errorf("--state %s: no result of task %d has such a checkpoint; list checkpoints with --json", prefix, v.Index)
 	}
 	return state, from, nil
 }

@@ -60,7 +60,7 @@ func (c *Client) Transfer(ctx context.Context, name task.NodeID) (before, after 
 		return v.Leader == name
 	})
 	if err != nil {
-		err = fmt.Errorf("%w; %s leads, and its log says why", err, v.Leader)
+		err = fmt.Errorf("%w; for the reason, see the log of the leader, %s", err, v.Leader)
 	}
 	return old.Leader, v.Leader, err
 }
@@ -102,9 +102,9 @@ func (c *Client) AwaitVote(ctx context.Context, name task.NodeID, limit time.Dur
 	case err != nil && !seen:
 		return fmt.Errorf("no coordinator is called %s; start it with the command that sheaf operator token prints", name)
 	case err != nil:
-		return fmt.Errorf("%s has no vote yet: %w%s; it goes on trying", name, err, Because(reason))
+		return fmt.Errorf("%s is not a voting member yet: %w%s; it will keep trying", name, err, Because(reason))
 	case m == nil:
-		return fmt.Errorf("%s was removed, and its name cannot come back; start it with an empty folder and another --name, with the command that sheaf operator token prints", name)
+		return fmt.Errorf("%s was removed, and its name cannot be reused; start it with an empty directory and a new --name, using the command that sheaf operator token prints", name)
 	case m.Role == protocol.RoleLeaving:
 		_, err = c.Call(ctx, protocol.PurposeOperate, protocol.Operate{Action: protocol.ActionKeep, Node: name})
 	}
@@ -123,12 +123,12 @@ func (c *Client) Remove(ctx context.Context, name task.NodeID, limit time.Durati
 		m := find(v, name)
 		if m != nil && m.Waits != reason {
 			reason = m.Waits
-			say("%s is still there%s", name, Because(reason))
+			say("%s is still a member%s", name, Because(reason))
 		}
 		return m == nil
 	})
 	if err != nil && !errors.Is(err, context.Canceled) {
-		err = fmt.Errorf("%s is not removed yet: %w%s; the cluster goes on with it, and sheaf operator add %s takes it back", name, err, Because(reason), name)
+		err = fmt.Errorf("%s has not been removed yet: %w%s; the cluster will keep trying, unless you cancel the removal with sheaf operator add %s", name, err, Because(reason), name)
 	}
 	return len(v.Members), done.Existed, err
 }

@@ -46,9 +46,9 @@ func Unreadable(what string, digest task.Digest, err error) error {
 	case err == nil:
 		return nil
 	case errors.Is(err, storage.ErrNoSpace):
-		return protocol.Refuse(protocol.CodeNoSpace, "%s %s is at another coordinator, and this one has no room to fetch it; ask another one", what, digest)
+		return protocol.Refuse(protocol.CodeNoSpace, "%s %s is stored on another coordinator, and this one has no disk space to fetch it; try another coordinator", what, digest)
 	case errors.Is(err, storage.ErrUnavailable):
-		return Later(2000, "%s %s cannot be reached at the moment: %v", what, digest.Short(), err)
+		return Later(2000, "%s %s is temporarily unavailable: %v", what, digest.Short(), err)
 	case errors.Is(err, storage.ErrNotFound):
 		return protocol.Refuse(protocol.CodeNotFound, "there is no %s %s here", what, digest)
 	}
@@ -62,7 +62,7 @@ func Query(r *http.Request, name string) string { return r.URL.Query().Get(name)
 func PathNumber(r *http.Request, name string, bits int) (uint64, error) {
 	n, err := strconv.ParseUint(r.PathValue(name), 10, bits)
 	if err != nil {
-		return 0, protocol.Refuse(protocol.CodeMalformed, "%s: want a number, got %q", name, r.PathValue(name))
+		return 0, protocol.Refuse(protocol.CodeMalformed, "%s: expected a number, got %q", name, r.PathValue(name))
 	}
 	return n, nil
 }

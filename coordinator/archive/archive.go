@@ -89,7 +89,7 @@ func (a *Archive) whole(ctx context.Context, first, late *state.Part) (*sheaves.
 }
 
 // errOther: a sheaf is not what the state says it is.
-var errOther = errors.New("its results are not those that were released")
+var errOther = errors.New("its results differ from the released results")
 
 func (a *Archive) part(ctx context.Context, p *state.Part) (*sheaves.Sheaf, error) {
 	if s := a.sheaves.get(p.Sheaf); s != nil {

@@ -54,7 +54,7 @@ func Prune(newest string, cluster task.ClusterID, keep uint) (deleted []string, 
 	others = slices.DeleteFunc(others, func(path string) bool { return filepath.Base(path) == filepath.Base(newest) })
 	for ; uint(len(others)) >= keep; others = others[1:] {
 		if err := os.Remove(others[0]); err != nil {
-			return deleted, fmt.Errorf("the new backup is good, but an older one stays: %w", err)
+			return deleted, fmt.Errorf("the new backup is good, but an older one could not be deleted: %w", err)
 		}
 		deleted = append(deleted, others[0])
 	}

@@ -64,7 +64,7 @@ func Read(ctx context.Context, path string, v Visitor) (Manifest, error) {
 // at says where in the file something is wrong.
 func (r *Reader) at(offset int64, err error) error {
 	if errors.Is(err, io.EOF) || errors.Is(err, io.ErrUnexpectedEOF) {
-		return fmt.Errorf("%w: it ends after %d bytes, without the manifest that ends every backup", ErrCut, r.offset)
+		return fmt.Errorf("%w: it ends after %d bytes, and the final manifest is missing", ErrCut, r.offset)
 	}
 	return fmt.Errorf("%w: at byte %d: %w", ErrDamaged, offset, err)
 }
@@ -107,7 +107,7 @@ func (r *Reader) run(ctx context.Context, v Visitor) (Manifest, error) {
 			return Manifest{}, r.at(start, err)
 		}
 		if began == (kind == frameHead) {
-			return Manifest{}, r.at(start, errors.New("it is no backup of a cluster, or begins twice"))
+			return Manifest{}, r.at(start, errors.New("not a cluster backup, or its header is duplicated"))
 		}
 		switch kind {
 		case frameHead:
@@ -128,7 +128,7 @@ func (r *Reader) run(ctx context.Context, v Visitor) (Manifest, error) {
 			}
 			return m, nil
 		default:
-			err = fmt.Errorf("frame of kind %d is not known; it was written by a newer version of sheaf", kind)
+			err = fmt.Errorf("unknown frame kind %d; it was written by a newer version of sheaf", kind)
 		}
 		var own *visitorError
 		switch {
@@ -155,7 +155,7 @@ func (r *Reader) head(plain []byte) error {
 		return err
 	}
 	if h.Format != format {
-		return fmt.Errorf("it has format %d, this version of sheaf reads format %d", h.Format, format)
+		return fmt.Errorf("it has format %d, but this version of sheaf reads format %d", h.Format, format)
 	}
 	r.counts.Format, r.counts.Cluster = h.Format, h.Cluster
 	return nil
@@ -173,7 +173,7 @@ func (r *Reader) pack(ctx context.Context, plain []byte, v Visitor) error {
 		}
 		small.Group = b.Group
 		if b.Area != Public && b.Area != Outputs {
-			return fmt.Errorf("blob %s: area %d is not known", b.Digest, b.Area)
+			return fmt.Errorf("blob %s: unknown area %d", b.Digest, b.Area)
 		}
 		r.counts.count(b.Area, int64(len(b.Bytes)))
 		if err := v.Small(ctx, b.Area, small); err != nil {
@@ -222,14 +222,14 @@ func (r *Reader) manifest(plain []byte, index *uint64) (Manifest, error) {
 		return m, err
 	}
 	if got := task.Digest(r.sum.Sum(nil)); got != m.Sum {
-		return m, fmt.Errorf("the manifest says %s of what stands before it, which is %s", m.Sum.Short(), got.Short())
+		return m, fmt.Errorf("checksum mismatch: the manifest says %s, but the contents hash to %s", m.Sum.Short(), got.Short())
 	}
 	c := &r.counts
 	if index == nil || *index != m.Index || c.Cluster != m.Cluster || c.Public != m.Public || c.PublicBytes != m.PublicBytes || c.Outputs != m.Outputs || c.OutputBytes != m.OutputBytes {
-		return m, errors.New("the manifest tells of another backup")
+		return m, errors.New("the manifest describes a different backup")
 	}
 	if _, err := r.in.ReadByte(); !errors.Is(err, io.EOF) {
-		return m, errors.New("there are bytes behind the manifest")
+		return m, errors.New("unexpected data after the manifest")
 	}
 	return m, nil
 }
@@ -304,7 +304,7 @@ func Check(ctx context.Context, path string) (Manifest, *state.State, error) {
 		return m, nil, err
 	}
 	if digest, cluster := c.state.Digest(), c.state.Cluster().ID; digest != m.State || cluster != m.Cluster {
-		return m, nil, fmt.Errorf("%s: %w: its state is %s of cluster %s, the manifest says %s of cluster %s", path, ErrDamaged, digest.Short(), cluster, m.State.Short(), m.Cluster)
+		return m, nil, fmt.Errorf("%s: %w: it contains state %s of cluster %s, but the manifest says %s of cluster %s", path, ErrDamaged, digest.Short(), cluster, m.State.Short(), m.Cluster)
 	}
 	return m, c.state, nil
 }

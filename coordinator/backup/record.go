@@ -47,7 +47,7 @@ import (
 
 // What can be wrong with a backup. Each error that wraps one of these says where in the file.
 var (
-	ErrCut     = errors.New("the backup was cut short")
+	ErrCut     = errors.New("the backup is truncated")
 	ErrDamaged = errors.New("the backup is damaged")
 )
 
@@ -189,7 +189,7 @@ func (c *coder) plain(payload []byte) ([]byte, error) {
 		}
 		return b, nil
 	}
-	return nil, fmt.Errorf("%w: encoding %d is not known", wire.ErrMalformed, payload[0])
+	return nil, fmt.Errorf("%w: unknown encoding %d", wire.ErrMalformed, payload[0])
 }
 
 // packedTask is what a sheaf says that a pack has of a task.

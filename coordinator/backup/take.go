@@ -64,7 +64,7 @@ func Take(ctx context.Context, src Source, path string, progress func(Progress))
 	}
 	checked, _, err := Check(ctx, path)
 	if err == nil && checked != m {
-		err = fmt.Errorf("%s: %w: it does not read as it was written", path, ErrDamaged)
+		err = fmt.Errorf("%s: %w: the data read back differs from the data written", path, ErrDamaged)
 	}
 	return m, err
 }
@@ -100,7 +100,7 @@ func (w *writer) takeOnce(ctx context.Context, src Source, spool *os.File, progr
 		return m, 0, err
 	}
 	if s.Cluster().ID != w.counts.Cluster {
-		return m, 0, fmt.Errorf("the snapshot is of cluster %s, not of %s", s.Cluster().ID, w.counts.Cluster)
+		return m, 0, fmt.Errorf("the snapshot belongs to cluster %s, not %s", s.Cluster().ID, w.counts.Cluster)
 	}
 	t := &taking{writer: w, src: src, told: progress}
 	for n := task.JobNumber(1); n <= s.Jobs(); n++ {
@@ -115,7 +115,7 @@ func (w *writer) takeOnce(ctx context.Context, src Source, spool *os.File, progr
 }
 
 // errSnapshot: a snapshot did not come whole.
-var errSnapshot = errors.New("the cluster's snapshot did not come whole")
+var errSnapshot = errors.New("the download of the cluster's snapshot was incomplete")
 
 // fetchState spools a snapshot and reads the state in it.
 func fetchState(ctx context.Context, src Source, spool *os.File) (*state.State, Manifest, int64, error) {

@@ -77,7 +77,7 @@ func Walk(ctx context.Context, s *state.State, lib Library) error {
 		}
 	}
 	for spec := range s.Chains.Unfinished() {
-		if err := w.inputs(ctx, spec, fmt.Sprintf("the step %s of a chain: ", spec.Name), false); err != nil {
+		if err := w.inputs(ctx, spec, fmt.Sprintf("chain step %s: ", spec.Name), false); err != nil {
 			return err
 		}
 	}
@@ -115,10 +115,10 @@ func (w *walker) inputs(ctx context.Context, spec *task.JobSpec, what string, sp
 	}
 	for _, in := range spec.AllInputs() {
 		add(in.Blob, in.Size, what+"its input "+in.Path)
-		add(in.Pieces, task.PieceListSize(in.Size), what+"the list of the pieces of its input "+in.Path)
+		add(in.Pieces, task.PieceListSize(in.Size), what+"the piece list of its input "+in.Path)
 	}
 	if spec.Split.Kind == task.SplitLines {
-		add(spec.Split.Lines.Blob, spec.Split.Lines.Size, what+"its file of lines")
+		add(spec.Split.Lines.Blob, spec.Split.Lines.Size, what+"its split.lines file")
 	}
 	if spec.Split.Kind == task.SplitLines || spec.Split.Kind == task.SplitTable {
 		if err := w.index(ctx, spec.Split.Index(), 0, what, spent && !state.KeepsIndex(spec)); err != nil {
@@ -221,7 +221,7 @@ func (w *walker) sheaf(ctx context.Context, part *state.Part, what string) error
 	err := w.lib.Open(ctx, need, func(_ int, b []byte) error {
 		s, err := sheaves.Decode(b)
 		if err == nil && !part.Fits(s) {
-			err = errors.New("its results are not those that were released")
+			err = errors.New("its results differ from the released results")
 		}
 		if err != nil {
 			return fmt.Errorf("%ssheaf %s: %w", what, part.Sheaf, err)
@@ -294,7 +294,7 @@ func (w *walker) liveChunk(ctx context.Context, id task.StageID, chunk uint64, w
 		w.state.Attempts(id, i, func(attempt task.AttemptID, a *state.Attempt) {
 			if trail := w.state.TrailOf(attempt); !trail.IsZero() && !seen[trail] {
 				seen[trail] = true
-				trails = append(trails, Needed{Area: Outputs, Digest: trail, Size: UnknownSize, For: what + "what a program went through", Stage: id, Index: i, Spent: spent})
+				trails = append(trails, Needed{Area: Outputs, Digest: trail, Size: UnknownSize, For: what + "a result's checkpoint hashes", Stage: id, Index: i, Spent: spent})
 			}
 			if (a.State == state.AttemptReported || a.State == state.AttemptValid) && !seen[a.Output] {
 				seen[a.Output] = true

@@ -46,7 +46,7 @@ func openWriter(ctx context.Context, path string, cluster task.ClusterID) (*writ
 		return nil, fmt.Errorf("%s is there already; choose another name, or move it away", path)
 	}
 	if dir, err := os.Stat(filepath.Dir(path)); err != nil || !dir.IsDir() {
-		return nil, fmt.Errorf("there is no folder %s; make it, or write the backup elsewhere", filepath.Dir(path))
+		return nil, fmt.Errorf("directory %s does not exist; create it, or write the backup elsewhere", filepath.Dir(path))
 	}
 	unlock, err := fsutil.Lock(path + lockSuffix)
 	if errors.Is(err, fsutil.ErrLocked) {
@@ -96,12 +96,12 @@ func (w *writer) resume(ctx context.Context, cluster task.ClusterID) error {
 	case ctx.Err() != nil:
 		return ctx.Err()
 	case errors.Is(err, ErrDamaged) && w.size == 0:
-		return fmt.Errorf("%s is no backup that was interrupted; move it away, or choose another name", w.file.Name())
+		return fmt.Errorf("%s is not an interrupted backup; move it, or choose another name", w.file.Name())
 	case !errors.Is(err, ErrCut) && !errors.Is(err, ErrDamaged) && !errors.Is(err, errSnapshotAgain):
 		return err
 	}
 	if w.size > 0 && w.counts.Cluster != cluster {
-		return fmt.Errorf("%s was begun with cluster %s, this is cluster %s; remove it, or choose another name", w.file.Name(), w.counts.Cluster, cluster)
+		return fmt.Errorf("%s is a partial backup of cluster %s, but this is cluster %s; remove it, or choose another name", w.file.Name(), w.counts.Cluster, cluster)
 	}
 	if err := w.file.Truncate(w.size); err != nil {
 		return err
@@ -117,7 +117,7 @@ func (w *writer) resume(ctx context.Context, cluster task.ClusterID) error {
 }
 
 // errSnapshotAgain ends the reading of an interrupted backup where its snapshot begins: it gets a newer one.
-var errSnapshotAgain = errors.New("a newer snapshot is taken")
+var errSnapshotAgain = errors.New("taking a newer snapshot")
 
 // resumed takes what an interrupted backup holds.
 type resumed struct {
@@ -259,7 +259,7 @@ func (p *parts) send() error {
 
 func (p *parts) end(d task.Digest, size int64) error {
 	if got := task.Digest(p.sum.Sum(nil)); got != d || p.size != size {
-		return fmt.Errorf("blob %s of %d bytes: %w: %d bytes of digest %s came", d, size, storage.ErrMismatch, p.size, got)
+		return fmt.Errorf("blob %s of %d bytes: %w: received %d bytes with digest %s", d, size, storage.ErrMismatch, p.size, got)
 	}
 	return p.send()
 }

@@ -166,7 +166,7 @@ func (l *levelling) unreadable(ctx context.Context, area Area, b shortBlob, err 
 	}
 	if gone(err) && b.Group == 0 && l.done == nil { // a group may have been dropped just now
 		l.found.Lost++
-		l.store.log.Error("a blob may be lost: no coordinator that answers has a readable copy", "blob", b.Digest, "error", err)
+		l.store.log.Error("a blob may be lost: no reachable coordinator has a readable copy", "blob", b.Digest, "error", err)
 		return
 	}
 	l.found.Short++
@@ -236,7 +236,7 @@ func (l *levelling) large(ctx context.Context, area Area, b shortBlob) error {
 		return nil
 	}
 	if failed == nil {
-		failed = errors.New("no member that lacks it answers")
+		failed = errors.New("none of the members that need a copy is reachable")
 	}
 	l.unreadable(ctx, area, b, failed)
 	return nil

@@ -100,7 +100,7 @@ func (s *Store) servePut(w http.ResponseWriter, r *http.Request) {
 		return
 	}
 	if r.ContentLength < 0 {
-		http.Error(w, "want a Content-Length", http.StatusBadRequest)
+		http.Error(w, "missing Content-Length header", http.StatusBadRequest)
 		return
 	}
 	answer(w, s.local[blob.area].Put(r.Context(), blob.digest, r.ContentLength, r.Body))
@@ -138,7 +138,7 @@ func (s *Store) serveGet(w http.ResponseWriter, r *http.Request) {
 	defer b.Close()
 	offset, ok := parseRange(r.Header.Get("Range"), b.Size())
 	if !ok {
-		http.Error(w, "want a range of the form bytes=N-", http.StatusRequestedRangeNotSatisfiable)
+		http.Error(w, "expected a range of the form bytes=N-", http.StatusRequestedRangeNotSatisfiable)
 		return
 	}
 	body := bufio.NewReaderSize(io.NewSectionReader(b, offset, b.Size()-offset), 64<<10)

@@ -37,7 +37,7 @@ type message struct {
 }
 
 // errWithdrawn ends a message that was still queued when nobody waited for it any more.
-var errWithdrawn = errors.New("the peer was too slow to be asked")
+var errWithdrawn = errors.New("the peer was too slow, so the queued request was dropped")
 
 // laneLimits bound a lane.
 type laneLimits struct {

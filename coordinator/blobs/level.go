@@ -164,7 +164,7 @@ func (l *levelling) open(ctx context.Context, area Area) []*holder {
 }
 
 // errStopped ends a list that nobody wants the rest of.
-var errStopped = errors.New("the list was stopped")
+var errStopped = errors.New("the listing was cancelled")
 
 func (h *holder) begin(list func(func(Listed) error) error) {
 	h.next, h.stop = iter.Pull(func(yield func(Listed) bool) {

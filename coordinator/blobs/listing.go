@@ -94,13 +94,13 @@ func readList(r io.Reader, fn func(Listed) error) error {
 	var before Listed
 	for count := uint64(0); ; count++ {
 		if _, err := io.ReadFull(in, entry[:]); err != nil {
-			return fmt.Errorf("%w: it breaks off after %d entries: %w", errList, count, err)
+			return fmt.Errorf("%w: truncated after %d entries: %w", errList, count, err)
 		}
 		l := Listed{task.Digest(entry[:32]), binary.BigEndian.Uint64(entry[32:]), int64(binary.BigEndian.Uint64(entry[40:]))}
 		switch {
 		case l.Size == listEnd:
 			if l.Group != count {
-				return fmt.Errorf("%w: %d entries came of %d", errList, count, l.Group)
+				return fmt.Errorf("%w: received %d of %d entries", errList, count, l.Group)
 			}
 			return nil
 		case l.Size < storage.UnknownSize || l.Size > storage.MaxBlobSize:

@@ -81,7 +81,7 @@ func readOutcome(r io.Reader) error {
 	for {
 		c, err := in.ReadByte()
 		if err != nil {
-			return fmt.Errorf("the answer ended before the blob was stored: %w", err)
+			return fmt.Errorf("the response ended before the blob was stored: %w", err)
 		}
 		if c != ' ' {
 			break
@@ -96,7 +96,7 @@ func readOutcome(r io.Reader) error {
 	status, err := strconv.Atoi(string(number))
 	switch {
 	case err != nil:
-		return fmt.Errorf("%w: the outcome of a fetch is %q", wire.ErrMalformed, text)
+		return fmt.Errorf("%w: unexpected fetch status %q", wire.ErrMalformed, text)
 	case status == http.StatusNoContent:
 		return nil
 	}

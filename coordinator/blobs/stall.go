@@ -39,7 +39,7 @@ func (w *watchdog) stop() {
 // explain replaces an error that the watchdog caused with errStalled.
 func (w *watchdog) explain(err error) error {
 	if err != nil && !errors.Is(err, io.EOF) && errors.Is(context.Cause(w.ctx), errStalled) {
-		return fmt.Errorf("%w: no data and no answer in time", errStalled)
+		return fmt.Errorf("%w: timed out waiting for data or a response", errStalled)
 	}
 	return err
 }

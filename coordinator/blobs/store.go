@@ -45,11 +45,11 @@ var ErrNoMajority = errors.New("too few coordinators could store the blob")
 
 // ErrUnsure is returned for a blob that is not here where too few peers answer to know whether it is anywhere: a blob
 // that was acknowledged is on a majority, which those that were asked may have missed. Asking again later settles it.
-var ErrUnsure = fmt.Errorf("%w: too few coordinators answer to tell whether the blob exists", storage.ErrUnavailable)
+var ErrUnsure = fmt.Errorf("%w: too few coordinators are reachable to tell whether the blob exists", storage.ErrUnavailable)
 
 // ErrMembersChanged is a peer's answer to a blob that was sent as of members that have changed since. Nothing was
 // stored.
-var ErrMembersChanged = errors.New("the cluster's members have changed since")
+var ErrMembersChanged = errors.New("the cluster's membership has changed in the meantime")
 
 // Peers are the other coordinators as of one change of the members, and what this node is among them.
 type Peers struct {
@@ -126,7 +126,7 @@ func (p Part) Open(ctx context.Context, digest task.Digest) (storage.Blob, error
 	local := s.local[area]
 	fetch := func(why error) (storage.Blob, error) {
 		if !errors.Is(why, storage.ErrNotFound) {
-			s.log.Warn("a stored blob is damaged; it is fetched from a peer", "blob", digest.Short(), "area", area, "why", why)
+			s.log.Warn("a stored blob is damaged; fetching it from a peer", "blob", digest.Short(), "area", area, "why", why)
 		}
 		err := s.repair(ctx, area, digest, why)
 		if errors.Is(err, storage.ErrNoSpace) { // a small blob needs no disk

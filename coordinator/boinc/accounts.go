@@ -41,7 +41,7 @@ func parseEmail(text string) (string, error) {
 	local, domain, _ := strings.Cut(email, "@")
 	odd := func(r rune) bool { return r == ' ' || !unicode.IsPrint(r) }
 	if local == "" || !strings.Contains(domain, ".") || len(email) > 254 || strings.ContainsFunc(email, odd) {
-		return "", deny(errorEmail, "This is not an email address. One looks like ada@example.org.")
+		return "", deny(errorEmail, "This is not a valid email address. Enter an address such as ada@example.org.")
 	}
 	return email, nil
 }
@@ -192,7 +192,7 @@ type signUp struct {
 // createAccount makes an account. Whoever asks again with the same address and password gets the same one, so an
 // answer may be lost.
 func (s *Server) createAccount(r *http.Request, q signUp) (owner, error) {
-	taken := deny(errorNotUnique, "An account has this email address already, with another password.")
+	taken := deny(errorNotUnique, "An account with this email address already exists, with a different password.")
 	if err := checkUserName(q.name); err != nil {
 		return owner{}, err
 	}
@@ -256,7 +256,7 @@ func userName(text string) string {
 
 func checkUserName(name string) error {
 	if name == "" || requests.CheckName(name) != nil {
-		return deny(errorName, "A name needs a letter or a digit, and may have at most three marks on one letter.")
+		return deny(errorName, "A name must contain a letter or digit, and may have at most three accents on any one letter.")
 	}
 	return nil
 }

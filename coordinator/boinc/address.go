@@ -26,7 +26,7 @@ func CheckAddress(url string) error {
 		return ErrCertificate
 	}
 	if ip, _ := netip.ParseAddr(a.Hostname()); !a.Encrypted() && !ip.IsLoopback() {
-		return fmt.Errorf("anyone could read account keys on their way to %s. %w", a.Base, ErrCertificate)
+		return fmt.Errorf("account keys sent to %s could be read in transit. %w", a.Base, ErrCertificate)
 	}
 	return nil
 }

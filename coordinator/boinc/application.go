@@ -122,7 +122,7 @@ func (s *Server) folderApplication() *boinc.Application {
 	if s.cfg.Folder != "" && time.Now().Unix() >= f.due.Load() && f.looking.TryLock() {
 		defer f.looking.Unlock()
 		if err := f.look(s.cfg.Folder); err != nil {
-			s.cfg.Logger.Warn("the folder of BOINC's application cannot be used now; the earlier version stays", "error", err)
+			s.cfg.Logger.Warn("cannot use the BOINC application directory; keeping the previous version", "error", err)
 		}
 		f.due.Store(time.Now().Unix() + lookEvery)
 	}

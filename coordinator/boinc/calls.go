@@ -166,12 +166,14 @@ func (s *Server) createCall(x *writer, r *http.Request, form url.Values) (err er
 	return err
 }
 
-func noConsent() error { return deny(errorNoConsent, "An account needs your yes to the terms of use.") }
+func noConsent() error {
+	return deny(errorNoConsent, "You must accept the terms of use to create an account.")
+}
 
 func parseProjectID(text string) (task.ProjectID, error) {
 	n, err := strconv.ParseUint(text, 10, 32)
 	if err != nil {
-		return 0, deny(errorOther, "%.20q is not the number of a project.", text)
+		return 0, deny(errorOther, "%.20q is not a valid project number.", text)
 	}
 	return task.ProjectID(n), nil
 }

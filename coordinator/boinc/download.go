@@ -19,7 +19,7 @@ import (
 
 func notNow(w http.ResponseWriter) {
 	w.Header().Set("Retry-After", "60")
-	http.Error(w, "this coordinator cannot send the file now; try another one, or again later", http.StatusServiceUnavailable)
+	http.Error(w, "this coordinator cannot send the file right now; try another coordinator, or try again later", http.StatusServiceUnavailable)
 }
 
 // ProgramPath returns the path at which coordinators serve a signed program.

@@ -61,7 +61,7 @@ func nextElement(b []byte) (e element, rest []byte, err error) {
 			return e, b, nil
 		}
 		if at = endOf(b, e.name); at < 0 {
-			return element{}, nil, fmt.Errorf("the element %q has no end", e.name)
+			return element{}, nil, fmt.Errorf("element %q has no closing tag", e.name)
 		}
 		e.body = b[:at]
 		return e, b[at+len(e.name)+len("</>"):], nil
@@ -99,7 +99,7 @@ func (e element) trimmed() string { return string(bytes.TrimSpace(e.body)) }
 func (e element) integer(most uint64) (uint64, error) {
 	n, err := strconv.ParseUint(string(bytes.TrimSpace(e.body)), 10, 64)
 	if err != nil || n > most {
-		return 0, fmt.Errorf("%s is %.40q; want a whole number from 0 to %d", e.name, e.body, most)
+		return 0, fmt.Errorf("%s is %.40q; expected an integer from 0 to %d", e.name, e.body, most)
 	}
 	return n, nil
 }
@@ -109,7 +109,7 @@ func (e element) amount() (float64, error) {
 	f, err := strconv.ParseFloat(string(bytes.TrimPrefix(bytes.TrimSpace(e.body), []byte("-"))), 64)
 	switch {
 	case err != nil:
-		return 0, fmt.Errorf("%s is %.40q; want a number", e.name, e.body)
+		return 0, fmt.Errorf("%s is %.40q; expected a number", e.name, e.body)
 	case math.IsNaN(f), math.IsInf(f, 0), bytes.HasPrefix(bytes.TrimSpace(e.body), []byte("-")):
 		return 0, nil
 	}

@@ -30,14 +30,14 @@ type accountLimits struct {
 
 func newAccountLimits() *accountLimits {
 	return &accountLimits{
-		logins:        buckets[struct{}]{burst: 200, every: 200 * time.Millisecond, what: "people log in here"},
-		loginsFrom:    buckets[netip.Prefix]{burst: 30, every: 10 * time.Second, what: "log-ins came from your network"},
-		guesses:       buckets[state.BoincHash]{burst: 10, every: 5 * time.Minute, what: "wrong passwords were tried for this account"},
-		signUps:       buckets[struct{}]{burst: 1000, every: 10 * time.Second, what: "accounts were made here"},
-		signUpsFrom:   buckets[netip.Prefix]{burst: 20, every: 10 * time.Minute, what: "accounts were made from your network"},
+		logins:        buckets[struct{}]{burst: 200, every: 200 * time.Millisecond, what: "logins"},
+		loginsFrom:    buckets[netip.Prefix]{burst: 30, every: 10 * time.Second, what: "logins from your network"},
+		guesses:       buckets[state.BoincHash]{burst: 10, every: 5 * time.Minute, what: "failed logins for this account"},
+		signUps:       buckets[struct{}]{burst: 1000, every: 10 * time.Second, what: "new accounts"},
+		signUpsFrom:   buckets[netip.Prefix]{burst: 20, every: 10 * time.Minute, what: "new accounts from your network"},
 		weakHosts:     buckets[struct{}]{burst: 10_000, every: time.Second},
 		weakHostsFrom: buckets[netip.Prefix]{burst: 250, every: 10 * time.Minute},
-		changes:       buckets[task.Key]{burst: 30, every: time.Minute, what: "changes were made to this account"},
+		changes:       buckets[task.Key]{burst: 30, every: time.Minute, what: "changes to this account"},
 		crossProjects: buckets[task.Key]{burst: 3, every: 8 * time.Hour},
 		waiting:       make(chan struct{}, 32),
 		hashing:       make(chan struct{}, 1),

@@ -79,7 +79,7 @@ func (s *Server) setInfoCall(x *writer, r *http.Request, form url.Values) error 
 func refuseUnkept(form url.Values) error {
 	for _, field := range []string{"country", "postal_code", "url", "global_prefs", "project_prefs", "venue", "show_hosts"} {
 		if form.Get(field) != "" {
-			return deny(errorOther, "This project keeps no %s, so nothing was changed. Send the request without that field.", field)
+			return deny(errorOther, "This project does not store %s, so nothing was changed. Send the request without that field.", field)
 		}
 	}
 	if form.Get("send_email") == "1" {
@@ -95,7 +95,7 @@ func loginIn(form url.Values) (_ *credentials, err error) {
 	case email == "" && hash == "":
 		return nil, nil
 	case hash == "":
-		err = deny(errorPassword, "A new email_addr needs a password_hash, which depends on it.")
+		err = deny(errorPassword, "Changing email_addr also requires password_hash, because the hash depends on the address.")
 	case email == "":
 		c.password, err = parsePasswordHash(hash)
 	default:
@@ -114,7 +114,7 @@ func listingIn(form url.Values, st *state.State, a *state.Account) (*state.Boinc
 	case consent == "STATSEXPORT":
 		listing = state.BoincListing{}
 	case consent != "" && (consent != "ENROLL" || !yes):
-		return nil, deny(errorOther, "Only the consent STATSEXPORT can be changed here. To leave, close the account on its page.")
+		return nil, deny(errorOther, "Only the STATSEXPORT consent can be changed here. To leave, close the account on the account page.")
 	}
 	if id := form.Get("teamid"); id != "" {
 		listing.Team = teamWithID(st, id)
@@ -122,7 +122,7 @@ func listingIn(form url.Values, st *state.State, a *state.Account) (*state.Boinc
 		case listing.Team == "" && id != "0":
 			return nil, deny(errorNoAccount, "No team has the id %.20q.", id)
 		case listing.Team != "" && !listing.Listed:
-			return nil, deny(errorNoConsent, "Only a listed account can be in a team. Give the consent STATSEXPORT first.")
+			return nil, deny(errorNoConsent, "Only a publicly listed account can join a team. Consent to STATSEXPORT first.")
 		}
 	}
 	if listing == was {
@@ -156,7 +156,7 @@ func (s *Server) setHostInfoCall(x *writer, _ *http.Request, form url.Values) er
 	case !own:
 		return deny(errorNoAccount, "This account has no host with that hostid.")
 	case form.Get("venue") != "":
-		return deny(errorOther, "This project keeps no preferences, so it has no venues. Set them in the account manager or in BOINC Manager.")
+		return deny(errorOther, "This project does not store preferences, so it has no venues. Set preferences in the account manager or in BOINC Manager.")
 	}
 	writeSuccess(x, "am_set_host_info_reply")
 	return nil

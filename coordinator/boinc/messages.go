@@ -58,17 +58,17 @@ func (s *Server) refuse(err error) *writer {
 		x.message(asANotice, string(away))
 		x.delay(longDelay)
 	case e.Code == protocol.CodeNotAllowed:
-		x.message(asANotice, "This project gives this computer no tasks: "+e.Text)
+		x.message(asANotice, "This project will not send tasks to this computer: "+e.Text)
 		x.delay(longDelay)
 	case e.Code == protocol.CodeTooLarge:
-		x.message(asANotice, "The request is too large: "+e.Text+". If many tasks wait to be reported, set max_tasks_reported to 50 in cc_config.xml.")
+		x.message(asANotice, "The request is too large: "+e.Text+". If many tasks are waiting to be reported, set max_tasks_reported to 50 in cc_config.xml.")
 		x.delay(longDelay)
 	case e.Code == protocol.CodeMalformed:
 		x.message(inLog, "Error in request message: "+e.Text)
 		x.delay(time.Minute)
 	default:
-		s.cfg.Logger.Debug("a BOINC client has to come again", "error", err)
-		x.message(inLog, "The project's servers cannot answer just now. BOINC keeps your results and tries again.")
+		s.cfg.Logger.Debug("asked a BOINC client to retry later", "error", err)
+		x.message(inLog, "The project's servers are temporarily unavailable. BOINC will keep your results and try again.")
 		x.delay(max(downDelay+rand.N(downDelay), time.Duration(e.RetryMillis)*time.Millisecond))
 		x.integer("next_rpc_delay", int64(2*downDelay/time.Second)) // whatever it has backed off to
 	}
@@ -105,7 +105,7 @@ func noWork(r task.Reason, accountPage string) (text, priority string) {
 
 // wrongResult tells a machine's owner of a result that others did not confirm.
 func wrongResult(f *protocol.Found) string {
-	return fmt.Sprintf("A result of this computer for %s was invalid: other computers found a different one. Faulty memory and overclocking are the usual causes.", f.Project)
+	return fmt.Sprintf("This computer returned an invalid result for %s: other computers got a different result. Faulty memory and overclocking are the usual causes.", f.Project)
 }
 
 func (x *writer) message(priority, text string) {

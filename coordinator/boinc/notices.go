@@ -37,14 +37,14 @@ type feedItem struct {
 func noticesOf(st *state.State, b *state.BoincAccount, now task.Millis) (items []feedItem) {
 	if first := b.Asked + 1; first <= st.Boinc.LastProject() {
 		p := st.Project(first)
-		text := fmt.Sprintf("The project %s is new here. It gets no time on your computers until you log in and allow it.", p.Name)
+		text := fmt.Sprintf("There is a new project, %s. It will not run on your computers until you log in and allow it.", p.Name)
 		if first < st.Boinc.LastProject() {
-			text += " More new projects wait, too."
+			text += " Other new projects are also waiting for your approval."
 		}
-		items = append(items, feedItem{fmt.Sprint("project-", first), "A new project waits for your yes", text, p.Created})
+		items = append(items, feedItem{fmt.Sprint("project-", first), "A new project is waiting for your approval", text, p.Created})
 	}
 	if ban := st.Account(b.Account).Ban; ban.Holds(now) {
-		text := fmt.Sprintf("Your computers get no work until %s. The reason: %s", feedTime(ban.Until), ban.Reason)
+		text := fmt.Sprintf("Your computers will get no work until %s. Reason: %s", feedTime(ban.Until), ban.Reason)
 		items = append(items, feedItem{fmt.Sprint("ban-", unixTime(ban.Since)), "An operator has banned your account", text, ban.Since})
 	}
 	return items
@@ -69,7 +69,7 @@ func (s *Server) serveNotices(w http.ResponseWriter, r *http.Request) {
 		}
 	})
 	if !known {
-		http.Error(w, "No account has this feed. BOINC gets its present address when it next calls the project.", http.StatusNotFound)
+		http.Error(w, "This feed does not belong to any account. BOINC will get the current feed address the next time it contacts the project.", http.StatusNotFound)
 		return
 	}
 	x := newDocument()

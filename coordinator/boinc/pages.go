@@ -150,14 +150,14 @@ func (s *Server) submitAccount(r *http.Request, form url.Values) (*web.BoincAcco
 	switch form.Get("change") {
 	case "projects":
 		c, err = chosenProjects(o.key, form)
-		done = "Your choice is saved. It holds for all tasks that your computers get from now on."
+		done = "Your choice is saved. It applies to all tasks that your computers get from now on."
 	case "listing":
 		c, err = chosenListing(o.key, form)
 		done = "Your name and listing are saved."
 	case "close":
 		c = &state.CloseBoincAccount{Key: o.key}
 		if !form.Has("sure") {
-			err = deny(errorOther, "Your account is not closed. Tick the box if you want that.")
+			err = deny(errorOther, "Your account was not closed. To close it, tick the confirmation box.")
 		}
 	default:
 		err = deny(errorOther, "The form does not say what to change.")
@@ -190,7 +190,7 @@ func chosenListing(key task.Key, form url.Values) (state.Command, error) {
 		c.Listing.Team = strings.ToLower(strings.Join(strings.Fields(form.Get("team")), "-"))
 	}
 	if team := c.Listing.Team; team != "" && task.CheckHandle(team) != nil {
-		return nil, deny(errorName, "A team's name has at most %d letters from a to z, digits and dashes.", task.MaxHandleBytes)
+		return nil, deny(errorName, "A team name can have up to %d characters: letters from a to z, digits and dashes.", task.MaxHandleBytes)
 	}
 	return c, checkUserName(c.Name)
 }

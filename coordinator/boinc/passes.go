@@ -35,5 +35,5 @@ func (s *Server) holderOf(pass string) (owner, error) {
 			return o, nil
 		}
 	}
-	return owner{}, deny(errorPassword, "Your log-in has ended, and nothing was changed. Log in again.")
+	return owner{}, deny(errorPassword, "Your session has expired, and nothing was changed. Log in again.")
 }

@@ -132,7 +132,7 @@ func (s *Server) writeMessages(x *writer, c *contact, answer *protocol.ExchangeR
 		x.message(asANotice, c.unfit)
 	case !asked || len(answer.Attempts) > 0:
 	case c.wanted == 0:
-		x.message(inLog, "This computer has enough tasks for the next minutes. It gets more when it needs them.")
+		x.message(inLog, "This computer has enough tasks for the next few minutes. It will get more when it needs them.")
 	default:
 		text, priority := noWork(answer.Reason, s.cfg.URL+pathAccount)
 		x.message(priority, text)

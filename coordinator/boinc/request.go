@@ -61,7 +61,7 @@ func parseRequest(b []byte) (*request, error) {
 		return nil, err
 	}
 	if string(root.name) != "scheduler_request" {
-		return nil, errors.New("it is no scheduler_request")
+		return nil, errors.New("expected a scheduler_request")
 	}
 	q := &request{platforms: make([]boinc.Platform, 1, 2)}
 	return q, root.children(q.read)
@@ -163,7 +163,7 @@ func (f *finished) read(e element) (err error) {
 		f.stderr = e.body
 	case "exit_status":
 		if f.exit, err = strconv.ParseInt(e.trimmed(), 10, 64); err != nil {
-			return fmt.Errorf("exit_status is %.40q; want a whole number", e.body)
+			return fmt.Errorf("exit_status is %.40q; expected an integer", e.body)
 		}
 	}
 	return err

@@ -46,6 +46,6 @@ func (f *finished) failure(id task.AttemptID) protocol.Report {
 		r.Failure = protocol.FailureInput
 	}
 	const tail = protocol.MaxNote - 64
-	r.Note = fmt.Sprintf("BOINC's job ended with %d: %s", f.exit, shown(f.stderr[max(0, len(f.stderr)-tail):], tail))
+	r.Note = fmt.Sprintf("the BOINC job exited with status %d: %s", f.exit, shown(f.stderr[max(0, len(f.stderr)-tail):], tail))
 	return r
 }

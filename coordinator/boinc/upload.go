@@ -70,7 +70,7 @@ func parseUpload(b []byte) (u upload, length int, err error) {
 	}
 	_, body, ok := bytes.Cut(body, []byte("<file_upload>"))
 	if !ok || !hasData {
-		return u, 0, errors.New("it is neither a file_upload with data nor a get_file_size")
+		return u, 0, errors.New("expected a file_upload with data, or a get_file_size")
 	}
 	return u, len(head) + len(dataTag), element{body: body}.children(u.read)
 }
@@ -129,9 +129,9 @@ func (s *Server) serveUpload(w http.ResponseWriter, r *http.Request) {
 func (s *Server) receive(r *http.Request, u *upload, from sender, body io.Reader, sent int64) ([]protocol.Report, error) {
 	switch most := from.each * int64(len(from.attempts)); {
 	case u.size > float64(most):
-		return nil, protocol.Refuse(protocol.CodeTooLarge, "the file has %.0f bytes, and its tasks may leave %d", u.size, most)
+		return nil, protocol.Refuse(protocol.CodeTooLarge, "the file is %.0f bytes, but the output limit for its tasks is %d", u.size, most)
 	case sent < 0 || u.size-u.offset != float64(sent):
-		return nil, protocol.Refuse(protocol.CodeMalformed, "the file is said to have %.0f bytes, and %d are sent from byte %.0f on; send it from the beginning", u.size, sent, u.offset)
+		return nil, protocol.Refuse(protocol.CodeMalformed, "the declared file size is %.0f bytes, but %d were sent starting at offset %.0f; restart the upload from the beginning", u.size, sent, u.offset)
 	case u.size < resumable && u.offset == 0:
 		return s.unpack(r, u, from, body)
 	}
@@ -150,16 +150,16 @@ func (s *Server) unpack(r *http.Request, u *upload, from sender, whole io.Reader
 	inMemory := &io.LimitedReader{R: file, N: maxReports}
 	reports, err := boinc.ReadResult(inMemory, func(id task.AttemptID, f task.OutputFile, content io.Reader) error {
 		if !slices.Contains(from.attempts, id) {
-			return fmt.Errorf("%w: attempt %d is not of this job", boinc.ErrMalformed, id)
+			return fmt.Errorf("%w: attempt %d does not belong to this job", boinc.ErrMalformed, id)
 		}
 		inMemory.N += min(f.Size, maxUpload) // these bytes only pass through
 		return s.cfg.Uploads.PutOutput(r, from.host.key, id, f, content)
 	})
 	switch _, broken := io.Copy(io.Discard, file); {
 	case broken != nil || hex.EncodeToString(sum.Sum(nil)) != u.md5:
-		return nil, protocol.Refuse(protocol.CodeMalformed, "the file did not arrive as its checksum says; send it again")
+		return nil, protocol.Refuse(protocol.CodeMalformed, "the uploaded file does not match its checksum; send it again")
 	case inMemory.N == 0:
-		return nil, protocol.Refuse(protocol.CodeTooLarge, "the file's reports have more than %d bytes", maxReports)
+		return nil, protocol.Refuse(protocol.CodeTooLarge, "the reports in the file exceed %d bytes", maxReports)
 	case errors.Is(err, boinc.ErrMalformed):
 		return nil, protocol.Refuse(protocol.CodeInvalid, "%v", err)
 	}
@@ -168,7 +168,7 @@ func (s *Server) unpack(r *http.Request, u *upload, from sender, whole io.Reader
 
 var (
 	errUnknownJob = errors.New("this node knows none of the job's attempts")
-	errUnwanted   = errors.New("the cluster has none of the job's attempts any more")
+	errUnwanted   = errors.New("the cluster no longer has any of the job's attempts")
 )
 
 // sender is the host that was given a job, and what it may deliver.

@@ -215,7 +215,7 @@ func (c *walk) repeat(ctx context.Context, log *slog.Logger, round func(context.
 		began := time.Now()
 		known = c.forgotten()
 		if err := round(ctx); err != nil && ctx.Err() == nil {
-			log.Warn("unused blobs were not deleted; it is tried again in an hour", "error", err)
+			log.Warn("could not delete unused blobs; retrying in an hour", "error", err)
 		}
 		rested = time.Now().Add(restFactor * time.Since(began))
 	}
@@ -231,7 +231,7 @@ func (c *Collector) Round(ctx context.Context) error {
 	c.node.View(func(s *state.State) { now, service = s.Cluster().Now, s.ServiceTime(s.Cluster().Now) })
 	gone, err := c.collect(ctx, service-Kept)
 	if gone.Blobs > 0 {
-		c.log.Info("deleted blobs that nobody refers to", "blobs", gone.Blobs, "bytes", gone.Bytes)
+		c.log.Info("deleted unreferenced blobs", "blobs", gone.Blobs, "bytes", gone.Bytes)
 	}
 	c.note(Report{Now: now, Took: time.Since(began), Gone: gone, Failed: textOf(err)})
 	return err
@@ -248,7 +248,7 @@ func textOf(err error) string {
 func (c *Collector) collect(ctx context.Context, since task.Millis) (gone Deleted, err error) {
 	l, err := c.gather(ctx, since, func() (bool, error) { return c.hasUnasked(ctx, since) })
 	if err != nil {
-		return gone, fmt.Errorf("what is in use is not known: %w", err)
+		return gone, fmt.Errorf("cannot determine which blobs are in use: %w", err)
 	}
 	from := func(s *Store, live func(task.Digest) bool) {
 		some, e := s.collect(ctx, since, live)

@@ -86,7 +86,7 @@ func (c *SharedCollector) Round(ctx context.Context) error {
 	did.Took, did.Failed = time.Since(began), textOf(err)
 	c.note(did)
 	if did.Aside.Blobs > 0 || did.Gone.Blobs > 0 || did.Broken > 0 {
-		c.log.Info("looked for blobs that nobody refers to", "put_aside", did.Aside.Blobs, "deleted", did.Gone.Blobs, "bytes", did.Gone.Bytes, "unfinished", did.Broken)
+		c.log.Info("scanned for unreferenced blobs", "put_aside", did.Aside.Blobs, "deleted", did.Gone.Blobs, "bytes", did.Gone.Bytes, "unfinished", did.Broken)
 	}
 	return err
 }
@@ -95,7 +95,7 @@ func (c *SharedCollector) Round(ctx context.Context) error {
 func (c *SharedCollector) look(ctx context.Context, did *Report) error {
 	began := c.leader.ServiceTime()
 	if err := c.leader.Verify(ctx); err != nil {
-		return fmt.Errorf("this node may lead no more: %w", err)
+		return fmt.Errorf("this node may no longer be the leader: %w", err)
 	}
 	// What a job read counts as not referred to from its end on: it is put aside when it has been for Kept, as
 	// everything else.
@@ -103,7 +103,7 @@ func (c *SharedCollector) look(ctx context.Context, did *Report) error {
 	c.node.View(func(s *state.State) { now = s.ServiceTime(s.Cluster().Now) })
 	l, err := c.gather(ctx, now, func() (bool, error) { return c.hasUnknown(ctx) })
 	if err != nil {
-		return fmt.Errorf("what is in use is not known: %w", err)
+		return fmt.Errorf("cannot determine which blobs are in use: %w", err)
 	}
 	areas := []sharedArea{
 		{"blobs", c.public, true, func(d task.Digest) bool { return l.public.has(d) || c.sealed.public.has(d) }},
@@ -114,10 +114,10 @@ func (c *SharedCollector) look(ctx context.Context, did *Report) error {
 			continue
 		}
 		if err := c.lookAside(ctx, a, began, did); err != nil {
-			return fmt.Errorf("what was put aside: %w", err)
+			return fmt.Errorf("checking blobs set aside for deletion: %w", err)
 		}
 		if err := c.lookThrough(ctx, a, did); err != nil {
-			return fmt.Errorf("putting unused blobs aside: %w", err)
+			return fmt.Errorf("setting unused blobs aside for deletion: %w", err)
 		}
 	}
 	for _, a := range areas {
@@ -210,7 +210,7 @@ func (c *SharedCollector) lookThrough(ctx context.Context, a sharedArea, did *Re
 // dropped no sooner than Kept after the removal can happen, by any later leader's clock.
 func (c *SharedCollector) mayRemove(ctx context.Context, stamp task.Millis) error {
 	if err := c.leader.Verify(ctx); err != nil {
-		return fmt.Errorf("this node may lead no more: %w", err)
+		return fmt.Errorf("this node may no longer be the leader: %w", err)
 	}
 	if c.leader.ServiceTime()-stamp > asideLate {
 		return errors.New("copying a blob took more than an hour")

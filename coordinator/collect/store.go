@@ -210,10 +210,10 @@ func OpenClock(path string) (*Clock, error) {
 		err = json.Unmarshal(b, &f)
 	}
 	if err == nil && f.Bound < 0 {
-		err = errors.New("a negative time")
+		err = errors.New("negative timestamp")
 	}
 	if err != nil {
-		return nil, fmt.Errorf("clock of the blobs %s: %w; if it cannot be mended, delete it: unused blobs are then deleted a day early, once", path, err)
+		return nil, fmt.Errorf("blob clock file %s: %w; if it cannot be repaired, delete it (the next unused blobs will then be deleted a day early)", path, err)
 	}
 	c.now, c.bound, c.began = f.Bound, f.Bound, f.Bound
 	return c, nil
@@ -235,7 +235,7 @@ func (c *Clock) Advance(now task.Millis) error {
 			err = fmt.Errorf("%w: %w", storage.ErrNoSpace, err)
 		}
 		if err != nil {
-			return fmt.Errorf("clock of the blobs: %w", err)
+			return fmt.Errorf("blob clock file: %w", err)
 		}
 		c.bound = now + boundAhead
 	}

@@ -139,7 +139,7 @@ func (n *Node) followWall(ctx context.Context, all bool) {
 	to, _ := wall.at(monotonic)
 	if by := to - n.clock.now(monotonic); by >= leastLeap && (len(voters) > 1 || by <= loneLeap) && n.leap(to) {
 		n.clock.set(to, to, monotonic)
-		n.cfg.Logger.Info("cluster time leaps to the wall clocks' time; deadlines move with it", "by", time.Duration(by)*time.Millisecond)
+		n.cfg.Logger.Info("advancing cluster time to match the wall clocks; deadlines move by the same amount", "by", time.Duration(by)*time.Millisecond)
 	}
 	n.clock.steer(wall, n.cfg.Now())
 }

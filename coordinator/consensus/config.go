@@ -29,15 +29,15 @@ var ErrNotLeader error = &protocol.Error{Code: protocol.CodeNoLeader, Text: noLe
 // Repeating the same numbered request, to any node, settles it.
 var ErrUnknown error = &protocol.Error{Code: protocol.CodeNoLeader, Text: noLeader, RetryMillis: 300}
 
-const noLeader = "the cluster has no leader at the moment; it chooses one within seconds, unless most of its coordinators are down or cannot reach each other"
+const noLeader = "the cluster has no leader at the moment; it will elect one within seconds, unless most of its coordinators are down or cannot reach each other"
 
 // ErrOverloaded is returned by Propose when the queue is full. Nothing was proposed.
 var ErrOverloaded error = &protocol.Error{
-	Code: protocol.CodeOverloaded, Text: "more requests than the cluster can take now; send the same request again later", RetryMillis: 2000,
+	Code: protocol.CodeOverloaded, Text: "the cluster is overloaded; send the same request again later", RetryMillis: 2000,
 }
 
 // ErrUnreachable is returned by AddVoter when no node of that name answers at the address. Nothing was changed.
-var ErrUnreachable = errors.New("the leader does not reach the node")
+var ErrUnreachable = errors.New("the leader cannot reach the node")
 
 // Config describes one node.
 type Config struct {
@@ -97,7 +97,7 @@ func (c *Config) validate() error {
 	case c.Stores.Log == nil || c.Stores.Stable == nil || c.Stores.Snapshots == nil || c.Stores.Transport == nil:
 		return errors.New("consensus: a store is missing")
 	case c.Timing.Heartbeat < 10*time.Millisecond || c.Timing.Lease > c.Timing.Heartbeat:
-		return fmt.Errorf("consensus: heartbeat %s, lease %s: want at least 10 ms, and no longer lease than heartbeat", c.Timing.Heartbeat, c.Timing.Lease)
+		return fmt.Errorf("consensus: heartbeat %s, lease %s: the heartbeat must be at least 10 ms, and the lease must not exceed it", c.Timing.Heartbeat, c.Timing.Lease)
 	case c.Logger == nil:
 		return errors.New("consensus: no logger")
 	}

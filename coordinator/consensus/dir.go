@@ -25,7 +25,7 @@ import (
 
 // ErrDamaged is wrapped when a node's files cannot be trusted. The other nodes have the data: this one comes back with
 // an empty folder and a new name.
-var ErrDamaged = errors.New("damaged data folder")
+var ErrDamaged = errors.New("damaged data directory")
 
 // retained is how many snapshots are kept. Only the newest is ever used; the others are there for a person in need.
 const retained = 3
@@ -176,7 +176,7 @@ func checkSnapshots(store *snapshots, first uint64) error {
 	}
 	for _, name := range names {
 		if isSnapshot(name) && !known[name] && len(listed) < retained {
-			return fmt.Errorf("snapshot %s: %w: its description cannot be read", filepath.Join(dir, name), ErrDamaged)
+			return fmt.Errorf("snapshot %s: %w: cannot read its metadata", filepath.Join(dir, name), ErrDamaged)
 		}
 	}
 	if len(listed) == 0 {
@@ -226,14 +226,14 @@ const (
 func openReached(dir string) (*reached, error) {
 	f, err := os.OpenFile(filepath.Join(dir, reachedName), os.O_RDWR|os.O_CREATE, 0o600)
 	if err != nil {
-		return nil, fmt.Errorf("mark beside the log: %w", err)
+		return nil, fmt.Errorf("applied-index marker: %w", err)
 	}
 	r := &reached{file: f}
 	if r.index, r.place, err = readReached(f); err == nil && r.index > 0 {
 		r.touched, err = touched(f)
 	}
 	if err != nil {
-		return nil, errors.Join(fmt.Errorf("mark beside the log: %w", err), f.Close())
+		return nil, errors.Join(fmt.Errorf("applied-index marker: %w", err), f.Close())
 	}
 	return r, nil
 }
@@ -327,5 +327,5 @@ func (r *reached) check(dir string, last uint64, snapshots []*raft.SnapshotMeta)
 }
 
 func lostEntries(dir string, last, index uint64) error {
-	return fmt.Errorf("log in %s: %w: it ends with entry %d, and this node had applied entry %d: what it had acknowledged is lost", dir, ErrDamaged, last, index)
+	return fmt.Errorf("log in %s: %w: it ends with entry %d, but this node had applied entry %d, so acknowledged entries have been lost", dir, ErrDamaged, last, index)
 }

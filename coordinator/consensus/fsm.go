@@ -289,7 +289,7 @@ type Keeper interface {
 // carriedHeader stands before each blob of an entry: its group, digest and length.
 const carriedHeader = 8 + 32 + 4
 
-var errCarried = errors.New("the blobs in it make no sense")
+var errCarried = errors.New("its attached blobs are malformed")
 
 // readCarried appends the blobs of an entry to others. They share its bytes.
 func readCarried(blobs []storage.Small, b []byte) ([]storage.Small, error) {
@@ -323,7 +323,7 @@ func (f *fsm) keep(logs []*raft.Log) error {
 	}
 	if len(blobs) > 0 {
 		if f.keeper == nil {
-			return errors.New("entries bring blobs along, and nothing here keeps them")
+			return errors.New("log entries have blobs attached, but no blob store is configured")
 		}
 		if err := f.keeper.PutLogged(context.Background(), blobs); err != nil {
 			return err

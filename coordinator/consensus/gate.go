@@ -16,7 +16,7 @@ type floor struct {
 }
 
 // errHeld is what raft is told of a message that the gate does not let through.
-var errHeld = errors.New("the node declines until it has checked that its data is up to date, as it does at every start")
+var errHeld = errors.New("the node is rejecting requests until its startup check confirms that its data is up to date")
 
 // gate is a transport that has a node keep promises which it may have forgotten (rollback.go). Until it has a floor,
 // the node neither votes, nor stands, nor acknowledges anything.

@@ -129,7 +129,7 @@ func (s *guardedSink) Write(b []byte) (n int, err error) {
 func (s *guardedSink) Close() error {
 	g := s.snapshots.guard
 	if err := s.snapshots.fsm.keepRest(g, s.index); err != nil {
-		return g.disk.Fail(fmt.Errorf("blobs in the log could not be kept: %w", err))
+		return g.disk.Fail(fmt.Errorf("could not store blobs from the log: %w", err))
 	}
 	return g.write("a snapshot", s.SnapshotSink.Close)
 }
@@ -174,7 +174,7 @@ func (n *Node) noteReached() error {
 	if mark == nil {
 		return nil
 	}
-	return n.guard.write("the mark beside the log", func() error { return mark.note(n.raft.AppliedIndex()) })
+	return n.guard.write("the applied-index marker", func() error { return mark.note(n.raft.AppliedIndex()) })
 }
 
 // membersChange begins raft's refusal, which has no sentinel, to write a snapshot while a change of the members waits

@@ -86,7 +86,7 @@ func (in *Inspection) readSnapshots(dir string) error {
 		}
 		m, err := store.describe(name)
 		if err != nil {
-			in.damaged(fmt.Errorf("snapshot %s: %w: its description cannot be read: %w", filepath.Join(dir, name, metaFile), ErrDamaged, err))
+			in.damaged(fmt.Errorf("snapshot %s: %w: cannot read its metadata: %w", filepath.Join(dir, name, metaFile), ErrDamaged, err))
 			in.State = nil
 			continue
 		}
@@ -134,7 +134,7 @@ func readMeta(dir string) (s types.PersistentState, err error) {
 	err = db.View(func(tx *bbolt.Tx) error {
 		b := tx.Bucket([]byte(metadb.MetaBucket))
 		if b == nil {
-			return fmt.Errorf("%w: it says nothing of the log", ErrDamaged)
+			return fmt.Errorf("%w: it contains no log metadata", ErrDamaged)
 		}
 		if raw := b.Get([]byte(metadb.MetaKey)); raw != nil {
 			return json.Unmarshal(raw, &s)
@@ -212,7 +212,7 @@ func (in *Inspection) carry(b []byte) error {
 func (in *Inspection) apply(index uint64, b []byte) (err error) {
 	defer func() {
 		if p := recover(); p != nil {
-			err = fmt.Errorf("it makes no sense: %v", p)
+			err = fmt.Errorf("malformed entry: %v", p)
 		}
 	}()
 	var l raft.Log
@@ -220,7 +220,7 @@ func (in *Inspection) apply(index uint64, b []byte) (err error) {
 		return err
 	}
 	if l.Index != index {
-		return fmt.Errorf("it says that it is entry %d", l.Index)
+		return fmt.Errorf("unexpected entry index %d", l.Index)
 	}
 	now, commands, err := state.DecodeEntry(l.Data)
 	if err == nil {

@@ -66,16 +66,16 @@ func readLogFile(dir string, info types.SegmentInfo) (*logFile, error) {
 	switch {
 	case f.sealed() && f.last() < info.MaxIndex:
 		if damage == "" {
-			damage = "it ends there"
+			damage = "unexpected end of file"
 		}
 		return f, f.damaged(end, fmt.Sprintf("entries %d to %d are lost: %s", max(f.last()+1, info.MinIndex), info.MaxIndex, damage))
 	case f.sealed() && info.IndexStart > uint64(end):
-		return f, f.damaged(end, "its index is lost: "+cmp.Or(damage, "it ends there"))
+		return f, f.damaged(end, "its index is lost: "+cmp.Or(damage, "unexpected end of file"))
 	case f.sealed():
 		return f, nil // what follows was cut off
 	case damage != "":
 		if at, ok := laterBatch(b, end); ok {
-			return f, f.damaged(end, fmt.Sprintf("entry %d and those after it: %s, and what was written later is whole (byte %d)", f.last()+1, damage, at))
+			return f, f.damaged(end, fmt.Sprintf("entry %d and those after it: %s, but later data is intact (at byte %d)", f.last()+1, damage, at))
 		}
 		f.torn = int64(len(b)) - int64(end)
 	}
@@ -97,7 +97,7 @@ func (f *logFile) scan(b []byte) (end int, damage string) {
 	for from := 0; ; {
 		batch, next, why := readBatch(b, from)
 		if why == "" && next > from && !head {
-			return 0, "its header is not the one that it was made with"
+			return 0, "its header does not match the log's metadata"
 		}
 		if why != "" || next == from {
 			return from, why
@@ -115,19 +115,19 @@ func readBatch(b []byte, from int) (entries [][]byte, next int, damage string) {
 			if at == max(from, logHeader) {
 				return nil, from, ""
 			}
-			return nil, from, "it ends in the middle"
+			return nil, from, "it is truncated"
 		}
 		kind, number := b[at], binary.LittleEndian.Uint32(b[at+4:])
 		switch {
 		case b[at+1]|b[at+2]|b[at+3] != 0 || kind > frameCommit || kind == 0 && number != 0:
-			return nil, from, fmt.Sprintf("at byte %d there is no frame", at)
+			return nil, from, fmt.Sprintf("invalid frame at byte %d", at)
 		case kind == 0 && at == max(from, logHeader):
 			return nil, from, ""
 		case kind == 0:
-			return nil, from, fmt.Sprintf("at byte %d the bytes end", at)
+			return nil, from, fmt.Sprintf("the data ends at byte %d", at)
 		case kind == frameCommit:
 			if crc := crc32.Checksum(b[from:at], castagnoli); crc != number {
-				return nil, from, fmt.Sprintf("the checksum at byte %d is %08x, the bytes give %08x", at, number, crc)
+				return nil, from, fmt.Sprintf("checksum mismatch at byte %d: stored %08x, computed %08x", at, number, crc)
 			}
 			return entries, at + logFrame, ""
 		case int64(number) > int64(len(b)-at-logFrame):
@@ -188,7 +188,7 @@ func cutTorn(f types.WritableFile) error {
 		return nil
 	}
 	if _, err := f.WriteAt(make([]byte, end), int64(whole)); err != nil {
-		return fmt.Errorf("clearing a write that was cut off: %w", err)
+		return fmt.Errorf("clearing an interrupted write: %w", err)
 	}
 	return f.Sync()
 }

@@ -111,7 +111,7 @@ func (n *Node) reach(ctx context.Context, node task.NodeID, address string) erro
 // committed. A node that has no vote is no error.
 func (n *Node) RemoveServer(ctx context.Context, node task.NodeID) error {
 	if node == n.cfg.Node {
-		return fmt.Errorf("removing node %s: it leads the cluster", node)
+		return fmt.Errorf("cannot remove node %s: it is the leader", node)
 	}
 	if !n.Serving() {
 		return ErrNotLeader
@@ -130,7 +130,7 @@ func (n *Node) Transfer(to task.NodeID) error {
 	}
 	if to == "" {
 		if err := n.raft.LeadershipTransfer().Error(); err != nil {
-			return fmt.Errorf("handing the leadership on: %w", err)
+			return fmt.Errorf("transferring leadership: %w", err)
 		}
 		return nil
 	}
@@ -140,10 +140,10 @@ func (n *Node) Transfer(to task.NodeID) error {
 	}
 	s := servers[to]
 	if !s.Voter {
-		return fmt.Errorf("node %s has no vote, and cannot lead", to)
+		return fmt.Errorf("node %s is not a voting member, so it cannot be the leader", to)
 	}
 	if err := n.raft.LeadershipTransferToServer(raft.ServerID(to), n.cfg.Stores.address(to, s.Address)).Error(); err != nil {
-		return fmt.Errorf("handing the leadership to node %s: %w", to, err)
+		return fmt.Errorf("transferring leadership to node %s: %w", to, err)
 	}
 	return nil
 }
@@ -195,7 +195,7 @@ func namedAddress(node task.NodeID, hostPort string) raft.ServerAddress {
 func splitAddress(address raft.ServerAddress) (node task.NodeID, hostPort string, err error) {
 	name, hostPort, ok := strings.Cut(string(address), "@")
 	if !ok || name == "" || hostPort == "" {
-		return "", "", fmt.Errorf("address %q: want NODE@HOST:PORT", address)
+		return "", "", fmt.Errorf("address %q: expected NODE@HOST:PORT", address)
 	}
 	return task.NodeID(name), hostPort, nil
 }

@@ -367,8 +367,8 @@ func (n *Node) lead(ctx context.Context) {
 	keeping.Go(func() { n.keepTime(ctx) })
 	n.serving.Store(term)
 	n.measures.Terms.Add(1)
-	n.cfg.Logger.Info("this node leads", "term", term)
-	defer n.cfg.Logger.Info("this node leads no longer")
+	n.cfg.Logger.Info("this node is now the leader", "term", term)
+	defer n.cfg.Logger.Info("this node is no longer the leader")
 	if n.cfg.Lead == nil {
 		<-ctx.Done()
 		return

@@ -176,7 +176,7 @@ func (n *Node) enter(ctx context.Context, c state.Command, patient bool) (state.
 		most += protocol.MaxChain
 	}
 	if len(p.command) > most {
-		return state.Result{}, fmt.Errorf("command %T of %d bytes, at most %d fit into the log", c, len(p.command), most)
+		return state.Result{}, fmt.Errorf("command %T is %d bytes; the log's limit is %d", c, len(p.command), most)
 	}
 	began := time.Now()
 	if err := n.queue.add(p); err != nil {

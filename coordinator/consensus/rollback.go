@@ -65,8 +65,8 @@ func (n *Node) Waits() error {
 	if !n.gate.doubts.Load() || n.gate.floor.Load() != nil {
 		return nil
 	}
-	return fmt.Errorf("the data folder of %s may be an older copy, so it does not vote until the other coordinators have told it what it missed; "+
-		"start them. If one is lost for good and this folder was only moved, stop the node and delete %s in it", n.cfg.Node, filepath.Join("raft", copyName))
+	return fmt.Errorf("the data directory of %s may be an older copy, so the node will not vote until the other coordinators have told it what it missed; "+
+		"start them. If one is permanently lost and this directory was only moved, stop the node and delete %s from the directory", n.cfg.Node, filepath.Join("raft", copyName))
 }
 
 // rejoin opens the gate, as far as is safe, and has a node that may have forgotten something catch up.
@@ -91,17 +91,17 @@ func (n *Node) rejoin(ctx context.Context) error {
 		return nil
 	}
 	close(n.gate.asked)
-	if err := n.guard.write("a note", func() error { return noteCopy(n.cfg.Stores.Dir, true) }); err != nil {
+	if err := n.guard.write("the copy marker", func() error { return noteCopy(n.cfg.Stores.Dir, true) }); err != nil {
 		return err
 	}
 	if len(others) == 0 {
 		n.gate.floor.Store(&floor{})
-		n.cfg.Logger.Warn("the data folder is a copy, and there is no other coordinator to ask: if it is an older one, what came after it is lost")
+		n.cfg.Logger.Warn("the data directory is a copy, and there is no other coordinator to check it against; if it is out of date, later changes are lost")
 	} else if err := n.catchUp(ctx, len(voters), others, heard); err != nil {
 		return err
 	}
 	n.gate.doubts.Store(false)
-	return n.guard.write("a note", func() error { return noteCopy(n.cfg.Stores.Dir, false) })
+	return n.guard.write("the copy marker", func() error { return noteCopy(n.cfg.Stores.Dir, false) })
 }
 
 // hear adds the testimony of those who answer in time, and have not before.
@@ -147,7 +147,7 @@ func floorOf(heard map[task.NodeID]Testimony, voters, others int) (f floor, enou
 // catchUp returns when the node has all again that it can have acknowledged, or ctx ends.
 func (n *Node) catchUp(ctx context.Context, voters int, others map[task.NodeID]string, heard map[task.NodeID]Testimony) error {
 	log := n.cfg.Logger
-	log.Warn("the data folder may be an older copy; this node asks the others what it missed, and catches up")
+	log.Warn("the data directory may be an older copy; catching up from the other coordinators")
 	f, enough := floorOf(heard, voters, len(others))
 	for said := time.Now().Add(5*time.Second - remindEvery); !enough; f, enough = floorOf(heard, voters, len(others)) {
 		if time.Since(said) >= remindEvery {
@@ -172,12 +172,12 @@ func (n *Node) catchUp(ctx context.Context, voters int, others map[task.NodeID]s
 		}
 		if time.Since(said) >= remindEvery {
 			said = time.Now()
-			log.Warn("files that this node may have forgotten cannot be copied now; trying again", "error", err)
+			log.Warn("cannot copy the files that this node may be missing; retrying", "error", err)
 		}
 		if !pace.Sleep(ctx, refillAgain) {
 			return ctx.Err()
 		}
 	}
-	log.Info("this node has caught up, with its log and its files")
+	log.Info("this node has caught up on its log and files")
 	return ctx.Err()
 }

@@ -96,7 +96,7 @@ type described struct {
 // Create begins a snapshot.
 func (s *snapshots) Create(version raft.SnapshotVersion, index, term uint64, members raft.Configuration, membersIndex uint64, _ raft.Transport) (raft.SnapshotSink, error) {
 	if version != raft.SnapshotVersionMax {
-		return nil, fmt.Errorf("snapshot of version %d, want %d", version, raft.SnapshotVersionMax)
+		return nil, fmt.Errorf("snapshot has version %d, expected %d", version, raft.SnapshotVersionMax)
 	}
 	id := fmt.Sprintf("%d-%d-%d", term, index, time.Now().UnixMilli()) // see isSnapshot
 	sink := &snapshotSink{store: s, crc: crc64.New(crc64.MakeTable(crc64.ECMA)), meta: described{SnapshotMeta: raft.SnapshotMeta{
@@ -163,7 +163,7 @@ func (s *snapshots) describe(id string) (m described, err error) {
 func (s *snapshots) Open(id string) (*raft.SnapshotMeta, io.ReadCloser, error) {
 	m, err := s.describe(id)
 	if err != nil {
-		return nil, nil, fmt.Errorf("snapshot %s: its description cannot be read: %w", id, err)
+		return nil, nil, fmt.Errorf("snapshot %s: cannot read its metadata: %w", id, err)
 	}
 	name := id + "/" + stateFile
 	f, err := s.disk.open(name)
@@ -177,7 +177,7 @@ func (s *snapshots) Open(id string) (*raft.SnapshotMeta, io.ReadCloser, error) {
 		return nil, nil, fmt.Errorf("snapshot %s: %w", id, err)
 	}
 	if n != m.Size || !bytes.Equal(crc.Sum(nil), m.CRC) {
-		return nil, nil, fmt.Errorf("snapshot %s: CRC mismatch: %d bytes, %d were written", id, n, m.Size)
+		return nil, nil, fmt.Errorf("snapshot %s: CRC mismatch: read %d bytes, %d were written", id, n, m.Size)
 	}
 	if f, err = s.disk.open(name); err != nil {
 		return nil, nil, fmt.Errorf("snapshot %s: %w", id, err)

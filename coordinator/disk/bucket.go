@@ -51,14 +51,14 @@ func (d *Disk) openBucket(ctx context.Context) (*Bucket, error) {
 	switch {
 	case before == now:
 	case before != "":
-		return nil, fmt.Errorf("the blobs of data folder %s are in %s: give --s3-endpoint and --s3-bucket as before", d.cfg.Dir, before)
+		return nil, fmt.Errorf("data directory %s stores its blobs in %s; specify the same --s3-endpoint and --s3-bucket as before", d.cfg.Dir, before)
 	default:
 		u, err := d.public.Usage(ctx)
 		if err != nil {
 			return nil, err
 		}
 		if u.Blobs > 0 {
-			return nil, fmt.Errorf("data folder %s holds %d blobs already, which would not be found in %s; a bucket is chosen when the cluster is made", d.cfg.Dir, u.Blobs, now)
+			return nil, fmt.Errorf("data directory %s already contains %d blobs, which would be missing from %s; a bucket can only be chosen when the cluster is created", d.cfg.Dir, u.Blobs, now)
 		}
 		if err := fsutil.WriteFileAtomic(filepath.Join(d.cfg.Dir, BucketFile), []byte(now+"\n"), 0o600); err != nil {
 			return nil, err
@@ -82,7 +82,7 @@ func (d *Disk) openBucket(ctx context.Context) (*Bucket, error) {
 		return nil, err
 	}
 	if err := public.Check(ctx); err != nil {
-		d.cfg.Logger.Warn("the blobs cannot be reached now; uploads and downloads fail until they can", "error", err)
+		d.cfg.Logger.Warn("the blob store is unreachable; uploads and downloads will fail until it is back", "error", err)
 	}
 	return &Bucket{public, outputs}, nil
 }

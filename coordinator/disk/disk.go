@@ -175,7 +175,7 @@ func (d *Disk) newScrubber() *scrub.Scrubber {
 func (d *Disk) expireUploads(ctx context.Context) error {
 	for {
 		if err := d.Uploads.Expire(time.Now().Add(-uploadKept)); err != nil {
-			d.cfg.Logger.Warn("beginnings of uploads could not be removed; it is tried again in an hour", "error", err)
+			d.cfg.Logger.Warn("could not remove partial uploads; retrying in an hour", "error", err)
 		}
 		if !pace.Sleep(ctx, time.Hour) {
 			return nil

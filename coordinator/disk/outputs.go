@@ -49,7 +49,7 @@ func (d *Disk) openOutputs(ctx context.Context, bucket storage.Blobs) (*Outputs,
 		return nil, err
 	}
 	if found := small.Damage(); found != (segments.Damage{}) {
-		log.Warn("outputs are damaged; what is lost is fetched from other coordinators when it is read", "folder", Segments, "damage", fmt.Sprintf("%+v", found))
+		log.Warn("some outputs are damaged; lost outputs will be fetched from other coordinators on demand", "folder", Segments, "damage", fmt.Sprintf("%+v", found))
 	}
 	largePath := filepath.Join(d.cfg.Dir, string(blobs.Outputs))
 	large, err := dir.Open(ctx, dir.Config{Path: largePath, Quota: d.cfg.Quota})
@@ -57,7 +57,7 @@ func (d *Disk) openOutputs(ctx context.Context, bucket storage.Blobs) (*Outputs,
 		return nil, errors.Join(err, small.Close())
 	}
 	for _, damage := range large.Damage() {
-		log.Warn("a volume of outputs was damaged; any output that is lost is fetched from other coordinators", "error", damage)
+		log.Warn("an output volume was damaged; lost outputs will be fetched from other coordinators", "error", damage)
 	}
 	o := &Outputs{small: small, large: large, onDisk: watched{large, d.Watch, largePath}, bucket: bucket, room: d.Disk}
 	if bucket == nil {
@@ -233,7 +233,7 @@ func (o *Outputs) forgetSealed(ctx context.Context, node Node) error {
 }
 
 func (o *Outputs) compacting(ctx context.Context, do func() error) error {
-	return o.watched.write(ctx, "what is kept of small outputs", func(*diskwatch.Write) error { return do() })
+	return o.watched.write(ctx, "retention records for small outputs", func(*diskwatch.Write) error { return do() })
 }
 
 // EachOf calls fn for the small outputs of some groups.
@@ -267,5 +267,5 @@ func (a *alone) List(ctx context.Context, fn func(task.Digest, int64) error) err
 
 // Delete removes one. Its room comes back when the node looks for some, a moment later.
 func (a *alone) Delete(ctx context.Context, digest task.Digest) error {
-	return a.write(ctx, "that a small output is gone", func(*diskwatch.Write) error { return a.small.Forget(ctx, digest) })
+	return a.write(ctx, "the deletion of a small output", func(*diskwatch.Write) error { return a.small.Forget(ctx, digest) })
 }

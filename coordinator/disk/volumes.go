@@ -47,7 +47,7 @@ func (o *Outputs) enableVolumes(ctx context.Context, version uint16, log *slog.L
 	if version < volumesSince {
 		return false, nil
 	}
-	err = o.onDisk.write(ctx, "the format of outputs", func(*diskwatch.Write) error {
+	err = o.onDisk.write(ctx, "the output format version", func(*diskwatch.Write) error {
 		err := o.large.EnableVolumes(ctx)
 		if errors.Is(err, errors.ErrUnsupported) {
 			log.Info("this file system cannot punch holes into files, so every output over 64 KiB gets a file of its own, which is slower")
@@ -60,7 +60,7 @@ func (o *Outputs) enableVolumes(ctx context.Context, version uint16, log *slog.L
 
 func (o *Outputs) maintain(ctx context.Context) (err error) {
 	for more := true; more && err == nil; {
-		err = o.onDisk.write(ctx, "the tables of volumes", func(*diskwatch.Write) (err error) {
+		err = o.onDisk.write(ctx, "the volume tables", func(*diskwatch.Write) (err error) {
 			more, err = o.large.Maintain(ctx)
 			return err
 		})

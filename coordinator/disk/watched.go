@@ -34,7 +34,7 @@ func (w *watched) PutBatch(ctx context.Context, small []storage.Small) error {
 
 // Delete removes a blob.
 func (w *watched) Delete(ctx context.Context, digest task.Digest) error {
-	return w.write(ctx, "that a blob is gone", func(*diskwatch.Write) error { return w.Blobs.Delete(ctx, digest) })
+	return w.write(ctx, "the deletion of a blob", func(*diskwatch.Write) error { return w.Blobs.Delete(ctx, digest) })
 }
 
 func (w *watched) write(ctx context.Context, what string, do func(*diskwatch.Write) error) error {

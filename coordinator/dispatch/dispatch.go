@@ -192,7 +192,7 @@ func (d *Dispatcher) Exchange(ctx context.Context, from netip.Prefix, e *protoco
 // storageRefusal tells the host what the stores said.
 func storageRefusal(err error) error {
 	if errors.Is(err, storage.ErrNoSpace) {
-		return protocol.Refuse(protocol.CodeNoSpace, "the coordinators have no room for results now; they are kept here and sent later (%v)", err)
+		return protocol.Refuse(protocol.CodeNoSpace, "the coordinators have no disk space for results; this machine will keep the results and send them later (%v)", err)
 	}
 	return &protocol.Error{Code: protocol.CodeOverloaded, Text: fmt.Sprintf("results could not be stored: %v", err), RetryMillis: 1000}
 }
@@ -204,15 +204,15 @@ func checkLimits(x *protocol.Exchange) error {
 	case len(x.Held) > protocol.MaxHeld:
 		return protocol.Refuse(protocol.CodeTooLarge, "%d attempts held, at most %d are allowed", len(x.Held), protocol.MaxHeld)
 	case len(x.Leave) > len(x.Held):
-		return protocol.Refuse(protocol.CodeInvalid, "%d attempts left, and only %d held", len(x.Leave), len(x.Held))
+		return protocol.Refuse(protocol.CodeInvalid, "the host is giving up %d attempts, but holds only %d", len(x.Leave), len(x.Held))
 	case len(x.Kept) > protocol.MaxKept:
-		return protocol.Refuse(protocol.CodeTooLarge, "the states of %d attempts kept, at most %d are allowed", len(x.Kept), protocol.MaxKept)
+		return protocol.Refuse(protocol.CodeTooLarge, "checkpoints kept for %d attempts; the limit is %d", len(x.Kept), protocol.MaxKept)
 	case len(x.Allow) > 1024:
-		return protocol.Refuse(protocol.CodeTooLarge, "%d projects allowed by name, at most 1024; allow all of them instead", len(x.Allow))
+		return protocol.Refuse(protocol.CodeTooLarge, "%d projects are allowed by name, but the limit is 1024; allow all projects instead", len(x.Allow))
 	case len(x.Native) > 1024:
-		return protocol.Refuse(protocol.CodeTooLarge, "native programs of %d projects allowed, at most 1024", len(x.Native))
+		return protocol.Refuse(protocol.CodeTooLarge, "native programs are allowed for %d projects; the limit is 1024", len(x.Native))
 	case len(x.Native) > 0 && x.Facts.CPU == "":
-		return protocol.Refuse(protocol.CodeInvalid, "native programs are allowed, but the class of the processor is not said")
+		return protocol.Refuse(protocol.CodeInvalid, "native programs are allowed, but the CPU class is missing")
 	}
 	if err := x.CheckPrefer(); err != nil {
 		return err

@@ -183,11 +183,11 @@ func (d *Dispatcher) Ask(host task.HostID, s protocol.State, most int64) error {
 	switch {
 	case at >= 0 && w.all[at].gone:
 		w.all = slices.Delete(w.all, at, at+1)
-		return protocol.Refuse(protocol.CodeConflict, "the host of attempt %d does not keep the states that it went through any more", s.Attempt)
+		return protocol.Refuse(protocol.CodeConflict, "the host that ran attempt %d no longer has its checkpoints", s.Attempt)
 	case at >= 0:
 		w.all[at].until = now + wishLife
 	case len(w.all) >= maxWishes:
-		return &protocol.Error{Code: protocol.CodeOverloaded, Text: "hosts are asked for many other states; try again when some of them have come", RetryMillis: 60_000}
+		return &protocol.Error{Code: protocol.CodeOverloaded, Text: "too many checkpoint requests are pending; try again when some have completed", RetryMillis: 60_000}
 	default:
 		w.all = append(w.all, wish{host: host, state: s, most: most, until: now + wishLife})
 		w.any.Store(true)

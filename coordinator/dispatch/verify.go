@@ -42,7 +42,7 @@ func (d *Dispatcher) verify(ctx context.Context, c *contact) error {
 		} else if !r.Failure.Valid() {
 			entry = state.Report{Attempt: r.Attempt, Failure: protocol.FailureEngine}
 		} else {
-			d.log.Info("an attempt brought no result", "host", c.request.Key, "attempt", r.Attempt, "failure", r.Failure.String(), "note", quantity.Clip(r.Note, protocol.MaxNote))
+			d.log.Info("an attempt produced no result", "host", c.request.Key, "attempt", r.Attempt, "failure", r.Failure.String(), "note", quantity.Clip(r.Note, protocol.MaxNote))
 		}
 		c.reports = append(c.reports, entry)
 	}
@@ -88,7 +88,7 @@ func (d *Dispatcher) verifyResult(ctx context.Context, c *contact, r *protocol.R
 		return nil, err
 	}
 	if sum != r.Task {
-		return fmt.Errorf("T1: it is for another task than was handed out"), nil
+		return fmt.Errorf("T1: the report does not match the assigned task"), nil
 	}
 	limits := at.task.limits()
 	most := limits.Work
@@ -96,10 +96,10 @@ func (d *Dispatcher) verifyResult(ctx context.Context, c *contact, r *protocol.R
 		most = min(most+mostBeyond, task.MaxWork)
 	}
 	if !r.Exit.Valid() || r.Work > most {
-		return fmt.Errorf("exit %d after work of %d cannot be", r.Exit, r.Work), nil
+		return fmt.Errorf("invalid exit code (%d) or amount of work (%d)", r.Exit, r.Work), nil
 	}
 	if r.Exit.Trap() && at.list.Digest != emptyOutputs {
-		return fmt.Errorf("a trap leaves no outputs"), nil
+		return fmt.Errorf("a task that trapped cannot have outputs"), nil
 	}
 	if err := checkTrail(r, &at.task); err != nil {
 		return err, nil
@@ -111,7 +111,7 @@ func (d *Dispatcher) verifyResult(ctx context.Context, c *contact, r *protocol.R
 	}
 	c.list = list
 	if most := at.task.spec.MaxOutputs(at.task.level); len(list) > most {
-		return fmt.Errorf("%d outputs, at most %d of each task can be read by the reduction that follows", len(list), most), nil
+		return fmt.Errorf("the task has %d outputs, but the reduction can read at most %d per task", len(list), most), nil
 	}
 	if program, _ := at.task.spec.Examiner(); !program.IsZero() {
 		if err := list.Under(task.ReferenceDir); err != nil {
@@ -119,7 +119,7 @@ func (d *Dispatcher) verifyResult(ctx context.Context, c *contact, r *protocol.R
 		}
 	}
 	if size := list.Size(); uint64(size) > limits.Output {
-		return fmt.Errorf("outputs of %d bytes, the limit is %d", size, limits.Output), nil
+		return fmt.Errorf("the outputs total %d bytes; the limit is %d", size, limits.Output), nil
 	}
 	if len(r.Inline) > 0 || list.Size() <= protocol.MaxInline {
 		return collect(c, r, at, list), nil
@@ -138,11 +138,11 @@ func checkTrail(r *protocol.Report, at *assigned) error {
 		return nil
 	}
 	if task.PlatformOf(at.spec.MeterOf(at.level)).Native() {
-		return fmt.Errorf("a native program has no states that could be saved")
+		return fmt.Errorf("a native program cannot have checkpoints")
 	}
 	t, err := task.DecodeTrail(r.States)
 	if err == nil && !t.Fits(r.Work) {
-		err = fmt.Errorf("%d states, one in every %d instructions, do not fit into work of %d", len(t.States), t.Every, r.Work)
+		err = fmt.Errorf("%d checkpoints, one every %d instructions, are inconsistent with the reported work of %d", len(t.States), t.Every, r.Work)
 	}
 	return err
 }
@@ -163,7 +163,7 @@ func (c *contact) keepTrail(r *protocol.Report, at *returned) task.Digest {
 // accepted before: else it could guess one, and learn from the answer whether others returned it (T3).
 func collect(c *contact, r *protocol.Report, at *returned, list task.OutputList) (why error) {
 	if len(r.Inline) != len(list) {
-		return fmt.Errorf("%d outputs are listed, %d came along", len(list), len(r.Inline))
+		return fmt.Errorf("%d outputs are listed, but %d were sent", len(list), len(r.Inline))
 	}
 	before, total := len(c.outputs), 0
 	c.outputs = append(c.outputs, at.list)
@@ -172,12 +172,12 @@ func collect(c *contact, r *protocol.Report, at *returned, list task.OutputList)
 		blob := storage.SmallOf(b)
 		blob.Group = at.list.Group
 		if int64(len(b)) != list[i].Size || blob.Digest != list[i].Digest {
-			why = fmt.Errorf("output %q is not what its list says", list[i].Name)
+			why = fmt.Errorf("output %q does not match its listed size or digest", list[i].Name)
 		}
 		c.outputs = append(c.outputs, blob)
 	}
 	if total > protocol.MaxInline {
-		why = fmt.Errorf("outputs of %d bytes inside of an exchange, at most %d; upload them", total, protocol.MaxInline)
+		why = fmt.Errorf("inline outputs total %d bytes, but the limit is %d; upload them separately", total, protocol.MaxInline)
 	}
 	if why != nil || at.held {
 		clear(c.outputs[before:])
@@ -232,6 +232,6 @@ func (d *Dispatcher) checkUploads(ctx context.Context, c *contact) error {
 
 // refuse logs why a report does not count, and returns its entry.
 func (d *Dispatcher) refuse(c *contact, attempt task.AttemptID, why error) state.Report {
-	d.log.Warn("refused a report", "host", c.request.Key, "attempt", attempt, "why", why)
+	d.log.Warn("rejected a report", "host", c.request.Key, "attempt", attempt, "why", why)
 	return state.Report{Attempt: attempt, Refused: true}
 }

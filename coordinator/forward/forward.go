@@ -126,7 +126,7 @@ func (f *Forwarder) Signed(w http.ResponseWriter, r *http.Request, purpose proto
 	switch {
 	case err == errBusy && r.Context().Err() != nil: // the client has disconnected
 	case err == errBusy:
-		return answer.Later(1000, "%v; send it to another coordinator, or again later", err)
+		return answer.Later(1000, "%v; try another coordinator, or try again later", err)
 	case err != nil || res.Header.Get("Content-Type") != protocol.ContentType:
 		return consensus.ErrNotLeader
 	default:

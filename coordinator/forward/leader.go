@@ -15,7 +15,7 @@ import (
 	"github.com/sheafgrid/sheaf/protocol"
 )
 
-var errBusy = errors.New("too many requests wait here for the leader")
+var errBusy = errors.New("too many requests are queued for the leader")
 
 // ask waits for a free slot, forwards a request and reads up to limit bytes of response. The response is buffered so
 // that a slow client does not hold the slot.

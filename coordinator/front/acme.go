@@ -20,7 +20,7 @@ import (
 	"github.com/sheafgrid/sheaf/internal/pace"
 )
 
-const acmeAdvice = "check that port 443 of the name leads to --listen or --acme-listen, from everywhere"
+const acmeAdvice = "check that port 443 of the domain is publicly reachable and is routed to --listen or --acme-listen"
 
 // Pauses after a failed order. autocert remembers a failure for a minute, and Let's Encrypt allows five in an hour.
 const (

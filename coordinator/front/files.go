@@ -70,9 +70,9 @@ func (f *files) parse(text []byte) (*tls.Certificate, error) {
 	case bytes.Contains(text, []byte("ENCRYPTED")):
 		return nil, f.refuse(fmt.Errorf("its key has a passphrase; remove that with: openssl pkey -in %s -out plain.key", f.key))
 	case !bytes.Contains(text, []byte("PRIVATE KEY-----")):
-		return nil, f.refuse(errors.New("there is no private key; name the key's file too"))
+		return nil, f.refuse(errors.New("no private key found; specify the key file too"))
 	case strings.Contains(err.Error(), "does not match"):
-		return nil, f.refuse(fmt.Errorf("the key in %s does not belong to the first certificate; name the right key, and put the server's certificate before its chain", f.key))
+		return nil, f.refuse(fmt.Errorf("the key in %s does not belong to the first certificate; specify the correct key, and put the server's certificate before its chain", f.key))
 	}
 	return nil, f.refuse(fmt.Errorf("%w; expected PEM text with the server's certificate first, and its key in %s", err, f.key))
 }

@@ -23,7 +23,7 @@ func (s *Server) serveSnapshot(w http.ResponseWriter, r *http.Request) error {
 	case s.backups <- struct{}{}:
 		defer func() { <-s.backups }()
 	default:
-		return answer.Later(5000, "other backups are reading the state; try again when they have")
+		return answer.Later(5000, "other backups are reading the state; try again when they have finished")
 	}
 	index, frozen := s.Node.Freeze()
 	defer frozen.Release()
@@ -49,7 +49,7 @@ func (s *Server) operatorArea(r *http.Request) (Store, error) {
 	case "outputs":
 		return s.Outputs, nil
 	}
-	return nil, protocol.Refuse(protocol.CodeNotFound, "there are no blobs called %q; there are blobs and outputs", r.PathValue("area"))
+	return nil, protocol.Refuse(protocol.CodeNotFound, "unknown storage area %q; expected blobs or outputs", r.PathValue("area"))
 }
 
 const batchBytes = 8 << 20 // a batch of blobs ends once it has reached this size
@@ -80,7 +80,7 @@ func (s *Server) serveOperatorBatch(w http.ResponseWriter, r *http.Request) erro
 		return err
 	}
 	if task.Sum(list).String() != r.PathValue("sum") {
-		return protocol.Refuse(protocol.CodeMalformed, "the list of blobs is not the one that the path names")
+		return protocol.Refuse(protocol.CodeMalformed, "the list of blobs does not match the checksum in the path")
 	}
 	asked, err := protocol.DecodeAsked(list)
 	if err != nil {
@@ -127,7 +127,7 @@ func (s *Server) serveBackupMade(_ http.ResponseWriter, r *http.Request) error {
 	}
 	switch last := s.Node.Status().Last; {
 	case index > last && !s.Node.Serving():
-		return answer.Later(300, "this coordinator does not have entry %d as yet; ask another one", index)
+		return answer.Later(300, "this coordinator does not have entry %d yet; try another coordinator", index)
 	case index > last || index == 0:
 		return protocol.Refuse(protocol.CodeInvalid, "no backup of this cluster ends at entry %d: its log has entries 1 to %d", index, last)
 	}

@@ -73,14 +73,14 @@ func (s *Server) askFor(want protocol.State) error {
 		}
 	})
 	if most == 0 {
-		return protocol.Refuse(protocol.CodeConflict, "state %s is not here, and the result of attempt %d is final, or not known: its host keeps no states of it any more", want.Digest, want.Attempt)
+		return protocol.Refuse(protocol.CodeConflict, "checkpoint %s is not stored here, and the result of attempt %d is final or unknown, so its host no longer has its checkpoints", want.Digest, want.Attempt)
 	}
 	if err := s.Dispatch.Ask(host, want, most); err != nil {
 		return err
 	}
 	return &protocol.Error{
 		Code: protocol.CodeMissingBlob, RetryMillis: askAgain,
-		Text: fmt.Sprintf("state %s is still with host %s, which is asked for it when it calls; ask again until it is here", want.Digest, name),
+		Text: fmt.Sprintf("checkpoint %s is still on host %s, and will be requested when the host next connects; retry until it arrives", want.Digest, name),
 	}
 }
 

@@ -110,7 +110,7 @@ func (f *feed) latest() (event []byte, next <-chan struct{}, ended bool) {
 func (f *feed) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	if !f.join() {
 		w.Header().Set("Retry-After", "60")
-		http.Error(w, "too many watch already; what stands now is at "+protocol.PathOverview, http.StatusServiceUnavailable)
+		http.Error(w, "too many live viewers; the current status is available at "+protocol.PathOverview, http.StatusServiceUnavailable)
 		return
 	}
 	defer f.leave()

@@ -25,7 +25,7 @@ func (s *Server) keyEntry(r *http.Request) ([]byte, error) {
 	told := false
 	s.Node.View(func(v *state.State) { entry, told = v.Epochs.Told(epoch) })
 	if !told {
-		return nil, protocol.Refuse(protocol.CodeNotFound, "the key of epoch %d is not published: some results that were drawn with it are not final, or not sealed", epoch)
+		return nil, protocol.Refuse(protocol.CodeNotFound, "the key of epoch %d is not published yet: some results whose spot checks it decided are not final or not sealed", epoch)
 	}
 	return fmt.Appendf(nil, "%d\n", entry), nil
 }

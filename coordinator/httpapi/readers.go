@@ -35,7 +35,7 @@ func (s *Server) ofOperator(needed protocol.Role, read reading) reading {
 		switch role := s.role(s.reader(r)); {
 		case role == protocol.RoleNone:
 			return nil, protocol.Refuse(protocol.CodeNotAllowed,
-				"only the cluster's operator may read this; give an operator's key with --account. The first one is the file operator.key of the data folder of the node that made the cluster")
+				"only the cluster's operator may read this; specify an operator key with --account. The initial key is operator.key in the data directory of the node that created the cluster")
 		case role < needed:
 			return nil, role.Lacks(needed, "read this")
 		}
@@ -51,11 +51,11 @@ func (s *Server) operatorOnly(r *http.Request, needed protocol.Role) error {
 		return nil
 	case !s.Node.Serving():
 		// The leader knows the cluster's time, and its operators, for sure.
-		return answer.Later(300, "this coordinator does not know the operator's key, or the time, as yet; ask another one")
+		return answer.Later(300, "this coordinator does not know the operator key or the cluster time yet; try another coordinator")
 	case key.IsZero():
-		return protocol.Refuse(protocol.CodeBadSignature, "this is for the cluster's operator: sign the reading with their key (--account operator.key), at the cluster's time")
+		return protocol.Refuse(protocol.CodeBadSignature, "this is restricted to the cluster's operator; sign the request with an operator key (--account operator.key) and the current cluster time")
 	case role == protocol.RoleNone:
-		return protocol.Refuse(protocol.CodeNotAllowed, "account %s is not the cluster's operator; sheaf operator keys lists who is. The first key is in operator.key of the data folder of the node that made the cluster", key)
+		return protocol.Refuse(protocol.CodeNotAllowed, "account %s is not an operator of this cluster; list operators with sheaf operator keys. The initial key is operator.key in the data directory of the node that created the cluster", key)
 	default:
 		return role.Lacks(needed, "read this")
 	}

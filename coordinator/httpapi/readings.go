@@ -71,7 +71,7 @@ func (s *Server) kept(r *http.Request) (_ any, err error) {
 	}
 	for name, into := range map[string]*uint64{"ended_before": &f.EndedBefore, "goes_before": &f.GoesBefore, "from": &f.From} {
 		if *into, err = strconv.ParseUint(cmp.Or(q.Get(name), "0"), 10, 62); err != nil {
-			return nil, protocol.Refuse(protocol.CodeMalformed, "%s: want a whole number", name)
+			return nil, protocol.Refuse(protocol.CodeMalformed, "%s: expected a whole number", name)
 		}
 	}
 	return s.Views.Kept(f, s.reader(r)), nil
@@ -118,7 +118,7 @@ func (s *Server) joinToken(r *http.Request) (any, error) {
 	if life := time.Duration(seconds) * time.Second; err == nil && seconds <= int64(protocol.MaxTokenLife/time.Second) && life >= protocol.MinTokenLife {
 		return s.Members.JoinToken(life)
 	}
-	return nil, protocol.Refuse(protocol.CodeInvalid, "a join token is good for %s to %s, told in seconds; got %q", protocol.MinTokenLife, protocol.MaxTokenLife, r.PathValue("seconds"))
+	return nil, protocol.Refuse(protocol.CodeInvalid, "a join token's lifetime must be between %s and %s, given in seconds; got %q", protocol.MinTokenLife, protocol.MaxTokenLife, r.PathValue("seconds"))
 }
 
 // roster returns a page of all accounts or of all machines, depending on the path.
@@ -126,7 +126,7 @@ func (s *Server) roster(r *http.Request) (any, error) {
 	from, err := strconv.ParseUint(cmp.Or(answer.Query(r, "from"), "1"), 10, 32)
 	switch {
 	case err != nil:
-		return nil, protocol.Refuse(protocol.CodeMalformed, "from: expected the number that the previous page gave as next")
+		return nil, protocol.Refuse(protocol.CodeMalformed, "from: expected the value of the previous page's next field")
 	case r.URL.Path == protocol.PathAccounts:
 		return s.Views.Accounts(task.AccountID(from)), nil
 	}

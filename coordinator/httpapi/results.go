@@ -19,12 +19,12 @@ func pageBounds(r *http.Request) (from uint64, limit int, err error) {
 	q := r.URL.Query()
 	if t := q.Get("from"); t != "" {
 		if from, err = strconv.ParseUint(t, 10, 64); err != nil {
-			return 0, 0, protocol.Refuse(protocol.CodeMalformed, "from: want the number of a task, got %q", t)
+			return 0, 0, protocol.Refuse(protocol.CodeMalformed, "from: expected a task number, got %q", t)
 		}
 	}
 	if t := q.Get("limit"); t != "" {
 		if limit, err = strconv.Atoi(t); err != nil || limit < 1 || limit > protocol.MaxPage {
-			return 0, 0, protocol.Refuse(protocol.CodeMalformed, "limit: want 1 to %d, got %q", protocol.MaxPage, t)
+			return 0, 0, protocol.Refuse(protocol.CodeMalformed, "limit: expected 1 to %d, got %q", protocol.MaxPage, t)
 		}
 	}
 	return from, limit, nil
@@ -57,7 +57,7 @@ func pageOf[T any](s *Server, read func(context.Context, views.Level) (T, error)
 		l.From, l.Limit, l.Inline = from, limit, isSet(r, "inline")
 		if known := answer.Query(r, "known"); known != "" {
 			if l.Known, err = task.ParseDigest(known); err != nil {
-				return nil, protocol.Refuse(protocol.CodeMalformed, "known: want the tag of a page: %v", err)
+				return nil, protocol.Refuse(protocol.CodeMalformed, "known: expected a page tag: %v", err)
 			}
 		}
 		return read(r.Context(), l)

@@ -41,13 +41,13 @@ func New(node Node, blobs Blobs) *Log { return &Log{node: node, blobs: blobs} }
 func (l *Log) Tile(ctx context.Context, path string) ([]byte, error) {
 	t, err := publiclog.ParseTile(path)
 	if err != nil {
-		return nil, protocol.Refuse(protocol.CodeMalformed, "%q is no tile; want one like 0/x001/067 or entries/x001/067.p/8", path)
+		return nil, protocol.Refuse(protocol.CodeMalformed, "invalid tile %q; expected a path such as 0/x001/067 or entries/x001/067.p/8", path)
 	}
 	var size uint64
 	l.node.View(func(s *state.State) { size, _ = s.Log.Tree() })
 	from, to := uint64(t.N)<<publiclog.TileHeight, uint64(t.N)<<publiclog.TileHeight+uint64(t.W)
 	if level := max(t.L, 0); level > 64/publiclog.TileHeight-1 || uint64(t.N) > size>>publiclog.TileHeight || to > size>>(publiclog.TileHeight*level) {
-		return nil, protocol.Refuse(protocol.CodeNotFound, "the log has %d entries, and no tile %s", size, path)
+		return nil, protocol.Refuse(protocol.CodeNotFound, "the log has %d entries, so tile %s does not exist", size, path)
 	}
 	if t.L > 0 {
 		return l.upper(t.L, from, to), nil
@@ -159,7 +159,7 @@ func (l *Log) signer() (*signer, error) {
 	var secret []byte
 	l.node.View(func(s *state.State) { id, secret = s.Cluster().ID, s.Cluster().Secret })
 	if id.IsZero() {
-		return nil, &protocol.Error{Code: protocol.CodeOverloaded, Text: "this coordinator does not know its cluster's log yet; ask another one", RetryMillis: 300}
+		return nil, &protocol.Error{Code: protocol.CodeOverloaded, Text: "this coordinator has not loaded the cluster's log yet; try another coordinator", RetryMillis: 300}
 	}
 	mac := hmac.New(sha256.New, secret)
 	mac.Write([]byte("sheaf public log key 1"))

@@ -92,16 +92,16 @@ func (m *Members) checkToken(r *http.Request, q joinRequest) (number uint64, err
 		if m.cfg.Local && Loopback(r.RemoteAddr) && Loopback(q.Raft) {
 			return 0, nil
 		}
-		return 0, errors.New("a join token is needed: make one at a member with sheaf operator token, and give it with --token")
+		return 0, errors.New("a join token is required; run sheaf operator token on an existing member, and pass the token with --token")
 	}
 	t, err := parseToken(q.Token)
 	switch {
 	case err != nil:
 		return 0, err
 	case !t.genuine(m.id.Secret):
-		return 0, errors.New("the join token was not made by this cluster; make one at a member with sheaf operator token")
+		return 0, errors.New("the join token was not issued by this cluster; run sheaf operator token on a member to create one")
 	case m.cfg.Wall().Unix() > t.Expires:
-		return 0, fmt.Errorf("the join token was good until %s; make another one at a member with sheaf operator token", time.Unix(t.Expires, 0).UTC().Format(time.RFC3339))
+		return 0, fmt.Errorf("the join token expired at %s; run sheaf operator token on a member to create a new one", time.Unix(t.Expires, 0).UTC().Format(time.RFC3339))
 	}
 	return t.Number, nil
 }
@@ -116,7 +116,7 @@ func (m *Members) serveAdmit(w http.ResponseWriter, r *http.Request) {
 	known, err := m.known(caller)
 	if !q.Passed || err != nil { // no member passes it on: it must be the node's own
 		if caller.Node == "" || caller.Node != q.Node {
-			sendJSON(w, http.StatusForbidden, joinAnswer{Error: "a node is admitted that proves to have the name that it asks for", Refused: true})
+			sendJSON(w, http.StatusForbidden, joinAnswer{Error: "to be admitted, a node must present a certificate for the name that it requests", Refused: true})
 			return
 		}
 		q.Key, q.Passed = caller.Key, false
@@ -145,7 +145,7 @@ func (m *Members) serveAdmit(w http.ResponseWriter, r *http.Request) {
 func (m *Members) passOn(w http.ResponseWriter, ctx context.Context, path string, q joinRequest) {
 	leader := m.node.Leader()
 	if m.AddressOf(leader) == "" || q.Passed {
-		sendJSON(w, http.StatusServiceUnavailable, joinAnswer{Error: "the cluster is choosing a leader", Met: m.cfg.Places.All()})
+		sendJSON(w, http.StatusServiceUnavailable, joinAnswer{Error: "the cluster is electing a leader", Met: m.cfg.Places.All()})
 		return
 	}
 	q.Passed = true
@@ -215,7 +215,7 @@ func (m *Members) admit(ctx context.Context, q joinRequest) (answer joinAnswer, 
 		}
 		err := add(ctx, q.Node, q.Raft)
 		if errors.Is(err, consensus.ErrUnreachable) {
-			err = refuse("%v; see that --raft names an address at which all coordinators reach it, and that no firewall is between", err)
+			err = refuse("%v; check that all coordinators can reach the --raft address, and that no firewall blocks it", err)
 		}
 		if err != nil {
 			return answer, err
@@ -244,13 +244,13 @@ func (m *Members) admit(ctx context.Context, q joinRequest) (answer joinAnswer, 
 func (m *Members) waitsFor(q joinRequest) string {
 	switch why := m.changes.waitsFor(q.Node); {
 	case q.Trouble != "":
-		return "it cannot copy what the members have: " + q.Trouble
+		return "it cannot copy data from the other members: " + q.Trouble
 	case !q.Copied:
-		return "it copies what the members have"
+		return "it is copying data from the other members"
 	case why != "":
 		return why
 	}
-	return "the leader makes sure that enough is copied"
+	return "the leader is verifying that enough data has been copied"
 }
 
 func (m *Members) set(ctx context.Context, member state.Member) error {
@@ -275,9 +275,9 @@ func (m *Members) mayRun(ctx context.Context, q joinRequest, servers map[task.No
 	}
 	switch {
 	case before == nil && q.Node != m.id.Node:
-		return stop("node %s has a certificate of this cluster and did not join it; start it with an empty folder, a new --name, --join and --token", q.Node)
+		return stop("node %s has a certificate from this cluster but never joined it; start it with an empty directory, a new --name, --join and --token", q.Node)
 	case before != nil && before.Key != q.Key:
-		return stop("the cluster knows node %s by another key; start with an empty folder, a new --name and --replace %s", q.Node, q.Node)
+		return stop("the cluster has a different key for node %s; start with an empty directory, a new --name and --replace %s", q.Node, q.Node)
 	case before != nil && (before.URL != q.URL || before.Raft != q.Raft) && m.runsAt(ctx, q.Node, before.Raft, q.Instance):
 		return runsAlready(q.Node, before.URL)
 	}
@@ -290,16 +290,16 @@ func (m *Members) conflict(q joinRequest, servers map[task.NodeID]consensus.Serv
 	met := m.cfg.Places.All()
 	m.node.View(func(s *state.State) {
 		if knows := max(q.Version, 1); knows < s.Version() {
-			why = stop("the cluster has version %d, and the program of node %s knows version %d; install a newer sheaf there", s.Version(), q.Node, knows)
+			why = stop("the cluster is at version %d, but node %s supports only up to version %d; install a newer sheaf there", s.Version(), q.Node, knows)
 			return
 		}
 		if p, ok := s.Members.Get(q.Node); ok && p.Removed {
-			removed := stop("node %s was removed from the cluster, and must not run any more; join with an empty folder and a new --name", q.Node)
+			removed := stop("node %s was removed from the cluster, and must no longer run; join with an empty directory and a new --name", q.Node)
 			removed.answer.Removed, why = true, removed
 			return
 		}
 		if q.Replaces == q.Node && q.Node != "" {
-			why = refuse("node %s cannot take its own place; join with an empty folder and a new --name, and --replace %s", q.Node, q.Node)
+			why = refuse("node %s cannot replace itself; join with an empty directory, a new --name and --replace %s", q.Node, q.Node)
 			return
 		}
 		if _, ok := s.Members.Get(q.Replaces); q.Replaces != "" && !ok {
@@ -317,7 +317,7 @@ func (m *Members) conflict(q joinRequest, servers map[task.NodeID]consensus.Serv
 				address, flag = q.Raft, "--raft"
 			}
 			if address != "" {
-				why = refuse("address %s is that of node %s; choose another one with %s, or, if that node is lost for good, join with --replace %s", address, p.Node, flag, p.Node)
+				why = refuse("address %s belongs to node %s; choose another with %s, or, if that node is permanently lost, join with --replace %s", address, p.Node, flag, p.Node)
 			}
 		})
 	})
@@ -354,7 +354,7 @@ func (m *Members) meet(ctx context.Context, node task.NodeID, address, instance 
 }
 
 func runsAlready(node task.NodeID, at string) error {
-	return stop("node %s still runs at %s; a copied data folder must not run: remove it and join under a new --name", node, at)
+	return stop("node %s is still running at %s, so this copy of its data directory must not be used; remove the copy and join under a new --name", node, at)
 }
 
 // checkLost refuses a node that takes the place of one that runs. It must not ask again and again: it would take that
@@ -366,13 +366,13 @@ func (m *Members) checkLost(ctx context.Context, q joinRequest) error {
 	case lost == nil:
 		return nil
 	case lost.Node == m.id.Node:
-		runs = "runs, and leads the cluster"
+		runs = "is running as the cluster's leader"
 	case m.runsAt(ctx, lost.Node, lost.Raft, ""):
-		runs = "still runs at " + lost.URL
+		runs = "is still running at " + lost.URL
 	default:
 		return nil
 	}
-	r := stop("--replace %s: that node %s, and --replace is for a node that is lost; to take it out, add this one without --replace, then: sheaf operator remove %s", lost.Node, runs, lost.Node)
+	r := stop("--replace %s: that node %s, but --replace is only for lost nodes; add this node without --replace, then run: sheaf operator remove %s", lost.Node, runs, lost.Node)
 	r.answer.NotLost = true
 	return r
 }

@@ -174,7 +174,7 @@ func (m *Members) changeOnce(ctx context.Context) error {
 			m.changes.later(member.Node, time.Since(began))
 		}
 		if ctx.Err() == nil && m.changes.note(member.Node, err) && err != nil {
-			m.log.Warn("a change of the members waits", "node", member.Node, "why", err)
+			m.log.Warn("a membership change is delayed", "node", member.Node, "why", err)
 		}
 	}
 	return nil
@@ -189,7 +189,7 @@ func (m *Members) finishRemovals(ctx context.Context) {
 	for node := range servers {
 		if member := m.find(node); member != nil && member.Removed {
 			if err := m.removeServer(ctx, node); err != nil {
-				m.log.Warn("a removed member keeps its vote for now", "node", node, "error", err)
+				m.log.Warn("a removed member is still a Raft voter for now", "node", node, "error", err)
 			}
 		}
 	}
@@ -213,7 +213,7 @@ func (m *Members) giveVote(ctx context.Context, member state.Member) error {
 	}
 	s, err := m.ask(ctx, member)
 	if err != nil {
-		return fmt.Errorf("it does not answer: %w", err)
+		return fmt.Errorf("it is not responding: %w", err)
 	}
 	if last := m.node.Status().Applied; s.Applied+caughtUp < last {
 		return fmt.Errorf("it has applied entry %d of %d", s.Applied, last)
@@ -233,7 +233,7 @@ func (m *Members) giveVote(ctx context.Context, member state.Member) error {
 	if err := m.set(ctx, member); err != nil {
 		return err
 	}
-	m.log.Info("a member got its vote", "node", member.Node)
+	m.log.Info("promoted a member to voter", "node", member.Node)
 	m.changes.ready(member.Node, false)
 	return nil
 }
@@ -279,7 +279,7 @@ func (m *Members) evenOut(ctx context.Context) error {
 	m.changes.uneven = err != nil
 	if m.changes.uneven && ctx.Err() == nil {
 		m.changes.later("", time.Since(began))
-		m.log.Debug("what was stored while the members changed is copied later", "error", err)
+		m.log.Debug("blobs stored during the membership change will be copied later", "error", err)
 	}
 	return nil
 }
@@ -370,11 +370,11 @@ func (m *Members) checkQuorumOnce(ctx context.Context, without task.NodeID, chan
 	}
 	switch need := len(voters)/2 + 1; {
 	case len(voters) == 0:
-		return fmt.Errorf("node %s is the only one with a vote; add another coordinator first", without)
+		return fmt.Errorf("node %s is the only voting member; add another coordinator first", without)
 	case answer < need:
-		return fmt.Errorf("without node %s, %d of %d coordinators answer, and it takes %d to decide anything; start the others first", without, answer, len(voters), need)
+		return fmt.Errorf("without node %s, only %d of %d coordinators are reachable, and a quorum requires %d; start the others first", without, answer, len(voters), need)
 	case know < need:
-		return fmt.Errorf("%w: %d of the %d that stay know that node %s goes; it takes %d", errUnknownYet, know, len(voters), without, need)
+		return fmt.Errorf("%w: %d of the remaining %d know that node %s is leaving; %d required", errUnknownYet, know, len(voters), without, need)
 	}
 	return nil
 }
@@ -416,14 +416,14 @@ func (m *Members) level(ctx context.Context, voters map[task.NodeID]bool) error 
 	case errors.Is(err, storage.ErrUnavailable), fsutil.IsOutOfDescriptors(err):
 		return fmt.Errorf("the blobs cannot be copied at the moment: %w", err)
 	case err != nil:
-		return &ownDisk{fmt.Errorf("copying blobs for a change of the members: %w", err)}
+		return &ownDisk{fmt.Errorf("copying blobs for a membership change: %w", err)}
 	case found.Short > 0 && found.Why != nil:
-		return fmt.Errorf("%d of %d blobs are not on a majority yet: %w", found.Short, found.Blobs, found.Why)
+		return fmt.Errorf("%d of %d blobs are not yet stored on a majority of nodes: %w", found.Short, found.Blobs, found.Why)
 	case found.Short > 0:
-		return fmt.Errorf("%d of %d blobs are not on a majority yet", found.Short, found.Blobs)
+		return fmt.Errorf("%d of %d blobs are not yet stored on a majority of nodes", found.Short, found.Blobs)
 	}
 	if found.Copied > 0 || found.Lost > 0 {
-		m.log.Info("copied blobs for a change of the members", "blobs", found.Blobs, "copied", found.Copied, "lost", found.Lost)
+		m.log.Info("copied blobs for a membership change", "blobs", found.Blobs, "copied", found.Copied, "lost", found.Lost)
 	}
 	return nil
 }

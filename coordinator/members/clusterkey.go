@@ -33,7 +33,7 @@ func ReadClusterKey(path string) (*peers.Authority, error) {
 	}
 	var key *ecdsa.PrivateKey
 	if key, err = parseKey(b); err != nil {
-		return nil, fmt.Errorf("%s: %w; give the file %s of an old coordinator's data folder", path, err, ClusterKeyFile)
+		return nil, fmt.Errorf("%s: %w; specify the %s file from an old coordinator's data directory", path, err, ClusterKeyFile)
 	}
 	return peers.NewAuthority(key)
 }

@@ -33,9 +33,9 @@ func (m *Members) yieldWhenFull(ctx context.Context) error {
 		if !ok {
 			return nil
 		}
-		m.log.Warn("this coordinator's disk is full, so it hands the leadership to another; make room on it", "to", to)
+		m.log.Warn("this coordinator's disk is full, so it is transferring leadership; free up disk space", "to", to)
 		if err := m.node.Transfer(to); err != nil {
-			m.log.Warn("the leadership could not be handed over; retrying", "error", err)
+			m.log.Warn("could not transfer leadership; retrying", "error", err)
 		}
 		return nil
 	})

@@ -73,10 +73,10 @@ func ReadIdentity(dir string) (id Identity, err error) {
 		return id, err
 	}
 	if err := json.Unmarshal(b, &id); err != nil {
-		return Identity{}, fmt.Errorf("%s: %w; if the file is lost, remove the data folder and join under a new name", path, err)
+		return Identity{}, fmt.Errorf("%s: %w; if the file is lost, remove the data directory and join under a new name", path, err)
 	}
 	if id.Format != identityFormat || id.Node == "" || id.Cluster.IsZero() || len(id.Secret) != 32 || len(id.Authority) == 0 {
-		return Identity{}, fmt.Errorf("%s: not an identity that this version reads (it is of format %d, this is %d)", path, id.Format, identityFormat)
+		return Identity{}, fmt.Errorf("%s: invalid or unsupported identity file (it has format %d; this version reads format %d)", path, id.Format, identityFormat)
 	}
 	return id, nil
 }
@@ -88,7 +88,7 @@ func readBounded(path string, most int64) ([]byte, error) {
 		return nil, err
 	}
 	if info.Size() > most {
-		return nil, fmt.Errorf("%s has %d bytes, and can have %d at most", path, info.Size(), most)
+		return nil, fmt.Errorf("%s is %d bytes; the limit is %d", path, info.Size(), most)
 	}
 	return os.ReadFile(path)
 }
@@ -104,7 +104,7 @@ func (id *Identity) Write(dir string) error {
 
 // LostPart refuses a node that has lost a part of its data folder.
 func (id *Identity) LostPart(dir string, why error) error {
-	return fmt.Errorf("node %q has lost a part of its data folder %s: %w: %w; put the folder back as it was, or start with an empty folder, a new --name, --join URL and --replace %s",
+	return fmt.Errorf("node %q has lost part of its data directory %s: %w: %w; restore the directory, or start with an empty directory, a new --name, --join URL and --replace %s",
 		id.Node, dir, consensus.ErrDamaged, why, id.Node)
 }
 
@@ -128,7 +128,7 @@ func NewCluster(name task.NodeID, b *Bootstrap, key *ecdsa.PrivateKey) (Identity
 func (id *Identity) CertificateAuthority() (*peers.Authority, error) {
 	key, err := peers.DecodeKey(id.Authority)
 	if err != nil {
-		return nil, fmt.Errorf("the cluster's authority: %w", err)
+		return nil, fmt.Errorf("the cluster's certificate authority: %w", err)
 	}
 	return peers.NewAuthority(key)
 }
@@ -175,7 +175,7 @@ func NodeKey(dir string) (*ecdsa.PrivateKey, error) {
 		}
 		key, err := peers.NewKey()
 		if err != nil {
-			return nil, fmt.Errorf("drawing the node's key: %w", err)
+			return nil, fmt.Errorf("generating the node's key: %w", err)
 		}
 		return key, WriteNodeKey(dir, key)
 	}
@@ -184,7 +184,7 @@ func NodeKey(dir string) (*ecdsa.PrivateKey, error) {
 	}
 	key, err := parseKey(b)
 	if err != nil {
-		return nil, fmt.Errorf("%s: %w; put its copy back", path, err)
+		return nil, fmt.Errorf("%s: %w; restore the file from a copy", path, err)
 	}
 	return key, nil
 }

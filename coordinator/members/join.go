@@ -61,7 +61,7 @@ func (s *Start) Identity(ctx context.Context, key *ecdsa.PrivateKey) (Identity, 
 	id, err := ReadIdentity(s.Dir)
 	switch {
 	case err == nil && s.Name != "" && s.Name != id.Node:
-		return Identity{}, fmt.Errorf("data folder %s is that of node %q; leave out --name %q, or give another folder", s.Dir, id.Node, s.Name)
+		return Identity{}, fmt.Errorf("data directory %s belongs to node %q; omit --name %q, or use another directory", s.Dir, id.Node, s.Name)
 	case err == nil && id.Removed:
 		return Identity{}, gone(id.Node, s.Dir)
 	case err == nil:
@@ -69,14 +69,14 @@ func (s *Start) Identity(ctx context.Context, key *ecdsa.PrivateKey) (Identity, 
 			return Identity{}, err
 		}
 		if s.Replace != "" {
-			s.Logger.Info("this folder holds a node that has joined already: --replace is ignored", "node", id.Node, "replace", s.Replace)
+			s.Logger.Info("the node in this directory has already joined; ignoring --replace", "node", id.Node, "replace", s.Replace)
 		}
 	case !errors.Is(err, fs.ErrNotExist):
 		return Identity{}, err
 	case s.Bootstrap == nil && s.Join == "":
-		return Identity{}, fmt.Errorf("data folder %s holds no coordinator yet: start a new cluster with --bootstrap, or join one with --join URL", s.Dir)
+		return Identity{}, fmt.Errorf("data directory %s is not initialized; start a new cluster with --bootstrap, or join one with --join URL", s.Dir)
 	case s.Foreign != "":
-		return Identity{}, fmt.Errorf("data folder %s holds other files, such as %q; a new coordinator needs a folder of its own (--data)", s.Dir, s.Foreign)
+		return Identity{}, fmt.Errorf("data directory %s contains other files, such as %q; a new coordinator needs its own directory (--data)", s.Dir, s.Foreign)
 	case s.Bootstrap != nil:
 		if id, err = NewCluster(s.Name, s.Bootstrap, key); err != nil {
 			return Identity{}, err
@@ -141,8 +141,8 @@ type joinAnswer struct {
 
 // Reasons to ask again: nobody answered at all, or the cluster cannot say yet.
 var (
-	errUnreachable = errors.New("no coordinator answers")
-	errNotYet      = errors.New("the cluster cannot let a node in at the moment")
+	errUnreachable = errors.New("no coordinator is responding")
+	errNotYet      = errors.New("the cluster cannot admit a node at the moment")
 )
 
 // joinPatience is how long a new node waits for the cluster to let it in: whoever starts several nodes at once starts
@@ -163,7 +163,7 @@ func (s *Start) join(ctx context.Context, key *ecdsa.PrivateKey) (id Identity, e
 		answer, err := s.ask(ctx, q)
 		switch {
 		case err == nil && (answer.Cluster.IsZero() || len(answer.Secret) != 32 || len(answer.Authority) == 0):
-			return id, errors.New("it did not say which cluster it is")
+			return id, errors.New("the response does not identify the cluster")
 		case err == nil:
 			return Identity{
 				Format: identityFormat, Node: q.Node, Cluster: answer.Cluster, Secret: answer.Secret,
@@ -194,15 +194,15 @@ func (s *Start) ask(ctx context.Context, q joinRequest) (joinAnswer, error) {
 		return joinAnswer{}, err
 	}
 	if s.Token == "" && !Loopback(raft) {
-		return joinAnswer{}, errors.New("a join token is needed beyond this machine: make one at a member with sheaf operator token, and give it with --token")
+		return joinAnswer{}, errors.New("a join token is required to join over the network; run sheaf operator token on an existing member, and pass the token with --token")
 	}
 	answer, err := ask(ctx, peers.Stranger(raft, pin, s.Wall), peers.URL(node, pathJoin), q)
 	if errors.Is(err, protocol.ErrFingerprint) || errors.Is(err, protocol.ErrUntrusted) {
-		return joinAnswer{}, fmt.Errorf("node %s at %s is not of the cluster that the join token is for: give the URL of a member of that cluster, or a token of this one (%v)",
+		return joinAnswer{}, fmt.Errorf("node %s at %s is not in the cluster that issued the join token; use a URL and a token from the same cluster (%v)",
 			node, raft, err)
 	}
 	if errors.Is(err, errUnreachable) {
-		err = fmt.Errorf("%w; the address for coordinators of node %s is %s: see that this machine reaches it", err, node, raft)
+		err = fmt.Errorf("%w; the Raft address of node %s is %s: check that this machine can reach it", err, node, raft)
 	}
 	return answer, err
 }
@@ -229,7 +229,7 @@ func ask(ctx context.Context, client *http.Client, url string, q joinRequest) (j
 	defer res.Body.Close()
 	var answer joinAnswer
 	if err := json.NewDecoder(io.LimitReader(res.Body, MaxBody)).Decode(&answer); err != nil {
-		return joinAnswer{}, fmt.Errorf("%s answered %s, which is no answer of a coordinator", url, res.Status)
+		return joinAnswer{}, fmt.Errorf("%s returned %s, which is not a valid coordinator response", url, res.Status)
 	}
 	switch {
 	case answer.Refused:
@@ -254,7 +254,7 @@ func (s *Start) Find(ctx context.Context) (node task.NodeID, raft string, err er
 	var i Instance
 	err = s.get(ctx, PathInstance, &i)
 	if err == nil && (task.CheckHandle(string(i.Node)) != nil || i.Raft == "") {
-		err = fmt.Errorf("%s does not say which coordinator it is", s.Join)
+		err = fmt.Errorf("%s did not identify itself as a coordinator", s.Join)
 	}
 	return i.Node, i.Raft, err
 }
@@ -286,7 +286,7 @@ func (s *Start) get(ctx context.Context, path string, into any) error {
 	}
 	if err := json.Unmarshal(b, into); err != nil {
 		text := strings.Join(strings.Fields(strings.ToValidUTF8(string(b[:min(len(b), 200)]), "?")), " ")
-		return fmt.Errorf("%s answered %s: %s; give the URL for clients of a coordinator", s.Join, res.Status, text)
+		return fmt.Errorf("%s returned %s: %s; specify a coordinator's client URL", s.Join, res.Status, text)
 	}
 	return nil
 }
@@ -298,7 +298,7 @@ func (s *Start) sameCluster(ctx context.Context, own task.ClusterID) error {
 	if s.Join == "" || s.get(ctx, protocol.PathCluster, &theirs) != nil || theirs.Cluster.IsZero() || theirs.Cluster == own {
 		return nil
 	}
-	return fmt.Errorf("data folder %s belongs to cluster %s, and %s is cluster %s; give an empty folder to join it", s.Dir, own, s.Join, theirs.Cluster)
+	return fmt.Errorf("data directory %s belongs to cluster %s, but %s is cluster %s; use an empty directory to join it", s.Dir, own, s.Join, theirs.Cluster)
 }
 
 // Loopback reports whether an address can be reached from this machine alone.

@@ -136,37 +136,37 @@ func ill(members []protocol.MemberView, st consensus.Status) (reasons []string) 
 		offset := (time.Duration(member.ClockOffset) * time.Millisecond).Abs()
 		switch {
 		case !member.Reached && answer < need: // nobody could let another one in
-			say("%s does not answer (%s); start it again", member.Node, member.Why)
+			say("%s is not responding (%s); restart it", member.Node, member.Why)
 		case !member.Reached:
-			say("%s does not answer (%s); start it again, or, if it is lost for good, start another one with --replace %s", member.Node, member.Why, member.Node)
+			say("%s is not responding (%s); restart it, or, if it is permanently lost, start a new node with --replace %s", member.Node, member.Why, member.Node)
 		case member.Why != "" && member.Role != protocol.RoleJoining && st.Leader != "":
 			say("%s has just started and is catching up with the log; wait for it before you stop another coordinator", member.Node)
 		case member.Digest == protocol.DigestDiffers:
-			say("the state of %s differs from the others' after entry %d; it ends by itself, or keep its data folder and replace it", member.Node, member.DigestIndex)
+			say("the state of %s differs from that of the other nodes after entry %d; it should exit on its own; keep its data directory and replace the node", member.Node, member.DigestIndex)
 		case member.Behind > farBehind:
-			say("%s is %d entries behind; see whether its disk or its network is slow", member.Node, member.Behind)
+			say("%s is %d entries behind; check whether its disk or network is slow", member.Node, member.Behind)
 		case member.DiskFree >= 0 && member.DiskFree < fewFree:
-			say("the disk of %s has %d MiB left; make room, because a node stops storing results at its --reserve", member.Node, member.DiskFree>>20)
+			say("%s has %d MiB of disk space left; free up space, because a node stops storing results when it reaches its --reserve", member.Node, member.DiskFree>>20)
 		case offset > protocol.MaxClockOffset:
-			say("the clock of %s is %s off the others'; set it, best by NTP", member.Node, quantity.DurationText(offset))
+			say("the clock of %s differs from the other nodes' clocks by %s; correct it, preferably with NTP", member.Node, quantity.DurationText(offset))
 		}
 	}
 	if st.Leader == "" {
-		say("nobody leads: %s reaches %d of the %d coordinators with a vote, itself included, and it takes %d to choose a leader", st.Node, answer, voters, need)
+		say("there is no leader: %s can reach %d of the %d voting coordinators, including itself, but electing a leader requires %d", st.Node, answer, voters, need)
 		if answer < need {
-			say("if so many are lost for good, put a backup back: sheaf operator restore")
+			say("if the unreachable coordinators are permanently lost, restore a backup: sheaf operator restore")
 		}
 	}
 	switch {
 	case voters == 1:
-		say("there is one coordinator with a vote; if its disk is lost, everything is: add two more")
+		say("there is only one voting coordinator, so losing its disk would lose all data; add two more")
 	case voters == 2:
-		say("there are two coordinators with a vote, and neither can be missed: add one more")
+		say("there are only two voting coordinators, so the cluster stops if either fails; add one more")
 	case voters%2 == 0:
-		say("there are %d coordinators with a vote, which bear no more losses than %d would; add one, or remove one", voters, voters-1)
+		say("there are %d voting coordinators, which tolerate no more failures than %d would; add or remove one", voters, voters-1)
 	}
 	if answer == need && voters > 2 {
-		say("%d of %d coordinators answer; the next loss stops the cluster", answer, voters)
+		say("%d of %d coordinators are responding; one more failure will stop the cluster", answer, voters)
 	}
 	return reasons
 }
@@ -194,7 +194,7 @@ func (m *Members) CheckRemoval(ctx context.Context, node task.NodeID) error {
 		}
 	}
 	if !m.changes.letGo(node, stay) {
-		return protocol.Refuse(protocol.CodeConflict, "node %s cannot be removed now: all others with a vote are to be removed, too; add another coordinator first, or keep one of them with sheaf operator add NAME", node)
+		return protocol.Refuse(protocol.CodeConflict, "node %s cannot be removed now: all other voting members are also being removed; add another coordinator first, or keep one of them with sheaf operator add NAME", node)
 	}
 	return nil
 }
@@ -217,14 +217,14 @@ func (m *Members) CheckTransfer(ctx context.Context, to task.NodeID) error {
 	}
 	if _, ok := voters[to]; to != "" && !ok {
 		names := slices.Sorted(maps.Keys(voters))
-		return protocol.Refuse(protocol.CodeInvalid, "node %s has no vote, and cannot lead; those that can are %s", to, joinNames(names))
+		return protocol.Refuse(protocol.CodeInvalid, "node %s is not a voting member, so it cannot be the leader; choose from %s", to, joinNames(names))
 	}
 	if len(voters) == 1 {
-		return protocol.Refuse(protocol.CodeConflict, "there is no other coordinator that could lead")
+		return protocol.Refuse(protocol.CodeConflict, "there is no other coordinator to transfer leadership to")
 	}
 	if member := m.present(to); member != nil {
 		if _, err := m.ask(ctx, *member); err != nil {
-			return protocol.Refuse(protocol.CodeConflict, "node %s does not answer the leader, and cannot lead now: %v", to, err)
+			return protocol.Refuse(protocol.CodeConflict, "node %s is not responding to the leader, so it cannot take over: %v", to, err)
 		}
 	}
 	return nil
@@ -275,9 +275,9 @@ func (m *Members) NotYet() error {
 	case waits != nil:
 		text = waits.Error()
 	case s.Leader != "" && s.Last > 0:
-		text = fmt.Sprintf("coordinator %s has just started, and reads its log: %d of %d entries so far", s.Node, s.Applied, s.Last)
+		text = fmt.Sprintf("coordinator %s has just started, and is replaying its log: %d of %d entries so far", s.Node, s.Applied, s.Last)
 	case s.Last > 0 && len(others) > 0:
-		text = fmt.Sprintf("coordinator %s has just started. It has %d entries on its disk, and shows them once %d of the others (%s) can be reached. Nothing is lost: start those that do not run",
+		text = fmt.Sprintf("coordinator %s has just started. It has %d entries on disk, and will serve them once it can reach %d of the other coordinators (%s). Nothing is lost: start the coordinators that are down",
 			s.Node, s.Last, (len(others)+1)/2, joinNames(others))
 	}
 	return &protocol.Error{Code: protocol.CodeNoLeader, Text: text, RetryMillis: 1000}
@@ -314,7 +314,7 @@ func (m *Members) raiseOneVersion(ctx context.Context) error {
 	}
 	r, err := m.node.Propose(ctx, &state.RaiseVersion{Version: next})
 	if err == nil && r.Answer.Error == nil {
-		m.log.Info("the cluster has a new version: programs that do not know it can take no part any more", "version", next)
+		m.log.Info("the cluster version was raised; coordinators that do not support it can no longer take part", "version", next)
 		if c := state.Greeting(next); c != nil {
 			_, err = m.node.Propose(ctx, c)
 		}

@@ -88,14 +88,14 @@ func (m *Members) seekAdmission(ctx context.Context) error {
 				return nil
 			case ctx.Err() != nil:
 			case err == nil && m.hasCopied.Load():
-				complain("this node has no vote yet", p.Node, answer.Waits)
+				complain("this node is not a voting member yet", p.Node, answer.Waits)
 			case err == nil:
 			case answer.Stop:
 				return m.mustStop(answer, err)
 			case answer.Refused, errors.Is(err, peers.ErrOtherCluster):
-				complain("the cluster does not admit this node", p.Node, err)
+				complain("the cluster refused to admit this node", p.Node, err)
 			case errors.Is(err, errUnreachable) && m.node.Leader() == "":
-				complain("another coordinator is not found where it was; if they all have moved, start this one with --join URL, the new address of another", p.Node, err)
+				complain("a coordinator is unreachable at its last known address; if all coordinators have moved, start this node with --join URL, giving another node's new address", p.Node, err)
 			default:
 				m.log.Debug("not admitted yet", "by", p.Node, "error", err)
 			}
@@ -151,7 +151,7 @@ func (m *Members) copyBlobs(ctx context.Context) {
 		if m.mayCopy() {
 			if !told {
 				told = true
-				m.log.Info("copying blobs from the members, before this node gets its vote")
+				m.log.Info("copying blobs from the other members before becoming a voter")
 			}
 			gathered, err := m.cfg.Blobs.Gather(ctx, m.cfg.CopyRate, &m.copied)
 			if err == nil {
@@ -184,9 +184,9 @@ func (m *Members) mayCopy() bool {
 func gone(node task.NodeID, dir string) error {
 	first := ""
 	if _, err := os.Stat(filepath.Join(dir, "operator.key")); dir != "" && err == nil {
-		first = "copy operator.key, by which the cluster knows its operator, out of its data folder, then "
+		first = "copy the operator's key, operator.key, out of its data directory, then "
 	}
-	return fmt.Errorf("node %s was removed from the cluster, and must not run any more; %sremove its data folder, and join with an empty one under a new --name", node, first)
+	return fmt.Errorf("node %s was removed from the cluster, and must no longer run; %sremove its data directory, and join with an empty one under a new --name", node, first)
 }
 
 // mustStop is why this node must not run, as another one answered.

@@ -99,7 +99,7 @@ func (m *Members) ask(ctx context.Context, member state.Member) (s standing, err
 // plain takes out of a connection's error what only the code of coordinators knows.
 func plain(err error) error {
 	if errors.Is(err, context.DeadlineExceeded) {
-		return fmt.Errorf("it says nothing for %g s", answersSoon.Seconds())
+		return fmt.Errorf("timed out after %g s", answersSoon.Seconds())
 	}
 	if sys, ok := errors.AsType[*os.SyscallError](err); ok {
 		return sys.Err
@@ -228,11 +228,11 @@ func (c comparison) verdict(node task.NodeID, voters int) (end, tell error) {
 	case c.other == 0:
 		return nil, nil
 	case c.other > voters/2:
-		return fmt.Errorf("R3: after entry %d the state of node %s is %s, and that of %d of %d coordinators is %s: this node's is wrong, and it must not go on; "+
-			"keep its data folder to find out why, start an empty one with a new --name, --join URL and --replace %s",
+		return fmt.Errorf("R3: after entry %d node %s has state %s, but %d of %d coordinators have %s: this node has diverged and must stop; "+
+			"keep its data directory for diagnosis, and start a node with an empty directory, a new --name, --join URL and --replace %s",
 			c.index, node, c.own.Short(), c.other, voters, c.most.Short(), node), nil
 	case c.equal+1 > voters/2:
-		return nil, fmt.Errorf("R3: after entry %d the state of %d other coordinators is %s, and that of a majority, this node among them, is %s: the others end by themselves",
+		return nil, fmt.Errorf("R3: after entry %d the state of %d other coordinators is %s, but the majority, including this node, has %s; the diverged nodes will exit on their own",
 			c.index, c.other, c.most.Short(), c.own.Short())
 	}
 	return nil, fmt.Errorf("R3: after entry %d the coordinators' states differ, and no majority agrees: %s here, %s on %d others; stop the cluster and restore a backup",
@@ -250,9 +250,9 @@ func (m *Members) Ready() error {
 	s := m.node.Status()
 	switch {
 	case s.Leader == "":
-		return errors.New("no leader is known; most coordinators must run, and reach each other")
+		return errors.New("no leader is known; a majority of coordinators must be running and able to reach each other")
 	case s.Leader == s.Node && !s.Serving:
-		return fmt.Errorf("this node was chosen to lead, and reads its log up to entry %d; it has %d", s.Last, s.Applied)
+		return fmt.Errorf("this node was elected leader, and is replaying its log up to entry %d; it has reached entry %d", s.Last, s.Applied)
 	case s.Commit == 0: // heartbeats name the leader, but do not carry the commit index
 		return errors.New("this node has just started and is waiting for the leader's log, which usually takes under 10 s")
 	case s.Commit > s.Applied+readyLag:
@@ -292,11 +292,11 @@ func writeProbe(path string) error {
 	removed := os.Remove(path)
 	switch {
 	case fsutil.IsNoSpace(err):
-		return fmt.Errorf("the disk of the data folder is full: %w", err)
+		return fmt.Errorf("the data directory's disk is full: %w", err)
 	case err != nil:
-		return fmt.Errorf("the data folder cannot be written to: %w", err)
+		return fmt.Errorf("cannot write to the data directory: %w", err)
 	case removed != nil && !errors.Is(removed, os.ErrNotExist):
-		return fmt.Errorf("the data folder cannot be changed: %w", removed)
+		return fmt.Errorf("cannot delete files in the data directory: %w", removed)
 	}
 	return nil
 }

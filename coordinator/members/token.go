@@ -56,11 +56,11 @@ func (t *joinToken) String() string {
 func parseToken(text string) (t joinToken, err error) {
 	encoded, ok := strings.CutPrefix(strings.TrimSpace(text), tokenPrefix)
 	if !ok || len(encoded) > 2*tokenBytes {
-		return t, fmt.Errorf("%w: it begins with %q and is %d characters long; make one with sheaf operator token", errToken, tokenPrefix, len(tokenPrefix)+base64.RawURLEncoding.EncodedLen(tokenBytes))
+		return t, fmt.Errorf("%w: a token begins with %q and is %d characters long; create one with sheaf operator token", errToken, tokenPrefix, len(tokenPrefix)+base64.RawURLEncoding.EncodedLen(tokenBytes))
 	}
 	b, err := base64.RawURLEncoding.Strict().DecodeString(encoded)
 	if err != nil || len(b) != tokenBytes {
-		return t, fmt.Errorf("%w: a part of it is missing or was changed; copy it whole", errToken)
+		return t, fmt.Errorf("%w: it is incomplete or was altered; copy the whole token", errToken)
 	}
 	t.Expires, t.Number = int64(binary.BigEndian.Uint64(b)), binary.BigEndian.Uint64(b[8:])
 	copy(t.Authority[:], b[16:])
@@ -95,7 +95,7 @@ func (id *Identity) Invite(now time.Time, life time.Duration) (protocol.JoinToke
 func Invite(dir string, now time.Time, life time.Duration) (protocol.JoinTokenView, error) {
 	id, err := ReadIdentity(dir)
 	if err != nil {
-		return protocol.JoinTokenView{}, fmt.Errorf("no coordinator's data folder: %w", err)
+		return protocol.JoinTokenView{}, fmt.Errorf("not a coordinator's data directory: %w", err)
 	}
 	return id.Invite(now, life)
 }

@@ -62,7 +62,7 @@ func (m *Members) heard(v *vitals, roundTrip time.Duration) {
 	}
 	v.ahead = v.Wall.Sub(m.cfg.Wall().Add(-roundTrip / 2))
 	if err := m.backup.note(v.Backup); err != nil {
-		m.log.Warn("the time of the last backup is not kept for the next start", "error", err)
+		m.log.Warn("could not save the time of the last backup", "error", err)
 	}
 }
 

@@ -34,7 +34,7 @@ func (m *Members) known(p peers.Peer) (ok bool, err error) {
 	case member.Removed:
 		return true, fmt.Errorf("node %s was removed from the cluster: %w", p.Node, peers.ErrNotVouched)
 	case member.Key != p.Key:
-		return true, fmt.Errorf("the cluster knows node %s by another key: %w", p.Node, peers.ErrNotVouched)
+		return true, fmt.Errorf("the cluster has a different key for node %s: %w", p.Node, peers.ErrNotVouched)
 	}
 	return true, nil
 }
@@ -100,7 +100,7 @@ func (m *Members) membersOnly(h http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		caller, ok := peers.CallerOf(r.Context())
 		if !ok {
-			http.Error(w, "only coordinators of this cluster are served here; clients use the port of --listen", http.StatusForbidden)
+			http.Error(w, "this port is only for this cluster's coordinators; clients should use the --listen port", http.StatusForbidden)
 			return
 		}
 		switch ok, err := m.known(caller); {
@@ -122,7 +122,7 @@ func (m *Members) lags() bool {
 }
 
 // errStarting: the member runs, and does not know its peers yet.
-var errStarting = errors.New("it has just started, and reads its log")
+var errStarting = errors.New("it has just started, and is replaying its log")
 
 // get asks a node for JSON.
 func get(ctx context.Context, client *http.Client, node task.NodeID, path string, within time.Duration, into any) error {
@@ -143,5 +143,5 @@ func get(ctx context.Context, client *http.Client, node task.NodeID, path string
 	case http.StatusServiceUnavailable:
 		return errStarting
 	}
-	return fmt.Errorf("it answers %s", res.Status)
+	return fmt.Errorf("it returned %s", res.Status)
 }

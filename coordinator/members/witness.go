@@ -27,7 +27,7 @@ const pathTestimony = "/internal/v1/testimony"
 func (m *Members) serveTestimony(w http.ResponseWriter, r *http.Request) {
 	caller, ok := peers.CallerOf(r.Context())
 	if !ok {
-		http.Error(w, "only coordinators of this cluster are served here", http.StatusForbidden)
+		http.Error(w, "this port is only for this cluster's coordinators", http.StatusForbidden)
 		return
 	}
 	t := m.node.Testify()
@@ -49,7 +49,7 @@ func (m *Members) Witness(ctx context.Context, node task.NodeID, address string)
 func (m *Members) Refill(ctx context.Context) error {
 	for _, q := range m.askAll(ctx, m.everybody()) {
 		if q.err != nil && !q.member.Joining {
-			return fmt.Errorf("%s does not answer: %w", q.member.Node, q.err)
+			return fmt.Errorf("%s is not responding: %w", q.member.Node, q.err)
 		}
 	}
 	gathered, err := m.cfg.Blobs.Gather(ctx, m.cfg.CopyRate, &m.copied)
@@ -127,13 +127,13 @@ const timeOff = time.Minute
 func wrongTime(behind time.Duration, version uint16) []string {
 	switch {
 	case behind <= -timeOff:
-		return []string{fmt.Sprintf("cluster time is %s ahead of the coordinators' clocks, and dates are wrong by as much; see that the clocks are right: it never goes back, and slows down by a sixteenth until it agrees", quantity.DurationText(-behind))}
+		return []string{fmt.Sprintf("cluster time is %s ahead of the coordinators' clocks, so dates are off by that much; check the clocks. Cluster time never goes backwards, but runs 1/16 slower until it matches them", quantity.DurationText(-behind))}
 	case behind < timeOff:
 		return nil
 	}
-	remedy := "see that the clock is right, and add a coordinator: one alone does not trust its clock for more than 7 days"
+	remedy := "check the clock, and add a coordinator: a single node does not trust a clock jump of more than 7 days"
 	if version < 2 {
-		remedy = "upgrade all coordinators: then it catches up at once"
+		remedy = "upgrade all coordinators, and it will catch up immediately"
 	}
-	return []string{fmt.Sprintf("cluster time is %s behind the coordinators' clocks, and dates are wrong by as much; %s", quantity.DurationText(behind), remedy)}
+	return []string{fmt.Sprintf("cluster time is %s behind the coordinators' clocks, so dates are off by that much; %s", quantity.DurationText(behind), remedy)}
 }

@@ -51,7 +51,7 @@ func DecodeKey(der []byte) (*ecdsa.PrivateKey, error) {
 	}
 	key, ok := parsed.(*ecdsa.PrivateKey)
 	if !ok || key.Curve != elliptic.P256() {
-		return nil, errors.New("key: want one of the curve P-256")
+		return nil, errors.New("key: expected a P-256 key")
 	}
 	return key, nil
 }
@@ -156,11 +156,11 @@ type Peer struct {
 // Reasons why a peer's certificate is refused.
 var (
 	// ErrOtherCluster is wrapped where a certificate is of another cluster.
-	ErrOtherCluster = errors.New("its certificate is of another cluster")
+	ErrOtherCluster = errors.New("its certificate belongs to another cluster")
 	// ErrOtherNode is wrapped where another node answers than the one meant.
-	ErrOtherNode = errors.New("another node answers there")
+	ErrOtherNode = errors.New("a different node responded at that address")
 	// ErrNotVouched is wrapped where a certificate is good and its node is not.
-	ErrNotVouched = errors.New("not a member of the cluster now")
+	ErrNotVouched = errors.New("not currently a member of the cluster")
 )
 
 // identify says whose certificate somebody shows.
@@ -175,10 +175,10 @@ func (a *Authority) identify(shown []*x509.Certificate, now time.Time) (Peer, er
 	case errors.As(err, &invalid) && invalid.Reason == x509.Expired:
 		return Peer{}, fmt.Errorf("node %q: %w", leaf.Subject.CommonName, protocol.DateError(leaf, now))
 	case err != nil:
-		return Peer{}, fmt.Errorf("its certificate is not that of a coordinator: %w", err)
+		return Peer{}, fmt.Errorf("its certificate is not a coordinator certificate: %w", err)
 	}
 	if err := task.CheckHandle(leaf.Subject.CommonName); err != nil {
-		return Peer{}, fmt.Errorf("its certificate is not that of a coordinator: %w", err)
+		return Peer{}, fmt.Errorf("its certificate is not a coordinator certificate: %w", err)
 	}
 	return peerOf(leaf), nil
 }

@@ -125,7 +125,7 @@ func (p *Port) dial(ctx context.Context, node task.NodeID, address, speak string
 				return err
 			}
 			if peer.Node != node {
-				return fmt.Errorf("%w: it is %s, and %s is meant", ErrOtherNode, peer.Node, node)
+				return fmt.Errorf("%w: found %s, expected %s", ErrOtherNode, peer.Node, node)
 			}
 			return p.cfg.Vouch(ctx, peer)
 		},
@@ -140,7 +140,7 @@ func (p *Port) dial(ctx context.Context, node task.NodeID, address, speak string
 func plainTLS(err error) error {
 	var record tls.RecordHeaderError
 	if errors.As(err, &record) {
-		return errors.New("what answers there is no coordinator's port for coordinators; see that the address is that of --raft")
+		return errors.New("this is not a coordinator's Raft port; check that the address matches that node's --raft")
 	}
 	return err
 }

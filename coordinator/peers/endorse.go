@@ -34,7 +34,7 @@ func (a *Authority) Endorsed(e Endorsement) (*Authority, error) {
 		return a, nil
 	}
 	if len(e) != 2 {
-		return nil, fmt.Errorf("endorsement: %d certificates, want 2", len(e))
+		return nil, fmt.Errorf("endorsement: got %d certificates, expected 2", len(e))
 	}
 	signed, err := x509.ParseCertificate(e[0])
 	if err != nil {

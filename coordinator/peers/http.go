@@ -50,7 +50,7 @@ func (p *Port) newClient() *http.Client {
 func (p *Port) ClientAt(node task.NodeID, address string) *http.Client {
 	t := p.transport(func(ctx context.Context, asked task.NodeID) (net.Conn, error) {
 		if asked != node {
-			return nil, fmt.Errorf("%w: %s is asked for, and %s is meant", ErrOtherNode, asked, node)
+			return nil, fmt.Errorf("%w: the request is for %s, expected %s", ErrOtherNode, asked, node)
 		}
 		return p.dial(ctx, node, address, speakHTTP)
 	})

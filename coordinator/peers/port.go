@@ -118,7 +118,7 @@ func Listen(cfg Config, bind string) (*Port, error) {
 func (p *Port) verifyCaller(s tls.ConnectionState) error {
 	if len(s.PeerCertificates) == 0 {
 		if s.NegotiatedProtocol == speakRaft {
-			return errors.New("it shows no certificate")
+			return errors.New("the peer presented no certificate")
 		}
 		return nil
 	}
@@ -139,7 +139,7 @@ func (p *Port) Run(ctx context.Context) error {
 			return nil
 		case err != nil:
 			if p.complaints.Due(time.Now()) {
-				p.cfg.Logger.Warn("a peer could not be let in", "error", err)
+				p.cfg.Logger.Warn("could not accept a peer connection", "error", err)
 			}
 			pace.Sleep(ctx, 50*time.Millisecond)
 			continue
@@ -172,7 +172,7 @@ func (p *Port) welcome(ctx context.Context, raw net.Conn) {
 		uplink.Exempt(line.NetConn())
 		if err := proven.vouch(ctx); err != nil {
 			if p.complaints.Due(time.Now()) {
-				p.cfg.Logger.Warn("a node was turned away", "node", proven.peer.Node, "from", raw.RemoteAddr(), "why", err)
+				p.cfg.Logger.Warn("rejected a connection from a node", "node", proven.peer.Node, "from", raw.RemoteAddr(), "why", err)
 			}
 			_ = conn.Close()
 			return
@@ -190,7 +190,7 @@ func (p *Port) welcome(ctx context.Context, raw net.Conn) {
 // plainAnswer is for who takes this port for that of clients.
 const plainAnswer = "HTTP/1.1 400 Bad Request\r\nContent-Type: text/plain; charset=utf-8\r\nConnection: close\r\n\r\n" +
 
-	"This is a coordinator's port for other coordinators. Clients, and --join, use the other one, which is 1000 lower unless --raft says otherwise.\n"
+	"This port is for traffic between coordinators. Clients and --join use the client port, which is 1000 lower unless --raft was set.\n"
 
 // turnAway tells somebody who speaks plain HTTP what this port is, and the log about others.
 func (p *Port) turnAway(raw net.Conn, err error) {
@@ -199,9 +199,9 @@ func (p *Port) turnAway(raw net.Conn, err error) {
 		_ = raw.SetWriteDeadline(time.Now().Add(time.Second))
 		_, _ = raw.Write([]byte(plainAnswer)) // it is a courtesy
 	}
-	p.cfg.Logger.Debug("somebody was turned away from the port for coordinators", "from", raw.RemoteAddr(), "why", err)
+	p.cfg.Logger.Debug("rejected a connection on the Raft port", "from", raw.RemoteAddr(), "why", err)
 	if errors.Is(err, ErrOtherCluster) && p.complaints.Due(time.Now()) {
-		p.cfg.Logger.Warn("a coordinator of another cluster calls", "from", raw.RemoteAddr(), "why", err)
+		p.cfg.Logger.Warn("a coordinator from another cluster tried to connect", "from", raw.RemoteAddr(), "why", err)
 	}
 	_ = raw.Close()
 }

@@ -26,7 +26,7 @@ func (c *checker) readPublic(what string, digest task.Digest, limit int64) ([]by
 func blobRefusal(what string, digest task.Digest, err error) error {
 	switch {
 	case errors.Is(err, storage.ErrNoSpace):
-		return protocol.Refuse(protocol.CodeNoSpace, "%s %s: the coordinator has no room to fetch it from another one; free some of its disk (%v)", what, digest.Short(), err)
+		return protocol.Refuse(protocol.CodeNoSpace, "%s %s: the coordinator has no space to fetch it from a peer; free up disk space on the coordinator (%v)", what, digest.Short(), err)
 	case errors.Is(err, storage.ErrNotFound):
 		return protocol.Refuse(protocol.CodeMissingBlob, "%s %s was not uploaded; upload it and send the request again", what, digest.Short())
 	case errors.Is(err, storage.ErrTooLarge):
@@ -42,9 +42,9 @@ func (c *checker) keep(digests ...task.Digest) error {
 	case err == nil:
 		return nil
 	case errors.Is(err, storage.ErrNotFound):
-		return protocol.Refuse(protocol.CodeMissingBlob, "not all that the request names is here: %v; upload it and send the request again", err)
+		return protocol.Refuse(protocol.CodeMissingBlob, "a file that the request refers to is missing: %v; upload it and send the request again", err)
 	case errors.Is(err, storage.ErrNoSpace):
-		return protocol.Refuse(protocol.CodeNoSpace, "the coordinators have no room for what the request names (%v)", err)
+		return protocol.Refuse(protocol.CodeNoSpace, "the coordinators have no disk space for the request's files (%v)", err)
 	}
-	return answer.Later(1000, "what the request names could not be kept: %v", err)
+	return answer.Later(1000, "could not store the request's files: %v", err)
 }

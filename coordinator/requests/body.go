@@ -25,7 +25,7 @@ func (s *Server) ReadBody(w http.ResponseWriter, r *http.Request, limit int64) (
 	case r.ContentLength < 0: // the buffer would be reallocated repeatedly
 		return nil, func() {}, protocol.Refuse(protocol.CodeMalformed, "a request needs a Content-Length")
 	case r.ContentLength > limit:
-		return nil, func() {}, protocol.Refuse(protocol.CodeTooLarge, "a request of %d bytes, at most %d are allowed", r.ContentLength, limit)
+		return nil, func() {}, protocol.Refuse(protocol.CodeTooLarge, "the request is %d bytes; the limit is %d", r.ContentLength, limit)
 	}
 	// Connections in tests have no deadlines; the size limit still applies to them.
 	_ = http.NewResponseController(w).SetReadDeadline(time.Now().Add(requestTimeout))
@@ -38,7 +38,7 @@ func (s *Server) ReadBody(w http.ResponseWriter, r *http.Request, limit int64) (
 	_, err = buffer.ReadFrom(body)
 	var busy *protocol.Error
 	if err != nil && !errors.As(err, &busy) {
-		err = protocol.Refuse(protocol.CodeMalformed, "the request did not arrive whole: %v", err)
+		err = protocol.Refuse(protocol.CodeMalformed, "the request was incomplete: %v", err)
 	}
 	return buffer.Bytes(), body.release, err
 }
@@ -63,7 +63,7 @@ func (b *countedBody) Read(p []byte) (int, error) {
 	before := b.counted()
 	b.came += int64(n)
 	if more := b.counted() - before; more > 0 && b.all.Add(more) > maxBodies {
-		return n, answer.Later(1000, "too many large requests are on their way; send this one again in a moment")
+		return n, answer.Later(1000, "too many large requests are in progress; try again in a moment")
 	}
 	return n, err
 }

@@ -26,7 +26,7 @@ func (s *Server) execute(ctx context.Context, e *protocol.Envelope) (*protocol.D
 		check.by, check.admin = sender{q.Key, v.Registry.Guest(q.Key)}, v.Cluster().Role(q.Key) == protocol.RoleAdmin
 	})
 	if stranger { // unknown keys must not be able to fill the log
-		return nil, protocol.Refuse(protocol.CodeUnknownKey, "account %s is not known in this cluster; it begins with a project (sheaf project create) or a volunteer's client", q.Key)
+		return nil, protocol.Refuse(protocol.CodeUnknownKey, "account %s is not known in this cluster; register it by creating a project (sheaf project create) or running a volunteer client", q.Key)
 	}
 	if !known {
 		// A banned account may still leave the public list, and delete its jobs.
@@ -60,7 +60,7 @@ func (s *Server) operated(c state.Command) {
 	case !ok, op.Mirror != protocol.Mirror{}:
 	case op.Action == protocol.ActionTransfer:
 		if err := s.Members.Transfer(op.Node); err != nil {
-			s.Logger.Warn("the leadership stays where it is", "error", err)
+			s.Logger.Warn("could not transfer leadership", "error", err)
 		}
 	default:
 		s.Members.Changed()
@@ -123,7 +123,7 @@ func (c *checker) prepare(e *protocol.Envelope) (state.Command, error) {
 			return &state.Vouch{Request: c.q, Account: p.Account}, nil
 		})
 	}
-	return nil, protocol.Refuse(protocol.CodeMalformed, "purpose %d is not known", e.Purpose)
+	return nil, protocol.Refuse(protocol.CodeMalformed, "unknown request purpose %d", e.Purpose)
 }
 
 // prepareVersioned prepares the commands that need cluster version 2 or later.

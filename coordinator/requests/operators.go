@@ -8,7 +8,7 @@ import (
 
 func (c *checker) operate(p *protocol.Operate) (state.Command, error) {
 	if !p.Action.Valid() {
-		return nil, protocol.Refuse(protocol.CodeMalformed, "action %d is not known", p.Action)
+		return nil, protocol.Refuse(protocol.CodeMalformed, "unknown action %d", p.Action)
 	}
 	switch p.Action {
 	case protocol.ActionMirror:
@@ -18,7 +18,7 @@ func (c *checker) operate(p *protocol.Operate) (state.Command, error) {
 	}
 	if p.Node != "" || p.Action != protocol.ActionTransfer {
 		if err := task.CheckHandle(string(p.Node)); err != nil {
-			return nil, protocol.Refuse(protocol.CodeInvalid, "name of a coordinator: %v", err)
+			return nil, protocol.Refuse(protocol.CodeInvalid, "coordinator name: %v", err)
 		}
 	}
 	var err error
@@ -53,7 +53,7 @@ func (c *checker) cancel(p *protocol.Cancel) (state.Command, error) {
 
 func (c *checker) giveNotice(p *protocol.GiveNotice) (state.Command, error) {
 	if len(p.Jobs) > protocol.MaxNoticed {
-		return nil, protocol.Refuse(protocol.CodeTooLarge, "%d jobs, at most %d can be named at once", len(p.Jobs), protocol.MaxNoticed)
+		return nil, protocol.Refuse(protocol.CodeTooLarge, "%d jobs specified; the limit is %d per request", len(p.Jobs), protocol.MaxNoticed)
 	}
 	return &state.GiveNotice{Request: c.q, Notice: *p}, checkReason(p.Reason)
 }
@@ -70,9 +70,9 @@ func (c *checker) replaceOperator(p *protocol.ReplaceOperator) (state.Command, e
 	})
 	switch now := c.Node.Now(); {
 	case command.Node == "":
-		return nil, protocol.Refuse(protocol.CodeNotAllowed, "no coordinator of this cluster has that key; use the data folder of one that is a member now")
+		return nil, protocol.Refuse(protocol.CodeNotAllowed, "no coordinator in this cluster has that key; use the data directory of a current member")
 	case p.At < now-protocol.ReadWindow || p.At > now+protocol.ReadWindow || !p.Verify(c.Cluster, c.q.Key):
-		return nil, protocol.Refuse(protocol.CodeBadSignature, "node %s has not signed this request, or too long ago; give the command again", command.Node)
+		return nil, protocol.Refuse(protocol.CodeBadSignature, "the signature of node %s on this request is invalid or has expired; run the command again", command.Node)
 	}
 	return command, nil
 }

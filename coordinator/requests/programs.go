@@ -23,7 +23,7 @@ func (c *checker) publish(p *protocol.Publish) (state.Command, error) {
 		return nil, protocol.Refuse(protocol.CodeBadSignature, "the build is not signed by account %s", c.q.Key)
 	}
 	if (p.Meter < wasm.BaseMeter || p.Meter > wasm.NewestMeter) && !task.PlatformOf(p.Meter).Native() {
-		return nil, protocol.Refuse(protocol.CodeInvalid, "this cluster knows versions 1 to %d of the meter, and the build names %d: publish it with a sheaf of the coordinator's release", wasm.NewestMeter, p.Meter)
+		return nil, protocol.Refuse(protocol.CodeInvalid, "this cluster supports meter versions 1 to %d, but the build uses version %d; publish it with the same sheaf release as the coordinator", wasm.NewestMeter, p.Meter)
 	}
 	if err := checkHandles(p.Project, p.App); err != nil {
 		return nil, err
@@ -140,5 +140,5 @@ func checkNative(program []byte, meter uint16) error {
 		return err
 	}
 	found, want := task.PlatformOf(is), task.PlatformOf(meter)
-	return fmt.Errorf("it is for %s on %s, and was published for %s on %s", found.OS, found.Arch, want.OS, want.Arch)
+	return fmt.Errorf("it was built for %s on %s, but published for %s on %s", found.OS, found.Arch, want.OS, want.Arch)
 }

@@ -50,7 +50,7 @@ func (s *shedder) enter() (leave func(), err error) {
 	if s.late(now) {
 		s.sent++
 		wait := s.pause/2 + time.Duration(s.random(int64(s.pause)))
-		return nil, answer.Later(uint32(wait.Milliseconds()), "the coordinators have more to do than they can; come back in %.1f s", wait.Seconds())
+		return nil, answer.Later(uint32(wait.Milliseconds()), "the coordinators are overloaded; try again in %.1f s", wait.Seconds())
 	}
 	s.taken++
 	e := s.inside.PushBack(now)

@@ -26,10 +26,10 @@ func (c *checker) submit(p *protocol.Submit) (state.Command, error) {
 		return nil, err
 	}
 	if spec.Split.Kind == task.SplitExams {
-		return nil, protocol.Refuse(protocol.CodeInvalid, "split: a job is split by a range, a grid, a table or lines; exams are for coordinators alone")
+		return nil, protocol.Refuse(protocol.CodeInvalid, "split: expected a range, a grid, a table or lines; exams are reserved for coordinators")
 	}
 	if len(spec.Results) > 0 {
-		return nil, protocol.Refuse(protocol.CodeInvalid, "results: a job gets those of others as a step of a chain")
+		return nil, protocol.Refuse(protocol.CodeInvalid, "results: only a step in a chain can read the results of other jobs")
 	}
 	if err := c.admit(p.Project, spec); err != nil {
 		return nil, err
@@ -58,7 +58,7 @@ func (c *checker) forecast(p *protocol.Submit) (f charter.Forecast, err error) {
 		class := v.Shares.ClassFor(p.Project, account)
 		f = v.Shares.Forecast(class, now)
 		if p.Within > 0 && uint64(p.Within) < f.Most {
-			err = protocol.Refuse(protocol.CodeInvalid, "the job is to be done within %s, and 1 in 10 of the class %s waits longer than %s for its first result; ask for more time, or for none",
+			err = protocol.Refuse(protocol.CodeInvalid, "the job must finish within %s, but 1 in 10 jobs in class %s waits longer than %s for its first result; allow more time, or remove the time limit",
 				views.DurationText(p.Within), class, views.DurationText(task.Millis(f.Most)))
 		}
 	})
@@ -150,7 +150,7 @@ func (j *submission) checkPrograms() error {
 	}
 	err := check("program", j.spec.Program, j.spec.Meter, j.spec.Limits)
 	if r := j.spec.Reduce; err == nil && r != nil {
-		err = check("program of the reduction", r.Program, r.Meter, r.Limits)
+		err = check("reduction program", r.Program, r.Meter, r.Limits)
 	}
 	if p := j.spec.Prove; err == nil && p != nil {
 		err = check("program that checks the results", p.Program, p.Meter, p.Limits)
@@ -171,7 +171,7 @@ func (j *submission) checkImage() error {
 		return err
 	}
 	if m, err := image.Decode(text); err != nil || !reflect.DeepEqual(m.Needs(), j.spec.Image) {
-		return protocol.Refuse(protocol.CodeInvalid, "image %s: the job names other layers than its manifest", j.spec.Program.Short())
+		return protocol.Refuse(protocol.CodeInvalid, "image %s: the job's layers do not match the image manifest", j.spec.Program.Short())
 	}
 	return nil
 }
@@ -197,7 +197,7 @@ func (j *submission) openInput(path string, digest task.Digest, size int64) (sto
 	j.named = append(j.named, digest)
 	b, err := j.request.Public.Open(j.request.ctx, digest)
 	if err == nil && b.Size() != size {
-		err = protocol.Refuse(protocol.CodeInvalid, "input %s: the job says %d bytes, the blob has %d", path, size, b.Size())
+		err = protocol.Refuse(protocol.CodeInvalid, "input %s: the job declares %d bytes, but the blob has %d", path, size, b.Size())
 		return nil, errors.Join(err, b.Close())
 	}
 	return b, blobRefusal("input "+path, digest, err)
@@ -209,11 +209,11 @@ func (j *submission) checkPieces(in task.Input, file storage.Blob) error {
 	if err := j.reads(in.Size); err != nil {
 		return err
 	}
-	list, err := j.read("list of the pieces of input "+in.Path, in.Pieces, maxIndexBytes)
+	list, err := j.read("piece list of input "+in.Path, in.Pieces, maxIndexBytes)
 	if err != nil {
 		return err
 	}
-	return unfit(in.Path, "the list of its pieces", publisher.CheckPieces(j.request.ctx, list, io.NewSectionReader(file, 0, file.Size()), in.Size))
+	return unfit(in.Path, "its piece list", publisher.CheckPieces(j.request.ctx, list, io.NewSectionReader(file, 0, file.Size()), in.Size))
 }
 
 // checkLines compares the file with its index, which must cover each line once.
@@ -255,7 +255,7 @@ func (j *submission) checkTable() error {
 		}
 		size += len(b)
 		if size > task.MaxTableBytes {
-			return protocol.Refuse(protocol.CodeTooLarge, "split.table: more than %d bytes; split a larger file by lines", task.MaxTableBytes)
+			return protocol.Refuse(protocol.CodeTooLarge, "split.table: the table exceeds %d bytes; for larger files, use split.lines", task.MaxTableBytes)
 		}
 		if err := j.spec.Split.Table.CheckPage(k, b); err != nil {
 			return protocol.Refuse(protocol.CodeInvalid, "split.table: %v", err)
@@ -290,5 +290,5 @@ func unfit(path, description string, err error) error {
 	if e := protocol.AsError(err); e.Code != protocol.CodeInternal {
 		return e
 	}
-	return protocol.Refuse(protocol.CodeInvalid, "input %s does not fit %s: %v", path, description, err)
+	return protocol.Refuse(protocol.CodeInvalid, "input %s does not match %s: %v", path, description, err)
 }

@@ -23,11 +23,11 @@ func checkHandles(names ...string) error {
 
 func checkText(what, text string, limit int) error {
 	if len(text) > limit || !utf8.ValidString(text) {
-		return protocol.Refuse(protocol.CodeInvalid, "%s: want at most %d bytes of text", what, limit)
+		return protocol.Refuse(protocol.CodeInvalid, "%s: expected at most %d bytes of UTF-8 text", what, limit)
 	}
 	for _, r := range text {
 		if !unicode.IsPrint(r) {
-			return protocol.Refuse(protocol.CodeInvalid, "%s: the character %q cannot be shown", what, r)
+			return protocol.Refuse(protocol.CodeInvalid, "%s: the character %q is not printable", what, r)
 		}
 	}
 	return nil
@@ -47,25 +47,25 @@ func checkLegible(name string) error {
 			marks = 0
 		}
 		if marks > 3 {
-			return protocol.Refuse(protocol.CodeInvalid, "name %q: more than three marks on one letter", name)
+			return protocol.Refuse(protocol.CodeInvalid, "name %q: more than three combining marks on one letter", name)
 		}
 	}
 	if name != "" && !strings.ContainsFunc(name, func(r rune) bool { return unicode.IsLetter(r) || unicode.IsNumber(r) }) {
-		return protocol.Refuse(protocol.CodeInvalid, "name %q: want a letter or a digit in it", name)
+		return protocol.Refuse(protocol.CodeInvalid, "name %q: must contain a letter or a digit", name)
 	}
 	return nil
 }
 
 func checkReason(reason string) error {
 	if reason != "" && strings.TrimSpace(reason) == "" {
-		return protocol.Refuse(protocol.CodeInvalid, "reason: it says nothing")
+		return protocol.Refuse(protocol.CodeInvalid, "reason: must not be blank")
 	}
 	return checkText("reason", reason, protocol.MaxReason)
 }
 
 func checkListed(keys []task.Key) error {
 	if len(keys) > protocol.MaxPublishers {
-		return protocol.Refuse(protocol.CodeTooLarge, "%d publishers, at most %d can be listed", len(keys), protocol.MaxPublishers)
+		return protocol.Refuse(protocol.CodeTooLarge, "%d publishers listed; the limit is %d", len(keys), protocol.MaxPublishers)
 	}
 	return nil
 }

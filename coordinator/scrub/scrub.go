@@ -95,7 +95,7 @@ func (s *Scrubber) Run(ctx context.Context) error {
 		err := s.Lap(ctx)
 		wait := s.cfg.Pause - time.Since(began)
 		if err != nil && ctx.Err() == nil {
-			s.cfg.Logger.Warn("looking for damaged blobs was interrupted; it goes on where it was", "error", err)
+			s.cfg.Logger.Warn("the scan for damaged blobs was interrupted; it will resume where it stopped", "error", err)
 			wait = retryAfter
 		}
 		pace.Sleep(ctx, wait)
@@ -185,9 +185,9 @@ func (s *Scrubber) damaged(ctx context.Context, a *Area, d task.Digest, damage e
 	if s.report.Lost = append(s.report.Lost, what); len(s.report.Lost) > keptLost {
 		s.report.Lost = s.report.Lost[1:]
 	}
-	next := "it is tried again in the next lap"
+	next := "retrying in the next scan"
 	if errors.Is(err, storage.ErrNotFound) {
-		next = "no other coordinator has it; look whether this disk fails, and restore the blob from a backup"
+		next = "no other coordinator has it; check whether this disk is failing, and restore the blob from a backup"
 	}
 	s.cfg.Logger.Error("a stored blob is damaged and could not be repaired; "+next, "area", a.Name, "blob", d, "damage", damage, "why", err)
 }
@@ -220,7 +220,7 @@ func (s *Scrubber) save(p position) {
 		err = fsutil.WriteFileAtomic(s.cfg.Path, b, 0o600)
 	}
 	if err != nil {
-		s.cfg.Logger.Warn("where the search for damaged blobs is could not be noted; after a restart it begins anew", "error", err)
+		s.cfg.Logger.Warn("could not save the progress of the scan for damaged blobs; it will start over after a restart", "error", err)
 	}
 }
 

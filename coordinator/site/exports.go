@@ -36,7 +36,7 @@ func (s *Site) serveCSV(w http.ResponseWriter, r *http.Request) error {
 		return err
 	}
 	if running(jobs) {
-		return protocol.Refuse(protocol.CodeNotFound, "the table is not final yet; see what there is with: sheaf job table %s", jobs[0].id)
+		return protocol.Refuse(protocol.CodeNotFound, "the table is not final yet; to see the results so far, run: sheaf job table %s", jobs[0].id)
 	}
 	t, err := s.table(r.Context(), jobs)
 	if err == nil {

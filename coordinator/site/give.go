@@ -34,7 +34,7 @@ func (s *Site) serveDownload(w http.ResponseWriter, r *http.Request) error {
 	name := r.PathValue("name")
 	file, ok := s.Downloads.Open(name)
 	if !ok {
-		return protocol.Refuse(protocol.CodeNotFound, "this coordinator offers no file %.100q; /give lists those that it has", name)
+		return protocol.Refuse(protocol.CodeNotFound, "this coordinator has no download named %.100q; see /give for the available files", name)
 	}
 	w.Header().Set("Cache-Control", "no-store") // after an upgrade the same name means another file
 	answer.SendFile(w, r, file)
@@ -43,7 +43,7 @@ func (s *Site) serveDownload(w http.ResponseWriter, r *http.Request) error {
 
 func (s *Site) serveTab(w http.ResponseWriter, r *http.Request) error {
 	if !tab.Serve(w, r.PathValue("version"), r.PathValue("name"), s.Views.Origins()) {
-		return protocol.Refuse(protocol.CodeNotFound, "this coordinator has no such file for tabs; if it was upgraded, load /give again")
+		return protocol.Refuse(protocol.CodeNotFound, "this coordinator has no such file for the browser client; if it was upgraded, reload /give")
 	}
 	return nil
 }

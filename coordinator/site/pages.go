@@ -40,7 +40,7 @@ func (s *Site) overviewPage(r *http.Request, top web.Top) (web.Page, error) {
 		defer cancel()
 		var err error
 		if p.Hours, err = s.Views.LastHours(ctx); err != nil {
-			s.Logger.Debug("the first page goes without its chart", "error", err)
+			s.Logger.Debug("rendering the home page without its chart", "error", err)
 		}
 		return p
 	})
@@ -105,7 +105,7 @@ func projectOf(v *state.State, id task.ProjectID) web.Project {
 func (s *Site) projectsPage(r *http.Request, top web.Top) (web.Page, error) {
 	past, err := s.Views.PastDays(r.Context())
 	if err != nil {
-		s.Logger.Debug("the page of projects goes without earlier days", "error", err)
+		s.Logger.Debug("rendering the projects page without earlier days", "error", err)
 	}
 	page := web.Projects{Top: top}
 	s.Node.View(func(v *state.State) {
@@ -159,7 +159,7 @@ func (s *Site) teamPage(r *http.Request, top web.Top) (web.Page, error) {
 	name, c := r.PathValue("team"), s.Views.Volunteers()
 	at := slices.IndexFunc(c.Teams, func(t protocol.ListedTeam) bool { return t.Team == name })
 	if at < 0 {
-		return nil, protocol.Refuse(protocol.CodeNotFound, "nobody who is listed here belongs to a team %q", name)
+		return nil, protocol.Refuse(protocol.CodeNotFound, "no publicly listed volunteer belongs to team %q", name)
 	}
 	page := web.Team{Top: top, Team: c.Teams[at]}
 	for _, a := range c.Accounts {

@@ -123,7 +123,7 @@ func (s *Site) complete(ctx context.Context, r *placedResult) (err error) {
 func (s *Site) result(ctx context.Context, stage task.StageID, i uint64) (protocol.ResultView, error) {
 	t, err := s.Views.Archive.Task(ctx, stage, i)
 	if t == nil {
-		return protocol.ResultView{}, cmp.Or(err, errors.New("a result is being put away"))
+		return protocol.ResultView{}, cmp.Or(err, errors.New("a result is being archived"))
 	}
 	return views.Result(i, t), err
 }

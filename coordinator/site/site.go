@@ -138,8 +138,8 @@ func (s *Site) SendPage(w http.ResponseWriter, status int, page func(web.Top) we
 func (s *Site) sendPage(w http.ResponseWriter, page web.Page, status int) {
 	var b bytes.Buffer
 	if err := s.Pages.Write(&b, page); err != nil {
-		s.Logger.Error("a page could not be made", "error", err)
-		http.Error(w, "the page could not be made", http.StatusInternalServerError)
+		s.Logger.Error("could not render a page", "error", err)
+		http.Error(w, "could not render the page", http.StatusInternalServerError)
 		return
 	}
 	h := w.Header()

@@ -151,7 +151,7 @@ func (s *Site) buildTable(ctx context.Context, jobs []sweepJob) *finalTable {
 	if protocol.HasCode(err, protocol.CodeTooLarge) {
 		t = &finalTable{jobs: jobs, err: tableTooLarge()}
 	} else if err != nil {
-		s.Logger.Warn("a table could not be made", "job", jobs[0].id, "error", err)
+		s.Logger.Warn("could not build a table", "job", jobs[0].id, "error", err)
 		err = answer.Later(uint32(tableRetry.Milliseconds()), "this coordinator could not read all results; try again in a minute")
 		t = &finalTable{jobs: jobs, err: err, retry: time.Now().Add(tableRetry)}
 	}

@@ -151,7 +151,7 @@ func (s *Work) dropAttempts(host task.HostID) {
 func (c *checker) bans() {
 	s, now := c.s, c.s.cluster.Now
 	for id, h := range s.Registry.hosts.From(1) {
-		c.expect(s.OpenCount(id) == 0 || s.Registry.HostBanned(h, now) == nil, "host %d is banned, and holds %d attempts", id, s.OpenCount(id))
+		c.expect(s.OpenCount(id) == 0 || s.Registry.HostBanned(h, now) == nil, "host %d is banned, but holds %d attempts", id, s.OpenCount(id))
 	}
 	for id, a := range s.Registry.accounts.From(1) {
 		if a.Ban.Holds(now) {
@@ -161,7 +161,7 @@ func (c *checker) bans() {
 	}
 	for n, j := range s.Work.jobs.From(1) {
 		if j.Reason != "" {
-			c.expect(j.State == JobCancelled, "an operator cancelled job %d, and its state is %d", n, j.State)
+			c.expect(j.State == JobCancelled, "an operator cancelled job %d, but its state is %d", n, j.State)
 		}
 	}
 }

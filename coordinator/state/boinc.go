@@ -183,12 +183,12 @@ func (s *Boinc) fits() error {
 	r := s.registry
 	for _, b := range s.accounts.From(0) {
 		if !r.accounts.Names(b.Account) || b.Asked > s.LastProject() || slices.ContainsFunc(b.Allow, func(p task.ProjectID) bool { return !r.projects.Names(p) }) {
-			return errors.New("a BOINC account names something that is not there")
+			return errors.New("a BOINC account refers to a missing record")
 		}
 	}
 	for _, h := range s.hosts.From(0) {
 		if !r.hosts.Names(h.Host) {
-			return errors.New("a BOINC host names something that is not there")
+			return errors.New("a BOINC host refers to a missing record")
 		}
 	}
 	return nil
@@ -199,10 +199,10 @@ func (s *Boinc) fits() error {
 func (c *checker) boinc() {
 	s, hosts := &c.s.Boinc, uint32(0)
 	for i, b := range s.accounts.From(0) {
-		c.expect(s.placeOf[b.Account] == i, "account %d is a BOINC account twice", b.Account)
+		c.expect(s.placeOf[b.Account] == i, "account %d has two BOINC account records", b.Account)
 		c.expect(s.mayAllow(b.Allow, b.Asked), "V2: account %d allows the projects %v, and was shown %d", b.Account, b.Allow, b.Asked)
 		if b.Closed {
-			c.expect(b.Login == BoincLogin{} && len(b.Allow) == 0 && b.Public == BoincHash{}, "account %d is closed, and not erased", b.Account)
+			c.expect(b.Login == BoincLogin{} && len(b.Allow) == 0 && b.Public == BoincHash{}, "account %d is closed, but was not erased", b.Account)
 		} else {
 			c.expect(s.byEmail[b.Login.Email] == i, "account %d shares its email address", b.Account)
 		}

@@ -118,7 +118,7 @@ func (s *Chains) rebuild() error {
 func (s *Chains) readSteps(number ChainNumber, chain *Chain) ([]task.Step, error) {
 	registry := s.work.registry
 	if int(chain.First) != len(s.index) || chain.Steps > s.steps.Len()-chain.First || !registry.accounts.Names(chain.Account) || !registry.projects.Names(chain.Project) {
-		return nil, errors.New("it names something that is not there")
+		return nil, errors.New("it refers to a missing record")
 	}
 	spec := task.Chain{Name: chain.Name, Steps: make([]task.Step, chain.Steps)}
 	for i := range spec.Steps {
@@ -144,9 +144,9 @@ func (c *checker) chains() {
 		for step := range s.Steps(number) {
 			c.step(step, &counted)
 		}
-		c.expect(counted == *chain, "chain %d counts otherwise than its steps and rounds: %+v, want %+v", number, *chain, counted)
+		c.expect(counted == *chain, "the counters of chain %d do not match its steps and rounds: got %+v, expected %+v", number, *chain, counted)
 		c.expect((chain.State == JobDone) == (chain.Done == chain.Steps), "chain %d is in state %d with %d of %d steps done", number, chain.State, chain.Done, chain.Steps)
-		c.expect((chain.State == JobRunning) == slices.Contains(s.running, number), "chain %d is in state %d, and filed otherwise", number, chain.State)
+		c.expect((chain.State == JobRunning) == slices.Contains(s.running, number), "chain %d is in state %d, but the index of running chains disagrees", number, chain.State)
 	}
 }
 
@@ -160,11 +160,11 @@ func (c *checker) step(step StepNumber, counted *Chain) {
 	for k, place := range x.rounds {
 		r := s.rounds.At(place)
 		state := s.work.jobs.At(r.Job).State
-		c.expect(r.Ended || k == len(x.rounds)-1 && !s.StepDone(step), "step %d went on before round %d had ended", step, k+1)
+		c.expect(r.Ended || k == len(x.rounds)-1 && !s.StepDone(step), "step %d advanced before round %d had ended", step, k+1)
 		c.expect(state == JobDone || !r.Ended && !r.Reused, "round %d of step %d has ended before its job", k+1, step)
 		c.expect(state != JobRunning || counted.State == JobRunning, "the job of round %d of step %d outlives its chain", k+1, step)
 		for _, from := range s.sources(step, uint32(k)+1) {
-			c.expect(from.state == JobDone && (r.Marked || !from.marked), "round %d of step %d went on from %s, which is not done, or is marked", k+1, step, from.Name)
+			c.expect(from.state == JobDone && (r.Marked || !from.marked), "round %d of step %d depends on %s, which is unfinished or marked", k+1, step, from.Name)
 		}
 		count(&counted.Rounds, r.Ended)
 		count(&counted.Reused, r.Reused)

@@ -122,7 +122,7 @@ func (c *checker) stage(id task.StageID) {
 		}
 		if chunk.Sealed {
 			sealed++
-			c.expect(s.Work.sheafFits(st, chunk.Released, chunk.Sheaf), "stage %d: chunk %d is sealed without a sheaf, or the wrong way round", id, k)
+			c.expect(s.Work.sheafFits(st, chunk.Released, chunk.Sheaf), "stage %d: chunk %d is sealed without a sheaf, or has a sheaf that it should not have", id, k)
 		}
 	}
 	c.expect(st.Errors == ended && st.Accepted == accepted && st.Failed == failed && st.Released == released && st.Sealed == sealed,
@@ -130,8 +130,8 @@ func (c *checker) stage(id task.StageID) {
 		id, st.Errors, st.Accepted, st.Failed, st.Released, st.Sealed, ended, accepted, failed, released, sealed)
 	c.expect(st.Cursor == tables.tasks.Len() && st.Cursor <= st.Count && tables.chunks.Len() == chunksOf(st.Cursor),
 		"stage %d has touched %d of %d tasks, and has records for %d in %d chunks", id, st.Cursor, st.Count, tables.tasks.Len(), tables.chunks.Len())
-	c.expect(st.Root.IsZero() == !s.Work.stageReleased(id), "stage %d: a root and unreleased chunks, or none without", id)
-	c.expect(st.Evidence.IsZero() == !(s.Work.stageReleased(id) && st.Sealed == st.Released), "stage %d: evidence and unsealed chunks, or none without", id)
+	c.expect(st.Root.IsZero() == !s.Work.stageReleased(id), "stage %d: must have a root if and only if all chunks are released", id)
+	c.expect(st.Evidence.IsZero() == !(s.Work.stageReleased(id) && st.Sealed == st.Released), "stage %d: must have evidence if and only if all chunks are sealed", id)
 }
 
 // verdicts are what became of a chunk's tasks.
@@ -142,7 +142,7 @@ func (c *checker) chunk(id task.StageID, k uint64, chunk *Chunk) (n verdicts) {
 	tasks := &s.Work.tasks[id].tasks
 	for i := k * ChunkTasks; i < min((k+1)*ChunkTasks, tasks.Len()); i++ {
 		there, record := s.Work.kept(id, i)
-		c.expect(tasks.Has(i) == there && s.Work.hasRecord(id, i) == record, "stage %d: task %d is there although it is sealed, or is not although it is not", id, i)
+		c.expect(tasks.Has(i) == there && s.Work.hasRecord(id, i) == record, "stage %d: task %d is sealed but has a record, or is unsealed but has none", id, i)
 		if !s.Work.hasRecord(id, i) {
 			n.gone++
 			continue
@@ -185,7 +185,7 @@ func (c *checker) task(stage task.StageID, i uint64, t *Task) {
 			tries++
 		}
 		c.expect(!a.Excused() || a.State == AttemptReturned || a.State == AttemptDropped, "attempt %d is excused in state %d", slot, a.State)
-		c.expect(a.Stage == stage && uint64(a.Index) == i, "attempt %d hangs at task %d of stage %d, and is at %d of %d", slot, i, stage, a.Index, a.Stage)
+		c.expect(a.Stage == stage && uint64(a.Index) == i, "attempt %d is linked to task %d of stage %d, but refers to task %d of stage %d", slot, i, stage, a.Index, a.Stage)
 		if a.State == AttemptOpen {
 			open++
 		}
@@ -214,12 +214,12 @@ func (c *checker) task(stage task.StageID, i uint64, t *Task) {
 	c.expect(t.Tries+t.Want <= max(check.MaxAttempts, check.Replicate), "task %d of stage %d: %d tries and %d wanted, at most %d", i, stage, t.Tries, t.Want, check.MaxAttempts)
 	switch t.State {
 	case TaskLive:
-		c.expect(t.Want > 0 || t.Open > 0 || t.Ripe, "P4: task %d of stage %d waits for nothing", i, stage)
+		c.expect(t.Want > 0 || t.Open > 0 || t.Ripe, "P4: task %d of stage %d is stuck with nothing pending", i, stage)
 	case TaskAccepted:
-		c.expect(t.Want == 0 && (!t.Ripe || s.Trust.unsorted(stage, i)), "task %d of stage %d is accepted and wants more", i, stage)
+		c.expect(t.Want == 0 && (!t.Ripe || s.Trust.unsorted(stage, i)), "task %d of stage %d is accepted, but wants more attempts", i, stage)
 		c.accepted(stage, i, t)
 	case TaskFailed:
-		c.expect(t.Want == 0 && !t.Ripe && t.Open == 0 && t.Fail != FailNone, "task %d of stage %d failed for no reason, or wants more", i, stage)
+		c.expect(t.Want == 0 && !t.Ripe && t.Open == 0 && t.Fail != FailNone, "task %d of stage %d failed, but has no failure reason or wants more attempts", i, stage)
 	}
 }
 
@@ -233,11 +233,11 @@ func (c *checker) accepted(stage task.StageID, i uint64, t *Task) {
 			c.expect(s.Trust.vote(slot) == s.Trust.vote(t.Accepted), "task %d of stage %d: a valid attempt differs from the accepted one", i, stage)
 		}
 		if a.State == AttemptWrong && !s.Work.proved(stage) {
-			c.expect(!s.Trust.agree(slot, t.Accepted), "T5: task %d of stage %d: a right attempt is called wrong", i, stage)
+			c.expect(!s.Trust.agree(slot, t.Accepted), "T5: task %d of stage %d: a correct attempt is marked wrong", i, stage)
 		}
 	}
 	quorum := s.Work.checkOf(stage).Quorum()
-	c.expect(same >= quorum || t.reused(), "task %d of stage %d is accepted by %d, quorum %d", i, stage, same, quorum)
+	c.expect(same >= quorum || t.reused(), "task %d of stage %d was accepted with %d votes, but the quorum is %d", i, stage, same, quorum)
 }
 
 func (c *checker) attempts() {
@@ -250,7 +250,7 @@ func (c *checker) attempts() {
 		if !s.Work.taskReleased(a.task()) {
 			continue
 		}
-		c.expect(a.State != AttemptOpen, "attempt %d is open at a released task", i)
+		c.expect(a.State != AttemptOpen, "attempt %d is still open, but its task is released", i)
 		if a.State == AttemptValid {
 			valid[a.Host]++
 		}

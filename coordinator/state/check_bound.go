@@ -14,22 +14,22 @@ func (c *checker) audited(stage task.StageID, i uint64, t *Task) {
 		if v.Life != 0 {
 			over := s.Trust.lives.At(v.Life).State == LifeOver
 			c.expect(!over || !running || x.Settled || a.State == AttemptVoid || s.Trust.over.Has(v.Life) || s.Work.taskReleased(stage, i) || t.State == TaskFailed,
-				"I6: task %d of stage %d counts a vote of a life that is over", i, stage)
+				"I6: task %d of stage %d counts a vote from a closed reputation record", i, stage)
 		}
 		first = first || slot == x.First
 		if a.State == AttemptReported || a.State == AttemptValid {
 			votes++
 		}
 	}
-	c.expect(first == (x.First != 0), "task %d of stage %d: its first vote is none of its attempts", i, stage)
-	c.expect(x.First == 0 || x.Lot >= x.Rate || x.Need > 1, "I4: task %d of stage %d was drawn for a check and needs none", i, stage)
+	c.expect(first == (x.First != 0), "task %d of stage %d: its first vote is not among its attempts", i, stage)
+	c.expect(x.First == 0 || x.Lot >= x.Rate || x.Need > 1, "I4: task %d of stage %d was selected for a spot check, but does not require a second vote", i, stage)
 	switch t.State {
 	case TaskAccepted:
 		c.expect(t.Want == 0 && !t.Disputed && (x.Settled || votes >= int(x.Need) || s.Trust.Voiding()), "I5: task %d of stage %d has %d votes, %d are needed", i, stage, votes, x.Need)
 	case TaskLive:
-		c.expect(!running || t.Want > 0 || t.Open > 0 || t.Ripe || s.Trust.Voiding(), "P4: task %d of stage %d waits for nothing", i, stage)
+		c.expect(!running || t.Want > 0 || t.Open > 0 || t.Ripe || s.Trust.Voiding(), "P4: task %d of stage %d is stuck with nothing pending", i, stage)
 	case TaskFailed:
-		c.expect(t.Want == 0 && t.Fail != FailNone, "task %d of stage %d failed for no reason, or wants more", i, stage)
+		c.expect(t.Want == 0 && t.Fail != FailNone, "task %d of stage %d failed, but has no failure reason or wants more attempts", i, stage)
 	case TaskGone:
 	}
 }
@@ -39,22 +39,22 @@ func (c *checker) bounds() {
 	s := c.s
 	for n, b := range s.Trust.bounds.From(1) {
 		st, t := s.Stage(b.Stage), s.Work.tasks[b.Stage]
-		c.expect(st.Bound == n, "bound %d is of stage %d, which has another", n, b.Stage)
-		c.expect(b.Inland <= b.Checked && b.Checked <= b.Results, "stage %d: of %d results %d audits came, %d within one country", b.Stage, b.Results, b.Checked, b.Inland)
+		c.expect(st.Bound == n, "bound %d refers to stage %d, which has a different bound", n, b.Stage)
+		c.expect(b.Inland <= b.Checked && b.Checked <= b.Results, "stage %d: inconsistent counts: %d results, %d spot checks, %d within one country", b.Stage, b.Results, b.Checked, b.Inland)
 		x := &s.Work.index[b.Stage]
 		for k, chunk := range x.chunks {
 			n := x.first + uint64(k)
 			c.expect(chunk == nil || !chunk.summed || chunk.backlog == s.Trust.sumBacklog(b.Stage, n), "I8: the results of chunk %d of stage %d have changed since they were summed", n, b.Stage)
 		}
 		for _, k := range t.cases.From(0) {
-			c.expect(s.Trust.lives.At(k.Life).State == LifeOver, "stage %d has a case of a life that goes on", b.Stage)
+			c.expect(s.Trust.lives.At(k.Life).State == LifeOver, "stage %d has a case for a reputation record that is still open", b.Stage)
 		}
 	}
 	err := s.Trust.votesFit()
 	c.expect(err == nil, "%v", err)
 	for i, l := range s.Trust.lives.From(1) {
-		c.expect(s.Trust.over.Has(i) == s.Trust.voidable(i), "index: life %d is over and has votes, or not", i)
-		c.expect(l.State != LifeTrial && l.State != LifeBarred || l.Found != nil && l.Strikes > 0, "I7: life %d is on trial, or barred, and no result of its host was found to be wrong", i)
+		c.expect(s.Trust.over.Has(i) == s.Trust.voidable(i), "index: reputation record %d is wrongly included in or missing from the closed records with votes", i)
+		c.expect(l.State != LifeTrial && l.State != LifeBarred || l.Found != nil && l.Strikes > 0, "I7: reputation record %d is on trial or barred, but its host has no known wrong result", i)
 	}
 	drawn := make([]uint64, s.Epochs.table.Len())
 	for slot := range s.Work.attempts.all {

@@ -396,7 +396,7 @@ func (s *ballots) kindsFit() error {
 			continue
 		}
 		if !s.work.attempts.Has(first) || s.kinds.Of(first) != first || s.work.attempts.At(first).Stage != a.Stage || s.work.attempts.At(first).Index != a.Index {
-			return fmt.Errorf("attempt %d is of the kind of %d, which is none", slot, first)
+			return fmt.Errorf("attempt %d is grouped with attempt %d, which does not head a valid group", slot, first)
 		}
 	}
 	return nil

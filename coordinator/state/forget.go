@@ -218,8 +218,8 @@ func (c *checker) forgetting() {
 		}
 		if places := s.Chains.uses[n]; len(places) > 0 {
 			kept := slices.ContainsFunc(places, func(chain ChainNumber) bool { return s.Chains.At(chain).Retention.Forgotten == 0 })
-			c.expect(kept != s.Forgotten(n), "job %d is a round of the chains %v, and forgotten otherwise than these", n, places)
+			c.expect(kept != s.Forgotten(n), "job %d is a round of chains %v, but its deletion status does not match theirs", n, places)
 		}
 	}
-	c.expect(count == s.Work.forgotten, "%d jobs are forgotten, counted are %d", count, s.Work.forgotten)
+	c.expect(count == s.Work.forgotten, "%d jobs are forgotten, but the counter says %d", count, s.Work.forgotten)
 }

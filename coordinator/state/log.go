@@ -163,7 +163,7 @@ func (l *Log) fits() error {
 	}
 	for i := first; i < l.entries.Len(); i++ {
 		if n := len(*l.entries.At(i)); n == 0 || n > protocol.MaxLogEntry {
-			return errors.New("the public log has an entry that fits into no bundle")
+			return errors.New("the public log has an empty or oversized entry")
 		}
 	}
 	return nil
@@ -191,10 +191,10 @@ func (c *checker) publicLog() {
 	size, root := c.s.Log.Tree()
 	c.expect(size == l.entries.Len() && size == tree.Size() && root == tree.Root(), "the tree of the public log has %d entries and root %s, its entries give %d and %s", size, root.Short(), tree.Size(), tree.Root().Short())
 	for b := range l.bundles.Len() {
-		c.expect(!l.bundles.At(b).Digest.IsZero(), "bundle %d of the public log is nowhere", b)
+		c.expect(!l.bundles.At(b).Digest.IsZero(), "bundle %d of the public log has no digest", b)
 	}
 	for i := max(c.entry, l.bundled()); i < l.entries.Len(); i++ {
 		e, err := protocol.DecodeLogEntry(*l.entries.At(i))
-		c.expect(err == nil && e.What != nil && e.Time <= c.s.cluster.Now, "entry %d of the public log says nothing: %v", i, err)
+		c.expect(err == nil && e.What != nil && e.Time <= c.s.cluster.Now, "entry %d of the public log is invalid: %v", i, err)
 	}
 }

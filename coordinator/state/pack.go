@@ -90,7 +90,7 @@ func unpackAudit(u *unpacker, x *Audit) {
 	x.Lot, x.Rate = u.rate(), u.rate()
 	x.Stratum, x.Need = u.octet(validation.Strata-1), u.octet(math.MaxUint8)
 	if x.First == 0 {
-		u.fail("a first vote is none")
+		u.fail("missing first vote")
 	}
 }
 
@@ -119,7 +119,7 @@ func unpackVote(u *unpacker, v *Vote) {
 	}
 	v.Lot, v.Rate = u.rate(), u.rate()
 	if f&1 == 0 || v.Life == 0 {
-		u.fail("a vote is of no life")
+		u.fail("a vote has no reputation record")
 	}
 }
 
@@ -142,7 +142,7 @@ func unpackTrail(u *unpacker, t *task.Digest) {
 	}
 	copy(t[:], u.take(len(t)))
 	if t.IsZero() {
-		u.fail("a trail is none")
+		u.fail("empty trail digest")
 	}
 }
 
@@ -182,10 +182,10 @@ func (u *unpacker) number(most uint64) uint64 {
 	v, n := binary.Uvarint(u.rest)
 	switch {
 	case n <= 0 || n > 1 && u.rest[n-1] == 0:
-		u.fail("a number is not whole, or longer than it must be")
+		u.fail("truncated or overlong number")
 		return 0
 	case v > most:
-		u.fail(fmt.Sprintf("a number is %d, at most %d is possible", v, most))
+		u.fail(fmt.Sprintf("number %d exceeds the maximum of %d", v, most))
 		return 0
 	}
 	u.rest = u.rest[n:]
@@ -201,7 +201,7 @@ func (u *unpacker) rate() validation.Rate {
 func (u *unpacker) octet(most byte) byte {
 	b := u.take(1)
 	if len(b) == 0 || b[0] > most {
-		u.fail("a value is not known")
+		u.fail("unknown value")
 		return 0
 	}
 	return b[0]
@@ -235,7 +235,7 @@ func unpackPage[K pages.Key, V any](payload []byte, t *pages.Table[K, V], length
 		u.fail(fmt.Sprintf("%d bytes follow the last record", len(u.rest)))
 	}
 	if u.err != nil {
-		return fmt.Errorf("records from %d on: %w", in.First, u.err)
+		return fmt.Errorf("records starting at %d: %w", in.First, u.err)
 	}
 	return nil
 }

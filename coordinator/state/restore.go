@@ -33,7 +33,7 @@ func Restore(r io.Reader) (*State, error) {
 		}
 	}
 	if n, err := r.Read(make([]byte, 1)); n != 0 || !errors.Is(err, io.EOF) {
-		return nil, fmt.Errorf("%w: there are bytes behind its end", ErrSnapshot)
+		return nil, fmt.Errorf("%w: unexpected trailing data", ErrSnapshot)
 	}
 	skipSealed(&s.Work)
 	s.Log.restored()
@@ -85,7 +85,7 @@ func (in *restorer) next() error {
 		return fmt.Errorf("section %d follows section %d: %w", section, in.section, wire.ErrMalformed)
 	}
 	if (in.frames == 1) != (section == sectionCluster) {
-		return fmt.Errorf("it does not begin with the cluster: %w", wire.ErrMalformed)
+		return fmt.Errorf("it does not begin with the cluster section: %w", wire.ErrMalformed)
 	}
 	if section != sectionEnd {
 		in.sum.Write(raw.Bytes())
@@ -123,7 +123,7 @@ func (in *restorer) read(section uint16, payload []byte) error {
 	if t, ok := in.tables[section]; ok {
 		return t.read(payload)
 	}
-	return fmt.Errorf("section %d is not known: %w", section, wire.ErrMalformed)
+	return fmt.Errorf("unknown section %d: %w", section, wire.ErrMalformed)
 }
 
 func (in *restorer) readStage(section uint16, payload []byte) error {
@@ -156,7 +156,7 @@ func (in *restorer) readEnd(payload []byte) error {
 		return err
 	}
 	if got := task.Digest(in.sum.Sum(nil)); got != end.Digest {
-		return fmt.Errorf("its digest is %s, its bytes give %s: %w", end.Digest.Short(), got.Short(), wire.ErrMalformed)
+		return fmt.Errorf("digest mismatch: stored %s, computed %s: %w", end.Digest.Short(), got.Short(), wire.ErrMalformed)
 	}
 	return nil
 }
@@ -185,7 +185,7 @@ func (s *State) fits() error {
 		}
 	}
 	if s.Work.attempts.Len()%pages.Size != 0 || !s.Work.attempts.Has(0) {
-		return errors.New("attempts are not on whole pages")
+		return errors.New("the attempts table is not page-aligned")
 	}
 	for i, h := range r.hosts.From(1) {
 		if !r.accounts.Names(h.Account) || h.Referee >= r.projects.Len() || h.Struck >= r.versions.Len() {
@@ -216,7 +216,7 @@ func (s *State) fits() error {
 
 // dangling returns the error for a record that refers to a missing record.
 func dangling(what string, i any) error {
-	return fmt.Errorf("%s %v names something that is not there", what, i)
+	return fmt.Errorf("%s %v refers to a missing record", what, i)
 }
 
 // fitsResults checks that a sparse table has values only for attempts with a result.

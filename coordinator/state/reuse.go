@@ -180,9 +180,9 @@ func (c *checker) reuse(id task.StageID) {
 	w, recorded := &c.s.Work, uint64(0)
 	st := w.stages.At(id)
 	for k, chunk := range w.tasks[id].chunks.From(0) {
-		c.expect(w.reusedFits(id, k), "stage %d: the reused results of chunk %d are not those of its tasks", id, k)
+		c.expect(w.reusedFits(id, k), "stage %d: the reused results of chunk %d do not match its tasks", id, k)
 		for _, r := range chunk.Reused {
-			c.expect(w.isSource(r.Origin, id), "task %d of stage %d has a result of stage %d, which may give it none", r.Index, id, r.Origin)
+			c.expect(w.isSource(r.Origin, id), "task %d of stage %d reuses a result from stage %d, which is not a valid source", r.Index, id, r.Origin)
 			recorded++
 		}
 	}

@@ -272,13 +272,13 @@ func (c *checker) shares() {
 	}
 	kept, again := &s.Shares, Shares{cluster: &s.cluster, registry: &s.Registry}
 	again.rebuild()
-	c.expect(kept.usual == again.usual && slices.Equal(kept.used, again.used[:len(kept.used)]), "accounts used %v in the last days, counted are %v", again.used, kept.used)
+	c.expect(kept.usual == again.usual && slices.Equal(kept.used, again.used[:len(kept.used)]), "accounts used %v in recent days, but the counters say %v", again.used, kept.used)
 	c.expect(slices.Equal(kept.classes, again.classes) && kept.classProjects == again.classProjects,
-		"projects have classes %v, %v of each, counted are %v and %v", again.classes, again.classProjects, kept.classes, kept.classProjects)
+		"projects have classes %v, %v of each, but the counters say %v and %v", again.classes, again.classProjects, kept.classes, kept.classProjects)
 	for class, n := range waits {
-		c.expect((n > 0) == (s.cluster.Asking[class] != 0), "%d jobs of class %v wait, since %d", n, charter.Class(class), s.cluster.Asking[class])
+		c.expect((n > 0) == (s.cluster.Asking[class] != 0), "%d jobs of class %v are waiting, but the wait's start time is %d", n, charter.Class(class), s.cluster.Asking[class])
 	}
-	c.expect(waits == s.Shares.classWaits, "jobs wait in classes %v, counted are %v", waits, s.Shares.classWaits)
+	c.expect(waits == s.Shares.classWaits, "waiting jobs per class are %v, but the counters say %v", waits, s.Shares.classWaits)
 }
 
 // SetPolicy changes who gets how much, and the prices.

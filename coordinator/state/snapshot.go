@@ -219,7 +219,7 @@ func (f *Frozen) Digest() task.Digest { return f.state.Digest() }
 func (s *State) Digest() task.Digest {
 	sum := sha256.New()
 	if err := s.writeSections(sum); err != nil {
-		panic(fmt.Sprintf("state: a hash refused bytes: %v", err))
+		panic(fmt.Sprintf("state: writing to a hash failed: %v", err))
 	}
 	return task.Digest(sum.Sum(nil))
 }

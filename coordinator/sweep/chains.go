@@ -52,7 +52,7 @@ func (s *chaining) round(ctx context.Context) (busy bool) {
 		}
 		busy = busy || err == nil
 		if err != nil && ctx.Err() == nil {
-			s.log.Warn("a chain cannot go on now; it is tried again", "step", m.Spec.Name, "round", m.Round, "error", err)
+			s.log.Warn("cannot advance a chain; retrying", "step", m.Spec.Name, "round", m.Round, "error", err)
 			s.failed[m.Step] = time.Now()
 		}
 	}

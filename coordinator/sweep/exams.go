@@ -190,7 +190,7 @@ func (s *Sweeper) conclude(ctx context.Context) (bool, error) {
 		c := &state.Conclude{Job: e.exam}
 		if e.done {
 			if err := s.judgeExam(ctx, &e, c); err != nil {
-				return false, fmt.Errorf("results of an examination: %w", err)
+				return false, fmt.Errorf("results of a verification job: %w", err)
 			}
 		}
 		if _, err := s.node.ProposeSoon(ctx, c); err != nil {
@@ -269,7 +269,7 @@ func (s *Sweeper) revise(ctx context.Context) (bool, error) {
 		if c.Index, err = s.describe(ctx, &r.examination); err != nil {
 			return false, err
 		}
-		s.log.Info("computing released results once more, as they may be wrong", "job", r.job, "level", r.level, "tasks", len(r.exams))
+		s.log.Info("recomputing released results that may be wrong", "job", r.job, "level", r.level, "tasks", len(r.exams))
 	}
 	_, err := s.node.ProposeSoon(ctx, c)
 	return true, err

@@ -54,7 +54,7 @@ func (s *Sweeper) followSearches(ctx context.Context) error {
 	return pace.Every(ctx, searchEvery, func() error {
 		for x := s.nextSearch(0); x != nil && ctx.Err() == nil; x = s.nextSearch(x.of.stage + 1) {
 			if err := x.run(ctx); err != nil && ctx.Err() == nil {
-				s.log.Warn("the search for earlier results failed; it is tried again", "job", x.of.job, "error", err)
+				s.log.Warn("the search for earlier results failed; retrying", "job", x.of.job, "error", err)
 			}
 		}
 		return nil
@@ -93,7 +93,7 @@ func (x *search) run(ctx context.Context) error {
 		left -= tasks
 		switch err := x.match(ctx, &source, tasks); {
 		case errors.Is(err, storage.ErrNotFound):
-			x.log.Warn("earlier results are lost; their tasks are computed again", "job", x.of.job, "earlier", source.job, "error", err)
+			x.log.Warn("earlier results are lost; their tasks will be recomputed", "job", x.of.job, "earlier", source.job, "error", err)
 		case err != nil:
 			return fmt.Errorf("results of job %s: %w", source.job, err)
 		}

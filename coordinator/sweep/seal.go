@@ -217,7 +217,7 @@ func (p *pack) write(ctx context.Context, header []byte, w io.Writer) error {
 			return err
 		}
 		if int64(len(body)) != b.size {
-			return fmt.Errorf("output %s has %d bytes, its list says %d: %w", b.digest.Short(), len(body), b.size, storage.ErrCorrupt)
+			return fmt.Errorf("output %s is %d bytes, but is listed as %d: %w", b.digest.Short(), len(body), b.size, storage.ErrCorrupt)
 		}
 		if _, err := w.Write(body); err != nil {
 			return err

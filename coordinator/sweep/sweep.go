@@ -118,7 +118,7 @@ func (s *Sweeper) follow(ctx context.Context, round func(context.Context) (busy 
 		busy, err := round(ctx)
 		if err != nil && ctx.Err() == nil {
 			// A lost leadership ends ctx; anything else (a peer that is down, a full disk) may pass.
-			s.log.Warn("the leader's round failed; it is tried again", "error", err)
+			s.log.Warn("the leader's background work failed; retrying", "error", err)
 			changed, retry = nil, time.After(retryAfter)
 		} else if busy && ctx.Err() == nil {
 			continue
@@ -157,7 +157,7 @@ func (s *Sweeper) followClock(ctx context.Context) error {
 				continue
 			}
 			if _, err := c.do(ctx); err != nil && ctx.Err() == nil {
-				s.log.Warn("what the clock asks for was not done; it is tried again", "error", err)
+				s.log.Warn("scheduled maintenance failed; retrying", "error", err)
 			}
 		}
 	}

@@ -96,7 +96,7 @@ func (l *Link) regulate(ctx context.Context, notices *pace.Seldom) {
 		l.setRates(each)
 		l.starts.adjust(r)
 		if each > 0 && notices.Due(now) {
-			l.log.Info("the line to the other coordinators is full; slowing transfers so that Raft gets through",
+			l.log.Info("the link to the other coordinators is saturated; throttling transfers so that Raft traffic gets through",
 				"transfers", r.active, "limit", quantity.BytesText(uint64(t.budget))+"/s", "queueing", delay.Round(time.Millisecond))
 		}
 	}
@@ -154,5 +154,5 @@ func (l *Link) WriteMetrics(m *metrics.Writer) {
 	m.Counter("sheaf_client_received_bytes_total", "Bytes received from clients.", float64(l.clients.received.Load()))
 	m.Counter("sheaf_peer_sent_bytes_total", "Bytes sent to other coordinators: Raft, blobs and forwarded requests.", float64(l.peers.sent.Load()))
 	m.Counter("sheaf_peer_received_bytes_total", "Bytes received from other coordinators.", float64(l.peers.received.Load()))
-	m.Gauge("sheaf_transfer_limit_bytes_per_second", "The rate to which downloads and blob copies are held because the line is full; 0: no limit.", float64(l.limit.Load()))
+	m.Gauge("sheaf_transfer_limit_bytes_per_second", "The rate limit on downloads and blob copies while the link is saturated; 0 means no limit.", float64(l.limit.Load()))
 }

@@ -68,7 +68,7 @@ func (u *attemptQuota) announce(id task.AttemptID, digest task.Digest, size int6
 	before, again := a.sizes[key]
 	more := max(size-before, 0) // a repetition with a larger size pays the difference
 	if !again && len(a.sizes) >= timesOver*files || more > timesOver*bytes-a.bytes {
-		return protocol.Refuse(protocol.CodeTooLarge, "attempt %d has uploaded %d outputs of %d bytes; its task may leave %d of %d", id, len(a.sizes), a.bytes, files, bytes)
+		return protocol.Refuse(protocol.CodeTooLarge, "attempt %d has uploaded %d outputs totalling %d bytes; its task is limited to %d outputs and %d bytes", id, len(a.sizes), a.bytes, files, bytes)
 	}
 	a.sizes[key] = before + more
 	a.bytes += more

@@ -68,7 +68,7 @@ func (s *Server) uploadBody(u *upload) (size int64, body io.Reader, done func(),
 	moving := newTimedBody(u.w, r.Body)
 	moving.broke = func(cause error) {
 		if s.brokenUploads.Due(time.Now()) {
-			s.Logger.Info("an upload broke off; its sender may resume it", "path", r.URL.Path, "why", cause)
+			s.Logger.Info("an upload was interrupted; the sender can resume it", "path", r.URL.Path, "why", cause)
 		}
 	}
 	encoding := r.Header.Get("Content-Encoding")
@@ -110,7 +110,7 @@ func (d *decoders) decode(r io.Reader) (plain io.Reader, done func(), err error)
 	select {
 	case d.turns <- struct{}{}:
 	default:
-		return nil, nil, answer.Later(2000, "too many compressed uploads are on their way; try again in a moment, or send it as it is")
+		return nil, nil, answer.Later(2000, "too many compressed uploads are in progress; try again in a moment, or upload without compression")
 	}
 	z, ok := d.idle.Get().(*zstd.Decoder)
 	if ok {

@@ -36,7 +36,7 @@ func (s *Server) Continue(r *http.Request, o partial.Owner, offset, size int64, 
 	case err != nil:
 		return uploadRefusal(o.Digest, err)
 	case offset > has:
-		return protocol.Refuse(protocol.CodeMalformed, "only %d bytes of the file are here; send it from the beginning, or from there", has)
+		return protocol.Refuse(protocol.CodeMalformed, "only %d bytes of the file have been received; resume from there, or start over", has)
 	case s.Partial == nil:
 		return use(rest)
 	}

@@ -91,7 +91,7 @@ func (r *quota) take(by untrusted, size int64) (settle func(kept int64), err err
 		return nil, err
 	}
 	if size > spare { // vouching would not help
-		return nil, protocol.Refuse(protocol.CodeNoSpace, "an upload has %s, and the coordinator has room for only %s, since the rest is kept for other things; its operator has to make room",
+		return nil, protocol.Refuse(protocol.CodeNoSpace, "the upload is %s, but the coordinator has only %s of unreserved disk space; ask its operator to free up space",
 			quantity.BytesText(uint64(size)), quantity.BytesText(uint64(max(spare, 0))))
 	}
 	r.mu.Lock()
@@ -154,7 +154,7 @@ func (r *quota) left(by untrusted, size, spare int64) int64 {
 func (by untrusted) refusal(size, left int64) error {
 	has, room := quantity.BytesText(uint64(size)), quantity.BytesText(uint64(max(left, 0)))
 	if by.host { // the host keeps its result, and retries
-		return protocol.Refuse(protocol.CodeNoSpace, "an output has %s, and there is room for only %s from machines without an accepted result now; it is sent later", has, room)
+		return protocol.Refuse(protocol.CodeNoSpace, "the output is %s, but only %s is left in the quota for machines without an accepted result; it will be sent later", has, room)
 	}
-	return protocol.Refuse(protocol.CodeTooLarge, "an upload has %s, and there is room for only %s from guests now; ask the operator to vouch for your account (sheaf vouch)", has, room)
+	return protocol.Refuse(protocol.CodeTooLarge, "the upload is %s, but only %s is left in the guest quota; ask the operator to vouch for your account (sheaf vouch)", has, room)
 }

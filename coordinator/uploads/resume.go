@@ -22,7 +22,7 @@ import (
 func (s *Server) resume(u *upload) (err error) {
 	r, o := u.r, &u.file
 	if o.Size, err = strconv.ParseInt(r.Header.Get(protocol.HeaderSize), 10, 64); err != nil || o.Size < 0 {
-		return protocol.Refuse(protocol.CodeMalformed, "an upload in parts needs the header %s", protocol.HeaderSize)
+		return protocol.Refuse(protocol.CodeMalformed, "a resumable upload needs the header %s", protocol.HeaderSize)
 	}
 	if err := u.checkSize(o.Size); err != nil {
 		return err
@@ -40,7 +40,7 @@ func (s *Server) resume(u *upload) (err error) {
 	}
 	offset, err := strconv.ParseInt(from, 10, 64)
 	if err != nil || offset < 0 || offset > o.Size {
-		return protocol.Refuse(protocol.CodeMalformed, "the header %s says %q; want a byte of the blob, or %s", protocol.HeaderOffset, from, protocol.OffsetUnknown)
+		return protocol.Refuse(protocol.CodeMalformed, "header %s is %q; expected an offset within the blob, or %s", protocol.HeaderOffset, from, protocol.OffsetUnknown)
 	}
 	if r.Header.Get(protocol.HeaderDirect) == protocol.DirectSent {
 		return s.storing(u.w, r, func() error {
@@ -51,7 +51,7 @@ func (s *Server) resume(u *upload) (err error) {
 	length, err := s.appendPart(u, offset)
 	switch {
 	case errors.Is(err, partial.ErrOffset), errors.Is(err, partial.ErrTakenOver):
-		return answer.Later(100, "%v; ask where to go on", err)
+		return answer.Later(100, "%v; query the offset to resume from", err)
 	case errors.As(err, &refused):
 		return refused
 	case err != nil:
@@ -63,7 +63,7 @@ func (s *Server) resume(u *upload) (err error) {
 		err := s.Partial.Finish(u.file, func(all io.Reader) error { return u.to.Store.Put(r.Context(), o.Digest, o.Size, all) })
 		if errors.Is(err, storage.ErrMismatch) && offset > 0 {
 			// An earlier part may have been damaged, for example by a power cut.
-			return protocol.Refuse(protocol.CodeMalformed, "blob %s did not arrive whole (%v); send it from the beginning", o.Digest.Short(), err)
+			return protocol.Refuse(protocol.CodeMalformed, "blob %s did not arrive intact (%v); restart the upload from the beginning", o.Digest.Short(), err)
 		}
 		return uploadRefusal(o.Digest, err)
 	})
@@ -163,11 +163,11 @@ func (u *upload) offerDirect() {
 func (u *upload) acceptDirect() error {
 	d, o := u.to.Direct, u.file
 	if d == nil {
-		return protocol.Refuse(protocol.CodeMalformed, "blob %s cannot be sent elsewhere than here", o.Digest.Short())
+		return protocol.Refuse(protocol.CodeMalformed, "blob %s must be uploaded to the coordinator, not directly to storage", o.Digest.Short())
 	}
 	err := d.Accept(u.r.Context(), o.ID(), o.Digest, o.Size)
 	if errors.Is(err, storage.ErrNotFound) || errors.Is(err, storage.ErrMismatch) {
-		return protocol.Refuse(protocol.CodeMalformed, "blob %s did not arrive whole where it was sent: %v", o.Digest.Short(), err)
+		return protocol.Refuse(protocol.CodeMalformed, "blob %s did not arrive intact in the bucket: %v", o.Digest.Short(), err)
 	}
 	return uploadRefusal(o.Digest, err)
 }

@@ -95,7 +95,7 @@ func (s *Server) ServeBlob(w http.ResponseWriter, r *http.Request) error {
 			return task.MaxInputSize, nil
 		case !s.Node.Serving():
 			// The leader may know better than this node, which may have just come up.
-			return 0, answer.Later(300, "account %s is not known here yet as one that may publish", key)
+			return 0, answer.Later(300, "this coordinator does not yet know account %s as a publisher", key)
 		case banned != nil:
 			return 0, banned
 		}
@@ -131,7 +131,7 @@ func (s *Server) ServeOutput(w http.ResponseWriter, r *http.Request) error {
 		case !known:
 			return 0, protocol.Refuse(protocol.CodeUnknownKey, "host %s is not enrolled in this cluster", key)
 		}
-		return 0, protocol.Refuse(protocol.CodeNotAllowed, "attempt %d is not one that host %s could upload outputs of", id, key)
+		return 0, protocol.Refuse(protocol.CodeNotAllowed, "outputs for attempt %d cannot be uploaded by host %s", id, key)
 	})
 }
 
@@ -150,7 +150,7 @@ type upload struct {
 
 func (u *upload) checkSize(size int64) error {
 	if size > u.most {
-		return protocol.Refuse(protocol.CodeTooLarge, "blob %s has %d bytes, at most %d are allowed", u.file.Digest.Short(), size, u.most)
+		return protocol.Refuse(protocol.CodeTooLarge, "blob %s is %d bytes; the limit is %d", u.file.Digest.Short(), size, u.most)
 	}
 	return nil
 }
@@ -270,7 +270,7 @@ func uploadRefusal(digest task.Digest, err error) error {
 	case errors.Is(err, storage.ErrMismatch):
 		return protocol.Refuse(protocol.CodeInvalid, "blob %s: %v", digest.Short(), err)
 	case errors.Is(err, storage.ErrSource):
-		return protocol.Refuse(protocol.CodeMalformed, "blob %s did not arrive whole: %v", digest.Short(), err)
+		return protocol.Refuse(protocol.CodeMalformed, "the upload of blob %s was incomplete: %v", digest.Short(), err)
 	case errors.Is(err, storage.ErrTooLarge):
 		return protocol.Refuse(protocol.CodeTooLarge, "blob %s: %v", digest.Short(), err)
 	case errors.Is(err, storage.ErrNoSpace):

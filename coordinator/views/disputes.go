@@ -21,7 +21,7 @@ var attemptStates = map[state.AttemptState]string{
 // Task returns all attempts at a task, even before its release. It is for operators only.
 func (s *Reader) Task(ctx context.Context, l Level, index uint64) (*protocol.TaskView, error) {
 	if index >= l.Count {
-		return nil, protocol.Refuse(protocol.CodeNotFound, "there is no task %d, the level has %d", index, l.Count)
+		return nil, protocol.Refuse(protocol.CodeNotFound, "there is no task %d; the level has %d tasks", index, l.Count)
 	}
 	out := &protocol.TaskView{Index: index, Attempts: []protocol.TrailAttempt{}}
 	sealed := false
@@ -39,7 +39,7 @@ func (s *Reader) Task(ctx context.Context, l Level, index uint64) (*protocol.Tas
 			return nil, err
 		}
 		if chunk == nil || chunk.Task(index) == nil {
-			return nil, protocol.Refuse(protocol.CodeNotFound, "nothing is kept of task %d: its job was cancelled before it was released", index)
+			return nil, protocol.Refuse(protocol.CodeNotFound, "there is no record of task %d: its job was cancelled before the task was final", index)
 		}
 		s.Node.View(func(v *state.State) {
 			for _, a := range chunk.Task(index).Attempts {
@@ -106,7 +106,7 @@ func (s *Reader) Dispute(ctx context.Context, attempt task.AttemptID, key task.K
 		}
 	})
 	if stage == 0 {
-		return nil, protocol.Refuse(protocol.CodeNotAllowed, "attempt %d is not that of the host whose key signed the reading", attempt)
+		return nil, protocol.Refuse(protocol.CodeNotAllowed, "attempt %d does not belong to the host that signed the request", attempt)
 	}
 	return out, s.addTrails(ctx, stage, out)
 }
@@ -142,7 +142,7 @@ func (s *Reader) CheckState(ctx context.Context, want protocol.State) error {
 	}
 	t, err := s.trail(ctx, stage, index, digest)
 	if err == nil && !slices.Contains(t.States, want.Digest) {
-		err = protocol.Refuse(protocol.CodeInvalid, "attempt %d did not say that it went through state %s; its trail has %d states", want.Attempt, want.Digest, len(t.States))
+		err = protocol.Refuse(protocol.CodeInvalid, "attempt %d did not report checkpoint %s; its trail has %d checkpoints", want.Attempt, want.Digest, len(t.States))
 	}
 	return err
 }

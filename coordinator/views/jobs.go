@@ -120,7 +120,7 @@ func (s *Reader) WithJob(text string, fn func(*state.State, task.JobNumber)) err
 		n, ok := v.JobByID(id)
 		switch _, isChain := v.Chains.ByID(id); {
 		case isChain:
-			err = protocol.Refuse(protocol.CodeNotFound, "%s is a chain of jobs; ask for one of those that %s lists", id, protocol.JobPath(id))
+			err = protocol.Refuse(protocol.CodeNotFound, "%s is a chain of jobs; request one of the jobs listed at %s", id, protocol.JobPath(id))
 		case !ok:
 			err = protocol.Refuse(protocol.CodeNotFound, "there is no job %s in this cluster", id)
 		default:

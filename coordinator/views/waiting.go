@@ -26,7 +26,7 @@ func waitsFor(v *state.State, n task.JobNumber, owner bool, there *Census) (why,
 	}
 	join := "Volunteers who allow it: sheaf client --join URL " + allow + project
 	if st.Unsearched == st.Count {
-		return "The results of earlier jobs are being searched for those that it can reuse.", ""
+		return "Earlier jobs are being searched for reusable results.", ""
 	}
 	if why, helps = lacks(spec, st.Level, there, join); why != "" {
 		return why, helps
@@ -35,30 +35,30 @@ func waitsFor(v *state.State, n task.JobNumber, owner bool, there *Census) (why,
 	case v.StageReleased(id):
 		return "The next level of the reduction is being prepared.", ""
 	case there.aside:
-		return "The volunteers' machines make room for their owners or for other programs now. The job goes on as soon as they may compute.",
-			"On a machine that is there for computing: sheaf client why says what it makes room for, and how to have it compute all the same."
+		return "The volunteers' machines have paused because their owners or other programs are using them. The job will resume when they are free.",
+			"On a dedicated machine, run sheaf client why to see why it has paused and how to keep it computing."
 	case st.Begun() < st.Count && v.StageOpen(id) > 0:
 		return "Volunteers have taken some of the tasks; not all have been handed out.", ""
 	case st.Begun() == st.Count:
 		return waitsForLast(v, id, j, spec, owner), ""
 	case spec.ImageDisk(st.Level) > 0:
-		return fmt.Sprintf("It waits for volunteers that allow native programs of the project %s, run Linux on %s, and have %s of disk space for its image.",
-			project, native.Arch, mebibytes(spec.ImageDisk(st.Level))), join + "; sheaf client doctor says how large an image may be there, which disk_mib changes"
+		return fmt.Sprintf("The job is waiting for volunteers who allow native programs from project %s, run Linux on %s, and have %s of disk space for its image.",
+			project, native.Arch, mebibytes(spec.ImageDisk(st.Level))), join + "; sheaf client doctor shows a machine's image size limit, which depends on disk_mib"
 	case native.Native():
-		return fmt.Sprintf("It waits for volunteers that allow native programs of the project %s, with the same kind of processor as enough others.", project), join
+		return fmt.Sprintf("The job is waiting for enough volunteers who allow native programs from project %s and have the same CPU class.", project), join
 	case spec.Regions != nil && len(spec.Regions.Require) > 0:
 		names := strings.ReplaceAll(strings.Trim(fmt.Sprint(spec.Regions.Require), "[]"), " ", " or ")
-		return fmt.Sprintf("It waits for a volunteer in %s that runs and allows the project %s: it may run nowhere else.", names, project),
-			fmt.Sprintf("%s; a machine says where it is with: sheaf client set region=%s", join, spec.Regions.Require[0])
+		return fmt.Sprintf("The job is waiting for an online volunteer in %s who allows project %s; it may not run anywhere else.", names, project),
+			fmt.Sprintf("%s; set a machine's region with: sheaf client set region=%s", join, spec.Regions.Require[0])
 	case v.Shares.Due(n) > v.Cluster().Now:
-		return fmt.Sprintf("It waits for a volunteer with clean power; from %s on anybody may have it.", clock(v.Shares.Due(n), "2 January, 15:04 UTC")), join
+		return fmt.Sprintf("The job is waiting for a volunteer with clean power; after %s, any volunteer can run it.", clock(v.Shares.Due(n), "2 January, 15:04 UTC")), join
 	case there.online && there.othersWait(j.Account):
 		return waitsForTurn(v, j)
 	}
 	if meter := spec.MeterOf(st.Level); meter > wasm.BaseMeter || st.Level == 0 && spec.Stdin != "" {
-		join += "; older versions of Sheaf cannot run its tasks, so they may have to update"
+		join += "; older versions of Sheaf cannot run its tasks, so volunteers may have to update"
 	}
-	return fmt.Sprintf("It waits for a volunteer that runs and allows the project %s.", project), join
+	return fmt.Sprintf("The job is waiting for an online volunteer who allows project %s.", project), join
 }
 
 // lacks explains why the fleet cannot complete a level of a job. It returns empty strings if the fleet can.
@@ -78,19 +78,19 @@ func lacks(spec *task.JobSpec, level uint8, there *Census, join string) (why, he
 	case accounts == 0:
 		return "No volunteer has joined this cluster yet.", join
 	case accounts < quorum && check.Bound > 0:
-		return "Some results must be checked by a second account, and volunteers of only 1 have joined.", "A volunteer with another account."
+		return "Some results must be checked by a second account, but only 1 volunteer account has joined.", "A volunteer with another account."
 	case accounts < quorum && proved:
-		return "The proof of each result is checked by other accounts, and volunteers of only 1 have joined.", "A volunteer with another account."
+		return "The proof of each result must be checked by other accounts, but only 1 volunteer account has joined.", "A volunteer with another account."
 	case accounts < quorum:
-		return fmt.Sprintf("Each task needs equal results from %d different accounts, and volunteers of only %d have joined.", quorum, accounts),
-			"Volunteers with further accounts; or a lower check.replicate in another submission."
+		return fmt.Sprintf("Each task needs matching results from %d different accounts, but the cluster has only %d.", quorum, accounts),
+			"More volunteer accounts, or resubmitting with a lower check.replicate."
 	case roomy < quorum:
-		return fmt.Sprintf("Each task needs %s of memory and %s; volunteers of %d offer that much (the others up to %s).", mebibytes(memory), needs, roomy, mebibytes(there.below(memory))),
-			"A lower limits.memory in another submission; or volunteers who offer more (sheaf client --memory)."
+		return fmt.Sprintf("Each task needs %s of memory and %s; %d of the accounts can offer that much memory (the others offer up to %s).", mebibytes(memory), needs, roomy, mebibytes(there.below(memory))),
+			"Resubmitting with a lower limits.memory, or volunteers who offer more memory (sheaf client --memory)."
 	case native.Native() && spec.Compare == nil && there.alike[native] < quorum:
-		return fmt.Sprintf("Each task has a native program for %s on %s, and needs results from %d different accounts whose machines have the same kind of processor; of no kind have more than %d joined.",
+		return fmt.Sprintf("Each task runs a native program for %s on %s, and needs results from %d different accounts with the same CPU class, but no class has more than %d.",
 				native.OS, native.Arch, quorum, there.alike[native]),
-			"More volunteers with such machines; or a program that compares results (compare), which lets kinds of processors differ."
+			"More volunteers with such machines, or a program that compares results (compare), which allows different CPU classes."
 	}
 	return "", ""
 }
@@ -100,42 +100,42 @@ func waitsForLast(v *state.State, id task.StageID, j *state.Job, spec *task.JobS
 	proved, waiting := spec.Prove != nil && st.Level == 0, v.WaitingCount(id) > 0
 	switch {
 	case !owner:
-		return fmt.Sprintf("Volunteers have taken the last tasks. What a machine does not return within %s goes to another one, sooner where one has nothing else to do. "+
-			"Where results differ, a further volunteer of another account is needed, or the publisher's referee.", DurationText(spec.LimitsOf(st.Level).Deadline))
+		return fmt.Sprintf("Volunteers have taken the last tasks. A task that is not returned within %s is reassigned, or sooner if another machine is idle. "+
+			"If results differ, a volunteer with another account or the publisher's referee has to decide.", DurationText(spec.LimitsOf(st.Level).Deadline))
 	case proved && j.Exam != 0:
 		return "Every task has been computed. The proofs of the last results are being checked."
 	case spec.Compare != nil && j.Exam != 0:
-		return "Some results do not have the same bytes, and volunteers find out whether they are equal."
+		return "Some results are not bit-identical, and volunteers are checking whether they are equivalent."
 	case v.Trust.HasBound(id) && st.Accepted+st.Failed == st.Count:
-		return fmt.Sprintf("Every task has its result. Volunteers confirm some more of them, until at most %s can be wrong; then they are final.", task.BoundText(spec.CheckOf(st.Level).Bound))
+		return fmt.Sprintf("Every task has a result. Volunteers are spot-checking more of them until at most %s can be wrong; then they become final.", task.BoundText(spec.CheckOf(st.Level).Bound))
 	case v.Trust.Disputes(id) > 0:
-		return fmt.Sprintf("Volunteers returned different results for some tasks (%d), and your referee settles them. It was last seen %s ago; where it is away for an hour, further volunteers decide.",
+		return fmt.Sprintf("Volunteers returned different results for some tasks (%d), which your referee will settle. It was last seen %s ago; if it is offline for an hour, other volunteers will decide.",
 			v.Trust.Disputes(id), refereeAway(v, j.Project))
 	case proved && j.Wrong > 0 && waiting:
-		return fmt.Sprintf("The job's proof program has refused some results (%d), and their tasks wait for a further volunteer of another account. "+
-			"Where it refuses all of a task, sheaf app check tells whether the program is right.", j.Wrong)
+		return fmt.Sprintf("The job's proof program has rejected some results (%d), and those tasks are waiting for a volunteer with another account. "+
+			"If it rejects every result for a task, test the program with sheaf app check.", j.Wrong)
 	case v.Trust.Tied(id):
-		return "For some tasks as many volunteers returned one result as another, and a further one has to decide. Where none comes, those fail a day after their deadline."
+		return "Some tasks are tied between different results, and need another volunteer to break the tie. Otherwise, they will fail a day after their deadline."
 	case waiting && task.PlatformOf(spec.MeterOf(st.Level)).Native() && spec.Compare == nil:
-		return "Some tasks wait for a further volunteer of another account, with the same kind of processor as those that have computed them."
+		return "Some tasks are waiting for a volunteer with another account and the same CPU class as the machines that already ran them."
 	case waiting && v.StageOpen(id) > 0:
-		return lastResults + ", some of them once more by other accounts."
+		return lastResults + ", and some are being rechecked by other accounts."
 	case waiting:
-		return "Some tasks wait for a further volunteer of another account."
+		return "Some tasks are waiting for a volunteer with another account."
 	}
 	return lastResults + "."
 }
 
 func waitsForTurn(v *state.State, j *state.Job) (why, helps string) {
 	class, name := v.Shares.ClassOf(j.Project), v.Project(j.Project).Name
-	why = fmt.Sprintf("It waits for a volunteer that runs and allows the project %s. Others have work, too; its turn comes by the rules for the class %s.", name, class)
+	why = fmt.Sprintf("The job is waiting for an online volunteer who allows project %s. Other jobs are queued too; it is scheduled under the rules for class %s.", name, class)
 	if most := j.Terms.Wait.Most; most > 0 && j.Attempts == 0 { // must not reveal whether a result has arrived (T3)
 		why += fmt.Sprintf(" When it was submitted, 9 of 10 such jobs had their first result within %s.", DurationText(task.Millis(most)))
 	}
 	if class == charter.Guest {
-		return why, fmt.Sprintf("Guests get what others leave. Somebody can vouch for its account: the operator, or two accounts that are known, with sheaf vouch %s", v.Account(j.Account).Key)
+		return why, fmt.Sprintf("Guests get leftover capacity. The operator, or two known accounts, can vouch for the job's account with sheaf vouch %s", v.Account(j.Account).Key)
 	}
-	return why, fmt.Sprintf("Volunteers who compute for it first: sheaf client --join URL --allow %s", name)
+	return why, fmt.Sprintf("Volunteers who give this project priority: sheaf client --join URL --allow %s", name)
 }
 
 // refereeAway returns the time since a referee of the project was last seen, which is recorded every five minutes.
@@ -195,11 +195,11 @@ func sentence(o *protocol.Outstanding, now task.Millis) string {
 	}
 	switch {
 	case o.Silent == 1:
-		return fmt.Sprintf("1 task is with a machine that last called at %s. Another one gets it as soon as it has nothing else to do, at the latest at %s.", at(o.Heard), at(o.Until))
+		return fmt.Sprintf("1 task is on a machine last seen at %s. It will be reassigned as soon as another machine is idle, or by %s at the latest.", at(o.Heard), at(o.Until))
 	case o.Silent > 0:
-		return fmt.Sprintf("%d tasks are with machines that last called at %s. Others get them as soon as they have nothing else to do, at the latest at %s.", o.Silent, at(o.Heard), at(o.Until))
+		return fmt.Sprintf("%d tasks are on machines last seen at %s. They will be reassigned as soon as other machines are idle, or by %s at the latest.", o.Silent, at(o.Heard), at(o.Until))
 	}
-	return fmt.Sprintf(lastResults+", the first of them since %s. What is not back by %s goes to other machines.", at(o.Since), at(o.Until))
+	return fmt.Sprintf(lastResults+"; the oldest task was assigned at %s. Tasks not returned by %s will be reassigned.", at(o.Since), at(o.Until))
 }
 
 func clock(t task.Millis, format string) string { return time.UnixMilli(int64(t)).UTC().Format(format) }

@@ -26,8 +26,8 @@ import (
 )
 
 func main() {
-	newKey := flag.String("new-key", "", "make a key in this `file`, and print the public one")
-	keyFile := flag.String("key", "", "`file` of the key that signs, as this or minisign -G makes it")
+	newKey := flag.String("new-key", "", "generate a private key in this `file`, and print the public key")
+	keyFile := flag.String("key", "", "signing key `file`, created by -new-key or minisign -G")
 	public := flag.Bool("public", false, "only print the public key")
 	flag.Parse()
 	var err error
@@ -86,11 +86,11 @@ func readKey(path string) (key minisign.PrivateKey, err error) {
 	if !minisign.IsEncrypted(text) {
 		return key, key.UnmarshalText(text)
 	}
-	fmt.Fprintf(os.Stderr, "Password of %s: ", path)
+	fmt.Fprintf(os.Stderr, "Password for %s: ", path)
 	password, err := term.ReadPassword(int(os.Stdin.Fd()))
 	fmt.Fprintln(os.Stderr)
 	if err != nil {
-		return key, fmt.Errorf("the key has a password, which only a terminal is asked for: %w", err)
+		return key, fmt.Errorf("the key is protected by a password, which must be entered in a terminal: %w", err)
 	}
 	return minisign.DecryptKey(string(password), text)
 }

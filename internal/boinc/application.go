@@ -103,10 +103,10 @@ func OpenApplication(ctx context.Context, dir string) (*Application, error) {
 		found, err := measure(filepath.Join(dir, v.File))
 		if err != nil {
 			// Not wrapped: a folder that lacks a program is damaged, not missing.
-			return nil, fmt.Errorf("%v; copy the whole signed folder again", err)
+			return nil, fmt.Errorf("%v; copy the whole signed directory again", err)
 		}
 		if found.Size != v.Size || found.SHA256 != v.SHA256 || found.MD5 != v.MD5 {
-			return nil, fmt.Errorf("%s is not the program that was signed; copy the signed folder again", filepath.Join(dir, v.File))
+			return nil, fmt.Errorf("%s is not the program that was signed; copy the signed directory again", filepath.Join(dir, v.File))
 		}
 	}
 	return a, nil
@@ -120,7 +120,7 @@ func readList(ctx context.Context, dir string) (*Application, error) {
 	}
 	a, err := DecodeList(b)
 	if err != nil {
-		return nil, fmt.Errorf("%s: %w; take the signed folder from a coordinator or a backup again", path, err)
+		return nil, fmt.Errorf("%s: %w; restore the signed directory from a coordinator or a backup", path, err)
 	}
 	a.dir = dir
 	return a, nil
@@ -133,7 +133,7 @@ func DecodeList(b []byte) (*Application, error) {
 		return nil, malformed("%w", err)
 	}
 	if a.Format != listFormat {
-		return nil, malformed("it has format %d, and this version of Sheaf reads format %d", a.Format, listFormat)
+		return nil, malformed("it has format %d, but this version of Sheaf reads format %d", a.Format, listFormat)
 	}
 	if len(a.Versions) == 0 || len(a.Earlier) >= MaxKeys {
 		return nil, malformed("it lists %d programs and %d earlier keys", len(a.Versions), len(a.Earlier))
@@ -145,10 +145,10 @@ func DecodeList(b []byte) (*Application, error) {
 	}
 	for i, v := range a.Versions {
 		if !v.Platform.System().Native() || a.For(v.Platform) != &a.Versions[i] {
-			return nil, malformed("platform %.60q is not known, or stands twice", v.Platform)
+			return nil, malformed("platform %.60q is unknown or listed twice", v.Platform)
 		}
 		if v.Number < 1 || !programName.MatchString(v.File) {
-			return nil, malformed("%.100q, version %d, cannot be a program of Sheaf's", v.File, v.Number)
+			return nil, malformed("invalid program name or version: %.100q, version %d", v.File, v.Number)
 		}
 		if err := a.Key.Verify(v.MD5, v.Signature); err != nil {
 			return nil, malformed("%s: %w", v.File, err)
@@ -173,7 +173,7 @@ func (a *Application) CheckReplaces(old *Application) error {
 	}
 	for _, was := range old.Versions {
 		if v := a.For(was.Platform); v == nil || v.Number < was.Number || v.Number == was.Number && v.SHA256 != was.SHA256 {
-			return fmt.Errorf("clients already have version %s for %s, and this application has no later one; sign into the folder that has that version", was.Label(), was.Platform)
+			return fmt.Errorf("clients already have version %s for %s, and this application has no newer version; sign into the directory that contains that version", was.Label(), was.Platform)
 		}
 	}
 	return nil

@@ -56,13 +56,13 @@ func DecodeJob(b []byte) (*Job, error) {
 		return nil, malformed("job file: %w", err)
 	}
 	if r.Exchange == nil || len(r.Exchange.Attempts) == 0 || len(r.Exchange.Attempts) > MaxAttempts {
-		return nil, malformed("job file: want 1 to %d attempts", MaxAttempts)
+		return nil, malformed("job file: expected 1 to %d attempts", MaxAttempts)
 	}
 	seen := map[task.AttemptID]bool{}
 	for i := range r.Exchange.Attempts {
 		id := r.Exchange.Attempts[i].ID
 		if seen[id] {
-			return nil, malformed("job file: attempt %d stands twice", id)
+			return nil, malformed("job file: attempt %d is listed twice", id)
 		}
 		seen[id] = true
 	}
@@ -81,7 +81,7 @@ func (j *Job) Argument() (word string, fits bool) {
 // ParseArgument reads what Argument wrote.
 func ParseArgument(word string) (*Job, error) {
 	if len(word) > MaxArgument {
-		return nil, malformed("a job of %d bytes on the command line, at most %d", len(word), MaxArgument)
+		return nil, malformed("the job on the command line is %d bytes long; the limit is %d", len(word), MaxArgument)
 	}
 	b, err := base64.RawURLEncoding.DecodeString(word)
 	if err != nil {

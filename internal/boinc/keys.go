@@ -27,7 +27,7 @@ const (
 )
 
 // ErrSignature says that a signature was not made by a key over these bytes.
-var ErrSignature = errors.New("the signature does not fit")
+var ErrSignature = errors.New("the signature does not match")
 
 // MD5 is the digest by which BOINC names contents: 32 hexadecimal digits in lower case.
 type MD5 string
@@ -59,7 +59,7 @@ func (k PublicKey) Verify(sum MD5, s Signature) error {
 	text, ok := strings.CutPrefix(string(k), keyHead)
 	numbers, isHex := parseHexLines(text, 2*keyBytes)
 	if !ok || !isHex {
-		return malformed("no public key of BOINC's")
+		return malformed("not a BOINC public key")
 	}
 	exponent := new(big.Int).SetBytes(numbers[keyBytes:])
 	if exponent.BitLen() > 31 {
@@ -67,7 +67,7 @@ func (k PublicKey) Verify(sum MD5, s Signature) error {
 	}
 	signature, ok := parseHexLines(string(s), keyBytes)
 	if !ok {
-		return malformed("no signature of BOINC's")
+		return malformed("not a BOINC signature")
 	}
 	key := &rsa.PublicKey{N: new(big.Int).SetBytes(numbers[:keyBytes]), E: int(exponent.Int64())}
 	if rsa.VerifyPKCS1v15(key, crypto.Hash(0), []byte(sum), signature) != nil {
@@ -139,17 +139,17 @@ func DecodeKeys(b []byte) (keys Keys, err error) {
 	for len(keys) == 0 || len(bytes.TrimSpace(b)) > 0 {
 		var block *pem.Block
 		if block, b = pem.Decode(b); block == nil || block.Type != keyBlock || len(keys) == MaxKeys {
-			return nil, malformed("want 1 to %d blocks named %s", MaxKeys, keyBlock)
+			return nil, malformed("expected 1 to %d PEM blocks of type %s", MaxKeys, keyBlock)
 		}
 		if len(block.Bytes) > 8*keyBytes {
-			return nil, malformed("a key is larger than the %d bits that BOINC takes", keyBits)
+			return nil, malformed("a key is larger than the %d bits that BOINC supports", keyBits)
 		}
 		k, err := x509.ParsePKCS1PrivateKey(block.Bytes)
 		if err != nil {
 			return nil, fmt.Errorf("%w: %w", ErrMalformed, err)
 		}
 		if k.N.BitLen() != keyBits {
-			return nil, malformed("a key has %d bits; BOINC takes only %d", k.N.BitLen(), keyBits)
+			return nil, malformed("a key has %d bits, but BOINC requires %d", k.N.BitLen(), keyBits)
 		}
 		keys = append(keys, PrivateKey{k})
 	}

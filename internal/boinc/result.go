@@ -46,13 +46,13 @@ func ReadResult(r io.Reader, keep Keep) (reports []protocol.Report, err error) {
 		case errors.Is(err, wire.ErrMalformed), errors.Is(err, io.ErrUnexpectedEOF):
 			return nil, malformed("result file: %w", err)
 		case errors.Is(err, io.EOF) && len(reports) == 0:
-			return nil, malformed("result file: it is empty")
+			return nil, malformed("result file is empty")
 		case errors.Is(err, io.EOF):
 			return reports, nil
 		case err != nil:
 			return nil, err
 		case kind != frameReport:
-			return nil, malformed("result file: a frame of kind %d is no report", kind)
+			return nil, malformed("result file: expected a report, got a frame of kind %d", kind)
 		case len(reports) == MaxAttempts:
 			return nil, malformed("result file: more than %d reports", MaxAttempts)
 		}

@@ -97,7 +97,7 @@ func CatchUp(ctx context.Context, dir string, a *Application, fetch func(Version
 // add copies a program into the folder and lists it, unless it is listed.
 func (a *Application) add(p Program, number int) error {
 	if !p.Platform.System().Native() {
-		return fmt.Errorf("platform %q is not known", p.Platform)
+		return fmt.Errorf("unknown platform %q", p.Platform)
 	}
 	sum := task.Sum(p.Bytes)
 	if v := a.For(p.Platform); v != nil && v.SHA256 == sum {

@@ -16,7 +16,7 @@ import (
 )
 
 // ErrAnswer is wrapped by every refusal of what a source said.
-var ErrAnswer = errors.New("what the source says cannot be used")
+var ErrAnswer = errors.New("invalid data from the source")
 
 // MaxAnswer bounds an answer, in bytes. The longest real ones have a tenth of that.
 const MaxAnswer = 4 << 20
@@ -36,14 +36,14 @@ func (f Format) Decode(b []byte, place string, fetched time.Time) (Curve, error)
 		err = f.about().decode(b, &c)
 	}
 	if err == nil && c.Made.After(fetched.Add(clockOff)) {
-		err = fmt.Errorf("it was made at %s, and it is %s: its clock or this machine's is wrong", c.Made.UTC().Format(time.RFC3339), fetched.UTC().Format(time.RFC3339))
+		err = fmt.Errorf("the data is dated %s, but the time is now %s: either the source's clock or this machine's is wrong", c.Made.UTC().Format(time.RFC3339), fetched.UTC().Format(time.RFC3339))
 	}
 	if err == nil {
 		if c.Made.After(fetched) {
 			c.Made = fetched
 		}
 		if c.Spans = arrange(c.Spans, fetched); len(c.Spans) == 0 {
-			err = errors.New("it says nothing about today or the days to come")
+			err = errors.New("no data for today or the coming days")
 		}
 	}
 	if err != nil {
@@ -55,7 +55,7 @@ func (f Format) Decode(b []byte, place string, fetched time.Time) (Curve, error)
 // text is an answer, or a saved file, as JSON. It is checked for size and depth first.
 func text(b []byte) ([]byte, error) {
 	if len(b) > MaxAnswer {
-		return nil, fmt.Errorf("it has more than %d bytes", MaxAnswer)
+		return nil, fmt.Errorf("the response is larger than %d bytes", MaxAnswer)
 	}
 	b, err := textfile.Decode(b)
 	if err != nil {
@@ -71,7 +71,7 @@ func text(b []byte) ([]byte, error) {
 		case quoted:
 		case c == '{' || c == '[':
 			if depth++; depth > maxDepth {
-				return nil, errors.New("it nests too deep")
+				return nil, errors.New("the JSON is nested too deeply")
 			}
 		case c == '}' || c == ']':
 			depth--
@@ -79,7 +79,7 @@ func text(b []byte) ([]byte, error) {
 	}
 	var wrong *json.SyntaxError
 	if err := json.Unmarshal(b, new(json.RawMessage)); errors.As(err, &wrong) {
-		return nil, fmt.Errorf("it is no JSON: line %d: %w", 1+bytes.Count(b[:wrong.Offset], []byte("\n")), err)
+		return nil, fmt.Errorf("invalid JSON: line %d: %w", 1+bytes.Count(b[:wrong.Offset], []byte("\n")), err)
 	}
 	return b, nil
 }
@@ -90,7 +90,7 @@ func (c *Curve) add(from, to time.Time, value *float64, scale float64, forecast 
 	}
 	grams := math.Round(*value * scale)
 	if !(grams >= 0 && grams <= MaxGrams) {
-		return fmt.Errorf("%g g of CO2e per kWh cannot be", grams)
+		return fmt.Errorf("%g g of CO2e per kWh is out of range", grams)
 	}
 	c.Spans = append(c.Spans, Span{from, to, int(grams), forecast})
 	return nil
@@ -125,7 +125,7 @@ func (m *moment) UnmarshalText(b []byte) error {
 			return nil
 		}
 	}
-	return fmt.Errorf("%.40q is no time", b)
+	return fmt.Errorf("%.40q is not a valid time", b)
 }
 
 // halfHour is Great Britain's.
@@ -153,7 +153,7 @@ func decodeGB(b []byte, c *Curve) error {
 	}
 	if len(regions) == 1 && regions[0].Data != nil {
 		if want := GBRegion(c.Place); regions[0].RegionID != want {
-			return fmt.Errorf("it is for region %d, not for %d", regions[0].RegionID, want)
+			return fmt.Errorf("the data is for region %d, not %d", regions[0].RegionID, want)
 		}
 		half = regions[0].Data
 	} else if err := json.Unmarshal(in.Data, &half); err != nil {
@@ -187,7 +187,7 @@ func decodeElectricityMaps(b []byte, c *Curve) error {
 		return err
 	}
 	if !strings.EqualFold(in.Zone, c.Place) {
-		return fmt.Errorf("it is for %.40q, not for %s", in.Zone, c.Place)
+		return fmt.Errorf("the data is for %.40q, not %s", in.Zone, c.Place)
 	}
 	if !in.UpdatedAt.IsZero() {
 		c.Made = in.UpdatedAt
@@ -224,10 +224,10 @@ func decodeWattTime(b []byte, c *Curve) error {
 		return err
 	}
 	if in.Meta.Region != c.Place {
-		return fmt.Errorf("it is for %.40q, not for %s", in.Meta.Region, c.Place)
+		return fmt.Errorf("the data is for %.40q, not %s", in.Meta.Region, c.Place)
 	}
 	if in.Meta.Units != "lbs_co2_per_mwh" {
-		return fmt.Errorf("its unit is %.40q, not lbs_co2_per_mwh", in.Meta.Units)
+		return fmt.Errorf("the unit is %.40q, expected lbs_co2_per_mwh", in.Meta.Units)
 	}
 	c.Marginal = in.Meta.SignalType == "co2_moer"
 	if !in.Meta.GeneratedAt.IsZero() {
@@ -291,7 +291,7 @@ func decodeSDK(b []byte, c *Curve) error {
 		}
 	}
 	if len(c.Spans) == 0 {
-		return fmt.Errorf("it has nothing for %s", c.Place)
+		return fmt.Errorf("no data for %s", c.Place)
 	}
 	c.last(time.Hour)
 	return nil

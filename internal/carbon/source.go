@@ -44,7 +44,7 @@ func (f Format) about() about {
 	case SDK:
 		return about{"Carbon Aware SDK file", decodeSDK}
 	}
-	return about{string(f), func([]byte, *Curve) error { return errors.New("no such format is known") }}
+	return about{string(f), func([]byte, *Curve) error { return errors.New("unknown format") }}
 }
 
 var formats = []Format{GB, ElectricityMaps, WattTime, SDK}
@@ -63,9 +63,9 @@ func ParseSource(text string) (Source, error) {
 	case word == "":
 		return Source{}, nil
 	case !slices.Contains(formats, s.Format):
-		return s, errors.New("want gb, electricitymaps, watttime, or sdk with a file")
+		return s, errors.New("expected gb, electricitymaps, watttime, or sdk followed by a file")
 	case s.Format == SDK && s.Address == "":
-		return s, errors.New("want a file, as in: sdk /home/me/emissions.json")
+		return s, errors.New("expected a file, as in: sdk /home/me/emissions.json")
 	}
 	return s, CheckAddress(s.Address)
 }
@@ -79,10 +79,10 @@ func CheckAddress(text string) error {
 		return r < ' ' || r == '#' || r == 0x7f || r == '\uFFFD' || r == '\u0085' || r == '\uFEFF'
 	}
 	if text != "" && !strings.ContainsAny(text[:1], "/.\\abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ") {
-		return errors.New("an address or a path begins with a letter, a dot or a slash")
+		return errors.New("an address or path must begin with a letter, a dot or a slash")
 	}
 	if len(text) > 500 || strings.ContainsFunc(text, odd) || strings.Contains(text, ": ") || strings.HasSuffix(text, ":") {
-		return errors.New("this is neither an address nor a file; want https://… or a path")
+		return errors.New("invalid address or file name; expected https://… or a path")
 	}
 	return nil
 }
@@ -91,7 +91,7 @@ func CheckAddress(text string) error {
 func CheckPlace(place string) error {
 	const letters = "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789_-"
 	if len(place) > 40 || strings.Trim(place, letters) != "" || strings.HasPrefix(place, "-") {
-		return fmt.Errorf("want a country or a grid zone as its source calls it, such as DE, GB or US-CAL-CISO")
+		return fmt.Errorf("expected the source's code for a country or grid zone, such as DE, GB or US-CAL-CISO")
 	}
 	return nil
 }
@@ -106,7 +106,7 @@ func GBRegion(place string) int {
 // What the averages are, and who says so. Their licence is CC BY 4.0.
 const (
 	AverageYear   = 2023
-	AverageSource = "Our World in Data, after Ember and the Energy Institute"
+	AverageSource = "Our World in Data, based on Ember and the Energy Institute"
 )
 
 // averages are grams of CO2e per kWh that was produced in a country in AverageYear, over the lives of its power plants,

@@ -91,7 +91,7 @@ func (w *Watch) tick() error {
 		}
 		o.ticks++
 		if time.Duration(o.ticks)*time.Second > Hangs {
-			return fmt.Errorf("writing %s in %s has not come back for %s: the disk hangs; see to the disk, then start the node again", o.what, o.path, Hangs)
+			return fmt.Errorf("writing %s in %s has been blocked for %s: the disk is not responding; check the disk, then restart the node", o.what, o.path, Hangs)
 		}
 	}
 	return nil

@@ -133,7 +133,7 @@ func (o *Offer) read(dir string) (c Catalog, err error) {
 			return c, err
 		}
 		if found != f.SHA256 {
-			return c, fmt.Errorf("%s does not have the digest that %s gives it; copy the release again", f.Name, SumsName)
+			return c, fmt.Errorf("%s does not match its digest in %s; copy the release again", f.Name, SumsName)
 		}
 		if f.Kind == extra {
 			c.Extras = append(c.Extras, f.Name)
@@ -142,7 +142,7 @@ func (o *Offer) read(dir string) (c Catalog, err error) {
 		}
 	}
 	if len(c.Files) == 0 {
-		return c, fmt.Errorf("it has none of the programs that %s names", SumsName)
+		return c, fmt.Errorf("it contains none of the programs listed in %s", SumsName)
 	}
 	c.Release = true
 	return c, nil
@@ -163,9 +163,9 @@ func (o *Offer) text(name string) ([]byte, error) {
 	r, ok := o.Open(name)
 	switch {
 	case !ok:
-		return nil, fmt.Errorf("%s is missing; copy the whole folder that deploy/release.sh made", name)
+		return nil, fmt.Errorf("%s is missing; copy the whole directory that deploy/release.sh created", name)
 	case r.Size() > maxText:
-		return nil, fmt.Errorf("%s has more than %d bytes", name, maxText)
+		return nil, fmt.Errorf("%s is larger than %d bytes", name, maxText)
 	}
 	return io.ReadAll(r)
 }
@@ -207,7 +207,7 @@ func parseSums(text string) (files []File, err error) {
 	for line := range strings.Lines(text) {
 		fields := sumsLine.FindStringSubmatch(strings.TrimSuffix(line, "\n"))
 		if fields == nil {
-			return nil, fmt.Errorf("%s has the line %.100q; want a digest and a name", SumsName, line)
+			return nil, fmt.Errorf("%s has an invalid line %.100q; expected a digest and a file name", SumsName, line)
 		}
 		f := File{Name: fields[2]}
 		if m := programName.FindStringSubmatch(f.Name); m != nil {
@@ -222,7 +222,7 @@ func parseSums(text string) (files []File, err error) {
 			continue
 		}
 		if slices.ContainsFunc(files, func(other File) bool { return other.Name == f.Name }) {
-			return nil, fmt.Errorf("%s names %s twice", SumsName, f.Name)
+			return nil, fmt.Errorf("%s lists %s twice", SumsName, f.Name)
 		}
 		if err := f.SHA256.UnmarshalText([]byte(fields[1])); err != nil {
 			return nil, err

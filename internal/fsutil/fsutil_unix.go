@@ -44,7 +44,7 @@ func flock(f *os.File) error {
 		case errors.Is(err, syscall.EWOULDBLOCK):
 			return ErrLocked
 		case errors.Is(err, syscall.ENOTSUP), errors.Is(err, syscall.ENOLCK):
-			return errors.Join(errors.New("this file system has no locks; use a local disk"), err)
+			return errors.Join(errors.New("this file system does not support locking; use a local disk"), err)
 		default:
 			return err
 		}
@@ -68,7 +68,7 @@ func keepOwner(f *os.File, old fs.FileInfo) {
 func Space(dir string) (free, total int64, err error) {
 	var s unix.Statfs_t
 	if err := unix.Statfs(dir, &s); err != nil {
-		return 0, 0, fmt.Errorf("room on the disk of %s: %w", dir, err)
+		return 0, 0, fmt.Errorf("checking free disk space for %s: %w", dir, err)
 	}
 	block := int64(s.Bsize)
 	return int64(s.Bavail) * block, int64(s.Blocks) * block, nil

@@ -52,7 +52,7 @@ func ReadSmall(ctx context.Context, path string, limit int64) ([]byte, error) {
 		err = fmt.Errorf("%s: %w", path, ctx.Err())
 	}
 	if err == nil && int64(len(b)) > limit {
-		err = fmt.Errorf("%s has more than %d bytes; it is something else", path, limit)
+		err = fmt.Errorf("%s is larger than %d bytes, so it cannot be the expected file", path, limit)
 	}
 	return b, err
 }

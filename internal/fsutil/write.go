@@ -87,9 +87,9 @@ func MkdirAllSync(path string, perm fs.FileMode) error {
 	case err == nil && info.IsDir():
 		return nil
 	case err == nil:
-		return fmt.Errorf("make directory %s: a file of that name is in the way", path)
+		return fmt.Errorf("create directory %s: a file with that name already exists", path)
 	case !os.IsNotExist(err):
-		return fmt.Errorf("make directory %s: %w", path, err)
+		return fmt.Errorf("create directory %s: %w", path, err)
 	}
 	parent := filepath.Dir(path)
 	if parent != path {
@@ -98,7 +98,7 @@ func MkdirAllSync(path string, perm fs.FileMode) error {
 		}
 	}
 	if err := os.Mkdir(path, perm); err != nil && !os.IsExist(err) {
-		return fmt.Errorf("make directory %s: %w", path, err)
+		return fmt.Errorf("create directory %s: %w", path, err)
 	}
 	return SyncDir(parent)
 }
@@ -111,7 +111,7 @@ func Save(path string, data []byte, perm fs.FileMode) error {
 	case err != nil && !errors.Is(err, fs.ErrNotExist):
 		return fmt.Errorf("write: %w", err)
 	case err == nil && info.IsDir():
-		return fmt.Errorf("write %s: it is a folder, want a file", path)
+		return fmt.Errorf("write %s: is a directory, expected a file", path)
 	case err == nil && !info.Mode().IsRegular():
 		return writeInto(path, data, 0)
 	case err == nil:

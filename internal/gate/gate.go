@@ -186,7 +186,7 @@ const complainEvery = 10 * time.Second
 func (g *Gate) complain() {
 	if now := time.Now(); now.Sub(g.complained) >= complainEvery {
 		g.complained = now
-		g.cfg.Logger.Warn("too many connections: those that wait the longest are closed to make room",
+		g.cfg.Logger.Warn("too many connections: closing the longest-waiting ones",
 			"at", g.Addr(), "open", g.counts.Open, "most", g.cfg.Limit, "most_of_one_address", g.cfg.PerHost, "closed_so_far", g.counts.Cut, "turned_away_so_far", g.counts.Refused)
 	}
 }

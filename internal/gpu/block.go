@@ -48,11 +48,11 @@ func (b Block) Append(to []byte) []byte {
 // DecodeBlock refuses a block that does not fit the kernels or the memory.
 func DecodeBlock(encoded []byte) (b Block, err error) {
 	if n, err := binary.Decode(encoded, binary.BigEndian, &b); err != nil || n != len(encoded) {
-		return Block{}, fmt.Errorf("a block of %d bytes", len(encoded))
+		return Block{}, fmt.Errorf("invalid block description of %d bytes", len(encoded))
 	}
 	fits := func(n, step uint16) bool { return n > 0 && n%step == 0 && int(n) <= maxSide(b.Type) }
 	if int(b.Type) >= len(matrix.Types) || !fits(b.M, Tile) || !fits(b.N, Tile) || !fits(b.K, Depth) {
-		return Block{}, fmt.Errorf("no card computes %s", b)
+		return Block{}, fmt.Errorf("unsupported GPU block: %s", b)
 	}
 	return b, nil
 }
@@ -140,12 +140,12 @@ func (o Offer) Append(to []byte) []byte {
 // DecodeOffer refuses an offer of blocks that do not fit the memory.
 func DecodeOffer(encoded []byte) (o Offer, err error) {
 	if len(encoded) != OfferSize {
-		return o, fmt.Errorf("an offer of %d bytes", len(encoded))
+		return o, fmt.Errorf("invalid GPU offer of %d bytes", len(encoded))
 	}
 	for i, t := range matrix.Types {
 		r := Range{int(binary.BigEndian.Uint16(encoded[4*i:])), int(binary.BigEndian.Uint16(encoded[4*i+2:]))}
 		if r.From > 0 && r.Side == 0 || r.Side > maxSide(t) {
-			return Offer{}, fmt.Errorf("an offer of %s in blocks of %d rows", t, r.Side)
+			return Offer{}, fmt.Errorf("invalid GPU offer: %s in blocks of %d rows", t, r.Side)
 		}
 		o[t] = r
 	}

@@ -24,9 +24,9 @@ import (
 
 // Why there is no card. Each says what to do next.
 var (
-	ErrSystem   = errors.New("graphics cards can be used on Linux only")
-	ErrNoHelper = errors.New("the program sheaf-gpu is missing; it comes with each release and belongs beside sheaf")
-	ErrNoCard   = errors.New("no graphics card was found; install its Vulkan driver (Debian: mesa-vulkan-drivers) or NVIDIA's, and let this user open /dev/dri (group render)")
+	ErrSystem   = errors.New("GPUs are only supported on Linux")
+	ErrNoHelper = errors.New("the program sheaf-gpu is missing; it comes with each release and must be in the same directory as sheaf")
+	ErrNoCard   = errors.New("no GPU was found; install a Vulkan driver (Debian: mesa-vulkan-drivers) or NVIDIA's driver, and give this user access to /dev/dri (group render)")
 )
 
 // Card is a graphics card as one driver shows it. An NVIDIA card is there twice, through Vulkan and through CUDA.
@@ -58,9 +58,9 @@ func (a Ability) String() string {
 	case a.Refusal != "":
 		return "not used: " + a.Refusal
 	case a.From == 0:
-		return fmt.Sprintf("exact, but not worth using: %.1f GOP/s, and one core has %.1f", a.Speed, a.ProcessorSpeed)
+		return fmt.Sprintf("exact, but not worth using: %.1f GOP/s, versus %.1f on one CPU core", a.Speed, a.ProcessorSpeed)
 	}
-	return fmt.Sprintf("exact, and worth using from %d rows on: %.1f GOP/s, and one core has %.1f", a.From, a.Speed, a.ProcessorSpeed)
+	return fmt.Sprintf("exact, and worth using for %d rows or more: %.1f GOP/s, versus %.1f on one CPU core", a.From, a.Speed, a.ProcessorSpeed)
 }
 
 // offer is what the card takes: the products that pay, or always all that it can compute.
@@ -105,5 +105,5 @@ func Best(cards []Card, always bool) (Card, error) {
 	case best.Software:
 		return Card{}, ErrNoCard
 	}
-	return Card{}, fmt.Errorf("%s is no faster than the processor", best.Name)
+	return Card{}, fmt.Errorf("%s is no faster than the CPU", best.Name)
 }

@@ -62,7 +62,7 @@ func (h Helper) command() ([]string, error) {
 	case named != "":
 		path, err := exec.LookPath(named)
 		if err != nil {
-			return nil, fmt.Errorf("%w (%s names %s)", ErrNoHelper, HelperVariable, named)
+			return nil, fmt.Errorf("%w (%s is set to %s)", ErrNoHelper, HelperVariable, named)
 		}
 		return []string{path}, nil
 	}
@@ -181,13 +181,13 @@ func (p *process) explain(err error) error {
 	}
 	switch gone := p.end(); {
 	case errors.Is(err, os.ErrDeadlineExceeded):
-		return fmt.Errorf("its driver did not answer within %s", quantity.DurationText(p.patience))
+		return fmt.Errorf("its driver did not respond within %s", quantity.DurationText(p.patience))
 	case gone && p.said.String() != "":
 		return errors.New(p.said.String())
 	case gone && errors.Is(err, io.EOF):
-		return fmt.Errorf("sheaf-gpu ended (%v)", cmp.Or(p.ended, errors.New("exit status 0")))
+		return fmt.Errorf("sheaf-gpu exited (%v)", cmp.Or(p.ended, errors.New("exit status 0")))
 	}
-	return fmt.Errorf("sheaf-gpu gave no proper answer: %s", clean(err.Error()))
+	return fmt.Errorf("invalid response from sheaf-gpu: %s", clean(err.Error()))
 }
 
 // end kills the helper, and reports whether it is gone.

@@ -140,7 +140,7 @@ func (l *Loan) start(g grant) (ready bool, err error) {
 }
 
 // ErrWrong is wrapped where a card's result failed its check.
-var ErrWrong = errors.New("it computed a product wrongly")
+var ErrWrong = errors.New("it computed a matrix product incorrectly")
 
 // Refute drops the card, because the block that it computed last is wrong.
 func (l *Loan) Refute() {

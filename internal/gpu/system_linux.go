@@ -23,14 +23,14 @@ func lowerPriority(p *os.Process) { _ = unix.Setpriority(unix.PRIO_PGRP, p.Pid, 
 func newMemory() (*os.File, error) {
 	fd, err := unix.MemfdCreate("sheaf-gpu", unix.MFD_CLOEXEC|unix.MFD_ALLOW_SEALING)
 	if err != nil {
-		return nil, fmt.Errorf("making memory to share: %w", err)
+		return nil, fmt.Errorf("creating shared memory: %w", err)
 	}
 	f := os.NewFile(uintptr(fd), "sheaf-gpu")
 	if err = f.Truncate(MemorySize); err == nil {
 		_, err = unix.FcntlInt(uintptr(fd), unix.F_ADD_SEALS, unix.F_SEAL_SHRINK|unix.F_SEAL_GROW|unix.F_SEAL_SEAL)
 	}
 	if err != nil {
-		return nil, errors.Join(fmt.Errorf("making memory to share: %w", err), f.Close())
+		return nil, errors.Join(fmt.Errorf("creating shared memory: %w", err), f.Close())
 	}
 	return f, nil
 }
@@ -38,7 +38,7 @@ func newMemory() (*os.File, error) {
 // MapMemory maps the file of a Loan. The file may be closed afterwards.
 func MapMemory(f *os.File) ([]byte, error) {
 	if info, err := f.Stat(); err != nil || info.Size() != MemorySize {
-		return nil, fmt.Errorf("file %d is no shared memory of %d bytes", f.Fd(), MemorySize)
+		return nil, fmt.Errorf("file descriptor %d is not a shared memory region of %d bytes", f.Fd(), MemorySize)
 	}
 	memory, err := unix.Mmap(int(f.Fd()), 0, MemorySize, unix.PROT_READ|unix.PROT_WRITE, unix.MAP_SHARED)
 	if err != nil {

@@ -40,7 +40,7 @@ func Run(ctx context.Context, timeout time.Duration, fn func() error) error {
 		select {
 		case err = <-ended:
 		case <-time.After(timeout):
-			err = fmt.Errorf("%w within %s; check whether the disk hangs", ErrStuck, timeout)
+			err = fmt.Errorf("%w within %s; check that the disk is responding", ErrStuck, timeout)
 		}
 	}
 	if errors.Is(err, ErrStuck) {

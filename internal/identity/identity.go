@@ -48,22 +48,22 @@ func Load(path string, kind Kind) (ed25519.PrivateKey, error) {
 	case err != nil:
 		return nil, fmt.Errorf("%s key: %w", kind, err)
 	case !info.Mode().IsRegular(): // to open a pipe may take for ever
-		return nil, fmt.Errorf("%w: %s is no file; name the file that holds the %s key", ErrMalformed, path, kind)
+		return nil, fmt.Errorf("%w: %s is not a regular file; specify the file that holds the %s key", ErrMalformed, path, kind)
 	case runtime.GOOS != "windows" && info.Mode().Perm()&0o077 != 0: // Windows has lists of permissions, which Go does not show
 		return nil, fmt.Errorf("%w: %s has permissions %04o; run: chmod 600 '%s'", ErrExposed, path, info.Mode().Perm(), path)
 	case info.Size() > maxFile:
-		return nil, fmt.Errorf("%w: %s is not a text of a few lines; put its copy back. Keep the file: no other key can act as this %s", ErrMalformed, path, kind)
+		return nil, fmt.Errorf("%w: %s is too large; restore it from a backup. Do not delete the file: no other key can act as this %s", ErrMalformed, path, kind)
 	}
 	b, err := os.ReadFile(path)
 	if err != nil {
 		return nil, fmt.Errorf("%s key: %w", kind, err)
 	}
 	if len(bytes.Trim(b, "\x00 \r\n\t")) == 0 { // as a power cut leaves it
-		return nil, fmt.Errorf("%w: %s is empty; put its copy back. If there is none, remove the file to get a new key, and with it a new name", ErrMalformed, path)
+		return nil, fmt.Errorf("%w: %s is empty; restore it from a backup. If you have no backup, remove the file to get a new key and a new name", ErrMalformed, path)
 	}
 	key, err := Decode(b, kind)
 	if err != nil {
-		return nil, fmt.Errorf("%w: %s: %w; mend it, or put its copy back. Keep the file: no other key can act as this %s", ErrMalformed, path, err, kind)
+		return nil, fmt.Errorf("%w: %s: %w; fix it, or restore it from a backup. Do not delete the file: no other key can act as this %s", ErrMalformed, path, err, kind)
 	}
 	return key, nil
 }
@@ -77,7 +77,7 @@ func LoadOrCreate(path string, kind Kind, random io.Reader) (key ed25519.Private
 	path = fsutil.Follow(path)
 	seed := make([]byte, ed25519.SeedSize)
 	if _, err := io.ReadFull(random, seed); err != nil {
-		return nil, false, fmt.Errorf("%s key: drawing a new one: %w", kind, err)
+		return nil, false, fmt.Errorf("%s key: generating a new key: %w", kind, err)
 	}
 	key = ed25519.NewKeyFromSeed(seed)
 	if err := fsutil.MkdirAllSync(filepath.Dir(path), 0o700); err != nil {
@@ -166,26 +166,26 @@ func decodeText(text string, kind Kind) (ed25519.PrivateKey, error) {
 		}
 		word, value, _ := strings.Cut(line, " ")
 		if _, twice := values[word]; twice {
-			return nil, fmt.Errorf("the line %.20q stands twice", word)
+			return nil, fmt.Errorf("the line %.20q appears twice", word)
 		}
 		values[word] = strings.TrimSpace(value)
 	}
 	form, ok := values[wordForm]
 	switch {
 	case !ok:
-		return nil, errors.New("it is no key file of this version of Sheaf")
+		return nil, errors.New("this version of Sheaf does not recognize its format")
 	case form != string(kind):
-		return nil, fmt.Errorf("it holds a key of kind %.20q where the %s key belongs", form, kind)
+		return nil, fmt.Errorf("it holds a key of kind %.20q, expected the %s key", form, kind)
 	case len(values) != 3:
-		return nil, fmt.Errorf("it has %d lines, want 3: %s, %s and %s", len(values), wordForm, wordPublic, wordSecret)
+		return nil, fmt.Errorf("it has %d lines, expected 3: %s, %s and %s", len(values), wordForm, wordPublic, wordSecret)
 	}
 	seed, err := base64.RawURLEncoding.Strict().DecodeString(values[wordSecret])
 	if err != nil || len(seed) != ed25519.SeedSize {
-		return nil, errors.New("its secret half is cut short or was changed")
+		return nil, errors.New("the secret key is truncated or was modified")
 	}
 	key := ed25519.NewKeyFromSeed(seed)
 	if protocol.PublicKey(key).String() != values[wordPublic] {
-		return nil, errors.New("its two halves do not belong together, so one of them was changed")
+		return nil, errors.New("the public and secret keys do not match, so one of them was modified")
 	}
 	return key, nil
 }

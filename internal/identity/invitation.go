@@ -39,7 +39,7 @@ func (i *Invitation) Code() string {
 }
 
 // ErrCode is the error of ParseInvitation.
-var ErrCode = errors.New("the link is cut short or was changed; make a new one with: sheaf client invite")
+var ErrCode = errors.New("the link is incomplete or was modified; create a new one with: sheaf client invite")
 
 // ParseInvitation reads a code.
 func ParseInvitation(code string) (Invitation, error) {

@@ -6,23 +6,23 @@ import "regexp"
 var walls = []struct{ complaint, advice string }{
 	{
 		`network is (down|unreachable)|name resolution|name or service not known|could(n't| not) resolve|bad address '`,
-		"Tasks have no network, not even localhost. Put what the command fetches into the image, or make it an input.",
+		"Tasks have no network access, not even to localhost. Add the files that the command downloads to the image, or pass them as inputs.",
 	},
 	{
 		`/dev/\S+.*no such file|no such file.*/dev/|no cuda|nvidia driver`,
-		"Tasks have no devices but /dev/null, /dev/zero and /dev/urandom, and no graphics card. Let the command compute on the processor.",
+		"Tasks have no GPU, and no devices except /dev/null, /dev/zero and /dev/urandom. Configure the command to use the CPU.",
 	},
 	{
 		`operation not permitted|chang(e|ing) ownership|\bsu(do)?: |unable to lock directory|superuser|(be|as|you|need|needs|requires?) root\b`,
-		"Tasks run as the user nobody, and cannot become root. Do what needs root when you build the image.",
+		"Tasks run as the user nobody and cannot become root. Run any steps that need root when you build the image.",
 	},
-	{`read-only file system`, "The image and the inputs are read only. Write results to /out, and scratch files to /tmp."},
+	{`read-only file system`, "The image and the inputs are read-only. Write results to /out, and scratch files to /tmp."},
 	{
 		`cannot allocate|out of memory|memoryerror|bad_alloc|memory allocation|no space left`,
-		"It may need more room: raise limits.memory, which counts the files in /tmp, too, or limits.output for those in /out.",
+		"The task may need more memory or space: raise limits.memory (which includes files in /tmp), or limits.output for files in /out.",
 	},
-	{`can(not|'t) fork|fork: (retry|resource)|can't start new thread`, "A task may have about 90 processes and threads. They share one core, so start fewer."},
-	{`: (command )?not found`, "The image lacks a program that the command starts. Install it there."},
+	{`can(not|'t) fork|fork: (retry|resource)|can't start new thread`, "A task is limited to about 90 processes and threads. They share one core, so start fewer."},
+	{`: (command )?not found`, "The command runs a program that is missing from the image. Install it in the image."},
 }
 
 // Advice says which wall a command has met, by what it complained of, and what to do. Or it is empty.

@@ -78,7 +78,7 @@ type tarFile struct {
 var savedName = regexp.MustCompile(`^(\.|blobs|index\.json|oci-layout|manifest\.json|repositories|version|[0-9a-f]{64}(\.json|\.tar)?)(/|$)`)
 
 // errRootFolder: the archive is no saved image, and may hold a root folder.
-var errRootFolder = errors.New("it holds other files than a saved image")
+var errRootFolder = errors.New("the archive is not a saved image")
 
 // maxMembers bounds the files of a saved image; each layer has up to four.
 const maxMembers = 10_000
@@ -117,7 +117,7 @@ func listTar(ctx context.Context, file string) (*tarFile, error) {
 	}
 }
 
-var errNoImage = refuse("is no tar archive with a container image or a root folder; make one with: docker save -o image.tar NAME")
+var errNoImage = refuse("is not a tar archive of a container image or root file system; create one with: docker save -o image.tar NAME")
 
 func (a *tarFile) entries(ctx context.Context) (entries *tar.Reader, close func(), err error) {
 	f, err := os.Open(a.path)

@@ -33,7 +33,7 @@ func damaged(err error) error {
 	return refuse("is damaged (%v); save it again", err)
 }
 
-var errCutShort = refuse("is cut short; save or copy it again, to a disk with enough room")
+var errCutShort = refuse("is truncated; save or copy it again, to a disk with enough free space")
 
 // source is a file that ends with a context, and whose errors are not its content's.
 type source struct {
@@ -70,7 +70,7 @@ func decompress(r io.Reader) (plain io.ReadCloser, was bool, err error) {
 		}
 		return z.IOReadCloser(), true, nil
 	case is("\xfd7zXZ"), is("BZh9"), is("PK\x03\x04"):
-		return nil, true, refuse("is compressed by xz, bzip2 or zip; unpack it to a plain tar archive, or use gzip or zstd")
+		return nil, true, refuse("is compressed with xz, bzip2 or zip; unpack it to a plain tar archive, or use gzip or zstd")
 	}
 	return io.NopCloser(buffered), false, nil
 }

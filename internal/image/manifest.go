@@ -61,12 +61,12 @@ func (m *Manifest) Encode() []byte {
 // Decode reads what Encode wrote, and nothing else. Errors wrap ErrImage.
 func Decode(b []byte) (*Manifest, error) {
 	if len(b) > maxManifest {
-		return nil, refuse("has a manifest of %d bytes, and %d are allowed; give it fewer variables", len(b), maxManifest)
+		return nil, refuse("has a manifest of %d bytes, but the limit is %d; use fewer environment variables", len(b), maxManifest)
 	}
 	m := &Manifest{}
 	text, ok := bytes.CutPrefix(b, []byte(manifestMagic))
 	if !ok || json.Unmarshal(text, m) != nil || !bytes.Equal(m.Encode(), b) {
-		return nil, refuse("has no manifest that this version of Sheaf reads")
+		return nil, refuse("has no manifest that this version of Sheaf can read")
 	}
 	if err := m.check(); err != nil {
 		return nil, err
@@ -90,11 +90,11 @@ func (m *Manifest) check() error {
 	case m.Unpacked < 1 || m.Unpacked > task.MaxImage:
 		return errTooLarge
 	case m.Folder != "" && (!path.IsAbs(m.Folder) || len(m.Folder) > maxPath || strings.ContainsRune(m.Folder, 0)):
-		return refuse("has the working directory %.80q, which is no absolute path", m.Folder)
+		return refuse("has the working directory %.80q, which is not an absolute path", m.Folder)
 	}
 	for _, v := range m.Environment {
 		if strings.IndexByte(v, '=') < 1 || strings.ContainsRune(v, 0) {
-			return refuse("has the variable %.80q, want NAME=value", v)
+			return refuse("has an invalid environment variable %.80q; expected NAME=value", v)
 		}
 	}
 	if err := m.Needs().Check(); err != nil {
@@ -104,7 +104,7 @@ func (m *Manifest) check() error {
 }
 
 func otherProcessor(system, arch string) error {
-	return refuse("is for %.40s/%.40s, and volunteers run linux/amd64 and linux/arm64; build it with --platform linux/amd64", system, arch)
+	return refuse("is for %.40s/%.40s, but volunteers run linux/amd64 and linux/arm64; build it with --platform linux/amd64", system, arch)
 }
 
 // Meter is that of the image's programs, or 0 where volunteers have no such processor.

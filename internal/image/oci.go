@@ -141,8 +141,8 @@ func blobName(a archive, d descriptor) string {
 	return "blobs/" + algorithm + "/" + hex
 }
 
-var errSeveral = refuse("holds several images; save the one that you want by itself: docker save -o image.tar NAME:TAG, " +
-	"or skopeo copy oci:FOLDER:TAG oci-archive:image.tar")
+var errSeveral = refuse("archive contains several images; save only the one you want: docker save -o image.tar NAME:TAG, " +
+	"or skopeo copy oci:DIR:TAG oci-archive:image.tar")
 
 // choose takes the image for the processor that most volunteers have.
 func choose(found []*contents) (*contents, error) {

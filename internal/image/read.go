@@ -41,7 +41,7 @@ func Read(ctx context.Context, file string, tell func(read, all int64)) (*Saved,
 		return nil, err
 	}
 	if len(c.layers) > task.MaxLayers {
-		return nil, refuse("has %d layers, and %d are allowed; join them: docker export makes one of a container", len(c.layers), task.MaxLayers)
+		return nil, refuse("has %d layers, but the limit is %d; flatten it, for example by running docker export on a container", len(c.layers), task.MaxLayers)
 	}
 	s := &Saved{entrypoint: c.config.Config.Entrypoint, cmd: c.config.Config.Cmd, from: from, names: c.layers}
 	var all int64
@@ -90,7 +90,7 @@ func open(ctx context.Context, file string) (from archive, c *contents, err erro
 		return nil, nil, err
 	case info.IsDir():
 		if c, err = describe(ctx, layout(file)); errors.Is(err, fs.ErrNotExist) {
-			err = refuse("is a folder without an index.json; if it is a root folder, pack it: tar -C %s -cf image.tar .", file)
+			err = refuse("is a directory without an index.json; if it is a root file system, archive it with: tar -C %s -cf image.tar .", file)
 		}
 		return layout(file), c, err
 	case !info.Mode().IsRegular():
@@ -137,7 +137,7 @@ func (s *Saved) readLayer(ctx context.Context, name, want string, count io.Write
 	case want == "" && !ended:
 		return errCutShort
 	case strings.HasPrefix(want, "sha256:") && want != fmt.Sprintf("sha256:%x", content.Sum(nil)):
-		return refuse("is damaged: layer %d does not match its digest; save it again, in another format than zstd:chunked", len(s.Layers)+1)
+		return refuse("is damaged: layer %d does not match its digest; save it again, in a format other than zstd:chunked", len(s.Layers)+1)
 	}
 	s.Layers = append(s.Layers, Layer{shipped.Digest(), shipped.Size})
 	s.plain = append(s.plain, !compressed)
@@ -151,7 +151,7 @@ func (s *Saved) finish(c *config) error {
 	programs := map[uint16]int{}
 	s.tree.root.programs(programs)
 	if len(programs) == 0 {
-		return refuse("holds no program for Linux; it needs a whole root folder, with /usr and /lib at its top")
+		return refuse("contains no Linux executables; it must be a complete root file system, with /usr and /lib at the top level")
 	}
 	if s.Arch == "" {
 		machines := slices.Sorted(maps.Keys(programs))
@@ -203,7 +203,7 @@ func (s *Saved) Remarks() (list []string) {
 		list = append(list, "It is for "+s.Arch+", which few volunteers have. To reach the others, build it with --platform linux/amd64.")
 	}
 	if s.tree.hidden != "" {
-		list = append(list, fmt.Sprintf("Tasks will not find %.80q, since /in and /out are their own. Put it elsewhere.", s.tree.hidden))
+		list = append(list, fmt.Sprintf("Tasks will not see %.80q, because each task has its own /in and /out. Move it elsewhere.", s.tree.hidden))
 	}
 	return list
 }
@@ -221,20 +221,20 @@ func (s *Saved) CheckCommand(name string, inputs []string) error {
 		switch n := s.tree.find(candidate); {
 		case n == nil || n.Kind != tar.TypeReg:
 		case !n.Executable:
-			return refuse("has %s, but not as a file that may be executed; run chmod +x on it, or name its interpreter first", candidate)
+			return refuse("contains %s, but it is not executable; run chmod +x on it, or start the command with its interpreter", candidate)
 		case n.Machine != 0 && archOf(n.Machine) != s.Arch:
-			return refuse("is for %s, and %s in it is for %s; build it again with --platform linux/amd64", s.Arch, candidate, archOf(n.Machine))
+			return refuse("is for %s, but its program %s is for %s; rebuild it with --platform linux/amd64", s.Arch, candidate, archOf(n.Machine))
 		default:
 			return nil
 		}
 	}
 	if slices.Contains(inputs, name) {
-		return refuse("has no command %q; for the input of that name write /in/%s", name, name)
+		return refuse("has no command %q; to run the input with that name, write /in/%s", name, name)
 	}
 	if near := yamlfile.Nearest(name, s.commands(name)); near != "" {
 		return refuse("has no command %.80q; did you mean %s?", name, near)
 	}
-	return refuse("has no command %.80q; install it there, or give its whole path", name)
+	return refuse("has no command %.80q; install it in the image, or give its full path", name)
 }
 
 // commands are those that lie where one of some name would.

@@ -18,7 +18,7 @@ import (
 // mountPoints are the folders that the sandbox fills. What an image has in them is left out.
 var mountPoints = []string{"dev", "in", "out", "proc", "sys", "tmp"}
 
-var errTooLarge = refuse("has more than %s when it is unpacked; leave out what the command does not need, and make data an input",
+var errTooLarge = refuse("is larger than %s when unpacked; remove files that the command does not need, and pass data as inputs",
 	quantity.BytesText(task.MaxImage))
 
 // block is what a disk gives to each file, and to each part of one, in bytes.
@@ -71,7 +71,7 @@ func newTree(to disk, room int64) (*tree, error) {
 func (t *tree) count(size int64) error {
 	t.files++
 	if t.files > MaxFiles {
-		return refuse("has more than %s files; leave out what the command does not need", quantity.Grouped(uint64(MaxFiles)))
+		return refuse("has more than %s files; remove files that the command does not need", quantity.Grouped(uint64(MaxFiles)))
 	}
 	if size >= 0 && size <= t.room {
 		t.used += max(block, (size+block-1)/block*block)
@@ -80,7 +80,7 @@ func (t *tree) count(size int64) error {
 	case size >= 0 && size <= t.room && t.used <= t.room:
 		return nil
 	case t.room < task.MaxImage:
-		return refuse("has more than the %s that its manifest says", quantity.BytesText(t.room))
+		return refuse("is larger than the %s declared in its manifest", quantity.BytesText(t.room))
 	}
 	return errTooLarge
 }
@@ -124,10 +124,10 @@ func (t *tree) add(h *tar.Header, content io.Reader) error {
 func inside(name string) (string, error) {
 	clean := path.Clean(strings.TrimLeft(name, "/"))
 	if climbs(clean) {
-		return "", refuse("names the file %.80q, which lies outside of it; make the archive from inside of the root folder: tar -C ROOT -cf image.tar .", name)
+		return "", refuse("contains the path %.80q, which is outside its root; create the archive from inside the root directory: tar -C ROOT -cf image.tar .", name)
 	}
 	if len(clean) > maxPath {
-		return "", refuse("names a file by a path of more than %d bytes: %.80q", maxPath, name)
+		return "", refuse("contains a path longer than %d bytes: %.80q", maxPath, name)
 	}
 	return clean, nil
 }
@@ -186,7 +186,7 @@ func (t *tree) put(parent *node, at string, h *tar.Header, content io.Reader) er
 func isExecutable(h *tar.Header) bool { return h.Mode&0o111 != 0 }
 
 func leadsOut(h *tar.Header) error {
-	return refuse("has a link that leads out of it, from %.80q to %.80q; delete the link, or put the file in its place", h.Name, h.Linkname)
+	return refuse("has a link that points outside its root, from %.80q to %.80q; delete the link, or replace it with the file", h.Name, h.Linkname)
 }
 
 func (t *tree) makeFolder(parent *node, at string) error {
@@ -247,7 +247,7 @@ func (t *tree) walk(name string, making bool) (at string, n *node, err error) {
 				way, at = way[:1], "."
 			}
 		case making && (n == nil || n.Kind != tar.TypeDir):
-			return "", nil, refuse("has files in %.80q, which is no folder", name)
+			return "", nil, refuse("has files in %.80q, which is not a directory", name)
 		case n == nil || n.Kind == tar.TypeSymlink:
 			return "", nil, nil
 		default:
@@ -302,7 +302,7 @@ func (h *head) machine() uint16 {
 // archOf names a processor as images do.
 func archOf(machine uint16) string {
 	known := map[uint16]string{3: "386", 21: "ppc64le", 40: "arm", 62: "amd64", 183: "arm64", 243: "riscv64", 22 << 8: "s390x"}
-	return cmp.Or(known[machine], fmt.Sprintf("processor %d", machine))
+	return cmp.Or(known[machine], fmt.Sprintf("CPU type %d", machine))
 }
 
 // programs counts the executables in a folder, by their processors.

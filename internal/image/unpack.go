@@ -132,7 +132,7 @@ func blame(err error) error {
 	case err == nil:
 		return nil
 	case errors.Is(err, syscall.ENAMETOOLONG), errors.Is(err, fs.ErrExist), errors.Is(err, syscall.EMLINK):
-		return refuse("has a name that this machine's file system cannot hold (%v)", err)
+		return refuse("contains a file name that this machine's file system cannot store (%v)", err)
 	}
 	return ownError{err}
 }

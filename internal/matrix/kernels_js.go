@@ -25,6 +25,6 @@ func vectorKernels() []Kernels { return []Kernels{{Name: "simd128", whole: multi
 func multiplyWhole(p Product) {
 	at := func(m Matrix) uintptr { return uintptr(unsafe.Pointer(unsafe.SliceData(m.Bytes))) }
 	if refused := products().Call("matmul_"+p.Type.String(), p.M, p.N, p.K, at(p.A), p.A.Stride, at(p.B), p.B.Stride, at(p.C), p.C.Stride).Int(); refused != 0 {
-		panic(fmt.Sprint("a product was refused with error ", refused))
+		panic(fmt.Sprint("a matrix product failed with error ", refused))
 	}
 }

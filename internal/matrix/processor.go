@@ -26,7 +26,7 @@ func Named(name string) (Kernels, error) {
 		}
 		names = append(names, k.Name)
 	}
-	return Kernels{}, fmt.Errorf("this processor has no matrix kernels named %q; choose one of %s", name, strings.Join(names, ", "))
+	return Kernels{}, fmt.Errorf("no matrix kernels named %q are available on this CPU; choose one of %s", name, strings.Join(names, ", "))
 }
 
 // A product is cut as in Goto's and BLIS's algorithm. A block of B is packed into panels that stay in the second cache;

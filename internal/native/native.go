@@ -43,14 +43,14 @@ const (
 // Meter returns the meter for what an executable runs on (task.PlatformOf). Errors wrap ErrProgram.
 func Meter(b []byte) (uint16, error) {
 	if !Is(b) || len(b) < headerSize {
-		return 0, refuse("is none of Linux, or cut short")
+		return 0, refuse("is not a Linux ELF file, or is truncated")
 	}
 	if b[4] != class64 || b[5] != lowestFirst || b[7] != systemV && b[7] != systemLinux {
-		return 0, refuse("is not for Linux on a 64-bit processor of the kind amd64 or arm64")
+		return 0, refuse("is not built for 64-bit Linux on amd64 or arm64")
 	}
 	kind, machine := binary.LittleEndian.Uint16(b[16:]), binary.LittleEndian.Uint16(b[18:])
 	if kind != kindProgram && kind != kindMoved {
-		return 0, refuse("is a part of a program: link it")
+		return 0, refuse("is not a complete program: link it first")
 	}
 	meter := uint16(0)
 	switch machine {
@@ -59,7 +59,7 @@ func Meter(b []byte) (uint16, error) {
 	case machineARM64:
 		meter = task.MeterLinuxARM64
 	default:
-		return 0, refuse("is for a processor (machine %d) that volunteers do not have: build it for amd64 or arm64", machine)
+		return 0, refuse("is for an unsupported CPU architecture (ELF machine %d): build it for amd64 or arm64", machine)
 	}
 	return meter, checkSegments(b)
 }
@@ -69,26 +69,26 @@ func checkSegments(b []byte) error {
 	entry, at := binary.LittleEndian.Uint64(b[24:]), binary.LittleEndian.Uint64(b[32:])
 	size, n := binary.LittleEndian.Uint16(b[54:]), uint64(binary.LittleEndian.Uint16(b[56:]))
 	if size != segmentSize || at > uint64(len(b)) || n*segmentSize > uint64(len(b))-at {
-		return refuse("is cut short")
+		return refuse("is truncated")
 	}
 	loads := false
 	for i := range n {
 		s := b[at+i*segmentSize:][:segmentSize]
 		offset, length := binary.LittleEndian.Uint64(s[8:]), binary.LittleEndian.Uint64(s[32:])
 		if offset > uint64(len(b)) || length > uint64(len(b))-offset {
-			return refuse("is cut short")
+			return refuse("is truncated")
 		}
 		switch binary.LittleEndian.Uint32(s) {
 		case segmentLoader:
 			name := bytes.TrimRight(b[offset:][:min(length, 80)], "\x00")
-			return refuse("asks for libraries of the machine that it runs on (by %q), and finds none: "+
+			return refuse("is dynamically linked (with the loader %q), but the sandbox has no shared libraries: "+
 				"link it statically (gcc -static, CGO_ENABLED=0 in Go, --target x86_64-unknown-linux-musl in Rust)", name)
 		case segmentLoad:
 			loads = true
 		}
 	}
 	if !loads || entry == 0 {
-		return refuse("has nothing to begin with: is it a library?")
+		return refuse("has no entry point: is it a library?")
 	}
 	return nil
 }

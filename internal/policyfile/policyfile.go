@@ -19,7 +19,7 @@ import (
 const MaxSize = 64 << 10
 
 // errInvalid is wrapped by the errors in a file's syntax and values.
-var errInvalid = errors.New("policy cannot be used")
+var errInvalid = errors.New("invalid policy")
 
 // Text returns a complete file for a policy, with a comment on each rule.
 func Text(p *charter.Policy) string {
@@ -41,7 +41,7 @@ func Text(p *charter.Policy) string {
 
 // Read returns p with the changes in a file. Rules that the file omits keep their values.
 func Read(b []byte, p charter.Policy) (charter.Policy, error) {
-	in := yamlfile.Reader{What: "policy", Most: MaxSize, Empty: "it says nothing; sheaf operator policy prints one to begin with"}
+	in := yamlfile.Reader{What: "policy", Most: MaxSize, Empty: "the file is empty; run sheaf operator policy to print a policy that you can edit"}
 	doc := in.Document(b)
 	if doc == nil {
 		return p, in.Err(errInvalid)

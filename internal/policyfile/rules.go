@@ -39,20 +39,20 @@ func rules(p *charter.Policy) []rule {
 		{"floors", "newcomer", "of the fleet, whenever newcomers have work", share(&p.Floors.Newcomer)},
 		{"floors", "education", "teaching", share(&p.Floors.Education)},
 		{"floors", "civic", "work in the public interest", share(&p.Floors.Civic)},
-		{"floors", "guest", "all accounts together that nobody vouched for", share(&p.Floors.Guest)},
-		{"", "lent_minutes", "how long a task may run that uses what a class leaves", number(&p.Lent)},
-		{"", "newcomer_days", "for how long a project counts as a newcomer's", number(&p.Newcomers)},
-		{"", "vouchers", "accounts that must vouch for one, where the operator does not", number(&p.Vouchers)},
-		{"", "vouches_per_quarter", "for how many others an account may vouch", number(&p.Vouches)},
-		{"", "notice_days", "other prices, and that results are deleted, are announced so long before", number(&p.Notice)},
-		{"", "keep", "results are deleted so long after a job's end, such as 90d or 2y", days(&p.Keep)},
-		{"prices", "work_permille", "for 1,000 credits that volunteers earn", number(&p.Prices.Work)},
-		{"prices", "memory_mib", "that a task may have for that; twice as much costs twice as much", number(&p.Prices.Memory)},
+		{"floors", "guest", "shared by all accounts that have not been vouched for", share(&p.Floors.Guest)},
+		{"", "lent_minutes", "how long a task may run on a class's unused share", number(&p.Lent)},
+		{"", "newcomer_days", "how long a project counts as a newcomer", number(&p.Newcomers)},
+		{"", "vouchers", "how many accounts must vouch for an account, unless an operator does", number(&p.Vouchers)},
+		{"", "vouches_per_quarter", "how many other accounts an account may vouch for", number(&p.Vouches)},
+		{"", "notice_days", "advance notice for price changes and for deleting results", number(&p.Notice)},
+		{"", "keep", "retention period for results after a job ends, such as 90d or 2y", days(&p.Keep)},
+		{"prices", "work_permille", "credits charged per 1,000 credits that volunteers earn", number(&p.Prices.Work)},
+		{"prices", "memory_mib", "memory per task included in that price; twice as much costs double", number(&p.Prices.Memory)},
 		{"prices", "transfer_per_mib", "credits for each MiB of inputs that a task reads", number(&p.Prices.Transfer)},
-		{"prices", "storage_per_gib_day", "credits for each GiB of inputs and day", number(&p.Prices.Storage)},
-		{"boinc", "enabled", "BOINC clients are served, once the cluster has an application for them", enabled(&p.BoincOff)},
+		{"prices", "storage_per_gib_day", "credits per day for each GiB of stored inputs", number(&p.Prices.Storage)},
+		{"boinc", "enabled", "serve BOINC clients, once the cluster has an application for them", enabled(&p.BoincOff)},
 		{"boinc", "invitation", "a code that new BOINC accounts need; only its digest is published", invitation(&p.BoincInvitation)},
-		{"boinc", "terms", "what you add to the terms of use", terms(&p.BoincTerms)},
+		{"boinc", "terms", "your additions to the terms of use", terms(&p.BoincTerms)},
 	}
 }
 
@@ -76,7 +76,7 @@ func amount(field *uint16, text string, parse func(string) (uint64, error), want
 
 // share writes a number of thousandths as a percentage.
 func share(field *uint16) value {
-	return amount(field, fmt.Sprint(float64(*field)/10, "%"), parseShare, "a part of the fleet from 0% to 100%, such as 2.5%")
+	return amount(field, fmt.Sprint(float64(*field)/10, "%"), parseShare, "a share of the fleet from 0% to 100%, such as 2.5%")
 }
 
 func parseShare(text string) (uint64, error) {
@@ -87,7 +87,7 @@ func parseShare(text string) (uint64, error) {
 	case !strings.Contains(quantity.Plain(text), "%"):
 		return 0, errors.New("it has no %")
 	case !v.IsUint64() || v.Uint64() > 1000:
-		return 0, errors.New("it is more than all, or less than nothing")
+		return 0, errors.New("it is out of range")
 	}
 	return v.Uint64(), nil
 }
@@ -104,7 +104,7 @@ func days(field *uint16) value {
 	case *field%365 == 0:
 		text = fmt.Sprint(*field/365, "y")
 	}
-	return amount(field, text, parseDays, "whole days from 1d to 100y, or "+forever)
+	return amount(field, text, parseDays, "a whole number of days from 1d to 100y, or "+forever)
 }
 
 func parseDays(text string) (uint64, error) {
@@ -116,7 +116,7 @@ func parseDays(text string) (uint64, error) {
 	case err != nil:
 		return 0, err
 	case ms == 0 || ms > protocol.MaxKeep || ms%charter.Day != 0:
-		return 0, errors.New("it is out of range, or no whole number of days")
+		return 0, errors.New("it is out of range, or not a whole number of days")
 	default:
 		return uint64(ms / charter.Day), nil
 	}
@@ -153,7 +153,7 @@ func invitation(field *string) value {
 		case charter.IsInvitation(code): // already a digest, as Text prints it
 			*field = code
 		case utf8.RuneCountInString(code) < charter.MinInvitation:
-			in.Fail(n, "boinc.invitation: anybody can try codes against the public policy, so use %d random characters or more, or write %s", charter.MinInvitation, noInvitation)
+			in.Fail(n, "boinc.invitation: a short code can be guessed from its digest in the public policy; use at least %d random characters, or write %s", charter.MinInvitation, noInvitation)
 		default:
 			*field = charter.Invitation(code)
 		}

@@ -59,10 +59,10 @@ func (t *Terms) Check() error {
 	}
 	g, b := t.Agreement, t.Bill
 	if got := g.Prices.Bill(b.Counted); got != b.Bill {
-		return fmt.Errorf("the bill is wrong: by the agreed prices it is %d credits, not %d", got.Total, b.Bill.Total)
+		return fmt.Errorf("the bill is wrong: at the agreed prices it should be %d credits, not %d", got.Total, b.Bill.Total)
 	}
 	if b.Counted.Memory != g.Memory || b.Counted.Inputs != g.Inputs || b.Counted.Reads != g.Reads {
-		return errors.New("the bill counts another memory limit, or other inputs, than were agreed on")
+		return errors.New("the bill's memory limit or inputs differ from the agreement")
 	}
 	return nil
 }

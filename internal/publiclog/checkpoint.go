@@ -63,15 +63,15 @@ const maxSize = 1 << 48 // entries; a larger log would overflow the indexes of i
 func parseCheckpoint(text string) (c Checkpoint, err error) {
 	lines := strings.SplitN(text, "\n", 4)
 	if len(lines) < 4 {
-		return c, wrong(FaultCheckpoint, "it has three lines, not %d", len(lines)-1)
+		return c, wrong(FaultCheckpoint, "expected three lines, got %d", len(lines)-1)
 	}
 	size, err := strconv.ParseInt(lines[1], 10, 64)
 	if err != nil || size < 0 || size > maxSize || strconv.FormatInt(size, 10) != lines[1] {
-		return c, wrong(FaultCheckpoint, "%q is no number of entries", lines[1])
+		return c, wrong(FaultCheckpoint, "%q is not a valid entry count", lines[1])
 	}
 	root, err := base64.StdEncoding.Strict().DecodeString(lines[2])
 	if err != nil || len(root) != len(c.Root) {
-		return c, wrong(FaultCheckpoint, "%q is no root", lines[2])
+		return c, wrong(FaultCheckpoint, "%q is not a valid root hash", lines[2])
 	}
 	return Checkpoint{Origin: lines[0], Size: uint64(size), Root: task.Digest(root)}, nil
 }
@@ -80,24 +80,24 @@ func parseCheckpoint(text string) (c Checkpoint, err error) {
 func OpenCheckpoint(signed []byte, key string) (c Checkpoint, err error) {
 	verifier, err := note.NewVerifier(strings.TrimSpace(key))
 	if err != nil {
-		return c, fmt.Errorf("%q is no key of a log; want one as the log tells it: %w", key, err)
+		return c, fmt.Errorf("%q is not a valid log key; give the key exactly as the log publishes it: %w", key, err)
 	}
 	n, err := note.Open(signed, note.VerifierList(verifier))
 	if u, ok := errors.AsType[*note.UnverifiedNoteError](err); ok {
 		if origin, _, _ := strings.Cut(u.Note.Text, "\n"); origin != verifier.Name() {
-			return c, wrong(FaultOther, "the checkpoint says that it is of the log %.100q, and the key is that of %s", origin, verifier.Name())
+			return c, wrong(FaultOther, "the checkpoint is for the log %.100q, but the key is for %s", origin, verifier.Name())
 		}
 	}
 	if err != nil {
-		return c, wrong(FaultSignature, "no checkpoint that the key %s+%08x has signed: %w", verifier.Name(), verifier.KeyHash(), err)
+		return c, wrong(FaultSignature, "not a checkpoint signed by the key %s+%08x: %w", verifier.Name(), verifier.KeyHash(), err)
 	}
 	// Package note ignores the padding bits of base64.
 	if _, err := base64.StdEncoding.Strict().DecodeString(n.Sigs[0].Base64); err != nil {
-		return c, wrong(FaultSignature, "that of its checkpoint was altered: %w", err)
+		return c, wrong(FaultSignature, "the checkpoint's signature was modified: %w", err)
 	}
 	c, err = parseCheckpoint(n.Text)
 	if err == nil && c.Origin != verifier.Name() {
-		err = wrong(FaultOther, "the checkpoint is of %s, the key of %s", c.Origin, verifier.Name())
+		err = wrong(FaultOther, "the checkpoint is for %s, but the key is for %s", c.Origin, verifier.Name())
 	}
 	return c, err
 }

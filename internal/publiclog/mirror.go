@@ -80,13 +80,13 @@ func (f Folder) claim(ctx context.Context, key string) error {
 	switch had := strings.TrimSpace(string(b)); {
 	case errors.Is(err, fs.ErrNotExist):
 		if f.has(pathCheckpoint) || f.has(pathTiles) {
-			return fmt.Errorf("%s has a log, and no file %s that says whose; name an empty folder", f, pathKey)
+			return fmt.Errorf("%s contains a log, but no %s file to identify it; specify an empty directory", f, pathKey)
 		}
 		return f.replace(pathKey, []byte(key+"\n"))
 	case err != nil:
 		return err
 	case had != key:
-		return wrong(FaultOther, "%s has the log with the key %s, this one has the key %s. After a restore from a backup a cluster's log has another key: copy it into a folder of its own", f, had, key)
+		return wrong(FaultOther, "%s contains the log with the key %s, but this log has the key %s. A cluster's log gets a new key after a restore from a backup: copy it into a separate directory", f, had, key)
 	}
 	return nil
 }
@@ -132,7 +132,7 @@ func (f Folder) checkExtends(ctx context.Context, now *Reader, old Checkpoint, k
 	}
 	i, unread := firstDifference(ctx, before, now)
 	if unread == nil && i < min(before.Size, now.Size) {
-		return wrong(FaultFork, "entry %d is another one than before. It showed %d entries then, and %d now, and has signed both", i, before.Size, now.Size)
+		return wrong(FaultFork, "entry %d has changed. The log had %d entries before and has %d now, and both versions are signed", i, before.Size, now.Size)
 	}
 	return err
 }
@@ -218,10 +218,10 @@ func (f Folder) saveEvidence(seen *recorder, c Checkpoint) error {
 	dir := Folder(f.path(name))
 	for path, b := range seen.files {
 		if err := dir.add(path, b); err != nil {
-			return fmt.Errorf("keeping the evidence: %w", err)
+			return fmt.Errorf("saving the evidence: %w", err)
 		}
 	}
-	return fmt.Errorf("the copy was left as it is. What the log showed, as it was signed, is in %s; show both to others who use the cluster", dir)
+	return fmt.Errorf("the copy was left unchanged. The signed evidence from the log is in %s; show it and the copy to other users of the cluster", dir)
 }
 
 // recorder remembers the files that were read from a Source.
@@ -249,7 +249,7 @@ func (f Folder) Read(_ context.Context, path string, limit int64) ([]byte, error
 	defer file.Close()
 	b, err := io.ReadAll(io.LimitReader(file, limit+1))
 	if err == nil && int64(len(b)) > limit {
-		err = wrong(FaultCopy, "%s has more than %d bytes", f.path(path), limit)
+		err = wrong(FaultCopy, "%s is larger than %d bytes", f.path(path), limit)
 	}
 	return b, err
 }
@@ -274,14 +274,14 @@ func (f Folder) add(path string, b []byte) error {
 	case err != nil:
 		return err
 	case string(old) != string(b):
-		return wrong(FaultCopy, "%s is not what the log has there, and was left as it is. If the disk has damaged it, remove it and try again", f.path(path))
+		return wrong(FaultCopy, "%s differs from the log's version, and was left unchanged. If it was corrupted on disk, remove it and try again", f.path(path))
 	}
 	return nil
 }
 
 func (f Folder) remove(path string) error {
 	if err := os.RemoveAll(f.path(path)); err != nil {
-		return fmt.Errorf("tidying up the copy: %w", err)
+		return fmt.Errorf("cleaning up the copy: %w", err)
 	}
 	return nil
 }

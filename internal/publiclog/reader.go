@@ -47,7 +47,7 @@ func Open(ctx context.Context, source Source, key string) (*Reader, error) {
 func (r *Reader) Extends(ctx context.Context, old Checkpoint) error {
 	switch {
 	case old.Origin != r.Origin:
-		return wrong(FaultOther, "the earlier checkpoint is of the log %s, this is %s", old.Origin, r.Origin)
+		return wrong(FaultOther, "the earlier checkpoint is for the log %s, but this log is %s", old.Origin, r.Origin)
 	case old.Size > r.Size:
 		return wrong(FaultRewind, "it had %d entries, and now has %d", old.Size, r.Size)
 	case old.Size == 0:
@@ -57,7 +57,7 @@ func (r *Reader) Extends(ctx context.Context, old Checkpoint) error {
 		return tlog.ProveTree(int64(r.Size), int64(old.Size), h)
 	})
 	if err == nil && tlog.CheckTree(proof, int64(r.Size), tlog.Hash(r.Root), int64(old.Size), tlog.Hash(old.Root)) != nil {
-		err = wrong(FaultFork, "its first %d entries are not those that it had when it signed the earlier checkpoint", old.Size)
+		err = wrong(FaultFork, "its first %d entries have changed since it signed the earlier checkpoint", old.Size)
 	}
 	return err
 }
@@ -106,7 +106,7 @@ func (r *Reader) bundle(ctx context.Context, number uint64) ([][]byte, error) {
 	}
 	for i, e := range entries {
 		if task.LeafHash(e) != task.Digest(hashes[i]) {
-			return nil, wrong(FaultEntry, "number %d is not the one that was signed", first+uint64(i))
+			return nil, wrong(FaultEntry, "entry %d differs from the entry that was signed", first+uint64(i))
 		}
 	}
 	return entries, nil
@@ -136,7 +136,7 @@ func prove[T any](ctx context.Context, r *Reader, fn func(tlog.HashReader) (T, e
 	case t.failed != nil:
 		return v, t.failed // a read error says nothing about the hashes
 	case err != nil:
-		return v, wrong(FaultTile, "its tiles do not lead to the root that it signed: %w", err)
+		return v, wrong(FaultTile, "its tiles do not match the signed root hash: %w", err)
 	}
 	return v, nil
 }
@@ -193,7 +193,7 @@ const proofBegins = "c2sp.org/tlog-proof@v1"
 func (r *Reader) Prove(ctx context.Context, i uint64) (*Proof, error) {
 	p := &Proof{Checkpoint: r.Checkpoint, Index: i, signed: r.Signed}
 	if i >= r.Size {
-		return nil, fmt.Errorf("the log has %d entries, and none with the number %d", r.Size, i)
+		return nil, fmt.Errorf("the log has only %d entries, so there is no entry %d", r.Size, i)
 	}
 	entries, err := r.bundle(ctx, i/protocol.BundleEntries)
 	if err != nil {
@@ -224,7 +224,7 @@ func OpenProof(text []byte, key string) (*Proof, error) {
 	}
 	leaf := tlog.Hash(task.LeafHash(p.Entry))
 	if p.Index >= p.Size || tlog.CheckRecord(p.hashes, int64(p.Size), tlog.Hash(p.Root), int64(p.Index), leaf) != nil {
-		return nil, wrong(FaultProof, "nothing here proves that this is its entry %d", p.Index)
+		return nil, wrong(FaultProof, "the inclusion proof for entry %d is invalid", p.Index)
 	}
 	return p, nil
 }
@@ -237,23 +237,23 @@ func parseProof(text string) (*Proof, error) {
 		return nil, wrong(FaultProof, "%s", what)
 	}
 	if len(lines) < 3 || lines[0] != proofBegins {
-		return bad("it does not begin with " + proofBegins)
+		return bad("the proof does not begin with " + proofBegins)
 	}
 	extra, ok := strings.CutPrefix(lines[1], "extra ")
 	entry, err := base64.StdEncoding.Strict().DecodeString(extra)
 	if !ok || err != nil {
-		return bad("the entry is not in it")
+		return bad("the proof does not contain the entry")
 	}
 	number, ok := strings.CutPrefix(lines[2], "index ")
 	index, err := strconv.ParseUint(number, 10, 63)
 	if !ok || err != nil || strconv.FormatUint(index, 10) != number {
-		return bad("it does not say which entry it is")
+		return bad("the proof has no valid entry index")
 	}
 	p := &Proof{Index: index, Entry: entry, signed: []byte(signed)}
 	for _, line := range lines[3:] {
 		h, err := base64.StdEncoding.Strict().DecodeString(line)
 		if err != nil || len(h) != tlog.HashSize || len(p.hashes) == 63 {
-			return bad("a hash in it is none")
+			return bad("the proof contains an invalid hash")
 		}
 		p.hashes = append(p.hashes, tlog.Hash(h))
 	}
@@ -261,7 +261,7 @@ func parseProof(text string) (*Proof, error) {
 }
 
 // ErrWrong is wrapped where a log contradicts its key or its own checkpoints.
-var ErrWrong = errors.New("the log is not right")
+var ErrWrong = errors.New("the log failed verification")
 
 // The faults of a log's files. Package audit names those of its entries.
 const (

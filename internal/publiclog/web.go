@@ -41,14 +41,14 @@ func (w Web) Read(ctx context.Context, path string, limit int64) ([]byte, error)
 	case http.StatusNotFound, http.StatusGone:
 		return nil, fmt.Errorf("%s: %s: %w", url, resp.Status, fs.ErrNotExist)
 	default:
-		return nil, fmt.Errorf("%s: the web server says %s", url, resp.Status)
+		return nil, fmt.Errorf("%s: the web server returned %s", url, resp.Status)
 	}
 	b, err := io.ReadAll(io.LimitReader(resp.Body, limit+1))
 	if err != nil {
 		return nil, fmt.Errorf("%s: %w", url, err)
 	}
 	if int64(len(b)) > limit {
-		return nil, fmt.Errorf("%s has more than %d bytes", url, limit)
+		return nil, fmt.Errorf("%s is larger than %d bytes", url, limit)
 	}
 	return b, nil
 }

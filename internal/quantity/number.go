@@ -71,7 +71,7 @@ func (n spelling) text() string { return n.sign + n.digits + n.power }
 // spell reads the marks in a number.
 func spell(number, unit string) (n spelling, err error) {
 	if len(number) > maxNumberText {
-		return n, fmt.Errorf("it is written with %d characters, at most %d are read", len(number), maxNumberText)
+		return n, fmt.Errorf("it is %d characters long, but the limit is %d", len(number), maxNumberText)
 	}
 	n.digits = number
 	if i := strings.IndexAny(number, "eE"); i >= 0 {
@@ -92,7 +92,7 @@ func spell(number, unit string) (n spelling, err error) {
 	case last > 0 && grouped.regexp().MatchString(before) && !strings.Contains(before, fraction[:1]): // 1,234.5 or 1.234,5
 		n.digits = ungroup(before) + "." + fraction[1:]
 	case last > 0 && fraction[0] == ',' && !strings.ContainsAny(before, ".,"):
-		return n, ask("%s has a comma; write %s%s.%s%s for a fraction", number, n.sign, before, fraction[1:], n.power+unit)
+		return n, ask("%s contains a comma; write %s%s.%s%s for a decimal number", number, n.sign, before, fraction[1:], n.power+unit)
 	}
 	if !decimal.regexp().MatchString(n.digits) || strings.Trim(n.digits, ".") == "" {
 		return n, errNone
@@ -134,12 +134,12 @@ func whole(number, unit string, scale uint64) (*big.Int, error) {
 	exponent := 0
 	if n.power != "" {
 		if exponent, err = strconv.Atoi(n.power[1:]); err != nil || exponent < -40 || exponent > 40 {
-			return nil, errors.New("it is no number, or out of range")
+			return nil, errors.New("it is not a number, or is out of range")
 		}
 	}
 	before, fraction, _ := strings.Cut(strings.ReplaceAll(n.digits, "_", ""), ".")
 	if len(before) > 1 && before[0] == '0' {
-		return nil, errors.New("write it without zeros in front")
+		return nil, errors.New("write it without leading zeros")
 	}
 	v, _ := new(big.Int).SetString(before+fraction, 10)
 	v.Mul(v, new(big.Int).SetUint64(scale))
@@ -202,7 +202,7 @@ func Duration(s string) (time.Duration, error) {
 	}
 	if first, second, colon := strings.Cut(rest, ":"); colon {
 		if strings.Trim(first+second, "0123456789") != "" {
-			return 0, ask("%s: write times with their units, such as 1h30m", clip(rest))
+			return 0, ask("%s: write durations with units, such as 1h30m", clip(rest))
 		}
 		return 0, ask("%s could be hours or minutes; write %sh%sm or %sm%ss", clip(rest), first, second, first, second)
 	}
@@ -217,17 +217,17 @@ func Duration(s string) (time.Duration, error) {
 		scale, ok := timeUnits[strings.ToLower(unit)]
 		switch {
 		case !strings.ContainsAny(number, "0123456789"):
-			return 0, fmt.Errorf("%q is no time", clip(rest))
+			return 0, fmt.Errorf("%q is not a duration", clip(rest))
 		case unit == "":
 			return 0, ask("%s has no unit; write %ss for seconds, or use m, h or d", clip(rest), clip(number))
 		case unit == "M":
-			return 0, ask("%sM could be minutes or months; write %sm for minutes, or days", number, number)
+			return 0, ask("%sM could be minutes or months; write %sm for minutes, or use days instead of months", number, number)
 		case !ok:
-			return 0, fmt.Errorf("%q is no unit of time; known are ms, s, m, h, d and y", clip(unit))
+			return 0, fmt.Errorf("%q is not a unit of time; use ms, s, m, h, d or y", clip(unit))
 		}
 		v, err := whole(number, unit, scale)
 		if errors.Is(err, errNotWhole) {
-			return 0, errors.New("it is finer than a millisecond")
+			return 0, errors.New("it is not a whole number of milliseconds")
 		}
 		if err != nil {
 			return 0, err

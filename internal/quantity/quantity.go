@@ -18,7 +18,7 @@ func (q Question) Error() string { return string(q) }
 func ask(format string, args ...any) error { return Question(fmt.Sprintf(format, args...)) }
 
 // errNone is for what is no number at all.
-var errNone = errors.New("it is no number")
+var errNone = errors.New("it is not a number")
 
 // Plain is text as programs write it: with ordinary spaces, letters, digits, dashes and apostrophes in place of those
 // of web pages, word processors and East Asian keyboards.
@@ -59,7 +59,7 @@ func Work(s string) (uint64, error) {
 	number, unit := split(Plain(s))
 	scale, ok := workUnits[strings.ToUpper(unit)]
 	if !ok {
-		return 0, fmt.Errorf("%q is no unit of work; known are k, M, G, T and P", clip(unit))
+		return 0, fmt.Errorf("%q is not a unit of work; use k, M, G, T or P", clip(unit))
 	}
 	return unsigned(number, unit, scale)
 }
@@ -79,9 +79,9 @@ func Bytes(s string) (uint64, error) {
 	case ok:
 		return unsigned(number, unit, scale)
 	case upper == "K" || upper == "M" || upper == "G" || upper == "T":
-		return 0, ask("%s could mean two sizes; write %s%siB (powers of 1024) or %s%sB (powers of 1000)", clip(s), number, upper, number, upper)
+		return 0, ask("%s is ambiguous; write %s%siB (powers of 1024) or %s%sB (powers of 1000)", clip(s), number, upper, number, upper)
 	}
-	return 0, fmt.Errorf("%q is no unit of bytes; known are KiB, MiB, GiB and kB, MB, GB", clip(unit))
+	return 0, fmt.Errorf("%q is not a unit of size; use KiB, MiB, GiB, kB, MB or GB", clip(unit))
 }
 
 // Memory is Bytes for what comes in pages of so many bytes: it is rounded up to whole ones.
@@ -91,7 +91,7 @@ func Memory(s string, page uint64) (uint64, error) {
 		return n, err
 	}
 	if _, unit := split(Plain(s)); unit == "" {
-		return 0, ask("%s would be bytes, and no whole pages of them; write a unit, such as %sMiB", clip(s), clip(s))
+		return 0, ask("%s bytes is not a whole number of memory pages; add a unit, such as %sMiB", clip(s), clip(s))
 	}
 	return (n/page + 1) * page, nil
 }
@@ -123,7 +123,7 @@ func Whole(s string) (*big.Int, error) {
 }
 
 // errFiner is for a share with more digits than are kept.
-var errFiner = errors.New("it has more digits after the point than are kept")
+var errFiner = errors.New("it has too many decimal places")
 
 // Share reads a part of one, such as 0.001, 1e-3 or 0.1 %, as a whole number of parts of scale.
 func Share(s string, scale uint64) (*big.Int, error) {
@@ -133,7 +133,7 @@ func Share(s string, scale uint64) (*big.Int, error) {
 	case "%":
 		scale /= 100
 	default:
-		return nil, fmt.Errorf("%q is no unit of a share", clip(unit))
+		return nil, fmt.Errorf("%q is not a valid unit for a share", clip(unit))
 	}
 	v, err := whole(number, "", scale)
 	if errors.Is(err, errNotWhole) {

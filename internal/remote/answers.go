@@ -181,7 +181,7 @@ func (r *Remote) roundTrip(at protocol.Address, req *http.Request) (*http.Respon
 
 func readAll(base string, resp *http.Response, limit int64) ([]byte, error) {
 	if resp.ContentLength > limit {
-		return nil, malformed(base, "%d bytes, at most %d are taken", resp.ContentLength, limit)
+		return nil, malformed(base, "%d bytes, but the limit is %d", resp.ContentLength, limit)
 	}
 	return readAllFrom(base, resp.Body, limit)
 }
@@ -219,16 +219,16 @@ func refusal(base string, resp *http.Response) error {
 	}
 	switch resp.StatusCode {
 	case http.StatusProxyAuthRequired:
-		return refusedByProxy(base, "that is set", resp.StatusCode, resp.Status)
+		return refusedByProxy(base, "that is configured", resp.StatusCode, resp.Status)
 	case http.StatusRequestEntityTooLarge:
-		size := "this one"
+		size := "this request"
 		if resp.Request != nil && resp.Request.ContentLength > 0 {
-			size = fmt.Sprintf("one of %d bytes", resp.Request.ContentLength)
+			size = fmt.Sprintf("a request of %d bytes", resp.Request.ContentLength)
 		}
-		return &blocked{fmt.Sprintf("what stands before %s takes no request as large as %s (%s); whoever runs it has to raise its limit: in nginx, client_max_body_size", base, size, resp.Status), errTooWide}
+		return &blocked{fmt.Sprintf("a proxy in front of %s rejected %s as too large (%s); its administrator must raise the limit (client_max_body_size in nginx)", base, size, resp.Status), errTooWide}
 	}
 	if strings.Contains(string(b), saysHTTPS) {
-		return fmt.Errorf("%s %w over plain HTTP: it speaks HTTPS; use the https:// address that it prints at its start", base, ErrNotCoordinator)
+		return fmt.Errorf("%s %w over plain HTTP: it uses HTTPS; use the https:// address that it prints at startup", base, ErrNotCoordinator)
 	}
 	if mediaType(resp) == "text/plain" && resp.StatusCode < 500 && len(b) > 0 {
 		return fmt.Errorf("%s %w for clients (%s: %s); check the address and its port", base, ErrNotCoordinator, resp.Status, clip(quantity.Printable(strings.TrimSpace(string(b)))))
@@ -258,9 +258,9 @@ func foreign(base string, resp *http.Response) error {
 	kind := cmp.Or(resp.Header.Get("Content-Type"), "no content type")
 	switch {
 	case resp.StatusCode == http.StatusTooManyRequests || resp.StatusCode >= 500:
-		return fmt.Errorf("%w at %s (%s); what stands before it answers in its place", ErrUnreachable, base, resp.Status)
+		return fmt.Errorf("%w at %s (%s); a proxy in front of it responded instead", ErrUnreachable, base, resp.Status)
 	case resp.StatusCode >= 300 && resp.StatusCode < 400:
-		return fmt.Errorf("%s %w: it says that it has moved to %q; use the coordinator's own address", base, ErrNotCoordinator, clip(resp.Header.Get("Location")))
+		return fmt.Errorf("%s %w: it redirects to %q; use the coordinator's own address", base, ErrNotCoordinator, clip(resp.Header.Get("Location")))
 	}
 	return fmt.Errorf("%s %w (%s, %s); check the address and its port", base, ErrNotCoordinator, resp.Status, clip(kind))
 }
@@ -268,16 +268,16 @@ func foreign(base string, resp *http.Response) error {
 // What can be wrong with an address. The error's text is a sentence for the person who gave it.
 var (
 	ErrUnreachable    = errors.New("no coordinator answers")
-	ErrNotCoordinator = errors.New("answers, but is no Sheaf coordinator")
+	ErrNotCoordinator = errors.New("responds, but is not a Sheaf coordinator")
 	ErrOtherCluster   = errors.New("belongs to another cluster")
-	ErrNotTrusted     = errors.New("does not prove to be the coordinator that is meant")
+	ErrNotTrusted     = errors.New("could not be verified as the expected coordinator")
 )
 
 // ErrBlocked is wrapped where something on the way is at fault, such as a proxy. The text says what to do.
-var ErrBlocked = errors.New("something on the way")
+var ErrBlocked = errors.New("blocked by a proxy or other intermediary")
 
 // ErrMalformed is wrapped where a coordinator's answer cannot be read.
-var ErrMalformed = errors.New("malformed answer")
+var ErrMalformed = errors.New("malformed response")
 
 // malformed returns an ErrMalformed that says what is wrong with the answer from base.
 func malformed(base, format string, args ...any) error {
@@ -298,9 +298,9 @@ type notYet string
 func (e notYet) Error() string { return string(e) }
 func (notYet) Unwrap() []error { return []error{ErrNotYet, ErrUnreachable} }
 
-var errStalled = errors.New("the transfer stood still") // a transfer that stood still
+var errStalled = errors.New("the transfer stalled") // a transfer that stood still
 
-var errTooWide = errors.New("refuses a request for its size") // something on the way takes no request of that size
+var errTooWide = errors.New("the request was rejected as too large") // something on the way takes no request of that size
 
 type blocked struct {
 	text string
@@ -311,14 +311,14 @@ func (b *blocked) Error() string   { return b.text }
 func (b *blocked) Unwrap() []error { return []error{ErrUnreachable, ErrBlocked, b.kind} }
 
 func byProxy(base, proxy, why string) error {
-	return &blocked{fmt.Sprintf("the way to %s leads through the proxy %s, which %s; HTTPS_PROXY or HTTP_PROXY in the environment of this program names it: correct that, or leave this address out with NO_PROXY", base, proxy, clip(why)), ErrBlocked}
+	return &blocked{fmt.Sprintf("connections to %s go through the proxy %s, which %s; fix HTTPS_PROXY or HTTP_PROXY in this program's environment, or exclude this address with NO_PROXY", base, proxy, clip(why)), ErrBlocked}
 }
 
 func refusedByProxy(base, proxy string, status int, text string) error {
 	if status == http.StatusProxyAuthRequired {
-		return byProxy(base, proxy, "wants a password (http://NAME:PASSWORD@HOST:PORT)")
+		return byProxy(base, proxy, "requires a password (http://NAME:PASSWORD@HOST:PORT)")
 	}
-	return byProxy(base, proxy, "does not let this program through ("+text+")")
+	return byProxy(base, proxy, "rejected the connection ("+text+")")
 }
 
 // ownError is the caller's own failure, such as a file that cannot be read: to ask others does not help.

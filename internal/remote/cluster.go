@@ -72,7 +72,7 @@ func (r *Remote) firstCluster(ctx context.Context) (protocol.ClusterView, error)
 		}
 	}
 	if errors.Is(o.worst, ErrOtherCluster) && o.hope != nil {
-		return protocol.ClusterView{}, fmt.Errorf("%w; besides, %v", o.hope, o.worst) // the others may come back
+		return protocol.ClusterView{}, fmt.Errorf("%w; in addition, %v", o.hope, o.worst) // the others may come back
 	}
 	return protocol.ClusterView{}, o.worst
 }
@@ -87,11 +87,11 @@ func (r *Remote) clusterAt(ctx context.Context, at protocol.Address) (protocol.C
 	}
 	switch {
 	case view.Protocol == 0:
-		return view, fmt.Errorf("%s %w (it does not say which protocol it speaks)", base, ErrNotCoordinator)
+		return view, fmt.Errorf("%s %w (it reports no protocol version)", base, ErrNotCoordinator)
 	case view.Cluster.IsZero():
 		return view, fmt.Errorf("%w: %s %w", ErrUnreachable, base, errNotReady)
 	case view.Protocol != protocol.Version:
-		return view, &ownError{protocol.Refuse(protocol.CodeVersion, "%s speaks protocol version %d, this program version %d; update the older of the two", base, view.Protocol, protocol.Version)}
+		return view, &ownError{protocol.Refuse(protocol.CodeVersion, "%s uses protocol version %d, but this program uses version %d; update the older of the two", base, view.Protocol, protocol.Version)}
 	case view.Time < 0:
 		return view, malformed(base, "a negative time")
 	}
@@ -115,7 +115,7 @@ func (r *Remote) belongs(base string, id task.ClusterID) error {
 		r.cluster = id
 	}
 	if r.cluster != id {
-		return fmt.Errorf("%s %w: that is %s, this one is %s; use the address, or the data folder, that belongs to it", base, ErrOtherCluster, id, r.cluster)
+		return fmt.Errorf("%s %w: its ID is %s, expected %s; use an address and a data directory that belong to the same cluster", base, ErrOtherCluster, id, r.cluster)
 	}
 	return nil
 }
@@ -253,7 +253,7 @@ func (r *Remote) tryInOrder(ctx context.Context, order func() []protocol.Address
 		switch {
 		case err == nil:
 			if told {
-				r.cfg.Logger.Info("the cluster serves again")
+				r.cfg.Logger.Info("the cluster is available again")
 			}
 			return nil
 		case ctx.Err() != nil:
@@ -271,7 +271,7 @@ func (r *Remote) tryInOrder(ctx context.Context, order func() []protocol.Address
 		r.noteTrouble(err)
 		if passed >= troubleAfter && !told {
 			told = true
-			r.cfg.Logger.Warn("the cluster cannot do that yet; trying on", "error", err)
+			r.cfg.Logger.Warn("the cluster cannot handle the request yet; retrying", "error", err)
 		}
 		if !pace.Sleep(ctx, pause) {
 			return interrupted(ctx, err)
@@ -283,7 +283,7 @@ func interrupted(ctx context.Context, last error) error {
 	if last == nil || errors.Is(last, ctx.Err()) {
 		return context.Cause(ctx)
 	}
-	return fmt.Errorf("%w; the last try: %w", context.Cause(ctx), last)
+	return fmt.Errorf("%w; last error: %w", context.Cause(ctx), last)
 }
 
 func (r *Remote) noteTrouble(err error) {

@@ -28,7 +28,7 @@ func (r *Remote) Download(ctx context.Context, blob task.Digest, offset, length 
 // Get is Download for any path, such as that of a released output. A key signs the request.
 func (r *Remote) Get(ctx context.Context, path string, offset, length int64, w io.Writer, key ed25519.PrivateKey) error {
 	if offset < 0 || length < ToTheEnd {
-		return fmt.Errorf("download of %s: %d bytes from byte %d cannot be", path, length, offset)
+		return fmt.Errorf("download of %s: invalid range of %d bytes at offset %d", path, length, offset)
 	}
 	d := download{remote: r, path: path, key: key, at: offset, left: length, w: w, indirect: !direct}
 	if length == 0 {
@@ -43,7 +43,7 @@ func (r *Remote) Get(ctx context.Context, path string, offset, length int64, w i
 	}
 }
 
-var errMoved = errors.New("the transfer broke off") // a transfer broke off after it had moved; the tries begin anew
+var errMoved = errors.New("the transfer was interrupted") // a transfer broke off after it had moved; the tries begin anew
 
 type download struct {
 	remote *Remote
@@ -89,25 +89,25 @@ func (d *download) accept(base string, resp *http.Response) error {
 	switch resp.StatusCode {
 	case http.StatusOK:
 		if d.at > 0 {
-			return malformed(base, "the whole of %s came where a part was asked for", d.path)
+			return malformed(base, "received all of %s instead of the requested range", d.path)
 		}
 	case http.StatusPartialContent:
 		// "bytes 5-9/20"; where a coordinator passed the answer on it may be missing.
 		text, ok := strings.CutPrefix(resp.Header.Get("Content-Range"), "bytes ")
 		from, _, _ := strings.Cut(text, "-")
 		if n, err := strconv.ParseInt(from, 10, 64); ok && (err != nil || n != d.at) {
-			return malformed(base, "bytes from %s on where %d was asked for", clip(from), d.at)
+			return malformed(base, "the range starts at byte %s, expected %d", clip(from), d.at)
 		}
 	case http.StatusRequestedRangeNotSatisfiable:
 		if d.left == ToTheEnd && d.begun {
 			return nil // it broke off behind the last byte
 		}
-		return &ownError{protocol.Refuse(protocol.CodeInvalid, "%s has no byte %d", d.path, d.at)}
+		return &ownError{protocol.Refuse(protocol.CodeInvalid, "%s ends before byte %d", d.path, d.at)}
 	default:
 		return refusal(base, resp)
 	}
 	if enc := resp.Header.Get("Content-Encoding"); enc != "" && enc != "identity" {
-		return malformed(base, "it is encoded with %q", clip(enc))
+		return malformed(base, "unexpected content encoding %q", clip(enc))
 	}
 	return nil
 }
@@ -125,7 +125,7 @@ func (d *download) copy(base string, body io.Reader, announced int64) error {
 	case err == nil && (d.left == 0 || d.left == ToTheEnd):
 		return nil
 	case err == nil && announced >= 0 && d.at-began == announced:
-		return &ownError{protocol.Refuse(protocol.CodeInvalid, "%s ends at byte %d, %d more were asked for", d.path, d.at, d.left)}
+		return &ownError{protocol.Refuse(protocol.CodeInvalid, "%s ends at byte %d, but %d more bytes were requested", d.path, d.at, d.left)}
 	case err == nil:
 		err = io.ErrUnexpectedEOF
 	}
@@ -167,11 +167,11 @@ func (r *Remote) follow(ctx context.Context, at protocol.Address, redirect *http
 	defer drain(redirect.Body)
 	target := redirect.Header.Get("Location")
 	if !r.allowsURL(target) {
-		return nil, malformed(at.Base, "it names a place that must not be called")
+		return nil, malformed(at.Base, "it redirects to an address that is not allowed")
 	}
 	req, err := http.NewRequestWithContext(ctx, http.MethodGet, target, nil)
 	if err != nil {
-		return nil, malformed(at.Base, "it names a place that cannot be called")
+		return nil, malformed(at.Base, "it redirects to an invalid address")
 	}
 	for _, k := range []string{"Range", "Accept-Encoding"} {
 		if v := header.Get(k); v != "" {
@@ -188,7 +188,7 @@ func (r *Remote) follow(ctx context.Context, at protocol.Address, redirect *http
 	}
 	if resp.StatusCode != http.StatusOK && resp.StatusCode != http.StatusPartialContent {
 		drain(resp.Body)
-		return nil, unreachable(at.Base, fmt.Errorf("the server of its blobs answers %s", resp.Status))
+		return nil, unreachable(at.Base, fmt.Errorf("its blob server returned %s", resp.Status))
 	}
 	return resp, nil
 }

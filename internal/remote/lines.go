@@ -105,7 +105,7 @@ const longestSilence = 12 * time.Second // the longest time between two looks; I
 
 const leastGrace = 2 * time.Second // how much longer than others a coordinator may take: for a handshake far away, or a lost packet
 
-var errSilent = errors.New("it says nothing, while others answer") // the coordinator says nothing, and others do
+var errSilent = errors.New("it is not responding, although other coordinators are") // the coordinator says nothing, and others do
 
 // monitor ends a request with errSilent when its coordinator has fallen silent, as a machine that froze does. Slowness
 // alone ends nothing. stop must be called.

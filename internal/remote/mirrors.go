@@ -64,10 +64,10 @@ func (l *mirrorList) get(ctx context.Context, r *Remote) []protocol.Mirror {
 // mayCall applies the same rules to an announced mirror as to a member.
 func (r *Remote) mayCall(mirror string) error {
 	if !r.allowsURL(mirror) {
-		return errors.New("its address is not one that this client may call")
+		return errors.New("this client is not allowed to connect to its address")
 	}
 	if r.cfg.readable(protocol.Address{Base: mirror}) {
-		return errors.New("it uses plain HTTP; name it with `sheaf client set cache=URL` to use it anyway")
+		return errors.New("it uses plain HTTP; run `sheaf client set cache=URL` to use it anyway")
 	}
 	return nil
 }
@@ -79,14 +79,14 @@ func CheckCache(ctx context.Context, address string) error {
 	if err != nil {
 		return err
 	}
-	ctx, cancel := context.WithTimeoutCause(ctx, siteCache.patience, errors.New("it does not answer"))
+	ctx, cancel := context.WithTimeoutCause(ctx, siteCache.patience, errors.New("it is not responding"))
 	defer cancel()
 	q := &request{remote: &Remote{}, source: &source{sourceKey: sourceKey{siteCache, at}}, length: 1}
 	defer q.remote.Close()
 	q.run(ctx)
 	switch {
 	case q.err == nil:
-		return errors.New("it sends bytes for a blob that does not exist")
+		return errors.New("it returns data for a blob that does not exist")
 	case protocol.HasCode(q.err, protocol.CodeNotFound):
 		return nil
 	}

@@ -118,10 +118,10 @@ func unreachable(base string, err error) error {
 	// net/http has no errors to compare with for other protocols. One that speaks first, as SSH does, causes the last.
 	for _, text := range []string{"malformed HTTP", "readLoopPeekFail"} {
 		if strings.Contains(err.Error(), text) {
-			return fmt.Errorf("%s %w (what answers there speaks something else); check http or https, the address and its port", base, ErrNotCoordinator)
+			return fmt.Errorf("%s %w (the server uses a different protocol); check the scheme (http or https), the address and the port", base, ErrNotCoordinator)
 		}
 	}
-	return fmt.Errorf("%w at %s (%s); check the address, and that a coordinator runs there", ErrUnreachable, base, plain(err))
+	return fmt.Errorf("%w at %s (%s); check the address, and that a coordinator is running there", ErrUnreachable, base, plain(err))
 }
 
 func proxyAt(err error) string {
@@ -129,7 +129,7 @@ func proxyAt(err error) string {
 	if errors.As(err, &addr) && addr.Addr != nil {
 		return "at " + addr.Addr.String()
 	}
-	return "that is set"
+	return "that is configured"
 }
 
 func plain(err error) string {
@@ -140,9 +140,9 @@ func plain(err error) string {
 	case errors.Is(err, errSilent):
 		return errSilent.Error()
 	case errors.Is(err, context.DeadlineExceeded), errors.Is(err, errStalled):
-		return "it does not answer in time"
+		return "timed out"
 	case errors.As(err, &dns) && dns.IsNotFound:
-		return "there is no machine of that name"
+		return "no such host"
 	case errors.As(err, &addr) && addr.Err != nil:
 		err = addr.Err
 	case errors.As(err, &u):

@@ -138,13 +138,13 @@ func (q *request) acceptRange(resp *http.Response) error {
 	switch resp.StatusCode {
 	case http.StatusOK, http.StatusPartialContent:
 	case http.StatusRequestedRangeNotSatisfiable:
-		return protocol.Refuse(protocol.CodeInvalid, "blob %s has no byte %d", q.blob.Short(), q.offset)
+		return protocol.Refuse(protocol.CodeInvalid, "blob %s ends before byte %d", q.blob.Short(), q.offset)
 	default:
 		err := refusal(q.source.at.Base, resp)
 		if q.source.kind == coordinator || isRefusal(err) {
 			return err
 		}
-		return fmt.Errorf("it answered %s", clip(quantity.Printable(resp.Status)))
+		return fmt.Errorf("it returned %s", clip(quantity.Printable(resp.Status)))
 	}
 	if mediaType(resp) == "text/html" {
 		return q.malformed("a web page instead of blob %s", q.blob.Short())
@@ -200,7 +200,7 @@ func (q *request) read(resp *http.Response, body io.Reader) error {
 	if n == want {
 		return nil
 	}
-	return q.broken(fmt.Errorf("the download broke off after %d of %d bytes: %w", n, want, cmp.Or(err, io.ErrUnexpectedEOF)))
+	return q.broken(fmt.Errorf("the download was interrupted after %d of %d bytes: %w", n, want, cmp.Or(err, io.ErrUnexpectedEOF)))
 }
 
 func (q *request) malformed(format string, args ...any) error {

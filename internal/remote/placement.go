@@ -210,7 +210,7 @@ func (u *upload) persist(ctx context.Context) error {
 			since = time.Now()
 		}
 		if n == 0 {
-			r.cfg.Logger.Warn("an upload failed; waiting for the coordinator that has its bytes",
+			r.cfg.Logger.Warn("an upload failed; waiting for the coordinator that has the uploaded data",
 				"blob", u.digest.Short(), "to", u.at.Base, "for", patience.Round(time.Second), "error", err)
 		}
 		if !pace.Sleep(ctx, r.pause(n, 0, 0)) {

@@ -75,15 +75,15 @@ func Open(cfg Config) (*Remote, error) {
 		case err != nil:
 			return nil, err
 		case cfg.LoopbackOnly && local(a.Hostname()) != "loopback":
-			return nil, fmt.Errorf("%s is %w on this machine, and no other is allowed here", a.Base, protocol.ErrBadAddress)
+			return nil, fmt.Errorf("%s is %w on this machine, and only loopback addresses are allowed here", a.Base, protocol.ErrBadAddress)
 		case cfg.readable(a):
-			return nil, fmt.Errorf("%s is %w that could be trusted: anybody on the way could read and change what is said; use the https:// address that the coordinator prints, or, where that is no harm, add --plain-http", a.Base, protocol.ErrBadAddress)
+			return nil, fmt.Errorf("%s is %w that can be trusted: anyone on the network path could read or modify the traffic; use the https:// address that the coordinator prints, or add --plain-http if you accept that risk", a.Base, protocol.ErrBadAddress)
 		}
 		r.given = append(r.given, a)
 	}
 	switch {
 	case len(r.given) == 0:
-		return nil, fmt.Errorf("%w: none was given; name one, like https://coordinator.example.org:7710", protocol.ErrBadAddress)
+		return nil, fmt.Errorf("%w: none was given; specify one, such as https://coordinator.example.org:7710", protocol.ErrBadAddress)
 	case cfg.Random == nil || cfg.Logger == nil:
 		return nil, errors.New("remote: no source of randomness, or no logger, was given")
 	}
@@ -268,7 +268,7 @@ func (r *Remote) Request(ctx context.Context, e *protocol.Envelope) (*protocol.R
 // Send is Request for a request that is encoded already.
 func (r *Remote) Send(ctx context.Context, frame []byte) (*protocol.Reply, error) {
 	if len(frame) > protocol.MaxEnvelope {
-		return nil, protocol.Refuse(protocol.CodeTooLarge, "the request has %d bytes, at most %d are allowed", len(frame), protocol.MaxEnvelope)
+		return nil, protocol.Refuse(protocol.CodeTooLarge, "the request is %d bytes long, but the limit is %d", len(frame), protocol.MaxEnvelope)
 	}
 	var reply *protocol.Reply
 	err := r.try(ctx, func(ctx context.Context, at protocol.Address) (err error) {
@@ -318,7 +318,7 @@ func (r *Remote) sendTo(ctx context.Context, at protocol.Address, frame []byte) 
 	case reply.Error != nil:
 		return nil, r.misdirected(ctx, at, known(reply.Error))
 	case (reply.Exchange == nil) == (reply.Done == nil):
-		return nil, malformed(base, "it holds no answer, or two")
+		return nil, malformed(base, "expected exactly one reply")
 	}
 	return reply, nil
 }
@@ -355,7 +355,7 @@ func (r *Remote) NewSession(key ed25519.PrivateKey) *Session {
 func DrawSession() (task.SessionID, error) {
 	var b [8]byte
 	if _, err := cryptorand.Read(b[:]); err != nil {
-		return 0, fmt.Errorf("drawing a session: %w", err)
+		return 0, fmt.Errorf("generating a session ID: %w", err)
 	}
 	return task.SessionID(binary.BigEndian.Uint64(b[:])), nil
 }
@@ -400,9 +400,9 @@ func (s *Session) call(ctx context.Context, purpose protocol.Purpose, payload an
 	case isRefusal(err):
 		return nil, err
 	case err != nil:
-		return nil, fmt.Errorf("whether the request was carried out is not known: %w", err)
+		return nil, fmt.Errorf("the request may or may not have been carried out: %w", err)
 	case reply.Done == nil:
-		return nil, fmt.Errorf("%w: an exchange where a confirmation belongs", ErrMalformed)
+		return nil, fmt.Errorf("%w: expected a confirmation, got an exchange", ErrMalformed)
 	}
 	return reply.Done, nil
 }

@@ -213,7 +213,7 @@ func (d *Downloader) avoid(s *source, cause error) {
 	if s.kind == coordinator {
 		log = d.remote.cfg.Logger.Debug // the cluster's health is its operator's concern, and an outage is logged by try
 	}
-	log("a "+s.kind.name+" does not answer properly; using other sources for "+quantity.DurationText(backoff), s.kind.name, s.at.Base, "error", cause)
+	log("a "+s.kind.name+" is not responding properly; using other sources for "+quantity.DurationText(backoff), s.kind.name, s.at.Base, "error", cause)
 }
 
 // distrust avoids a mirror that sent wrong bytes.
@@ -225,5 +225,5 @@ func (d *Downloader) distrust(s *source, cause error) {
 	}
 	s.distrusted = time.Now().Add(wrongBackoff)
 	s.avoidUntil, s.failure = s.distrusted, cause
-	d.remote.cfg.Logger.Warn("a "+s.kind.name+" sent wrong bytes; they were discarded, and it will not be used for a day", s.kind.name, s.at.Base, "error", cause)
+	d.remote.cfg.Logger.Warn("a "+s.kind.name+" sent corrupt data, which was discarded; not using this source for a day", s.kind.name, s.at.Base, "error", cause)
 }

@@ -175,13 +175,13 @@ func (u *upload) where(ctx context.Context) (at int64, elsewhere string, err err
 	defer drain(resp.Body)
 	if resp.StatusCode != http.StatusAccepted {
 		if resp.StatusCode/100 == 2 {
-			return 0, "", malformed(u.at.Base, "it does not say where to go on with an upload")
+			return 0, "", malformed(u.at.Base, "no offset at which to resume the upload")
 		}
 		return 0, "", refusal(u.at.Base, resp)
 	}
 	at, err = strconv.ParseInt(resp.Header.Get(protocol.HeaderOffset), 10, 64)
 	if err != nil || at < 0 || at > u.size {
-		return 0, "", malformed(u.at.Base, "an upload of %d bytes should go on at %q", u.size, clip(resp.Header.Get(protocol.HeaderOffset)))
+		return 0, "", malformed(u.at.Base, "an upload of %d bytes cannot resume at offset %q", u.size, clip(resp.Header.Get(protocol.HeaderOffset)))
 	}
 	return at, resp.Header.Get(protocol.HeaderUploadURL), nil
 }
@@ -233,7 +233,7 @@ func (u *upload) part(ctx context.Context, content io.Reader, at, left int64) (w
 	case resp.StatusCode == http.StatusAccepted && at+left < u.size && resp.Header.Get(protocol.HeaderOffset) == strconv.FormatInt(at+left, 10):
 		return false, nil
 	case resp.StatusCode == http.StatusAccepted:
-		return false, malformed(u.at.Base, "a part of an upload is not the whole")
+		return false, malformed(u.at.Base, "it reports the upload as incomplete, at an unexpected offset")
 	case resp.StatusCode == http.StatusNoContent:
 		return true, nil
 	}
@@ -297,7 +297,7 @@ func (p *plainReader) Read(b []byte) (int, error) {
 	case err != nil && !errors.Is(err, io.EOF):
 		p.failed = err
 	case errors.Is(err, io.EOF) && p.left > 0:
-		p.failed = fmt.Errorf("its file is %d bytes shorter than it was: %w", p.left, io.ErrUnexpectedEOF)
+		p.failed = fmt.Errorf("the file has shrunk by %d bytes: %w", p.left, io.ErrUnexpectedEOF)
 	}
 	if p.failed != nil {
 		return n, p.failed

@@ -49,7 +49,7 @@ func newCardDesk(loan *gpu.Loan, answers io.Writer, w *wall) *cardDesk {
 // serve does what a child asks for, and answers. It refuses what no honest child asks.
 func (d *cardDesk) serve(kind frameKind, payload []byte) error {
 	if d == nil || inBrowser {
-		return errors.New("it asks for a graphics card, and was given none")
+		return errors.New("GPU request from a task that has no GPU")
 	}
 	answer, err := d.answer(kind, payload)
 	if err == nil {

@@ -150,7 +150,7 @@ func (k *keeper) refuse(why error) error {
 	if k.Precious {
 		return fmt.Errorf("sandbox: %w", why)
 	}
-	k.Tell(fmt.Sprintf("begins anew: its checkpoint is of no use: %s", errors.Join(why, os.Remove(k.Path))))
+	k.Tell(fmt.Sprintf("is starting from scratch, because its checkpoint is unusable: %s", errors.Join(why, os.Remove(k.Path))))
 	return nil
 }
 
@@ -171,7 +171,7 @@ func (k *keeper) verify(f *os.File) (int64, error) {
 	}
 	size := info.Size() - int64(checkpointHead) - sha256.Size
 	if size <= 0 || size > maxCheckpoint {
-		return 0, fmt.Errorf("%w: it has %d bytes", ErrCheckpoint, info.Size())
+		return 0, fmt.Errorf("%w: invalid size of %d bytes", ErrCheckpoint, info.Size())
 	}
 	if task.Digest(head[len(checkpointMagic):]) != k.identity {
 		return 0, ErrOtherCheckpoint
@@ -207,7 +207,7 @@ func (k *keeper) take(block []byte) {
 		}
 	}
 	if err != nil {
-		k.Tell(fmt.Sprintf("has no newer checkpoint: %s", err))
+		k.Tell(fmt.Sprintf("could not save a new checkpoint: %s", err))
 		k.drop()
 	}
 }
@@ -233,7 +233,7 @@ func (k *keeper) add(parts ...[]byte) error {
 	for _, b := range parts {
 		k.size += int64(len(b))
 		if k.size > maxCheckpoint || !k.Room(k.size) {
-			return fmt.Errorf("there is no room for %d bytes", k.size)
+			return fmt.Errorf("not enough space for %d bytes", k.size)
 		}
 		_, _ = k.hash.Write(b) // a hash never fails
 		if _, err := k.next.Write(b); err != nil {
@@ -343,7 +343,7 @@ func (t *trail) save(w *dump.Writer) {
 func (t *trail) restore(r *dump.Reader) {
 	t.every = r.Uint(1 << 63)
 	if t.every&(t.every-1) != 0 {
-		r.Fail("states every %d instructions", t.every)
+		r.Fail("invalid checkpoint interval of %d instructions", t.every)
 	}
 	t.states = make([]state, r.Uint(task.MaxStates))
 	for i := range t.states {

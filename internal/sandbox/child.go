@@ -44,7 +44,7 @@ func UnmeteredChildCommand() ([]string, error) { return childCommand(unmeteredCh
 func childCommand(argument string) ([]string, error) {
 	self, err := os.Executable()
 	if err != nil {
-		return nil, fmt.Errorf("finding this program's own file, to run tasks in a process of their own: %w", err)
+		return nil, fmt.Errorf("locating this program's executable, to run tasks in a separate process: %w", err)
 	}
 	return []string{self, argument}, nil
 }
@@ -62,10 +62,10 @@ func watch(ctx context.Context, p *process, memory uint64, exceeded func(error))
 		switch {
 		case !ok:
 		case u.Memory > memory:
-			exceeded(fmt.Errorf("%w: %d MiB of memory, allowed are %d", ErrOutgrown, u.Memory>>20, memory>>20))
+			exceeded(fmt.Errorf("%w: %d MiB of memory, but the limit is %d", ErrOutgrown, u.Memory>>20, memory>>20))
 			return
 		case u.Threads > child.MaxThreads:
-			exceeded(fmt.Errorf("%w: %d threads, allowed are %d", ErrOutgrown, u.Threads, child.MaxThreads))
+			exceeded(fmt.Errorf("%w: %d threads, but the limit is %d", ErrOutgrown, u.Threads, child.MaxThreads))
 			return
 		}
 		select {

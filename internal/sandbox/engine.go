@@ -63,7 +63,7 @@ func ParseEngine(name string) (Engine, error) {
 		}
 		names = append(names, e.String())
 	}
-	return 0, fmt.Errorf("there is no engine %q; this program has %s", name, strings.Join(names, " and "))
+	return 0, fmt.Errorf("unknown engine %q; this build supports %s", name, strings.Join(names, " and "))
 }
 
 // machine is a program that an engine has laid out as the module begins it. Nothing of it has run.

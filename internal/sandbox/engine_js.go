@@ -111,7 +111,7 @@ func (g *guest) pages() uint32 { return enginePages() }
 func (g *guest) grow(pages uint32) error {
 	g.flush()
 	if !engineGrow(pages) {
-		return fmt.Errorf("%w: its memory does not grow by %d pages", ErrUnfit, pages)
+		return fmt.Errorf("%w: cannot grow memory by %d pages", ErrUnfit, pages)
 	}
 	return nil
 }
@@ -126,7 +126,7 @@ func (g *guest) global(name string) (uint64, error) {
 	}
 	switch v := engineNumber(name); {
 	case math.IsNaN(v):
-		return 0, fmt.Errorf("%w: it does not show the bits of a NaN in a global", ErrUnfit)
+		return 0, fmt.Errorf("%w: the browser does not expose the bits of a NaN in a global", ErrUnfit)
 	case kind == wasm.F64:
 		return math.Float64bits(v), nil
 	case kind == wasm.F32:
@@ -171,7 +171,7 @@ func (g *guest) call(_ context.Context, export string) (result uint32, exit task
 			return 0, t.exit, nil
 		}
 	}
-	return 0, 0, fmt.Errorf("%w: it does not tell how the program ended: %s", ErrUnfit, said)
+	return 0, 0, fmt.Errorf("%w: cannot determine how the program exited: %s", ErrUnfit, said)
 }
 
 func (g *guest) close() { g.calls.end() }

@@ -36,14 +36,14 @@ func newFeed(inputs []InputFile) *feed {
 // there must be an end.
 func (f *feed) ask(n need) error {
 	if f.asked[n.input][n.piece] {
-		return fmt.Errorf("piece %d of input %d is asked for again", n.piece, n.input)
+		return fmt.Errorf("piece %d of input %d was requested twice", n.piece, n.input)
 	}
 	f.asked[n.input][n.piece] = true
 	select {
 	case f.needs <- n:
 		return nil
 	default:
-		return fmt.Errorf("piece %d of input %d is asked for before an earlier one has come", n.piece, n.input)
+		return fmt.Errorf("piece %d of input %d was requested before an earlier piece arrived", n.piece, n.input)
 	}
 }
 
@@ -170,7 +170,7 @@ func (s *supply) listen(stdin io.Reader) {
 func (s *supply) next() {
 	if err := s.take(s.stdin, &s.buffer); err != nil {
 		if !errors.Is(err, io.EOF) {
-			fmt.Fprintln(os.Stderr, "sandbox: unexpected on standard input:", err)
+			fmt.Fprintln(os.Stderr, "sandbox: unexpected data on standard input:", err)
 		}
 		os.Exit(1)
 	}
@@ -184,17 +184,17 @@ func (s *supply) take(stdin io.Reader, buffer *[]byte) error {
 		return err
 	}
 	if kind != framePiece && kind != frameCard {
-		return fmt.Errorf("a frame %q came", byte(kind))
+		return fmt.Errorf("unexpected frame %q", byte(kind))
 	}
 	select {
 	case place := <-s.wanted:
 		if len(payload) != len(place) {
-			return fmt.Errorf("a piece of %d bytes came, want %d", len(payload), len(place))
+			return fmt.Errorf("received a piece of %d bytes, expected %d", len(payload), len(place))
 		}
 		copy(place, payload)
 		return nil
 	default:
-		return errors.New("a piece came that nobody asked for")
+		return errors.New("received a piece that was not requested")
 	}
 }
 
@@ -221,7 +221,7 @@ func (p *Passed) receive(kind frameKind, payload []byte) error {
 		return nil
 	}
 	if len(payload) < passedHead {
-		return errors.New("a state without a digest")
+		return errors.New("checkpoint has no digest")
 	}
 	t, err := task.DecodeTrail(payload[passedHead:])
 	if err != nil {
@@ -262,7 +262,7 @@ func (p *Passed) begin() (err error) {
 func (p *Passed) write(block []byte) error {
 	b := append(binary.AppendUvarint(nil, uint64(len(block))), block...)
 	if p.Room != nil && !p.Room(int64(len(b))) {
-		return errors.New("there is no room")
+		return errors.New("not enough space")
 	}
 	_, err := p.next.Write(b)
 	return err
@@ -340,7 +340,7 @@ func SizeOfPassed(dir string, state task.Digest) (int64, error) {
 	defer f.Close()
 	n, err := io.Copy(io.Discard, f)
 	if err != nil {
-		err = fmt.Errorf("state %s: %w", state.Short(), err)
+		err = fmt.Errorf("checkpoint %s: %w", state.Short(), err)
 	}
 	return n, err
 }

@@ -88,14 +88,14 @@ func readFrame(r io.Reader, buffer *[]byte) (frameKind, []byte, error) {
 	}
 	k, n := frameKind(head[0]), binary.BigEndian.Uint32(head[1:])
 	if n > maxFrame[k] {
-		return 0, nil, fmt.Errorf("%w: %q of %d bytes, allowed are %d", errFrame, head[0], n, maxFrame[k])
+		return 0, nil, fmt.Errorf("%w: %q has %d bytes, but the limit is %d", errFrame, head[0], n, maxFrame[k])
 	}
 	if uint32(cap(*buffer)) < n {
 		*buffer = make([]byte, n)
 	}
 	b := (*buffer)[:n]
 	if _, err := io.ReadFull(r, b); err != nil {
-		return 0, nil, fmt.Errorf("frame %q cut short: %w", head[0], err)
+		return 0, nil, fmt.Errorf("truncated frame %q: %w", head[0], err)
 	}
 	return k, b, nil
 }
@@ -225,7 +225,7 @@ func decodeRequest(payload []byte) (r order, e Engine, moduleSize int, err error
 		f.bad = f.bad || r.Stdin == ""
 	}
 	if !f.done() {
-		return order{}, 0, 0, fmt.Errorf("request cut short or out of range")
+		return order{}, 0, 0, fmt.Errorf("request is truncated or out of range")
 	}
 	return r, e, moduleSize, r.check()
 }
@@ -246,9 +246,9 @@ func decodeNeed(payload []byte, inputs []InputFile) (need, error) {
 	n := need{int(f.below(MaxInputs)), int64(f.below(uint64(MaxInputBytes)))}
 	switch {
 	case !f.done():
-		return need{}, fmt.Errorf("need cut short or out of range")
+		return need{}, fmt.Errorf("piece request is truncated or out of range")
 	case n.input >= len(inputs) || !inputs[n.input].pieced() || n.piece >= task.Pieces(inputs[n.input].Size):
-		return need{}, fmt.Errorf("need of piece %d of input %d, which has none", n.piece, n.input)
+		return need{}, fmt.Errorf("request for nonexistent piece %d of input %d", n.piece, n.input)
 	}
 	return n, nil
 }
@@ -280,19 +280,19 @@ func decodeOutcome(payload []byte, l task.Limits) (Outcome, error) {
 	}
 	switch {
 	case !f.done():
-		return Outcome{}, fmt.Errorf("outcome cut short or out of range")
+		return Outcome{}, fmt.Errorf("outcome is truncated or out of range")
 	case !o.Exit.Valid():
-		return Outcome{}, fmt.Errorf("exit %d does not exist", o.Exit)
+		return Outcome{}, fmt.Errorf("invalid exit code %d", o.Exit)
 	case !o.Trail.Fits(o.Work):
-		return Outcome{}, fmt.Errorf("%d states in work of %d", len(o.Trail.States), o.Work)
+		return Outcome{}, fmt.Errorf("%d checkpoint hashes are inconsistent with %d instructions of work", len(o.Trail.States), o.Work)
 	case o.Exit.Trap() && len(o.Outputs) > 0:
 		return Outcome{}, fmt.Errorf("%d outputs after a trap", len(o.Outputs))
 	case (o.Work > l.Work) != (o.Exit == task.ExitWorkLimit):
-		return Outcome{}, fmt.Errorf("%s with %d instructions of %d", o.Exit, o.Work, l.Work)
+		return Outcome{}, fmt.Errorf("%s is inconsistent with %d instructions and a limit of %d", o.Exit, o.Work, l.Work)
 	case o.Memory > l.Memory:
 		return Outcome{}, fmt.Errorf("%d bytes of memory, at most %d are allowed", o.Memory, l.Memory)
 	case len(o.Diagnostic) > child.MaxDiagnostic:
-		return Outcome{}, fmt.Errorf("%d bytes of diagnostics", len(o.Diagnostic))
+		return Outcome{}, fmt.Errorf("diagnostics are too long (%d bytes)", len(o.Diagnostic))
 	}
 	if err := o.Outputs.Check(); err != nil {
 		return Outcome{}, err
@@ -317,13 +317,13 @@ func fillProgress(b []byte, p Progress) {
 func decodeProgress(payload []byte) (Progress, error) {
 	var p Progress
 	if n, err := binary.Decode(payload, binary.BigEndian, &p); err != nil || n != len(payload) {
-		return p, fmt.Errorf("progress of %d bytes", len(payload))
+		return p, fmt.Errorf("invalid progress frame of %d bytes", len(payload))
 	}
 	if p.CPU < 0 {
-		return Progress{}, fmt.Errorf("negative processor time")
+		return Progress{}, fmt.Errorf("negative CPU time")
 	}
 	if !(p.Done >= 0 && p.Done <= 1) {
-		return Progress{}, fmt.Errorf("%v of the work is done", p.Done)
+		return Progress{}, fmt.Errorf("progress fraction %v is out of range", p.Done)
 	}
 	return p, nil
 }

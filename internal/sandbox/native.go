@@ -25,7 +25,7 @@ func (r *Request) checkPlatform() error {
 	if !p.Native() || p.OS == runtime.GOOS && p.Arch == runtime.GOARCH {
 		return nil
 	}
-	return fmt.Errorf("%w: this one is for %s on %s, and this machine is %s on %s", ErrNoNative, p.OS, p.Arch, runtime.GOOS, runtime.GOARCH)
+	return fmt.Errorf("%w: the program is built for %s on %s, but this machine is %s on %s", ErrNoNative, p.OS, p.Arch, runtime.GOOS, runtime.GOARCH)
 }
 
 // NativePlatform is what native programs for this machine are made for, if any. TryNative tells if it runs them.
@@ -41,7 +41,7 @@ func nativeMeter() uint16 {
 	return 0
 }
 
-var errNoPlatform = fmt.Errorf("%w: there are some for Linux on amd64 and arm64 only, and this machine is %s on %s", ErrNoNative, runtime.GOOS, runtime.GOARCH)
+var errNoPlatform = fmt.Errorf("%w: they require Linux on amd64 or arm64, but this machine is %s on %s", ErrNoNative, runtime.GOOS, runtime.GOARCH)
 
 // TryNative runs the smallest native program. Its error wraps ErrNoNative where this machine cannot.
 func (r Runner) TryNative(ctx context.Context) error {
@@ -56,7 +56,7 @@ func (r Runner) tryHello(ctx context.Context, q Request) error {
 	q.Limits = task.Limits{Work: 1e9, Memory: 64 << 20, Output: 1 << 10, Wall: 60_000}
 	o, err := r.Run(ctx, q, nil)
 	if err == nil && (o.Exit != 0 || len(o.Contents) != 1 || string(o.Contents[0]) != native.HelloLine) {
-		err = fmt.Errorf("%w: one that was tried ended otherwise than it should: %s, with the outputs %.200q", ErrNoNative, o.Exit, o.Contents)
+		err = fmt.Errorf("%w: the test program gave an unexpected result: %s, with the outputs %.200q", ErrNoNative, o.Exit, o.Contents)
 	}
 	return err
 }

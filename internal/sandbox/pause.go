@@ -159,7 +159,7 @@ func (p *program) restore() error {
 	p.trail.restore(r)
 	work := r.Uint(task.MaxWork)
 	if work > p.limits.Work {
-		return fmt.Errorf("%w: it was saved after %d instructions, and the limit is %d", ErrSpent, work, p.limits.Work)
+		return fmt.Errorf("%w: the checkpoint was saved after %d instructions, but the limit is %d", ErrSpent, work, p.limits.Work)
 	}
 	p.trail.last = work
 	if p.shape.steps {
@@ -182,7 +182,7 @@ func (p *program) restoreMemory(r *dump.Reader) error {
 	}
 	pages := uint32(r.Uint(p.limits.Memory / task.WasmPage))
 	if r.Err() != nil || pages < has {
-		return fmt.Errorf("%w: %d pages of memory where the program begins with %d", ErrCheckpoint, pages, has)
+		return fmt.Errorf("%w: it has %d pages of memory, but the program starts with %d", ErrCheckpoint, pages, has)
 	}
 	if err := p.machine.grow(pages - has); err != nil {
 		return err

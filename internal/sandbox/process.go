@@ -102,7 +102,7 @@ func (r *run) configure(cmd *exec.Cmd, loan *gpu.Loan) {
 // startProcess runs a command as a child that is limited from its birth. enter may say more about how it is born.
 func startProcess(command []string, enter ...func(*exec.Cmd)) (*process, error) {
 	if len(command) == 0 {
-		return nil, errors.New("sandbox: no command to run itself with")
+		return nil, errors.New("sandbox: no command is configured to start the sandbox process")
 	}
 	stdin, requests, err := os.Pipe()
 	if err != nil {
@@ -188,7 +188,7 @@ func (p *process) end() {
 func (p *process) state() string {
 	text := p.cmd.ProcessState.String()
 	if said := p.stderr.text(); said != "" {
-		text += "; it said: " + said
+		text += "; stderr: " + said
 	}
 	return text
 }

@@ -53,7 +53,7 @@ type ending struct {
 func (p *program) run(ctx context.Context, e Engine) (ending, error) {
 	load := engines[e]
 	if load == nil {
-		return ending{}, fmt.Errorf("%w: this program is built without %s", ErrEngine, e)
+		return ending{}, fmt.Errorf("%w: this build does not include %s", ErrEngine, e)
 	}
 	m, err := load(ctx, p)
 	if err != nil {
@@ -104,7 +104,7 @@ func (p *program) runOn(ctx context.Context, m machine) (ending, error) {
 	case int64(left) < 0:
 		exit, failure = task.ExitStackOverflow, nil
 	case exit == task.ExitStackOverflow:
-		failure = fmt.Errorf("%w: its stack ended before the program's", ErrEngine)
+		failure = fmt.Errorf("%w: the engine's stack overflowed before the program reached its own stack limit", ErrEngine)
 	}
 	return ending{exit, work, memory, p.trail.trail()}, failure
 }

@@ -15,10 +15,10 @@ import (
 )
 
 // errEnded: the child ended, or was killed, before it had answered.
-var errEnded = errors.New("no answer came")
+var errEnded = errors.New("no reply received")
 
 // errUnasked: the child sent the program's state, and was not asked to.
-var errUnasked = errors.New("a state that nobody keeps")
+var errUnasked = errors.New("received a checkpoint that was not requested")
 
 // receiveOutcome reads the answer. Errors wrap errEnded, ErrBadReply, what the child says, or a writer's error.
 func (r *run) receiveOutcome(replies io.Reader, feed *feed) (Outcome, error) {
@@ -33,13 +33,13 @@ func (r *run) receiveOutcome(replies io.Reader, feed *feed) (Outcome, error) {
 		switch kind {
 		case frameWalls:
 			if len(payload) != 1 {
-				err = errors.New("it does not say what stands around it")
+				err = errors.New("invalid isolation report")
 				break
 			}
 			landlock = int(payload[0])
 		case frameTranslation:
 			if translated {
-				err = errors.New("a translation that nobody waits for")
+				err = errors.New("received compiled code that was not requested")
 				break
 			}
 			translated = true
@@ -85,7 +85,7 @@ func (r *run) receiveOutcome(replies io.Reader, feed *feed) (Outcome, error) {
 				return o, err
 			}
 		default:
-			err = fmt.Errorf("frame %q where an answer begins", byte(kind))
+			err = fmt.Errorf("unexpected frame %q at the start of a reply", byte(kind))
 		}
 		if err != nil {
 			return Outcome{}, fmt.Errorf("%w: %w", ErrBadReply, err)
@@ -108,7 +108,7 @@ func receiveContents(replies io.Reader, buffer *[]byte, o *Outcome, output func(
 				return err
 			}
 			if kind != frameContent || len(payload) == 0 || int64(len(payload)) > left {
-				return fmt.Errorf("%w: frame %q of %d bytes where %d of %q are missing", ErrBadReply, byte(kind), len(payload), left, f.Name)
+				return fmt.Errorf("%w: unexpected frame %q of %d bytes while waiting for %d more bytes of %q", ErrBadReply, byte(kind), len(payload), left, f.Name)
 			}
 			hash.Write(payload)
 			if _, err := w.Write(payload); err != nil {
@@ -144,7 +144,7 @@ func readReply(replies io.Reader, buffer *[]byte) (frameKind, []byte, error) {
 	kind, payload, err := readFrame(replies, buffer)
 	switch {
 	case err == nil && (kind == frameRequest || kind == framePiece || kind == frameCard):
-		return 0, nil, fmt.Errorf("%w: frame %q came back", ErrBadReply, byte(kind))
+		return 0, nil, fmt.Errorf("%w: unexpected frame %q", ErrBadReply, byte(kind))
 	case err == nil:
 		return kind, payload, nil
 	case errors.Is(err, errFrame):
@@ -255,14 +255,14 @@ func (b *blocks) Read(to []byte) (int, error) {
 			return 0, io.EOF
 		}
 		if err != nil || n == 0 || n > maxBlock {
-			return 0, fmt.Errorf("a block of %d bytes: %w", n, err)
+			return 0, fmt.Errorf("invalid block of %d bytes: %w", n, err)
 		}
 		b.block = slices.Grow(b.block[:0], int(n))[:n]
 		if _, err := io.ReadFull(b.from, b.block); err != nil {
-			return 0, fmt.Errorf("a block is cut short: %w", err)
+			return 0, fmt.Errorf("truncated block: %w", err)
 		}
 		if b.plain, err = b.unpacker.DecodeAll(b.block, b.plain[:0]); err != nil {
-			return 0, fmt.Errorf("a block: %w", err)
+			return 0, fmt.Errorf("decompressing a block: %w", err)
 		}
 		b.left = b.plain
 	}

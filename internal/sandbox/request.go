@@ -156,13 +156,13 @@ func (r *Request) check() error {
 		return badRequest("the program has %d bytes, at most %d are allowed", r.moduleSize(), MaxModule)
 	}
 	if r.Stored != nil && r.Digest.IsZero() {
-		return badRequest("a stored program without its digest")
+		return badRequest("a stored program needs a digest")
 	}
 	if err := checkLimits(r.Limits); err != nil {
 		return err
 	}
 	if c := r.Checkpoint; c != nil && (c.Path == "" || c.Every < 0 || c.Every > time.Duration(task.MaxDeadline)*time.Millisecond) {
-		return badRequest("a checkpoint each %s in the file %q", c.Every, c.Path)
+		return badRequest("invalid checkpoint settings: interval %s, file %q", c.Every, c.Path)
 	}
 	if len(r.Args) > task.MaxArgs {
 		return badRequest("%d arguments, at most %d are allowed", len(r.Args), task.MaxArgs)
@@ -178,7 +178,7 @@ func (r *Request) check() error {
 		return badRequest("%d bytes of arguments, at most %d are allowed", n, task.MaxArgBytes)
 	}
 	if r.Stdin != "" && !slices.ContainsFunc(r.Inputs, func(in InputFile) bool { return in.Path == r.Stdin }) {
-		return badRequest("standard input is to be %.80q, and no input has that path", r.Stdin)
+		return badRequest("standard input is set to %.80q, but no input has that path", r.Stdin)
 	}
 	return checkInputs(r.Inputs)
 }
@@ -186,13 +186,13 @@ func (r *Request) check() error {
 func checkLimits(l task.Limits) error {
 	switch {
 	case l.Work == 0 || l.Work > task.MaxWork:
-		return badRequest("a limit of %d instructions, allowed are 1 to %d", l.Work, task.MaxWork)
+		return badRequest("invalid work limit of %d instructions; expected 1 to %d", l.Work, task.MaxWork)
 	case l.Memory == 0 || l.Memory > task.MaxMemory || l.Memory%task.WasmPage != 0:
-		return badRequest("a limit of %d bytes of memory, allowed are multiples of 64 KiB up to 4 GiB", l.Memory)
+		return badRequest("invalid memory limit of %d bytes; expected a multiple of 64 KiB, up to 4 GiB", l.Memory)
 	case l.Output > task.MaxOutput:
-		return badRequest("a limit of %d bytes of output, at most %d are allowed", l.Output, task.MaxOutput)
+		return badRequest("invalid output limit of %d bytes; expected at most %d", l.Output, task.MaxOutput)
 	case l.Wall <= 0 || l.Wall > task.MaxDeadline:
-		return badRequest("a limit of %d ms of time, allowed are up to 30 days", l.Wall)
+		return badRequest("invalid time limit of %d ms; expected a positive duration of up to 30 days", l.Wall)
 	}
 	return nil
 }
@@ -204,7 +204,7 @@ func checkInputs(inputs []InputFile) error {
 	size, paths := int64(0), 0
 	for _, in := range inputs {
 		if in.Size < 0 || in.Size > MaxInputBytes-size {
-			return badRequest("input %.80q of %d bytes: all inputs together may have at most %d", in.Path, in.Size, MaxInputBytes)
+			return badRequest("input %.80q has %d bytes, but the inputs are limited to %d bytes in total", in.Path, in.Size, MaxInputBytes)
 		}
 		size += in.Size
 		paths += len(in.Path)
@@ -353,10 +353,10 @@ var (
 	ErrBadProgram = child.ErrBadProgram
 
 	// ErrMeter: this Sheaf does not know the version of the meter. A newer one may.
-	ErrMeter = errors.New("meter version is not known to this version of Sheaf")
+	ErrMeter = errors.New("meter version is not supported by this version of Sheaf")
 
 	// ErrWallLimit: the attempt took longer than the task's limit on time.
-	ErrWallLimit = errors.New("the task's limit on time has passed")
+	ErrWallLimit = errors.New("the task exceeded its wall-clock time limit")
 
 	// ErrInput: an input could not be read, or is not as long as it was said to be.
 	ErrInput = child.ErrInput
@@ -365,13 +365,13 @@ var (
 	ErrCheckpoint = errors.New("checkpoint cannot be read")
 
 	// ErrNoCheckpoint: the file that is to hold the state holds something else.
-	ErrNoCheckpoint = errors.New("it is no checkpoint of Sheaf's")
+	ErrNoCheckpoint = errors.New("the file is not a Sheaf checkpoint")
 
 	// ErrOtherCheckpoint: the saved state is that of another request.
 	ErrOtherCheckpoint = errors.New("it was written for another task, program or version")
 
 	// ErrSpent: what the saved state has cost is more than the limit on work.
-	ErrSpent = errors.New("the limit on work is too low to go on")
+	ErrSpent = errors.New("the work limit is too low to resume")
 
 	// ErrEngine: the engine gave up where the program's contract does not say that the program ends.
 	ErrEngine = errors.New("the WebAssembly engine failed")
@@ -381,7 +381,7 @@ var (
 	ErrUnfit = errors.New("a browser cannot run this task")
 
 	// errRehearsed: the program ran only so that the engine optimizes it. Run begins again.
-	errRehearsed = errors.New("the program was rehearsed")
+	errRehearsed = errors.New("the warm-up run has finished")
 
 	// ErrChildDied: the child ended without an answer: it crashed, or the system killed it.
 	ErrChildDied = child.ErrDied
@@ -390,5 +390,5 @@ var (
 	ErrOutgrown = child.ErrOutgrown
 
 	// ErrBadReply: the child process answered what cannot be. It was killed.
-	ErrBadReply = errors.New("the sandbox process sent a malformed answer")
+	ErrBadReply = errors.New("the sandbox process sent a malformed reply")
 )

@@ -54,7 +54,7 @@ func serve(stdin io.Reader, stdout io.Writer, answer func(*session) error) int {
 	}
 	fmt.Fprintln(os.Stderr, "sandbox:", err)
 	if err := r.send(frameFailure, encodeFailure(err)); err != nil {
-		fmt.Fprintln(os.Stderr, "sandbox: cannot tell:", err)
+		fmt.Fprintln(os.Stderr, "sandbox: cannot report the failure:", err)
 	}
 	return 1
 }
@@ -64,10 +64,10 @@ func (s *session) readOrder() error {
 	var buffer []byte
 	kind, payload, err := readFrame(s.stdin, &buffer)
 	if err == nil && kind != frameRequest {
-		err = fmt.Errorf("a frame %q came", byte(kind))
+		err = fmt.Errorf("unexpected frame %q", byte(kind))
 	}
 	if err != nil {
-		return fmt.Errorf("%w: no request came: %w", ErrEngine, err)
+		return fmt.Errorf("%w: no request received: %w", ErrEngine, err)
 	}
 	if s.order, s.engine, s.programBytes, err = decodeRequest(payload); err != nil {
 		return badRequest("%v", err)
@@ -139,7 +139,7 @@ func (s *session) serveModule(confine func() (child.Isolation, error), prepare p
 	}
 	contents, state, err := s.readData()
 	if err != nil {
-		return fmt.Errorf("%w: request cut short: %w", ErrEngine, err)
+		return fmt.Errorf("%w: truncated request: %w", ErrEngine, err)
 	}
 	s.pieces.listen(s.stdin)
 	go s.life.run()
@@ -274,7 +274,7 @@ func (h *heartbeat) beat() {
 	defer h.mu.Unlock()
 	fillProgress(h.frame[:], Progress{CPU: child.CPUTime() + time.Duration(h.apart.Load()), Work: h.work.Load(), Done: math.Float64frombits(h.part.Load())})
 	if err := h.replies.send(frameProgress, h.frame[:]); err != nil {
-		fmt.Fprintln(os.Stderr, "sandbox: nobody listens any more:", err)
+		fmt.Fprintln(os.Stderr, "sandbox: the parent process is no longer listening:", err)
 		os.Exit(1)
 	}
 }

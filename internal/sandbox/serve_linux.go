@@ -76,7 +76,7 @@ func (s *session) addInputs(c *container.Container) error {
 	var pieced []int
 	for i, in := range s.Inputs {
 		if task.CheckPath(in.Path) != nil {
-			return badRequest("input %.80q cannot be laid out", in.Path)
+			return badRequest("invalid input path %.80q", in.Path)
 		}
 		if in.pieced() {
 			pieced = append(pieced, i)

@@ -19,7 +19,7 @@ import (
 const maxTranslation = 256 << 20
 
 // errTranslation: what was kept does not serve this run. Nothing of the program ran; Run begins again with the module.
-var errTranslation = errors.New("the machine code that was kept does not serve")
+var errTranslation = errors.New("the cached machine code is unusable")
 
 // translation is what a child made of a publisher's module before it ran it: the module that counts its work, and the
 // machine code that an engine made of that. A later child takes it instead of the module and begins at once.
@@ -100,7 +100,7 @@ func (r *replies) translated(made []byte) error {
 // receiveTranslation reads what translated writes. Errors wrap ErrBadReply or errEnded.
 func receiveTranslation(replies io.Reader, payload []byte) ([]byte, error) {
 	if len(payload) != 8 || binary.LittleEndian.Uint64(payload) > maxTranslation {
-		return nil, fmt.Errorf("%w: a translation of an impossible length", ErrBadReply)
+		return nil, fmt.Errorf("%w: the compiled code has an invalid length", ErrBadReply)
 	}
 	n := binary.LittleEndian.Uint64(payload)
 	b := make([]byte, n, n+crc32.Size) // with room for what CodeCache adds
@@ -172,7 +172,7 @@ func UnmeteredChildMain(stdin io.Reader, stdout io.Writer) int {
 // unmetered is order.prepare without a meter. It must not be kept: a later run would take it for metered.
 func unmetered(r *order) (translation, error) {
 	if r.wanted || r.prepared {
-		return translation{}, badRequest("a program without a meter is not kept")
+		return translation{}, badRequest("an unmetered program cannot be cached")
 	}
 	module, err := rewrite(r.Module, r.Limits, wasm.Unmetered)
 	return translation{module: module}, err

@@ -83,9 +83,9 @@ func (g *wasmtimeGuest) layOut() (err error) {
 	var trap *wasmtime.Trap
 	switch {
 	case errors.As(err, &trap): // its data or its table's elements begin outside of what they belong in
-		return fmt.Errorf("%w: it cannot be laid out: %w", ErrBadProgram, err)
+		return fmt.Errorf("%w: cannot instantiate the module: %w", ErrBadProgram, err)
 	case err != nil:
-		return fmt.Errorf("%w: it cannot be laid out: %w", ErrEngine, err)
+		return fmt.Errorf("%w: cannot instantiate the module: %w", ErrEngine, err)
 	}
 	if e := g.instance.GetExport(g.store, wasm.MemoryExport); e != nil {
 		g.memory = e.Memory()
@@ -108,7 +108,7 @@ func (g *wasmtimeGuest) pages() uint32 { return uint32(g.memory.Size(g.store)) }
 func (g *wasmtimeGuest) grow(pages uint32) error {
 	g.window = nil
 	if _, err := g.memory.Grow(g.store, uint64(pages)); err != nil {
-		return fmt.Errorf("%w: the memory does not grow by %d pages: %w", ErrEngine, pages, err)
+		return fmt.Errorf("%w: cannot grow memory by %d pages: %w", ErrEngine, pages, err)
 	}
 	return nil
 }
@@ -130,7 +130,7 @@ func (p *program) wasmtimeModule(engine *wasmtime.Engine) (*wasmtime.Module, err
 		return nil, errNeedsWazero
 	}
 	if err != nil {
-		return nil, fmt.Errorf("%w: it refuses what Sheaf's own check accepted: %w", ErrEngine, err)
+		return nil, fmt.Errorf("%w: it rejected a module that passed Sheaf's own validation: %w", ErrEngine, err)
 	}
 	if p.wanted {
 		if p.code, err = m.Serialize(); err != nil {

@@ -62,7 +62,7 @@ func loadWazero(ctx context.Context, p *program, module []byte, config wazero.Ru
 		return nil, errors.Join(errTranslation, err)
 	}
 	if err != nil {
-		return nil, fmt.Errorf("%w: it refuses what Sheaf's own check accepted: %w", ErrEngine, err)
+		return nil, fmt.Errorf("%w: it rejected a module that passed Sheaf's own validation: %w", ErrEngine, err)
 	}
 	return guest, guest.layOut(ctx)
 }
@@ -72,7 +72,7 @@ func (g *guest) layOut(ctx context.Context) (err error) {
 	ctx = experimental.WithMemoryAllocator(ctx, &g.space)
 	g.module, err = g.runtime.InstantiateModule(ctx, g.code, wazero.NewModuleConfig().WithName("").WithStartFunctions())
 	if err != nil { // its data or its table's elements begin outside of what they belong in
-		return fmt.Errorf("%w: it cannot be laid out: %w", ErrBadProgram, err)
+		return fmt.Errorf("%w: cannot instantiate the module: %w", ErrBadProgram, err)
 	}
 	g.functions = map[string]api.Function{}
 	var counts bool
@@ -95,7 +95,7 @@ func (s *space) Allocate(_, most uint64) experimental.LinearMemory {
 	if uint64(len(s.all)) < most {
 		var err error
 		if s.all, err = child.Reserve(most); err != nil {
-			panic(fmt.Errorf("a program's memory of %d bytes: %w", most, err)) // as Go does without memory: the process ends
+			panic(fmt.Errorf("reserving %d bytes for the program's memory: %w", most, err)) // as Go does without memory: the process ends
 		}
 	}
 	clear(s.all[:s.used])
@@ -196,7 +196,7 @@ func (g *guest) pages() uint32 {
 
 func (g *guest) grow(pages uint32) error {
 	if _, ok := g.memory.Grow(pages); !ok {
-		return fmt.Errorf("%w: the memory does not grow by %d pages", ErrEngine, pages)
+		return fmt.Errorf("%w: cannot grow memory by %d pages", ErrEngine, pages)
 	}
 	return nil
 }

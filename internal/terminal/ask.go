@@ -42,7 +42,7 @@ func (a *Terminal) Confirm(yes bool, question string) error {
 		return nil
 	}
 	if !a.CanAsk() {
-		return Usagef("nothing was changed; add --yes to go on")
+		return Usagef("nothing was changed; add --yes to proceed")
 	}
 	return a.Ask(question, errors.New("nothing was changed"))
 }

@@ -39,7 +39,7 @@ func (m *JobMeter) Show(j protocol.JobView) {
 		}
 		m.accepted = p.Accepted
 		if time.Since(m.takenAt) < 10*time.Second {
-			lines = append(lines, Wrapped("A machine was found to have returned a wrong result: what it returned before is taken back, and computed again.", m.Width-1)...)
+			lines = append(lines, Wrapped("A machine was caught returning a wrong result: its earlier results are being discarded and recomputed.", m.Width-1)...)
 		}
 	}
 	if j.WaitsFor != "" {
@@ -106,7 +106,7 @@ func MeterLines(j protocol.JobView, width int) []string {
 		}
 		text := fmt.Sprintf("%d of %d %s", done, l.Tasks, word)
 		if p := j.Progress; p != nil && p.Wrong > 0 && k == len(j.Levels)-1 {
-			text += fmt.Sprintf(", %d wrong refused", p.Wrong)
+			text += fmt.Sprintf(", %d rejected as wrong", p.Wrong)
 		}
 		if width > 0 {
 			lines = append(lines, fmt.Sprintf("%-12s %s %s", name, Bar(done, l.Tasks, max(10, width-60)), text))

@@ -83,7 +83,7 @@ func (a *Terminal) Print(v any) {
 	}
 	b, err := json.Marshal(v)
 	if err != nil {
-		panic(fmt.Sprintf("sheaf: %T has no JSON: %v", v, err)) // a mistake in this program
+		panic(fmt.Sprintf("sheaf: cannot encode %T as JSON: %v", v, err)) // a mistake in this program
 	}
 	fmt.Fprintf(a.Stdout, "%s\n", b)
 }
@@ -206,7 +206,7 @@ func InRange(flag string, n, least, most int64, unit string) error {
 	if unit != "" {
 		unit = " " + unit
 	}
-	return Usagef("%s %d: want %d to %d%s", flag, n, least, most, unit)
+	return Usagef("%s %d: expected %d to %d%s", flag, n, least, most, unit)
 }
 
 // OutliveReaders has a command that does something go on when who reads what it writes has ended: a log collector, tee,

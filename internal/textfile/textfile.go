@@ -46,13 +46,13 @@ func Decode(b []byte) ([]byte, error) {
 		}
 	}
 	if kind, ok := KindOf(b); ok {
-		return nil, &Error{Text: "this is no text, it is " + kind.Is}
+		return nil, &Error{Text: "this is not a text file; it is " + kind.Is}
 	}
 	if i := invalid(b); i >= 0 {
 		return nil, &Error{Line: line(b[:i]), Text: `this is not UTF-8; it seems to be an older encoding, such as Windows-1252 ("ANSI"); ` + remedy}
 	}
 	if i := bytes.IndexByte(b, 0); i >= 0 {
-		return nil, &Error{Line: line(b[:i]), Text: "there is a zero byte, which no text has; is this the right file?"}
+		return nil, &Error{Line: line(b[:i]), Text: "found a NUL byte, so this is not text; is this the right file?"}
 	}
 	return b, nil
 }
@@ -94,7 +94,7 @@ func decode16(b []byte, order binary.ByteOrder) ([]byte, error) {
 			i += 2
 		}
 		if r == utf8.RuneError || r == 0 {
-			return nil, &Error{Line: line(out), Text: "this is UTF-16, and a character in it is damaged; " + remedy}
+			return nil, &Error{Line: line(out), Text: "this is UTF-16 with an invalid character; " + remedy}
 		}
 		out = utf8.AppendRune(out, r)
 	}
@@ -157,8 +157,8 @@ type Kind struct {
 }
 
 const (
-	asCSV  = "open it, and save the sheet that is meant as CSV in UTF-8"
-	export = "export what is meant of it as text, such as CSV"
+	asCSV  = "open it and save the sheet you need as CSV in UTF-8"
+	export = "export the data you need as text, such as CSV"
 )
 
 // kinds are told by some of their first bytes.
@@ -174,17 +174,17 @@ var kinds = []struct {
 	{0, "\x04\x22\x4d\x18", Kind{Is: "compressed with lz4", unpack: "lz4 -dc"}},
 	{4, "1AY&SY", Kind{Is: "compressed with bzip2", unpack: "bzip2 -dc"}}, // behind "BZh" and a digit
 	{0, "PK\x03\x04", Kind{Is: "a zip archive", unpack: "unzip"}},
-	{0, "PK\x05\x06", Kind{Is: "an empty zip archive", remedy: "name a text file"}},
+	{0, "PK\x05\x06", Kind{Is: "an empty zip archive", remedy: "specify a text file"}},
 	{0, "7z\xbc\xaf\x27\x1c", Kind{Is: "a 7z archive", unpack: "7z x"}},
 	{0, "Rar!\x1a\x07", Kind{Is: "a RAR archive", unpack: "unrar x"}},
 	{257, "ustar", Kind{Is: "a tar archive", unpack: untar}},
-	{0, "\xd0\xcf\x11\xe0\xa1\xb1\x1a\xe1", Kind{Is: "a workbook or document of an old Office program, such as xls", remedy: asCSV}},
+	{0, "\xd0\xcf\x11\xe0\xa1\xb1\x1a\xe1", Kind{Is: "a workbook or document in an old Office format, such as xls", remedy: asCSV}},
 	{0, "SQLite format 3\x00", Kind{Is: "an SQLite database", remedy: export}},
 	{0, "PAR1", Kind{Is: "a Parquet table", remedy: export}},
 	{0, "ARROW1\x00\x00", Kind{Is: "an Arrow table", remedy: export}},
 	{0, "\x89HDF\r\n\x1a\n", Kind{Is: "an HDF5 file", remedy: export}},
-	{0, "\x93NUMPY", Kind{Is: "an array of NumPy", remedy: export}},
-	{0, "%PDF-", Kind{Is: "a PDF document", remedy: "copy what is meant of it into a text file"}},
+	{0, "\x93NUMPY", Kind{Is: "a NumPy array", remedy: export}},
+	{0, "%PDF-", Kind{Is: "a PDF document", remedy: "copy the part you need into a text file"}},
 }
 
 const untar = "tar -xf"
@@ -217,7 +217,7 @@ func zipKind(head []byte, archive Kind) Kind {
 	case has("mimetypeapplication/vnd.oasis.opendocument.spreadsheet"):
 		return Kind{Is: "a workbook (ods)", remedy: asCSV}
 	case office && (has("word/") || has("ppt/")), has("mimetypeapplication/vnd.oasis.opendocument."):
-		return Kind{Is: "a document of an Office program", remedy: "save it as plain text in UTF-8"}
+		return Kind{Is: "an Office document", remedy: "save it as plain text in UTF-8"}
 	case office, has("xl/"):
 		return Kind{Is: "a workbook (xlsx)", remedy: asCSV}
 	}
@@ -236,11 +236,11 @@ func (k Kind) Remedy(name string) string {
 			if filepath.Ext(text) == "" {
 				text += ".txt"
 			}
-			return "unpack it with `" + command + " " + quote(name) + " > " + quote(text) + "`, and name " + text
+			return "unpack it with `" + command + " " + quote(name) + " > " + quote(text) + "`, then use " + text
 		}
 		command = untar
 	}
-	return "unpack it with `" + command + " " + quote(name) + "`, and name the file that is meant"
+	return "unpack it with `" + command + " " + quote(name) + "`, then use the extracted file you need"
 }
 
 // quote is a file's name as shells take it.

@@ -11,7 +11,7 @@ import (
 )
 
 // errNotThere is returned where this system does not tell what is asked for.
-var errNotThere = errors.New("this system does not say")
+var errNotThere = errors.New("not available on this system")
 
 // ClockTick is the unit of CPU times in /proc: USER_HZ is 100 on every Linux that Go runs on.
 const ClockTick = 10 * time.Millisecond
@@ -95,7 +95,7 @@ func statFields(stat string, wanted ...int) ([]uint64, error) {
 	_, rest, _ := strings.Cut(stat[max(0, strings.LastIndexByte(stat, ')')):], ")")
 	fields := strings.Fields(rest) // from the third on
 	if len(fields) < 22 {
-		return nil, fmt.Errorf("%q is no line of /proc/PID/stat", stat)
+		return nil, fmt.Errorf("invalid line %q in /proc/PID/stat", stat)
 	}
 	n := make([]uint64, len(wanted))
 	for i, at := range wanted {
@@ -112,7 +112,7 @@ func ParseMachine(stat string) (Machine, error) {
 	line, _, _ := strings.Cut(stat, "\n")
 	fields := strings.Fields(line)
 	if len(fields) < 9 || fields[0] != "cpu" {
-		return Machine{}, fmt.Errorf("%q is no first line of /proc/stat", line)
+		return Machine{}, fmt.Errorf("invalid first line %q in /proc/stat", line)
 	}
 	var m Machine
 	for i, f := range fields[1:9] {

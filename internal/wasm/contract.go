@@ -19,7 +19,7 @@ const (
 // UnmarshalText reads the name of a contract.
 func (c *Contract) UnmarshalText(b []byte) error {
 	if *c = Contract(b); *c != W1 && *c != W2 {
-		return fmt.Errorf("%q is no contract; want %s or %s", clip(string(b)), W1, W2)
+		return fmt.Errorf("unknown contract %q; expected %s or %s", clip(string(b)), W1, W2)
 	}
 	return nil
 }
@@ -58,11 +58,11 @@ func ChooseContract(module []byte, info *Info) (c Contract, why string) {
 	case info.imports("path_readlink") && !info.imports("path_symlink") && !builtByGo(module):
 		return W2, "it calls realpath or readlink" // runtimes of languages have all such calls, used or not
 	case !slices.ContainsFunc(info.Imports, func(in Import) bool { return slices.Contains(pathImports, in.Name) }):
-		return W1, "it opens no file by name"
+		return W1, "it does not open files by name"
 	case slices.ContainsFunc(ownFolders, func(text string) bool { return bytes.Contains(module, []byte(text)) }):
-		return W1, "it names files under /in, /out or /ckpt itself"
+		return W1, "it uses absolute paths under /in, /out or /ckpt"
 	}
-	return W2, "it opens files, and may do so by relative paths"
+	return W2, "it opens files, possibly by relative path"
 }
 
 var (

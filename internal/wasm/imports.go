@@ -32,7 +32,7 @@ func (m *module) checkImports() error {
 		t, there := known[in.Module+"\x00"+in.Name]
 		switch {
 		case in.Kind != KindFunction:
-			return fmt.Errorf("%w: it takes its %s from the host (import %s.%s): %s",
+			return fmt.Errorf("%w: it imports its %s from the host (as %s.%s): %s",
 				ErrImport, in.Kind, clip(in.Module), clip(in.Name), adviceOnKind(in.Kind))
 		case there && !t.Equal(in.Func):
 			return fmt.Errorf("%w: it imports %s.%s as %s, but Sheaf provides it as %s: build with a current wasi-libc",
@@ -67,15 +67,15 @@ func adviceOnKind(k Kind) string {
 func adviceOnModule(in *Import) string {
 	switch name := in.Module; {
 	case name == "wasi_snapshot_preview1":
-		return "it is no function of the system interface; build with a current wasi-libc"
+		return "it is not a WASI function; build with a current wasi-libc"
 	case name == SheafModule:
-		return "this version of Sheaf has no such function; it has progress, checkpointed, " + strings.Join(productImports, ", ")
+		return "this version of Sheaf has no such function; the available functions are progress, checkpointed, " + strings.Join(productImports, ", ")
 	case name == "wasi_unstable":
-		return "it was built for an early version of the system interface; build for wasm32-wasip1"
+		return "it was built for an early version of WASI; build for wasm32-wasip1"
 	case name == "wasi" && in.Name == "thread-spawn":
-		return "programs have one thread; build without -pthread, for wasm32-wasi"
+		return "programs must be single-threaded; build without -pthread, for wasm32-wasi"
 	case strings.HasPrefix(name, "wasi:"):
-		return "it was built for preview 2 of the system interface; build for wasm32-wasip1"
+		return "it was built for WASI preview 2; build for wasm32-wasip1"
 	case name == "go" || name == "gojs":
 		return "it was built for web browsers; build with GOOS=wasip1 GOARCH=wasm"
 	case name == "wbg" || strings.HasPrefix(name, "__wbindgen") || strings.HasPrefix(name, "./"):
@@ -166,9 +166,9 @@ func (r *reader) valueType() ValueType {
 		r.at--
 		switch {
 		case t >= 0x63 && t <= 0x74: // typed references and those of garbage collection, exceptions and continuations
-			r.fail(unsupported("uses the reference type 0x%02x of a newer WebAssembly: build without garbage collection, exceptions and typed references", byte(t)))
+			r.fail(unsupported("uses the reference type 0x%02x from a newer WebAssembly version: build without garbage collection, exceptions and typed references", byte(t)))
 		default:
-			r.invalid("0x%02x is not the type of a value", byte(t))
+			r.invalid("0x%02x is not a value type", byte(t))
 		}
 	}
 	return t
@@ -177,7 +177,7 @@ func (r *reader) valueType() ValueType {
 func (r *reader) referenceType() ValueType {
 	t := r.valueType()
 	if r.err == nil && !t.reference() {
-		r.invalid("%s is not a type of references", t)
+		r.invalid("%s is not a reference type", t)
 	}
 	return t
 }

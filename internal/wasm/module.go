@@ -233,7 +233,7 @@ func read(b []byte) (*module, error) {
 			if id >= sectionTag {
 				s.fail(refuseSection(id, s.at))
 			} else if sectionOrder[id] <= last {
-				s.invalid("section %d is there twice or in the wrong place", id)
+				s.invalid("section %d is duplicated or out of order", id)
 			} else {
 				last = sectionOrder[id]
 			}
@@ -255,7 +255,7 @@ func refuseSection(id byte, at int) error {
 	if id == sectionTag {
 		return unsupported("uses exceptions (a tag section): build without -fwasm-exceptions and with -fno-exceptions")
 	}
-	return invalid(at, "there is no section %d", id)
+	return invalid(at, "unknown section %d", id)
 }
 
 func (m *module) readSection(id byte, r *reader) {
@@ -308,25 +308,25 @@ func (m *module) readCustom(r *reader) {
 func (m *module) checkWhole() error {
 	end := len(m.bytes)
 	if n := len(m.functions) - m.importedFunctions; n != len(m.bodies) {
-		return invalid(end, "it declares %d functions and has code for %d", n, len(m.bodies))
+		return invalid(end, "it declares %d functions but has code for %d", n, len(m.bodies))
 	}
 	if m.dataCount >= 0 && m.dataCount != m.segments {
-		return invalid(end, "it announces %d data segments and has %d", m.dataCount, m.segments)
+		return invalid(end, "it declares %d data segments but has %d", m.dataCount, m.segments)
 	}
 	if len(m.memories) > 1 {
 		return unsupported("uses more than one memory: build without -mmultimemory (multi-memory)")
 	}
 	for _, f := range m.functions {
 		if int(f) >= len(m.types) {
-			return invalid(end, "a function has type %d of %d", f, len(m.types))
+			return invalid(end, "a function uses type index %d, but there are only %d types", f, len(m.types))
 		}
 	}
 	if m.start >= 0 {
 		if m.start >= len(m.functions) {
-			return invalid(end, "it starts with function %d of %d", m.start, len(m.functions))
+			return invalid(end, "the start function has index %d, but there are only %d functions", m.start, len(m.functions))
 		}
 		if t := m.typeOf(m.start); len(t.Params)+len(t.Results) != 0 {
-			return invalid(end, "it starts with a function %s", t)
+			return invalid(end, "the start function has the invalid signature %s", t)
 		}
 	}
 	return nil

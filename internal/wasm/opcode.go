@@ -164,7 +164,7 @@ func (in *instruction) decode(r *reader) {
 		in.typ = r.referenceType()
 	case immTypes:
 		if n := r.u32(); r.err == nil && n != 1 {
-			r.invalid("select names %d types, want one", n)
+			r.invalid("select specifies %d types, expected one", n)
 		}
 		in.typ = r.valueType()
 	case immIndexZero:
@@ -199,14 +199,14 @@ func (in *instruction) decodeBlockType(r *reader) {
 	default:
 		n := r.signed(33)
 		if n < 0 || n >= int64(blockResult) {
-			r.invalid("a block has no such type")
+			r.invalid("invalid block type")
 		}
 		in.index = uint32(n)
 	}
 }
 
 func (in *instruction) decodeLabels(r *reader) {
-	n := r.count("labels of one br_table", maxLabels)
+	n := r.count("labels in one br_table", maxLabels)
 	in.labels = in.labels[:0]
 	for range n + 1 {
 		in.labels = append(in.labels, r.u32())
@@ -219,7 +219,7 @@ func (in *instruction) decodeAccess(r *reader, s *shape) {
 		r.fail(unsupported("uses more than one memory: build without -mmultimemory (multi-memory)"))
 	}
 	if in.index > uint32(s.align) {
-		r.invalid("a memory access is aligned to more than its size")
+		r.invalid("the alignment of a memory access is larger than its size")
 	}
 	in.second = r.u32()
 	if s.imm == immMemoryLane {
@@ -375,9 +375,9 @@ func refuseInstruction(prefix byte, op uint32, at int) error {
 	case prefix == prefixVector && op > 0xff:
 		return unsupported("uses relaxed SIMD, whose results differ between machines: build without -mrelaxed-simd %s", where)
 	case prefix == prefixVector:
-		return invalid(at, "there is no vector instruction %d", op)
+		return invalid(at, "unknown vector instruction %d", op)
 	case prefix == prefixBulk:
-		return unsupported("uses the instruction 0xfc %d of a newer WebAssembly: build for WebAssembly 2.0 %s", op, where)
+		return unsupported("uses the instruction 0xfc %d from a newer WebAssembly version: build for WebAssembly 2.0 %s", op, where)
 	}
 	switch {
 	case op == 0xfe:
@@ -389,5 +389,5 @@ func refuseInstruction(prefix byte, op uint32, at int) error {
 	case op == 0xfb, op >= 0xd3 && op <= 0xd6, op == 0x14:
 		return unsupported("uses garbage-collected or typed references: build for a target with linear memory, such as C, C++, Rust or Go %s", where)
 	}
-	return invalid(at, "there is no instruction 0x%02x", op)
+	return invalid(at, "unknown instruction 0x%02x", op)
 }

@@ -40,7 +40,7 @@ func (r *reader) invalid(format string, args ...any) {
 
 func (r *reader) byte() byte {
 	if r.at >= r.end {
-		r.invalid("it ends in the middle of something")
+		r.invalid("unexpected end of data")
 		return 0
 	}
 	b := r.module[r.at]
@@ -50,7 +50,7 @@ func (r *reader) byte() byte {
 
 func (r *reader) bytes(n int) []byte {
 	if n < 0 || n > r.left() {
-		r.invalid("it says that %d bytes follow, but %d do", n, r.left())
+		r.invalid("expected %d more bytes, but only %d are left", n, r.left())
 		return nil
 	}
 	b := r.module[r.at : r.at+n : r.at+n]
@@ -62,7 +62,7 @@ func (r *reader) bytes(n int) []byte {
 func (r *reader) size(what string) int {
 	n := r.u32()
 	if int64(n) > int64(r.left()) {
-		r.invalid("%s is %d bytes long, but only %d are left: it was cut off", what, n, r.left())
+		r.invalid("%s is %d bytes long, but only %d are left: it is truncated", what, n, r.left())
 		return 0
 	}
 	return int(n)
@@ -78,7 +78,7 @@ func (r *reader) part(n int) reader {
 // finish reports bytes that are left over.
 func (r *reader) finish(what string) {
 	if r.err == nil && r.at != r.end {
-		r.invalid("%s is %d bytes longer than what is in it", what, r.left())
+		r.invalid("%s has %d trailing bytes", what, r.left())
 	}
 }
 
@@ -130,11 +130,11 @@ func (r *reader) signed(width int) int64 {
 func (r *reader) count(what string, most int) int {
 	n := r.u32()
 	if uint64(n) > uint64(r.left()) {
-		r.invalid("it says that %d %s follow, but only %d bytes are left", n, what, r.left())
+		r.invalid("it declares %d %s, but only %d bytes are left", n, what, r.left())
 		return 0
 	}
 	if int(n) > most {
-		r.fail(tooLarge("it has %d %s, at most %d are allowed", n, what, most))
+		r.fail(tooLarge("it has %d %s, but the limit is %d", n, what, most))
 		return 0
 	}
 	return int(n)
@@ -143,7 +143,7 @@ func (r *reader) count(what string, most int) int {
 func (r *reader) name() string {
 	b := r.bytes(r.size("a name"))
 	if !utf8.Valid(b) {
-		r.invalid("a name is not UTF-8 text")
+		r.invalid("a name is not valid UTF-8")
 	}
 	return string(b)
 }
@@ -181,7 +181,7 @@ func checkHeader(b []byte) error {
 		return nil
 	case b[6] == 1 && b[7] == 0:
 		return fmt.Errorf("%w: this is a component; build a core module, for wasm32-wasip1 and not wasm32-wasip2, "+
-			"or take the core module out of it with wasm-tools", ErrNotWasm)
+			"or extract the core module with wasm-tools", ErrNotWasm)
 	}
 	return fmt.Errorf("%w: this is version %d of the format, want 1", ErrNotWasm, binary.LittleEndian.Uint32(b[4:]))
 }
@@ -189,10 +189,10 @@ func checkHeader(b []byte) error {
 // guess names what people submit by mistake.
 func guess(b []byte) string {
 	for _, known := range []struct{ prefix, is string }{
-		{"\x7fELF", "a native program or object file of Linux; build it with --target=wasm32-wasi"},
-		{"MZ", "a native program of Windows; build it with --target=wasm32-wasi"},
-		{"\xcf\xfa\xed\xfe", "a native program of macOS; build it with --target=wasm32-wasi"},
-		{"\xca\xfe\xba\xbe", "a native program of macOS or a Java class; build it with --target=wasm32-wasi"},
+		{"\x7fELF", "a native Linux program or object file; build it with --target=wasm32-wasi"},
+		{"MZ", "a native Windows program; build it with --target=wasm32-wasi"},
+		{"\xcf\xfa\xed\xfe", "a native macOS program; build it with --target=wasm32-wasi"},
+		{"\xca\xfe\xba\xbe", "a native macOS program or a Java class; build it with --target=wasm32-wasi"},
 		{"BC\xc0\xde", "LLVM bitcode; link it with wasm-ld"},
 		{"!<arch>", "a library of object files; link it into a program with wasm-ld"},
 		{"\x1f\x8b", "a gzip archive; unpack it first"},
@@ -214,7 +214,7 @@ func guess(b []byte) string {
 	case readable(head):
 		return "a text file; submit the compiled .wasm file"
 	}
-	return "something else; submit the compiled .wasm file"
+	return "another kind of file; submit the compiled .wasm file"
 }
 
 func readable(head []byte) bool {
@@ -240,7 +240,7 @@ var (
 	ErrUnsupported = errors.New("program cannot run on Sheaf")
 
 	// ErrImport: the module needs something from its host that Sheaf does not provide, or with another signature.
-	ErrImport = errors.New("program needs what Sheaf does not provide")
+	ErrImport = errors.New("program needs an import that Sheaf does not provide")
 
 	// ErrExport: the module lacks an export that Sheaf calls, or has one that Sheaf keeps for itself.
 	ErrExport = errors.New("program does not export what Sheaf expects")
@@ -249,7 +249,7 @@ var (
 	ErrTooLarge = errors.New("program is too large")
 
 	// ErrMeter: the version of the meter is not known here. A newer Sheaf may know it.
-	ErrMeter = errors.New("meter version is not known")
+	ErrMeter = errors.New("unknown meter version")
 )
 
 func invalid(at int, format string, args ...any) error {

@@ -62,7 +62,7 @@ func rewrite(module []byte, version uint16, interruptible bool) ([]byte, error) 
 
 func findMeter(version uint16) (*meter, error) {
 	if version == 0 || int(version) >= len(meters) {
-		return nil, fmt.Errorf("%w: version %d is asked for, this Sheaf knows 1 to %d", ErrMeter, version, NewestMeter)
+		return nil, fmt.Errorf("%w: version %d was requested, but this release of Sheaf supports 1 to %d", ErrMeter, version, NewestMeter)
 	}
 	return &meters[version], nil
 }
@@ -70,18 +70,18 @@ func findMeter(version uint16) (*meter, error) {
 // checkMeterable refuses what would escape a meter or clash with it.
 func (m *module) checkMeterable() error {
 	if m.start >= 0 {
-		return unsupported("has a start section, code that runs before %s is called and so before the limit on its work is set: "+
+		return unsupported("has a start section, which would run before %s is called and before the work limit is set: "+
 			"link without --shared-memory, or move that code into %s", StartExport, StartExport)
 	}
 	for _, e := range m.exports {
 		if reserved(e.Name) {
-			return fmt.Errorf("%w: it exports %q, a name that Sheaf keeps for its meter; rename it", ErrExport, e.Name)
+			return fmt.Errorf("%w: it exports %q, a name that Sheaf reserves for metering; rename it", ErrExport, e.Name)
 		}
 	}
 	for i := range m.bodies {
 		function := m.importedFunctions + i
 		if n := int(m.bodies[i].count) + len(m.typeOf(function).Params); n > maxLocals {
-			return tooLarge("function %d has %d local variables, at most %d are allowed: split it", function, n, maxLocals)
+			return tooLarge("function %d has %d local variables, but the limit is %d: split it", function, n, maxLocals)
 		}
 	}
 	return nil

@@ -12,10 +12,10 @@ func (m *module) readTypes(r *reader) {
 			if b == 0x5e || b == 0x5f || b == 0x4e || b == 0x4f || b == 0x50 {
 				r.fail(unsupported("uses garbage-collected types: build for a target with linear memory, such as C, C++, Rust or Go"))
 			}
-			r.invalid("a type begins with 0x%02x", b)
+			r.invalid("invalid type form 0x%02x", b)
 		}
-		t := FuncType{Params: r.valueTypes("parameters of one function", maxParams)}
-		t.Results = r.valueTypes("results of one function", maxResults)
+		t := FuncType{Params: r.valueTypes("parameters in one function", maxParams)}
+		t.Results = r.valueTypes("results in one function", maxResults)
 		if r.err != nil {
 			return
 		}
@@ -32,7 +32,7 @@ func (m *module) readImports(r *reader) {
 		case KindFunction:
 			t := r.u32()
 			if r.err == nil && int(t) >= len(m.types) {
-				r.invalid("the import %s.%s has type %d of %d", clip(in.Module), clip(in.Name), t, len(m.types))
+				r.invalid("the import %s.%s uses type index %d, but there are only %d types", clip(in.Module), clip(in.Name), t, len(m.types))
 				return
 			}
 			if r.err == nil {
@@ -51,7 +51,7 @@ func (m *module) readImports(r *reader) {
 			if kind == 4 {
 				r.fail(unsupported("uses exceptions (an imported tag): build without -fwasm-exceptions and with -fno-exceptions"))
 			}
-			r.invalid("there is no kind %d of imports", kind)
+			r.invalid("unknown import kind %d", kind)
 		}
 		if r.err != nil {
 			return
@@ -78,7 +78,7 @@ func (r *reader) limits(what string, most uint64) Limits {
 	case flags&4 != 0 && flags < 8:
 		r.fail(unsupported("uses 64-bit addresses (memory64): build for wasm32, not wasm64"))
 	case flags > 1:
-		r.invalid("the limits of a %s begin with 0x%02x", what, flags)
+		r.invalid("the limits of a %s have invalid flags 0x%02x", what, flags)
 	}
 	l := Limits{Min: r.u32(), HasMax: flags == 1}
 	if l.HasMax {
@@ -88,7 +88,7 @@ func (r *reader) limits(what string, most uint64) Limits {
 		r.invalid("a %s cannot be larger than %d", what, most)
 	}
 	if l.HasMax && l.Min > l.Max {
-		r.invalid("a %s begins with %d and may have at most %d", what, l.Min, l.Max)
+		r.invalid("a %s has an initial size of %d, above its maximum of %d", what, l.Min, l.Max)
 	}
 	return l
 }
@@ -141,10 +141,10 @@ func (m *module) readExports(r *reader) {
 		case KindGlobal:
 			there = len(m.globals)
 		default:
-			r.invalid("there is no kind %d of exports", kind)
+			r.invalid("unknown export kind %d", kind)
 		}
 		if int64(e.Index) >= int64(there) {
-			r.invalid("the export %s is %s %d of %d", clip(e.Name), e.Kind, e.Index, there)
+			r.invalid("the export %s refers to %s index %d, but there are only %d", clip(e.Name), e.Kind, e.Index, there)
 			return
 		}
 		if e.Kind == KindFunction {
@@ -193,20 +193,20 @@ func (m *module) readConstant(r *reader, want ValueType) uint32 {
 		got = in.typ
 	case opRefFunc:
 		if int64(in.index) >= int64(len(m.functions)) {
-			r.invalid("a reference to function %d of %d", in.index, len(m.functions))
+			r.invalid("a reference uses function index %d, but there are only %d functions", in.index, len(m.functions))
 			return 0
 		}
 		m.take(in.index)
 		got = FuncRef
 	case opGlobalGet:
 		if int64(in.index) >= int64(m.importedGlobals) || m.globals[in.index].mutable {
-			r.invalid("a constant depends on global %d, which is no imported constant", in.index)
+			r.invalid("a constant depends on global %d, which is not an imported constant", in.index)
 			return 0
 		}
 		got = m.globals[in.index].typ
 	}
 	if got != want {
-		r.invalid("a constant has the type %s, want %s", got, want)
+		r.invalid("a constant has type %s, expected %s", got, want)
 		return 0
 	}
 	if in.decode(r); r.err == nil && in.op != opEnd {
@@ -221,7 +221,7 @@ func (m *module) readElements(r *reader) {
 	for range r.count("element segments", maxSegments) {
 		flags := r.u32()
 		if flags > 7 {
-			r.invalid("an element segment begins with %d", flags)
+			r.invalid("an element segment has invalid flags %d", flags)
 		}
 		of, room := FuncRef, int64(maxElements)
 		if flags&1 == 0 {
@@ -234,24 +234,24 @@ func (m *module) readElements(r *reader) {
 			kind = r.referenceType()
 		default:
 			if b := r.byte(); b != 0 && r.err == nil {
-				r.invalid("an element segment is of kind 0x%02x", b)
+				r.invalid("an element segment has unknown kind 0x%02x", b)
 			}
 		}
 		if flags&1 == 0 && kind != of {
-			r.invalid("an element segment of %s fills a table of %s", kind, of)
+			r.invalid("an element segment of type %s initializes a table of type %s", kind, of)
 		}
-		n := r.count("elements of one segment", maxElements)
+		n := r.count("elements in one segment", maxElements)
 		if m.filling += n; m.filling > maxElements {
 			r.fail(tooLarge("it has more than %d elements", maxElements))
 		}
 		if int64(n) > room {
-			m.misplaced = "elements outside of the table that they belong in"
+			m.misplaced = "an element segment outside the bounds of its table"
 		}
 		for i := 0; i < n && r.err == nil; i++ {
 			if flags&4 != 0 {
 				m.readConstant(r, kind)
 			} else if f := r.u32(); int64(f) >= int64(len(m.functions)) {
-				r.invalid("an element is function %d of %d", f, len(m.functions))
+				r.invalid("an element uses function index %d, but there are only %d functions", f, len(m.functions))
 			} else {
 				m.take(f)
 			}
@@ -271,7 +271,7 @@ func (m *module) readElementTable(r *reader, named bool) (of ValueType, room int
 		index = r.u32()
 	}
 	if r.err == nil && int64(index) >= int64(len(m.tables)) {
-		r.invalid("an element segment fills table %d of %d", index, len(m.tables))
+		r.invalid("an element segment uses table index %d, but there are only %d tables", index, len(m.tables))
 	}
 	from := m.readConstant(r, I32)
 	if r.err != nil {
@@ -285,7 +285,7 @@ func (m *module) readData(r *reader) {
 	for i := range m.segments {
 		flags := r.u32()
 		if flags > 2 {
-			r.invalid("a data segment begins with %d", flags)
+			r.invalid("a data segment has invalid flags %d", flags)
 		}
 		if flags == 2 && r.u32() != 0 {
 			r.fail(unsupported("uses more than one memory: build without -mmultimemory (multi-memory)"))
@@ -293,7 +293,7 @@ func (m *module) readData(r *reader) {
 		room, from := int64(1<<32), int64(-1)
 		if flags != 1 {
 			if len(m.memories) == 0 {
-				r.invalid("a data segment fills a memory, but there is none")
+				r.invalid("a data segment initializes memory, but the module has no memory")
 			}
 			from = int64(m.readConstant(r, I32))
 			if r.err != nil {
@@ -303,7 +303,7 @@ func (m *module) readData(r *reader) {
 		}
 		n := r.size("a data segment")
 		if int64(n) > room {
-			m.misplaced = "data outside of the memory that it begins with"
+			m.misplaced = "a data segment outside its initial memory"
 		}
 		if data := r.bytes(n); from >= 0 {
 			m.active = append(m.active, dataSegment{uint32(i), from, data})
@@ -324,7 +324,7 @@ func (m *module) readCode(r *reader) {
 	for i := range n {
 		size := r.size("a function")
 		if size > maxBody {
-			r.fail(tooLarge("function %d takes %d bytes, at most %d are allowed: split it", m.importedFunctions+i, size, maxBody))
+			r.fail(tooLarge("function %d is %d bytes long, but the limit is %d: split it", m.importedFunctions+i, size, maxBody))
 			return
 		}
 		part := r.part(size)
@@ -350,7 +350,7 @@ func (m *module) readBody(r *reader) body {
 	for range groups {
 		g := localGroup{r.u32(), r.valueType()}
 		if total += uint64(g.count); total > allLocals { // a rewritten function may have so many
-			r.fail(tooLarge("function %d has %d local variables, at most %d are allowed: split it", function, total, maxLocals))
+			r.fail(tooLarge("function %d has %d local variables, but the limit is %d: split it", function, total, maxLocals))
 		}
 		if r.err != nil {
 			return b
@@ -366,10 +366,10 @@ func (m *module) readBody(r *reader) body {
 // things.
 func (m *module) checkSegments() error {
 	if m.misplaced != "" {
-		return unsupported("begins with %s: build it again, with a linker that knows WebAssembly", m.misplaced)
+		return unsupported("has %s: rebuild it with a linker that supports WebAssembly", m.misplaced)
 	}
 	if slices.Contains(m.elements, ExternRef) {
-		return unsupported("fills a table with references to things of its host, which gives none: build without externref")
+		return unsupported("initializes a table with host references, which Sheaf does not provide: build without externref")
 	}
 	return nil
 }

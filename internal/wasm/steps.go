@@ -79,13 +79,13 @@ func (m *module) checkSaved() error {
 		return nil
 	}
 	if m.changes {
-		return unsupported("exports %s, %s and %s, so it is saved between steps, but its code changes tables or drops segments, which nobody can save: "+
+		return unsupported("exports %s, %s and %s, so it is checkpointed between steps, but its code modifies tables or drops segments, which a checkpoint cannot capture: "+
 			"build without -fPIC, shared memory and references to functions in variables, or give it a main function and no %s",
 			InitExport, StepExport, ResultExport, StepExport)
 	}
 	for i, g := range m.globals {
 		if g.mutable && (g.typ == V128 || g.typ.reference()) {
-			return unsupported("exports %s, so it is saved between steps, but global %d is a variable of type %s, which nobody can save: keep it in memory",
+			return unsupported("exports %s, so it is checkpointed between steps, but global %d is a variable of type %s, which a checkpoint cannot capture: keep it in memory",
 				StepExport, i, g.typ)
 		}
 	}

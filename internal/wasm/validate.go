@@ -124,7 +124,7 @@ func (v *validator) pop() ValueType {
 		return t
 	}
 	if !f.unreachable {
-		v.r.invalid("an instruction takes a value that is not there")
+		v.r.invalid("an instruction needs a value, but the stack is empty")
 	}
 	return anyType
 }
@@ -132,7 +132,7 @@ func (v *validator) pop() ValueType {
 func (v *validator) expect(want ValueType) ValueType {
 	got := v.pop()
 	if got != want && got != anyType && want != anyType {
-		v.r.invalid("an instruction takes %s where %s is", want, got)
+		v.r.invalid("type mismatch in an instruction: expected %s, got %s", want, got)
 	}
 	return got
 }
@@ -161,7 +161,7 @@ func (v *validator) popFrame() frame {
 	f := v.frames[len(v.frames)-1]
 	v.expectAll(f.ends)
 	if len(v.stack) != f.height {
-		v.r.invalid("a block leaves more values than its type says")
+		v.r.invalid("a block leaves more values on the stack than its type declares")
 	}
 	v.frames = v.frames[:len(v.frames)-1]
 	return f
@@ -177,7 +177,7 @@ func (v *validator) unreachable() {
 // label is the block that a branch goes to.
 func (v *validator) label(depth uint32) *frame {
 	if int64(depth) >= int64(len(v.frames)) {
-		v.r.invalid("a branch leaves %d blocks, but there are %d", depth, len(v.frames))
+		v.r.invalid("a branch has depth %d, but there are only %d enclosing blocks", depth, len(v.frames))
 		return &v.frames[0]
 	}
 	return &v.frames[len(v.frames)-1-int(depth)]

@@ -7,7 +7,7 @@ func (v *validator) step() {
 	shape := v.in.op.shape()
 	if shape.imm >= immMemory && shape.imm <= immMemoryLane || shape.imm == immZero || shape.imm == immZeroZero || shape.imm == immIndexZero {
 		if len(v.m.memories) == 0 {
-			v.r.invalid("an instruction uses a memory, but there is none")
+			v.r.invalid("an instruction accesses memory, but the module has no memory")
 			return
 		}
 	}
@@ -79,16 +79,16 @@ func (v *validator) stepTyped() {
 		v.segment(v.in.index)
 	case opTableInit:
 		if v.segment(v.in.index) != v.table(v.in.second) {
-			v.r.invalid("an element segment has another type than the table that it fills")
+			v.r.invalid("an element segment's type does not match the table that it initializes")
 		}
 	case opTableCopy:
 		if v.table(v.in.index) != v.table(v.in.second) {
-			v.r.invalid("a table is copied into one of another type")
+			v.r.invalid("a table is copied into a table of a different type")
 		}
 	case opShuffle:
 		for _, lane := range v.in.bits {
 			if lane >= 32 {
-				v.r.invalid("two vectors of 16 lanes have no lane %d", lane)
+				v.r.invalid("shuffle lane %d is out of range (0 to 31)", lane)
 			}
 		}
 	}
@@ -121,7 +121,7 @@ func (v *validator) stepReference() {
 		v.push(I32)
 	case opRefFunc:
 		if int64(v.in.index) >= int64(len(v.m.declared)) || !v.m.declared[v.in.index] {
-			v.r.invalid("a reference to function %d, which nothing outside of code names", v.in.index)
+			v.r.invalid("undeclared reference to function %d", v.in.index)
 		}
 		v.push(FuncRef)
 	case opTableGet:
@@ -158,7 +158,7 @@ func (v *validator) stepGlobal() {
 		return
 	}
 	if !g.mutable {
-		v.r.invalid("global %d is a constant and is set", v.in.index)
+		v.r.invalid("cannot set immutable global %d", v.in.index)
 	}
 	v.expect(g.typ)
 }
@@ -169,7 +169,7 @@ func (v *validator) stepCall() {
 		index = pick(v, "function", v.m.functions, index)
 	} else {
 		if v.table(v.in.second) != FuncRef {
-			v.r.invalid("an indirect call through table %d, which holds no functions", v.in.second)
+			v.r.invalid("an indirect call uses table %d, which is not a function table", v.in.second)
 		}
 		v.expect(I32)
 	}
@@ -184,9 +184,9 @@ func (v *validator) stepSelect() {
 	a, b := v.pop(), v.pop()
 	switch {
 	case a.reference() || b.reference():
-		v.r.invalid("select on references must name their type")
+		v.r.invalid("select on references must specify their type")
 	case a != b && a != anyType && b != anyType:
-		v.r.invalid("select takes two values of one type, not %s and %s", b, a)
+		v.r.invalid("select takes two values of the same type, not %s and %s", b, a)
 	}
 	if a == anyType {
 		a = b
@@ -201,7 +201,7 @@ func (v *validator) stepBlock() {
 	}
 	starts, ends := v.m.blockType(&v.in)
 	if len(starts) > maxResults {
-		v.r.fail(tooLarge("a block takes %d values, at most %d are allowed", len(starts), maxResults))
+		v.r.fail(tooLarge("a block takes %d values, but the limit is %d", len(starts), maxResults))
 		return
 	}
 	if v.in.op == opIf {
@@ -213,7 +213,7 @@ func (v *validator) stepBlock() {
 
 func (v *validator) stepElse() {
 	if v.frames[len(v.frames)-1].op != opIf {
-		v.r.invalid("an else without its if")
+		v.r.invalid("else without a matching if")
 		return
 	}
 	f := v.popFrame()
@@ -223,7 +223,7 @@ func (v *validator) stepElse() {
 func (v *validator) stepEnd() {
 	f := v.popFrame()
 	if f.op == opIf && !slices.Equal(f.starts, f.ends) {
-		v.r.invalid("an if without an else leaves other values than it takes")
+		v.r.invalid("an if without an else must have matching parameter and result types")
 	}
 	if len(v.frames) > 0 {
 		v.pushAll(f.ends)
@@ -261,12 +261,12 @@ func (v *validator) peekAll(types []ValueType) {
 		at := len(v.stack) - 1 - i
 		if at < f.height {
 			if !f.unreachable {
-				v.r.invalid("a branch takes a value that is not there")
+				v.r.invalid("a branch needs a value that is missing from the stack")
 			}
 			return
 		}
 		if got := v.stack[at]; got != want && got != anyType {
-			v.r.invalid("a branch takes %s where %s is", want, got)
+			v.r.invalid("type mismatch in a branch: expected %s, got %s", want, got)
 		}
 	}
 }

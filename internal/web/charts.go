@@ -61,7 +61,7 @@ func chartHours(hours []Hour) *hoursChart {
 	for _, h := range hours {
 		final, wrong = append(final, Count{h.Label() + " UTC", h.Final}), append(wrong, Count{h.Label() + " UTC", h.Wrong})
 	}
-	c := &hoursChart{hours, NewStrip("final", "Final results in each hour", final), NewStrip("refused", "Wrong results in each hour", wrong)}
+	c := &hoursChart{hours, NewStrip("final", "Final results per hour", final), NewStrip("refused", "Wrong results per hour", wrong)}
 	if c.Final.Sum+c.Wrong.Sum == 0 {
 		return nil
 	}
@@ -129,7 +129,7 @@ func timeLeft(now task.Millis, j protocol.JobView) string {
 	given := l.Begun - min(l.Begun, j.Reused)
 	switch {
 	case l.Begun >= l.Tasks:
-		return "All tasks are handed out. The job ends when the last results are checked."
+		return "All tasks have been handed out. The job will finish once the last results are checked."
 	case given == 0 || ran < leastPace:
 		return "It is too early to say how long it will take."
 	}

@@ -59,7 +59,7 @@ func (m Member) Troubles() (all []string) {
 		return nil
 	}
 	if m.Behind > 0 {
-		all = append(all, "It is behind the others. See whether its processor, disk or network is slow.")
+		all = append(all, "It is lagging behind the others. Check whether its CPU, disk or network is slow.")
 	}
 	v := m.Vitals
 	if v == nil {
@@ -69,13 +69,13 @@ func (m Member) Troubles() (all []string) {
 		all = append(all, "It is not ready: "+v.NotReady+".")
 	}
 	if v.DiskKnown() && v.DiskFree < v.DiskBytes/leastFreePart {
-		all = append(all, "Less than a fifth of its disk is free. Make room.")
+		all = append(all, "Less than a fifth of its disk is free. Free up some space.")
 	}
 	if v.Clock.Abs() > protocol.MaxClockOffset {
-		all = append(all, "Its clock is "+v.ClockText()+". Set it, best by NTP.")
+		all = append(all, "Its clock is "+v.ClockText()+". Correct it, preferably with NTP.")
 	}
 	if v.CertificateDue {
-		all = append(all, "Its certificate for clients is due. Renew it.")
+		all = append(all, "The certificate that it shows to clients is due for renewal. Renew it.")
 	}
 	return all
 }
@@ -112,7 +112,7 @@ func (v *Vitals) ClockText() string {
 	case v.Clock <= -time.Second:
 		return quantity.DurationText(v.Clock.Abs()) + " behind"
 	}
-	return "in step"
+	return "in sync"
 }
 
 // BackupDue reports whether a daily backup was missed, or none was ever made.

@@ -180,7 +180,7 @@ func (p *Pages) Write(w io.Writer, page Page) error {
 
 func entry(e protocol.LogEntry) template.HTML {
 	job := func(id task.JobID) string { return fmt.Sprintf(`<a href="/jobs/%s">%s</a>`, id, id) }
-	text := "An entry of the kind " + template.HTMLEscapeString(e.Kind) + "."
+	text := "An entry of type " + template.HTMLEscapeString(e.Kind) + "."
 	switch a := e.What.(type) {
 	case *protocol.AnnouncedRelease:
 		text = fmt.Sprintf("%s %s of job %s %s final.", count(a.Tasks), noun(a.Tasks, "result", "results"), job(a.Job), noun(a.Tasks, "is", "are"))
@@ -190,14 +190,14 @@ func entry(e protocol.LogEntry) template.HTML {
 	case *protocol.AnnouncedEpoch:
 		text = fmt.Sprintf("The lottery key of epoch %d was chosen; this is its hash.", a.Epoch)
 		if !a.Key.IsZero() {
-			text = fmt.Sprintf("The lottery key of epoch %d is public: anybody can repeat the draws.", a.Epoch)
+			text = fmt.Sprintf("The lottery key of epoch %d is now public: anyone can verify the spot-check draws.", a.Epoch)
 		}
 	case *protocol.AnnouncedVerdict:
-		text = fmt.Sprintf("A machine returned a wrong result for task %s of job %s. Its results of that program no longer count.", count(a.Task), job(a.Job))
+		text = fmt.Sprintf("A machine returned a wrong result for task %s of job %s. Its results for that program no longer count.", count(a.Task), job(a.Job))
 	case *protocol.AnnouncedErratum:
 		text = fmt.Sprintf("Task %s of job %s had a wrong result, which was corrected.", count(a.Task), job(a.Job))
 	case *protocol.AnnouncedPolicy:
-		text = fmt.Sprintf("Version %d of the sharing rules applies from %s on.", a.Policy.Version, dateOf(a.From))
+		text = fmt.Sprintf("Version %d of the sharing rules takes effect on %s.", a.Policy.Version, dateOf(a.From))
 	case *protocol.AnnouncedClass:
 		text = fmt.Sprintf("The project %s belongs to the class %s.", template.HTMLEscapeString(a.Project), a.Class)
 	case *protocol.AnnouncedVersion:
@@ -205,9 +205,9 @@ func entry(e protocol.LogEntry) template.HTML {
 	case *protocol.AnnouncedVouch:
 		text = "Somebody vouched for an account."
 	case *protocol.AnnouncedAgreement:
-		text = fmt.Sprintf("Job %s was submitted: %s %s for %s, of the class %s.", job(a.Job), count(a.Tasks), noun(a.Tasks, "task", "tasks"), template.HTMLEscapeString(a.Project), a.Class)
+		text = fmt.Sprintf("Job %s was submitted: %s %s for %s, in the class %s.", job(a.Job), count(a.Tasks), noun(a.Tasks, "task", "tasks"), template.HTMLEscapeString(a.Project), a.Class)
 	case *protocol.AnnouncedBill:
-		text = fmt.Sprintf("Job %s has ended and costs %s %s.", job(a.Job), count(a.Bill.Total), noun(a.Bill.Total, "credit", "credits"))
+		text = fmt.Sprintf("Job %s has ended and cost %s %s.", job(a.Job), count(a.Bill.Total), noun(a.Bill.Total, "credit", "credits"))
 		if e := a.Electricity.Energy(); e != nil {
 			text += fmt.Sprintf(" Each result took about %s.", e)
 		}
@@ -218,9 +218,9 @@ func entry(e protocol.LogEntry) template.HTML {
 	case *protocol.AnnouncedKnown:
 		text = "An operator vouched for an account."
 	case *protocol.AnnouncedOperator:
-		text = fmt.Sprintf("An operator's key has the role %s now.", a.Role)
+		text = fmt.Sprintf("An operator key now has the role %s.", a.Role)
 		if a.Role == protocol.RoleNone {
-			text = "An operator's key has no role any more."
+			text = "An operator key's role was revoked."
 		}
 	case *protocol.AnnouncedBan:
 		text = "An operator lifted a ban."
@@ -230,14 +230,14 @@ func entry(e protocol.LogEntry) template.HTML {
 	case *protocol.AnnouncedCancel:
 		text = fmt.Sprintf("An operator cancelled job %s.", job(a.Job))
 	case *protocol.AnnouncedNotice:
-		text = fmt.Sprintf("An operator took back the notice for job %s.", job(a.Job))
+		text = fmt.Sprintf("An operator withdrew the deletion notice for job %s.", job(a.Job))
 		if a.From != 0 {
-			text = fmt.Sprintf("An operator gave notice that the results of job %s are deleted on %s.", job(a.Job), dateOf(a.From))
+			text = fmt.Sprintf("An operator gave notice that the results of job %s will be deleted on %s.", job(a.Job), dateOf(a.From))
 		}
 	case *protocol.AnnouncedForget:
-		text = fmt.Sprintf("Job %s was forgotten: its results are deleted.", job(a.Job))
+		text = fmt.Sprintf("Job %s was forgotten: its results have been deleted.", job(a.Job))
 	case *protocol.AnnouncedRestore:
-		text = "The cluster goes on from a backup."
+		text = "The cluster was restored from a backup."
 	}
 	return template.HTML(text) // numbers and ids alone, or escaped
 }
@@ -279,7 +279,7 @@ func broken(days []protocol.AnnouncedDay) string {
 	case n == 0:
 		return "Every day, each class that had work got at least its guaranteed share."
 	}
-	return fmt.Sprintf("%d of %d times, a class that had work got less than its guaranteed share of a day.", n, due)
+	return fmt.Sprintf("In %d of %d cases, a class that had work got less than its guaranteed daily share.", n, due)
 }
 
 // reclaimText is how long a class's work must wait before what others have counts against its floor, in minutes

@@ -26,9 +26,9 @@ func places(s protocol.AnnouncedConcentration) (all []place) {
 	switch elsewhere := rest - unsaid; {
 	case rest < protocol.LeastShown:
 	case elsewhere < protocol.LeastShown || unsaid < protocol.LeastShown:
-		all = append(all, place{"", "Elsewhere, or not said", rest})
+		all = append(all, place{"", "Elsewhere or not specified", rest})
 	default:
-		all = append(all, place{"", "Elsewhere", elsewhere}, place{"", "Not said", unsaid})
+		all = append(all, place{"", "Elsewhere", elsewhere}, place{"", "Not specified", unsaid})
 	}
 	return all
 }

@@ -124,13 +124,13 @@ func noun(n any, one, many string) string {
 func check(j protocol.JobView) string {
 	switch {
 	case j.Bound > 0:
-		return "computed once, by one volunteer. Others check random results: at most " + task.BoundText(j.Bound) + " results may be wrong"
+		return "computed once, by one volunteer. Others spot-check the results: at most " + task.BoundText(j.Bound) + " results may be wrong"
 	case j.Replicate < 2:
 		return "computed once, by one volunteer"
 	case j.Replicate == 2:
-		return "computed by 2 volunteers of different accounts; 2 equal results decide"
+		return "computed by 2 volunteers with different accounts; both results must match"
 	}
-	return fmt.Sprintf("computed by up to %d volunteers of different accounts; %d equal results decide", j.Replicate, j.Replicate/2+1)
+	return fmt.Sprintf("computed by up to %d volunteers with different accounts; %d results must match", j.Replicate, j.Replicate/2+1)
 }
 
 // due says by when a job is to be done, and whether it was; "" where no time was agreed on.
@@ -143,7 +143,7 @@ func due(now task.Millis, j protocol.JobView) string {
 	case j.Late:
 		return fmt.Sprintf("The agreed deadline was %s. The job ended %s late.", when, span(uint64(j.Finished-j.Due)))
 	case j.State == "cancelled":
-		return fmt.Sprintf("The agreed deadline was %s. The job was cancelled before.", when)
+		return fmt.Sprintf("The agreed deadline was %s. The job was cancelled before then.", when)
 	case j.State == "done":
 		return fmt.Sprintf("The agreed deadline was %s. The job met it.", when)
 	case now > j.Due:
@@ -159,11 +159,11 @@ func retention(j protocol.JobView) string {
 	case r == nil:
 		return ""
 	case r.Forgotten != 0:
-		return fmt.Sprintf("This job was forgotten on %s, %s. Its results are deleted. Those that were fetched earlier can still be verified.", when(r.Forgotten), r.Why())
+		return fmt.Sprintf("This job was forgotten on %s, %s. Its results have been deleted. Results fetched earlier can still be verified.", when(r.Forgotten), r.Why())
 	case r.Until != 0:
 		return fmt.Sprintf("Its results are kept until %s, %s.", when(r.Until), r.Why())
 	default:
-		return fmt.Sprintf("Its results are kept for %s after its end, %s.", span(uint64(r.Keep)), r.Why())
+		return fmt.Sprintf("Its results are kept for %s after it ends, %s.", span(uint64(r.Keep)), r.Why())
 	}
 }
 

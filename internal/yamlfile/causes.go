@@ -34,7 +34,7 @@ func (r *Reader) syntax(err error, text []byte) {
 	}) {
 		return
 	}
-	r.FailAt(line, "this is not YAML: %s", words)
+	r.FailAt(line, "invalid YAML: %s", words)
 }
 
 // gaveUp are the library's words, and what people most often did. Its parser counts lines from 0, its scanner from 1.
@@ -42,22 +42,22 @@ var gaveUp = []struct {
 	words, means string
 	later        int
 }{
-	{"mapping values are not allowed", "a second colon stands in the line, or it is indented too far; put text with a colon into quotes", 0},
-	{"did not find expected ','", "a comma between two values is missing, or the bracket behind the last one", 1},
-	{"did not find expected '-'", "a line of a list has no -, or is indented otherwise than those beside it", 1},
-	{"did not find expected key", "a line is indented otherwise than those beside it", 1},
-	{"could not find expected ':'", "this is no key with a value; write it as in seed: 1, with a space behind the colon", 0},
-	{"found unexpected end of stream", "a quotation mark is not closed", 0},
-	{"escape character", `in double quotes a backslash begins a special character; put the text into single quotes`, 0},
-	{"hexdecimal", `in double quotes a backslash begins a special character; put the text into single quotes`, 0},
-	{"cannot start any token", "put text that begins with @, % or ` into quotes", 0},
+	{"mapping values are not allowed", "the line has a second colon, or is indented too far; put quotes around text that contains a colon", 0},
+	{"did not find expected ','", "missing a comma between two values, or a closing bracket after the last value", 1},
+	{"did not find expected '-'", "a list item is missing its -, or is indented differently from the other items", 1},
+	{"did not find expected key", "a line is indented differently from the lines around it", 1},
+	{"could not find expected ':'", "expected a key and a value, such as seed: 1, with a space after the colon", 0},
+	{"found unexpected end of stream", "missing a closing quotation mark", 0},
+	{"escape character", "inside double quotes, a backslash starts an escape sequence; use single quotes instead", 0},
+	{"hexdecimal", "inside double quotes, a backslash starts an escape sequence; use single quotes instead", 0},
+	{"cannot start any token", "put quotes around text that begins with @, % or `", 0},
 }
 
 const (
 	quotes   = "“”„‟‘’‚‛"
-	notSpace = "a no-break space follows the colon; type an ordinary one"
-	noSpace  = "a space is missing behind the colon; write "
-	notQuote = ` is no quotation mark of YAML; type "`
+	notSpace = "a non-breaking space follows the colon; replace it with a regular space"
+	noSpace  = "a space is missing after the colon; write "
+	notQuote = " is not a valid quotation mark in YAML; use \""
 )
 
 var (
@@ -89,23 +89,23 @@ func causes(text []byte) (found []Mistake) {
 		quote, remark, braces, key := oddQuote.FindStringSubmatch(content), remark.FindStringSubmatch(content), braces.FindStringSubmatch(content), tightKey.FindStringSubmatch(content)
 		switch {
 		case strings.HasPrefix(content, "```"):
-			say = "``` is a mark of the page that this was copied from; remove the line"
+			say = "``` is a Markdown code fence, not YAML; remove the line"
 		case strings.Contains(indent, "\t"):
 			say = "the line begins with a tab; indent with spaces, not with tabs"
 		case strings.Trim(indent, " ") != "":
-			say = "the line begins with no-break spaces; type ordinary ones"
+			say = "the line is indented with non-breaking spaces; replace them with regular spaces"
 		case oddSpace.MatchString(content):
 			say = notSpace
 		case quote != nil:
 			say = quote[1] + notQuote
 		case remark != nil:
-			say = clip(remark[1]) + " is a remark here; put text that begins with # into quotes"
+			say = clip(remark[1]) + " is treated as a comment; put quotes around text that begins with #"
 		case braces != nil:
 			say = fmt.Sprintf("text with braces needs quotes; write %q", clip(quantity.Plain(braces[1])))
 		case key != nil:
 			say = noSpace + clip(key[1]+": "+key[2])
 		case first && title.MatchString(content) && len(lines) > i+1:
-			say = "this is no key with a value, such as seed: 1; mend or remove the line, or put # in front of it"
+			say = "expected a key and a value, such as seed: 1; fix or remove the line, or comment it out with #"
 		}
 		if first = false; say != "" {
 			found = append(found, Mistake{i + 1, say})

@@ -91,7 +91,7 @@ func (r *Reader) Err(behind error) error {
 // Document reads a file's one document. It is nil where there is none, or nothing more to say of it.
 func (r *Reader) Document(b []byte) *yaml.Node {
 	if len(b) > r.Most {
-		r.FailAt(0, "the file has more than %d bytes", r.Most)
+		r.FailAt(0, "the file is larger than %d bytes", r.Most)
 		return nil
 	}
 	b, err := textfile.Decode(b)
@@ -116,7 +116,7 @@ func (r *Reader) Document(b []byte) *yaml.Node {
 	if err := decoder.Decode(&second); err != nil && !errors.Is(err, io.EOF) {
 		r.syntax(err, b)
 	} else if err == nil {
-		r.Fail(&second, "a second document begins here; a file holds one %s, so write another file for the other one", r.What)
+		r.Fail(&second, "a second YAML document begins here; a file can hold only one %s, so move this one to its own file", r.What)
 	}
 	if doc.Content[0].Kind == yaml.ScalarNode {
 		r.mistakes = append(r.mistakes, causes(b)...)
@@ -133,18 +133,18 @@ func (r *Reader) plain(n *yaml.Node) {
 	switch {
 	case len(r.mistakes) > MaxMistakes:
 	case n.Kind == yaml.AliasNode:
-		r.Fail(n, "*%s is an alias; write the value out", clip(n.Value))
+		r.Fail(n, "*%s is a YAML alias, which is not supported; write out the value", clip(n.Value))
 	case n.Anchor != "":
-		r.Fail(n, "&%s is an anchor, and there are no aliases here; remove it", clip(n.Anchor))
+		r.Fail(n, "&%s is a YAML anchor, which is not supported; remove it", clip(n.Anchor))
 	case n.Style&yaml.TaggedStyle != 0:
-		r.Fail(n, "%s is a tag; remove it, and put the value into quotes if it is text", clip(n.Tag))
+		r.Fail(n, "%s is a YAML tag; remove it, and put the value in quotes if it is text", clip(n.Tag))
 	case n.Kind == yaml.ScalarNode && n.Style == 0 && curly(n.Value):
-		r.Fail(n, `%s: these are no quotation marks of YAML; type "`, clip(n.Value))
+		r.Fail(n, "%s: these are not valid quotation marks in YAML; use \"", clip(n.Value))
 	case n.Kind == yaml.SequenceNode && n.Style&yaml.FlowStyle != 0 && r.commas(n):
 	default:
 		for i, c := range n.Content {
 			if n.Kind == yaml.MappingNode && i%2 == 0 && quantity.Plain(c.Value) != c.Value {
-				r.Fail(c, "%q has spaces, letters or dashes of another kind in it; type ordinary ones", clip(c.Value))
+				r.Fail(c, "%q contains non-ASCII spaces, letters or dashes; retype it in plain ASCII", clip(c.Value))
 			}
 			r.plain(c)
 		}

@@ -41,11 +41,11 @@ func (r *Reader) Fields(path string, n *yaml.Node, want string) []Field {
 		case k.Kind != yaml.ScalarNode || k.ShortTag() == "!!merge":
 			r.Fail(k, "%sa key must be plain text", prefix(path))
 		case twice:
-			r.Fail(k, "%s is given twice, first in line %d; keep one of them", quoteKey(path, k.Value), line)
+			r.Fail(k, "%s is given twice, first on line %d; keep only one", quoteKey(path, k.Value), line)
 		case i > 0 && v.ShortTag() == "!!null" && v.Value == "" && fraction.MatchString(k.Value) && number.MatchString(n.Content[i-1].Value):
 			before := n.Content[i-1]
 			meant := together(before.Value, k.Value)
-			r.Fail(k, "%s,%s: a comma ends a value here; write %s", before.Value, k.Value, meant)
+			r.Fail(k, "%s,%s: a comma separates values here; write %s", before.Value, k.Value, meant)
 			before.Value = meant // half of it would be told as another mistake
 		default:
 			out = append(out, Field{k.Value, k, v})
@@ -72,7 +72,7 @@ func together(a, b string) string {
 // Keys are the values of a mapping of which all keys are known.
 func (r *Reader) Keys(path string, n *yaml.Node, known ...string) map[string]*yaml.Node {
 	values := map[string]*yaml.Node{}
-	for _, f := range r.Fields(path, n, "a mapping of "+strings.Join(known, ", ")) {
+	for _, f := range r.Fields(path, n, "a mapping with the keys "+strings.Join(known, ", ")) {
 		if slices.Contains(known, f.Name) {
 			values[f.Name] = f.Value
 			continue
@@ -80,11 +80,11 @@ func (r *Reader) Keys(path string, n *yaml.Node, known ...string) map[string]*ya
 		if len(r.mistakes) > MaxMistakes {
 			break
 		}
-		meant := "known here are " + strings.Join(known, ", ")
+		meant := "valid keys are " + strings.Join(known, ", ")
 		if near := Nearest(strings.ReplaceAll(strings.ToLower(f.Name), "-", "_"), known); near != "" {
 			meant = fmt.Sprintf("did you mean %q?", near)
 		}
-		r.Fail(f.Key, "%s is not known; %s", quoteKey(path, f.Name), meant)
+		r.Fail(f.Key, "%s is not a known key; %s", quoteKey(path, f.Name), meant)
 	}
 	return values
 }
@@ -94,7 +94,7 @@ func (r *Reader) Part(path string, n *yaml.Node, key string) *yaml.Node {
 	before := len(r.mistakes)
 	v := r.Keys(path, n, key)[key]
 	if v == nil && len(r.mistakes) == before {
-		r.Fail(n, "%s: it has no %s", path, key)
+		r.Fail(n, "%s: %s is missing", path, key)
 	}
 	return v
 }
@@ -164,7 +164,7 @@ func (r *Reader) Number(path string, n *yaml.Node, to *float64, low, high float6
 	switch {
 	case r.asked(path, n, err):
 	case (err != nil || v < low || v > high) && high == math.MaxFloat64:
-		r.Wrong(path, n, fmt.Sprintf("a number from %s on", decimal(low)))
+		r.Wrong(path, n, fmt.Sprintf("a number of at least %s", decimal(low)))
 	case err != nil || v < low || v > high:
 		r.Wrong(path, n, fmt.Sprintf("a number from %s to %s", decimal(low), decimal(high)))
 	default:
@@ -192,7 +192,7 @@ func (r *Reader) Integer(path string, n *yaml.Node, low, high *big.Int, want str
 		r.Wrong(path, n, want)
 		return nil
 	case v.Cmp(low) < 0 || v.Cmp(high) > 0:
-		r.Fail(n, "%s: %s is out of range; allowed are %s to %s", path, clip(n.Value), low, high)
+		r.Fail(n, "%s: %s is out of range; expected %s to %s", path, clip(n.Value), low, high)
 		return nil
 	}
 	return v
@@ -206,7 +206,7 @@ func (r *Reader) Amount(path string, n *yaml.Node, parse func(string) (uint64, e
 	}
 	v, err := parse(n.Value)
 	if err != nil && !r.asked(path, n, err) {
-		r.Fail(n, "%s: %s cannot be read: %v; want %s", path, found(n), err, want)
+		r.Fail(n, "%s: %s is invalid: %v; expected %s", path, found(n), err, want)
 	}
 	return v, err == nil
 }
@@ -240,7 +240,7 @@ func (r *Reader) Wrong(path string, n *yaml.Node, want string) {
 		r.Fail(n, "%s", notSpace)
 		return
 	}
-	r.Fail(n, "%sfound %s, want %s", prefix(path), found(n), want)
+	r.Fail(n, "%sfound %s, expected %s", prefix(path), found(n), want)
 }
 
 // found says what stands where something else was wanted.
@@ -323,10 +323,10 @@ func (r *Reader) commas(n *yaml.Node) (wrong bool) {
 	switch {
 	case sure > 0:
 		a, b := c[sure-1].Value, c[sure].Value
-		r.Fail(c[sure], "%s,%s: a comma ends a value here. Write %s.%s for a fraction, or a space behind each comma that ends a value", a, b, a, b)
+		r.Fail(c[sure], "%s,%s: a comma separates values here. Write %s.%s for a decimal number, or put a space after each comma between values", a, b, a, b)
 	case first > 0:
 		a, b := c[first-1].Value, c[first].Value
-		r.Doubt(c[first], "%s,%s are two values; write %s.%s if it is a fraction, and otherwise a space behind the comma", a, b, a, b)
+		r.Doubt(c[first], "%s,%s is read as two values; write %s.%s for a decimal number, or put a space after the comma", a, b, a, b)
 	}
 	return sure > 0
 }
@@ -356,6 +356,6 @@ func (r *Reader) semicolons(n *yaml.Node, tight func(int) bool) (wrong bool) {
 		r.Doubt(n, "%s: commas separate the values here; if these are numbers, write [%s]", clip(text), clip(meant))
 		return false
 	}
-	r.Fail(n, "%s: commas separate the values here, and fractions have a point; write [%s]", clip(text), clip(meant))
+	r.Fail(n, "%s: commas separate values here, and numbers use a decimal point; write [%s]", clip(text), clip(meant))
 	return true
 }

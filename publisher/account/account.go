@@ -113,7 +113,7 @@ func (a *Account) SubmitChain(ctx context.Context, plan *publisher.ChainPlan, wi
 	}
 	id, err := a.submit(ctx, protocol.PurposeSubmitChain, protocol.SubmitChain{Project: plan.Project, Chain: protocol.EncodeChain(&plan.Chain), Keep: plan.Keep})
 	if protocol.HasCode(err, protocol.CodeMalformed) {
-		err = fmt.Errorf("the cluster does not know rounds and chains yet (%w); ask its operator to update it, or use sheaf job run", err)
+		err = fmt.Errorf("the cluster does not support rounds and chains yet (%w); ask its operator to upgrade it, or use sheaf job run", err)
 	}
 	return id, err
 }

@@ -96,7 +96,7 @@ func (c *Config) find(ctx context.Context, named, others *remote.Remote) (*remot
 	reason.Store(fmt.Sprintf("no answer from %s yet", strings.Join(c.Servers, ", ")))
 	slow := time.AfterFunc(SlowAnswer, func() {
 		if c.Timeout > SlowAnswer && ctx.Err() == nil {
-			c.Logger.Info(fmt.Sprintf("%s; trying on for up to %g s", reason.Load(), c.Timeout.Seconds()))
+			c.Logger.Info(fmt.Sprintf("%s; retrying for up to %g s", reason.Load(), c.Timeout.Seconds()))
 		}
 	})
 	defer slow.Stop()
@@ -138,7 +138,7 @@ func (c *Config) either(ctx context.Context, named, others *remote.Remote) (*rem
 	}
 	if others != nil && (waiting || errors.Is(err, remote.ErrUnreachable)) {
 		if view, err := others.Cluster(ctx); err == nil {
-			c.Logger.Info(fmt.Sprintf("%s does not answer; %s of the same cluster does", strings.Join(c.Servers, ", "), view.Node))
+			c.Logger.Info(fmt.Sprintf("%s is not responding; using %s, another coordinator of the same cluster", strings.Join(c.Servers, ", "), view.Node))
 			return others, nil
 		}
 	}

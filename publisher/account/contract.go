@@ -18,14 +18,14 @@ func (a *Account) MeterFor(ctx context.Context, project string, v publisher.Vers
 	if v.Asked || wasm.ContractOf(v.Meter) != wasm.W2 {
 		return v.Meter, nil
 	}
-	const lacks = "So it has no current folder, and freopen and realpath fail."
+	const lacks = "Under w1 there is no working directory, and freopen and realpath fail."
 	older := wasm.MeterUnder(wasm.W1, v.Meter)
 	newest, err := a.newestMeter(ctx)
 	if err != nil {
 		return 0, err
 	}
 	if newest < v.Meter {
-		say("The program of app %s gets contract w1, because the cluster has no other. %s If it needs them, ask the operator to update the cluster.", v.App, lacks)
+		say("App %s uses contract w1, the only one this cluster supports. %s If the program needs them, ask the operator to upgrade the cluster.", v.App, lacks)
 		return older, nil
 	}
 	var there protocol.ProgramView
@@ -33,7 +33,7 @@ func (a *Account) MeterFor(ctx context.Context, project string, v publisher.Vers
 		return 0, err
 	}
 	if slices.Contains(there.Meters, older) && !slices.Contains(there.Meters, v.Meter) {
-		say("The program of app %s keeps contract w1, under which it is published. %s If it needs them, write contract: w2 in the job file.", v.App, lacks)
+		say("App %s keeps contract w1, under which it was published. %s If the program needs them, set contract: w2 in the job file.", v.App, lacks)
 		return older, nil
 	}
 	return v.Meter, nil
@@ -53,7 +53,7 @@ func (a *Account) checkKnown(ctx context.Context, plan *publisher.Plan) error {
 	if newest, err := a.newestMeter(ctx); err != nil || newest >= wasm.FolderMeter {
 		return err
 	}
-	return errors.New("the cluster does not know stdin, image and keep yet; ask its operator to update it, or use sheaf job run")
+	return errors.New("the cluster does not support the stdin, image and keep settings yet; ask its operator to upgrade it, or use sheaf job run")
 }
 
 // publishAll publishes versions with the meters that MeterFor says, and gives these to the jobs that name them.
@@ -65,7 +65,7 @@ func (a *Account) publishAll(ctx context.Context, project string, versions []pub
 		}
 		_, err = a.Publish(ctx, project, v.App, v.Program, meter)
 		if protocol.HasCode(err, protocol.CodeConflict) { // a job names the program itself, so it does with the other name
-			say("The program of app %s is published in project %s under another name already, and goes by that one.", v.App, project)
+			say("The program for app %s is already published in project %s under a different name, and keeps that name.", v.App, project)
 		} else if err != nil {
 			return err
 		}

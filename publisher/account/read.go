@@ -21,7 +21,7 @@ func Get[T any](ctx context.Context, a *Account, path string) (v T, err error) {
 func (a *Account) Read(ctx context.Context, path string, limit int64) ([]byte, error) {
 	b, err := a.Remote.Read(ctx, path, limit)
 	if err == nil && int64(len(b)) > limit {
-		err = fmt.Errorf("%s has more than %d bytes", path, limit)
+		err = fmt.Errorf("%s is larger than %d bytes", path, limit)
 	}
 	return b, err
 }

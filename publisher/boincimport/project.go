@@ -53,7 +53,7 @@ type job struct {
 
 func read(ctx context.Context, from Source) (p *project, err error) {
 	if _, err := os.ReadDir(from.Dir); err != nil {
-		return nil, fmt.Errorf("%w; name the folder of a BOINC project, or of one application", err)
+		return nil, fmt.Errorf("%w; specify the directory of a BOINC project or of a single application", err)
 	}
 	p = &project{Source: from, files: map[string]string{}}
 	if err := p.findVersion(); err != nil {
@@ -99,7 +99,7 @@ func (p *project) findVersion() error {
 	case p.App == "" && len(apps) == 1:
 		p.App = apps[0]
 	case !slices.Contains(apps, p.App):
-		return fmt.Errorf("%s has the applications %s; name one of them with --app", p.Dir, strings.Join(apps, ", "))
+		return fmt.Errorf("%s contains the applications %s; choose one with --app", p.Dir, strings.Join(apps, ", "))
 	}
 	dir := filepath.Join(p.Dir, "apps", p.App)
 	versions := folders(dir)
@@ -186,11 +186,11 @@ func (p *project) template(ctx context.Context, kind, path, needs string, ending
 		path = found[0]
 	}
 	if path == "" {
-		return nil, fmt.Errorf("%s has no templates/%s%s; name the %s template with --%s-template", p.Dir, p.App, endings[0], kind, kind)
+		return nil, fmt.Errorf("%s has no templates/%s%s; specify the %s template with --%s-template", p.Dir, p.App, endings[0], kind, kind)
 	}
 	t, err := readXML(ctx, path, kind+"_template")
 	if err == nil && t.first(needs) == nil {
-		err = fmt.Errorf("%s is no %s template: it has no <%s>", path, kind, needs)
+		err = fmt.Errorf("%s is not an %s template: it has no <%s>", path, kind, needs)
 	}
 	return t, err
 }
@@ -202,7 +202,7 @@ func (p *project) readJobs(ctx context.Context) error {
 	}
 	text, err := readText(ctx, p.Jobs, task.MaxTableBytes)
 	if err != nil {
-		return fmt.Errorf("the list of jobs: %w", err)
+		return fmt.Errorf("job list: %w", err)
 	}
 	if p.jobs, err = parseJobs(string(text)); err != nil {
 		return fmt.Errorf("%s: %w", p.Jobs, err)
@@ -225,7 +225,7 @@ func parseJobs(text string) (jobs []job, err error) {
 				j.files = append(j.files, flag)
 				continue
 			case flag != "command_line" && flag != "wu_name" && flag != "priority":
-				return nil, fmt.Errorf("line %d: %.40s cannot be imported; a line may have --command_line, --wu_name, --priority and files", i+1, rest[0])
+				return nil, fmt.Errorf("line %d: cannot import %.40s; only --command_line, --wu_name, --priority and file names are supported", i+1, rest[0])
 			case len(rest) == 1:
 				return nil, fmt.Errorf("line %d: %s has no value", i+1, rest[0])
 			case flag == "command_line":
@@ -237,11 +237,11 @@ func parseJobs(text string) (jobs []job, err error) {
 		}
 		jobs = append(jobs, j)
 		if len(jobs) > task.MaxRows {
-			return nil, fmt.Errorf("it has more than %d jobs; import them in parts", task.MaxRows)
+			return nil, fmt.Errorf("more than %d jobs; import them in batches", task.MaxRows)
 		}
 	}
 	if len(jobs) == 0 {
-		return nil, fmt.Errorf("it has no job; write a line for each, as create_work --stdin reads them")
+		return nil, fmt.Errorf("no jobs found; write one line per job, in the format of create_work --stdin")
 	}
 	return jobs, nil
 }

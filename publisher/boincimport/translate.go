@@ -80,14 +80,14 @@ var wrapperParts = map[string]struct {
 	obstacle bool
 	text     string
 }{
-	"unzip_input":             {true, "unpacks an archive first. Name its files as inputs of the application instead."},
-	"exec_dir":                {true, "runs the program in another folder. " + useContainer},
-	"setenv":                  {true, "sets a variable, and tasks have no environment of their own. Pass it as an argument, or remove it if it does not matter."},
+	"unzip_input":             {true, "unpacks an archive first. List the archive's files as inputs of the application instead."},
+	"exec_dir":                {true, "runs the program in a different directory. " + useContainer},
+	"setenv":                  {true, "sets an environment variable, which tasks do not support. Pass the value as an argument, or remove it if it is not needed."},
 	"daemon":                  {true, "runs a program in the background. " + useContainer},
-	"zip_output":              {false, "is left out: you get the files themselves."},
-	"checkpoint_filename":     {false, "is left out: a native task that is interrupted begins again."},
-	"fraction_done_filename":  {false, "is left out: native tasks show no progress."},
-	"enable_graphics_support": {false, "is left out: there is no screensaver."},
+	"zip_output":              {false, "is ignored: you get the output files unzipped."},
+	"checkpoint_filename":     {false, "is ignored: an interrupted native task restarts from the beginning."},
+	"fraction_done_filename":  {false, "is ignored: native tasks do not report progress."},
+	"enable_graphics_support": {false, "is ignored: there is no screensaver."},
 	"stdout_filename":         {false, "is now each task's stdout."},
 	"stderr_filename":         {false, "is now each task's stderr."},
 }
@@ -108,16 +108,16 @@ func (m *Import) readWrapper() {
 	p := m.project
 	switch steps := p.wrapper.all("task"); {
 	case p.files["vbox_job.xml"] != "":
-		m.refuse("It runs in VirtualBox, and Sheaf has no virtual machines. %s", useContainer)
+		m.refuse("The application runs in VirtualBox, but Sheaf does not support virtual machines. %s", useContainer)
 	case p.files["Dockerfile"] != "":
-		m.refuse("It runs in Docker. Build its image, and name that in a job file (docs/use/containers.md).")
+		m.refuse("The application runs in Docker. Build its image and use that in a job file (docs/use/containers.md).")
 	case p.wrapper == nil && p.main == "":
-		m.refuse("%s has no job.xml, and no version.xml that names a main program. Name the project's folder, or the application's.", p.version)
+		m.refuse("%s has neither a job.xml nor a version.xml that names a main program. Specify the directory of the project or the application.", p.version)
 	case p.wrapper == nil:
 	case len(steps) == 0:
 		m.refuse("%s has no <task>. Add one that names the program.", p.files["job.xml"])
 	case len(steps) > 1:
-		m.refuse("job.xml runs %d programs, and a task runs one. Put them into a container image, with a script that calls them (docs/use/containers.md).", len(steps))
+		m.refuse("job.xml runs %d programs, but a task can run only one. Put them into a container image, with a script that calls them (docs/use/containers.md).", len(steps))
 	default:
 		m.step = steps[0]
 		for _, e := range slices.Concat(p.wrapper.children, m.step.children) {
@@ -125,7 +125,7 @@ func (m *Import) readWrapper() {
 			switch {
 			case slices.Contains(carriedOver, e.name), e.isIdle():
 			case !known:
-				m.note("<%.40s> in job.xml is not known, and is left out.", e.name)
+				m.note("<%.40s> in job.xml is not recognized and is ignored.", e.name)
 			case part.obstacle:
 				m.refuse("<%s> in job.xml %s", e.name, part.text)
 			default:
@@ -153,7 +153,7 @@ func (m *Import) readProgram(ctx context.Context) (err error) {
 	case err != nil:
 		m.refuse("%s: %v.", m.Program, err)
 	case bytes.Contains(m.executable, []byte("boinc_lockfile")):
-		m.refuse("%s is linked with BOINC's library, which writes the time into files, so no two results would agree. "+
+		m.refuse("%s is linked with the BOINC library, which writes timestamps to files, so no two results would agree. "+
 			"Build it without the calls to that library; then it may also compile to WebAssembly (docs/use/porting.md).", m.Program)
 	}
 	m.InImage = len(m.executable) > sandbox.MaxModule || m.step.has("multi_process")
@@ -166,20 +166,20 @@ func (m *Import) readCommandLines() {
 	for _, j := range m.project.jobs {
 		line := cmp.Or(j.commandLine, m.project.workunit.text("command_line"))
 		if m.step != nil && line != "" && !m.step.has("append_cmdline_args") {
-			m.note("The jobs' own command lines are left out, as the wrapper does without <append_cmdline_args/>.")
+			m.note("The jobs' own command lines are ignored, as they are by the wrapper without <append_cmdline_args/>.")
 			line = ""
 		}
 		line = resolved.ReplaceAllString(m.step.text("command_line")+" "+line, "$1")
 		line = strings.NewReplacer("$NTHREADS", "1", "$PWD/", "").Replace(line)
 		for _, macro := range []string{"$PROJECT_DIR", "$GPU_DEVICE_NUM", "$PWD"} {
 			if strings.Contains(line, macro) {
-				m.refuse("The command line uses %s, which tasks do not have. Name files by their logical names, and use no graphics card.", macro)
+				m.refuse("The command line uses %s, which is not available to tasks. Refer to files by their logical names, and do not use a GPU.", macro)
 			}
 		}
 		args := words(line)
 		m.lines = append(m.lines, args)
 		if len(args) != len(m.lines[0]) {
-			m.refuse("The jobs' command lines have different numbers of words. Give all jobs the same flags, or import each kind by itself.")
+			m.refuse("The jobs' command lines have different numbers of arguments. Give all jobs the same flags, or import each kind of job separately.")
 		}
 	}
 }
@@ -196,7 +196,7 @@ func (m *Import) inputsOf(j job) map[string]string {
 		case m.project.Jobs == "":
 			physical = name
 		case len(given) == 0:
-			m.refuse("%s names fewer files for a job than the input template has. End each line with the job's input files.", m.project.Jobs)
+			m.refuse("%s lists fewer files for a job than the input template expects. End each line with the job's input files.", m.project.Jobs)
 			continue
 		default:
 			physical, given = given[0], given[1:]
@@ -204,7 +204,7 @@ func (m *Import) inputsOf(j job) map[string]string {
 		names[cmp.Or(name, physical)] = physical
 	}
 	if len(given) > 0 {
-		m.refuse("%s names more files for a job than the input template has. Put the program's own arguments into --command_line \"...\".", m.project.Jobs)
+		m.refuse("%s lists more files for a job than the input template expects. Put the program's own arguments in --command_line \"...\".", m.project.Jobs)
 	}
 	return names
 }
@@ -228,7 +228,7 @@ func (m *Import) placeFiles() {
 		}
 	}
 	if _, known := m.inputs[m.stdin]; m.stdin != "" && !known && !varies[m.stdin] {
-		m.refuse("Standard input is %q, and neither the input template nor the application has such a file. "+
+		m.refuse("Standard input is %q, but neither the input template nor the application has such a file. "+
 			"Add it to the template, or remove <stdin_filename> from job.xml.", m.stdin)
 	}
 	paths := map[string]string{}
@@ -247,7 +247,7 @@ func (m *Import) placeFiles() {
 		m.InImage = m.InImage || !m.named(name)
 	}
 	if m.InImage {
-		m.note("Every file that the program leaves in its folder is a result, not only those of the output template.")
+		m.note("Every file that the program leaves in its working directory is returned as a result, not just the files in the output template.")
 		return
 	}
 	for _, line := range m.lines {
@@ -261,8 +261,8 @@ const varyingDir = "jobs/"
 // placeVarying gives every task the files of all jobs, and names its own in its arguments.
 func (m *Import) placeVarying(name string) {
 	if name == m.stdin || !m.named(name) {
-		m.refuse("Each job has its own file %q, and all tasks of a Sheaf job see the same files. "+
-			"Name it on the program's command line; or import one job, and cut its input with split.lines (docs/use/jobs.md).", name)
+		m.refuse("Each job has its own file %q, but all tasks of a Sheaf job see the same files. "+
+			"Pass the file name on the program's command line, or import a single job and split its input with split.lines (docs/use/jobs.md).", name)
 		return
 	}
 	for i, j := range m.project.jobs {
@@ -270,7 +270,7 @@ func (m *Import) placeVarying(name string) {
 		m.addInput(varyingDir+filepath.Base(physical), physical)
 		rename(m.lines[i], map[string]string{name: "/in/" + varyingDir + filepath.Base(physical)})
 	}
-	m.note("Each task gets the file %q of every job, and reads its own.", name)
+	m.note("Each task receives every job's %q file, but reads only its own.", name)
 }
 
 func (m *Import) addInput(name, physical string) {
@@ -279,12 +279,12 @@ func (m *Import) addInput(name, physical string) {
 		m.refuse("Two different inputs are called %q. Rename one of them.", filepath.Base(name))
 	case known:
 	case len(m.inputs) >= task.MaxInputs:
-		m.refuse("The jobs have more than %d input files. Import them in parts, or join the files and cut them with split.lines (docs/use/jobs.md).", task.MaxInputs)
+		m.refuse("The jobs have more than %d input files. Import them in batches, or concatenate the files and use split.lines (docs/use/jobs.md).", task.MaxInputs)
 	default:
 		path = m.project.locate(physical)
 		m.inputs[name] = cmp.Or(path, physical)
 		if path == "" {
-			m.refuse("The input %q is neither in %s nor in its folder download. Put it there, or list each job's files with --jobs.", physical, m.project.Dir)
+			m.refuse("The input %q was not found in %s or its download directory. Put it there, or list each job's files with --jobs.", physical, m.project.Dir)
 		}
 	}
 }
@@ -313,16 +313,16 @@ func rename(line []string, paths map[string]string) {
 func (m *Import) reviewTemplates() {
 	bound := m.project.workunit.number("rsc_memory_bound")
 	if bound > float64(task.MaxMemory) {
-		m.note("A task has at most 4 GiB of memory, and the template asks for %.1f GiB.", bound/(1<<30))
+		m.note("A task is limited to 4 GiB of memory, but the template asks for %.1f GiB.", bound/(1<<30))
 	}
 	if bound > 0 {
-		m.note("BOINC lets a job take more memory than rsc_memory_bound, and Sheaf does not. If tasks run out of it, raise limits.memory.")
+		m.note("BOINC lets a job exceed rsc_memory_bound, but Sheaf enforces the limit. If tasks run out of memory, raise limits.memory.")
 	}
 	if m.project.unlisted {
 		m.note("There is no version.xml, so the program gets only the files of the input template. If it reads others, add them under inputs.")
 	}
 	if _, class, _ := strings.Cut(filepath.Base(m.project.version), "__"); class != "" {
-		m.note("The plan class %s is left out: a task has one core and no graphics card.", class)
+		m.note("The plan class %s is ignored: a task gets one core and no GPU.", class)
 	}
-	m.note("Your validator is not imported. Results must agree byte by byte, stdout and stderr included; docs/use/checking.md has other ways.")
+	m.note("Your validator is not imported. Results must match byte for byte, including stdout and stderr; see docs/use/checking.md for alternatives.")
 }

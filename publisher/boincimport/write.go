@@ -32,7 +32,7 @@ const (
 // stay where they are.
 func (m *Import) Write(dir string) (path string, err error) {
 	if entries, _ := os.ReadDir(dir); len(entries) > 0 {
-		return "", fmt.Errorf("%s is not empty; name a new folder with --out", dir)
+		return "", fmt.Errorf("%s is not empty; choose a new directory with --out", dir)
 	}
 	if err := os.MkdirAll(dir, 0o755); err != nil {
 		return "", err

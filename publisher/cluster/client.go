@@ -79,7 +79,7 @@ func (c *Client) Job(ctx context.Context, id task.JobID) (protocol.JobView, erro
 
 // listHint is the remedy for a job that does not exist.
 func (c *Client) listHint() string {
-	return "see which there are with: sheaf job list --server " + c.account.Servers()
+	return "list jobs with: sheaf job list --server " + c.account.Servers()
 }
 
 // Jobs returns the cluster's jobs, newest first.
@@ -147,15 +147,15 @@ func (c *Client) FetchPython(ctx context.Context, path string) error {
 		return nil
 	}
 	if v.Program.IsZero() {
-		return fmt.Errorf("%w or in the cluster. Its operator publishes it once with: sheaf operator python --account operator.key --server %s", cpython.ErrNoRuntime, c.account.Servers())
+		return fmt.Errorf("%w or in the cluster. The operator can publish it with: sheaf operator python --account operator.key --server %s", cpython.ErrNoRuntime, c.account.Servers())
 	}
-	c.logf("fetching Python's runtime %s from the cluster; this is done once", v.Program.Short())
+	c.logf("downloading the Python runtime %s from the cluster (first time only)", v.Program.Short())
 	b, err := c.account.Read(ctx, protocol.PathBlobs+v.Program.String(), maxRuntime)
 	if err == nil && task.Sum(b) != v.Program {
-		err = errors.New("what came has another digest; try again, or tell the cluster's operator")
+		err = errors.New("the download has the wrong digest; try again, or tell the cluster's operator")
 	}
 	if err != nil {
-		return fmt.Errorf("fetching Python's runtime: %w", err)
+		return fmt.Errorf("downloading the Python runtime: %w", err)
 	}
 	if err := os.MkdirAll(filepath.Dir(path), 0o700); err != nil {
 		return err

@@ -24,7 +24,7 @@ func (c *Client) Sweep(ctx context.Context, id task.JobID) (*Sweep, error) {
 	if j, err := c.KeptJob(ctx, id); err != nil {
 		return nil, err
 	} else if j.Chain != nil || j.PartOf != nil {
-		return nil, fmt.Errorf("job %s is a chain, or part of one; change its job files and submit them again: what is done and unchanged is not computed again", id)
+		return nil, fmt.Errorf("job %s is a chain or part of one; edit its job files and submit them again (finished, unchanged steps are not recomputed)", id)
 	}
 	sw := &sweep{client: c, named: id, exitsOnly: true}
 	if err := sw.update(ctx); err != nil {
@@ -35,7 +35,7 @@ func (c *Client) Sweep(ctx context.Context, id task.JobID) (*Sweep, error) {
 		return nil, publisher.CodeNotAllowed.Errorf("job %s belongs to another account, and only its publisher can continue it; give that key with --account", id)
 	}
 	if !s.First.Continues.IsZero() {
-		return nil, publisher.CodeForgotten.Errorf("the first job of this sweep, %s, is forgotten; submit a new job", s.First.Continues)
+		return nil, publisher.CodeForgotten.Errorf("the first job of this sweep, %s, has been forgotten (deleted); submit a new job", s.First.Continues)
 	}
 	failed := sw.failed()
 	for _, j := range sw.jobs {

@@ -21,7 +21,7 @@ const maxListed = 10
 func (c *Client) Find(ctx context.Context, name string) ([]protocol.JobView, error) {
 	jobs, err := c.named(ctx, name)
 	if slices.ContainsFunc(jobs, func(j protocol.JobView) bool { return j.Publisher != jobs[0].Publisher }) {
-		return nil, ambiguous(name, "jobs of several accounts", jobs)
+		return nil, ambiguous(name, "jobs from several accounts", jobs)
 	}
 	return jobs, err
 }
@@ -34,7 +34,7 @@ func (c *Client) FindRunning(ctx context.Context, name string) ([]protocol.JobVi
 		return nil, err
 	}
 	if jobs[0].Name == name && !c.Owns(jobs[0]) {
-		return nil, ambiguous(name, "only jobs of other accounts", jobs)
+		return nil, ambiguous(name, "only jobs from other accounts", jobs)
 	}
 	return narrow(name, "several running jobs", jobs, func(j protocol.JobView) bool { return !publisher.Running.Is(j.State) })
 }
@@ -55,7 +55,7 @@ func narrow(name, what string, jobs []protocol.JobView, skip func(protocol.JobVi
 // another account's job is never accepted in place of an ID.
 func (c *Client) named(ctx context.Context, name string) ([]protocol.JobView, error) {
 	id, notID := task.ParseJobID(name)
-	missing := publisher.CodeUnknownName.Errorf("no job is named %q, and it is no id (want 16 of the characters a-z, 2-7); %s", name, c.listHint())
+	missing := publisher.CodeUnknownName.Errorf("no job is named %q, and it is not a valid job ID (16 characters from a-z and 2-7); %s", name, c.listHint())
 	if notID == nil {
 		j, err := c.Job(ctx, id)
 		if !protocol.HasCode(err, protocol.CodeNotFound) {
@@ -85,7 +85,7 @@ func ambiguous(name, what string, jobs []protocol.JobView) error {
 	if len(jobs) > maxListed {
 		fmt.Fprintf(&list, "\n  and %d older ones", len(jobs)-maxListed)
 	}
-	return publisher.CodeAmbiguousName.Errorf("%s are named %q; give the id of the one that you mean:%s", what, name, &list)
+	return publisher.CodeAmbiguousName.Errorf("%s are named %q; specify the job by its ID:%s", what, name, &list)
 }
 
 // Finder returns the function that looks up the jobs that a chain depends on. If matched is not nil, it receives the
@@ -109,7 +109,7 @@ func (c *Client) Finder(ctx context.Context, matched func(name string, jobs []pr
 		case err != nil:
 			return id, err
 		case j.Name == name && !c.Owns(j): // any account could have taken the name
-			return id, fmt.Errorf("only another account has a job of this name; to read its result all the same, write its id, %s", id)
+			return id, fmt.Errorf("the job with this name belongs to another account; to read its result anyway, use its ID, %s", id)
 		case publisher.Cancelled.Is(j.State) || publisher.Stopped.Is(j.State):
 			return id, fmt.Errorf("job %s was cancelled or has stopped, so it has no result; submit that one again first", id)
 		}

@@ -48,7 +48,7 @@ func (c *Client) FindForgettable(ctx context.Context, name string) (j protocol.J
 func CheckForgettable(j protocol.JobView, cancel string) error {
 	switch {
 	case j.PartOf != nil:
-		return fmt.Errorf("job %s is part of the chain %s; forget that one", j.Job, j.PartOf.Chain)
+		return fmt.Errorf("job %s is part of the chain %s; forget the whole chain instead", j.Job, j.PartOf.Chain)
 	case publisher.Running.Is(j.State):
 		return fmt.Errorf("job %s is still running; cancel it first, with: %s %s", j.Job, cancel, j.Job)
 	}

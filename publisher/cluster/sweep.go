@@ -130,7 +130,7 @@ func (c *Client) blobs(ctx context.Context) table.Blobs {
 	}
 }
 
-var errOtherBytes = publisher.CodeCheckFailed.Errorf("the cluster sent other bytes than it listed; try again")
+var errOtherBytes = publisher.CodeCheckFailed.Errorf("the data sent by the cluster does not match its listing; try again")
 
 // updateErrata replaces final results that turned out to be wrong. A new correction may appear anywhere in the
 // list.
@@ -149,7 +149,7 @@ func (sw *sweep) updateErrata(ctx context.Context, j *sweepJob) error {
 				return err
 			}
 			if len(right.Results) != 1 {
-				return fmt.Errorf("the result of task %d was wrong, and the cluster did not send the right one; try again", e.Index)
+				return fmt.Errorf("the result of task %d was wrong, but the cluster did not send the corrected result; try again", e.Index)
 			}
 			if err := sw.read(ctx, &j.rows[e.Index], e.By.Job, right.Results[0]); err != nil {
 				return err
@@ -180,7 +180,7 @@ func (sw *sweep) updateResults(ctx context.Context, j *sweepJob) error {
 			return err
 		}
 		if page.Next <= from || page.Next > all {
-			return fmt.Errorf("job %s has %d tasks, and the cluster sent results from %d to %d", j.view.Job, all, from, page.Next)
+			return fmt.Errorf("job %s has %d tasks, but the cluster sent results %d to %d", j.view.Job, all, from, page.Next)
 		}
 		if !page.Unchanged {
 			if err := sw.take(ctx, j, from, page); err != nil {

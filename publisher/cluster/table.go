@@ -64,7 +64,7 @@ func (c *Client) ReadTable(ctx context.Context, id task.JobID, o TableOptions) (
 		if step < 0 {
 			return t, nil
 		}
-		o.Note("The chain %s is %s. This is the table of its step %s.", t.Job.Name, t.Job.State, chain.Steps[step].Name)
+		o.Note("The chain %s is %s. Showing the table for step %s.", t.Job.Name, t.Job.State, chain.Steps[step].Name)
 		id = job
 	}
 	return c.readSweep(ctx, id, o)

@@ -51,7 +51,7 @@ func (t Tools) Pack(ctx context.Context, runtime []byte, dir string, packages []
 		}
 		for _, f := range compiled.File {
 			if other := entries[f.Name]; other != nil && other.CRC32 != f.CRC32 && IsScript(f.Name) {
-				return Archive{}, fmt.Errorf("%s and another package both have a file %s; leave one of them out", s.Name, f.Name)
+				return Archive{}, fmt.Errorf("%s and another package both contain the file %s; remove one of the packages", s.Name, f.Name)
 			}
 			entries[f.Name] = f
 		}
@@ -67,7 +67,7 @@ func merge(entries map[string]*zip.File) (a Archive, err error) {
 		}
 	}
 	if len(entries) > maxEntries {
-		return a, fmt.Errorf("they have %d files once they are compiled, and Python reads %d; leave some out", len(entries), maxEntries)
+		return a, fmt.Errorf("the compiled packages contain %d files, but Python can read at most %d; remove some packages", len(entries), maxEntries)
 	}
 	var b bytes.Buffer
 	w := zip.NewWriter(&b)
@@ -133,7 +133,7 @@ func (c compiler) compile(ctx context.Context, name string, files Files) (*zip.R
 		return openZip(kept)
 	}
 	if len(b) >= slowToCompile && c.Say != nil {
-		c.Say("compiling %s for the sandbox; this is done once", name)
+		c.Say("compiling %s for the sandbox (first time only)", name)
 	}
 	if b, err = c.Run(ctx, c.runtime, []string{"-c", precompileSource}, Files{"sources.zip": b}); err != nil {
 		return nil, err

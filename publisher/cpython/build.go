@@ -37,7 +37,7 @@ func (t Tools) Build(ctx context.Context, recipe fs.FS, stdin io.Reader, stderr 
 	script.Stdin, script.Stderr, script.WaitDelay = stdin, stderr, time.Second
 	script.Cancel = func() error { return terminateTree(script.Process) }
 	if err := script.Run(); err != nil {
-		return fmt.Errorf("%s was not built (%w). %s", RuntimeName, cmp.Or(ctx.Err(), err), otherSources)
+		return fmt.Errorf("building %s failed (%w). %s", RuntimeName, cmp.Or(ctx.Err(), err), otherSources)
 	}
 	return nil
 }

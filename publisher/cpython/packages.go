@@ -61,9 +61,9 @@ func (t Tools) sources(ctx context.Context, dir string, packages []string) ([]so
 		case isFile(local) && wheel:
 			named = append(named, local)
 		case isFile(local):
-			return nil, fmt.Errorf("%s is no package; want a folder, a .py file, a wheel, or a name such as sympy", name)
+			return nil, fmt.Errorf("%s is not a package; expected a directory, a .py file, a wheel, or a name such as sympy", name)
 		case wheel || IsScript(name) || strings.ContainsAny(name, `/\`):
-			return nil, fmt.Errorf("there is no folder or file %s", local)
+			return nil, fmt.Errorf("no such file or directory: %s", local)
 		case name != "numpy": // which is in the runtime
 			named = append(named, name)
 		}
@@ -119,10 +119,10 @@ var locateSource string
 func (t Tools) locate(ctx context.Context, names []string) (found []source, err error) {
 	python := hostPython()
 	if python == "" {
-		return nil, fmt.Errorf("%s is found with python3, which is not installed; install it, or name the package's wheel or folder", names[0])
+		return nil, fmt.Errorf("locating %s requires python3, which is not installed; install it, or specify the package's wheel or directory", names[0])
 	}
 	if t.Cache == "" {
-		return nil, fmt.Errorf("there is no folder for caches to keep %s in; set XDG_CACHE_HOME, or name the package's folder", names[0])
+		return nil, fmt.Errorf("there is no cache directory to store %s in; set XDG_CACHE_HOME, or specify the package's directory", names[0])
 	}
 	wheels := filepath.Join(t.Cache, "wheels")
 	if err := os.MkdirAll(wheels, 0o700); err != nil {
@@ -137,7 +137,7 @@ func (t Tools) locate(ctx context.Context, names []string) (found []source, err 
 		return nil, cmp.Or(ctx.Err(), errors.New(cmp.Or(strings.TrimSpace(stderr.String()), err.Error())))
 	}
 	if err := json.Unmarshal(out, &found); err != nil {
-		return nil, fmt.Errorf("%s did not say where the packages are: %w", python, err)
+		return nil, fmt.Errorf("%s did not report the package locations: %w", python, err)
 	}
 	return found, nil
 }
@@ -167,7 +167,7 @@ func (s source) read() (Files, error) {
 		}
 	}
 	if len(c.files) == 0 {
-		return nil, errors.New("it holds no files")
+		return nil, errors.New("it contains no files")
 	}
 	return c.files, nil
 }
@@ -187,10 +187,10 @@ func (c *contents) add(fsys fs.FS, root, as string) error {
 		case d.IsDir() || leftOut(name):
 			return nil
 		case slices.Contains([]string{".so", ".pyd", ".dylib", ".dll"}, path.Ext(name)):
-			return fmt.Errorf("it has the compiled extension %s, and only pure Python and numpy run in the sandbox", name)
+			return fmt.Errorf("it contains the compiled extension %s, but only pure Python and numpy run in the sandbox", name)
 		}
 		if info, err := fs.Stat(fsys, at); err != nil || !info.Mode().IsRegular() {
-			return cmp.Or(err, fmt.Errorf("%s is no ordinary file; move it out of the package", name))
+			return cmp.Or(err, fmt.Errorf("%s is not a regular file; move it out of the package", name))
 		}
 		f, err := fsys.Open(at)
 		if err != nil {
@@ -200,7 +200,7 @@ func (c *contents) add(fsys fs.FS, root, as string) error {
 		c.files[name], err = io.ReadAll(io.LimitReader(f, maxPackageBytes-c.size+1))
 		c.size += int64(len(c.files[name]))
 		if c.size > maxPackageBytes || len(c.files) > maxPackageFiles {
-			return fmt.Errorf("it has more than %d MiB or %d files; move its data to the job's inputs", maxPackageBytes>>20, maxPackageFiles)
+			return fmt.Errorf("it exceeds the limit of %d MiB or %d files; move its data to the job's inputs", maxPackageBytes>>20, maxPackageFiles)
 		}
 		return err
 	})

@@ -20,9 +20,9 @@ import (
 const RuntimeName = "python.wasm"
 
 // ErrNoRuntime is wrapped by the error about a machine that has no runtime.
-var ErrNoRuntime = errors.New("scripts need Python's runtime, " + RuntimeName + ", which is not on this machine")
+var ErrNoRuntime = errors.New("scripts need the Python runtime, " + RuntimeName + ", which is not on this machine")
 
-const otherSources = "You can also put a release's " + RuntimeName + " beside sheaf, or get a cluster's with: sheaf app python --server URL"
+const otherSources = "You can also copy " + RuntimeName + " from a release into the same directory as sheaf, or download it from a cluster with: sheaf app python --server URL"
 
 // IsScript reports whether a program is Python's source, going by its name.
 func IsScript(program string) bool { return strings.EqualFold(filepath.Ext(program), ".py") }
@@ -50,7 +50,7 @@ type Tools struct {
 func (t Tools) Runtime(ctx context.Context) (string, error) {
 	if path := os.Getenv("SHEAF_PYTHON"); path != "" {
 		if !isFile(path) {
-			return "", fmt.Errorf("SHEAF_PYTHON is %s, which is no file; let it name %s, or unset it", path, RuntimeName)
+			return "", fmt.Errorf("SHEAF_PYTHON is set to %s, which is not a file; point it to %s, or unset it", path, RuntimeName)
 		}
 		return filepath.Abs(path)
 	}
@@ -62,7 +62,7 @@ func (t Tools) Runtime(ctx context.Context) (string, error) {
 		}
 	}
 	if t.Cache == "" {
-		return "", fmt.Errorf("%w; name its file with SHEAF_PYTHON", ErrNoRuntime)
+		return "", fmt.Errorf("%w; set SHEAF_PYTHON to its path", ErrNoRuntime)
 	}
 	path := filepath.Join(t.Cache, RuntimeName)
 	if t.Fetch != nil {

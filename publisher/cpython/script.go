@@ -37,7 +37,7 @@ func ReadScript(ctx context.Context, file string, provided []string) (*Script, e
 		return nil, err
 	}
 	if bytes.IndexByte(source, 0) >= 0 {
-		return nil, errors.New("it is no text that Python reads; save it as UTF-8")
+		return nil, errors.New("it is not a text file that Python can read; save it as UTF-8")
 	}
 	s := &Script{Name: filepath.Base(file)}
 	if task.CheckPath(s.Name) != nil || strings.ContainsAny(s.Name, "{}") { // braces would be placeholders

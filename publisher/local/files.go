@@ -133,7 +133,7 @@ func (f *Files) blob(ctx context.Context, d task.Digest) (io.ReaderAt, error) {
 func (f *Files) openBlob(ctx context.Context, d task.Digest) (io.ReadCloser, error) {
 	i := slices.IndexFunc(f.plan.Blobs, func(b publisher.Blob) bool { return b.Digest == d })
 	if i < 0 {
-		return nil, fmt.Errorf("the job names %s, which is none of its files", d)
+		return nil, fmt.Errorf("the job refers to %s, which is not one of its files", d)
 	}
 	return f.plan.Blobs[i].Open(ctx)
 }

@@ -40,7 +40,7 @@ type Job struct {
 // Open prepares a job. Its results are kept below the folder journals until it is closed.
 func Open(plan *publisher.Plan, journals string) (j *Job, err error) {
 	if n := plan.Spec.Count(0); n > table.MaxRows {
-		return nil, fmt.Errorf("the job has %s tasks, and one machine takes %s; let each task do more, or submit the job to a cluster", quantity.Grouped(n), quantity.Grouped(table.MaxRows))
+		return nil, fmt.Errorf("the job has %s tasks, but a local run is limited to %s; make each task larger, or submit the job to a cluster", quantity.Grouped(n), quantity.Grouped(table.MaxRows))
 	}
 	j = &Job{Spec: plan.Spec, Files: NewFiles(plan), project: cmp.Or(plan.Project, "local"), state: publisher.Running}
 	computeOnce(&j.Spec)
@@ -53,7 +53,7 @@ func Open(plan *publisher.Plan, journals string) (j *Job, err error) {
 		j.Results = append(j.Results, make([]*Result, j.Spec.Count(level)))
 	}
 	if j.journal, err = openJournal(journals, name.Short()); err != nil {
-		return nil, fmt.Errorf("results cannot be kept in %s: %w", journals, err)
+		return nil, fmt.Errorf("cannot store results in %s: %w", journals, err)
 	}
 	return j, nil
 }

@@ -126,7 +126,7 @@ func (j *journal) put(key task.Digest, o *sandbox.Outcome) (*Result, error) {
 	w := io.NewOffsetWriter(j.file, j.size)
 	for _, b := range append([][]byte{head}, o.Contents...) {
 		if _, err := w.Write(b); err != nil {
-			return nil, fmt.Errorf("its result cannot be kept: %w", err)
+			return nil, fmt.Errorf("cannot store the result: %w", err)
 		}
 	}
 	r := &Result{Exit: o.Exit, Work: o.Work, Outputs: o.Outputs, file: j.file, at: j.size + int64(len(head))}

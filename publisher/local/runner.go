@@ -27,9 +27,9 @@ func NewRunner(say func(format string, args ...any)) (r sandbox.Runner, err erro
 	}
 	images := userdir.Work("images")
 	r.Eager = true
-	r.Compiling = sync.OnceFunc(func() { say("compiling for this machine; this is done once, and may take half a minute") })
+	r.Compiling = sync.OnceFunc(func() { say("compiling for this machine (first time only); this may take half a minute") })
 	r.Images = &sandbox.Images{Dir: images, Unpacking: func(size int64) {
-		say("unpacking %s into %s; this is done once", quantity.BytesText(size), images)
+		say("unpacking %s into %s (first time only)", quantity.BytesText(size), images)
 	}}
 	if cache := userdir.Cache(); cache != "" {
 		r.Code = sandbox.NewCodeCache(filepath.Join(cache, "code"), userdir.CodeCacheSize)

@@ -146,7 +146,7 @@ func (w *chainWork) compute(ctx context.Context, runner sandbox.Runner, cores in
 	if err != nil {
 		c.Folder.Manifest.State, c.Folder.Manifest.ResultRoot = string(publisher.Cancelled), task.Digest{}
 	} else if step := c.FailedFinalStep(); step != "" && c.Stop == nil {
-		err = publisher.CodeTasksFailed.Errorf("the chain is done, but tasks of its step %s failed: %s", step, c.LastJob(step).Failure)
+		err = publisher.CodeTasksFailed.Errorf("the chain is done, but tasks in step %s failed: %s", step, c.LastJob(step).Failure)
 	}
 	return err
 }

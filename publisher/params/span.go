@@ -63,7 +63,7 @@ func ParseGrid(words []string) (grid []task.Axis, args []string, err error) {
 		} else if slices.Contains(axis.Values, "") {
 			err = errors.New("a value is empty; write a list without spaces, such as 0.1,0.2")
 		} else if nearSpan.MatchString(m[2]) {
-			err = errors.New("this is no range; write one such as 1..100, or 0..1..0.05 with a step")
+			err = errors.New("invalid range; expected a range such as 1..100, or 0..1..0.05 to set a step")
 		}
 		if err != nil {
 			return nil, nil, fmt.Errorf("%s: %w", quantity.Clip(word, 80), err)
@@ -95,7 +95,7 @@ func (s Span) Axis() (task.Axis, error) {
 	case s.Log:
 		return s.multiplied(from, to)
 	case s.Step == "" && strings.Contains(s.From+s.To, "."):
-		return task.Axis{}, fmt.Errorf("a range of fractions needs a step, as in %s..%s..0.1; write whole numbers without a point", s.From, s.To)
+		return task.Axis{}, fmt.Errorf("a range of decimals needs a step, as in %s..%s..0.1; write integers without a decimal point", s.From, s.To)
 	}
 	return s.stepped(from, to)
 }
@@ -104,7 +104,7 @@ func parse(text string) (*big.Rat, error) {
 	const longest = 40
 	plain := ungroup.Replace(quantity.Plain(text))
 	if len(plain) > longest || !isNumber.MatchString(plain) {
-		return nil, fmt.Errorf("%q is no number; write one such as 1000, 0.05 or 1e-3", quantity.Clip(text, longest))
+		return nil, fmt.Errorf("%q is not a number; expected a value such as 1000, 0.05 or 1e-3", quantity.Clip(text, longest))
 	}
 	v, _ := new(big.Rat).SetString(plain)
 	if f := float(v); math.IsInf(f, 0) || f == 0 && v.Sign() != 0 {
@@ -121,7 +121,7 @@ func (s Span) stepped(from, to *big.Rat) (axis task.Axis, err error) {
 	}
 	steps := new(big.Rat).Sub(to, from)
 	if step.Sign() == 0 || steps.Quo(steps, step).Sign() < 0 {
-		return axis, fmt.Errorf("steps of %s never lead from %s to %s", written, s.From, s.To)
+		return axis, fmt.Errorf("a step of %s cannot get from %s to %s", written, s.From, s.To)
 	}
 	if last := new(big.Int).Quo(steps.Num(), steps.Denom()); last.Cmp(big.NewInt(task.MaxAxisValues)) < 0 {
 		for range last.Int64() + 1 {
@@ -137,7 +137,7 @@ func (s Span) stepped(from, to *big.Rat) (axis task.Axis, err error) {
 	return task.Axis{Range: &task.Range{From: from.Num().Int64(), To: to.Num().Int64() + 1, Step: step.Num().Int64()}}, nil
 }
 
-var errTooMany = fmt.Errorf("only ranges of rising whole numbers may have more than %d values; take a larger step, or list them in a table", task.MaxAxisValues)
+var errTooMany = fmt.Errorf("only ascending integer ranges may have more than %d values; use a larger step, or list the values in a table", task.MaxAxisValues)
 
 func (s Span) multiplied(from, to *big.Rat) (axis task.Axis, err error) {
 	written := cmp.Or(s.Step, "10")
@@ -149,7 +149,7 @@ func (s Span) multiplied(from, to *big.Rat) (axis task.Axis, err error) {
 	steps := (math.Log(float(to)) - math.Log(float(from))) / math.Log(float(factor))
 	switch {
 	case factor.Sign() <= 0 || float(factor) == 1 || steps < 0:
-		return axis, fmt.Errorf("a factor of %s never leads from %s to %s", written, s.From, s.To)
+		return axis, fmt.Errorf("a factor of %s cannot get from %s to %s", written, s.From, s.To)
 	case steps+slack >= task.MaxAxisValues:
 		return axis, errTooMany
 	}
@@ -167,7 +167,7 @@ func (s Span) multiplied(from, to *big.Rat) (axis task.Axis, err error) {
 func (s Span) counted(from, to *big.Rat) (axis task.Axis, err error) {
 	count, err := strconv.ParseInt(ungroup.Replace(s.Count), 10, 64)
 	if err != nil || count < 2 || count > task.MaxAxisValues {
-		return axis, fmt.Errorf("count is %s, want 2 to %d values", quantity.Clip(s.Count, 40), task.MaxAxisValues)
+		return axis, fmt.Errorf("count is %s, but must be between 2 and %d", quantity.Clip(s.Count, 40), task.MaxAxisValues)
 	}
 	width := new(big.Rat).Sub(to, from)
 	for k := range count {

@@ -150,7 +150,7 @@ func (r *tableReader) next() ([]string, error) {
 	for {
 		row, err := r.csv.Read()
 		if wrong, ok := errors.AsType[*csv.ParseError](err); ok {
-			return nil, fmt.Errorf(`line %d: a quotation mark is not closed, or stands within a value; put the whole value in quotes, and double those inside: "5"" disk"`, r.skipped+wrong.StartLine)
+			return nil, fmt.Errorf("line %d: unclosed or misplaced quotation mark; quote the whole value, and double any quotes inside it: \"5\"\" disk\"", r.skipped+wrong.StartLine)
 		}
 		if err != nil {
 			return nil, err
@@ -168,7 +168,7 @@ var notInName = regexp.MustCompile(`[^\pL\pN_]+`)
 
 func (r *tableReader) header() (err error) {
 	if r.titles, err = r.next(); err == io.EOF {
-		return errors.New("it is empty; write the names of the parameters into its first line, and a row for each task below")
+		return errors.New("the file is empty; put the parameter names on the first line, followed by one row per task")
 	} else if err != nil {
 		return err
 	}
@@ -177,14 +177,14 @@ func (r *tableReader) header() (err error) {
 			continue
 		}
 		if isNumber.MatchString(strings.Replace(title, ",", ".", 1)) {
-			return fmt.Errorf("line %d has the number %s where a column's name belongs; begin the file with a line such as beta,seed", r.line(), quantity.Clip(title, 40))
+			return fmt.Errorf("line %d has the number %s where a column name is expected; start the file with a header such as beta,seed", r.line(), quantity.Clip(title, 40))
 		}
 		if len(r.Columns) == task.MaxColumns {
-			return fmt.Errorf("it has more than %d columns; split such a file by lines", task.MaxColumns)
+			return fmt.Errorf("the file has more than %d columns; use split.lines instead", task.MaxColumns)
 		}
 		name := strings.Join(strings.Fields(notInName.ReplaceAllString(title, " ")), "_")
 		if name != title {
-			r.notef("the column %q is called {%s}", quantity.Clip(title, 80), quantity.Clip(name, 80))
+			r.notef("the column %q is available as {%s}", quantity.Clip(title, 80), quantity.Clip(name, 80))
 		}
 		r.Columns = append(r.Columns, task.Column{Name: name})
 	}
@@ -193,7 +193,7 @@ func (r *tableReader) header() (err error) {
 
 func (r *tableReader) add(row []string) error {
 	if slices.Equal(row, r.titles) {
-		return errors.New("it repeats the names of the columns; delete it")
+		return errors.New("this line repeats the header; delete it")
 	}
 	var values []string
 	for k, v := range row {
@@ -212,17 +212,17 @@ func (r *tableReader) add(row []string) error {
 		case v == "":
 		case k == 0: // as pandas and R number their rows
 			if r.Rows == 0 {
-				r.notef("the first column has no name, and is left out")
+				r.notef("the first column has no name and is ignored")
 			}
 		default:
-			return fmt.Errorf("the value %q is in no column that the first row names; write fractions with a point, put values with a %q in quotes, and delete any title above the names", quantity.Clip(v, 40), r.csv.Comma)
+			return fmt.Errorf("the value %q has no column in the header; use a decimal point in numbers, quote values that contain %q, and delete any title above the header", quantity.Clip(v, 40), r.csv.Comma)
 		}
 	}
 	if len(values) < len(r.Columns) {
-		return fmt.Errorf("it ends before the column %s; give each row all %d values", r.Columns[len(values)].Name, len(r.Columns))
+		return fmt.Errorf("missing value for column %s; every row needs %d values", r.Columns[len(values)].Name, len(r.Columns))
 	}
 	if r.Rows == task.MaxRows {
-		return fmt.Errorf("a table may have %s rows; split a longer file by lines", quantity.Grouped(task.MaxRows))
+		return fmt.Errorf("a table is limited to %s rows; for longer files, use split.lines", quantity.Grouped(task.MaxRows))
 	}
 	r.Add(values)
 	return nil
@@ -237,7 +237,7 @@ var (
 // value is what a task gets of a cell.
 func (r *tableReader) value(v string) (string, error) {
 	if len(v) > task.MaxRowBytes {
-		return "", fmt.Errorf("a row may have %s; split a file with longer ones by lines", quantity.BytesText(task.MaxRowBytes))
+		return "", fmt.Errorf("a row is limited to %s; for longer rows, use split.lines", quantity.BytesText(task.MaxRowBytes))
 	}
 	if strings.ContainsFunc(v, func(c rune) bool { return c > unicode.MaxASCII }) {
 		v = plainSpaces.Replace(v)
@@ -247,20 +247,20 @@ func (r *tableReader) value(v string) (string, error) {
 	}
 	if r.csv.Comma == ';' && !r.points && withThousands.MatchString(v) {
 		r.points = true
-		r.notef("line %d: programs get %s with its point; leave that out if it marks thousands", r.line(), v)
+		r.notef("line %d: %s is passed to the program with its dot; remove the dot if it is a thousands separator", r.line(), v)
 	}
 	for _, c := range v {
 		if !unicode.IsPrint(c) {
-			return "", fmt.Errorf("%+q has a line break, a tab or another invisible character (%U); take it out", quantity.Clip(v, 40), c)
+			return "", fmt.Errorf("%+q contains a line break, a tab or another invisible character (%U); remove it", quantity.Clip(v, 40), c)
 		}
 	}
 	if !strings.Contains(v, ",") || !withComma.MatchString(v) {
 		return v, nil
 	}
-	note := "programs get %s with its comma; write %s if it is a fraction, and no comma if it marks thousands"
+	note := "%s is passed to the program with its comma; write %s if it is a decimal number, or remove the comma if it is a thousands separator"
 	written, pointed := v, strings.Replace(v, ",", ".", 1)
 	if r.csv.Comma == ';' { // which spreadsheets choose where the comma is the decimal sign
-		v, note = pointed, "it has decimal commas, so programs get %s as %s"
+		v, note = pointed, "the file uses decimal commas, so %s is passed to the program as %s"
 	}
 	if !r.commas {
 		r.commas = true
@@ -271,11 +271,11 @@ func (r *tableReader) value(v string) (string, error) {
 
 func (r *tableReader) finish() (Table, error) {
 	if r.Rows == 0 {
-		return Table{}, errors.New("it has only the names of the columns; add a row for each task")
+		return Table{}, errors.New("the file contains only a header; add a row for each task")
 	}
 	for i, c := range r.Columns {
 		if k := r.kinds[i]; k.line > 0 && 2*k.numbers >= r.Rows {
-			r.notef("line %d: %s is %q, and a number in other rows; programs get it as it is", k.line, c.Name, quantity.Clip(k.other, 40))
+			r.notef("line %d: %s is %q, but other rows have a number there; the value is passed to the program unchanged", k.line, c.Name, quantity.Clip(k.other, 40))
 		}
 	}
 	r.Seal()

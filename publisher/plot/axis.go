@@ -39,10 +39,10 @@ func newAxis(lines []table.Line, c *table.Column, log bool) (axis, error) {
 		return a, nil
 	}
 	if a.categories = distinct(lines, c); len(a.categories) > maxCategories {
-		return a, fmt.Errorf("%q has %d different texts, and an axis has room for %d; choose a column of numbers", c.Name, len(a.categories), maxCategories)
+		return a, fmt.Errorf("%q has %d distinct text values, but an axis can show at most %d; choose a numeric column", c.Name, len(a.categories), maxCategories)
 	}
 	if log {
-		return a, fmt.Errorf("%q has text, so its axis cannot be logarithmic", c.Name)
+		return a, fmt.Errorf("%q contains text, so its axis cannot be logarithmic", c.Name)
 	}
 	return a, nil
 }

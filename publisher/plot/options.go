@@ -33,7 +33,7 @@ func Parse(text string) (o Options, file string, err error) {
 		}
 		to := keys[strings.TrimSpace(key)]
 		if to == nil || *to != "" || value == "" {
-			return o, "", fmt.Errorf("cannot read %q; write x=COLUMN,y=COLUMN and perhaps by=COLUMN, log=xy or out=FILE.svg, each once", part)
+			return o, "", fmt.Errorf("invalid option %q; expected x=COLUMN,y=COLUMN and optionally by=COLUMN, log=xy or out=FILE.svg, each at most once", part)
 		}
 		*to = strings.TrimSpace(value)
 	}
@@ -42,7 +42,7 @@ func Parse(text string) (o Options, file string, err error) {
 
 func (o Options) check() error {
 	if !slices.Contains([]string{"", "x", "y", "xy"}, o.Log) {
-		return fmt.Errorf("log is %q; it can be x, y or xy", o.Log)
+		return fmt.Errorf("log is %q; expected x, y or xy", o.Log)
 	}
 	return nil
 }

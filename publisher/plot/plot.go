@@ -111,7 +111,7 @@ func (p *Plot) gather(lines []table.Line, x, y, by *table.Column) (err error) {
 		names, nameOf = distinct(lines, by), by.Cell
 	}
 	if len(names) > maxSeries {
-		return fmt.Errorf("%q has %d different values, and a plot has %d colours; put it on an axis instead", p.By, len(names), maxSeries)
+		return fmt.Errorf("%q has %d distinct values, but a plot has only %d colours; put it on an axis instead", p.By, len(names), maxSeries)
 	}
 	for _, name := range names {
 		p.series = append(p.series, series{name: name})
@@ -235,7 +235,7 @@ func (p *Plot) Caption() string {
 		text = "1 row."
 	}
 	if p.repeated {
-		text += " Small dots are rows, large marks their means."
+		text += " Small dots are rows; large marks are means."
 	}
 	return text
 }

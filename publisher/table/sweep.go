@@ -32,7 +32,7 @@ func (read Blobs) Page(spec *task.JobSpec, i uint64) ([]byte, error) {
 func Rows(job task.JobID, spec *task.JobSpec, blobs Blobs) (rows []Row, err error) {
 	n, names := spec.Count(0), spec.Parameters()
 	if n > MaxRows {
-		return nil, fmt.Errorf("job %s has %d tasks, and a table holds %d; sheaf job fetch gets their outputs", job, n, MaxRows)
+		return nil, fmt.Errorf("job %s has %d tasks, but a table is limited to %d; use sheaf job fetch to download the outputs", job, n, MaxRows)
 	}
 	rows = make([]Row, n)
 	var page []byte

@@ -150,10 +150,10 @@ func (t Table) Notes() (notes []string) {
 	}
 	if skipped > 0 {
 		notes = append(notes, fmt.Sprintf("%d of the tasks printed lines that are not in the table. "+
-			"In sheaf job table, --lines gives each line of results a row, --pattern picks values, and --stdout keeps everything.", skipped))
+			"With sheaf job table, use --lines for one row per result line, --pattern to extract values, or --stdout to keep everything.", skipped))
 	}
 	if _, printed := t.Names(); len(printed) > maxColumns {
-		notes = append(notes, fmt.Sprintf("The tasks printed %d columns, and the table has the first %d. sheaf job table --json has all.", len(printed), maxColumns))
+		notes = append(notes, fmt.Sprintf("The tasks printed %d columns, but the table shows only the first %d. Use sheaf job table --json to get them all.", len(printed), maxColumns))
 	}
 	return notes
 }

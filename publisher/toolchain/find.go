@@ -28,7 +28,7 @@ const (
 )
 
 // ErrMissing says that no complete compiler is installed.
-var ErrMissing = errors.New("a compiler for WebAssembly is missing")
+var ErrMissing = errors.New("the WebAssembly compiler is missing")
 
 // oldestClang is Debian 12's, and the oldest that knows all flags of this package.
 const oldestClang = 14
@@ -62,7 +62,7 @@ func Find(p Places, language Language) (*Toolchain, error) {
 		}
 	}
 	if len(all) == 0 && p.Clang != "" {
-		return nil, fmt.Errorf("%w: %s is no clang of version %d or newer", ErrMissing, p.Clang, oldestClang)
+		return nil, fmt.Errorf("%w: %s is not clang %d or newer", ErrMissing, p.Clang, oldestClang)
 	}
 	if len(all) == 0 {
 		all = append(all, &Toolchain{})
@@ -73,8 +73,8 @@ func Find(p Places, language Language) (*Toolchain, error) {
 		}
 	}
 	nearest := slices.MinFunc(all, func(a, b *Toolchain) int { return cmp.Compare(len(a.lacks(language)), len(b.lacks(language))) })
-	return nil, fmt.Errorf("%w, or a part of it. On Debian or Ubuntu, run:\n\n    sudo apt-get install %s\n\n"+
-		"On other systems, unpack wasi-sdk and set WASI_SDK_PATH to its folder", ErrMissing, strings.Join(nearest.lacks(language), " "))
+	return nil, fmt.Errorf("%w or incomplete. On Debian or Ubuntu, run:\n\n    sudo apt-get install %s\n\n"+
+		"On other systems, unpack wasi-sdk and set WASI_SDK_PATH to its directory", ErrMissing, strings.Join(nearest.lacks(language), " "))
 }
 
 var clangName = regexp.MustCompile(`^clang(?:-(\d+))?(?:\.exe)?$`)

@@ -90,8 +90,8 @@ func (b *beginning) Write(p []byte) (int, error) {
 	return len(p), nil
 }
 
-const mismatch = "sheaf: warning: the program will stop with exit 128 when it calls a function by the wrong type. " +
-	"Declare each function named above as it is defined. main must return int, and take no or two arguments."
+const mismatch = "sheaf: warning: the program will stop with exit 128 if it calls a function with a mismatched signature. " +
+	"Make the declaration of each function listed above match its definition. main must return int and take zero or two arguments."
 
 const otherwise = " Build the program without that part, or run it in a container (docs/use/porting.md)."
 
@@ -101,7 +101,7 @@ var obstacles = []struct{ sign, advice string }{
 	{`'(sys/wait|spawn)\.h' file not found|(undefined symbol: |undeclared identifier ')(v?fork|exec[lv]p?e?|wait(pid)?|pipe|kill)\b`, "The sandbox cannot start other programs." + otherwise},
 	{`'netdb\.h' file not found|(undefined symbol: |undeclared identifier ')(socket|connect|bind)\b`, "The sandbox has no network." + otherwise},
 	{`undefined symbol: std::.*filesystem::`, "This C++ library has no std::filesystem. Use <fstream>, <dirent.h> and <sys/stat.h>."},
-	{`unable to find library|unknown file type|neither Wasm object file`, "Libraries and objects for this machine do not work in the sandbox. Run make clean, and build each library with sheaf cc, too."},
+	{`unable to find library|unknown file type|neither Wasm object file`, "Native libraries and object files do not work in the sandbox. Run make clean, and rebuild each library with sheaf cc."},
 	{`common symbols are not yet implemented|duplicate symbol`, "WebAssembly has no -fcommon. If several files define one variable, write extern before all definitions but one."},
 }
 

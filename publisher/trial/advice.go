@@ -41,7 +41,7 @@ func (f *Report) adviseOnLength(spec *task.JobSpec) {
 	case one < shortTask:
 		f.Advice.addf("Tasks are short: %s. Machines would spend much of their time downloading. %s", one, f.resize(spec))
 	case one > longTask:
-		f.Advice.addf("Tasks are long: %s here, and longer on most machines. Much work is lost when a machine is switched off. %s",
+		f.Advice.addf("Tasks are long: %s here, and longer on most machines. A lot of work is lost when a machine is switched off. %s",
 			one, f.resize(spec))
 	}
 }
@@ -53,10 +53,10 @@ func (f *Report) resize(spec *task.JobSpec) string {
 	switch spec.Split.Kind {
 	case task.SplitRange:
 		if factor < 1 && spec.Split.Range.Step == 1 {
-			return "Cut what one number stands for into parts, and give each a number."
+			return "Divide the work for each number into smaller parts, and give each part its own number."
 		}
 		if !slices.ContainsFunc(spec.Args, func(a string) bool { return strings.Contains(a, "{to}") }) {
-			return "Let each do more: a larger input, or all numbers from {from} to below {to}, as many as split.range.step says."
+			return "Give each task more work: use a larger input, or process every number from {from} up to but excluding {to}, and raise split.range.step."
 		}
 		return fmt.Sprintf("Try split.range.step: %.0f.", oneDigit(float64(spec.Split.Range.Step)*factor, math.Round))
 	case task.SplitLines:
@@ -65,13 +65,13 @@ func (f *Report) resize(spec *task.JobSpec) string {
 	if factor > 1 {
 		return "Let each task try several combinations."
 	}
-	return "Let each task do a part of a combination, as by one more parameter in split.grid."
+	return "Split each combination across several tasks, for example by adding a parameter to split.grid."
 }
 
 // adviseOnLimits points out limits that are close to what tasks use, or so far above it that they protect nobody. It
 // also points out very large or missing output.
 func (f *Report) adviseOnLimits() {
-	const risk = "A task that was not tried may need more, and would be stopped."
+	const risk = "Tasks outside this sample may need more, and would be stopped."
 	add, work, seconds, output := f.Advice.addf, f.Work, f.Seconds, f.Output
 	if work.Most > closeTo*work.Limit && work.Most <= work.Limit {
 		add("Work comes close to limits.work: %s of %s. %s", work.Most, work.Limit, risk)
@@ -79,27 +79,27 @@ func (f *Report) adviseOnLimits() {
 	if work.Most > 0 {
 		headroom := work.Limit / work.Most
 		if hang := min(seconds.Limit, seconds.Most*Seconds(headroom)); hang > max(longHang, 50*seconds.Most) {
-			add("limits.work is %.0f times what tasks take. One that hangs would keep a volunteer's machine busy for %s. Try limits.work: %s.",
+			add("limits.work is %.0f times what the tasks need. A task that hangs would keep a volunteer's machine busy for %s. Try limits.work: %s.",
 				headroom, hang, oneDigit(work.Most*5, math.Ceil))
 		}
 	}
 	if seconds.Most*slowMachine > seconds.Limit && seconds.Most <= seconds.Limit {
-		add("A task takes %s here, and limits.wall is %s: a machine that is %d times slower would not finish one. Raise it, or make tasks smaller.",
+		add("A task takes %s here, and limits.wall is %s, so a machine %d times slower would time out. Raise the limit, or make tasks smaller.",
 			seconds.Most, seconds.Limit, slowMachine)
 	}
 	if m := f.MemoryMB; m != nil && m.Most > closeTo*m.Limit {
 		add("Memory comes close to limits.memory: %s of %s. %s", m.Most, m.Limit, risk)
 	} else if m != nil && m.Limit >= muchMemory && m.Most*4 < m.Limit {
-		add("Only machines that offer %s to a task may compute this, and it takes %s. Lower limits.memory, and more will.", m.Limit, m.Most)
+		add("Only machines that offer %s per task can run this job, but a task uses just %s. Lower limits.memory so that more machines qualify.", m.Limit, m.Most)
 	}
 	if output.Most > closeTo*output.Limit {
 		add("Output comes close to limits.output: %s of %s. %s", output.Most, output.Limit, risk)
 	}
 	if f.Whole.OutputBytes > largeOutput {
-		add("All results together take about %s. Write only what you need, in a compact form, or combine results with a reduction.", f.Whole.OutputBytes)
+		add("The results will total about %s. Write only what you need, in a compact form, or combine results with a reduction.", f.Whole.OutputBytes)
 	}
 	if output.Most == 0 {
-		add("No task had any output, so you would learn only how each ended. Print the result, or write it to a file in /out.")
+		add("No task produced any output, so you would get only exit codes. Print the result, or write it to a file in /out.")
 	}
 }
 
@@ -141,14 +141,14 @@ func (f *Report) adviseOnScript(file *publisher.JobFile) {
 		f.Advice.addf("Python ran out of memory. Raise limits.memory, which is %s.", f.Volunteer.MemoryMB)
 	}
 	if raised("FileNotFoundError") {
-		f.Advice.add("Tasks see only the files that the job names, as in inputs: [data.csv].")
+		f.Advice.add("Tasks can see only the files listed in the job file, as in inputs: [data.csv].")
 	}
 	path := file.Program
 	if !filepath.IsAbs(path) {
 		path = filepath.Join(file.Dir, path)
 	}
 	if source, err := os.ReadFile(path); err == nil && f.Fit && f.Seconds.Most >= worthSaving && !DefinesSteps.Match(source) {
-		f.Advice.addf("An interrupted task starts again. So that it can go on, %s.", HowToSaveScript)
+		f.Advice.addf("An interrupted task restarts from the beginning. To make it resumable, %s.", HowToSaveScript)
 	}
 }
 
@@ -158,7 +158,7 @@ func ImageAdvice(o *sandbox.Outcome, stderr string) (advice Remarks) {
 		advice.add(image.Advice(stderr))
 	}
 	if o.Left > 0 {
-		advice.add("The command left processes running, and they were ended with it. Let it wait for those whose results you need.")
+		advice.add("The command left processes running, which were killed when it exited. Make it wait for any process whose results you need.")
 	}
 	return advice
 }

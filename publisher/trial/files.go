@@ -28,7 +28,7 @@ func (in *Inputs) Open(dir, stdin string) error {
 	if dir != "" {
 		root, err := fsutil.OpenFolder(dir)
 		if err != nil {
-			return fmt.Errorf("folder of inputs: %w; name one that is there with --in", err)
+			return fmt.Errorf("input directory: %w; pass an existing directory to --in", err)
 		}
 		defer root.Close()
 		if err := in.addAll(root, dir); err != nil {
@@ -52,7 +52,7 @@ func (in *Inputs) addAll(root *os.Root, dir string) error {
 			return err
 		}
 		if !info.Mode().IsRegular() { // opening a pipe could block forever
-			return fmt.Errorf("%s is no ordinary file; remove it from the folder, or name another one with --in", filepath.Join(dir, path))
+			return fmt.Errorf("%s is not a regular file; remove it, or choose a different directory with --in", filepath.Join(dir, path))
 		}
 		file, err := root.Open(path)
 		if err == nil {
@@ -68,9 +68,9 @@ func (in *Inputs) setStdin(dir, path string) error {
 	info, err := os.Stat(path)
 	switch {
 	case path == "-" || err == nil && !info.Mode().IsRegular():
-		return publisher.CodeUsage.Errorf("--stdin %s: that is no ordinary file; write what the program is to read into one", path)
+		return publisher.CodeUsage.Errorf("--stdin %s: not a regular file; save the program's input to a file first", path)
 	case errors.Is(err, fs.ErrNotExist):
-		return fmt.Errorf("--stdin: there is no file %s", path)
+		return fmt.Errorf("--stdin: %s does not exist", path)
 	case err != nil:
 		return fmt.Errorf("--stdin: %w", err)
 	}
@@ -83,7 +83,7 @@ func (in *Inputs) setStdin(dir, path string) error {
 		nameTaken = nameTaken || f.Path == info.Name()
 	}
 	if nameTaken {
-		return publisher.CodeUsage.Errorf("--stdin %s: %s has another file of that name; rename one of them", path, dir)
+		return publisher.CodeUsage.Errorf("--stdin %s: %s contains a different file with the same name; rename one of them", path, dir)
 	}
 	file, err := os.Open(path)
 	if err != nil {

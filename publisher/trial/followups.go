@@ -153,7 +153,7 @@ func (t *trial) restart(ctx context.Context, samples []*Sample, engines []sandbo
 				run, err = t.restartOnce(ctx, s, e, every) // most of the time went into the start
 			}
 			if err != nil {
-				return fmt.Errorf("task %d, going on from a checkpoint: %w", s.Index, err)
+				return fmt.Errorf("task %d, resuming from a checkpoint: %w", s.Index, err)
 			}
 			s.Runs = append(s.Runs, run)
 			t.tell(Progress{Done: 1})

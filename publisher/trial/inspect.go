@@ -68,12 +68,12 @@ func Inspect(path string, p *publisher.Program) (*Build, error) {
 	}
 	if code.StackAbove {
 		b.stackHint = "If the program's stack overflows, it silently overwrites the program's data. " +
-			"Link with -Wl,--stack-first, so that an overflow ends the program instead."
+			"Link with -Wl,--stack-first, so that an overflow stops the program instead."
 	}
 	if b.Vectors == 0 && b.FloatLoops >= fewFloatLoops {
-		b.vectorHint = fmt.Sprintf("%d inner loops of the program compute with floats one at a time, and it has no vector instructions. "+
-			"With -O3 -msimd128 (C, C++) or -C target-feature=+simd128 (Rust), loops over arrays may do up to four at a time; those that add up "+
-			"need -ffast-math, too. Try it, and compare the instructions that sheaf task run counts.", b.FloatLoops)
+		b.vectorHint = fmt.Sprintf("The program has %d inner loops with scalar floating-point arithmetic, and no SIMD instructions. "+
+			"With -O3 -msimd128 (C, C++) or -C target-feature=+simd128 (Rust), loops over arrays may process up to four values at a time; loops that compute sums "+
+			"also need -ffast-math. Try it, and compare the instruction counts from sheaf task run.", b.FloatLoops)
 	}
 	b.Advice.add(b.heavyHint, b.unservedHint, b.stackHint, b.vectorHint)
 	return b, nil
@@ -97,7 +97,7 @@ func SavedBy(info *wasm.Info) string {
 var DefinesSteps = regexp.MustCompile(`(?ms)^def\s+steps\s*\(.*\byield\b`)
 
 // HowToSaveScript tells the author of a script how to make it resumable.
-const HowToSaveScript = "put the main loop into a function steps() that yields now and then (docs/use/python.md, Long tasks)"
+const HowToSaveScript = "move the main loop into a steps() function that yields periodically (docs/use/python.md, Long tasks)"
 
 // ImageBuild is like Build, for a container image.
 type ImageBuild struct {

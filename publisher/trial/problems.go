@@ -20,7 +20,7 @@ func (f *Report) findProblems(spec *task.JobSpec) {
 	f.Problems.add(limits{spec.Limits, "limits"}.problems(f.Samples)...)
 	if r := spec.Reduce; r != nil {
 		if reads, most := Bytes(r.FanIn)*f.Output.Most, Bytes(sandbox.MaxInputBytes); reads > most {
-			f.Problems.addf("The reduction: the outputs of %d tasks have %s, and one task may read %s. Lower reduce.fan_in, or write less.", r.FanIn, reads, most)
+			f.Problems.addf("The reduction: the outputs of %d tasks total %s, but one task can read at most %s. Lower reduce.fan_in, or write less output.", r.FanIn, reads, most)
 		}
 		f.Problems.add(limits{r.Limits, "reduce.limits"}.problems(f.Reductions)...)
 	}
@@ -30,7 +30,7 @@ func (f *Report) findProblems(spec *task.JobSpec) {
 		f.Advice.add(text)
 	}
 	if text := ownErrors(f.Reductions); text != "" {
-		f.Advice.addf("%s It got only the output of the tasks that were tried.", text)
+		f.Advice.addf("%s It received only the output of the sampled tasks.", text)
 	}
 }
 
@@ -41,7 +41,7 @@ func ownErrors(samples []*Sample) string {
 		return ""
 	}
 	r := failed[0].First()
-	return fmt.Sprintf("%s: the program ended with an error of its own, %s.", subject(failed, len(samples)), r.Exit) + r.quoteStderr()
+	return fmt.Sprintf("%s: the program exited with an error (%s).", subject(failed, len(samples)), r.Exit) + r.quoteStderr()
 }
 
 // WithErrors returns the samples whose program exited with an error code, as opposed to being stopped by the sandbox.
@@ -82,10 +82,10 @@ func missingWork(samples []*Sample) string {
 			continue
 		}
 		if s.Needs > 0 {
-			return fmt.Sprintf("Task %d: it ends after %s. Others may need more; try limits.work: %s.",
+			return fmt.Sprintf("Task %d: needs %s to finish. Other tasks may need more; try limits.work: %s.",
 				s.Index, AmountText(s.Needs, s.First().Native), oneDigit(Work(s.Needs)*2, math.Ceil))
 		}
-		return fmt.Sprintf("Task %d: it did not end with a much higher limit, either. Look for a loop without an end.", s.Index)
+		return fmt.Sprintf("Task %d: did not finish even with a much higher limit. Look for an infinite loop.", s.Index)
 	}
 	return ""
 }
@@ -96,7 +96,7 @@ func subject(samples []*Sample, all int) string {
 		return "The reduction"
 	}
 	if len(samples) == all && all > 1 {
-		return fmt.Sprintf("All %d tasks that were tried", all)
+		return fmt.Sprintf("All %d sampled tasks", all)
 	}
 	var numbers []string
 	for _, s := range samples {
@@ -122,7 +122,7 @@ func (l limits) faults(s *Sample) (list Remarks) {
 		return list
 	}
 	if s.Refused != "" {
-		list.addf("has a result that the job's own proof program refuses: %s. So every volunteer's would be refused.", strings.TrimSpace(s.Refused))
+		list.addf("the job's own proof program rejects the result: %s. It would reject every volunteer's result too.", strings.TrimSpace(s.Refused))
 	}
 	for _, r := range s.Runs {
 		if why := difference(*first, r); why != "" {
@@ -132,7 +132,7 @@ func (l limits) faults(s *Sample) (list Remarks) {
 	}
 	why := l.whyStopped(first)
 	if first.Exit == task.ExitWorkLimit && s.Level > 0 { // missingWork gives the remedy for level 0
-		why += " Raise that, or make tasks smaller."
+		why += " Raise that limit, or make tasks smaller."
 	}
 	list.add(why)
 	return list
@@ -146,7 +146,7 @@ func (l limits) whyNoOutcome(r Run) string {
 	case errors.Is(r.Err, sandbox.ErrEngine) && r.Engine == sandbox.EngineInterpreter:
 		return "" // the interpreter has the smallest call stack, and few machines depend on it
 	case errors.Is(r.Err, sandbox.ErrWallLimit):
-		return fmt.Sprintf("ran longer than %s.wall allows, %s. Make tasks smaller, or raise that limit; many machines are slower than this one.",
+		return fmt.Sprintf("exceeded %s.wall (%s). Make tasks smaller, or raise that limit; many machines are slower than this one.",
 			l.key, quantity.DurationText(time.Duration(l.Wall)*time.Millisecond))
 	}
 	return fmt.Sprintf("could not be run on %s: %v.", r.On(), r.Err)
@@ -159,31 +159,31 @@ func difference(a, b Run) string {
 		return ""
 	}
 	if b.Differs != "" {
-		return fmt.Sprintf("ran two times, and the results are not equal, as the comparison that the job asks for says: %s. So volunteers' results would not agree.", strings.TrimSpace(b.Differs))
+		return fmt.Sprintf("ran twice, and the job's comparison found that the results differ: %s. Volunteers' results would not agree.", strings.TrimSpace(b.Differs))
 	}
 	how := fmt.Sprintf("on %s and on %s", a.Engine, b.Engine)
-	forExit := "Bound how deep functions call themselves."
-	forOutput := "The usual cause is a NaN that is printed or stored: test with isnan, and write a fixed text."
+	forExit := "Limit the recursion depth."
+	forOutput := "The usual cause is printing or storing a NaN: check with isnan, and write a fixed string instead."
 	switch {
 	case a.Native:
-		how, forExit, forOutput = "two times", nativeCauses, nativeCauses
+		how, forExit, forOutput = "twice", nativeCauses, nativeCauses
 	case b.Restarted:
 		how = fmt.Sprintf("on %s, and on %s from a checkpoint", a.Engine, b.Engine)
 	case a.Engine == b.Engine:
-		how = fmt.Sprintf("two times on %s", a.Engine)
+		how = fmt.Sprintf("twice on %s", a.Engine)
 	}
 	switch {
 	case a.Exit != b.Exit:
-		return fmt.Sprintf("ran %s, and ended in different ways: %s, and %s. So volunteers' results would not agree. %s", how, a.Exit, b.Exit, forExit)
+		return fmt.Sprintf("ran %s, and exited differently: %s versus %s. Volunteers' results would not agree. %s", how, a.Exit, b.Exit, forExit)
 	case !sameOutput:
-		return fmt.Sprintf("ran %s, and left different bytes in %s. So volunteers' results would not agree. %s", how, differentFile(a.Outputs, b.Outputs), forOutput)
+		return fmt.Sprintf("ran %s, and wrote different output to %s. Volunteers' results would not agree. %s", how, differentFile(a.Outputs, b.Outputs), forOutput)
 	}
-	return fmt.Sprintf("ran %s with the same output, but %d and %d instructions were counted. So volunteers' results would not agree. Please report it, with the program.", how, a.Work, b.Work)
+	return fmt.Sprintf("ran %s with the same output but different instruction counts, %d and %d. Volunteers' results would not agree. Please report this bug, and include the program.", how, a.Work, b.Work)
 }
 
 // nativeCauses is the advice for a native program that is not deterministic.
-const nativeCauses = "The usual causes are the time, random numbers, and threads that add up in turns: " +
-	"take random numbers from a generator that is seeded by an argument. Where only the last digits differ, have them compared as numbers: compare: {numeric: {rel: 1e-9}}."
+const nativeCauses = "The usual causes are timestamps, random numbers, and threads that sum values in varying order; " +
+	"seed the random number generator from an argument. If only the last digits differ, compare the results numerically with compare: {numeric: {rel: 1e-9}}."
 
 // differentFile returns the name of the first output in which two unequal lists differ.
 func differentFile(a, b task.OutputList) string {
@@ -199,32 +199,32 @@ func differentFile(a, b task.OutputList) string {
 func (l limits) whyStopped(r *Run) string {
 	full := ""
 	if r.Memory+r.Memory/8 > l.Memory {
-		full = fmt.Sprintf(" It had nearly all of the memory that %s.memory allows, %s: more may be all that it lacks.", l.key, quantity.BytesText(l.Memory))
+		full = fmt.Sprintf(" It used nearly all of %s.memory (%s), so it may just need more memory.", l.key, quantity.BytesText(l.Memory))
 	}
 	said := r.quoteStderr()
 	switch r.Exit {
 	case task.ExitWorkLimit:
-		return fmt.Sprintf("stopped at %s, by %s.work.", AmountText(l.Work, r.Native), l.key)
+		return fmt.Sprintf("stopped after %s, the limit set by %s.work.", AmountText(l.Work, r.Native), l.key)
 	case task.ExitOutputLimit:
 		return fmt.Sprintf("stopped because it wrote more than %s. Raise %s.output, or write less.", quantity.BytesText(l.Output), l.key)
 	case task.ExitStackOverflow:
-		return "calls nest too deeply. Bound how deep functions call themselves, and keep large arrays off the stack." + said
+		return "call stack overflow. Limit the recursion depth, and keep large arrays off the stack." + said
 	case task.ExitUnreachable:
-		return "gave up (abort, a failed assertion, a panic)." + said + full
+		return "aborted (a call to abort, a failed assertion or a panic)." + said + full
 	case task.ExitMemoryBounds:
-		stack := " A stack that is too small ends so, too: give it more with -Wl,-z,stack-size=, and keep large arrays off it."
+		stack := " A stack overflow can also cause this: enlarge the stack with -Wl,-z,stack-size=, and keep large arrays off it."
 		if r.Native {
-			stack = " A stack that overflows ends so, too: keep large arrays off it."
+			stack = " A stack overflow can also cause this: keep large arrays off the stack."
 		}
-		return "used memory that the program does not have, as by a wrong pointer, or malloc's NULL." + stack + said + full
+		return "accessed memory out of bounds, for example through an invalid pointer or a NULL returned by malloc." + stack + said + full
 	case task.ExitIndirectType, task.ExitTableBounds:
-		return "called a function by a wrong pointer, or as one of another type: look for casts of function pointers, " +
+		return "called a function through an invalid pointer or with the wrong signature: look for casts of function pointers, " +
 			"and for functions that are used without being declared." + said
 	case task.ExitBadOutput:
 		lines := strings.Split(strings.TrimSpace(r.Diagnostic), "\n") // the sandbox names the file in the last line
-		return "made a file whose name not every system can hold (" + terminal.Printable(lines[len(lines)-1]) + "). Use plain names under /out."
+		return "created a file whose name is not valid on every system (" + terminal.Printable(lines[len(lines)-1]) + "). Use plain names under /out."
 	case task.ExitBadCode:
-		return "ended with an exit code above 63. Use 1 to 63 for errors." + said
+		return "exited with a code above 63. Use 1 to 63 for errors." + said
 	}
 	if r.Exit.Trap() {
 		return "stopped (" + strings.TrimPrefix(r.Exit.String(), "trap: ") + ")." + said

@@ -30,7 +30,7 @@ func ToMiB(n uint64) MiB { return MiB(terminal.Round(float64(n)/(1<<20), 4)) }
 // AmountText formats an amount of work with its unit.
 func AmountText(work uint64, native bool) string {
 	if native {
-		return quantity.DurationText(time.Duration(min(work, 1<<62))) + " of processor time"
+		return quantity.DurationText(time.Duration(min(work, 1<<62))) + " of CPU time"
 	}
 	return quantity.WorkText(work) + " instructions"
 }

@@ -146,7 +146,7 @@ func (u *unpacker) expand(n int) ([]byte, error) {
 		return nil, fmt.Errorf("zstd: %w", err)
 	}
 	if len(got) != n {
-		return nil, fmt.Errorf("zstd made %d bytes instead of %d", len(got), n)
+		return nil, fmt.Errorf("zstd produced %d bytes, expected %d", len(got), n)
 	}
 	return got, nil
 }

@@ -49,10 +49,10 @@ func parseHeader(b []byte, want task.Digest, fileSize int64) (header, error) {
 		return header{}, errors.New("the file is too short")
 	}
 	if binary.BigEndian.Uint32(b[headerSize-crcSize:]) != crc32.Checksum(b[:headerSize-crcSize], castagnoli) {
-		return header{}, errors.New("its header fails the checksum")
+		return header{}, errors.New("header checksum mismatch")
 	}
 	if string(b[:8]) != fileMagic || b[8] != fileVersion || b[9] != chunkShift || b[10] != 0 || b[11] != 0 {
-		return header{}, fmt.Errorf("its header % x names a format that this version of sheaf does not know", b[:12])
+		return header{}, fmt.Errorf("its header % x specifies a format that this version of sheaf does not support", b[:12])
 	}
 	h := header{digest: task.Digest(b[20:52])}
 	size := binary.BigEndian.Uint64(b[12:])
@@ -66,7 +66,7 @@ func parseHeader(b []byte, want task.Digest, fileSize int64) (header, error) {
 	// A chunk takes at least one byte; the longest, all of its own.
 	least, most := headerSize+h.chunks()*(entrySize+1), maxFileSize(h.size)
 	if fileSize < least || fileSize > most {
-		return header{}, fmt.Errorf("the file has %d bytes where a blob of %d takes %d to %d", fileSize, h.size, least, most)
+		return header{}, fmt.Errorf("the file is %d bytes, but a blob of %d bytes should take %d to %d", fileSize, h.size, least, most)
 	}
 	return h, nil
 }
@@ -118,7 +118,7 @@ func entryCRC(blob task.Digest, i int64, fields []byte) uint32 {
 func parseEntry(b []byte, h header, i, fileSize int64) (entry, error) {
 	fields := b[:entrySize-crcSize]
 	if binary.BigEndian.Uint32(b[entrySize-crcSize:]) != entryCRC(h.digest, i, fields) {
-		return entry{}, errors.New("its entry in the table fails the checksum")
+		return entry{}, errors.New("chunk table entry checksum mismatch")
 	}
 	offset, length := binary.BigEndian.Uint64(b), int64(binary.BigEndian.Uint32(b[8:]))
 	e := entry{
@@ -128,11 +128,11 @@ func parseEntry(b []byte, h header, i, fileSize int64) (entry, error) {
 	table, want := h.tableOffset(fileSize), int64(h.chunkLen(i))
 	switch {
 	case offset < headerSize || offset > uint64(table) || length > table-e.offset:
-		return entry{}, fmt.Errorf("its entry points to bytes %d to %d, outside of the chunks", offset, offset+uint64(length))
+		return entry{}, fmt.Errorf("its table entry points to bytes %d to %d, outside the chunk data", offset, offset+uint64(length))
 	case b[13] != 0 || b[14] != 0 || b[15] != 0:
-		return entry{}, errors.New("its entry has bits that this version of sheaf does not know")
+		return entry{}, errors.New("its table entry has flags that this version of sheaf does not support")
 	case e.encoding == encodingRaw && length == want, e.encoding == encodingZstd && length > 0 && length < want:
 		return e, nil
 	}
-	return entry{}, fmt.Errorf("its entry has encoding %d and %d bytes for a chunk of %d", e.encoding, length, want)
+	return entry{}, fmt.Errorf("invalid table entry: encoding %d and length %d for a chunk of %d bytes", e.encoding, length, want)
 }

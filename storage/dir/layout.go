@@ -57,7 +57,7 @@ func checkFormat(d folder.Disk, path string) (bool, error) {
 	if !slices.Contains(names, formatName) {
 		for _, n := range names {
 			if n != folder.LockName && n != formatPart {
-				return false, fmt.Errorf("%s holds %q and no file named %q, so it is not a blob store; choose an empty directory", path, n, formatName)
+				return false, fmt.Errorf("%s contains %q but no file named %q, so it is not a blob store; choose an empty directory", path, n, formatName)
 			}
 		}
 		return false, nil
@@ -71,9 +71,9 @@ func checkFormat(d folder.Disk, path string) (bool, error) {
 	version, err := strconv.ParseUint(number, 10, 32)
 	switch {
 	case !ok || !newline || err != nil || version == 0:
-		return false, fmt.Errorf("%s holds a file named %q that begins with %q, so it is not a blob store of sheaf; choose an empty directory", path, formatName, text)
+		return false, fmt.Errorf("%s contains a file named %q that starts with %q, so it is not a Sheaf blob store; choose an empty directory", path, formatName, text)
 	case version > formatWithVolumes:
-		return false, fmt.Errorf("the blob store %s was made by a newer version of sheaf (its format is %d, this version knows %d); update sheaf", path, version, formatWithVolumes)
+		return false, fmt.Errorf("the blob store %s was created by a newer version of sheaf (format %d; this version supports up to %d); update sheaf", path, version, formatWithVolumes)
 	}
 	return true, nil
 }
@@ -262,7 +262,7 @@ func (u *usage) reserve(size int64) error {
 	defer u.mu.Unlock()
 	n := onDisk(size)
 	if used := u.total().Bytes; u.quota > 0 && n > u.quota-used-u.reserved {
-		return fmt.Errorf("%w: it needs %d bytes; of the quota of %d, %d are used and %d reserved",
+		return fmt.Errorf("%w: %d bytes needed, but the quota is %d, with %d used and %d reserved",
 			storage.ErrNoSpace, n, u.quota, used, u.reserved)
 	}
 	u.reserved += n

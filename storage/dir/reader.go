@@ -101,7 +101,7 @@ func (b *stored) entry(i int64) (entry, error) {
 	}
 	e, err := parseEntry(buf[:], b.header, i, b.length)
 	if err == nil && b.header.chunks() == 1 && e.sum != b.header.digest {
-		err = errors.New("it has another digest than the blob that it is the whole of")
+		err = errors.New("the digest of the only chunk differs from the blob's digest")
 	}
 	if err != nil {
 		return entry{}, b.corrupt(i, err)
@@ -122,7 +122,7 @@ func (b *stored) chunk(u *unpacker, i int64, e entry) ([]byte, error) {
 		return nil, err
 	}
 	if crc32.Checksum(raw, castagnoli) != e.crc {
-		return nil, b.corrupt(i, errors.New("its bytes fail the checksum"))
+		return nil, b.corrupt(i, errors.New("checksum mismatch"))
 	}
 	chunk := raw
 	if e.encoding == encodingZstd {
@@ -132,7 +132,7 @@ func (b *stored) chunk(u *unpacker, i int64, e entry) ([]byte, error) {
 		}
 	}
 	if task.Sum(chunk) != e.sum {
-		return nil, b.corrupt(i, errors.New("it has another digest"))
+		return nil, b.corrupt(i, errors.New("digest mismatch"))
 	}
 	return chunk, nil
 }
@@ -258,7 +258,7 @@ func (s *Store) verifyStored(ctx context.Context, b *stored, pace Pace) error {
 		}
 	}
 	if table := b.header.tableOffset(b.length); next != table {
-		return fmt.Errorf("blob %s: %w: %s: the chunks end at byte %d and the table begins at %d", b.header.digest, storage.ErrCorrupt, b.path, next, table)
+		return fmt.Errorf("blob %s: %w: %s: the chunks end at byte %d, but the table starts at %d", b.header.digest, storage.ErrCorrupt, b.path, next, table)
 	}
 	if got := sum.Digest(); got != b.header.digest {
 		return fmt.Errorf("blob %s: %w: %s: the chunks have digest %s", b.header.digest, storage.ErrCorrupt, b.path, got)

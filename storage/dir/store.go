@@ -249,13 +249,13 @@ const defaultCoders = 8
 func (c Config) Validate() error {
 	switch {
 	case c.Path == "":
-		return errors.New("blob store: no directory is named")
+		return errors.New("blob store: no directory specified")
 	case c.Quota < 0:
-		return fmt.Errorf("blob store %s: a quota of %d bytes", c.Path, c.Quota)
+		return fmt.Errorf("blob store %s: invalid quota of %d bytes", c.Path, c.Quota)
 	case c.MaxBlob < 0 || c.MaxBlob > storage.MaxBlobSize:
-		return fmt.Errorf("blob store %s: a largest blob of %d bytes, allowed are 0 to %d", c.Path, c.MaxBlob, storage.MaxBlobSize)
+		return fmt.Errorf("blob store %s: invalid maximum blob size %d; expected 0 to %d bytes", c.Path, c.MaxBlob, storage.MaxBlobSize)
 	case c.Coders < 0 || c.Coders > 1024:
-		return fmt.Errorf("blob store %s: %d coders, allowed are 0 to 1024", c.Path, c.Coders)
+		return fmt.Errorf("blob store %s: invalid number of coders %d; expected 0 to 1024", c.Path, c.Coders)
 	}
 	return nil
 }

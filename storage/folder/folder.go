@@ -60,7 +60,7 @@ func Open(path string, look func(Disk) error) (Disk, error) {
 	}
 	d.unlock, err = fsutil.Lock(filepath.Join(path, LockName))
 	if errors.Is(err, fsutil.ErrLocked) {
-		err = fmt.Errorf("%s is open already; stop the other process or choose another directory: %w", path, err)
+		err = fmt.Errorf("%s is already in use; stop the other process or choose another directory: %w", path, err)
 	}
 	if err != nil {
 		return nil, errors.Join(err, d.root.Close())

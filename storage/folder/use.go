@@ -68,7 +68,7 @@ func (u *Use) MayWrite() error {
 	u.mu.Lock()
 	defer u.mu.Unlock()
 	if u.broken != nil {
-		return fmt.Errorf("nothing more is taken until it is opened again: %w", u.broken)
+		return fmt.Errorf("the store rejects writes until it is reopened: %w", u.broken)
 	}
 	return nil
 }

@@ -67,7 +67,7 @@ func (m *Mirror) fetch(d task.Digest) (*fetch, error) {
 }
 
 func busy(d task.Digest) error {
-	return protocol.Refuse(protocol.CodeNotFound, "blob %s is not here, and this mirror is busy fetching others; download it from the cluster", d.Short())
+	return protocol.Refuse(protocol.CodeNotFound, "blob %s is not cached, and this mirror is busy fetching other blobs; download it from the cluster", d.Short())
 }
 
 func (m *Mirror) unfinished() string { return filepath.Join(m.cfg.Dir, "unfinished") }
@@ -123,7 +123,7 @@ func (m *Mirror) admit(f *fetch, size int64) error {
 	defer m.mu.Unlock()
 	switch {
 	case size > m.cfg.Space/8:
-		return protocol.Refuse(protocol.CodeNotFound, "blob %s has %d MiB, which is too large for this mirror; download it from the cluster", f.digest.Short(), size>>20)
+		return protocol.Refuse(protocol.CodeNotFound, "blob %s is %d MiB, which is too large for this mirror; download it from the cluster", f.digest.Short(), size>>20)
 	case m.fetching+size > m.cfg.Space/4:
 		return busy(f.digest)
 	}

@@ -82,7 +82,7 @@ type Counts struct {
 // Open opens a mirror's folder. The caller must Close it.
 func Open(cfg Config) (*Mirror, error) {
 	if cfg.Space < MinSpace {
-		return nil, fmt.Errorf("a mirror needs %d MiB at least, %d are too few", MinSpace>>20, cfg.Space>>20)
+		return nil, fmt.Errorf("a mirror needs at least %d MiB, but was given %d MiB", MinSpace>>20, cfg.Space>>20)
 	}
 	ctx, cancel := context.WithCancel(context.Background())
 	store, err := dir.Open(ctx, dir.Config{Path: filepath.Join(cfg.Dir, "blobs"), Quota: cfg.Space / 4 * 3, MaxBlob: min(cfg.Space/8, storage.MaxBlobSize)})
@@ -276,9 +276,9 @@ func (m *Mirror) serve(w http.ResponseWriter, r *http.Request, d task.Digest, se
 func fail(w http.ResponseWriter, err error) {
 	e := &protocol.Error{}
 	if !errors.As(err, &e) || e.Code != protocol.CodeMalformed && e.Code != protocol.CodeInvalid && e.Code != protocol.CodeNotFound {
-		text := "this mirror cannot read it at the moment; read it from the cluster"
+		text := "this mirror cannot serve the request right now; download from the cluster instead"
 		if errors.Is(err, storage.ErrNoSpace) {
-			text = "this mirror has no room for it; read it from the cluster"
+			text = "this mirror has no disk space for the blob; download it from the cluster"
 		}
 		e = protocol.Refuse(protocol.CodeNotFound, "%s", text)
 	}

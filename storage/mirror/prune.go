@@ -19,7 +19,7 @@ const pruneEvery = time.Hour
 func (m *Mirror) Run(ctx context.Context) {
 	for ctx.Err() == nil {
 		if err := m.Prune(ctx); err != nil && ctx.Err() == nil {
-			m.cfg.Logger.Warn("the cluster did not say what it has deleted; it is asked again in an hour", "error", err)
+			m.cfg.Logger.Warn("could not ask the cluster which blobs it has deleted; retrying in an hour", "error", err)
 		}
 		pace.Sleep(ctx, pruneEvery)
 	}

@@ -35,10 +35,10 @@ import (
 // Errors of this package.
 var (
 	// ErrOffset: the bytes do not follow those that are here. Length says where to go on.
-	ErrOffset = errors.New("the upload goes on at another byte")
+	ErrOffset = errors.New("wrong upload offset")
 
 	// ErrTakenOver: another Append of the same beginning came later.
-	ErrTakenOver = errors.New("the same upload was begun again elsewhere")
+	ErrTakenOver = errors.New("the same upload was restarted elsewhere")
 )
 
 // Owner names one upload.
@@ -157,7 +157,7 @@ const (
 
 func (s *Store) fill(ctx context.Context, f *file, at int64, o Owner, offset int64, r io.Reader) (int64, error) {
 	if at != offset || at > o.Size {
-		return at, fmt.Errorf("upload of blob %s: %w: at %d, not at %d", o.Digest.Short(), ErrOffset, at, offset)
+		return at, fmt.Errorf("upload of blob %s: %w: expected %d, got %d", o.Digest.Short(), ErrOffset, at, offset)
 	}
 	body := bufio.NewReaderSize(r, firstBytes)
 	_, _ = body.Peek(firstBytes) // an error comes again when it is read up to there
@@ -168,7 +168,7 @@ func (s *Store) fill(ctx context.Context, f *file, at int64, o Owner, offset int
 		}
 		n, readErr := fillBuffer(body, buf)
 		if int64(n) > o.Size-at {
-			return at, fmt.Errorf("blob %s: more than the %d bytes that were announced: %w", o.Digest, o.Size, storage.ErrMismatch)
+			return at, fmt.Errorf("blob %s: received more than the expected %d bytes: %w", o.Digest, o.Size, storage.ErrMismatch)
 		}
 		if err := f.write(buf[:n]); err != nil {
 			return at, o.about(err)
@@ -203,7 +203,7 @@ func (s *Store) Finish(o Owner, store func(io.Reader) error) error {
 		return store(strings.NewReader("")) // nothing had to come
 	}
 	if errors.Is(err, fs.ErrNotExist) {
-		return fmt.Errorf("upload of blob %s: %w: nothing of it is here", o.Digest.Short(), ErrOffset)
+		return fmt.Errorf("upload of blob %s: %w: no partial upload found", o.Digest.Short(), ErrOffset)
 	}
 	if err != nil {
 		return o.about(err)

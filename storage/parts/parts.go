@@ -77,7 +77,7 @@ func NewSender() *Sender {
 // Send answers a request with a part of b. If it returns an error, it has written nothing.
 func (s *Sender) Send(w http.ResponseWriter, q Request, b storage.Blob) error {
 	if q.offset > b.Size() {
-		return protocol.Refuse(protocol.CodeInvalid, "blob %s has %d bytes, so it has no byte %d", q.Blob.Short(), b.Size(), q.offset)
+		return protocol.Refuse(protocol.CodeInvalid, "blob %s is %d bytes long, so offset %d is out of range", q.Blob.Short(), b.Size(), q.offset)
 	}
 	body := io.NewSectionReader(b, q.offset, min(q.length, b.Size()-q.offset))
 	if frame := s.compressed(q, b, body); frame != nil {

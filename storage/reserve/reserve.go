@@ -81,7 +81,7 @@ func (d *Disk) take(blobs int, bytes, aside int64) (release func(), err error) {
 	room := free - d.floor
 	if taken > room {
 		release()
-		return nil, fmt.Errorf("%w: %d MiB are free on the disk, and %d MiB are kept for other things; its operator has to make room",
+		return nil, fmt.Errorf("%w: the disk has %d MiB free, and %d MiB must stay in reserve; the operator needs to free up disk space",
 			storage.ErrNoSpace, free>>20, d.floor>>20)
 	}
 	if room > plenty {

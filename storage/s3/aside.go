@@ -33,7 +33,7 @@ func (s *Store) asideName(d task.Digest, stamp int64) string {
 // copy.
 func (s *Store) PutAside(ctx context.Context, digest task.Digest, stamp int64, may func() error) error {
 	if stamp < 0 {
-		return fmt.Errorf("blob %s: put aside with stamp %d: it must not be negative", digest, stamp)
+		return fmt.Errorf("blob %s: cannot be set aside with the negative stamp %d", digest, stamp)
 	}
 	size, err := s.statHere(ctx, digest)
 	if errors.Is(err, storage.ErrNotFound) {
@@ -62,7 +62,7 @@ func (s *Store) PutAside(ctx context.Context, digest task.Digest, stamp int64, m
 func (s *Store) sendRemoval(ctx context.Context, digest task.Digest, url string) error {
 	req, err := http.NewRequestWithContext(ctx, http.MethodDelete, url, http.NoBody)
 	if err != nil {
-		return s.aboutBlob(digest, errors.New("a removal cannot be signed")) // not err: it shows the signature
+		return s.aboutBlob(digest, errors.New("cannot sign the delete request")) // not err: it shows the signature
 	}
 	res, err := s.transport.RoundTrip(req)
 	if err != nil {
@@ -74,7 +74,7 @@ func (s *Store) sendRemoval(ctx context.Context, digest task.Digest, url string)
 	case http.StatusOK, http.StatusNoContent, http.StatusNotFound:
 		return nil
 	}
-	return fmt.Errorf("blob %s: %w: S3 server %s, bucket %s: a removal was refused: %s", digest, storage.ErrUnavailable, s.host, s.bucket, res.Status)
+	return fmt.Errorf("blob %s: %w: S3 server %s, bucket %s: the delete request was rejected: %s", digest, storage.ErrUnavailable, s.host, s.bucket, res.Status)
 }
 
 // copyOf copies an object of so many bytes to another name, on the server.

@@ -252,7 +252,7 @@ func (s *Store) Accept(ctx context.Context, id string, digest task.Digest, size 
 	}
 	defer r.Close()
 	if info.Size != size {
-		err = fmt.Errorf("blob %s: %d bytes were sent, %d were announced: %w", digest, info.Size, size, storage.ErrMismatch)
+		err = fmt.Errorf("blob %s: sent %d bytes, expected %d: %w", digest, info.Size, size, storage.ErrMismatch)
 	} else {
 		_, err = io.Copy(io.Discard, s.verify(ctx, digest, size, r))
 	}

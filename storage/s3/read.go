@@ -59,7 +59,7 @@ func (s *Store) list(ctx context.Context, digest task.Digest, size int64) ([]tas
 		return nil, s.aboutBlob(digest, err)
 	}
 	if int64(len(b)) != want || task.Sum(b[:n*each]) != task.Digest(b[n*each:]) {
-		return nil, fmt.Errorf("blob %s: %w: the list of its chunks is not one of %d", digest, storage.ErrCorrupt, n)
+		return nil, fmt.Errorf("blob %s: %w: invalid chunk list (expected %d chunks)", digest, storage.ErrCorrupt, n)
 	}
 	chunks := make([]task.Digest, n)
 	for i := range chunks {
@@ -79,7 +79,7 @@ func (s *Store) listless(ctx context.Context, digest task.Digest, size int64) ([
 	v := s.verify(ctx, digest, size, r)
 	switch _, err = io.Copy(io.Discard, v); {
 	case errors.Is(err, storage.ErrMismatch):
-		return nil, fmt.Errorf("blob %s: %w: it has another digest", digest, storage.ErrCorrupt)
+		return nil, fmt.Errorf("blob %s: %w: digest mismatch", digest, storage.ErrCorrupt)
 	case errors.Is(err, storage.ErrSource): // what failed to be read is the server's
 		return nil, fmt.Errorf("%w: %w", storage.ErrUnavailable, err)
 	}
@@ -160,7 +160,7 @@ func (b *blob) readChunk(p []byte, i int64, within int) (int, error) {
 			return 0, err
 		}
 		if task.Sum(chunk) != b.chunks[i] {
-			return 0, fmt.Errorf("blob %s: %w: chunk %d of %d has another digest", b.digest, storage.ErrCorrupt, i+1, len(b.chunks))
+			return 0, fmt.Errorf("blob %s: %w: digest mismatch in chunk %d of %d", b.digest, storage.ErrCorrupt, i+1, len(b.chunks))
 		}
 		b.loaded, b.chunk = i, chunk
 	}

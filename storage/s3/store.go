@@ -62,7 +62,7 @@ func New(c Config) (*Store, error) {
 	}
 	u, err := url.Parse(c.Endpoint)
 	if err != nil {
-		return nil, errors.New("S3 server: its URL cannot be read")
+		return nil, errors.New("S3 server: invalid URL")
 	}
 	transport := &http.Transport{
 		DialContext:           (&net.Dialer{Timeout: dialTimeout}).DialContext,
@@ -94,7 +94,7 @@ func (s *Store) Check(ctx context.Context) error {
 		return s.about("", err)
 	}
 	if !ok {
-		return fmt.Errorf("S3 server %s has no bucket %q; make it first", s.host, s.bucket)
+		return fmt.Errorf("S3 server %s has no bucket %q; create it first", s.host, s.bucket)
 	}
 	return nil
 }
@@ -237,15 +237,15 @@ const maxKeys = 4096
 func ReadKeys(ctx context.Context, path string) (Keys, error) {
 	b, err := fsutil.ReadSmall(ctx, path, maxKeys)
 	if err != nil {
-		return Keys{}, fmt.Errorf("keys of the S3 server: %w", err)
+		return Keys{}, fmt.Errorf("S3 credentials: %w", err)
 	}
 	text, err := textfile.Decode(b)
 	if err != nil {
-		return Keys{}, fmt.Errorf("keys of the S3 server: %s: %w", path, err)
+		return Keys{}, fmt.Errorf("S3 credentials: %s: %w", path, err)
 	}
 	lines := strings.Fields(string(text))
 	if len(lines) != 2 {
-		return Keys{}, fmt.Errorf("keys of the S3 server: %s must hold two lines, the access key and the secret key", path)
+		return Keys{}, fmt.Errorf("S3 credentials: %s must contain two lines, the access key and the secret key", path)
 	}
 	return Keys{lines[0], lines[1]}, nil
 }
@@ -265,13 +265,13 @@ func (c Config) Validate() error {
 	u, err := url.Parse(c.Endpoint)
 	switch {
 	case err != nil || u.Scheme != "http" && u.Scheme != "https" || u.Host == "" || u.User != nil || strings.Trim(u.Path, "/") != "" || u.RawQuery != "":
-		return errors.New("S3 server: want a URL like https://s3.example.org:9000, without a path or keys in it")
+		return errors.New("S3 server: expected a URL like https://s3.example.org:9000, without a path or credentials")
 	case !bucketName.MatchString(c.Bucket):
-		return fmt.Errorf("S3 server %s: %q cannot be the name of a bucket", u.Host, c.Bucket)
+		return fmt.Errorf("S3 server %s: %q is not a valid bucket name", u.Host, c.Bucket)
 	case !prefixName.MatchString(c.Prefix) || strings.HasSuffix(c.Prefix, "/"):
-		return fmt.Errorf("S3 server %s: the prefix %q: want letters, digits, and . _ - / inside", u.Host, c.Prefix)
+		return fmt.Errorf("S3 server %s: invalid prefix %q; expected letters and digits, optionally separated by . _ - or /", u.Host, c.Prefix)
 	case c.Keys.access == "" || c.Keys.secret == "":
-		return fmt.Errorf("S3 server %s: no keys are given", u.Host)
+		return fmt.Errorf("S3 server %s: no credentials specified", u.Host)
 	}
 	return nil
 }

@@ -132,10 +132,10 @@ func checkSegmentHeader(b []byte, number uint32) error {
 		return errDamagedHeader
 	}
 	if v := b[8]; v > segmentVersion {
-		return fmt.Errorf("%s was made by a newer version of sheaf (its format is %d, this version knows %d); update sheaf", segmentName(number), v, segmentVersion)
+		return fmt.Errorf("%s was created by a newer version of sheaf (format %d; this version supports up to %d); update sheaf", segmentName(number), v, segmentVersion)
 	}
 	if n := binary.BigEndian.Uint32(b[12:]); n != number {
-		return fmt.Errorf("%s is segment %d by its name and %d by its content; put back the name it had", segmentName(number), number, n)
+		return fmt.Errorf("%s is named as segment %d but contains segment %d; restore its original name", segmentName(number), number, n)
 	}
 	return nil
 }

@@ -120,7 +120,7 @@ func (m *match) checked(digest task.Digest, limit int64, err error) ([]byte, err
 		return nil, folder.ReadError(digest, err)
 	}
 	if m.blurred {
-		return nil, m.corrupt(digest, "its header makes no sense")
+		return nil, m.corrupt(digest, "invalid header")
 	}
 	if err := storage.CheckSize(digest, int64(m.header.length), limit); err != nil {
 		return nil, err

@@ -135,12 +135,12 @@ func (in *inspection) look(s *inspected, r found) {
 	switch {
 	case s.last && torn && r.offset+r.size == s.size:
 	case r.gap:
-		in.tell(s.damaged(r.offset, "%d bytes make no sense", r.size))
+		in.tell(s.damaged(r.offset, "%d bytes cannot be parsed", r.size))
 	case r.damaged || task.Sum(r.body) != r.header.digest:
 		if in.lost[r.header.digest] == nil {
 			in.lost[r.header.digest] = map[uint64]error{}
 		}
-		in.lost[r.header.digest][r.header.group] = s.damaged(r.offset, "the bytes of blob %s are not those that were written", r.header.digest)
+		in.lost[r.header.digest][r.header.group] = s.damaged(r.offset, "blob %s has changed since it was written", r.header.digest)
 	case r.header.kind == kindBlob:
 		in.blobs++
 	}

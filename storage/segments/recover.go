@@ -48,7 +48,7 @@ func listSegments(d folder.Disk, path string) ([]uint32, error) {
 		case ok:
 			numbers = append(numbers, number)
 		case n != folder.LockName && !strings.HasPrefix(n, "."):
-			return nil, fmt.Errorf("%s holds %q, so it is not a store of segments; choose an empty directory", path, n)
+			return nil, fmt.Errorf("%s contains %q, so it is not a segment store; choose an empty directory", path, n)
 		}
 	}
 	return numbers, nil
@@ -88,7 +88,7 @@ func (s *Store) recoverSegment(ctx context.Context, number uint32, last bool) er
 		return err
 	}
 	if g.size > math.MaxUint32 {
-		return fmt.Errorf("%d bytes are too many for a segment; put back the file it was", g.size)
+		return fmt.Errorf("%d bytes is too large for a segment; restore the original file", g.size)
 	}
 	begun, err := s.recoverHeader(g)
 	if err != nil || !begun {

@@ -118,7 +118,7 @@ func (s *Store) seal() error {
 // addSegment makes a segment. Its header and its name are on the disk before anything is written into it.
 func (s *Store) addSegment() (*segment, error) {
 	if s.newest == math.MaxUint32 {
-		return nil, fmt.Errorf("segments %s: all numbers are used up; move the blobs to a new store", s.config.Path)
+		return nil, fmt.Errorf("segments %s: out of segment numbers; move the blobs to a new store", s.config.Path)
 	}
 	s.newest++
 	name := segmentName(s.newest)

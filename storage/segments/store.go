@@ -211,13 +211,13 @@ type Config struct {
 func (c Config) Validate() error {
 	switch {
 	case c.Path == "":
-		return errors.New("segments: no directory is named")
+		return errors.New("segments: no directory specified")
 	case c.Quota < 0:
-		return fmt.Errorf("segments %s: a quota of %d bytes", c.Path, c.Quota)
+		return fmt.Errorf("segments %s: invalid quota of %d bytes", c.Path, c.Quota)
 	case c.Quiet < 0:
-		return fmt.Errorf("segments %s: segments rest for %s", c.Path, c.Quiet)
+		return fmt.Errorf("segments %s: invalid quiet period %s", c.Path, c.Quiet)
 	case c.SegmentBytes != 0 && (c.SegmentBytes < minSegmentBytes || c.SegmentBytes > MaxSegmentBytes):
-		return fmt.Errorf("segments %s: segments of %d bytes, allowed are %d to %d", c.Path, c.SegmentBytes, minSegmentBytes, MaxSegmentBytes)
+		return fmt.Errorf("segments %s: invalid segment size %d; expected %d to %d bytes", c.Path, c.SegmentBytes, minSegmentBytes, MaxSegmentBytes)
 	}
 	return nil
 }

@@ -41,7 +41,7 @@ func (c Class) String() string {
 }
 
 // ErrClass is wrapped where a text names no class.
-var ErrClass = errors.New("there is no such class; there are open, newcomer, education, civic and guest")
+var ErrClass = errors.New("unknown class; expected open, newcomer, education, civic or guest")
 
 // MarshalText writes the class's name.
 func (c Class) MarshalText() ([]byte, error) { return []byte(c.String()), nil }

@@ -36,14 +36,14 @@ func newJobs() jobs {
 func (a *Audit) agreement(g *protocol.AnnouncedAgreement) {
 	x := &a.jobs
 	if _, ended := x.billed[g.Job]; ended || x.agreed[g.Job].AnnouncedAgreement != nil {
-		a.report(FaultAgreement, "there was one for job %s already", g.Job)
+		a.report(FaultAgreement, "job %s already had an agreement", g.Job)
 	}
 	x.agreed[g.Job] = agreement{g, a.now}
 	if p := a.rules.now(); p != nil && (p.Version != g.Policy || p.Prices != g.Prices) {
-		a.report(FaultAgreement, "job %s has the prices of version %d of the policy as %+v, and version %d holds, with %+v", g.Job, g.Policy, g.Prices, p.Version, p.Prices)
+		a.report(FaultAgreement, "job %s quotes policy version %d with prices %+v, but version %d is in effect, with prices %+v", g.Job, g.Policy, g.Prices, p.Version, p.Prices)
 	}
 	if g.Due != 0 && g.Due <= a.now {
-		a.report(FaultAgreement, "job %s was due when it was submitted", g.Job)
+		a.report(FaultAgreement, "job %s was already due when it was submitted", g.Job)
 	}
 	a.admitted(g.Project, g.Class)
 	a.announced(g)
@@ -57,7 +57,7 @@ func (a *Audit) agreedOn(job, of task.JobID) {
 		job = of
 	}
 	if _, ended := x.billed[job]; !ended && x.agreed[job].AnnouncedAgreement == nil && a.whole && a.rules.first {
-		a.report(FaultAgreement, "job %s has results, and nothing was agreed on", job)
+		a.report(FaultAgreement, "job %s has results but no agreement", job)
 	}
 }
 
@@ -65,7 +65,7 @@ func (a *Audit) agreedOn(job, of task.JobID) {
 func (a *Audit) bill(b *protocol.AnnouncedBill) {
 	x := &a.jobs
 	if entry, twice := x.billed[b.Job]; twice {
-		a.report(FaultBill, "job %s has one already, in entry %d", b.Job, entry)
+		a.report(FaultBill, "job %s was already billed in entry %d", b.Job, entry)
 	}
 	x.billed[b.Job] = a.entry
 	g := x.agreed[b.Job]
@@ -75,26 +75,26 @@ func (a *Audit) bill(b *protocol.AnnouncedBill) {
 		x.kept.Late++
 	}
 	if b.Checks > b.Counted.Credit {
-		a.report(FaultBill, "of the %d credits of job %s %d were earned by checking", b.Counted.Credit, b.Job, b.Checks)
+		a.report(FaultBill, "the total is %d credits for job %s, but %d were earned by checking alone", b.Counted.Credit, b.Job, b.Checks)
 	}
 	if g.AnnouncedAgreement == nil {
 		if a.whole && a.rules.first {
-			a.report(FaultBill, "nothing was agreed on for job %s", b.Job)
+			a.report(FaultBill, "job %s has no agreement", b.Job)
 		}
 		a.right(&a.tally.Unsure)
 		return
 	}
 	if want := g.Prices.Bill(b.Counted); b.Bill != want {
-		a.report(FaultBill, "job %s is charged %+v; by the prices agreed on it is %+v", b.Job, b.Bill, want)
+		a.report(FaultBill, "job %s is charged %+v, but the agreed prices give %+v", b.Job, b.Bill, want)
 	}
 	if c := &b.Counted; c.Memory != g.Memory || c.Inputs != g.Inputs || c.Reads != g.Reads || c.Millis != uint64(a.now-g.at) {
-		a.report(FaultBill, "job %s is charged for other memory or inputs than were agreed on, or for another time than the %d ms that it ran", b.Job, a.now-g.at)
+		a.report(FaultBill, "the bill for job %s differs from the agreed memory or inputs, or from its run time of %d ms", b.Job, a.now-g.at)
 	}
 	if g.Due != 0 {
 		x.kept.Due++
 	}
 	if late := g.Due != 0 && a.now > g.Due; late != b.Late {
-		a.report(FaultBroken, "job %s was due on %s and ended on %s, and its bill says late: %v", b.Job, whenOr(g.Due, "no day"), when(a.now), b.Late)
+		a.report(FaultBroken, "job %s (due: %s) ended on %s, but its bill says late: %v", b.Job, whenOr(g.Due, "no due date"), when(a.now), b.Late)
 	}
 	a.tally.promised(g.Due, a.now, b)
 	a.right(&a.tally.Bills)
@@ -103,10 +103,10 @@ func (a *Audit) bill(b *protocol.AnnouncedBill) {
 // promises: a day's account counts the agreements that were broken as the bills do.
 func (a *Audit) promises(p, before *protocol.Promises) {
 	if k := &a.jobs.kept; a.whole && a.rules.first && (p.Ended != k.Ended || p.Due != k.Due || p.Late != k.Late) {
-		a.report(FaultBroken, "%d jobs have ended, %d of them were due at some time, and %d late; the account says %d, %d and %d", k.Ended, k.Due, k.Late, p.Ended, p.Due, p.Late)
+		a.report(FaultBroken, "%d jobs have ended, of which %d had a due date and %d were late; the daily report says %d, %d and %d", k.Ended, k.Due, k.Late, p.Ended, p.Due, p.Late)
 	}
 	if p.Held > p.Forecasts || p.Late > p.Due || p.Due > p.Ended || p.Late < before.Late || p.Forecasts-p.Held < before.Forecasts-before.Held {
-		a.report(FaultBroken, "there were %+v, and now are %+v", *before, *p)
+		a.report(FaultBroken, "the totals were %+v, and are now %+v", *before, *p)
 	}
 }
 
@@ -135,15 +135,15 @@ func (a *Audit) day(d *protocol.AnnouncedDay) {
 	a.days = days{a.entry, d.Day, d.Credit, last.used, d.Promises}
 	a.days.used.add(d.Used)
 	if last.entry != 0 && d.Day <= last.day || task.Millis(d.Day)+1 > a.now/charter.Day {
-		a.report(FaultDayOrder, "the account of day %d was closed on day %d, after that of day %d", d.Day, a.now/charter.Day, last.day)
+		a.report(FaultDayOrder, "the report for day %d was closed on day %d, after the report for day %d", d.Day, a.now/charter.Day, last.day)
 	}
 	if last.entry != 0 && d.Credit.Earned < last.credit.Earned || d.Credit.Earned < 0 {
-		a.report(FaultCredit, "all volunteers together had earned %d credits, and now %d", last.credit.Earned, d.Credit.Earned)
+		a.report(FaultCredit, "the total credit earned by volunteers was %d, and is now %d", last.credit.Earned, d.Credit.Earned)
 	}
 	// A result takes at least as much of the fleet as it earns. Clusters older than such accounts have credit from
 	// before.
 	if all := a.days.used; a.whole && a.rules.first && all.high == 0 && (d.Credit.Pending < 0 || uint64(max(0, d.Credit.Earned)) > all.low || uint64(d.Credit.Pending) > all.low-uint64(max(0, d.Credit.Earned))) {
-		a.report(FaultNoWork, "all volunteers together have %d credits, and %d more for results that are not final, and the fleet did %d since the cluster began", d.Credit.Earned, d.Credit.Pending, all.low)
+		a.report(FaultNoWork, "volunteers have a total of %d credits, plus %d pending, but the fleet has computed %d since the cluster was created", d.Credit.Earned, d.Credit.Pending, all.low)
 	}
 	a.sums(d)
 	for _, c := range d.Classes {
@@ -167,23 +167,23 @@ func (a *Audit) sums(d *protocol.AnnouncedDay) {
 	for i, c := range d.Classes {
 		classes.add(c.Used)
 		if int(c.Class) != i {
-			a.report(FaultSum, "class %v is there twice, or missing", charter.Class(i))
+			a.report(FaultSum, "class %v is duplicated or missing", charter.Class(i))
 		}
 		if c.Got > c.Used || c.Got > c.While || c.While > d.Used {
-			a.report(FaultSum, "class %v used %d in all, and %d of the %d that were used while it had work waiting; the whole fleet did %d", c.Class, c.Used, c.Got, c.While, d.Used)
+			a.report(FaultSum, "class %v used %d credits in total, and %d of the %d used while it had work waiting; the whole fleet computed %d", c.Class, c.Used, c.Got, c.While, d.Used)
 		}
 	}
 	names := map[string]bool{}
 	for i, p := range d.Projects {
 		projects.add(p.Used)
 		if names[p.Project] || i > 0 && p.Used > d.Projects[i-1].Used {
-			a.report(FaultSum, "project %q is there twice, or is not in its place", p.Project)
+			a.report(FaultSum, "project %q is duplicated or out of order", p.Project)
 		}
 		names[p.Project] = true
 	}
 	projects.add(d.Others)
 	if len(d.Classes) != charter.Classes || !classes.is(d.Used) || !projects.is(d.Used) {
-		a.report(FaultSum, "on day %d the fleet did %d, its %d classes used %d, its projects %d", d.Day, d.Used, len(d.Classes), classes.low, projects.low)
+		a.report(FaultSum, "on day %d the fleet computed %d credits, but its %d classes used %d and its projects used %d", d.Day, d.Used, len(d.Classes), classes.low, projects.low)
 	}
 }
 
@@ -197,7 +197,7 @@ func (a *Audit) floor(d *protocol.AnnouncedDay, c *protocol.ClassShare) {
 	if p == nil { // the audit began later: it takes the entry at its word
 		p = &charter.Policy{Lent: charter.Default().Lent}
 	} else if floor := p.Floors.Of(c.Class); floor != c.Floor {
-		a.report(FaultFloor, "the floor of class %v is %s of the fleet, and its account says %s", c.Class, permille(floor), permille(c.Floor))
+		a.report(FaultFloor, "the floor of class %v is %s of the fleet, but the daily report says %s", c.Class, permille(floor), permille(c.Floor))
 	}
 	floor := min(c.Floor, a.rules.lowest(c.Class, task.Millis(d.Day)*charter.Day))
 	due := share(c.While, uint64(floor), 1000)
@@ -207,7 +207,7 @@ func (a *Audit) floor(d *protocol.AnnouncedDay, c *protocol.ClassShare) {
 		missing -= min(missing, allowed)
 	}
 	if missing > 0 {
-		a.report(FaultFloor, "on day %d class %v got %d of the %d credits that the fleet did while it had work waiting; %s of that is %d", d.Day, c.Class, c.Got, c.While, permille(floor), due)
+		a.report(FaultFloor, "on day %d class %v got %d of the %d credits that the fleet computed while the class had work waiting; its floor of %s would be %d", d.Day, c.Class, c.Got, c.While, permille(floor), due)
 	}
 }
 

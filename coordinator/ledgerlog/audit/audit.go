@@ -80,7 +80,7 @@ func (a *Audit) Read(text []byte) {
 		return
 	}
 	if e.Time < a.now {
-		a.report(FaultTime, "it is of %s, and the one before it of %s", when(e.Time), when(a.now))
+		a.report(FaultTime, "this entry is dated %s, but the previous entry is dated %s", when(e.Time), when(a.now))
 	}
 	if e.Time > a.now {
 		a.settle()

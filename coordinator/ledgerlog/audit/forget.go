@@ -11,14 +11,14 @@ const FaultForget = "forgotten too early"
 
 // notice: moderators give the policy's notice, and only admins a shorter one.
 func (a *Audit) notice(n *protocol.AnnouncedNotice) {
-	a.moderated(n.By, "changed a notice")
+	a.moderated(n.By, "changed a deletion notice")
 	if n.From == 0 {
 		delete(a.notices, n.Job)
 		return
 	}
 	a.notices[n.Job] = n.From
 	if p := a.rules.now(); p != nil && n.From < a.now+task.Millis(p.Notice)*charter.Day && a.roles[n.By] == protocol.RoleModerator {
-		a.report(FaultRole, "key %s gave a notice of less than %d days, and is no admin's", n.By, p.Notice)
+		a.report(FaultRole, "key %s gave less than %d days' notice, but is not an admin key", n.By, p.Notice)
 	}
 }
 
@@ -34,9 +34,9 @@ func (a *Audit) forget(f *protocol.AnnouncedForget) {
 	switch p := a.rules.now(); {
 	case !f.Chain.IsZero(): // the entry of its chain was looked at
 	case f.Cause == protocol.ForgetOperator && (told && from > a.now || !told && a.whole):
-		a.report(FaultForget, "an operator had job %s forgotten, and its notice was to end %s", f.Job, whenOr(from, "at no time"))
+		a.report(FaultForget, "an operator deleted job %s before its notice period was over (end of notice: %s)", f.Job, whenOr(from, "no notice given"))
 	case f.Cause == protocol.ForgetPolicy && p != nil && p.Keep == 0:
-		a.report(FaultForget, "job %s was forgotten by the policy, which keeps results for good", f.Job)
+		a.report(FaultForget, "job %s was deleted under the retention policy, but that policy keeps results forever", f.Job)
 	}
 }
 

@@ -15,7 +15,7 @@ func (a *Audit) operator(o *protocol.AnnouncedOperator) {
 		return // roles may have been given before
 	}
 	if o.Node == "" && (len(a.roles) > 0 || !o.By.IsZero()) && a.roles[o.By] != protocol.RoleAdmin {
-		a.report(FaultRole, "key %s got the role %s from %s, which is no admin's", o.Key, o.Role, o.By)
+		a.report(FaultRole, "key %s was given the role %s by %s, which is not an admin key", o.Key, o.Role, o.By)
 	}
 	if a.roles == nil {
 		a.roles = map[task.Key]protocol.Role{}
@@ -26,13 +26,13 @@ func (a *Audit) operator(o *protocol.AnnouncedOperator) {
 			return
 		}
 	}
-	a.report(FaultRole, "key %s got the role %s, and no admin is left", o.Key, o.Role)
+	a.report(FaultRole, "key %s was given the role %s, leaving no admin", o.Key, o.Role)
 }
 
 // moderated: only moderators and admins ban, cancel the jobs of others, and vouch without limit. Until the first change
 // of operators the log has not said who is one.
 func (a *Audit) moderated(by task.Key, did string) {
 	if len(a.roles) > 0 && a.roles[by] < protocol.RoleModerator {
-		a.report(FaultRole, "key %s %s, and has the role %s", by, did, a.roles[by])
+		a.report(FaultRole, "key %s %s, but has the role %s", by, did, a.roles[by])
 	}
 }

@@ -76,30 +76,30 @@ func (a *Audit) release(r *protocol.AnnouncedRelease) {
 	a.showsVerdicts(name, number)
 	a.agreedOn(r.Job, r.Of)
 	if r.First%chunkTasks != 0 || r.Tasks == 0 || r.Tasks > chunkTasks || r.Late > chunkTasks-r.Tasks {
-		a.report(FaultRelease, "%d tasks from %d on, and %d late ones, are no chunk of %s", r.Tasks, r.First, r.Late, name)
+		a.report(FaultRelease, "%d tasks starting at %d, plus %d late tasks, are not a valid chunk of %s", r.Tasks, r.First, r.Late, name)
 		return
 	}
 	if uint64(r.Failed)+uint64(r.Errors) > r.Tasks {
-		a.report(FaultRelease, "of %d tasks of %s %d failed and %d ended with an error", r.Tasks, name, r.Failed, r.Errors)
+		a.report(FaultRelease, "there are only %d tasks in this part of %s, but %d failed and %d exited with an error", r.Tasks, name, r.Failed, r.Errors)
 	}
 	if r.Late == 0 == r.Root.IsZero() || r.Late == 0 != r.Others.IsZero() {
-		a.report(FaultRelease, "the results of %s from %d on are not bound by the digest that they should have", name, r.First)
+		a.report(FaultRelease, "the results of %s starting at task %d lack the expected kind of digest", name, r.First)
 	}
 	if below := (levelName{r.Job, r.Level - 1}); r.Level > 0 && a.whole && (a.releases.levels[below] == nil || a.releases.levels[below].chunks != nil) {
-		a.report(FaultOrder, "a result of %s was made of %s, which is not final", name, below)
+		a.report(FaultOrder, "a result of %s was computed from %s, which is not final", name, below)
 	}
 	l := a.releases.level(name)
 	if l.chunks == nil {
-		a.report(FaultTwice, "all of %s was final already", name)
+		a.report(FaultTwice, "all of %s was already final", name)
 		return
 	}
 	before, again := l.chunks[number]
 	switch {
 	case again && (before.late == 0 || r.Late > 0):
-		a.report(FaultTwice, "the tasks of %s from %d on were final already, by entry %d", name, r.First, before.entry)
+		a.report(FaultTwice, "the tasks of %s starting at %d were already declared final in entry %d", name, r.First, before.entry)
 		return
 	case again && (r.Tasks != before.tasks+before.late || r.Failed < before.failed || r.Errors < before.errors):
-		a.report(FaultRelease, "the chunk of %s from %d on does not have the tasks that entry %d said", name, r.First, before.entry)
+		a.report(FaultRelease, "the chunk of %s starting at task %d does not match the task counts in entry %d", name, r.First, before.entry)
 	}
 	l.chunks[number] = chunk{a.entry, r.Tasks, r.Late, r.Failed, r.Errors, r.Root}
 	if !r.LevelRoot.IsZero() {
@@ -118,13 +118,13 @@ func (a *Audit) levelRoot(name levelName, l *level, root task.Digest) {
 			break // it was released before the audit began
 		}
 		if !ok || c.late > 0 || c.tasks < chunkTasks && i+1 < n {
-			a.report(FaultLevelRoot, "%s is said to be whole, and its tasks from %d on are not all final", name, i*chunkTasks)
+			a.report(FaultLevelRoot, "%s is declared complete, but its tasks starting at %d are not all final", name, i*chunkTasks)
 			return
 		}
 		tree.AddSubtree(c.root, c.tasks)
 		l.tasks = i*chunkTasks + c.tasks
 		if i+1 == n && tree.Root() != root {
-			a.report(FaultLevelRoot, "%s has the root %s by its chunks, and the entry says %s", name, tree.Root(), root)
+			a.report(FaultLevelRoot, "the chunks of %s hash to root %s, but the entry says %s", name, tree.Root(), root)
 		}
 	}
 	if l.tasks <= (n-1)*chunkTasks {
@@ -166,7 +166,7 @@ func (a *Audit) showsVerdicts(name levelName, chunk uint64) {
 // verdicts reports those that no release came with.
 func (a *Audit) verdicts() {
 	for _, v := range a.releases.verdicts {
-		a.reportAt(v.entry, FaultVerdict, "task %d of %s did not become final with it", v.task, v.level)
+		a.reportAt(v.entry, FaultVerdict, "task %d of %s did not become final with this verdict", v.task, v.level)
 	}
 	a.releases.verdicts = a.releases.verdicts[:0]
 }
@@ -185,20 +185,20 @@ func (a *Audit) erratum(e *protocol.AnnouncedErratum) {
 		return
 	}
 	if e.By != nil && a.whole && !a.releases.isFinal(levelName{e.By.Job, 0}, e.By.Task) {
-		a.report(FaultErratum, "the right result is said to be that of task %d of job %s, which was never final", e.By.Task, e.By.Job)
+		a.report(FaultErratum, "the corrected result is attributed to task %d of job %s, which was never final", e.By.Task, e.By.Job)
 	}
 	if e.Now == nil {
 		return
 	}
 	if e.Was == *e.Now {
-		a.report(FaultWas, "task %d of %s was right: the result is the same", e.Task, name)
+		a.report(FaultWas, "task %d of %s needed no correction: the result is unchanged", e.Task, name)
 	}
 	if evidence := task.Sum(append(task.Leaf(e.Task, e.Was.Exit, e.Was.Output), task.Leaf(e.Task, e.Now.Exit, e.Now.Output)...)); evidence != e.Evidence {
-		a.report(FaultWas, "the evidence for task %d of %s is of two other results", e.Task, name)
+		a.report(FaultWas, "the evidence for task %d of %s refers to a different pair of results", e.Task, name)
 	}
 	l := a.releases.level(name)
 	if before, ok := l.errata[e.Task]; ok && (before.was != e.Was || before.now == *e.Now) {
-		a.report(FaultWas, "task %d of %s had another result, or was corrected so already, by entry %d", e.Task, name, before.entry)
+		a.report(FaultWas, "the correction of task %d of %s contradicts or repeats entry %d", e.Task, name, before.entry)
 	}
 	if l.errata == nil {
 		l.errata = map[uint64]corrected{}
@@ -278,15 +278,15 @@ func (e *Evidence) Hold(s *sheaves.Sheaf) (released uint64) {
 		case *protocol.AnnouncedRelease:
 			released = n.entry
 			if w.Late == 0 && (w.Root != s.Root() || w.Tasks != uint64(len(s.Tasks))) {
-				e.report(n.entry, "the sheaf of its tasks has %d results with the root %s, and the entry says %d and %s", len(s.Tasks), s.Root(), w.Tasks, w.Root)
+				e.report(n.entry, "the sheaf for its tasks has %d results with root %s, but the entry says %d and %s", len(s.Tasks), s.Root(), w.Tasks, w.Root)
 			}
 		case *protocol.AnnouncedVerdict:
 			if !shows(s, w) {
-				e.report(n.entry, "the host returned no result of task %d that the evidence could be of", w.Task)
+				e.report(n.entry, "the host returned no result for task %d that matches the evidence", w.Task)
 			}
 		case *protocol.AnnouncedErratum:
 			if t := s.Task(w.Task); t == nil || t.Fail != 0 || t.Result.Exit != w.Was.Exit || t.Result.Output != w.Was.Output {
-				e.report(n.entry, "task %d had another result than the one that is said to be wrong", w.Task)
+				e.report(n.entry, "the recorded result of task %d differs from the result that was declared wrong", w.Task)
 			}
 		}
 	}

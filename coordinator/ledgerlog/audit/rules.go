@@ -75,7 +75,7 @@ func (a *Audit) policy(p *protocol.AnnouncedPolicy) {
 		notice = task.Millis(before.Days(&p.Policy)) * charter.Day
 	}
 	if p.From < a.now+notice {
-		a.report(FaultNotice, "version %d was to hold from %s on, and the one before it promised a notice of %d days: no sooner than %s", p.Policy.Version, when(p.From), notice/charter.Day, when(a.now+notice))
+		a.report(FaultNotice, "version %d was to take effect on %s, but the previous version promised %d days' notice, so the earliest date is %s", p.Policy.Version, when(p.From), notice/charter.Day, when(a.now+notice))
 	}
 	r.version, r.coming = p.Policy.Version, &decided{p.From, p.Policy}
 	r.advance(a.now)
@@ -90,7 +90,7 @@ func (a *Audit) class(c *protocol.AnnouncedClass) {
 		until = c.Until
 	}
 	if c.Class >= charter.Guest || c.Until != until {
-		a.report(FaultClass, "project %q is admitted as %v until %s, and the policy says until %s", c.Project, c.Class, whenOr(c.Until, "for good"), whenOr(until, "for good"))
+		a.report(FaultClass, "project %q is admitted as %v (expires: %s), which contradicts the policy (expires: %s)", c.Project, c.Class, whenOr(c.Until, "never"), whenOr(until, "never"))
 	}
 	a.rules.classes[c.Project] = c.Class
 }
@@ -100,7 +100,7 @@ func (a *Audit) class(c *protocol.AnnouncedClass) {
 func (a *Audit) admitted(project string, class charter.Class) {
 	said, known := a.rules.classes[project]
 	if (known || a.whole) && class != said && (class != charter.Guest || said != charter.Open) {
-		a.report(FaultAdmitted, "project %q computes as %v, and was admitted as %v", project, class, said)
+		a.report(FaultAdmitted, "project %q runs in class %v, but was admitted as %v", project, class, said)
 	}
 }
 
@@ -114,7 +114,7 @@ func (a *Audit) vouch(v *protocol.AnnouncedVouch) {
 		a.report(FaultVouch, "account %s vouches for itself", v.By)
 	}
 	if entry, ok := r.vouched[this]; ok {
-		a.report(FaultVouch, "account %s vouched for %s already, in entry %d", v.By, v.Account, entry)
+		a.report(FaultVouch, "account %s already vouched for %s in entry %d", v.By, v.Account, entry)
 	}
 	r.vouched[this] = a.entry
 	var lately []task.Millis
@@ -129,7 +129,7 @@ func (a *Audit) vouch(v *protocol.AnnouncedVouch) {
 		return
 	}
 	if !r.free.IsZero() {
-		a.report(FaultVouch, "account %s vouched for %d others in %d days, and the policy allows %d", v.By, len(lately)+1, quarter/charter.Day, p.Vouches)
+		a.report(FaultVouch, "account %s vouched for %d others in %d days, but the policy allows only %d", v.By, len(lately)+1, quarter/charter.Day, p.Vouches)
 	}
 	r.free = v.By
 }
@@ -152,7 +152,7 @@ func (a *Audit) version(v *protocol.AnnouncedVersion) {
 func (a *Audit) announced(g *protocol.AnnouncedAgreement) {
 	for _, program := range g.Programs {
 		if a.whole && a.rules.first && !a.versions[version{g.Project, program}] {
-			a.report(FaultProgram, "job %s runs the program %s, which is no version of an app of project %q", g.Job, program, g.Project)
+			a.report(FaultProgram, "job %s runs program %s, which is not a published app version in project %q", g.Job, program, g.Project)
 		}
 	}
 }
@@ -160,7 +160,7 @@ func (a *Audit) announced(g *protocol.AnnouncedAgreement) {
 // ran: a job ran no program but those that its agreement names.
 func (a *Audit) ran(job task.JobID, program task.Digest) {
 	if g := a.jobs.agreed[job]; g.AnnouncedAgreement != nil && !slices.Contains(g.Programs, program) {
-		a.report(FaultProgram, "job %s ran the program %s, which its agreement does not name", job, program)
+		a.report(FaultProgram, "job %s ran program %s, which is not listed in its agreement", job, program)
 	}
 }
 
@@ -190,7 +190,7 @@ func (a *Audit) epoch(e *protocol.AnnouncedEpoch) {
 	hash, known := x.hashes[e.Epoch]
 	if e.Key.IsZero() {
 		if known || x.last > 0 && e.Epoch != x.last+1 {
-			a.report(FaultEpochOrder, "a key for epoch %d is chosen, and the last one was for epoch %d", e.Epoch, x.last)
+			a.report(FaultEpochOrder, "a key was chosen for epoch %d, but the previous key was for epoch %d", e.Epoch, x.last)
 		}
 		if !known {
 			x.hashes[e.Epoch], x.last = e.Hash, e.Epoch
@@ -198,16 +198,16 @@ func (a *Audit) epoch(e *protocol.AnnouncedEpoch) {
 		return
 	}
 	if task.Sum(e.Key[:]) != e.Hash || known && hash != e.Hash {
-		a.report(FaultKey, "the key of epoch %d does not have the hash that was published before lots were drawn with it", e.Epoch)
+		a.report(FaultKey, "the key of epoch %d does not match the hash that was published before it was used", e.Epoch)
 	}
 	if !known && a.whole {
-		a.report(FaultKey, "the hash of the key of epoch %d was never published before", e.Epoch)
+		a.report(FaultKey, "the key hash for epoch %d was not published in advance", e.Epoch)
 	}
 	if known && x.last < e.Epoch+2 {
-		a.report(FaultEarlyKey, "the key of epoch %d was told while lots were still drawn with it", e.Epoch)
+		a.report(FaultEarlyKey, "the key of epoch %d was revealed while it was still in use", e.Epoch)
 	}
 	if _, told := x.keys[e.Epoch]; told {
-		a.report(FaultEpochOrder, "the key of epoch %d was told before", e.Epoch)
+		a.report(FaultEpochOrder, "the key of epoch %d was already revealed", e.Epoch)
 	}
 	x.keys[e.Epoch] = e.Key
 	if known {
@@ -231,6 +231,6 @@ func (a *Audit) restore(r *protocol.AnnouncedRestore) { a.cluster = restored{a.e
 // goesOn: the cluster that was restored last is the one whose log it is.
 func (a *Audit) goesOn(cluster string) {
 	if r := a.cluster; !r.id.IsZero() && r.id.String() != cluster {
-		a.reportAt(r.entry, FaultCluster, "cluster %s goes on from a backup, and the log is signed by %s", r.id, cluster)
+		a.reportAt(r.entry, FaultCluster, "cluster %s was restored from a backup, but the log is signed by %s", r.id, cluster)
 	}
 }

@@ -101,7 +101,7 @@ func (v *Report) CompareEvidence(ctx context.Context, from publisher.Source) err
 		}
 		sheaf, err := wholeSheaf(ctx, from, job, level, first)
 		if err != nil {
-			return fmt.Errorf("the evidence for the tasks of level %d of job %s from %d on: %w", level, job, first, err)
+			return fmt.Errorf("evidence for level %d of job %s, starting at task %d: %w", level, job, first, err)
 		}
 		if sheaf == nil {
 			v.Evidence.Missing++
@@ -144,7 +144,7 @@ func wholeSheaf(ctx context.Context, from publisher.Source, job task.JobID, leve
 		}
 		part, err := sheaves.Decode(b)
 		if err == nil && (task.Sum(b) != view.Sheaf || part.Job != job || part.Level != level || part.First != first) {
-			err = fmt.Errorf("%s is another sheaf", view.Sheaf)
+			err = fmt.Errorf("%s is not the expected sheaf", view.Sheaf)
 		}
 		if err == nil && whole != nil {
 			part, err = sheaves.Merge(whole, part)

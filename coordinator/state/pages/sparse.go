@@ -57,15 +57,15 @@ func (t *Sparse[K, V]) anyOn(first K) bool {
 // have it.
 func SparseFits[K Key, V comparable, R any](t *Sparse[K, V], of *Table[K, R], may func(*R) bool) error {
 	if t.length%Size != 0 || t.length > of.length {
-		return errors.New("they go beyond the records that they are of")
+		return errors.New("the sparse table extends beyond its parent table")
 	}
 	for first := range t.Pages() {
 		if !t.anyOn(first) {
-			return fmt.Errorf("none of the records from %d on has one, and there is a page for them", first)
+			return fmt.Errorf("the page for records starting at %d exists but is empty", first)
 		}
 		for i := first; i < first+Size; i++ {
 			if *t.At(i) != *new(V) && !(of.Has(i) && may(of.At(i))) {
-				return fmt.Errorf("record %d has one, and may not", i)
+				return fmt.Errorf("record %d has an unexpected value", i)
 			}
 		}
 	}

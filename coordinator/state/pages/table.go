@@ -215,7 +215,7 @@ func (t *Table[K, V]) Freeze() Table[K, V] {
 // is to have length records in the end; pages before this one may have been dropped.
 func (t *Table[K, V]) NextPage(first, count, length uint64) ([]V, error) {
 	if first < t.length || first >= length || first%Size != 0 || t.length%Size != 0 || count == 0 || count > Size {
-		return nil, fmt.Errorf("%d records from %d on, where %d were read", count, first, t.length)
+		return nil, fmt.Errorf("unexpected page of %d records starting at %d, after reading %d", count, first, t.length)
 	}
 	t.Skip(K(first))
 	var p page[V]

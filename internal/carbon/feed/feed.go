@@ -49,7 +49,7 @@ type Feed struct {
 
 // New makes one that knows what its cache keeps. It asks nobody until Run.
 func New(c Config) *Feed {
-	f := &Feed{cfg: c, wrong: errors.New("it was not asked yet")}
+	f := &Feed{cfg: c, wrong: errors.New("the source has not been queried yet")}
 	f.client = &http.Client{Transport: c.Transport, CheckRedirect: func(*http.Request, []*http.Request) error {
 		return http.ErrUseLastResponse // a key must not go elsewhere
 	}}
@@ -134,7 +134,7 @@ func own(s carbon.Source, place string, now time.Time) (base string, all []reque
 func (f *Feed) fetch(ctx context.Context) (curve carbon.Curve, err error) {
 	now, address := time.Now(), f.cfg.Source.Address
 	if f.cfg.Place == "" {
-		return curve, errors.New("no country or grid zone is named")
+		return curve, errors.New("no country or grid zone is configured")
 	}
 	if address != "" && !strings.Contains(address, "://") {
 		b, err := small(address, carbon.MaxAnswer)
@@ -177,13 +177,13 @@ func small(path string, most int64) ([]byte, error) {
 		return nil, err
 	}
 	if !info.Mode().IsRegular() || info.Size() > most {
-		return nil, fmt.Errorf("%s is no ordinary file, or has more than %d bytes", path, most)
+		return nil, fmt.Errorf("%s is not a regular file, or is larger than %d bytes", path, most)
 	}
 	return os.ReadFile(path)
 }
 
 // errRefused is that a source wants another key, or none to see this.
-var errRefused = errors.New("it refuses the key, or wants one")
+var errRefused = errors.New("the API key is missing or was rejected")
 
 func (f *Feed) get(ctx context.Context, address string, header http.Header) ([]byte, error) {
 	u, err := url.Parse(address)
@@ -192,12 +192,12 @@ func (f *Feed) get(ctx context.Context, address string, header http.Header) ([]b
 	}
 	r, err := http.NewRequestWithContext(ctx, http.MethodGet, u.String(), nil)
 	if err != nil {
-		return nil, errors.New("its address cannot be used")
+		return nil, errors.New("its address is invalid")
 	}
 	r.Header = header
 	answer, err := f.client.Do(r)
 	if err != nil {
-		return nil, fmt.Errorf("%s does not answer: %w", u.Host, bare(err))
+		return nil, fmt.Errorf("%s is not responding: %w", u.Host, bare(err))
 	}
 	defer answer.Body.Close()
 	switch answer.StatusCode {
@@ -205,11 +205,11 @@ func (f *Feed) get(ctx context.Context, address string, header http.Header) ([]b
 	case http.StatusUnauthorized, http.StatusForbidden, http.StatusPaymentRequired:
 		return nil, fmt.Errorf("%s: %w", u.Host, errRefused)
 	default:
-		return nil, fmt.Errorf("%s answers with status %d", u.Host, answer.StatusCode)
+		return nil, fmt.Errorf("%s returned HTTP status %d", u.Host, answer.StatusCode)
 	}
 	b, err := io.ReadAll(io.LimitReader(answer.Body, carbon.MaxAnswer+1)) // Decode refuses the byte too many
 	if err != nil {
-		return nil, fmt.Errorf("the answer of %s broke off: %w", u.Host, bare(err))
+		return nil, fmt.Errorf("the response from %s was interrupted: %w", u.Host, bare(err))
 	}
 	return b, nil
 }
@@ -239,10 +239,10 @@ func (f *Feed) logIn(ctx context.Context, base string) (http.Header, error) {
 	}
 	info, err := os.Stat(f.cfg.Key)
 	if err != nil {
-		return nil, fmt.Errorf("its key is not there: write it into %s", f.cfg.Key)
+		return nil, fmt.Errorf("the API key is missing; save it in %s", f.cfg.Key)
 	}
 	if runtime.GOOS != "windows" && info.Mode().Perm()&0o077 != 0 {
-		return nil, fmt.Errorf("others can read its key: chmod 600 %s", f.cfg.Key)
+		return nil, fmt.Errorf("other users can read the API key; run: chmod 600 %s", f.cfg.Key)
 	}
 	b, err := small(f.cfg.Key, maxKey)
 	if err != nil {
@@ -253,7 +253,7 @@ func (f *Feed) logIn(ctx context.Context, base string) (http.Header, error) {
 	}
 	key := strings.TrimSpace(string(b))
 	if strings.ContainsFunc(key, func(r rune) bool { return r < ' ' || r > '~' }) {
-		return nil, fmt.Errorf("the key in %s must be one line of plain letters", f.cfg.Key)
+		return nil, fmt.Errorf("the key in %s must be a single line of printable ASCII characters", f.cfg.Key)
 	}
 	if f.cfg.Source.Format == carbon.ElectricityMaps {
 		header.Set("Auth-Token", key)
@@ -267,7 +267,7 @@ func (f *Feed) logIn(ctx context.Context, base string) (http.Header, error) {
 	}
 	var in struct{ Token string }
 	if json.Unmarshal(b, &in) != nil || in.Token == "" || len(in.Token) > maxKey {
-		return nil, errors.New("it gives no token for the name and password")
+		return nil, errors.New("the source returned no token for this user name and password")
 	}
 	header.Set("Authorization", "Bearer "+in.Token)
 	return header, nil
@@ -301,7 +301,7 @@ func (f *Feed) recall(now time.Time) (curve carbon.Curve, err error) {
 		return curve, err
 	}
 	if k.Source != f.cfg.Source.String() || k.Place != f.cfg.Place || k.Fetched.After(now) {
-		return curve, errors.New("it is of another source")
+		return curve, errors.New("the cached data is from a different source")
 	}
 	for _, b := range k.Answers {
 		c, err := f.cfg.Source.Format.Decode(b, k.Place, k.Fetched)

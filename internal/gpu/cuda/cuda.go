@@ -82,16 +82,16 @@ func (a *API) Cards() (cards []gpu.Card, err error) {
 		return nil, errors.New("CUDA did not start (error 999), probably because /dev/nvidia-uvm is missing; run: nvidia-modprobe -c 0 -u")
 	}
 	var count, version int32
-	if err := a.check("list the cards", r, a.cu.DeviceGetCount(&count), a.cu.DriverGetVersion(&version)); err != nil {
+	if err := a.check("list the GPUs", r, a.cu.DeviceGetCount(&count), a.cu.DriverGetVersion(&version)); err != nil {
 		return nil, err
 	}
 	a.devices = make([]int32, count)
 	for i := range a.devices {
 		var name [256]byte
-		if err := a.check("find a card", a.cu.DeviceGet(&a.devices[i], int32(i))); err != nil {
+		if err := a.check("find a GPU", a.cu.DeviceGet(&a.devices[i], int32(i))); err != nil {
 			return nil, err
 		}
-		if err := a.check("name a card", a.cu.DeviceGetName(&name[0], int32(len(name)), a.devices[i])); err != nil {
+		if err := a.check("get a GPU's name", a.cu.DeviceGetName(&name[0], int32(len(name)), a.devices[i])); err != nil {
 			return nil, err
 		}
 		cards = append(cards, gpu.Card{Name: library.Text(name[:]), Driver: fmt.Sprintf("CUDA %d.%d", version/1000, version%1000/10)})
@@ -123,7 +123,7 @@ type device struct {
 // Open opens one of Cards, for this thread.
 func (a *API) Open(index int) (driver.Device, error) {
 	d := &device{API: a}
-	if err := a.check("open the card", a.cu.CtxCreate(new(handle), contextBlockingSync, a.devices[index])); err != nil {
+	if err := a.check("open the GPU", a.cu.CtxCreate(new(handle), contextBlockingSync, a.devices[index])); err != nil {
 		return nil, err
 	}
 	if err := a.check("compile the kernels", a.cu.ModuleLoadData(&d.module, kernels)); err != nil {
@@ -147,14 +147,14 @@ func (d *device) Multiply(p matrix.Product) error {
 	if p.Type != matrix.Int8 {
 		sent = cmp.Or(sent, send(c, p.C))
 	}
-	if err := d.check("copy to the card", sent); err != nil {
+	if err := d.check("copy data to the GPU", sent); err != nil {
 		return err
 	}
 	n, k := uint32(p.N), uint32(p.K)
 	arguments := []unsafe.Pointer{unsafe.Pointer(&a), unsafe.Pointer(&b), unsafe.Pointer(&c), unsafe.Pointer(&n), unsafe.Pointer(&k)}
 	launched := d.cu.LaunchKernel(d.kernels[p.Type], uintptr(p.N/gpu.Tile), uintptr(p.M/gpu.Tile), 1, threadsWide, threadsHigh, 1, 0, 0, &arguments[0], 0)
-	if err := d.check("compute a product", launched, d.cu.CtxSynchronize()); err != nil {
+	if err := d.check("compute a matrix product", launched, d.cu.CtxSynchronize()); err != nil {
 		return err
 	}
-	return d.check("copy from the card", d.cu.MemcpyDtoH(&p.C.Bytes[0], c, uintptr(len(p.C.Bytes))))
+	return d.check("copy data from the GPU", d.cu.MemcpyDtoH(&p.C.Bytes[0], c, uintptr(len(p.C.Bytes))))
 }

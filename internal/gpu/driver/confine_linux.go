@@ -26,11 +26,11 @@ func Confine() error {
 	}
 	runtime.LockOSThread()
 	if err := unix.Prctl(unix.PR_SET_NO_NEW_PRIVS, 1, 0, 0, 0); err != nil {
-		return fmt.Errorf("giving up new privileges: %w", err)
+		return fmt.Errorf("setting no_new_privs: %w", err)
 	}
 	for _, wall := range []func() error{restrictFiles, dropCapabilities, filterCalls} {
 		if err := wall(); err != nil {
-			return fmt.Errorf("this process cannot be confined: %w", err)
+			return fmt.Errorf("cannot sandbox this process: %w", err)
 		}
 	}
 	return unix.Exec(self, os.Args, append(os.Environ(), confinedVariable+"=1"))
@@ -150,7 +150,7 @@ func filterCalls() error {
 	}
 	filter := unix.SockFprog{Len: uint16(len(program)), Filter: &program[0]}
 	if _, _, errno := unix.Syscall(unix.SYS_SECCOMP, unix.SECCOMP_SET_MODE_FILTER, 0, uintptr(unsafe.Pointer(&filter))); errno != 0 {
-		return fmt.Errorf("filter of system calls: %w", errno)
+		return fmt.Errorf("seccomp filter: %w", errno)
 	}
 	return nil
 }

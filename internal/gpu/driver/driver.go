@@ -36,15 +36,15 @@ type Device interface {
 // Run does what a helper's arguments ask for (gpu.Protocol).
 func Run(apis map[string]API, args []string, requests io.Reader, replies io.Writer) error {
 	if len(args) != 2 || !strings.HasPrefix(args[0], "protocol-") {
-		return errors.New("sheaf starts this program to use a graphics card. To see what yours can do, run: sheaf client doctor")
+		return errors.New("sheaf starts this program to use a GPU. To see what your GPU can do, run: sheaf client doctor")
 	}
 	if args[0] != gpu.Protocol {
-		return errors.New("sheaf and sheaf-gpu are of different releases; install both from the same one")
+		return errors.New("sheaf and sheaf-gpu are from different releases; install both from the same release")
 	}
 	name, number, isCard := strings.Cut(args[1], ":")
 	api := apis[name]
 	if api == nil {
-		return fmt.Errorf("%q is no way to a card", name)
+		return fmt.Errorf("unknown GPU API %q", name)
 	}
 	cards, err := api.Cards()
 	if err != nil {
@@ -55,7 +55,7 @@ func Run(apis map[string]API, args []string, requests io.Reader, replies io.Writ
 	}
 	index, err := strconv.Atoi(number)
 	if err != nil || index < 0 || index >= len(cards) {
-		return fmt.Errorf("the card %s is not there any more", args[1])
+		return fmt.Errorf("GPU %s is no longer available", args[1])
 	}
 	file := os.NewFile(gpu.MemoryFile, "shared memory")
 	memory, err := gpu.MapMemory(file)

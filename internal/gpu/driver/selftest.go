@@ -74,7 +74,7 @@ func compare(d Device, memory []byte, p matrix.Product) error {
 	size := p.Type.SumSize()
 	for i := range p.M {
 		if !bytes.Equal(got.C.Bytes[i*got.N*size:][:p.N*size], want.C.Bytes[i*want.C.Stride*size:][:p.N*size]) {
-			return fmt.Errorf("row %d of a product of %d by %d by %d differs from the processor's", i, p.M, p.N, p.K)
+			return fmt.Errorf("row %d of a %d by %d by %d matrix product differs from the CPU's result", i, p.M, p.N, p.K)
 		}
 	}
 	return nil

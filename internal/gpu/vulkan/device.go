@@ -40,17 +40,17 @@ func (d *device) open() error {
 	lowest := float32(0)
 	queue := deviceQueueCreateInfo{header: header{kind: isDeviceQueueCreateInfo}, family: family, count: 1, priorities: &lowest}
 	info := deviceCreateInfo{header: header{kind: isDeviceCreateInfo}, queueCount: 1, queues: &queue, features: &features}
-	if err := d.vk.CreateDevice(d.card.handle, &info, 0, &d.handle).to("open the card"); err != nil {
+	if err := d.vk.CreateDevice(d.card.handle, &info, 0, &d.handle).to("open the GPU"); err != nil {
 		return err
 	}
 	d.vk.GetDeviceQueue(d.handle, family, 0, &d.queue)
 
 	pool := commandPoolCreateInfo{header{kind: isCommandPoolCreateInfo}, poolResetsBuffers, family}
 	commands := commandBufferAllocateInfo{header: header{kind: isCommandBufferAllocateInfo}, count: 1}
-	if err := d.vk.CreateCommandPool(d.handle, &pool, 0, &commands.pool).to("make a pool of commands"); err != nil {
+	if err := d.vk.CreateCommandPool(d.handle, &pool, 0, &commands.pool).to("create a command pool"); err != nil {
 		return err
 	}
-	return d.vk.AllocateCommandBuffers(d.handle, &commands, &d.commands).to("make a buffer of commands")
+	return d.vk.AllocateCommandBuffers(d.handle, &commands, &d.commands).to("allocate a command buffer")
 }
 
 // queueFamily prefers a queue that does not draw, so that the desktop need not wait behind a block.
@@ -63,7 +63,7 @@ func (d *device) queueFamily() (uint32, error) {
 			return uint32(i), nil
 		}
 	}
-	return 0, errors.New("it has no queue that computes")
+	return 0, errors.New("it has no compute queue")
 }
 
 func (d *device) makeBuffers() (err error) {
@@ -86,7 +86,7 @@ func (d *device) makeBuffers() (err error) {
 // makeBuffer takes memory with the first of the wanted sets of properties that the card has.
 func (d *device) makeBuffer(wanted ...uint32) (buffer, memory handle, err error) {
 	info := bufferCreateInfo{header: header{kind: isBufferCreateInfo}, size: gpu.MemorySize, usage: usageTransfer | usageStorage}
-	if err := d.vk.CreateBuffer(d.handle, &info, 0, &buffer).to("make a buffer"); err != nil {
+	if err := d.vk.CreateBuffer(d.handle, &info, 0, &buffer).to("create a buffer"); err != nil {
 		return 0, 0, err
 	}
 	var needs memoryRequirements
@@ -105,7 +105,7 @@ func (d *device) makeBuffer(wanted ...uint32) (buffer, memory handle, err error)
 			return buffer, memory, d.vk.BindBufferMemory(d.handle, buffer, memory, 0).to("bind memory")
 		}
 	}
-	return 0, 0, errors.New("it has no memory of the kind that is needed")
+	return 0, 0, errors.New("it has no suitable memory type")
 }
 
 // shape is the kernels' push constants: n and k.
@@ -120,17 +120,17 @@ func (d *device) bindBuffers() error {
 	}
 	var setLayout handle
 	setInfo := descriptorSetLayoutCreateInfo{header: header{kind: isDescriptorSetLayoutCreateInfo}, count: parts, bindings: &bindings[0]}
-	if err := d.vk.CreateDescriptorSetLayout(d.handle, &setInfo, 0, &setLayout).to("lay out descriptors"); err != nil {
+	if err := d.vk.CreateDescriptorSetLayout(d.handle, &setInfo, 0, &setLayout).to("create a descriptor set layout"); err != nil {
 		return err
 	}
 	pool := descriptorPoolCreateInfo{
 		header: header{kind: isDescriptorPoolCreateInfo}, maxSets: 1, sizeCount: 1, sizes: &descriptorPoolSize{descriptorStorageBuffer, parts},
 	}
 	set := descriptorSetAllocateInfo{header: header{kind: isDescriptorSetAllocateInfo}, count: 1, layouts: &setLayout}
-	if err := d.vk.CreateDescriptorPool(d.handle, &pool, 0, &set.pool).to("make a pool of descriptors"); err != nil {
+	if err := d.vk.CreateDescriptorPool(d.handle, &pool, 0, &set.pool).to("create a descriptor pool"); err != nil {
 		return err
 	}
-	if err := d.vk.AllocateDescriptorSets(d.handle, &set, &d.set).to("make descriptors"); err != nil {
+	if err := d.vk.AllocateDescriptorSets(d.handle, &set, &d.set).to("allocate a descriptor set"); err != nil {
 		return err
 	}
 	for i := range uint32(parts) {
@@ -143,7 +143,7 @@ func (d *device) bindBuffers() error {
 		header: header{kind: isPipelineLayoutCreateInfo}, setCount: 1, sets: &setLayout,
 		rangeCount: 1, ranges: &pushConstantRange{stages: shaderCompute, size: uint32(unsafe.Sizeof(shape{}))},
 	}
-	return d.vk.CreatePipelineLayout(d.handle, &layout, 0, &d.layout).to("lay out a pipeline")
+	return d.vk.CreatePipelineLayout(d.handle, &layout, 0, &d.layout).to("create a pipeline layout")
 }
 
 // Prepare compiles a type's kernel.
@@ -157,7 +157,7 @@ func (d *device) Prepare(t matrix.Type) error {
 	}
 	module := shaderModuleCreateInfo{header: header{kind: isShaderModuleCreateInfo}, size: uintptr(4 * len(code)), code: &code[0]}
 	stage := pipelineShaderStageCreateInfo{header: header{kind: isPipelineShaderStageCreateInfo}, stage: shaderCompute, name: unsafe.StringData("main\x00")}
-	if err := d.vk.CreateShaderModule(d.handle, &module, 0, &stage.module).to("read the kernel"); err != nil {
+	if err := d.vk.CreateShaderModule(d.handle, &module, 0, &stage.module).to("load the kernel"); err != nil {
 		return err
 	}
 	info := computePipelineCreateInfo{header: header{kind: isComputePipelineCreateInfo}, stage: stage, layout: d.layout}
@@ -182,10 +182,10 @@ func (d *device) Multiply(p matrix.Product) error {
 		return err
 	}
 	submit := submitInfo{header: header{kind: isSubmitInfo}, count: 1, commands: &d.commands}
-	if err := d.vk.QueueSubmit(d.queue, 1, &submit, 0).to("begin a product"); err != nil {
+	if err := d.vk.QueueSubmit(d.queue, 1, &submit, 0).to("start a matrix product"); err != nil {
 		return err
 	}
-	if err := d.vk.QueueWaitIdle(d.queue).to("finish a product"); err != nil {
+	if err := d.vk.QueueWaitIdle(d.queue).to("finish a matrix product"); err != nil {
 		return err
 	}
 	copy(p.C.Bytes, d.mapped[output.from:])
@@ -195,7 +195,7 @@ func (d *device) Multiply(p matrix.Product) error {
 // record writes the commands for a block.
 func (d *device) record(p matrix.Product, inputs []bufferCopy, output bufferCopy) error {
 	begin := commandBufferBeginInfo{header: header{kind: isCommandBufferBeginInfo}, flags: commandsSubmittedOnce}
-	if err := d.vk.BeginCommandBuffer(d.commands, &begin).to("begin its commands"); err != nil {
+	if err := d.vk.BeginCommandBuffer(d.commands, &begin).to("begin recording commands"); err != nil {
 		return err
 	}
 	if d.card.ownMemory {
@@ -213,7 +213,7 @@ func (d *device) record(p matrix.Product, inputs []bufferCopy, output bufferCopy
 	} else {
 		d.barrier(stageComputeShader, accessShaderWrite, stageHost, accessHostRead)
 	}
-	return d.vk.EndCommandBuffer(d.commands).to("end its commands")
+	return d.vk.EndCommandBuffer(d.commands).to("finish recording commands")
 }
 
 // barrier lets a later stage see what an earlier one wrote.

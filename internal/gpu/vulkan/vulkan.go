@@ -54,7 +54,7 @@ func (a *API) Cards() (cards []gpu.Card, err error) {
 	if r == errorIncompatibleDriver || r == errorInitializationFailed {
 		return nil, nil // no driver is installed, or none has a card
 	}
-	if err := r.to("list the cards"); err != nil {
+	if err := r.to("list the GPUs"); err != nil {
 		return nil, err
 	}
 	for _, device := range devices[:count] {
@@ -101,7 +101,7 @@ func (c *card) refusal(t matrix.Type, tryFloats bool) error {
 		return nil
 	}
 	if t == matrix.Float64 && !c.hasFloat64 {
-		return errors.New("it has no floats of 64 bits")
+		return errors.New("it does not support 64-bit floats")
 	}
 	var lacks []string
 	need := func(w widths, what string) {
@@ -110,12 +110,12 @@ func (c *card) refusal(t matrix.Type, tryFloats bool) error {
 		}
 	}
 	need(c.floats.roundingModeRTE, "round to nearest")
-	need(c.floats.signedZeroInfNanPreserve, "keep signed zeros, infinities and NaNs")
+	need(c.floats.signedZeroInfNanPreserve, "preserve signed zeros, infinities and NaNs")
 	if !tryFloats {
-		need(c.floats.denormPreserve, "keep subnormal numbers")
+		need(c.floats.denormPreserve, "preserve subnormal numbers")
 	}
 	if len(lacks) > 0 {
-		return errors.New("its driver does not promise to " + strings.Join(lacks, ", or to "))
+		return errors.New("its driver is not guaranteed to " + strings.Join(lacks, ", or to "))
 	}
 	return nil
 }
@@ -128,7 +128,7 @@ func (r result) to(do string) error {
 	if r >= 0 {
 		return nil
 	}
-	why, known := map[result]string{-1: "the machine's memory is full", -2: "the card's memory is full", -4: "the card was reset or removed"}[r]
+	why, known := map[result]string{-1: "out of system memory", -2: "out of GPU memory", -4: "the GPU was reset or removed"}[r]
 	if !known {
 		why = fmt.Sprint("error ", int32(r))
 	}

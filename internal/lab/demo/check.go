@@ -73,7 +73,7 @@ func (d *demo) ranking(path string) error {
 	columns := strings.Split(lines[0], ",")
 	accuracy := slices.Index(columns, "test_accuracy")
 	if accuracy < 0 || len(lines) < 6 {
-		return fmt.Errorf("%q is no ranking", lines[0])
+		return fmt.Errorf("%q is not a ranking", lines[0])
 	}
 	d.result.Best = lines[1:6]
 	d.result.BestAccuracy, err = strconv.ParseFloat(strings.Split(lines[1], ",")[accuracy], 64)
@@ -122,13 +122,13 @@ func (d *demo) recompute(ctx context.Context, job protocol.JobView) error {
 func (d *demo) expectations() {
 	r := &d.result
 	if r.WrongReturned == 0 {
-		d.problem("the liar was asked for nothing that it lied about")
+		d.problem("the liar never returned a wrong result")
 	}
 	if !slices.Equal(r.LiarsCaught, []string{demoLiar}) {
-		d.problem("caught as liars: %q, want %s alone", r.LiarsCaught, demoLiar)
+		d.problem("caught as liars: %q, expected only %s", r.LiarsCaught, demoLiar)
 	}
 	if r.BestAccuracy <= 0.95 {
-		d.problem("the best accuracy is %.4f, a real training reaches more than 0.95", r.BestAccuracy)
+		d.problem("the best accuracy is %.4f, but real training exceeds 0.95", r.BestAccuracy)
 	}
 }
 
@@ -158,7 +158,7 @@ func (d *demo) replicas(ctx context.Context) error {
 func (d *demo) report() {
 	r := &d.result
 	d.Say("")
-	d.Say("The five best of %d networks (hidden units, rate, decay, seed, accuracy in training and in test, loss):", r.Tasks)
+	d.Say("The best five of %d networks (hidden units, rate, decay, seed, training accuracy, test accuracy, loss):", r.Tasks)
 	for _, line := range r.Best {
 		d.Say("    %s", line)
 	}
@@ -167,7 +167,7 @@ func (d *demo) report() {
 	d.Say("  wrong results returned      %d, accepted %d (every task was recomputed here)", r.WrongReturned, r.WrongAccepted)
 	d.Say("  liars caught                %s", strings.Join(r.LiarsCaught, ", "))
 	d.Say("  volunteer lost              %s", r.VolunteerLost)
-	d.Say("  leader killed               %s; the cluster was without one for %s", r.LeaderKilled, quantity.DurationText(time.Duration(r.LeaderlessMS)*time.Millisecond))
+	d.Say("  leader killed               %s; the cluster had no leader for %s", r.LeaderKilled, quantity.DurationText(time.Duration(r.LeaderlessMS)*time.Millisecond))
 	d.Say("  accepted reports lost       %d", r.ReportsLost)
 	d.Say("  tasks credited twice        %d", r.CreditedTwice)
 	d.Say("  coordinators' states        %s", map[bool]string{true: "equal", false: "DIFFERENT"}[r.StatesEqual])

@@ -22,7 +22,7 @@ import (
 
 type Command struct {
 	Keep bool   `help:"Leave the cluster running afterwards, and say how to join it."`
-	Dir  string `help:"Folder for everything; default: a temporary one, removed at the end." placeholder:"DIR" type:"path"`
+	Dir  string `help:"Directory for the demo's files. Default: a temporary directory, removed at the end." placeholder:"DIR" type:"path"`
 }
 
 // Help is printed below the flags.
@@ -135,7 +135,7 @@ func (c *Command) folder() (dir string, remove bool, err error) {
 		return dir, !c.Keep, err
 	}
 	if entries, err := os.ReadDir(c.Dir); err == nil && len(entries) > 0 {
-		return "", false, fmt.Errorf("the folder %s is not empty; give another one with --dir", c.Dir)
+		return "", false, fmt.Errorf("directory %s is not empty; choose another one with --dir", c.Dir)
 	}
 	return c.Dir, false, os.MkdirAll(c.Dir, 0o755)
 }
@@ -170,7 +170,7 @@ func (d *demo) startEverything(ctx context.Context) error {
 	if lead == nil {
 		return errors.New("the cluster has no leader")
 	}
-	d.screen.event("The cluster stands: n1, n2, n3; %s leads. Status page: %s", lead.Name, d.Coordinators[0].URL)
+	d.screen.event("The cluster is up: n1, n2, n3; %s is the leader. Status page: %s", lead.Name, d.Coordinators[0].URL)
 	for _, name := range DemoVolunteers {
 		flags := []string{"--cores", "1"}
 		if name == demoLiar {
@@ -223,7 +223,7 @@ func shortenDeadline(jobFile string) error {
 	}
 	limits := regexp.MustCompile(`wall: \w+, deadline: \w+`)
 	if !limits.Match(b) {
-		return fmt.Errorf("%s: the limits are not where the demo looks for them", jobFile)
+		return fmt.Errorf("%s: cannot find the limits that the demo expects", jobFile)
 	}
 	return os.WriteFile(jobFile, limits.ReplaceAll(b, []byte("wall: 12s, deadline: 12s")), 0o644)
 }
@@ -247,7 +247,7 @@ func (d *demo) loseVolunteer(ctx context.Context) error {
 	}
 	lost.Kill()
 	d.result.VolunteerLost = demoLost
-	d.screen.event("Killed the volunteer %s in the middle of a task; it does not come back", demoLost)
+	d.screen.event("Killed the volunteer %s in the middle of a task; it will not come back", demoLost)
 	return nil
 }
 
@@ -264,9 +264,9 @@ func (d *demo) loseLeader(ctx context.Context) error {
 	lead.Kill()
 	killed := time.Now()
 	d.result.LeaderKilled = lead.Name
-	d.screen.event("Killed the leading coordinator %s with SIGKILL", lead.Name)
+	d.screen.event("Killed the leader, coordinator %s, with SIGKILL", lead.Name)
 	var next *processes.Process
-	if err := d.WaitFor(ctx, 30*time.Second, "another coordinator to lead", func() bool {
+	if err := d.WaitFor(ctx, 30*time.Second, "a new leader to be elected", func() bool {
 		next = d.Leader()
 		return next != nil
 	}); err != nil {
@@ -274,11 +274,11 @@ func (d *demo) loseLeader(ctx context.Context) error {
 	}
 	leaderless := time.Since(killed)
 	d.result.LeaderlessMS = leaderless.Milliseconds()
-	d.screen.event("%s leads after %s", next.Name, quantity.DurationText(leaderless))
+	d.screen.event("%s became the leader after %s", next.Name, quantity.DurationText(leaderless))
 	if err := d.Start(lead); err != nil {
 		return err
 	}
-	d.screen.event("%s was started again and catches up", lead.Name)
+	d.screen.event("%s was restarted and is catching up", lead.Name)
 	return nil
 }
 
@@ -316,9 +316,9 @@ func (d *demo) bringBack() error {
 func (d *demo) sayHowToJoin() {
 	url := d.Coordinators[0].URL
 	d.Say("")
-	d.Say("The cluster goes on, with ash, birch and elm. Everything is in %s.", d.Dir)
+	d.Say("The cluster is still running, with ash, birch and elm. Its files are in %s.", d.Dir)
 	d.Say("  Status page:   %s", url)
 	d.Say("  Volunteer:     sheaf client --join %s --allow all", url)
 	d.Say("  Submit a job:  sheaf job submit %s --server %s --account %s --watch", terminal.ShellWord(filepath.Join(d.Dir, "examples", "primes")), url, terminal.ShellWord(d.publisherKey()))
-	d.Say("  End it with:   kill %s", d.Pids())
+	d.Say("  Stop it with:  kill %s", d.Pids())
 }

@@ -37,7 +37,7 @@ func (d *demo) await(ctx context.Context, holds func(jobStanding) bool) error {
 			}
 		}
 		if time.Now().After(limit) {
-			return errors.Join(err, fmt.Errorf("the job stands still: %s", v.WaitsFor))
+			return errors.Join(err, fmt.Errorf("the job has stalled: %s", v.WaitsFor))
 		}
 		select {
 		case <-ctx.Done():

@@ -28,12 +28,12 @@ var (
 	ErrInput      = errors.New("input cannot be read")
 	ErrNoNative   = errors.New("this machine cannot run native programs")
 	ErrDied       = errors.New("the sandbox process died")
-	ErrOutgrown   = errors.New("the sandbox process took more of this machine than it may")
+	ErrOutgrown   = errors.New("the sandbox process exceeded its resource limits")
 )
 
 // ErrNotStarted means that the process for a native program exited before it executed the program, or got the wrong
 // PID. The parent tries again.
-var ErrNotStarted = errors.New("the process died before the program began")
+var ErrNotStarted = errors.New("the process died before the program started")
 
 // Isolation describes what Confine has applied to this process.
 type Isolation struct {

@@ -114,7 +114,7 @@ func dropUser() error {
 		_ = SetUser(Nobody)
 	}
 	if err := unix.Prctl(unix.PR_SET_DUMPABLE, 0, 0, 0, 0); err != nil {
-		return fmt.Errorf("hiding its memory: %w", err)
+		return fmt.Errorf("making the process non-dumpable: %w", err)
 	}
 	return DieWithParent()
 }
@@ -124,7 +124,7 @@ func DieWithParent() error {
 	runtime.LockOSThread()
 	defer runtime.UnlockOSThread()
 	if err := unix.Prctl(unix.PR_SET_PDEATHSIG, uintptr(unix.SIGKILL), 0, 0, 0); err != nil {
-		return fmt.Errorf("ending with its parent: %w", err)
+		return fmt.Errorf("setting the parent-death signal: %w", err)
 	}
 	return nil
 }
@@ -212,7 +212,7 @@ func checkSignals() error {
 	for ; n < len(timers); n++ {
 		if _, _, errno := unix.Syscall(unix.SYS_TIMER_CREATE, unix.CLOCK_MONOTONIC, uintptr(unsafe.Pointer(&event)), uintptr(unsafe.Pointer(&timers[n]))); errno != 0 {
 			if errno == unix.EAGAIN {
-				err = errors.New("the system queues no further signals for this user: too many wait for other processes, or the limit is too low (ulimit -i)")
+				err = errors.New("this user's limit on pending signals has been reached: other processes have too many queued, or the limit is too low (ulimit -i)")
 			}
 			break // without timers, the quota cannot be tested
 		}

@@ -77,12 +77,12 @@ func lowerIntegrity() error {
 	}
 	var token windows.Token
 	if err := windows.OpenProcessToken(windows.CurrentProcess(), windows.TOKEN_ADJUST_DEFAULT|windows.TOKEN_QUERY, &token); err != nil {
-		return fmt.Errorf("own token: %w", err)
+		return fmt.Errorf("opening the process token: %w", err)
 	}
 	defer token.Close()
 	label := windows.Tokenmandatorylabel{Label: windows.SIDAndAttributes{Sid: untrusted, Attributes: windows.SE_GROUP_INTEGRITY}}
 	if err := windows.SetTokenInformation(token, windows.TokenIntegrityLevel, (*byte)(unsafe.Pointer(&label)), label.Size()); err != nil {
-		return fmt.Errorf("lowest integrity: %w", err)
+		return fmt.Errorf("lowering the integrity level: %w", err)
 	}
 	return nil
 }
@@ -103,15 +103,15 @@ const runtimeCommit = 64 << 20
 func enterJob[Limits any](kind uint32, limits Limits) error {
 	job, err := windows.CreateJobObject(nil, nil)
 	if err != nil {
-		return fmt.Errorf("job: %w", err)
+		return fmt.Errorf("creating a job object: %w", err)
 	}
 	_, err = windows.SetInformationJobObject(job, kind,
 		uintptr(unsafe.Pointer(&limits)), uint32(unsafe.Sizeof(limits)))
 	if err != nil {
-		return fmt.Errorf("job's limits: %w", err)
+		return fmt.Errorf("setting the job object's limits: %w", err)
 	}
 	if err := windows.AssignProcessToJobObject(job, windows.CurrentProcess()); err != nil {
-		return fmt.Errorf("entering a job: %w", err)
+		return fmt.Errorf("assigning the process to a job object: %w", err)
 	}
 	return nil
 }

@@ -146,4 +146,4 @@ func (g *Group) Add(memory uint64) (enter func(*exec.Cmd), leave func(), err err
 	})
 }
 
-func groupError(err error) error { return fmt.Errorf("control group: %w", err) }
+func groupError(err error) error { return fmt.Errorf("cgroup: %w", err) }

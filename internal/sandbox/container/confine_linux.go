@@ -30,7 +30,7 @@ func (l *launcher) confine() error {
 		return err
 	}
 	if err := pivotRoot(); err != nil {
-		return fmt.Errorf("leaving the machine's files: %w", err)
+		return fmt.Errorf("switching the root file system: %w", err)
 	}
 	files, filter := programFiles, seccomp.Executable(l.path)
 	if l.dir != "" {
@@ -43,13 +43,13 @@ func (l *launcher) confine() error {
 		return err
 	}
 	if err := dropCapabilities(); err != nil {
-		return fmt.Errorf("giving up its powers: %w", err)
+		return fmt.Errorf("dropping capabilities: %w", err)
 	}
 	if l.Landlock, err = restrictFiles(files); err != nil {
 		return err
 	}
 	if err := takeStderr(); err != nil {
-		return fmt.Errorf("taking its standard error: %w", err)
+		return fmt.Errorf("redirecting standard error: %w", err)
 	}
 	err = filter.Install()
 	var u unix.Rusage
@@ -174,7 +174,7 @@ func (l *launcher) enterImage() error {
 		err = pin(0, own)
 	}
 	if err != nil {
-		return fmt.Errorf("keeping to one core: %w", err)
+		return fmt.Errorf("pinning to one core: %w", err)
 	}
 	l.Core = uint64(own)
 	return l.findCommand(os.Getenv(argumentVariable+"0"), listOf(environmentVariable))

@@ -78,7 +78,7 @@ func (c *Container) AddInput(path string, write func(io.Writer) (int64, error)) 
 		c.links[image.WorkFolder[1:]+"/"+top] = "/in/" + top
 	}
 	if err := c.writeFile("in/"+path, mode, write); err != nil {
-		return fmt.Errorf("%w: input %.80q cannot be laid out: %v", child.ErrBadRequest, path, err)
+		return fmt.Errorf("%w: cannot create input file %.80q: %v", child.ErrBadRequest, path, err)
 	}
 	return nil
 }

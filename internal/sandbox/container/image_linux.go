@@ -53,7 +53,7 @@ func mountImage() error {
 		return err
 	}
 	if disk.Flags&unix.ST_NOEXEC != 0 {
-		return errors.New("the image lies on a file system that is mounted with noexec; choose a folder elsewhere")
+		return errors.New("the image is on a file system mounted with noexec; choose a directory on another file system")
 	}
 	if err := unix.Mount(".", buildDir, "", unix.MS_BIND, ""); err != nil {
 		return fmt.Errorf("mounting the image: %w", err)
@@ -153,7 +153,7 @@ func (c *Container) describeMachine() error {
 }
 
 // noProcesses says what to do if the kernel refuses to mount a procfs for the task.
-const noProcesses = "images need a /proc of their own, which takes Linux 5.8 and a system that hides no part of its /proc: " +
+const noProcesses = "images need their own /proc, which requires Linux 5.8 or later and a fully visible /proc on the host: " +
 	"in a systemd unit remove ProtectKernelTunables and ProtectKernelLogs (sheaf client install writes a new one), " +
 	"in a container unmask /proc"
 

@@ -72,7 +72,7 @@ func ExplainStart(err error) error {
 func Init() error {
 	if id, err := strconv.Atoi(os.Getenv(userVariable)); err == nil {
 		if err := child.SetUser(id); err != nil {
-			return unsupported("becoming nobody: %w", err)
+			return unsupported("switching to the user nobody: %w", err)
 		}
 	}
 	if err := child.DieWithParent(); err != nil {

@@ -52,7 +52,7 @@ func sameName(list task.OutputList) error {
 	for _, f := range list {
 		name := task.FoldName(f.Name)
 		if other := seen[name]; other != "" {
-			return fmt.Errorf("%q and %q are there, and some systems take the two for one name", other, f.Name)
+			return fmt.Errorf("both %q and %q exist, and some file systems treat them as the same name", other, f.Name)
 		}
 		seen[name] = f.Name
 	}
@@ -101,7 +101,7 @@ func (c *Container) listDir(dir string, list *task.OutputList) error {
 			if target, _ := os.Readlink(location); strings.HasPrefix(target, "/in/") {
 				return nil // a link to an input
 			}
-			return fmt.Errorf("%w: %.80q is a link, a pipe or a socket, and only files are returned; make it in /tmp", task.ErrBadOutput, path)
+			return fmt.Errorf("%w: %.80q is a link, a pipe or a socket, but outputs must be regular files; create it in /tmp instead", task.ErrBadOutput, path)
 		}
 		info, err := d.Info()
 		if err == nil && c.paths[name] == "" {

@@ -52,7 +52,7 @@ func (c *Container) finishRoot() (err error) {
 		finish = c.finishImage
 	}
 	if err := finish(); err != nil {
-		return unsupported("laying out its files: %w", err)
+		return unsupported("setting up the file system: %w", err)
 	}
 	return nil
 }
@@ -80,13 +80,13 @@ func readOnly(mount string) error {
 func (c *Container) readProgram(program io.Reader, meterOf func([]byte) (uint16, error)) ([]byte, error) {
 	b := make([]byte, c.ProgramBytes)
 	if _, err := io.ReadFull(program, b); err != nil {
-		return nil, fmt.Errorf("request cut short: %w", err)
+		return nil, fmt.Errorf("truncated request: %w", err)
 	}
 	switch is, err := meterOf(b); {
 	case err != nil:
 		return nil, fmt.Errorf("%w: %w", child.ErrBadProgram, err)
 	case is != c.Meter:
-		return nil, fmt.Errorf("%w: its meter is %d, and the task names %d", child.ErrBadProgram, is, c.Meter)
+		return nil, fmt.Errorf("%w: its meter version is %d, but the task specifies %d", child.ErrBadProgram, is, c.Meter)
 	}
 	return b, nil
 }

@@ -91,7 +91,7 @@ func (c *Container) start() (*program, error) {
 		p.pages, err = proc.Open(fmt.Sprintf("%d/statm", p.PID))
 	}
 	if err != nil {
-		return nil, unsupported("looking after the program: %w", err)
+		return nil, unsupported("monitoring the program: %w", err)
 	}
 	return p, nil
 }
@@ -99,7 +99,7 @@ func (c *Container) start() (*program, error) {
 // launcherCommand returns the command for a launcher that reports to status.
 func (c *Container) launcherCommand(status *os.File) (cmd *exec.Cmd, err error) {
 	if i := slices.IndexFunc(c.Args, func(a string) bool { return strings.ContainsRune(a, 0) }); i >= 0 {
-		return nil, fmt.Errorf("%w: argument %d has a zero byte, which no native program can be given", child.ErrBadRequest, i+1)
+		return nil, fmt.Errorf("%w: argument %d contains a NUL byte, which cannot be passed to a native program", child.ErrBadRequest, i+1)
 	}
 	seed := fmt.Sprint(seedVariable, "=", c.Seed)
 	arguments, environment, fileSize, dir := append([]string{"app"}, c.Args...), []string{seed}, c.Limits.Output, ""

@@ -125,7 +125,7 @@ func (p *program) result(work uint64) (Result, error) {
 	status, ok := state.Sys().(syscall.WaitStatus)
 	usage, ok2 := state.SysUsage().(*syscall.Rusage)
 	if !ok || !ok2 {
-		return Result{}, errors.New("its end is not known")
+		return Result{}, errors.New("the program's exit status is unknown")
 	}
 	end := Result{Work: work, Memory: uint64(usage.Maxrss) << 10}
 	// A peak this low may be the launcher's. Only the polled value counts then, which is 0 if the program exited at once.
@@ -138,7 +138,7 @@ func (p *program) result(work uint64) (Result, error) {
 		return end, nil
 	}
 	if end.Exit, ok = exitOf(status); !ok {
-		return Result{}, fmt.Errorf("%w: something killed the program: it needs more than its limit on memory to begin, or this machine has too little", child.ErrDied)
+		return Result{}, fmt.Errorf("%w: the program was killed: either its memory limit is too low for it to start, or this machine is low on memory", child.ErrDied)
 	}
 	return end, nil
 }
@@ -152,11 +152,11 @@ func (p *program) checkLimits() error {
 	case !ok: // the process has just exited
 		return nil
 	case u.Threads > child.MaxThreads:
-		return fmt.Errorf("%w: %d threads, allowed are %d", child.ErrOutgrown, u.Threads, child.MaxThreads)
+		return fmt.Errorf("%w: %d threads, but the limit is %d", child.ErrOutgrown, u.Threads, child.MaxThreads)
 	}
 	most := p.Limits.Memory + stackLimit + p.Held + heldLater
 	if private := p.private(); private > most {
-		return fmt.Errorf("%w: %d MiB of memory, allowed are %d", child.ErrOutgrown, private>>20, most>>20)
+		return fmt.Errorf("%w: %d MiB of memory, but the limit is %d", child.ErrOutgrown, private>>20, most>>20)
 	}
 	return nil
 }

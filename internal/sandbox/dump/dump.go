@@ -129,7 +129,7 @@ func (r *Reader) Err() error { return r.err }
 func (r *Reader) End() error {
 	if r.err == nil {
 		if _, err := r.r.ReadByte(); !errors.Is(err, io.EOF) {
-			r.Fail("there is more than there should be")
+			r.Fail("unexpected trailing data")
 		}
 	}
 	return r.err
@@ -142,11 +142,11 @@ func (r *Reader) Uint(most uint64) uint64 {
 	}
 	v, err := binary.ReadUvarint(r.r)
 	if err != nil {
-		r.Fail("a number: %w", err)
+		r.Fail("reading a number: %w", err)
 		return 0
 	}
 	if v > most {
-		r.Fail("%d where at most %d can be", v, most)
+		r.Fail("value %d exceeds the maximum of %d", v, most)
 		return 0
 	}
 	return v

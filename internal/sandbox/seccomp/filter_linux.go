@@ -97,16 +97,16 @@ func (f Filter) Install() error {
 	runtime.LockOSThread()
 	defer runtime.UnlockOSThread()
 	if err := unix.Prctl(unix.PR_SET_NO_NEW_PRIVS, 1, 0, 0, 0); err != nil {
-		return fmt.Errorf("no new privileges: %w", err)
+		return fmt.Errorf("setting no_new_privs: %w", err)
 	}
 	filter := unix.SockFprog{Len: uint16(len(f)), Filter: &f[0]}
 	thread, _, errno := unix.Syscall(unix.SYS_SECCOMP, unix.SECCOMP_SET_MODE_FILTER, unix.SECCOMP_FILTER_FLAG_TSYNC,
 		uintptr(unsafe.Pointer(&filter)))
 	if errno != 0 {
-		return fmt.Errorf("filter of system calls: %w", errno)
+		return fmt.Errorf("seccomp filter: %w", errno)
 	}
 	if thread != 0 {
-		return fmt.Errorf("filter of system calls: thread %d stays outside", thread)
+		return fmt.Errorf("seccomp filter: cannot apply it to thread %d", thread)
 	}
 	return nil
 }

@@ -132,16 +132,16 @@ func (n *node) addInput(in Input, entries *int) error {
 			*entries++
 		}
 		if !child.isFolder() {
-			return fmt.Errorf("%w: %q lies under another input", ErrBadInput, in.Path)
+			return fmt.Errorf("%w: %q is nested under another input file", ErrBadInput, in.Path)
 		}
 		n = child
 	}
 	name := parts[len(parts)-1]
 	if n.children[name] != nil {
-		return fmt.Errorf("%w: %q stands twice, or another input lies under it", ErrBadInput, in.Path)
+		return fmt.Errorf("%w: %q is listed twice, or another input is nested under it", ErrBadInput, in.Path)
 	}
 	if *entries++; *entries > maxInputEntries {
-		return fmt.Errorf("%w: more than %d files and folders", ErrBadInput, maxInputEntries)
+		return fmt.Errorf("%w: more than %d files and directories", ErrBadInput, maxInputEntries)
 	}
 	file := newFile(name, n)
 	file.body = body{fixed: in.Content, await: in.Await, size: uint64(len(in.Content))}

@@ -208,7 +208,7 @@ func (s *System) refuse(folder *node, why error) error {
 	for ; folder != nil; folder = folder.parent {
 		path = folder.name + "/" + path
 	}
-	s.refused = fmt.Sprintf("a name was refused in %s: %v", path, why)
+	s.refused = fmt.Sprintf("invalid file name in %s: %v", path, why)
 	return stop(task.ExitBadOutput)
 }
 
@@ -228,13 +228,13 @@ func checkName(folder *node, name string, leaving *node) error {
 		return err
 	}
 	if other := folder.folded[task.FoldName(name)]; other != nil && other != leaving && other.name != name {
-		return fmt.Errorf("path %q: %q is there, and some systems take the two for one name", name, other.name)
+		return fmt.Errorf("path %q: %q already exists, and some file systems treat them as the same name", name, other.name)
 	}
 	return nil
 }
 
 func tooLong(name string) error {
-	return fmt.Errorf("path %.100q: want at most %d bytes and %d folders, with those that it is in", name, task.MaxPathBytes, task.MaxPathParts)
+	return fmt.Errorf("path %.100q: the full path is limited to %d bytes and %d levels", name, task.MaxPathBytes, task.MaxPathParts)
 }
 
 // fits reports whether a path may have so many bytes and parts.

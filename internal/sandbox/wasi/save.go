@@ -207,7 +207,7 @@ func (s *System) Restore(r *dump.Reader) {
 	}
 	for _, n := range lost {
 		if n.opened == 0 && n.body.size > 0 {
-			r.Fail("%q holds something and is lost", n.name)
+			r.Fail("deleted file %q has contents but is not open", n.name)
 		}
 	}
 }
@@ -229,7 +229,7 @@ func (s *System) restoreFolder(r *dump.Reader, folder *node) {
 			return
 		}
 		if folder.children[name] != nil {
-			r.Fail("%q stands twice", name)
+			r.Fail("duplicate entry %q", name)
 			return
 		}
 		n, err := s.create(folder, name, isFolder)
@@ -251,7 +251,7 @@ func (s *System) restoreNameless(r *dump.Reader, lost []*node) *node {
 		return nil
 	}
 	if parent.quota == nil || !parent.isFolder() {
-		r.Fail("%q was never in %q", name, parent.name)
+		r.Fail("%q has an invalid parent %q", name, parent.name)
 		return nil
 	}
 	n := newFile(name, parent)
@@ -285,7 +285,7 @@ func (s *System) find(r *dump.Reader, lost []*node) *node {
 			}
 		}
 	}
-	r.Fail("there is no %q", name)
+	r.Fail("%q does not exist", name)
 	return nil
 }
 
@@ -311,7 +311,7 @@ func (s *System) restoreDescriptor(r *dump.Reader, lost []*node) *descriptor {
 		return d
 	}
 	if d.preopened || d.readable != (kind == savedIn) || d.writable == d.readable {
-		r.Fail("a stream is open as none can be")
+		r.Fail("a stream has an invalid open mode")
 	}
 	return d
 }
@@ -327,7 +327,7 @@ func (s *System) restoreOpen(r *dump.Reader, d *descriptor, lost []*node) {
 	switch {
 	case d.current && (!s.w2 || !d.preopened || n != s.out),
 		d.preopened && n.parent != nil, !n.isFolder() && (listed > 0 || d.writable && n.quota == nil):
-		r.Fail("%q is open as it cannot be", n.name)
+		r.Fail("%q has an invalid open mode", n.name)
 		return
 	case listed == 1:
 		d.listing = n.list()

@@ -27,7 +27,7 @@ import (
 )
 
 // ErrBadInput is wrapped by New's errors: an input cannot be laid out as a file under /in.
-var ErrBadInput = errors.New("input cannot be laid out")
+var ErrBadInput = errors.New("invalid input layout")
 
 // Input is a file that the program finds at /in/Path.
 type Input struct {
@@ -121,7 +121,7 @@ func New(c Config) (*System, error) {
 		at, _ := layers{upper: s.in}.find(c.Stdin)
 		s.stdin = at.node
 		if s.stdin == nil || s.stdin.isFolder() {
-			return nil, fmt.Errorf("%w: standard input is to be %q, which is no input", ErrBadInput, c.Stdin)
+			return nil, fmt.Errorf("%w: standard input is set to %q, which is not an input file", ErrBadInput, c.Stdin)
 		}
 	}
 	s.open = s.standard()

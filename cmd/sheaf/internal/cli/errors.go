@@ -103,17 +103,17 @@ func advice(err error) string {
 	var port *net.OpError
 	switch {
 	case fsutil.IsNoSpace(err) && !strings.Contains(err.Error(), "free some space"):
-		return "the disk is full: free some space and run the same command again, or choose a folder on another disk"
+		return "the disk is full: free some space and run the same command again, or choose a directory on another disk"
 	case errors.Is(err, syscall.EROFS):
-		return "nothing can be written there: choose another folder"
+		return "the file system is read-only: choose another directory"
 	case errors.Is(err, fs.ErrPermission) && errors.As(err, &port) && port.Op == "listen":
-		return "ports below 1024 are for the administrator: choose a higher one, or, on Linux, allow this one with: sudo sysctl net.ipv4.ip_unprivileged_port_start=443"
+		return "ports below 1024 need administrator privileges: choose a higher port or, on Linux, allow this one with: sudo sysctl net.ipv4.ip_unprivileged_port_start=443"
 	case errors.As(err, &port):
 		return ""
 	case errors.Is(err, fs.ErrPermission) && errors.As(err, &at) && fsutil.Exists(at.Path):
-		return "it belongs to somebody else, or its permissions keep you out: change them, or name another one"
+		return "you do not have access to that path: change its owner or permissions, or choose another path"
 	case errors.Is(err, fs.ErrPermission):
-		return "you may not write there: choose a folder of your own"
+		return "you do not have write permission there: choose a directory that you own"
 	}
 	return ""
 }

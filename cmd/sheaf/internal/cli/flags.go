@@ -35,7 +35,7 @@ func (f Size) String() string { return quantity.SizeFlagText(uint64(f)) }
 // CheckMemory rounds the size up to whole pages, and rejects a size that no task may have.
 func (f *Size) CheckMemory() error {
 	if *f == 0 || uint64(*f) > task.MaxMemory {
-		return terminal.Usagef("--memory %s: want 1 to %d MiB, or a size with its unit", f, task.MaxMemory>>20)
+		return terminal.Usagef("--memory %s: expected 1 to %d MiB, or a size with its unit", f, task.MaxMemory>>20)
 	}
 	*f = (*f + task.WasmPage - 1) / task.WasmPage * task.WasmPage
 	return nil
@@ -53,5 +53,5 @@ func CheckDataDir(dir, mark, whose string) error {
 	if !fsutil.Exists(filepath.Join(dir, mark)) {
 		return nil // if the directory is unreadable, using it gives a better error
 	}
-	return fmt.Errorf("data folder %s is that of %s; give another one with --data DIR", dir, whose)
+	return fmt.Errorf("data directory %s belongs to %s; choose another one with --data DIR", dir, whose)
 }

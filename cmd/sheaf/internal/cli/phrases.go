@@ -16,15 +16,15 @@ import (
 func CheckText(replicate uint8, bound uint32, proof bool) string {
 	switch {
 	case proof:
-		return "computed once, its proof checked by two accounts"
+		return "computed once, with its proof verified by two accounts"
 	case bound > 0:
-		return "computed once, some checked by others, at most " + task.BoundText(bound) + " wrong"
+		return "computed once, with spot checks to ensure at most " + task.BoundText(bound) + " are wrong"
 	case replicate < 2:
 		return "computed once, by one account"
 	case replicate == 2:
-		return "computed 2 times, by different accounts; 2 equal results decide"
+		return "computed 2 times, by different accounts; both results must match"
 	}
-	return fmt.Sprintf("computed up to %d times, by different accounts; %d equal results decide", replicate, replicate/2+1)
+	return fmt.Sprintf("computed up to %d times, by different accounts; %d results must match", replicate, replicate/2+1)
 }
 
 // WhereText describes the regions that a job requires or prefers.
@@ -33,7 +33,7 @@ func WhereText(r *task.Regions) (all []string) {
 		all = append(all, "only in "+RegionsText(r.Require))
 	}
 	if r != nil && len(r.Prefer) > 0 {
-		all = append(all, "in "+RegionsText(r.Prefer)+" first, while machines are free there")
+		all = append(all, "in "+RegionsText(r.Prefer)+" first, as long as machines are available there")
 	}
 	return all
 }
@@ -48,7 +48,7 @@ func RegionsText(all []task.Region) string {
 }
 
 // DeletionText says when a forgotten job's files leave the disks.
-const DeletionText = "The coordinators delete the files now. Those that came in the last 24 hours take a day, and those in a bucket two."
+const DeletionText = "The coordinators are deleting the files now. This takes a day for files uploaded in the last 24 hours, and two days for files in a bucket."
 
 // SizeText returns a size in parentheses, or "" for zero.
 func SizeText(bytes uint64) string {
@@ -74,7 +74,7 @@ func NeededText(j protocol.JobView) string {
 func KeptCell(j protocol.JobView) string {
 	switch r := j.Retention; {
 	case r == nil:
-		return "for good"
+		return "indefinitely"
 	case r.Forgotten != 0:
 		return "forgotten"
 	case r.Until != 0:

@@ -16,7 +16,7 @@ import (
 
 // ScriptFlags take the place of a job file's packages and runtime, for a script without a job file.
 type ScriptFlags struct {
-	Package []string `help:"For a script: a package in pure Python, by its name or path. Repeat it for several." sep:"none" placeholder:"NAME"`
+	Package []string `help:"For a script: the name or path of a pure-Python package. Can be repeated." sep:"none" placeholder:"NAME"`
 	Runtime string   `help:"For a script: your own build of python.wasm." placeholder:"FILE"`
 }
 
@@ -35,7 +35,7 @@ func (f ServerFlags) Python(a *terminal.Terminal) cpython.Tools {
 		}
 		s, err := from.Reader(a)
 		if err != nil {
-			return fmt.Errorf("asking the cluster for Python's runtime: %w", err)
+			return fmt.Errorf("requesting the Python runtime from the cluster: %w", err)
 		}
 		return s.FetchPython(ctx, path)
 	}

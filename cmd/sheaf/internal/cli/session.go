@@ -18,7 +18,7 @@ import (
 
 // PlainFlag allows unencrypted HTTP to other machines.
 type PlainFlag struct {
-	PlainHTTP bool `help:"Allow HTTP without encryption to other machines. Others can then read and change what is sent." name:"plain-http" env:"SHEAF_PLAIN_HTTP"`
+	PlainHTTP bool `help:"Allow unencrypted HTTP to other machines. Others can then read and modify the traffic." name:"plain-http" env:"SHEAF_PLAIN_HTTP"`
 }
 
 // ServerFlags say which cluster a command talks to, and with which account.
@@ -41,7 +41,7 @@ func NewSession(a *account.Account) *Session { return &Session{a, cluster.New(a)
 // Reader connects to the cluster. It uses the account's key if the key file exists, and never creates a key.
 func (f *ServerFlags) Reader(a *terminal.Terminal) (*Session, error) {
 	if len(f.Server) == 0 {
-		return nil, terminal.Usagef("which cluster? Name one of its coordinators with --server URL, or set SHEAF_SERVER")
+		return nil, terminal.Usagef("which cluster? Specify a coordinator with --server URL, or set SHEAF_SERVER")
 	}
 	connected, err := account.Connect(a.Context, account.Config{
 		Servers: f.Server, KeyFile: f.Account, Timeout: cmp.Or(f.Timeout, time.Nanosecond), PlainHTTP: f.PlainHTTP, Logger: terminal.Logger(a.Stderr, slog.LevelInfo),

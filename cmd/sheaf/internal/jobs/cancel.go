@@ -11,7 +11,7 @@ import (
 )
 
 type cancelCommand struct {
-	Job string `arg:"" help:"The job's id or name."`
+	Job string `arg:"" help:"The job's ID or name."`
 	cli.ServerFlags
 }
 
@@ -37,7 +37,7 @@ func (c *cancelCommand) Run(a *app) error {
 	}
 	if !cancelled {
 		a.Print(cancellation{true, j.Job, 0})
-		a.Say("Job %s had ended already.", j.Job)
+		a.Say("Job %s had already ended.", j.Job)
 		return nil
 	}
 	decided, _ := unreleased(j)
@@ -45,9 +45,9 @@ func (c *cancelCommand) Run(a *app) error {
 	a.Say("Cancelled job %s.", j.Job)
 	switch left := leftText(j, s.Servers()); {
 	case j.Chain != nil:
-		a.Say("To go on later, submit it again: what is done and unchanged is not computed again.")
+		a.Say("To resume later, submit it again: finished steps that have not changed will be reused.")
 	case j.PartOf != nil:
-		a.Say("That stops its chain, %s", strings.TrimSpace(j.PartOf.Chain.String()+". "+left))
+		a.Say("This also stops its chain, %s", strings.TrimSpace(j.PartOf.Chain.String()+". "+left))
 	case left != "":
 		a.Say("%s", left)
 	}

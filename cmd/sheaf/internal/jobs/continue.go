@@ -80,7 +80,7 @@ func (f *continueFlags) submit(a *app, s *cli.Session, sw *cluster.Sweep, plans 
 	for _, p := range plans {
 		id, err := s.Continue(a.Context, sw, p, a.Say)
 		if err != nil {
-			return cli.IfNotFound(err, "the cluster drops the inputs of jobs that have ended, so name the job file behind the job")
+			return cli.IfNotFound(err, "the cluster deletes the inputs of finished jobs, so give the job file's path after the job ID")
 		}
 		jobs = append(jobs, id)
 		a.Print(submission{Job: id, Tasks: p.Spec.Count(0), Continues: first, Project: p.Project, Name: &p.Spec.Name})
@@ -102,7 +102,7 @@ func (f *continueFlags) submit(a *app, s *cli.Session, sw *cluster.Sweep, plans 
 }
 
 type extendCommand struct {
-	Job    string   `arg:"" help:"The job's id or name."`
+	Job    string   `arg:"" help:"The job's ID or name."`
 	Points []string `arg:"" sep:"none" help:"More values, such as seed=101..200; or a CSV file with more rows; or the job file with a larger split."`
 	continueFlags
 }
@@ -130,7 +130,7 @@ func (c *extendCommand) Run(a *app) error {
 		return err
 	}
 	if len(next) == 0 {
-		a.Say("The sweep has all of these points already. Nothing was submitted.")
+		a.Say("The sweep already has all of these points. Nothing was submitted.")
 	}
 	return c.submit(a, s, sw, next, "new task")
 }
@@ -162,15 +162,15 @@ func (c *extendCommand) given(a *app) (task.Split, table.Blobs, error) {
 }
 
 type retryCommand struct {
-	Job  string `arg:"" help:"The job's id or name."`
-	File string `arg:"" optional:"" help:"A new build of the program, or the job file with what has changed."`
+	Job  string `arg:"" help:"The job's ID or name."`
+	File string `arg:"" optional:"" help:"A new build of the program, or the updated job file."`
 	cli.ScriptFlags
 	continueFlags
 }
 
 func (c *retryCommand) Run(a *app) error {
 	if (len(c.Package) > 0 || c.Runtime != "") && !cpython.IsScript(c.File) {
-		return terminal.Usagef("--package, --runtime: name the script behind the job")
+		return terminal.Usagef("--package and --runtime need a script; give the script's path after the job ID")
 	}
 	s, sw, err := c.sweep(a, c.Job)
 	if err != nil {
@@ -190,9 +190,9 @@ func (c *retryCommand) Run(a *app) error {
 		certain = certain || slices.ContainsFunc(rows, func(r table.Row) bool { return r.Exit != task.ExitFailed })
 	}
 	if len(plans) == 0 {
-		a.Say("No failed task is left to run again. Nothing was submitted.")
+		a.Say("There are no failed tasks left to retry. Nothing was submitted.")
 	} else if certain && c.File == "" && c.limitFlags == (limitFlags{}) {
-		a.Say("A program that ended with an error will do so again. To change that, name a new build, or other limits such as --memory 1GiB.")
+		a.Say("A program that exited with an error will fail the same way again. Specify a new build, or different limits such as --memory 1GiB.")
 	}
 	return c.submit(a, s, sw, plans, "failed task")
 }
@@ -206,10 +206,10 @@ func (c *retryCommand) plan(a *app, old *task.JobSpec) (*publisher.Plan, error) 
 		return c.planFile(a, c.File)
 	}
 	if old.Image != nil || image.Is(c.File) {
-		return nil, terminal.Usagef("an image goes with a command; name a job file that has both")
+		return nil, terminal.Usagef("an image needs a command; specify a job file that has both")
 	}
 	if wasScript := len(old.Args) > 0 && strings.HasPrefix(old.Args[0], "/in/") && cpython.IsScript(old.Args[0]); wasScript != cpython.IsScript(c.File) {
-		return nil, terminal.Usagef("only one of %s and the job's program is a Python script; name a job file to change that", c.File)
+		return nil, terminal.Usagef("cannot retry with %s: switching between a Python script and a compiled program requires a job file", c.File)
 	}
 	file, err := (&jobFlags{File: c.File, ScriptFlags: c.ScriptFlags}).program()
 	if err != nil {

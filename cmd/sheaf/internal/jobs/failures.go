@@ -18,7 +18,7 @@ func showTaskErrors(a *app, j protocol.JobView, kinds []cluster.Failure, servers
 		return
 	}
 	a.Say("")
-	a.Say("Tasks that ended with an error, by kind:")
+	a.Say("Tasks that exited with an error, by kind:")
 	var found, all uint64
 	for _, l := range j.Levels {
 		all += l.Errors + l.Failed
@@ -55,7 +55,7 @@ func showTaskErrors(a *app, j protocol.JobView, kinds []cluster.Failure, servers
 	}
 	showPlaceholders(a, again)
 	if left != nil {
-		a.Say("What one left:  sheaf job fetch %s --out DIR --server %s, and then in DIR/tasks/%010d", j.Job, servers, left.First)
+		a.Say("Sample output:  sheaf job fetch %s --out DIR --server %s, then look in DIR/tasks/%010d", j.Job, servers, left.First)
 	}
 }
 
@@ -63,12 +63,12 @@ func showTaskErrors(a *app, j protocol.JobView, kinds []cluster.Failure, servers
 func showStderr(a *app, e cluster.Failure, whole bool) {
 	lines := strings.Split(strings.TrimSpace(e.Traceback), "\n")
 	if !whole || len(lines) == 1 {
-		a.Say("               it wrote: %s", e.Stderr)
+		a.Say("               stderr: %s", e.Stderr)
 		return
 	}
-	a.Say("               it wrote:")
+	a.Say("               stderr:")
 	if over := len(lines) - maxTracebackLines; over > 1 {
-		lines = slices.Replace(lines, maxTracebackLines/4, maxTracebackLines/4+over, fmt.Sprintf("… %d lines more …", over))
+		lines = slices.Replace(lines, maxTracebackLines/4, maxTracebackLines/4+over, fmt.Sprintf("… %d more lines …", over))
 	}
 	for _, line := range lines {
 		a.Say("                 %s", terminal.Printable(strings.TrimRight(line, "\r")))
@@ -79,7 +79,7 @@ func showStderr(a *app, e cluster.Failure, whole bool) {
 func showPlaceholders(a *app, command string) {
 	var all []string
 	command, _, _ = strings.Cut(command, " -- ")
-	for _, text := range []string{"PROGRAM.wasm with your file", "IMAGE.tar with your image", "PACKAGE with the job's package (repeat the flag for several)", "DIR with a folder that has the job's inputs"} {
+	for _, text := range []string{"PROGRAM.wasm with your file", "IMAGE.tar with your image", "PACKAGE with the job's package (repeat the flag for several)", "DIR with a directory containing the job's inputs"} {
 		if slices.Contains(strings.Fields(command), strings.Fields(text)[0]) {
 			all = append(all, text)
 		}

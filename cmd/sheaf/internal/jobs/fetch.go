@@ -19,8 +19,8 @@ import (
 )
 
 type fetchCommand struct {
-	Job         string `arg:"" help:"The job's id or name."`
-	Out         string `help:"Folder for the results: a new or empty one, or that of an earlier fetch of the same job." required:"" placeholder:"DIR"`
+	Job         string `arg:"" help:"The job's ID or name."`
+	Out         string `help:"Directory for the results. It must be new, empty, or from an earlier fetch of the same job." required:"" placeholder:"DIR"`
 	OnlyReduced bool   `help:"If the job has a reduction, fetch only its output."`
 	OnlyLast    bool   `help:"If it is a chain, fetch only its last job."`
 	cli.ServerFlags
@@ -72,7 +72,7 @@ func (c *fetchCommand) Run(a *app) error {
 func lastJob(a *app, s *cli.Session, j protocol.JobView) (protocol.JobView, error) {
 	step, last := cluster.LatestJob(j.Chain)
 	if !publisher.Done.Is(j.State) || step < 0 {
-		return j, fmt.Errorf("the chain %s is %s, so it has no last result; without --only-last you get what there is", j.Job, j.State)
+		return j, fmt.Errorf("chain %s is %s, so it has no last result; omit --only-last to fetch the results so far", j.Job, j.State)
 	}
 	if j.Chain.Marked > 0 {
 		fmt.Fprintln(a.Stderr, markedText(j.Chain.Marked))
@@ -134,14 +134,14 @@ func (c *fetchCommand) showJob(a *app, _ protocol.JobView, f *publisher.FetchedC
 	switch l := m.Levels[0]; {
 	case m.Complete():
 	case publisher.Cancelled.Is(m.State):
-		a.Say("The job was cancelled when %d of %s were final. There will be no more.", l.Released, terminal.Plural(l.Tasks, "task"))
+		a.Say("The job was cancelled when %d of %s were final. No more results will arrive.", l.Released, terminal.Plural(l.Tasks, "task"))
 	default:
 		a.Say("The job is %s; %d of %s are final so far.", m.State, l.Released, terminal.Plural(l.Tasks, "task"))
 	}
 	if p := m.Provisional; p != nil {
 		a.Say("Not final:    %s, in %s; provisional.ndjson lists them.", terminal.Plural(p.Count, "result"), filepath.Join(c.Out, "provisional"))
 		if publisher.Running.Is(m.State) {
-			a.Say("Fetch into the same folder again later: final results then take their place.")
+			a.Say("Fetch into the same directory again later to replace them with final results.")
 		}
 	}
 	if m.HasTable() {
@@ -150,7 +150,7 @@ func (c *fetchCommand) showJob(a *app, _ protocol.JobView, f *publisher.FetchedC
 		a.Say("There is no %s: a table holds at most %s tasks.", publisher.TableName, quantity.Grouped(table.MaxRows))
 	}
 	if e := m.Errata; e != nil {
-		a.Say("%s turned out to be wrong after they became final. The files stay as they were, because the result root covers them. The right ones are in %s; errata.ndjson lists them.",
+		a.Say("%s turned out to be wrong after becoming final. The original files are unchanged, because the result root covers them. The corrections are in %s and are listed in errata.ndjson.",
 			terminal.Plural(e.Count, "result"), filepath.Join(c.Out, "errata"))
 	}
 	if !m.ResultRoot.IsZero() {
@@ -160,7 +160,7 @@ func (c *fetchCommand) showJob(a *app, _ protocol.JobView, f *publisher.FetchedC
 
 func showFetchedChain(a *app, j protocol.JobView, f *publisher.FetchedChain) {
 	if f.Errata > 0 {
-		a.Say("%s turned out to be wrong after they became final. The right ones are in the folders errata of their jobs.", terminal.Plural(f.Errata, "result"))
+		a.Say("%s turned out to be wrong after becoming final. The corrections are in each job's errata directory.", terminal.Plural(f.Errata, "result"))
 	}
 	showMarked(a, j.Chain)
 	switch m := &f.Folder.Manifest; publisher.State(m.State) {
@@ -168,9 +168,9 @@ func showFetchedChain(a *app, j protocol.JobView, f *publisher.FetchedChain) {
 		a.Say("Last result:  %s", f.Folder.ResultDir())
 		a.Say("Result root:  %s", m.ResultRoot)
 	case publisher.Running:
-		a.Say("The chain is running. Fetch into the same folder again later to get the rest.")
+		a.Say("The chain is running. Fetch into the same directory again later to get the rest.")
 	default:
-		a.Say("The chain is %s; there will be no more. %s", m.State, j.WaitsFor)
+		a.Say("The chain is %s; no more results will arrive. %s", m.State, j.WaitsFor)
 	}
 }
 
@@ -191,20 +191,20 @@ func (f shortfall) tell(a *app, job task.JobID, servers string) {
 	}
 	var kinds []string
 	if f.Errors > 0 {
-		kinds = append(kinds, fmt.Sprintf("%d ended with an error of the program", f.Errors))
+		kinds = append(kinds, fmt.Sprintf("%d exited with an error", f.Errors))
 	}
 	if f.Failed > 0 {
-		kinds = append(kinds, fmt.Sprintf("%d failed because the attempts ran out", f.Failed))
+		kinds = append(kinds, fmt.Sprintf("%d ran out of attempts", f.Failed))
 	}
 	if len(kinds) > 0 {
 		text := strings.Join(kinds, " and ")
 		if f.Empty > 0 {
-			text += fmt.Sprintf("; %d of them left no output", f.Empty)
+			text += fmt.Sprintf("; %d of them produced no output", f.Empty)
 		}
-		a.Say("Not all tasks ended well: of %s, %s.", terminal.Plural(f.Tasks, "task"), text)
+		a.Say("Not all tasks succeeded: of %s, %s.", terminal.Plural(f.Tasks, "task"), text)
 	}
 	if f.Unreduced > 0 {
-		a.Say("Not all of the reduction ended well: %s of it ended with an error of the program, or failed.", terminal.Plural(f.Unreduced, "task"))
+		a.Say("The reduction did not fully succeed: %s exited with an error or failed.", terminal.Plural(f.Unreduced, "task"))
 	}
 	a.Say("See why with:  sheaf job show %s --server %s", job, servers)
 }
@@ -214,7 +214,7 @@ func (f shortfall) tell(a *app, job task.JobID, servers string) {
 func outputsText(files, reduced uint64) string {
 	text := terminal.Plural(files, "output")
 	if reduced > 0 {
-		text += fmt.Sprintf(", %d of them of the reduction", reduced)
+		text += fmt.Sprintf(", %d of them from the reduction", reduced)
 	}
 	return text
 }

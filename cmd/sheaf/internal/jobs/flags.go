@@ -20,10 +20,10 @@ import (
 
 // jobFlags describe a job: by its file, or by a program and its parameters.
 type jobFlags struct {
-	File  string   `arg:"" help:"The job file, the folder with job.yaml, a folder of job files, a program, or a container image." placeholder:"FILE"`
-	Args  []string `arg:"" optional:"" sep:"none" help:"A program's arguments. Those such as seed=1..100 or beta=0.1,0.2 are parameters: each combination of their values is a task."`
+	File  string   `arg:"" help:"A job file, a directory containing job.yaml, a directory of job files, a program, or a container image." placeholder:"FILE"`
+	Args  []string `arg:"" optional:"" sep:"none" help:"The program's arguments. Arguments like seed=1..100 or beta=0.1,0.2 are parameters: each combination of their values becomes a task."`
 	Table string   `help:"For a program: a CSV file with a row of parameters for each task." placeholder:"FILE"`
-	Input []string `help:"For a program: a file that it reads. Repeat it for several." sep:"none" placeholder:"FILE"`
+	Input []string `help:"For a program: an input file. Can be repeated." sep:"none" placeholder:"FILE"`
 	Stdin string   `help:"For a program: a file that it reads as standard input." placeholder:"FILE"`
 	cli.ScriptFlags
 	limitFlags
@@ -38,7 +38,7 @@ func isJobFile(path string) bool {
 func (f *jobFlags) load() (chain *publisher.ChainFile, err error) {
 	switch described := len(f.Args)+len(f.Input)+len(f.Package) > 0 || f.Table != "" || f.Stdin != "" || f.Runtime != ""; {
 	case described && isJobFile(f.File):
-		return nil, terminal.Usagef("%s is a job file, so arguments, parameters, inputs and packages belong into it; or name the program in its place", f.File)
+		return nil, terminal.Usagef("%s is a job file, so arguments, parameters, inputs and packages must be set in it; to set them on the command line, specify the program instead", f.File)
 	case described || cpython.IsScript(f.File) || image.Is(f.File):
 		chain = &publisher.ChainFile{Steps: make([]*publisher.JobFile, 1)}
 		chain.Steps[0], err = f.program()
@@ -71,7 +71,7 @@ type limitFlags struct {
 	Work   string `help:"Limit on a task's instructions, such as 50T." placeholder:"N"`
 	Memory string `help:"Limit on a task's memory, such as 1GiB." placeholder:"SIZE"`
 	Output string `help:"Limit on a task's outputs, such as 100MiB." placeholder:"SIZE"`
-	Wall   string `help:"Limit on a task's time, such as 4h." placeholder:"TIME"`
+	Wall   string `help:"Limit on a task's wall-clock time, such as 4h." placeholder:"TIME"`
 }
 
 func (f *limitFlags) change(l *task.Limits) error {
@@ -98,7 +98,7 @@ func setLimit[T any](limit *T, flag, text string, parse func(string) (T, error))
 }
 
 type yesFlag struct {
-	Yes bool `short:"y" help:"Do not ask before a million tasks or more."`
+	Yes bool `short:"y" help:"Do not ask for confirmation when the job has a million tasks or more."`
 }
 
 // manyTasks is a number of tasks that suggests a typing error.
@@ -109,5 +109,5 @@ func (f yesFlag) confirm(a *app, tasks uint64) error {
 	if f.Yes || tasks < manyTasks || !a.CanAsk() {
 		return nil
 	}
-	return a.Ask(fmt.Sprintf("This job has %s tasks. Go on?", quantity.Grouped(tasks)), errors.New("nothing was started"))
+	return a.Ask(fmt.Sprintf("This job has %s tasks. Continue?", quantity.Grouped(tasks)), errors.New("nothing was started"))
 }

@@ -11,8 +11,8 @@ import (
 )
 
 type forgetCommand struct {
-	Job string `arg:"" help:"The job's id or name."`
-	Yes bool   `help:"Do not ask."`
+	Job string `arg:"" help:"The job's ID or name."`
+	Yes bool   `help:"Do not ask for confirmation."`
 	cli.ServerFlags
 }
 
@@ -43,9 +43,9 @@ func (c *forgetCommand) Run(a *app) error {
 	a.Print(deletion{j.Forgotten(), j.Job, r, already})
 	switch {
 	case already:
-		a.Say("Job %s was forgotten already on %s UTC, %s.", j.Job, terminal.DateText(r.Forgotten), terminal.Printable(r.Why()))
+		a.Say("Job %s was already forgotten on %s UTC, %s.", j.Job, terminal.DateText(r.Forgotten), terminal.Printable(r.Why()))
 	case j.Forgotten():
-		a.Say("Forgot job %s. The public log says so.", j.Job)
+		a.Say("Forgot job %s. This is recorded in the public log.", j.Job)
 		a.Say(cli.DeletionText)
 	default:
 		a.Say("Job %s will be forgotten %s.", j.Job, cli.NeededText(j))
@@ -56,8 +56,8 @@ func (c *forgetCommand) Run(a *app) error {
 // forget says what will be deleted, asks for confirmation, and returns the updated job.
 func (c *forgetCommand) forget(a *app, s *cli.Session, j protocol.JobView) (protocol.JobView, error) {
 	a.Say("Job %s  %s, ended %s UTC", j.Job, terminal.Printable(j.Name), terminal.DateText(j.Finished))
-	a.Item("goes", "its results and their evidence%s, for everybody and for good; its inputs and programs, unless other jobs have them", cli.SizeText(j.Stored))
-	a.Item("stays", "its name, arguments, roots and bill, and its entries in the public log: a folder that was fetched earlier can still be verified")
+	a.Item("goes", "its results and their evidence%s, permanently and for everyone; its inputs and programs, unless other jobs use them", cli.SizeText(j.Stored))
+	a.Item("stays", "its name, arguments, roots and bill, and its entries in the public log: a directory that was fetched earlier can still be verified")
 	if err := a.Confirm(c.Yes, "Forget it?"); err != nil {
 		return j, err
 	}
@@ -70,7 +70,7 @@ func showRetention(a *app, j protocol.JobView) {
 	switch {
 	case r == nil && (j.PartOf != nil || publisher.Running.Is(j.State)):
 	case r == nil:
-		a.Say("  kept         for good%s", cli.SizeText(j.Stored))
+		a.Say("  kept         indefinitely%s", cli.SizeText(j.Stored))
 	case r.Forgotten != 0:
 		a.Say("  forgotten    on %s UTC, %s; its results are deleted", terminal.DateText(r.Forgotten), terminal.Printable(r.Why()))
 	case !r.NeededBy.IsZero():
@@ -78,7 +78,7 @@ func showRetention(a *app, j protocol.JobView) {
 	case r.Until != 0:
 		a.Say("  kept         until %s UTC%s, %s", terminal.DateText(r.Until), cli.SizeText(j.Stored), terminal.Printable(r.Why()))
 	default:
-		a.Say("  kept         for %s after its end, %s", cli.KeepText(r.Keep), r.Why())
+		a.Say("  kept         for %s after it ends, %s", cli.KeepText(r.Keep), r.Why())
 	}
 }
 
@@ -91,11 +91,11 @@ func warnOfLosses(a *app, s *cli.Session) {
 	if len(jobs) == 0 {
 		return
 	}
-	fmt.Fprintf(a.Stderr, "The results of %s of yours will be deleted soon. Fetch what you need, with sheaf job fetch:\n", terminal.Plural(len(jobs), "job"))
+	fmt.Fprintf(a.Stderr, "The results of %s that you submitted will be deleted soon. Download what you need with sheaf job fetch:\n", terminal.Plural(len(jobs), "job"))
 	for _, j := range jobs[:min(len(jobs), maxListed)] {
 		fmt.Fprintf(a.Stderr, "  %s  on %s UTC, %s\n", j.Job, terminal.DateText(j.Retention.Until), terminal.Printable(j.Retention.Why()))
 	}
 	if len(jobs) > maxListed {
-		fmt.Fprintf(a.Stderr, "  and %d later ones\n", len(jobs)-maxListed)
+		fmt.Fprintf(a.Stderr, "  and %d more after that\n", len(jobs)-maxListed)
 	}
 }

@@ -25,9 +25,9 @@ type Command struct {
 	Show   showCommand           `cmd:"" help:"Show the state of a job."`
 	Watch  watchCommand          `cmd:"" help:"Follow a job until it ends."`
 	Table  tableCommand          `cmd:"" help:"Show a job's parameters and results as a table, a CSV file or a plot."`
-	Fetch  fetchCommand          `cmd:"" help:"Download a job's results into a folder."`
+	Fetch  fetchCommand          `cmd:"" help:"Download a job's results into a directory."`
 	Extend extendCommand         `cmd:"" help:"Add points to a sweep."`
-	Retry  retryCommand          `cmd:"" help:"Run only the failed tasks again, with other limits or a new build."`
+	Retry  retryCommand          `cmd:"" help:"Rerun only the failed tasks, with different limits or a new build."`
 	Cancel cancelCommand         `cmd:"" help:"Cancel one of your jobs."`
 	Forget forgetCommand         `cmd:"" help:"Delete the results and inputs of one of your jobs from the cluster."`
 }
@@ -36,7 +36,7 @@ type Command struct {
 const maxListed = 10
 
 type listCommand struct {
-	Limit int `help:"How many." default:"20"`
+	Limit int `help:"Maximum number of jobs to list." default:"20"`
 	cli.ServerFlags
 }
 

@@ -25,7 +25,7 @@ import (
 
 type runCommand struct {
 	jobFlags
-	Out   string `help:"Keep all outputs in this folder, as sheaf job fetch does." placeholder:"DIR"`
+	Out   string `help:"Keep all outputs in this directory, as sheaf job fetch does." placeholder:"DIR"`
 	Cores int    `help:"How many tasks run at a time. Default: one for each core." placeholder:"N"`
 	tableFlags
 
@@ -72,11 +72,11 @@ func (c *runCommand) deliver(p *tablePrinter, job *local.Job) (failed bool, err 
 	a := p.a
 	if c.Out != "" {
 		if t, m, err := publisher.ReadTable(c.Out, p.Reader); err == nil && m.Job == job.ID && m.Complete() {
-			p.say("%s has all results of this job already.", c.Out)
+			p.say("%s already contains all results of this job.", c.Out)
 			p.rows(t)
 			return t.Count(table.Failed) > 0, p.finishRun(t, job, m.ResultRoot, m.ReduceRoot)
 		} else if err == nil && m.Job != job.ID {
-			return false, fmt.Errorf("%s has the results of another job, or of this one before it was changed; delete it, or name another folder with --out", c.Out)
+			return false, fmt.Errorf("%s contains the results of another job, or of an earlier version of this job; delete it, or choose another directory with --out", c.Out)
 		}
 	}
 	if err := c.confirm(a, job.Spec.Count(0)); err != nil {
@@ -88,7 +88,7 @@ func (c *runCommand) deliver(p *tablePrinter, job *local.Job) (failed bool, err 
 	t, err := c.compute(p, job)
 	if err != nil {
 		if done := len(t.Rows) - t.Count(table.Waiting); done > 0 {
-			p.say("%d of %s are done. The same command goes on from there.", done, terminal.Plural(len(t.Rows), "task"))
+			p.say("%d of %s are done. Run the same command again to resume.", done, terminal.Plural(len(t.Rows), "task"))
 			err = errors.Join(err, c.save(context.WithoutCancel(a.Context), job))
 		}
 		return false, err
@@ -177,7 +177,7 @@ func (c *runCommand) tell(p *tablePrinter, job *local.Job) (failed bool) {
 				name += " of " + terminal.LevelName(uint8(level))
 			}
 			failed = true
-			p.say("\n%s is the first that failed: %s%s", name, cmp.Or(r.Why, r.Exit.String()), quoted(row.Stderr))
+			p.say("\n%s was the first to fail: %s%s", name, cmp.Or(r.Why, r.Exit.String()), quoted(row.Stderr))
 			if advice := image.Advice(row.Stderr); advice != "" && job.Spec.ImageDisk(uint8(level)) > 0 {
 				p.say("%s", advice)
 			}
@@ -193,7 +193,7 @@ func (c *runCommand) tell(p *tablePrinter, job *local.Job) (failed bool) {
 		p.say("All outputs are in %s.", c.Out)
 	} else if files {
 		job.Keep = true
-		p.say("Tasks also wrote files. To get them, run the same command with --out DIR; nothing is computed again.")
+		p.say("Tasks also wrote files. To get them, run the same command with --out DIR; nothing will be recomputed.")
 	}
 	return failed
 }

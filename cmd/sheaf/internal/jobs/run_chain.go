@@ -35,7 +35,7 @@ func (c *runCommand) runChain(p *tablePrinter, plan *publisher.ChainPlan) error 
 	}
 	r := &chainRun{Chain: chain, p: p}
 	if err = r.compute(c.runner, c.Cores); err != nil && r.jobs > 0 {
-		p.say("Done so far: %s. The same command goes on from there.", terminal.Plural(r.jobs, "job"))
+		p.say("Done so far: %s. Run the same command again to resume.", terminal.Plural(r.jobs, "job"))
 	} else if err == nil {
 		err = r.tell(c.Out != "")
 	}
@@ -113,7 +113,7 @@ func (r *chainRun) tell(out bool) error {
 	if out {
 		p.say("The last result is in %s, and every job is in %s.", r.Folder.ResultDir(), filepath.Join(r.Folder.Dir, "steps"))
 	} else if r.hasFiles() {
-		p.say("The last result is in %s for now. --out DIR keeps all results.", r.Folder.ResultDir())
+		p.say("The last result is stored temporarily in %s. Use --out DIR to keep all results.", r.Folder.ResultDir())
 	}
 	if step := r.FailedFinalStep(); step != "" {
 		r.tellFailure(step)
@@ -130,7 +130,7 @@ func (r *chainRun) tellFailure(step string) {
 	}
 	t, _, _ := publisher.ReadTable(job.Dir, table.Reader{})
 	if i := slices.IndexFunc(t.Rows, func(row table.Row) bool { return row.State == table.Failed }); i >= 0 {
-		r.p.say("\nTask %d of %s is the first that failed: %s%s", i, step, cmp.Or(t.Rows[i].Why, t.Rows[i].Exit.String()), quoted(t.Rows[i].Stderr))
+		r.p.say("\nTask %d of %s was the first to fail: %s%s", i, step, cmp.Or(t.Rows[i].Why, t.Rows[i].Exit.String()), quoted(t.Rows[i].Stderr))
 	} else {
 		r.p.say("\nThe reduction of %s failed: %s%s", step, job.Failure, quoted(job.Remarks()))
 	}

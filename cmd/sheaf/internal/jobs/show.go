@@ -14,7 +14,7 @@ import (
 )
 
 type showCommand struct {
-	Job string `arg:"" help:"The job's id or name."`
+	Job string `arg:"" help:"The job's ID or name."`
 	cli.ServerFlags
 }
 
@@ -64,22 +64,22 @@ func showJob(a *app, j protocol.JobView, spec *task.JobSpec) {
 	}
 	a.Say("  check        each task %s", cli.CheckText(j.Replicate, j.Bound, !j.Proof.IsZero()))
 	if !j.Compare.IsZero() {
-		a.Say("  compare      where bytes differ, the program %s says whether results are equal", j.Compare.Short())
+		a.Say("  compare      if outputs are not bit-identical, program %s decides whether they match", j.Compare.Short())
 	}
 	showWishes(a, spec, j.Submitted)
 	for _, l := range j.Levels {
 		name := terminal.LevelName(l.Level)
-		text := fmt.Sprintf("%d of %d final, %d begun", l.Released, l.Tasks, l.Begun)
+		text := fmt.Sprintf("%d of %d final, %d started", l.Released, l.Tasks, l.Begun)
 		if l.Failed > 0 {
 			text += fmt.Sprintf(", %d failed", l.Failed)
 		}
 		if l.Errors > 0 {
-			text += fmt.Sprintf(", %d ended with an error of the program", l.Errors)
+			text += fmt.Sprintf(", %d exited with an error", l.Errors)
 		}
 		a.Say("  %-12s %s", name, text)
 	}
 	if j.Reused > 0 {
-		a.Say("  reused       %s taken over from earlier jobs, and not computed again", terminal.Plural(j.Reused, "result"))
+		a.Say("  reused       %s from earlier jobs", terminal.Plural(j.Reused, "result"))
 	}
 	showDecided(a, j)
 	if p := j.Progress; p != nil {
@@ -88,27 +88,27 @@ func showJob(a *app, j protocol.JobView, spec *task.JobSpec) {
 			a.Say("  wrong        %s", text)
 		}
 		if p.Disputed > 0 {
-			a.Say("  disputed     %s, left to your referee", terminal.Plural(p.Disputed, "task"))
+			a.Say("  disputed     %s, for your referee to decide", terminal.Plural(p.Disputed, "task"))
 		}
 		a.Say("  credit       %s", quantity.Grouped(uint64(max(0, p.Credit))))
 		if e := p.Energy; e != nil {
-			a.Say("  energy       %s for each accepted result, checks included; modelled from the work, not measured", e)
+			a.Say("  energy       %s per accepted result, including checks; estimated from the work, not measured", e)
 		}
 	}
 	showEnd(a, j)
 	if publisher.Running.Is(j.State) {
-		accepted, when := "enough equal results came back", ""
+		accepted, when := "enough matching results came back", ""
 		if j.Bound > 0 {
-			accepted, when = "a result came back, and whoever checked it agrees, until its machine is found to have returned a wrong one", ", once no more of them can be wrong than the bound allows"
+			accepted, when = "a result came back and passed any spot check (this is revoked if its machine is caught returning a wrong result)", ", once the possible error rate is within the bound"
 		}
-		a.Say("Begun: handed out at least once. Accepted: %s; only the publisher can fetch it. Final: released for all to fetch, in groups of up to 4,096 tasks%s.", accepted, when)
+		a.Say("Started: handed out at least once. Accepted: %s; only the publisher can fetch it. Final: released for anyone to fetch, in groups of up to 4,096 tasks%s.", accepted, when)
 	}
 }
 
 // showEnd prints the outcome of a job or a chain, or what it is waiting for.
 func showEnd(a *app, j protocol.JobView) {
 	if j.Errata > 0 {
-		a.Say("  errata       %s turned out to be wrong later; sheaf job fetch also gets the right ones", terminal.Plural(j.Errata, "result"))
+		a.Say("  errata       %s later turned out to be wrong; sheaf job fetch also downloads the corrections", terminal.Plural(j.Errata, "result"))
 	}
 	if !j.ResultRoot.IsZero() {
 		a.Say("  result root  %s", j.ResultRoot)
@@ -130,7 +130,7 @@ func showEnd(a *app, j protocol.JobView) {
 		a.Say("  last change  %s UTC", terminal.DateText(j.WaitsSince))
 	}
 	if j.Helps != "" {
-		a.Say("  would help   %s", j.Helps)
+		a.Say("  suggestion   %s", j.Helps)
 	}
 }
 
@@ -141,13 +141,13 @@ func wrongText(j protocol.JobView) string {
 	case j.Bound == 0 || p.WrongAtMost == 0:
 		return ""
 	case p.WrongAtMost > j.Bound && publisher.Done.Is(j.State):
-		return "too few results to say more of them than that others confirmed each"
+		return "too few results to estimate an error rate, but each was confirmed by other volunteers"
 	case p.WrongAtMost > task.BoundScale/4:
-		return "too few results yet to say how many"
+		return "too few results so far to estimate an error rate"
 	}
 	text := fmt.Sprintf("at most %.2g %% of the results, at 95 %% confidence", float64(p.WrongAtMost)*100/task.BoundScale)
 	if publisher.Running.Is(j.State) {
-		text += "; they are final once that is within the bound"
+		text += "; they become final once this is within the bound"
 	}
 	return text
 }
@@ -157,7 +157,7 @@ func perResultText(j protocol.JobView) string {
 	if j.Bound == 0 || len(j.Levels) != 1 || j.Progress.Accepted <= j.Reused {
 		return ""
 	}
-	return fmt.Sprintf("; %.2f returned for each accepted one", float64(j.Progress.Returned)/float64(j.Progress.Accepted-j.Reused))
+	return fmt.Sprintf("; %.2f returned per accepted result", float64(j.Progress.Returned)/float64(j.Progress.Accepted-j.Reused))
 }
 
 // showDecided prints the number of tasks whose results are accepted but not final.
@@ -178,7 +178,7 @@ func showDecided(a *app, j protocol.JobView) {
 	case publisher.Cancelled.Is(j.State) && decided > 0 && fetchable(p):
 		a.Say("  not final    %d of %d were decided; only the publisher can fetch them", decided, tasks)
 	case publisher.Cancelled.Is(j.State) && decided > 0:
-		a.Say("  lost         %d of %d were decided and not final, so they cannot be fetched", decided, tasks)
+		a.Say("  lost         %d of %d were decided but not final, so they cannot be fetched", decided, tasks)
 	}
 }
 

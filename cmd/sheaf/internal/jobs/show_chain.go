@@ -17,7 +17,7 @@ func showChain(a *app, j protocol.JobView) {
 	a.Say("  state        %s", j.State)
 	a.Say("  steps        %d of %d done, in %s", c.StepsDone, c.AllSteps, terminal.Plural(c.Rounds, "job"))
 	if c.Reused > 0 {
-		a.Say("  reused       %s taken over from earlier chains, and not computed again", terminal.Plural(c.Reused, "job"))
+		a.Say("  reused       %s from earlier chains", terminal.Plural(c.Reused, "job"))
 	}
 	showEnd(a, j)
 	showMarked(a, c)
@@ -39,7 +39,7 @@ func showMarked(a *app, c *protocol.ChainView) {
 
 // markedText explains marked jobs, and says what to do about them.
 func markedText(marked int) string {
-	return fmt.Sprintf("Marked: %s went on from a result that turned out to be wrong. To go on from the right one, submit the chain again.", terminal.Plural(marked, "job"))
+	return fmt.Sprintf("Marked: %s depended on a result that turned out to be wrong. Submit the chain again to continue from the corrected result.", terminal.Plural(marked, "job"))
 }
 
 // showSteps prints a line for each step, with its latest job.

@@ -17,9 +17,9 @@ import (
 
 type submitCommand struct {
 	jobFlags
-	Project string        `help:"The project that the job belongs to. Default: that of the job file, or one named after your account." placeholder:"NAME"`
+	Project string        `help:"The project that the job belongs to. Default: the project in the job file, or one named after your account." placeholder:"NAME"`
 	Watch   bool          `help:"Watch the job until it ends."`
-	Within  time.Duration `help:"Ask the cluster to promise that the job is done in this time, such as 36h or 2d. The public log tells whether the promise was kept." placeholder:"TIME"`
+	Within  time.Duration `help:"Ask the cluster to promise to finish the job within this time, such as 36h or 2d. The public log records whether the promise was kept." placeholder:"TIME"`
 	tableFlags
 	cli.ServerFlags
 }
@@ -77,7 +77,7 @@ func (c *submitCommand) submit(a *app) (s *cli.Session, id task.JobID, err error
 	var find publisher.FindJob
 	if file.Job() == nil {
 		if c.Within != 0 {
-			return nil, id, terminal.Usagef("--within: a cluster promises a time only for a single job, and %s is a chain; submit it without --within", c.File)
+			return nil, id, terminal.Usagef("--within applies only to a single job, but %s is a chain; submit it without --within", c.File)
 		}
 		if s, err = c.Connect(a); err != nil {
 			return nil, id, err
@@ -107,7 +107,7 @@ func (c *submitCommand) submit(a *app) (s *cli.Session, id task.JobID, err error
 	a.Print(result)
 	a.Say("Submitted %s of project %s as job %s: %s.", plan.Chain.Name, plan.Project, id, what)
 	if c.Within > 0 {
-		a.Say("Agreed with the cluster: it is to be done within %s.", terminal.MillisText(uint64(c.Within.Milliseconds())))
+		a.Say("The cluster has agreed to finish it within %s.", terminal.MillisText(uint64(c.Within.Milliseconds())))
 	}
 	if result.Steps > 0 && !c.Watch && !a.JSON && !c.wantsTable() { // watching prints each job anyway
 		showReused(a, s.AwaitReuse(a.Context, id))
@@ -123,10 +123,10 @@ func showTerms(a *app, s *cli.Session, id task.JobID) {
 		return
 	}
 	if s.YieldsToOthers(a.Context, j) {
-		a.Say("Nobody has vouched for your account yet, so your jobs get only the computing power that others leave, and others have work now. Ask the operator, or two publishers whom somebody vouched for, to run: sheaf vouch %s --server %s", j.Publisher, s.Servers())
+		a.Say("Nobody has vouched for your account yet, so your jobs get only spare capacity, and other publishers currently have work. Ask the operator, or two vouched-for publishers, to run: sheaf vouch %s --server %s", j.Publisher, s.Servers())
 	}
 	if r := j.Retention; r != nil && r.Forgotten == 0 {
-		a.Say("Its results are kept for %s after its end, %s.", cli.KeepText(cluster.RetentionPeriod(j)), r.Why())
+		a.Say("Its results are kept for %s after it ends, %s.", cli.KeepText(cluster.RetentionPeriod(j)), r.Why())
 	}
 	warnOfLosses(a, s)
 }
@@ -145,6 +145,6 @@ func showReused(a *app, steps []protocol.StepView) {
 		names = append(names[:maxListed:maxListed], fmt.Sprintf("and %d more", len(names)-maxListed))
 	}
 	if len(names) > 0 {
-		a.Say("Taken over so far, and not computed again: %s.", terminal.Printable(strings.Join(names, ", ")))
+		a.Say("Reused so far: %s.", terminal.Printable(strings.Join(names, ", ")))
 	}
 }

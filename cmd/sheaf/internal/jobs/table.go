@@ -15,7 +15,7 @@ import (
 )
 
 type tableCommand struct {
-	Job string `arg:"" help:"The job's id or name, or a folder with its results."`
+	Job string `arg:"" help:"The job's ID or name, or a directory with its results."`
 	tableFlags
 	cli.ServerFlags
 }
@@ -36,7 +36,7 @@ func (c *tableCommand) Run(a *app) error {
 		return p.finishFolder(folder, false)
 	}
 	if len(c.Server) == 0 {
-		return terminal.Usagef("%q is no folder with results. For a job in a cluster, name one of its coordinators with --server URL, or set SHEAF_SERVER", c.Job)
+		return terminal.Usagef("%q is not a results directory. For a job on a cluster, specify a coordinator with --server URL, or set SHEAF_SERVER", c.Job)
 	}
 	s, id, err := c.ReaderOf(a, c.Job)
 	if err != nil {
@@ -54,7 +54,7 @@ func (c *tableCommand) ofFolder(p *tablePrinter) error {
 	if err := p.finish(t, "The job in "+c.Job, m.State); err != nil || !publisher.Running.Is(m.State) {
 		return err
 	}
-	p.say("This is what the folder holds; the job may be further by now.")
+	p.say("These are the results in the directory; the job may have progressed since.")
 	return nil
 }
 

@@ -24,12 +24,12 @@ import (
 // tableFlags say how to read what tasks printed, and how to present the table.
 type tableFlags struct {
 	CSV     string   `help:"Write the table to a CSV file; - is standard output." placeholder:"FILE"`
-	Plot    string   `help:"Draw a plot, here and into plot.svg. You can add by=COLUMN, log=xy and out=FILE.svg. One column gives a histogram; auto chooses for you." placeholder:"x=COL,y=COL"`
-	Pattern string   `help:"Find the values with a regular expression, such as 'pi is (?P<pi>[0-9.]+)'." placeholder:"REGEXP"`
+	Plot    string   `help:"Draw a plot in the terminal and save it as plot.svg. You can add by=COLUMN, log=xy and out=FILE.svg. One column gives a histogram; auto chooses for you." placeholder:"x=COL,y=COL"`
+	Pattern string   `help:"Extract values with a regular expression, such as 'pi is (?P<pi>[0-9.]+)'." placeholder:"REGEXP"`
 	Columns []string `help:"Names for columns that tasks print without a header." placeholder:"NAME"`
-	Lines   bool     `help:"Make a row of each line of results, where a task prints several."`
-	Stdout  bool     `help:"Add all that each task printed."`
-	Follow  bool     `help:"Print each row as it comes, until the job ends."`
+	Lines   bool     `help:"Show one row per line of results if a task prints several."`
+	Stdout  bool     `help:"Include each task's full standard output."`
+	Follow  bool     `help:"Print each row as it arrives, until the job ends."`
 }
 
 // Limits for a table on the screen.
@@ -79,10 +79,10 @@ func (f *tableFlags) printer(a *app) (p *tablePrinter, err error) {
 
 func checkTarget(flag, path string) error {
 	if fsutil.IsDir(path) {
-		return terminal.Usagef("%s: %s is a folder; name a file", flag, path)
+		return terminal.Usagef("%s: %s is a directory; specify a file", flag, path)
 	}
 	if !fsutil.IsDir(filepath.Dir(path)) {
-		return terminal.Usagef("%s: there is no folder %s; create it first", flag, filepath.Dir(path))
+		return terminal.Usagef("%s: directory %s does not exist; create it first", flag, filepath.Dir(path))
 	}
 	return nil
 }
@@ -221,7 +221,7 @@ func (p *tablePrinter) show(s table.Sheet) {
 	p.a.Table(rows[0], rows[1:])
 	p.say("")
 	if long {
-		p.say("These are %d of %s rows. --csv FILE writes all of them, --plot auto draws them.", shown, quantity.Grouped(uint64(len(s.Lines))))
+		p.say("Showing %d of %s rows. Use --csv FILE to save them all, or --plot auto to plot them.", shown, quantity.Grouped(uint64(len(s.Lines))))
 	}
 }
 

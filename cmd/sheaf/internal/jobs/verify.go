@@ -14,9 +14,9 @@ import (
 
 // VerifyCommand is sheaf verify.
 type VerifyCommand struct {
-	Dir        string      `arg:"" help:"Folder that sheaf job fetch wrote." placeholder:"DIR"`
-	Root       task.Digest `help:"The result root, as the job's page shows it." placeholder:"DIGEST"`
-	ReduceRoot task.Digest `help:"The root of the reduction, as the job's page shows it." placeholder:"DIGEST"`
+	Dir        string      `arg:"" help:"Directory written by sheaf job fetch." placeholder:"DIR"`
+	Root       task.Digest `help:"The result root, as shown on the job's page." placeholder:"DIGEST"`
+	ReduceRoot task.Digest `help:"The root of the reduction, as shown on the job's page." placeholder:"DIGEST"`
 	LogKey     string      `help:"The key of the cluster's public log, if you know it." placeholder:"KEY"`
 }
 
@@ -53,15 +53,15 @@ type verifiedChain struct {
 }
 
 func (v *verifiedChain) show(a *app) {
-	a.Say("It is a chain of %s. Each is the one that follows from the chain and the results before it.", terminal.Plural(v.Jobs, "job"))
+	a.Say("This is a chain of %s. Each job is consistent with the chain's definition and the preceding results.", terminal.Plural(v.Jobs, "job"))
 	if !publisher.Done.Is(v.State) {
-		a.Say("The chain was %s when this folder was written, so it has no root.", terminal.Printable(v.State))
+		a.Say("The chain was %s when this directory was written, so it has no root.", terminal.Printable(v.State))
 	}
 	if v.Marked > 0 {
 		a.Say("%s", markedText(v.Marked))
 	}
 	for _, job := range v.Outside {
-		a.Say("It also read the result of job %s, which is not in this folder, so that was not compared.", job)
+		a.Say("It also read the result of job %s, which is not in this directory and was not checked.", job)
 	}
 }
 
@@ -72,7 +72,7 @@ func (c *VerifyCommand) Run(a *app) error {
 	}
 	report, err := publisher.Verify(a.Context, c.Dir, options)
 	if errors.Is(err, fs.ErrNotExist) {
-		return fmt.Errorf("%s: %w; name the folder that was fetched with: sheaf job fetch ID --out DIR --server URL", c.Dir, err)
+		return fmt.Errorf("%s: %w; specify a directory downloaded with: sheaf job fetch ID --out DIR --server URL", c.Dir, err)
 	}
 	if err != nil && !errors.Is(err, publisher.ErrNotVerified) {
 		return fmt.Errorf("%s: %w", c.Dir, err)
@@ -141,7 +141,7 @@ func (c *VerifyCommand) show(a *app, r verifyResult) {
 	case r.Released == 0:
 		a.Say("There are no results here: no task of job %s was final when you fetched it.", r.Job)
 	case r.Files == 0:
-		a.Say("There are no outputs here. What is here, %s, belongs to job %s.", terminal.Plural(r.Released, "result"), r.Job)
+		a.Say("There are no outputs here, only %s belonging to job %s.", terminal.Plural(r.Released, "result"), r.Job)
 	default:
 		a.Say("Verified: all %s of job %s belong to it, and so do %s (%s).", terminal.Plural(r.Released, "result"), r.Job, outputsText(r.Files, r.Reduced), quantity.BytesText(r.Bytes))
 	}
@@ -150,19 +150,19 @@ func (c *VerifyCommand) show(a *app, r verifyResult) {
 	}
 	shortfall{r.Released, r.Errors, r.Failed, r.Empty, r.Unreduced}.tell(a, r.Job, "URL")
 	if r.Provisional > 0 {
-		a.Say("Not final: %s in provisional.ndjson. The files are as they were fetched, but no root covers them.", terminal.Plural(r.Provisional, "result"))
+		a.Say("Not final: %s in provisional.ndjson. The files are unchanged since they were fetched, but no result root covers them.", terminal.Plural(r.Provisional, "result"))
 	}
 	if r.TakenOver > 0 {
-		a.Say("Reused: %s, computed and checked in the earlier jobs that results-0.ndjson names.", terminal.Plural(r.TakenOver, "result"))
+		a.Say("Reused: %s, computed and checked in the earlier jobs listed in results-0.ndjson.", terminal.Plural(r.TakenOver, "result"))
 	}
 	if r.Lots > 0 {
-		a.Say("A lottery chose results that others had to confirm. Repeated it for %s: all chosen results were confirmed. (%d were confirmed.)", terminal.Plural(r.Lots, "result"), r.Checked)
+		a.Say("A random draw selected results for spot checks. Replayed the draw for %s: every selected result was confirmed (%d confirmed in total).", terminal.Plural(r.Lots, "result"), r.Checked)
 		if settled := r.Released - min(r.Released, r.Failed+r.Lots+r.Waiting+r.TakenOver); settled > 0 {
-			a.Say("For about %s, others had returned something else. A referee or more volunteers decided.", terminal.Plural(settled, "result"))
+			a.Say("Volunteers disagreed on about %s. A referee or additional volunteers decided the outcome.", terminal.Plural(settled, "result"))
 		}
 	}
 	if r.Waiting > 0 {
-		a.Say("The lottery for %s can be checked when its key is published, usually soon after the job has ended. Then fetch the job again.", terminal.Plural(r.Waiting, "result"))
+		a.Say("The spot-check draw for %s can be verified once its key is published, usually soon after the job ends. Fetch the job again then.", terminal.Plural(r.Waiting, "result"))
 	}
 	if !r.ResultRoot.IsZero() {
 		a.Say("Result root:  %s", r.ResultRoot)
@@ -171,6 +171,6 @@ func (c *VerifyCommand) show(a *app, r verifyResult) {
 		a.Say("Reduce root:  %s", r.ReduceRoot)
 	}
 	if c.Root.IsZero() && !r.ResultRoot.IsZero() {
-		a.Say("To be sure that nobody replaced the whole folder, compare the root with the one on the job's page.")
+		a.Say("To be sure that nobody replaced the whole directory, compare the root with the one on the job's page.")
 	}
 }

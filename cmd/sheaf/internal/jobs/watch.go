@@ -14,7 +14,7 @@ import (
 )
 
 type watchCommand struct {
-	Job string `arg:"" help:"The job's id or name."`
+	Job string `arg:"" help:"The job's ID or name."`
 	cli.ServerFlags
 }
 
@@ -58,7 +58,7 @@ func showNextSteps(a *app, s *cli.Session, id task.JobID) {
 // leave returns err. After Ctrl-C, it first says that the job keeps running.
 func leave(a *app, s *cli.Session, id task.JobID, err error) error {
 	if a.Context.Err() != nil && errors.Is(err, context.Canceled) && !a.JSON {
-		fmt.Fprintf(a.Stderr, "The job continues in the cluster. Watch it with: sheaf job watch %s --server %s; end it with: sheaf job cancel %[1]s --server %[2]s\n", id, s.Servers())
+		fmt.Fprintf(a.Stderr, "The job continues on the cluster. Watch it with: sheaf job watch %s --server %s; cancel it with: sheaf job cancel %[1]s --server %[2]s\n", id, s.Servers())
 	}
 	return err
 }

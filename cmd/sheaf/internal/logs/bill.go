@@ -17,7 +17,7 @@ import (
 
 // BillCommand is sheaf job bill.
 type BillCommand struct {
-	Job     string `arg:"" help:"The job's id or name."`
+	Job     string `arg:"" help:"The job's ID or name."`
 	Explain bool   `help:"Show how each line was calculated."`
 	sourceFlags
 }
@@ -25,7 +25,7 @@ type BillCommand struct {
 func (c *BillCommand) Run(a *app) error {
 	id, err := task.ParseJobID(c.Job)
 	if err != nil && c.Dir != "" {
-		return terminal.Usagef("%v; only a cluster finds a job by its name", err)
+		return terminal.Usagef("%v; looking up a job by name requires a cluster", err)
 	}
 	if err != nil {
 		if _, id, err = c.ReaderOf(a, c.Job); err != nil {
@@ -47,7 +47,7 @@ func (c *BillCommand) Run(a *app) error {
 	}
 	terms := found[id]
 	if terms.Agreement == nil {
-		return fmt.Errorf("the public log has no agreement for a job %s; see which there are with: sheaf job list (the bill of a chain needs its cluster)", id)
+		return fmt.Errorf("the public log has no agreement for job %s; list the jobs with: sheaf job list (a chain's bill is only available from its cluster)", id)
 	}
 	a.Print(terms)
 	showTerms(a, terms, c.Explain)
@@ -59,7 +59,7 @@ func (c *BillCommand) Run(a *app) error {
 
 func showTerms(a *app, t *publiclog.Terms, explain bool) {
 	g, b := t.Agreement, t.Bill
-	a.Say("Job %s of the project %s, class %s", g.Job, g.Project, g.Class)
+	a.Say("Job %s of project %s, class %s", g.Job, g.Project, g.Class)
 	a.Item("agreed", "the prices of policy %d; each task %s.", g.Policy, cli.CheckText(g.Replicate, g.Bound, false))
 	for _, text := range cli.WhereText(&task.Regions{Require: g.Require, Prefer: g.Prefer}) {
 		a.Item("where", "%s", text)
@@ -68,15 +68,15 @@ func showTerms(a *app, t *publiclog.Terms, explain bool) {
 		if g.Due > 0 {
 			a.Item("due", "%s UTC", terminal.DateText(g.Due))
 		}
-		a.Say("That is entry %d of the public log. The job has not ended; its bill comes then.", t.Entries[0])
+		a.Say("This is entry %d of the public log. The job will be billed when it ends.", t.Entries[0])
 		return
 	}
 	if g.Due > 0 {
-		kept := "It was done by then."
+		kept := "It finished on time."
 		if b.Late {
-			kept = fmt.Sprintf("It ended %s later: the agreement was broken, and is counted as such.", terminal.MillisText(uint64(max(1000, t.Ended-g.Due))))
+			kept = fmt.Sprintf("It ended %s late, which counts as a broken agreement.", terminal.MillisText(uint64(max(1000, t.Ended-g.Due))))
 		} else if b.Cancelled {
-			kept = "It was cancelled before."
+			kept = "It was cancelled before then."
 		}
 		a.Item("due", "%s UTC. %s", terminal.DateText(g.Due), kept)
 	}
@@ -91,18 +91,18 @@ func showTerms(a *app, t *publiclog.Terms, explain bool) {
 		for i := range rows {
 			rows[i] = rows[i][:2]
 		}
-		a.Table([]string{"  FOR", "CREDITS"}, rows)
+		a.Table([]string{"  ITEM", "CREDITS"}, rows)
 	} else {
-		a.Table([]string{"  FOR", "CREDITS", "WHICH IS"}, rows)
+		a.Table([]string{"  ITEM", "CREDITS", "CALCULATION"}, rows)
 		if b.Checks > 0 {
-			a.Say("Of the credit %s was earned with programs that check or compare the results.", quantity.Grouped(b.Checks))
+			a.Say("Of these credits, %s were earned by running programs that verify or compare the results.", quantity.Grouped(b.Checks))
 		}
 	}
 	if e := b.Electricity.Energy(); e != nil {
-		a.Say("Each accepted result took %s, checks included. That is modelled from the work, not measured, and charged to nobody.", e)
+		a.Say("Each accepted result used %s, including checks. This is estimated from the work, not measured, and is not billed.", e)
 	}
 	if t.OK {
-		a.Say("Calculated again from entries %d and %d of the public log: the bill is right.", t.Entries[0], t.Entries[1])
+		a.Say("Recalculated from entries %d and %d of the public log: the bill is correct.", t.Entries[0], t.Entries[1])
 	}
 }
 
@@ -111,26 +111,26 @@ func showTerms(a *app, t *publiclog.Terms, explain bool) {
 func forecastText(most, wait uint64) string {
 	switch {
 	case most == 0:
-		return "nothing was forecast"
+		return "there was no forecast"
 	case wait > most:
-		return fmt.Sprintf("longer than forecast: 9 of 10 jobs were to wait %s at most", terminal.MillisText(most))
+		return fmt.Sprintf("longer than the forecast of at most %s for 9 out of 10 jobs", terminal.MillisText(most))
 	}
-	return fmt.Sprintf("9 of 10 jobs were to wait %s at most", terminal.MillisText(most))
+	return fmt.Sprintf("the forecast was at most %s for 9 out of 10 jobs", terminal.MillisText(most))
 }
 
 // billRows returns the lines of a bill, each with its formula from charter.Prices.Bill.
 func billRows(p *charter.Prices, b *protocol.AnnouncedBill) [][]string {
 	c := &b.Counted
-	memory := fmt.Sprintf("nothing: a task may have %s, and %d MiB come with a core", quantity.BytesText(c.Memory), p.Memory)
+	memory := fmt.Sprintf("no charge: the limit per task is %s, and %d MiB per core is included", quantity.BytesText(c.Memory), p.Memory)
 	if weight := p.Weight(c.Memory); weight > 1000 {
-		memory = fmt.Sprintf("%s for work × %d / 1000, as a task may have %s, and %d MiB come with a core", quantity.Grouped(b.Bill.Work), weight-1000, quantity.BytesText(c.Memory), p.Memory)
+		memory = fmt.Sprintf("%s for work × %d / 1000, because the limit per task is %s and only %d MiB per core is included", quantity.Grouped(b.Bill.Work), weight-1000, quantity.BytesText(c.Memory), p.Memory)
 	}
-	transfer, storage := "nothing: tasks read no inputs", "nothing: there are no inputs"
+	transfer, storage := "no charge: tasks read no inputs", "no charge: there are no inputs"
 	if c.Reads > 0 {
-		transfer = fmt.Sprintf("%s handed out × %s read by each × %d for a MiB", terminal.Plural(c.Tasks, "task"), quantity.BytesText(c.Reads), p.Transfer)
+		transfer = fmt.Sprintf("%s handed out × %s read by each × %d per MiB", terminal.Plural(c.Tasks, "task"), quantity.BytesText(c.Reads), p.Transfer)
 	}
 	if c.Inputs > 0 {
-		storage = fmt.Sprintf("%s of inputs × %s × %d for a GiB and day", quantity.BytesText(c.Inputs), terminal.MillisText(c.Millis), p.Storage)
+		storage = fmt.Sprintf("%s of inputs × %s × %d per GiB per day", quantity.BytesText(c.Inputs), terminal.MillisText(c.Millis), p.Storage)
 	}
 	return [][]string{
 		{"  work", quantity.Grouped(b.Bill.Work), fmt.Sprintf("%s credits that volunteers earned × %d / 1000", quantity.Grouped(c.Credit), p.Work)},
@@ -152,7 +152,7 @@ func (c *BillCommand) ofChain(a *app, r *publiclog.Reader, j protocol.JobView) e
 		rows = append(rows, []string{"  " + s.Name, strconv.Itoa(len(s.Rounds)), strconv.Itoa(sum.Steps[i].Reused), quantity.Grouped(sum.Steps[i].Credits)})
 	}
 	a.Print(sum)
-	a.Say("Chain %s of the project %s", j.Job, j.Project)
+	a.Say("Chain %s of project %s", j.Job, j.Project)
 	a.Table([]string{"  STEP", "JOBS", "REUSED", "CREDITS"}, append(rows, []string{"  total", strconv.Itoa(sum.Ran + sum.Reused), strconv.Itoa(sum.Reused), quantity.Grouped(sum.Bill.Total)}))
 	for _, t := range sum.Jobs {
 		if c.Explain {
@@ -163,9 +163,9 @@ func (c *BillCommand) ofChain(a *app, r *publiclog.Reader, j protocol.JobView) e
 	if !sum.OK {
 		return terminal.WithExit(sum.Wrong, terminal.ExitInvalid)
 	}
-	a.Say("That is the sum of %s, each calculated again from the public log. Reused jobs cost nothing.", terminal.Plural(sum.Billed, "bill"))
+	a.Say("This is the sum of %s, each recalculated from the public log. Reused jobs cost nothing.", terminal.Plural(sum.Billed, "bill"))
 	if publisher.Running.Is(j.State) || sum.Billed < sum.Ran {
-		a.Say("More will come: a job is billed when it has ended.")
+		a.Say("More bills will follow: each job is billed when it ends.")
 	}
 	return nil
 }

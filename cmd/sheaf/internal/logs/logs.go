@@ -18,10 +18,10 @@ type app = terminal.Terminal
 // Command is sheaf log.
 type Command struct {
 	Show   showCommand   `cmd:"" help:"Show entries of the log."`
-	Verify verifyCommand `cmd:"" help:"Check that nobody changed the log, and that its entries agree."`
-	Prove  proveCommand  `cmd:"" help:"Write a file that proves that an entry is in the log."`
-	Check  checkCommand  `cmd:"" help:"Check such a proof, offline."`
-	Mirror mirrorCommand `cmd:"" help:"Copy the log into a folder, and keep the copy up to date."`
+	Verify verifyCommand `cmd:"" help:"Check that the log is unaltered and its entries are consistent."`
+	Prove  proveCommand  `cmd:"" help:"Write a proof that an entry is in the log."`
+	Check  checkCommand  `cmd:"" help:"Check a proof from sheaf log prove, offline."`
+	Mirror mirrorCommand `cmd:"" help:"Copy the log into a directory, and keep the copy up to date."`
 }
 
 // withExitCode gives an invalid log its own exit code, so that scripts can tell it from a log that could not be read.
@@ -34,7 +34,7 @@ func withExitCode(err error) error {
 
 // sourceFlags say which log to read.
 type sourceFlags struct {
-	Key string `help:"The log's key, if you know it. Default: the key beside the log." placeholder:"KEY"`
+	Key string `help:"The log's key, if you know it. Default: the key published with the log." placeholder:"KEY"`
 	Dir string `help:"Read a copy made with sheaf log mirror, offline." type:"path" placeholder:"DIR"`
 	cli.ServerFlags
 
@@ -59,7 +59,7 @@ func (f *sourceFlags) files(a *app) (publiclog.Source, error) {
 	}
 	f.Key, err = publiclog.ReadKey(a.Context, files)
 	if errors.Is(err, fs.ErrNotExist) {
-		err = fmt.Errorf("there is no log: %w; to copy a cluster's: sheaf log mirror DIR --server URL", err)
+		err = fmt.Errorf("no log found: %w; to copy a cluster's log, run: sheaf log mirror DIR --server URL", err)
 	}
 	return files, withExitCode(err)
 }

@@ -8,8 +8,8 @@ import (
 )
 
 type mirrorCommand struct {
-	To  string `arg:"" name:"dir" help:"Folder for the copy: a new or empty one, or one with an earlier copy." type:"path" placeholder:"DIR"`
-	Key string `help:"The log's key, if you know it. Default: the key beside the log." placeholder:"KEY"`
+	To  string `arg:"" name:"dir" help:"Directory for the copy. It must be new or empty, or contain an earlier copy." type:"path" placeholder:"DIR"`
+	Key string `help:"The log's key, if you know it. Default: the key published with the log." placeholder:"KEY"`
 	cli.ServerFlags
 }
 

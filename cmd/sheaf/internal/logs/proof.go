@@ -29,14 +29,14 @@ func (c *proveCommand) Run(a *app) error {
 		return fmt.Errorf("--to: %w", err)
 	}
 	a.Print(proofOf(p, c.Key))
-	a.Say("Entry %d of the log of cluster %s, with its proof, is in %s.", p.Index, p.Origin, c.To)
+	a.Say("Wrote entry %d of the log of cluster %s, with its proof, to %s.", p.Index, p.Origin, c.To)
 	a.Say("Check it at any time, offline, with: sheaf log check %s --key %s", terminal.ShellWord(c.To), c.Key)
 	return nil
 }
 
 type checkCommand struct {
-	File string `arg:"" help:"File that sheaf log prove wrote." type:"path" placeholder:"FILE"`
-	Key  string `help:"The log's key, as you know it from its cluster." required:"" placeholder:"KEY"`
+	File string `arg:"" help:"File written by sheaf log prove." type:"path" placeholder:"FILE"`
+	Key  string `help:"The log's key, obtained from its cluster." required:"" placeholder:"KEY"`
 }
 
 func (c *checkCommand) Run(a *app) error {

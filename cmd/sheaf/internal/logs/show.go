@@ -12,8 +12,8 @@ import (
 )
 
 type showCommand struct {
-	From  *uint64 `help:"First entry to show, from 0. Default: show the newest." placeholder:"N"`
-	Limit uint64  `help:"How many." default:"20" placeholder:"N"`
+	From  *uint64 `help:"First entry to show, counting from 0. Default: show the newest." placeholder:"N"`
+	Limit uint64  `help:"Maximum number of entries to show." default:"20" placeholder:"N"`
 	sourceFlags
 }
 
@@ -27,7 +27,7 @@ func (c *showCommand) Run(a *app) error {
 		from = *c.From
 	}
 	if from >= r.Size {
-		a.Say("The log of cluster %s has %s, and none from number %d on.", r.Origin, entriesText(r.Size), from)
+		a.Say("The log of cluster %s has %s; there is no entry %d or later.", r.Origin, entriesText(r.Size), from)
 	}
 	return withExitCode(r.Entries(a.Context, from, from+min(c.Limit, r.Size), func(i uint64, text []byte) error {
 		if a.JSON {
@@ -54,25 +54,25 @@ func entryText(e protocol.LogEntry, text []byte) string {
 		return releaseText(w)
 	case *protocol.AnnouncedEpoch:
 		if w.Key.IsZero() {
-			return fmt.Sprintf("lots of epoch %d will be drawn by the key with the hash %s", w.Epoch, w.Hash)
+			return fmt.Sprintf("spot checks in epoch %d will be drawn using the key with hash %s", w.Epoch, w.Hash)
 		}
-		return fmt.Sprintf("lots of epoch %d were drawn by the key %s", w.Epoch, w.Key)
+		return fmt.Sprintf("spot checks in epoch %d were drawn using key %s", w.Epoch, w.Key)
 	case *protocol.AnnouncedVerdict:
-		return fmt.Sprintf("results of %s for program %s count no more, because of task %d of level %d of job %s", identity.Name(w.Host), w.Program.Short(), w.Task, w.Level, w.Job)
+		return fmt.Sprintf("results from %s for program %s no longer count, because of task %d at level %d of job %s", identity.Name(w.Host), w.Program.Short(), w.Task, w.Level, w.Job)
 	case *protocol.AnnouncedErratum:
-		then := "it is computed again"
+		then := "it will be recomputed"
 		if w.Now != nil {
-			then = fmt.Sprintf("right is %s with output %s", w.Now.Exit, w.Now.Output.Short())
+			then = fmt.Sprintf("the correct result is %s with output %s", w.Now.Exit, w.Now.Output.Short())
 		}
-		return fmt.Sprintf("task %d of level %d of job %s was wrong (%s with output %s); %s", w.Task, w.Level, w.Job, w.Was.Exit, w.Was.Output.Short(), then)
+		return fmt.Sprintf("task %d at level %d of job %s was wrong (%s with output %s); %s", w.Task, w.Level, w.Job, w.Was.Exit, w.Was.Output.Short(), then)
 	case *protocol.AnnouncedPolicy:
-		return fmt.Sprintf("version %d of the policy holds from %s on", w.Policy.Version, terminal.DateText(w.From))
+		return fmt.Sprintf("policy version %d takes effect on %s", w.Policy.Version, terminal.DateText(w.From))
 	case *protocol.AnnouncedClass:
 		then := ""
 		if w.Until != 0 {
 			then = " until " + terminal.DateText(w.Until)
 		}
-		return fmt.Sprintf("project %s is in the class %v%s", w.Project, w.Class, then)
+		return fmt.Sprintf("project %s is in class %v%s", w.Project, w.Class, then)
 	case *protocol.AnnouncedVersion:
 		kind := "WebAssembly"
 		if w.Native != "" {
@@ -87,16 +87,16 @@ func entryText(e protocol.LogEntry, text []byte) string {
 		return roleText(w)
 	case *protocol.AnnouncedBan:
 		if w.Until == 0 {
-			return fmt.Sprintf("the ban of %s is lifted by the operator %s", identity.Name(w.Key), identity.Name(w.By))
+			return fmt.Sprintf("the ban on %s was lifted by operator %s", identity.Name(w.Key), identity.Name(w.By))
 		}
 		return fmt.Sprintf("%s is banned until %s by the operator %s", identity.Name(w.Key), terminal.DateText(w.Until), identity.Name(w.By))
 	case *protocol.AnnouncedCancel:
-		return fmt.Sprintf("job %s is cancelled by the operator %s", w.Job, identity.Name(w.By))
+		return fmt.Sprintf("job %s was cancelled by operator %s", w.Job, identity.Name(w.By))
 	case *protocol.AnnouncedNotice:
 		if w.From == 0 {
-			return fmt.Sprintf("the notice for job %s is taken back by the operator %s", w.Job, identity.Name(w.By))
+			return fmt.Sprintf("the deletion notice for job %s was withdrawn by operator %s", w.Job, identity.Name(w.By))
 		}
-		return fmt.Sprintf("job %s is to be forgotten on %s, says the operator %s", w.Job, terminal.DateText(w.From), identity.Name(w.By))
+		return fmt.Sprintf("job %s is scheduled to be forgotten on %s by operator %s", w.Job, terminal.DateText(w.From), identity.Name(w.By))
 	case *protocol.AnnouncedForget:
 		if !w.Chain.IsZero() {
 			return fmt.Sprintf("job %s is forgotten with its chain %s", w.Job, w.Chain)
@@ -106,12 +106,12 @@ func entryText(e protocol.LogEntry, text []byte) string {
 	case *protocol.AnnouncedDay:
 		return dayText(w)
 	case *protocol.AnnouncedConcentration:
-		return fmt.Sprintf("on %s the concentration of %s was %d of 10,000 by country and %d by account; that of accepted results %d and %d",
+		return fmt.Sprintf("on %s the concentration index for %s was %d out of 10,000 by country and %d by account; for accepted results it was %d and %d",
 			dayName(w.Day), terminal.Plural(w.Hosts, "machine"), w.Regions.Hosts, w.Operators.Hosts, w.Regions.Decisions, w.Operators.Decisions)
 	case *protocol.AnnouncedAgreement:
-		line := fmt.Sprintf("job %s of the project %s, %s, class %s, by the prices of policy %d", w.Job, w.Project, terminal.Plural(w.Tasks, "task"), w.Class, w.Policy)
+		line := fmt.Sprintf("job %s of project %s, %s, class %s, priced under policy %d", w.Job, w.Project, terminal.Plural(w.Tasks, "task"), w.Class, w.Policy)
 		if w.Due > 0 {
-			line += ", to be done by " + terminal.DateText(w.Due)
+			line += ", due by " + terminal.DateText(w.Due)
 		}
 		return line
 	case *protocol.AnnouncedBill:
@@ -121,24 +121,24 @@ func entryText(e protocol.LogEntry, text []byte) string {
 		}
 		return line
 	case *protocol.AnnouncedRestore:
-		return fmt.Sprintf("cluster %s goes on from a backup: later entries of the old log are lost", w.Cluster)
+		return fmt.Sprintf("cluster %s was restored from a backup: later entries of the old log are lost", w.Cluster)
 	}
 	return string(text)
 }
 
 func releaseText(r *protocol.AnnouncedRelease) string {
-	out := fmt.Sprintf("job %s, level %d: %s from %d on final", r.Job, r.Level, terminal.Plural(r.Tasks, "task"), r.First)
+	out := fmt.Sprintf("job %s, level %d: %s final, starting at task %d", r.Job, r.Level, terminal.Plural(r.Tasks, "task"), r.First)
 	if r.Late > 0 {
-		out += fmt.Sprintf(", %d not yet", r.Late)
+		out += fmt.Sprintf(", %d still pending", r.Late)
 	}
 	if r.Failed > 0 {
 		out += fmt.Sprintf(", %d failed", r.Failed)
 	}
 	if r.Errors > 0 {
-		out += fmt.Sprintf(", %d ended with an error", r.Errors)
+		out += fmt.Sprintf(", %d exited with an error", r.Errors)
 	}
 	if !r.LevelRoot.IsZero() {
-		out += fmt.Sprintf("; root of the level %s", r.LevelRoot)
+		out += fmt.Sprintf("; level root %s", r.LevelRoot)
 	}
 	return out
 }
@@ -147,15 +147,15 @@ func releaseText(r *protocol.AnnouncedRelease) string {
 func roleText(o *protocol.AnnouncedOperator) string {
 	text := fmt.Sprintf("key %s (%s) has the role %s", o.Key, identity.Name(o.Key), o.Role)
 	if o.Role == protocol.RoleNone {
-		text = fmt.Sprintf("key %s (%s) has no role any more", o.Key, identity.Name(o.Key))
+		text = fmt.Sprintf("key %s (%s) no longer has a role", o.Key, identity.Name(o.Key))
 	}
 	switch {
 	case o.Node != "":
 		return fmt.Sprintf("%s: a key was replaced on the machine of coordinator %s", text, o.Node)
 	case o.By.IsZero():
-		return text + ": it made the cluster"
+		return text + ": it created the cluster"
 	}
-	return fmt.Sprintf("%s, as %s decided", text, identity.Name(o.By))
+	return fmt.Sprintf("%s, as decided by %s", text, identity.Name(o.By))
 }
 
 // dayText describes how a day's work was divided among the classes.

@@ -11,16 +11,16 @@ import (
 )
 
 type verifyCommand struct {
-	Since   string `help:"File with an earlier checkpoint. Checks that the log continues it, and reads only what is new." type:"path" placeholder:"FILE"`
-	OldKey  string `help:"With --since: the key that the log had then, if the cluster was restored from a backup since." name:"since-key" placeholder:"KEY"`
-	Save    string `help:"File for the new checkpoint, for --since next time. It may be the same file." type:"path" placeholder:"FILE"`
-	Sheaves bool   `help:"Also compare the log with the evidence for results that the cluster keeps, and repeat the lotteries that chose which results to check."`
+	Since   string `help:"File with an earlier checkpoint. Checks that the log extends it, and reads only new entries." type:"path" placeholder:"FILE"`
+	OldKey  string `help:"With --since: the log's previous key, if the cluster has since been restored from a backup." name:"since-key" placeholder:"KEY"`
+	Save    string `help:"Save the new checkpoint to this file, for use with --since next time. Both flags may name the same file." type:"path" placeholder:"FILE"`
+	Sheaves bool   `help:"Also compare the log with the cluster's stored evidence for results, and replay the random draws for spot checks."`
 	sourceFlags
 }
 
 func (c *verifyCommand) Run(a *app) error {
 	if c.OldKey != "" && c.Since == "" {
-		return terminal.Usagef("--since-key is the key of an earlier checkpoint: name that with --since FILE")
+		return terminal.Usagef("--since-key needs an earlier checkpoint; specify it with --since FILE")
 	}
 	var earlier []byte
 	if c.Since != "" {
@@ -37,7 +37,7 @@ func (c *verifyCommand) Run(a *app) error {
 	if c.Since != "" {
 		old, err := publiclog.OpenCheckpoint(earlier, cmp.Or(c.OldKey, c.Key))
 		if err != nil {
-			return withExitCode(fmt.Errorf("--since %s: %w; if the cluster was restored from a backup since, its log has another key: give the earlier one with --since-key", c.Since, err))
+			return withExitCode(fmt.Errorf("--since %s: %w; if the cluster has since been restored from a backup, its log has a new key: give the old key with --since-key", c.Since, err))
 		}
 		if err := r.Extends(a.Context, old); err != nil {
 			return withExitCode(fmt.Errorf("--since %s: %w", c.Since, err))
@@ -80,12 +80,12 @@ func showReport(a *app, v *verify.Report) {
 		a.Say("WRONG  and %s more", terminal.Plural(v.More, "problem"))
 	}
 	if v.OK {
-		a.Say("Verified: the log of cluster %s has %s, under the root that it signed.", v.Origin, entriesText(v.Size))
+		a.Say("Verified: the log of cluster %s has %s and matches its signed root.", v.Origin, entriesText(v.Size))
 	} else {
 		a.Say("NOT verified: cluster %s signed this log, but its entries contradict each other. Ask its operator, and keep a copy: sheaf log mirror DIR", v.Origin)
 	}
 	if v.Since != nil {
-		a.Say("It continues the earlier checkpoint of %s. Read %d new ones.", entriesText(*v.Since), v.Read)
+		a.Say("It extends the earlier checkpoint of %s. New entries read: %d.", entriesText(*v.Since), v.Read)
 	}
 	c := &v.Checked
 	a.Say("Correct bills: %d. Promised times: %d kept, %d broken.", c.Bills, c.Kept, c.Broken)
@@ -98,7 +98,7 @@ func showReport(a *app, v *verify.Report) {
 		showEvidence(a, v.Evidence)
 	}
 	if v.Unknown > 0 {
-		a.Say("Not checked: %s of kinds that this program does not know. A newer one may know them.", entriesText(v.Unknown))
+		a.Say("Not checked: %s of unknown kinds. A newer version of Sheaf may recognize them.", entriesText(v.Unknown))
 	}
 	a.Say("Root:  %s", v.Root)
 	a.Say("Key:   %s", v.Key)
@@ -107,12 +107,12 @@ func showReport(a *app, v *verify.Report) {
 func showEvidence(a *app, e *verify.Evidence) {
 	a.Say("Compared the log with the evidence for %s of tasks.", terminal.Plural(e.Chunks, "group"))
 	if e.Missing > 0 {
-		a.Say("The evidence for %d more is not there yet. It follows soon after the release.", e.Missing)
+		a.Say("The evidence for %d more is not available yet. It is published soon after the results are released.", e.Missing)
 	}
 	if e.Forgotten > 0 {
-		a.Say("Not checked: the evidence for %s of tasks is deleted, since the log says that their jobs are forgotten.", terminal.Plural(e.Forgotten, "group"))
+		a.Say("Not checked: the evidence for %s of tasks has been deleted; the log records that their jobs were forgotten.", terminal.Plural(e.Forgotten, "group"))
 	}
 	if e.Lots+e.Waiting > 0 {
-		a.Say("Repeated the lottery for %s; others confirmed %d of them. %d more can be checked when their keys are published.", terminal.Plural(e.Lots, "result"), e.Checked, e.Waiting)
+		a.Say("Replayed the spot-check draw for %s; other volunteers confirmed %d of them. %d more can be checked when their keys are published.", terminal.Plural(e.Lots, "result"), e.Checked, e.Waiting)
 	}
 }

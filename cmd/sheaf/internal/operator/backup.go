@@ -16,15 +16,15 @@ import (
 )
 
 type backupCommand struct {
-	To   string `arg:"" name:"file" help:"File for the backup, or a folder, in which the file gets a name with the cluster and the time." placeholder:"FILE|DIR" type:"path"`
-	Keep uint   `help:"Keep this many of the cluster's backups in the folder, and delete older ones once the new one is checked. Default: keep all." placeholder:"N"`
+	To   string `arg:"" name:"file" help:"File for the backup. Given a directory, creates a file there named after the cluster and the time." placeholder:"FILE|DIR" type:"path"`
+	Keep uint   `help:"Keep this many of the cluster's backups in the directory, and delete older ones once the new one is checked. Default: keep all." placeholder:"N"`
 	operatorFlags
 }
 
 func (c *backupCommand) Run(a *app) error {
 	terminal.OutliveReaders()
 	if c.Keep > 0 && !fsutil.IsDir(c.To) {
-		return terminal.Usagef("--keep needs a folder, and %s is none; create it first", c.To)
+		return terminal.Usagef("--keep needs a directory, but %s is not one; create it first", c.To)
 	}
 	s, err := c.operator(a)
 	if err != nil {
@@ -38,7 +38,7 @@ func (c *backupCommand) Run(a *app) error {
 	}
 	began, shown := time.Now(), &progressLine{a: a}
 	m, err := backup.Take(a.Context, s, path, func(p backup.Progress) {
-		shown.show("%s, %s; %d of %d sheaves are whole", terminal.Plural(p.Blobs, "blob"), quantity.BytesText(p.Bytes), p.Sealed, p.Sheaves)
+		shown.show("%s, %s; %d of %d sheaves complete", terminal.Plural(p.Blobs, "blob"), quantity.BytesText(p.Bytes), p.Sealed, p.Sheaves)
 	})
 	shown.clear()
 	if err != nil {
@@ -49,7 +49,7 @@ func (c *backupCommand) Run(a *app) error {
 		return err
 	}
 	if err := s.ReportBackup(a.Context, m.Index); err != nil {
-		a.Warn("the backup is good, but no coordinator has noted it for pages and alerts: %v", err)
+		a.Warn("the backup succeeded, but no coordinator recorded it, so status pages and alerts will not reflect it: %v", err)
 	}
 	deleted, err := backup.Prune(path, m.Cluster, c.Keep)
 	a.Print(struct {
@@ -59,10 +59,10 @@ func (c *backupCommand) Run(a *app) error {
 		Seconds float64  `json:"seconds"`
 		backup.Manifest
 	}{path, deleted, info.Size(), secondsSince(began), m})
-	a.Say("Backed cluster %s up into %s, as of entry %d of its log: %s of programs and inputs, %s of results, %s, in %s.", m.Cluster, path, m.Index,
+	a.Say("Backed up cluster %s to %s, as of log entry %d: %s of programs and inputs, %s of results, %s, in %s.", m.Cluster, path, m.Index,
 		terminal.Plural(m.Public, "blob"), terminal.Plural(m.Outputs, "blob"), quantity.BytesText(info.Size()), quantity.DurationText(time.Since(began)))
 	if m.Gone > 0 {
-		a.Say("%s of finished jobs were no longer there.", terminal.Plural(m.Gone, "blob"))
+		a.Say("%s of finished jobs no longer existed.", terminal.Plural(m.Gone, "blob"))
 	}
 	a.Say("The backup was read back and checked. State digest: %s", m.State)
 	for _, old := range deleted {
@@ -73,12 +73,12 @@ func (c *backupCommand) Run(a *app) error {
 
 type restoreCommand struct {
 	File    string         `arg:"" help:"The backup." placeholder:"FILE" type:"path"`
-	Data    string         `help:"Data folder for the new node: a new or empty one." required:"" placeholder:"DIR" type:"path"`
-	Name    string         `help:"Name for the new node, which no node had before. By default, one is made up." placeholder:"NAME"`
-	Cluster task.ClusterID `help:"Refuse the backup unless it is of this cluster." placeholder:"ID"`
-	Key     string         `name:"cluster-key" help:"The file cluster.key of an old coordinator. With it, addresses with a fingerprint stay good." placeholder:"FILE" type:"path"`
-	Fork    bool           `help:"Make a separate cluster, to try the backup while the old cluster runs. The volunteers stay with the old one."`
-	Quota   int64          `help:"Space for inputs, and again for outputs, such as 10GiB. 0 means no limit." default:"0" placeholder:"SIZE" type:"bytes"`
+	Data    string         `help:"Data directory for the new node. It must be new or empty." required:"" placeholder:"DIR" type:"path"`
+	Name    string         `help:"Name for the new node; it must not have been used before. Default: a generated name." placeholder:"NAME"`
+	Cluster task.ClusterID `help:"Reject the backup unless it is from this cluster." placeholder:"ID"`
+	Key     string         `name:"cluster-key" help:"The cluster.key file from an old coordinator. It keeps addresses with a fingerprint valid." placeholder:"FILE" type:"path"`
+	Fork    bool           `help:"Create a separate cluster, to test the backup while the old cluster is running. Volunteers stay with the old cluster."`
+	Quota   int64          `help:"Disk quota, applied separately to inputs and outputs, such as 10GiB. 0 means no limit." default:"0" placeholder:"SIZE" type:"bytes"`
 }
 
 func (c *restoreCommand) Run(a *app) error {
@@ -90,7 +90,7 @@ func (c *restoreCommand) Run(a *app) error {
 		return terminal.Usagef("--name: %w", err)
 	}
 	if _, err := os.Stat(c.File); errors.Is(err, os.ErrNotExist) {
-		return fmt.Errorf("there is no backup %s", c.File)
+		return fmt.Errorf("backup %s does not exist", c.File)
 	}
 	began := time.Now()
 	done, err := coordinator.Restore(a.Context, coordinator.RestoreConfig{
@@ -109,28 +109,28 @@ func (c *restoreCommand) Run(a *app) error {
 		Data    string  `json:"data"`
 		Seconds float64 `json:"seconds"`
 	}{done, c.Data, secondsSince(began)})
-	a.Say("Restored cluster %s, as it was at entry %d of its log, into %s: %s of programs and inputs, %s of results, in %s.",
+	a.Say("Restored cluster %s, as of log entry %d, into %s: %s of programs and inputs, %s of results, in %s.",
 		m.Cluster, m.Index, c.Data, terminal.Plural(m.Public, "blob"), terminal.Plural(m.Outputs, "blob"), quantity.DurationText(time.Since(began)))
 	a.Say("Taken at:       %s", time.UnixMilli(m.Wall).Format(time.RFC3339))
 	if c.Fork {
-		a.Say("Its new id:     %s", done.Cluster)
+		a.Say("Its new ID:     %s", done.Cluster)
 	}
 	a.Say("Start the node: sheaf coordinator --data %s --listen HOST:PORT", c.Data)
 	for _, old := range done.Members {
 		if c.Fork {
-			a.Say("Taken from:     %s (node %s, which goes on as it is)", old.URL, old.Node)
+			a.Say("Taken from:     %s (node %s, which is unaffected)", old.URL, old.Node)
 		} else {
-			a.Say("Was reached at: %s (node %s, which must never run again)", old.URL, old.Node)
+			a.Say("Old address:    %s (node %s, which must never run again)", old.URL, old.Node)
 		}
 	}
 	switch {
 	case c.Key != "":
-		a.Say("Volunteers go on by themselves at these addresses. Keep %s for the next restore: the new nodes do not have it.", c.Key)
+		a.Say("Volunteers will reconnect to these addresses automatically. Keep %s for the next restore: the new nodes do not have it.", c.Key)
 	case done.NewFingerprint && !c.Fork:
-		a.Say("WARNING: volunteers know the cluster by a fingerprint that this node does not have. Unless it shows the old certificate (--tls-cert), each of them needs a new address. To spare them that, delete %s and restore again with --cluster-key FILE: the file cluster.key of an old data folder.", c.Data)
+		a.Say("WARNING: volunteers identify the cluster by a fingerprint that this node does not have. Unless it serves the old certificate (--tls-cert), every volunteer will need a new address. To avoid that, delete %s and restore again with --cluster-key FILE, using cluster.key from an old data directory.", c.Data)
 	}
 	if !c.Fork {
-		a.Say("Keep the operator's key: operator.key is in an old data folder, not in the backup. Copy it before you delete that folder.")
+		a.Say("Keep the operator's key: operator.key is in an old data directory, not in the backup. Copy it before you delete that directory.")
 	}
 	return nil
 }

@@ -13,17 +13,17 @@ import (
 )
 
 type banCommand struct {
-	Who        string        `arg:"" name:"account-or-host" help:"The name or the key of an account, or of a volunteer's machine. If both have the name: account:NAME or machine:NAME."`
+	Who        string        `arg:"" name:"account-or-host" help:"The name or key of an account or a volunteer's machine. If the name is ambiguous, use account:NAME or machine:NAME."`
 	For        time.Duration `help:"How long the ban lasts, such as 12h or 30d. At most 3650d." required:"" placeholder:"TIME"`
-	Reason     string        `help:"Why. The banned read it." required:"" placeholder:"TEXT"`
-	CancelJobs bool          `help:"Go on even if the account has running jobs. They are cancelled for good."`
+	Reason     string        `help:"The reason, which is shown to the banned user." required:"" placeholder:"TEXT"`
+	CancelJobs bool          `help:"Proceed even if the account has running jobs. They are cancelled permanently."`
 	operatorFlags
 }
 
 func (c *banCommand) Run(a *app) error {
 	request := protocol.Ban{For: task.Millis(c.For.Milliseconds()), Reason: c.Reason, CancelJobs: c.CancelJobs}
 	if c.For < time.Second || request.For > protocol.MaxBan {
-		return terminal.Usagef("--for: want 1s to 3650d")
+		return terminal.Usagef("--for: expected 1s to 3650d")
 	}
 	if err := checkReason(c.Reason); err != nil {
 		return err
@@ -49,15 +49,15 @@ func (c *banCommand) Run(a *app) error {
 	}{p, c.Reason, until})
 	a.Say("Banned the %s for %s, until %s UTC.", partyText(p), quantity.DurationText(c.For), terminal.DateText(until))
 	if p.Account.IsZero() {
-		a.Say("It has no running jobs now, and the tasks of its machines go to others.")
+		a.Say("It now has no running jobs, and its machines' tasks will be reassigned.")
 	} else {
-		a.Say("Its tasks go to others. Its owner can add other machines, unless you ban the account: %s", p.Account)
+		a.Say("Its tasks will be reassigned. Its owner can add other machines, unless you ban the account: %s", p.Account)
 	}
 	return nil
 }
 
 type unbanCommand struct {
-	Who string `arg:"" name:"account-or-host" help:"The name or the key of an account, or of a volunteer's machine. If both have the name: account:NAME or machine:NAME."`
+	Who string `arg:"" name:"account-or-host" help:"The name or key of an account or a volunteer's machine. If the name is ambiguous, use account:NAME or machine:NAME."`
 	operatorFlags
 }
 
@@ -79,9 +79,9 @@ func (c *unbanCommand) Run(a *app) error {
 		WasBanned bool               `json:"was_banned"`
 	}{p, !done.Existed})
 	if done.Existed {
-		a.Say("The %s had no ban of its own.", partyText(p))
+		a.Say("The %s was not banned directly.", partyText(p))
 	} else {
-		a.Say("Lifted the ban of the %s.", partyText(p))
+		a.Say("Lifted the ban on the %s.", partyText(p))
 	}
 	bans, err := admin.GetUpgraded[[]protocol.BanView](a.Context, s, protocol.PathBans)
 	if slices.ContainsFunc(bans, func(b protocol.BanView) bool { return b.Banned.Key == p.Account }) {
@@ -123,15 +123,15 @@ func (c *bansCommand) Run(a *app) error {
 }
 
 type cancelCommand struct {
-	Job    string `arg:"" help:"The job's id. Its name is not enough: anybody can choose the same."`
-	Reason string `help:"Why. The job's publisher reads it." required:"" placeholder:"TEXT"`
+	Job    string `arg:"" help:"The job's ID. Names are not accepted, because they are not unique."`
+	Reason string `help:"The reason, which is shown to the job's publisher." required:"" placeholder:"TEXT"`
 	operatorFlags
 }
 
 func (c *cancelCommand) Run(a *app) error {
 	id, err := task.ParseJobID(c.Job)
 	if err != nil {
-		return terminal.Usagef("%q is no id of a job; sheaf job list shows them", c.Job)
+		return terminal.Usagef("%q is not a job ID; see sheaf job list", c.Job)
 	}
 	if err := checkReason(c.Reason); err != nil {
 		return err
@@ -154,10 +154,10 @@ func (c *cancelCommand) Run(a *app) error {
 		Publisher task.Key   `json:"publisher"`
 	}{done.Existed, id, j.Publisher})
 	if done.Existed {
-		a.Say("Job %s had ended already.", id)
+		a.Say("Job %s had already ended.", id)
 		return nil
 	}
-	a.Say("Cancelled job %s of the project %s. The public log says so.", id, j.Project)
+	a.Say("Cancelled job %s of project %s. This is recorded in the public log.", id, j.Project)
 	a.Say("Its publisher can submit it again, unless you ban the account: %s", j.Publisher)
 	return nil
 }
@@ -169,7 +169,7 @@ func partyText(p protocol.PartyView) string {
 // checkReason rejects an empty reason.
 func checkReason(reason string) error {
 	if strings.TrimSpace(reason) == "" {
-		return terminal.Usagef("--reason: say why, in a few words")
+		return terminal.Usagef("--reason: give a short explanation")
 	}
 	return nil
 }

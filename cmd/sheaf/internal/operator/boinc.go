@@ -19,16 +19,16 @@ import (
 
 type boincCommand struct {
 	Enable  boincEnableCommand  `cmd:"" help:"Turn BOINC on for the whole cluster, or give its volunteers a new version."`
-	Disable boincDisableCommand `cmd:"" help:"Turn BOINC clients away. Their accounts stay."`
-	Key     boincKeyCommand     `cmd:"" help:"Make the code-signing key."`
+	Disable boincDisableCommand `cmd:"" help:"Stop serving BOINC clients. Their accounts are kept."`
+	Key     boincKeyCommand     `cmd:"" help:"Generate the code-signing key."`
 	Sign    boincSignCommand    `cmd:"" help:"Sign this program, or a release, for coordinators to serve."`
-	Rotate  boincRotateCommand  `cmd:"" help:"Replace the code-signing key. Clients follow by themselves."`
+	Rotate  boincRotateCommand  `cmd:"" help:"Replace the code-signing key. Clients switch automatically."`
 }
 
 type boincEnableCommand struct {
-	Dir       string `arg:"" optional:"" help:"Folder from sheaf operator boinc sign, to publish as it is. Without it, this command signs first." type:"path"`
-	Release   string `help:"Folder with a release of this version, whose programs to sign. Default: this program." type:"path" placeholder:"DIR"`
-	StartOver bool   `help:"With a folder: publish it although attached clients do not trust its key. They must all attach again."`
+	Dir       string `arg:"" optional:"" help:"Directory created by sheaf operator boinc sign, to publish unchanged. If omitted, this command signs first." type:"path"`
+	Release   string `help:"Sign the programs in this directory, which must hold a release of this version. Default: sign this program." type:"path" placeholder:"DIR"`
+	StartOver bool   `help:"With a directory: publish it even if attached clients do not trust its key. They must all reattach."`
 	boincKeyFlag
 	operatorFlags
 }
@@ -36,9 +36,9 @@ type boincEnableCommand struct {
 func (c *boincEnableCommand) Run(a *app) error {
 	switch {
 	case c.Dir != "" && c.Release != "":
-		return terminal.Usagef("give either a signed folder or --release")
+		return terminal.Usagef("give either a signed directory or --release")
 	case c.Dir == "" && c.StartOver:
-		return terminal.Usagef("--start-over needs a folder; make one with: sheaf operator boinc sign DIR --key FILE")
+		return terminal.Usagef("--start-over needs a directory; make one with: sheaf operator boinc sign DIR --key FILE")
 	}
 	s, err := c.upgradedOperator(a)
 	if err != nil {
@@ -116,7 +116,7 @@ func (c *boincEnableCommand) application(a *app, s *session) (*boinc.Application
 	if served != nil {
 		keys, err := c.load(a)
 		if err != nil || !keys.Has(served.Key) {
-			return nil, fmt.Errorf("attached clients trust the code-signing key %s, which is not in %s; name its file with --key", served.Key.Fingerprint(), c.Key)
+			return nil, fmt.Errorf("attached clients trust the code-signing key %s, which is not in %s; specify its file with --key", served.Key.Fingerprint(), c.Key)
 		}
 		err = boinc.CatchUp(a.Context, dir, served, func(v boinc.Version) ([]byte, error) {
 			a.Say("Downloading the current program for %s.", v.Platform)
@@ -170,6 +170,6 @@ func (c *boincDisableCommand) Run(a *app) error {
 	a.Print(struct {
 		Enabled bool `json:"enabled"`
 	}{false})
-	a.Say("BOINC clients are turned away %s. Their accounts and credit stay.", when)
+	a.Say("BOINC clients will be rejected %s. Their accounts and credit are kept.", when)
 	return nil
 }

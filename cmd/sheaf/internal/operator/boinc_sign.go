@@ -26,11 +26,11 @@ type boincKeyFlag struct {
 func (f *boincKeyFlag) load(a *app) (boinc.Keys, error) {
 	b, err := fsutil.ReadSmall(a.Context, f.Key, maxKeyFile)
 	if err != nil {
-		return nil, fmt.Errorf("%w; name the file with the code-signing key with --key", err)
+		return nil, fmt.Errorf("%w; specify the code-signing key file with --key", err)
 	}
 	keys, err := boinc.DecodeKeys(b)
 	if err != nil {
-		return nil, fmt.Errorf("%s is no code-signing key (%w); name the right file with --key", f.Key, err)
+		return nil, fmt.Errorf("%s is not a code-signing key (%w); specify the correct file with --key", f.Key, err)
 	}
 	return keys, nil
 }
@@ -52,7 +52,7 @@ func (f *boincKeyFlag) create(a *app) (boinc.Keys, error) {
 	keys, err := f.extend(nil)
 	if err == nil {
 		a.Say("Created key %s in %s. Keep a copy, and keep it secret.", keys[0].Public().Fingerprint(), f.Key)
-		a.Say("It is RSA of 1,024 bits over MD5. That is weak, and BOINC clients accept nothing else.")
+		a.Say("It uses 1,024-bit RSA with MD5. That is weak, but BOINC clients accept nothing else.")
 	}
 	return keys, err
 }
@@ -61,17 +61,17 @@ func (f *boincKeyFlag) create(a *app) (boinc.Keys, error) {
 // clients would not trust a second key.
 func (f *boincKeyFlag) keysFor(a *app, dir string) (boinc.Keys, error) {
 	if info, err := os.Stat(dir); err == nil && !info.IsDir() {
-		return nil, fmt.Errorf("%s is a file; name a folder for the signed programs, and the key with --key", dir)
+		return nil, fmt.Errorf("%s is a file; specify a directory for the signed programs, and pass the key with --key", dir)
 	}
 	if below, err := filepath.Rel(dir, f.Key); err == nil && filepath.IsLocal(below) {
-		return nil, fmt.Errorf("the key %s must not lie in %s, which every coordinator gets; keep it elsewhere, and name it with --key", f.Key, dir)
+		return nil, fmt.Errorf("the key %s must not be inside %s, which is sent to every coordinator; keep it elsewhere and pass it with --key", f.Key, dir)
 	}
 	keys, err := f.load(a)
 	switch {
 	case !errors.Is(err, fs.ErrNotExist):
 		return keys, err
 	case fsutil.Exists(filepath.Join(dir, boinc.ListName)):
-		return nil, fmt.Errorf("there is no key in %s; name the one that signed %s with --key", f.Key, dir)
+		return nil, fmt.Errorf("there is no key in %s; use --key to specify the key that signed %s", f.Key, dir)
 	}
 	return f.create(a)
 }
@@ -95,14 +95,14 @@ func (c *boincKeyCommand) Run(a *app) error {
 		Key         boinc.PublicKey `json:"key"`
 	}{existed, c.Key, public.Fingerprint(), public})
 	if existed {
-		a.Say("Key %s is in %s already.", public.Fingerprint(), c.Key)
+		a.Say("Key %s already exists in %s.", public.Fingerprint(), c.Key)
 	}
 	return nil
 }
 
 type boincSignCommand struct {
 	boincFolder
-	Release string `help:"Folder with a release of this version, whose programs to sign. Default: this program." type:"path" placeholder:"DIR"`
+	Release string `help:"Sign the programs in this directory, which must hold a release of this version. Default: sign this program." type:"path" placeholder:"DIR"`
 	boincKeyFlag
 }
 
@@ -119,13 +119,13 @@ func (c *boincSignCommand) Run(a *app) error {
 }
 
 type boincFolder struct {
-	Dir string `arg:"" optional:"" help:"Folder for the signed programs." default:"${dataHome}/boinc" type:"path"`
+	Dir string `arg:"" optional:"" help:"Directory for the signed programs." default:"${dataHome}/boinc" type:"path"`
 }
 
 func (f *boincFolder) sign(a *app, keys boinc.Keys, programs []boinc.Program) error {
 	signed, err := boinc.Sign(a.Context, f.Dir, keys, programs)
 	if errors.Is(err, boinc.ErrOtherKey) {
-		return fmt.Errorf("%w; name that key with --key. If it is lost, sign into a new folder; every volunteer must then attach again", err)
+		return fmt.Errorf("%w; specify that key with --key. If it is lost, sign into a new directory; every volunteer must then attach again", err)
 	}
 	if err != nil {
 		return err
@@ -160,7 +160,7 @@ type boincRotateCommand struct {
 func (c *boincRotateCommand) Run(a *app) error {
 	signed, err := boinc.OpenApplication(a.Context, c.Dir)
 	if errors.Is(err, fs.ErrNotExist) || errors.Is(err, syscall.ENOTDIR) {
-		return fmt.Errorf("nothing is signed in %s; name the folder that sheaf operator boinc sign made", c.Dir)
+		return fmt.Errorf("%s contains no signed programs; specify the directory created by sheaf operator boinc sign", c.Dir)
 	}
 	if err != nil {
 		return err
@@ -175,7 +175,7 @@ func (c *boincRotateCommand) Run(a *app) error {
 		if keys, err = c.extend(keys); err != nil {
 			return err
 		}
-		a.Say("Key %s replaces key %s in %s. Renew your copy of that file.", keys[0].Public().Fingerprint(), signed.Key.Fingerprint(), c.Key)
+		a.Say("Key %s replaces key %s in %s. Update your backup of that file.", keys[0].Public().Fingerprint(), signed.Key.Fingerprint(), c.Key)
 	}
 	return c.sign(a, keys, nil)
 }

@@ -55,7 +55,7 @@ func (c *certificateCommand) Run(a *app) error {
 	chain, err := front.Served(a.Context, own, want)
 	switch {
 	case err != nil && !c.Remove && c.Cert == "":
-		return terminal.WithExit(fmt.Errorf("the coordinator's address is %s, but it does not answer there (%w); check that it runs, and that this machine can reach its own public name", own, err), terminal.ExitUnavailable)
+		return terminal.WithExit(fmt.Errorf("the coordinator is not responding at its address, %s (%w); check that it is running, and that this machine can reach its own public hostname", own, err), terminal.ExitUnavailable)
 	case err != nil:
 		a.Print(certificateView{})
 		a.Say("Saved the change, but could not confirm it: %s does not answer (%v).", own.Base, err)
@@ -86,9 +86,9 @@ func (c *certificateCommand) ownAddress() (own protocol.Address, err error) {
 	}
 	switch {
 	case errors.Is(err, fs.ErrNotExist), err == nil && id.URL == "":
-		return own, fmt.Errorf("no coordinator has run in %s; start it first, or name its data directory with --data", c.Data)
+		return own, fmt.Errorf("no coordinator has run in %s; start it first, or specify its data directory with --data", c.Data)
 	case errors.Is(err, fs.ErrPermission):
-		return own, fmt.Errorf("you may not read %s; run this command with sudo", c.Data)
+		return own, fmt.Errorf("you do not have permission to read %s; run this command with sudo", c.Data)
 	case err != nil:
 		return own, err
 	}

@@ -30,32 +30,32 @@ import (
 
 // CoordinatorCommand is sheaf coordinator.
 type CoordinatorCommand struct {
-	Data      string `help:"Data folder of this node, created if necessary." required:"" placeholder:"DIR"`
+	Data      string `help:"Data directory of this node, created if necessary." required:"" placeholder:"DIR"`
 	Listen    string `help:"Address for clients and browsers. Default: ${default}." default:"127.0.0.1:7710" placeholder:"HOST:PORT"`
 	Raft      string `help:"Address for the other coordinators; default: --listen with a port 1000 higher." placeholder:"HOST:PORT"`
 	Advertise string `help:"URL at which clients reach this node, if it differs from --listen." placeholder:"URL"`
-	Name      string `help:"Name for a new node. By default, one is made up." placeholder:"NAME"`
+	Name      string `help:"Name for a new node. Default: a generated name." placeholder:"NAME"`
 	Bootstrap bool   `help:"Start a new cluster with this node. Only needed the first time."`
-	Join      string `help:"URL of a node of the cluster to join. Later, only needed if all nodes have moved." placeholder:"URL"`
-	Replace   string `help:"With --join: replace this node, which is lost for good. Only needed the first time." placeholder:"NAME"`
+	Join      string `help:"URL of a node in the cluster to join. After the first start, only needed if all nodes have moved." placeholder:"URL"`
+	Replace   string `help:"With --join: the permanently lost node to replace. Only needed the first time." placeholder:"NAME"`
 	Token     string `help:"With --join: a token from sheaf operator token. Not needed if the whole cluster runs on this machine." env:"SHEAF_JOIN_TOKEN" placeholder:"TOKEN"`
 	httpsFlags
 	Publisher  []task.Key     `help:"With --bootstrap: only these accounts may publish. Default: anybody." placeholder:"KEY"`
-	Quota      int64          `help:"Space for inputs, and again for outputs, such as 10GiB. 0 means no limit." default:"0" placeholder:"SIZE" type:"bytes"`
+	Quota      int64          `help:"Disk quota, applied separately to inputs and outputs, such as 10GiB. 0 means no limit." default:"0" placeholder:"SIZE" type:"bytes"`
 	DebugAddr  string         `help:"Address for Go's profiler (pprof), on this machine only, such as 127.0.0.1:6060." placeholder:"HOST:PORT"`
 	CopyRate   cli.Size       `help:"How much this node may copy per second when coordinators join or leave, in MiB or with a unit. 0 means no limit. Default: ${default}." default:"100" placeholder:"SIZE"`
-	Timing     string         `help:"How far apart the coordinators are: lan for a few milliseconds, wan for up to 300 ms. Use the same on all of them. Default: ${default}." default:"lan" enum:"lan,wan"`
+	Timing     string         `help:"Latency between the coordinators: lan for a few milliseconds, wan for up to 300 ms. Use the same value on all of them. Default: ${default}." default:"lan" enum:"lan,wan"`
 	Reserve    cli.Size       `help:"Disk space that uploads must leave free, in MiB or with a unit, such as 2GiB. Default: 1GiB." default:"1024" placeholder:"SIZE"`
 	S3         s3Flags        `embed:"" prefix:"s3-"`
 	Scrub      cli.Size       `help:"How much stored data is checked for damage per second, in MiB or with a unit. 0 turns this off. Default: 4 MiB." default:"4" placeholder:"SIZE"`
-	Most       int            `help:"How many clients may be connected. Beyond that, the longest idle connections are closed. Default: ${default}." name:"max-connections" default:"8192" placeholder:"N"`
-	PerAddress int            `help:"How many connections one address may have (with IPv6, one /64 network). Use 0, no limit, for a proxy on another machine. Default: ${default}." name:"max-connections-per-address" default:"512" placeholder:"N"`
+	Most       int            `help:"Maximum number of client connections. Beyond that, the connections idle the longest are closed. Default: ${default}." name:"max-connections" default:"8192" placeholder:"N"`
+	PerAddress int            `help:"Maximum connections per IP address (per /64 network for IPv6). Use 0 (no limit) behind a proxy on another machine. Default: ${default}." name:"max-connections-per-address" default:"512" placeholder:"N"`
 	Shared     []netip.Prefix `help:"Networks that many people share, such as a university's. Machines in them may check each other's results. Private networks always count as shared." name:"shared-network" placeholder:"CIDR"`
-	Power      []string       `help:"Where to read how clean a region's power is, such as GB=gb or DE=electricitymaps. Jobs with slack then wait for clean hours. Can be repeated. docs/run/operating.md lists the sources." placeholder:"REGION=SOURCE" sep:"none"`
-	Release    string         `help:"Folder with a release, whose programs and packages the page /give offers; or off, to offer nothing. Default: it offers this program." placeholder:"DIR"`
-	BOINC      bool           `help:"Serve BOINC clients from a signed folder on this machine. Not needed after sheaf operator boinc enable." name:"boinc"`
-	Signed     string         `help:"With --boinc: the folder that sheaf operator boinc sign made, if it was given one." name:"boinc-application" default:"${dataHome}/boinc" type:"path" placeholder:"DIR"`
-	Verbose    bool           `help:"Also log what Raft does." short:"v"`
+	Power      []string       `help:"Source of carbon intensity data for a region, such as GB=gb or DE=electricitymaps. Jobs with slack then wait for low-carbon hours. Can be repeated. docs/run/operating.md lists the sources." placeholder:"REGION=SOURCE" sep:"none"`
+	Release    string         `help:"Release directory whose programs and packages are offered on the /give page, or off to offer nothing. Default: offer this program." placeholder:"DIR"`
+	BOINC      bool           `help:"Serve BOINC clients from a signed directory on this machine. Not needed after sheaf operator boinc enable." name:"boinc"`
+	Signed     string         `help:"With --boinc: the directory created by sheaf operator boinc sign, if not the default." name:"boinc-application" default:"${dataHome}/boinc" type:"path" placeholder:"DIR"`
+	Verbose    bool           `help:"Also log Raft activity." short:"v"`
 }
 
 // exitTimeout is how long a coordinator may keep running after SIGTERM, even if it is still starting. A running node
@@ -108,7 +108,7 @@ func (c *CoordinatorCommand) run(a *app) error {
 	defer cfg.Downloads.Close()
 	if c.Bootstrap {
 		if c.Join != "" {
-			return terminal.Usagef("--bootstrap makes a new cluster, --join joins one: give only one of them")
+			return terminal.Usagef("--bootstrap creates a new cluster and --join joins an existing one; specify only one of them")
 		}
 		if cfg.Bootstrap, err = admin.Bootstrap(c.Data, c.Publisher); err != nil {
 			return err
@@ -137,7 +137,7 @@ func (c *CoordinatorCommand) downloads(log *slog.Logger) (*download.Offer, error
 	case "":
 		offer, err := download.Running()
 		if err != nil {
-			log.Warn("the page /give offers no program, because this one cannot be read", "error", err)
+			log.Warn("cannot read this executable, so the /give page offers no download", "error", err)
 		}
 		return offer, nil
 	}
@@ -156,7 +156,7 @@ func (c *CoordinatorCommand) boinc(a *app) (*gateway.Config, error) {
 	signed, err := boinc.OpenApplication(a.Context, c.Signed)
 	switch {
 	case errors.Is(err, fs.ErrNotExist):
-		return nil, terminal.Usagef("--boinc needs a signed application, and %s has none; remove the flag and run sheaf operator boinc enable, or name a signed folder with --boinc-application DIR", c.Signed)
+		return nil, terminal.Usagef("--boinc needs a signed application, and %s has none; remove the flag and run sheaf operator boinc enable, or specify a signed directory with --boinc-application DIR", c.Signed)
 	case err != nil:
 		return nil, fmt.Errorf("--boinc-application: %w", err)
 	}
@@ -188,7 +188,7 @@ func (c *CoordinatorCommand) announce(a *app, info coordinator.Info) {
 	}
 	a.Say("Submit a job:       sheaf job submit FILE --server %s%s", url, plain)
 	if c.Bootstrap && strings.Contains(info.URL, "#") {
-		a.Say("Keep copies of:     operator.key and %s, from %s. No backup has them, and a restore needs them.", members.ClusterKeyFile, c.Data)
+		a.Say("Keep copies of:     operator.key and %s, from %s. Backups do not include them, but a restore needs them.", members.ClusterKeyFile, c.Data)
 	}
 }
 
@@ -198,13 +198,13 @@ func (c *CoordinatorCommand) check() error {
 		return terminal.Usagef("--join: %w", err)
 	}
 	if c.Quota < 0 {
-		return terminal.Usagef("--quota %d: want a number of bytes, or 0 for no limit", c.Quota)
+		return terminal.Usagef("--quota %d: expected a number of bytes, or 0 for no limit", c.Quota)
 	}
 	if c.Most < 16 || c.Most > 1<<20 || c.PerAddress < 0 {
-		return terminal.Usagef("--max-connections %d --max-connections-per-address %d: want 16 to %d connections, and 0 (no limit) or more of one address", c.Most, c.PerAddress, 1<<20)
+		return terminal.Usagef("--max-connections %d --max-connections-per-address %d: expected 16 to %d connections in total, and 0 (no limit) or more per address", c.Most, c.PerAddress, 1<<20)
 	}
 	if c.Reserve > 1<<50 || c.Scrub > 1<<40 {
-		return terminal.Usagef("--reserve or --scrub: want a size like 2GiB")
+		return terminal.Usagef("--reserve or --scrub: expected a size like 2GiB")
 	}
 	return cli.CheckDataDir(c.Data, cli.ClientMark, "a volunteer's client")
 }
@@ -224,7 +224,7 @@ func inspector(log *slog.Logger) (requests.Inspect, error) {
 			return pages, err
 		}
 		once.Do(func() {
-			log.Warn("published programs are looked through in the coordinator's own process, since none of their own can be started", "error", err)
+			log.Warn("cannot start a child process, so published programs will be validated in the coordinator's own process", "error", err)
 		})
 		return requests.InspectHere(ctx, module, meter, memory)
 	}, nil

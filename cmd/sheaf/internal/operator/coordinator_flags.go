@@ -12,13 +12,13 @@ import (
 
 // httpsFlags configure the encryption between clients and a coordinator.
 type httpsFlags struct {
-	TLS           string   `help:"Encryption if you give no certificate: auto makes one, unless only this machine can connect; own always makes one; off uses HTTP, for a proxy that does HTTPS. Default: auto." name:"tls" enum:"auto,own,off" default:"auto" placeholder:"MODE"`
-	TLSCert       string   `help:"File with the certificate and its chain (PEM). It is read again when it changes." name:"tls-cert" type:"path" placeholder:"FILE"`
+	TLS           string   `help:"TLS mode if you give no certificate: auto generates one unless only this machine can connect; own always generates one; off uses HTTP, for use behind an HTTPS proxy. Default: auto." name:"tls" enum:"auto,own,off" default:"auto" placeholder:"MODE"`
+	TLSCert       string   `help:"File with the certificate and its chain (PEM). It is reloaded when it changes." name:"tls-cert" type:"path" placeholder:"FILE"`
 	TLSKey        string   `help:"File with the certificate's key (PEM)." name:"tls-key" type:"path" placeholder:"FILE"`
-	ACME          []string `help:"Get a certificate for this name from Let's Encrypt. You accept its terms. Port 443 of the name must lead to --listen or --acme-listen." name:"acme" placeholder:"DOMAIN"`
-	ACMEListen    string   `help:"With --acme: also answer the authority here, usually :443, so that clients can keep their port." name:"acme-listen" placeholder:"HOST:PORT"`
-	ACMEEmail     string   `help:"With --acme: your e-mail address, for the authority's warnings." name:"acme-email" placeholder:"ADDRESS"`
-	ACMEDirectory string   `help:"With --acme: another authority than Let's Encrypt." name:"acme-directory" placeholder:"URL"`
+	ACME          []string `help:"Get a certificate for this domain from Let's Encrypt, accepting its terms. The domain's port 443 must reach --listen or --acme-listen." name:"acme" placeholder:"DOMAIN"`
+	ACMEListen    string   `help:"With --acme: also answer ACME challenges at this address, usually :443, so that clients can keep their port." name:"acme-listen" placeholder:"HOST:PORT"`
+	ACMEEmail     string   `help:"With --acme: your e-mail address, for warnings from the certificate authority." name:"acme-email" placeholder:"ADDRESS"`
+	ACMEDirectory string   `help:"With --acme: use this certificate authority instead of Let's Encrypt." name:"acme-directory" placeholder:"URL"`
 }
 
 func (f *httpsFlags) https() coordinator.HTTPS {
@@ -36,19 +36,19 @@ const (
 
 // s3Flags say which bucket a cluster keeps its blobs in.
 type s3Flags struct {
-	Endpoint string `help:"Keep programs, inputs and large outputs on this S3 server instead of the coordinators' disks. All coordinators must use it from the beginning. Its keys are in SHEAF_S3_ACCESS_KEY and SHEAF_S3_SECRET_KEY, or in --s3-keys." placeholder:"URL"`
+	Endpoint string `help:"Keep programs, inputs and large outputs on this S3 server instead of the coordinators' disks. All coordinators must use it from the start. Credentials come from SHEAF_S3_ACCESS_KEY and SHEAF_S3_SECRET_KEY, or from --s3-keys." placeholder:"URL"`
 	Bucket   string `help:"The bucket, which must exist." placeholder:"NAME"`
 	Region   string `help:"The bucket's region. Default: us-east-1." placeholder:"NAME"`
 	Prefix   string `help:"Prefix for the names of all objects." placeholder:"NAME"`
-	Hidden   bool   `help:"Clients cannot reach the S3 server, so the coordinators pass everything on. By default, clients use it directly."`
-	Keys     string `help:"File of two lines, the access key and the secret key." type:"path" placeholder:"FILE"`
+	Hidden   bool   `help:"Proxy all S3 traffic through the coordinators, if clients cannot reach the S3 server. By default, clients use it directly."`
+	Keys     string `help:"File with two lines: the access key and the secret key." type:"path" placeholder:"FILE"`
 }
 
 // config returns the bucket's configuration, or nil if the flags name no bucket.
 func (f *s3Flags) config(ctx context.Context) (*s3.Config, error) {
 	if f.Endpoint == "" {
 		if f.Bucket+f.Keys+f.Region+f.Prefix != "" {
-			return nil, terminal.Usagef("--s3-bucket and the like say nothing without --s3-endpoint URL")
+			return nil, terminal.Usagef("--s3-bucket and the other S3 flags require --s3-endpoint URL")
 		}
 		return nil, nil
 	}

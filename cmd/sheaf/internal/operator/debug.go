@@ -28,10 +28,10 @@ func newDebugServer(address string) (*debugServer, error) {
 	}
 	host, _, err := net.SplitHostPort(address)
 	if err != nil {
-		return nil, terminal.Usagef("--debug-addr %q: want HOST:PORT, such as 127.0.0.1:6060", address)
+		return nil, terminal.Usagef("--debug-addr %q: expected HOST:PORT, such as 127.0.0.1:6060", address)
 	}
 	if !net.ParseIP(host).IsLoopback() {
-		return nil, terminal.Usagef("--debug-addr %q: profiles show what is in memory, so only an address of this machine is allowed, such as 127.0.0.1:6060", address)
+		return nil, terminal.Usagef("--debug-addr %q: profiles expose memory contents, so only a loopback address is allowed, such as 127.0.0.1:6060", address)
 	}
 	l, err := net.Listen("tcp", address)
 	if err != nil {

@@ -18,14 +18,14 @@ import (
 )
 
 type forgetCommand struct {
-	Jobs      []string       `arg:"" optional:"" name:"job" help:"Ids of jobs or chains. Or choose them with the next three flags."`
-	Project   *string        `help:"Those of this project." placeholder:"NAME"`
-	Publisher *string        `help:"Those of this account: its name or its key." placeholder:"ACCOUNT"`
-	OlderThan *time.Duration `help:"Those that ended longer ago than this, such as 90d or 2y." placeholder:"TIME"`
-	Reason    string         `help:"Why. Their publishers read it." placeholder:"TEXT"`
-	Notice    *time.Duration `help:"How long their publishers can still fetch the results. Default: the policy's notice_days. Less takes an admin; 0 deletes them now." placeholder:"TIME"`
-	Withdraw  bool           `help:"Take their notices back, and keep the results."`
-	Yes       bool           `help:"Do not ask."`
+	Jobs      []string       `arg:"" optional:"" name:"job" help:"IDs of jobs or chains. Or select them with --project, --publisher or --older-than."`
+	Project   *string        `help:"Select this project's jobs." placeholder:"NAME"`
+	Publisher *string        `help:"Select the jobs of the account with this name or key." placeholder:"ACCOUNT"`
+	OlderThan *time.Duration `help:"Select jobs that ended more than this long ago, such as 90d or 2y." placeholder:"TIME"`
+	Reason    string         `help:"The reason, which is shown to the jobs' publishers." placeholder:"TEXT"`
+	Notice    *time.Duration `help:"Grace period in which publishers can still fetch the results. Default: the policy's notice_days. Only an admin can shorten it; 0 deletes the results now." placeholder:"TIME"`
+	Withdraw  bool           `help:"Withdraw the deletion notices and keep the results."`
+	Yes       bool           `help:"Do not ask for confirmation."`
 	operatorFlags
 }
 
@@ -82,13 +82,13 @@ func (c *forgetCommand) check() error {
 	}
 	switch chosen := c.Project != nil || c.Publisher != nil || c.OlderThan != nil; {
 	case empty(c.Project) || empty(c.Publisher): // an unset shell variable must not select all jobs
-		return terminal.Usagef("--project and --publisher: want a name, and got none")
+		return terminal.Usagef("--project and --publisher must not be empty")
 	case chosen == (len(c.Jobs) > 0):
-		return terminal.Usagef("which jobs? Give either their ids, or --project, --publisher or --older-than; sheaf operator usage shows who has much")
+		return terminal.Usagef("which jobs? Give either their IDs, or --project, --publisher or --older-than; sheaf operator usage shows who uses the most space")
 	case outside(c.OlderThan) || outside(c.Notice):
-		return terminal.Usagef("--older-than and --notice: want 0 to 100y")
+		return terminal.Usagef("--older-than and --notice: expected 0 to 100y")
 	case c.Withdraw && (c.Notice != nil || c.Reason != ""):
-		return terminal.Usagef("--withdraw takes neither --notice nor --reason")
+		return terminal.Usagef("--withdraw cannot be combined with --notice or --reason")
 	case c.Withdraw:
 		return nil
 	}
@@ -100,7 +100,7 @@ func (c *forgetCommand) choose(a *app, s *session, now task.Millis) (jobs []prot
 	for _, text := range slices.Compact(slices.Sorted(slices.Values(c.Jobs))) {
 		id, err := task.ParseJobID(text)
 		if err != nil {
-			return nil, terminal.Usagef("%q is no id of a job; sheaf job list shows them", text)
+			return nil, terminal.Usagef("%q is not a job ID; see sheaf job list", text)
 		}
 		j, err := s.Job(a.Context, id)
 		if err == nil {
@@ -144,9 +144,9 @@ func (c *forgetCommand) changes(j protocol.JobView, until task.Millis) bool {
 func (c *forgetCommand) question(jobs int, bytes uint64, notice task.Millis) string {
 	switch n := terminal.Plural(jobs, "job"); {
 	case c.Withdraw:
-		return fmt.Sprintf("Take back the notices for %s?", n)
+		return fmt.Sprintf("Withdraw the deletion notices for %s?", n)
 	case notice == 0:
-		return fmt.Sprintf("Delete the results of %s%s now? Nobody can fetch them any more.", n, cli.SizeText(bytes))
+		return fmt.Sprintf("Delete the results of %s%s now? Nobody will be able to fetch them afterwards.", n, cli.SizeText(bytes))
 	default:
 		return fmt.Sprintf("Delete the results of %s%s in %s?", n, cli.SizeText(bytes), cli.KeepText(notice))
 	}
@@ -156,14 +156,14 @@ func (c *forgetCommand) question(jobs int, bytes uint64, notice task.Millis) str
 func (c *forgetCommand) showResult(a *app, s *session, jobs []protocol.JobView, notice, until task.Millis) error {
 	switch n := terminal.Plural(len(jobs), "job"); {
 	case len(jobs) == 0 && c.Withdraw:
-		a.Say("None of these jobs has a notice that could be taken back.")
+		a.Say("None of these jobs has a deletion notice to withdraw.")
 	case len(jobs) == 0:
-		a.Say("Nothing to do: no such job has ended and is kept beyond %s UTC.", terminal.DateText(until))
+		a.Say("Nothing to do: no matching finished job is retained beyond %s UTC.", terminal.DateText(until))
 	case c.Withdraw:
-		a.Say("No operator's notice holds for %s now. What their job files and the policy say about keep still does.", n)
+		a.Say("Operator deletion notices no longer apply to %s. The retention period (keep) in the job file or the policy still applies.", n)
 	case notice > 0:
-		a.Say("Gave notice for %s: the results are deleted on %s UTC. Until then --withdraw takes that back.", n, terminal.DateText(until))
-		a.Say("The public log and the jobs' pages say so, and their publishers read it when they list or submit jobs.")
+		a.Say("Gave notice for %s: the results will be deleted on %s UTC. Until then, you can undo this with --withdraw.", n, terminal.DateText(until))
+		a.Say("The notice appears in the public log and on the jobs' pages, and publishers see it when they list or submit jobs.")
 	default:
 		return showForgotten(a, s, jobs)
 	}
@@ -202,7 +202,7 @@ func showForgotten(a *app, s *session, jobs []protocol.JobView) error {
 			a.Say("Job %s will be forgotten %s.", j.Job, cli.NeededText(j))
 		}
 	}
-	a.Say("Forgot %s. The public log says so.", terminal.Plural(gone, "job"))
+	a.Say("Forgot %s. This is recorded in the public log.", terminal.Plural(gone, "job"))
 	a.Say(cli.DeletionText)
 	return nil
 }

@@ -13,7 +13,7 @@ import (
 )
 
 type fsckCommand struct {
-	Path  string `arg:"" help:"A backup, or the data folder of a stopped node." placeholder:"DIR|FILE" type:"path"`
+	Path  string `arg:"" help:"A backup, or the data directory of a stopped node." placeholder:"DIR|FILE" type:"path"`
 	Entry uint64 `help:"Stop at this entry of the log, to compare the states of two nodes." placeholder:"N"`
 }
 
@@ -39,17 +39,17 @@ func (c *fsckCommand) Run(a *app) error {
 	a.Say("Node %s of cluster %s", r.Node, r.Cluster)
 	a.Say("  snapshot      %s", entryText(r.Snapshot))
 	if r.Last > 0 {
-		a.Say("  log           entries %d to %d; applied at least to %d", r.First, r.Last, r.Reached)
+		a.Say("  log           entries %d to %d; applied up to at least %d", r.First, r.Last, r.Reached)
 	}
 	if r.Torn > 0 {
-		a.Say("                and %s of an interrupted write, which nobody relies on", quantity.BytesText(r.Torn))
+		a.Say("                and %s left by an interrupted write, which is harmless", quantity.BytesText(r.Torn))
 	}
 	if !r.State.IsZero() {
 		a.Say("  state         %s at entry %d", r.State, r.Index)
 	}
 	a.Say("  blobs         %d of programs and inputs, %d of results", r.Public, r.Outputs)
 	if r.Bucket != "" {
-		a.Say("  not checked   what is in %s: programs, inputs, packs and large results", r.Bucket)
+		a.Say("  not checked   the contents of %s: programs, inputs, packs and large results", r.Bucket)
 	}
 	if r.Missing > 0 {
 		a.Say("  not here      at least %s that the state needs, such as %s: another coordinator must have them", terminal.Plural(r.Missing, "blob"), r.Example)

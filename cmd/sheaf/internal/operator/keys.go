@@ -15,9 +15,9 @@ import (
 
 type keysCommand struct {
 	List    keysListCommand    `cmd:"" default:"withargs" help:"List the operators and their roles."`
-	New     keysNewCommand     `cmd:"" help:"Make a key for yourself, and print what an admin needs to add it."`
+	New     keysNewCommand     `cmd:"" help:"Generate a key for yourself, and print the command for an admin to add it."`
 	Add     keysAddCommand     `cmd:"" help:"Give a key a role."`
-	Remove  keysRemoveCommand  `cmd:"" help:"Take a key's role back."`
+	Remove  keysRemoveCommand  `cmd:"" help:"Revoke a key's role."`
 	Replace keysReplaceCommand `cmd:"" help:"Replace a lost key, on a coordinator's own machine."`
 }
 
@@ -63,24 +63,24 @@ func (c *keysNewCommand) Run(a *app) error {
 	if created {
 		a.Say("Created a key in %s. Keep a copy, and keep it secret.", c.File)
 	} else {
-		a.Say("There is a key in %s already.", c.File)
+		a.Say("A key already exists in %s.", c.File)
 	}
-	a.Say("An admin gives it a role with:")
+	a.Say("An admin can give it a role with:")
 	a.Say("")
 	a.Say("    sheaf operator keys add %s --name NAME --role ROLE", key)
 	return nil
 }
 
 type keysAddCommand struct {
-	Key  task.Key      `arg:"" help:"The public key, as sheaf operator keys new prints it."`
+	Key  task.Key      `arg:"" help:"The public key, as printed by sheaf operator keys new."`
 	Role protocol.Role `help:"The role: admin, moderator or read-only." required:"" placeholder:"ROLE"`
-	Name string        `help:"Whose key it is. Anybody can read the name." placeholder:"NAME"`
+	Name string        `help:"Name of the key's owner. The name is public." placeholder:"NAME"`
 	operatorFlags
 }
 
 func (c *keysAddCommand) Run(a *app) error {
 	if c.Role == protocol.RoleNone {
-		return terminal.Usagef("--role: want admin, moderator or read-only; sheaf operator keys remove takes a role back")
+		return terminal.Usagef("--role: expected admin, moderator or read-only; to revoke a role, use sheaf operator keys remove")
 	}
 	s, err := c.operator(a)
 	if err != nil {
@@ -98,7 +98,7 @@ func (c *keysAddCommand) Run(a *app) error {
 		Existed bool `json:"existed"`
 		protocol.Operator
 	}{done.Existed, o})
-	a.Say("The key of %s has the role %s %s.", o.Name, o.Role, alreadyOrNow(done))
+	a.Say("%s's key has the role %s %s.", o.Name, o.Role, alreadyOrNow(done))
 	return nil
 }
 
@@ -124,23 +124,23 @@ func (c *keysRemoveCommand) Run(a *app) error {
 		Key     task.Key      `json:"key"`
 		Name    string        `json:"name"`
 	}{o.Role, o.Key, o.Name})
-	a.Say("The key of %s has no role any more. The public log says so.", o.Name)
+	a.Say("%s's key no longer has a role. This is recorded in the public log.", o.Name)
 	if o.Role == protocol.RoleAdmin {
-		a.Say("Join tokens that it made stay valid until they expire: watch sheaf operator members.")
+		a.Say("Join tokens created with this key stay valid until they expire; check sheaf operator members for unexpected nodes.")
 	}
 	return nil
 }
 
 type keysReplaceCommand struct {
-	Lost string `arg:"" help:"The name or the public key of the lost key, as sheaf operator keys lists it."`
-	Data string `help:"Data folder of a coordinator on this machine." required:"" type:"path" placeholder:"DIR"`
+	Lost string `arg:"" help:"The lost key's name or public key, as listed by sheaf operator keys."`
+	Data string `help:"Data directory of a coordinator on this machine." required:"" type:"path" placeholder:"DIR"`
 	operatorFlags
 }
 
 func (c *keysReplaceCommand) Run(a *app) error {
 	node, err := members.ReadIdentity(c.Data)
 	if errors.Is(err, fs.ErrNotExist) {
-		return fmt.Errorf("%s is no data folder of a coordinator; name that of a member with --data", c.Data)
+		return fmt.Errorf("%s is not a coordinator's data directory; specify a cluster member's directory with --data", c.Data)
 	}
 	if err != nil {
 		return err
@@ -165,7 +165,7 @@ func (c *keysReplaceCommand) Run(a *app) error {
 		return err
 	}
 	if cluster.Cluster != node.Cluster {
-		return fmt.Errorf("%s belongs to cluster %s, and %s to cluster %s; name the right one with --server", c.Data, node.Cluster, s.Servers(), cluster.Cluster)
+		return fmt.Errorf("%s belongs to cluster %s, but %s belongs to cluster %s; specify the correct cluster with --server", c.Data, node.Cluster, s.Servers(), cluster.Cluster)
 	}
 	if _, err := s.EnsureKey(); err != nil {
 		return err
@@ -187,10 +187,10 @@ func (c *keysReplaceCommand) Run(a *app) error {
 		Role    protocol.Role `json:"role"`
 	}{done.Existed, c.Account, key, lost.Key, lost.Name, lost.Role})
 	if done.Existed {
-		a.Say("The key in %s is that of %s already.", c.Account, lost.Name)
+		a.Say("The key in %s already belongs to %s.", c.Account, lost.Name)
 		return nil
 	}
-	a.Say("The key of %s, with the role %s, is in %s now. Keep a copy, and keep it secret.", lost.Name, lost.Role, c.Account)
-	a.Say("The old key has no role any more. The public log says so.")
+	a.Say("The new key for %s, with the role %s, is in %s. Keep a copy, and keep it secret.", lost.Name, lost.Role, c.Account)
+	a.Say("The old key no longer has a role. This is recorded in the public log.")
 	return nil
 }

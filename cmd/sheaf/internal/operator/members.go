@@ -53,9 +53,9 @@ func showMembers(a *app, v *protocol.MembersView) {
 	for _, m := range v.Members {
 		switch m.Role {
 		case protocol.RoleJoining:
-			a.Say("%s has copied %s (%s), but has no vote yet%s.", m.Node, terminal.Plural(m.Copied, "blob"), quantity.BytesText(m.CopiedBytes), admin.Because(m.Waits))
+			a.Say("%s has copied %s (%s), but is not a voting member yet%s.", m.Node, terminal.Plural(m.Copied, "blob"), quantity.BytesText(m.CopiedBytes), admin.Because(m.Waits))
 		case protocol.RoleLeaving:
-			a.Say("%s is being removed, and keeps its vote until then%s.", m.Node, admin.Because(m.Waits))
+			a.Say("%s is being removed, but is still a voting member%s.", m.Node, admin.Because(m.Waits))
 		}
 	}
 }
@@ -104,7 +104,7 @@ func (c *healthCommand) Run(a *app) error {
 }
 
 type transferCommand struct {
-	Name task.NodeID `arg:"" optional:"" help:"The new leader. Without a name, the one that is most up to date."`
+	Name task.NodeID `arg:"" optional:"" help:"The new leader. Default: the most up-to-date coordinator."`
 	operatorFlags
 }
 
@@ -121,13 +121,13 @@ func (c *transferCommand) Run(a *app) error {
 		Before task.NodeID `json:"before"`
 		Leader task.NodeID `json:"leader"`
 	}{before, after})
-	a.Say("%s leads now.", after)
+	a.Say("%s is now the leader.", after)
 	return nil
 }
 
 type addCommand struct {
-	Name task.NodeID   `arg:"" help:"The new coordinator, or one that you want to keep after all."`
-	Wait time.Duration `help:"How long to wait until it has its vote." default:"10m"`
+	Name task.NodeID   `arg:"" help:"The new coordinator, or one whose removal you want to cancel."`
+	Wait time.Duration `help:"How long to wait for it to become a voting member." default:"10m"`
 	operatorFlags
 }
 
@@ -143,7 +143,7 @@ func (c *addCommand) Run(a *app) error {
 		Node task.NodeID `json:"node"`
 		Role string      `json:"role"`
 	}{c.Name, protocol.RoleVoter})
-	a.Say("%s has its vote.", c.Name)
+	a.Say("%s is a voting member.", c.Name)
 	return nil
 }
 
@@ -168,9 +168,9 @@ func (c *removeCommand) Run(a *app) error {
 		Node    task.NodeID `json:"node"`
 		Removed bool        `json:"removed"`
 	}{existed, left, c.Name, true})
-	a.Say("%s is removed; %s left.", c.Name, terminal.Count(left, "coordinator is", "coordinators are"))
+	a.Say("%s was removed; %s left.", c.Name, terminal.Count(left, "coordinator is", "coordinators are"))
 	if inFolderOf(c.Account, c.Name) {
-		a.Say("Its data folder has your key: copy %s elsewhere before you delete the folder.", c.Account)
+		a.Say("Its data directory contains your key: copy %s elsewhere before you delete the directory.", c.Account)
 	}
 	return nil
 }
@@ -185,26 +185,26 @@ func inFolderOf(keyFile string, name task.NodeID) bool {
 }
 
 type tokenCommand struct {
-	Data  string        `help:"Data folder of a coordinator on this machine. Without it, the command asks the cluster, as its operator." type:"path" placeholder:"DIR"`
+	Data  string        `help:"Data directory of a coordinator on this machine. If omitted, the token is requested from the cluster with your operator key." type:"path" placeholder:"DIR"`
 	Valid time.Duration `help:"How long the token is valid. Default: ${default}." default:"24h" placeholder:"TIME"`
 	operatorFlags
 }
 
 func (c *tokenCommand) Run(a *app) error {
 	if c.Valid < protocol.MinTokenLife || c.Valid > protocol.MaxTokenLife {
-		return terminal.Usagef("--valid %s: want %s to %s", c.Valid, protocol.MinTokenLife, protocol.MaxTokenLife)
+		return terminal.Usagef("--valid %s: expected %s to %s", c.Valid, protocol.MinTokenLife, protocol.MaxTokenLife)
 	}
 	t, err := c.token(a)
 	if err != nil {
 		return err
 	}
 	a.Print(t)
-	a.Say("One more coordinator can join until %s, on its machine, with:", t.Until.Local().Format("2006-01-02 15:04 MST"))
+	a.Say("This token lets one coordinator join, and is valid until %s. On the new machine, run:", t.Until.Local().Format("2006-01-02 15:04 MST"))
 	a.Say("")
 	a.Say("    SHEAF_JOIN_TOKEN=%s sheaf coordinator --data DIR --name NAME --listen HOST:PORT --join %s", t.Token, terminal.ShellWord(t.Join))
 	a.Say("")
-	a.Say("If it replaces a coordinator that is lost for good, add: --replace NAME-OF-THAT-ONE")
-	a.Say("To wait until it has its vote: sheaf operator add NAME")
+	a.Say("If it replaces a permanently lost coordinator, add: --replace LOST-NODE-NAME")
+	a.Say("To wait until it is a voting member: sheaf operator add NAME")
 	return nil
 }
 
@@ -213,7 +213,7 @@ func (c *tokenCommand) token(a *app) (t protocol.JoinTokenView, err error) {
 	if c.Data != "" {
 		t, err = members.Invite(c.Data, time.Now(), c.Valid)
 		if errors.Is(err, fs.ErrNotExist) {
-			err = fmt.Errorf("%s is no data folder of a coordinator; name that of a member with --data", c.Data)
+			err = fmt.Errorf("%s is not a coordinator's data directory; specify a cluster member's directory with --data", c.Data)
 		}
 		return t, err
 	}

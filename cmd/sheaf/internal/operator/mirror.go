@@ -23,9 +23,9 @@ import (
 // MirrorCommand is sheaf mirror.
 type MirrorCommand struct {
 	Of          []string    `help:"URL of any coordinator of the cluster, or several, separated by commas." required:"" placeholder:"URL"`
-	Region      task.Region `help:"The region that it serves: a country such as DE, or a part of one such as DE-BY. Default: everybody." placeholder:"REGION"`
-	Data        string      `help:"Folder for the copies." default:"sheaf-mirror" type:"path" placeholder:"DIR"`
-	Space       int64       `help:"Space for the copies, such as 50GiB. When it is full, those that nobody reads are deleted." default:"20GiB" type:"bytes" placeholder:"SIZE"`
+	Region      task.Region `help:"The region that it serves: a country such as DE, or a subdivision such as DE-BY. Default: all regions." placeholder:"REGION"`
+	Data        string      `help:"Directory for cached files." default:"sheaf-mirror" type:"path" placeholder:"DIR"`
+	Space       int64       `help:"Cache size, such as 50GiB. When the cache is full, unused files are evicted." default:"20GiB" type:"bytes" placeholder:"SIZE"`
 	Listen      string      `help:"Address to listen on." default:"127.0.0.1:7740" placeholder:"HOST:PORT"`
 	Certificate string      `help:"File with a certificate, for HTTPS." type:"path" placeholder:"FILE"`
 	Key         string      `help:"File with the certificate's key." type:"path" placeholder:"FILE"`
@@ -39,7 +39,7 @@ func (c *MirrorCommand) Run(a *app) (err error) {
 		return terminal.Usagef("--region: %w", err)
 	}
 	if (c.Certificate == "") != (c.Key == "") {
-		return terminal.Usagef("--certificate and --key belong together")
+		return terminal.Usagef("--certificate and --key must be used together")
 	}
 	log := terminal.Logger(a.Stderr, slog.LevelInfo)
 	r, err := remote.Open(remote.Config{URLs: c.Of, PlainHTTP: c.PlainHTTP, Patience: 10 * time.Second, Random: remote.NewRandom(), Logger: log})
@@ -89,13 +89,13 @@ func (c *MirrorCommand) Run(a *app) (err error) {
 		return err
 	}
 	s, err := m.Status()
-	a.Say("%s from here, %s brought from the cluster.", terminal.Plural(s.Served, "read"), terminal.Plural(s.Fetched, "blob"))
+	a.Say("%s served, %s fetched from the cluster.", terminal.Plural(s.Served, "read"), terminal.Plural(s.Fetched, "blob"))
 	return err
 }
 
 type announceMirrorCommand struct {
-	URL    string      `arg:"" help:"Its address, as volunteers reach it." placeholder:"URL"`
-	Region task.Region `help:"The region that it serves: a country such as DE, or a part of one. Default: everybody." placeholder:"REGION"`
+	URL    string      `arg:"" help:"The URL at which volunteers reach the mirror." placeholder:"URL"`
+	Region task.Region `help:"The region that it serves: a country such as DE, or a subdivision of one. Default: all regions." placeholder:"REGION"`
 	Remove bool        `help:"Remove the mirror from the list."`
 	operatorFlags
 }
@@ -121,9 +121,9 @@ func (c *announceMirrorCommand) Run(a *app) error {
 		a.Say("Removed %s. Machines stop using it within an hour.", m.URL)
 		return nil
 	case m.Region == "":
-		a.Say("All machines hear of %s within an hour.", m.URL)
+		a.Say("All machines will learn about %s within an hour.", m.URL)
 	default:
-		a.Say("Machines in %s hear of %s within an hour.", m.Region.Country(), m.URL)
+		a.Say("Machines in %s will learn about %s within an hour.", m.Region.Country(), m.URL)
 	}
 	if !strings.HasPrefix(m.URL, "https://") && !remote.IsLoopback(m.URL) {
 		a.Say("Only clients started with --plain-http will use it. Give it an https:// address to serve the others too.")

@@ -20,32 +20,32 @@ type (
 // Command is sheaf operator.
 type Command struct {
 	Members     membersCommand        `cmd:"" help:"Show the state of each coordinator."`
-	Health      healthCommand         `cmd:"" help:"Check whether all coordinators are well."`
-	Add         addCommand            `cmd:"" help:"Wait until a new coordinator has its vote, or keep one that you were removing."`
-	Remove      removeCommand         `cmd:"" help:"Remove a coordinator for good, after copying what it stores."`
-	Transfer    transferCommand       `cmd:"" help:"Let another coordinator lead."`
+	Health      healthCommand         `cmd:"" help:"Check whether all coordinators are healthy."`
+	Add         addCommand            `cmd:"" help:"Wait until a new coordinator can vote, or cancel a coordinator's removal."`
+	Remove      removeCommand         `cmd:"" help:"Remove a coordinator permanently, after copying its data."`
+	Transfer    transferCommand       `cmd:"" help:"Transfer leadership to another coordinator."`
 	Keys        keysCommand           `cmd:"" help:"List, add, remove and replace the keys of operators."`
 	Publishers  publishersCommand     `cmd:"" help:"Show or choose who may publish programs and submit jobs."`
 	Accounts    accountsCommand       `cmd:"" help:"List accounts."`
 	Machines    machinesCommand       `cmd:"" help:"List volunteers' machines."`
 	MinVersion  minVersionCommand     `cmd:"" help:"Show or set the oldest client version that gets work."`
-	Ban         banCommand            `cmd:"" help:"Keep an account or a machine out for some time."`
+	Ban         banCommand            `cmd:"" help:"Ban an account or a machine for a set time."`
 	Unban       unbanCommand          `cmd:"" help:"Lift a ban."`
-	Bans        bansCommand           `cmd:"" help:"List the bans that hold now."`
-	Cancel      cancelCommand         `cmd:"" help:"Cancel anybody's job."`
-	Forget      forgetCommand         `cmd:"" help:"Delete the results of anybody's jobs, after a notice."`
+	Bans        bansCommand           `cmd:"" help:"List active bans."`
+	Cancel      cancelCommand         `cmd:"" help:"Cancel any publisher's job."`
+	Forget      forgetCommand         `cmd:"" help:"Delete any publisher's job results, after a grace period."`
 	Usage       usageCommand          `cmd:"" help:"Show who uses how much disk, work and transfer."`
 	Policy      policyCommand         `cmd:"" help:"Show or change how computing power is shared, and what it costs."`
 	Admit       admitCommand          `cmd:"" help:"Put a project into a class: newcomer, education, civic or open."`
 	Mirror      announceMirrorCommand `cmd:"" help:"Announce a mirror, or remove one."`
-	Python      pythonCommand         `cmd:"" help:"Publish the runtime for Python, for publishers who have none."`
+	Python      pythonCommand         `cmd:"" help:"Publish the Python runtime, for publishers who do not have it."`
 	BOINC       boincCommand          `cmd:"" help:"Serve BOINC clients, and sign the program that they run." name:"boinc"`
 	Certificate certificateCommand    `cmd:"" help:"Install, renew, show or remove a coordinator's public certificate."`
 	Backup      backupCommand         `cmd:"" help:"Back up a running cluster."`
-	Fsck        fsckCommand           `cmd:"" help:"Check a backup, or the data folder of a stopped node."`
-	Restore     restoreCommand        `cmd:"" help:"Make the first node of a new cluster from a backup."`
-	Token       tokenCommand          `cmd:"" help:"Make a token with which one more coordinator can join."`
-	Storage     storageCommand        `cmd:"" help:"Show how much space the coordinators' disks have."`
+	Fsck        fsckCommand           `cmd:"" help:"Check a backup, or the data directory of a stopped node."`
+	Restore     restoreCommand        `cmd:"" help:"Create the first node of a new cluster from a backup."`
+	Token       tokenCommand          `cmd:"" help:"Create a join token for one new coordinator."`
+	Storage     storageCommand        `cmd:"" help:"Show the coordinators' disk usage."`
 	Task        taskCommand           `cmd:"" help:"Show what each machine returned for a task, and where results differ."`
 }
 
@@ -56,7 +56,7 @@ type operatorFlags struct{ cli.ServerFlags }
 func (f *operatorFlags) operator(a *app) (*session, error) {
 	s, err := f.reader(a)
 	if err == nil && s.Key == nil {
-		return nil, fmt.Errorf("there is no key in %s; name an operator's key with --account or SHEAF_ACCOUNT. The first one is operator.key in the data folder of the cluster's first node", f.Account)
+		return nil, fmt.Errorf("there is no key in %s; specify an operator key with --account or SHEAF_ACCOUNT. The initial key is operator.key in the data directory of the cluster's first node", f.Account)
 	}
 	return s, err
 }

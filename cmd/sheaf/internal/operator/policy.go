@@ -60,19 +60,19 @@ func (c *policyCommand) Run(a *app) error {
 		Policy    charter.Policy `json:"policy"`
 	}{len(changes), c.Yes && len(changes) > 0, days, next})
 	if len(changes) == 0 {
-		a.Say("%s says what holds already, or was announced. Nothing is to be changed.", c.Set)
+		a.Say("%s matches the current or already announced policy. Nothing to change.", c.Set)
 		return nil
 	}
 	a.Table([]string{"RULE", "LATEST", "THEN"}, changes)
 	a.Say("")
-	when := "at once"
+	when := "immediately"
 	if days > 0 {
-		when = fmt.Sprintf("in %s, as the present policy promises", terminal.Plural(int(days), "day"))
+		when = fmt.Sprintf("in %s, as the current policy requires", terminal.Plural(int(days), "day"))
 	}
 	if c.Yes {
 		a.Say("Announced in the public log. It takes effect %s.", when)
 	} else {
-		a.Say("Nothing is changed yet. With --yes the change is announced, and takes effect %s.", when)
+		a.Say("Nothing has changed yet. Add --yes to announce the change, which then takes effect %s.", when)
 	}
 	return nil
 }
@@ -87,7 +87,7 @@ func (c *policyCommand) show(a *app) error {
 		return err
 	}
 	a.Print(v)
-	a.Say("# Policy %d, which holds now.", v.Policy.Version)
+	a.Say("# Policy %d, currently in effect.", v.Policy.Version)
 	a.Say("%s", policyfile.Text(&v.Policy))
 	if v.Coming != nil {
 		from := time.Now().Add(time.Duration(v.From-v.Time) * time.Millisecond) // by this machine's clock
@@ -113,7 +113,7 @@ func showLosses(a *app, s *session, next *charter.Policy, from task.Millis) erro
 		}
 	}
 	if lost > 0 {
-		a.Say("The new keep deletes the results of %s%s as soon as it takes effect.", terminal.Plural(lost, "job"), cli.SizeText(bytes))
+		a.Say("The new retention period (keep) will delete the results of %s%s as soon as it takes effect.", terminal.Plural(lost, "job"), cli.SizeText(bytes))
 	}
 	return err
 }

@@ -23,10 +23,10 @@ type publishersCommand struct {
 func (c *publishersCommand) Run(a *app) error {
 	only, change := len(c.Only) > 0, len(c.Add)+len(c.Remove) > 0
 	if c.Anyone && only || (c.Anyone || only) && change {
-		return terminal.Usagef("give either --anyone or --only KEY; --add and --remove go without them")
+		return terminal.Usagef("--anyone and --only cannot be combined with each other, or with --add or --remove")
 	}
 	if i := slices.IndexFunc(c.Add, func(key task.Key) bool { return slices.Contains(c.Remove, key) }); i >= 0 {
-		return terminal.Usagef("%s is to be both added and removed; choose one", c.Add[i])
+		return terminal.Usagef("%s cannot be both added and removed; choose one", c.Add[i])
 	}
 	s, err := c.operator(a)
 	switch {
@@ -64,9 +64,9 @@ func (c *publishersCommand) change(a *app, s *session) error {
 	case err != nil:
 		return err
 	case done.Existed:
-		a.Say("The list was like that already.")
+		a.Say("The list is already up to date.")
 	case len(c.Remove) > 0:
-		a.Say("Changed the list. Running jobs continue; sheaf operator cancel ends one.")
+		a.Say("Changed the list. Running jobs continue; use sheaf operator cancel to stop them.")
 	default:
 		a.Say("Changed the list.")
 	}
@@ -88,7 +88,7 @@ func showPublishers(a *app, s *session) error {
 		a.Say("Admins and %s may publish:", terminal.Plural(len(v.Listed), "account"))
 		var rows [][]string
 		for _, p := range v.Listed {
-			rows = append(rows, []string{p.Key.String(), cmp.Or(terminal.Printable(p.Name), "(has not been here yet)")})
+			rows = append(rows, []string{p.Key.String(), cmp.Or(terminal.Printable(p.Name), "(not registered yet)")})
 		}
 		a.Table([]string{"KEY", "NAME"}, rows)
 	}
@@ -121,7 +121,7 @@ func (c *admitCommand) Run(a *app) error {
 
 // VouchCommand is sheaf vouch.
 type VouchCommand struct {
-	Key task.Key `arg:"" help:"The account's key: the line \"public\" of its account.key says."`
+	Key task.Key `arg:"" help:"The account's public key, from the line marked public in its account.key."`
 	cli.ServerFlags
 }
 
@@ -139,9 +139,9 @@ func (c *VouchCommand) Run(a *app) error {
 		Existed bool     `json:"existed"`
 	}{c.Key, done.Existed})
 	if done.Existed {
-		a.Say("You, or enough others, have vouched for account %s before.", c.Key)
+		a.Say("You, or enough others, have already vouched for account %s.", c.Key)
 	} else {
-		a.Say("You vouched for account %s. The public log says so.", c.Key)
+		a.Say("You vouched for account %s. This is recorded in the public log.", c.Key)
 	}
 	return nil
 }

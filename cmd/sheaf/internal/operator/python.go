@@ -35,7 +35,7 @@ func (c *pythonCommand) Run(a *app) error {
 	}
 	p, path, err := programs.LoadRuntime(a.Context, cpython.Tools{Cache: cli.ServerFlags{}.Python(a).Cache}, c.File)
 	if errors.Is(err, cpython.ErrNoRuntime) {
-		return fmt.Errorf("%w. Name the file of a release, or build it first with: sheaf app python --build", cpython.ErrNoRuntime)
+		return fmt.Errorf("%w. Specify the runtime file from a release, or build it first with: sheaf app python --build", cpython.ErrNoRuntime)
 	}
 	if err != nil {
 		return err
@@ -58,7 +58,7 @@ func (c *pythonCommand) Run(a *app) error {
 		Project string      `json:"project"`
 		Python  string      `json:"python"`
 	}{done.Existed, digest, c.Project, name})
-	a.Say("Published %s (%s, %s). Publishers who have no runtime now take it from the cluster.", name, digest.Short(), quantity.BytesText(len(p.Module)))
+	a.Say("Published %s (%s, %s). Publishers without a runtime will now download it from the cluster.", name, digest.Short(), quantity.BytesText(len(p.Module)))
 	return nil
 }
 
@@ -72,7 +72,7 @@ func (c *pythonCommand) publish(ctx context.Context, s *session, p *publisher.Pr
 	}
 	done, err := s.UploadProgram(ctx, c.Project, protocol.PythonApp, cpython.RuntimeName, p)
 	if err == nil && done.Existed && before.Program != task.Sum(p.Module) {
-		err = fmt.Errorf("project %s has this runtime already, and %s came after it; to go back, name a new project with --project", c.Project, before.Program.Short())
+		err = fmt.Errorf("project %s already has this runtime, but it was superseded by %s; to roll back, specify a new project with --project", c.Project, before.Program.Short())
 	}
 	return done, err
 }

@@ -35,7 +35,7 @@ func (c *storageCommand) Run(a *app) error {
 func sayStorage(a *app, v *protocol.StorageView) {
 	a.Say("Coordinator %s: %s free on its disk; below %s, uploads are refused.", v.Node, quantity.BytesText(v.Free), quantity.BytesText(v.Reserve))
 	if v.Bucket != "" {
-		a.Say("Blobs are in the bucket %s; what follows is on this disk.", v.Bucket)
+		a.Say("Blobs are stored in the bucket %s; the figures below are for the local disk.", v.Bucket)
 	}
 	a.Say("Programs, inputs, sheaves: %s%s", blobsText(v.Public.Bytes, v.Public.Blobs), quotaText(v.Public.Quota))
 	a.Say("Outputs:                   %s%s", blobsText(v.Outputs.Bytes, v.Outputs.Blobs), quotaText(v.Outputs.Quota))
@@ -46,7 +46,7 @@ func sayStorage(a *app, v *protocol.StorageView) {
 	}
 	a.Say("Deleted as unused:         %s", blobsText(v.Collect.Bytes, v.Collect.Blobs))
 	if v.Bucket != "" {
-		a.Say("    from the bucket, while this coordinator led; %s put aside, and %s of uploads removed", blobsText(v.Collect.AsideBytes, v.Collect.Aside), terminal.Plural(v.Collect.Unfinished, "beginning"))
+		a.Say("    from the bucket, while this coordinator was the leader; %s set aside, and %s of unfinished uploads removed", blobsText(v.Collect.AsideBytes, v.Collect.Aside), terminal.Plural(v.Collect.Unfinished, "fragment"))
 	}
 	if v.Collect.Failed != "" {
 		a.Say("    nothing could be deleted last time: %s", v.Collect.Failed)

@@ -24,17 +24,17 @@ import (
 )
 
 type taskCommand struct {
-	Job   string `arg:"" help:"The job's id or name." placeholder:"JOB"`
-	Task  uint64 `arg:"" help:"The task's number, from 0." placeholder:"TASK"`
-	Level uint8  `help:"Level of the job: 0 is its split, those above are its reduction." placeholder:"N"`
-	State string `help:"Download this state, given by its digest or the beginning of it." placeholder:"DIGEST"`
-	To    string `help:"New file for the state." type:"path" placeholder:"FILE"`
+	Job   string `arg:"" help:"The job's ID or name." placeholder:"JOB"`
+	Task  uint64 `arg:"" help:"The task's index, counting from 0." placeholder:"TASK"`
+	Level uint8  `help:"Level of the job: 0 for its own tasks, higher for its reduction." placeholder:"N"`
+	State string `help:"Download the checkpoint with this digest or digest prefix." placeholder:"DIGEST"`
+	To    string `help:"New file to save the checkpoint in." type:"path" placeholder:"FILE"`
 	operatorFlags
 }
 
 func (c *taskCommand) Run(a *app) error {
 	if (c.State == "") != (c.To == "") {
-		return terminal.Usagef("--state DIGEST and --to FILE belong together")
+		return terminal.Usagef("--state DIGEST and --to FILE must be used together")
 	}
 	s, err := c.operator(a)
 	if err != nil {
@@ -66,7 +66,7 @@ func showTask(a *app, v *protocol.TaskView, divergences []admin.Divergence) {
 		released = "released"
 	}
 	if len(v.Attempts) == 0 {
-		a.Say("Nobody has got task %d of job %s yet.", v.Index, v.Job)
+		a.Say("Task %d of job %s has not been assigned yet.", v.Index, v.Job)
 		return
 	}
 	a.Say("Task %d of job %s: %s, %s.", v.Index, v.Job, terminal.Plural(len(v.Attempts), "attempt"), released)
@@ -78,24 +78,24 @@ func showTask(a *app, v *protocol.TaskView, divergences []admin.Divergence) {
 			row = append(row[:3], t.Exit.String(), quantity.WorkText(t.Work), t.Output.Short(), "-")
 		}
 		if n := len(t.States); n > 0 {
-			row[6] = terminal.Plural(n, "state")
+			row[6] = terminal.Plural(n, "checkpoint")
 		}
 		rows = append(rows, row)
 	}
-	a.Table([]string{"ATTEMPT", "HOST", "STATE", "ENDED", "WORK", "OUTPUT", "WENT THROUGH"}, rows)
+	a.Table([]string{"ATTEMPT", "HOST", "STATE", "ENDED", "WORK", "OUTPUT", "CHECKPOINTS"}, rows)
 	for _, p := range divergences {
 		a.Say("")
 		if p.Agreed.IsZero() {
-			a.Say("Attempts %d and %d differ before their first state.", p.Attempts[0], p.Attempts[1])
+			a.Say("Attempts %d and %d diverge before their first checkpoint.", p.Attempts[0], p.Attempts[1])
 			continue
 		}
-		number := fmt.Sprintf("number %d of both", p.After[0])
+		number := fmt.Sprintf("number %d in both", p.After[0])
 		if p.After[0] != p.After[1] { // one attempt saved more checkpoints
 			number = fmt.Sprintf("numbers %d and %d", p.After[0], p.After[1])
 		}
-		a.Say("Attempts %d and %d agree up to state %s, %s, and differ before the next.", p.Attempts[0], p.Attempts[1], p.Agreed.Short(), number)
+		a.Say("Attempts %d and %d agree up to checkpoint %s (%s), and diverge before the next.", p.Attempts[0], p.Attempts[1], p.Agreed.Short(), number)
 		if !v.Released {
-			a.Say("To download that state, add: --state %s --to FILE", p.Agreed.Short())
+			a.Say("To download that checkpoint, add: --state %s --to FILE", p.Agreed.Short())
 		}
 	}
 }
@@ -112,10 +112,10 @@ func (c *taskCommand) download(a *app, s *session, v *protocol.TaskView) error {
 	}
 	file, err := os.OpenFile(to, fresh|os.O_WRONLY, 0o600)
 	if errors.Is(err, fs.ErrExist) {
-		return terminal.Usagef("--to %s: that file is there already; name one that is not", c.To)
+		return terminal.Usagef("--to %s: the file already exists; choose another name", c.To)
 	}
 	if err != nil {
-		return fmt.Errorf("file for the state: %w", err)
+		return fmt.Errorf("checkpoint file: %w", err)
 	}
 	size, err := c.receive(a, s, state, from, file)
 	if err = errors.Join(err, file.Close()); err != nil {
@@ -131,9 +131,9 @@ func (c *taskCommand) download(a *app, s *session, v *protocol.TaskView) error {
 			State task.Digest `json:"state"`
 		}{size, c.To, state})
 	} else {
-		a.Say("State %s, %s, is in %s.", state.Short(), quantity.BytesText(size), c.To)
+		a.Say("Saved checkpoint %s (%s) to %s.", state.Short(), quantity.BytesText(size), c.To)
 		if again := s.RerunCommand(a.Context, v.Job, v.Level, v.Index); again != "" {
-			a.Say("To see which result follows from it, run this with the job's program as PROGRAM.wasm:")
+			a.Say("To see which result it leads to, run this command, replacing PROGRAM.wasm with the job's program:")
 			a.Say("    %s", strings.Replace(again, "--seed", "--state "+terminal.ShellWord(c.To)+" --seed", 1))
 		}
 	}
@@ -161,9 +161,9 @@ func (c *taskCommand) receive(a *app, s *session, state task.Digest, from []task
 			return 0, err
 		}
 		if turn == len(from) {
-			fmt.Fprintf(a.Stderr, "Waiting up to %s for a machine that has the state.\n", quantity.DurationText(c.Timeout))
+			fmt.Fprintf(a.Stderr, "Waiting up to %s for a machine that has the checkpoint.\n", quantity.DurationText(c.Timeout))
 		}
-		shown.show("Waiting for a machine that has the state, for %s so far.", quantity.DurationText(time.Since(began)))
+		shown.show("Waiting for a machine that has the checkpoint (%s so far).", quantity.DurationText(time.Since(began)))
 		if turn%len(from) != len(from)-1 {
 			continue
 		}

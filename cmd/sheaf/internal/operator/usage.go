@@ -15,7 +15,7 @@ import (
 )
 
 type usageCommand struct {
-	By  []string `help:"What gets a line of its own: month, account, project, or several, separated by commas." default:"month,account,project" enum:"month,account,project" placeholder:"WHAT"`
+	By  []string `help:"Group by month, account, project, or several of these, separated by commas." default:"month,account,project" enum:"month,account,project" placeholder:"WHAT"`
 	CSV bool     `name:"csv" help:"Print CSV, with sizes in bytes."`
 	operatorFlags
 }
@@ -25,7 +25,7 @@ func (c *usageCommand) Run(a *app) error {
 		return terminal.Usagef("give --csv or --json, not both")
 	}
 	if len(c.By) == 0 {
-		return terminal.Usagef("--by: want month, account, project, or several of them")
+		return terminal.Usagef("--by: expected month, account, project, or several of them")
 	}
 	s, err := c.operator(a)
 	if err != nil {
@@ -103,12 +103,12 @@ func (c *usageCommand) show(a *app, lines []protocol.Usage) {
 	total[0] = "all"
 	a.Table(append(c.labels("MONTH", []string{"ACCOUNT"}, "PROJECT"), "JOBS", "DISK", "WORK", "TRANSFER"), append(rows, append(total, numbers(sum)...)))
 	a.Say("")
-	a.Item("month", "in which a job ended; this one while it runs")
-	a.Item("disk", "results and inputs that are kept now: one copy, before compression")
+	a.Item("month", "when the job ended; running jobs count toward the current month")
+	a.Item("disk", "results and inputs currently stored: one copy, before compression")
 	a.Item("work", "credits that volunteers earned")
-	a.Item("transfer", "inputs that tasks read, for each time that one was handed out, as on bills")
+	a.Item("transfer", "inputs read by tasks, counted each time a task was handed out, as on bills")
 	if sum.Unmeasured > 0 {
-		a.Say("The results of %s from before the upgrade were not measured, and are missing under DISK.", terminal.Plural(sum.Unmeasured, "job"))
+		a.Say("The results of %s from before the upgrade were not measured, and are not included in DISK.", terminal.Plural(sum.Unmeasured, "job"))
 	}
 }
 

@@ -21,8 +21,8 @@ import (
 )
 
 type appBuildCommand struct {
-	Program string `arg:"" help:"The program: a Python script, a WebAssembly module, an executable for Linux, or a container image." placeholder:"PROGRAM"`
-	Out     string `help:"File for the program as volunteers get it." placeholder:"FILE"`
+	Program string `arg:"" help:"The program: a Python script, a WebAssembly module, a Linux executable, or a container image." placeholder:"PROGRAM"`
+	Out     string `help:"Write the program to this file, in the form sent to volunteers." placeholder:"FILE"`
 	programFlags
 }
 
@@ -56,15 +56,15 @@ func (c *appBuildCommand) Run(a *app) error {
 		c.showModule(a, r)
 	}
 	if c.Out != "" {
-		a.Say("\nWritten to %s, as it is shipped.", c.Out)
+		a.Say("\nWritten to %s, in the form sent to volunteers.", c.Out)
 	}
 	return nil
 }
 
 // contractTexts explain each contract to a publisher.
 var contractTexts = map[wasm.Contract]string{
-	wasm.W1: "Paths must be whole, as in /in/data.txt. For a current folder, write contract: w2 in the job file.",
-	wasm.W2: "Its current folder is /out, where it also finds its inputs. Volunteers with an older Sheaf do not get its tasks.",
+	wasm.W1: "Paths must be absolute, as in /in/data.txt. To get a working directory, set contract: w2 in the job file.",
+	wasm.W2: "Its working directory is /out, where it also finds its inputs. Volunteers with an older Sheaf do not get its tasks.",
 }
 
 // howToSave tells the author of a compiled program how to make it resumable.
@@ -72,20 +72,20 @@ const howToSave = "call checkpointed or work in steps (docs/use/programs.md, Pro
 
 // savedTexts explain the results of trial.SavedBy.
 var savedTexts = map[string]string{
-	"steps":       "between its steps, so an interrupted task continues",
-	"checkpoints": "by its own checkpoints, so an interrupted task continues",
-	"":            "never, so an interrupted task starts again. If tasks take long, let the program " + howToSave,
+	"steps":       "between steps, so an interrupted task can resume",
+	"checkpoints": "at its own checkpoints, so an interrupted task can resume",
+	"":            "never, so an interrupted task restarts from scratch. For long tasks, have the program " + howToSave,
 }
 
 func (c *appBuildCommand) showModule(a *app, r *trial.Build) {
 	a.Say("%s can be run by volunteers.\n", filepath.Base(c.Program))
 	size := quantity.BytesText(r.Bytes)
 	if cut := r.FileBytes - r.Bytes; cut > 0 {
-		size += fmt.Sprintf("; another %s of the file, which only debuggers read, is left out", quantity.BytesText(cut))
+		size += fmt.Sprintf("; another %s of debug information is stripped", quantity.BytesText(cut))
 	}
 	a.Item("size", "%s", size)
-	a.Item("functions", "%d, and %d of the system", r.Functions, len(r.Imports))
-	a.Item("memory", "%s at the start", r.MemoryMB)
+	a.Item("functions", "%d, plus %d imported from the system", r.Functions, len(r.Imports))
+	a.Item("memory", "%s at startup", r.MemoryMB)
 	a.Item("contract", "%s, because %s. %s", r.Contract, r.ContractWhy, contractTexts[r.Contract])
 	a.Item("meter", "version %d adds %s (%d %%) on each volunteer's machine", r.Meter, quantity.BytesText(r.MeteredBytes-r.Bytes),
 		(r.MeteredBytes-r.Bytes)*100/max(r.Bytes, 1))
@@ -95,7 +95,7 @@ func (c *appBuildCommand) showModule(a *app, r *trial.Build) {
 		a.Item("vectors", "not used")
 	}
 	if wasm.Multiplies(r.Meter) {
-		a.Item("matrices", "multiplied by the volunteer's processor or graphics card, at its own speed")
+		a.Item("matrices", "multiplied on the volunteer's CPU or GPU, at native speed")
 	}
 	a.Item("saved", "%s", savedTexts[r.Saved])
 	a.Item("digest", "%s", r.Program)
@@ -117,7 +117,7 @@ func (c *appBuildCommand) showNative(a *app, r *trial.Build) {
 // buildImage is sheaf app build for a container image.
 func (c *appBuildCommand) buildImage(a *app) error {
 	if c.Out != "" {
-		return terminal.Usagef("--out: an image is shipped as it is, layer by layer; leave that out")
+		return terminal.Usagef("--out does not apply to an image, which is shipped unchanged; omit the flag")
 	}
 	saved, err := loadImage(a, c.Program)
 	if err != nil {
@@ -127,13 +127,13 @@ func (c *appBuildCommand) buildImage(a *app) error {
 	a.Print(r)
 	a.Say("%s is a container image, and can be run by volunteers who allow that.\n", filepath.Base(c.Program))
 	a.Item("platform", "%s", r.Platform)
-	a.Item("size", "%s to fetch, in %s; %s and %s files unpacked", quantity.BytesText(r.Bytes), terminal.Plural(r.Layers, "layer"),
+	a.Item("size", "%s to download, in %s; unpacks to %s in %s files", quantity.BytesText(r.Bytes), terminal.Plural(r.Layers, "layer"),
 		quantity.BytesText(r.UnpackedBytes), quantity.Grouped(uint64(r.Files)))
-	command := "none of its own"
+	command := "no default command"
 	if len(r.Command) > 0 {
 		command = terminal.Printable(strings.Join(r.Command, " ")) + ", unless the job names one"
 	}
-	a.Item("command", "%s; commands begin in %s", command, terminal.Printable(r.Folder))
+	a.Item("command", "%s; the working directory is %s", command, terminal.Printable(r.Folder))
 	a.Item("digest", "%s", r.Program)
 	a.Item("volunteers", "%s", nativeNeeds)
 	a.Advise(r.Advice)
@@ -155,7 +155,7 @@ type scriptBuild struct {
 // buildScript is sheaf app build for a script.
 func (c *appBuildCommand) buildScript(a *app, p program) error {
 	if c.Out != "" {
-		return terminal.Usagef("--out: a script is shipped as it is; leave that out")
+		return terminal.Usagef("--out does not apply to a script, which is shipped unchanged; omit the flag")
 	}
 	mistakes, err := cli.ServerFlags{}.Python(a).Check(a.Context, p.Module, p.script, p.packages.Modules)
 	if err != nil {
@@ -168,15 +168,15 @@ func (c *appBuildCommand) buildScript(a *app, p program) error {
 		OK: true, Program: task.Sum(p.Module), Bytes: len(p.Module), Meter: p.Meter, Contract: p.Contract(),
 		MemoryMB: trial.StartMemory(p.Program), Inputs: slices.Sorted(maps.Keys(p.script.Files)),
 	}
-	saved := "never, so an interrupted task starts again. If tasks take long, " + trial.HowToSaveScript
+	saved := "never, so an interrupted task restarts from scratch. For long tasks, " + trial.HowToSaveScript
 	if trial.DefinesSteps.Match(p.script.Files[p.script.Name]) {
-		r.Saved, saved = "steps", "where steps() yields, so an interrupted task continues"
+		r.Saved, saved = "steps", "wherever steps() yields, so an interrupted task can resume"
 	}
 	a.Print(r)
 	a.Say("%s can be run by volunteers.\n", filepath.Base(c.Program))
 	a.Item("inputs", "%s. Anybody can read them once a job is submitted.", strings.Join(r.Inputs, ", "))
 	a.Item("runtime", "%s, which each volunteer fetches once", quantity.BytesText(r.Bytes))
-	a.Item("memory", "%s at the start", r.MemoryMB)
+	a.Item("memory", "%s at startup", r.MemoryMB)
 	a.Item("saved", "%s", saved)
 	a.Item("digest", "%s", r.Program)
 	return nil

@@ -28,7 +28,7 @@ func (c *CXXCommand) Run(a *app) error { return compile(a, "c++", toolchain.CPlu
 // compile runs clang for the command with the given name.
 func compile(a *app, name string, language toolchain.Language, args []string) error {
 	if len(args) == 0 {
-		return terminal.Usagef("name the files to compile; see: sheaf %s --help", name)
+		return terminal.Usagef("specify the files to compile; see: sheaf %s --help", name)
 	}
 	if slices.Equal(args, []string{"--help"}) || slices.Equal(args, []string{"-h"}) { // the parser passes even these flags through
 		return cli.ShowHelp(name)
@@ -43,7 +43,7 @@ func compile(a *app, name string, language toolchain.Language, args []string) er
 	}
 	cache, err := os.UserCacheDir()
 	if err != nil {
-		return fmt.Errorf("%w; set XDG_CACHE_HOME to a folder that can keep the compiler's headers", err)
+		return fmt.Errorf("%w; set XDG_CACHE_HOME to a directory where the compiler's headers can be stored", err)
 	}
 	command := toolchain.Command{
 		Language: language, Args: args, Cache: filepath.Join(cache, "sheaf", "cc"), Stdin: a.Stdin, Stdout: a.Stdout, Stderr: a.Stderr,

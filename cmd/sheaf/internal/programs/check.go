@@ -17,7 +17,7 @@ import (
 )
 
 type appCheckCommand struct {
-	File  string `arg:"" help:"The job file, the folder with job.yaml, or a folder of job files." placeholder:"JOBFILE"`
+	File  string `arg:"" help:"A job file, a directory containing job.yaml, or a directory of job files." placeholder:"JOBFILE"`
 	Tasks int    `help:"How many tasks to try." default:"4"`
 }
 
@@ -83,17 +83,17 @@ func showReport(a *app, f *trial.Report) {
 // verdict returns the report's first line: whether the job is fit, and whether some tasks failed nevertheless.
 func verdict(f *trial.Report) string {
 	if !f.Fit {
-		return f.Job + " is not fit for volunteers yet."
+		return f.Job + " is not ready for volunteers yet."
 	}
 	tried, failed := len(f.Samples), len(trial.WithErrors(f.Samples))
-	text := f.Job + " is fit for volunteers"
+	text := f.Job + " is ready for volunteers"
 	switch {
 	case failed == 1:
-		text += fmt.Sprintf(", but 1 of %d tried tasks ended with an error of its own", tried)
+		text += fmt.Sprintf(", but 1 of the %d tasks tried exited with an error", tried)
 	case failed > 1:
-		text += fmt.Sprintf(", but %d of %d tried tasks ended with errors of their own", failed, tried)
+		text += fmt.Sprintf(", but %d of the %d tasks tried exited with an error", failed, tried)
 	case f.Errors > 0:
-		text += ", but its reduction ended with an error of its own"
+		text += ", but its reduction exited with an error"
 	}
 	return text + "."
 }
@@ -113,12 +113,12 @@ func showRuns(a *app, f *trial.Report) {
 			long++
 		}
 	}
-	text := "The same bytes and work each time, on " + strings.Join(engines, " and ")
+	text := "Identical output and work in every run, on " + strings.Join(engines, " and ")
 	if len(f.Reductions) > 0 {
-		text += "; so are the reduction's"
+		text += "; also for the reduction"
 	}
 	if restarted {
-		text += "; and after a restart from a checkpoint"
+		text += "; also after resuming from a checkpoint"
 	}
 	if long > 0 {
 		which := fmt.Sprintf("%d of them", long)
@@ -132,12 +132,12 @@ func showRuns(a *app, f *trial.Report) {
 
 // showNativeRuns is showRuns for a native program, which the sandbox cannot make deterministic.
 func showNativeRuns(a *app, f *trial.Report) {
-	same, classes := "The same bytes each time", " Two results are compared when they come from one class of processor."
+	same, classes := "Identical output in every run", " Results are compared when they come from the same CPU class."
 	if f.Plan.Spec.Compare != nil {
-		same, classes = "Equal each time, as the job's comparison says", ""
+		same, classes = "Equal in every run, according to the job's comparison program", ""
 	}
-	a.Item("results", same+", on this machine. The program is native, for %s: make sure "+
-		"yourself that the clock, random numbers and threads do not change its results.", f.Platform)
+	a.Item("results", same+", on this machine. The program is native code for %s: it is up to you "+
+		"to make sure that the clock, random numbers and threads do not affect its results.", f.Platform)
 	a.Item("native", "%s", nativeNeeds+classes)
 }
 
@@ -147,9 +147,9 @@ func showCosts(a *app, f *trial.Report) {
 	if f.Platform != "" {
 		work = costRow("work", f.Work, func(w trial.Work) string { return quantity.DurationText(time.Duration(w)) })
 	}
-	a.Table([]string{"  A TASK TAKES", "LEAST", "MEDIAN", "MOST", "LIMIT", "USED"}, [][]string{
+	a.Table([]string{"  PER TASK", "LEAST", "MEDIAN", "MOST", "LIMIT", "USED"}, [][]string{
 		work,
-		costRow("time, here", f.Seconds, trial.Seconds.String),
+		costRow("time here", f.Seconds, trial.Seconds.String),
 		memoryRow(f),
 		costRow("output", f.Output, trial.Bytes.String),
 	})
@@ -158,17 +158,17 @@ func showCosts(a *app, f *trial.Report) {
 	}
 	a.Say("")
 	v, w := f.Volunteer, f.Whole
-	fetches := fmt.Sprintf("fetches %s once", quantity.BytesText(v.Once))
+	fetches := fmt.Sprintf("downloads %s once", quantity.BytesText(v.Once))
 	if v.EachTask > 0 {
-		fetches += fmt.Sprintf(" and %s for a task", quantity.BytesText(v.EachTask))
+		fetches += fmt.Sprintf(" and %s per task", quantity.BytesText(v.EachTask))
 	}
-	a.Item("volunteers", "A machine must offer %s of memory to a task, as limits.memory says. Here a task held %s, all included. It %s.",
+	a.Item("volunteers", "A machine must offer %s of memory per task, as set by limits.memory. Here, a task used %s including overhead. Each machine %s.",
 		v.MemoryMB, v.HeldMB, fetches)
 	attempts := terminal.Plural(w.Attempts, "attempt")
 	if f.Plan.Spec.Check.Bound > 0 { // the number of spot checks is a forecast
-		attempts = "about " + terminal.Plural(roughly(w.Attempts), "attempt") + " where all volunteers are honest"
+		attempts = "about " + terminal.Plural(roughly(w.Attempts), "attempt") + " if all volunteers are honest"
 	}
-	a.Item("whole job", "%s, with all checks %s. They take about %s, %s of one core like this one, and earn %s credits.",
+	a.Item("whole job", "%s; including checks, that is %s. They take about %s, or %s on one core like this one, and earn %s credits.",
 		terminal.Plural(f.Tasks, "task"), attempts, trial.AmountText(uint64(w.Work), f.Platform != ""), w.CoreSeconds, quantity.WorkText(uint64(w.Credits)))
 }
 

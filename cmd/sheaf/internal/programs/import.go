@@ -12,16 +12,16 @@ import (
 
 // ImportCommand is sheaf import.
 type ImportCommand struct {
-	BOINC importBOINCCommand `cmd:"" help:"Make a job file of an application of a BOINC project." name:"boinc"`
+	BOINC importBOINCCommand `cmd:"" help:"Create a job file from a BOINC project's application." name:"boinc"`
 }
 
 type importBOINCCommand struct {
-	Dir            string `arg:"" help:"The project's folder, or one with an application's files and templates."`
+	Dir            string `arg:"" help:"The project's directory, or one with an application's files and templates."`
 	App            string `help:"The application, if the project has several." placeholder:"NAME"`
-	Jobs           string `help:"File with a line for each job, as create_work --stdin reads it. Default: one job." placeholder:"FILE"`
+	Jobs           string `help:"File with one line per job, in the format of create_work --stdin. Default: one job." placeholder:"FILE"`
 	InputTemplate  string `help:"Default: templates/NAME_in." placeholder:"FILE"`
 	OutputTemplate string `help:"Default: templates/NAME_out." placeholder:"FILE"`
-	Out            string `help:"New folder for the job file. Default: NAME-job." placeholder:"DIR"`
+	Out            string `help:"New directory for the job file. Default: NAME-job." placeholder:"DIR"`
 }
 
 // importResult is the JSON answer. It has either the import and its job file, or the obstacles.
@@ -50,18 +50,18 @@ func (c *importBOINCCommand) Run(a *app) error {
 		return err
 	}
 	if _, err := publisher.Load(path); err != nil {
-		return fmt.Errorf("%s was written, and needs a change by hand: %w", path, err)
+		return fmt.Errorf("%s was written, but needs manual editing: %w", path, err)
 	}
 	a.Print(importResult{OK: true, JobFile: path, Import: m})
 	form := "as a native program"
 	if m.InImage {
-		form = "in a small image, which gives it a folder like BOINC's slot"
+		form = "in a small image, which gives it a directory like BOINC's slot"
 	}
 	a.Say("Wrote %s, with %s.", path, terminal.Plural(m.Tasks, "task"))
 	a.Say("It runs %s %s.", terminal.Printable(m.Program), form)
-	a.Say("\nWhat differs from BOINC:")
+	a.Say("\nDifferences from BOINC:")
 	sayPoints(a, append(m.Notes, "Only volunteers with Linux who allow your project's native programs get these tasks; BOINC clients never do. "+
-		"As WebAssembly it would reach everybody (docs/use/porting.md)."))
+		"A WebAssembly build would reach all volunteers (docs/use/porting.md)."))
 	a.Say("\nTry it on this machine:\n\n    sheaf job run %s", terminal.ShellWord(path))
 	return nil
 }

@@ -20,7 +20,7 @@ import (
 
 // contractFlag overrides the automatic choice of a program's contract (its ABI version).
 type contractFlag struct {
-	Contract wasm.Contract `help:"What the program sees of the system: w1, or w2, which adds a current folder, /tmp, freopen and realpath. Default: what sheaf app build says." placeholder:"NAME"`
+	Contract wasm.Contract `help:"Sandbox ABI version: w1, or w2, which adds a working directory, /tmp, freopen and realpath. Default: the version reported by sheaf app build." placeholder:"NAME"`
 }
 
 // programFlags say how to load the program that a command names.
@@ -44,7 +44,7 @@ func (f *programFlags) load(a *app, path string) (p program, err error) {
 	case cpython.IsScript(path):
 		err = p.readScript(a, path, f.ScriptFlags)
 	case len(f.Package) > 0 || f.Runtime != "":
-		err = terminal.Usagef("--package, --runtime: they are for Python, and %s is no .py file", path)
+		err = terminal.Usagef("--package and --runtime apply only to Python scripts, but %s is not a .py file", path)
 	case image.Is(path):
 		if p.image, err = loadImage(a, path); err == nil {
 			p.Program = &publisher.Program{Module: p.image.Encode(), Meter: p.image.Meter()}
@@ -108,7 +108,7 @@ func explainProgram(path string, err error) error {
 	case errors.Is(err, publisher.ErrProgram):
 		return fmt.Errorf("%s %w", path, err)
 	case errors.Is(err, fs.ErrNotExist):
-		return fmt.Errorf("there is no file %s", path)
+		return fmt.Errorf("file %s does not exist", path)
 	}
 	return fmt.Errorf("program %s: %w", path, err)
 }

@@ -24,20 +24,20 @@ type AppCommand struct {
 	Build   appBuildCommand   `cmd:"" help:"Check whether volunteers can run a program."`
 	Check   appCheckCommand   `cmd:"" help:"Try some tasks of a job here, and see whether it is ready for volunteers."`
 	Publish appPublishCommand `cmd:"" help:"Publish a program in a project."`
-	Python  appPythonCommand  `cmd:"" help:"Show the runtime that Python scripts get, or fetch it from a cluster."`
+	Python  appPythonCommand  `cmd:"" help:"Show the runtime for Python scripts, or fetch it from a cluster."`
 }
 
 type appPublishCommand struct {
-	Program string `arg:"" help:"The program: a WebAssembly module, or an executable for Linux." placeholder:"PROGRAM"`
+	Program string `arg:"" help:"The program: a WebAssembly module, or a Linux executable." placeholder:"PROGRAM"`
 	Project string `help:"One of your projects." required:"" placeholder:"NAME"`
-	App     string `help:"Name of the app. Default: that of the file." placeholder:"NAME"`
+	App     string `help:"Name of the app. Default: the file's name." placeholder:"NAME"`
 	contractFlag
 	cli.ServerFlags
 }
 
 func (c *appPublishCommand) Run(a *app) error {
 	if cpython.IsScript(c.Program) {
-		return terminal.Usagef("a script is not published, but travels with each job; submit one with: sheaf job submit")
+		return terminal.Usagef("scripts are uploaded with each job rather than published; submit a job with: sheaf job submit")
 	}
 	p, err := publisher.BuildProgram(c.Program, task.MaxMemory)
 	if err != nil {
@@ -110,11 +110,11 @@ func (c *projectCreateCommand) Run(a *app) error {
 	}{done.Existed, protocol.PublicKey(s.Key), c.Name})
 	switch {
 	case !done.Existed:
-		a.Say("Made the project %s. Volunteers help it with: sheaf client --join %s --allow %s", c.Name, c.Server[0], c.Name)
+		a.Say("Created project %s. Volunteers can contribute with: sheaf client --join %s --allow %s", c.Name, c.Server[0], c.Name)
 	case c.Description != "":
-		a.Say("The project %s is yours already. Volunteers now see this description of it: %s", c.Name, c.Description)
+		a.Say("You already own project %s. Volunteers now see this description: %s", c.Name, c.Description)
 	default:
-		a.Say("The project %s is yours already.", c.Name)
+		a.Say("You already own project %s.", c.Name)
 	}
 	return nil
 }

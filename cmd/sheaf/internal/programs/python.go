@@ -52,7 +52,7 @@ func (c *appPythonCommand) Run(a *app) error {
 func PythonVersion(a *app, path string, module []byte) (string, error) {
 	out, err := local.PythonTools(a.Warn).Run(a.Context, module, []string{"-c", "import sys; print('Python', sys.version.split()[0], end='')"}, nil)
 	if err == nil && !bytes.HasPrefix(out, []byte("Python 3")) {
-		err = fmt.Errorf("it does not run Python; want a build of %s", cpython.RuntimeName)
+		err = fmt.Errorf("it does not run Python; expected a build of %s", cpython.RuntimeName)
 	}
 	if err != nil {
 		return "", fmt.Errorf("%s: %w", path, err)

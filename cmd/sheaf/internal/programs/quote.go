@@ -16,7 +16,7 @@ import (
 
 // QuoteCommand is sheaf job quote.
 type QuoteCommand struct {
-	File  string `arg:"" help:"The job file, the folder with job.yaml, or a folder of job files." placeholder:"FILE"`
+	File  string `arg:"" help:"A job file, a directory containing job.yaml, or a directory of job files." placeholder:"FILE"`
 	Tasks int    `help:"How many tasks to try." default:"3"`
 	cli.ServerFlags
 }
@@ -46,7 +46,7 @@ func (c *QuoteCommand) quote(a *app, job candidate) error {
 		return err
 	}
 	if !f.Fit {
-		return terminal.WithExit(fmt.Errorf("%s is not fit for volunteers yet, so nobody can say what it would cost: %s See: sheaf app check %s", f.Job, f.Problems[0], terminal.ShellWord(c.File)), terminal.ExitInvalid)
+		return terminal.WithExit(fmt.Errorf("%s is not ready for volunteers yet, so its cost cannot be estimated: %s See: sheaf app check %s", f.Job, f.Problems[0], terminal.ShellWord(c.File)), terminal.ExitInvalid)
 	}
 	q, err := f.Quote(a.Context, s.Account, joulesPerCredit)
 	if err != nil {
@@ -62,8 +62,8 @@ func (c *QuoteCommand) quote(a *app, job candidate) error {
 // showQuote prints a quote. slack is how long the job may wait for cleaner power.
 func showQuote(a *app, q trial.Quote, slack task.Millis) {
 	v := &q.Cluster
-	a.Say("%s of the project %s, by %d of its %s:", q.Job, q.Project, q.Tried, terminal.Plural(q.Tasks, "task"))
-	a.Item("cost", "about %s credits, with all checks%s.", quantity.WorkText(q.Bill.Total), partsText(q.Bill))
+	a.Say("%s of project %s, estimated from %d of its %s:", q.Job, q.Project, q.Tried, terminal.Plural(q.Tasks, "task"))
+	a.Item("cost", "about %s credits, including checks%s.", quantity.WorkText(q.Bill.Total), partsText(q.Bill))
 	if q.Rounds > 1 {
 		a.Item("rounds", "up to %d: about %s credits in all, if each is like this one.", q.Rounds, quantity.WorkText(q.Bill.Total*uint64(q.Rounds)))
 	}
@@ -71,20 +71,20 @@ func showQuote(a *app, q trial.Quote, slack task.Millis) {
 	unable := v.Cores > 0 && v.Able < q.Accounts
 	switch {
 	case unable:
-		a.Item("wait", "forever, as things are: each task needs machines of %s, and in the last hour only those of %d could run it. A task may use %s of memory.", terminal.Plural(q.Accounts, "account"), v.Able, quantity.BytesText(q.Counted.Memory))
+		a.Item("wait", "forever, with the current fleet: each task needs machines from %s, but in the last hour only %d had a machine able to run it. A task may use %s of memory.", terminal.Plural(q.Accounts, "account"), v.Able, quantity.BytesText(q.Counted.Memory))
 	case len(q.Regions) > 0:
-		a.Item("wait", "not known: it runs only in %s, and forecasts are for jobs that run anywhere. If nobody is there, it waits forever.", cli.RegionsText(q.Regions))
+		a.Item("wait", "unknown: it runs only in %s, and forecasts cover only jobs that can run anywhere. If there are no volunteers there, it will wait forever.", cli.RegionsText(q.Regions))
 	case v.Wait.Most == 0:
-		a.Item("wait", "not known: no job of the class %s had a result lately.", v.Class)
+		a.Item("wait", "unknown: no job in class %s has had a result recently.", v.Class)
 	default:
-		a.Item("wait", "%s until its first result%s.%s", terminal.MillisText(v.Wait.Half), mostText("; 9 of 10 jobs wait %s at most", v.Wait), accuracyText(v.Forecasts, v.Held))
+		a.Item("wait", "%s until its first result%s.%s", terminal.MillisText(v.Wait.Half), mostText("; 9 out of 10 jobs wait at most %s", v.Wait), accuracyText(v.Forecasts, v.Held))
 	}
 	switch {
 	case unable || len(q.Regions) > 0: // the line about waiting has explained why there is no forecast
 	case q.Finish.Most == 0:
-		a.Item("done", "not known: no job of its size ended lately. %s", computingText(q))
+		a.Item("done", "unknown: no job of this size has finished recently. %s", computingText(q))
 	default:
-		a.Item("done", "in %s%s.%s", terminal.MillisText(q.Finish.Half), mostText("; 9 of 10 jobs of its size in %s at most", q.Finish), accuracyText(v.Runs, v.RunsHeld))
+		a.Item("done", "in %s%s.%s", terminal.MillisText(q.Finish.Half), mostText("; 9 out of 10 jobs of this size finish within %s", q.Finish), accuracyText(v.Runs, v.RunsHeld))
 	}
 	if slack > 0 {
 		a.Item("slack", "it may also wait up to %s for cleaner power.", terminal.MillisText(uint64(slack)))
@@ -105,11 +105,11 @@ func mostText(format string, f charter.Forecast) string {
 func shareText(v *protocol.QuoteView) string {
 	switch {
 	case v.Cores == 0:
-		return "no machine was here in the last hour."
+		return "no machine has connected in the last hour."
 	case v.Share == 1000:
 		return fmt.Sprintf("all of the volunteers' machines, which offer %s now.", terminal.Plural(v.Cores, "core"))
 	}
-	return fmt.Sprintf("about %s of the volunteers' machines, which offer %s now. Others have work, too.", percentText(v.Share), terminal.Plural(v.Cores, "core"))
+	return fmt.Sprintf("about %s of the volunteers' machines, which offer %s now. Other publishers also have work.", percentText(v.Share), terminal.Plural(v.Cores, "core"))
 }
 
 // classText explains what the job's scheduling class guarantees.
@@ -117,7 +117,7 @@ func classText(v *protocol.QuoteView) string {
 	floor := v.Policy.Floors.Of(v.Class)
 	switch {
 	case v.Class == charter.Guest:
-		return "Nobody has vouched for your account, so it is a guest: guests get what others leave."
+		return "Nobody has vouched for your account, so it is a guest: guests get the spare capacity."
 	case floor > 0:
 		return fmt.Sprintf("Its class, %s, always gets at least %s when it has work.", v.Class, percentText(floor))
 	}
@@ -128,15 +128,15 @@ func classText(v *protocol.QuoteView) string {
 func computingText(q trial.Quote) string {
 	share := float64(q.Cluster.Cores) * float64(q.Cluster.Share) / 1000
 	if share == 0 {
-		return fmt.Sprintf("It takes %s of one core like this one.", q.Core)
+		return fmt.Sprintf("It takes %s on one core like this one.", q.Core)
 	}
-	return fmt.Sprintf("Computing takes %s on that share, if its cores are like this one.", q.Core/trial.Seconds(min(share, float64(q.Attempts))))
+	return fmt.Sprintf("With that share, computing takes %s on cores like this one.", q.Core/trial.Seconds(min(share, float64(q.Attempts))))
 }
 
 // accuracyText says how many of the cluster's earlier forecasts were right.
 func accuracyText(given, right uint64) string {
 	if given == 0 {
-		return " No such forecast could be tested yet."
+		return " The accuracy of these forecasts is not known yet."
 	}
 	return fmt.Sprintf(" Of %s so far, %d were right.", terminal.Plural(given, "such forecast"), right)
 }
@@ -150,7 +150,7 @@ func partsText(b charter.Bill) string {
 	for _, x := range []struct {
 		credits uint64
 		what    string
-	}{{b.Memory, "more memory than comes with a core"}, {b.Transfer, "transfer"}, {b.Storage, "storage"}} {
+	}{{b.Memory, "extra memory"}, {b.Transfer, "transfer"}, {b.Storage, "storage"}} {
 		if x.credits > 0 {
 			text += fmt.Sprintf(", %s for %s", quantity.WorkText(x.credits), x.what)
 		}

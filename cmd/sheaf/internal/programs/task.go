@@ -65,7 +65,7 @@ func useImage(a *app, q *sandbox.Request, path string, saved *image.Saved) error
 		q.Args = saved.Command(nil, strings.Clone)
 	}
 	if len(q.Args) == 0 {
-		return terminal.Usagef("%s names no command of its own; give one: sheaf task run %s -- COMMAND", path, terminal.ShellWord(path))
+		return terminal.Usagef("%s has no default command; specify one: sheaf task run %s -- COMMAND", path, terminal.ShellWord(path))
 	}
 	var inputs []string
 	for _, in := range q.Inputs {
@@ -139,13 +139,13 @@ func bestGPU(ctx context.Context) (*gpu.Lender, error) {
 // useCheckpoint makes a request write its checkpoints to the file of --checkpoint, and resume from that file.
 func (c *taskRunCommand) useCheckpoint(a *app, q *sandbox.Request) error {
 	if c.CheckpointEvery < time.Millisecond {
-		return terminal.Usagef("--checkpoint-every %s: want 1ms or more", c.CheckpointEvery)
+		return terminal.Usagef("--checkpoint-every %s: expected 1ms or more", c.CheckpointEvery)
 	}
 	if dir := filepath.Dir(c.Checkpoint); !fsutil.IsDir(dir) {
-		return terminal.Usagef("--checkpoint %s: there is no folder %s", c.Checkpoint, dir)
+		return terminal.Usagef("--checkpoint %s: directory %s does not exist", c.Checkpoint, dir)
 	}
 	if info, err := os.Stat(c.Checkpoint); err == nil && !info.Mode().IsRegular() {
-		return terminal.Usagef("--checkpoint %s: that is no ordinary file, and the checkpoint is replaced each time that it is written; name another one", c.Checkpoint)
+		return terminal.Usagef("--checkpoint %s: not a regular file; choose another path, because the file is replaced at every checkpoint", c.Checkpoint)
 	}
 	c.Checkpoint = fsutil.Follow(c.Checkpoint)
 	inputs, err := trial.SumInputs(q.Inputs)

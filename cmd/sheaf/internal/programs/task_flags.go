@@ -24,24 +24,24 @@ type TaskCommand struct {
 }
 
 type taskRunCommand struct {
-	Program string        `arg:"" help:"The program: a Python script, a WebAssembly module, an executable for Linux that needs no libraries, or a container image." placeholder:"PROGRAM"`
+	Program string        `arg:"" help:"The program: a Python script, a WebAssembly module, a statically linked Linux executable, or a container image." placeholder:"PROGRAM"`
 	Args    []string      `arg:"" optional:"" help:"Its arguments, after --; for an image, the command." passthrough:""`
-	In      string        `help:"Folder with input files, which the program finds in /in." placeholder:"DIR"`
+	In      string        `help:"Directory with input files, which the program finds in /in." placeholder:"DIR"`
 	Stdin   string        `help:"File that the program reads as standard input. It is in /in, too." placeholder:"FILE"`
-	Out     string        `help:"Folder for the files that it writes to /out: a new or empty one." placeholder:"DIR"`
+	Out     string        `help:"New or empty directory for the files that the program writes to /out." placeholder:"DIR"`
 	Seed    uint64        `help:"Seed for random numbers." default:"0"`
-	Work    *workFlag     `help:"Limit on counted instructions, such as 20M or 1G; for a native program, on nanoseconds of processor time. Default: 1T; 20T for a script." placeholder:"N"`
+	Work    *workFlag     `help:"Limit on counted instructions, such as 20M or 1G; for a native program, on nanoseconds of CPU time. Default: 1T; 20T for a script." placeholder:"N"`
 	Memory  cli.Size      `help:"Limit on its memory, in MiB or with a unit, such as 64MiB. Default: 1024." default:"1024" placeholder:"SIZE"`
 	Output  cli.Size      `help:"Limit on its outputs, in MiB or with a unit, such as 10kB. Default: 64." default:"64" placeholder:"SIZE"`
-	Wall    time.Duration `help:"Limit on time." default:"1h"`
+	Wall    time.Duration `help:"Limit on wall-clock time." default:"1h"`
 	Engine  engineFlag    `help:"Engine for WebAssembly: ${engines}. All give the same result. The first is the default." placeholder:"NAME"`
-	GPU     bool          `name:"gpu" help:"Compute its matrix products on the graphics card, even if that is slower. The result is the same. Linux only."`
+	GPU     bool          `name:"gpu" help:"Compute its matrix products on the GPU, even if that is slower. The result is the same. Linux only."`
 
 	programFlags
 
-	Checkpoint      string        `help:"File for the program's state while it runs, if it can be saved. If the run is interrupted or reaches a limit, the same command continues from there, also with higher limits." placeholder:"FILE"`
-	CheckpointEvery time.Duration `help:"How often it is written." default:"1m"`
-	State           string        `help:"Start from the state in this file, which sheaf operator task downloaded." placeholder:"FILE"`
+	Checkpoint      string        `help:"Checkpoint file, if the program supports checkpoints. If the run is interrupted or reaches a limit, the same command resumes from it, even with higher limits." placeholder:"FILE"`
+	CheckpointEvery time.Duration `help:"How often to write the checkpoint." default:"1m"`
+	State           string        `help:"Start from this checkpoint file, downloaded by sheaf operator task." placeholder:"FILE"`
 }
 
 // engineFlag selects one of this build's engines by name.
@@ -89,11 +89,11 @@ func (c *taskRunCommand) parseArgs() error {
 		}
 		meant := ""
 		if known := yamlfile.Nearest(name, taskRunFlags); known == name {
-			meant = "flags come before them; "
+			meant = "flags must come before them; "
 		} else if known != "" {
 			meant = "did you mean " + known + "? "
 		}
-		return terminal.Usagef("%q is among the program's arguments; %s(arguments of the program come after --)", name, meant)
+		return terminal.Usagef("found %q among the program's arguments; %s(the program's arguments go after --)", name, meant)
 	}
 	return nil
 }
@@ -101,13 +101,13 @@ func (c *taskRunCommand) parseArgs() error {
 // checkLimits rejects limits that no task may have.
 func (c *taskRunCommand) checkLimits() error {
 	if c.work() == 0 || c.work() > task.MaxWork {
-		return terminal.Usagef("--work %d: want 1 to %d instructions", c.work(), task.MaxWork)
+		return terminal.Usagef("--work %d: expected 1 to %d instructions", c.work(), task.MaxWork)
 	}
 	if most := time.Duration(task.MaxDeadline) * time.Millisecond; c.Wall < time.Millisecond || c.Wall > most {
-		return terminal.Usagef("--wall %s: want 1ms to %.0fh", c.Wall, most.Hours())
+		return terminal.Usagef("--wall %s: expected 1ms to %.0fh", c.Wall, most.Hours())
 	}
 	if uint64(c.Output) > task.MaxOutput {
-		return terminal.Usagef("--output %s: want 0 to %d MiB", c.Output, task.MaxOutput>>20)
+		return terminal.Usagef("--output %s: expected 0 to %d MiB", c.Output, task.MaxOutput>>20)
 	}
 	return c.Memory.CheckMemory()
 }
@@ -118,16 +118,16 @@ func (c *taskRunCommand) checkOut() error {
 		return nil
 	}
 	if c.Checkpoint != "" && filepath.Dir(c.Checkpoint) == filepath.Clean(c.Out) {
-		return terminal.Usagef("--checkpoint %s: that is in the folder for outputs; name a file elsewhere", c.Checkpoint)
+		return terminal.Usagef("--checkpoint %s: the file must be outside the output directory", c.Checkpoint)
 	}
 	entries, err := os.ReadDir(c.Out)
 	switch {
 	case errors.Is(err, fs.ErrNotExist):
 		return nil
 	case err != nil:
-		return fmt.Errorf("folder for outputs: %w; name another one with --out", err)
+		return fmt.Errorf("output directory: %w; choose another one with --out", err)
 	case len(entries) > 0:
-		return fmt.Errorf("the folder %s is not empty, it holds %q; give another one with --out", c.Out, entries[0].Name())
+		return fmt.Errorf("directory %s is not empty (it contains %q); choose another one with --out", c.Out, entries[0].Name())
 	}
 	return nil
 }
@@ -138,19 +138,19 @@ func (c *taskRunCommand) checkProgram(p program) error {
 	engine, need, limit := sandbox.Engine(c.Engine), trial.StartMemory(p.Program), trial.ToMiB(uint64(c.Memory))
 	switch {
 	case native && engine != 0 && engine != sandbox.EngineCompiler:
-		return terminal.Usagef("--engine %s: %s is a native program, which no engine runs; leave that out", engine, c.Program)
+		return terminal.Usagef("--engine %s: %s is a native program and does not use an engine; omit the flag", engine, c.Program)
 	case native && c.GPU:
-		return terminal.Usagef("--gpu: %s is a native program, and only WebAssembly can use a graphics card; leave that out", c.Program)
+		return terminal.Usagef("--gpu: %s is a native program, but only WebAssembly programs can use a GPU; omit the flag", c.Program)
 	case need > limit:
 		smaller := ""
 		if p.script == nil {
 			smaller = ", or make global arrays and the stack (-Wl,-z,stack-size) smaller"
 		}
-		return fmt.Errorf("%s needs %s of memory to start, and may have %s: give it more with --memory%s", c.Program, need, limit, smaller)
+		return fmt.Errorf("%s needs %s of memory to start, but the limit is %s: raise it with --memory%s", c.Program, need, limit, smaller)
 	case saves && native:
-		return terminal.Usagef("--checkpoint, --state: the state of a native program cannot be kept; leave that out")
+		return terminal.Usagef("--checkpoint, --state: native programs do not support checkpoints; omit these flags")
 	case saves && trial.SavedBy(&p.Info) == "":
-		return terminal.Usagef("--checkpoint, --state: %s cannot be saved; leave that out, or have the program %s", c.Program, howToSave)
+		return terminal.Usagef("--checkpoint, --state: %s does not support checkpoints; omit these flags, or have the program %s", c.Program, howToSave)
 	}
 	return nil
 }

@@ -80,7 +80,7 @@ func (c *taskRunCommand) show(a *app, p program, o sandbox.Outcome, took time.Du
 		r.GPU = &gpuResult{Name: s.Card, Products: s.Products}
 		if s.Err != nil {
 			r.GPU.Dropped = s.Err.Error()
-			fallback = "; then the processor took over: " + r.GPU.Dropped
+			fallback = "; then the CPU took over: " + r.GPU.Dropped
 		}
 	}
 	a.Print(r)
@@ -91,7 +91,7 @@ func (c *taskRunCommand) show(a *app, p program, o sandbox.Outcome, took time.Du
 			note("%s", advice)
 		}
 		if card != nil {
-			note("%s on the graphics card, %s%s", terminal.Plural(r.GPU.Products, "matrix product"), r.GPU.Name, fallback)
+			note("%s on the GPU, %s%s", terminal.Plural(r.GPU.Products, "matrix product"), r.GPU.Name, fallback)
 		}
 		note("%s, %s, %s in %s, output %s", r.Ended, work, terminal.Plural(len(r.Files), "output"), quantity.DurationText(took), r.Output.Short())
 	}
@@ -99,7 +99,7 @@ func (c *taskRunCommand) show(a *app, p program, o sandbox.Outcome, took time.Du
 		note("%s", c.howToResume("the same command with a higher --work"))
 	}
 	if p.Contract() == wasm.W1 && strings.Contains(r.Stderr, notCapable) && !a.JSON {
-		note("under contract w1, paths must be whole, as in /in/data.txt; for a current folder, try --contract w2")
+		note("under contract w1, paths must be absolute, as in /in/data.txt; to get a working directory, try --contract w2")
 	}
 	if o.Exit != 0 {
 		return terminal.Told(terminal.ExitFailed)
@@ -109,15 +109,15 @@ func (c *taskRunCommand) show(a *app, p program, o sandbox.Outcome, took time.Du
 
 // explain adds a remedy to the error of a run that has no outcome.
 func (c *taskRunCommand) explain(err error) error {
-	const anew = "to begin anew, name another file, or remove this one"
+	const anew = "to start from scratch, choose another file or remove this one"
 	err = local.ExplainMemory(c.Program, err)
 	switch {
 	case errors.Is(err, sandbox.ErrBadProgram):
 		return fmt.Errorf("%s cannot be run by volunteers: %w", c.Program, err)
 	case c.State != "" && errors.Is(err, sandbox.ErrCheckpoint):
-		return fmt.Errorf("--state %s: it holds no state that %s can have gone through: %w", c.State, c.Program, err)
+		return fmt.Errorf("--state %s: not a valid checkpoint for %s: %w", c.State, c.Program, err)
 	case errors.Is(err, sandbox.ErrWallLimit):
-		remedy := "give it more with --wall, or split its work"
+		remedy := "raise the limit with --wall, or split up the work"
 		if c.Checkpoint != "" {
 			remedy = c.howToResume("the same command")
 		}
@@ -126,12 +126,12 @@ func (c *taskRunCommand) explain(err error) error {
 	case errors.Is(err, context.Canceled):
 		return terminal.WithExit(fmt.Errorf("interrupted; %s", c.howToResume("the same command")), terminal.ExitInterrupted)
 	case errors.Is(err, sandbox.ErrSpent):
-		return fmt.Errorf("%s: %w; give it a higher --work", c.Checkpoint, err)
+		return fmt.Errorf("%s: %w; raise the limit with --work", c.Checkpoint, err)
 	case errors.Is(err, sandbox.ErrNoCheckpoint):
-		return terminal.Usagef("%s is no checkpoint of Sheaf's; name another file with --checkpoint, or one that is not there yet", c.Checkpoint)
+		return terminal.Usagef("%s is not a Sheaf checkpoint; give --checkpoint an existing checkpoint or a new file name", c.Checkpoint)
 	case errors.Is(err, sandbox.ErrOtherCheckpoint):
-		return fmt.Errorf("%s is the checkpoint of another run: the program, its arguments, inputs, seed, --contract, --memory or --output differ, or Sheaf's version; "+
-			"the command that it was begun with goes on from it; %s", c.Checkpoint, anew)
+		return fmt.Errorf("%s is a checkpoint from another run: the program, arguments, inputs, seed, --contract, --memory, --output or Sheaf version differ; "+
+			"to resume from it, use the original command; %s", c.Checkpoint, anew)
 	case errors.Is(err, sandbox.ErrCheckpoint):
 		return fmt.Errorf("%s: %w; %s", c.Checkpoint, err, anew)
 	}
@@ -142,8 +142,8 @@ func (c *taskRunCommand) explain(err error) error {
 func (c *taskRunCommand) howToResume(command string) string {
 	info, err := os.Stat(c.Checkpoint)
 	if err != nil || info.Size() == 0 {
-		return fmt.Sprintf("nothing was kept yet: states are kept each %s (--checkpoint-every)", quantity.DurationText(c.CheckpointEvery))
+		return fmt.Sprintf("no checkpoint has been saved yet: one is written every %s (--checkpoint-every)", quantity.DurationText(c.CheckpointEvery))
 	}
-	return fmt.Sprintf("its state of %s ago is in %s; %s goes on from there",
+	return fmt.Sprintf("a checkpoint from %s ago is in %s; run %s to resume",
 		quantity.DurationText(time.Since(info.ModTime())), c.Checkpoint, command)
 }

@@ -60,7 +60,7 @@ func tryEach(a *app, f cli.ServerFlags, path string, tasks int, try func(*app, c
 	if len(skipped) == 0 {
 		return first
 	}
-	err = fmt.Errorf("%s cannot be tried alone, for lack of the results of other jobs. Try the whole chain with: sheaf job run %s",
+	err = fmt.Errorf("%s cannot be tried on its own, because it needs the results of other jobs. Try the whole chain with: sheaf job run %s",
 		terminal.ClipLine(strings.Join(skipped, ", "), 200), terminal.ShellWord(path))
 	if len(skipped) == len(chain.Steps) {
 		return err
@@ -74,7 +74,7 @@ func (c candidate) announce(a *app) {
 	if c.step.Rounds > 0 {
 		a.Say("The first round of %s:", c.step.Name)
 	} else if c.step.Name != "" {
-		a.Say("The step %s:", c.step.Name)
+		a.Say("Step %s:", c.step.Name)
 	}
 }
 
@@ -127,6 +127,6 @@ func warnOfLongRun(a *app, spec *task.JobSpec, p trial.Progress) {
 	if p.Level > 0 {
 		who, key = "the reduction", "reduce.limits"
 	}
-	a.Warn("%s has run for %s. It may run until %s.work stops it, at %s. If it hangs, lower %s.work. Ctrl-C stops the trial.",
+	a.Warn("%s has been running for %s. It can run until it reaches %s.work (%s). If it hangs, lower %s.work. Press Ctrl-C to stop the trial.",
 		who, quantity.DurationText(p.Running.Round(time.Second)), key, trial.AmountText(spec.LimitsOf(p.Level).Work, task.PlatformOf(spec.MeterOf(p.Level)).Native()), key)
 }

@@ -59,11 +59,11 @@ func (c *inviteCommand) Run(a *app) error {
 	a.Print(struct {
 		Links []string `json:"links"`
 	}{links})
-	a.Say("Open this in one browser. Its tab then computes for your account, %s:\n", identity.Name(protocol.PublicKey(account)))
+	a.Say("Open this link in a single browser. The tab will then compute for your account, %s:\n", identity.Name(protocol.PublicKey(account)))
 	for _, link := range links {
 		a.Say("  %s\n", link)
 	}
-	a.Say("Make a new link for each browser, and show it to nobody else. It does not hold your account's key.")
+	a.Say("Create a new link for each browser, and do not share it. It does not contain your account's key.")
 	return nil
 }
 
@@ -81,7 +81,7 @@ type appearCommand struct {
 
 func (c *appearCommand) Run(a *app) error {
 	if c.Name == "" {
-		return terminal.Usagef("a name is needed; to be taken off the list: sheaf client hide")
+		return terminal.Usagef("a name is required; to remove yourself from the list, run: sheaf client hide")
 	}
 	return c.list(a, protocol.Appear{Name: c.Name, Team: c.Team})
 }
@@ -117,7 +117,7 @@ func (f *listFlags) list(a *app, want protocol.Appear) error {
 		case want.Name == "":
 			a.Say("You are not listed at %s.", name)
 		case want.Team != "":
-			a.Say("You are listed at %s as %s, of the team %s. To remove your name: sheaf client hide", name, want.Name, want.Team)
+			a.Say("You are listed at %s as %s, on team %s. To remove your name: sheaf client hide", name, want.Name, want.Team)
 		default:
 			a.Say("You are listed at %s as %s. To remove your name: sheaf client hide", name, want.Name)
 		}

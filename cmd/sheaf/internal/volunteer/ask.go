@@ -15,7 +15,7 @@ import (
 
 // dataFlag selects the client that a command is about.
 type dataFlag struct {
-	Data string `help:"The client's data folder. Default: ${default}." default:"${clientHere}" type:"path" placeholder:"DIR"`
+	Data string `help:"The client's data directory. Default: ${default}." default:"${clientHere}" type:"path" placeholder:"DIR"`
 }
 
 // ask applies the change, if any, and returns the client's status. If the client is not running, the change takes
@@ -48,10 +48,10 @@ func (f *dataFlag) changeAndShow(a *app, change control.Change, show func(contro
 	a.Print(s)
 	show(s.Rules)
 	if now, err := os.Stat(aside); err == nil && !os.SameFile(before, now) {
-		a.Say("The rules file had to be written anew. Your old one, with your comments, is in %s.", aside)
+		a.Say("The rules file had to be rewritten. The old file, with your comments, is saved as %s.", aside)
 	}
 	if !running {
-		a.Say("No client runs with %s. The change takes effect when it starts.", f.Data)
+		a.Say("No client is running in %s. The change takes effect when the client starts.", f.Data)
 	}
 	return nil
 }

@@ -20,15 +20,15 @@ import (
 
 type joinCommand struct {
 	URL    string   `arg:"" help:"URL of any coordinator of the cluster." placeholder:"URL"`
-	Weight int      `help:"Its share of the processors. Other clusters have 1, unless you changed that." default:"1" placeholder:"N"`
-	Allow  []string `help:"Its projects that may run here, separated by commas, or all." placeholder:"PROJECT"`
+	Weight int      `help:"This cluster's share of CPU time. Other clusters have a weight of 1 by default." default:"1" placeholder:"N"`
+	Allow  []string `help:"The cluster's projects to allow, separated by commas, or all." placeholder:"PROJECT"`
 	dataFlag
 	cli.PlainFlag
 }
 
 func (c *joinCommand) Run(a *app) error {
 	if c.Weight < 1 || c.Weight > plan.MaxWeight {
-		return terminal.Usagef("--weight %d: allowed are 1 to %d", c.Weight, plan.MaxWeight)
+		return terminal.Usagef("--weight %d: expected 1 to %d", c.Weight, plan.MaxWeight)
 	}
 	s, running, err := c.ask(a, nil)
 	if err != nil {
@@ -41,7 +41,7 @@ func (c *joinCommand) Run(a *app) error {
 	defer r.Close()
 	view, err := r.Cluster(a.Context)
 	if err != nil {
-		return fmt.Errorf("cannot tell which cluster that is: %w", err)
+		return fmt.Errorf("cannot identify the cluster: %w", err)
 	}
 	first := control.Cluster{First: true}
 	if !running {
@@ -54,9 +54,9 @@ func (c *joinCommand) Run(a *app) error {
 	}
 	j := control.Join{URL: c.URL, ID: view.Cluster, Weight: c.Weight, Allow: c.Allow, First: first.First && first.ID == view.Cluster}
 	cluster := plan.Cluster{URL: c.URL}
-	done := fmt.Sprintf("It computes for %s, too, with a weight of %d.", cluster.Name(), c.Weight)
+	done := fmt.Sprintf("The client now also computes for %s, with a weight of %d.", cluster.Name(), c.Weight)
 	if len(c.Allow) == 0 {
-		done += fmt.Sprintf(" None of its projects may compute here yet. To allow one: sheaf client allow %s", control.Full("PROJECT", cluster.Name()))
+		done += fmt.Sprintf(" None of its projects are allowed yet. To allow one: sheaf client allow %s", control.Full("PROJECT", cluster.Name()))
 	}
 	return c.change(a, control.Change{Join: &j}, done)
 }
@@ -75,7 +75,7 @@ func (c *clustersCommand) Run(a *app) error {
 	for _, text := range c.Weights {
 		at := strings.LastIndex(text, "=")
 		if at < 0 {
-			return terminal.Usagef("%q changes nothing; write it as CLUSTER=N, such as other.example:7710=3", text)
+			return terminal.Usagef("invalid weight %q; expected CLUSTER=N, such as other.example:7710=3", text)
 		}
 		change.Weigh = append(change.Weigh, control.Setting{Name: manage.ClusterName(text[:at], s.Clusters), Value: text[at+1:]})
 	}
@@ -93,14 +93,14 @@ func (c *clustersCommand) Run(a *app) error {
 		}
 		rows = append(rows, []string{k.Name, fmt.Sprint(k.Weight), had, fmt.Sprint(k.Runs), k.Text})
 	}
-	a.Table([]string{"CLUSTER", "WEIGHT", "HAD LATELY", "RUN NOW", ""}, rows)
+	a.Table([]string{"CLUSTER", "WEIGHT", "RECENT USE", "RUNNING", ""}, rows)
 	return nil
 }
 
 type leaveCommand struct {
 	Cluster string `arg:"" optional:"" help:"Leave only this cluster, given by its address." placeholder:"CLUSTER"`
-	Delete  bool   `help:"Also delete the client's files here, and the names of this machine and account at the cluster."`
-	Anyway  bool   `help:"With --delete: go on even if the cluster does not answer. It then keeps the names, and others wait for your tasks until the deadline."`
+	Delete  bool   `help:"Also delete the client's local files, and erase the machine and account names from the cluster."`
+	Anyway  bool   `help:"With --delete: proceed even if the cluster is unreachable. It then keeps the names, and your tasks are not reassigned until their deadlines."`
 	Account string `help:"File with your account's key. Default: ${default}." default:"${accountFile}" type:"path" placeholder:"FILE"`
 	dataFlag
 	cli.PlainFlag
@@ -108,19 +108,19 @@ type leaveCommand struct {
 
 func (c *leaveCommand) Run(a *app) error {
 	if _, err := os.Stat(manage.HostKeyFile(c.Data)); errors.Is(err, fs.ErrNotExist) {
-		return fmt.Errorf("no client was ever run with %s; name its folder with --data", c.Data)
+		return fmt.Errorf("no client has ever run in %s; specify the client's data directory with --data", c.Data)
 	}
 	if c.Cluster != "" {
 		if c.Delete || c.Anyway {
-			return terminal.Usagef("--delete and --anyway go with leaving all clusters")
+			return terminal.Usagef("--delete and --anyway apply only when leaving all clusters")
 		}
 		return c.leaveOne(a)
 	}
 	if c.Anyway && !c.Delete {
-		return terminal.Usagef("--anyway goes with --delete")
+		return terminal.Usagef("--anyway requires --delete")
 	}
 	if unit := service.New(service.SystemWide()); c.Delete && unit.Installed() {
-		return fmt.Errorf("a client is a service here, by %s, and would come back. Take that back first: %s", unit.Path, unit.Command("uninstall"))
+		return fmt.Errorf("the client is installed as a service (%s) and would restart. Uninstall it first: %s", unit.Path, unit.Command("uninstall"))
 	}
 	c.Account = manage.AccountFile(c.Data, c.Account)
 	namesKept, err := manage.Departure{Dir: c.Data, Account: c.Account, Version: cli.Version, PlainHTTP: c.PlainHTTP, Delete: c.Delete, Anyway: c.Anyway}.Leave(a.Context)
@@ -128,18 +128,18 @@ func (c *leaveCommand) Run(a *app) error {
 		return err
 	}
 	if !c.Delete {
-		a.Say("The client has ended, and no project is allowed any more. To come back: sheaf client allow PROJECT, then sheaf client")
+		a.Say("The client has stopped, and no projects are allowed any more. To rejoin: sheaf client allow PROJECT, then sheaf client")
 		return nil
 	}
-	erased := "The cluster has forgotten the names"
+	erased := "The cluster has erased your machine and account names"
 	if namesKept {
-		erased = "The cluster was not reached, and keeps the names"
+		erased = "The cluster could not be reached, so it still has your machine and account names"
 	}
-	a.Say("%s. What the client kept in %s is deleted.", erased, c.Data)
+	a.Say("%s. The client's data in %s has been deleted.", erased, c.Data)
 	if fsutil.Exists(c.Data) {
-		a.Say("The folder still has files that are not the client's.")
+		a.Say("The directory still contains files that do not belong to the client.")
 	}
-	a.Say("Your account's key is still in %s. Delete it only if no other machine or project of yours needs it. Its credit is then lost.", c.Account)
+	a.Say("Your account's key is still in %s. Delete it only if none of your other machines or projects need it. Deleting it loses the account's credit.", c.Account)
 	return nil
 }
 
@@ -154,9 +154,9 @@ func (c *leaveCommand) leaveOne(a *app) error {
 		return err
 	}
 	if !running {
-		a.Say("It has left %s. Tasks that it still has are returned at the next start.", c.Cluster)
+		a.Say("The client has left %s. Its remaining tasks will be returned the next time it starts.", c.Cluster)
 		return nil
 	}
-	a.Say("It has left %s. It delivers finished results and returns the other tasks.", c.Cluster)
+	a.Say("The client has left %s. It will upload finished results and return the other tasks.", c.Cluster)
 	return nil
 }

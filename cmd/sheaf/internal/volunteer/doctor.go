@@ -17,7 +17,7 @@ import (
 
 type doctorCommand struct {
 	Account    string `help:"File with your account's key. Default: ${default}." default:"${accountFile}" type:"path" placeholder:"FILE"`
-	OnlyNative bool   `hidden:"" help:"Print only the finding about native programs; root asks the service's user for it."`
+	OnlyNative bool   `hidden:"" help:"Print only the check for native programs; root runs this as the service's user."`
 	dataFlag
 }
 

@@ -39,23 +39,23 @@ func (c *creditCommand) Run(a *app) error {
 	credit, err := read(a, c.Data, control.AskCredit)
 	if d := c.savedDiary(err); d != nil {
 		credit, err = steer.History(d), nil
-		credit.Trouble = "no client runs"
+		credit.Trouble = "no client is running"
 	}
 	if err != nil {
 		return err
 	}
 	a.Print(credit)
 	if credit.Trouble != "" {
-		a.Say("The cluster cannot tell now what became of the latest results: %s.", credit.Trouble)
+		a.Say("Cannot get the status of the latest results from the cluster: %s.", credit.Trouble)
 	}
 	if credit.Total > 0 || credit.Trouble == "" {
-		a.Say("%s credit, for %s that count.", groupedText(credit.Total), terminal.Plural(credit.Valid, "result"))
+		a.Say("%s credit, for %s found valid.", groupedText(credit.Total), terminal.Plural(credit.Valid, "result"))
 	}
 	for _, k := range credit.Clusters {
 		a.Say("  %s: %s credit, for %s.", k.Name, groupedText(k.Total), terminal.Plural(k.Valid, "result"))
 	}
 	if credit.Wrong > 0 {
-		a.Say("%s different from what others found. Usual causes are bad memory and overclocking.", terminal.Count(credit.Wrong, "result was", "results were"))
+		a.Say("%s different from what other volunteers computed. The usual causes are faulty memory and overclocking.", terminal.Count(credit.Wrong, "result was", "results were"))
 	}
 	sayHistory(a, credit)
 	return nil
@@ -96,7 +96,7 @@ func (c *energyCommand) Run(a *app) error {
 	}
 	a.Print(days)
 	if len(days) == 0 {
-		a.Say("Nothing was computed yet.")
+		a.Say("Nothing has been computed yet.")
 		return nil
 	}
 	var rows [][]string
@@ -107,13 +107,13 @@ func (c *energyCommand) Run(a *app) error {
 			rows = append(rows, []string{d.Day, fmt.Sprint(d.Results), quantity.DurationText(d.CPU), d.Energy(), cmp.Or(d.Carbon(), "-"), d.How()})
 		}
 	}
-	a.Say("%s in %s of one processor, %s.", total.Energy(), quantity.DurationText(total.CPU), strings.TrimSpace(total.How()))
+	a.Say("%s for %s of CPU time, %s.", total.Energy(), quantity.DurationText(total.CPU), strings.TrimSpace(total.How()))
 	if total.Priced > 0 {
-		a.Say("%s of CO2e%s. How clean the power was: %s.", total.Carbon(), total.Unpriced(), strings.Join(total.Said, "; "))
+		a.Say("%s of CO2e%s. Carbon intensity: %s.", total.Carbon(), total.Unpriced(), strings.Join(total.Said, "; "))
 	} else {
-		a.Say("To see what it costs in CO2e, name your country: sheaf client set power_region=DE")
+		a.Say("To see CO2e emissions, set your country: sheaf client set power_region=DE")
 	}
-	sayTable(a, rows, "DAY", "RESULTS", "PROCESSOR TIME", "ENERGY", "CO2E", "")
+	sayTable(a, rows, "DAY", "RESULTS", "CPU TIME", "ENERGY", "CO2E", "")
 	return nil
 }
 

@@ -43,7 +43,7 @@ func (c *installCommand) Run(a *app) error {
 		Program string `json:"program"`
 		Service string `json:"service"`
 	}{u.Data, u.Logs(), u.Path, u.Program, service.Name})
-	a.Say("The client now runs as a service. It starts %s, and restarts if it fails.", map[bool]string{true: "with the machine", false: "when you log in"}[u.System])
+	a.Say("The client now runs as a service. It starts %s, and restarts if it fails.", map[bool]string{true: "at boot", false: "when you log in"}[u.System])
 	a.Item("program", "%s", u.Program)
 	if u.Path != "" {
 		a.Item("service", "%s", u.Path)
@@ -64,11 +64,11 @@ func (c *installCommand) unit() (*service.Unit, error) {
 	u := service.New(service.SystemWide())
 	switch {
 	case c.RefereeFor != "":
-		return nil, errors.New("--referee-for: a referee is no service of this kind; start it by hand, or with a unit of your own")
+		return nil, errors.New("--referee-for: this command cannot install a referee as a service; start it manually, or write your own unit file")
 	case !u.System:
 		u.Data, u.Account = cmp.Or(c.Data, u.Data), c.Account
 	case c.Data != "":
-		return nil, fmt.Errorf("--data: the client of the whole machine has its data in %s", service.Home)
+		return nil, fmt.Errorf("--data: the system-wide client always keeps its data in %s", service.Home)
 	case c.Account != userdir.AccountFile():
 		u.KeyFrom = c.Account
 	}
@@ -114,8 +114,8 @@ func (*uninstallCommand) Run(a *app) error {
 		Data    string `json:"data"`
 		Service string `json:"service"`
 	}{u.Account, u.Data, service.Name})
-	a.Say("The client has ended, and the service is removed.")
-	a.Say("Your account's key is still in %s, and the rest in %s, unless you named other places.", u.Account, u.Data)
+	a.Say("The client has stopped, and the service has been removed.")
+	a.Say("Your account's key is still in %s, and other data in %s, unless you chose other locations.", u.Account, u.Data)
 	if !u.System {
 		a.Say("To start it by hand: sheaf client")
 	}

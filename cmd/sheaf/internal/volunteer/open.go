@@ -19,7 +19,7 @@ func (c *openCommand) Run(a *app) error {
 	case err != nil:
 		return notRunning(err)
 	case url == "":
-		return errors.New("this client shows no page: it was started with --page off")
+		return errors.New("this client has no web page: it was started with --page off")
 	}
 	if a.JSON {
 		a.Print(struct {
@@ -29,10 +29,10 @@ func (c *openCommand) Run(a *app) error {
 	}
 	if err := browse(a.Context, url); err != nil {
 		a.Say("%s", url)
-		a.Say("No browser could be opened (%v). Open this address yourself within a minute: it logs in once.", err)
+		a.Say("Could not open a browser (%v). Open this one-time login link yourself within a minute.", err)
 		return nil
 	}
-	a.Say("It is open in your browser.")
+	a.Say("Opened the client's page in your browser.")
 	return nil
 }
 
@@ -54,7 +54,7 @@ func browse(ctx context.Context, url string) error {
 		command = []string{"rundll32", "url.dll,FileProtocolHandler", url}
 	case "linux":
 		if os.Getenv("DISPLAY") == "" && os.Getenv("WAYLAND_DISPLAY") == "" {
-			return errors.New("there is no desktop here")
+			return errors.New("no graphical desktop found")
 		}
 	}
 	return exec.CommandContext(ctx, command[0], command[1:]...).Run()

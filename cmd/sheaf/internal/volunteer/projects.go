@@ -19,7 +19,7 @@ func (c *projectsCommand) Run(a *app) error {
 	}
 	a.Print(projects)
 	if len(projects) == 0 {
-		a.Say("The cluster has no project yet.")
+		a.Say("The cluster has no projects yet.")
 		return nil
 	}
 	var rows [][]string
@@ -27,19 +27,19 @@ func (c *projectsCommand) Run(a *app) error {
 		state := "no"
 		switch {
 		case p.Native:
-			state = "yes, native programs, too"
+			state = "yes, including native"
 		case p.Allowed:
 			state = "yes"
 		}
 		rows = append(rows, []string{p.Name, state, percentCell(p.Part), cmp.Or(p.Class, "-"), groupedText(p.Credit), p.About})
 	}
-	a.Table([]string{"PROJECT", "ALLOWED", "PART", "CLASS", "EARNED BY ALL", "WHAT FOR"}, rows)
+	a.Table([]string{"PROJECT", "ALLOWED", "PART", "CLASS", "TOTAL CREDIT", "DESCRIPTION"}, rows)
 	return nil
 }
 
 type allowCommand struct {
 	Project []string `arg:"" help:"Names of projects, or all, which includes future ones."`
-	Weight  *int     `help:"How large a share of the work each gets; the others have 1. Use 0 to undo this." placeholder:"N"`
+	Weight  *int     `help:"Each project's relative share of the work; other projects have a weight of 1. Use 0 to reset it." placeholder:"N"`
 	dataFlag
 }
 
@@ -47,21 +47,21 @@ func (c *allowCommand) Run(a *app) error {
 	change, weighed := control.Change{Allow: c.Project}, ""
 	if c.Weight != nil {
 		if slices.Contains(c.Project, control.All) {
-			return terminal.Usagef("a weight is for single projects; name them")
+			return terminal.Usagef("a weight applies to individual projects; list them by name")
 		}
 		change.Weights = map[string]int{}
 		for _, p := range c.Project {
 			change.Weights[p] = *c.Weight
 		}
-		weighed = " What part of the work each gets: sheaf client projects"
+		weighed = " To see each project's share: sheaf client projects"
 	}
 	err := c.changeAndShow(a, change, func(r control.Rules) {
 		names := strings.Join(c.Project, ", ")
 		if r.All && !slices.Contains(c.Project, control.All) {
-			a.Say("Every project may compute here, %s too.%s To let only some: sheaf client deny all, and then allow them.", names, weighed)
+			a.Say("All projects are already allowed, including %s.%s To allow only some, run sheaf client deny all, then allow them by name.", names, weighed)
 			return
 		}
-		a.Say("Allowed now: %s.%s", names, weighed)
+		a.Say("Now allowed: %s.%s", names, weighed)
 	})
 	if err != nil || a.JSON {
 		return err
@@ -86,7 +86,7 @@ func sayUnknown(a *app, allowed []string, projects []control.Project) {
 		switch meant := yamlfile.Nearest(p, names); {
 		case slices.Contains(names, p):
 		case len(classes[p]) > 0:
-			a.Say("%s is a class, not a project. To allow its present projects: sheaf client allow %s", p, strings.Join(classes[p], " "))
+			a.Say("%s is a class, not a project. To allow its current projects: sheaf client allow %s", p, strings.Join(classes[p], " "))
 		case p == control.All:
 		case meant != "":
 			a.Say("The cluster has no project %s; did you mean %s?", p, meant)
@@ -104,7 +104,7 @@ type denyCommand struct {
 func (c *denyCommand) Run(a *app) error {
 	before, _, _ := c.ask(a, nil) // the next call reports any error
 	return c.changeAndShow(a, control.Change{Deny: c.Project}, func(now control.Rules) {
-		a.Say("No longer allowed: %s. The client returns its tasks.", strings.Join(c.Project, ", "))
+		a.Say("No longer allowed: %s. The client will return the affected tasks.", strings.Join(c.Project, ", "))
 		if !slices.Contains(c.Project, control.All) && allowsFewer(before.Rules, now) {
 			a.Say("Until now, you allowed every project, even future ones. Now only these are allowed: %s. Allow new ones by name.", now.ProjectsText())
 		}

@@ -35,23 +35,23 @@ import (
 type runCommand struct {
 	Join        []string  `help:"URL of any coordinator of the cluster. Needed only the first time." placeholder:"URL"`
 	Allow       []string  `help:"Projects that may run here, separated by commas, or all." placeholder:"PROJECT"`
-	AllowNative []string  `help:"Projects that may also run native programs here, separated by commas. Native programs cannot see your files or use the network, but only the kernel holds them back. Linux only." placeholder:"PROJECT"`
-	RefereeFor  string    `help:"Do not volunteer, but decide where volunteers' results differ in this project of yours." placeholder:"PROJECT"`
+	AllowNative []string  `help:"Projects that may also run native programs here, separated by commas. Native programs cannot see your files or use the network, but are isolated only by the kernel. Linux only." placeholder:"PROJECT"`
+	RefereeFor  string    `help:"Instead of volunteering, act as a referee for your own project: settle tasks on which volunteers disagree." placeholder:"PROJECT"`
 	Account     string    `help:"File with your account's key, created if necessary. Use the same one on all your machines. Default: ${default}." default:"${accountFile}" type:"path" placeholder:"FILE"`
-	Data        string    `help:"Folder for the client's data. Default: ${dataHome}/client; another one with --referee-for." type:"path" placeholder:"DIR"`
-	Cores       int       `help:"How many tasks run at once. At first, half of the processors." default:"0" placeholder:"N"`
-	Memory      *cli.Size `help:"How much memory a task may use, in MiB or with a unit, such as 2GiB. At first, 1 GiB." placeholder:"SIZE"`
-	GPU         bool      `name:"gpu" help:"Let tasks multiply matrices on the graphics card, as with: sheaf client set gpu=yes. Linux only."`
-	Name        string    `help:"Public name of this machine and account. By default, one is made up." placeholder:"NAME"`
+	Data        string    `help:"Directory for the client's data. Default: ${dataHome}/client, or a separate directory with --referee-for." type:"path" placeholder:"DIR"`
+	Cores       int       `help:"How many tasks run at once. Initially half the number of CPUs." default:"0" placeholder:"N"`
+	Memory      *cli.Size `help:"How much memory a task may use, in MiB or with a unit, such as 2GiB. Initially 1 GiB." placeholder:"SIZE"`
+	GPU         bool      `name:"gpu" help:"Let tasks multiply matrices on the GPU, as with: sheaf client set gpu=yes. Linux only."`
+	Name        string    `help:"Public name of this machine and account. Default: a generated name." placeholder:"NAME"`
 	Trail       string    `help:"Write each accepted report to this file, as a line of JSON." type:"path" placeholder:"FILE"`
-	Page        string    `help:"Address of the client's page, on this machine only; or off. If the port is in use, it takes another one." default:"127.0.0.1:7780" placeholder:"HOST:PORT"`
+	Page        string    `help:"Loopback address for the client's web page, or off. If the port is in use, another one is chosen." default:"127.0.0.1:7780" placeholder:"HOST:PORT"`
 	Verbose     bool      `help:"Log everything that the client does." short:"v"`
 	cli.PlainFlag
 	machineFlags
 
-	Lie     int    `hidden:"" help:"Return wrong results for so many of a hundred tasks; for demonstrations on one machine."`
-	LieSeed uint64 `hidden:"" default:"1" help:"About which tasks, and what; clients with the same number agree."`
-	LieFrom uint64 `hidden:"" help:"After so many tasks."`
+	Lie     int    `hidden:"" help:"Return wrong results for this percentage of tasks; for demonstrations on one machine."`
+	LieSeed uint64 `hidden:"" default:"1" help:"Seed that selects the tasks and the wrong results; clients with the same seed agree."`
+	LieFrom uint64 `hidden:"" help:"Start lying after this many tasks."`
 }
 
 // Run volunteers this machine until it is interrupted.
@@ -79,7 +79,7 @@ func (c *runCommand) Run(a *app) error {
 	}
 	defer sensors.Close()
 	if err := os.MkdirAll(c.Data, 0o700); err != nil {
-		return fmt.Errorf("data folder: %w", err)
+		return fmt.Errorf("data directory: %w", err)
 	}
 	here := machine.ForTasks(sensors.Known(time.Now()))
 	own, err := c.ownRules(here)
@@ -91,7 +91,7 @@ func (c *runCommand) Run(a *app) error {
 	log := screen.logger(c.Verbose)
 	if len(own.Native) > 0 {
 		if err := (sandbox.Runner{Command: command, Eager: true}).TryNative(a.Context); err != nil {
-			a.Say("Native programs are left out: %v.", err)
+			a.Say("Native programs are disabled: %v.", err)
 			screen.noNative = true
 		}
 	}
@@ -100,16 +100,16 @@ func (c *runCommand) Run(a *app) error {
 		return err
 	}
 	if c.RefereeFor != "" {
-		a.Say("It is a referee: it computes only tasks for which volunteers returned different results.")
+		a.Say("This client is a referee: it computes only tasks for which volunteers returned different results.")
 	}
 
 	group, err := sandbox.OwnGroup()
 	if err != nil {
-		log.Warn("the system gave this client a control group that it cannot use; it watches its tasks by itself", "error", err)
+		log.Warn("cannot use the cgroup assigned to this client; it will monitor its tasks itself", "error", err)
 	}
 	owner := &steer.Client{Rules: manage.RulesFile(c.Data), Here: *here, Intensity: sensors.Intensity}
 	if owner.Diary, err = diary.Open(filepath.Join(c.Data, diary.FileName)); err != nil {
-		log.Warn("the record of earlier days cannot be read", "error", err)
+		log.Warn("cannot read the daily history", "error", err)
 	}
 	var restarting atomic.Bool // the client keeps its tasks on exit, because an update restarts it at once
 	restarting.Store(onTrial())
@@ -126,7 +126,7 @@ func (c *runCommand) Run(a *app) error {
 		RunsImages: sync.OnceValue(func() bool {
 			err := sandbox.Runner{Command: command, Eager: true}.TryImage(a.Context, c.Data)
 			if err != nil {
-				screen.say(fmt.Sprintf("Container images are left out: %v. Once that is mended, start the client again.", err))
+				screen.say(fmt.Sprintf("Container images are disabled: %v. Fix this, then restart the client.", err))
 			}
 			return err == nil
 		}),
@@ -182,12 +182,12 @@ func (c *runCommand) Run(a *app) error {
 		return err
 	}
 	if kept == 0 {
-		a.Say("Stopped. No task is left here.")
+		a.Say("Stopped. No tasks remain on this machine.")
 	} else {
-		a.Say("Stopped. Left for the next start: %s, in %s.", terminal.Plural(kept, "task"), c.Data)
+		a.Say("Stopped. Saved for the next start: %s, in %s.", terminal.Plural(kept, "task"), c.Data)
 	}
 	if c.RefereeFor != "" {
-		a.Say("For an hour, tasks of %s on which volunteers disagree wait for this referee. Then more volunteers decide.", c.RefereeFor)
+		a.Say("Disputed tasks of %s will wait an hour for this referee. After that, additional volunteers decide them.", c.RefereeFor)
 	}
 	return nil // Ctrl-C is the normal way to stop a client
 }
@@ -196,11 +196,11 @@ func (c *runCommand) Run(a *app) error {
 // directory belongs to the cluster in --join, and opens the client's page. It returns a function that serves the page.
 func (c *runCommand) finishSetup(a *app, owner *steer.Client, cluster task.ClusterID) (func(context.Context), error) {
 	if err := errors.Join(rules.Save(owner.Rules, owner.Config.Rules, &owner.Here), manage.Remember(c.Data, c.Account, c.Name)); err != nil {
-		return nil, fmt.Errorf("keeping the rules: %w", err)
+		return nil, fmt.Errorf("saving the rules: %w", err)
 	}
 	st := owner.Status()
 	if !st.Cluster.IsZero() && !cluster.IsZero() && st.Cluster != cluster {
-		return nil, fmt.Errorf("the data folder %s belongs to cluster %s, and %s is another cluster (%s). To compute for both, by share: sheaf client join %[3]s. Or give it a folder of its own with --data DIR",
+		return nil, fmt.Errorf("data directory %s belongs to cluster %s, but %s is a different cluster (%s). To compute for both, run: sheaf client join %[3]s. Or use a separate directory with --data DIR",
 			c.Data, st.Cluster, c.Join[0], cluster)
 	}
 	a.Say("This machine is %s, of account %s. Its keys and journal are in %s.", st.Host, st.Account, c.Data)
@@ -223,7 +223,7 @@ func (c *runCommand) finishSetup(a *app, owner *steer.Client, cluster task.Clust
 	a.Say("To see and control it in a browser: sheaf client open")
 	return func(ctx context.Context) {
 		if err := p.Serve(ctx, listener); err != nil {
-			p.Logger.Warn("its page is not shown", "error", err)
+			p.Logger.Warn("cannot serve the client's web page", "error", err)
 		}
 	}, nil
 }

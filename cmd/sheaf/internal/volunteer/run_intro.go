@@ -25,7 +25,7 @@ import (
 // unreachable cluster is not an error, because the client keeps trying.
 func (c *runCommand) introduce(a *app, log *slog.Logger, rules plan.Rules) (cluster task.ClusterID, err error) {
 	if len(c.Join) == 0 {
-		a.Say("It continues with the cluster that it knows.")
+		a.Say("Reconnecting to the cluster joined earlier.")
 		sayAllowed(a, rules, nil)
 		return cluster, nil
 	}
@@ -52,7 +52,7 @@ func (c *runCommand) introduce(a *app, log *slog.Logger, rules plan.Rules) (clus
 		return view.Cluster, nil // the client learns about the projects later
 	}
 	if text := missingProject(c.RefereeFor, projects); c.RefereeFor != "" && text != "" {
-		return view.Cluster, fmt.Errorf("--referee-for %s: %s A project begins with its first job: submit that, with the same account", c.RefereeFor, text)
+		return view.Cluster, fmt.Errorf("--referee-for %s: %s A project is created with its first job, so submit a job with the same account first", c.RefereeFor, text)
 	}
 	a.Say("Cluster %s.", view.Cluster)
 	sayAllowed(a, rules, projects)
@@ -63,10 +63,10 @@ func (c *runCommand) introduce(a *app, log *slog.Logger, rules plan.Rules) (clus
 // if the cluster could not be asked.
 func sayAllowed(a *app, rules plan.Rules, projects []protocol.ProjectView) {
 	if rules.Paused && (rules.PausedUntil.IsZero() || time.Now().Before(rules.PausedUntil)) {
-		a.Say("It is paused. To go on: sheaf client resume")
+		a.Say("The client is paused. To resume: sheaf client resume")
 	}
 	here := machine.ForTasks(0)
-	a.Say("On up to %s, at the lowest priority, with up to %s of memory for each task, it will run:", terminal.Plural(rules.Cores, "core"), quantity.BytesText(here.Offers(&rules)))
+	a.Say("Using up to %s at the lowest priority, and up to %s of memory per task, the client will run:", terminal.Plural(rules.Cores, "core"), quantity.BytesText(here.Offers(&rules)))
 	for _, p := range projects {
 		if rules.Allows(p.Name) {
 			a.Say("    %-20s %s (by %s...)", p.Name, cmp.Or(p.Description, "no description"), p.Owner.String()[:12])
@@ -80,11 +80,11 @@ func sayAllowed(a *app, rules plan.Rules, projects []protocol.ProjectView) {
 	case rules.AllowAll:
 		a.Say("    and every future project, because you allowed all.")
 	case len(rules.Allow) == 0:
-		text := "nothing: you have allowed no project."
+		text := "nothing: you have not allowed any projects."
 		if projects != nil {
-			text += " Projects here: " + projectNames(projects) + "."
+			text += " Available projects: " + projectNames(projects) + "."
 		}
-		a.Say("    %s Allow some while it runs: sheaf client allow NAME, or all.", text)
+		a.Say("    %s You can allow projects while the client is running: sheaf client allow NAME (or all).", text)
 	}
 	for _, name := range rules.Allow {
 		if projects == nil {
@@ -94,16 +94,16 @@ func sayAllowed(a *app, rules plan.Rules, projects []protocol.ProjectView) {
 		}
 	}
 	if len(rules.Native) > 0 {
-		a.Say("Native programs, which only the kernel holds back, may run of %s.", strings.Join(rules.Native, ", "))
+		a.Say("Native programs, which are isolated only by the kernel, are allowed for %s.", strings.Join(rules.Native, ", "))
 	}
 	if rules.When.Card.Allowed {
-		a.Say("Tasks may multiply matrices on the graphics card. To turn that off: sheaf client set gpu=no")
+		a.Say("Tasks may multiply matrices on the GPU. To turn that off: sheaf client set gpu=no")
 	}
 	if len(rules.Weights) > 0 {
-		a.Say("Its work is divided by weight: %s.", control.WeightsText(rules.Weights))
+		a.Say("Work is divided by weight: %s.", control.WeightsText(rules.Weights))
 	}
 	if text := rules.When.About(); text != "" {
-		a.Say("When: %s. To change that: sheaf client preset, or set.", text)
+		a.Say("When: %s. To change this, use sheaf client preset or sheaf client set.", text)
 	}
 	for _, text := range limitWarnings(rules, here) {
 		a.Say("%s", text)
@@ -116,10 +116,10 @@ func limitWarnings(rules plan.Rules, m *plan.Machine) (texts []string) {
 		texts = append(texts, text)
 	}
 	if m.Offers(&rules) < rules.Memory {
-		texts = append(texts, fmt.Sprintf("This machine has %s for tasks, so no task gets more.", quantity.BytesText(m.Memory)))
+		texts = append(texts, fmt.Sprintf("This machine has only %s available for tasks, so no task can use more than that.", quantity.BytesText(m.Memory)))
 	}
 	if rules.Memory < publisher.DefaultMemory {
-		texts = append(texts, fmt.Sprintf("It gets only tasks that need so little memory. Most jobs ask for %s. Offer more with --memory.", quantity.BytesText(publisher.DefaultMemory)))
+		texts = append(texts, fmt.Sprintf("The client only gets tasks that fit this low memory limit. Most jobs ask for %s. Offer more with --memory.", quantity.BytesText(publisher.DefaultMemory)))
 	}
 	return texts
 }
@@ -129,7 +129,7 @@ func coresWarning(processors, offered int) string {
 	if offered <= processors {
 		return ""
 	}
-	return fmt.Sprintf("This machine has %s, so it runs no more tasks than that at once.", terminal.Plural(processors, "processor"))
+	return fmt.Sprintf("This machine has %s, so it runs no more tasks than that at once.", terminal.Plural(processors, "CPU"))
 }
 
 // missingProject returns a warning with a suggestion if the cluster has no project of this name, and "" otherwise.
@@ -141,7 +141,7 @@ func missingProject(name string, projects []protocol.ProjectView) string {
 		}
 		names = append(names, p.Name)
 	}
-	text := "this cluster does not have it yet"
+	text := "this cluster has no such project yet"
 	if meant := yamlfile.Nearest(name, names); meant != "" {
 		return text + "; did you mean " + meant + "?"
 	}

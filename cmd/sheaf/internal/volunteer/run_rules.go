@@ -23,20 +23,20 @@ func (c *runCommand) checkFlags() error {
 	}
 	if c.RefereeFor != "" {
 		if len(c.Allow)+len(c.AllowNative) > 0 {
-			return errors.New("--referee-for: a referee computes for no project but its own; leave --allow and --allow-native out, or start another client for them")
+			return errors.New("--referee-for: a referee computes only for its own project; omit --allow and --allow-native, or start a separate client for those projects")
 		}
 		if err := task.CheckHandle(c.RefereeFor); err != nil {
 			return fmt.Errorf("--referee-for: %w", err)
 		}
 	}
 	if slices.Contains(c.AllowNative, control.All) {
-		return errors.New("--allow-native all: native programs are allowed for one project at a time; name those that you trust")
+		return errors.New("--allow-native all: native programs must be allowed per project; list the projects that you trust")
 	}
 	r := unconditional
 	c.applyFlags(&r)
 	err := r.Validate()
 	if err == nil && len(c.Join) == 0 && !manage.HasRun(c.Data) {
-		return errors.New("which cluster? Name one of its coordinators with --join URL")
+		return errors.New("which cluster? Specify a coordinator with --join URL")
 	}
 	return err
 }

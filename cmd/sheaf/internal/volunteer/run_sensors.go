@@ -45,7 +45,7 @@ func (m realMachine) Feel(now time.Time, c *plan.Conditions) plan.Senses {
 func (f *machineFlags) openSensors(ctx context.Context, data string) (sensors, error) {
 	switch {
 	case f.Day != 0 && (f.Machine == "" || f.Day < time.Minute || f.Day > 24*time.Hour):
-		return nil, terminal.Usagef("--day %s: it takes 1m to 24h, and only the day of a machine that --machine names can be shortened", f.Day)
+		return nil, terminal.Usagef("--day %s: the flag requires --machine and a duration of 1m to 24h", f.Day)
 	case f.Machine == "":
 		return realMachine{machine.Open(), power.New(data, remote.NewRandom())}, nil
 	}

@@ -94,7 +94,7 @@ func (s *screen) show(e client.Event) {
 	}
 	text := steer.Words(e)
 	if e.Reason == task.ReasonNative && !s.noNative {
-		text += " To do so, start it with --allow-native PROJECT, if you trust the publisher; sheaf job list shows whose jobs are waiting."
+		text += " To allow them, start the client with --allow-native PROJECT if you trust the publisher; sheaf job list shows whose jobs are waiting."
 	}
 	if text != "" {
 		s.say(text)

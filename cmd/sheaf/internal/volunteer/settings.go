@@ -17,7 +17,7 @@ import (
 )
 
 type pauseCommand struct {
-	For string `arg:"" optional:"" help:"How long, such as 30m, 8h or 3d. Without it, until you resume." placeholder:"TIME"`
+	For string `arg:"" optional:"" help:"How long to pause, such as 30m, 8h or 3d. Default: until you resume." placeholder:"TIME"`
 	dataFlag
 }
 
@@ -28,17 +28,17 @@ func (c *pauseCommand) Run(a *app) error {
 	}
 	length, err := quantity.Duration(c.For)
 	if err != nil || length <= 0 || length > 366*24*time.Hour {
-		return terminal.Usagef("%.40q is no length of a pause; write it as 30m, 8h or 3d", c.For)
+		return terminal.Usagef("invalid pause duration %.40q; expected a value such as 30m, 8h or 3d", c.For)
 	}
 	until := time.Now().Add(length).Truncate(time.Second)
 	change.PausedUntil = new(until.UTC())
-	return c.change(a, change, fmt.Sprintf("Paused until %s. To go on sooner: sheaf client resume", until.Format("15:04 on 2 January")))
+	return c.change(a, change, fmt.Sprintf("Paused until %s. To resume sooner: sheaf client resume", until.Format("15:04 on 2 January")))
 }
 
 type resumeCommand struct{ dataFlag }
 
 func (c *resumeCommand) Run(a *app) error {
-	return c.change(a, control.Change{Paused: new(false), Finishing: new(false)}, "It continues.")
+	return c.change(a, control.Change{Paused: new(false), Finishing: new(false)}, "Resumed.")
 }
 
 type finishCommand struct{ dataFlag }
@@ -47,11 +47,11 @@ func (c *finishCommand) Run(a *app) error {
 	if _, err := control.Ask(a.Context, c.Data, nil); err != nil {
 		return notRunning(err)
 	}
-	return c.change(a, control.Change{Finishing: new(true)}, "It finishes its tasks, takes no new ones, and then ends.")
+	return c.change(a, control.Change{Finishing: new(true)}, "The client will finish its current tasks without taking new ones, and then exit.")
 }
 
 type presetCommand struct {
-	Preset string `arg:"" enum:"quiet,standard,max" help:"quiet: you will not notice it. standard: half of the processors, fewer while you use the machine. max: all processors."`
+	Preset string `arg:"" enum:"quiet,standard,max" help:"quiet: you will not notice it. standard: half of the CPUs, fewer while you use the machine. max: all CPUs."`
 	dataFlag
 }
 
@@ -59,7 +59,7 @@ func (c *presetCommand) Run(a *app) error {
 	return c.changeAndShow(a, control.Change{Preset: c.Preset}, func(r control.Rules) {
 		for _, p := range r.Presets {
 			if p.Name == c.Preset {
-				a.Say("The preset is %s now: %s.", p.Name, p.About)
+				a.Say("The preset is now %s: %s.", p.Name, p.About)
 			}
 		}
 		sayUnmeasurable(a, r)
@@ -67,7 +67,7 @@ func (c *presetCommand) Run(a *app) error {
 }
 
 type noticesCommand struct {
-	Turn string `arg:"" optional:"" help:"on or off. Without it, shows which it is." placeholder:"on|off"`
+	Turn string `arg:"" optional:"" help:"on or off. If omitted, shows the current setting." placeholder:"on|off"`
 	dataFlag
 }
 
@@ -88,9 +88,9 @@ func (c *noticesCommand) Run(a *app) error {
 		Notices bool `json:"notices"`
 	}{on})
 	if on {
-		a.Say("Notices are on: a Linux desktop tells you once when the client needs you. To turn them off: sheaf client notices off")
+		a.Say("Notifications are on: on a Linux desktop, you are notified once when the client needs attention. To turn them off: sheaf client notices off")
 	} else {
-		a.Say("Notices are off. To turn them on: sheaf client notices on")
+		a.Say("Notifications are off. To turn them on: sheaf client notices on")
 	}
 	return nil
 }
@@ -105,7 +105,7 @@ func (c *setCommand) Run(a *app) error {
 	for _, s := range c.Settings {
 		name, value, ok := strings.Cut(s, "=")
 		if !ok {
-			return terminal.Usagef("%q changes nothing; write it as NAME=VALUE, such as cores=2", s)
+			return terminal.Usagef("invalid setting %q; expected NAME=VALUE, such as cores=2", s)
 		}
 		change.Set = append(change.Set, control.Setting{Name: strings.TrimSpace(name), Value: value})
 	}
@@ -140,8 +140,8 @@ func sayRules(a *app, r control.Rules) {
 // sayUnmeasurable prints which conditions this machine cannot measure, and the consequence.
 func sayUnmeasurable(a *app, r control.Rules) {
 	if r.Missing != "" {
-		a.Say("\nWith these settings nothing runs, because one needs something that this machine cannot measure: %s. Set it to any, to yes, or to nothing.", r.Missing)
+		a.Say("\nNo tasks will run, because a setting depends on something that this machine cannot measure: %s. Change that setting to any, yes or an empty value.", r.Missing)
 	} else if r.Unfelt != "" {
-		a.Say("\nThis machine cannot measure: %s. Presets leave out settings that need it, because nothing would run.", r.Unfelt)
+		a.Say("\nThis machine cannot measure: %s. Presets skip the settings that depend on this, because otherwise no tasks would run.", r.Unfelt)
 	}
 }

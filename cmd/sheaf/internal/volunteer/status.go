@@ -25,7 +25,7 @@ func (c *statusCommand) Run(a *app) error {
 	a.Say("")
 	if running {
 		a.Item("machine", "%s, of account %s", s.Host, s.Account)
-		a.Item("results", "%d since it was started, %d of them taken by the cluster so far", s.Computed, s.Accepted)
+		a.Item("results", "%d since startup, %d of them accepted by the cluster so far", s.Computed, s.Accepted)
 	}
 	a.Item("projects", "%s", s.Rules.ProjectsText())
 	if s.Card != nil {
@@ -72,11 +72,11 @@ func (c *whyCommand) Run(a *app) error {
 // sayWhy prints why the client is computing or waiting, and what would change that.
 func sayWhy(a *app, s control.Status) {
 	if s.Mistake != "" {
-		a.Say("The rules file has a mistake, so the earlier rules still apply: %s", s.Mistake)
+		a.Say("The rules file has an error, so the previous rules still apply: %s", s.Mistake)
 	}
 	a.Say("%s", s.Text)
 	if names := busyPrograms(s.Code); len(names) > 0 {
-		a.Say("Busiest now: %s.", strings.Join(names, ", "))
+		a.Say("Busiest programs: %s.", strings.Join(names, ", "))
 	}
 	if what := control.Remedies[s.Code]; what != "" {
 		a.Say("%s", what)
@@ -103,7 +103,7 @@ func (c *tasksCommand) Run(a *app) error {
 	case !running:
 		a.Say("%s", s.Text)
 	case len(s.Tasks) == 0:
-		a.Say("It has no tasks now. %s", s.Text)
+		a.Say("The client has no tasks right now. %s", s.Text)
 	}
 	if len(s.Tasks) > 0 {
 		sayTasks(a, s.Tasks)
@@ -124,7 +124,7 @@ func sayTasks(a *app, tasks []control.Task) {
 		}
 		rows = append(rows, []string{t.Project + "/" + t.App, fmt.Sprint(t.Index), ran, percentCell(t.Percent()), left, t.Text})
 	}
-	a.Table([]string{"FOR", "TASK", "RUNS FOR", "DONE", "LEFT", ""}, rows)
+	a.Table([]string{"FOR", "TASK", "ELAPSED", "DONE", "LEFT", ""}, rows)
 }
 
 // percentCell formats a percentage for a table, with a dash for zero.

@@ -21,7 +21,7 @@ type topCommand struct{ dataFlag }
 func (c *topCommand) Run(a *app) error {
 	in, isFile := a.Stdin.(*os.File)
 	if _, people := a.Width(); !people || !isFile || !term.IsTerminal(int(in.Fd())) {
-		return terminal.Usagef("this view needs a terminal; elsewhere there is sheaf client status, with --json for programs")
+		return terminal.Usagef("this command needs a terminal; use sheaf client status instead, with --json for scripts")
 	}
 	if _, err := control.Ask(a.Context, c.Data, nil); err != nil {
 		return notRunning(err)
@@ -61,7 +61,7 @@ func (c *topCommand) watch(a *app, keys <-chan byte) error {
 	for {
 		s, err := control.Ask(a.Context, c.Data, nil)
 		if errors.Is(err, control.ErrNotRunning) {
-			return errors.New("the client has ended")
+			return errors.New("the client has exited")
 		}
 		if err != nil {
 			return err
@@ -101,14 +101,14 @@ func topLines(s control.Status, log []control.Line, now time.Time, width, height
 	state, verb := "Resting", "pause"
 	switch {
 	case s.Rules.Paused:
-		state, verb = "Paused", "go on"
+		state, verb = "Paused", "resume"
 	case s.Rules.Finishing:
-		state, verb = "Finishing", "go on"
+		state, verb = "Finishing", "resume"
 	case s.Busy, s.Code == plan.CodeComputing: // older clients do not report Busy
 		state = "Computing"
 	}
 	clock := now.Format("15:04:05")
-	name := terminal.ClipLine(s.Host+", of "+s.Account, width-len(clock)-2)
+	name := terminal.ClipLine(s.Host+", account "+s.Account, width-len(clock)-2)
 	lines := []string{name + strings.Repeat(" ", max(1, width-len([]rune(name))-len(clock))) + clock, "", "\x1b[1m" + state + "\x1b[0m"}
 	lines = append(lines, terminal.Wrapped(s.Text, width)...)
 	lines = append(lines, "")
@@ -137,7 +137,7 @@ func topLines(s control.Status, log []control.Line, now time.Time, width, height
 	if len(s.Tasks) > 0 {
 		lines = append(lines, "")
 	}
-	lines = append(lines, terminal.ClipLine(fmt.Sprintf("  %s since it was started, %d taken by the cluster so far", terminal.Plural(s.Computed, "result"), s.Accepted), width), "")
+	lines = append(lines, terminal.ClipLine(fmt.Sprintf("  %s since startup, %d accepted by the cluster so far", terminal.Plural(s.Computed, "result"), s.Accepted), width), "")
 	for _, l := range firstN(log, height) {
 		lines = append(lines, terminal.ClipLine("  "+l.At.Local().Format("15:04:05")+"  "+l.Text, width))
 	}
@@ -145,7 +145,7 @@ func topLines(s control.Status, log []control.Line, now time.Time, width, height
 	for len(lines) < height-1 {
 		lines = append(lines, "")
 	}
-	return append(lines, terminal.ClipLine("p "+verb+"   f finish, then end   q leave this view", width))
+	return append(lines, terminal.ClipLine("p "+verb+"   f finish and exit   q quit this view", width))
 }
 
 // taskName returns a task's name, shortened to width. The index is never cut, because it tells tasks apart.
@@ -161,7 +161,7 @@ func taskProgress(t control.Task) string {
 	}
 	percent, ran := t.Percent(), control.SecondsText(t.Seconds)
 	if percent <= 0 {
-		return "running for " + ran + "; how long it takes is not known yet"
+		return "running for " + ran + "; time remaining not known yet"
 	}
 	text := fmt.Sprintf("%s %3d %%  %s", terminal.Bar(uint64(percent), 100, 20), percent, ran)
 	if t.Left != nil {

@@ -21,11 +21,11 @@ import (
 )
 
 type updateCommand struct {
-	Check   bool   `help:"Only say whether there is a newer version."`
-	Auto    string `help:"on: the client looks for updates once a day. off: it does not, which is the default." enum:"on,off," default:"" placeholder:"on|off"`
+	Check   bool   `help:"Only check whether there is a newer version."`
+	Auto    string `help:"Whether the client checks for updates once a day. Default: off." enum:"on,off," default:"" placeholder:"on|off"`
 	From    string `help:"Where to find releases. The client remembers it." placeholder:"URL"`
-	Key     string `help:"Public key that releases are signed with, as minisign prints it. The client remembers it. Only for programs built without a key." placeholder:"KEY"`
-	Account string `help:"File with your account's key, to try the new version with. Default: ${default}." default:"${accountFile}" type:"path" placeholder:"FILE"`
+	Key     string `help:"Public key that releases are signed with, in minisign format. The client remembers it. Only for builds without an embedded key." placeholder:"KEY"`
+	Account string `help:"File with your account's key, used to test the new version. Default: ${default}." default:"${accountFile}" type:"path" placeholder:"FILE"`
 	dataFlag
 }
 
@@ -65,7 +65,7 @@ func (c *updateCommand) update(a *app) (r updateResult, err error) {
 	case c.Check:
 		return c.updateHere(a, u)
 	case c.Auto == "on":
-		return updateResult{Auto: new(true), Text: "A running client looks for updates once a day."}, nil
+		return updateResult{Auto: new(true), Text: "The client will check for updates once a day while it is running."}, nil
 	case c.Auto == "off":
 		return updateResult{Auto: new(false), Text: "The client updates only when you ask for it."}, nil
 	}
@@ -80,7 +80,7 @@ func (c *updateCommand) update(a *app) (r updateResult, err error) {
 		}
 		return updateResult{Text: outcome.Text, Waits: &outcome.Ready}, err
 	case service.IsForeign(c.Data):
-		return r, fmt.Errorf("%s belongs to another user; start its client, and ask again: it updates itself", c.Data)
+		return r, fmt.Errorf("%s belongs to another user; start that client and run this command again, so that it can update itself", c.Data)
 	case manage.HasRun(c.Data):
 		u.Trial = newTrial([]string{"client", "run", "--data", c.Data, "--account", manage.AccountFile(c.Data, c.Account)}, c.Data)
 	}
@@ -98,10 +98,10 @@ func (c *updateCommand) updateHere(a *app, u *update.Updater) (updateResult, err
 		return r, err
 	}
 	if c.Check {
-		r.Newest, r.Text = &found.Version, fmt.Sprintf("Version %s is there; this is %s. To take it: sheaf client update", found.Version, u.Version)
+		r.Newest, r.Text = &found.Version, fmt.Sprintf("Version %s is available; you have %s. To install it: sheaf client update", found.Version, u.Version)
 		return r, nil
 	}
-	a.Say("Downloading version %s and trying it.", found.Version)
+	a.Say("Downloading and testing version %s.", found.Version)
 	staged, err := u.Stage(a.Context, found)
 	if err == nil {
 		r.Text, err = staged.Take(a.Context)
@@ -122,7 +122,7 @@ func (c *updateCommand) savePreferences(u *update.Updater) (w update.Wishes, err
 	}
 	if c.Auto == "on" {
 		if err := u.Able(w); err != nil {
-			return w, fmt.Errorf("a running client would find none: %w", err)
+			return w, fmt.Errorf("automatic updates would not work: %w", err)
 		}
 	}
 	if err := os.MkdirAll(c.Data, 0o700); err != nil {
@@ -135,7 +135,7 @@ func (c *updateCommand) savePreferences(u *update.Updater) (w update.Wishes, err
 func newUpdater(data string) (*update.Updater, error) {
 	v, err := protocol.ParseReleaseVersion(cli.Version)
 	if err != nil {
-		return nil, fmt.Errorf("this program was built without a version that can be compared: %w", err)
+		return nil, fmt.Errorf("this build has no release version to compare against: %w", err)
 	}
 	module, err := fs.ReadFile(examples.Files(), "primes/count.wasm")
 	if err != nil {
@@ -164,7 +164,7 @@ func awaitUpdate(ctx context.Context, owner *steer.Client) func(*app) error {
 	log := owner.Config.Logger
 	u, err := newUpdater(owner.Config.Dir)
 	if err != nil {
-		log.Warn("no updates are looked for", "error", err)
+		log.Warn("update checks are disabled", "error", err)
 		return nil
 	}
 	u.Trial = newTrial(os.Args[1:], u.Dir)
@@ -174,7 +174,7 @@ func awaitUpdate(ctx context.Context, owner *steer.Client) func(*app) error {
 		return nil
 	}
 	return func(a *app) error {
-		a.Say("Trying version %s.", staged.Version)
+		a.Say("Testing version %s.", staged.Version)
 		text, err := staged.Take(a.Context)
 		if a.Context.Err() != nil {
 			return nil // Ctrl-C

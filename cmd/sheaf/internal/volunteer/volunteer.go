@@ -19,33 +19,33 @@ type app = terminal.Terminal
 // Command is the grammar of "sheaf client".
 type Command struct {
 	Run      runCommand      `cmd:"" default:"withargs" help:"Let this machine compute for science. You can leave out the word run."`
-	Status   statusCommand   `cmd:"" help:"Show what the client does, and why."`
+	Status   statusCommand   `cmd:"" help:"Show what the client is doing, and why."`
 	Top      topCommand      `cmd:"" help:"Watch the client live in this terminal."`
-	Why      whyCommand      `cmd:"" help:"Explain why it works or waits, and what would change that."`
-	Tasks    tasksCommand    `cmd:"" help:"List its tasks, and why each runs or waits."`
-	Credit   creditCommand   `cmd:"" help:"Show what it earned each day, and what its results were part of."`
-	Energy   energyCommand   `cmd:"" help:"Show how much electricity its tasks used each day."`
+	Why      whyCommand      `cmd:"" help:"Explain why the client is working or waiting, and what would change that."`
+	Tasks    tasksCommand    `cmd:"" help:"List the client's tasks, and why each is running or waiting."`
+	Credit   creditCommand   `cmd:"" help:"Show the credit earned each day, and what the results contributed to."`
+	Energy   energyCommand   `cmd:"" help:"Show how much electricity tasks used each day."`
 	Projects projectsCommand `cmd:"" help:"List the cluster's projects, and which of them you allow."`
-	Pause    pauseCommand    `cmd:"" help:"Stop all work at once, for some time or until you resume it."`
+	Pause    pauseCommand    `cmd:"" help:"Pause all work immediately, for a set time or until you resume."`
 	Resume   resumeCommand   `cmd:"" help:"Continue after a pause."`
-	Finish   finishCommand   `cmd:"" help:"Finish the current tasks, then end."`
+	Finish   finishCommand   `cmd:"" help:"Finish the current tasks, then exit."`
 	Allow    allowCommand    `cmd:"" help:"Allow projects to run here."`
 	Deny     denyCommand     `cmd:"" help:"Stop allowing projects."`
 	Preset   presetCommand   `cmd:"" help:"Choose a set of limits: quiet, standard or max."`
 	Open     openCommand     `cmd:"" help:"Open the client's page in your browser."`
 	Invite   inviteCommand   `cmd:"" help:"Print a link that lets a browser tab compute for your account."`
 	Join     joinCommand     `cmd:"" help:"Compute for another cluster as well."`
-	Clusters clustersCommand `cmd:"" help:"List its clusters, and change the share of each."`
+	Clusters clustersCommand `cmd:"" help:"List the client's clusters, or change their shares."`
 	Appear   appearCommand   `cmd:"" help:"Show your name, and team, on the public list of volunteers."`
 	Hide     hideCommand     `cmd:"" help:"Remove your name from the public list."`
-	Leave    leaveCommand    `cmd:"" help:"Stop for good, or leave one cluster."`
+	Leave    leaveCommand    `cmd:"" help:"Stop volunteering permanently, or leave one cluster."`
 	Doctor   doctorCommand   `cmd:"" help:"Find out what keeps this machine from working, and how to fix it."`
-	Set      setCommand      `cmd:"" help:"Show and change how much it may use, and when."`
-	Notices  noticesCommand  `cmd:"" help:"Turn notices on the desktop on or off."`
+	Set      setCommand      `cmd:"" help:"Show or change resource limits and when tasks may run."`
+	Notices  noticesCommand  `cmd:"" help:"Turn desktop notifications on or off."`
 	Update   updateCommand   `cmd:"" help:"Update to the newest version."`
 
-	Install   installCommand   `cmd:"" help:"Install the client as a service that starts by itself."`
-	Uninstall uninstallCommand `cmd:"" help:"Remove the service. Your keys and data stay."`
+	Install   installCommand   `cmd:"" help:"Install the client as a service that starts automatically."`
+	Uninstall uninstallCommand `cmd:"" help:"Remove the service. Your keys and data are kept."`
 }
 
 // Managed returns a context that is cancelled when the service manager stops this process.
