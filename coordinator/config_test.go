@@ -67,14 +67,14 @@ func TestEncryptionForClients(t *testing.T) {
 		{"127.0.0.1:7710", "http://front.example", HTTPS{Encryption: EncryptNot}, "http://front.example", ""},
 		{"0.0.0.0:7710", "", HTTPS{}, "", "--advertise https://HOST:7710"},
 		{"0.0.0.0:7710", "", HTTPS{Encryption: EncryptNot}, "", "--advertise http://HOST:7710"},
-		{"0.0.0.0:7710", "http://one.example", HTTPS{}, "", "write https://"},
+		{"0.0.0.0:7710", "http://one.example", HTTPS{}, "", "use an https:// URL"},
 		{":443", "", HTTPS{Domains: []string{"one.example"}}, "https://one.example", ""},
 		{":7710", "", HTTPS{Domains: []string{"one.example"}}, "https://one.example:7710", ""},
 		{"10.0.0.1:7710", "", HTTPS{Cert: "a", Key: "b"}, "https://10.0.0.1:7710", ""},
 		{"10.0.0.1:7710", "", HTTPS{Cert: "a"}, "", "--tls-key"},
 		{"10.0.0.1:7710", "", HTTPS{Key: "a"}, "", "--tls-key"},
-		{"10.0.0.1:7710", "", HTTPS{Cert: "a", Key: "b", Domains: []string{"one.example"}}, "", "said twice"},
-		{"10.0.0.1:7710", "", HTTPS{Cert: "a", Key: "b", Encryption: EncryptNot}, "", "said twice"},
+		{"10.0.0.1:7710", "", HTTPS{Cert: "a", Key: "b", Domains: []string{"one.example"}}, "", "more than one certificate source"},
+		{"10.0.0.1:7710", "", HTTPS{Cert: "a", Key: "b", Encryption: EncryptNot}, "", "more than one certificate source"},
 		{"10.0.0.1:7710", "", HTTPS{Encryption: "maybe"}, "", "auto, own or off"},
 	} {
 		cfg := Config{Dir: "n1", Listen: k.listen, Advertise: k.advertise, HTTPS: k.https, Logger: slog.New(slog.DiscardHandler)}

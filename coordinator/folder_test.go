@@ -102,7 +102,7 @@ func TestNewCoordinatorNeedsItsOwnFolder(t *testing.T) {
 	if err := os.WriteFile(filepath.Join(dir, "thesis.tex"), []byte("x"), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	if err := runOnce(t, dir); err == nil || !strings.Contains(err.Error(), `holds other files, such as "thesis.tex"`) {
+	if err := runOnce(t, dir); err == nil || !strings.Contains(err.Error(), `contains other files, such as "thesis.tex"`) {
 		t.Errorf("got %v, want that the folder holds other files", err)
 	}
 	if err := os.Remove(filepath.Join(dir, "thesis.tex")); err != nil {

@@ -70,10 +70,10 @@ func TestJoinToken(t *testing.T) {
 	defer n1.stop(t)
 	defer other.stop(t)
 	token := invite(t, n1, time.Hour)
-	refused(t, "no token that this one could read", joining(t, "n2", n1, "sheaf-join-what"), "copy it whole")
-	refused(t, "a token with a changed byte", joining(t, "n2", n1, changed(token)), "not made by this cluster")
-	refused(t, "a token of another cluster", joining(t, "n2", n1, invite(t, other, time.Hour)), "not of the cluster that the join token is for")
-	refused(t, "a token whose time is over", joining(t, "n2", n1, invite(t, n1, -time.Minute)), "was good until")
+	refused(t, "no token that this one could read", joining(t, "n2", n1, "sheaf-join-what"), "copy the whole token")
+	refused(t, "a token with a changed byte", joining(t, "n2", n1, changed(token)), "not issued by this cluster")
+	refused(t, "a token of another cluster", joining(t, "n2", n1, invite(t, other, time.Hour)), "not in the cluster that issued the join token")
+	refused(t, "a token whose time is over", joining(t, "n2", n1, invite(t, n1, -time.Minute)), "expired at")
 
 	second := joining(t, "n2", n1, token)
 	n2 := start(t, second)
@@ -148,7 +148,7 @@ func TestLostKey(t *testing.T) {
 	if err := os.Remove(filepath.Join(n1.cfg.Dir, "node.key")); err != nil {
 		t.Fatal(err)
 	}
-	if _, err := coordinator.Open(t.Context(), n1.cfg); err == nil || !strings.Contains(err.Error(), "has lost a part of its data folder") {
+	if _, err := coordinator.Open(t.Context(), n1.cfg); err == nil || !strings.Contains(err.Error(), "has lost part of its data directory") {
 		t.Errorf("without its key: got %v, want that a part is lost", err)
 	}
 	info, err := os.Stat(filepath.Join(n1.cfg.Dir, "node.json"))

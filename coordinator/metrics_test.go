@@ -210,7 +210,7 @@ func TestNotReadyWithoutADisk(t *testing.T) {
 	}
 	c := startNode(t, dir)
 	w := ask(c, "/readyz", elsewhere)
-	if w.Code != http.StatusServiceUnavailable || !strings.Contains(w.Body.String(), "data folder cannot be written to") {
+	if w.Code != http.StatusServiceUnavailable || !strings.Contains(w.Body.String(), "cannot write to the data directory") {
 		t.Errorf("with a data folder that takes no file: status %d: %s", w.Code, w.Body)
 	}
 	if w := ask(c, "/healthz", elsewhere); w.Code != 200 {

@@ -61,7 +61,7 @@ func TestCopyWithoutALeader(t *testing.T) {
 	if err := os.CopyFS(copied.Dir, os.DirFS(n2.cfg.Dir)); err != nil {
 		t.Fatal(err)
 	}
-	if err := <-start(t, copied).done; err == nil || !strings.Contains(err.Error(), "a copied data folder must not run") {
+	if err := <-start(t, copied).done; err == nil || !strings.Contains(err.Error(), "this copy of its data directory must not be used") {
 		t.Errorf("the copy ended with %v", err)
 	}
 }

@@ -113,7 +113,7 @@ func TestReplacedByANodeAtTheSameAddress(t *testing.T) {
 	if err := os.WriteFile(filepath.Join(found.Dir, "operator.key"), []byte("the only copy"), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	if err := <-start(t, found).done; err == nil || !strings.Contains(err.Error(), "was removed") || !strings.Contains(err.Error(), "copy operator.key") {
+	if err := <-start(t, found).done; err == nil || !strings.Contains(err.Error(), "was removed") || !strings.Contains(err.Error(), "copy the operator's key, operator.key") {
 		t.Errorf("the lost node came back: got %v, want that it was removed, and that the operator's key is to be copied", err)
 	}
 }
@@ -134,7 +134,7 @@ func TestCopiedFolderDoesNotRun(t *testing.T) {
 	}
 	original = start(t, cfg)
 	defer original.stop(t)
-	want := "still runs at " + original.Info().URL
+	want := "is still running at " + original.Info().URL
 	if err := <-start(t, copied).done; err == nil || !strings.Contains(err.Error(), want) {
 		t.Errorf("a copy ran: got %v, want %q", err, want)
 	}
@@ -154,7 +154,7 @@ func TestRunningNodeIsNotReplaced(t *testing.T) {
 	n2 := start(t, second)
 	defer n2.stop(t)
 	n1.members(t, "n1", "n2")
-	for lost, want := range map[task.NodeID]string{"n1": "runs, and leads", "n2": "still runs at " + n2.Info().URL} {
+	for lost, want := range map[task.NodeID]string{"n1": "is running as the cluster's leader", "n2": "is still running at " + n2.Info().URL} {
 		third := config(t, "n3")
 		third.Join, third.Replace, third.Logger = n1.Info().URL, lost, n1.cfg.Logger
 		if _, err := coordinator.Open(t.Context(), third); err == nil || !strings.Contains(err.Error(), want) {
@@ -215,7 +215,7 @@ func TestRefusedReplaceIsForgotten(t *testing.T) {
 	}
 	n2 = start(t, n2.cfg)
 	defer n2.stop(t)
-	if err := n4.Run(t.Context()); err == nil || !strings.Contains(err.Error(), "still runs") {
+	if err := n4.Run(t.Context()); err == nil || !strings.Contains(err.Error(), "is still running") {
 		t.Fatalf("n4 in the place of n2, which is back: got %v, want a refusal", err)
 	}
 	if got := replaces(t, fourth); got != "" {

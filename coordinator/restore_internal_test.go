@@ -20,7 +20,7 @@ func TestRestoreIntoWhatIsAsGoodAsEmpty(t *testing.T) {
 	}
 	dir := t.TempDir()
 	cfg := Config{Dir: dir, Listen: fmt.Sprintf("127.0.0.1:%d", ports[0]), Raft: fmt.Sprintf("127.0.0.1:%d", ports[1]), Logger: slog.New(slog.DiscardHandler)}
-	if _, err := Open(t.Context(), cfg); err == nil || !strings.Contains(err.Error(), "holds no coordinator yet") {
+	if _, err := Open(t.Context(), cfg); err == nil || !strings.Contains(err.Error(), "is not initialized") {
 		t.Fatalf("an empty folder without --bootstrap or --join: got %v", err)
 	}
 	if err := mayRestoreInto(dir); err != nil {
@@ -39,7 +39,7 @@ func TestRestoreIntoWhatIsAsGoodAsEmpty(t *testing.T) {
 	if err := os.WriteFile(filepath.Join(dir, "thesis.txt"), nil, 0o600); err != nil {
 		t.Fatal(err)
 	}
-	if err := mayRestoreInto(dir); err == nil || !strings.Contains(err.Error(), "it holds thesis.txt") {
+	if err := mayRestoreInto(dir); err == nil || !strings.Contains(err.Error(), "it contains thesis.txt") {
 		t.Errorf("beside a file of somebody's: got %v, want a refusal that names it", err)
 	}
 }

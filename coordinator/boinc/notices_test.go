@@ -36,7 +36,7 @@ func TestNoticesSayWhatWaits(t *testing.T) {
 		want(0, "")
 		s.NewPublisher(2)
 		s.NewPublisher(3)
-		want(1, "project-2 is new")
+		want(1, "new project, project-2.")
 		s.submit("/home.php", http.StatusOK, "saved", "pass", s.submit("/home.php", http.StatusOK, key, "auth", key), "change", "projects", "shown", "3")
 		want(0, "")
 		a, _ := state.ParseAuthenticator(key)

@@ -34,7 +34,7 @@ const refused = http.StatusUnprocessableEntity
 func TestAVolunteerUsesThePages(t *testing.T) {
 	withSite(t, 3, func(s site) {
 		signUp := []string{"name", oddName, "email", "Ada@example.org", "password", "long enough"}
-		s.submit("/signup.php", refused, "needs your yes", signUp...)
+		s.submit("/signup.php", refused, "must accept the terms", signUp...)
 		s.submit("/signup.php", refused, "at least 8", "name", oddName, "email", "ada@example.org", "password", "short", "terms", "1")
 		s.submit("/signup.php", http.StatusOK, oddName, append(signUp, "terms", "1")...)
 		key := s.lookUp("ada@example.org", "long enough").Authenticator
@@ -48,14 +48,14 @@ func TestAVolunteerUsesThePages(t *testing.T) {
 			s.t.Errorf("it allows %q", allowed)
 		}
 
-		s.submit("/home.php", refused, "A team's name", "pass", pass, "change", "listing", "name", "Ada", "listed", "on", "team", "<b>&")
+		s.submit("/home.php", refused, "A team name", "pass", pass, "change", "listing", "name", "Ada", "listed", "on", "team", "<b>&")
 		s.submit("/home.php", http.StatusOK, `value="the-engines"`, "pass", pass, "change", "listing", "name", "Ada", "listed", "on", "team", "The Engines")
 
 		newPass := s.submit("/get_passwd.php", http.StatusOK, "From now on", "auth", key, "email", "lovelace@example.org", "password", "another one")
 		if old, now := s.lookUp("ada@example.org", "long enough"), s.lookUp("lovelace@example.org", "another one"); old.Error != -136 || now.Authenticator != key {
 			s.t.Errorf("the old login gives %+v, the new one %+v", old, now)
 		}
-		s.submit("/home.php", refused, "log-in has ended", "pass", pass, "change", "close", "sure", "on")
+		s.submit("/home.php", refused, "session has expired", "pass", pass, "change", "close", "sure", "on")
 		s.submit("/home.php", refused, "not closed", "pass", newPass, "change", "close")
 		s.submit("/home.php", http.StatusOK, "Your account is closed", "pass", newPass, "change", "close", "sure", "on")
 		s.submit("/home.php", refused, "No account has", "auth", key)
@@ -68,14 +68,14 @@ func TestOnlyAFreshPassChangesAnAccount(t *testing.T) {
 		pass, eves := s.submit("/home.php", http.StatusOK, ada, "auth", ada), s.submit("/home.php", http.StatusOK, eve, "auth", eve)
 		leave := func(pass string) []string { return []string{"pass", pass, "change", "close", "sure", "on"} }
 		for _, forged := range []string{"", "x", pass[:len(pass)-4], pass[:44] + eves[44:]} {
-			s.submit("/home.php", refused, "log-in has ended", leave(forged)...)
+			s.submit("/home.php", refused, "session has expired", leave(forged)...)
 		}
 		if status, _ := s.fetch("/home.php", fields(leave(pass)...), "Sec-Fetch-Site", "cross-site"); status != refused {
 			s.t.Errorf("from another site: status %d", status)
 		}
 		s.fetch("/home.php?"+fields(leave(pass)...).Encode(), nil)
 		s.Skip(time.Hour)
-		s.submit("/home.php", refused, "log-in has ended", leave(pass)...)
+		s.submit("/home.php", refused, "session has expired", leave(pass)...)
 		if status, page := s.fetch("/account_finish.php?auth="+ada, nil); status != http.StatusOK || !strings.Contains(page, "<bdi>Ada</bdi>") {
 			s.t.Errorf("the account is gone: status %d", status)
 		}

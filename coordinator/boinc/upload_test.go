@@ -114,8 +114,8 @@ func TestARefusedUploadIsReadToItsEnd(t *testing.T) {
 		stolen.Ticket = ""
 		report := formats.EncodeReport(&protocol.Report{Attempt: j.Attempts[0].ID, Inline: [][]byte{make([]byte, 400<<10)}})
 		for says, request := range map[string][]byte{
-			"was not given":     stolen.Upload(make([]byte, 1<<20)),
-			"reports have more": j.Upload(bytes.Repeat(report, 21)),
+			"was not given":              stolen.Upload(make([]byte, 1<<20)),
+			"reports in the file exceed": j.Upload(bytes.Repeat(report, 21)),
 		} {
 			body := bytes.NewReader(request)
 			if p.wantIn(p.sendTo(p.LeaderNode(), body), "<status>-1<", says); body.Len() > 0 {
@@ -129,9 +129,9 @@ func TestUploadsThatAreNone(t *testing.T) {
 	withProject(t, 1, func(p project) {
 		j, junk := p.largeJob(), bytes.Repeat([]byte("<a>"), 10<<20/3)
 		p.wantIn(p.post(boinctest.PathUpload, junk), "<status>-1<", "cannot be read")
-		p.wantIn(p.post("/boinc/delivery", junk), "<status>-1<", "at most")
+		p.wantIn(p.post("/boinc/delivery", junk), "<status>-1<", "the limit is")
 		p.wantIn(p.post("/boinc/delivery", junk[:9]), "<status>-1<", "cannot be read")
-		p.wantIn(p.post(boinctest.PathUpload, append(j.Upload(j.Result(line)), "more"...)), "<status>1<", "are sent")
-		p.wantIn(p.post(boinctest.PathUpload, bytes.Replace(j.Upload(nil), []byte("<nbytes>0"), []byte("<nbytes>few"), 1)), "<status>-1<", "want a number")
+		p.wantIn(p.post(boinctest.PathUpload, append(j.Upload(j.Result(line)), "more"...)), "<status>1<", "were sent")
+		p.wantIn(p.post(boinctest.PathUpload, bytes.Replace(j.Upload(nil), []byte("<nbytes>0"), []byte("<nbytes>few"), 1)), "<status>-1<", "expected a number")
 	})
 }

@@ -86,7 +86,7 @@ func TestCutLogIsFound(t *testing.T) {
 			t.Fatal(err)
 		}
 		_, err := openOne(t, dir)
-		if !errors.Is(err, consensus.ErrDamaged) || !strings.Contains(err.Error(), "is lost") {
+		if !errors.Is(err, consensus.ErrDamaged) || !strings.Contains(err.Error(), "have been lost") {
 			t.Errorf("cut to %d bytes: started with %v", n, err)
 		}
 		if in, err := consensus.Inspect(dir, 0); err != nil || len(in.Damage) == 0 {

@@ -55,7 +55,7 @@ func TestHangingDiskEndsTheLeader(t *testing.T) {
 		ended := make(chan struct{})
 		go func() { err = <-lead.done; close(ended) }()
 		<-ended
-		if err == nil || !strings.Contains(err.Error(), "writing the log in /data/raft") || !strings.Contains(err.Error(), "the disk hangs") {
+		if err == nil || !strings.Contains(err.Error(), "writing the log in /data/raft") || !strings.Contains(err.Error(), "the disk is not responding") {
 			t.Errorf("it ended with %v, want that writing the log hangs", err)
 		}
 		if d := time.Since(began); d > 15*time.Second {

@@ -133,7 +133,7 @@ func TestBadCertificatesChangeNothing(t *testing.T) {
 		"not valid before":                 public.Issue("one.example", time.Now().AddDate(1, 0, 0)),
 		"for two.example, not one.example": public.Issue("two.example", nextMonth),
 		"does not trust":                   certtest.New().Issue("one.example", nextMonth),
-		"there is no private key":          good[:bytes.LastIndex(good, []byte("-----BEGIN"))],
+		"no private key found":             good[:bytes.LastIndex(good, []byte("-----BEGIN"))],
 		"does not belong to the first":     slices.Concat(public.Root(), good),
 		"not a PEM file":                   {0x30, 0x82, 1, 0xff},
 		"expected PEM text":                good[:len(good)-50],

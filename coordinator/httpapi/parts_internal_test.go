@@ -23,7 +23,7 @@ func TestFullCoordinatorSendsACacheToTheNextOne(t *testing.T) {
 	s := New(Config{Public: fullStore{}, Refusal: protocol.AsError})
 	w := httptest.NewRecorder()
 	s.ServeHTTP(w, httptest.NewRequest(http.MethodGet, protocol.PartPath(task.Sum(nil), 0, 1), nil))
-	if w.Code != http.StatusTooManyRequests || !strings.Contains(w.Body.String(), "no room") {
+	if w.Code != http.StatusTooManyRequests || !strings.Contains(w.Body.String(), "no disk space") {
 		t.Errorf("got %d %s, want a status that the nginx recipe retries, and the cause", w.Code, w.Body)
 	}
 }

@@ -110,7 +110,7 @@ func TestMirrorKeepsWhatContradicts(t *testing.T) {
 	other.release(199)
 	_, err = mirror(t, ledgerlog.New(other, other), dir, nil)
 	expectFault(t, err, publiclog.FaultFork)
-	if !strings.Contains(err.Error(), "entry 300 is another one") {
+	if !strings.Contains(err.Error(), "entry 300 has changed") {
 		t.Errorf("the first entry that differs is number 300: %v", err)
 	}
 	evidence, _ := filepath.Glob(filepath.Join(dir, "evidence", "*"))

@@ -158,7 +158,7 @@ func TestPeersMeetByName(t *testing.T) {
 	if _, err := n1.call(t, n2, "n2"); err != nil {
 		t.Fatalf("n1 calls n2: %v", err)
 	}
-	if _, err := n1.call(t, n2, "n3"); !errors.Is(err, peers.ErrOtherNode) || !strings.Contains(err.Error(), "it is n2, and n3 is meant") {
+	if _, err := n1.call(t, n2, "n3"); !errors.Is(err, peers.ErrOtherNode) || !strings.Contains(err.Error(), "found n2, expected n3") {
 		t.Errorf("n1 calls n3 at the address of n2: got %v, want ErrOtherNode", err)
 	}
 	n1.known = map[task.NodeID]string{"n2": n2.address(), "n3": n2.address()}
@@ -315,7 +315,7 @@ func TestStrangers(t *testing.T) {
 	}
 	defer res.Body.Close()
 	b, err := io.ReadAll(res.Body)
-	if err != nil || !strings.Contains(string(b), "port for other coordinators") {
+	if err != nil || !strings.Contains(string(b), "port is for traffic between coordinators") {
 		t.Errorf("plain HTTP to the port for coordinators: %q, %v; want that it says what it is", b, err)
 	}
 }

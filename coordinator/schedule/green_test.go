@@ -48,20 +48,20 @@ func TestWorkWaitsForCleanPower(t *testing.T) {
 		n      int
 		why    string
 	}{
-		{"four clean hours are enough", []schedule.JobFacts{patient(30)}, []schedule.Place{place(day...)}, false, noon, 1, 0, "Work waits for cleaner power at 18:00 UTC."},
+		{"four clean hours are enough", []schedule.JobFacts{patient(30)}, []schedule.Place{place(day...)}, false, noon, 1, 0, "Work is waiting for cleaner electricity, expected at 18:00 UTC."},
 		{"they are now", []schedule.JobFacts{patient(30)}, []schedule.Place{place(day[6:]...)}, false, noon + 6*hour, 1, 20, ""},
-		{"all but the dirty ones are needed", []schedule.JobFacts{patient(70)}, []schedule.Place{place(day...)}, false, noon, 1, 0, "Work waits for cleaner power at 18:00 UTC."},
+		{"all but the dirty ones are needed", []schedule.JobFacts{patient(70)}, []schedule.Place{place(day...)}, false, noon, 1, 0, "Work is waiting for cleaner electricity, expected at 18:00 UTC."},
 		{"every hour is needed", []schedule.JobFacts{patient(130)}, []schedule.Place{place(day...)}, false, noon, 1, 20, ""},
 		{"it is due before power is clean", []schedule.JobFacts{hurried}, []schedule.Place{place(day...)}, false, noon, 1, 16, ""},
 		{"it has no slack", []schedule.JobFacts{job(1, 30, 1)}, []schedule.Place{place(day...)}, false, noon, 1, 20, ""},
 		{"other work takes the clean hours", []schedule.JobFacts{patient(30), {Project: 2, Count: 300, Replicate: 1, Used: 1000, Results: 1, Burden: 1000}}, []schedule.Place{place(day...)}, false, noon, 1, 20, ""},
-		{"some are computed to know how long they take", []schedule.JobFacts{fresh}, []schedule.Place{place(day...)}, false, noon, 1, 8, "Work waits for cleaner power at 18:00 UTC."},
+		{"some are computed to know how long they take", []schedule.JobFacts{fresh}, []schedule.Place{place(day...)}, false, noon, 1, 8, "Work is waiting for cleaner electricity, expected at 18:00 UTC."},
 		{"none came back in half of its time", []schedule.JobFacts{late}, []schedule.Place{place(day...)}, false, noon, 1, 20, ""},
 		{"nothing is known of the host's power", []schedule.JobFacts{patient(30)}, []schedule.Place{place(day...)}, true, noon, 0, 20, ""},
 		{"nothing is known of it any more", []schedule.JobFacts{patient(30)}, []schedule.Place{place()}, false, noon, 1, 20, ""},
-		{"another place is cleaner", []schedule.JobFacts{patient(30)}, []schedule.Place{place(day...), place(50, 50, 50, 50, 50, 50)}, false, noon, 1, 0, "Work waits for cleaner power; it has time until then."},
+		{"another place is cleaner", []schedule.JobFacts{patient(30)}, []schedule.Place{place(day...), place(50, 50, 50, 50, 50, 50)}, false, noon, 1, 0, "Work is waiting for cleaner electricity; it is not urgent."},
 		{"this place is the cleaner one", []schedule.JobFacts{patient(30)}, []schedule.Place{place(day...), place(50, 50, 50, 50, 50, 50)}, false, noon, 2, 20, ""},
-		{"a job that waits hides no other", []schedule.JobFacts{patient(30), job(2, 5, 1)}, []schedule.Place{place(day...), place(50, 50, 50, 50, 50, 50)}, false, noon, 1, 5, "Work waits for cleaner power; it has time until then."},
+		{"a job that waits hides no other", []schedule.JobFacts{patient(30), job(2, 5, 1)}, []schedule.Place{place(day...), place(50, 50, 50, 50, 50, 50)}, false, noon, 1, 5, "Work is waiting for cleaner electricity; it is not urgent."},
 	} {
 		v := &table{jobs: c.jobs, power: &schedule.Power{Now: c.now, Places: c.places, Others: c.others, Speed: 1000}}
 		h := host(1)

@@ -42,14 +42,14 @@ func TestListsCountHostsOnce(t *testing.T) {
 			}
 		}
 	}
-	waitFor("runs and allows the project science")
+	waitFor("online volunteer who allows project science")
 
 	// What was counted is believed: nobody looks at the three hosts again.
 	s.counted.value, s.counted.made = &Census{hosts: 3}, time.Now().Add(time.Hour)
 	waitFor("No volunteer has joined")
 
 	l.Enrol(t, 3, protocol.HostFacts{OS: "linux"})
-	waitFor("runs and allows the project science")
+	waitFor("online volunteer who allows project science")
 }
 
 // A census says what one gets by looking at each host.

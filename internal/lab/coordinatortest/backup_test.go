@@ -152,7 +152,7 @@ func TestBackupIsWholeOrFoundOut(t *testing.T) {
 		path := filepath.Join(dir, "a.backup")
 
 		stranger := &source{c: c, reader: c.NewParty(1)}
-		if _, err := backup.Take(t.Context(), stranger, path, nil); err == nil || !strings.Contains(err.Error(), "is not the cluster's operator") {
+		if _, err := backup.Take(t.Context(), stranger, path, nil); err == nil || !strings.Contains(err.Error(), "is not an operator of this cluster") {
 			t.Errorf("somebody else: got %v", err)
 		}
 		src := &source{c: c, reader: c.Operator(), fail: 700}

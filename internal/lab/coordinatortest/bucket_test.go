@@ -206,7 +206,7 @@ func TestDeposedLeaderRemovesNothing(t *testing.T) {
 			}
 			c.WaitFor("another to lead", func() bool { return c.LeaderNode() == next })
 		}
-		if err := first.Running().CollectBlobs(t.Context()); err == nil || !strings.Contains(err.Error(), "may lead no more") {
+		if err := first.Running().CollectBlobs(t.Context()); err == nil || !strings.Contains(err.Error(), "may no longer be the leader") {
 			t.Errorf("the round of a leader that is deposed: %v, want that it may lead no more", err)
 		}
 		wantAt(t, public, "what it was about to remove", unused, "in place, aside")

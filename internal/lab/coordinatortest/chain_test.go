@@ -140,9 +140,9 @@ func TestChainsThatCannotGoOnSaySoAndComputeNoMore(t *testing.T) {
 		"a reduction prints nothing":  {[]task.Step{step(t, "a", "x", "silent {round}", 1000), next}, "stopped", "Round 2 of a printed nothing", 4},
 		"it never says enough":        {[]task.Step{untilEnough, next}, "stopped", "Round 3 of a was the last", 6},
 		"it says enough":              {[]task.Step{step(t, "a", "x", "enough {round}", 1000), next}, "done", "", 5},
-		"an input failed in part":     {[]task.Step{step(t, "a", "fail", "", 0), next}, "stopped", "b comes after a, which has tasks that failed", 1},
+		"an input failed in part":     {[]task.Step{step(t, "a", "fail", "", 0), next}, "stopped", "b depends on a, which has tasks that failed", 1},
 		"that is allowed":             {[]task.Step{step(t, "a", "fail", "", 0), partial}, "done", "", 2},
-		"an input is empty":           {[]task.Step{step(t, "a", "silent", "", 0), next}, "stopped", "b comes after a, which printed nothing", 1},
+		"an input is empty":           {[]task.Step{step(t, "a", "silent", "", 0), next}, "stopped", "b depends on a, which printed nothing", 1},
 		"an input has too many files": {[]task.Step{step(t, "a", "files", "", 0), next}, "stopped", "more than 2048 files", 1},
 	} {
 		synctest.Test(t, func(t *testing.T) {

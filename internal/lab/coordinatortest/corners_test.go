@@ -141,7 +141,7 @@ func TestJobSaysWhatItWaitsFor(t *testing.T) {
 		s := spec(t, 1000, 2)
 		s.Limits.Memory = 4 << 30
 		id := p.Submit(s)
-		for i, want := range []string{"No volunteer has joined", "from 2 different accounts, and volunteers of only 1 have joined", "Each task needs 4 GiB of memory", "Each task needs 4 GiB of memory"} {
+		for i, want := range []string{"No volunteer has joined", "from 2 different accounts, but the cluster has only 1", "Each task needs 4 GiB of memory", "Each task needs 4 GiB of memory"} {
 			if got := c.Job(id).WaitsFor; !strings.Contains(got, want) {
 				t.Errorf("with %d hosts it waits for %q, want %q", i, got, want)
 			}
@@ -153,16 +153,16 @@ func TestJobSaysWhatItWaitsFor(t *testing.T) {
 			h.Facts.Memory = 4 << 30
 			h.Contact(0)
 		}
-		if got := c.Job(id).WaitsFor; !strings.Contains(got, "waits for a volunteer that runs and allows the project") {
+		if got := c.Job(id).WaitsFor; !strings.Contains(got, "waiting for an online volunteer who allows project") {
 			t.Errorf("with two roomy hosts that took nothing it waits for %q", got)
 		}
 		s.Regions = &task.Regions{Require: []task.Region{"AQ"}}
-		if got := c.Job(p.Submit(s)).WaitsFor; !strings.Contains(got, "waits for a volunteer in AQ that") {
+		if got := c.Job(p.Submit(s)).WaitsFor; !strings.Contains(got, "waiting for an online volunteer in AQ who") {
 			t.Errorf("with nobody where alone it runs it waits for %q", got)
 		}
 		patient := spec(t, 1000, 2)
 		patient.Slack = task.MinSlack
-		if got := c.Job(p.Submit(patient)).WaitsFor; !strings.Contains(got, "waits for a volunteer with clean power; from ") {
+		if got := c.Job(p.Submit(patient)).WaitsFor; !strings.Contains(got, "waiting for a volunteer with clean power; after ") {
 			t.Errorf("with time left it waits for %q", got)
 		}
 		h := c.NewHost(12, honest)
@@ -186,7 +186,7 @@ func TestJobWaitsForAsManyAccountsAsDecide(t *testing.T) {
 		for _, h := range hosts {
 			h.Contact(0)
 		}
-		if got := c.Job(four).WaitsFor; !strings.Contains(got, "from 3 different accounts, and volunteers of only 2 have joined") {
+		if got := c.Job(four).WaitsFor; !strings.Contains(got, "from 3 different accounts, but the cluster has only 2") {
 			t.Errorf("a job of up to 4 results each waits for %q", got)
 		}
 		if got := c.Job(three).WaitsFor; strings.Contains(got, "accounts") {
@@ -207,7 +207,7 @@ func TestJobWithABoundWaitsForASecondAccount(t *testing.T) {
 		s := spec(t, 1000, 1)
 		s.Check.Bound = 1_000_000
 		id := p.Submit(s)
-		for i, want := range []string{"No volunteer has joined", "checked by a second account, and volunteers of only 1 have joined", "waits for a volunteer that runs"} {
+		for i, want := range []string{"No volunteer has joined", "checked by a second account, but only 1 volunteer account has joined", "waiting for an online volunteer who"} {
 			if got := c.Job(id).WaitsFor; !strings.Contains(got, want) {
 				t.Errorf("with %d hosts it waits for %q, want %q", i, got, want)
 			}

@@ -290,7 +290,7 @@ func TestRemovalWaitsAndIsTakenBack(t *testing.T) {
 		var v protocol.MembersView
 		operator.Read(protocol.PathMembers, &v)
 		i := slices.IndexFunc(v.Members, func(m protocol.MemberView) bool { return m.Node == f[0].Name })
-		if m := v.Members[i]; m.Role != protocol.RoleLeaving || !strings.Contains(m.Waits, "not on a majority") || !strings.Contains(m.Waits, string(f[1].Name)) {
+		if m := v.Members[i]; m.Role != protocol.RoleLeaving || !strings.Contains(m.Waits, "not yet stored on a majority") || !strings.Contains(m.Waits, string(f[1].Name)) {
 			t.Errorf("it waits for %q as %s, want that %s has no room", m.Waits, m.Role, f[1].Name)
 		}
 		r := operator.Send(operator.Envelope(protocol.PurposeOperate, protocol.Operate{Action: protocol.ActionKeep, Node: f[0].Name}))

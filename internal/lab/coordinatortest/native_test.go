@@ -56,7 +56,7 @@ func TestNativeProgramIsComputedByMachinesThatAreAlike(t *testing.T) {
 		if r := shut.Contact(4); len(r.Attempts) > 0 || r.Reason != task.ReasonNative {
 			t.Errorf("a machine that allows no native program got %d tasks because %q", len(r.Attempts), r.Reason)
 		}
-		if got := c.Job(id).WaitsFor; !strings.Contains(got, "of no kind have more than 1 joined") {
+		if got := c.Job(id).WaitsFor; !strings.Contains(got, "no class has more than 1") {
 			t.Errorf("the job waits for %q", got)
 		}
 		hosts := []*coordinatortest.Host{odd, shut, machine(3, "amd64-v3 GenuineIntel", p.Project), machine(4, "amd64-v3 GenuineIntel", p.Project)}
@@ -100,7 +100,7 @@ func TestImageIsComputedWhereThereIsRoom(t *testing.T) {
 			t.Fatal(err)
 		}
 		s.Image.Disk = 1
-		refused("other layers than its manifest")
+		refused("layers do not match the image manifest")
 		s.Image = m.Needs()
 		id := p.Submit(s)
 		machine := func(n int, room uint64) *coordinatortest.Host {

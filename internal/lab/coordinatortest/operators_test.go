@@ -68,7 +68,7 @@ func TestABanOutlivesItsLeaderAndEndsByItself(t *testing.T) {
 		p, operator, bad := c.NewPublisher(1, program(t)), c.Operator(), c.NewHost(1, honest)
 		job := p.Submit(spec(t, 4, 1))
 		bad.Contact(4)
-		wantRefusal(t, operator, protocol.PurposeBan, protocol.Ban{Key: bad.Public(), For: 1, Reason: "\x1b[2J"}, "cannot be shown")
+		wantRefusal(t, operator, protocol.PurposeBan, protocol.Ban{Key: bad.Public(), For: 1, Reason: "\x1b[2J"}, "is not printable")
 		operator.Do(protocol.PurposeBan, protocol.Ban{Key: bad.Public(), For: 30_000, Reason: "hoards tasks"})
 		c.Kill(c.LeaderNode())
 		if r := bad.Contact(4); len(r.Attempts) > 0 || r.Reason != task.ReasonBanned || len(r.Acks) != 4 || r.Acks[0] != protocol.AckGone {
@@ -121,11 +121,11 @@ func TestOnlyAMembersKeyReplacesAnOperators(t *testing.T) {
 			return p
 		}
 		const purpose = protocol.PurposeReplaceOperator
-		wantRefusal(t, fresh, purpose, protocol.ReplaceOperator{Lost: lost.Public()}, "no coordinator of this cluster has that key")
-		wantRefusal(t, fresh, purpose, signed(stranger, fresh.Public(), cluster.Time), "no coordinator of this cluster has that key")
-		wantRefusal(t, fresh, purpose, signed(gone, fresh.Public(), cluster.Time), "no coordinator of this cluster has that key")
-		wantRefusal(t, fresh, purpose, signed(member, task.Key{1}, cluster.Time), "has not signed")
-		wantRefusal(t, fresh, purpose, signed(member, fresh.Public(), cluster.Time-2*protocol.ReadWindow), "too long ago")
+		wantRefusal(t, fresh, purpose, protocol.ReplaceOperator{Lost: lost.Public()}, "no coordinator in this cluster has that key")
+		wantRefusal(t, fresh, purpose, signed(stranger, fresh.Public(), cluster.Time), "no coordinator in this cluster has that key")
+		wantRefusal(t, fresh, purpose, signed(gone, fresh.Public(), cluster.Time), "no coordinator in this cluster has that key")
+		wantRefusal(t, fresh, purpose, signed(member, task.Key{1}, cluster.Time), "on this request is invalid")
+		wantRefusal(t, fresh, purpose, signed(member, fresh.Public(), cluster.Time-2*protocol.ReadWindow), "has expired")
 		fresh.Do(purpose, signed(member, fresh.Public(), cluster.Time))
 		var all []protocol.Operator
 		if c.GetJSON(protocol.PathOperators, &all); len(all) != 1 || all[0] != (protocol.Operator{Key: fresh.Public(), Name: "ada", Role: protocol.RoleAdmin}) {

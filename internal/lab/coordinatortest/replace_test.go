@@ -77,11 +77,11 @@ func TestConflictsAreRefused(t *testing.T) {
 			says                string
 		}{
 			{"n3", "http://n3.test", "", http.StatusOK, ""},
-			{"n3", "http://n2.test/", "", http.StatusConflict, "is that of node n2"},
-			{"n3", "http://n2.test", "n2", http.StatusConflict, "that node still runs"},
+			{"n3", "http://n2.test/", "", http.StatusConflict, "belongs to node n2"},
+			{"n3", "http://n2.test", "n2", http.StatusConflict, "that node is still running"},
 			{"n3", "http://n3.test", "n7", http.StatusConflict, "no member of the cluster has that name"},
 			{"n2", "http://n3.test", "", http.StatusConflict, "--replace n2"},
-			{"n3", "http://n3.test", "n3", http.StatusConflict, "cannot take its own place"},
+			{"n3", "http://n3.test", "n3", http.StatusConflict, "cannot replace itself"},
 		} {
 			key := task.Sum([]byte("key of " + k.node)).String()
 			status, text := c.AskToJoin(map[string]any{"version": state.Newest, "node": k.node, "url": k.url, "raft": "127.0.0.1:9", "key": key, "replaces": k.replaces})

@@ -53,7 +53,7 @@ func TestR1OlderCopyLosesNothing(t *testing.T) {
 						t.Fatal(err)
 					}
 					defer res.Body.Close()
-					if told, _ := io.ReadAll(res.Body); !strings.Contains(string(told), "the data folder of n2 may be an older copy") {
+					if told, _ := io.ReadAll(res.Body); !strings.Contains(string(told), "the data directory of n2 may be an older copy") {
 						t.Errorf("the operator is told: %s", told)
 					}
 				}

@@ -89,14 +89,14 @@ func TestAJobSaysForWhomItWaits(t *testing.T) {
 		time.Sleep(time.Minute)
 		var v protocol.JobView
 		p.Read(protocol.JobPath(id), &v)
-		waitsFor(v, "4 tasks are with machines that last called at ")
+		waitsFor(v, "4 tasks are on machines last seen at ")
 		if o := v.Out; o == nil || o.Silent != 4 || o.Tasks != 4 || o.Until-o.Since != s.Limits.Deadline || o.Heard != o.Since {
 			t.Errorf("outstanding: %+v", o)
 		}
 		if v := c.Job(id); v.Out != nil {
 			t.Errorf("T3: everybody may see %+v", v.Out)
 		} else {
-			waitsFor(v, "does not return within 30 min goes to another one")
+			waitsFor(v, "is not returned within 30 min is reassigned")
 		}
 
 		// Others' machines may have something else to do.
@@ -105,11 +105,11 @@ func TestAJobSaysForWhomItWaits(t *testing.T) {
 		h.Aside = true
 		h.Contact(0)
 		time.Sleep(time.Second)
-		waitsFor(c.Job(next), "make room for their owners or for other programs")
+		waitsFor(c.Job(next), "paused because their owners or other programs are using them")
 		h.Aside = false
 		h.Contact(0)
 		time.Sleep(time.Second)
-		waitsFor(c.Job(next), "waits for a volunteer that runs and allows the project project-1.")
+		waitsFor(c.Job(next), "waiting for an online volunteer who allows project project-1.")
 		other.Submit(s)
 		time.Sleep(time.Second)
 		if v := c.Job(next); !strings.Contains(v.Helps, "sheaf vouch") {
