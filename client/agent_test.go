@@ -328,7 +328,7 @@ func TestStatusOfRunningTasks(t *testing.T) {
 		w.start()
 		time.Sleep(10 * time.Second)
 		s := w.agent.Status()
-		if len(s.Tasks) != 3 || s.Reason.Text != "It computes 2 tasks, as many as may run now." {
+		if len(s.Tasks) != 3 || s.Reason.Text != "Computing 2 tasks, the most allowed right now." {
 			t.Fatalf("status %+v", s)
 		}
 		running := 0
@@ -356,7 +356,7 @@ func TestSecondAgentIsRefused(t *testing.T) {
 		if second != nil {
 			t.Error("an agent that cannot be used was returned")
 		}
-		if !errors.Is(err, client.ErrInUse) || !strings.Contains(err.Error(), w.dir) || !strings.Contains(err.Error(), "folder of its own") {
+		if !errors.Is(err, client.ErrInUse) || !strings.Contains(err.Error(), w.dir) || !strings.Contains(err.Error(), "use a different directory") {
 			t.Errorf("got %v, want ErrInUse, the folder, and what to do", err)
 		}
 		if err := w.agent.Run(t.Context()); err == nil {

@@ -29,7 +29,7 @@ func TestV2T1NeverRuns(t *testing.T) {
 		"V2: signed for another app":                     {change: func(a *protocol.Attempt) { a.Version.App = "other" }, failure: protocol.FailureProgram, note: "not signed"},
 		"V2: signed with another meter":                  {change: func(a *protocol.Attempt) { a.Task.Meter = 2; a.Sum = a.Task.Sum() }, failure: protocol.FailureProgram, note: "not signed"},
 		"V2: another project":                            {rules: func(r *plan.Rules) { r.AllowAll, r.Allow = false, []string{"digits"} }, failure: protocol.FailureAbandoned, note: "not allowed"},
-		"V2: a native program, nobody named its project": {change: native, failure: protocol.FailureAbandoned, note: "native programs of primes are not allowed"},
+		"V2: a native program, nobody named its project": {change: native, failure: protocol.FailureAbandoned, note: "native programs from primes are not allowed"},
 		"V2: a native program that nobody signed":        {change: func(a *protocol.Attempt) { native(a); a.Version.Signature = nil }, rules: allowNative, failure: protocol.FailureProgram, note: "not signed"},
 		"V2: a native program, signed for WebAssembly": {change: func(a *protocol.Attempt) {
 			a.Task.Meter = task.MeterLinuxAMD64
@@ -47,7 +47,7 @@ func TestV2T1NeverRuns(t *testing.T) {
 			a.Task.Inputs = []task.InputRange{{Path: "x", Offset: 1 << 39, Length: 1 << 62}}
 			sign(a)
 		}, failure: protocol.FailureProgram, note: "input"},
-		"inputs of terabytes":              {change: func(a *protocol.Attempt) { a.Task.Inputs = []task.InputRange{{Path: "x", Length: 1 << 39}}; sign(a) }, failure: protocol.FailureProgram, note: "inputs of more"},
+		"inputs of terabytes":              {change: func(a *protocol.Attempt) { a.Task.Inputs = []task.InputRange{{Path: "x", Length: 1 << 39}}; sign(a) }, failure: protocol.FailureProgram, note: "inputs exceed"},
 		"a program that is not there":      {change: func(a *protocol.Attempt) { a.Task.Program[0]++; sign(a) }, failure: protocol.FailureInput, note: "program"},
 		"an input that is not there":       {change: input(task.InputRange{Path: "x", Blob: task.Digest{1}, Length: 5}), failure: protocol.FailureInput, note: "input"},
 		"an input that is not what it was": {change: input(task.InputRange{Path: "x", Blob: task.Sum([]byte("module")), Length: 3, Digest: task.Digest{5}}), failure: protocol.FailureInput, note: "digest"},
@@ -117,7 +117,7 @@ func TestProjectKeepsItsPublisher(t *testing.T) {
 		}, "say", "1s", "x")
 		w.start()
 		w.untilReported(id)
-		if r := w.c.reported(id); r.Failure != protocol.FailureProgram || !strings.Contains(r.Note, "was published by") || len(w.ran()) != 1 {
+		if r := w.c.reported(id); r.Failure != protocol.FailureProgram || !strings.Contains(r.Note, "was previously published by") || len(w.ran()) != 1 {
 			t.Errorf("reported %v %q after %d runs", r.Failure, r.Note, len(w.ran()))
 		}
 	})

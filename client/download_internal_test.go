@@ -107,7 +107,7 @@ func TestWrongBytesAreReplacedAndTheirSourceIsNamed(t *testing.T) {
 				mustTake(t, a, right, c.length)
 				a.cache.resize(0)
 				mustTake(t, a, right, c.length)
-				if got := log.String(); strings.Count(got, "\n") != 1 || !strings.Contains(got, "a "+kind+" sent wrong bytes") || !strings.Contains(got, liar.URL) {
+				if got := log.String(); strings.Count(got, "\n") != 1 || !strings.Contains(got, "a "+kind+" sent corrupt data") || !strings.Contains(got, liar.URL) {
 					t.Errorf("the log says %q", got)
 				}
 				if sent := cluster.sent.Load(); sent != 2*int64(len(right)) {

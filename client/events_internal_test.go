@@ -20,7 +20,7 @@ func TestFoundIsToldOnce(t *testing.T) {
 	for _, f := range []*protocol.Found{nil, &first, &first, &left, nil, nil, &barred, &barred, nil} {
 		r.found(f)
 	}
-	want := []string{"task 7 of p/a", "gets work as before", "task 9 of p/a"}
+	want := []string{"task 7 of p/a", "will receive work as before", "task 9 of p/a"}
 	if len(told) != len(want) {
 		t.Fatalf("told %q, want %d things", told, len(want))
 	}

@@ -356,7 +356,7 @@ func TestForgottenByTheCluster(t *testing.T) {
 // Refusals that waiting does not mend end the agent, with what to do.
 func TestRefusalsThatEndIt(t *testing.T) {
 	for code, want := range map[protocol.Code]string{
-		protocol.CodeReusedNumber: "end that one", protocol.CodeAlreadyDone: "end that one", protocol.CodeVersion: "the text",
+		protocol.CodeReusedNumber: "stop that client", protocol.CodeAlreadyDone: "stop that client", protocol.CodeVersion: "the text",
 		protocol.CodeBadSignature: "the text", protocol.CodeInvalid: "the text", protocol.CodeNotAllowed: "the text", protocol.CodeConflict: "the text",
 	} {
 		story(t, func(w *world) {

@@ -139,7 +139,7 @@ func TestRestsWhenResultsAreRefused(t *testing.T) {
 		}
 		w.start()
 		w.until("it backs off", func() bool { return w.happened(client.EventTrouble) == 1 })
-		if s := w.agent.Status(); !strings.Contains(s.Reason.Text, "refused") || s.Counts.Refused < 4 {
+		if s := w.agent.Status(); !strings.Contains(s.Reason.Text, "rejected") || s.Counts.Refused < 4 {
 			t.Errorf("status %+v", s)
 		}
 	})

@@ -125,7 +125,7 @@ func TestRefusedTasksAreReportedAndTheOthersRun(t *testing.T) {
 	expect(job.Add(guest, args), protocol.FailureNone, "")
 	expect(job.Add(guest, args), protocol.FailureProgram, "T1").Task.Seed++
 	expect(job.Add(guest, args), protocol.FailureProgram, "not signed").Version.Signature[0]++
-	boincjob.Sign(expect(job.Add(guest, args), protocol.FailureProgram, "so far"), 2)
+	boincjob.Sign(expect(job.Add(guest, args), protocol.FailureProgram, "previously published"), 2)
 	a := expect(job.Add(native.Hello(task.MeterLinuxAMD64), nil), protocol.FailureProgram, "native programs do not run")
 	a.Task.Meter = task.MeterLinuxAMD64
 	boincjob.Sign(a, 1)
@@ -134,7 +134,7 @@ func TestRefusedTasksAreReportedAndTheOthersRun(t *testing.T) {
 	job.Contents[a.Task.Inputs[0].Digest] = []byte("evil")
 	a = expect(job.Add(guest, args, boincjob.Input{Path: "missing", Text: "lost"}), protocol.FailureInput, "no such file")
 	delete(job.Contents, a.Task.Inputs[0].Digest)
-	a = expect(job.Add(guest, []string{"loop"}), protocol.FailureWall, "limit on time")
+	a = expect(job.Add(guest, []string{"loop"}), protocol.FailureWall, "wall-clock time limit")
 	a.Task.Limits.Wall = 50
 	boincjob.Sign(a, 1)
 	expect(job.Add(guest, args), protocol.FailureNone, "")
@@ -318,7 +318,7 @@ func TestItWaitsForAnEarlierProcess(t *testing.T) {
 	s := newStage(t, largeJob())
 	unlock := must(fsutil.Lock(s.path(lockName)))
 	s.start("")
-	s.await("it to wait", func() bool { return bytes.Contains(s.said(), []byte("waits for an earlier process")) })
+	s.await("it to wait", func() bool { return bytes.Contains(s.said(), []byte("waiting for an earlier process")) })
 	if s.client.channel(statusChannel).full() {
 		t.Error("it works in a slot that is locked")
 	}

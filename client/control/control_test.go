@@ -43,7 +43,7 @@ func TestChangesOfRules(t *testing.T) {
 		"a denied one may not run natively": {some, Change{Deny: []string{"beta"}}, func(r plan.Rules) bool { return len(r.Allow) == 1 && len(r.Native) == 0 }, ""},
 		"none at all":                       {every, Change{Deny: []string{"all"}}, func(r plan.Rules) bool { return !r.AllowAll && len(r.Allow) == 0 }, ""},
 		"one of all":                        {every, Change{Deny: []string{"beta"}}, nil, "sheaf client deny all"},
-		"one that is not allowed":           {some, Change{Deny: []string{"gamma"}}, nil, "gamma is not allowed as it is"},
+		"one that is not allowed":           {some, Change{Deny: []string{"gamma"}}, nil, "gamma is not in the list of allowed projects"},
 		"cores while it is used":            {some, Change{Set: []Setting{{"cores_in_use", "0"}}}, func(r plan.Rules) bool { return r.When.HeedUser && r.When.Grace == plan.UsualGrace }, ""},
 		"a weight":                          {some, Change{Allow: []string{"gamma"}, Weights: map[string]int{"gamma": 3}}, func(r plan.Rules) bool { return r.Weight("gamma") == 3 && r.Part("gamma") == 60 }, ""},
 		"a weight of one of all":            {every, Change{Allow: []string{"gamma"}, Weights: map[string]int{"gamma": 3}}, func(r plan.Rules) bool { return r.AllowAll && r.Part("gamma") == 75 && r.Part("beta") == 0 }, ""},
@@ -56,10 +56,10 @@ func TestChangesOfRules(t *testing.T) {
 		"a preset, then one's own":          {some, Change{Preset: "quiet", Set: three}, func(r plan.Rules) bool { return r.Cores == 3 && r.When.Grace > 0 }, ""},
 		"no preset":                         {some, Change{Preset: "loud"}, nil, "quiet, standard, max"},
 		"any network":                       {some, Change{Set: []Setting{{"network_mib_per_day", " Any "}}}, func(r plan.Rules) bool { return r.When.Volume == 0 }, ""},
-		"no network":                        {some, Change{Set: []Setting{{"network_mib_per_day", "0"}}}, nil, `network_mib_per_day: "0" cannot be: want 1 or more, or any`},
-		"less than counts":                  {some, Change{Set: []Setting{{"network_mib_per_day", "500 KiB"}}}, nil, "want 1 or more, or any"},
-		"no other programs":                 {some, Change{Set: []Setting{{"others_percent", "0 %"}}}, nil, "want 1 or more, or any"},
-		"no sun":                            {some, Change{Set: []Setting{{"solar_watts", "0"}}}, nil, "want 1 or more, or any"},
+		"no network":                        {some, Change{Set: []Setting{{"network_mib_per_day", "0"}}}, nil, `network_mib_per_day: invalid value "0": expected 1 or more, or any`},
+		"less than counts":                  {some, Change{Set: []Setting{{"network_mib_per_day", "500 KiB"}}}, nil, "expected 1 or more, or any"},
+		"no other programs":                 {some, Change{Set: []Setting{{"others_percent", "0 %"}}}, nil, "expected 1 or more, or any"},
+		"no sun":                            {some, Change{Set: []Setting{{"solar_watts", "0"}}}, nil, "expected 1 or more, or any"},
 		"fewer than no cores":               {some, Change{Set: wrong}, nil, "cores"},
 	}
 	for name, c := range tests {
@@ -176,7 +176,7 @@ func TestFrozenClient(t *testing.T) {
 	}
 	ctx, cancel := context.WithTimeout(t.Context(), 50*time.Millisecond)
 	defer cancel()
-	if _, err := Ask(ctx, dir, nil); !errors.Is(err, ErrSilent) || !strings.Contains(err.Error(), "end it (process 4711) and start") || strings.Contains(err.Error(), "context") {
+	if _, err := Ask(ctx, dir, nil); !errors.Is(err, ErrSilent) || !strings.Contains(err.Error(), "stop it (process 4711) and restart") || strings.Contains(err.Error(), "context") {
 		t.Errorf("got %v", err)
 	}
 }

@@ -20,7 +20,7 @@ import (
 func TestInUse(t *testing.T) {
 	r := newJournal(t)
 	_, err := journal.Open(r.path)
-	if !errors.Is(err, journal.ErrInUse) || !strings.Contains(err.Error(), r.path) || !strings.Contains(err.Error(), "end that one") {
+	if !errors.Is(err, journal.ErrInUse) || !strings.Contains(err.Error(), r.path) || !strings.Contains(err.Error(), "stop that process") {
 		t.Errorf("got %v, want ErrInUse, the path, and what to do", err)
 	}
 }
@@ -66,8 +66,8 @@ func TestDamagedValuesAreNamed(t *testing.T) {
 		"request of the past": {"meta", "session", func([]byte) []byte { return wire.Seal(3, wire.Marshal(journal.Session{ID: 5, Last: 7})) }, "request 2"},
 		"kinds exchanged":     {"meta", "session", func(b []byte) []byte { return wire.Seal(4, b[13:]) }, "kind 4"},
 		"no schema":           {"meta", "schema", func([]byte) []byte { return nil }, "version"},
-		"orphan":              {"attempts", "\x00\x00\x00\x00\x00\x00\x00\x0a", func([]byte) []byte { return nil }, "1 results are of attempts"},
-		"attempt of another":  {"attempts", "\x00\x00\x00\x00\x00\x00\x00\x0c", nil, "under the number"},
+		"orphan":              {"attempts", "\x00\x00\x00\x00\x00\x00\x00\x0a", func([]byte) []byte { return nil }, "1 results belong to attempts"},
+		"attempt of another":  {"attempts", "\x00\x00\x00\x00\x00\x00\x00\x0c", nil, "under the wrong key"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			r := newJournal(t)
@@ -84,7 +84,7 @@ func TestDamagedValuesAreNamed(t *testing.T) {
 				return b.Put([]byte(c.key), v)
 			})
 			_, err := journal.Open(r.path)
-			if !errors.Is(err, journal.ErrDamaged) || !strings.Contains(err.Error(), c.want) || !strings.Contains(err.Error(), r.path) || !strings.Contains(err.Error(), "move the file away") {
+			if !errors.Is(err, journal.ErrDamaged) || !strings.Contains(err.Error(), c.want) || !strings.Contains(err.Error(), r.path) || !strings.Contains(err.Error(), "move the file aside") {
 				t.Errorf("got %v, want ErrDamaged that names %q and the path", err, c.want)
 			}
 		})

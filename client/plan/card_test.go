@@ -23,8 +23,8 @@ func TestCardRests(t *testing.T) {
 		{"", cool, "gpu=yes"},
 		{"gpu=always gpu=no", cool, "gpu=yes"},
 		{"gpu=yes", cool, ""},
-		{"gpu=yes cores=0", cool, "no task may run"},
-		{"gpu=always", used, "somebody used the machine within 3 min"},
+		{"gpu=yes cores=0", cool, "tasks are not allowed to run"},
+		{"gpu=always", used, "the machine was in use less than 3 min"},
 		{"gpu=yes in_use_for=30s", used, ""},
 		{"gpu=yes gpu_in_use=yes", used, ""},
 		{"gpu=yes", battery, "gpu_on_battery=yes"},
@@ -32,9 +32,9 @@ func TestCardRests(t *testing.T) {
 		{"gpu=yes", hot, "reached 80 °C"},
 		{"gpu=yes gpu_celsius=81", hot, ""},
 		{"gpu=yes gpu_celsius=any", hot, ""},
-		{"gpu=yes", plan.Senses{}, "cannot tell whether somebody uses it"},
-		{"gpu=yes gpu_in_use=yes", plan.Senses{}, "cannot tell whether it runs on battery"},
-		{"gpu=yes gpu_in_use=yes gpu_on_battery=yes", plan.Senses{}, "cannot tell how hot"},
+		{"gpu=yes", plan.Senses{}, "cannot tell whether someone is using it"},
+		{"gpu=yes gpu_in_use=yes", plan.Senses{}, "cannot tell whether it is on battery"},
+		{"gpu=yes gpu_in_use=yes gpu_on_battery=yes", plan.Senses{}, "cannot read the GPU temperature"},
 		{"gpu=yes gpu_in_use=yes gpu_on_battery=yes gpu_celsius=any", plan.Senses{}, ""},
 	} {
 		r, m := plan.Rules{Cores: 2, Memory: 1 << 30}, plan.Machine{Cores: 2, Senses: c.senses}

@@ -27,20 +27,20 @@ func TestConditions(t *testing.T) {
 	}{
 		"no conditions":    {plan.Conditions{}, plan.Senses{}, plan.CodeComputing, "", 0},
 		"nobody there":     {plan.Conditions{HeedUser: true, Grace: time.Minute}, all, plan.CodeComputing, "", 0},
-		"in use":           {plan.Conditions{HeedUser: true, Grace: 3 * time.Minute}, feels(func(s *plan.Senses) { s.UsedAt = in(-time.Minute) }), plan.CodeInUse, "nobody has for 3 minutes", 2 * time.Minute},
-		"in use, some may": {plan.Conditions{HeedUser: true, Grace: 3 * time.Minute, CoresInUse: 1}, feels(func(s *plan.Senses) { s.UsedAt = in(-time.Minute) }), plan.CodeComputing, "1 task, as many as may run now.", 2 * time.Minute},
+		"in use":           {plan.Conditions{HeedUser: true, Grace: 3 * time.Minute}, feels(func(s *plan.Senses) { s.UsedAt = in(-time.Minute) }), plan.CodeInUse, "it has been idle for 3 minutes", 2 * time.Minute},
+		"in use, some may": {plan.Conditions{HeedUser: true, Grace: 3 * time.Minute, CoresInUse: 1}, feels(func(s *plan.Senses) { s.UsedAt = in(-time.Minute) }), plan.CodeComputing, "1 task, the most allowed right now.", 2 * time.Minute},
 		"no longer":        {plan.Conditions{HeedUser: true, Grace: 3 * time.Minute}, feels(func(s *plan.Senses) { s.UsedAt = in(-3 * time.Minute) }), plan.CodeComputing, "", 0},
-		"cannot tell":      {plan.Conditions{HeedUser: true, Heat: 80}, feels(func(s *plan.Senses) { s.Known = plan.SenseUser }), plan.CodeUnknown, "cannot tell: how hot it is", 0},
-		"who is there?":    {plan.Conditions{HeedUser: true}, plan.Senses{}, plan.CodeUnknown, "cannot tell: whether somebody uses it", 0},
-		"perhaps somebody": {plan.Conditions{HeedUser: true, CoresInUse: 1}, plan.Senses{}, plan.CodeComputing, "1 task, as many as may run now.", 0},
-		"what time is it?": {plan.Conditions{Hours: hours(t, "0-24")}, feels(func(s *plan.Senses) { s.Known &^= plan.SenseClock }), plan.CodeUnknown, "cannot tell: what time it is here", 0},
+		"cannot tell":      {plan.Conditions{HeedUser: true, Heat: 80}, feels(func(s *plan.Senses) { s.Known = plan.SenseUser }), plan.CodeUnknown, "cannot detect: how hot it is", 0},
+		"who is there?":    {plan.Conditions{HeedUser: true}, plan.Senses{}, plan.CodeUnknown, "cannot detect: whether someone is using it", 0},
+		"perhaps somebody": {plan.Conditions{HeedUser: true, CoresInUse: 1}, plan.Senses{}, plan.CodeComputing, "1 task, the most allowed right now.", 0},
+		"what time is it?": {plan.Conditions{Hours: hours(t, "0-24")}, feels(func(s *plan.Senses) { s.Known &^= plan.SenseClock }), plan.CodeUnknown, "cannot detect: what the local time is", 0},
 		"others take all":  {plan.Conditions{Load: plan.AllLoad}, plan.Senses{Load: 100}, plan.CodeComputing, "", 0},
 		"unplugged":        {plan.Conditions{Battery: plan.OnlyMains}, feels(func(s *plan.Senses) { s.Battery, s.Charge = true, 100 }), plan.CodeBattery, "plugged in", 0},
 		"enough charge":    {plan.Conditions{Battery: 60}, feels(func(s *plan.Senses) { s.Battery, s.Charge = true, 60 }), plan.CodeComputing, "", 0},
 		"too little":       {plan.Conditions{Battery: 60}, feels(func(s *plan.Senses) { s.Battery, s.Charge = true, 59 }), plan.CodeBattery, "down to 59 %", 0},
 		"hot":              {plan.Conditions{Heat: 80}, feels(func(s *plan.Senses) { s.Heat = 80 }), plan.CodeHeat, "80 °C", 0},
 		"others work":      {plan.Conditions{Load: 25}, feels(func(s *plan.Senses) { s.Load = 26 }), plan.CodeLoad, "26 %", 0},
-		"a game":           {plan.Conditions{Programs: []string{"quake"}}, feels(func(s *plan.Senses) { s.Programs = []string{"quake"} }), plan.CodePrograms, "quake runs", 0},
+		"a game":           {plan.Conditions{Programs: []string{"quake"}}, feels(func(s *plan.Senses) { s.Programs = []string{"quake"} }), plan.CodePrograms, "quake is running", 0},
 		"at night":         {plan.Conditions{Hours: hours(t, "19-7")}, all, plan.CodeHours, "(19-7)", time.Hour},
 		"on sundays":       {plan.Conditions{Hours: hours(t, "19-7", "sat-sun")}, all, plan.CodeComputing, "", time.Hour},
 	}
@@ -131,7 +131,7 @@ func TestVolume(t *testing.T) {
 		t.Errorf("it does %q, and says of each %s, want %s", did(d), codes(d), want)
 	}
 	s.queue.Attempts = nil
-	if d := plan.Decide(noon, s.rules, s.machine, s.queue); d.Reason.Text != "100.0 MiB went over the network today, and the limit is 100.0 MiB. Transfers wait until tomorrow." {
+	if d := plan.Decide(noon, s.rules, s.machine, s.queue); d.Reason.Text != "100.0 MiB transferred today, and the limit is 100.0 MiB. Transfers resume tomorrow." {
 		t.Error(d.Reason.Text)
 	}
 	s.machine.Moved--

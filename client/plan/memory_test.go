@@ -20,9 +20,9 @@ func TestMemoryIsNotPromisedTwice(t *testing.T) {
 		says   string // of the last one
 	}{
 		{"nobody knows", 0, []plan.Stage{ready, ready, ready}, []uint64{600, 600, 600}, "start 1, start 2, start 3", ""},
-		{"room for two", 1024, []plan.Stage{ready, ready, ready}, []uint64{400, 400, 400}, "start 1, start 2", "waits for free memory"},
-		{"one runs", 1024, []plan.Stage{running, ready, ready}, []uint64{600, 600, 100}, "", "waits for free memory"},
-		{"one stands still", 1024, []plan.Stage{held, ready}, []uint64{600, 600}, "resume 1", "waits for free memory"},
+		{"room for two", 1024, []plan.Stage{ready, ready, ready}, []uint64{400, 400, 400}, "start 1, start 2", "waiting for free memory"},
+		{"one runs", 1024, []plan.Stage{running, ready, ready}, []uint64{600, 600, 100}, "", "waiting for free memory"},
+		{"one stands still", 1024, []plan.Stage{held, ready}, []uint64{600, 600}, "resume 1", "waiting for free memory"},
 		{"too large for it", 1024, []plan.Stage{ready, ready}, []uint64{2000, 100}, "give back 1, start 2", ""},
 	} {
 		s := given(stages(c.stages...), func(s *situation) {

@@ -39,19 +39,19 @@ func TestPower(t *testing.T) {
 		wake  time.Duration
 	}{
 		"any power":             {plan.Power{}, carbon.Curve{}, plan.Sun{}, true, plan.CodeComputing, "", 0},
-		"too dirty":             {plan.Power{Below: 200}, curve(24, sunny), plan.Sun{}, true, plan.CodePower, "It waits for cleaner power: 312 g/kWh now, your limit is 200; expected at 15:00.", 3 * time.Hour},
+		"too dirty":             {plan.Power{Below: 200}, curve(24, sunny), plan.Sun{}, true, plan.CodePower, "Waiting for cleaner power: 312 g/kWh now, your limit is 200; expected at 15:00.", 3 * time.Hour},
 		"always too dirty":      {plan.Power{Below: 100}, curve(24, sunny), plan.Sun{}, true, plan.CodePower, "your limit is 100.", 0},
 		"clean":                 {plan.Power{Below: 200}, curve(24, clean), plan.Sun{}, true, plan.CodeComputing, "", 0},
-		"nobody knows":          {plan.Power{Below: 200}, carbon.Curve{}, plan.Sun{}, true, plan.CodeUnknown, "not known. Its source sleeps.", 0},
-		"other hours are best":  {plan.Power{Hours: 2}, curve(24, sunny), plan.Sun{}, true, plan.CodePower, "312 g/kWh now, other hours of the day are among the 2 cleanest; expected at 15:00.", 3 * time.Hour},
+		"nobody knows":          {plan.Power{Below: 200}, carbon.Curve{}, plan.Sun{}, true, plan.CodeUnknown, "unknown. Its source sleeps.", 0},
+		"other hours are best":  {plan.Power{Hours: 2}, curve(24, sunny), plan.Sun{}, true, plan.CodePower, "312 g/kWh now, this hour is not among the day's 2 cleanest; expected at 15:00.", 3 * time.Hour},
 		"tomorrow":              {plan.Power{Hours: 1}, curve(24, func(hour int) int { return 300 - hour }), plan.Sun{}, true, plan.CodePower, "expected at 11:00 tomorrow.", 23 * time.Hour},
 		"this hour is the best": {plan.Power{Hours: 2}, curve(24, clean), plan.Sun{}, true, plan.CodeComputing, "", 2 * time.Hour},
-		"half a day's forecast": {plan.Power{Hours: 2}, curve(12, clean), plan.Sun{}, true, plan.CodeUnknown, "does not say how clean it will be", 0},
+		"half a day's forecast": {plan.Power{Hours: 2}, curve(12, clean), plan.Sun{}, true, plan.CodeUnknown, "has no forecast for the next 24 hours", 0},
 		"no sun":                {plan.Power{Surplus: 60}, carbon.Curve{}, sun(60), false, plan.CodeSun, "the surplus is 60 W, and tasks need more than 60 W", 0},
 		"sun":                   {plan.Power{Surplus: 60}, carbon.Curve{}, sun(61), false, plan.CodeComputing, "", 0},
 		"what tasks take":       {plan.Power{Surplus: 60}, carbon.Curve{}, sun(5), true, plan.CodeComputing, "", 0},
 		"a cloud":               {plan.Power{Surplus: 60}, carbon.Curve{}, sun(-5), true, plan.CodeSun, "the surplus is 0 W", 0},
-		"no meter":              {plan.Power{Surplus: 60}, carbon.Curve{}, plan.Sun{Missing: "Buy one."}, true, plan.CodeUnknown, "is not known. Buy one.", 0},
+		"no meter":              {plan.Power{Surplus: 60}, carbon.Curve{}, plan.Sun{Missing: "Buy one."}, true, plan.CodeUnknown, "is unknown. Buy one.", 0},
 	}
 	for name, c := range tests {
 		stage, did0 := plan.StageReady, "start 1"

@@ -49,15 +49,15 @@ func TestSettingsAsPeopleTypeThem(t *testing.T) {
 		{"memory_mib", "2G", "write 2GiB (powers of 1024) or 2GB"},
 		{"memory_mib", "1.024", "could be 1.0240 or 1024"},
 		{"in_use_for", "1:30", "could be hours or minutes"},
-		{"in_use_for", "soon", "want a time such as 3m"},
-		{"celsius", "80 F", "want a whole number, or any"},
-		{"gpu", "any", "want yes, no or always"},
+		{"in_use_for", "soon", "expected a duration such as 3m"},
+		{"celsius", "80 F", "expected a whole number, or any"},
+		{"gpu", "any", "expected yes, no or always"},
 		{"gpu_celsius", "0", "30 to 120"},
 		{"gpu_celsius", "-1", "30 to 120"},
 		{"gpu_celsius", "500", "30 to 120"},
-		{"metered", "perhaps", "want yes or no"},
-		{"hours", "19:30-7", "write them as in"},
-		{"unless_running", "a/b", "no program has"},
+		{"metered", "perhaps", "expected yes or no"},
+		{"hours", "19:30-7", "expected something like"},
+		{"unless_running", "a/b", "invalid program name"},
 	} {
 		r := plan.Rules{Cores: 1, Memory: 1 << 30}
 		if err := r.Set(c.name, c.typed); err == nil || !strings.Contains(err.Error(), c.want) {

@@ -52,7 +52,7 @@ func TestFollowsTheRules(t *testing.T) {
 	}
 	c.Power.Region = "GB"
 	p.Feel(time.Now(), &c, plan.Senses{})
-	if grams, from := p.Intensity(time.Now()); grams != 238 || !strings.HasPrefix(from, "average of 2023") {
+	if grams, from := p.Intensity(time.Now()); grams != 238 || !strings.HasPrefix(from, "2023 average") {
 		t.Errorf("without a source: %d g, from %s", grams, from)
 	}
 	c.Power.Source, c.Power.Meter = carbon.Source{Format: carbon.GB, Address: s.URL}, s.URL+"/status power.surplus"
@@ -82,10 +82,10 @@ func TestWatts(t *testing.T) {
 		{`{"power":-300.2}`, "-watts", 0, `no field "watts"`},
 		{`[1]`, "7", 0, "no field"},
 		{`{"a":null}`, "a.b", 0, "no field"},
-		{"<html>", "", 0, "no number of watts"},
-		{"<html>", "a", 0, "no JSON"},
-		{"NaN", "", 0, "no number of watts"},
-		{"1e300", "", 0, "no number of watts"},
+		{"<html>", "", 0, "not a valid number of watts"},
+		{"<html>", "a", 0, "not valid JSON"},
+		{"NaN", "", 0, "not a valid number of watts"},
+		{"1e300", "", 0, "not a valid number of watts"},
 	} {
 		if got, err := wattsOf([]byte(c.text), c.field); got != c.want || (err == nil) != (c.wrong == "") || err != nil && !strings.Contains(err.Error(), c.wrong) {
 			t.Errorf("%q, %q: %d, %v; want %d, %q", c.text, c.field, got, err, c.want, c.wrong)
@@ -115,9 +115,9 @@ func TestMeters(t *testing.T) {
 	}))
 	defer endless.Close()
 	for address, want := range map[string]string{
-		file: "nobody wrote the file since", file + "s": "no such file", filepath.Dir(file): "no ordinary file",
-		"http://192.0.2.1/": "not in your own network", "http://[2001:db8::1]:80/": "not in your own network",
-		"http://": "", endless.URL: "more than",
+		file: "the file has not been updated since", file + "s": "no such file", filepath.Dir(file): "not a regular file",
+		"http://192.0.2.1/": "not on your local network", "http://[2001:db8::1]:80/": "not on your local network",
+		"http://": "", endless.URL: "response exceeds",
 	} {
 		if watts, err := newMeter(address).read(t.Context()); err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("%s: %d, %v; want %q", address, watts, err, want)

@@ -48,7 +48,7 @@ func TestOwnersWordsStay(t *testing.T) {
 		"a cache that is off":    {"cores: 1\ncache: off\n", set("cache", "none"), []string{"cache: off", "# cache: http://cache.lan:7740"}},
 		"an empty cache":         {"cache: # ours\ncores: 1\n", set("cache", "none"), []string{"cache:", "# cache: http://cache.lan:7740"}},
 		"an umlaut before it":    {"{} # Büro\n", set("cores", "2"), nil},
-		"any, as it means now":   {older, set("others_percent", "any"), []string{"of the processors that other programs may take; above, no task runs", "percent of the processors that other programs may use before tasks stop; any: tasks do not make way"}},
+		"any, as it means now":   {older, set("others_percent", "any"), []string{"of the processors that other programs may take; above, no task runs", "percent of the CPU that other programs may use before tasks pause; any: tasks never yield"}},
 		"remarks in a column":    {"cores: 1     # one\nregion:      # here\n", func(r *plan.Rules) { set("cores", "12")(r) }, []string{"1     #", "12    #"}},
 		"a shorter value":        {"on_battery: 55   # half\n", set("on_battery", "5"), []string{"55   #", "5    #"}},
 		"two more":               {"projects: [a] # one\n", func(r *plan.Rules) { r.Allow = []string{"a", "b", "c"} }, []string{"[a]", "[a, b, c]"}},
@@ -124,7 +124,7 @@ func TestOldTextIsKept(t *testing.T) {
 		}
 		old, err := os.ReadFile(rules.Aside(path))
 		b, _ := os.ReadFile(path)
-		if err != nil || string(old) != mine || !strings.Contains(string(b), "is in rules.yaml.old.\n") {
+		if err != nil || string(old) != mine || !strings.Contains(string(b), "was saved as rules.yaml.old.\n") {
 			t.Errorf("%d cores: kept is %q, %v; the file says %.200s", cores, old, err, b)
 		}
 	}

@@ -24,17 +24,17 @@ func TestResultsInWords(t *testing.T) {
 	}{
 		{diary.Result{Began: at}, "begun", "started"},
 		{diary.Result{Began: at, Ended: at, Failed: "its job was cancelled"}, "none", "its job was cancelled"},
-		{diary.Result{Began: at, Ended: at}, "computed", "waits to be returned"},
+		{diary.Result{Began: at, Ended: at}, "computed", "waiting to be returned"},
 		{done, "returned", "when its group of tasks is complete"},
 		{with(func(r *diary.Result) { r.Ack = protocol.AckGone }), "late", "too late"},
 		{with(func(r *diary.Result) { r.Ack = protocol.AckUnneeded }), "not_needed", "decided without it"},
-		{with(func(r *diary.Result) { r.Ack = protocol.AckRefused }), "refused", "not a result of that task"},
+		{with(func(r *diary.Result) { r.Ack = protocol.AckRefused }), "refused", "not a valid result for that task"},
 		{fate("valid", 0), "valid", "Nobody else computed"},
 		{fate("valid", 1), "valid", "another volunteer got the same result"},
 		{fate("valid", 3), "valid", "3 other volunteers got the same result"},
-		{fate("wrong", 0), "differs", "Others got another result"},
+		{fate("wrong", 0), "differs", "Other volunteers got a different result"},
 		{fate(jobCancelled, 0), "not_needed", "job was cancelled"},
-		{fate("void", 0), "not_needed", "to be sure"},
+		{fate("void", 0), "not_needed", "as a precaution"},
 		{fate("reported", 0), "not_needed", "others had finished"},
 	} {
 		if state, text := told(&c.r); state != c.state || !strings.Contains(text, c.text) {

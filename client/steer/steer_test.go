@@ -25,10 +25,10 @@ func TestMistakenFile(t *testing.T) {
 		want   string
 		paused bool
 	}{
-		{"pause", control.Change{Paused: &yes}, "it holds now", true},
+		{"pause", control.Change{Paused: &yes}, "the change is in effect", true},
 		{"more cores", control.Change{Set: []control.Setting{{Name: "cores", Value: "2"}}}, "nothing was changed", true},
 		{"resume, with more", control.Change{Paused: &no, Allow: []string{"b"}}, "nothing was changed", true},
-		{"resume", control.Change{Paused: &no, Finishing: &no}, "it holds now", false},
+		{"resume", control.Change{Paused: &no, Finishing: &no}, "the change is in effect", false},
 	} {
 		_, err := c.change(&s.change, nil)
 		if err == nil || !strings.Contains(err.Error(), s.want) || !strings.Contains(err.Error(), "line 2: cores") {

@@ -25,9 +25,9 @@ func TestCompanionsAreReplacedTogetherOrNotAtAll(t *testing.T) {
 		}
 	}
 	for _, k := range []struct{ file, signed, served, says string }{
-		{update.PythonRuntime, "5050 ", "50", "python.wasm: it does not have the 5 bytes"},
+		{update.PythonRuntime, "5050 ", "50", "python.wasm: size mismatch: the manifest lists 5 bytes"},
 		{update.PythonRuntime, "50", "50", "its python.wasm does not work"},
-		{update.PythonRuntime, "50", "50", "is not tried again"},
+		{update.PythonRuntime, "50", "50", "will not be retried"},
 		{update.GPUHelper, "junk", "junk", "its sheaf-gpu does not work"},
 		{update.Licenses, "not installed here", "", ""},
 	} {

@@ -107,7 +107,7 @@ func TestFullDisk(t *testing.T) {
 	if err := system.WriteProgram(small.Program.Path(), program(t, "1.0.0", "good")); err != nil {
 		t.Fatal(err)
 	}
-	if _, err := updateNow(t.Context(), small); err == nil || !strings.Contains(err.Error(), "no room on the disk") {
+	if _, err := updateNow(t.Context(), small); err == nil || !strings.Contains(err.Error(), "not enough disk space") {
 		t.Errorf("got %v", err)
 	}
 	if got := runs(t, small.Program.Path()); got != "1.0.0" {

@@ -45,16 +45,16 @@ func TestManifests(t *testing.T) {
 	}
 	for name, c := range map[string]struct{ old, put, want string }{
 		"a later field":       {`"format": 1,`, `"format": 1, "notes": "mends a leak",`, ""},
-		"a later format":      {`"format": 1`, `"format": 2`, "install the new version by hand"},
-		"a path":              {`sheaf-linux-amd64`, `../sheaf`, "names the file"},
-		"a hidden file":       {`sheaf-linux-amd64`, `.sheaf`, "names the file"},
-		"a size below none":   {`"size": 7`, `"size": -7`, "gives sheaf-linux-amd64 -7 bytes"},
-		"a size above all":    {`"size": 7`, `"size": 999999999999`, "want 1 to"},
+		"a later format":      {`"format": 1`, `"format": 2`, "install the new version manually"},
+		"a path":              {`sheaf-linux-amd64`, `../sheaf`, "invalid file name"},
+		"a hidden file":       {`sheaf-linux-amd64`, `.sheaf`, "invalid file name"},
+		"a size below none":   {`"size": 7`, `"size": -7`, "lists sheaf-linux-amd64 with a size of -7 bytes"},
+		"a size above all":    {`"size": 7`, `"size": 999999999999`, "expected 1 to"},
 		"no digest":           {`"01`, `"00`, "no digest"},
 		"a short digest":      {`"01`, `"1`, "damaged"},
-		"a strange platform":  {`linux/amd64`, `linux`, "names the platform"},
+		"a strange platform":  {`linux/amd64`, `linux`, "invalid platform"},
 		"no version":          {`"0.2.0"`, `"new"`, "is not a version"},
-		"something behind it": {"\n}\n", "\n}\n{}", "something follows"},
+		"something behind it": {"\n}\n", "\n}\n{}", "trailing data"},
 	} {
 		got, err := update.ParseManifest([]byte(strings.Replace(golden, c.old, c.put, 1)))
 		if c.want == "" && (err != nil || len(got.Files) != 1) || c.want != "" && (err == nil || !strings.Contains(err.Error(), c.want)) {

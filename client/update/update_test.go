@@ -51,7 +51,7 @@ func TestUpdate(t *testing.T) {
 	r := serve(t, "1.1.0", program(t, "1.1.0", "good"))
 	u := machine(t, r)
 	said, err := updateNow(t.Context(), u)
-	if err != nil || !strings.HasPrefix(said, "Version 1.1.0 has taken the place of 1.0.0") {
+	if err != nil || !strings.HasPrefix(said, "Version 1.1.0 has replaced 1.0.0") {
 		t.Fatalf("%q, %v", said, err)
 	}
 	if got := runs(t, u.Program.Path()); got != "1.1.0" {
@@ -92,17 +92,17 @@ func TestRefused(t *testing.T) {
 		}, `for "ship", not for sheaf`, nil},
 		"no manifest":        {func(_ *testing.T, r *release, _ *update.Updater) { delete(r.files, update.ManifestName) }, "404", nil},
 		"an endless one":     {func(_ *testing.T, r *release, _ *update.Updater) { r.files[update.ManifestName] = make([]byte, 1<<20) }, "more than 65536 bytes", nil},
-		"cut short":          {func(_ *testing.T, r *release, _ *update.Updater) { r.files["sheaf-here"] = good[:len(good)/2] }, "does not have the", nil},
+		"cut short":          {func(_ *testing.T, r *release, _ *update.Updater) { r.files["sheaf-here"] = good[:len(good)/2] }, "size mismatch", nil},
 		"a line that breaks": {func(_ *testing.T, r *release, _ *update.Updater) { r.breaks = true }, "unexpected EOF", nil},
 		"too long": {func(_ *testing.T, r *release, _ *update.Updater) {
 			r.files["sheaf-here"] = append(bytes.Clone(good), '.')
-		}, "does not have the", nil},
-		"other bytes":        {func(_ *testing.T, r *release, _ *update.Updater) { r.files["sheaf-here"] = program(t, "1.1.0", "evil") }, "digest is another one", nil},
-		"of another number":  {func(t *testing.T, r *release, _ *update.Updater) { r.offer(t, "1.2.0", good) }, "says that it is version 1.1.0, not 1.2.0", nil},
+		}, "size mismatch", nil},
+		"other bytes":        {func(_ *testing.T, r *release, _ *update.Updater) { r.files["sheaf-here"] = program(t, "1.1.0", "evil") }, "does not match the digest", nil},
+		"of another number":  {func(t *testing.T, r *release, _ *update.Updater) { r.offer(t, "1.2.0", good) }, "reports version 1.1.0, expected 1.2.0", nil},
 		"does not run":       {func(t *testing.T, r *release, _ *update.Updater) { r.offer(t, "1.1.0", []byte("#!/nowhere\n")) }, "does not run here", nil},
-		"ends at once":       {func(t *testing.T, r *release, _ *update.Updater) { r.offer(t, "1.1.0", program(t, "1.1.0", "dies")) }, "ended at once (exit status 1): it said: the journal cannot be read", nil},
+		"ends at once":       {func(t *testing.T, r *release, _ *update.Updater) { r.offer(t, "1.1.0", program(t, "1.1.0", "dies")) }, "exited immediately (exit status 1): output: the journal cannot be read", nil},
 		"every task crashes": {func(t *testing.T, r *release, _ *update.Updater) { r.offer(t, "1.1.0", program(t, "1.1.0", "crashes")) }, "the sandbox process died", nil},
-		"never answers":      {func(t *testing.T, r *release, _ *update.Updater) { r.offer(t, "1.1.0", program(t, "1.1.0", "mute")) }, "does not answer after 3s", nil},
+		"never answers":      {func(t *testing.T, r *release, _ *update.Updater) { r.offer(t, "1.1.0", program(t, "1.1.0", "mute")) }, "did not respond within 3s", nil},
 		"faints":             {func(t *testing.T, r *release, _ *update.Updater) { r.offer(t, "1.1.0", program(t, "1.1.0", "faints")) }, "it was too much", nil},
 		"works once":         {func(t *testing.T, r *release, _ *update.Updater) { r.offer(t, "1.1.0", program(t, "1.1.0", "once")) }, "the journal cannot be read", nil},
 	} {
@@ -156,7 +156,7 @@ func TestNotItsFault(t *testing.T) {
 	r := serve(t, "1.1.0", program(t, "1.1.0", "good"))
 	u := machine(t, r)
 	u.Trial.Args = []string{"client", "run", "--dada"}
-	if _, err := updateNow(t.Context(), u); err == nil || !strings.Contains(err.Error(), "version 1.0.0 does not work here now either") {
+	if _, err := updateNow(t.Context(), u); err == nil || !strings.Contains(err.Error(), "version 1.0.0 currently fails on this machine too") {
 		t.Fatal(err)
 	}
 	if found, err := u.Find(t.Context()); found == nil || err != nil {
@@ -180,7 +180,7 @@ func TestAddresses(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if _, err := s.Manifest(t.Context()); err == nil || !strings.Contains(err.Error(), "releases come from https") {
+	if _, err := s.Manifest(t.Context()); err == nil || !strings.Contains(err.Error(), "release URL must start with https") {
 		t.Errorf("sent elsewhere: %v", err)
 	}
 }
@@ -201,7 +201,7 @@ func TestLooksSpread(t *testing.T) {
 			t.Fatal("something came out of nothing")
 		}
 		r, err := update.LoadRecord(dir)
-		if in := time.Until(r.Next); err != nil || !strings.Contains(r.Text, "trusts no key") || in < 11*time.Hour || in > 36*time.Hour {
+		if in := time.Until(r.Next); err != nil || !strings.Contains(r.Text, "no release key is configured") || in < 11*time.Hour || in > 36*time.Hour {
 			t.Errorf("it looks again in %s, %+v, %v", in, r, err)
 		}
 	})
