@@ -60,7 +60,7 @@ async function buttons(page, base) {
   const setting = (name) => client().rules.settings.find((s) => s.name === name).value;
   await page.getByLabel("Only at these hours").fill("soon");
   await press("Save");
-  check((await page.getByRole("alert").textContent()).includes("not understood"), "a wrong limit is explained");
+  check((await page.getByRole("alert").textContent()).includes("cannot parse the hours"), "a wrong limit is explained");
   check(await page.getByLabel("Only at these hours").inputValue() === "soon", "and what was typed is still there");
   run("client", "set", "memory_mib=777");
   await page.goto(`${base}limits`);
@@ -87,7 +87,7 @@ async function results(page, base) {
   check((await fetch(await page.locator(".parts a").first().getAttribute("href"))).ok && job.results > 0, "a job links to its page");
   await page.getByText(/^Your .*tasks? .* of /).click();
   check(await page.getByRole("columnheader", { name: "Status" }).first().isVisible(), "and opens to show its tasks");
-  check(await page.getByRole("img", { name: "Results on each day" }).isVisible(), "results are drawn by day");
+  check(await page.getByRole("img", { name: "Results per day" }).isVisible(), "results are drawn by day");
 }
 
 async function keyboard(page, base) {

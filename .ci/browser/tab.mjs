@@ -180,7 +180,7 @@ const stories = {
     await quota({ quotaSize: 1 });
     writeFileSync(join(lab.dir, "steps"), "400 1024 100");
     const next = await lab.submit(single("steps", "internal/sandbox/testdata/steps.wasm", [], { inputs: ["steps"] }));
-    check(/no room left.*start it again\.$/.test(await until("a note", tab.note)), "without room it stops, and says why");
+    check(/no storage space left.*start it again\.$/.test(await until("a note", tab.note)), "without room it stops, and says why");
     await quota();
     await tab.compute();
     check((await next.done(300)).progress.accepted === 1, "and with room it goes on after a click");
@@ -213,7 +213,7 @@ const stories = {
 
     const other = await lab.open(await lab.profile(), link.slice(0, -3));
     await other.compute();
-    check(await until("a note", async () => (await other.note()).includes("cut short")), "a link that is cut short is refused");
+    check(await until("a note", async () => (await other.note()).includes("link is incomplete")), "a link that is cut short is refused");
     await other.getByText("Use my account").click();
     await other.getByLabel("choose your").setInputFiles(join(lab.dir, "saved.key"));
     await other.compute();
