@@ -29,9 +29,9 @@ func TestFetchRefusesFolders(t *testing.T) {
 		prepare func(t *testing.T, dir string)
 		want    string
 	}{
-		{"other files", full("thesis.tex", "x"), `holds other files, such as "thesis.tex"`},
-		{"files named like ours", full("stdout", "x"), `holds other files, such as "stdout"`},
-		{"another job", func(t *testing.T, dir string) { mustFetch(t, other, dir, publisher.FetchOptions{}) }, "holds job " + other.id.String()},
+		{"other files", full("thesis.tex", "x"), `contains other files, such as "thesis.tex"`},
+		{"files named like ours", full("stdout", "x"), `contains other files, such as "stdout"`},
+		{"another job", func(t *testing.T, dir string) { mustFetch(t, other, dir, publisher.FetchOptions{}) }, "contains job " + other.id.String()},
 		{"a note beside the job", func(t *testing.T, dir string) {
 			mustFetch(t, j, dir, publisher.FetchOptions{})
 			full("notes.txt", "x")(t, dir)
@@ -46,12 +46,12 @@ func TestFetchRefusesFolders(t *testing.T) {
 			liar := newFakeJob(t, 3, 0, "")
 			liar.spec.Seed = 2
 			mustFetch(t, liar, dir, publisher.FetchOptions{})
-		}, "another specification"},
+		}, "a different specification"},
 		{"a lock that leads elsewhere", func(t *testing.T, dir string) {
 			if err := os.Symlink(filepath.Join(dir, "..", "victim"), filepath.Join(dir, ".lock")); err != nil {
 				t.Skipf("needs symbolic links: %v", err)
 			}
-		}, "no ordinary file"},
+		}, "not a regular file"},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			dir := filepath.Join(t.TempDir(), "folder")
@@ -108,8 +108,8 @@ func TestTwoFetchesOfOneFolder(t *testing.T) {
 // fetch writes.
 func TestFetchFollowsNoLinks(t *testing.T) {
 	for _, c := range []struct{ name, want string }{
-		{"tasks", "is no folder"},
-		{"tasks/0000000001", "is no folder"},
+		{"tasks", "is not a directory"},
+		{"tasks/0000000001", "is not a directory"},
 		{"tasks/0000000001/stdout", ""},
 		{"stdout.part", ""},
 		{"stdout", ""},

@@ -359,42 +359,42 @@ func TestFetchBelievesNothing(t *testing.T) {
 		lie  func(j *fakeJob)
 		want string
 	}{
-		{"another job", func(j *fakeJob) { j.view = func(v *protocol.JobView) { v.Job[0] ^= 1 } }, "it describes job"},
+		{"another job", func(j *fakeJob) { j.view = func(v *protocol.JobView) { v.Job[0] ^= 1 } }, "but got job"},
 		{"a project that is no name", func(j *fakeJob) { j.view = func(v *protocol.JobView) { v.Project = "\x1b[2J" } }, "project"},
 		{"levels that are not there", func(j *fakeJob) { j.view = func(v *protocol.JobView) { v.Levels = append(v.Levels, v.Levels[0]) } }, "levels"},
 		{"another number of tasks", func(j *fakeJob) { j.view = func(v *protocol.JobView) { v.Levels[0].Tasks++ } }, "tasks"},
-		{"another root", func(j *fakeJob) { j.view = func(v *protocol.JobView) { v.ResultRoot[0] ^= 1 } }, "it states the result root as"},
-		{"another root of a level", func(j *fakeJob) { j.view = func(v *protocol.JobView) { v.Levels[1].Root[0] ^= 1 } }, "it states the root of level 1"},
+		{"another root", func(j *fakeJob) { j.view = func(v *protocol.JobView) { v.ResultRoot[0] ^= 1 } }, "it reports the result root as"},
+		{"another root of a level", func(j *fakeJob) { j.view = func(v *protocol.JobView) { v.Levels[1].Root[0] ^= 1 } }, "it reports the root of level 1"},
 		{"a root of half the results", func(j *fakeJob) {
 			j.view = func(v *protocol.JobView) { v.State, v.ResultRoot = "running", task.Sum(nil) }
 			j.hidden["0/1"] = true
-		}, "not all results are there"},
-		{"done with half the results", func(j *fakeJob) { j.hidden["0/1"] = true }, "the job is done, and level 0 has 2 results for its 3 tasks"},
+		}, "some results are missing"},
+		{"done with half the results", func(j *fakeJob) { j.hidden["0/1"] = true }, "the job is done, but level 0 has 2 results for 3 tasks"},
 		{"names upwards", func(j *fakeJob) { j.result = list("out/../../x") }, "list of outputs is not valid"},
 		{"an absolute name", func(j *fakeJob) { j.result = list("/etc/passwd") }, "list of outputs is not valid"},
 		{"a name outside of out", func(j *fakeJob) { j.result = list("manifest.json") }, "list of outputs is not valid"},
 		{"a file that is a folder", func(j *fakeJob) { j.result = list("out/a", "out/a-b", "out/a/b") }, "is a file and a folder"},
 		{"a file that is a folder on some machines", func(j *fakeJob) { j.result = list("out/A", "out/a/b") }, "is a file and a folder"},
-		{"an output that was not voted on", func(j *fakeJob) { j.result = first(func(v *protocol.ResultView) { v.Files[0].Size++ }) }, "the accepted result is"},
+		{"an output that was not voted on", func(j *fakeJob) { j.result = first(func(v *protocol.ResultView) { v.Files[0].Size++ }) }, "the accepted result has"},
 		{"an unknown verdict", func(j *fakeJob) { j.result = first(func(v *protocol.ResultView) { v.Verdict = "perhaps" }) }, "perhaps"},
-		{"an exit that cannot be", func(j *fakeJob) { j.result = first(func(v *protocol.ResultView) { v.Exit = 77 }) }, "exit 77"},
-		{"a failed task with outputs", func(j *fakeJob) { j.result = first(func(v *protocol.ResultView) { v.Verdict = "failed" }) }, "it failed and yet has a result"},
-		{"less than nothing", func(j *fakeJob) { j.result = first(func(v *protocol.ResultView) { v.Wrong = -1 }) }, "less than nothing"},
-		{"an index beyond", func(j *fakeJob) { j.result = func(_ uint8, v *protocol.ResultView) { v.Index += 3 } }, "the level has 3 tasks"},
-		{"the same index again", func(j *fakeJob) { j.result = func(_ uint8, v *protocol.ResultView) { v.Index = 0 } }, "there twice"},
-		{"results from before the page", func(j *fakeJob) { j.page = 1; j.result = func(_ uint8, v *protocol.ResultView) { v.Index = 0 } }, "is in the page from task 1 on"},
+		{"an exit that cannot be", func(j *fakeJob) { j.result = first(func(v *protocol.ResultView) { v.Exit = 77 }) }, "exit code 77"},
+		{"a failed task with outputs", func(j *fakeJob) { j.result = first(func(v *protocol.ResultView) { v.Verdict = "failed" }) }, "marked as failed, but has a result"},
+		{"less than nothing", func(j *fakeJob) { j.result = first(func(v *protocol.ResultView) { v.Wrong = -1 }) }, "negative attempt count"},
+		{"an index beyond", func(j *fakeJob) { j.result = func(_ uint8, v *protocol.ResultView) { v.Index += 3 } }, "the level has only 3 tasks"},
+		{"the same index again", func(j *fakeJob) { j.result = func(_ uint8, v *protocol.ResultView) { v.Index = 0 } }, "duplicated"},
+		{"results from before the page", func(j *fakeJob) { j.page = 1; j.result = func(_ uint8, v *protocol.ResultView) { v.Index = 0 } }, "appears in the page starting at task 1"},
 		{"pages without end", func(j *fakeJob) {
 			j.answer = func(_ uint8, p *protocol.ResultPage) { p.Results, p.Next, p.Done = nil, 0, false }
-		}, "goes on at task 0"},
+		}, "the next page starts at task 0"},
 		{"a page too large", func(j *fakeJob) {
 			j.answer = func(_ uint8, p *protocol.ResultPage) { p.Results = make([]protocol.ResultView, protocol.MaxPage+1) }
-		}, "at most 4096 were asked for"},
+		}, "requested at most 4096"},
 		{"other bytes", func(j *fakeJob) {
 			j.body = func(_ uint8, _ uint64, s string) io.Reader { return strings.NewReader(strings.Repeat("x", len(s))) }
-		}, "the result says"},
+		}, "the downloaded data has digest"},
 		{"bytes missing", func(j *fakeJob) {
 			j.body = func(_ uint8, _ uint64, s string) io.Reader { return strings.NewReader(s[:len(s)/2]) }
-		}, "bytes of"},
+		}, "received only"},
 		{"bytes without end", func(j *fakeJob) { j.body = func(uint8, uint64, string) io.Reader { return &zeros{} } }, "more than the"},
 	} {
 		for _, collect := range []task.Collect{task.CollectFiles, task.CollectConcat} {

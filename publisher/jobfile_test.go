@@ -134,77 +134,77 @@ func TestJobFileMistakes(t *testing.T) {
 	}{
 		{"empty", "", []string{"the file is empty", "program: my-program.wasm"}},
 		{"only a comment", "# nothing\n", []string{"the file is empty"}},
-		{"no YAML", "project: [\n", []string{"this is not YAML"}},
+		{"no YAML", "project: [\n", []string{"invalid YAML"}},
 		{"tabs", "split:\n\trange: 1\n", []string{"job.yaml:2: ", "indent with spaces"}},
-		{"a program", "\x00asm\x01\x00\x00\x00", []string{"job.yaml: this is a program, and no job file. A job file names it, and begins like this:\n  project: my-project"}},
-		{"no space behind a colon", "project:p\nprogram: a.wasm\n" + split, []string{"job.yaml:1: a space is missing behind the colon; write project: p"}},
-		{"a list", "- a\n", []string{"job.yaml:1: this is no job file: found a list, want keys with values"}},
-		{"packages without Python", head + split + "packages: [sympy]\n", []string{"packages: that is for Python"}},
-		{"no program", "project: p\n" + split, []string{"what to run", "program: train.wasm"}},
-		{"no split", head, []string{"how the job becomes tasks", "grid:", "range:", "lines:"}},
-		{"typo at the top", head + split + "chek: {}\n", []string{`job.yaml:5: "chek" is not known; did you mean "check"?`}},
-		{"typo inside", head + split + "check:\n  replicas: 2\n", []string{`job.yaml:6: "check.replicas" is not known; did you mean "replicate"?`}},
+		{"a program", "\x00asm\x01\x00\x00\x00", []string{"job.yaml: this is a program, not a job file. A job file refers to the program, like this:\n  project: my-project"}},
+		{"no space behind a colon", "project:p\nprogram: a.wasm\n" + split, []string{"job.yaml:1: a space is missing after the colon; write project: p"}},
+		{"a list", "- a\n", []string{"job.yaml:1: this is not a job file: found a list, expected key-value pairs"}},
+		{"packages without Python", head + split + "packages: [sympy]\n", []string{"packages: this key applies only to Python"}},
+		{"no program", "project: p\n" + split, []string{"no program is specified", "program: train.wasm"}},
+		{"no split", head, []string{"how to split the job into tasks", "grid:", "range:", "lines:"}},
+		{"typo at the top", head + split + "chek: {}\n", []string{`job.yaml:5: "chek" is not a known key; did you mean "check"?`}},
+		{"typo inside", head + split + "check:\n  replicas: 2\n", []string{`job.yaml:6: "check.replicas" is not a known key; did you mean "replicate"?`}},
 		{"dash for underscore", head + split + "check: {max-attempts: 2}\n", []string{`did you mean "max_attempts"?`}},
-		{"no idea", head + split + "colour: red\n", []string{`"colour" is not known; known here are name, project`}},
+		{"no idea", head + split + "colour: red\n", []string{`"colour" is not a known key; valid keys are name, project`}},
 		{"hardly any slack", head + split + "slack: 5m\n", []string{"job.yaml:5: slack: 5 minutes, allowed are 1 hour to 30 days"}},
-		{"twice", head + split + "seed: 1\nseed: 2\n", []string{`job.yaml:6: "seed" is given twice, first in line 5`}},
+		{"twice", head + split + "seed: 1\nseed: 2\n", []string{`job.yaml:6: "seed" is given twice, first on line 5`}},
 		{"twice in a grid", head + "split:\n  grid:\n    a: [1]\n    a: [2]\n", []string{`job.yaml:6: "split.grid.a" is given twice`}},
-		{"wrong type", head + split + "check: {replicate: two}\n", []string{`job.yaml:5: check.replicate: found the text "two", want a whole number, such as 2`}},
-		{"a list for a number", head + split + "seed: [1]\n", []string{"seed: found a list, want a whole number, such as 1"}},
-		{"a fraction", head + "split:\n  range: {to: 10, step: 0.5}\n", []string{"split.range.step: found the number 0.5, want a whole number"}},
+		{"wrong type", head + split + "check: {replicate: two}\n", []string{`job.yaml:5: check.replicate: found the text "two", expected a whole number, such as 2`}},
+		{"a list for a number", head + split + "seed: [1]\n", []string{"seed: found a list, expected a whole number, such as 1"}},
+		{"a fraction", head + "split:\n  range: {to: 10, step: 0.5}\n", []string{"split.range.step: found the number 0.5, expected a whole number"}},
 		{"octal", head + "split:\n  range: {to: 010, step: 1}\n", []string{"split.range.to: found the number 010"}},
 		{"too large", head + "split:\n  range: {to: 1e19, step: 1}\n", []string{"split.range.to: 1e19 is out of range"}},
-		{"nothing", head + split + "args:\n", []string{"job.yaml:5: args: found nothing, want a list, such as"}},
-		{"nothing for a mapping", head + split + "limits:\n", []string{"limits: found nothing, want a mapping"}},
-		{"text for a list", head + split + "args: -v\n", []string{`args: found the text "-v", want a list`}},
-		{"one value in a grid", head + "split:\n  grid: {rate: 0.1}\n", []string{"split.grid.rate: found the number 0.1, want a list, such as [0.02, 0.05]"}},
+		{"nothing", head + split + "args:\n", []string{"job.yaml:5: args: found nothing, expected a list, such as"}},
+		{"nothing for a mapping", head + split + "limits:\n", []string{"limits: found nothing, expected a mapping"}},
+		{"text for a list", head + split + "args: -v\n", []string{`args: found the text "-v", expected a list`}},
+		{"one value in a grid", head + "split:\n  grid: {rate: 0.1}\n", []string{"split.grid.rate: found the number 0.1, expected a list, such as [0.02, 0.05]"}},
 		{"a hole in a grid", head + "split:\n  grid: {rate: [0.1, ]}\n  lines: {}\n", []string{"exactly one of"}},
-		{"null in a grid", head + "split:\n  grid: {rate: [0.1, null]}\n", []string{"split.grid.rate[1]: found nothing, want text"}},
-		{"a decimal comma in brackets", head + split + "check: {bound: 0,1 %}\n", []string{"job.yaml:5: 0,1 %: a comma ends a value here; write 0.1 %"}},
-		{"two splits", head + "split:\n  range: {to: 1, step: 1}\n  grid: {a: [1]}\n", []string{"want exactly one of range, grid, table and lines"}},
+		{"null in a grid", head + "split:\n  grid: {rate: [0.1, null]}\n", []string{"split.grid.rate[1]: found nothing, expected text"}},
+		{"a decimal comma in brackets", head + split + "check: {bound: 0,1 %}\n", []string{"job.yaml:5: 0,1 %: a comma separates values here; write 0.1 %"}},
+		{"two splits", head + "split:\n  range: {to: 1, step: 1}\n  grid: {a: [1]}\n", []string{"expected exactly one of range, grid, table or lines"}},
 		{"half a range", head + "split:\n  range: {from: 1}\n", []string{"to is missing", "step is missing"}},
-		{"half of lines", head + "split:\n  lines: {file: a.txt}\n", []string{"per_task is missing; want {file: data.txt, per_task: 100}"}},
+		{"half of lines", head + "split:\n  lines: {file: a.txt}\n", []string{"per_task is missing; expected something like {file: data.txt, per_task: 100}"}},
 		{"an empty range", head + "split:\n  range: {to: 0, step: 1}\n", []string{"job.yaml:4: split.range: from 0 to 0 is empty"}},
 		{"no unit of memory", head + split + "limits: {memory: 64M}\n", []string{"write 64MiB (powers of 1024) or 64MB"}},
-		{"memory in bytes", head + split + "limits: {memory: 512}\n", []string{"no whole pages of them; write a unit, such as 512MiB"}},
+		{"memory in bytes", head + split + "limits: {memory: 512}\n", []string{"not a whole number of memory pages; add a unit, such as 512MiB"}},
 		{"no unit of time", head + split + "limits: {wall: 600}\n", []string{"limits.wall: 600 has no unit", "write 600s"}},
-		{"unit of work", head + split + "limits: {work: 20X}\n", []string{`"X" is no unit of work; known are k, M, G, T`}},
-		{"deadline", head + split + "limits: {wall: 3h}\n", []string{"the deadline (2h) is shorter", "wall (3h)"}},
+		{"unit of work", head + split + "limits: {work: 20X}\n", []string{`"X" is not a unit of work; use k, M, G, T`}},
+		{"deadline", head + split + "limits: {wall: 3h}\n", []string{"the deadline (2h) is shorter", "(wall: 3h)"}},
 		{"handle", "project: My Project\nprogram: a.wasm\n" + split, []string{`job.yaml:1: project: name "My Project": want 1 to 40 of a-z`}},
-		{"app of no letters", "project: p\nprogram: ä.wasm\n" + split, []string{"makes no name for the app", "app: train"}},
-		{"collect", head + split + "collect: concatenate\n", []string{"want files (a folder for each task), concat"}},
+		{"app of no letters", "project: p\nprogram: ä.wasm\n" + split, []string{"cannot derive an app name", "app: train"}},
+		{"collect", head + split + "collect: concatenate\n", []string{"expected files (one directory per task), concat"}},
 		{"placeholder", head + split + "args: [\"{hidden}\"]\n", []string{"job.yaml:5: args[0]", "{hidden} is not known", "{from}, {to}"}},
 		{"input upwards", head + split + "inputs: [../a.csv]\n", []string{"job.yaml:5: inputs[0]", "{path: a.csv, file: ../a.csv}"}},
 		{"input of a name that Windows has not", head + split + "inputs: ['que?.csv']\n", []string{"as in {path: que.csv, file: 'que?.csv'}"}},
 		{"input named like a device", head + split + "inputs: [con.csv]\n", []string{"as in {path: input-con.csv, file: con.csv}"}},
 		{"input of a name that is no text", head + split + "inputs: ['?']\n", []string{"as in {path: input, file: '?'}"}},
-		{"input with a path of Windows", head + split + "inputs: ['data\\x.csv']\n", []string{`inputs[0]: data\x.csv has \ in it; write data/x.csv if that parts folders, or else {path: x.csv, file: 'data\x.csv'}`}},
-		{"input without a file", head + split + "inputs: [{path: a}]\n", []string{"inputs[0]: the file is missing"}},
+		{"input with a path of Windows", head + split + "inputs: ['data\\x.csv']\n", []string{`inputs[0]: data\x.csv contains a backslash; write data/x.csv if it separates directories, or otherwise {path: x.csv, file: 'data\x.csv'}`}},
+		{"input without a file", head + split + "inputs: [{path: a}]\n", []string{"inputs[0]: the file key is missing"}},
 		{"input twice", head + split + "inputs: [a, ./a]\n", []string{`inputs[1]: the path "a" is used twice`}},
 		{"input as a folder", head + split + "inputs: [a/b, a]\n", []string{`inputs[1]: the path "a" cannot stand beside "a/b"`}},
-		{"alias", head + split + "args: &a [x]\ninputs: *a\n", []string{"&a is an anchor", "*a is an alias"}},
+		{"alias", head + split + "args: &a [x]\ninputs: *a\n", []string{"&a is a YAML anchor", "*a is a YAML alias"}},
 		{"merge", head + split + "<<: {seed: 1}\n", []string{"a key must be plain text"}},
-		{"tag", head + split + "seed: !!str 1\n", []string{"!!str is a tag; remove it"}},
-		{"two documents", smallJob + "---\n" + smallJob, []string{"a second document begins here"}},
-		{"too much", "# " + strings.Repeat("x", publisher.MaxJobFile), []string{"the file has more than 1048576 bytes"}},
-		{"control characters", head + split + "name: \"a\\u0007\"\n", []string{`job.yaml:5: name: "a\a" has the invisible character U+0007; leave it out`}},
+		{"tag", head + split + "seed: !!str 1\n", []string{"!!str is a YAML tag; remove it"}},
+		{"two documents", smallJob + "---\n" + smallJob, []string{"a second YAML document begins here"}},
+		{"too much", "# " + strings.Repeat("x", publisher.MaxJobFile), []string{"the file is larger than 1048576 bytes"}},
+		{"control characters", head + split + "name: \"a\\u0007\"\n", []string{`job.yaml:5: name: "a\a" contains the invisible character U+0007; remove it`}},
 		{"attempts", head + split + "check: {replicate: 5, max_attempts: 3}\n", []string{"job.yaml:5: check.max_attempts: 3, allowed are 5 (replicate) to 100"}},
 		{"nobody computes", head + split + "check: {replicate: 0}\n", []string{"job.yaml:5: check.replicate: 0, allowed are 1 to 15"}},
-		{"no result may be wrong", head + split + "check:\n  bound: 0\n", []string{"job.yaml:6: check.bound: 0 is out of range; want the share of results that may be wrong, such as 1e-3 or 0.1 %, from 0.000001 (1 in 1,000,000) to 0.1 (1 in 10)"}},
+		{"no result may be wrong", head + split + "check:\n  bound: 0\n", []string{"job.yaml:6: check.bound: 0 is out of range; expected the fraction of results that may be wrong, such as 1e-3 or 0.1 %, from 0.000001 (1 in 1,000,000) to 0.1 (1 in 10)"}},
 		{"all may be wrong", head + split + "check: {bound: 1}\n", []string{"job.yaml:5: check.bound: 1 is out of range"}},
 		{"fewer than none", head + split + "check: {bound: -1e-3}\n", []string{"job.yaml:5: check.bound: -1e-3 is out of range"}},
-		{"a bound in thousandths", head + split + "check: {bound: 1‰}\n", []string{`"‰" is no unit of a share; want the share`, "1e-3 or 0.1 %"}},
-		{"a bound too fine", head + split + "check: {bound: 0.0010000001}\n", []string{"more digits after the point than are kept"}},
-		{"no bound", head + split + "check: {bound: }\n", []string{"check.bound: found nothing, want the share of results that may be wrong"}},
-		{"two ways of checking", head + split + "check:\n  replicate: 1\n  bound: 1e-3\n", []string{"job.yaml:7: check: replicate, bound and proof are three ways of checking"}},
-		{"numbers that may differ by nothing", head + split + "compare: {numeric: {}}\n", []string{"job.yaml:5: compare.numeric: it does not say by how much numbers may differ"}},
-		{"less than nothing", head + split + "compare:\n  numeric: {rel: -1}\n", []string{"job.yaml:6: compare.numeric.rel: found the number -1, want a number from 0 on"}},
-		{"half a step", head + split + "compare: {numeric: {ulps: 0.5}}\n", []string{"compare.numeric.ulps: found the number 0.5, want a whole number"}},
-		{"two ways of comparing", head + split + "compare: {numeric: {abs: 1}, program: a.wasm}\n", []string{"compare: want one of numeric and program"}},
-		{"another word", head + split + "compare: text\n", []string{`compare: found the text "text", want {numeric:`}},
-		{"arguments for numbers", head + split + "compare: {numeric: {abs: 1}, args: [a]}\n", []string{"compare.args: they are for a program of yours"}},
+		{"a bound in thousandths", head + split + "check: {bound: 1‰}\n", []string{`"‰" is not a valid unit for a share; expected the fraction`, "1e-3 or 0.1 %"}},
+		{"a bound too fine", head + split + "check: {bound: 0.0010000001}\n", []string{"too many decimal places"}},
+		{"no bound", head + split + "check: {bound: }\n", []string{"check.bound: found nothing, expected the fraction of results that may be wrong"}},
+		{"two ways of checking", head + split + "check:\n  replicate: 1\n  bound: 1e-3\n", []string{"job.yaml:7: check: replicate, bound and proof are mutually exclusive"}},
+		{"numbers that may differ by nothing", head + split + "compare: {numeric: {}}\n", []string{"job.yaml:5: compare.numeric: no tolerance is specified"}},
+		{"less than nothing", head + split + "compare:\n  numeric: {rel: -1}\n", []string{"job.yaml:6: compare.numeric.rel: found the number -1, expected a number of at least 0"}},
+		{"half a step", head + split + "compare: {numeric: {ulps: 0.5}}\n", []string{"compare.numeric.ulps: found the number 0.5, expected a whole number"}},
+		{"two ways of comparing", head + split + "compare: {numeric: {abs: 1}, program: a.wasm}\n", []string{"compare: expected either numeric or program"}},
+		{"another word", head + split + "compare: text\n", []string{`compare: found the text "text", expected {numeric:`}},
+		{"arguments for numbers", head + split + "compare: {numeric: {abs: 1}, args: [a]}\n", []string{"compare.args: arguments apply only to compare.program"}},
 		{"nothing to compare", head + split + "check: {replicate: 1}\ncompare: {numeric: {abs: 1}}\n", []string{"job.yaml:6: compare: there is nothing to compare, as replicate: 1"}},
-		{"limits of no proof", head + split + "check: {replicate: 2, limits: {work: 1G}}\n", []string{"job.yaml:5: check.limits: they are those of the program that checks proofs, and there is none"}},
+		{"limits of no proof", head + split + "check: {replicate: 2, limits: {work: 1G}}\n", []string{"job.yaml:5: check.limits: these limits apply to the proof program, but check.proof is not set"}},
 		{"all at once", "projekt: p\nprogram: [a]\nseed: x\n" + split, []string{"job.yaml:1: ", "job.yaml:2: ", "job.yaml:3: "}},
 	} {
 		t.Run(c.name, func(t *testing.T) {
@@ -259,7 +259,7 @@ func TestAliasBombIsRefusedAtOnce(t *testing.T) {
 		fmt.Fprintf(&b, "a%d: &a%d [%s]\n", i, i, strings.TrimSuffix(strings.Repeat(fmt.Sprintf("*a%d, ", i-1), 9), ", "))
 	}
 	_, err := publisher.ParseJobFile([]byte(b.String()), "job.yaml", "/x")
-	if !errors.Is(err, publisher.ErrJobFile) || !strings.Contains(err.Error(), "&a0 is an anchor") {
+	if !errors.Is(err, publisher.ErrJobFile) || !strings.Contains(err.Error(), "&a0 is a YAML anchor") {
 		t.Errorf("got %.300v, want a refusal of anchors", err)
 	}
 }
@@ -272,19 +272,19 @@ func TestLoadSaysWhereItLooked(t *testing.T) {
 	if err := os.WriteFile(filepath.Join(dir, "job.yaml.txt"), nil, 0o644); err != nil {
 		t.Fatal(err)
 	}
-	if _, err := publisher.Load(dir); !errors.Is(err, publisher.ErrJobFile) || !strings.Contains(err.Error(), "job.yaml.txt, as editors on Windows name it") {
+	if _, err := publisher.Load(dir); !errors.Is(err, publisher.ErrJobFile) || !strings.Contains(err.Error(), "job.yaml.txt does (Windows editors often add .txt)") {
 		t.Errorf("a folder with job.yaml.txt: got %v", err)
 	}
 	if err := os.WriteFile(filepath.Join(dir, "job.yml"), []byte("project: x"), 0o644); err != nil {
 		t.Fatal(err)
 	}
-	if _, err := publisher.Load(dir); !errors.Is(err, publisher.ErrJobFile) || !strings.Contains(err.Error(), "job.yml: it does not say what to run") {
+	if _, err := publisher.Load(dir); !errors.Is(err, publisher.ErrJobFile) || !strings.Contains(err.Error(), "job.yml: no program is specified") {
 		t.Errorf("a folder with job.yml: got %v", err)
 	}
 	if err := os.Mkdir(filepath.Join(dir, "job.yaml"), 0o755); err != nil {
 		t.Fatal(err)
 	}
-	if _, err := publisher.Load(dir); !errors.Is(err, publisher.ErrJobFile) || !strings.Contains(err.Error(), "no ordinary file") {
+	if _, err := publisher.Load(dir); !errors.Is(err, publisher.ErrJobFile) || !strings.Contains(err.Error(), "not a regular file") {
 		t.Errorf("a folder named job.yaml: got %v", err)
 	}
 }
@@ -355,8 +355,8 @@ func TestDataIsNoJobFile(t *testing.T) {
 		"fasta": ">seq a: b: c\nACGT\n\t@x\n",
 	} {
 		_, err := publisher.ParseJobFile([]byte(text), "seqs.txt", "/home/me")
-		if err == nil || !strings.Contains(err.Error(), "this is no job file") || !strings.Contains(err.Error(), "project: my-project") {
-			t.Errorf("%s: got %v, want that this is no job file, and how one looks", name, err)
+		if err == nil || !strings.Contains(err.Error(), "this is not a job file") || !strings.Contains(err.Error(), "project: my-project") {
+			t.Errorf("%s: got %v, want that this is not a job file, and how one looks", name, err)
 		}
 	}
 }

@@ -170,10 +170,10 @@ func TestBuildLineIndexRefuses(t *testing.T) {
 	}{
 		{"empty", strings.NewReader(""), 1, "it is empty"},
 		{"no lines a task", strings.NewReader("a"), 0, "must be at least 1"},
-		{"one endless line", &zeros{}, 1, "line 1 alone has more than 64 MiB"},
-		{"a long line after others", io.MultiReader(strings.NewReader("a\nb\n"), &zeros{}), 1, "line 3 alone has more than 64 MiB"},
+		{"one endless line", &zeros{}, 1, "line 1 alone exceeds the limit of 64 MiB"},
+		{"a long line after others", io.MultiReader(strings.NewReader("a\nb\n"), &zeros{}), 1, "line 3 alone exceeds the limit of 64 MiB"},
 		{"a line that is one byte too long", io.LimitReader(&zeros{newlineEvery: most + 1}, most+1), 1, "line 1 alone"},
-		{"too many lines", &zeros{newlineEvery: 1 << 20}, 100, "100 lines a task are too many: those of task 0 have more than 64 MiB"},
+		{"too many lines", &zeros{newlineEvery: 1 << 20}, 100, "100 lines per task is too many: task 0 would exceed the limit of 64 MiB"},
 	} {
 		_, err := buildIndex(c.file, c.perTask)
 		if !errors.Is(err, publisher.ErrLines) || !strings.Contains(err.Error(), c.want) {
@@ -221,20 +221,20 @@ func TestCheckLineIndexFindsTampering(t *testing.T) {
 	}{
 		{"nothing", func(*world) {}, ""},
 		{"another file of the same size", func(w *world) { w.text = strings.Replace(text, "line 7\n", "line 8\n", 1) }, "the lines of task 7 have digest"},
-		{"a newline moved", func(w *world) { w.text = strings.Replace(text, "line 7\nl", "line 7l\n", 1) }, "task 7 has 7 bytes from 49 on, its lines are 8 bytes"},
-		{"a byte less", func(w *world) { w.text = text[:len(text)-1] }, "task 2057 has"},
-		{"a byte more", func(w *world) { w.text = text + "x" }, "the file's lines give 528"},
-		{"a task too few", func(w *world) { w.lines.Tasks-- }, "make 2058 tasks of 1 lines, the job says 2057"},
-		{"a page too few", func(w *world) { w.lines.Tasks = task.LinesPerPage }, "make more than the 1024 tasks"},
-		{"no tasks", func(w *world) { w.lines.Tasks = 0 }, "cannot be"},
-		{"more lines a task", func(w *world) { w.lines.PerTask = 2 }, "task 0 has 7 bytes from 0 on, its lines are 14 bytes"},
-		{"none a task", func(w *world) { w.lines.PerTask = 0 }, "cannot be"},
+		{"a newline moved", func(w *world) { w.text = strings.Replace(text, "line 7\nl", "line 7l\n", 1) }, "task 7 is listed as 7 bytes at offset 49, but its lines are 8 bytes"},
+		{"a byte less", func(w *world) { w.text = text[:len(text)-1] }, "task 2057 is listed as"},
+		{"a byte more", func(w *world) { w.text = text + "x" }, "bytes, expected 528"},
+		{"a task too few", func(w *world) { w.lines.Tasks-- }, "split into 2058 tasks of 1 lines, but the job specifies 2057"},
+		{"a page too few", func(w *world) { w.lines.Tasks = task.LinesPerPage }, "splits into more than the 1024 tasks"},
+		{"no tasks", func(w *world) { w.lines.Tasks = 0 }, "impossible values"},
+		{"more lines a task", func(w *world) { w.lines.PerTask = 2 }, "task 0 is listed as 7 bytes at offset 0, but its lines are 14 bytes"},
+		{"none a task", func(w *world) { w.lines.PerTask = 0 }, "impossible values"},
 		{"size", func(w *world) { w.lines.Size-- }, "the file has more than"},
-		{"a larger size", func(w *world) { w.lines.Size++ }, "the job says"},
+		{"a larger size", func(w *world) { w.lines.Size++ }, "the job specifies"},
 		{"digest of the file", func(w *world) { w.lines.Blob[0] ^= 1 }, "the file has digest"},
-		{"digest of the list", func(w *world) { w.lines.Index[0] ^= 1 }, "the list of its pages"},
-		{"an offset", func(w *world) { p, at := entry(5); w.index.pages[p][at+7]++; w.seal = true }, "task 5 has"},
-		{"a length", func(w *world) { p, at := entry(5); w.index.pages[p][at+15]++; w.seal = true }, "task 5 has"},
+		{"digest of the list", func(w *world) { w.lines.Index[0] ^= 1 }, "the page list"},
+		{"an offset", func(w *world) { p, at := entry(5); w.index.pages[p][at+7]++; w.seal = true }, "task 5 is listed as"},
+		{"a length", func(w *world) { p, at := entry(5); w.index.pages[p][at+15]++; w.seal = true }, "task 5 is listed as"},
 		{"a digest", func(w *world) { p, at := entry(5); w.index.pages[p][at+16] ^= 1; w.seal = true }, "the lines of task 5"},
 		{"two tasks swapped", func(w *world) {
 			a := w.index.pages[0]
@@ -242,14 +242,14 @@ func TestCheckLineIndexFindsTampering(t *testing.T) {
 			copy(a, a[48:96])
 			copy(a[48:], first)
 			w.seal = true
-		}, "task 0 has"},
+		}, "task 0 is listed as"},
 		{"an overlap", func(w *world) {
 			p, at := entry(6)
 			copy(w.index.pages[p][at:], w.index.pages[p][at-48:at])
 			w.seal = true
-		}, "task 6 has"},
-		{"an entry cut off", func(w *world) { w.index.pages[0] = w.index.pages[0][:48*1000]; w.seal = true }, "it has 48000 bytes"},
-		{"an empty page", func(w *world) { w.index.pages[0] = nil; w.seal = true }, "it has 0 bytes"},
+		}, "task 6 is listed as"},
+		{"an entry cut off", func(w *world) { w.index.pages[0] = w.index.pages[0][:48*1000]; w.seal = true }, "size is 48000 bytes"},
+		{"an empty page", func(w *world) { w.index.pages[0] = nil; w.seal = true }, "size is 0 bytes"},
 		{"a missing page", func(w *world) { w.index.pages = nil }, "no such page"},
 	} {
 		t.Run(c.name, func(t *testing.T) {

@@ -26,7 +26,7 @@ func TestABillionLinesAreRefusedEarly(t *testing.T) {
 		perTask uint32
 		want    string // "": it is cut to see
 	}{
-		{endless{}, 1, "put about 16 lines into a task"},
+		{endless{}, 1, "use about 16 lines per task"},
 		{endless{}, 16, ""},
 		{endless{long: 2 << 20}, 1, ""},
 	} {

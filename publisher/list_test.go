@@ -78,11 +78,11 @@ func TestLists(t *testing.T) {
 		{"of an old Mac, with an end of Windows", "1\r2\r\n\n", "per_task: 1", []string{"1\n", "2\n"}, ""},
 		{"one line of Windows", "1\r\r\n\r\n", "per_task: 1", []string{"1\n"}, ""},
 		{"header: 0", "1\n", "per_task: 1, header: 0", []string{"1\n"}, ""},
-		{"both kinds of ends", "1\r2\n3\r\n", "per_task: 1", []string{"1\r2\n", "3\n"}, "list.csv: line 1 has a carriage return in its middle"},
-		{"Windows-1252", "id\n1,J\xf6rg\n", "per_task: 1", []string{"id\n", "1,J\xf6rg\n"}, "list.csv: line 2 is not UTF-8"},
-		{"half a character at the end", "id\n\xc3", "per_task: 1", []string{"id\n", "\xc3"}, "line 2 is not UTF-8"},
-		{"a quoted text that is cut", "1,\"first\nsecond\",x\n2,\"b\",y\n", "per_task: 1", []string{"1,\"first\n", "second\",x\n", "2,\"b\",y\n"}, "the quoted text in lines 1 to 2 is cut where a task ends;"},
-		{"more of them", "h\n\"a\nb\"\n\"c\n\"\"d\"\n", "per_task: 1, header: 1", []string{"h\n\"a\n", "h\nb\"\n", "h\n\"c\n", "h\n\"\"d\"\n"}, "in lines 2 to 3 is cut where a task ends, and so are 1 more"},
+		{"both kinds of ends", "1\r2\n3\r\n", "per_task: 1", []string{"1\r2\n", "3\n"}, "list.csv: line 1 contains a carriage return"},
+		{"Windows-1252", "id\n1,J\xf6rg\n", "per_task: 1", []string{"id\n", "1,J\xf6rg\n"}, "list.csv: line 2 is not valid UTF-8"},
+		{"half a character at the end", "id\n\xc3", "per_task: 1", []string{"id\n", "\xc3"}, "line 2 is not valid UTF-8"},
+		{"a quoted text that is cut", "1,\"first\nsecond\",x\n2,\"b\",y\n", "per_task: 1", []string{"1,\"first\n", "second\",x\n", "2,\"b\",y\n"}, "the quoted text in lines 1 to 2 is split across tasks;"},
+		{"more of them", "h\n\"a\nb\"\n\"c\n\"\"d\"\n", "per_task: 1, header: 1", []string{"h\n\"a\n", "h\nb\"\n", "h\n\"c\n", "h\n\"\"d\"\n"}, "in lines 2 to 3 is split across tasks, and so are 1 more"},
 		{"one that is whole", "1,\"a\nb\"\n2,x\n", "per_task: 2", []string{"1,\"a\nb\"\n", "2,x\n"}, ""},
 		{"quotes that are none of CSV", "\"Oh\nno\" he said, \"5\"\n6\" long\n[\"a\",\n\"b\"]", "per_task: 1", []string{"\"Oh\n", "no\" he said, \"5\"\n", "6\" long\n", "[\"a\",\n", "\"b\"]"}, ""},
 	} {
@@ -115,10 +115,10 @@ func TestListsThatAreRefused(t *testing.T) {
 		{"nothing", "", "per_task: 1, header: 1", "it is empty"},
 		{"nothing but a mark", "\ufeff", "per_task: 1", "it is empty"},
 		{"nothing but empty lines", "\n\r\n\n", "per_task: 1", "all of its lines are empty"},
-		{"nothing but a header", "id\n\n", "per_task: 1, header: 1", "nothing but its header (split.lines.header: 1)"},
-		{"a short header", "id\n1", "per_task: 1, header: 3", "nothing but its header (split.lines.header: 3)"},
-		{"a long header", strings.Repeat("x", 1<<20) + "\n1\n", "per_task: 1, header: 1", "more than 1024 KiB"},
-		{"too many lines", "1\n2\n", "per_task: 4294967295, header: 1", "cannot be"},
+		{"nothing but a header", "id\n\n", "per_task: 1, header: 1", "contains only a header (split.lines.header: 1)"},
+		{"a short header", "id\n1", "per_task: 1, header: 3", "contains only a header (split.lines.header: 3)"},
+		{"a long header", strings.Repeat("x", 1<<20) + "\n1\n", "per_task: 1, header: 1", "larger than 1024 KiB"},
+		{"too many lines", "1\n2\n", "per_task: 4294967295, header: 1", "invalid line counts"},
 	} {
 		if _, got, err := planList(t, c.text, c.split); !errors.Is(err, publisher.ErrLines) || !strings.Contains(err.Error(), c.want) {
 			t.Errorf("%s: got %q, %v, want ErrLines: %s", c.name, got, err, c.want)
@@ -139,7 +139,7 @@ func TestListsThatAreTooLargeAreNotRead(t *testing.T) {
 		t.Fatal(err)
 	}
 	_, err = f.PlanTelling(t.Context(), func(read, _ int64) { t.Errorf("%d bytes were read", read) })
-	if !errors.Is(err, publisher.ErrLines) || !strings.Contains(err.Error(), "bytes, and at most") {
+	if !errors.Is(err, publisher.ErrLines) || !strings.Contains(err.Error(), "bytes, but the limit is") {
 		t.Errorf("got %v, want a refusal", err)
 	}
 }

@@ -118,44 +118,44 @@ func TestT4CheatsWithLotsAreFound(t *testing.T) {
 		{"a drawn result that nobody checked", func(t *testing.T, j *fakeJob) {
 			_, k := j.checked.find(t, 2)
 			k.Attempts, k.Audit.First, k.Audit.Need = k.Attempts[1:], 1, 1
-		}, "its result was drawn for a check"},
+		}, "its result was drawn for a spot check"},
 		{"fewer hosts than had to agree", func(t *testing.T, j *fakeJob) {
 			_, k := j.checked.find(t, 2)
 			k.Audit.Need = 3
-		}, "3 hosts had to agree on it, and 2 did"},
+		}, "3 hosts had to agree on it, but only 2 did"},
 		{"another nonce", func(t *testing.T, j *fakeJob) {
 			i, k := j.checked.find(t, 1)
 			for !j.drawn(j.checked.sheaf, i) {
 				k.Attempts[0].Vote.Nonce++
 			}
-		}, "its result was drawn for a check"},
-		{"another key", func(_ *testing.T, j *fakeJob) { j.checked.keys[3] = epoch(3, 2) }, "its result was drawn for a check"},
+		}, "its result was drawn for a spot check"},
+		{"another key", func(_ *testing.T, j *fakeJob) { j.checked.keys[3] = epoch(3, 2) }, "its result was drawn for a spot check"},
 		{"a key that was not announced", func(_ *testing.T, j *fakeJob) {
 			e := epoch(3, 2)
 			e.Hash = j.checked.keys[3].Hash
 			j.checked.keys[3] = e
-		}, "keys/3.tlog-proof: the key is not the one whose hash was announced"},
-		{"the key of another epoch", func(_ *testing.T, j *fakeJob) { j.checked.keys[3] = epoch(5, 1) }, "keys/3.tlog-proof: it proves something else"},
+		}, "keys/3.tlog-proof: the key does not match the announced hash"},
+		{"the key of another epoch", func(_ *testing.T, j *fakeJob) { j.checked.keys[3] = epoch(5, 1) }, "keys/3.tlog-proof: the proof is not for the key"},
 		{"a hash instead of a key", func(_ *testing.T, j *fakeJob) {
 			j.checked.keys[3] = protocol.AnnouncedEpoch{Epoch: 3, Hash: j.checked.keys[3].Hash}
-		}, "keys/3.tlog-proof: it proves something else"},
+		}, "keys/3.tlog-proof: the proof is not for the key"},
 		{"no chance", func(t *testing.T, j *fakeJob) {
 			_, k := j.checked.find(t, 1)
 			k.Audit.Rate = 0
-		}, "with a chance of 0.00 %, and none has less than 50.00 %"},
+		}, "probability was 0.00 %, below the minimum of 50.00 %"},
 		{"no lot", func(t *testing.T, j *fakeJob) {
 			_, k := j.checked.find(t, 1)
 			k.Audit.First = 0
-		}, "no lot was drawn"},
+		}, "no spot-check draw was made"},
 		{"a lot for another result", func(t *testing.T, j *fakeJob) {
 			_, k := j.checked.find(t, 2)
 			k.Attempts[1].End = sheaves.Wrong
-		}, "no lot was drawn"},
+		}, "no spot-check draw was made"},
 		{"settled by nobody", func(t *testing.T, j *fakeJob) {
 			_, k := j.checked.find(t, 1)
 			k.Audit.Settled = true
-		}, "said to be settled"},
-		{"another result", func(_ *testing.T, j *fakeJob) { j.checked.sheaf.Tasks[7].Result.Exit = 9 }, "task 7: it has another result than results-0.ndjson"},
+		}, "marked as settled"},
+		{"another result", func(_ *testing.T, j *fakeJob) { j.checked.sheaf.Tasks[7].Result.Exit = 9 }, "task 7: the result differs from the one in results-0.ndjson"},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			j := newFakeJob(t, tasks, 0, task.CollectFiles)

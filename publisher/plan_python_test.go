@@ -51,7 +51,7 @@ func TestPlanOfScripts(t *testing.T) {
 		"program: a.py, compare: {program: b.py, args: [x]}":         "compare [/in/b.py x] [b.py]",
 		"program: a.py, limits: {work: 3T}, reduce: {program: b.py}": "reduce [/in/b.py] [b.py] 3T",
 		"program: c.wasm, reduce: {program: c.wasm, inputs: [data]}": "reduce [] [data] 1T",
-		"program: a.py, inputs: [{path: a.py, file: data}]":          "give that input another path",
+		"program: a.py, inputs: [{path: a.py, file: data}]":          "give that input a different path",
 		"program: a.py, limits: {memory: 64KiB}":                     "raise limits.memory",
 		"program: a.py, runtime: data":                               "not a WebAssembly",
 		"program: utf16.py":                                          "save it as UTF-8",

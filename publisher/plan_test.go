@@ -249,16 +249,16 @@ func TestPlanRefuses(t *testing.T) {
 		is    error
 		want  []string
 	}{
-		{"no program", map[string]string{"job.yaml": job}, fs.ErrNotExist, []string{"job.yaml:2: program: there is no file ", "a.wasm; paths begin at the job file's folder"}},
-		{"a folder", map[string]string{"job.yaml": job, "a.wasm/x": ""}, nil, []string{"program: ", "it is a folder, want a file"}},
+		{"no program", map[string]string{"job.yaml": job}, fs.ErrNotExist, []string{"job.yaml:2: program: cannot find ", `a.wasm; the path "a.wasm" is relative to the job file's directory`}},
+		{"a folder", map[string]string{"job.yaml": job, "a.wasm/x": ""}, nil, []string{"program: ", "it is a directory, not a file"}},
 		{"not WebAssembly", map[string]string{"job.yaml": job, "a.wasm": "int main() {}"}, wasm.ErrNotWasm, []string{"job.yaml:2: program: \"a.wasm\" cannot be run by volunteers: not a WebAssembly core module"}},
 		{"an import", map[string]string{"job.yaml": job, "a.wasm": needs}, wasm.ErrImport, []string{"job.yaml:2: program:", "foo"}},
 		{"reduction", map[string]string{"job.yaml": job + "reduce:\n  program: b.wasm\n", "a.wasm": string(program), "b.wasm": "x"}, wasm.ErrNotWasm, []string{"job.yaml:5: reduce.program:"}},
-		{"no input", map[string]string{"job.yaml": job + "inputs: [in/x.csv]\n", "a.wasm": string(program)}, fs.ErrNotExist, []string{"job.yaml:4: inputs[0]: there is no file ", filepath.Join("in", "x.csv")}},
-		{"no absolute input", map[string]string{"job.yaml": job + "inputs: [{path: x, file: /no/such}]\n", "a.wasm": string(program)}, fs.ErrNotExist, []string{"inputs[0]: there is no file", "such"}},
+		{"no input", map[string]string{"job.yaml": job + "inputs: [in/x.csv]\n", "a.wasm": string(program)}, fs.ErrNotExist, []string{"job.yaml:4: inputs[0]: cannot find ", filepath.Join("in", "x.csv")}},
+		{"no absolute input", map[string]string{"job.yaml": job + "inputs: [{path: x, file: /no/such}]\n", "a.wasm": string(program)}, fs.ErrNotExist, []string{"inputs[0]: cannot find", "such"}},
 		{"empty lines", map[string]string{"job.yaml": lines, "a.wasm": string(program), "l.txt": ""}, publisher.ErrLines, []string{"job.yaml:3: split.lines.file", "it is empty"}},
 		{"UTF-16", map[string]string{"job.yaml": lines, "a.wasm": string(program), "l.txt": "\xff\xfea\x00\n\x00"}, publisher.ErrLines, []string{"UTF-16", "UTF-8"}},
-		{"no lines", map[string]string{"job.yaml": lines, "a.wasm": string(program)}, fs.ErrNotExist, []string{"split.lines.file: there is no file"}},
+		{"no lines", map[string]string{"job.yaml": lines, "a.wasm": string(program)}, fs.ErrNotExist, []string{"split.lines.file: cannot find"}},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			_, err := plan(jobFolder(t, c.files))
@@ -286,7 +286,7 @@ func TestPlanRefusesInputsThatNoSandboxHolds(t *testing.T) {
 	if err := huge.Truncate(2 << 30); err != nil {
 		t.Skipf("needs a file system with sparse files: %v", err)
 	}
-	if _, err := plan(dir); err == nil || !strings.Contains(err.Error(), "it has 2147483648 bytes, and all inputs") {
+	if _, err := plan(dir); err == nil || !strings.Contains(err.Error(), "it is 2147483648 bytes, but a task's inputs") {
 		t.Errorf("got %v, want a refusal", err)
 	}
 }
@@ -309,7 +309,7 @@ func TestChangedFilesAreNotUploaded(t *testing.T) {
 	for i := range p.Blobs {
 		b := &p.Blobs[i]
 		_, err := b.Open(t.Context())
-		ofFile := !strings.HasPrefix(b.What, "program") && !strings.HasPrefix(b.What, "list")
+		ofFile := !strings.HasPrefix(b.What, "program") && !strings.HasPrefix(b.What, "index page list")
 		if errors.Is(err, publisher.ErrFileChanged) != ofFile {
 			t.Errorf("%s: got %v, want ErrFileChanged: %t", b.What, err, ofFile)
 		}
@@ -364,7 +364,7 @@ func TestPlanFindsNamesInOtherBytes(t *testing.T) {
 		t.Errorf("tasks find %+q and %+q, want them as the job file spells them", in.Path, l.Path)
 	}
 	job = fmt.Sprintf("project: p\nprogram: a.wasm\ninputs: [{path: %s, file: a}, {path: %s, file: b}]\nsplit: {range: {to: 1, step: 1}}\n", one, two)
-	if _, err := plan(jobFolder(t, map[string]string{"job.yaml": job, "a.wasm": string(program), "a": "a", "b": "b"})); err == nil || !strings.Contains(err.Error(), "job.yaml:3: inputs[1]: another input has the path") {
+	if _, err := plan(jobFolder(t, map[string]string{"job.yaml": job, "a.wasm": string(program), "a": "a", "b": "b"})); err == nil || !strings.Contains(err.Error(), fmt.Sprintf("job.yaml:3: inputs[1]: the path %q differs from another input's", two)) {
 		t.Errorf("two inputs of one name: got %v", err)
 	}
 }
@@ -373,10 +373,10 @@ func TestPlanFindsNamesInOtherBytes(t *testing.T) {
 func TestPlanTellsDoubts(t *testing.T) {
 	for rate, want := range map[string]string{
 		"[0.5, 1.5]":                    "",
-		"[0,5]":                         "job.yaml:5: 0,5 are two values; write 0.5",
-		`["0,5", "1,5"]`:                "job.yaml:5: split.grid.rate: programs get 0,5 with its comma; write 0.5",
-		"\n      - 0,5\n      - 1,5":    "job.yaml:6: split.grid.rate: programs get 0,5 with its comma; write 0.5",
-		"\n      - 16,32\n      - 8,16": "job.yaml:6: split.grid.rate: programs get 16,32 with its comma",
+		"[0,5]":                         "job.yaml:5: 0,5 is read as two values; write 0.5",
+		`["0,5", "1,5"]`:                "job.yaml:5: split.grid.rate: 0,5 is passed to the program with its comma; write 0.5",
+		"\n      - 0,5\n      - 1,5":    "job.yaml:6: split.grid.rate: 0,5 is passed to the program with its comma; write 0.5",
+		"\n      - 16,32\n      - 8,16": "job.yaml:6: split.grid.rate: 16,32 is passed to the program with its comma",
 	} {
 		p := mustPlan(t, jobFolder(t, map[string]string{
 			"job.yaml": "project: p\nprogram: a.wasm\nsplit:\n  grid:\n    rate: " + rate + "\n", "a.wasm": string(program),
@@ -400,7 +400,7 @@ func TestPlanStandardInput(t *testing.T) {
 		{byRange + "inputs: [{path: b, file: data/a.txt}]\nstdin: ./data/a.txt", "b", 1, ""},
 		{byRange + "stdin: data/a.txt", "data/a.txt", 1, ""},
 		{byLines + "stdin: c.txt", "c.txt", 2, ""},
-		{byRange + "stdin: gone.txt", "", 0, "stdin: there is no file"},
+		{byRange + "stdin: gone.txt", "", 0, "stdin: cannot find"},
 		{byRange + "stdin: data", "", 0, `stdin: "data"`},
 		{byRange + "stdin: [c.txt]", "", 0, "stdin: "},
 	} {

@@ -70,14 +70,14 @@ func TestVerifyFollowsAChain(t *testing.T) {
 		"as it is":             {change: func(*fakeChain) {}},
 		"corrected after use":  {change: func(c *fakeChain) { c.rounds[0].correct(t, 1, 0, 1) }, marked: 2},
 		"corrected before use": {change: func(c *fakeChain) { c.rounds[0].correct(t, 1, 0, 1); c.reads(2, &c.rounds[0].exam.levels[0][1]) }},
-		"another input":        {change: func(c *fakeChain) { c.reads(3, &c.rounds[0].levels[1][0]) }, wrong: "00003/spec.bin: it is not the job that follows"},
-		"another seed":         {change: func(c *fakeChain) { c.rounds[1].spec.Seed++ }, wrong: "00002/spec.bin: it is not the job that follows"},
-		"a round is missing":   {change: func(c *fakeChain) { c.rounds = c.rounds[:2] }, wrong: "has not reached its end"},
-		"never enough":         {change: func(c *fakeChain) { c.chain.Steps[0].UntilEnough = true }, wrong: "has not reached its end"},
+		"another input":        {change: func(c *fakeChain) { c.reads(3, &c.rounds[0].levels[1][0]) }, wrong: "00003/spec.bin: the job does not match the chain's specification"},
+		"another seed":         {change: func(c *fakeChain) { c.rounds[1].spec.Seed++ }, wrong: "00002/spec.bin: the job does not match the chain's specification"},
+		"a round is missing":   {change: func(c *fakeChain) { c.rounds = c.rounds[:2] }, wrong: "has not finished"},
+		"never enough":         {change: func(c *fakeChain) { c.chain.Steps[0].UntilEnough = true }, wrong: "has not finished"},
 		"more than enough": {change: func(c *fakeChain) {
 			c.rounds[1].levels[1][0].files["out/enough"] = ""
 			c.reads(3, &c.rounds[1].levels[1][0])
-		}, wrong: "has said enough"},
+		}, wrong: "already ended the step"},
 	} {
 		c, dir := newFakeChain(t), t.TempDir()
 		x.change(c)

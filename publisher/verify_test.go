@@ -120,43 +120,43 @@ func TestVerifyNamesWhatIsWrong(t *testing.T) {
 		{"a missing task", "", remove("tasks/0000000002"), []string{"tasks/0000000002/out/data/m.bin: it is missing", "tasks/0000000002/stdout: it is missing"}},
 		{"a missing empty file", "", remove("tasks/0000000000/out/data/m.bin"), []string{"tasks/0000000000/out/data/m.bin: it is missing"}},
 		{"a missing reduction", "", remove("reduced"), []string{"reduced/out/data/m.bin: it is missing", "reduced/stdout: it is missing"}},
-		{"a longer output", "", write("tasks/0000000001/stdout", "level 0 task 1\nx"), []string{"tasks/0000000001/stdout: it was altered: it has 16 bytes, the result says 15"}},
-		{"another output", "", write("reduced/stdout", "level 1 task 1\n"), []string{"reduced/stdout: it was altered: its digest is"}},
-		{"an extra file at the top", "", write("notes.txt", "x"), []string{"notes.txt: the file does not belong"}},
-		{"an extra folder at the top", "", write("plots/a.png", "x"), []string{"plots: the folder does not belong"}},
-		{"an extra file of a task", "", write("tasks/0000000001/out/data/x", "x"), []string{"tasks/0000000001/out/data/x: the file does not belong"}},
-		{"an extra folder of a task", "", write("tasks/0000000001/out/more/x", "x"), []string{"tasks/0000000001/out/more: the folder does not belong"}},
-		{"an extra file among tasks", "", write("tasks/readme", "x"), []string{"tasks/readme: the file does not belong"}},
-		{"an extra task", "", write("tasks/0000000003/stdout", "x"), []string{"tasks/0000000003: the folder does not belong"}},
-		{"a task's other number", "", write("tasks/2/stdout", "x"), []string{"tasks/2: the folder does not belong"}},
-		{"an extra reduction", "", write("reduced/stderr", "x"), []string{"reduced/stderr: the file does not belong"}},
-		{"a name that cannot be shown", "", write("a\x1b[2J", "x"), []string{`"a\x1b[2J": the file does not belong`}},
-		{"another case", "", rename("tasks/0000000001/stdout", "tasks/0000000001/STDOUT"), []string{"tasks/0000000001/stdout: it is missing", "tasks/0000000001/STDOUT: the file does not belong"}},
+		{"a longer output", "", write("tasks/0000000001/stdout", "level 0 task 1\nx"), []string{"tasks/0000000001/stdout: the file was modified: its size is 16 bytes, expected 15"}},
+		{"another output", "", write("reduced/stdout", "level 1 task 1\n"), []string{"reduced/stdout: the file was modified: its digest is"}},
+		{"an extra file at the top", "", write("notes.txt", "x"), []string{"notes.txt: the file is not part of the fetched results"}},
+		{"an extra folder at the top", "", write("plots/a.png", "x"), []string{"plots: the directory is not part of the fetched results"}},
+		{"an extra file of a task", "", write("tasks/0000000001/out/data/x", "x"), []string{"tasks/0000000001/out/data/x: the file is not part of the fetched results"}},
+		{"an extra folder of a task", "", write("tasks/0000000001/out/more/x", "x"), []string{"tasks/0000000001/out/more: the directory is not part of the fetched results"}},
+		{"an extra file among tasks", "", write("tasks/readme", "x"), []string{"tasks/readme: the file is not part of the fetched results"}},
+		{"an extra task", "", write("tasks/0000000003/stdout", "x"), []string{"tasks/0000000003: the directory is not part of the fetched results"}},
+		{"a task's other number", "", write("tasks/2/stdout", "x"), []string{"tasks/2: the directory is not part of the fetched results"}},
+		{"an extra reduction", "", write("reduced/stderr", "x"), []string{"reduced/stderr: the file is not part of the fetched results"}},
+		{"a name that cannot be shown", "", write("a\x1b[2J", "x"), []string{`"a\x1b[2J": the file is not part of the fetched results`}},
+		{"another case", "", rename("tasks/0000000001/stdout", "tasks/0000000001/STDOUT"), []string{"tasks/0000000001/stdout: it is missing", "tasks/0000000001/STDOUT: the file is not part of the fetched results"}},
 		{"a folder for a file", "", func(dir string) error {
 			return errors.Join(remove("tasks/0000000001/stdout")(dir), write("tasks/0000000001/stdout/x", "")(dir))
-		}, []string{"tasks/0000000001/stdout: it is missing", "tasks/0000000001/stdout: the folder does not belong"}},
+		}, []string{"tasks/0000000001/stdout: it is missing", "tasks/0000000001/stdout: the directory is not part of the fetched results"}},
 		{"a link to the right bytes", "", func(dir string) error {
 			return errors.Join(rename("tasks/0000000001/stdout", "stdout")(dir), link("../../stdout", "tasks/0000000001/stdout")(dir))
-		}, []string{"tasks/0000000001/stdout: it is a symbolic link", "tasks/0000000001/stdout: it is missing", "stdout: the file does not belong"}},
+		}, []string{"tasks/0000000001/stdout: expected a regular file, found a symbolic link", "tasks/0000000001/stdout: it is missing", "stdout: the file is not part of the fetched results"}},
 		{"a link to a folder", "", func(dir string) error {
 			return errors.Join(rename("tasks/0000000001/out", "tasks/0000000001/away")(dir), link("away", "tasks/0000000001/out")(dir))
-		}, []string{"tasks/0000000001/out: it is a symbolic link", "tasks/0000000001/out/data/m.bin: it is missing", "tasks/0000000001/away: the folder does not belong"}},
+		}, []string{"tasks/0000000001/out: expected a regular file, found a symbolic link", "tasks/0000000001/out/data/m.bin: it is missing", "tasks/0000000001/away: the directory is not part of the fetched results"}},
 		{"all tasks behind a link", "", func(dir string) error {
 			return errors.Join(rename("tasks", "away")(dir), link("away", "tasks")(dir))
-		}, []string{"away: the folder does not belong", "tasks: it is a symbolic link, want a folder"}},
+		}, []string{"away: the directory is not part of the fetched results", "tasks: expected a directory, found a symbolic link"}},
 		{"no results", "", remove("results-0.ndjson"), []string{"results-0.ndjson: it is missing"}},
-		{"results cut off", "", cut("results-1.ndjson", 100), []string{"results-1.ndjson: line 1: line cannot be read: the file ends", "results-1.ndjson: it was altered"}},
+		{"results cut off", "", cut("results-1.ndjson", 100), []string{"results-1.ndjson: line 1: invalid line: unexpected end of file", "results-1.ndjson: the file was modified"}},
 		{"no results in the file", "", cut("results-0.ndjson", 0), []string{
-			"tasks: the folder", "results-0.ndjson: it was altered", "results-0.ndjson: it has 0 results", "results-0.ndjson: its results give the root none",
+			"tasks: the directory", "results-0.ndjson: the file was modified", "results-0.ndjson: contains 0 results", "results-0.ndjson: the results hash to the root none",
 		}},
 		{"no specification", "", remove("spec.bin"), []string{"spec.bin: it is missing"}},
 		{"a specification too long", "", write("spec.bin", strings.Repeat("x", 200<<10)), []string{"spec.bin: it cannot be read"}},
-		{"standard output cut off", task.CollectConcat, cut("stdout", 40), []string{"stdout: it ends before the standard output of task 2"}},
-		{"a longer standard output", task.CollectConcat, write("stdout", "level 0 task 0\nlevel 0 task 1\nlevel 0 task 2\nx"), []string{"stdout: it has 46 bytes, the standard outputs of all tasks have 45"}},
-		{"another standard output", task.CollectConcat, write("stdout", "level 0 task 0\nlevel X task 1\nlevel 0 task 2\n"), []string{"stdout: the standard output of task 1 was altered"}},
+		{"standard output cut off", task.CollectConcat, cut("stdout", 40), []string{"stdout: the file is truncated: the standard output of task 2"}},
+		{"a longer standard output", task.CollectConcat, write("stdout", "level 0 task 0\nlevel 0 task 1\nlevel 0 task 2\nx"), []string{"stdout: the file is 46 bytes, but the standard output of all tasks totals 45"}},
+		{"another standard output", task.CollectConcat, write("stdout", "level 0 task 0\nlevel X task 1\nlevel 0 task 2\n"), []string{"stdout: the standard output of task 1 was modified"}},
 		{"no standard output", task.CollectConcat, remove("stdout"), []string{"stdout: it is missing"}},
-		{"a standard output twice", task.CollectConcat, write("tasks/0000000001/stdout", "level 0 task 1\n"), []string{"tasks/0000000001/stdout: the file does not belong"}},
-		{"what a fetch left", "", write(".parts/1", "x"), []string{".parts: the folder does not belong"}},
+		{"a standard output twice", task.CollectConcat, write("tasks/0000000001/stdout", "level 0 task 1\n"), []string{"tasks/0000000001/stdout: the file is not part of the fetched results"}},
+		{"what a fetch left", "", write(".parts/1", "x"), []string{".parts: the directory is not part of the fetched results"}},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			j := newFakeJob(t, 3, 3, c.collect)
@@ -318,7 +318,7 @@ func TestTheLongestLine(t *testing.T) {
 		line := bytes.Repeat([]byte(" "), size)
 		line[size-1] = '\n'
 		_, err := publisher.ReadResults(line, 1)
-		if tooLong := strings.Contains(fmt.Sprint(err), "it has more than"); err == nil || tooLong != (size > publisher.MaxResultLine) {
+		if tooLong := strings.Contains(fmt.Sprint(err), "longer than"); err == nil || tooLong != (size > publisher.MaxResultLine) {
 			t.Errorf("a line of %d bytes: got %v", size, err)
 		}
 	}

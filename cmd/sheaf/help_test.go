@@ -42,7 +42,7 @@ func TestEveryCommandHasAnExample(t *testing.T) {
 // Advice is for the client that was asked about, and can be typed as it stands.
 func TestAdviceNamesTheClientThatIsMeant(t *testing.T) {
 	for _, c := range []struct{ data, text, want string }{
-		{filepath.Join(userdir.Data(), "client"), "To go on: sheaf client resume", "To go on: sheaf client resume"},
+		{filepath.Join(userdir.Data(), "client"), "To resume: sheaf client resume", "To resume: sheaf client resume"},
 		{"", "Start it with: sheaf client", "Start it with: sheaf client"},
 		{"/b", "Start it with: sheaf client", "Start it with: sheaf client --data /b"},
 		{"/b", "sheaf client allow PROJECT, then sheaf client", "sheaf client allow --data /b PROJECT, then sheaf client --data /b"},

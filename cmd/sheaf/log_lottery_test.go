@@ -66,7 +66,7 @@ func TestT4UnfairLotteriesAreFoundByVerify(t *testing.T) {
 			f.write(dir)
 			c.change(s)
 			out, code := verifyLog(t, "--sheaves", "--server", forgedServer(t, dir, s))
-			if c.want == "" && (code != terminal.ExitOK || !strings.Contains(out, "Repeated the lottery for 20 results")) {
+			if c.want == "" && (code != terminal.ExitOK || !strings.Contains(out, "Replayed the spot-check draw for 20 results")) {
 				t.Errorf("exit %d\n%s", code, out)
 			}
 			if c.want != "" && (code != terminal.ExitInvalid || !strings.Contains(out, c.want)) {

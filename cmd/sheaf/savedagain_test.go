@@ -111,9 +111,9 @@ func TestFilesThatWereSavedAgain(t *testing.T) {
 		default:
 			wrong["save the file as UTF-8"] = w.text + "# M\xfcller\n"
 			wrong["indent with spaces, not with tabs"] = strings.Replace(w.text, "\n  ", "\n\t", 1)
-			wrong["``` is a mark of the page"] = "```yaml\n" + w.text + "```\n"
-			wrong["this is no key with a value, such as seed: 1; mend or remove the line"] = "My file\n\n" + w.text
-			wrong["a no-break space follows the colon"] = strings.Replace(w.text, ": ", ":\u00a0", 1)
+			wrong["``` is a Markdown code fence"] = "```yaml\n" + w.text + "```\n"
+			wrong["expected a key and a value, such as seed: 1; fix or remove the line"] = "My file\n\n" + w.text
+			wrong["a non-breaking space follows the colon"] = strings.Replace(w.text, ": ", ":\u00a0", 1)
 		}
 		for want, text := range wrong {
 			if got, err := read(text); err == nil || !strings.Contains(err.Error(), want) {

@@ -36,7 +36,7 @@ func TestReaderEnds(t *testing.T) {
 		args  string
 		until string // what it says once it runs
 	}{
-		{fmt.Sprintf("coordinator --data n1 --listen 127.0.0.1:%d --raft 127.0.0.1:%d --bootstrap", ports[0], ports[1]), "this node leads"},
+		{fmt.Sprintf("coordinator --data n1 --listen 127.0.0.1:%d --raft 127.0.0.1:%d --bootstrap", ports[0], ports[1]), "this node is now the leader"},
 		{"client run --data v --account v.key --allow all --page off --join " + url, "Enrolled"},
 		{fmt.Sprintf("mirror --data m --region DE --listen 127.0.0.1:%d --of %s", ports[2], url), "Mirror of"},
 	} {
@@ -111,7 +111,7 @@ func TestTerminalCloses(t *testing.T) {
 			cmd := exec.Command(c.args[0], args...)
 			cmd.Stdin, cmd.Stdout, cmd.Stderr, cmd.SysProcAttr = inside, write, write, &syscall.SysProcAttr{Setsid: true, Setctty: true}
 			startProgram(t, cmd, write)
-			readUntil(t, read, "this node leads")
+			readUntil(t, read, "this node is now the leader")
 			if err := errors.Join(inside.Close(), terminal.Close()); err != nil {
 				t.Fatal(err)
 			}

@@ -97,14 +97,14 @@ func TestUpdateOfARunningClient(t *testing.T) {
 		return strings.Fields(string(out))[1]
 	}
 	offer(update.Version{1, 1, 0}, next)
-	if said := ask(); !strings.Contains(said, "Version 1.1.0 has taken the place of 1.0.0") || version() != "1.1.0" {
+	if said := ask(); !strings.Contains(said, "Version 1.1.0 has replaced 1.0.0") || version() != "1.1.0" {
 		t.Errorf("it said %s, and is version %s", said, version())
 	}
 	offer(update.Version{1, 2, 0}, []byte("#!/bin/sh\n[ $1 = version ] && exec echo '{\"version\":\"1.2.0\"}'\necho nothing works >&2; exit 1\n"))
-	if said := ask(); !strings.Contains(said, "version 1.2.0 does not work here, and version 1.1.0 goes on: a test task failed: exit status 1; it said: nothing works") || version() != "1.1.0" {
+	if said := ask(); !strings.Contains(said, "version 1.2.0 does not work on this machine, so version 1.1.0 stays in use: a test task failed: exit status 1; output: nothing works") || version() != "1.1.0" {
 		t.Errorf("it said %s, and is version %s", said, version())
 	}
-	if said := ask(); !strings.Contains(said, "is not tried again") {
+	if said := ask(); !strings.Contains(said, "will not be retried") {
 		t.Errorf("the second time it said %s", said)
 	}
 }

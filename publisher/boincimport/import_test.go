@@ -110,7 +110,7 @@ func TestWhatIsImported(t *testing.T) {
 		{
 			"command lines that the wrapper drops",
 			files{job: wrapper("<command_line>in out</command_line><frob/>"), "jobs": "--command_line x a.txt"},
-			[]string{`args: ["/in/in", "/out/out"]`, "own command lines are left out", "<frob>"},
+			[]string{`args: ["/in/in", "/out/out"]`, "own command lines are ignored", "<frob>"},
 		},
 		{
 			"UTF-16",
@@ -162,18 +162,18 @@ func TestWhatIsNot(t *testing.T) {
 		{"$GPU_DEVICE_NUM", files{job: wrapper("<command_line>-d $GPU_DEVICE_NUM</command_line>")}, true},
 		{"VirtualBox", files{version + "vbox_job.xml": "<vbox_job/>"}, true},
 		{"is a script", files{worker: "#!/bin/sh\n"}, true},
-		{"none of Linux", files{worker: "MZ"}, true},
-		{"BOINC's library", files{worker: someProject()[worker] + "boinc_lockfile"}, true},
-		{"neither in", files{"in": ""}, true},
+		{"not a Linux ELF file", files{worker: "MZ"}, true},
+		{"the BOINC library", files{worker: someProject()[worker] + "boinc_lockfile"}, true},
+		{"was not found in", files{"in": ""}, true},
 		{"its own file", files{job: wrapper("<stdin_filename>in</stdin_filename>"), "jobs": "a.txt\nb.txt"}, true},
-		{"different numbers of words", files{"jobs": "--command_line 'a b' a.txt\na.txt"}, true},
+		{"different numbers of arguments", files{"jobs": "--command_line 'a b' a.txt\na.txt"}, true},
 		{"more files", files{"jobs": "a.txt b.txt"}, true},
 		{"fewer files", files{"jobs": "--wu_name a"}, true},
 		{"more than 64", many, true},
-		{"line 2: --remote_file", files{"jobs": "a.txt\n--remote_file u 1 2"}, false},
+		{"line 2: cannot import --remote_file", files{"jobs": "a.txt\n--remote_file u 1 2"}, false},
 		{"job_1.10.xml: XML syntax error on line 1", files{job: wrapper("<command_line>< in</command_line>")}, false},
 		{"--output-template", files{"templates/Fold_It_out": ""}, false},
-		{"no input template", files{"templates/Fold_It_in": "<html/>"}, false},
+		{"not an input template", files{"templates/Fold_It_in": "<html/>"}, false},
 		{"--app", files{"apps/other/1.0/x": "x"}, false},
 	} {
 		_, said, err := imported(t, c.changed)

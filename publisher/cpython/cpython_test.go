@@ -99,10 +99,10 @@ func TestPackagesByPath(t *testing.T) {
 		"./lib numpy":         "[lib/ lib/a.py lib/data.txt]",
 		"one one.py":          "[one.py]",
 		"project":             "[inner/ inner/__init__.py]",
-		"one.py other/one.py": "both have a file one.py",
-		"./fast":              "./fast cannot be used: it has the compiled extension fast/_core.abi3.so",
-		"./missing":           "there is no folder or file",
-		"notes.txt":           "notes.txt is no package",
+		"one.py other/one.py": "both contain the file one.py",
+		"./fast":              "./fast cannot be used: it contains the compiled extension fast/_core.abi3.so",
+		"./missing":           "no such file or directory: ",
+		"notes.txt":           "notes.txt is not a package",
 	} {
 		if got := packed(t, dir, strings.Fields(packages)...); !strings.Contains(got, want) {
 			t.Errorf("%s: %s, want %s", packages, got, want)
@@ -142,7 +142,7 @@ func TestPackagesByName(t *testing.T) {
 	t.Setenv("PIP_FIND_LINKS", filepath.Join(dir, "wheels"))
 	for packages, want := range map[string]string{
 		"top": "base.py top/ top/__init__.py]",
-		"wheels/base-1-py3-none-any.whl py-top[quick]": "fast 1 (for py_top) cannot be used: it has the compiled extension fast.so",
+		"wheels/base-1-py3-none-any.whl py-top[quick]": "fast 1 (for py_top) cannot be used: it contains the compiled extension fast.so",
 		"py-top==2": "py-top==2 is not installed",
 		"--user":    "names no package",
 	} {

@@ -22,14 +22,14 @@ func TestSpans(t *testing.T) {
 		{From: "1e-5", To: "0.01", Log: true}:            "1e-05 0.0001 0.001 0.01",
 		{From: "1", To: "10", Count: "3", Log: true}:     "1 3.16227766 10",
 		{From: "256", To: "1 024", Step: "2", Log: true}: "256 512 1024",
-		{From: "5", To: "1"}:                             "! never lead",
-		{From: "0", To: "1", Step: "0"}:                  "! never lead",
+		{From: "5", To: "1"}:                             "! a step of 1 cannot get from",
+		{From: "0", To: "1", Step: "0"}:                  "! a step of 0 cannot get from",
 		{From: "1", To: "1.000"}:                         "! needs a step",
-		{From: "0", To: "1", Step: "0,5"}:                "! no number",
+		{From: "0", To: "1", Step: "0,5"}:                "! not a number",
 		{From: "0", To: "1", Step: "1e-9"}:               "! more than 4096",
 		{From: "0", To: "1e999"}:                         "! out of range",
 		{From: "-3", To: "1", Log: true}:                 "! not their exponents",
-		{From: "1", To: "2", Step: "1", Log: true}:       "! never leads",
+		{From: "1", To: "2", Step: "1", Log: true}:       "! a factor of 1 cannot get from",
 		{From: "1", To: "2", Step: "1", Count: "2"}:      "! not both",
 	} {
 		axis, err := span.Axis()
@@ -53,8 +53,8 @@ func TestParametersAmongArguments(t *testing.T) {
 	for line, want := range map[string]string{
 		"--seed seed=1..3 500 --fast=yes": "[{seed [1 2 3] <nil>}] [--seed {seed} 500 --fast=yes]",
 		"b=0.10,x f=../a n=0..1..0.5":     "[{b [0.10 x] <nil>} {f [../a] <nil>} {n [0 0.5 1] <nil>}] [{b} {f} {n}]",
-		"seed=1-100":                      "! no range",
-		"seed=1..1,000":                   "! no range",
+		"seed=1-100":                      "! invalid range",
+		"seed=1..1,000":                   "! invalid range",
 		"beta=0.1, 0.2":                   "! without spaces",
 	} {
 		grid, args, err := params.ParseGrid(strings.Fields(line))
@@ -93,14 +93,14 @@ var saved = map[string]string{
 	",beta,town\n0,0.10,São Paulo\n1,007,Oslo\n":                         cleanRead,
 	"dose (mg),note\n1,\"a, b\"\n2,\n":                                   "dose_mg=1|note=a, b|dose_mg=2|note=|",
 	"n\n" + strings.Repeat("1\n", 600):                                   strings.Repeat("n=1|", 600),
-	"":                                                                   "! it is empty",
+	"":                                                                   "! the file is empty",
 	"x,town\n\u22120.5,New\u00a0York\n":                                  "x=-0.5|town=New York|",
-	"beta,seed\n":                                                        "! only the names",
+	"beta,seed\n":                                                        "! only a header",
 	"0.1,1\n0.2,2\n":                                                     "! line 1 has the number 0.1",
-	"beta,seed\n0,1,7\n":                                                 `! line 2: the value "7" is in no column`,
-	"\nbeta,seed\n\n1\n":                                                 "! line 4: it ends before the column seed",
-	clean + clean:                                                        "! line 4: it repeats",
-	"a\n\"x\n":                                                           "! line 2: a quotation mark",
+	"beta,seed\n0,1,7\n":                                                 `! line 2: the value "7" has no column`,
+	"\nbeta,seed\n\n1\n":                                                 "! line 4: missing value for column seed",
+	clean + clean:                                                        "! line 4: this line repeats",
+	"a\n\"x\n":                                                           "! line 2: unclosed or misplaced quotation mark",
 	"a\n\"x\ny\"\n":                                                      "! a line break",
 	"town\nS\xe3o\n":                                                     "! line 2: this is not UTF-8",
 	"PK\x03\x04xl/\x00\x00":                                              "! save the sheet",
@@ -116,8 +116,8 @@ func TestTablesAsPeopleSaveThem(t *testing.T) {
 func TestDoubtfulValuesAreNamed(t *testing.T) {
 	for file, want := range map[string]string{
 		"dose\nmg\n1\n2\n": `line 2: dose is "mg"`,
-		"a;b\n1.000;x\n":   "if it marks thousands",
-		"a\tb\n0,5\tx\n":   "write 0.5 if it is a fraction",
+		"a;b\n1.000;x\n":   "if it is a thousands separator",
+		"a\tb\n0,5\tx\n":   "write 0.5 if it is a decimal number",
 	} {
 		if got, err := params.ReadTable("p.csv", []byte(file)); len(got.Notes) != 1 || !strings.Contains(got.Notes[0], want) {
 			t.Errorf("%q: got %q, %v; want %q", file, got.Notes, err, want)

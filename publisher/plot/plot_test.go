@@ -25,7 +25,7 @@ func sheet(t testing.TB, outputs ...string) table.Sheet {
 
 func TestPlotsShowTheirNumbers(t *testing.T) {
 	for _, c := range []struct{ options, outputs, want string }{
-		{"auto", "1 3 5 5 1 1 1 1 2 2 2 2", "value against n, by kind; x; 12 rows. Small dots are rows, large marks their means. [[a 1 2 2 1.41 1 3] [a 10 2 1 0 1 1]"},
+		{"auto", "1 3 5 5 1 1 1 1 2 2 2 2", "value against n, by kind; x; 12 rows. Small dots are rows; large marks are means. [[a 1 2 2 1.41 1 3] [a 10 2 1 0 1 1]"},
 		{"auto", "4 6", "Histogram of value; ; 2 rows. [[4 1] [5 0] [6 1]]"},
 		{"x=kind,y=value", "1 nan 2 inf", "2 of 4 rows; the rest failed or have no value. [[a 1 1] [b 1 2]]"},
 		{"x=seed,y=value,log=y", "0 5", "1 of 2 rows; the rest failed or have no value above 0. [[1 1 5]]"},
@@ -33,9 +33,9 @@ func TestPlotsShowTheirNumbers(t *testing.T) {
 		{"value,by=kind", "yes no no no", "[[a yes 1] [a no 1] [b yes 0] [b no 2]]"},
 		{"x=n,y=valeu", "1", `no column "valeu"; it has index, n, kind, seed, exit, value`},
 		{"x=kind,y=value,log=x", "1", "cannot be logarithmic"},
-		{"value,by=n", strings.Repeat("1 ", 100), "25 different values"},
+		{"value,by=n", strings.Repeat("1 ", 100), "25 distinct values"},
 		{"value", "nan", ErrEmpty.Error()},
-		{"x=n,z=value", "1", `cannot read "z=value"`},
+		{"x=n,z=value", "1", `invalid option "z=value"`},
 		{"value,log=yes", "1", "x, y or xy"},
 	} {
 		o, _, err := Parse(c.options)

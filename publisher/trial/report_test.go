@@ -33,18 +33,18 @@ func TestProblems(t *testing.T) {
 		want string // the problem; "" where there is none
 	}{
 		"fit":                    {[][]Run{ok, ok}, ""},
-		"other bytes":            {[][]Run{ok, {outcome(a, 0, 5, "x"), outcome(b, 0, 5, "y")}}, "Task 1: ran on wazero and on interpreter, and left different bytes in stdout."},
-		"other bytes at times":   {[][]Run{{outcome(a, 0, 5, "x"), outcome(a, 0, 5, "y")}, ok}, "Task 0: ran two times on wazero, and left different"},
-		"other work":             {[][]Run{{outcome(a, 0, 5, "x"), outcome(b, 0, 6, "x")}}, "but 5 and 6 instructions"},
-		"after a restart":        {[][]Run{{ok[0], restarted}}, "Task 0: ran on wazero, and on wazero from a checkpoint with the same output, but 5 and 6"},
-		"another end":            {[][]Run{{outcome(a, 0, 5, "x"), outcome(b, 7, 5, "x")}}, "in different ways: done, and exit 7"},
+		"other bytes":            {[][]Run{ok, {outcome(a, 0, 5, "x"), outcome(b, 0, 5, "y")}}, "Task 1: ran on wazero and on interpreter, and wrote different output to stdout."},
+		"other bytes at times":   {[][]Run{{outcome(a, 0, 5, "x"), outcome(a, 0, 5, "y")}, ok}, "Task 0: ran twice on wazero, and wrote different"},
+		"other work":             {[][]Run{{outcome(a, 0, 5, "x"), outcome(b, 0, 6, "x")}}, "but different instruction counts, 5 and 6"},
+		"after a restart":        {[][]Run{{ok[0], restarted}}, "Task 0: ran on wazero, and on wazero from a checkpoint with the same output but different instruction counts, 5 and 6"},
+		"another end":            {[][]Run{{outcome(a, 0, 5, "x"), outcome(b, 7, 5, "x")}}, "exited differently: done versus exit 7"},
 		"output limit":           {[][]Run{{outcome(a, task.ExitOutputLimit, 5, "")}}, "Raise limits.output"},
-		"all give up":            {[][]Run{{outcome(a, task.ExitUnreachable, 5, "")}, {outcome(a, task.ExitUnreachable, 5, "")}}, "All 2 tasks that were tried: gave up (abort, a failed assertion, a panic). It wrote: sorry."},
-		"no such memory":         {[][]Run{{outcome(a, task.ExitMemoryBounds, 5, "")}}, "give it more with -Wl,-z,stack-size="},
-		"too slow":               {[][]Run{{bad(a, sandbox.ErrWallLimit)}, ok}, "Task 0: ran longer than limits.wall allows, 1 min."},
+		"all give up":            {[][]Run{{outcome(a, task.ExitUnreachable, 5, "")}, {outcome(a, task.ExitUnreachable, 5, "")}}, "All 2 sampled tasks: aborted (a call to abort, a failed assertion or a panic). It wrote: sorry."},
+		"no such memory":         {[][]Run{{outcome(a, task.ExitMemoryBounds, 5, "")}}, "enlarge the stack with -Wl,-z,stack-size="},
+		"too slow":               {[][]Run{{bad(a, sandbox.ErrWallLimit)}, ok}, "Task 0: exceeded limits.wall (1 min)."},
 		"crash":                  {[][]Run{{bad(a, sandbox.ErrChildDied)}, ok}, "could not be run on wazero: the sandbox process died: so"},
 		"one with an error":      {[][]Run{ok, {outcome(a, 3, 5, "x")}}, ""},
-		"all with an error":      {[][]Run{{outcome(a, 3, 5, "x")}}, "ended with an error of its own, exit 3. It wrote: sorry."},
+		"all with an error":      {[][]Run{{outcome(a, 3, 5, "x")}}, "exited with an error (exit 3). It wrote: sorry."},
 		"deep":                   {[][]Run{{ok[0], bad(b, sandbox.ErrEngine)}}, ""},
 		"deep, and nothing else": {[][]Run{{bad(b, sandbox.ErrEngine)}}, "could not be run"},
 	} {
@@ -70,12 +70,12 @@ func TestProblems(t *testing.T) {
 func TestWorkThatIsMissing(t *testing.T) {
 	s := &Sample{Index: 7, Runs: []Run{outcome(sandbox.EngineCompiler, task.ExitWorkLimit, 1001, "")}}
 	for needs, want := range map[uint64]string{
-		7_140_000_000: "Task 7: it ends after 7.14G instructions. Others may need more; try limits.work: 20G.",
-		0:             "Task 7: it did not end with a much higher limit, either. Look for a loop without an end.",
+		7_140_000_000: "Task 7: needs 7.14G instructions to finish. Other tasks may need more; try limits.work: 20G.",
+		0:             "Task 7: did not finish even with a much higher limit. Look for an infinite loop.",
 	} {
 		s.Needs = needs
 		got := limits{task.Limits{Work: 1000}, "limits"}.problems([]*Sample{s})
-		if len(got) != 2 || got[0] != "Task 7: stopped at 1k instructions, by limits.work." || got[1] != want {
+		if len(got) != 2 || got[0] != "Task 7: stopped after 1k instructions, the limit set by limits.work." || got[1] != want {
 			t.Errorf("got %q, want %q", got, want)
 		}
 	}
@@ -111,7 +111,7 @@ func TestHints(t *testing.T) {
 		"hangs":          {limit(Report{Work: Spread[Work]{1e9, 1e9, 1e9, 1e15}, Seconds: Spread[Seconds]{1, 1, 1, 7200}}), numbers, "busy for 2 h. Try limits.work: 5G"},
 		"slow machines":  {limit(Report{Seconds: Spread[Seconds]{50, 50, 50, 60}}), numbers, "5 times slower"},
 		"much memory":    {limit(Report{MemoryMB: &Spread[MiB]{1, 1, 2, 1024}}), numbers, "Lower limits.memory"},
-		"little output":  {limit(Report{Output: Spread[Bytes]{0, 0, 0, 10}}), numbers, "No task had any output"},
+		"little output":  {limit(Report{Output: Spread[Bytes]{0, 0, 0, 10}}), numbers, "No task produced any output"},
 	} {
 		c.f.adviseOnLength(c.spec)
 		c.f.adviseOnLimits()

@@ -281,7 +281,7 @@ func TestNoMoreWritesAfterAFailedSync(t *testing.T) {
 	h.put(s, b)
 	h.batch(s, b)
 	for _, err := range h.errs[1:] {
-		if !errors.Is(err, syscall.EIO) || !strings.Contains(err.Error(), "until it is opened again") {
+		if !errors.Is(err, syscall.EIO) || !strings.Contains(err.Error(), "until it is reopened") {
 			t.Errorf("a later write: %v, want the first error and what to do", err)
 		}
 	}

@@ -44,12 +44,12 @@ func TestOpenRefuses(t *testing.T) {
 		{"something else", "thesis.tex", "…", "not a blob store"},
 		{"a directory of something else", "ab/cd", "", "not a blob store"},
 		{"a hidden file", ".git", "", "not a blob store"},
-		{"another format", "format", "1\n", "not a blob store"},
-		{"an empty format", "format", "", "not a blob store"},
-		{"half a format", "format", "sheaf blobs 1", "not a blob store"},
-		{"version zero", "format", "sheaf blobs 0\n", "not a blob store"},
-		{"no version", "format", "sheaf blobs x\n", "not a blob store"},
-		{"a long format", "format", "sheaf blobs 1" + strings.Repeat("1", 1000), "not a blob store"},
+		{"another format", "format", "1\n", "not a Sheaf blob store"},
+		{"an empty format", "format", "", "not a Sheaf blob store"},
+		{"half a format", "format", "sheaf blobs 1", "not a Sheaf blob store"},
+		{"version zero", "format", "sheaf blobs 0\n", "not a Sheaf blob store"},
+		{"no version", "format", "sheaf blobs x\n", "not a Sheaf blob store"},
+		{"a long format", "format", "sheaf blobs 1" + strings.Repeat("1", 1000), "not a Sheaf blob store"},
 		{"a newer version", "format", "sheaf blobs 3\n", "newer version of sheaf"},
 	} {
 		t.Run(c.name, func(t *testing.T) {

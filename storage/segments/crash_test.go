@@ -296,7 +296,7 @@ func wantErrors(t *testing.T, name string, errs []error, failure error, what str
 		if !errors.Is(err, failure) {
 			t.Errorf("%s: %v", name, err)
 		}
-		if i > 0 && !strings.Contains(err.Error(), "until it is opened again") {
+		if i > 0 && !strings.Contains(err.Error(), "until it is reopened") {
 			t.Errorf("%s: %v, want the first error and what to do", name, err)
 		}
 	}
@@ -327,7 +327,7 @@ func TestNoMoreWritesAfterAFailedSync(t *testing.T) {
 	_, err = s.Compact(t.Context())
 	h.note(err)
 	for _, err := range h.errs[1:] {
-		if !errors.Is(err, syscall.EIO) || !strings.Contains(err.Error(), "until it is opened again") {
+		if !errors.Is(err, syscall.EIO) || !strings.Contains(err.Error(), "until it is reopened") {
 			t.Errorf("a later write: %v, want the first error and what to do", err)
 		}
 	}

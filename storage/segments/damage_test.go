@@ -286,10 +286,10 @@ func TestRefusedDirectories(t *testing.T) {
 		content    []byte
 		want       string // "" means that it is opened
 	}{
-		{"something else", "notes.txt", nil, `holds "notes.txt"`},
-		{"a segment of another name", "1.segment", nil, `holds "1.segment"`},
+		{"something else", "notes.txt", nil, `contains "notes.txt"`},
+		{"a segment of another name", "1.segment", nil, `contains "1.segment"`},
 		{"a hidden file", ".DS_Store", nil, ""},
-		{"renamed", segmentName(2), segmentHeader(1), "segment 2 by its name and 1 by its content"},
+		{"renamed", segmentName(2), segmentHeader(1), "named as segment 2 but contains segment 1"},
 		{"an empty segment", segmentName(7), nil, ""},
 		{"half a header", segmentName(7), segmentHeader(7)[:13], ""},
 		{"damaged version", segmentName(1), newer, ""},

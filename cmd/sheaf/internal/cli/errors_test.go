@@ -26,7 +26,7 @@ func TestAdviceAboutPermissions(t *testing.T) {
 	if err := os.WriteFile(key, nil, 0o600); err != nil {
 		t.Fatal(err)
 	}
-	for path, want := range map[string]string{key: "its permissions keep you out", filepath.Join(dir, "new"): "choose a folder of your own"} {
+	for path, want := range map[string]string{key: "you do not have access to that path", filepath.Join(dir, "new"): "choose a directory that you own"} {
 		if got := advice(&fs.PathError{Op: "open", Path: path, Err: syscall.EACCES}); !strings.Contains(got, want) {
 			t.Errorf("%s: got %q, want %q in it", path, got, want)
 		}
@@ -35,9 +35,9 @@ func TestAdviceAboutPermissions(t *testing.T) {
 
 // TestAdviceAboutPorts: a port that one may not take is no folder.
 func TestAdviceAboutPorts(t *testing.T) {
-	for op, want := range map[string]string{"listen": "choose a higher one", "dial": ""} {
+	for op, want := range map[string]string{"listen": "choose a higher port", "dial": ""} {
 		err := fmt.Errorf("listening: %w", &net.OpError{Op: op, Net: "tcp", Err: os.NewSyscallError("bind", syscall.EACCES)})
-		if got := advice(err); !strings.Contains(got, want) || strings.Contains(got, "folder") {
+		if got := advice(err); !strings.Contains(got, want) || strings.Contains(got, "directory") {
 			t.Errorf("%s: got %q, want %q in it", op, got, want)
 		}
 	}

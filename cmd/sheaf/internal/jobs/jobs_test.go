@@ -64,17 +64,17 @@ func TestJobTexts(t *testing.T) {
 		{"both", bad(protocol.JobView{Levels: level(100, 1, 2)}), "1 error, 2 failed"},
 		{"reduction only", bad(protocol.JobView{Levels: append(level(100, 0, 0), protocol.LevelView{Level: 1, Errors: 1}, protocol.LevelView{Level: 2, Failed: 1})}), "2 errors in the reduction"},
 		{"one copy", cli.CheckText(1, 0, false), "computed once, by one account"},
-		{"three copies", cli.CheckText(3, 0, false), "computed up to 3 times, by different accounts; 2 equal results decide"},
-		{"a bound", cli.CheckText(1, 1_000_000, false), "computed once, some checked by others, at most 1 in 1,000 wrong"},
-		{"five copies", cli.CheckText(5, 0, false), "computed up to 5 times, by different accounts; 3 equal results decide"},
+		{"three copies", cli.CheckText(3, 0, false), "computed up to 3 times, by different accounts; 2 results must match"},
+		{"a bound", cli.CheckText(1, 1_000_000, false), "computed once, with spot checks to ensure at most 1 in 1,000 are wrong"},
+		{"five copies", cli.CheckText(5, 0, false), "computed up to 5 times, by different accounts; 3 results must match"},
 		{
 			"running", show(protocol.JobView{State: "running", Replicate: 2, Levels: level(0, 0, 0), Progress: progress}),
 			"accepted     85 of 100, and 2 failed; 87 of them not final yet (only the publisher sees this",
 		},
-		{"running, to others", show(protocol.JobView{State: "running", Levels: level(0, 0, 0)}), "Final: released for all to fetch"},
+		{"running, to others", show(protocol.JobView{State: "running", Levels: level(0, 0, 0)}), "Final: released for anyone to fetch"},
 		{
 			"cancelled", show(protocol.JobView{State: "cancelled", Levels: level(0, 0, 0), Progress: progress}),
-			"lost         87 of 100 were decided and not final, so they cannot be fetched",
+			"lost         87 of 100 were decided but not final, so they cannot be fetched",
 		},
 		{
 			"cancelling an old job", leftText(protocol.JobView{Levels: level(0, 0, 0), Progress: &protocol.Progress{Accepted: 87}}, "URL"),
@@ -85,11 +85,11 @@ func TestJobTexts(t *testing.T) {
 			"87 of 100 tasks had a result that was not final. You can still fetch it: sheaf job fetch aaaaaaaaaaaaaaaa --out DIR --server URL",
 		},
 		{"cancelling, nothing lost", leftText(protocol.JobView{Levels: level(87, 0, 0), Progress: &protocol.Progress{Accepted: 87}}, "URL"), ""},
-		{"all left an output", told(shortfall{Tasks: 4, Errors: 3}), "of 4 tasks, 3 ended with an error of the program.\n"},
-		{"one left none", told(shortfall{Tasks: 4, Errors: 3, Empty: 1}), "3 ended with an error of the program; 1 of them left no output."},
+		{"all left an output", told(shortfall{Tasks: 4, Errors: 3}), "of 4 tasks, 3 exited with an error.\n"},
+		{"one left none", told(shortfall{Tasks: 4, Errors: 3, Empty: 1}), "3 exited with an error; 1 of them produced no output."},
 		{"where to see why", told(shortfall{Tasks: 4, Errors: 3}), " --server URL\n"},
-		{"reduction", outputsText(41, 1), "41 outputs, 1 of them of the reduction"},
-		{"wrong", strings.Join(terminal.MeterLines(protocol.JobView{Levels: level(0, 0, 0), Progress: progress}, 0), "|"), "tasks: 87 of 100 accepted, 1 wrong refused"},
+		{"reduction", outputsText(41, 1), "41 outputs, 1 of them from the reduction"},
+		{"wrong", strings.Join(terminal.MeterLines(protocol.JobView{Levels: level(0, 0, 0), Progress: progress}, 0), "|"), "tasks: 87 of 100 accepted, 1 rejected as wrong"},
 		{"none wrong", strings.Join(terminal.MeterLines(protocol.JobView{Levels: level(100, 0, 0), Progress: &protocol.Progress{Accepted: 100}}, 0), "|"), "tasks: 100 of 100 final"},
 	} {
 		if c.got != c.want && (c.want == "" || !strings.Contains(c.got, c.want) || strings.HasPrefix(c.name, "none")) {
@@ -112,7 +112,7 @@ func TestWatchInterrupted(t *testing.T) {
 	if got := cli.ExitCode(ctx, err); got != terminal.ExitInterrupted {
 		t.Errorf("got exit code %d (%v), want %d", got, err, terminal.ExitInterrupted)
 	}
-	if text := out.String(); !strings.Contains(text, "The job continues in the cluster") || !strings.Contains(text, "sheaf job cancel "+task.JobID{1}.String()) {
+	if text := out.String(); !strings.Contains(text, "The job continues on the cluster") || !strings.Contains(text, "sheaf job cancel "+task.JobID{1}.String()) {
 		t.Errorf("got %q, want that the job goes on and how to end it", text)
 	}
 }
@@ -125,7 +125,7 @@ func TestWishes(t *testing.T) {
 	}{
 		{nil, ""},
 		{&task.JobSpec{}, ""},
-		{&task.JobSpec{Regions: &task.Regions{Require: []task.Region{"DE", "SE"}, Prefer: []task.Region{"SE"}}}, "  where        only in DE, SE\n  where        in SE first, while machines are free there\n"},
+		{&task.JobSpec{Regions: &task.Regions{Require: []task.Region{"DE", "SE"}, Prefer: []task.Region{"SE"}}}, "  where        only in DE, SE\n  where        in SE first, as long as machines are available there\n"},
 		{&task.JobSpec{Slack: day}, "  slack        it may wait for cleaner power until 1970-01-03 00:00:00 UTC\n"},
 	} {
 		var b bytes.Buffer

@@ -210,7 +210,7 @@ func TestJobsByName(t *testing.T) {
 			{own.Key, (*cluster.Client).Find, "montecarlosweeps", []string{"took " + likeID}},
 			{nil, (*cluster.Client).Find, "montecarlosweeps", []string{"exit 1", "there is no job"}},
 			{nil, (*cluster.Client).Find, "a & b", []string{"exit 2", older, newer, theirs}},
-			{nil, (*cluster.Client).Find, "nothing", []string{"exit 2", "want 16 of the characters"}},
+			{nil, (*cluster.Client).Find, "nothing", []string{"exit 2", "not a valid job ID (16 characters"}},
 			{own.Key, (*cluster.Client).FindRunning, "a & b", []string{"exit 2", older, newer}},
 			{own.Key, (*cluster.Client).FindRunning, "alone", []string{"exit 2", alone}},
 			{other.Key, (*cluster.Client).FindRunning, "a & b", []string{"took " + theirs}},

@@ -27,8 +27,8 @@ func TestBillSays(t *testing.T) {
 			charter.Job{Credit: 10862, Memory: 4 << 30, Tasks: 24},
 			1048_000,
 			[]string{
-				"It ended 48 s later: the agreement was broken", "1 min 2 s for the first result; longer than forecast: 9 of 10 jobs were to wait 3 s at most",
-				"memory 10,862 10,862 for work × 1000 / 1000, as a task may have 4.0 GiB", "total 21,724", "transfer 0 nothing",
+				"It ended 48 s late, which counts as a broken agreement", "1 min 2 s for the first result; longer than the forecast of at most 3 s for 9 out of 10 jobs",
+				"memory 10,862 10,862 for work × 1000 / 1000, because the limit per task is 4.0 GiB", "total 21,724", "transfer 0 no charge",
 			},
 		},
 		"as forecast": {
@@ -36,7 +36,7 @@ func TestBillSays(t *testing.T) {
 			protocol.AnnouncedBill{Wait: 3000},
 			charter.Job{Credit: 100, Memory: 1 << 20, Tasks: 8, Reads: 2 << 20, Inputs: 1 << 30, Millis: charter.Day},
 			0,
-			[]string{"3 s for the first result; 9 of 10 jobs were to wait 3 s at most", "transfer 16 8 tasks handed out × 2.0 MiB", "storage 1,000 1.0 GiB of inputs × 1 d × 1000"},
+			[]string{"3 s for the first result; the forecast was at most 3 s for 9 out of 10 jobs", "transfer 16 8 tasks handed out × 2.0 MiB", "storage 1,000 1.0 GiB of inputs × 1 d × 1000"},
 		},
 		"cancelled": {protocol.AnnouncedAgreement{}, protocol.AnnouncedBill{Cancelled: true}, charter.Job{}, 0, []string{"ended It was cancelled."}},
 	} {

@@ -38,11 +38,11 @@ func TestFirstLine(t *testing.T) {
 		errors              int
 		want                string
 	}{
-		{ends(0, 0, 0), ends(1, 0), 0, "j is fit for volunteers."},
-		{ends(0, 0, 3, 0, 0), ends(1, 0), 1, "j is fit for volunteers, but 1 of 4 tried tasks ended with an error of its own."},
-		{ends(0, 0, 3, 4), ends(1, 9), 3, "j is fit for volunteers, but 2 of 3 tried tasks ended with errors of their own."},
-		{ends(0, 0), ends(1, 9), 1, "j is fit for volunteers, but its reduction ended with an error of its own."},
-		{ends(0, 3, 3), nil, 2, "j is not fit for volunteers yet."},
+		{ends(0, 0, 0), ends(1, 0), 0, "j is ready for volunteers."},
+		{ends(0, 0, 3, 0, 0), ends(1, 0), 1, "j is ready for volunteers, but 1 of the 4 tasks tried exited with an error."},
+		{ends(0, 0, 3, 4), ends(1, 9), 3, "j is ready for volunteers, but 2 of the 3 tasks tried exited with an error."},
+		{ends(0, 0), ends(1, 9), 1, "j is ready for volunteers, but its reduction exited with an error."},
+		{ends(0, 3, 3), nil, 2, "j is not ready for volunteers yet."},
 	} {
 		f := trial.Judge(plan, c.samples, c.reductions)
 		if got := verdict(f); got != c.want || f.Errors != c.errors || f.OK != (c.errors == 0) {
@@ -81,7 +81,7 @@ func TestForecastWithABound(t *testing.T) {
 	}
 	var b bytes.Buffer
 	showCosts(&app{Stdout: &b}, f)
-	if got := strings.Join(strings.Fields(b.String()), " "); !strings.Contains(got, "with all checks about 120000 attempts where all volunteers are honest") {
+	if got := strings.Join(strings.Fields(b.String()), " "); !strings.Contains(got, "including checks, that is about 120000 attempts if all volunteers are honest") {
 		t.Errorf("got %s", got)
 	}
 }
@@ -98,7 +98,7 @@ func TestTrialMeter(t *testing.T) {
 	}
 	lines := strings.Split(strings.TrimSpace(errs.String()), "\n")
 	want := []string{
-		"sheaf: task 7 has run for 20 s. It may run until limits.work stops it, at 1T instructions. If it hangs, lower limits.work. Ctrl-C stops the trial.",
+		"sheaf: task 7 has been running for 20 s. It can run until it reaches limits.work (1T instructions). If it hangs, lower limits.work. Press Ctrl-C to stop the trial.",
 		"sheaf: 1 of 16 runs are done after 50 s",
 	}
 	if len(lines) != len(want) || lines[0] != want[0] || lines[1] != want[1] || out.Len() > 0 {

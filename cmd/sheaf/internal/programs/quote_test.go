@@ -26,8 +26,8 @@ func TestQuoteSays(t *testing.T) {
 			}},
 			0,
 			[]string{
-				"about 10.9k credits, with all checks.", "all of the volunteers' machines, which offer 4 cores now. Its class, civic, always gets at least 5 % when it has work.",
-				"2 s until its first result; 9 of 10 jobs wait 5 s at most. Of 16 such forecasts so far, 15 were right.", "in 2 s; 9 of 10 jobs of its size in 5 s at most.", "about 4.5 mWh",
+				"about 10.9k credits, including checks.", "all of the volunteers' machines, which offer 4 cores now. Its class, civic, always gets at least 5 % when it has work.",
+				"2 s until its first result; 9 out of 10 jobs wait at most 5 s. Of 16 such forecasts so far, 15 were right.", "in 2 s; 9 out of 10 jobs of this size finish within 5 s.", "about 4.5 mWh",
 			},
 			"where",
 		},
@@ -37,22 +37,22 @@ func TestQuoteSays(t *testing.T) {
 			}},
 			0,
 			[]string{
-				"about 6T credits, with all checks: 4T for work, 2T for more memory than comes with a core.", "about 50 % of the volunteers' machines, which offer 20 cores now. Others have work, too.",
-				"guests get what others leave", "5 s until its first result. No such forecast", "Computing takes 1 d on that share, if its cores are like this one.",
+				"about 6T credits, including checks: 4T for work, 2T for extra memory.", "about 50 % of the volunteers' machines, which offer 20 cores now. Other publishers also have work.",
+				"guests get the spare capacity", "5 s until its first result. The accuracy of these forecasts is not known", "With that share, computing takes 1 d on cores like this one.",
 			},
-			"9 of 10",
+			"9 out of 10",
 		},
 		"one task takes one core": {
-			trial.Quote{Core: 60, Attempts: 2, Cluster: protocol.QuoteView{Share: 1000, Cores: 100}}, 0, []string{"Computing takes 30 s on that share"}, "where",
+			trial.Quote{Core: 60, Attempts: 2, Cluster: protocol.QuoteView{Share: 1000, Cores: 100}}, 0, []string{"With that share, computing takes 30 s"}, "where",
 		},
 		"no machine, and a job that has time": {
-			trial.Quote{Core: 3}, 3 * task.MinSlack, []string{"no machine was here in the last hour.", "It takes 3 s of one core like this one.", "also wait up to 3 h for cleaner power"}, "that share",
+			trial.Quote{Core: 3}, 3 * task.MinSlack, []string{"no machine has connected in the last hour.", "It takes 3 s on one core like this one.", "also wait up to 3 h for cleaner power"}, "that share",
 		},
 		"nobody can compute it": {
-			trial.Quote{Accounts: 2, Cluster: protocol.QuoteView{Cores: 4, Able: 1}}, 0, []string{"forever, as things are: each task needs machines of 2 accounts, and in the last hour only those of 1"}, "done",
+			trial.Quote{Accounts: 2, Cluster: protocol.QuoteView{Cores: 4, Able: 1}}, 0, []string{"forever, with the current fleet: each task needs machines from 2 accounts, but in the last hour only 1 had"}, "done",
 		},
 		"only somewhere": {
-			trial.Quote{Regions: []task.Region{"AT"}, Finish: known, Cluster: protocol.QuoteView{Cores: 4, Able: 4}}, 0, []string{"not known: it runs only in AT"}, "done",
+			trial.Quote{Regions: []task.Region{"AT"}, Finish: known, Cluster: protocol.QuoteView{Cores: 4, Able: 4}}, 0, []string{"unknown: it runs only in AT"}, "done",
 		},
 	} {
 		t.Run(name, func(t *testing.T) {

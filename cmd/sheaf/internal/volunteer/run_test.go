@@ -26,11 +26,11 @@ func TestSayAllowed(t *testing.T) {
 		{"all of none", plan.Rules{Projects: plan.Projects{AllowAll: true}}, []protocol.ProjectView{}, []string{"    every future project, because you allowed all. The cluster has none yet."}, "    and"},
 		{"all, unasked", plan.Rules{Projects: plan.Projects{AllowAll: true}}, nil, []string{"    every project of the cluster"}, "none yet"},
 		{"one", plan.Rules{Projects: plan.Projects{Allow: []string{"mine"}}}, some, []string{"counting"}, "yours"},
-		{"one, unasked", plan.Rules{Projects: plan.Projects{Allow: []string{"mine"}}}, nil, []string{"\n    mine\n"}, "does not have"},
-		{"one that is not there", plan.Rules{Projects: plan.Projects{Allow: []string{"nosuch"}}}, some, []string{":\n    nosuch               this cluster does not have it yet; it has mine, yours."}, "counting"},
-		{"a native one", plan.Rules{Projects: plan.Projects{AllowAll: true, Native: []string{"mine"}}}, some, []string{"Native programs, which only the kernel holds back, may run of mine."}, "none yet"},
-		{"nothing", plan.Rules{}, some, []string{"nothing: you have allowed no project. Projects here: mine, yours. Allow some while it runs: sheaf client allow NAME"}, "counting"},
-		{"nothing, unasked", plan.Rules{}, nil, []string{"nothing: you have allowed no project. Allow some"}, "Projects here"},
+		{"one, unasked", plan.Rules{Projects: plan.Projects{Allow: []string{"mine"}}}, nil, []string{"\n    mine\n"}, "has no such project"},
+		{"one that is not there", plan.Rules{Projects: plan.Projects{Allow: []string{"nosuch"}}}, some, []string{":\n    nosuch               this cluster has no such project yet; it has mine, yours."}, "counting"},
+		{"a native one", plan.Rules{Projects: plan.Projects{AllowAll: true, Native: []string{"mine"}}}, some, []string{"Native programs, which are isolated only by the kernel, are allowed for mine."}, "none yet"},
+		{"nothing", plan.Rules{}, some, []string{"nothing: you have not allowed any projects. Available projects: mine, yours. You can allow projects while the client is running: sheaf client allow NAME"}, "counting"},
+		{"nothing, unasked", plan.Rules{}, nil, []string{"nothing: you have not allowed any projects. You can allow projects"}, "Available projects"},
 	} {
 		var b bytes.Buffer
 		c.rules.Cores, c.rules.Memory = 1, 1<<30
@@ -75,8 +75,8 @@ func TestDoubts(t *testing.T) {
 		want  string // in the only doubt; "": there is none
 	}{
 		{plan.Rules{Cores: 2, Memory: 1 << 30}, ""},
-		{plan.Rules{Cores: 99, Memory: 1 << 30}, "This machine has 2 processors, so it runs no more tasks than that at once."},
-		{plan.Rules{Cores: 1, Memory: 9 << 30}, "This machine has 8.0 GiB for tasks, so no task gets more."},
+		{plan.Rules{Cores: 99, Memory: 1 << 30}, "This machine has 2 CPUs, so it runs no more tasks than that at once."},
+		{plan.Rules{Cores: 1, Memory: 9 << 30}, "This machine has only 8.0 GiB available for tasks, so no task can use more than that."},
 		{plan.Rules{Cores: 1, Memory: 1 << 20}, "Most jobs ask for 256.0 MiB"},
 	} {
 		got := limitWarnings(c.rules, &plan.Machine{Cores: 2, Memory: 8 << 30})

@@ -88,7 +88,7 @@ func TestTasksOfAClientThatDoesNotRun(t *testing.T) {
 		}
 		return out.String()
 	}
-	if got := tasks(); !strings.HasPrefix(got, "It is not running.") || strings.Contains(got, "none") {
+	if got := tasks(); !strings.HasPrefix(got, "The client is not running.") || strings.Contains(got, "none") {
 		t.Errorf("nothing is known, and it says %q", got)
 	}
 	j, err := journal.Open(filepath.Join(f.Data, "journal.db"))
@@ -106,7 +106,7 @@ func TestTasksOfAClientThatDoesNotRun(t *testing.T) {
 		t.Fatal(err)
 	}
 	got := tasks()
-	for _, want := range []string{"It is not running.", "primes/count  41", "kept for the client's next start", "primes/count  42", "reports it at its next start"} {
+	for _, want := range []string{"The client is not running.", "primes/count  41", "Saved until the client next starts", "primes/count  42", "will report it when it next starts"} {
 		if !strings.Contains(got, want) {
 			t.Errorf("%q is not in\n%s", want, got)
 		}
