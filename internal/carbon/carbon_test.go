@@ -82,7 +82,7 @@ func TestFilesThatWereSavedAgain(t *testing.T) {
 		}
 	}
 	_, err := carbon.SDK.Decode([]byte("{\"Emissions\": [\n  {},\n]}"), "DE", noon)
-	if err == nil || !strings.Contains(err.Error(), "it is no JSON: line 3: invalid character ']'") {
+	if err == nil || !strings.Contains(err.Error(), "invalid JSON: line 3: invalid character ']'") {
 		t.Errorf("a comma too many: %v", err)
 	}
 }
@@ -105,21 +105,21 @@ func TestRefusals(t *testing.T) {
 		text   string
 		want   string
 	}{
-		"garbage":        {carbon.GB, "GB", "<html>busy</html>", "no JSON"},
-		"nothing":        {carbon.GB, "GB", "", "no JSON"},
-		"large":          {carbon.GB, "GB", `{"data":[]` + strings.Repeat(" ", carbon.MaxAnswer) + "}", "more than"},
-		"deep":           {carbon.SDK, "x", strings.Repeat("[", 1<<20), "too deep"},
-		"empty":          {carbon.GB, "GB", `{"data":[]}`, "nothing about today"},
-		"of another day": {carbon.GB, "GB", `{"data":[{"from":"2020-12-20T11:30Z","to":"2020-12-20T12:00Z","intensity":{"forecast":1}}]}`, "nothing about today"},
-		"negative":       {carbon.GB, "GB", `{"data":[{"from":"2026-12-20T11:30Z","to":"2026-12-20T13:00Z","intensity":{"forecast":-5}}]}`, "cannot be"},
-		"huge":           {carbon.GB, "GB", `{"data":[{"from":"2026-12-20T11:30Z","to":"2026-12-20T13:00Z","intensity":{"forecast":1e300}}]}`, "cannot be"},
-		"other region":   {carbon.GB, "GB-7", string(read(t, "gb-region.json")), "for region 13, not for 7"},
-		"other zone":     {carbon.ElectricityMaps, "FR", string(read(t, "electricitymaps-latest.json")), `for "DE", not for FR`},
+		"garbage":        {carbon.GB, "GB", "<html>busy</html>", "invalid JSON"},
+		"nothing":        {carbon.GB, "GB", "", "invalid JSON"},
+		"large":          {carbon.GB, "GB", `{"data":[]` + strings.Repeat(" ", carbon.MaxAnswer) + "}", "larger than"},
+		"deep":           {carbon.SDK, "x", strings.Repeat("[", 1<<20), "too deeply"},
+		"empty":          {carbon.GB, "GB", `{"data":[]}`, "no data for today"},
+		"of another day": {carbon.GB, "GB", `{"data":[{"from":"2020-12-20T11:30Z","to":"2020-12-20T12:00Z","intensity":{"forecast":1}}]}`, "no data for today"},
+		"negative":       {carbon.GB, "GB", `{"data":[{"from":"2026-12-20T11:30Z","to":"2026-12-20T13:00Z","intensity":{"forecast":-5}}]}`, "out of range"},
+		"huge":           {carbon.GB, "GB", `{"data":[{"from":"2026-12-20T11:30Z","to":"2026-12-20T13:00Z","intensity":{"forecast":1e300}}]}`, "out of range"},
+		"other region":   {carbon.GB, "GB-7", string(read(t, "gb-region.json")), "for region 13, not 7"},
+		"other zone":     {carbon.ElectricityMaps, "FR", string(read(t, "electricitymaps-latest.json")), `for "DE", not FR`},
 		"from tomorrow":  {carbon.ElectricityMaps, "DE", `{"zone":"DE","carbonIntensity":3,"datetime":"2026-12-20T12:00:00Z","updatedAt":"2026-12-21T12:00:00Z"}`, "clock"},
-		"other unit":     {carbon.WattTime, "X", `{"data":[],"meta":{"region":"X","units":"mg"}}`, "its unit"},
-		"other grid":     {carbon.WattTime, "PJM", string(read(t, "watttime.json")), `"CAISO_NORTH", not for PJM`},
-		"nobody's":       {carbon.SDK, "westus", string(read(t, "sdk.json")), "nothing for westus"},
-		"no format":      {"tea leaves", "GB", "{}", "no such format"},
+		"other unit":     {carbon.WattTime, "X", `{"data":[],"meta":{"region":"X","units":"mg"}}`, "the unit"},
+		"other grid":     {carbon.WattTime, "PJM", string(read(t, "watttime.json")), `"CAISO_NORTH", not PJM`},
+		"nobody's":       {carbon.SDK, "westus", string(read(t, "sdk.json")), "no data for westus"},
+		"no format":      {"tea leaves", "GB", "{}", "unknown format"},
 	} {
 		if curve, err := c.format.Decode([]byte(c.text), c.place, noon); !errors.Is(err, carbon.ErrAnswer) || !strings.Contains(err.Error(), c.want) {
 			t.Errorf("%s: %+v, %v; want %q", name, curve, err, c.want)

@@ -54,13 +54,13 @@ func TestReleaseIsCheckedBeforeItIsOffered(t *testing.T) {
 		"whole":              {want: all, signed: true},
 		"unsigned":           {remove: []string{KeyName, SignatureName}, want: all},
 		"for fewer systems":  {remove: []string{"sheaf-windows-amd64.exe", "sheaf_1.2.3_arm64.deb"}, want: "tarball linux/amd64, program linux/amd64", signed: true},
-		"a damaged program":  {put: map[string]string{"sheaf-linux-amd64": "sheaf"}, err: "sheaf-linux-amd64 does not have the digest"},
+		"a damaged program":  {put: map[string]string{"sheaf-linux-amd64": "sheaf"}, err: "sheaf-linux-amd64 does not match its digest"},
 		"a changed list":     {put: map[string]string{SumsName: "\n"}, err: "is not signed with the key"},
 		"another key":        {put: map[string]string{KeyName: other[KeyName]}, err: "is not signed with the key"},
 		"a key that is none": {put: map[string]string{KeyName: "key"}, err: KeyName},
 		"a lost signature":   {remove: []string{SignatureName}, err: SignatureName + " is missing"},
 		"no list":            {remove: []string{SumsName}, err: SumsName + " is missing"},
-		"an endless list":    {put: map[string]string{SumsName: strings.Repeat("0", maxText+1)}, err: "more than"},
+		"an endless list":    {put: map[string]string{SumsName: strings.Repeat("0", maxText+1)}, err: "larger than"},
 		"an empty list":      {remove: []string{KeyName, SignatureName}, put: map[string]string{SumsName: ""}, err: "none of the programs"},
 	} {
 		files, key := release(t)

@@ -70,7 +70,7 @@ func TestMkdirAllSync(t *testing.T) {
 	if err := os.WriteFile(file, nil, 0o600); err != nil {
 		t.Fatal(err)
 	}
-	if err := fsutil.MkdirAllSync(file, 0o700); err == nil || !strings.Contains(err.Error(), "in the way") {
+	if err := fsutil.MkdirAllSync(file, 0o700); err == nil || !strings.Contains(err.Error(), "a file with that name already exists") {
 		t.Errorf("over a file: got %v, want an error that says a file is in the way", err)
 	}
 	if err := fsutil.SyncDir(filepath.Join(dir, "missing")); !errors.Is(err, fs.ErrNotExist) {

@@ -51,7 +51,7 @@ func TestSaveWritesWhereItWasMeant(t *testing.T) {
 			t.Errorf("%s: %v, %v, want a link still", link, info.Mode(), err)
 		}
 	}
-	if err := fsutil.Save(at("real"), nil, 0o600); err == nil || !strings.Contains(err.Error(), "it is a folder") {
+	if err := fsutil.Save(at("real"), nil, 0o600); err == nil || !strings.Contains(err.Error(), "is a directory, expected a file") {
 		t.Errorf("a folder: got %v", err)
 	}
 }

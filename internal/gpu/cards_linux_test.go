@@ -102,7 +102,7 @@ func TestLavapipeIsUsedOnlyWhenForced(t *testing.T) {
 	if a := c.Types[matrix.Int8]; !strings.HasPrefix(c.Name, "llvmpipe") || a.Refusal != "" || a.Speed <= 0 || a.Side == 0 || a.From != 0 {
 		t.Errorf("int8 on %s: %+v", c.Name, a)
 	}
-	if refusal := c.Types[matrix.Float32].Refusal; !strings.Contains(refusal, "does not promise to keep subnormal") {
+	if refusal := c.Types[matrix.Float32].Refusal; !strings.Contains(refusal, "is not guaranteed to preserve subnormal") {
 		t.Errorf("f32 is refused because: %q", refusal)
 	}
 	if _, err := gpu.Best(cards, false); !errors.Is(err, gpu.ErrNoCard) {
@@ -131,12 +131,12 @@ func TestHelpersThatAreNone(t *testing.T) {
 		helper gpu.Helper
 		want   string
 	}{
-		"missing":       {gpu.Helper{}, "belongs beside sheaf"},
+		"missing":       {gpu.Helper{}, "must be in the same directory as sheaf"},
 		"no file":       {gpu.Helper{Command: []string{"/nonexistent"}}, "starting /nonexistent"},
-		"silent":        {gpu.Helper{Command: []string{"false"}}, "ended (exit status 1)"},
-		"another":       {gpu.Helper{Command: []string{"echo"}}, "no proper answer"},
-		"endless":       {gpu.Helper{Command: []string{"sh", "-c", "exec cat /dev/zero"}}, "no proper answer"},
-		"without cards": {gpu.Helper{Command: []string{"sh", "-c", "echo null"}}, "no graphics card was found"},
+		"silent":        {gpu.Helper{Command: []string{"false"}}, "exited (exit status 1)"},
+		"another":       {gpu.Helper{Command: []string{"echo"}}, "invalid response"},
+		"endless":       {gpu.Helper{Command: []string{"sh", "-c", "exec cat /dev/zero"}}, "invalid response"},
+		"without cards": {gpu.Helper{Command: []string{"sh", "-c", "echo null"}}, "no GPU was found"},
 		"older":         {gpu.Helper{Command: []string{"sh", "-c", `exec "$0" gpu-played none protocol-0 vulkan`, os.Args[0]}}, "different releases"},
 	} {
 		t.Setenv(gpu.HelperVariable, filepath.Join(t.TempDir(), "sheaf-gpu"))

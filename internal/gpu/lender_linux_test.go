@@ -14,8 +14,8 @@ import (
 // The fault comes in the middle of a product, after a block of it has gone into C.
 func TestFaultsCostNoByte(t *testing.T) {
 	for fault, want := range map[gputest.Fault]string{
-		gputest.Lies: "wrongly", gputest.Babbles: "wrongly", gputest.Hangs: "did not answer within 5 s",
-		gputest.Dies: "ended (exit status 3)", gputest.Fails: "fell off the bus",
+		gputest.Lies: "incorrectly", gputest.Babbles: "incorrectly", gputest.Hangs: "did not respond within 5 s",
+		gputest.Dies: "exited (exit status 3)", gputest.Fails: "fell off the bus",
 	} {
 		for _, typ := range matrix.Types {
 			if fault == gputest.Hangs && typ != matrix.Int8 {

@@ -141,7 +141,7 @@ func TestBest(t *testing.T) {
 		{"software slow integers", false, "integers"},
 		{"software slow", true, "slow"},
 		{"broken software", true, "software"},
-		{"slow", false, "slow is no faster than the processor"},
+		{"slow", false, "slow is no faster than the CPU"},
 		{"broken", true, "broken cannot be used: it is broken"},
 		{"", true, ErrNoCard.Error()},
 	} {

@@ -60,15 +60,15 @@ func TestKeyFileIsRefused(t *testing.T) {
 		change func([]byte) []byte
 		want   string
 	}{
-		"empty":           {func([]byte) []byte { return nil }, "is empty; put its copy back. If there is none, remove the file"},
-		"cut short":       {func(b []byte) []byte { return b[:len(b)-20] }, "cut short"},
+		"empty":           {func([]byte) []byte { return nil }, "is empty; restore it from a backup. If you have no backup, remove the file"},
+		"cut short":       {func(b []byte) []byte { return b[:len(b)-20] }, "truncated"},
 		"secret changed":  {func(b []byte) []byte { b[len(b)-10] ^= 1; return b }, "changed"},
-		"another kind":    {change("sheaf-key-1 account", "sheaf-key-1 host"), `kind "host" where the account key`},
-		"another version": {change("sheaf-key-1", "sheaf-key-2"), "no key file"},
-		"no public half":  {change("public ", "# public "), "want 3"},
+		"another kind":    {change("sheaf-key-1 account", "sheaf-key-1 host"), `kind "host", expected the account key`},
+		"another version": {change("sheaf-key-1", "sheaf-key-2"), "does not recognize its format"},
+		"no public half":  {change("public ", "# public "), "expected 3"},
 		"a line twice":    {func(b []byte) []byte { return append(b, "public x\n"...) }, "twice"},
-		"binary":          {func([]byte) []byte { return []byte{0xff, 0xfe, 0} }, "a character in it is damaged"},
-		"huge":            {func(b []byte) []byte { return append(b, bytes.Repeat([]byte("#\n"), 4000)...) }, "not a text"},
+		"binary":          {func([]byte) []byte { return []byte{0xff, 0xfe, 0} }, "an invalid character"},
+		"huge":            {func(b []byte) []byte { return append(b, bytes.Repeat([]byte("#\n"), 4000)...) }, "is too large"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			path, _ := newKey(t, identity.Account)
@@ -80,7 +80,7 @@ func TestKeyFileIsRefused(t *testing.T) {
 				t.Fatal(err)
 			}
 			_, _, err = identity.LoadOrCreate(path, identity.Account, rand.Reader)
-			if held := name != "empty"; held == strings.Contains(err.Error(), "remove") || held != strings.Contains(err.Error(), "Keep the file") {
+			if held := name != "empty"; held == strings.Contains(err.Error(), "remove") || held != strings.Contains(err.Error(), "Do not delete the file") {
 				t.Errorf("got %v; whoever has a copy of a part needs to keep it", err)
 			}
 			if !errors.Is(err, identity.ErrMalformed) || !strings.Contains(err.Error(), c.want) || !strings.Contains(err.Error(), path) {

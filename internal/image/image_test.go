@@ -204,19 +204,19 @@ var badLayers = map[string]struct {
 	layer []byte
 	says  string
 }{
-	"a name that climbs":      {it.Tar(hello, it.File("a/../../x", "")), "lies outside of it"},
-	"a link that climbs":      {it.Tar(hello, it.Symlink("a/b", "../../x")), "a link that leads out"},
-	"a hard link that does":   {it.Tar(hello, it.Link("a", "../x")), "a link that leads out"},
-	"one to the machine":      {it.Tar(hello, it.Link("a", "/etc/passwd")), "a link that leads out"},
-	"one by way of a link":    {it.Tar(hello, it.Symlink("e", "/etc"), it.Link("a", "e/passwd")), "a link that leads out"},
-	"links in a circle":       {it.Tar(hello, it.Symlink("a", "a"), it.File("a/b", "")), "which is no folder"},
-	"files in a file":         {it.Tar(hello, it.File("usr/bin/hello/x", "")), "which is no folder"},
-	"50 GB of zeros":          {zipped(it.Tar(hello, it.Entry{Header: tar.Header{Name: "zeros", Size: 50e9}})), "has more than"},
-	"zeros behind its end":    {zipped(append(it.Tar(hello), make([]byte, 17<<20)...)), "has more than"},
-	"cut short in a file":     {it.Tar(hello)[:600], "is cut short"},
-	"cut short, compressed":   {zipped(base)[:len(zipped(base))-4], "is cut short"},
+	"a name that climbs":      {it.Tar(hello, it.File("a/../../x", "")), "is outside its root"},
+	"a link that climbs":      {it.Tar(hello, it.Symlink("a/b", "../../x")), "a link that points outside"},
+	"a hard link that does":   {it.Tar(hello, it.Link("a", "../x")), "a link that points outside"},
+	"one to the machine":      {it.Tar(hello, it.Link("a", "/etc/passwd")), "a link that points outside"},
+	"one by way of a link":    {it.Tar(hello, it.Symlink("e", "/etc"), it.Link("a", "e/passwd")), "a link that points outside"},
+	"links in a circle":       {it.Tar(hello, it.Symlink("a", "a"), it.File("a/b", "")), "which is not a directory"},
+	"files in a file":         {it.Tar(hello, it.File("usr/bin/hello/x", "")), "which is not a directory"},
+	"50 GB of zeros":          {zipped(it.Tar(hello, it.Entry{Header: tar.Header{Name: "zeros", Size: 50e9}})), "is larger than"},
+	"zeros behind its end":    {zipped(append(it.Tar(hello), make([]byte, 17<<20)...)), "is larger than"},
+	"cut short in a file":     {it.Tar(hello)[:600], "is truncated"},
+	"cut short, compressed":   {zipped(base)[:len(zipped(base))-4], "is truncated"},
 	"a wrong checksum":        {append(zipped(base)[:len(zipped(base))-8], make([]byte, 8)...), "is damaged"},
-	"a path without an end":   {it.Tar(hello, it.File(strings.Repeat("a/", 600)+"b", "")), "more than 1024 bytes"},
+	"a path without an end":   {it.Tar(hello, it.File(strings.Repeat("a/", 600)+"b", "")), "longer than 1024 bytes"},
 	"another way to compress": {[]byte("\xfd7zXZ\x00 and so on"), "use gzip or zstd"},
 }
 
@@ -248,19 +248,19 @@ func TestBadImagesSayWhatToDo(t *testing.T) {
 		file []byte
 		says string
 	}{
-		"empty":               {nil, "is no tar archive"},
-		"text":                {bytes.Repeat([]byte("FROM debian\n"), 100), "is no tar archive"},
-		"zeros":               {make([]byte, 1<<20), "is no tar archive"},
+		"empty":               {nil, "is not a tar archive"},
+		"text":                {bytes.Repeat([]byte("FROM debian\n"), 100), "is not a tar archive"},
+		"zeros":               {make([]byte, 1<<20), "is not a tar archive"},
 		"another processor":   {docker(configuration("ppc64le", nil), base, top), "is for linux/ppc64le"},
 		"a root for another":  {it.Tar(it.Program("bin/sh", riscv)), "is for linux/riscv64"},
 		"another system":      {docker(strings.Replace(config, "linux", "windows", 1), base, top), "is for windows/amd64"},
-		"cut short":           {whole[:len(whole)/2], "is cut short"},
-		"cut before its list": {whole[:len(whole)-2048], "is cut short"},
-		"a root cut short":    {base[:len(base)-1024], "is cut short"},
+		"cut short":           {whole[:len(whole)/2], "is truncated"},
+		"cut before its list": {whole[:len(whole)-2048], "is truncated"},
+		"a root cut short":    {base[:len(base)-1024], "is truncated"},
 		"a changed layer":     {docker(config, base, bytes.Replace(top, []byte("print"), []byte("paint"), 1)), "layer 2 does not match"},
-		"two images":          {it.Tar(oci(config, configuration("amd64", object{"Cmd": []string{"x"}}))...), "holds several images"},
-		"data":                {it.Tar(it.File("data.csv", "1")), "holds no program"},
-		"a bad variable":      {docker(configuration("amd64", object{"Env": []string{"x"}}), base, top), "want NAME=value"},
+		"two images":          {it.Tar(oci(config, configuration("amd64", object{"Cmd": []string{"x"}}))...), "contains several images"},
+		"data":                {it.Tar(it.File("data.csv", "1")), "contains no Linux executables"},
+		"a bad variable":      {docker(configuration("amd64", object{"Env": []string{"x"}}), base, top), "expected NAME=value"},
 		"too many layers":     {docker(config, slices.Repeat([][]byte{base}, 129)...), "has 129 layers"},
 	} {
 		if _, err := read(t, c.file); !errors.Is(err, image.ErrImage) || !strings.Contains(err.Error(), c.says) {
@@ -277,7 +277,7 @@ func TestCommands(t *testing.T) {
 	}
 	for command, says := range map[string]string{
 		"hello": "", "/bin/hello": "", "./run.sh": "", "/in/run.sh": "",
-		"helo": "did you mean hello?", "/bin/helo": "did you mean /bin/hello?", "Rscript": "install it there", "/usr": "has no command",
+		"helo": "did you mean hello?", "/bin/helo": "did you mean /bin/hello?", "Rscript": "install it in the image", "/usr": "has no command",
 		"run.sh": "write /in/run.sh", "text": "chmod +x", "/opt/arm": "is for arm64",
 	} {
 		if err := s.CheckCommand(command, []string{"run.sh"}); (err == nil) != (says == "") || err != nil && !strings.Contains(err.Error(), says) {
@@ -339,7 +339,7 @@ func TestAdvice(t *testing.T) {
 		"dpkg: error: requested operation requires superuser privilege":                          "user nobody",
 		"chown: changing ownership of '/out': Invalid argument":                                  "user nobody",
 		"sh: 1: sudo: not found":                                                                 "user nobody",
-		"touch: cannot touch '/etc/x': Read-only file system":                                    "read only",
+		"touch: cannot touch '/etc/x': Read-only file system":                                    "read-only",
 		"Error: cannot allocate vector of size 7.5 Gb":                                           "limits.memory",
 		"sh: 1: blastn: not found":                                                               "Install it",
 		"the square root of -1 has no value":                                                     "",
@@ -373,7 +373,7 @@ func FuzzRead(f *testing.F) {
 		err = image.UnpackBriefly(t.Context(), &s.Manifest, filepath.Join(t.TempDir(), "image"), func(l image.Layer) (io.ReadCloser, error) {
 			return s.Open(t.Context(), l)
 		})
-		if err != nil && !strings.Contains(err.Error(), "cannot hold") {
+		if err != nil && !strings.Contains(err.Error(), "cannot store") {
 			t.Error(err)
 		}
 	})

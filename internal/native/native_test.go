@@ -44,9 +44,9 @@ func TestMeter(t *testing.T) {
 		{"an object file", func(b []byte) { le.PutUint16(b[16:], 1) }, 0, "link it"},
 		{"a library", func(b []byte) { le.PutUint64(b[24:], 0) }, 0, "library"},
 		{"dynamic", func(b []byte) { le.PutUint32(b[64+56:], 3); le.PutUint64(b[64+56+32:], 4) }, 0, "link it statically"},
-		{"headers beyond the end", func(b []byte) { le.PutUint64(b[32:], 1<<63) }, 0, "cut short"},
-		{"a segment beyond the end", func(b []byte) { le.PutUint64(b[64+8:], 1) }, 0, "cut short"},
-		{"a script", func(b []byte) { copy(b, "#!/bin/sh") }, 0, "none of Linux"},
+		{"headers beyond the end", func(b []byte) { le.PutUint64(b[32:], 1<<63) }, 0, "truncated"},
+		{"a segment beyond the end", func(b []byte) { le.PutUint64(b[64+8:], 1) }, 0, "truncated"},
+		{"a script", func(b []byte) { copy(b, "#!/bin/sh") }, 0, "not a Linux ELF file"},
 	} {
 		got, err := native.Meter(executable(c.change))
 		if c.says == "" && (err != nil || got != c.want) {

@@ -38,23 +38,23 @@ func TestAPolicyKeepsOnlyTheDigestOfAnInvitation(t *testing.T) {
 
 func TestMistakesInPolicyFilesAreNamed(t *testing.T) {
 	for text, want := range map[string]string{
-		"":                            "it says nothing",
-		"flors: {civic: 5%}":          `line 1: "flors" is not known; did you mean "floors"?`,
-		"floors:\n  civc: 5%":         `line 2: "floors.civc" is not known; did you mean "civic"?`,
-		"floors: {civic: 5}":          `floors.civic: the number 5 cannot be read: it has no %; want a part of the fleet`,
-		"floors: {civic: -5%}":        "want a part of the fleet",
-		"floors: {civic: 0.25%}":      "want a part of the fleet",
-		"floors: {civic: 101%}":       "want a part of the fleet",
+		"":                            "the file is empty",
+		"flors: {civic: 5%}":          `line 1: "flors" is not a known key; did you mean "floors"?`,
+		"floors:\n  civc: 5%":         `line 2: "floors.civc" is not a known key; did you mean "civic"?`,
+		"floors: {civic: 5}":          `floors.civic: the number 5 is invalid: it has no %; expected a share of the fleet`,
+		"floors: {civic: -5%}":        "expected a share of the fleet",
+		"floors: {civic: 0.25%}":      "expected a share of the fleet",
+		"floors: {civic: 101%}":       "expected a share of the fleet",
 		"floors: {civic: 80%}":        "the floors come to 96.0 %",
-		"vouchers: 256":               "256 is out of range; allowed are 0 to 255",
+		"vouchers: 256":               "256 is out of range; expected 0 to 255",
 		"vouchers: 0":                 "vouchers is 0, allowed are 1 to 10",
-		"prices: {work_permille: -1}": "-1 is out of range; allowed are 0 to 4294967295",
-		"keep: 0":                     "want whole days from 1d to 100y, or forever",
-		"keep: 36h":                   "no whole number of days",
+		"prices: {work_permille: -1}": "-1 is out of range; expected 0 to 4294967295",
+		"keep: 0":                     "expected a whole number of days from 1d to 100y, or forever",
+		"keep: 36h":                   "not a whole number of days",
 		"keep: 101y":                  "out of range",
 		"keep: 30":                    "has no unit",
-		"boinc: {invitation: secret}": "use 16 random characters or more",
-		"prices: [1]":                 "found a list, want a mapping",
+		"boinc: {invitation: secret}": "use at least 16 random characters",
+		"prices: [1]":                 "found a list, expected a mapping",
 	} {
 		got, err := Read([]byte(text), charter.Default())
 		if err == nil || !strings.Contains(err.Error(), want) || !errors.Is(err, errInvalid) && !errors.Is(err, charter.ErrPolicy) {

@@ -60,7 +60,7 @@ var readings = map[string]reading{
 	"memory": {
 		func(s string) (any, error) { return quantity.Memory(s, 1<<16) },
 		map[string]string{"64KiB": "65536", "65536": "65536", "4GiB": "4294967296", "2GB": "2000027648", "1B": "65536"},
-		map[string]string{"512": "write a unit, such as 512MiB"},
+		map[string]string{"512": "add a unit, such as 512MiB"},
 		[]string{"", "-1"},
 	},
 	"duration": {
@@ -73,7 +73,7 @@ var readings = map[string]reading{
 			"1 h": "3600000", "1h 30m": "5400000", "90min": "5400000", "1H": "3600000", "10 minutes": "600000", "2 Days": "172800000", "90 Min.": "5400000", "1 hr. 30 min.": "5400000",
 		},
 		map[string]string{
-			"1:30": "1:30 could be hours or minutes; write 1h30m or 1m30s", "01:30:00": "write times with their units", "10": "write 10s for seconds", "1h30": "write 30s",
+			"1:30": "1:30 could be hours or minutes; write 1h30m or 1m30s", "01:30:00": "write durations with units", "10": "write 10s for seconds", "1h30": "write 30s",
 			"1M": "write 1m for minutes", "1,5h": "write 1.5h",
 		},
 		[]string{"", "m", "-5m", "0.0001s", "99999999999999999999d", "99999999h", "5x", "10 5m", "10m.5", "10m ,", "."},

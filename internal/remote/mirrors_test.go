@@ -94,7 +94,7 @@ func TestAFailingMirrorIsLoggedAndAvoided(t *testing.T) {
 		"hangs up":       {drop, "EOF"},
 		"never answers":  {hang, "it sent 0 of 1048576 bytes in 10s"},
 		"trickles":       {throttled(10, origin(b)), "of 1048576 bytes in 20s"},
-		"breaks off":     {cutAfter(5000, origin(b)), "broke off after 5000 of 1048576 bytes"},
+		"breaks off":     {cutAfter(5000, origin(b)), "was interrupted after 5000 of 1048576 bytes"},
 		"truncated file": {origin(b[:1000]), "blob "},
 		"error page":     {text(502, "text/html", "<h1>Bad gateway</h1>"), "502 Bad Gateway"},
 		"not a mirror":   {text(404, "text/html", "<h1>Not found</h1>"), "404 Not Found"},
@@ -244,7 +244,7 @@ func TestOnlyTheLiarAmongMirrorsIsBlamed(t *testing.T) {
 				transfer.Blame(bytes.NewReader(b), 0, 4*mib)
 				time.Sleep(23 * time.Hour)
 				f.download(d, remote.Site{}, 4*mib)
-				if log := f.log.String(); strings.Count(log, "\n") != 1 || !strings.Contains(log, "sent wrong bytes") || !strings.Contains(log, "http://liar") {
+				if log := f.log.String(); strings.Count(log, "\n") != 1 || !strings.Contains(log, "sent corrupt data") || !strings.Contains(log, "http://liar") {
 					t.Errorf("the log says %q", log)
 				}
 				if f.sentBy("honest") != 6*mib {

@@ -205,7 +205,7 @@ func TestLargeUploadStaysWithItsBytes(t *testing.T) {
 		moves          bool
 		logs           string
 	}{
-		"the member restarts":          {fault: drop, lasts: 30 * time.Second, logs: "waiting for the coordinator that has its bytes"},
+		"the member restarts":          {fault: drop, lasts: 30 * time.Second, logs: "waiting for the coordinator that has the uploaded data"},
 		"the line is down for an hour": {fault: drop, everybody: true, lasts: time.Hour, logs: "no coordinator answers"},
 		"no majority for a minute":     {storing: noMajority, lasts: 80 * time.Second, logs: "no majority"},
 		"the member is lost":           {fault: drop, lasts: forever, moves: true, logs: "at another coordinator"},

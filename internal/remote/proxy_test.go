@@ -35,7 +35,7 @@ func TestProxyThatBlocksTheWay(t *testing.T) {
 	}
 	for name, c := range map[string]struct{ proxy, says string }{
 		"away":             {away, "cannot be reached (connection refused)"},
-		"wants a password": {answering(http.StatusProxyAuthRequired), "wants a password"},
+		"wants a password": {answering(http.StatusProxyAuthRequired), "requires a password"},
 	} {
 		for _, to := range []string{"http://coordinator.example:7710", "https://coordinator.example:7710"} {
 			a, err := protocol.ParseAddress(to)

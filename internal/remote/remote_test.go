@@ -40,8 +40,8 @@ func TestNoAddress(t *testing.T) {
 	}
 	pin := strings.Repeat("ab", 32)
 	for text, says := range map[string]string{
-		"https://a#b": "64 hexadecimal digits", "https://a/#sha256=": "64 hexadecimal digits", "https://a/#sha256=" + pin[1:]: "64 hexadecimal digits",
-		"https://a/#sha256=" + strings.Repeat("0", 64): "64 hexadecimal digits", "http://a/#sha256=" + pin: "begins with https://",
+		"https://a#b": "64 hex digits", "https://a/#sha256=": "64 hex digits", "https://a/#sha256=" + pin[1:]: "64 hex digits",
+		"https://a/#sha256=" + strings.Repeat("0", 64): "64 hex digits", "http://a/#sha256=" + pin: "must start with https://",
 	} {
 		if _, err := remote.Open(n.config(text)); !errors.Is(err, protocol.ErrBadAddress) || !strings.Contains(err.Error(), says) {
 			t.Errorf("%q: got %v, want ErrBadAddress and %q", text, err, says)
@@ -80,13 +80,13 @@ func TestWrongAddress(t *testing.T) {
 		"nobody there":        {is: remote.ErrUnreachable, says: "connection refused"},
 		"a web page":          {serve: text(200, "text/html; charset=utf-8", "<h1>Welcome</h1>"), is: remote.ErrNotCoordinator, says: "200 OK, text/html"},
 		"nothing of the kind": {serve: http.NotFound, is: remote.ErrNotCoordinator, says: "404 Not Found"},
-		"a form to log in":    {serve: text(302, "text/html", ""), is: remote.ErrNotCoordinator, says: "moved"},
-		"another program":     {serve: text(200, "application/json", `{"status":"ok"}`), is: remote.ErrNotCoordinator, says: "which protocol"},
+		"a form to log in":    {serve: text(302, "text/html", ""), is: remote.ErrNotCoordinator, says: "redirects"},
+		"another program":     {serve: text(200, "application/json", `{"status":"ok"}`), is: remote.ErrNotCoordinator, says: "no protocol version"},
 		"a list":              {serve: text(200, "application/json", `[1,2]`), is: remote.ErrMalformed, says: "array"},
 		"a broken proxy":      {serve: text(502, "text/html", "bad gateway"), is: remote.ErrUnreachable, says: "502"},
-		"no web server":       {raw: banner, is: remote.ErrNotCoordinator, says: "something else"},
+		"no web server":       {raw: banner, is: remote.ErrNotCoordinator, says: "a different protocol"},
 		"hangs up":            {raw: func(c net.Conn) { _ = c.Close() }, is: remote.ErrUnreachable, says: "http://a"},
-		"never answers":       {serve: hang, is: remote.ErrUnreachable, says: "in time"},
+		"never answers":       {serve: hang, is: remote.ErrUnreachable, says: "timed out"},
 		"another cluster":     {serve: text(200, "application/json", asJSON(t, other)), is: remote.ErrOtherCluster, says: other.Cluster.String()},
 		"no cluster yet":      {serve: text(200, "application/json", asJSON(t, fresh)), is: remote.ErrUnreachable, says: "is starting"},
 		"another protocol":    {serve: text(200, "application/json", asJSON(t, newer)), says: "update the older of the two"},
@@ -301,7 +301,7 @@ func TestEndsWithItsContext(t *testing.T) {
 func TestTroubleIsToldWhenItLasts(t *testing.T) {
 	for wait, want := range map[time.Duration]string{
 		3 * time.Second:  "",
-		30 * time.Second: "WARN the cluster cannot do that yet; trying on\nINFO the cluster serves again\n",
+		30 * time.Second: "WARN the cluster cannot handle the request yet; retrying\nINFO the cluster is available again\n",
 	} {
 		synctest.Test(t, func(t *testing.T) {
 			n := newNetwork(t)

@@ -60,11 +60,11 @@ func TestFingerprints(t *testing.T) {
 		says string
 	}{
 		"the right one":        {url: secure.URL + "/#sha256=" + pin.String()},
-		"another one":          {secure.URL + "/#sha256=" + task.Sum(nil).String(), protocol.ErrFingerprint, "ask the operator for the coordinator's address as it is now"},
-		"none":                 {secure.URL, protocol.ErrUntrusted, "needs the fingerprint"},
-		"plain HTTP to HTTPS":  {"http://" + secure.Listener.Addr().String(), remote.ErrNotCoordinator, "it speaks HTTPS; use the https:// address"},
-		"HTTPS to plain HTTP":  {"https://" + plain.Listener.Addr().String(), remote.ErrNotTrusted, "write http:// in place of https://"},
-		"a pin for plain HTTP": {"https://" + plain.Listener.Addr().String() + "#sha256=" + pin.String(), remote.ErrNotTrusted, "write http:// in place of https://"},
+		"another one":          {secure.URL + "/#sha256=" + task.Sum(nil).String(), protocol.ErrFingerprint, "ask the operator for the coordinator's current address"},
+		"none":                 {secure.URL, protocol.ErrUntrusted, "add the fingerprint"},
+		"plain HTTP to HTTPS":  {"http://" + secure.Listener.Addr().String(), remote.ErrNotCoordinator, "it uses HTTPS; use the https:// address"},
+		"HTTPS to plain HTTP":  {"https://" + plain.Listener.Addr().String(), remote.ErrNotTrusted, "use http:// instead of https://"},
+		"a pin for plain HTTP": {"https://" + plain.Listener.Addr().String() + "#sha256=" + pin.String(), remote.ErrNotTrusted, "use http:// instead of https://"},
 	} {
 		r, err := openReal(t, nil, k.url)
 		if err != nil {

@@ -46,7 +46,7 @@ func TestProgramsOnLavapipe(t *testing.T) {
 func TestABadCardChangesNoOutcome(t *testing.T) {
 	t.Parallel()
 	for fault, want := range map[gputest.Fault]string{
-		gputest.Lies: "wrongly", gputest.Babbles: "wrongly", gputest.Hangs: "did not answer", gputest.Dies: "ended", gputest.Fails: "fell off",
+		gputest.Lies: "incorrectly", gputest.Babbles: "incorrectly", gputest.Hangs: "did not respond", gputest.Dies: "exited", gputest.Fails: "fell off",
 	} {
 		t.Run(string(fault), func(t *testing.T) {
 			q, helper := products(t), gputest.Played(fault)

@@ -119,8 +119,8 @@ func TestNativeImagesGoWrong(t *testing.T) {
 		{command: []string{"nothing"}, want: 63, says: `has no command "nothing"`},
 		{command: []string{"./windows.sh"}, want: 63, says: `begins with "#!/bin/sh\r\n"`},
 		{command: []string{"yes"}, want: task.ExitOutputLimit},
-		{command: []string{"sh", "-c", "ln -s /bin/sh shell"}, want: task.ExitBadOutput, says: "only files are returned"},
-		{command: []string{"mkfifo", "pipe"}, want: task.ExitBadOutput, says: "only files are returned"},
+		{command: []string{"sh", "-c", "ln -s /bin/sh shell"}, want: task.ExitBadOutput, says: "outputs must be regular files"},
+		{command: []string{"mkfifo", "pipe"}, want: task.ExitBadOutput, says: "outputs must be regular files"},
 		{command: []string{"sh", "-c", "head -c 200000000 /dev/zero >/tmp/a; app keep 100"}, err: sandbox.ErrOutgrown, says: "raise limits.memory"},
 	} {
 		q := commandRequest(t, c.command...)

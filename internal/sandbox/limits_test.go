@@ -43,9 +43,9 @@ func TestLimitOnOutput(t *testing.T) {
 		{[]string{"flood"}, task.ExitOutputLimit, ""},
 		{[]string{"files", "100000"}, task.ExitOutputLimit, ""},
 		{[]string{"files", strconv.Itoa(task.MaxOutputFiles)}, 0, ""},
-		{[]string{"create", "/out/chr1:1-100"}, task.ExitBadOutput, `refused in /out/: path "chr1:1-100": found ':'`},
+		{[]string{"create", "/out/chr1:1-100"}, task.ExitBadOutput, `invalid file name in /out/: path "chr1:1-100": found ':'`},
 		{[]string{"create", "/out/COM1.txt"}, task.ExitBadOutput, `"COM1.txt" is a device on Windows`},
-		{[]string{"create", "/out/" + strings.Repeat("x", 300)}, task.ExitBadOutput, "at most 255 bytes"},
+		{[]string{"create", "/out/" + strings.Repeat("x", 300)}, task.ExitBadOutput, "limited to 255 bytes"},
 	} {
 		t.Run(fmt.Sprintf("%.30s", c.args), func(t *testing.T) {
 			t.Parallel()

@@ -133,7 +133,7 @@ func TestAChildThatNobodyReads(t *testing.T) {
 	}
 	_ = sendLoop(t, p) // it may have ended already
 	<-p.done
-	if how := p.state(); !strings.HasPrefix(how, "exit status 1; it said: sandbox:") {
+	if how := p.state(); !strings.HasPrefix(how, "exit status 1; stderr: sandbox:") {
 		t.Error(how)
 	}
 }

@@ -39,7 +39,7 @@ func TestKindOf(t *testing.T) {
 	_ = a.WriteHeader(&tar.Header{Name: "a.csv", Mode: 0o644})
 	_ = a.Close()
 	for _, c := range []struct{ name, head, is, remedy string }{
-		{"list.csv.gz", packed.String(), "compressed with gzip", "`gzip -dc list.csv.gz > list.csv`, and name list.csv"},
+		{"list.csv.gz", packed.String(), "compressed with gzip", "`gzip -dc list.csv.gz > list.csv`, then use list.csv"},
 		{"list.gz", packed.String(), "compressed with gzip", "`gzip -dc list.gz > list.txt`"},
 		{"my list.csv.gz", packed.String(), "compressed with gzip", "`gzip -dc \"my list.csv.gz\" > \"my list.csv\"`"},
 		{"all.tar.gz", packed.String(), "compressed with gzip", "`tar -xf all.tar.gz`"},
@@ -50,7 +50,7 @@ func TestKindOf(t *testing.T) {
 		{"a.zip", zipped(t, "a.csv"), "a zip archive", "`unzip a.zip`"},
 		{"a.xlsx", zipped(t, "[Content_Types].xml", "_rels/.rels", "xl/workbook.xml"), "a workbook (xlsx)", "as CSV in UTF-8"},
 		{"a.ods", zipped(t, "mimetype", "content.xml"), "a workbook (ods)", "as CSV in UTF-8"},
-		{"a.docx", zipped(t, "[Content_Types].xml", "word/document.xml"), "a document of", "plain text"},
+		{"a.docx", zipped(t, "[Content_Types].xml", "word/document.xml"), "an Office document", "plain text"},
 		{"a.xls", "\xd0\xcf\x11\xe0\xa1\xb1\x1a\xe1\x00", "a workbook or document", "as CSV in UTF-8"},
 		{"a.db", "SQLite format 3\x00", "an SQLite database", "CSV"},
 		{"a.txt", "\xff\xfea\x00\n\x00", "UTF-16 text", "save the file as UTF-8"},

@@ -33,9 +33,9 @@ func TestDecodeNamesLineAndRemedy(t *testing.T) {
 		"Windows-1252":        {"a: b\r\n# M\xfcller\r\n", `line 2: this is not UTF-8; it seems to be an older encoding, such as Windows-1252 ("ANSI"); save the file as UTF-8`},
 		"carriage returns":    {"a\rb\rc\xfc\r", `line 3: this is not UTF-8`},
 		"UTF-32":              {"\xff\xfe\x00\x00a\x00\x00\x00", "this is UTF-32; save the file as UTF-8"},
-		"UTF-16 that is cut":  {"\xff\xfea\x00\n\x00b", "line 2: this is UTF-16, and a character in it is damaged"},
-		"half of a pair":      {"\xff\xfe=\xd8a\x00", "line 1: this is UTF-16, and a character in it is damaged"},
-		"a zero byte in text": {"name: run\nseed\x00: 1\n", "line 2: there is a zero byte"},
+		"UTF-16 that is cut":  {"\xff\xfea\x00\n\x00b", "line 2: this is UTF-16 with an invalid character"},
+		"half of a pair":      {"\xff\xfe=\xd8a\x00", "line 1: this is UTF-16 with an invalid character"},
+		"a zero byte in text": {"name: run\nseed\x00: 1\n", "line 2: found a NUL byte"},
 	} {
 		_, err := textfile.Decode([]byte(c.in))
 		var named *textfile.Error

@@ -162,9 +162,9 @@ func TestCheckRefuses(t *testing.T) {
 		}, wasm.ErrExport, "rename it"},
 		{"global of the meter", func() *assembler { return program(i64(0), 0x24, 0) }, wasm.ErrInvalid, "no global 0"},
 		{"local of the meter", func() *assembler { return program(i64(0), set(0)) }, wasm.ErrInvalid, "no local 0"},
-		{"block of the meter", func() *assembler { return program(br(1)) }, wasm.ErrInvalid, "leaves 1 blocks, but there are 1"},
+		{"block of the meter", func() *assembler { return program(br(1)) }, wasm.ErrInvalid, "has depth 1, but there are only 1"},
 		{"too much on the stack", func() *assembler { return program(i32(0)) }, wasm.ErrInvalid, "more values"},
-		{"too little on the stack", func() *assembler { return program(drop) }, wasm.ErrInvalid, "not there"},
+		{"too little on the stack", func() *assembler { return program(drop) }, wasm.ErrInvalid, "the stack is empty"},
 		{"a million locals", func() *assembler {
 			a := program()
 			a.Bodies[0] = code(6, 1, u(1_000_000), 0x7f, end)
@@ -179,7 +179,7 @@ func TestCheckRefuses(t *testing.T) {
 			a := program()
 			a.Memories = [][]byte{{0, 2}}
 			return a
-		}, wasm.ErrTooLarge, "128 KiB of memory to start, at most 64"},
+		}, wasm.ErrTooLarge, "128 KiB of memory to start, but the limit is 64"},
 		{"huge table", func() *assembler {
 			a := program()
 			a.Tables = [][]byte{code(0x70, 0, u(uint32(4_000_000_000)))}
@@ -225,7 +225,7 @@ func TestRulesBound(t *testing.T) {
 		"pages": {MaxBytes: len(module)},
 		"all":   {},
 	} {
-		wantError(t, name, wasm.ErrTooLarge, "at most", func() error { _, err := wasm.Check(module, rules); return err })
+		wantError(t, name, wasm.ErrTooLarge, "but the limit", func() error { _, err := wasm.Check(module, rules); return err })
 	}
 	for name, c := range map[string]struct {
 		functions  int
@@ -233,9 +233,9 @@ func TestRulesBound(t *testing.T) {
 		locals     string
 		most       string
 	}{
-		"functions":  {100_000, "", "", "at most 100000"},
-		"parameters": {1, strings.Repeat("i", 1001), "", "at most 1000"},
-		"locals":     {1, "i", strings.Repeat("i", 49_984), "at most 49984"},
+		"functions":  {100_000, "", "", "the limit is 100000"},
+		"parameters": {1, strings.Repeat("i", 1001), "", "the limit is 1000"},
+		"locals":     {1, "i", strings.Repeat("i", 49_984), "the limit is 49984"},
 	} {
 		a := program()
 		for range c.functions {
@@ -249,7 +249,7 @@ func TestOtherFiles(t *testing.T) {
 	for _, c := range []struct{ content, text string }{
 		{"", "the file is empty"},
 		{"\x00asm", "ends after 4 bytes"},
-		{"\x00asm\x02\x00\x00\x00", "version 2"},
+		{"\x00asm\x02\x00\x00\x00", "version is 2"},
 		{"\x00asm\x0d\x00\x01\x00", "component"},
 		{"<!DOCTYPE html><html>", "web page"},
 		{"\n  <HTML>", "web page"},
@@ -263,7 +263,7 @@ func TestOtherFiles(t *testing.T) {
 		{"#!/bin/sh\n", "script"},
 		{"int main(void) { return 0; }\n", "text file"},
 		{strings.Repeat("ä", 600), "text file"},
-		{"\x01\x02\x03\x04", "something else"},
+		{"\x01\x02\x03\x04", "another kind of file"},
 	} {
 		for name, f := range map[string]func([]byte) error{
 			"Inspect": func(b []byte) error { _, err := wasm.Inspect(b); return err },

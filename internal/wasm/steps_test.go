@@ -61,12 +61,12 @@ func TestProgramsInStepsThatCannotBeSaved(t *testing.T) {
 			a := steps(0xd0, 0x70, i32(5), 0xfc, 15, 0, drop)
 			a.Tables = [][]byte{{0x70, 1, 0, 9}}
 			return a
-		}, wasm.ErrUnsupported, "changes tables"},
+		}, wasm.ErrUnsupported, "modifies tables"},
 		{"a table that is set", func() *assembler {
 			a := steps(i32(0), 0xd0, 0x70, 0x26, 0)
 			a.Tables = [][]byte{{0x70, 1, 0, 9}}
 			return a
-		}, wasm.ErrUnsupported, "changes tables"},
+		}, wasm.ErrUnsupported, "modifies tables"},
 		{"a vector in a global", func() *assembler {
 			a := steps()
 			a.Globals = [][]byte{code(0x7b, 1, 0xfd, 12, make([]byte, 16), end)}

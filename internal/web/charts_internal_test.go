@@ -50,7 +50,7 @@ func TestTimeLeft(t *testing.T) {
 		{100 * minute, running(100, 25, 0), "about 5 h more"},
 		{10 * minute, reused, "about 10 min more"},
 		{1000 * minute, running(1e9, 1, 0), "more than a year"},
-		{minute, running(100, 100, 0), "All tasks are handed out"},
+		{minute, running(100, 100, 0), "All tasks have been handed out"},
 	} {
 		if got := timeLeft(k.now, k.job); !strings.Contains(got, k.want) {
 			t.Errorf("%+v after %d ms: %q, want %q", k.job.Levels[0], k.now, got, k.want)

@@ -47,9 +47,9 @@ func TestPlaces(t *testing.T) {
 	}{
 		{"all are named", 12, 0, "Germany 12"},
 		{"too few are left", 21, 5, "Germany 12"},
-		{"enough of both", 42, 20, "Germany 12, Elsewhere 10, Not said 20"},
-		{"few are elsewhere", 41, 20, "Germany 12, Elsewhere, or not said 29"},
-		{"few say nothing", 31, 9, "Germany 12, Elsewhere, or not said 19"},
+		{"enough of both", 42, 20, "Germany 12, Elsewhere 10, Not specified 20"},
+		{"few are elsewhere", 41, 20, "Germany 12, Elsewhere or not specified 29"},
+		{"few say nothing", 31, 9, "Germany 12, Elsewhere or not specified 19"},
 		{"numbers that cannot be", 5, 20, "Germany 12"},
 	} {
 		var got []string

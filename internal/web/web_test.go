@@ -132,15 +132,15 @@ func TestOverview(t *testing.T) {
 func TestJobPageSaysHowResultsAreChecked(t *testing.T) {
 	for replicate, want := range map[uint8]string{
 		1: "Each task is computed once, by one volunteer.",
-		2: "Each task is computed by 2 volunteers of different accounts; 2 equal results decide.",
-		3: "Each task is computed by up to 3 volunteers of different accounts; 2 equal results decide.",
-		5: "Each task is computed by up to 5 volunteers of different accounts; 3 equal results decide.",
+		2: "Each task is computed by 2 volunteers with different accounts; both results must match.",
+		3: "Each task is computed by up to 3 volunteers with different accounts; 2 results must match.",
+		5: "Each task is computed by up to 5 volunteers with different accounts; 3 results must match.",
 	} {
 		if _, job := render(t, protocol.JobView{Replicate: replicate}); !strings.Contains(job, want) {
 			t.Errorf("%d results: the page lacks %q:\n%s", replicate, want, job)
 		}
 	}
-	const want = "Each task is computed once, by one volunteer. Others check random results: at most 1 in 1,000 results may be wrong."
+	const want = "Each task is computed once, by one volunteer. Others spot-check the results: at most 1 in 1,000 results may be wrong."
 	if _, job := render(t, protocol.JobView{Replicate: 1, Bound: 1_000_000}); !strings.Contains(job, want) {
 		t.Errorf("a bound: the page lacks %q:\n%s", want, job)
 	}
@@ -181,7 +181,7 @@ func TestJobPageSaysWhetherItWasInTime(t *testing.T) {
 		{day + 1, protocol.JobView{State: "running", Due: day}, "00:00 UTC. The job is late."},
 		{2 * day, protocol.JobView{State: "done", Due: day, Finished: day}, "00:00 UTC. The job met it."},
 		{2 * day, protocol.JobView{State: "done", Due: day, Finished: day + 5*minute, Late: true}, "00:00 UTC. The job ended 5 min late."},
-		{2 * day, protocol.JobView{State: "cancelled", Due: day, Finished: day - 1}, "00:00 UTC. The job was cancelled before."},
+		{2 * day, protocol.JobView{State: "cancelled", Due: day, Finished: day - 1}, "00:00 UTC. The job was cancelled before then."},
 		{2 * day, protocol.JobView{State: "done", Finished: day}, ""},
 	} {
 		page := write(t, web.Job{Top: web.Top{Cluster: protocol.ClusterView{Time: k.now}}, Job: k.job})

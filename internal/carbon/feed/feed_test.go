@@ -46,20 +46,20 @@ func TestBadSources(t *testing.T) {
 		answer http.HandlerFunc
 		want   string
 	}{
-		"garbage": {func(w http.ResponseWriter, _ *http.Request) { _, _ = io.WriteString(w, "<html>") }, "no JSON"},
+		"garbage": {func(w http.ResponseWriter, _ *http.Request) { _, _ = io.WriteString(w, "<html>") }, "invalid JSON"},
 		"without end": {func(w http.ResponseWriter, r *http.Request) {
 			for b := make([]byte, 1<<20); r.Context().Err() == nil; {
 				if _, err := w.Write(b); err != nil {
 					return
 				}
 			}
-		}, "more than"},
+		}, "larger than"},
 		"broken": {func(w http.ResponseWriter, _ *http.Request) { w.WriteHeader(http.StatusBadGateway) }, "status 502"},
 		"elsewhere": {func(w http.ResponseWriter, r *http.Request) {
 			http.Redirect(w, r, "http://127.0.0.1:1/"+r.Header.Get("Auth-Token"), http.StatusFound)
 		}, "status 302"},
-		"refuses": {func(w http.ResponseWriter, _ *http.Request) { w.WriteHeader(http.StatusUnauthorized) }, "refuses the key"},
-		"stalls":  {func(_ http.ResponseWriter, r *http.Request) { <-r.Context().Done() }, "does not answer"},
+		"refuses": {func(w http.ResponseWriter, _ *http.Request) { w.WriteHeader(http.StatusUnauthorized) }, "key is missing or was rejected"},
+		"stalls":  {func(_ http.ResponseWriter, r *http.Request) { <-r.Context().Done() }, "is not responding"},
 		"another time": {func(w http.ResponseWriter, _ *http.Request) {
 			_, _ = io.WriteString(w, `{"zone":"DE","carbonIntensity":1,"datetime":"2030-01-01T00:00:00Z","updatedAt":"2030-01-01T00:00:00Z"}`)
 		}, "clock"},
@@ -145,7 +145,7 @@ func TestSafety(t *testing.T) {
 		}
 	}
 	cfg := config(t, carbon.ElectricityMaps, "https://127.0.0.1:1", "DE")
-	if err := New(cfg).ask(t.Context()); err == nil || !strings.Contains(err.Error(), "write it into") {
+	if err := New(cfg).ask(t.Context()); err == nil || !strings.Contains(err.Error(), "save it in") {
 		t.Errorf("no key: %v", err)
 	}
 	if err := os.WriteFile(cfg.Key, []byte("k"), 0o644); err != nil {
