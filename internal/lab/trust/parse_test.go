@@ -111,7 +111,7 @@ func TestParseMistakes(t *testing.T) {
 		"groups: [{targets: some}]":            `expected all or {every: 10}`,
 		"groups: [{wake: {between: [5]}}]":     `expected two numbers, such as [0, 100]`,
 		"groups: [{wake: {between: [5, 1]}}]":  `1 is out of range; expected 5 to`,
-		"groups: [{lifetime: {results: 5, mean: 2}}]":    `expected either results or mean`,
+		"groups: [{lifetime: {results: 5, mean: 2}}]":    `want either results or mean`,
 		"groups: [{lifetime: 5}]":                        `expected none, {results: 5} or {mean: 12}`,
 		"groups: [{joins: 0.5, leaves: 0.5}]":            `joins only at 0.5`,
 		"groups: [{fastest: 1}]":                         `expected yes or no`,
