@@ -387,7 +387,7 @@ func (r *run) keepState(body io.Reader, state task.Digest) (path string, work ui
 	sum := hashing.New()
 	_, err = io.Copy(io.MultiWriter(f, sum), io.LimitReader(body, r.saved.limit))
 	if err == nil && sum.Digest() != state {
-		err = errors.New("it came with other bytes")
+		err = errors.New("the downloaded checkpoint does not match its digest")
 	}
 	if err == nil {
 		if _, err = f.Seek(0, io.SeekStart); err == nil {

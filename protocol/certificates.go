@@ -77,7 +77,7 @@ func (a Address) verify(shown []*x509.Certificate, now time.Time) error {
 	case outOfDate(err):
 		return DateError(shown[0], now)
 	case errors.As(err, new(x509.HostnameError)):
-		return fmt.Errorf("%w: it is not for %s", ErrUntrusted, a.Hostname())
+		return fmt.Errorf("%w: it is not valid for %s", ErrUntrusted, a.Hostname())
 	}
 	return fmt.Errorf("%w; if it is self-signed, add the fingerprint that the coordinator prints at startup to the address, like %s/#%s…", ErrUntrusted, a.Base, pinPrefix)
 }

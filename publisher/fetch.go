@@ -295,7 +295,7 @@ func copyChecked(ctx context.Context, to io.Writer, from io.Reader, want *task.O
 			return wrongAnswer("received only %d of %d bytes", want.Size-left, want.Size)
 		case err == io.EOF:
 			if got := sum.Digest(); got != want.Digest {
-				return wrongAnswer("the bytes that came have digest %s, the result says %s", got, want.Digest)
+				return wrongAnswer("the downloaded data has digest %s, expected %s", got, want.Digest)
 			}
 			return nil
 		case err != nil:

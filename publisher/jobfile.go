@@ -139,7 +139,7 @@ func (f *JobFile) load() error {
 	path := f.Path
 	switch info, err := os.Stat(path); {
 	case errors.Is(err, fs.ErrNotExist) && fsutil.Exists(path+".txt"):
-		return fmt.Errorf("%w: there is no file %s, but %s.txt, as editors on Windows name it; rename it", ErrJobFile, path, path)
+		return fmt.Errorf("%w: %s does not exist, but %s.txt does (Windows editors often add .txt); rename it", ErrJobFile, path, path)
 	case errors.Is(err, fs.ErrNotExist):
 		return fmt.Errorf("%w: %s does not exist; create it, starting like this:\n%s", ErrJobFile, path, exampleJob)
 	case err != nil:

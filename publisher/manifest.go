@@ -313,10 +313,10 @@ func (r *resultReader) next() (l ResultLine, err error) {
 func readFinishedManifest(root *os.Root, dir string) (*Manifest, error) {
 	m, damaged, err := readManifest(root)
 	if err = cmp.Or(err, damaged); err != nil {
-		return nil, fmt.Errorf("%s is not a folder as sheaf job fetch leaves it: %w", dir, err)
+		return nil, fmt.Errorf("%s is not a valid results directory from sheaf job fetch: %w", dir, err)
 	}
 	if !m.Finished {
-		return m, fmt.Errorf("%s is not complete: the command that wrote it was interrupted; run it again", dir)
+		return m, fmt.Errorf("%s is incomplete: the command that wrote it was interrupted; run it again", dir)
 	}
 	return m, nil
 }

@@ -200,7 +200,7 @@ func (v *verifier) results(ctx context.Context, l *ManifestLevel, c *outputCheck
 		_, _ = io.Copy(io.Discard, in)
 	}
 	if got := sum.Digest(); got != l.Digest {
-		v.report.add(l.Results, "it was altered: its digest is %s, the manifest says %s", got, l.Digest)
+		v.report.add(l.Results, "the file was modified: its digest is %s, but the manifest says %s", got, l.Digest)
 	}
 	return t, err == nil
 }
@@ -266,7 +266,7 @@ func (v *verifier) readChecked(name string, limit int64, want task.Digest) (_ []
 		return nil, false
 	}
 	if got := task.Sum(b); got != want {
-		v.report.add(name, "it was altered: its digest is %s, the manifest says %s", got, want)
+		v.report.add(name, "the file was modified: its digest is %s, but the manifest says %s", got, want)
 		return nil, false
 	}
 	return b, true

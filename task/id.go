@@ -85,7 +85,7 @@ func ParseKey(s string) (Key, error) {
 	var k Key
 	b, err := base64.RawURLEncoding.Strict().DecodeString(s)
 	if err != nil || len(b) != len(k) {
-		return Key{}, fmt.Errorf("key %q %w: want %d letters, digits, - and _", clip(s), ErrBadText, base64.RawURLEncoding.EncodedLen(len(k)))
+		return Key{}, fmt.Errorf("key %q %w: expected %d characters (letters, digits, - and _)", clip(s), ErrBadText, base64.RawURLEncoding.EncodedLen(len(k)))
 	}
 	return Key(b), nil
 }

@@ -249,9 +249,9 @@ func (s *Source) Program(ctx context.Context, f File, path string) error {
 		case err != nil:
 			return err
 		case n != f.Size:
-			return fmt.Errorf("it does not have the %d bytes that the manifest says", f.Size)
+			return fmt.Errorf("size mismatch: the manifest lists %d bytes", f.Size)
 		case sum.Digest() != f.SHA256:
-			return errors.New("it is not what the manifest says: its digest is another one")
+			return errors.New("the file does not match the digest in the manifest")
 		}
 		return out.Sync()
 	})

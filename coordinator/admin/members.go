@@ -150,7 +150,7 @@ func (c *Client) awaitMembers(ctx context.Context, limit time.Duration, done fun
 			return v, err
 		}
 		if !pace.Sleep(limited, 300*time.Millisecond) {
-			return v, cmp.Or(ctx.Err(), fmt.Errorf("not done within %s", quantity.DurationText(limit)))
+			return v, cmp.Or(ctx.Err(), fmt.Errorf("timed out after %s", quantity.DurationText(limit)))
 		}
 	}
 }

@@ -43,7 +43,7 @@ type writer struct {
 // openWriter begins a backup, or goes on with one that was interrupted: what it holds as far as it is right.
 func openWriter(ctx context.Context, path string, cluster task.ClusterID) (*writer, error) {
 	if fsutil.Exists(path) {
-		return nil, fmt.Errorf("%s is there already; choose another name, or move it away", path)
+		return nil, fmt.Errorf("%s already exists; choose another name, or move the file", path)
 	}
 	if dir, err := os.Stat(filepath.Dir(path)); err != nil || !dir.IsDir() {
 		return nil, fmt.Errorf("directory %s does not exist; create it, or write the backup elsewhere", filepath.Dir(path))

@@ -84,7 +84,7 @@ func readAttached(r io.Reader, report *protocol.Report, keep Keep) error {
 			return err
 		}
 		if rest.N > 0 || sum.Digest() != f.Digest {
-			return malformed("result of attempt %d: output %q is not what its list says", report.Attempt, f.Name)
+			return malformed("result of attempt %d: output %q does not match its listed size or digest", report.Attempt, f.Name)
 		}
 	}
 	return nil

@@ -183,7 +183,7 @@ func checkHeader(b []byte) error {
 		return fmt.Errorf("%w: this is a component; build a core module, for wasm32-wasip1 and not wasm32-wasip2, "+
 			"or extract the core module with wasm-tools", ErrNotWasm)
 	}
-	return fmt.Errorf("%w: this is version %d of the format, want 1", ErrNotWasm, binary.LittleEndian.Uint32(b[4:]))
+	return fmt.Errorf("%w: the format version is %d, expected 1", ErrNotWasm, binary.LittleEndian.Uint32(b[4:]))
 }
 
 // guess names what people submit by mistake.

@@ -111,7 +111,7 @@ func (c *Client) Finder(ctx context.Context, matched func(name string, jobs []pr
 		case j.Name == name && !c.Owns(j): // any account could have taken the name
 			return id, fmt.Errorf("the job with this name belongs to another account; to read its result anyway, use its ID, %s", id)
 		case publisher.Cancelled.Is(j.State) || publisher.Stopped.Is(j.State):
-			return id, fmt.Errorf("job %s was cancelled or has stopped, so it has no result; submit that one again first", id)
+			return id, fmt.Errorf("job %s was cancelled or has stopped, so it has no result; resubmit it first", id)
 		}
 		found[name] = id
 		return id, nil

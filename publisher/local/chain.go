@@ -55,7 +55,7 @@ func OpenChain(plan *publisher.ChainPlan, journals, dir string) (c *Chain, err e
 		dir = filepath.Join(journals, chainPrefix+task.Sum([]byte(m.Project+"/"+plan.Chain.Name)).Short())
 	}
 	if err := os.MkdirAll(journals, 0o700); err != nil {
-		return nil, fmt.Errorf("results cannot be kept in %s: %w", journals, err)
+		return nil, fmt.Errorf("cannot store results in %s: %w", journals, err)
 	}
 	c.Folder, err = publisher.CreateChainFolder(dir, m, &plan.Chain)
 	if c.passing && errors.Is(err, publisher.ErrFolder) { // another run has it, or it is damaged

@@ -168,14 +168,14 @@ func (c *taskCommand) receive(a *app, s *session, state task.Digest, from []task
 			continue
 		}
 		if !pace.Sleep(ctx, time.Second) {
-			return 0, cmp.Or(a.Context.Err(), fmt.Errorf("no machine has sent the state in %s (--timeout); the cluster goes on asking for it, so try again later: %w", quantity.DurationText(c.Timeout), err))
+			return 0, cmp.Or(a.Context.Err(), fmt.Errorf("no machine sent the checkpoint within %s (--timeout); the cluster will keep requesting it, so try again later: %w", quantity.DurationText(c.Timeout), err))
 		}
 	}
 	defer blob.Close()
 	sum := hashing.New()
 	n, err := io.Copy(io.MultiWriter(to, sum), blob)
 	if err == nil && sum.Digest() != state {
-		err = fmt.Errorf("state %s came with other bytes", state.Short())
+		err = fmt.Errorf("downloaded checkpoint %s does not match its digest", state.Short())
 	}
 	return n, err
 }

@@ -116,7 +116,7 @@ func (c *taskRunCommand) execute(a *app, p program, q sandbox.Request) error {
 	}
 	if c.Checkpoint != "" && o.Exit != task.ExitWorkLimit { // at the work limit, the user may want to resume
 		if err := fsutil.RemoveIfExists(c.Checkpoint); err != nil {
-			return fmt.Errorf("the program is done, and its checkpoint can go: %w", err)
+			return fmt.Errorf("the program finished, but its checkpoint could not be removed: %w", err)
 		}
 	}
 	return c.show(a, p, o, took, runner.Card)
