@@ -367,7 +367,7 @@ func (r *run) receiveState(ctx context.Context, state task.Digest, from []task.A
 		want := protocol.State{Attempt: from[turn%len(from)], Digest: state}
 		size, body, err := r.remote.Open(ctx, protocol.StatePath(want), 0, r.who.Host)
 		if err == nil && size > r.saved.limit {
-			err = errors.Join(fmt.Errorf("the checkpoint is %d bytes long, but there is only space for %d", size, r.saved.limit), body.Close())
+			err = errors.Join(fmt.Errorf("the checkpoint is %d bytes long, but there is only space for %d bytes", size, r.saved.limit), body.Close())
 		}
 		if err == nil {
 			defer body.Close()

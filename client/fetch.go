@@ -18,7 +18,7 @@ import (
 // ImageRoom is how many bytes of the disk a container image may take under some rules.
 func ImageRoom(r *plan.Rules) uint64 { return uint64(shareOut(r).cache) }
 
-var errImageRoom = errors.New("it needs more disk space than this machine offers; to change that, raise disk_mib")
+var errImageRoom = errors.New("the image needs more disk space than this machine offers; to change that, raise disk_mib")
 
 // bundle is what a task needs to start: verified files, kept in the cache until it is closed.
 type bundle struct {
@@ -99,7 +99,7 @@ func (r *run) gatherInput(ctx context.Context, in *task.InputRange) (input, erro
 		list, err := r.pieceList(ctx, in)
 		return input{pieces: list}, err
 	case in.Length == 0 && in.Digest != task.EmptyDigest:
-		return input{}, fmt.Errorf("it is empty and %w", errMismatch)
+		return input{}, fmt.Errorf("the file is empty and %w", errMismatch)
 	case in.Length == 0:
 		return input{}, nil
 	}

@@ -412,7 +412,7 @@ func (r *run) isolate(q *journal.Request) error {
 	if h.result.Report.Failure != protocol.FailureNone {
 		return nil // it has no result that could be left out
 	}
-	return r.withdraw(h, "its report was rejected several times: "+r.contact.Trouble)
+	return r.withdraw(h, "the task's report was rejected several times: "+r.contact.Trouble)
 }
 
 // processor is the class of this machine's processor. The last digits of native programs' results may depend on it.

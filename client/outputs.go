@@ -59,7 +59,7 @@ func (o *outputs) drop(files []task.OutputFile) {
 }
 
 // errRoom: the owner gives less of the disk than the output of one task needs.
-var errRoom = errors.New("its output needs more disk space than this machine offers; to change that, raise disk_mib")
+var errRoom = errors.New("the task's output needs more disk space than this machine offers; to change that, raise disk_mib")
 
 func (o *outputs) reserve(more, all int64) error {
 	o.mu.Lock()
@@ -277,7 +277,7 @@ func (r *run) uploaded(ctx context.Context, h *held, err error) error {
 		h.stage = plan.StageFinished
 		return nil
 	}
-	return r.withdraw(h, fmt.Sprintf("its outputs could not be uploaded: %v", err))
+	return r.withdraw(h, fmt.Sprintf("the task's outputs could not be uploaded: %v", err))
 }
 
 func (r *run) withdraw(h *held, text string) error {

@@ -241,7 +241,7 @@ func (r *run) found(f *protocol.Found) {
 	if f.Barred {
 		text += "This is its second wrong result for the program, so it will receive no more tasks for that program. "
 	} else {
-		text += fmt.Sprintf("It must first repeat %d tasks with known results. If it gets them right, it will receive work as before. ", f.Trials)
+		text += fmt.Sprintf("This machine must first repeat %d tasks with known results. If it gets them right, it will receive work as before. ", f.Trials)
 	}
 	text += "The usual causes are bad memory and overclocking."
 	e := Event{Kind: EventFound, Text: text, Job: f.Job, Level: f.Level, Index: f.Index, Project: f.Project, App: f.App}

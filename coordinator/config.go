@@ -119,7 +119,7 @@ func (c *Config) complete() error {
 		return errors.New("--bootstrap creates a new cluster and --join joins an existing one; specify only one of them")
 	}
 	if c.Replace != "" && c.Join == "" {
-		return errors.New("--replace NAME replaces a member of an existing cluster, so it requires --join URL")
+		return errors.New("the --replace flag replaces a member of an existing cluster, so it requires --join URL")
 	}
 	if c.MaxConnections < 0 || c.MaxPerHost < 0 {
 		return fmt.Errorf("connection limits must not be negative, got %d in total and %d per address", c.MaxConnections, c.MaxPerHost)

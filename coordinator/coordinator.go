@@ -67,7 +67,7 @@ func (c *Coordinator) open(ctx context.Context) (err error) {
 		return fmt.Errorf("data directory: %w", err)
 	}
 	if c.unlock, err = fsutil.Lock(filepath.Join(c.cfg.Dir, "lock")); err != nil {
-		return fmt.Errorf("data directory %s: %w; each coordinator needs its own (--data)", c.cfg.Dir, err)
+		return fmt.Errorf("data directory %s: %w; each coordinator needs its own directory (--data)", c.cfg.Dir, err)
 	}
 	if err := checkRestored(c.cfg.Dir); err != nil {
 		return err

@@ -77,7 +77,7 @@ func Fsck(ctx context.Context, folder string, upTo uint64) (c Checkup, err error
 	if in.State != nil && !in.State.Cluster().ID.IsZero() {
 		c.State = in.State.Digest()
 		if in.State.Cluster().ID != id.Cluster && id.Node != "" {
-			f.note(fmt.Errorf("%s says cluster %s, the log says %s", members.IdentityFile(folder), id.Cluster, in.State.Cluster().ID))
+			f.note(fmt.Errorf("%s belongs to cluster %s, but the log belongs to cluster %s", members.IdentityFile(folder), id.Cluster, in.State.Cluster().ID))
 		}
 		if err := in.State.Check(); err != nil {
 			f.note(fmt.Errorf("the state at entry %d breaks an invariant: %w", in.Index, err))

@@ -135,7 +135,7 @@ func (a *Assembly) writeNode(m *metrics.Writer) {
 func (a *Assembly) writeLog(m *metrics.Writer) {
 	x := a.Node.Measures()
 	m.Counter("sheaf_terms_led_total", "Terms in which this node became the leader.", float64(x.Terms.Value()))
-	m.Counter("sheaf_commands_total", "Commands that this node put through the log as leader.", float64(x.Commands.Value()))
+	m.Counter("sheaf_commands_total", "Commands that this node submitted to the log as leader.", float64(x.Commands.Value()))
 	m.Counter("sheaf_entries_applied_total", "Entries of the log applied to the state.", float64(x.Entries.Value()))
 	m.Counter("sheaf_log_written_bytes_total", "Bytes of entries written to the log.", float64(x.LogBytes.Value()))
 	m.Durations("sheaf_propose_seconds", "Time from receiving a command to applying it, on the leader.", &x.Propose)
@@ -195,7 +195,7 @@ func writeState(m *metrics.Writer, s *state.State) {
 		{"decided", t.decided},
 		{"released", t.released},
 	} {
-		m.Gauge("sheaf_tasks", "Tasks of running jobs: untouched, waiting for a host, decided and not released, released and not sealed.", float64(v.n), "state", v.state)
+		m.Gauge("sheaf_tasks", "Tasks of running jobs, by state: not started, waiting for a host, decided but not released, or released but not sealed.", float64(v.n), "state", v.state)
 	}
 	m.Gauge("sheaf_open_attempts", "Attempts currently assigned to hosts.", float64(t.open))
 	m.Counter("sheaf_attempts_total", "Total attempts assigned.", float64(t.attempts))
@@ -225,7 +225,7 @@ func (a *Assembly) writeStorage(ctx context.Context, m *metrics.Writer) {
 	}
 	k, ok := a.collected()
 	if ok {
-		m.Counter("sheaf_collect_rounds_total", "Scans for unused blobs, including failed scans, on this node's disk or (as leader) in the bucket.", float64(k.Rounds))
+		m.Counter("sheaf_collect_rounds_total", "Number of scans for unused blobs, including failed scans, on this node's disk or (as leader) in the bucket.", float64(k.Rounds))
 		m.Flag("sheaf_collect_failed", "Whether the last search for unused blobs failed.", k.Failed != "")
 		m.Counter("sheaf_collect_deleted_blobs_total", "Unused blobs that were deleted.", float64(k.Gone.Blobs))
 		m.Counter("sheaf_collect_deleted_bytes_total", "Bytes of unused blobs deleted, before compression.", float64(k.Gone.Bytes))

@@ -195,7 +195,7 @@ func (s *sorter) follow(f *JobFile, l AfterFile) error {
 		for _, next := range s.waiting[at+1:] {
 			circle += ", which comes after " + stepName(next)
 		}
-		return f.fail(l.key, "the chain has a dependency cycle: %s. Remove one of these after entries; to repeat a job, use rounds", circle)
+		return f.fail(l.key, "the chain has a dependency cycle: %s. Remove one of these `after` entries; to repeat a job, use rounds", circle)
 	}
 	return s.visit(path)
 }

@@ -166,7 +166,7 @@ func (p *ChainPlan) chooseKeep() {
 	for i, step := range p.Chain.Steps {
 		if p.Keep > 0 && p.steps[i].Keep == 0 && !read[step.Name] {
 			p.Keep = 0
-			p.Warnings = append(p.Warnings, fmt.Sprintf("keep is ignored: a chain's results are deleted together, and its final step, %s, does not set keep", step.Name))
+			p.Warnings = append(p.Warnings, fmt.Sprintf("the keep setting is ignored: a chain's results are deleted together, and its final step, %s, does not set keep", step.Name))
 		}
 	}
 }

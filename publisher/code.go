@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io/fs"
 
 	"github.com/sheafgrid/sheaf/internal/remote"
 	"github.com/sheafgrid/sheaf/protocol"
@@ -23,7 +24,7 @@ const (
 	CodeDirectory     Code = "directory"      // the directory for results is in use, or holds other files
 	CodeCheckFailed   Code = "check_failed"   // results, a log or a program did not pass a check
 	CodeUnavailable   Code = "unavailable"    // the cluster is unreachable or has no leader; try again later
-	CodeNotFound      Code = "not_found"      // the job, project or file does not exist in the backend
+	CodeNotFound      Code = "not_found"      // the job, project or file does not exist
 	CodeUnknownName   Code = "unknown_name"   // the text is neither a job's name nor a job ID
 	CodeAmbiguousName Code = "ambiguous_name" // the name could mean several jobs
 	CodeNotAllowed    Code = "not_allowed"    // the account lacks the permission
@@ -67,7 +68,7 @@ func CodeOf(err error) Code {
 		return CodeDirectory
 	case errors.Is(err, ErrNotVerified), errors.Is(err, ErrAnswer):
 		return CodeCheckFailed
-	case protocol.HasCode(err, protocol.CodeNotFound):
+	case protocol.HasCode(err, protocol.CodeNotFound), errors.Is(err, fs.ErrNotExist):
 		return CodeNotFound
 	case protocol.HasCode(err, protocol.CodeNotAllowed):
 		return CodeNotAllowed

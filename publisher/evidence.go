@@ -247,7 +247,7 @@ func (e *evidenceCheck) result(r *ResultLine) {
 	}
 	if t.Reused() || r.ReusedFrom != nil { // its lot was drawn in the job that computed it
 		if !e.spec.Reuse || !t.Reused() || r.ReusedFrom == nil || *r.ReusedFrom != (protocol.TaskName{Job: t.Origin.Job, Task: t.Origin.Index}) {
-			e.report.add(e.name, "task %d: the job, %s and this file do not agree on where its result came from", r.Index, resultsName(0))
+			e.report.add(e.name, "task %d: the job, %s and this file do not agree on where the task's result came from", r.Index, resultsName(0))
 		}
 		return
 	}

@@ -140,7 +140,7 @@ func (f *fetcher) mayWrite(old *Manifest) error {
 		return bad("contains this job, but the coordinator now reports a different specification")
 	case old.Finished && !old.ResultRoot.IsZero() && old.ResultRoot != f.view.ResultRoot,
 		old.Finished && !old.ReduceRoot.IsZero() && old.ReduceRoot != f.view.ReduceRoot:
-		return bad("contains this job with result root %s, but the coordinator now reports %s; compare the two", old.ResultRoot, f.view.ResultRoot)
+		return bad("contains this job with result root %s, but the coordinator now reports %s; compare the two roots", old.ResultRoot, f.view.ResultRoot)
 	case !old.onlyReduced() && f.manifest.onlyReduced():
 		return bad("contains the outputs of all tasks, not just the reduced outputs")
 	}

@@ -48,7 +48,7 @@ func (r *yamlReader) command(key string, n *yaml.Node, f *JobFile) (words []stri
 	case n == nil:
 		return nil
 	case r.Lines["image"] == 0:
-		r.Fail(n, "%s: this key requires an image; add a line such as\n  image: analysis.tar\nor use program and args instead", key)
+		r.Fail(n, "%s: this key requires an image; add a line such as\n  image: analysis.tar\nor use the program and args keys instead", key)
 		return nil
 	case n.Kind != yaml.ScalarNode:
 		words = r.Texts(key, n, `[Rscript, fit.R, "{seed}"]`)

@@ -53,8 +53,8 @@ func (r *yamlReader) check(n *yaml.Node, f *JobFile) {
 	f.Checked = len(ways) > 0
 	switch {
 	case len(ways) > 1:
-		r.Fail(ways[1], "check: replicate, bound and proof are mutually exclusive. Use replicate to have every task "+
-			"computed by several accounts, bound to have most tasks computed only once, or proof if a program can verify each result")
+		r.Fail(ways[1], "check: replicate, bound and proof are mutually exclusive. Use `replicate` to have every task "+
+			"computed by several accounts, `bound` to have most tasks computed only once, or `proof` if a program can verify each result")
 	case k["bound"] != nil:
 		f.Check.Replicate, f.Check.Bound = 1, r.bound(k["bound"])
 	case k["proof"] != nil:
@@ -124,7 +124,7 @@ func (r *yamlReader) limits(at string, n *yaml.Node, base task.Limits) task.Limi
 	}
 	if n != nil && l.Deadline < l.Wall {
 		r.Fail(n, "%s: the deadline (%s) is shorter than the wall-clock timeout (wall: %s), so slow machines would "+
-			"waste their work; make deadline longer than wall", at, showDuration(l.Deadline), showDuration(l.Wall))
+			"waste their work; make `deadline` longer than `wall`", at, showDuration(l.Deadline), showDuration(l.Wall))
 	}
 	return l
 }

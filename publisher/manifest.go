@@ -316,7 +316,7 @@ func readFinishedManifest(root *os.Root, dir string) (*Manifest, error) {
 		return nil, fmt.Errorf("%s is not a valid results directory from sheaf job fetch: %w", dir, err)
 	}
 	if !m.Finished {
-		return m, fmt.Errorf("%s is incomplete: the command that wrote it was interrupted; run it again", dir)
+		return m, fmt.Errorf("%s is incomplete: the command that wrote it was interrupted; run that command again", dir)
 	}
 	return m, nil
 }

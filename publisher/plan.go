@@ -400,7 +400,7 @@ func (l *Lots) Check(s *sheaves.Sheaf, i uint64) error {
 	}
 	rate := validation.Rate(x.Rate)
 	if least := validation.LeastRate(x.Stratum); rate < least {
-		return fmt.Errorf("its spot-check probability was %s, below the minimum of %s", percent(rate), percent(least))
+		return fmt.Errorf("the spot-check probability was %s, below the minimum of %s", percent(rate), percent(least))
 	}
 	first := &t.Attempts[x.First-1]
 	key := l.keys[first.Vote.Epoch]

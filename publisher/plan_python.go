@@ -118,7 +118,7 @@ func (s *scripts) one(ctx context.Context, key, name string, args *[]string, inp
 		delete(script.Files, in.Path)
 	}
 	if n := len(script.Files) + len(named); n > task.MaxInputs {
-		return f.fail(key, "including imported modules, the script has %d inputs, but the limit is %d; list the modules' directory under packages, as in [./mylib]", n, task.MaxInputs)
+		return f.fail(key, "including imported modules, the script has %d inputs, but the limit is %d; list the directory of the modules under `packages`, as in [./mylib]", n, task.MaxInputs)
 	}
 	for _, path := range slices.Sorted(maps.Keys(script.Files)) {
 		var pieces task.PieceLister

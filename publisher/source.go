@@ -66,7 +66,7 @@ func checkView(view *protocol.JobView, job task.JobID, spec *task.JobSpec) error
 		return wrongAnswer("the job's project: %v", err)
 	}
 	if len(view.Levels) > int(spec.Levels()) || view.AllLevels != spec.Levels() {
-		return wrongAnswer("job %s has %d levels, but the response lists %d of %d", job, spec.Levels(), len(view.Levels), view.AllLevels)
+		return wrongAnswer("job %s has %d levels, but the response lists %d of %d levels", job, spec.Levels(), len(view.Levels), view.AllLevels)
 	}
 	for i, l := range view.Levels {
 		if int(l.Level) != i || l.Tasks != spec.Count(l.Level) {

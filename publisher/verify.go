@@ -51,7 +51,7 @@ func Verify(ctx context.Context, dir string, options VerifyOptions) (*Report, er
 	case damaged != nil:
 		v.report.add(manifestName, "the file was modified: %v", damaged)
 	case !m.Finished:
-		v.report.add(manifestName, "the fetch into this directory was interrupted; run it again to resume")
+		v.report.add(manifestName, "the fetch into this directory was interrupted; run the fetch again to resume")
 	}
 	if err == nil {
 		v.report.Manifest = m
@@ -208,7 +208,7 @@ func (v *verifier) results(ctx context.Context, l *ManifestLevel, c *outputCheck
 // compare checks what the manifest says of a level against its results.
 func (v *verifier) compare(l *ManifestLevel, t *tally) {
 	if t.released != l.Released || t.failed != l.Failed {
-		v.report.add(l.Results, "contains %d results, of which %d failed, but the manifest says %d and %d", t.released, t.failed, l.Released, l.Failed)
+		v.report.add(l.Results, "contains %d results, of which %d failed, but the manifest says %d results and %d failed", t.released, t.failed, l.Released, l.Failed)
 	}
 	if got := t.root(); got != l.Root {
 		v.report.add(l.Results, "the results hash to the root %s, but the manifest says %s", showRoot(got), showRoot(l.Root))

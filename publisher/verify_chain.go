@@ -50,7 +50,7 @@ func (v *verifier) chain(dir string) *ChainFolder {
 		return nil
 	}
 	if !m.Finished {
-		v.report.add(chainManifestName, "the command that wrote this directory was interrupted; run it again to resume")
+		v.report.add(chainManifestName, "the command that wrote this directory was interrupted; run that command again to resume")
 		return nil
 	}
 	b, ok := v.readChecked(chainSpecName, protocol.MaxChain, m.SpecDigest)

@@ -116,7 +116,7 @@ func (c *outputCheck) finish(ctx context.Context) error {
 			if info, err := file.Stat(); err != nil {
 				c.unreadable(stdoutName, err)
 			} else if info.Size() > c.offset {
-				c.report.add(stdoutName, "the file is %d bytes, but the standard output of all tasks totals %d", info.Size(), c.offset)
+				c.report.add(stdoutName, "the file is %d bytes, but the standard output of all tasks totals %d bytes", info.Size(), c.offset)
 			}
 		}
 	}

@@ -103,7 +103,7 @@ func (b *Body) some(ctx context.Context, buf []byte) (int, error) {
 		n, err := b.r.Read(buf)
 		switch {
 		case n < 0 || n > len(buf):
-			return 0, fmt.Errorf("blob %s: %w: its reader claims %d bytes in a buffer of %d", b.digest, ErrSource, n, len(buf))
+			return 0, fmt.Errorf("blob %s: %w: the reader reported %d bytes read into a %d-byte buffer", b.digest, ErrSource, n, len(buf))
 		case err == io.EOF:
 			return n, io.EOF
 		case errors.Is(err, io.EOF): // io.Reader's end is bare: a wrapped one is a failure, and must not pass for the end

@@ -295,7 +295,7 @@ func at(r *plan.Rules, said string, change func(of *plan.Projects, project, said
 	i := find(r, name)
 	switch {
 	case further && i < 0:
-		return fmt.Errorf("%s: this machine has not joined a cluster named %s; see sheaf client clusters", said, name)
+		return fmt.Errorf("%s: this machine has not joined a cluster named %s; to list its clusters, run: sheaf client clusters", said, name)
 	case further:
 		return change(&r.Clusters[i].Projects, project, said)
 	case r.Left && len(r.Clusters) > 0:
@@ -349,7 +349,7 @@ func (c *Change) clusters(r *plan.Rules) error {
 		}
 	}
 	unknown := func(name string) error {
-		return fmt.Errorf("this machine has not joined a cluster named %s; see sheaf client clusters", name)
+		return fmt.Errorf("this machine has not joined a cluster named %s; to list its clusters, run: sheaf client clusters", name)
 	}
 	for _, w := range c.Weigh {
 		weight, err := strconv.Atoi(w.Value)
@@ -372,7 +372,7 @@ func (c *Change) clusters(r *plan.Rules) error {
 	case i < 0 && (c.Leave != First || r.Left):
 		return unknown(c.Leave)
 	case len(r.Clusters) == 0 || len(r.Clusters) == 1 && r.Left:
-		return errors.New("this is the client's only cluster; to stop the client permanently: sheaf client leave")
+		return errors.New("this is the client's only cluster; to stop the client permanently, run: sheaf client leave")
 	case i < 0:
 		r.Left, r.First, r.Projects = true, 0, plan.Projects{}
 	default:

@@ -53,7 +53,7 @@ func PartText(of diary.Job) string {
 	}
 	text := fmt.Sprintf("Your %s %s %s of %s.", tasks, verb, part, j.Title())
 	if j.Wrong > 0 {
-		text += fmt.Sprintf(" Other volunteers got a different result for %s.", quantity.Grouped(j.Wrong))
+		text += fmt.Sprintf(" Other volunteers got a different result for %s of your tasks.", quantity.Grouped(j.Wrong))
 	}
 	return text
 }

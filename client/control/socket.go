@@ -246,7 +246,7 @@ func explained(err error, dir string) error {
 		return fmt.Errorf("%w, and only that user or an administrator can control it. Try: sudo sheaf client status --data %s", ErrForeign, dir)
 	case errors.Is(err, context.DeadlineExceeded):
 		who := fsutil.Holder(filepath.Join(dir, "lock"))
-		return fmt.Errorf("%w: %s. It may be frozen, or the machine may be too busy. Try again in a minute. If that does not help, stop it (%s) and restart it; it will keep its tasks", ErrSilent, dir, who)
+		return fmt.Errorf("%w: %s. It may be frozen, or the machine may be too busy. Try again in a minute. If that does not help, stop the client (%s) and restart it; it will keep its tasks", ErrSilent, dir, who)
 	}
 	return fmt.Errorf("contacting the client in %s: %w", dir, err)
 }

@@ -54,7 +54,7 @@ func WeightsText(weights map[string]int) (text string) {
 	for _, p := range slices.Sorted(maps.Keys(weights)) {
 		text += fmt.Sprintf("%s %d, ", p, weights[p])
 	}
-	return text + "others 1"
+	return text + "all others 1"
 }
 
 // SecondsText formats a duration from a status, rounded to whole seconds.

@@ -166,7 +166,7 @@ func Open(path string) (*Diary, error) {
 	}
 	var b []byte
 	if err == nil && info.Size() > maxFile {
-		err = fmt.Errorf("the file is %d bytes long, but the limit is %d", info.Size(), maxFile)
+		err = fmt.Errorf("the file is %d bytes long, but the limit is %d bytes", info.Size(), maxFile)
 	}
 	if err == nil {
 		b, err = os.ReadFile(path)

@@ -41,9 +41,9 @@ func (d Doctor) checkSandbox(ctx context.Context) Finding {
 	}
 	walls := "two isolation layers in addition to WebAssembly"
 	if o.Landlock < sandbox.EnoughLandlock {
-		walls = "one isolation layer in addition to WebAssembly; Linux 6.7 and later have two"
+		walls = "one isolation layer in addition to WebAssembly; Linux 6.7 and later provide two layers"
 	}
-	return passed("sandbox", "programs run, with %s", walls)
+	return passed("sandbox", "programs can run, with %s", walls)
 }
 
 // checkNativeAsOwner runs CheckNative as the user who owns the data directory. Root's tasks run as nobody, who cannot
@@ -75,7 +75,7 @@ func CheckNative(ctx context.Context, dir string) Finding {
 	case err != nil && allowed:
 		return failed("native", err, "Native programs are skipped until this is fixed; other programs still run.")
 	case err != nil:
-		return passed("native", "cannot run here, but you have not allowed them anyway (%v)", err)
+		return passed("native", "native programs cannot run here, but you have not allowed them anyway (%v)", err)
 	}
 	if !fsutil.IsDir(dir) {
 		dir = os.TempDir()
@@ -85,9 +85,9 @@ func CheckNative(ctx context.Context, dir string) Finding {
 	case err != nil && allowed:
 		return failed("native", err, "Container images are skipped until this is fixed; other programs still run.")
 	case err != nil:
-		return passed("native", "can run, if you allow them for a project, but container images cannot (%v)", err)
+		return passed("native", "native programs can run if you allow them for a project, but container images cannot (%v)", err)
 	}
-	return passed("native", "can run, if you allow them for a project; so can container images of up to %s (disk_mib)", quantity.BytesText(client.ImageRoom(&r)))
+	return passed("native", "native programs can run if you allow them for a project; so can container images of up to %s (disk_mib)", quantity.BytesText(client.ImageRoom(&r)))
 }
 
 // checkGPUs reports what each GPU can do, and returns a finding about the client's use of the best GPU. running is nil

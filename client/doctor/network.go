@@ -48,15 +48,15 @@ const maxClockLag = 5 * time.Minute
 // leader, and on an idle follower, so only a local clock that is behind it is certainly wrong.
 func checkClock(here, cluster time.Time) Finding {
 	if late := cluster.Sub(here); late > maxClockLag {
-		return failed("clock", fmt.Errorf("it is %s behind the cluster's", quantity.DurationText(late)), "If this machine's clock is wrong, correct it. Certificates and the hours setting depend on it.")
+		return failed("clock", fmt.Errorf("it is %s behind the cluster's", quantity.DurationText(late)), "If this machine's clock is wrong, correct it. Certificates and the `hours` setting depend on it.")
 	}
-	return passed("clock", "not behind the cluster's")
+	return passed("clock", "not behind the cluster's clock")
 }
 
 // checkCache checks that the owner's download cache answers.
 func checkCache(ctx context.Context, url string) Finding {
 	if err := remote.CheckCache(ctx, url); err != nil {
-		return failed("cache", fmt.Errorf("%s: %w", url, err), "Downloads use other sources meanwhile. Check the address and that the cache is running, or turn it off: sheaf client set cache=none")
+		return failed("cache", fmt.Errorf("%s: %w", url, err), "Other download sources are used in the meantime. Check that the address is correct and the cache is running, or stop using the cache: sheaf client set cache=none")
 	}
-	return passed("cache", "%s is reachable; downloads try it first", url)
+	return passed("cache", "%s is reachable, and is tried first for downloads", url)
 }

@@ -74,7 +74,7 @@ func groups(processors int) []group {
 		}},
 		{Title: "When", Fields: []field{
 			pick("cores_in_use", "Tasks while you use the machine", "", "", one("any", "No extra limit"), one("0", "None"), cores),
-			pick("in_use_for", "You count as away after", "Time since the last keystroke, click or video playback.", "", []choice{{"1m", "1 minute"}, {"3m", "3 minutes"}, {"10m", "10 minutes"}, {"30m", "30 minutes"}, {"1h", "1 hour"}}),
+			pick("in_use_for", "Treat the machine as idle after", "Time since the last keystroke, click or video playback.", "", []choice{{"1m", "1 minute"}, {"3m", "3 minutes"}, {"10m", "10 minutes"}, {"30m", "30 minutes"}, {"1h", "1 hour"}}),
 			pick("on_battery", "On battery", "", " % charge or more", one("no", "Never"), numbers(" % charge or more", 80, 50, 20), one("yes", "Always")),
 			pick("others_percent", "Stop when other programs use", "As a share of all CPU cores.", " %", numbers(" %", 10, 25, 50, 75), one("100", "All of them"), one("any", "Never stop")),
 			pick("celsius", "Stop when the CPU reaches", "", " °C", numbers(" °C", 60, 70, 75, 80, 90), noLimit),
@@ -85,15 +85,15 @@ func groups(processors int) []group {
 			toggle("metered", "Use metered networks", ""),
 			pick("network_mib_per_day", "Daily transfer limit", "After that, new work waits until tomorrow.", " MiB", numbers(" MiB", 100, 500, 1024, 5120, 20480), noLimit),
 			text("region", "Country", "Two letters, such as DE. Visible to the cluster.", "Not set"),
-			text("cache", "Cache in your network", "Downloads try it first. For example: http://cache.lan:7740", "None"),
+			text("cache", "Cache in your network", "Tried first for downloads. For example: http://cache.lan:7740", "None"),
 		}},
 		{Title: "Clean power and solar panels", Unfolds: []string{"power_below", "power_hours", "solar_watts"}, Fields: []field{
 			pick("power_below", "Only with carbon intensity below", "CO₂e per kilowatt-hour. Requires a data source.", " g", noLimit, numbers(" g", 50, 100, 200, 300, 400)),
 			pick("power_hours", "Only in the cleanest", "Requires a data source with a forecast.", " hours a day", noLimit, numbers(" hours a day", 4, 6, 8, 12, 18)),
-			text("power_source", "Carbon intensity source", "gb, electricitymaps, watttime, or sdk with a file.", "Nobody", "gb", "electricitymaps", "watttime"),
+			text("power_source", "Carbon intensity source", "Enter gb, electricitymaps, watttime, or sdk followed by a file name.", "Nobody", "gb", "electricitymaps", "watttime"),
 			text("power_region", "Country or grid zone", "As named by the source. Not visible to the cluster.", "Not set"),
 			pick("solar_watts", "Only with a solar surplus of", "Once started, tasks run as long as there is any surplus.", " W", noLimit, numbers(" W", 50, 100, 200, 500, 1000)),
-			text("solar_meter", "Solar meter", "A file, or a URL on your network and a field name.", "None"),
+			text("solar_meter", "Solar meter", "A file, or a URL on your network. For JSON, add a field name.", "None"),
 		}},
 		{Title: "Graphics card", Unfolds: []string{"gpu"}, Fields: []field{
 			pick("gpu", "Tasks may use the GPU", "Used for matrix multiplication.", "", []choice{{"no", "Never"}, {"yes", "When it is faster"}, {"always", "Always"}}),

@@ -50,7 +50,7 @@ func CardRests(now time.Time, r Rules, m Machine) Reason {
 	unknown := c.Needs() &^ s.Known
 	grace, heat := cmp.Or(r.When.Grace, UsualGrace), cmp.Or(c.Heat, UsualCardHeat)
 	rests := func(code Code, change, why string, args ...any) Reason {
-		return because(code, "Idle, because %s. To use it anyway: sheaf client set %s", fmt.Sprintf(why, args...), change)
+		return because(code, "Idle, because %s. To use the GPU anyway: sheaf client set %s", fmt.Sprintf(why, args...), change)
 	}
 	m.Trouble = "" // that is one cluster's, and the card is the machine's
 	switch {

@@ -67,9 +67,9 @@ func (c *Conditions) Validate() error {
 	case c.Volume < 0 || c.Volume > maxVolume:
 		return fmt.Errorf("transfer limit of %d MiB per day is out of range; expected 1 to %d, or any", c.Volume, maxVolume)
 	case len(c.Programs) > maxPrograms || len(c.Hours) > maxHours:
-		return fmt.Errorf("%d programs and %d time ranges are listed, but the limits are %d and %d", len(c.Programs), len(c.Hours), maxPrograms, maxHours)
+		return fmt.Errorf("%d programs and %d time ranges are listed, but the limits are %d programs and %d time ranges", len(c.Programs), len(c.Hours), maxPrograms, maxHours)
 	case slices.ContainsFunc(c.Programs, func(p string) bool { return !nameable(p) }):
-		return fmt.Errorf("%q contains an invalid program name; use the name that top shows", c.Programs)
+		return fmt.Errorf("%q contains an invalid program name; use the name shown by the `top` command", c.Programs)
 	}
 	for _, h := range c.Hours {
 		if err := h.validate(); err != nil {
@@ -431,7 +431,7 @@ func (p *Power) refuses(s *Senses, now time.Time) (why Reason, until time.Time) 
 	if g.Clean {
 		return why, g.Next
 	}
-	limit := fmt.Sprintf("your limit is %d", p.Below)
+	limit := fmt.Sprintf("your limit is %d g/kWh", p.Below)
 	if !g.Dirty {
 		limit = fmt.Sprintf("this hour is not among the day's %d cleanest", p.Hours)
 	}

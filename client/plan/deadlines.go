@@ -100,11 +100,11 @@ func (p *planner) inTime(i int, latest time.Time, alone time.Duration) bool {
 		}
 		return true
 	}
-	why, h := because(CodeTooLong, "It would not be done by its deadline."), &p.queue.Habits
+	why, h := because(CodeTooLong, "The task would not be done by its deadline."), &p.queue.Habits
 	if a := part(24*time.Hour, h.Free, h.Watched); alone < p.queue.Attempts[i].Term {
-		why = because(CodeTooLate, "It has waited here too long to be done by its deadline.")
+		why = because(CodeTooLate, "The task has waited here too long to be done by its deadline.")
 	} else if h.Watched >= 24*time.Hour && a < 20*time.Hour {
-		why = because(CodeTooLong, "It would not be done by its deadline: this machine computes for %s a day.", span(a))
+		why = because(CodeTooLong, "The task would not be done by its deadline: this machine computes for %s a day.", span(a))
 	}
 	p.act(GiveBack, i, why)
 	return false

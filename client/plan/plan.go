@@ -163,13 +163,13 @@ func (p *planner) drop() {
 		refusal, refused := p.rules.refuses(a, p.machine)
 		switch {
 		case a.Cancelled:
-			p.act(Forget, i, because(CodeCancelled, "It is not needed any more."))
+			p.act(Forget, i, because(CodeCancelled, "The task is not needed any more."))
 		case refused:
 			p.act(GiveBack, i, refusal)
 		case a.Stage == StageRunning, a.Stage == StageHeld:
 			// It goes on: its result may still count, and a coordinator says when not.
 		case !p.now.Before(a.Deadline):
-			p.act(Forget, i, because(CodeExpired, "Its deadline passed before it started, so another machine will compute it."))
+			p.act(Forget, i, because(CodeExpired, "The deadline passed before the task started, so another machine will compute it."))
 		default:
 			p.wake(a.Deadline)
 		}
@@ -228,7 +228,7 @@ func (p *planner) stop() {
 }
 
 func (p *planner) tooMany() Reason {
-	return because(CodeTooMany, "Paused, because only %d may run at once right now.", p.cores)
+	return because(CodeTooMany, "Paused, because the number of running tasks is currently limited to %d.", p.cores)
 }
 
 // How long an attempt may be held before its process is ended. One that was never saved would start over.
@@ -349,7 +349,7 @@ func (p *planner) upload() {
 		case room <= 0:
 			p.why[i] = because(CodeWaiting, "Done; waiting for other uploads to finish.")
 		default:
-			p.act(Upload, i, because(CodeUploading, "Its output is too large for a report, so it is uploaded first."))
+			p.act(Upload, i, because(CodeUploading, "The task's output is too large for a report, so it is uploaded first."))
 			room--
 		}
 	})

@@ -253,7 +253,7 @@ func (r *Rules) cores(m *Machine, now time.Time) (most int, why Reason, until ti
 	case m.Cores <= 0:
 		return 0, because(CodeUnknown, "No tasks can start, because this machine's CPU count is unknown."), until
 	case r.Memory == 0:
-		return 0, because(CodeNoMemory, "No memory is offered to tasks. Raise the memory limit to compute."), until
+		return 0, because(CodeNoMemory, "No memory is offered to tasks. To start computing, raise the memory limit."), until
 	case !r.AllowAll && len(r.Allow) == 0:
 		return 0, because(CodeNoProject, "No projects are allowed yet. Allow one project, or all of them."), until
 	}
@@ -275,11 +275,11 @@ func (r *Rules) refuses(a *Attempt, m *Machine) (Reason, bool) {
 	case !r.Allows(a.Project):
 		return because(CodeNotAllowed, "The project %s is not allowed on this machine.", a.Project), true
 	case a.Platform.Native() && !r.AllowsNative(a.Project):
-		return because(CodeNotAllowed, "Its program is native, and native programs from %s are not allowed on this machine.", a.Project), true
+		return because(CodeNotAllowed, "The task's program is native, and native programs from %s are not allowed on this machine.", a.Project), true
 	case a.Platform.Native() && a.Platform != m.Platform:
-		return because(CodeNotAllowed, "Its program is built for %s on %s, which this machine cannot run.", a.Platform.OS, a.Platform.Arch), true
+		return because(CodeNotAllowed, "The task's program is built for %s on %s, which this machine cannot run.", a.Platform.OS, a.Platform.Arch), true
 	case a.Memory > m.Offers(r) && r.Memory > 0:
-		return because(CodeMemory, "It may need %s of memory, but this machine offers %s per task.", quantity.BytesText(a.Memory), quantity.BytesText(m.Offers(r))), true
+		return because(CodeMemory, "The task may need %s of memory, but this machine offers %s per task.", quantity.BytesText(a.Memory), quantity.BytesText(m.Offers(r))), true
 	}
 	return Reason{}, false
 }

@@ -291,7 +291,7 @@ func mebibytes(value string, least int, to *uint64) error {
 	mib := 0
 	err := whole(value, "", "MiB", &mib)
 	if err == nil && (mib < least || mib > 1<<22) {
-		err = fmt.Errorf("expected %d to %d", least, 1<<22)
+		err = fmt.Errorf("expected %d to %d MiB", least, 1<<22)
 	}
 	*to = uint64(mib) << 20
 	return err

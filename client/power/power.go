@@ -108,7 +108,7 @@ func (p *Power) Feel(now time.Time, c *plan.Conditions, s plan.Senses) plan.Sens
 		s.Grid = c.Power.Look(&curve, trouble, now)
 	}
 	if c.Power.Surplus > 0 {
-		s.Sun = plan.Sun{Missing: "Fetching it now."}
+		s.Sun = plan.Sun{Missing: "Fetching the data now."}
 		switch {
 		case w.meter == "":
 			s.Sun.Missing = "Configure a meter, for example: sheaf client set solar_meter=http://192.168.1.20/status"
@@ -127,7 +127,7 @@ func (p *Power) curve() (c carbon.Curve, trouble string) {
 	case p.wish.region == "":
 		return c, "Set your country or grid zone, for example: sheaf client set power_region=DE"
 	case p.feed == nil:
-		return c, "Fetching it now."
+		return c, "Fetching the data now."
 	}
 	c, err := p.feed.Curve()
 	if err == nil {
@@ -181,7 +181,7 @@ type meter struct {
 
 // newMeter takes an address or a file and, behind a space, a field.
 func newMeter(text string) *meter {
-	m := &meter{last: plan.Sun{Missing: "Fetching it now."}}
+	m := &meter{last: plan.Sun{Missing: "Fetching the data now."}}
 	m.address, m.field, _ = strings.Cut(text, " ")
 	dialer := net.Dialer{Timeout: 3 * time.Second, Control: near}
 	m.client = &http.Client{

@@ -216,7 +216,7 @@ func clusters(in *yamlfile.Reader, k map[string]*yaml.Node, r *plan.Rules) {
 	if k["clusters"] == nil {
 		return
 	}
-	for i, n := range in.List("clusters", k["clusters"], "a list of clusters, as written by sheaf client join") {
+	for i, n := range in.List("clusters", k["clusters"], "a list of clusters, as written by `sheaf client join`") {
 		path := fmt.Sprintf("clusters[%d]", i)
 		k, c := in.Keys(path, n, "url", "id", "weight", "projects", "native", "weights"), plan.Cluster{Weight: 1}
 		for _, name := range []string{"url", "id"} {

@@ -30,7 +30,7 @@ func (u *Unit) Install(ctx context.Context, ownRules RulesFunc) error {
 		return fmt.Errorf("the service is already installed (%s); to change how it starts, uninstall it first: sheaf client uninstall", u.Path)
 	}
 	if _, err := control.Ask(ctx, u.Data, nil); !errors.Is(err, control.ErrNotRunning) {
-		return fmt.Errorf("a client is already running in %s; stop it first, and the service will resume its tasks", u.Data)
+		return fmt.Errorf("a client is already running in %s; stop that client first, and the service will take over the unfinished tasks", u.Data)
 	}
 	if err := u.checkManager(ctx); err != nil {
 		return err
@@ -40,7 +40,7 @@ func (u *Unit) Install(ctx context.Context, ownRules RulesFunc) error {
 		return errors.Join(err, made.undo())
 	}
 	if err := manage.WaitForStart(ctx, u.Data); err != nil {
-		return fmt.Errorf("the service was started, but the client is not responding (%w); check its log: %s. To remove the service: %s", err, u.Logs(), u.Command("uninstall"))
+		return fmt.Errorf("the service was started, but the client is not responding (%w); check the service's log: %s. To remove the service: %s", err, u.Logs(), u.Command("uninstall"))
 	}
 	return nil
 }

@@ -211,7 +211,7 @@ func (c *Client) due(k *cluster, now time.Time) bool {
 func (c *Client) fail(k *cluster, err error) {
 	k.wrong, k.again = err, time.Now().Add(tryAgain)
 	if len(c.all) > 1 {
-		c.Config.Logger.Warn("work for a cluster failed; will retry later", "cluster", c.address(k), "error", err)
+		c.Config.Logger.Warn("computing for a cluster stopped with an error; will retry later", "cluster", c.address(k), "error", err)
 	}
 }
 

@@ -173,7 +173,7 @@ func needsOfCluster(cluster string, s *client.Status) (all []need) {
 	var refusal *protocol.Error
 	switch {
 	case errors.Is(s.Failure, remote.ErrNotTrusted):
-		add("untrusted", "The cluster's identity cannot be verified", "It presented an unexpected certificate, so this machine is not sending it anything. Check whether your network requires a login; otherwise, ask the operator for the current address. More: sheaf client doctor")
+		add("untrusted", "The cluster's identity cannot be verified", "The cluster presented an unexpected certificate, so this machine is not sending any data. Check whether your network requires a login; otherwise, ask the operator for the current address. More: sheaf client doctor")
 	case errors.As(s.Failure, &refusal) && refusal.Code == protocol.CodeNotAllowed:
 		add("refused", "The cluster rejected this machine", "Reason: "+refusal.Text)
 	}

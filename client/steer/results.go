@@ -208,7 +208,7 @@ func told(r *diary.Result) (state, text string) {
 	case f.State == "wrong":
 		return "differs", "Other volunteers got a different result, so it does not count. The usual causes are bad memory and overclocking."
 	case f.State == jobCancelled:
-		return "not_needed", "Its job was cancelled. It earns credit if it had been checked by then."
+		return "not_needed", "Its job was cancelled. The result earns credit if it was checked before the cancellation."
 	case f.State == "void":
 		return "not_needed", "It does not count: other volunteers recomputed the task as a precaution."
 	}

@@ -231,7 +231,7 @@ func (c *Client) Status() control.Status {
 	out.Code, out.Text = together(out.Clusters)
 	out.Busy = busy(out.Code, time.Since(time.UnixMilli(c.worked.Load())))
 	if out.Rules.Finishing && out.Code == plan.CodeComputing {
-		out.Text += " The client is accepting no new tasks, and will exit when these are done."
+		out.Text += " The client is accepting no new tasks, and will exit when the current tasks are done."
 	}
 	total := 0.0
 	for _, k := range out.Clusters {

@@ -92,7 +92,7 @@ func ParseManifest(b []byte) (m Manifest, err error) {
 func (m *Manifest) Validate() error {
 	switch {
 	case m.Format != manifestFormat:
-		return fmt.Errorf("the manifest has format %d, but this program supports %d; install the new version manually", m.Format, manifestFormat)
+		return fmt.Errorf("the manifest has format %d, but this program supports format %d; install the new version manually", m.Format, manifestFormat)
 	case m.Program != "sheaf":
 		return fmt.Errorf("the manifest is for %.40q, not for sheaf", m.Program)
 	case len(m.Files) == 0 || len(m.Files) > maxFiles:
@@ -122,7 +122,7 @@ func (f *File) validate() error {
 	case !fileName.MatchString(f.Name):
 		return fmt.Errorf("invalid file name %.40q in the manifest; expected letters, digits, dots and dashes", f.Name)
 	case f.Size <= 0 || f.Size > maxProgram:
-		return fmt.Errorf("the manifest lists %s with a size of %d bytes; expected 1 to %d", f.Name, f.Size, maxProgram)
+		return fmt.Errorf("the manifest lists %s with a size of %d bytes; expected 1 to %d bytes", f.Name, f.Size, maxProgram)
 	case f.SHA256.IsZero():
 		return fmt.Errorf("the manifest has no digest for %s", f.Name)
 	}

@@ -98,7 +98,7 @@ func (u *Updater) Find(ctx context.Context) (*Release, error) {
 	}
 	switch order := m.Version.Compare(u.Version); {
 	case order < 0:
-		return nil, fmt.Errorf("%w: %s offers %s, but this is %s", ErrOlder, source.base.Redacted(), m.Version, u.Version)
+		return nil, fmt.Errorf("%w: %s offers %s, but this program is version %s", ErrOlder, source.base.Redacted(), m.Version, u.Version)
 	case order == 0:
 		return nil, nil
 	}

@@ -78,7 +78,7 @@ func TestBackendsAgree(t *testing.T) {
 			t.Errorf("%s: want %q and %q on both backends\nthis machine: %s\nthe cluster: %s", c.dir, c.outcome, c.row, here, there)
 		}
 	}
-	for server, backend := range map[string]publisher.Backend{"": machine, f.URLs()[0]: client} {
+	for server, backend := range map[string]publisher.Backend{"": machine, strings.Join(f.URLs(), ","): client} {
 		t.Setenv("SHEAF_SERVER", server)
 		out, err := exec.Command(example, "sweep", "steps").CombinedOutput()
 		if err != nil || !bytes.Contains(out, []byte("2,3,0,13,1\n")) || !bytes.HasSuffix(out, []byte("1,2,0,102,1\n")) {

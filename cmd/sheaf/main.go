@@ -63,7 +63,7 @@ type commands struct {
 	Version     versionCommand              `cmd:"" help:"Print the version."`
 	Licenses    licensesCommand             `cmd:"" help:"Print the licenses of Sheaf and of the software in it."`
 	Completion  completionCommand           `cmd:"" help:"Print a script that makes your shell complete commands and flags."`
-	Manual      manualCommand               `cmd:"" help:"Write the reference of commands and settings, as man pages or Markdown."`
+	Manual      manualCommand               `cmd:"" help:"Write the reference for commands and settings, as man pages or Markdown."`
 	Help        helpCommand                 `cmd:"" help:"Explain a command, or list all of them."`
 }
 
@@ -156,6 +156,8 @@ func run(ctx context.Context, args []string, stdin io.Reader, stdout, stderr io.
 	defer end()
 	a := &app{Context: ctx, Stdin: stdin, Stdout: stdout, Stderr: stderr, JSON: *json}
 	if err != nil {
+		i := slices.Index(args, "--json") // the parser has set no flags
+		a.JSON = i >= 0 && !slices.Contains(args[:i], "--")
 		return cli.Report(a, terminal.Usagef("%w%s; see: %s --help", err, meant(err), commandOf(err)))
 	}
 	a.Rewrite = volunteer.AimAt(clientMeant(parsed))

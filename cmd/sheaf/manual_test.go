@@ -55,6 +55,7 @@ func TestReferenceHasEveryVariable(t *testing.T) {
 
 func TestCompletion(t *testing.T) {
 	for typed, want := range map[string]string{
+		"completion z":            "zsh",
 		"jo":                      "job",
 		"--json job f":            "fetch forget",
 		"help job su":             "submit",

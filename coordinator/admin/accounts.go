@@ -26,7 +26,7 @@ func (c *Client) FindOperator(ctx context.Context, name string) (protocol.Operat
 	name = strings.TrimSpace(name) // the command line puts a space before keys that begin with a dash
 	i := slices.IndexFunc(all, func(o protocol.Operator) bool { return o.Key.String() == name || o.Name == name })
 	if i < 0 {
-		return protocol.Operator{}, publisher.CodeUsage.Errorf("no operator has the name or key %q; list operators with sheaf operator keys", name)
+		return protocol.Operator{}, publisher.CodeUsage.Errorf("no operator has the name or key %q; to list operators, run: sheaf operator keys", name)
 	}
 	return all[i], nil
 }
@@ -45,7 +45,7 @@ func (c *Client) FindParty(ctx context.Context, name string) (none protocol.Part
 	case err != nil:
 		return none, err
 	case len(found) == 0:
-		return none, publisher.CodeUsage.Errorf("no account or machine has the name or key %q; list them with sheaf operator accounts and sheaf operator machines", name)
+		return none, publisher.CodeUsage.Errorf("no account or machine has the name or key %q; run 'sheaf operator accounts' or 'sheaf operator machines' to list them", name)
 	case !slices.ContainsFunc(found, func(p protocol.PartyView) bool { return p.Key != found[0].Key }):
 		return found[0], nil
 	}

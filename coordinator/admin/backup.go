@@ -29,7 +29,7 @@ func (c *Client) Snapshot(ctx context.Context) (uint64, io.ReadCloser, error) {
 	}
 	var index [8]byte
 	if _, err := io.ReadFull(r, index[:]); err != nil {
-		return 0, nil, errors.Join(fmt.Errorf("the cluster's snapshot: %w", err), r.Close())
+		return 0, nil, errors.Join(fmt.Errorf("reading the cluster's snapshot: %w", err), r.Close())
 	}
 	return binary.BigEndian.Uint64(index[:]), r, nil
 }

@@ -104,7 +104,7 @@ func (c *Client) AwaitVote(ctx context.Context, name task.NodeID, limit time.Dur
 	case err != nil:
 		return fmt.Errorf("%s is not a voting member yet: %w%s; it will keep trying", name, err, Because(reason))
 	case m == nil:
-		return fmt.Errorf("%s was removed, and its name cannot be reused; start it with an empty directory and a new --name, using the command that sheaf operator token prints", name)
+		return fmt.Errorf("%s was removed, and its name cannot be reused; start it with an empty directory and a new --name, using the command printed by 'sheaf operator token'", name)
 	case m.Role == protocol.RoleLeaving:
 		_, err = c.Call(ctx, protocol.PurposeOperate, protocol.Operate{Action: protocol.ActionKeep, Node: name})
 	}

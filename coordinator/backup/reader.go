@@ -128,7 +128,7 @@ func (r *Reader) run(ctx context.Context, v Visitor) (Manifest, error) {
 			}
 			return m, nil
 		default:
-			err = fmt.Errorf("unknown frame kind %d; it was written by a newer version of sheaf", kind)
+			err = fmt.Errorf("unknown frame kind %d; the backup was written by a newer version of sheaf", kind)
 		}
 		var own *visitorError
 		switch {
@@ -155,7 +155,7 @@ func (r *Reader) head(plain []byte) error {
 		return err
 	}
 	if h.Format != format {
-		return fmt.Errorf("it has format %d, but this version of sheaf reads format %d", h.Format, format)
+		return fmt.Errorf("the file has format %d, but this version of sheaf reads format %d", h.Format, format)
 	}
 	r.counts.Format, r.counts.Cluster = h.Format, h.Cluster
 	return nil
@@ -189,7 +189,7 @@ func (r *Reader) large(ctx context.Context, plain []byte, v Visitor) error {
 		return err
 	}
 	if l.Area != Public && l.Area != Outputs || l.Size < 0 {
-		return fmt.Errorf("blob %s: area %d, %d bytes", l.Digest, l.Area, l.Size)
+		return fmt.Errorf("blob %s: invalid area (%d) or size (%d bytes)", l.Digest, l.Area, l.Size)
 	}
 	b := &body{reader: r, left: l.Size, sum: sha256.New(), digest: &l.Digest}
 	r.counts.count(l.Area, l.Size)

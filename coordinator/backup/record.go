@@ -269,7 +269,7 @@ func readPart(r io.Reader, size int64, digest task.Digest) ([]byte, error) {
 		return nil, fmt.Errorf("%w: %w", sheaves.ErrBadPack, err)
 	}
 	if got := task.Sum(b); !digest.IsZero() && got != digest {
-		return nil, fmt.Errorf("%w: %d bytes in it have digest %s instead of %s", sheaves.ErrBadPack, size, got, digest)
+		return nil, fmt.Errorf("%w: an entry of %d bytes has digest %s instead of %s", sheaves.ErrBadPack, size, got, digest)
 	}
 	return b, nil
 }

@@ -192,7 +192,7 @@ func (l *levelling) confirmDamage(ctx context.Context, area Area, b shortBlob) e
 			_, opened, err = h.peer.Get(ctx, area, b.Digest, 0)
 		}
 		if err == nil {
-			err = errors.Join(errors.New("it was unreadable a moment ago"), opened.Close())
+			err = errors.Join(errors.New("the blob was unreadable a moment ago"), opened.Close())
 		}
 		if statusOf(err) != http.StatusNotFound {
 			h.unconfirmed = fmt.Errorf("not checked, because node %s could not read blob %s", h.name, b.Digest.Short())

@@ -92,7 +92,7 @@ func (s *Store) missing(ctx context.Context, area Area, want []task.Digest) (mis
 	c := &census{peers: &peers, notHere: setOf(notHere), lacking: map[task.NodeID]digestSet{}}
 	short, err := s.takeCensus(ctx, area, want, c)
 	if err != nil {
-		return nil, fmt.Errorf("%d blobs to keep: %w", len(want), err)
+		return nil, fmt.Errorf("retaining %d blobs: %w", len(want), err)
 	}
 	for _, d := range short {
 		err := s.complete(ctx, blobKey{area, d}, c)

@@ -104,7 +104,7 @@ func readList(r io.Reader, fn func(Listed) error) error {
 			}
 			return nil
 		case l.Size < storage.UnknownSize || l.Size > storage.MaxBlobSize:
-			return fmt.Errorf("%w: blob %s of %d bytes", errList, l.Digest.Short(), l.Size)
+			return fmt.Errorf("%w: blob %s has an invalid size of %d bytes", errList, l.Digest.Short(), l.Size)
 		case count > 0 && l.compare(before) <= 0:
 			return fmt.Errorf("%w: blob %s is out of order", errList, l.Digest.Short())
 		}

@@ -127,7 +127,7 @@ func (p remotePeer) Get(ctx context.Context, area Area, digest task.Digest, offs
 	size := res.ContentLength
 	switch {
 	case size < 0:
-		err = fmt.Errorf("%w: a blob without a length", wire.ErrMalformed)
+		err = fmt.Errorf("%w: the blob's length is missing", wire.ErrMalformed)
 	case res.StatusCode == http.StatusPartialContent:
 		size += offset
 	default: // older versions ignore ranges

@@ -10,7 +10,7 @@ import (
 )
 
 // ErrCertificate says that a coordinator has no certificate that BOINC clients trust.
-var ErrCertificate = errors.New("BOINC clients need a publicly trusted certificate; install one with sheaf operator certificate, " +
+var ErrCertificate = errors.New("BOINC clients need a publicly trusted certificate; install one with 'sheaf operator certificate', " +
 	"get one with --acme DOMAIN, or put a proxy in front (--tls off --advertise https://DOMAIN)")
 
 // CheckAddress returns why BOINC clients cannot use a coordinator's address, or not safely: they send their account's key
@@ -21,7 +21,7 @@ func CheckAddress(url string) error {
 	case err != nil:
 		return err
 	case !strings.Contains(a.Hostname(), "."):
-		return fmt.Errorf("BOINC clients refuse %s, because the name has no dot; use 127.0.0.1 or a full name, with --listen or --advertise", a.Base)
+		return fmt.Errorf("BOINC clients refuse %s, because the name has no dot; use 127.0.0.1 or a fully qualified domain name in --listen or --advertise", a.Base)
 	case !a.Pin.IsZero():
 		return ErrCertificate
 	}

@@ -28,7 +28,7 @@ const (
 
 const (
 	otherCodeKey   = "This project signs its application with a key that this computer does not know. If the project has announced a new key, remove the project and add it again."
-	oldApplication = "This project has withdrawn the current version of its application. You will get tasks again when it publishes a new version; you need not do anything."
+	oldApplication = "This project has withdrawn the current version of its application. You will get tasks again when a new version is published; you need not do anything."
 	littleDisk     = "Tasks need 512 MB of disk space. Free some, or let BOINC use more in its computing preferences."
 )
 
@@ -90,13 +90,13 @@ func noWork(r task.Reason, accountPage string) (text, priority string) {
 	case task.ReasonHostFull:
 		return "This computer has reached a limit on tasks in progress.", inLog
 	case task.ReasonMemory:
-		return "The available tasks need more memory than BOINC may use while this computer is in use. You can change that in the computing preferences.", inLog
+		return "The available tasks need more memory than BOINC's limit for when this computer is in use. You can raise that limit in the computing preferences.", inLog
 	case task.ReasonNative, task.ReasonPlatform, task.ReasonClass, task.ReasonImage:
 		return "The available tasks are native programs, which this project never runs under BOINC.", inLog
 	case task.ReasonRegion:
 		return "The available tasks are only for computers in certain countries, and BOINC does not say where this one is.", inLog
 	case task.ReasonOutdated:
-		return "The available tasks need a newer application than this project has for BOINC.", inLog
+		return "The available tasks need a newer application than the one this project currently provides for BOINC.", inLog
 	case task.ReasonBarred, task.ReasonBanned:
 		return r.Sentence(), asANotice
 	}

@@ -53,7 +53,7 @@ func (s *Server) serveStatistics(w http.ResponseWriter, r *http.Request) {
 	content, made := s.exported(name)
 	switch {
 	case content == nil:
-		http.Error(w, "The statistics are tables.xml, user.gz, team.gz and host.gz.", http.StatusNotFound)
+		http.Error(w, "The available statistics files are tables.xml, user.gz, team.gz and host.gz.", http.StatusNotFound)
 		return
 	case name == "tables.xml":
 		w.Header().Set("Content-Type", "text/xml; charset=utf-8")

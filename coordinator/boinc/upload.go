@@ -129,7 +129,7 @@ func (s *Server) serveUpload(w http.ResponseWriter, r *http.Request) {
 func (s *Server) receive(r *http.Request, u *upload, from sender, body io.Reader, sent int64) ([]protocol.Report, error) {
 	switch most := from.each * int64(len(from.attempts)); {
 	case u.size > float64(most):
-		return nil, protocol.Refuse(protocol.CodeTooLarge, "the file is %.0f bytes, but the output limit for its tasks is %d", u.size, most)
+		return nil, protocol.Refuse(protocol.CodeTooLarge, "the file is %.0f bytes, but the output limit for its tasks is %d bytes", u.size, most)
 	case sent < 0 || u.size-u.offset != float64(sent):
 		return nil, protocol.Refuse(protocol.CodeMalformed, "the declared file size is %.0f bytes, but %d were sent starting at offset %.0f; restart the upload from the beginning", u.size, sent, u.offset)
 	case u.size < resumable && u.offset == 0:

@@ -75,7 +75,7 @@ func readLogFile(dir string, info types.SegmentInfo) (*logFile, error) {
 		return f, nil // what follows was cut off
 	case damage != "":
 		if at, ok := laterBatch(b, end); ok {
-			return f, f.damaged(end, fmt.Sprintf("entry %d and those after it: %s, but later data is intact (at byte %d)", f.last()+1, damage, at))
+			return f, f.damaged(end, fmt.Sprintf("entry %d and those after it are unreadable: %s, but later data is intact (at byte %d)", f.last()+1, damage, at))
 		}
 		f.torn = int64(len(b)) - int64(end)
 	}

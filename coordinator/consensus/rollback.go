@@ -66,7 +66,7 @@ func (n *Node) Waits() error {
 		return nil
 	}
 	return fmt.Errorf("the data directory of %s may be an older copy, so the node will not vote until the other coordinators have told it what it missed; "+
-		"start them. If one is permanently lost and this directory was only moved, stop the node and delete %s from the directory", n.cfg.Node, filepath.Join("raft", copyName))
+		"start them. If one of them is permanently lost and this directory was only moved, stop this node and delete %s from the directory", n.cfg.Node, filepath.Join("raft", copyName))
 }
 
 // rejoin opens the gate, as far as is safe, and has a node that may have forgotten something catch up.

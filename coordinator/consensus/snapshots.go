@@ -177,7 +177,7 @@ func (s *snapshots) Open(id string) (*raft.SnapshotMeta, io.ReadCloser, error) {
 		return nil, nil, fmt.Errorf("snapshot %s: %w", id, err)
 	}
 	if n != m.Size || !bytes.Equal(crc.Sum(nil), m.CRC) {
-		return nil, nil, fmt.Errorf("snapshot %s: CRC mismatch: read %d bytes, %d were written", id, n, m.Size)
+		return nil, nil, fmt.Errorf("snapshot %s: CRC mismatch: %d bytes read, %d bytes originally written", id, n, m.Size)
 	}
 	if f, err = s.disk.open(name); err != nil {
 		return nil, nil, fmt.Errorf("snapshot %s: %w", id, err)

@@ -115,7 +115,7 @@ func (d *Dispatcher) verifyResult(ctx context.Context, c *contact, r *protocol.R
 	}
 	if program, _ := at.task.spec.Examiner(); !program.IsZero() {
 		if err := list.Under(task.ReferenceDir); err != nil {
-			return fmt.Errorf("it could not be checked: %w", err), nil
+			return fmt.Errorf("the result could not be checked: %w", err), nil
 		}
 	}
 	if size := list.Size(); uint64(size) > limits.Output {
@@ -142,7 +142,7 @@ func checkTrail(r *protocol.Report, at *assigned) error {
 	}
 	t, err := task.DecodeTrail(r.States)
 	if err == nil && !t.Fits(r.Work) {
-		err = fmt.Errorf("%d checkpoints, one every %d instructions, are inconsistent with the reported work of %d", len(t.States), t.Every, r.Work)
+		err = fmt.Errorf("%d checkpoints, one every %d instructions, are inconsistent with the reported work of %d instructions", len(t.States), t.Every, r.Work)
 	}
 	return err
 }

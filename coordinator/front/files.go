@@ -55,7 +55,7 @@ func (f *files) read() (text []byte, err error) {
 		}
 		b, err = textfile.Decode(b)
 		if err != nil || !bytes.Contains(b, []byte("-----BEGIN ")) {
-			return nil, f.refuse(fmt.Errorf("%s is not a PEM file; convert it with openssl x509 -inform DER, or with openssl pkcs12 -nodes", path))
+			return nil, f.refuse(fmt.Errorf("%s is not a PEM file; convert it with 'openssl x509 -inform DER' or 'openssl pkcs12 -nodes'", path))
 		}
 		text = append(append(text, b...), '\n')
 	}
@@ -68,7 +68,7 @@ func (f *files) parse(text []byte) (*tls.Certificate, error) {
 	case err == nil:
 		return &c, nil
 	case bytes.Contains(text, []byte("ENCRYPTED")):
-		return nil, f.refuse(fmt.Errorf("its key has a passphrase; remove that with: openssl pkey -in %s -out plain.key", f.key))
+		return nil, f.refuse(fmt.Errorf("its key has a passphrase; to remove the passphrase, run: openssl pkey -in %s -out plain.key", f.key))
 	case !bytes.Contains(text, []byte("PRIVATE KEY-----")):
 		return nil, f.refuse(errors.New("no private key found; specify the key file too"))
 	case strings.Contains(err.Error(), "does not match"):
@@ -155,7 +155,7 @@ func checkTrust(c *tls.Certificate, host string, now time.Time) error {
 		return fmt.Errorf("its RSA key has only %d bits, which many clients refuse; get a certificate for a key of 2048 bits or more", key.N.BitLen())
 	}
 	if _, err := verify(c, host, now); err != nil {
-		return fmt.Errorf("this machine does not trust its issuer %q (%w); use the file with the full chain, or add your own authority to the system's certificates",
+		return fmt.Errorf("this machine does not trust the certificate's issuer %q (%w); use the file with the full chain, or add your own CA to the system's trust store",
 			c.Leaf.Issuer.CommonName, err)
 	}
 	return nil

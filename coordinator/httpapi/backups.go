@@ -129,7 +129,7 @@ func (s *Server) serveBackupMade(_ http.ResponseWriter, r *http.Request) error {
 	case index > last && !s.Node.Serving():
 		return answer.Later(300, "this coordinator does not have entry %d yet; try another coordinator", index)
 	case index > last || index == 0:
-		return protocol.Refuse(protocol.CodeInvalid, "no backup of this cluster ends at entry %d: its log has entries 1 to %d", index, last)
+		return protocol.Refuse(protocol.CodeInvalid, "no backup of this cluster ends at entry %d: the cluster's log has entries 1 to %d", index, last)
 	}
 	return s.Members.NoteBackup(index)
 }

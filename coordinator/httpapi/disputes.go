@@ -80,7 +80,7 @@ func (s *Server) askFor(want protocol.State) error {
 	}
 	return &protocol.Error{
 		Code: protocol.CodeMissingBlob, RetryMillis: askAgain,
-		Text: fmt.Sprintf("checkpoint %s is still on host %s, and will be requested when the host next connects; retry until it arrives", want.Digest, name),
+		Text: fmt.Sprintf("checkpoint %s is still on host %s, and will be requested when the host next connects; retry until the checkpoint arrives", want.Digest, name),
 	}
 }
 

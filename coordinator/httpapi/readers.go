@@ -55,7 +55,7 @@ func (s *Server) operatorOnly(r *http.Request, needed protocol.Role) error {
 	case key.IsZero():
 		return protocol.Refuse(protocol.CodeBadSignature, "this is restricted to the cluster's operator; sign the request with an operator key (--account operator.key) and the current cluster time")
 	case role == protocol.RoleNone:
-		return protocol.Refuse(protocol.CodeNotAllowed, "account %s is not an operator of this cluster; list operators with sheaf operator keys. The initial key is operator.key in the data directory of the node that created the cluster", key)
+		return protocol.Refuse(protocol.CodeNotAllowed, "account %s is not an operator of this cluster; run 'sheaf operator keys' to list operators. The initial key is operator.key in the data directory of the node that created the cluster", key)
 	default:
 		return role.Lacks(needed, "read this")
 	}

@@ -92,7 +92,7 @@ func (s *Server) serveOutput(w http.ResponseWriter, r *http.Request) error {
 		return err
 	}
 	if file >= uint64(len(list)) {
-		return protocol.Refuse(protocol.CodeNotFound, "task %d has %d files", index, len(list))
+		return protocol.Refuse(protocol.CodeNotFound, "task %d has %d files, so the file number is out of range", index, len(list))
 	}
 	b, err := s.Views.Archive.OpenOutput(r.Context(), l.Stage, index, list[file].Digest)
 	return sendBlob(w, r, "output", list[file].Digest, b, err)

@@ -92,16 +92,16 @@ func (m *Members) checkToken(r *http.Request, q joinRequest) (number uint64, err
 		if m.cfg.Local && Loopback(r.RemoteAddr) && Loopback(q.Raft) {
 			return 0, nil
 		}
-		return 0, errors.New("a join token is required; run sheaf operator token on an existing member, and pass the token with --token")
+		return 0, errors.New("a join token is required; run 'sheaf operator token' on an existing member, and pass the token with --token")
 	}
 	t, err := parseToken(q.Token)
 	switch {
 	case err != nil:
 		return 0, err
 	case !t.genuine(m.id.Secret):
-		return 0, errors.New("the join token was not issued by this cluster; run sheaf operator token on a member to create one")
+		return 0, errors.New("the join token was not issued by this cluster; run 'sheaf operator token' on a member to create a valid token")
 	case m.cfg.Wall().Unix() > t.Expires:
-		return 0, fmt.Errorf("the join token expired at %s; run sheaf operator token on a member to create a new one", time.Unix(t.Expires, 0).UTC().Format(time.RFC3339))
+		return 0, fmt.Errorf("the join token expired at %s; run 'sheaf operator token' on a member to create a new one", time.Unix(t.Expires, 0).UTC().Format(time.RFC3339))
 	}
 	return t.Number, nil
 }
@@ -275,7 +275,7 @@ func (m *Members) mayRun(ctx context.Context, q joinRequest, servers map[task.No
 	}
 	switch {
 	case before == nil && q.Node != m.id.Node:
-		return stop("node %s has a certificate from this cluster but never joined it; start it with an empty directory, a new --name, --join and --token", q.Node)
+		return stop("node %s has a certificate from this cluster but never joined it; start the node with an empty directory, a new --name, --join and --token", q.Node)
 	case before != nil && before.Key != q.Key:
 		return stop("the cluster has a different key for node %s; start with an empty directory, a new --name and --replace %s", q.Node, q.Node)
 	case before != nil && (before.URL != q.URL || before.Raft != q.Raft) && m.runsAt(ctx, q.Node, before.Raft, q.Instance):
@@ -303,7 +303,7 @@ func (m *Members) conflict(q joinRequest, servers map[task.NodeID]consensus.Serv
 			return
 		}
 		if _, ok := s.Members.Get(q.Replaces); q.Replaces != "" && !ok {
-			why = refuse("--replace %s: no member of the cluster has that name; the status page lists them", q.Replaces)
+			why = refuse("--replace %s: no member of the cluster has that name; the status page lists the members", q.Replaces)
 			return
 		}
 		s.Members.All(func(p *state.Member) {

@@ -374,7 +374,7 @@ func (m *Members) checkQuorumOnce(ctx context.Context, without task.NodeID, chan
 	case answer < need:
 		return fmt.Errorf("without node %s, only %d of %d coordinators are reachable, and a quorum requires %d; start the others first", without, answer, len(voters), need)
 	case know < need:
-		return fmt.Errorf("%w: %d of the remaining %d know that node %s is leaving; %d required", errUnknownYet, know, len(voters), without, need)
+		return fmt.Errorf("%w: %d of the remaining %d coordinators know that node %s is leaving, but a quorum requires %d", errUnknownYet, know, len(voters), without, need)
 	}
 	return nil
 }

@@ -194,7 +194,7 @@ func (s *Start) ask(ctx context.Context, q joinRequest) (joinAnswer, error) {
 		return joinAnswer{}, err
 	}
 	if s.Token == "" && !Loopback(raft) {
-		return joinAnswer{}, errors.New("a join token is required to join over the network; run sheaf operator token on an existing member, and pass the token with --token")
+		return joinAnswer{}, errors.New("a join token is required to join over the network; run 'sheaf operator token' on an existing member, and pass the token with --token")
 	}
 	answer, err := ask(ctx, peers.Stranger(raft, pin, s.Wall), peers.URL(node, pathJoin), q)
 	if errors.Is(err, protocol.ErrFingerprint) || errors.Is(err, protocol.ErrUntrusted) {

@@ -89,7 +89,7 @@ func unfitForBOINC(s *state.State) (reasons []string) {
 	}
 	s.Members.All(func(m *state.Member) {
 		if strings.Contains(m.URL, "#") {
-			reasons = append(reasons, fmt.Sprintf("BOINC clients cannot use %s, which has no public certificate; install one there with sheaf operator certificate, or run sheaf operator boinc disable", m.Node))
+			reasons = append(reasons, fmt.Sprintf("BOINC clients cannot use %s, which has no public certificate; install one there with 'sheaf operator certificate', or run: sheaf operator boinc disable", m.Node))
 		}
 	})
 	return reasons
@@ -142,9 +142,9 @@ func ill(members []protocol.MemberView, st consensus.Status) (reasons []string) 
 		case member.Why != "" && member.Role != protocol.RoleJoining && st.Leader != "":
 			say("%s has just started and is catching up with the log; wait for it before you stop another coordinator", member.Node)
 		case member.Digest == protocol.DigestDiffers:
-			say("the state of %s differs from that of the other nodes after entry %d; it should exit on its own; keep its data directory and replace the node", member.Node, member.DigestIndex)
+			say("the state of %s differs from that of the other nodes after entry %d; the node should exit on its own; keep its data directory and replace the node", member.Node, member.DigestIndex)
 		case member.Behind > farBehind:
-			say("%s is %d entries behind; check whether its disk or network is slow", member.Node, member.Behind)
+			say("%s is %d entries behind in the Raft log; check whether its disk or network is slow", member.Node, member.Behind)
 		case member.DiskFree >= 0 && member.DiskFree < fewFree:
 			say("%s has %d MiB of disk space left; free up space, because a node stops storing results when it reaches its --reserve", member.Node, member.DiskFree>>20)
 		case offset > protocol.MaxClockOffset:
@@ -175,7 +175,7 @@ func ill(members []protocol.MemberView, st consensus.Status) (reasons []string) 
 func (m *Members) CheckRemoval(ctx context.Context, node task.NodeID) error {
 	member := m.find(node)
 	if member == nil {
-		return protocol.Refuse(protocol.CodeInvalid, "no coordinator is called %s; sheaf operator members lists them", node)
+		return protocol.Refuse(protocol.CodeInvalid, "no coordinator is called %s; to list coordinators, run: sheaf operator members", node)
 	}
 	if member.Removed || member.Joining {
 		return nil

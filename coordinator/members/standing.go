@@ -235,7 +235,7 @@ func (c comparison) verdict(node task.NodeID, voters int) (end, tell error) {
 		return nil, fmt.Errorf("R3: after entry %d the state of %d other coordinators is %s, but the majority, including this node, has %s; the diverged nodes will exit on their own",
 			c.index, c.other, c.most.Short(), c.own.Short())
 	}
-	return nil, fmt.Errorf("R3: after entry %d the coordinators' states differ, and no majority agrees: %s here, %s on %d others; stop the cluster and restore a backup",
+	return nil, fmt.Errorf("R3: after entry %d the coordinators' states differ, and no majority agrees: this node has state %s, but the state is %s on %d other nodes; stop the cluster and restore a backup",
 		c.index, c.own.Short(), c.most.Short(), c.other)
 }
 

@@ -56,7 +56,7 @@ func (t *joinToken) String() string {
 func parseToken(text string) (t joinToken, err error) {
 	encoded, ok := strings.CutPrefix(strings.TrimSpace(text), tokenPrefix)
 	if !ok || len(encoded) > 2*tokenBytes {
-		return t, fmt.Errorf("%w: a token begins with %q and is %d characters long; create one with sheaf operator token", errToken, tokenPrefix, len(tokenPrefix)+base64.RawURLEncoding.EncodedLen(tokenBytes))
+		return t, fmt.Errorf("%w: a token begins with %q and is %d characters long; to create one, run: sheaf operator token", errToken, tokenPrefix, len(tokenPrefix)+base64.RawURLEncoding.EncodedLen(tokenBytes))
 	}
 	b, err := base64.RawURLEncoding.Strict().DecodeString(encoded)
 	if err != nil || len(b) != tokenBytes {

@@ -26,7 +26,7 @@ func (s *Server) execute(ctx context.Context, e *protocol.Envelope) (*protocol.D
 		check.by, check.admin = sender{q.Key, v.Registry.Guest(q.Key)}, v.Cluster().Role(q.Key) == protocol.RoleAdmin
 	})
 	if stranger { // unknown keys must not be able to fill the log
-		return nil, protocol.Refuse(protocol.CodeUnknownKey, "account %s is not known in this cluster; register it by creating a project (sheaf project create) or running a volunteer client", q.Key)
+		return nil, protocol.Refuse(protocol.CodeUnknownKey, "account %s is not known in this cluster; register the account by creating a project (sheaf project create) or running a volunteer client", q.Key)
 	}
 	if !known {
 		// A banned account may still leave the public list, and delete its jobs.

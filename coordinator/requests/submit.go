@@ -263,7 +263,7 @@ func (j *submission) checkTable() error {
 		pages = append(pages, task.Sum(b))
 	}
 	if task.Sum(task.EncodeIndex(pages)) != j.spec.Split.Index() {
-		return protocol.Refuse(protocol.CodeInvalid, "split.table: its index lists more than its %d pages", len(pages))
+		return protocol.Refuse(protocol.CodeInvalid, "split.table: its index lists more than the expected %d pages", len(pages))
 	}
 	return nil
 }

@@ -35,7 +35,7 @@ func newTimedBody(w http.ResponseWriter, r io.Reader) *timedBody {
 // Why a sender is cut off.
 var (
 	errStalled   = fmt.Errorf("nothing arrived for %s", answer.StallTimeout)
-	errTrickling = fmt.Errorf("it arrived at less than %d bytes a second", minUploadRate)
+	errTrickling = fmt.Errorf("data arrived at less than %d bytes a second", minUploadRate)
 )
 
 // Read sets no deadline after the end of the body. net/http keeps reading there, and would treat a timeout as a closed

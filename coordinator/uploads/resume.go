@@ -51,7 +51,7 @@ func (s *Server) resume(u *upload) (err error) {
 	length, err := s.appendPart(u, offset)
 	switch {
 	case errors.Is(err, partial.ErrOffset), errors.Is(err, partial.ErrTakenOver):
-		return answer.Later(100, "%v; query the offset to resume from", err)
+		return answer.Later(100, "%v; request the current offset, then resume from there", err)
 	case errors.As(err, &refused):
 		return refused
 	case err != nil:

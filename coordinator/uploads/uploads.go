@@ -95,11 +95,11 @@ func (s *Server) ServeBlob(w http.ResponseWriter, r *http.Request) error {
 			return task.MaxInputSize, nil
 		case !s.Node.Serving():
 			// The leader may know better than this node, which may have just come up.
-			return 0, answer.Later(300, "this coordinator does not yet know account %s as a publisher", key)
+			return 0, answer.Later(300, "this coordinator does not yet recognize account %s as a publisher", key)
 		case banned != nil:
 			return 0, banned
 		}
-		return 0, protocol.Refuse(protocol.CodeNotAllowed, "account %s may not publish in this cluster; ask its operator", key)
+		return 0, protocol.Refuse(protocol.CodeNotAllowed, "account %s may not publish in this cluster; ask the cluster's operator", key)
 	})
 }
 

@@ -42,7 +42,7 @@ func waitsFor(v *state.State, n task.JobNumber, owner bool, there *Census) (why,
 	case st.Begun() == st.Count:
 		return waitsForLast(v, id, j, spec, owner), ""
 	case spec.ImageDisk(st.Level) > 0:
-		return fmt.Sprintf("The job is waiting for volunteers who allow native programs from project %s, run Linux on %s, and have %s of disk space for its image.",
+		return fmt.Sprintf("The job is waiting for volunteers who allow native programs from project %s, run Linux on %s, and have %s of disk space for the job's image.",
 			project, native.Arch, mebibytes(spec.ImageDisk(st.Level))), join + "; sheaf client doctor shows a machine's image size limit, which depends on disk_mib"
 	case native.Native():
 		return fmt.Sprintf("The job is waiting for enough volunteers who allow native programs from project %s and have the same CPU class.", project), join
@@ -56,7 +56,7 @@ func waitsFor(v *state.State, n task.JobNumber, owner bool, there *Census) (why,
 		return waitsForTurn(v, j)
 	}
 	if meter := spec.MeterOf(st.Level); meter > wasm.BaseMeter || st.Level == 0 && spec.Stdin != "" {
-		join += "; older versions of Sheaf cannot run its tasks, so volunteers may have to update"
+		join += "; older versions of Sheaf cannot run this job's tasks, so volunteers may have to update"
 	}
 	return fmt.Sprintf("The job is waiting for an online volunteer who allows project %s.", project), join
 }
@@ -107,9 +107,9 @@ func waitsForLast(v *state.State, id task.StageID, j *state.Job, spec *task.JobS
 	case spec.Compare != nil && j.Exam != 0:
 		return "Some results are not bit-identical, and volunteers are checking whether they are equivalent."
 	case v.Trust.HasBound(id) && st.Accepted+st.Failed == st.Count:
-		return fmt.Sprintf("Every task has a result. Volunteers are spot-checking more of them until at most %s can be wrong; then they become final.", task.BoundText(spec.CheckOf(st.Level).Bound))
+		return fmt.Sprintf("Every task has a result. Volunteers are spot-checking more results until at most %s can be wrong; then the results become final.", task.BoundText(spec.CheckOf(st.Level).Bound))
 	case v.Trust.Disputes(id) > 0:
-		return fmt.Sprintf("Volunteers returned different results for some tasks (%d), which your referee will settle. It was last seen %s ago; if it is offline for an hour, other volunteers will decide.",
+		return fmt.Sprintf("Volunteers returned different results for some tasks (%d), which your referee will settle. The referee was last seen %s ago; if it is offline for an hour, other volunteers will decide.",
 			v.Trust.Disputes(id), refereeAway(v, j.Project))
 	case proved && j.Wrong > 0 && waiting:
 		return fmt.Sprintf("The job's proof program has rejected some results (%d), and those tasks are waiting for a volunteer with another account. "+
@@ -133,7 +133,7 @@ func waitsForTurn(v *state.State, j *state.Job) (why, helps string) {
 		why += fmt.Sprintf(" When it was submitted, 9 of 10 such jobs had their first result within %s.", DurationText(task.Millis(most)))
 	}
 	if class == charter.Guest {
-		return why, fmt.Sprintf("Guests get leftover capacity. The operator, or two known accounts, can vouch for the job's account with sheaf vouch %s", v.Account(j.Account).Key)
+		return why, fmt.Sprintf("Guests get leftover capacity. The operator, or two known accounts, can vouch for the job's account by running: sheaf vouch %s", v.Account(j.Account).Key)
 	}
 	return why, fmt.Sprintf("Volunteers who give this project priority: sheaf client --join URL --allow %s", name)
 }
@@ -195,9 +195,9 @@ func sentence(o *protocol.Outstanding, now task.Millis) string {
 	}
 	switch {
 	case o.Silent == 1:
-		return fmt.Sprintf("1 task is on a machine last seen at %s. It will be reassigned as soon as another machine is idle, or by %s at the latest.", at(o.Heard), at(o.Until))
+		return fmt.Sprintf("1 task is on a machine last seen at %s. The task will be reassigned as soon as another machine is idle, or by %s at the latest.", at(o.Heard), at(o.Until))
 	case o.Silent > 0:
-		return fmt.Sprintf("%d tasks are on machines last seen at %s. They will be reassigned as soon as other machines are idle, or by %s at the latest.", o.Silent, at(o.Heard), at(o.Until))
+		return fmt.Sprintf("%d tasks are on machines last seen at %s. The tasks will be reassigned as soon as other machines are idle, or by %s at the latest.", o.Silent, at(o.Heard), at(o.Until))
 	}
 	return fmt.Sprintf(lastResults+"; the oldest task was assigned at %s. Tasks not returned by %s will be reassigned.", at(o.Since), at(o.Until))
 }

@@ -169,11 +169,11 @@ func (a *Application) CheckReplaces(old *Application) error {
 		return nil
 	}
 	if _, _, known := a.KeyFor(string(old.Key)); !known {
-		return fmt.Errorf("attached clients trust key %s, but %w, %s", old.Key.Fingerprint(), ErrOtherKey, a.Key.Fingerprint())
+		return fmt.Errorf("attached clients trust key %s, but the new application does not match: %w, %s", old.Key.Fingerprint(), ErrOtherKey, a.Key.Fingerprint())
 	}
 	for _, was := range old.Versions {
 		if v := a.For(was.Platform); v == nil || v.Number < was.Number || v.Number == was.Number && v.SHA256 != was.SHA256 {
-			return fmt.Errorf("clients already have version %s for %s, and this application has no newer version; sign into the directory that contains that version", was.Label(), was.Platform)
+			return fmt.Errorf("clients already have version %s for %s, and this application has no newer version; sign the programs again, using the directory that contains the clients' version", was.Label(), was.Platform)
 		}
 	}
 	return nil

@@ -81,7 +81,7 @@ func (j *Job) Argument() (word string, fits bool) {
 // ParseArgument reads what Argument wrote.
 func ParseArgument(word string) (*Job, error) {
 	if len(word) > MaxArgument {
-		return nil, malformed("the job on the command line is %d bytes long; the limit is %d", len(word), MaxArgument)
+		return nil, malformed("the job on the command line is %d bytes long; the limit is %d bytes", len(word), MaxArgument)
 	}
 	b, err := base64.RawURLEncoding.DecodeString(word)
 	if err != nil {

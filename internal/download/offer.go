@@ -142,7 +142,7 @@ func (o *Offer) read(dir string) (c Catalog, err error) {
 		}
 	}
 	if len(c.Files) == 0 {
-		return c, fmt.Errorf("it contains none of the programs listed in %s", SumsName)
+		return c, fmt.Errorf("the directory contains none of the programs listed in %s", SumsName)
 	}
 	c.Release = true
 	return c, nil

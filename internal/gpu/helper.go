@@ -181,7 +181,7 @@ func (p *process) explain(err error) error {
 	}
 	switch gone := p.end(); {
 	case errors.Is(err, os.ErrDeadlineExceeded):
-		return fmt.Errorf("its driver did not respond within %s", quantity.DurationText(p.patience))
+		return fmt.Errorf("the GPU driver did not respond within %s", quantity.DurationText(p.patience))
 	case gone && p.said.String() != "":
 		return errors.New(p.said.String())
 	case gone && errors.Is(err, io.EOF):

@@ -61,7 +61,7 @@ func (m *Manifest) Encode() []byte {
 // Decode reads what Encode wrote, and nothing else. Errors wrap ErrImage.
 func Decode(b []byte) (*Manifest, error) {
 	if len(b) > maxManifest {
-		return nil, refuse("has a manifest of %d bytes, but the limit is %d; use fewer environment variables", len(b), maxManifest)
+		return nil, refuse("has a manifest of %d bytes, but the limit is %d bytes; use fewer environment variables", len(b), maxManifest)
 	}
 	m := &Manifest{}
 	text, ok := bytes.CutPrefix(b, []byte(manifestMagic))

@@ -137,7 +137,7 @@ func (s *Saved) readLayer(ctx context.Context, name, want string, count io.Write
 	case want == "" && !ended:
 		return errCutShort
 	case strings.HasPrefix(want, "sha256:") && want != fmt.Sprintf("sha256:%x", content.Sum(nil)):
-		return refuse("is damaged: layer %d does not match its digest; save it again, in a format other than zstd:chunked", len(s.Layers)+1)
+		return refuse("is damaged: layer %d does not match its digest; save the image again, in a format other than zstd:chunked", len(s.Layers)+1)
 	}
 	s.Layers = append(s.Layers, Layer{shipped.Digest(), shipped.Size})
 	s.plain = append(s.plain, !compressed)
@@ -200,7 +200,7 @@ func (s *Saved) Command(args []string, quote func(string) string) (words []strin
 // Remarks are what its publisher should know of the image.
 func (s *Saved) Remarks() (list []string) {
 	if s.Arch != "amd64" {
-		list = append(list, "It is for "+s.Arch+", which few volunteers have. To reach the others, build it with --platform linux/amd64.")
+		list = append(list, "The image is for "+s.Arch+", which few volunteers have. To reach more volunteers, build it with --platform linux/amd64.")
 	}
 	if s.tree.hidden != "" {
 		list = append(list, fmt.Sprintf("Tasks will not see %.80q, because each task has its own /in and /out. Move it elsewhere.", s.tree.hidden))
@@ -223,7 +223,7 @@ func (s *Saved) CheckCommand(name string, inputs []string) error {
 		case !n.Executable:
 			return refuse("contains %s, but it is not executable; run chmod +x on it, or start the command with its interpreter", candidate)
 		case n.Machine != 0 && archOf(n.Machine) != s.Arch:
-			return refuse("is for %s, but its program %s is for %s; rebuild it with --platform linux/amd64", s.Arch, candidate, archOf(n.Machine))
+			return refuse("is for %s, but its program %s is for %s; rebuild the image with --platform linux/amd64", s.Arch, candidate, archOf(n.Machine))
 		default:
 			return nil
 		}

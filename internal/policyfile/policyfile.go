@@ -41,7 +41,7 @@ func Text(p *charter.Policy) string {
 
 // Read returns p with the changes in a file. Rules that the file omits keep their values.
 func Read(b []byte, p charter.Policy) (charter.Policy, error) {
-	in := yamlfile.Reader{What: "policy", Most: MaxSize, Empty: "the file is empty; run sheaf operator policy to print a policy that you can edit"}
+	in := yamlfile.Reader{What: "policy", Most: MaxSize, Empty: "the file is empty; run `sheaf operator policy` to print a policy that you can edit"}
 	doc := in.Document(b)
 	if doc == nil {
 		return p, in.Err(errInvalid)

@@ -85,7 +85,7 @@ func parseShare(text string) (uint64, error) {
 	case err != nil:
 		return 0, err
 	case !strings.Contains(quantity.Plain(text), "%"):
-		return 0, errors.New("it has no %")
+		return 0, errors.New("it has no % sign")
 	case !v.IsUint64() || v.Uint64() > 1000:
 		return 0, errors.New("it is out of range")
 	}

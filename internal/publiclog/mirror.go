@@ -86,7 +86,7 @@ func (f Folder) claim(ctx context.Context, key string) error {
 	case err != nil:
 		return err
 	case had != key:
-		return wrong(FaultOther, "%s contains the log with the key %s, but this log has the key %s. A cluster's log gets a new key after a restore from a backup: copy it into a separate directory", f, had, key)
+		return wrong(FaultOther, "%s contains the log with the key %s, but this log has the key %s. A cluster's log gets a new key after a restore from a backup: copy the new log into a separate directory", f, had, key)
 	}
 	return nil
 }
@@ -221,7 +221,7 @@ func (f Folder) saveEvidence(seen *recorder, c Checkpoint) error {
 			return fmt.Errorf("saving the evidence: %w", err)
 		}
 	}
-	return fmt.Errorf("the copy was left unchanged. The signed evidence from the log is in %s; show it and the copy to other users of the cluster", dir)
+	return fmt.Errorf("the copy was left unchanged. The signed evidence from the log is in %s; show the evidence and the copy to other users of the cluster", dir)
 }
 
 // recorder remembers the files that were read from a Source.
@@ -274,7 +274,7 @@ func (f Folder) add(path string, b []byte) error {
 	case err != nil:
 		return err
 	case string(old) != string(b):
-		return wrong(FaultCopy, "%s differs from the log's version, and was left unchanged. If it was corrupted on disk, remove it and try again", f.path(path))
+		return wrong(FaultCopy, "%s differs from the log's version, and was left unchanged. If the file was corrupted on disk, remove it and try again", f.path(path))
 	}
 	return nil
 }

@@ -57,7 +57,7 @@ func (r *Reader) Extends(ctx context.Context, old Checkpoint) error {
 		return tlog.ProveTree(int64(r.Size), int64(old.Size), h)
 	})
 	if err == nil && tlog.CheckTree(proof, int64(r.Size), tlog.Hash(r.Root), int64(old.Size), tlog.Hash(old.Root)) != nil {
-		err = wrong(FaultFork, "its first %d entries have changed since it signed the earlier checkpoint", old.Size)
+		err = wrong(FaultFork, "the log's first %d entries have changed since the earlier checkpoint was signed", old.Size)
 	}
 	return err
 }

@@ -83,7 +83,7 @@ func (r *Remote) exchange(ctx context.Context, method, path string, body []byte,
 		case err != nil:
 			return unreachable(at.Base, err)
 		case method == http.MethodPost && int64(len(b)) > limit:
-			return malformed(at.Base, "more than %d bytes", limit)
+			return malformed(at.Base, "the body has more than %d bytes", limit)
 		}
 		return nil
 	})
@@ -192,7 +192,7 @@ func readAllFrom(base string, r io.Reader, limit int64) ([]byte, error) {
 	case err != nil:
 		return nil, unreachable(base, err)
 	case int64(len(b)) > limit:
-		return nil, malformed(base, "more than %d bytes", limit)
+		return nil, malformed(base, "the body has more than %d bytes", limit)
 	}
 	return b, nil
 }
@@ -225,7 +225,7 @@ func refusal(base string, resp *http.Response) error {
 		if resp.Request != nil && resp.Request.ContentLength > 0 {
 			size = fmt.Sprintf("a request of %d bytes", resp.Request.ContentLength)
 		}
-		return &blocked{fmt.Sprintf("a proxy in front of %s rejected %s as too large (%s); its administrator must raise the limit (client_max_body_size in nginx)", base, size, resp.Status), errTooWide}
+		return &blocked{fmt.Sprintf("a proxy in front of %s rejected %s as too large (%s); the proxy's administrator must raise the limit (client_max_body_size in nginx)", base, size, resp.Status), errTooWide}
 	}
 	if strings.Contains(string(b), saysHTTPS) {
 		return fmt.Errorf("%s %w over plain HTTP: it uses HTTPS; use the https:// address that it prints at startup", base, ErrNotCoordinator)

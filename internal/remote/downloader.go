@@ -148,7 +148,7 @@ func (t *Transfer) Blame(content io.ReaderAt, offset, length int64) {
 		case r.size != unknownSize && r.size != offset+length:
 			t.d.distrust(r.from, fmt.Errorf("it says that blob %s has %d bytes, but it has %d", t.blob.Short(), r.size, offset+length))
 		case r.sum != sum.Sum64():
-			t.d.distrust(r.from, fmt.Errorf("the %d bytes from byte %d of blob %s differ from the original", r.length, r.offset, t.blob.Short()))
+			t.d.distrust(r.from, fmt.Errorf("the %d bytes starting at offset %d of blob %s differ from the original", r.length, r.offset, t.blob.Short()))
 		}
 	}
 }

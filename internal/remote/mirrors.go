@@ -67,7 +67,7 @@ func (r *Remote) mayCall(mirror string) error {
 		return errors.New("this client is not allowed to connect to its address")
 	}
 	if r.cfg.readable(protocol.Address{Base: mirror}) {
-		return errors.New("it uses plain HTTP; run `sheaf client set cache=URL` to use it anyway")
+		return errors.New("the mirror uses plain HTTP; run `sheaf client set cache=URL` to use it anyway")
 	}
 	return nil
 }

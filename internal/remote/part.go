@@ -147,7 +147,7 @@ func (q *request) acceptRange(resp *http.Response) error {
 		return fmt.Errorf("it returned %s", clip(quantity.Printable(resp.Status)))
 	}
 	if mediaType(resp) == "text/html" {
-		return q.malformed("a web page instead of blob %s", q.blob.Short())
+		return q.malformed("received a web page instead of blob %s", q.blob.Short())
 	}
 	if resp.StatusCode == http.StatusOK {
 		if q.offset > 0 {
@@ -159,7 +159,7 @@ func (q *request) acceptRange(resp *http.Response) error {
 	q.size = unknownSize
 	text := resp.Header.Get("Content-Range") // "bytes 5-9/20"; a proxy may drop it
 	if text != "" && !strings.HasPrefix(text, fmt.Sprintf("bytes %d-", q.offset)) {
-		return q.malformed("range %q, but the request began at byte %d", clip(text), q.offset)
+		return q.malformed("received range %q, but the request began at byte %d", clip(text), q.offset)
 	}
 	_, total, _ := strings.Cut(text, "/")
 	if size, err := strconv.ParseUint(total, 10, 62); err == nil {
@@ -175,11 +175,11 @@ func (q *request) read(resp *http.Response, body io.Reader) error {
 		want = min(want, q.size-q.offset)
 	}
 	if want < 0 || want < q.length && !q.mayEnd {
-		return protocol.Refuse(protocol.CodeInvalid, "blob %s ends at byte %d, but %d bytes from byte %d are needed", q.blob.Short(), q.size, q.length, q.offset)
+		return protocol.Refuse(protocol.CodeInvalid, "blob %s ends at byte %d, but %d bytes starting at offset %d are needed", q.blob.Short(), q.size, q.length, q.offset)
 	}
 	if encoding := resp.Header.Get("Content-Encoding"); encoding != "" && encoding != "identity" {
 		if encoding != acceptedEncoding {
-			return q.malformed("encoding %q, which was not requested", clip(encoding))
+			return q.malformed("received encoding %q, which was not requested", clip(encoding))
 		}
 		plain, err := decompressed(io.LimitReader(body, 2*protocol.PartSize))
 		if err != nil {
@@ -192,7 +192,7 @@ func (q *request) read(resp *http.Response, body io.Reader) error {
 	n, err := buffer.ReadFrom(io.LimitReader(body, want))
 	if q.mayEnd && q.size == unknownSize {
 		if err != nil || n == want {
-			return q.malformed("no size for blob %s", q.blob.Short())
+			return q.malformed("no size was given for blob %s", q.blob.Short())
 		}
 		q.size, want = q.offset+n, n // the body ended cleanly, so the blob ends here
 	}

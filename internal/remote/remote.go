@@ -268,7 +268,7 @@ func (r *Remote) Request(ctx context.Context, e *protocol.Envelope) (*protocol.R
 // Send is Request for a request that is encoded already.
 func (r *Remote) Send(ctx context.Context, frame []byte) (*protocol.Reply, error) {
 	if len(frame) > protocol.MaxEnvelope {
-		return nil, protocol.Refuse(protocol.CodeTooLarge, "the request is %d bytes long, but the limit is %d", len(frame), protocol.MaxEnvelope)
+		return nil, protocol.Refuse(protocol.CodeTooLarge, "the request is %d bytes long, but the limit is %d bytes", len(frame), protocol.MaxEnvelope)
 	}
 	var reply *protocol.Reply
 	err := r.try(ctx, func(ctx context.Context, at protocol.Address) (err error) {

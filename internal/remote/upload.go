@@ -175,7 +175,7 @@ func (u *upload) where(ctx context.Context) (at int64, elsewhere string, err err
 	defer drain(resp.Body)
 	if resp.StatusCode != http.StatusAccepted {
 		if resp.StatusCode/100 == 2 {
-			return 0, "", malformed(u.at.Base, "no offset at which to resume the upload")
+			return 0, "", malformed(u.at.Base, "no offset was given at which to resume the upload")
 		}
 		return 0, "", refusal(u.at.Base, resp)
 	}

@@ -62,10 +62,10 @@ func watch(ctx context.Context, p *process, memory uint64, exceeded func(error))
 		switch {
 		case !ok:
 		case u.Memory > memory:
-			exceeded(fmt.Errorf("%w: %d MiB of memory, but the limit is %d", ErrOutgrown, u.Memory>>20, memory>>20))
+			exceeded(fmt.Errorf("%w: it used %d MiB of memory, but the limit is %d MiB", ErrOutgrown, u.Memory>>20, memory>>20))
 			return
 		case u.Threads > child.MaxThreads:
-			exceeded(fmt.Errorf("%w: %d threads, but the limit is %d", ErrOutgrown, u.Threads, child.MaxThreads))
+			exceeded(fmt.Errorf("%w: it had %d threads, but the limit is %d", ErrOutgrown, u.Threads, child.MaxThreads))
 			return
 		}
 		select {

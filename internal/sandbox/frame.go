@@ -286,7 +286,7 @@ func decodeOutcome(payload []byte, l task.Limits) (Outcome, error) {
 	case !o.Trail.Fits(o.Work):
 		return Outcome{}, fmt.Errorf("%d checkpoint hashes are inconsistent with %d instructions of work", len(o.Trail.States), o.Work)
 	case o.Exit.Trap() && len(o.Outputs) > 0:
-		return Outcome{}, fmt.Errorf("%d outputs after a trap", len(o.Outputs))
+		return Outcome{}, fmt.Errorf("%d outputs were reported after a trap", len(o.Outputs))
 	case (o.Work > l.Work) != (o.Exit == task.ExitWorkLimit):
 		return Outcome{}, fmt.Errorf("%s is inconsistent with %d instructions and a limit of %d", o.Exit, o.Work, l.Work)
 	case o.Memory > l.Memory:

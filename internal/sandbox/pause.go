@@ -182,7 +182,7 @@ func (p *program) restoreMemory(r *dump.Reader) error {
 	}
 	pages := uint32(r.Uint(p.limits.Memory / task.WasmPage))
 	if r.Err() != nil || pages < has {
-		return fmt.Errorf("%w: it has %d pages of memory, but the program starts with %d", ErrCheckpoint, pages, has)
+		return fmt.Errorf("%w: it has %d pages of memory, but the program starts with %d pages", ErrCheckpoint, pages, has)
 	}
 	if err := p.machine.grow(pages - has); err != nil {
 		return err

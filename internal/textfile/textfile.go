@@ -168,7 +168,7 @@ var kinds = []struct {
 	kind  Kind
 }{
 	{0, "\x1f\x8b", Kind{Is: "compressed with gzip", unpack: "gzip -dc"}},
-	{0, "\x1f\x9d", Kind{Is: "compressed with compress", unpack: "gzip -dc"}},
+	{0, "\x1f\x9d", Kind{Is: "compressed with the Unix compress tool", unpack: "gzip -dc"}},
 	{0, "\xfd7zXZ\x00", Kind{Is: "compressed with xz", unpack: "xz -dc"}},
 	{0, "\x28\xb5\x2f\xfd", Kind{Is: "compressed with zstd", unpack: "zstd -dc"}},
 	{0, "\x04\x22\x4d\x18", Kind{Is: "compressed with lz4", unpack: "lz4 -dc"}},

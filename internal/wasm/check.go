@@ -32,7 +32,7 @@ func ProgramRules(pages uint32) Rules { return Rules{MaxBytes: 32 << 20, MaxPage
 // author can change.
 func Check(module []byte, rules Rules) (Info, error) {
 	if len(module) > rules.MaxBytes {
-		return Info{}, tooLarge("it is %d bytes, but the limit is %d: build with -Os or --strip-all, and move data into input files",
+		return Info{}, tooLarge("it is %d bytes, but the limit is %d bytes: build with -Os or --strip-all, and move data into input files",
 			len(module), rules.MaxBytes)
 	}
 	m, err := read(module)

@@ -296,7 +296,7 @@ func (m *module) readCustom(r *reader) {
 	size := r.left()
 	name := r.name()
 	if len(m.custom) == maxCustom {
-		r.fail(tooLarge("it has more than %d custom sections: strip it", maxCustom))
+		r.fail(tooLarge("it has more than %d custom sections: strip the module", maxCustom))
 	}
 	m.custom = append(m.custom, Custom{name, size})
 	if name == "name" {

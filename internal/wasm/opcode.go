@@ -164,7 +164,7 @@ func (in *instruction) decode(r *reader) {
 		in.typ = r.referenceType()
 	case immTypes:
 		if n := r.u32(); r.err == nil && n != 1 {
-			r.invalid("select specifies %d types, expected one", n)
+			r.invalid("a select instruction specifies %d types, expected one", n)
 		}
 		in.typ = r.valueType()
 	case immIndexZero:

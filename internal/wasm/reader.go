@@ -253,7 +253,7 @@ var (
 )
 
 func invalid(at int, format string, args ...any) error {
-	return fmt.Errorf("%w: %s (at byte %d); build it again, or fetch it again if it was copied", ErrInvalid, fmt.Sprintf(format, args...), at)
+	return fmt.Errorf("%w: %s (at byte %d); build the module again, or fetch it again if it was copied", ErrInvalid, fmt.Sprintf(format, args...), at)
 }
 
 func unsupported(format string, args ...any) error {

@@ -51,7 +51,7 @@ func rewrite(module []byte, version uint16, interruptible bool) ([]byte, error) 
 		return nil, err
 	}
 	if need := meterFor(m.imports); Multiplies(need) && !Multiplies(version) {
-		return nil, fmt.Errorf("%w: it imports matrix products, which version %d of the meter does not count; publish it with version %d",
+		return nil, fmt.Errorf("%w: it imports matrix products, which version %d of the meter does not count; publish the program with meter version %d",
 			ErrImport, version, MeterUnder(meter.contract, need))
 	}
 	if err := m.validateCode(); err != nil {
@@ -81,7 +81,7 @@ func (m *module) checkMeterable() error {
 	for i := range m.bodies {
 		function := m.importedFunctions + i
 		if n := int(m.bodies[i].count) + len(m.typeOf(function).Params); n > maxLocals {
-			return tooLarge("function %d has %d local variables, but the limit is %d: split it", function, n, maxLocals)
+			return tooLarge("function %d has %d local variables, but the limit is %d: split the function", function, n, maxLocals)
 		}
 	}
 	return nil

@@ -324,7 +324,7 @@ func (m *module) readCode(r *reader) {
 	for i := range n {
 		size := r.size("a function")
 		if size > maxBody {
-			r.fail(tooLarge("function %d is %d bytes long, but the limit is %d: split it", m.importedFunctions+i, size, maxBody))
+			r.fail(tooLarge("function %d is %d bytes long, but the limit is %d bytes: split the function", m.importedFunctions+i, size, maxBody))
 			return
 		}
 		part := r.part(size)
@@ -350,7 +350,7 @@ func (m *module) readBody(r *reader) body {
 	for range groups {
 		g := localGroup{r.u32(), r.valueType()}
 		if total += uint64(g.count); total > allLocals { // a rewritten function may have so many
-			r.fail(tooLarge("function %d has %d local variables, but the limit is %d: split it", function, total, maxLocals))
+			r.fail(tooLarge("function %d has %d local variables, but the limit is %d: split the function", function, total, maxLocals))
 		}
 		if r.err != nil {
 			return b

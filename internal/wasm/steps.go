@@ -85,7 +85,7 @@ func (m *module) checkSaved() error {
 	}
 	for i, g := range m.globals {
 		if g.mutable && (g.typ == V128 || g.typ.reference()) {
-			return unsupported("exports %s, so it is checkpointed between steps, but global %d is a variable of type %s, which a checkpoint cannot capture: keep it in memory",
+			return unsupported("exports %s, so it is checkpointed between steps, but global %d is a variable of type %s, which a checkpoint cannot capture: keep that variable in memory",
 				StepExport, i, g.typ)
 		}
 	}

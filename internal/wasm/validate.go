@@ -103,7 +103,7 @@ func (v *validator) local(index uint32) ValueType {
 
 func (v *validator) push(t ValueType) {
 	if len(v.stack) >= maxHeight+v.slack {
-		v.r.fail(tooLarge("it keeps more than %d values on the stack: split it", maxHeight))
+		v.r.fail(tooLarge("the function keeps more than %d values on the stack: split the function", maxHeight))
 		return
 	}
 	v.stack = append(v.stack, t)
@@ -149,7 +149,7 @@ func (v *validator) expectAll(types []ValueType) {
 
 func (v *validator) pushFrame(op opcode, starts, ends []ValueType) {
 	if len(v.frames) > maxNesting+v.slack {
-		v.r.fail(tooLarge("its blocks are nested more than %d deep: split it", maxNesting))
+		v.r.fail(tooLarge("blocks are nested more than %d deep: split the function", maxNesting))
 		return
 	}
 	v.frames = append(v.frames, frame{op: op, starts: starts, ends: ends, height: len(v.stack)})

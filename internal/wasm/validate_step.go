@@ -184,9 +184,9 @@ func (v *validator) stepSelect() {
 	a, b := v.pop(), v.pop()
 	switch {
 	case a.reference() || b.reference():
-		v.r.invalid("select on references must specify their type")
+		v.r.invalid("a select instruction on references must specify their type")
 	case a != b && a != anyType && b != anyType:
-		v.r.invalid("select takes two values of the same type, not %s and %s", b, a)
+		v.r.invalid("a select instruction takes two values of the same type, not %s and %s", b, a)
 	}
 	if a == anyType {
 		a = b
@@ -213,7 +213,7 @@ func (v *validator) stepBlock() {
 
 func (v *validator) stepElse() {
 	if v.frames[len(v.frames)-1].op != opIf {
-		v.r.invalid("else without a matching if")
+		v.r.invalid("an `else` has no matching `if`")
 		return
 	}
 	f := v.popFrame()
@@ -223,7 +223,7 @@ func (v *validator) stepElse() {
 func (v *validator) stepEnd() {
 	f := v.popFrame()
 	if f.op == opIf && !slices.Equal(f.starts, f.ends) {
-		v.r.invalid("an if without an else must have matching parameter and result types")
+		v.r.invalid("an `if` without an `else` must have matching parameter and result types")
 	}
 	if len(v.frames) > 0 {
 		v.pushAll(f.ends)

@@ -70,7 +70,7 @@ func (w *functionWriter) writeCode(fixes [][]fix) ([]byte, error) {
 		locals = w.appendLocals(locals[:0], m.bodies[i].locals)
 		size := len(locals) + len(w.out)
 		if size > maxRewrittenBody || len(code)+size > maxRewritten {
-			return nil, tooLarge("function %d is %d bytes long with metering code, but the limits are %d per function and %d in total: split it",
+			return nil, tooLarge("function %d is %d bytes long with metering code, but the limits are %d bytes per function and %d bytes in total: split the function",
 				function, size, maxRewrittenBody, maxRewritten)
 		}
 		w.hints.add(function, len(locals), w.ticks)

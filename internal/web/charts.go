@@ -135,9 +135,9 @@ func timeLeft(now task.Millis, j protocol.JobView) string {
 	}
 	left := float64(ran) * float64(l.Tasks-l.Begun) / float64(given)
 	if left > float64(365*charter.Day) {
-		return "At its pace so far, it needs more than a year."
+		return "At its pace so far, the job needs more than a year."
 	}
-	return "At its pace so far, it needs about " + roughly(time.Duration(left)*time.Millisecond) + " more to hand out all tasks."
+	return "At its pace so far, the job needs about " + roughly(time.Duration(left)*time.Millisecond) + " more to hand out all tasks."
 }
 
 // roughly is a duration in one unit, and a minute at least.

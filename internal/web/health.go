@@ -72,7 +72,7 @@ func (m Member) Troubles() (all []string) {
 		all = append(all, "Less than a fifth of its disk is free. Free up some space.")
 	}
 	if v.Clock.Abs() > protocol.MaxClockOffset {
-		all = append(all, "Its clock is "+v.ClockText()+". Correct it, preferably with NTP.")
+		all = append(all, "Its clock is "+v.ClockText()+". Correct the clock, preferably with NTP.")
 	}
 	if v.CertificateDue {
 		all = append(all, "The certificate that it shows to clients is due for renewal. Renew it.")

@@ -44,7 +44,7 @@ var gaveUp = []struct {
 }{
 	{"mapping values are not allowed", "the line has a second colon, or is indented too far; put quotes around text that contains a colon", 0},
 	{"did not find expected ','", "missing a comma between two values, or a closing bracket after the last value", 1},
-	{"did not find expected '-'", "a list item is missing its -, or is indented differently from the other items", 1},
+	{"did not find expected '-'", "a list item is missing its leading dash (-), or is indented differently from the other items", 1},
 	{"did not find expected key", "a line is indented differently from the lines around it", 1},
 	{"could not find expected ':'", "expected a key and a value, such as seed: 1, with a space after the colon", 0},
 	{"found unexpected end of stream", "missing a closing quotation mark", 0},

@@ -116,7 +116,7 @@ func (r *Reader) Document(b []byte) *yaml.Node {
 	if err := decoder.Decode(&second); err != nil && !errors.Is(err, io.EOF) {
 		r.syntax(err, b)
 	} else if err == nil {
-		r.Fail(&second, "a second YAML document begins here; a file can hold only one %s, so move this one to its own file", r.What)
+		r.Fail(&second, "a second YAML document begins here; a file can hold only one %s, so move this document to its own file", r.What)
 	}
 	if doc.Content[0].Kind == yaml.ScalarNode {
 		r.mistakes = append(r.mistakes, causes(b)...)

@@ -21,7 +21,7 @@ import (
 
 // Config says which cluster to connect to, and with which account.
 type Config struct {
-	Servers   []string      // URLs of one or more coordinators
+	Servers   []string      // URLs of coordinators; an entry may be a comma-separated list, like SHEAF_SERVER
 	KeyFile   string        // the account's key; the default is the sheaf command's
 	Timeout   time.Duration // how long to keep trying an unreachable cluster; the default is a minute
 	PlainHTTP bool          // allows unencrypted HTTP to other machines
@@ -42,6 +42,7 @@ const (
 func Connect(ctx context.Context, c Config) (*Account, error) {
 	c.KeyFile, c.Timeout = cmp.Or(c.KeyFile, userdir.AccountFile()), cmp.Or(c.Timeout, time.Minute)
 	c.Logger = cmp.Or(c.Logger, slog.New(slog.DiscardHandler))
+	c.Servers = strings.FieldsFunc(strings.Join(c.Servers, ","), func(r rune) bool { return r == ',' })
 	clusters := readKnown(knownFile())
 	named, err := c.open(remote.Config{URLs: c.Servers, Fingerprint: clusters.fingerprintFor(c.Servers)})
 	if err != nil {

@@ -25,7 +25,7 @@ func (a *Account) MeterFor(ctx context.Context, project string, v publisher.Vers
 		return 0, err
 	}
 	if newest < v.Meter {
-		say("App %s uses contract w1, the only one this cluster supports. %s If the program needs them, ask the operator to upgrade the cluster.", v.App, lacks)
+		say("App %s uses contract w1, the only one this cluster supports. %s If the program needs these features, ask the operator to upgrade the cluster.", v.App, lacks)
 		return older, nil
 	}
 	var there protocol.ProgramView
@@ -33,7 +33,7 @@ func (a *Account) MeterFor(ctx context.Context, project string, v publisher.Vers
 		return 0, err
 	}
 	if slices.Contains(there.Meters, older) && !slices.Contains(there.Meters, v.Meter) {
-		say("App %s keeps contract w1, under which it was published. %s If the program needs them, set contract: w2 in the job file.", v.App, lacks)
+		say("App %s keeps contract w1, under which it was published. %s If the program needs these features, set contract: w2 in the job file.", v.App, lacks)
 		return older, nil
 	}
 	return v.Meter, nil

@@ -154,7 +154,7 @@ func (m *Import) readProgram(ctx context.Context) (err error) {
 		m.refuse("%s: %v.", m.Program, err)
 	case bytes.Contains(m.executable, []byte("boinc_lockfile")):
 		m.refuse("%s is linked with the BOINC library, which writes timestamps to files, so no two results would agree. "+
-			"Build it without the calls to that library; then it may also compile to WebAssembly (docs/use/porting.md).", m.Program)
+			"Build the program without the calls to that library; then it may also compile to WebAssembly (docs/use/porting.md).", m.Program)
 	}
 	m.InImage = len(m.executable) > sandbox.MaxModule || m.step.has("multi_process")
 	return nil
@@ -319,7 +319,7 @@ func (m *Import) reviewTemplates() {
 		m.note("BOINC lets a job exceed rsc_memory_bound, but Sheaf enforces the limit. If tasks run out of memory, raise limits.memory.")
 	}
 	if m.project.unlisted {
-		m.note("There is no version.xml, so the program gets only the files of the input template. If it reads others, add them under inputs.")
+		m.note("There is no version.xml, so the program gets only the files of the input template. If it reads other files, add them under inputs.")
 	}
 	if _, class, _ := strings.Cut(filepath.Base(m.project.version), "__"); class != "" {
 		m.note("The plan class %s is ignored: a task gets one core and no GPU.", class)

@@ -32,7 +32,7 @@ func (c *Client) Sweep(ctx context.Context, id task.JobID) (*Sweep, error) {
 	}
 	s := &Sweep{First: sw.jobs[0].view, Rows: sw.Table().Rows}
 	if !c.Owns(s.First) {
-		return nil, publisher.CodeNotAllowed.Errorf("job %s belongs to another account, and only its publisher can continue it; give that key with --account", id)
+		return nil, publisher.CodeNotAllowed.Errorf("job %s belongs to another account, and only its publisher can continue it; give the publisher's key with --account", id)
 	}
 	if !s.First.Continues.IsZero() {
 		return nil, publisher.CodeForgotten.Errorf("the first job of this sweep, %s, has been forgotten (deleted); submit a new job", s.First.Continues)

@@ -32,7 +32,7 @@ func (c *Client) FindForgettable(ctx context.Context, name string) (j protocol.J
 		return j, err
 	}
 	if !c.Owns(jobs[0]) {
-		return j, publisher.CodeNotAllowed.Errorf("job %s belongs to another account; give its publisher's key with --account. Operators use: sheaf operator forget", jobs[0].Job)
+		return j, publisher.CodeNotAllowed.Errorf("job %s belongs to another account; give the publisher's key with --account. Operators use: sheaf operator forget", jobs[0].Job)
 	}
 	if jobs, err = narrow(name, "several jobs", jobs, protocol.JobView.Forgotten); err != nil {
 		return j, err

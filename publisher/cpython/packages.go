@@ -200,7 +200,7 @@ func (c *contents) add(fsys fs.FS, root, as string) error {
 		c.files[name], err = io.ReadAll(io.LimitReader(f, maxPackageBytes-c.size+1))
 		c.size += int64(len(c.files[name]))
 		if c.size > maxPackageBytes || len(c.files) > maxPackageFiles {
-			return fmt.Errorf("it exceeds the limit of %d MiB or %d files; move its data to the job's inputs", maxPackageBytes>>20, maxPackageFiles)
+			return fmt.Errorf("it exceeds the limit of %d MiB or %d files; move the package's data to the job's inputs", maxPackageBytes>>20, maxPackageFiles)
 		}
 		return err
 	})

@@ -10,7 +10,9 @@ import (
 	"errors"
 	"fmt"
 	"os"
+	"os/exec"
 	"path/filepath"
+	"slices"
 	"strings"
 
 	"github.com/sheafgrid/sheaf/internal/fsutil"
@@ -46,15 +48,20 @@ type Tools struct {
 	Say func(format string, args ...any)
 }
 
-// Runtime returns the path of the runtime: $SHEAF_PYTHON, the one installed with this program, or the one in the cache.
+// Runtime returns the path of the runtime: $SHEAF_PYTHON, the runtime installed with this program or with the sheaf on
+// PATH, or the copy in the cache.
 func (t Tools) Runtime(ctx context.Context) (string, error) {
 	if path := os.Getenv("SHEAF_PYTHON"); path != "" {
 		if !isFile(path) {
-			return "", fmt.Errorf("SHEAF_PYTHON is set to %s, which is not a file; point it to %s, or unset it", path, RuntimeName)
+			return "", fmt.Errorf("SHEAF_PYTHON is set to %s, which is not a file; point the variable to %s, or unset it", path, RuntimeName)
 		}
 		return filepath.Abs(path)
 	}
-	if dir := programDir(); dir != "" {
+	dirs := []string{programDir()}
+	if sheaf, err := exec.LookPath("sheaf"); err == nil { // for other programs that use Sheaf as a library
+		dirs = append(dirs, filepath.Dir(fsutil.Follow(sheaf)))
+	}
+	for _, dir := range slices.DeleteFunc(dirs, func(dir string) bool { return dir == "" }) {
 		for _, path := range []string{filepath.Join(dir, RuntimeName), filepath.Join(dir, "..", "share", "sheaf", RuntimeName)} {
 			if isFile(path) {
 				return path, nil
@@ -62,7 +69,7 @@ func (t Tools) Runtime(ctx context.Context) (string, error) {
 		}
 	}
 	if t.Cache == "" {
-		return "", fmt.Errorf("%w; set SHEAF_PYTHON to its path", ErrNoRuntime)
+		return "", fmt.Errorf("%w; set SHEAF_PYTHON to the runtime's path", ErrNoRuntime)
 	}
 	path := filepath.Join(t.Cache, RuntimeName)
 	if t.Fetch != nil {

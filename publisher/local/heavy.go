@@ -33,7 +33,7 @@ func HeavyFunction(path string) string {
 	}
 	name, toName := f.Name, ""
 	if name == "" {
-		name, toName = fmt.Sprint("number ", f.Index), "To see its name, link without -s or --strip-all. "
+		name, toName = fmt.Sprint("number ", f.Index), "To see the function's name, link without -s or --strip-all. "
 	}
 	return fmt.Sprintf("Function %s may be too large for volunteers' machines to compile: it has %s of code, with %d variables across %d blocks. "+
 		"%sSplit it, or build with less inlining: without -flto, or with -Os or -fno-inline",

@@ -111,7 +111,7 @@ func (p *Plot) gather(lines []table.Line, x, y, by *table.Column) (err error) {
 		names, nameOf = distinct(lines, by), by.Cell
 	}
 	if len(names) > maxSeries {
-		return fmt.Errorf("%q has %d distinct values, but a plot has only %d colours; put it on an axis instead", p.By, len(names), maxSeries)
+		return fmt.Errorf("%q has %d distinct values, but a plot has only %d colours; put this column on an axis instead", p.By, len(names), maxSeries)
 	}
 	for _, name := range names {
 		p.series = append(p.series, series{name: name})

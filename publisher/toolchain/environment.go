@@ -22,7 +22,7 @@ func DefaultPlaces() (Places, error) {
 		p.Clang, err = filepath.Abs(clang)
 	}
 	if err != nil {
-		return p, fmt.Errorf("%s does not point to a compiler: %w; fix or unset it", variable, err)
+		return p, fmt.Errorf("%s does not point to a compiler: %w; fix or unset the variable", variable, err)
 	}
 	return p, nil
 }

@@ -90,7 +90,7 @@ func (b *beginning) Write(p []byte) (int, error) {
 	return len(p), nil
 }
 
-const mismatch = "sheaf: warning: the program will stop with exit 128 if it calls a function with a mismatched signature. " +
+const mismatch = "sheaf: warning: the program will stop with exit code 128 if it calls a function with a mismatched signature. " +
 	"Make the declaration of each function listed above match its definition. main must return int and take zero or two arguments."
 
 const otherwise = " Build the program without that part, or run it in a container (docs/use/porting.md)."

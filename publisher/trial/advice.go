@@ -53,7 +53,7 @@ func (f *Report) resize(spec *task.JobSpec) string {
 	switch spec.Split.Kind {
 	case task.SplitRange:
 		if factor < 1 && spec.Split.Range.Step == 1 {
-			return "Divide the work for each number into smaller parts, and give each part its own number."
+			return "Divide the work for each number in the range into smaller parts, and give each part its own number."
 		}
 		if !slices.ContainsFunc(spec.Args, func(a string) bool { return strings.Contains(a, "{to}") }) {
 			return "Give each task more work: use a larger input, or process every number from {from} up to but excluding {to}, and raise split.range.step."
@@ -74,7 +74,7 @@ func (f *Report) adviseOnLimits() {
 	const risk = "Tasks outside this sample may need more, and would be stopped."
 	add, work, seconds, output := f.Advice.addf, f.Work, f.Seconds, f.Output
 	if work.Most > closeTo*work.Limit && work.Most <= work.Limit {
-		add("Work comes close to limits.work: %s of %s. %s", work.Most, work.Limit, risk)
+		add("A task's work comes close to limits.work: %s of %s. %s", work.Most, work.Limit, risk)
 	}
 	if work.Most > 0 {
 		headroom := work.Limit / work.Most

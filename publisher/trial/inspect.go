@@ -63,7 +63,7 @@ func Inspect(path string, p *publisher.Program) (*Build, error) {
 		b.heavyHint = heavy + "."
 	}
 	if len(b.Unserved) > 0 {
-		b.unservedHint = fmt.Sprintf("The program may call %s. Under its contract, such calls fail with ENOSYS (\"Function not implemented\"). "+
+		b.unservedHint = fmt.Sprintf("The program may call %s. Under the program's contract, such calls fail with ENOSYS (\"Function not implemented\"). "+
 			"Make sure that it does not need them.", strings.Join(b.Unserved, ", "))
 	}
 	if code.StackAbove {

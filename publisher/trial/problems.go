@@ -30,7 +30,7 @@ func (f *Report) findProblems(spec *task.JobSpec) {
 		f.Advice.add(text)
 	}
 	if text := ownErrors(f.Reductions); text != "" {
-		f.Advice.addf("%s It received only the output of the sampled tasks.", text)
+		f.Advice.addf("%s The reduction received only the output of the sampled tasks.", text)
 	}
 }
 
@@ -122,7 +122,7 @@ func (l limits) faults(s *Sample) (list Remarks) {
 		return list
 	}
 	if s.Refused != "" {
-		list.addf("the job's own proof program rejects the result: %s. It would reject every volunteer's result too.", strings.TrimSpace(s.Refused))
+		list.addf("the job's own proof program rejects the result: %s. The proof program would reject every volunteer's result too.", strings.TrimSpace(s.Refused))
 	}
 	for _, r := range s.Runs {
 		if why := difference(*first, r); why != "" {
@@ -183,7 +183,7 @@ func difference(a, b Run) string {
 
 // nativeCauses is the advice for a native program that is not deterministic.
 const nativeCauses = "The usual causes are timestamps, random numbers, and threads that sum values in varying order; " +
-	"seed the random number generator from an argument. If only the last digits differ, compare the results numerically with compare: {numeric: {rel: 1e-9}}."
+	"seed the random number generator from an argument. If only the last digits differ, compare the results numerically by setting compare: {numeric: {rel: 1e-9}}."
 
 // differentFile returns the name of the first output in which two unequal lists differ.
 func differentFile(a, b task.OutputList) string {
@@ -212,7 +212,7 @@ func (l limits) whyStopped(r *Run) string {
 	case task.ExitUnreachable:
 		return "aborted (a call to abort, a failed assertion or a panic)." + said + full
 	case task.ExitMemoryBounds:
-		stack := " A stack overflow can also cause this: enlarge the stack with -Wl,-z,stack-size=, and keep large arrays off it."
+		stack := " A stack overflow can also cause this: enlarge the stack with -Wl,-z,stack-size=, and keep large arrays off the stack."
 		if r.Native {
 			stack = " A stack overflow can also cause this: keep large arrays off the stack."
 		}

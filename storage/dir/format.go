@@ -57,7 +57,7 @@ func parseHeader(b []byte, want task.Digest, fileSize int64) (header, error) {
 	h := header{digest: task.Digest(b[20:52])}
 	size := binary.BigEndian.Uint64(b[12:])
 	if size > uint64(storage.MaxBlobSize) {
-		return header{}, fmt.Errorf("its header claims %d bytes", size)
+		return header{}, fmt.Errorf("its header specifies an invalid size of %d bytes", size)
 	}
 	h.size = int64(size)
 	if h.digest != want {
@@ -66,7 +66,7 @@ func parseHeader(b []byte, want task.Digest, fileSize int64) (header, error) {
 	// A chunk takes at least one byte; the longest, all of its own.
 	least, most := headerSize+h.chunks()*(entrySize+1), maxFileSize(h.size)
 	if fileSize < least || fileSize > most {
-		return header{}, fmt.Errorf("the file is %d bytes, but a blob of %d bytes should take %d to %d", fileSize, h.size, least, most)
+		return header{}, fmt.Errorf("the file is %d bytes, but a blob of %d bytes should take %d to %d bytes", fileSize, h.size, least, most)
 	}
 	return h, nil
 }

@@ -262,7 +262,7 @@ func (u *usage) reserve(size int64) error {
 	defer u.mu.Unlock()
 	n := onDisk(size)
 	if used := u.total().Bytes; u.quota > 0 && n > u.quota-used-u.reserved {
-		return fmt.Errorf("%w: %d bytes needed, but the quota is %d, with %d used and %d reserved",
+		return fmt.Errorf("%w: %d bytes needed, but the quota is %d bytes, with %d used and %d reserved",
 			storage.ErrNoSpace, n, u.quota, used, u.reserved)
 	}
 	u.reserved += n

@@ -239,7 +239,7 @@ func (s *Store) verifyStored(ctx context.Context, b *stored, pace Pace) error {
 			return err
 		}
 		if e.offset != next {
-			return b.corrupt(i, fmt.Errorf("it is at byte %d instead of %d", e.offset, next))
+			return b.corrupt(i, fmt.Errorf("the chunk starts at byte %d instead of %d", e.offset, next))
 		}
 		next += int64(e.length)
 		if err := pace(ctx, e.length+entrySize); err != nil {

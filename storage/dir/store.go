@@ -274,7 +274,7 @@ func OpenReadOnly(ctx context.Context, c Config) (*Store, error) {
 	_ = s.use.Break(fs.ErrPermission)
 	made, err := checkFormat(s.disk, c.Path)
 	if err == nil && !made {
-		err = fmt.Errorf("it is empty: %w", fs.ErrNotExist)
+		err = fmt.Errorf("the directory is empty: %w", fs.ErrNotExist)
 	}
 	if err == nil {
 		err = s.load(ctx)

@@ -105,7 +105,7 @@ func (s *Store) admit(group []*request) []*request {
 	admitted := group[:0:0]
 	for _, r := range group {
 		if r.bytes > left && !r.accepted {
-			r.ready <- verdict{err: fmt.Errorf("%w: %d bytes needed, but the quota is %d, with %d used",
+			r.ready <- verdict{err: fmt.Errorf("%w: %d bytes needed, but the quota is %d bytes, with %d used",
 				storage.ErrNoSpace, r.bytes, s.config.Quota, s.config.Quota-max(left, 0))}
 			continue
 		}

@@ -147,7 +147,7 @@ func (r *Reader) ReadAt(p []byte, off int64) (int, error) {
 	}
 	defer newer.Close()
 	if newer.at.length != r.at.length || newer.at.crc != r.at.crc {
-		return 0, fmt.Errorf("%w: it was replaced by another encoding while it was being read", storage.ErrUnavailable)
+		return 0, fmt.Errorf("%w: the blob was replaced by another encoding while it was being read", storage.ErrUnavailable)
 	}
 	return newer.ReadAt(p, off)
 }

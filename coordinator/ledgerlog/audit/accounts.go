@@ -75,7 +75,7 @@ func (a *Audit) bill(b *protocol.AnnouncedBill) {
 		x.kept.Late++
 	}
 	if b.Checks > b.Counted.Credit {
-		a.report(FaultBill, "the total is %d credits for job %s, but %d were earned by checking alone", b.Counted.Credit, b.Job, b.Checks)
+		a.report(FaultBill, "the total is %d credits for job %s, but its checks alone account for %d credits", b.Counted.Credit, b.Job, b.Checks)
 	}
 	if g.AnnouncedAgreement == nil {
 		if a.whole && a.rules.first {
@@ -103,7 +103,7 @@ func (a *Audit) bill(b *protocol.AnnouncedBill) {
 // promises: a day's account counts the agreements that were broken as the bills do.
 func (a *Audit) promises(p, before *protocol.Promises) {
 	if k := &a.jobs.kept; a.whole && a.rules.first && (p.Ended != k.Ended || p.Due != k.Due || p.Late != k.Late) {
-		a.report(FaultBroken, "%d jobs have ended, of which %d had a due date and %d were late; the daily report says %d, %d and %d", k.Ended, k.Due, k.Late, p.Ended, p.Due, p.Late)
+		a.report(FaultBroken, "%d jobs have ended, of which %d had a due date and %d were late; the daily report says %d ended, %d had a due date and %d were late", k.Ended, k.Due, k.Late, p.Ended, p.Due, p.Late)
 	}
 	if p.Held > p.Forecasts || p.Late > p.Due || p.Due > p.Ended || p.Late < before.Late || p.Forecasts-p.Held < before.Forecasts-before.Held {
 		a.report(FaultBroken, "the totals were %+v, and are now %+v", *before, *p)
@@ -143,7 +143,7 @@ func (a *Audit) day(d *protocol.AnnouncedDay) {
 	// A result takes at least as much of the fleet as it earns. Clusters older than such accounts have credit from
 	// before.
 	if all := a.days.used; a.whole && a.rules.first && all.high == 0 && (d.Credit.Pending < 0 || uint64(max(0, d.Credit.Earned)) > all.low || uint64(d.Credit.Pending) > all.low-uint64(max(0, d.Credit.Earned))) {
-		a.report(FaultNoWork, "volunteers have a total of %d credits, plus %d pending, but the fleet has computed %d since the cluster was created", d.Credit.Earned, d.Credit.Pending, all.low)
+		a.report(FaultNoWork, "volunteers have a total of %d credits, plus %d pending, but the fleet has computed %d credits since the cluster was created", d.Credit.Earned, d.Credit.Pending, all.low)
 	}
 	a.sums(d)
 	for _, c := range d.Classes {
@@ -207,7 +207,7 @@ func (a *Audit) floor(d *protocol.AnnouncedDay, c *protocol.ClassShare) {
 		missing -= min(missing, allowed)
 	}
 	if missing > 0 {
-		a.report(FaultFloor, "on day %d class %v got %d of the %d credits that the fleet computed while the class had work waiting; its floor of %s would be %d", d.Day, c.Class, c.Got, c.While, permille(floor), due)
+		a.report(FaultFloor, "on day %d class %v got %d of the %d credits that the fleet computed while the class had work waiting; the class's floor of %s guarantees %d credits", d.Day, c.Class, c.Got, c.While, permille(floor), due)
 	}
 }
 

@@ -124,7 +124,7 @@ func (a *Audit) levelRoot(name levelName, l *level, root task.Digest) {
 		tree.AddSubtree(c.root, c.tasks)
 		l.tasks = i*chunkTasks + c.tasks
 		if i+1 == n && tree.Root() != root {
-			a.report(FaultLevelRoot, "the chunks of %s hash to root %s, but the entry says %s", name, tree.Root(), root)
+			a.report(FaultLevelRoot, "the chunks of %s have root hash %s, but the entry says %s", name, tree.Root(), root)
 		}
 	}
 	if l.tasks <= (n-1)*chunkTasks {
@@ -278,7 +278,7 @@ func (e *Evidence) Hold(s *sheaves.Sheaf) (released uint64) {
 		case *protocol.AnnouncedRelease:
 			released = n.entry
 			if w.Late == 0 && (w.Root != s.Root() || w.Tasks != uint64(len(s.Tasks))) {
-				e.report(n.entry, "the sheaf for its tasks has %d results with root %s, but the entry says %d and %s", len(s.Tasks), s.Root(), w.Tasks, w.Root)
+				e.report(n.entry, "the sheaf for these tasks has %d results with root %s, but the entry says %d results with root %s", len(s.Tasks), s.Root(), w.Tasks, w.Root)
 			}
 		case *protocol.AnnouncedVerdict:
 			if !shows(s, w) {

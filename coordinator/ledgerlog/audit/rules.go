@@ -198,7 +198,7 @@ func (a *Audit) epoch(e *protocol.AnnouncedEpoch) {
 		return
 	}
 	if task.Sum(e.Key[:]) != e.Hash || known && hash != e.Hash {
-		a.report(FaultKey, "the key of epoch %d does not match the hash that was published before it was used", e.Epoch)
+		a.report(FaultKey, "the key of epoch %d does not match the hash that was published in advance", e.Epoch)
 	}
 	if !known && a.whole {
 		a.report(FaultKey, "the key hash for epoch %d was not published in advance", e.Epoch)

@@ -188,11 +188,11 @@ var errRefused = errors.New("the API key is missing or was rejected")
 func (f *Feed) get(ctx context.Context, address string, header http.Header) ([]byte, error) {
 	u, err := url.Parse(address)
 	if err != nil || u.Host == "" || u.Scheme != "https" && !(u.Scheme == "http" && loopback(u.Hostname())) {
-		return nil, errors.New("its address must begin with https://")
+		return nil, errors.New("the source's address must begin with https://")
 	}
 	r, err := http.NewRequestWithContext(ctx, http.MethodGet, u.String(), nil)
 	if err != nil {
-		return nil, errors.New("its address is invalid")
+		return nil, errors.New("the source's address is invalid")
 	}
 	r.Header = header
 	answer, err := f.client.Do(r)

@@ -107,9 +107,9 @@ func (a *API) check(do string, results ...result) error {
 	}
 	var text *byte
 	if a.cu.GetErrorString(r, &text) != 0 {
-		return fmt.Errorf("its CUDA driver could not %s: error %d", do, r)
+		return fmt.Errorf("the CUDA driver could not %s: error %d", do, r)
 	}
-	return fmt.Errorf("its CUDA driver could not %s: %s", do, unix.BytePtrToString(text))
+	return fmt.Errorf("the CUDA driver could not %s: %s", do, unix.BytePtrToString(text))
 }
 
 // device is an open card. Its memory is laid out like the shared one.

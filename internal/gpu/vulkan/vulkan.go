@@ -132,5 +132,5 @@ func (r result) to(do string) error {
 	if !known {
 		why = fmt.Sprint("error ", int32(r))
 	}
-	return fmt.Errorf("its Vulkan driver could not %s: %s", do, why)
+	return fmt.Errorf("the Vulkan driver could not %s: %s", do, why)
 }

@@ -158,7 +158,7 @@ func (d *demo) replicas(ctx context.Context) error {
 func (d *demo) report() {
 	r := &d.result
 	d.Say("")
-	d.Say("The best five of %d networks (hidden units, rate, decay, seed, training accuracy, test accuracy, loss):", r.Tasks)
+	d.Say("The best five of %d networks (hidden units, learning rate, decay, seed, training accuracy, test accuracy, loss):", r.Tasks)
 	for _, line := range r.Best {
 		d.Say("    %s", line)
 	}

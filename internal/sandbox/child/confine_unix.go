@@ -55,7 +55,7 @@ func (limits Limits) Set() error {
 func CloseInherited() error {
 	entries, err := os.ReadDir(ownFiles)
 	if err != nil {
-		return fmt.Errorf("open files: %w", err)
+		return fmt.Errorf("listing open files: %w", err)
 	}
 	for _, e := range entries {
 		fd, err := strconv.Atoi(e.Name())

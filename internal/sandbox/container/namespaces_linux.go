@@ -54,7 +54,7 @@ func Prepare(cmd *exec.Cmd, image string) {
 }
 
 // noNamespaces says what to do if user namespaces are disabled, or grant no capabilities.
-const noNamespaces = "it needs user namespaces, which this system does not allow. On Ubuntu, install Sheaf's package or its " +
+const noNamespaces = "the sandbox needs user namespaces, which this system does not allow. On Ubuntu, install Sheaf's package or its " +
 	"AppArmor profile; docs/use/containers.md has the steps for each system"
 
 // ExplainStart adds a remedy to an error from starting a supervisor, if missing namespaces are the likely cause.

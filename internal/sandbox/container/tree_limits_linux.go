@@ -30,9 +30,9 @@ func (t *tree) checkLimits(members []member) error {
 	t.polls++
 	switch {
 	case threads > child.MaxThreads:
-		return fmt.Errorf("%w: %d processes and threads, but the limit is %d; start fewer", child.ErrOutgrown, threads, child.MaxThreads)
+		return fmt.Errorf("%w: the task had %d processes and threads, but the limit is %d; start fewer", child.ErrOutgrown, threads, child.MaxThreads)
 	case sockets > maxSockets:
-		return fmt.Errorf("%w: %d sockets, but the limit is %d", child.ErrOutgrown, sockets, maxSockets)
+		return fmt.Errorf("%w: the task had %d sockets, but the limit is %d", child.ErrOutgrown, sockets, maxSockets)
 	case held > memory+stackLimit && t.polls%exactEvery != 0:
 		return nil
 	case held > memory+stackLimit:
@@ -40,7 +40,7 @@ func (t *tree) checkLimits(members []member) error {
 	}
 	t.seen = max(t.seen, held)
 	if held > memory+stackLimit {
-		return fmt.Errorf("%w: %d MiB of memory for its processes and the files in /tmp, but the limit is %d; raise limits.memory", child.ErrOutgrown, held>>20, memory>>20)
+		return fmt.Errorf("%w: the task used %d MiB of memory for its processes and the files in /tmp, but the limit is %d MiB; raise limits.memory", child.ErrOutgrown, held>>20, memory>>20)
 	}
 	return nil
 }

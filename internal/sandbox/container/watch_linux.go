@@ -152,11 +152,11 @@ func (p *program) checkLimits() error {
 	case !ok: // the process has just exited
 		return nil
 	case u.Threads > child.MaxThreads:
-		return fmt.Errorf("%w: %d threads, but the limit is %d", child.ErrOutgrown, u.Threads, child.MaxThreads)
+		return fmt.Errorf("%w: it had %d threads, but the limit is %d", child.ErrOutgrown, u.Threads, child.MaxThreads)
 	}
 	most := p.Limits.Memory + stackLimit + p.Held + heldLater
 	if private := p.private(); private > most {
-		return fmt.Errorf("%w: %d MiB of memory, but the limit is %d", child.ErrOutgrown, private>>20, most>>20)
+		return fmt.Errorf("%w: it used %d MiB of memory, but the limit is %d MiB", child.ErrOutgrown, private>>20, most>>20)
 	}
 	return nil
 }

@@ -66,7 +66,7 @@ func NeededText(j protocol.JobView) string {
 	case by == j.Job:
 		return "once the volunteers have checked its results for errata"
 	default:
-		return fmt.Sprintf("once job %s no longer needs its results", by)
+		return fmt.Sprintf("once job %s no longer needs the results", by)
 	}
 }
 

@@ -64,7 +64,7 @@ func (c *fetchCommand) Run(a *app) error {
 	a.Say("Fetched %s (%s) into %s.", what, quantity.BytesText(f.Bytes), dir)
 	shortfall{f.Released, f.Errors, f.Failed, f.Empty, f.Unreduced}.tell(a, j.Job, s.Servers())
 	details(a, j, f)
-	a.Say("Check it at any time, offline, with: sheaf verify %s", terminal.ShellWord(c.Out))
+	a.Say("Check the results at any time, offline, with: sheaf verify %s", terminal.ShellWord(c.Out))
 	return nil
 }
 
@@ -141,7 +141,7 @@ func (c *fetchCommand) showJob(a *app, _ protocol.JobView, f *publisher.FetchedC
 	if p := m.Provisional; p != nil {
 		a.Say("Not final:    %s, in %s; provisional.ndjson lists them.", terminal.Plural(p.Count, "result"), filepath.Join(c.Out, "provisional"))
 		if publisher.Running.Is(m.State) {
-			a.Say("Fetch into the same directory again later to replace them with final results.")
+			a.Say("Fetch into the same directory again later to replace the provisional results with final results.")
 		}
 	}
 	if m.HasTable() {

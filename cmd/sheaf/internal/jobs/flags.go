@@ -38,7 +38,7 @@ func isJobFile(path string) bool {
 func (f *jobFlags) load() (chain *publisher.ChainFile, err error) {
 	switch described := len(f.Args)+len(f.Input)+len(f.Package) > 0 || f.Table != "" || f.Stdin != "" || f.Runtime != ""; {
 	case described && isJobFile(f.File):
-		return nil, terminal.Usagef("%s is a job file, so arguments, parameters, inputs and packages must be set in it; to set them on the command line, specify the program instead", f.File)
+		return nil, terminal.Usagef("%s is a job file, so arguments, parameters, inputs and packages must be set in that file; to set them on the command line, specify the program instead", f.File)
 	case described || cpython.IsScript(f.File) || image.Is(f.File):
 		chain = &publisher.ChainFile{Steps: make([]*publisher.JobFile, 1)}
 		chain.Steps[0], err = f.program()

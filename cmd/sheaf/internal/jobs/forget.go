@@ -56,7 +56,7 @@ func (c *forgetCommand) Run(a *app) error {
 // forget says what will be deleted, asks for confirmation, and returns the updated job.
 func (c *forgetCommand) forget(a *app, s *cli.Session, j protocol.JobView) (protocol.JobView, error) {
 	a.Say("Job %s  %s, ended %s UTC", j.Job, terminal.Printable(j.Name), terminal.DateText(j.Finished))
-	a.Item("goes", "its results and their evidence%s, permanently and for everyone; its inputs and programs, unless other jobs use them", cli.SizeText(j.Stored))
+	a.Item("goes", "the job's results and their evidence%s, permanently and for everyone; its inputs and programs, unless other jobs use them", cli.SizeText(j.Stored))
 	a.Item("stays", "its name, arguments, roots and bill, and its entries in the public log: a directory that was fetched earlier can still be verified")
 	if err := a.Confirm(c.Yes, "Forget it?"); err != nil {
 		return j, err

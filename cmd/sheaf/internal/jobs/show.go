@@ -99,9 +99,9 @@ func showJob(a *app, j protocol.JobView, spec *task.JobSpec) {
 	if publisher.Running.Is(j.State) {
 		accepted, when := "enough matching results came back", ""
 		if j.Bound > 0 {
-			accepted, when = "a result came back and passed any spot check (this is revoked if its machine is caught returning a wrong result)", ", once the possible error rate is within the bound"
+			accepted, when = "a result came back and passed any spot check (acceptance is revoked if the machine is caught returning a wrong result)", ", once the possible error rate is within the bound"
 		}
-		a.Say("Started: handed out at least once. Accepted: %s; only the publisher can fetch it. Final: released for anyone to fetch, in groups of up to 4,096 tasks%s.", accepted, when)
+		a.Say("Started: handed out at least once. Accepted: %s; only the publisher can fetch the result. Final: released for anyone to fetch, in groups of up to 4,096 tasks%s.", accepted, when)
 	}
 }
 
@@ -147,7 +147,7 @@ func wrongText(j protocol.JobView) string {
 	}
 	text := fmt.Sprintf("at most %.2g %% of the results, at 95 %% confidence", float64(p.WrongAtMost)*100/task.BoundScale)
 	if publisher.Running.Is(j.State) {
-		text += "; they become final once this is within the bound"
+		text += "; results become final once this rate is within the bound"
 	}
 	return text
 }
@@ -157,7 +157,7 @@ func perResultText(j protocol.JobView) string {
 	if j.Bound == 0 || len(j.Levels) != 1 || j.Progress.Accepted <= j.Reused {
 		return ""
 	}
-	return fmt.Sprintf("; %.2f returned per accepted result", float64(j.Progress.Returned)/float64(j.Progress.Accepted-j.Reused))
+	return fmt.Sprintf("; %.2f attempts returned per accepted result", float64(j.Progress.Returned)/float64(j.Progress.Accepted-j.Reused))
 }
 
 // showDecided prints the number of tasks whose results are accepted but not final.

@@ -23,8 +23,8 @@ import (
 
 // tableFlags say how to read what tasks printed, and how to present the table.
 type tableFlags struct {
-	CSV     string   `help:"Write the table to a CSV file; - is standard output." placeholder:"FILE"`
-	Plot    string   `help:"Draw a plot in the terminal and save it as plot.svg. You can add by=COLUMN, log=xy and out=FILE.svg. One column gives a histogram; auto chooses for you." placeholder:"x=COL,y=COL"`
+	CSV     string   `help:"Write the table to a CSV file; use - for standard output." placeholder:"FILE"`
+	Plot    string   `help:"Draw a plot in the terminal and save it as plot.svg. You can add by=COLUMN, log=xy and out=FILE.svg. One column gives a histogram; use auto to have the columns chosen for you." placeholder:"x=COL,y=COL"`
 	Pattern string   `help:"Extract values with a regular expression, such as 'pi is (?P<pi>[0-9.]+)'." placeholder:"REGEXP"`
 	Columns []string `help:"Names for columns that tasks print without a header." placeholder:"NAME"`
 	Lines   bool     `help:"Show one row per line of results if a task prints several."`

@@ -61,7 +61,7 @@ func (v *verifiedChain) show(a *app) {
 		a.Say("%s", markedText(v.Marked))
 	}
 	for _, job := range v.Outside {
-		a.Say("It also read the result of job %s, which is not in this directory and was not checked.", job)
+		a.Say("The chain also read the result of job %s, which is not in this directory and was not checked.", job)
 	}
 }
 
@@ -158,11 +158,11 @@ func (c *VerifyCommand) show(a *app, r verifyResult) {
 	if r.Lots > 0 {
 		a.Say("A random draw selected results for spot checks. Replayed the draw for %s: every selected result was confirmed (%d confirmed in total).", terminal.Plural(r.Lots, "result"), r.Checked)
 		if settled := r.Released - min(r.Released, r.Failed+r.Lots+r.Waiting+r.TakenOver); settled > 0 {
-			a.Say("Volunteers disagreed on about %s. A referee or additional volunteers decided the outcome.", terminal.Plural(settled, "result"))
+			a.Say("Volunteers disagreed on approximately %s. A referee or additional volunteers decided the outcome.", terminal.Plural(settled, "result"))
 		}
 	}
 	if r.Waiting > 0 {
-		a.Say("The spot-check draw for %s can be verified once its key is published, usually soon after the job ends. Fetch the job again then.", terminal.Plural(r.Waiting, "result"))
+		a.Say("The spot-check draw for %s can be verified once the lottery key is published, usually soon after the job ends. Fetch the job again then.", terminal.Plural(r.Waiting, "result"))
 	}
 	if !r.ResultRoot.IsZero() {
 		a.Say("Result root:  %s", r.ResultRoot)

@@ -99,7 +99,7 @@ func showTerms(a *app, t *publiclog.Terms, explain bool) {
 		}
 	}
 	if e := b.Electricity.Energy(); e != nil {
-		a.Say("Each accepted result used %s, including checks. This is estimated from the work, not measured, and is not billed.", e)
+		a.Say("Each accepted result consumed %s, including checks. This is estimated from the work, not measured, and is not billed.", e)
 	}
 	if t.OK {
 		a.Say("Recalculated from entries %d and %d of the public log: the bill is correct.", t.Entries[0], t.Entries[1])
@@ -127,10 +127,10 @@ func billRows(p *charter.Prices, b *protocol.AnnouncedBill) [][]string {
 	}
 	transfer, storage := "no charge: tasks read no inputs", "no charge: there are no inputs"
 	if c.Reads > 0 {
-		transfer = fmt.Sprintf("%s handed out × %s read by each × %d per MiB", terminal.Plural(c.Tasks, "task"), quantity.BytesText(c.Reads), p.Transfer)
+		transfer = fmt.Sprintf("%s handed out × %s read by each × %d credits per MiB", terminal.Plural(c.Tasks, "task"), quantity.BytesText(c.Reads), p.Transfer)
 	}
 	if c.Inputs > 0 {
-		storage = fmt.Sprintf("%s of inputs × %s × %d per GiB per day", quantity.BytesText(c.Inputs), terminal.MillisText(c.Millis), p.Storage)
+		storage = fmt.Sprintf("%s of inputs × %s × %d credits per GiB per day", quantity.BytesText(c.Inputs), terminal.MillisText(c.Millis), p.Storage)
 	}
 	return [][]string{
 		{"  work", quantity.Grouped(b.Bill.Work), fmt.Sprintf("%s credits that volunteers earned × %d / 1000", quantity.Grouped(c.Credit), p.Work)},

@@ -39,6 +39,6 @@ func (c *mirrorCommand) Run(a *app) error {
 	v := mirrorResult{OK: true, Origin: m.Origin, Key: from.Key, Size: m.Size, New: m.Size - m.Before, Root: m.Root}
 	a.Print(v)
 	a.Say("Copied the log of cluster %s, with %s, to %s. %d are new.", v.Origin, entriesText(v.Size), c.To, v.New)
-	a.Say("Check it at any time, offline, with: sheaf log verify --dir %s", terminal.ShellWord(c.To))
+	a.Say("Check the copy at any time, offline, with: sheaf log verify --dir %s", terminal.ShellWord(c.To))
 	return nil
 }

@@ -30,13 +30,13 @@ func (c *proveCommand) Run(a *app) error {
 	}
 	a.Print(proofOf(p, c.Key))
 	a.Say("Wrote entry %d of the log of cluster %s, with its proof, to %s.", p.Index, p.Origin, c.To)
-	a.Say("Check it at any time, offline, with: sheaf log check %s --key %s", terminal.ShellWord(c.To), c.Key)
+	a.Say("Check the proof at any time, offline, with: sheaf log check %s --key %s", terminal.ShellWord(c.To), c.Key)
 	return nil
 }
 
 type checkCommand struct {
 	File string `arg:"" help:"File written by sheaf log prove." type:"path" placeholder:"FILE"`
-	Key  string `help:"The log's key, obtained from its cluster." required:"" placeholder:"KEY"`
+	Key  string `help:"The log's key, obtained from the cluster." required:"" placeholder:"KEY"`
 }
 
 func (c *checkCommand) Run(a *app) error {

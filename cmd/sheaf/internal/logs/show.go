@@ -106,7 +106,7 @@ func entryText(e protocol.LogEntry, text []byte) string {
 	case *protocol.AnnouncedDay:
 		return dayText(w)
 	case *protocol.AnnouncedConcentration:
-		return fmt.Sprintf("on %s the concentration index for %s was %d out of 10,000 by country and %d by account; for accepted results it was %d and %d",
+		return fmt.Sprintf("on %s the concentration index for %s was %d out of 10,000 by country and %d by account; for accepted results the index was %d by country and %d by account",
 			dayName(w.Day), terminal.Plural(w.Hosts, "machine"), w.Regions.Hosts, w.Operators.Hosts, w.Regions.Decisions, w.Operators.Decisions)
 	case *protocol.AnnouncedAgreement:
 		line := fmt.Sprintf("job %s of project %s, %s, class %s, priced under policy %d", w.Job, w.Project, terminal.Plural(w.Tasks, "task"), w.Class, w.Policy)
@@ -153,7 +153,7 @@ func roleText(o *protocol.AnnouncedOperator) string {
 	case o.Node != "":
 		return fmt.Sprintf("%s: a key was replaced on the machine of coordinator %s", text, o.Node)
 	case o.By.IsZero():
-		return text + ": it created the cluster"
+		return text + ": this key created the cluster"
 	}
 	return fmt.Sprintf("%s, as decided by %s", text, identity.Name(o.By))
 }

@@ -82,7 +82,7 @@ func showReport(a *app, v *verify.Report) {
 	if v.OK {
 		a.Say("Verified: the log of cluster %s has %s and matches its signed root.", v.Origin, entriesText(v.Size))
 	} else {
-		a.Say("NOT verified: cluster %s signed this log, but its entries contradict each other. Ask its operator, and keep a copy: sheaf log mirror DIR", v.Origin)
+		a.Say("NOT verified: cluster %s signed this log, but its entries contradict each other. Ask the cluster's operator, and keep a copy: sheaf log mirror DIR", v.Origin)
 	}
 	if v.Since != nil {
 		a.Say("It extends the earlier checkpoint of %s. New entries read: %d.", entriesText(*v.Since), v.Read)
@@ -107,12 +107,12 @@ func showReport(a *app, v *verify.Report) {
 func showEvidence(a *app, e *verify.Evidence) {
 	a.Say("Compared the log with the evidence for %s of tasks.", terminal.Plural(e.Chunks, "group"))
 	if e.Missing > 0 {
-		a.Say("The evidence for %d more is not available yet. It is published soon after the results are released.", e.Missing)
+		a.Say("The evidence for %d more of the groups is not available yet. It is published soon after the results are released.", e.Missing)
 	}
 	if e.Forgotten > 0 {
 		a.Say("Not checked: the evidence for %s of tasks has been deleted; the log records that their jobs were forgotten.", terminal.Plural(e.Forgotten, "group"))
 	}
 	if e.Lots+e.Waiting > 0 {
-		a.Say("Replayed the spot-check draw for %s; other volunteers confirmed %d of them. %d more can be checked when their keys are published.", terminal.Plural(e.Lots, "result"), e.Checked, e.Waiting)
+		a.Say("Replayed the spot-check draw for %s; other volunteers confirmed %d of them. Another %d can be checked when their lottery keys are published.", terminal.Plural(e.Lots, "result"), e.Checked, e.Waiting)
 	}
 }

@@ -42,6 +42,9 @@ func Complete(command *kong.Node, words []string) (candidates []string) {
 	for _, child := range subcommands(command) {
 		candidates = append(candidates, child.Name)
 	}
+	if len(command.Positional) > 0 && command.Positional[0].Enum != "" {
+		candidates = command.Positional[0].EnumSlice()
+	}
 	if partial != "" {
 		for _, f := range flagsOf(command) {
 			candidates = append(candidates, "--"+f.Name)

@@ -84,7 +84,7 @@ func environment(root *kong.Node) (entries []entry) {
 // variables explains the environment variables that have no flag. A test finds any that are missing.
 var variables = map[string]string{
 	"SHEAF_CLANG":          "The clang that sheaf cc and sheaf c++ use.",
-	"SHEAF_EAGER":          "If set, tasks run at normal priority instead of yielding to other programs. It is meant for tests and demonstrations.",
+	"SHEAF_EAGER":          "If set, tasks run at normal priority instead of yielding to other programs. This is meant for tests and demonstrations.",
 	"SHEAF_GPU_HELPER":     "The path of sheaf-gpu, if it is neither next to sheaf nor on PATH.",
 	"SHEAF_GPU_TRY_FLOATS": "If set, a software GPU may multiply floating-point matrices even if it does not promise to keep subnormal numbers.",
 	"SHEAF_HOST_PYTHON":    "The Python interpreter that locates or downloads a job's packages.",
@@ -95,6 +95,6 @@ var variables = map[string]string{
 	"SHEAF_S3_SECRET_KEY":  "The secret key for a coordinator's S3 bucket.",
 	"SHEAF_WITHOUT_PYTHON": "If set, pip installs Sheaf from source without building python.wasm.",
 	"WASI_SDK_PATH":        "The WASI SDK that sheaf cc and sheaf c++ use, unless SHEAF_CLANG is set.",
-	"XDG_CACHE_HOME":       "On Linux, Sheaf keeps compiled code, images and local results in the directory sheaf below this directory. The default is ~/.cache.",
-	"XDG_DATA_HOME":        "Sheaf keeps keys and data in the directory sheaf below this directory. The default is ~/.local/share.",
+	"XDG_CACHE_HOME":       "On Linux, Sheaf keeps compiled code, images and local results in the sheaf subdirectory of this directory. The default is ~/.cache.",
+	"XDG_DATA_HOME":        "Sheaf keeps keys and data in the sheaf subdirectory of this directory. The default is ~/.local/share.",
 }

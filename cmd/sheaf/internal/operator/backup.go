@@ -16,7 +16,7 @@ import (
 )
 
 type backupCommand struct {
-	To   string `arg:"" name:"file" help:"File for the backup. Given a directory, creates a file there named after the cluster and the time." placeholder:"FILE|DIR" type:"path"`
+	To   string `arg:"" name:"file" help:"File for the backup. If you specify a directory, the file is created there and named after the cluster and the time." placeholder:"FILE|DIR" type:"path"`
 	Keep uint   `help:"Keep this many of the cluster's backups in the directory, and delete older ones once the new one is checked. Default: keep all." placeholder:"N"`
 	operatorFlags
 }
@@ -76,7 +76,7 @@ type restoreCommand struct {
 	Data    string         `help:"Data directory for the new node. It must be new or empty." required:"" placeholder:"DIR" type:"path"`
 	Name    string         `help:"Name for the new node; it must not have been used before. Default: a generated name." placeholder:"NAME"`
 	Cluster task.ClusterID `help:"Reject the backup unless it is from this cluster." placeholder:"ID"`
-	Key     string         `name:"cluster-key" help:"The cluster.key file from an old coordinator. It keeps addresses with a fingerprint valid." placeholder:"FILE" type:"path"`
+	Key     string         `name:"cluster-key" help:"The cluster.key file from an old coordinator. With this key, addresses that include a fingerprint stay valid." placeholder:"FILE" type:"path"`
 	Fork    bool           `help:"Create a separate cluster, to test the backup while the old cluster is running. Volunteers stay with the old cluster."`
 	Quota   int64          `help:"Disk quota, applied separately to inputs and outputs, such as 10GiB. 0 means no limit." default:"0" placeholder:"SIZE" type:"bytes"`
 }
@@ -125,12 +125,12 @@ func (c *restoreCommand) Run(a *app) error {
 	}
 	switch {
 	case c.Key != "":
-		a.Say("Volunteers will reconnect to these addresses automatically. Keep %s for the next restore: the new nodes do not have it.", c.Key)
+		a.Say("Volunteers will reconnect to these addresses automatically. Keep %s for the next restore: the new nodes do not have this key.", c.Key)
 	case done.NewFingerprint && !c.Fork:
-		a.Say("WARNING: volunteers identify the cluster by a fingerprint that this node does not have. Unless it serves the old certificate (--tls-cert), every volunteer will need a new address. To avoid that, delete %s and restore again with --cluster-key FILE, using cluster.key from an old data directory.", c.Data)
+		a.Say("WARNING: volunteers identify the cluster by a fingerprint that this node does not have. Unless the node serves the old certificate (--tls-cert), every volunteer will need a new address. To avoid that, delete %s and restore again with --cluster-key FILE, using cluster.key from an old data directory.", c.Data)
 	}
 	if !c.Fork {
-		a.Say("Keep the operator's key: operator.key is in an old data directory, not in the backup. Copy it before you delete that directory.")
+		a.Say("Keep the operator's key: operator.key is in an old data directory, not in the backup. Copy the key before you delete that directory.")
 	}
 	return nil
 }

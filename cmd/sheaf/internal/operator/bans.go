@@ -51,7 +51,7 @@ func (c *banCommand) Run(a *app) error {
 	if p.Account.IsZero() {
 		a.Say("It now has no running jobs, and its machines' tasks will be reassigned.")
 	} else {
-		a.Say("Its tasks will be reassigned. Its owner can add other machines, unless you ban the account: %s", p.Account)
+		a.Say("The machine's tasks will be reassigned. Its owner can add other machines, unless you ban the account: %s", p.Account)
 	}
 	return nil
 }
@@ -85,7 +85,7 @@ func (c *unbanCommand) Run(a *app) error {
 	}
 	bans, err := admin.GetUpgraded[[]protocol.BanView](a.Context, s, protocol.PathBans)
 	if slices.ContainsFunc(bans, func(b protocol.BanView) bool { return b.Banned.Key == p.Account }) {
-		a.Say("Its account is still banned. To lift that, too: sheaf operator unban %s", p.Account)
+		a.Say("Its account is still banned. To lift that ban too: sheaf operator unban %s", p.Account)
 	}
 	return err
 }

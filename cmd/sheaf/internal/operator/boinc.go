@@ -18,7 +18,7 @@ import (
 )
 
 type boincCommand struct {
-	Enable  boincEnableCommand  `cmd:"" help:"Turn BOINC on for the whole cluster, or give its volunteers a new version."`
+	Enable  boincEnableCommand  `cmd:"" help:"Turn BOINC on for the whole cluster, or publish a new version for BOINC clients."`
 	Disable boincDisableCommand `cmd:"" help:"Stop serving BOINC clients. Their accounts are kept."`
 	Key     boincKeyCommand     `cmd:"" help:"Generate the code-signing key."`
 	Sign    boincSignCommand    `cmd:"" help:"Sign this program, or a release, for coordinators to serve."`
@@ -26,9 +26,9 @@ type boincCommand struct {
 }
 
 type boincEnableCommand struct {
-	Dir       string `arg:"" optional:"" help:"Directory created by sheaf operator boinc sign, to publish unchanged. If omitted, this command signs first." type:"path"`
+	Dir       string `arg:"" optional:"" help:"Signed directory to publish unchanged (from sheaf operator boinc sign). If omitted, the programs are signed first." type:"path"`
 	Release   string `help:"Sign the programs in this directory, which must hold a release of this version. Default: sign this program." type:"path" placeholder:"DIR"`
-	StartOver bool   `help:"With a directory: publish it even if attached clients do not trust its key. They must all reattach."`
+	StartOver bool   `help:"With a directory: publish it even if attached clients do not trust the signing key. All clients must then reattach."`
 	boincKeyFlag
 	operatorFlags
 }
@@ -116,7 +116,7 @@ func (c *boincEnableCommand) application(a *app, s *session) (*boinc.Application
 	if served != nil {
 		keys, err := c.load(a)
 		if err != nil || !keys.Has(served.Key) {
-			return nil, fmt.Errorf("attached clients trust the code-signing key %s, which is not in %s; specify its file with --key", served.Key.Fingerprint(), c.Key)
+			return nil, fmt.Errorf("attached clients trust the code-signing key %s, which is not in %s; specify the key file with --key", served.Key.Fingerprint(), c.Key)
 		}
 		err = boinc.CatchUp(a.Context, dir, served, func(v boinc.Version) ([]byte, error) {
 			a.Say("Downloading the current program for %s.", v.Platform)

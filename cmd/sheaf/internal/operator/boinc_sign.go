@@ -64,7 +64,7 @@ func (f *boincKeyFlag) keysFor(a *app, dir string) (boinc.Keys, error) {
 		return nil, fmt.Errorf("%s is a file; specify a directory for the signed programs, and pass the key with --key", dir)
 	}
 	if below, err := filepath.Rel(dir, f.Key); err == nil && filepath.IsLocal(below) {
-		return nil, fmt.Errorf("the key %s must not be inside %s, which is sent to every coordinator; keep it elsewhere and pass it with --key", f.Key, dir)
+		return nil, fmt.Errorf("the key %s must not be inside %s, which is sent to every coordinator; keep the key elsewhere and pass it with --key", f.Key, dir)
 	}
 	keys, err := f.load(a)
 	switch {
@@ -125,7 +125,7 @@ type boincFolder struct {
 func (f *boincFolder) sign(a *app, keys boinc.Keys, programs []boinc.Program) error {
 	signed, err := boinc.Sign(a.Context, f.Dir, keys, programs)
 	if errors.Is(err, boinc.ErrOtherKey) {
-		return fmt.Errorf("%w; specify that key with --key. If it is lost, sign into a new directory; every volunteer must then attach again", err)
+		return fmt.Errorf("%w; specify that key with --key. If the key is lost, sign into a new directory; every volunteer must then attach again", err)
 	}
 	if err != nil {
 		return err

@@ -17,7 +17,7 @@ import (
 
 type certificateCommand struct {
 	Cert   string `arg:"" optional:"" help:"PEM file with the certificate and its chain, such as fullchain.pem." type:"path"`
-	Key    string `arg:"" optional:"" help:"PEM file with its private key, unless the first file has it." type:"path"`
+	Key    string `arg:"" optional:"" help:"PEM file with the private key, unless the certificate file includes the key." type:"path"`
 	Remove bool   `help:"Go back to the cluster's own certificate."`
 	Data   string `help:"Data directory of the coordinator on this machine. Default: ${default}." default:"/var/lib/sheaf" type:"path" placeholder:"DIR"`
 }
@@ -86,7 +86,7 @@ func (c *certificateCommand) ownAddress() (own protocol.Address, err error) {
 	}
 	switch {
 	case errors.Is(err, fs.ErrNotExist), err == nil && id.URL == "":
-		return own, fmt.Errorf("no coordinator has run in %s; start it first, or specify its data directory with --data", c.Data)
+		return own, fmt.Errorf("no coordinator has run in %s; start one first, or specify its data directory with --data", c.Data)
 	case errors.Is(err, fs.ErrPermission):
 		return own, fmt.Errorf("you do not have permission to read %s; run this command with sudo", c.Data)
 	case err != nil:

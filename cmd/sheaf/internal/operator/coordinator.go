@@ -43,17 +43,17 @@ type CoordinatorCommand struct {
 	Publisher  []task.Key     `help:"With --bootstrap: only these accounts may publish. Default: anybody." placeholder:"KEY"`
 	Quota      int64          `help:"Disk quota, applied separately to inputs and outputs, such as 10GiB. 0 means no limit." default:"0" placeholder:"SIZE" type:"bytes"`
 	DebugAddr  string         `help:"Address for Go's profiler (pprof), on this machine only, such as 127.0.0.1:6060." placeholder:"HOST:PORT"`
-	CopyRate   cli.Size       `help:"How much this node may copy per second when coordinators join or leave, in MiB or with a unit. 0 means no limit. Default: ${default}." default:"100" placeholder:"SIZE"`
+	CopyRate   cli.Size       `help:"How much data this node may copy per second when coordinators join or leave, in MiB or with a unit. 0 means no limit. Default: ${default}." default:"100" placeholder:"SIZE"`
 	Timing     string         `help:"Latency between the coordinators: lan for a few milliseconds, wan for up to 300 ms. Use the same value on all of them. Default: ${default}." default:"lan" enum:"lan,wan"`
 	Reserve    cli.Size       `help:"Disk space that uploads must leave free, in MiB or with a unit, such as 2GiB. Default: 1GiB." default:"1024" placeholder:"SIZE"`
 	S3         s3Flags        `embed:"" prefix:"s3-"`
 	Scrub      cli.Size       `help:"How much stored data is checked for damage per second, in MiB or with a unit. 0 turns this off. Default: 4 MiB." default:"4" placeholder:"SIZE"`
-	Most       int            `help:"Maximum number of client connections. Beyond that, the connections idle the longest are closed. Default: ${default}." name:"max-connections" default:"8192" placeholder:"N"`
+	Most       int            `help:"Maximum number of client connections. Beyond that, the longest-idle connections are closed. Default: ${default}." name:"max-connections" default:"8192" placeholder:"N"`
 	PerAddress int            `help:"Maximum connections per IP address (per /64 network for IPv6). Use 0 (no limit) behind a proxy on another machine. Default: ${default}." name:"max-connections-per-address" default:"512" placeholder:"N"`
 	Shared     []netip.Prefix `help:"Networks that many people share, such as a university's. Machines in them may check each other's results. Private networks always count as shared." name:"shared-network" placeholder:"CIDR"`
 	Power      []string       `help:"Source of carbon intensity data for a region, such as GB=gb or DE=electricitymaps. Jobs with slack then wait for low-carbon hours. Can be repeated. docs/run/operating.md lists the sources." placeholder:"REGION=SOURCE" sep:"none"`
 	Release    string         `help:"Release directory whose programs and packages are offered on the /give page, or off to offer nothing. Default: offer this program." placeholder:"DIR"`
-	BOINC      bool           `help:"Serve BOINC clients from a signed directory on this machine. Not needed after sheaf operator boinc enable." name:"boinc"`
+	BOINC      bool           `help:"Serve BOINC clients from a signed directory on this machine. Not needed once you have run: sheaf operator boinc enable." name:"boinc"`
 	Signed     string         `help:"With --boinc: the directory created by sheaf operator boinc sign, if not the default." name:"boinc-application" default:"${dataHome}/boinc" type:"path" placeholder:"DIR"`
 	Verbose    bool           `help:"Also log Raft activity." short:"v"`
 }
@@ -156,7 +156,7 @@ func (c *CoordinatorCommand) boinc(a *app) (*gateway.Config, error) {
 	signed, err := boinc.OpenApplication(a.Context, c.Signed)
 	switch {
 	case errors.Is(err, fs.ErrNotExist):
-		return nil, terminal.Usagef("--boinc needs a signed application, and %s has none; remove the flag and run sheaf operator boinc enable, or specify a signed directory with --boinc-application DIR", c.Signed)
+		return nil, terminal.Usagef("--boinc needs a signed application, and %s has none; remove the flag and run 'sheaf operator boinc enable', or specify a signed directory with --boinc-application DIR", c.Signed)
 	case err != nil:
 		return nil, fmt.Errorf("--boinc-application: %w", err)
 	}

@@ -12,7 +12,7 @@ import (
 
 // httpsFlags configure the encryption between clients and a coordinator.
 type httpsFlags struct {
-	TLS           string   `help:"TLS mode if you give no certificate: auto generates one unless only this machine can connect; own always generates one; off uses HTTP, for use behind an HTTPS proxy. Default: auto." name:"tls" enum:"auto,own,off" default:"auto" placeholder:"MODE"`
+	TLS           string   `help:"TLS mode if you give no certificate: auto generates one if other machines can connect; own always generates one; off uses HTTP, for use behind an HTTPS proxy. Default: auto." name:"tls" enum:"auto,own,off" default:"auto" placeholder:"MODE"`
 	TLSCert       string   `help:"File with the certificate and its chain (PEM). It is reloaded when it changes." name:"tls-cert" type:"path" placeholder:"FILE"`
 	TLSKey        string   `help:"File with the certificate's key (PEM)." name:"tls-key" type:"path" placeholder:"FILE"`
 	ACME          []string `help:"Get a certificate for this domain from Let's Encrypt, accepting its terms. The domain's port 443 must reach --listen or --acme-listen." name:"acme" placeholder:"DOMAIN"`
@@ -40,7 +40,7 @@ type s3Flags struct {
 	Bucket   string `help:"The bucket, which must exist." placeholder:"NAME"`
 	Region   string `help:"The bucket's region. Default: us-east-1." placeholder:"NAME"`
 	Prefix   string `help:"Prefix for the names of all objects." placeholder:"NAME"`
-	Hidden   bool   `help:"Proxy all S3 traffic through the coordinators, if clients cannot reach the S3 server. By default, clients use it directly."`
+	Hidden   bool   `help:"Proxy all S3 traffic through the coordinators, if clients cannot reach the S3 server. By default, clients connect to S3 directly."`
 	Keys     string `help:"File with two lines: the access key and the secret key." type:"path" placeholder:"FILE"`
 }
 

@@ -84,7 +84,7 @@ func (c *forgetCommand) check() error {
 	case empty(c.Project) || empty(c.Publisher): // an unset shell variable must not select all jobs
 		return terminal.Usagef("--project and --publisher must not be empty")
 	case chosen == (len(c.Jobs) > 0):
-		return terminal.Usagef("which jobs? Give either their IDs, or --project, --publisher or --older-than; sheaf operator usage shows who uses the most space")
+		return terminal.Usagef("which jobs? Give either their IDs, or --project, --publisher or --older-than; to see who uses the most space, run: sheaf operator usage")
 	case outside(c.OlderThan) || outside(c.Notice):
 		return terminal.Usagef("--older-than and --notice: expected 0 to 100y")
 	case c.Withdraw && (c.Notice != nil || c.Reason != ""):
@@ -160,7 +160,7 @@ func (c *forgetCommand) showResult(a *app, s *session, jobs []protocol.JobView, 
 	case len(jobs) == 0:
 		a.Say("Nothing to do: no matching finished job is retained beyond %s UTC.", terminal.DateText(until))
 	case c.Withdraw:
-		a.Say("Operator deletion notices no longer apply to %s. The retention period (keep) in the job file or the policy still applies.", n)
+		a.Say("Deletion notices from operators no longer apply to %s. The retention period (keep) in the job file or the policy still applies.", n)
 	case notice > 0:
 		a.Say("Gave notice for %s: the results will be deleted on %s UTC. Until then, you can undo this with --withdraw.", n, terminal.DateText(until))
 		a.Say("The notice appears in the public log and on the jobs' pages, and publishers see it when they list or submit jobs.")

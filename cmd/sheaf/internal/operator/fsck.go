@@ -47,7 +47,7 @@ func (c *fsckCommand) Run(a *app) error {
 	if !r.State.IsZero() {
 		a.Say("  state         %s at entry %d", r.State, r.Index)
 	}
-	a.Say("  blobs         %d of programs and inputs, %d of results", r.Public, r.Outputs)
+	a.Say("  blobs         %d for programs and inputs, %d for results", r.Public, r.Outputs)
 	if r.Bucket != "" {
 		a.Say("  not checked   the contents of %s: programs, inputs, packs and large results", r.Bucket)
 	}
@@ -61,7 +61,7 @@ func (c *fsckCommand) Run(a *app) error {
 		a.Say("Problems: %d.", len(r.Damage))
 		return terminal.Told(terminal.ExitInvalid)
 	}
-	a.Say("All is well, in %s.", quantity.DurationText(time.Since(began)))
+	a.Say("All is well; the check took %s.", quantity.DurationText(time.Since(began)))
 	return nil
 }
 
@@ -86,7 +86,7 @@ func (c *fsckCommand) backup(a *app, size int64) error {
 	}
 	a.Say("Backup of cluster %s, taken %s, %s", m.Cluster, time.UnixMilli(m.Wall).Format(time.RFC3339), quantity.BytesText(size))
 	a.Say("  state         %s at entry %d", m.State, m.Index)
-	a.Say("  blobs         %d of programs and inputs, %d of results", m.Public, m.Outputs)
+	a.Say("  blobs         %d for programs and inputs, %d for results", m.Public, m.Outputs)
 	a.Say("All is well.")
 	return nil
 }

@@ -15,7 +15,7 @@ import (
 
 type keysCommand struct {
 	List    keysListCommand    `cmd:"" default:"withargs" help:"List the operators and their roles."`
-	New     keysNewCommand     `cmd:"" help:"Generate a key for yourself, and print the command for an admin to add it."`
+	New     keysNewCommand     `cmd:"" help:"Generate a key for yourself, and print the command that an admin runs to add the key."`
 	Add     keysAddCommand     `cmd:"" help:"Give a key a role."`
 	Remove  keysRemoveCommand  `cmd:"" help:"Revoke a key's role."`
 	Replace keysReplaceCommand `cmd:"" help:"Replace a lost key, on a coordinator's own machine."`
@@ -126,7 +126,7 @@ func (c *keysRemoveCommand) Run(a *app) error {
 	}{o.Role, o.Key, o.Name})
 	a.Say("%s's key no longer has a role. This is recorded in the public log.", o.Name)
 	if o.Role == protocol.RoleAdmin {
-		a.Say("Join tokens created with this key stay valid until they expire; check sheaf operator members for unexpected nodes.")
+		a.Say("Join tokens created with this key stay valid until they expire; check for unexpected nodes with: sheaf operator members")
 	}
 	return nil
 }

@@ -127,7 +127,7 @@ func (c *transferCommand) Run(a *app) error {
 
 type addCommand struct {
 	Name task.NodeID   `arg:"" help:"The new coordinator, or one whose removal you want to cancel."`
-	Wait time.Duration `help:"How long to wait for it to become a voting member." default:"10m"`
+	Wait time.Duration `help:"How long to wait for the coordinator to become a voting member." default:"10m"`
 	operatorFlags
 }
 
@@ -203,7 +203,7 @@ func (c *tokenCommand) Run(a *app) error {
 	a.Say("")
 	a.Say("    SHEAF_JOIN_TOKEN=%s sheaf coordinator --data DIR --name NAME --listen HOST:PORT --join %s", t.Token, terminal.ShellWord(t.Join))
 	a.Say("")
-	a.Say("If it replaces a permanently lost coordinator, add: --replace LOST-NODE-NAME")
+	a.Say("If the new coordinator replaces a permanently lost one, add: --replace LOST-NODE-NAME")
 	a.Say("To wait until it is a voting member: sheaf operator add NAME")
 	return nil
 }

@@ -9,7 +9,7 @@ import (
 )
 
 type minVersionCommand struct {
-	Version string `arg:"" optional:"" help:"The oldest version that gets work, such as 0.3.0, or none. Without it, shows the setting."`
+	Version string `arg:"" optional:"" help:"The oldest version that gets work, such as 0.3.0, or none. If omitted, shows the current setting."`
 	operatorFlags
 }
 

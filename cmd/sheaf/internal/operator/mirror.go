@@ -23,7 +23,7 @@ import (
 // MirrorCommand is sheaf mirror.
 type MirrorCommand struct {
 	Of          []string    `help:"URL of any coordinator of the cluster, or several, separated by commas." required:"" placeholder:"URL"`
-	Region      task.Region `help:"The region that it serves: a country such as DE, or a subdivision such as DE-BY. Default: all regions." placeholder:"REGION"`
+	Region      task.Region `help:"The region that the mirror serves: a country such as DE, or a subdivision such as DE-BY. Default: all regions." placeholder:"REGION"`
 	Data        string      `help:"Directory for cached files." default:"sheaf-mirror" type:"path" placeholder:"DIR"`
 	Space       int64       `help:"Cache size, such as 50GiB. When the cache is full, unused files are evicted." default:"20GiB" type:"bytes" placeholder:"SIZE"`
 	Listen      string      `help:"Address to listen on." default:"127.0.0.1:7740" placeholder:"HOST:PORT"`
@@ -95,7 +95,7 @@ func (c *MirrorCommand) Run(a *app) (err error) {
 
 type announceMirrorCommand struct {
 	URL    string      `arg:"" help:"The URL at which volunteers reach the mirror." placeholder:"URL"`
-	Region task.Region `help:"The region that it serves: a country such as DE, or a subdivision of one. Default: all regions." placeholder:"REGION"`
+	Region task.Region `help:"The region that the mirror serves: a country such as DE, or a subdivision of one. Default: all regions." placeholder:"REGION"`
 	Remove bool        `help:"Remove the mirror from the list."`
 	operatorFlags
 }
@@ -126,7 +126,7 @@ func (c *announceMirrorCommand) Run(a *app) error {
 		a.Say("Machines in %s will learn about %s within an hour.", m.Region.Country(), m.URL)
 	}
 	if !strings.HasPrefix(m.URL, "https://") && !remote.IsLoopback(m.URL) {
-		a.Say("Only clients started with --plain-http will use it. Give it an https:// address to serve the others too.")
+		a.Say("Only clients started with --plain-http will use this mirror. Give it an https:// address to serve other clients too.")
 		if !c.PlainHTTP {
 			return nil // without that flag, this command does not call such an address either
 		}

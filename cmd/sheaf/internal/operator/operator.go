@@ -34,7 +34,7 @@ type Command struct {
 	Bans        bansCommand           `cmd:"" help:"List active bans."`
 	Cancel      cancelCommand         `cmd:"" help:"Cancel any publisher's job."`
 	Forget      forgetCommand         `cmd:"" help:"Delete any publisher's job results, after a grace period."`
-	Usage       usageCommand          `cmd:"" help:"Show who uses how much disk, work and transfer."`
+	Usage       usageCommand          `cmd:"" help:"Show disk, compute and transfer usage by account and project."`
 	Policy      policyCommand         `cmd:"" help:"Show or change how computing power is shared, and what it costs."`
 	Admit       admitCommand          `cmd:"" help:"Put a project into a class: newcomer, education, civic or open."`
 	Mirror      announceMirrorCommand `cmd:"" help:"Announce a mirror, or remove one."`
@@ -70,7 +70,7 @@ func (f *operatorFlags) upgradedOperator(a *app) (*session, error) {
 	}
 	_, err = s.AwaitCluster(a.Context, func(v protocol.ClusterView) error {
 		if v.Version < 3 {
-			return errors.New("some coordinators are too old for this command; upgrade all of them first (sheaf operator members shows their versions)")
+			return errors.New("some coordinators are too old for this command; upgrade all of them first (see their versions with: sheaf operator members)")
 		}
 		return nil
 	})

@@ -66,7 +66,7 @@ func (c *publishersCommand) change(a *app, s *session) error {
 	case done.Existed:
 		a.Say("The list is already up to date.")
 	case len(c.Remove) > 0:
-		a.Say("Changed the list. Running jobs continue; use sheaf operator cancel to stop them.")
+		a.Say("Changed the list. Running jobs continue; to stop them, run: sheaf operator cancel")
 	default:
 		a.Say("Changed the list.")
 	}

@@ -18,7 +18,7 @@ import (
 
 type pythonCommand struct {
 	File    string `arg:"" optional:"" help:"The runtime. Default: the python.wasm that came with this program." placeholder:"FILE"`
-	Project string `help:"The operator's project that holds it, created if necessary." default:"sheaf-python" placeholder:"NAME"`
+	Project string `help:"The operator's project that holds the runtime, created if necessary." default:"sheaf-python" placeholder:"NAME"`
 	operatorFlags
 }
 
@@ -72,7 +72,7 @@ func (c *pythonCommand) publish(ctx context.Context, s *session, p *publisher.Pr
 	}
 	done, err := s.UploadProgram(ctx, c.Project, protocol.PythonApp, cpython.RuntimeName, p)
 	if err == nil && done.Existed && before.Program != task.Sum(p.Module) {
-		err = fmt.Errorf("project %s already has this runtime, but it was superseded by %s; to roll back, specify a new project with --project", c.Project, before.Program.Short())
+		err = fmt.Errorf("project %s already has this runtime, but the runtime was superseded by %s; to roll back, specify a new project with --project", c.Project, before.Program.Short())
 	}
 	return done, err
 }

@@ -33,7 +33,7 @@ func (c *storageCommand) Run(a *app) error {
 }
 
 func sayStorage(a *app, v *protocol.StorageView) {
-	a.Say("Coordinator %s: %s free on its disk; below %s, uploads are refused.", v.Node, quantity.BytesText(v.Free), quantity.BytesText(v.Reserve))
+	a.Say("Coordinator %s: %s free on its disk; below %s of free space, uploads are refused.", v.Node, quantity.BytesText(v.Free), quantity.BytesText(v.Reserve))
 	if v.Bucket != "" {
 		a.Say("Blobs are stored in the bucket %s; the figures below are for the local disk.", v.Bucket)
 	}

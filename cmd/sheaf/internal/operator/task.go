@@ -133,7 +133,7 @@ func (c *taskCommand) download(a *app, s *session, v *protocol.TaskView) error {
 	} else {
 		a.Say("Saved checkpoint %s (%s) to %s.", state.Short(), quantity.BytesText(size), c.To)
 		if again := s.RerunCommand(a.Context, v.Job, v.Level, v.Index); again != "" {
-			a.Say("To see which result it leads to, run this command, replacing PROGRAM.wasm with the job's program:")
+			a.Say("To see which result the checkpoint leads to, run this command, replacing PROGRAM.wasm with the job's program:")
 			a.Say("    %s", strings.Replace(again, "--seed", "--state "+terminal.ShellWord(c.To)+" --seed", 1))
 		}
 	}

@@ -64,7 +64,7 @@ func (c *appBuildCommand) Run(a *app) error {
 // contractTexts explain each contract to a publisher.
 var contractTexts = map[wasm.Contract]string{
 	wasm.W1: "Paths must be absolute, as in /in/data.txt. To get a working directory, set contract: w2 in the job file.",
-	wasm.W2: "Its working directory is /out, where it also finds its inputs. Volunteers with an older Sheaf do not get its tasks.",
+	wasm.W2: "The program's working directory is /out, where it also finds its inputs. Volunteers with an older Sheaf do not get its tasks.",
 }
 
 // howToSave tells the author of a compiled program how to make it resumable.
@@ -103,7 +103,7 @@ func (c *appBuildCommand) showModule(a *app, r *trial.Build) {
 }
 
 // nativeNeeds warns the publisher of a native program or an image that it reaches fewer volunteers.
-const nativeNeeds = "Fewer volunteers can run it, because each must allow your project's native programs: sheaf client --allow-native PROJECT. " +
+const nativeNeeds = "Fewer volunteers can run it, because each volunteer must allow your project's native programs with: sheaf client --allow-native PROJECT. " +
 	"If you can, build for WebAssembly instead."
 
 func (c *appBuildCommand) showNative(a *app, r *trial.Build) {
@@ -131,7 +131,7 @@ func (c *appBuildCommand) buildImage(a *app) error {
 		quantity.BytesText(r.UnpackedBytes), quantity.Grouped(uint64(r.Files)))
 	command := "no default command"
 	if len(r.Command) > 0 {
-		command = terminal.Printable(strings.Join(r.Command, " ")) + ", unless the job names one"
+		command = terminal.Printable(strings.Join(r.Command, " ")) + ", unless the job sets another command"
 	}
 	a.Item("command", "%s; the working directory is %s", command, terminal.Printable(r.Folder))
 	a.Item("digest", "%s", r.Program)

@@ -10,7 +10,7 @@ import (
 
 // ExampleCommand is sheaf example.
 type ExampleCommand struct {
-	Name string `arg:"" optional:"" help:"The example to write. Without it, lists the examples."`
+	Name string `arg:"" optional:"" help:"The example to write. If omitted, lists the examples."`
 }
 
 // example is the JSON answer about an example: with a summary in the list, and with files once it has been written.

@@ -55,7 +55,7 @@ func (c *importBOINCCommand) Run(a *app) error {
 	a.Print(importResult{OK: true, JobFile: path, Import: m})
 	form := "as a native program"
 	if m.InImage {
-		form = "in a small image, which gives it a directory like BOINC's slot"
+		form = "in a small image, which gives the program a directory like BOINC's slot"
 	}
 	a.Say("Wrote %s, with %s.", path, terminal.Plural(m.Tasks, "task"))
 	a.Say("It runs %s %s.", terminal.Printable(m.Program), form)

@@ -22,7 +22,7 @@ type app = terminal.Terminal
 // AppCommand is sheaf app.
 type AppCommand struct {
 	Build   appBuildCommand   `cmd:"" help:"Check whether volunteers can run a program."`
-	Check   appCheckCommand   `cmd:"" help:"Try some tasks of a job here, and see whether it is ready for volunteers."`
+	Check   appCheckCommand   `cmd:"" help:"Try some tasks of a job here, and see whether the job is ready for volunteers."`
 	Publish appPublishCommand `cmd:"" help:"Publish a program in a project."`
 	Python  appPythonCommand  `cmd:"" help:"Show the runtime for Python scripts, or fetch it from a cluster."`
 }
@@ -51,7 +51,7 @@ func (c *appPublishCommand) Run(a *app) error {
 		return terminal.Usagef("--project: %w", err)
 	}
 	if err := task.CheckHandle(c.App); err != nil {
-		return terminal.Usagef("app: %w; give one with --app", err)
+		return terminal.Usagef("app: %w; specify a name with --app", err)
 	}
 	s, err := c.Connect(a)
 	if err != nil {
@@ -86,8 +86,8 @@ type ProjectCommand struct {
 }
 
 type projectCreateCommand struct {
-	Name        string `arg:"" help:"Its name: a-z, 0-9 and dashes. Volunteers use it to allow the project."`
-	Description string `help:"What it computes, and why. Volunteers read this."`
+	Name        string `arg:"" help:"The project's name: a-z, 0-9 and dashes. Volunteers use it to allow the project."`
+	Description string `help:"What the project computes, and why. Volunteers read this."`
 	cli.ServerFlags
 }
 

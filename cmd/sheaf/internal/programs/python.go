@@ -14,7 +14,7 @@ import (
 )
 
 type appPythonCommand struct {
-	Build bool `help:"Build the runtime from source first. It needs Debian 12, and takes about ten minutes."`
+	Build bool `help:"Build the runtime from source first. The build needs Debian 12, and takes about ten minutes."`
 	cli.ServerFlags
 }
 

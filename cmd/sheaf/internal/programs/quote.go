@@ -65,13 +65,13 @@ func showQuote(a *app, q trial.Quote, slack task.Millis) {
 	a.Say("%s of project %s, estimated from %d of its %s:", q.Job, q.Project, q.Tried, terminal.Plural(q.Tasks, "task"))
 	a.Item("cost", "about %s credits, including checks%s.", quantity.WorkText(q.Bill.Total), partsText(q.Bill))
 	if q.Rounds > 1 {
-		a.Item("rounds", "up to %d: about %s credits in all, if each is like this one.", q.Rounds, quantity.WorkText(q.Bill.Total*uint64(q.Rounds)))
+		a.Item("rounds", "up to %d: about %s credits in all, if each round is like this one.", q.Rounds, quantity.WorkText(q.Bill.Total*uint64(q.Rounds)))
 	}
 	a.Item("share", "%s %s", shareText(v), classText(v))
 	unable := v.Cores > 0 && v.Able < q.Accounts
 	switch {
 	case unable:
-		a.Item("wait", "forever, with the current fleet: each task needs machines from %s, but in the last hour only %d had a machine able to run it. A task may use %s of memory.", terminal.Plural(q.Accounts, "account"), v.Able, quantity.BytesText(q.Counted.Memory))
+		a.Item("wait", "forever, with the current fleet: each task needs machines from %s, but in the last hour only %d had a machine able to run such a task. A task may use %s of memory.", terminal.Plural(q.Accounts, "account"), v.Able, quantity.BytesText(q.Counted.Memory))
 	case len(q.Regions) > 0:
 		a.Item("wait", "unknown: it runs only in %s, and forecasts cover only jobs that can run anywhere. If there are no volunteers there, it will wait forever.", cli.RegionsText(q.Regions))
 	case v.Wait.Most == 0:
@@ -87,7 +87,7 @@ func showQuote(a *app, q trial.Quote, slack task.Millis) {
 		a.Item("done", "in %s%s.%s", terminal.MillisText(q.Finish.Half), mostText("; 9 out of 10 jobs of this size finish within %s", q.Finish), accuracyText(v.Runs, v.RunsHeld))
 	}
 	if slack > 0 {
-		a.Item("slack", "it may also wait up to %s for cleaner power.", terminal.MillisText(uint64(slack)))
+		a.Item("slack", "the job may also wait up to %s for cleaner power.", terminal.MillisText(uint64(slack)))
 	}
 	a.Item("energy", "%s, estimated from the work.", energyText(q.WattHour))
 	a.Say("Nothing was submitted.")

@@ -27,15 +27,15 @@ type taskRunCommand struct {
 	Program string        `arg:"" help:"The program: a Python script, a WebAssembly module, a statically linked Linux executable, or a container image." placeholder:"PROGRAM"`
 	Args    []string      `arg:"" optional:"" help:"Its arguments, after --; for an image, the command." passthrough:""`
 	In      string        `help:"Directory with input files, which the program finds in /in." placeholder:"DIR"`
-	Stdin   string        `help:"File that the program reads as standard input. It is in /in, too." placeholder:"FILE"`
+	Stdin   string        `help:"File that the program reads as standard input. The file also appears in /in." placeholder:"FILE"`
 	Out     string        `help:"New or empty directory for the files that the program writes to /out." placeholder:"DIR"`
 	Seed    uint64        `help:"Seed for random numbers." default:"0"`
 	Work    *workFlag     `help:"Limit on counted instructions, such as 20M or 1G; for a native program, on nanoseconds of CPU time. Default: 1T; 20T for a script." placeholder:"N"`
-	Memory  cli.Size      `help:"Limit on its memory, in MiB or with a unit, such as 64MiB. Default: 1024." default:"1024" placeholder:"SIZE"`
-	Output  cli.Size      `help:"Limit on its outputs, in MiB or with a unit, such as 10kB. Default: 64." default:"64" placeholder:"SIZE"`
+	Memory  cli.Size      `help:"Limit on the program's memory, in MiB or with a unit, such as 64MiB. Default: 1024." default:"1024" placeholder:"SIZE"`
+	Output  cli.Size      `help:"Limit on the program's outputs, in MiB or with a unit, such as 10kB. Default: 64." default:"64" placeholder:"SIZE"`
 	Wall    time.Duration `help:"Limit on wall-clock time." default:"1h"`
 	Engine  engineFlag    `help:"Engine for WebAssembly: ${engines}. All give the same result. The first is the default." placeholder:"NAME"`
-	GPU     bool          `name:"gpu" help:"Compute its matrix products on the GPU, even if that is slower. The result is the same. Linux only."`
+	GPU     bool          `name:"gpu" help:"Compute matrix products on the GPU, even if that is slower. The result is the same. Linux only."`
 
 	programFlags
 

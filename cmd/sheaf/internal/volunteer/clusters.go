@@ -50,7 +50,7 @@ func (c *joinCommand) Run(a *app) error {
 		first = s.Clusters[0]
 	}
 	if first.First && first.ID.IsZero() {
-		return errors.New("the client has not reached its first cluster yet, so it cannot tell whether this is another one. Try again later")
+		return errors.New("the client has not reached its first cluster yet, so it cannot tell whether this is a different cluster. Try again later")
 	}
 	j := control.Join{URL: c.URL, ID: view.Cluster, Weight: c.Weight, Allow: c.Allow, First: first.First && first.ID == view.Cluster}
 	cluster := plan.Cluster{URL: c.URL}
@@ -100,7 +100,7 @@ func (c *clustersCommand) Run(a *app) error {
 type leaveCommand struct {
 	Cluster string `arg:"" optional:"" help:"Leave only this cluster, given by its address." placeholder:"CLUSTER"`
 	Delete  bool   `help:"Also delete the client's local files, and erase the machine and account names from the cluster."`
-	Anyway  bool   `help:"With --delete: proceed even if the cluster is unreachable. It then keeps the names, and your tasks are not reassigned until their deadlines."`
+	Anyway  bool   `help:"With --delete: proceed even if the cluster is unreachable. The cluster then keeps the names, and your tasks are not reassigned until their deadlines."`
 	Account string `help:"File with your account's key. Default: ${default}." default:"${accountFile}" type:"path" placeholder:"FILE"`
 	dataFlag
 	cli.PlainFlag
@@ -120,7 +120,7 @@ func (c *leaveCommand) Run(a *app) error {
 		return terminal.Usagef("--anyway requires --delete")
 	}
 	if unit := service.New(service.SystemWide()); c.Delete && unit.Installed() {
-		return fmt.Errorf("the client is installed as a service (%s) and would restart. Uninstall it first: %s", unit.Path, unit.Command("uninstall"))
+		return fmt.Errorf("the client is installed as a service (%s) and would restart. Uninstall the service first: %s", unit.Path, unit.Command("uninstall"))
 	}
 	c.Account = manage.AccountFile(c.Data, c.Account)
 	namesKept, err := manage.Departure{Dir: c.Data, Account: c.Account, Version: cli.Version, PlainHTTP: c.PlainHTTP, Delete: c.Delete, Anyway: c.Anyway}.Leave(a.Context)
@@ -139,7 +139,7 @@ func (c *leaveCommand) Run(a *app) error {
 	if fsutil.Exists(c.Data) {
 		a.Say("The directory still contains files that do not belong to the client.")
 	}
-	a.Say("Your account's key is still in %s. Delete it only if none of your other machines or projects need it. Deleting it loses the account's credit.", c.Account)
+	a.Say("Your account's key is still in %s. Delete it only if none of your other machines or projects need it. Without the key, you lose the account's credit.", c.Account)
 	return nil
 }
 
@@ -154,7 +154,7 @@ func (c *leaveCommand) leaveOne(a *app) error {
 		return err
 	}
 	if !running {
-		a.Say("The client has left %s. Its remaining tasks will be returned the next time it starts.", c.Cluster)
+		a.Say("The client has left %s. The remaining tasks will be returned the next time the client starts.", c.Cluster)
 		return nil
 	}
 	a.Say("The client has left %s. It will upload finished results and return the other tasks.", c.Cluster)

@@ -2,6 +2,7 @@ package volunteer
 
 import (
 	"errors"
+	"fmt"
 	"io/fs"
 	"os"
 	"strings"
@@ -48,9 +49,9 @@ func (c *doctorCommand) Run(a *app) error {
 			if !f.OK {
 				state, result.OK = "WRONG", false
 			}
-			a.Item(f.Name, "%-5s  %s", state, f.Text)
+			a.Item(fmt.Sprintf("%-11s %-6s", f.Name, state), "%s", f.Text)
 			if f.Remedy != "" {
-				a.Item("", "       %s", f.Remedy)
+				a.Item("", "%s", f.Remedy)
 			}
 		},
 	}.Run(a.Context)

@@ -49,7 +49,7 @@ func (c *creditCommand) Run(a *app) error {
 		a.Say("Cannot get the status of the latest results from the cluster: %s.", credit.Trouble)
 	}
 	if credit.Total > 0 || credit.Trouble == "" {
-		a.Say("%s credit, for %s found valid.", groupedText(credit.Total), terminal.Plural(credit.Valid, "result"))
+		a.Say("%s credit, for %s found to be valid.", groupedText(credit.Total), terminal.Plural(credit.Valid, "result"))
 	}
 	for _, k := range credit.Clusters {
 		a.Say("  %s: %s credit, for %s.", k.Name, groupedText(k.Total), terminal.Plural(k.Valid, "result"))

@@ -117,7 +117,7 @@ func (*uninstallCommand) Run(a *app) error {
 	a.Say("The client has stopped, and the service has been removed.")
 	a.Say("Your account's key is still in %s, and other data in %s, unless you chose other locations.", u.Account, u.Data)
 	if !u.System {
-		a.Say("To start it by hand: sheaf client")
+		a.Say("To start the client manually: sheaf client")
 	}
 	return nil
 }

@@ -38,8 +38,8 @@ func (c *projectsCommand) Run(a *app) error {
 }
 
 type allowCommand struct {
-	Project []string `arg:"" help:"Names of projects, or all, which includes future ones."`
-	Weight  *int     `help:"Each project's relative share of the work; other projects have a weight of 1. Use 0 to reset it." placeholder:"N"`
+	Project []string `arg:"" help:"Names of projects, or the word all to allow every project, including future ones."`
+	Weight  *int     `help:"Each project's relative share of the work; other projects have a weight of 1. Use 0 to reset the weight." placeholder:"N"`
 	dataFlag
 }
 
@@ -58,7 +58,7 @@ func (c *allowCommand) Run(a *app) error {
 	err := c.changeAndShow(a, change, func(r control.Rules) {
 		names := strings.Join(c.Project, ", ")
 		if r.All && !slices.Contains(c.Project, control.All) {
-			a.Say("All projects are already allowed, including %s.%s To allow only some, run sheaf client deny all, then allow them by name.", names, weighed)
+			a.Say("All projects are already allowed, including %s.%s To allow only some, run 'sheaf client deny all', then allow them by name.", names, weighed)
 			return
 		}
 		a.Say("Now allowed: %s.%s", names, weighed)

@@ -74,11 +74,11 @@ func sayAllowed(a *app, rules plan.Rules, projects []protocol.ProjectView) {
 	}
 	switch {
 	case rules.AllowAll && projects == nil:
-		a.Say("    every project of the cluster, because you allowed all.")
+		a.Say("    every project of the cluster, because you allowed all projects.")
 	case rules.AllowAll && len(projects) == 0:
 		a.Say("    every future project, because you allowed all. The cluster has none yet.")
 	case rules.AllowAll:
-		a.Say("    and every future project, because you allowed all.")
+		a.Say("    and every future project, because you allowed all projects.")
 	case len(rules.Allow) == 0:
 		text := "nothing: you have not allowed any projects."
 		if projects != nil {

@@ -51,7 +51,7 @@ func (c *finishCommand) Run(a *app) error {
 }
 
 type presetCommand struct {
-	Preset string `arg:"" enum:"quiet,standard,max" help:"quiet: you will not notice it. standard: half of the CPUs, fewer while you use the machine. max: all CPUs."`
+	Preset string `arg:"" enum:"quiet,standard,max" help:"quiet: you will not notice the client. standard: half of the CPUs, fewer while you use the machine. max: all CPUs."`
 	dataFlag
 }
 

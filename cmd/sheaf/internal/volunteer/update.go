@@ -23,8 +23,8 @@ import (
 type updateCommand struct {
 	Check   bool   `help:"Only check whether there is a newer version."`
 	Auto    string `help:"Whether the client checks for updates once a day. Default: off." enum:"on,off," default:"" placeholder:"on|off"`
-	From    string `help:"Where to find releases. The client remembers it." placeholder:"URL"`
-	Key     string `help:"Public key that releases are signed with, in minisign format. The client remembers it. Only for builds without an embedded key." placeholder:"KEY"`
+	From    string `help:"Where to find releases. The client remembers this URL." placeholder:"URL"`
+	Key     string `help:"Public key that releases are signed with, in minisign format. The client remembers the key. Only for builds without an embedded key." placeholder:"KEY"`
 	Account string `help:"File with your account's key, used to test the new version. Default: ${default}." default:"${accountFile}" type:"path" placeholder:"FILE"`
 	dataFlag
 }
@@ -80,7 +80,7 @@ func (c *updateCommand) update(a *app) (r updateResult, err error) {
 		}
 		return updateResult{Text: outcome.Text, Waits: &outcome.Ready}, err
 	case service.IsForeign(c.Data):
-		return r, fmt.Errorf("%s belongs to another user; start that client and run this command again, so that it can update itself", c.Data)
+		return r, fmt.Errorf("%s belongs to another user; start that user's client and run this command again, so that it can update itself", c.Data)
 	case manage.HasRun(c.Data):
 		u.Trial = newTrial([]string{"client", "run", "--data", c.Data, "--account", manage.AccountFile(c.Data, c.Account)}, c.Data)
 	}

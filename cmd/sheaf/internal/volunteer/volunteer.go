@@ -40,7 +40,7 @@ type Command struct {
 	Hide     hideCommand     `cmd:"" help:"Remove your name from the public list."`
 	Leave    leaveCommand    `cmd:"" help:"Stop volunteering permanently, or leave one cluster."`
 	Doctor   doctorCommand   `cmd:"" help:"Find out what keeps this machine from working, and how to fix it."`
-	Set      setCommand      `cmd:"" help:"Show or change resource limits and when tasks may run."`
+	Set      setCommand      `cmd:"" help:"Show or change resource limits and the conditions for running tasks."`
 	Notices  noticesCommand  `cmd:"" help:"Turn desktop notifications on or off."`
 	Update   updateCommand   `cmd:"" help:"Update to the newest version."`
 
