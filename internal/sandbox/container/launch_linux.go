@@ -88,20 +88,21 @@ func (l *launcher) execute() error {
 	return errno
 }
 
-// findCommand looks up a command's executable in the image, as a shell would.
+// findCommand looks up a command's executable in the image, as a shell would. Its messages become the task's
+// standard error, which is compared between hosts and releases, so they must never be reworded.
 func (l *launcher) findCommand(name string, variables []string) (err error) {
 	for _, path := range image.Candidates(name, variables) {
 		if info, err := os.Stat(path); err != nil || info.IsDir() || info.Mode()&0o111 == 0 {
 			continue
 		}
-		l.hint = fmt.Sprintf("%s cannot be executed; is it built for this CPU, and are its libraries in the image?", path)
+		l.hint = fmt.Sprintf("%s cannot be executed; is it for this processor, and are its libraries in the image?", path)
 		if line := firstLine(path); len(line) > 2 && line[:2] == "#!" {
-			l.hint = fmt.Sprintf("%s begins with %.80q; is that interpreter in the image, and does the file have Unix line endings?", path, line)
+			l.hint = fmt.Sprintf("%s begins with %.80q; is that interpreter in the image, and do the lines end as on Linux?", path, line)
 		}
 		l.path, err = syscall.BytePtrFromString(path)
 		return err
 	}
-	return fmt.Errorf("%sthe image has no command %.80q; install it in the image, or give its full path", badCommand, name)
+	return fmt.Errorf("%sthe image has no command %.80q; install it there, or give its whole path", badCommand, name)
 }
 
 func firstLine(path string) string {

@@ -87,6 +87,7 @@ func (t *tree) result(left int) (Result, error) {
 	end.Left = left
 	if end.Exit == task.ExitBadCode { // shells exit with codes such as 127, and a trap would discard their output
 		end.Exit = highestExit
+		// This text is part of the result, so it must never be reworded.
 		_, _ = fmt.Fprintf(t.stderr, "sheaf: the command ended with exit %d, which counts as %d\n", t.cmd.ProcessState.ExitCode(), highestExit)
 	}
 	return end, err
