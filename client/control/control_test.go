@@ -176,7 +176,7 @@ func TestFrozenClient(t *testing.T) {
 	}
 	ctx, cancel := context.WithTimeout(t.Context(), 50*time.Millisecond)
 	defer cancel()
-	if _, err := Ask(ctx, dir, nil); !errors.Is(err, ErrSilent) || !strings.Contains(err.Error(), "stop it (process 4711) and restart") || strings.Contains(err.Error(), "context") {
+	if _, err := Ask(ctx, dir, nil); !errors.Is(err, ErrSilent) || !strings.Contains(err.Error(), "stop the client (process 4711) and restart") || strings.Contains(err.Error(), "context") {
 		t.Errorf("got %v", err)
 	}
 }

@@ -16,7 +16,7 @@ func TestPartText(t *testing.T) {
 		"Your 5 tasks were 100 % of x.":              {Name: "x", State: "done", Results: 5, Tasks: 4},
 		"Your 2 tasks were part of primes/count.":    {Project: "primes", App: "count", State: diary.Unlisted, Results: 2},
 
-		"Your 3 tasks were 30 % of x. Other volunteers got a different result for 1.": {Name: "x", State: "done", Results: 3, Tasks: 10, Wrong: 1},
+		"Your 3 tasks were 30 % of x. Other volunteers got a different result for 1 of your tasks.": {Name: "x", State: "done", Results: 3, Tasks: 10, Wrong: 1},
 	} {
 		if got := control.PartText(j); got != want {
 			t.Errorf("%+v: %q, want %q", j, got, want)

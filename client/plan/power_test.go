@@ -39,8 +39,8 @@ func TestPower(t *testing.T) {
 		wake  time.Duration
 	}{
 		"any power":             {plan.Power{}, carbon.Curve{}, plan.Sun{}, true, plan.CodeComputing, "", 0},
-		"too dirty":             {plan.Power{Below: 200}, curve(24, sunny), plan.Sun{}, true, plan.CodePower, "Waiting for cleaner power: 312 g/kWh now, your limit is 200; expected at 15:00.", 3 * time.Hour},
-		"always too dirty":      {plan.Power{Below: 100}, curve(24, sunny), plan.Sun{}, true, plan.CodePower, "your limit is 100.", 0},
+		"too dirty":             {plan.Power{Below: 200}, curve(24, sunny), plan.Sun{}, true, plan.CodePower, "Waiting for cleaner power: 312 g/kWh now, your limit is 200 g/kWh; expected at 15:00.", 3 * time.Hour},
+		"always too dirty":      {plan.Power{Below: 100}, curve(24, sunny), plan.Sun{}, true, plan.CodePower, "your limit is 100 g/kWh.", 0},
 		"clean":                 {plan.Power{Below: 200}, curve(24, clean), plan.Sun{}, true, plan.CodeComputing, "", 0},
 		"nobody knows":          {plan.Power{Below: 200}, carbon.Curve{}, plan.Sun{}, true, plan.CodeUnknown, "unknown. Its source sleeps.", 0},
 		"other hours are best":  {plan.Power{Hours: 2}, curve(24, sunny), plan.Sun{}, true, plan.CodePower, "312 g/kWh now, this hour is not among the day's 2 cleanest; expected at 15:00.", 3 * time.Hour},

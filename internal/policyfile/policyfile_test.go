@@ -41,7 +41,7 @@ func TestMistakesInPolicyFilesAreNamed(t *testing.T) {
 		"":                            "the file is empty",
 		"flors: {civic: 5%}":          `line 1: "flors" is not a known key; did you mean "floors"?`,
 		"floors:\n  civc: 5%":         `line 2: "floors.civc" is not a known key; did you mean "civic"?`,
-		"floors: {civic: 5}":          `floors.civic: the number 5 is invalid: it has no %; expected a share of the fleet`,
+		"floors: {civic: 5}":          `floors.civic: the number 5 is invalid: it has no % sign; expected a share of the fleet`,
 		"floors: {civic: -5%}":        "expected a share of the fleet",
 		"floors: {civic: 0.25%}":      "expected a share of the fleet",
 		"floors: {civic: 101%}":       "expected a share of the fleet",

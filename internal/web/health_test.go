@@ -18,7 +18,7 @@ func TestHealthSaysWhatIsWrong(t *testing.T) {
 		{web.Member{Answers: true, Vitals: &web.Vitals{DiskFree: 20, DiskBytes: 100, Clock: 5 * time.Second}}, "up", "in order", "5 s ahead"},
 		{web.Member{Answers: true}, "up", "in order", "too old to report its version"},
 		{web.Member{Answers: true, Vitals: &web.Vitals{DiskFree: 19, DiskBytes: 100}}, "ailing", "needs attention", "Less than a fifth"},
-		{web.Member{Answers: true, Vitals: &web.Vitals{Clock: -time.Minute}}, "ailing", "needs attention", "behind. Correct it"},
+		{web.Member{Answers: true, Vitals: &web.Vitals{Clock: -time.Minute}}, "ailing", "needs attention", "behind. Correct the clock"},
 		{web.Member{Answers: true, Vitals: &web.Vitals{NotReady: "its disk is full"}}, "ailing", "needs attention", "its disk is full"},
 		{web.Member{Answers: true, Vitals: &web.Vitals{CertificateDue: true}}, "ailing", "needs attention", "Renew it"},
 		{web.Member{Answers: true, Behind: 5000}, "ailing", "needs attention", "network is slow"},

@@ -38,7 +38,7 @@ func TestNodesTellOfEachOther(t *testing.T) {
 		wrong.JumpClock(90 * time.Second)
 		time.Sleep(10 * time.Second)
 		for node, offset := range map[*coordinatortest.Node]int{right: 0, wrong: 90} {
-			reads(t, c, node, "/health", "!in order", "should look at "+string(wrong.Name)+".", "ahead. Correct it")
+			reads(t, c, node, "/health", "!in order", "should look at "+string(wrong.Name)+".", "ahead. Correct the clock")
 			reads(t, c, node, "/metrics", fmt.Sprintf("\nsheaf_clock_offset_seconds %d\n", offset))
 		}
 		var v protocol.MembersView

@@ -108,7 +108,7 @@ func explainProgram(path string, err error) error {
 	case errors.Is(err, publisher.ErrProgram):
 		return fmt.Errorf("%s %w", path, err)
 	case errors.Is(err, fs.ErrNotExist):
-		return fmt.Errorf("file %s does not exist", path)
+		return publisher.CodeNotFound.Errorf("file %s does not exist", path)
 	}
 	return fmt.Errorf("program %s: %w", path, err)
 }
