@@ -23,6 +23,7 @@ type Chain struct {
 	plan     *publisher.ChainPlan
 	journals string
 	passing  bool                            // nobody has asked for the folder
+	noResume bool                            // the results of an interrupted job are deleted
 	ends     map[string]*publisher.JobFolder // the last job of each step so far
 }
 
@@ -233,6 +234,6 @@ func (c *Chain) compute(ctx context.Context, runner sandbox.Runner, cores int, p
 		little := c.passing && r.Step.Rounds > 0 && job.Spec.Reduce != nil && !failed
 		_, err = publisher.Fetch(ctx, source{job: job}, job.ID, dir, publisher.FetchOptions{OnlyReduced: little})
 	}
-	job.Keep = err != nil
+	job.Keep = err != nil && !c.noResume
 	return errors.Join(err, job.Close())
 }

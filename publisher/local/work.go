@@ -48,7 +48,7 @@ func (m *Machine) openWork(plan *publisher.ChainPlan, id task.JobID) (work, erro
 	if err != nil {
 		return nil, err
 	}
-	chain.Folder.Manifest.Chain = id
+	chain.Folder.Manifest.Chain, chain.noResume = id, true
 	w := &chainWork{chain: chain}
 	w.publish()
 	return w, nil
