@@ -128,7 +128,7 @@ func TestJoinAgainAfterACrash(t *testing.T) {
 	switch {
 	case known.Joining && err != nil:
 		t.Errorf("a node that was let in and not admitted: %v", err)
-	case !known.Joining && (err == nil || !strings.Contains(err.Error(), "has joined already")):
+	case !known.Joining && (err == nil || !strings.Contains(err.Error(), "has already joined")):
 		t.Errorf("a member that lost its folder but for its key: got %v, want a refusal", err)
 	}
 	if err == nil {

@@ -244,7 +244,7 @@ func EncodeAnnouncement(now task.Millis, a Announcement) []byte {
 	head, err := json.Marshal(LogEntry{Kind: a.announces(), Time: now})
 	body, wrong := json.Marshal(a)
 	if err = errors.Join(err, wrong); err != nil {
-		panic(fmt.Sprintf("protocol: %T has no JSON: %v", a, err)) // a mistake in this program
+		panic(fmt.Sprintf("protocol: cannot encode %T as JSON: %v", a, err)) // a mistake in this program
 	}
 	return append(append(head[:len(head)-1], ','), body[1:]...)
 }
@@ -279,7 +279,7 @@ const MaxLogEntry = 1<<16 - 1
 // MaxBundle bounds a bundle, in bytes.
 const MaxBundle = BundleEntries * (2 + MaxLogEntry)
 
-var errBundle = errors.New("no bundle of log entries")
+var errBundle = errors.New("not a bundle of log entries")
 
 // AppendBundled appends an entry as bundles have it (https://c2sp.org/tlog-tiles).
 func AppendBundled(b, entry []byte) []byte {

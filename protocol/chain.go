@@ -26,7 +26,7 @@ func EncodeChain(c *task.Chain) []byte { return wire.Marshal(c) }
 // DecodeChain reads and validates a chain.
 func DecodeChain(b []byte) (*task.Chain, error) {
 	if len(b) > MaxChain {
-		return nil, Refuse(CodeTooLarge, "the chain's specification has %d bytes, at most %d are allowed; put long lists into files", len(b), MaxChain)
+		return nil, Refuse(CodeTooLarge, "the chain's specification has %d bytes, but the limit is %d; put long lists into files", len(b), MaxChain)
 	}
 	var c task.Chain
 	if err := wire.Unmarshal(b, &c); err != nil {
@@ -37,7 +37,7 @@ func DecodeChain(b []byte) (*task.Chain, error) {
 	}
 	for i := range c.Steps {
 		if n := len(EncodeSpec(&c.Steps[i].Job)); n > MaxSpec/2 { // the rest is for the results that it reads
-			return nil, Refuse(CodeTooLarge, "step %q has %d bytes, at most %d are allowed; put long lists into files", c.Steps[i].Name, n, MaxSpec/2)
+			return nil, Refuse(CodeTooLarge, "step %q has %d bytes, but the limit is %d; put long lists into files", c.Steps[i].Name, n, MaxSpec/2)
 		}
 	}
 	return &c, nil

@@ -47,7 +47,7 @@ func (f *HostFacts) Class() task.Class {
 func (f *HostFacts) Check() error {
 	for _, text := range []string{f.Client, f.OS, f.Arch, f.CPU} {
 		if len(text) > 64 {
-			return Refuse(CodeInvalid, "host facts: a text of %d bytes, at most 64 are allowed", len(text))
+			return Refuse(CodeInvalid, "host facts: a field has %d bytes, but the limit is 64", len(text))
 		}
 		for _, r := range text {
 			if r == utf8.RuneError || !unicode.IsPrint(r) {
@@ -56,7 +56,7 @@ func (f *HostFacts) Check() error {
 		}
 	}
 	if f.CPU != "" && !task.IsProcessorClass(f.Arch, f.CPU) {
-		return Refuse(CodeInvalid, "host facts: %q is no class of processors of %s", f.CPU, f.Arch)
+		return Refuse(CodeInvalid, "host facts: %q is not a CPU class for %s", f.CPU, f.Arch)
 	}
 	if err := f.Region.Check(); err != nil {
 		return Refuse(CodeInvalid, "host facts: %v", err)
@@ -258,11 +258,11 @@ func (p *Preference) Of(n int) int { return (n*int(p.Part) + WholePart - 1) / Wh
 // CheckPrefer refuses preferences that nobody can mean. Its error is an *Error.
 func (x *Exchange) CheckPrefer() error {
 	if len(x.Prefer) > MaxPrefer {
-		return Refuse(CodeTooLarge, "%d projects preferred, at most %d are allowed", len(x.Prefer), MaxPrefer)
+		return Refuse(CodeTooLarge, "the request prefers %d projects, but the limit is %d", len(x.Prefer), MaxPrefer)
 	}
 	for _, p := range x.Prefer {
 		if p.Part < 1 || p.Part > WholePart {
-			return Refuse(CodeInvalid, "project %.80q is preferred for %d thousandths, allowed are 1 to %d", p.Project, p.Part, WholePart)
+			return Refuse(CodeInvalid, "project %.80q has a share of %d thousandths; expected 1 to %d", p.Project, p.Part, WholePart)
 		}
 	}
 	return nil
@@ -415,7 +415,7 @@ func (b *exchangeBytes) reply() (*ExchangeReply, error) {
 	for i := range b.Attempts {
 		a := &b.Attempts[i]
 		if int(a.Level) >= len(b.Levels) {
-			return nil, fmt.Errorf("%w: attempt %d is of level %d of the reply, which has %d", wire.ErrMalformed, a.ID, a.Level, len(b.Levels))
+			return nil, fmt.Errorf("%w: attempt %d refers to level %d, but the reply has only %d levels", wire.ErrMalformed, a.ID, a.Level, len(b.Levels))
 		}
 		l := &b.Levels[a.Level]
 		x.Attempts = append(x.Attempts, Attempt{

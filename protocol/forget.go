@@ -70,7 +70,7 @@ func (c ForgetCause) MarshalText() ([]byte, error) {
 func (c *ForgetCause) UnmarshalText(text []byte) error {
 	i := slices.Index(causeNames, string(text))
 	if i < 0 {
-		return fmt.Errorf("%q is no cause for which a job is forgotten", text)
+		return fmt.Errorf("unknown reason %q for deleting a job", text)
 	}
 	*c = ForgetCause(i)
 	return nil

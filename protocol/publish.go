@@ -54,7 +54,7 @@ func EncodeSpec(s *task.JobSpec) []byte { return wire.Marshal(s) }
 // DecodeSpec reads and validates a specification.
 func DecodeSpec(b []byte) (*task.JobSpec, error) {
 	if len(b) > MaxSpec {
-		return nil, Refuse(CodeTooLarge, "the job's specification has %d bytes, at most %d are allowed; put long lists into a file and split by lines", len(b), MaxSpec)
+		return nil, Refuse(CodeTooLarge, "the job's specification has %d bytes, but the limit is %d; put long lists into a file and split by lines", len(b), MaxSpec)
 	}
 	var s task.JobSpec
 	if err := wire.Unmarshal(b, &s); err != nil {

@@ -90,17 +90,17 @@ func TestMistakesOfChainsSayWhatToDo(t *testing.T) {
 		"Windows editors often add .txt":                                        {"a.yaml": "@", "b.yaml.txt": "@"},
 		`b.yaml:1: "progam" is not a known key`:                                 {"a.yaml": "@", "b.yaml": "progam: x\nafter: a"},
 		"create it, starting like this":                                         {"environment.yml": "name: x"},
-		"cannot name a step; want a name":                                       {"previous.yaml": "@"},
+		"is not a valid step name; use a directory":                             {"previous.yaml": "@"},
 		"as in {data: JOB}":                                                     {"a.yaml": "@after: ../b"},
 		`a.yaml:2: after: "b" is named twice`:                                   {"a.yaml": "@after: [b, b]", "b.yaml": "@"},
 		"after: found nothing":                                                  {"a.yaml": "@after:"},
 		"this job has no rounds; add a line":                                    {"a.yaml": "@args: ['{round}']"},
 		"rounds: 0 is out of range":                                             {"a.yaml": "@rounds: 0"},
 		"expected a number such as 100, the phrase 'until enough'":              {"a.yaml": "@rounds: forever"},
-		"12000 rounds in all steps together":                                    {"a.yaml": "@rounds: 6000", "b.yaml": "@rounds: 6000"},
+		"12000 rounds in total":                                                 {"a.yaml": "@rounds: 6000", "b.yaml": "@rounds: 6000"},
 		"give the parameter another name":                                       {"a.yaml": "@rounds: 2\nsplit: {grid: {round: [1, 2]}}"},
 		"add after, or remove partial":                                          {"a.yaml": "@partial: yes"},
-		"/in/results is for the results":                                        {"a.yaml": "@rounds: 2\ninputs: [results]", "results": "x"},
+		"/in/results is reserved for the results":                               {"a.yaml": "@rounds: 2\ninputs: [results]", "results": "x"},
 	} {
 		if _, err := planChain(t, files, ""); !errors.Is(err, publisher.ErrJobFile) || !strings.Contains(err.Error(), want) {
 			t.Errorf("got %v, want %q", err, want)

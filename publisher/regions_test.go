@@ -18,13 +18,13 @@ func TestJobFileRegions(t *testing.T) {
 		t.Errorf("a job that says nothing of regions has %+v", f.Regions)
 	}
 	for text, want := range map[string]string{
-		"regions: {}":                            "none is named",
+		"regions: {}":                            "no region is specified",
 		"regions: DE":                            "{require: [DE, FR], prefer: [SE]}",
 		"regions: {require: DE}":                 "[DE, FR]",
-		"regions: {require: [Germany]}":          "is no region",
+		"regions: {require: [Germany]}":          "is not a region",
 		"regions: {require: [DE, DE]}":           "named twice",
 		"regions: {require: [DE, '']}":           "regions.require",
-		"regions: {require: [DE], prefer: [FR]}": "FR is not among those that are required",
+		"regions: {require: [DE], prefer: [FR]}": "FR is not one of the required regions",
 		"regions: {only: [DE]}":                  "require",
 	} {
 		_, err := publisher.ParseJobFile([]byte(smallJob+text+"\n"), "job.yaml", "/home/me/digits")

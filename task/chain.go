@@ -58,10 +58,10 @@ type Link struct {
 // Validate reports the first thing wrong with a chain. Its errors wrap ErrBadJob.
 func (c *Chain) Validate() error {
 	if len(c.Name) > MaxNameBytes || !printable(c.Name) {
-		return refuse("name: at most %d bytes of printable text", MaxNameBytes)
+		return refuse("name: expected at most %d bytes of printable text", MaxNameBytes)
 	}
 	if len(c.Steps) == 0 || len(c.Steps) > MaxSteps {
-		return refuse("a chain of %d steps, allowed are 1 to %d", len(c.Steps), MaxSteps)
+		return refuse("the chain has %d steps; expected 1 to %d", len(c.Steps), MaxSteps)
 	}
 	earlier, rounds := map[string]string{}, uint64(0) // by their names in lower case, as some file systems see them
 	for i := range c.Steps {
@@ -81,7 +81,7 @@ func (c *Chain) Validate() error {
 		earlier[strings.ToLower(s.Name)], rounds = s.Name, rounds+uint64(max(s.Rounds, 1))
 	}
 	if rounds > MaxRounds {
-		return refuse("%d rounds in all steps together, at most %d are allowed", rounds, MaxRounds)
+		return refuse("the steps have %d rounds in total, but the limit is %d", rounds, MaxRounds)
 	}
 	return nil
 }
@@ -93,11 +93,11 @@ func (s *Step) Validate() error {
 	}
 	switch {
 	case s.Rounds > MaxRounds || s.UntilEnough && s.Rounds == 0:
-		return refuse("rounds: %d, allowed are 1 to %d", s.Rounds, MaxRounds)
+		return refuse("rounds: got %d; expected 1 to %d", s.Rounds, MaxRounds)
 	case len(s.After) > MaxInputs:
-		return refuse("after: %d jobs, at most %d are allowed", len(s.After), MaxInputs)
+		return refuse("after: got %d jobs, but the limit is %d", len(s.After), MaxInputs)
 	case len(s.Job.Results) > 0 || !s.Job.Continues.IsZero() || s.Job.Split.Kind == SplitExams:
-		return refuse("a step neither lists results itself, nor continues a sweep, nor is an examination")
+		return refuse("a step cannot list its own results, continue a sweep, or be a verification job")
 	}
 	for i, l := range s.After {
 		if err := CheckStepName(l.Name); err != nil {
@@ -119,7 +119,7 @@ func (s *Step) Validate() error {
 	}
 	for _, path := range paths {
 		if top, _, _ := strings.Cut(path, "/"); strings.EqualFold(top, ResultsDir) && (s.Rounds > 0 || len(s.After) > 0) {
-			return refuse("inputs: /in/%s is for the results that the job goes on from; give %q another path", ResultsDir, path)
+			return refuse("inputs: /in/%s is reserved for the results of earlier jobs; give %q another path", ResultsDir, path)
 		}
 	}
 	return nil
@@ -128,7 +128,7 @@ func (s *Step) Validate() error {
 // CheckStepName refuses what cannot name the folder of a step or a link.
 func CheckStepName(name string) error {
 	if CheckPath(name) != nil || len(name) > MaxStepNameBytes || strings.Contains(name, "/") || strings.EqualFold(name, PreviousRound) {
-		return fmt.Errorf("%q cannot name a step; want a name for a folder, of at most %d bytes, and not %q", clip(name), MaxStepNameBytes, PreviousRound)
+		return fmt.Errorf("%q is not a valid step name; use a directory name of at most %d bytes, other than %q", clip(name), MaxStepNameBytes, PreviousRound)
 	}
 	return nil
 }
@@ -198,7 +198,7 @@ func (r *JobResult) ResultFiles(name string) (files []Input) {
 // Check refuses, by its number of tasks alone, a result that is too long to be read. The error wraps ErrResultTooLarge.
 func (r *JobResult) Check() error {
 	if r.Tasks > MaxResultTasks {
-		return fmt.Errorf("%w: those of more than %d tasks", ErrResultTooLarge, MaxResultTasks)
+		return fmt.Errorf("%w: the results of more than %d tasks", ErrResultTooLarge, MaxResultTasks)
 	}
 	return nil
 }

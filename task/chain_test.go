@@ -23,20 +23,20 @@ func twoSteps() *task.Chain {
 
 func TestChainsThatAreRefused(t *testing.T) {
 	for want, spoil := range map[string]func(c *task.Chain, train *task.Step){
-		"":                         func(*task.Chain, *task.Step) {},
-		"a chain of 0 steps":       func(c *task.Chain, _ *task.Step) { c.Steps = nil },
-		`no earlier step is`:       func(c *task.Chain, _ *task.Step) { slices.Reverse(c.Steps) },
-		`is called "train"`:        func(_ *task.Chain, s *task.Step) { s.After[0].Name = "train" },
-		"two steps have this name": func(_ *task.Chain, s *task.Step) { s.Name = "Prepare" },
-		`"../x" cannot name`:       func(_ *task.Chain, s *task.Step) { s.Name = "../x" },
-		`"previous" cannot name`:   func(_ *task.Chain, s *task.Step) { s.After[0].Name = "previous" },
-		"is named twice":           func(_ *task.Chain, s *task.Step) { s.After = append(s.After, s.After[0]) },
-		"{round} is not known":     func(_ *task.Chain, s *task.Step) { s.Rounds = 0 },
-		"10001 rounds in all":      func(_ *task.Chain, s *task.Step) { s.Rounds = task.MaxRounds },
-		"/in/results is for": func(_ *task.Chain, s *task.Step) {
+		"":                          func(*task.Chain, *task.Step) {},
+		"has 0 steps":               func(c *task.Chain, _ *task.Step) { c.Steps = nil },
+		`no earlier step is`:        func(c *task.Chain, _ *task.Step) { slices.Reverse(c.Steps) },
+		`is called "train"`:         func(_ *task.Chain, s *task.Step) { s.After[0].Name = "train" },
+		"two steps have this name":  func(_ *task.Chain, s *task.Step) { s.Name = "Prepare" },
+		`"../x" is not a valid`:     func(_ *task.Chain, s *task.Step) { s.Name = "../x" },
+		`"previous" is not a valid`: func(_ *task.Chain, s *task.Step) { s.After[0].Name = "previous" },
+		"is named twice":            func(_ *task.Chain, s *task.Step) { s.After = append(s.After, s.After[0]) },
+		"{round} is not known":      func(_ *task.Chain, s *task.Step) { s.Rounds = 0 },
+		"10001 rounds in total":     func(_ *task.Chain, s *task.Step) { s.Rounds = task.MaxRounds },
+		"/in/results is reserved": func(_ *task.Chain, s *task.Step) {
 			s.Job.Inputs = []task.Input{{Path: "Results/a", Blob: s.Job.Program}}
 		},
-		"neither lists results": func(_ *task.Chain, s *task.Step) { s.Job.Results = []task.Input{{}} },
+		"cannot list its own results": func(_ *task.Chain, s *task.Step) { s.Job.Results = []task.Input{{}} },
 	} {
 		c := twoSteps()
 		spoil(c, &c.Steps[1])

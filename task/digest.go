@@ -67,7 +67,7 @@ func parseHex(dst []byte, s string) error {
 
 func setBytes(dst, b []byte) error {
 	if len(b) != len(dst) {
-		return fmt.Errorf("want %d bytes, got %d: %w", len(dst), len(b), ErrBadText)
+		return fmt.Errorf("expected %d bytes, got %d: %w", len(dst), len(b), ErrBadText)
 	}
 	copy(dst, b)
 	return nil
@@ -190,7 +190,7 @@ func NodeHash(left, right Digest) Digest {
 }
 
 // ErrBadTrail is wrapped by every error about a trail.
-var ErrBadTrail = errors.New("trail is not valid")
+var ErrBadTrail = errors.New("invalid list of checkpoint hashes")
 
 // MaxStates is how many states a Trail may have: 2 KiB of digests.
 const MaxStates = 64

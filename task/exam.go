@@ -47,13 +47,13 @@ func (p *Prove) validate(s *JobSpec) error {
 	case p.Program.IsZero():
 		return refuse("check.proof: no program is named")
 	case PlatformOf(p.Meter).Native():
-		return refuse("check.proof: native programs cannot check results; build it for WebAssembly")
+		return refuse("check.proof: native programs cannot check results; build the checker for WebAssembly")
 	case s.has(ProofDir):
-		return refuse("check.proof: the program finds what is to be checked in /in/%s, so no input can have that name", ProofDir)
+		return refuse("check.proof: /in/%s is reserved for the result being checked, so no input can have that name", ProofDir)
 	case s.Check.Replicate != 1 || s.Check.Bound != 0:
-		return refuse("check.proof: each result is checked by itself, so a job has neither replicate nor a bound beside it")
+		return refuse("check.proof: a proof checks each result on its own, so it cannot be combined with replicate or bound")
 	case int(p.Skip) > len(s.Args) || strings.ContainsAny(strings.Join(p.Args, ""), "{}"):
-		return refuse("check.proof: it leaves out more arguments than tasks have, or its own have braces")
+		return refuse("check.proof: the checker skips more arguments than the tasks have, or its own arguments contain braces")
 	}
 	beside := append(s.Split.paths(), ProofDir)
 	for _, in := range s.Inputs {
@@ -107,15 +107,15 @@ func (c *Compare) validate(s *JobSpec) error {
 	case c == nil:
 		return nil
 	case c.Program.IsZero():
-		return refuse("compare.program: none is named")
+		return refuse("compare.program: no program is specified")
 	case PlatformOf(c.Meter).Native():
-		return refuse("compare.program: a native program may say something else on each machine, so it cannot compare results; build it for WebAssembly")
+		return refuse("compare.program: a native program is not deterministic, so it cannot compare results; build it for WebAssembly")
 	case s.Prove != nil:
-		return refuse("compare: there is nothing to compare, as check.proof has each result checked by itself")
+		return refuse("compare: there is nothing to compare, because check.proof checks each result on its own")
 	case s.Check.Replicate == 1 && s.Check.Bound == 0:
-		return refuse("compare: there is nothing to compare, as replicate: 1 has each task computed once")
+		return refuse("compare: there is nothing to compare, because each task is computed only once (replicate: 1)")
 	case len(c.Args) > MaxArgs || len(strings.Join(c.Args, "")) > MaxArgBytes || slices.ContainsFunc(c.Args, func(a string) bool { return !utf8.ValidString(a) || strings.ContainsRune(a, 0) }):
-		return refuse("compare.args: want at most %d arguments with %d bytes of text, without zero bytes", MaxArgs, MaxArgBytes)
+		return refuse("compare.args: expected at most %d arguments and %d bytes of text, with no NUL bytes", MaxArgs, MaxArgBytes)
 	}
 	return cmp.Or(validateInputs("compare.inputs", c.Inputs, ProofDir, ReferenceDir), c.Limits.validate("compare.limits"))
 }
@@ -141,7 +141,7 @@ type Exams struct {
 
 func (e *Exams) validate() error {
 	if e.Count == 0 || e.Count > MaxExams || e.Index.IsZero() {
-		return refuse("split.exams: %d tasks, allowed are 1 to %d, with an index", e.Count, MaxExams)
+		return refuse("split.exams: got %d tasks; expected 1 to %d tasks and an index", e.Count, MaxExams)
 	}
 	return nil
 }
@@ -208,11 +208,11 @@ func EncodeExams(exams []Exam) []byte {
 func DecodeExams(b []byte) ([]Exam, error) {
 	r := reader{b: b}
 	if !r.literal(examPageMagic) {
-		return nil, fmt.Errorf("%w: not a page of an examination", ErrBadIndex)
+		return nil, fmt.Errorf("%w: not a page of a verification job", ErrBadIndex)
 	}
 	n := r.uvarint()
 	if n > ExamsPerPage {
-		return nil, fmt.Errorf("%w: %d results, at most %d", ErrBadIndex, n, ExamsPerPage)
+		return nil, fmt.Errorf("%w: got %d results, but the limit is %d", ErrBadIndex, n, ExamsPerPage)
 	}
 	var exams []Exam
 	for range n {

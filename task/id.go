@@ -225,7 +225,7 @@ func CheckHandle(name string) error {
 		ok = ok && (c >= 'a' && c <= 'z' || c >= '0' && c <= '9' || c == '-')
 	}
 	if !ok {
-		return fmt.Errorf("name %q: want 1 to %d of a-z, 0-9 and single dashes inside, and not all", clip(name), MaxHandleBytes)
+		return fmt.Errorf(`name %q: expected 1 to %d lower-case letters, digits and single inner dashes ("all" is reserved)`, clip(name), MaxHandleBytes)
 	}
 	return nil
 }

@@ -21,17 +21,17 @@ func IsImage(meter uint16) bool { return meter == MeterImageAMD64 || meter == Me
 // Check refuses what breaks a bound.
 func (m *Image) Check() error {
 	if len(m.Layers) == 0 || len(m.Layers) > MaxLayers {
-		return fmt.Errorf("has %d layers, allowed are 1 to %d", len(m.Layers), MaxLayers)
+		return fmt.Errorf("has %d layers; expected 1 to %d", len(m.Layers), MaxLayers)
 	}
 	// What cannot be compressed grows a little, and has headers.
 	left := 2 * MaxImage
 	for i, l := range m.Layers {
 		if left -= l.Size; l.Blob.IsZero() || l.Size < 1 || left < 0 || l.Path != "" || !l.Pieces.IsZero() {
-			return fmt.Errorf("has a layer that cannot be: number %d, of %d bytes", i+1, l.Size)
+			return fmt.Errorf("has an invalid layer (number %d, %d bytes)", i+1, l.Size)
 		}
 	}
 	if m.Disk < 1 || m.Disk > 3*MaxImage {
-		return fmt.Errorf("cannot need %d bytes of a disk", m.Disk)
+		return fmt.Errorf("declares an invalid disk size of %d bytes", m.Disk)
 	}
 	return nil
 }
@@ -41,18 +41,18 @@ func (s *JobSpec) validateImage() error {
 	reduces := s.Reduce != nil && IsImage(s.Reduce.Meter)
 	switch {
 	case IsImage(s.Meter) != (s.Image != nil):
-		return refuse("image: a job has layers if its program is an image, and only then")
+		return refuse("image: a job must list layers if, and only if, its program is an image")
 	case reduces && (s.Reduce.Program != s.Program || s.Reduce.Meter != s.Meter):
-		return refuse("reduce: a command runs in the job's own image, and in no other")
+		return refuse("reduce: the command must run in the job's own image")
 	case reduces && len(s.Reduce.Args) == 0:
-		return refuse("reduce.command: it is empty")
+		return refuse("reduce.command: the command is empty")
 	case s.Image == nil:
 		return nil
 	case len(s.Args) == 0 && s.Split.Kind != SplitExams: // whose tasks bring their own
-		return refuse("command: it is empty")
+		return refuse("command: the command is empty")
 	}
 	if err := s.Image.Check(); err != nil {
-		return refuse("image: it %v", err)
+		return refuse("image: the image %v", err)
 	}
 	return nil
 }

@@ -181,13 +181,13 @@ func (s *JobSpec) Mistakes() iter.Seq[error] {
 func (s *JobSpec) validateHead() error {
 	switch {
 	case len(s.Name) > MaxNameBytes || !printable(s.Name):
-		return refuse("name: at most %d bytes of printable text", MaxNameBytes)
+		return refuse("name: expected at most %d bytes of printable text", MaxNameBytes)
 	case s.Program.IsZero():
-		return refuse("program: none is named")
+		return refuse("program: no program is specified")
 	case s.Collect != "" && s.Collect != CollectFiles && s.Collect != CollectConcat && s.Collect != CollectTable:
-		return refuse("collect: %q is none of %q, %q and %q", clip(string(s.Collect)), CollectFiles, CollectConcat, CollectTable)
+		return refuse("collect: unknown value %q; expected %q, %q or %q", clip(string(s.Collect)), CollectFiles, CollectConcat, CollectTable)
 	case s.Slack != 0 && (s.Slack < MinSlack || s.Slack > MaxSlack):
-		return refuse("slack: %d minutes, allowed are 1 hour to 30 days, or none", s.Slack/60_000)
+		return refuse("slack: %d minutes is out of range; expected 1 hour to 30 days", s.Slack/60_000)
 	}
 	return nil
 }
@@ -227,13 +227,13 @@ func (s *JobSpec) validateStdin() error {
 		slices.ContainsFunc(s.Inputs, func(in Input) bool { return in.Path == s.Stdin }) {
 		return nil
 	}
-	return refuse("stdin: %q is the path of no input, and not of the lines that the job is split by", clip(s.Stdin))
+	return refuse("stdin: %q is neither an input nor the file named in split.lines", clip(s.Stdin))
 }
 
 // validateInputs checks files that a program finds beside those with some other paths.
 func validateInputs(field string, inputs []Input, seen ...string) error {
 	if len(inputs) > MaxInputs {
-		return refuse("%s: %d files, at most %d are allowed; pack them into one", field, len(inputs), MaxInputs)
+		return refuse("%s: got %d files, but the limit is %d; pack them into an archive", field, len(inputs), MaxInputs)
 	}
 	for i, in := range inputs {
 		if err := CheckPath(in.Path); err != nil {
@@ -244,17 +244,17 @@ func validateInputs(field string, inputs []Input, seen ...string) error {
 				return refuse("%s[%d]: the path %q is used twice", field, i, in.Path)
 			}
 			if folderOf(other, in.Path) {
-				return refuse("%s[%d]: the path %q cannot stand beside %q", field, i, in.Path, other)
+				return refuse("%s[%d]: the path %q conflicts with %q", field, i, in.Path, other)
 			}
 		}
 		if in.Size < 0 || in.Size > MaxInputSize {
-			return refuse("%s[%d] %q: %d bytes, allowed are 0 to %d", field, i, in.Path, in.Size, MaxInputSize)
+			return refuse("%s[%d] %q: got %d bytes; expected 0 to %d", field, i, in.Path, in.Size, MaxInputSize)
 		}
 		if in.Blob.IsZero() {
 			return refuse("%s[%d] %q: no digest", field, i, in.Path)
 		}
 		if !in.Pieces.IsZero() && in.Size == 0 {
-			return refuse("%s[%d] %q: it is empty, and has no pieces to list", field, i, in.Path)
+			return refuse("%s[%d] %q: an empty file cannot have a list of pieces", field, i, in.Path)
 		}
 		seen = append(seen, in.Path)
 	}
@@ -263,19 +263,19 @@ func validateInputs(field string, inputs []Input, seen ...string) error {
 
 func (c Check) validate() error {
 	if c.Replicate < 1 || c.Replicate > MaxReplicate {
-		return refuse("check.replicate: %d, allowed are 1 to %d", c.Replicate, MaxReplicate)
+		return refuse("check.replicate: got %d; expected 1 to %d", c.Replicate, MaxReplicate)
 	}
 	if c.MaxAttempts < c.Replicate || c.MaxAttempts > MaxAttempts {
-		return refuse("check.max_attempts: %d, allowed are %d (replicate) to %d", c.MaxAttempts, c.Replicate, MaxAttempts)
+		return refuse("check.max_attempts: got %d; expected %d (replicate) to %d", c.MaxAttempts, c.Replicate, MaxAttempts)
 	}
 	if c.Bound == 0 {
 		return nil
 	}
 	if c.Bound < MinBound || c.Bound > MaxBound {
-		return refuse("check.bound: %s, allowed are %s to %s", BoundText(c.Bound), BoundText(MinBound), BoundText(MaxBound))
+		return refuse("check.bound: got %s; expected %s to %s", BoundText(c.Bound), BoundText(MinBound), BoundText(MaxBound))
 	}
 	if c.Replicate != 1 {
-		return refuse("check.replicate: %d beside a bound; a job has either a number of hosts for each task or a bound on wrong results", c.Replicate)
+		return refuse("check.replicate: %d cannot be combined with a bound; set either the number of hosts per task or a bound on the error rate", c.Replicate)
 	}
 	return nil
 }
@@ -283,15 +283,15 @@ func (c Check) validate() error {
 func (l Limits) validate(field string) error {
 	switch {
 	case l.Work == 0 || l.Work > MaxWork:
-		return refuse("%s.work: %d instructions, allowed are 1 to %d", field, l.Work, MaxWork)
+		return refuse("%s.work: got %d instructions; expected 1 to %d", field, l.Work, MaxWork)
 	case l.Memory == 0 || l.Memory > MaxMemory || l.Memory%WasmPage != 0:
-		return refuse("%s.memory: %d bytes, allowed are multiples of 64 KiB up to 4 GiB", field, l.Memory)
+		return refuse("%s.memory: got %d bytes; expected a multiple of 64 KiB, up to 4 GiB", field, l.Memory)
 	case l.Output > MaxOutput:
-		return refuse("%s.output: %d bytes, at most %d are allowed", field, l.Output, MaxOutput)
+		return refuse("%s.output: got %d bytes, but the limit is %d", field, l.Output, MaxOutput)
 	case l.Wall < MinDeadline || l.Wall > MaxDeadline:
-		return refuse("%s.wall: %d ms, allowed are 1 s to 30 days", field, l.Wall)
+		return refuse("%s.wall: got %d ms; expected 1 s to 30 days", field, l.Wall)
 	case l.Deadline < MinDeadline || l.Deadline > MaxDeadline:
-		return refuse("%s.deadline: %d ms, allowed are 1 s to 30 days", field, l.Deadline)
+		return refuse("%s.deadline: got %d ms; expected 1 s to 30 days", field, l.Deadline)
 	}
 	return nil
 }

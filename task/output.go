@@ -140,7 +140,7 @@ func DecodeOutputList(b []byte) (OutputList, error) { return ReadOutputList(b, n
 func ReadOutputList(b []byte, room OutputList) (OutputList, error) {
 	r := reader{b: b}
 	if !r.literal(outputMagic) {
-		return nil, fmt.Errorf("%w: does not begin as one", ErrBadOutput)
+		return nil, fmt.Errorf("%w: wrong header", ErrBadOutput)
 	}
 	n := r.uvarint()
 	if n > MaxOutputFiles+2 {
@@ -246,7 +246,7 @@ func lineRange(l *Lines, i uint64, page []byte) (InputRange, error) {
 	k := int(i % LinesPerPage)
 	want := int(min(LinesPerPage, l.Tasks-i+uint64(k)))
 	if len(page) != want*lineEntrySize {
-		return InputRange{}, fmt.Errorf("%w: page of %d bytes, want %d", ErrBadIndex, len(page), want*lineEntrySize)
+		return InputRange{}, fmt.Errorf("%w: page of %d bytes, expected %d", ErrBadIndex, len(page), want*lineEntrySize)
 	}
 	e := page[k*lineEntrySize : (k+1)*lineEntrySize]
 	offset, length := binary.BigEndian.Uint64(e), binary.BigEndian.Uint64(e[8:])
@@ -282,7 +282,7 @@ type PieceList []byte
 // Check refuses a list that cannot be that of a file of so many bytes.
 func (l PieceList) Check(size int64) error {
 	if want := PieceListSize(size); size < 0 || int64(len(l)) != want {
-		return fmt.Errorf("%w: it has %d bytes, that of a file of %d bytes has %d", ErrBadPieces, len(l), size, want)
+		return fmt.Errorf("%w: the list has %d bytes, but a file of %d bytes needs a list of %d bytes", ErrBadPieces, len(l), size, want)
 	}
 	return nil
 }

@@ -37,11 +37,11 @@ type Column struct {
 func (t *Table) validate() error {
 	switch {
 	case t == nil || t.Index.IsZero():
-		return refuse("split.table: no digest of its index")
+		return refuse("split.table: the index has no digest")
 	case len(t.Columns) == 0 || len(t.Columns) > MaxColumns:
-		return refuse("split.table: %d columns, allowed are 1 to %d", len(t.Columns), MaxColumns)
+		return refuse("split.table: got %d columns; expected 1 to %d", len(t.Columns), MaxColumns)
 	case t.Rows == 0 || t.Rows > MaxRows:
-		return refuse("split.table: %d rows, allowed are 1 to %d; split a longer file by lines", t.Rows, MaxRows)
+		return refuse("split.table: got %d rows; expected 1 to %d (for a longer file, use split.lines)", t.Rows, MaxRows)
 	}
 	width, seen := 0, map[string]bool{}
 	for _, c := range t.Columns {
@@ -51,7 +51,7 @@ func (t *Table) validate() error {
 		width += int(c.Width)
 	}
 	if width > MaxRowBytes {
-		return refuse("split.table: up to %d bytes in a row, at most %d are allowed; split a file with longer rows by lines", width, MaxRowBytes)
+		return refuse("split.table: a row can reach %d bytes, but the limit is %d; for longer rows, use split.lines", width, MaxRowBytes)
 	}
 	return nil
 }
@@ -62,7 +62,7 @@ func validateParameter(field, name string, seen map[string]bool) error {
 		return refuse("%s: the parameter name %q must be a letter followed by letters, digits or _", field, clip(name))
 	}
 	if seen[name] || name == "index" {
-		return refuse("%s: the name %q is used twice (index is taken: it is the task's number)", field, name)
+		return refuse("%s: the name %q is used twice (the name index is reserved for the task's number)", field, name)
 	}
 	seen[name] = true
 	return nil
@@ -83,7 +83,7 @@ func (t *Table) CheckPage(n uint64, page []byte) error {
 		rows++
 	}
 	if want := min(RowsPerPage, t.Rows-min(t.Rows, n*RowsPerPage)); rows != want {
-		return fmt.Errorf("%w: page %d has %d rows, want %d", ErrBadIndex, n, rows, want)
+		return fmt.Errorf("%w: page %d has %d rows, expected %d", ErrBadIndex, n, rows, want)
 	}
 	return nil
 }
@@ -201,12 +201,12 @@ func (s Selection) Count() uint64 {
 
 func (s Selection) validate(points uint64) error {
 	if len(s) > MaxRuns {
-		return refuse("only: %d runs of points, at most %d are allowed", len(s), MaxRuns)
+		return refuse("only: got %d ranges of points, but the limit is %d", len(s), MaxRuns)
 	}
 	before := Run{}
 	for k, r := range s {
 		if r.End <= before.End || k > 0 && r.Skipped <= before.Skipped || uint64(r.End)+uint64(r.Skipped) > points {
-			return refuse("only: run %d is empty, out of order, or beyond the split's %d points", k, points)
+			return refuse("only: range %d is empty, out of order, or beyond the split's %d points", k, points)
 		}
 		before = r
 	}

@@ -91,22 +91,22 @@ func TestAVerifierRunsItsOwnScript(t *testing.T) {
 func TestSweepsThatAreRefused(t *testing.T) {
 	input := func(path string) []task.Input { return []task.Input{{Path: path, Blob: task.EmptyDigest}} }
 	for want, spoil := range map[string]func(*task.JobSpec){
-		"no digest":      func(s *task.JobSpec) { s.Split.Table = nil },
-		"0 rows":         func(s *task.JobSpec) { s.Split.Table.Rows = 0 },
-		"used twice":     func(s *task.JobSpec) { s.Split.Table.Columns[1].Name = "beta" },
-		"bytes in a row": func(s *task.JobSpec) { s.Split.Table.Columns[1].Width = task.MaxRowBytes },
-		"run 0":          func(s *task.JobSpec) { s.Only.Add(2) },
-		"run 1":          func(s *task.JobSpec) { s.Only = task.Selection{{End: 1, Skipped: 1}, {End: 2}} },
+		"no digest":       func(s *task.JobSpec) { s.Split.Table = nil },
+		"0 rows":          func(s *task.JobSpec) { s.Split.Table.Rows = 0 },
+		"used twice":      func(s *task.JobSpec) { s.Split.Table.Columns[1].Name = "beta" },
+		"a row can reach": func(s *task.JobSpec) { s.Split.Table.Columns[1].Width = task.MaxRowBytes },
+		"range 0":         func(s *task.JobSpec) { s.Only.Add(2) },
+		"range 1":         func(s *task.JobSpec) { s.Only = task.Selection{{End: 1, Skipped: 1}, {End: 2}} },
 		"grid.x.step": func(s *task.JobSpec) {
 			s.Split = task.Split{Kind: task.SplitGrid, Grid: []task.Axis{{Name: "x", Range: &task.Range{To: 5}}}}
 		},
-		"ten digits": func(s *task.JobSpec) {
+		"ten-digit": func(s *task.JobSpec) {
 			s.Reduce = &task.Reduce{Program: s.Program, FanIn: 2, Limits: limits(), Inputs: input("0000000001/stdout")}
 		},
-		"cannot stand beside": func(s *task.JobSpec) {
+		"conflicts with": func(s *task.JobSpec) {
 			s.Compare = &task.Compare{Program: s.Program, Meter: 1, Limits: limits(), Inputs: input("result/stdout")}
 		},
-		"leaves out more": func(s *task.JobSpec) {
+		"skips more": func(s *task.JobSpec) {
 			s.Check.Replicate, s.Prove = 1, &task.Prove{Program: s.Program, Meter: 1, Limits: limits(), Skip: 3}
 		},
 	} {

@@ -105,7 +105,7 @@ func (r Region) Check() error {
 		ok = ok && p != "" && strings.Trim(p, "ABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789") == ""
 	}
 	if !ok || len(parts[0]) != 2 || !strings.Contains(countries, " "+parts[0]+" ") {
-		return fmt.Errorf("%.40q is no region; want a country by its two letters, such as DE, or a part of one, such as DE-BY or US-CAL-CISO", string(r))
+		return fmt.Errorf("%.40q is not a region; expected a two-letter country code such as DE, or a subdivision such as DE-BY or US-CAL-CISO", string(r))
 	}
 	return nil
 }
@@ -146,12 +146,12 @@ func (s *Regions) validate() error {
 		return nil
 	}
 	if len(s.Require)+len(s.Prefer) == 0 {
-		return refuse("regions: none is named")
+		return refuse("regions: no region is specified")
 	}
 	for i, list := range [][]Region{s.Require, s.Prefer} {
 		field := [...]string{"regions.require", "regions.prefer"}[i]
 		if len(list) > MaxRegions {
-			return refuse("%s: %d regions, at most %d are allowed", field, len(list), MaxRegions)
+			return refuse("%s: got %d regions, but the limit is %d", field, len(list), MaxRegions)
 		}
 		for k, r := range list {
 			if r == "" {
@@ -167,7 +167,7 @@ func (s *Regions) validate() error {
 	}
 	for _, r := range s.Prefer {
 		if !s.Admit(r) && !slices.ContainsFunc(s.Require, func(part Region) bool { return part.In(r) }) {
-			return refuse("regions.prefer: %s is not among those that are required", r)
+			return refuse("regions.prefer: %s is not one of the required regions", r)
 		}
 	}
 	return nil

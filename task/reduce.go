@@ -23,17 +23,17 @@ func (r *Reduce) validate() error {
 		return nil
 	}
 	if r.Program.IsZero() {
-		return refuse("reduce.program: none is named")
+		return refuse("reduce.program: no program is specified")
 	}
 	if r.FanIn < 2 || r.FanIn > MaxFanIn {
-		return refuse("reduce.fan_in: %d, allowed are 2 to %d", r.FanIn, MaxFanIn)
+		return refuse("reduce.fan_in: got %d; expected 2 to %d", r.FanIn, MaxFanIn)
 	}
 	if err := r.Limits.validate("reduce.limits"); err != nil {
 		return err
 	}
 	for i, in := range r.Inputs {
 		if top, _, _ := strings.Cut(in.Path, "/"); len(top) == len(ReduceInputDir(0)) && strings.Trim(top, "0123456789") == "" {
-			return refuse("reduce.inputs[%d]: names of ten digits are for the results that it reads; give %q another path", i, clip(in.Path))
+			return refuse("reduce.inputs[%d]: ten-digit names are reserved for the results being reduced; give %q another path", i, clip(in.Path))
 		}
 	}
 	if err := validateInputs("reduce.inputs", r.Inputs); err != nil {
@@ -92,7 +92,7 @@ func DecodeReducePage(b []byte) (ReducePage, error) {
 	}
 	n := r.uvarint()
 	if n > MaxFanIn {
-		return ReducePage{}, fmt.Errorf("%w: %d inputs, at most %d", ErrBadIndex, n, MaxFanIn)
+		return ReducePage{}, fmt.Errorf("%w: got %d inputs, but the limit is %d", ErrBadIndex, n, MaxFanIn)
 	}
 	var p ReducePage
 	for range n {
@@ -134,7 +134,7 @@ func (s *JobSpec) reduceTask(t Task, page []byte) (Task, error) {
 	})
 	for _, in := range p.Inputs {
 		if in.Index < next || in.Index >= to {
-			return Task{}, fmt.Errorf("task %d of level %d of job %s: %w: it lists task %d, its group is %d to %d",
+			return Task{}, fmt.Errorf("task %d of level %d of job %s: %w: the page lists task %d, which is outside the range %d to %d",
 				t.Index, t.Level, t.Job, ErrBadIndex, in.Index, from, to)
 		}
 		next = in.Index + 1

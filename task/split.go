@@ -61,11 +61,11 @@ func (r *Range) count() uint64 {
 func (r *Range) validate(field string) error {
 	switch {
 	case r.Step < 1:
-		return refuse("%s.step: %d, it must be at least 1", field, r.Step)
+		return refuse("%s.step: got %d; expected at least 1", field, r.Step)
 	case r.To <= r.From:
-		return refuse("%s: from %d to %d is empty; to must be larger than from", field, r.From, r.To)
+		return refuse("%s: the range from %d to %d is empty; its end must be larger than its start", field, r.From, r.To)
 	case r.count() > MaxTasks:
-		return refuse("%s: %d tasks, at most %d are allowed; use a larger step", field, r.count(), MaxTasks)
+		return refuse("%s: got %d tasks, but the limit is %d; use a larger step", field, r.count(), MaxTasks)
 	}
 	return nil
 }
@@ -169,12 +169,12 @@ func (s *Split) validate() error {
 	case SplitExams:
 		return s.Exams.validate()
 	}
-	return refuse("split: %q is none of range, grid, lines, table", clip(string(s.Kind)))
+	return refuse("split: unknown kind %q; expected range, grid, lines or table", clip(string(s.Kind)))
 }
 
 func validateGrid(grid []Axis) error {
 	if len(grid) == 0 || len(grid) > MaxAxes {
-		return refuse("split.grid: %d parameters, allowed are 1 to %d", len(grid), MaxAxes)
+		return refuse("split.grid: got %d parameters; expected 1 to %d", len(grid), MaxAxes)
 	}
 	n, bytes, seen := uint64(1), 0, map[string]bool{}
 	for _, a := range grid {
@@ -186,7 +186,7 @@ func validateGrid(grid []Axis) error {
 				return err
 			}
 		} else if len(a.Values) == 0 || len(a.Values) > MaxAxisValues {
-			return refuse("split.grid.%s: %d values, allowed are 1 to %d", a.Name, len(a.Values), MaxAxisValues)
+			return refuse("split.grid.%s: got %d values; expected 1 to %d", a.Name, len(a.Values), MaxAxisValues)
 		}
 		for _, v := range a.Values {
 			bytes += len(v)
@@ -200,7 +200,7 @@ func validateGrid(grid []Axis) error {
 		}
 	}
 	if bytes > MaxGridBytes {
-		return refuse("split.grid: %d bytes of values, at most %d are allowed; put long values into a file and split by lines", bytes, MaxGridBytes)
+		return refuse("split.grid: got %d bytes of values, but the limit is %d; put long values into a file and split by lines", bytes, MaxGridBytes)
 	}
 	return nil
 }
@@ -211,15 +211,15 @@ func (l *Lines) validate() error {
 	}
 	switch {
 	case l.PerTask == 0:
-		return refuse("split.lines: lines a task must be at least 1")
+		return refuse("split.lines: each task needs at least 1 line")
 	case l.Size == 0 || l.Tasks == 0:
 		return refuse("split.lines: the file %q is empty, so there is nothing to compute", l.Path)
 	case l.Size < 0 || l.Size > MaxInputSize:
-		return refuse("split.lines: %d bytes, at most %d are allowed", l.Size, MaxInputSize)
+		return refuse("split.lines: got %d bytes, but the limit is %d", l.Size, MaxInputSize)
 	case l.Tasks > MaxLineTasks:
-		return refuse("split.lines: %d tasks, at most %d are allowed; put more lines into a task", l.Tasks, MaxLineTasks)
+		return refuse("split.lines: got %d tasks, but the limit is %d; put more lines into a task", l.Tasks, MaxLineTasks)
 	case l.Blob.IsZero() || l.Index.IsZero():
-		return refuse("split.lines: no digest of the file or of its index")
+		return refuse("split.lines: the file or its index has no digest")
 	}
 	return nil
 }

@@ -255,20 +255,20 @@ func TestValidateNamesTheField(t *testing.T) {
 		{"step of nothing", "split.range.step:", func(s *task.JobSpec) { s.Split.Range.Step = 0 }},
 		{"too many tasks", "use a larger step", func(s *task.JobSpec) { s.Split.Range.To = math.MaxInt64 }},
 		{"no split", "split:", func(s *task.JobSpec) { s.Split.Kind = "" }},
-		{"unknown placeholder", "{form} is not known; known here are {index}, {from}, {to}", func(s *task.JobSpec) { s.Args[0] = "{form}" }},
+		{"unknown placeholder", "{form} is not known; the available placeholders are {index}, {from}, {to}", func(s *task.JobSpec) { s.Args[0] = "{form}" }},
 		{"open brace", "never closed", func(s *task.JobSpec) { s.Args[0] = "{from" }},
 		{"replicate nothing", "check.replicate:", func(s *task.JobSpec) { s.Check.Replicate = 0 }},
 		{"fewer attempts than replicas", "check.max_attempts:", func(s *task.JobSpec) { s.Check.MaxAttempts = 1 }},
 		{"odd memory", "limits.memory:", func(s *task.JobSpec) { s.Limits.Memory = 1000 }},
 		{"no work", "limits.work:", func(s *task.JobSpec) { s.Limits.Work = 0 }},
 		{"path that climbs", "inputs[0]:", func(s *task.JobSpec) { s.Inputs = []task.Input{{Path: "../x", Blob: task.Digest{1}}} }},
-		{"inputs in each other's way", "cannot stand beside", func(s *task.JobSpec) {
+		{"inputs in each other's way", "conflicts with", func(s *task.JobSpec) {
 			s.Inputs = []task.Input{{Path: "a", Blob: task.Digest{1}}, {Path: "a/b", Blob: task.Digest{1}}}
 		}},
 		{"fan in of one", "reduce.fan_in:", func(s *task.JobSpec) { s.Reduce = &task.Reduce{Program: s.Program, FanIn: 1, Limits: limits()} }},
 		{"empty grid", "split.grid:", func(s *task.JobSpec) { s.Split = task.Split{Kind: task.SplitGrid} }},
 		{
-			"arguments that explode", "bytes a task", func(s *task.JobSpec) {
+			"arguments that explode", "arguments can reach", func(s *task.JobSpec) {
 				s.Split = task.Split{Kind: task.SplitGrid, Grid: []task.Axis{{Name: "a", Values: []string{strings.Repeat("x", 60_000)}}}}
 				s.Args = []string{strings.Repeat("{a}", 1000)}
 			},

@@ -109,12 +109,12 @@ const numberWidth = 20
 // validateArgs checks that every {placeholder} is known, and no task's arguments grow beyond their bound.
 func validateArgs(field string, args []string, known []placeholder) error {
 	if len(args) > MaxArgs {
-		return refuse("%s: %d arguments, at most %d are allowed", field, len(args), MaxArgs)
+		return refuse("%s: got %d arguments, but the limit is %d", field, len(args), MaxArgs)
 	}
 	total := 0
 	for i, a := range args {
 		if !utf8.ValidString(a) || strings.ContainsRune(a, 0) {
-			return refuse("%s[%d]: want text without zero bytes", field, i)
+			return refuse("%s[%d]: expected UTF-8 text with no NUL bytes", field, i)
 		}
 		for rest := a; rest != ""; {
 			var part argPart
@@ -124,9 +124,9 @@ func validateArgs(field string, args []string, known []placeholder) error {
 			case !part.placeholder:
 				total += len(part.text)
 			case !part.closed:
-				return refuse("%s[%d] %q: a { is never closed; write {{ for a brace itself", field, i, clip(a))
+				return refuse("%s[%d] %q: a { is never closed; write {{ for a literal brace", field, i, clip(a))
 			case k < 0:
-				return refuse("%s[%d]: {%s} is not known; known here are %s; write {{ for a brace itself",
+				return refuse("%s[%d]: {%s} is not known; the available placeholders are %s; write {{ for a literal brace",
 					field, i, clip(part.text), placeholderNames(known))
 			default:
 				total += known[k].width
@@ -134,7 +134,7 @@ func validateArgs(field string, args []string, known []placeholder) error {
 		}
 	}
 	if total > MaxArgBytes {
-		return refuse("%s: up to %d bytes a task, at most %d are allowed; put long ones into an input file", field, total, MaxArgBytes)
+		return refuse("%s: a task's arguments can reach %d bytes, but the limit is %d; put long values into an input file", field, total, MaxArgBytes)
 	}
 	return nil
 }

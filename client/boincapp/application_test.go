@@ -217,7 +217,7 @@ func TestBOINCsGroupCanListTheCodeCache(t *testing.T) {
 	}
 }
 
-const goesOn = "goes on from its checkpoint"
+const goesOn = "resumes from its checkpoint"
 
 func TestItGoesOnAfterQuitAndKill(t *testing.T) {
 	job := &boincjob.Job{}

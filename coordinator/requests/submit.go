@@ -26,7 +26,7 @@ func (c *checker) submit(p *protocol.Submit) (state.Command, error) {
 		return nil, err
 	}
 	if spec.Split.Kind == task.SplitExams {
-		return nil, protocol.Refuse(protocol.CodeInvalid, "split: expected a range, a grid, a table or lines; exams are reserved for coordinators")
+		return nil, protocol.Refuse(protocol.CodeInvalid, "split: expected a range, a grid, a table or lines; only coordinators can create verification jobs")
 	}
 	if len(spec.Results) > 0 {
 		return nil, protocol.Refuse(protocol.CodeInvalid, "results: only a step in a chain can read the results of other jobs")

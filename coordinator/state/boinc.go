@@ -200,7 +200,7 @@ func (c *checker) boinc() {
 	s, hosts := &c.s.Boinc, uint32(0)
 	for i, b := range s.accounts.From(0) {
 		c.expect(s.placeOf[b.Account] == i, "account %d has two BOINC account records", b.Account)
-		c.expect(s.mayAllow(b.Allow, b.Asked), "V2: account %d allows the projects %v, and was shown %d", b.Account, b.Allow, b.Asked)
+		c.expect(s.mayAllow(b.Allow, b.Asked), "V2: account %d allows the projects %v, but was shown only %d projects", b.Account, b.Allow, b.Asked)
 		if b.Closed {
 			c.expect(b.Login == BoincLogin{} && len(b.Allow) == 0 && b.Public == BoincHash{}, "account %d is closed, but was not erased", b.Account)
 		} else {
@@ -212,9 +212,9 @@ func (c *checker) boinc() {
 			hosts++
 		}
 	}
-	c.expect(hosts == s.hosts.Len(), "BOINC accounts have %d hosts, and %d averages", hosts, s.hosts.Len())
+	c.expect(hosts == s.hosts.Len(), "BOINC accounts have %d hosts, but %d credit averages", hosts, s.hosts.Len())
 	for _, h := range s.hosts.From(0) {
-		c.expect(h.Day == s.today() && h.Average >= 0, "host %d has the average %d on day %d", h.Host, h.Average, h.Day)
+		c.expect(h.Day == s.today() && h.Average >= 0, "host %d has an invalid average credit of %d on day %d", h.Host, h.Average, h.Day)
 	}
 }
 

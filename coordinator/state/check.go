@@ -85,18 +85,18 @@ func (c *checker) ledger() {
 	}
 	var sum, left int64
 	for i, h := range s.Registry.hosts.From(1) {
-		c.expect(h.Pending == pending[i] && h.Earned >= earned[i], "C1: host %d has credit %d pending and %d earned, its attempts give %d and %d", i, h.Pending, h.Earned, pending[i], earned[i])
+		c.expect(h.Pending == pending[i] && h.Earned >= earned[i], "C1: host %d has %d pending and %d earned credit, but its attempts add up to %d and %d", i, h.Pending, h.Earned, pending[i], earned[i])
 		sum += h.Pending + h.Earned
 		left += h.Earned - earned[i]
 	}
-	c.expect(left == gone, "C1: hosts earned %d for sealed attempts, the stages count %d", left, gone)
+	c.expect(left == gone, "C1: hosts earned %d for sealed attempts, but the stages count %d", left, gone)
 	for i, p := range s.Registry.projects.From(1) {
 		c.expect(p.Pending <= 0 && p.Spent <= 0, "C1: project %d has a positive balance", i)
 		sum += p.Pending + p.Spent
 	}
 	c.expect(sum == 0, "C1: the balances sum to %d", sum)
 	for i, j := range s.Work.jobs.From(1) {
-		c.expect(j.Credit == perJob[i], "C1: job %d granted %d, its attempts give %d", i, j.Credit, perJob[i])
+		c.expect(j.Credit == perJob[i], "C1: job %d granted %d, but its attempts add up to %d", i, j.Credit, perJob[i])
 	}
 }
 
@@ -113,12 +113,12 @@ func (c *checker) stage(id task.StageID) {
 			released++
 			c.expect(n.accepted+n.failed == chunkSize(st.Count, k), "T6: stage %d: chunk %d is released with %d verdicts", id, k, n.accepted+n.failed)
 			c.expect(uint64(chunk.Failed) == n.failed && (n.gone > 0 || uint64(chunk.Errors) == n.errors),
-				"stage %d: chunk %d counts %d failed and %d errors, its tasks have %d and %d", id, k, chunk.Failed, chunk.Errors, n.failed, n.errors)
+				"stage %d: chunk %d counts %d failed and %d errors, but its tasks have %d and %d", id, k, chunk.Failed, chunk.Errors, n.failed, n.errors)
 		}
 		c.overflowed(id, k, n)
 		if chunk.Released && !chunk.Sealed && chunk.Overflow == 0 {
 			root := task.Prune(s.Work.sizeOf(id, k), nil, s.Work.leaves(id, k))[0]
-			c.expect(chunk.Root == root, "stage %d: chunk %d has root %s, its results give %s", id, k, chunk.Root.Short(), root.Short())
+			c.expect(chunk.Root == root, "stage %d: chunk %d has root %s, but its results hash to %s", id, k, chunk.Root.Short(), root.Short())
 		}
 		if chunk.Sealed {
 			sealed++
@@ -126,7 +126,7 @@ func (c *checker) stage(id task.StageID) {
 		}
 	}
 	c.expect(st.Errors == ended && st.Accepted == accepted && st.Failed == failed && st.Released == released && st.Sealed == sealed,
-		"stage %d counts %d errors, %d accepted, %d failed, %d released, %d sealed; its chunks give %d, %d, %d, %d, %d",
+		"stage %d counts %d errors, %d accepted, %d failed, %d released, %d sealed, but its chunks add up to %d, %d, %d, %d, %d",
 		id, st.Errors, st.Accepted, st.Failed, st.Released, st.Sealed, ended, accepted, failed, released, sealed)
 	c.expect(st.Cursor == tables.tasks.Len() && st.Cursor <= st.Count && tables.chunks.Len() == chunksOf(st.Cursor),
 		"stage %d has touched %d of %d tasks, and has records for %d in %d chunks", id, st.Cursor, st.Count, tables.tasks.Len(), tables.chunks.Len())
@@ -169,7 +169,7 @@ func (c *checker) chunk(id task.StageID, k uint64, chunk *Chunk) (n verdicts) {
 		}
 		n.accepted, n.failed = n.accepted+n.gone-failed, n.failed+failed
 	}
-	c.expect(uint64(chunk.Decided) == n.accepted+n.failed, "stage %d: chunk %d counts %d verdicts, its tasks have %d", id, k, chunk.Decided, n.accepted+n.failed)
+	c.expect(uint64(chunk.Decided) == n.accepted+n.failed, "stage %d: chunk %d counts %d verdicts, but its tasks have %d", id, k, chunk.Decided, n.accepted+n.failed)
 	return n
 }
 
@@ -184,7 +184,7 @@ func (c *checker) task(stage task.StageID, i uint64, t *Task) {
 		if !a.Excused() {
 			tries++
 		}
-		c.expect(!a.Excused() || a.State == AttemptReturned || a.State == AttemptDropped, "attempt %d is excused in state %d", slot, a.State)
+		c.expect(!a.Excused() || a.State == AttemptReturned || a.State == AttemptDropped, "attempt %d is marked as an uncounted retry, which is invalid in state %d", slot, a.State)
 		c.expect(a.Stage == stage && uint64(a.Index) == i, "attempt %d is linked to task %d of stage %d, but refers to task %d of stage %d", slot, i, stage, a.Index, a.Stage)
 		if a.State == AttemptOpen {
 			open++
@@ -205,13 +205,13 @@ func (c *checker) task(stage task.StageID, i uint64, t *Task) {
 	}
 	c.expect(records == tries || records <= task.MaxAttempts, "task %d of stage %d keeps %d attempts, more than a sheaf holds", i, stage, records)
 	c.expect(t.Open == open && t.Reported == reported && t.Tries == tries,
-		"task %d of stage %d counts %d open, %d reported, %d tries; its attempts give %d, %d, %d", i, stage, t.Open, t.Reported, t.Tries, open, reported, tries)
+		"task %d of stage %d counts %d open, %d reported, %d tries, but its attempts add up to %d, %d, %d", i, stage, t.Open, t.Reported, t.Tries, open, reported, tries)
 	if s.Stage(stage).Bound != 0 {
 		c.audited(stage, i, t)
 		return
 	}
 	check := s.Work.checkOf(stage)
-	c.expect(t.Tries+t.Want <= max(check.MaxAttempts, check.Replicate), "task %d of stage %d: %d tries and %d wanted, at most %d", i, stage, t.Tries, t.Want, check.MaxAttempts)
+	c.expect(t.Tries+t.Want <= max(check.MaxAttempts, check.Replicate), "task %d of stage %d has had %d attempts and wants %d more, but the limit is %d", i, stage, t.Tries, t.Want, check.MaxAttempts)
 	switch t.State {
 	case TaskLive:
 		c.expect(t.Want > 0 || t.Open > 0 || t.Ripe, "P4: task %d of stage %d is stuck with nothing pending", i, stage)
@@ -262,11 +262,11 @@ func (c *checker) attempts() {
 		made[st.Job] += st.SealedAttempts
 	}
 	for i, h := range s.Registry.hosts.From(1) {
-		c.expect(h.Valid >= valid[i] && h.Wrong >= wrong[i], "host %d counts %d valid and %d wrong, its attempts give %d and %d", i, h.Valid, h.Wrong, valid[i], wrong[i])
+		c.expect(h.Valid >= valid[i] && h.Wrong >= wrong[i], "host %d counts %d valid and %d wrong, but its attempts add up to %d and %d", i, h.Valid, h.Wrong, valid[i], wrong[i])
 	}
 	for i, j := range s.Work.jobs.From(1) {
-		c.expect(j.Attempts == made[i], "job %d counts %d attempts, there are %d", i, j.Attempts, made[i])
+		c.expect(j.Attempts == made[i], "job %d counts %d attempts, but there are %d", i, j.Attempts, made[i])
 	}
 	err := errors.Join(fitsResults(&s.Work.trails, &s.Work.attempts), fitsResults(&s.Trust.kinds, &s.Work.attempts), fitsResults(&s.Trust.votes, &s.Work.attempts))
-	c.expect(err == nil, "trails, kinds or votes: %v", err)
+	c.expect(err == nil, "invalid checkpoint hashes, result groups or votes: %v", err)
 }

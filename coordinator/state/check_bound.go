@@ -25,7 +25,7 @@ func (c *checker) audited(stage task.StageID, i uint64, t *Task) {
 	c.expect(x.First == 0 || x.Lot >= x.Rate || x.Need > 1, "I4: task %d of stage %d was selected for a spot check, but does not require a second vote", i, stage)
 	switch t.State {
 	case TaskAccepted:
-		c.expect(t.Want == 0 && !t.Disputed && (x.Settled || votes >= int(x.Need) || s.Trust.Voiding()), "I5: task %d of stage %d has %d votes, %d are needed", i, stage, votes, x.Need)
+		c.expect(t.Want == 0 && !t.Disputed && (x.Settled || votes >= int(x.Need) || s.Trust.Voiding()), "I5: task %d of stage %d has %d votes, but %d are needed", i, stage, votes, x.Need)
 	case TaskLive:
 		c.expect(!running || t.Want > 0 || t.Open > 0 || t.Ripe || s.Trust.Voiding(), "P4: task %d of stage %d is stuck with nothing pending", i, stage)
 	case TaskFailed:
@@ -64,7 +64,7 @@ func (c *checker) bounds() {
 	}
 	for e, n := range drawn {
 		k := s.Epochs.table.At(uint32(e))
-		c.expect(k.Drawn == n && (k.Told == 0 || n == 0 && uint32(e) != s.cluster.Epoch), "T4: epoch %d counts %d results that are not sealed, there are %d; its key is public: %v", e, k.Drawn, n, k.Told != 0)
+		c.expect(k.Drawn == n && (k.Told == 0 || n == 0 && uint32(e) != s.cluster.Epoch), "T4: epoch %d counts %d unsealed results, but there are %d (key published: %v)", e, k.Drawn, n, k.Told != 0)
 	}
 }
 

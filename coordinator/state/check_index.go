@@ -22,12 +22,12 @@ func (c *checker) index() {
 	r, q := &s.Registry, &again.Registry
 	c.expect(maps.Equal(r.accountOf, q.accountOf) && maps.Equal(r.hostOf, q.hostOf) && maps.Equal(r.projectOf, q.projectOf) && maps.Equal(r.appOf, q.appOf) && maps.Equal(r.versionOf, q.versionOf),
 		"index: mismatch in accounts, hosts, projects or programs")
-	c.expect(r.roster.equal(&q.roster), "index: the roster has %+v, the hosts give %+v, or they differ in their members", r.roster.counts, q.roster.counts)
+	c.expect(r.roster.equal(&q.roster), "index: mismatch in the host roster: got %+v, expected %+v", r.roster.counts, q.roster.counts)
 	got, want := &r.holdings, &q.holdings
-	c.expect(got.countries == want.countries && slices.Equal(got.accounts, want.accounts), "accounts have %v of the fleet, their hosts give %v", got.accounts, want.accounts)
+	c.expect(got.countries == want.countries && slices.Equal(got.accounts, want.accounts), "index: mismatch in the fleet shares of accounts: got %v, expected %v", got.accounts, want.accounts)
 	c.expect(s.Boinc.sameIndex(&again.Boinc), "index: mismatch in BOINC accounts or their hosts")
 	t, u := &s.Trust, &again.Trust
-	c.expect(maps.Equal(t.present, u.present) && t.examined.Equal(&u.examined), "index: jobs %v are being examined, the index has %v", slices.Collect(u.examined.From(0)), slices.Collect(t.examined.From(0)))
+	c.expect(maps.Equal(t.present, u.present) && t.examined.Equal(&u.examined), "index: jobs %v are being examined, but the index has %v", slices.Collect(u.examined.From(0)), slices.Collect(t.examined.From(0)))
 	c.expect(maps.Equal(t.caseAt, u.caseAt) && maps.EqualFunc(t.errataOf, u.errataOf, slices.Equal), "index: mismatch in cases or corrections")
 	c.workIndex(&s.Work, &again.Work)
 	stages := func(with string, found, derived *pages.Set[task.StageID]) {
@@ -48,10 +48,10 @@ func (c *checker) workIndex(w, again *Work) {
 	c.expect(maps.Equal(w.numbers, again.numbers) && slices.Equal(w.active, again.active), "index: jobs %v are running, but the index has %v", again.active, w.active)
 	c.expect(w.attempts.free.Equal(&again.attempts.free), "index: mismatch in free attempt slots")
 	for i := range again.held {
-		c.expect(slices.Equal(slices.Sorted(slices.Values(w.held[i])), slices.Sorted(slices.Values(again.held[i]))), "index: host %d holds attempts %v, the index has %v", i, again.held[i], w.held[i])
+		c.expect(slices.Equal(slices.Sorted(slices.Values(w.held[i])), slices.Sorted(slices.Values(again.held[i]))), "index: host %d holds attempts %v, but the index has %v", i, again.held[i], w.held[i])
 	}
 	h := &w.deadlines
-	c.expect(len(h.order) == len(again.deadlines.order), "index: %d stages have deadlines, the index has %d", len(again.deadlines.order), len(h.order))
+	c.expect(len(h.order) == len(again.deadlines.order), "index: %d stages have deadlines, but the index has %d", len(again.deadlines.order), len(h.order))
 	for _, d := range again.deadlines.order {
 		k := int(h.place[d.stage])
 		c.expect(k > 0 && h.order[k-1].stage == d.stage && h.order[k-1].soonest <= d.soonest && !h.Less(k-1, (k-2)/2), "index: the deadline of stage %d is misplaced in the heap", d.stage)
@@ -65,7 +65,7 @@ func (c *checker) workIndex(w, again *Work) {
 		c.expect(x.waiting.Equal(&y.waiting) && x.fresh.Equal(&y.fresh) && x.disputed.Equal(&y.disputed) && x.ripe.Equal(&y.ripe), "index: mismatch in the chunks of stage %d with pending work", id)
 		for n := range w.tasks[id].chunks.Len() {
 			a, b := x.at(n), y.at(n)
-			c.expect((a == nil) == (b == nil), "index: chunk %d of stage %d is indexed although it is sealed, or the other way round", n, id)
+			c.expect((a == nil) == (b == nil), "index: chunk %d of stage %d must be indexed if and only if it is unsealed", n, id)
 			if a == nil || b == nil {
 				continue
 			}

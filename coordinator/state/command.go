@@ -265,7 +265,7 @@ func Since(c Command) uint16 { return since(c, Newest) }
 // is.
 func Fit(c Command, version uint16) error {
 	if need := since(c, version); need > version {
-		return protocol.Refuse(protocol.CodeConflict, "this needs version %d of the cluster, which has version %d until all of its coordinators run a program that knows more: upgrade the others first", need, version)
+		return protocol.Refuse(protocol.CodeConflict, "this needs version %d of the cluster, but the cluster stays at version %d until all coordinators are upgraded; upgrade the others first", need, version)
 	}
 	return nil
 }

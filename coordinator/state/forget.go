@@ -214,7 +214,7 @@ func (c *checker) forgetting() {
 	for n, j := range s.Work.jobs.From(1) {
 		if j.Retention.Forgotten != 0 {
 			count++
-			c.expect(j.State != JobRunning && needs.ofJob(n).IsZero(), "job %d is forgotten in state %d, and needed by job %s", n, j.State, needs.ofJob(n))
+			c.expect(j.State != JobRunning && needs.ofJob(n).IsZero(), "job %d was deleted while running or still needed (state %d, needed by job %s)", n, j.State, needs.ofJob(n))
 		}
 		if places := s.Chains.uses[n]; len(places) > 0 {
 			kept := slices.ContainsFunc(places, func(chain ChainNumber) bool { return s.Chains.At(chain).Retention.Forgotten == 0 })

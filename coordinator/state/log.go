@@ -189,7 +189,7 @@ func (c *checker) publicLog() {
 	}
 	tree := l.wholeTree()
 	size, root := c.s.Log.Tree()
-	c.expect(size == l.entries.Len() && size == tree.Size() && root == tree.Root(), "the tree of the public log has %d entries and root %s, its entries give %d and %s", size, root.Short(), tree.Size(), tree.Root().Short())
+	c.expect(size == l.entries.Len() && size == tree.Size() && root == tree.Root(), "the tree of the public log has %d entries and root %s, but its entries add up to %d and %s", size, root.Short(), tree.Size(), tree.Root().Short())
 	for b := range l.bundles.Len() {
 		c.expect(!l.bundles.At(b).Digest.IsZero(), "bundle %d of the public log has no digest", b)
 	}

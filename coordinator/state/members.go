@@ -37,7 +37,7 @@ type InitCluster struct {
 
 func (c *InitCluster) apply(s *State) Answer {
 	if !s.cluster.ID.IsZero() {
-		return refuse(protocol.CodeConflict, "the cluster was initialised before, as %s", s.cluster.ID)
+		return refuse(protocol.CodeConflict, "the cluster is already initialised, with ID %s", s.cluster.ID)
 	}
 	s.cluster.ID, s.cluster.Secret, s.cluster.Operator = c.ID, c.Secret, c.Operator
 	s.cluster.Anyone, s.cluster.Publishers = c.Anyone, sortedKeys(c.Publishers)
@@ -121,16 +121,16 @@ func (s *Members) refuse(m *Member) *protocol.Error {
 	if old, ok := s.Get(m.Node); ok {
 		switch {
 		case old.Key != m.Key:
-			return protocol.Refuse(protocol.CodeConflict, "another node is or was named %s, and a name belongs to one node for good; join under a new --name, or, if that node lost its data folder, with --replace %s, too", m.Node, m.Node)
+			return protocol.Refuse(protocol.CodeConflict, "another node is or was named %s, and names are never reused; join under a new --name, adding --replace %s if that node lost its data directory", m.Node, m.Node)
 		case old.Removed && !m.Removed:
-			return protocol.Refuse(protocol.CodeConflict, "node %s was removed from the cluster; join with an empty folder and a new --name", m.Node)
+			return protocol.Refuse(protocol.CodeConflict, "node %s was removed from the cluster; join with an empty directory and a new --name", m.Node)
 		case m.Joining && !old.Joining:
-			return protocol.Refuse(protocol.CodeConflict, "node %s has joined already; if it lost its data folder, join under a new --name with --replace %s", m.Node, m.Node)
+			return protocol.Refuse(protocol.CodeConflict, "node %s has already joined; if it lost its data directory, join under a new --name with --replace %s", m.Node, m.Node)
 		}
 	}
 	for _, other := range s.table.From(1) {
 		if m.Token != 0 && other.Token == m.Token && other.Node != m.Node {
-			return protocol.Refuse(protocol.CodeConflict, "the join token was used already, by node %s; each lets one node join: make another one with sheaf operator token, and if you do not know that node, have it removed", other.Node)
+			return protocol.Refuse(protocol.CodeConflict, "the join token was used already, by node %s; create a new token with sheaf operator token. If you do not recognize that node, remove it", other.Node)
 		}
 	}
 	return nil
@@ -170,7 +170,7 @@ func (s *Registry) MayPublish(key task.Key) bool {
 
 // ErrNewer is wrapped where a log or a snapshot needs a newer program than this one. Nothing is damaged, and nothing
 // was skipped.
-var ErrNewer = errors.New("it needs a newer version of sheaf than this one; install that, and start the node again")
+var ErrNewer = errors.New("a newer version of sheaf is required; install it, and restart the node")
 
 // firstVersion is that of a cluster whose log has raised none.
 const firstVersion uint16 = 1
@@ -191,7 +191,7 @@ func (m *Member) Knows() uint16 { return max(m.Version, firstVersion) }
 // apply goes up one by one, and only as far as every member follows.
 func (c *RaiseVersion) apply(s *State) Answer {
 	if c.Version != s.Version()+1 {
-		return refuse(protocol.CodeConflict, "the cluster has version %d, which is not followed by %d", s.Version(), c.Version)
+		return refuse(protocol.CodeConflict, "the cluster cannot go from version %d to version %d", s.Version(), c.Version)
 	}
 	var behind *Member
 	s.Members.All(func(m *Member) {
@@ -200,7 +200,7 @@ func (c *RaiseVersion) apply(s *State) Answer {
 		}
 	})
 	if behind != nil {
-		return refuse(protocol.CodeConflict, "node %s knows version %d of the cluster, not %d", behind.Node, behind.Knows(), c.Version)
+		return refuse(protocol.CodeConflict, "node %s supports cluster version %d, but not %d", behind.Node, behind.Knows(), c.Version)
 	}
 	s.cluster.Version = c.Version
 	return Answer{}
@@ -209,7 +209,7 @@ func (c *RaiseVersion) apply(s *State) Answer {
 // known refuses a command that raises the cluster beyond what this program knows.
 func known(c Command) error {
 	if r, ok := c.(*RaiseVersion); ok && r.Version > Newest {
-		return fmt.Errorf("the cluster was raised to version %d, this program knows version %d: %w", r.Version, Newest, ErrNewer)
+		return fmt.Errorf("the cluster was raised to version %d, but this program supports only version %d: %w", r.Version, Newest, ErrNewer)
 	}
 	return nil
 }

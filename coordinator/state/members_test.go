@@ -25,7 +25,7 @@ func TestMembersAreKnownByTheirKeys(t *testing.T) {
 		{"its token again", state.Member{Node: "n3", URL: "u3", Raft: "r3", Key: task.Sum([]byte("key 3")), Token: 7, Joining: true}, "used already, by node n2"},
 		{"its name with another token", state.Member{Node: "n2", Key: k1, Token: 8, Joining: true}, "--replace n2"},
 		{"its admission", state.Member{Node: "n2", URL: "u2", Raft: "r2", Key: k2, Token: 7}, ""},
-		{"joining anew", state.Member{Node: "n2", URL: "u2", Raft: "r2", Key: k2, Token: 9, Joining: true}, "has joined already"},
+		{"joining anew", state.Member{Node: "n2", URL: "u2", Raft: "r2", Key: k2, Token: 9, Joining: true}, "has already joined"},
 		{"another address", state.Member{Node: "n2", URL: "u2", Raft: "r9", Key: k2, Token: 7}, ""},
 		{"its removal", state.Member{Node: "n2", URL: "u2", Raft: "r9", Key: k2, Token: 7, Removed: true}, ""},
 		{"its return", state.Member{Node: "n2", URL: "u2", Raft: "r9", Key: k2, Token: 7}, "was removed"},

@@ -122,7 +122,7 @@ func (s *Registry) refuseOperators(all []protocol.Operator) *protocol.Error {
 	for i, o := range all {
 		_, host := s.hostOf[o.Key]
 		_, account := s.accountOf[o.Key]
-		switch err := task.CheckHandle(o.Name); {
+		switch err := checkHandle(o.Name); {
 		case err != nil:
 			return protocol.Refuse(protocol.CodeInvalid, "name of an operator: %v", err)
 		case o.Key.IsZero() || o.Role == protocol.RoleNone || o.Role > protocol.RoleAdmin || placeOf(all, o.Key) != i:

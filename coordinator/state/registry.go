@@ -192,7 +192,7 @@ func (s *Registry) appear(c *Appear) Answer {
 		return refusal(why)
 	}
 	if c.Team != "" {
-		if err := task.CheckHandle(c.Team); err != nil {
+		if err := checkHandle(c.Team); err != nil {
 			return refuse(protocol.CodeInvalid, "team: %v", err)
 		}
 		if c.Name == "" {
@@ -220,7 +220,7 @@ func (c *CreateProject) apply(s *State) Answer { return s.Registry.createProject
 // createProject makes a project of the sender's. Making it again changes nothing but the description, where that is asked for;
 // a name that is somebody else's is refused.
 func (s *Registry) createProject(c *CreateProject) Answer {
-	if err := task.CheckHandle(c.Name); err != nil {
+	if err := checkHandle(c.Name); err != nil {
 		return refuse(protocol.CodeInvalid, "project: %v", err)
 	}
 	if id, ok := s.projectOf[c.Name]; ok {
@@ -275,7 +275,7 @@ func (s *Registry) publish(c *Publish) Answer {
 	if err != nil {
 		return refusal(err)
 	}
-	if err := task.CheckHandle(c.App); err != nil {
+	if err := checkHandle(c.App); err != nil {
 		return refuse(protocol.CodeInvalid, "app: %v", err)
 	}
 	appKey := appKey{project, c.App}

@@ -234,7 +234,7 @@ func (c *checker) overflowed(id task.StageID, k uint64, n verdicts) {
 		return
 	}
 	c.expect(s.Work.overflowFits(id, k), "stage %d: chunk %d does not match its entry in the overflow table", id, k)
-	c.expect(chunk.Sealed || uint64(chunk.Decided)+uint64(len(o.Late)) >= s.Work.sizeOf(id, k), "T6: stage %d: chunk %d is released without %d tasks, and has %d verdicts", id, k, len(o.Late), chunk.Decided)
+	c.expect(chunk.Sealed || uint64(chunk.Decided)+uint64(len(o.Late)) >= s.Work.sizeOf(id, k), "T6: stage %d: chunk %d was released with %d late tasks, which contradicts its %d verdicts", id, k, len(o.Late), chunk.Decided)
 	c.expect(o.Sealed != o.Sheaf.IsZero() && (o.Sealed || !chunk.Sealed), "stage %d: the on-time tasks of chunk %d were sealed without a sheaf, or after its late tasks", id, k)
 	c.expect(chunk.Released || chunk.Sealed || n.gone == 0 || n.gone == s.Work.sizeOf(id, k)-uint64(len(o.Late)), "stage %d: %d tasks of chunk %d are sealed, %d are late", id, n.gone, k, len(o.Late))
 	if o.Sealed {

@@ -106,10 +106,10 @@ func (in *restorer) read(section uint16, payload []byte) error {
 			return err
 		}
 		if head.Format != snapshotFormat {
-			return fmt.Errorf("format %d, this program reads format %d; it was written by another version", head.Format, snapshotFormat)
+			return fmt.Errorf("it has format %d, but this program reads format %d; it was written by another version", head.Format, snapshotFormat)
 		}
 		if head.Cluster.Version > Newest {
-			return fmt.Errorf("the cluster has version %d, this program knows version %d: %w", head.Cluster.Version, Newest, ErrNewer)
+			return fmt.Errorf("the cluster has version %d, but this program supports only version %d: %w", head.Cluster.Version, Newest, ErrNewer)
 		}
 		s.cluster = head.Cluster
 		return nil
@@ -135,7 +135,7 @@ func (in *restorer) readStage(section uint16, payload []byte) error {
 		return err
 	}
 	if !s.Work.stages.Names(head.Stage) || s.Stage(head.Stage).Cursor > task.MaxTasks {
-		return fmt.Errorf("tasks of stage %d, there are %d stages: %w", head.Stage, s.Work.stages.Len()-1, wire.ErrMalformed)
+		return fmt.Errorf("found tasks of stage %d, but there are only %d stages: %w", head.Stage, s.Work.stages.Len()-1, wire.ErrMalformed)
 	}
 	s.Work.addStageTables()
 	t, cursor := s.Work.tasks[head.Stage], s.Stage(head.Stage).Cursor
@@ -319,7 +319,7 @@ func (s *State) Renew(r Renewal) error {
 		return fmt.Errorf("a cluster's secret has 32 bytes, not %d", len(r.Secret))
 	}
 	if s.cluster.ID.IsZero() {
-		return errors.New("the state is not that of a cluster: it was never initialised")
+		return errors.New("the state belongs to no cluster: it was never initialised")
 	}
 	if !r.Cluster.IsZero() {
 		s.cluster.ID = r.Cluster

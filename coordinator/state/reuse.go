@@ -187,6 +187,6 @@ func (c *checker) reuse(id task.StageID) {
 		}
 	}
 	c.expect(st.Unsearched <= st.Count && st.Begun() <= st.Cursor && st.Cursor <= st.Searched(),
-		"stage %d has begun %d tasks, touched %d, and searched for %d", id, st.Begun(), st.Cursor, st.Searched())
-	c.expect(st.Reused <= st.Accepted && (st.Reused == recorded || st.Reused > recorded && c.s.Sealed(id) > 0), "stage %d counts %d reused results, its chunks have %d", id, st.Reused, recorded)
+		"stage %d has inconsistent task counters: %d begun, %d touched, %d searched for reuse", id, st.Begun(), st.Cursor, st.Searched())
+	c.expect(st.Reused <= st.Accepted && (st.Reused == recorded || st.Reused > recorded && c.s.Sealed(id) > 0), "stage %d counts %d reused results, but its chunks have %d", id, st.Reused, recorded)
 }

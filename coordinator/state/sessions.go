@@ -1,8 +1,11 @@
 package state
 
 import (
+	"fmt"
+
 	"github.com/sheafgrid/sheaf/coordinator/state/pages"
 	"github.com/sheafgrid/sheaf/internal/planted"
+	"github.com/sheafgrid/sheaf/internal/quantity"
 	"github.com/sheafgrid/sheaf/protocol"
 	"github.com/sheafgrid/sheaf/task"
 	"github.com/sheafgrid/sheaf/task/charter"
@@ -50,7 +53,7 @@ func (s *Sessions) Precheck(q Request, now task.Millis) (result Result, known bo
 	i, ok := s.places[sessionKey{q.Key, q.Session}]
 	if !ok {
 		if q.Opened > now+SessionOpenWindow || q.Opened < now-SessionOpenWindow {
-			return refused(protocol.Refuse(protocol.CodeSession, "the session is not known (any more); ask for the cluster's time and open another one")), true
+			return refused(protocol.Refuse(protocol.CodeSession, "the session is unknown or has expired; ask for the cluster's time and open a new session")), true
 		}
 		return Result{}, false
 	}
@@ -59,9 +62,9 @@ func (s *Sessions) Precheck(q Request, now task.Millis) (result Result, known bo
 	case q.Number > last.Last, planted.Is(planted.SkipDuplicateCheck):
 		return Result{}, false
 	case q.Number < last.Last:
-		return refused(protocol.Refuse(protocol.CodeAlreadyDone, "request %d was carried out already; the last one was %d", q.Number, last.Last)), true
+		return refused(protocol.Refuse(protocol.CodeAlreadyDone, "request %d was already executed; the latest request is %d", q.Number, last.Last)), true
 	case q.Sum != last.Sum:
-		return refused(protocol.Refuse(protocol.CodeReusedNumber, "request %d was another one; if two programs share a key or a data folder, give each its own", q.Number)), true
+		return refused(protocol.Refuse(protocol.CodeReusedNumber, "request number %d was already used for a different request; if two programs share a key or a data directory, give each its own", q.Number)), true
 	}
 	return Result{Answer: last.Answer, Repeated: true}, true
 }
@@ -76,7 +79,7 @@ func (s *Sessions) Last(key task.Key, id task.SessionID) (number uint64, opened 
 }
 
 // once carries out a request once (R2): do runs only for a number above the session's last, and what it answers is kept
-// for a repetition. Refusals by do are kept too.
+// for a repetition. Refusals by do are kept too, so their wording is part of the digest and must never change.
 func (s *Sessions) once(q Request, do func() Answer) Result {
 	if r, known := s.Precheck(q, s.cluster.Now); known {
 		return r
@@ -137,4 +140,12 @@ func (s *Sessions) forget(c *ForgetSessions) {
 		*s.table.Edit(i) = Session{Closed: true}
 		s.free.Put(i, true)
 	}
+}
+
+// checkHandle is task.CheckHandle with the released wording, which sessions store.
+func checkHandle(name string) error {
+	if task.CheckHandle(name) == nil {
+		return nil
+	}
+	return fmt.Errorf("name %q: want 1 to %d of a-z, 0-9 and single dashes inside, and not all", quantity.Clip(name, 80), task.MaxHandleBytes)
 }

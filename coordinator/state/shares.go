@@ -258,12 +258,12 @@ func (c *checker) shares() {
 	used, projects := s.cluster.Day.total(), uint64(0)
 	for class := range charter.Classes {
 		d := &s.cluster.Day
-		c.expect(d.Got[class] <= d.Used[class] && d.Got[class] <= d.While[class], "F1: class %v got %d, used %d, of %d", charter.Class(class), d.Got[class], d.Used[class], d.While[class])
+		c.expect(d.Got[class] <= d.Used[class] && d.Got[class] <= d.While[class], "F1: inconsistent usage of class %v: received %d, used %d, available %d", charter.Class(class), d.Got[class], d.Used[class], d.While[class])
 	}
 	for _, p := range s.Registry.projects.From(1) {
 		projects += p.Today
 	}
-	c.expect(used == projects, "classes used %d today, projects %d", used, projects)
+	c.expect(used == projects, "today's usage adds up to %d by class, but to %d by project", used, projects)
 	var waits [charter.Classes]uint32
 	for _, n := range s.Work.active {
 		if s.Shares.waits(n) {

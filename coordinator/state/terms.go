@@ -151,11 +151,11 @@ func (c *checker) terms() {
 		if j.Terms.Known && j.Terms.Wait.Most != 0 {
 			given++
 		}
-		c.expect((j.Returned > 0) == (j.Terms.First != 0), "job %d has %d results, and its first one came at %d", i, j.Returned, j.Terms.First)
+		c.expect((j.Returned > 0) == (j.Terms.First != 0), "job %d has %d results, which contradicts its first-result time of %d", i, j.Returned, j.Terms.First)
 	}
 	got := s.Shares.Promises()
-	c.expect(s.cluster.Promises == want, "promises are counted as %+v, the jobs give %+v", s.cluster.Promises, want)
-	c.expect(got.Forecasts == given && got.Held <= given, "%d forecasts were evaluated and %d were met, but %d were given", got.Forecasts, got.Held, given)
+	c.expect(s.cluster.Promises == want, "mismatch in the counters of service agreements: got %+v, expected %+v", s.cluster.Promises, want)
+	c.expect(got.Forecasts == given && got.Held <= given, "inconsistent forecast counters: %d evaluated, %d met, %d issued", got.Forecasts, got.Held, given)
 }
 
 // runSizes is how many sizes of jobs are told apart by how long they run: each is up to 16 times as large as the one
@@ -245,8 +245,8 @@ func (s *Shares) Electricity(n task.JobNumber) protocol.Electricity {
 func (c *checker) electricity() {
 	work, returned := uint64(0), uint64(0)
 	for i, j := range c.s.Work.jobs.From(1) {
-		c.expect(j.Of == 0 || j.Work == 0, "verification job %d has %d work charged to itself", i, j.Work)
+		c.expect(j.Of == 0 || j.Work == 0, "verification job %d was charged for %d units of work, but should be charged for none", i, j.Work)
 		work, returned = work+j.Work, returned+j.Returned
 	}
-	c.expect(work >= returned, "there are %d results, but energy use is recorded for only %d credits", returned, work)
+	c.expect(work >= returned, "energy accounting is inconsistent: %d results, %d credits", returned, work)
 }

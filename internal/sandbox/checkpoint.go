@@ -108,7 +108,7 @@ func (k *keeper) open() (*os.File, int64, error) {
 	size := int64(0)
 	if err == nil {
 		if size, err = k.verify(f); err == nil && size > 0 {
-			k.Tell("goes on from its checkpoint")
+			k.Tell("resumes from its checkpoint")
 			return f, size, nil
 		}
 		_ = f.Close() // it was only read

@@ -71,7 +71,7 @@ func TestKilledAtAnyMomentItGoesOn(t *testing.T) {
 			q.Checkpoint = &sandbox.Checkpoint{
 				Path: filepath.Join(t.TempDir(), "state"), Every: 2 * time.Millisecond,
 				Tell: func(text string) {
-					if resumed++; !strings.HasPrefix(text, "goes on") {
+					if resumed++; !strings.HasPrefix(text, "resumes") {
 						t.Error(text)
 					}
 				},
@@ -149,7 +149,7 @@ func TestAStateServesForAnotherLimitOnWork(t *testing.T) {
 			told := ""
 			q.Checkpoint.Tell = func(text string) { told += text }
 			compare(t, run(t, runner(t), q), want)
-			if told != "goes on from its checkpoint" {
+			if told != "resumes from its checkpoint" {
 				t.Errorf("it %s", told)
 			}
 		})

@@ -31,14 +31,14 @@ const Reused Option = 2
 func unmarshal(into any, d decoder) error {
 	x := reflect.ValueOf(into)
 	if x.Kind() != reflect.Pointer || x.Type().Elem().Kind() != reflect.Struct || x.IsNil() {
-		panic(fmt.Sprintf("wire: want a pointer to a struct, got %T", into))
+		panic(fmt.Sprintf("wire: expected a pointer to a struct, got %T", into))
 	}
 	t := x.Type().Elem()
 	if f := d.value(shapeOf(t), x.UnsafePointer()); f != nil {
 		return fmt.Errorf("%s: %w", t, f)
 	}
 	if d.pos != len(d.b) {
-		return fmt.Errorf("%s: %w: %d bytes behind the value", t, ErrMalformed, len(d.b)-d.pos)
+		return fmt.Errorf("%s: %w: %d extra bytes after the value", t, ErrMalformed, len(d.b)-d.pos)
 	}
 	return nil
 }
@@ -97,7 +97,7 @@ func (d *decoder) value(s *shape, p unsafe.Pointer) *fault {
 		case reflect.Slice:
 			*(*list)(p) = list{}
 		default:
-			return d.fail("nothing where a %s belongs", s.kind)
+			return d.fail("expected a %s, got nil", s.kind)
 		}
 		return nil
 	}
@@ -116,7 +116,7 @@ func (d *decoder) value(s *shape, p unsafe.Pointer) *fault {
 			return d.array(s, h, p)
 		}
 		if h.class != classBytes || h.n != s.length {
-			return d.fail("want %d bytes", s.length)
+			return d.fail("expected %d bytes", s.length)
 		}
 		copy(unsafe.Slice((*byte)(p), s.length), d.take(h.n))
 		return nil
@@ -124,7 +124,7 @@ func (d *decoder) value(s *shape, p unsafe.Pointer) *fault {
 		return d.text(h, (*string)(p))
 	case reflect.Bool:
 		if h.class != classBool {
-			return d.fail("want true or false")
+			return d.fail("expected true or false")
 		}
 		*(*bool)(p) = h.n == 1
 		return nil
@@ -137,12 +137,12 @@ func (d *decoder) number(s *shape, h head, p unsafe.Pointer) *fault {
 	signed := s.kind >= reflect.Int && s.kind <= reflect.Int64
 	if !signed {
 		if h.class != classInt || h.negative || bits < 64 && h.n>>bits != 0 {
-			return d.fail("want an unsigned number of %d bits", bits)
+			return d.fail("expected a %d-bit unsigned integer", bits)
 		}
 	} else {
 		least, most := int64(-1)<<(bits-1), uint64(1)<<(bits-1)-1
 		if h.class != classInt || h.negative && int64(h.n) < least || !h.negative && h.n > most {
-			return d.fail("want a number of %d bits", bits)
+			return d.fail("expected a %d-bit integer", bits)
 		}
 	}
 	switch bits { // two's complement: the low bits are the number, signed or not
@@ -165,10 +165,10 @@ const maxUnknown = 64
 
 func (d *decoder) structure(s *shape, h head, p unsafe.Pointer) *fault {
 	if h.class != classMap {
-		return d.fail("want the fields of a %s", s.typ.Name())
+		return d.fail("expected the fields of a %s", s.typ.Name())
 	}
 	if h.n > uint64(len(s.fields)+maxUnknown) {
-		return d.fail("%d fields, at most %d are read", h.n, len(s.fields)+maxUnknown)
+		return d.fail("found %d fields, but the limit is %d", h.n, len(s.fields)+maxUnknown)
 	}
 	var seen uint64 // bit i: field i was met
 	next := 0
@@ -180,12 +180,12 @@ func (d *decoder) structure(s *shape, h head, p unsafe.Pointer) *fault {
 				return f
 			}
 			if k.class != classText || k.n > maxName {
-				return d.fail("want the name of a field")
+				return d.fail("expected the name of a field")
 			}
 			name := d.take(k.n)
 			if i = s.named(name, next); i < 0 {
 				if d.strict {
-					return d.fail("the field %q is not known here; it was written by a newer program", name)
+					return d.fail("unknown field %q; the data was written by a newer version of Sheaf", name)
 				}
 				if f := d.skipAny(); f != nil {
 					return f
@@ -194,7 +194,7 @@ func (d *decoder) structure(s *shape, h head, p unsafe.Pointer) *fault {
 			}
 		}
 		if seen&(1<<i) != 0 {
-			return d.fail("the field %q stands twice", s.fields[i].name)
+			return d.fail("duplicate field %q", s.fields[i].name)
 		}
 		seen |= 1 << i
 		next = i + 1
@@ -211,7 +211,7 @@ func (d *decoder) structure(s *shape, h head, p unsafe.Pointer) *fault {
 func (d *decoder) slice(s *shape, h head, p unsafe.Pointer) *fault {
 	if s.elem == nil {
 		if h.class != classBytes {
-			return d.fail("want bytes")
+			return d.fail("expected bytes")
 		}
 		b := d.take(h.n)
 		if d.shared {
@@ -223,22 +223,22 @@ func (d *decoder) slice(s *shape, h head, p unsafe.Pointer) *fault {
 		return nil
 	}
 	if h.class != classArray {
-		return d.fail("want a list")
+		return d.fail("expected a list")
 	}
 	if h.n > uint64(len(d.b)-d.pos) {
-		return d.fail("a list of %d, and %d bytes are left", h.n, len(d.b)-d.pos)
+		return d.fail("a list claims %d elements, but only %d bytes remain", h.n, len(d.b)-d.pos)
 	}
 	// An element of one byte on the wire can be a struct of hundreds in memory.
 	d.memory += h.n * s.size
 	if d.memory > maxGrowth*uint64(len(d.b))+1<<16 {
-		return d.fail("its lists would take more than %d times its bytes in memory", maxGrowth)
+		return d.fail("decoding the lists would use more than %d times their encoded size in memory", maxGrowth)
 	}
 	return d.elements(s, h.n, d.room(s, int(h.n), p))
 }
 
 func (d *decoder) array(s *shape, h head, p unsafe.Pointer) *fault {
 	if h.class != classArray || h.n != s.length {
-		return d.fail("want a list of %d", s.length)
+		return d.fail("expected a list of %d elements", s.length)
 	}
 	return d.elements(s, h.n, p)
 }
@@ -279,11 +279,11 @@ func (d *decoder) room(s *shape, n int, p unsafe.Pointer) unsafe.Pointer {
 
 func (d *decoder) text(h head, into *string) *fault {
 	if h.class != classText {
-		return d.fail("want text")
+		return d.fail("expected text")
 	}
 	b := d.take(h.n)
 	if !utf8.Valid(b) {
-		return d.fail("want text in UTF-8")
+		return d.fail("expected text in UTF-8")
 	}
 	*into = string(b)
 	return nil

@@ -58,7 +58,7 @@ func appendValue(b []byte, v any) []byte {
 		x = p
 	}
 	if x.Type().Elem().Kind() != reflect.Struct || x.IsNil() {
-		panic(fmt.Sprintf("wire: want a struct or a pointer to one, got %T", v))
+		panic(fmt.Sprintf("wire: expected a struct or a pointer to one, got %T", v))
 	}
 	return shapeOf(x.Type().Elem()).append(b, x.UnsafePointer())
 }
@@ -212,14 +212,14 @@ func putHeader(b []byte, kind uint16, payload []byte) {
 // Open checks a frame that is exactly b. The payload shares b's memory, and is refused above limit bytes.
 func Open(b []byte, limit int) (kind uint16, payload []byte, err error) {
 	if len(b) < headerSize {
-		return 0, nil, fmt.Errorf("%w: %d bytes are no frame", ErrMalformed, len(b))
+		return 0, nil, fmt.Errorf("%w: %d bytes is too short for a frame", ErrMalformed, len(b))
 	}
 	kind, size, err := readHeader(b, limit)
 	if err != nil {
 		return 0, nil, err
 	}
 	if size != len(b)-headerSize {
-		return 0, nil, fmt.Errorf("%w: frame says %d bytes, %d are there", ErrMalformed, size, len(b)-headerSize)
+		return 0, nil, fmt.Errorf("%w: the frame's header declares %d bytes, but %d are present", ErrMalformed, size, len(b)-headerSize)
 	}
 	return kind, b[headerSize:], checkSum(b[:headerSize], b[headerSize:])
 }
@@ -272,11 +272,11 @@ func readHeader(b []byte, limit int) (kind uint16, size int, err error) {
 		return 0, 0, fmt.Errorf("%w: not a Sheaf frame (it begins with %x)", ErrMalformed, b[:2])
 	}
 	if b[2] != frameVersion {
-		return 0, 0, fmt.Errorf("%w: frame of version %d, this program knows version %d; it was written by a newer one", ErrMalformed, b[2], frameVersion)
+		return 0, 0, fmt.Errorf("%w: the frame has version %d, but this program supports only version %d; it was written by a newer version of Sheaf", ErrMalformed, b[2], frameVersion)
 	}
 	n := binary.BigEndian.Uint32(b[5:])
 	if uint64(n) > uint64(limit) {
-		return 0, 0, fmt.Errorf("%w: frame of %d bytes, at most %d are allowed here", ErrMalformed, n, limit)
+		return 0, 0, fmt.Errorf("%w: the frame has %d bytes, but the limit is %d", ErrMalformed, n, limit)
 	}
 	return binary.BigEndian.Uint16(b[3:]), int(n), nil
 }
@@ -284,7 +284,7 @@ func readHeader(b []byte, limit int) (kind uint16, size int, err error) {
 func checkSum(head, payload []byte) error {
 	crc := crc32.Update(crc32.Checksum(head[3:9], castagnoli), castagnoli, payload)
 	if want := binary.BigEndian.Uint32(head[9:]); crc != want {
-		return fmt.Errorf("%w: checksum of the frame is %08x, its bytes give %08x", ErrMalformed, want, crc)
+		return fmt.Errorf("%w: frame checksum mismatch: expected %08x, got %08x", ErrMalformed, want, crc)
 	}
 	return nil
 }

@@ -51,7 +51,7 @@ type head struct {
 func (d *decoder) head() (head, *fault) {
 	h := head{start: d.pos}
 	if d.pos >= len(d.b) {
-		return h, d.fail("the bytes end here")
+		return h, d.fail("unexpected end of data")
 	}
 	code := d.b[d.pos]
 	d.pos++
@@ -69,10 +69,10 @@ func (d *decoder) head() (head, *fault) {
 	default:
 		f := forms[code-firstForm]
 		if f == (form{}) {
-			return h, d.fail("code %#x is not used", code)
+			return h, d.fail("invalid type code %#x", code)
 		}
 		if len(d.b)-d.pos < f.width {
-			return h, d.fail("the bytes end here")
+			return h, d.fail("unexpected end of data")
 		}
 		h.class, h.n = f.class, f.fixed
 		if f.width > 0 {
@@ -85,7 +85,7 @@ func (d *decoder) head() (head, *fault) {
 		}
 	}
 	if (h.class == classText || h.class == classBytes || h.class == classOther) && h.n > uint64(len(d.b)-d.pos) {
-		return h, d.fail("%d bytes are announced, %d are left", h.n, len(d.b)-d.pos)
+		return h, d.fail("a value claims %d bytes, but only %d remain", h.n, len(d.b)-d.pos)
 	}
 	return h, nil
 }
@@ -239,7 +239,7 @@ func newShape(t reflect.Type) *shape {
 		s.fields = fieldsOf(t)
 		return s
 	}
-	panic(fmt.Sprintf("wire: type %s has no place on the wire", t))
+	panic(fmt.Sprintf("wire: type %s cannot be encoded", t))
 }
 
 func fieldsOf(t reflect.Type) []field {
@@ -251,7 +251,7 @@ func fieldsOf(t reflect.Type) []field {
 			continue
 		}
 		if name == "" { // it would be lost without a word
-			panic(fmt.Sprintf("wire: %s.%s has no name on the wire; if it is not to be there, that is \"-\"", t, f.Name))
+			panic(fmt.Sprintf("wire: %s.%s has no msgpack name; tag it \"-\" to omit it", t, f.Name))
 		}
 		if slices.ContainsFunc(fields, func(x field) bool { return x.name == name }) {
 			panic(fmt.Sprintf("wire: %s has two fields named %q", t, name))

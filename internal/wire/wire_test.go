@@ -296,7 +296,7 @@ func BenchmarkMarshal(b *testing.B) {
 // A field without a name on the wire would be lost without a word.
 func TestEveryFieldHasAName(t *testing.T) {
 	defer func() {
-		if said := fmt.Sprint(recover()); !strings.Contains(said, "Lost has no name on the wire") {
+		if said := fmt.Sprint(recover()); !strings.Contains(said, "Lost has no msgpack name") {
 			t.Errorf("got %s", said)
 		}
 	}()

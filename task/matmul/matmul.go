@@ -69,7 +69,7 @@ func add[F, S Element](t matrix.Type, c Matrix[S], a, b Matrix[F]) {
 // checked is a matrix that is not empty, cut to its last element.
 func (m Matrix[T]) checked() matrix.Matrix {
 	if m.Rows < 0 || m.Columns < 0 || m.Stride < m.Columns || len(m.Data) < m.Columns || (len(m.Data)-m.Columns)/m.Stride < m.Rows-1 {
-		panic(fmt.Sprintf("matmul: %d elements do not hold %d×%d with a stride of %d", len(m.Data), m.Rows, m.Columns, m.Stride))
+		panic(fmt.Sprintf("matmul: %d elements are too few for a %d×%d matrix with a stride of %d", len(m.Data), m.Rows, m.Columns, m.Stride))
 	}
 	if m.Rows == 1 {
 		m.Stride = m.Columns // any other might not fit into the sandbox's 32 bits

@@ -46,7 +46,7 @@ func TestMistakesPanic(t *testing.T) {
 	for want, c := range map[string]matrix{
 		"2×2 times 2×2 does not give 2×3": matmul.New[float64](2, 3),
 		"overlaps":                        other,
-		"3 elements do not hold":          {Rows: 2, Columns: 2, Stride: 2, Data: make([]float64, 3)},
+		"3 elements are too few":          {Rows: 2, Columns: 2, Stride: 2, Data: make([]float64, 3)},
 		"a stride of 0":                   {Rows: 2, Columns: 2, Data: make([]float64, 4)},
 	} {
 		func() {

@@ -87,11 +87,11 @@ func PackHeader(parts []PackPart) []byte {
 // PackHeaderSize is how long the header of a pack is that begins with prefix, PackPrefix bytes.
 func PackHeaderSize(prefix []byte) (int, error) {
 	if len(prefix) < packPrefix || string(prefix[:len(packMagic)]) != packMagic {
-		return 0, fmt.Errorf("%w: it does not begin like one", ErrBadPack)
+		return 0, fmt.Errorf("%w: wrong header", ErrBadPack)
 	}
 	n := binary.BigEndian.Uint32(prefix[len(packMagic):])
 	if n > MaxTasks {
-		return 0, fmt.Errorf("%w: %d tasks, at most %d", ErrBadPack, n, MaxTasks)
+		return 0, fmt.Errorf("%w: got %d tasks, but the limit is %d", ErrBadPack, n, MaxTasks)
 	}
 	return packPrefix + int(n)*packPart, nil
 }
@@ -109,7 +109,7 @@ func DecodePackHeader(b []byte) (*PackIndex, error) {
 		return nil, err
 	}
 	if len(b) != size {
-		return nil, fmt.Errorf("%w: a header of %d bytes, want %d", ErrBadPack, len(b), size)
+		return nil, fmt.Errorf("%w: a header of %d bytes, expected %d", ErrBadPack, len(b), size)
 	}
 	x := &PackIndex{}
 	at := int64(size)
@@ -132,7 +132,7 @@ func ReadPackIndex(pack io.ReaderAt, size int64) (*PackIndex, error) {
 		return nil, err
 	}
 	if int64(n) > size {
-		return nil, fmt.Errorf("%w: its index takes %d bytes, it has %d", ErrBadPack, n, size)
+		return nil, fmt.Errorf("%w: the index needs %d bytes, but the pack has only %d", ErrBadPack, n, size)
 	}
 	header := make([]byte, n)
 	if err := readAt(pack, header, 0); err != nil {

@@ -286,7 +286,7 @@ func (t *Task) Trails() (all []task.Digest) {
 // Merge is the whole of two parts of a chunk's sheaf. It fails on parts of different chunks.
 func Merge(a, b *Sheaf) (*Sheaf, error) {
 	if a.Job != b.Job || a.Level != b.Level || a.First != b.First || len(a.Tasks) != len(b.Tasks) {
-		return nil, fmt.Errorf("%w: the two parts are of different chunks", ErrMalformed)
+		return nil, fmt.Errorf("%w: the two parts belong to different chunks", ErrMalformed)
 	}
 	whole := &Sheaf{Job: a.Job, Level: a.Level, Bound: a.Bound, First: a.First, Hosts: slices.Concat(a.Hosts, b.Hosts), Tasks: slices.Clone(a.Tasks)}
 	for k := range whole.Tasks {
@@ -309,11 +309,11 @@ var ErrMalformed = errors.New("not a sheaf")
 // Decode reads what Encode wrote, and nothing else.
 func Decode(b []byte) (*Sheaf, error) {
 	if len(b) > MaxBytes {
-		return nil, fmt.Errorf("%w: %d bytes, at most %d", ErrMalformed, len(b), MaxBytes)
+		return nil, fmt.Errorf("%w: got %d bytes, but the limit is %d", ErrMalformed, len(b), MaxBytes)
 	}
 	r := reader{b: b}
 	if string(r.take(len(magic))) != magic {
-		return nil, fmt.Errorf("%w: it does not begin like one", ErrMalformed)
+		return nil, fmt.Errorf("%w: wrong header", ErrMalformed)
 	}
 	s := &Sheaf{}
 	copy(s.Job[:], r.take(len(s.Job)))

@@ -102,7 +102,7 @@ limits: {work: 30G, memory: 128MiB, output: 1KiB, wall: 30m, deadline: 1d}
 	}
 	if err := v.until(ctx, "the task to go on from its checkpoint", func() bool {
 		text, _ := os.ReadFile(said) // else it has not
-		return bytes.Contains(text, []byte("goes on from its checkpoint"))
+		return bytes.Contains(text, []byte("resumes from its checkpoint"))
 	}); err != nil {
 		return err
 	}

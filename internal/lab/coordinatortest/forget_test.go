@@ -150,7 +150,7 @@ func TestChainsAreForgottenAsAWhole(t *testing.T) {
 		}
 		c.WaitFor("the chain to be forgotten", func() bool { return c.Job(first.Job).Forgotten() })
 		wantRefusal(t, p.Party, protocol.PurposeSubmitChain,
-			protocol.SubmitChain{Project: p.Project, Chain: protocol.EncodeChain(&task.Chain{Name: "late", Steps: steps})}, "which is forgotten")
+			protocol.SubmitChain{Project: p.Project, Chain: protocol.EncodeChain(&task.Chain{Name: "late", Steps: steps})}, "which has been deleted")
 		monthsLater(c)
 		outputsInBackup(t, c)
 		signed{fetched{c}, p.Party}.fetch(t, sharedJob)
