@@ -57,7 +57,7 @@ func TestARestartedAgentGoesOnWithItsTask(t *testing.T) {
 	})
 	dir := t.TempDir()
 	state := filepath.Join(dir, "checkpoints", "1")
-	for round, want := range []string{"", "resumes from its checkpoint", "is starting from scratch", "goes on from its checkpoint"} {
+	for round, want := range []string{"", "resumes from its checkpoint", "is starting from scratch", "resumes from its checkpoint"} {
 		said := killOnce(t, dir, server.URL, state)
 		if !strings.Contains(said, want) {
 			t.Errorf("round %d: the agent does not say that it %s:\n%s", round, want, said)

@@ -6,7 +6,7 @@ need_compilers
 short() {
   need mesa-vulkan-drivers libvulkan1 vulkan-validationlayers # lavapipe plays the graphics card
   need dbus-daemon                                            # whether somebody uses a machine is asked of a real message bus
-  need systemd binutils llvm-14
+  need systemd binutils llvm-14 zsh fish
 
   read -ra command < <(sed -n 's/^    \(go test .*\)$/\1/p' README.md)
   step "${command[*]} (from the README)"

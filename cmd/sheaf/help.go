@@ -90,7 +90,7 @@ func (c *helpCommand) Run(a *app) error {
 		return err
 	}
 	if found, err := kong.Trace(parser, c.Command); err != nil || found.Error != nil {
-		return terminal.Usagef("%w; see: sheaf help all", cmp.Or(err, found.Error))
+		return terminal.Usagef("%w (see sheaf help all)", cmp.Or(err, found.Error))
 	}
 	_, _ = parser.Parse(append([]string{"--help"}, c.Command...)) // which goes on after the help, since nothing ends it
 	return nil

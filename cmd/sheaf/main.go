@@ -158,7 +158,7 @@ func run(ctx context.Context, args []string, stdin io.Reader, stdout, stderr io.
 	if err != nil {
 		i := slices.Index(args, "--json") // the parser has set no flags
 		a.JSON = i >= 0 && !slices.Contains(args[:i], "--")
-		return cli.Report(a, terminal.Usagef("%w%s; see: %s --help", err, meant(err), commandOf(err)))
+		return cli.Report(a, terminal.Usagef("%w%s (see %s --help)", err, meant(err), commandOf(err)))
 	}
 	a.Rewrite = volunteer.AimAt(clientMeant(parsed))
 	err = parsed.Run(a)

@@ -56,6 +56,8 @@ func TestReferenceHasEveryVariable(t *testing.T) {
 func TestCompletion(t *testing.T) {
 	for typed, want := range map[string]string{
 		"completion z":            "zsh",
+		"example pri":             "primes",
+		"client set on_b":         "on_battery",
 		"jo":                      "job",
 		"--json job f":            "fetch forget",
 		"help job su":             "submit",

@@ -6,6 +6,9 @@ import (
 	"strings"
 
 	"github.com/alecthomas/kong"
+
+	"github.com/sheafgrid/sheaf/client/plan"
+	"github.com/sheafgrid/sheaf/examples"
 )
 
 // CompletionScripts holds the script for each shell. The scripts get their candidates from sheaf itself, so they stay
@@ -25,7 +28,7 @@ end
 complete -c sheaf -f -n 'count (__sheaf_complete) >/dev/null' -a '(__sheaf_complete)'`,
 }
 
-// Complete returns the subcommands or flags that could replace the last of words, which must not be empty.
+// Complete returns the subcommands, arguments or flags that could replace the last of words, which must not be empty.
 func Complete(command *kong.Node, words []string) (candidates []string) {
 	before, partial := words[:len(words)-1], words[len(words)-1]
 	takesValue := false
@@ -44,6 +47,12 @@ func Complete(command *kong.Node, words []string) (candidates []string) {
 	}
 	if len(command.Positional) > 0 && command.Positional[0].Enum != "" {
 		candidates = command.Positional[0].EnumSlice()
+	}
+	switch command.FullPath() {
+	case "sheaf example":
+		candidates = examples.Names()
+	case "sheaf client set":
+		candidates = plan.SettingNames()
 	}
 	if partial != "" {
 		for _, f := range flagsOf(command) {
