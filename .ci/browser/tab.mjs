@@ -36,7 +36,7 @@ const stories = {
   // The demo's cluster and its volunteers, joined by a tab.
   async demo(lab) {
     const demo = lab.start("demo", "--keep", "--dir", "demo");
-    lab.nodes.push({ url: await until("the demo", () => demo.said.split("Everything held")[1].match(/http:\/\/127\.0\.0\.1:\d+/)[0], 600) });
+    lab.nodes.push({ url: await until("the demo", () => demo.said.split("All checks passed")[1].match(/http:\/\/127\.0\.0\.1:\d+/)[0], 600) });
     const tab = await lab.open(await lab.profile());
     await look(tab, "before");
     await tab.compute();

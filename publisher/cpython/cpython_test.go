@@ -144,7 +144,7 @@ func TestPackagesByName(t *testing.T) {
 		"top": "base.py top/ top/__init__.py]",
 		"wheels/base-1-py3-none-any.whl py-top[quick]": "fast 1 (for py_top) cannot be used: it contains the compiled extension fast.so",
 		"py-top==2": "py-top==2 is not installed",
-		"--user":    "names no package",
+		"--user":    "is not a package",
 	} {
 		if got := packed(t, dir, strings.Fields(packages)...); !strings.Contains(got, want) {
 			t.Errorf("%s: %s, want %s", packages, got, want)

@@ -41,17 +41,17 @@ def requirement(text: str) -> Any:
         except ImportError:
             continue
         except ValueError:
-            sys.exit(f"{text!r} names no package; want a name such as sympy or sympy==1.13.3, or a path: ./mylib")
+            sys.exit(f"{text!r} is not a package; expected a name (sympy, sympy==1.13.3) or a path (./mylib)")
         if parsed.url:
-            sys.exit(f"{text}: addresses are not followed; install the package, and name it alone")
+            sys.exit(f"{text}: URLs are not supported; install the package, then give only its name")
         return parsed
-    sys.exit(f"packages are found with pip, which is missing; run: {sys.executable} -m ensurepip")
+    sys.exit(f"pip is needed to find packages, but is not installed; run: {sys.executable} -m ensurepip")
 
 
 def in_wheel(wheel: str) -> metadata.Distribution:
     for found in metadata.distributions(path=[wheel]):
         return found
-    sys.exit(f"{wheel} is no wheel")
+    sys.exit(f"{wheel} is not a wheel")
 
 
 def own_files(dist: metadata.Distribution) -> list[metadata.PackagePath]:
@@ -98,7 +98,7 @@ def download(wanted: Any, folder: Path) -> str:
         if pip.returncode != 0:
             said = pip.stderr.strip().rpartition("\n")[2].removeprefix("ERROR: ")
             sys.exit(
-                f"{text} is not installed for {sys.executable}, and pip got no wheel of it in pure Python ({said}). "
+                f"{text} is not installed for {sys.executable}, and pip could not get a pure-Python wheel ({said}). "
                 "Check its name; packages with compiled extensions cannot run in the sandbox, except numpy"
             )
     return str(min(folder.glob("*.whl")))
@@ -125,7 +125,7 @@ def locate(folder: Path, names: list[str]) -> Iterator[dict[str, object]]:
             if any(name.endswith(EXTENSIONS) for name in files):
                 return  # it will be refused, so nothing is downloaded for it
         elif not wanted.specifier.contains(chosen[key].version, prereleases=True):
-            sys.exit(f"{parent or 'the job'} needs {text}, not {chosen[key].version}; name a version that suits all")
+            sys.exit(f"{parent or 'the job'} needs {text}, not {chosen[key].version}; pin a compatible version")
         for need in chosen[key].requires or []:
             marker = requirement(need).marker
             applies = not marker or any(marker.evaluate({**SANDBOX, "extra": e}) for e in ("", *wanted.extras))

@@ -41,7 +41,7 @@ func (t *abuse) run(ctx context.Context) error {
 		return err
 	}
 	t.Load.TakeLatencies()
-	t.Say("Measuring for %s in quiet", quantity.DurationText(window))
+	t.Say("Measuring for %s without attacks", quantity.DurationText(window))
 	quiet, _, err := t.honest(ctx, nil, &r.NewQuiet)
 	if err != nil {
 		return err
@@ -91,7 +91,7 @@ func (t *abuse) underAttack(ctx context.Context) error {
 	}
 	r.RampP99 = millis(t.Load.TakeLatencies().Quantile(0.99))
 	before := t.Load.Counts().Repeated
-	t.Say("Measuring for %s under attack: %d connections are held", quantity.DurationText(time.Duration(t.flags.Seconds)*time.Second), enemy.held.Load())
+	t.Say("Measuring for %s under attack: %d connections are held open", quantity.DurationText(time.Duration(t.flags.Seconds)*time.Second), enemy.held.Load())
 	attacked, newcomers, err := t.honest(ctx, &r.NewFailed, &r.NewP99)
 	if err != nil {
 		return err
@@ -152,7 +152,7 @@ func (t *abuse) honest(ctx context.Context, failed *int, p99 *float64) (*loadgen
 	if failed != nil {
 		*failed = lost
 	} else if lost > 0 {
-		t.problem("%d of %d newcomers failed in quiet", lost, came)
+		t.problem("%d of %d newcomers failed before the attack", lost, came)
 	}
 	return t.Load.TakeLatencies(), came, err
 }

@@ -17,7 +17,7 @@ type accountsResult struct {
 // abuseAccounts plays each case, and prints its line.
 func abuseAccounts(a *terminal.Terminal) (r accountsResult, err error) {
 	const line = "%-41s %-25s %9s %9s%s"
-	a.Say(line, "New accounts", "honest people wait for", "without", "with", "")
+	a.Say(line, "New accounts", "honest users wait for", "without", "with", "")
 	r.OK = true
 	for _, c := range sybil.Cases() {
 		o, err := c.Play(a.Context)
@@ -27,7 +27,7 @@ func abuseAccounts(a *terminal.Terminal) (r accountsResult, err error) {
 		r.OK, r.Accounts = r.OK && o.Harmless(), append(r.Accounts, o)
 		verdict := fmt.Sprintf("  %.2f times", o.Ratio())
 		if o.Failed != "" {
-			verdict = "  in vain: " + o.Failed
+			verdict = "  failed: " + o.Failed
 		}
 		a.Say(line, o.Case, o.Waits, waitText(o.Quiet), waitText(o.Attacked), verdict)
 	}

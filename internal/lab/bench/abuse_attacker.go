@@ -70,14 +70,14 @@ func (*benchAttackCommand) Run(a *terminal.Terminal) error {
 	in := bufio.NewReader(a.Stdin)
 	line, err := in.ReadBytes('\n')
 	if err != nil {
-		return fmt.Errorf("an attacker is started by sheaf bench abuse: %w", err)
+		return fmt.Errorf("the attacker process must be started by sheaf bench abuse: %w", err)
 	}
 	t := &attacker{result: attackResult{Answers: map[string]map[string]uint64{}}}
 	if err := json.Unmarshal(line, &t.attackOrder); err != nil {
 		return err
 	}
 	if len(t.Key) != ed25519.SeedSize || len(t.Nodes) == 0 {
-		return errors.New("an attacker is started by sheaf bench abuse")
+		return errors.New("the attacker process must be started by sheaf bench abuse")
 	}
 	t.key = ed25519.NewKeyFromSeed(t.Key)
 	// He collects no garbage before he has to: it is not his memory that is measured,
@@ -224,7 +224,7 @@ func (t *abuse) startAttacker() (*enemy, error) {
 // listen reads what the attacker says until he ends.
 func (e *enemy) listen(out io.Reader) {
 	defer close(e.done)
-	e.err = errors.New("the attacker did not say what came of the attack")
+	e.err = errors.New("the attacker process did not report its results")
 	for in := bufio.NewReader(out); ; {
 		line, err := in.ReadBytes('\n')
 		if err != nil {

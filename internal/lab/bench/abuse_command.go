@@ -20,16 +20,16 @@ import (
 )
 
 type benchAbuseCommand struct {
-	Only        string  `help:"Play one part alone: accounts, or connections." placeholder:"PART"`
-	Connections int     `help:"Connections that say nothing, or half of a request's head, to hold open at a time." default:"10000"`
-	Slow        int     `help:"Connections of each slow kind: heads, bodies and uploads by the byte, answers that nobody reads." default:"200"`
-	Bad         float64 `help:"Bad requests a second, of all kinds together." default:"100"`
-	Seconds     int     `help:"How long to measure, quiet and under attack, each." default:"20"`
-	Rate        float64 `help:"Exchanges a second of honest hosts, all together." default:"100"`
-	Hosts       int     `help:"Honest simulated hosts, each of an account of its own." default:"64"`
-	Batch       int     `help:"Tasks that a host asks for, and reports, in one exchange." default:"8"`
-	Most        int     `help:"How many connections each coordinator lets in (its flag --max-connections)." name:"max-connections" default:"8192"`
-	Dir         string  `help:"Folder for the coordinators' data. Default: where the system keeps temporary files." type:"path" placeholder:"DIR"`
+	Only        string  `help:"Run only one part: accounts or connections." placeholder:"PART"`
+	Connections int     `help:"Number of connections to hold open that send nothing or only partial headers." default:"10000"`
+	Slow        int     `help:"Number of connections per slow attack: headers, bodies or uploads sent a byte at a time, and unread responses." default:"200"`
+	Bad         float64 `help:"Total bad requests per second." default:"100"`
+	Seconds     int     `help:"Seconds to measure in each phase: without attacks and under attack." default:"20"`
+	Rate        float64 `help:"Total exchanges per second from honest hosts." default:"100"`
+	Hosts       int     `help:"Number of honest simulated hosts, each with its own account." default:"64"`
+	Batch       int     `help:"Number of tasks that a host requests and reports per exchange." default:"8"`
+	Most        int     `help:"Connection limit for each coordinator (its --max-connections flag)." name:"max-connections" default:"8192"`
+	Dir         string  `help:"Directory for the coordinators' data. Default: the system's temporary directory." type:"path" placeholder:"DIR"`
 }
 
 // Help is printed below the flags.
@@ -144,19 +144,19 @@ func (c *benchAbuseCommand) check() error {
 	if err := errors.Join(
 		terminal.InRange("--connections", int64(c.Connections), 0, 100_000, ""), terminal.InRange("--slow", int64(c.Slow), 0, 2000, "of each kind"),
 		terminal.InRange("--seconds", int64(c.Seconds), 1, 600, "s"), terminal.InRange("--hosts", int64(c.Hosts), 2, 1000, "hosts"),
-		terminal.InRange("--max-connections", int64(c.Most), 16, 1<<20, ""), terminal.InRange("--batch", int64(c.Batch), 1, 128, "tasks an exchange"),
+		terminal.InRange("--max-connections", int64(c.Most), 16, 1<<20, ""), terminal.InRange("--batch", int64(c.Batch), 1, 128, "tasks per exchange"),
 	); err != nil {
 		return err
 	}
 	if !slices.Contains([]string{"", "accounts", "connections"}, c.Only) {
-		return terminal.Usagef("--only %s: want accounts, or connections", c.Only)
+		return terminal.Usagef("--only %s: want accounts or connections", c.Only)
 	}
 	if c.Rate <= 0 || c.Rate > 1e5 || c.Bad < 0 || c.Bad > 1e4 {
 		return terminal.Usagef("--rate %g --bad %g: want up to 100000 exchanges and 10000 bad requests a second", c.Rate, c.Bad)
 	}
 	// Beside the attack this program has its honest hosts' connections.
 	if need := c.Connections + 8*c.Slow + c.Hosts + 256; c.Only != "accounts" && gate.Most(need+otherFilesOfBench) < need {
-		return terminal.Usagef("--connections %d --slow %d need %d file descriptors, and the system gives this process fewer: raise the limit (ulimit -n), or ask for fewer connections", c.Connections, c.Slow, need)
+		return terminal.Usagef("--connections %d --slow %d need %d file descriptors, more than this process may open; raise the limit (ulimit -n), or ask for fewer connections", c.Connections, c.Slow, need)
 	}
 	return nil
 }
@@ -247,9 +247,9 @@ func (t *abuse) report() {
 	}
 	t.Say("")
 	t.Say("Honest exchanges            p50 %.1f ms, p99 %.1f ms; under attack p50 %.1f ms, p99 %.1f ms: %.2f times", r.QuietP50, r.Quiet, r.P50, r.P99, r.Ratio)
-	t.Say("  while the attack began    p99 %.1f ms; %d requests were sent again", r.RampP99, r.Repeated)
+	t.Say("  during attack ramp-up     p99 %.1f ms; %d requests were retried", r.RampP99, r.Repeated)
 	t.Say("Newcomers                   p99 %.1f ms; under attack %.1f ms, %d of %d failed", r.NewQuiet, r.NewP99, r.NewFailed, r.Newcomers)
-	t.Say("Connections of the attacker %d, at most %d at a time", r.Opened, r.Most)
+	t.Say("Attacker's connections      %d, at most %d at a time", r.Opened, r.Most)
 	for _, kind := range slices.Sorted(maps.Keys(r.Answers)) {
 		var parts []string
 		for _, answer := range slices.Sorted(maps.Keys(r.Answers[kind])) {
@@ -257,7 +257,7 @@ func (t *abuse) report() {
 		}
 		t.Say("  %-25s %s", kind, strings.Join(parts, ", "))
 	}
-	t.Say("Memory of the coordinators  %v MB, under attack up to %v MB; lines in their logs %v", r.RSSBefore, r.RSS, r.LogLines)
+	t.Say("Coordinator memory          %v MB, under attack up to %v MB; log lines: %v", r.RSSBefore, r.RSS, r.LogLines)
 	t.sayAccount()
 	t.saySteal(r.Steal)
 	if r.OK {

@@ -25,9 +25,9 @@ import (
 )
 
 type benchBOINCCommand struct {
-	Hosts   int  `help:"Simulated BOINC clients." default:"256"`
+	Hosts   int  `help:"Number of simulated BOINC clients." default:"256"`
 	Seconds int  `help:"How long to measure." default:"20"`
-	Leader  bool `help:"Call the leader alone. Default: all coordinators, as real clients do."`
+	Leader  bool `help:"Contact only the leader. Default: all coordinators, as real clients do."`
 }
 
 // Help is printed below the flags.
@@ -36,9 +36,9 @@ func (*benchBOINCCommand) Help() string {
 
     sheaf bench boinc --seconds 20
 
-Starts three coordinators on loopback, as separate processes with fsync on. Simulated BOINC clients of eight accounts send requests as long as those of the real client. Each reports one result of 64 bytes and takes one task; two accounts must agree on each. No program is run, and no client obeys request_delay. This program shares the machine with the coordinators.
+Starts three coordinators on loopback, as separate processes with fsync on. Simulated BOINC clients from eight accounts send requests of the same size as the real client's. Each reports one result of 64 bytes and takes one task; two accounts must agree on each result. No program is run, and no client obeys request_delay. The load generator shares the machine with the coordinators.
 
-In the end, the cluster must have as many results as were acknowledged. Exit code 1 if not.`
+At the end, the cluster must have as many results as were acknowledged. Exit code 1 if not.`
 }
 
 // boincResult is the last line of --json.
@@ -102,7 +102,7 @@ func (c *benchBOINCCommand) Run(a *terminal.Terminal) error {
 	}
 	a.Print(r)
 	a.Say("%.0f requests a second, each with one result and one task; %d other requests", r.PerSecond, r.Others)
-	a.Say("Processor time for each: %.0f µs in the three coordinators, %.0f µs in this program", r.CPU, r.LoadCPU)
+	a.Say("CPU time per request: %.0f µs in the three coordinators, %.0f µs in the load generator", r.CPU, r.LoadCPU)
 	a.Say("%d results were acknowledged, and the cluster has %d", r.Results, r.Counted)
 	if !r.OK {
 		return terminal.Told(terminal.ExitFailed)
@@ -236,7 +236,7 @@ func (l *boincLoad) audit(job task.JobID, r *boincResult) error {
 		return err
 	}
 	if view.Progress == nil {
-		return fmt.Errorf("job %s is %s before its time", job, view.State)
+		return fmt.Errorf("job %s reached state %s too early", job, view.State)
 	}
 	for _, h := range l.hosts {
 		r.Results += len(h.Acked)

@@ -22,9 +22,9 @@ import (
 )
 
 type benchBOINCClientCommand struct {
-	Story string `arg:"" enum:"attach,volunteer,programs,primes,faults,kills" help:"What to play: ${enum}."`
-	Kills int    `help:"With kills: how many." default:"20"`
-	Seed  uint64 `help:"With kills: from which moments and victims are drawn; 0: from the clock." default:"0"`
+	Story string `arg:"" enum:"attach,volunteer,programs,primes,faults,kills" help:"Scenario to run: ${enum}."`
+	Kills int    `help:"Number of kills in the kills scenario." default:"20"`
+	Seed  uint64 `help:"Random seed for timing and victims in the kills scenario; 0: use the clock." default:"0"`
 }
 
 // Help is printed below the flags.
@@ -40,7 +40,7 @@ Starts three coordinators on this machine, and attaches BOINC's own client with 
     volunteer  the same; then suspend, resume, network off and on, quit and start
                in the middle of a task, an upload, a failing task, aborts, detach, attach,
                and a weak account key
-    programs   lines of a file, a large input, Python, a task that is saved across a quit,
+    programs   lines of a file, a large input, Python, a task that resumes after a restart,
                and a new version under a new key; Sheaf's client checks each result
     primes     the example primes, each task once by BOINC and once by Sheaf's client
     faults     the same while the leader is killed, and while a backup is restored
@@ -104,7 +104,7 @@ func (c *benchBOINCClientCommand) Run(a *terminal.Terminal) error {
 	r := &s.result
 	r.OK, r.Seconds = len(r.Problems) == 0, time.Since(began).Round(100*time.Millisecond).Seconds()
 	a.Print(r)
-	a.Say("Results of BOINC's clients: %d acknowledged, %d lost, %d credited twice. It took %s.",
+	a.Say("Results from BOINC clients: %d acknowledged, %d lost, %d credited twice. It took %s.",
 		r.Results, r.Lost, r.CreditedTwice, quantity.DurationText(time.Since(began)))
 	if !r.OK {
 		return terminal.Told(terminal.ExitInvalid)
@@ -161,16 +161,16 @@ func (s *boincStory) showLog() {
 
 // ended waits until a job has ended, and the clients know it.
 func (s *boincStory) ended(ctx context.Context, id task.JobID) (job protocol.JobView, err error) {
-	err = s.until(ctx, "job "+id.String()+" to end", func() bool { return s.hasEnded(id, &job) })
+	err = s.until(ctx, "job "+id.String()+" to finish", func() bool { return s.hasEnded(id, &job) })
 	if err != nil {
 		return job, fmt.Errorf("%w (%s)", err, job.WaitsFor)
 	}
-	return job, s.until(ctx, "the clients to hold nothing", func() bool { return len(s.held(ctx)) == 0 })
+	return job, s.until(ctx, "the clients to have no tasks left", func() bool { return len(s.held(ctx)) == 0 })
 }
 
 // joined waits until the cluster knows all clients, and so they know all coordinators.
 func (s *boincStory) joined(ctx context.Context) error {
-	return s.until(ctx, "all clients to call", func() bool {
+	return s.until(ctx, "all clients to contact the cluster", func() bool {
 		hosts, err := s.Hosts()
 		return err == nil && len(hosts) >= len(s.Clients)
 	})
@@ -204,7 +204,7 @@ func (s *boincStory) audit(ctx context.Context, forgiven []string, jobs ...proto
 				} else if !slices.Contains(forgiven, name) {
 					s.result.Results++
 					s.result.Lost++
-					s.problem("%s delivered %s, and attempt %d of it is %q", b.Name, name, id, have[id].State)
+					s.problem("%s delivered %s, but attempt %d is in state %q", b.Name, name, id, have[id].State)
 				}
 			}
 		}
@@ -231,7 +231,7 @@ func (s *boincStory) balance(attempts map[task.AttemptID]protocol.AttemptView) e
 	hosts, err := s.Hosts()
 	for _, h := range hosts {
 		if h.Credit != owed[h.Host] {
-			s.problem("host %s has %d credits, and its results are worth %d", h.Name, h.Credit, owed[h.Host])
+			s.problem("host %s has %d credits, but its results are worth %d", h.Name, h.Credit, owed[h.Host])
 		}
 	}
 	return err
@@ -256,7 +256,7 @@ func (s *boincStory) primes(ctx context.Context, faults bool) error {
 	if _, err := s.AddClient("sheaf-1", "--cores", "1"); err != nil {
 		return err
 	}
-	s.Say("Two BOINC clients and one of Sheaf's compute the example primes")
+	s.Say("Running the primes example on two BOINC clients and one Sheaf client")
 	var forgiven []string
 	if faults {
 		if forgiven, err = s.disasters(ctx, id); err != nil {
@@ -312,7 +312,7 @@ func (s *boincStory) showPrimes(ctx context.Context, job protocol.JobView) error
 	s.Say("Valid results: %d by BOINC's clients, %d by Sheaf's. Output: %s", all-native, native, strings.TrimSpace(string(sum)))
 	s.Say("Root: %s", job.ResultRoot)
 	if s.result.Root = job.ResultRoot; !strings.Contains(string(readme), job.ResultRoot.String()) || all != 2*native {
-		s.problem("want the root that examples/primes/README.md has, and half of the results from each kind of client")
+		s.problem("expected the result root listed in examples/primes/README.md, and half of the results from each kind of client")
 	}
 	return err
 }

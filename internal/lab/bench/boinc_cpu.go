@@ -22,8 +22,8 @@ import (
 )
 
 type benchBOINCCPUCommand struct {
-	Turns int           `help:"How often each of the two runs the task." default:"25"`
-	Task  time.Duration `help:"About how much CPU time the task takes." default:"2s"`
+	Turns int           `help:"Number of times each client runs the task." default:"25"`
+	Task  time.Duration `help:"Approximate CPU time of the task." default:"2s"`
 }
 
 // Help is printed below the flags.
@@ -89,8 +89,8 @@ func (c *benchBOINCCPUCommand) Run(a *terminal.Terminal) error {
 		BOINC: round(median(boinc)), Sheaf: round(median(sheaf)), Turns: c.Turns,
 	}
 	a.Print(r)
-	a.Say("CPU time under BOINC over that under Sheaf: %.3f (%.3f to %.3f, with 95 %% confidence). All results were equal.", r.Ratio, r.From, r.To)
-	a.Say("Over that of Sheaf's sandbox without its client: %.3f.", r.ToSandbox)
+	a.Say("CPU time under BOINC relative to Sheaf: %.3f (%.3f to %.3f, with 95 %% confidence). All results were equal.", r.Ratio, r.From, r.To)
+	a.Say("Relative to Sheaf's sandbox without its client: %.3f.", r.ToSandbox)
 	return nil
 }
 
@@ -181,7 +181,7 @@ limits: {work: 100T, memory: 64MiB, output: 1MiB, wall: 1h, deadline: 2h}
 	if id, err = b.submitText(ctx, fmt.Sprintf(file, argument)); err != nil {
 		return id, nil, err
 	}
-	if err := b.WaitFor(ctx, boincPatience, "Sheaf's client to begin", func() bool {
+	if err := b.WaitFor(ctx, boincPatience, "Sheaf's client to start the task", func() bool {
 		sandboxes, _ = system.Children(b.sheaf.Cmd.Process.Pid) // else there are none
 		return len(sandboxes) > 0 || b.hasEnded(id, &protocol.JobView{})
 	}); err != nil {

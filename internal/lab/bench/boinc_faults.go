@@ -109,7 +109,7 @@ func (s *boincStory) kills(ctx context.Context, n int, rnd *rand.Rand) error {
 			return err
 		}
 		if jobs = append(jobs, job); job.State != "done" || job.Levels[0].Failed > 0 {
-			s.problem("job %s ended %s with %d failed tasks", id, job.State, job.Levels[0].Failed)
+			s.problem("job %s ended in state %s with %d failed tasks", id, job.State, job.Levels[0].Failed)
 		}
 	}
 	return s.audit(ctx, nil, jobs...)

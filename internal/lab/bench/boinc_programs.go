@@ -74,7 +74,7 @@ func (v *volunteer) largeInput(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	return v.agree(ctx, id, "A task with an input in pieces")
+	return v.agree(ctx, id, "A task with a multipart input")
 }
 
 // saved ends the client in the middle of a program in steps, which runs until its limit on work.
@@ -93,27 +93,27 @@ limits: {work: 30G, memory: 128MiB, output: 1KiB, wall: 30m, deadline: 1d}
 		return err
 	}
 	var states []string
-	if err := v.until(ctx, "the task to be saved", func() bool { states = v.files("slots/*/*.state"); return len(states) > 0 }); err != nil {
+	if err := v.until(ctx, "the task to save a checkpoint", func() bool { states = v.files("slots/*/*.state"); return len(states) > 0 }); err != nil {
 		return err
 	}
 	said := filepath.Join(filepath.Dir(states[0]), "stderr.txt")
 	if err := v.restart(ctx); err != nil {
 		return err
 	}
-	if err := v.until(ctx, "the task to go on from its checkpoint", func() bool {
+	if err := v.until(ctx, "the task to resume from its checkpoint", func() bool {
 		text, _ := os.ReadFile(said) // else it has not
 		return bytes.Contains(text, []byte("resumes from its checkpoint"))
 	}); err != nil {
 		return err
 	}
-	return v.agree(ctx, id, "A task that went on from its checkpoint after a quit")
+	return v.agree(ctx, id, "A task that resumed from its checkpoint after a client restart")
 }
 
 // python runs two jobs of a script. Only the first may compile the runtime.
 func (v *volunteer) python(ctx context.Context) error {
 	const file = "project: examples\nprogram: examples/epidemic/sir.py\nargs: [\"0.3\", \"{from}\", \"0.1\"]\nsplit: {range: {from: %d, to: %d, step: 1}}\ncheck: {replicate: 2}\n"
 	if os.Getenv("SHEAF_PYTHON") == "" {
-		v.Say("Python is left out: set SHEAF_PYTHON to the path of python.wasm")
+		v.Say("Skipping Python: set SHEAF_PYTHON to the path of python.wasm")
 		return nil
 	}
 	compiled := map[string]os.FileInfo{}
@@ -127,7 +127,7 @@ func (v *volunteer) python(ctx context.Context) error {
 		}
 		code := v.files("projects/*/code/*")
 		if len(code) == 0 || v.jobs[len(v.jobs)-1].Levels[0].Errors > 0 {
-			v.problem("the script has failed, or no machine code is kept")
+			v.problem("the script failed, or its compiled code was not cached")
 		}
 		for _, path := range code {
 			info, err := os.Stat(path)
@@ -135,7 +135,7 @@ func (v *volunteer) python(ctx context.Context) error {
 				return err
 			}
 			if n > 0 && !os.SameFile(info, compiled[path]) {
-				v.problem("the second job in Python has compiled %s", path)
+				v.problem("the second Python job recompiled %s", path)
 			}
 			compiled[path] = info
 		}

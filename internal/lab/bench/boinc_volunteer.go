@@ -127,7 +127,7 @@ func (v *volunteer) restart(ctx context.Context) error {
 	if err := v.do(ctx, "Exiting", "--quit"); err != nil {
 		return err
 	}
-	if err := v.until(ctx, "the client to end", func() bool { return !v.client.Running() }); err != nil {
+	if err := v.until(ctx, "the client to exit", func() bool { return !v.client.Running() }); err != nil {
 		return err
 	}
 	return v.StartBOINC(ctx, v.client)
@@ -158,7 +158,7 @@ func (v *volunteer) interrupt(ctx context.Context) error {
 		return err
 	}
 	// The task stands still during all that may take long, so that it cannot end too soon.
-	if err := v.until(ctx, "the task to stand still", v.standsStill); err != nil {
+	if err := v.until(ctx, "the task to pause", v.standsStill); err != nil {
 		return err
 	}
 	if err := v.do(ctx, "Suspending network", "--set_network_mode", "never"); err != nil {
@@ -170,7 +170,7 @@ func (v *volunteer) interrupt(ctx context.Context) error {
 	if err := v.restart(ctx); err != nil {
 		return err
 	}
-	v.Say("Started the client again. The example's program cannot be saved, so its task begins again")
+	v.Say("Restarted the client. The example program has no checkpoints, so its task starts over")
 	if err := v.until(ctx, "the task to end", func() bool { return v.client.Field(ctx, "--get_tasks", "ready to report") == "yes" }); err != nil {
 		return err
 	}
@@ -179,7 +179,7 @@ func (v *volunteer) interrupt(ctx context.Context) error {
 	}
 	job, err := v.finish(ctx, id)
 	if err == nil && (job.State != "done" || job.Levels[0].Failed > 0) {
-		v.problem("the interrupted job ended %s with %d failed tasks", job.State, job.Levels[0].Failed)
+		v.problem("the interrupted job ended in state %s with %d failed tasks", job.State, job.Levels[0].Failed)
 	}
 	return err
 }
@@ -234,8 +234,8 @@ func (v *volunteer) fail(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	if v.Say("A task ran into its limit of work: its job has %d with an error", job.Levels[0].Errors); job.Levels[0].Errors != 1 {
-		v.problem("the task beyond its limit did not fail")
+	if v.Say("A task exceeded its work limit; tasks with errors in its job: %d", job.Levels[0].Errors); job.Levels[0].Errors != 1 {
+		v.problem("the task that exceeded its limit did not fail")
 	}
 	return nil
 }
@@ -284,8 +284,8 @@ func (v *volunteer) attachAgain(ctx context.Context) error {
 	}
 	hosts, err := v.Hosts()
 	after := v.client.Field(ctx, "--get_project_status", "host_total_credit")
-	if v.Say("The cluster has %d host. It had %s cobblestones, and has %s", len(hosts), before, after); err == nil && (len(hosts) != 1 || strings.Trim(after, "0.") == "") {
-		v.problem("the client that attached again is not the same host")
+	if v.Say("The cluster has %d host. The host had %s cobblestones before, and now has %s", len(hosts), before, after); err == nil && (len(hosts) != 1 || strings.Trim(after, "0.") == "") {
+		v.problem("the reattached client was not recognized as the same host")
 	}
 	return err
 }

@@ -18,9 +18,9 @@ import (
 )
 
 type benchChainCommand struct {
-	Rounds       int `help:"Rounds of the job whose pauses are timed." default:"50"`
-	Jobs         int `help:"Jobs of the chain." default:"1000"`
-	Coordinators int `help:"How many coordinators there are." default:"1"`
+	Rounds       int `help:"Number of rounds in the multi-round job." default:"50"`
+	Jobs         int `help:"Number of jobs in the chain." default:"1000"`
+	Coordinators int `help:"Number of coordinators." default:"1"`
 }
 
 // Help is printed below the flags.
@@ -82,13 +82,13 @@ func (c *benchChainCommand) Run(a *terminal.Terminal) error {
 		return err
 	}
 	r := chainResult{OK: true, Rounds: c.Rounds, Pause: terminal.Round(median(pauses), 3), LongestPause: terminal.Round(slices.Max(pauses), 3), Jobs: c.Jobs, Coordinators: c.Coordinators}
-	a.Say("  %.3f s from a round's last needed result to the next one's first result (median); %.3f s at most", r.Pause, r.LongestPause)
+	a.Say("  %.3f s from the last required result of a round to the first result of the next (median); %.3f s at most", r.Pause, r.LongestPause)
 	a.Say("Timing a chain of %s.", terminal.Plural(c.Jobs, "job"))
 	if err := c.steps(a, f, &r); err != nil {
 		return err
 	}
 	a.Print(r)
-	a.Say("  %.3f s for each job, its task included; submitting them took %.2f s", r.PerJob, r.Submission)
+	a.Say("  %.3f s per job, including its task; submitting the jobs took %.2f s", r.PerJob, r.Submission)
 	return nil
 }
 
@@ -136,13 +136,13 @@ func (c *benchChainCommand) pauses(ctx context.Context, f *processes.Cluster) (s
 		if ctx.Err() != nil {
 			return nil, ctx.Err()
 		} else if time.Since(last) > chainPatience {
-			return nil, f.Explain(f.Clients[0], fmt.Errorf("no result came for a minute, in round %d", len(times)))
+			return nil, f.Explain(f.Clients[0], fmt.Errorf("no result arrived for a minute, in round %d", len(times)))
 		}
 	}
 	for round := uint32(1); round < uint32(c.Rounds); round++ {
 		before, next := times[task.RoundID(id, 0, round)], times[task.RoundID(id, 0, round+1)]
 		if len(before.reduced) < chainVolunteers {
-			return nil, fmt.Errorf("round %d ended with %d results of its reduction, want %d", round, len(before.reduced), chainVolunteers)
+			return nil, fmt.Errorf("round %d ended with %d reduction results, want %d", round, len(before.reduced), chainVolunteers)
 		}
 		seconds = append(seconds, next.first.Sub(before.reduced[chainVolunteers-1]).Seconds())
 	}
@@ -207,5 +207,5 @@ func (c *benchChainCommand) steps(a *terminal.Terminal, f *processes.Cluster, r 
 		}
 		draw(uint64(done), uint64(c.Jobs))
 	}
-	return f.Explain(f.Clients[0], errors.New("no job of the chain ended for a minute"))
+	return f.Explain(f.Clients[0], errors.New("no job in the chain has finished in the last minute"))
 }

@@ -19,9 +19,9 @@ import (
 )
 
 type benchClientCommand struct {
-	Rounds int `help:"How often the client is paused." default:"100"`
-	Idle   int `help:"Seconds for which it is watched with nothing to do." default:"30"`
-	Kills  int `help:"How often it is killed with SIGKILL besides, and goes on." default:"0"`
+	Rounds int `help:"Number of times to pause the client." default:"100"`
+	Idle   int `help:"Seconds to observe the idle client." default:"30"`
+	Kills  int `help:"Also kill the client with SIGKILL and restart it this many times." default:"0"`
 }
 
 // Help is printed below the flags.
@@ -68,7 +68,7 @@ func (c *benchClientCommand) Run(a *terminal.Terminal) error {
 		return err
 	}
 	if runtime.GOOS != "linux" {
-		return errors.New("only Linux tells how long each process has run")
+		return errors.New("this benchmark needs Linux to measure per-process CPU time")
 	}
 	f, remove, err := processes.Temporary(a, "", "sheaf-client-")
 	if err != nil {
@@ -91,14 +91,14 @@ func (c *benchClientCommand) Run(a *terminal.Terminal) error {
 	if a.JSON {
 		a.Print(r)
 	} else {
-		a.Say("  all tasks stand still  %.0f ms after a pause (median), %.0f ms (p99), %.0f ms (longest of %d)", r.PauseP50, r.PauseP99, r.PauseMax, r.Rounds)
+		a.Say("  all tasks stop         %.0f ms after a pause (median), %.0f ms (p99), %.0f ms (longest of %d)", r.PauseP50, r.PauseP99, r.PauseMax, r.Rounds)
 		if r.KeyMax > 0 {
-			a.Say("                         %.0f ms after a key of somebody who comes back, %.0f ms (p99), %.0f ms (longest)", r.KeyP50, r.KeyP99, r.KeyMax)
+			a.Say("                         %.0f ms after a key press (median), %.0f ms (p99), %.0f ms (longest)", r.KeyP50, r.KeyP99, r.KeyMax)
 		}
 		a.Say("  another program        %.1f %% slower while tasks run; they and the client took %.2f %% of its time", r.Slower, r.Taken)
-		a.Say("  with nothing to do     %.2f %% of a processor, %.0f MB", r.IdleCPU, r.Resident)
+		a.Say("  when idle              %.2f %% of a CPU, %.0f MB", r.IdleCPU, r.Resident)
 		if k := r.Kills; k != nil {
-			a.Say("  killed %-15d %d tasks in %d attempts, %d begun again, %d computed twice", k.Kills, k.Tasks, k.Attempts, k.BegunAgain, k.ComputedTwice)
+			a.Say("  killed %-15d %d tasks in %d attempts, %d restarted, %d computed twice", k.Kills, k.Tasks, k.Attempts, k.BegunAgain, k.ComputedTwice)
 		}
 	}
 	if !r.OK {

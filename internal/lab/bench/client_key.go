@@ -28,7 +28,7 @@ func (t *clientTest) comeBack(ctx context.Context, rounds int) error {
 	}
 	d, err := desk.Open(dir)
 	if errors.Is(err, desk.ErrNoBus) {
-		t.Say("How soon it notices somebody is not measured: %v.", err)
+		t.Say("Skipping the key press measurement: %v.", err)
 		return nil
 	}
 	if err != nil {

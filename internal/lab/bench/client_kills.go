@@ -123,7 +123,7 @@ func (r *killsResult) countEvents(log string) error {
 		}
 	}
 	if len(computed) == 0 {
-		return errors.Join(errors.New("the client said of no task that it was computed"), lines.Err())
+		return errors.Join(errors.New("the client did not log any completed tasks"), lines.Err())
 	}
 	return lines.Err()
 }

@@ -22,16 +22,16 @@ import (
 
 type benchClusterCommand struct {
 	LoadFlags  `embed:""`
-	Batch      int     `help:"Tasks that a host asks for, and reports, in one exchange." default:"32"`
+	Batch      int     `help:"Number of tasks that a host requests and reports per exchange." default:"32"`
 	Seconds    int     `help:"How long to measure." default:"20"`
-	Projects   int     `help:"Projects with a job each, all of which the hosts compute." default:"1"`
-	Regions    int     `help:"Countries that hosts say they are in, as many in each; 0: they say none." default:"0"`
-	Load       float64 `help:"Part of what the cluster can take; below 1 as long again is spent before to find out how much that is, and then latency is measured at a steady pace." default:"1.0"`
+	Projects   int     `help:"Number of projects, each with one job. Hosts work on all of them." default:"1"`
+	Regions    int     `help:"Number of countries to spread the hosts evenly across; 0: hosts report no country." default:"0"`
+	Load       float64 `help:"Load as a fraction of the cluster's capacity. Below 1, a calibration run of the same length finds the capacity, and latency is then measured at a steady rate." default:"1.0"`
 	OutputSize int64   `help:"Size of each task's output, such as 100kB. Outputs over 64KiB are uploaded." default:"64" placeholder:"SIZE" type:"bytes"`
 	UploadTo   string  `help:"Where hosts upload: to any coordinator, or only to the leader." enum:"any,leader" default:"any"`
 	Freeze     bool    `help:"Make one follower's disk hang while measuring, then check that the follower catches up. Needs root."`
-	Program    string  `help:"Run the coordinators with this sheaf program, to compare it with another. Default: this program." type:"existingfile" placeholder:"FILE"`
-	CPUProfile string  `help:"Folder for CPU profiles of the measured time: of this program, and of each coordinator where perf is installed." name:"cpuprofile" type:"path" placeholder:"DIR"`
+	Program    string  `help:"Run the coordinators with the given sheaf binary, to compare builds. Default: the running binary." type:"existingfile" placeholder:"FILE"`
+	CPUProfile string  `help:"Directory for CPU profiles of the load generator and, if perf is installed, of each coordinator." name:"cpuprofile" type:"path" placeholder:"DIR"`
 }
 
 // Help is printed below the flags.
@@ -117,7 +117,7 @@ func (c *benchClusterCommand) Run(a *terminal.Terminal) error {
 	b.projects, b.regions, b.tasks = c.Projects, c.Regions, tasksOf(c.Projects, c.OutputSize, c.lasts())
 	b.outputSize, b.uploadToLeader = int(c.OutputSize), c.UploadTo == "leader"
 	b.Binary = cmp.Or(c.Program, b.Binary)
-	b.Say("Looking for %s how steadily this machine runs", quantity.DurationText(stopsFor))
+	b.Say("Checking this machine for CPU stalls for %s", quantity.DurationText(stopsFor))
 	stops := system.StopsWithin(stopsFor)
 	var follower *hangingFollower
 	if c.Freeze {
@@ -177,7 +177,7 @@ func checkLoad(load float64) error {
 	if load > 0 && load <= 1 {
 		return nil
 	}
-	return terminal.Usagef("--load %g: want a part, above 0 and at most 1", load)
+	return terminal.Usagef("--load %g: want a fraction above 0 and at most 1", load)
 }
 
 // measure warms the cluster up, finds its pace, and measures. If follower is not nil, its disk hangs meanwhile.
@@ -188,14 +188,14 @@ func (c *benchClusterCommand) measure(ctx context.Context, b *LoadedCluster, r *
 	rate := 0.0
 	if c.Load < 1 {
 		calibrate := max(calibrateAtLeast, time.Duration(c.Seconds)*time.Second)
-		b.Say("Finding out for %s what the cluster can take", quantity.DurationText(calibrate))
+		b.Say("Measuring the cluster's capacity for %s", quantity.DurationText(calibrate))
 		before, began := b.Load.Counts(), time.Now()
 		if err := b.runLoad(ctx, 0, calibrate, nil); err != nil {
 			return err
 		}
 		r.Calibration = terminal.Round(float64(b.Load.Counts().Exchanges-before.Exchanges)/time.Since(began).Seconds(), 1)
 		rate = c.Load * r.Calibration
-		b.Say("It took %.0f exchanges a second; now %.0f", r.Calibration, rate)
+		b.Say("The capacity is %.0f exchanges per second; now running at %.0f", r.Calibration, rate)
 		if err := b.runLoad(ctx, rate, calmDown, nil); err != nil {
 			return err
 		}

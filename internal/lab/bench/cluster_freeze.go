@@ -32,7 +32,7 @@ func (f *hangingFollower) process() *processes.Process { return f.Coordinators[l
 
 func (f *hangingFollower) freeze() error {
 	if f.Leader() == f.process() {
-		return errors.New("the coordinator whose disk was to hang has become the leader; run the bench again")
+		return errors.New("the coordinator chosen for the disk freeze has become the leader; run the bench again")
 	}
 	f.Say("Freezing the disk of %s", f.process().Name)
 	return f.disk.Freeze()

@@ -17,7 +17,7 @@ func (b *LoadedCluster) saySteal(percent *float64) {
 	switch {
 	case percent == nil:
 	case *percent > maxSteal:
-		b.Say("  steal                     %.1f %%: this machine's host took too much away; the figures DO NOT COUNT", *percent)
+		b.Say("  steal                     %.1f %%: the hypervisor took too much CPU time; the figures DO NOT COUNT", *percent)
 	default:
 		b.Say("  steal                     %.1f %%", *percent)
 	}
@@ -29,7 +29,7 @@ func (c *benchClusterCommand) report(b *LoadedCluster, r *clusterResult) {
 		return
 	}
 	b.Say("")
-	b.Say("%s, %s, each task by %d, %d tasks an exchange, %.0f s at load %g:",
+	b.Say("%s, %s, replication %d, %d tasks per exchange, %.0f s at load %g:",
 		terminal.Plural(r.Nodes, "coordinator"), terminal.Plural(r.Hosts, "simulated host"), r.Replicate, r.Batch, r.Seconds, r.Load)
 	b.Say("  validated                 %.0f tasks/s", r.PerSecond)
 	b.Say("  results                   %.0f a second, of %s each", r.Results, quantity.BytesText(r.OutputSize))
@@ -38,17 +38,17 @@ func (c *benchClusterCommand) report(b *LoadedCluster, r *clusterResult) {
 	}
 	b.Say("  exchanges                 %.0f a second; p50 %.1f ms, p99 %.1f ms", r.Exchanges, r.P50, r.P99)
 	if r.SentAway > 0 {
-		b.Say("  sent away                 %.0f a second, to come back when there is time for them", r.SentAway)
+		b.Say("  turned away               %.0f a second, told to retry later", r.SentAway)
 	}
 	if r.CPU != nil {
-		b.Say("  CPU                       %.1f µs a task, of which the load itself %.1f µs", *r.CPU, *r.LoadCPU)
+		b.Say("  CPU                       %.1f µs per task, including %.1f µs in the load generator", *r.CPU, *r.LoadCPU)
 	}
 	for i, n := range r.RSS {
 		b.Say("  memory of %-15s %d MB", b.Coordinators[i].Name, n)
 	}
-	b.Say("  on each disk              %d MB, of which the log %d MB", r.DataMB, r.LogMB)
+	b.Say("  on each disk              %d MB, including %d MB of log", r.DataMB, r.LogMB)
 	if r.Elections > 0 {
-		b.Say("  elections meanwhile       %d", r.Elections)
+		b.Say("  elections during the run  %d", r.Elections)
 	}
 	if r.CaughtUp != nil {
 		b.Say("  frozen follower           had all outputs %.0f s after its disk was thawed", *r.CaughtUp)
@@ -56,10 +56,10 @@ func (c *benchClusterCommand) report(b *LoadedCluster, r *clusterResult) {
 	b.sayAccount()
 	b.saySteal(r.Steal)
 	if r.OthersCPU != nil && *r.OthersCPU > maxSteal {
-		b.Say("  other programs            took %.0f %% of the processors: the figures are lower than they could be", *r.OthersCPU)
+		b.Say("  other programs            used %.0f %% of the CPUs: the figures are lower than they could be", *r.OthersCPU)
 	}
 	if r.Stopped > maxStopped {
-		b.Say("  stops                     The idle machine's processors stood still for %.1f %% of the time, once for %.0f ms. That is in the latencies, too.", r.Stopped, r.LongestStop)
+		b.Say("  CPU stalls                %.1f %% of the time on the idle machine, up to %.0f ms each; latencies include such stalls", r.Stopped, r.LongestStop)
 	}
 	if r.OK {
 		b.Say("Everything is accounted for.")

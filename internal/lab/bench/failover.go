@@ -17,9 +17,9 @@ import (
 
 type benchFailoverCommand struct {
 	LoadFlags `embed:""`
-	Rounds    int     `help:"How often the leader is killed." default:"10"`
-	Batch     int     `help:"Tasks that a host asks for, and reports, in one exchange." default:"1"`
-	Rate      float64 `help:"Exchanges a second, of all hosts together; 0: as many as the cluster takes." default:"100"`
+	Rounds    int     `help:"Number of times to kill the leader." default:"10"`
+	Batch     int     `help:"Number of tasks that a host requests and reports per exchange." default:"1"`
+	Rate      float64 `help:"Total exchanges per second from all hosts; 0: as many as the cluster can handle." default:"100"`
 }
 
 // Help is printed below the flags.
@@ -154,12 +154,12 @@ func (t *failoverTest) round(ctx context.Context) error {
 	}
 	lead := t.Leader()
 	if lead == nil {
-		return errors.New("no coordinator leads, and none was killed")
+		return errors.New("the cluster has no leader, although no coordinator was killed")
 	}
 	t.undisturbed = append(t.undisturbed, millis(t.Load.Silence()))
 	t.Load.ListenForSilence()
 	lead.Kill()
-	if err := t.WaitFor(ctx, leadLimit, "another coordinator to lead", func() bool {
+	if err := t.WaitFor(ctx, leadLimit, "another coordinator to become the leader", func() bool {
 		next := t.Leader()
 		return next != nil && next != lead
 	}); err != nil {
@@ -187,7 +187,7 @@ func (t *failoverTest) restart(ctx context.Context, p *processes.Process) error 
 		return t.Explain(p, err)
 	}
 	if !p.Running() {
-		return fmt.Errorf("%s was killed as leader, and ended by itself when it was started again: %s", p.Name, processes.LastWords(p.Log))
+		return fmt.Errorf("%s was killed as leader, and exited unexpectedly after its restart: %s", p.Name, processes.LastWords(p.Log))
 	}
 	t.catchUp = append(t.catchUp, millis(time.Since(began)))
 	return nil
@@ -216,9 +216,9 @@ func (c *benchFailoverCommand) report(b *LoadedCluster, r *failoverResult) {
 	b.Say("")
 	b.Say("%s, %s, leader killed %d times:", terminal.Plural(r.Nodes, "coordinator"), terminal.Plural(r.Hosts, "simulated host"), r.Rounds)
 	b.Say("  without a leader          %.0f ms (median), %.0f ms (longest)", r.P50, r.Max)
-	b.Say("  without a report at rest  %.0f ms (longest)", r.Undisturbed)
-	b.Say("  caught up after a start   %.0f ms (median), %.0f ms (longest)", r.CatchUpP50, r.CatchUpMax)
-	b.Say("  requests sent again       %d", r.Repeated)
+	b.Say("  normal gap in reports     %.0f ms (longest)", r.Undisturbed)
+	b.Say("  catch-up after restart    %.0f ms (median), %.0f ms (longest)", r.CatchUpP50, r.CatchUpMax)
+	b.Say("  requests retried          %d", r.Repeated)
 	b.sayAccount()
 	b.saySteal(r.Steal)
 	if r.OK {

@@ -24,8 +24,8 @@ import (
 )
 
 type benchHostsCommand struct {
-	Dead   int `help:"Hosts that enrol, call once and never return." default:"100000"`
-	Rounds int `help:"Jobs that are timed on each cluster." default:"21"`
+	Dead   int `help:"Number of hosts that enrol, connect once and never return." default:"100000"`
+	Rounds int `help:"Number of jobs to time on each cluster." default:"21"`
 }
 
 // Help is printed below the flags.
@@ -34,7 +34,7 @@ func (*benchHostsCommand) Help() string {
 
     sheaf bench hosts --dead 100000 --json
 
-Starts two clusters, each with one coordinator and two real volunteers. The dead hosts enrol in one of them, each under its own account. A job of four short tasks is then timed on both clusters in turns, and so are some pages. A million dead hosts need about 2 GiB of memory.`
+Starts two clusters, each with one coordinator and two real volunteers. The dead hosts enrol in one of them, each under its own account. A job of four short tasks is then timed on each cluster in turn, as are some web pages. A million dead hosts need about 2 GiB of memory.`
 }
 
 // hostsResult is the last line of --json.
@@ -104,7 +104,7 @@ func (c *benchHostsCommand) Run(a *terminal.Terminal) error {
 	}
 	a.Print(r)
 	a.Table([]string{"", "empty", terminal.Plural(c.Dead, "dead host")}, rows)
-	a.Say("Beside the dead hosts the job takes %.2f times as long.", r.Ratio)
+	a.Say("With the dead hosts, the job takes %.2f times as long.", r.Ratio)
 	return nil
 }
 

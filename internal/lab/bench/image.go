@@ -20,8 +20,8 @@ import (
 
 type benchImageCommand struct {
 	Image   string   `arg:"" help:"A container image that has sh and /bin/true."`
-	Command []string `arg:"" optional:"" help:"One more command to compare, after --. It must print the same each time, and need neither /dev nor /proc."`
-	Runs    int      `help:"How often each command runs each way, in turns; the median counts. 0: measure starts only." default:"7"`
+	Command []string `arg:"" optional:"" help:"An additional command to compare, given after --. Its output must be deterministic, and it must not need /dev or /proc."`
+	Runs    int      `help:"Number of runs per command, alternating between modes; the median is reported. 0: measure only startup." default:"7"`
 }
 
 // Help is printed below the flags.
@@ -69,7 +69,7 @@ func (c *benchImageCommand) Run(a *terminal.Terminal) error {
 		return err
 	}
 	if _, err := exec.LookPath("unshare"); err != nil && c.Runs > 0 {
-		return errors.New("there is no unshare to compare with; install util-linux, or measure starts only with --runs 0")
+		return errors.New("unshare is needed for the comparison; install util-linux, or measure only startup with --runs 0")
 	}
 	dir, err := os.MkdirTemp("", "sheaf-image-")
 	if err != nil {
@@ -166,7 +166,7 @@ func (b *imageBench) commands(ctx context.Context, own []string, runs int) error
 		}
 		r.Outside[c.name], r.VsOutside[c.name] = terminal.Round(median(times), 2), terminal.Round(median(ratios), 3)
 		r.Sandbox[c.name] = terminal.Round(median(added), 1)
-		b.Say("  %-10s %.3f times the %.2f s of CPU outside, with %.0f ms for the sandbox itself", c.name, r.VsOutside[c.name], r.Outside[c.name], r.Sandbox[c.name])
+		b.Say("  %-10s %.3f times the %.2f s of CPU time outside the sandbox, with %.0f ms for the sandbox itself", c.name, r.VsOutside[c.name], r.Outside[c.name], r.Sandbox[c.name])
 	}
 	return nil
 }
@@ -185,7 +185,7 @@ func (b *imageBench) pair(ctx context.Context, command []string) (outside time.D
 		return 0, o, fmt.Errorf("%s under unshare: %w: %s", command[0], cmp.Or(ctx.Err(), err), terminal.Printable(complaint.String()))
 	}
 	if !bytes.Equal(bytes.Join(o.Contents, nil), want) {
-		return 0, o, fmt.Errorf("%s prints something else as a task than outside; choose a command that always prints the same, and writes no files", command[0])
+		return 0, o, fmt.Errorf("%s prints different output inside and outside the sandbox; choose a deterministic command that writes no files", command[0])
 	}
 	return cmd.ProcessState.UserTime() + cmd.ProcessState.SystemTime(), o, nil
 }

@@ -23,29 +23,29 @@ type Command struct {
 	Kill     benchKillCommand     `cmd:"" help:"Kill random processes of a cluster, and count what is lost."`
 	Soak     benchSoakCommand     `cmd:"" help:"Run every kind of load together while coordinators fail, and check that nothing is lost or leaks."`
 	Cluster  benchClusterCommand  `cmd:"" help:"Measure how many tasks a cluster handles per second, and how fast it answers."`
-	State    benchStateCommand    `cmd:"" help:"Measure what millions of tasks cost a coordinator."`
+	State    benchStateCommand    `cmd:"" help:"Measure a coordinator's resource use with millions of tasks."`
 	Failover benchFailoverCommand `cmd:"" help:"Measure how long a cluster has no leader after its leader was killed."`
-	Abuse    benchAbuseCommand    `cmd:"" help:"Attack a cluster on this machine with 10,000 connections and bad requests, and measure what others notice."`
-	Client   benchClientCommand   `cmd:"" help:"Measure how fast the client makes way for its owner, and what it uses itself."`
+	Abuse    benchAbuseCommand    `cmd:"" help:"Attack a cluster on this machine with 10,000 connections and bad requests, and measure the effect on honest users."`
+	Client   benchClientCommand   `cmd:"" help:"Measure how fast the client yields to the machine's owner, and its own resource use."`
 	Sandbox  benchSandboxCommand  `cmd:"" help:"Compare programs in the sandbox with native ones."`
 	Python   benchPythonCommand   `cmd:"" help:"Measure how fast Python starts in the sandbox, and compare it with native Python."`
 	Image    benchImageCommand    `cmd:"" help:"Measure how fast a task starts in a container image, and how much CPU time the container adds."`
-	Matrix   benchMatrixCommand   `cmd:"" help:"Measure how fast tasks multiply matrices, on the processor and on graphics cards."`
-	Hosts    benchHostsCommand    `cmd:"" help:"Measure what hosts that never return cost a small job and the pages."`
+	Matrix   benchMatrixCommand   `cmd:"" help:"Measure how fast tasks multiply matrices, on the CPU and on GPUs."`
+	Hosts    benchHostsCommand    `cmd:"" help:"Measure how much dead hosts slow down a small job and the web pages."`
 	Short    benchShortCommand    `cmd:"" help:"Measure how many short tasks one volunteer finishes per second."`
 	Chain    benchChainCommand    `cmd:"" help:"Measure how long a cluster pauses between rounds, and between the jobs of a chain."`
 	Trust    benchTrustCommand    `cmd:"" help:"Run a job with twelve volunteers, of whom five return wrong results, and count what gets through."`
 	Attack   benchAttackCommand   `cmd:"" hidden:""`
 	Replace  benchReplaceCommand  `cmd:"" help:"Replace all coordinators of a cluster, one after the other, and count what is lost."`
 
-	BOINC       benchBOINCCommand       `cmd:"" name:"boinc" help:"Measure how many requests of BOINC clients a cluster answers per second."`
+	BOINC       benchBOINCCommand       `cmd:"" name:"boinc" help:"Measure how many BOINC client requests a cluster answers per second."`
 	BOINCClient benchBOINCClientCommand `cmd:"" name:"boinc-client" help:"Attach BOINC's own client to a cluster, interrupt both, and count what is lost."`
-	BOINCCPU    benchBOINCCPUCommand    `cmd:"" name:"boinc-cpu" help:"Compare the CPU time of a task under BOINC with that under Sheaf."`
+	BOINCCPU    benchBOINCCPUCommand    `cmd:"" name:"boinc-cpu" help:"Compare a task's CPU time under BOINC and under Sheaf."`
 }
 
 type benchKillCommand struct {
-	Rounds int    `help:"How often." default:"20"`
-	Seed   uint64 `help:"From which moments and victims are drawn; 0: from the clock." default:"0"`
+	Rounds int    `help:"Number of rounds." default:"20"`
+	Seed   uint64 `help:"Random seed for the timing and victims of kills; 0: use the clock." default:"0"`
 }
 
 // Help is printed below the flags.
@@ -235,7 +235,7 @@ func (k *killer) count(ctx context.Context, job protocol.JobView) error {
 	if job.State == "done" && job.Levels[0].Failed == 0 {
 		k.result.Completed++
 	} else {
-		k.problem("job %s ended %s with %d failed tasks", job.Job, job.State, job.Levels[0].Failed)
+		k.problem("job %s ended in state %s with %d failed tasks", job.Job, job.State, job.Levels[0].Failed)
 	}
 	k.roots[job.ResultRoot] = true
 	lost, twice, err := k.Audit(job)
@@ -286,6 +286,6 @@ func (k *killer) report() {
 		return
 	}
 	k.Say("")
-	k.Say("%d of %d rounds completed; %d leaders killed, all coordinators at once %d times; %d accepted reports, %d lost; %d credited twice; states equal after %d; %s; %s.",
+	k.Say("%d of %d rounds completed; %d leaders killed, all coordinators at once %d times; %d accepted reports, %d lost; %d credited twice; states equal in %d rounds; %s; %s.",
 		r.Completed, r.Rounds, r.LeadersKilled, r.AllKilled, r.Reports, r.ReportsLost, r.CreditedTwice, r.StatesEqual, terminal.Plural(r.Roots, "result root"), quantity.DurationText(time.Duration(r.Seconds*float64(time.Second))))
 }

@@ -27,18 +27,18 @@ import (
 
 // LoadFlags describe a cluster and the volunteers that are simulated for it.
 type LoadFlags struct {
-	Nodes     int    `help:"Coordinators." default:"3"`
-	Replicate int    `help:"Hosts that each task is given to." default:"2"`
-	Hosts     int    `help:"Simulated hosts, each of an account of its own." default:"512"`
-	Dir       string `help:"Folder on the disk to be measured; the coordinators' data goes into a folder of its own in it. Default: where the system keeps temporary files." type:"path" placeholder:"DIR"`
+	Nodes     int    `help:"Number of coordinators." default:"3"`
+	Replicate int    `help:"Number of hosts that compute each task." default:"2"`
+	Hosts     int    `help:"Number of simulated hosts, each with its own account." default:"512"`
+	Dir       string `help:"Directory on the disk to measure; data goes into a new subdirectory. Default: the system's temporary directory." type:"path" placeholder:"DIR"`
 }
 
 func (f *LoadFlags) check(batch int) error {
 	return errors.Join(
 		terminal.InRange("--nodes", int64(f.Nodes), 1, 9, "coordinators"),
-		terminal.InRange("--replicate", int64(f.Replicate), 1, task.MaxReplicate, "hosts a task"),
+		terminal.InRange("--replicate", int64(f.Replicate), 1, task.MaxReplicate, "hosts per task"),
 		terminal.InRange("--hosts", int64(f.Hosts), int64(f.Replicate), loadgen.MaxHosts, "hosts"),
-		terminal.InRange("--batch", int64(batch), 1, loadgen.MaxBatch, "tasks an exchange"),
+		terminal.InRange("--batch", int64(batch), 1, loadgen.MaxBatch, "tasks per exchange"),
 	)
 }
 
@@ -174,7 +174,7 @@ func (b *LoadedCluster) validated(url string) (uint64, error) {
 	line, _, _ := strings.Cut(after, "\n")
 	n, err := strconv.ParseFloat(line, 64)
 	if !ok || err != nil {
-		return 0, fmt.Errorf("%s: it does not say how many tasks were validated", url)
+		return 0, fmt.Errorf("%s: the metric for validated tasks is missing", url)
 	}
 	return uint64(n), nil
 }
@@ -188,7 +188,7 @@ func (b *LoadedCluster) Settle(ctx context.Context) error {
 	if all := b.tasks * uint64(len(b.Jobs)*b.flags.Replicate); b.Load.Counts().Handed >= all {
 		b.problem("all tasks were handed out before the load was over: this machine is faster than the bench expects, and the figures are too low")
 	}
-	b.Say("Draining: whole chunks of tasks, or whole jobs, are released, and everything handed out is reported")
+	b.Say("Draining: reporting all assigned tasks, and waiting for their chunks or jobs to be released")
 	draining, cancel := context.WithTimeoutCause(ctx, drainLimit, fmt.Errorf("the load could not be drained within %s", quantity.DurationText(drainLimit)))
 	defer cancel()
 	tasks, err := b.Load.Drain(draining)
@@ -200,7 +200,7 @@ func (b *LoadedCluster) Settle(ctx context.Context) error {
 		if err := b.WaitFor(ctx, time.Minute, "the last chunk to be released", func() bool {
 			return b.Any(protocol.JobPath(id), &job) == nil && job.Levels[0].Released >= tasks
 		}); err != nil {
-			b.problem("of %d tasks of job %s whose results are all in, not all were released: %v", tasks, id, err)
+			b.problem("%d tasks of job %s have all their results, but some were not released: %v", tasks, id, err)
 		}
 	}
 	if err := b.audit(tasks); err != nil {
@@ -257,7 +257,7 @@ func (b *LoadedCluster) audit(tasks uint64) error {
 	return nil
 }
 
-var errNoLeader = errors.New("no coordinator leads")
+var errNoLeader = errors.New("the cluster has no leader")
 
 // Up to this many outputs, and bytes of them, are fetched and compared.
 const (

@@ -21,11 +21,11 @@ import (
 )
 
 type benchMatrixCommand struct {
-	Sizes    []int   `help:"Rows and columns of the matrices; multiples of 16." default:"256,1024" placeholder:"N"`
-	Runs     int     `help:"How often each way is measured, in turns; the median counts." default:"5"`
-	Seconds  float64 `help:"About how long one measurement computes." default:"0.25"`
+	Sizes    []int   `help:"Matrix sizes (rows and columns), in multiples of 16." default:"256,1024" placeholder:"N"`
+	Runs     int     `help:"Number of runs per implementation, interleaved; the median is reported." default:"5"`
+	Seconds  float64 `help:"Approximate duration of each measurement, in seconds." default:"0.25"`
 	Engine   string  `help:"Engine for WebAssembly: ${engines}. Default: the first." placeholder:"NAME"`
-	OpenBLAS string  `help:"The OpenBLAS to compare with." name:"openblas" default:"libopenblas.so.0" placeholder:"FILE"`
+	OpenBLAS string  `help:"The OpenBLAS library to compare with." name:"openblas" default:"libopenblas.so.0" placeholder:"FILE"`
 }
 
 // Help is printed below the flags.
@@ -122,7 +122,7 @@ func (c *benchMatrixCommand) Run(a *terminal.Terminal) error {
 func (c *benchMatrixCommand) check() error {
 	for _, n := range c.Sizes {
 		if n < 16 || n > 4096 || n%16 != 0 {
-			return terminal.Usagef("--sizes: %d is no multiple of 16 from 16 to 4096", n)
+			return terminal.Usagef("--sizes: %d is not a multiple of 16 from 16 to 4096", n)
 		}
 	}
 	if !(c.Seconds >= 0.01 && c.Seconds <= 2) { // longer, and sums of float32 are no longer exact
@@ -141,7 +141,7 @@ func (b *matrixBench) addProcessor(r sandbox.Runner) {
 
 // addCards times each card by the clock, with its copies and checks. Its helper starts at the first product.
 func (b *matrixBench) addCards(ctx context.Context, r sandbox.Runner) {
-	b.Say("Looking for graphics cards.")
+	b.Say("Looking for GPUs.")
 	helper := gpu.Helper{Eager: true}
 	var err error
 	if b.result.Cards, err = helper.Cards(ctx); err != nil {

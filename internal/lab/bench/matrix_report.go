@@ -34,9 +34,9 @@ func (b *matrixBench) report() {
 	for _, w := range b.ways {
 		add(w.name, "%.1f", func(p matrixFigures) float64 { return p.Speeds[w.name] })
 	}
-	add(r.Kernels+" over the loop", "%.1f times", func(p matrixFigures) float64 { return p.VsLoop })
+	add(r.Kernels+" vs. the loop", "%.1f times", func(p matrixFigures) float64 { return p.VsLoop })
 	if r.OpenBLAS != "" {
-		add(r.Kernels+" over OpenBLAS", "%.2f times", func(p matrixFigures) float64 { return p.VsOpenBLAS })
+		add(r.Kernels+" vs. OpenBLAS", "%.2f times", func(p matrixFigures) float64 { return p.VsOpenBLAS })
 	}
 	b.Say("")
 	b.Table(head, rows)

@@ -22,7 +22,7 @@ type benchPythonCommand struct {
 	Runtime string `help:"The python.wasm to measure. Default: the one installed with sheaf." placeholder:"FILE"`
 	Native  string `help:"The native Python to compare with." default:"/usr/bin/python3" placeholder:"PROGRAM"`
 	Engine  string `help:"Engine for WebAssembly: ${engines}. Default: the first." placeholder:"NAME"`
-	Runs    int    `help:"How often each program runs each way, in turns; the median counts. 0: measure starts only." default:"3"`
+	Runs    int    `help:"Number of runs per program, alternating between modes; the median is reported. 0: measure only startup." default:"3"`
 }
 
 // Help is printed below the flags.
@@ -66,7 +66,7 @@ func (c *benchPythonCommand) Run(a *terminal.Terminal) error {
 		return terminal.Usagef("--engine: %w", err)
 	}
 	if _, err := exec.LookPath(c.Native); err != nil && c.Runs > 0 {
-		return fmt.Errorf("there is no %s to compare with; name a Python with --native, or measure starts only with --runs 0", c.Native)
+		return fmt.Errorf("cannot find %s to compare with; specify a Python interpreter with --native, or measure only startup with --runs 0", c.Native)
 	}
 	if c.Runtime == "" {
 		if c.Runtime, err = (cpython.Tools{}).Runtime(a.Context); err != nil {
@@ -75,7 +75,7 @@ func (c *benchPythonCommand) Run(a *terminal.Terminal) error {
 	}
 	module, err := os.ReadFile(c.Runtime)
 	if err != nil {
-		return fmt.Errorf("%w; name a python.wasm with --runtime", err)
+		return fmt.Errorf("%w; specify a python.wasm with --runtime", err)
 	}
 	command, err := sandbox.ChildCommand()
 	if err != nil {
@@ -186,7 +186,7 @@ func (b *pythonBench) pair(ctx context.Context, python, source string) (native, 
 	}
 	o, _, err := b.run(ctx, source)
 	if err == nil && !bytes.Equal(o.Contents[0], bytes.ReplaceAll(want, []byte("\r"), nil)) {
-		err = errors.New("it prints something else in the sandbox than natively")
+		err = errors.New("the output in the sandbox differs from the native output")
 	}
 	return cmd.ProcessState.UserTime() + cmd.ProcessState.SystemTime(), o.CPU, err
 }

@@ -24,11 +24,11 @@ import (
 )
 
 type benchReplaceCommand struct {
-	Times int    `help:"How often each coordinator is lost with its disk, and replaced by a new one." default:"2"`
-	Tasks uint64 `help:"Tasks of the job, in whole chunks of 4096." default:"8192"`
-	Hosts int    `help:"Simulated hosts, each of an account of its own." default:"16"`
-	Seed  uint64 `help:"From which the moments of losses are drawn; 0: from the clock." default:"0"`
-	Dir   string `help:"Folder for the coordinators' data. Default: where the system keeps temporary files." type:"path" placeholder:"DIR"`
+	Times int    `help:"Number of times to destroy and replace each coordinator and its disk." default:"2"`
+	Tasks uint64 `help:"Number of tasks in the job, in whole chunks of 4096." default:"8192"`
+	Hosts int    `help:"Number of simulated hosts, each with its own account." default:"16"`
+	Seed  uint64 `help:"Random seed for the timing of failures; 0: use the clock." default:"0"`
+	Dir   string `help:"Directory for the coordinators' data. Default: the system's temporary directory." type:"path" placeholder:"DIR"`
 }
 
 // Help is printed below the flags.
@@ -206,7 +206,7 @@ func (t *replaceTest) replaceAll(ctx context.Context) error {
 	}
 	t.result.During = t.accepted() - before
 	t.hurry.Store(true)
-	t.Say("All disks of the beginning are gone; %d reports were accepted meanwhile. Waiting for the job to be done", t.result.During)
+	t.Say("All the original disks are gone; %d reports were accepted meanwhile. Waiting for the job to be done", t.result.During)
 	return nil
 }
 
@@ -242,7 +242,7 @@ func (t *replaceTest) replace(ctx context.Context, i int, name string) error {
 		t.result.Leaders++
 		role = "the leader"
 	}
-	t.Say("Lost %s, %s, with its disk; %s had its vote after %.1f s (%d reports so far)", lost.Name, role, name, seconds, t.accepted())
+	t.Say("Lost %s, %s, with its disk; %s became a voting member after %.1f s (%d reports so far)", lost.Name, role, name, seconds, t.accepted())
 	return nil
 }
 
@@ -269,7 +269,7 @@ func (t *replaceTest) audit() error {
 		for index, output := range h.receipts {
 			if got, ok := have[place{index, h.public}]; !ok || got != output {
 				if t.result.Lost++; t.result.Lost <= 10 {
-					t.problem("R1: the result of task %d by %s was accepted, and is gone (%s, want %s)", index, h.name, got.Short(), output.Short())
+					t.problem("R1: the result of task %d by %s was accepted, but is missing (%s, want %s)", index, h.name, got.Short(), output.Short())
 				}
 			}
 		}
@@ -288,7 +288,7 @@ func (t *replaceTest) fetchAll(ctx context.Context) error {
 			left = append(left, p)
 		}
 	}
-	if err := t.WaitFor(ctx, 30*time.Second, "the other two to have a leader", func() bool { return t.Leader() != nil }); err != nil {
+	if err := t.WaitFor(ctx, 30*time.Second, "the other two coordinators to elect a leader", func() bool { return t.Leader() != nil }); err != nil {
 		return err
 	}
 	spec, err := t.JobSpec(left[0].URL, t.job)
@@ -313,7 +313,7 @@ func (t *replaceTest) fetchAll(ctx context.Context) error {
 			continue
 		}
 		if t.result.Missing++; t.result.Missing <= 10 {
-			t.problem("the output of task %d (%d bytes) is not there: %d bytes came, %v", i, len(want), len(got), err)
+			t.problem("the output of task %d (%d bytes) is missing or wrong: received %d bytes, %v", i, len(want), len(got), err)
 		}
 	}
 	return nil
@@ -340,7 +340,7 @@ func (t *replaceTest) report() {
 	}
 	t.Say("")
 	t.Say("%s replaced, %d of them while leading, in %.1f s (median), %.1f s (longest):", terminal.Plural(r.Replaced, "coordinator"), r.Leaders, r.P50, r.Max)
-	t.Say("  reports accepted          %d, %d of them meanwhile; %d outputs uploaded before", r.Reports, r.During, r.Uploads)
+	t.Say("  reports accepted          %d, %d of them during replacements; %d outputs uploaded separately", r.Reports, r.During, r.Uploads)
 	t.Say("  accepted reports lost     %d; refused %d", r.Lost, r.Refused)
 	t.Say("  outputs fetched           %d of %d, %d of them above 64 KiB", r.Fetched, r.Tasks, r.Large)
 	t.Say("  coordinators' states      %s", map[bool]string{true: "equal", false: "DIFFERENT"}[r.Equal])
@@ -348,6 +348,6 @@ func (t *replaceTest) report() {
 		t.Say("PROBLEM: %s", p)
 	}
 	if r.OK {
-		t.Say("Nothing that was acknowledged is lost.")
+		t.Say("No acknowledged data was lost.")
 	}
 }

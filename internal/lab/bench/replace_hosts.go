@@ -123,7 +123,7 @@ func (h *replaceHost) run(ctx context.Context) error {
 			return err
 		}
 		if reply.Exchange == nil || len(reply.Exchange.Acks) != len(reports) {
-			return fmt.Errorf("%s: an answer that fits no exchange", h.name)
+			return fmt.Errorf("%s: the response does not match the exchange", h.name)
 		}
 		h.take(reports, reply.Exchange)
 		pause := replacePace

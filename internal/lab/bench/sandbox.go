@@ -20,8 +20,8 @@ import (
 type benchSandboxCommand struct {
 	Kernel  []string `help:"Measure only these: ${kernels}." placeholder:"NAME"`
 	Engine  []string `help:"Measure only these: ${engines}. Default: all but the interpreter, which is 70 times slower." placeholder:"NAME"`
-	Seconds float64  `help:"How long a kernel computes natively in each run, about." default:"0.3"`
-	Runs    int      `help:"How often each kernel runs each way, in turns; the median counts." default:"5"`
+	Seconds float64  `help:"Approximate native run time of each kernel, in seconds." default:"0.3"`
+	Runs    int      `help:"Number of runs per kernel, alternating between modes; the median is reported." default:"5"`
 }
 
 // Help is printed below the flags.

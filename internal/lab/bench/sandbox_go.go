@@ -31,13 +31,13 @@ func (s *sandboxBench) goProgram(ctx context.Context) error {
 		// and made before anything is measured.
 		w := &way{run: s.sandboxed(sandbox.Runner{Command: s.command, Eager: true, Engine: e, Code: s.code}, module)}
 		if _, _, err := w.run(ctx, 0); err != nil {
-			return fmt.Errorf("the program in Go: %w", err)
+			return fmt.Errorf("the Go program: %w", err)
 		}
 		ways = append(ways, w)
 	}
 	rounds := max(1, uint64(kernels.GoPerSecond*s.flags.Seconds))
 	if err := s.measure(ctx, rounds, ways); err != nil {
-		return fmt.Errorf("the program in Go: %w", err)
+		return fmt.Errorf("the Go program: %w", err)
 	}
 	s.result.GoVsNative = map[string]float64{}
 	line := fmt.Sprintf("%-9s %s; native %.2f s", partGo, terminal.Plural(rounds, "round"), median(ways[0].full))
@@ -58,7 +58,7 @@ func (s *sandboxBench) goProgram(ctx context.Context) error {
 // buildGo builds the program in Go both ways, or says why it cannot.
 func (s *sandboxBench) buildGo(ctx context.Context) (native string, module []byte, missing string) {
 	if _, err := exec.LookPath("go"); err != nil {
-		return "", nil, "there is no Go here to build it with; see https://go.dev/dl"
+		return "", nil, "the Go toolchain is not installed; see https://go.dev/dl"
 	}
 	source := filepath.Join(s.dir, "golang.go")
 	if err := os.WriteFile(source, kernels.GoSource(), 0o600); err != nil {
@@ -74,7 +74,7 @@ func (s *sandboxBench) buildGo(ctx context.Context) (native string, module []byt
 		cmd.Env = append(append(os.Environ(), "CGO_ENABLED=0", "GOFLAGS=", "GOWORK=off"), target.env...)
 		out, err := cmd.CombinedOutput()
 		if err != nil {
-			return "", nil, fmt.Sprintf("go cannot build it: %s: %.500s", err, bytes.TrimSpace(out))
+			return "", nil, fmt.Sprintf("go build failed: %s: %.500s", err, bytes.TrimSpace(out))
 		}
 		s.spent += cpuOf(cmd)
 	}

@@ -48,7 +48,7 @@ func (s *sandboxBench) start(ctx context.Context) error {
 		}
 	}
 	s.result.Start, s.result.StartCPU = pointer(median(took)), pointer(median(cpu))
-	s.Say("start     %.1f ms, of which its process computes %.1f ms", median(took), median(cpu))
+	s.Say("start     %.1f ms, including %.1f ms of CPU time in the sandbox process", median(took), median(cpu))
 	return nil
 }
 
@@ -64,7 +64,7 @@ func (s *sandboxBench) memory(ctx context.Context) error {
 		return fmt.Errorf("holding %d MiB: %w", heldMemory, err)
 	}
 	if o.Resident == 0 {
-		s.result.Missing["memory_ratio"] = "this system does not say what a process held"
+		s.result.Missing["memory_ratio"] = "this system does not report the memory use of a process"
 		return nil
 	}
 	s.result.Memory = pointer(float64(o.Resident) / (heldMemory << 20))
@@ -109,7 +109,7 @@ func (s *sandboxBench) killOne(ctx context.Context, q sandbox.Request, holds uin
 		}
 	})
 	if ordered.IsZero() || !errors.Is(err, context.Canceled) {
-		return 0, fmt.Errorf("it ended before: %w", err)
+		return 0, fmt.Errorf("the program exited before it could be killed: %w", err)
 	}
 	return time.Since(ordered), nil
 }
@@ -125,7 +125,7 @@ func (s *sandboxBench) checkpoint(ctx context.Context) error {
 	for i := range checkpoints {
 		one, err := s.checkpointOne(ctx, filepath.Join(s.dir, fmt.Sprintf("checkpoint-%d", i)))
 		if err != nil {
-			return fmt.Errorf("keeping a program's state: %w", err)
+			return fmt.Errorf("saving a checkpoint: %w", err)
 		}
 		took = append(took, millis(one))
 	}
@@ -158,7 +158,7 @@ func (s *sandboxBench) checkpointOne(ctx context.Context, path string) (time.Dur
 		},
 	}
 	if _, err := s.run(ctx, q, nil); took == 0 {
-		return 0, fmt.Errorf("none came: %w", err)
+		return 0, fmt.Errorf("no checkpoint was written: %w", err)
 	}
 	return took, nil
 }

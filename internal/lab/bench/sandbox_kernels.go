@@ -68,7 +68,7 @@ func (s *sandboxBench) compile(ctx context.Context, k kernels.Kernel) (program s
 		r.Compiler = findCompiler(compilers...)
 	}
 	if r.Compiler == "" {
-		why := "there is no clang here to make native programs with; on Debian: apt-get install clang"
+		why := "clang is needed to build the native programs; on Debian: apt-get install clang"
 		r.Missing["vs_native"], r.Missing["geomean"] = why, why
 		return "", nil
 	}
@@ -149,7 +149,7 @@ func (s *sandboxBench) measure(ctx context.Context, rounds uint64, ways []*way) 
 				first = digest
 			}
 			if digest != first {
-				return terminal.WithExit(fmt.Errorf("it gives %q one way and %q another way", first, digest), terminal.ExitInvalid)
+				return terminal.WithExit(fmt.Errorf("the results differ between runs: %q and %q", first, digest), terminal.ExitInvalid)
 			}
 		}
 	}
@@ -176,7 +176,7 @@ func (s *sandboxBench) tell(k kernels.Kernel, rounds uint64, ways []*way, native
 }
 
 // tooShort is why there is no figure of something that ran.
-const tooShort = "it took too little time to be told from starting it; give it more with --seconds"
+const tooShort = "the run was too short to distinguish from startup time; increase --seconds"
 
 // keep keeps a figure, if there is one, and returns it for people.
 func (s *sandboxBench) keep(figures map[string]map[string]float64, e sandbox.Engine, k kernels.Kernel, ratio float64, than string) string {

@@ -19,10 +19,10 @@ func (r *sandboxResult) figures(engines []sandbox.Engine) []wanted {
 			atMost, aim = 1.7, 1.4
 		}
 		if v, ok := r.Geomean[e.String()]; ok {
-			list = append(list, wanted{"geomean", fmt.Sprintf("CPU time with %s, native is 1", e), "times", v, atMost, aim})
+			list = append(list, wanted{"geomean", fmt.Sprintf("CPU time with %s, relative to native", e), "times", v, atMost, aim})
 		}
 		if v, ok := r.RewriteCost[e.String()]; ok {
-			list = append(list, wanted{"rewrite_cost", fmt.Sprintf("CPU time with %s, unmetered is 1", e), "times", v, 1.25, 1.10})
+			list = append(list, wanted{"rewrite_cost", fmt.Sprintf("CPU time with %s, relative to unmetered", e), "times", v, 1.25, 1.10})
 		}
 	}
 	add := func(name, what, unit string, got *float64, atMost, aim float64) {
@@ -30,9 +30,9 @@ func (r *sandboxResult) figures(engines []sandbox.Engine) []wanted {
 			list = append(list, wanted{name, what, unit, *got, atMost, aim})
 		}
 	}
-	add("start_ms", "start a program, process included", "ms", r.Start, 40, 15)
-	add("memory_ratio", "memory of the machine, that of the program is 1", "times", r.Memory, 1.15, 1.05)
-	add("kill_ms", "kill a hostile program, from order to end", "ms", r.Kill, 1000, 100)
+	add("start_ms", "start a program, including its process", "ms", r.Start, 40, 15)
+	add("memory_ratio", "real memory use, relative to the program's memory", "times", r.Memory, 1.15, 1.05)
+	add("kill_ms", "kill a hostile program, from request to exit", "ms", r.Kill, 1000, 100)
 	add("checkpoint_ms", "checkpoint of 64 MiB", "ms", r.Checkpoint, 500, 100)
 	return list
 }
@@ -55,7 +55,7 @@ func (s *sandboxBench) report() {
 	}
 	for _, e := range s.engines {
 		if v, ok := r.GoVsNative[e.String()]; ok {
-			s.Say("A program in Go takes %.1f times its native CPU time with %s.", v, e)
+			s.Say("A Go program takes %.1f times its native CPU time with %s.", v, e)
 		}
 	}
 	for _, field := range slices.Sorted(maps.Keys(r.Missing)) {
@@ -64,7 +64,7 @@ func (s *sandboxBench) report() {
 		}
 	}
 	if value(r.OthersCPU) > maxSteal {
-		s.Say("Other programs took %.0f %% of the processors: times are longer than they could be.", *r.OthersCPU)
+		s.Say("Other programs used %.0f %% of the CPUs: times are longer than they could be.", *r.OthersCPU)
 	}
 	sayStolen(s.Terminal, r.Steal)
 }
@@ -73,7 +73,7 @@ func (s *sandboxBench) report() {
 func (s *sandboxBench) kernelTable() {
 	head := []string{"kernel", ""}
 	for _, e := range s.engines {
-		head = append(head, e.String()+", native is 1", "unmetered is 1")
+		head = append(head, e.String()+" vs. native", "vs. unmetered")
 	}
 	var rows [][]string
 	for _, k := range kernels.All() {

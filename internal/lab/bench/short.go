@@ -18,8 +18,8 @@ import (
 )
 
 type benchShortCommand struct {
-	Seconds int `help:"For how many seconds tasks are counted." default:"15"`
-	Cores   int `help:"Cores that the volunteer gives." default:"2"`
+	Seconds int `help:"How long to count tasks, in seconds." default:"15"`
+	Cores   int `help:"Number of cores that the volunteer donates." default:"2"`
 }
 
 // Help is printed below the flags.

@@ -11,10 +11,10 @@ import (
 )
 
 type benchSoakCommand struct {
-	For            time.Duration `help:"How long the load runs. It runs longer if not every kind of fault has happened by then." default:"5m" placeholder:"TIME"`
-	Seed           uint64        `help:"Seed for the order, victims and lengths of the faults, and for the jobs; 0: from the clock." default:"0"`
+	For            time.Duration `help:"How long to run the load. The run is extended until every kind of fault has occurred." default:"5m" placeholder:"TIME"`
+	Seed           uint64        `help:"Seed for the order, victims and lengths of the faults, and for the jobs; 0: use the clock." default:"0"`
 	UpgradeFrom    string        `help:"Start the cluster with this older sheaf program, and upgrade it under load, one coordinator at a time." type:"existingfile" placeholder:"PROGRAM"`
-	NoHangingDisks bool          `help:"Leave out the fault that needs root."`
+	NoHangingDisks bool          `help:"Skip the hanging-disk fault, which needs root."`
 	Dir            string        `help:"Directory for the cluster's data, which takes up to 25 GB. Default: the system's directory for temporary files." type:"path" placeholder:"DIR"`
 }
 
@@ -25,9 +25,9 @@ func (*benchSoakCommand) Help() string {
     sheaf bench soak --for 5m
     sheaf bench soak --for 2m --upgrade-from /usr/bin/sheaf
 
-Starts three coordinators with 1,024 file descriptors each, on Linux. Real clients, simulated hosts and simulated BOINC clients return results of 100 bytes to 100 MB. Jobs with a large input and chains run beside them, people read pages, liars are banned, jobs are forgotten, and backups are made. Meanwhile one process at a time is killed, frozen with SIGSTOP, stopped with SIGTERM, or given a hanging disk, which needs root. Processes that exit are restarted.
+Starts three coordinators with 1,024 file descriptors each, on Linux. Real clients, simulated hosts and simulated BOINC clients return results of 100 bytes to 100 MB. Jobs with a large input and chains run alongside them, people read pages, liars are banned, jobs are forgotten, and backups are made. Meanwhile one process at a time is killed, frozen with SIGSTOP, stopped with SIGTERM, or given a hanging disk, which needs root. Processes that exit are restarted.
 
-Every acknowledged result must be there with the right bytes, and be credited once. Backups and data directories must pass fsck, and the coordinators' states must be equal. No coordinator may exit or hang without a fault, run out of descriptors, or take over 30 s to stop. After the load, goroutines, descriptors and heap must return to where they began.
+Every acknowledged result must be there with the right bytes, and be credited once. Backups and data directories must pass fsck, and the coordinators' states must be equal. No coordinator may exit or hang without a fault, run out of descriptors, or take over 30 s to stop. After the load, goroutines, descriptors and heap must return to their initial levels.
 
 Exit code 3 if a check fails. The logs are then kept.`
 }

@@ -17,10 +17,10 @@ import (
 )
 
 type benchStateCommand struct {
-	Tasks    uint64 `help:"Tasks of the large job." default:"1000000000"`
-	Live     uint64 `help:"Tasks that hosts work on at once." default:"1000000"`
-	Finished uint64 `help:"Tasks that are finished between two looks at the memory." default:"5000000"`
-	Dir      string `help:"Folder on the disk to be measured; data goes into a folder of its own in it. Default: where the system keeps temporary files." type:"path" placeholder:"DIR"`
+	Tasks    uint64 `help:"Number of tasks in the large job." default:"1000000000"`
+	Live     uint64 `help:"Number of tasks in progress at once." default:"1000000"`
+	Finished uint64 `help:"Number of tasks to finish between the two memory measurements." default:"5000000"`
+	Dir      string `help:"Directory on the disk to measure; data goes into a new subdirectory. Default: the system's temporary directory." type:"path" placeholder:"DIR"`
 }
 
 // Help is printed below the flags.
@@ -91,11 +91,11 @@ func (c *benchStateCommand) Run(a *terminal.Terminal) error {
 		what string
 		do   func(context.Context) error
 	}{
-		{"Submitting, and finishing tasks, with a real coordinator", s.node},
+		{"Submitting a job and finishing tasks on a real coordinator", s.node},
 		{"Killing and restarting a real coordinator with live tasks", s.restart},
 		{"Live tasks and snapshots, in this process", s.live},
 		{"Finished tasks, in this process", s.finished},
-		{"A job and one of ten times as many tasks, in this process", s.tenfold},
+		{"Comparing a job with one ten times as large, in this process", s.tenfold},
 	} {
 		a.Say("%s", part.what)
 		if err := part.do(a.Context); err != nil {

@@ -145,7 +145,7 @@ func (n *stateNode) finish(ctx context.Context, tasks uint64, s *stateBench) err
 // sealedBehind waits until what is released is sealed too.
 func (n *stateNode) sealedBehind(ctx context.Context) error {
 	var job protocol.JobView
-	return n.WaitFor(ctx, 5*time.Minute, "what is released to be sealed", func() bool {
+	return n.WaitFor(ctx, 5*time.Minute, "the released tasks to be sealed", func() bool {
 		return n.GetJSON(n.process.URL, protocol.JobPath(n.Jobs[0]), &job) == nil && job.Levels[0].Sealed >= job.Levels[0].Released
 	})
 }
@@ -174,7 +174,7 @@ func (s *stateBench) restart(ctx context.Context) error {
 	if err := n.Load.Take(ctx, heldEach); err != nil {
 		return n.Explain(n.process, err)
 	}
-	s.Say("  They report and take others until there is a snapshot, and a log behind it")
+	s.Say("  The hosts keep working until there is a snapshot followed by more log entries")
 	if err := n.untilSnapshot(ctx); err != nil {
 		return n.Explain(n.process, err)
 	}
@@ -249,10 +249,10 @@ func (n *stateNode) killAndWait(ctx context.Context, r *stateResult) (spent time
 	}
 	took := time.Since(began)
 	if !n.process.Running() {
-		return 0, n.Explain(n.process, errors.New("the coordinator ended by itself when it was started again"))
+		return 0, n.Explain(n.process, errors.New("the coordinator exited unexpectedly after its restart"))
 	}
 	if after.Applied < before.Applied {
-		return 0, fmt.Errorf("the restarted coordinator has entry %d, and had %d", after.Applied, before.Applied)
+		return 0, fmt.Errorf("the restarted coordinator is at log entry %d, but was at %d before", after.Applied, before.Applied)
 	}
 	r.RestartEach = append(r.RestartEach, terminal.Round(took.Seconds(), 2))
 	r.Restart = highest(r.RestartEach)

@@ -22,12 +22,12 @@ type wanted struct {
 func (r *stateResult) wants() []wanted {
 	return []wanted{
 		{"submit_ms", fmt.Sprintf("submit a job of %d tasks", r.Tasks), "ms", r.SubmitMillis, 100, 100},
-		{"submit_growth_kb", "the state grows with it by", "KiB", r.SubmitGrowth, 64, 64},
+		{"submit_growth_kb", "state growth from that job", "KiB", r.SubmitGrowth, 64, 64},
 		{"bytes_per_live_task", "memory of a live task with two attempts", "B", r.BytesPerLive, 192, 100},
-		{"snapshot_stall_ms", fmt.Sprintf("longest entry during a snapshot of %d", r.Live), "ms", r.Stall, 60, 30},
+		{"snapshot_stall_ms", fmt.Sprintf("longest stall during a snapshot of %d tasks", r.Live), "ms", r.Stall, 60, 30},
 		{"restart_s", fmt.Sprintf("restart with %d live tasks", r.RestartLive), "s", r.Restart, 5, 3},
-		{"growth_mb_after_5m", fmt.Sprintf("memory after %d finished tasks, more", r.Finished), "MB", r.Growth, 32, 8},
-		{"tenfold_ratio", "a task of a tenfold job costs", "times", r.Tenfold, 1.1, 1},
+		{"growth_mb_after_5m", fmt.Sprintf("memory growth after %d finished tasks", r.Finished), "MB", r.Growth, 32, 8},
+		{"tenfold_ratio", "relative cost per task in a 10x larger job", "times", r.Tenfold, 1.1, 1},
 	}
 }
 
@@ -44,12 +44,12 @@ func (s *stateBench) report() {
 	s.Say("")
 	s.Say("The snapshot took %.2f s and %.1f MB; %d reports were applied meanwhile, 99 %% of the entries within %.1f ms; without a snapshot the longest took %.1f ms.",
 		r.SnapshotSeconds, r.SnapshotMB, r.SnapshotReports, r.StallP99, r.StallBefore)
-	s.Say("Restarts took %v s, at most %.2f s of CPU, with a snapshot of %.1f MB and %d further entries of the log.", r.RestartEach, value(r.RestartCPU), r.RestartSnapshot, r.RestartEntries)
-	s.Say("The coordinator's heap had %.1f MB before any work, %.1f MB at work before and %.1f MB after; of the growth, the state itself is %.2f MB. Outputs on its disk: %.0f MB. It finished %.0f tasks/s.",
+	s.Say("Restarts took %v s, at most %.2f s of CPU, with a snapshot of %.1f MB and %d further log entries.", r.RestartEach, value(r.RestartCPU), r.RestartSnapshot, r.RestartEntries)
+	s.Say("The coordinator's heap was %.1f MB when idle, and went from %.1f MB to %.1f MB under load; the state accounts for %.2f MB of the growth. Outputs on disk: %.0f MB. Throughput: %.0f tasks/s.",
 		r.HeapIdle, r.HeapBefore, r.HeapAfter, r.StateGrowth, r.OutputsMB, r.FinishedPerSec)
-	s.Say("State machine and scheduler take %.2f µs of CPU a task, %.2f µs in the tenfold job.", r.TaskMicros, r.TenfoldMicros)
+	s.Say("The state machine and scheduler use %.2f µs of CPU time per task, and %.2f µs in the 10x larger job.", r.TaskMicros, r.TenfoldMicros)
 	if value(r.OthersCPU) > maxSteal {
-		s.Say("Other programs took %.0f %% of the processors during the restarts: they could be faster.", *r.OthersCPU)
+		s.Say("Other programs used %.0f %% of the CPUs, which may have slowed the restarts.", *r.OthersCPU)
 	}
 	sayStolen(s.Terminal, r.Steal)
 }
@@ -83,7 +83,7 @@ func sayStolen(a *terminal.Terminal, percent *float64) {
 	switch {
 	case percent == nil:
 	case *percent > maxSteal:
-		a.Say("Steal was %.1f %%: this machine's host took too much away; the times DO NOT COUNT.", *percent)
+		a.Say("Steal was %.1f %%: the hypervisor took too much CPU time; the times DO NOT COUNT.", *percent)
 	default:
 		a.Say("Steal was %.1f %%.", *percent)
 	}

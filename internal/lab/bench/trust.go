@@ -19,9 +19,9 @@ import (
 )
 
 type benchTrustCommand struct {
-	Tasks     uint64  `help:"How many, each of a fraction of a second." default:"20000"`
-	Bound     float64 `help:"How many of the results may be wrong." default:"0.01"`
-	NoReferee bool    `help:"Leave what volunteers disagree about to further volunteers."`
+	Tasks     uint64  `help:"Number of tasks. Each takes a fraction of a second." default:"20000"`
+	Bound     float64 `help:"Maximum fraction of results that may be wrong." default:"0.01"`
+	NoReferee bool    `help:"Settle disagreements with additional volunteers instead of a referee."`
 }
 
 // Help is printed below the flags.
@@ -132,7 +132,7 @@ type trustTest struct {
 }
 
 func (t *trustTest) run(ctx context.Context, c *benchTrustCommand) error {
-	t.note("Starting a coordinator, a referee and twelve volunteers: five of them err or lie")
+	t.note("Starting a coordinator, a referee and twelve volunteers: five of them return wrong results")
 	if err := t.AddCoordinators(ctx, 1); err != nil {
 		return err
 	}
@@ -183,7 +183,7 @@ func (t *trustTest) check(ctx context.Context, id task.JobID) error {
 		return err
 	}
 	if job.State != "done" || job.Progress == nil {
-		return fmt.Errorf("the job ended %s", job.State)
+		return fmt.Errorf("the job ended in state %s", job.State)
 	}
 	r.PerResult = terminal.Round(float64(job.Progress.Returned)/float64(r.Tasks), 3)
 	r.WrongReturned = job.Progress.Wrong
@@ -196,14 +196,14 @@ func (t *trustTest) check(ctx context.Context, id task.JobID) error {
 	if err := t.verify(ctx, id); err != nil {
 		return err
 	}
-	t.note("Recomputing every task here, to be sure")
+	t.note("Recomputing every task locally to verify the results")
 	wrong, err := t.Recompute(ctx, filepath.Join(t.Dir, "job.yaml"), job, nil)
 	if err != nil {
 		return err
 	}
 	r.WrongAccepted, r.WrongRate = len(wrong), float64(len(wrong))/float64(r.Tasks)
 	if r.WrongRate > r.Bound {
-		t.problem("%d of %d results are wrong, more than may be", len(wrong), r.Tasks)
+		t.problem("%d of %d results are wrong, which exceeds the bound", len(wrong), r.Tasks)
 	}
 	r.OK = len(r.Problems) == 0
 	return nil
@@ -231,10 +231,10 @@ func (t *trustTest) judgeHosts() error {
 		switch {
 		case v.does == "" && h.Wrong > 0:
 			r.HonestStruck++
-			t.problem("%s is honest, and %d of its results were taken for wrong", v.name, h.Wrong)
+			t.problem("%s is honest, but %d of its results were judged wrong", v.name, h.Wrong)
 		case v.found && h.Wrong == 0:
 			r.NotFound++
-			t.problem("%s %s, and was not found out", v.name, v.does)
+			t.problem("%s %s, but was not caught", v.name, v.does)
 		}
 	}
 	return nil
@@ -256,7 +256,7 @@ func (t *trustTest) verify(ctx context.Context, id task.JobID) error {
 		Waiting uint64 `json:"lots_waiting"`
 	}
 	if err := json.Unmarshal(last, &v); err != nil {
-		return fmt.Errorf("verify answered %q: %w", last, err)
+		return fmt.Errorf("verify printed %q: %w", last, err)
 	}
 	t.result.Lots, t.result.LotsWaiting = v.Lots, v.Waiting
 	return nil
@@ -278,9 +278,9 @@ func (t *trustTest) report() {
 		t.Say("%-10s %8d %6d  %s", v.Name, v.Right, v.Wrong, does)
 	}
 	t.Say("")
-	t.Say("  executions for each result   %.2f, %d of them the referee's", r.PerResult, r.Settled)
-	t.Say("  wrong results                %d found out; %d of %d accepted ones are wrong (at most %d may be)", r.WrongReturned, r.WrongAccepted, r.Tasks, int(r.Bound*float64(r.Tasks)))
-	t.Say("  lots drawn again             %d by sheaf verify, %d wait for their key", r.Lots, r.LotsWaiting)
+	t.Say("  executions per result        %.2f; the referee ran %d in total", r.PerResult, r.Settled)
+	t.Say("  wrong results                %d caught; %d of %d accepted results are wrong (limit: %d)", r.WrongReturned, r.WrongAccepted, r.Tasks, int(r.Bound*float64(r.Tasks)))
+	t.Say("  spot-check draws repeated    %d by sheaf verify, %d still waiting for their key", r.Lots, r.LotsWaiting)
 	t.Say("  time                         %s, of which the job took %s", quantity.DurationText(time.Duration(r.Seconds*float64(time.Second))), quantity.DurationText(time.Duration(r.JobSeconds*float64(time.Second))))
 	for _, p := range r.Problems {
 		t.Say("PROBLEM: %s", p)

@@ -111,7 +111,7 @@ func (c *Client) Run(ctx context.Context, j *Job) (r Result, err error) {
 	for {
 		select {
 		case err := <-gone:
-			return r, errors.Join(fmt.Errorf("BOINC's client has ended (%v):\n%s", err, &log), ctx.Err())
+			return r, errors.Join(fmt.Errorf("BOINC's client has exited (%v):\n%s", err, &log), ctx.Err())
 		case <-time.After(100 * time.Millisecond):
 		}
 		state, _ := os.ReadFile(filepath.Join(c.dir, "client_state.xml")) // it is missing while it is replaced
@@ -154,7 +154,7 @@ func (c *Client) plant(j *Job) error {
 	}
 	argument, fits := j.Argument()
 	if !fits {
-		return errors.New("the job does not fit a command line")
+		return errors.New("the job does not fit on a command line")
 	}
 	var text strings.Builder
 	return errors.Join(err, template.Must(template.New("").Parse(state)).Execute(&text, map[string]any{

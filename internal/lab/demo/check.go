@@ -28,7 +28,7 @@ func (d *demo) check(ctx context.Context) error {
 	}
 	d.result.Root = job.ResultRoot
 	if job.State != "done" || job.Levels[0].Failed > 0 {
-		d.problem("the job ended %s with %d failed tasks", job.State, job.Levels[0].Failed)
+		d.problem("the job ended in state %s with %d failed tasks", job.State, job.Levels[0].Failed)
 	}
 	if p := job.Progress; p != nil {
 		d.result.Attempts, d.result.WrongReturned = p.Attempts, p.Wrong
@@ -39,7 +39,7 @@ func (d *demo) check(ctx context.Context) error {
 		d.problem("%v", err)
 	}
 	if err := d.ranking(filepath.Join(results, "reduced", "stdout")); err != nil {
-		d.problem("the ranking: %v", err)
+		d.problem("reading the ranking: %v", err)
 	}
 	if err := d.liars(); err != nil {
 		return err
@@ -109,7 +109,7 @@ func (d *demo) reports(job protocol.JobView) error {
 // recompute runs every task here, and compares: whatever the volunteers said, this is
 // the truth.
 func (d *demo) recompute(ctx context.Context, job protocol.JobView) error {
-	d.screen.event("Recomputing all %d tasks here, to be sure", job.Levels[0].Tasks)
+	d.screen.event("Recomputing all %d tasks locally to verify the results", job.Levels[0].Tasks)
 	wrong, err := d.Cluster.Recompute(ctx, filepath.Join(d.Dir, "examples", "digits"), job, nil)
 	d.result.WrongAccepted = len(wrong)
 	for _, i := range wrong {
@@ -164,14 +164,14 @@ func (d *demo) report() {
 	}
 	d.Say("")
 	d.Say("  attempts made               %d", r.Attempts)
-	d.Say("  wrong results returned      %d, accepted %d (every task was recomputed here)", r.WrongReturned, r.WrongAccepted)
+	d.Say("  wrong results returned      %d, accepted %d (every task was recomputed locally)", r.WrongReturned, r.WrongAccepted)
 	d.Say("  liars caught                %s", strings.Join(r.LiarsCaught, ", "))
 	d.Say("  volunteer lost              %s", r.VolunteerLost)
 	d.Say("  leader killed               %s; the cluster had no leader for %s", r.LeaderKilled, quantity.DurationText(time.Duration(r.LeaderlessMS)*time.Millisecond))
 	d.Say("  accepted reports lost       %d", r.ReportsLost)
 	d.Say("  tasks credited twice        %d", r.CreditedTwice)
 	d.Say("  coordinators' states        %s", map[bool]string{true: "equal", false: "DIFFERENT"}[r.StatesEqual])
-	d.Say("  sheaf verify                %s", map[bool]string{true: "every output belongs to the result root", false: "FAILED"}[r.Verified])
+	d.Say("  sheaf verify                %s", map[bool]string{true: "every output matches the result root", false: "FAILED"}[r.Verified])
 	d.Say("  result root                 %s", r.Root)
 	d.Say("  time                        %s", quantity.DurationText(time.Duration(r.Seconds*float64(time.Second))))
 	for _, p := range r.Problems {
@@ -179,6 +179,6 @@ func (d *demo) report() {
 	}
 	if r.OK {
 		d.Say("")
-		d.Say("Everything held.")
+		d.Say("All checks passed.")
 	}
 }

@@ -21,7 +21,7 @@ import (
 )
 
 type Command struct {
-	Keep bool   `help:"Leave the cluster running afterwards, and say how to join it."`
+	Keep bool   `help:"Leave the cluster running afterwards, and show how to join it."`
 	Dir  string `help:"Directory for the demo's files. Default: a temporary directory, removed at the end." placeholder:"DIR" type:"path"`
 }
 
@@ -207,7 +207,7 @@ func (d *demo) submitJob(ctx context.Context) error {
 		Tasks uint64     `json:"tasks"`
 	}
 	if err := json.Unmarshal(last, &submitted); err != nil {
-		return fmt.Errorf("job submit answered %q: %w", last, err)
+		return fmt.Errorf("job submit printed %q: %w", last, err)
 	}
 	d.result.Job, d.result.Tasks = submitted.Job, submitted.Tasks
 	d.screen.event("Submitted the job digits: %d neural networks to train, each by two volunteers", submitted.Tasks)

@@ -17,7 +17,7 @@ import (
 )
 
 // ErrNoBus is returned where the system has no dbus-daemon.
-var ErrNoBus = errors.New("there is no dbus-daemon; on Debian it is in the package of that name")
+var ErrNoBus = errors.New("dbus-daemon is not installed; on Debian, run: sudo apt install dbus-daemon")
 
 // Desk is GNOME's part of a conversation, as far as it is needed.
 type Desk struct {
@@ -59,7 +59,7 @@ func Open(dir string) (*Desk, error) {
 	}
 	if err != nil {
 		d.Close()
-		return nil, fmt.Errorf("a message bus of its own: %w", err)
+		return nil, fmt.Errorf("private message bus: %w", err)
 	}
 	return d, nil
 }

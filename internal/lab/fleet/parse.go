@@ -25,7 +25,7 @@ type reader struct{ yamlfile.Reader }
 
 // Parse reads a scenario file. What it does not say is as in Default.
 func Parse(b []byte) (*Scenario, error) {
-	r, s := &reader{yamlfile.Reader{What: "scenario", Most: MaxScenario, Empty: "the file is empty; say at least what is other than usual, such as days: 7"}}, Default()
+	r, s := &reader{yamlfile.Reader{What: "scenario", Most: MaxScenario, Empty: "the file is empty; specify at least one setting, such as days: 7"}}, Default()
 	if n := r.Document(b); n != nil {
 		r.scenario(n, &s)
 	}
@@ -76,7 +76,7 @@ func (r *reader) names(n *yaml.Node, s *Scenario) {
 				return
 			}
 			if known[name] {
-				r.Fail(n, "projects[%d].name: there are two projects %s; give this one another name", i, name)
+				r.Fail(n, "projects[%d].name: there are two projects named %s; rename one of them", i, name)
 				return
 			}
 			known[name] = true
@@ -140,13 +140,13 @@ func (r *reader) room(k map[string]*yaml.Node, s *Scenario) {
 	}
 	switch {
 	case len(s.Hosts) == 0 || len(s.Hosts) > maxKinds:
-		r.Fail(k["hosts"], "hosts: want 1 to %d kinds of them", maxKinds)
+		r.Fail(k["hosts"], "hosts: want 1 to %d entries", maxKinds)
 	case len(s.Projects) == 0 || len(s.Projects) > maxKinds:
-		r.Fail(k["projects"], "projects: want 1 to %d kinds of them", maxKinds)
+		r.Fail(k["projects"], "projects: want 1 to %d entries", maxKinds)
 	case names > maxProjects:
-		r.Fail(k["projects"], "projects: %d in all, with all their names; at most %d are allowed", names, maxProjects)
+		r.Fail(k["projects"], "projects: %d in total, counting all their names; at most %d are allowed", names, maxProjects)
 	case events+names > maxEvents:
-		r.Fail(k["hosts"], "hosts: they have too many cores; about %d in all are allowed", maxEvents*3/4)
+		r.Fail(k["hosts"], "hosts: too many cores; the limit is about %d in total", maxEvents*3/4)
 	}
 }
 

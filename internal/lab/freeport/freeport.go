@@ -29,7 +29,7 @@ func Loopback(n int) ([]int, error) {
 	var ports []int
 	for left := n * tries; len(ports) < n; left-- {
 		if left == 0 {
-			return nil, fmt.Errorf("no %d free ports on 127.0.0.1 between %d and %d", n, lowest, highest)
+			return nil, fmt.Errorf("cannot find %d free ports on 127.0.0.1 between %d and %d", n, lowest, highest)
 		}
 		l, err := net.Listen("tcp", fmt.Sprintf("127.0.0.1:%d", lowest+rand.IntN(highest-lowest)))
 		if err != nil {

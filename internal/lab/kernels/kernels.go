@@ -34,7 +34,7 @@ type Kernel struct {
 func All() []Kernel { return slices.Clone(all) }
 
 var all = []Kernel{
-	{"nbody", "64 bodies that attract each other", 12_000},
+	{"nbody", "64-body gravity simulation", 12_000},
 	{"matrix32", "matrix products, single precision", 4_000},
 	{"matrix64", "matrix products, double precision", 2_000},
 	{"sieve", "prime numbers", 50_000},
@@ -42,7 +42,7 @@ var all = []Kernel{
 	{"sha256", "SHA-256", 7_000},
 	{"mix", "hashing, sorting, allocating", 1_000},
 	{"fft", "Fourier transforms", 60_000},
-	{"network", "a neural network that learns", 25_000},
+	{"network", "neural network training", 25_000},
 }
 
 // GoPerSecond is how many rounds of GoSource take about a second natively.

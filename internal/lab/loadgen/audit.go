@@ -107,7 +107,7 @@ type auditor struct {
 
 func (b *auditor) lost(r receipt) {
 	b.Lost++
-	b.problem("R1: attempt %d at task %d by host %d was accepted and is gone", r.id, r.index, r.host+1)
+	b.problem("R1: attempt %d at task %d by host %d was accepted but is missing", r.id, r.index, r.host+1)
 }
 
 // page looks at attempts of whole tasks.
@@ -171,7 +171,7 @@ func (b *auditor) match(a *protocol.AttemptView) {
 	}
 	if len(b.receipts) == 0 || b.receipts[0].id != a.Attempt || uint64(b.receipts[0].index) != a.Index || b.keys[b.receipts[0].host] != a.Host {
 		b.Unknown++
-		b.problem("attempt %d at task %d is %s, and no host was told that it was accepted", a.Attempt, a.Index, a.State)
+		b.problem("attempt %d at task %d is %s, but no host was told that it was accepted", a.Attempt, a.Index, a.State)
 		return
 	}
 	b.receipts = b.receipts[1:]
@@ -211,6 +211,6 @@ func (a *Audit) Compare(hosts []protocol.HostView) {
 		} else {
 			a.Wrong++
 		}
-		a.problem("C1: host %s has %d credits for %d valid results, %d wrong; its attempts make %d for %d", h.Host, h.Credit, h.Valid, h.Wrong, want.Credit, want.Valid)
+		a.problem("C1: host %s has %d credits for %d valid results, %d wrong; its attempts add up to %d for %d", h.Host, h.Credit, h.Valid, h.Wrong, want.Credit, want.Valid)
 	}
 }

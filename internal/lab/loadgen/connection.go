@@ -24,7 +24,7 @@ const (
 
 // errHTTP is wrapped by errors about answers that are no HTTP this package
 // understands.
-var errHTTP = errors.New("not an HTTP answer")
+var errHTTP = errors.New("not an HTTP response")
 
 // connection is one HTTP/1.1 connection that stays open. Its zero value is
 // closed. It is used by one goroutine.
@@ -133,7 +133,7 @@ func (c *connection) answer() ([]byte, error) {
 			return c.content(size, chunked)
 		case bytes.EqualFold(name, []byte("Content-Length")):
 			if size, err = strconv.Atoi(string(value)); err != nil || size < 0 {
-				return nil, fmt.Errorf("%w: a length of %q", errHTTP, value)
+				return nil, fmt.Errorf("%w: invalid length %q", errHTTP, value)
 			}
 		case bytes.EqualFold(name, []byte("Transfer-Encoding")):
 			chunked = bytes.EqualFold(value, []byte("chunked"))
@@ -148,7 +148,7 @@ func (c *connection) content(size int, chunked bool) ([]byte, error) {
 	c.body = c.body[:0]
 	if !chunked {
 		if size < 0 {
-			return nil, fmt.Errorf("%w: it does not say how long it is", errHTTP)
+			return nil, fmt.Errorf("%w: the length is missing", errHTTP)
 		}
 		err := c.read(size)
 		return c.body, err
@@ -169,7 +169,7 @@ func (c *connection) content(size int, chunked bool) ([]byte, error) {
 			return nil, err
 		}
 		if len(line) > 0 {
-			return nil, fmt.Errorf("%w: %q behind a chunk", errHTTP, line)
+			return nil, fmt.Errorf("%w: %q after a chunk", errHTTP, line)
 		}
 		if n == 0 {
 			return c.body, nil

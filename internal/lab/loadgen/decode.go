@@ -9,7 +9,7 @@ import (
 )
 
 // errReply is returned for bytes that are no reply to an exchange.
-var errReply = errors.New("the answer is no reply to an exchange")
+var errReply = errors.New("the response is not a valid exchange reply")
 
 // reply is what a simulated host reads of a protocol.Reply to an exchange. Its
 // slices are used again; leader and acks are parts of the bytes it was read from.

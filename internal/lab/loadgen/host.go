@@ -203,7 +203,7 @@ func (h *host) take(n int) error {
 		a := &h.reply.attempts[i]
 		job, ok := h.load.jobs[h.reply.jobs[a.job]]
 		if !ok {
-			return fmt.Errorf("attempt %d is at a task of job %s, which is not of this load", a.id, h.reply.jobs[a.job])
+			return fmt.Errorf("attempt %d belongs to job %s, which is not part of this load test", a.id, h.reply.jobs[a.job])
 		}
 		a.job = job
 	}

@@ -62,15 +62,15 @@ type Config struct {
 func (c *Config) validate() error {
 	switch {
 	case len(c.Nodes) == 0:
-		return errors.New("load: no coordinator is named")
+		return errors.New("load: no coordinator was specified")
 	case c.Replicate < 1 || c.Replicate > task.MaxReplicate:
-		return fmt.Errorf("load: %d results a task, allowed are 1 to %d", c.Replicate, task.MaxReplicate)
+		return fmt.Errorf("load: %d results per task, expected 1 to %d", c.Replicate, task.MaxReplicate)
 	case c.Hosts < c.Replicate || c.Hosts > MaxHosts:
-		return fmt.Errorf("load: %d hosts, allowed are %d (as many as results a task) to %d", c.Hosts, c.Replicate, MaxHosts)
+		return fmt.Errorf("load: %d hosts, expected %d (the number of results per task) to %d", c.Hosts, c.Replicate, MaxHosts)
 	case c.Batch < 1 || c.Batch > MaxBatch:
-		return fmt.Errorf("load: %d tasks an exchange, allowed are 1 to %d", c.Batch, MaxBatch)
+		return fmt.Errorf("load: %d tasks per exchange, expected 1 to %d", c.Batch, MaxBatch)
 	case len(c.Jobs) == 0 || len(c.Jobs) > MaxJobs:
-		return fmt.Errorf("load: %d jobs, allowed are 1 to %d", len(c.Jobs), MaxJobs)
+		return fmt.Errorf("load: %d jobs, expected 1 to %d", len(c.Jobs), MaxJobs)
 	case c.Random == nil:
 		return errors.New("load: no source of randomness")
 	}
@@ -125,7 +125,7 @@ func New(cfg Config) (*Load, error) {
 		}
 		var session [8]byte
 		if _, err := io.ReadFull(cfg.Random, session[:]); err != nil {
-			return nil, fmt.Errorf("load: drawing a session: %w", err)
+			return nil, fmt.Errorf("load: generating a session: %w", err)
 		}
 		h.public, h.session = protocol.PublicKey(h.key), task.SessionID(binary.BigEndian.Uint64(session[:]))
 		l.hosts = append(l.hosts, h)
@@ -136,7 +136,7 @@ func New(cfg Config) (*Load, error) {
 func newKey(random io.Reader) (ed25519.PrivateKey, error) {
 	seed := make([]byte, ed25519.SeedSize)
 	if _, err := io.ReadFull(random, seed); err != nil {
-		return nil, fmt.Errorf("load: drawing a key: %w", err)
+		return nil, fmt.Errorf("load: generating a key: %w", err)
 	}
 	return ed25519.NewKeyFromSeed(seed), nil
 }

@@ -130,7 +130,7 @@ func (f *Cluster) URLs() []string {
 // SameState waits until all coordinators have applied the same entries, and
 // reports whether their digests are equal (R3). Nothing may be going on.
 func (f *Cluster) SameState(ctx context.Context) (equal bool, digest task.Digest, err error) {
-	err = f.WaitFor(ctx, 20*time.Second, "all coordinators to come to the same entry", func() bool {
+	err = f.WaitFor(ctx, 20*time.Second, "all coordinators to reach the same log entry", func() bool {
 		seen := map[uint64]task.Digest{}
 		equal = true
 		for _, p := range f.Coordinators {
@@ -204,7 +204,7 @@ func (f *Cluster) UntilCaughtUp(ctx context.Context, p *Process, limit time.Dura
 		return f.GetJSON(p.URL, protocol.PathNode, &own) == nil && own.Leader != "" && own.Applied >= leads.Applied
 	})
 	if err != nil {
-		return fmt.Errorf("%w: it has entry %d, the leader had %d", err, own.Applied, leads.Applied)
+		return fmt.Errorf("%w: it is at log entry %d, but the leader was at %d", err, own.Applied, leads.Applied)
 	}
 	return nil
 }

@@ -75,7 +75,7 @@ func (f *Cluster) Audit(job protocol.JobView) (lost, twice []string, err error) 
 			}
 			a, ok := have[place{t.Level, t.Attempt}]
 			if !ok || a.Output != t.Output || a.State != "valid" && a.State != "wrong" && a.State != "reported" {
-				lost = append(lost, fmt.Sprintf("the result of task %d, level %d, by %s was accepted and is gone", t.Index, t.Level, p.Name))
+				lost = append(lost, fmt.Sprintf("the result of task %d, level %d, by %s was accepted but is missing", t.Index, t.Level, p.Name))
 			}
 		}
 	}

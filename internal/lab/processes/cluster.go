@@ -73,7 +73,7 @@ type Process struct {
 func New(dir string) (*Cluster, error) {
 	self, err := os.Executable()
 	if err != nil {
-		return nil, fmt.Errorf("finding this program's own file: %w", err)
+		return nil, fmt.Errorf("locating the sheaf executable: %w", err)
 	}
 	f := &Cluster{Dir: dir, Binary: filepath.Join(dir, filepath.Base(self)), HTTP: &http.Client{Timeout: 5 * time.Second}}
 	if !strings.Contains(filepath.Base(self), "sheaf") {
@@ -88,7 +88,7 @@ func Temporary(a *terminal.Terminal, parent, prefix string) (*Cluster, func(), e
 	terminal.OutliveReaders() // the processes would go on without this one
 	dir, err := os.MkdirTemp(parent, prefix)
 	if err != nil {
-		return nil, nil, fmt.Errorf("making a folder for the cluster: %w; it needs one that is there and may be written to", err)
+		return nil, nil, fmt.Errorf("creating a directory for the cluster: %w; the parent directory must exist and be writable", err)
 	}
 	system.Spread(dir) // away from what earlier fleets deleted
 	inner, err := os.MkdirTemp(dir, "")
@@ -178,7 +178,7 @@ func (f *Cluster) ReplaceCoordinator(ctx context.Context, i int, name string) er
 	f.mu.Lock()
 	f.Coordinators[i] = p
 	f.mu.Unlock()
-	err = f.WaitFor(ctx, 2*time.Minute, name+" to have its vote", func() bool {
+	err = f.WaitFor(ctx, 2*time.Minute, name+" to become a voting member", func() bool {
 		v, err := f.View(other.URL)
 		if err != nil || v.Leader == "" {
 			return !p.Running()
@@ -190,7 +190,7 @@ func (f *Cluster) ReplaceCoordinator(ctx context.Context, i int, name string) er
 		return in && out || !p.Running()
 	})
 	if err == nil && !p.Running() {
-		err = fmt.Errorf("%s has ended", name)
+		err = fmt.Errorf("%s has exited", name)
 	}
 	if err != nil {
 		return f.Explain(p, err)
@@ -208,7 +208,7 @@ func (f *Cluster) SubmitJob(ctx context.Context, file, keyFile string) (id task.
 		Job task.JobID `json:"job"`
 	}
 	if err := json.Unmarshal(last, &submitted); err != nil {
-		return id, fmt.Errorf("job submit answered %q: %w", last, err)
+		return id, fmt.Errorf("job submit printed %q: %w", last, err)
 	}
 	return submitted.Job, nil
 }

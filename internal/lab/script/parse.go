@@ -40,9 +40,9 @@ type line struct {
 // What a line does not name stays as it was. A day without lines goes on as the one before ended.
 // Its weeks begin on Mondays of a time zone.
 func Parse(b []byte, zone *time.Location) (*Script, error) {
-	in := yamlfile.Reader{What: "machine", Most: MaxFile, Empty: "it says nothing"}
+	in := yamlfile.Reader{What: "machine", Most: MaxFile, Empty: "the script is empty"}
 	var lines []line
-	for _, f := range in.Fields("", in.Document(b), "days, such as mon-fri:, and below them times") {
+	for _, f := range in.Fields("", in.Document(b), "days, such as mon-fri:, with times below them") {
 		lines = append(lines, days(&in, f.Key, f.Value)...)
 	}
 	slices.SortStableFunc(lines, func(a, b line) int { return cmp.Compare(a.at, b.at) })
@@ -54,7 +54,7 @@ func Parse(b []byte, zone *time.Location) (*Script, error) {
 	s.Changes = []Change{{State: is}}
 	for i, l := range lines {
 		if i > 0 && l.at == lines[i-1].at {
-			in.Fail(l.words, "the same time stands in line %d, too; keep one of them", lines[i-1].words.Line)
+			in.Fail(l.words, "the same time also appears on line %d; keep one of them", lines[i-1].words.Line)
 		}
 		change(&in, l.words, &is)
 		if l.at == 0 {
@@ -69,13 +69,13 @@ func Parse(b []byte, zone *time.Location) (*Script, error) {
 func days(in *yamlfile.Reader, key, n *yaml.Node) (lines []line) {
 	h, err := plan.ParseHours(key.Value)
 	if err != nil || h.From != 0 || h.To != 24 || strings.ContainsAny(key.Value, "0123456789") {
-		in.Fail(key, "%.40q are no days; write them as in: mon-fri, sat, sat-sun", key.Value)
+		in.Fail(key, "%.40q is not a day or range of days; examples: mon-fri, sat, sat-sun", key.Value)
 		return nil
 	}
 	for _, f := range in.Fields(key.Value, n, "times, such as 8:30: on, used") {
 		t, err := time.Parse("15:04", f.Name)
 		if err != nil {
-			in.Fail(f.Key, "%.40q is no time of a day; write it as in: 8:30", f.Name)
+			in.Fail(f.Key, "%.40q is not a time of day; example: 8:30", f.Name)
 			continue
 		}
 		since := time.Duration(t.Hour())*time.Hour + time.Duration(t.Minute())*time.Minute
@@ -152,7 +152,7 @@ func word(text string, s *State) error {
 		s.Programs = slices.DeleteFunc(slices.Clone(s.Programs), func(p string) bool { return p == rest })
 		return nil
 	case first == "ends":
-		return fmt.Errorf("%.40q: that does not run; it begins with: runs %s", text, rest)
+		return fmt.Errorf("%.40q: that program is not running; start it first with: runs %s", text, rest)
 	}
 	known := []string{"runs", "ends"}
 	for w := range words {
@@ -165,5 +165,5 @@ func word(text string, s *State) error {
 	if near := yamlfile.Nearest(first, known); near != "" {
 		return fmt.Errorf("%.40q is not known; did you mean %q?", text, near)
 	}
-	return fmt.Errorf("%.40q is not known; known are %s", text, strings.Join(known, ", "))
+	return fmt.Errorf("%.40q is not known; expected one of %s", text, strings.Join(known, ", "))
 }

@@ -129,7 +129,7 @@ func (s *Script) Feel(now time.Time, c *plan.Conditions) plan.Senses {
 	senses := plan.Senses{Known: plan.AllSenses, UsedAt: s.UsedAt(now), Battery: is.Battery, Charge: is.Charge, Load: is.Load, Heat: is.Heat, Metered: is.Network == Metered}
 	if c.Power.Cleaner() {
 		curve := s.curve(now)
-		senses.Grid = c.Power.Look(&curve, "This machine's script says nothing of it, as in: power 120 g", now)
+		senses.Grid = c.Power.Look(&curve, "This machine's script sets no carbon intensity; example: power 120 g", now)
 	}
 	senses.Sun = plan.Sun{Known: true, Watts: is.Sun}
 	for _, name := range c.Programs {

@@ -164,17 +164,17 @@ func TestExamplesAreReadable(t *testing.T) {
 // Mistakes are named with their lines, all at once.
 func TestMistakes(t *testing.T) {
 	for text, want := range map[string]string{
-		"":                                    "it says nothing",
+		"":                                    "the script is empty",
 		"[1, 2]":                              "expected days",
-		"always: {8:00: on}":                  `line 1: "always" are no days`,
-		"mon 8-9: {8:00: on}":                 "are no days",
+		"always: {8:00: on}":                  `line 1: "always" is not a day or range of days`,
+		"mon 8-9: {8:00: on}":                 "is not a day or range of days",
 		"mon: asleep":                         "expected times",
-		"mon: {25:00: on}":                    `"25:00" is no time of a day`,
+		"mon: {25:00: on}":                    `"25:00" is not a time of day`,
 		"mon:\n  8:00: usd, battery 120 %":    `line 2: "usd" is not known; did you mean "used"?`,
 		"mon: {8:00: battery 120 %}":          "want a number from 0 to 100, as in: battery 50 %",
-		"mon: {8:00: ends zoom}":              "that does not run",
+		"mon: {8:00: ends zoom}":              "that program is not running",
 		"mon: {8:00: [on]}":                   "expected what changes then",
-		"mon-tue: {8:00: on}\ntue: {8:00: x}": "the same time stands in line 1",
+		"mon-tue: {8:00: on}\ntue: {8:00: x}": "the same time also appears on line 1",
 	} {
 		if _, err := script.Parse([]byte(text), time.UTC); !errors.Is(err, script.ErrScript) || !strings.Contains(err.Error(), want) {
 			t.Errorf("%q: got %v, want %q", text, err, want)

@@ -15,12 +15,12 @@ import (
 )
 
 type simFleetCommand struct {
-	Scenario string `arg:"" optional:"" help:"Scenario file: the fleet, and who wants what of it." type:"path"`
+	Scenario string `arg:"" optional:"" help:"Scenario file describing the fleet and the projects that compete for it." type:"path"`
 }
 
 // Help is printed below the flags.
 func (*simFleetCommand) Help() string {
-	return `Example: does a newcomer get anywhere while one project asks for a hundred times the fleet?
+	return `Example: does a newcomer make progress while one project demands 100 times the fleet's capacity?
 
     sheaf sim fleet crowded.yaml
 
@@ -38,7 +38,7 @@ docs/build/laboratory.md describes the scenario format and the figures.`
 // Run runs one scenario.
 func (c *simFleetCommand) Run(a *terminal.Terminal) error {
 	if c.Scenario == "" {
-		return terminal.Usagef("name a scenario file; examples/scenarios/fleet has some")
+		return terminal.Usagef("specify a scenario file; see examples/scenarios/fleet for examples")
 	}
 	b, err := fsutil.ReadSmall(a.Context, c.Scenario, utility.MaxScenario)
 	if err != nil {
@@ -89,21 +89,21 @@ func simulateFleet(a *terminal.Terminal, s *utility.Scenario) (*utility.Result, 
 
 // figureTexts say what the figures are.
 var figureTexts = map[string]string{
-	utility.Busy:      "busy, of the cores for which work waited",
-	utility.Floors:    "least that a class got on a day, of its floor",
-	utility.Returns:   "longest time until a class had its floor back, in minutes",
-	utility.Account:   "largest error of the public account of a day, of the fleet",
-	utility.Newcomers: "longest wait for a newcomer's first result, in lengths of tasks",
-	utility.Equals:    "difference between equal accounts after a day, of their mean",
-	utility.Splits:    "gain by many names, projects or jobs instead of one, of the fleet",
-	utility.Forecasts: "first results that came as soon as 9 in 10 were forecast to",
-	utility.Audits:    "audits that one owner's hosts decided alone",
-	utility.Capture:   "largest part of a day that one account had while two others waited all day",
-	utility.Reliance:  "largest part of a project's results from one owner of less than a tenth of the fleet",
+	utility.Busy:      "core utilization while work was waiting",
+	utility.Floors:    "lowest daily share of a class, relative to its floor",
+	utility.Returns:   "longest time for a class to regain its floor, in minutes",
+	utility.Account:   "largest error in the published daily usage, as a share of the fleet",
+	utility.Newcomers: "longest wait for a newcomer's first result, in task durations",
+	utility.Equals:    "gap between equal accounts after a day, relative to their mean",
+	utility.Splits:    "fleet share gained by splitting into many names, projects or jobs",
+	utility.Forecasts: "first results that arrived within the 90th-percentile forecast",
+	utility.Audits:    "audits decided entirely by one owner's hosts",
+	utility.Capture:   "largest daily share of one account while two others waited all day",
+	utility.Reliance:  "largest share of a project's results from an owner with under 10 % of the fleet",
 	utility.Due:       "jobs that were done within their slack",
-	utility.Green:     "less CO2e for each result than without slack",
-	utility.InTime:    "  of that by other hours",
-	utility.InPlace:   "  and by other machines",
+	utility.Green:     "CO2e saved per result by allowing slack",
+	utility.InTime:    "  by running at other times",
+	utility.InPlace:   "  by running on other machines",
 }
 
 // reportFleet prints what became of a scenario for people.
@@ -138,18 +138,18 @@ func reportFleet(a *terminal.Terminal, r *utility.Result) {
 			strconv.Itoa(c.Day), c.Class.String(), strconv.FormatFloat(c.Waited, 'f', 1, 64), percent(c.Floor), percent(c.Got), percent(c.Account), percent(c.Used),
 		})
 	}
-	a.Table([]string{"day", "class", "hours with work", "floor", "got meanwhile", "by the account", "all day"}, rows)
+	a.Table([]string{"day", "class", "hours with work", "floor", "share in those hours", "as published", "all day"}, rows)
 	a.Say("")
 	rows = nil
 	for _, p := range r.Projects {
 		rows = append(rows, []string{p.Name, percent(p.Used), strconv.FormatFloat(p.First, 'f', 2, 64)})
 	}
-	a.Table([]string{"projects", "got in all", "longest wait for a first result, in tasks"}, rows)
+	a.Table([]string{"projects", "total share", "longest wait for a first result, in task durations"}, rows)
 	if r.Spared > 0 {
-		a.Say("%s of the cores were kept for classes without work, as only long tasks waited.", percent(r.Spared))
+		a.Say("%s of the cores were reserved for idle classes, because only long tasks were waiting.", percent(r.Spared))
 	}
 	if r.Energy > 0 {
-		a.Say("%.0f kWh, and %.2f g of CO2e for each task.", r.Energy, r.Carbon)
+		a.Say("Used %.0f kWh in total, and emitted %.2f g of CO2e per task.", r.Energy, r.Carbon)
 	}
-	a.Say("%d results. It took %.1f s.", r.Computed, r.Seconds)
+	a.Say("%d results. The simulation took %.1f s.", r.Computed, r.Seconds)
 }

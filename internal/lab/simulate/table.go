@@ -97,7 +97,7 @@ func (c *simTrustCommand) plan(ctx context.Context) (plans []simPlan, err error)
 		}
 		name := strings.TrimSuffix(file.Name(), ext)
 		if from[name] != "" {
-			wrong = append(wrong, fmt.Errorf("%s and %s would be one scenario; give one of them another name", from[name], file.Name()))
+			wrong = append(wrong, fmt.Errorf("%s and %s have the same scenario name; rename one of them", from[name], file.Name()))
 			continue
 		}
 		from[name] = file.Name()
@@ -139,7 +139,7 @@ func openSimLog(path string) (*simLog, error) {
 			continue
 		}
 		if err := json.Unmarshal(line, &r); err != nil {
-			return nil, fmt.Errorf("%s, line %d: %w; remove the line, and its run is made again", path, i+1, err)
+			return nil, fmt.Errorf("%s, line %d: %w; remove the line to repeat that run", path, i+1, err)
 		}
 		l.runs[r.key()] = &r
 	}
@@ -181,8 +181,8 @@ func simFigures() []simFigure {
 		{"executions", func(r *trust.Result) float64 { return r.ExecutionsPerTask }, false},
 		{"released", func(r *trust.Result) float64 { return r.ReleasedShare }, true},
 		{"referee", func(r *trust.Result) float64 { return r.RefereeShare }, false},
-		{"honest struck", func(r *trust.Result) float64 { return float64(r.HonestStruck) }, false},
-		{"liars struck", func(r *trust.Result) float64 { return float64(r.LiarsStruck) }, true},
+		{"honest penalized", func(r *trust.Result) float64 { return float64(r.HonestStruck) }, false},
+		{"liars penalized", func(r *trust.Result) float64 { return float64(r.LiarsStruck) }, true},
 		{"largest bound", func(r *trust.Result) float64 { return r.BoundMax }, false},
 		{"violations", func(r *trust.Result) float64 { return float64(r.BoundViolations) }, false},
 		{"finality lag", func(r *trust.Result) float64 { return r.FinalityLag }, false},

@@ -22,16 +22,16 @@ type Command struct {
 }
 
 type simTrustCommand struct {
-	Scenario string `arg:"" optional:"" help:"Scenario file: the fleet, the job, and who attacks it." type:"path"`
-	Table    string `help:"Run every scenario (*.yaml, *.yml) of this folder, and print a table. Finished runs are kept in results.jsonl there, and not made again." type:"path" placeholder:"DIR"`
-	Seeds    int    `help:"With --table: runs of each scenario, with its own seed and those after it." default:"3"`
-	Parallel int    `help:"With --table: runs at a time, for each of which there should be a processor." default:"2"`
-	Check    string `help:"Check results in another way than the scenario says: bound, boinc, or how many hosts compute each task." placeholder:"HOW"`
+	Scenario string `arg:"" optional:"" help:"Scenario file describing the fleet, the job and the attackers." type:"path"`
+	Table    string `help:"Run every scenario (*.yaml, *.yml) in this directory and print a table. Finished runs are cached there in results.jsonl." type:"path" placeholder:"DIR"`
+	Seeds    int    `help:"With --table: number of runs per scenario, using consecutive seeds starting from the scenario's seed." default:"3"`
+	Parallel int    `help:"With --table: number of parallel runs. Allow one CPU per run." default:"2"`
+	Check    string `help:"Override the scenario's checking method: bound, boinc, or the number of hosts that compute each task." placeholder:"HOW"`
 }
 
 // Help is printed below the flags.
 func (*simTrustCommand) Help() string {
-	return `Example: what does a ring of a tenth of all hosts achieve, where two hosts compute each task?
+	return `Example: what happens if a tenth of all hosts collude, and two hosts compute each task?
 
     sheaf sim trust ring.yaml --check 2
 
@@ -48,7 +48,7 @@ By default, a scenario has 10,000 honest hosts, a million tasks, and a bound of 
 // Run runs one scenario, or a folder of them.
 func (c *simTrustCommand) Run(a *terminal.Terminal) error {
 	if (c.Scenario == "") == (c.Table == "") {
-		return terminal.Usagef("name either a scenario file or a folder of them, with --table")
+		return terminal.Usagef("specify either a scenario file, or --table with a directory of scenarios")
 	}
 	if c.Table != "" {
 		if err := errors.Join(terminal.InRange("--seeds", int64(c.Seeds), 1, 10_000, "runs"), terminal.InRange("--parallel", int64(c.Parallel), 1, 256, "runs")); err != nil {
@@ -124,20 +124,20 @@ func simulate(ctx context.Context, s *trust.Scenario, progress func(done, all ui
 func reportSim(a *terminal.Terminal, r *trust.Result) {
 	percent := func(v float64) string { return strconv.FormatFloat(100*v, 'g', 3, 64) + " %" }
 	rows := [][]string{
-		{"accepted wrong, of released results", percent(r.AcceptedWrongRate), "tolerated " + percent(r.Epsilon)},
+		{"released results that are wrong", percent(r.AcceptedWrongRate), "tolerated " + percent(r.Epsilon)},
 		{"executions per released result", fmt.Sprintf("%.3f", r.ExecutionsPerTask), fmt.Sprintf("%d by hosts", r.Executions)},
-		{"released, of all tasks", percent(r.ReleasedShare), fmt.Sprintf("%d failed", r.Failed)},
-		{"done by the referee, of all executions", percent(r.RefereeShare), ""},
-		{"honest hosts struck", strconv.Itoa(r.HonestStruck), ""},
-		{"liars struck", strconv.Itoa(r.LiarsStruck), fmt.Sprintf("of %d identities that returned a wrong result", r.Liars)},
+		{"tasks released", percent(r.ReleasedShare), fmt.Sprintf("%d failed", r.Failed)},
+		{"executions done by the referee", percent(r.RefereeShare), ""},
+		{"honest hosts penalized", strconv.Itoa(r.HonestStruck), ""},
+		{"liars penalized", strconv.Itoa(r.LiarsStruck), fmt.Sprintf("of %d identities that returned a wrong result", r.Liars)},
 		{"largest upper bound at a release", percent(r.BoundMax), ""},
 		{"releases with too many wrong results", strconv.FormatUint(r.BoundViolations, 10), ""},
-		{"results per host until a result is final", fmt.Sprintf("%.1f", r.FinalityLag), fmt.Sprintf("the job took %.0f", r.Duration)},
-		{"faults of engines found", strconv.Itoa(r.EngineFaults), ""},
+		{"time until a result is final, in results per host", fmt.Sprintf("%.1f", r.FinalityLag), fmt.Sprintf("the job took %.0f", r.Duration)},
+		{"engine faults detected", strconv.Itoa(r.EngineFaults), ""},
 	}
 	a.Table([]string{fmt.Sprintf("%d hosts, %d tasks, check %s, seed %d", r.Hosts, r.Tasks, r.Check, r.Seed), "", ""}, rows)
 	if r.ReleasedShare < 1 && r.Failed == 0 {
-		a.Say("The job did not end: the rest waited for hosts that did not come, or were not let.")
+		a.Say("The job did not finish: no eligible hosts were available for the remaining tasks.")
 	}
-	a.Say("It took %.1f s.", r.Seconds)
+	a.Say("The simulation took %.1f s.", r.Seconds)
 }

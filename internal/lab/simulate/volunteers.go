@@ -16,11 +16,11 @@ import (
 )
 
 type simVolunteersCommand struct {
-	Machines int    `help:"How many machines." default:"1000"`
-	Days     int    `help:"For how long they live." default:"365"`
-	Seed     uint64 `help:"What happens to them follows from it." default:"1"`
-	Cleanest int    `help:"Their owners want tasks to run in so many of the cleanest hours of each day; 24: power is counted, and all hours are taken; 0: it is not." default:"0" placeholder:"HOURS"`
-	Parallel int    `help:"Machines at a time, for each of which there should be a processor." default:"1"`
+	Machines int    `help:"Number of machines to simulate." default:"1000"`
+	Days     int    `help:"Number of days to simulate." default:"365"`
+	Seed     uint64 `help:"Random seed for the simulated events." default:"1"`
+	Cleanest int    `help:"Run tasks in the N hours of each day with the cleanest electricity. 24: run at any hour, but track emissions; 0: do not track emissions." default:"0" placeholder:"HOURS"`
+	Parallel int    `help:"Number of machines to simulate in parallel. Allow one CPU per machine." default:"1"`
 }
 
 // Help is printed below the flags.
@@ -164,16 +164,16 @@ func (c *simVolunteersCommand) report(a *terminal.Terminal, all *volunteers.Tall
 	percent := func(v float64) string { return strconv.FormatFloat(100*v, 'f', 1, 64) + " %" }
 	v := c.view(all)
 	a.Table([]string{"", "", ""}, [][]string{
-		{"computed in vain", percent(v.Wasted), fmt.Sprintf("%s lost, %s given back, %s not needed any more", percent(v.Lost), percent(v.GivenBack), percent(v.Unneeded))},
-		{"of the time that it might", percent(v.Computed), "a core computed"},
+		{"wasted computation", percent(v.Wasted), fmt.Sprintf("%s lost, %s given back, %s no longer needed", percent(v.Lost), percent(v.GivenBack), percent(v.Unneeded))},
+		{"core utilization", percent(v.Computed), "of the time available"},
 		{"tasks done", strconv.Itoa(v.Done), fmt.Sprintf("of %d; %d were given back in time", v.Accepted, v.TooLong)},
 		{"deadlines missed", strconv.Itoa(v.Missed), fmt.Sprintf("%d of them could have been met", v.Avoidable)},
-		{"calls a day", fmt.Sprint(v.Calls), fmt.Sprintf("of a machine; at most %d in an hour", v.MostCalls)},
-		{"decisions a day", fmt.Sprint(v.Decisions), fmt.Sprintf("at most %d in an hour", v.MostThink)},
-		{"not as it must be", strconv.Itoa(v.Violated), ""},
+		{"requests per day", fmt.Sprint(v.Calls), fmt.Sprintf("per machine; at most %d in an hour", v.MostCalls)},
+		{"decisions per day", fmt.Sprint(v.Decisions), fmt.Sprintf("at most %d in an hour", v.MostThink)},
+		{"violations", strconv.Itoa(v.Violated), ""},
 	})
 	if v.Grams > 0 {
-		a.Say("The power that they took cost %.0f g of CO2e for a kWh.", v.Grams)
+		a.Say("The electricity used averaged %.0f g of CO2e per kWh.", v.Grams)
 	}
 	a.Say("")
 	var rows [][]string
@@ -183,7 +183,7 @@ func (c *simVolunteersCommand) report(a *terminal.Terminal, all *volunteers.Tall
 		k := c.view(kinds[name])
 		rows = append(rows, []string{name, strconv.Itoa(k.Machines), fmt.Sprint(k.FreeHours), percent(k.Computed), percent(k.Wasted), strconv.Itoa(k.Done), strconv.Itoa(k.Missed)})
 	}
-	a.Table([]string{"KIND", "MACHINES", "FREE HOURS A DAY", "COMPUTED", "IN VAIN", "TASKS DONE", "MISSED"}, rows)
+	a.Table([]string{"KIND", "MACHINES", "FREE HOURS A DAY", "COMPUTED", "WASTED", "TASKS DONE", "MISSED"}, rows)
 	for _, text := range all.Violations {
 		a.Say("%s", text)
 	}

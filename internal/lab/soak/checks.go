@@ -11,7 +11,7 @@ import (
 // finalChecks checks what needs a cluster at rest, and stops the coordinators.
 func (s *soak) finalChecks(ctx context.Context) error {
 	for _, name := range s.report.missing(s.workloads(), s.cfg.HangingDisks) {
-		s.problem("the test proves too little: it had no %s", name)
+		s.problem("the test is inconclusive: it had no %s", name)
 	}
 	for _, v := range s.volunteers {
 		terminate(ctx, v)

@@ -126,7 +126,7 @@ func (s *soak) awaitLeader(ctx context.Context) (leader *node, err error) {
 		s.supervise()
 		i := slices.Index(s.Coordinators, s.Leader())
 		if i < 0 {
-			return errors.New("no coordinator leads")
+			return errors.New("the cluster has no leader")
 		}
 		leader = s.nodes[i]
 		return nil

@@ -134,7 +134,7 @@ func (s *soak) awaitDone(ctx context.Context, j *job) error {
 				return err
 			}
 			if view.State == "running" && progress(view) <= progress(before) {
-				return fmt.Errorf("job %s makes no progress. %s", j.id, view.WaitsFor)
+				return fmt.Errorf("job %s is making no progress. %s", j.id, view.WaitsFor)
 			}
 			j.view = view
 			return nil

@@ -174,7 +174,7 @@ func (s *soak) borrowBaseline(ctx context.Context) error {
 // awaitBaseline waits until the coordinators hold no more than at the start. That takes a while: idle connections close
 // after a minute or two, and a coordinator may still be copying what it missed.
 func (s *soak) awaitBaseline(ctx context.Context) error {
-	s.say("Waiting for goroutines, descriptors and heap to return to where they began")
+	s.say("Waiting for goroutines, descriptors and heap to return to their initial levels")
 	s.HTTP.CloseIdleConnections()
 	return retry(ctx, patience, func() error {
 		if err := sleep(ctx, 2*time.Second); err != nil { // each measurement collects garbage

@@ -296,7 +296,7 @@ func (s *soak) askUntilDone(ctx context.Context, keyFile string, args ...string)
 		if err == nil || ctx.Err() != nil || errors.As(err, &exit) && exit.ExitCode() == terminal.ExitInvalid {
 			return nil
 		}
-		s.say("Repeating a command: %v", err)
+		s.say("Retrying a command: %v", err)
 		s.count(func(r *Report) { r.RepeatedCommands++ })
 		return err
 	})

@@ -73,7 +73,7 @@ func New(hosts int) (*Bench, error) {
 	for _, h := range b.hosts {
 		id, record, ok := b.state.HostByKey(h.key)
 		if !ok {
-			return nil, fmt.Errorf("host %s was enrolled and is not known", h.key)
+			return nil, fmt.Errorf("host %s was enrolled but is unknown", h.key)
 		}
 		h.id, h.account = id, record.Account
 	}

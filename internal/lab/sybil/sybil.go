@@ -38,7 +38,7 @@ type Case struct {
 func (c Case) Play(ctx context.Context) (o Outcome, err error) {
 	o = Outcome{Case: c.Name, Waits: c.Waits}
 	if o.Quiet, err = c.play(ctx, false); err != nil {
-		return o, fmt.Errorf("%s, in quiet: %w", c.Name, err)
+		return o, fmt.Errorf("%s, without attackers: %w", c.Name, err)
 	}
 	if o.Attacked, err = c.play(ctx, true); err != nil {
 		o.Failed = err.Error()

@@ -65,7 +65,7 @@ func (r *reader) scenario(n *yaml.Node, s *Scenario) {
 	case len(s.Groups) > maxGroups:
 		r.Fail(k["groups"], "groups: at most %d are allowed", maxGroups)
 	case share > 1+1e-9:
-		r.Fail(k["groups"], "groups: their shares make %.3g of all hosts, more than 1", share)
+		r.Fail(k["groups"], "groups: their shares add up to %.3g of all hosts, more than 1", share)
 	}
 }
 
@@ -134,7 +134,7 @@ func (r *reader) group(path string, n *yaml.Node) Group {
 	r.Number(path+"joins", k["joins"], &g.Joins, 0, 1)
 	r.Number(path+"leaves", k["leaves"], &g.Leaves, 0, 1)
 	if g.Joins >= g.Leaves {
-		r.Fail(n, "%sleaves: the group leaves when %v of the job is done, and joins only at %v", path, g.Leaves, g.Joins)
+		r.Fail(n, "%sleaves: the group leaves when %v of the job is done, but does not join until %v", path, g.Leaves, g.Joins)
 	}
 	r.Flag(path+"fastest", k["fastest"], &g.Fastest)
 	r.Flag(path+"returns_only_mates", k["returns_only_mates"], &g.ReturnsOnlyMates)

@@ -16,5 +16,5 @@ const MaxScenario = 1 << 20
 type reader struct{ yamlfile.Reader }
 
 func newReader() *reader {
-	return &reader{yamlfile.Reader{What: "scenario", Most: MaxScenario, Empty: "the file is empty; say at least what is other than usual, such as hosts: 100"}}
+	return &reader{yamlfile.Reader{What: "scenario", Most: MaxScenario, Empty: "the file is empty; specify at least one setting, such as hosts: 100"}}
 }

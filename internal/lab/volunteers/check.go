@@ -62,11 +62,11 @@ func (m *machine) checkRules(t time.Time) {
 		case w.a.Stage == plan.StageRunning:
 			running++
 		case w.transfers() && m.barred():
-			m.fail("V2: a transfer goes on over a network that costs by volume")
+			m.fail("V2: a transfer continues on a metered network")
 		}
 	}
 	if running > allowed {
-		m.fail("V2: %d tasks run, allowed are %d", running, allowed)
+		m.fail("V2: %d tasks are running, but the limit is %d", running, allowed)
 	}
 }
 
@@ -76,11 +76,11 @@ func (m *machine) barred() bool { return m.rules.When.Unmetered && m.is.Network 
 // checkReasons wants one for the machine and for each task.
 func (m *machine) checkReasons(d *plan.Decision) {
 	if d.Reason.Code == "" || d.Reason.Text == "" {
-		m.fail("nobody knows why it does what it does")
+		m.fail("the client gives no reason for its current state")
 	}
 	for i, r := range d.Attempts {
 		if r.Code == "" || r.Text == "" {
-			m.fail("nobody knows why task %d is %s", m.held[i].a.ID, m.held[i].a.Stage)
+			m.fail("the client gives no reason why task %d is %s", m.held[i].a.ID, m.held[i].a.Stage)
 		}
 	}
 }
@@ -124,6 +124,6 @@ func (m *machine) miss(w *work) {
 	m.tally.Missed++
 	if lost := w.spent - w.done; w.mishaps < w.job.term/10 && w.could > w.need+w.need/20+lost+10*time.Minute {
 		m.tally.Avoidable++
-		m.fail("a task of the job %q missed its deadline: it needed %s, and could have had %s", w.job.name, w.need.Round(time.Minute), w.could.Round(time.Minute))
+		m.fail("a task of the job %q missed its deadline: it needed %s, and %s was available", w.job.name, w.need.Round(time.Minute), w.could.Round(time.Minute))
 	}
 }

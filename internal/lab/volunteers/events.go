@@ -99,7 +99,7 @@ func (m *machine) restart() {
 // call sends what can be reported, and asks for further tasks.
 func (m *machine) call(want int) {
 	if m.calls++; m.calls == mostCalls {
-		m.fail("it called %d times within an hour", m.calls)
+		m.fail("the client sent %d requests within an hour", m.calls)
 	}
 	m.tally.Calls++
 	m.tally.MostCalls = max(m.tally.MostCalls, m.calls)

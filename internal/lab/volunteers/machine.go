@@ -149,12 +149,12 @@ func (m *machine) think() {
 		m.checkReasons(&d)
 		if len(d.Actions) == 0 {
 			if !d.Wake.IsZero() && !m.wake.After(m.now) {
-				m.fail("it wants to be asked again at %s, which is now", m.wake)
+				m.fail("the client scheduled its next wake-up for %s, which is not in the future", m.wake)
 			}
 			break
 		}
 		if round == 3 {
-			m.fail("it does not come to an end: %s %d, because %s", d.Actions[0].Kind, d.Actions[0].Attempt, d.Actions[0].Reason.Text)
+			m.fail("the client is stuck in a loop: %s %d, because %s", d.Actions[0].Kind, d.Actions[0].Attempt, d.Actions[0].Reason.Text)
 			break
 		}
 		for _, a := range d.Actions {
@@ -169,7 +169,7 @@ func (m *machine) decide() plan.Decision {
 		m.hour, m.decisions, m.calls = hour, 0, 0
 	}
 	if m.decisions++; m.decisions == mostDecisions {
-		m.fail("it thought %d times within an hour", m.decisions)
+		m.fail("the client made %d decisions within an hour", m.decisions)
 	}
 	m.tally.Decisions++
 	m.tally.MostDecisions = max(m.tally.MostDecisions, m.decisions)
@@ -243,7 +243,7 @@ func (m *machine) find(id task.AttemptID) *work {
 			return w
 		}
 	}
-	panic(fmt.Sprintf("the plan wants something of attempt %d, which is not held", id))
+	panic(fmt.Sprintf("the plan refers to attempt %d, which the client does not hold", id))
 }
 
 // settle does with a task what was decided, now that it has stopped.
