@@ -89,7 +89,7 @@ func (c *checker) ledger() {
 		sum += h.Pending + h.Earned
 		left += h.Earned - earned[i]
 	}
-	c.expect(left == gone, "C1: hosts earned %d for sealed attempts, but the stages count %d", left, gone)
+	c.expect(left == gone, "C1: credit for sealed attempts adds up to %d by host, but to %d by stage", left, gone)
 	for i, p := range s.Registry.projects.From(1) {
 		c.expect(p.Pending <= 0 && p.Spent <= 0, "C1: project %d has a positive balance", i)
 		sum += p.Pending + p.Spent

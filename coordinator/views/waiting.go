@@ -90,7 +90,7 @@ func lacks(spec *task.JobSpec, level uint8, there *Census, join string) (why, he
 	case native.Native() && spec.Compare == nil && there.alike[native] < quorum:
 		return fmt.Sprintf("Each task runs a native program for %s on %s, and needs results from %d different accounts with the same CPU class, but no class has more than %d.",
 				native.OS, native.Arch, quorum, there.alike[native]),
-			"More volunteers with such machines, or a program that compares results (compare), which allows different CPU classes."
+			"More volunteers with such machines, or a comparison program (compare in the job file), so that different CPU classes can be used."
 	}
 	return "", ""
 }
@@ -107,7 +107,7 @@ func waitsForLast(v *state.State, id task.StageID, j *state.Job, spec *task.JobS
 	case spec.Compare != nil && j.Exam != 0:
 		return "Some results are not bit-identical, and volunteers are checking whether they are equivalent."
 	case v.Trust.HasBound(id) && st.Accepted+st.Failed == st.Count:
-		return fmt.Sprintf("Every task has a result. Volunteers are spot-checking more results until at most %s can be wrong; then the results become final.", task.BoundText(spec.CheckOf(st.Level).Bound))
+		return fmt.Sprintf("Every task has a result. Volunteers are spot-checking more results to confirm that no more than %s are wrong; then the results become final.", task.BoundText(spec.CheckOf(st.Level).Bound))
 	case v.Trust.Disputes(id) > 0:
 		return fmt.Sprintf("Volunteers returned different results for some tasks (%d), which your referee will settle. The referee was last seen %s ago; if it is offline for an hour, other volunteers will decide.",
 			v.Trust.Disputes(id), refereeAway(v, j.Project))

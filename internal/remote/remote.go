@@ -85,7 +85,7 @@ func Open(cfg Config) (*Remote, error) {
 	case len(r.given) == 0:
 		return nil, fmt.Errorf("%w: none was given; specify one, such as https://coordinator.example.org:7710", protocol.ErrBadAddress)
 	case cfg.Random == nil || cfg.Logger == nil:
-		return nil, errors.New("remote: no source of randomness, or no logger, was given")
+		return nil, errors.New("remote: a source of randomness and a logger are both required")
 	}
 	r.lines.fixed, r.lines.fingerprint = cfg.Transport, cfg.Fingerprint
 	r.learn(cfg.Members, "")

@@ -32,7 +32,7 @@ func abuseAccounts(a *terminal.Terminal) (r accountsResult, err error) {
 		a.Say(line, o.Case, o.Waits, waitText(o.Quiet), waitText(o.Attacked), verdict)
 	}
 	if r.OK {
-		a.Say("No wait has more than doubled.")
+		a.Say("All wait times stayed within twice their baseline.")
 	}
 	return r, nil
 }

@@ -64,7 +64,7 @@ func (s *sandboxBench) report() {
 		}
 	}
 	if value(r.OthersCPU) > maxSteal {
-		s.Say("Other programs used %.0f %% of the CPUs: times are longer than they could be.", *r.OthersCPU)
+		s.Say("Other programs used %.0f %% of the CPUs, so these timings may be inflated.", *r.OthersCPU)
 	}
 	sayStolen(s.Terminal, r.Steal)
 }

@@ -100,7 +100,7 @@ func (c *clustersCommand) Run(a *app) error {
 type leaveCommand struct {
 	Cluster string `arg:"" optional:"" help:"Leave only this cluster, given by its address." placeholder:"CLUSTER"`
 	Delete  bool   `help:"Also delete the client's local files, and erase the machine and account names from the cluster."`
-	Anyway  bool   `help:"With --delete: proceed even if the cluster is unreachable. The cluster then keeps the names, and your tasks are not reassigned until their deadlines."`
+	Anyway  bool   `help:"With --delete: proceed even if the cluster is unreachable. The cluster then keeps your account's and machine's names, and your tasks are not reassigned until their deadlines."`
 	Account string `help:"File with your account's key. Default: ${default}." default:"${accountFile}" type:"path" placeholder:"FILE"`
 	dataFlag
 	cli.PlainFlag
