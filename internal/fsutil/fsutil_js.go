@@ -17,11 +17,3 @@ func IsNoSpace(err error) bool { return errors.Is(err, syscall.ENOSPC) }
 
 // keepOwner does nothing: all files are the site's.
 func keepOwner(*os.File, fs.FileInfo) {}
-
-func syncDir(path string) error {
-	d, err := os.Open(path)
-	if err != nil {
-		return err
-	}
-	return errors.Join(d.Sync(), d.Close())
-}

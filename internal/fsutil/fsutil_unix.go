@@ -3,7 +3,6 @@
 package fsutil
 
 import (
-	"cmp"
 	"errors"
 	"fmt"
 	"io/fs"
@@ -72,13 +71,4 @@ func Space(dir string) (free, total int64, err error) {
 	}
 	block := int64(s.Bsize)
 	return int64(s.Bavail) * block, int64(s.Blocks) * block, nil
-}
-
-func syncDir(path string) error {
-	d, err := os.Open(path)
-	if err != nil {
-		return err
-	}
-	err = d.Sync()
-	return cmp.Or(err, d.Close())
 }
