@@ -20,14 +20,18 @@ const Hangs = 10 * time.Second
 
 // Watch knows of the writes that are under way.
 type Watch struct {
+	failed context.Context // its cause is the first error
+	fail   context.CancelCauseFunc
+
 	mu    sync.Mutex
-	first error
-	done  chan struct{}
 	begun map[*Write]struct{}
 }
 
 // New watches nothing yet.
-func New() *Watch { return &Watch{done: make(chan struct{}), begun: map[*Write]struct{}{}} }
+func New() *Watch {
+	failed, fail := context.WithCancelCause(context.Background())
+	return &Watch{failed: failed, fail: fail, begun: map[*Write]struct{}{}}
+}
 
 // Write is one write that is under way.
 type Write struct {
@@ -99,24 +103,15 @@ func (w *Watch) tick() error {
 
 // Fail sets the error that ends the process, unless there is one, and returns the one that counts.
 func (w *Watch) Fail(err error) error {
-	w.mu.Lock()
-	defer w.mu.Unlock()
-	if w.first == nil {
-		w.first = err
-		close(w.done)
-	}
-	return w.first
+	w.fail(err)
+	return w.Err()
 }
 
 // Err is the error that was set, or nil.
-func (w *Watch) Err() error {
-	w.mu.Lock()
-	defer w.mu.Unlock()
-	return w.first
-}
+func (w *Watch) Err() error { return context.Cause(w.failed) }
 
 // Failed is closed when an error has been set.
-func (w *Watch) Failed() <-chan struct{} { return w.done }
+func (w *Watch) Failed() <-chan struct{} { return w.failed.Done() }
 
 // Run returns the first error that is set, and sets one when a write hangs. It returns nil when ctx ends before.
 func (w *Watch) Run(ctx context.Context) error {
@@ -131,7 +126,7 @@ func (w *Watch) Run(ctx context.Context) error {
 		select {
 		case <-ctx.Done():
 			return nil
-		case <-w.done:
+		case <-w.Failed():
 			return w.Err()
 		case <-tick.C:
 			if err := w.tick(); err != nil {
