@@ -36,7 +36,7 @@ const segmentBytes = 16 << 20
 // OpenDir opens the log and snapshots in a folder, made if need be, with a transport to talk to peers through. The
 // caller holds a lock on the folder: opening it twice would wait for ever. The transport goes over a Stream. A snapshot
 // that is damaged is refused here, by name: raft would quietly take an older one, and lose what was committed since.
-func OpenDir(dir string, transport *raft.NetworkTransport, log *slog.Logger) (Stores, error) {
+func OpenDir(dir string, transport *raft.NetworkTransport, log *slog.Logger) (_ Stores, err error) {
 	logs := filepath.Join(dir, "log")
 	if err := fsutil.MkdirAllSync(logs, 0o700); err != nil {
 		return Stores{}, fmt.Errorf("log: %w", err)
@@ -45,29 +45,38 @@ func OpenDir(dir string, transport *raft.NetworkTransport, log *slog.Logger) (St
 	if err := fsutil.MkdirAllSync(kept, 0o700); err != nil {
 		return Stores{}, fmt.Errorf("snapshots: %w", err)
 	}
-	mark, err := checkReached(dir, logs, kept)
+	// These checks come first, because opening the log cuts off what looks like a write that did not end.
+	last, starts, err := checkLog(logs)
 	if err != nil {
+		return Stores{}, err
+	}
+	mark, err := openReached(dir)
+	if err != nil {
+		return Stores{}, err
+	}
+	defer func() {
+		if err != nil {
+			err = errors.Join(err, mark.Close())
+		}
+	}()
+	if err := mark.check(logs, kept, last); err != nil {
 		return Stores{}, err
 	}
 	copied, err := isCopy(dir, mark)
 	if err != nil {
-		return Stores{}, errors.Join(err, mark.Close())
-	}
-	starts, err := segmentStarts(logs)
-	if err != nil {
-		return Stores{}, errors.Join(err, mark.Close())
+		return Stores{}, err
 	}
 	fds := &descriptors{log: log}
 	logDisk := retryingLog{osLogDisk{walfs.New()}, fds}
 	if err := logDisk.reread(logs, metadb.FileName); err != nil && !errors.Is(err, fs.ErrNotExist) {
-		return Stores{}, errors.Join(err, mark.Close())
+		return Stores{}, err
 	}
 	w, store, err := openFiles(files{
 		logs: logs, segmentBytes: segmentBytes, vfs: logDisk, meta: &metadb.BoltMetaDB{}, kept: kept,
 		snapshots: retryingSnapshots{osDisk{kept}, fds},
 	}, log)
 	if err != nil {
-		return Stores{}, errors.Join(err, mark.Close())
+		return Stores{}, err
 	}
 	return Stores{
 		Log: w, Stable: w, Snapshots: store, Transport: network{transport}, Close: []io.Closer{transport, w, mark, fds},
@@ -115,47 +124,25 @@ func openFiles(f files, log *slog.Logger) (*logStore, *snapshots, error) {
 	return w, store, nil
 }
 
-// checkLog reads every byte of the log, and returns the number of its last entry.
-func checkLog(dir string) (last uint64, err error) {
+// checkLog reads every byte of the log. It returns the number of its last entry, and the first entry of each segment
+// except the oldest. A node that restarts takes these all for truncations, since the log does not record why a segment
+// ended. That can cost a few early snapshots.
+func checkLog(dir string) (last uint64, starts []uint64, err error) {
 	meta, err := readMeta(dir)
-	if errors.Is(err, fs.ErrNotExist) {
-		return 0, nil
+	if err != nil && !errors.Is(err, fs.ErrNotExist) {
+		return 0, nil, fmt.Errorf("log in %s: %w", dir, err)
 	}
-	if err != nil {
-		return 0, fmt.Errorf("log in %s: %w", dir, err)
-	}
-	for _, info := range meta.Segments {
+	for i, info := range meta.Segments {
 		f, err := readLogFile(dir, info)
 		if err != nil {
-			return 0, err
+			return 0, nil, err
 		}
 		last = max(last, f.last())
-	}
-	return last, nil
-}
-
-// checkReached opens the mark beside the log, and makes sure that log and snapshots reach it. Nothing was written
-// before: opening the log cuts off what looks like a write that did not end.
-func checkReached(dir, logs, kept string) (*reached, error) {
-	last, err := checkLog(logs)
-	if err != nil {
-		return nil, err
-	}
-	mark, err := openReached(dir)
-	if err != nil || last >= mark.index {
-		return mark, err
-	}
-	store, err := openSnapshots(osDisk{kept}, kept)
-	if err == nil {
-		var listed []*raft.SnapshotMeta
-		if listed, err = store.List(); err == nil {
-			err = mark.check(logs, last, listed)
+		if i > 0 {
+			starts = append(starts, info.BaseIndex)
 		}
 	}
-	if err != nil {
-		return nil, errors.Join(err, mark.Close())
-	}
-	return mark, nil
+	return last, starts, nil
 }
 
 // checkSnapshots reads the newest snapshot whole, and makes sure that none is passed over, and that the log, which
@@ -170,12 +157,9 @@ func checkSnapshots(store *snapshots, first uint64) error {
 	if err != nil {
 		return fmt.Errorf("snapshots: %w", err)
 	}
-	known := map[string]bool{}
-	for _, m := range listed {
-		known[m.ID] = true
-	}
 	for _, name := range names {
-		if isSnapshot(name) && !known[name] && len(listed) < retained {
+		known := slices.ContainsFunc(listed, func(m *raft.SnapshotMeta) bool { return m.ID == name })
+		if isSnapshot(name) && !known && len(listed) < retained {
 			return fmt.Errorf("snapshot %s: %w: cannot read its metadata", filepath.Join(dir, name), ErrDamaged)
 		}
 	}
@@ -316,12 +300,23 @@ func (r *reached) write(index uint64) error {
 func (r *reached) Close() error { return r.file.Close() }
 
 // check refuses a log and snapshots that end before the mark.
-func (r *reached) check(dir string, last uint64, snapshots []*raft.SnapshotMeta) error {
+func (r *reached) check(logs, kept string, last uint64) error {
+	if last >= r.index {
+		return nil
+	}
+	store, err := openSnapshots(osDisk{kept}, kept)
+	if err != nil {
+		return err
+	}
+	snapshots, err := store.List()
+	if err != nil {
+		return err
+	}
 	for _, s := range snapshots {
 		last = max(last, s.Index)
 	}
 	if last < r.index {
-		return lostEntries(dir, last, r.index)
+		return lostEntries(logs, last, r.index)
 	}
 	return nil
 }

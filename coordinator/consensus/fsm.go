@@ -85,7 +85,8 @@ func (f *fsm) ApplyBatch(logs []*raft.Log) []any {
 	entries := make([]decoded, len(logs))
 	for i, l := range logs {
 		if l.Type == raft.LogCommand {
-			entries[i] = decode(l, &f.room)
+			e := &entries[i]
+			e.now, e.commands, e.err = f.room.DecodeEntry(l.Data)
 		}
 	}
 	f.mu.Lock() // readers need not wait for what was done so far
@@ -107,13 +108,6 @@ type decoded struct {
 	err      error
 }
 
-func decode(l *raft.Log, room *state.CommandRoom) (e decoded) {
-	if e.now, e.commands, e.err = room.DecodeEntry(l.Data); e.err != nil {
-		e.err = fmt.Errorf("entry %d of the log: %w", l.Index, e.err)
-	}
-	return e
-}
-
 // applyOne returns []state.Result, or an error once the node has failed.
 func (f *fsm) applyOne(l *raft.Log, e *decoded) any {
 	if err := f.fatal.Err(); err != nil {
@@ -124,7 +118,7 @@ func (f *fsm) applyOne(l *raft.Log, e *decoded) any {
 		return nil
 	}
 	if e.err != nil {
-		return f.fatal.Fail(e.err)
+		return f.fatal.Fail(fmt.Errorf("entry %d of the log: %w", l.Index, e.err))
 	}
 	f.unsnapshotted.Add(int64(len(l.Data) + len(l.Extensions)))
 	before := f.state.Cluster().Now

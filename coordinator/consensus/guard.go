@@ -1,6 +1,7 @@
 package consensus
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -12,6 +13,7 @@ import (
 	"github.com/hashicorp/raft"
 
 	"github.com/sheafgrid/sheaf/internal/diskwatch"
+	"github.com/sheafgrid/sheaf/internal/pace"
 )
 
 // guard stands before the log, the votes and the snapshots: the first error of any of them ends the node, and so does a
@@ -27,12 +29,8 @@ type guard struct {
 }
 
 func newGuard(s Stores, disk *diskwatch.Watch, m *Measures) *guard {
-	dir := s.Dir
-	if dir == "" {
-		dir = "memory"
-	}
 	return &guard{
-		LogStore: s.Log, StableStore: s.Stable, dir: dir, disk: disk, measures: m,
+		LogStore: s.Log, StableStore: s.Stable, dir: cmp.Or(s.Dir, "memory"), disk: disk, measures: m,
 		truncations: truncations{at: s.segmentStarts},
 	}
 }
@@ -146,17 +144,10 @@ func nextSnapshot() int64 { return snapshotBytes - rand.Int64N(snapshotSpread) }
 
 // watch asks for a snapshot when the log has grown, or a truncation has left a segment that can be dropped.
 func (n *Node) watch(ctx context.Context) error {
-	tick := time.NewTicker(time.Second)
-	defer tick.Stop()
 	due := nextSnapshot()
-	for {
-		select {
-		case <-ctx.Done():
-			return ctx.Err()
-		case <-tick.C:
-			if err := n.noteReached(); err != nil {
-				return err
-			}
+	return pace.Every(ctx, time.Second, func() error {
+		if err := n.noteReached(); err != nil {
+			return err
 		}
 		truncated := n.guard.truncations.takeDue(n.fsm.latest.Load().index) // raft's applied index includes queued entries
 		if truncated || n.BytesSinceSnapshot() > due {
@@ -165,7 +156,8 @@ func (n *Node) watch(ctx context.Context) error {
 			}
 			due = nextSnapshot()
 		}
-	}
+		return nil
+	})
 }
 
 // noteReached moves the mark beside the log.

@@ -1,6 +1,7 @@
 package consensus
 
 import (
+	"bytes"
 	"cmp"
 	"encoding/binary"
 	"fmt"
@@ -65,9 +66,7 @@ func readLogFile(dir string, info types.SegmentInfo) (*logFile, error) {
 	end, damage := f.scan(b)
 	switch {
 	case f.sealed() && f.last() < info.MaxIndex:
-		if damage == "" {
-			damage = "unexpected end of file"
-		}
+		damage = cmp.Or(damage, "unexpected end of file")
 		return f, f.damaged(end, fmt.Sprintf("entries %d to %d are lost: %s", max(f.last()+1, info.MinIndex), info.MaxIndex, damage))
 	case f.sealed() && info.IndexStart > uint64(end):
 		return f, f.damaged(end, "its index is lost: "+cmp.Or(damage, "unexpected end of file"))
@@ -179,11 +178,7 @@ func cutTorn(f types.WritableFile) error {
 		}
 		whole = next
 	}
-	torn := b[whole:]
-	end := len(torn)
-	for end > 0 && torn[end-1] == 0 {
-		end--
-	}
+	end := len(bytes.TrimRight(b[whole:], "\x00"))
 	if end == 0 {
 		return nil
 	}

@@ -19,6 +19,7 @@
 package consensus
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -28,7 +29,6 @@ import (
 	"time"
 
 	"github.com/hashicorp/raft"
-	"golang.org/x/sync/errgroup"
 
 	"github.com/sheafgrid/sheaf/coordinator/state"
 	"github.com/sheafgrid/sheaf/internal/diskwatch"
@@ -70,9 +70,7 @@ func Open(cfg Config) (*Node, error) {
 	if cfg.Wall == nil {
 		cfg.Wall = time.Now
 	}
-	if cfg.Trailing == 0 {
-		cfg.Trailing = trailingEntries
-	}
+	cfg.Trailing = cmp.Or(cfg.Trailing, trailingEntries)
 	n := &Node{cfg: cfg, fatal: diskwatch.New(), queue: newQueue()}
 	n.fsm = newFSM(n.fatal, &n.measures)
 	n.fsm.keeper = cfg.Keeper
@@ -92,9 +90,7 @@ func Open(cfg Config) (*Node, error) {
 	n.gate.doubts.Store(cfg.Stores.Copied)
 	n.answers = newAnswers(n.gate)
 	n.raft, err = raft.NewRaft(cfg.raft(), n.fsm, log, n.guard, &guardedSnapshots{cfg.Stores.Snapshots, n.guard, n.fsm}, n.answers)
-	if first := n.fatal.Err(); first != nil {
-		err = first // raft says only that no snapshot could be loaded
-	}
+	err = cmp.Or(n.fatal.Err(), err) // raft says only that no snapshot could be loaded
 	if err != nil {
 		if n.raft != nil {
 			n.raft.Shutdown()
@@ -198,33 +194,17 @@ func (n *Node) run(ctx context.Context) error {
 	if err := n.leadAlone(); err != nil {
 		return fmt.Errorf("node %s: %w", n.cfg.Node, err)
 	}
-	g, ctx := errgroup.WithContext(ctx)
-	g.Go(func() error { return n.rejoin(ctx) })
-	g.Go(func() error { return n.gate.run(ctx) })
-	g.Go(func() error { return n.propose(ctx) })
-	g.Go(func() error { return n.followLeadership(ctx) })
-	g.Go(func() error { return n.fatal.Run(ctx) })
-	g.Go(func() error { return n.watch(ctx) })
-	g.Go(func() error { return n.watchApply(ctx) })
-	err := g.Wait()
+	err := pace.Together(ctx, n.rejoin, n.gate.run, n.propose, n.followLeadership, n.fatal.Run, n.watch, n.watchApply)
 	n.queue.close()
 	stopped := n.raft.Shutdown()
 	n.disconnect() // or Shutdown waits for requests to silent peers
-	if e := stopped.Error(); e != nil && err == nil {
-		err = e
-	}
+	err = cmp.Or(err, stopped.Error())
 	n.fsm.taken.work.Wait()
-	if e := n.noteReached(); e != nil && err == nil {
-		err = e
-	}
+	err = cmp.Or(err, n.noteReached())
 	for _, c := range n.cfg.Stores.Close {
-		if e := c.Close(); e != nil && err == nil {
-			err = e
-		}
+		err = cmp.Or(err, c.Close())
 	}
-	if first := n.fatal.Err(); first != nil {
-		err = first
-	}
+	err = cmp.Or(n.fatal.Err(), err)
 	if err == nil || errors.Is(err, context.Canceled) {
 		return nil
 	}
@@ -252,10 +232,8 @@ func (n *Node) Leader() task.NodeID {
 // Digest is the digest of the state here, and the index it belongs to. Apply goes on while it is computed.
 func (n *Node) Digest() (index uint64, digest task.Digest) {
 	restored := n.restoredIndex()
-	if index, digest = n.fsm.digest(); index == 0 {
-		index = restored
-	}
-	return index, digest
+	index, digest = n.fsm.digest()
+	return cmp.Or(index, restored), digest
 }
 
 // restoredIndex is the last entry of the snapshot that the state began with; 0 without one. raft counts an entry as
@@ -269,10 +247,8 @@ func (n *Node) restoredIndex() uint64 {
 // it, soon: until then changed pages are there twice.
 func (n *Node) Freeze() (index uint64, frozen *state.Frozen) {
 	restored := n.restoredIndex()
-	if index, frozen = n.fsm.freeze(); index == 0 {
-		index = restored
-	}
-	return index, frozen
+	index, frozen = n.fsm.freeze()
+	return cmp.Or(index, restored), frozen
 }
 
 // Status is how the node stands.
@@ -293,21 +269,14 @@ func (n *Node) Status() Status {
 // followLeadership runs Config.Lead while this node leads. raft's channel may skip a loss that was followed by a gain,
 // so each message only means "look again".
 func (n *Node) followLeadership(ctx context.Context) error {
-	var stop func()
-	defer func() {
-		if stop != nil {
-			stop()
-		}
-	}()
+	stop := func() {} // may be called more than once
+	defer func() { stop() }()
 	for {
 		select {
 		case <-ctx.Done():
 			return ctx.Err()
 		case leads := <-n.raft.LeaderCh():
-			if stop != nil {
-				stop()
-				stop = nil
-			}
+			stop()
 			if leads {
 				stop = n.startLeading(ctx)
 			}

@@ -247,9 +247,7 @@ func (n *Node) propose(ctx context.Context) error {
 func deliver(batch []*proposal, f raft.ApplyFuture) {
 	err := f.Error()
 	if err == nil {
-		if failed, ok := f.Response().(error); ok {
-			err = failed
-		}
+		err, _ = f.Response().(error)
 	}
 	if err != nil {
 		err = leadershipError(err)

@@ -1,9 +1,6 @@
 package consensus
 
 import (
-	"errors"
-	"fmt"
-	"io/fs"
 	"slices"
 	"sync"
 )
@@ -14,20 +11,6 @@ import (
 type truncations struct {
 	mu sync.Mutex
 	at []uint64 // the first entry of each new segment
-}
-
-// segmentStarts returns the first entry of each segment of a log, except the oldest. A node that restarts takes them all
-// for truncations, since the log does not record why a segment ended. That can cost a few early snapshots.
-func segmentStarts(logs string) ([]uint64, error) {
-	meta, err := readMeta(logs)
-	if err != nil && !errors.Is(err, fs.ErrNotExist) {
-		return nil, fmt.Errorf("log in %s: %w", logs, err)
-	}
-	var starts []uint64
-	for _, segment := range meta.Segments[min(1, len(meta.Segments)):] {
-		starts = append(starts, segment.BaseIndex)
-	}
-	return starts, nil
 }
 
 func (t *truncations) add(index uint64) {

@@ -7,6 +7,8 @@ import (
 	"time"
 
 	"github.com/hashicorp/raft"
+
+	"github.com/sheafgrid/sheaf/task"
 )
 
 // verifier asks a majority whether this node still leads. Whoever comes while it asks waits for the next time, and
@@ -72,26 +74,19 @@ func (n *Node) verifyOnce() error {
 	if err := n.raft.VerifyLeader().Error(); err != nil { // sends a heartbeat to every peer, now
 		return ErrNotLeader
 	}
-	members := n.raft.GetConfiguration()
-	if err := members.Error(); err != nil {
+	voters, err := n.Voters()
+	if err != nil {
 		return ErrNotLeader
 	}
-	var voters []raft.ServerID
-	for _, s := range members.Configuration().Servers {
-		if s.Suffrage == raft.Voter {
-			voters = append(voters, s.ID)
-		}
-	}
-	tooLate := time.NewTimer(n.cfg.Timing.Heartbeat)
-	defer tooLate.Stop()
+	tooLate := time.After(n.cfg.Timing.Heartbeat)
 	for {
-		ok, came := n.answers.majority(voters, raft.ServerID(n.cfg.Node), term, question)
+		ok, came := n.answers.majority(voters, n.cfg.Node, term, question)
 		if ok {
 			return nil
 		}
 		select {
 		case <-came:
-		case <-tooLate.C:
+		case <-tooLate:
 			return ErrNotLeader
 		}
 	}
@@ -104,8 +99,8 @@ func (n *Node) verifyOnce() error {
 // question: it may have lain in a socket while this node was stopped and the others chose another leader. Only answers
 // to messages that were sent after the question say something about it.
 type answers struct {
-	Transport
-	asked atomic.Uint64 // the number of the last question
+	*gate
+	question atomic.Uint64 // the number of the last question
 
 	mu       sync.Mutex
 	answered map[raft.ServerID]answered
@@ -116,26 +111,18 @@ type answers struct {
 // before it was sent.
 type answered struct{ term, question uint64 }
 
-func newAnswers(inner Transport) *answers {
-	return &answers{Transport: inner, answered: map[raft.ServerID]answered{}, came: make(chan struct{})}
-}
-
-// Close ends the transport below, if it can be ended.
-func (a *answers) Close() error {
-	if c, ok := a.Transport.(raft.WithClose); ok {
-		return c.Close()
-	}
-	return nil
+func newAnswers(inner *gate) *answers {
+	return &answers{gate: inner, answered: map[raft.ServerID]answered{}, came: make(chan struct{})}
 }
 
 // ask begins a question and returns its number.
-func (a *answers) ask() uint64 { return a.asked.Add(1) }
+func (a *answers) ask() uint64 { return a.question.Add(1) }
 
 // AppendEntries sends what a leader has to say to one peer, heartbeats too. What goes through the pipeline is not
 // noted: a heartbeat is sent for every question.
 func (a *answers) AppendEntries(id raft.ServerID, target raft.ServerAddress, args *raft.AppendEntriesRequest, resp *raft.AppendEntriesResponse) error {
-	question := a.asked.Load()
-	if err := a.Transport.AppendEntries(id, target, args, resp); err != nil {
+	question := a.question.Load()
+	if err := a.gate.AppendEntries(id, target, args, resp); err != nil {
 		return err
 	}
 	if !resp.Success {
@@ -153,12 +140,12 @@ func (a *answers) AppendEntries(id raft.ServerID, target raft.ServerAddress, arg
 
 // majority reports whether more than half of the voters, this node counted, have answered in the term after a question.
 // If not, came is closed when there is another answer.
-func (a *answers) majority(voters []raft.ServerID, self raft.ServerID, term, question uint64) (ok bool, came <-chan struct{}) {
+func (a *answers) majority(voters map[task.NodeID]string, self task.NodeID, term, question uint64) (ok bool, came <-chan struct{}) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	n := 0
-	for _, id := range voters {
-		if v := a.answered[id]; id == self || v.term == term && v.question >= question {
+	for id := range voters {
+		if v := a.answered[raft.ServerID(id)]; id == self || v.term == term && v.question >= question {
 			n++
 		}
 	}
