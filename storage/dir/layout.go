@@ -92,14 +92,8 @@ func readFormat(d folder.Disk) (string, error) {
 // writeFormat turns an empty directory into a store, or changes a store's version. The format file is durable before
 // anything else is made, so that a directory with anything else in it and no format file was never a store.
 func writeFormat(d folder.Disk, version int) error {
-	if err := d.Remove(formatPart); err != nil && !errors.Is(err, fs.ErrNotExist) {
-		return err
-	}
-	text := fmt.Sprintf("%s%d\n", formatPrefix, version)
-	if err := folder.WriteFile(d, formatPart, []byte(text)); err != nil {
-		return err
-	}
-	if err := d.Rename(formatPart, formatName); err != nil {
+	text := fmt.Appendf(nil, "%s%d\n", formatPrefix, version)
+	if err := folder.ReplaceFile(d, formatPart, formatName, text); err != nil {
 		return err
 	}
 	return d.SyncDir(".")

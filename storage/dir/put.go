@@ -8,8 +8,8 @@ import (
 	"io"
 	"slices"
 	"strconv"
-	"sync"
-	"sync/atomic"
+
+	"golang.org/x/sync/errgroup"
 
 	"github.com/sheafgrid/sheaf/internal/planted"
 	"github.com/sheafgrid/sheaf/storage"
@@ -326,19 +326,12 @@ func (k *packer) appendFile(out []byte, b storage.Small) ([]byte, error) {
 	return e.append(out, b.Digest, 0), nil
 }
 
-// parallel calls do for every item, a few at a time. It waits for all calls, and returns the error of the first item
-// that failed.
+// parallel calls do for every item, a few at a time. It waits for all calls, and returns the first error.
 func parallel[T any](items []T, do func(T) error) error {
-	errs := make([]error, len(items))
-	var next atomic.Int64
-	var all sync.WaitGroup
-	for range min(len(items), batchSyncs) {
-		all.Go(func() {
-			for i := next.Add(1) - 1; i < int64(len(items)); i = next.Add(1) - 1 {
-				errs[i] = do(items[i])
-			}
-		})
+	var g errgroup.Group
+	g.SetLimit(batchSyncs)
+	for _, item := range items {
+		g.Go(func() error { return do(item) })
 	}
-	all.Wait()
-	return cmp.Or(errs...)
+	return g.Wait()
 }

@@ -277,13 +277,14 @@ func (s *Store) List(ctx context.Context, fn func(task.Digest, int64) error) err
 		if size != storage.UnknownSize {
 			return fn(d, size)
 		}
-		size, err := s.sizeOf(d)
-		switch {
-		case errors.Is(err, storage.ErrNotFound):
+		b, err := s.openStored(d)
+		if err == nil {
+			size, err = b.header.size, b.file.Close()
+		}
+		if errors.Is(err, storage.ErrNotFound) {
 			return nil // deleted meanwhile
-		case errors.Is(err, storage.ErrCorrupt):
-			size = storage.UnknownSize
-		case err != nil:
+		}
+		if err != nil && !errors.Is(err, storage.ErrCorrupt) {
 			return err
 		}
 		return fn(d, size)
@@ -329,12 +330,4 @@ func (s *Store) appendFiles(entries []volumes.Entry, i int) ([]volumes.Entry, er
 	}
 	slices.SortStableFunc(entries, func(a, b volumes.Entry) int { return bytes.Compare(a.Digest[:], b.Digest[:]) })
 	return slices.CompactFunc(entries, func(a, b volumes.Entry) bool { return a.Digest == b.Digest }), nil
-}
-
-func (s *Store) sizeOf(d task.Digest) (int64, error) {
-	b, err := s.openStored(d)
-	if err != nil {
-		return 0, err
-	}
-	return b.header.size, b.file.Close()
 }

@@ -71,9 +71,13 @@ func Open(path string, look func(Disk) error) (Disk, error) {
 // OpenReadOnly opens a directory for looking. No lock is taken, and what would change something is fs.ErrPermission.
 func OpenReadOnly(path string) (Disk, error) { return openRoot(path, true) }
 
-// WriteFile creates a file whose bytes, but not yet its name, are durable.
-func WriteFile(d Disk, name string, b []byte) error {
-	f, err := d.Create(name)
+// ReplaceFile writes a file under a temporary name, syncs it, and renames it. Its bytes are then durable, but not yet its
+// name. A temporary file from an earlier attempt is removed first.
+func ReplaceFile(d Disk, temp, name string, b []byte) error {
+	if err := d.Remove(temp); err != nil && !errors.Is(err, fs.ErrNotExist) {
+		return err
+	}
+	f, err := d.Create(temp)
 	if err != nil {
 		return err
 	}
@@ -81,7 +85,10 @@ func WriteFile(d Disk, name string, b []byte) error {
 	if err == nil {
 		err = f.Sync()
 	}
-	return errors.Join(err, f.Close())
+	if err := errors.Join(err, f.Close()); err != nil {
+		return err
+	}
+	return d.Rename(temp, name)
 }
 
 // ReadUpTo reads into buf from offset, and returns the part that it filled. Reaching the end of the file is not an error.

@@ -196,17 +196,11 @@ func (s *Set) create(number uint32) error {
 	if err := s.disk.Mkdir(dirName); err != nil && !errors.Is(err, fs.ErrExist) {
 		return err
 	}
-	if err := s.disk.Remove(newName); err != nil && !errors.Is(err, fs.ErrNotExist) {
-		return err
-	}
 	table := make([]byte, 0, tableSize)
 	for slot := range uint16(slotCount) {
 		table = appendSlot(table, stateUnused, location{volume: number, slot: slot})
 	}
-	if err := folder.WriteFile(s.disk, newName, table); err != nil {
-		return err
-	}
-	if err := s.disk.Rename(newName, volumeName(number)); err != nil {
+	if err := folder.ReplaceFile(s.disk, newName, volumeName(number), table); err != nil {
 		return err
 	}
 	if err := s.disk.SyncDir(dirName); err != nil {
