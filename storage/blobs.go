@@ -8,6 +8,8 @@
 package storage
 
 import (
+	"bytes"
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -88,6 +90,26 @@ type Small struct {
 // SmallOf is the blob that some bytes are.
 func SmallOf(b []byte) Small { return Small{Digest: task.Sum(b), Bytes: b, proven: true} }
 
+// TotalSize returns the number of bytes in a batch.
+func TotalSize(blobs []Small) (size int) {
+	for i := range blobs {
+		size += len(blobs[i].Bytes)
+	}
+	return size
+}
+
+// Listed is one blob in the list of a store that has groups.
+type Listed struct {
+	Digest task.Digest
+	Group  uint64 // what the store keeps it for (Small.Group); it may have it for several
+	Size   int64  // in bytes; UnknownSize where damage hides it
+}
+
+// Compare orders a list by digests, and then by groups.
+func (a Listed) Compare(b Listed) int {
+	return cmp.Or(bytes.Compare(a.Digest[:], b.Digest[:]), cmp.Compare(a.Group, b.Group))
+}
+
 // Usage tells what a store holds.
 type Usage struct {
 	Blobs int64 // how many
@@ -142,6 +164,11 @@ func About(digest task.Digest, err error) error {
 		return nil
 	}
 	return fmt.Errorf("blob %s: %w", digest, err)
+}
+
+// IsMissingOrDamaged reports whether err says that a store has no intact copy of a blob.
+func IsMissingOrDamaged(err error) bool {
+	return errors.Is(err, ErrNotFound) || errors.Is(err, ErrCorrupt)
 }
 
 // CheckSize refuses a size that is beyond limit bytes (ErrTooLarge) or negative (ErrMismatch).

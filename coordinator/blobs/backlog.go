@@ -206,7 +206,7 @@ func (l *link) copyMissed(ctx context.Context, peer Peer, blob blobKey, large ch
 	if err == nil {
 		_, err = l.deliver(peer, p)
 	}
-	if err != nil && !errors.Is(err, storage.ErrNotFound) && !errors.Is(err, storage.ErrCorrupt) {
+	if err != nil && !storage.IsMissingOrDamaged(err) {
 		return err
 	}
 	l.backlog.remove(blob)

@@ -20,26 +20,26 @@ type blobName struct {
 }
 
 // flush copies the blobs that were noted, the small ones together.
-func (l *levelling) flush(ctx context.Context, area Area) error {
+func (l *levelling) flush(ctx context.Context) error {
 	pending := l.pending
 	l.pending, l.bytes = nil, 0
 	batches := map[*holder][]storage.Small{} // by target
 	needs := map[blobName]int{}
-	contents := l.readGrouped(ctx, area, pending)
+	contents := l.readGrouped(ctx, pending)
 	for _, b := range pending {
 		if b.Size > storage.MaxSmallSize {
-			if err := l.large(ctx, area, b); err != nil {
+			if err := l.large(ctx, b); err != nil {
 				return err
 			}
 			continue
 		}
-		content, ok := contents[blobName{b.Digest, b.Group}]
+		content, ok := contents[b.Digest]
 		var err error
 		if !ok {
-			content, err = l.read(ctx, area, b)
+			content, err = l.read(ctx, b)
 		}
 		if err != nil {
-			l.unreadable(ctx, area, b, err)
+			l.unreadable(ctx, b, err)
 			continue
 		}
 		needs[blobName{b.Digest, b.Group}] = b.need
@@ -47,17 +47,17 @@ func (l *levelling) flush(ctx context.Context, area Area) error {
 			batches[t] = append(batches[t], storage.Small{Digest: b.Digest, Bytes: content, Group: b.Group})
 		}
 	}
-	return l.send(ctx, area, batches, needs)
+	return l.send(ctx, batches, needs)
 }
 
 // send gives each target what it lacks, and counts what is on enough now.
-func (l *levelling) send(ctx context.Context, area Area, batches map[*holder][]storage.Small, needs map[blobName]int) error {
+func (l *levelling) send(ctx context.Context, batches map[*holder][]storage.Small, needs map[blobName]int) error {
 	for t, batch := range batches {
 		if t.err != nil {
 			continue
 		}
 		for part := range parts(batch) {
-			err := l.put(ctx, area, t, part)
+			err := l.put(ctx, t, part)
 			if err != nil && (t.peer == nil && !errors.Is(err, storage.ErrNoSpace) || ctx.Err() != nil) {
 				return err
 			}
@@ -71,98 +71,88 @@ func (l *levelling) send(ctx context.Context, area Area, batches map[*holder][]s
 		}
 	}
 	for _, need := range needs {
-		l.count(need <= 0)
+		if need <= 0 {
+			l.found.Copied++
+		} else {
+			l.found.Short++
+		}
 	}
 	return ctx.Err()
 }
 
-func (l *levelling) count(enough bool) {
-	if enough {
-		l.found.Copied++
-	} else {
-		l.found.Short++
-	}
-}
-
-func (l *levelling) put(ctx context.Context, area Area, t *holder, part []storage.Small) error {
-	size := int64(0)
-	for i := range part {
-		size += int64(len(part[i].Bytes))
-	}
+func (l *levelling) put(ctx context.Context, t *holder, part []storage.Small) error {
 	var err error
 	if t.peer == nil {
-		err = l.store.local[area].PutBatch(ctx, part)
+		err = l.local.PutBatch(ctx, part)
 	} else {
-		err = t.peer.PutBatch(ctx, area, NewParcel(part))
+		err = t.peer.PutBatch(ctx, l.area, NewParcel(part))
 	}
 	if err != nil {
 		return err
 	}
-	l.came(t, len(part), size)
-	return l.pace.Wait(ctx, int(size))
+	return l.copied(ctx, t, len(part), int64(storage.TotalSize(part)))
 }
 
-// came counts what came to this node.
-func (l *levelling) came(t *holder, blobs int, bytes int64) {
+// copied counts blobs if they came to this node, and waits until the rate allows the next copy.
+func (l *levelling) copied(ctx context.Context, t *holder, blobs int, bytes int64) error {
 	if l.done != nil && t.peer == nil {
-		l.done.add(blobs, bytes)
+		l.done.Blobs.Add(int64(blobs))
+		l.done.Bytes.Add(bytes)
 	}
+	return l.pace.Wait(ctx, int(bytes))
 }
 
 // readGrouped gets from each peer, with one message, the small blobs that it is the first to have listed. What does not
 // come is read by itself.
-func (l *levelling) readGrouped(ctx context.Context, area Area, pending []shortBlob) map[blobName][]byte {
-	wanted := map[*holder][]Listed{}
+func (l *levelling) readGrouped(ctx context.Context, pending []shortBlob) map[task.Digest][]byte {
+	wanted := map[*holder][]task.Digest{}
 	for _, b := range pending {
 		if first := b.holders[0]; first.peer != nil && b.Size <= storage.MaxSmallSize {
-			wanted[first] = append(wanted[first], b.Listed)
+			wanted[first] = append(wanted[first], b.Digest)
 		}
 	}
-	contents := map[blobName][]byte{}
+	contents := map[task.Digest][]byte{}
 	for h, want := range wanted {
-		got, err := getGrouped(ctx, h.peer, area, want)
+		got, err := h.peer.GetBatch(ctx, l.area, slices.Compact(want)) // a blob may be in several groups
 		if err != nil {
 			continue
 		}
-		for i := range got {
-			contents[blobName{got[i].Digest, got[i].Group}] = got[i].Bytes
+		for _, b := range got {
+			contents[b.Digest] = b.Bytes
 		}
 	}
 	return contents
 }
 
 // read returns a small blob from the first holder that has it whole.
-func (l *levelling) read(ctx context.Context, area Area, b shortBlob) ([]byte, error) {
+func (l *levelling) read(ctx context.Context, b shortBlob) ([]byte, error) {
 	var failed []error
 	for _, h := range b.holders {
 		if h.peer == nil {
-			content, err := storage.ReadAll(ctx, l.store.local[area], b.Digest, storage.MaxSmallSize)
+			content, err := storage.ReadAll(ctx, l.local, b.Digest, storage.MaxSmallSize)
 			if err == nil {
 				return content, nil
 			}
 			failed = append(failed, err)
 			continue
 		}
-		got, err := getGrouped(ctx, h.peer, area, []Listed{b.Listed})
+		got, err := h.peer.GetBatch(ctx, l.area, []task.Digest{b.Digest})
 		if err == nil && len(got) == 1 && got[0].Digest == b.Digest {
 			return got[0].Bytes, nil
 		}
-		if err == nil {
-			err = storage.ErrNotFound
-		}
-		failed = append(failed, fmt.Errorf("node %s: %w", h.name, err))
+		failed = append(failed, fmt.Errorf("node %s: %w", h.name, cmp.Or(err, storage.ErrNotFound)))
 	}
 	return nil, errors.Join(failed...)
 }
 
 // unreadable counts a blob that no holder could give. Where each said that it has it no more, or damaged, nothing is
 // gained by waiting.
-func (l *levelling) unreadable(ctx context.Context, area Area, b shortBlob, err error) {
+func (l *levelling) unreadable(ctx context.Context, b shortBlob, err error) {
 	if b.Group != 0 && l.change.Unneeded(b.Group) {
 		return // it went while the lists were compared
 	}
 	if gone(err) {
-		err = cmp.Or(l.confirmDamage(ctx, area, b), err)
+		err = cmp.Or(l.confirmDamage(ctx, b), err)
 	}
 	if gone(err) && b.Group == 0 && l.done == nil { // a group may have been dropped just now
 		l.found.Lost++
@@ -176,7 +166,7 @@ func (l *levelling) unreadable(ctx context.Context, area Area, b shortBlob, err 
 
 // confirmDamage returns an error if a node that will have no vote lists the blob as damaged, but may have it intact: a
 // list cannot tell damage from a temporary I/O error (R1). Voters are not asked, since their copies stay in the cluster.
-func (l *levelling) confirmDamage(ctx context.Context, area Area, b shortBlob) error {
+func (l *levelling) confirmDamage(ctx context.Context, b shortBlob) error {
 	for _, h := range b.damaged {
 		if h.voter {
 			continue
@@ -187,9 +177,9 @@ func (l *levelling) confirmDamage(ctx context.Context, area Area, b shortBlob) e
 		var opened io.Closer
 		var err error
 		if h.peer == nil {
-			opened, err = l.store.local[area].Open(ctx, b.Digest)
+			opened, err = l.local.Open(ctx, b.Digest)
 		} else {
-			_, opened, err = h.peer.Get(ctx, area, b.Digest, 0)
+			_, opened, err = h.peer.Get(ctx, l.area, b.Digest, 0)
 		}
 		if err == nil {
 			err = errors.Join(errors.New("the blob was unreadable a moment ago"), opened.Close())
@@ -214,14 +204,14 @@ func gone(err error) bool {
 }
 
 // large copies one blob as a stream, to one target after the other.
-func (l *levelling) large(ctx context.Context, area Area, b shortBlob) error {
+func (l *levelling) large(ctx context.Context, b shortBlob) error {
 	need := b.need
 	var failed error
 	for _, t := range b.targets {
 		if need == 0 || t.err != nil {
 			continue
 		}
-		err := l.stream(ctx, area, b, t)
+		err := l.stream(ctx, b, t)
 		switch {
 		case err == nil:
 			need--
@@ -232,37 +222,36 @@ func (l *levelling) large(ctx context.Context, area Area, b shortBlob) error {
 		}
 	}
 	if need == 0 {
-		l.count(true)
+		l.found.Copied++
 		return nil
 	}
 	if failed == nil {
 		failed = errors.New("none of the members that need a copy is reachable")
 	}
-	l.unreadable(ctx, area, b, failed)
+	l.unreadable(ctx, b, failed)
 	return nil
 }
 
 // stream copies a blob from the first holder that can give it to a target.
-func (l *levelling) stream(ctx context.Context, area Area, b shortBlob, t *holder) error {
+func (l *levelling) stream(ctx context.Context, b shortBlob, t *holder) error {
 	var failed []error
 	for _, h := range b.holders {
-		err := l.streamFrom(ctx, area, b.Digest, h, t)
+		err := l.streamFrom(ctx, b.Digest, h, t)
 		if err == nil {
-			l.came(t, 1, b.Size)
-			return l.pace.Wait(ctx, int(b.Size))
+			return l.copied(ctx, t, 1, b.Size)
 		}
 		failed = append(failed, fmt.Errorf("from %s to %s: %w", h.name, t.name, err))
 	}
 	return errors.Join(failed...)
 }
 
-func (l *levelling) streamFrom(ctx context.Context, area Area, d task.Digest, h, t *holder) error {
-	blob := blobKey{area, d}
+func (l *levelling) streamFrom(ctx context.Context, d task.Digest, h, t *holder) error {
+	blob := blobKey{l.area, d}
 	switch {
 	case t.peer != nil && h.peer == nil:
 		return l.store.copyTo(ctx, t.peer, blob)
 	case t.peer != nil:
-		err := t.peer.Fetch(ctx, area, d, h.name)
+		err := t.peer.Fetch(ctx, l.area, d, h.name)
 		if !errors.Is(err, storage.ErrNotFound) { // otherwise this node relays the blob
 			return err
 		}
@@ -273,7 +262,7 @@ func (l *levelling) streamFrom(ctx context.Context, area Area, d task.Digest, h,
 	}
 	defer r.Close() // its bytes are verified by the target
 	if t.peer == nil {
-		return l.store.local[area].Put(ctx, d, r.size, r)
+		return l.local.Put(ctx, d, r.size, r)
 	}
-	return t.peer.Put(ctx, area, d, r.size, r)
+	return t.peer.Put(ctx, l.area, d, r.size, r)
 }

@@ -113,11 +113,7 @@ func (g *groups) take() (group []*joined, all []storage.Small) {
 
 // detach has blobs refer to copies of their contents, which it makes in room and returns.
 func detach(blobs []storage.Small, room []byte) []byte {
-	size := 0
-	for i := range blobs {
-		size += len(blobs[i].Bytes)
-	}
-	room = slices.Grow(room, size)
+	room = slices.Grow(room, storage.TotalSize(blobs))
 	for i := range blobs {
 		room = append(room, blobs[i].Bytes...)
 		blobs[i].Bytes = room[len(room)-len(blobs[i].Bytes):]

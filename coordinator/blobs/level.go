@@ -43,35 +43,40 @@ func (s *Store) Level(ctx context.Context, c Change) (Levelled, error) {
 	if err != nil {
 		return Levelled{}, err
 	}
-	l := &levelling{store: s, change: c, pace: pace.New(c.Rate)}
-	err = l.areas(ctx)
+	l, err := s.level(ctx, c, nil)
 	l.found.Why = errors.Join(l.failed...)
 	return l.found, err
 }
 
-func (l *levelling) areas(ctx context.Context) error {
+// level levels one area after the other. It returns what it has found even with an error.
+func (s *Store) level(ctx context.Context, c Change, done *Copied) (*levelling, error) {
+	l := &levelling{store: s, change: c, pace: pace.New(c.Rate), done: done, told: map[string]bool{}, silent: map[task.NodeID]bool{}}
 	for _, area := range []Area{Public, Outputs} {
-		if l.store.shared(area, 0) {
+		if s.shared(area, 0) {
 			continue // its store keeps it safe
 		}
-		if err := l.area(ctx, area); err != nil {
-			return err
+		l.area, l.local = area, s.local[area]
+		if err := l.run(ctx); err != nil {
+			return l, err
 		}
 	}
-	return nil
+	return l, nil
 }
 
 // levelling is one run of Level, or of Gather.
 type levelling struct {
-	store   *Store
-	change  Change
-	pace    *pace.Pacer
-	found   Levelled
-	failed  []error
-	told    map[string]bool      // of failures, so that one node's are told once
-	done    *Copied              // counts what comes here; nil: it is Level's
-	silent  map[task.NodeID]bool // peers whose lists broke off
-	cutOff  bool                 // a blob that a peer may still have could not be copied
+	store  *Store
+	change Change
+	pace   *pace.Pacer
+	found  Levelled
+	failed []error
+	told   map[string]bool      // of failures, so that one node's are told once
+	done   *Copied              // counts what comes here; nil: it is Level's
+	silent map[task.NodeID]bool // peers whose lists broke off
+	cutOff bool                 // a blob that a peer may still have could not be copied
+
+	area    Area          // that is being levelled
+	local   storage.Blobs // this node's store for that area
 	pending []shortBlob
 	bytes   int64
 }
@@ -100,29 +105,27 @@ type shortBlob struct {
 	need    int       // of the targets
 }
 
-// area levels one of the two stores.
-func (l *levelling) area(ctx context.Context, area Area) error {
-	holders := l.open(ctx, area)
-	defer func() {
-		for _, h := range holders {
-			h.stop()
-		}
-	}()
+// run levels one of the two stores.
+func (l *levelling) run(ctx context.Context) error {
+	holders := l.open(ctx)
+	for _, h := range holders {
+		defer h.stop()
+	}
 	voters := len(l.change.Voters)
 	for {
 		b, ok := nextBlob(holders, voters)
 		if !ok {
 			break
 		}
-		if l.store.shared(area, b.Size) || b.Group != 0 && l.change.Unneeded(b.Group) {
+		if l.store.shared(l.area, b.Size) || b.Group != 0 && l.change.Unneeded(b.Group) {
 			continue
 		}
 		l.found.Blobs++
 		if len(b.holders) == 0 {
-			l.unreadable(ctx, area, b, storage.ErrCorrupt)
+			l.unreadable(ctx, b, storage.ErrCorrupt)
 			continue
 		}
-		if err := l.lookAgain(ctx, area, &b); err != nil {
+		if err := l.lookAgain(ctx, &b); err != nil {
 			return err
 		}
 		if b.need == 0 {
@@ -130,18 +133,18 @@ func (l *levelling) area(ctx context.Context, area Area) error {
 		}
 		l.pending = append(l.pending, b)
 		if l.bytes += b.Size; len(l.pending) >= copyBlobs || l.bytes >= copyBytes {
-			if err := l.flush(ctx, area); err != nil {
+			if err := l.flush(ctx); err != nil {
 				return err
 			}
 		}
 	}
-	err := l.flush(ctx, area)
+	err := l.flush(ctx)
 	for _, h := range holders {
 		if h.err != nil && h.peer == nil && !errors.Is(h.err, storage.ErrNoSpace) {
 			return h.err
 		}
 		if h.err != nil {
-			if l.silent != nil && h.peer != nil {
+			if h.peer != nil {
 				l.silent[h.name] = true
 			}
 			l.remember(fmt.Errorf("node %s: %w", h.name, h.err))
@@ -151,13 +154,13 @@ func (l *levelling) area(ctx context.Context, area Area) error {
 }
 
 // open begins the lists of this node and all others.
-func (l *levelling) open(ctx context.Context, area Area) []*holder {
+func (l *levelling) open(ctx context.Context) []*holder {
 	own := &holder{name: l.change.Self, voter: l.change.Voters[l.change.Self]}
-	own.begin(func(fn func(Listed) error) error { return listLocal(ctx, l.store.local[area], fn) })
+	own.begin(func(fn func(Listed) error) error { return listLocal(ctx, l.local, fn) })
 	holders := []*holder{own}
 	for _, p := range l.change.Peers {
 		h := &holder{name: p.Name(), peer: p, voter: l.change.Voters[p.Name()]}
-		h.begin(func(fn func(Listed) error) error { return p.List(ctx, area, fn) })
+		h.begin(func(fn func(Listed) error) error { return p.List(ctx, l.area, fn) })
 		holders = append(holders, h)
 	}
 	return holders
@@ -186,7 +189,7 @@ func (h *holder) step() { h.head, h.ok = h.next() }
 // nextBlob takes the first blob off all lists.
 func nextBlob(holders []*holder, voters int) (b shortBlob, ok bool) {
 	for _, h := range holders {
-		if h.ok && (!ok || h.head.compare(b.Listed) < 0) {
+		if h.ok && (!ok || h.head.Compare(b.Listed) < 0) {
 			b.Listed, ok = h.head, true
 		}
 	}
@@ -195,7 +198,7 @@ func nextBlob(holders []*holder, voters int) (b shortBlob, ok bool) {
 	}
 	have := 0
 	for _, h := range holders {
-		listed := h.ok && h.head.compare(b.Listed) == 0
+		listed := h.ok && h.head.Compare(b.Listed) == 0
 		if listed && h.head.Size == storage.UnknownSize {
 			b.damaged, listed = append(b.damaged, h), false
 			h.step()
@@ -217,12 +220,12 @@ func nextBlob(holders []*holder, voters int) (b shortBlob, ok bool) {
 
 // lookAgain asks this node's store for a blob that only others have listed: lists are not of one moment, this node's is
 // the first of them, and under load thousands of blobs come between it and the last one.
-func (l *levelling) lookAgain(ctx context.Context, area Area, b *shortBlob) error {
+func (l *levelling) lookAgain(ctx context.Context, b *shortBlob) error {
 	own := slices.IndexFunc(b.targets, func(h *holder) bool { return h.peer == nil })
 	if b.need == 0 || own < 0 || slices.Contains(b.damaged, b.targets[own]) { // Has also finds a damaged copy
 		return nil
 	}
-	has, err := hasLocal(ctx, l.store.local[area], b.Listed)
+	has, err := hasLocal(ctx, l.local, b.Listed)
 	if err != nil || !has {
 		return err
 	}
@@ -234,9 +237,6 @@ func (l *levelling) lookAgain(ctx context.Context, area Area, b *shortBlob) erro
 
 // remember keeps what went wrong, each kind once, and not without end.
 func (l *levelling) remember(err error) {
-	if l.told == nil {
-		l.told = map[string]bool{}
-	}
 	kind, _, _ := strings.Cut(err.Error(), "\n")
 	if !l.told[kind] && len(l.failed) < 8 {
 		l.told[kind] = true

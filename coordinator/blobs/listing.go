@@ -2,8 +2,6 @@ package blobs
 
 import (
 	"bufio"
-	"bytes"
-	"cmp"
 	"context"
 	"encoding/binary"
 	"errors"
@@ -12,33 +10,24 @@ import (
 	"net/http"
 	"sync/atomic"
 
-	"github.com/sheafgrid/sheaf/internal/pace"
 	"github.com/sheafgrid/sheaf/storage"
 	"github.com/sheafgrid/sheaf/task"
 )
 
 // Listed is one blob that a node has.
-type Listed struct {
-	Digest task.Digest
-	Group  uint64 // what the node keeps it for (storage.Small.Group); it may have it for several
-	Size   int64  // in bytes; storage.UnknownSize where damage hides it
-}
-
-func (a Listed) compare(b Listed) int {
-	return cmp.Or(bytes.Compare(a.Digest[:], b.Digest[:]), cmp.Compare(a.Group, b.Group))
-}
+type Listed = storage.Listed
 
 // grouped is a store that knows what its blobs are kept for.
 type grouped interface {
-	ListGrouped(ctx context.Context, fn func(digest task.Digest, group uint64, size int64) error) error
+	ListGrouped(ctx context.Context, fn func(Listed) error) error
 	HasIn(ctx context.Context, group uint64, digest task.Digest) (bool, error)
 	EachOf(ctx context.Context, groups []uint64, fn func(task.Digest, []byte) error) error
 }
 
-// listLocal calls fn for all blobs of a store, in the order of compare.
+// listLocal calls fn for all blobs of a store, in the order of Listed.Compare.
 func listLocal(ctx context.Context, blobs storage.Blobs, fn func(Listed) error) error {
 	if g, ok := blobs.(grouped); ok {
-		return g.ListGrouped(ctx, func(d task.Digest, group uint64, size int64) error { return fn(Listed{d, group, size}) })
+		return g.ListGrouped(ctx, fn)
 	}
 	return blobs.List(ctx, func(d task.Digest, size int64) error { return fn(Listed{Digest: d, Size: size}) })
 }
@@ -96,7 +85,7 @@ func readList(r io.Reader, fn func(Listed) error) error {
 		if _, err := io.ReadFull(in, entry[:]); err != nil {
 			return fmt.Errorf("%w: truncated after %d entries: %w", errList, count, err)
 		}
-		l := Listed{task.Digest(entry[:32]), binary.BigEndian.Uint64(entry[32:]), int64(binary.BigEndian.Uint64(entry[40:]))}
+		l := Listed{Digest: task.Digest(entry[:32]), Group: binary.BigEndian.Uint64(entry[32:]), Size: int64(binary.BigEndian.Uint64(entry[40:]))}
 		switch {
 		case l.Size == listEnd:
 			if l.Group != count {
@@ -105,7 +94,7 @@ func readList(r io.Reader, fn func(Listed) error) error {
 			return nil
 		case l.Size < storage.UnknownSize || l.Size > storage.MaxBlobSize:
 			return fmt.Errorf("%w: blob %s has an invalid size of %d bytes", errList, l.Digest.Short(), l.Size)
-		case count > 0 && l.compare(before) <= 0:
+		case count > 0 && l.Compare(before) <= 0:
 			return fmt.Errorf("%w: blob %s is out of order", errList, l.Digest.Short())
 		}
 		before = l
@@ -137,11 +126,6 @@ const (
 // Copied counts what a node has copied. It may be read while that goes on.
 type Copied struct{ Blobs, Bytes atomic.Int64 }
 
-func (c *Copied) add(blobs int, bytes int64) {
-	c.Blobs.Add(int64(blobs))
-	c.Bytes.Add(bytes)
-}
-
 // Gathered says what Gather could not get.
 type Gathered struct {
 	Missed     int64 // blobs that peers listed but did not send
@@ -162,10 +146,9 @@ func (s *Store) Gather(ctx context.Context, rate int64, done *Copied) (g Gathere
 		return g, err
 	}
 	const self = "" // as if it alone had a vote
-	l := &levelling{store: s, pace: pace.New(rate), done: done, silent: map[task.NodeID]bool{}, change: Change{
-		Self: self, Voters: map[task.NodeID]bool{self: true}, Peers: peers.Voters, Unneeded: func(uint64) bool { return false },
-	}}
-	err = l.areas(ctx)
+	l, err := s.level(ctx, Change{
+		Self: self, Voters: map[task.NodeID]bool{self: true}, Peers: peers.Voters, Rate: rate, Unneeded: func(uint64) bool { return false },
+	}, done)
 	g.Missed = l.found.Short
 	if err != nil {
 		return g, err
@@ -178,29 +161,4 @@ func (s *Store) Gather(ctx context.Context, rate int64, done *Copied) (g Gathere
 		return g, failed
 	}
 	return g, nil
-}
-
-// getGrouped gets blobs for what they are kept for.
-func getGrouped(ctx context.Context, p Peer, area Area, want []Listed) ([]storage.Small, error) {
-	digests := make([]task.Digest, 0, len(want))
-	for i, l := range want {
-		if i == 0 || l.Digest != want[i-1].Digest {
-			digests = append(digests, l.Digest)
-		}
-	}
-	came, err := p.GetBatch(ctx, area, digests)
-	if err != nil {
-		return nil, err
-	}
-	bodies := make(map[task.Digest][]byte, len(came))
-	for i := range came {
-		bodies[came[i].Digest] = came[i].Bytes
-	}
-	var got []storage.Small
-	for _, l := range want {
-		if b, ok := bodies[l.Digest]; ok {
-			got = append(got, storage.Small{Digest: l.Digest, Bytes: b, Group: l.Group})
-		}
-	}
-	return got, nil
 }

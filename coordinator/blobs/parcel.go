@@ -25,11 +25,8 @@ func (p *Parcel) encode(blobs []storage.Small) {
 }
 
 // encodedSize returns an upper bound on the bytes that blobs take in a parcel.
-func encodedSize(blobs []storage.Small) (size int) {
-	for i := range blobs {
-		size += len(blobs[i].Bytes) + blobOverhead
-	}
-	return size
+func encodedSize(blobs []storage.Small) int {
+	return storage.TotalSize(blobs) + len(blobs)*blobOverhead
 }
 
 // parts cuts a batch into pieces that a peer takes in one message.

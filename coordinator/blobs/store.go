@@ -143,7 +143,7 @@ func (p Part) Open(ctx context.Context, digest task.Digest) (storage.Blob, error
 	if err == nil {
 		return &mending{blob: b, fetch: fetch}, nil
 	}
-	if !errors.Is(err, storage.ErrNotFound) && !errors.Is(err, storage.ErrCorrupt) {
+	if !storage.IsMissingOrDamaged(err) {
 		return b, err
 	}
 	return fetch(err)
@@ -154,7 +154,7 @@ func (p Part) Open(ctx context.Context, digest task.Digest) (storage.Blob, error
 func (p Part) ReadAll(ctx context.Context, digest task.Digest, limit int64) ([]byte, error) {
 	s, area := p.store, p.area
 	b, err := storage.ReadAll(ctx, s.local[area], digest, limit)
-	if !errors.Is(err, storage.ErrNotFound) && !errors.Is(err, storage.ErrCorrupt) {
+	if !storage.IsMissingOrDamaged(err) {
 		return b, err
 	}
 	switch err := s.repair(ctx, area, digest, err); {
@@ -169,7 +169,7 @@ func (p Part) ReadAll(ctx context.Context, digest task.Digest, limit int64) ([]b
 // Look returns a whole blob of at most limit bytes, this node's or a peer's. It keeps no copy of a peer's.
 func (p Part) Look(ctx context.Context, digest task.Digest, limit int64) ([]byte, error) {
 	b, err := storage.ReadAll(ctx, p.store.local[p.area], digest, limit)
-	if errors.Is(err, storage.ErrNotFound) || errors.Is(err, storage.ErrCorrupt) {
+	if storage.IsMissingOrDamaged(err) {
 		return p.store.readRemote(ctx, p.area, digest, limit)
 	}
 	return b, err
@@ -241,15 +241,12 @@ func (m *mending) Size() int64 {
 func (m *mending) ReadAt(p []byte, off int64) (int, error) {
 	m.mu.RLock()
 	n, err := m.blob.ReadAt(p, off)
-	mended := m.mended
 	m.mu.RUnlock()
 	if !errors.Is(err, storage.ErrCorrupt) {
 		return n, err
 	}
-	if !mended {
-		if e := m.mend(err); e != nil {
-			return n, e
-		}
+	if err := m.mend(err); err != nil {
+		return n, err
 	}
 	m.mu.RLock()
 	defer m.mu.RUnlock()

@@ -5,6 +5,7 @@ import (
 	"io"
 	"time"
 
+	"github.com/sheafgrid/sheaf/internal/pace"
 	"github.com/sheafgrid/sheaf/internal/remote"
 	"github.com/sheafgrid/sheaf/task"
 )
@@ -28,11 +29,7 @@ func (c Cluster) Fetch(ctx context.Context, blob task.Digest, offset, length int
 
 // FollowMembers keeps the list of members current, until ctx ends.
 func (c Cluster) FollowMembers(ctx context.Context) {
-	for tick := time.Tick(5 * time.Minute); ctx.Err() == nil; {
-		select {
-		case <-tick:
-			_, _ = c.Cluster(ctx) // on failure the last list stays
-		case <-ctx.Done():
-		}
+	for pace.Sleep(ctx, 5*time.Minute) {
+		_, _ = c.Cluster(ctx) // on failure the last list stays
 	}
 }

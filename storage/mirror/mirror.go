@@ -53,13 +53,14 @@ const MinSpace = 64 << 20
 
 // Mirror is a copy of what was asked for lately. It is an http.Handler.
 type Mirror struct {
+	http.Handler // answers GET and HEAD of public blobs, as a coordinator does, and of PathStatus
+
 	cfg    Config
 	store  *dir.Store
 	sender *parts.Sender
 	ctx    context.Context // ends with Close
 	cancel context.CancelFunc
 	work   sync.WaitGroup
-	routes http.Handler
 
 	trimming  sync.Mutex              // held by trimUnfinished; taken before mu
 	removeAll func(path string) error // os.RemoveAll, except in tests
@@ -91,7 +92,7 @@ func Open(cfg Config) (*Mirror, error) {
 		return nil, err
 	}
 	m := &Mirror{cfg: cfg, ctx: ctx, cancel: cancel, store: store, sender: parts.NewSender(), fetches: map[task.Digest]*fetch{}, used: map[task.Digest]time.Time{}}
-	m.routes, m.removeAll = m.handler(), os.RemoveAll
+	m.Handler, m.removeAll = m.handler(), os.RemoveAll
 	err = store.List(m.ctx, func(d task.Digest, _ int64) error {
 		m.used[d] = time.Time{}
 		return nil
@@ -117,7 +118,7 @@ func (m *Mirror) open(ctx context.Context, d task.Digest) (storage.Blob, error) 
 		return b, nil
 	}
 	m.dropIfDamaged(d, err)
-	if !errors.Is(err, storage.ErrNotFound) && !errors.Is(err, storage.ErrCorrupt) {
+	if !storage.IsMissingOrDamaged(err) {
 		return nil, err
 	}
 	f, err := m.fetch(d)
@@ -191,9 +192,6 @@ func (m *Mirror) Status() (Status, error) {
 	defer m.mu.Unlock()
 	return Status{Of: m.cfg.Of, Region: m.cfg.Region, Blobs: u.Blobs, Bytes: u.Bytes, Space: m.cfg.Space, Counts: m.counts}, err
 }
-
-// ServeHTTP answers GET and HEAD of public blobs, as a coordinator does, and of PathStatus.
-func (m *Mirror) ServeHTTP(w http.ResponseWriter, r *http.Request) { m.routes.ServeHTTP(w, r) }
 
 func (m *Mirror) handler() http.Handler {
 	mux := http.NewServeMux()

@@ -9,7 +9,6 @@ import (
 
 	"github.com/sheafgrid/sheaf/internal/pace"
 	"github.com/sheafgrid/sheaf/protocol"
-	"github.com/sheafgrid/sheaf/task"
 )
 
 // pruneEvery is how often a mirror asks what the cluster has deleted.
@@ -32,11 +31,11 @@ func (m *Mirror) Prune(ctx context.Context) error {
 	here := slices.Collect(maps.Keys(m.used))
 	m.mu.Unlock()
 	for _, d := range here {
-		held, err := m.held(ctx, d)
-		if err != nil {
+		answer := protocol.HeldView{Held: true} // what does not say no deletes nothing
+		if err := m.cfg.Source.GetSmallJSON(ctx, protocol.HeldPath(d), &answer); err != nil {
 			return fmt.Errorf("blob %s: %w", d.Short(), err)
 		}
-		if held {
+		if answer.Held {
 			continue
 		}
 		m.mu.Lock()
@@ -47,10 +46,4 @@ func (m *Mirror) Prune(ctx context.Context) error {
 		}
 	}
 	return m.trimUnfinished()
-}
-
-func (m *Mirror) held(ctx context.Context, d task.Digest) (bool, error) {
-	answer := protocol.HeldView{Held: true} // what does not say no deletes nothing
-	err := m.cfg.Source.GetSmallJSON(ctx, protocol.HeldPath(d), &answer)
-	return answer.Held, err
 }

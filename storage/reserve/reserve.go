@@ -126,10 +126,7 @@ func (s *Store) putLong(ctx context.Context, digest task.Digest, size int64, r i
 
 // PutBatch implements storage.Blobs.
 func (s *Store) PutBatch(ctx context.Context, blobs []storage.Small) error {
-	bytes := int64(0)
-	for i := range blobs {
-		bytes += int64(len(blobs[i].Bytes))
-	}
+	bytes := int64(storage.TotalSize(blobs))
 	release, err := s.disk.take(len(blobs), bytes, bytes)
 	if err != nil {
 		return fmt.Errorf("batch of %d blobs: %w", len(blobs), err)

@@ -155,7 +155,7 @@ func BenchmarkMillion(b *testing.B) {
 	})
 	b.Run("Each", func(b *testing.B) {
 		for b.Loop() {
-			if err := s.Each(b.Context(), func(task.Digest, int64) error { return nil }); err != nil {
+			if err := s.Each(b.Context(), func(storage.Listed) error { return nil }); err != nil {
 				b.Fatal(err)
 			}
 		}

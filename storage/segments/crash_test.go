@@ -116,7 +116,8 @@ func wantIntact(t *testing.T, s *Store, h *history) {
 		}
 	}
 	seen := int64(0)
-	err := s.Each(t.Context(), func(d task.Digest, _ int64) error {
+	err := s.Each(t.Context(), func(l storage.Listed) error {
+		d := l.Digest
 		seen++
 		_, err := s.Get(t.Context(), d, MaxBlobSize)
 		if errors.Is(err, storage.ErrCorrupt) { // a torn one, that nobody was promised
@@ -245,7 +246,8 @@ func TestKillAtEveryStepThenPowerCut(t *testing.T) {
 		if err != nil {
 			t.Fatalf("kill at step %d: %v", k, err)
 		}
-		err = s.Each(t.Context(), func(d task.Digest, _ int64) error {
+		err = s.Each(t.Context(), func(l storage.Listed) error {
+			d := l.Digest
 			b, err := s.Get(t.Context(), d, MaxBlobSize)
 			h.acknowledged[d] = b
 			return err

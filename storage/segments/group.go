@@ -141,22 +141,20 @@ func (s *Store) Drop(ctx context.Context, digests []task.Digest) error {
 		if err := ctx.Err(); err != nil {
 			return s.use.About(err)
 		}
-		if err := s.inTurn(func() ([]*segment, error) { return s.drop(some), nil }); err != nil {
+		err := s.inTurn(func() ([]*segment, error) {
+			for _, d := range some {
+				if at, ok := s.unindex(d); ok {
+					s.pending = append(s.pending, at)
+				}
+			}
+			return s.takeSpent(false), nil
+		})
+		if err != nil {
 			return s.use.About(err)
 		}
 	}
 	// Notes are written last: by now most of the segments that they would be about are gone.
 	return s.use.About(s.inTurn(func() ([]*segment, error) { return nil, s.flushNotes() }))
-}
-
-// drop forgets some blobs and returns the segments of which nothing is needed any more.
-func (s *Store) drop(digests []task.Digest) []*segment {
-	for _, d := range digests {
-		if at, ok := s.unindex(d); ok {
-			s.pending = append(s.pending, at)
-		}
-	}
-	return s.takeSpent(false)
 }
 
 // unindex forgets where a blob is that stands alone, and tells it. The caller holds turn.

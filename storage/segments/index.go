@@ -77,12 +77,8 @@ func (x *index) knows(group, key uint64) bool {
 
 // has reports whether a place is known of a group under a key.
 func (x *index) has(group, key uint64, at location) bool {
-	s := x.groups[group]
-	if s == nil {
-		return false
-	}
-	_, ok := s.table(key).slot(key, at)
-	return ok
+	var room [2]location
+	return slices.Contains(x.find(room[:0], group, key), at)
 }
 
 // insert notes the place of a record of size bytes.

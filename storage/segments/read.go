@@ -180,18 +180,13 @@ func (s *Store) HasIn(ctx context.Context, group uint64, digest task.Digest) (bo
 // Each calls fn for every blob, in the order in which they stand on the disk, on the caller's goroutine; fn may call
 // any method but Close. An error of fn ends it and is returned as it is. What is put or dropped meanwhile may be seen
 // or not, and what is put again, or copied by Compact, may be seen twice. A blob whose header is hidden by damage is
-// passed over.
-func (s *Store) Each(ctx context.Context, fn func(digest task.Digest, size int64) error) error {
-	return s.EachGrouped(ctx, func(digest task.Digest, _ uint64, size int64) error { return fn(digest, size) })
-}
-
-// EachGrouped is Each, with the group of every blob. One that is in several groups is seen in each.
-func (s *Store) EachGrouped(ctx context.Context, fn func(digest task.Digest, group uint64, size int64) error) error {
+// passed over, and a blob that is in several groups is seen in each.
+func (s *Store) Each(ctx context.Context, fn func(storage.Listed) error) error {
 	return s.eachRecord(ctx, func(f *found) error {
 		if f.gap {
 			return nil
 		}
-		return fn(f.header.digest, f.header.group, int64(f.header.length))
+		return fn(storage.Listed{Digest: f.header.digest, Group: f.header.group, Size: int64(f.header.length)})
 	})
 }
 
@@ -300,7 +295,7 @@ func (s *Store) Scrub(ctx context.Context, pace func(ctx context.Context, bytes 
 			return nil
 		case !f.gap && errors.Is(err, storage.ErrNotFound):
 			err = nil // dropped meanwhile
-		case err != nil && !errors.Is(err, storage.ErrCorrupt) && !errors.Is(err, storage.ErrNotFound):
+		case err != nil && !storage.IsMissingOrDamaged(err):
 			return err
 		}
 		return each(digest, err)

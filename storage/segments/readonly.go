@@ -131,9 +131,8 @@ func (s *inspected) scan(ctx context.Context, f folder.File, number uint32, fn f
 
 // look notes what is wrong.
 func (in *inspection) look(s *inspected, r found) {
-	torn := r.gap || len(r.body) < r.header.length
 	switch {
-	case s.last && torn && r.offset+r.size == s.size:
+	case s.last && r.torn() && r.offset+r.size == s.size:
 	case r.gap:
 		in.tell(s.damaged(r.offset, "%d bytes cannot be parsed", r.size))
 	case r.damaged || task.Sum(r.body) != r.header.digest:

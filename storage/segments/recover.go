@@ -154,8 +154,7 @@ func (s *Store) recoverRecords(ctx context.Context, g *segment, last bool) (end 
 		if err != nil {
 			return 0, err
 		}
-		torn := f.gap || len(f.body) < f.header.length
-		if last && torn && f.offset+f.size == g.size {
+		if last && f.torn() && f.offset+f.size == g.size {
 			return f.offset, nil
 		}
 		switch {
@@ -247,6 +246,9 @@ type found struct {
 	gap     bool // no record that counts; if it was one, its header, where that is whole, and its body
 	damaged bool // the body does not fit the header
 }
+
+// torn reports whether f could be what an interrupted write has left.
+func (f *found) torn() bool { return f.gap || len(f.body) < f.header.length }
 
 const readAhead = 1 << 20
 

@@ -336,7 +336,7 @@ func (s *Store) move(g *segment) error {
 			continue
 		}
 		m := moving{group: f.header.group, key: s.index.key(f.header.name()), old: location{g.number, uint32(f.offset)}, size: f.header.size()}
-		if f.gap || f.header.kind != kindBlob || len(f.body) < f.header.length || !s.index.has(m.group, m.key, m.old) {
+		if f.torn() || f.header.kind != kindBlob || !s.index.has(m.group, m.key, m.old) {
 			continue
 		}
 		if m.at, err = a.add(f.header, f.body); err != nil {

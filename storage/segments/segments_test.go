@@ -184,7 +184,7 @@ func TestConcurrent(t *testing.T) {
 			if _, err := s.Compact(t.Context()); err != nil {
 				t.Error(err)
 			}
-			if err := s.Each(t.Context(), func(task.Digest, int64) error { return nil }); err != nil {
+			if err := s.Each(t.Context(), func(storage.Listed) error { return nil }); err != nil {
 				t.Error(err)
 			}
 			_ = s.Usage()

@@ -241,7 +241,8 @@ func TestEachWhileCompacting(t *testing.T) {
 		stay[task.Sum(texts(10*i+5, 10*i+6)[0])] = true
 	}
 	n := 0
-	err = s.Each(t.Context(), func(d task.Digest, size int64) error {
+	err = s.Each(t.Context(), func(l storage.Listed) error {
+		d, size := l.Digest, l.Size
 		if size != int64(len(h.acknowledged[d])) {
 			t.Errorf("a size of %d, want %d", size, len(h.acknowledged[d]))
 		}
@@ -256,7 +257,7 @@ func TestEachWhileCompacting(t *testing.T) {
 		t.Errorf("%v; %d were not seen", err, len(stay))
 	}
 	stop := fmt.Errorf("enough")
-	if err := s.Each(t.Context(), func(task.Digest, int64) error { return stop }); err != stop {
+	if err := s.Each(t.Context(), func(storage.Listed) error { return stop }); err != stop {
 		t.Errorf("each: %v, want the error of its function", err)
 	}
 }

@@ -5,8 +5,6 @@
 package tiered
 
 import (
-	"bytes"
-	"cmp"
 	"context"
 	"errors"
 	"io"
@@ -45,10 +43,18 @@ func (s *Store) PutBatch(ctx context.Context, blobs []storage.Small) error {
 	if err := storage.CheckBatch(blobs, storage.MaxSmallSize); err != nil {
 		return err
 	}
-	if !slices.ContainsFunc(blobs, isLarge) {
-		return s.small.Put(ctx, blobs)
+	small, large := Split(blobs)
+	if err := s.small.Put(ctx, small); err != nil || len(large) == 0 {
+		return err
 	}
-	var small, large []storage.Small
+	return s.large.PutBatch(ctx, large)
+}
+
+// Split separates the blobs that fit into segments from the others. A batch without large blobs is not copied.
+func Split(blobs []storage.Small) (small, large []storage.Small) {
+	if !slices.ContainsFunc(blobs, isLarge) {
+		return blobs, nil
+	}
 	for _, b := range blobs {
 		if isLarge(b) {
 			large = append(large, b)
@@ -56,10 +62,7 @@ func (s *Store) PutBatch(ctx context.Context, blobs []storage.Small) error {
 			small = append(small, b)
 		}
 	}
-	if err := s.small.Put(ctx, small); err != nil {
-		return err
-	}
-	return s.large.PutBatch(ctx, large)
+	return small, large
 }
 
 func isLarge(b storage.Small) bool { return len(b.Bytes) > segments.MaxBlobSize }
@@ -97,44 +100,44 @@ func (s *Store) Delete(ctx context.Context, digest task.Digest) error {
 func (s *Store) List(ctx context.Context, fn func(task.Digest, int64) error) error {
 	var last task.Digest
 	told := false
-	return s.ListGrouped(ctx, func(d task.Digest, _ uint64, size int64) error {
-		if told && d == last {
+	return s.ListGrouped(ctx, func(l storage.Listed) error {
+		if told && l.Digest == last {
 			return nil // it is in several groups, or in both parts
 		}
-		last, told = d, true
-		return fn(d, size)
+		last, told = l.Digest, true
+		return fn(l.Digest, l.Size)
 	})
 }
 
 // ListGrouped calls fn for every blob of every group, in the order of digests and then of groups. Large ones stand
 // alone, in group 0. It holds the names of all small blobs in memory meanwhile.
-func (s *Store) ListGrouped(ctx context.Context, fn func(digest task.Digest, group uint64, size int64) error) error {
-	var small []listed
-	err := s.small.EachGrouped(ctx, func(d task.Digest, group uint64, size int64) error {
-		small = append(small, listed{d, group, size})
+func (s *Store) ListGrouped(ctx context.Context, fn func(storage.Listed) error) error {
+	var small []storage.Listed
+	err := s.small.Each(ctx, func(l storage.Listed) error {
+		small = append(small, l)
 		return nil
 	})
 	if err != nil {
 		return err
 	}
-	slices.SortFunc(small, listed.compare)
-	small = slices.CompactFunc(small, func(a, b listed) bool { return a.compare(b) == 0 })
+	slices.SortFunc(small, storage.Listed.Compare)
+	small = slices.CompactFunc(small, func(a, b storage.Listed) bool { return a.Compare(b) == 0 })
 	err = s.large.List(ctx, func(d task.Digest, size int64) error {
-		own := listed{d, 0, size}
-		for len(small) > 0 && small[0].compare(own) <= 0 {
+		own := storage.Listed{Digest: d, Size: size}
+		for len(small) > 0 && small[0].Compare(own) <= 0 {
 			next := small[0]
 			small = small[1:]
-			if next.compare(own) == 0 {
+			if next.Compare(own) == 0 {
 				continue // it is in both; the other one is told
 			}
-			if err := fn(next.digest, next.group, next.size); err != nil {
+			if err := fn(next); err != nil {
 				return err
 			}
 		}
-		return fn(d, 0, size)
+		return fn(own)
 	})
 	for ; err == nil && len(small) > 0; small = small[1:] {
-		err = fn(small[0].digest, small[0].group, small[0].size)
+		err = fn(small[0])
 	}
 	return err
 }
@@ -145,16 +148,6 @@ func (s *Store) HasIn(ctx context.Context, group uint64, digest task.Digest) (bo
 		return ok, err
 	}
 	return s.large.Has(ctx, digest)
-}
-
-type listed struct {
-	digest task.Digest
-	group  uint64
-	size   int64
-}
-
-func (a listed) compare(b listed) int {
-	return cmp.Or(bytes.Compare(a.digest[:], b.digest[:]), cmp.Compare(a.group, b.group))
 }
 
 // Usage implements storage.Blobs: the sum of both parts.

@@ -111,7 +111,8 @@ func TestListGrouped(t *testing.T) {
 		t.Fatal(err)
 	}
 	got := map[task.Digest][]uint64{}
-	err := s.ListGrouped(t.Context(), func(d task.Digest, group uint64, _ int64) error {
+	err := s.ListGrouped(t.Context(), func(l storage.Listed) error {
+		d, group := l.Digest, l.Group
 		got[d] = append(got[d], group)
 		return nil
 	})
