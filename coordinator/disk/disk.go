@@ -18,8 +18,6 @@ import (
 	"path/filepath"
 	"time"
 
-	"golang.org/x/sync/errgroup"
-
 	"github.com/sheafgrid/sheaf/coordinator/blobs"
 	"github.com/sheafgrid/sheaf/coordinator/collect"
 	"github.com/sheafgrid/sheaf/coordinator/scrub"
@@ -132,13 +130,9 @@ func (d *Disk) Close() error {
 // deleted ones, has damaged blobs repaired, and forgets uploads that were given up.
 func (d *Disk) Run(ctx context.Context, node Node, repair Repair) error {
 	d.repair = repair
-	g, ctx := errgroup.WithContext(ctx)
-	g.Go(func() error { return d.Watch.Run(ctx) })
-	g.Go(func() error { return d.Outputs.forget(ctx, node) })
-	g.Go(func() error { return d.Outputs.tendVolumes(ctx, node, d.cfg.Logger) })
-	g.Go(func() error { return d.scrub.Run(ctx) })
-	g.Go(func() error { return d.expireUploads(ctx) })
-	return g.Wait()
+	return pace.Together(ctx, d.Watch.Run, d.scrub.Run, d.expireUploads,
+		func(ctx context.Context) error { return d.Outputs.forget(ctx, node) },
+		func(ctx context.Context) error { return d.Outputs.tendVolumes(ctx, node, d.cfg.Logger) })
 }
 
 const (
@@ -228,15 +222,11 @@ func (d *Disk) View(ctx context.Context) (protocol.StorageView, error) {
 	}
 	small := d.Outputs.small.Usage()
 	v.Free = free
-	v.Public = protocol.UsageView{Blobs: public.Blobs, Bytes: public.Bytes, Quota: public.Quota}
+	v.Public = protocol.UsageView(public)
 	v.Outputs = protocol.UsageView{Blobs: outputs.Blobs + small.Blobs, Bytes: outputs.Bytes + small.Bytes, Quota: outputs.Quota + small.Quota}
 	if d.Bucket != nil {
 		v.Bucket = d.cfg.S3.Name()
 	}
-	s := d.scrub.Report()
-	v.Scrub = protocol.ScrubView{
-		Laps: s.Laps, Blobs: s.Blobs, Bytes: s.Bytes, Damaged: s.Damaged, Repaired: s.Repaired, Lost: s.Lost,
-		Area: s.Area, Percent: int(s.At[0]) * 100 / 256, Pace: d.cfg.Scrub,
-	}
+	v.Scrub = d.scrub.Report()
 	return v, nil
 }

@@ -109,7 +109,7 @@ func (o *Outputs) Keep(ctx context.Context, digests []task.Digest) (missing []ta
 func (o *Outputs) copyGrouped(ctx context.Context, digest task.Digest) (bool, error) {
 	body, err := o.small.Get(ctx, digest, segments.MaxBlobSize)
 	switch {
-	case errors.Is(err, storage.ErrNotFound), errors.Is(err, storage.ErrCorrupt):
+	case storage.IsMissingOrDamaged(err):
 		return false, nil
 	case err != nil:
 		return false, err
@@ -132,25 +132,9 @@ func (o *Outputs) Put(ctx context.Context, digest task.Digest, size int64, r io.
 
 // PutBatch stores outputs of which most are small.
 func (o *Outputs) PutBatch(ctx context.Context, batch []storage.Small) error {
-	small, bytes := batch, int64(0)
-	var large []storage.Small
-	if slices.ContainsFunc(batch, isLarge) {
-		small = nil
-		for _, b := range batch {
-			if isLarge(b) {
-				large = append(large, b)
-			} else {
-				small = append(small, b)
-			}
-		}
-	}
-	for i := range small {
-		bytes += int64(len(small[i].Bytes))
-		if small[i].Group == 0 {
-			o.Alone.Touch(small[i].Digest)
-		}
-	}
-	release, err := o.room.Take(1, bytes) // small ones share a file
+	small, large := tiered.Split(batch)
+	o.touchAlone(small)
+	release, err := o.room.Take(1, int64(storage.TotalSize(small))) // small ones share a file
 	if err != nil {
 		return err
 	}
@@ -164,15 +148,18 @@ func (o *Outputs) PutBatch(ctx context.Context, batch []storage.Small) error {
 // PutLogged stores small outputs that were in the log of an older version, unless they are here. The disk had room for
 // them when they came.
 func (o *Outputs) PutLogged(ctx context.Context, small []storage.Small) error {
+	o.touchAlone(small)
+	return o.watched.write(ctx, "small outputs", func(*diskwatch.Write) error { return o.small.PutAccepted(ctx, small) })
+}
+
+// touchAlone notes that the outputs which belong to no group are wanted now.
+func (o *Outputs) touchAlone(small []storage.Small) {
 	for i := range small {
 		if small[i].Group == 0 {
 			o.Alone.Touch(small[i].Digest)
 		}
 	}
-	return o.watched.write(ctx, "small outputs", func(*diskwatch.Write) error { return o.small.PutAccepted(ctx, small) })
 }
-
-func isLarge(b storage.Small) bool { return len(b.Bytes) > segments.MaxBlobSize }
 
 // Delete removes an output.
 func (o *Outputs) Delete(ctx context.Context, digest task.Digest) error {

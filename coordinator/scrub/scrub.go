@@ -15,11 +15,13 @@ import (
 	"fmt"
 	"log/slog"
 	"os"
+	"slices"
 	"sync"
 	"time"
 
 	"github.com/sheafgrid/sheaf/internal/fsutil"
 	"github.com/sheafgrid/sheaf/internal/pace"
+	"github.com/sheafgrid/sheaf/protocol"
 	"github.com/sheafgrid/sheaf/storage"
 	"github.com/sheafgrid/sheaf/task"
 )
@@ -54,17 +56,9 @@ type Scrubber struct {
 	report Report
 }
 
-// Report says what was found since the process began.
-type Report struct {
-	Laps     int64 // completed
-	Blobs    int64 // read
-	Bytes    int64 // read from the disk
-	Damaged  int64
-	Repaired int64
-	Lost     []string // damaged blobs that could not be repaired: the last few
-	Area     string   // where it is
-	At       task.Digest
-}
+// Report says what was found since the process began: the laps completed, the blobs and bytes read from the disk, and the
+// last few damaged blobs that could not be repaired.
+type Report = protocol.ScrubView
 
 // keptLost bounds Report.Lost.
 const keptLost = 16
@@ -77,7 +71,7 @@ func (s *Scrubber) Report() Report {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	r := s.report
-	r.Lost = append([]string(nil), r.Lost...)
+	r.Lost, r.Pace = slices.Clone(r.Lost), s.cfg.Pace
 	return r
 }
 
@@ -116,11 +110,10 @@ func (s *Scrubber) Lap(ctx context.Context) error {
 		}
 		at = position{}
 	}
+	s.save(position{})
 	if at.Area != "" { // it is not an area any more
-		s.save(position{})
 		return nil
 	}
-	s.save(position{})
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.report.Laps++
@@ -164,7 +157,7 @@ func (s *Scrubber) note(a *Area, d task.Digest) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.report.Blobs++
-	s.report.Area, s.report.At = a.Name, d
+	s.report.Area, s.report.Percent = a.Name, int(d[0])*100/256
 }
 
 // damaged has a blob repaired, and says what came of it.
