@@ -2,6 +2,7 @@ package backup
 
 import (
 	"bufio"
+	"bytes"
 	"context"
 	"crypto/sha256"
 	"errors"
@@ -71,30 +72,17 @@ func (r *Reader) at(offset int64, err error) error {
 
 // frame reads one frame and returns what it holds.
 func (r *Reader) frame() (kind uint16, plain []byte, err error) {
-	tee := &counted{r: r}
-	kind, payload, err := wire.ReadFrame(tee, maxPlain+1)
+	var raw bytes.Buffer
+	kind, payload, err := wire.ReadFrame(io.TeeReader(r.in, &raw), maxPlain+1)
+	r.offset += int64(raw.Len())
 	if err != nil {
 		return 0, nil, err
 	}
 	if kind != frameManifest {
-		r.sum.Write(tee.raw)
+		r.sum.Write(raw.Bytes())
 	}
 	plain, err = r.coder.plain(payload)
 	return kind, plain, err
-}
-
-// counted keeps the bytes of one frame.
-type counted struct {
-	r   *Reader
-	raw []byte
-}
-
-// Read reads from the file.
-func (c *counted) Read(p []byte) (int, error) {
-	n, err := c.r.in.Read(p)
-	c.r.offset += int64(n)
-	c.raw = append(c.raw, p[:n]...)
-	return n, err
 }
 
 func (r *Reader) run(ctx context.Context, v Visitor) (Manifest, error) {

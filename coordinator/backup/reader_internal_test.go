@@ -62,7 +62,7 @@ func written(t testing.TB, texts []string) (path string) {
 	if err := w.large(Outputs, task.Digest{1}, 3<<20, wrong); !errors.Is(err, storage.ErrMismatch) {
 		t.Fatalf("a blob of another digest: got %v, want ErrMismatch", err)
 	}
-	if err := w.complete(task.Digest{9}); err != nil {
+	if err := w.Complete(task.Digest{9}); err != nil {
 		t.Fatal(err)
 	}
 	m, err := w.finish(Manifest{Index: 5, Now: 6}, 8, strings.NewReader("snapshot"))

@@ -81,13 +81,15 @@ func (s *Lookup) Take(ctx context.Context, needed []Needed) error {
 		if err != nil {
 			return err
 		}
-		s.note(n, ok)
+		if !ok {
+			s.noteMissing(n)
+		}
 	}
 	return nil
 }
 
-func (s *Lookup) note(n Needed, found bool) {
-	if found || n.Spent {
+func (s *Lookup) noteMissing(n Needed) {
+	if n.Spent {
 		return
 	}
 	if s.Missing == 0 {
@@ -103,13 +105,12 @@ const maxNeeded = 4 << 30
 func (s *Lookup) Open(ctx context.Context, needed []Needed, fn func(int, []byte) error) error {
 	for i, n := range needed {
 		b, err := storage.ReadAll(ctx, s.of(n.Area), n.Digest, maxNeeded)
-		lost := errors.Is(err, storage.ErrNotFound) || errors.Is(err, storage.ErrCorrupt)
-		if err != nil && !lost {
-			return err
-		}
-		s.note(n, !lost)
-		if lost {
+		if storage.IsMissingOrDamaged(err) {
+			s.noteMissing(n)
 			continue
+		}
+		if err != nil {
+			return err
 		}
 		if err := s.judge(fn(i, b)); err != nil {
 			return err
@@ -121,13 +122,12 @@ func (s *Lookup) Open(ctx context.Context, needed []Needed, fn func(int, []byte)
 // Read implements Library.
 func (s *Lookup) Read(ctx context.Context, n Needed, fn func(io.Reader) error) error {
 	b, err := s.of(n.Area).Open(ctx, n.Digest)
-	lost := errors.Is(err, storage.ErrNotFound) || errors.Is(err, storage.ErrCorrupt)
-	if err != nil && !lost {
-		return err
-	}
-	s.note(n, !lost)
-	if lost {
+	if storage.IsMissingOrDamaged(err) {
+		s.noteMissing(n)
 		return nil
+	}
+	if err != nil {
+		return err
 	}
 	defer b.Close()
 	return s.judge(fn(io.NewSectionReader(b, 0, b.Size())))

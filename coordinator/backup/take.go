@@ -160,9 +160,6 @@ func (n *Needed) key() blobKey {
 // Sealed implements Library.
 func (t *taking) Sealed(sheaf task.Digest) bool { return t.sealed[sheaf] }
 
-// Complete implements Library.
-func (t *taking) Complete(sheaf task.Digest) error { return t.complete(sheaf) }
-
 // Take implements Library.
 func (t *taking) Take(ctx context.Context, needed []Needed) error {
 	var small []Needed

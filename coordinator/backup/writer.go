@@ -3,6 +3,7 @@ package backup
 import (
 	"context"
 	"crypto/sha256"
+	"encoding/binary"
 	"errors"
 	"fmt"
 	"hash"
@@ -45,7 +46,7 @@ func openWriter(ctx context.Context, path string, cluster task.ClusterID) (*writ
 	if fsutil.Exists(path) {
 		return nil, fmt.Errorf("%s already exists; choose another name, or move the file", path)
 	}
-	if dir, err := os.Stat(filepath.Dir(path)); err != nil || !dir.IsDir() {
+	if !fsutil.IsDir(filepath.Dir(path)) {
 		return nil, fmt.Errorf("directory %s does not exist; create it, or write the backup elsewhere", filepath.Dir(path))
 	}
 	unlock, err := fsutil.Lock(path + lockSuffix)
@@ -59,7 +60,7 @@ func openWriter(ctx context.Context, path string, cluster task.ClusterID) (*writ
 	if err != nil {
 		return nil, errors.Join(err, unlock())
 	}
-	w := &writer{path: path, file: f, unlock: unlock, sum: sha256.New(), has: newRemembered(), sealed: map[task.Digest]bool{}}
+	w := &writer{path: path, file: f, unlock: unlock, sum: sha256.New(), has: new(remembered), sealed: map[task.Digest]bool{}}
 	if w.coder, err = newCoder(); err == nil {
 		err = w.resume(ctx, cluster)
 	}
@@ -89,7 +90,7 @@ func (w *writer) resume(ctx context.Context, cluster task.ClusterID) error {
 		return err
 	}
 	found := &resumed{writer: w}
-	r.sealed = func(sheaf task.Digest) { found.sealed = append(found.sealed, sheaf) }
+	r.sealed = func(sheaf task.Digest) { w.sealed[sheaf] = true }
 	r.record = func() { found.keep(r) }
 	_, err = r.run(ctx, found)
 	switch {
@@ -122,8 +123,7 @@ var errSnapshotAgain = errors.New("taking a newer snapshot")
 // resumed takes what an interrupted backup holds.
 type resumed struct {
 	*writer
-	blobs  []blobKey // of the record that is being read
-	sealed []task.Digest
+	blobs []blobKey // of the record that is being read
 }
 
 // Small notes a blob.
@@ -146,10 +146,7 @@ func (v *resumed) keep(r *Reader) {
 	for _, k := range v.blobs {
 		v.has.add(k)
 	}
-	for _, s := range v.sealed {
-		v.writer.sealed[s] = true
-	}
-	v.blobs, v.sealed = nil, nil
+	v.blobs = nil
 	v.size, v.counts = r.offset, r.counts
 	v.sum = cloneHash(r.sum)
 }
@@ -264,8 +261,8 @@ func (p *parts) end(d task.Digest, size int64) error {
 	return p.send()
 }
 
-// complete notes that everything is here that a sheaf names.
-func (w *writer) complete(sheaf task.Digest) error {
+// Complete notes that everything is here that a sheaf names.
+func (w *writer) Complete(sheaf task.Digest) error {
 	if err := w.flush(); err != nil {
 		return err
 	}
@@ -321,15 +318,12 @@ type blobKey struct {
 
 // remembered is what of the blobs that are here is still known: a blob has one place, and loses it to another that
 // falls on the same. A blob that was forgotten is written again, which does no harm.
-type remembered struct{ places []blobKey }
+type remembered [rememberedPlaces]blobKey
 
 const rememberedPlaces = 1 << 20
 
-func newRemembered() *remembered { return &remembered{make([]blobKey, rememberedPlaces)} }
-
 func (r *remembered) place(k blobKey) *blobKey {
-	d := &k.digest
-	return &r.places[(int(d[0])|int(d[1])<<8|int(d[2])<<16)%rememberedPlaces]
+	return &r[binary.LittleEndian.Uint32(k.digest[:])%rememberedPlaces]
 }
 
 func (r *remembered) add(k blobKey) { *r.place(k) = k }
