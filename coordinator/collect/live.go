@@ -42,31 +42,24 @@ type live struct {
 // sealed is what sealed chunks refer to.
 type sealed struct {
 	live
-	forgotten uint64                    // jobs, when it was begun
-	bundles   uint64                    // of the public log, that were noted
-	seen      map[task.StageID][]uint64 // two bits for each chunk: its pack was read, that of its late tasks too
+	forgotten uint64             // jobs, when it was begun
+	bundles   uint64             // of the public log, that were noted
+	seen      map[wordKey]uint64 // two bits for each chunk: its pack was read, that of its late tasks too
 }
 
-// bitOf is which bit of a stage says that a part of it was read.
-func bitOf(p state.Part) uint64 {
-	if p.Late {
-		return 2*p.Chunk + 1
-	}
-	return 2 * p.Chunk
+// wordKey names the word of sealed.seen that covers 64 chunks of a stage, or the late tasks of those chunks.
+type wordKey struct {
+	stage task.StageID
+	late  bool
+	word  uint64
 }
 
 func (s *sealed) has(stage task.StageID, p state.Part) bool {
-	words, bit := s.seen[stage], bitOf(p)
-	return bit/64 < uint64(len(words)) && words[bit/64]>>(bit%64)&1 == 1
+	return s.seen[wordKey{stage, p.Late, p.Chunk / 64}]&(1<<(p.Chunk%64)) != 0
 }
 
 func (s *sealed) note(stage task.StageID, p state.Part) {
-	words, bit := s.seen[stage], bitOf(p)
-	for uint64(len(words)) <= bit/64 {
-		words = append(words, 0)
-	}
-	words[bit/64] |= 1 << (bit % 64)
-	s.seen[stage] = words
+	s.seen[wordKey{stage, p.Late, p.Chunk / 64}] |= 1 << (p.Chunk % 64)
 }
 
 // walk finds what the state refers to.
@@ -89,7 +82,7 @@ type walk struct {
 }
 
 func newWalk(node Node, read Read, bytesPerSecond int64) walk {
-	return walk{node: node, read: read, pacer: pace.New(bytesPerSecond), sealed: sealed{seen: map[task.StageID][]uint64{}}}
+	return walk{node: node, read: read, pacer: pace.New(bytesPerSecond), sealed: sealed{seen: map[wordKey]uint64{}}}
 }
 
 // forgotten is how many jobs are.
@@ -104,7 +97,7 @@ func (c *walk) forgotten() (n uint64) {
 // the other way.
 func (c *walk) gather(ctx context.Context, since task.Millis, unknown func() (bool, error)) (*live, error) {
 	if n := c.forgotten(); n != c.sealed.forgotten { // nothing can be taken out of a set
-		c.sealed = sealed{forgotten: n, seen: map[task.StageID][]uint64{}}
+		c.sealed = sealed{forgotten: n, seen: map[wordKey]uint64{}}
 	}
 	l := &live{}
 	if err := c.gatherSealed(ctx); err != nil {
@@ -293,7 +286,7 @@ func (c *walk) gatherSealed(ctx context.Context) error {
 				c.sealed.public.add(p.Sheaf)
 				c.lacking = false
 				if err := c.addPack(ctx, p.Pack); err != nil {
-					return err
+					return fmt.Errorf("pack %s: %w", p.Pack, err)
 				}
 				if !c.lacking { // otherwise the pack is read again
 					c.sealed.note(stage, p)
@@ -315,16 +308,16 @@ func (c *walk) addPack(ctx context.Context, digest task.Digest) error {
 	}
 	b, err := c.read.Outputs.Open(ctx, digest)
 	if err != nil {
-		return fmt.Errorf("pack %s: %w", digest, err)
+		return err
 	}
 	defer b.Close()
 	x, err := sheaves.ReadPackIndex(b, b.Size())
 	if err != nil {
-		return fmt.Errorf("pack %s: %w", digest, err)
+		return err
 	}
 	for k := range x.Tasks() {
 		if err := c.addPart(ctx, b, x, k); err != nil {
-			return fmt.Errorf("pack %s: %w", digest, err)
+			return err
 		}
 	}
 	return c.pacer.Wait(ctx, eachRead)

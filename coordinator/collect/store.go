@@ -13,6 +13,7 @@ import (
 
 	"github.com/sheafgrid/sheaf/internal/fsutil"
 	"github.com/sheafgrid/sheaf/storage"
+	"github.com/sheafgrid/sheaf/storage/folder"
 	"github.com/sheafgrid/sheaf/task"
 )
 
@@ -231,11 +232,8 @@ func (c *Clock) Advance(now task.Millis) error {
 		if err == nil {
 			err = fsutil.WriteFileAtomic(c.path, b, 0o600)
 		}
-		if fsutil.IsNoSpace(err) {
-			err = fmt.Errorf("%w: %w", storage.ErrNoSpace, err)
-		}
 		if err != nil {
-			return fmt.Errorf("blob clock file: %w", err)
+			return fmt.Errorf("blob clock file: %w", folder.NoSpace(err))
 		}
 		c.bound = now + boundAhead
 	}
