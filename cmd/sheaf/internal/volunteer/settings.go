@@ -14,6 +14,7 @@ import (
 	"github.com/sheafgrid/sheaf/client/steer"
 	"github.com/sheafgrid/sheaf/internal/quantity"
 	"github.com/sheafgrid/sheaf/internal/terminal"
+	"github.com/sheafgrid/sheaf/publisher"
 )
 
 type pauseCommand struct {
@@ -108,6 +109,12 @@ func (c *setCommand) Run(a *app) error {
 			return terminal.Usagef("invalid setting %q; expected NAME=VALUE, such as cores=2", s)
 		}
 		change.Set = append(change.Set, control.Setting{Name: strings.TrimSpace(name), Value: value})
+	}
+	for _, s := range change.Set {
+		// A running client would refuse it too, but in text that has no code. Scripts rely on the exit code.
+		if err := new(plan.Rules).Choose(s.Name, s.Value); err != nil {
+			return terminal.WithExit(publisher.CodeUsage.Errorf("%w", err), terminal.ExitFailed)
+		}
 	}
 	return c.changeAndShow(a, change, func(r control.Rules) {
 		if len(change.Set) > 0 {

@@ -14,6 +14,8 @@ import (
 	"github.com/sheafgrid/sheaf/client/machine"
 	"github.com/sheafgrid/sheaf/client/manage"
 	"github.com/sheafgrid/sheaf/client/plan"
+	"github.com/sheafgrid/sheaf/cmd/sheaf/internal/cli"
+	"github.com/sheafgrid/sheaf/internal/terminal"
 	"github.com/sheafgrid/sheaf/protocol"
 	"github.com/sheafgrid/sheaf/task"
 )
@@ -109,6 +111,18 @@ func TestTasksOfAClientThatDoesNotRun(t *testing.T) {
 	for _, want := range []string{"The client is not running.", "primes/count  41", "Saved until the client next starts", "primes/count  42", "will report it when it next starts"} {
 		if !strings.Contains(got, want) {
 			t.Errorf("%q is not in\n%s", want, got)
+		}
+	}
+}
+
+func TestInvalidSettingHasUsageCode(t *testing.T) {
+	for _, setting := range []string{"cores=many", "cores=-1", "celsius=0", "region=Bavaria", "core=2"} {
+		var out bytes.Buffer
+		a := &app{Stdout: &out, Context: t.Context(), JSON: true}
+		set := setCommand{Settings: []string{"gpu=no", setting}, dataFlag: dataFlag{Data: t.TempDir()}}
+		exit := cli.Report(a, set.Run(a))
+		if exit != terminal.ExitFailed || !strings.Contains(out.String(), `"code":"usage"`) {
+			t.Errorf("%s: exit code %d, output %s", setting, exit, &out)
 		}
 	}
 }
