@@ -218,7 +218,10 @@ func (c *Conditions) About() string {
 	say(c.Heat > 0, "below %d °C", c.Heat)
 	say(len(c.Programs) > 0, "not while %s is running", strings.Join(c.Programs, " or "))
 	say(len(c.Hours) > 0, "only %s", HoursText(c.Hours))
-	return strings.Join(append(words, c.Power.about()...), "; ")
+	say(c.Power.Below > 0, "only while carbon intensity is below %d g of CO2e per kWh", c.Power.Below)
+	say(c.Power.Hours > 0, "only in the %d hours of each day with the cleanest power", c.Power.Hours)
+	say(c.Power.Surplus > 0, "only with a solar surplus of more than %d W", c.Power.Surplus)
+	return strings.Join(words, "; ")
 }
 
 func tasksText(n int) string {
@@ -447,17 +450,4 @@ func clockText(t, now time.Time) string {
 		return t.Format("15:04") + " tomorrow"
 	}
 	return t.Format("15:04")
-}
-
-func (p *Power) about() (words []string) {
-	if p.Below > 0 {
-		words = append(words, fmt.Sprintf("only while carbon intensity is below %d g of CO2e per kWh", p.Below))
-	}
-	if p.Hours > 0 {
-		words = append(words, fmt.Sprintf("only in the %d hours of each day with the cleanest power", p.Hours))
-	}
-	if p.Surplus > 0 {
-		words = append(words, fmt.Sprintf("only with a solar surplus of more than %d W", p.Surplus))
-	}
-	return words
 }

@@ -224,8 +224,7 @@ func (p *planner) weigh() {
 }
 
 func (p *planner) leaves(i int) bool {
-	kind, gone := p.gone[i]
-	return gone && (kind == Forget || kind == GiveBack)
+	return p.gone[i] == Forget || p.gone[i] == GiveBack
 }
 
 func (b *buffer) add(a *Attempt, took time.Duration, starting bool) {
@@ -300,7 +299,7 @@ func (p *planner) urgent() {
 	var at time.Time
 	for i := range p.queue.Attempts {
 		a := &p.queue.Attempts[i]
-		if kind, gone := p.gone[i]; a.Stage == StageReportable || gone && kind == GiveBack && !a.busy() {
+		if a.Stage == StageReportable || p.gone[i] == GiveBack && !a.busy() {
 			at = sooner(at, a.Deadline.Add(-urgentBefore))
 		}
 	}

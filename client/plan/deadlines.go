@@ -69,7 +69,7 @@ func (p *planner) estimate(i int, a *Attempt) {
 		}
 		return
 	}
-	lane := p.lane()
+	lane := leastLoaded(p.loads)
 	load := p.loads[lane] + p.machine.Shared.lasts(left)
 	lasts, latest, alone := habits.atWorst(load), a.Deadline, habits.atWorst(p.machine.Shared.lasts(left))
 	switch {
@@ -118,33 +118,32 @@ func (p *planner) press(i int, at time.Time) {
 	p.hurry[i] = true
 }
 
-func (p *planner) lane() (least int) {
-	for i, load := range p.loads {
-		if load < p.loads[least] {
-			least = i
-		}
-	}
-	return least
-}
+// leastLoaded returns the index of the core that has the least to do.
+func leastLoaded(loads []time.Duration) int { return slices.Index(loads, slices.Min(loads)) }
 
 // begun reports whether work would be lost if another machine had to compute it.
-func (a *Attempt) begun() bool { return a.Stage == StageRunning || a.Stage == StageHeld || a.Saved }
+func (a *Attempt) begun() bool { return a.started() || a.Saved }
 
 // guess is how long a task of a new program takes, at least: a quarter of its limit, at a nanosecond an instruction.
 func (a *Attempt) guess() time.Duration {
 	return time.Duration(min(a.Progress.Limit, uint64(a.Progress.Wall))) / 4
 }
 
+// awaitsCore reports whether an attempt could start or resume if it had a core.
+func (p *planner) awaitsCore(a *Attempt) bool {
+	return (a.Stage == StageReady || a.Stage == StageHeld) && !a.Stopping && !p.cutOff(a) && p.idle.Code == ""
+}
+
 // yield finds the running tasks that make room for urgent ones: those with the latest deadlines. free cores are idle.
 func (p *planner) yield(going []int, free int) map[int]bool {
-	if p.idle.Code != "" || free < 0 || len(p.hurry) == 0 {
+	if free < 0 || len(p.hurry) == 0 {
 		return nil
 	}
 	yields, taken := map[int]bool{}, p.taken
 	defer func() { p.taken = taken }()
 	for _, i := range p.order {
 		a := &p.queue.Attempts[i]
-		if !p.hurry[i] || a.Stopping || p.cutOff(a) || a.Stage != StageReady && a.Stage != StageHeld || !p.fits(i) {
+		if !p.hurry[i] || !p.awaitsCore(a) || !p.fits(i) {
 			continue
 		}
 		if a.Stage == StageReady {
@@ -165,13 +164,9 @@ func (p *planner) yield(going []int, free int) map[int]bool {
 
 // rush starts or resumes urgent tasks before all others. A held one goes first, unless another is due much sooner.
 func (p *planner) rush() {
-	if p.idle.Code != "" {
-		return
-	}
 	var urgent []int
 	for _, i := range p.order {
-		a := &p.queue.Attempts[i]
-		if _, gone := p.gone[i]; p.first(i) && !gone && !a.Stopping && !p.cutOff(a) && (a.Stage == StageReady || a.Stage == StageHeld) {
+		if _, gone := p.gone[i]; p.first(i) && !gone && p.awaitsCore(&p.queue.Attempts[i]) {
 			urgent = append(urgent, i)
 		}
 	}
@@ -211,15 +206,14 @@ func (p *planner) room(n int) int {
 	}
 	took = p.machine.Shared.lasts(took)
 	loads := slices.Clone(p.loads)
-	defer func() { p.loads = loads }()
 	for i := range n {
 		before := took * time.Duration(1+i/len(p.loads))
 		if i >= p.cores-p.buffer.tasks && p.tight.load > 0 && p.queue.Habits.atWorst(p.tight.load+before) > p.tight.until {
 			return i
 		}
-		lane := p.lane()
-		p.loads[lane] += took
-		if p.queue.Habits.atWorst(p.loads[lane]+took/4) > term { // some take longer than others
+		lane := leastLoaded(loads)
+		loads[lane] += took
+		if p.queue.Habits.atWorst(loads[lane]+took/4) > term { // some take longer than others
 			return i
 		}
 	}

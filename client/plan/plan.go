@@ -88,7 +88,7 @@ type planner struct {
 	loads    []time.Duration // what each core has to do, as far as it is known
 	tight    tight
 	why      []Reason
-	gone     map[int]Kind
+	gone     map[int]Kind // never Fetch, the zero Kind
 	starting map[int]bool // attempts that this decision starts
 	taken    uint64       // bytes of memory of tasks that have started
 	buffer   buffer
@@ -101,7 +101,7 @@ func (p *planner) inOrder() {
 	p.order = make([]int, len(p.queue.Attempts))
 	for i := range p.order {
 		p.order[i] = i
-		if a := &p.queue.Attempts[i]; a.Stage == StageRunning || a.Stage == StageHeld {
+		if a := &p.queue.Attempts[i]; a.started() {
 			p.taken += a.Memory
 		}
 	}
@@ -120,8 +120,8 @@ func (p *planner) act(kind Kind, i int, why Reason) {
 }
 
 func (p *planner) wake(t time.Time) {
-	if t.After(p.now) && (p.out.Wake.IsZero() || t.Before(p.out.Wake)) {
-		p.out.Wake = t
+	if t.After(p.now) {
+		p.out.Wake = sooner(p.out.Wake, t)
 	}
 }
 
@@ -160,13 +160,13 @@ func (p *planner) drop() {
 			}
 			continue
 		}
-		refusal, refused := p.rules.refuses(a, p.machine)
+		refusal := p.rules.refuses(a, p.machine)
 		switch {
 		case a.Cancelled:
 			p.act(Forget, i, because(CodeCancelled, "The task is not needed any more."))
-		case refused:
+		case refusal.Code != "":
 			p.act(GiveBack, i, refusal)
-		case a.Stage == StageRunning, a.Stage == StageHeld:
+		case a.started():
 			// It goes on: its result may still count, and a coordinator says when not.
 		case !p.now.Before(a.Deadline):
 			p.act(Forget, i, because(CodeExpired, "The deadline passed before the task started, so another machine will compute it."))
@@ -206,10 +206,8 @@ func (p *planner) stop() {
 			p.act(Hold, i, because(CodeYields, "Waiting for another task that has an earlier deadline."))
 		case allowed > 0:
 			p.why[i] = because(CodeComputing, "Running.")
-		case p.cores == 0:
-			p.act(Hold, i, p.whyIdle())
 		default:
-			p.act(Hold, i, p.tooMany())
+			p.act(Hold, i, p.whyHeld(a))
 		}
 		allowed--
 	})
@@ -227,7 +225,14 @@ func (p *planner) stop() {
 	})
 }
 
-func (p *planner) tooMany() Reason {
+// whyHeld returns why a task that has started cannot run now.
+func (p *planner) whyHeld(a *Attempt) Reason {
+	switch {
+	case p.cores == 0:
+		return p.whyIdle()
+	case p.cutOff(a):
+		return p.barred
+	}
 	return because(CodeTooMany, "Paused, because the number of running tasks is currently limited to %d.", p.cores)
 }
 
@@ -244,13 +249,7 @@ func (p *planner) release() {
 		if a.Saved {
 			most = holdSaved
 		}
-		why := p.whyIdle()
-		switch {
-		case p.cores > 0 && p.cutOff(a):
-			why = p.barred
-		case p.cores > 0:
-			why = p.tooMany()
-		}
+		why := p.whyHeld(a)
 		switch end := a.Since.Add(most); {
 		case a.Stopping:
 			p.why[i] = because(CodeStopping, "Stopping.")

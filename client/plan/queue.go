@@ -59,8 +59,10 @@ type Attempt struct {
 	Progress  Progress
 }
 
+func (a *Attempt) started() bool { return a.Stage == StageRunning || a.Stage == StageHeld }
+
 func (a *Attempt) busy() bool {
-	return a.Stage == StageFetching || a.Stage == StageRunning || a.Stage == StageHeld || a.Stage == StageUploading
+	return a.Stage == StageFetching || a.started() || a.Stage == StageUploading
 }
 
 func (a *Attempt) computed() bool { return a.Stage >= StageFinished }

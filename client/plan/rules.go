@@ -266,22 +266,22 @@ func (r *Rules) cores(m *Machine, now time.Time) (most int, why Reason, until ti
 }
 
 // refuses says why a task must never run here, or nothing. Its publisher reads it, too.
-func (r *Rules) refuses(a *Attempt, m *Machine) (Reason, bool) {
+func (r *Rules) refuses(a *Attempt, m *Machine) Reason {
 	switch {
 	case r.Left:
-		return because(CodeNotAllowed, "This machine left the cluster."), true
+		return because(CodeNotAllowed, "This machine left the cluster.")
 	case a.Project == "":
-		return because(CodeNotAllowed, "Its project has no name, so it is not allowed."), true
+		return because(CodeNotAllowed, "Its project has no name, so it is not allowed.")
 	case !r.Allows(a.Project):
-		return because(CodeNotAllowed, "The project %s is not allowed on this machine.", a.Project), true
+		return because(CodeNotAllowed, "The project %s is not allowed on this machine.", a.Project)
 	case a.Platform.Native() && !r.AllowsNative(a.Project):
-		return because(CodeNotAllowed, "The task's program is native, and native programs from %s are not allowed on this machine.", a.Project), true
+		return because(CodeNotAllowed, "The task's program is native, and native programs from %s are not allowed on this machine.", a.Project)
 	case a.Platform.Native() && a.Platform != m.Platform:
-		return because(CodeNotAllowed, "The task's program is built for %s on %s, which this machine cannot run.", a.Platform.OS, a.Platform.Arch), true
+		return because(CodeNotAllowed, "The task's program is built for %s on %s, which this machine cannot run.", a.Platform.OS, a.Platform.Arch)
 	case a.Memory > m.Offers(r) && r.Memory > 0:
-		return because(CodeMemory, "The task may need %s of memory, but this machine offers %s per task.", quantity.BytesText(a.Memory), quantity.BytesText(m.Offers(r))), true
+		return because(CodeMemory, "The task may need %s of memory, but this machine offers %s per task.", quantity.BytesText(a.Memory), quantity.BytesText(m.Offers(r)))
 	}
-	return Reason{}, false
+	return Reason{}
 }
 
 // Presets are the names of ready-made limits and conditions, the most careful first.

@@ -52,13 +52,13 @@ func Due(cores int, claims []Claim) []int {
 	for full := true; full; {
 		full = false
 		weights, shared := 0, left
-		for i := range claims {
-			if c := &claims[i]; due[i] == 0 && c.wants() > 0 {
+		for i, c := range claims {
+			if due[i] == 0 && c.wants() > 0 {
 				weights += c.Weight
 			}
 		}
-		for i := range claims {
-			if c := &claims[i]; due[i] == 0 && c.wants() > 0 && shared*c.Weight >= c.wants()*core*weights {
+		for i, c := range claims {
+			if due[i] == 0 && c.wants() > 0 && shared*c.Weight >= c.wants()*core*weights {
 				due[i] = c.Wants * core
 				left -= due[i]
 				full = true
@@ -67,8 +67,8 @@ func Due(cores int, claims []Claim) []int {
 		if full {
 			continue
 		}
-		for i := range claims {
-			if c := &claims[i]; due[i] == 0 && c.wants() > 0 {
+		for i, c := range claims {
+			if due[i] == 0 && c.wants() > 0 {
 				due[i] = shared * c.Weight / weights
 			}
 		}
@@ -154,19 +154,14 @@ func (p *planner) claim() Claim {
 	c := Claim{}
 	for i := range p.queue.Attempts {
 		a := &p.queue.Attempts[i]
-		switch a.Stage {
-		case StageRunning:
+		if a.Stage == StageRunning {
 			c.Wants++
-			continue
-		case StageReady, StageHeld:
-		default:
-			continue
 		}
-		if p.leaves(i) || p.gone[i] == Stop && a.Stage == StageHeld || a.Stopping || p.idle.Code != "" || p.cutOff(a) {
+		if !p.awaitsCore(a) || p.leaves(i) || p.gone[i] == Stop && a.Stage == StageHeld {
 			continue
 		}
 		c.Wants++
-		if kind, changes := p.gone[i]; p.starting[i] || changes && kind == Resume || a.Term <= 0 || p.machine.Shared.Due == 0 {
+		if p.starting[i] || p.gone[i] == Resume || a.Term <= 0 || p.machine.Shared.Due == 0 {
 			continue
 		}
 		urgent := a.Deadline.Add(-a.Term / 2)
