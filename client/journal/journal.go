@@ -55,16 +55,15 @@ func layOut(tx *transaction) error {
 			return err
 		}
 	}
-	return put(tx.Bucket(bucketMeta), keySchema, frameSchema, schemaBytes{schema})
+	return schemaEntry.put(tx, schemaBytes{schema})
 }
 
 func checkSchema(tx *transaction) error {
-	meta := tx.Bucket(bucketMeta)
-	if meta == nil {
+	if tx.Bucket(bucketMeta) == nil {
 		return fmt.Errorf("%w: not a Sheaf journal", ErrDamaged)
 	}
 	var s schemaBytes
-	found, err := get(meta, keySchema, frameSchema, &s, "its version")
+	found, err := schemaEntry.get(tx, &s)
 	switch {
 	case err != nil:
 		return err
@@ -95,35 +94,26 @@ func (j *Journal) named(err error) error {
 // OpenSession begins a new run of requests at 0, and gives up the one on its way. Its reports can be sent again.
 func (j *Journal) OpenSession(id task.SessionID, opened task.Millis) error {
 	return j.update(func(tx *transaction) error {
-		meta := tx.Bucket(bucketMeta)
-		if err := meta.Delete(keyRequest); err != nil {
-			return err
-		}
-		return put(meta, keySession, frameSession, Session{ID: id, Opened: opened})
+		return errors.Join(requestEntry.delete(tx), sessionEntry.put(tx, Session{ID: id, Opened: opened}))
 	})
 }
 
 // Overtake gives up the request on its way, as OpenSession does, and skips the session's numbers up to last.
 func (j *Journal) Overtake(last uint64) error {
 	return j.update(func(tx *transaction) error {
-		meta := tx.Bucket(bucketMeta)
-		s, _, err := session(meta)
+		s, _, err := session(tx)
 		if err != nil {
 			return err
 		}
 		s.Last = last
-		if err := meta.Delete(keyRequest); err != nil {
-			return err
-		}
-		return put(meta, keySession, frameSession, s)
+		return errors.Join(requestEntry.delete(tx), sessionEntry.put(tx, s))
 	})
 }
 
 // Sent records a request before it is sent. Its number must follow the last one, which must be answered (ErrOrder).
 func (j *Journal) Sent(r Request) error {
 	return j.update(func(tx *transaction) error {
-		meta := tx.Bucket(bucketMeta)
-		s, pending, err := session(meta)
+		s, pending, err := session(tx)
 		switch {
 		case err != nil:
 			return err
@@ -138,16 +128,13 @@ func (j *Journal) Sent(r Request) error {
 			}
 		}
 		s.Last = r.Number
-		if err := put(meta, keySession, frameSession, s); err != nil {
-			return err
-		}
-		return put(meta, keyRequest, frameRequest, r)
+		return errors.Join(sessionEntry.put(tx, s), requestEntry.put(tx, r))
 	})
 }
 
-func session(meta *bucket) (Session, *Request, error) {
+func session(tx *transaction) (Session, *Request, error) {
 	var s Session
-	found, err := get(meta, keySession, frameSession, &s, string(keySession))
+	found, err := sessionEntry.get(tx, &s)
 	if err != nil {
 		return s, nil, err
 	}
@@ -155,7 +142,7 @@ func session(meta *bucket) (Session, *Request, error) {
 		return s, nil, fmt.Errorf("%w: no session was opened", ErrOrder)
 	}
 	var r Request
-	found, err = get(meta, keyRequest, frameRequest, &r, string(keyRequest))
+	found, err = requestEntry.get(tx, &r)
 	if err != nil || !found {
 		return s, nil, err
 	}
@@ -171,8 +158,7 @@ type Answer struct {
 // Answered records that a request was answered, and what that changed. Attempts that are held already stay as they are.
 func (j *Journal) Answered(number uint64, a Answer) error {
 	return j.update(func(tx *transaction) error {
-		meta := tx.Bucket(bucketMeta)
-		_, pending, err := session(meta)
+		_, pending, err := session(tx)
 		if err != nil {
 			return err
 		}
@@ -197,7 +183,7 @@ func (j *Journal) Answered(number uint64, a Answer) error {
 				return err
 			}
 		}
-		return meta.Delete(keyRequest)
+		return requestEntry.delete(tx)
 	})
 }
 
@@ -230,7 +216,7 @@ func remove(tx *transaction, id task.AttemptID) error {
 	if err := tx.Bucket(bucketAttempts).Delete(attemptKey(id)); err != nil {
 		return err
 	}
-	return tx.Bucket(bucketResults).Delete(attemptKey(id))
+	return resultEntry(id).delete(tx)
 }
 
 // Finish records how an attempt ended. It refuses one that is not held (ErrUnknown) or has ended before (ErrFinished).
@@ -254,18 +240,17 @@ func (j *Journal) Replace(r Result) error {
 }
 
 func record(tx *transaction, r Result) error {
-	k := attemptKey(r.Report.Attempt)
-	if tx.Bucket(bucketAttempts).Get(k) == nil {
+	if tx.Bucket(bucketAttempts).Get(attemptKey(r.Report.Attempt)) == nil {
 		return fmt.Errorf("attempt %d: %w", r.Report.Attempt, ErrUnknown)
 	}
-	return put(tx.Bucket(bucketResults), k, frameResult, r)
+	return resultEntry(r.Report.Attempt).put(tx, r)
 }
 
 // Uploaded records that a result's outputs have arrived.
 func (j *Journal) Uploaded(id task.AttemptID) error {
 	return j.update(func(tx *transaction) error {
 		var r Result
-		found, err := get(tx.Bucket(bucketResults), attemptKey(id), frameResult, &r, fmt.Sprintf("result of attempt %d", id))
+		found, err := resultEntry(id).get(tx, &r)
 		if err != nil {
 			return err
 		}
@@ -289,7 +274,7 @@ func (j *Journal) Forget(id task.AttemptID) error {
 
 func notOnItsWay(tx *transaction, id task.AttemptID) error {
 	var r Request
-	found, err := get(tx.Bucket(bucketMeta), keyRequest, frameRequest, &r, string(keyRequest))
+	found, err := requestEntry.get(tx, &r)
 	if err != nil {
 		return err
 	}

@@ -232,7 +232,7 @@ func TestDisownedKnowsItsCluster(t *testing.T) {
 	r := newJournal(t)
 	r.story()
 	r.do(r.j.SetEnrolled(true))
-	want := journal.State{Members: []protocol.Member{{Node: "a", URL: "http://127.0.0.1:1"}}}
+	want := journal.State{Link: journal.Link{Members: []protocol.Member{{Node: "a", URL: "http://127.0.0.1:1"}}}}
 	r.do(r.j.SetMembers(want.Members))
 	if _, err := r.j.Pin("p", task.Key{1}); err != nil {
 		t.Fatal(err)

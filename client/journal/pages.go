@@ -29,6 +29,11 @@ const (
 	maxPageDepth = 16 // a tree of 2-element pages of this depth would have 65,536 leaves
 )
 
+// Numbers in the file have the machine's byte order.
+var u16, u64 = binary.NativeEndian.Uint16, binary.NativeEndian.Uint64
+
+func u32(b []byte) uint64 { return uint64(binary.NativeEndian.Uint32(b)) }
+
 type pageChecker struct {
 	r    io.ReaderAt
 	size uint64 // bytes of a page
@@ -67,10 +72,9 @@ func newestMeta(r io.ReaderAt, size int64) (pageSize, root, end uint64, err erro
 			return 0
 		}
 		m := b[pageHead:]
-		u32, u64 := binary.NativeEndian.Uint32, binary.NativeEndian.Uint64
 		h := fnv.New64a()
 		h.Write(m[:metaSize-8])
-		ps := uint64(u32(m[8:]))
+		ps := u32(m[8:])
 		if u32(m) != metaMagic || u32(m[4:]) != metaVersion || h.Sum64() != u64(m[metaSize-8:]) ||
 			ps < 512 || ps > maxPageSize || ps&(ps-1) != 0 || u64(m[32:]) != noFreelist {
 			return 0
@@ -119,7 +123,7 @@ func (c *pageChecker) bucket(root uint64, top bool) error {
 		case len(value) < bucketHead:
 			return errors.New("a bucket is truncated")
 		}
-		if page := binary.NativeEndian.Uint64(value); page != 0 {
+		if page := u64(value); page != 0 {
 			return c.bucket(page, false)
 		}
 		page := value[bucketHead:] // a small bucket is a page inside of a value
@@ -175,9 +179,9 @@ func (c *pageChecker) page(id uint64) ([]byte, error) {
 	if _, err := c.r.ReadAt(head, int64(id*c.size)); err != nil {
 		return nil, fmt.Errorf("page %d: %w", id, err)
 	}
-	more := uint64(binary.NativeEndian.Uint32(head[12:]))
-	if binary.NativeEndian.Uint64(head) != id || more >= c.end-id {
-		return nil, fmt.Errorf("page %d: invalid header (page ID %d, %d overflow pages)", id, binary.NativeEndian.Uint64(head), more)
+	more := u32(head[12:])
+	if u64(head) != id || more >= c.end-id {
+		return nil, fmt.Errorf("page %d: invalid header (page ID %d, %d overflow pages)", id, u64(head), more)
 	}
 	for k := id; k <= id+more; k++ {
 		if c.seen[k] {
@@ -192,14 +196,20 @@ func (c *pageChecker) page(id uint64) ([]byte, error) {
 	return b, nil
 }
 
-func pageFlags(page []byte) uint16 { return binary.NativeEndian.Uint16(page[8:]) }
+func pageFlags(page []byte) uint16 { return u16(page[8:]) }
 
-func element(page []byte, n int) (head, from []byte, err error) {
-	at := pageHead + n*elementSize
-	if at+elementSize > len(page) {
-		return nil, nil, errors.New("it has more elements than it can hold")
+// eachElement calls visit with the rest of the page from each element on, because an element's offsets count from there.
+func eachElement(page []byte, visit func(element []byte) error) error {
+	for n := range int(u16(page[10:])) {
+		at := pageHead + n*elementSize
+		if at+elementSize > len(page) {
+			return errors.New("it has more elements than it can hold")
+		}
+		if err := visit(page[at:]); err != nil {
+			return err
+		}
 	}
-	return page[at : at+elementSize], page[at:], nil
+	return nil
 }
 
 func part(from []byte, at, n uint64) ([]byte, error) {
@@ -210,47 +220,32 @@ func part(from []byte, at, n uint64) ([]byte, error) {
 }
 
 func eachLeaf(page []byte, visit func(key, value []byte, isBucket bool) error) error {
-	for n := range int(binary.NativeEndian.Uint16(page[10:])) {
-		head, from, err := element(page, n)
+	return eachElement(page, func(e []byte) error {
+		kind, offset, keySize, valueSize := u32(e), u32(e[4:]), u32(e[8:]), u32(e[12:])
+		both, err := part(e, offset, keySize+valueSize)
 		if err != nil {
 			return err
 		}
-		u32 := func(at int) uint64 { return uint64(binary.NativeEndian.Uint32(head[at:])) }
-		both, err := part(from, u32(4), u32(8)+u32(12))
-		if err != nil {
-			return err
-		}
-		if u32(0) > entryBucket || u32(8) == 0 {
+		if kind > entryBucket || keySize == 0 {
 			return errors.New("an element has an unknown type or no key")
 		}
-		if err := visit(both[:u32(8)], both[u32(8):], u32(0) == entryBucket); err != nil {
-			return err
-		}
-	}
-	return nil
+		return visit(both[:keySize], both[keySize:], kind == entryBucket)
+	})
 }
 
 func eachBranch(page []byte, visit func(key []byte, child uint64) error) error {
-	count := int(binary.NativeEndian.Uint16(page[10:]))
-	if count == 0 {
+	if u16(page[10:]) == 0 {
 		return errors.New("empty branch page")
 	}
 	next := ordered()
-	for n := range count {
-		head, from, err := element(page, n)
-		if err != nil {
-			return err
-		}
-		key, err := part(from, uint64(binary.NativeEndian.Uint32(head)), uint64(binary.NativeEndian.Uint32(head[4:])))
+	return eachElement(page, func(e []byte) error {
+		key, err := part(e, u32(e), u32(e[4:]))
 		if err == nil {
 			err = next(key)
 		}
-		if err == nil {
-			err = visit(key, binary.NativeEndian.Uint64(head[8:]))
-		}
 		if err != nil {
 			return err
 		}
-	}
-	return nil
+		return visit(key, u64(e[8:]))
+	})
 }

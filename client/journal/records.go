@@ -2,6 +2,7 @@ package journal
 
 import (
 	"encoding/binary"
+	"errors"
 	"fmt"
 	"time"
 
@@ -55,18 +56,23 @@ type Result struct {
 	Uploads []task.OutputFile `msgpack:"u,omitempty"` // outputs that must be uploaded before the report is sent
 }
 
-// State is everything in a journal but the publishers' keys.
-type State struct {
+// Link is what a host knows about its cluster, and how far its requests have come.
+type Link struct {
 	Owner       *Owner   // nil before SetOwner
 	Session     *Session // nil before OpenSession
 	Enrolled    bool
 	Request     *Request // nil when none is on its way
-	Held        []Held   // by number
 	Members     []protocol.Member
 	Fingerprint task.Digest // of the cluster's own authority; zero if it is not known
-	Traffic     Traffic     // of the last day on which it was recorded
-	Learned     Learned
-	Shares      []plan.Share // what projects had of the machine, where its owner weighs them
+}
+
+// State is everything in a journal but the publishers' keys.
+type State struct {
+	Link
+	Held    []Held  // by number
+	Traffic Traffic // of the last day on which it was recorded
+	Learned Learned
+	Shares  []plan.Share // what projects had of the machine, where its owner weighs them
 }
 
 // Reported returns the attempts whose results are in the request that is on its way.
@@ -140,37 +146,58 @@ const (
 
 const maxValue = protocol.MaxReply // bounds a value, in bytes: an attempt comes out of a reply, and a report goes into an envelope
 
-// The buckets, and the keys of the bucket meta.
+// The buckets.
 var (
 	bucketMeta       = []byte("meta")
 	bucketAttempts   = []byte("attempts")   // number → heldBytes
 	bucketResults    = []byte("results")    // number → Result
 	bucketPublishers = []byte("publishers") // project → keyBytes
 
-	keySchema      = []byte("schema")
-	keyOwner       = []byte("owner")
-	keySession     = []byte("session")
-	keyRequest     = []byte("request")
-	keyEnrolled    = []byte("enrolled")
-	keyMembers     = []byte("members")
-	keyFingerprint = []byte("fingerprint")
-	keyTraffic     = []byte("traffic")
-	keyLearned     = []byte("learned")
-	keyShares      = []byte("shares")
 )
+
+// entry identifies one value in the journal.
+type entry struct {
+	bucket, key []byte
+	kind        uint16 // of its frame
+	name        string // for errors
+}
+
+// The entries of the bucket meta.
+var (
+	schemaEntry      = entry{bucketMeta, []byte("schema"), frameSchema, "its version"}
+	ownerEntry       = metaEntry("owner", frameOwner)
+	sessionEntry     = metaEntry("session", frameSession)
+	requestEntry     = metaEntry("request", frameRequest)
+	enrolledEntry    = metaEntry("enrolled", frameFlag)
+	membersEntry     = metaEntry("members", frameMembers)
+	fingerprintEntry = metaEntry("fingerprint", frameDigest)
+	trafficEntry     = metaEntry("traffic", frameTraffic)
+	learnedEntry     = metaEntry("learned", frameLearned)
+	sharesEntry      = metaEntry("shares", frameShares)
+)
+
+func metaEntry(key string, kind uint16) entry { return entry{bucketMeta, []byte(key), kind, key} }
+
+func resultEntry(id task.AttemptID) entry {
+	return entry{bucketResults, attemptKey(id), frameResult, fmt.Sprintf("result of attempt %d", id)}
+}
 
 func attemptKey(id task.AttemptID) []byte { return binary.BigEndian.AppendUint64(nil, uint64(id)) }
 
-func put(b *bucket, key []byte, kind uint16, v any) error {
-	return b.Put(key, wire.Seal(kind, wire.Marshal(v)))
-}
+func (e entry) put(tx *transaction, v any) error { return put(tx.Bucket(e.bucket), e.key, e.kind, v) }
 
-func get(b *bucket, key []byte, kind uint16, into any, what string) (found bool, err error) {
-	v := b.Get(key)
+func (e entry) delete(tx *transaction) error { return tx.Bucket(e.bucket).Delete(e.key) }
+
+func (e entry) get(tx *transaction, into any) (found bool, err error) {
+	v := tx.Bucket(e.bucket).Get(e.key)
 	if v == nil {
 		return false, nil
 	}
-	return true, decode(v, kind, into, what)
+	return true, decode(v, e.kind, into, e.name)
+}
+
+func put(b *bucket, key []byte, kind uint16, v any) error {
+	return b.Put(key, wire.Seal(kind, wire.Marshal(v)))
 }
 
 func decode(v []byte, kind uint16, into any, what string) error {
@@ -195,7 +222,7 @@ func (j *Journal) State() (s State, err error) {
 
 // read reads the whole journal, and checks what must hold between its parts.
 func read(tx *transaction) (State, error) {
-	s, err := readMeta(tx.Bucket(bucketMeta))
+	s, err := readMeta(tx)
 	if err != nil {
 		return State{}, err
 	}
@@ -212,32 +239,32 @@ func read(tx *transaction) (State, error) {
 }
 
 // readMeta reads all records of the bucket meta, and returns the first error.
-func readMeta(meta *bucket) (s State, err error) {
-	load := func(key []byte, kind uint16, into any) (found bool) {
+func readMeta(tx *transaction) (s State, err error) {
+	load := func(e entry, into any) (found bool) {
 		if err == nil {
-			found, err = get(meta, key, kind, into, string(key))
+			found, err = e.get(tx, into)
 		}
 		return found
 	}
-	if owner := new(Owner); load(keyOwner, frameOwner, owner) {
+	if owner := new(Owner); load(ownerEntry, owner) {
 		s.Owner = owner
 	}
-	if session := new(Session); load(keySession, frameSession, session) {
+	if session := new(Session); load(sessionEntry, session) {
 		s.Session = session
 	}
-	if request := new(Request); load(keyRequest, frameRequest, request) {
+	if request := new(Request); load(requestEntry, request) {
 		s.Request = request
 	}
 	var enrolled flagBytes
 	var members membersBytes
 	var shares sharesBytes
 	var fingerprint digestBytes
-	load(keyEnrolled, frameFlag, &enrolled)
-	load(keyMembers, frameMembers, &members)
-	load(keyFingerprint, frameDigest, &fingerprint)
-	load(keyTraffic, frameTraffic, &s.Traffic)
-	load(keyLearned, frameLearned, &s.Learned)
-	load(keyShares, frameShares, &shares)
+	load(enrolledEntry, &enrolled)
+	load(membersEntry, &members)
+	load(fingerprintEntry, &fingerprint)
+	load(trafficEntry, &s.Traffic)
+	load(learnedEntry, &s.Learned)
+	load(sharesEntry, &shares)
 	s.Enrolled, s.Members, s.Shares, s.Fingerprint = enrolled.Set, members.Members, shares.Shares, fingerprint.Digest
 	return s, err
 }
@@ -251,7 +278,7 @@ func readHeld(tx *transaction) ([]Held, error) {
 			return err
 		}
 		var r Result
-		found, err := get(tx.Bucket(bucketResults), k, frameResult, &r, fmt.Sprintf("result of attempt %d", h.Attempt.ID))
+		found, err := resultEntry(h.Attempt.ID).get(tx, &r)
 		if err != nil {
 			return err
 		}
@@ -293,14 +320,13 @@ func decodeHeld(k, v []byte) (Held, error) {
 // SetOwner says whose journal it is, once. A later call with another owner is refused (ErrOther).
 func (j *Journal) SetOwner(o Owner) error {
 	return j.update(func(tx *transaction) error {
-		meta := tx.Bucket(bucketMeta)
 		var was Owner
-		found, err := get(meta, keyOwner, frameOwner, &was, string(keyOwner))
+		found, err := ownerEntry.get(tx, &was)
 		switch {
 		case err != nil:
 			return err
 		case !found:
-			return put(meta, keyOwner, frameOwner, o)
+			return ownerEntry.put(tx, o)
 		case was.Cluster != o.Cluster:
 			return fmt.Errorf("%w cluster (%s), not to %s; use this cluster's data directory, or a new one", ErrOther, was.Cluster, o.Cluster)
 		case was.Host != o.Host:
@@ -325,58 +351,52 @@ func (j *Journal) Disown() error {
 				return err
 			}
 		}
-		meta := tx.Bucket(bucketMeta)
-		for _, key := range [][]byte{keyOwner, keySession, keyRequest, keyEnrolled} {
-			if err := meta.Delete(key); err != nil {
-				return err
-			}
-		}
-		return nil
+		return errors.Join(ownerEntry.delete(tx), sessionEntry.delete(tx), requestEntry.delete(tx), enrolledEntry.delete(tx))
 	})
 }
 
-func (j *Journal) set(key []byte, kind uint16, v any) error {
-	return j.update(func(tx *transaction) error { return put(tx.Bucket(bucketMeta), key, kind, v) })
+func (j *Journal) set(e entry, v any) error {
+	return j.update(func(tx *transaction) error { return e.put(tx, v) })
 }
 
 // SetEnrolled records whether the cluster knows the host.
 func (j *Journal) SetEnrolled(enrolled bool) error {
-	return j.set(keyEnrolled, frameFlag, flagBytes{enrolled})
+	return j.set(enrolledEntry, flagBytes{enrolled})
 }
 
 // SetMembers records which coordinators there are.
 func (j *Journal) SetMembers(m []protocol.Member) error {
-	return j.set(keyMembers, frameMembers, membersBytes{m})
+	return j.set(membersEntry, membersBytes{m})
 }
 
 // SetFingerprint records the fingerprint of the cluster's own authority.
 func (j *Journal) SetFingerprint(d task.Digest) error {
-	return j.set(keyFingerprint, frameDigest, digestBytes{d})
+	return j.set(fingerprintEntry, digestBytes{d})
 }
 
 // SetTraffic records how much went over the network.
-func (j *Journal) SetTraffic(t Traffic) error { return j.set(keyTraffic, frameTraffic, t) }
+func (j *Journal) SetTraffic(t Traffic) error { return j.set(trafficEntry, t) }
 
 // SetLearned records what the machine found out about itself, and what projects had of it.
 func (j *Journal) SetLearned(l Learned, shares []plan.Share) error {
 	return j.update(func(tx *transaction) error {
-		meta := tx.Bucket(bucketMeta)
-		if err := put(meta, keyLearned, frameLearned, l); err != nil {
+		if err := learnedEntry.put(tx, l); err != nil {
 			return err
 		}
 		if len(shares) == 0 {
-			return meta.Delete(keyShares)
+			return sharesEntry.delete(tx)
 		}
-		return put(meta, keyShares, frameShares, sharesBytes{shares})
+		return sharesEntry.put(tx, sharesBytes{shares})
 	})
 }
 
 // Pin returns the key that signs a project's programs: the first one that was given, which it records.
 func (j *Journal) Pin(project string, key task.Key) (task.Key, error) {
+	publisher := entry{bucketPublishers, []byte(project), frameKey, fmt.Sprintf("publisher of %q", project)}
 	var known keyBytes
 	found := false
 	read := func(tx *transaction) (err error) {
-		found, err = get(tx.Bucket(bucketPublishers), []byte(project), frameKey, &known, fmt.Sprintf("publisher of %q", project))
+		found, err = publisher.get(tx, &known)
 		return err
 	}
 	if err := j.view(read); err != nil || found {
@@ -387,7 +407,7 @@ func (j *Journal) Pin(project string, key task.Key) (task.Key, error) {
 			return err
 		}
 		known.Key = key
-		return put(tx.Bucket(bucketPublishers), []byte(project), frameKey, known)
+		return publisher.put(tx, known)
 	})
 	return known.Key, err
 }
