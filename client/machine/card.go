@@ -2,8 +2,6 @@ package machine
 
 import (
 	"io/fs"
-	"path"
-	"slices"
 	"strconv"
 	"strings"
 	"sync/atomic"
@@ -14,13 +12,9 @@ var cardChips = []string{"amdgpu", "radeon", "nouveau", "i915", "xe"}
 
 // cardHeat is that of the hottest graphics card. Graphics without a sensor are part of the processor, and as hot.
 func (l *linux) cardHeat() (degrees int, known bool) {
-	names, _ := fs.Glob(l.sys, "sys/class/hwmon/*/name") // the pattern is well formed
-	for _, name := range names {
-		if !slices.Contains(cardChips, text(l.sys, name)) {
-			continue
-		}
+	for _, dir := range monitors(l.sys, cardChips) {
 		// The first sensor is the chip's. Those of its hottest spot and its memory read higher by design.
-		if inputs, _ := fs.Glob(l.sys, path.Dir(name)+"/temp[12]_input"); len(inputs) > 0 {
+		if inputs := glob(l.sys, dir+"/temp[12]_input"); len(inputs) > 0 {
 			thousandths, _ := strconv.Atoi(text(l.sys, inputs[0])) // a card that sleeps does not tell
 			degrees = max(degrees, (thousandths+500)/1000)
 		}

@@ -81,24 +81,13 @@ func (d *desktop) usedAt(now time.Time) (at time.Time, known bool) {
 }
 
 func (d *desktop) monitored(ctx context.Context, now time.Time) (at time.Time, known bool) {
-	if d.session == nil {
-		return at, false
-	}
 	for _, q := range idle {
-		answer, ok := q.ask(ctx, d.session)
-		if !ok {
-			continue
-		}
-		var ms int64
-		switch v := answer.(type) {
+		switch ms := q.ask(ctx, d.session).(type) {
 		case uint64:
-			ms = int64(min(v, 1<<40))
+			return now.Add(-time.Duration(min(ms, 1<<40)) * time.Millisecond), true
 		case uint32:
-			ms = int64(v)
-		default:
-			continue
+			return now.Add(-time.Duration(ms) * time.Millisecond), true
 		}
-		return now.Add(-time.Duration(ms) * time.Millisecond), true
 	}
 	return at, false
 }
@@ -112,7 +101,7 @@ func (d *desktop) watched(ctx context.Context, now time.Time) bool {
 	}
 	d.lookedAt, d.video = now, false
 	for _, w := range watching {
-		if answer, ok := w.ask(ctx, d.session); ok {
+		if answer := w.ask(ctx, d.session); answer != nil {
 			d.video = answer == true
 			break
 		}
@@ -126,17 +115,13 @@ func (d *desktop) metered(now time.Time) (costs, known bool) {
 		return false, false
 	}
 	d.connect(now)
-	if d.system == nil {
-		return false, false
-	}
 	ctx, cancel := context.WithTimeout(context.Background(), patience)
 	defer cancel()
 	q := question{networks, "/org/freedesktop/NetworkManager", "org.freedesktop.DBus.Properties.Get", []any{networks, "Metered"}}
-	answer, _ := q.ask(ctx, d.system)
+	v, _ := q.ask(ctx, d.system).(dbus.Variant)
 	if ctx.Err() != nil {
 		d.resting = now.Add(rest)
 	}
-	v, _ := answer.(dbus.Variant)
 	switch n, _ := v.Value().(uint32); n {
 	case 1, 3: // yes, and yes by what it guesses
 		return true, true
@@ -146,12 +131,16 @@ func (d *desktop) metered(now time.Time) (costs, known bool) {
 	return false, false // it does not know, as without a connection
 }
 
-func (q *question) ask(ctx context.Context, bus *dbus.Conn) (answer any, ok bool) {
+// ask returns the answer, or nil if there is no bus or no answer.
+func (q *question) ask(ctx context.Context, bus *dbus.Conn) any {
+	if bus == nil {
+		return nil
+	}
 	call := bus.Object(q.name, q.path).CallWithContext(ctx, q.method, dbus.FlagNoAutoStart, q.args...)
 	if call.Err != nil || len(call.Body) == 0 {
-		return nil, false
+		return nil
 	}
-	return call.Body[0], true
+	return call.Body[0]
 }
 
 // telling are desktops whose session manager tells logind when they are idle.

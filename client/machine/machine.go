@@ -4,6 +4,7 @@ package machine
 
 import (
 	"cmp"
+	"fmt"
 	"io/fs"
 	"maps"
 	"math"
@@ -251,12 +252,8 @@ func groups(sys fs.FS) (folders []string) {
 }
 
 func number(text string) uint64 {
-	words := strings.Fields(text)
-	if len(words) == 0 {
-		return math.MaxUint64
-	}
-	n, err := strconv.ParseUint(words[0], 10, 64)
-	if err != nil {
+	var n uint64
+	if _, err := fmt.Sscanf(text, "%d", &n); err != nil {
 		return math.MaxUint64
 	}
 	return n
@@ -276,8 +273,7 @@ func OpenEnergy() *Energy { return openEnergy(os.DirFS("/")) }
 
 func openEnergy(sys fs.FS) *Energy {
 	e := &Energy{sys: sys}
-	chips, _ := fs.Glob(sys, "sys/class/powercap/intel-rapl:[0-9]*") // the pattern is well formed
-	for _, chip := range chips {
+	for _, chip := range glob(sys, "sys/class/powercap/intel-rapl:[0-9]*") {
 		if part, _ := path.Match("intel-rapl:*:*", path.Base(chip)); part {
 			continue // of a chip that is counted as a whole
 		}
@@ -354,8 +350,7 @@ type spentBy struct {
 // spenders are all processes but those at a low priority, as tasks are, which make way themselves.
 func spenders(sys fs.FS) map[birth]spentBy {
 	all := map[birth]spentBy{}
-	files, _ := fs.Glob(sys, "proc/[0-9]*/stat") // the pattern is well formed
-	for _, file := range files {
+	for _, file := range glob(sys, "proc/[0-9]*/stat") {
 		pid, rest, _ := strings.Cut(text(sys, file), " (")
 		name := rest[:max(strings.LastIndex(rest, ") "), 0)] // it may hold anything
 		fields := strings.Fields(rest[len(name):])           // the first one is number 2

@@ -14,10 +14,10 @@ import (
 
 // linux reads /proc and /sys, and asks the desktop, logind and NetworkManager over D-Bus.
 type linux struct {
-	sys     fs.FS // its root; tests give one that was recorded
-	desktop *desktop
-	load    meter
-	nvidia  nvidia
+	sys fs.FS // its root; tests give one that was recorded
+	*desktop
+	load   meter
+	nvidia nvidia
 
 	display   bool // a display server ran at displayAt
 	displayAt time.Time
@@ -33,15 +33,12 @@ func (l *linux) others(now time.Time) (percent int, known bool) {
 
 func (l *linux) power(time.Time) (battery bool, charge int, known bool) { return power(l.sys) }
 func (l *linux) heat() (degrees int, known bool)                        { return hottest(l.sys) }
-func (l *linux) metered(now time.Time) (costs, known bool)              { return l.desktop.metered(now) }
-func (l *linux) close()                                                 { l.desktop.close() }
 
 const shownName = 15 // how much of a program's name the kernel shows, in bytes
 
 func (l *linux) running(_ time.Time, names []string) (found []string, known bool) {
-	processes, _ := fs.Glob(l.sys, "proc/[0-9]*/comm") // the pattern is well formed
 	shown := map[string]bool{}
-	for _, p := range processes {
+	for _, p := range glob(l.sys, "proc/[0-9]*/comm") {
 		shown[text(l.sys, p)] = true
 	}
 	return among(names, func(name string) bool { return shown[name[:min(len(name), shownName)]] }), true
@@ -54,6 +51,11 @@ func among(names []string, runs func(name string) bool) (found []string) {
 		}
 	}
 	return found
+}
+
+func glob(sys fs.FS, pattern string) []string {
+	paths, _ := fs.Glob(sys, pattern) // all patterns are well formed
+	return paths
 }
 
 func text(sys fs.FS, path string) string {
@@ -90,8 +92,7 @@ func (l *linux) graphical(now time.Time) bool {
 
 // terminals is when somebody typed into one last. The kernel tells it to some eight seconds.
 func terminals(sys fs.FS, now time.Time) (at time.Time) {
-	list, _ := fs.Glob(sys, "dev/pts/[0-9]*")
-	for _, path := range append(list, "dev/tty1", "dev/tty2", "dev/tty3", "dev/tty4", "dev/tty5", "dev/tty6") {
+	for _, path := range append(glob(sys, "dev/pts/[0-9]*"), "dev/tty1", "dev/tty2", "dev/tty3", "dev/tty4", "dev/tty5", "dev/tty6") {
 		if info, err := fs.Stat(sys, path); err == nil {
 			// One that was read in times to come was so before the clock was set back.
 			if t := readAt(info); t.After(at) && t.Before(now.Add(time.Minute)) {
@@ -140,6 +141,11 @@ var (
 	zones = []string{"x86_pkg_temp", "cpu", "soc"}
 )
 
+// monitors returns the directories of the hardware monitors that have one of these drivers.
+func monitors(sys fs.FS, drivers []string) []string {
+	return slices.DeleteFunc(glob(sys, "sys/class/hwmon/*"), func(dir string) bool { return !slices.Contains(drivers, text(sys, dir+"/name")) })
+}
+
 // hottest is the temperature of the hottest processor, in degrees Celsius. AMD's Tctl steers fans: on many chips it
 // lies 10 to 27 degrees above Tdie, which is then given beside it.
 func hottest(sys fs.FS) (degrees int, known bool) {
@@ -148,12 +154,8 @@ func hottest(sys fs.FS) (degrees int, known bool) {
 			degrees, known = max(degrees, (thousandths+500)/1000), true
 		}
 	}
-	names, _ := fs.Glob(sys, "sys/class/hwmon/*/name") // the pattern is well formed
-	for _, name := range names {
-		if !slices.Contains(chips, text(sys, name)) {
-			continue
-		}
-		inputs, _ := fs.Glob(sys, path.Dir(name)+"/temp*_input")
+	for _, dir := range monitors(sys, chips) {
+		inputs := glob(sys, dir+"/temp*_input")
 		label := func(input string) string { return text(sys, strings.TrimSuffix(input, "input")+"label") }
 		measured := slices.ContainsFunc(inputs, func(input string) bool { return label(input) == "Tdie" })
 		for _, input := range inputs {
@@ -165,8 +167,7 @@ func hottest(sys fs.FS) (degrees int, known bool) {
 	if known {
 		return degrees, true
 	}
-	kinds, _ := fs.Glob(sys, "sys/class/thermal/thermal_zone*/type")
-	for _, kind := range kinds {
+	for _, kind := range glob(sys, "sys/class/thermal/thermal_zone*/type") {
 		what := strings.ToLower(text(sys, kind))
 		if slices.ContainsFunc(zones, func(z string) bool { return strings.Contains(what, z) }) {
 			read(path.Dir(kind) + "/temp")
