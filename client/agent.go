@@ -304,11 +304,11 @@ func (r *run) overtake(no *protocol.Error) error {
 	if r.link.overtook {
 		return fmt.Errorf("%w %s; stop that client, or start this one with a new data directory (%w)", ErrCopied, r.cfg.Dir, no)
 	}
-	last := max(r.link.session.Last, uint64(time.Now().UnixMilli()))
+	last := max(r.link.Session.Last, uint64(time.Now().UnixMilli()))
 	if err := r.journal.Overtake(last); err != nil {
 		return err
 	}
-	r.link.overtook, r.link.session.Last, r.link.request = true, last, nil
+	r.link.overtook, r.link.Session.Last, r.link.Request = true, last, nil
 	r.unsend()
 	r.cfg.Logger.Warn("the data directory was copied or restored from a backup; continuing", "folder", r.cfg.Dir)
 	r.again(no)

@@ -6,6 +6,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io"
 	"os"
 	"path/filepath"
 	"slices"
@@ -31,11 +32,16 @@ func (fullDisk) Error() string {
 	return "the disk that holds the client's data directory is full. Free some space there; tasks will then resume automatically"
 }
 
+// diskError marks an error as one of this machine's disk. It returns nil for nil.
 func diskError(err error) error {
-	if fsutil.IsNoSpace(err) {
-		return fullDisk{fmt.Errorf("%w: %w", errDisk, err)}
+	if err == nil {
+		return nil
 	}
-	return fmt.Errorf("%w: %w", errDisk, err)
+	err = fmt.Errorf("%w: %w", errDisk, err)
+	if fsutil.IsNoSpace(err) {
+		return fullDisk{err}
+	}
+	return err
 }
 
 // cache keeps programs and input ranges in files named by their digests, and unpacked images in folders. It drops those
@@ -68,6 +74,9 @@ type cached struct {
 	size    int64
 	release func()
 }
+
+// content returns a reader of the whole file.
+func (f *cached) content() *io.SectionReader { return io.NewSectionReader(f, 0, f.size) }
 
 // Close gives the file back.
 func (f *cached) Close() error {
@@ -134,10 +143,16 @@ func (c *cache) take(ctx context.Context, d task.Digest, limit int64, fetch fetc
 		}
 	}
 	c.unlock(d, e, f)
+	return f, err
+}
+
+// open opens a file or directory of the cache whose size is known.
+func (c *cache) open(d task.Digest, size int64) (*cached, error) {
+	f, err := os.Open(c.path(d))
 	if err != nil {
-		return nil, err
+		return nil, diskError(err)
 	}
-	return f, nil
+	return &cached{File: f, size: size}, nil
 }
 
 // lock waits until nobody else works on a digest's file, and pins it.
@@ -275,25 +290,19 @@ const (
 
 // verified opens a file that matches its digest; nil: there is none. It removes a damaged one.
 func (c *cache) verified(d task.Digest, e *cacheEntry) (*cached, error) {
-	f, err := os.Open(c.path(d))
+	f, err := c.open(d, e.size)
 	if errors.Is(err, os.ErrNotExist) {
 		return nil, nil
 	}
-	if err != nil {
-		return nil, diskError(err)
-	}
-	if e.size >= largeFile && time.Since(e.whole) < verifyEvery {
-		return &cached{File: f, size: e.size}, nil
+	if err != nil || e.size >= largeFile && time.Since(e.whole) < verifyEvery {
+		return f, err
 	}
 	n, got, err := hashing.Read(f)
 	if err != nil || got != d {
 		_ = f.Close()
-		if err := os.Remove(c.path(d)); err != nil {
-			return nil, diskError(err)
-		}
-		return nil, nil
+		return nil, diskError(os.Remove(c.path(d)))
 	}
-	e.whole = time.Now()
+	f.size, e.whole = n, time.Now()
 	_ = os.Chtimes(c.path(d), e.whole, e.whole) // only the order after a restart depends on it
-	return &cached{File: f, size: n}, nil
+	return f, nil
 }

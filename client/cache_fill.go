@@ -1,6 +1,7 @@
 package client
 
 import (
+	"cmp"
 	"crypto/sha256"
 	"errors"
 	"fmt"
@@ -51,13 +52,9 @@ func (c *cache) fill(d task.Digest, e *cacheEntry, limit int64, fetch fetchFunc)
 	w := &growingFile{f: f, limit: limit, grown: func(size int64) { c.setSize(e, size) }}
 	err = w.complete(d, fetch)
 	// Not every system renames a file that is open.
-	if closing := f.Close(); err == nil && closing != nil {
-		err = diskError(closing)
-	}
+	err = cmp.Or(err, diskError(f.Close()))
 	if err == nil {
-		if renaming := os.Rename(f.Name(), c.path(d)); renaming != nil {
-			err = diskError(renaming)
-		}
+		err = diskError(os.Rename(f.Name(), c.path(d)))
 	}
 	e.partial = err != nil && w.size >= minPartial && !errors.Is(err, errMismatch) && !errors.Is(err, errDisk)
 	if err != nil {
@@ -66,11 +63,7 @@ func (c *cache) fill(d task.Digest, e *cacheEntry, limit int64, fetch fetchFunc)
 		}
 		return nil, err
 	}
-	open, err := os.Open(c.path(d))
-	if err != nil {
-		return nil, diskError(err)
-	}
-	return &cached{File: open, size: w.size}, nil
+	return c.open(d, w.size)
 }
 
 // setSize records the size of a file that is being written, and evicts others to make room for it.
@@ -124,8 +117,5 @@ func (w *growingFile) Write(b []byte) (int, error) {
 	w.grown(w.size + int64(len(b)))
 	n, err := w.f.Write(b)
 	w.size += int64(n)
-	if err != nil {
-		return n, diskError(err)
-	}
-	return n, nil
+	return n, diskError(err)
 }

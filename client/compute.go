@@ -1,13 +1,12 @@
 package client
 
 import (
+	"cmp"
 	"context"
 	"crypto/rand"
 	"encoding/binary"
 	"errors"
 	"fmt"
-	"io"
-	"math"
 	"runtime"
 	"slices"
 	"sync/atomic"
@@ -27,12 +26,9 @@ func (r *run) start(ctx context.Context, h *held) {
 	h.stage, h.began, h.gauge, h.hold = plan.StageRunning, time.Now(), &gauge{saved: r.saved.has(h.attempt.ID)}, &sandbox.Hold{}
 	r.learned.declined.Began()
 	r.tell(EventStarted, h, "")
-	bundle, gauge, hold := h.bundle, h.gauge, h.hold
-	state := r.saved.of(&h.attempt, r.cfg.Logger)
-	state.Passed = r.states.of(h.attempt.ID)
-	r.workers.Go(func() { r.makeRoom(ctx, hold) })
+	c := computation{run: r, attempt: &h.attempt, hold: h.hold, bundle: h.bundle, gauge: h.gauge}
+	r.workers.Go(func() { r.makeRoom(ctx, c.hold) })
 	r.work(func() func() error {
-		c := computation{run: r, attempt: &h.attempt, task: &h.attempt.Task, state: state, hold: hold, bundle: bundle, gauge: gauge}
 		result, err := c.compute(ctx)
 		return func() error { return r.computed(ctx, h, result, c.text, err) }
 	})
@@ -52,10 +48,8 @@ func (r *run) pause(h *held, pause bool, why string) {
 }
 
 type computation struct {
-	run     *run
+	*run
 	attempt *protocol.Attempt
-	task    *task.Task
-	state   *sandbox.Checkpoint
 	hold    *sandbox.Hold
 	bundle  *bundle
 	gauge   *gauge
@@ -65,12 +59,12 @@ type computation struct {
 
 func (c *computation) compute(ctx context.Context) (*journal.Result, error) {
 	q := c.request()
-	s := &spool{outputs: c.run.outputs}
+	s := &spool{outputs: c.outputs}
 	defer s.discard()
 	q.Output = s.next
 	ctx, end := context.WithCancel(ctx)
 	defer end()
-	disputed := c.run.openDispute(ctx, c.attempt, end)
+	disputed := c.openDispute(ctx, c.attempt, end)
 	defer disputed.close()
 	if disputed != nil {
 		q.Checkpoint.From, q.Checkpoint.Passed.Told = disputed.from, disputed.passed
@@ -78,24 +72,21 @@ func (c *computation) compute(ctx context.Context) (*journal.Result, error) {
 			q.Checkpoint.Path = disputed.saved()
 		}
 	}
-	o, err := c.run.cfg.Sandbox.Run(ctx, q, c.gauge.set)
+	o, err := c.cfg.Sandbox.Run(ctx, q, c.gauge.set)
 	for _, p := range c.pieces {
 		p.end()
 	}
 	if err == nil {
 		disputed.ended(validation.Vote{Exit: o.Exit, Output: o.Outputs.Digest(), Work: o.Work})
 	}
-	if result := disputed.report(c.task); result != nil {
+	if result := disputed.report(&c.attempt.Task); result != nil {
 		c.text = fmt.Sprintf("recomputing part of the task shows that %d of the conflicting results are wrong", len(result.Report.Refuted))
 		return result, nil
 	}
-	if s.failed != nil {
-		return nil, s.failed
-	}
-	if err != nil {
+	if err := cmp.Or(s.failed, err); err != nil {
 		return nil, err
 	}
-	c.run.walls.Do(func() { c.run.tellWalls(o.Landlock) })
+	c.walls.Do(func() { c.tellWalls(o.Landlock) })
 	if err := o.Outputs.Check(); err != nil {
 		return nil, fmt.Errorf("%w: %w", sandbox.ErrBadReply, err)
 	}
@@ -124,17 +115,18 @@ func (r *run) tellWalls(landlock int) {
 }
 
 func (c *computation) request() sandbox.Request {
-	q := sandbox.ForTask(c.task, nil)
-	q.Stored = io.NewSectionReader(c.bundle.program, 0, c.bundle.program.size)
-	q.Checkpoint, q.Hold = c.state, c.hold
+	q := sandbox.ForTask(&c.attempt.Task, nil)
+	q.Stored = c.bundle.program.content()
+	q.Checkpoint, q.Hold = c.saved.of(c.attempt, c.cfg.Logger), c.hold
+	q.Checkpoint.Passed = c.states.of(c.attempt.ID)
 	if c.bundle.image != nil {
 		q.Image = c.bundle.image.Name()
 	}
 	for i := range q.Inputs {
-		file, in := &q.Inputs[i], &c.task.Inputs[i]
+		file, in := &q.Inputs[i], &c.attempt.Task.Inputs[i]
 		switch has := c.bundle.inputs[i]; {
 		case has.pieces != nil:
-			p := &pieces{run: c.run, in: in, list: has.pieces, early: map[int64]*early{}}
+			p := &pieces{run: c.run, in: in, list: has.pieces, early: map[int64]chan *cached{}}
 			c.pieces = append(c.pieces, p)
 			file.Content, file.Piece = nil, p.piece
 		case has.whole != nil:
@@ -147,7 +139,7 @@ func (c *computation) request() sandbox.Request {
 func (r *run) computed(ctx context.Context, h *held, result *journal.Result, text string, err error) error {
 	stopped := ctx.Err() != nil
 	h.stop()
-	r.counts.CPU += time.Duration(h.gauge.cpu.Load())
+	r.counts.CPU += h.gauge.read().CPU
 	now, rules := time.Now(), r.Rules()
 	went := h.progress(now)
 	r.learned.shares.Note(&rules, h.attempt.Version.Project, h.ran(now))
@@ -272,6 +264,7 @@ type held struct {
 	deadline  time.Time // by the monotonic clock of this run
 	restored  bool      // out of the journal, which knows the deadline by the wall clock
 	stage     plan.Stage
+	reason    plan.Reason // from the latest decision
 	cancelled bool
 	retryAt   time.Time
 	retries   int
@@ -292,9 +285,7 @@ type held struct {
 
 // gauge is how far a running task has come. The task's goroutine writes it.
 type gauge struct {
-	cpu  atomic.Int64 // nanoseconds
-	work atomic.Uint64
-	done atomic.Uint64 // the bits of a float64
+	latest atomic.Value // a sandbox.Progress
 
 	saved bool                      // it goes on from a state
 	from  atomic.Pointer[plan.Mark] // how far the state was; nil: not known yet
@@ -302,18 +293,19 @@ type gauge struct {
 
 func (g *gauge) set(p sandbox.Progress) {
 	if g.saved && g.from.Load() == nil && p.Work > 0 {
-		g.from.Store(&plan.Mark{Work: p.Work, Done: millionths(p.Done)})
+		g.from.Store(new(markOf(p)))
 	}
-	g.cpu.Store(int64(p.CPU))
-	g.work.Store(p.Work)
-	g.done.Store(math.Float64bits(p.Done))
+	g.latest.Store(p)
 }
 
-func (g *gauge) mark() plan.Mark {
-	return plan.Mark{Work: g.work.Load(), Done: millionths(math.Float64frombits(g.done.Load()))}
+func (g *gauge) read() sandbox.Progress {
+	p, _ := g.latest.Load().(sandbox.Progress) // zero until the sandbox reports
+	return p
 }
 
-func millionths(part float64) uint32 { return uint32(1e6 * min(max(part, 0), 1)) }
+func markOf(p sandbox.Progress) plan.Mark {
+	return plan.Mark{Work: p.Work, Done: uint32(1e6 * min(max(p.Done, 0), 1))}
+}
 
 // progress is that of a task that has run for so long since it started, or since it went on from a state at reached.
 func (g *gauge) progress(l task.Limits, ran time.Duration, reached plan.Mark) plan.Progress {
@@ -326,7 +318,7 @@ func (g *gauge) progress(l task.Limits, ran time.Duration, reached plan.Mark) pl
 	} else if g.saved {
 		return p // it is being read
 	}
-	p.Mark, p.Ran = g.mark(), ran
+	p.Mark, p.Ran = markOf(g.read()), ran
 	return p
 }
 

@@ -80,20 +80,19 @@ func (p *Part) ask(now time.Time, most, full, runs int) plan.Shared {
 	defer c.mu.Unlock()
 	c.pass(now)
 	c.most, p.claim.Runs = most, runs
-	claims := c.claims()
-	for i, may := range plan.Divide(most, claims) {
-		if c.parts[i] == p {
-			p.may = min(may, c.left(p))
-			p.holds = max(p.may, runs)
-			defer c.call(p)
-			if len(c.parts) == 1 || full <= 0 {
-				return plan.Shared{}
-			}
-			claims[i].Wants = full // if it had work for all
-			return plan.Shared{Others: most - p.may, Due: max(plan.Due(full, claims)[i], 1)}
-		}
+	i := slices.Index(c.parts, p)
+	if i < 0 {
+		return plan.Shared{Others: most, Due: 1} // it has left
 	}
-	return plan.Shared{Others: most, Due: 1} // it has left
+	claims := c.claims()
+	p.may = min(plan.Divide(most, claims)[i], c.left(p))
+	p.holds = max(p.may, runs)
+	c.call(p)
+	if len(c.parts) == 1 || full <= 0 {
+		return plan.Shared{}
+	}
+	claims[i].Wants = full // if it had work for all
+	return plan.Shared{Others: most - p.may, Due: max(plan.Due(full, claims)[i], 1)}
 }
 
 func (p *Part) tell(now time.Time, runs int, claim plan.Claim) {

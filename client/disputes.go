@@ -39,6 +39,14 @@ func fileName(id task.AttemptID) string { return strconv.FormatUint(uint64(id), 
 
 func (f *attemptFiles) path(id task.AttemptID) string { return filepath.Join(f.dir, fileName(id)) }
 
+// used returns the size of all files. The caller holds mu.
+func (f *attemptFiles) used() (bytes int64) {
+	for _, n := range f.sizes {
+		bytes += n
+	}
+	return bytes
+}
+
 func (f *attemptFiles) resize(limit int64) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
@@ -95,11 +103,7 @@ func (c *checkpoints) room(id task.AttemptID, size int64) bool {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	size = max(size, c.sizes[id])
-	all := 2 * (size - c.sizes[id])
-	for _, n := range c.sizes {
-		all += 2 * n
-	}
-	if all > c.limit {
+	if 2*(c.used()+size-c.sizes[id]) > c.limit {
 		return false
 	}
 	c.sizes[id] = size
@@ -167,10 +171,10 @@ func (s *states) of(id task.AttemptID) *sandbox.Passed {
 func (s *states) room(id task.AttemptID, size int64) bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if !s.fits(size) && s.sizes[id] > 0 {
+	if s.used()+size > s.limit && s.sizes[id] > 0 {
 		s.sizes[id] = s.measure(id) // some of its states are gone already
 	}
-	for !s.fits(size) {
+	for s.used()+size > s.limit {
 		if len(s.reported) == 0 {
 			return false
 		}
@@ -178,13 +182,6 @@ func (s *states) room(id task.AttemptID, size int64) bool {
 	}
 	s.sizes[id] += size
 	return true
-}
-
-func (s *states) fits(size int64) bool {
-	for _, n := range s.sizes {
-		size += n
-	}
-	return size <= s.limit
 }
 
 func (s *states) report(id task.AttemptID) {

@@ -118,31 +118,25 @@ func (r *run) fetched(ctx context.Context, h *held, b *bundle, err error) error 
 	if err == nil {
 		// Retries go on counting: an input that is read in pieces may still fail.
 		h.bundle, h.retryAt = b, time.Time{}
-		if !h.stopping {
-			h.stage = plan.StageReady
-			return nil
-		}
 	}
 	switch {
 	case h.stopping:
 		return r.settle(h, h.then, h.why)
+	case err == nil:
+		h.stage = plan.StageReady
+		return nil
 	case stopped:
-		h.stage = plan.StageAccepted
-		return nil
 	case errors.Is(err, errDisk):
-		h.stage = plan.StageAccepted
 		r.inTrouble(err)
-		return nil
 	case errors.Is(err, errImage):
 		return r.fail(h, protocol.FailureProgram, err.Error())
 	case errors.Is(err, errImageRoom):
 		return r.fail(h, protocol.FailureAbandoned, err.Error())
+	case !retry(h, err):
+		return r.fail(h, protocol.FailureInput, err.Error())
 	}
-	if retry(h, err) {
-		h.stage = plan.StageAccepted
-		return nil
-	}
-	return r.fail(h, protocol.FailureInput, err.Error())
+	h.stage = plan.StageAccepted // it is fetched again later
+	return nil
 }
 
 const maxRetries = 5 // how often a transfer that failed is tried again
@@ -212,15 +206,10 @@ type pieces struct {
 	in   *task.InputRange
 	list task.PieceList
 
-	next   int64 // the piece that follows the last one that was read
-	ahead  int64 // how many pieces are fetched ahead now
-	early  map[int64]*early
-	behind sync.WaitGroup // what works on early pieces
-}
-
-type early struct {
-	done chan struct{}
-	file *cached // once done; nil: it could not be had
+	next   int64                  // the piece that follows the last one that was read
+	ahead  int64                  // how many pieces are fetched ahead now
+	early  map[int64]chan *cached // each delivers a piece that is fetched ahead, or nil if that failed
+	behind sync.WaitGroup         // what works on early pieces
 }
 
 // piece is a sandbox.InputFile's Piece. It waits until somebody answers or ctx ends.
@@ -231,18 +220,15 @@ func (p *pieces) piece(ctx context.Context, n int64, b []byte) error {
 	}
 	defer f.Close()
 	p.readAhead(ctx, n)
-	if _, err := io.ReadFull(io.NewSectionReader(f, 0, f.size), b); err != nil {
-		return diskError(err)
-	}
-	return nil
+	_, err = io.ReadFull(f.content(), b)
+	return diskError(err)
 }
 
 func (p *pieces) get(ctx context.Context, n int64) (*cached, error) {
 	if e := p.early[n]; e != nil {
 		delete(p.early, n)
-		<-e.done
-		if e.file != nil {
-			return e.file, nil
+		if f := <-e; f != nil {
+			return f, nil
 		}
 	}
 	return p.take(ctx, n)
@@ -271,11 +257,11 @@ func (p *pieces) readAhead(ctx context.Context, n int64) {
 		if p.early[k] != nil {
 			continue
 		}
-		e := &early{done: make(chan struct{})}
+		e := make(chan *cached, 1)
 		p.early[k] = e
 		p.behind.Go(func() {
-			e.file, _ = p.take(ctx, k) // an error comes again when the program reads it
-			close(e.done)
+			f, _ := p.take(ctx, k) // an error comes again when the program reads it
+			e <- f
 		})
 	}
 }
@@ -283,9 +269,8 @@ func (p *pieces) readAhead(ctx context.Context, n int64) {
 func (p *pieces) drop() {
 	for _, e := range p.early {
 		p.behind.Go(func() {
-			<-e.done
-			if e.file != nil {
-				_ = e.file.Close()
+			if f := <-e; f != nil {
+				_ = f.Close()
 			}
 		})
 	}
@@ -305,7 +290,7 @@ func (r *run) pieceList(ctx context.Context, in *task.InputRange) (task.PieceLis
 	}
 	defer f.Close()
 	list := make(task.PieceList, f.size)
-	if _, err := io.ReadFull(io.NewSectionReader(f, 0, f.size), list); err != nil {
+	if _, err := io.ReadFull(f.content(), list); err != nil {
 		return nil, diskError(err)
 	}
 	if err := list.Check(in.Length); err != nil {

@@ -25,7 +25,7 @@ func discardImage(dir string) (string, error) { return image.Discard(dir) }
 // gatherImage returns the folder of an image, which is fetched and unpacked if need be. Its layers stay in the cache
 // as other files do, so the next version of the image fetches only those that differ.
 func (r *run) gatherImage(ctx context.Context, manifest *cached) (*cached, error) {
-	text, err := io.ReadAll(io.NewSectionReader(manifest, 0, manifest.size))
+	text, err := io.ReadAll(manifest.content())
 	if err != nil {
 		return nil, diskError(err)
 	}
@@ -57,11 +57,7 @@ func (c *cache) takeImage(ctx context.Context, m *image.Manifest, layer func(ima
 			return nil, err
 		}
 	}
-	folder, err := os.Open(c.path(name))
-	if err != nil {
-		return nil, diskError(err)
-	}
-	return &cached{File: folder, size: m.Unpacked}, nil
+	return c.open(name, m.Unpacked)
 }
 
 // awaitRoom waits until tasks that use other images have ended, if need be.
@@ -116,7 +112,7 @@ func (c *cache) unpack(ctx context.Context, m *image.Manifest, layer func(image.
 		return struct {
 			io.Reader
 			io.Closer
-		}{io.NewSectionReader(f, 0, f.size), f}, nil
+		}{f.content(), f}, nil
 	})
 	switch {
 	case err == nil || fetching != nil || ctx.Err() != nil:

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/sheafgrid/sheaf/client/plan"
+	"github.com/sheafgrid/sheaf/internal/sandbox"
 	"github.com/sheafgrid/sheaf/task"
 )
 
@@ -33,8 +34,8 @@ func TestInterruptible(t *testing.T) {
 	} {
 		a := &Agent{saved: saved, room: &room{}}
 		g := &gauge{}
-		g.cpu.Store(int64(c.took))
-		a.status.Tasks = []TaskStatus{{Attempt: 7, Stage: plan.StageReady}, {Attempt: c.id, Stage: c.stage, began: time.Now().Add(-2 * long), gauge: g}}
+		g.set(sandbox.Progress{CPU: c.took})
+		a.status.Tasks = []TaskStatus{{Subject: Subject{Attempt: 7}, Stage: plan.StageReady}, {Subject: Subject{Attempt: c.id}, Stage: c.stage, began: time.Now().Add(-2 * long), gauge: g}}
 		if got := a.Interruptible(time.Minute); got != c.want {
 			t.Errorf("%s: %v", name, got)
 		}

@@ -18,7 +18,7 @@ const leaveWithin = 3 * time.Second // how long the end may take: somebody waits
 // leave delivers results and lets others have the other tasks, because this machine stops computing. It keeps those
 // with a saved state, in case it starts again soon: they cost the most to compute again.
 func (r *run) leave() error {
-	if r.cfg.Returns() || r.cfg.Referee != "" || !r.link.enrolled || r.contact.Trouble != "" || len(r.queue) == 0 && r.link.request == nil {
+	if r.cfg.Returns() || r.cfg.Referee != "" || !r.link.Enrolled || r.contact.Trouble != "" || len(r.queue) == 0 && r.link.Request == nil {
 		return nil
 	}
 	ctx, cancel := context.WithTimeout(context.Background(), leaveWithin)
@@ -32,11 +32,11 @@ func (r *run) leave() error {
 			}
 		}
 		if !r.contact.Busy && !r.contact.NotBefore.After(time.Now()) && (!offered || r.has(plan.StageReportable)) {
-			before := r.link.request
+			before := r.link.Request
 			if err := r.call(ctx, r.Rules(), 0, 0); err != nil {
 				return err
 			}
-			offered = offered || r.link.request != before && r.link.request.Purpose == protocol.PurposeExchange
+			offered = offered || r.link.Request != before && r.link.Request.Purpose == protocol.PurposeExchange
 		}
 		if offered && !r.contact.Busy && !r.has(plan.StageUploading, plan.StageReportable) {
 			break
@@ -76,7 +76,7 @@ const farewellLasts task.Millis = 10 * 60_000
 // delivers small results, and holds only the tasks that have a saved state. It is the only request of a session of its
 // own, since the journal will never hear of it (R2).
 func (r *run) prepareFarewell(rules plan.Rules) error {
-	if r.cfg.Farewell == nil || !r.link.enrolled {
+	if r.cfg.Farewell == nil || !r.link.Enrolled {
 		return nil
 	}
 	now, known := r.remote.Now()
@@ -97,12 +97,8 @@ func (r *run) prepareFarewell(rules plan.Rules) error {
 	if bytes.Equal(payload, r.farewell.Payload) && now-r.farewell.Opened < farewellLasts {
 		return nil
 	}
-	session, err := remote.DrawSession()
-	if err != nil {
-		return err
-	}
 	r.farewell = protocol.Envelope{
-		Version: protocol.Version, Cluster: r.link.owner.Cluster, Session: session, Opened: now,
+		Version: protocol.Version, Cluster: r.link.Owner.Cluster, Session: remote.DrawSession(), Opened: now,
 		Number: 1, Purpose: protocol.PurposeExchange, Payload: payload,
 	}
 	r.farewell.Sign(r.who.Host)

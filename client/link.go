@@ -1,6 +1,7 @@
 package client
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -23,13 +24,9 @@ import (
 )
 
 type link struct {
-	owner       *journal.Owner   // nil: no cluster has answered yet
-	session     *journal.Session // nil: one must be opened
-	request     *journal.Request // on its way
-	paused      bool             // no task could run when the request was made
-	enrolled    bool
-	members     []protocol.Member
-	fingerprint task.Digest
+	journal.Link // as the journal has it, except that Session is nil when a new one must be opened
+
+	paused bool // no task could run when the request was made
 
 	failure  error // of the last request; nil: it was answered
 	refusals int   // in a row
@@ -39,21 +36,17 @@ type link struct {
 	overtook bool // see overtake
 }
 
-func (l *link) restore(s journal.State) {
-	*l = link{owner: s.Owner, session: s.Session, request: s.Request, enrolled: s.Enrolled, members: s.Members, fingerprint: s.Fingerprint}
-}
-
 func (r *run) call(ctx context.Context, rules plan.Rules, want int, rest time.Duration) error {
 	switch l := &r.link; {
-	case l.request != nil:
+	case l.Request != nil:
 		r.transmit(ctx)
-	case l.owner == nil || l.session == nil:
+	case l.Owner == nil || l.Session == nil:
 		r.contact.Busy = true
 		r.work(func() func() error {
 			view, err := r.remote.Cluster(ctx)
 			return func() error { return r.clusterKnown(ctx, view, err) }
 		})
-	case !l.enrolled:
+	case !l.Enrolled:
 		return r.request(ctx, protocol.PurposeEnrol, protocol.Enrol{
 			Account: r.who.Account, AccountName: r.cfg.AccountName, HostName: r.cfg.HostName,
 			Certificate: r.who.Certificate, Facts: r.facts(rules), Referee: r.cfg.Referee,
@@ -73,7 +66,7 @@ func (r *run) clusterKnown(ctx context.Context, view protocol.ClusterView, err e
 	case ctx.Err() != nil:
 		return nil
 	case errors.Is(err, remote.ErrOtherCluster), protocol.HasCode(err, protocol.CodeVersion),
-		l.owner == nil && (errors.Is(err, remote.ErrNotCoordinator) || errors.Is(err, remote.ErrNotTrusted)):
+		l.Owner == nil && (errors.Is(err, remote.ErrNotCoordinator) || errors.Is(err, remote.ErrNotTrusted)):
 		return err // waiting would not help
 	case err != nil:
 		r.putOff(0, capital(err.Error())+".")
@@ -83,14 +76,11 @@ func (r *run) clusterKnown(ctx context.Context, view protocol.ClusterView, err e
 	if err := r.journal.SetOwner(owner); err != nil {
 		return err
 	}
-	id, err := remote.DrawSession()
-	if err != nil {
-		return err
-	}
+	id := remote.DrawSession()
 	if err := r.journal.OpenSession(id, view.Time); err != nil {
 		return err
 	}
-	l.owner, l.session, l.request = &owner, &journal.Session{ID: id, Opened: view.Time}, nil
+	l.Owner, l.Session, l.Request = &owner, &journal.Session{ID: id, Opened: view.Time}, nil
 	r.unsend()
 	r.contact = plan.Contact{} // the next step comes at once
 	r.tell(EventSession, nil, "")
@@ -101,8 +91,8 @@ func (r *run) clusterKnown(ctx context.Context, view protocol.ClusterView, err e
 func (r *run) request(ctx context.Context, purpose protocol.Purpose, payload any, reports []*held, want uint16) error {
 	l := &r.link
 	e := protocol.Envelope{
-		Version: protocol.Version, Cluster: l.owner.Cluster, Session: l.session.ID, Opened: l.session.Opened,
-		Number: l.session.Last + 1, Purpose: purpose, Payload: wire.Marshal(payload),
+		Version: protocol.Version, Cluster: l.Owner.Cluster, Session: l.Session.ID, Opened: l.Session.Opened,
+		Number: l.Session.Last + 1, Purpose: purpose, Payload: wire.Marshal(payload),
 	}
 	e.Sign(r.who.Host)
 	q := journal.Request{Number: e.Number, Purpose: purpose, Frame: e.Encode(), Want: want}
@@ -112,8 +102,8 @@ func (r *run) request(ctx context.Context, purpose protocol.Purpose, payload any
 	if err := r.journal.Sent(q); err != nil {
 		return err
 	}
-	l.session.Last = e.Number
-	l.request = &q
+	l.Session.Last = e.Number
+	l.Request = &q
 	for _, h := range reports {
 		h.stage = plan.StageSent
 	}
@@ -123,7 +113,7 @@ func (r *run) request(ctx context.Context, purpose protocol.Purpose, payload any
 
 func (r *run) transmit(ctx context.Context) {
 	r.contact.Busy = true
-	q := r.link.request
+	q := r.link.Request
 	r.work(func() func() error {
 		reply, err := r.remote.Send(ctx, q.Frame)
 		return func() error { return r.answered(ctx, q, reply, err) }
@@ -174,10 +164,8 @@ func (r *run) exchange(rules plan.Rules, want int) (protocol.Exchange, []*held) 
 	queue := r.planned(time.Now())
 	x.Prefer = r.learned.shares.Prefer(&rules, &queue, want)
 	var reports []*held
-	most, room := protocol.MaxReports, usualExchange
-	if r.link.most > 0 {
-		most = r.link.most // one of many was refused: find out which
-	}
+	most := cmp.Or(r.link.most, protocol.MaxReports) // fewer if one of many was refused, to find out which
+	room := usualExchange
 	for _, h := range r.queue {
 		if h.stage == plan.StageReportable && len(reports) < most {
 			size := reportSize(&h.result.Report)
@@ -212,17 +200,17 @@ func (r *run) unsend() {
 }
 
 func (r *run) noteMembers() error {
-	if fingerprint := r.remote.Fingerprint(); fingerprint != r.link.fingerprint {
+	if fingerprint := r.remote.Fingerprint(); fingerprint != r.link.Fingerprint {
 		if err := r.journal.SetFingerprint(fingerprint); err != nil {
 			return err
 		}
-		r.link.fingerprint = fingerprint
+		r.link.Fingerprint = fingerprint
 	}
 	members := r.remote.Members()
-	if len(members) == 0 || slices.Equal(members, r.link.members) {
+	if len(members) == 0 || slices.Equal(members, r.link.Members) {
 		return nil
 	}
-	r.link.members = members
+	r.link.Members = members
 	return r.journal.SetMembers(members)
 }
 
@@ -255,10 +243,10 @@ func (r *run) answered(ctx context.Context, q *journal.Request, reply *protocol.
 }
 
 func (r *run) settled(a journal.Answer) error {
-	if err := r.journal.Answered(r.link.request.Number, a); err != nil {
+	if err := r.journal.Answered(r.link.Request.Number, a); err != nil {
 		return err
 	}
-	r.link.request = nil
+	r.link.Request = nil
 	return nil
 }
 
@@ -269,7 +257,7 @@ func (r *run) enrolled() error {
 	if err := r.journal.SetEnrolled(true); err != nil {
 		return err
 	}
-	r.link.enrolled = true
+	r.link.Enrolled = true
 	r.link.refusals = 0
 	r.contact = plan.Contact{} // the first exchange comes at once
 	r.tell(EventEnrolled, nil, "")
@@ -361,7 +349,7 @@ func (r *run) refused(q *journal.Request, no *protocol.Error) error {
 		return no
 	case protocol.CodeSession:
 		// The session is too old. Reports are sent again, and recognized if they had arrived.
-		r.link.session, r.link.request = nil, nil // the journal gives it up when the next one is opened
+		r.link.Session, r.link.Request = nil, nil // the journal gives it up when the next one is opened
 		r.again(no)
 		return nil
 	}
@@ -373,8 +361,8 @@ func (r *run) refused(q *journal.Request, no *protocol.Error) error {
 	}
 	r.unsend()
 	r.tell(EventRefused, nil, no.Text)
-	if no.Code == protocol.CodeUnknownKey && r.link.enrolled {
-		r.link.enrolled = false
+	if no.Code == protocol.CodeUnknownKey && r.link.Enrolled {
+		r.link.Enrolled = false
 		r.again(no)
 		return r.journal.SetEnrolled(false)
 	}

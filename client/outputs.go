@@ -243,7 +243,7 @@ type outputFile struct{ *os.File }
 
 func (f outputFile) Read(b []byte) (int, error) {
 	n, err := f.File.Read(b)
-	if err != nil && !errors.Is(err, io.EOF) {
+	if !errors.Is(err, io.EOF) {
 		err = diskError(err)
 	}
 	return n, err
@@ -265,19 +265,15 @@ func (r *run) uploaded(ctx context.Context, h *held, err error) error {
 		h.reportable()
 		return nil
 	case stopped:
-		h.stage = plan.StageFinished
-		return nil
 	case errors.Is(err, errDisk) && !errors.Is(err, fs.ErrNotExist):
 		// The file may be readable again later, and the result is worth the wait.
 		r.inTrouble(err)
-		h.stage, h.retryAt = plan.StageFinished, r.trouble.until
-		return nil
+		h.retryAt = r.trouble.until
+	case errors.Is(err, errDisk) || !retry(h, err):
+		return r.withdraw(h, fmt.Sprintf("the task's outputs could not be uploaded: %v", err))
 	}
-	if !errors.Is(err, errDisk) && retry(h, err) {
-		h.stage = plan.StageFinished
-		return nil
-	}
-	return r.withdraw(h, fmt.Sprintf("the task's outputs could not be uploaded: %v", err))
+	h.stage = plan.StageFinished // it is uploaded again later
+	return nil
 }
 
 func (r *run) withdraw(h *held, text string) error {

@@ -46,7 +46,7 @@ type run struct {
 func newRun(a *Agent) *run {
 	now := time.Now()
 	r := &run{Agent: a, began: now, events: make(chan func() error), index: map[task.AttemptID]*held{}}
-	r.link.restore(a.stored)
+	r.link.Link = a.stored.Link
 	r.traffic = traffic{Traffic: a.stored.Traffic, recorded: a.stored.Traffic}
 	r.learned.restore(a.stored.Learned, a.stored.Shares)
 	for _, j := range a.stored.Held {
@@ -59,7 +59,7 @@ func newRun(a *Agent) *run {
 func (r *run) loop(ctx context.Context) error {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
-	if r.link.request != nil {
+	if r.link.Request != nil {
 		r.transmit(ctx) // it was on its way when the program ended
 	}
 	var err error
@@ -98,6 +98,9 @@ func (r *run) step(ctx context.Context) (done bool, err error) {
 	d := plan.Decide(now, rules, machine, queue)
 	r.learn(now, d.Free)
 	r.free = d.Free
+	for i, h := range r.queue {
+		h.reason = d.Attempts[i]
+	}
 	for _, action := range d.Actions {
 		if action.Kind == plan.GiveBack && action.Reason.Code == plan.CodeTooLong {
 			r.learned.declined.Note(now)
@@ -112,11 +115,7 @@ func (r *run) step(ctx context.Context) (done bool, err error) {
 	if machine.Asleep {
 		r.allPaused()
 	}
-	reasons := map[task.AttemptID]plan.Reason{}
-	for i, a := range queue.Attempts {
-		reasons[a.ID] = d.Attempts[i]
-	}
-	r.publish(rules, revision, &d, reasons)
+	r.publish(rules, revision, &d)
 	if err := r.prepareFarewell(rules); err != nil {
 		return false, err
 	}
@@ -126,16 +125,8 @@ func (r *run) step(ctx context.Context) (done bool, err error) {
 
 // aside reports whether nothing is computed here now, by the rules or because other programs need all processors.
 func (r *run) aside() bool {
-	runs, now := 0, time.Now()
-	for _, h := range r.queue {
-		if h.stage == plan.StageRunning {
-			runs++
-			if !r.room.crowded(h.hold, now) {
-				return false
-			}
-		}
-	}
-	return !r.free || runs > 0
+	computes := func(h *held) bool { return h.stage == plan.StageRunning && !r.room.crowded(h.hold, time.Now()) }
+	return !slices.ContainsFunc(r.queue, computes) && (!r.free || r.runs() > 0)
 }
 
 func (r *run) planned(now time.Time) plan.Queue {
@@ -145,9 +136,7 @@ func (r *run) planned(now time.Time) plan.Queue {
 		a.Saved = a.Stage <= plan.StageHeld && r.saved.has(a.ID)
 		q.Attempts = append(q.Attempts, a)
 	}
-	if text := r.remote.Trouble(); text != "" {
-		q.Contact.Trouble = text
-	}
+	q.Contact.Trouble = cmp.Or(r.remote.Trouble(), r.contact.Trouble)
 	return q
 }
 

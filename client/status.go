@@ -8,7 +8,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"math"
 	"os"
 	"slices"
 	"time"
@@ -44,21 +43,30 @@ type Status struct {
 	Doubted      bool        // others did not confirm one of its results, and the cluster holds that against it
 }
 
+// Subject identifies the attempt that a status or an event is about.
+type Subject struct {
+	Attempt task.AttemptID
+	Job     task.JobID
+	Level   uint8
+	Index   uint64
+	Project string
+	App     string
+}
+
+func (h *held) subject() Subject {
+	a := &h.attempt
+	return Subject{a.ID, a.Task.Job, a.Task.Level, a.Task.Index, a.Version.Project, a.Version.App}
+}
+
 // TaskStatus is one task that is held.
 type TaskStatus struct {
-	Attempt  task.AttemptID
-	Job      task.JobID
-	Level    uint8
-	Index    uint64
-	Project  string
-	App      string
+	Subject
 	Stage    plan.Stage
 	Reason   plan.Reason
 	Deadline time.Time
 	Running  time.Duration // since it began to run, where it does
 	CPU      time.Duration // processor time that it has used, where it runs
 	Work     uint64        // instructions counted when it last called the system
-	Limit    uint64        // instructions that it may do
 	Crowded  bool          // it is at StageRunning, but has made way for other programs for a while
 	Done     float64       // how much of its work is done, as it says, from 0 to 1; 0: it says nothing
 
@@ -99,14 +107,12 @@ func (c *Counts) count(a protocol.Ack, r *protocol.Report) {
 	}
 }
 
-func (r *run) publish(rules plan.Rules, revision uint64, d *plan.Decision, reasons map[task.AttemptID]plan.Reason) {
+func (r *run) publish(rules plan.Rules, revision uint64, d *plan.Decision) {
 	var tasks []TaskStatus
 	for _, h := range r.queue {
 		t := &h.attempt.Task
 		s := TaskStatus{
-			Attempt: h.attempt.ID, Job: t.Job, Level: t.Level, Index: t.Index,
-			Project: h.attempt.Version.Project, App: h.attempt.Version.App,
-			Stage: h.stage, Reason: reasons[h.attempt.ID], Deadline: h.deadline, Limit: t.Limits.Work,
+			Subject: h.subject(), Stage: h.stage, Reason: h.reason, Deadline: h.deadline,
 			began: h.began, limits: t.Limits, gauge: h.gauge, hold: h.hold, pace: r.learned.paces.Of(t.Program), reached: h.reached,
 		}
 		if h.stage == plan.StageHeld {
@@ -117,14 +123,14 @@ func (r *run) publish(rules plan.Rules, revision uint64, d *plan.Decision, reaso
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	s := &r.status
-	s.Enrolled, s.Rules, s.Revision, s.Reason, s.Barred = r.link.enrolled, rules, revision, d.Reason, d.Barred
-	s.Tasks, s.Counts, s.Members, s.NextCall = tasks, r.counts, r.link.members, d.NextCall
+	s.Enrolled, s.Rules, s.Revision, s.Reason, s.Barred = r.link.Enrolled, rules, revision, d.Reason, d.Barred
+	s.Tasks, s.Counts, s.Members, s.NextCall = tasks, r.counts, r.link.Members, d.NextCall
 	s.Failure, s.PassedBy, s.Doubted, s.Trouble = cmp.Or(r.remote.Failure(), r.link.failure), r.contact.Reason, r.lastFound != protocol.Found{}, ""
 	if time.Now().Before(r.trouble.until) {
 		s.Trouble = r.trouble.text
 	}
-	if r.link.owner != nil {
-		s.Cluster = r.link.owner.Cluster
+	if r.link.Owner != nil {
+		s.Cluster = r.link.Owner.Cluster
 	}
 }
 
@@ -141,12 +147,9 @@ func (a *Agent) Status() Status {
 	s.Tasks, s.Members = nil, slices.Clone(s.Members)
 	for _, t := range tasks {
 		if t.gauge != nil {
-			t.Running = time.Since(t.began)
-			if !t.still.IsZero() {
-				t.Running = t.still.Sub(t.began)
-			}
-			t.CPU, t.Work = time.Duration(t.gauge.cpu.Load()), t.gauge.work.Load()
-			t.Done = math.Float64frombits(t.gauge.done.Load())
+			t.Running = cmp.Or(t.still, time.Now()).Sub(t.began)
+			p := t.gauge.read()
+			t.CPU, t.Work, t.Done = p.CPU, p.Work, p.Done
 			t.Crowded = t.Stage == plan.StageRunning && a.room.crowded(t.hold, time.Now())
 		}
 		t.progress = t.gauge.progress(t.limits, t.Running, t.reached)
@@ -182,13 +185,8 @@ const (
 // Event is something that happened, for people and programs that watch.
 type Event struct {
 	Kind    EventKind
-	Text    string         // a sentence, where there is more to say
-	Attempt task.AttemptID // of events about one attempt; otherwise 0
-	Job     task.JobID
-	Level   uint8
-	Index   uint64
-	Project string
-	App     string
+	Text    string       // a sentence, where there is more to say
+	Subject              // its Attempt is 0 unless the event is about one attempt
 	Ack     protocol.Ack // of EventAcknowledged
 	Reason  task.Reason  // of EventPassedBy
 	Cluster string       // where the machine computes for several: which one, as its owner names it; "": the first
@@ -201,9 +199,7 @@ func (r *run) tell(kind EventKind, h *held, text string) {
 func (r *run) send(e Event, h *held) {
 	attrs := []any{"event", string(e.Kind)}
 	if h != nil {
-		t := &h.attempt.Task
-		e.Attempt, e.Job, e.Level, e.Index = h.attempt.ID, t.Job, t.Level, t.Index
-		e.Project, e.App = h.attempt.Version.Project, h.attempt.Version.App
+		e.Subject = h.subject()
 		attrs = append(attrs, "attempt", e.Attempt, "job", e.Job.String(), "level", e.Level, "index", e.Index, "project", e.Project, "app", e.App)
 	}
 	if e.Ack != 0 {
@@ -244,8 +240,7 @@ func (r *run) found(f *protocol.Found) {
 		text += fmt.Sprintf("This machine must first repeat %d tasks with known results. If it gets them right, it will receive work as before. ", f.Trials)
 	}
 	text += "The usual causes are bad memory and overclocking."
-	e := Event{Kind: EventFound, Text: text, Job: f.Job, Level: f.Level, Index: f.Index, Project: f.Project, App: f.App}
-	r.send(e, nil)
+	r.send(Event{Kind: EventFound, Text: text, Subject: Subject{Job: f.Job, Level: f.Level, Index: f.Index, Project: f.Project, App: f.App}}, nil)
 }
 
 // passedBy tells, once for each reason, why this machine gets no work, if its owner could change that.

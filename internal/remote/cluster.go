@@ -293,14 +293,11 @@ func (r *Remote) noteTrouble(err error) {
 }
 
 func sentence(err error) string {
-	text := []rune(err.Error())
-	if len(text) > 0 && text[0] >= 'a' && text[0] <= 'z' && !strings.HasPrefix(string(text), "http") {
-		text[0] += 'A' - 'a'
+	text := strings.TrimSuffix(err.Error(), ".") + "."
+	if text[0] >= 'a' && text[0] <= 'z' && !strings.HasPrefix(text, "http") {
+		return strings.ToUpper(text[:1]) + text[1:]
 	}
-	if n := len(text); n > 0 && text[n-1] != '.' {
-		text = append(text, '.')
-	}
-	return string(text)
+	return text
 }
 
 // pause is how long to wait before the next round: longer each time, and not less than somebody asked for.

@@ -31,7 +31,7 @@ type Downloader struct {
 func NewDownloader(r *Remote) *Downloader {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	return &Downloader{remote: r, mirrors: newMirrorList(), sources: map[sourceKey]*source{}, turn: r.cfg.Random.IntN(1 << 20)}
+	return &Downloader{remote: r, mirrors: mirrorList{lock: make(chan struct{}, 1)}, sources: map[sourceKey]*source{}, turn: r.cfg.Random.IntN(1 << 20)}
 }
 
 // Site says where a machine is, which decides where it downloads.
@@ -45,6 +45,10 @@ type Transfer struct {
 	d     *Downloader
 	blob  task.Digest
 	tiers [][]*source // the cache, then mirrors from near to far; coordinators follow
+
+	// failover turns racing off. Each part is asked for by Range, and like any other call it moves to the next
+	// coordinator only if one fails or falls silent.
+	failover bool
 
 	seed     maphash.Seed
 	receipts []receipt
@@ -155,8 +159,10 @@ func (t *Transfer) Blame(content io.ReaderAt, offset, length int64) {
 
 // fetch fills in a part. If every source has failed once, it waits for the coordinators like any other call.
 func (t *Transfer) fetch(ctx context.Context, p *part) error {
-	if done, err := t.race(ctx, p); done {
-		return err
+	if !t.failover {
+		if done, err := t.race(ctx, p); done {
+			return err
+		}
 	}
 	for {
 		err := t.d.remote.try(ctx, func(ctx context.Context, at protocol.Address) error {

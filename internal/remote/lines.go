@@ -60,14 +60,6 @@ type line struct {
 
 var started = time.Now() // a time to count from that no setting of the clock moves
 
-// lastContact is when something came from an address; zero if that is not known.
-func (l *lines) lastContact(a protocol.Address) time.Time {
-	if last := l.client(a).last.Load(); last != 0 {
-		return started.Add(time.Duration(last))
-	}
-	return time.Time{}
-}
-
 func (l *lines) client(a protocol.Address) *line {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -113,7 +105,7 @@ func (r *Remote) monitor(ctx context.Context, at protocol.Address) (_ context.Co
 	ctx, cancel := context.WithCancelCause(ctx)
 	go func() {
 		for next := silentAfter; pace.Sleep(ctx, next); next = min(2*next, longestSilence) {
-			if last := r.lines.lastContact(at); !last.IsZero() && time.Since(last) < next {
+			if last := r.lines.client(at).last.Load(); last != 0 && time.Since(started)-time.Duration(last) < next {
 				next = silentAfter / 2
 				continue
 			}
@@ -202,8 +194,8 @@ const (
 
 // watchdog ends a context when nobody has reset it for a while.
 type watchdog struct {
-	ctx   context.Context
-	timer *time.Timer
+	ctx context.Context
+	*time.Timer
 	limit time.Duration
 }
 
@@ -212,12 +204,10 @@ func watch(ctx context.Context, limit time.Duration) (_ context.Context, w *watc
 	ctx, cancel := context.WithCancelCause(ctx)
 	w = &watchdog{ctx, time.AfterFunc(limit, func() { cancel(errStalled) }), limit}
 	return ctx, w, func() {
-		w.timer.Stop()
+		w.Stop()
 		cancel(nil)
 	}
 }
-
-func (w *watchdog) reset(limit time.Duration) { w.timer.Reset(limit) }
 
 // reader resets the watchdog whenever something is read, and says why reading failed.
 func (w *watchdog) reader(r io.Reader) io.Reader { return watchedReader{r, w} }
@@ -230,7 +220,7 @@ type watchedReader struct {
 func (r watchedReader) Read(b []byte) (int, error) {
 	n, err := r.r.Read(b)
 	if n > 0 {
-		r.dog.reset(r.dog.limit)
+		r.dog.Reset(r.dog.limit)
 	}
 	if cause := context.Cause(r.dog.ctx); cause != nil && err != nil && err != io.EOF {
 		err = cause

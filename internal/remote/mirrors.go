@@ -24,8 +24,6 @@ type mirrorList struct {
 	refresh time.Time
 }
 
-func newMirrorList() mirrorList { return mirrorList{lock: make(chan struct{}, 1)} }
-
 // get returns the mirrors that this machine may call. If the cluster does not answer, the last list stays in use.
 func (l *mirrorList) get(ctx context.Context, r *Remote) []protocol.Mirror {
 	select {

@@ -135,7 +135,6 @@ func proxyAt(err error) string {
 func plain(err error) string {
 	var dns *net.DNSError
 	var addr *net.OpError
-	var u *url.Error
 	switch {
 	case errors.Is(err, errSilent):
 		return errSilent.Error()
@@ -145,8 +144,8 @@ func plain(err error) string {
 		return "no such host"
 	case errors.As(err, &addr) && addr.Err != nil:
 		err = addr.Err
-	case errors.As(err, &u):
-		err = u.Err
+	default:
+		err = WithoutURL(err)
 	}
 	text := err.Error()
 	if i := strings.LastIndex(text, ": "); i >= 0 && errors.As(err, &addr) {

@@ -4,10 +4,8 @@ import (
 	"bytes"
 	"cmp"
 	"context"
-	"errors"
 	"fmt"
 	"io"
-	"net/url"
 	"strconv"
 	"strings"
 	"sync/atomic"
@@ -47,6 +45,7 @@ type request struct {
 	blob           task.Digest
 	offset, length int64
 	mayEnd         bool
+	failover       bool // see Transfer
 	began          time.Time
 	received       atomic.Int64 // bytes of the body, before decompression
 
@@ -58,7 +57,7 @@ type request struct {
 
 func (t *Transfer) newRequest(s *source, p *part) *request {
 	have := int64(len(p.data))
-	return &request{remote: t.d.remote, source: s, blob: t.blob, offset: p.offset + have, length: p.length - have, mayEnd: p.mayEnd, began: time.Now()}
+	return &request{remote: t.d.remote, source: s, blob: t.blob, offset: p.offset + have, length: p.length - have, mayEnd: p.mayEnd, failover: t.failover, began: time.Now()}
 }
 
 func (q *request) run(ctx context.Context) {
@@ -79,7 +78,7 @@ func (q *request) open(ctx context.Context) (*http.Response, error) {
 	whole := q.source.at.Base + protocol.PathBlobs + q.blob.String()
 	byRange := http.Header{"Accept-Encoding": {"identity"}, "Range": {fmt.Sprintf("bytes=%d-%d", q.offset, q.offset+q.length-1)}}
 	address, header := q.source.at.Base+protocol.PartPath(q.blob, q.offset, q.length), http.Header{"Accept-Encoding": {acceptedEncoding}}
-	rangesOnly := time.Now().Unix() < q.source.rangesOnly.Load()
+	rangesOnly := q.failover || time.Now().Unix() < q.source.rangesOnly.Load()
 	if rangesOnly {
 		address, header = whole, byRange.Clone()
 	}
@@ -126,6 +125,9 @@ func (q *request) get(ctx context.Context, address string, header http.Header) (
 		return nil, &ownError{err}
 	}
 	req.Header = header
+	if q.failover {
+		return q.remote.roundTrip(q.source.at, req)
+	}
 	resp, err := q.remote.lines.client(q.source.at).Do(req)
 	if err != nil {
 		return nil, q.broken(cmp.Or(context.Cause(ctx), err)) // the cause says more than "context canceled"
@@ -212,10 +214,7 @@ func (q *request) broken(err error) error {
 	if q.source.kind == coordinator {
 		return unreachable(q.source.at.Base, err)
 	}
-	if u := (*url.Error)(nil); errors.As(err, &u) {
-		return u.Err
-	}
-	return err
+	return WithoutURL(err)
 }
 
 type countedReader struct {

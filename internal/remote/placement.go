@@ -25,17 +25,16 @@ const assumedRate = 1 << 20 // bytes a second at which an earlier run is taken t
 // placement decides which member gets an upload. Any member stores a blob on a majority, so uploads are spread over all
 // of them. The part of a large blob that has arrived is known to one member only, so the upload stays there.
 type placement struct {
-	remote  *Remote
+	*outgoing
 	attempt task.AttemptID // zero: the blob is not an output
-	digest  task.Digest
-	size    int64
-	begin   func(at protocol.Address) *upload
 
 	uploads   map[protocol.Address]*upload // to the members that were tried
 	holder    protocol.Address             // has the beginning from an earlier run; zero: none has
 	refused   bool                         // a member asked for a retry
 	malformed int                          // how often the blob did not arrive whole
 }
+
+func (p *placement) begin(at protocol.Address) *upload { return &upload{outgoing: p.outgoing, at: at} }
 
 func (p *placement) run(ctx context.Context) error {
 	if p.size >= resumeFrom {

@@ -352,12 +352,10 @@ func (r *Remote) NewSession(key ed25519.PrivateKey) *Session {
 }
 
 // DrawSession draws the id of a new session.
-func DrawSession() (task.SessionID, error) {
+func DrawSession() task.SessionID {
 	var b [8]byte
-	if _, err := cryptorand.Read(b[:]); err != nil {
-		return 0, fmt.Errorf("generating a session ID: %w", err)
-	}
-	return task.SessionID(binary.BigEndian.Uint64(b[:])), nil
+	_, _ = cryptorand.Read(b[:]) // it never fails
+	return task.SessionID(binary.BigEndian.Uint64(b[:]))
 }
 
 // Call sends a request with a payload of package protocol and returns its answer. It is carried out at most once. Where
@@ -384,10 +382,7 @@ func (s *Session) call(ctx context.Context, purpose protocol.Purpose, payload an
 		if err != nil {
 			return nil, err
 		}
-		if s.id, err = DrawSession(); err != nil {
-			return nil, err
-		}
-		s.opened = view.Time
+		s.id, s.opened = DrawSession(), view.Time
 	}
 	s.number++
 	e := &protocol.Envelope{

@@ -56,9 +56,9 @@ func (r *Remote) store(ctx context.Context, key ed25519.PrivateKey, path string,
 		protocol.HeaderAlive:     {protocol.AliveWanted},
 		"Content-Type":           {"application/octet-stream"},
 	}
-	p := &placement{remote: r, attempt: attempt, digest: blob, size: size, uploads: map[protocol.Address]*upload{}}
-	p.begin = func(at protocol.Address) *upload {
-		return &upload{remote: r, at: at, url: at.Base + path + blob.String(), digest: blob, header: header, size: size, compress: compress, open: open}
+	p := &placement{
+		outgoing: &outgoing{remote: r, path: path + blob.String(), digest: blob, header: header, size: size, shrinks: compress, open: open},
+		attempt:  attempt, uploads: map[protocol.Address]*upload{},
 	}
 	if err := p.run(ctx); err != nil {
 		return fmt.Errorf("upload of %s: %w", blob.Short(), err)
@@ -66,16 +66,21 @@ func (r *Remote) store(ctx context.Context, key ed25519.PrivateKey, path string,
 	return nil
 }
 
+// outgoing is a blob to be uploaded.
+type outgoing struct {
+	remote  *Remote
+	path    string
+	digest  task.Digest
+	header  http.Header
+	size    int64
+	shrinks bool // compressing it is worthwhile
+	open    Opener
+}
+
 // upload is one blob on its way to one coordinator.
 type upload struct {
-	remote   *Remote
-	at       protocol.Address
-	url      string
-	digest   task.Digest
-	header   http.Header
-	size     int64
-	compress bool
-	open     Opener
+	*outgoing
+	at protocol.Address
 
 	refusals int          // for being overloaded
 	reached  atomic.Int64 // the end of the furthest bytes that were sent there
@@ -155,7 +160,7 @@ func (u *upload) sendFrom(ctx context.Context, at int64, narrow bool) error {
 
 // announce sends the upload's headers without a body, with the given values for HeaderOffset and HeaderDirect.
 func (u *upload) announce(ctx context.Context, offset, direct string) (*http.Response, error) {
-	req, err := http.NewRequestWithContext(ctx, http.MethodPut, u.url, http.NoBody)
+	req, err := http.NewRequestWithContext(ctx, http.MethodPut, u.at.Base+u.path, http.NoBody)
 	if err != nil {
 		return nil, &ownError{err}
 	}
@@ -196,25 +201,25 @@ func (u *upload) part(ctx context.Context, content io.Reader, at, left int64) (w
 	defer stop()
 	settle := u.settleTime()
 	plain := &plainReader{r: io.LimitReader(content, left), left: left, dog: dog, settle: settle, moved: u.meter(at)}
-	body := io.Reader(plain)
-	if u.compress && left > 0 {
+	body, compress := io.Reader(plain), u.shrinks && u.refusals < plainAfter && left > 0
+	if compress {
 		z, end := compressed(plain)
 		defer end()
 		body = z
 	}
-	req, err := http.NewRequestWithContext(ctx, http.MethodPut, u.url, io.NopCloser(body))
+	req, err := http.NewRequestWithContext(ctx, http.MethodPut, u.at.Base+u.path, io.NopCloser(body))
 	if err != nil {
 		return false, &ownError{err}
 	}
 	req.Header = u.header.Clone()
 	req.ContentLength = left
-	if u.compress && left > 0 {
+	if compress {
 		req.ContentLength = -1
 		req.Header.Set("Content-Encoding", "zstd")
 	}
 	if left == 0 {
 		req.Body = http.NoBody
-		dog.reset(settle)
+		dog.Reset(settle)
 	}
 	if u.size >= resumeFrom || left < u.size {
 		req.Header.Set(protocol.HeaderOffset, strconv.FormatInt(at, 10))
@@ -240,7 +245,6 @@ func (u *upload) part(ctx context.Context, content io.Reader, at, left int64) (w
 	err = refusal(u.at.Base, resp)
 	if protocol.HasCode(err, protocol.CodeOverloaded) {
 		u.refusals++
-		u.compress = u.compress && u.refusals < plainAfter
 	}
 	if errors.Is(err, errTooWide) {
 		u.remote.lines.client(u.at).narrow.Store(true)
@@ -303,9 +307,9 @@ func (p *plainReader) Read(b []byte) (int, error) {
 		return n, p.failed
 	}
 	if p.left == 0 {
-		p.dog.reset(p.settle)
+		p.dog.Reset(p.settle)
 	} else if n > 0 {
-		p.dog.reset(stallTimeout)
+		p.dog.Reset(stallTimeout)
 	}
 	return n, err
 }

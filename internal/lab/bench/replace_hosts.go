@@ -64,9 +64,7 @@ func (t *replaceTest) newHost(ctx context.Context, i int) (*replaceHost, error) 
 		return nil, err
 	}
 	h.public = protocol.PublicKey(h.key)
-	if h.session, err = remote.DrawSession(); err != nil {
-		return nil, err
-	}
+	h.session = remote.DrawSession()
 	h.remote, err = remote.Open(remote.Config{
 		URLs: t.URLs(), Patience: 2 * time.Minute, Random: rand.New(rand.NewPCG(rand.Uint64(), rand.Uint64())), Logger: slog.New(slog.DiscardHandler),
 	})

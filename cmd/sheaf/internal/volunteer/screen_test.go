@@ -74,7 +74,7 @@ func TestEventView(t *testing.T) {
 	for want, e := range map[string]client.Event{
 		`{"event":"enrolled","text":""}`: {Kind: client.EventEnrolled},
 		`{"app":"count","event":"computed","index":0,"job":"aeaaaaaaaaaaaaaa","level":0,"project":"p","text":""}`: {
-			Kind: client.EventComputed, Attempt: 1, Job: [10]byte{1}, Project: "p", App: "count",
+			Kind: client.EventComputed, Subject: client.Subject{Attempt: 1, Job: [10]byte{1}, Project: "p", App: "count"},
 		},
 	} {
 		if got, err := json.Marshal(eventView(e)); err != nil || string(got) != want {
