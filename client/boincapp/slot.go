@@ -1,6 +1,7 @@
 package boincapp
 
 import (
+	"bytes"
 	"cmp"
 	"context"
 	"errors"
@@ -161,11 +162,11 @@ func (s *slot) deliver(attempts int) error {
 		}
 	}
 	if size <= boinc.MaxInStderr {
-		var result strings.Builder
+		var result bytes.Buffer
 		if err := join(&result, parts); err != nil {
 			return err
 		}
-		_, err := s.stderr.Write(boinc.ForStderr([]byte(result.String())))
+		_, err := s.stderr.Write(boinc.ForStderr(result.Bytes()))
 		return errors.Join(err, s.stderr.Sync())
 	}
 	f, err := os.Create(s.resolve(boinc.ResultName))

@@ -295,7 +295,7 @@ func at(r *plan.Rules, said string, change func(of *plan.Projects, project, said
 	i := find(r, name)
 	switch {
 	case further && i < 0:
-		return fmt.Errorf("%s: this machine has not joined a cluster named %s; to list its clusters, run: sheaf client clusters", said, name)
+		return fmt.Errorf("%s: %w", said, notJoined(name))
 	case further:
 		return change(&r.Clusters[i].Projects, project, said)
 	case r.Left && len(r.Clusters) > 0:
@@ -338,6 +338,10 @@ func Full(project, cluster string) string {
 	return project + "@" + cluster
 }
 
+func notJoined(name string) error {
+	return fmt.Errorf("this machine has not joined a cluster named %s; to list its clusters, run: sheaf client clusters", name)
+}
+
 func find(r *plan.Rules, name string) int {
 	return slices.IndexFunc(r.Clusters, func(c plan.Cluster) bool { return c.Name() == name })
 }
@@ -347,9 +351,6 @@ func (c *Change) clusters(r *plan.Rules) error {
 		if err := c.Join.apply(r); err != nil {
 			return err
 		}
-	}
-	unknown := func(name string) error {
-		return fmt.Errorf("this machine has not joined a cluster named %s; to list its clusters, run: sheaf client clusters", name)
 	}
 	for _, w := range c.Weigh {
 		weight, err := strconv.Atoi(w.Value)
@@ -362,7 +363,7 @@ func (c *Change) clusters(r *plan.Rules) error {
 		case i >= 0:
 			r.Clusters[i].Weight = weight
 		default:
-			return unknown(w.Name)
+			return notJoined(w.Name)
 		}
 	}
 	if c.Leave == "" {
@@ -370,7 +371,7 @@ func (c *Change) clusters(r *plan.Rules) error {
 	}
 	switch i := find(r, c.Leave); {
 	case i < 0 && (c.Leave != First || r.Left):
-		return unknown(c.Leave)
+		return notJoined(c.Leave)
 	case len(r.Clusters) == 0 || len(r.Clusters) == 1 && r.Left:
 		return errors.New("this is the client's only cluster; to stop the client permanently, run: sheaf client leave")
 	case i < 0:
@@ -386,9 +387,9 @@ func (j *Join) apply(r *plan.Rules) error {
 	for _, p := range j.Allow {
 		_ = allow(&c.Projects, p, p) // which refuses nothing
 	}
-	for i := range r.Clusters {
-		if r.Clusters[i].ID == j.ID {
-			return fmt.Errorf("%s is the cluster %s, which this machine has already joined", j.URL, r.Clusters[i].Name())
+	for _, joined := range r.Clusters {
+		if joined.ID == j.ID {
+			return fmt.Errorf("%s is the cluster %s, which this machine has already joined", j.URL, joined.Name())
 		}
 	}
 	switch {

@@ -25,7 +25,7 @@ func parseAddress(text string) (host, port string, err error) {
 		return "127.0.0.1", text, nil
 	}
 	host, port, err = net.SplitHostPort(text)
-	if ip := net.ParseIP(host); err != nil || (ip == nil || !ip.IsLoopback()) && host != "localhost" {
+	if err != nil || !net.ParseIP(host).IsLoopback() && host != "localhost" {
 		return "", "", errors.New("expected a port, a loopback address such as 127.0.0.1:7780, or off. To open the page from another machine, use an SSH tunnel: ssh -L 7780:localhost:7780 THIS-MACHINE")
 	}
 	return host, port, nil

@@ -11,7 +11,6 @@ import (
 	"net"
 	"net/http"
 	"net/netip"
-	"net/url"
 	"os"
 	"path/filepath"
 	"strconv"
@@ -24,6 +23,7 @@ import (
 	"github.com/sheafgrid/sheaf/internal/carbon"
 	"github.com/sheafgrid/sheaf/internal/carbon/feed"
 	"github.com/sheafgrid/sheaf/internal/pace"
+	"github.com/sheafgrid/sheaf/internal/remote"
 )
 
 // Files in the client's data folder.
@@ -172,7 +172,6 @@ const maxWatts = 1_000_000 // more than any house has
 
 type meter struct {
 	address, field string
-	client         *http.Client
 
 	mu   sync.Mutex
 	last plan.Sun
@@ -183,12 +182,13 @@ type meter struct {
 func newMeter(text string) *meter {
 	m := &meter{last: plan.Sun{Missing: "Fetching the data now."}}
 	m.address, m.field, _ = strings.Cut(text, " ")
-	dialer := net.Dialer{Timeout: 3 * time.Second, Control: near}
-	m.client = &http.Client{
-		Timeout: 5 * time.Second, Transport: &http.Transport{DialContext: dialer.DialContext, DisableKeepAlives: true},
-		CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse },
-	}
 	return m
+}
+
+var meterClient = &http.Client{
+	Timeout:       5 * time.Second,
+	Transport:     &http.Transport{DialContext: (&net.Dialer{Timeout: 3 * time.Second, Control: near}).DialContext, DisableKeepAlives: true},
+	CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse },
 }
 
 // near refuses addresses beyond the owner's network: what is read each ten seconds is nobody else's business.
@@ -246,12 +246,9 @@ func (m *meter) ask(ctx context.Context) ([]byte, error) {
 	if err != nil {
 		return nil, errors.New("invalid address")
 	}
-	answer, err := m.client.Do(r)
-	if u := (*url.Error)(nil); errors.As(err, &u) {
-		return nil, u.Err // the address was named
-	}
+	answer, err := meterClient.Do(r)
 	if err != nil {
-		return nil, err
+		return nil, remote.WithoutURL(err) // the address was named
 	}
 	defer answer.Body.Close()
 	if answer.StatusCode != http.StatusOK {

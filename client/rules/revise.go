@@ -54,7 +54,7 @@ func revise(old []byte, r *plan.Rules, m *plan.Machine) (b []byte, done bool) {
 		}
 		if older(n) {
 			from := strings.Index(t.s, olderRemark)
-			t.edits = append(t.edits, edit{from, from + len(olderRemark), "# " + e.about})
+			t.splice(from, from+len(olderRemark), "# "+e.about)
 		}
 		switch {
 		case n == nil:
@@ -94,6 +94,9 @@ type edit struct {
 	text     string
 }
 
+// splice notes that a range of the text is to be replaced.
+func (t *text) splice(from, to int, with string) { t.edits = append(t.edits, edit{from, to, with}) }
+
 func (t *text) apply() string {
 	last := len(t.s) // where the document ends
 	for at := 0; at < len(t.s); {
@@ -104,7 +107,7 @@ func (t *text) apply() string {
 		}
 		at = next
 	}
-	t.edits = append(t.edits, edit{last, last, t.added})
+	t.splice(last, last, t.added)
 	slices.SortStableFunc(t.edits, func(a, b edit) int { return cmp.Compare(a.from, b.from) })
 	s := t.s
 	for _, e := range slices.Backward(t.edits) {
@@ -135,7 +138,7 @@ func align(rest string, grew int) string {
 // add writes a key that the file has not, in place of its example, where that is still there.
 func (t *text) add(e *entry) {
 	if from := strings.Index(t.s, "# "+e.example); e.example != "" && from >= 0 {
-		t.edits = append(t.edits, edit{from, from + len("# "+e.example), e.name + ": " + e.value})
+		t.splice(from, from+len("# "+e.example), e.name+": "+e.value)
 		return
 	}
 	t.added += strings.ReplaceAll(e.line(), "\n", t.end)
@@ -145,7 +148,7 @@ func (t *text) add(e *entry) {
 func (t *text) remove(n *yaml.Node, e *entry) {
 	from, _ := t.line(t.colon[n], t.colon[n])
 	_, to := t.span(n)
-	t.edits = append(t.edits, edit{from, max(to, t.colon[n]), "# " + e.example})
+	t.splice(from, max(to, t.colon[n]), "# "+e.example)
 }
 
 // replace changes a value as a whole. Remarks between its lines stay below it.
@@ -169,7 +172,7 @@ func (t *text) replace(n *yaml.Node, value string) {
 			}
 		}
 	}
-	t.edits = append(t.edits, edit{from, to, strings.ReplaceAll(value, "\n", t.end)})
+	t.splice(from, to, strings.ReplaceAll(value, "\n", t.end))
 }
 
 func (t *text) remarks(n *yaml.Node, from, to int) (found []edit) {
@@ -222,7 +225,7 @@ func (t *text) change(n *yaml.Node, before, after []item) (done bool) {
 		switch {
 		case at < 0 && !flow:
 			p.from, p.to = t.line(p.from, p.to)
-			t.edits = append(t.edits, edit{p.from, p.to, ""})
+			t.splice(p.from, p.to, "")
 		case at < 0 && lines:
 			t.edits = append(t.edits, t.without(p))
 		case at >= 0 && after[at].text != before[i].text:
@@ -246,11 +249,11 @@ func (t *text) change(n *yaml.Node, before, after []item) (done bool) {
 	case len(more) == 0:
 	case !flow:
 		mark := t.s[begin:last.from] // the dash, and what is before it
-		t.edits = append(t.edits, edit{end, end, mark + strings.Join(more, t.end+mark) + t.end})
+		t.splice(end, end, mark+strings.Join(more, t.end+mark)+t.end)
 	case lines && lastGone: // in its place
 		t.edits[len(t.edits)-1] = edit{last.from, last.to, strings.Join(more, ", ")}
 	default:
-		t.edits = append(t.edits, edit{last.to, last.to, ", " + strings.Join(more, ", ")})
+		t.splice(last.to, last.to, ", "+strings.Join(more, ", "))
 	}
 	if flow && gone && !lines {
 		t.edits = append(t.edits[:edits], edit{first.from, last.to, strings.Join(kept, ", ")})

@@ -5,7 +5,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"io/fs"
 	"os"
 	"path/filepath"
 	"slices"
@@ -17,6 +16,7 @@ import (
 	"github.com/sheafgrid/sheaf/client/diary"
 	"github.com/sheafgrid/sheaf/client/machine"
 	"github.com/sheafgrid/sheaf/client/plan"
+	"github.com/sheafgrid/sheaf/internal/fsutil"
 	"github.com/sheafgrid/sheaf/internal/pace"
 	"github.com/sheafgrid/sheaf/internal/quantity"
 	"github.com/sheafgrid/sheaf/internal/remote"
@@ -37,16 +37,13 @@ func Notices(dir string) bool {
 // SetNotices turns them on or off, also while the client runs.
 func SetNotices(dir string, on bool) error {
 	path := filepath.Join(dir, NoNotices)
-	var err error
-	if on {
-		err = os.Remove(path)
-	} else if Notices(dir) {
-		err = os.WriteFile(path, nil, 0o600)
+	switch {
+	case on:
+		return fsutil.RemoveIfExists(path)
+	case Notices(dir):
+		return os.WriteFile(path, nil, 0o600)
 	}
-	if on && errors.Is(err, fs.ErrNotExist) {
-		return nil
-	}
-	return err
+	return nil
 }
 
 // How rare notices are.

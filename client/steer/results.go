@@ -53,7 +53,6 @@ func (c *Client) Credit(ctx context.Context) control.Credit {
 	var clusters []control.ClusterCredit
 	c.each(func(m member) {
 		v := m.credit(ctx, c.Diary)
-		v.Name = m.address
 		mu.Lock()
 		defer mu.Unlock()
 		clusters = append(clusters, v)
@@ -92,7 +91,7 @@ func (m member) credit(ctx context.Context, d *diary.Diary) control.ClusterCredi
 	if now.Sub(m.last.at) >= totalEvery || m.last.trouble != "" {
 		m.tally(ctx, now, d)
 	}
-	return control.ClusterCredit{Total: m.last.host.Credit, Valid: m.last.host.Valid, Wrong: m.last.host.Wrong, Trouble: m.last.trouble}
+	return control.ClusterCredit{Name: m.address, Total: m.last.host.Credit, Valid: m.last.host.Valid, Wrong: m.last.host.Wrong, Trouble: m.last.trouble}
 }
 
 // results are those of a diary, with what became of them.

@@ -3,6 +3,7 @@
 package steer
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -186,7 +187,7 @@ func (c *Client) Status() control.Status {
 	c.mu.Lock()
 	out.Mistake = c.mistake
 	c.mu.Unlock()
-	had := c.had()
+	had, total := c.had(), 0.0
 	for _, m := range members {
 		s := client.Status{}
 		if m.agent != nil {
@@ -204,10 +205,7 @@ func (c *Client) Status() control.Status {
 		if now := time.Now(); rules.When.Card.Allowed && m.runs && !s.Rules.Left {
 			out.Card = &control.Card{Name: s.Card.Card, InUse: s.Card.InUse(now), Failed: s.Card.Err != nil, Products: s.Card.Products, Text: s.Card.Text(now)}
 		}
-		k := control.Cluster{Name: m.address, ID: s.Cluster, First: m.id.IsZero(), Weight: rules.WeightOf(m.id), Seconds: had[m.id].Seconds(), Code: s.Reason.Code, Text: s.Reason.Text, Site: pageOf(s.Members, "/")}
-		if !k.First {
-			k.ID = m.id
-		}
+		k := control.Cluster{Name: m.address, ID: cmp.Or(m.id, s.Cluster), First: m.id.IsZero(), Weight: rules.WeightOf(m.id), Seconds: had[m.id].Seconds(), Code: s.Reason.Code, Text: s.Reason.Text, Site: pageOf(s.Members, "/")}
 		k.Members = client.URLs(s.Members)
 		crowded := false
 		for _, t := range s.Tasks {
@@ -224,6 +222,7 @@ func (c *Client) Status() control.Status {
 		}
 		out.Members = append(out.Members, k.Members...)
 		out.Clusters = append(out.Clusters, k)
+		total += k.Seconds
 		out.Computed += s.Counts.Computed
 		out.Failed += s.Counts.Failed
 		out.Accepted += s.Counts.Acknowledged
@@ -232,10 +231,6 @@ func (c *Client) Status() control.Status {
 	out.Busy = busy(out.Code, time.Since(time.UnixMilli(c.worked.Load())))
 	if out.Rules.Finishing && out.Code == plan.CodeComputing {
 		out.Text += " The client is accepting no new tasks, and will exit when the current tasks are done."
-	}
-	total := 0.0
-	for _, k := range out.Clusters {
-		total += k.Seconds
 	}
 	for i := range out.Clusters {
 		out.Clusters[i].Part = int(100*out.Clusters[i].Seconds/max(total, 1e-9) + 0.5)

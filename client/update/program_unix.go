@@ -21,7 +21,7 @@ func (p Program) swap() error {
 
 func (p Program) keep() error {
 	old := p.Before()
-	if err := os.Remove(old); err != nil && !os.IsNotExist(err) {
+	if err := fsutil.RemoveIfExists(old); err != nil {
 		return err
 	}
 	if os.Link(p.path, old) == nil {

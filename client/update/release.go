@@ -235,7 +235,7 @@ func (s *Source) small(ctx context.Context, name string, limit int64) (b []byte,
 
 // Program fetches one file of a release to path. Nothing stays there unless it is whole and as the manifest says.
 func (s *Source) Program(ctx context.Context, f File, path string) error {
-	if err := os.Remove(path); err != nil && !os.IsNotExist(err) {
+	if err := fsutil.RemoveIfExists(path); err != nil {
 		return err
 	}
 	out, err := os.OpenFile(path, os.O_WRONLY|os.O_CREATE|os.O_EXCL, 0o700)
@@ -286,15 +286,8 @@ func (s *Source) get(ctx context.Context, name string, read func(io.Reader) erro
 		}
 		return read(alive{answer.Body, stalled})
 	}()
-	if cause := context.Cause(ctx); err != nil && cause != nil {
-		err = cause
-	}
-	var told *url.Error // which names the address, too
-	if errors.As(err, &told) {
-		err = told.Err
-	}
 	if err != nil {
-		return fmt.Errorf("fetching %s: %w", address.Redacted(), err)
+		return fmt.Errorf("fetching %s: %w", address.Redacted(), remote.WithoutURL(cmp.Or(context.Cause(ctx), err)))
 	}
 	return nil
 }

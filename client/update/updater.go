@@ -202,9 +202,7 @@ func (s *Staged) Take(ctx context.Context) (said string, err error) {
 	}
 	return said, errors.Join(err, s.u.note(func(r *Record) {
 		r.Answered, r.Text, r.Failed, r.Ready = max(r.Answered, s.asked), said, err != nil, false
-		if !s.next.IsZero() {
-			r.Next = s.next
-		}
+		r.Next = cmp.Or(s.next, r.Next)
 	}))
 }
 

@@ -2,6 +2,7 @@ package carbon
 
 import (
 	"bytes"
+	"cmp"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -189,9 +190,7 @@ func decodeElectricityMaps(b []byte, c *Curve) error {
 	if !strings.EqualFold(in.Zone, c.Place) {
 		return fmt.Errorf("the data is for %.40q, not %s", in.Zone, c.Place)
 	}
-	if !in.UpdatedAt.IsZero() {
-		c.Made = in.UpdatedAt
-	}
+	c.Made = cmp.Or(in.UpdatedAt, c.Made)
 	for _, p := range in.Forecast {
 		if err := c.add(p.Datetime, p.Datetime, p.CarbonIntensity, 1, true); err != nil {
 			return err
@@ -230,9 +229,7 @@ func decodeWattTime(b []byte, c *Curve) error {
 		return fmt.Errorf("the unit is %.40q, expected lbs_co2_per_mwh", in.Meta.Units)
 	}
 	c.Marginal = in.Meta.SignalType == "co2_moer"
-	if !in.Meta.GeneratedAt.IsZero() {
-		c.Made = in.Meta.GeneratedAt
-	}
+	c.Made = cmp.Or(in.Meta.GeneratedAt, c.Made)
 	for _, p := range in.Data {
 		if err := c.add(p.PointTime, p.PointTime, p.Value, gramsPerPound, true); err != nil {
 			return err

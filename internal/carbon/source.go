@@ -205,24 +205,16 @@ func (c *Curve) Greenest(now time.Time, n int) (hours []time.Time, known bool) {
 	if !c.fresh(now) {
 		return nil, false
 	}
-	type hour struct {
-		at    time.Time
-		grams int
-	}
-	var day []hour
-	first := now.Truncate(time.Hour)
-	for i := range dayHours {
-		at := first.Add(time.Duration(i) * time.Hour)
-		grams, known := c.mean(at, now)
-		if !known {
+	grams := map[time.Time]int{}
+	for i := range time.Duration(dayHours) {
+		at := now.Truncate(time.Hour).Add(i * time.Hour)
+		if grams[at], known = c.mean(at, now); !known {
 			return nil, false
 		}
-		day = append(day, hour{at, grams})
+		hours = append(hours, at)
 	}
-	slices.SortStableFunc(day, func(a, b hour) int { return cmp.Compare(a.grams, b.grams) })
-	for _, h := range day[:min(max(n, 0), dayHours)] {
-		hours = append(hours, h.at)
-	}
+	slices.SortStableFunc(hours, func(a, b time.Time) int { return cmp.Compare(grams[a], grams[b]) })
+	hours = hours[:min(max(n, 0), dayHours)]
 	slices.SortFunc(hours, time.Time.Compare)
 	return hours, true
 }

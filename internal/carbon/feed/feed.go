@@ -24,6 +24,7 @@ import (
 	"github.com/sheafgrid/sheaf/internal/carbon"
 	"github.com/sheafgrid/sheaf/internal/fsutil"
 	"github.com/sheafgrid/sheaf/internal/pace"
+	"github.com/sheafgrid/sheaf/internal/remote"
 	"github.com/sheafgrid/sheaf/internal/textfile"
 )
 
@@ -72,10 +73,7 @@ func (f *Feed) Run(ctx context.Context) {
 	f.mu.Lock()
 	wait := askEvery - time.Since(f.curve.Made) // by the cache; long ago where there is none
 	f.mu.Unlock()
-	for failures := 0; ; {
-		if !pace.Sleep(ctx, max(wait, 0)) {
-			return
-		}
+	for failures := 0; pace.Sleep(ctx, wait); {
 		if wait = askEvery; f.ask(ctx) != nil {
 			wait = min(firstRetry<<min(failures, 10), lastRetry)
 			failures++
@@ -197,7 +195,7 @@ func (f *Feed) get(ctx context.Context, address string, header http.Header) ([]b
 	r.Header = header
 	answer, err := f.client.Do(r)
 	if err != nil {
-		return nil, fmt.Errorf("%s is not responding: %w", u.Host, bare(err))
+		return nil, fmt.Errorf("%s is not responding: %w", u.Host, remote.WithoutURL(err))
 	}
 	defer answer.Body.Close()
 	switch answer.StatusCode {
@@ -209,23 +207,13 @@ func (f *Feed) get(ctx context.Context, address string, header http.Header) ([]b
 	}
 	b, err := io.ReadAll(io.LimitReader(answer.Body, carbon.MaxAnswer+1)) // Decode refuses the byte too many
 	if err != nil {
-		return nil, fmt.Errorf("the response from %s was interrupted: %w", u.Host, bare(err))
+		return nil, fmt.Errorf("the response from %s was interrupted: %w", u.Host, remote.WithoutURL(err))
 	}
 	return b, nil
 }
 
-// bare is an error without the address, which may hold what is secret.
-func bare(err error) error {
-	var u *url.Error
-	if errors.As(err, &u) {
-		return u.Err
-	}
-	return err
-}
-
 func loopback(host string) bool {
-	ip := net.ParseIP(host)
-	return host == "localhost" || ip != nil && ip.IsLoopback()
+	return host == "localhost" || net.ParseIP(host).IsLoopback()
 }
 
 // maxKey bounds a key's file, in bytes.
