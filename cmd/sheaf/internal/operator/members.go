@@ -41,9 +41,13 @@ func showMembers(a *app, v *protocol.MembersView) {
 		if m.Leader {
 			role = "leader"
 		}
+		state := m.Digest
+		if state == protocol.DigestUnknown { // no other member has a digest for the same log entry
+			state = "not compared"
+		}
 		row := []string{string(m.Node), role, m.URL, m.Raft}
 		if m.Reached {
-			row = append(row, contactText(m.LastContact), fmt.Sprint(m.Applied), quantity.BytesText(m.LogBytes), m.Digest, freeText(m.DiskFree), m.Program)
+			row = append(row, contactText(m.LastContact), fmt.Sprint(m.Applied), quantity.BytesText(m.LogBytes), state, freeText(m.DiskFree), m.Program)
 		} else {
 			row = append(row, "no answer")
 		}
