@@ -17,6 +17,9 @@ type showCommand struct {
 	sourceFlags
 }
 
+// kindWidth is the length of the longest kind of entry.
+const kindWidth = len("concentration")
+
 func (c *showCommand) Run(a *app) error {
 	r, err := c.open(a)
 	if err != nil {
@@ -39,7 +42,7 @@ func (c *showCommand) Run(a *app) error {
 		}
 		e, err := protocol.DecodeLogEntry(text)
 		if err == nil {
-			a.Say("%6d  %s  %-8s %s", i, terminal.DateText(e.Time), e.Kind, entryText(e, text))
+			a.Say("%6d  %s  %-*s %s", i, terminal.DateText(e.Time), kindWidth, e.Kind, entryText(e, text))
 		}
 		return err
 	}))
