@@ -170,9 +170,9 @@ type HTTPS struct {
 	Encryption Encryption // without Cert and Domains; "": EncryptBeyond
 	Cert, Key  string     // files with a certificate and its key, read again when they change
 	Domains    []string   // get certificates for these names from an ACME authority
+	Challenges string     // with Domains: another address on which to answer that authority, "host:port"
 	Email      string     // with Domains: where that authority writes to
 	Directory  string     // with Domains: its URL; "": Let's Encrypt
-	Challenges string     // with Domains: another address on which to answer that authority, "host:port"
 }
 
 func (h *HTTPS) kind(listen string) (front.Kind, error) {

@@ -97,17 +97,17 @@ func MeterLines(j protocol.JobView, width int) []string {
 	for k, l := range j.Levels {
 		name := LevelName(l.Level)
 		// The publisher sees what was accepted; anyone else what was begun.
-		done, word := l.Begun, "begun"
+		done, word, wrong := l.Begun, "begun", ""
 		if p := j.Progress; p != nil && k == len(j.Levels)-1 {
 			done, word = p.Accepted+p.Failed, "accepted"
+			if p.Wrong > 0 {
+				wrong = fmt.Sprintf(", %d rejected as wrong", p.Wrong)
+			}
 		}
 		if l.Released == l.Tasks {
 			done, word = l.Tasks, "final"
 		}
-		text := fmt.Sprintf("%d of %d %s", done, l.Tasks, word)
-		if p := j.Progress; p != nil && p.Wrong > 0 && k == len(j.Levels)-1 {
-			text += fmt.Sprintf(", %d rejected as wrong", p.Wrong)
-		}
+		text := fmt.Sprintf("%d of %d %s%s", done, l.Tasks, word, wrong)
 		if width > 0 {
 			lines = append(lines, fmt.Sprintf("%-12s %s %s", name, Bar(done, l.Tasks, max(10, width-60)), text))
 		} else {

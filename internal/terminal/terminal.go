@@ -10,7 +10,6 @@ import (
 	"log/slog"
 	"os"
 	"os/signal"
-	"strconv"
 	"strings"
 	"syscall"
 	"time"
@@ -113,21 +112,19 @@ func (a *Terminal) Table(head []string, rows [][]string) {
 	if a.JSON {
 		return
 	}
+	rows = append([][]string{head}, rows...)
 	widths := make([]int, len(head))
-	for _, row := range append([][]string{head}, rows...) {
+	for _, row := range rows {
 		for i, cell := range row {
 			widths[i] = max(widths[i], len([]rune(cell)))
 		}
 	}
-	for _, row := range append([][]string{head}, rows...) {
-		var b strings.Builder
+	for _, row := range rows {
+		line := ""
 		for i, cell := range row {
-			b.WriteString(cell)
-			if i < len(row)-1 {
-				b.WriteString(strings.Repeat(" ", widths[i]-len([]rune(cell))+2))
-			}
+			line += cell + strings.Repeat(" ", widths[i]-len([]rune(cell))+2)
 		}
-		fmt.Fprintln(a.Stdout, strings.TrimRight(b.String(), " "))
+		fmt.Fprintln(a.Stdout, strings.TrimRight(line, " "))
 	}
 }
 
@@ -141,8 +138,7 @@ func (a *Terminal) Advise(advice []string) {
 	if len(advice) == 0 {
 		return
 	}
-	a.Say("")
-	a.Say("Advice:")
+	a.Say("\nAdvice:")
 	for _, text := range advice {
 		a.Say("%s", Fold("  * ", text))
 	}
@@ -150,11 +146,11 @@ func (a *Terminal) Advise(advice []string) {
 
 // Progress shows how much of a long work is done, where people watch; end clears it away.
 func (a *Terminal) Progress() (tell func(done, all uint64), end func()) {
-	return a.ProgressIn(func(n uint64) string { return strconv.FormatUint(n, 10) })
+	return a.progressIn(func(n uint64) string { return fmt.Sprint(n) })
 }
 
-// ProgressIn does so in a unit.
-func (a *Terminal) ProgressIn(unit func(uint64) string) (tell func(done, all uint64), end func()) {
+// progressIn does so in a unit.
+func (a *Terminal) progressIn(unit func(uint64) string) (tell func(done, all uint64), end func()) {
 	width, people := a.Width()
 	if !people {
 		return func(uint64, uint64) {}, func() {}
@@ -164,6 +160,19 @@ func (a *Terminal) ProgressIn(unit func(uint64) string) (tell func(done, all uin
 		text := fmt.Sprintf(" %s of %s, %s", unit(done), unit(all), quantity.DurationText(time.Since(began).Round(time.Second)))
 		fmt.Fprintf(a.Stdout, "\r\x1b[K%s%s", Bar(done, all, min(40, width-len(text)-3)), text)
 	}, func() { fmt.Fprint(a.Stdout, "\r\x1b[K") }
+}
+
+// StatusLine is like Progress, for a line of text instead of a bar.
+func (a *Terminal) StatusLine() (show func(format string, args ...any), end func()) {
+	width, people := a.Width()
+	_, end = a.Progress()
+	var drawn time.Time
+	return func(format string, args ...any) {
+		if people && time.Since(drawn) > 2*DrawEvery {
+			drawn = time.Now()
+			fmt.Fprintf(a.Stdout, "\r\x1b[K%s", ClipLine(fmt.Sprintf(format, args...), width))
+		}
+	}, end
 }
 
 // Logger writes log records of a level and above for somebody who typed a command: the message, and what it was about,
@@ -225,7 +234,7 @@ const DrawEvery = 100 * time.Millisecond
 
 // ReadingBar is like Progress, for the bytes of files that are being read.
 func (a *Terminal) ReadingBar() (tell func(read, all int64), end func()) {
-	draw, end := a.ProgressIn(func(n uint64) string { return quantity.BytesText(int64(n)) })
+	draw, end := a.progressIn(quantity.BytesText)
 	drawn := time.Now()
 	return func(read, all int64) {
 		if now := time.Now(); now.Sub(drawn) >= DrawEvery {

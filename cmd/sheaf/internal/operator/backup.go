@@ -36,11 +36,12 @@ func (c *backupCommand) Run(a *app) error {
 			return err
 		}
 	}
-	began, shown := time.Now(), &progressLine{a: a}
+	began := time.Now()
+	show, erase := a.StatusLine()
 	m, err := backup.Take(a.Context, s, path, func(p backup.Progress) {
-		shown.show("%s, %s; %d of %d sheaves complete", terminal.Plural(p.Blobs, "blob"), quantity.BytesText(p.Bytes), p.Sealed, p.Sheaves)
+		show("%s, %s; %d of %d sheaves complete", terminal.Plural(p.Blobs, "blob"), quantity.BytesText(p.Bytes), p.Sealed, p.Sheaves)
 	})
-	shown.clear()
+	erase()
 	if err != nil {
 		return err
 	}

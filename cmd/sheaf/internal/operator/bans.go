@@ -61,11 +61,7 @@ type unbanCommand struct {
 	operatorFlags
 }
 
-func (c *unbanCommand) Run(a *app) error {
-	s, err := c.operator(a)
-	if err != nil {
-		return err
-	}
+func (c *unbanCommand) Run(a *app, s *session) error {
 	p, err := s.FindParty(a.Context, c.Who)
 	if err != nil {
 		return err
@@ -92,11 +88,7 @@ func (c *unbanCommand) Run(a *app) error {
 
 type bansCommand struct{ operatorFlags }
 
-func (c *bansCommand) Run(a *app) error {
-	s, err := c.operator(a)
-	if err != nil {
-		return err
-	}
+func (c *bansCommand) Run(a *app, s *session) error {
 	bans, err := admin.GetUpgraded[[]protocol.BanView](a.Context, s, protocol.PathBans)
 	if err != nil {
 		return err

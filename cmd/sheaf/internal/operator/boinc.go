@@ -158,11 +158,7 @@ func switchBOINC(a *app, s *session, on bool) (when string, err error) {
 
 type boincDisableCommand struct{ operatorFlags }
 
-func (c *boincDisableCommand) Run(a *app) error {
-	s, err := c.operator(a)
-	if err != nil {
-		return err
-	}
+func (c *boincDisableCommand) Run(a *app, s *session) error {
 	when, err := switchBOINC(a, s, false)
 	if err != nil {
 		return err

@@ -76,7 +76,7 @@ func (c *CoordinatorCommand) run(a *app) error {
 	log := slog.New(slog.NewTextHandler(a.Stderr, &slog.HandlerOptions{Level: level}))
 	cfg := coordinator.Config{
 		Dir: c.Data, Listen: c.Listen, Raft: c.Raft, Advertise: c.Advertise, Name: task.NodeID(c.Name),
-		Join: c.Join, Replace: task.NodeID(c.Replace), Token: c.Token, HTTPS: c.https(), Quota: c.Quota, Reserve: int64(c.Reserve), Scrub: int64(c.Scrub), CopyRate: int64(c.CopyRate), Logger: log,
+		Join: c.Join, Replace: task.NodeID(c.Replace), Token: c.Token, HTTPS: coordinator.HTTPS(c.httpsFlags), Quota: c.Quota, Reserve: int64(c.Reserve), Scrub: int64(c.Scrub), CopyRate: int64(c.CopyRate), Logger: log,
 		MaxConnections: c.Most, MaxPerHost: c.PerAddress, SharedNetworks: c.Shared, Program: cli.Version, S3Hidden: c.S3.Hidden,
 	}
 	if c.Timing == "wan" {

@@ -10,22 +10,15 @@ import (
 	"github.com/sheafgrid/sheaf/storage/s3"
 )
 
-// httpsFlags configure the encryption between clients and a coordinator.
+// httpsFlags configure the encryption between clients and a coordinator. They convert to coordinator.HTTPS.
 type httpsFlags struct {
-	TLS           string   `help:"TLS mode if you give no certificate: auto generates one if other machines can connect; own always generates one; off uses HTTP, for use behind an HTTPS proxy. Default: auto." name:"tls" enum:"auto,own,off" default:"auto" placeholder:"MODE"`
-	TLSCert       string   `help:"File with the certificate and its chain (PEM). It is reloaded when it changes." name:"tls-cert" type:"path" placeholder:"FILE"`
-	TLSKey        string   `help:"File with the certificate's key (PEM)." name:"tls-key" type:"path" placeholder:"FILE"`
-	ACME          []string `help:"Get a certificate for this domain from Let's Encrypt, accepting its terms. The domain's port 443 must reach --listen or --acme-listen." name:"acme" placeholder:"DOMAIN"`
-	ACMEListen    string   `help:"With --acme: also answer ACME challenges at this address, usually :443, so that clients can keep their port." name:"acme-listen" placeholder:"HOST:PORT"`
-	ACMEEmail     string   `help:"With --acme: your e-mail address, for warnings from the certificate authority." name:"acme-email" placeholder:"ADDRESS"`
-	ACMEDirectory string   `help:"With --acme: use this certificate authority instead of Let's Encrypt." name:"acme-directory" placeholder:"URL"`
-}
-
-func (f *httpsFlags) https() coordinator.HTTPS {
-	return coordinator.HTTPS{
-		Encryption: coordinator.Encryption(f.TLS), Cert: f.TLSCert, Key: f.TLSKey,
-		Domains: f.ACME, Email: f.ACMEEmail, Directory: f.ACMEDirectory, Challenges: f.ACMEListen,
-	}
+	Encryption coordinator.Encryption `help:"TLS mode if you give no certificate: auto generates one if other machines can connect; own always generates one; off uses HTTP, for use behind an HTTPS proxy. Default: auto." name:"tls" enum:"auto,own,off" default:"auto" placeholder:"MODE"`
+	Cert       string                 `help:"File with the certificate and its chain (PEM). It is reloaded when it changes." name:"tls-cert" type:"path" placeholder:"FILE"`
+	Key        string                 `help:"File with the certificate's key (PEM)." name:"tls-key" type:"path" placeholder:"FILE"`
+	Domains    []string               `help:"Get a certificate for this domain from Let's Encrypt, accepting its terms. The domain's port 443 must reach --listen or --acme-listen." name:"acme" placeholder:"DOMAIN"`
+	Challenges string                 `help:"With --acme: also answer ACME challenges at this address, usually :443, so that clients can keep their port." name:"acme-listen" placeholder:"HOST:PORT"`
+	Email      string                 `help:"With --acme: your e-mail address, for warnings from the certificate authority." name:"acme-email" placeholder:"ADDRESS"`
+	Directory  string                 `help:"With --acme: use this certificate authority instead of Let's Encrypt." name:"acme-directory" placeholder:"URL"`
 }
 
 // A bucket's keys are passed in environment variables, because every user of the machine can read flags.

@@ -9,8 +9,7 @@ import (
 	"net/http/pprof"
 	"time"
 
-	"golang.org/x/sync/errgroup"
-
+	"github.com/sheafgrid/sheaf/internal/pace"
 	"github.com/sheafgrid/sheaf/internal/terminal"
 )
 
@@ -51,16 +50,14 @@ func (d *debugServer) serveDuring(ctx context.Context, run func(context.Context)
 	if d == nil {
 		return run(ctx)
 	}
-	g, ctx := errgroup.WithContext(ctx)
-	g.Go(func() error {
+	serve := func(context.Context) error {
 		if err := d.server.Serve(d.listener); !errors.Is(err, http.ErrServerClosed) {
 			return fmt.Errorf("profiler: %w", err)
 		}
 		return nil
-	})
-	g.Go(func() error {
+	}
+	return pace.Together(ctx, serve, func(ctx context.Context) error {
 		defer d.server.Close()
 		return run(ctx)
 	})
-	return g.Wait()
 }

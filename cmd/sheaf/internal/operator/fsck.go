@@ -37,7 +37,11 @@ func (c *fsckCommand) Run(a *app) error {
 		Seconds float64 `json:"seconds"`
 	}{ok, r, secondsSince(began)})
 	a.Say("Node %s of cluster %s", r.Node, r.Cluster)
-	a.Say("  snapshot      %s", entryText(r.Snapshot))
+	if r.Snapshot > 0 {
+		a.Say("  snapshot      up to entry %d", r.Snapshot)
+	} else {
+		a.Say("  snapshot      none")
+	}
 	if r.Last > 0 {
 		a.Say("  log           entries %d to %d; applied up to at least %d", r.First, r.Last, r.Reached)
 	}
@@ -89,11 +93,4 @@ func (c *fsckCommand) backup(a *app, size int64) error {
 	a.Say("  blobs         %d for programs and inputs, %d for results", m.Public, m.Outputs)
 	a.Say("All is well.")
 	return nil
-}
-
-func entryText(index uint64) string {
-	if index == 0 {
-		return "none"
-	}
-	return fmt.Sprintf("up to entry %d", index)
 }

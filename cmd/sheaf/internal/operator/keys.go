@@ -107,11 +107,7 @@ type keysRemoveCommand struct {
 	operatorFlags
 }
 
-func (c *keysRemoveCommand) Run(a *app) error {
-	s, err := c.operator(a)
-	if err != nil {
-		return err
-	}
+func (c *keysRemoveCommand) Run(a *app, s *session) error {
 	o, err := s.FindOperator(a.Context, c.Operator)
 	if err != nil {
 		return err

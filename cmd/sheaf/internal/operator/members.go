@@ -20,11 +20,7 @@ import (
 
 type membersCommand struct{ operatorFlags }
 
-func (c *membersCommand) Run(a *app) error {
-	s, err := c.operator(a)
-	if err != nil {
-		return err
-	}
+func (c *membersCommand) Run(a *app, s *session) error {
 	v, err := s.MembersOrStale(a.Context)
 	if err != nil {
 		return err
@@ -80,11 +76,7 @@ func freeText(bytes int64) string {
 
 type healthCommand struct{ operatorFlags }
 
-func (c *healthCommand) Run(a *app) error {
-	s, err := c.operator(a)
-	if err != nil {
-		return err
-	}
+func (c *healthCommand) Run(a *app, s *session) error {
 	v, err := s.MembersOrStale(a.Context)
 	if err != nil {
 		return err
@@ -112,11 +104,7 @@ type transferCommand struct {
 	operatorFlags
 }
 
-func (c *transferCommand) Run(a *app) error {
-	s, err := c.operator(a)
-	if err != nil {
-		return err
-	}
+func (c *transferCommand) Run(a *app, s *session) error {
 	before, after, err := s.Transfer(a.Context, c.Name)
 	if err != nil {
 		return err
@@ -135,11 +123,7 @@ type addCommand struct {
 	operatorFlags
 }
 
-func (c *addCommand) Run(a *app) error {
-	s, err := c.operator(a)
-	if err != nil {
-		return err
-	}
+func (c *addCommand) Run(a *app, s *session) error {
 	if err := s.AwaitVote(a.Context, c.Name, c.Wait, a.Say); err != nil {
 		return err
 	}
@@ -157,11 +141,7 @@ type removeCommand struct {
 	operatorFlags
 }
 
-func (c *removeCommand) Run(a *app) error {
-	s, err := c.operator(a)
-	if err != nil {
-		return err
-	}
+func (c *removeCommand) Run(a *app, s *session) error {
 	left, existed, err := s.Remove(a.Context, c.Name, c.Wait, a.Say)
 	if err != nil {
 		return err

@@ -5,6 +5,7 @@ package operator
 import (
 	"errors"
 	"fmt"
+	"time"
 
 	"github.com/sheafgrid/sheaf/cmd/sheaf/internal/cli"
 	"github.com/sheafgrid/sheaf/coordinator/admin"
@@ -61,6 +62,10 @@ func (f *operatorFlags) operator(a *app) (*session, error) {
 	return s, err
 }
 
+// ProvideSession is called by kong for commands whose Run method takes a session. Commands that must check their flags
+// before they connect call operator themselves.
+func (f *operatorFlags) ProvideSession(a *app) (*session, error) { return f.operator(a) }
+
 // upgradedOperator is like operator, but requires cluster version 3. A new cluster needs a moment to reach that
 // version.
 func (f *operatorFlags) upgradedOperator(a *app) (*session, error) {
@@ -92,3 +97,5 @@ func alreadyOrNow(done *protocol.Done) string {
 	}
 	return "now"
 }
+
+func secondsSince(began time.Time) float64 { return terminal.Round(time.Since(began).Seconds(), 2) }

@@ -101,11 +101,7 @@ type admitCommand struct {
 	operatorFlags
 }
 
-func (c *admitCommand) Run(a *app) error {
-	s, err := c.operator(a)
-	if err != nil {
-		return err
-	}
+func (c *admitCommand) Run(a *app, s *session) error {
 	done, err := s.Call(a.Context, protocol.PurposeAdmit, protocol.Admit{Project: c.Project, Class: c.Class})
 	if err != nil {
 		return err

@@ -145,8 +145,9 @@ func (c *taskCommand) download(a *app, s *session, v *protocol.TaskView) error {
 func (c *taskCommand) receive(a *app, s *session, state task.Digest, from []task.AttemptID, to io.Writer) (int64, error) {
 	ctx, cancel := context.WithTimeout(a.Context, c.Timeout)
 	defer cancel()
-	shown, began := &progressLine{a: a}, time.Now()
-	defer shown.clear()
+	began := time.Now()
+	show, erase := a.StatusLine()
+	defer erase()
 	var blob *account.Stream
 	for turn := 0; ; turn++ {
 		want := protocol.State{Attempt: from[turn%len(from)], Digest: state}
@@ -163,7 +164,7 @@ func (c *taskCommand) receive(a *app, s *session, state task.Digest, from []task
 		if turn == len(from) {
 			fmt.Fprintf(a.Stderr, "Waiting up to %s for a machine that has the checkpoint.\n", quantity.DurationText(c.Timeout))
 		}
-		shown.show("Waiting for a machine that has the checkpoint (%s so far).", quantity.DurationText(time.Since(began)))
+		show("Waiting for a machine that has the checkpoint (%s so far).", quantity.DurationText(time.Since(began)))
 		if turn%len(from) != len(from)-1 {
 			continue
 		}
