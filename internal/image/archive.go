@@ -13,6 +13,8 @@ import (
 	"path/filepath"
 	"regexp"
 	"strings"
+
+	"github.com/sheafgrid/sheaf/internal/fsutil"
 )
 
 // archive is the files in which a tool saved an image: a folder, or a tar archive of one.
@@ -24,10 +26,7 @@ type archive interface {
 
 // Is reports whether a file or folder looks like an image, or like an archive that may hold one.
 func Is(file string) bool {
-	has := func(name string) bool {
-		_, err := os.Stat(filepath.Join(file, name))
-		return err == nil
-	}
+	has := func(name string) bool { return fsutil.Exists(filepath.Join(file, name)) }
 	if has("oci-layout") || has("manifest.json") && has("version") || has("etc/passwd") { // a layout, skopeo's dir:, a root folder
 		return true
 	}
@@ -49,18 +48,18 @@ func Is(file string) bool {
 	return string(b[at:]) == magic || strings.HasSuffix(name, ".tar") || strings.HasSuffix(name, ".tgz") || strings.Contains(name, ".tar.")
 }
 
-// layout is an archive that is a folder.
+// layout is an archive that is a directory: the prefix of its files' paths, including any final separator.
 type layout string
 
 func (l layout) open(_ context.Context, name string) (io.ReadCloser, error) {
 	if _, ok := l.size(name); !ok {
 		return nil, fs.ErrNotExist
 	}
-	return os.Open(filepath.Join(string(l), name))
+	return os.Open(string(l) + filepath.Clean(name))
 }
 
 func (l layout) size(name string) (int64, bool) {
-	info, err := os.Stat(filepath.Join(string(l), name))
+	info, err := os.Stat(string(l) + filepath.Clean(name))
 	if err != nil || !info.Mode().IsRegular() || !filepath.IsLocal(name) {
 		return 0, false
 	}
@@ -85,11 +84,11 @@ const maxMembers = 10_000
 
 func listTar(ctx context.Context, file string) (*tarFile, error) {
 	a := &tarFile{path: file, sizes: map[string]int64{}, aliases: map[string]string{}}
-	entries, close, err := a.entries(ctx)
+	entries, err := a.entries(ctx)
 	if err != nil {
 		return nil, err
 	}
-	defer close()
+	defer entries.Close()
 	for all, members := int64(0), 0; ; members++ {
 		h, err := entries.Next()
 		switch {
@@ -119,23 +118,34 @@ func listTar(ctx context.Context, file string) (*tarFile, error) {
 
 var errNoImage = refuse("is not a tar archive of a container image or root file system; create one with: docker save -o image.tar NAME")
 
-func (a *tarFile) entries(ctx context.Context) (entries *tar.Reader, close func(), err error) {
+// openTar reads the entries of a tarFile.
+type openTar struct {
+	*tar.Reader
+	plain, file io.Closer
+}
+
+func (t openTar) Close() error {
+	_ = t.plain.Close() // Read has reported any error
+	return t.file.Close()
+}
+
+func (a *tarFile) entries(ctx context.Context) (*openTar, error) {
 	f, err := os.Open(a.path)
 	if err != nil {
-		return nil, nil, err
+		return nil, err
 	}
 	plain, compressed, err := decompress(source{ctx, f})
 	if err == nil && compressed {
-		return tar.NewReader(&bounded{Reader: plain, most: maxPlain}), func() { _, _ = plain.Close(), f.Close() }, nil
+		return &openTar{tar.NewReader(&bounded{Reader: plain, most: maxPlain}), plain, f}, nil
 	}
 	if err = damaged(err); err == nil {
 		_, err = f.Seek(0, io.SeekStart)
 	}
 	if err != nil {
 		_ = f.Close() // it was only read
-		return nil, nil, err
+		return nil, err
 	}
-	return tar.NewReader(f), func() { _ = f.Close() }, nil
+	return &openTar{tar.NewReader(f), plain, f}, nil
 }
 
 func (a *tarFile) member(name string) string {
@@ -152,37 +162,18 @@ func (a *tarFile) open(ctx context.Context, name string) (io.ReadCloser, error) 
 	if _, ok := a.size(name); !ok {
 		return nil, fs.ErrNotExist
 	}
-	entries, close, err := a.entries(ctx)
+	entries, err := a.entries(ctx)
 	if err != nil {
 		return nil, err
 	}
 	for {
 		h, err := entries.Next()
 		if err != nil {
-			close()
+			_ = entries.Close() // it was only read
 			return nil, damaged(err)
 		}
 		if h.Typeflag == tar.TypeReg && path.Clean(h.Name) == a.member(name) {
-			return closing{entries, close}, nil
+			return entries, nil
 		}
 	}
 }
-
-type closing struct {
-	io.Reader
-	close func()
-}
-
-func (c closing) Close() error {
-	c.close()
-	return nil
-}
-
-// rootTar is a tar archive of a root folder: an image whose only layer is the file itself.
-type rootTar struct {
-	path   string
-	length int64
-}
-
-func (r rootTar) open(context.Context, string) (io.ReadCloser, error) { return os.Open(r.path) }
-func (r rootTar) size(string) (int64, bool)                           { return r.length, true }

@@ -21,9 +21,9 @@ type findings struct {
 	Layers []Layer
 	Plain  []bool // of each: it is compressed whenever it is opened
 	Root   *node
-	Used   int64
+	Used   int64 // bytes that the files take on a disk
 	Files  int
-	Hidden string
+	Hidden string // a file that lay where a task's own will; "": none did
 }
 
 // memo is a file in the user's cache with the findings about one image. A wrong one does no harm: layers are compared

@@ -12,6 +12,7 @@ import (
 	"maps"
 	"os"
 	"path"
+	"path/filepath"
 	"slices"
 	"strings"
 
@@ -25,12 +26,9 @@ type Saved struct {
 	Manifest
 	Count int // of its files
 
-	entrypoint, cmd []string // what it runs where no command is named
-
-	from  archive
-	names []string // of the layers there
-	plain []bool
-	tree  *tree
+	*contents
+	from archive
+	tree *tree
 }
 
 // Read reads a saved image, or a tar archive of a root folder. tell hears how many bytes of its layers were read, and
@@ -43,7 +41,7 @@ func Read(ctx context.Context, file string, tell func(read, all int64)) (*Saved,
 	if len(c.layers) > task.MaxLayers {
 		return nil, refuse("has %d layers, but the limit is %d; flatten it, for example by running docker export on a container", len(c.layers), task.MaxLayers)
 	}
-	s := &Saved{entrypoint: c.config.Config.Entrypoint, cmd: c.config.Config.Cmd, from: from, names: c.layers}
+	s := &Saved{contents: c, from: from}
 	var all int64
 	for _, name := range c.layers {
 		size, ok := from.size(name)
@@ -53,34 +51,22 @@ func Read(ctx context.Context, file string, tell func(read, all int64)) (*Saved,
 		all += size
 	}
 	memo := newMemo(file, c, all)
-	found, known := memo.load()
-	if !known {
+	if found, known := memo.load(); known {
+		s.tree = &tree{findings: found}
+	} else {
+		s.tree, _ = newTree(nowhere{}, task.MaxImage) // its first folders fit
 		read := int64(0)
-		if found, err = s.readLayers(ctx, c.config.RootFS.DiffIDs, func(b []byte) { read += int64(len(b)); tell(read, all) }); err != nil {
-			return nil, err
+		for i := range c.layers {
+			if err := s.readLayer(ctx, i, func(b []byte) { read += int64(len(b)); tell(read, all) }); err != nil {
+				return nil, err
+			}
 		}
-		memo.save(&found)
+		memo.save(&s.tree.findings)
 	}
-	s.Layers, s.plain, s.tree = found.Layers, found.Plain, &tree{root: found.Root, used: found.Used, files: found.Files, hidden: found.Hidden}
 	if err := s.finish(&c.config); err != nil {
 		return nil, err
 	}
 	return s, nil
-}
-
-// readLayers compares them with the digests of their plain bytes, where the image has any.
-func (s *Saved) readLayers(ctx context.Context, digests []string, count writerFunc) (findings, error) {
-	s.tree, _ = newTree(nowhere{}, task.MaxImage) // its first folders fit
-	for i, name := range s.names {
-		want := ""
-		if i < len(digests) {
-			want = digests[i]
-		}
-		if err := s.readLayer(ctx, name, want, count); err != nil {
-			return findings{}, err
-		}
-	}
-	return findings{s.Layers, s.plain, s.tree.root, s.tree.used, s.tree.files, s.tree.hidden}, nil
 }
 
 func open(ctx context.Context, file string) (from archive, c *contents, err error) {
@@ -89,10 +75,11 @@ func open(ctx context.Context, file string) (from archive, c *contents, err erro
 	case err != nil:
 		return nil, nil, err
 	case info.IsDir():
-		if c, err = describe(ctx, layout(file)); errors.Is(err, fs.ErrNotExist) {
+		from = layout(file + "/")
+		if c, err = describe(ctx, from); errors.Is(err, fs.ErrNotExist) {
 			err = refuse("is a directory without an index.json; if it is a root file system, archive it with: tar -C %s -cf image.tar .", file)
 		}
-		return layout(file), c, err
+		return from, c, err
 	case !info.Mode().IsRegular():
 		return nil, nil, errNoImage
 	case info.Size() > maxPlain:
@@ -100,8 +87,9 @@ func open(ctx context.Context, file string) (from archive, c *contents, err erro
 	}
 	saved, err := listTar(ctx, file)
 	switch {
-	case errors.Is(err, errRootFolder):
-		return rootTar{file, info.Size()}, &contents{layers: []string{""}}, nil
+	case errors.Is(err, errRootFolder): // the file itself is the only layer
+		dir, name := filepath.Split(file)
+		return layout(dir), &contents{layers: []string{name}}, nil
 	case err != nil:
 		return nil, nil, err
 	case len(saved.sizes) == 0:
@@ -111,8 +99,13 @@ func open(ctx context.Context, file string) (from archive, c *contents, err erro
 	return saved, c, missing(err) // the list of images comes last
 }
 
-func (s *Saved) readLayer(ctx context.Context, name, want string, count io.Writer) error {
-	f, err := s.from.open(ctx, name)
+// readLayer adds layer i to the tree, and compares it with the digest of its plain bytes, if the image lists that digest.
+func (s *Saved) readLayer(ctx context.Context, i int, count writerFunc) error {
+	want := ""
+	if digests := s.config.RootFS.DiffIDs; i < len(digests) {
+		want = digests[i]
+	}
+	f, err := s.from.open(ctx, s.layers[i])
 	if err != nil {
 		return err
 	}
@@ -137,19 +130,19 @@ func (s *Saved) readLayer(ctx context.Context, name, want string, count io.Write
 	case want == "" && !ended:
 		return errCutShort
 	case strings.HasPrefix(want, "sha256:") && want != fmt.Sprintf("sha256:%x", content.Sum(nil)):
-		return refuse("is damaged: layer %d does not match its digest; save the image again, in a format other than zstd:chunked", len(s.Layers)+1)
+		return refuse("is damaged: layer %d does not match its digest; save the image again, in a format other than zstd:chunked", i+1)
 	}
-	s.Layers = append(s.Layers, Layer{shipped.Digest(), shipped.Size})
-	s.plain = append(s.plain, !compressed)
+	s.tree.Layers = append(s.tree.Layers, Layer{shipped.Digest(), shipped.Size})
+	s.tree.Plain = append(s.tree.Plain, !compressed)
 	return nil
 }
 
 // finish completes the manifest, once all files are known.
 func (s *Saved) finish(c *config) error {
-	s.Arch, s.Environment, s.Unpacked = c.Architecture, c.Config.Env, s.tree.used
-	s.Count = s.tree.files - len(mountPoints)
+	s.Arch, s.Environment, s.Unpacked = c.Architecture, c.Config.Env, s.tree.Used
+	s.Layers, s.Count = s.tree.Layers, s.tree.Files-len(mountPoints)
 	programs := map[uint16]int{}
-	s.tree.root.programs(programs)
+	s.tree.Root.programs(programs)
 	if len(programs) == 0 {
 		return refuse("contains no Linux executables; it must be a complete root file system, with /usr and /lib at the top level")
 	}
@@ -170,8 +163,8 @@ func (s *Saved) finish(c *config) error {
 // Open returns the bytes of a layer, as volunteers get them.
 func (s *Saved) Open(ctx context.Context, l Layer) (io.ReadCloser, error) {
 	i := slices.Index(s.Layers, l)
-	f, err := s.from.open(ctx, s.names[i])
-	if err != nil || !s.plain[i] {
+	f, err := s.from.open(ctx, s.layers[i])
+	if err != nil || !s.tree.Plain[i] {
 		return f, err
 	}
 	packed, w := io.Pipe()
@@ -187,9 +180,9 @@ func (s *Saved) Open(ctx context.Context, l Layer) (io.ReadCloser, error) {
 // Command is what the image runs by itself with some arguments, as Docker puts it together. quote is applied to the
 // image's own words.
 func (s *Saved) Command(args []string, quote func(string) string) (words []string) {
-	own := s.entrypoint
+	own := s.config.Config.Entrypoint
 	if len(args) == 0 {
-		own = slices.Concat(own, s.cmd)
+		own = slices.Concat(own, s.config.Config.Cmd)
 	}
 	for _, word := range own {
 		words = append(words, quote(word))
@@ -202,8 +195,8 @@ func (s *Saved) Remarks() (list []string) {
 	if s.Arch != "amd64" {
 		list = append(list, "The image is for "+s.Arch+", which few volunteers have. To reach more volunteers, build it with --platform linux/amd64.")
 	}
-	if s.tree.hidden != "" {
-		list = append(list, fmt.Sprintf("Tasks will not see %.80q, because each task has its own /in and /out. Move it elsewhere.", s.tree.hidden))
+	if s.tree.Hidden != "" {
+		list = append(list, fmt.Sprintf("Tasks will not see %.80q, because each task has its own /in and /out. Move it elsewhere.", s.tree.Hidden))
 	}
 	return list
 }

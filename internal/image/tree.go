@@ -27,15 +27,10 @@ const block = 4096
 // tree is the file system that layers make, one on the other. Links are followed here, as a program in the image will
 // follow them, so that the disk is given only paths without any.
 type tree struct {
+	findings
 	disk  disk
-	root  *node
-	layer int // that is being added, from 1
-
+	layer int   // that is being added, from 1
 	room  int64 // bytes that all files may take
-	used  int64
-	files int
-
-	hidden string // a file that lay where a task's own will; "": none did
 }
 
 // node is a file, a folder or a link. A memo keeps the exported fields.
@@ -52,15 +47,18 @@ type node struct {
 type disk interface {
 	folder(path string) error
 	file(path string, h *tar.Header, content io.Reader) error
-	symlink(target, path string) error
-	link(target, path string) error
-	remove(path string) error
+
+	// These are the methods of os.Root. Callers pass their errors through blame.
+	Symlink(target, path string) error
+	Link(target, path string) error
+	RemoveAll(path string) error
 }
 
 func newTree(to disk, room int64) (*tree, error) {
-	t := &tree{disk: to, root: &node{Kind: tar.TypeDir, Children: map[string]*node{}}, room: room}
+	t := &tree{disk: to, room: room}
+	t.Root = &node{Kind: tar.TypeDir, Children: map[string]*node{}}
 	for _, name := range mountPoints {
-		if err := t.makeFolder(t.root, name); err != nil {
+		if err := t.makeFolder(t.Root, name); err != nil {
 			return nil, err
 		}
 	}
@@ -69,17 +67,17 @@ func newTree(to disk, room int64) (*tree, error) {
 
 // count takes room for a file, before a byte of it is read.
 func (t *tree) count(size int64) error {
-	t.files++
-	if t.files > MaxFiles {
+	t.Files++
+	if t.Files > MaxFiles {
 		return refuse("has more than %s files; remove files that the command does not need", quantity.Grouped(uint64(MaxFiles)))
 	}
 	if size >= 0 && size <= t.room {
-		t.used += max(block, (size+block-1)/block*block)
+		t.Used += max(block, (size+block-1)/block*block)
+		if t.Used <= t.room {
+			return nil
+		}
 	}
-	switch {
-	case size >= 0 && size <= t.room && t.used <= t.room:
-		return nil
-	case t.room < task.MaxImage:
+	if t.room < task.MaxImage {
 		return refuse("is larger than the %s declared in its manifest", quantity.BytesText(t.room))
 	}
 	return errTooLarge
@@ -106,8 +104,8 @@ func (t *tree) add(h *tar.Header, content io.Reader) error {
 	}
 	base := path.Base(name)
 	if at = path.Join(at, base); isMounted(at) {
-		if top, _, _ := strings.Cut(at, "/"); h.Size > 0 && t.hidden == "" && (top == "in" || top == "out") {
-			t.hidden = "/" + at
+		if top, _, _ := strings.Cut(at, "/"); h.Size > 0 && t.Hidden == "" && (top == "in" || top == "out") {
+			t.Hidden = "/" + at
 		}
 		return nil
 	}
@@ -151,7 +149,7 @@ func (t *tree) put(parent *node, at string, h *tar.Header, content io.Reader) er
 			return nil // tar writes that for a file which it was given twice
 		}
 		delete(parent.Children, base)
-		if err := t.disk.remove(at); err != nil {
+		if err := blame(t.disk.RemoveAll(at)); err != nil {
 			return err
 		}
 	}
@@ -161,16 +159,17 @@ func (t *tree) put(parent *node, at string, h *tar.Header, content io.Reader) er
 		n.Children, parent.Children[base] = map[string]*node{}, n
 		return t.disk.folder(at)
 	case tar.TypeReg, tar.TypeGNUSparse:
-		head := &head{Reader: content}
-		err := t.disk.file(at, h, head)
-		n.Kind, n.Executable, n.Machine, parent.Children[base] = tar.TypeReg, isExecutable(h), head.machine(), n
+		var head []byte
+		keepHead := func(b []byte) { head = append(head, b[:min(len(b), elfMachine+2-len(head))]...) }
+		err := t.disk.file(at, h, io.TeeReader(content, writerFunc(keepHead)))
+		n.Kind, n.Executable, n.Machine, parent.Children[base] = tar.TypeReg, isExecutable(h), machineOf(head), n
 		return err
 	case tar.TypeSymlink:
 		if to := h.Linkname; to == "" || len(to) > maxPath || !path.IsAbs(to) && climbs(path.Join(path.Dir(at), to)) {
 			return leadsOut(h)
 		}
 		n.Target, parent.Children[base] = h.Linkname, n
-		return t.disk.symlink(h.Linkname, at)
+		return blame(t.disk.Symlink(h.Linkname, at))
 	case tar.TypeLink:
 		from, other := t.entry(h.Linkname)
 		if other == nil || other.Kind == tar.TypeDir {
@@ -178,7 +177,7 @@ func (t *tree) put(parent *node, at string, h *tar.Header, content io.Reader) er
 		}
 		*n = *other
 		n.layer, parent.Children[base] = t.layer, n
-		return t.disk.link(from, at)
+		return blame(t.disk.Link(from, at))
 	}
 	return nil
 }
@@ -203,7 +202,7 @@ func (t *tree) prune(folder *node, at string, names ...string) (err error) {
 		case n == nil || isMounted(at):
 		case n.layer < t.layer:
 			delete(folder.Children, name)
-			err = t.disk.remove(at)
+			err = blame(t.disk.RemoveAll(at))
 		default:
 			err = t.prune(n, at, slices.Collect(maps.Keys(n.Children))...)
 		}
@@ -221,7 +220,7 @@ const maxLinks = 40
 // the current layer: those that are missing are made.
 func (t *tree) walk(name string, making bool) (at string, n *node, err error) {
 	at = "."
-	way, rest := []*node{t.root}, strings.Split(name, "/")
+	way, rest := []*node{t.Root}, strings.Split(name, "/")
 	for links := 0; len(rest) > 0; {
 		here, part := way[len(way)-1], rest[0]
 		rest = rest[1:]
@@ -278,25 +277,14 @@ func (t *tree) entry(name string) (at string, n *node) {
 	return path.Join(at, path.Base(name)), n.Children[path.Base(name)]
 }
 
-// head keeps the first bytes of a file, which tell a program.
-type head struct {
-	io.Reader
-	first []byte
-}
-
 const elfMachine = 18 // where the two bytes lie that name the processor
 
-func (h *head) Read(b []byte) (int, error) {
-	n, err := h.Reader.Read(b)
-	h.first = append(h.first, b[:min(n, elfMachine+2-len(h.first))]...)
-	return n, err
-}
-
-func (h *head) machine() uint16 {
-	if len(h.first) < elfMachine+2 || string(h.first[:4]) != "\x7fELF" {
+// machineOf returns the CPU type in the first bytes of a program, or 0 for any other file.
+func machineOf(head []byte) uint16 {
+	if len(head) < elfMachine+2 || string(head[:4]) != "\x7fELF" {
 		return 0
 	}
-	return binary.LittleEndian.Uint16(h.first[elfMachine:])
+	return binary.LittleEndian.Uint16(head[elfMachine:])
 }
 
 // archOf names a processor as images do.

@@ -122,7 +122,7 @@ const everybody = 0o755
 
 // folder is a disk. os.Root holds even where a file system takes two names for one, as the tree does not.
 type folder struct {
-	root   *os.Root
+	*os.Root
 	buffer []byte
 }
 
@@ -138,10 +138,10 @@ func blame(err error) error {
 }
 
 func (d *folder) folder(path string) error {
-	if err := d.root.Mkdir(path, everybody); err != nil {
+	if err := d.Mkdir(path, everybody); err != nil {
 		return blame(err)
 	}
-	return blame(d.root.Chmod(path, everybody))
+	return blame(d.Chmod(path, everybody))
 }
 
 func (d *folder) file(path string, h *tar.Header, content io.Reader) error {
@@ -149,7 +149,7 @@ func (d *folder) file(path string, h *tar.Header, content io.Reader) error {
 	if isExecutable(h) {
 		mode = everybody
 	}
-	f, err := d.root.OpenFile(path, os.O_WRONLY|os.O_CREATE|os.O_EXCL, mode)
+	f, err := d.OpenFile(path, os.O_WRONLY|os.O_CREATE|os.O_EXCL, mode)
 	if err != nil {
 		return blame(err)
 	}
@@ -158,12 +158,8 @@ func (d *folder) file(path string, h *tar.Header, content io.Reader) error {
 		return err
 	}
 	// Python takes compiled modules only with the times of their sources.
-	return blame(errors.Join(f.Chmod(mode), f.Close(), d.root.Chtimes(path, time.Time{}, h.ModTime)))
+	return blame(errors.Join(f.Chmod(mode), f.Close(), d.Chtimes(path, time.Time{}, h.ModTime)))
 }
-
-func (d *folder) symlink(target, path string) error { return blame(d.root.Symlink(target, path)) }
-func (d *folder) link(target, path string) error    { return blame(d.root.Link(target, path)) }
-func (d *folder) remove(path string) error          { return blame(d.root.RemoveAll(path)) }
 
 // ownFile is a file whose errors are this machine's.
 type ownFile struct{ file *os.File }
@@ -177,9 +173,9 @@ func (f ownFile) Write(b []byte) (int, error) {
 type nowhere struct{}
 
 func (nowhere) folder(string) error          { return nil }
-func (nowhere) symlink(string, string) error { return nil }
-func (nowhere) link(string, string) error    { return nil }
-func (nowhere) remove(string) error          { return nil }
+func (nowhere) Symlink(string, string) error { return nil }
+func (nowhere) Link(string, string) error    { return nil }
+func (nowhere) RemoveAll(string) error       { return nil }
 
 func (nowhere) file(_ string, _ *tar.Header, content io.Reader) error {
 	_, err := io.Copy(io.Discard, content)
