@@ -31,24 +31,19 @@ const remedy = "save the file as UTF-8 (in most editors: Save as, Encoding)"
 
 // Decode is a file's text in UTF-8, without byte-order mark, with its line ends. Its errors are of type *Error.
 func Decode(b []byte) ([]byte, error) {
-	switch {
-	case bytes.HasPrefix(b, []byte{0xef, 0xbb, 0xbf}):
-		b = b[3:]
-	case bytes.HasPrefix(b, []byte{0xff, 0xfe, 0, 0}), bytes.HasPrefix(b, []byte{0, 0, 0xfe, 0xff}):
+	switch order, mark := detect16(b); {
+	case bytes.HasPrefix(b, mark8):
+		b = b[len(mark8):]
+	case is32(b):
 		return nil, &Error{Text: "this is UTF-32; " + remedy}
-	case bytes.HasPrefix(b, []byte{0xff, 0xfe}):
-		return decode16(b[2:], binary.LittleEndian)
-	case bytes.HasPrefix(b, []byte{0xfe, 0xff}):
-		return decode16(b[2:], binary.BigEndian)
-	default:
-		if order := unmarked16(b); order != nil {
-			return decode16(b, order)
-		}
+	case order != nil:
+		return decode16(b[mark:], order)
 	}
 	if kind, ok := KindOf(b); ok {
 		return nil, &Error{Text: "this is not a text file; it is " + kind.Is}
 	}
-	if i := invalid(b); i >= 0 {
+	if !utf8.Valid(b) {
+		i := bytes.IndexByte(bytes.ToValidUTF8(b, []byte{0xff}), 0xff) // that byte never occurs in valid text
 		return nil, &Error{Line: line(b[:i]), Text: `this is not UTF-8; it seems to be an older encoding, such as Windows-1252 ("ANSI"); ` + remedy}
 	}
 	if i := bytes.IndexByte(b, 0); i >= 0 {
@@ -57,10 +52,18 @@ func Decode(b []byte) ([]byte, error) {
 	return b, nil
 }
 
-// unmarked16 is the byte order of UTF-16 without a mark, or nil where b is something else. Latin letters, spaces and
-// line ends have a zero byte there, always on the same side; other text has none.
-func unmarked16(b []byte) binary.ByteOrder {
-	head := b[:min(len(b), 4096)]
+// mark8 is the byte-order mark of UTF-8.
+var mark8 = []byte("\ufeff")
+
+// is32 reports whether b begins with a byte-order mark of UTF-32.
+func is32(b []byte) bool {
+	return bytes.HasPrefix(b, []byte("\xff\xfe\x00\x00")) || bytes.HasPrefix(b, []byte("\x00\x00\xfe\xff"))
+}
+
+// detect16 returns the byte order of UTF-16 text and the length of its mark, or nil if b is something else. Without a
+// mark, it looks for the zero bytes of Latin letters, spaces and line ends, which are always on the same side.
+func detect16(b []byte) (order binary.ByteOrder, mark int) {
+	head := b[:min(len(b), Head)]
 	var zeros [2]int
 	for i, c := range head {
 		if c == 0 {
@@ -69,50 +72,30 @@ func unmarked16(b []byte) binary.ByteOrder {
 	}
 	enough := max(1, len(head)/16)
 	switch {
+	case bytes.HasPrefix(b, []byte("\xff\xfe")):
+		return binary.LittleEndian, 2
+	case bytes.HasPrefix(b, []byte("\xfe\xff")):
+		return binary.BigEndian, 2
 	case len(b)%2 != 0:
 	case zeros[0] == 0 && zeros[1] >= enough:
-		return binary.LittleEndian
+		return binary.LittleEndian, 0
 	case zeros[1] == 0 && zeros[0] >= enough:
-		return binary.BigEndian
+		return binary.BigEndian, 0
 	}
-	return nil
+	return nil, 0
 }
 
 func decode16(b []byte, order binary.ByteOrder) ([]byte, error) {
-	out := make([]byte, 0, len(b))
-	for i := 0; i < len(b); i += 2 {
-		r := utf8.RuneError
-		if i+1 < len(b) {
-			r = rune(order.Uint16(b[i:]))
-		}
-		if utf16.IsSurrogate(r) {
-			low := rune(0)
-			if i+3 < len(b) {
-				low = rune(order.Uint16(b[i+2:]))
-			}
-			r = utf16.DecodeRune(r, low)
-			i += 2
-		}
-		if r == utf8.RuneError || r == 0 {
-			return nil, &Error{Line: line(out), Text: "this is UTF-16 with an invalid character; " + remedy}
-		}
-		out = utf8.AppendRune(out, r)
+	units := make([]uint16, len(b)/2)
+	_, _ = binary.Decode(b, order, units) // they fit
+	out := []byte(string(utf16.Decode(units)))
+	if len(b)%2 != 0 {
+		out = utf8.AppendRune(out, utf8.RuneError)
+	}
+	if i := bytes.IndexAny(out, "\ufffd\x00"); i >= 0 {
+		return nil, &Error{Line: line(out[:i]), Text: "this is UTF-16 with an invalid character; " + remedy}
 	}
 	return out, nil
-}
-
-// invalid is where b stops being UTF-8, or -1.
-func invalid(b []byte) int {
-	if utf8.Valid(b) {
-		return -1
-	}
-	for i := 0; ; {
-		r, size := utf8.DecodeRune(b[i:])
-		if r == utf8.RuneError && size < 2 {
-			return i
-		}
-		i += size
-	}
 }
 
 // line is the number of the line behind some text. Old spreadsheets end lines with a carriage return alone.
@@ -122,26 +105,14 @@ func line(before []byte) int {
 
 // Like is a text in the encoding of another file that Decode can read, with its byte-order mark.
 func Like(saved, text []byte) []byte {
-	var order binary.AppendByteOrder
-	mark := 0
-	switch {
-	case bytes.HasPrefix(saved, []byte{0xef, 0xbb, 0xbf}):
-		return slices.Concat(saved[:3], text)
-	case bytes.HasPrefix(saved, []byte{0xff, 0xfe}):
-		order, mark = binary.LittleEndian, 2
-	case bytes.HasPrefix(saved, []byte{0xfe, 0xff}):
-		order, mark = binary.BigEndian, 2
-	case unmarked16(saved) == binary.LittleEndian:
-		order = binary.LittleEndian
-	case unmarked16(saved) == binary.BigEndian:
-		order = binary.BigEndian
-	default:
+	if bytes.HasPrefix(saved, mark8) {
+		return slices.Concat(mark8, text)
+	}
+	order, mark := detect16(saved)
+	if order == nil {
 		return text
 	}
-	out := bytes.Clone(saved[:mark])
-	for _, unit := range utf16.Encode([]rune(string(text))) {
-		out = order.AppendUint16(out, unit)
-	}
+	out, _ := binary.Append(bytes.Clone(saved[:mark]), order, utf16.Encode(bytes.Runes(text))) // the units have a fixed size
 	return out
 }
 
@@ -200,10 +171,10 @@ func KindOf(head []byte) (Kind, bool) {
 		}
 		return k.kind, true
 	}
-	switch {
-	case bytes.HasPrefix(head, []byte{0xff, 0xfe, 0, 0}), bytes.HasPrefix(head, []byte{0, 0, 0xfe, 0xff}):
+	switch order, _ := detect16(head[:min(len(head), Head)]); {
+	case is32(head):
 		return Kind{Is: "UTF-32 text", remedy: remedy}, true
-	case bytes.HasPrefix(head, []byte{0xff, 0xfe}), bytes.HasPrefix(head, []byte{0xfe, 0xff}), unmarked16(head[:min(len(head), Head)]) != nil:
+	case order != nil:
 		return Kind{Is: "UTF-16 text", remedy: remedy}, true
 	}
 	return Kind{}, false
