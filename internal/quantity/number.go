@@ -30,7 +30,12 @@ func (p *pattern) regexp() *regexp.Regexp {
 }
 
 var (
-	power = pattern{text: `^[eE][+-]?[0-9]+`}
+	letters = pattern{text: `^[a-zA-Z]+`}
+	// thousand is a digit, followed by a space and a group of three digits.
+	thousand = pattern{text: `^[0-9] [0-9]{3}(?:[^0-9]|$)`}
+	power    = pattern{text: `^[eE][+-]?[0-9]+`}
+	// parts are the sign, the digits and the exponent. Any text matches.
+	parts = pattern{text: `^([+-]?)([^eE]*)(.*)`}
 	// grouped are thousands, with one kind of mark between them.
 	grouped = pattern{text: `^[1-9][0-9]{0,2}(?:(?: [0-9]{3})+|(?:'[0-9]{3})+|(?:,[0-9]{3})+|(?:\.[0-9]{3})+)$`}
 	// either could be a number of thousands, or have a fraction.
@@ -44,20 +49,13 @@ func split(s string) (number, unit string) {
 	if strings.HasPrefix(s, "+") || strings.HasPrefix(s, "-") {
 		i = 1
 	}
-	for i < len(s) && (isDigit(s[i]) || strings.IndexByte("_.,'", s[i]) >= 0 || i > 0 && isDigit(s[i-1]) && thousand(s[i:])) {
+	for i < len(s) && (strings.IndexByte("0123456789_.,'", s[i]) >= 0 || i > 0 && thousand.regexp().MatchString(s[i-1:])) {
 		i++
 	}
 	if i > 0 {
 		i += len(power.regexp().FindString(s[i:]))
 	}
 	return s[:i], strings.TrimSpace(s[i:])
-}
-
-func isDigit(c byte) bool { return c >= '0' && c <= '9' }
-
-// thousand reports whether a space and a group of three digits begin s.
-func thousand(s string) bool {
-	return len(s) > 3 && s[0] == ' ' && isDigit(s[1]) && isDigit(s[2]) && isDigit(s[3]) && (len(s) == 4 || !isDigit(s[4]))
 }
 
 // spelling is a number without marks between its thousands, and with a point before its fraction.
@@ -73,13 +71,8 @@ func spell(number, unit string) (n spelling, err error) {
 	if len(number) > maxNumberText {
 		return n, fmt.Errorf("it is %d characters long, but the limit is %d", len(number), maxNumberText)
 	}
-	n.digits = number
-	if i := strings.IndexAny(number, "eE"); i >= 0 {
-		n.digits, n.power = number[:i], number[i:]
-	}
-	if strings.HasPrefix(n.digits, "-") || strings.HasPrefix(n.digits, "+") {
-		n.sign, n.digits = n.digits[:1], n.digits[1:]
-	}
+	m := parts.regexp().FindStringSubmatch(number)
+	n.sign, n.digits, n.power = m[1], m[2], m[3]
 	last := max(0, strings.LastIndexAny(n.digits, ".,"))
 	before, fraction := n.digits[:last], n.digits[last:]
 	switch {
@@ -131,32 +124,20 @@ func whole(number, unit string, scale uint64) (*big.Int, error) {
 	if n.thousands != "" {
 		return nil, n.ask(unit)
 	}
-	exponent := 0
 	if n.power != "" {
-		if exponent, err = strconv.Atoi(n.power[1:]); err != nil || exponent < -40 || exponent > 40 {
+		if exponent, err := strconv.Atoi(n.power[1:]); err != nil || exponent < -40 || exponent > 40 {
 			return nil, errors.New("it is not a number, or is out of range")
 		}
 	}
-	before, fraction, _ := strings.Cut(strings.ReplaceAll(n.digits, "_", ""), ".")
-	if len(before) > 1 && before[0] == '0' {
+	if len(n.digits) > 1 && n.digits[0] == '0' && n.digits[1] != '.' {
 		return nil, errors.New("write it without leading zeros")
 	}
-	v, _ := new(big.Int).SetString(before+fraction, 10)
-	v.Mul(v, new(big.Int).SetUint64(scale))
-	exponent -= len(fraction)
-	ten := new(big.Int).Exp(big.NewInt(10), big.NewInt(int64(max(exponent, -exponent))), nil)
-	if exponent >= 0 {
-		v.Mul(v, ten)
-	} else {
-		rest := new(big.Int)
-		if v.QuoRem(v, ten, rest); rest.Sign() != 0 {
-			return nil, errNotWhole
-		}
+	v, _ := new(big.Rat).SetString(strings.ReplaceAll(n.text(), "_", "")) // spell has checked the syntax
+	v.Mul(v, new(big.Rat).SetUint64(scale))
+	if !v.IsInt() {
+		return nil, errNotWhole
 	}
-	if n.sign == "-" {
-		v.Neg(v)
-	}
-	return v, nil
+	return v.Num(), nil
 }
 
 // Decimal reads a number that may have a fraction, within bounds: 1.125 is clear where no thousand is allowed.
@@ -209,11 +190,7 @@ func Duration(s string) (time.Duration, error) {
 	total := new(big.Int)
 	for rest != "" {
 		number, after := split(rest)
-		end := strings.IndexFunc(after, func(r rune) bool { return (r < 'a' || r > 'z') && (r < 'A' || r > 'Z') })
-		if end < 0 {
-			end = len(after)
-		}
-		unit := after[:end]
+		unit := letters.regexp().FindString(after)
 		scale, ok := timeUnits[strings.ToLower(unit)]
 		switch {
 		case !strings.ContainsAny(number, "0123456789"):
@@ -233,7 +210,8 @@ func Duration(s string) (time.Duration, error) {
 			return 0, err
 		}
 		total.Add(total, v)
-		if rest = after[end:]; rest == "." || strings.HasPrefix(rest, ". ") { // min.
+		rest = after[len(unit):]
+		if rest == "." || strings.HasPrefix(rest, ". ") { // min.
 			rest = rest[1:]
 		}
 		rest = strings.TrimSpace(rest)

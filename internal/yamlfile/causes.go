@@ -6,7 +6,6 @@ import (
 	"slices"
 	"strings"
 	"unicode"
-	"unicode/utf8"
 
 	"github.com/sheafgrid/sheaf/internal/quantity"
 )
@@ -65,6 +64,8 @@ var (
 	oddSpace = regexp.MustCompile(`^(?:- +)?[\w.:-]+:[\x{a0}\x{2000}-\x{200b}\x{202f}\x{3000}]`)
 	// oddQuote is a quotation mark of a word processor where a value begins.
 	oddQuote = regexp.MustCompile(`(?:^|: |- |[\[{,] *)([` + quotes + `])`)
+	// curly is a value in the quotation marks of a word processor.
+	curly = regexp.MustCompile(`(?s)^[` + quotes + `].*[` + quotes + `]$`)
 	// tightKey is a key without the space behind it, which is text in YAML.
 	tightKey = regexp.MustCompile(`^([a-z][a-z_]*):([^\s:/\\][^:]*)$`)
 	// remark is a text in brackets that begins with #, and so is none; the bracket's end went with it.
@@ -130,13 +131,6 @@ func near(found []Mistake, line int) []Mistake {
 		}
 	}
 	return found
-}
-
-// curly reports whether a value stands in the quotation marks of a word processor.
-func curly(s string) bool {
-	first, _ := utf8.DecodeRuneInString(s)
-	last, _ := utf8.DecodeLastRuneInString(s)
-	return utf8.RuneCountInString(s) > 1 && strings.ContainsRune(quotes, first) && strings.ContainsRune(quotes, last)
 }
 
 // Nearest finds the known word that was probably meant, or "" where none is close.

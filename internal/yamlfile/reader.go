@@ -138,7 +138,7 @@ func (r *Reader) plain(n *yaml.Node) {
 		r.Fail(n, "&%s is a YAML anchor, which is not supported; remove it", clip(n.Anchor))
 	case n.Style&yaml.TaggedStyle != 0:
 		r.Fail(n, "%s is a YAML tag; remove it, and put the value in quotes if it is text", clip(n.Tag))
-	case n.Kind == yaml.ScalarNode && n.Style == 0 && curly(n.Value):
+	case n.Kind == yaml.ScalarNode && n.Style == 0 && curly.MatchString(n.Value):
 		r.Fail(n, "%s: these are not valid quotation marks in YAML; use \"", clip(n.Value))
 	case n.Kind == yaml.SequenceNode && n.Style&yaml.FlowStyle != 0 && r.commas(n):
 	default:

@@ -163,12 +163,12 @@ func (r *Reader) Number(path string, n *yaml.Node, to *float64, low, high float6
 	v, err := quantity.Decimal(n.Value, low, high)
 	switch {
 	case r.asked(path, n, err):
-	case (err != nil || v < low || v > high) && high == math.MaxFloat64:
-		r.Wrong(path, n, fmt.Sprintf("a number of at least %s", decimal(low)))
-	case err != nil || v < low || v > high:
-		r.Wrong(path, n, fmt.Sprintf("a number from %s to %s", decimal(low), decimal(high)))
-	default:
+	case err == nil && v >= low && v <= high:
 		*to = v
+	case high == math.MaxFloat64:
+		r.Wrong(path, n, "a number of at least "+decimal(low))
+	default:
+		r.Wrong(path, n, "a number from "+decimal(low)+" to "+decimal(high))
 	}
 }
 
