@@ -39,13 +39,6 @@ type cardDesk struct {
 	credit  time.Duration // what is left of cardCredit
 }
 
-func newCardDesk(loan *gpu.Loan, answers io.Writer, w *wall) *cardDesk {
-	if loan == nil {
-		return nil
-	}
-	return &cardDesk{loan, answers, w, cardCredit}
-}
-
 // serve does what a child asks for, and answers. It refuses what no honest child asks.
 func (d *cardDesk) serve(kind frameKind, payload []byte) error {
 	if d == nil || inBrowser {

@@ -90,12 +90,6 @@ func newKeeper(q *Request) *keeper {
 	if k.Tell == nil {
 		k.Tell = func(string) {}
 	}
-	if k.Kept == nil {
-		k.Kept = func() {}
-	}
-	if k.Room == nil {
-		k.Room = func(int64) bool { return true }
-	}
 	return k
 }
 
@@ -202,7 +196,7 @@ func (k *keeper) take(block []byte) {
 	case len(block) > 0:
 		err = k.add(binary.AppendUvarint(nil, uint64(len(block))), block)
 	default:
-		if err = k.complete(); err == nil {
+		if err = k.complete(); err == nil && k.Kept != nil {
 			k.Kept()
 		}
 	}
@@ -232,7 +226,7 @@ func (k *keeper) nextPath() string { return k.Path + ".next" }
 func (k *keeper) add(parts ...[]byte) error {
 	for _, b := range parts {
 		k.size += int64(len(b))
-		if k.size > maxCheckpoint || !k.Room(k.size) {
+		if k.size > maxCheckpoint || k.Room != nil && !k.Room(k.size) {
 			return fmt.Errorf("not enough space for %d bytes", k.size)
 		}
 		_, _ = k.hash.Write(b) // a hash never fails

@@ -66,6 +66,12 @@ func ParseEngine(name string) (Engine, error) {
 	return 0, fmt.Errorf("unknown engine %q; this build supports %s", name, strings.Join(names, " and "))
 }
 
+// UnmarshalText reads an engine's name, as ParseEngine does.
+func (e *Engine) UnmarshalText(name []byte) (err error) {
+	*e, err = ParseEngine(string(name))
+	return err
+}
+
 // machine is a program that an engine has laid out as the module begins it. Nothing of it has run.
 type machine interface {
 	// Read is what package wasi serves calls with.

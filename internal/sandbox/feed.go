@@ -9,6 +9,7 @@ import (
 	"io"
 	"os"
 	"path/filepath"
+	"slices"
 	"sync"
 	"time"
 
@@ -209,9 +210,8 @@ type Passed struct {
 	// Told, where it is not nil, hears of each state as it comes, and how much work the program had done then.
 	Told func(state task.Digest, work uint64)
 
-	next   *os.File // the state that is being written
-	began  bool     // a state has begun and not ended
-	failed bool     // it cannot be kept
+	next  *os.File // the state that is being written; nil if it cannot be kept
+	began bool     // a state has begun and not ended
 }
 
 // receive takes what the child says of a state.
@@ -240,39 +240,27 @@ const passedHead = len(task.Digest{}) + 8
 
 // take takes a part of a state.
 func (p *Passed) take(block []byte) {
-	if !p.began {
-		p.began, p.failed = true, p.begin() != nil
+	if !p.began && os.MkdirAll(p.Dir, 0o700) == nil {
+		p.next, _ = os.Create(p.nextPath()) // else the state is lost
 	}
-	if !p.failed && p.write(block) != nil {
+	p.began = true
+	if p.next == nil {
+		return
+	}
+	b := append(binary.AppendUvarint(nil, uint64(len(block))), block...)
+	if p.Room != nil && !p.Room(int64(len(b))) {
 		p.drop()
-		p.failed = true
+	} else if _, err := p.next.Write(b); err != nil {
+		p.drop()
 	}
 }
 
 func (p *Passed) nextPath() string { return filepath.Join(p.Dir, "next") }
 
-func (p *Passed) begin() (err error) {
-	if err := os.MkdirAll(p.Dir, 0o700); err != nil {
-		return err
-	}
-	p.next, err = os.Create(p.nextPath())
-	return err
-}
-
-func (p *Passed) write(block []byte) error {
-	b := append(binary.AppendUvarint(nil, uint64(len(block))), block...)
-	if p.Room != nil && !p.Room(int64(len(b))) {
-		return errors.New("not enough space")
-	}
-	_, err := p.next.Write(b)
-	return err
-}
-
 // end names the state that has come, and takes the trail as it is then.
 func (p *Passed) end(state task.Digest, t *task.Trail) {
-	whole := p.began && !p.failed
 	p.began = false
-	if whole && p.next.Close() == nil {
+	if p.next != nil && p.next.Close() == nil {
 		p.next = nil
 		_ = os.Rename(p.nextPath(), filepath.Join(p.Dir, state.String())) // else it is lost
 	}
@@ -282,16 +270,9 @@ func (p *Passed) end(state task.Digest, t *task.Trail) {
 
 // prune removes what is not of the trail, or not any more.
 func (p *Passed) prune(t *task.Trail) {
-	named := map[string]bool{}
-	for _, d := range t.States {
-		named[d.String()] = true
-	}
-	files, err := os.ReadDir(p.Dir)
-	if err != nil {
-		return
-	}
+	files, _ := os.ReadDir(p.Dir) // it may not exist yet
 	for _, f := range files {
-		if !named[f.Name()] {
+		if !slices.ContainsFunc(t.States, func(d task.Digest) bool { return d.String() == f.Name() }) {
 			_ = os.Remove(filepath.Join(p.Dir, f.Name())) // the next call tries again
 		}
 	}

@@ -59,7 +59,9 @@ func (r *run) start(ctx context.Context, memory uint64, wall *wall) (p *process,
 		}
 		return nil, nil, err
 	}
-	r.card = newCardDesk(loan, p.requests, wall)
+	if loan != nil {
+		r.card = &cardDesk{loan, p.requests, wall, cardCredit}
+	}
 	if !r.eager() {
 		child.LowerPriority(p.cmd.Process)
 	}

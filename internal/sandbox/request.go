@@ -45,6 +45,7 @@ import (
 	"fmt"
 	"io"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/sheafgrid/sheaf/internal/sandbox/child"
@@ -331,16 +332,10 @@ type Progress struct {
 func ForTask(t *task.Task, module []byte) Request {
 	q := Request{Module: module, Digest: t.Program, Meter: t.Meter, Args: t.Args, Limits: t.Limits, Seed: t.Seed, Stdin: t.Stdin}
 	for _, in := range t.Inputs {
-		q.Inputs = append(q.Inputs, InputFile{Path: in.Path, Size: in.Length, Content: emptyFile{}})
+		q.Inputs = append(q.Inputs, InputFile{Path: in.Path, Size: in.Length, Content: strings.NewReader("")})
 	}
 	return q
 }
-
-// emptyFile is a file of no bytes.
-type emptyFile struct{}
-
-// ReadAt reads nothing.
-func (emptyFile) ReadAt([]byte, int64) (int, error) { return 0, io.EOF }
 
 // Run's errors. A nil error means a result. ErrBadProgram and ErrBadRequest are the same on every machine, so trying
 // elsewhere is of no use; all others say that this attempt failed here. An attempt that was cancelled returns the cause

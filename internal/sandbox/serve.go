@@ -258,9 +258,7 @@ type heartbeat struct {
 }
 
 func (h *heartbeat) run() {
-	ticker := time.NewTicker(interval)
-	defer ticker.Stop()
-	for range ticker.C {
+	for range time.Tick(interval) {
 		h.beat()
 	}
 }

@@ -88,9 +88,7 @@ func verdict(f *trial.Report) string {
 	tried, failed := len(f.Samples), len(trial.WithErrors(f.Samples))
 	text := f.Job + " is ready for volunteers"
 	switch {
-	case failed == 1:
-		text += fmt.Sprintf(", but 1 of the %d tasks tried exited with an error", tried)
-	case failed > 1:
+	case failed > 0:
 		text += fmt.Sprintf(", but %d of the %d tasks tried exited with an error", failed, tried)
 	case f.Errors > 0:
 		text += ", but its reduction exited with an error"

@@ -81,7 +81,7 @@ func (c *taskRunCommand) execute(a *app, p program, q sandbox.Request) error {
 	if err != nil {
 		return err
 	}
-	runner.Engine = sandbox.Engine(c.Engine)
+	runner.Engine = c.Engine
 	if c.GPU {
 		if runner.Card, err = bestGPU(a.Context); err != nil {
 			return fmt.Errorf("--gpu: %w", err)

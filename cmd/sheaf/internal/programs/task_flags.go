@@ -6,6 +6,7 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+	"regexp"
 	"strings"
 	"time"
 
@@ -24,34 +25,24 @@ type TaskCommand struct {
 }
 
 type taskRunCommand struct {
-	Program string        `arg:"" help:"The program: a Python script, a WebAssembly module, a statically linked Linux executable, or a container image." placeholder:"PROGRAM"`
-	Args    []string      `arg:"" optional:"" help:"Its arguments, after --; for an image, the command." passthrough:""`
-	In      string        `help:"Directory with input files, which the program finds in /in." placeholder:"DIR"`
-	Stdin   string        `help:"File that the program reads as standard input. The file also appears in /in." placeholder:"FILE"`
-	Out     string        `help:"New or empty directory for the files that the program writes to /out." placeholder:"DIR"`
-	Seed    uint64        `help:"Seed for random numbers." default:"0"`
-	Work    *workFlag     `help:"Limit on counted instructions, such as 20M or 1G; for a native program, on nanoseconds of CPU time. Default: 1T; 20T for a script." placeholder:"N"`
-	Memory  cli.Size      `help:"Limit on the program's memory, in MiB or with a unit, such as 64MiB. Default: 1024." default:"1024" placeholder:"SIZE"`
-	Output  cli.Size      `help:"Limit on the program's outputs, in MiB or with a unit, such as 10kB. Default: 64." default:"64" placeholder:"SIZE"`
-	Wall    time.Duration `help:"Limit on wall-clock time." default:"1h"`
-	Engine  engineFlag    `help:"Engine for WebAssembly: ${engines}. All give the same result. The first is the default." placeholder:"NAME"`
-	GPU     bool          `name:"gpu" help:"Compute matrix products on the GPU, even if that is slower. The result is the same. Linux only."`
+	Program string         `arg:"" help:"The program: a Python script, a WebAssembly module, a statically linked Linux executable, or a container image." placeholder:"PROGRAM"`
+	Args    []string       `arg:"" optional:"" help:"Its arguments, after --; for an image, the command." passthrough:""`
+	In      string         `help:"Directory with input files, which the program finds in /in." placeholder:"DIR"`
+	Stdin   string         `help:"File that the program reads as standard input. The file also appears in /in." placeholder:"FILE"`
+	Out     string         `help:"New or empty directory for the files that the program writes to /out." placeholder:"DIR"`
+	Seed    uint64         `help:"Seed for random numbers." default:"0"`
+	Work    *workFlag      `help:"Limit on counted instructions, such as 20M or 1G; for a native program, on nanoseconds of CPU time. Default: 1T; 20T for a script." placeholder:"N"`
+	Memory  cli.Size       `help:"Limit on the program's memory, in MiB or with a unit, such as 64MiB. Default: 1024." default:"1024" placeholder:"SIZE"`
+	Output  cli.Size       `help:"Limit on the program's outputs, in MiB or with a unit, such as 10kB. Default: 64." default:"64" placeholder:"SIZE"`
+	Wall    time.Duration  `help:"Limit on wall-clock time." default:"1h"`
+	Engine  sandbox.Engine `help:"Engine for WebAssembly: ${engines}. All give the same result. The first is the default." placeholder:"NAME"`
+	GPU     bool           `name:"gpu" help:"Compute matrix products on the GPU, even if that is slower. The result is the same. Linux only."`
 
 	programFlags
 
 	Checkpoint      string        `help:"Checkpoint file, if the program supports checkpoints. If the run is interrupted or reaches a limit, the same command resumes from it, even with higher limits." placeholder:"FILE"`
 	CheckpointEvery time.Duration `help:"How often to write the checkpoint." default:"1m"`
 	State           string        `help:"Start from this checkpoint file, downloaded by sheaf operator task." placeholder:"FILE"`
-}
-
-// engineFlag selects one of this build's engines by name.
-type engineFlag sandbox.Engine
-
-// UnmarshalText reads the flag's value.
-func (e *engineFlag) UnmarshalText(b []byte) error {
-	engine, err := sandbox.ParseEngine(string(b))
-	*e = engineFlag(engine)
-	return err
 }
 
 // workFlag is a number of instructions, written as in a job file: 1000000, 20M, 1G.
@@ -75,6 +66,9 @@ func (c *taskRunCommand) work() uint64 {
 // taskRunFlags are suggested if one of the program's arguments looks like a misplaced flag.
 var taskRunFlags = []string{"--in", "--stdin", "--out", "--seed", "--work", "--memory", "--output", "--wall", "--engine", "--gpu", "--contract", "--package", "--runtime", "--checkpoint", "--checkpoint-every", "--state", "--json", "--help"}
 
+// flagLike matches an argument that begins with a dash, unless it is a negative number.
+var flagLike = regexp.MustCompile(`^-[^0-9.]`)
+
 // parseArgs removes the -- before the program's arguments. If there is no --, it rejects arguments that look like
 // flags, because they were probably meant for sheaf.
 func (c *taskRunCommand) parseArgs() error {
@@ -84,7 +78,7 @@ func (c *taskRunCommand) parseArgs() error {
 	}
 	for _, word := range c.Args {
 		name, _, _ := strings.Cut(word, "=")
-		if len(name) < 2 || name[0] != '-' || name[1] >= '0' && name[1] <= '9' || name[1] == '.' {
+		if !flagLike.MatchString(name) {
 			continue
 		}
 		meant := ""
@@ -135,7 +129,7 @@ func (c *taskRunCommand) checkOut() error {
 // checkProgram rejects flags that do not suit the program.
 func (c *taskRunCommand) checkProgram(p program) error {
 	native, saves := p.Platform().Native(), c.Checkpoint != "" || c.State != ""
-	engine, need, limit := sandbox.Engine(c.Engine), trial.StartMemory(p.Program), trial.ToMiB(uint64(c.Memory))
+	engine, need, limit := c.Engine, trial.StartMemory(p.Program), trial.ToMiB(uint64(c.Memory))
 	switch {
 	case native && engine != 0 && engine != sandbox.EngineCompiler:
 		return terminal.Usagef("--engine %s: %s is a native program and does not use an engine; omit the flag", engine, c.Program)

@@ -51,7 +51,7 @@ const notCapable = "Capabilities insufficient"
 
 // show prints the program's output and how it ended, and returns an error if it failed. card may be nil.
 func (c *taskRunCommand) show(a *app, p program, o sandbox.Outcome, took time.Duration, card *gpu.Lender) error {
-	engine, work := sandbox.Engine(c.Engine).String(), fmt.Sprintf("%d instructions", o.Work)
+	engine, work := c.Engine.String(), fmt.Sprintf("%d instructions", o.Work)
 	if p.Platform().Native() {
 		engine, work = "native", trial.AmountText(o.Work, true)
 	}
