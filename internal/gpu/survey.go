@@ -34,7 +34,11 @@ func (h Helper) Survey(ctx context.Context) (cards []Card, failures []DriverFail
 		cards = append(cards, found...)
 	}
 	for i := range cards {
-		h.examine(ctx, &cards[i])
+		if err := h.examine(ctx, &cards[i]); err != nil { // a card that fails at one type is trusted with none
+			for t := range matrix.Types {
+				cards[i].Types[t] = Ability{Refusal: err.Error()}
+			}
+		}
 	}
 	switch {
 	case ctx.Err() != nil:
@@ -63,17 +67,8 @@ func (h Helper) list(ctx context.Context, api string) (cards []Card, err error) 
 	return cards, nil
 }
 
-// examine fills in what a card can do. One that fails at one type is trusted with none.
-func (h Helper) examine(ctx context.Context, card *Card) {
-	if err := h.try(ctx, card); err != nil {
-		for t := range card.Types {
-			card.Types[t] = Ability{Refusal: err.Error()}
-		}
-	}
-}
-
-// try uses a card as a task would.
-func (h Helper) try(ctx context.Context, card *Card) error {
+// examine fills in what a card can do, by using it as a task would.
+func (h Helper) examine(ctx context.Context, card *Card) error {
 	for _, t := range matrix.Types {
 		card.Types[t].Side = maxSide(t)
 	}

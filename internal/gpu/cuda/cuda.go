@@ -94,7 +94,7 @@ func (a *API) Cards() (cards []gpu.Card, err error) {
 		if err := a.check("get a GPU's name", a.cu.DeviceGetName(&name[0], int32(len(name)), a.devices[i])); err != nil {
 			return nil, err
 		}
-		cards = append(cards, gpu.Card{Name: library.Text(name[:]), Driver: fmt.Sprintf("CUDA %d.%d", version/1000, version%1000/10)})
+		cards = append(cards, gpu.Card{Name: unix.ByteSliceToString(name[:]), Driver: fmt.Sprintf("CUDA %d.%d", version/1000, version%1000/10)})
 	}
 	return cards, nil
 }

@@ -7,7 +7,6 @@
 package library
 
 import (
-	"bytes"
 	"errors"
 	"fmt"
 	"reflect"
@@ -33,10 +32,4 @@ func Bind(name, prefix string, functions any) error {
 		purego.RegisterFunc(value.Addr().Interface(), address)
 	}
 	return nil
-}
-
-// Text is the string in an array of C's.
-func Text(array []byte) string {
-	text, _, _ := bytes.Cut(array, []byte{0})
-	return string(text)
 }

@@ -12,6 +12,8 @@ import (
 	"strings"
 	"unsafe"
 
+	"golang.org/x/sys/unix"
+
 	"github.com/sheafgrid/sheaf/internal/gpu"
 	"github.com/sheafgrid/sheaf/internal/gpu/driver"
 	"github.com/sheafgrid/sheaf/internal/gpu/library"
@@ -78,8 +80,8 @@ func (a *API) describe(device handle) (c card, ok bool) {
 	a.vk.GetPhysicalDeviceFeatures(device, &features)
 
 	c = card{handle: device, hasFloat64: features.shaderFloat64 != 0, floats: floats}
-	c.Name, c.Software = library.Text(properties.name[:]), properties.deviceType == deviceCPU
-	c.Driver = fmt.Sprintf("Vulkan, %s %s", library.Text(about.name[:]), library.Text(about.info[:]))
+	c.Name, c.Software = unix.ByteSliceToString(properties.name[:]), properties.deviceType == deviceCPU
+	c.Driver = fmt.Sprintf("Vulkan, %s %s", unix.ByteSliceToString(about.name[:]), unix.ByteSliceToString(about.info[:]))
 	c.ownMemory = !c.Software && properties.deviceType != deviceIntegrated
 	return c, true
 }
