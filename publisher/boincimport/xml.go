@@ -2,6 +2,7 @@ package boincimport
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"encoding/xml"
 	"errors"
@@ -10,6 +11,8 @@ import (
 	"regexp"
 	"strconv"
 	"strings"
+
+	"golang.org/x/text/encoding/charmap"
 
 	"github.com/sheafgrid/sheaf/internal/fsutil"
 	"github.com/sheafgrid/sheaf/internal/textfile"
@@ -35,19 +38,12 @@ func readText(ctx context.Context, path string, limit int64) ([]byte, error) {
 	}
 	text, err := textfile.Decode(b)
 	if _, other := textfile.KindOf(b); err != nil && !other && !bytes.Contains(b, []byte{0}) {
-		text, err = fromLatin1(b), nil // BOINC's own encoding
+		text, err = charmap.ISO8859_1.NewDecoder().Bytes(b) // BOINC's own encoding
 	}
 	if err != nil {
 		return nil, fmt.Errorf("%s: %w", path, err)
 	}
 	return text, nil
-}
-
-func fromLatin1(b []byte) (text []byte) {
-	for _, c := range b {
-		text = append(text, string(rune(c))...)
-	}
-	return text
 }
 
 // readXML returns a file's element with a name. Old templates have no outer element: then it is the file as a whole.
@@ -144,18 +140,10 @@ func (e *element) number(name string) float64 {
 
 // words splits a command line as BOINC does: at spaces, except in quotes that begin a word. Nothing is escaped.
 func words(line string) (all []string) {
-	for {
-		if line = strings.TrimLeft(line, " \t\r\n"); line == "" {
-			return all
-		}
-		ends := " \t\r\n"
-		if line[0] == '"' || line[0] == '\'' {
-			ends, line = line[:1], line[1:]
-		}
-		end := strings.IndexAny(line, ends)
-		if end < 0 {
-			return append(all, line)
-		}
-		all, line = append(all, line[:end]), line[end+1:]
+	for _, m := range commandWord.FindAllStringSubmatch(line, -1) {
+		all = append(all, cmp.Or(m[1:]...))
 	}
+	return all
 }
+
+var commandWord = regexp.MustCompile(`"([^"]*)"?|'([^']*)'?|([^ \t\r\n]+)`)

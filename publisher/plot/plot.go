@@ -278,15 +278,9 @@ func (p *Plot) Numbers() (head []string, rows [][]string) {
 
 // clip makes foreign text a label of at most n characters.
 func clip(s string, n int) string {
-	var runes []rune
-	for _, r := range s {
-		if len(runes) == n {
-			return string(runes[:n-1]) + "…"
-		}
-		if !strconv.IsPrint(r) {
-			r = ' '
-		}
-		runes = append(runes, r)
+	runes := []rune(quantity.Printable(s))
+	if len(runes) > n {
+		return string(runes[:n-1]) + "…"
 	}
 	return string(runes)
 }

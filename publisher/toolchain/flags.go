@@ -78,19 +78,11 @@ func withoutForeign(args []string) []string {
 	return slices.DeleteFunc(slices.Clone(args), foreign.MatchString)
 }
 
+// stopsEarly matches the flags with which clang makes no program.
+var stopsEarly = regexp.MustCompile(`^-(c|S|E|M|MM|r|fsyntax-only)$`)
+
 // links reports whether a command line makes a program. One without files only asks something, such as the version.
 func links(args []string) bool {
-	stopsEarly := func(arg string) bool {
-		return slices.Contains([]string{"-c", "-S", "-E", "-M", "-MM", "-r", "-fsyntax-only"}, arg)
-	}
 	isFile := func(arg string) bool { return arg == "-" || !strings.HasPrefix(arg, "-") }
-	return !slices.ContainsFunc(args, stopsEarly) && slices.ContainsFunc(args, isFile)
-}
-
-// linkedAs is C++ also where cc links with C++'s library.
-func linkedAs(language Language, args []string) Language {
-	if slices.Contains(args, "-lstdc++") || slices.Contains(args, "-lc++") {
-		return CPlusPlus
-	}
-	return language
+	return !slices.ContainsFunc(args, stopsEarly.MatchString) && slices.ContainsFunc(args, isFile)
 }

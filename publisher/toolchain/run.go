@@ -50,7 +50,7 @@ func (t *Toolchain) Run(ctx context.Context, c Command) error {
 			return err
 		}
 		// An earlier -x of the user's would make source code of the objects.
-		args = slices.Concat(t.linkFlags(), support.withoutWasmOpt(), args, []string{"-x", "none"}, support.objects(linkedAs(c.Language, args)), libraries())
+		args = slices.Concat(t.linkFlags(), support.withoutWasmOpt(), args, []string{"-x", "none"}, support.objects(c.Language, args), libraries())
 	}
 	var said beginning
 	clang := exec.CommandContext(ctx, t.Clang, append(t.compileFlags(c.Language, support.headers()), args...)...)

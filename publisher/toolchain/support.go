@@ -9,6 +9,7 @@ import (
 	"os"
 	"path/filepath"
 	"runtime"
+	"slices"
 )
 
 //go:embed all:support
@@ -27,10 +28,10 @@ func (s support) withoutWasmOpt() []string {
 	return []string{"-B" + filepath.Join(string(s), "support")}
 }
 
-// objects are linked into each program of a language.
-func (s support) objects(language Language) []string {
+// objects are linked into each program of a language. A C program that links with the C++ library counts as C++.
+func (s support) objects(language Language, args []string) []string {
 	objects := []string{filepath.Join(string(s), "posix.o")}
-	if language == CPlusPlus {
+	if language == CPlusPlus || slices.Contains(args, "-lstdc++") || slices.Contains(args, "-lc++") {
 		objects = append(objects, filepath.Join(string(s), "throw.o"))
 	}
 	return objects

@@ -1,7 +1,6 @@
 package trial
 
 import (
-	"crypto/sha256"
 	"errors"
 	"fmt"
 	"io"
@@ -11,6 +10,7 @@ import (
 	"strings"
 
 	"github.com/sheafgrid/sheaf/internal/fsutil"
+	"github.com/sheafgrid/sheaf/internal/hashing"
 	"github.com/sheafgrid/sheaf/internal/sandbox"
 	"github.com/sheafgrid/sheaf/publisher"
 	"github.com/sheafgrid/sheaf/task"
@@ -103,15 +103,15 @@ func (in *Inputs) Close() {
 
 // SumInputs returns one digest of the contents of all inputs, which ties a checkpoint to them.
 func SumInputs(inputs []sandbox.InputFile) (task.Digest, error) {
-	all := sha256.New()
+	var all []byte
 	for _, in := range inputs {
-		one := sha256.New()
-		if _, err := io.Copy(one, io.NewSectionReader(in.Content, 0, in.Size)); err != nil {
+		_, digest, err := hashing.Read(io.NewSectionReader(in.Content, 0, in.Size))
+		if err != nil {
 			return task.Digest{}, fmt.Errorf("input %s: %w", in.Path, err)
 		}
-		_, _ = all.Write(one.Sum(nil)) // a hash never fails
+		all = append(all, digest[:]...)
 	}
-	return task.Digest(all.Sum(nil)), nil
+	return task.Sum(all), nil
 }
 
 // SaveOutputs writes the files that a program left in /out to dir.
