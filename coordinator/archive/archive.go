@@ -8,8 +8,8 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"sync"
 
+	"github.com/sheafgrid/sheaf/coordinator/internal/lru"
 	"github.com/sheafgrid/sheaf/coordinator/state"
 	"github.com/sheafgrid/sheaf/storage"
 	"github.com/sheafgrid/sheaf/task"
@@ -32,13 +32,15 @@ type Archive struct {
 	node    Node
 	blobs   Blobs
 	outputs Blobs
-	sheaves recent[sheaves.Sheaf]
-	merged  recent[sheaves.Sheaf] // both sheaves of a chunk, by the later one
-	packs   recent[sheaves.PackIndex]
+	sheaves lru.Cache[task.Digest, *sheaves.Sheaf]
+	merged  lru.Cache[task.Digest, *sheaves.Sheaf] // both sheaves of a chunk, by the later one
+	packs   lru.Cache[task.Digest, *sheaves.PackIndex]
 }
 
 func New(node Node, blobs, outputs Blobs) *Archive {
-	return &Archive{node: node, blobs: blobs, outputs: outputs}
+	a := &Archive{node: node, blobs: blobs, outputs: outputs}
+	a.sheaves.Capacity, a.merged.Capacity, a.packs.Capacity = kept, kept, kept
+	return a
 }
 
 // Chunk is the released tasks of a chunk, without late ones that are not; nil if there are none. The sheaf is shared:
@@ -67,7 +69,7 @@ func (a *Archive) Chunk(ctx context.Context, stage task.StageID, chunk uint64) (
 }
 
 func (a *Archive) whole(ctx context.Context, first, late *state.Part) (*sheaves.Sheaf, error) {
-	if s := a.merged.get(late.Sheaf); s != nil {
+	if s, ok := a.merged.Get(late.Sheaf); ok {
 		return s, nil
 	}
 	var parts [2]*sheaves.Sheaf
@@ -84,7 +86,7 @@ func (a *Archive) whole(ctx context.Context, first, late *state.Part) (*sheaves.
 	if err != nil {
 		return nil, fmt.Errorf("sheaves %s and %s: %w", first.Sheaf.Short(), late.Sheaf.Short(), err)
 	}
-	a.merged.keep(late.Sheaf, s)
+	a.merged.Put(late.Sheaf, s, 1)
 	return s, nil
 }
 
@@ -92,7 +94,7 @@ func (a *Archive) whole(ctx context.Context, first, late *state.Part) (*sheaves.
 var errOther = errors.New("its results differ from the released results")
 
 func (a *Archive) part(ctx context.Context, p *state.Part) (*sheaves.Sheaf, error) {
-	if s := a.sheaves.get(p.Sheaf); s != nil {
+	if s, ok := a.sheaves.Get(p.Sheaf); ok {
 		return s, nil
 	}
 	b, err := a.blobs.ReadAll(ctx, p.Sheaf, sheaves.MaxBytes)
@@ -106,7 +108,7 @@ func (a *Archive) part(ctx context.Context, p *state.Part) (*sheaves.Sheaf, erro
 	if !p.Fits(kept) {
 		return nil, errOther
 	}
-	a.sheaves.keep(p.Sheaf, kept)
+	a.sheaves.Put(p.Sheaf, kept, 1)
 	return kept, nil
 }
 
@@ -134,38 +136,6 @@ func (a *Archive) Provisional(ctx context.Context, stage task.StageID, from, to 
 		return nil, fmt.Errorf("sheaf %s: %w", last.Sheaf.Short(), err)
 	}
 	return kept, nil
-}
-
-// recent keeps what was read last, by its digest.
-type recent[T any] struct {
-	mu  sync.Mutex
-	all []named[T] // the one used last at the end
-}
-
-type named[T any] struct {
-	digest task.Digest
-	value  *T
-}
-
-func (r *recent[T]) get(digest task.Digest) *T {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	for i, x := range r.all {
-		if x.digest == digest {
-			r.all = append(append(r.all[:i], r.all[i+1:]...), x)
-			return x.value
-		}
-	}
-	return nil
-}
-
-func (r *recent[T]) keep(digest task.Digest, value *T) {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	if len(r.all) >= kept {
-		r.all = append(r.all[:0], r.all[1:]...)
-	}
-	r.all = append(r.all, named[T]{digest, value})
 }
 
 // OpenOutput opens the list of outputs of a decided task, one of the outputs, or the trail of one of its attempts: in
@@ -227,13 +197,13 @@ func (a *Archive) open(ctx context.Context, pack task.Digest, place uint64, dige
 
 // inPack finds a blob in the part of a task; it is nil where it is not there.
 func (a *Archive) inPack(b storage.Blob, pack task.Digest, place uint64, digest task.Digest) (storage.Blob, error) {
-	index := a.packs.get(pack)
-	if index == nil {
+	index, ok := a.packs.Get(pack)
+	if !ok {
 		var err error
 		if index, err = sheaves.ReadPackIndex(b, b.Size()); err != nil {
 			return nil, err
 		}
-		a.packs.keep(pack, index)
+		a.packs.Put(pack, index, 1)
 	}
 	at, part := index.Part(place)
 	end := at + int64(part.List) + int64(part.Outputs)

@@ -100,7 +100,7 @@ type module struct {
 }
 
 func (s *Server) moduleOf(ctx context.Context, digest task.Digest) (module, error) {
-	m, ok := s.modules.get(digest)
+	m, ok := s.modules.Get(digest)
 	if ok {
 		return m, nil
 	}
@@ -113,6 +113,6 @@ func (s *Server) moduleOf(ctx context.Context, digest task.Digest) (module, erro
 	if m.md5, err = boinc.SumMD5(io.NewSectionReader(b, 0, m.size)); err != nil {
 		return m, fmt.Errorf("module %s: %w", digest.Short(), err)
 	}
-	s.modules.put(digest, m)
+	s.modules.Put(digest, m, 1)
 	return m, nil
 }

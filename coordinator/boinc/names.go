@@ -58,9 +58,12 @@ func (s *Server) ticket(c *contact) string {
 	if c.weak {
 		return c.token.ticket()
 	}
-	return s.tickets.of(c.host.key, func() string {
-		return protocol.EncodeSignature(ed25519.Sign(c.secret.AccountKey(), ticketText(c.host.key)))
-	})
+	ticket, ok := s.tickets.Get(c.host.key)
+	if !ok {
+		ticket = protocol.EncodeSignature(ed25519.Sign(c.secret.AccountKey(), ticketText(c.host.key)))
+		s.tickets.Put(c.host.key, ticket, 1)
+	}
+	return ticket
 }
 
 func isTicket(text string, account, host task.Key) bool {

@@ -105,8 +105,13 @@ func (s *Server) admit(ctx context.Context, c *contact) error {
 // authenticate derives the account's public key from the full or weak key in a request.
 func (s *Server) authenticate(ctx context.Context, c *contact) error {
 	if secret, ok := state.ParseAuthenticator(c.authenticator); ok {
-		c.secret = secret
-		c.accountKey = s.accountKeys.of(secret.Derive("memo", 0), func() task.Key { return protocol.PublicKey(secret.AccountKey()) })
+		digest := secret.Derive("memo", 0)
+		key, ok := s.accountKeys.Get(digest)
+		if !ok {
+			key = protocol.PublicKey(secret.AccountKey())
+			s.accountKeys.Put(digest, key, 1)
+		}
+		c.secret, c.accountKey = secret, key
 		return nil
 	}
 	key, ok := parseWeakKey(c.authenticator)

@@ -17,6 +17,7 @@ import (
 
 	"github.com/sheafgrid/sheaf/coordinator/blobs"
 	"github.com/sheafgrid/sheaf/coordinator/consensus"
+	"github.com/sheafgrid/sheaf/coordinator/internal/lru"
 	"github.com/sheafgrid/sheaf/coordinator/requests"
 	"github.com/sheafgrid/sheaf/coordinator/uploads"
 	"github.com/sheafgrid/sheaf/internal/boinc"
@@ -41,15 +42,17 @@ type Config struct {
 	Logger      *slog.Logger
 }
 
+const maxCached = 1 << 16 // values in each cache of what takes long to compute and never changes
+
 // Server answers BOINC's clients, account managers and statistics sites, and hands all else to the API.
 type Server struct {
 	cfg   Config
 	mux   http.ServeMux
 	turns *turns
 
-	modules     memo[task.Digest, module]
-	accountKeys memo[task.Digest, task.Key] // by a digest of the authenticator
-	tickets     memo[task.Key, string]      // by host
+	modules     lru.Cache[task.Digest, module]
+	accountKeys lru.Cache[task.Digest, task.Key] // by a digest of the authenticator
+	tickets     lru.Cache[task.Key, string]      // by host
 
 	limits    *accountLimits
 	export    export
@@ -61,6 +64,7 @@ type Server struct {
 func New(cfg Config) *Server {
 	cfg.URL = baseOf(cfg.URL)
 	s := &Server{cfg: cfg, turns: newTurns(), limits: newAccountLimits()}
+	s.modules.Capacity, s.accountKeys.Capacity, s.tickets.Capacity = maxCached, maxCached, maxCached
 	routes := s.routes()
 	maps.Copy(routes, s.accountRoutes())
 	for pattern, serve := range routes {

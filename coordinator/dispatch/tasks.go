@@ -6,6 +6,7 @@ import (
 	"sync"
 	"sync/atomic"
 
+	"github.com/sheafgrid/sheaf/coordinator/internal/lru"
 	"github.com/sheafgrid/sheaf/coordinator/schedule"
 	"github.com/sheafgrid/sheaf/coordinator/state"
 	"github.com/sheafgrid/sheaf/protocol"
@@ -27,15 +28,12 @@ const maxCached = 64 << 20
 type Tasks struct {
 	pages Pages
 
-	mu    sync.Mutex
-	cache map[task.Digest][]byte
-	order []task.Digest // oldest first
-	bytes int
+	cache lru.Cache[task.Digest, []byte]
 }
 
 // NewTasks reads index pages from pages.
 func NewTasks(pages Pages) *Tasks {
-	return &Tasks{pages: pages, cache: map[task.Digest][]byte{}}
+	return &Tasks{pages: pages, cache: lru.Cache[task.Digest, []byte]{Capacity: maxCached}}
 }
 
 // Of makes task i of a level of a job. index is the stage's list of pages.
@@ -59,29 +57,14 @@ func (t *Tasks) Of(ctx context.Context, job task.JobID, spec *task.JobSpec, leve
 }
 
 func (t *Tasks) read(ctx context.Context, digest task.Digest) ([]byte, error) {
-	t.mu.Lock()
-	b, ok := t.cache[digest]
-	t.mu.Unlock()
-	if ok {
+	if b, ok := t.cache.Get(digest); ok {
 		return b, nil
 	}
 	b, err := t.pages.ReadAll(ctx, digest, maxPageBytes)
-	if err != nil {
-		return nil, err
+	if err == nil {
+		t.cache.Put(digest, b, len(b))
 	}
-	t.mu.Lock()
-	defer t.mu.Unlock()
-	if _, ok := t.cache[digest]; !ok {
-		t.cache[digest] = b
-		t.order = append(t.order, digest)
-		t.bytes += len(b)
-	}
-	for t.bytes > maxCached && len(t.order) > 1 {
-		t.bytes -= len(t.cache[t.order[0]])
-		delete(t.cache, t.order[0])
-		t.order = t.order[1:]
-	}
-	return b, nil
+	return b, err
 }
 
 // assigned is a task as the state knows it: what Tasks makes the whole of.

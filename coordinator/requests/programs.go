@@ -3,8 +3,8 @@ package requests
 import (
 	"context"
 	"fmt"
-	"sync"
 
+	"github.com/sheafgrid/sheaf/coordinator/internal/lru"
 	"github.com/sheafgrid/sheaf/coordinator/state"
 	"github.com/sheafgrid/sheaf/internal/image"
 	"github.com/sheafgrid/sheaf/internal/native"
@@ -15,7 +15,7 @@ import (
 
 const (
 	maxProgram = 32 << 20 // bytes
-	maxChecked = 4096     // programs in the cache, which is cleared when it is full
+	maxChecked = 4096     // programs in the cache
 )
 
 func (c *checker) publish(p *protocol.Publish) (state.Command, error) {
@@ -50,8 +50,7 @@ func (c *checker) publish(p *protocol.Publish) (state.Command, error) {
 type programs struct {
 	queues queues // each admits one program at a time, since a check takes many times its size in memory
 
-	mu    sync.Mutex
-	needs map[checkedProgram]uint32 // initial pages of memory
+	needs lru.Cache[checkedProgram, uint32] // initial pages of memory
 }
 
 type checkedProgram struct {
@@ -60,23 +59,14 @@ type checkedProgram struct {
 }
 
 func newPrograms() *programs {
-	return &programs{queues: queues{newFairQueue(1, 1), newFairQueue(1, 1), newFairQueue(1, 1), newFairQueue(1, 1)}, needs: map[checkedProgram]uint32{}}
+	p := &programs{queues: queues{newFairQueue(1, 1), newFairQueue(1, 1), newFairQueue(1, 1), newFairQueue(1, 1)}}
+	p.needs.Capacity = maxChecked
+	return p
 }
 
 func (p *programs) fits(c checkedProgram, pages uint32) bool {
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	n, ok := p.needs[c]
+	n, ok := p.needs.Get(c)
 	return ok && n <= pages
-}
-
-func (p *programs) remember(c checkedProgram, pages uint32) {
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	if len(p.needs) >= maxChecked {
-		clear(p.needs)
-	}
-	p.needs[c] = pages
 }
 
 // checkProgram checks that volunteers can start a program: a module must fit its memory limit, and an executable must
@@ -114,7 +104,7 @@ func (c *checker) checkProgram(what string, digest task.Digest, meter uint16, me
 	if err != nil {
 		return protocol.Refuse(protocol.CodeInvalid, "%s %s: %v", what, digest.Short(), err)
 	}
-	c.programs.remember(key, pages)
+	c.programs.needs.Put(key, pages, 1)
 	return nil
 }
 

@@ -60,7 +60,9 @@ type Site struct {
 
 // New returns a Site.
 func New(cfg Config) *Site {
-	return &Site{Config: cfg, tables: tables{making: make(turns, 1), drawing: make(turns, 1)}}
+	s := &Site{Config: cfg, tables: tables{making: make(turns, 1), drawing: make(turns, 1)}}
+	s.tables.kept.Capacity = tablesKept
+	return s
 }
 
 // Routes returns the site's handlers.

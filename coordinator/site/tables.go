@@ -4,10 +4,10 @@ import (
 	"cmp"
 	"context"
 	"slices"
-	"sync"
 	"time"
 
 	"github.com/sheafgrid/sheaf/coordinator/answer"
+	"github.com/sheafgrid/sheaf/coordinator/internal/lru"
 	"github.com/sheafgrid/sheaf/coordinator/state"
 	"github.com/sheafgrid/sheaf/internal/quantity"
 	"github.com/sheafgrid/sheaf/protocol"
@@ -82,8 +82,7 @@ type finalTable struct {
 // that readers leave the other cores to the cluster.
 type tables struct {
 	making, drawing turns
-	mu              sync.Mutex
-	kept            []*finalTable
+	kept            lru.Cache[task.JobID, *finalTable] // by the first job of the sweep
 }
 
 // turns is a semaphore.
@@ -102,22 +101,11 @@ func (t turns) do(ctx context.Context, fn func() error) error {
 }
 
 func (c *tables) find(jobs []sweepJob) *finalTable {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	for i, t := range c.kept {
-		if slices.Equal(t.jobs, jobs) && (t.retry.IsZero() || time.Now().Before(t.retry)) {
-			c.kept = append(slices.Delete(c.kept, i, i+1), t)
-			return t
-		}
+	t, ok := c.kept.Get(jobs[0].id)
+	if ok && slices.Equal(t.jobs, jobs) && (t.retry.IsZero() || time.Now().Before(t.retry)) {
+		return t
 	}
 	return nil
-}
-
-func (c *tables) keep(t *finalTable) {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	c.kept = append(slices.DeleteFunc(c.kept, func(old *finalTable) bool { return old.jobs[0].id == t.jobs[0].id }), t)
-	c.kept = slices.Delete(c.kept, 0, max(0, len(c.kept)-tablesKept))
 }
 
 // table returns the table of a sweep, from the cache if possible.
@@ -136,7 +124,7 @@ func (s *Site) table(ctx context.Context, jobs []sweepJob) (t *finalTable, err e
 		t = s.tables.find(jobs) // another request may have built it meanwhile
 		if t == nil {
 			t = s.buildTable(ctx, jobs)
-			s.tables.keep(t)
+			s.tables.kept.Put(jobs[0].id, t, 1)
 		}
 		return t.err
 	})
