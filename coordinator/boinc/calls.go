@@ -1,6 +1,7 @@
 package boinc
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"net/http"
@@ -8,7 +9,6 @@ import (
 	"strconv"
 
 	"github.com/sheafgrid/sheaf/coordinator/state"
-	"github.com/sheafgrid/sheaf/internal/web"
 	"github.com/sheafgrid/sheaf/protocol"
 	"github.com/sheafgrid/sheaf/task"
 )
@@ -20,37 +20,6 @@ const maxForm = 64 << 10
 
 // call answers one of BOINC's web RPCs, on the leader. With an error it has written nothing.
 type call func(x *writer, r *http.Request, form url.Values) error
-
-// accountRoutes are those for accounts and statistics.
-func (s *Server) accountRoutes() map[string]http.HandlerFunc {
-	routes := map[string]http.HandlerFunc{
-		"GET /get_project_config.php": s.serveProjectConfig,
-		"GET /notices.php":            s.serveNotices,
-		"GET /stats/{file}":           s.serveStatistics,
-
-		"GET /" + pathAccount:  s.serveForm(web.BoincLogIn),
-		"POST /" + pathAccount: s.serveSubmission(web.BoincLogIn, s.submitAccount),
-		"GET /" + pathSignUp:   s.serveForm(web.BoincSignUp),
-		"POST /" + pathSignUp:  s.serveSubmission(web.BoincSignUp, s.submitSignUp),
-		"GET /get_passwd.php":  s.serveForm(web.BoincPassword),
-		"POST /get_passwd.php": s.serveSubmission(web.BoincPassword, s.submitPassword),
-	}
-	calls := map[string]call{
-		"lookup_account.php":   s.lookUpCall,
-		"create_account.php":   s.createCall,
-		"am_get_info.php":      s.getInfoCall,
-		"am_set_info.php":      s.setInfoCall,
-		"am_set_host_info.php": s.setHostInfoCall,
-	}
-	for _, base := range []string{"/", "/boinc/terms/{terms}/"} { // the second is web_rpc_url_base
-		routes["GET "+base+"account_finish.php"] = s.serveSubmission(web.BoincLogIn, s.submitKey)
-		for name, c := range calls {
-			routes["GET "+base+name] = s.serveCall(c)
-			routes["POST "+base+name] = s.serveCall(c)
-		}
-	}
-	return routes
-}
 
 func newDocument() *writer {
 	x := new(writer)
@@ -80,17 +49,15 @@ func (s *Server) formAtLeader(w http.ResponseWriter, r *http.Request, serve func
 	if len(r.URL.RawQuery) > maxForm {
 		return deny(errorOther, "The request is too long.")
 	}
-	if failed := s.cfg.Requests.AtLeader(w, r, maxForm, func(body []byte) {
+	failed := s.cfg.Requests.AtLeader(w, r, maxForm, func(body []byte) {
 		form, malformed := url.ParseQuery(string(body) + "&" + r.URL.RawQuery)
 		if malformed != nil {
 			err = deny(errorOther, "The fields of the request cannot be read.")
 		} else if err = s.accountsOpen(); err == nil {
 			err = serve(form)
 		}
-	}); failed != nil {
-		return failed
-	}
-	return err
+	})
+	return cmp.Or(failed, err)
 }
 
 func (s *Server) serveCall(c call) http.HandlerFunc {
@@ -152,7 +119,7 @@ func (s *Server) createCall(x *writer, r *http.Request, form url.Values) (err er
 		return err
 	}
 	if form.Get("consent_flag") == "0" {
-		return noConsent()
+		return errNoConsent
 	}
 	if shown := r.PathValue("terms"); shown != "" {
 		if q.terms, err = parseProjectID(shown); err != nil {
@@ -166,9 +133,7 @@ func (s *Server) createCall(x *writer, r *http.Request, form url.Values) (err er
 	return err
 }
 
-func noConsent() error {
-	return deny(errorNoConsent, "You must accept the terms of use to create an account.")
-}
+var errNoConsent = deny(errorNoConsent, "You must accept the terms of use to create an account.")
 
 func parseProjectID(text string) (task.ProjectID, error) {
 	n, err := strconv.ParseUint(text, 10, 32)

@@ -95,22 +95,23 @@ func indexCDATA(b []byte) int { return bytes.Index(b, []byte("![CDATA[")) } // w
 
 func (e element) trimmed() string { return string(bytes.TrimSpace(e.body)) }
 
-// integer reads a number from 0 to most.
-func (e element) integer(most uint64) (uint64, error) {
-	n, err := strconv.ParseUint(string(bytes.TrimSpace(e.body)), 10, 64)
-	if err != nil || n > most {
-		return 0, fmt.Errorf("%s is %.40q; expected an integer from 0 to %d", e.name, e.body, most)
+// integer reads a number from 0 to math.MaxInt32.
+func (e element) integer() (uint64, error) {
+	n, err := strconv.ParseUint(e.trimmed(), 10, 31)
+	if err != nil {
+		return 0, fmt.Errorf("%s is %.40q; expected an integer from 0 to %d", e.name, e.body, math.MaxInt32)
 	}
 	return n, nil
 }
 
 // amount reads a decimal number. What is below zero or not finite counts as zero: real clients send such.
 func (e element) amount() (float64, error) {
-	f, err := strconv.ParseFloat(string(bytes.TrimPrefix(bytes.TrimSpace(e.body), []byte("-"))), 64)
+	text, negative := strings.CutPrefix(e.trimmed(), "-")
+	f, err := strconv.ParseFloat(text, 64)
 	switch {
 	case err != nil:
 		return 0, fmt.Errorf("%s is %.40q; expected a number", e.name, e.body)
-	case math.IsNaN(f), math.IsInf(f, 0), bytes.HasPrefix(bytes.TrimSpace(e.body), []byte("-")):
+	case math.IsNaN(f), math.IsInf(f, 0), negative:
 		return 0, nil
 	}
 	return f, nil

@@ -218,9 +218,6 @@ func (j *job) writeResult(x *writer, v *boinc.Version, ticket string, bases []st
 // urls writes a path at every coordinator. The client tries one after the other.
 func (x *writer) urls(tag string, bases []string, path string) {
 	for _, base := range bases {
-		x.start(tag)
-		x.escaped(base)
-		x.raw(path)
-		x.close(tag)
+		x.text(tag, base+path)
 	}
 }

@@ -2,7 +2,6 @@ package boinc
 
 import (
 	"cmp"
-	"fmt"
 	"net/http"
 	"net/url"
 	"strconv"
@@ -31,7 +30,7 @@ func (s *Server) getInfoCall(x *writer, _ *http.Request, form url.Values) error 
 		a := st.Account(o.Account)
 		x.integer("id", int64(o.Account))
 		x.text("name", a.Name)
-		x.text("cpid", fmt.Sprintf("%x", o.Public))
+		x.hash("cpid", o.Public)
 		x.integer("create_time", unixTime(a.Created))
 		x.integer("teamid", teamID(a.Team))
 	})

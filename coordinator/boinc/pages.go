@@ -84,7 +84,7 @@ func (s *Server) submitSignUp(r *http.Request, form url.Values) (_ *web.BoincAcc
 		return nil, err
 	}
 	if !form.Has("terms") {
-		return nil, noConsent()
+		return nil, errNoConsent
 	}
 	if q.terms, err = parseProjectID(form.Get("terms")); err != nil {
 		return nil, err

@@ -2,7 +2,6 @@ package boinc
 
 import (
 	"context"
-	"encoding/hex"
 	"math"
 	"slices"
 	"time"
@@ -94,9 +93,9 @@ func (s *Server) writeAccount(x *writer, st *state.State, c *contact) {
 	if c.weak {
 		email, crossProject = c.token.emailHash(), c.token
 	}
-	x.text("email_hash", hex.EncodeToString(email[:]))
-	x.text("cross_project_id", hex.EncodeToString(crossProject[:]))
-	x.text("external_cpid", hex.EncodeToString(b.Public[:]))
+	x.hash("email_hash", email)
+	x.hash("cross_project_id", crossProject)
+	x.hash("external_cpid", b.Public)
 	if c.host.id != c.request.host { // the client begins its rpc_seqno again when it reads this
 		x.integer("hostid", int64(c.host.id))
 	}

@@ -73,16 +73,16 @@ func (q *request) read(e element) (err error) {
 		q.authenticator = e.trimmed()
 	case "hostid":
 		var id uint64
-		id, err = e.integer(math.MaxInt32)
+		id, err = e.integer()
 		q.host = task.HostID(id)
 	case "rpc_seqno":
-		q.seqno, err = e.integer(math.MaxInt32)
+		q.seqno, err = e.integer()
 	case "core_client_major_version":
-		q.version[0], err = e.integer(math.MaxInt32)
+		q.version[0], err = e.integer()
 	case "core_client_minor_version":
-		q.version[1], err = e.integer(math.MaxInt32)
+		q.version[1], err = e.integer()
 	case "core_client_release":
-		q.version[2], err = e.integer(math.MaxInt32)
+		q.version[2], err = e.integer()
 	case "platform_name":
 		q.platforms[0] = boinc.Platform(e.trimmed())
 	case "alt_platform":

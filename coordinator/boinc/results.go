@@ -25,10 +25,7 @@ func (f *finished) results() []protocol.Report {
 	if !found {
 		return nil
 	}
-	reports, err := boinc.ReadResult(bytes.NewReader(file), nil)
-	if err != nil {
-		return nil
-	}
+	reports, _ := boinc.ReadResult(bytes.NewReader(file), nil) // nil after an error
 	return reports
 }
 

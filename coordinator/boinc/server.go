@@ -9,7 +9,6 @@ package boinc
 
 import (
 	"log/slog"
-	"maps"
 	"net/http"
 	"net/netip"
 	"strings"
@@ -21,6 +20,7 @@ import (
 	"github.com/sheafgrid/sheaf/coordinator/requests"
 	"github.com/sheafgrid/sheaf/coordinator/uploads"
 	"github.com/sheafgrid/sheaf/internal/boinc"
+	"github.com/sheafgrid/sheaf/internal/pace"
 	"github.com/sheafgrid/sheaf/internal/web"
 	"github.com/sheafgrid/sheaf/task"
 )
@@ -55,7 +55,7 @@ type Server struct {
 	tickets     lru.Cache[task.Key, string]      // by host
 
 	limits    *accountLimits
-	export    export
+	export    pace.Cached[export]
 	signed    signedFolder
 	published atomic.Pointer[published]
 }
@@ -65,9 +65,7 @@ func New(cfg Config) *Server {
 	cfg.URL = baseOf(cfg.URL)
 	s := &Server{cfg: cfg, turns: newTurns(), limits: newAccountLimits()}
 	s.modules.Capacity, s.accountKeys.Capacity, s.tickets.Capacity = maxCached, maxCached, maxCached
-	routes := s.routes()
-	maps.Copy(routes, s.accountRoutes())
-	for pattern, serve := range routes {
+	for pattern, serve := range s.routes() {
 		s.mux.HandleFunc(pattern, s.ifEnabled(serve))
 	}
 	s.mux.Handle("/", cfg.API)
@@ -95,14 +93,41 @@ func (s *Server) ifEnabled(serve http.HandlerFunc) http.HandlerFunc {
 
 // routes are all that is BOINC's. Whatever writes, or must not be old, goes through Requests.AtLeader.
 func (s *Server) routes() map[string]http.HandlerFunc {
-	return map[string]http.HandlerFunc{
+	routes := map[string]http.HandlerFunc{
 		"GET /{$}":                                        s.serveMaster,
 		"POST /" + pathScheduler:                          s.serveScheduler,
 		"POST /" + pathUpload:                             s.serveUpload,
 		"POST /" + pathDelivery:                           s.serveDelivery,
 		"GET /" + pathApplication + "{name}":              s.serveApplication,
 		"GET /" + pathBlob + "{digest}/{offset}/{length}": s.serveBlob,
+
+		// Accounts and statistics.
+		"GET /get_project_config.php": s.serveProjectConfig,
+		"GET /notices.php":            s.serveNotices,
+		"GET /stats/{file}":           s.serveStatistics,
+
+		"GET /" + pathAccount:  s.serveForm(web.BoincLogIn),
+		"POST /" + pathAccount: s.serveSubmission(web.BoincLogIn, s.submitAccount),
+		"GET /" + pathSignUp:   s.serveForm(web.BoincSignUp),
+		"POST /" + pathSignUp:  s.serveSubmission(web.BoincSignUp, s.submitSignUp),
+		"GET /get_passwd.php":  s.serveForm(web.BoincPassword),
+		"POST /get_passwd.php": s.serveSubmission(web.BoincPassword, s.submitPassword),
 	}
+	calls := map[string]call{
+		"lookup_account.php":   s.lookUpCall,
+		"create_account.php":   s.createCall,
+		"am_get_info.php":      s.getInfoCall,
+		"am_set_info.php":      s.setInfoCall,
+		"am_set_host_info.php": s.setHostInfoCall,
+	}
+	for _, base := range []string{"/", "/boinc/terms/{terms}/"} { // the second is web_rpc_url_base
+		routes["GET "+base+"account_finish.php"] = s.serveSubmission(web.BoincLogIn, s.submitKey)
+		for name, c := range calls {
+			routes["GET "+base+name] = s.serveCall(c)
+			routes["POST "+base+name] = s.serveCall(c)
+		}
+	}
+	return routes
 }
 
 func (s *Server) ServeHTTP(w http.ResponseWriter, r *http.Request) {

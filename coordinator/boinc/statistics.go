@@ -4,9 +4,7 @@ import (
 	"bytes"
 	"compress/gzip"
 	"encoding/binary"
-	"fmt"
 	"net/http"
-	"sync"
 	"time"
 
 	"github.com/sheafgrid/sheaf/coordinator/state"
@@ -20,7 +18,6 @@ const exportKept = time.Hour
 
 // export is the last one that this node made, of its own state.
 type export struct {
-	mu    sync.Mutex
 	made  time.Time
 	files map[string][]byte
 }
@@ -50,7 +47,8 @@ func (s *Server) serveStatistics(w http.ResponseWriter, r *http.Request) {
 		return
 	}
 	name := r.PathValue("file")
-	content, made := s.exported(name)
+	latest := s.export.Get(exportKept, s.newExport)
+	content := latest.files[name]
 	switch {
 	case content == nil:
 		http.Error(w, "The available statistics files are tables.xml, user.gz, team.gz and host.gz.", http.StatusNotFound)
@@ -60,19 +58,14 @@ func (s *Server) serveStatistics(w http.ResponseWriter, r *http.Request) {
 	default:
 		w.Header().Set("Content-Type", "application/gzip")
 	}
-	http.ServeContent(w, r, "", made, bytes.NewReader(content))
+	http.ServeContent(w, r, "", latest.made, bytes.NewReader(content))
 }
 
-func (s *Server) exported(name string) (content []byte, made time.Time) {
-	e := &s.export
-	e.mu.Lock()
-	defer e.mu.Unlock()
-	if now := time.Now(); now.Sub(e.made) >= exportKept {
-		var t statistics
-		s.cfg.Node.View(t.read) // it only copies: the state waits meanwhile
-		e.made, e.files = now, t.files(now.Unix())
-	}
-	return e.files[name], e.made
+func (s *Server) newExport() export {
+	now := time.Now()
+	var t statistics
+	s.cfg.Node.View(t.read) // it only copies: the state waits meanwhile
+	return export{now, t.files(now.Unix())}
 }
 
 // statistics have the accounts that asked to be listed, with their teams and active hosts. A user's credit includes
@@ -197,7 +190,7 @@ func (u listedUser) write(x *writer, now int64) {
 	x.text("name", u.name)
 	x.integer("create_time", unixTime(u.created))
 	writeListedCredit(x, u.credit, now)
-	x.text("cpid", fmt.Sprintf("%x", u.cpid))
+	x.hash("cpid", u.cpid)
 	if u.team != "" {
 		x.integer("teamid", teamID(u.team))
 	}
@@ -223,5 +216,5 @@ func (h listedHost) write(x *writer, now int64) {
 	x.integer("create_time", unixTime(h.created))
 	x.integer("rpc_time", unixTime(h.seen))
 	x.integer("ncpus", int64(h.cores))
-	x.text("host_cpid", fmt.Sprintf("%x", h.cpid))
+	x.hash("host_cpid", h.cpid)
 }

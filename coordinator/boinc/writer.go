@@ -1,21 +1,25 @@
 package boinc
 
 import (
+	"encoding/hex"
 	"net/http"
 	"strconv"
 	"unicode/utf8"
 
 	"github.com/sheafgrid/sheaf/coordinator/answer"
+	"github.com/sheafgrid/sheaf/coordinator/state"
 )
 
 // writer makes XML as BOINC's parser likes it: one element on each line.
 type writer struct{ b []byte }
 
 func (x *writer) raw(s string)     { x.b = append(x.b, s...) }
-func (x *writer) open(tag string)  { x.start(tag); x.raw("\n") }
-func (x *writer) start(tag string) { x.b = append(append(append(x.b, '<'), tag...), '>') }
-func (x *writer) close(tag string) { x.b = append(append(append(x.b, "</"...), tag...), ">\n"...) }
-func (x *writer) flag(tag string)  { x.b = append(append(append(x.b, '<'), tag...), "/>\n"...) }
+func (x *writer) open(tag string)  { x.raw("<" + tag + ">\n") }
+func (x *writer) start(tag string) { x.raw("<" + tag + ">") }
+func (x *writer) close(tag string) { x.raw("</" + tag + ">\n") }
+func (x *writer) flag(tag string)  { x.raw("<" + tag + "/>\n") }
+
+func (x *writer) hash(tag string, h state.BoincHash) { x.text(tag, hex.EncodeToString(h[:])) }
 
 func (x *writer) text(tag, value string) {
 	x.start(tag)
