@@ -63,17 +63,9 @@ func (k *conduct) add(results, losses int, now task.Millis) {
 	}
 }
 
-// conductOf is that of a host, to be changed.
-func (f *callers) conductOf(host task.HostID) *conduct {
-	if n := int(host) + 1 - len(f.conduct); n > 0 {
-		f.conduct = append(f.conduct, make([]conduct, n)...)
-	}
-	return &f.conduct[host]
-}
-
 // weigh books what an exchange brings, and says what its word is worth where it brings tasks without results.
 func (f *callers) weigh(c *contact, now task.Millis) state.Word {
-	k := f.conductOf(c.host.ID)
+	k := f.callerOf(c.host.ID)
 	if !k.met {
 		k.met, k.balance = true, int32(min(c.merits.valid, mostBalance))
 	}
@@ -104,7 +96,7 @@ func (f *callers) weigh(c *contact, now task.Millis) state.Word {
 // restrain narrows what a host may be given, and reports whether that is nothing for now. A host that is alone leaves
 // nothing to others.
 func (f *callers) restrain(h *schedule.Host, now task.Millis) (waits bool) {
-	k, others := f.conductOf(h.ID), f.sound.other(h.ID, now)
+	k, others := f.callerOf(h.ID), f.sound.other(h.ID, now)
 	k.holds = int32(h.Open + len(h.Late))
 	switch {
 	case h.Referee != 0:
@@ -129,7 +121,7 @@ func leftToOthers(l state.Losses, now task.Millis) bool {
 
 // served notes how many tasks a host was given, and whether it wanted more.
 func (f *callers) served(c *contact, now task.Millis, picks int, idle bool) {
-	k := f.conductOf(c.host.ID)
+	k := f.callerOf(c.host.ID)
 	if k.holds += int32(picks); k.greedy() {
 		f.greedy.note(c.host.ID, now)
 	}
@@ -145,7 +137,7 @@ func (f *callers) served(c *contact, now task.Millis, picks int, idle bool) {
 func (d *Dispatcher) Holding(host task.HostID) (backed, greedy bool) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	k := d.callers.conductOf(host)
+	k := d.callers.callerOf(host)
 	return k.backed(), k.greedy()
 }
 
@@ -159,7 +151,7 @@ func (d *Dispatcher) Relieved(host task.HostID) bool {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	f := &d.callers
-	return f.greedy.other(0, now) && (host == 0 || f.conductOf(host).greedy() && f.works.other(host, now))
+	return f.greedy.other(0, now) && (host == 0 || f.callerOf(host).greedy() && f.works.other(host, now))
 }
 
 // Overdue books that others take over a task which a machine has kept for too long, though it calls.
@@ -167,7 +159,7 @@ func (d *Dispatcher) Overdue(host task.HostID) {
 	now := d.node.Now()
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	k := d.callers.conductOf(host)
+	k := d.callers.callerOf(host)
 	k.add(0, 1, now)
 	k.hoards = true
 }

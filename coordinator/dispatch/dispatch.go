@@ -14,13 +14,13 @@ package dispatch
 import (
 	"context"
 	"errors"
-	"fmt"
 	"log/slog"
 	"math/rand/v2"
 	"net/netip"
 	"slices"
 	"sync"
 
+	"github.com/sheafgrid/sheaf/coordinator/answer"
 	"github.com/sheafgrid/sheaf/coordinator/schedule"
 	"github.com/sheafgrid/sheaf/coordinator/state"
 	"github.com/sheafgrid/sheaf/internal/carbon"
@@ -194,7 +194,7 @@ func storageRefusal(err error) error {
 	if errors.Is(err, storage.ErrNoSpace) {
 		return protocol.Refuse(protocol.CodeNoSpace, "the coordinators have no disk space for results; this machine will keep the results and send them later (%v)", err)
 	}
-	return &protocol.Error{Code: protocol.CodeOverloaded, Text: fmt.Sprintf("results could not be stored: %v", err), RetryMillis: 1000}
+	return answer.Later(1000, "results could not be stored: %v", err)
 }
 
 func checkLimits(x *protocol.Exchange) error {

@@ -20,10 +20,9 @@ type callers struct {
 	works recent // may compute: neither their owners nor other programs need them
 	idle  recent // had less to do than they wanted
 
-	conduct []conduct // by host
-	sound   recent    // may compute, and are not in debt
-	proven  recent    // had less to do than they wanted, and have returned more than they lost
-	greedy  recent    // hold far more than they have returned
+	sound  recent // may compute, and are not in debt
+	proven recent // had less to do than they wanted, and have returned more than they lost
+	greedy recent // hold far more than they have returned
 
 	tabs      map[task.HostID]*tab
 	tabsSince task.Millis // when silent ones were last forgotten

@@ -25,8 +25,9 @@ const (
 	longTask task.Millis = 30_000
 )
 
-// caller is what the leader knows of a host's calls.
+// caller is what the leader knows of a host's calls and conduct.
 type caller struct {
+	conduct
 	last    task.Millis // its latest call; 0: none since this node leads
 	due     task.Millis // its next routine call
 	counted int64       // the key under which polling.expiring counts it; 0: it has called only once

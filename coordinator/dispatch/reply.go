@@ -6,6 +6,7 @@ import (
 	"sync"
 	"sync/atomic"
 
+	"github.com/sheafgrid/sheaf/coordinator/answer"
 	"github.com/sheafgrid/sheaf/coordinator/state"
 	"github.com/sheafgrid/sheaf/protocol"
 	"github.com/sheafgrid/sheaf/task"
@@ -187,7 +188,7 @@ func (d *Dispatcher) Ask(host task.HostID, s protocol.State, most int64) error {
 	case at >= 0:
 		w.all[at].until = now + wishLife
 	case len(w.all) >= maxWishes:
-		return &protocol.Error{Code: protocol.CodeOverloaded, Text: "too many checkpoint requests are pending; try again when some have completed", RetryMillis: 60_000}
+		return answer.Later(60_000, "too many checkpoint requests are pending; try again when some have completed")
 	default:
 		w.all = append(w.all, wish{host: host, state: s, most: most, until: now + wishLife})
 		w.any.Store(true)

@@ -6,6 +6,7 @@ import (
 	"sync"
 	"sync/atomic"
 
+	"github.com/sheafgrid/sheaf/coordinator/answer"
 	"github.com/sheafgrid/sheaf/coordinator/internal/lru"
 	"github.com/sheafgrid/sheaf/coordinator/schedule"
 	"github.com/sheafgrid/sheaf/coordinator/state"
@@ -83,9 +84,6 @@ func assignedAt(s *state.State, stage task.StageID, i uint64) assigned {
 	return assigned{stage: stage, job: j.ID, spec: spec, level: st.Level, index: st.Index, i: i}
 }
 
-// limits are those of the task.
-func (a *assigned) limits() task.Limits { return a.spec.LimitsOf(a.level) }
-
 // whole is a task that was made, with its checksum. Nobody changes it.
 type whole struct {
 	stage task.StageID
@@ -98,19 +96,17 @@ type whole struct {
 // than it saves: the collector of garbage goes through all of it.
 type made [1 << 12]atomic.Pointer[whole]
 
-func (m *made) place(a *assigned) *atomic.Pointer[whole] { return &m[a.spread()%uint64(len(m))] }
-
 // spread puts tasks that are near each other into different places.
 func (a *assigned) spread() uint64 { return a.i + uint64(a.stage)*0x9e3779b97f4a7c15 }
 
 func (d *Dispatcher) taskOf(ctx context.Context, a *assigned) (*whole, error) {
-	place := d.made.place(a)
+	place := &d.made[a.spread()%uint64(len(d.made))]
 	if w := place.Load(); w != nil && w.stage == a.stage && w.task.Index == a.i {
 		return w, nil
 	}
 	t, err := d.tasks.Of(ctx, a.job, a.spec, a.level, a.index, a.i)
 	if err != nil {
-		return nil, &protocol.Error{Code: protocol.CodeOverloaded, Text: err.Error(), RetryMillis: 1000}
+		return nil, answer.Later(1000, "%v", err)
 	}
 	w := &whole{stage: a.stage, task: t}
 	var known bool

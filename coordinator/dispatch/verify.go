@@ -90,7 +90,7 @@ func (d *Dispatcher) verifyResult(ctx context.Context, c *contact, r *protocol.R
 	if sum != r.Task {
 		return fmt.Errorf("T1: the report does not match the assigned task"), nil
 	}
-	limits := at.task.limits()
+	limits := at.task.spec.LimitsOf(at.task.level)
 	most := limits.Work
 	if r.Exit == task.ExitWorkLimit {
 		most = min(most+mostBeyond, task.MaxWork)
