@@ -48,7 +48,7 @@ func (s *chaining) round(ctx context.Context) (busy bool) {
 		}
 		c, err := s.command(ctx, m)
 		if err == nil {
-			_, err = s.node.ProposeSoon(ctx, c)
+			err = s.commit(ctx, c)
 		}
 		busy = busy || err == nil
 		if err != nil && ctx.Err() == nil {

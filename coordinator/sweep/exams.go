@@ -95,8 +95,7 @@ func (s *Sweeper) begin(ctx context.Context, x *examination) error {
 	if err != nil {
 		return err
 	}
-	_, err = s.node.ProposeSoon(ctx, &state.Examine{Stage: x.stage, Exams: x.exams, Index: index})
-	return err
+	return s.commit(ctx, &state.Examine{Stage: x.stage, Exams: x.exams, Index: index})
 }
 
 // describe writes the pages that describe the tasks of an examination, and makes what the results left readable for
@@ -193,7 +192,7 @@ func (s *Sweeper) conclude(ctx context.Context) (bool, error) {
 				return false, fmt.Errorf("results of a verification job: %w", err)
 			}
 		}
-		if _, err := s.node.ProposeSoon(ctx, c); err != nil {
+		if err := s.commit(ctx, c); err != nil {
 			return true, err
 		}
 	}
@@ -271,8 +270,7 @@ func (s *Sweeper) revise(ctx context.Context) (bool, error) {
 		}
 		s.log.Info("recomputing released results that may be wrong", "job", r.job, "level", r.level, "tasks", len(r.exams))
 	}
-	_, err := s.node.ProposeSoon(ctx, c)
-	return true, err
+	return true, s.commit(ctx, c)
 }
 
 // revision is an examination of released results.

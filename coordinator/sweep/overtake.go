@@ -69,8 +69,7 @@ func (s *Sweeper) overtake(ctx context.Context) (bool, error) {
 	if len(c.Attempts) == 0 {
 		return false, nil
 	}
-	_, err := s.node.ProposeSoon(ctx, c)
-	return true, err
+	return true, s.commit(ctx, c)
 }
 
 // waitedFor finds the attempts that have been out for a while, in levels that have nothing else to hand out.

@@ -155,7 +155,7 @@ func (x *search) propose(ctx context.Context) error {
 		if k := slices.IndexFunc(found, func(r state.Reused) bool { return r.Index >= from+state.ChunkTasks }); k >= 0 {
 			c.Next, c.Results = found[k].Index/state.ChunkTasks*state.ChunkTasks, found[:k]
 		}
-		if _, err := x.node.ProposeSoon(ctx, c); err != nil {
+		if err := x.commit(ctx, c); err != nil {
 			return err
 		}
 		from, found = c.Next, found[len(c.Results):]

@@ -9,6 +9,7 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
+	"github.com/sheafgrid/sheaf/coordinator/archive"
 	"github.com/sheafgrid/sheaf/coordinator/state"
 	"github.com/sheafgrid/sheaf/internal/hashing"
 	"github.com/sheafgrid/sheaf/internal/planted"
@@ -49,8 +50,7 @@ func (s *Sweeper) bundle(ctx context.Context) (bool, error) {
 	if err := s.public.Put(ctx, c.Digest, int64(len(body)), bytes.NewReader(body)); err != nil {
 		return true, fmt.Errorf("bundle %d of the public log: %w", c.Number, err)
 	}
-	_, err := s.node.ProposeSoon(ctx, &c)
-	return true, err
+	return true, s.commit(ctx, &c)
 }
 
 // seal takes one chunk out of the coordinators' memory: its sheaf and its pack are on a majority of disks before the
@@ -76,8 +76,7 @@ func (s *sealing) seal(ctx context.Context) (bool, error) {
 			return true, fmt.Errorf("sheaf of chunk %d of level %d of job %s: %w", c.Chunk, kept.Level, kept.Job, err)
 		}
 	}
-	_, err := s.node.ProposeSoon(ctx, &c)
-	return true, err
+	return true, s.commit(ctx, &c)
 }
 
 // keep stores the sheaf and the pack of a chunk.
@@ -112,7 +111,7 @@ const maxBuffered = 32 << 20
 // pack is one in the making.
 type pack struct {
 	outputs Blobs
-	archive Archive
+	archive *archive.Archive
 	stage   task.StageID
 	bodies  map[task.Digest][]byte // of the chunk, as far as they fit into memory
 	parts   []sheaves.PackPart

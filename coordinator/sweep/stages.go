@@ -90,7 +90,7 @@ func (s *Sweeper) openStages(ctx context.Context) (bool, error) {
 			failed = append(failed, fmt.Errorf("level %d of job %s: %w", d.level, d.id, err))
 			continue
 		}
-		if _, err := s.node.ProposeSoon(ctx, &state.OpenStage{Job: d.job, Level: d.level, Index: index}); err != nil {
+		if err := s.commit(ctx, &state.OpenStage{Job: d.job, Level: d.level, Index: index}); err != nil {
 			return true, err
 		}
 		s.log.Info("opened a level of a reduction", "job", d.id, "level", d.level, "tasks", d.spec.Count(d.level))

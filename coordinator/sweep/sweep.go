@@ -17,12 +17,12 @@ import (
 	"log/slog"
 	"time"
 
-	"golang.org/x/sync/errgroup"
-
+	"github.com/sheafgrid/sheaf/coordinator/archive"
+	"github.com/sheafgrid/sheaf/coordinator/dispatch"
 	"github.com/sheafgrid/sheaf/coordinator/state"
+	"github.com/sheafgrid/sheaf/internal/pace"
 	"github.com/sheafgrid/sheaf/storage"
 	"github.com/sheafgrid/sheaf/task"
-	"github.com/sheafgrid/sheaf/task/sheaves"
 )
 
 // Node is the replicated state, as sweep uses it.
@@ -45,89 +45,66 @@ type Blobs interface {
 	Publish(ctx context.Context, digest task.Digest) error
 }
 
-// Archive reads released results.
-type Archive interface {
-	Chunk(ctx context.Context, stage task.StageID, chunk uint64) (*sheaves.Sheaf, error)
-	Task(ctx context.Context, stage task.StageID, i uint64) (*sheaves.Task, error)
-	// ReadOutput returns the bytes of a released task's list of outputs, or of an output.
-	ReadOutput(ctx context.Context, stage task.StageID, i uint64, digest task.Digest, limit int64) ([]byte, error)
-}
-
-// Maker makes tasks of jobs.
-type Maker interface {
-	Of(ctx context.Context, job task.JobID, spec *task.JobSpec, level uint8, index task.Digest, i uint64) (task.Task, error)
-}
-
-// Callers knows which machines call.
-type Callers interface {
-	// Silent reports whether a machine has not called for long, and since when.
-	Silent(host task.HostID) (since task.Millis, silent bool)
-	// Relieved reports whether others are there to take over from a machine; with 0, from any.
-	Relieved(host task.HostID) bool
-	// Holding reports whether a machine has returned as many results as it holds tasks, and whether it holds far more.
-	Holding(host task.HostID) (backed, greedy bool)
-	// Overdue is told of each task that others take over from a machine which kept it for too long, though it calls.
-	Overdue(host task.HostID)
-}
-
 // Sweeper runs the leader's loops.
 type Sweeper struct {
 	node    Node
 	public  Blobs
 	outputs Blobs
-	archive Archive
-	maker   Maker
-	callers Callers // nil: nobody knows them
-	turn    int     // of the levels that are looked at for tasks to overtake
+	archive *archive.Archive
+	maker   *dispatch.Tasks
+	callers *dispatch.Dispatcher // knows which machines call; nil: nobody knows them
+	turn    int                  // of the levels that are looked at for tasks to overtake
 	log     *slog.Logger
 }
 
 // New makes a sweeper; nothing runs yet.
-func New(node Node, public, outputs Blobs, archive Archive, maker Maker, log *slog.Logger) *Sweeper {
+func New(node Node, public, outputs Blobs, archive *archive.Archive, maker *dispatch.Tasks, log *slog.Logger) *Sweeper {
 	return &Sweeper{node: node, public: public, outputs: outputs, archive: archive, maker: maker, log: log}
 }
 
 // HeedCallers has idle machines compute the last tasks of jobs, too. Without callers known that waits for the
 // deadlines.
-func (s *Sweeper) HeedCallers(c Callers) { s.callers = c }
+func (s *Sweeper) HeedCallers(c *dispatch.Dispatcher) { s.callers = c }
 
 // Run runs the loops until ctx ends, which it does when leadership does.
 func (s *Sweeper) Run(ctx context.Context) error {
-	g, ctx := errgroup.WithContext(ctx)
-	g.Go(func() error { return s.follow(ctx, s.Round) })
-	g.Go(func() error { return s.followClock(ctx) })
-	g.Go(func() error { return s.follow(ctx, (&sealing{Sweeper: s}).round) })
-	g.Go(func() error { return s.follow(ctx, s.examine) })
-	g.Go(func() error { return s.followChains(ctx) })
-	g.Go(func() error { return s.followSearches(ctx) })
-	err := g.Wait()
+	sealer := &sealing{Sweeper: s}
+	err := pace.Together(ctx, s.follow(s.Round), s.follow(sealer.round), s.follow(s.examine), s.followClock, s.followChains, s.followSearches)
 	if errors.Is(err, context.Canceled) {
 		return nil
 	}
 	return err
 }
 
+// commit puts a command through the log. If Apply rejects it, whatever is still due is found again.
+func (s *Sweeper) commit(ctx context.Context, c state.Command) error {
+	_, err := s.node.ProposeSoon(ctx, c)
+	return err
+}
+
 // retryAfter is the pause after a round that failed.
 const retryAfter = time.Second
 
-// follow does a round of work whenever something changed, and again while there was something to do.
-func (s *Sweeper) follow(ctx context.Context, round func(context.Context) (busy bool, err error)) error {
-	for {
-		changed := s.node.Changed()
-		var retry <-chan time.Time
-		busy, err := round(ctx)
-		if err != nil && ctx.Err() == nil {
-			// A lost leadership ends ctx; anything else (a peer that is down, a full disk) may pass.
-			s.log.Warn("the leader's background work failed; retrying", "error", err)
-			changed, retry = nil, time.After(retryAfter)
-		} else if busy && ctx.Err() == nil {
-			continue
-		}
-		select {
-		case <-ctx.Done():
-			return ctx.Err()
-		case <-changed:
-		case <-retry:
+// follow returns a loop that does a round of work whenever something changed, and again while there was something to do.
+func (s *Sweeper) follow(round func(context.Context) (busy bool, err error)) pace.Loop {
+	return func(ctx context.Context) error {
+		for {
+			changed := s.node.Changed()
+			var retry <-chan time.Time
+			busy, err := round(ctx)
+			if err != nil && ctx.Err() == nil {
+				// A lost leadership ends ctx; anything else (a peer that is down, a full disk) may pass.
+				s.log.Warn("the leader's background work failed; retrying", "error", err)
+				changed, retry = nil, time.After(retryAfter)
+			} else if busy && ctx.Err() == nil {
+				continue
+			}
+			select {
+			case <-ctx.Done():
+				return ctx.Err()
+			case <-changed:
+			case <-retry:
+			}
 		}
 	}
 }
@@ -144,23 +121,19 @@ func (s *Sweeper) followClock(ctx context.Context) error {
 		{10 * time.Second, s.finding(lagging, nextEpoch, deserted, jobsToForget)},
 		{time.Hour, s.finding(oldSessions, outdated)},
 	}
-	tick := time.NewTicker(step)
-	defer tick.Stop()
-	for n := time.Duration(1); ; n++ {
-		select {
-		case <-ctx.Done():
-			return ctx.Err()
-		case <-tick.C:
-		}
+	var elapsed time.Duration
+	return pace.Every(ctx, step, func() error {
+		elapsed += step
 		for _, c := range chores {
-			if n%(c.every/step) != 0 {
+			if elapsed%c.every != 0 {
 				continue
 			}
 			if _, err := c.do(ctx); err != nil && ctx.Err() == nil {
 				s.log.Warn("scheduled maintenance failed; retrying", "error", err)
 			}
 		}
-	}
+		return nil
+	})
 }
 
 // Round does what follows from the state as it is now, but for sealing, examinations, chains and reuse, and reports whether there was
@@ -192,7 +165,7 @@ func (s *Sweeper) finding(all ...func(st *state.State, now task.Millis) []state.
 			s.node.View(func(st *state.State) { due = find(st, now) })
 			for _, c := range due {
 				busy = true
-				if _, err := s.node.ProposeSoon(ctx, c); err != nil {
+				if err := s.commit(ctx, c); err != nil {
 					return busy, err
 				}
 			}
