@@ -20,7 +20,7 @@ type Node interface {
 	View(fn func(*state.State))
 }
 
-// Blobs holds sheaves, or outputs and packs.
+// Blobs reads the blobs of one area: public blobs such as sheaves, or outputs and packs.
 type Blobs interface {
 	ReadAll(ctx context.Context, digest task.Digest, limit int64) ([]byte, error)
 	Open(ctx context.Context, digest task.Digest) (storage.Blob, error)
@@ -214,7 +214,7 @@ func (a *Archive) inPack(b storage.Blob, pack task.Digest, place uint64, digest 
 			return nil, err
 		}
 		if task.Sum(encoded) == digest {
-			return &packed{SectionReader: io.NewSectionReader(b, at, int64(part.List)), pack: b}, nil
+			return packed{io.NewSectionReader(b, at, int64(part.List)), b}, nil
 		}
 		var err error
 		if list, err = task.DecodeOutputList(encoded); err != nil {
@@ -227,7 +227,7 @@ func (a *Archive) inPack(b storage.Blob, pack task.Digest, place uint64, digest 
 		case f.Size > sheaves.MaxPacked:
 			continue
 		case f.Digest == digest:
-			return &packed{SectionReader: io.NewSectionReader(b, at, f.Size), pack: b}, nil
+			return packed{io.NewSectionReader(b, at, f.Size), b}, nil
 		}
 		at += f.Size
 	}
@@ -246,12 +246,10 @@ func inTrails(b storage.Blob, at, end int64, digest task.Digest) (storage.Blob, 
 	if size == 0 {
 		return nil, nil
 	}
-	return &packed{SectionReader: io.NewSectionReader(b, at+int64(offset), int64(size)), pack: b}, nil
+	return packed{io.NewSectionReader(b, at+int64(offset), int64(size)), b}, nil
 }
 
 type packed struct {
 	*io.SectionReader
-	pack storage.Blob
+	io.Closer // the pack
 }
-
-func (p *packed) Close() error { return p.pack.Close() }

@@ -88,18 +88,12 @@ const leaderCheck = 250 * time.Millisecond // how often a waiting request checks
 // watch cancels a request once its leader is silent and no longer leads: a dead node never answers. It returns when
 // ctx ends.
 func (f *Forwarder) watch(ctx context.Context, cancel func(), leader string, in *watchedBody) {
-	tick := time.Tick(leaderCheck)
-	for last := int64(-1); ; {
-		select {
-		case <-ctx.Done():
-			return
-		case <-tick:
-			steps := in.steps.Load()
-			if steps == last && steps%2 == 0 && f.leaderURL() != leader {
-				cancel()
-			}
-			last = steps
+	for last := int64(-1); pace.Sleep(ctx, leaderCheck); {
+		steps := in.steps.Load()
+		if steps == last && steps%2 == 0 && f.leaderURL() != leader {
+			cancel()
 		}
+		last = steps
 	}
 }
 

@@ -13,9 +13,11 @@ import (
 	"crypto/ed25519"
 	"crypto/hmac"
 	"crypto/sha256"
+	"slices"
 
 	"golang.org/x/mod/sumdb/note"
 
+	"github.com/sheafgrid/sheaf/coordinator/answer"
 	"github.com/sheafgrid/sheaf/coordinator/state"
 	"github.com/sheafgrid/sheaf/internal/publiclog"
 	"github.com/sheafgrid/sheaf/protocol"
@@ -37,14 +39,19 @@ type Log struct {
 
 func New(node Node, blobs Blobs) *Log { return &Log{node: node, blobs: blobs} }
 
+// size returns the number of entries in the log.
+func (l *Log) size() (n uint64) {
+	l.node.View(func(s *state.State) { n, _ = s.Log.Tree() })
+	return n
+}
+
 // Tile is what stands at a path below "tile/": hashes, or a bundle of entries.
 func (l *Log) Tile(ctx context.Context, path string) ([]byte, error) {
 	t, err := publiclog.ParseTile(path)
 	if err != nil {
 		return nil, protocol.Refuse(protocol.CodeMalformed, "invalid tile %q; expected a path such as 0/x001/067 or entries/x001/067.p/8", path)
 	}
-	var size uint64
-	l.node.View(func(s *state.State) { size, _ = s.Log.Tree() })
+	size := l.size()
 	from, to := uint64(t.N)<<publiclog.TileHeight, uint64(t.N)<<publiclog.TileHeight+uint64(t.W)
 	if level := max(t.L, 0); level > 64/publiclog.TileHeight-1 || uint64(t.N) > size>>publiclog.TileHeight || to > size>>(publiclog.TileHeight*level) {
 		return nil, protocol.Refuse(protocol.CodeNotFound, "the log has %d entries, so tile %s does not exist", size, path)
@@ -96,9 +103,9 @@ func (l *Log) upper(level int, from, to uint64) (tile []byte) {
 		left := s.Log.Bundles(from*each, to*each, func(b *state.Bundled) { roots = append(roots, b.Root) })
 		s.Log.Entries(max(left, from*each)*protocol.BundleEntries, to*each*protocol.BundleEntries, func(e []byte) { entries = append(entries, e) })
 	})
-	for ; len(entries) > 0; entries = entries[protocol.BundleEntries:] {
+	for full := range slices.Chunk(entries, protocol.BundleEntries) {
 		var bundle task.Tree
-		for _, e := range entries[:protocol.BundleEntries] {
+		for _, e := range full {
 			bundle.Add(e)
 		}
 		roots = append(roots, bundle.Root())
@@ -116,8 +123,7 @@ func (l *Log) upper(level int, from, to uint64) (tile []byte) {
 
 // Bundle reads the entries of a bundle, or those that will be in it.
 func (l *Log) Bundle(ctx context.Context, number uint64) (entries [][]byte, err error) {
-	var size uint64
-	l.node.View(func(s *state.State) { size, _ = s.Log.Tree() })
+	size := l.size()
 	from := number * protocol.BundleEntries
 	if from >= size {
 		return nil, nil
@@ -143,13 +149,14 @@ func (l *Log) Key() (string, error) {
 	if err != nil {
 		return "", err
 	}
-	return note.NewEd25519VerifierKey(k.Name(), k.key.Public().(ed25519.PublicKey))
+	return k.public, nil
 }
 
 // signer signs for the log: a note.Signer.
 type signer struct {
 	note.Verifier
-	key ed25519.PrivateKey
+	key    ed25519.PrivateKey
+	public string // the verifier's key, with its name
 }
 
 func (s *signer) Sign(text []byte) ([]byte, error) { return ed25519.Sign(s.key, text), nil }
@@ -159,7 +166,7 @@ func (l *Log) signer() (*signer, error) {
 	var secret []byte
 	l.node.View(func(s *state.State) { id, secret = s.Cluster().ID, s.Cluster().Secret })
 	if id.IsZero() {
-		return nil, &protocol.Error{Code: protocol.CodeOverloaded, Text: "this coordinator has not loaded the cluster's log yet; try another coordinator", RetryMillis: 300}
+		return nil, answer.Later(300, "this coordinator has not loaded the cluster's log yet; try another coordinator")
 	}
 	mac := hmac.New(sha256.New, secret)
 	mac.Write([]byte("sheaf public log key 1"))
@@ -169,5 +176,5 @@ func (l *Log) signer() (*signer, error) {
 		return nil, err
 	}
 	v, err := note.NewVerifier(text)
-	return &signer{v, key}, err
+	return &signer{v, key, text}, err
 }

@@ -15,12 +15,12 @@ import (
 	"time"
 
 	"github.com/sheafgrid/sheaf/coordinator/answer"
+	"github.com/sheafgrid/sheaf/coordinator/archive"
 	"github.com/sheafgrid/sheaf/coordinator/consensus"
 	"github.com/sheafgrid/sheaf/coordinator/dispatch"
 	"github.com/sheafgrid/sheaf/coordinator/forward"
 	"github.com/sheafgrid/sheaf/coordinator/state"
 	"github.com/sheafgrid/sheaf/protocol"
-	"github.com/sheafgrid/sheaf/storage"
 	"github.com/sheafgrid/sheaf/task"
 )
 
@@ -43,8 +43,7 @@ type Members interface {
 
 // Store holds the public blobs.
 type Store interface {
-	Open(ctx context.Context, digest task.Digest) (storage.Blob, error)
-	ReadAll(ctx context.Context, digest task.Digest, limit int64) ([]byte, error)
+	archive.Blobs
 	// Keep makes a majority keep blobs until an entry that refers to them is logged.
 	Keep(ctx context.Context, digests ...task.Digest) error
 }

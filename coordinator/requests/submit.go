@@ -72,7 +72,7 @@ func (c *checker) admit(project string, specs ...*task.JobSpec) error {
 	if refused != nil { // before anything large is read for an unauthorized sender
 		return refused
 	}
-	job := &submission{request: c, checked: map[any]bool{}, done: func() {}}
+	job := &submission{checker: c, checked: map[any]bool{}, done: func() {}}
 	for _, job.spec = range specs { // programs have their own queues
 		if err := job.checkPrograms(); err != nil {
 			return err
@@ -98,7 +98,7 @@ func (c *checker) admit(project string, specs ...*task.JobSpec) error {
 
 // submission checks the jobs of one request in turn, and collects the blobs that they refer to.
 type submission struct {
-	request *checker
+	*checker
 	spec    *task.JobSpec // the job being checked
 	named   []task.Digest
 	checked map[any]bool
@@ -110,7 +110,7 @@ type submission struct {
 func (j *submission) takeTurn() error {
 	j.done()
 	j.done = func() {}
-	done, err := j.request.files.take(j.request.ctx, j.request.by, j.bytes)
+	done, err := j.files.take(j.ctx, j.by, j.bytes)
 	if err == nil {
 		j.done = done
 	}
@@ -129,7 +129,7 @@ func (j *submission) reads(bytes int64) error {
 
 // read reads a list, a page or a manifest.
 func (j *submission) read(what string, digest task.Digest, limit int64) ([]byte, error) {
-	b, err := j.request.readPublic(what, digest, limit)
+	b, err := j.readPublic(what, digest, limit)
 	if err != nil {
 		return nil, err
 	}
@@ -146,7 +146,7 @@ func (j *submission) isNew(what any) bool {
 func (j *submission) checkPrograms() error {
 	check := func(what string, program task.Digest, meter uint16, limits task.Limits) error {
 		j.named = append(j.named, program)
-		return j.request.checkProgram(what, program, meter, limits.Memory)
+		return j.checkProgram(what, program, meter, limits.Memory)
 	}
 	err := check("program", j.spec.Program, j.spec.Meter, j.spec.Limits)
 	if r := j.spec.Reduce; err == nil && r != nil {
@@ -195,7 +195,7 @@ func (j *submission) checkInputs() error {
 
 func (j *submission) openInput(path string, digest task.Digest, size int64) (storage.Blob, error) {
 	j.named = append(j.named, digest)
-	b, err := j.request.Public.Open(j.request.ctx, digest)
+	b, err := j.Public.Open(j.ctx, digest)
 	if err == nil && b.Size() != size {
 		err = protocol.Refuse(protocol.CodeInvalid, "input %s: the job declares %d bytes, but the blob has %d", path, size, b.Size())
 		return nil, errors.Join(err, b.Close())
@@ -213,7 +213,7 @@ func (j *submission) checkPieces(in task.Input, file storage.Blob) error {
 	if err != nil {
 		return err
 	}
-	return unfit(in.Path, "its piece list", publisher.CheckPieces(j.request.ctx, list, io.NewSectionReader(file, 0, file.Size()), in.Size))
+	return unfit(in.Path, "its piece list", publisher.CheckPieces(j.ctx, list, io.NewSectionReader(file, 0, file.Size()), in.Size))
 }
 
 // checkLines compares the file with its index, which must cover each line once.
@@ -234,7 +234,7 @@ func (j *submission) checkLines() error {
 	if err != nil {
 		return err
 	}
-	return unfit(l.Path, "its index", publisher.CheckLineIndex(j.request.ctx, l, io.NewSectionReader(file, 0, file.Size()), page))
+	return unfit(l.Path, "its index", publisher.CheckLineIndex(j.ctx, l, io.NewSectionReader(file, 0, file.Size()), page))
 }
 
 // checkTable reads all rows, to make sure that every task can be created.

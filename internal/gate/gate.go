@@ -27,6 +27,7 @@ import (
 	"time"
 
 	"github.com/sheafgrid/sheaf/internal/fsutil"
+	"github.com/sheafgrid/sheaf/internal/pace"
 )
 
 // Config is what a Gate is made of.
@@ -53,12 +54,12 @@ type Gate struct {
 	mu         sync.Mutex
 	hosts      map[netip.Addr]map[*conn]bool
 	counts     Counts
-	complained time.Time
+	complaints pace.Seldom
 }
 
 // New bounds the connections of a listener.
 func New(l net.Listener, cfg Config) *Gate {
-	return &Gate{Listener: l, cfg: cfg, began: time.Now(), hosts: map[netip.Addr]map[*conn]bool{}}
+	return &Gate{Listener: l, cfg: cfg, began: time.Now(), hosts: map[netip.Addr]map[*conn]bool{}, complaints: pace.Seldom{Pause: complainEvery}}
 }
 
 // Counts may be called at any time.
@@ -184,8 +185,7 @@ const complainEvery = 10 * time.Second
 
 // complain tells the log that it is full; g.mu is held.
 func (g *Gate) complain() {
-	if now := time.Now(); now.Sub(g.complained) >= complainEvery {
-		g.complained = now
+	if g.complaints.Due(time.Now()) {
 		g.cfg.Logger.Warn("too many connections: closing the longest-waiting ones",
 			"at", g.Addr(), "open", g.counts.Open, "most", g.cfg.Limit, "most_of_one_address", g.cfg.PerHost, "closed_so_far", g.counts.Cut, "turned_away_so_far", g.counts.Refused)
 	}
