@@ -18,7 +18,6 @@ import (
 	"github.com/sheafgrid/sheaf/coordinator/consensus"
 	"github.com/sheafgrid/sheaf/coordinator/dispatch"
 	"github.com/sheafgrid/sheaf/coordinator/forward"
-	"github.com/sheafgrid/sheaf/coordinator/front"
 	"github.com/sheafgrid/sheaf/coordinator/httpapi"
 	"github.com/sheafgrid/sheaf/coordinator/ledgerlog"
 	"github.com/sheafgrid/sheaf/coordinator/members"
@@ -33,7 +32,6 @@ import (
 	"github.com/sheafgrid/sheaf/internal/gate"
 	"github.com/sheafgrid/sheaf/internal/halt"
 	"github.com/sheafgrid/sheaf/internal/pace"
-	"github.com/sheafgrid/sheaf/internal/web"
 	"github.com/sheafgrid/sheaf/protocol"
 	"github.com/sheafgrid/sheaf/storage"
 	"github.com/sheafgrid/sheaf/task"
@@ -58,7 +56,6 @@ type Parts struct {
 	// Where there are ports:
 	Connections func() gate.Counts // of clients
 	Link        *uplink.Link       // counts their bytes, and those of peers
-	Front       *front.Front       // what clients see
 	Uploads     uploads.Config     // only Partial, Room, Spare and each area's Direct
 	Inspect     requests.Inspect   // checks published modules; nil: in this process
 	Networks    []netip.Prefix     // that unrelated hosts share
@@ -67,19 +64,13 @@ type Parts struct {
 
 // Collected are stores from which unused blobs are deleted, and their clock.
 type Collected struct {
-	Public  *collect.Store // nil, with Outputs: they are in a bucket
-	Outputs *collect.Store
-	Small   *collect.Store // small outputs that belong to no group; nil: they are among the others
-	Clock   *collect.Clock
-	Pace    int64 // bytes a second that looking for them may read; 0: no limit
+	collect.Config // but for Node, Read and Logger
+	Clock          *collect.Clock
 }
 
-// Bucket are stores that all nodes share. The leader deletes unused blobs from them.
-type Bucket struct {
-	Public  storage.Shared
-	Outputs storage.Shared
-	Pace    int64 // bytes a second that looking for them may read, or copy; 0: no limit
-}
+// Bucket describes the stores that all nodes share. The leader deletes unused blobs from them. Assemble supplies Node,
+// Read and Logger.
+type Bucket = collect.SharedConfig
 
 // Assembly is a node without its files and ports.
 type Assembly struct {
@@ -133,26 +124,23 @@ func Assemble(p Parts) (*Assembly, error) {
 	p.Config.Node, p.Blobs = a.Node, a.blobs
 	a.members = members.New(p.Config)
 	read := collect.Read{Public: a.blobs.In(blobs.Public), Outputs: a.blobs.In(blobs.Outputs)}
-	if k := p.Collect; k != nil {
-		a.collect = collect.New(collect.Config{
-			Node: a.Node, Read: read, Public: k.Public, Outputs: k.Outputs, Small: k.Small, Pace: k.Pace, Logger: p.Logger,
-		})
+	if p.Collect != nil {
+		cfg := p.Collect.Config
+		cfg.Node, cfg.Read, cfg.Logger = a.Node, read, p.Logger
+		a.collect = collect.New(cfg)
 	}
-	if k := p.Bucket; k != nil {
-		a.shared = collect.NewShared(collect.SharedConfig{
-			Node: a.Node, Read: read, Public: k.Public, Outputs: k.Outputs, Pace: k.Pace, Logger: p.Logger,
-		})
+	if p.Bucket != nil {
+		cfg := *p.Bucket
+		cfg.Node, cfg.Read, cfg.Logger = a.Node, read, p.Logger
+		a.shared = collect.NewShared(cfg)
 	}
-	return a, a.openAPI()
+	a.openAPI()
+	return a, nil
 }
 
 // openAPI builds everything that answers HTTP requests.
-func (a *Assembly) openAPI() error {
+func (a *Assembly) openAPI() {
 	p, id, logger := &a.parts, &a.parts.Identity, a.parts.Logger
-	pages, err := web.New()
-	if err != nil {
-		return err
-	}
 	public, outputs := a.blobs.In(blobs.Public), a.blobs.In(blobs.Outputs)
 	rnd := rand.New(rand.NewPCG(rand.Uint64(), rand.Uint64()))
 	tasks := dispatch.NewTasks(public)
@@ -176,13 +164,13 @@ func (a *Assembly) openAPI() error {
 	up.Asked, up.Network, up.Refusal, up.Logger = a.dispatch.Asked, forwarder.Network, a.refusal, logger
 	receiver := uploads.New(up)
 	website := site.New(site.Config{
-		Node: a.Node, Members: a.members, Log: log, Public: public, Views: reader, Forward: forwarder, Pages: pages, OpenAPI: httpapi.OpenAPI,
+		Node: a.Node, Members: a.members, Log: log, Public: public, Views: reader, Forward: forwarder, OpenAPI: httpapi.OpenAPI,
 		Downloads: p.Downloads, ServerPin: p.Front.ServerPin, SeesDetails: a.seesDetails, Refusal: a.refusal, Logger: logger,
 	})
 	a.api = httpapi.New(httpapi.Config{
 		Node: a.Node, Dispatch: a.dispatch, Log: log, Members: a.members, Public: public, Outputs: uploaded, DirectPublic: up.Public.Direct,
 		Views: reader, Forward: forwarder, Requests: signed, Uploads: receiver, Site: website.Routes(),
-		Holds: p.Public.Has, Ready: a.ready, Refusal: a.refusal, Logger: logger,
+		Holds: p.Public.Has, Refusal: a.refusal, Logger: logger,
 	})
 	if p.Bucket != nil {
 		a.api.Holds = p.Bucket.Public.InPlace
@@ -202,7 +190,6 @@ func (a *Assembly) openAPI() error {
 	rest.Handle("/internal/", a.blobs.Handler(a.members.Changes))
 	rest.Handle("/", face)
 	a.members.Handle(a.outside, a.inside, rest)
-	return nil
 }
 
 // refusal converts an error to the refusal that a client receives. It counts all refusals, and logs internal errors.
@@ -273,14 +260,6 @@ func (a *Assembly) Invite(life time.Duration) (string, error) {
 
 // State calls fn with the node's replica of the state, to be read only.
 func (a *Assembly) State(fn func(*state.State)) { a.Node.View(fn) }
-
-// ready returns why clients should rather ask another node than this one.
-func (a *Assembly) ready() error {
-	if err := a.members.Ready(); err != nil {
-		return err
-	}
-	return a.parts.Front.Trouble()
-}
 
 // lead is what this node does while it leads.
 func (a *Assembly) lead(ctx context.Context) error {

@@ -20,6 +20,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/sheafgrid/sheaf/coordinator/answer"
+	"github.com/sheafgrid/sheaf/coordinator/collect"
 	"github.com/sheafgrid/sheaf/coordinator/consensus"
 	"github.com/sheafgrid/sheaf/coordinator/disk"
 	"github.com/sheafgrid/sheaf/coordinator/front"
@@ -30,6 +31,7 @@ import (
 	"github.com/sheafgrid/sheaf/internal/fsutil"
 	"github.com/sheafgrid/sheaf/internal/gate"
 	"github.com/sheafgrid/sheaf/internal/halt"
+	"github.com/sheafgrid/sheaf/internal/pace"
 	"github.com/sheafgrid/sheaf/protocol"
 	"github.com/sheafgrid/sheaf/task"
 )
@@ -132,18 +134,14 @@ func (c *Coordinator) openParts(ctx context.Context, id members.Identity, key *e
 	if err := checkLog(c.cfg.Dir, id, raft); err != nil {
 		return err
 	}
-	fingerprint, err := peers.FingerprintOf(key)
-	if err != nil {
-		return err
-	}
 	parts := Parts{
 		Config: members.Config{
-			Identity: id, Key: fingerprint, Peers: c.port, Places: c.port.Places, CopyRate: c.cfg.CopyRate, Dir: c.cfg.Dir, Disk: c.disk.Use,
+			Identity: id, Key: peers.FingerprintOf(key), Peers: c.port, Places: c.port.Places, CopyRate: c.cfg.CopyRate, Dir: c.cfg.Dir, Disk: c.disk.Use,
 			Local: members.Loopback(c.listener.Addr().String()) && members.Loopback(c.cfg.Raft), Wall: c.cfg.Wall, Logger: c.cfg.Logger,
-			Program: c.cfg.Program, Certificate: c.front, Spare: c.disk.Spare,
+			Program: c.cfg.Program, Front: c.front, Spare: c.disk.Spare,
 		},
-		Raft: raft, Public: c.disk.Public, Outputs: c.disk.Outputs, Timing: c.cfg.Timing, Now: c.cfg.Now, Connections: c.gate.Counts, Link: c.link, Front: c.front, BOINC: c.cfg.BOINC,
-		Collect: &Collected{Public: c.disk.Public, Outputs: c.disk.Outputs.Large, Small: c.disk.Outputs.Alone, Clock: c.disk.Clock, Pace: collectPace},
+		Raft: raft, Public: c.disk.Public, Outputs: c.disk.Outputs, Timing: c.cfg.Timing, Now: c.cfg.Now, Connections: c.gate.Counts, Link: c.link, BOINC: c.cfg.BOINC,
+		Collect: &Collected{Clock: c.disk.Clock, Config: collect.Config{Public: c.disk.Public, Outputs: c.disk.Outputs.Large, Small: c.disk.Outputs.Alone, Pace: collectPace}},
 		Uploads: uploads.Config{Partial: c.disk.Uploads, Room: func(bytes int64) (func(), error) { return c.disk.Take(1, bytes) }, Spare: c.disk.Spare},
 		Inspect: c.cfg.Inspect, Networks: c.cfg.SharedNetworks, Downloads: c.cfg.Downloads,
 	}
@@ -290,23 +288,16 @@ func (c *Coordinator) run(ctx context.Context, stopping func()) error {
 	clients, coordinators := c.server(c.Handler()), c.server(c.PeerHandler())
 	c.gate.Attach(clients)
 	c.port.Attach(coordinators)
-	g, ctx := errgroup.WithContext(ctx)
-	context.AfterFunc(ctx, stopping)
 	var assemblyErr error
-	g.Go(func() error {
-		assemblyErr = c.Assembly.run(ctx, stopping)
-		return assemblyErr
-	})
-	g.Go(func() error { return c.port.Run(ctx) })
-	g.Go(func() error { return serve(ctx, coordinators, c.port.HTTP()) })
-	g.Go(func() error { return c.disk.Run(ctx, c.Node, c.blobs.Repair) })
-	g.Go(func() error { return c.front.Run(ctx) })
-	g.Go(func() error { return c.link.Run(ctx) })
-	if len(c.feeds.all) > 0 {
-		g.Go(func() error { return c.feeds.run(ctx) })
-	}
-	g.Go(func() error { return serve(ctx, clients, c.front.Listener(c.gate)) })
-	err := g.Wait()
+	err := pace.Together(ctx, c.port.Run, c.front.Run, c.link.Run, c.feeds.run,
+		func(ctx context.Context) error {
+			assemblyErr = c.Assembly.run(ctx, stopping) // also calls stopping when another part fails
+			return assemblyErr
+		},
+		func(ctx context.Context) error { return c.disk.Run(ctx, c.Node, c.blobs.Repair) },
+		func(ctx context.Context) error { return serve(ctx, coordinators, c.port.HTTP()) },
+		func(ctx context.Context) error { return serve(ctx, clients, c.front.Listener(c.gate)) },
+	)
 	if errors.Is(assemblyErr, halt.ErrStuck) {
 		return assemblyErr // a blocked write may still complete, so no other process must get the directory yet
 	}

@@ -49,9 +49,7 @@ func onThisMachine(r *http.Request) bool {
 			return false
 		}
 	}
-	host, _, err := net.SplitHostPort(r.RemoteAddr)
-	ip := net.ParseIP(host)
-	return err == nil && ip != nil && ip.IsLoopback()
+	return members.Loopback(r.RemoteAddr)
 }
 
 // showsToken reports whether a request has the metrics token: as Prometheus sends it, or as a browser's password.
@@ -94,7 +92,11 @@ func (a *Assembly) writeMetrics(ctx context.Context, m *metrics.Writer) {
 	}
 	a.Node.View(func(s *state.State) { writeState(m, s) })
 	a.writeStorage(ctx, m)
-	a.writeBacklog(m)
+	backlog := 0.0
+	for _, blobs := range a.blobs.Backlog() {
+		backlog += float64(blobs)
+	}
+	m.Gauge("sheaf_blob_backlog", "Copies of blobs that this node still has to send to other coordinators.", backlog)
 	writeProcess(m)
 	m.Gauge("process_start_time_seconds", "When this node started, in Unix time.", float64(a.started.Unix()))
 }
@@ -114,7 +116,7 @@ func (a *Assembly) writeNode(m *metrics.Writer) {
 	m.Flag("sheaf_leads", "Whether this node is the leader and is accepting requests.", s.Serving)
 	m.Flag("sheaf_leader_known", "Whether this node knows the current leader.", s.Leader != "")
 	m.Gauge("sheaf_time_behind_seconds", "How far cluster time is behind the clocks of a majority of nodes; negative if ahead. Leader only.", a.Node.Behind().Seconds())
-	m.Flag("sheaf_ready", "Whether /readyz reports the node as ready.", a.ready() == nil)
+	m.Flag("sheaf_ready", "Whether /readyz reports the node as ready.", a.members.Ready() == nil)
 	end, due := a.parts.Front.End()
 	until := math.Inf(1)
 	if !end.IsZero() {
@@ -246,15 +248,6 @@ func (a *Assembly) writeStorage(ctx context.Context, m *metrics.Writer) {
 	}
 }
 
-// writeBacklog writes how many copies of blobs are waiting for peers.
-func (a *Assembly) writeBacklog(m *metrics.Writer) {
-	total := 0.0
-	for _, blobs := range a.blobs.Backlog() {
-		total += float64(blobs)
-	}
-	m.Gauge("sheaf_blob_backlog", "Copies of blobs that this node still has to send to other coordinators.", total)
-}
-
 // writeProcess writes what the process uses, under the usual names of Go programs.
 func writeProcess(m *metrics.Writer) {
 	var mem runtime.MemStats
@@ -283,7 +276,7 @@ var reasons = [...]task.Reason{
 	task.ReasonMemory, task.ReasonNative, task.ReasonPlatform, task.ReasonClass, task.ReasonImage, task.ReasonStarting, task.ReasonOverloaded,
 }
 
-// counts is what this node has answered since its start. Counting takes a few atomic additions.
+// counts is what this node has answered since its start. Counting takes only atomic additions.
 type counts struct {
 	exchanges  metrics.Durations // answered, refused ones included
 	acks       [protocol.AckRefused + 1]metrics.Counter
@@ -308,20 +301,12 @@ func (c *counts) answered(since time.Time, r *protocol.ExchangeReply) {
 	if r == nil {
 		return
 	}
-	var acks [len(c.acks)]uint64
 	for _, a := range r.Acks {
-		if int(a) < len(acks) {
-			acks[a]++
+		if int(a) < len(c.acks) {
+			c.acks[a].Add(1)
 		}
 	}
-	for a, n := range acks {
-		if n > 0 {
-			c.acks[a].Add(n)
-		}
-	}
-	if len(r.Attempts) > 0 {
-		c.attempts.Add(uint64(len(r.Attempts)))
-	}
+	c.attempts.Add(uint64(len(r.Attempts)))
 	if k := slices.Index(reasons[:], r.Reason); k >= 0 {
 		c.short[k].Add(1)
 	}
@@ -346,7 +331,11 @@ func tally(s *state.State) (t totals) {
 		switch j.State {
 		case state.JobRunning:
 			t.jobs[0]++
-			t.running(s, n)
+			id := s.CurrentStage(n)
+			st := s.Stage(id)
+			t.untouched += st.Count - st.Cursor
+			t.waiting += s.WaitingCount(id)
+			t.open += uint64(s.StageOpen(id))
 		case state.JobDone:
 			t.jobs[1]++
 		case state.JobCancelled:
@@ -366,13 +355,4 @@ func tally(s *state.State) (t totals) {
 		}
 	}
 	return t
-}
-
-// running adds the current level of a running job.
-func (t *totals) running(s *state.State, n task.JobNumber) {
-	id := s.CurrentStage(n)
-	st := s.Stage(id)
-	t.untouched += st.Count - st.Cursor
-	t.waiting += s.WaitingCount(id)
-	t.open += uint64(s.StageOpen(id))
 }

@@ -99,14 +99,13 @@ func (f *feeds) logChanges() {
 	for i := range f.all {
 		p := &f.all[i]
 		curve, err := p.feed.Curve()
-		if p.silent != (err != nil) {
-			p.silent = err != nil
-			if p.silent {
-				f.log.Warn("cannot get carbon intensity data for the region; jobs will stop waiting for cleaner power there once the data is two hours old", "region", p.region, "error", err)
-			} else {
-				f.log.Info("carbon intensity data is available for the region", "region", p.region, "source", curve.Source)
-			}
+		switch {
+		case err != nil && !p.silent:
+			f.log.Warn("cannot get carbon intensity data for the region; jobs will stop waiting for cleaner power there once the data is two hours old", "region", p.region, "error", err)
+		case err == nil && p.silent:
+			f.log.Info("carbon intensity data is available for the region", "region", p.region, "source", curve.Source)
 		}
+		p.silent = err != nil
 	}
 }
 

@@ -4,10 +4,8 @@ import (
 	"context"
 	"crypto/ecdsa"
 	"crypto/tls"
-	"encoding/json"
 	"errors"
 	"fmt"
-	"io"
 	"io/fs"
 	"log/slog"
 	"net/http"
@@ -185,20 +183,10 @@ func (r *restorer) endorse() error {
 func (r *restorer) oldClusterIsGone(ctx context.Context) error {
 	// Any certificate will do, an expired one too: who only claims to be the old cluster stops a restore that a person
 	// then looks into.
-	client := &http.Client{Timeout: 3 * time.Second, Transport: &http.Transport{TLSClientConfig: &tls.Config{InsecureSkipVerify: true}}}
+	client := &http.Client{Transport: &http.Transport{TLSClientConfig: &tls.Config{InsecureSkipVerify: true}}}
 	defer client.CloseIdleConnections()
 	for _, m := range r.members {
-		req, err := http.NewRequestWithContext(ctx, http.MethodGet, members.BaseURL(m.URL)+members.PathInstance, nil)
-		if err != nil {
-			continue
-		}
-		res, err := client.Do(req)
-		if err != nil {
-			continue
-		}
-		var i members.Instance
-		err = json.NewDecoder(io.LimitReader(res.Body, members.MaxBody)).Decode(&i)
-		_ = res.Body.Close() // what it says has been read
+		i, err := members.InstanceAt(ctx, client, members.BaseURL(m.URL), 3*time.Second)
 		if err == nil && i.Cluster == r.manifest.Cluster {
 			return fmt.Errorf("cluster %s is still running: node %s is responding at %s; shut the cluster down permanently before restoring its backup, or use --fork to create a separate cluster", i.Cluster, i.Node, m.URL)
 		}

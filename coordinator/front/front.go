@@ -60,7 +60,7 @@ type Config struct {
 type Front struct {
 	cfg      Config
 	tls      *tls.Config // nil: plain
-	own      *peers.Site
+	own      *peers.Renewing
 	files    *files                         // nil with Plain and ACME
 	acme     *acmeClient                    // nil without ACME
 	external atomic.Pointer[[]*certificate] // never nil; ACME has one certificate for each name

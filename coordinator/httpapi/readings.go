@@ -31,7 +31,7 @@ func (s *Server) serveCluster(w http.ResponseWriter, r *http.Request) error {
 
 // serveReady answers load balancers.
 func (s *Server) serveReady(w http.ResponseWriter, _ *http.Request) {
-	if err := s.Ready(); err != nil {
+	if err := s.Members.Ready(); err != nil {
 		http.Error(w, "not ready: "+err.Error(), http.StatusServiceUnavailable)
 		return
 	}

@@ -14,6 +14,7 @@ import (
 	"strings"
 
 	"github.com/sheafgrid/sheaf/coordinator/answer"
+	"github.com/sheafgrid/sheaf/coordinator/archive"
 	"github.com/sheafgrid/sheaf/coordinator/consensus"
 	"github.com/sheafgrid/sheaf/coordinator/dispatch"
 	"github.com/sheafgrid/sheaf/coordinator/forward"
@@ -23,15 +24,11 @@ import (
 	"github.com/sheafgrid/sheaf/coordinator/uploads"
 	"github.com/sheafgrid/sheaf/coordinator/views"
 	"github.com/sheafgrid/sheaf/protocol"
-	"github.com/sheafgrid/sheaf/storage"
 	"github.com/sheafgrid/sheaf/task"
 )
 
 // Store reads the blobs of one area.
-type Store interface {
-	Open(ctx context.Context, digest task.Digest) (storage.Blob, error)
-	ReadAll(ctx context.Context, digest task.Digest, limit int64) ([]byte, error)
-}
+type Store = archive.Blobs
 
 // Config holds the dependencies of a Server.
 type Config struct {
@@ -50,7 +47,6 @@ type Config struct {
 	Site     answer.Routes
 
 	Holds   func(context.Context, task.Digest) (bool, error) // reports whether a public blob is here, without fetching it
-	Ready   func() error                                     // returns an error if clients should prefer another node
 	Refusal answer.Refuser
 	Logger  *slog.Logger
 }

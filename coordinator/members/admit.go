@@ -8,6 +8,7 @@ import (
 	"net/http"
 	"time"
 
+	"github.com/sheafgrid/sheaf/coordinator/answer"
 	"github.com/sheafgrid/sheaf/coordinator/consensus"
 	"github.com/sheafgrid/sheaf/coordinator/peers"
 	"github.com/sheafgrid/sheaf/coordinator/state"
@@ -32,13 +33,11 @@ func stop(format string, args ...any) *refusal {
 }
 
 // answerError says why a node is not let in, or that it should ask again.
-func answerError(w http.ResponseWriter, err error) {
-	var refused *refusal
-	if errors.As(err, &refused) {
-		sendJSON(w, http.StatusConflict, refused.answer)
-		return
+func answerError(err error) (status int, _ joinAnswer) {
+	if refused, ok := errors.AsType[*refusal](err); ok {
+		return http.StatusConflict, refused.answer
 	}
-	sendJSON(w, http.StatusServiceUnavailable, joinAnswer{Error: err.Error()})
+	return http.StatusServiceUnavailable, joinAnswer{Error: err.Error()}
 }
 
 // Bounds on requests, which may be strangers'.
@@ -47,42 +46,39 @@ const (
 	admitTimeout = 8 * time.Second  // to be answered
 )
 
-func readRequest(w http.ResponseWriter, r *http.Request, q *joinRequest) bool {
-	// Where the connection has no deadlines (in tests) the limit in bytes is left.
-	_ = http.NewResponseController(w).SetReadDeadline(time.Now().Add(bodyTimeout))
-	err := json.NewDecoder(http.MaxBytesReader(w, r.Body, MaxBody)).Decode(q)
-	if err != nil {
-		sendJSON(w, http.StatusBadRequest, refuse("the request cannot be read: %v", err).answer)
+// joinHandler returns a handler that decodes a joinRequest, and sends the status and the answer that serve returns.
+func joinHandler(serve func(*http.Request, joinRequest) (int, joinAnswer)) http.HandlerFunc {
+	return func(w http.ResponseWriter, r *http.Request) {
+		// Where the connection has no deadlines (in tests) the limit in bytes is left.
+		_ = http.NewResponseController(w).SetReadDeadline(time.Now().Add(bodyTimeout))
+		var q joinRequest
+		if err := json.NewDecoder(http.MaxBytesReader(w, r.Body, MaxBody)).Decode(&q); err != nil {
+			answer.SendJSON(w, http.StatusBadRequest, refuse("the request cannot be read: %v", err).answer)
+			return
+		}
+		status, reply := serve(r, q)
+		answer.SendJSON(w, status, reply)
 	}
-	return err == nil
 }
 
 // serveJoin answers the second step: it gives the cluster's keys to whoever may join.
-func (m *Members) serveJoin(w http.ResponseWriter, r *http.Request) {
-	var q joinRequest
-	if !readRequest(w, r, &q) {
-		return
-	}
+func (m *Members) serveJoin(r *http.Request, q joinRequest) (int, joinAnswer) {
 	number, err := m.checkToken(r, q)
 	if err != nil {
-		sendJSON(w, http.StatusForbidden, joinAnswer{Error: err.Error(), Refused: true})
-		return
+		return http.StatusForbidden, joinAnswer{Error: err.Error(), Refused: true}
 	}
 	if err := task.CheckHandle(string(q.Node)); err != nil || q.Key.IsZero() {
-		sendJSON(w, http.StatusBadRequest, refuse("a node needs a name and a key: %v", err).answer)
-		return
+		return http.StatusBadRequest, refuse("a node needs a name and a key: %v", err).answer
 	}
 	if !m.node.Serving() {
-		m.passOn(w, r.Context(), pathJoin, q)
-		return
+		return m.passOn(r.Context(), pathJoin, q)
 	}
 	ctx, cancel := context.WithTimeout(r.Context(), admitTimeout)
 	defer cancel()
 	if err := m.letIn(ctx, q, number); err != nil {
-		answerError(w, err)
-		return
+		return answerError(err)
 	}
-	sendJSON(w, http.StatusOK, joinAnswer{Cluster: m.id.Cluster, Secret: m.id.Secret, Authority: m.id.Authority, Endorsement: m.id.Endorsement})
+	return http.StatusOK, joinAnswer{Cluster: m.id.Cluster, Secret: m.id.Secret, Authority: m.id.Authority, Endorsement: m.id.Endorsement}
 }
 
 // checkToken returns the number of the token of a request. On this machine's loopback alone none is needed, and the
@@ -107,53 +103,44 @@ func (m *Members) checkToken(r *http.Request, q joinRequest) (number uint64, err
 }
 
 // serveAdmit answers the third step: the leader lets the node follow the log, or says what its vote waits for.
-func (m *Members) serveAdmit(w http.ResponseWriter, r *http.Request) {
-	var q joinRequest
-	if !readRequest(w, r, &q) {
-		return
-	}
+func (m *Members) serveAdmit(r *http.Request, q joinRequest) (int, joinAnswer) {
 	caller, _ := peers.CallerOf(r.Context())
 	known, err := m.known(caller)
 	if !q.Passed || err != nil { // no member passes it on: it must be the node's own
 		if caller.Node == "" || caller.Node != q.Node {
-			sendJSON(w, http.StatusForbidden, joinAnswer{Error: "to be admitted, a node must present a certificate for the name that it requests", Refused: true})
-			return
+			return http.StatusForbidden, joinAnswer{Error: "to be admitted, a node must present a certificate for the name that it requests", Refused: true}
 		}
 		q.Key, q.Passed = caller.Key, false
 		if m.node.Leader() == "" && (err == nil || !known) { // this node may have to read its log first
 			if err := m.meet(r.Context(), q.Node, q.Raft, q.Instance); err != nil {
-				answerError(w, err)
-				return
+				return answerError(err)
 			}
 		}
 	}
 	if !m.node.Serving() {
-		m.passOn(w, r.Context(), pathAdmit, q)
-		return
+		return m.passOn(r.Context(), pathAdmit, q)
 	}
 	ctx, cancel := context.WithTimeout(r.Context(), admitTimeout)
 	defer cancel()
 	answer, err := m.admit(ctx, q)
 	if err != nil {
-		answerError(w, err)
-		return
+		return answerError(err)
 	}
-	sendJSON(w, http.StatusOK, answer)
+	return http.StatusOK, answer
 }
 
 // passOn sends a node's request on to the leader.
-func (m *Members) passOn(w http.ResponseWriter, ctx context.Context, path string, q joinRequest) {
+func (m *Members) passOn(ctx context.Context, path string, q joinRequest) (int, joinAnswer) {
 	leader := m.node.Leader()
 	if m.AddressOf(leader) == "" || q.Passed {
-		sendJSON(w, http.StatusServiceUnavailable, joinAnswer{Error: "the cluster is electing a leader", Met: m.cfg.Places.All()})
-		return
+		return http.StatusServiceUnavailable, joinAnswer{Error: "the cluster is electing a leader", Met: m.cfg.Places.All()}
 	}
 	q.Passed = true
 	answer, err := ask(ctx, m.cfg.Peers.Client(), peers.URL(leader, path), q)
 	if err != nil && answer.Error == "" {
 		answer.Error = err.Error()
 	}
-	sendJSON(w, http.StatusOK, answer)
+	return http.StatusOK, answer
 }
 
 // letIn notes in the log that a node joins, with its key and the token, before it is given anything. Doing so again
@@ -380,7 +367,6 @@ func (m *Members) checkLost(ctx context.Context, q joinRequest) error {
 // runsAt reports whether the node of a name is at an address for coordinators, in another process than instance. One
 // that does not answer soon is not.
 func (m *Members) runsAt(ctx context.Context, node task.NodeID, raft, instance string) bool {
-	var i Instance
-	err := get(ctx, m.cfg.Peers.ClientAt(node, raft), node, PathInstance, 2*time.Second, &i)
+	i, err := InstanceAt(ctx, m.cfg.Peers.ClientAt(node, raft), peers.URL(node, ""), 2*time.Second)
 	return err == nil && i.Cluster == m.id.Cluster && i.Node == node && i.Instance != instance
 }

@@ -39,10 +39,6 @@ type change struct {
 	going  time.Time // until then its removal, which was let through, counts though the state does not have it
 }
 
-func newChanges() changes {
-	return changes{of: map[task.NodeID]*change{}, wake: make(chan struct{}, 1)}
-}
-
 // at lets fn look at what is remembered of a member, and change it.
 func (c *changes) at(node task.NodeID, fn func(*change)) {
 	c.mu.Lock()

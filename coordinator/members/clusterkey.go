@@ -1,7 +1,6 @@
 package members
 
 import (
-	"crypto/ecdsa"
 	"errors"
 	"fmt"
 	"io/fs"
@@ -31,8 +30,8 @@ func ReadClusterKey(path string) (*peers.Authority, error) {
 	if err != nil {
 		return nil, err
 	}
-	var key *ecdsa.PrivateKey
-	if key, err = parseKey(b); err != nil {
+	key, err := parseKey(b)
+	if err != nil {
 		return nil, fmt.Errorf("%s: %w; specify the %s file from an old coordinator's data directory", path, err, ClusterKeyFile)
 	}
 	return peers.NewAuthority(key)

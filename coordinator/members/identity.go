@@ -110,15 +110,11 @@ func (id *Identity) LostPart(dir string, why error) error {
 
 // NewCluster draws who a new cluster is, with an authority of its own.
 func NewCluster(name task.NodeID, b *Bootstrap, key *ecdsa.PrivateKey) (Identity, error) {
-	name, err := nameOf(name, key)
-	if err != nil {
-		return Identity{}, err
-	}
 	authority, err := peers.NewKey()
 	if err != nil {
 		return Identity{}, err
 	}
-	id := Identity{Format: identityFormat, Node: name, Secret: random(32), Bootstrap: b}
+	id := Identity{Format: identityFormat, Node: nameOf(name, key), Secret: random(32), Bootstrap: b}
 	copy(id.Cluster[:], random(len(id.Cluster)))
 	id.Authority, err = peers.EncodeKey(authority)
 	return id, err
@@ -142,12 +138,8 @@ func (id *Identity) MetricsToken() string {
 
 // nameOf is a new node's name: the given one, or one made of its key, so that a node that has to ask again asks under
 // the same.
-func nameOf(given task.NodeID, key *ecdsa.PrivateKey) (task.NodeID, error) {
-	if given != "" {
-		return given, nil
-	}
-	fingerprint, err := peers.FingerprintOf(key)
-	return task.NodeID("node-" + hex.EncodeToString(fingerprint[:3])), err
+func nameOf(given task.NodeID, key *ecdsa.PrivateKey) task.NodeID {
+	return cmp.Or(given, task.NodeID("node-"+peers.FingerprintOf(key).String()[:6]))
 }
 
 func random(n int) []byte {

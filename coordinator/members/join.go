@@ -151,12 +151,9 @@ const joinPatience = 30 * time.Second
 
 // join takes the first two steps.
 func (s *Start) join(ctx context.Context, key *ecdsa.PrivateKey) (id Identity, err error) {
-	q := joinRequest{URL: s.URL, Raft: s.Raft, Token: s.Token, Replaces: s.Replace, Version: state.Newest}
-	if q.Node, err = nameOf(s.Name, key); err != nil {
-		return id, err
-	}
-	if q.Key, err = peers.FingerprintOf(key); err != nil {
-		return id, err
+	q := joinRequest{
+		Node: nameOf(s.Name, key), Key: peers.FingerprintOf(key),
+		URL: s.URL, Raft: s.Raft, Token: s.Token, Replaces: s.Replace, Version: state.Newest,
 	}
 	end := time.Now().Add(joinPatience)
 	for wait := 100 * time.Millisecond; ; wait = min(2*wait, time.Second) {
@@ -247,6 +244,12 @@ type Instance struct {
 	Node     task.NodeID    `json:"node"`
 	Raft     string         `json:"raft"`
 	Instance string         `json:"instance"`
+}
+
+// InstanceAt asks the coordinator at a base URL which node it is.
+func InstanceAt(ctx context.Context, client *http.Client, base string, within time.Duration) (i Instance, err error) {
+	err = get(ctx, client, base+PathInstance, within, &i)
+	return i, err
 }
 
 // Find asks, at the URL to join, which node is there, and where its peers reach it.

@@ -4,15 +4,16 @@ import (
 	"cmp"
 	"context"
 	"encoding/hex"
-	"encoding/json"
 	"log/slog"
 	"net/http"
 	"slices"
 	"sync/atomic"
 	"time"
 
+	"github.com/sheafgrid/sheaf/coordinator/answer"
 	"github.com/sheafgrid/sheaf/coordinator/blobs"
 	"github.com/sheafgrid/sheaf/coordinator/consensus"
+	"github.com/sheafgrid/sheaf/coordinator/front"
 	"github.com/sheafgrid/sheaf/coordinator/peers"
 	"github.com/sheafgrid/sheaf/coordinator/state"
 	"github.com/sheafgrid/sheaf/internal/fsutil"
@@ -42,12 +43,6 @@ type Node interface {
 	Transfer(to task.NodeID) error
 }
 
-// Blobs are copied before the members change.
-type Blobs interface {
-	Level(ctx context.Context, c blobs.Change) (blobs.Levelled, error)
-	Gather(ctx context.Context, rate int64, done *blobs.Copied) (blobs.Gathered, error)
-}
-
 // Reach is how a node reaches the other coordinators over HTTP. Whoever answers has proved to be the one that is meant.
 // URLs are those of peers.URL.
 type Reach interface {
@@ -60,7 +55,7 @@ type Config struct {
 	Identity Identity
 	Key      task.Digest // fingerprint of the node's key
 	Node     Node
-	Blobs    Blobs
+	Blobs    *blobs.Store // copied before the members change
 	Peers    Reach
 	Places   *peers.Places // where these look for nodes first; nil: nowhere
 	// Find looks for a member to ask for admission: its name, and where its peers reach it. Nil: there is none to ask.
@@ -73,8 +68,8 @@ type Config struct {
 	Wall     func() time.Time
 	Logger   *slog.Logger
 
-	Program     string      // the version of this node's program
-	Certificate Certificate // nil: clients see none
+	Program string       // the version of this node's program
+	Front   *front.Front // what this node shows to clients; nil: they see none
 }
 
 // Members is what one running node knows of the cluster's members, and does about them.
@@ -83,8 +78,9 @@ type Members struct {
 	id       *Identity
 	node     Node
 	log      *slog.Logger
-	instance string // tells this process from others of the same node
-	probe    probe
+	instance string                  // tells this process from others of the same node
+	probe    pace.Cached[error]      // why the data directory cannot be written to
+	own      pace.Cached[lastAnswer] // anybody may open the page, and must not keep the disk busy by that
 	answers  answers
 	seen     seen
 	backup   lastBackup
@@ -106,7 +102,8 @@ type Members struct {
 func New(cfg Config) *Members {
 	m := &Members{
 		cfg: cfg, node: cfg.Node, log: cfg.Logger, instance: hex.EncodeToString(random(16)),
-		admitting: make(chan struct{}, 1), admitted: make(chan struct{}), changes: newChanges(), probe: probe{dir: cfg.Dir},
+		admitting: make(chan struct{}, 1), admitted: make(chan struct{}),
+		changes: changes{of: map[task.NodeID]*change{}, wake: make(chan struct{}, 1)},
 	}
 	m.id, m.backup.dir = &m.cfg.Identity, cfg.Dir
 	m.backup.load()
@@ -118,7 +115,7 @@ func New(cfg Config) *Members {
 // run any more.
 func (m *Members) Run(ctx context.Context) error {
 	loops := []pace.Loop{m.seekAdmission, m.watchMembership, m.compareStates, m.askRegularly}
-	if m.cfg.Certificate != nil {
+	if m.cfg.Front != nil {
 		loops = append(loops, m.announceURL)
 	}
 	if m.cfg.Dir != "" {
@@ -138,21 +135,15 @@ func (m *Members) Handle(clients, coordinators *http.ServeMux, rest http.Handler
 	clients.HandleFunc("GET "+PathInstance, m.serveInstance)
 	coordinators.HandleFunc("GET "+PathInstance, m.serveInstance)
 	coordinators.HandleFunc("GET "+pathTestimony, m.serveTestimony)
-	coordinators.HandleFunc("POST "+pathJoin, m.serveJoin)
-	coordinators.HandleFunc("POST "+pathAdmit, m.serveAdmit)
-	coordinators.Handle("GET "+pathMembers+"{node}", m.membersOnly(http.HandlerFunc(m.serveMember)))
-	coordinators.Handle("GET "+pathStanding, m.membersOnly(http.HandlerFunc(m.serveStanding)))
-	coordinators.Handle("/", m.membersOnly(rest))
+	coordinators.HandleFunc("POST "+pathJoin, joinHandler(m.serveJoin))
+	coordinators.HandleFunc("POST "+pathAdmit, joinHandler(m.serveAdmit))
+	coordinators.Handle("GET "+pathMembers+"{node}", m.membersOnly(m.serveMember))
+	coordinators.Handle("GET "+pathStanding, m.membersOnly(m.serveStanding))
+	coordinators.Handle("/", m.membersOnly(rest.ServeHTTP))
 }
 
 func (m *Members) serveInstance(w http.ResponseWriter, _ *http.Request) {
-	sendJSON(w, http.StatusOK, Instance{m.id.Cluster, m.id.Node, m.id.Raft, m.instance})
-}
-
-func sendJSON(w http.ResponseWriter, status int, v any) {
-	w.Header().Set("Content-Type", "application/json")
-	w.WriteHeader(status)
-	_ = json.NewEncoder(w).Encode(v) // who went away asks again
+	answer.SendJSON(w, http.StatusOK, Instance{m.id.Cluster, m.id.Node, m.id.Raft, m.instance})
 }
 
 // find is what the state says of a node; nil: it does not name it.

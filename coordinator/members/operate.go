@@ -308,8 +308,8 @@ func (m *Members) RaiseVersion(ctx context.Context) error {
 }
 
 func (m *Members) raiseOneVersion(ctx context.Context) error {
-	next, due, err := m.nextVersion()
-	if err != nil || !due {
+	next, due := m.nextVersion()
+	if !due {
 		return nil
 	}
 	r, err := m.node.Propose(ctx, &state.RaiseVersion{Version: next})
@@ -327,10 +327,10 @@ func (m *Members) raiseOneVersion(ctx context.Context) error {
 
 // nextVersion is the version after the cluster's, and whether every voter, and every member that clients are told of,
 // knows it.
-func (m *Members) nextVersion() (next uint16, due bool, err error) {
+func (m *Members) nextVersion() (next uint16, due bool) {
 	voters, err := m.node.Voters()
 	if err != nil {
-		return 0, false, err
+		return 0, false
 	}
 	m.node.View(func(s *state.State) {
 		next = s.Version() + 1
@@ -341,5 +341,5 @@ func (m *Members) nextVersion() (next uint16, due bool, err error) {
 			due = due && ok && p.Knows() >= next
 		}
 	})
-	return next, due, nil
+	return next, due
 }

@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"os"
 	"path/filepath"
 	"slices"
 	"sync"
@@ -12,6 +11,7 @@ import (
 
 	"github.com/sheafgrid/sheaf/coordinator/peers"
 	"github.com/sheafgrid/sheaf/coordinator/state"
+	"github.com/sheafgrid/sheaf/internal/fsutil"
 	"github.com/sheafgrid/sheaf/internal/pace"
 	"github.com/sheafgrid/sheaf/task"
 )
@@ -24,10 +24,10 @@ const patientFor = 5 * time.Second
 
 // url returns the address at which clients reach this node now.
 func (m *Members) url() string {
-	if m.cfg.Certificate == nil {
+	if m.cfg.Front == nil {
 		return m.id.URL
 	}
-	return m.cfg.Certificate.URL()
+	return m.cfg.Front.URL()
 }
 
 // announceURL tells the leader when a change of certificate has changed this node's address.
@@ -183,7 +183,7 @@ func (m *Members) mayCopy() bool {
 // gone is what a member that was removed ends with. Its folder may hold the only copy of the operator's key.
 func gone(node task.NodeID, dir string) error {
 	first := ""
-	if _, err := os.Stat(filepath.Join(dir, "operator.key")); dir != "" && err == nil {
+	if dir != "" && fsutil.Exists(filepath.Join(dir, "operator.key")) {
 		first = "copy the operator's key, operator.key, out of its data directory, then "
 	}
 	return fmt.Errorf("node %s was removed from the cluster, and must no longer run; %sremove its data directory, and join with an empty one under a new --name", node, first)
@@ -205,18 +205,14 @@ const outOfTouch = 5
 // watchMembership ends a node that was removed. The log tells it so; or, if it was away then and is asked nothing any
 // more, any other member.
 func (m *Members) watchMembership(ctx context.Context) error {
-	tick := time.NewTicker(time.Second)
-	defer tick.Stop()
 	silent := 0
 	for {
 		if own := m.find(m.id.Node); own != nil && own.Removed {
 			m.removed.Store(true)
 			return gone(m.id.Node, m.cfg.Dir)
 		}
-		select {
-		case <-ctx.Done():
+		if !pace.Sleep(ctx, time.Second) {
 			return nil
-		case <-tick.C:
 		}
 		silent++
 		if m.node.Leader() != "" {

@@ -1,6 +1,7 @@
 package members
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -8,10 +9,13 @@ import (
 	"net/url"
 	"os"
 	"path/filepath"
+	"slices"
 	"sync"
 	"time"
 
+	"github.com/sheafgrid/sheaf/coordinator/answer"
 	"github.com/sheafgrid/sheaf/coordinator/consensus"
+	"github.com/sheafgrid/sheaf/coordinator/peers"
 	"github.com/sheafgrid/sheaf/coordinator/state"
 	"github.com/sheafgrid/sheaf/internal/fsutil"
 	"github.com/sheafgrid/sheaf/internal/pace"
@@ -49,7 +53,7 @@ func (m *Members) ownStanding() standing {
 }
 
 func (m *Members) serveStanding(w http.ResponseWriter, _ *http.Request) {
-	sendJSON(w, http.StatusOK, m.ownStanding())
+	answer.SendJSON(w, http.StatusOK, m.ownStanding())
 }
 
 // answersSoon is how long a member may take to say how it stands.
@@ -86,7 +90,7 @@ func (m *Members) ask(ctx context.Context, member state.Member) (s standing, err
 		client = m.cfg.Peers.ClientAt(member.Node, member.Raft)
 	}
 	began := time.Now()
-	if err = plain(get(ctx, client, member.Node, pathStanding, answersSoon, &s)); err == nil {
+	if err = plain(get(ctx, client, peers.URL(member.Node, pathStanding), answersSoon, &s)); err == nil {
 		m.heard(s.Vitals, time.Since(began))
 		m.seen.note(member.Node, s.Applied)
 	}
@@ -118,13 +122,10 @@ func (m *Members) isSilent(ctx context.Context, member state.Member) bool {
 // answers are what the other members answered last: whoever opens a page does not wait for those that are silent.
 type answers struct {
 	mu   sync.Mutex
-	last map[task.NodeID]answer
-
-	measuring sync.Mutex
-	measured  answer // this node's own
+	last map[task.NodeID]lastAnswer
 }
 
-type answer struct {
+type lastAnswer struct {
 	at       time.Time // zero: none since this node started
 	silent   bool      // it was asked since, and did not answer
 	standing standing
@@ -135,7 +136,7 @@ func (a *answers) note(node task.NodeID, s standing, applied uint64, err error) 
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	if a.last == nil {
-		a.last = map[task.NodeID]answer{}
+		a.last = map[task.NodeID]lastAnswer{}
 	}
 	if err != nil && !errors.Is(err, errStarting) {
 		was := a.last[node]
@@ -143,10 +144,10 @@ func (a *answers) note(node task.NodeID, s standing, applied uint64, err error) 
 		a.last[node] = was
 		return
 	}
-	a.last[node] = answer{at: time.Now(), standing: s, then: applied}
+	a.last[node] = lastAnswer{at: time.Now(), standing: s, then: applied}
 }
 
-func (a *answers) of(node task.NodeID) answer {
+func (a *answers) of(node task.NodeID) lastAnswer {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	return a.last[node]
@@ -199,22 +200,19 @@ type comparison struct {
 
 // compareDigests compares, at the last entry of which this node and any other have a digest.
 func compareDigests(own []consensus.DigestAt, others [][]consensus.DigestAt) (c comparison) {
+	theirs := slices.Concat(others...)
 	for i := len(own) - 1; i >= 0 && c.index == 0; i-- {
 		counts := map[task.Digest]int{}
-		for _, list := range others {
-			for _, d := range list {
-				if d.Index == own[i].Index {
-					c.index, c.own = d.Index, own[i].Digest
-					counts[d.Digest]++
-				}
+		for _, d := range theirs {
+			if d.Index == own[i].Index {
+				c.index, c.own = d.Index, own[i].Digest
+				counts[d.Digest]++
 			}
 		}
 		c.equal = counts[c.own]
-		for _, list := range others { // in a fixed order, and not by the map's
-			for _, d := range list {
-				if d.Index == c.index && d.Digest != c.own && counts[d.Digest] > c.other {
-					c.most, c.other = d.Digest, counts[d.Digest]
-				}
+		for _, d := range theirs { // in a fixed order, and not by the map's
+			if d.Index == c.index && d.Digest != c.own && counts[d.Digest] > c.other {
+				c.most, c.other = d.Digest, counts[d.Digest]
 			}
 		}
 	}
@@ -258,44 +256,26 @@ func (m *Members) Ready() error {
 	case s.Commit > s.Applied+readyLag:
 		return fmt.Errorf("it is %d entries behind", s.Commit-s.Applied)
 	}
-	return m.probe.writable()
+	return cmp.Or(m.probe.Get(probeEvery, m.writeProbe), m.cfg.Front.Trouble())
 }
 
 // probeEvery is how often the disk is tried, at most.
 const probeEvery = 5 * time.Second
 
-// probe tries whether the data folder can be written to.
-type probe struct {
-	dir string // "": there is none
-
-	mu    sync.Mutex
-	tried time.Time
-	err   error
-}
-
-// writable returns why the folder cannot be written to, as of a moment ago.
-func (p *probe) writable() error {
-	if p.dir == "" {
+// writeProbe writes a file into the data directory, if there is one, and takes it away again.
+func (m *Members) writeProbe() error {
+	if m.cfg.Dir == "" {
 		return nil
 	}
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	if time.Since(p.tried) >= probeEvery {
-		p.tried, p.err = time.Now(), writeProbe(filepath.Join(p.dir, ".probe"))
-	}
-	return p.err
-}
-
-// writeProbe writes a file, and takes it away again.
-func writeProbe(path string) error {
+	path := filepath.Join(m.cfg.Dir, ".probe")
 	err := os.WriteFile(path, []byte("written to see that it can be\n"), 0o600)
-	removed := os.Remove(path)
+	removed := fsutil.RemoveIfExists(path)
 	switch {
 	case fsutil.IsNoSpace(err):
 		return fmt.Errorf("the data directory's disk is full: %w", err)
 	case err != nil:
 		return fmt.Errorf("cannot write to the data directory: %w", err)
-	case removed != nil && !errors.Is(removed, os.ErrNotExist):
+	case removed != nil:
 		return fmt.Errorf("cannot delete files in the data directory: %w", removed)
 	}
 	return nil

@@ -21,7 +21,7 @@ type joinToken struct {
 	Expires   int64  // by the wall clock, in seconds since 1970
 	Number    uint64 // at random; never 0
 	Authority task.Digest
-	proof     [16]byte
+	Proof     [16]byte // covers the fields before it
 }
 
 const (
@@ -36,20 +36,20 @@ var errToken = errors.New("not a join token")
 func sealToken(secret []byte, t joinToken) joinToken {
 	mac := hmac.New(sha256.New, secret)
 	mac.Write([]byte("sheaf join token 2\n"))
-	mac.Write(t.body())
-	copy(t.proof[:], mac.Sum(nil))
+	mac.Write(t.encode()[:tokenBytes-len(t.Proof)])
+	copy(t.Proof[:], mac.Sum(nil))
 	return t
 }
 
-func (t *joinToken) body() []byte {
-	b := binary.BigEndian.AppendUint64(nil, uint64(t.Expires))
-	b = binary.BigEndian.AppendUint64(b, t.Number)
-	return append(b, t.Authority[:]...)
+// encode returns the token's fields, in the order of their declaration.
+func (t *joinToken) encode() []byte {
+	b, _ := binary.Append(nil, binary.BigEndian, t) // all fields have a fixed size
+	return b
 }
 
 // String is the token as a person passes it on.
 func (t *joinToken) String() string {
-	return tokenPrefix + base64.RawURLEncoding.EncodeToString(append(t.body(), t.proof[:]...))
+	return tokenPrefix + base64.RawURLEncoding.EncodeToString(t.encode())
 }
 
 // parseToken reads what String wrote. Whether it is genuine only the cluster can tell.
@@ -62,9 +62,7 @@ func parseToken(text string) (t joinToken, err error) {
 	if err != nil || len(b) != tokenBytes {
 		return t, fmt.Errorf("%w: it is incomplete or was altered; copy the whole token", errToken)
 	}
-	t.Expires, t.Number = int64(binary.BigEndian.Uint64(b)), binary.BigEndian.Uint64(b[8:])
-	copy(t.Authority[:], b[16:])
-	copy(t.proof[:], b[16+len(t.Authority):])
+	_, _ = binary.Decode(b, binary.BigEndian, &t) // the length is right
 	if t.Number == 0 {
 		return t, fmt.Errorf("%w: its number is 0", errToken)
 	}
@@ -74,7 +72,7 @@ func parseToken(text string) (t joinToken, err error) {
 // genuine reports whether a holder of the secret made the token.
 func (t joinToken) genuine(secret []byte) bool {
 	want := sealToken(secret, t)
-	return hmac.Equal(want.proof[:], t.proof[:])
+	return hmac.Equal(want.Proof[:], t.Proof[:])
 }
 
 // Invite makes a token that lets one more node join.

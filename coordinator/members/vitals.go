@@ -11,14 +11,6 @@ import (
 	"github.com/sheafgrid/sheaf/task"
 )
 
-// Certificate is the one that a node shows to clients.
-type Certificate interface {
-	End() (end time.Time, due bool) // zero: it never ends; due: it should have been renewed
-	Trouble() error                 // why clients refuse it
-	Warning() string                // what the operator should do about it; "": nothing
-	URL() string                    // the node's address, whose fingerprint depends on the certificate
-}
-
 // vitals are what a node tells the others of itself, for its operator. Older programs tell none.
 type vitals struct {
 	Program            string     `json:"program"`
@@ -40,15 +32,9 @@ func (m *Members) ownVitals() *vitals {
 		v.DiskBytes = int64(total)
 	}
 	v.Spare, _ = m.spare() // unknown counts as none
-	err := m.Ready()
-	if c := m.cfg.Certificate; c != nil {
-		v.CertificateEnd, v.CertificateDue = c.End()
-		v.CertificateWarning = c.Warning()
-		if err == nil {
-			err = c.Trouble()
-		}
-	}
-	if err != nil {
+	v.CertificateEnd, v.CertificateDue = m.cfg.Front.End()
+	v.CertificateWarning = m.cfg.Front.Warning()
+	if err := m.Ready(); err != nil {
 		v.NotReady = err.Error()
 	}
 	v.Wall = m.cfg.Wall()
@@ -69,7 +55,7 @@ func (m *Members) heard(v *vitals, roundTrip time.Duration) {
 // silentAfter is how old an answer may be and still count, should the asking itself be held up.
 const silentAfter = 3 * askEvery
 
-func (a answer) counts() bool {
+func (a lastAnswer) counts() bool {
 	return !a.silent && !a.at.IsZero() && time.Since(a.at) < silentAfter
 }
 
@@ -97,7 +83,7 @@ func (m *Members) Seen() (all []web.Member) {
 	for _, p := range members {
 		last, own := m.answers.of(p.Node), p.Node == m.id.Node
 		if own {
-			last = m.answers.own(m.ownStanding)
+			last = m.own.Get(time.Second, func() lastAnswer { return lastAnswer{standing: m.ownStanding(), at: time.Now()} })
 		}
 		v := web.Member{
 			Member: protocol.Member{Node: p.Node, URL: p.URL}, Joining: p.Joining, Leaving: p.Leaving,
@@ -112,16 +98,6 @@ func (m *Members) Seen() (all []web.Member) {
 		all = append(all, v)
 	}
 	return all
-}
-
-// own is how this node stood a moment ago. Anybody may open the page, and must not keep the disk busy by that.
-func (a *answers) own(measure func() standing) answer {
-	a.measuring.Lock()
-	defer a.measuring.Unlock()
-	if time.Since(a.measured.at) >= time.Second {
-		a.measured = answer{standing: measure(), at: time.Now()}
-	}
-	return a.measured
 }
 
 // shown are a node's vitals as the page has them; nil: it told none.

@@ -10,6 +10,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/sheafgrid/sheaf/coordinator/answer"
 	"github.com/sheafgrid/sheaf/coordinator/consensus"
 	"github.com/sheafgrid/sheaf/coordinator/peers"
 	"github.com/sheafgrid/sheaf/protocol"
@@ -65,7 +66,7 @@ func (m *Members) Vouch(ctx context.Context, p peers.Peer) error {
 	defer cancel()
 	for _, name := range others {
 		var says knownMember
-		if name == p.Node || get(ctx, m.cfg.Peers.Client(), name, pathMembers+string(p.Node), time.Second, &says) != nil {
+		if name == p.Node || get(ctx, m.cfg.Peers.Client(), peers.URL(name, pathMembers+string(p.Node)), time.Second, &says) != nil {
 			continue // the next one may be up
 		}
 		if says.Key == p.Key && !says.Removed {
@@ -92,12 +93,12 @@ func (m *Members) serveMember(w http.ResponseWriter, r *http.Request) {
 		http.Error(w, "no node of that name is known here", http.StatusNotFound)
 		return
 	}
-	sendJSON(w, http.StatusOK, knownMember{member.Key, member.Removed})
+	answer.SendJSON(w, http.StatusOK, knownMember{member.Key, member.Removed})
 }
 
 // membersOnly lets coordinators through that the state names.
-func (m *Members) membersOnly(h http.Handler) http.Handler {
-	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+func (m *Members) membersOnly(serve http.HandlerFunc) http.HandlerFunc {
+	return func(w http.ResponseWriter, r *http.Request) {
 		caller, ok := peers.CallerOf(r.Context())
 		if !ok {
 			http.Error(w, "this port is only for this cluster's coordinators; clients should use the --listen port", http.StatusForbidden)
@@ -105,14 +106,14 @@ func (m *Members) membersOnly(h http.Handler) http.Handler {
 		}
 		switch ok, err := m.known(caller); {
 		case err == nil:
-			h.ServeHTTP(w, r)
+			serve(w, r)
 		case !ok && m.lags(): // it may not know its peers yet
 			// What it is asked for on a client's behalf is for whoever leads.
-			sendJSON(w, protocol.CodeNoLeader.HTTPStatus(), consensus.ErrNotLeader)
+			answer.SendJSON(w, protocol.CodeNoLeader.HTTPStatus(), consensus.ErrNotLeader)
 		default:
 			http.Error(w, err.Error(), http.StatusForbidden)
 		}
-	})
+	}
 }
 
 // lags reports whether this node has just come up, or fell behind.
@@ -125,10 +126,10 @@ func (m *Members) lags() bool {
 var errStarting = errors.New("it has just started, and is replaying its log")
 
 // get asks a node for JSON.
-func get(ctx context.Context, client *http.Client, node task.NodeID, path string, within time.Duration, into any) error {
+func get(ctx context.Context, client *http.Client, url string, within time.Duration, into any) error {
 	ctx, cancel := context.WithTimeout(ctx, within)
 	defer cancel()
-	req, err := http.NewRequestWithContext(ctx, http.MethodGet, peers.URL(node, path), nil)
+	req, err := http.NewRequestWithContext(ctx, http.MethodGet, url, nil)
 	if err != nil {
 		return err
 	}

@@ -12,6 +12,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/sheafgrid/sheaf/coordinator/answer"
 	"github.com/sheafgrid/sheaf/coordinator/consensus"
 	"github.com/sheafgrid/sheaf/coordinator/peers"
 	"github.com/sheafgrid/sheaf/internal/fsutil"
@@ -32,7 +33,7 @@ func (m *Members) serveTestimony(w http.ResponseWriter, r *http.Request) {
 	}
 	t := m.node.Testify()
 	t.Had = m.seen.of(caller.Node)
-	sendJSON(w, http.StatusOK, t)
+	answer.SendJSON(w, http.StatusOK, t)
 }
 
 // Witness asks another node for its testimony (consensus.Witnesses).
@@ -41,7 +42,7 @@ func (m *Members) Witness(ctx context.Context, node task.NodeID, address string)
 	if m.AddressOf(node) == "" && m.cfg.Places.Of(node) == "" {
 		client = m.cfg.Peers.ClientAt(node, address)
 	}
-	err = plain(get(ctx, client, node, pathTestimony, answersSoon, &t))
+	err = plain(get(ctx, client, peers.URL(node, pathTestimony), answersSoon, &t))
 	return t, err
 }
 

@@ -1,6 +1,7 @@
 package peers
 
 import (
+	"cmp"
 	"crypto/ecdsa"
 	"crypto/elliptic"
 	"crypto/rand"
@@ -56,22 +57,19 @@ func DecodeKey(der []byte) (*ecdsa.PrivateKey, error) {
 	return key, nil
 }
 
-// FingerprintOf is the fingerprint of a key's public half.
-func FingerprintOf(key *ecdsa.PrivateKey) (task.Digest, error) {
+// FingerprintOf returns the fingerprint of the public half of a key from NewKey or DecodeKey.
+func FingerprintOf(key *ecdsa.PrivateKey) task.Digest {
 	der, err := x509.MarshalPKIXPublicKey(key.Public())
 	if err != nil {
-		return task.Digest{}, fmt.Errorf("key: %w", err)
+		panic(err) // every P-256 key can be encoded
 	}
-	return task.Sum(der), nil
+	return task.Sum(der)
 }
 
 // NewAuthority is the authority that a key belongs to. The certificate that it makes for itself never ends; only its
 // key counts.
 func NewAuthority(key *ecdsa.PrivateKey) (*Authority, error) {
-	fingerprint, err := FingerprintOf(key)
-	if err != nil {
-		return nil, err
-	}
+	fingerprint := FingerprintOf(key)
 	name := pkix.Name{CommonName: "Sheaf cluster authority " + fingerprint.Short()}
 	c, err := issue(&x509.Certificate{
 		SerialNumber: big.NewInt(1), Subject: name, IsCA: true, BasicConstraintsValid: true, KeyUsage: x509.KeyUsageCertSign,
@@ -121,11 +119,7 @@ func (a *Authority) site(hosts []string, key *ecdsa.PrivateKey, now time.Time) (
 // certify completes a certificate for a key. What is shown includes the authority's own, for those who know only its
 // fingerprint.
 func (a *Authority) certify(t *x509.Certificate, key *ecdsa.PrivateKey, now time.Time) (*tls.Certificate, error) {
-	serial, err := rand.Int(rand.Reader, new(big.Int).Lsh(big.NewInt(1), 127))
-	if err != nil {
-		return nil, fmt.Errorf("certificate: %w", err)
-	}
-	t.SerialNumber, t.KeyUsage = serial, x509.KeyUsageDigitalSignature
+	t.KeyUsage = x509.KeyUsageDigitalSignature
 	t.NotBefore, t.NotAfter = now.Add(-early), now.Add(lifetime)
 	t.BasicConstraintsValid = true
 	c, err := issue(t, a.certificate, key, a.key)
@@ -135,12 +129,9 @@ func (a *Authority) certify(t *x509.Certificate, key *ecdsa.PrivateKey, now time
 	return &tls.Certificate{Certificate: append([][]byte{c.Raw}, a.chain()...), PrivateKey: key, Leaf: c}, nil
 }
 
-// issue signs a certificate; without a parent, by itself.
+// issue signs a certificate; without a parent, by itself. A certificate without a serial number gets a random one.
 func issue(t, parent *x509.Certificate, key, signer *ecdsa.PrivateKey) (*x509.Certificate, error) {
-	if parent == nil {
-		parent = t
-	}
-	der, err := x509.CreateCertificate(rand.Reader, t, parent, key.Public(), signer)
+	der, err := x509.CreateCertificate(rand.Reader, t, cmp.Or(parent, t), key.Public(), signer)
 	if err != nil {
 		return nil, fmt.Errorf("certificate of %q: %w", t.Subject.CommonName, err)
 	}
@@ -174,18 +165,16 @@ func (a *Authority) identify(shown []*x509.Certificate, now time.Time) (Peer, er
 		return Peer{}, fmt.Errorf("%w (%q; this cluster's is %q)", ErrOtherCluster, leaf.Issuer.CommonName, a.certificate.Subject.CommonName)
 	case errors.As(err, &invalid) && invalid.Reason == x509.Expired:
 		return Peer{}, fmt.Errorf("node %q: %w", leaf.Subject.CommonName, protocol.DateError(leaf, now))
-	case err != nil:
-		return Peer{}, fmt.Errorf("its certificate is not a coordinator certificate: %w", err)
 	}
-	if err := task.CheckHandle(leaf.Subject.CommonName); err != nil {
+	if err := cmp.Or(err, task.CheckHandle(leaf.Subject.CommonName)); err != nil {
 		return Peer{}, fmt.Errorf("its certificate is not a coordinator certificate: %w", err)
 	}
 	return peerOf(leaf), nil
 }
 
-// renewing is a certificate that is made anew, when it is asked for, before it ends. It has no goroutine: between two
+// Renewing is a certificate that is made anew, when it is asked for, before it ends. It has no goroutine: between two
 // handshakes nobody needs it.
-type renewing struct {
+type Renewing struct {
 	make func(now time.Time) (*tls.Certificate, error)
 	now  func() time.Time
 
@@ -193,8 +182,8 @@ type renewing struct {
 	current *tls.Certificate
 }
 
-// get is the certificate to show now.
-func (r *renewing) get() (*tls.Certificate, error) {
+// Certificate returns the certificate to show now.
+func (r *Renewing) Certificate(*tls.ClientHelloInfo) (*tls.Certificate, error) {
 	now := r.now()
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -209,25 +198,12 @@ func (r *renewing) get() (*tls.Certificate, error) {
 	return c, err
 }
 
-// Site is the certificate of a coordinator for clients, if it has no other. Its key is new at each start: clients know
-// the authority's fingerprint.
-type Site struct{ renewing }
-
-// NewSite makes the certificate of a coordinator that clients reach at hosts, names or IP addresses.
-func NewSite(a *Authority, hosts []string, now func() time.Time) (*Site, error) {
+// NewSite makes the certificate that a coordinator shows to clients if it has no other. They reach it at hosts, names or
+// IP addresses. Its key is new at each start: clients know the authority's fingerprint.
+func NewSite(a *Authority, hosts []string, now func() time.Time) (*Renewing, error) {
 	key, err := NewKey()
 	if err != nil {
 		return nil, err
 	}
-	return &Site{renewing{now: now, make: func(now time.Time) (*tls.Certificate, error) { return a.site(hosts, key, now) }}}, nil
-}
-
-// Certificate is the one to show now.
-func (s *Site) Certificate(*tls.ClientHelloInfo) (*tls.Certificate, error) { return s.get() }
-
-// newCredentials is a node's certificate, as it shows it to its peers.
-func newCredentials(cfg *Config) *renewing {
-	return &renewing{now: cfg.Now, make: func(now time.Time) (*tls.Certificate, error) {
-		return cfg.Authority.node(cfg.Node, cfg.Key, now)
-	}}
+	return &Renewing{now: now, make: func(now time.Time) (*tls.Certificate, error) { return a.site(hosts, key, now) }}, nil
 }

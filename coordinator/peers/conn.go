@@ -113,12 +113,12 @@ func (p *Port) dial(ctx context.Context, node task.NodeID, address, speak string
 	if speak == speakRaft {
 		uplink.Exempt(raw)
 	}
-	line := newLine(raw)
+	line := &line{Conn: raw}
 	line.known()
 	conn := tls.Client(line, &tls.Config{
 		MinVersion: tls.VersionTLS13, NextProtos: []string{speak}, Time: p.cfg.Now, ServerName: string(node),
 		DynamicRecordSizingDisabled: true,
-		GetClientCertificate:        func(*tls.CertificateRequestInfo) (*tls.Certificate, error) { return p.own.get() },
+		GetClientCertificate:        func(*tls.CertificateRequestInfo) (*tls.Certificate, error) { return p.own.Certificate(nil) },
 		InsecureSkipVerify:          true, // VerifyConnection does it: names here are those of nodes
 		VerifyConnection: func(s tls.ConnectionState) (err error) {
 			if peer, err = p.cfg.Authority.identify(s.PeerCertificates, p.cfg.Now()); err != nil {
@@ -163,8 +163,6 @@ type line struct {
 
 // gatherBuffers lends memory to a line while it sends a message, so that idle connections hold none.
 var gatherBuffers = sync.Pool{New: func() any { return new(bytes.Buffer) }}
-
-func newLine(c net.Conn) *line { return &line{Conn: c} }
 
 // known says that the peer is of the cluster, and not counted among strangers. Nobody may be reading or writing.
 func (l *line) known() {

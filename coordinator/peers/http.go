@@ -40,12 +40,6 @@ func URL(node task.NodeID, path string) string { return "https://" + string(node
 // Client speaks HTTP with members by their names: the host of a URL is a node's.
 func (p *Port) Client() *http.Client { return p.client }
 
-func (p *Port) newClient() *http.Client {
-	return &http.Client{Transport: p.transport(func(ctx context.Context, node task.NodeID) (net.Conn, error) {
-		return p.find(ctx, node, p.cfg.Address(node), speakHTTP)
-	})}
-}
-
 // ClientAt speaks HTTP with the node of a name, if it is the one at an address. Each request connects anew.
 func (p *Port) ClientAt(node task.NodeID, address string) *http.Client {
 	t := p.transport(func(ctx context.Context, asked task.NodeID) (net.Conn, error) {

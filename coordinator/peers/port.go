@@ -79,7 +79,7 @@ type Port struct {
 	Places *Places // where it looks for nodes first
 
 	cfg      Config
-	own      *renewing
+	own      *Renewing // the certificate that the node shows to its peers
 	listener net.Listener
 	server   *tls.Config
 
@@ -94,15 +94,20 @@ func Listen(cfg Config, bind string) (*Port, error) {
 	if cfg.Link == nil {
 		cfg.Link = uplink.New(cfg.Logger)
 	}
-	p := &Port{Places: &Places{}, cfg: cfg, own: newCredentials(&cfg), complaints: pace.Seldom{Pause: 10 * time.Second}}
+	p := &Port{Places: &Places{}, cfg: cfg, complaints: pace.Seldom{Pause: 10 * time.Second}}
 	p.raft, p.http = newEntrance(p), newEntrance(p)
-	p.client = p.newClient()
-	if _, err := p.own.get(); err != nil {
+	p.client = &http.Client{Transport: p.transport(func(ctx context.Context, node task.NodeID) (net.Conn, error) {
+		return p.find(ctx, node, cfg.Address(node), speakHTTP)
+	})}
+	p.own = &Renewing{now: cfg.Now, make: func(now time.Time) (*tls.Certificate, error) {
+		return cfg.Authority.node(cfg.Node, cfg.Key, now)
+	}}
+	if _, err := p.own.Certificate(nil); err != nil {
 		return nil, err
 	}
 	p.server = &tls.Config{
 		MinVersion: tls.VersionTLS13, NextProtos: []string{speakRaft, speakHTTP}, Time: cfg.Now,
-		GetCertificate: func(*tls.ClientHelloInfo) (*tls.Certificate, error) { return p.own.get() },
+		GetCertificate: p.own.Certificate,
 		ClientAuth:     tls.RequestClientCert, SessionTicketsDisabled: true, DynamicRecordSizingDisabled: true,
 		VerifyConnection: p.verifyCaller,
 	}
@@ -150,7 +155,7 @@ func (p *Port) Run(ctx context.Context) error {
 
 // welcome shakes hands with who calls, and hands the connection to who serves it.
 func (p *Port) welcome(ctx context.Context, raw net.Conn) {
-	line := newLine(raw)
+	line := &line{Conn: raw}
 	conn := tls.Server(line, p.server)
 	ctx, cancel := context.WithTimeout(ctx, handshakeTimeout)
 	defer cancel()
@@ -159,16 +164,14 @@ func (p *Port) welcome(ctx context.Context, raw net.Conn) {
 		return
 	}
 	state := conn.ConnectionState()
-	to := p.http
-	if state.NegotiatedProtocol == speakRaft {
-		to = p.raft
-	}
-	proven := &Conn{Conn: conn, line: line, port: p}
+	proven := &Conn{Conn: conn, line: line, port: p, raft: state.NegotiatedProtocol == speakRaft}
 	if len(state.PeerCertificates) > 0 {
 		proven.peer = peerOf(state.PeerCertificates[0])
 		line.known()
 	}
-	if proven.raft = to == p.raft; proven.raft {
+	to := p.http
+	if proven.raft {
+		to = p.raft
 		uplink.Exempt(line.NetConn())
 		if err := proven.vouch(ctx); err != nil {
 			if p.complaints.Due(time.Now()) {

@@ -164,10 +164,7 @@ func TestPeersMeetByName(t *testing.T) {
 	n1.known = map[task.NodeID]string{"n2": n2.address(), "n3": n2.address()}
 	client := n1.Client()
 	defer client.CloseIdleConnections()
-	fingerprint, err := peers.FingerprintOf(n1.key)
-	if err != nil {
-		t.Fatal(err)
-	}
+	fingerprint := peers.FingerprintOf(n1.key)
 	if got, err := get(client, peers.URL("n2", "/")); err != nil || got != "true n1 "+fingerprint.Short() {
 		t.Errorf("n2 takes the caller for %q, %v; want n1 with its key", got, err)
 	}

@@ -30,7 +30,7 @@ const (
 const hoursWithin = time.Second
 
 func (s *Site) overviewPage(r *http.Request, top web.Top) (web.Page, error) {
-	page := s.first.Get(func() (p web.Overview) {
+	page := s.first.Get(views.FreshFor, func() (p web.Overview) {
 		s.Node.View(func(v *state.State) {
 			p.Jobs, _ = views.LatestJobs(v, maxLatestJobs, 0)
 			p.Projects, _ = listProjects(v, maxLatestJobs)
@@ -228,7 +228,7 @@ func (s *Site) serveHealth(w http.ResponseWriter, r *http.Request) error {
 	status := http.StatusOK
 	switch {
 	case s.SeesDetails(r):
-		page.Details = &web.Details{Erring: s.erring.Get(s.Views.ErringHosts)}
+		page.Details = &web.Details{Erring: s.erring.Get(views.FreshFor, s.Views.ErringHosts)}
 		page.Details.Backup, page.Details.BackupAge = s.Members.LastBackup()
 	case r.URL.Query().Has("details"):
 		w.Header().Set("WWW-Authenticate", `Basic realm="Sheaf: any name, and the metrics token as the password"`)

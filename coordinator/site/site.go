@@ -20,6 +20,7 @@ import (
 	"github.com/sheafgrid/sheaf/coordinator/state"
 	"github.com/sheafgrid/sheaf/coordinator/views"
 	"github.com/sheafgrid/sheaf/internal/download"
+	"github.com/sheafgrid/sheaf/internal/pace"
 	"github.com/sheafgrid/sheaf/internal/tab"
 	"github.com/sheafgrid/sheaf/internal/web"
 	"github.com/sheafgrid/sheaf/protocol"
@@ -41,7 +42,6 @@ type Config struct {
 	BOINC       interface{ Enabled() bool } // may be set after New, but before the first request
 	Views       *views.Reader
 	Forward     *forward.Forwarder
-	Pages       *web.Pages
 	OpenAPI     []byte                   // the document that /api summarizes
 	Downloads   *download.Offer          // the files that /give offers; may be nil
 	ServerPin   func() task.Digest       // returns the fingerprint of this node's TLS key, or zero if clients need none
@@ -53,8 +53,8 @@ type Config struct {
 // Site is the website of one coordinator.
 type Site struct {
 	Config
-	first  views.Cached[web.Overview] // the home page
-	erring views.Cached[[]protocol.HostView]
+	first  pace.Cached[web.Overview] // the home page
+	erring pace.Cached[[]protocol.HostView]
 	tables tables
 }
 
@@ -139,7 +139,7 @@ func (s *Site) SendPage(w http.ResponseWriter, status int, page func(web.Top) we
 
 func (s *Site) sendPage(w http.ResponseWriter, page web.Page, status int) {
 	var b bytes.Buffer
-	if err := s.Pages.Write(&b, page); err != nil {
+	if err := web.Write(&b, page); err != nil {
 		s.Logger.Error("could not render a page", "error", err)
 		http.Error(w, "could not render the page", http.StatusInternalServerError)
 		return

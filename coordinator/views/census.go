@@ -60,7 +60,7 @@ func (c *Census) othersWait(than task.AccountID) bool {
 func (s *Reader) Census() *Census {
 	hosts := 0
 	s.Node.View(func(v *state.State) { hosts = v.HostCount() })
-	return s.counted.getUnless(func(last *Census) bool { return hosts > last.hosts+last.hosts/16 }, func() *Census { return s.count(hosts) })
+	return s.counted.GetUnless(FreshFor, func(last *Census) bool { return hosts > last.hosts+last.hosts/16 }, func() *Census { return s.count(hosts) })
 }
 
 func (s *Reader) count(hosts int) *Census {

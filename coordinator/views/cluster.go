@@ -92,7 +92,7 @@ const maxRunningShown = 100 // jobs in an overview
 
 // Overview returns the cluster's current numbers. They may be a second old.
 func (s *Reader) Overview() protocol.OverviewView {
-	return s.latest.Get(func() protocol.OverviewView {
+	return s.latest.Get(FreshFor, func() protocol.OverviewView {
 		now := s.Node.Now()
 		o := protocol.OverviewView{Node: s.Name, Leader: s.Node.Leader(), Running: []protocol.RunningView{}}
 		s.Node.View(func(v *state.State) {

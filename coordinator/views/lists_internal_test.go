@@ -4,7 +4,7 @@ import (
 	"fmt"
 	"strings"
 	"testing"
-	"time"
+	"testing/synctest"
 
 	"github.com/sheafgrid/sheaf/coordinator/state"
 	"github.com/sheafgrid/sheaf/internal/lab/fakenode"
@@ -25,31 +25,33 @@ func leading(t testing.TB, hosts, jobs int) (*Reader, *fakenode.Leader) {
 // A list of jobs says of each what it waits for, and goes through the hosts once for all of them,
 // not for each: that held up the leader for seconds.
 func TestListsCountHostsOnce(t *testing.T) {
-	s, l := leading(t, 3, 5)
-	waitFor := func(want string) {
-		t.Helper()
-		jobs := s.Jobs(task.Key{}, "", task.JobID{})
-		if len(jobs) != 5 {
-			t.Errorf("%d jobs are listed, want 5", len(jobs))
-		}
-		one, err := s.Status(jobs[0].Job.String(), task.Key{})
-		if err != nil {
-			t.Fatal(err)
-		}
-		for _, j := range append(jobs, one) {
-			if !strings.Contains(j.WaitsFor, want) {
-				t.Errorf("a job waits for %q, want %q", j.WaitsFor, want)
+	synctest.Test(t, func(t *testing.T) { // time stands still, so the census does not expire
+		s, l := leading(t, 3, 5)
+		waitFor := func(want string) {
+			t.Helper()
+			jobs := s.Jobs(task.Key{}, "", task.JobID{})
+			if len(jobs) != 5 {
+				t.Errorf("%d jobs are listed, want 5", len(jobs))
+			}
+			one, err := s.Status(jobs[0].Job.String(), task.Key{})
+			if err != nil {
+				t.Fatal(err)
+			}
+			for _, j := range append(jobs, one) {
+				if !strings.Contains(j.WaitsFor, want) {
+					t.Errorf("a job waits for %q, want %q", j.WaitsFor, want)
+				}
 			}
 		}
-	}
-	waitFor("online volunteer who allows project science")
+		waitFor("online volunteer who allows project science")
 
-	// What was counted is believed: nobody looks at the three hosts again.
-	s.counted.value, s.counted.made = &Census{hosts: 3}, time.Now().Add(time.Hour)
-	waitFor("No volunteer has joined")
+		// What was counted is believed: nobody looks at the three hosts again.
+		s.counted.Get(0, func() *Census { return &Census{hosts: 3} })
+		waitFor("No volunteer has joined")
 
-	l.Enrol(t, 3, protocol.HostFacts{OS: "linux"})
-	waitFor("online volunteer who allows project science")
+		l.Enrol(t, 3, protocol.HostFacts{OS: "linux"})
+		waitFor("online volunteer who allows project science")
+	})
 }
 
 // A census says what one gets by looking at each host.

@@ -21,7 +21,7 @@ type Volunteers struct {
 }
 
 // Volunteers returns the public list of volunteers. It may be a second old.
-func (s *Reader) Volunteers() Volunteers { return s.people.Get(s.everybody) }
+func (s *Reader) Volunteers() Volunteers { return s.people.Get(FreshFor, s.everybody) }
 
 func (s *Reader) everybody() (p Volunteers) {
 	accounts, teams, kinds := map[task.AccountID]*protocol.ListedAccount{}, map[string]*protocol.ListedTeam{}, map[string]*web.System{}

@@ -9,11 +9,11 @@ package views
 import (
 	"context"
 	"iter"
-	"sync"
 	"time"
 
 	"github.com/sheafgrid/sheaf/coordinator/archive"
 	"github.com/sheafgrid/sheaf/coordinator/state"
+	"github.com/sheafgrid/sheaf/internal/pace"
 	"github.com/sheafgrid/sheaf/protocol"
 	"github.com/sheafgrid/sheaf/task"
 )
@@ -48,33 +48,15 @@ type Reader struct {
 	Archive     *archive.Archive
 	Log         Log
 
-	latest  Cached[protocol.OverviewView]
-	people  Cached[Volunteers]
-	counted Cached[*Census]
+	latest  pace.Cached[protocol.OverviewView]
+	people  pace.Cached[Volunteers]
+	counted pace.Cached[*Census]
 	days    days
 	hours   hours
 }
 
-const freshFor = time.Second // how long a cached value is reused
-
-// Cached holds a value for a second, so that a crowd of readers costs no more than one. The zero value is ready to use.
-type Cached[T any] struct {
-	mu    sync.Mutex
-	made  time.Time
-	value T
-}
-
-// Get returns the cached value, and first calls fn to replace it if it has expired.
-func (r *Cached[T]) Get(fn func() T) T { return r.getUnless(func(T) bool { return false }, fn) }
-
-func (r *Cached[T]) getUnless(outdated func(T) bool, fn func() T) T {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	if r.made.IsZero() || time.Since(r.made) >= freshFor || outdated(r.value) {
-		r.value, r.made = fn(), time.Now()
-	}
-	return r.value
-}
+// FreshFor is how long a cached view is reused.
+const FreshFor = time.Second
 
 const perView = 256 // how many records of a long list are read in one view, since a view delays Apply
 

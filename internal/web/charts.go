@@ -170,6 +170,7 @@ func finished(j protocol.JobView) string {
 // shareBar is today's computing as one bar, in thousandths of its width.
 type shareBar struct {
 	Known    bool // enough was computed to say who had how much
+	Width    int  // 1000, and more by the promises that were not used
 	Segments []shareSegment
 }
 
@@ -190,14 +191,6 @@ func barOfShares(today protocol.SharesView) (b shareBar) {
 		s.Width = max(s.Had, int(c.Floor))
 		b.Segments, x = append(b.Segments, s), x+s.Width
 	}
+	b.Width = max(x, 1000)
 	return b
-}
-
-// Width is that of the whole bar: 1000, and more by the promises that were not used.
-func (b shareBar) Width() int {
-	width := 0
-	for _, s := range b.Segments {
-		width += s.Width
-	}
-	return max(width, 1000)
 }

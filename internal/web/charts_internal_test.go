@@ -78,7 +78,7 @@ func TestBarOfShares(t *testing.T) {
 			t.Errorf("class %d: %+v, want %v", i, s, want)
 		}
 	}
-	if !b.Known || b.Width() != 1050 {
-		t.Errorf("known: %t, %d wide", b.Known, b.Width())
+	if !b.Known || b.Width != 1050 {
+		t.Errorf("known: %t, %d wide", b.Known, b.Width)
 	}
 }

@@ -173,9 +173,9 @@ type Wrong struct {
 }
 
 // Write writes a page. A type's template has its name: that of ProjectPage is project.html.
-func (p *Pages) Write(w io.Writer, page Page) error {
+func Write(w io.Writer, page Page) error {
 	name := strings.ToLower(strings.TrimSuffix(reflect.TypeOf(page).Name(), "Page"))
-	return p.t.ExecuteTemplate(w, name+".html", page)
+	return pages().ExecuteTemplate(w, name+".html", page)
 }
 
 func entry(e protocol.LogEntry) template.HTML {
@@ -261,18 +261,13 @@ func (s Shares) Contested() bool {
 }
 
 func broken(days []protocol.AnnouncedDay) string {
-	n, due := 0, 0
+	cases := map[string]int{}
 	for _, d := range days {
 		for _, c := range d.Classes {
-			switch kept(c) {
-			case "kept":
-				due++
-			case "not kept":
-				due++
-				n++
-			}
+			cases[kept(c)]++
 		}
 	}
+	n, due := cases["not kept"], cases["kept"]+cases["not kept"]
 	switch {
 	case due == 0:
 		return "No class with a guaranteed share had work waiting."

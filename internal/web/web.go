@@ -9,6 +9,7 @@ import (
 	"html/template"
 	"io/fs"
 	"strings"
+	"sync"
 	"time"
 	"unicode"
 	"unicode/utf8"
@@ -32,19 +33,13 @@ func Assets() fs.FS {
 	return sub
 }
 
-type Pages struct{ t *template.Template }
+// pages returns the coordinator's templates, which are parsed on first use.
+var pages = sync.OnceValue(func() *template.Template { return parse(nil) })
 
-func New() (*Pages, error) {
-	t, err := parse(nil)
-	if err != nil {
-		return nil, err
-	}
-	return &Pages{t: t}, nil
-}
-
-func parse(more template.FuncMap) (*template.Template, error) {
+// parse parses the embedded templates.
+func parse(more template.FuncMap) *template.Template {
 	funcs := template.FuncMap{
-		"ago": ago, "count": count, "digest": task.Digest.Short, "percent": percent, "sentence": task.Reason.Sentence, "noun": noun,
+		"ago": ago, "count": count, "digest": task.Digest.Short, "noun": noun,
 		"bad": errorsText, "check": check, "due": due, "retention": retention, "entry": entry, "alike": alike, "places": places, "most": most, "world": world, "said": said,
 		"unpinned": unpinned, "width": width, "sub": func(a, b int) int { return a - b },
 
@@ -55,20 +50,12 @@ func parse(more template.FuncMap) (*template.Template, error) {
 
 		"chartHours": chartHours, "fieldOf": fieldOf, "timeLeft": timeLeft, "finished": finished, "barOfShares": barOfShares,
 	}
-	t, err := template.New("").Funcs(funcs).Funcs(more).ParseFS(templates, "templates/*.html")
-	if err != nil {
-		return nil, fmt.Errorf("web: %w", err)
-	}
-	return t, nil
+	return template.Must(template.New("").Funcs(funcs).Funcs(more).ParseFS(templates, "templates/*.html"))
 }
 
 // Parse parses the templates of somebody else's pages, which have the parts and functions of these, and further ones.
 func Parse(files fs.FS, more template.FuncMap) (*template.Template, error) {
-	t, err := parse(more)
-	if err == nil {
-		t, err = t.ParseFS(files, "templates/*.html")
-	}
-	return t, err
+	return parse(more).ParseFS(files, "templates/*.html")
 }
 
 // ago says how long before now a time was, in the largest unit that fits.
@@ -133,12 +120,16 @@ func check(j protocol.JobView) string {
 	return fmt.Sprintf("computed by up to %d volunteers with different accounts; %d results must match", j.Replicate, j.Replicate/2+1)
 }
 
+func timeOf(t task.Millis) string {
+	return time.UnixMilli(int64(t)).UTC().Format("2 January 2006, 15:04 UTC")
+}
+
 // due says by when a job is to be done, and whether it was; "" where no time was agreed on.
 func due(now task.Millis, j protocol.JobView) string {
 	if j.Due == 0 {
 		return ""
 	}
-	when := time.UnixMilli(int64(j.Due)).UTC().Format("2 January 2006, 15:04 UTC")
+	when := timeOf(j.Due)
 	switch {
 	case j.Late:
 		return fmt.Sprintf("The agreed deadline was %s. The job ended %s late.", when, span(uint64(j.Finished-j.Due)))
@@ -154,14 +145,13 @@ func due(now task.Millis, j protocol.JobView) string {
 
 // retention says until when the results of a job are kept; nothing where that is for good.
 func retention(j protocol.JobView) string {
-	when := func(t task.Millis) string { return time.UnixMilli(int64(t)).UTC().Format("2 January 2006, 15:04 UTC") }
 	switch r := j.Retention; {
 	case r == nil:
 		return ""
 	case r.Forgotten != 0:
-		return fmt.Sprintf("This job was forgotten on %s, %s. Its results have been deleted. Results fetched earlier can still be verified.", when(r.Forgotten), r.Why())
+		return fmt.Sprintf("This job was forgotten on %s, %s. Its results have been deleted. Results fetched earlier can still be verified.", timeOf(r.Forgotten), r.Why())
 	case r.Until != 0:
-		return fmt.Sprintf("Its results are kept until %s, %s.", when(r.Until), r.Why())
+		return fmt.Sprintf("Its results are kept until %s, %s.", timeOf(r.Until), r.Why())
 	default:
 		return fmt.Sprintf("Its results are kept for %s after it ends, %s.", span(uint64(r.Keep)), r.Why())
 	}

@@ -15,12 +15,8 @@ import (
 
 func write(t *testing.T, page web.Page) string {
 	t.Helper()
-	p, err := web.New()
-	if err != nil {
-		t.Fatal(err)
-	}
 	var b bytes.Buffer
-	if err := p.Write(&b, page); err != nil {
+	if err := web.Write(&b, page); err != nil {
 		t.Fatal(err)
 	}
 	return strings.ReplaceAll(b.String(), "&#39;", "'")

@@ -139,7 +139,7 @@ func nodeKey(t *testing.T, c *coordinatortest.Cluster, m state.Member) *ecdsa.Pr
 	t.Helper()
 	key, err := peers.NewKey()
 	if err == nil {
-		m.Key, err = peers.FingerprintOf(key)
+		m.Key = peers.FingerprintOf(key)
 	}
 	if err == nil && m.Node != "" {
 		_, err = c.Leader().Node.Propose(t.Context(), &state.SetMember{Member: m})

@@ -28,7 +28,7 @@ func collected(tb testing.TB, n *Node) *coordinator.Collected {
 	if err != nil {
 		tb.Fatal(err)
 	}
-	return &coordinator.Collected{Public: collect.NewStore(n.public, clock), Outputs: collect.NewStore(n.outputs, clock), Clock: clock}
+	return &coordinator.Collected{Config: collect.Config{Public: collect.NewStore(n.public, clock), Outputs: collect.NewStore(n.outputs, clock)}, Clock: clock}
 }
 
 // CollectBlobs makes all running nodes delete the blobs that nobody refers to.
