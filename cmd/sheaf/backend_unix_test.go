@@ -185,5 +185,17 @@ func TestMachineProtectsAndReusesResults(t *testing.T) {
 	if journals, _ := filepath.Glob(filepath.Join(userdir.Work("runs"), "*", "results")); len(journals) != 1 {
 		t.Errorf("two jobs with reuse should share a journal, but have %q", journals)
 	}
+
+	check(os.WriteFile("input.txt", []byte("1\n"), 0o644))
+	before, _ := filepath.Glob("/proc/self/fd/*") // only Linux has them
+	const jobs = 8
+	for range jobs {
+		finished("args: [1]\ninputs: [input.txt]\nrounds: 1")
+		id, dir := finished("args: ['{x}']\ninputs: [input.txt]\nsplit: {grid: {x: [1]}}"), t.TempDir()
+		check(machine.Fetch(t.Context(), id, dir))
+	}
+	if after, _ := filepath.Glob("/proc/self/fd/*"); len(after) >= len(before)+jobs {
+		t.Errorf("finished jobs keep files open: %d before, %d after", len(before), len(after))
+	}
 	check(machine.Close())
 }

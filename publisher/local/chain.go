@@ -8,10 +8,13 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
+	"sync/atomic"
 
 	"github.com/sheafgrid/sheaf/internal/sandbox"
+	"github.com/sheafgrid/sheaf/internal/userdir"
 	"github.com/sheafgrid/sheaf/protocol"
 	"github.com/sheafgrid/sheaf/publisher"
+	"github.com/sheafgrid/sheaf/publisher/table"
 	"github.com/sheafgrid/sheaf/task"
 )
 
@@ -20,11 +23,13 @@ type Chain struct {
 	Folder *publisher.ChainFolder
 	Stop   *task.Stop // why Run could not go on; nil where it could
 
-	plan     *publisher.ChainPlan
-	journals string
-	passing  bool                            // nobody has asked for the folder
-	noResume bool                            // the results of an interrupted job are deleted
-	ends     map[string]*publisher.JobFolder // the last job of each step so far
+	plan    *publisher.ChainPlan
+	passing bool                            // nobody has asked for the folder
+	private bool                            // it belongs to a Machine, so no later run can resume it
+	retired bool                            // the folder is closed
+	ends    map[string]*publisher.JobFolder // the last job of each step so far
+
+	seen atomic.Pointer[publisher.ChainFolder] // lists only finished jobs, whose directories no longer change
 }
 
 // Round is a job of a chain.
@@ -36,23 +41,19 @@ type Round struct {
 	*publisher.JobFolder // nil until it has ended
 }
 
-// Watcher hears how far a chain is, from one goroutine at a time.
-type Watcher struct {
-	Task  func(r Round, done, all uint64) // a task has ended
-	Round func(r Round) error             // a job has
-}
-
-// OpenChain prepares a chain without links to other jobs, and claims the folder dir. Where that is "", it takes one
-// below journals, which gets only the reductions of rounds that have one.
-func OpenChain(plan *publisher.ChainPlan, journals, dir string) (c *Chain, err error) {
+// openChain claims a chain's folder. The temporary folder gets only the reductions of rounds that have one.
+func openChain(plan *publisher.ChainPlan, o Options) (c *Chain, err error) {
 	for i := range plan.Chain.Steps {
 		computeOnce(&plan.Chain.Steps[i].Job)
 	}
-	c = &Chain{plan: plan, journals: journals, passing: dir == "", ends: map[string]*publisher.JobFolder{}}
-	m := publisher.ChainManifest{Project: cmp.Or(plan.Project, "local")}
-	id := task.Sum(protocol.EncodeChain(&plan.Chain))
-	copy(m.Chain[:], id[:])
-	if c.passing {
+	c = &Chain{plan: plan, private: !o.id.IsZero(), ends: map[string]*publisher.JobFolder{}}
+	sum := task.Sum(protocol.EncodeChain(&plan.Chain))
+	m := publisher.ChainManifest{Chain: cmp.Or(o.id, task.JobID(sum[:])), Project: cmp.Or(plan.Project, "local")}
+	journals, dir := userdir.Work("runs"), o.ChainDir
+	if c.private {
+		dir = filepath.Join(journals, chainPrefix+o.id.String())
+	} else if dir == "" {
+		c.passing = true
 		dir = filepath.Join(journals, chainPrefix+task.Sum([]byte(m.Project+"/"+plan.Chain.Name)).Short())
 	}
 	if err := os.MkdirAll(journals, 0o700); err != nil {
@@ -64,7 +65,17 @@ func OpenChain(plan *publisher.ChainPlan, journals, dir string) (c *Chain, err e
 			c.Folder, err = publisher.CreateChainFolder(dir, m, &plan.Chain)
 		}
 	}
+	if err == nil {
+		c.publish()
+	}
 	return c, err
+}
+
+// publish lets other goroutines see the jobs that have ended.
+func (c *Chain) publish() {
+	folder := *c.Folder
+	folder.Manifest.Steps = slices.Clone(folder.Manifest.Steps)
+	c.seen.Store(&folder)
 }
 
 // chainPrefix begins the names of chains' folders among journals.
@@ -72,11 +83,25 @@ const chainPrefix = "chain-"
 
 // Close gives the folder up. One that nobody has asked for is removed, unless it is to be kept.
 func (c *Chain) Close(keep bool) error {
-	c.Folder.Close()
-	if c.passing && !keep {
+	if !c.retired {
+		c.Folder.Close()
+	}
+	if (c.passing || c.private) && !keep {
 		return os.RemoveAll(c.Folder.Dir)
 	}
 	return nil
+}
+
+func (c *Chain) retire(err error) error {
+	c.Folder.Close()
+	c.retired = true
+	if err != nil {
+		c.Folder.Manifest.State, c.Folder.Manifest.ResultRoot = string(publisher.Cancelled), task.Digest{}
+		c.publish()
+	} else if step := c.FailedFinalStep(); step != "" && c.Stop == nil {
+		err = publisher.CodeTasksFailed.Errorf("the chain is done, but tasks in step %s failed: %s", step, c.ends[step].Failure)
+	}
+	return err
 }
 
 // Run computes one job after another, so many tasks at a time, until the chain is done or has stopped.
@@ -84,12 +109,12 @@ func (c *Chain) Run(ctx context.Context, runner sandbox.Runner, cores int, w Wat
 	roots := make([][]task.RoundRoots, len(c.plan.Chain.Steps))
 	for i := range roots {
 		s := &c.plan.Chain.Steps[i]
-		for r, more := (Round{Step: s, Number: 1}), true; more; r = (Round{Step: s, Number: r.Number + 1}) {
-			plan := c.next(i, r.Number)
+		for n, more := uint32(1), c.Stop == nil; more; n++ {
+			r, plan := Round{Step: s, Number: n}, c.next(i, n)
 			if c.Stop != nil {
-				return c.Folder.Finish(ctx, "stopped", task.Digest{})
+				break
 			}
-			dir := c.Folder.JobDir(i, r.Number)
+			dir := c.Folder.JobDir(i, n)
 			var err error
 			r.Reused = holds(ctx, dir, plan)
 			if !r.Reused {
@@ -102,28 +127,45 @@ func (c *Chain) Run(ctx context.Context, runner sandbox.Runner, cores int, w Wat
 				return fmt.Errorf("%s: %w", r, err)
 			}
 			c.Folder.Add(i, publisher.ManifestRound{Job: r.Manifest.Job})
-			if err := w.Round(r); err != nil {
-				return err
+			c.publish()
+			if w.Round != nil {
+				if err := w.Round(r); err != nil {
+					return err
+				}
 			}
 			c.ends[s.Name], roots[i] = r.JobFolder, append(roots[i], r.Roots())
 			more = c.goesOn(r)
-			if c.Stop != nil {
-				return c.Folder.Finish(ctx, "stopped", task.Digest{})
-			}
 		}
 	}
-	return c.Folder.Finish(ctx, "done", task.ChainRoot(roots))
+	state, root := publisher.Stopped, task.Digest{}
+	if c.Stop == nil {
+		state, root = publisher.Done, task.ChainRoot(roots)
+	}
+	err := c.Folder.Finish(ctx, string(state), root)
+	if err == nil {
+		c.publish()
+	}
+	return err
 }
 
-// Status returns the chain's progress. While Run is active, only a Watcher may call it.
+// Table returns the table of the jobs that have ended.
+func (c *Chain) Table(_ context.Context, reader table.Reader) (table.Table, error) {
+	t, _, err := c.seen.Load().Table(reader)
+	return t, err
+}
+
+// Save copies the jobs that have ended into dir.
+func (c *Chain) Save(ctx context.Context, dir string) error { return c.seen.Load().CopyTo(ctx, dir) }
+
+// Status returns the chain's progress.
 func (c *Chain) Status() publisher.Status {
-	m := &c.Folder.Manifest
+	m := &c.seen.Load().Manifest
 	v := protocol.JobView{Job: m.Chain, Name: m.Name, Project: m.Project, State: m.State, ResultRoot: m.ResultRoot, Chain: &protocol.ChainView{AllSteps: len(m.Steps)}}
 	for i, s := range c.Folder.Chain.Steps {
 		v.Chain.Rounds += len(m.Steps[i].Rounds)
 		v.Chain.MaxRounds += int(max(1, s.Rounds))
 	}
-	if c.Stop != nil {
+	if publisher.Stopped.Is(m.State) {
 		v.SetStop(c.Stop)
 	}
 	return publisher.StatusOf(v)
@@ -220,20 +262,15 @@ func (c *Chain) compute(ctx context.Context, runner sandbox.Runner, cores int, p
 	if err := c.Folder.Discard(dir); err != nil {
 		return err
 	}
-	job, err := Open(plan, c.journals)
+	job, err := openJob(plan, task.JobID{})
 	if err != nil {
 		return err
 	}
-	done, all, failed := uint64(0), uint64(len(slices.Concat(job.Results...))), false
-	err = job.Run(ctx, runner, cores, func(_ uint8, _ uint64, ended *Result) error {
-		done, failed = done+1, failed || ended.Exit != 0
-		w.Task(r, done, all)
-		return nil
-	})
+	job.round = r
+	err = job.Run(ctx, runner, cores, w)
 	if err == nil {
-		little := c.passing && r.Step.Rounds > 0 && job.Spec.Reduce != nil && !failed
-		_, err = publisher.Fetch(ctx, source{job: job}, job.ID, dir, publisher.FetchOptions{OnlyReduced: little})
+		little := c.passing && r.Step.Rounds > 0 && job.Spec.Reduce != nil && job.Status().Err() == nil
+		_, err = publisher.Fetch(ctx, job.snapshot(), job.ID, dir, publisher.FetchOptions{OnlyReduced: little})
 	}
-	job.Keep = err != nil && !c.noResume
-	return errors.Join(err, job.Close())
+	return errors.Join(err, job.Close(err != nil && !c.private))
 }

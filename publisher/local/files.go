@@ -36,8 +36,10 @@ func NewFiles(p *publisher.Plan) *Files {
 	return &Files{plan: p, blobs: map[task.Digest]io.ReaderAt{}}
 }
 
-// Close ends all reading.
+// Close closes the input files. Pages of an index are held in memory, and can still be read.
 func (f *Files) Close() {
+	f.mu.Lock()
+	defer f.mu.Unlock()
 	for _, file := range f.open {
 		_ = file.Close() // it was only read
 	}

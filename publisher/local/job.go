@@ -10,12 +10,14 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"sync"
 
 	"golang.org/x/sync/errgroup"
 
 	"github.com/sheafgrid/sheaf/internal/quantity"
 	"github.com/sheafgrid/sheaf/internal/sandbox"
+	"github.com/sheafgrid/sheaf/internal/userdir"
 	"github.com/sheafgrid/sheaf/protocol"
 	"github.com/sheafgrid/sheaf/publisher"
 	"github.com/sheafgrid/sheaf/publisher/table"
@@ -24,36 +26,39 @@ import (
 
 // Job is a job on this machine.
 type Job struct {
-	ID      task.JobID // follows from the specification
-	Spec    task.JobSpec
-	Files   *Files
+	ID    task.JobID
+	Spec  task.JobSpec
+	Files *Files
+
+	round       Round // zero outside a chain
+	journalName string
+	journal     *journal // nil until Run
+
+	mu      sync.Mutex  // guards the following fields while Run is active
 	Results [][]*Result // by level and task; nil where there is none yet
 	Reused  uint64      // of them: computed by an earlier run
-	Keep    bool        // Close leaves the results for a later run; so it does where the job asks for reuse
-
-	project  string
-	journal  *journal
-	borrowed bool // the journal belongs to an earlier job, which is closed later
-	state    publisher.State
+	view    protocol.JobView
 }
 
-// Open prepares a job. Its results are kept below the folder journals until it is closed.
-func Open(plan *publisher.Plan, journals string) (j *Job, err error) {
+// openJob prepares a job. If id is zero, the job's ID follows from its specification.
+func openJob(plan *publisher.Plan, id task.JobID) (*Job, error) {
 	if n := plan.Spec.Count(0); n > table.MaxRows {
 		return nil, fmt.Errorf("the job has %s tasks, but a local run is limited to %s; make each task larger, or submit the job to a cluster", quantity.Grouped(n), quantity.Grouped(table.MaxRows))
 	}
-	j = &Job{Spec: plan.Spec, Files: NewFiles(plan), project: cmp.Or(plan.Project, "local"), state: publisher.Running}
+	j := &Job{ID: id, Spec: plan.Spec, Files: NewFiles(plan), journalName: id.String()}
 	computeOnce(&j.Spec)
-	name := task.Sum(protocol.EncodeSpec(&j.Spec))
-	copy(j.ID[:], name[:])
+	if id.IsZero() {
+		sum := task.Sum(protocol.EncodeSpec(&j.Spec))
+		j.ID, j.journalName = task.JobID(sum[:]), sum.Short()
+	}
 	if j.Spec.Reuse { // all jobs that can have equal tasks share a journal
-		name = task.Sum(protocol.EncodeSpec(&task.JobSpec{Program: j.Spec.Program, Inputs: j.Spec.Inputs}))
+		j.journalName = task.Sum(protocol.EncodeSpec(&task.JobSpec{Program: j.Spec.Program, Inputs: j.Spec.Inputs})).Short()
 	}
+	j.view = protocol.JobView{Job: j.ID, Name: j.Spec.Name, Project: cmp.Or(plan.Project, "local"), State: string(publisher.Running), AllLevels: j.Spec.Levels()}
 	for level := range j.Spec.Levels() {
-		j.Results = append(j.Results, make([]*Result, j.Spec.Count(level)))
-	}
-	if j.journal, err = openJournal(journals, name.Short()); err != nil {
-		return nil, fmt.Errorf("cannot store results in %s: %w", journals, err)
+		tasks := j.Spec.Count(level)
+		j.Results = append(j.Results, make([]*Result, tasks))
+		j.view.Levels = append(j.view.Levels, protocol.LevelView{Level: level, Tasks: tasks})
 	}
 	return j, nil
 }
@@ -62,18 +67,43 @@ func computeOnce(s *task.JobSpec) {
 	s.Check, s.Compare = task.Check{Replicate: 1, MaxAttempts: 1}, nil
 }
 
-// Close ends all reading of results.
-func (j *Job) Close() error {
-	j.Files.Close()
-	if j.borrowed {
+// Close ends all reading of results. They are kept for a later run if keep is set, or if the job asks for reuse.
+func (j *Job) Close(keep bool) error {
+	if j.journal == nil {
 		return nil
 	}
-	return j.journal.close(j.Keep || j.Spec.Reuse)
+	return j.journal.close(keep || j.Spec.Reuse)
 }
 
-// Run computes all levels, so many tasks at a time. It calls ended for each, from one goroutine at a time.
-func (j *Job) Run(ctx context.Context, runner sandbox.Runner, cores int, ended func(level uint8, i uint64, r *Result) error) error {
-	var mu sync.Mutex
+func (j *Job) retire(err error) error {
+	j.mu.Lock()
+	defer j.mu.Unlock()
+	if err != nil {
+		j.view.State = string(publisher.Cancelled)
+	}
+	if j.journal == nil {
+		return err
+	}
+	return cmp.Or(err, j.journal.release())
+}
+
+// Status returns the job's progress.
+func (j *Job) Status() publisher.Status {
+	j.mu.Lock()
+	defer j.mu.Unlock()
+	view := j.view
+	view.Levels = slices.Clone(view.Levels)
+	return publisher.StatusOf(view)
+}
+
+// Run computes all levels; see Work. The Watcher must not call the job's methods.
+func (j *Job) Run(ctx context.Context, runner sandbox.Runner, cores int, w Watcher) (err error) {
+	defer j.Files.Close()
+	journals := userdir.Work("runs")
+	if j.journal, err = openJournal(journals, j.journalName); err != nil {
+		return fmt.Errorf("cannot store results in %s: %w", journals, err)
+	}
+	done, total := uint64(0), uint64(len(slices.Concat(j.Results...)))
 	for level := range j.Spec.Levels() {
 		g, running := errgroup.WithContext(ctx)
 		g.SetLimit(cores)
@@ -83,20 +113,36 @@ func (j *Job) Run(ctx context.Context, runner sandbox.Runner, cores int, ended f
 				if err != nil {
 					return fmt.Errorf("task %d: %w", i, err)
 				}
-				mu.Lock()
-				defer mu.Unlock()
+				j.mu.Lock()
+				defer j.mu.Unlock()
 				j.Results[level][i] = r
+				done++
 				if reused {
 					j.Reused++
 				}
-				return ended(level, i, r)
+				counts := &j.view.Levels[level]
+				counts.Released++
+				if r.Exit == task.ExitFailed {
+					counts.Failed++
+				} else if r.Exit != 0 {
+					counts.Errors++
+				}
+				if w.Task == nil {
+					return nil
+				}
+				return w.Task(Progress{j.round, done, total, level, i, r})
 			})
 		}
 		if err := g.Wait(); err != nil || ctx.Err() != nil {
 			return cmp.Or(ctx.Err(), err)
 		}
 	}
-	j.state = publisher.Done
+	j.mu.Lock()
+	defer j.mu.Unlock()
+	j.view.State, j.view.ResultRoot = string(publisher.Done), rootOf(j.Results[0])
+	if last := len(j.Results) - 1; last > 0 {
+		j.view.ReduceRoot = rootOf(j.Results[last])
+	}
 	return nil
 }
 

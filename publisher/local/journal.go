@@ -25,8 +25,8 @@ import (
 // again.
 type journal struct {
 	name   string
-	dir    string // has another name if the journal is a temporary substitute
-	unlock func() error
+	dir    string       // has another name if the journal is a temporary substitute
+	unlock func() error // nil after release
 	file   *os.File
 
 	mu      sync.Mutex
@@ -101,7 +101,7 @@ func (j *journal) readRecord() bool {
 	if err != nil {
 		return false
 	}
-	r := &Result{Exit: head.Exit, Work: head.Work, Outputs: outputs, file: j.file, at: j.size + framing + int64(len(b))}
+	r := &Result{Exit: head.Exit, Work: head.Work, Outputs: outputs, file: j, at: j.size + framing + int64(len(b))}
 	for k, f := range outputs {
 		if n, got, err := hashing.Read(r.output(k)); err != nil || n != f.Size || got != f.Digest {
 			return false
@@ -129,14 +129,37 @@ func (j *journal) put(key task.Digest, o *sandbox.Outcome) (*Result, error) {
 			return nil, fmt.Errorf("cannot store the result: %w", err)
 		}
 	}
-	r := &Result{Exit: o.Exit, Work: o.Work, Outputs: o.Outputs, file: j.file, at: j.size + int64(len(head))}
+	r := &Result{Exit: o.Exit, Work: o.Work, Outputs: o.Outputs, file: j, at: j.size + int64(len(head))}
 	j.results[key], j.size = r, r.offset(len(r.Outputs))
 	return r, nil
 }
 
+// ReadAt reads the journal's file. After release, it opens the file for each call.
+func (j *journal) ReadAt(b []byte, at int64) (int, error) {
+	if n, err := j.file.ReadAt(b, at); !errors.Is(err, os.ErrClosed) {
+		return n, err
+	}
+	file, err := os.Open(j.file.Name())
+	if err != nil {
+		return 0, err
+	}
+	defer file.Close()
+	return file.ReadAt(b, at)
+}
+
+// release closes the file and lets other runs append to it. It may be called again.
+func (j *journal) release() (err error) {
+	if j.unlock != nil {
+		err = errors.Join(j.file.Close(), j.unlock())
+		j.unlock = nil
+	}
+	return err
+}
+
 func (j *journal) close(keep bool) error {
-	err := errors.Join(j.file.Close(), j.unlock())
-	if keep && j.size > 0 && filepath.Base(j.dir) == j.name {
+	empty := j.size == 0 && j.unlock != nil // a released journal may have grown
+	err := j.release()
+	if keep && !empty && filepath.Base(j.dir) == j.name {
 		return err
 	}
 	return errors.Join(err, os.RemoveAll(j.dir))

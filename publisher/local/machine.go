@@ -43,8 +43,8 @@ type Config struct {
 	Logger *slog.Logger // is told about slow steps and warnings; nil discards them
 }
 
-// Machine runs jobs on this machine, one job at a time. Until it is closed, it keeps their input files open and their
-// results in the user's cache directory.
+// Machine runs jobs on this machine, one job at a time. Until it is closed, it keeps their results in the user's
+// cache directory.
 type Machine struct {
 	cores  int
 	logf   func(format string, args ...any)
@@ -82,21 +82,22 @@ func (m *Machine) Submit(ctx context.Context, job *publisher.ChainFile) (id task
 		return id, publisher.CodeUsage.Errorf("the machine is closed")
 	}
 	crand.Read(id[:]) // as on a cluster, every submission is a new job
-	w, err := m.openWork(plan, id)
+	w, err := Open(plan, Options{id: id})
 	if err != nil {
 		return task.JobID{}, err
 	}
 	ctx, cancel := context.WithCancel(context.WithoutCancel(ctx))
-	r := &run{work: w, id: id, cancel: cancel, ended: make(chan struct{})}
+	r := &run{Work: w, id: id, cancel: cancel, ended: make(chan struct{})}
 	m.runs = append(m.runs, r)
 	go func() {
 		defer close(r.ended)
 		select {
 		case m.turn <- struct{}{}:
 			defer func() { <-m.turn }()
-		case <-ctx.Done(): // compute then only records the cancellation
+		case <-ctx.Done(): // Run then returns at once
 		}
-		if err := w.compute(ctx, m.runner, m.cores); !errors.Is(err, context.Canceled) {
+		err := w.retire(w.Run(ctx, m.runner, m.cores, Watcher{}))
+		if !errors.Is(err, context.Canceled) {
 			r.err = err
 		}
 	}()
@@ -105,7 +106,7 @@ func (m *Machine) Submit(ctx context.Context, job *publisher.ChainFile) (id task
 
 // run is a job that was submitted to a Machine.
 type run struct {
-	work
+	Work
 	id     task.JobID
 	cancel context.CancelFunc
 	ended  chan struct{}
@@ -130,12 +131,12 @@ func (m *Machine) Watch(ctx context.Context, id task.JobID, progress func(publis
 		return publisher.Status{}, err
 	}
 	for {
-		status := r.status()
+		status := r.Status()
 		if progress != nil {
 			progress(status)
 		}
 		if status.State != publisher.Running {
-			<-r.ended // compute is about to return
+			<-r.ended // the job is being retired
 			return status, cmp.Or(r.err, status.Err())
 		}
 		select {
@@ -153,7 +154,7 @@ func (m *Machine) Table(ctx context.Context, id task.JobID, reader table.Reader)
 	if err != nil {
 		return table.Table{}, err
 	}
-	return r.table(ctx, reader)
+	return r.Table(ctx, reader)
 }
 
 // Fetch copies a job's results into dir; see publisher.Backend.
@@ -162,7 +163,7 @@ func (m *Machine) Fetch(ctx context.Context, id task.JobID, dir string) error {
 	if err != nil {
 		return err
 	}
-	return r.save(ctx, dir)
+	return r.Save(ctx, dir)
 }
 
 // Cancel stops a job, and waits until its tasks have exited.
@@ -189,7 +190,7 @@ func (m *Machine) Close() (err error) {
 	for _, r := range slices.Backward(runs) { // so that waiting jobs do not start
 		r.cancel()
 		<-r.ended
-		err = errors.Join(err, r.close())
+		err = errors.Join(err, r.Close(false))
 	}
 	return err
 }

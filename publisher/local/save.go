@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"io"
+	"slices"
 
 	"github.com/sheafgrid/sheaf/protocol"
 	"github.com/sheafgrid/sheaf/publisher"
@@ -11,10 +12,10 @@ import (
 	"github.com/sheafgrid/sheaf/task"
 )
 
-// Root is that of the results of a level, once Run has computed them all.
-func (j *Job) Root(level uint8) task.Digest {
+// rootOf returns the root of a level that has all its results.
+func rootOf(results []*Result) task.Digest {
 	var tree task.Tree
-	for i, r := range j.Results[level] {
+	for i, r := range results {
 		v := r.view(uint64(i))
 		tree.Add(task.Leaf(v.Index, v.Exit, v.Output))
 	}
@@ -31,14 +32,14 @@ func (r *Result) view(i uint64) protocol.ResultView {
 
 // Save writes the results so far into a folder, as if they were fetched. Before Run, it claims the folder.
 func (j *Job) Save(ctx context.Context, dir string) error {
-	_, err := publisher.Fetch(ctx, source{job: j}, j.ID, dir, publisher.FetchOptions{})
+	_, err := publisher.Fetch(ctx, j.snapshot(), j.ID, dir, publisher.FetchOptions{})
 	return err
 }
 
 // Table returns a row for each task, with the results so far.
 func (j *Job) Table(ctx context.Context, reader table.Reader) (t table.Table, err error) {
 	t.Rows, err = table.Rows(j.ID, &j.Spec, j.Files.Blobs(ctx))
-	for i, r := range j.Results[0] {
+	for i, r := range j.snapshot().results[0] {
 		if err == nil && r != nil {
 			err = cmp.Or(ctx.Err(), r.ReadRow(&t.Rows[i], reader))
 		}
@@ -52,32 +53,33 @@ func (r *Result) ReadRow(row *table.Row, reader table.Reader) error {
 }
 
 // source answers a fetch. A job that is computed once has neither errata nor lots.
-type source struct{ job *Job }
+type source struct {
+	job     *Job
+	view    protocol.JobView
+	results [][]*Result
+}
+
+// snapshot returns the results so far. The view is read first, so a job that is done has all its results.
+func (j *Job) snapshot() source {
+	s := source{job: j, view: j.Status().View}
+	j.mu.Lock()
+	defer j.mu.Unlock()
+	for _, level := range j.Results {
+		s.results = append(s.results, slices.Clone(level))
+	}
+	return s
+}
 
 func (source) Cluster(context.Context) (task.ClusterID, error) { return task.ClusterID{}, nil }
 
-func (s source) Job(context.Context, task.JobID) (protocol.JobView, error) { return s.job.view(), nil }
-
-func (j *Job) view() protocol.JobView {
-	v := protocol.JobView{Job: j.ID, Name: j.Spec.Name, Project: j.project, State: string(j.state), AllLevels: j.Spec.Levels()}
-	for level := range v.AllLevels {
-		v.Levels = append(v.Levels, protocol.LevelView{Level: level, Tasks: j.Spec.Count(level)})
-	}
-	if j.state == publisher.Done {
-		v.ResultRoot = j.Root(0)
-		if v.AllLevels > 1 {
-			v.ReduceRoot = j.Root(v.AllLevels - 1)
-		}
-	}
-	return v
-}
+func (s source) Job(context.Context, task.JobID) (protocol.JobView, error) { return s.view, nil }
 
 func (s source) Spec(context.Context, task.JobID) ([]byte, error) {
 	return protocol.EncodeSpec(&s.job.Spec), nil
 }
 
 func (s source) Results(_ context.Context, _ task.JobID, level uint8, from uint64, limit int) (page protocol.ResultPage, _ error) {
-	all := s.job.Results[level]
+	all := s.results[level]
 	page.Next = min(from+uint64(limit), uint64(len(all)))
 	page.Done = page.Next == uint64(len(all))
 	for i := from; i < page.Next; i++ {
@@ -89,7 +91,7 @@ func (s source) Results(_ context.Context, _ task.JobID, level uint8, from uint6
 }
 
 func (s source) Output(_ context.Context, _ task.JobID, level uint8, i uint64, file int) (io.ReadCloser, error) {
-	return io.NopCloser(s.job.Results[level][i].output(file)), nil
+	return io.NopCloser(s.results[level][i].output(file)), nil
 }
 
 func (s source) Blob(ctx context.Context, digest task.Digest, _ int64) ([]byte, error) {

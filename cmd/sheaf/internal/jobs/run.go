@@ -16,7 +16,6 @@ import (
 	"github.com/sheafgrid/sheaf/internal/quantity"
 	"github.com/sheafgrid/sheaf/internal/sandbox"
 	"github.com/sheafgrid/sheaf/internal/terminal"
-	"github.com/sheafgrid/sheaf/internal/userdir"
 	"github.com/sheafgrid/sheaf/publisher"
 	"github.com/sheafgrid/sheaf/publisher/local"
 	"github.com/sheafgrid/sheaf/publisher/table"
@@ -28,8 +27,18 @@ type runCommand struct {
 	Out   string `help:"Keep all outputs in this directory, as sheaf job fetch does." placeholder:"DIR"`
 	Cores int    `help:"How many tasks run at a time. Default: one for each core." placeholder:"N"`
 	tableFlags
+}
 
+// localRun prints the progress and the outcome of a job or a chain that runs on this machine.
+type localRun struct {
+	*runCommand
+	*tablePrinter
 	runner sandbox.Runner
+	tasks  table.Table // of an ordinary job
+	jobs   int         // of a chain, that have ended
+	reused uint64      // of these jobs
+	files  bool        // there are output files that the user may still ask for
+	failed bool        // a task of an ordinary job has failed
 }
 
 func (c *runCommand) Run(a *app) error {
@@ -46,62 +55,112 @@ func (c *runCommand) Run(a *app) error {
 	if err != nil {
 		return err
 	}
-	if c.runner, err = local.NewRunner(a.Warn); err != nil {
+	r := &localRun{runCommand: c, tablePrinter: p}
+	if r.runner, err = local.NewRunner(a.Warn); err != nil {
 		return err
 	}
-	if plan.Job() == nil {
-		return c.runChain(p, plan)
+	if plan.Job() == nil { // Open changes a chain's directory, so ask first
+		if err := c.confirm(a, plan.MaxTasks()); err != nil {
+			return err
+		}
 	}
-	job, err := local.Open(plan.Job(), userdir.Work("runs"))
+	work, err := local.Open(plan, local.Options{ChainDir: c.Out})
 	if err != nil {
 		return err
 	}
-	failed, err := c.deliver(p, job)
-	job.Keep = job.Keep || err != nil
-	if err := cmp.Or(err, job.Close()); err != nil {
-		return err
+	switch work := work.(type) {
+	case *local.Job:
+		err = r.job(work)
+	case *local.Chain:
+		err = r.chain(work)
 	}
-	if failed {
+	err = cmp.Or(err, work.Close(err != nil || r.files))
+	if err == nil && r.failed {
 		return terminal.Told(terminal.ExitTaskErrors)
 	}
-	return nil
+	return err
 }
 
-// deliver computes the missing results, writes the requested files, and reports whether a task failed.
-func (c *runCommand) deliver(p *tablePrinter, job *local.Job) (failed bool, err error) {
-	a := p.a
-	if c.Out != "" {
-		if t, m, err := publisher.ReadTable(c.Out, p.Reader); err == nil && m.Job == job.ID && m.Complete() {
-			p.say("%s already contains all results of this job.", c.Out)
-			p.rows(t)
-			return t.Count(table.Failed) > 0, p.finishRun(t, job, m.ResultRoot, m.ReduceRoot)
+// reportEvery is how often progress is printed when the output is not a terminal.
+const reportEvery = 30 * time.Second
+
+// compute runs a job or a chain, and shows its progress.
+func (r *localRun) compute(work local.Work, what string, cores int) error {
+	r.say("Running %s on %s of this machine.", what, terminal.Plural(cores, "core"))
+	draw, erase := r.a.Progress()
+	defer erase()
+	_, people := r.a.Width()
+	drawn := time.Now()
+	return work.Run(r.a.Context, r.runner, cores, local.Watcher{
+		Task: func(p local.Progress) error {
+			inChain, prefix := p.Round.Step != nil, ""
+			if inChain {
+				prefix = p.Round.String() + ": "
+			}
+			switch since := time.Since(drawn); {
+			case r.Follow && !inChain: // the rows show the progress
+			case people && since >= terminal.DrawEvery:
+				drawn = time.Now()
+				draw(p.Done, p.Total)
+			case since >= reportEvery:
+				drawn = time.Now()
+				r.say("%s%d of %d tasks are done.", prefix, p.Done, p.Total)
+			}
+			if inChain || p.Level > 0 {
+				return nil
+			}
+			row := &r.tasks.Rows[p.Index]
+			err := p.Result.ReadRow(row, r.Reader)
+			if err == nil {
+				r.row(row)
+			}
+			return err
+		},
+		Round: func(round local.Round) error {
+			erase()
+			drawn = time.Now()
+			return r.roundEnded(round)
+		},
+	})
+}
+
+// job computes the missing results of an ordinary job, prints them, and writes the requested files.
+func (r *localRun) job(job *local.Job) (err error) {
+	ctx, tasks := r.a.Context, int(job.Spec.Count(0))
+	if r.Out != "" {
+		if t, m, err := publisher.ReadTable(r.Out, r.Reader); err == nil && m.Job == job.ID && m.Complete() {
+			r.say("%s already contains all results of this job.", r.Out)
+			r.rows(t)
+			r.failed = t.Count(table.Failed) > 0
+			return r.finishRun(t, job, m.ResultRoot, m.ReduceRoot)
 		} else if err == nil && m.Job != job.ID {
-			return false, fmt.Errorf("%s contains the results of another job, or of an earlier version of this job; delete it, or choose another directory with --out", c.Out)
+			return fmt.Errorf("%s contains the results of another job, or of an earlier version of this job; delete it, or choose another directory with --out", r.Out)
 		}
 	}
-	if err := c.confirm(a, job.Spec.Count(0)); err != nil {
-		return false, err
+	if err := r.confirm(r.a, uint64(tasks)); err != nil {
+		return err
 	}
-	if err := c.save(a.Context, job); err != nil {
-		return false, err
+	if err := r.save(ctx, job); err != nil {
+		return err
 	}
-	t, err := c.compute(p, job)
+	if r.tasks, err = job.Table(ctx, r.Reader); err != nil {
+		return err
+	}
+	err = r.compute(job, terminal.Plural(tasks, "task"), min(r.Cores, tasks))
+	status := job.Status()
 	if err != nil {
-		if done := len(t.Rows) - t.Count(table.Waiting); done > 0 {
-			p.say("%d of %s are done. Run the same command again to resume.", done, terminal.Plural(len(t.Rows), "task"))
-			err = errors.Join(err, c.save(context.WithoutCancel(a.Context), job))
+		if status.Done > 0 {
+			r.say("%d of %s are done. Run the same command again to resume.", status.Done, terminal.Plural(tasks, "task"))
+			err = errors.Join(err, r.save(context.WithoutCancel(ctx), job))
 		}
-		return false, err
+		return err
 	}
-	if err := c.save(a.Context, job); err != nil {
-		return false, err
+	if err := r.save(ctx, job); err != nil {
+		return err
 	}
-	var reduced task.Digest
-	if last := job.Spec.Levels() - 1; last > 0 {
-		reduced = job.Root(last)
-	}
-	err = p.finishRun(t, job, job.Root(0), reduced)
-	return c.tell(p, job), err
+	err = r.finishRun(r.tasks, job, status.Root, status.View.ReduceRoot)
+	r.tell(job)
+	return err
 }
 
 func (c *runCommand) save(ctx context.Context, job *local.Job) error {
@@ -115,39 +174,6 @@ func (c *runCommand) save(ctx context.Context, job *local.Job) error {
 	return err
 }
 
-// reportEvery is how often progress is printed when the output is not a terminal.
-const reportEvery = 30 * time.Second
-
-func (c *runCommand) compute(p *tablePrinter, job *local.Job) (t table.Table, err error) {
-	a := p.a
-	if t, err = job.Table(a.Context, p.Reader); err != nil {
-		return t, err
-	}
-	p.say("Running %s on %s of this machine.", terminal.Plural(len(t.Rows), "task"), terminal.Plural(min(c.Cores, len(t.Rows)), "core"))
-	draw, end := a.Progress()
-	defer end()
-	every := terminal.DrawEvery
-	if _, people := a.Width(); !people {
-		every, draw = reportEvery, func(done, all uint64) { p.say("%d of %d tasks are done.", done, all) }
-	}
-	done, all, drawn := uint64(0), uint64(len(slices.Concat(job.Results...))), time.Now()
-	return t, job.Run(a.Context, c.runner, c.Cores, func(level uint8, i uint64, r *local.Result) error {
-		done++
-		if !c.Follow && time.Since(drawn) >= every {
-			drawn = time.Now()
-			draw(done, all)
-		}
-		if level > 0 {
-			return nil
-		}
-		if err := r.ReadRow(&t.Rows[i], p.Reader); err != nil {
-			return err
-		}
-		p.row(&t.Rows[i])
-		return nil
-	})
-}
-
 // finishRun prints the table with the job's roots. reduced is zero without a reduction.
 func (p *tablePrinter) finishRun(t table.Table, job *local.Job, root, reduced task.Digest) error {
 	p.report = tableReport{Job: job.ID, ResultRoot: root, ReduceRoot: reduced, Reused: &job.Reused}
@@ -159,44 +185,46 @@ func (p *tablePrinter) finishRun(t table.Table, job *local.Job, root, reduced ta
 	return err
 }
 
-// tell prints the first failure and the reduction's output, and reports whether a task failed.
-func (c *runCommand) tell(p *tablePrinter, job *local.Job) (failed bool) {
+// tell prints the first failure and the reduction's output.
+func (r *localRun) tell(job *local.Job) {
 	if job.Reused > 0 {
-		p.say("%s came from an earlier run.", terminal.Plural(job.Reused, "result"))
+		r.say("%s came from an earlier run.", terminal.Plural(job.Reused, "result"))
 	}
 	files := false
 	for level, results := range job.Results {
-		for i, r := range results {
-			files = files || slices.ContainsFunc(r.Outputs, func(f task.OutputFile) bool { return strings.Contains(f.Name, "/") })
+		for i, result := range results {
+			files = files || slices.ContainsFunc(result.Outputs, isFile)
 			var row table.Row
-			if r.Exit == 0 || failed || r.ReadRow(&row, p.Reader) != nil {
+			if result.Exit == 0 || r.failed || result.ReadRow(&row, r.Reader) != nil {
 				continue
 			}
 			name := fmt.Sprintf("Task %d", i)
 			if level > 0 {
 				name += " of " + terminal.LevelName(uint8(level))
 			}
-			failed = true
-			p.say("\n%s was the first to fail: %s%s", name, cmp.Or(r.Why, r.Exit.String()), quoted(row.Stderr))
+			r.failed = true
+			r.say("\n%s was the first to fail: %s%s", name, cmp.Or(result.Why, result.Exit.String()), quoted(row.Stderr))
 			if advice := image.Advice(row.Stderr); advice != "" && job.Spec.ImageDisk(uint8(level)) > 0 {
-				p.say("%s", advice)
+				r.say("%s", advice)
 			}
 		}
 	}
 	if last := len(job.Results) - 1; last > 0 && job.Results[last][0].Exit == 0 {
 		const most = 4 << 10
 		if b, _ := io.ReadAll(io.LimitReader(job.Results[last][0].Open(task.OutputStdout), most+1)); len(b) > 0 {
-			p.say("\nThe reduction printed:%s", quoted(quantity.Clip(string(b), most)))
+			r.say("\nThe reduction printed:%s", quoted(quantity.Clip(string(b), most)))
 		}
 	}
-	if c.Out != "" {
-		p.say("All outputs are in %s.", c.Out)
+	if r.Out != "" {
+		r.say("All outputs are in %s.", r.Out)
 	} else if files {
-		job.Keep = true
-		p.say("Tasks also wrote files. To get them, run the same command with --out DIR; nothing will be recomputed.")
+		r.files = true
+		r.say("Tasks also wrote files. To get them, run the same command with --out DIR; nothing will be recomputed.")
 	}
-	return failed
 }
+
+// isFile reports whether an output is a file under /out.
+func isFile(f task.OutputFile) bool { return strings.HasPrefix(f.Name, task.OutputDir) }
 
 // quoted indents a task's output, starting on a new line.
 func quoted(text string) (lines string) {
