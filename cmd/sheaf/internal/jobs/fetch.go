@@ -62,7 +62,7 @@ func (c *fetchCommand) Run(a *app) error {
 		what, dir, details = terminal.Plural(f.Jobs, "job")+" with "+terminal.Plural(f.Files, "output"), filepath.Join(c.Out, "steps"), showFetchedChain
 	}
 	a.Say("Fetched %s (%s) into %s.", what, quantity.BytesText(f.Bytes), dir)
-	shortfall{f.Released, f.Errors, f.Failed, f.Empty, f.Unreduced}.tell(a, j.Job, s.Servers())
+	shortfall{f.Released, f.Errors, f.Failed, f.Empty, f.Unreduced}.tell(a, showText(j.Job, s.Servers()))
 	details(a, j, f)
 	a.Say("Check the results at any time, offline, with: sheaf verify %s", terminal.ShellWord(c.Out))
 	return nil
@@ -184,8 +184,8 @@ type shortfall struct {
 	Unreduced uint64 // tasks of the reduction that did not end with 0
 }
 
-// tell prints these counts, if any task failed, and the command that shows why. servers is the value of --server.
-func (f shortfall) tell(a *app, job task.JobID, servers string) {
+// tell prints these counts, if any task failed, and the command that shows why.
+func (f shortfall) tell(a *app, command string) {
 	if f.Errors+f.Failed+f.Unreduced == 0 {
 		return
 	}
@@ -206,7 +206,12 @@ func (f shortfall) tell(a *app, job task.JobID, servers string) {
 	if f.Unreduced > 0 {
 		a.Say("The reduction did not fully succeed: %s exited with an error or failed.", terminal.Plural(f.Unreduced, "task"))
 	}
-	a.Say("See why with:  sheaf job show %s --server %s", job, servers)
+	a.Say("See why with:  %s", command)
+}
+
+// showText returns the command that shows a job on a cluster. servers is the value of --server.
+func showText(job task.JobID, servers string) string {
+	return fmt.Sprintf("sheaf job show %s --server %s", job, servers)
 }
 
 // outputsText formats a number of outputs. It mentions the reduction's separately, since there would otherwise be more

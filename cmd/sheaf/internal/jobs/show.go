@@ -70,6 +70,9 @@ func showJob(a *app, j protocol.JobView, spec *task.JobSpec) {
 	for _, l := range j.Levels {
 		name := terminal.LevelName(l.Level)
 		text := fmt.Sprintf("%d of %d final, %d started", l.Released, l.Tasks, l.Begun)
+		if l.Failed+l.Errors > 0 {
+			text += "; of the final tasks"
+		}
 		if l.Failed > 0 {
 			text += fmt.Sprintf(", %d failed", l.Failed)
 		}

@@ -186,8 +186,8 @@ func (p *tablePrinter) summary(t table.Table, name, state string) string {
 			parts = append(parts, quantity.Grouped(uint64(n))+" "+words)
 		}
 	}
-	add(table.Final, "final")
-	add(table.Accepted, "accepted but not final")
+	add(table.Final, "succeeded (final)")
+	add(table.Accepted, "succeeded (not final)")
 	add(table.Failed, "failed")
 	add(table.Waiting, waiting)
 	rows := "Tasks"

@@ -42,6 +42,8 @@ type verifyResult struct {
 	Problems    []publisher.Problem `json:"problems,omitempty"`
 	More        int                 `json:"more_problems,omitempty"`
 	Chain       *verifiedChain      `json:"chain,omitempty"`
+
+	local bool // the results were computed without a cluster
 }
 
 // verifiedChain holds the extra fields for a chain. The counts in verifyResult then cover all of the chain's jobs.
@@ -65,48 +67,41 @@ func (v *verifiedChain) show(a *app) {
 	}
 }
 
-func (c *VerifyCommand) Run(a *app) error {
+// verify checks the directory of a job or a chain. For a job, only the embedded Report is set.
+func (c *VerifyCommand) verify(a *app) (*publisher.ChainReport, error) {
 	options := publisher.VerifyOptions{ResultRoot: c.Root, ReduceRoot: c.ReduceRoot, LogKey: c.LogKey, OpenProof: openProof}
 	if publisher.IsChainFolder(c.Dir) {
-		return c.ofChain(a, options)
+		return publisher.VerifyChain(a.Context, c.Dir, options)
 	}
 	report, err := publisher.Verify(a.Context, c.Dir, options)
+	if report == nil {
+		return nil, err
+	}
+	return &publisher.ChainReport{Report: *report}, err
+}
+
+func (c *VerifyCommand) Run(a *app) error {
+	report, err := c.verify(a)
 	if errors.Is(err, fs.ErrNotExist) {
 		return fmt.Errorf("%s: %w; specify a directory downloaded with: sheaf job fetch ID --out DIR --server URL", c.Dir, err)
 	}
 	if err != nil && !errors.Is(err, publisher.ErrNotVerified) {
 		return fmt.Errorf("%s: %w", c.Dir, err)
 	}
-	return c.finish(a, newVerifyResult(report, err == nil))
-}
-
-func (c *VerifyCommand) ofChain(a *app, options publisher.VerifyOptions) error {
-	report, err := publisher.VerifyChain(a.Context, c.Dir, options)
-	if err != nil && !errors.Is(err, publisher.ErrNotVerified) {
-		return fmt.Errorf("%s: %w", c.Dir, err)
-	}
-	r := newVerifyResult(&report.Report, err == nil)
-	if m := report.Chain; m != nil {
-		r.Job, r.ResultRoot = m.Chain, m.ResultRoot
-		r.Chain = &verifiedChain{State: m.State, Jobs: report.Jobs, Marked: report.Marked, Outside: report.Outside}
-	}
-	return c.finish(a, r)
-}
-
-func newVerifyResult(report *publisher.Report, ok bool) verifyResult {
 	r := verifyResult{
-		OK: ok, Released: report.Released, Failed: report.Failed, Errors: report.Errors,
+		OK: err == nil, Released: report.Released, Failed: report.Failed, Errors: report.Errors,
 		Empty: report.Empty, Files: report.Files, Reduced: report.Reduced, Unreduced: report.Unreduced, Bytes: report.Bytes,
 		Checked: report.Checked, Lots: report.Lots, Waiting: report.Waiting, Problems: report.Problems, More: report.More,
 		Provisional: report.Provisional, TakenOver: report.TakenOver,
 	}
 	if m := report.Manifest; m != nil {
 		r.Job, r.ResultRoot, r.ReduceRoot = m.Job, m.ResultRoot, m.ReduceRoot
+		r.local = m.Cluster == task.ClusterID{}
 	}
-	return r
-}
-
-func (c *VerifyCommand) finish(a *app, r verifyResult) error {
+	if m := report.Chain; m != nil {
+		r.Job, r.ResultRoot, r.local = m.Chain, m.ResultRoot, m.Cluster == task.ClusterID{}
+		r.Chain = &verifiedChain{State: m.State, Jobs: report.Jobs, Marked: report.Marked, Outside: report.Outside}
+	}
 	a.Print(r)
 	c.show(a, r)
 	if !r.OK {
@@ -125,6 +120,10 @@ func openProof(proof []byte, logKey string) ([]byte, error) {
 }
 
 func (c *VerifyCommand) show(a *app, r verifyResult) {
+	remedy, why, rootSource := "after the download. Fetch it again", showText(r.Job, "URL"), "on the job's page"
+	if r.local {
+		remedy, why, rootSource = "after the run. Run the job again with a new --out directory", "sheaf job table "+terminal.ShellWord(c.Dir), "that sheaf job run printed"
+	}
 	for _, p := range r.Problems {
 		a.Say("WRONG  %s", p)
 	}
@@ -132,7 +131,7 @@ func (c *VerifyCommand) show(a *app, r verifyResult) {
 		a.Say("WRONG  and %s more", terminal.Plural(r.More, "problem"))
 	}
 	if !r.OK {
-		a.Say("NOT verified: %s is incomplete, or was changed after the download. Fetch it again, or ask where it came from.", c.Dir)
+		a.Say("NOT verified: %s is incomplete, or was changed %s, or ask where it came from.", c.Dir, remedy)
 		return
 	}
 	switch {
@@ -148,7 +147,7 @@ func (c *VerifyCommand) show(a *app, r verifyResult) {
 	if r.Chain != nil {
 		r.Chain.show(a)
 	}
-	shortfall{r.Released, r.Errors, r.Failed, r.Empty, r.Unreduced}.tell(a, r.Job, "URL")
+	shortfall{r.Released, r.Errors, r.Failed, r.Empty, r.Unreduced}.tell(a, why)
 	if r.Provisional > 0 {
 		a.Say("Not final: %s in provisional.ndjson. The files are unchanged since they were fetched, but no result root covers them.", terminal.Plural(r.Provisional, "result"))
 	}
@@ -171,6 +170,6 @@ func (c *VerifyCommand) show(a *app, r verifyResult) {
 		a.Say("Reduce root:  %s", r.ReduceRoot)
 	}
 	if c.Root.IsZero() && !r.ResultRoot.IsZero() {
-		a.Say("To be sure that nobody replaced the whole directory, compare the root with the one on the job's page.")
+		a.Say("To be sure that nobody replaced the whole directory, compare the root with the one %s.", rootSource)
 	}
 }
