@@ -231,7 +231,7 @@ func (f *JobFile) read(r *yamlReader, n *yaml.Node) {
 	f.Limits = r.limits("limits", k["limits"], f.defaultLimits())
 	r.check(k["check"], f)
 	f.Compare = r.compare(k["compare"], f)
-	f.Seed = r.unsigned("seed", k["seed"], 0, 1<<64-1, "1")
+	f.Seed = r.unsigned("seed", k["seed"], 0, 0, 1<<64-1, "1")
 	if k["reduce"] != nil {
 		f.Reduce = r.reduce(k["reduce"], f)
 	}

@@ -7,6 +7,7 @@ import (
 	"path"
 	"strings"
 	"time"
+	"unicode"
 
 	"go.yaml.in/yaml/v3"
 
@@ -42,7 +43,7 @@ func (r *yamlReader) check(n *yaml.Node, f *JobFile) {
 	k := r.keys("check", n, "{replicate: 2} or {bound: 1e-3}", "replicate", "bound", "proof", "limits", "max_attempts")
 	f.Check = task.Check{
 		Replicate:   defaultReplicate,
-		MaxAttempts: uint8(r.unsigned("check.max_attempts", k["max_attempts"], defaultMaxAttempts, task.MaxAttempts, "16")),
+		MaxAttempts: uint8(r.unsigned("check.max_attempts", k["max_attempts"], defaultMaxAttempts, 1, task.MaxAttempts, "16")),
 	}
 	var ways []*yaml.Node
 	for _, way := range []string{"replicate", "bound", "proof"} {
@@ -60,7 +61,7 @@ func (r *yamlReader) check(n *yaml.Node, f *JobFile) {
 	case k["proof"] != nil:
 		f.Check.Replicate = 1
 	default:
-		f.Check.Replicate = uint8(r.unsigned("check.replicate", k["replicate"], defaultReplicate, task.MaxReplicate, "2"))
+		f.Check.Replicate = uint8(r.unsigned("check.replicate", k["replicate"], defaultReplicate, 1, task.MaxReplicate, "2"))
 	}
 	if program := k["proof"]; program != nil {
 		f.Proof = &ProofFile{Program: r.file("check.proof", program, "verify.wasm"), Limits: r.limits("check.limits", k["limits"], quick(r.inherited(f, program)))}
@@ -144,7 +145,7 @@ func (r *yamlReader) reduce(n *yaml.Node, f *JobFile) *ReduceFile {
 		Command: r.command("reduce.command", k["command"], f),
 		Args:    r.Texts("reduce.args", k["args"], `["{level}", "{index}"]`),
 		Inputs:  r.inputs("reduce.inputs", k["inputs"]),
-		FanIn:   uint32(r.unsigned("reduce.fan_in", k["fan_in"], defaultFanIn, task.MaxFanIn, "16")),
+		FanIn:   uint32(r.unsigned("reduce.fan_in", k["fan_in"], defaultFanIn, 0, task.MaxFanIn, "16")),
 		Limits:  r.limits("reduce.limits", k["limits"], r.inherited(f, k["program"])),
 	}
 	d.App = r.secondApp(d.Program, f, "-reduce")
@@ -236,7 +237,7 @@ func (r *yamlReader) tolerance(n *yaml.Node) (t numeric.Tolerance) {
 	}
 	r.Number("compare.numeric.abs", k["abs"], &t.Abs, 0, math.MaxFloat64)
 	r.Number("compare.numeric.rel", k["rel"], &t.Rel, 0, math.MaxFloat64)
-	t.ULPs = r.unsigned("compare.numeric.ulps", k["ulps"], 0, 1<<52, "4")
+	t.ULPs = r.unsigned("compare.numeric.ulps", k["ulps"], 0, 0, 1<<52, "4")
 	return t
 }
 
@@ -282,11 +283,11 @@ func (r *yamlReader) signed(path string, n *yaml.Node, missing int64, example st
 	return 0
 }
 
-func (r *yamlReader) unsigned(path string, n *yaml.Node, missing, high uint64, example string) uint64 {
+func (r *yamlReader) unsigned(path string, n *yaml.Node, missing, low, high uint64, example string) uint64 {
 	if n == nil {
 		return missing
 	}
-	if v := r.Integer(path, n, new(big.Int), new(big.Int).SetUint64(high), "a whole number, such as "+example); v != nil {
+	if v := r.Integer(path, n, new(big.Int).SetUint64(low), new(big.Int).SetUint64(high), "a whole number, such as "+example); v != nil {
 		return v.Uint64()
 	}
 	return 0
@@ -294,10 +295,13 @@ func (r *yamlReader) unsigned(path string, n *yaml.Node, missing, high uint64, e
 
 // amount is a number with a unit, read by parse.
 func (r *yamlReader) amount(path string, n *yaml.Node, parse func(string) (uint64, error), missing uint64, want string) uint64 {
-	if n != nil {
-		if v, ok := r.Amount(path, n, parse, want); ok {
-			return v
-		}
+	if n == nil {
+		return missing
+	}
+	if !strings.ContainsFunc(n.Value, unicode.IsNumber) { // parse would take the whole text for a unit
+		r.Wrong(path, n, want)
+	} else if v, ok := r.Amount(path, n, parse, want); ok {
+		return v
 	}
 	return missing
 }
