@@ -1,7 +1,6 @@
 package publisher
 
 import (
-	"bytes"
 	"cmp"
 	"context"
 	"fmt"
@@ -60,7 +59,7 @@ func (j *JobFolder) lastLevel() uint8 { return j.Spec.Levels() - 1 }
 
 func (j *JobFolder) readResults(root *os.Root) (err error) {
 	all := outputsOf(j.Spec.Collect, j.Spec.Levels(), false)
-	last, offset := all[len(all)-1], int64(0)
+	last := all[len(all)-1]
 	for level := uint8(0); level <= last.level && err == nil; level++ {
 		err = readResults(root, resultsName(level), j.Spec.Count(level), func(l *ResultLine) error {
 			if l.Exit != 0 && j.Failure == "" {
@@ -73,11 +72,7 @@ func (j *JobFolder) readResults(root *os.Root) (err error) {
 				j.released[l.Index] = l.Files
 			}
 			for _, f := range l.Files {
-				at := place{name: last.folder(l.Index) + "/" + f.Name}
-				if last.inStdout(&f) {
-					at, offset = place{stdoutName, offset}, offset+f.Size
-				}
-				j.places[f.Digest] = at
+				j.places[f.Digest] = last.next(l.Index, &f)
 			}
 			return nil
 		})
@@ -89,21 +84,13 @@ func (j *JobFolder) readErrata(root *os.Root) error {
 	if j.Manifest.Errata == nil {
 		return nil
 	}
-	b, err := readRegular(root, errataLinesName, maxErrata)
-	for line := range bytes.Lines(b) {
-		e, err := decodeErratum(line, j.Spec)
-		if err != nil {
-			return fmt.Errorf("%s: %w", errataLinesName, err)
-		}
-		if e.Level != j.lastLevel() {
-			continue
-		}
+	return readErrata(root, j.Spec, j.lastLevel(), func(e ErratumLine) error {
 		j.corrected[e.Index] = e
 		for _, f := range e.Files {
 			j.places[f.Digest] = place{name: errataFolder(e.Level, e.Index) + "/" + f.Name}
 		}
-	}
-	return err
+		return nil
+	})
 }
 
 // Result is what the job gives to others, with the right results where there are errata.

@@ -32,7 +32,7 @@ func ReadResults(b []byte, tasks uint64) (lines []ResultLine, err error) {
 func EncodeResults(lines []ResultLine) []byte {
 	var b bytes.Buffer
 	for i := range lines {
-		if err := lines[i].encode(&b); err != nil {
+		if err := encodeLine(&b, &lines[i]); err != nil {
 			panic(err)
 		}
 	}

@@ -2,7 +2,6 @@ package publisher
 
 import (
 	"bufio"
-	"bytes"
 	"cmp"
 	"context"
 	"errors"
@@ -29,24 +28,21 @@ func (f *fetcher) outputs(ctx context.Context, o outputs, t *tally) error {
 	}
 	g, ctx := errgroup.WithContext(ctx)
 	g.SetLimit(f.parallel)
-	offset := int64(0)
 	err := f.eachResult(o.level, func(l *ResultLine) error {
 		for k, file := range l.Files {
 			if err := ctx.Err(); err != nil {
 				return err
 			}
 			w := wanted{job: f.job, level: o.level, index: l.Index, place: k, file: file}
+			at := o.next(l.Index, &file)
 			if o.inStdout(&file) {
-				at := offset
-				offset += file.Size
-				g.Go(func() error { return f.segment(ctx, all, at, w) })
+				g.Go(func() error { return f.segment(ctx, all, at.offset, w) })
 				continue
 			}
-			name := o.folder(l.Index) + "/" + file.Name
-			if err := f.dir.mkdirs(name); err != nil {
+			if err := f.dir.mkdirs(at.name); err != nil {
 				return err
 			}
-			g.Go(func() error { return f.file(ctx, name, w) })
+			g.Go(func() error { return f.file(ctx, at.name, w) })
 		}
 		return nil
 	})
@@ -69,9 +65,23 @@ type wanted struct {
 	provisional bool
 }
 
+// files brings all outputs of the task that w names into dir.
+func (f *fetcher) files(ctx context.Context, dir string, files task.OutputList, w wanted) error {
+	for w.place, w.file = range files {
+		name := dir + "/" + w.file.Name
+		if err := f.dir.mkdirs(name); err != nil {
+			return err
+		}
+		if err := f.file(ctx, name, w); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
 // file brings one output into a file of its own.
 func (f *fetcher) file(ctx context.Context, name string, w wanted) error {
-	if f.dir.holds(ctx, name, &w.file) {
+	if checkFile(ctx, f.dir.root, name, &w.file) == nil {
 		f.reused(&w.file)
 		return nil
 	}
@@ -80,15 +90,14 @@ func (f *fetcher) file(ctx context.Context, name string, w wanted) error {
 
 // segment brings one standard output into the file of all.
 func (f *fetcher) segment(ctx context.Context, all *stdoutFile, offset int64, w wanted) error {
-	if all.whole {
+	there := all.whole
+	if !there && !all.fresh {
+		got, err := hashRange(ctx, all.file, offset, w.file.Size)
+		there = err == nil && got == w.file.Digest
+	}
+	if there {
 		f.reused(&w.file)
 		return nil
-	}
-	if !all.fresh {
-		if got, err := hashRange(ctx, all.file, offset, w.file.Size); err == nil && got == w.file.Digest {
-			f.reused(&w.file)
-			return nil
-		}
 	}
 	if err := f.download(ctx, io.NewOffsetWriter(all.file, offset), w); err != nil {
 		return fmt.Errorf("%s: %w", stdoutPartName, f.dir.explain(err))
@@ -176,17 +185,15 @@ func (f *fetcher) wholeStdout(ctx context.Context, o outputs, t *tally) bool {
 	if info, err := file.Stat(); err != nil || info.Size() != t.stdout {
 		return false
 	}
-	offset := int64(0)
 	err = f.eachResult(o.level, func(l *ResultLine) error {
 		for _, want := range l.Files {
 			if !o.inStdout(&want) {
 				continue
 			}
-			got, err := hashRange(ctx, file, offset, want.Size)
+			got, err := hashRange(ctx, file, o.next(l.Index, &want).offset, want.Size)
 			if err != nil || got != want.Digest {
 				return errNotThere
 			}
-			offset += want.Size
 		}
 		return nil
 	})
@@ -261,24 +268,9 @@ func (f *fetcher) pages(ctx context.Context, level uint8, t *tally, w io.Writer)
 		f.meter.count(func(p *Progress) { p.Results += uint64(len(page.Results)) })
 		return page, err
 	}
-	return writeResults(w, func(fn func(*ResultLine) error) error { return readPages(ask, t, fn) })
-}
-
-// writeResults writes results, one a line.
-func writeResults(w io.Writer, results resultWalk) error {
 	out := bufio.NewWriterSize(w, copyBuffer)
-	var line bytes.Buffer
-	err := results(func(l *ResultLine) error {
-		if err := l.encode(&line); err != nil {
-			return err
-		}
-		_, err := line.WriteTo(out)
-		return err
-	})
-	if err != nil {
-		return err
-	}
-	return out.Flush()
+	err := readPages(ask, t, func(l *ResultLine) error { return encodeLine(out, l) })
+	return cmp.Or(err, out.Flush())
 }
 
 // readPages asks for all pages of a level. It checks and counts each result before fn gets it.

@@ -79,9 +79,7 @@ func (d *folder) inspect(mine func(*Manifest) error) error {
 		return fmt.Errorf("%w: %s: %w", ErrFolder, d.path, err)
 	}
 	m, _, err := readManifest(d.root)
-	if errors.Is(err, fs.ErrNotExist) {
-		m = nil
-	} else if err != nil && m == nil {
+	if m == nil && !errors.Is(err, fs.ErrNotExist) {
 		return fmt.Errorf("%w: %s: %s is damaged (%w), so the job it belongs to is unknown; fetch into a new directory",
 			ErrFolder, d.path, manifestName, err)
 	}
@@ -120,15 +118,10 @@ func (d *folder) unlock() {
 	}
 }
 
-func (d *folder) part() (*os.File, string, error) {
-	name := fmt.Sprintf("%s/%d", partsName, d.parts.Add(1))
-	f, err := d.root.OpenFile(name, os.O_RDWR|os.O_CREATE|os.O_EXCL, 0o644)
-	return f, name, err
-}
-
 // replace writes a file whole or not at all. With sync, it is on the disk when replace returns.
 func (d *folder) replace(name string, sync bool, fill func(io.Writer) error) error {
-	f, part, err := d.part()
+	part := fmt.Sprintf("%s/%d", partsName, d.parts.Add(1))
+	f, err := d.root.OpenFile(part, os.O_RDWR|os.O_CREATE|os.O_EXCL, 0o644)
 	if err != nil {
 		return d.explain(err)
 	}
@@ -196,19 +189,27 @@ func (d *folder) removeEmpty(dir string) {
 	}
 }
 
-// holds reports whether a file is there with the right bytes.
-func (d *folder) holds(ctx context.Context, name string, want *task.OutputFile) bool {
-	f, err := openRegular(d.root, name)
+var errModified = errors.New("the file was modified")
+
+// checkFile returns nil if a file is there with the right bytes, and an error wrapping errModified if it has others.
+func checkFile(ctx context.Context, root *os.Root, name string, want *task.OutputFile) error {
+	f, err := openRegular(root, name)
 	if err != nil {
-		return false
+		return err
 	}
 	defer f.Close()
 	info, err := f.Stat()
-	if err != nil || info.Size() != want.Size {
-		return false
+	if err != nil {
+		return err
+	}
+	if info.Size() != want.Size {
+		return fmt.Errorf("%w: its size is %d bytes, expected %d", errModified, info.Size(), want.Size)
 	}
 	got, err := hashRange(ctx, f, 0, want.Size)
-	return err == nil && got == want.Digest
+	if err == nil && got != want.Digest {
+		return fmt.Errorf("%w: its digest is %s, expected %s", errModified, got, want.Digest)
+	}
+	return err
 }
 
 // openRegular opens an ordinary file. Links are refused, and pipes, which could block for ever.
@@ -296,6 +297,16 @@ type outputs struct {
 	level  uint8
 	concat bool // standard outputs are segments of one file
 	folder func(index uint64) string
+	offset int64 // of the next standard output in the file of all
+}
+
+// next returns where an output lies. It must be called once for each standard output, in task order.
+func (o *outputs) next(index uint64, f *task.OutputFile) place {
+	if !o.inStdout(f) {
+		return place{name: o.folder(index) + "/" + f.Name}
+	}
+	o.offset += f.Size
+	return place{stdoutName, o.offset - f.Size}
 }
 
 // outputsOf are the levels whose outputs a folder holds.

@@ -1,7 +1,6 @@
 package publisher
 
 import (
-	"bytes"
 	"cmp"
 	"context"
 	"errors"
@@ -44,21 +43,20 @@ func ReadTable(dir string, r table.Reader) (t table.Table, m *Manifest, err erro
 	return t, m, err
 }
 
-// tableReader fills the rows of a table from a folder.
-type tableReader struct {
-	root   *os.Root
-	reader table.Reader
-	rows   []table.Row
-	offset int64 // of the next standard output in the file of all
-}
-
+// tableOf fills the rows of a table from a folder. Corrected results replace those that turned out to be wrong.
 func tableOf(ctx context.Context, root *os.Root, m *Manifest, spec *task.JobSpec, reader table.Reader) (table.Table, error) {
 	rows, err := table.Rows(m.Job, spec, func(d task.Digest) ([]byte, error) { return readIndex(root, d) })
-	r := tableReader{root: root, reader: reader, rows: rows}
+	fill := func(index uint64, result table.Result, files task.OutputList, o *outputs) error {
+		return reader.ReadOutputs(&rows[index], result, files, func(k int) (io.Reader, error) {
+			at := o.next(index, &files[k])
+			file, err := openRegular(root, at.name)
+			return fileSection{io.NewSectionReader(file, at.offset, files[k].Size), file}, err
+		})
+	}
 	results := func(name string, o outputs) error {
 		return readResults(root, name, spec.Count(0), func(l *ResultLine) error {
 			result := table.Result{Exit: l.Exit, Why: l.Why, Provisional: name == provisionalLinesName}
-			return cmp.Or(ctx.Err(), r.fill(l.Index, result, l.Files, o))
+			return cmp.Or(ctx.Err(), fill(l.Index, result, l.Files, &o))
 		})
 	}
 	if err == nil && m.Provisional != nil {
@@ -68,48 +66,16 @@ func tableOf(ctx context.Context, root *os.Root, m *Manifest, spec *task.JobSpec
 		err = results(resultsName(0), outputsOf(spec.Collect, 1, false)[0])
 	}
 	if err == nil && m.Errata != nil {
-		err = r.correct(spec)
+		right := &outputs{folder: func(i uint64) string { return errataFolder(0, i) }}
+		err = readErrata(root, spec, 0, func(e ErratumLine) error { return fill(e.Index, table.Result{Exit: e.Now.Exit}, e.Files, right) })
 	}
-	return table.Table{Rows: r.rows}, err
-}
-
-// fill reads what a task printed into its row.
-func (r *tableReader) fill(index uint64, result table.Result, files task.OutputList, o outputs) error {
-	return r.reader.ReadOutputs(&r.rows[index], result, files, func(k int) (io.Reader, error) {
-		f := &files[k]
-		name, at := o.folder(index)+"/"+f.Name, int64(0)
-		if o.inStdout(f) {
-			name, at = stdoutName, r.offset
-			r.offset += f.Size
-		}
-		file, err := openRegular(r.root, name)
-		return fileSection{io.NewSectionReader(file, at, f.Size), file}, err
-	})
+	return table.Table{Rows: rows}, err
 }
 
 // fileSection is a part of an open file.
 type fileSection struct {
 	*io.SectionReader
 	io.Closer
-}
-
-// correct puts right results in the place of those that turned out to be wrong.
-func (r *tableReader) correct(spec *task.JobSpec) error {
-	b, err := readRegular(r.root, errataLinesName, maxErrata)
-	if err != nil {
-		return err
-	}
-	right := outputs{folder: func(i uint64) string { return errataFolder(0, i) }}
-	for line := range bytes.Lines(b) {
-		e, err := decodeErratum(line, spec)
-		if err == nil && e.Level == 0 {
-			err = r.fill(e.Index, table.Result{Exit: e.Now.Exit}, e.Files, right)
-		}
-		if err != nil {
-			return fmt.Errorf("%s: %w", errataLinesName, err)
-		}
-	}
-	return nil
 }
 
 // maxIndexFile bounds the list of an index's pages, and each page, in bytes.
@@ -200,7 +166,7 @@ func (v *verifier) table(ctx context.Context, m *Manifest, spec *task.JobSpec, e
 	}
 	if err != nil {
 		v.report.add(TableName, "cannot regenerate the table: %v", err)
-	} else if dir := (folder{root: v.root}); !dir.holds(ctx, TableName, &task.OutputFile{Size: want.Size, Digest: want.Digest}) {
+	} else if checkFile(ctx, v.root, TableName, &task.OutputFile{Size: want.Size, Digest: want.Digest}) != nil {
 		v.report.add(TableName, "the table is missing or does not match the outputs")
 	}
 	return ctx.Err()

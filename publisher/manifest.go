@@ -1,13 +1,11 @@
 package publisher
 
 import (
-	"bufio"
 	"bytes"
 	"cmp"
 	"encoding/json"
 	"errors"
 	"fmt"
-	"io"
 	"os"
 	"strings"
 
@@ -253,59 +251,17 @@ func (l *ResultLine) leaf() []byte {
 // maxResultLine is in bytes: MaxOutputFiles names, digests and sizes take 400 KiB.
 const maxResultLine = 1 << 20
 
-// encode is the line's one form, with the newline behind it.
-func (l *ResultLine) encode(b *bytes.Buffer) error {
-	return encodeLine(b, l)
-}
-
 var errBadLine = errors.New("invalid line")
 
-// resultReader reads results line by line, in the one form that encode gives them.
-type resultReader struct {
-	lines *bufio.Scanner
-	line  uint64 // number of the last line, from 1
-	form  bytes.Buffer
-}
-
-func newResultReader(r io.Reader) *resultReader {
-	lines := bufio.NewScanner(r)
-	lines.Buffer(make([]byte, 32<<10), maxResultLine)
-	lines.Split(func(b []byte, end bool) (int, []byte, error) {
-		if i := bytes.IndexByte(b, '\n') + 1; i > 0 {
-			return i, b[:i], nil
-		}
-		if end && len(b) > 0 {
-			return 0, nil, fmt.Errorf("%w: unexpected end of file", errBadLine)
-		}
-		return 0, nil, nil
-	})
-	return &resultReader{lines: lines}
-}
-
-// next returns the next line, or io.EOF behind the last.
-func (r *resultReader) next() (l ResultLine, err error) {
-	r.line++
-	if !r.lines.Scan() {
-		switch err := r.lines.Err(); {
-		case err == nil:
-			return l, io.EOF
-		case errors.Is(err, bufio.ErrTooLong):
-			return l, fmt.Errorf("line %d: %w: longer than %d bytes", r.line, errBadLine, maxResultLine)
-		case errors.Is(err, errBadLine):
-			return l, fmt.Errorf("line %d: %w", r.line, err)
-		default:
-			return l, err
-		}
+// scanWholeLines is a bufio.SplitFunc that keeps each newline, and rejects a last line without one.
+func scanWholeLines(b []byte, end bool) (int, []byte, error) {
+	if i := bytes.IndexByte(b, '\n') + 1; i > 0 {
+		return i, b[:i], nil
 	}
-	b := r.lines.Bytes()
-	if err := json.Unmarshal(b, &l); err != nil {
-		return l, fmt.Errorf("line %d: %w: %w", r.line, errBadLine, err)
+	if end && len(b) > 0 {
+		return 0, nil, fmt.Errorf("%w: unexpected end of file", errBadLine)
 	}
-	r.form.Reset()
-	if err := l.encode(&r.form); err != nil || !bytes.Equal(r.form.Bytes(), b) {
-		return l, fmt.Errorf("line %d: %w: not in the format that sheaf job fetch writes", r.line, errBadLine)
-	}
-	return l, nil
+	return 0, nil, nil
 }
 
 // readFinishedManifest returns the manifest of a job's directory, or an error if it is damaged or unfinished.

@@ -1,6 +1,8 @@
 package publisher
 
 import (
+	"bufio"
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -103,12 +105,12 @@ func (f *fetcher) askProvisional(ctx context.Context, source ProvisionalSource, 
 func (f *fetcher) listProvisional(results resultWalk) (*ManifestProvisional, error) {
 	listed, sum := map[uint64]task.Digest{}, hashing.New()
 	err := f.dir.replace(provisionalLinesName, true, func(w io.Writer) error {
-		err := writeResults(io.MultiWriter(w, sum), func(write func(*ResultLine) error) error {
-			return results(func(l *ResultLine) error {
-				listed[l.Index] = l.Output
-				return write(l)
-			})
+		out := bufio.NewWriterSize(io.MultiWriter(w, sum), copyBuffer)
+		err := results(func(l *ResultLine) error {
+			listed[l.Index] = l.Output
+			return encodeLine(out, l)
 		})
+		err = cmp.Or(err, out.Flush())
 		if err != nil {
 			return err
 		}
@@ -149,7 +151,7 @@ func (f *fetcher) provisionalOutputs(ctx context.Context) (gone taskSet, err err
 	g.SetLimit(f.parallel)
 	err = f.eachProvisional(func(l *ResultLine) error {
 		g.Go(func() error {
-			err := f.provisionalFiles(ctx, l)
+			err := f.files(ctx, provisionalFolder(l.Index), l.Files, wanted{job: f.job, index: l.Index, provisional: true})
 			if !f.takenBack(err) {
 				return err
 			}
@@ -166,19 +168,6 @@ func (f *fetcher) provisionalOutputs(ctx context.Context) (gone taskSet, err err
 	return gone, err
 }
 
-func (f *fetcher) provisionalFiles(ctx context.Context, l *ResultLine) error {
-	for k, file := range l.Files {
-		name := provisionalFolder(l.Index) + "/" + file.Name
-		if err := f.dir.mkdirs(name); err != nil {
-			return err
-		}
-		if err := f.file(ctx, name, wanted{job: f.job, index: l.Index, place: k, file: file, provisional: true}); err != nil {
-			return err
-		}
-	}
-	return nil
-}
-
 // takenBack reports whether a download failed as it does when the task has no result any more, or another one. Only a
 // job with a bound takes results back.
 func (f *fetcher) takenBack(err error) bool {
@@ -190,7 +179,7 @@ func (f *fetcher) open(ctx context.Context, w wanted) (io.ReadCloser, error) {
 	if w.provisional {
 		return f.source.(ProvisionalSource).AcceptedOutput(ctx, w.job, w.index, w.place)
 	}
-	if name := provisionalFolder(w.index) + "/" + w.file.Name; f.dir.holds(ctx, name, &w.file) {
+	if name := provisionalFolder(w.index) + "/" + w.file.Name; checkFile(ctx, f.dir.root, name, &w.file) == nil {
 		f.meter.count(func(p *Progress) { p.Reused++ })
 		return openRegular(f.dir.root, name)
 	}

@@ -1,12 +1,14 @@
 package publisher
 
 import (
+	"bufio"
 	"bytes"
 	"context"
 	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
+	"os"
 	"slices"
 	"strconv"
 	"strings"
@@ -142,28 +144,40 @@ func (t *tally) root() task.Digest {
 	return t.tree.Root()
 }
 
-// tallyResults reads a whole file of results, and gives each line to fn.
+// tallyResults reads a whole file of results, in the one form that encodeLine gives them, and passes each line to fn.
 func tallyResults(r io.Reader, tasks uint64, fn func(*ResultLine) error) (*tally, error) {
-	t := &tally{tasks: tasks}
-	lines := newResultReader(r)
-	for {
-		l, err := lines.next()
-		if err == io.EOF {
-			return t, nil
+	t, lines := &tally{tasks: tasks}, bufio.NewScanner(r)
+	lines.Buffer(make([]byte, 32<<10), maxResultLine)
+	lines.Split(scanWholeLines)
+	var form bytes.Buffer
+	n := 1
+	for ; lines.Scan(); n++ {
+		l := &ResultLine{}
+		if err := json.Unmarshal(lines.Bytes(), l); err != nil {
+			return t, fmt.Errorf("line %d: %w: %w", n, errBadLine, err)
 		}
-		if err != nil {
-			return t, err
+		form.Reset()
+		if encodeLine(&form, l) != nil || !bytes.Equal(form.Bytes(), lines.Bytes()) {
+			return t, fmt.Errorf("line %d: %w: not in the format that sheaf job fetch writes", n, errBadLine)
 		}
-		if err := t.add(&l); err != nil {
-			return t, fmt.Errorf("line %d: %w", lines.line, err)
+		if err := t.add(l); err != nil {
+			return t, fmt.Errorf("line %d: %w", n, err)
 		}
 		if fn == nil {
 			continue
 		}
-		if err := fn(&l); err != nil {
+		if err := fn(l); err != nil {
 			return t, err
 		}
 	}
+	err := lines.Err()
+	if errors.Is(err, bufio.ErrTooLong) {
+		err = fmt.Errorf("%w: longer than %d bytes", errBadLine, maxResultLine)
+	}
+	if errors.Is(err, errBadLine) {
+		err = fmt.Errorf("line %d: %w", n, err)
+	}
+	return t, err
 }
 
 // Results that turned out to be wrong after their release stay in a fetched folder, as the job's root is over them. The
@@ -194,6 +208,24 @@ func decodeErratum(line []byte, spec *task.JobSpec) (e ErratumLine, err error) {
 		return e, err
 	}
 	return e, e.check(spec)
+}
+
+// readErrata calls fn for each corrected result of a level.
+func readErrata(root *os.Root, spec *task.JobSpec, level uint8, fn func(ErratumLine) error) error {
+	b, err := readRegular(root, errataLinesName, maxErrata)
+	if err != nil {
+		return err
+	}
+	for line := range bytes.Lines(b) {
+		e, err := decodeErratum(line, spec)
+		if err == nil && e.Level == level {
+			err = fn(e)
+		}
+		if err != nil {
+			return fmt.Errorf("%s: %w", errataLinesName, err)
+		}
+	}
+	return nil
 }
 
 // check refuses a line that cannot be.
@@ -253,28 +285,23 @@ func (f *fetcher) erratum(ctx context.Context, v protocol.ErratumView, held []ou
 	if err := e.check(f.spec); err != nil {
 		return nil, wrongAnswer("%v", err)
 	}
-	for k, file := range e.Files {
-		if !holds(held, e.Level) {
-			break
-		}
-		name := errataFolder(e.Level, e.Index) + "/" + file.Name
-		if err := f.dir.mkdirs(name); err != nil {
-			return nil, err
-		}
-		f.meter.count(func(p *Progress) { p.AllFiles, p.AllBytes = p.AllFiles+1, p.AllBytes+file.Size })
-		if err := f.file(ctx, name, wanted{job: v.By.Job, index: v.By.Task, place: k, file: file}); err != nil {
-			return nil, err
-		}
+	if !holds(held, e.Level) {
+		return e, nil
 	}
-	return e, nil
+	f.meter.count(func(p *Progress) {
+		p.AllFiles += uint64(len(e.Files))
+		p.AllBytes += e.Files.Size()
+	})
+	return e, f.files(ctx, errataFolder(e.Level, e.Index), e.Files, wanted{job: v.By.Job, index: v.By.Task})
 }
 
 func holds(held []outputs, level uint8) bool {
 	return slices.ContainsFunc(held, func(o outputs) bool { return o.level == level })
 }
 
-func encodeLine(b *bytes.Buffer, v any) error {
-	e := json.NewEncoder(b)
+// encodeLine writes a line's one form, with the newline.
+func encodeLine(w io.Writer, v any) error {
+	e := json.NewEncoder(w)
 	e.SetEscapeHTML(false)
 	return e.Encode(v)
 }

@@ -21,7 +21,6 @@ type outputCheck struct {
 	outputs
 	expected map[string]bool // names at the top of the folder
 
-	offset int64    // of the next standard output in the file of all
 	stdout *os.File // nil before it is needed, and where it cannot be read
 	opened bool
 	seen   taskSet // that have a folder
@@ -65,8 +64,7 @@ func (c *outputCheck) result(ctx context.Context, l *ResultLine) error {
 
 // segment checks a standard output in the file of all.
 func (c *outputCheck) segment(ctx context.Context, index uint64, f *task.OutputFile) error {
-	at := c.offset
-	c.offset += f.Size
+	at := c.next(index, f).offset
 	file := c.open()
 	if file == nil {
 		return ctx.Err()
@@ -180,8 +178,15 @@ func (c *outputCheck) files(ctx context.Context, dir string, want []task.OutputF
 			c.report.add(name, "it is missing")
 			continue
 		}
-		if err := c.file(ctx, name, &want[i]); err != nil {
-			return err
+		switch err := checkFile(ctx, c.root, name, &want[i]); {
+		case ctx.Err() != nil:
+			return ctx.Err()
+		case errors.Is(err, errModified):
+			c.report.add(name, "%v", err)
+		case err != nil:
+			c.unreadable(name, err)
+		default:
+			c.right(&want[i])
 		}
 	}
 	for _, name := range slices.Sorted(maps.Keys(there)) {
@@ -232,36 +237,6 @@ func (c *outputCheck) claim(name string, there map[string]fs.DirEntry) bool {
 		}
 	}
 	return false
-}
-
-// file checks one output that is a file of its own.
-func (c *outputCheck) file(ctx context.Context, name string, want *task.OutputFile) error {
-	f, err := openRegular(c.root, name)
-	if err != nil {
-		c.unreadable(name, err)
-		return nil
-	}
-	defer f.Close()
-	info, err := f.Stat()
-	if err == nil && info.Size() != want.Size {
-		c.report.add(name, "the file was modified: its size is %d bytes, expected %d", info.Size(), want.Size)
-		return nil
-	}
-	got := task.Digest{}
-	if err == nil {
-		got, err = hashRange(ctx, f, 0, want.Size)
-	}
-	switch {
-	case ctx.Err() != nil:
-		return ctx.Err()
-	case err != nil:
-		c.report.add(name, "it cannot be read: %v", err)
-	case got != want.Digest:
-		c.report.add(name, "the file was modified: its digest is %s, expected %s", got, want.Digest)
-	default:
-		c.right(want)
-	}
-	return nil
 }
 
 // maxEntries bounds how much of one folder is looked at: none that was fetched has as many.
