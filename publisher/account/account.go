@@ -29,6 +29,9 @@ type Account struct {
 	session *remote.Session
 }
 
+// sayFunc receives remarks for the user.
+type sayFunc = func(format string, args ...any)
+
 // New returns the account that a key belongs to.
 func New(r *remote.Remote, key ed25519.PrivateKey) *Account {
 	return &Account{Remote: r, Key: key, Config: Config{Logger: slog.New(slog.DiscardHandler)}, session: r.NewSession(key)}
@@ -81,34 +84,28 @@ func (a *Account) Publish(ctx context.Context, project, app string, program task
 // Submit uploads what a plan names, publishes its programs and submits it, to be done within some time unless that is
 // 0. It tells say what takes long or may surprise. It may be repeated: what is there is left as it is. A plan
 // without a project gets the one that is named after the account.
-func (a *Account) Submit(ctx context.Context, plan *publisher.Plan, within task.Millis, say func(format string, args ...any)) (task.JobID, error) {
+func (a *Account) Submit(ctx context.Context, plan *publisher.Plan, within task.Millis, say sayFunc) (task.JobID, error) {
 	plan.Project = cmp.Or(plan.Project, a.Name())
 	if err := a.checkKnown(ctx, plan); err != nil {
 		return task.JobID{}, err
 	}
-	if err := a.provide(ctx, plan.Project, plan.Blobs, say); err != nil {
-		return task.JobID{}, err
-	}
-	if err := a.publishAll(ctx, plan.Project, plan.Versions, []*task.JobSpec{&plan.Spec}, say); err != nil {
+	if err := a.provide(ctx, plan.Project, plan.Blobs, plan.Versions, []*task.JobSpec{&plan.Spec}, say); err != nil {
 		return task.JobID{}, err
 	}
 	return a.submit(ctx, protocol.PurposeSubmit, protocol.Submit{Project: plan.Project, Spec: protocol.EncodeSpec(&plan.Spec), Within: within, Keep: plan.Keep})
 }
 
 // SubmitChain is Submit for a chain. If the chain is an ordinary job, it is submitted as a job; only then does within apply.
-func (a *Account) SubmitChain(ctx context.Context, plan *publisher.ChainPlan, within task.Millis, say func(format string, args ...any)) (task.JobID, error) {
+func (a *Account) SubmitChain(ctx context.Context, plan *publisher.ChainPlan, within task.Millis, say sayFunc) (task.JobID, error) {
 	plan.Project = cmp.Or(plan.Project, a.Name())
 	if job := plan.Job(); job != nil {
 		return a.Submit(ctx, job, within, say)
-	}
-	if err := a.provide(ctx, plan.Project, plan.Blobs, say); err != nil {
-		return task.JobID{}, err
 	}
 	var jobs []*task.JobSpec
 	for i := range plan.Chain.Steps {
 		jobs = append(jobs, &plan.Chain.Steps[i].Job)
 	}
-	if err := a.publishAll(ctx, plan.Project, plan.Versions, jobs, say); err != nil {
+	if err := a.provide(ctx, plan.Project, plan.Blobs, plan.Versions, jobs, say); err != nil {
 		return task.JobID{}, err
 	}
 	id, err := a.submit(ctx, protocol.PurposeSubmitChain, protocol.SubmitChain{Project: plan.Project, Chain: protocol.EncodeChain(&plan.Chain), Keep: plan.Keep})
@@ -118,18 +115,33 @@ func (a *Account) SubmitChain(ctx context.Context, plan *publisher.ChainPlan, wi
 	return id, err
 }
 
-// provide makes a project, and uploads what its jobs need.
-func (a *Account) provide(ctx context.Context, project string, blobs []publisher.Blob, say func(format string, args ...any)) error {
+// provide makes a project, uploads what its jobs need, and publishes their programs. The jobs get the meters that
+// MeterFor chooses.
+func (a *Account) provide(ctx context.Context, project string, blobs []publisher.Blob, versions []publisher.Version, jobs []*task.JobSpec, say sayFunc) error {
 	if _, err := a.Call(ctx, protocol.PurposeCreateProject, protocol.CreateProject{Name: project, AccountName: a.Name()}); err != nil {
 		if protocol.HasCode(err, protocol.CodeConflict) {
 			err = fmt.Errorf("%w: change `project:` in the job file, or give the key of the project's owner with --account", err)
 		}
 		return err
 	}
-	for i := range blobs {
-		b := &blobs[i]
+	for _, b := range blobs {
 		if err := a.upload(ctx, b, say); err != nil {
 			return fmt.Errorf("uploading %s: %w", b.What, err)
+		}
+	}
+	for _, v := range versions {
+		meter, err := a.MeterFor(ctx, project, v, say)
+		if err != nil {
+			return err
+		}
+		_, err = a.Publish(ctx, project, v.App, v.Program, meter)
+		if protocol.HasCode(err, protocol.CodeConflict) { // a job names the program itself, so it does with the other name
+			say("The program for app %s is already published in project %s under a different name, and keeps that name.", v.App, project)
+		} else if err != nil {
+			return err
+		}
+		for _, job := range jobs {
+			replaceMeter(job, v, meter)
 		}
 	}
 	return nil
@@ -147,7 +159,7 @@ func (a *Account) submit(ctx context.Context, purpose protocol.Purpose, payload 
 const large = 1 << 20
 
 // upload stores a blob, unless a public one is there: that much anyone may know.
-func (a *Account) upload(ctx context.Context, b *publisher.Blob, say func(format string, args ...any)) error {
+func (a *Account) upload(ctx context.Context, b publisher.Blob, say sayFunc) error {
 	if b.Size > large {
 		err := a.Remote.Download(ctx, b.Digest, 0, 1, io.Discard)
 		if err == nil {

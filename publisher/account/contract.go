@@ -14,7 +14,7 @@ import (
 // MeterFor is the meter to publish a version with. Where w2 is only Sheaf's own choice, it gives way to w1 if the
 // program is published under that alone, or the cluster knows nothing else: so jobs that ran before run as they did, on
 // the same volunteers. It tells say when it does.
-func (a *Account) MeterFor(ctx context.Context, project string, v publisher.Version, say func(format string, args ...any)) (uint16, error) {
+func (a *Account) MeterFor(ctx context.Context, project string, v publisher.Version, say sayFunc) (uint16, error) {
 	if v.Asked || wasm.ContractOf(v.Meter) != wasm.W2 {
 		return v.Meter, nil
 	}
@@ -54,26 +54,6 @@ func (a *Account) checkKnown(ctx context.Context, plan *publisher.Plan) error {
 		return err
 	}
 	return errors.New("the cluster does not support the stdin, image and keep settings yet; ask its operator to upgrade it, or use sheaf job run")
-}
-
-// publishAll publishes versions with the meters that MeterFor says, and gives these to the jobs that name them.
-func (a *Account) publishAll(ctx context.Context, project string, versions []publisher.Version, jobs []*task.JobSpec, say func(format string, args ...any)) error {
-	for _, v := range versions {
-		meter, err := a.MeterFor(ctx, project, v, say)
-		if err != nil {
-			return err
-		}
-		_, err = a.Publish(ctx, project, v.App, v.Program, meter)
-		if protocol.HasCode(err, protocol.CodeConflict) { // a job names the program itself, so it does with the other name
-			say("The program for app %s is already published in project %s under a different name, and keeps that name.", v.App, project)
-		} else if err != nil {
-			return err
-		}
-		for _, job := range jobs {
-			replaceMeter(job, v, meter)
-		}
-	}
-	return nil
 }
 
 func replaceMeter(job *task.JobSpec, v publisher.Version, meter uint16) {
