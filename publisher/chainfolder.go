@@ -143,26 +143,18 @@ func CreateChainFolder(dir string, m ChainManifest, chain *task.Chain) (_ *Chain
 }
 
 func (f *ChainFolder) inspect(d *folder) error {
-	entries, err := readFolder(d.root, ".")
-	if err != nil {
-		return fmt.Errorf("%w: %s: %w", ErrFolder, d.path, err)
-	}
 	old, err := readChainManifest(d.root)
-	if err != nil && !errors.Is(err, fs.ErrNotExist) {
+	if errors.Is(err, fs.ErrNotExist) {
+		return d.holdsOnly(isScratch)
+	} else if err != nil {
 		return fmt.Errorf("%w: %s: %s is damaged (%w), so the chain it belongs to is unknown; choose a new directory", ErrFolder, d.path, chainManifestName, err)
 	}
-	own := []string{lockName, partsName}
-	if old != nil {
-		own = append(own, chainManifestName, chainSpecName, stepsName, resultName)
-	}
-	for _, e := range entries {
-		if !slices.Contains(own, e.Name()) && !litter(e.Name()) {
-			return fmt.Errorf("%w: %s contains other files, such as %q; choose a new directory", ErrFolder, d.path, clip(e.Name()))
-		}
-	}
+	err = d.holdsOnly(func(name string) bool {
+		return isScratch(name) || slices.Contains([]string{chainManifestName, chainSpecName, stepsName, resultName}, name)
+	})
 	m := &f.Manifest
-	if old == nil || old.Cluster == m.Cluster && (old.Chain == m.Chain || m.Cluster == task.ClusterID{} && old.Name == m.Name) {
-		return nil
+	if err != nil || old.Cluster == m.Cluster && (old.Chain == m.Chain || m.Cluster == task.ClusterID{} && old.Name == m.Name) {
+		return err
 	}
 	return fmt.Errorf("%w: %s contains a different chain, %s (%q); choose a new directory", ErrFolder, d.path, old.Chain, clip(old.Name))
 }

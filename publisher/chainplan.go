@@ -156,15 +156,12 @@ func (p *ChainPlan) add(job *Plan, stored map[task.Digest]bool) {
 // chooseKeep takes the longest keep that a step names, if each final step names one: the keep of what only prepares a
 // result must not delete that result.
 func (p *ChainPlan) chooseKeep() {
-	read := map[string]bool{}
-	for i, step := range p.Chain.Steps {
-		p.Keep = max(p.Keep, p.steps[i].Keep)
-		for _, l := range step.After {
-			read[l.Name] = read[l.Name] || l.Job.IsZero()
-		}
+	for _, step := range p.steps {
+		p.Keep = max(p.Keep, step.Keep)
 	}
+	final := FinalSteps(&p.Chain)
 	for i, step := range p.Chain.Steps {
-		if p.Keep > 0 && p.steps[i].Keep == 0 && !read[step.Name] {
+		if p.Keep > 0 && p.steps[i].Keep == 0 && slices.Contains(final, step.Name) {
 			p.Keep = 0
 			p.Warnings = append(p.Warnings, fmt.Sprintf("the keep setting is ignored: a chain's results are deleted together, and its final step, %s, does not set keep", step.Name))
 		}

@@ -58,10 +58,9 @@ type Fetched struct {
 // goes on from there.
 func Fetch(ctx context.Context, source Source, job task.JobID, dir string, options FetchOptions) (*Fetched, error) {
 	f, err := newFetcher(ctx, source, job, options)
-	if err != nil {
-		return nil, fmt.Errorf("fetch job %s: %w", job, err)
+	if err == nil {
+		f.dir, err = openFolder(dir, f.inspect)
 	}
-	f.dir, err = openFolder(dir, func(d *folder) error { return d.inspect(f.mayWrite) })
 	if err != nil {
 		return nil, fmt.Errorf("fetch job %s: %w", job, err)
 	}
@@ -132,8 +131,6 @@ func (f *fetcher) mayWrite(old *Manifest) error {
 		return fmt.Errorf("%w: it %s; fetch into a new directory", ErrFolder, fmt.Sprintf(format, args...))
 	}
 	switch {
-	case old == nil:
-		return nil
 	case old.Cluster != f.manifest.Cluster || old.Job != f.job:
 		return bad("contains job %s (%q) from cluster %s", old.Job, clip(old.Name), old.Cluster)
 	case old.SpecDigest != f.manifest.SpecDigest:
@@ -157,7 +154,7 @@ func (f *fetcher) run(ctx context.Context) error {
 			p.AllResults += f.spec.Count(level)
 		}
 	})
-	m := *f.manifest
+	m := f.manifest
 	// Before the results: so there are results of every task that has evidence.
 	var err error
 	if m.Evidence, err = f.evidence(ctx); err != nil {
@@ -171,22 +168,20 @@ func (f *fetcher) run(ctx context.Context) error {
 		}
 		m.Levels, tallies[level] = append(m.Levels, *l), t
 	}
-	if err := f.checkRoots(&m); err != nil {
+	if err := f.checkRoots(m); err != nil {
 		return err
 	}
 	f.tasks = tallies[0]
 	for _, t := range tallies[1:] {
 		f.unreduced += t.errors + t.failed
+		f.reduced = t.files // only the last level's outputs are fetched
 	}
-	for _, o := range all {
-		if o.level > 0 {
-			f.reduced = tallies[o.level].files
-		}
-		f.meter.count(func(p *Progress) {
+	f.meter.count(func(p *Progress) {
+		for _, o := range all {
 			p.AllFiles += tallies[o.level].files
 			p.AllBytes += tallies[o.level].bytes
-		})
-	}
+		}
+	})
 	for _, o := range all {
 		if err := f.outputs(ctx, o, tallies[o.level]); err != nil {
 			return err
@@ -198,11 +193,10 @@ func (f *fetcher) run(ctx context.Context) error {
 	if m.Provisional, err = f.provisional(ctx); err != nil {
 		return fmt.Errorf("provisional results: %w", err)
 	}
-	if err := f.table(ctx, &m); err != nil {
+	if err := f.table(ctx, m); err != nil {
 		return fmt.Errorf("results table: %w", err)
 	}
 	m.Finished = true
-	f.manifest = &m
 	return f.writeManifest()
 }
 
@@ -266,7 +260,7 @@ func sameRoot(what string, stated, got task.Digest) error {
 // hashRange is the digest of a part of a file. A part that ends early is io.ErrUnexpectedEOF.
 func hashRange(ctx context.Context, r io.ReaderAt, offset, size int64) (task.Digest, error) {
 	sum := hashing.New()
-	n, err := io.CopyBuffer(sum, reading(ctx, io.NewSectionReader(r, offset, size)), make([]byte, min(copyBuffer, max(1, size))))
+	n, err := io.CopyBuffer(sum, contextReader{ctx, io.NewSectionReader(r, offset, size)}, make([]byte, min(copyBuffer, max(1, size))))
 	if err == nil && n != size {
 		err = io.ErrUnexpectedEOF
 	}

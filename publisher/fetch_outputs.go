@@ -18,13 +18,13 @@ import (
 )
 
 func (f *fetcher) outputs(ctx context.Context, o outputs, t *tally) error {
-	var all *stdoutFile
-	if o.concat {
+	var all stdoutFile
+	if o.concat && !f.wholeStdout(ctx, o, t) {
 		var err error
-		if all, err = f.openStdout(ctx, o, t); err != nil {
+		if all, err = f.openStdout(t.stdout); err != nil {
 			return err
 		}
-		defer all.abandon()
+		defer all.file.Close() // after an error, what is there is left for the next fetch
 	}
 	g, ctx := errgroup.WithContext(ctx)
 	g.SetLimit(f.parallel)
@@ -49,10 +49,14 @@ func (f *fetcher) outputs(ctx context.Context, o outputs, t *tally) error {
 	if e := g.Wait(); e != nil {
 		return e // the first fault; err is at most the end that it put to the loop
 	}
-	if err != nil || all == nil {
+	if err != nil || all.file == nil {
 		return err
 	}
-	return all.finish()
+	err = cmp.Or(all.file.Sync(), all.file.Close())
+	if err == nil {
+		err = f.dir.root.Rename(stdoutPartName, stdoutName)
+	}
+	return f.dir.explain(err)
 }
 
 type wanted struct {
@@ -89,8 +93,8 @@ func (f *fetcher) file(ctx context.Context, name string, w wanted) error {
 }
 
 // segment brings one standard output into the file of all.
-func (f *fetcher) segment(ctx context.Context, all *stdoutFile, offset int64, w wanted) error {
-	there := all.whole
+func (f *fetcher) segment(ctx context.Context, all stdoutFile, offset int64, w wanted) error {
+	there := all.file == nil
 	if !there && !all.fresh {
 		got, err := hashRange(ctx, all.file, offset, w.file.Size)
 		there = err == nil && got == w.file.Digest
@@ -137,44 +141,34 @@ func (f *fetcher) download(ctx context.Context, to io.Writer, w wanted) error {
 
 // stdoutFile is the file of all standard outputs. It is filled in any order, under another name.
 type stdoutFile struct {
-	dir   *folder
-	file  *os.File // nil once it is closed
-	whole bool     // an earlier fetch finished it, and it is right
+	file  *os.File // nil if an earlier fetch finished it, and it is right
 	fresh bool     // nothing of an earlier fetch is in it
 }
 
-// openStdout prepares the file. One of an earlier fetch is kept if all of it is right, else mended.
-func (f *fetcher) openStdout(ctx context.Context, o outputs, t *tally) (*stdoutFile, error) {
+// openStdout prepares the file. If an earlier fetch has left one, it will be repaired.
+func (f *fetcher) openStdout(size int64) (s stdoutFile, err error) {
 	root := f.dir.root
-	if f.wholeStdout(ctx, o, t) {
-		return &stdoutFile{dir: f.dir, whole: true}, nil
-	}
 	if _, err := root.Lstat(stdoutName); err == nil {
 		if err := root.Rename(stdoutName, stdoutPartName); err != nil {
-			return nil, err
+			return s, err
 		}
 	}
 	info, err := root.Lstat(stdoutPartName)
-	fresh := errors.Is(err, fs.ErrNotExist)
+	s.fresh = errors.Is(err, fs.ErrNotExist)
 	if err == nil && !info.Mode().IsRegular() {
-		fresh, err = true, root.Remove(stdoutPartName)
+		s.fresh, err = true, root.Remove(stdoutPartName)
 	}
-	if err != nil && !fresh {
-		return nil, err
+	if err != nil && !s.fresh {
+		return s, err
 	}
-	file, err := root.OpenFile(stdoutPartName, os.O_RDWR|os.O_CREATE, 0o644)
-	if err != nil {
-		return nil, f.dir.explain(err)
+	if s.file, err = root.OpenFile(stdoutPartName, os.O_RDWR|os.O_CREATE, 0o644); err != nil {
+		return s, f.dir.explain(err)
 	}
-	s := &stdoutFile{dir: f.dir, file: file, fresh: fresh}
-	if err := file.Truncate(t.stdout); err != nil {
-		s.abandon()
-		return nil, f.dir.explain(err)
+	if err = s.file.Truncate(size); err != nil {
+		_ = s.file.Close()
 	}
-	return s, nil
+	return s, f.dir.explain(err)
 }
-
-var errNotThere = errors.New("not found")
 
 func (f *fetcher) wholeStdout(ctx context.Context, o outputs, t *tally) bool {
 	file, err := openRegular(f.dir.root, stdoutName)
@@ -192,31 +186,12 @@ func (f *fetcher) wholeStdout(ctx context.Context, o outputs, t *tally) bool {
 			}
 			got, err := hashRange(ctx, file, o.next(l.Index, &want).offset, want.Size)
 			if err != nil || got != want.Digest {
-				return errNotThere
+				return errModified
 			}
 		}
 		return nil
 	})
 	return err == nil
-}
-
-func (s *stdoutFile) finish() error {
-	if s.whole {
-		return nil
-	}
-	err := cmp.Or(s.file.Sync(), s.file.Close())
-	s.file = nil
-	if err == nil {
-		err = s.dir.root.Rename(stdoutPartName, stdoutName)
-	}
-	return s.dir.explain(err)
-}
-
-// abandon leaves what is there for the next fetch.
-func (s *stdoutFile) abandon() {
-	if s.file != nil {
-		_ = s.file.Close()
-	}
 }
 
 func (f *fetcher) results(ctx context.Context, level uint8) (*ManifestLevel, *tally, error) {

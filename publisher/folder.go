@@ -71,32 +71,36 @@ func (d *folder) take(inspect func(*folder) error) error {
 	return err
 }
 
-// inspect refuses a folder that holds anything else than this job. mine says whether one with a manifest may be
-// written; a manifest that is nil means that there is none.
-func (d *folder) inspect(mine func(*Manifest) error) error {
+// inspect refuses a folder that holds anything else than this job.
+func (f *fetcher) inspect(d *folder) error {
+	m, _, err := readManifest(d.root)
+	if errors.Is(err, fs.ErrNotExist) {
+		return d.holdsOnly(isScratch)
+	} else if m == nil {
+		return fmt.Errorf("%w: %s: %s is damaged (%w), so the job it belongs to is unknown; fetch into a new directory",
+			ErrFolder, d.path, manifestName, err)
+	}
+	err = d.holdsOnly(func(name string) bool {
+		return ownName.MatchString(name) && (name != TableName || m.Spec.Collect == task.CollectTable)
+	})
+	return cmp.Or(err, f.mayWrite(m))
+}
+
+// isScratch reports whether a name may be in a folder before its manifest is written.
+func isScratch(name string) bool { return name == lockName || name == partsName }
+
+// holdsOnly refuses a folder with an entry for which own is false.
+func (d *folder) holdsOnly(own func(name string) bool) error {
 	entries, err := readFolder(d.root, ".")
 	if err != nil {
 		return fmt.Errorf("%w: %s: %w", ErrFolder, d.path, err)
 	}
-	m, _, err := readManifest(d.root)
-	if m == nil && !errors.Is(err, fs.ErrNotExist) {
-		return fmt.Errorf("%w: %s: %s is damaged (%w), so the job it belongs to is unknown; fetch into a new directory",
-			ErrFolder, d.path, manifestName, err)
-	}
 	for _, e := range entries {
-		name := e.Name()
-		known := ownName.MatchString(name)
-		switch {
-		case m == nil:
-			known = name == lockName || name == partsName
-		case name == TableName:
-			known = m.Spec.Collect == task.CollectTable
-		}
-		if !known && !litter(name) {
-			return fmt.Errorf("%w: %s contains other files, such as %q; choose a new directory", ErrFolder, d.path, clip(name))
+		if !own(e.Name()) && !litter(e.Name()) {
+			return fmt.Errorf("%w: %s contains other files, such as %q; choose a new directory", ErrFolder, d.path, clip(e.Name()))
 		}
 	}
-	return mine(m)
+	return nil
 }
 
 // close gives the folder up, and removes what only served the fetch.

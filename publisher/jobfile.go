@@ -200,7 +200,8 @@ func (f *JobFile) parse(b []byte) []Mistake {
 		known = append(known, Mistake{Line: m.Line, Text: m.Text})
 	}
 	if ext := filepath.Ext(f.Path); n == nil && (len(b) > MaxJobFile || ext != ".yaml" && ext != ".yml") || n != nil && n.Kind != yaml.MappingNode {
-		known = noJobFile(known[0])
+		known = known[:1] // most often, the user gave the job's data instead
+		known[0].Text = "this is not a job file: " + known[0].Text + ". A job file refers to your data, either as an input or as a file to split by lines, and starts like this:\n" + exampleJob
 	}
 	return append(known, f.validate(known)...)
 }
@@ -242,12 +243,6 @@ func (f *JobFile) read(r *yamlReader, n *yaml.Node) {
 	f.Slack = r.duration("slack", k["slack"], 0)
 	f.Keep = r.keep(k["keep"])
 	r.Flag("reuse", k["reuse"], &f.Reuse)
-}
-
-// noJobFile says what a job file is to somebody who gave another file: most often the data of a job.
-func noJobFile(m Mistake) []Mistake {
-	m.Text = "this is not a job file: " + m.Text + ". A job file refers to your data, either as an input or as a file to split by lines, and starts like this:\n" + exampleJob
-	return []Mistake{m}
 }
 
 // nameOf names a job without a name: by its folder if the file has the usual name, else by the file.

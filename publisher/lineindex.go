@@ -58,7 +58,7 @@ func BuildLineIndex(ctx context.Context, r io.Reader, perTask uint32, page func(
 
 func (x *lineIndexer) index(ctx context.Context, r io.Reader) (*LineIndex, error) {
 	whole := sha256.New()
-	if _, err := io.CopyBuffer(io.MultiWriter(whole, writeTo(x.add)), reading(ctx, r), make([]byte, copyBuffer)); err != nil {
+	if _, err := io.CopyBuffer(io.MultiWriter(whole, x), contextReader{ctx, r}, make([]byte, copyBuffer)); err != nil {
 		return nil, err
 	}
 	if err := x.finish(); err != nil {
@@ -92,10 +92,11 @@ func newLineIndexer(perTask uint32, offset uint64, emit func([]byte) error) *lin
 	return &lineIndexer{made: LineIndex{PerTask: perTask}, emit: emit, offset: offset, sum: sha256.New()}
 }
 
-func (x *lineIndexer) add(b []byte) error {
-	x.made.Size += int64(len(b))
+func (x *lineIndexer) Write(b []byte) (int, error) {
+	n := len(b)
+	x.made.Size += int64(n)
 	if x.made.Size > task.MaxInputSize {
-		return fmt.Errorf("%w: it is larger than %d bytes; split it into several files and submit a job for each", ErrLines, task.MaxInputSize)
+		return 0, fmt.Errorf("%w: it is larger than %d bytes; split it into several files and submit a job for each", ErrLines, task.MaxInputSize)
 	}
 	for len(b) > 0 {
 		taken := 0
@@ -112,16 +113,16 @@ func (x *lineIndexer) add(b []byte) error {
 		}
 		x.sum.Write(b[:taken])
 		if x.length += uint64(taken); x.length > MaxLineRange {
-			return x.tooLong()
+			return 0, x.tooLong()
 		}
 		b = b[taken:]
 		if x.lines == x.made.PerTask {
 			if err := x.cut(); err != nil {
-				return err
+				return 0, err
 			}
 		}
 	}
-	return nil
+	return n, nil
 }
 
 // tooLong says what to do about a group that is too large for a task.
@@ -298,7 +299,7 @@ func CheckPieces(ctx context.Context, list task.PieceList, file io.Reader, size 
 		return err
 	}
 	var l task.PieceLister
-	n, err := io.CopyBuffer(&l, io.LimitReader(reading(ctx, file), size+1), make([]byte, copyBuffer))
+	n, err := io.CopyBuffer(&l, io.LimitReader(contextReader{ctx, file}, size+1), make([]byte, copyBuffer))
 	if err != nil {
 		return err
 	}

@@ -231,7 +231,7 @@ func (l *list) from(f io.ReaderAt, at int64) (io.Reader, error) {
 }
 
 // open is the text as an upload reads it.
-func (l *list) open() (io.ReadCloser, error) {
+func (l *list) open(context.Context) (io.ReadCloser, error) {
 	f, err := l.local.reopen()
 	if err != nil || l.plain {
 		return f, err
@@ -284,9 +284,9 @@ func (t *listText) Close() error { return t.file.Close() }
 
 // blobs cuts the list by its lines in one pass. Pages of the index are not kept: a job may have gigabytes of them. Each
 // is made anew from its part of the text when it is uploaded.
-func (l *list) blobs(ctx context.Context, count func(int)) (x *LineIndex, all []Blob, notes []string, err error) {
+func (l *list) blobs(ctx context.Context, count counter) (x *LineIndex, all []Blob, notes []string, err error) {
 	var pages []Blob
-	text := l.reader(counting(reading(ctx, io.NewSectionReader(l.file, l.begin, l.size())), count), listMark{file: l.begin})
+	text := l.reader(io.TeeReader(contextReader{ctx, io.NewSectionReader(l.file, l.begin, l.size())}, count), listMark{file: l.begin})
 	text.notes = &listNotes{header: uint64(l.lines), perTask: uint64(l.perTask)}
 	if len(l.header) > 0 {
 		text.notes.add(l.header)
@@ -312,9 +312,7 @@ func (l *list) blobs(ctx context.Context, count func(int)) (x *LineIndex, all []
 	if l.plain = x.Size == l.local.size && !l.returns && l.lines == 0; l.plain {
 		l.marks = nil // a terabyte has a million
 	}
-	whole := Blob{Digest: x.Blob, Size: x.Size, What: "lines of " + l.name, File: l.local.path, open: func(context.Context) (io.ReadCloser, error) {
-		return l.open()
-	}}
+	whole := Blob{Digest: x.Blob, Size: x.Size, What: "lines of " + l.name, File: l.local.path, open: l.open}
 	all = append([]Blob{whole}, pages...)
 	return x, append(all, memoryBlob("index page list for "+l.name, "", x.List())), text.notes.texts(l.name), nil
 }
@@ -340,7 +338,7 @@ func (p linePage) open(ctx context.Context) (io.ReadCloser, error) {
 	})
 	text, err := p.list.from(f, p.from)
 	if err == nil {
-		_, err = io.CopyBuffer(writeTo(x.add), reading(ctx, io.LimitReader(text, p.to-p.from)), make([]byte, copyBuffer))
+		_, err = io.CopyBuffer(x, contextReader{ctx, io.LimitReader(text, p.to-p.from)}, make([]byte, copyBuffer))
 	}
 	if err == nil {
 		err = x.finish()

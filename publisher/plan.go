@@ -237,7 +237,7 @@ func (f *JobFile) inputSizes() (all int64, err error) {
 	return all, nil
 }
 
-func (f *JobFile) planInputs(ctx context.Context, p *Plan, key string, files []InputFile, to *[]task.Input, count func(int)) error {
+func (f *JobFile) planInputs(ctx context.Context, p *Plan, key string, files []InputFile, to *[]task.Input, count counter) error {
 	type hashed struct {
 		Blob
 		pieces task.PieceList
@@ -272,7 +272,7 @@ func (p *Plan) input(path string, blob Blob, pieces task.PieceList) task.Input {
 	return input
 }
 
-func (f *JobFile) planLines(ctx context.Context, p *Plan, text *list, count func(int)) error {
+func (f *JobFile) planLines(ctx context.Context, p *Plan, text *list, count counter) error {
 	l := f.Split.Lines
 	x, blobs, notes, err := text.blobs(ctx, count)
 	if err != nil {

@@ -198,14 +198,14 @@ func openInput(path string, limit int64) (*os.File, localFile, error) {
 }
 
 // fileBlob hashes a file of limit bytes at most, and its pieces, in one pass. count is told what was read.
-func fileBlob(ctx context.Context, what, path string, limit int64, count func(int)) (Blob, task.PieceList, error) {
+func fileBlob(ctx context.Context, what, path string, limit int64, count counter) (Blob, task.PieceList, error) {
 	f, local, err := openInput(path, limit)
 	if err != nil {
 		return Blob{}, nil, err
 	}
 	defer f.Close()
 	sum, pieces := hashing.New(), task.PieceLister{}
-	n, err := io.CopyBuffer(io.MultiWriter(sum, &pieces), io.LimitReader(counting(reading(ctx, f), count), local.size+1), make([]byte, copyBuffer))
+	n, err := io.CopyBuffer(io.MultiWriter(sum, &pieces, count), io.LimitReader(contextReader{ctx, f}, local.size+1), make([]byte, copyBuffer))
 	if err != nil {
 		return Blob{}, nil, err
 	}
@@ -217,33 +217,23 @@ func fileBlob(ctx context.Context, what, path string, limit int64, count func(in
 	}}, pieces.List(), nil
 }
 
-type writeTo func([]byte) error
+// contextReader ends a long copy when its context does.
+type contextReader struct {
+	ctx context.Context
+	r   io.Reader
+}
 
-func (w writeTo) Write(b []byte) (int, error) {
-	if err := w(b); err != nil {
+func (c contextReader) Read(b []byte) (int, error) {
+	if err := c.ctx.Err(); err != nil {
 		return 0, err
 	}
+	return c.r.Read(b)
+}
+
+// counter is a writer that is only told how many bytes pass.
+type counter func(int)
+
+func (count counter) Write(b []byte) (int, error) {
+	count(len(b))
 	return len(b), nil
 }
-
-// reading ends a long copy when its context does.
-func reading(ctx context.Context, r io.Reader) io.Reader {
-	return readFunc(func(b []byte) (int, error) {
-		if err := ctx.Err(); err != nil {
-			return 0, err
-		}
-		return r.Read(b)
-	})
-}
-
-func counting(r io.Reader, count func(int)) io.Reader {
-	return readFunc(func(b []byte) (int, error) {
-		n, err := r.Read(b)
-		count(n)
-		return n, err
-	})
-}
-
-type readFunc func([]byte) (int, error)
-
-func (f readFunc) Read(b []byte) (int, error) { return f(b) }

@@ -75,11 +75,7 @@ func (v *verifier) run(ctx context.Context, m *Manifest, options VerifyOptions) 
 	expected := map[string]bool{
 		manifestName: true, specName: true, sheavesName: m.Evidence != nil, keysName: m.Evidence != nil, errataName: m.Errata != nil, errataLinesName: m.Errata != nil,
 	}
-	held := map[uint8]outputs{}
 	all := outputsOf(m.Spec.Collect, uint8(len(m.Levels)), m.onlyReduced())
-	for _, o := range all {
-		held[o.level] = o
-	}
 	if err := v.errata(ctx, m, spec, all); err != nil {
 		return err
 	}
@@ -87,9 +83,11 @@ func (v *verifier) run(ctx context.Context, m *Manifest, options VerifyOptions) 
 		l := &m.Levels[i]
 		expected[l.Results] = true
 		var c *outputCheck
-		if o, ok := held[l.Level]; ok {
-			c = &outputCheck{verifier: v, outputs: o, expected: expected}
-			defer c.close()
+		for _, o := range all {
+			if o.level == l.Level {
+				c = &outputCheck{verifier: v, outputs: o, expected: expected}
+				defer c.close()
+			}
 		}
 		if l.Level > 0 {
 			evidence = nil
@@ -173,7 +171,7 @@ func (v *verifier) results(ctx context.Context, l *ManifestLevel, c *outputCheck
 	}
 	defer f.Close()
 	sum := hashing.New()
-	in := io.TeeReader(reading(ctx, f), sum)
+	in := io.TeeReader(contextReader{ctx, f}, sum)
 	t, err = tallyResults(in, l.Tasks, func(r *ResultLine) error {
 		if e != nil {
 			e.result(r)

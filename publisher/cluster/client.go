@@ -96,7 +96,7 @@ func (c *Client) Owns(j protocol.JobView) bool {
 
 // Spec returns the specification that a job was submitted with.
 func (c *Client) Spec(ctx context.Context, job task.JobID) (*task.JobSpec, error) {
-	b, err := c.account.Read(ctx, protocol.SpecPath(job), protocol.MaxSpec)
+	b, err := c.Source().Spec(ctx, job)
 	if err != nil {
 		return nil, err
 	}
@@ -150,7 +150,7 @@ func (c *Client) FetchPython(ctx context.Context, path string) error {
 		return fmt.Errorf("%w or in the cluster. The operator can publish it with: sheaf operator python --account operator.key --server %s", cpython.ErrNoRuntime, c.account.Servers())
 	}
 	c.logf("downloading the Python runtime %s from the cluster (first time only)", v.Program.Short())
-	b, err := c.account.Read(ctx, protocol.PathBlobs+v.Program.String(), maxRuntime)
+	b, err := c.Source().Blob(ctx, v.Program, maxRuntime)
 	if err == nil && task.Sum(b) != v.Program {
 		err = errors.New("the download has the wrong digest; try again, or tell the cluster's operator")
 	}

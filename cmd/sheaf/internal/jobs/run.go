@@ -190,10 +190,9 @@ func (r *localRun) tell(job *local.Job) {
 	if job.Reused > 0 {
 		r.say("%s came from an earlier run.", terminal.Plural(job.Reused, "result"))
 	}
-	files := false
 	for level, results := range job.Results {
 		for i, result := range results {
-			files = files || slices.ContainsFunc(result.Outputs, isFile)
+			r.files = r.files || r.Out == "" && slices.ContainsFunc(result.Outputs, isFile)
 			var row table.Row
 			if result.Exit == 0 || r.failed || result.ReadRow(&row, r.Reader) != nil {
 				continue
@@ -217,8 +216,7 @@ func (r *localRun) tell(job *local.Job) {
 	}
 	if r.Out != "" {
 		r.say("All outputs are in %s.", r.Out)
-	} else if files {
-		r.files = true
+	} else if r.files {
 		r.say("Tasks also wrote files. To get them, run the same command with --out DIR; nothing will be recomputed.")
 	}
 }

@@ -111,7 +111,7 @@ func (p *tablePrinter) fromCluster(s *cli.Session, id task.JobID) error {
 		p.say("Only the job's publisher sees results before they are final.")
 	}
 	if i := slices.IndexFunc(t.Rows, func(r table.Row) bool { return r.State == table.Failed }); i >= 0 {
-		p.say("See why tasks failed with: sheaf job show %s --server %s", t.Rows[i].Job, s.Servers())
+		p.say("See why tasks failed with: %s", showText(t.Rows[i].Job, s.Servers()))
 	}
 	return err
 }
