@@ -152,7 +152,6 @@ var (
 	bucketAttempts   = []byte("attempts")   // number → heldBytes
 	bucketResults    = []byte("results")    // number → Result
 	bucketPublishers = []byte("publishers") // project → keyBytes
-
 )
 
 // entry identifies one value in the journal.

@@ -14,10 +14,10 @@ import (
 
 // linux reads /proc and /sys, and asks the desktop, logind and NetworkManager over D-Bus.
 type linux struct {
-	sys fs.FS // its root; tests give one that was recorded
-	*desktop
-	load   meter
-	nvidia nvidia
+	sys     fs.FS // its root; tests give one that was recorded
+	desktop *desktop
+	load    meter
+	nvidia  nvidia
 
 	display   bool // a display server ran at displayAt
 	displayAt time.Time
@@ -33,6 +33,8 @@ func (l *linux) others(now time.Time) (percent int, known bool) {
 
 func (l *linux) power(time.Time) (battery bool, charge int, known bool) { return power(l.sys) }
 func (l *linux) heat() (degrees int, known bool)                        { return hottest(l.sys) }
+func (l *linux) metered(now time.Time) (costs, known bool)              { return l.desktop.metered(now) }
+func (l *linux) close()                                                 { l.desktop.close() }
 
 const shownName = 15 // how much of a program's name the kernel shows, in bytes
 

@@ -20,6 +20,8 @@ import (
 
 const maxIndexBytes = 8 << 20 // limits an index's list of pages, and each page
 
+// submit and submitChain must reject an invalid specification themselves. Apply would store the error in the session,
+// and its wording differs between releases (R3).
 func (c *checker) submit(p *protocol.Submit) (state.Command, error) {
 	spec, err := protocol.DecodeSpec(p.Spec)
 	if err != nil {

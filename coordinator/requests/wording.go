@@ -46,6 +46,8 @@ var clearer = strings.NewReplacer(
 
 // reworded returns a copy of a refusal in the wording for clients.
 func reworded(e protocol.Error) *protocol.Error {
-	e.Text = clearer.Replace(e.Text)
+	if !strings.HasPrefix(e.Text, "an operator has banned") { // this refusal quotes the operator's own words
+		e.Text = clearer.Replace(e.Text)
+	}
 	return &e
 }

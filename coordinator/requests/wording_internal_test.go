@@ -41,3 +41,10 @@ func TestRewordingKeepsTheCode(t *testing.T) {
 		t.Errorf("got %#v, want %#v", *got, want)
 	}
 }
+
+func TestRewordingKeepsAnOperatorsReason(t *testing.T) {
+	const text = "an operator has banned your account. The reason: too many jobs, at most 5"
+	if got := reworded(protocol.Error{Text: text}); got.Text != text {
+		t.Errorf("got %q", got)
+	}
+}

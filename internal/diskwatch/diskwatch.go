@@ -102,6 +102,7 @@ func (w *Watch) tick() error {
 }
 
 // Fail sets the error that ends the process, unless there is one, and returns the one that counts.
+// err must not be nil.
 func (w *Watch) Fail(err error) error {
 	w.fail(err)
 	return w.Err()

@@ -17,7 +17,7 @@ const ToTheEnd = int64(-1)
 
 // Download writes length bytes of a public blob, from offset on, to w; with ToTheEnd all there is. The caller checks
 // the digest. A transfer that breaks off goes on where it was. Where nobody has the blob, the error has
-// protocol.CodeNotFound. Unlike a Downloader, it asks one coordinator at a time, and no mirror.
+// protocol.CodeNotFound. Unlike a Downloader, it requests each part from one coordinator at a time, and uses no mirror.
 func (r *Remote) Download(ctx context.Context, blob task.Digest, offset, length int64, w io.Writer) error {
 	if offset < 0 || length < ToTheEnd {
 		return fmt.Errorf("download of %s: invalid range of %d bytes at offset %d", protocol.PathBlobs+blob.String(), length, offset)

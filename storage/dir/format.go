@@ -108,8 +108,10 @@ func (e entry) append(b []byte, blob task.Digest, i int64) []byte {
 
 // entryCRC ties an entry to its blob and its place: one that a disk wrote to the wrong spot does not pass.
 func entryCRC(blob task.Digest, i int64, fields []byte) uint32 {
-	place := binary.BigEndian.AppendUint64(blob[:], uint64(i))
-	return crc32.Update(crc32.Checksum(place, castagnoli), castagnoli, fields)
+	var place [len(blob) + 8]byte
+	copy(place[:], blob[:])
+	binary.BigEndian.PutUint64(place[len(blob):], uint64(i))
+	return crc32.Update(crc32.Checksum(place[:], castagnoli), castagnoli, fields)
 }
 
 // parseEntry reads what append wrote for chunk i, and checks that it points into the file.
