@@ -106,6 +106,7 @@ type RoundView struct {
 	Reused  bool       `json:"reused,omitempty"`  // it is an earlier chain's, and cost nothing
 	Printed string     `json:"printed,omitempty"` // the last line that its result printed, if that is one task's; at most MaxPrinted bytes
 	Marked  bool       `json:"marked,omitempty"`  // it went on from a result that was corrected later, directly or not
+	Failed  bool       `json:"failed,omitempty"`  // some of its tasks failed
 }
 
 // MaxPrinted bounds RoundView.Printed.

@@ -98,6 +98,9 @@ func FinalSteps(c *task.Chain) (names []string) {
 	return names
 }
 
+// roundFailed is the reason in the row of a round that has failed tasks.
+const roundFailed = "some of its tasks failed"
+
 // RoundsTable returns a row for each round of a chain. It reports false if no step of the chain has rounds.
 func RoundsTable(c *protocol.ChainView, reader table.Reader) (_ table.Table, hasRounds bool) {
 	var rounds []table.Round
@@ -107,7 +110,11 @@ func RoundsTable(c *protocol.ChainView, reader table.Reader) (_ table.Table, has
 		}
 		hasRounds = true
 		for k, r := range s.Rounds {
-			rounds = append(rounds, table.Round{Step: s.Name, Number: uint32(k + 1), Job: r.Job, Done: Done.Is(r.State), Marked: r.Marked, Printed: r.Printed})
+			round := table.Round{Step: s.Name, Number: uint32(k + 1), Job: r.Job, Done: Done.Is(r.State), Marked: r.Marked, Printed: r.Printed}
+			if r.Failed {
+				round.Why = roundFailed
+			}
+			rounds = append(rounds, round)
 		}
 	}
 	return reader.Rounds(rounds), hasRounds

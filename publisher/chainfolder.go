@@ -202,8 +202,9 @@ func (f *ChainFolder) Finish(ctx context.Context, state string, root task.Digest
 	return f.writeManifest()
 }
 
-// CopyTo copies the jobs that the manifest lists into dir, which must be empty or hold the same chain.
-func (f *ChainFolder) CopyTo(ctx context.Context, dir string) error {
+// CopyTo copies the jobs that the manifest lists into dir, which must be empty or hold the same chain. It then calls
+// addMore, which may add another job to the copy.
+func (f *ChainFolder) CopyTo(ctx context.Context, dir string, addMore func(to *ChainFolder) error) error {
 	m := &f.Manifest
 	if ctx.Err() != nil {
 		return ctx.Err()
@@ -230,6 +231,9 @@ func (f *ChainFolder) CopyTo(ctx context.Context, dir string) error {
 			}
 			to.Add(i, round)
 		}
+	}
+	if err := addMore(to); err != nil {
+		return err
 	}
 	return to.Finish(ctx, m.State, m.ResultRoot)
 }

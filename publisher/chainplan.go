@@ -86,6 +86,9 @@ type PlanOptions struct {
 
 // PlanWith is like Plan, but takes options. It leaves c unchanged, so several goroutines may plan the same job.
 func (c *ChainFile) PlanWith(ctx context.Context, o PlanOptions) (*ChainPlan, error) {
+	if c == nil || len(c.Steps) == 0 {
+		return nil, CodeUsage.Errorf("the job is empty; read a job file with publisher.LoadChain")
+	}
 	own := *c
 	own.Steps, own.names = nil, map[*JobFile]string{}
 	for _, f := range c.Steps {

@@ -70,7 +70,7 @@ func CodeOf(err error) Code {
 		return CodeCheckFailed
 	case protocol.HasCode(err, protocol.CodeNotFound), errors.Is(err, fs.ErrNotExist):
 		return CodeNotFound
-	case protocol.HasCode(err, protocol.CodeNotAllowed):
+	case protocol.HasCode(err, protocol.CodeNotAllowed), protocol.HasCode(err, protocol.CodeUnknownKey):
 		return CodeNotAllowed
 	case errors.As(err, new(*protocol.Error)):
 		return CodeRejected

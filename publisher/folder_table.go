@@ -8,6 +8,7 @@ import (
 	"io"
 	"io/fs"
 	"os"
+	"slices"
 
 	"github.com/sheafgrid/sheaf/internal/fsutil"
 	"github.com/sheafgrid/sheaf/internal/hashing"
@@ -192,30 +193,35 @@ func (v *verifier) index(spec *task.JobSpec) {
 // Table is that of a chain's folder: a row for each round, or where no step has rounds, the table of the last step
 // that was begun. rounds reports which.
 func (f *ChainFolder) Table(r table.Reader) (t table.Table, rounds bool, err error) {
-	var all []table.Round
-	last := ""
+	all, err := f.Rounds()
+	for i, s := range slices.Backward(f.Manifest.Steps) {
+		if err == nil && len(all) == 0 && len(s.Rounds) > 0 {
+			t, _, err = ReadTable(f.JobDir(i, 1), r)
+			return t, false, err
+		}
+	}
+	return r.Rounds(all), true, err
+}
+
+// Rounds reads the jobs of the steps that have rounds.
+func (f *ChainFolder) Rounds() (all []table.Round, _ error) {
 	for i, s := range f.Manifest.Steps {
+		if f.Chain.Steps[i].Rounds == 0 {
+			continue
+		}
 		for k, held := range s.Rounds {
-			if last = f.JobDir(i, uint32(k+1)); f.Chain.Steps[i].Rounds == 0 {
-				continue
-			}
-			job, err := ReadJobFolder(last)
+			job, err := ReadJobFolder(f.JobDir(i, uint32(k+1)))
 			if err != nil {
-				return t, true, err
+				return nil, err
 			}
 			round := table.Round{Step: s.Name, Number: uint32(k + 1), Job: held.Job, Done: job.Manifest.Complete(), Marked: held.Marked}
-			if round.Printed, err = job.Printed(); err != nil {
-				return t, true, err
-			}
 			if job.Failure != "" {
-				round.Why = "tasks of it failed"
+				round.Why = roundFailed
+			} else if round.Printed, err = job.Printed(); err != nil {
+				return nil, err
 			}
 			all = append(all, round)
 		}
 	}
-	if len(all) > 0 || last == "" {
-		return r.Rounds(all), true, nil
-	}
-	t, _, err = ReadTable(last, r)
-	return t, false, err
+	return all, nil
 }

@@ -145,7 +145,7 @@ func (r *yamlReader) reduce(n *yaml.Node, f *JobFile) *ReduceFile {
 		Command: r.command("reduce.command", k["command"], f),
 		Args:    r.Texts("reduce.args", k["args"], `["{level}", "{index}"]`),
 		Inputs:  r.inputs("reduce.inputs", k["inputs"]),
-		FanIn:   uint32(r.unsigned("reduce.fan_in", k["fan_in"], defaultFanIn, 0, task.MaxFanIn, "16")),
+		FanIn:   uint32(r.unsigned("reduce.fan_in", k["fan_in"], defaultFanIn, 2, task.MaxFanIn, "16")),
 		Limits:  r.limits("reduce.limits", k["limits"], r.inherited(f, k["program"])),
 	}
 	d.App = r.secondApp(d.Program, f, "-reduce")

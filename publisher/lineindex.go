@@ -283,7 +283,7 @@ func (r *yamlReader) lineFile(n *yaml.Node) LinesFile {
 	l := LinesFile{
 		File:    r.file("split.lines.file", k["file"], "data.txt"),
 		Path:    r.Text("split.lines.path", k["path"], "data.txt"),
-		PerTask: uint32(r.unsigned("split.lines.per_task", k["per_task"], 1, 0, 1<<32-1, "100")),
+		PerTask: uint32(r.unsigned("split.lines.per_task", k["per_task"], 1, 1, 1<<32-1, "100")),
 		Header:  uint32(r.unsigned("split.lines.header", k["header"], 0, 0, 1000, "1")),
 	}
 	if k["path"] == nil {

@@ -35,6 +35,9 @@ var backendJobs = map[string]string{
 	"stops/first.yaml":      "args: [8, fail=8]",
 	"stops/second.yaml":     "after: first",
 	"rounds/job.yaml":       "args: [5]\nrounds: 3",
+	"roundfails/job.yaml":   "args: [6, fail=12]\nrounds: 3",
+	"longstep/first.yaml":   "args: [9]",
+	"longstep/second.yaml":  "args: ['{x}']\nafter: first\nsplit: {grid: {x: 1..20000}}",
 	"long/job.yaml":         "args: ['{x}']\nsplit: {grid: {x: 1..50000}}",
 	"longchain/job.yaml":    "args: [1]\nrounds: 5000",
 }
@@ -72,6 +75,7 @@ func TestBackendsAgree(t *testing.T) {
 		{"lastfails", "done 2/2 code=tasks_failed\n", ",failed,"},
 		{"stops", "stopped 1/2 code=chain_stopped\n", ",failed,"},
 		{"rounds", "done 3/3 code=\n", "\n2,3,0,15,JOB\n"},
+		{"roundfails", "stopped 1/3 code=chain_stopped\n", ",failed,"},
 	} {
 		here, there := runOn(t, machine, c.dir, false), runOn(t, client, c.dir, false)
 		if here != there || !strings.HasPrefix(here, c.outcome) || !strings.Contains(here, c.row) {
@@ -84,11 +88,13 @@ func TestBackendsAgree(t *testing.T) {
 		if err != nil || !bytes.Contains(out, []byte("2,3,0,13,1\n")) || !bytes.HasSuffix(out, []byte("1,2,0,102,1\n")) {
 			t.Errorf("the example on %T: %v\n%s", backend, err, out)
 		}
-		for _, dir := range []string{"long", "longchain"} {
-			if got, _, _ := strings.Cut(runOn(t, backend, dir, true), "\n"); !strings.HasSuffix(got, "code=cancelled") {
-				t.Errorf("%s on %T ended with %q", dir, backend, got)
+		for _, dir := range []string{"long", "longchain", "longstep"} {
+			got, rows, _ := strings.Cut(runOn(t, backend, dir, true), "\n")
+			if !strings.HasSuffix(got, "code=cancelled") || dir == "longstep" && !strings.Contains(rows, "\n19999,20000,") {
+				t.Errorf("%s on %T ended with %q and the table %.200q", dir, backend, got, rows)
 			}
 		}
+		checkBadCalls(t, backend)
 		_, watchErr := backend.Watch(t.Context(), task.JobID{1}, nil)
 		for _, err := range []error{watchErr, backend.Cancel(t.Context(), task.JobID{1}), backend.Fetch(t.Context(), task.JobID{1}, "nowhere")} {
 			if publisher.CodeOf(err) != publisher.CodeNotFound {
@@ -99,6 +105,29 @@ func TestBackendsAgree(t *testing.T) {
 	err = machine.Close()
 	if left, _ := os.ReadDir(userdir.Work("runs")); err != nil || len(left) > 0 {
 		t.Errorf("Close returned %v, and left %v", err, left)
+	}
+}
+
+// checkBadCalls checks the codes for an empty job and for a context that has ended.
+func checkBadCalls(t *testing.T, backend publisher.Backend) {
+	for _, empty := range []*publisher.ChainFile{nil, {}} {
+		if _, err := backend.Submit(t.Context(), empty); publisher.CodeOf(err) != publisher.CodeUsage {
+			t.Errorf("an empty job on %T: %v", backend, err)
+		}
+	}
+	file, err := publisher.LoadChain("sweep")
+	if err != nil {
+		t.Fatal(err)
+	}
+	ctx, cancel := context.WithTimeout(t.Context(), 0)
+	defer cancel()
+	id, submitErr := backend.Submit(ctx, file)
+	_, watchErr := backend.Watch(ctx, id, nil)
+	_, tableErr := backend.Table(ctx, id, table.Reader{})
+	for i, err := range []error{submitErr, watchErr, tableErr, backend.Fetch(ctx, id, "nowhere"), backend.Cancel(ctx, id)} {
+		if publisher.CodeOf(err) != publisher.CodeInterrupted {
+			t.Errorf("call %d after the deadline, on %T: %v", i, backend, err)
+		}
 	}
 }
 
@@ -123,7 +152,7 @@ func runOn(t *testing.T, backend publisher.Backend, dir string, cancel bool) str
 		rows, err = backend.Table(ctx, id, table.Reader{})
 		check(err)
 		check(backend.Fetch(ctx, id, out))
-		if cancel && s.Done > 0 {
+		if cancel && s.Done > 0 && len(rows.Rows) > 1 {
 			check(backend.Cancel(ctx, id))
 		}
 	})
@@ -133,6 +162,12 @@ func runOn(t *testing.T, backend publisher.Backend, dir string, cancel bool) str
 		_, err = publisher.VerifyChain(ctx, out, options)
 	}
 	check(err)
+	if folder, err := publisher.ReadChainFolder(out); err == nil {
+		fetched, _, err := folder.Table(table.Reader{})
+		if err != nil || len(fetched.Rows) != len(rows.Rows) {
+			t.Errorf("%s on %T: the table has %d rows, but %d were fetched (%v)", dir, backend, len(rows.Rows), len(fetched.Rows), err)
+		}
+	}
 	var text strings.Builder
 	fmt.Fprintf(&text, "%s %d/%d code=%s\n%s\n", status.State, status.Done, status.Total, publisher.CodeOf(outcome), status.Root)
 	check(rows.Sheet().WriteCSV(&text))

@@ -151,7 +151,7 @@ func curveOf(chain *protocol.ChainView) table.Sheet {
 	var rounds []table.Round
 	for _, step := range chain.Steps {
 		for i, r := range step.Rounds {
-			if step.MaxRounds > 0 && r.State == "done" {
+			if step.MaxRounds > 0 && r.State == "done" && !r.Failed {
 				rounds = append(rounds, table.Round{Step: step.Name, Number: uint32(i + 1), Job: r.Job, Done: true, Marked: r.Marked, Printed: r.Printed})
 			}
 		}

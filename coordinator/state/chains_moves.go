@@ -96,7 +96,7 @@ func (s *Chains) endMove(m Move, job task.JobNumber) (_ Move, due bool) {
 	switch j := s.work.jobs.At(job); {
 	case j.State == JobCancelled:
 		m.Kind, m.Stop = MoveStop, s.ownStop(task.StopCancelled, m.Step, m.Round)
-	case m.Spec.Rounds > 0 && s.work.failedInPart(job):
+	case m.Spec.Rounds > 0 && s.work.FailedInPart(job):
 		m.Kind, m.Stop = MoveStop, s.ownStop(task.StopRoundFailed, m.Step, m.Round)
 	case s.trust.settled(job):
 		m.Kind, m.Reads = MoveEnd, []Source{{Job: job}}
@@ -113,7 +113,7 @@ func (s *Chains) fitness(from Source, partial bool) (cause task.StopCause, final
 		return task.StopCancelled, false
 	case from.state == JobRunning:
 		return 0, false
-	case !partial && s.work.failedInPart(from.Job):
+	case !partial && s.work.FailedInPart(from.Job):
 		return task.StopSourceFailed, false
 	}
 	return 0, s.trust.settled(from.Job)
@@ -179,8 +179,8 @@ func (s *reviser) settled(job task.JobNumber) bool {
 	return j.State == JobDone && j.Exam == 0 && !slices.ContainsFunc(j.Stages, s.unrevised.Has)
 }
 
-// failedInPart reports whether a released level of a job has tasks that did not end with 0, or should not have.
-func (s *Work) failedInPart(job task.JobNumber) bool {
+// FailedInPart reports whether a released level of a job has tasks that did not end with 0, or should not have.
+func (s *Work) FailedInPart(job task.JobNumber) bool {
 	return slices.ContainsFunc(s.jobs.At(job).Stages, func(id task.StageID) bool {
 		st := s.stages.At(id)
 		return s.stageReleased(id) && st.Errors+st.Failed > 0 ||

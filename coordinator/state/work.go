@@ -75,7 +75,7 @@ func (s *Work) indexStage(stage task.StageID) {
 func (s *Work) mayOpenAbove(stage task.StageID) bool {
 	st := s.stages.At(stage)
 	return s.stageReleased(stage) && s.running(stage) && stage == s.current(st.Job) && s.specs[st.Job].Count(st.Level+1) > 0 &&
-		!(s.jobOf(stage).Whole && s.failedInPart(st.Job))
+		!(s.jobOf(stage).Whole && s.FailedInPart(st.Job))
 }
 
 func (s *Work) rebuild() error {

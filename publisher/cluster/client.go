@@ -56,9 +56,18 @@ func (c *Client) logf(format string, args ...any) {
 	c.account.Config.Logger.Info(fmt.Sprintf(format, args...))
 }
 
+// markInterrupted gives an error CodeInterrupted if ctx has ended. A request that was cut off would otherwise look
+// like an unreachable cluster.
+func markInterrupted(ctx context.Context, err *error) {
+	if *err != nil && ctx.Err() != nil {
+		*err = &publisher.Error{Code: publisher.CodeInterrupted, Err: *err}
+	}
+}
+
 // Submit uploads the job's files, publishes its programs, and starts the job. All of these become public.
 // A Python script is first checked in a sandbox on this machine, which requires local.Init.
-func (c *Client) Submit(ctx context.Context, job *publisher.ChainFile) (task.JobID, error) {
+func (c *Client) Submit(ctx context.Context, job *publisher.ChainFile) (_ task.JobID, err error) {
+	defer markInterrupted(ctx, &err)
 	python := local.PythonTools(c.logf)
 	python.Fetch = c.FetchPython
 	plan, err := job.PlanWith(ctx, publisher.PlanOptions{Python: python, Find: c.Finder(ctx, nil), Warn: c.logf})
@@ -113,8 +122,9 @@ func (c *Client) chain(ctx context.Context, id task.JobID) (*task.Chain, error) 
 }
 
 // Cancel stops a job of the client's account.
-func (c *Client) Cancel(ctx context.Context, id task.JobID) error {
-	_, _, err := c.CancelRunning(ctx, id)
+func (c *Client) Cancel(ctx context.Context, id task.JobID) (err error) {
+	defer markInterrupted(ctx, &err)
+	_, _, err = c.CancelRunning(ctx, id)
 	return err
 }
 

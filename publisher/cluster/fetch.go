@@ -16,7 +16,8 @@ import (
 )
 
 // Fetch downloads a job's results into dir; see publisher.Backend.
-func (c *Client) Fetch(ctx context.Context, id task.JobID, dir string) error {
+func (c *Client) Fetch(ctx context.Context, id task.JobID, dir string) (err error) {
+	defer markInterrupted(ctx, &err)
 	j, err := c.KeptJob(ctx, id)
 	if err == nil {
 		_, err = c.Download(ctx, j, dir, publisher.FetchOptions{}, func(uint64, uint64) {})

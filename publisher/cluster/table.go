@@ -31,7 +31,8 @@ type JobTable struct {
 
 // Table returns a job's results so far; see publisher.Backend. It includes the jobs that extend or retry the job, and
 // corrections of wrong results.
-func (c *Client) Table(ctx context.Context, id task.JobID, reader table.Reader) (table.Table, error) {
+func (c *Client) Table(ctx context.Context, id task.JobID, reader table.Reader) (_ table.Table, err error) {
+	defer markInterrupted(ctx, &err)
 	t, err := c.ReadTable(ctx, id, TableOptions{Reader: reader})
 	return t.Table, err
 }

@@ -18,6 +18,7 @@ const pollEvery = 500 * time.Millisecond
 
 // Watch waits until a job has ended; see publisher.Backend.
 func (c *Client) Watch(ctx context.Context, id task.JobID, progress func(publisher.Status)) (status publisher.Status, err error) {
+	defer markInterrupted(ctx, &err)
 	err = poll(ctx, func() (bool, error) {
 		j, err := c.Job(ctx, id)
 		if err != nil {

@@ -8,6 +8,7 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
+	"sync"
 	"sync/atomic"
 
 	"github.com/sheafgrid/sheaf/internal/sandbox"
@@ -30,6 +31,9 @@ type Chain struct {
 	ends    map[string]*publisher.JobFolder // the last job of each step so far
 
 	seen atomic.Pointer[publisher.ChainFolder] // lists only finished jobs, whose directories no longer change
+
+	mu      sync.RWMutex // is held for reading while results are read, so that current stays open
+	current *Job         // the job after those in seen, if it is running or was interrupted
 }
 
 // Round is a job of a chain.
@@ -37,6 +41,8 @@ type Round struct {
 	Step   *task.Step
 	Number uint32 // from 1
 	Reused bool   // it was in the folder already
+
+	step int // the index of Step
 
 	*publisher.JobFolder // nil until it has ended
 }
@@ -78,23 +84,47 @@ func (c *Chain) publish() {
 	c.seen.Store(&folder)
 }
 
+// add records that a job has ended. From then on, its results are read from its directory.
+func (c *Chain) add(r Round) error {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.Folder.Add(r.step, publisher.ManifestRound{Job: r.Manifest.Job})
+	c.publish()
+	return c.closeCurrent(false)
+}
+
+// closeCurrent closes the current job, if there is one. The caller holds mu.
+func (c *Chain) closeCurrent(keep bool) (err error) {
+	if c.current != nil {
+		err = c.current.Close(keep)
+		c.current = nil
+	}
+	return err
+}
+
 // chainPrefix begins the names of chains' folders among journals.
 const chainPrefix = "chain-"
 
 // Close gives the folder up. One that nobody has asked for is removed, unless it is to be kept.
 func (c *Chain) Close(keep bool) error {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	err := c.closeCurrent(!c.private) // a later run can resume an interrupted job
 	if !c.retired {
 		c.Folder.Close()
 	}
 	if (c.passing || c.private) && !keep {
-		return os.RemoveAll(c.Folder.Dir)
+		err = errors.Join(err, os.RemoveAll(c.Folder.Dir))
 	}
-	return nil
+	return err
 }
 
 func (c *Chain) retire(err error) error {
 	c.Folder.Close()
 	c.retired = true
+	if c.current != nil {
+		err = c.current.retire(err)
+	}
 	if err != nil {
 		c.Folder.Manifest.State, c.Folder.Manifest.ResultRoot = string(publisher.Cancelled), task.Digest{}
 		c.publish()
@@ -110,7 +140,7 @@ func (c *Chain) Run(ctx context.Context, runner sandbox.Runner, cores int, w Wat
 	for i := range roots {
 		s := &c.plan.Chain.Steps[i]
 		for n, more := uint32(1), c.Stop == nil; more; n++ {
-			r, plan := Round{Step: s, Number: n}, c.next(i, n)
+			r, plan := Round{Step: s, Number: n, step: i}, c.next(i, n)
 			if c.Stop != nil {
 				break
 			}
@@ -126,8 +156,9 @@ func (c *Chain) Run(ctx context.Context, runner sandbox.Runner, cores int, w Wat
 			if err != nil {
 				return fmt.Errorf("%s: %w", r, err)
 			}
-			c.Folder.Add(i, publisher.ManifestRound{Job: r.Manifest.Job})
-			c.publish()
+			if err := c.add(r); err != nil {
+				return err
+			}
 			if w.Round != nil {
 				if err := w.Round(r); err != nil {
 					return err
@@ -148,14 +179,38 @@ func (c *Chain) Run(ctx context.Context, runner sandbox.Runner, cores int, w Wat
 	return err
 }
 
-// Table returns the table of the jobs that have ended.
-func (c *Chain) Table(_ context.Context, reader table.Reader) (table.Table, error) {
-	t, _, err := c.seen.Load().Table(reader)
+// Table returns the results so far; see publisher.Backend.
+func (c *Chain) Table(ctx context.Context, reader table.Reader) (table.Table, error) {
+	c.mu.RLock()
+	defer c.mu.RUnlock()
+	folder, job := c.seen.Load(), c.current
+	if slices.ContainsFunc(folder.Chain.Steps, func(s task.Step) bool { return s.Rounds > 0 }) {
+		rounds, err := folder.Rounds()
+		if job != nil && job.round.Step.Rounds > 0 {
+			rounds = append(rounds, table.Round{Step: job.round.Step.Name, Number: job.round.Number, Job: job.ID})
+		}
+		return reader.Rounds(rounds), err
+	}
+	if job != nil {
+		return job.Table(ctx, reader)
+	}
+	t, _, err := folder.Table(reader)
 	return t, err
 }
 
-// Save copies the jobs that have ended into dir.
-func (c *Chain) Save(ctx context.Context, dir string) error { return c.seen.Load().CopyTo(ctx, dir) }
+// Save copies the results so far into dir.
+func (c *Chain) Save(ctx context.Context, dir string) error {
+	c.mu.RLock()
+	defer c.mu.RUnlock()
+	return c.seen.Load().CopyTo(ctx, dir, func(to *publisher.ChainFolder) error {
+		job := c.current
+		if job == nil {
+			return nil
+		}
+		to.Add(job.round.step, publisher.ManifestRound{Job: job.ID})
+		return job.Save(ctx, to.JobDir(job.round.step, job.round.Number))
+	})
+}
 
 // Status returns the chain's progress.
 func (c *Chain) Status() publisher.Status {
@@ -167,6 +222,9 @@ func (c *Chain) Status() publisher.Status {
 	}
 	if publisher.Stopped.Is(m.State) {
 		v.SetStop(c.Stop)
+		if c.Stop.Cause == task.StopRoundFailed {
+			v.Chain.Rounds-- // as on a cluster, a failed round is not done
+		}
 	}
 	return publisher.StatusOf(v)
 }
@@ -262,15 +320,22 @@ func (c *Chain) compute(ctx context.Context, runner sandbox.Runner, cores int, p
 	if err := c.Folder.Discard(dir); err != nil {
 		return err
 	}
-	job, err := openJob(plan, task.JobID{})
+	var id task.JobID
+	if c.private {
+		id = task.RoundID(c.Folder.Manifest.Chain, r.step, r.Number)
+	}
+	job, err := openJob(plan, id)
 	if err != nil {
 		return err
 	}
 	job.round = r
+	c.mu.Lock()
+	c.current = job
+	c.mu.Unlock()
 	err = job.Run(ctx, runner, cores, w)
 	if err == nil {
 		little := c.passing && r.Step.Rounds > 0 && job.Spec.Reduce != nil && job.Status().Err() == nil
 		_, err = publisher.Fetch(ctx, job.snapshot(), job.ID, dir, publisher.FetchOptions{OnlyReduced: little})
 	}
-	return errors.Join(err, job.Close(err != nil && !c.private))
+	return err
 }

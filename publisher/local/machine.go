@@ -73,7 +73,7 @@ func New(config Config) (_ *Machine, err error) {
 // Submit starts a job; see publisher.Backend. The job's files must not change until the job has ended.
 func (m *Machine) Submit(ctx context.Context, job *publisher.ChainFile) (id task.JobID, err error) {
 	plan, err := job.PlanWith(ctx, publisher.PlanOptions{Python: PythonTools(m.logf), Warn: m.logf})
-	if err != nil {
+	if err := cmp.Or(ctx.Err(), err); err != nil {
 		return id, err
 	}
 	m.mu.Lock()
@@ -113,7 +113,11 @@ type run struct {
 	err    error // a failure that the status does not show; valid once ended is closed
 }
 
-func (m *Machine) find(id task.JobID) (*run, error) {
+// find returns a job, unless ctx has ended.
+func (m *Machine) find(ctx context.Context, id task.JobID) (*run, error) {
+	if ctx.Err() != nil {
+		return nil, ctx.Err()
+	}
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	i := slices.IndexFunc(m.runs, func(r *run) bool { return r.id == id })
@@ -126,7 +130,7 @@ func (m *Machine) find(id task.JobID) (*run, error) {
 // Watch waits until a job has ended; see publisher.Backend. If the machine itself fails, for example because its disk
 // is full, the job is cancelled and Watch returns the cause.
 func (m *Machine) Watch(ctx context.Context, id task.JobID, progress func(publisher.Status)) (publisher.Status, error) {
-	r, err := m.find(id)
+	r, err := m.find(ctx, id)
 	if err != nil {
 		return publisher.Status{}, err
 	}
@@ -150,7 +154,7 @@ func (m *Machine) Watch(ctx context.Context, id task.JobID, progress func(publis
 
 // Table returns a job's results so far; see publisher.Backend.
 func (m *Machine) Table(ctx context.Context, id task.JobID, reader table.Reader) (table.Table, error) {
-	r, err := m.find(id)
+	r, err := m.find(ctx, id)
 	if err != nil {
 		return table.Table{}, err
 	}
@@ -159,7 +163,7 @@ func (m *Machine) Table(ctx context.Context, id task.JobID, reader table.Reader)
 
 // Fetch copies a job's results into dir; see publisher.Backend.
 func (m *Machine) Fetch(ctx context.Context, id task.JobID, dir string) error {
-	r, err := m.find(id)
+	r, err := m.find(ctx, id)
 	if err != nil {
 		return err
 	}
@@ -168,7 +172,7 @@ func (m *Machine) Fetch(ctx context.Context, id task.JobID, dir string) error {
 
 // Cancel stops a job, and waits until its tasks have exited.
 func (m *Machine) Cancel(ctx context.Context, id task.JobID) error {
-	r, err := m.find(id)
+	r, err := m.find(ctx, id)
 	if err != nil {
 		return err
 	}

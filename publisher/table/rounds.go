@@ -32,7 +32,7 @@ func (r Reader) Rounds(rounds []Round) Table {
 		if round.Why != "" {
 			result.Exit = task.ExitFailed
 		}
-		if round.Done {
+		if round.Done || round.Why != "" {
 			_ = r.Read(row, result) // a string can always be read
 		}
 		if round.Marked {
