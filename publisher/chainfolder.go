@@ -219,14 +219,10 @@ func (f *ChainFolder) CopyTo(ctx context.Context, dir string, addMore func(to *C
 	defer to.Close()
 	for i, s := range m.Steps {
 		for k, round := range s.Rounds {
-			target := to.JobDir(i, uint32(k+1))
 			if ctx.Err() != nil {
 				return ctx.Err()
 			}
-			if err := to.Discard(target); err != nil {
-				return err
-			}
-			if err := os.CopyFS(target, os.DirFS(f.JobDir(i, uint32(k+1)))); err != nil {
+			if err := f.CopyJob(to, i, uint32(k+1)); err != nil {
 				return err
 			}
 			to.Add(i, round)
@@ -236,6 +232,14 @@ func (f *ChainFolder) CopyTo(ctx context.Context, dir string, addMore func(to *C
 		return err
 	}
 	return to.Finish(ctx, m.State, m.ResultRoot)
+}
+
+// CopyJob copies a finished job's directory into another folder of the same chain, replacing any earlier copy.
+func (f *ChainFolder) CopyJob(to *ChainFolder, step int, round uint32) error {
+	if err := to.Discard(to.JobDir(step, round)); err != nil {
+		return err
+	}
+	return os.CopyFS(to.JobDir(step, round), os.DirFS(f.JobDir(step, round)))
 }
 
 // strays are the names below steps/ that belong to none of the manifest's jobs.

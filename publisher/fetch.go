@@ -130,13 +130,15 @@ func (f *fetcher) mayWrite(old *Manifest) error {
 	bad := func(format string, args ...any) error {
 		return fmt.Errorf("%w: it %s; fetch into a new directory", ErrFolder, fmt.Sprintf(format, args...))
 	}
+	// A local job has no roots until it is done, even if an earlier run finished some of its levels.
+	compareRoots := old.Finished && (!old.Cluster.IsZero() || Done.Is(f.view.State))
 	switch {
 	case old.Cluster != f.manifest.Cluster || old.Job != f.job:
 		return bad("contains job %s (%q) from cluster %s", old.Job, clip(old.Name), old.Cluster)
 	case old.SpecDigest != f.manifest.SpecDigest:
 		return bad("contains this job, but the coordinator now reports a different specification")
-	case old.Finished && !old.ResultRoot.IsZero() && old.ResultRoot != f.view.ResultRoot,
-		old.Finished && !old.ReduceRoot.IsZero() && old.ReduceRoot != f.view.ReduceRoot:
+	case compareRoots && !old.ResultRoot.IsZero() && old.ResultRoot != f.view.ResultRoot,
+		compareRoots && !old.ReduceRoot.IsZero() && old.ReduceRoot != f.view.ReduceRoot:
 		return bad("contains this job with result root %s, but the coordinator now reports %s; compare the two roots", old.ResultRoot, f.view.ResultRoot)
 	case !old.onlyReduced() && f.manifest.onlyReduced():
 		return bad("contains the outputs of all tasks, not just the reduced outputs")

@@ -164,7 +164,7 @@ func TestJobFileMistakes(t *testing.T) {
 		{"two splits", head + "split:\n  range: {to: 1, step: 1}\n  grid: {a: [1]}\n", []string{"expected exactly one of range, grid, table or lines"}},
 		{"half a range", head + "split:\n  range: {from: 1}\n", []string{"to is missing", "step is missing"}},
 		{"half of lines", head + "split:\n  lines: {file: a.txt}\n", []string{"per_task is missing; expected something like {file: data.txt, per_task: 100}"}},
-		{"an empty range", head + "split:\n  range: {to: 0, step: 1}\n", []string{"job.yaml:4: split.range: from 0 to 0 is empty"}},
+		{"an empty range", head + "split:\n  range: {to: 0, step: 1}\n", []string{"job.yaml:4: split.range: the range from 0 to 0 is empty"}},
 		{"no unit of memory", head + split + "limits: {memory: 64M}\n", []string{"write 64MiB (powers of 1024) or 64MB"}},
 		{"memory in bytes", head + split + "limits: {memory: 512}\n", []string{"not a whole number of memory pages; add a unit, such as 512MiB"}},
 		{"no unit of time", head + split + "limits: {wall: 600}\n", []string{"limits.wall: 600 has no unit", "write 600s"}},

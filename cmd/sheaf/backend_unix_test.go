@@ -234,3 +234,43 @@ func TestMachineProtectsAndReusesResults(t *testing.T) {
 	}
 	check(machine.Close())
 }
+
+func TestRunResumesInTheReduction(t *testing.T) {
+	check := func(err error) {
+		t.Helper()
+		if err != nil {
+			t.Fatal(err)
+		}
+	}
+	program, err := filepath.Abs("testdata/add.wasm")
+	check(err)
+	t.Chdir(t.TempDir())
+	t.Setenv("XDG_CACHE_HOME", t.TempDir())
+	const text = "program: %[1]q\nargs: ['{x}']\nsplit: {grid: {x: 1..4}}\nreduce: {program: %[1]q, fan_in: 2}\n"
+	check(os.WriteFile("job.yaml", fmt.Appendf(nil, text, program), 0o644))
+	file, err := publisher.LoadChain("job.yaml")
+	check(err)
+	plan, err := file.PlanWith(t.Context(), publisher.PlanOptions{})
+	check(err)
+	runner, err := local.NewRunner(t.Logf)
+	check(err)
+	for _, interruption := range []error{context.Canceled, nil} {
+		work, err := local.Open(plan, local.Options{})
+		check(err)
+		check(work.Save(t.Context(), "out"))
+		err = work.Run(t.Context(), runner, 1, local.Watcher{Task: func(p local.Progress) error {
+			if p.Level > 0 {
+				return interruption
+			}
+			return nil
+		}})
+		if !errors.Is(err, interruption) {
+			t.Fatalf("got %v, want %v", err, interruption)
+		}
+		check(errors.Join(work.Save(t.Context(), "out"), work.Save(t.Context(), "out"), work.Close(true)))
+	}
+	report, err := publisher.Verify(t.Context(), "out", publisher.VerifyOptions{})
+	if err != nil || !report.Manifest.Complete() {
+		t.Errorf("the resumed results are incomplete: %v", err)
+	}
+}

@@ -56,10 +56,10 @@ func (c *Client) logf(format string, args ...any) {
 	c.account.Config.Logger.Info(fmt.Sprintf(format, args...))
 }
 
-// markInterrupted gives an error CodeInterrupted if ctx has ended. A request that was cut off would otherwise look
-// like an unreachable cluster.
+// markInterrupted gives an error CodeInterrupted if ctx has ended, unless it has an explicit code. A request that was
+// cut off would otherwise look like an unreachable cluster.
 func markInterrupted(ctx context.Context, err *error) {
-	if *err != nil && ctx.Err() != nil {
+	if *err != nil && ctx.Err() != nil && !errors.As(*err, new(*publisher.Error)) {
 		*err = &publisher.Error{Code: publisher.CodeInterrupted, Err: *err}
 	}
 }

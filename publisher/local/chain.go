@@ -32,7 +32,7 @@ type Chain struct {
 
 	seen atomic.Pointer[publisher.ChainFolder] // lists only finished jobs, whose directories no longer change
 
-	mu      sync.RWMutex // is held for reading while results are read, so that current stays open
+	mu      sync.RWMutex // is held for reading while the results of current are read, so that it stays open
 	current *Job         // the job after those in seen, if it is running or was interrupted
 }
 
@@ -182,17 +182,19 @@ func (c *Chain) Run(ctx context.Context, runner sandbox.Runner, cores int, w Wat
 // Table returns the results so far; see publisher.Backend.
 func (c *Chain) Table(ctx context.Context, reader table.Reader) (table.Table, error) {
 	c.mu.RLock()
-	defer c.mu.RUnlock()
 	folder, job := c.seen.Load(), c.current
-	if slices.ContainsFunc(folder.Chain.Steps, func(s task.Step) bool { return s.Rounds > 0 }) {
+	hasRounds := slices.ContainsFunc(folder.Chain.Steps, func(s task.Step) bool { return s.Rounds > 0 })
+	if job != nil && !hasRounds {
+		defer c.mu.RUnlock()
+		return job.Table(ctx, reader)
+	}
+	c.mu.RUnlock() // reading thousands of finished rounds must not hold up the next round
+	if hasRounds {
 		rounds, err := folder.Rounds()
 		if job != nil && job.round.Step.Rounds > 0 {
 			rounds = append(rounds, table.Round{Step: job.round.Step.Name, Number: job.round.Number, Job: job.ID})
 		}
 		return reader.Rounds(rounds), err
-	}
-	if job != nil {
-		return job.Table(ctx, reader)
 	}
 	t, _, err := folder.Table(reader)
 	return t, err
@@ -201,14 +203,20 @@ func (c *Chain) Table(ctx context.Context, reader table.Reader) (table.Table, er
 // Save copies the results so far into dir.
 func (c *Chain) Save(ctx context.Context, dir string) error {
 	c.mu.RLock()
-	defer c.mu.RUnlock()
-	return c.seen.Load().CopyTo(ctx, dir, func(to *publisher.ChainFolder) error {
-		job := c.current
+	folder, job := c.seen.Load(), c.current
+	c.mu.RUnlock()
+	return folder.CopyTo(ctx, dir, func(to *publisher.ChainFolder) error {
 		if job == nil {
 			return nil
 		}
-		to.Add(job.round.step, publisher.ManifestRound{Job: job.ID})
-		return job.Save(ctx, to.JobDir(job.round.step, job.round.Number))
+		step, round := job.round.step, job.round.Number
+		to.Add(step, publisher.ManifestRound{Job: job.ID})
+		c.mu.RLock()
+		defer c.mu.RUnlock()
+		if c.current != job { // the job has ended in the meantime
+			return folder.CopyJob(to, step, round)
+		}
+		return job.Save(ctx, to.JobDir(step, round))
 	})
 }
 

@@ -99,6 +99,9 @@ func (j *Job) Status() publisher.Status {
 // Run computes all levels; see Work. The Watcher must not call the job's methods.
 func (j *Job) Run(ctx context.Context, runner sandbox.Runner, cores int, w Watcher) (err error) {
 	defer j.Files.Close()
+	if ctx.Err() != nil { // a job that was cancelled while queued must not lock a shared journal
+		return ctx.Err()
+	}
 	journals := userdir.Work("runs")
 	if j.journal, err = openJournal(journals, j.journalName); err != nil {
 		return fmt.Errorf("cannot store results in %s: %w", journals, err)

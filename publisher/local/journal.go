@@ -44,7 +44,7 @@ type recordHead struct {
 const (
 	framing = 4 + sha256.Size
 	maxHead = 2 << 20
-	keptFor = 30 * 24 * time.Hour // after its last result
+	keptFor = 30 * 24 * time.Hour // after its last use
 )
 
 // openJournal opens one of the journals in a folder. While another run has it, this one gets a new one.
@@ -68,6 +68,7 @@ func openJournal(folder, name string) (j *journal, err error) {
 	if err := j.file.Truncate(j.size); err != nil {
 		return nil, errors.Join(err, j.close(true))
 	}
+	_ = os.Chtimes(j.file.Name(), time.Time{}, time.Now()) // so that forgetOld spares a journal that is only reused
 	return j, nil
 }
 
