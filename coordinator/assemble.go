@@ -199,7 +199,7 @@ func (a *Assembly) refusal(err error) *protocol.Error {
 	if e.Code == protocol.CodeInternal {
 		a.parts.Logger.Error("a request failed", "error", err)
 	}
-	return e
+	return requests.Reworded(*e)
 }
 
 // Handler answers HTTP requests of clients, publishers and browsers.

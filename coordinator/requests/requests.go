@@ -96,7 +96,7 @@ func New(cfg Config) *Server {
 func (s *Server) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	if err := s.serve(w, r); err != nil {
 		refusal := s.Refusal(err)
-		s.reply(w, refusal.Code.HTTPStatus(), &protocol.Reply{Error: reworded(*refusal)})
+		s.reply(w, refusal.Code.HTTPStatus(), &protocol.Reply{Error: refusal})
 	}
 }
 

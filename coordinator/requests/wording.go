@@ -10,6 +10,7 @@ import (
 // sessions store refusals (R2), so their text is part of the digest that nodes of different releases must agree on (R3).
 var clearer = strings.NewReplacer(
 	"no account and no machine has the key", "no account or machine has the key",
+	"want 1 to 40 of a-z, 0-9 and single dashes inside, and not all", `expected 1 to 40 lower-case letters, digits and single inner dashes ("all" is reserved)`,
 	"a reason, of at most", "a reason of at most",
 	"is an operator's; an admin has to remove", "belongs to an operator; an admin must remove",
 	"cancels them for good; add --cancel-jobs to go on", "cancels them permanently; add --cancel-jobs to proceed",
@@ -44,8 +45,8 @@ var clearer = strings.NewReplacer(
 	"checks results of another one, and ends by itself", "verifies another job's results, and ends automatically",
 )
 
-// reworded returns a copy of a refusal in the wording for clients.
-func reworded(e protocol.Error) *protocol.Error {
+// Reworded returns a copy of a refusal in the wording for clients.
+func Reworded(e protocol.Error) *protocol.Error {
 	if !strings.HasPrefix(e.Text, "an operator has banned") { // this refusal quotes the operator's own words
 		e.Text = clearer.Replace(e.Text)
 	}

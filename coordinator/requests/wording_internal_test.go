@@ -35,7 +35,7 @@ func TestStoredRefusalsKeepTheirWording(t *testing.T) {
 }
 
 func TestRewordingKeepsTheCode(t *testing.T) {
-	got := reworded(protocol.Error{Code: protocol.CodeConflict, Text: "key K is an operator's already", RetryMillis: 7})
+	got := Reworded(protocol.Error{Code: protocol.CodeConflict, Text: "key K is an operator's already", RetryMillis: 7})
 	want := protocol.Error{Code: protocol.CodeConflict, Text: "key K is already an operator key", RetryMillis: 7}
 	if *got != want {
 		t.Errorf("got %#v, want %#v", *got, want)
@@ -44,7 +44,7 @@ func TestRewordingKeepsTheCode(t *testing.T) {
 
 func TestRewordingKeepsAnOperatorsReason(t *testing.T) {
 	const text = "an operator has banned your account. The reason: too many jobs, at most 5"
-	if got := reworded(protocol.Error{Text: text}); got.Text != text {
+	if got := Reworded(protocol.Error{Text: text}); got.Text != text {
 		t.Errorf("got %q", got)
 	}
 }
