@@ -224,7 +224,9 @@ func TestEverythingIsAccountedFor(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			s, nodes := cluster(t, c.rude, c.jobs)
+			s.mu.Lock()
 			s.size = c.size
+			s.mu.Unlock()
 			l := newLoad(t, nodes, c.hosts, c.batch, c.jobs, c.size)
 			runUntil(t, l, c.rate, c.reports)
 			if n := l.TakeLatencies().Count(); n == 0 || n != l.Counts().Exchanges {
