@@ -3,6 +3,7 @@
 #
 #   publisher/python/check.sh [ARGUMENTS OF PYTEST]
 #   SHEAF_SEEDS=1000 publisher/python/check.sh -k notebook     the notebook with 3,000 tasks
+#   SHEAF_CALLS=10000 publisher/python/check.sh -k property    10,000 generated calls, compared with plain ones
 #
 # It needs Go, Python 3.11 or later, and python.wasm: $SHEAF_PYTHON, or what deploy/python/build.sh makes.
 set -euo pipefail

@@ -10,8 +10,9 @@ table.to_csv("out.csv")
 from concurrent.futures import as_completed, wait
 
 from ._cluster import Cluster, connect, local
-from ._errors import CannotTravel, Error, Stopped, TaskError
+from ._errors import CannotTravel, Error, Stopped, TaskError, TravelWarning
 from ._followed import Plot
+from ._luggage import what_travels
 from ._rounds import Round, Run
 from ._row import Row
 from ._table import Table
@@ -28,10 +29,12 @@ __all__ = [
     "Stopped",
     "Table",
     "TaskError",
+    "TravelWarning",
     "as_completed",
     "connect",
     "enough",
     "local",
     "report",
     "wait",
+    "what_travels",
 ]

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import itertools
 import json
 import os
 import time
@@ -14,7 +15,8 @@ from . import _task
 from ._errors import Error
 from ._followed import Followed
 from ._futures import Batches, calls_of
-from ._job import Job, Program, anchored, axis
+from ._job import Job, Program, anchored
+from ._parameters import axis, listed, records
 from ._program import call
 from ._rounds import Run
 from ._rounds_job import START, RoundsJob
@@ -25,6 +27,8 @@ F = TypeVar("F", bound=Followed)
 
 JOBS_AT_ONCE = 16  # of submitted calls in a cluster; further calls gather meanwhile
 MAX_LINKED = 2048  # results that a job can read of others
+
+_job_numbers = itertools.count()  # in this process
 
 
 def connect(
@@ -69,7 +73,8 @@ class Cluster(Executor):
         self._running: list[Followed] = []
         self._closed = False
         at_once = JOBS_AT_ONCE if server else min(cores or 2, 2)  # each local job may use all cores
-        self._batches = Batches(lambda job: self._start(job, quiet=True), at_once)
+        self._batches = Batches(lambda job: self._start(job, batch=True), at_once)
+        self._batch_numbers = itertools.count()
 
     def __repr__(self) -> str:
         return f"sheaf.connect({self._server[0].partition('=')[2]!r})" if self._server else "sheaf.local()"
@@ -102,7 +107,8 @@ class Cluster(Executor):
         """
         self._check_open()
         if iterables:
-            return self._map_in_order(program, list(zip(*iterables)), parameters)
+            lazy = any(isinstance(iterable, Iterator) for iterable in iterables)
+            return self._map_in_order(program, listed(zip(*iterables)) if lazy else list(zip(*iterables)), parameters)
         axes, earlier = _sorted_out(parameters)
         job = Job(program, axes, grid=True, earlier=earlier)
         job.add(axes)
@@ -165,15 +171,13 @@ class Cluster(Executor):
         if not args:
             return iter(())
         job = calls_of(function)
-        job.add({"function": [function] * len(args), "args": args, "kwargs": [kwargs] * len(args)})
+        job.add_calls(function, args, kwargs)
         return self._start(job)._in_order(deadline)
 
     def map_rows(self, program: Program, rows: Any, /) -> Table:
         """Like `map`, with a task for each row of a DataFrame, or for each dictionary in a list."""
         self._check_open()
-        rows = rows.to_dict("records") if hasattr(rows, "to_dict") else list(rows)
-        if not rows or any(not isinstance(row, Mapping) or row.keys() != rows[0].keys() for row in rows):
-            raise ValueError("expected one or more rows: dictionaries that all have the same keys")
+        rows = records(rows)
         job = Job(program, rows[0], grid=False)
         job.add({name: [row[name] for row in rows] for name in rows[0]})
         return self._start(job)
@@ -214,9 +218,20 @@ class Cluster(Executor):
         if self._closed:
             raise RuntimeError("cannot schedule new futures after shutdown")
 
-    def _submit(self, job: Job) -> tuple[str, str, list[str], bool]:
+    def _seed(self, job: Job, batch: bool) -> Any:
+        """Returns a new seed for each job, unless the user chose one or a repeated call must find its earlier results."""
+        seed = self._options.get("seed", 0)
+        if isinstance(job, RoundsJob) or self._options.get("reuse") not in (None, False, "no"):
+            return seed
+        if not self._options.keys() & {"seed", "out"}:
+            return next(_job_numbers)
+        if batch and type(seed) is int and 0 <= seed < 2**64:
+            return seed ^ (next(self._batch_numbers) << 32)  # far from the seed that the user will try next
+        return seed
+
+    def _submit(self, job: Job, batch: bool = False) -> tuple[str, str, list[str], bool]:
         """The job's id and name, the command that gives its results, and whether progress is hidden."""
-        keys = dict(self._options)
+        keys = {**self._options, "seed": self._seed(job, batch)}
         shown, id = keys.pop("progress", True), keys.pop("out", str(job.folder / "results"))
         file = job.write(keys)
         if self._server:
@@ -226,10 +241,10 @@ class Cluster(Executor):
             command = ["job", "run", file, "--out", id, *([f"--cores={self._cores}"] if self._cores else [])]
         return id, keys.get("name", job.name), command, not shown
 
-    def _start(self, job: Job, quiet: bool = False) -> Table:
-        id, name, command, hidden = self._submit(job)
-        table = Table(id, name, job.tasks, command, self._server, job, quiet or hidden)
-        return table if quiet else self._note(table)  # quiet ones are known by their futures
+    def _start(self, job: Job, batch: bool = False) -> Table:
+        id, name, command, hidden = self._submit(job, batch)
+        table = Table(id, name, job.tasks, command, self._server, job, batch or hidden)
+        return table if batch else self._note(table)  # batches are known by their futures
 
     def _note(self, started: F) -> F:
         self._running = [started, *(other for other in self._running if not other.done())]

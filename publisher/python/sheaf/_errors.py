@@ -2,9 +2,17 @@
 
 from __future__ import annotations
 
-import builtins
+import contextlib
+import errno
+import json
 import re
+import sys
+import warnings
+from collections.abc import Mapping
+from types import BuiltinFunctionType
 from typing import Any
+
+from . import _values
 
 
 class Error(Exception):
@@ -26,6 +34,20 @@ class CannotTravel(Error, TypeError):
     __module__ = "sheaf"
 
 
+class TravelWarning(RuntimeWarning):
+    """A call may give another result in a task than here, or is about to publish something that looks secret."""
+
+    __module__ = "sheaf"
+
+
+def warn(text: str, category: type[Warning] = RuntimeWarning) -> None:
+    """Issues a warning that points at the user's line."""
+    frame, level = sys._getframe(), 1
+    while frame.f_back and frame.f_globals.get("__package__") == __package__:
+        frame, level = frame.f_back, level + 1
+    warnings.warn(text, category, stacklevel=level)
+
+
 class Stopped(Error):
     """A run, or a job that depends on another, cannot continue. The message gives the reason and any traceback."""
 
@@ -37,7 +59,7 @@ class Stopped(Error):
 
 
 class TaskError(Error):
-    """A task failed. If it raised a built-in exception, such as ValueError, this is an instance of that, too."""
+    """A task failed. If it raised an exception, this is an instance of that class too, with its attributes."""
 
     __module__ = "sheaf"
 
@@ -45,19 +67,54 @@ class TaskError(Error):
     parameters: dict[str, Any]
     exit: int | None
     traceback: str
+    _text = ""
 
     def __str__(self) -> str:
-        return str(self.args[0])  # KeyError's own would quote it
+        return self._text or Exception.__str__(self)
+
+    def __repr__(self) -> str:
+        return f"TaskError({str(self)!r})"
 
 
-def task_error(what: str, parameters: dict[str, Any], exit: int | None, stderr: str) -> TaskError:
-    kind: type = TaskError
-    raised = re.findall(r"^  .*\n([\w.]+)(?::|$)", stderr, re.MULTILINE)
-    cause = getattr(builtins, raised[-1], None) if raised else None
-    # StopIteration would end the caller's loop, and the others need more than a message.
-    unfit = (StopIteration, StopAsyncIteration, SyntaxError, UnicodeError, getattr(builtins, "ExceptionGroup", ()))
-    if isinstance(cause, type) and issubclass(cause, Exception) and not issubclass(cause, unfit):
-        kind = type("TaskError", (TaskError, cause), {"__module__": "sheaf"})
-    error: TaskError = kind(f"{what}\n\n{stderr}".rstrip())
-    error.parameters, error.exit, error.traceback = parameters, exit, stderr
+def task_error(
+    what: str, parameters: dict[str, Any], exit: int | None, stderr: str, raised: str, classes: Mapping[str, type]
+) -> TaskError:
+    """Returns the error of a task. `raised` is from `_values.dumps_error`; scripts leave only their traceback."""
+    text = f"{what}\n\n{stderr}".rstrip()
+    last = re.findall(r"^  .*\n([\w.]+)(?::|$)", stderr, re.MULTILINE)[-1:]
+    names, attributes = [name if "." in name else f"builtins.{name}" for name in last], {}
+    with contextlib.suppress(Exception):  # a stranger's machine wrote it
+        kinds, given = _values.loads(json.loads(raised), classes)
+        names, attributes = [str(kind) for kind in kinds[:32]], {str(name): value for name, value in given.items()}
+
+    error, own = TaskError(), False
+    for name in names:  # from the exception's class to its bases
+        with contextlib.suppress(Exception):  # a class may refuse subclasses
+            error, own = _instance(classes.get(name) or _values.loaded_class(name), attributes), name in classes
+            break
+    vars(error).update(parameters=parameters, exit=exit, traceback=stderr)
+    for name, value in {"args": (text,), **attributes}.items():
+        reserved = name.startswith("_") or name in ("code", "parameters", "exit", "traceback")
+        if (own or not reserved) and not name.startswith("__") and not callable(getattr(type(error), name, None)):
+            with contextlib.suppress(Exception):  # read-only, or of the wrong type
+                BaseException.__setattr__(error, name, value)
+    for number, symbol in errno.errorcode.items():
+        if isinstance(error, OSError) and str(error.errno) == symbol:
+            error.errno, error.args = number, (number, *error.args[1:])
+    vars(error)["_text"] = text
+    return error
+
+
+def _instance(cause: Any, attributes: Mapping[str, Any]) -> TaskError:
+    """Returns a TaskError that is also an instance of `cause`, without running that class's constructor."""
+    # StopIteration would end the caller's loop, and Python prints a SyntaxError from its attributes alone.
+    unfit = (StopIteration, StopAsyncIteration, *(() if "msg" in attributes else (SyntaxError,)))
+    if not issubclass(cause, Exception) or issubclass(cause, unfit) or hasattr(cause, "__del__"):
+        raise TypeError(f"a task's error cannot be a {cause.__name__}")
+    # Python assigns __traceback__, which a frozen data class would refuse.
+    kind: Any = type("TaskError", (TaskError, cause), {"__module__": "sheaf", "__setattr__": BaseException.__setattr__})
+    base = kind
+    while not isinstance(vars(base).get("__new__"), BuiltinFunctionType):
+        base = base.__base__
+    error: TaskError = base.__new__(kind)
     return error

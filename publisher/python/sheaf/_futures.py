@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import collections
 import concurrent.futures
 import contextlib
 import threading
@@ -12,8 +13,8 @@ from typing import Any
 
 from . import _task
 from ._job import Job
+from ._luggage import name_of
 from ._table import Table
-from ._travel import name_of
 
 GATHER = 0.1  # seconds without another call, after which a job starts
 GATHER_AT_MOST = 2.0
@@ -37,12 +38,14 @@ class Batches:
         self._lock = threading.Lock()  # guards what follows
         self._open: tuple[Job, list[Future[Any]]] | None = None
         self._unfinished: set[Future[Any]] = set()
+        self._copies: collections.Counter[int] = collections.Counter()  # of random generators, in all batches
 
     def submit(self, function: Callable[..., Any], args: tuple[Any, ...], kwargs: dict[str, Any]) -> Future[Any]:
         future: Future[Any] = Future()
         with self._lock:
             job, futures = self._open or (calls_of(function), [])
-            job.add({"function": [function], "args": [args], "kwargs": [kwargs]})
+            job.luggage.copies = self._copies
+            job.add_calls(function, [args], kwargs)
             futures.append(future)
             self._unfinished.add(future)
             if self._open is None:

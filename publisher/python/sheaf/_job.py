@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import collections
 import csv
 import inspect
 import itertools
@@ -17,26 +18,16 @@ from pathlib import Path
 from typing import Any, Union
 
 from . import _task, _values
-from ._travel import Luggage, name_of
+from ._luggage import Luggage, name_of
+from ._parameters import MAX_TASKS, numpy_type, snapshot
+from ._program import OWN_TABLE
 
 Program = Union[Callable[..., Any], str, "os.PathLike[str]"]
 
 MAIN = "import sheaf._task\n\n\ndef steps():\n    yield from sheaf._task.{}()\n"
 INIT = b"from ._task import enough, report\n"  # of this package in the sandbox
 IN_SANDBOX = ("_rebuild.py", "_task.py", "_values.py")
-MAX_TASKS = 2_000_000  # rows of a table
 MAX_AXES, MAX_AXIS, MAX_GRID_BYTES = 16, 4096, 64 << 10  # of a grid in a job file
-
-
-def axis(name: str, values: Any) -> list[Any]:
-    """The values that a parameter takes. A text, a dictionary, or what cannot be iterated is one value."""
-    single = isinstance(values, (str, bytes, Mapping)) or _values.fields(values) or getattr(values, "ndim", 1) == 0
-    if single or not isinstance(values, Iterable):
-        return [values]
-    listed = list(itertools.islice(values, MAX_TASKS + 1))
-    if not listed:
-        raise ValueError(f"the parameter {name} has no values")
-    return sorted(listed, key=repr) if isinstance(values, (set, frozenset)) else listed
 
 
 class Job:
@@ -51,13 +42,15 @@ class Job:
         self.after: dict[str, str] = {}  # the ids of the jobs that it waits for
         self._paths = dict.fromkeys(earlier, "")  # where tasks find those parameters
         self._carried: list[str] = []
+        self._dtypes: dict[str, str] = {}  # of the parameters that are numpy's numbers
+        self.inputs: list[str] = []  # the user's files that the job reads
         if not self.values and not self._paths:
             raise TypeError("no parameters given; pass at least one, as in map(simulate, seed=range(100))")
-        self._function, self._file = "", ""
+        self._function, self._file, self._classes = "", "", ""
         if callable(program):
             self.name = name_of(program)
             self._check(program)
-            self._function = self.luggage.add(self.name, program)
+            self._function = self.luggage.add_function(program)
         elif self._paths:
             raise TypeError("only functions can take other jobs' results; for a script, use 'after:' in a job file")
         elif isinstance(program, (str, os.PathLike)):
@@ -82,28 +75,57 @@ class Job:
     def carry(self, name: str, value: Any) -> None:
         """Gives a parameter a value that is at hand, in the form of a result."""
         self.luggage.admit(name, value)
-        file = self._save(f"sheaf-given-{len(self._carried) + 1}.json", _values.dumps(value).encode())
+        file = self._save(
+            f"sheaf-given-{len(self._carried) + 1}.json", _values.dumps(value, self.luggage.classes).encode()
+        )
         self._carried.append(file)
         self._paths[name] = "/in/" + file
 
     def add(self, columns: Mapping[str, list[Any]]) -> None:
-        """Gives each parameter more values: all of them, or none if one cannot travel."""
-        if self._count(len(self.values[name]) + len(values) for name, values in columns.items()) > MAX_TASKS:
-            raise ValueError(f"a table is limited to {MAX_TASKS:,} rows; use fewer, larger tasks")
-        for name, texts in {name: self._spell(name, values) for name, values in columns.items()}.items():
-            self.values[name] += columns[name]
+        """Gives each parameter its values: all of them, or none if one cannot travel."""
+        tasks = self._count(map(len, columns.values()))
+        self._check_room(tasks)
+        texts = {name: self._spell(name, values, tasks // len(values)) for name, values in columns.items()}
+        for name, values in columns.items():
+            kept = {key: snapshot(value) for key, value in {id(value): value for value in values}.items()}
+            self.values[name] += [kept[id(value)] for value in values]
+            self._texts[name] += texts[name]
+
+    def add_calls(self, function: Callable[..., Any], args: list[tuple[Any, ...]], kwargs: dict[str, Any]) -> None:
+        """Adds a row for each tuple of arguments to a job of `_task.apply`, or none if one cannot travel."""
+        count = len(args)
+        self._check_room(count)
+        columns: dict[str, tuple[list[Any], list[str]]] = {
+            "function": ([function] * count, [self.luggage.add_function(function)] * count),
+            "args": (args, self._spell("args", args, 1)),
+            "kwargs": ([kwargs] * count, [self.luggage.add("kwargs", kwargs, count)] * count),
+        }
+        for name, (values, texts) in columns.items():
+            self.values[name] += values
             self._texts[name] += texts
+
+    def _check_room(self, more: int) -> None:
+        if self.tasks + more > MAX_TASKS:
+            raise ValueError(f"a table is limited to {MAX_TASKS:,} rows; use fewer, larger tasks")
 
     def keep(self, wanted: list[bool]) -> None:
         """Drops the rows that are not wanted."""
         for column in (*self.values.values(), *self._texts.values()):
             column[:] = itertools.compress(column, wanted)
 
-    def _spell(self, name: str, values: list[Any]) -> list[str]:
+    def _spell(self, name: str, values: list[Any], repeats: int) -> list[str]:
+        """Returns the text for each value, which `repeats` tasks get."""
         if not self._function:
             return [str(_values.plain(value)) for value in values]
-        distinct = {id(value): value for value in values}
-        texts = {key: self.luggage.add(name_of(v) if callable(v) else name, v) for key, v in distinct.items()}
+        dtype = numpy_type(values, self.luggage.names)
+        if dtype:
+            self._dtypes[name] = dtype
+        uses = collections.Counter(map(id, values))
+        distinct = {id(value): value if dtype is None else _values.plain(value) for value in values}
+        texts = {
+            key: self.luggage.add(name_of(value) if callable(value) else name, value, uses[key] * repeats)
+            for key, value in distinct.items()
+        }
         return [texts[id(value)] for value in values]
 
     def _count(self, lengths: Iterable[int]) -> int:
@@ -128,6 +150,7 @@ class Job:
 
     def write(self, options: Mapping[str, Any]) -> str:
         """Writes the job file with these other keys, and returns its path."""
+        self.inputs = [self._file, *(item["file"] for item in options.get("inputs", ()))]
         text = json.dumps(self._keys(options), indent=1, ensure_ascii=False, default=os.fspath)  # JSON is YAML
         return str(self.folder / self._save("job.yaml", text.encode()))
 
@@ -137,6 +160,7 @@ class Job:
         if self._function:
             keys["program"] = self._save("__main__.py", MAIN.format("run").encode())
             keys["args"] = [self._function, *(f"{name}={arg}" for name, arg in zip(self.values, args))]
+            keys["args"] += [f"--dtype-{name}={dtype}" for name, dtype in self._dtypes.items()]
             keys["args"] += self._given(self._paths)
             pickles = self._save(_task.PICKLES, self.luggage.pickles())
             keys["inputs"] = [*keys.get("inputs", ()), pickles, *self._carried]
@@ -151,7 +175,9 @@ class Job:
         """The arguments that name results, and the classes that those may be instances of."""
         args = [f"{name}={self._paths[name]}" for name in names]
         if args and self.luggage.classes:
-            args.append("--classes=" + self.luggage.add("classes", dict(sorted(self.luggage.classes.items()))))
+            classes = dict(sorted(self.luggage.classes.items()))
+            self._classes = self._classes or self.luggage.add("classes", classes)  # once, before the pickles are saved
+            args.append("--classes=" + self._classes)
         return args
 
     def _split(self) -> dict[str, Any]:
@@ -166,15 +192,16 @@ class Job:
             and size <= MAX_GRID_BYTES
         ):
             return {"grid": texts}
-        with open(self.folder / "parameters.csv", "w", newline="", encoding="utf-8") as file:
+        table = OWN_TABLE if self._function else "parameters.csv"
+        with open(self.folder / table, "w", newline="", encoding="utf-8") as file:
             writer = csv.writer(file, quoting=csv.QUOTE_ALL)
             writer.writerow(texts)
             writer.writerows(itertools.product(*texts.values()) if self.grid else zip(*texts.values()))
-        return {"table": "parameters.csv"}
+        return {"table": table}
 
     def _packages(self) -> list[str]:
         files = {f"sheaf/{name}": Path(__file__).with_name(name).read_bytes() for name in IN_SANDBOX}
-        files.update({"sheaf/__init__.py": INIT, **self.luggage.modules.files()})
+        files.update({"sheaf/__init__.py": INIT, **self.luggage.modules.files})
         for name, source in files.items():
             self._save("own-modules/" + name, source)
         own = sorted({"own-modules/" + name.partition("/")[0] for name in files})

@@ -7,9 +7,11 @@ import contextlib
 import functools
 import sys
 import sysconfig
+from collections.abc import Iterator
 from enum import Enum, auto
 from importlib.util import find_spec
 from pathlib import Path
+from types import CodeType
 
 from ._errors import CannotTravel
 
@@ -48,31 +50,56 @@ class Modules:
 
     def __init__(self) -> None:
         self.installed: set[str] = set()
-        self.own: dict[str, Path] = {}
+        self.reimported: set[str] = set()  # the user's packages that cannot travel as they are loaded
+        self.files: dict[str, bytes] = {}  # of the user's packages
         self._locate = functools.cache(locate)
 
     def importable(self, module: str) -> bool:
         """Whether tasks take a module's functions and classes from it. If not, each travels by itself."""
-        return module.partition(".")[0] in self.own or self._locate(module)[0] in (Home.SANDBOX, Home.INSTALLED)
+        return module.partition(".")[0] in self.reimported or self.home(module) in (Home.SANDBOX, Home.INSTALLED)
+
+    def home(self, module: str) -> Home:
+        return self._locate(module)[0]
+
+    def by_value(self, module: str) -> bool:
+        """Reports whether tasks get a module's present attributes instead of importing it."""
+        return module not in ("", "__main__") and not self.importable(module)
+
+    def unloaded(self, package: str) -> Iterator[tuple[str, CodeType]]:
+        """Takes along the files of a package that are not imported here yet. Yields each one's package and code."""
+        home, place = self._locate(package)
+        for file in _files(place) if home is Home.OWN else ():
+            path = file.relative_to(place.parent)
+            if file.suffix != ".py":
+                continue
+            if ".".join(path.with_suffix("").parts).removesuffix(".__init__") in sys.modules:
+                if file.name == "__init__.py":
+                    self.files.setdefault(path.as_posix(), b"")
+                continue
+            source = self.files[path.as_posix()] = file.read_bytes()
+            with contextlib.suppress(SyntaxError):
+                yield ".".join(path.parent.parts), compile(source, file.name, "exec", dont_inherit=True)
 
     def need(self, module: str) -> None:
+        """Makes a module importable in tasks."""
         top = module.partition(".")[0]
-        if top in self.installed or top in self.own:
+        if top in self.installed or top in self.reimported:
             return
         home, place = self._locate(top)
         if home is Home.NOWHERE:
             raise CannotTravel(f"tasks cannot import the module {top}")
         if home is Home.SANDBOX:
             return
-        files = sorted(place.rglob("*")) if place.is_dir() else [place]
+        files = _files(place)
         if any(file.suffix in (".so", ".pyd") for file in files):
             raise CannotTravel(f"{top} has compiled extensions, and only pure Python and numpy run in the sandbox")
         if home is Home.INSTALLED:
             self.installed.add(top)
             return
-        self.own[top] = place
+        self.reimported.add(top)
         for file in files:
-            if file.suffix == ".py":
+            if file.suffix == ".py":  # other files are not published unasked
+                self.files[file.relative_to(place.parent).as_posix()] = file.read_bytes()
                 self._follow(file)
 
     def want(self, module: str) -> None:
@@ -89,10 +116,6 @@ class Modules:
                 elif isinstance(node, ast.ImportFrom) and node.module and node.level == 0:
                     self.want(node.module)
 
-    def files(self) -> dict[str, bytes]:
-        """The sources of the user's own modules. Other files in their folders are not published unasked."""
-        return {
-            file.relative_to(place.parent).as_posix(): file.read_bytes()
-            for place in self.own.values()
-            for file in (place.rglob("*.py") if place.is_dir() else [place])
-        }
+
+def _files(place: Path) -> list[Path]:
+    return sorted(place.rglob("*")) if place.is_dir() else [place]

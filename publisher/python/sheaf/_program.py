@@ -18,6 +18,9 @@ from typing import Any
 
 from ._errors import Error
 
+# The table of a function's parameters. Notes about it guess at typing mistakes, but nobody typed it.
+OWN_TABLE = "sheaf-calls.csv"
+
 
 @functools.cache
 def _installed() -> str | None:
@@ -75,7 +78,7 @@ class Command:
         """Notes go through sys.stderr, which is what a notebook shows."""
         for line in self._process.stderr or ():
             self._said.append(line)
-            if self.stop.alive:
+            if self.stop.alive and OWN_TABLE not in line:
                 with contextlib.suppress(OSError, ValueError):  # closed
                     sys.stderr.write(line)
 

@@ -13,12 +13,15 @@ import marshal
 import sys
 import types
 from importlib import import_module
+from importlib.machinery import PathFinder
 from typing import Any, NamedTuple
 
 # A function and its parameters are pickled one by one. What they share is made once, and found again by its number.
 _made: dict[int, Any] = {}
 _filled: set[type] = set()
+_modules: dict[str | int, types.ModuleType] = {}
 
+classes: dict[str, type] = {}  # by the names under which the sender knows them
 sources: list[Source] = []  # for tracebacks
 
 
@@ -47,19 +50,19 @@ class Source(NamedTuple):
         return code
 
 
-def function(number: int, source: Source | bytes, module: int, cells: dict[str, int]) -> Any:
+def function(number: int, source: Source | bytes, scope_number: int, home: Any, cells: dict[str, int]) -> Any:
     if number not in _made:
         if isinstance(source, Source):
             sources.append(source)
         code = source.compile() if isinstance(source, Source) else marshal.loads(source)
         closure = tuple(_made.setdefault(cells[name], types.CellType()) for name in code.co_freevars)
-        scope = _made.setdefault(module, {"__builtins__": builtins})
+        scope = vars(home or own_module("", scope_number))
         _made[number] = types.FunctionType(code, scope, closure=closure)
     return _made[number]
 
 
 def fill_function(f: types.FunctionType, state: tuple[dict[str, Any], ...]) -> None:
-    attributes, scope, free = state
+    attributes, scope, free, _ = state
     for name, value in attributes.items():
         setattr(f, name, value)
     f.__globals__.update(scope)
@@ -68,44 +71,113 @@ def fill_function(f: types.FunctionType, state: tuple[dict[str, Any], ...]) -> N
             cell.cell_contents = free[name]
 
 
-def empty_class(number: int, name: str, bases: tuple[type, ...], metaclass: type, body: dict[str, Any]) -> Any:
+def fill_dispatcher(dispatcher: Any, registry: dict[type, Any]) -> None:
+    for cls, f in registry.items():
+        dispatcher.register(cls, f)
+
+
+def empty_class(key: str, name: str, bases: tuple[type, ...], metaclass: type, body: dict[str, Any]) -> Any:
     def write(namespace: dict[str, Any]) -> None:
-        for key, value in body.items():  # one by one: an enumeration watches for its members
-            namespace[key] = value
+        for attribute, value in body.items():  # one by one: an enumeration watches for its members
+            namespace[attribute] = value
 
-    if number not in _made:
-        _made[number] = types.new_class(name, bases, {"metaclass": metaclass}, write)
-        module = _made[number].__module__
-        sys.modules.setdefault(module, types.ModuleType(module))  # dataclasses looks for it
-    return _made[number]
+    if key not in classes:
+        # The user's hooks ran when the class was defined, and their effects travel, so they must not run again.
+        hooks = [
+            (cls, hook, vars(cls)[hook])
+            for cls in classes.values()
+            for hook in ("__init_subclass__", *(("__new__", "__init__") if issubclass(cls, type) else ()))
+            if hook in vars(cls)
+        ]
+        for cls, hook, _ in hooks:
+            delattr(cls, hook)
+        classes[key] = types.new_class(name, bases, {"metaclass": metaclass}, write)
+        for cls, hook, method in hooks:
+            setattr(cls, hook, method)
+    return classes[key]
 
 
-def named_tuple(number: int, name: str, fields: tuple[str, ...], defaults: list[Any]) -> Any:
-    return _made.setdefault(number, collections.namedtuple(name, fields, defaults=defaults, rename=True))
+def named_tuple(key: str, name: str, fields: tuple[str, ...], defaults: tuple[Any, ...] | None) -> Any:
+    return classes.setdefault(key, collections.namedtuple(name, fields, defaults=defaults, rename=True))
 
 
-def fill_class(cls: type, state: tuple[dict[str, Any], dict[str, Any] | None, dict[str, dict[str, Any]]]) -> None:
-    attributes, options, fields = state
+def fill_class(
+    cls: type, attributes: dict[str, Any], options: dict[str, Any] | None, fields: dict[str, dict[str, Any]]
+) -> None:
     if cls in _filled:
         return
     _filled.add(cls)
     for name, value in attributes.items():
-        setattr(cls, name, value)
+        type.__setattr__(cls, name, value)
         if hasattr(type(value), "__set_name__"):
             value.__set_name__(cls, name)
     if options is not None:  # a data class: its generated methods have no source, so they are generated again
         dataclasses = import_module("dataclasses")
+        annotations = {name: field.pop("type") for name, field in fields.items()}
         cls.__annotations__ = {name: dataclasses.InitVar if f.pop("init_only") else Any for name, f in fields.items()}
         for name, field in fields.items():
             setattr(cls, name, dataclasses.field(**field))
+        home, cls.__module__ = cls.__module__, __name__  # dataclasses needs a module that is loaded
         dataclasses.dataclass(cls, **options)
+        cls.__module__, cls.__annotations__ = home, annotations
+        for made in dataclasses.fields(cls):
+            made.type = annotations[made.name]
+
+
+def finish_class(cls: type, attributes: dict[str, Any]) -> None:
+    for name, value in attributes.items():
+        type.__setattr__(cls, name, value)
     abc.update_abstractmethods(cls)
 
 
-def module(name: str, parts: list[str]) -> types.ModuleType:
-    for part in parts:
-        import_module(part)
+def module(name: str) -> types.ModuleType:
     return import_module(name)
+
+
+def own_module(name: str, number: int | None) -> types.ModuleType:
+    """Returns one of the user's modules, which is empty at first. With a number, import statements do not find it."""
+    key = name if number is None else number
+    if key not in _modules:
+        made = _modules[key] = types.ModuleType(name)
+        vars(made)["__builtins__"] = builtins
+        if number is None:
+            _register(made)
+    return _modules[key]
+
+
+def _register(made: types.ModuleType) -> None:
+    parent, _, last = made.__name__.rpartition(".")
+    path = None
+    if parent:
+        package = vars(own_module(parent, None))
+        package.setdefault(last, made)
+        path = package.setdefault("__path__", [])
+    made.__file__ = made.__name__.replace(".", "/") + ".py"
+    spec = PathFinder.find_spec(made.__name__, path)
+    if spec:  # files of the package travel too, and it must find them
+        vars(made).update(__spec__=spec, __loader__=spec.loader, __file__=spec.origin)
+        if spec.submodule_search_locations:
+            made.__path__ = spec.submodule_search_locations
+    sys.modules[made.__name__] = made
+
+
+def fill(target: Any, attributes: dict[str, Any]) -> Any:
+    vars(target).update(attributes)
+    return target
+
+
+def configure(f: Any, settings: dict[str, Any]) -> Any:
+    if "decimal context" in settings:
+        import_module("decimal").setcontext(settings["decimal context"])
+    if "mpmath precision" in settings:
+        import_module("mpmath").mp.prec = settings["mpmath precision"]
+    if "recursion limit" in settings:
+        sys.setrecursionlimit(settings["recursion limit"])
+    return f
+
+
+def read_only(mapping: dict[Any, Any]) -> Any:
+    return types.MappingProxyType(mapping)
 
 
 def cached(f: Any, options: dict[str, Any], number: int) -> Any:
@@ -116,8 +188,8 @@ def seed_sequence(state: dict[str, Any]) -> Any:
     return import_module("numpy.random").SeedSequence(**state)
 
 
-def bit_generator(state: dict[str, Any]) -> Any:
-    bits = getattr(import_module("numpy.random"), state["bit_generator"])()
+def bit_generator(state: dict[str, Any], seeds: Any) -> Any:
+    bits = getattr(import_module("numpy.random"), state["bit_generator"])(seeds)  # spawn() uses the seeds
     bits.state = state
     return bits
 

@@ -5,15 +5,15 @@ from __future__ import annotations
 import json
 import os
 from collections.abc import Iterator, Mapping, Sequence
-from importlib import import_module
 from pathlib import Path
 from typing import Any
 
 from . import _task, _values
+from ._columns import data_frame
 from ._errors import Error, Stopped
 from ._followed import Followed, Plot
 from ._job import Job
-from ._row import printable
+from ._row import printable, report_losses
 from ._stop import reduced
 
 
@@ -40,7 +40,10 @@ class Round(Mapping[str, Any]):
             raise Error(
                 f"round {self.number} of {run.name} produced no Python state; download its files with sheaf job fetch"
             )
-        return _values.loads(text, run._classes)
+        losses: list[str] = []
+        state = _values.loads(text, run._classes, losses)
+        report_losses(losses)
+        return state
 
     def __getitem__(self, name: str) -> Any:
         return self._cells[name]
@@ -133,7 +136,7 @@ class Run(Followed):
 
     def to_pandas(self, *, wait: bool = True) -> Any:
         """Returns the curve as a DataFrame, with a row for each round."""
-        return import_module("pandas").DataFrame(self.curve(wait=wait))
+        return data_frame(self.curve(wait=wait))
 
     def plot(
         self, y: str = "", *, log: str = "", path: str | os.PathLike[str] | None = None, wait: bool = True

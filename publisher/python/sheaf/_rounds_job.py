@@ -8,7 +8,7 @@ from typing import Any
 
 from . import _values
 from ._job import MAIN, Job, check_call
-from ._travel import name_of
+from ._luggage import name_of
 
 START = "--start"  # the option of `_task` that names the first state
 MAX_TASKS = 4096  # that one reduction reads
@@ -37,7 +37,7 @@ class RoundsJob(Job):
         check_call(combine, ("state", "results"), [*self._combine_round, *self._combine_earlier])
         check_call(work, ("state",), [*names, *self._work_round, *earlier])
         super().__init__(work, names, grid=True, earlier=[START, *earlier])
-        self._combine = self.luggage.add(name_of(combine), combine)
+        self._combine = self.luggage.add(name_of(combine), combine, uses=self.most)
 
     def _check(self, function: Callable[..., Any]) -> None:
         """Both functions are checked before either is packed."""

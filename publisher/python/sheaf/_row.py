@@ -3,23 +3,44 @@
 from __future__ import annotations
 
 import re
-from collections.abc import Iterator, Mapping
+from collections import Counter
+from collections.abc import Collection, Iterator, Mapping
 from typing import Any
 
 from . import _values
-from ._errors import TaskError, task_error
-from ._travel import name_of
+from ._errors import TaskError, TravelWarning, task_error, warn
+from ._luggage import name_of
 
 ADVICE = {
     135: 'Raise the limit with cluster.options(limits={"work": "100T"}), or make tasks smaller.',
     136: 'Raise the limit with cluster.options(limits={"output": "256MiB"}), or return less data.',
 }
+MAX_LOSSES = 10  # warnings about one result
 MORE_MEMORY = 'Raise the limit with cluster.options(limits={"memory": "1GiB"}).'
 
 
 def printable(text: str) -> str:
     """What a stranger's machine wrote, without what would steer a terminal."""
     return re.sub(r"[\x00-\x08\x0b-\x1f\x7f-\x9f]", "\ufffd", text)
+
+
+def report_losses(losses: list[str]) -> None:
+    """Warns of what a result lost on its way, and empties the list."""
+    for text in list(dict.fromkeys(losses))[:MAX_LOSSES]:
+        warn(printable(text[:300]), TravelWarning)
+    losses.clear()
+
+
+def titles(returned: Collection[str], parameters: Collection[str]) -> dict[str, str]:
+    """Returns the column title for each name in a result. A name that is taken gets underscores appended."""
+    taken, found = {*parameters, "exit", "error"}, {}
+    for name in returned:
+        title = name
+        while title in taken or (title != name and title in returned):
+            title += "_"
+        taken.add(title)
+        found[name] = title
+    return found
 
 
 class Row(Mapping[str, Any]):
@@ -42,6 +63,12 @@ class Row(Mapping[str, Any]):
         self._ended = printable(line.get("ended", "it has no result"))
         self._result: Any = None
         self._cells = dict(parameters)
+        self._returned: dict[str, Any] = {}  # the result's columns, under their own names
+        self._repeated: dict[str, Any] = {}  # the cells that are hidden because they only repeat a parameter
+        self._losses: list[str] = []
+        self._classes, self._raised = classes, ""
+        if self.state == "failed":
+            self.stdout, _, self._raised = self.stdout.partition("\n" + _values.RAISED)
         if self.state in ("accepted", "final"):
             try:
                 self._read(line.get("values") or {}, classes)
@@ -50,19 +77,26 @@ class Row(Mapping[str, Any]):
 
     def _read(self, printed: dict[str, Any], classes: Mapping[str, type]) -> None:
         if _values.HEADER in self.stdout:
-            self._result, self.stdout = _values.loads(self.stdout, classes), ""
-            named = type(self._result) is dict and all(isinstance(key, str) for key in self._result)
+            self._result, self.stdout = _values.loads(self.stdout, classes, self._losses), ""
+            named = isinstance(self._result, dict) and not isinstance(self._result, Counter)
+            named = named and all(isinstance(key, str) for key in self._result)
             columns = self._result if named else _values.fields(self._result) or {"value": self._result}
         else:
             special = re.compile(r"[+-]?(nan|inf|infinity)", re.IGNORECASE)  # JSON has no such numbers
             columns = {k: float(v) if isinstance(v, str) and special.fullmatch(v) else v for k, v in printed.items()}
             self._result = columns["value"] if list(columns) == ["value"] else columns
-        for name, value in columns.items():
-            if name in self.parameters and repr(value) == repr(_values.plain(self.parameters[name])):
-                continue  # the task only repeats a parameter
-            while name in self._cells or name in ("exit", "error"):
-                name += "_"
-            self._cells[name] = value
+        self._returned = {name: _values.plain(value) for name, value in columns.items()}
+        for name, title in titles(self._returned, self.parameters).items():
+            (self._repeated if self._repeats(name) else self._cells)[title] = self._returned[name]
+
+    def _repeats(self, name: str) -> bool:
+        """Reports whether a column of the result only repeats the parameter of that name."""
+        if name not in self.parameters:
+            return False
+        try:
+            return _values.dumps(self._returned[name], {}) == _values.dumps(_values.plain(self.parameters[name]), {})
+        except (TypeError, RecursionError):
+            return False
 
     @property
     def ok(self) -> bool:
@@ -77,6 +111,7 @@ class Row(Mapping[str, Any]):
         """Returns the function's result, or the values that a script printed. Raises TaskError if the task failed."""
         if error := self.exception():
             raise error
+        report_losses(self._losses)
         return self._result
 
     def exception(self) -> TaskError | None:
@@ -86,18 +121,20 @@ class Row(Mapping[str, Any]):
         given = ", ".join(f"{k}={name_of(v) if callable(v) else repr(v):.60}" for k, v in self.parameters.items())
         advice = MORE_MEMORY if "MemoryError" in str(self.error) else ADVICE.get(self.exit or 0, "")
         what = f"task {self.index} ({given}) failed: {self._ended}. {advice}".rstrip()
-        return task_error(what, self.parameters, self.exit, self._stderr)
+        return task_error(what, self.parameters, self.exit, self._stderr, self._raised, self._classes)
 
     def __getitem__(self, column: str) -> Any:
         if column not in self._cells:
             self.result()  # of a failed task, the traceback says more than a KeyError
+            return self._repeated[column]
+        report_losses(self._losses)
         return self._cells[column]
 
     def __contains__(self, column: object) -> bool:
         return column in self._cells
 
     def get(self, column: str, default: Any = None) -> Any:
-        return self._cells.get(column, default)
+        return self._cells.get(column, self._repeated.get(column, default))
 
     def __iter__(self) -> Iterator[str]:
         return iter(self._cells)

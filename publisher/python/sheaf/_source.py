@@ -1,38 +1,82 @@
-"""Finds the source of a function, and the names and modules that it uses."""
+"""Finds the source of a function, and checks that it matches the loaded code."""
 
 from __future__ import annotations
 import __future__
 
 import ast
+import bisect
+import contextlib
 import dis
 import functools
 import inspect
 import linecache
 import os
 import re
+import tokenize
 from collections.abc import Iterator
 from types import CodeType, FunctionType
 
+from ._reads import instructions, nested
 from ._rebuild import Source
+
+compiled = functools.lru_cache(maxsize=4096)(Source.compile)
 
 
 def source_of(f: FunctionType) -> Source | None:
-    """The function's own lines, or None where Python has not kept them."""
+    """Returns the function's own lines, or None if Python has not kept them or the file has changed."""
+    for text in _texts(f):
+        source = _find(f.__code__, file_of(f), text)
+        if source:
+            return source
+    return None
+
+
+def file_of(f: FunctionType) -> str:
+    file = os.path.basename(f.__code__.co_filename)  # inputs are public, and folders tell of their owner
+    if "get_ipython" in f.__globals__ and not os.path.exists(f.__code__.co_filename):
+        return "cell-" + re.sub(r"^<ipython-input-\d+-(\w+)>$", r"\1", file)  # the same each time that it is run
+    return file
+
+
+def relocated(code: CodeType, file: str) -> CodeType:
+    constants = tuple(relocated(c, file) if isinstance(c, CodeType) else c for c in code.co_consts)
+    return code.replace(co_filename=file, co_consts=constants)
+
+
+def _texts(f: FunctionType) -> Iterator[str]:
+    """Yields the function's file as it is now, and then as Python remembers it. Either may be the loaded version."""
     code = f.__code__
-    try:
-        lines = linecache.getlines(code.co_filename, f.__globals__) or inspect.findsource(code)[0]
-        lines = [line.rstrip("\r\n") for line in lines]
-        nodes = _definitions("\n".join(lines)).get((code.co_name, code.co_firstlineno), [])
-    except (OSError, SyntaxError):
-        return None
-    file = os.path.basename(code.co_filename)  # inputs are public, and folders tell of their owner
-    if not os.path.exists(code.co_filename) and "get_ipython" in f.__globals__:
-        file = "cell-" + re.sub(r"^<ipython-input-\d+-(\w+)>$", r"\1", file)  # the same each time that it is run
+    remembered = linecache.getlines(code.co_filename, f.__globals__)
+    if os.path.isfile(code.co_filename):
+        with contextlib.suppress(OSError, SyntaxError, UnicodeError), tokenize.open(code.co_filename) as file:
+            yield file.read()
+    with contextlib.suppress(OSError):
+        yield "\n".join(line.rstrip("\r\n") for line in remembered or inspect.findsource(code)[0])
+
+
+@functools.lru_cache(maxsize=1024)
+def _find(code: CodeType, file: str, text: str) -> Source | None:
     flags = code.co_flags & __future__.annotations.compiler_flag
-    found = [Source(_cut(lines, node), file, node.lineno, code.co_freevars, owner, flags) for node, owner in nodes]
-    if len(found) > 1:  # lambdas that share a line
-        found = [source for source in found if _shape(source.compile()) == _shape(code)]
-    return found[0] if found else None
+    lines, shape = text.split("\n"), _shape(code)
+    with contextlib.suppress(SyntaxError, ValueError):
+        definitions = _definitions(text)
+        places = [line for name, line in definitions if name == code.co_name]
+        for line in sorted(places, key=lambda line: abs(line - code.co_firstlineno)):
+            nodes = definitions[code.co_name, line]  # lambdas may share a line
+            for node, owner in nodes:
+                source = Source(_cut(lines, node), file, node.lineno, code.co_freevars, owner, flags)
+                if _shape(compiled(source)) == shape:
+                    return source
+                if len(nodes) == 1 and line == code.co_firstlineno and _comes_from(code, text, flags):
+                    return source
+    return None
+
+
+def _comes_from(code: CodeType, text: str, flags: int) -> bool:
+    """Reports whether a file is the origin of code that compiles differently by itself."""
+    if any("@pytest_ar" in part.co_names for part in nested(code)):  # pytest rewrites assertions
+        return True
+    return code in nested(compile(text, code.co_filename, "exec", flags, dont_inherit=True))
 
 
 @functools.lru_cache(maxsize=32)
@@ -61,34 +105,20 @@ def _cut(lines: list[str], node: ast.stmt | ast.expr) -> str:
 
 def _shape(code: CodeType) -> list[object]:
     """What code does, without what depends on its surroundings: calls into an imported module are compiled apart."""
-    shape: list[object] = [code.co_varnames, code.co_argcount, code.co_kwonlyargcount]
-    steps = [i for i in dis.get_instructions(code) if i.opname not in ("PUSH_NULL", "EXTENDED_ARG", "NOP")]
+    kind = code.co_flags & (inspect.CO_VARARGS | inspect.CO_VARKEYWORDS | inspect.CO_GENERATOR | inspect.CO_COROUTINE)
+    shape: list[object] = [code.co_varnames, code.co_argcount, code.co_posonlyargcount, code.co_kwonlyargcount, kind]
+    steps = instructions(code)
+    place = functools.partial(bisect.bisect_left, [i.offset for i in steps])
+    for entry in getattr(dis.Bytecode(code), "exception_entries", ()):
+        shape.append((place(entry.start), place(entry.end), place(entry.target)))
     for i in steps:
-        if isinstance(i.argval, CodeType):
-            shape.append(_shape(i.argval))
+        value = code.co_consts[i.arg or 0] if i.opcode in dis.hasconst else i.argval  # dis omits keywords' names
+        if isinstance(value, CodeType):
+            shape.append(_shape(value))
         elif i.opcode in dis.hasjrel + dis.hasjabs:
-            shape.append((i.opname, sum(other.offset < i.argval for other in steps)))
-        elif not (isinstance(i.argval, str) and "<locals>." in i.argval):
-            shape.append((i.opname.replace("LOAD_METHOD", "LOAD_ATTR"), repr(i.argval)))
+            shape.append((i.opname, place(value)))
+        elif isinstance(value, frozenset):
+            shape.append(sorted(map(repr, value)))
+        elif not (isinstance(value, str) and "<locals>." in value):
+            shape.append((i.opname.replace("LOAD_METHOD", "LOAD_ATTR"), repr(value)))
     return shape
-
-
-def nested(code: CodeType) -> Iterator[CodeType]:
-    yield code
-    for constant in code.co_consts:
-        if isinstance(constant, CodeType):
-            yield from nested(constant)
-
-
-def global_names(code: CodeType) -> list[str]:
-    reads = ("LOAD_GLOBAL", "LOAD_NAME", "DELETE_GLOBAL")
-    return sorted({i.argval for part in nested(code) for i in dis.get_instructions(part) if i.opname in reads})
-
-
-def imports(code: CodeType, package: str) -> Iterator[str]:
-    """The modules in import statements. A relative one stands for the package that the code is in."""
-    for part in nested(code):
-        steps = [i for i in dis.get_instructions(part) if i.opname != "EXTENDED_ARG"]
-        for level, step in zip(steps, steps[2:]):
-            if step.opname == "IMPORT_NAME":
-                yield package if level.argval else step.argval

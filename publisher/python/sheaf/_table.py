@@ -4,19 +4,18 @@ from __future__ import annotations
 
 import collections
 import html
-import itertools
 import os
-import re
-import warnings
 from collections.abc import Iterator, Sequence
 from importlib import import_module
 from pathlib import Path
 from typing import Any, overload
 
 from . import _values
+from ._columns import columns_of, data_frame, write_csv
+from ._errors import warn
 from ._followed import Followed, Plot
 from ._job import Job
-from ._row import Row, printable
+from ._row import Row, printable, report_losses
 
 SHOWN = 10  # rows, where a table is printed
 
@@ -38,6 +37,7 @@ class Table(Followed):
     ) -> None:
         self._tasks = tasks
         self._warned = False
+        self._renamed: set[str] = set()  # the results whose new title has been reported
         self._rows: dict[int, Row] = {}
         self._arrived: list[int] = []
         self._counts: collections.Counter[str] = collections.Counter()
@@ -139,30 +139,32 @@ class Table(Followed):
         if failed and not self._warned:
             self._warned = True
             text = f"{len(failed):,} of {len(self):,} tasks failed; see the 'error' column."
-            warnings.warn(f"{text} First failure: {failed[0].exception()}", RuntimeWarning, stacklevel=3)
+            warn(f"{text} First failure: {failed[0].exception()}")
         return rows
 
     def _columns(self, rows: list[Row]) -> dict[str, list[Any]]:
-        names = dict.fromkeys(itertools.chain(self._job.values if self._job else (), *rows))
-        columns = {name: [row.get(name) for row in rows] for name in names}
-        if not all(row.ok for row in rows):
-            for name in ("exit", "error"):
-                columns[name + "_" * (name in names)] = [getattr(row, name) for row in rows]
+        for row in rows:
+            report_losses(row._losses)
+        columns, renamed = columns_of(rows, self._job.values if self._job else ())
+        for name in sorted(renamed.keys() - self._renamed):
+            self._renamed.add(name)
+            why = "a parameter has that name" if name in rows[0].parameters else "that name is reserved for failures"
+            warn(f"the result {name!r} is in the column {renamed[name]!r}, because {why}")
         return columns
 
     def to_pandas(self, *, wait: bool = True) -> Any:
         """Returns a DataFrame of parameters and results, with "exit" and "error" columns if any task failed."""
-        pandas = import_module("pandas")
+        import_module("pandas")  # if it is missing, say so before the wait
         rows = self._exported(wait)
-        return pandas.DataFrame(self._columns(rows), index=[row.index for row in rows])
+        return data_frame(self._columns(rows), [row.index for row in rows])
 
     def to_csv(self, path: str | os.PathLike[str], *, wait: bool = True) -> None:
         """Writes a CSV file with the same columns as `to_pandas`."""
         os.stat(Path(path).parent)  # a wrong folder is told before the wait
-        columns = self._columns(self._exported(wait))
-        with open(path, "w", newline="", encoding="utf-8", errors="backslashreplace") as file:
-            lines = itertools.chain([tuple(columns)], zip(*columns.values()))
-            file.writelines(",".join(map(_csv_cell, line)) + "\n" for line in lines)
+        for file in self._job.inputs if self._job and os.path.exists(path) else ():
+            if os.path.exists(file) and os.path.samefile(file, path):
+                raise ValueError(f"{os.fspath(path)} is an input of this job; write the table to another file")
+        write_csv(path, self._columns(self._exported(wait)))
 
     def plot(
         self,
@@ -208,12 +210,3 @@ class Table(Followed):
 def _short(value: Any) -> str:
     text = "" if value is None else f"{value:.6g}" if isinstance(value, float) else " ".join(str(value).split())
     return printable(text if len(text) <= 40 else text[:37] + "...")
-
-
-def _csv_cell(value: Any) -> str:
-    """As `sheaf job table` writes it: no text becomes a formula in a spreadsheet, not even behind a semicolon."""
-    value = value.tolist() if hasattr(value, "tolist") else value  # numpy prints only the ends of a long array
-    text = "" if value is None else str(value)
-    if re.match(r"\s*[=+\-@]", text) and not re.fullmatch(r"[+-](inf|[\d./]+([eE][+-]?\d+)?j?)", text):
-        text = "'" + text
-    return '"' + text.replace('"', '""') + '"' if re.search(r'[,;\t"\r\n]', text) else text

@@ -13,6 +13,7 @@ from typing import Any
 
 from . import _rebuild, _values
 
+INPUTS = "/in/"
 PICKLES = "sheaf-values.pickle"
 RESULTS = "/in/results/"
 STATE = "out/state"  # of a round's result
@@ -20,6 +21,8 @@ MAX_REPORT = 256  # bytes of the line that the cluster takes for a point on the 
 
 _reported: dict[str, Any] = {}
 _enough = False
+_unpicklers: dict[int, pickle.Unpickler] = {}  # by the offset of their pickle
+_memos: dict[int, dict[int, Any]] = {}
 
 
 def report(**numbers: float) -> None:
@@ -41,13 +44,38 @@ def load(text: str, classes: Mapping[str, type]) -> Any:
 
     A path is a file with one result, or the folder of a job's results.
     """
-    if text.startswith("/in/"):
+    if text.startswith(INPUTS):
         return _results(text, classes) if text.endswith("/") else _result(text, classes)
     if not text.startswith("<"):
         return _values.parse(text)
-    with open("/in/" + PICKLES, "rb") as file:
-        file.seek(int(text[:-1].rpartition(" ")[2]))
-        return pickle.load(file)
+    return _unpickle(int(text[:-1].rpartition(" ")[2]))
+
+
+class _Unpickler(pickle.Unpickler):
+    def persistent_load(self, place: tuple[int, int]) -> Any:
+        """Returns an object that a parameter shares with the function."""
+        offset, index = place
+        if offset not in _unpicklers:
+            _unpickle(offset)
+        if offset not in _memos:
+            _memos[offset] = _unpicklers[offset].memo.copy()
+        return _memos[offset][index]
+
+
+def _unpickle(offset: int) -> Any:
+    with open(INPUTS + PICKLES, "rb") as file:
+        file.seek(offset)
+        unpickler = _Unpickler(file)
+        _unpicklers.setdefault(offset, unpickler)
+        return unpickler.load()
+
+
+def _parameters(texts: Mapping[str, str], options: Mapping[str, str], classes: Mapping[str, type]) -> dict[str, Any]:
+    values = {name: load(text, classes) for name, text in texts.items()}
+    for name, value in values.items():
+        if f"dtype-{name}" in options:
+            values[name] = import_module("numpy").dtype(options[f"dtype-{name}"]).type(value)
+    return values
 
 
 def apply(function: Any, args: tuple[Any, ...], kwargs: dict[str, Any]) -> Any:
@@ -78,7 +106,7 @@ def run() -> Iterator[Any]:
     def leading(options: dict[str, str], classes: Mapping[str, type]) -> list[Any]:
         return [_state(options["start"], classes)] if "start" in options else []
 
-    return _call(leading, _values.dumps)
+    return _call(leading, lambda result: _values.dumps(result, _rebuild.classes), describe_errors=True)
 
 
 def combine() -> Iterator[Any]:
@@ -87,7 +115,7 @@ def combine() -> Iterator[Any]:
     def leading(options: dict[str, str], classes: Mapping[str, type]) -> list[Any]:
         if sum(name.isdigit() for name in os.listdir("/in")) < int(options["tasks"]):
             sys.exit("tasks of this round failed")
-        return [_state(options["start"], classes), _results("/in/", classes)]
+        return [_state(options["start"], classes), _results(INPUTS, classes)]
 
     def finish(state: Any) -> str:
         point = json.dumps(_reported, separators=(",", ":"))
@@ -96,16 +124,18 @@ def combine() -> Iterator[Any]:
         if len(point) > MAX_REPORT:
             sys.exit(f"report() got {len(point)} bytes, and a round has room for {MAX_REPORT}; report fewer numbers")
         with open("/" + STATE, "w", encoding="utf-8") as file:
-            file.write(_values.dumps(state))
+            file.write(_values.dumps(state, _rebuild.classes))
         if _enough:
             open("/out/enough", "w").close()
         return point + "\n"
 
-    return _call(leading, finish)
+    return _call(leading, finish, describe_errors=False)  # what it prints is the curve
 
 
 def _call(
-    leading: Callable[[dict[str, str], Mapping[str, type]], list[Any]], finish: Callable[[Any], str]
+    leading: Callable[[dict[str, str], Mapping[str, type]], list[Any]],
+    finish: Callable[[Any], str],
+    describe_errors: bool,
 ) -> Iterator[Any]:
     """Arguments are the function, then NAME=VALUE and --OPTION=VALUE. Where the function yields, the task can be saved."""
     stdout, sys.stdout = sys.stdout, sys.stderr  # what the function prints is no part of its result
@@ -114,7 +144,7 @@ def _call(
         texts = dict(arg.split("=", 1) for arg in sys.argv[2:])
         options = {name[2:]: texts.pop(name) for name in list(texts) if name.startswith("--")}
         classes = load(options.get("classes", "{}"), {})
-        result = function(*leading(options, classes), **{name: load(text, classes) for name, text in texts.items()})
+        result = function(*leading(options, classes), **_parameters(texts, options, classes))
         if isinstance(result, GeneratorType):
             result = yield from result
             if result is None:
@@ -125,6 +155,10 @@ def _call(
         sys.exit(error.code or "the function called sys.exit(), and returned no result")
     except Exception as error:  # noqa: BLE001 - it is the result
         _print_traceback(error)
+        if describe_errors:
+            with import_module("contextlib").suppress(Exception):  # the traceback names the class, too
+                stdout.write(_values.dumps_error(error, _rebuild.classes))
+                stdout.flush()
         sys.exit(1)
 
 

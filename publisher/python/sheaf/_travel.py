@@ -1,6 +1,7 @@
 """Packs functions and values for tasks, whose Python and numpy may be of other versions than the user's.
 
 Values are pickled. The user's own functions and classes, which tasks cannot import, are put into the pickle as source.
+The user's own modules are not imported by tasks either: they are rebuilt from the attributes that the code reads.
 """
 
 from __future__ import annotations
@@ -9,26 +10,35 @@ import contextlib
 import dataclasses
 import functools
 import io
+import itertools
 import marshal
 import operator
-import os
 import pickle
 import re
 import sys
-import typing
-from collections.abc import Callable, Mapping
+from collections.abc import Callable, Iterable, Iterator, Mapping
 from enum import Enum
-from importlib.util import MAGIC_NUMBER
-from pathlib import Path, PurePath
-from types import BuiltinFunctionType, FunctionType, MemberDescriptorType, MethodType, ModuleType
-from typing import Any
+from importlib.util import MAGIC_NUMBER, resolve_name
+from types import BuiltinFunctionType, FunctionType, MemberDescriptorType, ModuleType
+from typing import TYPE_CHECKING, Any
 
-from . import _rebuild, _source, _values
+from . import _libraries, _randomness, _rebuild, _source, _values
 from ._errors import CannotTravel
-from ._modules import Modules
+from ._modules import Home
+from ._reads import WRITTEN, Chain, Reads, reads_of
+from ._review import Review
+
+if TYPE_CHECKING:
+    from ._luggage import Luggage
 
 SANDBOX_BYTECODE = b"\xa7\r\r\n"  # of CPython 3.11
 CACHED = type(functools.lru_cache(len))
+METHODS = (FunctionType, CACHED, property, classmethod, staticmethod, functools.cached_property)
+CODE = (*METHODS, type)  # their source is reviewed, and their values have names of their own
+ATOMS = (int, float, bool, type(None))
+
+# What the import system puts into modules.
+IMPORTED = re.compile(r"__(name|package|loader|spec|path|file|cached|builtins|annotat\w+|warningregistry)__")
 
 # What Python puts into classes by itself.
 IMPLIED = re.compile(
@@ -37,46 +47,10 @@ IMPLIED = re.compile(
 )
 
 
-class Luggage:
-    """All that the tasks of one job need."""
+class NeedsFiles(CannotTravel):
+    """An attribute of one of the user's packages cannot travel, but tasks could import the package."""
 
-    def __init__(self) -> None:
-        self.modules = Modules()
-        self.classes: dict[str, type] = {}  # those that results may be instances of
-        self._offsets: dict[bytes, int] = {}
-        self._size = 0
-        self._numbers: dict[int, tuple[int, object]] = {}
-
-    def add(self, name: str, value: Any) -> str:
-        """Packs a value, and returns the text by which `_task.load` finds it."""
-        if (text := _values.spell(_values.plain(value))) is not None:
-            return text
-        whole = len(self.modules.own)
-        data = _Pickler(self).pack(name, value)
-        if len(self.modules.own) > whole:  # a module travels whole, so its classes must not travel a second time
-            data = _Pickler(self).pack(name, value)
-        if data not in self._offsets:
-            self._offsets[data] = self._size
-            self._size += len(data)
-        return f"<{name_of(value)} at {self._offsets[data]}>"
-
-    def admit(self, name: str, value: Any) -> None:
-        """Lets results be instances of the classes in a value that travels as a result does."""
-        _Pickler(self).pack(name, value)
-
-    def pickles(self) -> bytes:
-        return b"".join(self._offsets)
-
-    def number(self, thing: object) -> int:
-        """Stands for an object's identity, and is the same in each run."""
-        return self._numbers.setdefault(id(thing), (len(self._numbers), thing))[0]
-
-
-def name_of(value: Any) -> str:
-    while isinstance(value, functools.partial):
-        value = value.func
-    name = getattr(value, "__name__", None) if callable(value) else None
-    return re.sub(r"\W", "", name or type(value).__name__)[:40]
+    package: str
 
 
 @dataclasses.dataclass
@@ -93,137 +67,307 @@ class _Named:
 
     name: str
     value: Any
+    module: str = ""  # whose attribute it is
 
 
-class _EndOfNamed:
-    pass
+@dataclasses.dataclass
+class _Lazy:
+    """Is unpickled as what a function returns here, when the pickler reaches it."""
+
+    function: Callable[[], Any]
 
 
-def _named(values: Mapping[str, Any]) -> dict[str, _Named]:
-    return {name: _Named(name, value) for name, value in values.items()}
+def _named(values: Mapping[str, Any], prefix: str = "") -> dict[str, _Named]:
+    return {name: _Named(prefix + name, value) for name, value in values.items()}
 
 
-def _exported(module: str, name: str) -> tuple[Any, ...]:
-    """A name in a public module, for what has moved between private ones from one version to the next."""
-    return getattr, (sys.modules[module], name)
-
-
-class _Pickler(pickle.Pickler):
-    def __init__(self, luggage: Luggage) -> None:
+class Pickler(pickle.Pickler):
+    def __init__(self, luggage: Luggage, review: Review, is_function: bool) -> None:
         self.out = io.BytesIO()
         super().__init__(self.out, protocol=4)
-        self.luggage = luggage
-        self.path: list[str] = []
+        self.luggage, self.modules, self.review, self.is_function = luggage, luggage.modules, review, is_function
+        self.shares = False  # whether the value refers to objects of the function
+        self.path: list[_Named] = []
+        self.searched: set[str] = set()  # the packages whose unloaded files are taken along
+        self.postponed: list[list[_Call] | None] = [None]  # see a_class
 
-    def pack(self, name: str, value: Any) -> bytes:
+    def pack(self, name: str, value: Any) -> None:
         try:
-            self.dump(_Named(name, value))
+            named = _Named(name, value)
+            self.dump(_Call(_rebuild.configure, (named, _Lazy(self.settings))) if self.is_function else named)
         except Exception as error:  # noqa: BLE001 - a class may refuse with any
             why = re.sub(r"^cannot pickle '(.+)' \w+", r"a \1 cannot be pickled; create it in the task", str(error))
-            users = f" (used by {' > '.join(self.path[:-1][:8])})" if self.path[:-1] else ""
-            raise CannotTravel(f"{(self.path or [name])[-1]}{users} cannot be sent to tasks: {why}") from None
-        return self.out.getvalue()
+            *users, last = [step.name for step in self.path] or [name]
+            used = f" (used by {' > '.join(users[:8])})" if users else ""
+            text = f"{last}{used} cannot be sent to tasks: {why}"
+            for step in reversed(self.path):
+                if self.modules.by_value(step.module) and self.modules.home(step.module) is Home.OWN:
+                    failure = NeedsFiles(text)
+                    failure.package = step.module
+                    raise failure from None
+            raise CannotTravel(text) from None
+
+    def settings(self) -> dict[str, _Named]:
+        return _named(_libraries.settings(self.modules.installed))
+
+    def persistent_id(self, obj: Any) -> tuple[int, int] | None:
+        """Sees every object, including the built-in ones that bypass `reducer_override`."""
+        if type(obj) in ATOMS or type(obj) is tuple or obj is _rebuild.first:
+            return None
+        if self.path and isinstance(obj, (str, bytes, dict)) and not isinstance(self.path[-1].value, CODE):
+            self.review.value(self.path[-1].name, obj)
+        place = None if type(obj) in (str, bytes) else self.luggage.shared(obj)
+        self.shares |= place is not None
+        return place
+
+    def leave(self) -> None:
+        self.path.pop()
 
     def reducer_override(self, obj: Any) -> Any:
+        if obj is _rebuild.first:
+            return NotImplemented
         if isinstance(obj, _Named):
-            self.path.append(obj.name)
-            return _rebuild.first, (obj.value, _EndOfNamed())
-        if isinstance(obj, _EndOfNamed):
-            self.path.pop()
-            return tuple, ()
+            self.path.append(obj)
+            if not obj.name.endswith("__") and not isinstance(obj.value, _Call):
+                self.review.values[obj.name] = obj.value
+            return _rebuild.first, (obj.value, _Lazy(self.leave))
+        if isinstance(obj, _Lazy):
+            return _rebuild.first, (obj.function(), None)
         if isinstance(obj, _Call):
             return obj.function, obj.args
         if isinstance(obj, ModuleType):
-            self.luggage.modules.need(obj.__name__)
-            return _rebuild.module, ("os.path" if obj.__name__ == "ntpath" else obj.__name__, [])
-        if reduced := _of_library(obj) or _of_numpy(obj):
+            return self.whole_module(obj)
+        reduced = self.generator(obj) or _libraries.reduce(obj)
+        if reduced:
             return reduced
         if not isinstance(obj, (type, FunctionType, BuiltinFunctionType, CACHED)):
+            if self.modules.home(type(obj).__module__) is Home.INSTALLED:  # its pickle may not mention its class
+                self.modules.need(type(obj).__module__)
             return NotImplemented
-        if isinstance(obj, type):
-            self.allow(obj)
         if self.by_name(obj):
+            self.allow([obj])
             return NotImplemented
         if isinstance(obj, CACHED):
             return _rebuild.cached, (obj.__wrapped__, obj.cache_parameters(), self.luggage.number(obj))
         return self.a_class(obj) if isinstance(obj, type) else self.function(obj)
 
-    def allow(self, cls: type) -> None:
-        """Lets results be instances of a class, if it is the user's own."""
-        modules = self.luggage.modules
-        if not modules.importable(cls.__module__) or cls.__module__.partition(".")[0] in modules.own:
-            self.luggage.classes[_values.class_name(cls)] = cls
+    def allow(self, values: Iterable[Any]) -> None:
+        """Lets results be instances of the user's own classes among values that tasks import."""
+        for value in values:
+            if isinstance(value, type) and self.modules.home(value.__module__) is Home.OWN:
+                self.luggage.allow(value)
 
     def by_name(self, obj: Any) -> bool:
         """Whether tasks can import a function or class. If so, its module is taken along."""
         home = obj.__module__ or ""
         if home == "builtins" or isinstance(obj, BuiltinFunctionType):
-            self.luggage.modules.need(home or "builtins")
+            self.modules.need(home or "builtins")
             return True
         with contextlib.suppress(AttributeError, KeyError):
-            if operator.attrgetter(obj.__qualname__)(sys.modules[home]) is obj and self.luggage.modules.importable(
-                home
-            ):
-                self.luggage.modules.need(home)
+            if operator.attrgetter(obj.__qualname__)(sys.modules[home]) is obj and self.modules.importable(home):
+                self.modules.need(home)
                 return True
         return False
 
+    def generator(self, obj: Any) -> tuple[Any, ...] | None:
+        """Notes a random generator. Each task replaces the function's unseeded generators with new ones."""
+        state = _randomness.state_of(obj)
+        if state is None:
+            return None
+        name = self.path[-1].name
+        if not self.is_function or not _randomness.unseeded(obj, name, self.review.files):
+            self.review.generators[state] = name
+            return None
+        self.review.notes.append(
+            f"the random generator in {name} has no seed, so each task gets a new one; "
+            f"to choose the numbers, {_randomness.REMEDY}"
+        )
+        return type(obj), ()
+
     def function(self, f: Any) -> tuple[Any, ...]:
+        if f.__globals__ is vars(functools) and hasattr(f, "registry"):
+            state = dict(f.registry)
+            return functools.singledispatch, (f.__wrapped__,), state, None, None, _rebuild.fill_dispatcher
         source = _source.source_of(f)
         if source is None and MAGIC_NUMBER != SANDBOX_BYTECODE:
-            raise CannotTravel(f"cannot find the source code of {f.__name__}; define it in a file or a notebook")
-        code = source.compile() if source else f.__code__
-        for module in _source.imports(code, f.__globals__.get("__package__") or ""):
-            self.luggage.modules.want(module)
+            raise CannotTravel(
+                f"the source code of {f.__name__} is missing or has changed since it was loaded; "
+                "define it in a file or a notebook, or reload its module"
+            )
+        code = _source.compiled(source) if source else _source.relocated(f.__code__, _source.file_of(f))
+        reads = reads_of(code)
+        self.review.files.add(f.__code__.co_filename)
+        self.review.code(f.__name__, reads)
+        self.review.source(f.__name__, source.text if source else "\n".join(sorted(reads.strings)))
 
-        names = {name for part in _source.nested(code) for name in part.co_names}
-        used = ["__name__", "__package__", *_source.global_names(code)]
-        scope = {name: self.with_parts(f.__globals__[name], names) for name in used if name in f.__globals__}
+        number = self.luggage.number
+        home = sys.modules.get(f.__globals__.get("__name__"))
+        if not home or vars(home) is not f.__globals__ or not self.modules.by_value(home.__name__):
+            home = None
         cells = dict(zip(f.__code__.co_freevars, f.__closure__ or ()))
+        closure = {name: number(cell) for name, cell in cells.items()}
+        # Later versions of marshal's format depend on reference counts, and so differ from run to run.
+        args = number(f), source or marshal.dumps(code, 2), number(f.__globals__), home and self.bare(home), closure
+        contents = _Lazy(lambda: self.contents(f, reads, cells, home))
+        if self.postponed[-1] is None:
+            return _rebuild.function, args, contents, None, None, _rebuild.fill_function
+        self.postponed[-1].append(_Call(_rebuild.fill_function, (f, contents)))
+        return _rebuild.function, args
+
+    def contents(self, f: Any, reads: Reads, cells: Mapping[str, Any], home: ModuleType | None) -> tuple[Any, ...]:
+        """Returns the state for `_rebuild.fill_function`."""
+        used = {"__name__", "__package__", *reads.globals}
+        modules = list(self.imports(reads, f.__globals__.get("__package__") or ""))
+        by_string = {"globals", "eval", "exec"} & reads.globals - f.__globals__.keys()
+        if by_string or ("modules",) in reads.chains.get("sys", ()):
+            if home and any(step.module for step in self.path):
+                modules.append(home)
+            else:
+                used.update(word for text in reads.strings for word in re.findall(r"\w+", text))
+                self.review.notes.append(
+                    f"{f.__name__} looks up variables with {min(by_string, default='sys.modules')}, but tasks get only "
+                    "the globals that its code names; put the others in a dictionary, and use that"
+                )
+        scope = {name: f.__globals__[name] for name in sorted(used) if name in f.__globals__}
         free = {}
         for name, cell in cells.items():
             with contextlib.suppress(ValueError):  # it has no value yet
-                free[name] = self.with_parts(cell.cell_contents, names)
-        attributes = {name: getattr(f, name) for name in ("__name__", "__qualname__", "__defaults__", "__kwdefaults__")}
+                free[name] = cell.cell_contents
+        for values in (scope, free):
+            for name, value in values.items():
+                values[name] = _Named(name, self.read(value, reads.chains.get(name, [()])))
 
-        number = self.luggage.number
-        closure = {name: number(cell) for name, cell in cells.items()}
-        args = number(f), source or marshal.dumps(code), number(f.__globals__), closure
-        state = _named({**attributes, **vars(f)}), _named(scope), _named(free)
-        return _rebuild.function, args, state, None, None, _rebuild.fill_function
+        defaults = f.__defaults__ or ()
+        positional = f.__code__.co_varnames[: f.__code__.co_argcount]
+        names = itertools.chain(reversed(positional), itertools.repeat("a default"))
+        attributes = {
+            **{name: getattr(f, name) for name in ("__name__", "__qualname__", "__module__", "__doc__")},
+            "__defaults__": tuple(map(_Named, names, reversed(defaults)))[::-1] or None,
+            "__kwdefaults__": _named(f.__kwdefaults__ or {}) or None,
+            **_named(vars(f), f.__name__ + "."),
+        }
+        return attributes, scope, free, modules
 
-    def with_parts(self, value: Any, names: set[str]) -> Any:
-        """A package with the submodules that code names: after `import a.b`, it knows only a."""
+    def bare(self, module: ModuleType) -> Any:
+        """Returns what is unpickled as a module, without sending any of its attributes."""
+        if not self.modules.by_value(module.__name__):
+            return module
+        self.review.files.add(vars(module).get("__file__") or "")
+        registered = sys.modules.get(module.__name__) is module
+        return _Call(_rebuild.own_module, (module.__name__, None if registered else self.luggage.number(vars(module))))
+
+    def whole_module(self, module: ModuleType) -> tuple[Any, ...]:
+        """Pickles a module that is used as a value, so that any of its attributes may be read."""
+        name = module.__name__
+        if not self.modules.by_value(name):
+            self.modules.need(name)
+            self.allow(list(vars(module).values()) if self.modules.home(name) is Home.OWN else ())
+            return _rebuild.module, ("os.path" if name == "ntpath" else name,)
+        state = {k: _Named(f"{name}.{k}", v, name) for k, v in vars(module).items() if not IMPORTED.fullmatch(k)}
+        return _rebuild.first, (self.bare(module), None), state, None, None, _rebuild.fill
+
+    def read(self, value: Any, chains: Iterable[Chain]) -> Any:
+        """Returns what to pickle for a value of which code reads these attributes. Only modules are trimmed."""
+        self.review.draws.update(filter(None, [_randomness.global_generator(value)]))
         if not isinstance(value, ModuleType):
             return value
-        parts = [value.__name__]
-        for part in parts:
-            parts += [f"{part}.{name}" for name in sorted(names) if f"{part}.{name}" in sys.modules]
-        for member in list(vars(value).values()):
-            if isinstance(member, type) and member.__module__ == value.__name__:
-                self.allow(member)
-        return _Call(_rebuild.first, (value, _Call(_rebuild.module, (parts[0], parts[1:]))))
+        name, members = value.__name__, vars(value)
+        own = self.modules.by_value(name)
+        wanted: dict[str, list[Chain]] = {}
+        for chain in sorted(chains):
+            if own and chain[:1] in ((), ("__dict__",), ("__getattribute__",)):
+                return value
+            if chain and chain[0] != WRITTEN and not IMPORTED.fullmatch(chain[0]):
+                wanted.setdefault(chain[0] if chain[0] in members else "__getattr__", []).append(chain[1:])
+        state, submodules = {}, []
+        for key in filter(members.__contains__, wanted):
+            member = self.read(members[key], wanted[key])
+            if own or self.is_setting(name, member):
+                state[key] = _Named(f"{name}.{key}", member, name)
+            elif f"{name}.{key}" in sys.modules and isinstance(members[key], ModuleType):
+                submodules.append(member)
+        return _Call(_rebuild.first, (_Call(_rebuild.fill, (self.bare(value), state)), submodules))
+
+    def is_setting(self, module: str, value: Any) -> bool:
+        """Reports whether the user may have assigned this attribute of a module that tasks import."""
+        if isinstance(value, FunctionType):
+            homes = (value.__module__, value.__globals__.get("__name__"))
+            return all(home in sys.modules and not self.modules.importable(home) for home in homes)
+        return self.modules.home(module) is not Home.SANDBOX and _values.is_literal(value, depth=3)
+
+    def imports(self, reads: Reads, package: str) -> Iterator[Any]:
+        """Yields what the code's import statements need."""
+        if reads.names & {"import_module", "__import__"}:  # any module of the packages that it names
+            for top in sorted({text.partition(".")[0] for text in (package, *reads.strings, *reads.globals)}):
+                if top.isidentifier() and self.modules.by_value(top) and self.modules.home(top) is Home.OWN:
+                    yield [sys.modules[name] for name in sorted(sys.modules) if name.partition(".")[0] == top]
+                    yield from self.unloaded(top)
+        for name, member, variable in reads.imports:
+            if name.startswith(".") and len(name) - len(name.lstrip(".")) > bool(package) + package.count("."):
+                continue  # it fails here, too
+            name = resolve_name(name, package)
+            top, module = name.partition(".")[0], sys.modules.get(name)
+            chains = reads.chains.get(variable, {()} if member else set())
+            if member:
+                chains = {()} if member == "*" else {(member, *chain) for chain in chains}
+            if self.modules.by_value(name):
+                if module is None or (member and member not in vars(module)):
+                    yield from self.unloaded(top)
+                yield module and self.bare(module)
+            else:
+                self.modules.want(name)
+            wanted = self.read(module if member else sys.modules.get(top), chains)
+            if self.modules.by_value(name) or top in self.modules.installed | self.modules.reimported:
+                yield wanted
+
+    def unloaded(self, top: str) -> Iterator[Any]:
+        """Sends the files of modules that a call would import for the first time, and yields what they need."""
+        if top not in self.searched:
+            self.searched.add(top)
+            for package, code in self.modules.unloaded(top):
+                self.review.code(code.co_filename, reads_of(code))
+                yield self.bare(sys.modules[package]) if package in sys.modules else None
+                yield from self.imports(reads_of(code), package)
 
     def a_class(self, cls: Any) -> tuple[Any, ...]:
+        if type(cls).__name__ == "_TypedDictMeta":
+            return _rebuild.first, (dict, None)  # all that it is while a program runs
         own = {
             name: value for name, value in vars(cls).items() if not IMPLIED.fullmatch(name) and _written(name, value)
         }
         body = {"__module__": cls.__module__, "__qualname__": cls.__qualname__}
-        number = self.luggage.number(cls)
+        key = self.luggage.allow(cls)
         make: Callable[..., Any] = _rebuild.empty_class
-        args: tuple[Any, ...] = number, cls.__name__, vars(cls).get("__orig_bases__", cls.__bases__), type(cls), body
-        if type(cls).__name__ == "_TypedDictMeta":
-            return _rebuild.first, (dict, None)  # all that it is while a program runs
+        args: tuple[Any, ...] = key, cls.__name__, vars(cls).get("__orig_bases__", cls.__bases__), type(cls), body
+        members = []
         if issubclass(cls, Enum):
-            own = {
-                name: v for name, v in own.items() if isinstance(v, (FunctionType, property, classmethod, staticmethod))
-            }
-            body.update({name: own[name] for name in own.keys() & {"__init__"}})
-            body.update({name: member.value for name, member in cls.__members__.items()})
+            own = {name: value for name, value in own.items() if isinstance(value, METHODS)}
+            for name, member in cls.__members__.items():
+                body[name] = member.value
+                added = {k: v for k, v in vars(member).items() if not (k.startswith("_") and k.endswith("_"))}
+                members.append(_Call(_rebuild.fill, (_Call(operator.getitem, (cls, name)), added)))
         elif tuple in cls.__bases__ and "_fields" in own:
-            make, args = _rebuild.named_tuple, (number, cls.__name__, cls._fields, list(cls._field_defaults.values()))
+            make, args = _rebuild.named_tuple, (key, cls.__name__, cls._fields, cls.__new__.__defaults__)
             own = {name: value for name, value in {**own, **body}.items() if name not in cls._fields}
-        return make, args, (_named(own), *_as_dataclass(cls, own)), None, None, _rebuild.fill_class
+        elif "__slots__" in vars(cls) and not dataclasses.is_dataclass(cls):
+            body["__slots__"] = cls.__slots__
+
+        # Attributes, and the globals of methods, may hold instances of this class. Unpickling those can call
+        # __hash__ or __setstate__, so the class gets its methods first.
+        early = {
+            name: value for name, value in own.items() if isinstance(value, METHODS) or type(value) in (*ATOMS, str)
+        }
+        contents: list[_Call] = []
+        prefix = cls.__name__ + "."
+        steps = [
+            _Lazy(lambda: self.postponed.extend([None, contents])),
+            _Call(_rebuild.fill_class, (cls, _named(early, prefix), *_as_dataclass(cls, own))),
+            _Lazy(self.postponed.pop),
+            members,
+            _Call(_rebuild.finish_class, (cls, _named(own, prefix))),
+            _Lazy(self.postponed.pop),
+        ]
+        return make, args, steps, None, None, _rebuild.first
 
 
 def _written(name: str, value: Any) -> bool:
@@ -254,60 +398,7 @@ def _as_dataclass(cls: type, own: Mapping[str, Any]) -> tuple[dict[str, Any] | N
         if "CLASSVAR" not in (kind := repr(field._field_type)):
             keys = ("default", "default_factory", "init", "repr", "hash", "compare", "kw_only")
             given = {k: v for k in keys if (v := getattr(field, k, dataclasses.MISSING)) is not dataclasses.MISSING}
+            simple = isinstance(field.type, str) or field.type in (int, float, bool, str, list, dict, tuple)
+            given["type"] = field.type if simple else object  # other annotations may need packages that cannot travel
             fields[name] = {**given, "metadata": dict(field.metadata), "init_only": "INITVAR" in kind}
-    return options, _named(fields)
-
-
-def _of_library(obj: Any) -> tuple[Any, ...] | None:
-    """What the standard library does not pickle, or not so that other versions understand it."""
-    if type(obj) is property:
-        return property, (obj.fget, obj.fset, obj.fdel)
-    if type(obj) in (staticmethod, classmethod):
-        return type(obj), (obj.__func__,)
-    if type(obj) is functools.cached_property:
-        return type(obj), (obj.func,)
-    if type(obj) is typing.TypeVar:
-        return type(obj), (obj.__name__,)
-    if obj is Path:
-        return _exported("pathlib", "Path")
-    if isinstance(obj, PurePath):
-        return Path, (obj.as_posix(),)
-    if obj is os.environ:  # a copy would publish the user's secrets
-        return _exported("os", "environ")
-    if obj is sys.stdout or obj is sys.stderr:
-        return _exported("sys", "stderr")
-    # `from random import gauss` is a method of a hidden generator. A copy would give all tasks the same numbers.
-    name = getattr(obj, "__name__", "") if isinstance(obj, (MethodType, BuiltinFunctionType)) else ""
-    if name and getattr(sys.modules.get("random"), name, None) is obj:
-        return _exported("random", name)
-    return None
-
-
-def _of_numpy(obj: Any) -> tuple[Any, ...] | None:
-    """numpy's own pickles name private modules, which differ between its versions."""
-    numpy, random = sys.modules.get("numpy"), sys.modules.get("numpy.random")
-    if numpy is None:
-        return None
-    if type(obj) in (numpy.ndarray, numpy.memmap):
-        if obj.dtype.hasobject:
-            return numpy.array, (obj.tolist(), object)
-        return _values.array_from, (_values.array_bytes(obj),)
-    if isinstance(obj, numpy.generic):
-        return operator.getitem, (numpy.asarray(obj), ())
-    if isinstance(obj, numpy.vectorize):
-        return numpy.vectorize, (obj.pyfunc, obj.otypes, None, obj.excluded, obj.cache, obj.signature)
-    if callable(obj) and isinstance(name := getattr(obj, "__name__", None), str):
-        for module in ("numpy", "numpy.linalg", "numpy.fft", "numpy.random"):
-            if module in sys.modules and vars(sys.modules[module]).get(name) is obj:
-                return _exported(module, "bool_" if name == "bool" else name)
-    if random is None:
-        return None
-    if isinstance(obj, random.SeedSequence):
-        return _rebuild.seed_sequence, (obj.state,)
-    if isinstance(obj, random.BitGenerator):
-        return _rebuild.bit_generator, (obj.state,)
-    if isinstance(obj, random.Generator):
-        return random.Generator, (obj.bit_generator,)
-    if isinstance(obj, random.RandomState):
-        return random.RandomState, (), obj.get_state(legacy=False)
-    return None
+    return options, _named(fields, cls.__name__ + ".")

@@ -1,9 +1,13 @@
-"""Scrambles the messages of the sheaf program, so that the package cannot come to depend on their wording."""
+"""Fixtures. One scrambles the sheaf program's messages, so that the package cannot come to depend on their wording."""
 
 import codecs
+import importlib
 import json
+import sys
+import textwrap
 import types
 
+import native
 import pytest
 
 import sheaf._program
@@ -23,3 +27,47 @@ def scrambled(value):
 @pytest.fixture(autouse=True)
 def scramble_messages(monkeypatch):
     monkeypatch.setattr(sheaf._program, "json", types.SimpleNamespace(loads=lambda line: scrambled(json.loads(line))))
+
+
+@pytest.fixture(scope="session")
+def native_command():
+    with native.command() as command:
+        yield command
+
+
+@pytest.fixture
+def native_cluster(native_command, monkeypatch):
+    """A local cluster whose tasks run outside the sandbox."""
+    monkeypatch.setattr(sheaf._followed, "Command", native_command)
+    return sheaf.local(progress=False)
+
+
+class Project:
+    """A directory of the user's own modules."""
+
+    def __init__(self, folder):
+        self.folder, self.packages = folder, set()
+
+    def write(self, name, text):
+        file = self.folder / (name.replace(".", "/") + ".py")
+        file.parent.mkdir(exist_ok=True)
+        file.write_text(textwrap.dedent(text))
+        self.packages.add(name.partition(".")[0])
+        importlib.invalidate_caches()
+
+    def load(self, name, text):
+        self.write(name, text)
+        return importlib.import_module(name)
+
+    def unload(self):
+        for name in [name for name in sys.modules if name.partition(".")[0] in self.packages]:
+            del sys.modules[name]
+
+
+@pytest.fixture
+def project(tmp_path, monkeypatch):
+    monkeypatch.syspath_prepend(tmp_path)
+    monkeypatch.setattr(sys, "dont_write_bytecode", True)  # Python would miss an edit within the same second
+    project = Project(tmp_path)
+    yield project
+    project.unload()

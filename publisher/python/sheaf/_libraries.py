@@ -1,0 +1,105 @@
+"""Pickles the values and settings of libraries so that the sandbox's versions understand them."""
+
+from __future__ import annotations
+
+import decimal
+import functools
+import operator
+import os
+import sys
+import typing
+from collections.abc import Collection
+from pathlib import Path, PurePath, PurePosixPath, PureWindowsPath
+from types import MappingProxyType
+from typing import Any
+
+from . import _randomness, _rebuild, _values
+from ._parameters import without_pandas
+
+
+def reduce(obj: Any) -> tuple[Any, ...] | None:
+    """Returns how to rebuild a library's object, or None if its own way will do."""
+    converted = without_pandas(obj)
+    if converted is not obj:
+        return _rebuild.first, (converted, None)
+    return _of_library(obj) or _of_numpy(obj)
+
+
+def settings(installed: Collection[str]) -> dict[str, Any]:
+    """Returns the process-wide settings that affect results, for `_rebuild.configure`."""
+    found: dict[str, Any] = {}
+    context = decimal.getcontext().copy()
+    context.clear_flags()
+    if repr(context) != repr(decimal.Context(prec=28, rounding=decimal.ROUND_HALF_EVEN)):
+        found["decimal context"] = context
+    if "mpmath" in installed and "mpmath" in sys.modules:
+        found["mpmath precision"] = sys.modules["mpmath"].mp.prec
+    if sys.getrecursionlimit() > 1000:
+        found["recursion limit"] = sys.getrecursionlimit()
+    return found
+
+
+def _exported(module: str, name: str) -> tuple[Any, ...]:
+    """A name in a public module, for what has moved between private ones from one version to the next."""
+    return getattr, (sys.modules[module], name)
+
+
+def _of_library(obj: Any) -> tuple[Any, ...] | None:
+    """What the standard library does not pickle, or not so that other versions understand it."""
+    if type(obj) is property:
+        return property, (obj.fget, obj.fset, obj.fdel)
+    if type(obj) in (staticmethod, classmethod):
+        return type(obj), (obj.__func__,)
+    if type(obj) is functools.cached_property:
+        return type(obj), (obj.func,)
+    if type(obj) is typing.TypeVar:
+        return type(obj), (obj.__name__,)
+    if obj is Path:
+        return _exported("pathlib", "Path")
+    if obj is PurePosixPath or obj is PureWindowsPath:
+        return _exported("pathlib", obj.__name__)
+    if type(obj) in (PurePosixPath, PureWindowsPath):
+        return type(obj), (str(obj),)
+    if type(obj) is MappingProxyType:
+        return _rebuild.read_only, (dict(obj),)
+    if obj is getattr(sys.modules.get("mpmath"), "mp", None):
+        return _exported("mpmath", "mp")
+    if isinstance(obj, PurePath):
+        return Path, (obj.as_posix(),)
+    if isinstance(obj, type(os.environ)):  # a copy would publish the user's secrets
+        return _exported("os", "environ" if obj is os.environ else "environb")
+    if obj is sys.stdout or obj is sys.stderr:
+        return _exported("sys", "stderr")
+    # `from random import gauss` is a method of a hidden generator. A copy would give all tasks the same numbers.
+    module = _randomness.global_generator(obj)
+    return _exported(module, obj.__name__) if module else None
+
+
+def _of_numpy(obj: Any) -> tuple[Any, ...] | None:
+    """numpy's own pickles name private modules, which differ between its versions."""
+    numpy, random = sys.modules.get("numpy"), sys.modules.get("numpy.random")
+    if numpy is None:
+        return None
+    if type(obj) in (numpy.ndarray, numpy.memmap):
+        if obj.dtype.hasobject:
+            return _values.object_array, (obj.ravel().tolist(), obj.shape, obj.dtype)
+        return _values.array_from, (_values.array_bytes(obj),)
+    if isinstance(obj, numpy.generic):
+        return operator.getitem, (numpy.asarray(obj), ())
+    if isinstance(obj, numpy.vectorize):
+        return numpy.vectorize, (obj.pyfunc, obj.otypes, None, obj.excluded, obj.cache, obj.signature)
+    if callable(obj) and isinstance(name := getattr(obj, "__name__", None), str):
+        for module in ("numpy", "numpy.linalg", "numpy.fft", "numpy.random"):
+            if module in sys.modules and vars(sys.modules[module]).get(name) is obj:
+                return _exported(module, "bool_" if name == "bool" else name)
+    if random is None:
+        return None
+    if isinstance(obj, random.SeedSequence):
+        return _rebuild.seed_sequence, (obj.state,)
+    if isinstance(obj, random.BitGenerator):
+        return _rebuild.bit_generator, (obj.state, obj._seed_seq)
+    if isinstance(obj, random.Generator):
+        return random.Generator, (obj.bit_generator,)
+    if isinstance(obj, random.RandomState):
+        return random.RandomState, (), obj.get_state(legacy=False)
+    return None

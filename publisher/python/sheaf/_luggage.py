@@ -1,0 +1,136 @@
+"""Collects the functions, values and modules that the tasks of one job need."""
+
+from __future__ import annotations
+
+import collections
+import functools
+import re
+from collections.abc import Callable
+from typing import Any
+
+from . import _randomness, _secrets, _values
+from ._errors import TravelWarning, warn
+from ._modules import Modules
+from ._review import Review, describe
+from ._travel import NeedsFiles, Pickler
+
+
+def what_travels(function: Callable[..., Any], /, *args: Any, **kwargs: Any) -> dict[str, str]:
+    """Returns the name and a short description of everything that a call would publish. Nothing is sent."""
+    luggage = Luggage()
+    luggage.add_function(function)
+    for name, value in {**{f"argument {n}": arg for n, arg in enumerate(args, 1)}, **kwargs}.items():
+        luggage.add(name, value)
+    return {
+        **{name: describe(value) for name, value in luggage.contents.items()},
+        **dict.fromkeys(sorted(luggage.modules.installed), "installed package"),
+        **dict.fromkeys(sorted(luggage.modules.files), "whole file"),
+    }
+
+
+class Luggage:
+    def __init__(self) -> None:
+        self.modules = Modules()
+        self.classes: dict[str, type] = {}  # those that results may be instances of
+        self.contents: dict[str, Any] = {}
+        self.names: set[str] = set()  # that the packed code mentions
+        self.copies: collections.Counter[int] = collections.Counter()  # of random generators, by their state
+        self._environment = _secrets.Environment()
+        self._offsets: dict[bytes, int] = {}
+        self._size = 0
+        self._numbers: dict[int, tuple[int, object]] = {}
+        self._warned: set[str] = set()
+        self._function_at = 0
+        self._function_memo: dict[int, tuple[int, Any]] = {}
+
+    def add_function(self, function: Callable[..., Any]) -> str:
+        """Packs a function. Values added after it refer to its objects, so that `x is DEFAULT` holds in a task."""
+        self._function_memo = {}
+        pickler = self._pack(name_of(function), function, is_function=True)
+        self._report(pickler.review, uses=2)  # even a single call fails to advance the generator here
+        self._function_at, self._function_memo = self._store(pickler), pickler.memo.copy()
+        return f"<{name_of(function)} at {self._function_at}>"
+
+    def add(self, name: str, value: Any, uses: int = 1) -> str:
+        """Packs a value for `uses` tasks, and returns the text by which `_task.load` finds it."""
+        text = _values.spell(value)
+        if text is not None and not isinstance(value, (str, tuple, list, dict)):
+            self.contents[name] = value
+            return text
+        pickler = self._pack(name, value)
+        self._report(pickler.review, uses)
+        return f"<{name_of(value)} at {self._store(pickler)}>" if text is None or pickler.shares else text
+
+    def admit(self, name: str, value: Any) -> None:
+        """Lets results be instances of the classes in a value that travels as a result does."""
+        self._report(self._pack(name, value).review, uses=1)
+
+    def allow(self, cls: type) -> str:
+        """Lets results be instances of a class. Returns its name, made unique: a reload creates namesakes."""
+        name = _values.class_name(cls)
+        while self.classes.setdefault(name, cls) is not cls:
+            name += "'"
+        return name
+
+    def pickles(self) -> bytes:
+        return b"".join(self._offsets)
+
+    def number(self, thing: object) -> int:
+        """Stands for an object's identity, and is the same in each run."""
+        return self._numbers.setdefault(id(thing), (len(self._numbers), thing))[0]
+
+    def shared(self, thing: object) -> tuple[int, int] | None:
+        """Returns where a task finds an object that travels with the function."""
+        entry = self._function_memo.get(id(thing))
+        return (self._function_at, entry[0]) if entry else None
+
+    def _pack(self, name: str, value: Any, is_function: bool = False) -> Pickler:
+        notes: list[str] = []
+        while True:  # each repetition has one package fewer to fail on
+            pickler = Pickler(self, Review(self._environment), is_function)
+            try:
+                pickler.pack(name, value)
+            except NeedsFiles as failure:
+                before = set(self.modules.reimported)
+                self.modules.need(failure.package)
+                packages = ", ".join(sorted(self.modules.reimported - before))
+                notes.append(
+                    f"{failure}. Tasks import {packages} from the files instead, which are sent whole, "
+                    "and do not see the values or code loaded here"
+                )
+            else:
+                pickler.review.notes += notes
+                return pickler
+
+    def _store(self, pickler: Pickler) -> int:
+        data = pickler.out.getvalue()
+        if data not in self._offsets:
+            self._offsets[data] = self._size
+            self._size += len(data)
+        return self._offsets[data]
+
+    def _report(self, review: Review, uses: int) -> None:
+        for file, source in self.modules.files.items():
+            if file not in self.contents:
+                review.source(file, source.decode(errors="replace"))
+                review.values[file] = source
+        for state, name in review.generators.items():
+            self.copies[state] += uses
+            if self.copies[state] > 1:
+                review.notes.append(
+                    f"tasks get copies of the random generator in {name}, so they draw the same numbers; "
+                    + _randomness.REMEDY
+                )
+        for text in review.warnings():
+            if text not in self._warned:
+                warn(text, TravelWarning)
+                self._warned.add(text)
+        self.contents.update(review.values)
+        self.names |= review.names
+
+
+def name_of(value: Any) -> str:
+    while isinstance(value, functools.partial):
+        value = value.func
+    name = getattr(value, "__name__", None) if callable(value) else None
+    return re.sub(r"\W", "", name or type(value).__name__)[:40]

@@ -1,0 +1,126 @@
+"""Takes the values of parameters as they are at the time of the call."""
+
+from __future__ import annotations
+
+import copy
+import datetime
+import hashlib
+import io
+import itertools
+import pickle
+import sys
+from collections.abc import Hashable, Iterable, Iterator, Mapping
+from enum import Enum
+from typing import Any
+
+from . import _values
+from ._errors import CannotTravel
+
+MAX_TASKS = 2_000_000  # rows of a table
+
+# Code that mentions one of these can tell numpy's float64 and int64 from Python's numbers.
+TYPE_SENSITIVE = {"~", "type", "isinstance", "repr", "__class__", "dtype", "astype", "item", "shape", "ndim"}
+
+
+def axis(name: str, values: Any) -> list[Any]:
+    """The values that a parameter takes. A text, a dictionary, or what cannot be iterated is one value."""
+    if hasattr(values, "columns") and hasattr(values, "to_numpy"):
+        raise CannotTravel(
+            f"{name} is a DataFrame, which tasks cannot read; use map_rows(function, frame) for a task per row, "
+            f"or give every task the whole table with {name}=frame.to_dict('list')"
+        )
+    single = isinstance(values, (str, bytes, bytearray, Mapping, Enum)) or getattr(values, "ndim", 1) == 0
+    if single or _values.fields(values) or not isinstance(values, Iterable):
+        return [values]
+    items = listed(values)
+    if not items:
+        raise ValueError(f"the parameter {name} has no values")
+    return sorted(items, key=repr) if isinstance(values, (set, frozenset)) else items
+
+
+def records(rows: Any) -> list[Any]:
+    """Returns a dictionary for each row of a DataFrame or an iterable."""
+    names = list(getattr(rows, "columns", ()))
+    for name in names:
+        if names.count(name) > 1:
+            raise ValueError(f"several columns are named {name}; rename or drop all but one")
+    found: list[Any] = rows.to_dict("records") if hasattr(rows, "to_dict") else listed(rows)
+    if not found or any(not isinstance(row, Mapping) or row.keys() != found[0].keys() for row in found):
+        raise ValueError("expected one or more rows: dictionaries that all have the same keys")
+    return found
+
+
+def listed(values: Iterable[Any]) -> list[Any]:
+    """Lists values as they were when they were yielded: a generator may change one object again and again."""
+    limited = itertools.islice(values, MAX_TASKS + 1)
+    if not isinstance(values, Iterator):
+        return list(limited)
+    drawn, copies = [], {}
+    for value in limited:
+        digest = _digest(value)
+        if digest not in copies:
+            copies[digest] = _copy(value)
+        drawn.append((value, digest))
+    return [value if digest in (None, _digest(value)) else copies[digest] for value, digest in drawn]
+
+
+class _Digester(pickle.Pickler):
+    def persistent_id(self, obj: Any) -> int | None:
+        return id(obj) if callable(obj) and hasattr(obj, "__qualname__") else None  # lambdas and local classes
+
+
+def _digest(value: Any) -> bytes | None:
+    if isinstance(value, (int, float, str)):
+        return None
+    out = io.BytesIO()
+    try:
+        _Digester(out).dump(value)
+    except Exception:  # noqa: BLE001 - packing reports it, with the parameter's name
+        return None
+    return hashlib.sha256(out.getbuffer()).digest()
+
+
+def _copy(value: Any) -> Any:
+    try:
+        return copy.deepcopy(value)
+    except Exception:  # noqa: BLE001 - a class may refuse with any
+        return value
+
+
+def snapshot(value: Any) -> Any:
+    """Returns the value for a table's cell, safe from later changes. Objects that compare by identity are kept."""
+    if type(value) in (list, tuple) and all(isinstance(item, Hashable) for item in value):
+        return copy.copy(value)
+    return value if isinstance(value, Hashable) and not isinstance(value, tuple) else _copy(value)
+
+
+def numpy_type(values: list[Any], names: set[str]) -> str | None:
+    """Returns the type to which a task converts a column of numpy's numbers, so that the table can show plain ones.
+
+    It is "" where Python's own types will do, which saves importing numpy, and None for any other column.
+    """
+    numpy = sys.modules.get("numpy")
+    if not numpy:
+        return None
+    kinds = {type(value) for value in values}
+    ordinary = {numpy.float64, numpy.int64, numpy.bool_, numpy.str_}
+    if not names & TYPE_SENSITIVE and all(kind in ordinary or not issubclass(kind, numpy.generic) for kind in kinds):
+        return ""
+    if len(kinds) == 1 and isinstance(values[0], numpy.generic) and values[0].dtype.kind in "biuf":
+        return str(values[0].dtype.name)
+    return None
+
+
+def without_pandas(value: Any) -> Any:
+    """Converts pandas' dates, durations and missing values to the standard library's."""
+    pandas = sys.modules.get("pandas")
+    if pandas and (value is pandas.NaT or value is pandas.NA):
+        return None
+    if not pandas or not isinstance(value, (pandas.Timestamp, pandas.Timedelta)):
+        return value
+    if value.nanoseconds if isinstance(value, pandas.Timedelta) else value.nanosecond:
+        raise CannotTravel(f"{value} has nanoseconds, which datetime cannot hold; round it with .round('us')")
+    if isinstance(value, pandas.Timedelta):
+        return value.to_pytimedelta()
+    zone = value.tzinfo and datetime.timezone(value.utcoffset(), value.tzname() or "")  # tasks have no zone database
+    return value.to_pydatetime().replace(tzinfo=zone)

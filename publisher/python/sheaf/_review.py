@@ -1,0 +1,66 @@
+"""Lists what a pickle contains, and notes what its sender should know before it leaves."""
+
+from __future__ import annotations
+
+import os
+import reprlib
+from types import ModuleType
+from typing import Any
+
+from . import _randomness, _secrets
+from ._reads import Reads
+
+
+class Review:
+    def __init__(self, environment: _secrets.Environment) -> None:
+        self._environment = environment
+        self.values: dict[str, Any] = {}
+        self.names: set[str] = set()  # that the code mentions
+        self.files: set[str] = set()  # that the code and the values come from
+        self.generators: dict[int, str] = {}  # the names of copied generators, by their state
+        self.draws: set[str] = set()  # the modules whose global generator is used
+        self.notes: list[str] = []
+
+    def value(self, name: str, value: Any) -> None:
+        """Checks a string, or the entries of a dictionary, found in the variable of that name."""
+        self._environment.check(value)
+        if _secrets.looks_secret(name, value):
+            self._secret(name)
+        for key, item in dict.items(value) if isinstance(value, dict) else ():
+            if isinstance(key, str) and _secrets.NAME.search(key) and _secrets.looks_secret(key, item):
+                self._secret(f"{key} in {name}")
+
+    def source(self, name: str, text: str) -> None:
+        for variable in _secrets.in_source(text):
+            self._secret(f"{variable} in the source of {name}")
+
+    def code(self, name: str, reads: Reads) -> None:
+        self.names |= reads.names
+        for variable in sorted(reads.environment):
+            if not variable or variable in os.environ:
+                what = f"the environment variable {variable}" if variable else "os.environ"
+                self.notes.append(
+                    f"{name} reads {what}, but your environment is never sent to tasks; pass the value as a parameter"
+                )
+
+    def _secret(self, name: str) -> None:
+        self.notes.append(
+            f"{name} looks like a secret, and anyone can read a job on a cluster; "
+            "keep it out of the function and its parameters"
+        )
+
+    def warnings(self) -> list[str]:
+        return self.notes + [
+            f"{module}.seed() was called outside the function, which does not seed tasks; "
+            "call it inside the function, with a parameter as the seed"
+            for module in sorted(self.draws)
+            if "seed" not in self.names and _randomness.seeded_globally(module, self.files)
+        ]
+
+
+def describe(value: Any) -> str:
+    if isinstance(value, ModuleType):
+        return "module"
+    if callable(value):
+        return "class" if isinstance(value, type) else "function"
+    return reprlib.repr(value)

@@ -1,0 +1,184 @@
+"""Where a task cannot give what a plain call gives, or would publish too much, the user is told."""
+
+import collections
+import dataclasses
+import decimal
+import errno
+import json
+import os
+import random
+import sys
+
+import mpmath
+import numpy as np
+import pytest
+
+import sheaf
+from sheaf import _values
+
+pytestmark = pytest.mark.filterwarnings("error::sheaf.TravelWarning")
+
+
+def test_only_what_is_read_travels(native_cluster, project):
+    settings = project.load("settings", "DAYS = 10\nPASSWORD = 'hunter22'\ndef unused(): return 'private'")
+    settings.DAYS = 365
+
+    def simulate(x):
+        return x * settings.DAYS
+
+    assert sheaf.what_travels(simulate, x=2) == {"simulate": "function", "settings.DAYS": "365", "x": "2"}
+    table = native_cluster.map(simulate, x=2)
+    assert table.results() == [730]
+    sent = b"".join(file.read_bytes() for file in table._job.folder.rglob("*") if file.is_file())
+    assert not [text for text in (b"hunter22", b"'private'", bytes(project.folder)) if text in sent]
+
+
+def test_a_module_that_cannot_travel_is_imported(native_cluster, project):
+    text = "import threading\nLOCK = threading.Lock()\ndef f(x):\n    with LOCK: return x"
+    guarded = project.load("guarded", text)
+    with pytest.warns(sheaf.TravelWarning, match="LOCK .* Tasks import guarded from the files"):
+        assert native_cluster.map(lambda x: guarded.f(x), x=1).results() == [1]
+
+
+def test_modules_that_tasks_import_first(project):
+    project.write("kit.__init__", "SIZE = 1")
+    project.write("kit.late", "import kit\nSIZE = kit.SIZE")
+    project.write("lone", "from kit import SIZE")
+    text = "import importlib\ndef f(name):\n    import lone\n    return importlib.import_module('kit.' + name).SIZE, lone.SIZE"
+    main = project.load("kit.main", text)
+    sys.modules["kit"].SIZE = 2
+    assert sheaf.local().map(main.f, name="late").results() == [(2, 2)]
+
+
+@pytest.mark.parametrize(
+    ("text", "told"),
+    [
+        ("API_KEY = 'abc123def'\nf = lambda: API_KEY", "API_KEY looks like a secret"),
+        ("C = {'db': {'password': 'hunter22'}}\nf = lambda: C", "password in C looks"),
+        ("URLS = ['postgres://me:pw@db/x']\nf = lambda: URLS", "URLS looks"),
+        ("def f():\n    token = 'abc123def'", "token in the source of f looks"),
+        ("def f(secret='ab' * 9): pass", "secret looks"),
+        ("import os\nf = lambda: os.environ.get('PATH')", "reads the environment variable PATH"),
+        ("f = lambda name: globals().get(name)", "looks up variables with globals"),
+        ("import random\nrng = random.Random(1)\nf = lambda: rng.random()", "copies of the random generator in rng"),
+        ("import numpy\nrng = numpy.random.default_rng(1)\nf = lambda: rng.random()", "copies of the random"),
+        ("import random\nrandom.seed(1)\nf = lambda: random.random()", "called outside the function"),
+        ("import numpy as np\nnp.random.seed(1)\nf = lambda: np.random.rand()", "called outside the function"),
+    ],
+)
+def test_warnings(project, text, told):
+    with pytest.warns(sheaf.TravelWarning, match=told) as heard:
+        sheaf.what_travels(project.load("script", text).f)
+    assert [warning.filename for warning in heard] == [__file__]
+
+
+def test_the_environment_is_refused(native_cluster, monkeypatch):
+    with pytest.raises(sheaf.CannotTravel, match="copy of the environment"):
+        native_cluster.map(lambda x: x, x=dict(os.environ))
+    monkeypatch.setenv("LAB_TOKEN", "abc123def")
+    with pytest.raises(sheaf.CannotTravel, match=r"x cannot .* \$LAB_TOKEN"):
+        native_cluster.map(lambda x: x, x="abc123def")
+
+
+@pytest.mark.parametrize("make", ["random.Random()", "np.random.default_rng()", "np.random.RandomState()"])
+def test_an_unseeded_generator_is_new_in_each_task(native_cluster, project, make):
+    script = project.load("script", f"import random, numpy as np\nrng = {make}\ndef f(n): return rng.random()")
+    with pytest.warns(sheaf.TravelWarning, match="in rng has no seed"):
+        assert len(set(native_cluster.map(script.f, n=range(3)).results())) == 3
+
+
+def test_generators_as_parameters(native_cluster):
+    def draw(rng, n=0):
+        return rng.random(), rng.spawn(1)[0].random()
+
+    rngs = np.random.default_rng(1).spawn(2)
+    assert native_cluster.map(draw, rng=rngs).results() == [draw(rng) for rng in rngs]
+    with pytest.warns(sheaf.TravelWarning, match="copies"):
+        native_cluster.map(draw, rng=rngs[0], n=range(2))
+    native_cluster.submit(draw, rngs[0]).result()
+    with pytest.warns(sheaf.TravelWarning, match="copies"):
+        native_cluster.submit(draw, rngs[0]).result()
+
+
+def test_jobs_draw_new_numbers_unless_seeded():
+    def draws(cluster):
+        return {*(cluster.submit(random.random).result() for _ in range(2))}
+
+    assert len(draws(sheaf.local()) | {*sheaf.local().map(lambda n: random.random(), n=0).results()}) == 3
+    assert len(draws(sheaf.local(seed=5)) | draws(sheaf.local(seed=5))) == 2
+
+
+def test_settings_of_libraries(native_cluster):
+    def third(n):
+        return decimal.Decimal(n) / 3, str(mpmath.mpf(n) / 3)
+
+    with decimal.localcontext(decimal.Context(prec=5)), mpmath.workdps(40):
+        assert native_cluster.map(third, n=1).results() == [third(1)]
+
+
+def test_parameters_are_taken_as_they_were(native_cluster):
+    config = {}
+
+    def configs():
+        for config["n"] in range(2):
+            yield config
+
+    table = native_cluster.map(lambda c: c["n"], c=configs())
+    config.clear()
+    assert (table["c"], table.results()) == ([{"n": 0}, {"n": 1}], [0, 1])
+    assert list(native_cluster.map(lambda c: c["n"], configs())) == [0, 1]
+    assert native_cluster.map(lambda x: x / 3, x=np.ones(1, "f4")).results() == [np.float32(1) / 3]
+    assert native_cluster.map(lambda x: ~(x > 0), x=np.ones(1)).results() == [False]
+
+
+@dataclasses.dataclass
+class Fit:
+    slope: float
+
+    def __post_init__(self):
+        self.predict = lambda x: self.slope * x
+
+
+@pytest.mark.parametrize(
+    ("f", "told"),
+    [
+        (lambda x: Fit(x), "Fit.predict cannot travel back"),
+        (lambda x: collections.defaultdict(lambda: x), "default_factory cannot travel back"),
+        (lambda x: type("Local", (), {})(), "Local came back as SimpleNamespace"),
+    ],
+)
+def test_what_a_result_loses_is_named(native_cluster, f, told):
+    with pytest.warns(sheaf.TravelWarning, match=told):
+        native_cluster.map(f, x=1).results()
+
+
+def test_numpy_results_in_the_sandbox():
+    def f(x):
+        return {"mean": np.mean([x, 2]), "at": np.argmax([x, 2]), "small": np.int16(x), "det": np.linalg.slogdet([[1]])}
+
+    table = sheaf.local().map(f, x=1)
+    assert repr(table.results()) == repr([f(1)])
+    assert "mean" in table.plot("x", "mean").svg
+
+
+def test_errors_in_the_sandbox():
+    class Diverged(ValueError):
+        pass
+
+    def f(own):
+        if own:
+            raise Diverged("x" * 20_000)  # longer than the part of the traceback that is kept
+        return os.stat("missing")
+
+    missing, diverged = (row.exception() for row in sheaf.local().map(f, own=[False, True]).rows())
+    assert isinstance(diverged, Diverged)
+    assert isinstance(missing, FileNotFoundError)
+    assert (missing.errno, missing.filename) == (errno.ENOENT, "missing")
+
+
+@pytest.mark.parametrize("name", ["builtins.SystemExit", "builtins.StopIteration", "pathlib.Path", "this.Zen"])
+def test_an_error_makes_no_object_of_its_choice(name):
+    raised = json.dumps(_values.dumps([[name], {"code": 1, "__class__": 1, "with_traceback": 1}], {}))
+    error = sheaf.Row({"index": 0, "state": "failed", "stdout": f"\n{_values.RAISED}{raised}"}, {}, {}).exception()
+    assert (type(error.with_traceback(None)), error.code) == (sheaf.TaskError, "tasks_failed")
+    assert "this" not in sys.modules
