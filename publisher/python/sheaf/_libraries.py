@@ -52,8 +52,10 @@ def _of_library(obj: Any) -> tuple[Any, ...] | None:
         return type(obj), (obj.__func__,)
     if type(obj) is functools.cached_property:
         return type(obj), (obj.func,)
-    if type(obj) is typing.TypeVar:
+    if type(obj) in (typing.TypeVar, getattr(typing, "ParamSpec", None)):
         return type(obj), (obj.__name__,)
+    if _values.class_name(type(obj)) == "typing.NewType":
+        return type(obj), (obj.__name__, obj.__supertype__)
     if obj is Path:
         return _exported("pathlib", "Path")
     if obj is PurePosixPath or obj is PureWindowsPath:

@@ -141,15 +141,26 @@ class Pickler(pickle.Pickler):
         if reduced:
             return reduced
         if not isinstance(obj, (type, FunctionType, BuiltinFunctionType, CACHED)):
-            if self.modules.home(type(obj).__module__) is Home.INSTALLED:  # its pickle may not mention its class
-                self.modules.need(type(obj).__module__)
-            return NotImplemented
+            return self.instance(obj)
         if self.by_name(obj):
             self.allow([obj])
             return NotImplemented
         if isinstance(obj, CACHED):
             return _rebuild.cached, (obj.__wrapped__, obj.cache_parameters(), self.luggage.number(obj))
         return self.a_class(obj) if isinstance(obj, type) else self.function(obj)
+
+    def instance(self, obj: Any) -> Any:
+        kind: Any = type(obj)
+        if self.modules.home(kind.__module__) is Home.INSTALLED:  # its pickle may not mention its class
+            self.modules.need(kind.__module__)
+        if kind.__reduce__ is object.__reduce__ or self.modules.importable(
+            getattr(obj, "__module__", "") or "builtins"
+        ):
+            return NotImplemented
+        reduced = obj.__reduce_ex__(4)
+        if isinstance(reduced, str):
+            raise CannotTravel("it is pickled by its name alone; create it in the task")
+        return reduced
 
     def allow(self, values: Iterable[Any]) -> None:
         """Lets results be instances of the user's own classes among values that tasks import."""

@@ -410,8 +410,8 @@ class _Decoder:
     def unknown(self, name: str, substitute: Any) -> Any:
         if name != class_name(type(substitute)):
             self.losses.append(
-                f"a result of the class {name:.80} came back as {type(substitute).__name__}, because that class was "
-                "not sent with the function; use a class of your own, defined outside the function"
+                f"a result of the class {name:.80} came back as {type(substitute).__name__}; only classes of your "
+                "own that this process sent with the function are restored"
             )
         return substitute
 

@@ -42,7 +42,8 @@ def test_rounds_until_enough_and_again(tmp_path):
 
     assert [round.reused for round in start()] == [True, True]
     found = sheaf.local().job(tmp_path / "run")
-    assert (found.curve(), found.rounds()[0].result().seen) == (run.curve(), 2)
+    with pytest.warns(sheaf.TravelWarning, match="Model came back as SimpleNamespace"):
+        assert (found.curve(), found.rounds()[0].result().seen) == (run.curve(), 2)
 
 
 def test_results_of_other_jobs():

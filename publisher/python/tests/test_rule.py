@@ -40,6 +40,16 @@ def test_a_module_that_cannot_travel_is_imported(native_cluster, project):
         assert native_cluster.map(lambda x: guarded.f(x), x=1).results() == [1]
 
 
+def test_objects_that_are_pickled_by_name(native_cluster, project):
+    text = (
+        "import typing\nId = typing.NewType('Id', int)\nclass One:\n    def __reduce__(self): return 'ONE'\nONE = One()"
+    )
+    names = project.load("names", text)
+    assert native_cluster.map(lambda x: names.Id(x), x=1).results() == [1]
+    with pytest.warns(sheaf.TravelWarning, match="names.ONE .* by its name"):
+        assert native_cluster.map(lambda x: x is names.ONE, x=names.ONE).results() == [True]
+
+
 def test_modules_that_tasks_import_first(project):
     project.write("kit.__init__", "SIZE = 1")
     project.write("kit.late", "import kit\nSIZE = kit.SIZE")

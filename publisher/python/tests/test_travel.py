@@ -186,7 +186,8 @@ def test_values_keep_their_types():
 
 def test_the_environment_stays_at_home(monkeypatch):
     monkeypatch.setenv("TOKEN", "secret")
-    assert sheaf.local().submit(lambda: environ.get("TOKEN")).result() is None
+    with pytest.warns(sheaf.TravelWarning, match="TOKEN"):
+        assert sheaf.local().submit(lambda: environ.get("TOKEN")).result() is None
 
 
 def locked():
