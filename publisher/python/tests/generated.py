@@ -144,7 +144,7 @@ GRAMMAR = {
         "settings.DAYS = ##", "settings.RATES['a'] = ##", "settings.ADDED = ##", "LIMIT = ##", "DATA = VALUE",
         "model.Base.rate = ##", "model.bump()", "model.even.extra = ##", "settings.scaled.__defaults__ = (##,)",
         "model.step = model.adder(##)", "model.DEFAULT.rate = ##", "model.WEIGHTS[model.Site(1)] = ##",
-        "step.__code__ = step.__code__ if model.step.__closure__ else model.step.__code__",  # as %autoreload does
+        "if not (step.__closure__ or model.step.__closure__): step.__code__ = model.step.__code__",  # like %autoreload
     ],
 }
 # fmt: on
