@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"github.com/sheafgrid/sheaf/internal/image"
+	"github.com/sheafgrid/sheaf/internal/yamlfile"
 	"github.com/sheafgrid/sheaf/publisher/params"
 	"github.com/sheafgrid/sheaf/task"
 )
@@ -52,6 +53,9 @@ func (c CommandLine) JobFile(dir string) (*JobFile, error) {
 	}
 	if f.Image != "" && len(args) > 0 {
 		f.Command, f.Args = f.Args, nil
+	}
+	for _, doubt := range params.Doubts(c.Args) {
+		f.doubts = append(f.doubts, yamlfile.Mistake{Text: doubt})
 	}
 	clear(f.lines)
 	for i := range mistakes {

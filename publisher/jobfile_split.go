@@ -11,6 +11,7 @@ import (
 	"go.yaml.in/yaml/v3"
 
 	"github.com/sheafgrid/sheaf/internal/quantity"
+	"github.com/sheafgrid/sheaf/internal/yamlfile"
 	"github.com/sheafgrid/sheaf/publisher/params"
 	"github.com/sheafgrid/sheaf/task"
 )
@@ -82,6 +83,8 @@ func (r *yamlReader) axis(path string, n *yaml.Node) task.Axis {
 		values := r.Texts(path, n, "[0.02, 0.05]")
 		if len(values) == 1 && n.Content[0].Style == 0 && dashed.MatchString(values[0]) {
 			r.Doubt(n, "%s: [%s] is a single value; for a range, write %s without brackets", path, clip(values[0]), clip(dashed.ReplaceAllString(values[0], "$1..$2")))
+		} else {
+			r.doubtItems(path, n)
 		}
 		return task.Axis{Values: values}
 	case n.Kind == yaml.MappingNode:
@@ -97,7 +100,20 @@ func (r *yamlReader) axis(path string, n *yaml.Node) task.Axis {
 	if err != nil {
 		r.Fail(n, "%s: %v", path, err)
 	}
+	if doubt := span.Doubt(); doubt != "" {
+		r.Doubt(n, "%s: %s", path, doubt)
+	}
 	return axis
+}
+
+// doubtItems warns of the first unquoted item of a list that may have been meant differently.
+func (r *yamlReader) doubtItems(path string, n *yaml.Node) {
+	for _, v := range n.Content {
+		if doubt := params.ItemDoubt(v.Value); v.Style == 0 && doubt != "" {
+			r.Doubt(v, "%s: %s", path, doubt)
+			return
+		}
+	}
 }
 
 // span reads {from, to, step} or {from, to, count}. For a logarithmic scale that stands under the key log, or beside
@@ -144,8 +160,8 @@ func (r *yamlReader) table(n *yaml.Node, f *JobFile) *TableFile {
 		r.Fail(n, "%s", wrong.Mistakes[0].Text)
 		return nil
 	}
-	for _, note := range read.Notes {
-		r.Doubt(n, "%s: %s", clip(name), note)
+	for _, note := range read.Notes { // not through Doubt, whose limit would drop the notes of a wide table
+		r.Doubts = append(r.Doubts, yamlfile.Mistake{Line: n.Line, Text: clip(name) + ": " + note})
 	}
 	return &TableFile{File: name, read: read}
 }

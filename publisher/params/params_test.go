@@ -24,6 +24,8 @@ func TestSpans(t *testing.T) {
 		{From: "256", To: "1 024", Step: "2", Log: true}: "256 512 1024",
 		{From: "5", To: "1"}:                             "! a step of 1 cannot get from",
 		{From: "0", To: "1", Step: "0"}:                  "! a step of 0 cannot get from",
+		{From: "1e-4", To: "1e-1"}:                       "! needs a step",
+		{From: "0", To: "25e-1"}:                         "! needs a step",
 		{From: "1", To: "1.000"}:                         "! needs a step",
 		{From: "0", To: "1", Step: "0,5"}:                "! not a number",
 		{From: "0", To: "1", Step: "1e-9"}:               "! more than 4096",
@@ -53,6 +55,10 @@ func TestParametersAmongArguments(t *testing.T) {
 	for line, want := range map[string]string{
 		"--seed seed=1..3 500 --fast=yes": "[{seed [1 2 3] <nil>}] [--seed {seed} 500 --fast=yes]",
 		"b=0.10,x f=../a n=0..1..0.5":     "[{b [0.10 x] <nil>} {f [../a] <nil>} {n [0 0.5 1] <nil>}] [{b} {f} {n}]",
+		"n=[64,32]":                       "[{n [[64,32]] <nil>}] [{n}]",
+		`n=(1,[2,3]),f(4,5),"a,b"`:        `[{n [(1,[2,3]) f(4,5) "a,b"] <nil>}] [{n}]`,
+		`n=5",7" m=a),(b`:                 `[{n [5" 7"] <nil>} {m [a) (b] <nil>}] [{n} {m}]`,
+		"index=1,2":                       "! reserved for the task's number",
 		"seed=1-100":                      "! invalid range",
 		"seed=1..1,000":                   "! invalid range",
 		"beta=0.1, 0.2":                   "! without spaces",
@@ -95,6 +101,20 @@ var saved = map[string]string{
 	"n\n" + strings.Repeat("1\n", 600):                                   strings.Repeat("n=1|", 600),
 	"":                                                                   "! the file is empty",
 	"x,town\n\u22120.5,New\u00a0York\n":                                  "x=-0.5|town=New York|",
+	"#" + clean:                                                          cleanRead,
+	"# first try, Monday\n" + clean:                                      cleanRead,
+	clean + "# the \"last\" row, for now\n#end\n":                        cleanRead,
+	"#id,group\nA1,x\nA2,y\n":                                            "id=A1|group=x|id=A2|group=y|",
+	"## v2\n#id\tn\n#q2:types\tnumeric\n#remark\nA\t1\n":                 "id=A|n=1|",
+	"# a b\n1.0e+00  2\n":                                                "a=1.0e+00|b=2|",
+	"#,a\n1,x\n":                                                         "a=x|",
+	"colour\n#ff0000\n\"# 1\"\n":                                         "colour=#ff0000|colour=# 1|",
+	"sep=;\ndose, mg;n\n0,5;3\n":                                         "dose_mg=0.5|n=3|",
+	"\"a, b, c\";n\n1;2\n":                                               "a_b_c=1|n=2|",
+	"a;b\n12\u00a0000;\u22121\u202f234,5\n":                              "a=12000|b=-1234.5|",
+	"# remark,\n1,2\n":                                                   "! line 2 has the number 1",
+	"index,a\n1,2\n":                                                     "! reserved for the task's number",
+	"a b,a-b\n1,2\n":                                                     "! two columns are named a_b",
 	"beta,seed\n":                                                        "! only a header",
 	"0.1,1\n0.2,2\n":                                                     "! line 1 has the number 0.1",
 	"beta,seed\n0,1,7\n":                                                 `! line 2: the value "7" has no column`,
@@ -115,9 +135,23 @@ func TestTablesAsPeopleSaveThem(t *testing.T) {
 
 func TestDoubtfulValuesAreNamed(t *testing.T) {
 	for file, want := range map[string]string{
-		"dose\nmg\n1\n2\n": `line 2: dose is "mg"`,
-		"a;b\n1.000;x\n":   "if it is a thousands separator",
-		"a\tb\n0,5\tx\n":   "write 0.5 if it is a decimal number",
+		"dose\nmg\n1\n2\n":                     `line 2: dose is "mg"`,
+		"#a,b\n1,2\n":                          "line 1 starts with #, but is used as the header",
+		"#town,land\nOslo,Norway\nLima,Peru\n": "line 1 is ignored as a comment",
+		"A1,x\nA2,y\n":                         "looks like a row of values",
+		"a,b\nx,1\n#y,2\n":                     "line 3 starts with #, but becomes a task",
+		"a\n1\n# 2\n# 3\n":                     "line 3 is ignored as a comment",
+		"a\nx # best\n":                        "comment included",
+		",a\n,1\nx,2\n":                        "the first column has no name",
+		"a\n12\u00a0000\n9\u00a0700\n":         "as 12000",
+		"a\n12 000\n9 700\n":                   "plain number",
+		"a\n12'000\n":                          "plain number",
+		"a\n\"1,234.5\"\n":                     "plain number",
+		"a\n5%\n":                              "plain number",
+		"a\n1.5D-03\n":                         "Fortran",
+		"a,b\n1,1\n2,2\nTotal,3\n":             "still becomes a task",
+		"a;b\n1.000;x\n":                       "if it is a thousands separator",
+		"a\tb\n0,5\tx\n":                       "write 0.5 if it is a decimal number",
 	} {
 		if got, err := params.ReadTable("p.csv", []byte(file)); len(got.Notes) != 1 || !strings.Contains(got.Notes[0], want) {
 			t.Errorf("%q: got %q, %v; want %q", file, got.Notes, err, want)
@@ -143,6 +177,61 @@ func FuzzSpan(f *testing.F) {
 		axis, err := params.Span{From: from, To: to, Step: step, Count: count, Log: log}.Axis()
 		if err == nil && (axis.Len() == 0 || len(axis.Values) > task.MaxAxisValues) {
 			t.Errorf("%d values", axis.Len())
+		}
+	})
+}
+
+func TestOrdinaryTablesGetNoNotes(t *testing.T) {
+	for _, file := range []string{clean, "# first try\n" + clean, "# my seeds\nseed\n1\n", "x1,day,host\n1,2024-01-02,10.0.0.1\n"} {
+		got, err := params.ReadTable("p.csv", []byte(file))
+		if err != nil || len(got.Notes) > 0 {
+			t.Errorf("%q: got %q, %v", file, got.Notes, err)
+		}
+	}
+}
+
+var doubtful = map[string]string{
+	"n=[64,32]":                  "is a single value",
+	"n=[64,32":                   "brackets",
+	"n=10,000":                   "10 and 000",
+	"n=0,05":                     "0 and 05",
+	"n=0..0.1..1":                "only value is 0",
+	"n=001..010":                 "leading zeros",
+	"n=0:0.1:1":                  "for a range",
+	"n=0.1-0.5":                  "for a range",
+	"n=1-5,9":                    "for a range",
+	"n=0.1;0.2":                  "with commas",
+	"n=12 000":                   "plain number",
+	"model.lr=0.1,0.2":           "not a parameter",
+	"--seed=1..3":                "not a parameter",
+	"n=[1,2],[3,4]":              "",
+	"n=0,1,100":                  "",
+	"n=000,001,010":              "",
+	"n=3..3":                     "",
+	"n=1e-3,2024-01-02,12:30:00": "",
+	"--rate=0.5":                 "",
+}
+
+func TestDoubtfulArgumentsAreNamed(t *testing.T) {
+	for word, want := range doubtful {
+		got := strings.Join(params.Doubts([]string{word}), "\n")
+		if (got == "") != (want == "") || !strings.Contains(got, want) {
+			t.Errorf("%s: got %q, want %q", word, got, want)
+		}
+	}
+}
+
+func FuzzParseGrid(f *testing.F) {
+	for word := range doubtful {
+		f.Add(word)
+	}
+	f.Fuzz(func(t *testing.T, word string) {
+		params.Doubts([]string{word})
+		grid, _, _ := params.ParseGrid([]string{word})
+		_, text, _ := strings.Cut(word, "=")
+		_, isRange := params.ParseSpan(text)
+		if len(grid) == 1 && !isRange && strings.Join(grid[0].Values, ",") != text {
+			t.Errorf("the values are %q", grid[0].Values)
 		}
 	})
 }

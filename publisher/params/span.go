@@ -57,8 +57,11 @@ func ParseGrid(words []string) (grid []task.Axis, args []string, err error) {
 			args = append(args, word)
 			continue
 		}
-		axis := task.Axis{Values: strings.Split(m[2], ",")}
-		if span, ok := ParseSpan(m[2]); ok {
+		values, _ := splitList(m[2])
+		axis := task.Axis{Values: values}
+		if m[1] == "index" {
+			err = errIndex
+		} else if span, ok := ParseSpan(m[2]); ok {
 			axis, err = span.Axis()
 		} else if slices.Contains(axis.Values, "") {
 			err = errors.New("a value is empty; write a list without spaces, such as 0.1,0.2")
@@ -72,6 +75,30 @@ func ParseGrid(words []string) (grid []task.Axis, args []string, err error) {
 		grid, args = append(grid, axis), append(args, "{"+axis.Name+"}")
 	}
 	return grid, args, nil
+}
+
+var errIndex = errors.New("the name index is reserved for the task's number; choose another name, such as i")
+
+// splitList splits a list at the commas outside of brackets and quoted values. If the brackets are not balanced, it
+// splits at every comma.
+func splitList(text string) (values []string, balanced bool) {
+	start, depth := 0, 0
+	for i := 0; i < len(text) && depth >= 0; i++ {
+		switch c := text[i]; {
+		case i == start && (c == '"' || c == '\''):
+			i += 1 + strings.IndexByte(text[i+1:], c)
+		case c == '(' || c == '[' || c == '{':
+			depth++
+		case c == ')' || c == ']' || c == '}':
+			depth--
+		case c == ',' && depth == 0:
+			values, start = append(values, text[start:i]), i+1
+		}
+	}
+	if depth != 0 {
+		return strings.Split(text, ","), false
+	}
+	return append(values, text[start:]), true
 }
 
 // Axis lists the span's values.
@@ -94,6 +121,8 @@ func (s Span) Axis() (task.Axis, error) {
 		return s.counted(from, to)
 	case s.Log:
 		return s.multiplied(from, to)
+	case s.Step == "" && strings.ContainsAny(s.From+s.To, "eE") && (!from.IsInt() || !to.IsInt()):
+		return task.Axis{}, errors.New("a range of fractions needs a step, as in 0..1e-2..1e-3; for powers of ten, list the values, or use {log: {from: 1e-4, to: 1e-1}} in a job file")
 	case s.Step == "" && strings.Contains(s.From+s.To, "."):
 		return task.Axis{}, fmt.Errorf("a range of decimals needs a step, as in %s..%s..0.1; write integers without a decimal point", s.From, s.To)
 	}

@@ -68,7 +68,7 @@ func (t *Table) Blob(d task.Digest) ([]byte, error) {
 }
 
 // ReadTable reads a file whose first row names the columns. Commas, semicolons, tabs or bars stand between values.
-// Empty rows, empty columns without a name, and spaces around values are left out.
+// Comments, empty rows, empty columns without a name, and spaces around values are left out.
 func ReadTable(name string, file []byte) (Table, error) {
 	text, err := textfile.Decode(file)
 	if err != nil {
@@ -97,12 +97,13 @@ func ReadTable(name string, file []byte) (Table, error) {
 
 type tableReader struct {
 	Table
-	csv     *csv.Reader
-	skipped int      // lines before what csv reads
-	titles  []string // of all columns, as written
-	commas  bool     // a decimal comma was found
-	points  bool     // and a point that may mark thousands
-	kinds   [task.MaxColumns]kind
+	csv      *csv.Reader
+	text     string          // what csv reads
+	comments []comment       // above the first row
+	skipped  int             // lines before what csv reads
+	titles   []string        // of all columns, as written
+	noted    map[string]bool // the topics of noteOncef
+	kinds    [task.MaxColumns]kind
 }
 
 // kind tells a column of numbers in which something else stands, such as a unit, a total or 1.234,5.
@@ -110,29 +111,7 @@ type kind struct {
 	numbers uint64
 	other   string // the first value that is none
 	line    int
-}
-
-var lineEnds = strings.NewReplacer("\r\n", "\n", "\r", "\n")
-
-func newTableReader(text string) *tableReader {
-	const separators = ",;\t|"
-	r := &tableReader{}
-	text = strings.TrimRight(lineEnds.Replace(text), "\x1a")
-	first := ""
-	for text != "" { // remarks and Excel's "sep=;" stand before the header
-		var rest string
-		if first, rest, _ = strings.Cut(text, "\n"); strings.Trim(first, separators+" ") != "" && first[0] != '#' && !strings.HasPrefix(first, "sep=") {
-			break
-		}
-		text = rest
-		r.skipped++
-	}
-	r.csv = csv.NewReader(strings.NewReader(text))
-	r.csv.Comma = slices.MaxFunc([]rune(separators), func(a, b rune) int {
-		return strings.Count(first, string(a)) - strings.Count(first, string(b))
-	})
-	r.csv.FieldsPerRecord, r.csv.TrimLeadingSpace = -1, r.csv.Comma != '\t'
-	return r
+	doubted bool // the column already has a note about a formatted number
 }
 
 // notef adds a note for the table's author.
@@ -140,17 +119,43 @@ func (r *tableReader) notef(format string, args ...any) {
 	r.Notes = append(r.Notes, fmt.Sprintf(format, args...))
 }
 
+// noteOncef adds a note, unless there already is one on the topic.
+func (r *tableReader) noteOncef(topic, format string, args ...any) {
+	if !r.noted[topic] {
+		r.noted[topic] = true
+		r.notef(format, args...)
+	}
+}
+
 func (r *tableReader) line() int {
 	line, _ := r.csv.FieldPos(0)
 	return r.skipped + line
 }
 
-// next is the next row that is not empty.
+// lineAt returns the line of the row that was just read, with or without an error.
+func (r *tableReader) lineAt(err error) int {
+	if wrong, ok := errors.AsType[*csv.ParseError](err); ok {
+		return r.skipped + wrong.StartLine
+	}
+	return r.line()
+}
+
+// next is the next row that is neither empty nor a comment.
 func (r *tableReader) next() ([]string, error) {
 	for {
+		start := r.csv.InputOffset()
 		row, err := r.csv.Read()
-		if wrong, ok := errors.AsType[*csv.ParseError](err); ok {
-			return nil, fmt.Errorf("line %d: unclosed or misplaced quotation mark; quote the whole value, and double any quotes inside it: \"5\"\" disk\"", r.skipped+wrong.StartLine)
+		written := strings.Trim(r.text[start:r.csv.InputOffset()], " \n")
+		if r.titles != nil && strings.HasPrefix(written, "#") && !strings.Contains(written, "\n") {
+			line := r.lineAt(err)
+			if written == "#" || written[1] == ' ' || len(row) < len(r.Columns) {
+				r.noteOncef("comment", "line %d is ignored as a comment, as are later lines like it; if it is a row, put its first value in quotes", line)
+				continue
+			}
+			r.noteOncef("hash", "line %d starts with #, but becomes a task; to make it a comment, put a space after the #", line)
+		}
+		if _, ok := errors.AsType[*csv.ParseError](err); ok {
+			return nil, fmt.Errorf("line %d: unclosed or misplaced quotation mark; quote the whole value, and double any quotes inside it: \"5\"\" disk\"", r.lineAt(err))
 		}
 		if err != nil {
 			return nil, err
@@ -162,33 +167,6 @@ func (r *tableReader) next() ([]string, error) {
 			return row, nil
 		}
 	}
-}
-
-var notInName = regexp.MustCompile(`[^\pL\pN_]+`)
-
-func (r *tableReader) header() (err error) {
-	if r.titles, err = r.next(); err == io.EOF {
-		return errors.New("the file is empty; put the parameter names on the first line, followed by one row per task")
-	} else if err != nil {
-		return err
-	}
-	for _, title := range r.titles {
-		if title == "" {
-			continue
-		}
-		if isNumber.MatchString(strings.Replace(title, ",", ".", 1)) {
-			return fmt.Errorf("line %d has the number %s where a column name is expected; start the file with a header such as beta,seed", r.line(), quantity.Clip(title, 40))
-		}
-		if len(r.Columns) == task.MaxColumns {
-			return fmt.Errorf("the file has more than %d columns; use split.lines instead", task.MaxColumns)
-		}
-		name := strings.Join(strings.Fields(notInName.ReplaceAllString(title, " ")), "_")
-		if name != title {
-			r.notef("the column %q is available as {%s}", quantity.Clip(title, 80), quantity.Clip(name, 80))
-		}
-		r.Columns = append(r.Columns, task.Column{Name: name})
-	}
-	return nil
 }
 
 func (r *tableReader) add(row []string) error {
@@ -203,17 +181,11 @@ func (r *tableReader) add(row []string) error {
 			if err != nil {
 				return fmt.Errorf("%s: %w", r.Columns[len(values)].Name, err)
 			}
-			if k := &r.kinds[len(values)]; isNumber.MatchString(v) {
-				k.numbers++
-			} else if k.line == 0 {
-				k.other, k.line = v, r.line()
-			}
+			r.classify(len(values), v)
 			values = append(values, v)
 		case v == "":
 		case k == 0: // as pandas and R number their rows
-			if r.Rows == 0 {
-				r.notef("the first column has no name and is ignored")
-			}
+			r.noteOncef("unnamed", "the first column has no name and is ignored")
 		default:
 			return fmt.Errorf("the value %q has no column in the header; use a decimal point in numbers, quote values that contain %q, and delete any title above the header", quantity.Clip(v, 40), r.csv.Comma)
 		}
@@ -228,7 +200,27 @@ func (r *tableReader) add(row []string) error {
 	return nil
 }
 
+// classify counts a value as a number or as text, and notes text that may have been meant differently.
+func (r *tableReader) classify(column int, v string) {
+	k := &r.kinds[column]
+	if isNumber.MatchString(v) {
+		k.numbers++
+		return
+	}
+	if strings.Contains(v, " # ") {
+		r.noteOncef("trailing", "line %d: %q is passed to the program, comment included; put comments on their own lines", r.line(), quantity.Clip(v, 40))
+	}
+	switch doubt := numberDoubt(v); {
+	case doubt != "" && !k.doubted:
+		k.doubted = true
+		r.notef("line %d: %s: %s", r.line(), r.Columns[column].Name, doubt)
+	case doubt == "" && k.line == 0:
+		k.other, k.line = v, r.line()
+	}
+}
+
 var (
+	withSpaces    = regexp.MustCompile(`^[-+\x{2212}]?[1-9][0-9]{0,2}(?:[\x{a0}\x{202f}\x{2009}][0-9]{3}){1,6}(?:[.,][0-9]{1,20})?$`)
 	withComma     = regexp.MustCompile(`^[-+]?[0-9]+,[0-9]+(?:[eE][-+]?[0-9]+)?$`)
 	withThousands = regexp.MustCompile(`^-?[1-9][0-9]{0,2}(?:\.[0-9]{3}){1,6}(?:,[0-9]{1,20})?$`)
 	plainSpaces   = strings.NewReplacer("\u00a0", " ", "\u202f", " ", "\u2009", " ")
@@ -240,14 +232,18 @@ func (r *tableReader) value(v string) (string, error) {
 		return "", fmt.Errorf("a row is limited to %s; for longer rows, use split.lines", quantity.BytesText(task.MaxRowBytes))
 	}
 	if strings.ContainsFunc(v, func(c rune) bool { return c > unicode.MaxASCII }) {
+		if withSpaces.MatchString(v) { // unlike ordinary spaces, these never separate two numbers
+			spaced := quantity.Plain(v)
+			v = ungroup.Replace(spaced)
+			r.noteOncef("spaces", "the file uses spaces as thousands separators, so %s is read as %s", spaced, v)
+		}
 		v = plainSpaces.Replace(v)
-		if plain := quantity.Plain(v); isNumber.MatchString(plain) { // such as one with a typographic minus
+		if plain := quantity.Plain(v); isNumeric(plain) { // such as one with a typographic minus
 			v = plain
 		}
 	}
-	if r.csv.Comma == ';' && !r.points && withThousands.MatchString(v) {
-		r.points = true
-		r.notef("line %d: %s is passed to the program with its dot; remove the dot if it is a thousands separator", r.line(), v)
+	if r.csv.Comma == ';' && withThousands.MatchString(v) {
+		r.noteOncef("points", "line %d: %s is passed to the program with its dot; remove the dot if it is a thousands separator", r.line(), v)
 	}
 	for _, c := range v {
 		if !unicode.IsPrint(c) {
@@ -262,10 +258,7 @@ func (r *tableReader) value(v string) (string, error) {
 	if r.csv.Comma == ';' { // which spreadsheets choose where the comma is the decimal sign
 		v, note = pointed, "the file uses decimal commas, so %s is passed to the program as %s"
 	}
-	if !r.commas {
-		r.commas = true
-		r.notef(note, quantity.Clip(written, 40), quantity.Clip(pointed, 40))
-	}
+	r.noteOncef("commas", note, quantity.Clip(written, 40), quantity.Clip(pointed, 40))
 	return v, nil
 }
 
@@ -275,7 +268,7 @@ func (r *tableReader) finish() (Table, error) {
 	}
 	for i, c := range r.Columns {
 		if k := r.kinds[i]; k.line > 0 && 2*k.numbers >= r.Rows {
-			r.notef("line %d: %s is %q, but other rows have a number there; the value is passed to the program unchanged", k.line, c.Name, quantity.Clip(k.other, 40))
+			r.notef("line %d: %s is %q, but other rows have a number there; the row still becomes a task, so delete it if it holds units or totals", k.line, c.Name, quantity.Clip(k.other, 40))
 		}
 	}
 	r.Seal()

@@ -142,6 +142,9 @@ func (c *extendCommand) given(a *app) (task.Split, table.Blobs, error) {
 	case err != nil:
 		return task.Split{}, nil, terminal.WithExit(err, terminal.ExitUsage)
 	case len(grid) == len(c.Points):
+		for _, doubt := range params.Doubts(c.Points) {
+			a.Warn("%s", doubt)
+		}
 		return task.Split{Kind: task.SplitGrid, Grid: grid}, nil, nil
 	case len(c.Points) > 1:
 		return task.Split{}, nil, terminal.Usagef("give values such as seed=101..200 beta=0.4,0.5, or one file")

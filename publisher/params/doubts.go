@@ -1,0 +1,109 @@
+package params
+
+import (
+	"cmp"
+	"fmt"
+	"regexp"
+	"slices"
+	"strings"
+
+	"github.com/sheafgrid/sheaf/internal/quantity"
+)
+
+var (
+	zeroPadded    = regexp.MustCompile(`^-?0[0-9]+$`)
+	sweptOption   = regexp.MustCompile(`^[-+\pL_][-+.=\pL\pN_]*=` + number + `(?:(?:,|\.\.)` + number + `)+$`)
+	foreignRange  = regexp.MustCompile(`^` + number + `(?: *- *` + number + `|(?: *(?::|\.\.\.?|…) *` + number + `){1,2})$`)
+	timeOrMonth   = regexp.MustCompile(`^(?:[0-9]{2}(?::[0-5][0-9]){1,2}|[0-9]{4}-[01][0-9])$`)
+	foreignList   = regexp.MustCompile(`^` + number + `(?:[; ]+` + number + `)+$`)
+	fortranNumber = regexp.MustCompile(`^[-+]?(?:[0-9]*\.[0-9]*[dD][-+]?|[0-9]+[dD][-+])[0-9]{1,3}$`)
+
+	// formattedNumber matches thousands separators, percentages, currencies and accountants' negative numbers.
+	formattedNumber = regexp.MustCompile(`^[-+]?(?:[1-9][0-9]{0,2}(?:(?:[ ',][0-9]{3})+(?:[.,][0-9]+)?|(?:,[0-9]{2})+,[0-9]{3}|(?:\.[0-9]{3}){2}|(?:\.[0-9]{3})+,[0-9]+)` +
+		`|[0-9][0-9., ]*[-%\p{Sc}]|\p{Sc} ?[0-9][0-9., ]*|\([0-9.]+\))$`)
+)
+
+// Doubts returns warnings about arguments that ParseGrid accepts, but that may have been meant differently.
+func Doubts(words []string) (doubts []string) {
+	for _, word := range words {
+		if doubt := argumentDoubt(word); doubt != "" {
+			doubts = append(doubts, quantity.Clip(word, 80)+": "+doubt)
+		}
+	}
+	return doubts
+}
+
+func argumentDoubt(word string) string {
+	m := isParameter.FindStringSubmatch(word)
+	switch {
+	case m == nil && sweptOption.MatchString(word):
+		return "this is not a parameter, so every task gets it unchanged; a parameter's name has only letters, digits and _, as in --seed seed=1..3"
+	case m == nil:
+		return ""
+	}
+	if span, ok := ParseSpan(m[2]); ok {
+		return span.Doubt()
+	}
+	values, balanced := splitList(m[2])
+	switch {
+	case len(values) > 1 && !balanced:
+		return "the brackets do not match, so every comma starts a new value"
+	case len(values) == 1 && strings.Contains(m[2], ","):
+		return "this is a single value, passed as written; for one task per item, list the items without brackets or quotes"
+	}
+	for i, v := range values {
+		if i > 0 && zeroPadded.MatchString(v) && isNumber.MatchString(values[i-1]) && (len(values[i-1]) < len(v) || v == "000") {
+			return fmt.Sprintf("%s and %s are separate values; write numbers with a decimal point and without thousands separators", quantity.Clip(values[i-1], 40), quantity.Clip(v, 40))
+		}
+		if doubt := ItemDoubt(v); doubt != "" {
+			return doubt
+		}
+	}
+	return ""
+}
+
+// Doubt returns a warning if a valid range has values that its author may not expect, and otherwise "".
+func (s Span) Doubt() string {
+	axis, err := s.Axis()
+	if err != nil {
+		return ""
+	}
+	from, _ := parse(s.From) // Axis has checked both ends
+	to, _ := parse(s.To)
+	switch {
+	case axis.Len() == 1 && from.Cmp(to) != 0:
+		return fmt.Sprintf("the step is larger than the range, so the only value is %s; a range is written FROM..TO..STEP", s.From)
+	case zeroPadded.MatchString(s.From) || zeroPadded.MatchString(s.To):
+		return "a range drops leading zeros; to keep them, list the values or use a table"
+	case from.Cmp(to) != 0 && len(slices.Compact(axis.Values)) < len(axis.Values):
+		return "some values are equal after rounding to ten digits; list the values instead"
+	}
+	return ""
+}
+
+// ItemDoubt returns a warning if an item of a list looks like a range, another list or a formatted number, and otherwise
+// "".
+func ItemDoubt(v string) string {
+	doubt := ""
+	switch plain := quantity.Plain(v); {
+	case plain != strings.TrimSpace(v) && isNumber.MatchString(plain):
+		doubt = fmt.Sprintf("%+q contains non-ASCII characters; retype it as %s", quantity.Clip(v, 40), quantity.Clip(plain, 40))
+	case foreignRange.MatchString(plain) && !timeOrMonth.MatchString(plain):
+		doubt = fmt.Sprintf("%q is a single value; for a range, write FROM..TO or FROM..TO..STEP instead of a list", quantity.Clip(v, 40))
+	case foreignList.MatchString(plain):
+		doubt = fmt.Sprintf("%q is a single value; separate several values with commas", quantity.Clip(v, 40))
+	}
+	return cmp.Or(numberDoubt(v), doubt)
+}
+
+// numberDoubt returns a warning if a value is a number that most programs would misread, and otherwise "".
+func numberDoubt(v string) string {
+	switch plain := quantity.Plain(v); {
+	case withComma.MatchString(plain): // tables and job files have their own warning for it
+	case fortranNumber.MatchString(plain):
+		return fmt.Sprintf("%q is passed to the program as written; unless the program is in Fortran, write the exponent with E", quantity.Clip(v, 40))
+	case formattedNumber.MatchString(plain):
+		return fmt.Sprintf("%q is passed to the program as written; if the program expects a plain number, remove thousands separators and other formatting", quantity.Clip(v, 40))
+	}
+	return ""
+}
