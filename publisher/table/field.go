@@ -4,6 +4,7 @@ import (
 	"encoding/json"
 	"errors"
 	"math"
+	"regexp"
 	"strconv"
 	"strings"
 )
@@ -13,6 +14,9 @@ type Field struct {
 	Name string
 	Text string
 	json string // what stands for it in JSON, unless it is a string there
+
+	fortran  bool // Text has an E where the task printed a Fortran exponent
+	numbered bool // Name has a suffix, because the task used the name for another value too
 }
 
 // Fields are an object whose keys keep their order.
@@ -73,8 +77,29 @@ func Number(s string) (v float64, ok bool) {
 	if s == "" || !strings.Contains("0123456789+-.nNiI", s[:1]) || strings.ContainsAny(s, "xX_") {
 		return 0, false
 	}
-	v, err := strconv.ParseFloat(s, 64)
+	v, err := strconv.ParseFloat(standardExponent(s), 64)
 	return v, err == nil || errors.Is(err, strconv.ErrRange)
+}
+
+// Fortran prints D in place of E, and omits the letter if the exponent has three digits. The patterns are narrow, so
+// that a code such as 1D23 and a range such as 0.5-100 remain text.
+var (
+	letterExponent = regexp.MustCompile(`^([-+]?(?:[0-9]+\.[0-9]*|\.[0-9]+))[dDQ]([-+]?[0-9]{1,4})$`)
+	bareExponent   = regexp.MustCompile(`^([-+]?(?:0?\.[1-9]|[1-9]\.[0-9])[0-9]{2,})([-+][1-3][0-9]{2})$`)
+)
+
+// standardExponent rewrites a Fortran number with an E, and returns any other text unchanged.
+func standardExponent(s string) string {
+	var m []string
+	if sign := len(s) - len("-104"); strings.ContainsAny(s, "dDQ") {
+		m = letterExponent.FindStringSubmatch(s)
+	} else if sign > 0 && (s[sign] == '-' || s[sign] == '+') {
+		m = bareExponent.FindStringSubmatch(s)
+	}
+	if m == nil {
+		return s
+	}
+	return m[1] + "E" + m[2]
 }
 
 func isNumber(s string) bool {
@@ -112,7 +137,7 @@ func jsonNumber(s string) string {
 	if !isNumber(s) {
 		return ""
 	}
-	s = strings.TrimPrefix(s, "+")
+	s = strings.TrimPrefix(standardExponent(s), "+")
 	if whole, fraction, ok := strings.Cut(s, "."); ok {
 		if whole == "" || whole == "-" {
 			whole += "0"
@@ -138,7 +163,8 @@ func word(s string) Field {
 	case "null", "None":
 		return Field{json: "null"}
 	}
-	return Field{Text: s, json: jsonNumber(s)}
+	text := standardExponent(s)
+	return Field{Text: text, json: jsonNumber(text), fortran: text != s}
 }
 
 // isData tells numbers, truth values and lists from words.

@@ -99,11 +99,30 @@ func (r Reader) parse(row *Row, text string) {
 	} else if strings.Contains(text, "\x00") {
 		all = records("") // it is no text
 	}
-	var found collection
+	found, labels := r.collect(row, all)
+	named := slices.ContainsFunc(found.records, func(rec record) bool { return rec.pairs })
+	if found.rank == mixed && labels > 1 || found.rank == data && labels > 0 && named { // a lone result remains "value"
+		found, _ = r.collect(row, labelled(records(text), found.rank))
+	}
+	row.Values, row.Lines, row.Skipped = found.values(), nil, 0
+	if r.Lines {
+		row.Lines = append(found.earlier, row.Values)
+	}
+	if r.Pattern == nil || found.replaced || len(row.Values) == 0 { // whoever gives a pattern means to skip the rest
+		row.Skipped = max(0, countLines(text)-found.lines)
+	}
+}
+
+// collect keeps the records of the highest rank. It also counts the long labels, ignoring immediate repetitions.
+func (r Reader) collect(row *Row, all iter.Seq[record]) (found collection, labels int) {
 	if row.State == Failed && r.Pattern == nil {
 		found.rank = data // its last message is no result
 	}
+	last := ""
 	for rec := range all {
+		if rec.label != "" && rec.label != last {
+			last, labels = rec.label, labels+1
+		}
 		if r.Columns == nil {
 			rec = rec.given(row.Parameters)
 		}
@@ -115,13 +134,7 @@ func (r Reader) parse(row *Row, text string) {
 			found.add(rec, r.Lines)
 		}
 	}
-	row.Values, row.Lines, row.Skipped = found.values(), nil, 0
-	if r.Lines {
-		row.Lines = append(found.earlier, row.Values)
-	}
-	if r.Pattern == nil || found.replaced || len(row.Values) == 0 { // whoever gives a pattern means to skip the rest
-		row.Skipped = max(0, countLines(text)-found.lines)
-	}
+	return found, labels
 }
 
 // matches makes a record of each match of the pattern. Where groups have names, the others do not count.
@@ -165,7 +178,7 @@ func (r Reader) name(fields Fields) {
 			f.Name = r.column(i, len(fields))
 		}
 		for taken[f.Name] {
-			f.Name = fmt.Sprintf("%s_%d", f.Name, i+1)
+			f.Name, f.numbered = fmt.Sprintf("%s_%d", f.Name, i+1), true
 		}
 		taken[f.Name] = true
 	}
@@ -213,10 +226,11 @@ func (c *collection) values() (values Fields) {
 				continue
 			}
 			for ; used; _, used = taken[f.Name] {
-				f.Name = fmt.Sprintf("%s_%d", f.Name, k+1)
+				f.Name, f.numbered = fmt.Sprintf("%s_%d", f.Name, k+1), true
 			}
 			taken[f.Name] = f.Text
-			values = append(values, Field{strings.Clone(f.Name), strings.Clone(f.Text), strings.Clone(f.json)})
+			f.Name, f.Text, f.json = strings.Clone(f.Name), strings.Clone(f.Text), strings.Clone(f.json)
+			values = append(values, f)
 		}
 	}
 	slices.Reverse(values)

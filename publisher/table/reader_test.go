@@ -57,6 +57,13 @@ var printed = []struct {
 	{"(1, 'a b', np.int64(3))", `{"value1":1,"value2":"a b","value3":3}`, 0},
 	{"[0.1 0.2\n 0.3]", `{"value1":0.1,"value2":0.2,"value3":0.3}`, 0},
 	{"Fit(slope=2, r=0.9)", `{"slope":2,"r":0.9}`, 0},
+	{"-0.125D+03 0.577-104 1.5d0 -.250+101", `{"value1":-0.125E+03,"value2":0.577E-104,"value3":1.5E0,"value4":-0.250E+101}`, 0},
+	{"e = 0.5D+01 eV", `{"e":0.5E+01,"e_note":"eV"}`, 0},
+	{"a=1D23 b=0.5-100 c=0.001-100 d=2024-101", `{"a":"1D23","b":"0.5-100","c":"0.001-100","d":"2024-101"}`, 0},
+	{"* Accuracy @ test data: 0.958\n* Your score: 7", `{"* Accuracy @ test data":0.958,"* Your score":7}`, 0},
+	{"Error on the first half = 1\nError on the second half = 2 %", `{"Error on the first half":1,"Error on the second half":2,"Error on the second half_note":"%"}`, 0},
+	{"Error on the first half: 1", `{"value":1}`, 0},
+	{"Number of threads to use: 4\n0.5", `{"value":0.5}`, 1},
 	{"sqrt(2)", `{"value":"sqrt(2)"}`, 0},
 	{"\x89PNG\x00\x00\n1\n", `{}`, 2},
 }

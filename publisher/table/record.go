@@ -27,9 +27,10 @@ const (
 type record struct {
 	fields Fields
 	rank   rank
-	lines  int  // that it takes, with its header if it is the first below one
-	pairs  bool // it adds to the records before it, where others replace them
-	object bool // it replaces pairs, too
+	lines  int    // that it takes, with its header if it is the first below one
+	pairs  bool   // it adds to the records before it, where others replace them
+	object bool   // it replaces pairs, too
+	label  string // the phrase before its number, if that has too many words to be a name
 }
 
 // records reads a text line by line.
@@ -131,7 +132,7 @@ func lineRecord(line string) record {
 		return r
 	}
 	if fields, rank := pairs(line); fields != nil {
-		return record{fields: fields, rank: rank, lines: 1, pairs: true}
+		return record{fields: fields, rank: rank, lines: 1, pairs: true, label: longLabel(line, fields, rank)}
 	}
 	fields, separator := columns(line)
 	numbers := 0
@@ -156,6 +157,34 @@ func lineRecord(line string) record {
 		r.rank = mixed
 	}
 	return r
+}
+
+// longLabel returns the phrase in a line such as "Accuracy on the test data: 0.958", or "" for any other line.
+func longLabel(line string, fields Fields, r rank) string {
+	label := strings.TrimSpace(line[:strings.IndexAny(line, ":=")])
+	if r != mixed || fields[0].Name != "value" || !fields[0].isData() || len(label) > maxName {
+		return ""
+	}
+	if words := strings.Fields(label); len(words) <= maxNameWords || slices.ContainsFunc(words, isNumber) {
+		return ""
+	}
+	return label
+}
+
+// labelled names the values of records after their long labels, and gives those records a rank.
+func labelled(all iter.Seq[record], to rank) iter.Seq[record] {
+	return func(yield func(record) bool) {
+		for r := range all {
+			for i, f := range r.fields {
+				if r.label != "" && (f.Name == "value" || f.Name == "value_note") {
+					r.fields[i].Name, r.rank = r.label+strings.TrimPrefix(f.Name, "value"), to
+				}
+			}
+			if !yield(r) {
+				return
+			}
+		}
+	}
 }
 
 // isLog recognises comments, and the lines of logging libraries.

@@ -79,6 +79,9 @@ func (s *Sheet) repeats(name string, parameter, value int) bool {
 	})
 }
 
+// statusNames are the columns that addStatus may add.
+var statusNames = []string{"index", "exit", "state", "error", "job", "skipped_lines", "stdout"}
+
 func (s *Sheet) addStatus(parameters int) {
 	s.insert(parameters, "exit", Status, func(l Line) string {
 		if l.State == Waiting || l.Exit == task.ExitFailed {
@@ -209,7 +212,7 @@ func csvCell(s string) string {
 		}
 		return c
 	}, s)
-	if strings.IndexAny(strings.TrimSpace(s), "=+-@") == 0 && !isNumber(s) {
+	if strings.IndexAny(strings.TrimSpace(s), "=+-@") == 0 && (!isNumber(s) || bareExponent.MatchString(s)) {
 		s = "'" + s
 	}
 	if strings.ContainsAny(s, ",;\t\"\r\n") {

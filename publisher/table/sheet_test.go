@@ -105,3 +105,17 @@ func TestLaterJobsReplaceAndAppend(t *testing.T) {
 		t.Errorf("got  %s\nwant %s", got, want)
 	}
 }
+
+func TestChangedNamesAndNumbersAreReported(t *testing.T) {
+	for stdout, want := range map[string]string{
+		"beta=2": `"printed_beta"`, "exit=2": `"task_exit"`, "x=1 x=2": `"x_2"`, "a=1 x=1\nx=2": `"x_1"`, "0.577-104": "Fortran",
+		"beta=1.0 state=2": "",
+	} {
+		row := read(t, Reader{}, stdout)
+		row.Parameters = Named([]string{"beta"}, []string{"1"})
+		got := strings.Join(Table{[]Row{row}}.Notes(), "\n")
+		if (got == "") != (want == "") || !strings.Contains(got, want) {
+			t.Errorf("%q: got %q, want %q", stdout, got, want)
+		}
+	}
+}

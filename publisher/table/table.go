@@ -8,13 +8,14 @@ package table
 import (
 	"encoding/json"
 	"fmt"
+	"slices"
 	"strings"
 
 	"github.com/sheafgrid/sheaf/task"
 )
 
 // Version rises when the same outputs give another CSV than in the last release, so that fetched folders still verify.
-const Version = 1
+const Version = 2
 
 // MaxRows is how many tasks a table may have: it is held in memory.
 const MaxRows = 2_000_000
@@ -140,7 +141,8 @@ func (n *names) add(fields Fields) {
 	}
 }
 
-// Notes say what the tasks printed and the table's Sheet does not hold, and how to get it.
+// Notes say what the tasks printed and the table's Sheet does not hold, and how to get it. They also report
+// renamed columns and rewritten numbers.
 func (t Table) Notes() (notes []string) {
 	skipped := 0
 	for i := range t.Rows {
@@ -152,8 +154,43 @@ func (t Table) Notes() (notes []string) {
 		notes = append(notes, fmt.Sprintf("%d of the tasks printed lines that are not in the table. "+
 			"With sheaf job table, use --lines for one row per result line, --pattern to extract values, or --stdout to keep everything.", skipped))
 	}
-	if _, printed := t.Names(); len(printed) > maxColumns {
+	parameters, printed := t.Names()
+	if len(printed) > maxColumns {
 		notes = append(notes, fmt.Sprintf("The tasks printed %d columns, but the table shows only the first %d. Use sheaf job table --json to get them all.", len(printed), maxColumns))
+	}
+	if name := t.firstPrinted(func(f Field) bool { return f.fortran }); name != "" {
+		notes = append(notes, fmt.Sprintf("Numbers with Fortran exponents, as in the column %.80q, are written with an E.", name))
+	}
+	if name := t.firstPrinted(func(f Field) bool { return f.numbered }); name != "" {
+		notes = append(notes, fmt.Sprintf("A task printed several values under one name, so the additional columns are numbered, as in %.80q.", name))
+	}
+	return append(notes, t.renamed(parameters, printed)...)
+}
+
+// firstPrinted returns the name of the first printed value that matches, or "".
+func (t Table) firstPrinted(match func(Field) bool) string {
+	for i := range t.Rows {
+		if k := slices.IndexFunc(t.Rows[i].Values, match); k >= 0 {
+			return t.Rows[i].Values[k].Name
+		}
+	}
+	return ""
+}
+
+// renamed returns a note for each column of the Sheet that got a prefix because its name was taken.
+func (t Table) renamed(parameters, printed []string) (notes []string) {
+	all := slices.Concat(parameters, printed, statusNames)
+	slices.Sort(all)
+	if len(slices.Compact(all)) == len(all) {
+		return nil // without laying out a large table
+	}
+	for _, c := range t.Sheet().Columns {
+		if name, ok := strings.CutPrefix(c.Name, "task_"); ok && c.Kind == Status {
+			notes = append(notes, fmt.Sprintf("The job has its own column %q, so Sheaf's column is named %q.", name, c.Name))
+		}
+		if name, ok := strings.CutPrefix(c.Name, "printed_"); ok && !slices.Contains(printed, c.Name) && !slices.Contains(parameters, c.Name) {
+			notes = append(notes, fmt.Sprintf("The printed values of %q differ from the parameter, so their column is named %q.", name, c.Name))
+		}
 	}
 	return notes
 }
