@@ -115,6 +115,10 @@ func grammarFor(args []string) (grammar any, json *bool) {
 
 // newParser reads command lines into a grammar.
 func newParser(grammar any, stdout, stderr io.Writer, exit func(code int), overrides ...kong.Option) (*kong.Kong, error) {
+	screen := &app{Stdout: stdout}
+	if _, people := screen.Width(); people {
+		stdout = screen.StdoutFile() // kong needs the file itself to measure the terminal
+	}
 	parser, err := kong.New(grammar, append([]kong.Option{
 		kong.Name("sheaf"), kong.Description(description), kong.Writers(stdout, stderr),
 		kong.Exit(exit), kong.ConfigureHelp(kong.HelpOptions{Compact: true, WrapUpperBound: 100}),
@@ -128,8 +132,22 @@ func newParser(grammar any, stdout, stderr io.Writer, exit func(code int), overr
 	return parser, err
 }
 
-// run carries out one command line and returns its exit code.
+// run carries out one command line and returns its exit code. A command fails if its output could not be written.
 func run(ctx context.Context, args []string, stdin io.Reader, stdout, stderr io.Writer) int {
+	out := &terminal.Output{To: stdout}
+	exit := dispatch(ctx, args, stdin, out, stderr)
+	if out.Err() == nil {
+		return exit
+	}
+	fmt.Fprintf(stderr, "sheaf: the output is incomplete: %v; free some space, or redirect the output elsewhere\n", out.Err())
+	if exit == terminal.ExitOK || exit == terminal.ExitTaskErrors { // both promise complete results
+		return terminal.ExitFailed
+	}
+	return exit
+}
+
+// dispatch parses a command line, runs its command, and reports any error.
+func dispatch(ctx context.Context, args []string, stdin io.Reader, stdout, stderr io.Writer) int {
 	if len(args) > 0 && args[0] == boinc.Command {
 		return boincapp.Main(ctx, args[1:], stderr)
 	}

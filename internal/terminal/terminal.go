@@ -96,8 +96,8 @@ func (a *Terminal) Say(format string, args ...any) {
 
 // Width reports whether people read standard output as it comes, and how wide it is.
 func (a *Terminal) Width() (width int, ok bool) {
-	f, isFile := a.Stdout.(*os.File)
-	if a.JSON || !isFile || !term.IsTerminal(int(f.Fd())) || os.Getenv("TERM") == "dumb" {
+	f := a.StdoutFile()
+	if a.JSON || f == nil || !term.IsTerminal(int(f.Fd())) || os.Getenv("TERM") == "dumb" {
 		return 0, false
 	}
 	width, _, err := term.GetSize(int(f.Fd()))
@@ -221,6 +221,7 @@ func InRange(flag string, n, least, most int64, unit string) error {
 // OutliveReaders has a command that does something go on when who reads what it writes has ended: a log collector, tee,
 // or the system's journal. The others end with their reader, as in a pipe to head.
 func OutliveReaders() {
+	outlivesReaders.Store(true)
 	signal.Notify(make(chan os.Signal, 1), syscall.SIGPIPE)
 }
 

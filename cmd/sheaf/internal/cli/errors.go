@@ -76,6 +76,9 @@ func Report(a *terminal.Terminal, err error) int {
 	if err == nil || hasExit && f.Err == nil { // the command has printed the error itself
 		return exit
 	}
+	if errors.Is(err, a.WriteError()) { // reported for all commands alike, when they have ended
+		return terminal.ExitFailed
+	}
 	r := errorReport{Error: a.Rewritten(err.Error()), Exit: exit, Code: publisher.CodeOf(err)}
 	if r.Code == publisher.CodeFailed || r.Code == publisher.CodeInterrupted || exit == terminal.ExitInterrupted {
 		r.Code = cmp.Or(codeByExit[exit], publisher.CodeFailed) // a timeout inside a command is not an interruption
@@ -91,7 +94,7 @@ func Report(a *terminal.Terminal, err error) int {
 		}
 	}
 	a.Print(r)
-	if !a.JSON {
+	if !a.JSON || a.WriteError() != nil {
 		a.Warn("%s", r.Error)
 	}
 	return exit

@@ -55,6 +55,9 @@ func (c *runCommand) Run(a *app) error {
 	if err != nil {
 		return err
 	}
+	if err := p.protectInputs(func(path string) bool { return file.Reads(plan, path) }); err != nil {
+		return err
+	}
 	r := &localRun{runCommand: c, tablePrinter: p}
 	if r.runner, err = local.NewRunner(a.Warn); err != nil {
 		return err
@@ -74,6 +77,7 @@ func (c *runCommand) Run(a *app) error {
 	case *local.Chain:
 		err = r.chain(work)
 	}
+	err = cmp.Or(err, a.WriteError()) // the table may have been the only copy of the results
 	err = cmp.Or(err, work.Close(err != nil || r.files))
 	if err == nil && r.failed {
 		return terminal.Told(terminal.ExitTaskErrors)

@@ -46,9 +46,13 @@ func (c *submitCommand) Run(a *app) error {
 		aside := *a
 		aside.Stdout, a = a.Stderr, &aside
 	}
-	s, id, err := c.submit(a)
+	s, id, err := c.submit(a, p)
 	if err != nil {
 		return err
+	}
+	if a.WriteError() != nil {
+		a.Warn("job %s was submitted; do not submit it again", id)
+		return a.WriteError()
 	}
 	if !a.JSON {
 		showTerms(a, s, id)
@@ -69,7 +73,7 @@ func (c *submitCommand) wantsTable() bool { return !reflect.ValueOf(c.tableFlags
 
 // submit starts the job. An ordinary job's files are checked before the cluster is contacted; a chain may have to look
 // up other jobs first.
-func (c *submitCommand) submit(a *app) (s *cli.Session, id task.JobID, err error) {
+func (c *submitCommand) submit(a *app, p *tablePrinter) (s *cli.Session, id task.JobID, err error) {
 	file, err := c.load()
 	if err != nil {
 		return nil, id, err
@@ -86,6 +90,9 @@ func (c *submitCommand) submit(a *app) (s *cli.Session, id task.JobID, err error
 	}
 	file.Project = cmp.Or(c.Project, file.Project)
 	plan, err := c.Plan(a, file, find)
+	if err == nil {
+		err = p.protectInputs(func(path string) bool { return file.Reads(plan, path) })
+	}
 	if err == nil {
 		err = c.confirm(a, plan.MaxTasks())
 	}

@@ -25,6 +25,9 @@ func (c *tableCommand) Run(a *app) error {
 	if err != nil {
 		return err
 	}
+	if err := p.protectInputs(func(path string) bool { return publisher.IsResultFile(c.Job, path) }); err != nil {
+		return err
+	}
 	if fsutil.Exists(filepath.Join(c.Job, "manifest.json")) {
 		return c.ofFolder(p)
 	}

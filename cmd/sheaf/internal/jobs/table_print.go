@@ -74,7 +74,21 @@ func (f *tableFlags) printer(a *app) (p *tablePrinter, err error) {
 	if f.CSV == "-" && a.JSON {
 		return nil, terminal.Usagef("--csv - and --json both write to standard output; give --csv a file")
 	}
+	if f.Plot != "" && (filepath.Clean(f.CSV) == filepath.Clean(p.plotFile) || fsutil.SameFile(f.CSV, p.plotFile)) {
+		return nil, terminal.Usagef("--csv and --plot would both write %s; choose another name for one of them", f.CSV)
+	}
 	return p, cmp.Or(checkTarget("--csv", f.CSV), checkTarget("--plot", p.plotFile))
+}
+
+// protectInputs returns an error if the CSV file or the plot would overwrite a file that the command reads.
+func (p *tablePrinter) protectInputs(isInput func(path string) bool) error {
+	if csv := p.flags.CSV; csv != "" && csv != "-" && isInput(csv) {
+		return terminal.Usagef("--csv would overwrite %s, which is an input of this command; choose another file", csv)
+	}
+	if p.plotFile != "" && isInput(p.plotFile) {
+		return terminal.Usagef("--plot would overwrite %s, which is an input of this command; choose another file with out=FILE.svg", p.plotFile)
+	}
+	return nil
 }
 
 func checkTarget(flag, path string) error {

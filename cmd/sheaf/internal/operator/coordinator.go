@@ -69,6 +69,7 @@ func (c *CoordinatorCommand) Run(a *app) error {
 
 func (c *CoordinatorCommand) run(a *app) error {
 	terminal.OutliveReaders()
+	a.IgnoreWriteErrors()
 	level := slog.LevelInfo
 	if c.Verbose {
 		level = slog.LevelDebug

@@ -35,6 +35,7 @@ type MirrorCommand struct {
 // Run serves until it is interrupted.
 func (c *MirrorCommand) Run(a *app) (err error) {
 	terminal.OutliveReaders()
+	a.IgnoreWriteErrors()
 	if err := c.Region.Check(); err != nil {
 		return terminal.Usagef("--region: %w", err)
 	}

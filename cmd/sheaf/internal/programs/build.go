@@ -43,6 +43,9 @@ func (c *appBuildCommand) Run(a *app) error {
 	if err != nil {
 		return explainProgram(c.Program, err)
 	}
+	if fsutil.SameFile(c.Out, c.Program) {
+		return terminal.Usagef("--out would overwrite the original program, %s; choose another file", c.Program)
+	}
 	if c.Out != "" {
 		if err := fsutil.Save(c.Out, p.Module, 0o644); err != nil {
 			return fmt.Errorf("--out: %w", err)

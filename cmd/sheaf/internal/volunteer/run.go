@@ -57,6 +57,7 @@ type runCommand struct {
 // Run volunteers this machine until it is interrupted.
 func (c *runCommand) Run(a *app) error {
 	terminal.OutliveReaders()
+	a.IgnoreWriteErrors()
 	command, err := sandbox.ChildCommand()
 	if err != nil {
 		return err

@@ -67,7 +67,7 @@ func (c *topCommand) watch(a *app, keys <-chan byte) error {
 			return err
 		}
 		lines, _ := control.AskLog(a.Context, c.Data) // the view is useful even without the log
-		width, height, err := term.GetSize(int(a.Stdout.(*os.File).Fd()))
+		width, height, err := term.GetSize(int(a.StdoutFile().Fd()))
 		if err != nil {
 			return err
 		}

@@ -1,0 +1,69 @@
+package publisher
+
+import (
+	"path/filepath"
+	"slices"
+	"strings"
+
+	"github.com/sheafgrid/sheaf/internal/fsutil"
+)
+
+// Reads reports whether path leads to a job file, program, table or input that the chain's plan was made from.
+func (c *ChainFile) Reads(plan *ChainPlan, path string) bool {
+	var files []string
+	for _, b := range plan.Blobs {
+		files = append(files, b.File)
+	}
+	for _, f := range c.Steps {
+		files = append(files, f.Path)
+		for _, name := range f.namedFiles() {
+			files = append(files, f.local(name))
+		}
+	}
+	return slices.ContainsFunc(files, func(file string) bool { return fsutil.SameFile(path, file) })
+}
+
+// namedFiles returns the paths in a job file, as written. Some may be empty.
+func (f *JobFile) namedFiles() []string {
+	names, inputs := append([]string{f.Program, f.Image, f.Runtime, f.Split.Lines.File}, f.Packages...), f.Inputs
+	if f.Split.Table != nil {
+		names = append(names, f.Split.Table.File)
+	}
+	if f.Reduce != nil {
+		names, inputs = append(names, f.Reduce.Program), slices.Concat(inputs, f.Reduce.Inputs)
+	}
+	if f.Proof != nil {
+		names = append(names, f.Proof.Program)
+	}
+	if f.Compare != nil {
+		names = append(names, f.Compare.Program)
+	}
+	for _, in := range inputs {
+		names = append(names, in.File)
+	}
+	return names
+}
+
+// IsResultFile reports whether dir is a results directory, and path leads to an existing file in it. Tables and plots
+// at the top of the directory do not count, since they can be made again.
+func IsResultFile(dir, path string) bool {
+	if !fsutil.Exists(filepath.Join(dir, manifestName)) && !IsChainFolder(dir) {
+		return false
+	}
+	inside, err := filepath.Rel(resolvedPath(dir), resolvedPath(path))
+	ext := strings.ToLower(filepath.Ext(inside))
+	derived := filepath.Dir(inside) == "." && (ext == ".csv" || ext == ".svg")
+	return err == nil && filepath.IsLocal(inside) && !derived
+}
+
+// resolvedPath returns an absolute path without links, or "" if there is no such file.
+func resolvedPath(path string) string {
+	absolute, err := filepath.Abs(path)
+	if err == nil {
+		absolute, err = filepath.EvalSymlinks(absolute)
+	}
+	if err != nil {
+		return ""
+	}
+	return absolute
+}
