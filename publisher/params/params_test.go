@@ -147,6 +147,7 @@ func TestDoubtfulValuesAreNamed(t *testing.T) {
 		"a\n12 000\n9 700\n":                   "plain number",
 		"a\n12'000\n":                          "plain number",
 		"a\n\"1,234.5\"\n":                     "plain number",
+		"a,b\nx,1\ny,2\nTotal,3\n":             "line 4 looks like a row of totals",
 		"a\n5%\n":                              "plain number",
 		"a\n1.5D-03\n":                         "Fortran",
 		"a,b\n1,1\n2,2\nTotal,3\n":             "still becomes a task",

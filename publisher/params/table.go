@@ -196,6 +196,9 @@ func (r *tableReader) add(row []string) error {
 	if r.Rows == task.MaxRows {
 		return fmt.Errorf("a table is limited to %s rows; for longer files, use split.lines", quantity.Grouped(task.MaxRows))
 	}
+	if r.Rows > 1 && r.kinds[0].numbers == 0 && totalLabel.MatchString(row[0]) { // among numbers, finish reports it
+		r.noteOncef("total", "line %d looks like a row of totals, but becomes a task; delete it if that is not intended", r.line())
+	}
 	r.Add(values)
 	return nil
 }
@@ -220,6 +223,7 @@ func (r *tableReader) classify(column int, v string) {
 }
 
 var (
+	totalLabel    = regexp.MustCompile(`^(?:(?i:(?:grand |sub)?totals?)|Sum|SUM):?$`)
 	withSpaces    = regexp.MustCompile(`^[-+\x{2212}]?[1-9][0-9]{0,2}(?:[\x{a0}\x{202f}\x{2009}][0-9]{3}){1,6}(?:[.,][0-9]{1,20})?$`)
 	withComma     = regexp.MustCompile(`^[-+]?[0-9]+,[0-9]+(?:[eE][-+]?[0-9]+)?$`)
 	withThousands = regexp.MustCompile(`^-?[1-9][0-9]{0,2}(?:\.[0-9]{3}){1,6}(?:,[0-9]{1,20})?$`)
