@@ -26,6 +26,7 @@ const (
 	chainSpecName     = "chain.bin"
 	stepsName         = "steps"
 	resultName        = "result"
+	earlierName       = "earlier"
 )
 
 // ChainManifest says what the folder of a chain holds, as JSON in the form of a Manifest.
@@ -150,7 +151,7 @@ func (f *ChainFolder) inspect(d *folder) error {
 		return fmt.Errorf("%w: %s: %s is damaged (%w), so the chain it belongs to is unknown; choose a new directory", ErrFolder, d.path, chainManifestName, err)
 	}
 	err = d.holdsOnly(func(name string) bool {
-		return isScratch(name) || slices.Contains([]string{chainManifestName, chainSpecName, stepsName, resultName}, name)
+		return isScratch(name) || slices.Contains([]string{chainManifestName, chainSpecName, stepsName, resultName, earlierName}, name)
 	})
 	m := &f.Manifest
 	if err != nil || old.Cluster == m.Cluster && (old.Chain == m.Chain || m.Cluster == task.ClusterID{} && old.Name == m.Name) {
@@ -269,25 +270,36 @@ func (f *ChainFolder) strays(root *os.Root) (names []string) {
 
 // Discard removes the folder of a job, or that of a step with its rounds. It refuses where there are others' files.
 func (f *ChainFolder) Discard(dir string) error {
+	rounds, err := roundsIn(dir)
+	if err != nil {
+		return err
+	}
+	for _, round := range rounds {
+		if err := f.Discard(round); err != nil {
+			return err
+		}
+	}
+	return os.RemoveAll(dir)
+}
+
+// roundsIn returns the directories of the rounds in dir. It fails if dir has files that Sheaf did not write.
+func roundsIn(dir string) (rounds []string, err error) {
 	entries, err := os.ReadDir(dir)
 	if errors.Is(err, fs.ErrNotExist) {
-		return nil
+		return nil, nil
 	} else if err != nil {
-		return fmt.Errorf("%w: %s does not belong to the chain's results; move it elsewhere", ErrFolder, dir)
+		return nil, fmt.Errorf("%w: %s does not belong to the chain's results; move it elsewhere", ErrFolder, dir)
 	}
 	for _, e := range entries {
 		switch name := e.Name(); {
 		case ownName.MatchString(name) || litter(name):
 		case e.IsDir() && strings.Trim(name, "0123456789") == "":
-			err = f.Discard(filepath.Join(dir, name))
+			rounds = append(rounds, filepath.Join(dir, name))
 		default:
-			err = fmt.Errorf("%w: %s does not belong to the chain's results; move it elsewhere", ErrFolder, filepath.Join(dir, name))
-		}
-		if err != nil {
-			return err
+			return nil, fmt.Errorf("%w: %s does not belong to the chain's results; move it elsewhere", ErrFolder, filepath.Join(dir, name))
 		}
 	}
-	return os.RemoveAll(dir)
+	return rounds, nil
 }
 
 // copied are the files of a chain's last job that result/ holds, by their names in it.

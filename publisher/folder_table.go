@@ -196,11 +196,25 @@ func (f *ChainFolder) Table(r table.Reader) (t table.Table, rounds bool, err err
 	all, err := f.Rounds()
 	for i, s := range slices.Backward(f.Manifest.Steps) {
 		if err == nil && len(all) == 0 && len(s.Rounds) > 0 {
-			t, _, err = ReadTable(f.JobDir(i, 1), r)
+			t, _, err = ReadTable(f.JobDir(f.shownStep(i), 1), r)
 			return t, false, err
 		}
 	}
 	return r.Rounds(all), true, err
+}
+
+// shownStep returns the step whose table stands for the chain. That is the last step, unless a local run has stopped at
+// failed tasks: the steps after those were only kept from an earlier run.
+func (f *ChainFolder) shownStep(last int) int {
+	if !Stopped.Is(f.Manifest.State) || f.Manifest.Cluster != (task.ClusterID{}) {
+		return last
+	}
+	for i := last; i >= 0; i-- {
+		if job, err := ReadJobFolder(f.JobDir(i, 1)); err == nil && job.Failure != "" {
+			return i
+		}
+	}
+	return last
 }
 
 // Rounds reads the jobs of the steps that have rounds.

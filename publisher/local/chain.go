@@ -21,8 +21,9 @@ import (
 
 // Chain is a chain on this machine. Its folder is its memory: a job that is there already is not computed again.
 type Chain struct {
-	Folder *publisher.ChainFolder
-	Stop   *task.Stop // why Run could not go on; nil where it could
+	Folder  *publisher.ChainFolder
+	Stop    *task.Stop // why Run could not go on; nil where it could
+	Deleted int        // outdated jobs of earlier runs, which Run deletes once the chain has succeeded
 
 	plan    *publisher.ChainPlan
 	passing bool                            // nobody has asked for the folder
@@ -137,36 +138,19 @@ func (c *Chain) retire(err error) error {
 // Run computes one job after another, so many tasks at a time, until the chain is done or has stopped.
 func (c *Chain) Run(ctx context.Context, runner sandbox.Runner, cores int, w Watcher) error {
 	roots := make([][]task.RoundRoots, len(c.plan.Chain.Steps))
-	for i := range roots {
-		s := &c.plan.Chain.Steps[i]
-		for n, more := uint32(1), c.Stop == nil; more; n++ {
-			r, plan := Round{Step: s, Number: n, step: i}, c.next(i, n)
-			if c.Stop != nil {
-				break
-			}
-			dir := c.Folder.JobDir(i, n)
-			var err error
-			r.Reused = holds(ctx, dir, plan)
-			if !r.Reused {
-				err = c.compute(ctx, runner, cores, plan, dir, r, w)
-			}
-			if err == nil {
-				r.JobFolder, err = publisher.ReadJobFolder(dir)
-			}
-			if err != nil {
-				return fmt.Errorf("%s: %w", r, err)
-			}
-			if err := c.add(r); err != nil {
-				return err
-			}
-			if w.Round != nil {
-				if err := w.Round(r); err != nil {
-					return err
-				}
-			}
-			c.ends[s.Name], roots[i] = r.JobFolder, append(roots[i], r.Roots())
-			more = c.goesOn(r)
+	finished := map[string]bool{}
+	for i, s := range c.plan.Chain.Steps {
+		if slices.ContainsFunc(s.After, func(l task.Link) bool { return !finished[l.Name] }) {
+			continue
 		}
+		var err error
+		roots[i], finished[s.Name], err = c.runStep(ctx, runner, cores, i, w)
+		if err != nil {
+			return err
+		}
+	}
+	if err := c.tidy(); err != nil {
+		return err
 	}
 	state, root := publisher.Stopped, task.Digest{}
 	if c.Stop == nil {
@@ -175,6 +159,53 @@ func (c *Chain) Run(ctx context.Context, runner sandbox.Runner, cores int, w Wat
 	err := c.Folder.Finish(ctx, string(state), root)
 	if err == nil {
 		c.publish()
+	}
+	return err
+}
+
+// runStep runs the rounds of a step. Once the chain has stopped, it only takes over rounds that the folder already has.
+func (c *Chain) runStep(ctx context.Context, runner sandbox.Runner, cores, step int, w Watcher) (roots []task.RoundRoots, finished bool, err error) {
+	s := &c.plan.Chain.Steps[step]
+	for n := uint32(1); ; n++ {
+		plan, stop := c.next(step, n)
+		if stop != nil {
+			c.Stop = cmp.Or(c.Stop, stop)
+			return roots, false, nil
+		}
+		r, dir := Round{Step: s, Number: n, step: step}, c.Folder.JobDir(step, n)
+		r.Reused, err = c.reuse(ctx, dir, plan)
+		if err == nil && !r.Reused {
+			if c.Stop != nil {
+				return roots, false, ctx.Err()
+			}
+			err = c.compute(ctx, runner, cores, plan, dir, r, w)
+		}
+		if err == nil {
+			r.JobFolder, err = publisher.ReadJobFolder(dir)
+		}
+		if err != nil {
+			return nil, false, fmt.Errorf("%s: %w", r, err)
+		}
+		err = c.add(r)
+		if err == nil && w.Round != nil {
+			err = w.Round(r)
+		}
+		if err != nil {
+			return nil, false, err
+		}
+		c.ends[s.Name], roots = r.JobFolder, append(roots, r.Roots())
+		if more, stop := r.goesOn(); !more {
+			c.Stop = cmp.Or(c.Stop, stop)
+			return roots, stop == nil, nil
+		}
+	}
+}
+
+// tidy sets aside the jobs that this run did not use, and deletes them if the chain has succeeded.
+func (c *Chain) tidy() error {
+	err := c.Folder.SetAsideUnused()
+	if err == nil && c.Stop == nil && c.FailedFinalStep() == "" {
+		c.Deleted, err = c.Folder.DiscardEarlier()
 	}
 	return err
 }
@@ -258,9 +289,9 @@ func (r Round) String() string {
 	return fmt.Sprintf("round %d of %s", r.Number, r.Step.Name)
 }
 
-// goesOn reports whether another round follows one that has ended, or sets Stop.
-func (c *Chain) goesOn(r Round) bool {
-	stop := func(cause task.StopCause) { c.Stop = &task.Stop{Cause: cause, Step: r.Step.Name, Round: r.Number} }
+// goesOn reports whether another round follows one that has ended, or returns why the chain must stop.
+func (r Round) goesOn() (more bool, why *task.Stop) {
+	stop := func(cause task.StopCause) { why = &task.Stop{Cause: cause, Step: r.Step.Name, Round: r.Number} }
 	switch {
 	case r.Step.Rounds == 0:
 	case r.Failure != "":
@@ -269,15 +300,15 @@ func (c *Chain) goesOn(r Round) bool {
 		stop(task.StopNothing)
 	case r.Result().Enough():
 	case r.Number < r.Step.Rounds:
-		return true
+		return true, nil
 	case r.Step.UntilEnough:
 		stop(task.StopNeverEnough)
 	}
-	return false
+	return false, why
 }
 
-// next plans a job with the results that it reads, or sets Stop.
-func (c *Chain) next(step int, round uint32) *publisher.Plan {
+// next plans a job with the results that it reads, or returns why the chain must stop.
+func (c *Chain) next(step int, round uint32) (*publisher.Plan, *task.Stop) {
 	s := &c.plan.Chain.Steps[step]
 	links := s.After
 	if round > 1 {
@@ -302,8 +333,7 @@ func (c *Chain) next(step int, round uint32) *publisher.Plan {
 			stop.Cause = task.StopNothing
 		}
 		if stop.Cause != 0 {
-			c.Stop = &stop
-			return nil
+			return nil, &stop
 		}
 		for _, f := range files {
 			blobs = append(blobs, from.Blob(f))
@@ -311,13 +341,23 @@ func (c *Chain) next(step int, round uint32) *publisher.Plan {
 	}
 	plan := c.plan.Round(step, round, results)
 	plan.Blobs = append(plan.Blobs, blobs...)
-	return plan
+	return plan, nil
 }
+
+// reuse reports whether dir has the results of a job, after restoring them if they were set aside.
+func (c *Chain) reuse(ctx context.Context, dir string, plan *publisher.Plan) (bool, error) {
+	if holds(ctx, dir, plan) {
+		return true, nil
+	}
+	return c.Folder.Restore(dir, specDigest(plan), func(earlier string) bool { return holds(ctx, earlier, plan) })
+}
+
+func specDigest(plan *publisher.Plan) task.Digest { return task.Sum(protocol.EncodeSpec(&plan.Spec)) }
 
 // holds reports whether a folder has all results of a job, undamaged. A task that ran out of time may do better now.
 func holds(ctx context.Context, dir string, plan *publisher.Plan) bool {
 	r, err := publisher.Verify(ctx, dir, publisher.VerifyOptions{})
-	return err == nil && r.Manifest.Complete() && r.Manifest.SpecDigest == task.Sum(protocol.EncodeSpec(&plan.Spec)) &&
+	return err == nil && r.Manifest.Complete() && r.Manifest.SpecDigest == specDigest(plan) &&
 		!slices.ContainsFunc(r.Manifest.Levels, func(l publisher.ManifestLevel) bool { return l.Failed > 0 })
 }
 
@@ -325,7 +365,7 @@ func (c *Chain) compute(ctx context.Context, runner sandbox.Runner, cores int, p
 	if ctx.Err() != nil { // the results in dir may be good: checking them was interrupted
 		return ctx.Err()
 	}
-	if err := c.Folder.Discard(dir); err != nil {
+	if err := c.Folder.SetAside(dir, specDigest(plan)); err != nil {
 		return err
 	}
 	var id task.JobID
