@@ -71,6 +71,7 @@ var operations = []operation{
 	{route: "GET /v1/jobs/{job}/spec", summary: "A job's specification, in msgpack as it was submitted", answer: frames},
 	{route: "GET /v1/jobs/{job}/table.csv", summary: "Parameters and final results of a sweep that has ended, of up to 20,000 tasks", answer: "text/csv"},
 	{route: "GET /v1/jobs/{job}/plot.svg", summary: "A plot of a sweep's final results", answer: "image/svg+xml", query: []string{"x", "y", "by", "log"}},
+	{route: "GET /v1/jobs/{job}/disagreement", summary: "Where volunteers' results differ, for the job's publisher", answer: protocol.Disagreement{}, signed: byPublisher},
 	{route: "GET /v1/jobs/{job}/errata", summary: "Released results that turned out to be wrong, and those that are right", answer: protocol.ErratumPage{}, page: true},
 	{route: "GET /v1/jobs/{job}/levels/{level}/results", summary: "Results that are final, in the order of the tasks", answer: protocol.ResultPage{}, page: true, query: []string{"accepted", "inline", "known"}, anyone: true},
 	{route: "GET /v1/jobs/{job}/levels/{level}/attempts", summary: "Who computed the tasks that are final, and what became of it", answer: protocol.AttemptPage{}, page: true},

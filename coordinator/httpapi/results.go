@@ -105,3 +105,7 @@ func (s *Server) errata(r *http.Request) (any, error) {
 	}
 	return s.Views.Errata(r.Context(), r.PathValue("job"), from, limit)
 }
+
+func (s *Server) disagreement(r *http.Request) (any, error) {
+	return s.Views.Disagreement(r.Context(), r.PathValue("job"), s.reader(r))
+}

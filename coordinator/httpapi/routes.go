@@ -73,6 +73,8 @@ func (s *Server) readings() map[string]reading {
 		pathLevel + "/attempts": pageOf(s, s.Views.Attempts),
 		pathLevel + "/sheaves":  pageOf(s, s.Views.Sheaves),
 
+		pathJob + "/disagreement": s.disagreement,
+
 		protocol.PathHosts:            func(r *http.Request) (any, error) { return s.Views.Hosts(s.reader(r), isSet(r, "retired")), nil },
 		protocol.PathHosts + "/{key}": s.host,
 		protocol.PathProjects:         ofState(s, views.Projects),

@@ -98,6 +98,10 @@ func lacks(spec *task.JobSpec, level uint8, there *Census, join string) (why, he
 func waitsForLast(v *state.State, id task.StageID, j *state.Job, spec *task.JobSpec, owner bool) string {
 	st := v.Stage(id)
 	proved, waiting := spec.Prove != nil && st.Level == 0, v.WaitingCount(id) > 0
+	sameClass := ""
+	if task.PlatformOf(spec.MeterOf(st.Level)).Native() && spec.Compare == nil {
+		sameClass = " and the same CPU class as the machines that already ran them"
+	}
 	switch {
 	case !owner:
 		return fmt.Sprintf("Volunteers have taken the last tasks. A task that is not returned within %s is reassigned, or sooner if another machine is idle. "+
@@ -116,8 +120,10 @@ func waitsForLast(v *state.State, id task.StageID, j *state.Job, spec *task.JobS
 			"If it rejects every result for a task, test the program with sheaf app check.", j.Wrong)
 	case v.Trust.Tied(id):
 		return "Some tasks are tied between different results, and need another volunteer to break the tie. Otherwise, they will fail a day after their deadline."
-	case waiting && task.PlatformOf(spec.MeterOf(st.Level)).Native() && spec.Compare == nil:
-		return "Some tasks are waiting for a volunteer with another account and the same CPU class as the machines that already ran them."
+	case waitsOnConflict(v, id, spec):
+		return "Volunteers returned different results for some tasks, which are waiting for a volunteer with another account" + sameClass + "."
+	case waiting && sameClass != "":
+		return "Some tasks are waiting for a volunteer with another account" + sameClass + "."
 	case waiting && v.StageOpen(id) > 0:
 		return lastResults + ", and some are being rechecked by other accounts."
 	case waiting:

@@ -86,7 +86,11 @@ func TestAnswersAreAsTheAPISays(t *testing.T) {
 				code, want = http.StatusForbidden, d.Components.Responses["Refusal"].Content["application/json"].Schema
 			}
 			asked := fill(path, done, hosts[0].Public())
-			status, body := readSigned(t, c, c.Operator(), asked)
+			reader := c.Operator()
+			if asked == protocol.DisagreementPath(done) {
+				reader = p.Party
+			}
+			status, body := readSigned(t, c, reader, asked)
 			var answer any
 			if err := json.Unmarshal([]byte(body), &answer); err != nil || status != code {
 				t.Errorf("GET %s: status %d, want %d; %v in %.200s", asked, status, code, err, body)

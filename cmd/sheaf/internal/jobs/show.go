@@ -26,31 +26,42 @@ func (c *showCommand) Run(a *app) error {
 	return show(a, s, id)
 }
 
+// showReport is what sheaf job show prints with --json.
+type showReport struct {
+	protocol.JobView
+	TaskErrors    []cluster.Failure      `json:"task_errors,omitempty"`
+	Disagreements []cluster.Disagreement `json:"disagreements,omitempty"`
+}
+
 func show(a *app, s *cli.Session, id task.JobID) error {
 	j, err := s.Job(a.Context, id)
 	if err != nil {
 		return err
 	}
+	report := showReport{JobView: j}
+	report.Disagreements, err = s.Disagreements(a.Context, j)
+	if err != nil {
+		a.Warn("could not check whether volunteers' results differ: %v", err)
+	}
 	if j.Chain != nil {
-		a.Print(j)
+		a.Print(report)
 		showChain(a, j)
 		showSteps(a, j.Chain)
+		showDisagreements(a, report.Disagreements)
 		return nil
 	}
-	kinds, err := s.Failures(a.Context, j)
+	report.TaskErrors, err = s.Failures(a.Context, j)
 	if err != nil {
 		return err
 	}
 	if a.JSON {
-		a.Print(struct {
-			protocol.JobView
-			TaskErrors []cluster.Failure `json:"task_errors,omitempty"`
-		}{j, kinds})
+		a.Print(report)
 		return nil
 	}
 	spec, _ := s.Spec(a.Context, j.Job) // the job can be shown without it
 	showJob(a, j, spec)
-	showTaskErrors(a, j, kinds, s.Servers())
+	showDisagreements(a, report.Disagreements)
+	showTaskErrors(a, j, report.TaskErrors, s.Servers())
 	return nil
 }
 

@@ -1,0 +1,79 @@
+package coordinatortest_test
+
+import (
+	"net/http"
+	"reflect"
+	"strings"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/sheafgrid/sheaf/internal/lab/coordinatortest"
+	"github.com/sheafgrid/sheaf/protocol"
+	"github.com/sheafgrid/sheaf/task"
+)
+
+func TestOnlyPublisherLearnsWhereResultsDiffer(t *testing.T) {
+	type files = map[string]string
+	usual := files{"stdout": "a\nb\n"}
+	for name, tc := range map[string]struct {
+		exit          task.Exit
+		second, third files
+		where         protocol.Difference
+		failed        uint64
+	}{
+		"line":    {0, files{"stdout": "a\nc\n"}, files{"stdout": "a\nd\n"}, protocol.Difference{Task: 1, Outputs: true, File: "stdout", Line: 2}, 1},
+		"binary":  {0, files{"stdout": "\xff"}, usual, protocol.Difference{Task: 1, Outputs: true, File: "stdout"}, 0},
+		"missing": {0, files{"stdout": "a\nb\n", "out/x": "1"}, usual, protocol.Difference{Task: 1, Outputs: true, File: "out/x", Missing: true}, 0},
+		"exit":    {1, usual, usual, protocol.Difference{Task: 1, Exit: true}, 0},
+	} {
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				c := coordinatortest.New(t, 1)
+				defer c.Stop()
+				p, s := c.NewPublisher(1, program(t)), spec(t, 2, 2)
+				s.Check.MaxAttempts = 3
+				id := p.Submit(s)
+				path := protocol.DisagreementPath(id)
+				compute := func(n int, exit task.Exit, outputs files) {
+					h := c.NewHost(n, func(k *task.Task) (task.Exit, files) {
+						if k.Index == 0 {
+							return 0, usual
+						}
+						return exit, outputs
+					})
+					h.Contact(2)
+					h.Contact(0)
+				}
+				check := func(want protocol.Disagreement) {
+					t.Helper()
+					var got protocol.Disagreement
+					p.Read(path, &got)
+					if !reflect.DeepEqual(got, want) {
+						t.Errorf("got %+v at %+v, want %+v at %+v", got, got.Example, want, want.Example)
+					}
+				}
+				compute(1, 0, usual)
+				check(protocol.Disagreement{})
+				compute(2, tc.exit, tc.second)
+				check(protocol.Disagreement{Undecided: 1, Example: &tc.where})
+
+				time.Sleep(time.Minute) // until the census has counted the hosts
+				var own protocol.JobView
+				p.Read(protocol.JobPath(id), &own)
+				if !strings.Contains(own.WaitsFor, "returned different") {
+					t.Errorf("the publisher is told: %s", own.WaitsFor)
+				}
+				shows(t, c, protocol.JobPath(id), http.StatusOK, "!returned different") // T3
+				shows(t, c, path, http.StatusForbidden, "only the job")
+				if _, err := c.NewPublisher(2).TryRead(path, 0); err == nil {
+					t.Error("T3: another account can read the disagreement")
+				}
+
+				compute(3, 0, tc.third)
+				sealed(t, c, id)
+				check(protocol.Disagreement{Failed: tc.failed, Settled: 1 - tc.failed, Example: &tc.where})
+			})
+		})
+	}
+}

@@ -1,0 +1,28 @@
+package protocol
+
+import "github.com/sheafgrid/sheaf/task"
+
+// DisagreementPath is the path of a job's Disagreement.
+func DisagreementPath(job task.JobID) string { return JobPath(job) + "/disagreement" }
+
+// Disagreement is GET /v1/jobs/{id}/disagreement: the tasks for which volunteers returned different results. Only the
+// job's publisher may read it. It contains no output and no digest, since the publisher may also be a volunteer.
+type Disagreement struct {
+	Undecided uint64      `json:"undecided"`         // tasks that need further results
+	Failed    uint64      `json:"failed"`            // tasks that ended without an agreement
+	Settled   uint64      `json:"settled"`           // tasks with an accepted result and a wrong result
+	Partial   bool        `json:"partial,omitempty"` // the job is large, and only some of its tasks were examined
+	Example   *Difference `json:"example,omitempty"` // missing if no results differ
+}
+
+// Difference says where two results of one task differ. If Exit and Outputs are false, only the amounts of work differ.
+type Difference struct {
+	Level   uint8  `json:"level"`
+	Task    uint64 `json:"task"`
+	Native  bool   `json:"native,omitempty"`  // the task runs a native program or a container image
+	Exit    bool   `json:"exit,omitempty"`    // the program exited differently
+	Outputs bool   `json:"outputs,omitempty"` // the outputs differ
+	File    string `json:"file,omitempty"`    // the first output that differs; missing if the outputs are no longer stored
+	Missing bool   `json:"missing,omitempty"` // only one of the results has that output
+	Line    int    `json:"line,omitempty"`    // its first line that differs, from 1; missing for large or binary outputs
+}
