@@ -71,6 +71,7 @@ func (p *Plan) Extend(rows []table.Row, more task.Split, blobs table.Blobs) ([]*
 		return nil, err
 	}
 	all, have := params.NewTable(names), map[string]int{}
+	unused := firstUnusedPoint(rows)
 	for k, point := range slices.Concat(pointsOf(rows), points) {
 		values, err := valuesOf(point, names)
 		if err != nil {
@@ -83,6 +84,9 @@ func (p *Plan) Extend(rows []table.Row, more task.Split, blobs table.Blobs) ([]*
 			have[key]--
 			continue
 		default:
+			for all.Rows < unused { // fill the places of forgotten jobs with rows that are not computed
+				all.Add(values)
+			}
 			next.Spec.Only.Add(all.Rows)
 		}
 		all.Add(values)
@@ -101,6 +105,14 @@ func (p *Plan) Extend(rows []table.Row, more task.Split, blobs table.Blobs) ([]*
 }
 
 var errLargeSweep = fmt.Errorf("a sweep is limited to %s tasks; submit the additional tasks as a separate job", quantity.Grouped(table.MaxRows))
+
+// firstUnusedPoint returns the position in a split from which on no row has taken its seed.
+func firstUnusedPoint(rows []table.Row) (point uint64) {
+	for i := range rows {
+		point = max(point, rows[i].Spec.Point(rows[i].Task)+1)
+	}
+	return min(point, table.MaxRows)
+}
 
 func pointsOf(rows []table.Row) []table.Fields {
 	points := make([]table.Fields, len(rows))

@@ -36,18 +36,18 @@ func (s *Site) serveCSV(w http.ResponseWriter, r *http.Request) error {
 		return err
 	}
 	if running(jobs) {
-		return protocol.Refuse(protocol.CodeNotFound, "the table is not final yet; to see the results so far, run: sheaf job table %s", jobs[0].id)
+		return protocol.Refuse(protocol.CodeNotFound, "the table is not final yet; to see the results so far, run: sheaf job table %s", r.PathValue("job"))
 	}
 	t, err := s.table(r.Context(), jobs)
 	if err == nil {
-		sendDownload(w, kind, jobs[0].id.String()+".csv", t.csv)
+		sendDownload(w, kind, t.fileName()+".csv", t.csv)
 	}
 	return err
 }
 
 // servePlot sends a plot of the final results of a chain or a sweep.
 func (s *Site) servePlot(w http.ResponseWriter, r *http.Request) error {
-	send := func(job task.JobID, sheet func() table.Sheet) error {
+	send := func(name string, sheet func() table.Sheet) error {
 		var svg string
 		err := s.tables.drawing.do(r.Context(), func() error {
 			p, err := plot.New(sheet(), plotOptions(r.URL.Query()))
@@ -61,12 +61,12 @@ func (s *Site) servePlot(w http.ResponseWriter, r *http.Request) error {
 			return nil
 		})
 		if err == nil {
-			sendDownload(w, "image/svg+xml", job.String()+".svg", []byte(svg))
+			sendDownload(w, "image/svg+xml", name+".svg", []byte(svg))
 		}
 		return err
 	}
 	if chain, ok := s.Views.Chain(r.PathValue("job")); ok {
-		return send(chain.Job, func() table.Sheet { return curveOf(chain.Chain) })
+		return send(chain.Job.String(), func() table.Sheet { return curveOf(chain.Chain) })
 	}
 	jobs, err := s.sweep(r)
 	if err != nil {
@@ -76,7 +76,15 @@ func (s *Site) servePlot(w http.ResponseWriter, r *http.Request) error {
 	if err != nil {
 		return err
 	}
-	return send(jobs[0].id, func() table.Sheet { return t.sheet })
+	return send(t.fileName(), func() table.Sheet { return t.sheet })
+}
+
+// fileName returns the name of a download, without its extension. A file has no other place for a warning.
+func (t *finalTable) fileName() string {
+	if len(t.table.Forgotten) > 0 {
+		return t.jobs[0].id.String() + "-incomplete"
+	}
+	return t.jobs[0].id.String()
 }
 
 func sendDownload(w http.ResponseWriter, kind, name string, b []byte) {

@@ -35,6 +35,9 @@ const (
 func (s *Site) resultsOf(r *http.Request, id task.JobID, jobs []sweepJob) web.Results {
 	out := web.Results{Running: running(jobs), Query: tableQuery(r)}
 	for _, j := range jobs {
+		if j.forgotten {
+			continue
+		}
 		if j.id != id {
 			out.Others = append(out.Others, j.id)
 		} else if j.reduction != 0 {
@@ -48,6 +51,7 @@ func (s *Site) resultsOf(r *http.Request, id task.JobID, jobs []sweepJob) web.Re
 	if err == nil {
 		err = s.tables.drawing.do(r.Context(), func() error {
 			out.Waiting, out.Failed, out.Notes = t.table.Count(table.Waiting), t.table.Count(table.Failed), t.table.Notes()
+			out.Notes = append(t.table.Warnings(), out.Notes...)
 			addRows(&out, t.sheet)
 			addPlot(&out, t.sheet)
 			return nil

@@ -31,7 +31,12 @@ func (m *tableMaker) spend(bytes int64, cells int) error {
 
 func (m *tableMaker) make(ctx context.Context, jobs []sweepJob) (*finalTable, error) {
 	var sweep table.Sweep
+	var forgotten []task.JobID
 	for _, j := range jobs {
+		if j.forgotten {
+			forgotten = append(forgotten, j.id)
+			continue
+		}
 		rows, err := m.rows(ctx, j)
 		if err = cmp.Or(err, ctx.Err()); err != nil {
 			return nil, err
@@ -39,6 +44,7 @@ func (m *tableMaker) make(ctx context.Context, jobs []sweepJob) (*finalTable, er
 		sweep.Add(rows)
 	}
 	t := &finalTable{jobs: jobs, table: sweep.Table()}
+	t.table.Forgotten = forgotten
 	t.sheet = t.table.Sheet()
 	if len(t.sheet.Lines)*len(t.sheet.Columns) > maxTableCells {
 		return nil, tableTooLarge()

@@ -35,21 +35,25 @@ func tableTooLarge() error {
 
 // sweepJob is the state of one job of a table. It is the cache key: the table changes only when a sweepJob does.
 type sweepJob struct {
-	id               task.JobID
-	spec             *task.JobSpec
-	running          bool
-	stage, reduction task.StageID // the first level, and the last one of a reduction that is done
-	released, errata uint64
+	id                 task.JobID
+	spec               *task.JobSpec
+	running, forgotten bool
+	stage, reduction   task.StageID // the first level, and the last one of a reduction that is done
+	released, errata   uint64
 }
 
-// sweepOf returns the jobs that share a table with job n and still have their results, oldest first.
+// sweepOf returns the jobs that share a table with job n, including forgotten jobs, oldest first.
 func sweepOf(v *state.State, n task.JobNumber) (jobs []sweepJob) {
 	named, spec := v.Job(n)
 	first := cmp.Or(spec.Continues, named.ID)
 	from, _ := v.JobByID(first)
 	for k := cmp.Or(from, n); k <= v.Jobs(); k++ {
 		j, spec := v.Job(k)
-		if j.ID != first && (spec.Continues != first || j.Of != 0) || v.Forgotten(k) {
+		if j.ID != first && (spec.Continues != first || j.Of != 0) {
+			continue
+		}
+		if v.Forgotten(k) {
+			jobs = append(jobs, sweepJob{id: j.ID, forgotten: true})
 			continue
 		}
 		one := sweepJob{id: j.ID, spec: spec, running: j.State == state.JobRunning, stage: j.Stages[0], released: v.Released(j.Stages[0])}
@@ -112,7 +116,9 @@ func (c *tables) find(jobs []sweepJob) *finalTable {
 func (s *Site) table(ctx context.Context, jobs []sweepJob) (t *finalTable, err error) {
 	var tasks uint64
 	for _, j := range jobs {
-		tasks += j.spec.Count(0)
+		if !j.forgotten {
+			tasks += j.spec.Count(0)
+		}
 	}
 	if tasks > maxTableTasks {
 		return nil, tableTooLarge()

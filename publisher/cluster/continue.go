@@ -17,6 +17,8 @@ type Sweep struct {
 	Specs  []*task.JobSpec // of the sweep's jobs, oldest first
 	Rows   []table.Row     // without the tasks' outputs
 	Failed [][]table.Row   // for each job, the failed rows that are not being computed again
+
+	Forgotten []task.JobID // the jobs whose results were deleted, and are missing from Rows
 }
 
 // Sweep reads the sweep that a job belongs to. It fails unless the client's account may continue that sweep.
@@ -30,7 +32,7 @@ func (c *Client) Sweep(ctx context.Context, id task.JobID) (*Sweep, error) {
 	if err := sw.update(ctx); err != nil {
 		return nil, err
 	}
-	s := &Sweep{First: sw.jobs[0].view, Rows: sw.Table().Rows}
+	s := &Sweep{First: sw.jobs[0].view, Rows: sw.Table().Rows, Forgotten: sw.forgotten}
 	if !c.Owns(s.First) {
 		return nil, publisher.CodeNotAllowed.Errorf("job %s belongs to another account, and only its publisher can continue it; give the publisher's key with --account", id)
 	}
@@ -61,6 +63,19 @@ func (sw *sweep) failed() map[task.JobID][]table.Row {
 		}
 	}
 	return failed
+}
+
+// Warnings say whether the sweep lacks deleted results, and whether continuing it with the plans would mix results
+// that were computed differently.
+func (s *Sweep) Warnings(plans ...*publisher.Plan) (warnings []string) {
+	warnings = table.Table{Forgotten: s.Forgotten}.Warnings()
+	for _, p := range plans {
+		if changed := (table.Table{Rows: s.Rows}).Changes(&p.Spec); changed != "" {
+			return append(warnings, fmt.Sprintf("This job differs from the sweep's earlier jobs in %s, and their results are not recomputed. "+
+				"For uniform results, submit the whole sweep again with sheaf job submit.", changed))
+		}
+	}
+	return warnings
 }
 
 // Continue submits a plan as the next job of a sweep. The job inherits the sweep's project and retention period. say

@@ -12,6 +12,7 @@ import (
 	"github.com/sheafgrid/sheaf/protocol"
 	"github.com/sheafgrid/sheaf/publisher"
 	"github.com/sheafgrid/sheaf/publisher/account"
+	"github.com/sheafgrid/sheaf/publisher/table"
 	"github.com/sheafgrid/sheaf/task"
 )
 
@@ -20,7 +21,23 @@ func (c *Client) Fetch(ctx context.Context, id task.JobID, dir string) (err erro
 	defer markInterrupted(ctx, &err)
 	j, err := c.KeptJob(ctx, id)
 	if err == nil {
+		err = c.WarnOfOtherJobs(ctx, j, c.logf)
+	}
+	if err == nil {
 		_, err = c.Download(ctx, j, dir, publisher.FetchOptions{}, func(uint64, uint64) {})
+	}
+	return err
+}
+
+// WarnOfOtherJobs calls warn if a job's results are only a part of a sweep.
+func (c *Client) WarnOfOtherJobs(ctx context.Context, j protocol.JobView, warn func(format string, args ...any)) error {
+	others, err := c.OtherJobs(ctx, j)
+	switch {
+	case err != nil:
+	case len(others) > 0:
+		warn("Job %s is only a part of its sweep. Fetch %s separately, or see all rows with sheaf job table.", j.Job, table.JobsText(others))
+	case !j.Continues.IsZero():
+		warn("Job %s is only a part of its sweep. The other results were forgotten (deleted).", j.Job)
 	}
 	return err
 }

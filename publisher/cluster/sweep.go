@@ -25,6 +25,8 @@ type sweep struct {
 	named  task.JobID  // any job of the sweep
 	jobs   []*sweepJob // oldest first
 
+	forgotten []task.JobID // the jobs whose results were deleted before they could be read
+
 	options   TableOptions
 	exitsOnly bool // the tasks' outputs are not read
 }
@@ -83,9 +85,14 @@ func (sw *sweep) updateJobs(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
+	sw.forgotten = nil
 	for _, v := range views {
 		if i := slices.IndexFunc(sw.jobs, func(j *sweepJob) bool { return j.view.Job == v.Job }); i >= 0 {
 			sw.jobs[i].view = v
+			continue
+		}
+		if v.Forgotten() {
+			sw.forgotten = append(sw.forgotten, v.Job)
 			continue
 		}
 		spec, err := c.Spec(ctx, v.Job)
@@ -102,7 +109,7 @@ func (sw *sweep) updateJobs(ctx context.Context) error {
 	return nil
 }
 
-// jobsOfSweep returns the jobs of the same sweep that still have their results, oldest first.
+// jobsOfSweep returns the jobs of the same sweep, including forgotten jobs, oldest first.
 func (c *Client) jobsOfSweep(ctx context.Context, id task.JobID) ([]protocol.JobView, error) {
 	named, err := c.KeptJob(ctx, id)
 	if err != nil {
@@ -117,7 +124,21 @@ func (c *Client) jobsOfSweep(ctx context.Context, id task.JobID) ([]protocol.Job
 	later, err := c.list(ctx, "?continues="+first.Job.String())
 	later = slices.DeleteFunc(later, func(j protocol.JobView) bool { return j.Continues != first.Job }) // older coordinators ignore the filter
 	slices.Reverse(later)
-	return slices.DeleteFunc(slices.Insert(later, 0, first), protocol.JobView.Forgotten), err
+	return slices.Insert(later, 0, first), err
+}
+
+// OtherJobs returns the other jobs of a job's sweep that still have their results, oldest first.
+func (c *Client) OtherJobs(ctx context.Context, j protocol.JobView) (others []task.JobID, err error) {
+	if j.Chain != nil || j.PartOf != nil {
+		return nil, nil
+	}
+	views, err := c.jobsOfSweep(ctx, j.Job)
+	for _, v := range views {
+		if v.Job != j.Job && !v.Forgotten() {
+			others = append(others, v.Job)
+		}
+	}
+	return others, err
 }
 
 func (c *Client) blobs(ctx context.Context) table.Blobs {

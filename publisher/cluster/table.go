@@ -30,10 +30,13 @@ type JobTable struct {
 }
 
 // Table returns a job's results so far; see publisher.Backend. It includes the jobs that extend or retry the job, and
-// corrections of wrong results.
+// corrections of wrong results. The table's Warnings say whether results are missing or mixed.
 func (c *Client) Table(ctx context.Context, id task.JobID, reader table.Reader) (_ table.Table, err error) {
 	defer markInterrupted(ctx, &err)
 	t, err := c.ReadTable(ctx, id, TableOptions{Reader: reader})
+	for _, warning := range t.Table.Warnings() {
+		c.logf("%s", warning)
+	}
 	return t.Table, err
 }
 
@@ -88,7 +91,9 @@ func (c *Client) readSweep(ctx context.Context, id task.JobID, o TableOptions) (
 	if err != nil {
 		return JobTable{}, err
 	}
-	return JobTable{sw.Table(), sw.current(), len(sw.jobs), false}, nil
+	t := sw.Table()
+	t.Forgotten = sw.forgotten
+	return JobTable{t, sw.current(), len(sw.jobs), false}, nil
 }
 
 // LatestJob returns the index of the last step that has started, and that step's latest job. The index is -1 if no step

@@ -128,7 +128,7 @@ func TestABrokenStreamDecidesNothing(t *testing.T) {
 func csvOf(t testing.TB, rows ...Row) string {
 	t.Helper()
 	var b strings.Builder
-	if err := (Table{rows}).Sheet().WriteCSV(&b); err != nil {
+	if err := (Table{Rows: rows}).Sheet().WriteCSV(&b); err != nil {
 		t.Fatal(err)
 	}
 	return b.String()

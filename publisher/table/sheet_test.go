@@ -34,7 +34,7 @@ func TestEveryTaskHasItsRow(t *testing.T) {
 	if got := csvOf(t, rows...); got != want {
 		t.Errorf("got\n%swant\n%s", got, want)
 	}
-	b, err := json.Marshal(Table{rows})
+	b, err := json.Marshal(Table{Rows: rows})
 	for _, part := range []string{
 		`{"parameters":["beta","n","state"],"columns":["beta","n","y","@x"],"rows":[{"index":0,`,
 		`"parameters":{"beta":"0.10",`, `"y":-1.50}`, `"stderr":"Traceback\nValueError: no\n"`, `"state":"waiting","values":{}}`,
@@ -54,7 +54,7 @@ func TestMessagesOfAFailedTaskMakeNoColumn(t *testing.T) {
 }
 
 func TestWhatIsLeftOutIsTold(t *testing.T) {
-	wide := Table{[]Row{read(t, Reader{}, "hello\n"+strings.Repeat("1 ", maxColumns+1))}}
+	wide := Table{Rows: []Row{read(t, Reader{}, "hello\n"+strings.Repeat("1 ", maxColumns+1))}}
 	if notes := wide.Notes(); len(notes) != 2 || !strings.Contains(notes[0], "--lines") || !strings.Contains(notes[1], "501 columns") {
 		t.Errorf("got %q", notes)
 	}

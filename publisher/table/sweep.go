@@ -119,5 +119,5 @@ func (s *Sweep) Table() Table {
 	for i := range rows {
 		rows[i] = *s.Row(uint64(i))
 	}
-	return Table{rows}
+	return Table{Rows: rows}
 }

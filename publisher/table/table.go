@@ -99,7 +99,8 @@ func (r Row) MarshalJSON() ([]byte, error) {
 
 // Table is the tasks of a job, or of a Sweep, in order.
 type Table struct {
-	Rows []Row
+	Rows      []Row
+	Forgotten []task.JobID // the jobs of the sweep whose results were deleted
 }
 
 // Count is how many rows are in a state.
@@ -202,5 +203,6 @@ func (t Table) MarshalJSON() ([]byte, error) {
 		Parameters []string `json:"parameters"`
 		Columns    []string `json:"columns"`
 		Rows       []Row    `json:"rows"`
-	}{parameters, printed, t.Rows})
+		Warnings   []string `json:"warnings,omitempty"`
+	}{parameters, printed, t.Rows, t.Warnings()})
 }

@@ -89,6 +89,15 @@ func TestPageShowsFinalResultsAlone(t *testing.T) {
 		shows(t, c, page, http.StatusOK, later.String(), "40 of 60 results are final so far")
 		work(t, c, later, hosts, nil)
 		shows(t, c, protocol.JobPath(later)+"/table.csv", http.StatusOK, "\n7,0.2,0.15,3,0,", "\n20,0.40,", "\n59,0.6,")
+
+		page = "/jobs/" + later.String()
+		shows(t, c, page, http.StatusOK, "!mixes results", "!lacks the results")
+		changed := sweepSpec(t, "0.7")
+		changed.Continues, changed.Args[1] = id, "0.5"
+		work(t, c, p.Submit(changed), hosts, nil)
+		sealed(t, c, id)
+		p.Do(protocol.PurposeForget, protocol.Forget{Job: id})
+		shows(t, c, page, http.StatusOK, "differ in the arguments", "lacks the results of job "+id.String())
 	})
 }
 

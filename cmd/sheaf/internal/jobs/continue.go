@@ -10,6 +10,7 @@ import (
 	"github.com/sheafgrid/sheaf/internal/fsutil"
 	"github.com/sheafgrid/sheaf/internal/image"
 	"github.com/sheafgrid/sheaf/internal/terminal"
+	"github.com/sheafgrid/sheaf/protocol"
 	"github.com/sheafgrid/sheaf/publisher"
 	"github.com/sheafgrid/sheaf/publisher/cluster"
 	"github.com/sheafgrid/sheaf/publisher/cpython"
@@ -60,10 +61,13 @@ func (f *continueFlags) planJob(a *app, file *publisher.JobFile) (*publisher.Pla
 }
 
 // submit adds jobs to a sweep. what is the noun for their tasks.
-func (f *continueFlags) submit(a *app, s *cli.Session, sw *cluster.Sweep, plans []*publisher.Plan, what string) error {
+func (f *continueFlags) submit(a *app, s *cli.Session, sw *cluster.Sweep, plans []*publisher.Plan, what string, warnings []string) error {
+	for _, warning := range warnings {
+		a.Warn("%s", warning)
+	}
 	first := sw.First.Job
 	if len(plans) == 0 {
-		a.Print(submission{Continues: first})
+		a.Print(submission{Continues: first, Warnings: warnings})
 		return nil
 	}
 	tasks := uint64(0)
@@ -83,7 +87,7 @@ func (f *continueFlags) submit(a *app, s *cli.Session, sw *cluster.Sweep, plans 
 			return cli.IfNotFound(err, "the cluster deletes the inputs of finished jobs, so give the job file's path after the job ID")
 		}
 		jobs = append(jobs, id)
-		a.Print(submission{Job: id, Tasks: p.Spec.Count(0), Continues: first, Project: p.Project, Name: &p.Spec.Name})
+		a.Print(submission{Job: id, Tasks: p.Spec.Count(0), Continues: first, Project: p.Project, Name: &p.Spec.Name, Warnings: warnings})
 		a.Say("Submitted %s as job %s, which continues job %s.", terminal.Plural(p.Spec.Count(0), what), id, first)
 	}
 	if sw.Specs[0].Reduce != nil {
@@ -99,6 +103,14 @@ func (f *continueFlags) submit(a *app, s *cli.Session, sw *cluster.Sweep, plans 
 		}
 	}
 	return worst
+}
+
+// warnOfPartialSource warns if a chain reads one job of a larger sweep. It is only a remark, so errors are ignored.
+func warnOfPartialSource(a *app, s *cli.Session, j protocol.JobView) {
+	others, _ := s.OtherJobs(a.Context, j)
+	if len(others) > 0 {
+		a.Warn("after: job %s is only a part of its sweep. The chain reads %s only if listed there too.", j.Job, table.JobsText(others))
+	}
 }
 
 type extendCommand struct {
@@ -132,7 +144,7 @@ func (c *extendCommand) Run(a *app) error {
 	if len(next) == 0 {
 		a.Say("The sweep already has all of these points. Nothing was submitted.")
 	}
-	return c.submit(a, s, sw, next, "new task")
+	return c.submit(a, s, sw, next, "new task", sw.Warnings(plan))
 }
 
 // given reads points from the command line, or from the table that it names.
@@ -197,7 +209,7 @@ func (c *retryCommand) Run(a *app) error {
 	} else if certain && c.File == "" && c.limitFlags == (limitFlags{}) {
 		a.Say("A program that exited with an error will fail the same way again. Specify a new build, or different limits such as --memory 1GiB.")
 	}
-	return c.submit(a, s, sw, plans, "failed task")
+	return c.submit(a, s, sw, plans, "failed task", sw.Warnings(plans...))
 }
 
 // plan returns the plan that replaces an old job.

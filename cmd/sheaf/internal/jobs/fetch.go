@@ -36,6 +36,9 @@ func (c *fetchCommand) Run(a *app) error {
 	if err == nil && j.Chain != nil && c.OnlyLast {
 		j, err = lastJob(a, s, j)
 	}
+	if err == nil {
+		err = s.WarnOfOtherJobs(a.Context, j, a.Warn)
+	}
 	if err != nil {
 		return err
 	}

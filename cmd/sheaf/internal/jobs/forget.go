@@ -7,6 +7,7 @@ import (
 	"github.com/sheafgrid/sheaf/internal/terminal"
 	"github.com/sheafgrid/sheaf/protocol"
 	"github.com/sheafgrid/sheaf/publisher"
+	"github.com/sheafgrid/sheaf/publisher/table"
 	"github.com/sheafgrid/sheaf/task"
 )
 
@@ -55,9 +56,20 @@ func (c *forgetCommand) Run(a *app) error {
 
 // forget says what will be deleted, asks for confirmation, and returns the updated job.
 func (c *forgetCommand) forget(a *app, s *cli.Session, j protocol.JobView) (protocol.JobView, error) {
+	others, err := s.OtherJobs(a.Context, j)
+	if err != nil {
+		return j, err
+	}
 	a.Say("Job %s  %s, ended %s UTC", j.Job, terminal.Printable(j.Name), terminal.DateText(j.Finished))
 	a.Item("goes", "the job's results and their evidence%s, permanently and for everyone; its inputs and programs, unless other jobs use them", cli.SizeText(j.Stored))
 	a.Item("stays", "its name, arguments, roots and bill, and its entries in the public log: a directory that was fetched earlier can still be verified")
+	if len(others) > 0 {
+		lost := "The sweep's table will lack this job's results."
+		if j.Continues.IsZero() {
+			lost += " Without its first job, the sweep cannot be extended or retried."
+		}
+		a.Warn("This job forms a sweep with %s, whose results are kept. %s", table.JobsText(others), lost)
+	}
 	if err := a.Confirm(c.Yes, "Forget it?"); err != nil {
 		return j, err
 	}

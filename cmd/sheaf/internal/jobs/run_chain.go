@@ -44,10 +44,23 @@ func (r *localRun) chain(c *local.Chain) error {
 	if c.Stop == nil && (out || r.files) {
 		r.report.Result = c.Folder.ResultDir()
 	}
+	earlier := c.Folder.EarlierJobs()
+	if out && earlier > 0 {
+		r.report.Earlier = c.Folder.EarlierDir()
+	}
+	if out {
+		r.report.Deleted = c.Deleted
+	}
 	r.say("")
 	err := r.finishFolder(c.Folder, true)
 	if r.reused > 0 {
 		r.say("%d of %s came from an earlier run.", r.reused, terminal.Plural(r.jobs, "job"))
+	}
+	if r.report.Earlier != "" {
+		r.say("Kept %s from earlier runs in %s, until the chain succeeds.", terminal.Plural(earlier, "job"), r.report.Earlier)
+	}
+	if r.report.Deleted > 0 {
+		r.say("Deleted the earlier results of %s that changed or left the chain.", terminal.Plural(c.Deleted, "job"))
 	}
 	if c.Stop != nil {
 		r.tellFailure(c, cmp.Or(c.Stop.Source, c.Stop.Step))

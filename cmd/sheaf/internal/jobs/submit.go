@@ -32,6 +32,8 @@ type submission struct {
 	Project   string     `json:"project,omitempty"`
 	Steps     int        `json:"steps,omitempty"` // of a chain
 	Tasks     uint64     `json:"tasks"`
+
+	Warnings []string `json:"warnings,omitempty"` // about a sweep that is continued
 }
 
 func (c *submitCommand) Run(a *app) error {
@@ -86,7 +88,10 @@ func (c *submitCommand) submit(a *app, p *tablePrinter) (s *cli.Session, id task
 		if s, err = c.Connect(a); err != nil {
 			return nil, id, err
 		}
-		find = s.Finder(a.Context, func(name string, jobs []protocol.JobView) { s.Choose(a, name, jobs) })
+		find = s.Finder(a.Context, func(name string, jobs []protocol.JobView) {
+			s.Choose(a, name, jobs)
+			warnOfPartialSource(a, s, jobs[0])
+		})
 	}
 	file.Project = cmp.Or(c.Project, file.Project)
 	plan, err := c.Plan(a, file, find)

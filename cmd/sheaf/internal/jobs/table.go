@@ -53,6 +53,9 @@ func (c *tableCommand) ofFolder(p *tablePrinter) error {
 	if err != nil {
 		return err
 	}
+	if first := m.Spec.Continues; !first.IsZero() {
+		p.a.Warn("This directory has only a part of a sweep. See all rows with: sheaf job table %s --server URL", first)
+	}
 	p.rows(t)
 	if err := p.finish(t, "The job in "+c.Job, m.State); err != nil || !publisher.Running.Is(m.State) {
 		return err

@@ -159,6 +159,10 @@ func (p *tablePrinter) finish(t table.Table, name, state string) error {
 		return err
 	}
 	r := &p.report
+	r.Forgotten, r.Warnings = t.Forgotten, t.Warnings()
+	for _, warning := range r.Warnings {
+		p.a.Warn("%s", warning)
+	}
 	r.Parameters, r.Columns = t.Names()
 	r.State, r.Tasks, r.Failed, r.Waiting = state, len(t.Rows), t.Count(table.Failed), t.Count(table.Waiting)
 	if !p.flags.Follow {
@@ -169,10 +173,13 @@ func (p *tablePrinter) finish(t table.Table, name, state string) error {
 }
 
 // tableReport is the last object that a command with a table prints with --json. Only sheaf job run sets the optional
-// fields, except for Rows.
+// fields, except for Rows, Forgotten and Warnings.
 type tableReport struct {
 	Columns    []string           `json:"columns"`
+	Deleted    int                `json:"deleted,omitempty"` // outdated jobs of a chain
+	Earlier    string             `json:"earlier,omitempty"` // the directory with the outdated jobs of a chain that has failed
 	Failed     int                `json:"failed"`
+	Forgotten  []task.JobID       `json:"forgotten_jobs,omitempty"`
 	Helps      string             `json:"helps,omitempty"` // what to do about a chain that has stopped
 	Job        task.JobID         `json:"job,omitzero"`
 	Jobs       *int               `json:"jobs,omitempty"` // of a chain
@@ -187,6 +194,7 @@ type tableReport struct {
 	Tasks      int                `json:"tasks"`
 	Waiting    int                `json:"waiting"`
 	WaitsFor   string             `json:"waits_for,omitempty"` // why a chain has stopped
+	Warnings   []string           `json:"warnings,omitempty"`
 }
 
 func (p *tablePrinter) summary(t table.Table, name, state string) string {
