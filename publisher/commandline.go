@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"path/filepath"
+	"slices"
 	"strings"
 
 	"github.com/sheafgrid/sheaf/internal/image"
@@ -24,6 +25,9 @@ type CommandLine struct {
 
 	Packages []string // for Python
 	Runtime  string
+
+	// Flags follow Args, after a "--". A parameter whose placeholder they use is not also passed by position.
+	Flags []string
 }
 
 // commandLine stands in messages where a job file's path would.
@@ -31,7 +35,7 @@ const commandLine = "command line"
 
 // JobFile is the job file that says the same, in the absolute folder dir. Its messages name no lines.
 func (c CommandLine) JobFile(dir string) (*JobFile, error) {
-	grid, args, err := params.ParseGrid(c.Args)
+	grid, args, err := params.ParseGrid(slices.Concat(c.Args, c.Flags))
 	if err != nil {
 		return nil, err
 	}
@@ -50,6 +54,9 @@ func (c CommandLine) JobFile(dir string) (*JobFile, error) {
 		for _, column := range t.read.Columns {
 			f.Args = append(f.Args, fmt.Sprintf("{%s}", column.Name))
 		}
+	}
+	if err := c.placeParameters(f); err != nil {
+		return nil, err
 	}
 	if f.Image != "" && len(args) > 0 {
 		f.Command, f.Args = f.Args, nil

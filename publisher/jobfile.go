@@ -63,17 +63,19 @@ type JobFile struct {
 	Reuse   bool          // results of equal tasks of earlier jobs are taken over
 	Step    *StepFile     // what makes it a step of a chain; nil: it is an ordinary job
 
+	Gather string // the absolute directory to pass to JobFolder.Gather, or ""; backends do not use it
+
 	Contract wasm.Contract // of all its programs in WebAssembly; "": each gets the one that suits it
 
 	Packages []string      // for its scripts: paths, or names as pip takes them
 	Runtime  string        // for its scripts; "": the one that Python finds
 	Python   cpython.Tools // what Plan prepares scripts with; the caller sets it
 
-	lines    map[string]int
-	stdinKey string             // of the input that stdin added, such as inputs[2]; "": it added none
-	doubts   []yamlfile.Mistake // what its author may have meant otherwise
-	foreign  bool               // it is YAML about something else
-	memo     memo
+	lines     map[string]int
+	inputKeys map[string]string  // from an input, such as inputs[2], to the key that added it, such as stdin
+	doubts    []yamlfile.Mistake // what its author may have meant otherwise
+	foreign   bool               // it is YAML about something else
+	memo      memo
 }
 
 // InputFile is a file that every task finds at /in/Path.
@@ -183,7 +185,7 @@ func parseJobFile(b []byte, path, dir string) (*JobFile, []Mistake) {
 
 func (f *JobFile) parse(b []byte) []Mistake {
 	r := &yamlReader{yamlfile.Reader{What: "job", Most: MaxJobFile, Lines: map[string]int{}, Empty: "the file is empty; a job file needs at least:\n" + exampleJob}}
-	f.lines = r.Lines
+	f.lines, f.inputKeys = r.Lines, map[string]string{}
 	if native.Is(b) || bytes.HasPrefix(b, []byte("\x00asm")) {
 		return []Mistake{{Text: "this is a program, not a job file. A job file refers to the program, like this:\n" + exampleJob}}
 	}
@@ -214,7 +216,7 @@ const exampleJob = `  project: my-project
 
 func (f *JobFile) read(r *yamlReader, n *yaml.Node) {
 	k := r.keys("", n, "\n"+exampleJob, "name", "project", "app", "program", "image", "command", "args", "inputs", "stdin", "split", "check", "compare", "limits",
-		"seed", "reduce", "collect", "regions", "slack", "keep", "packages", "runtime", "reuse", "rounds", "after", "partial", "contract")
+		"seed", "reduce", "collect", "regions", "slack", "keep", "packages", "runtime", "reuse", "rounds", "after", "partial", "contract", "gather")
 	f.Name = r.Name("name", k["name"], "digits")
 	if k["name"] == nil {
 		f.Name = nameOf(f.Path, f.Dir)
@@ -225,7 +227,7 @@ func (f *JobFile) read(r *yamlReader, n *yaml.Node) {
 	f.Project = r.handle("project", k["project"])
 	r.program(k, f)
 	f.Args = r.Texts("args", k["args"], `["{index}", "--fast"]`)
-	f.Inputs = r.inputs("inputs", k["inputs"])
+	f.Inputs = r.inputFiles("inputs", k["inputs"], f)
 	r.step(k, f)
 	f.Split = r.split(k["split"], f)
 	r.stdin(k["stdin"], f)
@@ -239,6 +241,9 @@ func (f *JobFile) read(r *yamlReader, n *yaml.Node) {
 	r.python(k, f)
 	f.Contract = r.contract(k["contract"])
 	f.Collect = r.collect(k["collect"])
+	if dir := r.file("gather", k["gather"], "."); dir != "" {
+		f.Gather = f.local(dir)
+	}
 	f.Regions = r.regions(k["regions"])
 	f.Slack = r.duration("slack", k["slack"], 0)
 	f.Keep = r.keep(k["keep"])

@@ -1,6 +1,7 @@
 package publisher
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"io/fs"
@@ -129,12 +130,9 @@ func (f *JobFile) line(key string) int {
 	return 0
 }
 
-// written is a key as the file has it: an input that stdin added has none of its own.
+// written is a key as the file has it: an input that stdin or a directory added has none of its own.
 func (f *JobFile) written(key string) string {
-	if key != "" && key == f.stdinKey {
-		return "stdin"
-	}
-	return key
+	return cmp.Or(f.inputKeys[key], key)
 }
 
 // fail is an error about one key of the file. A %w in the format makes errors.Is find what is behind it.
@@ -184,7 +182,7 @@ func (r *yamlReader) stdin(n *yaml.Node, f *JobFile) {
 	if f.Stdin = path.Clean(filepath.ToSlash(name)); task.CheckPath(f.Stdin) != nil {
 		f.Stdin = nameFor(f.Stdin)
 	}
-	f.stdinKey = fmt.Sprintf("inputs[%d]", len(f.Inputs))
+	f.inputKeys[fmt.Sprintf("inputs[%d]", len(f.Inputs))] = "stdin"
 	f.Inputs = append(f.Inputs, InputFile{Path: f.Stdin, File: name})
 }
 
@@ -194,7 +192,7 @@ func (r *yamlReader) inPath(at string, n *yaml.Node, file string) string {
 		return ""
 	}
 	p := path.Clean(filepath.ToSlash(file))
-	if err := task.CheckPath(p); err != nil {
+	if err := task.CheckPath(p); err != nil && p != "." {
 		if slashes := strings.ReplaceAll(p, `\`, "/"); task.CheckPath(slashes) == nil {
 			r.Fail(n, "%s: %s contains a backslash; write %s if it separates directories, or otherwise {path: %s, file: %s}",
 				at, clip(file), clip(slashes), nameFor(p), yamlText(clip(file)))

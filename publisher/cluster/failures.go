@@ -2,12 +2,14 @@ package cluster
 
 import (
 	"context"
+	"fmt"
 	"io"
 	"slices"
 
 	"github.com/sheafgrid/sheaf/internal/image"
 	"github.com/sheafgrid/sheaf/internal/terminal"
 	"github.com/sheafgrid/sheaf/protocol"
+	"github.com/sheafgrid/sheaf/publisher"
 	"github.com/sheafgrid/sheaf/publisher/table"
 	"github.com/sheafgrid/sheaf/task"
 )
@@ -136,6 +138,9 @@ func (c *Client) addAgain(ctx context.Context, id task.JobID, kinds []Failure) {
 		e := &kinds[i]
 		if spec.ImageDisk(e.Level) > 0 {
 			e.Advice = image.Advice(e.Traceback)
+		}
+		if name := publisher.MissingPath(e.Traceback); name != "" && e.Advice == "" && e.Level == 0 {
+			e.Advice = fmt.Sprintf("Tasks see only their inputs. If the program reads %s, add it with --input, or under inputs in the job file.", name)
 		}
 		if e.Level > 0 || spec.HasIndex(0) && spec.Split.Kind != task.SplitTable || e.First >= spec.Count(0) {
 			continue

@@ -238,6 +238,8 @@ def anchored(options: Mapping[str, Any]) -> dict[str, Any]:
             value = anchored(value)
         elif key in ("out", "program", "proof", "runtime"):
             value = os.path.abspath(value)
+        elif key == "gather":  # the files would land beside the temporary job file
+            raise TypeError("gather is not available from Python; use out, or run: sheaf job fetch JOB --gather DIR")
         out[key] = value
     return out
 

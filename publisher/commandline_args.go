@@ -1,0 +1,114 @@
+package publisher
+
+import (
+	"context"
+	"fmt"
+	"maps"
+	"os"
+	"regexp"
+	"slices"
+	"strings"
+
+	"github.com/sheafgrid/sheaf/internal/yamlfile"
+	"github.com/sheafgrid/sheaf/publisher/argparse"
+	"github.com/sheafgrid/sheaf/publisher/cpython"
+)
+
+// flagLike matches an argument that starts with a dash and is not a negative number.
+var flagLike = regexp.MustCompile(`^-[^0-9.]`)
+
+// argument is a word of a program's command line.
+type argument struct {
+	text      string // with placeholders
+	parameter string // the parameter that this word defines, if it may be passed in another way
+	unused    bool   // a table's column that is passed only if it becomes an option
+}
+
+// placeParameters decides how each parameter reaches the program. On entry, f.Args has one word for each of c.Args and
+// c.Flags, or else one for each column of the table.
+func (c CommandLine) placeParameters(f *JobFile) error {
+	script, flags := f.declaredArguments(), f.Args[len(f.Args)-len(c.Flags):]
+	leading, rest := c.leadingArguments(f)
+	// A script that accepts the values by position keeps getting them that way.
+	asOptions := len(flags) > 0 || script.Rejects(len(f.Args)-len(rest)) || slices.ContainsFunc(leading, func(a argument) bool {
+		option, _ := script.Option(a.parameter)
+		return a.parameter != "" && option.Required && !script.Sets(rest, option)
+	})
+	var args []string
+	for _, a := range leading {
+		option, flag := script.Option(a.parameter)
+		set, used := script.Sets(rest, option), usesParameter(flags, a.parameter)
+		switch {
+		case a.parameter == "":
+		case flag != "" && !set && asOptions:
+			a = argument{text: flag + "=" + a.text}
+		case flag != "" && !set:
+			f.doubts = append(f.doubts, yamlfile.Mistake{Text: fmt.Sprintf("%s has the option %s, but this command does not set it; to pass the parameter %s as that option, end the command with: -- %[2]s '%[4]s'", f.Program, flag, a.parameter, a.text)})
+		case set && len(flags) > 0 && !used:
+			return fmt.Errorf("%s is a parameter, but %s is also set after --; remove one of them, or write %[2]s '%s'", a.parameter, flag, a.text)
+		case used && (!script.HasPositional(a.parameter) || slices.Contains(flags, a.text)):
+			continue
+		}
+		if !a.unused {
+			args = append(args, a.text)
+		}
+	}
+	if f.Image != "" && len(flags) > 0 && len(leading) > 0 && leading[0].parameter != "" {
+		args, rest = rest, args // the image's command comes first
+	}
+	f.Args = slices.Concat(args, rest)
+	return nil
+}
+
+// leadingArguments splits f.Args before the program's first flag, since any later word may be the value of a flag.
+func (c CommandLine) leadingArguments(f *JobFile) (leading []argument, rest []string) {
+	grid := f.Split.Grid
+	for i, text := range f.Args[:len(f.Args)-len(c.Flags)] {
+		a, values := argument{text: text}, []string{text}
+		if len(c.Args) == 0 {
+			a.parameter = strings.Trim(text, "{}")
+		} else if text != c.Args[i] && len(grid) > 0 {
+			if text == "{"+grid[0].Name+"}" {
+				a.parameter, values = grid[0].Name, grid[0].Values
+			}
+			grid = grid[1:]
+		}
+		if len(c.Flags) == 0 && slices.ContainsFunc(values, flagLike.MatchString) {
+			break
+		}
+		leading = append(leading, a)
+	}
+	rest = f.Args[len(leading):]
+	if t := f.Split.Table; t != nil {
+		for _, column := range t.read.Columns {
+			if !usesParameter(f.Args, column.Name) {
+				leading = append(leading, argument{text: "{" + column.Name + "}", parameter: column.Name, unused: true})
+			}
+		}
+	}
+	return leading, rest
+}
+
+// usesParameter reports whether any of the arguments contains the parameter's placeholder.
+func usesParameter(args []string, name string) bool {
+	return slices.ContainsFunc(args, func(arg string) bool { return strings.Contains(strings.ReplaceAll(arg, "{{", " "), "{"+name+"}") })
+}
+
+// declaredArguments reads the program's argparse declarations. If the script is unreadable, Plan reports that later.
+func (f *JobFile) declaredArguments() (none argparse.Parser) {
+	path := f.local(f.Program)
+	if info, err := os.Stat(path); err != nil || !info.Mode().IsRegular() || !cpython.IsScript(f.Program) {
+		return none
+	}
+	script, err := cpython.ReadScript(context.Background(), path, nil)
+	if err != nil {
+		return none
+	}
+	var modules [][]byte
+	for _, name := range slices.Sorted(maps.Keys(script.Files)) {
+		if name != script.Name {
+			modules = append(modules, script.Files[name])
+		}
+	}
+	return argparse.Read(script.Files[script.Name], modules, len(f.Packages) > 0)
+}

@@ -1,0 +1,82 @@
+package publisher
+
+import (
+	"errors"
+	"fmt"
+	"io/fs"
+	"os"
+	"path"
+	"path/filepath"
+	"slices"
+	"strings"
+
+	"go.yaml.in/yaml/v3"
+
+	"github.com/sheafgrid/sheaf/internal/fsutil"
+	"github.com/sheafgrid/sheaf/task"
+)
+
+// maxInputEntries limits how many entries of an input directory are examined.
+const maxInputEntries = 10_000
+
+// inputFiles reads a list of inputs, and replaces each directory with the files in it.
+func (r *yamlReader) inputFiles(key string, n *yaml.Node, f *JobFile) (all []InputFile) {
+	named := r.inputs(key, n)
+	for i, in := range named {
+		at, files := fmt.Sprintf("%s[%d]", key, i), []InputFile{in}
+		if in.File != "" && fsutil.IsDir(f.local(in.File)) {
+			found, hidden, err := f.filesUnder(in, slices.Concat(named, all))
+			if err != nil {
+				r.Fail(n.Content[i], "%s: the directory %s cannot be used: %v", at, clip(in.File), err)
+				continue
+			}
+			if len(hidden) > 0 {
+				r.Doubt(n.Content[i], "hidden files and directories, such as %q, are left out because inputs are public; to include one, name it as a separate input", hidden[0])
+			}
+			files = found
+		}
+		for _, file := range files {
+			f.inputKeys[fmt.Sprintf("%s[%d]", key, len(all))] = at
+			all = append(all, file)
+		}
+	}
+	return all
+}
+
+// filesUnder lists the files of an input directory in lexical order, except for hidden files and known inputs.
+func (f *JobFile) filesUnder(dir InputFile, known []InputFile) (files []InputFile, hidden []string, err error) {
+	entries, empty := 0, true
+	err = fs.WalkDir(os.DirFS(f.local(dir.File)), ".", func(name string, e fs.DirEntry, err error) error {
+		if err != nil || name == "." {
+			return err
+		}
+		entries++
+		in := InputFile{Path: path.Join(dir.Path, name), File: filepath.Join(dir.File, name)}
+		switch {
+		case entries > maxInputEntries:
+			return fmt.Errorf("it has more than %d entries; name only the files that tasks need", maxInputEntries)
+		case !e.IsDir() && slices.ContainsFunc(known, func(k InputFile) bool { return k.Path == in.Path && filepath.Clean(k.File) == in.File }):
+			empty = false
+		case litter(e.Name()) || e.Name() == pythonCache:
+		case strings.HasPrefix(e.Name(), "."):
+			hidden = append(hidden, in.File)
+		case e.IsDir():
+			return nil
+		case e.Type()&fs.ModeSymlink != 0:
+			return fmt.Errorf("%q is a symbolic link, and inputs are public; to include its target, also name the link as a separate input", in.File)
+		case len(files) == task.MaxInputs:
+			return fmt.Errorf("a job is limited to %d input files; name only the files that tasks need, or pack them into a zip file", task.MaxInputs)
+		default:
+			files, empty = append(files, in), false
+			return task.CheckPath(in.Path)
+		}
+		if e.IsDir() {
+			return fs.SkipDir
+		}
+		return nil
+	})
+	if err == nil && empty {
+		err = errors.New("it has no files to include; if the program writes there, make the program create the directory")
+	}
+	return files, hidden, err
+}
