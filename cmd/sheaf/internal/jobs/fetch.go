@@ -20,13 +20,27 @@ import (
 
 type fetchCommand struct {
 	Job         string `arg:"" help:"The job's ID or name."`
-	Out         string `help:"Directory for the results. It must be new, empty, or from an earlier fetch of the same job." required:"" placeholder:"DIR"`
+	Out         string `help:"Directory for the results. It must be new, empty, or from an earlier fetch of the same job." placeholder:"DIR"`
 	OnlyReduced bool   `help:"If the job has a reduction, fetch only its output."`
 	OnlyLast    bool   `help:"If it is a chain, fetch only its last job."`
+	gatherFlag
 	cli.ServerFlags
 }
 
 func (c *fetchCommand) Run(a *app) error {
+	switch err := checkGather(c.Gather, c.Out); {
+	case err != nil:
+		return err
+	case c.Out != "":
+		return c.fetch(a, c.Out)
+	case c.Gather == "":
+		return terminal.Usagef("the results need a directory; add --out DIR or --gather DIR")
+	}
+	return inTemporary(func(dir string) error { return c.fetch(a, dir) })
+}
+
+// fetch downloads the results into out, which is temporary if --out is not set.
+func (c *fetchCommand) fetch(a *app, out string) error {
 	terminal.OutliveReaders()
 	s, id, err := c.ReaderOf(a, c.Job)
 	if err != nil {
@@ -52,14 +66,24 @@ func (c *fetchCommand) Run(a *app) error {
 		}
 	}
 	jobDone, erase := a.Progress()
-	f, err := s.Download(a.Context, j, c.Out, publisher.FetchOptions{OnlyReduced: c.OnlyReduced, Progress: progress}, jobDone)
+	f, err := s.Download(a.Context, j, out, publisher.FetchOptions{OnlyReduced: c.OnlyReduced, Progress: progress}, jobDone)
 	erase()
 	if publisher.CodeOf(err) == publisher.CodeUnavailable || errors.Is(err, io.ErrUnexpectedEOF) {
 		return fmt.Errorf("%w; run the same command again to continue", err)
 	} else if err != nil {
 		return err
 	}
-	a.Print(c.report(j, f))
+	report := c.report(j, f)
+	if c.Out == "" {
+		report.Result, report.Table = "", ""
+		a.Print(report)
+		if j.Chain != nil {
+			showMarked(a, j.Chain)
+		}
+		shortfall{f.Released, f.Errors, f.Failed, f.Empty, f.Unreduced}.tell(a, showText(j.Job, s.Servers()))
+		return c.gatherFetched(a, f, out)
+	}
+	a.Print(report)
 	what, dir, details := outputsText(f.Files, f.Reduced), c.Out, c.showJob
 	if j.Chain != nil {
 		what, dir, details = terminal.Plural(f.Jobs, "job")+" with "+terminal.Plural(f.Files, "output"), filepath.Join(c.Out, "steps"), showFetchedChain
@@ -68,7 +92,7 @@ func (c *fetchCommand) Run(a *app) error {
 	shortfall{f.Released, f.Errors, f.Failed, f.Empty, f.Unreduced}.tell(a, showText(j.Job, s.Servers()))
 	details(a, j, f)
 	a.Say("Check the results at any time, offline, with: sheaf verify %s", terminal.ShellWord(c.Out))
-	return nil
+	return c.gatherFetched(a, f, out)
 }
 
 // lastJob returns the job that ends a chain.

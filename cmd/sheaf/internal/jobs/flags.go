@@ -20,11 +20,11 @@ import (
 
 // jobFlags describe a job: by its file, or by a program and its parameters.
 type jobFlags struct {
-	File  string   `arg:"" help:"A job file, a directory containing job.yaml, a directory of job files, a program, or a container image." placeholder:"FILE"`
-	Args  []string `arg:"" optional:"" sep:"none" help:"The program's arguments. Arguments like seed=1..100 or beta=0.1,0.2 are parameters: each combination of their values becomes a task."`
-	Table string   `help:"For a program: a CSV file with a row of parameters for each task." placeholder:"FILE"`
-	Input []string `help:"For a program: an input file. Can be repeated." sep:"none" placeholder:"FILE"`
-	Stdin string   `help:"For a program: a file that it reads as standard input." placeholder:"FILE"`
+	File  string      `arg:"" help:"A job file, a directory containing job.yaml, a directory of job files, a program, or a container image." placeholder:"FILE"`
+	Args  programArgs `arg:"" optional:"" sep:"none" help:"The program's arguments. Arguments like seed=1..100 or beta=0.1,0.2 are parameters: each combination of their values becomes a task."`
+	Table string      `help:"For a program: a CSV file with a row of parameters for each task." placeholder:"FILE"`
+	Input []string    `help:"For a program: an input file or directory. Can be repeated." sep:"none" placeholder:"FILE"`
+	Stdin string      `help:"For a program: a file that it reads as standard input." placeholder:"FILE"`
 	cli.ScriptFlags
 	limitFlags
 	yesFlag
@@ -59,7 +59,8 @@ func (f *jobFlags) program() (*publisher.JobFile, error) {
 	if err != nil {
 		return nil, err
 	}
-	file, err := publisher.CommandLine{Program: f.File, Args: f.Args, Table: f.Table, Inputs: f.Input, Stdin: f.Stdin, Packages: f.Package, Runtime: f.Runtime}.JobFile(dir)
+	args, flags := f.Args.split()
+	file, err := publisher.CommandLine{Program: f.File, Args: args, Flags: flags, Table: f.Table, Inputs: f.Input, Stdin: f.Stdin, Packages: f.Package, Runtime: f.Runtime}.JobFile(dir)
 	if err != nil {
 		return nil, terminal.WithExit(err, terminal.ExitUsage)
 	}

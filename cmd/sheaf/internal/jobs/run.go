@@ -26,6 +26,7 @@ type runCommand struct {
 	jobFlags
 	Out   string `help:"Keep all outputs in this directory, as sheaf job fetch does." placeholder:"DIR"`
 	Cores int    `help:"How many tasks run at a time. Default: one for each core." placeholder:"N"`
+	gatherFlag
 	tableFlags
 }
 
@@ -33,6 +34,8 @@ type runCommand struct {
 type localRun struct {
 	*runCommand
 	*tablePrinter
+	steps []*publisher.JobFile
+
 	runner sandbox.Runner
 	tasks  table.Table // of an ordinary job
 	jobs   int         // of a chain, that have ended
@@ -58,7 +61,10 @@ func (c *runCommand) Run(a *app) error {
 	if err := p.protectInputs(func(path string) bool { return file.Reads(plan, path) }); err != nil {
 		return err
 	}
-	r := &localRun{runCommand: c, tablePrinter: p}
+	r := &localRun{runCommand: c, tablePrinter: p, steps: file.Steps}
+	if err := r.chooseGather(plan); err != nil {
+		return err
+	}
 	if r.runner, err = local.NewRunner(a.Warn); err != nil {
 		return err
 	}
@@ -74,6 +80,9 @@ func (c *runCommand) Run(a *app) error {
 	switch work := work.(type) {
 	case *local.Job:
 		err = r.job(work)
+		if err == nil {
+			err = r.gatherJob(work)
+		}
 	case *local.Chain:
 		err = r.chain(work)
 	}
@@ -210,6 +219,9 @@ func (r *localRun) tell(job *local.Job) {
 			if advice := image.Advice(row.Stderr); advice != "" && job.Spec.ImageDisk(uint8(level)) > 0 {
 				r.say("%s", advice)
 			}
+			if advice := r.steps[0].InputAdvice(row.Stderr); advice != "" && level == 0 {
+				r.say("%s", advice)
+			}
 		}
 	}
 	if last := len(job.Results) - 1; last > 0 && job.Results[last][0].Exit == 0 {
@@ -220,8 +232,8 @@ func (r *localRun) tell(job *local.Job) {
 	}
 	if r.Out != "" {
 		r.say("All outputs are in %s.", r.Out)
-	} else if r.files {
-		r.say("Tasks also wrote files. To get them, run the same command with --out DIR; nothing will be recomputed.")
+	} else if r.files && r.steps[0].Gather == "" {
+		r.say("Tasks also wrote files. To get them, run the same command with --gather DIR or --out DIR; nothing will be recomputed.")
 	}
 }
 

@@ -118,6 +118,7 @@ func (c *submitCommand) submit(a *app, p *tablePrinter) (s *cli.Session, id task
 	}
 	a.Print(result)
 	a.Say("Submitted %s of project %s as job %s: %s.", plan.Chain.Name, plan.Project, id, what)
+	showHowToGather(a, file, id, s.Servers())
 	if c.Within > 0 {
 		a.Say("The cluster has agreed to finish it within %s.", terminal.MillisText(uint64(c.Within.Milliseconds())))
 	}
