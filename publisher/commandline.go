@@ -61,7 +61,7 @@ func (c CommandLine) JobFile(dir string) (*JobFile, error) {
 	if f.Image != "" && len(args) > 0 {
 		f.Command, f.Args = f.Args, nil
 	}
-	for _, doubt := range params.Doubts(c.Args) {
+	for _, doubt := range params.Doubts(slices.Concat(c.Args, c.Flags)) {
 		f.doubts = append(f.doubts, yamlfile.Mistake{Text: doubt})
 	}
 	clear(f.lines)

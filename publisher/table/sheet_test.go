@@ -113,7 +113,7 @@ func TestChangedNamesAndNumbersAreReported(t *testing.T) {
 	} {
 		row := read(t, Reader{}, stdout)
 		row.Parameters = Named([]string{"beta"}, []string{"1"})
-		got := strings.Join(Table{[]Row{row}}.Notes(), "\n")
+		got := strings.Join(Table{Rows: []Row{row}}.Notes(), "\n")
 		if (got == "") != (want == "") || !strings.Contains(got, want) {
 			t.Errorf("%q: got %q, want %q", stdout, got, want)
 		}
