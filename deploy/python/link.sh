@@ -4,11 +4,11 @@
 set -eu
 
 "$PYTHON" -S "$RECIPE/freeze.py"
-$CC -w -c "$RECIPE/src/library.s"
+$CC -w -c "$RECIPE/src/library.s" -o library.obj
 $CC -O2 -Wall -Werror -DNDEBUG -mbulk-memory -fno-builtin -I../cpython -I../cpython/Include -c modules.c "$RECIPE"/src/*.c
 
 # Without -O, or clang would run a wasm-opt that happens to be installed.
-$CC -nostartfiles -o python.wasm ./*.o $(sed 's|^|../numpy/build/|' ../numpy/build/objects) \
+$CC -nostartfiles -o python.wasm library.obj ./*.o $(sed 's|^|../numpy/build/|' ../numpy/build/objects) \
 	../cpython/lib*.a ../cpython/Modules/_decimal/libmpdec/libmpdec.a ../cpython/Modules/expat/libexpat.a \
 	-lc++ -lc++abi -lc-printscan-long-double -lwasi-emulated-signal -lwasi-emulated-getpid -lwasi-emulated-process-clocks \
 	$(llvm-nm-19 --defined-only ./*.o | sed -n 's/.* __wrap_/-Wl,--wrap=/p') \

@@ -14,8 +14,12 @@
 #include <string.h>
 #include <sys/stat.h>
 #include <unistd.h>
+#include <wasi/api.h>
+
+#include "runtime.h"
 
 #define REAL(name) extern __typeof__(name) __real_##name
+REAL(__wasi_path_open);
 REAL(access);
 REAL(close);
 REAL(closedir);
@@ -36,6 +40,36 @@ static struct {
 	bool null;   /* it is /dev/null */
 	DIR *inputs; /* of a listing of /out: the same folder in /in */
 } descriptors[MAX_OPEN];
+
+/* What a rewind must undo: whether anything was written, and which descriptors are open. */
+bool files_changed;
+static uint64_t opened[MAX_OPEN / 64];
+
+__wasi_errno_t __wrap___wasi_path_open(__wasi_fd_t folder, __wasi_lookupflags_t lookup, const char *path, __wasi_oflags_t how,
+	__wasi_rights_t rights, __wasi_rights_t inherited, __wasi_fdflags_t flags, __wasi_fd_t *fd)
+{
+	__wasi_errno_t error = __real___wasi_path_open(folder, lookup, path, how, rights, inherited, flags, fd);
+	if (error == 0)
+		opened[*fd / 64] |= 1ULL << *fd % 64;
+	files_changed |= how & __WASI_OFLAGS_CREAT;
+	return error;
+}
+
+bool files_open(void)
+{
+	for (int i = 0; i < MAX_OPEN / 64; i++)
+		if (opened[i] != 0)
+			return true;
+	return false;
+}
+
+void close_files(void)
+{
+	for (int i = 0; i < MAX_OPEN / 64; i++)
+		for (; opened[i] != 0; opened[i] &= opened[i] - 1)
+			__real_close(64 * i + __builtin_ctzll(opened[i]));
+	lseek(STDIN_FILENO, 0, SEEK_SET);
+}
 
 /* The two names of a path. */
 struct twins {
@@ -108,6 +142,7 @@ static const char *for_reading(const char *path, struct twins *t)
 /* Also makes the folders on the way that only /in has. An input that is named as one stays read-only. */
 static const char *for_writing(const char *path, struct twins *t)
 {
+	files_changed = true;
 	if (!find_twins(path, t) || (t->named_in && exists(t->in)))
 		return path;
 	char *in = t->in + strlen("/in"), *out = t->out + strlen("/out");
@@ -133,8 +168,8 @@ static int copy_input(const struct twins *t)
 	int to = n < 0 ? -1 : __real_open(t->out, O_WRONLY | O_CREAT);
 	while (to >= 0 && n > 0 && __real_write(to, buffer, n) == n)
 		n = read(from, buffer, sizeof buffer);
-	__real_close(from);
-	return to >= 0 && __real_close(to) == 0 && n == 0 ? 0 : -1;
+	close(from);
+	return to >= 0 && close(to) == 0 && n == 0 ? 0 : -1;
 }
 
 /* /dev/null is a file without a name that stays empty. */
@@ -192,6 +227,7 @@ int __wrap_close(int fd)
 		return 0;
 	}
 	descriptors[fd].null = false;
+	opened[fd / 64] &= ~(1ULL << fd % 64);
 	return __real_close(fd);
 }
 
@@ -250,7 +286,7 @@ DIR *__wrap_opendir(const char *path)
 	return folder;
 }
 
-struct dirent *__wrap_readdir(DIR *folder)
+static struct dirent *next_entry(DIR *folder)
 {
 	DIR *inputs = descriptors[dirfd(folder)].inputs;
 	int before = errno; /* callers tell the end from an error by it */
@@ -262,6 +298,15 @@ struct dirent *__wrap_readdir(DIR *folder)
 			return entry;
 	}
 	return __real_readdir(folder);
+}
+
+/* A call of a packed task sees neither the list of calls nor the files of earlier calls. */
+struct dirent *__wrap_readdir(DIR *folder)
+{
+	struct dirent *entry = next_entry(folder);
+	while (marked && entry != NULL && strncmp(entry->d_name, "sheaf-calls", strlen("sheaf-calls")) == 0)
+		entry = next_entry(folder);
+	return entry;
 }
 
 int __wrap_closedir(DIR *folder)

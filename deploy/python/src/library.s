@@ -4,3 +4,11 @@
 library:
 	.incbin "library.bin"
 	.size library, . - library
+
+# This object is linked first, so this is the lowest address of any variable.
+	.section .data.variables,"",@
+	.globl variables
+	.p2align 6
+variables:
+	.int8 1
+	.size variables, 1

@@ -6,6 +6,8 @@
  * main runs the script. If that leaves a generator steps() to us, each step goes on to its next yield. */
 #include <Python.h>
 
+#include "runtime.h"
+
 #define EXPORT(name) __attribute__((export_name(name)))
 __attribute__((import_module("sheaf"), import_name("progress"))) void progress(double done);
 
@@ -14,8 +16,7 @@ void add_modules(void); /* written by freeze.py */
 static PyObject *steps; /* the script's generator, or None */
 
 /* A traceback needs memory when there is none, so some is kept back until then. */
-enum { RESERVE = 512 << 10 };
-static void *reserve;
+char *reserve;
 
 PyObject *__real_PyErr_NoMemory(void);
 PyObject *__wrap_PyErr_NoMemory(void)
@@ -59,6 +60,7 @@ static void start_interpreter(int argc, char **argv)
 	pre.utf8_mode = 1;
 	must(Py_PreInitialize(&pre));
 	add_modules();
+	add_rewind();
 
 	PyConfig c;
 	PyConfig_InitIsolatedConfig(&c);
@@ -82,6 +84,7 @@ int main(int argc, char **argv)
 		exit(2);
 	}
 	reserve = malloc(RESERVE);
+	start_ambient();
 	start_interpreter(argc - 1, argv + 1);
 
 	/* The script is run from here, so that its tracebacks show no frame of ours. */
@@ -107,6 +110,7 @@ EXPORT("step") int sheaf_step(void)
 	if (PyFloat_Check(done))
 		progress(PyFloat_AS_DOUBLE(done));
 	Py_DECREF(done);
+	between_steps();
 	return 0;
 }
 

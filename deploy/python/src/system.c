@@ -3,6 +3,8 @@
 #include <stdio.h>
 #include <stdlib.h>
 
+#include "runtime.h"
+
 /* Sheaf keeps no outputs of a program that ends with a code outside of 0 to 63. */
 _Noreturn void __real___wasi_proc_exit(int code);
 _Noreturn void __wrap___wasi_proc_exit(int code)
@@ -11,7 +13,7 @@ _Noreturn void __wrap___wasi_proc_exit(int code)
 		fprintf(stderr, "The script ended with exit code %d, which Sheaf reports as 63.\n", code);
 		code = 63;
 	}
-	__real___wasi_proc_exit(code);
+	__real___wasi_proc_exit(marked && code == 0 ? 1 : code); /* with a mark, calls remain to be made */
 }
 
 /* WebAssembly has no floating-point flags. These hold what numpy raises itself, such as for a singular matrix. */

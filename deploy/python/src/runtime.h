@@ -1,0 +1,26 @@
+/* What the files of the runtime share. */
+#include <stdbool.h>
+#include <stdint.h>
+
+/* ambient.c */
+struct ambient {
+	uint64_t random[4]; /* the state of os.urandom */
+	uint64_t identity;  /* chooses the date and the process ID */
+	uint64_t elapsed;   /* nanoseconds on the clocks */
+};
+void start_ambient(void);
+struct ambient swap_ambient(struct ambient next);
+
+/* files.c */
+extern bool files_changed;
+bool files_open(void);
+void close_files(void);
+
+/* rewind.c */
+extern volatile bool marked;
+void add_rewind(void);
+void between_steps(void);
+
+/* main.c */
+enum { RESERVE = 512 << 10 };
+extern char *reserve;
