@@ -78,6 +78,7 @@ type JobView struct {
 	Collect    task.Collect  `json:"collect"`
 	Continues  task.JobID    `json:"continues,omitzero"`       // the first job of the sweep that it extends or retries
 	Levels     []LevelView   `json:"levels"`                   // those opened so far
+	Calls      uint64        `json:"calls,omitempty"`          // of a packed job, in all its tasks
 	AllLevels  uint8         `json:"all_levels"`               // 1 without a reduction
 	ResultRoot task.Digest   `json:"result_root,omitzero"`     // once level 0 is released
 	ReduceRoot task.Digest   `json:"reduce_root,omitzero"`     // once the last level is released

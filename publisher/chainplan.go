@@ -79,6 +79,7 @@ func (c *ChainFile) Plan(ctx context.Context, find FindJob, tell func(read, all 
 // PlanOptions are the surroundings in which a job is planned.
 type PlanOptions struct {
 	Python   cpython.Tools                    // used for every step that has no tools of its own
+	Try      TryTask                          // measures calls for ChunkAuto; if nil, they are not packed
 	Find     FindJob                          // nil means that the job runs on this machine, and cannot depend on a cluster's jobs
 	Progress func(read, all int64)            // may be nil
 	Warn     func(format string, args ...any) // receives the plan's warnings; may be nil
@@ -93,6 +94,7 @@ func (c *ChainFile) PlanWith(ctx context.Context, o PlanOptions) (*ChainPlan, er
 	own.Steps, own.names = nil, map[*JobFile]string{}
 	for _, f := range c.Steps {
 		step := *f
+		step.try = o.Try
 		if reflect.ValueOf(step.Python).IsZero() {
 			step.Python = o.Python
 		}

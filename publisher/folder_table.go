@@ -19,6 +19,21 @@ import (
 // ReadTable makes the table of a fetched folder: a row for each task, with provisional results, and with the right ones
 // where there are errata. It believes the outputs; Verify checks them.
 func ReadTable(dir string, r table.Reader) (t table.Table, m *Manifest, err error) {
+	t, m, err = readJobTable(dir, r)
+	if err != nil {
+		return t, m, err
+	}
+	for _, retry := range retryDirs(dir, t.Rows[0].Spec) {
+		rows, err := readRetry(retry, m, r)
+		if err != nil {
+			return t, m, err
+		}
+		t.Replace(rows)
+	}
+	return t, m, nil
+}
+
+func readJobTable(dir string, r table.Reader) (t table.Table, m *Manifest, err error) {
 	root, err := fsutil.OpenFolder(dir)
 	if err != nil {
 		return t, nil, fmt.Errorf("%w: %w", ErrManifest, err)
@@ -48,7 +63,7 @@ func ReadTable(dir string, r table.Reader) (t table.Table, m *Manifest, err erro
 func tableOf(ctx context.Context, root *os.Root, m *Manifest, spec *task.JobSpec, reader table.Reader) (table.Table, error) {
 	rows, err := table.Rows(m.Job, spec, func(d task.Digest) ([]byte, error) { return readIndex(root, d) })
 	fill := func(index uint64, result table.Result, files task.OutputList, o *outputs) error {
-		return reader.ReadOutputs(&rows[index], result, files, func(k int) (io.Reader, error) {
+		return reader.ReadTask(table.OfTask(rows, index), result, files, func(k int) (io.Reader, error) {
 			at := o.next(index, &files[k])
 			file, err := openRegular(root, at.name)
 			return fileSection{io.NewSectionReader(file, at.offset, files[k].Size), file}, err

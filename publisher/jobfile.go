@@ -65,6 +65,8 @@ type JobFile struct {
 
 	Gather string // the absolute directory to pass to JobFolder.Gather, or ""; backends do not use it
 
+	ChunkSize uint64 // calls in each task, or ChunkAuto; 0 means one. The program must support packing.
+
 	Contract wasm.Contract // of all its programs in WebAssembly; "": each gets the one that suits it
 
 	Packages []string      // for its scripts: paths, or names as pip takes them
@@ -76,6 +78,7 @@ type JobFile struct {
 	doubts    []yamlfile.Mistake // what its author may have meant otherwise
 	foreign   bool               // it is YAML about something else
 	memo      memo
+	try       TryTask
 }
 
 // InputFile is a file that every task finds at /in/Path.
@@ -215,7 +218,7 @@ const exampleJob = `  project: my-project
     range: {from: 0, to: 1000000, step: 10000}`
 
 func (f *JobFile) read(r *yamlReader, n *yaml.Node) {
-	k := r.keys("", n, "\n"+exampleJob, "name", "project", "app", "program", "image", "command", "args", "inputs", "stdin", "split", "check", "compare", "limits",
+	k := r.keys("", n, "\n"+exampleJob, "name", "project", "app", "program", "image", "command", "args", "inputs", "stdin", "split", "chunksize", "check", "compare", "limits",
 		"seed", "reduce", "collect", "regions", "slack", "keep", "packages", "runtime", "reuse", "rounds", "after", "partial", "contract", "gather")
 	f.Name = r.Name("name", k["name"], "digits")
 	if k["name"] == nil {
@@ -230,6 +233,7 @@ func (f *JobFile) read(r *yamlReader, n *yaml.Node) {
 	f.Inputs = r.inputFiles("inputs", k["inputs"], f)
 	r.step(k, f)
 	f.Split = r.split(k["split"], f)
+	f.ChunkSize = r.chunkSize(k["chunksize"], f)
 	r.stdin(k["stdin"], f)
 	f.Limits = r.limits("limits", k["limits"], f.defaultLimits())
 	r.check(k["check"], f)

@@ -27,6 +27,8 @@ type Plan struct {
 	Blobs    []Blob   // none twice; what volunteers and everybody else may read
 	Header   uint32   // of the lines that each task of a list gets, those that all have
 	Warnings []string // what its author should know of the job file and the others, for people
+
+	unpacked *Plan // of a packed plan
 }
 
 // Version is a build of an app that must be published before the job is submitted (protocol.Publish).
@@ -111,7 +113,7 @@ func (f *JobFile) plan(ctx context.Context, tell func(read, all int64)) (*Plan, 
 		return nil, fmt.Errorf("%w: %s: the specification is %d bytes, but the limit is %d; move long lists to a file and use split.lines",
 			ErrJobFile, f.Path, n, protocol.MaxSpec)
 	}
-	return p, nil
+	return f.pack(ctx, p)
 }
 
 // add keeps a blob unless its bytes are there already.

@@ -126,6 +126,7 @@ type TableText struct {
 	Columns []string    `json:"columns"`
 	Rows    uint64      `json:"rows"`
 	Index   task.Digest `json:"index"`
+	PerTask uint32      `json:"per_task,omitempty"` // of a packed job
 }
 
 // RangeText is a task.Range.
@@ -246,7 +247,7 @@ func newSplitText(s *task.Split) SplitText {
 	case task.SplitLines:
 		t.Lines = new(LinesText(s.Lines))
 	case task.SplitTable:
-		t.Table = &TableText{Rows: s.Table.Rows, Index: s.Table.Index}
+		t.Table = &TableText{Rows: s.Table.Rows, Index: s.Table.Index, PerTask: s.Table.PerTask}
 		for _, c := range s.Table.Columns {
 			t.Table.Columns = append(t.Table.Columns, c.Name)
 		}

@@ -22,7 +22,7 @@ func (p *Plan) continuing(row *table.Row) *Plan {
 	next.Blobs = slices.Clone(p.Blobs)
 	s := &next.Spec
 	s.Name, s.Seed, s.Reuse, s.Continues = old.Name, old.Seed, old.Reuse, cmp.Or(old.Continues, row.Job)
-	s.Reduce, s.Only = nil, nil
+	s.Reduce, s.Only, next.unpacked = nil, nil, nil
 	return &next
 }
 
@@ -42,16 +42,25 @@ func (p *Plan) InPlaceOf(old *task.JobSpec) *Plan {
 }
 
 // Retry plans to compute some rows of one job again, with the parameters and seeds that they had. That takes several
-// jobs if thousands of them are scattered.
+// jobs if thousands of them are scattered. The calls of a packed task that ended early are packed into smaller tasks.
+// Any other call gets a task of its own.
 func (p *Plan) Retry(rows []table.Row) (plans []*Plan) {
-	var next *Plan
-	for _, row := range slices.SortedFunc(slices.Values(rows), func(a, b table.Row) int { return cmp.Compare(a.Task, b.Task) }) {
+	bySize := map[uint64]*Plan{}
+	for _, row := range slices.SortedFunc(slices.Values(rows), func(a, b table.Row) int { return cmp.Compare(a.Point(), b.Point()) }) {
+		size := uint64(1)
+		if row.Lost {
+			size = smallerTasks(row.Spec.PerTask())
+		}
+		next, point := bySize[size], row.Point()/size
+		if next != nil && next.Spec.Point(next.Spec.Only.Count()-1) == point {
+			continue
+		}
 		if next == nil || len(next.Spec.Only) == task.MaxRuns {
 			next = p.continuing(&row)
-			next.Spec.Split = row.Spec.Split
-			plans = append(plans, next)
+			next.Spec.Split = row.Spec.Split.Repacked(size)
+			bySize[size], plans = next, append(plans, next)
 		}
-		next.Spec.Only.Add(row.Spec.Point(row.Task))
+		next.Spec.Only.Add(point)
 	}
 	return plans
 }
@@ -109,7 +118,7 @@ var errLargeSweep = fmt.Errorf("a sweep is limited to %s tasks; submit the addit
 // firstUnusedPoint returns the position in a split from which on no row has taken its seed.
 func firstUnusedPoint(rows []table.Row) (point uint64) {
 	for i := range rows {
-		point = max(point, rows[i].Spec.Point(rows[i].Task)+1)
+		point = max(point, rows[i].Point()+1)
 	}
 	return min(point, table.MaxRows)
 }

@@ -112,6 +112,9 @@ func (v *verifier) run(ctx context.Context, m *Manifest, options VerifyOptions) 
 	if err := v.table(ctx, m, spec, expected); err != nil {
 		return err
 	}
+	if err := v.retries(ctx, m, spec, expected); err != nil {
+		return err
+	}
 	v.known(manifestName, "result", options.ResultRoot, m.ResultRoot)
 	v.known(manifestName, "reduce", options.ReduceRoot, m.ReduceRoot)
 	return v.extras(expected)

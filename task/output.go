@@ -194,7 +194,7 @@ func (s *Split) perPage() uint64 {
 	case SplitExams:
 		return ExamsPerPage
 	case SplitTable:
-		return RowsPerPage
+		return s.Table.RowsPerPage() / s.Table.perTask()
 	}
 	return LinesPerPage
 }

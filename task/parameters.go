@@ -20,12 +20,15 @@ const (
 	MaxRuns       = 4096
 )
 
-// Table gives each of its rows a task. The rows are in the pages of an index: a line for each, with tabs between its
-// values.
+// Table gives each of its rows a task, unless the job is packed. The rows are in the pages of an index: a line for
+// each, with tabs between its values.
 type Table struct {
 	Columns []Column `msgpack:"c,omitempty"`
 	Rows    uint64   `msgpack:"n"`
 	Index   Digest   `msgpack:"x"` // digest of the list of the pages' digests
+
+	PerTask uint32 `msgpack:"k,omitempty" since:"3"` // rows in each task of a packed job; 0 means one
+	PerPage uint32 `msgpack:"p,omitempty" since:"3"` // rows in each page, a multiple of PerTask; 0 means RowsPerPage
 }
 
 // Column is one parameter of a table.
@@ -53,7 +56,7 @@ func (t *Table) validate() error {
 	if width > MaxRowBytes {
 		return refuse("split.table: a row can reach %d bytes, but the limit is %d; for longer rows, use split.lines", width, MaxRowBytes)
 	}
-	return nil
+	return t.validatePages(width)
 }
 
 // validateParameter checks a name, and adds it to those that were seen.
@@ -75,29 +78,26 @@ func AppendRow(page []byte, values []string) []byte {
 
 // CheckPage refuses what cannot be page n of the table. Every task of a page that passes can be made.
 func (t *Table) CheckPage(n uint64, page []byte) error {
-	rows := uint64(0)
+	rows, size := uint64(0), t.RowsPerPage()
 	for line := range bytes.Lines(page) {
 		if _, err := t.decodeRow(line); err != nil {
-			return fmt.Errorf("row %d: %w", n*RowsPerPage+rows, err)
+			return fmt.Errorf("row %d: %w", n*size+rows, err)
 		}
 		rows++
 	}
-	if want := min(RowsPerPage, t.Rows-min(t.Rows, n*RowsPerPage)); rows != want {
+	if want := min(size, t.Rows-min(t.Rows, n*size)); rows != want {
 		return fmt.Errorf("%w: page %d has %d rows, expected %d", ErrBadIndex, n, rows, want)
 	}
 	return nil
 }
 
-// row reads row i from its page.
-func (t *Table) row(i uint64, page []byte) ([]string, error) {
-	skip := i % RowsPerPage
-	for line := range bytes.Lines(page) {
-		if skip == 0 {
-			return t.decodeRow(line)
-		}
-		skip--
+// row reads the first row of a point from its page.
+func (t *Table) row(point uint64, page []byte) ([]string, error) {
+	from, _, err := t.span(point, page)
+	if err != nil {
+		return nil, err
 	}
-	return nil, fmt.Errorf("%w: the page ends before row %d", ErrBadIndex, i)
+	return t.decodeRow(page[from : from+bytes.IndexByte(page[from:], '\n')+1])
 }
 
 func (t *Table) decodeRow(line []byte) ([]string, error) {
@@ -131,7 +131,8 @@ func (s *JobSpec) Parameters() (names []string) {
 	return names
 }
 
-// Values are those of the Parameters in task i of level 0. Only a table needs the page that PageOf names.
+// Values are those of the Parameters in task i of level 0, or in the first call of a packed task. Only a table needs
+// the page that PageOf names.
 func (s *JobSpec) Values(i uint64, page []byte) (values []string, err error) {
 	if s.Split.Kind == SplitTable {
 		return s.Split.Table.row(s.Point(i), page)
@@ -153,15 +154,21 @@ func (s *JobSpec) Identity(i uint64, page []byte) (Digest, error) {
 		r, err := lineRange(&s.Split.Lines, s.Point(i), page)
 		return r.Digest, err
 	}
-	pairs, err := s.Values(i, page)
+	values, err := s.Values(i, page)
 	if err != nil {
 		return Digest{}, err
 	}
-	for k, name := range s.Parameters() {
-		pairs[k] = name + "=" + pairs[k]
+	return IdentityOf(s.Parameters(), values), nil
+}
+
+// IdentityOf returns the Identity of a row of parameters.
+func IdentityOf(names, values []string) Digest {
+	pairs := make([]string, len(names))
+	for k, name := range names {
+		pairs[k] = name + "=" + values[k]
 	}
 	slices.Sort(pairs)
-	return Sum(AppendRow(nil, pairs)), nil
+	return Sum(AppendRow(nil, pairs))
 }
 
 // identitySeed is the seed of a task whose result may be reused in another place.

@@ -41,6 +41,9 @@ func (s *Split) paths() []string {
 	if s.Kind == SplitLines {
 		return []string{s.Lines.Path}
 	}
+	if s.Kind == SplitTable && s.Table != nil && s.Table.PerTask > 1 {
+		return []string{CallsInput}
+	}
 	return nil
 }
 
@@ -149,7 +152,7 @@ func (s *Split) count() uint64 {
 	case SplitLines:
 		return s.Lines.Tasks
 	case SplitTable:
-		return s.Table.Rows
+		return (s.Table.Rows + s.Table.perTask() - 1) / s.Table.perTask()
 	case SplitExams:
 		return uint64(s.Exams.Count)
 	}
@@ -254,6 +257,9 @@ func (s *Split) placeholders() []placeholder {
 
 // value is what stands for a placeholder at point i, whose row it is given in a table. Names were validated before.
 func (s *Split) value(name string, i uint64, row []string) argValue {
+	if s.Kind == SplitTable && s.Table.PerTask > 1 {
+		return argValue{text: "{" + name + "}"}
+	}
 	if name == "index" {
 		return numberValue(int64(i)) // see MaxTasks
 	}
@@ -319,6 +325,11 @@ func (s *JobSpec) splitTask(t *Task, page []byte) (err error) {
 		return err
 	}
 	t.Args = expandArgs(s.Args, func(name string) argValue { return s.Split.value(name, point, row) })
+	if s.Packed() {
+		if err := s.addCalls(t, point, page); err != nil {
+			return err
+		}
+	}
 	if !s.Reuse {
 		t.Seed = taskSeed(s.Seed, 0, point)
 		return nil

@@ -71,21 +71,21 @@ func (m *tableMaker) rows(ctx context.Context, j sweepJob) ([]table.Row, error) 
 		return nil, err
 	}
 	var results []protocol.ResultView
-	first := views.Level{Stage: j.stage, Count: uint64(len(rows)), Limit: len(rows)}
+	first := views.Level{Stage: j.stage, Count: j.spec.Count(0), Limit: int(j.spec.Count(0))}
 	_, _, err = m.site.Views.Decided(ctx, first, func(i uint64, chunk *sheaves.Sheaf, _ bool) {
 		results = append(results, views.Result(i, chunk.Task(i)))
 	})
 	for k := 0; err == nil && k < len(results); k++ {
-		err = cmp.Or(ctx.Err(), m.read(ctx, &rows[results[k].Index], placedResult{results[k], j.id, j.stage, 0}))
+		err = cmp.Or(ctx.Err(), m.read(ctx, table.OfTask(rows, results[k].Index), placedResult{results[k], j.id, j.stage, 0}))
 	}
 	return rows, err
 }
 
-func (m *tableMaker) read(ctx context.Context, row *table.Row, r placedResult) error {
+func (m *tableMaker) read(ctx context.Context, rows []table.Row, r placedResult) error {
 	if err := m.site.complete(ctx, &r); err != nil {
 		return err
 	}
-	err := table.Reader{}.ReadOutputs(row, table.Result{Exit: r.Exit, Why: r.Why}, r.Files, func(k int) (io.Reader, error) {
+	err := table.Reader{}.ReadTask(rows, table.Result{Exit: r.Exit, Why: r.Why}, r.Files, func(k int) (io.Reader, error) {
 		f := r.Files[k]
 		if err := m.spend(f.Size, 0); err != nil {
 			return nil, err
@@ -93,7 +93,10 @@ func (m *tableMaker) read(ctx context.Context, row *table.Row, r placedResult) e
 		b, err := m.site.Views.Archive.ReadOutput(ctx, r.stage, r.Index, f.Digest, f.Size)
 		return bytes.NewReader(b), err
 	})
-	return cmp.Or(err, m.spend(0, len(row.Values)))
+	for k := range rows {
+		err = cmp.Or(err, m.spend(0, len(rows[k].Values)))
+	}
+	return err
 }
 
 // placedResult is a released result, and where its outputs are.

@@ -117,7 +117,7 @@ func (s *Site) table(ctx context.Context, jobs []sweepJob) (t *finalTable, err e
 	var tasks uint64
 	for _, j := range jobs {
 		if !j.forgotten {
-			tasks += j.spec.Count(0)
+			tasks += j.spec.Rows()
 		}
 	}
 	if tasks > maxTableTasks {

@@ -169,6 +169,9 @@ func jobRow(v *state.State, n task.JobNumber, reader task.Key) protocol.JobView 
 		Replicate: spec.Check.Replicate, Bound: spec.Check.Bound, Collect: cmp.Or(spec.Collect, task.CollectFiles), AllLevels: spec.Levels(),
 		PartOf: v.Chains.PlaceOf(n),
 	}
+	if spec.Packed() {
+		out.Calls = spec.Rows()
+	}
 	for _, id := range j.Stages {
 		st := v.Stage(id)
 		l := protocol.LevelView{

@@ -142,7 +142,7 @@ func (c *Client) addAgain(ctx context.Context, id task.JobID, kinds []Failure) {
 		if name := publisher.MissingPath(e.Traceback); name != "" && e.Advice == "" && e.Level == 0 {
 			e.Advice = fmt.Sprintf("Tasks see only their inputs. If the program reads %s, add it with --input, or under inputs in the job file.", name)
 		}
-		if e.Level > 0 || spec.HasIndex(0) && spec.Split.Kind != task.SplitTable || e.First >= spec.Count(0) {
+		if e.Level > 0 || spec.Packed() || spec.HasIndex(0) && spec.Split.Kind != task.SplitTable || e.First >= spec.Count(0) {
 			continue
 		}
 		page, err := c.blobs(ctx).Page(spec, e.First)

@@ -35,7 +35,7 @@ type sweepJob struct {
 	view    protocol.JobView
 	spec    *task.JobSpec
 	rows    []table.Row
-	held    []heldResult           // for each row
+	held    []heldResult           // for each task
 	settled uint64                 // all tasks before this index are final
 	tags    map[uint64]task.Digest // identify the pages of results that were read, by their first task
 	errata  uint64                 // the number of corrections that were read
@@ -104,7 +104,7 @@ func (sw *sweep) updateJobs(ctx context.Context) error {
 			return err
 		}
 		sw.Add(rows)
-		sw.jobs = append(sw.jobs, &sweepJob{view: v, spec: spec, rows: rows, held: make([]heldResult, len(rows)), tags: map[uint64]task.Digest{}})
+		sw.jobs = append(sw.jobs, &sweepJob{view: v, spec: spec, rows: rows, held: make([]heldResult, spec.Count(0)), tags: map[uint64]task.Digest{}})
 	}
 	return nil
 }
@@ -162,7 +162,7 @@ func (sw *sweep) updateErrata(ctx context.Context, j *sweepJob) error {
 			return err
 		}
 		for _, e := range page.Errata {
-			if e.Level > 0 || e.Index >= uint64(len(j.rows)) || j.held[e.Index].Outcome == e.Now {
+			if e.Level > 0 || e.Index >= uint64(len(j.held)) || j.held[e.Index].Outcome == e.Now {
 				continue
 			}
 			right, err := sw.client.Source().Results(ctx, e.By.Job, 0, e.By.Task, 1)
@@ -172,11 +172,11 @@ func (sw *sweep) updateErrata(ctx context.Context, j *sweepJob) error {
 			if len(right.Results) != 1 {
 				return fmt.Errorf("the result of task %d was wrong, but the cluster did not send the corrected result; try again", e.Index)
 			}
-			if err := sw.read(ctx, &j.rows[e.Index], e.By.Job, right.Results[0]); err != nil {
+			if err := sw.read(ctx, table.OfTask(j.rows, e.Index), e.By.Job, right.Results[0]); err != nil {
 				return err
 			}
 			j.held[e.Index] = heldResult{e.Now, true}
-			sw.tell(&j.rows[e.Index])
+			sw.tell(table.OfTask(j.rows, e.Index))
 		}
 		if page.Done || page.Next <= from {
 			j.errata = j.view.Errata
@@ -187,7 +187,7 @@ func (sw *sweep) updateErrata(ctx context.Context, j *sweepJob) error {
 }
 
 func (sw *sweep) updateResults(ctx context.Context, j *sweepJob) error {
-	all := uint64(len(j.rows))
+	all := uint64(len(j.held))
 	for j.settled < all && j.held[j.settled].final {
 		j.settled++
 	}
@@ -226,18 +226,23 @@ func (sw *sweep) take(ctx context.Context, j *sweepJob, from uint64, page protoc
 	for i := from; i < page.Next; i++ {
 		r, decided := results[i]
 		now := heldResult{protocol.Outcome{Exit: r.Exit, Output: r.Output}, decided && !r.Provisional}
-		switch row, held := &j.rows[i], &j.held[i]; {
+		switch rows, held := table.OfTask(j.rows, i), &j.held[i]; {
 		case held.final || *held == now:
 		case !decided:
-			*held, *row = now, table.Row{Index: row.Index, Job: row.Job, Task: i, Spec: row.Spec, Parameters: row.Parameters}
+			*held = now
+			for k, row := range rows {
+				rows[k] = table.Row{Index: row.Index, Job: row.Job, Task: i, Call: row.Call, Spec: row.Spec, Identity: row.Identity, Parameters: row.Parameters}
+			}
 		case held.Outcome == now.Outcome:
 			*held = now
-			if row.State == table.Accepted {
-				row.State = table.Final
+			for k := range rows {
+				if rows[k].State == table.Accepted {
+					rows[k].State = table.Final
+				}
 			}
 		default:
 			g.Go(func() error {
-				err := sw.read(ctx, row, row.Job, r)
+				err := sw.read(ctx, rows, j.view.Job, r)
 				if r.Provisional && publisher.Running.Is(j.view.State) && (errors.Is(err, errOtherBytes) || protocol.HasCode(err, protocol.CodeNotFound)) {
 					outdated.Store(true)
 					return nil
@@ -251,8 +256,8 @@ func (sw *sweep) take(ctx context.Context, j *sweepJob, from uint64, page protoc
 		return err
 	}
 	for k, was := range before {
-		if i := from + uint64(k); j.held[i].Outcome != was.Outcome || sw.options.Releases && j.held[i] != was && was.Exit == 0 {
-			sw.tell(&j.rows[i])
+		if i := from + uint64(k); j.held[i].Outcome != was.Outcome || sw.options.Releases && j.held[i] != was && (was.Exit == 0 || j.spec.Packed()) {
+			sw.tell(table.OfTask(j.rows, i))
 		}
 	}
 	j.tags[from] = page.Tag
@@ -262,19 +267,21 @@ func (sw *sweep) take(ctx context.Context, j *sweepJob, from uint64, page protoc
 	return nil
 }
 
-// tell reports a changed row, unless a later job's row hides it.
-func (sw *sweep) tell(row *table.Row) {
-	if shown := sw.Row(row.Index); sw.options.Changed != nil && (shown == row || row.State == table.Waiting) {
-		sw.options.Changed(shown)
+// tell reports changed rows, unless a later job's rows hide them.
+func (sw *sweep) tell(rows []table.Row) {
+	for k := range rows {
+		if shown := sw.Row(rows[k].Index); sw.options.Changed != nil && (shown == &rows[k] || rows[k].State == table.Waiting) {
+			sw.options.Changed(shown)
+		}
 	}
 }
 
-// read puts a result into its row. After an error, the row is unchanged.
-func (sw *sweep) read(ctx context.Context, row *table.Row, job task.JobID, r protocol.ResultView) error {
-	if sw.exitsOnly {
+// read puts a result into its task's rows. After an error, the rows are unchanged.
+func (sw *sweep) read(ctx context.Context, rows []table.Row, job task.JobID, r protocol.ResultView) error {
+	if sw.exitsOnly && !rows[0].Spec.Packed() {
 		r.Files = nil
 	}
-	err := sw.options.Reader.ReadOutputs(row, table.Result{Exit: r.Exit, Why: r.Why, Provisional: r.Provisional}, r.Files, func(k int) (_ io.Reader, err error) {
+	err := sw.options.Reader.ReadTask(rows, table.Result{Exit: r.Exit, Why: r.Why, Provisional: r.Provisional}, r.Files, func(k int) (_ io.Reader, err error) {
 		inline := r.Stdout
 		if r.Files[k].Name == task.OutputStderr {
 			inline = r.Stderr
@@ -286,7 +293,7 @@ func (sw *sweep) read(ctx context.Context, row *table.Row, job task.JobID, r pro
 		return &checkedOutput{body, r.Files[k], hashing.New()}, err
 	})
 	if err != nil {
-		return fmt.Errorf("outputs of task %d: %w", row.Task, err)
+		return fmt.Errorf("outputs of task %d: %w", rows[0].Task, err)
 	}
 	return nil
 }

@@ -89,6 +89,18 @@ func (f *Files) Request(ctx context.Context, t *task.Task) (q sandbox.Request, e
 	return q, nil
 }
 
+func (f *Files) run(ctx context.Context, runner sandbox.Runner, t *task.Task) (sandbox.Outcome, error) {
+	q, err := f.Request(ctx, t)
+	if err != nil {
+		return sandbox.Outcome{}, err
+	}
+	o, err := runner.Run(ctx, q, nil)
+	if err != nil {
+		return o, f.ExplainMemory(t.Program, err)
+	}
+	return o, nil
+}
+
 // Exam lays out a run of the program that checks or compares results. The outputs that it reads must have been added.
 func (f *Files) Exam(ctx context.Context, e task.Exam) (sandbox.Request, error) {
 	t, err := f.plan.Spec.Examine(0, task.Exams{Count: 1}).Task(task.JobID{}, 0, 0, task.EncodeExams([]task.Exam{e}))

@@ -38,6 +38,7 @@ type Job struct {
 	Results [][]*Result // by level and task; nil where there is none yet
 	Reused  uint64      // of them: computed by an earlier run
 	view    protocol.JobView
+	retries []*Job
 }
 
 // openJob prepares a job. If id is zero, the job's ID follows from its specification.
@@ -98,7 +99,6 @@ func (j *Job) Status() publisher.Status {
 
 // Run computes all levels; see Work. The Watcher must not call the job's methods.
 func (j *Job) Run(ctx context.Context, runner sandbox.Runner, cores int, w Watcher) (err error) {
-	defer j.Files.Close()
 	if ctx.Err() != nil { // a job that was cancelled while queued must not lock a shared journal
 		return ctx.Err()
 	}
@@ -106,6 +106,18 @@ func (j *Job) Run(ctx context.Context, runner sandbox.Runner, cores int, w Watch
 	if j.journal, err = openJournal(journals, j.journalName); err != nil {
 		return fmt.Errorf("cannot store results in %s: %w", journals, err)
 	}
+	if err := j.runLevels(ctx, runner, cores, w); err != nil {
+		return err
+	}
+	if err := j.retryLost(ctx, runner, cores, w); err != nil {
+		return err
+	}
+	j.finish()
+	return nil
+}
+
+func (j *Job) runLevels(ctx context.Context, runner sandbox.Runner, cores int, w Watcher) error {
+	defer j.Files.Close()
 	done, total := uint64(0), uint64(len(slices.Concat(j.Results...)))
 	for level := range j.Spec.Levels() {
 		g, running := errgroup.WithContext(ctx)
@@ -133,20 +145,23 @@ func (j *Job) Run(ctx context.Context, runner sandbox.Runner, cores int, w Watch
 				if w.Task == nil {
 					return nil
 				}
-				return w.Task(Progress{j.round, done, total, level, i, r})
+				return w.Task(Progress{j.round, done, total, level, i, r, j})
 			})
 		}
 		if err := g.Wait(); err != nil || ctx.Err() != nil {
 			return cmp.Or(ctx.Err(), err)
 		}
 	}
+	return nil
+}
+
+func (j *Job) finish() {
 	j.mu.Lock()
 	defer j.mu.Unlock()
 	j.view.State, j.view.ResultRoot = string(publisher.Done), rootOf(j.Results[0])
 	if last := len(j.Results) - 1; last > 0 {
 		j.view.ReduceRoot = rootOf(j.Results[last])
 	}
-	return nil
 }
 
 // decide finds the result that a cluster would release for a task.
@@ -172,13 +187,9 @@ func (j *Job) decide(ctx context.Context, runner sandbox.Runner, level uint8, i 
 }
 
 func (j *Job) compute(ctx context.Context, runner sandbox.Runner, t *task.Task) (*Result, error) {
-	q, err := j.Files.Request(ctx, t)
+	o, err := j.Files.run(ctx, runner, t)
 	if err != nil {
 		return nil, err
-	}
-	o, err := runner.Run(ctx, q, nil)
-	if err != nil {
-		return nil, j.Files.ExplainMemory(t.Program, err)
 	}
 	return j.journal.put(t.Key(), &o)
 }

@@ -33,23 +33,48 @@ func (r *Result) view(i uint64) protocol.ResultView {
 // Save writes the results so far into a folder, as if they were fetched. Before Run, it claims the folder.
 func (j *Job) Save(ctx context.Context, dir string) error {
 	_, err := publisher.Fetch(ctx, j.snapshot(), j.ID, dir, publisher.FetchOptions{})
+	for k, retry := range j.Retries() {
+		if err == nil {
+			err = retry.Save(ctx, publisher.RetryDir(dir, k+1))
+		}
+	}
 	return err
 }
 
-// Table returns a row for each task, with the results so far.
+// Table returns a row for each task or call, with the results so far.
 func (j *Job) Table(ctx context.Context, reader table.Reader) (t table.Table, err error) {
-	t.Rows, err = table.Rows(j.ID, &j.Spec, j.Files.Blobs(ctx))
+	if t.Rows, err = j.rows(ctx, reader); err != nil {
+		return t, err
+	}
+	for _, retry := range j.Retries() {
+		rows, err := retry.rows(ctx, reader)
+		if err != nil {
+			return t, err
+		}
+		t.Replace(rows)
+	}
+	return t, nil
+}
+
+func (j *Job) rows(ctx context.Context, reader table.Reader) ([]table.Row, error) {
+	rows, err := table.Rows(j.ID, &j.Spec, j.Files.Blobs(ctx))
 	for i, r := range j.snapshot().results[0] {
 		if err == nil && r != nil {
-			err = cmp.Or(ctx.Err(), r.ReadRow(&t.Rows[i], reader))
+			err = cmp.Or(ctx.Err(), r.readTask(table.OfTask(rows, uint64(i)), reader))
 		}
 	}
-	return t, err
+	return rows, err
 }
+
+func (r *Result) readTask(rows []table.Row, reader table.Reader) error {
+	return reader.ReadTask(rows, table.Result{Exit: r.Exit, Why: r.Why}, r.Outputs, r.open)
+}
+
+func (r *Result) open(k int) (io.Reader, error) { return r.output(k), nil }
 
 // ReadRow puts the result into its task's row.
 func (r *Result) ReadRow(row *table.Row, reader table.Reader) error {
-	return reader.ReadOutputs(row, table.Result{Exit: r.Exit, Why: r.Why}, r.Outputs, func(k int) (io.Reader, error) { return r.output(k), nil })
+	return reader.ReadOutputs(row, table.Result{Exit: r.Exit, Why: r.Why}, r.Outputs, r.open)
 }
 
 // source answers a fetch. A job that is computed once has neither errata nor lots.

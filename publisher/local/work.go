@@ -37,6 +37,8 @@ type Progress struct {
 	Level       uint8
 	Index       uint64
 	Result      *Result
+
+	job *Job // may be one of the Retries
 }
 
 // Options control Open.

@@ -38,7 +38,7 @@ func (t *Table) Add(values []string) {
 	for k, v := range values {
 		t.Columns[k].Width = max(t.Columns[k].Width, uint16(min(len(v), math.MaxUint16)))
 	}
-	if t.Rows%task.RowsPerPage == 0 {
+	if t.Rows%t.RowsPerPage() == 0 {
 		t.pages = append(t.pages, nil)
 	}
 	page := &t.pages[len(t.pages)-1]
@@ -57,6 +57,14 @@ func (t *Table) Seal() {
 	list := task.EncodeIndex(digests)
 	t.Index = task.Sum(list)
 	t.Blobs[t.Index] = list
+}
+
+// Size returns the bytes of all rows.
+func (t *Table) Size() (n int) {
+	for _, page := range t.pages {
+		n += len(page)
+	}
+	return n
 }
 
 // Blob reads one of the Blobs.

@@ -57,7 +57,7 @@ func (r Reader) Read(row *Row, result Result) error {
 	} else if result.Provisional {
 		state = Accepted
 	}
-	row.State, row.Exit, row.Why, row.Stderr, row.Stdout = state, result.Exit, result.Why, stderr.text(), nil
+	row.State, row.Exit, row.Why, row.Stderr, row.Stdout, row.Lost = state, result.Exit, result.Why, stderr.text(), nil, false
 	if r.Stdout {
 		row.Stdout = new(string(stdout.kept))
 	}
@@ -74,7 +74,11 @@ func (r Reader) Read(row *Row, result Result) error {
 // ReadOutputs is Read for a result whose streams are among a task's output files. It calls open with the index of each
 // file that the row needs, reads that file to its end, and closes it if it is an io.Closer. After an error, the row is
 // unchanged.
-func (r Reader) ReadOutputs(row *Row, result Result, files task.OutputList, open func(file int) (io.Reader, error)) (err error) {
+func (r Reader) ReadOutputs(row *Row, result Result, files task.OutputList, open func(file int) (io.Reader, error)) error {
+	return withStreams(result, files, open, func(result Result) error { return r.Read(row, result) })
+}
+
+func withStreams(result Result, files task.OutputList, open func(file int) (io.Reader, error), read func(Result) error) (err error) {
 	for k, f := range files {
 		stream := &result.Stdout
 		if f.Name == task.OutputStderr && result.Exit != 0 {
@@ -89,7 +93,7 @@ func (r Reader) ReadOutputs(row *Row, result Result, files task.OutputList, open
 			defer closer.Close()
 		}
 	}
-	return r.Read(row, result)
+	return read(result)
 }
 
 func (r Reader) parse(row *Row, text string) {

@@ -1,7 +1,6 @@
 package table
 
 import (
-	"cmp"
 	"fmt"
 	"reflect"
 	"slices"
@@ -28,17 +27,17 @@ func (read Blobs) Page(spec *task.JobSpec, i uint64) ([]byte, error) {
 	return read(digest)
 }
 
-// Rows are the tasks of a job with their parameters, all waiting.
+// Rows are the tasks of a job, or the calls of a packed job, with their parameters, all waiting.
 func Rows(job task.JobID, spec *task.JobSpec, blobs Blobs) (rows []Row, err error) {
-	n, names := spec.Count(0), spec.Parameters()
+	n, names := spec.Rows(), spec.Parameters()
 	if n > MaxRows {
 		return nil, fmt.Errorf("job %s has %d tasks, but a table is limited to %d; use sheaf job fetch to download the outputs", job, n, MaxRows)
 	}
-	rows = make([]Row, n)
+	rows = make([]Row, 0, n)
 	var page []byte
-	for i := range n {
-		rows[i] = Row{Index: i, Job: job, Task: i, Spec: spec}
+	for i := range spec.Count(0) {
 		if len(names) == 0 { // the index of lines is not kept for long after its job
+			rows = append(rows, Row{Index: i, Job: job, Task: i, Spec: spec})
 			continue
 		}
 		if i == 0 || spec.PageOf(0, i) != spec.PageOf(0, i-1) {
@@ -46,12 +45,16 @@ func Rows(job task.JobID, spec *task.JobSpec, blobs Blobs) (rows []Row, err erro
 				return nil, fmt.Errorf("parameters of job %s: %w", job, err)
 			}
 		}
-		values, err := spec.Values(i, page)
-		identity, err2 := spec.Identity(i, page)
-		if err = cmp.Or(err, err2); err != nil {
+		calls, err := spec.Calls(i, page)
+		if err != nil {
 			return nil, fmt.Errorf("parameters of job %s: %w", job, err)
 		}
-		rows[i].Parameters, rows[i].Identity = Named(names, values), identity
+		for k, values := range calls {
+			rows = append(rows, Row{
+				Index: uint64(len(rows)), Job: job, Task: i, Call: uint32(k), Spec: spec,
+				Parameters: Named(names, values), Identity: task.IdentityOf(names, values),
+			})
+		}
 	}
 	return rows, nil
 }
@@ -67,11 +70,10 @@ type Sweep struct {
 // A task belongs to the earlier point that has its place in an equal split, or else its Identity. Tasks of one job
 // never share a point: a table may repeat a line, to run it with other seeds.
 func (s *Sweep) Add(rows []Row) {
-	spec := rows[0].Spec
-	places, free := s.match(&spec.Split)
+	places, free := s.match(&rows[0].Spec.Split)
 	for i := range rows {
 		r := &rows[i]
-		index, known := places[spec.Point(r.Task)]
+		index, known := places[r.Point()]
 		if same := free[r.Identity]; !known && len(same) > 0 {
 			index, known, free[r.Identity] = same[0], true, same[1:]
 		}
@@ -88,9 +90,9 @@ func (s *Sweep) match(split *task.Split) (places map[uint64]uint64, others map[t
 	places, others = map[uint64]uint64{}, map[task.Digest][]uint64{}
 	placed := make([]bool, len(s.points))
 	for _, rows := range s.jobs {
-		if spec := rows[0].Spec; reflect.DeepEqual(&spec.Split, split) {
+		if reflect.DeepEqual(rows[0].Spec.Split.Repacked(1), split.Repacked(1)) {
 			for _, r := range rows {
-				places[spec.Point(r.Task)], placed[r.Index] = r.Index, true
+				places[r.Point()], placed[r.Index] = r.Index, true
 			}
 		}
 	}

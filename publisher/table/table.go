@@ -34,17 +34,19 @@ const (
 // String is the state's word in CSV and JSON.
 func (s State) String() string { return [...]string{"waiting", "accepted", "final", "failed"}[s] }
 
-// Row is one task. Reader.Read fills in what follows its parameters.
+// Row is one task, or one call of a packed task. Reader.Read fills in what follows its parameters.
 type Row struct {
 	Index      uint64 // its place in the table
 	Job        task.JobID
 	Task       uint64        // its place in that job
+	Call       uint32        // its place in that task
 	Spec       *task.JobSpec // of that job, set by Rows
 	Identity   task.Digest   // of its parameters, if it has any (task.JobSpec.Identity); set by Rows
 	Parameters Fields
 
 	State   State
 	Exit    task.Exit
+	Lost    bool     // it failed only because its packed task ended early
 	Why     string   // the attempts ran out
 	Values  Fields   // what it printed
 	Lines   []Fields // the same for each line, with Reader.Lines
@@ -89,12 +91,13 @@ func (r Row) MarshalJSON() ([]byte, error) {
 		State      string     `json:"state"`
 		Exit       *task.Exit `json:"exit,omitempty"`
 		Ended      string     `json:"ended,omitempty"`
+		Lost       bool       `json:"lost,omitempty"`
 		Values     Fields     `json:"values"`
 		Lines      []Fields   `json:"lines,omitempty"`
 		Skipped    int        `json:"skipped_lines,omitempty"`
 		Stdout     *string    `json:"stdout,omitempty"`
 		Stderr     string     `json:"stderr,omitempty"`
-	}{r.Index, r.Job, r.Task, r.Parameters, r.State.String(), exit, ended, r.Values, r.Lines, r.Skipped, r.Stdout, r.Stderr})
+	}{r.Index, r.Job, r.Task, r.Parameters, r.State.String(), exit, ended, r.Lost, r.Values, r.Lines, r.Skipped, r.Stdout, r.Stderr})
 }
 
 // Table is the tasks of a job, or of a Sweep, in order.

@@ -47,7 +47,7 @@ func (f ServerFlags) Python(a *terminal.Terminal) cpython.Tools {
 func (f ServerFlags) Plan(a *terminal.Terminal, file *publisher.ChainFile, find publisher.FindJob) (*publisher.ChainPlan, error) {
 	draw, erase := a.ReadingBar()
 	defer erase()
-	return file.PlanWith(a.Context, publisher.PlanOptions{Python: f.Python(a), Find: find, Progress: draw, Warn: func(format string, args ...any) {
+	return file.PlanWith(a.Context, publisher.PlanOptions{Python: f.Python(a), Try: local.TryTask(a.Warn), Find: find, Progress: draw, Warn: func(format string, args ...any) {
 		erase()
 		a.Warn(format, args...)
 	}})

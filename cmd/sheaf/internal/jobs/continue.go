@@ -179,6 +179,7 @@ func (c *extendCommand) given(a *app) (task.Split, table.Blobs, error) {
 type retryCommand struct {
 	Job  string `arg:"" help:"The job's ID or name."`
 	File string `arg:"" optional:"" help:"A new build of the program, or the updated job file."`
+	Lost bool   `help:"Retry only the calls whose packed task ended early."`
 	cli.ScriptFlags
 	continueFlags
 }
@@ -194,6 +195,9 @@ func (c *retryCommand) Run(a *app) error {
 	var plans []*publisher.Plan
 	certain := false // some task would certainly fail again
 	for i, rows := range sw.Failed {
+		if c.Lost {
+			rows = table.Table{Rows: rows}.Lost()
+		}
 		if len(rows) == 0 {
 			continue
 		}
@@ -202,7 +206,7 @@ func (c *retryCommand) Run(a *app) error {
 			return err
 		}
 		plans = append(plans, plan.Retry(rows)...)
-		certain = certain || slices.ContainsFunc(rows, func(r table.Row) bool { return r.Exit != task.ExitFailed })
+		certain = certain || slices.ContainsFunc(rows, func(r table.Row) bool { return r.Exit != task.ExitFailed && !r.Lost })
 	}
 	if len(plans) == 0 {
 		a.Say("There are no failed tasks left to retry. Nothing was submitted.")

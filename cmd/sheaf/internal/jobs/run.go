@@ -122,10 +122,9 @@ func (r *localRun) compute(work local.Work, what string, cores int) error {
 			if inChain || p.Level > 0 {
 				return nil
 			}
-			row := &r.tasks.Rows[p.Index]
-			err := p.Result.ReadRow(row, r.Reader)
-			if err == nil {
-				r.row(row)
+			rows, err := p.ReadRows(r.tasks, r.Reader)
+			if err == nil && !rows[0].Lost { // lost calls are repeated
+				r.rows(table.Table{Rows: rows})
 			}
 			return err
 		},
@@ -141,7 +140,7 @@ func (r *localRun) compute(work local.Work, what string, cores int) error {
 func (r *localRun) job(job *local.Job) (err error) {
 	ctx, tasks := r.a.Context, int(job.Spec.Count(0))
 	if r.Out != "" {
-		if t, m, err := publisher.ReadTable(r.Out, r.Reader); err == nil && m.Job == job.ID && m.Complete() {
+		if t, m, err := publisher.ReadTable(r.Out, r.Reader); err == nil && m.Job == job.ID && m.Complete() && t.Lost() == nil {
 			r.say("%s already contains all results of this job.", r.Out)
 			r.rows(t)
 			r.failed = t.Count(table.Failed) > 0
@@ -207,7 +206,7 @@ func (r *localRun) tell(job *local.Job) {
 		for i, result := range results {
 			r.files = r.files || r.Out == "" && slices.ContainsFunc(result.Outputs, isFile)
 			var row table.Row
-			if result.Exit == 0 || r.failed || result.ReadRow(&row, r.Reader) != nil {
+			if result.Exit == 0 || r.failed || job.Spec.Packed() || result.ReadRow(&row, r.Reader) != nil {
 				continue
 			}
 			name := fmt.Sprintf("Task %d", i)
@@ -224,6 +223,7 @@ func (r *localRun) tell(job *local.Job) {
 			}
 		}
 	}
+	r.failed = r.failed || r.tasks.Count(table.Failed) > 0
 	if last := len(job.Results) - 1; last > 0 && job.Results[last][0].Exit == 0 {
 		const most = 4 << 10
 		if b, _ := io.ReadAll(io.LimitReader(job.Results[last][0].Open(task.OutputStdout), most+1)); len(b) > 0 {

@@ -78,6 +78,9 @@ func showJob(a *app, j protocol.JobView, spec *task.JobSpec) {
 		a.Say("  compare      if outputs are not bit-identical, program %s decides whether they match", j.Compare.Short())
 	}
 	showWishes(a, spec, j.Submitted)
+	if j.Calls > 0 && spec != nil {
+		a.Say("  calls        %d, up to %d in each task", j.Calls, spec.PerTask())
+	}
 	for _, l := range j.Levels {
 		name := terminal.LevelName(l.Level)
 		text := fmt.Sprintf("%d of %d final, %d started", l.Released, l.Tasks, l.Begun)

@@ -26,6 +26,7 @@ type submitCommand struct {
 
 // submission is what the commands that start a job print with --json.
 type submission struct {
+	Calls     uint64     `json:"calls,omitempty"` // of a packed job
 	Continues task.JobID `json:"continues,omitzero"`
 	Job       task.JobID `json:"job,omitzero"` // missing, with name and project, if there was nothing to submit
 	Name      *string    `json:"name,omitempty"`
@@ -112,6 +113,9 @@ func (c *submitCommand) submit(a *app, p *tablePrinter) (s *cli.Session, id task
 	}
 	result, what := submission{Job: id, Name: &plan.Chain.Name, Project: plan.Project, Tasks: plan.MaxTasks()}, chainText(&plan.Chain)
 	if job := plan.Job(); job != nil {
+		if job.Spec.Packed() {
+			result.Calls = job.Spec.Rows()
+		}
 		what += ", each " + cli.CheckText(job.Spec.Check.Replicate, job.Spec.Check.Bound, job.Spec.Prove != nil)
 	} else {
 		result.Steps = len(plan.Chain.Steps)

@@ -1,0 +1,55 @@
+package publisher
+
+import (
+	"context"
+	"fmt"
+	"path"
+	"path/filepath"
+	"strconv"
+
+	"github.com/sheafgrid/sheaf/internal/fsutil"
+	"github.com/sheafgrid/sheaf/publisher/table"
+	"github.com/sheafgrid/sheaf/task"
+)
+
+// retriesName is where a local run of a packed job keeps the jobs that repeated its lost calls.
+const retriesName = "retries"
+
+// RetryDir returns the directory of the nth such job, counting from 1.
+func RetryDir(dir string, n int) string { return filepath.Join(dir, retriesName, strconv.Itoa(n)) }
+
+// retryDirs lists those directories. Only the first job of a sweep has any.
+func retryDirs(dir string, spec *task.JobSpec) (dirs []string) {
+	for spec != nil && spec.Packed() && spec.Continues.IsZero() && fsutil.IsDir(RetryDir(dir, len(dirs)+1)) {
+		dirs = append(dirs, RetryDir(dir, len(dirs)+1))
+	}
+	return dirs
+}
+
+// readRetry returns the rows of a job that repeated some calls of the job in m.
+func readRetry(dir string, m *Manifest, reader table.Reader) ([]table.Row, error) {
+	t, retry, err := readJobTable(dir, reader)
+	if err != nil {
+		return nil, err
+	}
+	split, want := retry.Spec.Split.Table, m.Spec.Split.Table
+	if retry.Spec.Continues != m.Job || m.Job.IsZero() || m.Spec.Only > 0 || split == nil || want == nil || split.Index != want.Index || split.Rows != want.Rows {
+		return nil, fmt.Errorf("%s has the results of an unrelated job", dir)
+	}
+	return t.Rows, nil
+}
+
+// retries verifies the jobs that repeated lost calls.
+func (v *verifier) retries(ctx context.Context, m *Manifest, spec *task.JobSpec, expected map[string]bool) error {
+	for k, dir := range retryDirs(v.root.Name(), spec) {
+		expected[retriesName] = true
+		_, err := readRetry(dir, m, table.Reader{})
+		if err == nil {
+			_, err = Verify(ctx, dir, VerifyOptions{})
+		}
+		if err != nil {
+			v.report.add(path.Join(retriesName, strconv.Itoa(k+1)), "%v", err)
+		}
+	}
+	return ctx.Err()
+}

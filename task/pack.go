@@ -1,0 +1,141 @@
+package task
+
+import (
+	"bytes"
+	"fmt"
+	"strings"
+)
+
+// A packed job gives each task several consecutive rows of its table, and the program makes one call for each row. The
+// placeholders in a task's arguments are left as they are, for the program to fill in. docs/build/formats.md describes
+// what the program must print.
+const (
+	MaxPerTask   = 1 << 16                   // rows of one task, and of one page
+	MaxPageBytes = RowsPerPage * MaxRowBytes // of the values in a page of a table
+	MaxPages     = MaxRows / RowsPerPage     // of a table
+
+	CallsInput = "sheaf-calls.tsv" // the input with a packed task's rows
+	CallsDir   = "sheaf-calls/"    // has a directory for each call that wrote files, named after its row
+)
+
+// Packed reports whether tasks make several calls each.
+func (s *JobSpec) Packed() bool { return s.PerTask() > 1 }
+
+// PerTask returns how many rows of parameters each task of level 0 computes. The last task may have fewer.
+func (s *JobSpec) PerTask() uint64 {
+	if s.Split.Kind != SplitTable || s.Split.Table == nil {
+		return 1
+	}
+	return s.Split.Table.perTask()
+}
+
+// Rows returns how many rows of parameters the job computes. Unless the job is packed, that is Count(0).
+func (s *JobSpec) Rows() uint64 {
+	tasks := s.Count(0)
+	if !s.Packed() {
+		return tasks
+	}
+	size := s.PerTask()
+	return (tasks-1)*size + min(size, s.Split.Table.Rows-s.Point(tasks-1)*size)
+}
+
+// Calls is like Values, but returns the values of every row that task i computes.
+func (s *JobSpec) Calls(i uint64, page []byte) (rows [][]string, err error) {
+	if !s.Packed() {
+		values, err := s.Values(i, page)
+		return [][]string{values}, err
+	}
+	from, to, err := s.Split.Table.span(s.Point(i), page)
+	for line := range bytes.Lines(page[from:to]) {
+		values, err := s.Split.Table.decodeRow(line)
+		if err != nil {
+			return nil, err
+		}
+		rows = append(rows, values)
+	}
+	return rows, err
+}
+
+// Repacked returns a table's split with another number of rows in each task, which must divide the number in a page.
+// Other splits are returned unchanged.
+func (s *Split) Repacked(perTask uint64) Split {
+	split := *s
+	if s.Kind == SplitTable {
+		split.Table = new(*s.Table)
+		split.Table.PerTask = uint32(perTask)
+		if perTask == 1 {
+			split.Table.PerTask = 0
+		}
+	}
+	return split
+}
+
+// RowWidth returns an upper bound on the bytes of the values in one row of parameters.
+func (s *JobSpec) RowWidth() (width int) {
+	for _, p := range s.Split.placeholders() {
+		width += p.width
+	}
+	return width
+}
+
+func (t *Table) perTask() uint64 { return max(1, uint64(t.PerTask)) }
+
+// RowsPerPage returns how many rows each page of the index has, except for the last.
+func (t *Table) RowsPerPage() uint64 {
+	if t.PerPage == 0 {
+		return RowsPerPage
+	}
+	return uint64(t.PerPage)
+}
+
+// span finds the rows of a point in their page.
+func (t *Table) span(point uint64, page []byte) (from, to int, err error) {
+	first := point * t.perTask()
+	skip := first % t.RowsPerPage()
+	for row := range skip + min(t.perTask(), t.Rows-first) {
+		if row == skip {
+			from = to
+		}
+		end := bytes.IndexByte(page[to:], '\n')
+		if end < 0 {
+			return 0, 0, fmt.Errorf("%w: the page ends before row %d", ErrBadIndex, first-skip+row)
+		}
+		to += end + 1
+	}
+	return from, to, nil
+}
+
+// addCalls gives a packed task its rows, and a last argument with the number of the first row and the columns' names.
+func (s *JobSpec) addCalls(t *Task, point uint64, page []byte) error {
+	from, to, err := s.Split.Table.span(point, page)
+	t.Inputs = append(t.Inputs, InputRange{Path: CallsInput, Blob: Sum(page), Offset: int64(from), Length: int64(to - from), Digest: Sum(page[from:to])})
+	t.Args = append(t.Args, s.callsArg(point*s.PerTask()))
+	return err
+}
+
+func (s *JobSpec) callsArg(first uint64) string {
+	return fmt.Sprintf("--calls=%d,%s", first, strings.Join(s.Parameters(), ","))
+}
+
+// validatePages checks the sizes of tasks and pages, for rows of up to width bytes.
+func (t *Table) validatePages(width int) error {
+	switch page := t.RowsPerPage(); {
+	case t.PerTask == 1 || page%t.perTask() != 0:
+		return refuse("split.table: pages of %d rows cannot be packed into tasks of %d", page, t.PerTask)
+	case page > MaxPerTask || page*uint64(width) > MaxPageBytes || t.Rows > page*MaxPages:
+		return refuse("split.table: pages of %d rows are too large, or too many", page)
+	}
+	return nil
+}
+
+func (s *JobSpec) validatePacking() error {
+	switch {
+	case !s.Packed():
+		return nil
+	case s.Reduce != nil || s.Prove != nil || s.Compare != nil || s.Collect == CollectConcat:
+		return refuse("chunksize: cannot be combined with reduce, check.proof, compare or collect: concat, which need one result per task")
+	case len(s.Args) >= MaxArgs || len(strings.Join(s.Args, ""))+len(s.callsArg(MaxRows)) > MaxArgBytes:
+		return refuse("chunksize: the arguments leave no room for the list of columns")
+	}
+	return nil
+}
