@@ -15,7 +15,7 @@ from . import _task
 from ._errors import Error
 from ._followed import Followed
 from ._futures import Batches, calls_of
-from ._job import Job, Program, anchored
+from ._job import Job, Program, accepts, anchored, reuses
 from ._parameters import axis, listed, records
 from ._program import call
 from ._rounds import Run
@@ -95,22 +95,27 @@ class Cluster(Executor):
         self, program: Callable[..., T], first: Iterable[Any], /, *more: Iterable[Any], **kwargs: Any
     ) -> Iterator[T]: ...
     def map(self, program: Any, /, *iterables: Iterable[Any], **parameters: Any) -> Table | Iterator[Any]:
-        """Starts a task for each combination of the parameters, and returns their Table at once.
+        """Starts a call for each combination of the parameters, and returns their Table at once.
 
         The program is a function, or the path of a script or .wasm file. A function receives the parameters as
         keyword arguments; other programs receive them on the command line. A number, string or dictionary is passed
         unchanged to every task. If a parameter is a Table or a Run, the cluster waits for it to finish, and the
         function receives its `results()` or `result()`.
 
-        With positional iterables, this is `Executor.map`: it yields the results in order, and takes `timeout` and
-        `chunksize`. Other keywords are passed unchanged to each call.
+        With positional iterables, this is `Executor.map`: it yields the results in order, and takes `timeout`. Other
+        keywords are passed unchanged to each call.
+
+        Short calls are packed into tasks automatically. `chunksize` sets the number of calls in a task, unless the
+        function has a parameter of that name.
         """
         self._check_open()
         if iterables:
             lazy = any(isinstance(iterable, Iterator) for iterable in iterables)
             return self._map_in_order(program, listed(zip(*iterables)) if lazy else list(zip(*iterables)), parameters)
+        chunksize = None if accepts(program, "chunksize") else parameters.pop("chunksize", None)
         axes, earlier = _sorted_out(parameters)
         job = Job(program, axes, grid=True, earlier=earlier)
+        job.set_chunksize(chunksize)
         job.add(axes)
         self._give(job, earlier)
         return self._start(job)
@@ -151,7 +156,9 @@ class Cluster(Executor):
                 job.carry(name, value)
             elif not self._server or value._server[:1] != self._server[:1]:
                 job.carry(name, self._outcome(value))
-            elif isinstance(value, Table) and len(value) > MAX_LINKED:
+            elif isinstance(value, Table) and value._shared and (self._options.get("partial") or value._retried):
+                job.carry(name, self._outcome(value))  # the cluster would leave out a failed call's whole task
+            elif isinstance(value, Table) and (value._shared or len(value)) > MAX_LINKED:
                 raise ValueError(
                     f"{value.name} has {len(value):,} tasks, but a job can read at most {MAX_LINKED:,} results; "
                     "use fewer, larger tasks, or wait for them here and pass [table.results()]"
@@ -165,20 +172,22 @@ class Cluster(Executor):
         return [row.result() for row in earlier.rows() if row.ok] if self._options.get("partial") else earlier.results()
 
     def _map_in_order(self, function: Callable[..., T], args: list[Any], kwargs: dict[str, Any]) -> Iterator[T]:
-        kwargs.pop("chunksize", None)
+        chunksize = kwargs.pop("chunksize", None)
         timeout = kwargs.pop("timeout", None)
         deadline = None if timeout is None else time.monotonic() + timeout
         if not args:
             return iter(())
         job = calls_of(function)
         job.add_calls(function, args, kwargs)
+        job.set_chunksize(chunksize)
         return self._start(job)._in_order(deadline)
 
-    def map_rows(self, program: Program, rows: Any, /) -> Table:
-        """Like `map`, with a task for each row of a DataFrame, or for each dictionary in a list."""
+    def map_rows(self, program: Program, rows: Any, /, *, chunksize: int | None = None) -> Table:
+        """Like `map`, with a call for each row of a DataFrame, or for each dictionary in a list."""
         self._check_open()
         rows = records(rows)
         job = Job(program, rows[0], grid=False)
+        job.set_chunksize(chunksize)
         job.add({name: [row[name] for row in rows] for name in rows[0]})
         return self._start(job)
 
@@ -201,7 +210,9 @@ class Cluster(Executor):
         if chain and (most := chain["steps"][-1].get("max_rounds")):
             return Run(id, view["name"], most, ["job", "watch", id], self._server, None, quiet)
         tasks = 0 if chain else view["levels"][0]["tasks"]
-        return Table(id, view["name"], tasks, ["job", "table", id], self._server, None, quiet)
+        table = Table(id, view["name"], view.get("calls", tasks), ["job", "table", id], self._server, None, quiet)
+        table._shared = tasks if "calls" in view else 0
+        return table
 
     def shutdown(self, wait: bool = True, *, cancel_futures: bool = False) -> None:
         """Stops accepting new work, and waits for running jobs to finish."""
@@ -221,7 +232,7 @@ class Cluster(Executor):
     def _seed(self, job: Job, batch: bool) -> Any:
         """Returns a new seed for each job, unless the user chose one or a repeated call must find its earlier results."""
         seed = self._options.get("seed", 0)
-        if isinstance(job, RoundsJob) or self._options.get("reuse") not in (None, False, "no"):
+        if isinstance(job, RoundsJob) or reuses(self._options):
             return seed
         if not self._options.keys() & {"seed", "out"}:
             return next(_job_numbers)
@@ -235,7 +246,8 @@ class Cluster(Executor):
         shown, id = keys.pop("progress", True), keys.pop("out", str(job.folder / "results"))
         file = job.write(keys)
         if self._server:
-            id = call("job", "submit", file, "--yes", *self._server)["job"]
+            submitted = call("job", "submit", file, "--yes", *self._server)
+            id, job.shared = submitted["job"], submitted["tasks"] if "calls" in submitted else 0
             command = ["job", "table", id]
         else:
             command = ["job", "run", file, "--out", id, *([f"--cores={self._cores}"] if self._cores else [])]

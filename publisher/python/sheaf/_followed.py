@@ -10,7 +10,7 @@ import sys
 import tempfile
 import threading
 import time
-from collections.abc import Callable, Mapping, Sequence
+from collections.abc import Callable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, field
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
@@ -53,6 +53,7 @@ class Followed(abc.ABC):
         self._progress = None if quiet else Progress()
         self._changed = threading.Condition()  # guards what follows, and the rows or rounds
         self._ended = False
+        self._retried: list[str] = []  # the latest jobs that repeat lost calls
         self._error: Error | None = None
         self._command = Command(*command, *server)
         threading.Thread(target=self._follow, daemon=True).start()
@@ -69,10 +70,13 @@ class Followed(abc.ABC):
     def _classes(self) -> dict[str, type]:
         return self._job.luggage.classes if self._job else {}
 
+    def _lines(self) -> Iterator[dict[str, Any]]:
+        return iter(self._command)
+
     def _follow(self) -> None:
         line: dict[str, Any] = {}
         try:
-            for line in self._command:
+            for line in self._lines():
                 self._read(line)
         except Exception as error:  # noqa: BLE001 - it is raised where somebody waits
             if self.state == "running":  # later, it only says that tasks failed
@@ -123,7 +127,8 @@ class Followed(abc.ABC):
     def cancel(self) -> None:
         """Cancels the job. Results received so far are kept."""
         if self._server:
-            call("job", "cancel", self.id, *self._server)
+            for id in self._retried or [self.id]:
+                call("job", "cancel", id, *self._server)
         elif self.state == "running":
             self.state = "cancelled"
             self._command.stop()

@@ -8,6 +8,7 @@ import inspect
 import itertools
 import json
 import math
+import operator
 import os
 import re
 import shutil
@@ -26,7 +27,7 @@ Program = Union[Callable[..., Any], str, "os.PathLike[str]"]
 
 MAIN = "import sheaf._task\n\n\ndef steps():\n    yield from sheaf._task.{}()\n"
 INIT = b"from ._task import enough, report\n"  # of this package in the sandbox
-IN_SANDBOX = ("_rebuild.py", "_task.py", "_values.py")
+IN_SANDBOX = ("_ambient.py", "_inert.py", "_packed.py", "_rebuild.py", "_task.py", "_values.py")
 MAX_AXES, MAX_AXIS, MAX_GRID_BYTES = 16, 4096, 64 << 10  # of a grid in a job file
 
 
@@ -43,6 +44,8 @@ class Job:
         self._paths = dict.fromkeys(earlier, "")  # where tasks find those parameters
         self._carried: list[str] = []
         self._dtypes: dict[str, str] = {}  # of the parameters that are numpy's numbers
+        self.shared = 0  # the number of tasks, once a cluster has the job with its calls packed
+        self._chunksize: dict[str, int] = {}
         self.inputs: list[str] = []  # the user's files that the job reads
         if not self.values and not self._paths:
             raise TypeError("no parameters given; pass at least one, as in map(simulate, seed=range(100))")
@@ -63,6 +66,12 @@ class Job:
 
     def _check(self, function: Callable[..., Any]) -> None:
         check_call(function, (), [*self.values, *self._paths])
+
+    def set_chunksize(self, size: int | None) -> None:
+        if size is not None:
+            if operator.index(size) < 1:
+                raise ValueError("chunksize must be at least 1")
+            self._chunksize = {"chunksize": int(size)}
 
     def link(self, name: str, id: str, inside: str, classes: Mapping[str, type]) -> None:
         """Gives a parameter the result of a job in the same cluster: a file inside of it, or with "" all tasks'."""
@@ -156,20 +165,36 @@ class Job:
 
     def _keys(self, options: Mapping[str, Any]) -> dict[str, Any]:
         args = [f"{{{self.column(name)}}}" for name in self.values]
-        keys = {"name": self.name, "program": self._file, "args": args, **options, "split": self._split()}
+        keys = {
+            "name": self.name,
+            "program": self._file,
+            "args": args,
+            **options,
+            **self._chunksize,
+            "split": self._split(),
+        }
         if self._function:
             keys["program"] = self._save("__main__.py", MAIN.format("run").encode())
             keys["args"] = [self._function, *(f"{name}={arg}" for name, arg in zip(self.values, args))]
             keys["args"] += [f"--dtype-{name}={dtype}" for name, dtype in self._dtypes.items()]
             keys["args"] += self._given(self._paths)
+            self._pack(keys)
             pickles = self._save(_task.PICKLES, self.luggage.pickles())
             keys["inputs"] = [*keys.get("inputs", ()), pickles, *self._carried]
             keys["packages"] = [*keys.get("packages", ()), *self._packages()]
+        elif "chunksize" in keys:
+            raise TypeError("chunksize applies only to functions; each run of a script or program is a task")
         if self.after:
             keys["after"] = self.after
         else:
             keys.pop("partial", None)  # it is refused where there is nothing to wait for
         return keys
+
+    def _pack(self, keys: dict[str, Any]) -> None:
+        """Lets calls share tasks. Their random numbers then cannot come from the task's seed."""
+        keys["args"] += [f"--seed={keys['seed']}", "--libraries=" + ",".join(sorted(self.luggage.modules.installed))]
+        keys["args"] += [] if reuses(keys) else ["--row={index}"]
+        keys.setdefault("chunksize", "auto")
 
     def _given(self, names: Iterable[str]) -> list[str]:
         """The arguments that name results, and the classes that those may be instances of."""
@@ -211,6 +236,18 @@ class Job:
         (self.folder / name).parent.mkdir(parents=True, exist_ok=True)
         (self.folder / name).write_bytes(content)
         return name
+
+
+def reuses(options: Mapping[str, Any]) -> bool:
+    return str(options.get("reuse")).lower() in ("true", "yes", "on", "1")
+
+
+def accepts(program: Program, name: str) -> bool:
+    """Reports whether a program can take a parameter of that name."""
+    try:
+        return not callable(program) or bool(inspect.signature(program).bind_partial(**{name: None}))
+    except (TypeError, ValueError):
+        return False
 
 
 def check_call(function: Callable[..., Any], leading: Sequence[str], names: Sequence[str]) -> None:

@@ -54,7 +54,7 @@ class Luggage:
     def add(self, name: str, value: Any, uses: int = 1) -> str:
         """Packs a value for `uses` tasks, and returns the text by which `_task.load` finds it."""
         text = _values.spell(value)
-        if text is not None and not isinstance(value, (str, tuple, list, dict)):
+        if text is not None and (not isinstance(value, (str, tuple, list, dict)) or _values.NUMBERS.fullmatch(text)):
             self.contents[name] = value
             return text
         pickler = self._pack(name, value)

@@ -22,6 +22,7 @@ _filled: set[type] = set()
 _modules: dict[str | int, types.ModuleType] = {}
 
 classes: dict[str, type] = {}  # by the names under which the sender knows them
+generators: list[Any] = []  # that need a new seed for each call
 sources: list[Source] = []  # for tracebacks
 
 
@@ -186,6 +187,11 @@ def cached(f: Any, options: dict[str, Any], number: int) -> Any:
 
 def seed_sequence(state: dict[str, Any]) -> Any:
     return import_module("numpy.random").SeedSequence(**state)
+
+
+def unseeded(kind: type) -> Any:
+    generators.append(kind())
+    return generators[-1]
 
 
 def bit_generator(state: dict[str, Any], seeds: Any) -> Any:

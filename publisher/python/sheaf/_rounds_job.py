@@ -42,6 +42,9 @@ class RoundsJob(Job):
     def _check(self, function: Callable[..., Any]) -> None:
         """Both functions are checked before either is packed."""
 
+    def _pack(self, keys: dict[str, Any]) -> None:
+        """Each call of a round is a task, with the seed that the cluster derives for that round."""
+
     def _keys(self, options: Mapping[str, Any]) -> dict[str, Any]:
         if self.tasks > MAX_TASKS:
             raise ValueError(f"a round is limited to {MAX_TASKS:,} tasks, got {self.tasks:,}; use fewer, larger tasks")

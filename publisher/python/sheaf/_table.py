@@ -12,12 +12,14 @@ from typing import Any, overload
 
 from . import _values
 from ._columns import columns_of, data_frame, write_csv
-from ._errors import warn
+from ._errors import Error, warn
 from ._followed import Followed, Plot
 from ._job import Job
+from ._program import Command
 from ._row import Row, printable, report_losses
 
 SHOWN = 10  # rows, where a table is printed
+MAX_RETRIES = 8  # of lost calls; three are enough to give each call a task of its own
 
 
 class Table(Followed):
@@ -36,12 +38,39 @@ class Table(Followed):
         quiet: bool,
     ) -> None:
         self._tasks = tasks
+        self._shared = job.shared if job else 0
         self._warned = False
         self._renamed: set[str] = set()  # the results whose new title has been reported
         self._rows: dict[int, Row] = {}
         self._arrived: list[int] = []
         self._counts: collections.Counter[str] = collections.Counter()
         super().__init__(id, name, [*command, "--follow", "--stdout"], server, job, quiet)
+
+    def _lines(self) -> Iterator[dict[str, Any]]:
+        """Holds back the calls whose task ended early, and has the cluster repeat them in smaller tasks."""
+        for left in reversed(range(MAX_RETRIES)):
+            lost = {}
+            for line in self._command:
+                if line.get("lost"):
+                    lost[line["index"]] = line
+                elif "index" in line or "tasks" not in line:
+                    lost.pop(line.get("index"), None)
+                    yield line
+                elif not (lost and left and line["state"] == "done" and self._retry()):
+                    yield from (*lost.values(), line)
+                    lost.clear()
+            if not lost:
+                return
+            self._command = Command("job", "table", self.id, "--follow", "--stdout", *self._server)
+
+    def _retry(self) -> bool:
+        try:
+            answers = Command("job", "retry", self.id, "--lost", "--yes", *self._server) if self._server else ()
+            self._retried = [answer["job"] for answer in answers if "job" in answer]
+        except Error as error:
+            warn(f"some calls shared a task that ended early, and cannot be repeated: {error}")
+            return False
+        return bool(self._server)  # without a new job, another process has just repeated them
 
     def _read(self, line: dict[str, Any]) -> None:
         if "index" in line:
@@ -80,6 +109,9 @@ class Table(Followed):
         return text, done, self._tasks
 
     def _at(self, index: int, deadline: float | None = None) -> Row:
+        row = self._rows.get(index)
+        if row is not None and row.state != "waiting":
+            return row
         self._wait_for(lambda: index in self._rows and self._rows[index].state != "waiting", deadline)
         return self._rows[index] if index in self._rows else self._row({"index": index, "state": "waiting"})
 

@@ -5,8 +5,9 @@ from __future__ import annotations
 import json
 import os
 import pickle
+import re
 import sys
-from collections.abc import Callable, Iterator, Mapping
+from collections.abc import Container, Generator, Iterator, Mapping
 from importlib import import_module
 from types import GeneratorType
 from typing import Any
@@ -17,6 +18,9 @@ INPUTS = "/in/"
 PICKLES = "sheaf-values.pickle"
 RESULTS = "/in/results/"
 STATE = "out/state"  # of a round's result
+FUNCTION = "="  # its name among the parameters, which cannot have that name
+END_OF_CALL = r"\n# call \d+: exit 0\n"  # in the output of a packed task
+MAX_EXIT = 63
 MAX_REPORT = 256  # bytes of the line that the cluster takes for a point on the curve
 
 _reported: dict[str, Any] = {}
@@ -45,7 +49,7 @@ def load(text: str, classes: Mapping[str, type]) -> Any:
     A path is a file with one result, or the folder of a job's results.
     """
     if text.startswith(INPUTS):
-        return _results(text, classes) if text.endswith("/") else _result(text, classes)
+        return _results(text, classes) if text.endswith("/") else _values.loads(_read(text), classes)
     if not text.startswith("<"):
         return _values.parse(text)
     return _unpickle(int(text[:-1].rpartition(" ")[2]))
@@ -70,96 +74,151 @@ def _unpickle(offset: int) -> Any:
         return unpickler.load()
 
 
-def _parameters(texts: Mapping[str, str], options: Mapping[str, str], classes: Mapping[str, type]) -> dict[str, Any]:
-    values = {name: load(text, classes) for name, text in texts.items()}
-    for name, value in values.items():
-        if f"dtype-{name}" in options:
-            values[name] = import_module("numpy").dtype(options[f"dtype-{name}"]).type(value)
-    return values
-
-
 def apply(function: Any, args: tuple[Any, ...], kwargs: dict[str, Any]) -> Any:
     return function(*args, **kwargs)
 
 
-def _result(path: str, classes: Mapping[str, type]) -> Any:
+def _read(path: str) -> str:
     with open(path, encoding="utf-8", errors="replace") as file:
         printed = file.read()
     if _values.HEADER not in printed:
         sys.exit(f"{path} is not what a Python function returned; pass that job's results() instead of the job")
-    return _values.loads(printed, classes)
+    return printed
 
 
 def _results(folder: str, classes: Mapping[str, type]) -> list[Any]:
     tasks = [f"{name}/" for name in sorted(os.listdir(folder)) if len(name) == 10 and name.isdigit()]
-    return [_result(f"{folder}{task}stdout", classes) for task in tasks or [""]]
-
-
-def _state(start: str, classes: Mapping[str, type]) -> Any:
-    previous = f"{RESULTS}previous/{STATE}"
-    return load(previous if os.path.exists(previous) else start, classes)
+    calls = (text for task in tasks or [""] for text in re.split(END_OF_CALL, _read(f"{folder}{task}stdout")))
+    return [_values.loads(printed, classes) for printed in calls if printed]
 
 
 def run() -> Iterator[Any]:
-    """A task. In rounds, its function gets the state first."""
-
-    def leading(options: dict[str, str], classes: Mapping[str, type]) -> list[Any]:
-        return [_state(options["start"], classes)] if "start" in options else []
-
-    return _call(leading, lambda result: _values.dumps(result, _rebuild.classes), describe_errors=True)
+    """A task, which makes one call or several."""
+    call = Call()
+    if "calls" in call.options:
+        yield from import_module("._packed", __package__).run(call)
+    elif code := (yield from call.make()):
+        sys.exit(code)
 
 
 def combine() -> Iterator[Any]:
-    """The reduction of a round. It leaves the next state in a file, and prints the point on the curve."""
+    """The reduction of a round."""
+    if code := (yield from _Combination().make()):
+        sys.exit(code)
 
-    def leading(options: dict[str, str], classes: Mapping[str, type]) -> list[Any]:
-        if sum(name.isdigit() for name in os.listdir("/in")) < int(options["tasks"]):
+
+class Call:
+    """The call in a task's arguments: the function, then NAME=VALUE and --OPTION=VALUE."""
+
+    def __init__(self) -> None:
+        self._stdout, sys.stdout = sys.stdout, sys.stderr  # what the function prints is no part of its result
+        self._texts = {FUNCTION: sys.argv[1], **dict(arg.split("=", 1) for arg in sys.argv[2:])}
+        self.options = {name[2:]: self._texts.pop(name) for name in list(self._texts) if name.startswith("--")}
+        del sys.argv[1:]
+        self._shared: dict[str, Any] = {}
+        self._classes: Mapping[str, type] = {}
+        self._failure: BaseException | None = None  # of preload
+        self._ambient: Any = None
+        if "seed" in self.options and "_rewind" in sys.builtin_module_names:  # older runtimes lack it
+            libraries = self.options["libraries"].split(",")
+            self._ambient = import_module("._ambient", __package__).Ambient(self.options["seed"], libraries)
+        self._open = {text[1:-1]: name for name, text in self._texts.items() if text.startswith("{")}
+
+    def fill(self, row: Mapping[str, str], number: int) -> None:
+        """Replaces the placeholders in the arguments of a packed task."""
+        for column, name in self._open.items():
+            self._texts[name] = row[column]
+        if "row" in self.options:
+            self.options["row"] = str(number)
+
+    def preload(self, shared: Mapping[str, str]) -> list[Any]:
+        """Loads what all calls of a packed task share, and returns it."""
+        for column, text in shared.items():
+            self._texts[self._open.pop(column)] = text
+        try:
+            self._shared = self._load(without=self._open.values())
+        except (Exception, SystemExit) as error:  # noqa: BLE001 - it is the result of every call
+            self._failure = error
+        return [*self._shared.values(), self._failure]
+
+    def imported(self) -> list[str]:
+        return self._ambient.imported if self._ambient else []
+
+    def _load(self, without: Container[str]) -> dict[str, Any]:
+        values = {}
+        for name, text in self._texts.items():
+            if name not in without:
+                values[name] = load(text, self._classes)
+                if f"dtype-{name}" in self.options:
+                    values[name] = import_module("numpy").dtype(self.options[f"dtype-{name}"]).type(values[name])
+                if name == FUNCTION and "classes" in self.options:
+                    self._classes = load(self.options["classes"], {})
+        return values
+
+    def _leading(self) -> list[Any]:
+        """Returns the positional arguments. In rounds, the function gets the state first."""
+        if "start" not in self.options:
+            return []
+        previous = f"{RESULTS}previous/{STATE}"
+        return [load(previous if os.path.exists(previous) else self.options["start"], self._classes)]
+
+    def _returned(self, result: Any) -> str:
+        return _values.dumps(result, _rebuild.classes)
+
+    def _raised(self, error: BaseException) -> str:
+        return _values.dumps_error(error, _rebuild.classes)
+
+    def make(self) -> Generator[Any, None, int]:
+        """Calls the function, prints the outcome and returns the exit code. At each yield, the task can be saved."""
+        try:
+            if self._failure:
+                raise self._failure
+            values = {**self._texts, **self._shared, **self._load(without=self._shared)}  # in their given order
+            if self._ambient:  # a reusable result must not depend on its row
+                self._ambient.begin(self.options.get("row") or repr(sorted(self._texts.items())))
+            result = values.pop(FUNCTION)(*self._leading(), **values)
+            if isinstance(result, GeneratorType):
+                result = yield from result
+                if result is None:
+                    sys.exit("the function returned no result: it yields only its progress, so end it with return")
+            self._stdout.write(self._returned(result))
+        except SystemExit as error:
+            if error.code and isinstance(error.code, int):
+                return error.code if 0 < error.code < MAX_EXIT else MAX_EXIT
+            print(error.code or "the function called sys.exit(), and returned no result", file=sys.stderr)
+            return 1
+        except Exception as error:  # noqa: BLE001 - it is the result
+            _print_traceback(error)
+            with import_module("contextlib").suppress(Exception):  # the traceback names the class, too
+                self._stdout.write(self._raised(error))
+            return 1
+        finally:
+            self._stdout.flush()
+        return 0
+
+
+class _Combination(Call):
+    """Leaves the next state in a file, and prints only the point on the curve."""
+
+    def _leading(self) -> list[Any]:
+        if sum(name.isdigit() for name in os.listdir("/in")) < int(self.options["tasks"]):
             sys.exit("tasks of this round failed")
-        return [_state(options["start"], classes), _results(INPUTS, classes)]
+        return [*super()._leading(), _results(INPUTS, self._classes)]
 
-    def finish(state: Any) -> str:
+    def _returned(self, result: Any) -> str:
         point = json.dumps(_reported, separators=(",", ":"))
-        if state is None:
+        if result is None:
             sys.exit("combine returned nothing; have it return the next state")
         if len(point) > MAX_REPORT:
             sys.exit(f"report() got {len(point)} bytes, and a round has room for {MAX_REPORT}; report fewer numbers")
         with open("/" + STATE, "w", encoding="utf-8") as file:
-            file.write(_values.dumps(state, _rebuild.classes))
+            file.write(super()._returned(result))
         if _enough:
             open("/out/enough", "w").close()
         return point + "\n"
 
-    return _call(leading, finish, describe_errors=False)  # what it prints is the curve
-
-
-def _call(
-    leading: Callable[[dict[str, str], Mapping[str, type]], list[Any]],
-    finish: Callable[[Any], str],
-    describe_errors: bool,
-) -> Iterator[Any]:
-    """Arguments are the function, then NAME=VALUE and --OPTION=VALUE. Where the function yields, the task can be saved."""
-    stdout, sys.stdout = sys.stdout, sys.stderr  # what the function prints is no part of its result
-    try:
-        function = load(sys.argv[1], {})
-        texts = dict(arg.split("=", 1) for arg in sys.argv[2:])
-        options = {name[2:]: texts.pop(name) for name in list(texts) if name.startswith("--")}
-        classes = load(options.get("classes", "{}"), {})
-        result = function(*leading(options, classes), **_parameters(texts, options, classes))
-        if isinstance(result, GeneratorType):
-            result = yield from result
-            if result is None:
-                sys.exit("the function returned no result: what it yields is only its progress, so end it with return")
-        stdout.write(finish(result))
-        stdout.flush()
-    except SystemExit as error:
-        sys.exit(error.code or "the function called sys.exit(), and returned no result")
-    except Exception as error:  # noqa: BLE001 - it is the result
-        _print_traceback(error)
-        if describe_errors:
-            with import_module("contextlib").suppress(Exception):  # the traceback names the class, too
-                stdout.write(_values.dumps_error(error, _rebuild.classes))
-                stdout.flush()
-        sys.exit(1)
+    def _raised(self, error: BaseException) -> str:
+        return ""
 
 
 def _print_traceback(error: Exception) -> None:

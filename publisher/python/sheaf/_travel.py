@@ -193,7 +193,7 @@ class Pickler(pickle.Pickler):
             f"the random generator in {name} has no seed, so each task gets a new one; "
             f"to choose the numbers, {_randomness.REMEDY}"
         )
-        return type(obj), ()
+        return _rebuild.unseeded, (type(obj),)
 
     def function(self, f: Any) -> tuple[Any, ...]:
         if f.__globals__ is vars(functools) and hasattr(f, "registry"):

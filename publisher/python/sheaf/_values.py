@@ -45,10 +45,17 @@ FACTORIES = {cls.__name__: cls for cls in (*BASES, bool)}
 CONTAINERS = {"$tuple": tuple, "$set": set, "$frozenset": frozenset}
 TIMES = ("$date", "$time", "$datetime")
 MAX_TEXT = 100  # characters of a parameter that is written out
+NUMBER = r"-?(?:0|[1-9][0-9]{0,99})(?:\.[0-9]+)?"
+NUMBERS = re.compile(rf"{NUMBER}|\({NUMBER}(?:,|(?:, {NUMBER})+)\)")  # one number, or a tuple
 
 
 def parse(text: str) -> Any:
     """The parameter that a text stands for: a literal of Python, or else the text itself."""
+    if text == "{}":  # these shortcuts are ten times as fast as the parser
+        return {}
+    if NUMBERS.fullmatch(text):
+        numbers = [float(item) if "." in item else int(item) for item in text.strip("(,)").split(",")]
+        return tuple(numbers) if text[0] == "(" else numbers[0]
     try:
         return ast.literal_eval(text)
     except (ValueError, SyntaxError, TypeError, MemoryError, RecursionError):
@@ -132,6 +139,8 @@ def loaded_class(name: str) -> type | None:
 
 def dumps(result: Any, classes: Mapping[str, type]) -> str:
     """What a task prints. The keys of a dictionary are columns for `sheaf job table`; anything else is "value"."""
+    if type(result) in (int, float) and -1e300 < result < 1e300:
+        return f'{HEADER}{{"value": {result!r}}}\n'
     encoder = _Encoder(classes)
     data, comment = encoder.encode(result), ""
     if encoder.typed:
@@ -152,7 +161,7 @@ def loads(printed: str, classes: Mapping[str, type], losses: list[str] | None = 
     before, _, text = printed.rpartition(HEADER)
     decoder = _Decoder(classes, [] if losses is None else losses)
     _, typed, runs = before.removesuffix("\n").rpartition("\n")[2].partition(TYPES)
-    data = json.loads(text, object_hook=None if typed else decoder.tagged)
+    data = json.loads(text, object_hook=None if typed or '"$' not in text else decoder.tagged)
     if text.startswith('{"value"') and len(data) == 1:
         data = data["value"]
     if not typed:

@@ -34,7 +34,7 @@ def command():
                 rows = csv.DictReader((folder / keys["split"]["table"]).read_text().splitlines())
             lines = []
             for index, row in enumerate(rows):
-                args = [arg.format(**row) for arg in keys["args"]]
+                args = [arg.format(**row, index=index) for arg in keys["args"]]
                 print(json.dumps([str(folder), args]), file=worker.stdin, flush=True)
                 lines.append({"index": index, **json.loads(worker.stdout.readline())})
             return [*lines, {"tasks": len(lines), "state": "done"}]
