@@ -25,6 +25,7 @@ class Outcomes:
 
 
 def main() -> None:
+    sys.maxsize = 2**31 - 1  # the tests take it for the largest size of an array
     # The tests import their helpers as parts of numpy.
     for part in "_core", "random":
         importlib.import_module(f"numpy.{part}").__path__.append(f"/in/suite/{part}")

@@ -9,7 +9,7 @@ from numpy.testing import assert_allclose, assert_raises
 
 for name in ("ast", "bz2", "decimal", "gzip", "hashlib", "inspect", "py_compile", "unicodedata", "zipfile", "zlib"):
     importlib.import_module(name)
-for name in ("pandas", "scipy", "multiprocessing", "ssl", "ctypes"):
+for name in ("pandas", "scipy", "mpi4py", "ssl", "ctypes"):
     assert importlib.util.find_spec(name) is None
 exec("from numpy import *", {})  # noqa: S102
 
@@ -26,3 +26,8 @@ assert_allclose(np.linalg.solve([[2, 1], [1, 3]], [3, 5]), [0.8, 1.4])
 assert_allclose(np.fft.fft([0, 1, 0, 0]), [1, -1j, -1, 1j])
 assert_allclose(np.polynomial.Polynomial([-4, 0, 1]).roots(), [-2, 2])
 assert pickle.loads(pickle.dumps(np.ma.masked_less([1, 2, 4], 2))).mean() == 3
+
+for scalar in np.int64(2**62), np.uint32(2**32 - 1), np.int8(-1), np.float32(0.1), np.half(0.5), np.complex64(0.1j):
+    assert hash(scalar) == hash(scalar.item())
+assert str(np.float64(0.1)) == "0.1"  # printing passes sys.maxsize to C
+assert_raises(MemoryError, np.strings.multiply, "abcd", 2**30)
