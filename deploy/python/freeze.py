@@ -31,6 +31,20 @@ GIVEN = {
     "_sysconfigdata__wasi_wasm32-wasi": "build_time_vars = {'EXT_SUFFIX': '.so', 'SIZEOF_VOID_P': 4, 'TZPATH': ''}",
     "numpy._core._add_newdocs": "",
     "numpy._core._add_newdocs_scalars": "",
+    # Pools run as plain loops: see src/_loop_*.py.
+    "concurrent.futures.process": "from _loop_futures import BrokenProcessPool, ProcessPoolExecutor",
+    "concurrent.futures.thread": "from _loop_futures import BrokenThreadPool, ThreadPoolExecutor",
+    "joblib": "import _loop_joblib; _loop_joblib.install()",
+    "multiprocessing": "from . import context, pool, process; globals().update(context.EXPORTS, __all__=[*context.EXPORTS])",
+    "multiprocessing.context": "from _loop_context import *",
+    "multiprocessing.dummy": (
+        "from . import TimeoutError, cpu_count, freeze_support; from .pool import ThreadPool as Pool; from queue import Queue\n"
+        "from threading import BoundedSemaphore, Event, Lock, RLock, Semaphore, current_thread as current_process"
+    ),
+    "multiprocessing.pool": "from _loop_pool import *",
+    "multiprocessing.process": "from _loop_process import *",
+    "multiprocessing.sharedctypes": "from . import Array, RawArray, RawValue, Value",
+    "multiprocessing.util": "def debug(*args): pass",  # for the real joblib
 }
 
 
@@ -53,7 +67,7 @@ def extensions() -> list[str]:
 
 
 def main() -> None:
-    roots = [*(CPYTHON / "Lib").iterdir(), NUMPY / "numpy", Path(__file__).parent / "src/_task.py"]
+    roots = [*(CPYTHON / "Lib").iterdir(), NUMPY / "numpy", *Path(__file__).parent.glob("src/*.py")]
     files = dict(module for root in roots for module in find(root))
     files["numpy.__config__"] = NUMPY / "build/numpy/__config__.py"
 
@@ -62,7 +76,7 @@ def main() -> None:
     for name in sorted(files.keys() | GIVEN.keys()):
         source = GIVEN[name] if name in GIVEN else files[name].read_bytes()
         code = marshal.dumps(compile(source, f"<frozen {name}>", "exec", dont_inherit=True))
-        is_package = name in files and files[name].stem == "__init__"
+        is_package = files[name].stem == "__init__" if name in files else name == "multiprocessing"
         lines.append(f'{{"{name}", library + {len(library)}, {len(code)}, {is_package:d}}},')
         library += code
     lines.append("{0}};")

@@ -21,7 +21,7 @@ LEFT_OUT = {
     "pandas polars pyarrow h5py xarray": "read and write data with csv or numpy, and analyse the results on your own machine",
     "scipy sklearn statsmodels": "use numpy (linalg, fft, random, polynomial), math, statistics or the package mpmath",
     "matplotlib pylab seaborn PIL": "print the numbers, and plot them with `sheaf job table --plot` or on your own machine",
-    "multiprocessing joblib mpi4py": "a task has one core, so use a plain loop and split the job into more tasks",
+    "mpi4py": "a task has one core, so use a plain loop and split the job into more tasks",
     "ssl requests": "a task has no network, so give it the data as an input",
     "ctypes cffi numba torch jax tensorflow": "a task cannot load machine code, so use numpy, or a program in C",
     "tkinter turtle curses readline termios": "a task has no screen, so print or write files",
@@ -39,7 +39,7 @@ class NotFound(str):
         for names, advice in LEFT_OUT.items():
             if name in names.split():
                 return f"{text}. Sheaf's Python does not have it: {advice}."
-        if name in sys.stdlib_module_names:
+        if name in sys.stdlib_module_names or name.startswith("multiprocessing."):
             return f"{text}. Sheaf's Python does not have this part of the standard library."
         if "." in name:
             return text
@@ -109,6 +109,8 @@ def read(script: str) -> bytes:
 def prepare() -> bytes:
     """Returns the source of the script that sys.argv names."""
     posix.chdir("/out")
+    for system in filter(None, (posix, sys.modules.get("os"))):
+        vars(system).update(sched_getaffinity=lambda pid: {0})
     gc.set_threshold(10_000)  # at 700, scripts that make many objects spend a sixth of their time in the collector
     script = sys.argv[0]
     folder = script.rpartition("/")[0] or "/in"

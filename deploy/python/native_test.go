@@ -1,0 +1,83 @@
+package python_test
+
+import (
+	"context"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"runtime"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/sheafgrid/sheaf/task"
+)
+
+// compare runs a script of testdata in the sandbox and in native Python, and expects the same output.
+func compare(t *testing.T, name string) {
+	t.Helper()
+	got := strings.Split(check(t, name, nil)["stdout"], "\n")
+	interpreter, err := exec.LookPath("python3.11")
+	if err != nil || runtime.GOOS != "linux" {
+		t.Skip("needs python3.11 on Linux")
+	}
+	ctx, cancel := context.WithTimeout(t.Context(), 2*time.Minute)
+	defer cancel()
+	native := exec.CommandContext(ctx, interpreter, filepath.Join("testdata", name))
+	native.Env = append(os.Environ(), "PYTHONHASHSEED=0", "PYTHONUTF8=1")
+	native.Stderr, native.WaitDelay = os.Stderr, time.Second
+	printed, err := native.Output()
+	if err != nil {
+		t.Fatal(err)
+	}
+	want := strings.Split(string(printed), "\n")
+	if len(got) != len(want) {
+		t.Errorf("got %d lines, want %d", len(got), len(want))
+	}
+	for i := range min(len(got), len(want)) {
+		if got[i] != want[i] {
+			t.Errorf("line %d:\n got %s\nwant %s", i+1, got[i], want[i])
+		}
+	}
+}
+
+func TestHashesAndSizesMatchNativePython(t *testing.T) { compare(t, "widths.py") }
+
+func TestPoolsMatchNativePython(t *testing.T) { compare(t, "pools.py") }
+
+func TestJoblibIsBuiltIn(t *testing.T) { check(t, "parallel.py", nil) }
+
+func TestPackagedJoblibGetsTheLoop(t *testing.T) {
+	check(t, "parallel.py", packages(t, files{
+		"joblib/__init__.py": "from .parallel import Parallel, delayed",
+		"joblib/parallel.py": "from multiprocessing import TimeoutError, util\nParallel = None\ndelayed = lambda f: lambda *a, **k: (f, a, k)",
+	}))
+}
+
+func TestPoolsReportWhatALoopCannotDo(t *testing.T) {
+	const imports = "import queue, time\nfrom multiprocessing import *\nfrom multiprocessing.pool import ThreadPool\n"
+	for _, c := range []struct {
+		name, script string
+		exit         task.Exit
+		stderr       string
+	}{
+		{"listener", "Pool().apply_async(Manager().Queue().get)", 1, "would wait forever"},
+		{"listening thread", "ThreadPool().apply_async(queue.Queue().get)", 1, "would wait forever"},
+		{"never joined", "Process(target=Event().wait).start()", 1, "would wait forever"},
+		{"polling", "e = Event()\ndef f():\n while not e.is_set(): time.sleep(1)\nProcess(target=f).start()\ne.set()", 1, "cannot happen"},
+		{"fed too late", "q = Manager().Queue()\nPool().apply_async(q.get, (True, 9))\nq.put(1)", 1, "already timed out"},
+		{"terminate", "p = Process()\np.start()\np.terminate()", 1, "cannot be stopped"},
+		{"barrier", "Barrier(2)", 1, "not available"},
+		{"exit in a worker", "Pool().map(exit, [0])", 1, "sys.exit"},
+		{"unread import error", "Pool().apply_async(__import__, ('scipy',))", 1, "No module named 'scipy'"},
+		{"large global", "big = [0] * 99999\nPool().map(lambda n: big.append(n), [1])", 0, "a worker changed big"},
+		{"rest of joblib", "from joblib import dump", 1, "--package joblib"},
+	} {
+		t.Run(c.name, func(t *testing.T) {
+			exit, out := run(t, imports+c.script, nil, 0)
+			if exit != c.exit || !strings.Contains(out["stderr"], c.stderr) {
+				t.Errorf("exit %d, want %d with %q; stderr:\n%s", exit, c.exit, c.stderr, out["stderr"])
+			}
+		})
+	}
+}

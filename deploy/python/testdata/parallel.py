@@ -1,0 +1,42 @@
+"""Checks joblib, and pools with numpy. This also passes in native Python, if both are installed."""
+
+import multiprocessing as mp
+
+import numpy as np
+from joblib import Parallel, delayed, parallel_backend
+
+grid, rng, shared = np.zeros(3), np.random.default_rng(1), np.frombuffer(mp.RawArray("d", 3))
+
+
+def add(values, n):
+    values += n
+    return values.sum()
+
+
+def meddle(n):
+    np.random.seed(n)
+    rng.random()
+    shared[n] = n
+    return add(grid[:2], n)
+
+
+np.random.seed(1)
+with mp.get_context("fork").Pool(1) as pool:
+    assert pool.map(meddle, [1, 2]) == [2, 6]
+assert shared.tolist() == [0, 1, 2]
+assert Parallel(n_jobs=2, batch_size=1)(delayed(meddle)(n) for n in (1, 2)) == [2, 4]
+assert Parallel(n_jobs=2)(delayed(add)(grid, n=n) for n in (1, 2)) == [3, 6]
+assert not grid.any()
+assert rng.random() == np.random.default_rng(1).random()
+assert np.random.rand() == np.random.RandomState(1).rand()
+
+with Parallel(-1, return_as="generator") as parallel:
+    assert list(parallel(delayed(lambda n: -n)(n) for n in range(3))) == [0, -1, -2]
+
+calls = [delayed(add)(grid, 1)]
+Parallel()(calls)
+Parallel(2, prefer="threads")(calls)
+Parallel(2, require="sharedmem")(calls)
+with parallel_backend("threading"):
+    Parallel()(calls)
+assert grid.tolist() == [4, 4, 4]
