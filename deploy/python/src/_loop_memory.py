@@ -8,28 +8,45 @@ import random
 import sys
 from collections.abc import Iterable, Iterator
 from contextlib import contextmanager
+from types import SimpleNamespace
 from typing import Any
 
-from _loop_copy import checksum
+from _loop_copy import checksum, copy
 from _loop_places import Place, of_code, of_data
 
 
-def _random_states() -> dict[str, Any]:
-    generators = sys.modules.get("numpy.random")
-    return {"random": random.getstate(), "numpy": generators and generators.get_state(legacy=False)}
+def _numpy_state() -> Any:
+    """Returns numpy's global bit generator and its cached normal variate, or None if numpy.random is not loaded."""
+    if "numpy.random" not in sys.modules:
+        return None
+    with _without_bits() as generator:
+        cached = generator.get_state(legacy=False)
+    return generator._bit_generator, cached
 
 
-def _exchange_random_states(states: dict[str, Any]) -> dict[str, Any]:
+@contextmanager
+def _without_bits() -> Iterator[Any]:
+    """Yields numpy's global generator with its bits hidden, because copying them costs a million instructions."""
+    generator = sys.modules["numpy.random"].mtrand._rand
+    bits = generator._bit_generator
+    generator._bit_generator = SimpleNamespace(state={"bit_generator": "MT19937", "state": None})
+    yield generator
+    generator._bit_generator = bits
+
+
+def _exchange_random_states(of_python: Any, of_numpy: Any) -> tuple[Any, Any]:
     """Sets the global generators, reseeding those without a state, and returns their previous states."""
-    previous = _random_states()
-    if states.get("random"):
-        random.setstate(states["random"])
+    previous = random.getstate(), _numpy_state()
+    if of_python:
+        random.setstate(of_python)
     else:
         random.seed()
-    if states.get("numpy"):
-        sys.modules["numpy.random"].set_state(states["numpy"])
-    elif previous["numpy"]:
-        sys.modules["numpy.random"].seed()
+    generators = sys.modules.get("numpy.random")
+    if generators:
+        generators.set_bit_generator(of_numpy[0] if of_numpy else generators.MT19937())
+    if of_numpy:
+        with _without_bits() as generator:
+            generator.set_state(of_numpy[1])
     return previous
 
 
@@ -38,7 +55,7 @@ class Memory:
 
     def __init__(self, method: str) -> None:
         self.method = method
-        self.random = {"numpy": _random_states()["numpy"]} if method == "fork" else {}
+        self.random = None, copy(_numpy_state()) if method == "fork" else None
         script = vars(sys.modules["__main__"]) if method == "fork" else {}
         self.at_fork = {(id(script), name): value for name, value in script.items()}
         self.places: dict[tuple[int, str], Place] = {}
@@ -79,7 +96,7 @@ class Memory:
             del contents[key]
         for key, value in contents.items():
             self.places[key].write(value)
-        self.random = _exchange_random_states(self.random)
+        self.random = _exchange_random_states(*self.random)
 
     @contextmanager
     def entered(self) -> Iterator[None]:

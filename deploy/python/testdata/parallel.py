@@ -13,6 +13,10 @@ def add(values, n):
     return values.sum()
 
 
+def draw():
+    return np.random.randn()
+
+
 def meddle(n):
     np.random.seed(n)
     rng.random()
@@ -21,14 +25,17 @@ def meddle(n):
 
 
 np.random.seed(1)
+normals = np.random.RandomState(1).randn(3).tolist()
+assert np.random.randn() == normals[0]  # the next one is now cached
 with mp.get_context("fork").Pool(1) as pool:
+    assert [pool.apply(draw), pool.apply(draw)] == normals[1:]
     assert pool.map(meddle, [1, 2]) == [2, 6]
 assert shared.tolist() == [0, 1, 2]
 assert Parallel(n_jobs=2, batch_size=1)(delayed(meddle)(n) for n in (1, 2)) == [2, 4]
 assert Parallel(n_jobs=2)(delayed(add)(grid, n=n) for n in (1, 2)) == [3, 6]
 assert not grid.any()
 assert rng.random() == np.random.default_rng(1).random()
-assert np.random.rand() == np.random.RandomState(1).rand()
+assert [draw(), draw()] == normals[1:]
 
 with Parallel(-1, return_as="generator") as parallel:
     assert list(parallel(delayed(lambda n: -n)(n) for n in range(3))) == [0, -1, -2]
