@@ -126,11 +126,17 @@ class Process:
         self._exitcode: int | None = None
         self.name = name or f"{type(self).__name__}-{self._number}"
         self.daemon = bool(daemon)
-        self.pid: int | None = None
+        self._begun = False
+
+    @property
+    def pid(self) -> int | None:
+        return _task_pid() + self._number if self._begun else None  # each call of a packed task has its own
+
+    ident = pid
 
     def _begin(self) -> "Process":
         assert self.pid is None, "cannot start a process twice"
-        self.pid = self.ident = _first_pid + self._number
+        self._begun = True
         return self
 
     def run(self) -> None:
@@ -179,7 +185,7 @@ def active_children() -> list[Process]:
     return [] if scheduler.running else list(scheduler.started)
 
 
-_first_pid = os.getpid()
+_task_pid = os.getpid
 _main = Process(name="MainProcess")._begin()
 # Workers often seed their generators, or name their files, with their process ID.
 vars(os)["getpid"] = lambda: current_process().pid

@@ -6,6 +6,7 @@ each call. Only a short note survives, so no call can see what another left behi
 
 from __future__ import annotations
 
+import atexit
 import contextlib
 import gc
 import io
@@ -98,6 +99,7 @@ def _rewinding(make: Make, numbers: range, call: Call) -> Generator[Any, None, i
                 yield None
 
         code = yield from make(numbers[done])
+        atexit._run_exitfuncs()
         _flush()
         _close_files()
         _rewind.rewind(marshal.dumps((done, failed, code, call.imported()[:MAX_IMPORTS], True)), True)

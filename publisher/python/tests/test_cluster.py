@@ -134,6 +134,21 @@ def test_large_results_and_errors(machines):
         wrong.result(PATIENCE)
 
 
+def test_packed_calls(machines):
+    def share(n):
+        return os._exit(9) if n == 4 else 12 // n
+
+    cluster = sheaf.connect()
+    table = cluster.map(share, n=range(9), chunksize=3).wait(PATIENCE)
+    assert [row.exit for row in table.rows()] == [1, 0, 0, 0, 9, 0, 0, 0, 0]
+    assert [row.get("value") for row in cluster.job(table.id).rows()] == [None, 12, 6, 4, None, 2, 2, 1, 1]
+    rest = cluster.options(partial=True).map(lambda data: data, data=table)
+    assert rest.wait(PATIENCE).results() == [[12, 6, 4, 2, 2, 1, 1]]
+
+    many = cluster.map(lambda n: n, n=range(3000))
+    assert cluster.map(lambda data: data, data=many).wait(PATIENCE).results() == [list(range(3000))]
+
+
 def test_cancel(machines):
     table = sheaf.connect(check={"replicate": 7}).map(lambda n: n, n=1)
     table.cancel()

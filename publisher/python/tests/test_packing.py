@@ -200,7 +200,7 @@ count = counter()
 def test_only_harmless_functions_skip_the_rewind():
     def judge(body):
         scope = {}
-        exec(f"{SURROUNDINGS}def f(x): {body}", scope)  # noqa: S102
+        exec(f"{SURROUNDINGS}def f(x): {body}", scope)
         return inert([scope["f"]])
 
     with pytest.warns(sheaf.TravelWarning, match="exec"):
