@@ -5,7 +5,7 @@ set -eu
 
 tar -xf ../sources/numpy-*.tar.gz --strip-components=1
 cat "$RECIPE"/patches/numpy-*.patch | patch -p1 --fuzz=0
-mkdir sheaf && cp "$RECIPE/patches/numpy-product.h" sheaf
+mkdir sheaf && cp "$RECIPE"/patches/numpy-*.h sheaf
 "$PYTHON" -m zipfile -e ../sources/Cython-*.whl host
 # Cython would write this folder's name into code objects.
 sed -i 's|get_filenametable_entry()|&.rpartition("/numpy/numpy/")[2]|' host/Cython/Compiler/ExprNodes.py

@@ -16,7 +16,7 @@ exec("from numpy import *", {})  # noqa: S102
 assert np.arange(100_000).sum() == 4_999_950_000
 assert np.array([1]).dtype == np.zeros(1, int).dtype == np.random.poisson(1, 1).dtype == np.int64
 assert np.repeat([7, 8], np.array([1, 2])).tolist() == [7, 8, 8]
-assert_raises(TypeError, np.repeat, [7], np.array([2**32 + 1]))
+assert_raises(IndexError, np.repeat, [7], np.array([2**32 + 1]))
 assert np.random.default_rng(1).random() == 0.5118216247002567
 assert np.random.RandomState(1).randint(100, size=3).tolist() == [37, 12, 72]
 assert np.random.default_rng(1).choice(10**15, 2, replace=False).min() > 2**32
