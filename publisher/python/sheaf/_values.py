@@ -280,10 +280,8 @@ class _Encoder:
         if isinstance(value, numpy.generic):
             if isinstance(plain(value), numpy.generic):
                 return None if value.dtype.char in "gG" else {"$scalar": self.encode(numpy.asarray(value))}
-            name = "int64" if type(value) is numpy.intp else value.dtype.name  # indices have 32 bits only in tasks
-            return self.exactly(
-                self.encode(plain(value)), "numpy", value.dtype.kind if value.dtype.kind in "SU" else name
-            )
+            name = value.dtype.kind if value.dtype.kind in "SU" else value.dtype.name
+            return self.exactly(self.encode(plain(value)), "numpy", name)
         if type(value) is numpy.ndarray and not value.dtype.hasobject:
             return {"$array": self.encode(array_bytes(value))}
         if type(value) is numpy.ndarray and value.dtype.kind == "O":

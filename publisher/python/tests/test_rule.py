@@ -164,7 +164,7 @@ def test_what_a_result_loses_is_named(native_cluster, f, told):
 
 def test_numpy_results_in_the_sandbox():
     def f(x):
-        return {"mean": np.mean([x, 2]), "at": np.argmax([x, 2]), "small": np.int16(x), "det": np.linalg.slogdet([[1]])}
+        return {"mean": np.mean([x, 2]), "at": np.argmax([x, 2]), "small": np.int32(x), "det": np.linalg.slogdet([[1]])}
 
     table = sheaf.local().map(f, x=1)
     assert repr(table.results()) == repr([f(1)])
