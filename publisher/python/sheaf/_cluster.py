@@ -11,8 +11,8 @@ from concurrent.futures import Executor, Future
 from pathlib import Path
 from typing import Any, TypeVar, overload
 
-from . import _task
-from ._errors import Error
+from . import _dask, _task
+from ._errors import Error, called_by
 from ._followed import Followed
 from ._futures import Batches, calls_of
 from ._job import Job, Program, accepts, anchored, reuses
@@ -78,6 +78,12 @@ class Cluster(Executor):
 
     def __repr__(self) -> str:
         return f"sheaf.connect({self._server[0].partition('=')[2]!r})" if self._server else "sheaf.local()"
+
+    def __call__(self, work: Any, items: Any, /, **options: Any) -> Any:
+        """Lets a cluster be passed as scipy's `workers` and as Dask's `scheduler`, which both call it."""
+        if isinstance(work, Mapping) or hasattr(work, "__dask_graph__"):
+            return _dask.compute(self, work, items, options)
+        return self.map(work, items, **options)
 
     def options(self, **options: Any) -> Cluster:
         """Returns a Cluster with the same connection and different job options.
@@ -242,7 +248,8 @@ class Cluster(Executor):
 
     def _submit(self, job: Job, batch: bool = False) -> tuple[str, str, list[str], bool]:
         """The job's id and name, the command that gives its results, and whether progress is hidden."""
-        keys = {**self._options, "seed": self._seed(job, batch)}
+        looped = called_by("scipy", "emcee", "sheaf._handover")  # one of many jobs for a single call of the user's
+        keys = {"progress": not looped, **self._options, "seed": self._seed(job, batch or looped)}
         shown, id = keys.pop("progress", True), keys.pop("out", str(job.folder / "results"))
         file = job.write(keys)
         if self._server:

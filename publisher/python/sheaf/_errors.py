@@ -40,12 +40,27 @@ class TravelWarning(RuntimeWarning):
     __module__ = "sheaf"
 
 
+def _callers() -> list[str]:
+    """Returns the module of each frame on the stack, up to the first one outside this package."""
+    frames = [sys._getframe(1)]
+    while frames[-1].f_back and frames[-1].f_globals.get("__package__") == __package__:
+        frames.append(frames[-1].f_back)
+    return [frame.f_globals.get("__name__", "") for frame in frames]
+
+
+def called_by(*packages: str) -> bool:
+    """Reports whether the present call into this package came directly from one of these packages or modules."""
+    return any(f"{caller}.".startswith(f"{package}.") for caller in _callers() for package in packages)
+
+
+def refusal(text: str) -> Error:
+    """Returns CannotTravel, or a plain Error for scipy, which replaces any TypeError with a message of its own."""
+    return Error(text) if called_by("scipy") else CannotTravel(text)
+
+
 def warn(text: str, category: type[Warning] = RuntimeWarning) -> None:
     """Issues a warning that points at the user's line."""
-    frame, level = sys._getframe(), 1
-    while frame.f_back and frame.f_globals.get("__package__") == __package__:
-        frame, level = frame.f_back, level + 1
-    warnings.warn(text, category, stacklevel=level)
+    warnings.warn(text, category, stacklevel=len(_callers()))
 
 
 class Stopped(Error):

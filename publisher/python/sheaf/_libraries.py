@@ -14,6 +14,7 @@ from types import MappingProxyType
 from typing import Any
 
 from . import _randomness, _rebuild, _values
+from ._errors import CannotTravel
 from ._parameters import without_pandas
 
 
@@ -22,7 +23,7 @@ def reduce(obj: Any) -> tuple[Any, ...] | None:
     converted = without_pandas(obj)
     if converted is not obj:
         return _rebuild.first, (converted, None)
-    return _of_library(obj) or _of_numpy(obj)
+    return _of_library(obj) or _of_cytoolz(obj) or _of_numpy(obj)
 
 
 def settings(installed: Collection[str]) -> dict[str, Any]:
@@ -77,6 +78,16 @@ def _of_library(obj: Any) -> tuple[Any, ...] | None:
     return _exported(module, obj.__name__) if module else None
 
 
+def _of_cytoolz(obj: Any) -> tuple[Any, ...] | None:
+    """Dask uses this compiled twin of toolz where it is installed."""
+    if "cytoolz" not in sys.modules or not callable(obj):
+        return None
+    if _values.class_name(type(obj)) == "cytoolz.functoolz.Compose":
+        return sys.modules["toolz"].compose_left, (obj.first, *obj.funcs)
+    names = [name for name, value in vars(sys.modules["cytoolz"]).items() if value is obj and name != "curry"]
+    return _exported("toolz", names[0]) if names and str(obj.__module__).startswith("cytoolz.") else None
+
+
 def _of_numpy(obj: Any) -> tuple[Any, ...] | None:
     """numpy's own pickles name private modules, which differ between its versions."""
     numpy, random = sys.modules.get("numpy"), sys.modules.get("numpy.random")
@@ -94,6 +105,10 @@ def _of_numpy(obj: Any) -> tuple[Any, ...] | None:
         for module in ("numpy", "numpy.linalg", "numpy.fft", "numpy.random"):
             if module in sys.modules and vars(sys.modules[module]).get(name) is obj:
                 return _exported(module, "bool_" if name == "bool" else name)
+    if isinstance(obj, numpy.ufunc):
+        core = sys.modules.get("numpy._core._multiarray_umath") or sys.modules["numpy.core._multiarray_umath"]
+        if vars(core).get(obj.__name__) is not obj:
+            raise CannotTravel(f"{obj.__name__} is compiled, and only pure Python and numpy run in the sandbox")
     if random is None:
         return None
     if isinstance(obj, random.SeedSequence):

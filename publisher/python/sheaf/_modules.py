@@ -13,7 +13,8 @@ from importlib.util import find_spec
 from pathlib import Path
 from types import CodeType
 
-from ._errors import CannotTravel
+from . import _borrowed
+from ._errors import Error, refusal
 
 IN_SANDBOX = ("numpy", "sheaf")
 
@@ -21,6 +22,7 @@ IN_SANDBOX = ("numpy", "sheaf")
 class Home(Enum):
     SANDBOX = auto()  # tasks have it anyway
     INSTALLED = auto()  # it travels by its name, with its dependencies
+    BORROWED = auto()  # only the parts that are used travel; see _borrowed
     OWN = auto()  # the user's files
     NOWHERE = auto()  # it cannot be imported: the script or notebook itself, or what is missing
 
@@ -36,6 +38,8 @@ def locate(module: str) -> tuple[Home, Path]:
         spec = None
     if spec is None:
         return Home.NOWHERE, Path()
+    if _borrowed.library(top):
+        return Home.BORROWED, Path()
     place = Path(next(iter(spec.submodule_search_locations or ()), spec.origin or "")).absolute()
     if {"site-packages", "dist-packages"} & set(place.parts):
         return Home.INSTALLED, place
@@ -87,12 +91,14 @@ class Modules:
             return
         home, place = self._locate(top)
         if home is Home.NOWHERE:
-            raise CannotTravel(f"tasks cannot import the module {top}")
+            raise refusal(f"tasks cannot import the module {top}")
+        if home is Home.BORROWED:
+            raise refusal(_borrowed.LIBRARIES[top])
         if home is Home.SANDBOX:
             return
         files = _files(place)
         if any(file.suffix in (".so", ".pyd") for file in files):
-            raise CannotTravel(f"{top} has compiled extensions, and only pure Python and numpy run in the sandbox")
+            raise refusal(f"{top} has compiled extensions, and only pure Python and numpy run in the sandbox")
         if home is Home.INSTALLED:
             self.installed.add(top)
             return
@@ -104,7 +110,7 @@ class Modules:
 
     def want(self, module: str) -> None:
         """Takes a module along if it can travel: an import statement may never be reached, or may be allowed to fail."""
-        with contextlib.suppress(CannotTravel):
+        with contextlib.suppress(Error):
             self.need(module)
 
     def _follow(self, file: Path) -> None:

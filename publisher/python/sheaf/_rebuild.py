@@ -131,6 +131,34 @@ def finish_class(cls: type, attributes: dict[str, Any]) -> None:
     abc.update_abstractmethods(cls)
 
 
+def instance(cls: type, base: Any, args: tuple[Any, ...]) -> Any:
+    return base.__new__(cls, *args)
+
+
+def fill_instance(obj: Any, state: tuple[Any, Any, Any]) -> None:
+    base, content, attributes = state
+    if base in (collections.OrderedDict, collections.Counter):  # their __init__ calls the subclass's methods
+        for key, value in content[0].items():
+            base.__setitem__(obj, key, value)
+    elif content is not None:
+        base.__init__(obj, *content)
+    _set_attributes(obj, *attributes)
+
+
+def fill_subtype(obj: Any, state: tuple[list[Any], Any]) -> None:
+    of_base, attributes = state
+    if of_base and hasattr(obj, "__setstate__"):
+        obj.__setstate__(of_base[0])
+    _set_attributes(obj, *attributes)
+
+
+def _set_attributes(obj: Any, dictionary: dict[str, Any] | None, slots: dict[str, Any]) -> None:
+    if dictionary is not None:
+        object.__setattr__(obj, "__dict__", dictionary)
+    for name, value in slots.items():
+        object.__setattr__(obj, name, value)
+
+
 def module(name: str) -> types.ModuleType:
     return import_module(name)
 
@@ -183,6 +211,14 @@ def read_only(mapping: dict[Any, Any]) -> Any:
 
 def cached(f: Any, options: dict[str, Any], number: int) -> Any:
     return _made.setdefault(number, import_module("functools").lru_cache(**options)(f))
+
+
+def array_namespace(*_: Any, **__: Any) -> types.ModuleType:
+    return import_module("numpy")
+
+
+def unavailable(name: str) -> Any:
+    return lambda *_, **__: sys.exit(f"{name} builds a Dask graph, which a task cannot do; use numpy inside tasks")
 
 
 def seed_sequence(state: dict[str, Any]) -> Any:

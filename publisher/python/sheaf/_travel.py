@@ -18,12 +18,13 @@ import re
 import sys
 from collections.abc import Callable, Iterable, Iterator, Mapping
 from enum import Enum
+from importlib import import_module
 from importlib.util import MAGIC_NUMBER, resolve_name
 from types import BuiltinFunctionType, FunctionType, MemberDescriptorType, ModuleType
 from typing import TYPE_CHECKING, Any
 
-from . import _libraries, _randomness, _rebuild, _source, _values
-from ._errors import CannotTravel
+from . import _borrowed, _instances, _libraries, _randomness, _rebuild, _source, _values
+from ._errors import CannotTravel, Error, refusal
 from ._modules import Home
 from ._reads import WRITTEN, Chain, Reads, reads_of
 from ._review import Review
@@ -90,6 +91,8 @@ class Pickler(pickle.Pickler):
         self.path: list[_Named] = []
         self.searched: set[str] = set()  # the packages whose unloaded files are taken along
         self.postponed: list[list[_Call] | None] = [None]  # see a_class
+        self.unfinished: list[type] = []  # the classes that are being pickled
+        self.borrowed = 0  # functions of libraries that travel by value
 
     def pack(self, name: str, value: Any) -> None:
         try:
@@ -97,7 +100,13 @@ class Pickler(pickle.Pickler):
             self.dump(_Call(_rebuild.configure, (named, _Lazy(self.settings))) if self.is_function else named)
         except Exception as error:  # noqa: BLE001 - a class may refuse with any
             why = re.sub(r"^cannot pickle '(.+)' \w+", r"a \1 cannot be pickled; create it in the task", str(error))
-            *users, last = [step.name for step in self.path] or [name]
+            path = self.path
+            for depth, step in enumerate(self.path):
+                library = _borrowed.library(step.module)
+                if library:  # name the way into the library, and not its internals
+                    path, why = self.path[: depth + ("." in step.name)], _borrowed.LIBRARIES[library]
+                    break
+            *users, last = [step.name for step in path] or [name]
             used = f" (used by {' > '.join(users[:8])})" if users else ""
             text = f"{last}{used} cannot be sent to tasks: {why}"
             for step in reversed(self.path):
@@ -105,7 +114,7 @@ class Pickler(pickle.Pickler):
                     failure = NeedsFiles(text)
                     failure.package = step.module
                     raise failure from None
-            raise CannotTravel(text) from None
+            raise refusal(text) from None
 
     def settings(self) -> dict[str, _Named]:
         return _named(_libraries.settings(self.modules.installed))
@@ -136,8 +145,8 @@ class Pickler(pickle.Pickler):
         if isinstance(obj, _Call):
             return obj.function, obj.args
         if isinstance(obj, ModuleType):
-            return self.whole_module(obj)
-        reduced = self.generator(obj) or _libraries.reduce(obj)
+            return _borrowed.reduce(obj) or self.whole_module(obj)
+        reduced = self.generator(obj) or _borrowed.reduce(obj) or _libraries.reduce(obj)
         if reduced:
             return reduced
         if not isinstance(obj, (type, FunctionType, BuiltinFunctionType, CACHED)):
@@ -153,6 +162,14 @@ class Pickler(pickle.Pickler):
         kind: Any = type(obj)
         if self.modules.home(kind.__module__) is Home.INSTALLED:  # its pickle may not mention its class
             self.modules.need(kind.__module__)
+        if not self.modules.importable(kind.__module__):
+            own = [cls for cls in kind.__mro__ if not self.modules.importable(cls.__module__)]
+            hooks = {k for cls in own for k in vars(cls).keys() & _instances.HOOKS if _written(k, vars(cls)[k])}
+            # A constructor cannot run while the table of instances that it consults is still being unpickled.
+            interned = hooks == {"__reduce__"} and "__new__" in vars(kind) and kind in self.unfinished
+            whole = _instances.reduce(obj, own) if interned or not hooks else None
+            if whole:
+                return whole
         if kind.__reduce__ is object.__reduce__ or self.modules.importable(
             getattr(obj, "__module__", "") or "builtins"
         ):
@@ -207,9 +224,15 @@ class Pickler(pickle.Pickler):
             )
         code = _source.compiled(source) if source else _source.relocated(f.__code__, _source.file_of(f))
         reads = reads_of(code)
-        self.review.files.add(f.__code__.co_filename)
-        self.review.code(f.__name__, reads)
-        self.review.source(f.__name__, source.text if source else "\n".join(sorted(reads.strings)))
+        library = _borrowed.library(f.__globals__.get("__name__"))
+        if library:
+            self.borrowed += 1
+            if self.borrowed > _borrowed.MAX_FUNCTIONS:
+                raise CannotTravel(_borrowed.LIBRARIES[library])
+        else:
+            self.review.files.add(f.__code__.co_filename)
+            self.review.code(f.__name__, reads)
+            self.review.source(f.__name__, source.text if source else "\n".join(sorted(reads.strings)))
 
         number = self.luggage.number
         home = sys.modules.get(f.__globals__.get("__name__"))
@@ -230,7 +253,8 @@ class Pickler(pickle.Pickler):
         used = {"__name__", "__package__", *reads.globals}
         modules = list(self.imports(reads, f.__globals__.get("__package__") or ""))
         by_string = {"globals", "eval", "exec"} & reads.globals - f.__globals__.keys()
-        if by_string or ("modules",) in reads.chains.get("sys", ()):
+        library = _borrowed.library(f.__globals__.get("__name__"))
+        if not library and (by_string or ("modules",) in reads.chains.get("sys", ())):
             if home and any(step.module for step in self.path):
                 modules.append(home)
             else:
@@ -244,9 +268,9 @@ class Pickler(pickle.Pickler):
         for name, cell in cells.items():
             with contextlib.suppress(ValueError):  # it has no value yet
                 free[name] = cell.cell_contents
-        for values in (scope, free):
+        for values, owner in ((scope, library or ""), (free, "")):
             for name, value in values.items():
-                values[name] = _Named(name, self.read(value, reads.chains.get(name, [()])))
+                values[name] = _Named(name, self.read(value, reads.chains.get(name, [()])), owner)
 
         defaults = f.__defaults__ or ()
         positional = f.__code__.co_varnames[: f.__code__.co_argcount]
@@ -263,7 +287,8 @@ class Pickler(pickle.Pickler):
         """Returns what is unpickled as a module, without sending any of its attributes."""
         if not self.modules.by_value(module.__name__):
             return module
-        self.review.files.add(vars(module).get("__file__") or "")
+        if not _borrowed.library_of(module):
+            self.review.files.add(vars(module).get("__file__") or "")
         registered = sys.modules.get(module.__name__) is module
         return _Call(_rebuild.own_module, (module.__name__, None if registered else self.luggage.number(vars(module))))
 
@@ -289,6 +314,8 @@ class Pickler(pickle.Pickler):
             if own and chain[:1] in ((), ("__dict__",), ("__getattribute__",)):
                 return value
             if chain and chain[0] != WRITTEN and not IMPORTED.fullmatch(chain[0]):
+                if _borrowed.library(name):
+                    getattr(value, chain[0], None)  # scipy imports its subpackages on first use
                 wanted.setdefault(chain[0] if chain[0] in members else "__getattr__", []).append(chain[1:])
         state, submodules = {}, []
         for key in filter(members.__contains__, wanted):
@@ -317,6 +344,8 @@ class Pickler(pickle.Pickler):
             if name.startswith(".") and len(name) - len(name.lstrip(".")) > bool(package) + package.count("."):
                 continue  # it fails here, too
             name = resolve_name(name, package)
+            if not self.follows(name, package):
+                continue
             top, module = name.partition(".")[0], sys.modules.get(name)
             chains = reads.chains.get(variable, {()} if member else set())
             if member:
@@ -325,11 +354,26 @@ class Pickler(pickle.Pickler):
                 if module is None or (member and member not in vars(module)):
                     yield from self.unloaded(top)
                 yield module and self.bare(module)
-            else:
-                self.modules.want(name)
             wanted = self.read(module if member else sys.modules.get(top), chains)
             if self.modules.by_value(name) or top in self.modules.installed | self.modules.reimported:
                 yield wanted
+
+    def follows(self, module: str, package: str) -> bool:
+        """Prepares for an import statement in a package, and reports whether it can succeed in tasks."""
+        library, home = _borrowed.library(package), self.modules.home(module)
+        if library and library == _borrowed.library(module):
+            with contextlib.suppress(ImportError):
+                import_module(module)
+            return True
+        if library and home is not Home.SANDBOX:
+            return False  # an optional dependency
+        try:
+            if home not in (Home.OWN, Home.NOWHERE):
+                self.modules.need(module)
+        except Error as error:
+            self.review.notes.append(f"import {module} works here, but raises ImportError in tasks: {error}")
+            return False
+        return True
 
     def unloaded(self, top: str) -> Iterator[Any]:
         """Sends the files of modules that a call would import for the first time, and yields what they need."""
@@ -370,6 +414,7 @@ class Pickler(pickle.Pickler):
         }
         contents: list[_Call] = []
         prefix = cls.__name__ + "."
+        self.unfinished.append(cls)
         steps = [
             _Lazy(lambda: self.postponed.extend([None, contents])),
             _Call(_rebuild.fill_class, (cls, _named(early, prefix), *_as_dataclass(cls, own))),
@@ -377,6 +422,7 @@ class Pickler(pickle.Pickler):
             members,
             _Call(_rebuild.finish_class, (cls, _named(own, prefix))),
             _Lazy(self.postponed.pop),
+            _Lazy(lambda: self.unfinished.remove(cls)),
         ]
         return make, args, steps, None, None, _rebuild.first
 

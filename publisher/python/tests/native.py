@@ -49,6 +49,7 @@ def serve():
         folder, args = json.loads(line)
         sys.path.insert(0, folder + "/own-modules")
         task = import_module("sheaf._task")
+        import_module("sheaf._steps")  # while the first job's directory exists
         if os.fork() == 0:
             signal.alarm(PATIENCE)
             task.INPUTS, sys.argv[1:] = folder + "/", args
