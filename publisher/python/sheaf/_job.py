@@ -20,7 +20,7 @@ from typing import Any, Union
 
 from . import _task, _values
 from ._luggage import Luggage, name_of
-from ._parameters import MAX_TASKS, numpy_type, snapshot
+from ._parameters import MAX_TASKS, numpy_type, repeated, snapshot
 from ._program import OWN_TABLE
 
 Program = Union[Callable[..., Any], str, "os.PathLike[str]"]
@@ -94,6 +94,7 @@ class Job:
         """Gives each parameter its values: all of them, or none if one cannot travel."""
         tasks = self._count(map(len, columns.values()))
         self._check_room(tasks)
+        self.luggage.repeated = repeated(columns.values())
         texts = {name: self._spell(name, values, tasks // len(values)) for name, values in columns.items()}
         for name, values in columns.items():
             kept = {key: snapshot(value) for key, value in {id(value): value for value in values}.items()}

@@ -8,6 +8,7 @@ import operator
 import os
 import sys
 import typing
+import warnings
 from collections.abc import Collection
 from pathlib import Path, PurePath, PurePosixPath, PureWindowsPath
 from types import MappingProxyType
@@ -16,6 +17,21 @@ from typing import Any
 from . import _randomness, _rebuild, _values
 from ._errors import CannotTravel
 from ._parameters import without_pandas
+
+WRITEABLE = 0x400  # among an array's flags; reading flags.writeable may issue a warning
+PRINT_OPTIONS = {
+    "edgeitems": 3,
+    "threshold": 1000,
+    "floatmode": "maxprec",
+    "precision": 8,
+    "suppress": False,
+    "linewidth": 75,
+    "nanstr": "nan",
+    "infstr": "inf",
+    "sign": "-",
+    "formatter": None,
+    "legacy": False,
+}
 
 
 def reduce(obj: Any) -> tuple[Any, ...] | None:
@@ -26,15 +42,35 @@ def reduce(obj: Any) -> tuple[Any, ...] | None:
     return _of_library(obj) or _of_cytoolz(obj) or _of_numpy(obj)
 
 
-def settings(installed: Collection[str]) -> dict[str, Any]:
-    """Returns the process-wide settings that affect results, for `_rebuild.configure`."""
+def settings(used: Collection[str]) -> dict[str, Any]:
+    """Returns the process-wide settings of these libraries that affect results, for `_rebuild.configure`."""
+    found: dict[str, Any] = {}
+    if "mpmath" in used and "mpmath" in sys.modules:
+        found["mpmath precision"] = sys.modules["mpmath"].mp.prec
+    if "numpy" in used and "numpy" in sys.modules:
+        options = sys.modules["numpy"].get_printoptions()
+        changed = {name: options[name] for name, default in PRINT_OPTIONS.items() if options[name] != default}
+        if changed:
+            found["numpy print options"] = changed
+    return found
+
+
+def standard_settings(classes: Collection[type]) -> dict[str, Any]:
+    """Is like `settings`, for the standard library. `classes` are the user's own that travel."""
     found: dict[str, Any] = {}
     context = decimal.getcontext().copy()
     context.clear_flags()
     if repr(context) != repr(decimal.Context(prec=28, rounding=decimal.ROUND_HALF_EVEN)):
         found["decimal context"] = context
-    if "mpmath" in installed and "mpmath" in sys.modules:
-        found["mpmath precision"] = sys.modules["mpmath"].mp.prec
+    filters = [
+        (action, getattr(text, "pattern", text or ""), category, getattr(module, "pattern", module or ""), line)
+        for action, text, category, module, line in warnings.filters
+        if getattr(category, "__module__", "") == "builtins"
+        or (action == "error" and getattr(category, "__module__", "") == "numpy.exceptions")
+        or category in classes
+    ]
+    if any(action == "error" for action, *_ in filters):
+        found["warning filters"] = filters
     if sys.getrecursionlimit() > 1000:
         found["recursion limit"] = sys.getrecursionlimit()
     return found
@@ -88,15 +124,28 @@ def _of_cytoolz(obj: Any) -> tuple[Any, ...] | None:
     return _exported("toolz", names[0]) if names and str(obj.__module__).startswith("cytoolz.") else None
 
 
+def _array(array: Any) -> tuple[Any, ...]:
+    """Keeps the order of an array's axes in memory, on which the rounding of sums depends."""
+    axes = order = list(range(array.ndim))
+    if not array.flags.c_contiguous and all(array.strides):
+        order = sorted(axes, key=lambda axis: -abs(array.strides[axis]))
+    flat, writeable = array.transpose(order), bool(array.flags.num & WRITEABLE)
+    if array.dtype.hasobject:
+        plain: tuple[Any, ...] = _values.object_array, (flat.ravel().tolist(), flat.shape, flat.dtype)
+    else:
+        plain = _values.array_from, (_values.array_bytes(flat),)
+    if order == axes and writeable:
+        return plain
+    return _rebuild.array, (*plain, [order.index(axis) for axis in axes], writeable)
+
+
 def _of_numpy(obj: Any) -> tuple[Any, ...] | None:
     """numpy's own pickles name private modules, which differ between its versions."""
     numpy, random = sys.modules.get("numpy"), sys.modules.get("numpy.random")
     if numpy is None:
         return None
     if type(obj) in (numpy.ndarray, numpy.memmap):
-        if obj.dtype.hasobject:
-            return _values.object_array, (obj.ravel().tolist(), obj.shape, obj.dtype)
-        return _values.array_from, (_values.array_bytes(obj),)
+        return _array(obj)
     if isinstance(obj, numpy.generic):
         return operator.getitem, (numpy.asarray(obj), ())
     if isinstance(obj, numpy.vectorize):

@@ -35,6 +35,7 @@ class Luggage:
         self.contents: dict[str, Any] = {}
         self.names: set[str] = set()  # that the packed code mentions
         self.copies: collections.Counter[int] = collections.Counter()  # of random generators, by their state
+        self.repeated: set[int] = set()  # the identities of objects that are values of several parameters
         self._environment = _secrets.Environment()
         self._offsets: dict[bytes, int] = {}
         self._size = 0

@@ -7,6 +7,7 @@ import datetime
 import hashlib
 import io
 import itertools
+import numbers
 import pickle
 import sys
 from collections.abc import Hashable, Iterable, Iterator, Mapping
@@ -87,6 +88,18 @@ def _copy(value: Any) -> Any:
         return value
 
 
+def repeated(columns: Iterable[list[Any]]) -> set[int]:
+    """Returns the identities of the objects that are in several columns, other than numbers, strings and tuples."""
+    seen: set[int] = set()
+    found: set[int] = set()
+    for column in columns:
+        plain = {kind for kind in set(map(type, column)) if issubclass(kind, (numbers.Number, str, bytes, tuple))}
+        own = {id(value) for value in column if type(value) not in plain}
+        found |= own & seen
+        seen |= own
+    return found
+
+
 def snapshot(value: Any) -> Any:
     """Returns the value for a table's cell, safe from later changes. Objects that compare by identity are kept."""
     if type(value) in (list, tuple) and all(isinstance(item, Hashable) for item in value):
@@ -104,6 +117,8 @@ def numpy_type(values: list[Any], names: set[str]) -> str | None:
         return None
     kinds = {type(value) for value in values}
     ordinary = {numpy.float64, numpy.int64, numpy.bool_, numpy.str_}
+    if "numpy" in names:  # tasks import it anyway
+        ordinary = {numpy.str_}
     if not names & TYPE_SENSITIVE and all(kind in ordinary or not issubclass(kind, numpy.generic) for kind in kinds):
         return ""
     if len(kinds) == 1 and isinstance(values[0], numpy.generic) and values[0].dtype.kind in "biuf":

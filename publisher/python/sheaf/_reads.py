@@ -28,7 +28,7 @@ class Reads:
     globals: set[str] = field(default_factory=set)
     chains: dict[str, set[Chain]] = field(default_factory=dict)  # by variable, global or not
     imports: list[Import] = field(default_factory=list)
-    names: set[str] = field(default_factory=set)  # of globals and attributes, and "~" if that operator is used
+    names: set[str] = field(default_factory=set)  # of globals and attributes, and "~" and "is nan" if used
     strings: set[str] = field(default_factory=set)
     environment: set[str] = field(default_factory=set)  # environment variables; "" if a name is computed
 
@@ -63,6 +63,10 @@ def reads_of(code: CodeType) -> Reads:
                 reads.imports += _imports(steps, at)
             elif step.opname == "UNARY_INVERT":
                 reads.names.add("~")
+            elif step.opname == "IS_OP" and steps[at - 1].argval in ("nan", "NaN"):
+                reads.names.add("is nan")
+            elif step.argval in ("parse_args", "parse_known_args") and steps[at + 1].argval == 0:  # with no arguments
+                reads.names.update(("sys", "argv"))
             if step.opname.startswith("LOAD") and not _string(step) and step.argval in ("environ", "getenv"):
                 reads.environment.add(_string(steps[at + 1 + (steps[at + 1].argval == "get")]))
     return reads

@@ -127,8 +127,46 @@ def fill_class(
 
 def finish_class(cls: type, attributes: dict[str, Any]) -> None:
     for name, value in attributes.items():
+        if name in vars(cls) and not name.startswith("__"):
+            type.__delattr__(cls, name)  # restores their order
         type.__setattr__(cls, name, value)
     abc.update_abstractmethods(cls)
+
+
+def field_types(cls: Any, kinds: dict[str, Any]) -> None:
+    for name, kind in kinds.items():
+        cls.__dataclass_fields__[name].type = kind
+
+
+def order_subclasses(subclasses: list[type]) -> None:
+    for cls in subclasses:
+        type.__setattr__(cls, "__bases__", cls.__bases__)  # moves it to the end of its bases' lists
+
+
+def register(pairs: list[tuple[abc.ABCMeta, type]]) -> None:
+    for base, cls in pairs:
+        abc.ABCMeta.register(base, cls)
+
+
+def member(cls: Any, args: tuple[Any, ...], value: Any) -> Any:
+    """Stands in for the __new__ of an enumeration, whose original arguments are gone."""
+    made = cls._member_type_.__new__(cls, *args)
+    made._value_ = value
+    return made
+
+
+def method(f: Any, obj: Any) -> Any:
+    return types.MethodType(f, obj)
+
+
+def once(number: int, value: Any) -> Any:
+    return _made.setdefault(number, value)
+
+
+def array(make: Any, args: tuple[Any, ...], axes: list[int], writeable: bool) -> Any:
+    made = make(*args).transpose(axes)
+    made.flags.writeable = writeable
+    return made
 
 
 def instance(cls: type, base: Any, args: tuple[Any, ...]) -> Any:
@@ -195,14 +233,17 @@ def fill(target: Any, attributes: dict[str, Any]) -> Any:
     return target
 
 
-def configure(f: Any, settings: dict[str, Any]) -> Any:
+def configure(settings: dict[str, Any]) -> None:
     if "decimal context" in settings:
         import_module("decimal").setcontext(settings["decimal context"])
     if "mpmath precision" in settings:
         import_module("mpmath").mp.prec = settings["mpmath precision"]
     if "recursion limit" in settings:
         sys.setrecursionlimit(settings["recursion limit"])
-    return f
+    if "numpy print options" in settings:
+        import_module("numpy").set_printoptions(**settings["numpy print options"])
+    for entry in reversed(settings.get("warning filters", ())):
+        import_module("warnings").filterwarnings(*entry)
 
 
 def read_only(mapping: dict[Any, Any]) -> Any:

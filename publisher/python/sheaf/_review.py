@@ -4,11 +4,14 @@ from __future__ import annotations
 
 import os
 import reprlib
+import sys
 from types import ModuleType
 from typing import Any
 
 from . import _randomness, _secrets
 from ._reads import Reads
+
+NO_TRAPS = "but tasks cannot detect them, and continue with inf or NaN; test results with numpy.isfinite"
 
 
 class Review:
@@ -34,8 +37,19 @@ class Review:
         for variable in _secrets.in_source(text):
             self._secret(f"{variable} in the source of {name}")
 
+    def uses(self, module: str) -> None:
+        """Counts numpy as mentioned, under whatever name the code reaches it."""
+        if str(module).partition(".")[0] == "numpy":
+            self.names.add("numpy")
+
     def code(self, name: str, reads: Reads) -> None:
         self.names |= reads.names
+        if "is nan" in reads.names:
+            self.notes.append(f"{name} compares with 'is nan', but a NaN reaches tasks as a copy; use isnan()")
+        if reads.names & {"errstate", "seterr"} and "raise" in reads.strings:
+            self.notes.append(f"{name} asks numpy to raise floating-point errors, {NO_TRAPS}")
+        if reads.names >= {"sys", "argv"}:
+            self.notes.append(f"{name} reads sys.argv, which is not sent to tasks; pass the values as parameters")
         for variable in sorted(reads.environment):
             if not variable or variable in os.environ:
                 what = f"the environment variable {variable}" if variable else "os.environ"
@@ -50,7 +64,10 @@ class Review:
         )
 
     def warnings(self) -> list[str]:
-        return self.notes + [
+        notes = list(self.notes)
+        if "numpy" in self.names and "numpy" in sys.modules and "raise" in sys.modules["numpy"].geterr().values():
+            notes.append(f"numpy is set to raise floating-point errors, {NO_TRAPS}")
+        return notes + [
             f"{module}.seed() was called outside the function, which does not seed tasks; "
             "call it inside the function, with a parameter as the seed"
             for module in sorted(self.draws)

@@ -20,10 +20,10 @@ from collections.abc import Callable, Iterable, Iterator, Mapping
 from enum import Enum
 from importlib import import_module
 from importlib.util import MAGIC_NUMBER, resolve_name
-from types import BuiltinFunctionType, FunctionType, MemberDescriptorType, ModuleType
+from types import BuiltinFunctionType, FunctionType, MemberDescriptorType, MethodType, ModuleType
 from typing import TYPE_CHECKING, Any
 
-from . import _borrowed, _instances, _libraries, _randomness, _rebuild, _source, _values
+from . import _borrowed, _instances, _libraries, _randomness, _rebuild, _relations, _source, _values
 from ._errors import CannotTravel, Error, refusal
 from ._modules import Home
 from ._reads import WRITTEN, Chain, Reads, reads_of
@@ -87,17 +87,20 @@ class Pickler(pickle.Pickler):
         self.out = io.BytesIO()
         super().__init__(self.out, protocol=4)
         self.luggage, self.modules, self.review, self.is_function = luggage, luggage.modules, review, is_function
-        self.shares = False  # whether the value refers to objects of the function
+        self.shares = False  # whether the value refers to objects of the function, or is another parameter too
         self.path: list[_Named] = []
         self.searched: set[str] = set()  # the packages whose unloaded files are taken along
         self.postponed: list[list[_Call] | None] = [None]  # see a_class
         self.unfinished: list[type] = []  # the classes that are being pickled
+        self.defined: list[Any] = []  # the functions and classes that travel by value
+        self.related: set[tuple[int, str]] = set()  # what has been sent about them; see relations
         self.borrowed = 0  # functions of libraries that travel by value
 
     def pack(self, name: str, value: Any) -> None:
         try:
             named = _Named(name, value)
-            self.dump(_Call(_rebuild.configure, (named, _Lazy(self.settings))) if self.is_function else named)
+            self.shares = id(value) in self.luggage.repeated
+            self.dump(_Call(_rebuild.once, (self.luggage.number(value), named)) if self.shares else named)
         except Exception as error:  # noqa: BLE001 - a class may refuse with any
             why = re.sub(r"^cannot pickle '(.+)' \w+", r"a \1 cannot be pickled; create it in the task", str(error))
             path = self.path
@@ -116,8 +119,22 @@ class Pickler(pickle.Pickler):
                     raise failure from None
             raise refusal(text) from None
 
-    def settings(self) -> dict[str, _Named]:
-        return _named(_libraries.settings(self.modules.installed))
+    def relations(self) -> Any:
+        """Returns what follows the value. It depends on all the code seen so far, and may bring more code."""
+        found = []
+        names = self.review.names | self.luggage.names if self.defined else set()
+        for obj in self.defined:
+            for name, function, args in _relations.calls(obj, names):
+                if (id(obj), name) not in self.related:
+                    self.related.add((id(obj), name))
+                    found.append(_Named(f"{obj.__name__}.{name}", _Call(function, args)))
+        return [*found, _Lazy(self.relations)] if found else self.settings()
+
+    def settings(self) -> _Call | None:
+        found = _libraries.settings(self.review.names | self.modules.installed)
+        if self.is_function:
+            found.update(_libraries.standard_settings(self.luggage.classes.values()))
+        return _Call(_rebuild.configure, (_named(found),)) if found else None
 
     def persistent_id(self, obj: Any) -> tuple[int, int] | None:
         """Sees every object, including the built-in ones that bypass `reducer_override`."""
@@ -129,8 +146,11 @@ class Pickler(pickle.Pickler):
         self.shares |= place is not None
         return place
 
-    def leave(self) -> None:
+    def leave(self) -> Any:
+        if len(self.path) == 1:
+            return self.relations()
         self.path.pop()
+        return None
 
     def reducer_override(self, obj: Any) -> Any:
         if obj is _rebuild.first:
@@ -144,18 +164,29 @@ class Pickler(pickle.Pickler):
             return _rebuild.first, (obj.function(), None)
         if isinstance(obj, _Call):
             return obj.function, obj.args
+        self.review.uses(obj.__name__ if isinstance(obj, ModuleType) else type(obj).__module__)
         if isinstance(obj, ModuleType):
             return _borrowed.reduce(obj) or self.whole_module(obj)
         reduced = self.generator(obj) or _borrowed.reduce(obj) or _libraries.reduce(obj)
         if reduced:
             return reduced
+        if (
+            isinstance(obj, MethodType)
+            and isinstance(obj.__func__, FunctionType)
+            and not self.modules.importable(obj.__func__.__module__ or "")
+        ):
+            return _rebuild.method, (obj.__func__, obj.__self__)  # its name may now mean another function
         if not isinstance(obj, (type, FunctionType, BuiltinFunctionType, CACHED)):
             return self.instance(obj)
         if self.by_name(obj):
             self.allow([obj])
             return NotImplemented
         if isinstance(obj, CACHED):
-            return _rebuild.cached, (obj.__wrapped__, obj.cache_parameters(), self.luggage.number(obj))
+            args = obj.__wrapped__, obj.cache_parameters(), self.luggage.number(obj)
+            added = {k: v for k, v in vars(obj).items() if k != "cache_parameters" and not k.startswith("__")}
+            return _rebuild.cached, args, _named(added), None, None, _rebuild.fill
+        if not _borrowed.library_of(obj):
+            self.defined.append(obj)
         return self.a_class(obj) if isinstance(obj, type) else self.function(obj)
 
     def instance(self, obj: Any) -> Any:
@@ -367,6 +398,7 @@ class Pickler(pickle.Pickler):
             return True
         if library and home is not Home.SANDBOX:
             return False  # an optional dependency
+        self.review.uses(module)
         try:
             if home not in (Home.OWN, Home.NOWHERE):
                 self.modules.need(module)
@@ -396,9 +428,12 @@ class Pickler(pickle.Pickler):
         args: tuple[Any, ...] = key, cls.__name__, vars(cls).get("__orig_bases__", cls.__bases__), type(cls), body
         members = []
         if issubclass(cls, Enum):
-            own = {name: value for name, value in own.items() if isinstance(value, METHODS)}
+            own = {name: value for name, value in own.items() if _added_to_enum(cls, name, value)}
+            if any(_written("__new__", vars(c)["__new_member__"]) for c in cls.__mro__ if "__new_member__" in vars(c)):
+                body["__new__"] = _rebuild.member
+            content = getattr(vars(cls)["_member_type_"], "__getnewargs__", lambda _: ())
             for name, member in cls.__members__.items():
-                body[name] = member.value
+                body[name] = (content(member), member.value) if "__new__" in body else member.value
                 added = {k: v for k, v in vars(member).items() if not (k.startswith("_") and k.endswith("_"))}
                 members.append(_Call(_rebuild.fill, (_Call(operator.getitem, (cls, name)), added)))
         elif tuple in cls.__bases__ and "_fields" in own:
@@ -441,6 +476,12 @@ def _written(name: str, value: Any) -> bool:
         code and code.co_filename == "<string>" and "__create_fn__" in getattr(code, "co_qualname", "__create_fn__")
     )
     return not (generated and name.startswith("__"))
+
+
+def _added_to_enum(cls: Any, name: str, value: Any) -> bool:
+    """Reports whether an attribute is missing from an enumeration that was made from its members alone."""
+    internal = name in cls.__members__ or (name.startswith("_") and name.endswith("_"))
+    return isinstance(value, METHODS) or name == "_boundary_" or not internal
 
 
 def _as_dataclass(cls: type, own: Mapping[str, Any]) -> tuple[dict[str, Any] | None, dict[str, _Named]]:

@@ -78,7 +78,7 @@ class SheafBackend(joblib.parallel.ParallelBackendBase):  # type: ignore[misc]
         if cluster is not None and not isinstance(cluster, Cluster):
             raise TypeError(f"cluster must come from sheaf.connect() or sheaf.local(), but is {cluster!r:.60}")
         self._cluster = cluster
-        self.parallel = None
+        self.parallel: Any = None
 
     def effective_n_jobs(self, n_jobs: int | None) -> int:
         if n_jobs == 0:

@@ -83,7 +83,24 @@ class Diverged(ValueError):
     def __init__(self, *, at):
         super().__init__('diverged', #)
         self.at = at
+class Kelvin(float):
+    def __new__(cls, celsius): return super().__new__(cls, celsius + 273)
+class Log(collections.OrderedDict):
+    def __setitem__(self, key, value): super().__setitem__(key, [value])
+class Tally(collections.Counter):
+    def __init__(self, a=None):
+        super().__init__('aab')
+        self.a = a
+class Coin(int, enum.Enum):
+    def __new__(cls, cents, code):
+        coin = int.__new__(cls, cents)
+        coin._value_ = code
+        return coin
+    DIME = #, 10
+class Spare(Base):
+    size: int
 DEFAULT = Plain(#)
+inherited = super(Plain, DEFAULT).get
 """
 SCRIPT = """
 import collections, datetime, decimal, fractions, json, types
@@ -115,6 +132,8 @@ GRAMMAR = {
         "model.Planet.FAR.mass", "getattr(settings, 'ADDED', #)", "days_of(settings)", "vars(settings)['DAYS']",
         "(NUMBER - NUMBER)", "sum(NUMBER for _ in range(2))", "(lambda: NUMBER)()", "int(x is model.DEFAULT)",
         "int(isinstance(x, Fit))", "int(isinstance(x, model.Fit))", "model.keyword(#)", "int(x is model.MISSING)",
+        "model.inherited()", "(model.Coin.DIME + 0)", "len(model.Base.__subclasses__())",
+        "len(model.Spare.__annotations__)",
     ],
     "KEY": [
         "#", "-0.0", "0.#", "2**6# + 1", "True", "None", "'#'", "'value'", "'$set'", "'é, \\n'", "b'\\xff'", "#j",
@@ -130,7 +149,8 @@ GRAMMAR = {
         "model.Pair(VALUE)", "model.Trace(VALUE, KEY)", "model.Bag(a=VALUE)", "model.DEFAULT", "np.float32(0.#)",
         "np.uint8(#)", "[np.float64(#), np.int64(#), np.True_, np.str_('a')]", "np.datetime64('2024-01-0#')",
         "np.arange(6.0).reshape(2, 3).T", "np.ma.array([1.0, #], mask=[1, 0])", "np.array([None, [#]], object)",
-        "np.zeros(2, 'i2,f4')", "np.complex64(#j)",
+        "np.zeros(2, 'i2,f4')", "np.complex64(#j)", "model.Kelvin(#)", "model.Log(a=VALUE)", "model.Tally(VALUE)",
+        "model.Coin.DIME",
     ],
     "ERROR": [
         "model.Diverged(at=x)", "KeyError(KEY)", "np.linalg.LinAlgError('singular')", "json.JSONDecodeError('m', 'd', 0)",

@@ -171,7 +171,8 @@ VALUES = [
 
 @pytest.fixture(scope="module")
 def rows():
-    return dict(zip(CASES, sheaf.local().map(lambda case: case(), case=CASES.values()).rows()))
+    with pytest.warns(sheaf.TravelWarning, match="import pandas works here"):
+        return dict(zip(CASES, sheaf.local().map(lambda case: case(), case=CASES.values()).rows()))
 
 
 @pytest.mark.parametrize("name", CASES)

@@ -1,0 +1,169 @@
+"""State that pickle and its relatives are known to lose reaches the task."""
+
+import warnings
+
+import mpmath
+import numpy as np
+import pytest
+
+import sheaf
+
+pytestmark = pytest.mark.filterwarnings("error::sheaf.TravelWarning")
+
+IMPORTS = "import abc, collections, dataclasses, datetime, enum, functools, inspect, typing, numpy as np\n"
+
+# The last line of each is the expression that the function returns.
+SCRIPTS = {
+    "__new__": """
+class Kelvin(float):
+    def __new__(cls, celsius): return super().__new__(cls, celsius + 273)
+class P(collections.namedtuple('P', 'a')):
+    def __new__(cls, a): return super().__new__(cls, 2 * a)
+X = Kelvin(1), P(1)
+X""",
+    "__setitem__": """
+class Log(collections.OrderedDict):
+    def __setitem__(self, key, value): super().__setitem__(key, [value])
+class Twice(list):
+    def extend(self, items): super().extend(2 * list(items))
+X = Log(a=1), Twice([1, 2])
+dict(X[0]), X[1]""",
+    "attributes of subtypes": """
+BASES = (collections.Counter, 'a'), (collections.defaultdict, int), (datetime.date, 1, 1, 1), (np.ndarray, 0), (set, 'a')
+X = [type('Sub', (base,), {'unit': None})(*args) for base, *args in (*BASES, (collections.deque, 'a', 2), (str, 'a'))]
+for x in X: x.unit = 'm'
+[(x, x.unit) for x in X]""",
+    "exception": """
+class Late(Exception):
+    def __init__(self, days): super().__init__(f'{days} days')
+X = Late(1)
+X""",
+    "shared __dict__": """
+class Both(dict):
+    def __init__(self): self.__dict__ = self
+class Dotted(dict):
+    __getattr__ = dict.get
+X, Y = Both(), Dotted(a=1)
+setattr(X, 'a', 1), X, Y.a""",
+    "slots of a data class": """
+@dataclasses.dataclass(frozen=True, slots=True)
+class P: a: int = 1
+X = P(2)
+X, P()""",
+    "interned": """
+ALL = {}
+class Name:
+    def __new__(cls, text): return ALL.setdefault(text, super().__new__(cls))
+    def __reduce__(self): return Name, ('a',)
+X = Name('a')
+X is Name('a')""",
+    "bound methods": """
+class A:
+    def get(self): return 1
+class B(A):
+    def get(self): return 2
+X = super(B, B()).get, B().get
+B.get = lambda self: 3
+[get() for get in X]""",
+    "subclasses": """
+class Model: pass
+class A(Model): pass
+class B(Model): pass
+class C(A): pass
+B, [(cls, cls.__subclasses__()) for cls in Model.__subclasses__()]""",
+    "registered subclasses": """
+class Shape(abc.ABC): pass
+Shape.register(tuple)
+@collections.abc.Sequence.register
+class Row: pass
+isinstance((), Shape), isinstance(Row(), collections.abc.Sequence)""",
+    "annotations": """
+class C: a: int
+def g(a: float, b: list[C]) -> None: pass
+C.__annotations__, inspect.signature(g).parameters['a'].annotation, typing.get_type_hints(g)""",
+    "types of fields": """
+@dataclasses.dataclass
+class C: a: list[int]
+[field.type for field in dataclasses.fields(C)]""",
+    "order of attributes": """
+class C: a, b, c = [1], 2, (3,)
+[name for name in vars(C) if len(name) == 1]""",
+    "attributes of a cache": """
+@functools.cache
+def g(): pass
+g.unit = 'm'
+getattr(g, 'unit', None)""",
+    "enumerations": """
+class Coin(int, enum.Enum):
+    def __new__(cls, cents, name):
+        coin = int.__new__(cls, cents)
+        coin._value_ = len(name)
+        return coin
+    DIME = 10, 'dime'
+class Bits(enum.Flag, boundary=enum.CONFORM): A = 1
+Coin.unit = 'cent'
+Coin.DIME + 0, Coin(4), getattr(Coin, 'unit', None), Bits(3)""",
+    "arrays": """
+X = np.ones(2, '>i4'), np.array([[1, 2], [3, None]]).T, np.arange(8).reshape(2, 2, 2).transpose(1, 0, 2)
+X[0].flags.writeable = False
+[(x.flags.writeable, x.ravel('K')) for x in X]""",
+}
+
+
+@pytest.mark.parametrize("name", SCRIPTS)
+def test_script(native_cluster, project, name):
+    setup, _, result = SCRIPTS[name].rpartition("\n")
+    f = project.load("script", f"{IMPORTS}{setup}\ndef f(n): return repr(({result}))").f
+    assert native_cluster.map(f, n=0).results() == [f(0)]
+
+
+def test_one_object_as_two_parameters(native_cluster):
+    items = [[1], [1], np.ones(1)]
+    table = native_cluster.map(lambda a, b: a is b, a=items, b=items)
+    assert table.results() == [a is b for a in items for b in items]
+
+
+def test_swept_numbers_stay_numpys_where_it_is_used(native_cluster):
+    def f(x):
+        return (x > 0) + (x > 0), x * np.ones(1, "f4")
+
+    assert repr(native_cluster.map(f, x=np.ones(1)).results()) == repr([f(np.float64(1))])
+
+
+def test_settings_of_libraries_that_only_parameters_use(native_cluster):
+    with np.printoptions(precision=2), mpmath.workdps(30):
+        for x in (np.ones(1), mpmath.mpf(1)):
+            assert native_cluster.map(lambda x: str(x / 3), x=[x]).results() == [str(x / 3)]
+
+
+def test_warnings_that_are_errors(native_cluster):
+    def f(text):
+        try:
+            warnings.warn(text)
+        except UserWarning:
+            return "raised"
+
+    warnings.simplefilter("error", UserWarning)
+    warnings.filterwarnings("ignore", "harmless")
+    assert native_cluster.map(f, text=["bad", "harmless"]).results() == ["raised", None]
+
+
+def test_floating_point_errors_are_not_raised():
+    with np.errstate(divide="raise"), pytest.warns(sheaf.TravelWarning, match="floating-point"):
+        sheaf.what_travels(lambda x: np.log(x))
+
+
+@pytest.mark.parametrize(
+    ("text", "told"),
+    [
+        ("import numpy as np\nf = lambda: np.seterr(all='raise')", "floating-point"),
+        ("import numpy as np\nf = lambda x: x is np.nan", "isnan"),
+        ("import sys\nf = lambda: sys.argv[1]", "sys.argv"),
+        ("import argparse\nf = lambda: argparse.ArgumentParser().parse_known_args()", "sys.argv"),
+        ("def f():\n    try: import pandas\n    except ImportError: pass", "import pandas works here"),
+        ("def f():\n    from scipy.special import erf", "import scipy.special works here"),
+    ],
+)
+def test_warnings(project, text, told):
+    with pytest.warns(sheaf.TravelWarning, match=told):
+        sheaf.what_travels(project.load("script", text).f)
