@@ -12,7 +12,7 @@ from typing import TYPE_CHECKING, Any
 
 from ._errors import CannotTravel, Error
 from ._handover import Handover
-from ._steps import Step
+from ._steps import Step, dictionary
 
 if TYPE_CHECKING:
     from ._cluster import Cluster
@@ -64,7 +64,9 @@ def _translate(node: Any, lookup: Callable[[Any], Any]) -> Any:
     kwargs = {name: _translate(arg, lookup) for name, arg in node.kwargs.items()}
     if node.func is spec._execute_subgraph:
         return _fused(*args)
-    step = Step(node.func, args, kwargs)
+    # Dask builds dictionaries with whatever the user's Python offers, which the sandbox's may lack.
+    is_dictionary = kwargs.get("constructor") is getattr(spec.Dict, "constructor", spec.Dict)
+    step = Step(dictionary, args, {}) if is_dictionary else Step(node.func, args, kwargs)
     module = str(getattr(node.func, "__module__", ""))
     of_dask = step.__name__ if module.startswith("dask.") else ""
     if "store_chunk" in of_dask:

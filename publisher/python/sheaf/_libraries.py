@@ -7,17 +7,19 @@ import functools
 import operator
 import os
 import sys
+import types
 import typing
 import warnings
 from collections.abc import Collection
 from pathlib import Path, PurePath, PurePosixPath, PureWindowsPath
-from types import MappingProxyType
 from typing import Any
 
 from . import _randomness, _rebuild, _values
 from ._errors import CannotTravel
 from ._parameters import without_pandas
 
+# Pickle looks for these in builtins, under names such as "function".
+UNNAMED_TYPES = {cls: name for name, cls in vars(types).items() if type(cls) is type and cls.__module__ == "builtins"}
 WRITEABLE = 0x400  # among an array's flags; reading flags.writeable may issue a warning
 PRINT_OPTIONS = {
     "edgeitems": 3,
@@ -39,7 +41,7 @@ def reduce(obj: Any) -> tuple[Any, ...] | None:
     converted = without_pandas(obj)
     if converted is not obj:
         return _rebuild.first, (converted, None)
-    return _of_library(obj) or _of_cytoolz(obj) or _of_numpy(obj)
+    return _of_library(obj) or _of_toolz(obj) or _of_numpy(obj)
 
 
 def settings(used: Collection[str]) -> dict[str, Any]:
@@ -93,13 +95,15 @@ def _of_library(obj: Any) -> tuple[Any, ...] | None:
         return type(obj), (obj.__name__,)
     if _values.class_name(type(obj)) == "typing.NewType":
         return type(obj), (obj.__name__, obj.__supertype__)
+    if type(obj) is type and obj in UNNAMED_TYPES:
+        return _exported("types", UNNAMED_TYPES[obj])
     if obj is Path:
         return _exported("pathlib", "Path")
     if obj is PurePosixPath or obj is PureWindowsPath:
         return _exported("pathlib", obj.__name__)
     if type(obj) in (PurePosixPath, PureWindowsPath):
         return type(obj), (str(obj),)
-    if type(obj) is MappingProxyType:
+    if type(obj) is types.MappingProxyType:
         return _rebuild.read_only, (dict(obj),)
     if obj is getattr(sys.modules.get("mpmath"), "mp", None):
         return _exported("mpmath", "mp")
@@ -114,13 +118,15 @@ def _of_library(obj: Any) -> tuple[Any, ...] | None:
     return _exported(module, obj.__name__) if module else None
 
 
-def _of_cytoolz(obj: Any) -> tuple[Any, ...] | None:
-    """Dask uses this compiled twin of toolz where it is installed."""
+def _of_toolz(obj: Any) -> tuple[Any, ...] | None:
+    """Dask uses toolz, or its compiled twin cytoolz where that is installed."""
+    if _values.class_name(type(obj)).removeprefix("cy") == "toolz.functoolz.curry":  # its own pickle imports by name
+        return functools.partial(sys.modules["toolz"].curry, **(obj.keywords or {})), (obj.func, *obj.args)
     if "cytoolz" not in sys.modules or not callable(obj):
         return None
     if _values.class_name(type(obj)) == "cytoolz.functoolz.Compose":
         return sys.modules["toolz"].compose_left, (obj.first, *obj.funcs)
-    names = [name for name, value in vars(sys.modules["cytoolz"]).items() if value is obj and name != "curry"]
+    names = [name for name, value in vars(sys.modules["cytoolz"]).items() if value is obj]
     return _exported("toolz", names[0]) if names and str(obj.__module__).startswith("cytoolz.") else None
 
 

@@ -24,6 +24,10 @@ class Step:
         return done[self]
 
 
+def dictionary(*keys_and_values: Any) -> dict[Any, Any]:
+    return dict(zip(keys_and_values[::2], keys_and_values[1::2]))
+
+
 class Runner:
     """The function of a job of steps. It holds what they have in common, so that this is sent only once."""
 

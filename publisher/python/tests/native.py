@@ -45,6 +45,7 @@ def command():
 def serve():
     for module in ("dataclasses", "decimal", "fractions", "traceback", "numpy.ma", "numpy.random"):
         import_module(module)
+    sys.modules.update(dask=None, scipy=None)  # tasks cannot import them either
     for line in sys.stdin:
         folder, args = json.loads(line)
         sys.path.insert(0, folder + "/own-modules")

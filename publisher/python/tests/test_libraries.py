@@ -99,6 +99,7 @@ GRAPHS = {
     "product": lambda: (ARRAY @ ARRAY.T).std(axis=0),
     "blocks": lambda: ARRAY.map_blocks(lambda block: 2 * block).rechunk((4, 3))[1:, ::2],
     "legacy random": lambda: da.random.RandomState(1).random(4, chunks=2).astype("f4"),
+    "creation": lambda: da.ones(4, chunks=2) + da.arange(4, chunks=2),
     "random": lambda: da.random.default_rng(1).normal(size=4, chunks=2).argmax(),
 }
 

@@ -103,6 +103,9 @@ class Coin(int, enum.Enum):
 class Bits(enum.Flag, boundary=enum.CONFORM): A = 1
 Coin.unit = 'cent'
 Coin.DIME + 0, Coin(4), getattr(Coin, 'unit', None), Bits(3)""",
+    "built-in types": """
+from types import FunctionType
+isinstance(f, FunctionType)""",
     "arrays": """
 X = np.ones(2, '>i4'), np.array([[1, 2], [3, None]]).T, np.arange(8).reshape(2, 2, 2).transpose(1, 0, 2)
 X[0].flags.writeable = False
