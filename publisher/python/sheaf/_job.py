@@ -108,7 +108,7 @@ class Job:
         columns: dict[str, tuple[list[Any], list[str]]] = {
             "function": ([function] * count, [self.luggage.add_function(function)] * count),
             "args": (args, self._spell("args", args, 1)),
-            "kwargs": ([kwargs] * count, [self.luggage.add("kwargs", kwargs, count)] * count),
+            "kwargs": ([kwargs] * count, [self.luggage.add("kwargs", kwargs, count) if kwargs else "{}"] * count),
         }
         for name, (values, texts) in columns.items():
             self.values[name] += values

@@ -13,6 +13,7 @@ from ._errors import TravelWarning, warn
 from ._modules import Modules
 from ._review import Review, describe
 from ._travel import NeedsFiles, Pickler
+from ._unchanged import Witness
 
 
 def what_travels(function: Callable[..., Any], /, *args: Any, **kwargs: Any) -> dict[str, str]:
@@ -41,16 +42,21 @@ class Luggage:
         self._size = 0
         self._numbers: dict[int, tuple[int, object]] = {}
         self._warned: set[str] = set()
+        self._last: tuple[Witness, str] | None = None  # the function that was packed last, and its text
         self._function_at = 0
         self._function_memo: dict[int, tuple[int, Any]] = {}
 
     def add_function(self, function: Callable[..., Any]) -> str:
         """Packs a function. Values added after it refer to its objects, so that `x is DEFAULT` holds in a task."""
-        self._function_memo = {}
+        witness = Witness(function, self.modules)
+        if self._last and self._last[0].matches(witness):
+            return self._last[1]
+        self._function_memo, self._last = {}, None
         pickler = self._pack(name_of(function), function, is_function=True)
         self._report(pickler.review, uses=2)  # even a single call fails to advance the generator here
         self._function_at, self._function_memo = self._store(pickler), pickler.memo.copy()
-        return f"<{name_of(function)} at {self._function_at}>"
+        self._last = witness, f"<{name_of(function)} at {self._function_at}>"
+        return self._last[1]
 
     def add(self, name: str, value: Any, uses: int = 1) -> str:
         """Packs a value for `uses` tasks, and returns the text by which `_task.load` finds it."""

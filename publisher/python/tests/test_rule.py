@@ -192,3 +192,13 @@ def test_an_error_makes_no_object_of_its_choice(name):
     error = sheaf.Row({"index": 0, "state": "failed", "stdout": f"\n{_values.RAISED}{raised}"}, {}, {}).exception()
     assert (type(error.with_traceback(None)), error.code) == (sheaf.TaskError, "tasks_failed")
     assert "this" not in sys.modules
+
+
+def test_submit_in_a_loop_sees_each_change(native_cluster, project):
+    model = project.load("model", "import math\nSCALE = 1\ndef g(x): return x * SCALE\ndef f(x): return g(x) + math.e")
+    futures, want = [], []
+    for name, value in [("SCALE", 1), ("SCALE", 1), ("SCALE", 2), ("g", lambda x: -x)]:
+        setattr(model, name, value)
+        futures.append(native_cluster.submit(model.f, 3))
+        want.append(model.f(3))
+    assert [future.result() for future in futures] == want
