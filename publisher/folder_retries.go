@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"path"
 	"path/filepath"
+	"reflect"
 	"strconv"
 
 	"github.com/sheafgrid/sheaf/internal/fsutil"
@@ -27,23 +28,24 @@ func retryDirs(dir string, spec *task.JobSpec) (dirs []string) {
 }
 
 // readRetry returns the rows of a job that repeated some calls of the job in m.
-func readRetry(dir string, m *Manifest, reader table.Reader) ([]table.Row, error) {
-	t, retry, err := readJobTable(dir, reader)
+func readRetry(dir string, m *Manifest, spec *task.JobSpec, reader table.Reader) ([]table.Row, error) {
+	t, _, err := readJobTable(dir, reader)
 	if err != nil {
 		return nil, err
 	}
-	split, want := retry.Spec.Split.Table, m.Spec.Split.Table
-	if retry.Spec.Continues != m.Job || m.Job.IsZero() || m.Spec.Only > 0 || split == nil || want == nil || split.Index != want.Index || split.Rows != want.Rows {
+	got, want := t.Rows[0].Spec, *spec
+	want.Continues, want.Only, want.Split = m.Job, got.Only, spec.Split.Repacked(got.PerTask())
+	if !reflect.DeepEqual(got, &want) || m.Job.IsZero() || len(spec.Only) > 0 || m.Cluster != (task.ClusterID{}) {
 		return nil, fmt.Errorf("%s has the results of an unrelated job", dir)
 	}
 	return t.Rows, nil
 }
 
-// retries verifies the jobs that repeated lost calls.
+// retries verifies the jobs that repeated lost calls. They have roots of their own.
 func (v *verifier) retries(ctx context.Context, m *Manifest, spec *task.JobSpec, expected map[string]bool) error {
 	for k, dir := range retryDirs(v.root.Name(), spec) {
 		expected[retriesName] = true
-		_, err := readRetry(dir, m, table.Reader{})
+		_, err := readRetry(dir, m, spec, table.Reader{})
 		if err == nil {
 			_, err = Verify(ctx, dir, VerifyOptions{})
 		}

@@ -23,8 +23,9 @@ func ReadTable(dir string, r table.Reader) (t table.Table, m *Manifest, err erro
 	if err != nil {
 		return t, m, err
 	}
-	for _, retry := range retryDirs(dir, t.Rows[0].Spec) {
-		rows, err := readRetry(retry, m, r)
+	spec := t.Rows[0].Spec
+	for _, retry := range retryDirs(dir, spec) {
+		rows, err := readRetry(retry, m, spec, r)
 		if err != nil {
 			return t, m, err
 		}

@@ -124,3 +124,18 @@ func echoRows(t *testing.T, p *Plan, fatal string) []table.Row {
 	}
 	return rows
 }
+
+func TestExtendKeepsThePacking(t *testing.T) {
+	first, err := (&JobFile{ChunkSize: 7, Split: SplitFile{Kind: task.SplitGrid}}).pack(t.Context(), &Plan{Spec: gridSpec(10)})
+	if err != nil {
+		t.Fatal(err)
+	}
+	more, err := first.Extend(echoRows(t, first, ""), gridSpec(30).Split, nil)
+	if err != nil {
+		t.Fatal(err)
+	}
+	rows := echoRows(t, more[0], "")
+	if len(rows) != 20 || rows[0].Values[0].Text != "10" || rows[19].Values[0].Text != "29" || rows[19].Task != 2 {
+		t.Errorf("the new rows are %+v", rows)
+	}
+}

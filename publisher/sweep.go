@@ -80,7 +80,11 @@ func (p *Plan) Extend(rows []table.Row, more task.Split, blobs table.Blobs) ([]*
 		return nil, err
 	}
 	all, have := params.NewTable(names), map[string]int{}
-	unused := firstUnusedPoint(rows)
+	size := p.Spec.PerTask()
+	if p.Spec.Packed() {
+		all.PerTask, all.PerPage = p.Spec.Split.Table.PerTask, p.Spec.Split.Table.PerPage
+	}
+	unused := divideUp(max(firstUnusedPoint(rows), uint64(len(rows))), size) * size
 	for k, point := range slices.Concat(pointsOf(rows), points) {
 		values, err := valuesOf(point, names)
 		if err != nil {
@@ -93,10 +97,12 @@ func (p *Plan) Extend(rows []table.Row, more task.Split, blobs table.Blobs) ([]*
 			have[key]--
 			continue
 		default:
-			for all.Rows < unused { // fill the places of forgotten jobs with rows that are not computed
+			for all.Rows < unused { // fill the places of forgotten jobs, and the last old task, with rows that are not computed
 				all.Add(values)
 			}
-			next.Spec.Only.Add(all.Rows)
+			if all.Rows%size == 0 {
+				next.Spec.Only.Add(all.Rows / size)
+			}
 		}
 		all.Add(values)
 	}

@@ -10,9 +10,9 @@ import (
 // placeholders in a task's arguments are left as they are, for the program to fill in. docs/build/formats.md describes
 // what the program must print.
 const (
-	MaxPerTask   = 1 << 16                   // rows of one task, and of one page
-	MaxPageBytes = RowsPerPage * MaxRowBytes // of the values in a page of a table
-	MaxPages     = MaxRows / RowsPerPage     // of a table
+	MaxPerTask   = 1 << 16               // rows of one task, and of one page
+	MaxPageBytes = 1 << 20               // of the values in a packed table's page, which is hashed for each task
+	MaxPages     = MaxRows / RowsPerPage // of a table
 
 	CallsInput = "sheaf-calls.tsv" // the input with a packed task's rows
 	CallsDir   = "sheaf-calls/"    // has a directory for each call that wrote files, named after its row
@@ -91,18 +91,26 @@ func (t *Table) RowsPerPage() uint64 {
 // span finds the rows of a point in their page.
 func (t *Table) span(point uint64, page []byte) (from, to int, err error) {
 	first := point * t.perTask()
-	skip := first % t.RowsPerPage()
-	for row := range skip + min(t.perTask(), t.Rows-first) {
-		if row == skip {
-			from = to
-		}
-		end := bytes.IndexByte(page[to:], '\n')
-		if end < 0 {
-			return 0, 0, fmt.Errorf("%w: the page ends before row %d", ErrBadIndex, first-skip+row)
-		}
-		to += end + 1
+	rest, ok := skipLines(page, first%t.RowsPerPage())
+	after, whole := skipLines(rest, min(t.perTask(), t.Rows-first))
+	if !ok || !whole {
+		return 0, 0, fmt.Errorf("%w: the page ends before row %d", ErrBadIndex, first)
 	}
-	return from, to, nil
+	return len(page) - len(rest), len(page) - len(after), nil
+}
+
+// skipLines returns what follows n lines. It counts in blocks, because a page can have thousands of short lines.
+func skipLines(text []byte, n uint64) (rest []byte, ok bool) {
+	for n > 0 && len(text) > 0 {
+		end := bytes.IndexByte(text, '\n')
+		if end < 0 {
+			break
+		}
+		size := min(end+int(n), len(text)) // each further line has at least one byte
+		n -= uint64(bytes.Count(text[:size], []byte{'\n'}))
+		text = text[size:]
+	}
+	return text, n == 0
 }
 
 // addCalls gives a packed task its rows, and a last argument with the number of the first row and the columns' names.
@@ -122,7 +130,7 @@ func (t *Table) validatePages(width int) error {
 	switch page := t.RowsPerPage(); {
 	case t.PerTask == 1 || page%t.perTask() != 0:
 		return refuse("split.table: pages of %d rows cannot be packed into tasks of %d", page, t.PerTask)
-	case page > MaxPerTask || page*uint64(width) > MaxPageBytes || t.Rows > page*MaxPages:
+	case page > MaxPerTask || t.PerTask > 1 && page*uint64(width) > MaxPageBytes || page*uint64(width) > RowsPerPage*MaxRowBytes || t.Rows > page*MaxPages:
 		return refuse("split.table: pages of %d rows are too large, or too many", page)
 	}
 	return nil

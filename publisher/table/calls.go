@@ -66,11 +66,11 @@ func cutCall(stream *[]byte, row uint64) (output []byte, exit task.Exit, found b
 	return output, task.Exit(n), found && err == nil
 }
 
-// Replace puts the decided rows of a job that retries some calls in the places of their earlier rows. The table must
+// Replace puts the decided rows of a job that retries some calls in the places of their lost rows. The table must
 // have one row for each row of the same split.
 func (t Table) Replace(rows []Row) {
 	for _, r := range rows {
-		if r.State != Waiting {
+		if r.State != Waiting && t.Rows[r.Point()].Lost {
 			r.Index = r.Point()
 			t.Rows[r.Index] = r
 		}

@@ -1,51 +1,75 @@
 """Gives each call its own random numbers, date and process ID. This module runs in the sandbox.
 
-They derive from the job's seed and the call's row, so they do not depend on which calls share a task. A library may be
-imported by one call and then be kept for the next, so imports draw from a separate stream, and the unseeded generators
-that they create are seeded anew for each call.
+They derive from the job's seed and the call's row, so they do not depend on which calls share a task. An import can be
+shared by several calls only if it uses none of them, except to create generators, which each call then seeds anew.
 """
 
 from __future__ import annotations
 
 import gc
+import os
 import sys
-from collections.abc import Callable, Collection
+from collections.abc import Callable, Collection, Iterable
 from importlib import import_module
 from typing import Any
 
 from . import _rebuild
 
+HIDDEN = {"random": "_inst", "numpy.random.mtrand": "_rand"}  # the generators behind these modules' functions
+
 _rewind = import_module("_rewind")
 _sha512 = import_module("_sha512").sha512  # hashlib is slow to import
 
 
+class _Import:
+    """What a running import has done."""
+
+    def __init__(self, name: str, others: Iterable[Any]) -> None:
+        self.name = name
+        self.others = [(made, _state(made)) for made in others]  # the generators of other modules
+        self.generators: list[tuple[Any, int]] = []  # the unseeded instances of random.Random, with the seeds they got
+        self.entropy: list[int] = []  # that numpy has asked for
+
+    def unused_generators(self) -> list[Any] | None:
+        """Returns the unseeded generators, or None if one has been used or the entropy went elsewhere."""
+        found = [made for made, seed in self.generators if _state(made) == _state(sys.modules["random"].Random(seed))]
+        numpy = sys.modules.get("numpy.random.bit_generator")
+        for entropy in self.entropy if numpy else ():
+            every = [thing for thing in gc.get_objects() if numpy and issubclass(type(thing), numpy.BitGenerator)]
+            made = [bits for bits in every if repr(getattr(bits._seed_seq, "entropy", None)) == str(entropy)]
+            found += [bits for bits in made if len(made) == 1 and _state(bits) == _state(type(bits)(entropy))]
+        return found if len(found) == len(self.generators) + len(self.entropy) else None
+
+
 class Ambient:
     def __init__(self, seed: str, libraries: Collection[str]) -> None:
-        self.imported: list[str] = []  # the libraries that the call has loaded
-        self._seed, self._call = seed, ""
-        self._libraries = {"numpy", *libraries}
+        self.imported: list[str] = []  # the libraries that the call has loaded, and that later calls can share
+        self.unshareable: list[str] = []  # the modules whose import depends on the call
+        self._seed, self._libraries, self._call = seed, libraries, ""
         self._generators: dict[str, Any] = {}  # by a label that says where they were created
-        self._importing: list[dict[int, Any]] = []  # for each running import: its generators, and its entropy
-        self._enter("")
+        self._importing: list[_Import] = []
+        self._settings = dict(os.environ), list(sys.path)
         bootstrap: Any = sys.modules["_frozen_importlib"]
         self._find_and_load: Callable[[str, Any], Any] = bootstrap._find_and_load
         bootstrap._find_and_load = self._import
 
-    def begin(self, call: str) -> None:
-        self._call = call
-        for label, generator in (*self._generators.items(), *enumerate(_rebuild.generators)):
-            self._reseed(str(label), generator)
-        self._enter(call)
+    def before_loading(self, call: str) -> None:
+        self._call, self.imported = call, []
+        for label, generator in self._generators.items():
+            self._reseed(label, generator)
 
-    def _digest(self, label: str) -> bytes:
-        digest: bytes = _sha512(f"{self._seed}\n{label}".encode()).digest()
-        return digest
+    def before_calling(self) -> None:
+        for number, generator in enumerate(_rebuild.generators):
+            self._reseed(str(number), generator)
+        _rewind.ambient(self._stream(""))
 
-    def _enter(self, label: str) -> Any:
-        return _rewind.ambient(self._digest(label)[:40] + bytes(8))
+    def _stream(self, label: str) -> bytes:
+        """Returns a state for the runtime's random bytes, with the clock at zero."""
+        digest: bytes = _sha512(f"{self._seed}\n{self._call}\n{label}".encode()).digest()
+        return digest[:40] + bytes(8)
 
     def _reseed(self, label: str, generator: Any) -> None:
-        key = self._digest(f"{self._call}\n{label}")[:16]
+        key = self._stream(label)[:16]
         if isinstance(generator, sys.modules["random"].Random):
             generator.seed(int.from_bytes(key, "big"))
         elif hasattr(generator, "seed"):  # numpy's RandomState
@@ -54,52 +78,66 @@ class Ambient:
             generator.__init__(int.from_bytes(key, "big"))
 
     def _import(self, name: str, importer: Any) -> Any:
-        top, by_call = name.partition(".")[0], self._call and not self._importing
-        if name in sys.modules or (by_call and top not in self._libraries and top not in sys.stdlib_module_names):
-            return self._find_and_load(name, importer)  # the user's own module is a part of the call
-        self._importing.append({})
-        before = self._enter(f"import {name}")
+        if name in sys.modules:
+            return self._find_and_load(name, importer)
+        top, built_in = name.partition(".")[0], _built_in(name)
+        keep = built_in or (top in self._libraries and self._settings == (dict(os.environ), sys.path))
+        nested, stream = len(self.imported), self._stream(f"import {name}")
+        self._importing.append(_Import(name, () if built_in else self._generators.values()))
+        outer = _rewind.ambient(stream)
         try:
             module = self._find_and_load(name, importer)
+        except BaseException:
+            del self.imported[nested:]  # its parts may not be importable by themselves
+            raise
         finally:
-            _rewind.ambient(before)
-            noted = self._importing.pop()
-        if name == "random":
-            self._watch(module)
-        hidden = {"random": "_inst", "numpy.random.mtrand": "_rand"}.get(name)
-        for number, generator in enumerate([getattr(module, hidden)] if hidden else _unseeded(noted)):
+            drew, done = _rewind.ambient(outer) != stream, self._importing.pop()
+        generators = [getattr(module, HIDDEN[name])] if name in HIDDEN else done.unused_generators()
+        if not built_in and (drew or generators is None or any(_state(made) != was for made, was in done.others)):
+            self.unshareable.append(name)
+        for number, generator in enumerate(generators or ()):
             self._generators[f"{name} {number}"] = generator
             self._reseed(f"{name} {number}", generator)
-        if by_call:
-            self.imported.append(name)
+            for running in self._importing:
+                running.others.append((generator, _state(generator)))
+        if name == "random":
+            self._watch(module)
+        if keep and (built_in or not self.unshareable):
+            self.imported[nested:] = [name]
+        elif top in self._libraries:
+            self.imported[nested:] = filter(_built_in, self.imported[nested:])
         return module
 
     def _watch(self, random: Any) -> None:
         """Notes the generators that imports create without a seed. numpy takes its entropy from `random`, too."""
         real_seed, real_urandom = random.Random.seed, random._urandom
 
+        def draw(by: _Import) -> bytes:
+            return self._stream(f"{by.name} draw {len(by.generators) + len(by.entropy)}")[:16]
+
         def seed(generator: Any, a: Any = None, version: int = 2) -> None:
+            if a is None and self._importing:
+                a = int.from_bytes(draw(self._importing[-1]), "big")
+                self._importing[-1].generators.append((generator, a))
             real_seed(generator, a, version)
-            for noted in self._importing[-1:]:
-                noted.pop(id(generator), None)
-                if a is None:
-                    noted[id(generator)] = generator
 
         def urandom(size: int) -> Any:
-            entropy = real_urandom(size)
-            for noted in self._importing[-1:]:
-                noted[int.from_bytes(entropy, "big")] = None
+            if size != 16 or not self._importing:
+                return real_urandom(size)
+            entropy = draw(self._importing[-1])
+            self._importing[-1].entropy.append(int.from_bytes(entropy, "big"))
             return entropy
 
         random.Random.seed, random._urandom = seed, urandom
 
 
-def _unseeded(noted: dict[int, Any]) -> list[Any]:
-    """Returns the noted generators, and those of numpy's that were made from the noted entropy."""
-    found = [generator for generator in noted.values() if generator]
-    numpy = sys.modules.get("numpy.random.bit_generator")
-    if numpy and len(found) < len(noted):
-        every = [thing for thing in gc.get_objects() if issubclass(type(thing), numpy.BitGenerator)]
-        made = [bits for bits in every if type(n := getattr(bits._seed_seq, "entropy", None)) is int and n in noted]
-        found += sorted(made, key=lambda bits: (bits._seed_seq.entropy, bits._seed_seq.spawn_key))
-    return found
+def _built_in(module: str) -> bool:
+    top = module.partition(".")[0]
+    return top == "numpy" or top in sys.stdlib_module_names
+
+
+def _state(generator: Any) -> Any:
+    if hasattr(generator, "getstate"):
+        return generator.getstate()
+    state = getattr(generator, "_bit_generator", generator).state["state"]
+    return [value if type(value) is int else value.tobytes() for value in state.values()]

@@ -84,6 +84,8 @@ class _Reach:
         return self._code(f.__code__, f)
 
     def _code(self, code: CodeType, f: FunctionType) -> bool:
+        if any(type(names) is tuple and "where" in names for names in code.co_consts):
+            return False  # a ufunc then returns uninitialized memory
         steps = [(step.opname, step.argval) for step in dis.get_instructions(code) if step.opname != "EXTENDED_ARG"]
         for at, (step, name) in enumerate(steps):
             if step in HARMFUL_STEPS or (step in ("STORE_DEREF", "DELETE_DEREF") and name in f.__code__.co_freevars):

@@ -195,7 +195,7 @@ class Job:
         """Lets calls share tasks. Their random numbers then cannot come from the task's seed."""
         keys["args"] += [f"--seed={keys['seed']}", "--libraries=" + ",".join(sorted(self.luggage.modules.installed))]
         keys["args"] += [] if reuses(keys) else ["--row={index}"]
-        keys.setdefault("chunksize", "auto")
+        keys["chunksize"] = 1 if self.after else keys.get("chunksize", "auto")
 
     def _given(self, names: Iterable[str]) -> list[str]:
         """The arguments that name results, and the classes that those may be instances of."""

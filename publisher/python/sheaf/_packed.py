@@ -117,8 +117,8 @@ def _close_files() -> None:
     """Closes the files that a call left open, outermost first, as the end of a task would."""
     if _rewind.writing():
         files = [thing for thing in gc.get_objects() if issubclass(type(thing), io.IOBase)]
-        depth = {io.TextIOWrapper: 0, io.BufferedWriter: 2, io.BufferedRandom: 2, io.FileIO: 3}  # gzip lies between
-        for file in sorted(files, key=lambda file: depth.get(type(file), 1)):
+        depth: dict[type, int] = {io.TextIOWrapper: 0, io.BufferedWriter: 2, io.BufferedRandom: 2, io.FileIO: 3}
+        for file in sorted(files, key=lambda file: depth.get(type(file), 1)):  # gzip lies between
             with contextlib.suppress(OSError, ValueError):
                 file.close()
 

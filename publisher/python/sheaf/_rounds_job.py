@@ -44,6 +44,7 @@ class RoundsJob(Job):
 
     def _pack(self, keys: dict[str, Any]) -> None:
         """Each call of a round is a task, with the seed that the cluster derives for that round."""
+        keys.pop("chunksize", None)
 
     def _keys(self, options: Mapping[str, Any]) -> dict[str, Any]:
         if self.tasks > MAX_TASKS:

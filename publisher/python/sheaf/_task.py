@@ -139,6 +139,8 @@ class Call:
             self._shared = self._load(without=self._open.values())
         except (Exception, SystemExit) as error:  # noqa: BLE001 - it is the result of every call
             self._failure = error
+        if self._ambient and self._ambient.unshareable:
+            sys.exit(f"calls cannot share a task: importing {self._ambient.unshareable[0]} uses chance or the clock")
         return [*self._shared.values(), self._failure]
 
     def imported(self) -> list[str]:
@@ -173,9 +175,11 @@ class Call:
         try:
             if self._failure:
                 raise self._failure
-            values = {**self._texts, **self._shared, **self._load(without=self._shared)}  # in their given order
             if self._ambient:  # a reusable result must not depend on its row
-                self._ambient.begin(self.options.get("row") or repr(sorted(self._texts.items())))
+                self._ambient.before_loading(self.options.get("row") or repr(sorted(self._texts.items())))
+            values = {**self._texts, **self._shared, **self._load(without=self._shared)}  # in their given order
+            if self._ambient:
+                self._ambient.before_calling()
             result = values.pop(FUNCTION)(*self._leading(), **values)
             if isinstance(result, GeneratorType):
                 result = yield from result

@@ -91,6 +91,26 @@ def test_random_numbers_do_not_depend_on_the_packing():
     assert all(len(set(column)) == 4 for results in runs[0] for column in zip(*results))
 
 
+LIBRARIES = {
+    "unseeded": "import random; rng = random.Random()",
+    "of_numpy": "import numpy; rng = numpy.random.default_rng()",
+    "derived": "import random; rng = random.Random(random.getrandbits(64))",
+    "timed": "import random, time; rng = random.Random(time.time())",
+    "copied": "import copy, random; rng = copy.deepcopy(random.Random(42))",
+}
+
+
+@pytest.mark.parametrize("name", LIBRARIES)
+def test_generators_that_a_library_creates(name, project):
+    project.write(name, LIBRARIES[name] + "\nimport threading; lock = threading.Lock()")  # so tasks import the file
+    user = project.load("user", f"import {name} as library\ndef f(x): return library.lock and library.rng.random()")
+    with pytest.warns(sheaf.TravelWarning):
+        alone, packed = (cluster.map(user.f, x=range(2), chunksize=size) for size in (1, 2))
+    assert alone.results() == packed.results()
+    assert alone.results() == [user.f(0)] * 2 if name == "copied" else len(set(alone.results())) == 2
+    assert os.path.exists(f"{packed.id}/retries") == (name not in ("unseeded", "of_numpy"))
+
+
 def fragile(x):
     print("working on", x)
     if x == 1:
@@ -126,13 +146,15 @@ def test_short_calls_are_packed_reproducibly():
 
 
 def test_imports_are_paid_for_once():
-    def median(x):
-        import numpy
+    from numpy import array
 
-        return float(numpy.median([x, 0, 1000]))
+    def median(x):
+        import statistics
+
+        return statistics.median(x.tolist())
 
     def work(calls):
-        table = cluster.map(median, x=range(calls), chunksize=calls)
+        table = cluster.map(median, x=[array([x, 0, 1000]) for x in range(calls)], chunksize=calls)
         assert table.results() == list(range(calls))
         with open(f"{table.id}/{manifest(table)['levels'][0]['results']}") as file:
             return json.load(file)["work"]
@@ -175,6 +197,7 @@ HARMFUL = [
     "bound.keywords['ndigits'] = x",
     "(y for y in ()).gi_frame.f_globals['n'] = x",
     "next(numbers)",
+    "numpy.divide(x, x, where=False)",
     "numpy.add(array, 1, out=array)",
 ]
 HARMLESS = [

@@ -107,6 +107,9 @@ func (f *continueFlags) submit(a *app, s *cli.Session, sw *cluster.Sweep, plans 
 
 // warnOfPartialSource warns if a chain reads one job of a larger sweep. It is only a remark, so errors are ignored.
 func warnOfPartialSource(a *app, s *cli.Session, j protocol.JobView) {
+	if j.Calls > 0 && !a.JSON { // the Python package reads packed results itself
+		a.Warn("after: job %s is packed, so each result holds several calls. With partial, a failed call takes the others in its task with it.", j.Job)
+	}
 	others, _ := s.OtherJobs(a.Context, j)
 	if len(others) > 0 {
 		a.Warn("after: job %s is only a part of its sweep. The chain reads %s only if listed there too.", j.Job, table.JobsText(others))
