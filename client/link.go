@@ -17,7 +17,6 @@ import (
 	"github.com/sheafgrid/sheaf/internal/matrix"
 	"github.com/sheafgrid/sheaf/internal/remote"
 	"github.com/sheafgrid/sheaf/internal/sandbox"
-	"github.com/sheafgrid/sheaf/internal/wasm"
 	"github.com/sheafgrid/sheaf/internal/wire"
 	"github.com/sheafgrid/sheaf/protocol"
 	"github.com/sheafgrid/sheaf/task"
@@ -157,7 +156,7 @@ func (r *run) exchange(rules plan.Rules, want int) (protocol.Exchange, []*held) 
 		native = nil // whoever allows them
 	}
 	x := protocol.Exchange{Kept: r.states.left(), Want: uint16(want), Aside: r.aside(), Allow: rules.Allow, AllowAll: rules.AllowAll, Native: native, Facts: r.facts(rules)}
-	x.Meter, x.MatrixSpeed = wasm.NewestMeter, max(matrixSpeed(), r.cardSpeed())
+	x.Meter, x.MatrixSpeed = task.SetupSupport, max(matrixSpeed(), r.cardSpeed())
 	if len(native) > 0 && r.cfg.RunsImages != nil && r.cfg.RunsImages() {
 		x.ImageRoom = ImageRoom(&rules)
 	}

@@ -79,7 +79,7 @@ type Exchange struct {
 	Facts    HostFacts        `msgpack:"f"`
 
 	// Meter is the newest version of the meter that the client knows; 0 stands for 1. It gets no program of a newer one,
-	// nor a job that needs what came with a newer one, such as standard input.
+	// nor a job that needs what came with a newer one, such as standard input or a task.Setup (task.SetupSupport).
 	Meter uint16 `msgpack:"m,omitempty"`
 	// MatrixSpeed is how fast a task multiplies matrices of int8 there, in 10⁹ operations a second.
 	MatrixSpeed uint32 `msgpack:"s,omitempty"`
@@ -320,6 +320,7 @@ type attemptBytes struct {
 	Seed           uint64            `msgpack:"e"`
 	Sum            task.Digest       `msgpack:"s"`
 	DeadlineMillis uint64            `msgpack:"d"`
+	Setup          *task.Setup       `msgpack:"u,omitempty"`
 }
 
 // levelBytes is what the tasks of one level of a job have in common.
@@ -370,7 +371,7 @@ func (b *exchangeBytes) set(x *ExchangeReply) {
 		a := &x.Attempts[i]
 		b.Attempts = append(b.Attempts, attemptBytes{
 			ID: a.ID, Level: b.level(a), Index: a.Task.Index, Args: a.Task.Args, Inputs: a.Task.Inputs, Seed: a.Task.Seed,
-			Sum: a.Sum, DeadlineMillis: a.DeadlineMillis,
+			Sum: a.Sum, DeadlineMillis: a.DeadlineMillis, Setup: a.Task.Setup,
 		})
 	}
 }
@@ -422,7 +423,7 @@ func (b *exchangeBytes) reply() (*ExchangeReply, error) {
 			ID: a.ID, Sum: a.Sum, DeadlineMillis: a.DeadlineMillis, Version: l.Signed,
 			Task: task.Task{
 				Job: l.Job, Level: l.Level, Index: a.Index, Program: l.Program, Meter: l.Meter,
-				Args: a.Args, Inputs: a.Inputs, Limits: l.Limits, Seed: a.Seed, Stdin: l.Stdin,
+				Args: a.Args, Inputs: a.Inputs, Limits: l.Limits, Seed: a.Seed, Stdin: l.Stdin, Setup: a.Setup,
 			},
 		})
 	}

@@ -26,6 +26,9 @@ type ClusterView struct {
 	// w2, and may not have PathPrograms.
 	NewestMeter uint16 `json:"newest_meter,omitempty"`
 
+	// Setup reports whether the cluster accepts jobs with a task.Setup.
+	Setup bool `json:"supports_setup,omitempty"`
+
 	// Fingerprint is that of the cluster's own certificate authority. A client that remembers it can still connect when
 	// a public certificate expires or is removed.
 	Fingerprint task.Digest `json:"fingerprint,omitzero"`

@@ -143,6 +143,7 @@ func (s *Step) Round(round uint32, results []Input) *JobSpec {
 	}
 	seed := Sum(binary.BigEndian.AppendUint32(binary.BigEndian.AppendUint64([]byte("sheaf round 1\n"), job.Seed), round))
 	job.Seed, job.Args = binary.BigEndian.Uint64(seed[:]), withRound(job.Args, round)
+	job.Setup = job.Setup.withEnv(withRound(job.Setup.OrZero().Env, round))
 	if job.Reduce != nil {
 		reduce := *job.Reduce
 		reduce.Args, job.Reduce = withRound(reduce.Args, round), &reduce

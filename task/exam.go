@@ -163,6 +163,9 @@ func (s *JobSpec) Examine(level uint8, e Exams) *JobSpec {
 	} else {
 		exam.Stdin = s.Stdin
 	}
+	if level == 0 && s.Compare == nil {
+		exam.Setup = s.Setup
+	}
 	if IsImage(exam.Meter) {
 		exam.Image = s.Image
 	}
@@ -185,21 +188,32 @@ type Exam struct {
 	Args   []string
 	Inputs []InputRange
 	Seed   uint64
+	Env    []string
 }
 
 // ExamOf is the task that checks the outputs of another one; without outputs it is the same task once more.
 func ExamOf(t *Task, outputs OutputList) Exam {
-	return Exam{Args: t.Args, Inputs: slices.Concat(t.Inputs, outputsIn(ProofDir, outputs)), Seed: t.Seed}
+	return Exam{Args: t.Args, Inputs: slices.Concat(t.Inputs, outputsIn(ProofDir, outputs)), Seed: t.Seed, Env: t.Setup.OrZero().Env}
 }
 
-const examPageMagic = "sheaf exam page 1\n"
+const (
+	examPageMagic    = "sheaf exam page 1\n"
+	examEnvPageMagic = "sheaf exam page 2\n" // for tasks with environment variables
+)
 
 // EncodeExams is the one canonical form of a page of an examination's index.
 func EncodeExams(exams []Exam) []byte {
-	b := binary.AppendUvarint([]byte(examPageMagic), uint64(len(exams)))
+	magic, hasEnv := examPageMagic, slices.ContainsFunc(exams, func(e Exam) bool { return len(e.Env) > 0 })
+	if hasEnv {
+		magic = examEnvPageMagic
+	}
+	b := binary.AppendUvarint([]byte(magic), uint64(len(exams)))
 	for _, e := range exams {
 		b = appendArgsAndInputs(b, e.Args, e.Inputs, true)
 		b = binary.BigEndian.AppendUint64(b, e.Seed)
+		if hasEnv {
+			b = appendStrings(b, e.Env)
+		}
 	}
 	return b
 }
@@ -207,7 +221,11 @@ func EncodeExams(exams []Exam) []byte {
 // DecodeExams reads what EncodeExams wrote, and nothing else.
 func DecodeExams(b []byte) ([]Exam, error) {
 	r := reader{b: b}
-	if !r.literal(examPageMagic) {
+	magic, hasEnv := examPageMagic, bytes.HasPrefix(b, []byte(examEnvPageMagic))
+	if hasEnv {
+		magic = examEnvPageMagic
+	}
+	if !r.literal(magic) {
 		return nil, fmt.Errorf("%w: not a page of a verification job", ErrBadIndex)
 	}
 	n := r.uvarint()
@@ -216,7 +234,7 @@ func DecodeExams(b []byte) ([]Exam, error) {
 	}
 	var exams []Exam
 	for range n {
-		exams = append(exams, r.exam())
+		exams = append(exams, r.exam(hasEnv))
 		if r.bad {
 			break
 		}
@@ -227,10 +245,15 @@ func DecodeExams(b []byte) ([]Exam, error) {
 	return exams, nil
 }
 
-func (r *reader) exam() (e Exam) {
+func (r *reader) strings() (list []string) {
 	for range r.count(1) {
-		e.Args = append(e.Args, string(r.bytes()))
+		list = append(list, string(r.bytes()))
 	}
+	return list
+}
+
+func (r *reader) exam(hasEnv bool) (e Exam) {
+	e.Args = r.strings()
 	for range r.count(3 + 3*len(Digest{})) {
 		in := InputRange{Path: string(r.bytes()), Blob: r.digest()}
 		in.Offset, in.Length = int64(r.uvarint()), int64(r.uvarint())
@@ -239,6 +262,9 @@ func (r *reader) exam() (e Exam) {
 	}
 	if seed := r.take(8); !r.bad {
 		e.Seed = binary.BigEndian.Uint64(seed)
+	}
+	if hasEnv {
+		e.Env = r.strings()
 	}
 	return e
 }
@@ -269,5 +295,6 @@ func (s *JobSpec) examine(t Task, page []byte) (Task, error) {
 	}
 	t.Program, t.Meter, t.Limits, t.Stdin = s.Program, s.Meter, s.Limits, s.Stdin
 	t.Args, t.Inputs, t.Seed = exams[k].Args, exams[k].Inputs, exams[k].Seed
+	t.Setup = s.Setup.withEnv(exams[k].Env)
 	return t, nil
 }

@@ -66,6 +66,7 @@ func FuzzDecodeExams(f *testing.F) {
 	if err != nil {
 		f.Fatal(err)
 	}
+	f.Add(task.EncodeExams([]task.Exam{{Env: []string{"A=1"}}, {}}))
 	f.Add(task.EncodeExams([]task.Exam{task.ExamOf(&k, nil), {}}))
 	f.Add(task.EncodeExams(nil))
 	f.Fuzz(func(t *testing.T, b []byte) {

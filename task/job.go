@@ -74,6 +74,8 @@ type JobSpec struct {
 
 	Stdin string `msgpack:"d,omitempty" since:"2"` // the path of the input that tasks of level 0 read as standard input; "": that is empty
 	Image *Image `msgpack:"g,omitempty" since:"2"` // what Program needs, where that is a container image
+
+	Setup *Setup `msgpack:"x,omitempty" since:"3"` // for the tasks of level 0, and the program that checks their proofs
 }
 
 // Input is a file that every task of a job finds at /in/Path.
@@ -169,7 +171,7 @@ func (s *JobSpec) Mistakes() iter.Seq[error] {
 			func() error { return validateArgs("args", s.Args, s.Split.placeholders()) },
 			func() error { return s.Prove.validate(s) },
 			func() error { return s.Compare.validate(s) },
-			s.Reduce.validate, s.Regions.validate, s.validateResults, s.validateImage,
+			s.Reduce.validate, s.Regions.validate, s.validateResults, s.validateImage, s.validateSetup,
 		} {
 			if err := part(); err != nil && !yield(err) {
 				return

@@ -324,7 +324,11 @@ func (s *JobSpec) splitTask(t *Task, page []byte) (err error) {
 	if err != nil {
 		return err
 	}
-	t.Args = expandArgs(s.Args, func(name string) argValue { return s.Split.value(name, point, row) })
+	value := func(name string) argValue { return s.Split.value(name, point, row) }
+	t.Args = expandArgs(s.Args, value)
+	if s.Setup != nil {
+		t.Setup = s.Setup.withEnv(expandArgs(s.Setup.Env, value))
+	}
 	if s.Packed() {
 		if err := s.addCalls(t, point, page); err != nil {
 			return err

@@ -22,6 +22,7 @@ type Task struct {
 	Limits  Limits       `msgpack:"l"`
 	Seed    uint64       `msgpack:"e"`
 	Stdin   string       `msgpack:"s,omitempty"` // the path of the input that is its standard input; "": that is empty
+	Setup   *Setup       `msgpack:"x,omitempty"`
 }
 
 // InputRange is a part of a blob that a task reads as the file /in/Path.
@@ -57,16 +58,16 @@ func (t *Task) Sum() Digest {
 	if t.Stdin != "" { // named and at the end, so that tasks without it keep their checksums
 		b = appendBytes(appendBytes(b, "stdin"), t.Stdin)
 	}
+	if t.Setup != nil {
+		b = t.Setup.Append(appendBytes(b, "setup"))
+	}
 	return Sum(b)
 }
 
 // appendArgsAndInputs appends the encoding that a task's checksum and a page of exams share. If pieces is set, each input
 // includes the digest of its piece list.
 func appendArgsAndInputs(b []byte, args []string, inputs []InputRange, pieces bool) []byte {
-	b = binary.AppendUvarint(b, uint64(len(args)))
-	for _, a := range args {
-		b = appendBytes(b, a)
-	}
+	b = appendStrings(b, args)
 	b = binary.AppendUvarint(b, uint64(len(inputs)))
 	for _, in := range inputs {
 		b = appendBytes(b, in.Path)

@@ -158,8 +158,11 @@ func (d *Dispatcher) makeTasks(ctx context.Context, c *contact, picks []schedule
 // size is no less than what an attempt at a task takes in a reply, in bytes.
 func size(t *task.Task) int {
 	n := 1024
-	for _, a := range t.Args {
-		n += len(a) + 8
+	setup := t.Setup.OrZero()
+	for _, list := range [][]string{t.Args, setup.Env, setup.Dirs, {setup.Archive}} {
+		for _, text := range list {
+			n += len(text) + 8
+		}
 	}
 	for i := range t.Inputs {
 		n += len(t.Inputs[i].Path) + 160

@@ -38,7 +38,7 @@ func (v View) JobFacts(n task.JobNumber) schedule.JobFacts {
 		Stage: id, Count: st.Searched(), Cursor: st.Cursor, Open: v.StageOpen(id),
 		Replicate: int(spec.CheckOf(st.Level).Replicate), AnyClass: spec.Compare != nil,
 		Meter: spec.MeterOf(st.Level), Stdin: st.Level == 0 && spec.Stdin != "", Memory: limits.Memory, Regions: spec.Regions,
-		Disk: spec.ImageDisk(st.Level),
+		Disk: spec.ImageDisk(st.Level), Setup: st.Level == 0 && spec.Setup != nil,
 		Long: limits.Wall > task.Millis(v.Cluster().Policy.Lent)*60_000,
 		Used: used, Results: results, Further: further, Asked: j.Submitted, Due: due,
 	}

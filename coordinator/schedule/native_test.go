@@ -113,3 +113,18 @@ func TestStandardInputNeedsANewClient(t *testing.T) {
 		}
 	}
 }
+
+func TestSetupNeedsANewClient(t *testing.T) {
+	for knows, want := range map[uint16]task.Reason{0: task.ReasonOutdated, wasm.FolderMatrixMeter: task.ReasonOutdated, task.SetupSupport: task.ReasonNone} {
+		c := quiet()
+		j := c.run(1, 10, nil)
+		j.Meter, j.Replicate, j.Setup = wasm.BaseMeter, 1, true
+		h := Host{ID: 1, Account: 1, MayHold: 1000, AllowAll: true, Now: c.now, Meter: knows}
+		if picks, why := For(c, c.o, h, 1, c.rnd.Uint64N); why != want || (len(picks) == 1) != (want == task.ReasonNone) {
+			t.Errorf("a client that knows %d: %d tasks because %q, want %q", knows, len(picks), why, want)
+		}
+	}
+	if wasm.NewestMeter >= task.SetupSupport {
+		t.Error("clients report task.SetupSupport as their newest meter; skip that number, and make them report the new meter")
+	}
+}

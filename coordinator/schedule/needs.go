@@ -14,5 +14,8 @@ func (f *JobFacts) clientNeeded() (meter uint16) {
 	if f.Stdin || task.IsImage(f.Meter) {
 		meter = max(meter, wasm.FolderMeter)
 	}
+	if f.Setup {
+		meter = max(meter, task.SetupSupport)
+	}
 	return meter
 }

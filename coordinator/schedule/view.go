@@ -74,6 +74,7 @@ type JobFacts struct {
 	Inland    bool   // many audits were decided within one country each: the next one had better not be
 	Meter     uint16 // of the stage's program: what it runs on
 	Stdin     bool   // its tasks have a standard input
+	Setup     bool   // its tasks have a task.Setup
 	Stage     task.StageID
 	Count     uint64 // tasks of the stage, as far as they may be handed out by now
 	Cursor    uint64 // tasks below it have been touched

@@ -280,6 +280,11 @@ func since(c Command, version uint16) uint16 {
 			}
 		}
 	}
+	if submit, ok := c.(*SubmitChain); ok {
+		if chain, err := protocol.DecodeChain(submit.Chain); err == nil {
+			need = max(need, neededBy(reflect.ValueOf(chain), Newest))
+		}
+	}
 	return need
 }
 

@@ -23,6 +23,7 @@ func (s *Reader) ClusterView() protocol.ClusterView {
 		v.Version, v.Anyone, v.Hosts = st.Version(), st.Cluster().Anyone, st.HostCount()
 		v.MinClient = st.Cluster().MinClient
 		v.Members, v.Jobs, v.NewestMeter = Members(st), jobCounts(st), newestMeter(st)
+		v.Setup = allKnow(st, 3)
 	})
 	return v
 }
@@ -58,16 +59,20 @@ func origin(a protocol.Address) string {
 	return strings.TrimSuffix(strings.ToLower(a.Base), usual)
 }
 
-// newestMeter returns protocol.ClusterView.NewestMeter. Contract w2 came with cluster version 2. The members' versions
-// count too, because a new cluster takes a moment to raise its own.
+// newestMeter returns protocol.ClusterView.NewestMeter. Contract w2 came with cluster version 2.
 func newestMeter(v *state.State) uint16 {
-	newest := wasm.NewestMeter
-	v.Members.All(func(m *state.Member) {
-		if max(m.Knows(), v.Version()) < 2 {
-			newest = 0
-		}
-	})
-	return newest
+	if allKnow(v, 2) {
+		return wasm.NewestMeter
+	}
+	return 0
+}
+
+// allKnow reports whether every member supports a cluster version. The members' versions count too, because a new
+// cluster takes a moment to raise its own.
+func allKnow(v *state.State, version uint16) bool {
+	all := true
+	v.Members.All(func(m *state.Member) { all = all && max(m.Knows(), v.Version()) >= version })
+	return all
 }
 
 func jobCounts(v *state.State) (c protocol.JobCounts) {

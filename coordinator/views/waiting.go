@@ -55,7 +55,7 @@ func waitsFor(v *state.State, n task.JobNumber, owner bool, there *Census) (why,
 	case there.online && there.othersWait(j.Account):
 		return waitsForTurn(v, j)
 	}
-	if meter := spec.MeterOf(st.Level); meter > wasm.BaseMeter || st.Level == 0 && spec.Stdin != "" {
+	if meter := spec.MeterOf(st.Level); meter > wasm.BaseMeter || st.Level == 0 && (spec.Stdin != "" || spec.Setup != nil) {
 		join += "; older versions of Sheaf cannot run this job's tasks, so volunteers may have to update"
 	}
 	return fmt.Sprintf("The job is waiting for an online volunteer who allows project %s.", project), join

@@ -191,8 +191,11 @@ func encodeRequest(r *order, e Engine) []byte {
 		b = binary.AppendUvarint(b, uint64(in.Size))
 		b = append(b, bit(in.pieced()))
 	}
-	if r.Stdin != "" { // else left out: saved states name their request by these bytes (Request.identity)
+	if r.Stdin != "" || r.Setup != nil { // else left out: saved states name their request by these bytes (Request.identity)
 		b = appendText(b, r.Stdin)
+	}
+	if r.Setup != nil {
+		b = r.Setup.Append(b)
 	}
 	return b
 }
@@ -210,9 +213,7 @@ func decodeRequest(payload []byte) (r order, e Engine, moduleSize int, err error
 	moduleSize = int(f.below(maxTranslation))
 	r.prepared, r.wanted, r.passed, r.inspect = f.below(1) == 1, f.below(1) == 1, f.below(1) == 1, f.below(1) == 1
 	f.bad = f.bad || !r.prepared && moduleSize > MaxModule
-	for range f.below(task.MaxArgs) {
-		r.Args = append(r.Args, f.text())
-	}
+	r.Args = f.texts(task.MaxArgs)
 	for range f.below(MaxInputs) {
 		in := InputFile{Path: f.text(), Size: int64(f.below(uint64(MaxInputBytes))), inPieces: f.below(1) == 1}
 		if f.bad {
@@ -222,12 +223,22 @@ func decodeRequest(payload []byte) (r order, e Engine, moduleSize int, err error
 	}
 	if len(f.b) > 0 {
 		r.Stdin = f.text()
-		f.bad = f.bad || r.Stdin == ""
+		f.bad = f.bad || r.Stdin == "" && len(f.b) == 0
+	}
+	if len(f.b) > 0 {
+		r.Setup = &task.Setup{Env: f.texts(task.MaxArgs), Dirs: f.texts(task.MaxDirs), Archive: f.text()}
 	}
 	if !f.done() {
 		return order{}, 0, 0, fmt.Errorf("request is truncated or out of range")
 	}
 	return r, e, moduleSize, r.check()
+}
+
+func (f *fields) texts(most uint64) (list []string) {
+	for range f.below(most) {
+		list = append(list, f.text())
+	}
+	return list
 }
 
 // need names a piece that the program reads: which input's, and which.

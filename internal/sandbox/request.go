@@ -76,6 +76,7 @@ type Request struct {
 	Limits task.Limits // Deadline is not looked at
 	Seed   uint64
 	Stdin  string // the path of the input that is its standard input; "": that is empty
+	Setup  *task.Setup
 
 	// Image is the folder that image.Unpack made, where Module is an image's manifest. Args are then a whole command.
 	// Without it, Runner.Images unpacks what Layers gives.
@@ -181,6 +182,9 @@ func (r *Request) check() error {
 	if r.Stdin != "" && !slices.ContainsFunc(r.Inputs, func(in InputFile) bool { return in.Path == r.Stdin }) {
 		return badRequest("standard input is set to %.80q, but no input has that path", r.Stdin)
 	}
+	if err := r.Setup.Check(); err != nil {
+		return badRequest("%v", err)
+	}
 	return checkInputs(r.Inputs)
 }
 
@@ -232,7 +236,8 @@ func (r *Request) inputBytes() uint64 {
 // config is what the program will see, given its inputs' contents, which may come in pieces.
 func (r *Request) config(contents [][]byte, pieces *supply, s shape, weights wasm.CallWeights) wasi.Config {
 	c := wasi.Config{Args: r.Args, Stdin: r.Stdin, Output: r.Limits.Output, Seed: r.Seed, Checkpoints: s.again, Work: r.Limits.Work, Weights: weights}
-	c.Contract = wasm.ContractOf(r.Meter)
+	setup := r.Setup.OrZero()
+	c.Contract, c.Env, c.Dirs = wasm.ContractOf(r.Meter), setup.Env, setup.Dirs
 	for i := range r.Inputs {
 		in := wasi.Input{Path: r.Inputs[i].Path, Content: contents[i]}
 		if r.Inputs[i].pieced() {
@@ -330,7 +335,7 @@ type Progress struct {
 // ForTask is the request that runs a task of a job with its program. The caller gives each input that is not empty its
 // Content or Piece.
 func ForTask(t *task.Task, module []byte) Request {
-	q := Request{Module: module, Digest: t.Program, Meter: t.Meter, Args: t.Args, Limits: t.Limits, Seed: t.Seed, Stdin: t.Stdin}
+	q := Request{Module: module, Digest: t.Program, Meter: t.Meter, Args: t.Args, Limits: t.Limits, Seed: t.Seed, Stdin: t.Stdin, Setup: t.Setup}
 	for _, in := range t.Inputs {
 		q.Inputs = append(q.Inputs, InputFile{Path: in.Path, Size: in.Length, Content: strings.NewReader("")})
 	}

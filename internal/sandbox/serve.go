@@ -197,6 +197,10 @@ func (s *session) execute(contents [][]byte, state []byte, prepare preparer) err
 	}
 	config := s.config(contents, s.pieces, shape, weights)
 	config.Progress, config.Multiply = s.life.done, s.multiply
+	config.Inputs, err = s.unpack(config.Inputs)
+	if err != nil {
+		return err
+	}
 	system, err := wasi.New(config)
 	if err != nil {
 		return fmt.Errorf("%w: %w", ErrBadRequest, err)

@@ -6,6 +6,7 @@ import (
 	"io"
 	"os"
 
+	"github.com/sheafgrid/sheaf/internal/inputarchive"
 	"github.com/sheafgrid/sheaf/internal/sandbox/container"
 	"github.com/sheafgrid/sheaf/task"
 )
@@ -32,6 +33,7 @@ func (s *session) serveNative() error {
 	}
 	c, err := container.New(container.Spec{
 		Meter: s.Meter, Args: s.Args, Limits: s.Limits, Seed: s.Seed, Stdin: s.Stdin, ProgramBytes: s.programBytes, InputBytes: s.inputBytes(),
+		Env: s.Setup.OrZero().Env, Dirs: s.Setup.OrZero().Dirs,
 	}, s.stdin)
 	if err != nil {
 		return err
@@ -82,27 +84,64 @@ func (s *session) addInputs(c *container.Container) error {
 			pieced = append(pieced, i)
 			continue
 		}
-		if err := c.AddInput(in.Path, func(w io.Writer) (int64, error) { return io.CopyN(w, s.stdin, in.Size) }); err != nil {
+		if err := s.addInput(c, in, io.LimitReader(s.stdin, in.Size)); err != nil {
 			return err
 		}
 	}
 	s.pieces.listen(s.stdin) // also exits this process when the parent is gone
 	buffer := make([]byte, task.PieceSize)
 	for _, i := range pieced {
-		in := s.Inputs[i]
-		err := c.AddInput(in.Path, func(w io.Writer) (int64, error) {
-			for n := range task.Pieces(in.Size) {
-				from, size := in.piece(n)
-				s.pieces.get(need{i, n}, buffer[:size])
-				if _, err := w.Write(buffer[:size]); err != nil {
-					return from, err
-				}
-			}
-			return in.Size, nil
-		})
+		if err := s.addInput(c, s.Inputs[i], &pieceReader{session: s, next: need{input: i}, buffer: buffer}); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// addInput copies one input into the container, or the files in it if it is the archive.
+func (s *session) addInput(c *container.Container, in InputFile, content io.Reader) error {
+	add := func(path string, size int64) error {
+		return c.AddInput(path, func(w io.Writer) (int64, error) { return io.CopyN(w, content, size) })
+	}
+	if !s.isArchive(in.Path) {
+		return add(in.Path, in.Size)
+	}
+	files, err := inputarchive.ReadIndex(content, in.Size)
+	if err != nil {
+		return badRequest("%v", err)
+	}
+	hidden := s.inputPaths()
+	for _, f := range files {
+		if hidden[f.Path] {
+			_, err = io.CopyN(io.Discard, content, f.Size)
+		} else {
+			err = add(f.Path, f.Size)
+		}
 		if err != nil {
 			return err
 		}
 	}
 	return nil
+}
+
+// pieceReader reads an input by requesting its pieces in order.
+type pieceReader struct {
+	session        *session
+	next           need
+	buffer, unread []byte
+}
+
+func (r *pieceReader) Read(b []byte) (int, error) {
+	if len(r.unread) == 0 {
+		_, size := r.session.Inputs[r.next.input].piece(r.next.piece)
+		if size <= 0 {
+			return 0, io.EOF
+		}
+		r.unread = r.buffer[:size]
+		r.session.pieces.get(r.next, r.unread)
+		r.next.piece++
+	}
+	n := copy(b, r.unread)
+	r.unread = r.unread[n:]
+	return n, nil
 }

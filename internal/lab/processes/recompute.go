@@ -100,7 +100,7 @@ func readBlobs(ctx context.Context, plan *publisher.Plan) (map[task.Digest]strin
 
 // requestOf is a task as the sandbox runs it.
 func requestOf(t *task.Task, blobs map[task.Digest]string) sandbox.Request {
-	q := sandbox.Request{Module: []byte(blobs[t.Program]), Meter: t.Meter, Args: t.Args, Limits: t.Limits, Seed: t.Seed, Stdin: t.Stdin}
+	q := sandbox.Request{Module: []byte(blobs[t.Program]), Meter: t.Meter, Args: t.Args, Limits: t.Limits, Seed: t.Seed, Stdin: t.Stdin, Setup: t.Setup}
 	for _, in := range t.Inputs {
 		content := strings.NewReader(blobs[in.Blob][in.Offset : in.Offset+in.Length])
 		q.Inputs = append(q.Inputs, sandbox.InputFile{Path: in.Path, Size: in.Length, Content: content})

@@ -20,7 +20,9 @@ type Spec struct {
 	Args   []string    // for an image, the whole command
 	Limits task.Limits // the parent enforces Wall
 	Seed   uint64
-	Stdin  string // the path of the input to use as standard input, if any
+	Stdin  string   // the path of the input to use as standard input, if any
+	Env    []string // NAME=value; set only for the confined program, never for the supervisor or the launcher
+	Dirs   []string // to create under /out; they must have passed task.Setup.Check
 
 	ProgramBytes int    // the size of the executable, or of the image's manifest
 	InputBytes   uint64 // the size of all inputs together

@@ -67,7 +67,7 @@ func (c *Container) finishImage() (err error) {
 		func() error { return c.openStreams(imageDir + "/tmp") },
 		func() error { return mountTmpfs(imageDir+"/tmp", c.Limits.Memory, scratchFiles, 0) },
 		func() error {
-			return mountTmpfs(imageDir+"/out", c.Limits.Output+FileSlack, outputNodes+1+len(c.links), 0)
+			return mountTmpfs(imageDir+"/out", c.Limits.Output+FileSlack, outputNodes+1+len(c.links)+len(c.Dirs), 0)
 		},
 		func() error { return c.root.Mkdir(image.WorkFolder[1:], 0o755) },
 		func() error { return makeLinks(c.root, c.links) },

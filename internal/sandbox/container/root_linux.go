@@ -11,6 +11,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
+	"github.com/sheafgrid/sheaf/internal/image"
 	"github.com/sheafgrid/sheaf/internal/native"
 	"github.com/sheafgrid/sheaf/internal/sandbox/child"
 	"github.com/sheafgrid/sheaf/task"
@@ -53,6 +54,22 @@ func (c *Container) finishRoot() (err error) {
 	}
 	if err := finish(); err != nil {
 		return unsupported("setting up the file system: %w", err)
+	}
+	return c.makeDirs()
+}
+
+// makeDirs creates the task's directories under /out. An image also gets them in its working directory, except where a
+// link leads to the read-only inputs.
+func (c *Container) makeDirs() error {
+	work := image.WorkFolder[1:] + "/"
+	for _, dir := range c.Dirs {
+		err := c.root.MkdirAll("out/"+dir, 0o755)
+		if top, _, _ := strings.Cut(dir, "/"); err == nil && c.image != nil && c.links[work+top] == "" {
+			err = c.root.MkdirAll(work+dir, 0o755)
+		}
+		if err != nil {
+			return fmt.Errorf("%w: cannot create the directory %.80q: %v", child.ErrBadRequest, dir, err)
+		}
 	}
 	return nil
 }

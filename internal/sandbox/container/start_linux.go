@@ -101,11 +101,11 @@ func (c *Container) launcherCommand(status *os.File) (cmd *exec.Cmd, err error) 
 	if i := slices.IndexFunc(c.Args, func(a string) bool { return strings.ContainsRune(a, 0) }); i >= 0 {
 		return nil, fmt.Errorf("%w: argument %d contains a NUL byte, which cannot be passed to a native program", child.ErrBadRequest, i+1)
 	}
-	seed := fmt.Sprint(seedVariable, "=", c.Seed)
-	arguments, environment, fileSize, dir := append([]string{"app"}, c.Args...), []string{seed}, c.Limits.Output, ""
+	variables := append([]string{fmt.Sprint(seedVariable, "=", c.Seed)}, c.Env...)
+	arguments, environment, fileSize, dir := append([]string{"app"}, c.Args...), variables, c.Limits.Output, ""
 	stdout, stderr := c.stdout, c.stderr
 	if m := c.image; m != nil {
-		arguments, environment, fileSize, dir = c.Args, m.Variables(seed), max(c.Limits.Output, c.Limits.Memory), m.Begins()
+		arguments, environment, fileSize, dir = c.Args, m.Variables(variables...), max(c.Limits.Output, c.Limits.Memory), m.Begins()
 		if stdout, err = c.relay.to(stdout, c.Limits.Output); err == nil {
 			stderr, err = c.relay.to(stderr, c.Limits.Output)
 		}

@@ -85,6 +85,9 @@ func (s *System) pathCreateDirectory(c call) error {
 	if err != nil {
 		return err
 	}
+	if at.node != nil && s.isUnused(at.node) {
+		return nil
+	}
 	if at.node != nil {
 		return errExists
 	}

@@ -181,6 +181,7 @@ const maxReference = maxPath + 16
 // Restore reads what Save wrote into a new system of the same Config. It takes any bytes and keeps to the Config's
 // limits. After an error of r the system is of no use.
 func (s *System) Restore(r *dump.Reader) {
+	s.dropPrepared()
 	s.now = r.Uint(1<<64 - 1)
 	if err := s.random.UnmarshalBinary([]byte(r.Text(256))); err != nil {
 		r.Fail("random bytes: %w", err)

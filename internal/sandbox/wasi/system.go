@@ -43,6 +43,8 @@ type Config struct {
 	Contract wasm.Contract // "": w1
 
 	Args   []string // what follows argv[0], which is always "app"
+	Env    []string // NAME=value, in addition to the contract's variables
+	Dirs   []string // empty directories under /out, each after its parent
 	Inputs []Input
 	Stdin  string // the path of the input that is standard input; "": that is empty
 	Output uint64 // bytes that the streams and the files under /out may hold together
@@ -71,12 +73,13 @@ type System struct {
 	now         uint64 // the time that all of WASI's clocks show, in nanoseconds since 1970
 	random      *rand.ChaCha8
 	in, out     *node
-	ckpt        *node  // nil: there is none
-	tmp         *node  // likewise
-	again       bool   // the program ended to begin again
-	exited      bool   // the program called proc_exit
-	refused     string // the name that stopped the program, and why
-	stdin       *node  // an input; nil: standard input is empty
+	prepared    map[string]int // the number of entries that each of Config.Dirs started with
+	ckpt        *node          // nil: there is none
+	tmp         *node          // likewise
+	again       bool           // the program ended to begin again
+	exited      bool           // the program called proc_exit
+	refused     string         // the name that stopped the program, and why
+	stdin       *node          // an input; nil: standard input is empty
 	stdout      body
 	stderr      body
 	open        []*descriptor // by number; nil: free
@@ -123,6 +126,10 @@ func New(c Config) (*System, error) {
 		if s.stdin == nil || s.stdin.isFolder() {
 			return nil, fmt.Errorf("%w: standard input is set to %q, which is not an input file", ErrBadInput, c.Stdin)
 		}
+	}
+	s.environment = slices.Concat(s.environment, c.Env)
+	if err := s.prepare(c.Dirs); err != nil {
+		return nil, err
 	}
 	s.open = s.standard()
 	return s, nil
