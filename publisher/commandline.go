@@ -28,6 +28,9 @@ type CommandLine struct {
 
 	// Flags follow Args, after a "--". A parameter whose placeholder they use is not also passed by position.
 	Flags []string
+
+	Env   []string // NAME=value; like Flags, they can use a parameter in place of its position
+	Mkdir []string // JobFile.Mkdir
 }
 
 // commandLine stands in messages where a job file's path would.
@@ -47,6 +50,7 @@ func (c CommandLine) JobFile(dir string) (*JobFile, error) {
 		return nil, err
 	}
 	f, mistakes := parseJobFile(text, commandLine, dir)
+	f.Env, f.Mkdir = MergeEnv(c.Env), c.Mkdir
 	if f.Args = args; len(grid) > 0 {
 		f.Split = SplitFile{Kind: task.SplitGrid, Grid: grid}
 	}

@@ -3,15 +3,12 @@ package publisher
 import (
 	"context"
 	"fmt"
-	"maps"
-	"os"
 	"regexp"
 	"slices"
 	"strings"
 
 	"github.com/sheafgrid/sheaf/internal/yamlfile"
 	"github.com/sheafgrid/sheaf/publisher/argparse"
-	"github.com/sheafgrid/sheaf/publisher/cpython"
 )
 
 // flagLike matches an argument that starts with a dash and is not a negative number.
@@ -30,14 +27,14 @@ func (c CommandLine) placeParameters(f *JobFile) error {
 	script, flags := f.declaredArguments(), f.Args[len(f.Args)-len(c.Flags):]
 	leading, rest := c.leadingArguments(f)
 	// A script that accepts the values by position keeps getting them that way.
-	asOptions := len(flags) > 0 || script.Rejects(len(f.Args)-len(rest)) || slices.ContainsFunc(leading, func(a argument) bool {
+	asOptions := len(flags)+len(c.Env) > 0 || script.Rejects(len(f.Args)-len(rest)) || slices.ContainsFunc(leading, func(a argument) bool {
 		option, _ := script.Option(a.parameter)
 		return a.parameter != "" && option.Required && !script.Sets(rest, option)
 	})
 	var args []string
 	for _, a := range leading {
 		option, flag := script.Option(a.parameter)
-		set, used := script.Sets(rest, option), usesParameter(flags, a.parameter)
+		set, used := script.Sets(rest, option), usesParameter(flags, a.parameter) || usesParameter(c.Env, a.parameter)
 		switch {
 		case a.parameter == "":
 		case flag != "" && !set && asOptions:
@@ -96,19 +93,9 @@ func usesParameter(args []string, name string) bool {
 
 // declaredArguments reads the program's argparse declarations. If the script is unreadable, Plan reports that later.
 func (f *JobFile) declaredArguments() (none argparse.Parser) {
-	path := f.local(f.Program)
-	if info, err := os.Stat(path); err != nil || !info.Mode().IsRegular() || !cpython.IsScript(f.Program) {
+	script, modules := f.scriptSources(context.Background())
+	if script == nil {
 		return none
 	}
-	script, err := cpython.ReadScript(context.Background(), path, nil)
-	if err != nil {
-		return none
-	}
-	var modules [][]byte
-	for _, name := range slices.Sorted(maps.Keys(script.Files)) {
-		if name != script.Name {
-			modules = append(modules, script.Files[name])
-		}
-	}
-	return argparse.Read(script.Files[script.Name], modules, len(f.Packages) > 0)
+	return argparse.Read(script, modules, len(f.Packages) > 0)
 }

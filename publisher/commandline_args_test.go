@@ -31,6 +31,13 @@ func TestParametersReachTheProgram(t *testing.T) {
 		"need.py seed=1":                    "--seed={seed}",
 		"table pos.py":                      "--beta={beta} {seed}",
 		"table need.py --n 5":               "--beta={beta} --seed={seed} --n 5",
+		"plain.py a=1 i=2 --env I={i}":      "{a}",
+		"plain.py i=2 x{i} --env I={{i}}":   "{i} x{i}",
+		"opt.py beta=1 i=2 --env I={i}":     "--beta={beta}",
+		"opt.py beta=1 --env B={beta}":      "--beta={beta}",
+		"pos.py seed=1 --env S={seed}":      "{seed}",
+		"table plain.py --env S={seed}":     "{beta}",
+		"plain.py a=1 --env I={i}":          "command line: env.I: {i} is not known",
 		// The scripts accept these as they are.
 		"plain.py a=1 x{a}":          "{a} x{a}",
 		"pos.py beta=1":              "{beta}",
@@ -40,9 +47,10 @@ func TestParametersReachTheProgram(t *testing.T) {
 		"table opt.py --n 5":         "--n 5",
 	} {
 		command, hasTable := strings.CutPrefix(line, "table ")
+		command, env, _ := strings.Cut(command, " --env ")
 		before, after, _ := strings.Cut(command, " -- ")
 		words := strings.Fields(before)
-		c := publisher.CommandLine{Program: words[0], Args: words[1:], Flags: strings.Fields(after)}
+		c := publisher.CommandLine{Program: words[0], Args: words[1:], Flags: strings.Fields(after), Env: strings.Fields(env)}
 		if hasTable {
 			c.Table = "t.csv"
 		}
@@ -64,7 +72,7 @@ func TestDirectoriesAsInputs(t *testing.T) {
 	}
 	dir := jobFolder(t, files)
 	for inputs, want := range map[string]string{
-		"d/": "[d/a/x d/b]", "d d/a d/b d/.env": "[d/a/x d/b d/.env]", "none": "has no files", "many": "limited to 64", "d gone": "inputs[1]: cannot find",
+		"d/": "[d/a/x d/b]", "d d/a d/b d/.env": "[d/a/x d/b d/.env]", "none": "has no files", "many": "many/64", "d gone": "inputs[1]: cannot find",
 	} {
 		f, err := publisher.CommandLine{Program: "s.py", Inputs: strings.Fields(inputs)}.JobFile(dir)
 		var paths []string

@@ -18,15 +18,86 @@ import (
 
 	"github.com/sheafgrid/sheaf/internal/fsutil"
 	"github.com/sheafgrid/sheaf/internal/hashing"
+	"github.com/sheafgrid/sheaf/publisher/table"
 	"github.com/sheafgrid/sheaf/task"
 )
 
-// Gathered describes the outcome of JobFolder.Gather.
+// Gathered describes the outcome of Gathering.Write.
 type Gathered struct {
-	Written   int      // new files
-	Unchanged int      // files that already existed with the same contents
-	Omitted   uint64   // tasks that failed or have no final result
-	Conflicts []string // one for each path that was not written, with the reason
+	Dir       string   `json:"directory"`
+	Written   int      `json:"written"`          // new files
+	Unchanged int      `json:"unchanged"`        // files that already existed with the same contents
+	Omitted   uint64   `json:"omitted_tasks"`    // tasks that failed or have no final result
+	Conflicts []string `json:"conflicts"`        // one for each path that was not written, with the reason
+	Shared    []string `json:"shared,omitempty"` // non-empty files that several tasks wrote with the same contents
+	Reduced   bool     `json:"from_reduction,omitempty"`
+}
+
+// Gathering merges the files that tasks wrote. The zero value is empty.
+type Gathering struct {
+	// Place, if set, maps a path in a task to the path in the target directory.
+	Place func(path string) string
+
+	files   map[string]*mergedFile // by their paths below /out
+	omitted uint64
+	reduced bool
+}
+
+// AddJob adds the Result of the fetched job in dir.
+func (g *Gathering) AddJob(dir string) error {
+	job, err := ReadJobFolder(dir)
+	if err != nil {
+		return err
+	}
+	result := job.Result()
+	g.omitted += result.Tasks - uint64(len(result.Outputs))
+	g.reduced = g.reduced || job.Spec.Reduce != nil
+	for _, t := range result.Outputs {
+		g.add(job, t.Index, t.Outputs)
+	}
+	return nil
+}
+
+// AddSweep adds the result of each row of a sweep that has no reduction. fetch returns the directory of a fetched job.
+func (g *Gathering) AddSweep(rows []table.Row, fetch func(task.JobID) (string, error)) error {
+	jobs, results := map[task.JobID]*JobFolder{}, map[task.JobID][]task.ReduceInput{}
+	for _, row := range rows {
+		if jobs[row.Job] == nil {
+			dir, err := fetch(row.Job)
+			if err != nil {
+				return err
+			}
+			job, err := ReadJobFolder(dir)
+			if err != nil {
+				return err
+			}
+			jobs[row.Job], results[row.Job] = job, job.Result().Outputs
+		}
+		tasks := results[row.Job]
+		i, found := slices.BinarySearchFunc(tasks, row.Task, func(t task.ReduceInput, index uint64) int { return cmp.Compare(t.Index, index) })
+		if found {
+			g.add(jobs[row.Job], row.Index, tasks[i].Outputs)
+		} else {
+			g.omitted++
+		}
+	}
+	return nil
+}
+
+// GatherPlace returns the Gathering.Place for the job, or nil. A task has a single directory, whereas a script in a
+// subdirectory can write both to the current directory and beside itself.
+func (f *JobFile) GatherPlace(ctx context.Context) func(string) string {
+	dir, err := filepath.Rel(f.Dir, filepath.Dir(f.local(f.Program)))
+	if err != nil || dir == "." || !filepath.IsLocal(dir) {
+		return nil
+	}
+	script := f.scriptPaths(ctx)
+	return func(name string) string {
+		if script != nil && script.BesideScript(name) {
+			return path.Join(filepath.ToSlash(dir), name)
+		}
+		return name
+	}
 }
 
 // pythonCache is the directory from which Python loads compiled modules in place of their source.
@@ -41,60 +112,68 @@ type conflict string
 
 func (c conflict) Error() string { return string(c) }
 
-// Gather copies the files of the job's Result into dir, at the paths that the tasks gave them. It never replaces a file,
+// Write copies the files into dir, at the paths that the tasks gave them. It never replaces a file,
 // follows a symbolic link below dir, or writes a hidden or executable file. If tasks wrote different contents to one
 // path, that path is left out.
-func (j *JobFolder) Gather(ctx context.Context, dir string) (g Gathered, err error) {
+func (g *Gathering) Write(ctx context.Context, dir string) (Gathered, error) {
+	out := Gathered{Dir: dir, Omitted: g.omitted, Reduced: g.reduced, Conflicts: []string{}}
 	if err := os.MkdirAll(dir, 0o755); err != nil {
-		return g, err
+		return out, err
 	}
 	root, err := fsutil.OpenFolder(dir)
 	if err != nil {
-		return g, err
+		return out, err
 	}
 	defer root.Close()
-	result := j.Result()
-	g.Omitted = result.Tasks - uint64(len(result.Outputs))
-	files := mergeOutputs(result)
-	for _, name := range slices.Sorted(maps.Keys(files)) {
-		written, err := j.gatherFile(ctx, root, name, files[name])
+	for _, name := range slices.Sorted(maps.Keys(g.files)) {
+		f := g.files[name]
+		if g.Place != nil {
+			name = g.Place(name)
+		}
+		written, err := f.job.gatherFile(ctx, root, name, f)
 		switch reason, isConflict := errors.AsType[conflict](err); {
 		case isConflict:
-			g.Conflicts = append(g.Conflicts, name+": "+string(reason))
+			out.Conflicts = append(out.Conflicts, name+": "+string(reason))
 		case err != nil:
-			return g, fmt.Errorf("gathering %s: %w", filepath.Join(dir, name), err)
+			return out, fmt.Errorf("gathering %s: %w", filepath.Join(dir, name), err)
 		case written:
-			g.Written++
+			out.Written++
 		default:
-			g.Unchanged++
+			out.Unchanged++
+		}
+		if err == nil && f.shared {
+			out.Shared = append(out.Shared, name)
 		}
 	}
-	return g, nil
+	return out, nil
 }
 
 // mergedFile is a file that at least one task wrote.
 type mergedFile struct {
 	task.OutputFile
+	job      *JobFolder
+	shared   bool   // see Gathered.Shared
 	first    uint64 // the first task that wrote it
 	conflict error  // set if another task wrote different contents
 }
 
-// mergeOutputs returns the files of all tasks by their paths below /out.
-func mergeOutputs(result *task.JobResult) map[string]*mergedFile {
-	files := map[string]*mergedFile{}
-	for _, t := range result.Outputs {
-		for _, f := range t.Outputs {
-			name, isFile := strings.CutPrefix(f.Name, task.OutputDir)
-			switch known := files[name]; {
-			case !isFile:
-			case known == nil:
-				files[name] = &mergedFile{OutputFile: f, first: t.Index}
-			case known.conflict == nil && known.Digest != f.Digest:
-				known.conflict = conflict(fmt.Sprintf("tasks %d and %d wrote different contents; put the parameters in the file's name", known.first, t.Index))
-			}
+// add merges the outputs of one task.
+func (g *Gathering) add(job *JobFolder, index uint64, outputs task.OutputList) {
+	if g.files == nil {
+		g.files = map[string]*mergedFile{}
+	}
+	for _, f := range outputs {
+		name, isFile := strings.CutPrefix(f.Name, task.OutputDir)
+		switch known := g.files[name]; {
+		case !isFile:
+		case known == nil:
+			g.files[name] = &mergedFile{OutputFile: f, job: job, first: index}
+		case known.Digest == f.Digest:
+			known.shared = f.Size > 0
+		case known.conflict == nil:
+			known.conflict = conflict(fmt.Sprintf("tasks %d and %d wrote different contents; tasks cannot share or append to one file, so put the parameters in its name", known.first, index))
 		}
 	}
-	return files
 }
 
 func (j *JobFolder) gatherFile(ctx context.Context, root *os.Root, name string, f *mergedFile) (written bool, err error) {

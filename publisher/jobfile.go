@@ -63,7 +63,12 @@ type JobFile struct {
 	Reuse   bool          // results of equal tasks of earlier jobs are taken over
 	Step    *StepFile     // what makes it a step of a chain; nil: it is an ordinary job
 
-	Gather string // the absolute directory to pass to JobFolder.Gather, or ""; backends do not use it
+	Env   []string // NAME=value, with the same placeholders as Args
+	Mkdir []string // empty directories that tasks start with, in addition to those that a script mentions
+
+	InheritsInputs bool // the plan is for Plan.InPlaceOf, so tasks get more inputs than are listed here
+
+	Gather string // the absolute directory to pass to Gathering.Write, or ""; backends do not use it
 
 	ChunkSize uint64 // calls in each task, or ChunkAuto; 0 means one. The program must support packing.
 
@@ -77,6 +82,8 @@ type JobFile struct {
 	inputKeys map[string]string  // from an input, such as inputs[2], to the key that added it, such as stdin
 	doubts    []yamlfile.Mistake // what its author may have meant otherwise
 	foreign   bool               // it is YAML about something else
+	packable  map[InputFile]bool // the inputs that come from directories
+	noDirs    bool               // mkdir is an empty list, so directories beside the script are ignored
 	memo      memo
 	try       TryTask
 }
@@ -188,7 +195,7 @@ func parseJobFile(b []byte, path, dir string) (*JobFile, []Mistake) {
 
 func (f *JobFile) parse(b []byte) []Mistake {
 	r := &yamlReader{yamlfile.Reader{What: "job", Most: MaxJobFile, Lines: map[string]int{}, Empty: "the file is empty; a job file needs at least:\n" + exampleJob}}
-	f.lines, f.inputKeys = r.Lines, map[string]string{}
+	f.lines, f.inputKeys, f.packable = r.Lines, map[string]string{}, map[InputFile]bool{}
 	if native.Is(b) || bytes.HasPrefix(b, []byte("\x00asm")) {
 		return []Mistake{{Text: "this is a program, not a job file. A job file refers to the program, like this:\n" + exampleJob}}
 	}
@@ -219,7 +226,7 @@ const exampleJob = `  project: my-project
 
 func (f *JobFile) read(r *yamlReader, n *yaml.Node) {
 	k := r.keys("", n, "\n"+exampleJob, "name", "project", "app", "program", "image", "command", "args", "inputs", "stdin", "split", "chunksize", "check", "compare", "limits",
-		"seed", "reduce", "collect", "regions", "slack", "keep", "packages", "runtime", "reuse", "rounds", "after", "partial", "contract", "gather")
+		"seed", "reduce", "collect", "regions", "slack", "keep", "packages", "runtime", "reuse", "rounds", "after", "partial", "contract", "gather", "env", "mkdir")
 	f.Name = r.Name("name", k["name"], "digits")
 	if k["name"] == nil {
 		f.Name = nameOf(f.Path, f.Dir)
@@ -230,7 +237,10 @@ func (f *JobFile) read(r *yamlReader, n *yaml.Node) {
 	f.Project = r.handle("project", k["project"])
 	r.program(k, f)
 	f.Args = r.Texts("args", k["args"], `["{index}", "--fast"]`)
-	f.Inputs = r.inputFiles("inputs", k["inputs"], f)
+	f.Env = r.env(k["env"])
+	f.Mkdir = r.Texts("mkdir", k["mkdir"], "[results, logs]")
+	f.noDirs = k["mkdir"] != nil && len(f.Mkdir) == 0
+	f.Inputs = r.inputFiles("inputs", k["inputs"], f, task.MaxArchiveFiles)
 	r.step(k, f)
 	f.Split = r.split(k["split"], f)
 	f.ChunkSize = r.chunkSize(k["chunksize"], f)

@@ -29,7 +29,8 @@ func (f *JobFile) validate(known []Mistake) (more []Mistake) {
 	spec := f.spec()
 	stand := task.EmptyDigest // for every digest and size that only the files can tell
 	spec.Program, spec.Meter = stand, 1
-	for _, in := range f.Inputs {
+	listed, _ := f.splitInputs(0)
+	for _, in := range listed {
 		spec.Inputs = append(spec.Inputs, task.Input{Path: in.Path, Blob: stand, Size: 1})
 	}
 	spec.Split.Lines.Blob, spec.Split.Lines.Index, spec.Split.Lines.Size, spec.Split.Lines.Tasks = stand, stand, 1, 1
@@ -88,7 +89,7 @@ func (f *JobFile) missing() (m []Mistake) {
 func (f *JobFile) spec() task.JobSpec {
 	s := task.JobSpec{
 		Name: f.Name, Args: slices.Concat(f.Command, f.Args), Check: f.Check, Limits: f.Limits, Seed: f.Seed, Collect: f.Collect, Regions: f.Regions, Slack: f.Slack,
-		Split: f.Split.split(), Reuse: f.Reuse, Stdin: f.Stdin,
+		Split: f.Split.split(), Reuse: f.Reuse, Stdin: f.Stdin, Setup: task.NewSetup(f.Env, f.Mkdir, ""),
 	}
 	if p := f.Proof; p != nil {
 		s.Prove = &task.Prove{Limits: p.Limits}
@@ -106,7 +107,7 @@ func (f *JobFile) spec() task.JobSpec {
 func (f *JobFile) mistake(err error) Mistake {
 	text := err.Error()
 	if errors.Is(err, task.ErrBadJob) {
-		text = f.inCommand(strings.TrimPrefix(text, task.ErrBadJob.Error()+": "))
+		text = f.namingVariable(f.inCommand(strings.TrimPrefix(text, task.ErrBadJob.Error()+": ")))
 	}
 	if at, _, unknown := strings.Cut(text, "{round} is not known"); unknown && f.Path != commandLine {
 		text = at + "{round} is the round number, but this job has no rounds; add a line such as\n  rounds: 100"

@@ -123,6 +123,9 @@ func (f *JobFile) checkCommand(saved *image.Saved, key, name string, inputs []In
 	if strings.ContainsAny(name, "{}") || strings.Contains(name, task.ResultsDir+"/") {
 		return nil // only each task knows
 	}
+	if key == "command" && task.NewSetup(f.Env, nil, "").Sets("PATH") {
+		return nil // likewise
+	}
 	var paths []string
 	for _, in := range slices.DeleteFunc(inputs, func(in InputFile) bool { return in.Path == "" }) {
 		paths = append(paths, in.Path)

@@ -7,25 +7,29 @@ import (
 	"os"
 	"path"
 	"path/filepath"
-	"slices"
 	"strings"
 
 	"go.yaml.in/yaml/v3"
 
 	"github.com/sheafgrid/sheaf/internal/fsutil"
+	"github.com/sheafgrid/sheaf/internal/quantity"
 	"github.com/sheafgrid/sheaf/task"
 )
 
 // maxInputEntries limits how many entries of an input directory are examined.
-const maxInputEntries = 10_000
+const maxInputEntries = 4 * task.MaxArchiveFiles
 
-// inputFiles reads a list of inputs, and replaces each directory with the files in it.
-func (r *yamlReader) inputFiles(key string, n *yaml.Node, f *JobFile) (all []InputFile) {
+// inputFiles reads a list of inputs, and replaces each directory with the files in it, up to limit files in all.
+func (r *yamlReader) inputFiles(key string, n *yaml.Node, f *JobFile, limit int) (all []InputFile) {
 	named := r.inputs(key, n)
+	known := map[InputFile]bool{}
+	for _, in := range named {
+		known[InputFile{Path: in.Path, File: filepath.Clean(in.File)}] = true
+	}
 	for i, in := range named {
 		at, files := fmt.Sprintf("%s[%d]", key, i), []InputFile{in}
 		if in.File != "" && fsutil.IsDir(f.local(in.File)) {
-			found, hidden, err := f.filesUnder(in, slices.Concat(named, all))
+			found, hidden, err := f.filesUnder(in, known, len(all), limit)
 			if err != nil {
 				r.Fail(n.Content[i], "%s: the directory %s cannot be used: %v", at, clip(in.File), err)
 				continue
@@ -34,6 +38,9 @@ func (r *yamlReader) inputFiles(key string, n *yaml.Node, f *JobFile) (all []Inp
 				r.Doubt(n.Content[i], "hidden files and directories, such as %q, are left out because inputs are public; to include one, name it as a separate input", hidden[0])
 			}
 			files = found
+			for _, file := range files {
+				known[file], f.packable[file] = true, true
+			}
 		}
 		for _, file := range files {
 			f.inputKeys[fmt.Sprintf("%s[%d]", key, len(all))] = at
@@ -44,7 +51,7 @@ func (r *yamlReader) inputFiles(key string, n *yaml.Node, f *JobFile) (all []Inp
 }
 
 // filesUnder lists the files of an input directory in lexical order, except for hidden files and known inputs.
-func (f *JobFile) filesUnder(dir InputFile, known []InputFile) (files []InputFile, hidden []string, err error) {
+func (f *JobFile) filesUnder(dir InputFile, known map[InputFile]bool, used, limit int) (files []InputFile, hidden []string, err error) {
 	entries, empty := 0, true
 	err = fs.WalkDir(os.DirFS(f.local(dir.File)), ".", func(name string, e fs.DirEntry, err error) error {
 		if err != nil || name == "." {
@@ -55,7 +62,7 @@ func (f *JobFile) filesUnder(dir InputFile, known []InputFile) (files []InputFil
 		switch {
 		case entries > maxInputEntries:
 			return fmt.Errorf("it has more than %d entries; name only the files that tasks need", maxInputEntries)
-		case !e.IsDir() && slices.ContainsFunc(known, func(k InputFile) bool { return k.Path == in.Path && filepath.Clean(k.File) == in.File }):
+		case !e.IsDir() && known[in]:
 			empty = false
 		case litter(e.Name()) || e.Name() == pythonCache:
 		case strings.HasPrefix(e.Name(), "."):
@@ -64,8 +71,8 @@ func (f *JobFile) filesUnder(dir InputFile, known []InputFile) (files []InputFil
 			return nil
 		case e.Type()&fs.ModeSymlink != 0:
 			return fmt.Errorf("%q is a symbolic link, and inputs are public; to include its target, also name the link as a separate input", in.File)
-		case len(files) == task.MaxInputs:
-			return fmt.Errorf("a job is limited to %d input files; name only the files that tasks need, or pack them into a zip file", task.MaxInputs)
+		case used+len(files) >= limit:
+			return fmt.Errorf("the inputs are limited to %s files; name only the files that tasks need, or pack them into a zip file", quantity.Grouped(uint64(limit)))
 		default:
 			files, empty = append(files, in), false
 			return task.CheckPath(in.Path)
@@ -76,7 +83,7 @@ func (f *JobFile) filesUnder(dir InputFile, known []InputFile) (files []InputFil
 		return nil
 	})
 	if err == nil && empty {
-		err = errors.New("it has no files to include; if the program writes there, make the program create the directory")
+		err = errors.New("it has no files to include; if the program writes there, name it with --mkdir, or under mkdir in a job file")
 	}
 	return files, hidden, err
 }

@@ -144,7 +144,7 @@ func (r *yamlReader) reduce(n *yaml.Node, f *JobFile) *ReduceFile {
 		Program: r.file("reduce.program", k["program"], "sum.wasm"),
 		Command: r.command("reduce.command", k["command"], f),
 		Args:    r.Texts("reduce.args", k["args"], `["{level}", "{index}"]`),
-		Inputs:  r.inputFiles("reduce.inputs", k["inputs"], f),
+		Inputs:  r.inputFiles("reduce.inputs", k["inputs"], f, task.MaxInputs),
 		FanIn:   uint32(r.unsigned("reduce.fan_in", k["fan_in"], defaultFanIn, 2, task.MaxFanIn, "16")),
 		Limits:  r.limits("reduce.limits", k["limits"], r.inherited(f, k["program"])),
 	}

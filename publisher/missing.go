@@ -30,13 +30,39 @@ func MissingPath(stderr string) string {
 	return name
 }
 
-// InputAdvice says how to give tasks a file that one of them missed, according to its standard error. It returns ""
-// unless the file, or its directory, exists in the job's directory or beside the program.
-func (f *JobFile) InputAdvice(stderr string) string {
+// MissingAdvice says how to give the job's tasks a file or a directory that one of them missed, according to its standard
+// error. It returns "" if it has no advice. setup is that of the job's specification.
+func (f *JobFile) MissingAdvice(stderr string, setup *task.Setup) string {
 	name := MissingPath(stderr)
-	if name == "" || slices.ContainsFunc(f.Inputs, func(in InputFile) bool { return strings.HasPrefix(in.Path+"/", name+"/") }) {
+	if name == "" || f.provides(name) {
 		return ""
 	}
+	return strings.TrimSpace(f.inputAdvice(name) + "\n" + f.dirAdvice(name, setup))
+}
+
+// dirAdvice is for a program that may have tried to write into a directory that its task lacks.
+func (f *JobFile) dirAdvice(name string, setup *task.Setup) string {
+	dir := path.Dir(name)
+	if fsutil.IsDir(f.local(name)) {
+		dir = name
+	}
+	if dir == "." || slices.Contains(setup.OrZero().Dirs, dir) || f.provides(dir) {
+		return ""
+	}
+	remedy := fmt.Sprintf("add this to %s: mkdir: [%s]", f.Path, yamlText(dir))
+	if f.Path == commandLine {
+		remedy = "add --mkdir " + terminal.ShellWord(dir)
+	}
+	return fmt.Sprintf("Tasks start without the directory %s. If the program writes there, %s", dir, remedy)
+}
+
+// provides reports whether a path is an input, or a directory with inputs.
+func (f *JobFile) provides(name string) bool {
+	return slices.ContainsFunc(f.Inputs, func(in InputFile) bool { return strings.HasPrefix(in.Path+"/", name+"/") })
+}
+
+// inputAdvice is for a file that exists in the job's directory or beside the program.
+func (f *JobFile) inputAdvice(name string) string {
 	flag, entry := name, yamlText(name)
 	switch beside := filepath.Join(filepath.Dir(f.Program), name); {
 	case fsutil.Exists(f.local(name)):
@@ -44,8 +70,6 @@ func (f *JobFile) InputAdvice(stderr string) string {
 		top, _, _ := strings.Cut(name, "/") // an absolute --input is known to tasks by its last element
 		flag = f.local(filepath.Join(filepath.Dir(f.Program), top))
 		entry = fmt.Sprintf("{path: %s, file: %s}", entry, yamlText(filepath.ToSlash(beside)))
-	case path.Dir(name) != "." && fsutil.IsDir(f.local(path.Dir(name))):
-		return fmt.Sprintf("If the program writes %s, it must first create the directory %s.", name, path.Dir(name))
 	default:
 		return ""
 	}

@@ -28,7 +28,8 @@ type Plan struct {
 	Header   uint32   // of the lines that each task of a list gets, those that all have
 	Warnings []string // what its author should know of the job file and the others, for people
 
-	unpacked *Plan // of a packed plan
+	unpacked      *Plan // of a packed plan
+	optionalSetup bool  // see NeedsSetup
 }
 
 // Version is a build of an app that must be published before the job is submitted (protocol.Publish).
@@ -90,7 +91,11 @@ func (f *JobFile) plan(ctx context.Context, tell func(read, all int64)) (*Plan, 
 	}
 	read := int64(0)
 	count := func(n int) { read += int64(n); tell(read, all+lines.size()) }
-	if err := f.planInputs(ctx, p, "inputs", f.Inputs, &p.Spec.Inputs, count); err != nil {
+	archive, err := f.planTaskInputs(ctx, p, count)
+	if err != nil {
+		return nil, err
+	}
+	if err := f.planSetup(ctx, p, archive); err != nil {
 		return nil, err
 	}
 	if f.Reduce != nil {
@@ -226,7 +231,7 @@ func (f *JobFile) inputSizes() (all int64, err error) {
 	for i, in := range f.Inputs {
 		name := task.FoldName(in.Path)
 		if names[name] {
-			return 0, f.fail(fmt.Sprintf("inputs[%d]", i), "the path %q differs from another input's only in Unicode normalization; give one of them a different path", clip(in.Path))
+			return 0, f.fail(fmt.Sprintf("inputs[%d]", i), "the path %q differs from another input's only in case or Unicode normalization; give one of them a different path", clip(in.Path))
 		}
 		names[name] = true
 		file, local, err := openInput(f.local(in.File), f.inputRoom()-all)
@@ -239,11 +244,13 @@ func (f *JobFile) inputSizes() (all int64, err error) {
 	return all, nil
 }
 
+// hashed is an input's blob, with the digests of its pieces.
+type hashed struct {
+	Blob
+	pieces task.PieceList
+}
+
 func (f *JobFile) planInputs(ctx context.Context, p *Plan, key string, files []InputFile, to *[]task.Input, count counter) error {
-	type hashed struct {
-		Blob
-		pieces task.PieceList
-	}
 	left := f.inputRoom()
 	for i, in := range files {
 		file, err := once(f.memo, func() (h hashed, err error) {

@@ -117,6 +117,9 @@ func (s *scripts) one(ctx context.Context, key, name string, args *[]string, inp
 		}
 		delete(script.Files, in.Path)
 	}
+	if key == "program" || key == "check.proof" {
+		named, _ = f.splitInputs(len(script.Files))
+	}
 	if n := len(script.Files) + len(named); n > task.MaxInputs {
 		return f.fail(key, "including imported modules, the script has %d inputs, but the limit is %d; list the directory of the modules under `packages`, as in [./mylib]", n, task.MaxInputs)
 	}

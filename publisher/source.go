@@ -102,6 +102,7 @@ type SpecText struct {
 	Results []InputText   `json:"results,omitempty"`
 	Stdin   string        `json:"stdin,omitempty"`
 	Layers  []task.Digest `json:"layers,omitempty"` // of its image
+	Setup   *task.Setup   `json:"setup,omitempty"`
 }
 
 // InputText is a task.Input.
@@ -209,7 +210,7 @@ func newSpecText(s *task.JobSpec) SpecText {
 		Name: s.Name, Program: s.Program, Meter: s.Meter, Args: s.Args, Split: newSplitText(&s.Split),
 		Check: CheckText(s.Check), Limits: LimitsText(s.Limits), Seed: s.Seed, Collect: s.Collect, Slack: s.Slack,
 		Inputs: inputTexts(s.Inputs), Continues: s.Continues, Only: s.Only.Count(), Reuse: s.Reuse, Results: inputTexts(s.Results),
-		Stdin: s.Stdin, Regions: (*RegionsText)(s.Regions),
+		Stdin: s.Stdin, Setup: s.Setup, Regions: (*RegionsText)(s.Regions),
 	}
 	if p := s.Prove; p != nil {
 		t.Prove = &ProveText{Program: p.Program, Meter: p.Meter, Limits: LimitsText(p.Limits), Inputs: inputTexts(p.Inputs), Args: p.Args, Skip: p.Skip}

@@ -32,6 +32,10 @@ func (p *Plan) InPlaceOf(old *task.JobSpec) *Plan {
 	next.Spec = *old
 	s := &next.Spec
 	s.Program, s.Meter, s.Args = build.Program, build.Meter, slices.Concat(build.Args, old.Args[min(len(build.Args), len(old.Args)):])
+	setup := old.Setup.OrZero()
+	if merged := task.NewSetup(setup.Env, slices.Concat(setup.Dirs, build.Setup.OrZero().Dirs), setup.Archive); merged.Check() == nil {
+		s.Setup = merged
+	}
 	s.Inputs = slices.Clone(build.Inputs)
 	for _, in := range old.Inputs {
 		if !slices.ContainsFunc(build.Inputs, func(b task.Input) bool { return b.Path == in.Path }) {

@@ -3,6 +3,7 @@ package account
 import (
 	"context"
 	"errors"
+	"fmt"
 	"slices"
 
 	"github.com/sheafgrid/sheaf/internal/wasm"
@@ -54,6 +55,27 @@ func (a *Account) checkKnown(ctx context.Context, plan *publisher.Plan) error {
 		return err
 	}
 	return errors.New("the cluster does not support the stdin, image and keep settings yet; ask its operator to upgrade it, or use sheaf job run")
+}
+
+// fitSetup handles a cluster that is too old for the jobs' task.Setup. Unless the jobs need it, they are submitted without
+// it, as an older Sheaf would have submitted them.
+func (a *Account) fitSetup(ctx context.Context, needed bool, say sayFunc, jobs ...*task.JobSpec) error {
+	if !slices.ContainsFunc(jobs, func(job *task.JobSpec) bool { return job.Setup != nil }) {
+		return nil
+	}
+	var cluster protocol.ClusterView
+	err := a.Remote.GetSmallJSON(ctx, protocol.PathCluster, &cluster)
+	switch {
+	case err != nil || cluster.Setup:
+		return err
+	case needed:
+		return fmt.Errorf("the cluster does not support env, mkdir or more than %d input files yet; ask its operator to upgrade it, or use sheaf job run", task.MaxInputs)
+	}
+	say("This cluster cannot prepare output directories yet, so the script must create them itself.")
+	for _, job := range jobs {
+		job.Setup = nil
+	}
+	return nil
 }
 
 func replaceMeter(job *task.JobSpec, v publisher.Version, meter uint16) {

@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"io"
+	"path"
 	"slices"
 
 	"github.com/sheafgrid/sheaf/internal/image"
@@ -141,6 +142,9 @@ func (c *Client) addAgain(ctx context.Context, id task.JobID, kinds []Failure) {
 		}
 		if name := publisher.MissingPath(e.Traceback); name != "" && e.Advice == "" && e.Level == 0 {
 			e.Advice = fmt.Sprintf("Tasks see only their inputs. If the program reads %s, add it with --input, or under inputs in the job file.", name)
+			if dir := path.Dir(name); dir != "." && !slices.Contains(spec.Setup.OrZero().Dirs, dir) {
+				e.Advice += fmt.Sprintf(" If it writes that file, add the directory %s with --mkdir, or under mkdir.", dir)
+			}
 		}
 		if e.Level > 0 || spec.Packed() || spec.HasIndex(0) && spec.Split.Kind != task.SplitTable || e.First >= spec.Count(0) {
 			continue

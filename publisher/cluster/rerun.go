@@ -59,5 +59,12 @@ func programWords(t *task.Task) (words, args []string) {
 	if t.Stdin != "" {
 		words = append(words, "--stdin "+terminal.ShellWord("DIR/"+t.Stdin))
 	}
+	setup := t.Setup.OrZero()
+	for _, variable := range setup.Env {
+		words = append(words, "--env "+terminal.ShellWord(variable))
+	}
+	for _, dir := range setup.Dirs {
+		words = append(words, "--mkdir "+terminal.ShellWord(dir))
+	}
 	return words, args
 }

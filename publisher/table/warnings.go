@@ -56,12 +56,16 @@ func changes(others []*task.JobSpec, spec *task.JobSpec) string {
 	add("the program", func(s *task.JobSpec) bool { return s.Program != spec.Program })
 	add("the arguments", func(s *task.JobSpec) bool { return !slices.Equal(s.Args, spec.Args) })
 	add("the standard input", func(s *task.JobSpec) bool { return s.Stdin != spec.Stdin })
+	add("the environment variables", func(s *task.JobSpec) bool { return !slices.Equal(s.Setup.OrZero().Env, spec.Setup.OrZero().Env) })
 	paths := map[string]bool{}
 	for _, s := range others {
 		markChanged(paths, s.Inputs, spec.Inputs)
 		markChanged(paths, spec.Inputs, s.Inputs)
 	}
 	for _, path := range slices.Sorted(maps.Keys(paths)) {
+		if path == spec.Setup.OrZero().Archive {
+			path = "directories"
+		}
 		names = append(names, "the input "+quantity.Printable(path))
 	}
 	return listText(names)

@@ -106,6 +106,9 @@ func (f *Report) adviseOnLimits() {
 // AdviseOnProgram reads the job's program, and adds advice on how to write or compile it. For an unfit job, it adds
 // only advice that may explain the problems. An unreadable program gets no advice.
 func (f *Report) AdviseOnProgram(file *publisher.JobFile) {
+	if failed := WithErrors(f.Samples); len(failed) > 0 {
+		f.Advice.add(strings.ReplaceAll(file.MissingAdvice(failed[0].First().Diagnostic, f.Plan.Spec.Setup), "\n", " "))
+	}
 	if cpython.IsScript(file.Program) {
 		f.adviseOnScript(file)
 		return

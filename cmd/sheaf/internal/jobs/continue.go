@@ -237,7 +237,7 @@ func (c *retryCommand) plan(a *app, old *task.JobSpec) (*publisher.Plan, error) 
 	if err != nil {
 		return nil, err
 	}
-	file.Limits = old.Limits
+	file.Limits, file.InheritsInputs = old.Limits, true
 	if err := c.change(&file.Limits); err != nil {
 		return nil, err
 	}

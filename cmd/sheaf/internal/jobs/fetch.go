@@ -50,7 +50,11 @@ func (c *fetchCommand) fetch(a *app, out string) error {
 	if err == nil && j.Chain != nil && c.OnlyLast {
 		j, err = lastJob(a, s, j)
 	}
-	if err == nil {
+	var sweep table.Table
+	if err == nil && c.Gather != "" {
+		sweep, err = s.SweepToGather(a.Context, j)
+	}
+	if err == nil && (sweep.Rows == nil || c.Out != "") {
 		err = s.WarnOfOtherJobs(a.Context, j, a.Warn)
 	}
 	if err != nil {
@@ -73,15 +77,24 @@ func (c *fetchCommand) fetch(a *app, out string) error {
 	} else if err != nil {
 		return err
 	}
+	var g gatherer
+	if sweep.Rows == nil {
+		g.err = c.gatherFetched(a, &g, f, out)
+	} else {
+		g.err = c.gatherSweep(a, &g, s, sweep, j.Job, out)
+	}
 	report := c.report(j, f)
+	report.Gathered = g.done
 	if c.Out == "" {
 		report.Result, report.Table = "", ""
 		a.Print(report)
 		if j.Chain != nil {
 			showMarked(a, j.Chain)
 		}
-		shortfall{f.Released, f.Errors, f.Failed, f.Empty, f.Unreduced}.tell(a, showText(j.Job, s.Servers()))
-		return c.gatherFetched(a, f, out)
+		if sweep.Rows == nil { // otherwise a retry may have replaced the failures
+			shortfall{f.Released, f.Errors, f.Failed, f.Empty, f.Unreduced}.tell(a, showText(j.Job, s.Servers()))
+		}
+		return g.show(a.Say)
 	}
 	a.Print(report)
 	what, dir, details := outputsText(f.Files, f.Reduced), c.Out, c.showJob
@@ -92,7 +105,7 @@ func (c *fetchCommand) fetch(a *app, out string) error {
 	shortfall{f.Released, f.Errors, f.Failed, f.Empty, f.Unreduced}.tell(a, showText(j.Job, s.Servers()))
 	details(a, j, f)
 	a.Say("Check the results at any time, offline, with: sheaf verify %s", terminal.ShellWord(c.Out))
-	return c.gatherFetched(a, f, out)
+	return g.show(a.Say)
 }
 
 // lastJob returns the job that ends a chain.
@@ -130,6 +143,8 @@ type fetchReport struct {
 	State       string      `json:"state"`
 	Table       string      `json:"table,omitempty"`
 	Empty       uint64      `json:"without_output"`
+
+	Gathered []publisher.Gathered `json:"gathered,omitempty"`
 }
 
 func (c *fetchCommand) report(j protocol.JobView, f *publisher.FetchedChain) fetchReport {

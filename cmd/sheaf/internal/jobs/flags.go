@@ -25,6 +25,7 @@ type jobFlags struct {
 	Table string      `help:"For a program: a CSV file with a row of parameters for each task." placeholder:"FILE"`
 	Input []string    `help:"For a program: an input file or directory. Can be repeated." sep:"none" placeholder:"FILE"`
 	Stdin string      `help:"For a program: a file that it reads as standard input." placeholder:"FILE"`
+	cli.SetupFlags
 	cli.ScriptFlags
 	limitFlags
 	yesFlag
@@ -39,11 +40,11 @@ func (f *jobFlags) load() (chain *publisher.ChainFile, err error) {
 	switch described := len(f.Args)+len(f.Input)+len(f.Package) > 0 || f.Table != "" || f.Stdin != "" || f.Runtime != ""; {
 	case described && isJobFile(f.File):
 		return nil, terminal.Usagef("%s is a job file, so arguments, parameters, inputs and packages must be set in that file; to set them on the command line, specify the program instead", f.File)
-	case described || cpython.IsScript(f.File) || image.Is(f.File):
+	case described || cpython.IsScript(f.File) || image.Is(f.File) || len(f.Env)+len(f.Mkdir) > 0 && !isJobFile(f.File):
 		chain = &publisher.ChainFile{Steps: make([]*publisher.JobFile, 1)}
 		chain.Steps[0], err = f.program()
 	default:
-		chain, err = publisher.LoadChain(f.File)
+		chain, err = f.LoadChain(f.File)
 	}
 	if err != nil {
 		return nil, err
@@ -56,11 +57,14 @@ func (f *jobFlags) load() (chain *publisher.ChainFile, err error) {
 
 func (f *jobFlags) program() (*publisher.JobFile, error) {
 	dir, err := os.Getwd()
-	if err != nil {
+	if err := cmp.Or(err, f.CheckSetup()); err != nil {
 		return nil, err
 	}
 	args, flags := f.Args.split()
-	file, err := publisher.CommandLine{Program: f.File, Args: args, Flags: flags, Table: f.Table, Inputs: f.Input, Stdin: f.Stdin, Packages: f.Package, Runtime: f.Runtime}.JobFile(dir)
+	file, err := publisher.CommandLine{
+		Program: f.File, Args: args, Flags: flags, Table: f.Table, Inputs: f.Input, Stdin: f.Stdin, Packages: f.Package, Runtime: f.Runtime,
+		Env: f.Env, Mkdir: f.Mkdir,
+	}.JobFile(dir)
 	if err != nil {
 		return nil, terminal.WithExit(err, terminal.ExitUsage)
 	}

@@ -10,11 +10,13 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/sheafgrid/sheaf/cmd/sheaf/internal/cli"
 	"github.com/sheafgrid/sheaf/internal/fsutil"
 	"github.com/sheafgrid/sheaf/internal/terminal"
 	"github.com/sheafgrid/sheaf/internal/userdir"
 	"github.com/sheafgrid/sheaf/publisher"
 	"github.com/sheafgrid/sheaf/publisher/local"
+	"github.com/sheafgrid/sheaf/publisher/table"
 	"github.com/sheafgrid/sheaf/task"
 )
 
@@ -51,21 +53,45 @@ func inTemporary(use func(dir string) error) error {
 	return cmp.Or(use(dir), os.RemoveAll(dir))
 }
 
-// gather copies the files of the fetched job in from, and prints the outcome. Conflicts are an error.
-func gather(ctx context.Context, say func(string, ...any), from, to string) error {
-	job, err := publisher.ReadJobFolder(from)
-	if err != nil {
+// gatherer gathers files before a command prints its JSON report, and keeps the outcome for the end of the command.
+type gatherer struct {
+	done []publisher.Gathered
+	err  error
+}
+
+// job gathers the fetched job in from. place may be nil.
+func (g *gatherer) job(ctx context.Context, from, to string, place func(string) string) error {
+	files := publisher.Gathering{Place: place}
+	if err := files.AddJob(from); err != nil {
 		return err
 	}
-	g, err := job.Gather(ctx, to)
-	if err != nil {
-		return err
+	return g.write(ctx, &files, to)
+}
+
+func (g *gatherer) write(ctx context.Context, files *publisher.Gathering, to string) error {
+	done, err := files.Write(ctx, to)
+	if err == nil {
+		g.done = append(g.done, done)
 	}
+	return err
+}
+
+// show prints the outcome. Conflicts are an error.
+func (g *gatherer) show(say func(string, ...any)) error {
+	err := g.err
+	for _, done := range g.done {
+		err = errors.Join(err, showGathered(say, done))
+	}
+	return err
+}
+
+func showGathered(say func(string, ...any), g publisher.Gathered) error {
+	to := g.Dir
 	what := terminal.Plural(g.Written, "new file")
 	if g.Unchanged > 0 {
 		what += fmt.Sprintf(" and %d unchanged", g.Unchanged)
 	}
-	if job.Spec.Reduce != nil {
+	if g.Reduced {
 		what += " from the reduction"
 	}
 	if to == "." {
@@ -74,6 +100,9 @@ func gather(ctx context.Context, say func(string, ...any), from, to string) erro
 	say("Gathered:     %s, in %s", what, to)
 	if g.Omitted > 0 {
 		say("Not gathered: the files of %s without a successful, final result", terminal.Plural(g.Omitted, "task"))
+	}
+	if len(g.Shared) > 0 {
+		say("Kept once:    %s, which several tasks wrote identically; tasks cannot append to one file", terminal.ClipLine(strings.Join(g.Shared, ", "), 80))
 	}
 	lines, n := g.Conflicts, len(g.Conflicts)
 	if n == 0 {
@@ -100,47 +129,89 @@ func (r *localRun) chooseGather(plan *publisher.ChainPlan) (err error) {
 	return err
 }
 
+// gather runs once the table is printed, so that the JSON report can include the outcome.
+func (r *localRun) gather(work local.Work) {
+	switch work := work.(type) {
+	case *local.Job:
+		r.gathered.err = r.gatherJob(work)
+	case *local.Chain:
+		if work.Stop == nil {
+			r.gathered.err = r.gatherChain(work)
+		}
+	}
+	r.report.Gathered = r.gathered.done
+}
+
+func (r *localRun) gatherStep(file *publisher.JobFile, from string) error {
+	return r.gathered.job(r.a.Context, from, file.Gather, file.GatherPlace(r.a.Context))
+}
+
 func (r *localRun) gatherJob(job *local.Job) error {
 	ctx, to := r.a.Context, r.steps[0].Gather
 	switch {
 	case to == "":
 		return nil
 	case r.Out != "":
-		return gather(ctx, r.say, r.Out, to)
+		return r.gatherStep(r.steps[0], r.Out)
 	}
 	return inTemporary(func(dir string) error {
 		if err := job.Save(ctx, dir); err != nil {
 			return err
 		}
-		return gather(ctx, r.say, dir, to)
+		return r.gatherStep(r.steps[0], dir)
 	})
 }
 
 func (r *localRun) gatherChain(c *local.Chain) (err error) {
 	for i, file := range r.steps {
 		if job := c.LastJob(c.Folder.Chain.Steps[i].Name); job != nil && file.Gather != "" {
-			err = errors.Join(err, gather(r.a.Context, r.say, job.Dir, file.Gather))
+			err = errors.Join(err, r.gatherStep(file, job.Dir))
 		}
 	}
 	return err
 }
 
 // gatherFetched gathers the results that were downloaded into dir, if --gather is set.
-func (c *fetchCommand) gatherFetched(a *app, f *publisher.FetchedChain, dir string) (err error) {
+func (c *fetchCommand) gatherFetched(a *app, g *gatherer, f *publisher.FetchedChain, dir string) (err error) {
 	switch {
 	case c.Gather == "":
 		return nil
 	case f.Folder == nil:
-		return gather(a.Context, a.Say, dir, c.Gather)
+		return g.job(a.Context, dir, c.Gather, nil)
 	}
 	jobs := f.Folder.FinalJobs()
 	if jobs == nil {
 		return fmt.Errorf("the chain is %s, so it has no final results to gather; use --out alone to fetch the results so far", f.Folder.Manifest.State)
 	}
 	for _, job := range jobs {
-		err = errors.Join(err, gather(a.Context, a.Say, job, c.Gather))
+		err = errors.Join(err, g.job(a.Context, job, c.Gather, nil))
 	}
 	return err
+}
+
+// gatherSweep gathers the rows of a sweep. One of its jobs has already been downloaded into dir.
+func (c *fetchCommand) gatherSweep(a *app, g *gatherer, s *cli.Session, sweep table.Table, fetched task.JobID, dir string) error {
+	for _, warning := range sweep.Warnings() {
+		a.Warn("%s", warning)
+	}
+	return inTemporary(func(temporary string) error {
+		var files publisher.Gathering
+		err := files.AddSweep(sweep.Rows, func(id task.JobID) (string, error) {
+			if id == fetched {
+				return dir, nil
+			}
+			other := filepath.Join(temporary, id.String())
+			j, err := s.KeptJob(a.Context, id)
+			if err == nil {
+				_, err = s.Download(a.Context, j, other, publisher.FetchOptions{}, nil)
+			}
+			return other, err
+		})
+		if err != nil {
+			return err
+		}
+		return g.write(a.Context, &files, c.Gather)
+	})
 }
 
 // showHowToGather prints the command that does what a submitted job file's gather key asks for.

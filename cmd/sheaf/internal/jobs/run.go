@@ -42,6 +42,8 @@ type localRun struct {
 	reused uint64      // of these jobs
 	files  bool        // there are output files that the user may still ask for
 	failed bool        // a task of an ordinary job has failed
+
+	gathered gatherer
 }
 
 func (c *runCommand) Run(a *app) error {
@@ -77,11 +79,12 @@ func (c *runCommand) Run(a *app) error {
 	if err != nil {
 		return err
 	}
+	p.beforeReport = func() { r.gather(work) }
 	switch work := work.(type) {
 	case *local.Job:
 		err = r.job(work)
 		if err == nil {
-			err = r.gatherJob(work)
+			err = r.gathered.show(r.say)
 		}
 	case *local.Chain:
 		err = r.chain(work)
@@ -218,7 +221,7 @@ func (r *localRun) tell(job *local.Job) {
 			if advice := image.Advice(row.Stderr); advice != "" && job.Spec.ImageDisk(uint8(level)) > 0 {
 				r.say("%s", advice)
 			}
-			if advice := r.steps[0].InputAdvice(row.Stderr); advice != "" && level == 0 {
+			if advice := r.steps[0].MissingAdvice(row.Stderr, job.Spec.Setup); advice != "" && level == 0 {
 				r.say("%s", advice)
 			}
 		}

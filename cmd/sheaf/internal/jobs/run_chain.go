@@ -72,7 +72,7 @@ func (r *localRun) chain(c *local.Chain) error {
 	} else if r.files {
 		r.say("The last result is stored temporarily in %s. Use --out DIR to keep all results.", c.Folder.ResultDir())
 	}
-	err = cmp.Or(err, r.gatherChain(c))
+	err = cmp.Or(err, r.gathered.show(r.say))
 	if step := c.FailedFinalStep(); step != "" {
 		r.tellFailure(c, step)
 		return cmp.Or(err, terminal.Told(terminal.ExitTaskErrors))
@@ -90,7 +90,7 @@ func (r *localRun) tellFailure(c *local.Chain, step string) {
 	if i := slices.IndexFunc(t.Rows, func(row table.Row) bool { return row.State == table.Failed }); i >= 0 {
 		r.say("\nTask %d of %s was the first to fail: %s%s", i, step, cmp.Or(t.Rows[i].Why, t.Rows[i].Exit.String()), quoted(t.Rows[i].Stderr))
 		file := r.steps[slices.IndexFunc(c.Folder.Chain.Steps, func(s task.Step) bool { return s.Name == step })]
-		if advice := file.InputAdvice(t.Rows[i].Stderr); advice != "" {
+		if advice := file.MissingAdvice(t.Rows[i].Stderr, job.Spec.Setup); advice != "" {
 			r.say("%s", advice)
 		}
 	} else {

@@ -48,6 +48,8 @@ type tablePrinter struct {
 	report   tableReport
 	rounds   bool // the rows are a chain's rounds, and not tasks
 	told     bool // the rows are already on the screen
+
+	beforeReport func() // may be nil
 }
 
 // printer checks the flags, so that an error in them is reported before any long work.
@@ -114,6 +116,9 @@ func (p *tablePrinter) say(format string, args ...any) {
 func (p *tablePrinter) row(r *table.Row) {
 	if !p.flags.Follow {
 		return
+	}
+	if p.beforeReport != nil {
+		p.beforeReport()
 	}
 	p.a.Print(r)
 	result := pairsText(r.Values)
@@ -195,6 +200,8 @@ type tableReport struct {
 	Waiting    int                `json:"waiting"`
 	WaitsFor   string             `json:"waits_for,omitempty"` // why a chain has stopped
 	Warnings   []string           `json:"warnings,omitempty"`
+
+	Gathered []publisher.Gathered `json:"gathered,omitempty"`
 }
 
 func (p *tablePrinter) summary(t table.Table, name, state string) string {

@@ -19,10 +19,11 @@ import (
 type appCheckCommand struct {
 	File  string `arg:"" help:"A job file, a directory containing job.yaml, or a directory of job files." placeholder:"JOBFILE"`
 	Tasks int    `help:"How many tasks to try." default:"4"`
+	cli.SetupFlags
 }
 
 func (c *appCheckCommand) Run(a *app) error {
-	err := tryEach(a, cli.ServerFlags{}, c.File, c.Tasks, c.check)
+	err := tryEach(a, cli.ServerFlags{}, c.SetupFlags, c.File, c.Tasks, c.check)
 	if errors.Is(err, publisher.ErrProgram) {
 		return terminal.WithExit(err, terminal.ExitInvalid)
 	}

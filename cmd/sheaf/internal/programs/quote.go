@@ -26,7 +26,7 @@ type QuoteCommand struct {
 const joulesPerCredit = machine.WattsEach / 1000.0
 
 func (c *QuoteCommand) Run(a *app) error {
-	return tryEach(a, c.ServerFlags, c.File, c.Tasks, c.quote)
+	return tryEach(a, c.ServerFlags, cli.SetupFlags{}, c.File, c.Tasks, c.quote)
 }
 
 // quote tries one job, and prints its cost.

@@ -18,13 +18,14 @@ import (
 	"github.com/sheafgrid/sheaf/internal/sandbox"
 	"github.com/sheafgrid/sheaf/internal/terminal"
 	"github.com/sheafgrid/sheaf/internal/wasm"
+	"github.com/sheafgrid/sheaf/publisher"
 	"github.com/sheafgrid/sheaf/publisher/local"
 	"github.com/sheafgrid/sheaf/publisher/trial"
 	"github.com/sheafgrid/sheaf/task"
 )
 
 func (c *taskRunCommand) Run(a *app) error {
-	if err := cmp.Or(c.parseArgs(), c.checkLimits(), c.checkOut()); err != nil {
+	if err := cmp.Or(c.parseArgs(), c.checkLimits(), c.checkOut(), c.CheckSetup()); err != nil {
 		return err
 	}
 	p, err := c.load(a, c.Program)
@@ -50,12 +51,30 @@ func (c *taskRunCommand) Run(a *app) error {
 		q.Inputs = local.WithFiles(q.Inputs, p.script.Files)
 		q.Args = slices.Insert(q.Args, 0, p.script.Path())
 	}
+	q.Setup = c.setup(a, q.Inputs)
 	if p.image != nil {
 		if err := useImage(a, &q, c.Program, p.image); err != nil {
 			return err
 		}
 	}
 	return c.execute(a, p, q)
+}
+
+// setup returns the variables and directories that the program would get in a job.
+func (c *taskRunCommand) setup(a *app, inputs []sandbox.InputFile) *task.Setup {
+	job := publisher.JobFile{Dir: ".", Program: c.Program, Args: c.Args, Env: publisher.MergeEnv(c.Env), Mkdir: c.Mkdir}
+	dirs, warnings := job.OutputDirs(a.Context, pathsOf(inputs))
+	for _, warning := range warnings {
+		a.Warn("%s", warning)
+	}
+	return task.NewSetup(job.Env, dirs, "")
+}
+
+func pathsOf(inputs []sandbox.InputFile) (paths []string) {
+	for _, in := range inputs {
+		paths = append(paths, in.Path)
+	}
+	return paths
 }
 
 // useImage makes a request run its command in an image. The request must already have its inputs, because the command
@@ -67,12 +86,11 @@ func useImage(a *app, q *sandbox.Request, path string, saved *image.Saved) error
 	if len(q.Args) == 0 {
 		return terminal.Usagef("%s has no default command; specify one: sheaf task run %s -- COMMAND", path, terminal.ShellWord(path))
 	}
-	var inputs []string
-	for _, in := range q.Inputs {
-		inputs = append(inputs, in.Path)
-	}
 	q.Layers = func(l image.Layer) (io.ReadCloser, error) { return saved.Open(a.Context, l) }
-	return explainProgram(path, saved.CheckCommand(q.Args[0], inputs))
+	if q.Setup.Sets("PATH") {
+		return nil // the sandbox looks for the command
+	}
+	return explainProgram(path, saved.CheckCommand(q.Args[0], pathsOf(q.Inputs)))
 }
 
 // execute runs the request, saves its outputs, and prints the result.
@@ -119,7 +137,7 @@ func (c *taskRunCommand) execute(a *app, p program, q sandbox.Request) error {
 			return fmt.Errorf("the program finished, but its checkpoint could not be removed: %w", err)
 		}
 	}
-	return c.show(a, p, o, took, runner.Card)
+	return c.show(a, p, &q, o, took, runner.Card)
 }
 
 // bestGPU returns the best GPU, set up to compute every matrix product even if the CPU would be faster.

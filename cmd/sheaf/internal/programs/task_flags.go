@@ -38,6 +38,7 @@ type taskRunCommand struct {
 	Engine  sandbox.Engine `help:"Engine for WebAssembly: ${engines}. All give the same result. The first is the default." placeholder:"NAME"`
 	GPU     bool           `name:"gpu" help:"Compute matrix products on the GPU, even if that is slower. The result is the same. Linux only."`
 
+	cli.SetupFlags
 	programFlags
 
 	Checkpoint      string        `help:"Checkpoint file, if the program supports checkpoints. If the run is interrupted or reaches a limit, the same command resumes from it, even with higher limits." placeholder:"FILE"`
@@ -64,7 +65,7 @@ func (c *taskRunCommand) work() uint64 {
 }
 
 // taskRunFlags are suggested if one of the program's arguments looks like a misplaced flag.
-var taskRunFlags = []string{"--in", "--stdin", "--out", "--seed", "--work", "--memory", "--output", "--wall", "--engine", "--gpu", "--contract", "--package", "--runtime", "--checkpoint", "--checkpoint-every", "--state", "--json", "--help"}
+var taskRunFlags = []string{"--in", "--stdin", "--env", "--mkdir", "--out", "--seed", "--work", "--memory", "--output", "--wall", "--engine", "--gpu", "--contract", "--package", "--runtime", "--checkpoint", "--checkpoint-every", "--state", "--json", "--help"}
 
 // flagLike matches an argument that begins with a dash, unless it is a negative number.
 var flagLike = regexp.MustCompile(`^-[^0-9.]`)

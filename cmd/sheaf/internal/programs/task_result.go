@@ -5,7 +5,9 @@ import (
 	"errors"
 	"fmt"
 	"os"
+	"path"
 	"path/filepath"
+	"slices"
 	"strings"
 	"time"
 
@@ -14,6 +16,7 @@ import (
 	"github.com/sheafgrid/sheaf/internal/sandbox"
 	"github.com/sheafgrid/sheaf/internal/terminal"
 	"github.com/sheafgrid/sheaf/internal/wasm"
+	"github.com/sheafgrid/sheaf/publisher"
 	"github.com/sheafgrid/sheaf/publisher/local"
 	"github.com/sheafgrid/sheaf/publisher/trial"
 	"github.com/sheafgrid/sheaf/task"
@@ -50,7 +53,7 @@ type gpuResult struct {
 const notCapable = "Capabilities insufficient"
 
 // show prints the program's output and how it ended, and returns an error if it failed. card may be nil.
-func (c *taskRunCommand) show(a *app, p program, o sandbox.Outcome, took time.Duration, card *gpu.Lender) error {
+func (c *taskRunCommand) show(a *app, p program, q *sandbox.Request, o sandbox.Outcome, took time.Duration, card *gpu.Lender) error {
 	engine, work := c.Engine.String(), fmt.Sprintf("%d instructions", o.Work)
 	if p.Platform().Native() {
 		engine, work = "native", trial.AmountText(o.Work, true)
@@ -70,6 +73,9 @@ func (c *taskRunCommand) show(a *app, p program, o sandbox.Outcome, took time.Du
 	}
 	if p.image != nil {
 		r.Advice = trial.ImageAdvice(&o, r.Stderr)
+	}
+	if dir := missingDir(r.Stderr, q); o.Exit != 0 && dir != "" {
+		r.Advice = append(r.Advice, fmt.Sprintf("the task has no directory %s; if the program writes there, add --mkdir %s", dir, terminal.ShellWord(dir)))
 	}
 	note := func(format string, args ...any) {
 		fmt.Fprintf(a.Stderr, "%s: %s\n", filepath.Base(c.Program), fmt.Sprintf(format, args...))
@@ -105,6 +111,16 @@ func (c *taskRunCommand) show(a *app, p program, o sandbox.Outcome, took time.Du
 		return terminal.Told(terminal.ExitFailed)
 	}
 	return nil
+}
+
+// missingDir returns the directory of the file that a program could not open, if the task lacks that directory.
+func missingDir(stderr string, q *sandbox.Request) string {
+	dir := path.Dir(publisher.MissingPath(stderr))
+	inside := func(in sandbox.InputFile) bool { return strings.HasPrefix(in.Path, dir+"/") }
+	if dir == "." || slices.Contains(q.Setup.OrZero().Dirs, dir) || slices.ContainsFunc(q.Inputs, inside) {
+		return ""
+	}
+	return dir
 }
 
 // explain adds a remedy to the error of a run that has no outcome.

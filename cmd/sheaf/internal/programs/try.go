@@ -34,11 +34,11 @@ type candidate struct {
 
 // tryEach calls try for each candidate in a job file or a directory, and names the steps that cannot be tried. It
 // continues after an error unless the user has interrupted it, and returns the first error.
-func tryEach(a *app, f cli.ServerFlags, path string, tasks int, try func(*app, candidate) error) (first error) {
+func tryEach(a *app, f cli.ServerFlags, setup cli.SetupFlags, path string, tasks int, try func(*app, candidate) error) (first error) {
 	if err := terminal.InRange("--tasks", int64(tasks), 1, maxTried, ""); err != nil {
 		return err
 	}
-	chain, err := publisher.LoadChain(path)
+	chain, err := setup.LoadChain(path)
 	if err != nil {
 		return err
 	}

@@ -1,0 +1,107 @@
+package publisher
+
+import (
+	"context"
+	"fmt"
+	"maps"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"unicode"
+
+	"github.com/sheafgrid/sheaf/internal/fsutil"
+	"github.com/sheafgrid/sheaf/publisher/cpython"
+	"github.com/sheafgrid/sheaf/publisher/scriptdirs"
+	"github.com/sheafgrid/sheaf/task"
+)
+
+// planSetup gives the job its variables and directories. The inputs must have been planned.
+func (f *JobFile) planSetup(ctx context.Context, p *Plan, archive string) error {
+	inputs := []string{f.Split.Lines.Path}
+	for _, in := range f.Inputs {
+		inputs = append(inputs, in.Path)
+	}
+	for _, in := range p.Spec.Inputs {
+		inputs = append(inputs, in.Path)
+	}
+	named := task.NewSetup(f.Env, f.Mkdir, archive)
+	for _, dir := range named.OrZero().Dirs {
+		if slices.Contains(inputs, dir) {
+			return f.fail("mkdir", "%q is the path of an input file; rename one of them", dir)
+		}
+	}
+	dirs, warnings := f.OutputDirs(ctx, inputs)
+	p.Spec.Setup, p.optionalSetup = task.NewSetup(f.Env, dirs, archive), named == nil
+	p.Warnings = slices.Concat(p.Warnings, secretWarnings(f.Env), warnings)
+	return nil
+}
+
+// OutputDirs returns the directories that tasks start with: those of f.Mkdir, and for a script, the local directories
+// that it mentions. inputs are the paths of the tasks' input files.
+func (f *JobFile) OutputDirs(ctx context.Context, inputs []string) (dirs, warnings []string) {
+	script := f.scriptPaths(ctx)
+	if script == nil || f.noDirs {
+		return f.Mkdir, nil
+	}
+	found := script.Find(scriptdirs.Search{
+		Roots: []string{f.Dir, filepath.Dir(f.local(f.Program))}, Inputs: inputs, Named: task.NewSetup(nil, f.Mkdir, "").OrZero().Dirs,
+		Skip: func(dir string) bool { return isFetched(dir) || fsutil.Exists(filepath.Join(dir, "__init__.py")) },
+	})
+	if len(found.Unsent) > 0 && !f.InheritsInputs {
+		warnings = append(warnings, fmt.Sprintf("%s lists directories, but tasks do not get the files in %s; if it reads them, add the directory as an input",
+			f.Program, clip(strings.Join(found.Unsent, ", "))))
+	}
+	if found.Incomplete {
+		warnings = append(warnings, fmt.Sprintf("tasks get only %d of the directories that %s may write to; create the others with os.makedirs", len(found.Dirs), f.Program))
+	}
+	return found.Dirs, warnings
+}
+
+// maxScannedValues limits how many of a table's values are compared with the names of directories.
+const maxScannedValues = 10_000
+
+// scriptPaths analyzes the job's script. It returns nil for other programs, and for an unreadable script.
+func (f *JobFile) scriptPaths(ctx context.Context) *scriptdirs.Script {
+	script, modules := f.scriptSources(ctx)
+	if script == nil {
+		return nil
+	}
+	values := slices.Concat(f.Args, f.Env)
+	for _, axis := range f.Split.Grid {
+		values = append(values, axis.Values...)
+	}
+	if t := f.Split.Table; t != nil {
+		for digest := range slices.Chunk(t.read.Blobs[t.read.Index], len(task.Digest{})) {
+			if len(values) < maxScannedValues {
+				values = append(values, strings.FieldsFunc(string(t.read.Blobs[task.Digest(digest)]), unicode.IsControl)...)
+			}
+		}
+	}
+	return scriptdirs.Read(append(modules, script), values)
+}
+
+// scriptSources reads the job's script, if it has one, and the modules that it imports. Errors are left for Plan to report.
+func (f *JobFile) scriptSources(ctx context.Context) (main []byte, modules [][]byte) {
+	file := f.local(f.Program)
+	if info, err := os.Stat(file); err != nil || !info.Mode().IsRegular() || !cpython.IsScript(f.Program) {
+		return nil, nil
+	}
+	script, err := cpython.ReadScript(ctx, file, nil)
+	if err != nil {
+		return nil, nil
+	}
+	for _, name := range slices.Sorted(maps.Keys(script.Files)) {
+		if name != script.Name {
+			modules = append(modules, script.Files[name])
+		}
+	}
+	return script.Files[script.Name], modules
+}
+
+// NeedsSetup reports whether the job's task.Setup has more than the directories that were found beside its script. If
+// not, the job can be submitted without it to an older cluster.
+func (p *Plan) NeedsSetup() bool { return p.Spec.Setup != nil && !p.optionalSetup }
+
+// NeedsSetup reports whether any step needs its task.Setup.
+func (p *ChainPlan) NeedsSetup() bool { return slices.ContainsFunc(p.steps, (*Plan).NeedsSetup) }
