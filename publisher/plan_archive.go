@@ -69,7 +69,7 @@ func (f *JobFile) checkPackedPaths(packed []InputFile, listed []task.Input) erro
 	if f.Proof != nil {
 		paths = append(paths, task.ProofDir)
 	}
-	if f.Step != nil && (f.Step.Rounds > 0 || len(f.Step.After) > 0) {
+	if f.readsResults() {
 		paths = append(paths, task.ResultsDir)
 	}
 	for _, in := range listed {

@@ -1,6 +1,7 @@
 package publisher
 
 import (
+	"bytes"
 	"context"
 	"fmt"
 	"maps"
@@ -11,6 +12,7 @@ import (
 	"unicode"
 
 	"github.com/sheafgrid/sheaf/internal/fsutil"
+	"github.com/sheafgrid/sheaf/protocol"
 	"github.com/sheafgrid/sheaf/publisher/cpython"
 	"github.com/sheafgrid/sheaf/publisher/scriptdirs"
 	"github.com/sheafgrid/sheaf/task"
@@ -31,10 +33,18 @@ func (f *JobFile) planSetup(ctx context.Context, p *Plan, archive string) error 
 			return f.fail("mkdir", "%q is the path of an input file; rename one of them", dir)
 		}
 	}
+	if f.readsResults() { // a local copy must not pass for the results of an earlier job
+		inputs = append(inputs, task.ResultsDir)
+	}
 	dirs, warnings := f.OutputDirs(ctx, inputs)
 	p.Spec.Setup, p.optionalSetup = task.NewSetup(f.Env, dirs, archive), named == nil
 	p.Warnings = slices.Concat(p.Warnings, secretWarnings(f.Env), warnings)
 	return nil
+}
+
+// readsResults reports whether task.ResultsDir is reserved for the results of earlier jobs.
+func (f *JobFile) readsResults() bool {
+	return f.Step != nil && (f.Step.Rounds > 0 || len(f.Step.After) > 0)
 }
 
 // OutputDirs returns the directories that tasks start with: those of f.Mkdir, and for a script, the local directories
@@ -105,3 +115,21 @@ func (p *Plan) NeedsSetup() bool { return p.Spec.Setup != nil && !p.optionalSetu
 
 // NeedsSetup reports whether any step needs its task.Setup.
 func (p *ChainPlan) NeedsSetup() bool { return slices.ContainsFunc(p.steps, (*Plan).NeedsSetup) }
+
+// KeepDirsOf gives an ordinary job the directories of the run saved in out, if that run had no failures and differs in
+// nothing else. Gathering creates directories, which would otherwise turn a repeated command into another job.
+func (p *ChainPlan) KeepDirsOf(out string) {
+	if !p.single || p.steps[0].Spec.Setup == nil {
+		return
+	}
+	earlier, err := ReadJobFolder(out)
+	if err != nil || earlier.Failure != "" {
+		return
+	}
+	spec, old := p.steps[0].Spec, earlier.Spec
+	spec.Check, spec.Compare = old.Check, old.Compare // local runs ignore them
+	spec.Setup = task.NewSetup(spec.Setup.Env, old.Setup.OrZero().Dirs, spec.Setup.Archive)
+	if bytes.Equal(protocol.EncodeSpec(&spec), protocol.EncodeSpec(old)) {
+		p.steps[0].Spec.Setup, p.Chain.Steps[0].Job.Setup = spec.Setup, spec.Setup
+	}
+}

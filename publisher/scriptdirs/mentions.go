@@ -127,7 +127,8 @@ func assignedName(line string) string {
 // add adds every part of some paths, which may be quoted or follow NAME=.
 func (n *names) add(paths ...string) {
 	for _, path := range paths {
-		for part := range strings.SplitSeq(strings.Trim(path, `"`), "/") {
+		path = strings.TrimPrefix(strings.TrimPrefix(strings.Trim(path, `"`)+"/", "/in/"), "/out/")
+		for part := range strings.SplitSeq(path, "/") {
 			n.addName(part)
 			if _, value, ok := strings.Cut(part, "="); ok {
 				n.addName(value)

@@ -75,6 +75,9 @@ func (c *runCommand) Run(a *app) error {
 			return err
 		}
 	}
+	if c.Out != "" && len(file.Steps[0].Mkdir) == 0 {
+		plan.KeepDirsOf(c.Out)
+	}
 	work, err := local.Open(plan, local.Options{ChainDir: c.Out})
 	if err != nil {
 		return err

@@ -117,9 +117,6 @@ func (p *tablePrinter) row(r *table.Row) {
 	if !p.flags.Follow {
 		return
 	}
-	if p.beforeReport != nil {
-		p.beforeReport()
-	}
 	p.a.Print(r)
 	result := pairsText(r.Values)
 	if r.State == table.Failed {
@@ -172,6 +169,9 @@ func (p *tablePrinter) finish(t table.Table, name, state string) error {
 	r.State, r.Tasks, r.Failed, r.Waiting = state, len(t.Rows), t.Count(table.Failed), t.Count(table.Waiting)
 	if !p.flags.Follow {
 		r.Rows = t.Rows
+	}
+	if p.beforeReport != nil {
+		p.beforeReport()
 	}
 	p.a.Print(r)
 	return nil
