@@ -98,7 +98,7 @@ func (m *Import) jobFile(dir string, args []string, table bool) []byte {
 	if m.InImage {
 		write("image: %s\ncommand: [/%s]\n", imageName, inImage)
 	} else {
-		write("program: %q\n", relative(dir, m.Program))
+		write("program: %q\n", fsutil.Relative(dir, m.Program))
 	}
 	for i, a := range args {
 		args[i] = strconv.Quote(a)
@@ -110,7 +110,7 @@ func (m *Import) jobFile(dir string, args []string, table bool) []byte {
 		write("inputs:\n")
 	}
 	for _, name := range slices.Sorted(maps.Keys(m.inputs)) {
-		write("  - {path: %q, file: %q}\n", name, relative(dir, m.inputs[name]))
+		write("  - {path: %q, file: %q}\n", name, fsutil.Relative(dir, m.inputs[name]))
 	}
 	if m.stdin != "" {
 		write("stdin: %q\n", m.stdin)
@@ -149,21 +149,6 @@ func (m *Import) appendLimits(b []byte) []byte {
   wall: %.0fs # time_limit, or else the deadline
   deadline: %.0fs # delay_bound
 `, cpu, math.Ceil(memory/mebibyte), math.Ceil(min(output, float64(task.MaxOutput))/mebibyte), wall, deadline)
-}
-
-// relative is a path as a job file in a folder has to name it.
-func relative(dir, path string) string {
-	whole := func(p string) string {
-		p, _ = filepath.Abs(p) // it fails only without a current folder, and then Rel does
-		if plain, err := filepath.EvalSymlinks(p); err == nil {
-			return plain
-		}
-		return p
-	}
-	if short, err := filepath.Rel(whole(dir), whole(path)); err == nil {
-		return filepath.ToSlash(short)
-	}
-	return whole(path)
 }
 
 // writeImage makes a root folder that holds the program alone.
