@@ -13,6 +13,7 @@ import (
 // ImportCommand is sheaf import.
 type ImportCommand struct {
 	BOINC importBOINCCommand `cmd:"" help:"Create a job file from a BOINC project's application." name:"boinc"`
+	Slurm importSlurmCommand `cmd:"" help:"Create a job file from a Slurm array script."`
 }
 
 type importBOINCCommand struct {
@@ -25,11 +26,11 @@ type importBOINCCommand struct {
 }
 
 // importResult is the JSON answer. It has either the import and its job file, or the obstacles.
-type importResult struct {
-	Import    *boincimport.Import `json:"import,omitempty"`
-	JobFile   string              `json:"job_file,omitempty"`
-	Obstacles []string            `json:"obstacles,omitempty"`
-	OK        bool                `json:"ok"`
+type importResult[T any] struct {
+	Import    *T       `json:"import,omitempty"`
+	JobFile   string   `json:"job_file,omitempty"`
+	Obstacles []string `json:"obstacles,omitempty"`
+	OK        bool     `json:"ok"`
 }
 
 func (c *importBOINCCommand) Run(a *app) error {
@@ -37,7 +38,7 @@ func (c *importBOINCCommand) Run(a *app) error {
 		Dir: c.Dir, App: c.App, Jobs: c.Jobs, InputTemplate: c.InputTemplate, OutputTemplate: c.OutputTemplate,
 	})
 	if obstacles, ok := errors.AsType[boincimport.Obstacles](err); ok {
-		a.Print(importResult{Obstacles: obstacles})
+		a.Print(importResult[boincimport.Import]{Obstacles: obstacles})
 		a.Say("This application cannot be imported as it is. Nothing was written.")
 		sayPoints(a, obstacles)
 		return terminal.Told(terminal.ExitInvalid)
@@ -52,7 +53,7 @@ func (c *importBOINCCommand) Run(a *app) error {
 	if _, err := publisher.Load(path); err != nil {
 		return fmt.Errorf("%s was written, but needs manual editing: %w", path, err)
 	}
-	a.Print(importResult{OK: true, JobFile: path, Import: m})
+	a.Print(importResult[boincimport.Import]{OK: true, JobFile: path, Import: m})
 	form := "as a native program"
 	if m.InImage {
 		form = "in a small image, which gives the program a directory like BOINC's slot"
