@@ -29,6 +29,9 @@ type ClusterView struct {
 	// Setup reports whether the cluster accepts jobs with a task.Setup.
 	Setup bool `json:"supports_setup,omitempty"`
 
+	// Packing reports whether the cluster accepts jobs with several calls in each task.
+	Packing bool `json:"supports_packing,omitempty"`
+
 	// Fingerprint is that of the cluster's own certificate authority. A client that remembers it can still connect when
 	// a public certificate expires or is removed.
 	Fingerprint task.Digest `json:"fingerprint,omitzero"`

@@ -14,6 +14,7 @@ import (
 	"path/filepath"
 	"regexp"
 	"slices"
+	"strconv"
 	"strings"
 
 	"github.com/sheafgrid/sheaf/internal/fsutil"
@@ -75,10 +76,10 @@ func (g *Gathering) AddSweep(rows []table.Row, fetch func(task.JobID) (string, e
 		}
 		tasks := results[row.Job]
 		i, found := slices.BinarySearchFunc(tasks, row.Task, func(t task.ReduceInput, index uint64) int { return cmp.Compare(t.Index, index) })
-		if found {
-			g.add(jobs[row.Job], row.Index, tasks[i].Outputs)
-		} else {
+		if !found {
 			g.omitted++
+		} else if row.Call == 0 {
+			g.add(jobs[row.Job], row.Index, tasks[i].Outputs)
 		}
 	}
 	return nil
@@ -164,6 +165,11 @@ func (g *Gathering) add(job *JobFolder, index uint64, outputs task.OutputList) {
 	}
 	for _, f := range outputs {
 		name, isFile := strings.CutPrefix(f.Name, task.OutputDir)
+		if ofCall, ok := strings.CutPrefix(name, task.CallsDir); ok && job.Spec.Packed() {
+			row, rest, _ := strings.Cut(ofCall, "/")
+			index, _ = strconv.ParseUint(row, 10, 64) // only for messages
+			name = cmp.Or(rest, name)
+		}
 		switch known := g.files[name]; {
 		case !isFile:
 		case known == nil:

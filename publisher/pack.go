@@ -130,8 +130,8 @@ const (
 	minTrial     = 2_000_000_000
 	maxTrial     = 20_000_000_000
 	sandboxStart = 200_000_000 // starting a sandbox takes about as long as this much work
-	startsInTask = 16 // a task's calls cost at most this many times its start
-	limitMargin  = 8  // a task is expected to use at most this fraction of its limits
+	startsInTask = 16          // a task's calls cost at most this many times its start
+	limitMargin  = 8           // a task is expected to use at most this fraction of its limits
 )
 
 // choose measures a task that makes a sample of the calls, and another that makes them twice. The difference is the cost
@@ -200,9 +200,9 @@ func divideUp(a, b uint64) uint64 { return (a + b - 1) / b }
 
 func squareRoot(n uint64) uint64 { return uint64(math.Sqrt(float64(n))) }
 
-// Unpacked returns the plan with one task for each call, for clusters that do not support packing.
-func (p *Plan) Unpacked() *Plan {
-	plan := *cmp.Or(p.unpacked, p)
-	plan.Project = p.Project
-	return &plan
+// Unpack gives each call a task of its own, for a cluster that does not support packing.
+func (p *ChainPlan) Unpack() {
+	if job := p.steps[0].unpacked; job != nil {
+		p.steps[0], p.Chain.Steps[0].Job, p.Blobs = job, job.Spec, job.Blobs
+	}
 }

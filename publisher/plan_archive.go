@@ -52,7 +52,7 @@ func (f *JobFile) planTaskInputs(ctx context.Context, p *Plan, count counter) (a
 	for _, in := range p.Spec.Inputs {
 		room -= in.Size
 	}
-	a, err := once(f.memo, func() (hashed, error) { return f.pack(ctx, packed, count) }, "archive", packed)
+	a, err := once(f.memo, func() (hashed, error) { return f.archive(ctx, packed, count) }, "archive", packed)
 	switch {
 	case err != nil:
 		return "", err
@@ -92,8 +92,8 @@ func (f *JobFile) checkPackedPaths(packed []InputFile, listed []task.Input) erro
 	return nil
 }
 
-// pack hashes the archive of some files, without writing it to disk.
-func (f *JobFile) pack(ctx context.Context, inputs []InputFile, count counter) (hashed, error) {
+// archive hashes the archive of some files, without writing it to disk.
+func (f *JobFile) archive(ctx context.Context, inputs []InputFile, count counter) (hashed, error) {
 	var a archiveReader
 	var entries []inputarchive.File
 	size := int64(0)

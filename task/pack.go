@@ -142,6 +142,8 @@ func (s *JobSpec) validatePacking() error {
 		return nil
 	case s.Reduce != nil || s.Prove != nil || s.Compare != nil || s.Collect == CollectConcat:
 		return refuse("chunksize: cannot be combined with reduce, check.proof, compare or collect: concat, which need one result per task")
+	case s.Setup != nil && (len(s.Setup.Dirs) > 0 || strings.Contains(strings.Join(s.Setup.Env, ""), "{")):
+		return refuse("chunksize: cannot be combined with mkdir, or with placeholders in env")
 	case len(s.Args) >= MaxArgs || len(strings.Join(s.Args, ""))+len(s.callsArg(MaxRows)) > MaxArgBytes:
 		return refuse("chunksize: the arguments leave no room for the list of columns")
 	}

@@ -101,6 +101,9 @@ func (a *Account) Submit(ctx context.Context, plan *publisher.Plan, within task.
 // SubmitChain is Submit for a chain. If the chain is an ordinary job, it is submitted as a job; only then does within apply.
 func (a *Account) SubmitChain(ctx context.Context, plan *publisher.ChainPlan, within task.Millis, say sayFunc) (task.JobID, error) {
 	plan.Project = cmp.Or(plan.Project, a.Name())
+	if err := a.fitPacking(ctx, plan, say); err != nil {
+		return task.JobID{}, err
+	}
 	if job := plan.Job(); job != nil {
 		return a.Submit(ctx, job, within, say)
 	}

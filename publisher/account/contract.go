@@ -78,6 +78,20 @@ func (a *Account) fitSetup(ctx context.Context, needed bool, say sayFunc, jobs .
 	return nil
 }
 
+// fitPacking unpacks a job if the cluster is too old for packed tasks. The calls have the same results either way.
+func (a *Account) fitPacking(ctx context.Context, plan *publisher.ChainPlan, say sayFunc) error {
+	if job := plan.Job(); job == nil || !job.Spec.Packed() {
+		return nil
+	}
+	var cluster protocol.ClusterView
+	err := a.Remote.GetSmallJSON(ctx, protocol.PathCluster, &cluster)
+	if err == nil && !cluster.Packing {
+		say("This cluster cannot pack calls yet, so each call is a task of its own.")
+		plan.Unpack()
+	}
+	return err
+}
+
 func replaceMeter(job *task.JobSpec, v publisher.Version, meter uint16) {
 	replace := func(program task.Digest, its *uint16) {
 		if program == v.Program && *its == v.Meter {
