@@ -122,7 +122,7 @@ func readParameters(spec *task.JobSpec, read table.Blobs) (err error) {
 
 // ManifestTable describes table.csv.
 type ManifestTable struct {
-	Version int         `json:"version"` // the table.Version that made it
+	Version int         `json:"version"` // the table.CSVVersion that made it
 	Size    int64       `json:"size"`
 	Digest  task.Digest `json:"digest"`
 }
@@ -139,7 +139,7 @@ func writeTable(ctx context.Context, w io.Writer, root *os.Root, m *Manifest, sp
 	}
 	sum := hashing.New()
 	err = t.Sheet().WriteCSV(io.MultiWriter(w, sum))
-	return &ManifestTable{Version: table.Version, Size: sum.Size, Digest: sum.Digest()}, err
+	return &ManifestTable{Version: table.CSVVersion(), Size: sum.Size, Digest: sum.Digest()}, err
 }
 
 // table brings the parameters, and writes table.csv if the job asks for it.
@@ -178,7 +178,7 @@ func (v *verifier) table(ctx context.Context, m *Manifest, spec *task.JobSpec, e
 		return nil
 	}
 	want, err := m.Table, error(nil)
-	if want == nil || want.Version == table.Version {
+	if want == nil || want.Version == table.CSVVersion() {
 		want, err = writeTable(ctx, io.Discard, v.root, m, spec)
 	}
 	if err != nil {

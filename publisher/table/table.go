@@ -14,8 +14,14 @@ import (
 	"github.com/sheafgrid/sheaf/task"
 )
 
-// Version rises when the same outputs give another CSV than in the last release, so that fetched folders still verify.
-const Version = 2
+// Version is the first version of the CSV format.
+//
+// Deprecated: Use CSVVersion for the version that this package writes.
+const Version = 1
+
+// CSVVersion returns a number that rises when the same outputs give a different CSV than in the last release, so that
+// older results directories still verify.
+func CSVVersion() int { return 2 }
 
 // MaxRows is how many tasks a table may have: it is held in memory.
 const MaxRows = 2_000_000
