@@ -7,6 +7,7 @@ import (
 	"io"
 	"log/slog"
 	"math/rand/v2"
+	"slices"
 	"strings"
 	"sync"
 	"testing"
@@ -47,6 +48,10 @@ func (s *fakeSandbox) Run(ctx context.Context, q sandbox.Request, onProgress fun
 		delete(s.running, q.Hold)
 		s.mu.Unlock()
 	}()
+	if slices.Contains(q.Args, "compile") {
+		onProgress(sandbox.Progress{Compiling: true})
+		time.Sleep(time.Minute)
+	}
 	onProgress(sandbox.Progress{CPU: time.Second, Work: 5})
 	d := time.Second
 	if len(q.Args) > 1 {

@@ -303,6 +303,9 @@ func (g *gauge) read() sandbox.Progress {
 	return p
 }
 
+// compiling reports whether the task is compiling its program. g may be nil.
+func (g *gauge) compiling() bool { return g != nil && g.read().Compiling }
+
 func markOf(p sandbox.Progress) plan.Mark {
 	return plan.Mark{Work: p.Work, Done: uint32(1e6 * min(max(p.Done, 0), 1))}
 }

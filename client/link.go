@@ -52,6 +52,9 @@ func (r *run) call(ctx context.Context, rules plan.Rules, want int, rest time.Du
 		}, nil, 0)
 	default:
 		x, reports := r.exchange(rules, want)
+		if x.Compiling != 0 {
+			rest = 0 // so that the coordinator soon hears that compiling has ended
+		}
 		x.RestMillis, l.paused = uint32(rest.Milliseconds()), !r.free
 		return r.request(ctx, protocol.PurposeExchange, x, reports, x.Want)
 	}
@@ -177,6 +180,9 @@ func (r *run) exchange(rules plan.Rules, want int) (protocol.Exchange, []*held) 
 		}
 		if len(x.Held) < protocol.MaxHeld {
 			x.Held = append(x.Held, h.attempt.ID)
+			if h.stage == plan.StageRunning && h.gauge.compiling() {
+				x.Compiling = h.attempt.ID
+			}
 			if r.leaving && h.result == nil && !r.saved.has(h.attempt.ID) {
 				x.Leave = append(x.Leave, h.attempt.ID)
 			}

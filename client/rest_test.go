@@ -119,3 +119,23 @@ func TestCancellationReachesARestingMachine(t *testing.T) {
 		}
 	})
 }
+
+func TestOwnerAndCoordinatorLearnOfCompiling(t *testing.T) {
+	story(t, func(w *world) {
+		w.c.task(w.program, nil, "say", "15m", "compile")
+		w.startResting("15m")
+		for _, want := range []bool{true, false} {
+			w.callsIn(45 * time.Second)
+			frames := w.frames()
+			e, err := protocol.OpenEnvelope(frames[len(frames)-1], cluster)
+			var x protocol.Exchange
+			if err != nil || e.Decode(&x) != nil {
+				t.Fatalf("the last request is not an exchange: %v", err)
+			}
+			tasks := w.agent.Status().Tasks
+			if tasks[0].Compiling != want || tasks[1].Compiling || (x.Compiling == tasks[0].Attempt) != want {
+				t.Errorf("want compiling %t; got tasks %+v and the exchange %+v", want, tasks, x)
+			}
+		}
+	})
+}

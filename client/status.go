@@ -70,6 +70,9 @@ type TaskStatus struct {
 	Crowded  bool          // it is at StageRunning, but has made way for other programs for a while
 	Done     float64       // how much of its work is done, as it says, from 0 to 1; 0: it says nothing
 
+	Compiling bool // its program is being compiled for this machine, by this task or by one that it waits for
+
+	program      task.Digest
 	began, still time.Time // still: it is held since then
 	limits       task.Limits
 	gauge        *gauge
@@ -113,7 +116,7 @@ func (r *run) publish(rules plan.Rules, revision uint64, d *plan.Decision) {
 		t := &h.attempt.Task
 		s := TaskStatus{
 			Subject: h.subject(), Stage: h.stage, Reason: h.reason, Deadline: h.deadline,
-			began: h.began, limits: t.Limits, gauge: h.gauge, hold: h.hold, pace: r.learned.paces.Of(t.Program), reached: h.reached,
+			program: t.Program, began: h.began, limits: t.Limits, gauge: h.gauge, hold: h.hold, pace: r.learned.paces.Of(t.Program), reached: h.reached,
 		}
 		if h.stage == plan.StageHeld {
 			s.still = h.since
@@ -145,11 +148,18 @@ func (a *Agent) Status() Status {
 	}
 	tasks := s.Tasks
 	s.Tasks, s.Members = nil, slices.Clone(s.Members)
+	compiling := map[task.Digest]bool{}
+	for _, t := range tasks {
+		if t.Stage == plan.StageRunning && t.gauge.compiling() {
+			compiling[t.program] = true
+		}
+	}
 	for _, t := range tasks {
 		if t.gauge != nil {
 			t.Running = cmp.Or(t.still, time.Now()).Sub(t.began)
 			p := t.gauge.read()
 			t.CPU, t.Work, t.Done = p.CPU, p.Work, p.Done
+			t.Compiling = t.Stage == plan.StageRunning && compiling[t.program] && p.Work == 0
 			t.Crowded = t.Stage == plan.StageRunning && a.room.crowded(t.hold, time.Now())
 		}
 		t.progress = t.gauge.progress(t.limits, t.Running, t.reached)

@@ -88,6 +88,8 @@ type Exchange struct {
 	// RestMillis asks to skip routine calls for this long, because the machine is busy or paused. The reply says how much
 	// of it is allowed.
 	RestMillis uint32 `msgpack:"z,omitempty"`
+	// Compiling is a held attempt whose program the machine is compiling, or 0. It only informs the job's publisher.
+	Compiling task.AttemptID `msgpack:"c,omitempty"`
 }
 
 // MaxRest bounds a rest, and so the delay until a resting host hears of a cancellation or is asked for a state.

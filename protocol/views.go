@@ -93,6 +93,7 @@ type JobView struct {
 	WaitsFor   string        `json:"waits_for,omitempty"`      // why it is not further, in a sentence
 	WaitsSince task.Millis   `json:"waits_since_ms,omitempty"` // since when no task was handed out and no result came; for the publisher, and of a job that has not begun
 	Helps      string        `json:"helps,omitempty"`          // what would change that, where somebody can do something
+	Compiling  string        `json:"compiling,omitempty"`      // for the publisher, until the first result: the app that volunteers are compiling
 	Progress   *Progress     `json:"progress,omitempty"`       // for the publisher alone, until the job has ended
 	Out        *Outstanding  `json:"outstanding,omitempty"`    // the same; of one job alone, not in lists
 

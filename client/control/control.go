@@ -106,6 +106,8 @@ type Task struct {
 	Left     *float64   `json:"left,omitempty"`    // seconds that it must still compute; missing: nobody can say
 	Deadline time.Time  `json:"deadline"`
 	Page     string     `json:"page,omitempty"` // the address of its job on the cluster's site
+
+	Compiling bool `json:"compiling,omitempty"` // it runs, but its program is still being compiled
 }
 
 type Project struct {

@@ -1,6 +1,7 @@
 package steer
 
 import (
+	"strings"
 	"testing"
 
 	"github.com/sheafgrid/sheaf/client"
@@ -21,5 +22,12 @@ func TestWhoMakesWayDoesNotRun(t *testing.T) {
 	waits := control.Cluster{Name: "b", Code: plan.CodeElsewhere, Text: "The machine computes for another cluster now."}
 	if code, text := together([]control.Cluster{waits, {Name: "a", Code: plan.CodeCrowded, Text: crowdedText}}); code != plan.CodeCrowded || text != crowdedText {
 		t.Errorf("of two clusters, one whose task makes way: %s, %q", code, text)
+	}
+}
+
+func TestCompilingTaskSaysSo(t *testing.T) {
+	v := taskOf(&client.TaskStatus{Subject: client.Subject{App: "python"}, Stage: plan.StageRunning, Compiling: true})
+	if !v.Runs || !v.Compiling || !strings.HasPrefix(v.Text, "Compiling python") {
+		t.Errorf("got %+v", v)
 	}
 }

@@ -207,16 +207,20 @@ func (c *Client) Status() control.Status {
 		}
 		k := control.Cluster{Name: m.address, ID: cmp.Or(m.id, s.Cluster), First: m.id.IsZero(), Weight: rules.WeightOf(m.id), Seconds: had[m.id].Seconds(), Code: s.Reason.Code, Text: s.Reason.Text, Site: pageOf(s.Members, "/")}
 		k.Members = client.URLs(s.Members)
-		crowded := false
+		crowded, compiling := false, ""
 		for _, t := range s.Tasks {
 			v := taskOf(&t)
 			v.Project, v.Page = control.Full(t.Project, m.name), pageOf(s.Members, "/jobs/"+t.Job.String())
 			if v.Runs {
 				k.Runs++
 			}
+			if v.Compiling {
+				compiling = " " + v.Text
+			}
 			crowded = crowded || t.Crowded
 			out.Tasks = append(out.Tasks, v)
 		}
+		k.Text += compiling
 		if crowded && k.Runs == 0 && k.Code == plan.CodeComputing {
 			k.Code, k.Text = plan.CodeCrowded, crowdedText
 		}
@@ -257,6 +261,8 @@ func taskOf(t *client.TaskStatus) control.Task {
 	}
 	if t.Crowded {
 		v.Runs, v.Code, v.Text = false, plan.CodeCrowded, crowdedText
+	} else if t.Compiling {
+		v.Compiling, v.Text = true, fmt.Sprintf("Compiling %s for this machine (first time only).", t.App)
 	}
 	return v
 }

@@ -356,6 +356,7 @@ func (d *Dispatcher) pick(c *contact) ([]schedule.Pick, *schedule.Overlay) {
 		want = 0
 	}
 	d.node.View(func(s *state.State) {
+		d.callers.noteCompiling(s, host.ID, c.exchange.Compiling)
 		power := d.power.At(s, now)
 		host.Place = d.power.Place(c.exchange.Facts.Region)
 		picks, c.reason = schedule.For(View{s, now, power}, d.overlay, host, want, d.rnd.Uint64N)

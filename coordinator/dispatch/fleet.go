@@ -24,6 +24,8 @@ type callers struct {
 	proven recent // had less to do than they wanted, and have returned more than they lost
 	greedy recent // hold far more than they have returned
 
+	compiling map[task.HostID]task.StageID // whose program each host was compiling at its latest call
+
 	tabs      map[task.HostID]*tab
 	tabsSince task.Millis // when silent ones were last forgotten
 }

@@ -33,6 +33,8 @@ type Census struct {
 	aside    bool                  // all connected machines have paused
 	waiting  [2]task.AccountID     // up to two accounts whose jobs have unassigned tasks
 	alike    map[task.Platform]int // the number of accounts in each platform's largest class of CPUs
+
+	compiling map[task.StageID]bool // some machine is compiling the program of these stages
 }
 
 const unsaid = math.MaxUint64 // the offer of a machine that does not say how much memory it has
@@ -76,7 +78,7 @@ func (s *Reader) count(hosts int) *Census {
 			most[account], members[k.Class][account] = max(most[account], offer), true
 		}
 	})
-	c.aside = s.Dispatch.Aside()
+	c.aside, c.compiling = s.Dispatch.Aside(), s.Dispatch.Compiling()
 	s.Node.View(func(v *state.State) {
 		c.online = v.Registry.Online(v.Cluster().Now).Hosts > 0
 		for _, n := range v.ActiveJobs() {

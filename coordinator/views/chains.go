@@ -90,7 +90,7 @@ func chainView(v *state.State, n state.ChainNumber, reader task.Key, there *Cens
 				out.Errata += v.Trust.Errata(stage)
 			}
 			if j.State == state.JobRunning && out.WaitsFor == "" {
-				out.WaitsFor, out.Helps = waitsFor(v, r.Job, reader == out.Publisher, there)
+				explainWait(v, r.Job, &out, reader, there)
 			}
 		}
 		one.State = stepState(&one, v.Chains.StepDone(step), out.State)

@@ -88,7 +88,7 @@ func (s *Reader) Status(id string, reader task.Key) (protocol.JobView, error) {
 		addHolding(v, &job, now)
 	})
 	job.Out = s.outstanding(last)
-	if job.Out != nil {
+	if job.Out != nil && job.Compiling == "" {
 		text := sentence(job.Out, s.Node.Now())
 		if !strings.HasPrefix(job.WaitsFor, lastResults) {
 			text += " " + job.WaitsFor
@@ -151,7 +151,7 @@ func Job(v *state.State, n task.JobNumber, reader task.Key, there *Census) proto
 	j, _ := v.Job(n)
 	out.Reason = visibleReason(v, j.Reason, out.Publisher, reader)
 	if j.State == state.JobRunning {
-		out.WaitsFor, out.Helps = waitsFor(v, n, reader == out.Publisher, there)
+		explainWait(v, n, &out, reader, there)
 		if reader == out.Publisher || j.Attempts == 0 { // only the publisher may know when a task was reassigned (T3)
 			out.WaitsSince = max(j.Submitted, j.Moved)
 		}

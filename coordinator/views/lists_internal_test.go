@@ -17,6 +17,8 @@ type idle struct{ Dispatcher }
 
 func (idle) Aside() bool { return false }
 
+func (idle) Compiling() map[task.StageID]bool { return nil }
+
 func leading(t testing.TB, hosts, jobs int) (*Reader, *fakenode.Leader) {
 	l := fakenode.New(t, hosts, jobs)
 	return &Reader{Node: l, Dispatch: idle{}}, l

@@ -29,6 +29,7 @@ type Node interface {
 type Dispatcher interface {
 	Silent(host task.HostID) (since task.Millis, silent bool) // reports whether a host has stopped calling; since is 0 if unknown
 	Aside() bool                                              // reports whether all connected machines have paused
+	Compiling() map[task.StageID]bool                         // returns the stages whose program some machine is compiling
 }
 
 // Log is the public log.

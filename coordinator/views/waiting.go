@@ -13,6 +13,27 @@ import (
 	"github.com/sheafgrid/sheaf/task/charter"
 )
 
+// explainWait adds to a view what the running job n waits for. Only the publisher learns that a host is compiling, since
+// that reveals that the host has not returned a result (T3).
+func explainWait(v *state.State, n task.JobNumber, out *protocol.JobView, reader task.Key, there *Census) {
+	id, owner := v.CurrentStage(n), reader == out.Publisher
+	out.WaitsFor, out.Helps = waitsFor(v, n, owner, there)
+	st := v.Stage(id)
+	if !owner || !there.compiling[id] || st.Accepted > st.Reused {
+		return
+	}
+	j, _ := v.Job(n)
+	program := j.Map
+	if st.Level > 0 {
+		program = j.Reduce
+	}
+	_, app := v.ProgramVersion(program)
+	out.Compiling = app.Name
+	if out.Helps == "" { // an obstacle that needs action matters more
+		out.WaitsFor = fmt.Sprintf("Volunteers are compiling %s for their machines (first time only); this may take a few minutes.", app.Name)
+	}
+}
+
 // waitsFor explains what a running job waits for, and what would help. Before the release, only the publisher may
 // learn whether results agreed (T3).
 func waitsFor(v *state.State, n task.JobNumber, owner bool, there *Census) (why, helps string) {

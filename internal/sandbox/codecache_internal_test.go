@@ -57,14 +57,15 @@ func counter(t *testing.T) Request {
 // Runs that begin together compile once, whatever their limits, and none sees what another wrote to the data they share.
 func TestRunsShareOneTranslation(t *testing.T) {
 	for _, e := range Engines() {
-		var compiled atomic.Int32
+		var compiled, ended atomic.Int32
 		r := Runner{
 			Command: []string{self(t), "sandbox-child", t.Name()}, Eager: true, Engine: e, Code: testCodeCache(t, 1<<30),
-			Compiling: func() { compiled.Add(1) },
+			Compiling: func(*Request) { compiled.Add(1) }, Compiled: func() { ended.Add(1) },
 		}
 		run := func(q Request) {
-			if o, err := r.Run(t.Context(), q, nil); err != nil || o.Exit != 12 {
-				t.Errorf("%s: %v, %v; want exit 12", e, o.Exit, err)
+			var last Progress
+			if o, err := r.Run(t.Context(), q, func(p Progress) { last = p }); err != nil || o.Exit != 12 || last.Compiling {
+				t.Errorf("%s: %v, %v after %+v; want exit 12", e, o.Exit, err, last)
 			}
 		}
 		var all sync.WaitGroup
@@ -75,8 +76,8 @@ func TestRunsShareOneTranslation(t *testing.T) {
 			all.Go(func() { run(q) })
 		}
 		all.Wait()
-		if n := compiled.Load(); n != 1 && e != EngineInterpreter {
-			t.Errorf("%s: compiled %d times", e, n)
+		if n := compiled.Load(); n != 1 && e != EngineInterpreter || n != ended.Load() {
+			t.Errorf("%s: began compiling %d times, and ended %d times", e, n, ended.Load())
 		}
 		small := q
 		small.Limits.Memory -= task.WasmPage

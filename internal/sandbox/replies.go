@@ -51,6 +51,7 @@ func (r *run) receiveOutcome(replies io.Reader, feed *feed) (Outcome, error) {
 		case frameProgress:
 			var p Progress
 			if p, err = decodeProgress(payload); err == nil && r.onProgress != nil {
+				p.Compiling = r.compiling
 				r.onProgress(p)
 			}
 		case frameNeed:

@@ -330,6 +330,9 @@ type Progress struct {
 
 	// Done is how much of its work the program says that it has done, from 0 to 1; 0 where it says nothing.
 	Done float64
+
+	// Compiling says that the program is large, and is still being compiled for the cache.
+	Compiling bool
 }
 
 // ForTask is the request that runs a task of a job with its program. The caller gives each input that is not empty its

@@ -20,6 +20,7 @@ type run struct {
 
 	recompile bool // the cached translation was unusable
 	rehearsed bool // see errRehearsed
+	compiling bool // the child is compiling a large module
 
 	keeper *keeper  // stores checkpoints; nil if the request has no Checkpoint
 	saved  *os.File // the checkpoint to resume from, or nil
@@ -198,13 +199,18 @@ func (r *run) allowCompiling(wall *wall) (stop func() bool) {
 	if !r.compilesLong() {
 		return func() bool { return false }
 	}
-	if r.Compiling != nil && r.Engine != EngineInterpreter {
-		r.Compiling()
+	r.compiling = r.Engine != EngineInterpreter
+	if r.compiling && r.Compiling != nil {
+		r.Compiling(&r.Request)
 	}
 	wall.pause()
 	timer, keep := time.AfterFunc(time.Duration(len(r.Module)>>20)*compileTime, wall.resume), r.keep
 	r.keep = func(made []byte) {
 		keep(made)
+		if r.compiling && r.Compiled != nil {
+			r.Compiled()
+		}
+		r.compiling = false
 		if timer.Stop() {
 			wall.resume()
 		}

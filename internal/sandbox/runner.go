@@ -44,8 +44,10 @@ type Runner struct {
 	// Images, where it is not nil, unpacks images for requests that do not bring theirs.
 	Images *Images
 
-	// Compiling, where it is not nil, is called before a program is compiled for which that takes seconds.
-	Compiling func()
+	// Compiling, where it is not nil, is called before a program is compiled for which that takes seconds, and Compiled
+	// when that has succeeded.
+	Compiling func(*Request)
+	Compiled  func()
 }
 
 // Run runs one program in a child process and returns its outcome, or one of this package's errors. It calls

@@ -19,6 +19,7 @@ type TableOptions struct {
 	Releases bool                             // also call Changed when a result becomes final
 	Progress func(done, all uint64)           // is called before each page of results
 	Note     func(format string, args ...any) // receives remarks for the user, such as why the job is waiting
+	Status   func(protocol.JobView)           // is called with each view of the job that is read
 }
 
 // JobTable is a table together with the job that it belongs to.
@@ -45,11 +46,15 @@ func (c *Client) ReadTable(ctx context.Context, id task.JobID, o TableOptions) (
 	if o.Note == nil {
 		o.Note = c.logf
 	}
+	if o.Status == nil {
+		o.Status = func(protocol.JobView) {}
+	}
 	reported := map[task.JobID]bool{}
 	err = poll(ctx, func() (_ bool, err error) {
 		if t.Job, err = c.KeptJob(ctx, id); err != nil || t.Job.Chain == nil {
 			return false, err
 		}
+		o.Status(t.Job)
 		t.Table, t.Rounds = publisher.RoundsTable(t.Job.Chain, o.Reader)
 		for _, row := range t.Table.Rows {
 			if row.State != table.Waiting && !reported[row.Job] && o.Changed != nil {
@@ -81,6 +86,7 @@ func (c *Client) readSweep(ctx context.Context, id task.JobID, o TableOptions) (
 			return false, err
 		}
 		j := sw.current()
+		o.Status(j)
 		more := o.Follow && publisher.Running.Is(j.State)
 		if more && j.Helps != "" && j.WaitsFor != reason {
 			reason = j.WaitsFor

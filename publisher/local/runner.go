@@ -27,7 +27,14 @@ func NewRunner(say func(format string, args ...any)) (r sandbox.Runner, err erro
 	}
 	images := userdir.Work("images")
 	r.Eager = true
-	r.Compiling = sync.OnceFunc(func() { say("compiling for this machine (first time only); this may take half a minute") })
+	// Without a writable cache every task compiles, so each note is given once. The Python package reads both.
+	var first sync.Once
+	r.Compiling = func(q *sandbox.Request) {
+		first.Do(func() {
+			say("compiling %s for this machine (first time only); this may take half a minute", programName(q.Module))
+		})
+	}
+	r.Compiled = sync.OnceFunc(func() { say("compiling has ended") })
 	r.Images = &sandbox.Images{Dir: images, Unpacking: func(size int64) {
 		say("unpacking %s into %s (first time only)", quantity.BytesText(size), images)
 	}}
@@ -36,6 +43,14 @@ func NewRunner(say func(format string, args ...any)) (r sandbox.Runner, err erro
 	}
 	r.Command, err = sandbox.ChildCommand()
 	return r, err
+}
+
+// programName returns what a note calls a module. It recognizes Python by a message that CPython contains.
+func programName(module []byte) string {
+	if bytes.Contains(module, []byte("Fatal Python error")) {
+		return "Python"
+	}
+	return "the program"
 }
 
 // PythonTools lets package cpython use the sandbox and the user's cache directory.

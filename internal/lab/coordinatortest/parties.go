@@ -198,6 +198,7 @@ type Host struct {
 	ImageRoom uint64                        // bytes that it has for an image
 	Prefer    []protocol.Preference         // projects that are to be served first
 	Aside     bool                          // it makes room for other programs
+	Compiling task.AttemptID                // it says that it is compiling for this attempt
 	Leaves    bool                          // it stops computing, and others may have what it holds
 	Trail     func(t *task.Task) task.Trail // of the states that it keeps; nil: none
 	Kept      []task.AttemptID              // that it has states of
@@ -248,7 +249,7 @@ func (h *Host) Contact(want int) *protocol.ExchangeReply {
 // Prepare makes the host's next exchange without sending it.
 func (h *Host) Prepare(want int) (*protocol.Envelope, []protocol.Attempt) {
 	h.c.TB.Helper()
-	x := protocol.Exchange{Aside: h.Aside, Want: uint16(want), AllowAll: true, Native: h.Native, Prefer: h.Prefer, Facts: h.Facts, Kept: h.Kept}
+	x := protocol.Exchange{Aside: h.Aside, Want: uint16(want), AllowAll: true, Native: h.Native, Prefer: h.Prefer, Facts: h.Facts, Kept: h.Kept, Compiling: h.Compiling}
 	if len(h.Native) > 0 {
 		x.Meter, x.ImageRoom = task.SetupSupport, h.ImageRoom
 	}

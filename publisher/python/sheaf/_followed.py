@@ -55,7 +55,7 @@ class Followed(abc.ABC):
         self._ended = False
         self._retried: list[str] = []  # the latest jobs that repeat lost calls
         self._error: Error | None = None
-        self._command = Command(*command, *server)
+        self._command = Command(*command, *server, before_note=self._progress.note if self._progress else None)
         threading.Thread(target=self._follow, daemon=True).start()
 
     @abc.abstractmethod

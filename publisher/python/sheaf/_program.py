@@ -12,7 +12,7 @@ import subprocess
 import sys
 import threading
 import weakref
-from collections.abc import Iterator
+from collections.abc import Callable, Iterator
 from importlib import metadata
 from typing import Any
 
@@ -52,7 +52,8 @@ def _error(report: dict[str, Any]) -> Error:
 class Command:
     """A running command. Iterating gives the JSON that it prints, and raises what it refuses."""
 
-    def __init__(self, *args: str) -> None:
+    def __init__(self, *args: str, before_note: Callable[[str], None] | None = None) -> None:
+        self._before_note = before_note
         program = os.environ.get("SHEAF_PROGRAM") or _installed() or shutil.which("sheaf") or "sheaf"
         try:
             self._process = subprocess.Popen(
@@ -80,6 +81,8 @@ class Command:
             self._said.append(line)
             if self.stop.alive and OWN_TABLE not in line:
                 with contextlib.suppress(OSError, ValueError):  # closed
+                    if self._before_note:
+                        self._before_note(line)
                     sys.stderr.write(line)
 
     def __iter__(self) -> Iterator[Any]:

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import html
+import re
 import shutil
 import sys
 import time
@@ -11,6 +12,9 @@ from typing import Any
 
 DRAW_EVERY = 0.25  # seconds
 LOG_EVERY = 30
+
+# The command's notes about compiling. The group is set by those that announce its start.
+_COMPILING = re.compile(r"sheaf: (?:(compiling .*) (?:for|on) \S+ machine|compiling has ended|no longer .* to compile)")
 
 
 def _in_notebook() -> bool:
@@ -24,12 +28,20 @@ class Progress:
         self._terminal = not self._notebook and sys.stderr.isatty()
         self._display: Any = None
         self._on_screen = False
+        self._compiling: str | None = None
+
+    def note(self, line: str) -> None:
+        """Makes room for a note of the command, and learns from it whether the job is waiting for a compiler."""
+        self.clear()
+        match = _COMPILING.match(line)
+        if match:
+            self._compiling = match[1]
 
     def show(self, text: str, done: int, total: int) -> None:
         now = time.monotonic()
         if now - self._drawn >= (DRAW_EVERY if self._notebook or self._terminal else LOG_EVERY):
             self._drawn = now
-            self._draw(text, done, total)
+            self._draw(f"{text}, {self._compiling}" if self._compiling else text, done, total)
 
     def clear(self) -> None:
         """Frees the terminal's line, for what the caller prints."""

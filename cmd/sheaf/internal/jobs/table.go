@@ -95,7 +95,9 @@ func (p *tablePrinter) await(a *app, s *cli.Session, id task.JobID) error {
 func (p *tablePrinter) fromCluster(s *cli.Session, id task.JobID) error {
 	options := cluster.TableOptions{Reader: p.Reader, Follow: p.flags.Follow, Changed: p.row, Releases: p.a.JSON, Note: p.say}
 	erase := func() {}
-	if !p.flags.Follow {
+	if p.flags.Follow {
+		options.Status = compilingNotes(p.a)
+	} else {
 		options.Progress, erase = p.a.Progress()
 	}
 	read, err := s.ReadTable(p.a.Context, id, options)

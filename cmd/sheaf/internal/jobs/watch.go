@@ -71,8 +71,12 @@ const slowJob, slowJobInALog = 2 * time.Second, time.Minute
 // each change with --json. It returns the final view and the job's outcome, or nil and the reason why it gave up.
 func follow(a *app, s *cli.Session, id task.JobID) (ended *protocol.JobView, err error) {
 	printed, since, meter := map[string]int{}, time.Now(), terminal.NewJobMeter(a)
+	noteCompiling := compilingNotes(a)
 	_, err = s.Watch(a.Context, id, func(status publisher.Status) {
 		j := status.View
+		if a.JSON { // otherwise the meter says it
+			noteCompiling(j)
+		}
 		if status.State != publisher.Running {
 			ended = &j
 		}
@@ -89,7 +93,7 @@ func follow(a *app, s *cli.Session, id task.JobID) (ended *protocol.JobView, err
 		if waited := time.Since(since); ended != nil {
 			meter.Clear()
 			a.Print(j)
-		} else if !a.JSON && (waited > slowJobInALog || waited > slowJob && meter.Width > 0) {
+		} else if !a.JSON && (j.Compiling != "" || waited > slowJobInALog || waited > slowJob && meter.Width > 0) {
 			meter.Show(s.CurrentJob(a.Context, j))
 		}
 	})
@@ -97,6 +101,22 @@ func follow(a *app, s *cli.Session, id task.JobID) (ended *protocol.JobView, err
 		err = leave(a, s, id, err)
 	}
 	return ended, err
+}
+
+// compilingNotes returns a function that says when volunteers start and stop compiling a job's program. The Python
+// package reads these notes. They go to standard error, because its released versions accept no further lines of JSON.
+func compilingNotes(a *app) func(protocol.JobView) {
+	last := ""
+	return func(j protocol.JobView) {
+		switch j.Compiling {
+		case last:
+		case "":
+			a.Warn("no longer waiting for volunteers to compile")
+		default:
+			a.Warn("compiling %s on volunteers' machines (first time only); this may take a few minutes", terminal.Printable(j.Compiling))
+		}
+		last = j.Compiling
+	}
 }
 
 // roundNews describes a job of a chain that has ended.
