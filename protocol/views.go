@@ -328,6 +328,9 @@ type Appear struct {
 	Team string `msgpack:"t,omitempty"` // that it says it belongs to
 }
 
+// MaxJobsListed is how many jobs GET /v1/jobs returns at most, newest first.
+const MaxJobsListed = 1000
+
 // MaxListed is how many accounts, and how many teams, are listed.
 const MaxListed = 1000
 

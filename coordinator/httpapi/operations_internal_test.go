@@ -35,6 +35,7 @@ type operation struct {
 var queries = map[string]string{
 	"name":      "only those of this name",
 	"continues": "only jobs that extend or retry the job with this id",
+	"before":    "only jobs that were submitted before the job with this id, and no chains",
 	"x":         "column on the x axis; without x and y, the coordinator chooses",
 	"y":         "column on the y axis; without it, a histogram of x",
 	"by":        "column whose values get a colour each",
@@ -66,7 +67,7 @@ var operations = []operation{
 	{route: "GET /v1/people", summary: "Volunteers who want to be listed, and their teams", answer: protocol.PeopleView{}},
 	{route: "GET /v1/concentration", summary: "How much of the fleet a few countries and a few accounts have, as of the last day's end", answer: protocol.AnnouncedConcentration{}},
 	{route: "GET /v1/mirrors", summary: "Mirrors of the public blobs, and the region that each is for", answer: []protocol.Mirror{}},
-	{route: "GET /v1/jobs", summary: "The newest 1,000 jobs", answer: []protocol.JobView{}, query: []string{"name", "continues"}, anyone: true},
+	{route: "GET /v1/jobs", summary: "The newest 1,000 jobs", answer: []protocol.JobView{}, query: []string{"name", "continues", "before"}, anyone: true},
 	{route: "GET /v1/jobs/{job}", summary: "One job", answer: protocol.JobView{}, anyone: true},
 	{route: "GET /v1/jobs/{job}/spec", summary: "A job's specification, in msgpack as it was submitted", answer: frames},
 	{route: "GET /v1/jobs/{job}/table.csv", summary: "Parameters and final results of a sweep that has ended, of up to 20,000 tasks", answer: "text/csv"},

@@ -44,13 +44,25 @@ func (s *Server) digest() protocol.DigestView {
 }
 
 func (s *Server) jobs(r *http.Request) (any, error) {
-	var first task.JobID
-	if text := answer.Query(r, "continues"); text != "" {
-		if err := first.UnmarshalText([]byte(text)); err != nil {
-			return nil, protocol.Refuse(protocol.CodeMalformed, "continues: %v", err)
+	first, err := queriedJob(r, "continues")
+	if err != nil {
+		return nil, err
+	}
+	before, err := queriedJob(r, "before")
+	if err != nil {
+		return nil, err
+	}
+	return s.Views.Jobs(s.reader(r), answer.Query(r, "name"), first, before), nil
+}
+
+// queriedJob returns the job ID in a query parameter, or zero if the parameter is missing.
+func queriedJob(r *http.Request, name string) (id task.JobID, _ error) {
+	if text := answer.Query(r, name); text != "" {
+		if err := id.UnmarshalText([]byte(text)); err != nil {
+			return id, protocol.Refuse(protocol.CodeMalformed, "%s: %v", name, err)
 		}
 	}
-	return s.Views.Jobs(s.reader(r), answer.Query(r, "name"), first), nil
+	return id, nil
 }
 
 func (s *Server) serveSpec(w http.ResponseWriter, r *http.Request) error {

@@ -10,15 +10,18 @@ import (
 	"github.com/sheafgrid/sheaf/task"
 )
 
-const maxJobsListed = 1000 // bounds the list of jobs; the newest are listed
-
 // Jobs returns the newest jobs and chains. If name or first is set, it returns only those that have this name, or that
-// continue this job.
-func (s *Reader) Jobs(reader task.Key, name string, first task.JobID) []protocol.JobView {
+// continue this job. If before is set, it returns only the jobs that were submitted before that job, and no chains.
+func (s *Reader) Jobs(reader task.Key, name string, first, before task.JobID) []protocol.JobView {
 	there := s.Census()
 	var newest []task.JobNumber
 	s.Node.View(func(v *state.State) {
-		newest, _ = newestJobs(v, maxJobsListed, func(_ *state.Job, spec *task.JobSpec) bool {
+		reached := before.IsZero()
+		newest, _ = newestJobs(v, protocol.MaxJobsListed, func(j *state.Job, spec *task.JobSpec) bool {
+			if !reached {
+				reached = j.ID == before
+				return false
+			}
 			return (name == "" || spec.Name == name) && (first.IsZero() || spec.Continues == first)
 		})
 	})
@@ -31,7 +34,7 @@ func (s *Reader) Jobs(reader task.Key, name string, first task.JobID) []protocol
 		})
 	}
 	s.Node.View(func(v *state.State) {
-		jobs, _ = withChains(v, jobs, maxJobsListed, func(c *state.Chain) bool { return (name == "" || c.Name == name) && first.IsZero() })
+		jobs, _ = withChains(v, jobs, protocol.MaxJobsListed, func(c *state.Chain) bool { return (name == "" || c.Name == name) && first.IsZero() && before.IsZero() })
 	})
 	return jobs
 }

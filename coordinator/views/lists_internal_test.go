@@ -31,7 +31,7 @@ func TestListsCountHostsOnce(t *testing.T) {
 		s, l := leading(t, 3, 5)
 		waitFor := func(want string) {
 			t.Helper()
-			jobs := s.Jobs(task.Key{}, "", task.JobID{})
+			jobs := s.Jobs(task.Key{}, "", task.JobID{}, task.JobID{})
 			if len(jobs) != 5 {
 				t.Errorf("%d jobs are listed, want 5", len(jobs))
 			}
@@ -89,7 +89,7 @@ func BenchmarkLists(b *testing.B) {
 	for _, size := range []struct{ hosts, jobs int }{{5000, 300}, {20_000, 1000}} {
 		s, l := leading(b, size.hosts, size.jobs)
 		for path, read := range map[string]func(){
-			"/jobs":  func() { s.Jobs(task.Key{}, "", task.JobID{}) },
+			"/jobs":  func() { s.Jobs(task.Key{}, "", task.JobID{}, task.JobID{}) },
 			"/hosts": func() { s.Hosts(task.Key{}, false) },
 			"/quote": func() { s.Quote(task.Key{}, "science", 1000, 1000, 1) },
 		} {

@@ -86,9 +86,13 @@ func (sw *sweep) updateJobs(ctx context.Context) error {
 		return err
 	}
 	sw.forgotten = nil
+	known := map[task.JobID]*sweepJob{}
+	for _, j := range sw.jobs {
+		known[j.view.Job] = j
+	}
 	for _, v := range views {
-		if i := slices.IndexFunc(sw.jobs, func(j *sweepJob) bool { return j.view.Job == v.Job }); i >= 0 {
-			sw.jobs[i].view = v
+		if j := known[v.Job]; j != nil {
+			j.view = v
 			continue
 		}
 		if v.Forgotten() {
@@ -121,10 +125,33 @@ func (c *Client) jobsOfSweep(ctx context.Context, id task.JobID) ([]protocol.Job
 			return nil, err
 		}
 	}
-	later, err := c.list(ctx, "?continues="+first.Job.String())
-	later = slices.DeleteFunc(later, func(j protocol.JobView) bool { return j.Continues != first.Job }) // older coordinators ignore the filter
+	later, err := continuations(ctx, first.Job, c.list)
 	slices.Reverse(later)
 	return slices.Insert(later, 0, first), err
+}
+
+// maxSweepJobs bounds the jobs that are read for one sweep.
+const maxSweepJobs = 100_000
+
+// continuations returns all jobs that continue a job, newest first. list is Client.list.
+func continuations(ctx context.Context, first task.JobID, list func(context.Context, string) ([]protocol.JobView, error)) (all []protocol.JobView, _ error) {
+	query, before := "?continues="+first.String(), ""
+	for len(all) < maxSweepJobs {
+		page, err := list(ctx, query+before)
+		if err != nil {
+			return nil, err
+		}
+		if len(all) > 0 && slices.ContainsFunc(page, func(j protocol.JobView) bool { return j.Job == all[0].Job }) {
+			return nil, fmt.Errorf("the sweep has more than %d jobs, and the cluster is too old to list them all; ask the operator to upgrade it, or fetch each job by its ID", protocol.MaxJobsListed)
+		}
+		page = slices.DeleteFunc(page, func(j protocol.JobView) bool { return j.Continues != first }) // older coordinators ignore the filter
+		all = append(all, page...)
+		if len(page) < protocol.MaxJobsListed {
+			return all, nil
+		}
+		before = "&before=" + all[len(all)-1].Job.String()
+	}
+	return nil, fmt.Errorf("the sweep has more than %d jobs, which is too many for one table; fetch each job by its ID", maxSweepJobs)
 }
 
 // OtherJobs returns the other jobs of a job's sweep that still have their results, oldest first.

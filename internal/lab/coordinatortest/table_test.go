@@ -121,3 +121,19 @@ func TestPageOfOddResults(t *testing.T) {
 		shows(t, c, "/jobs/"+huge.String(), http.StatusOK, "up to 20,000 tasks", "--csv table.csv")
 	})
 }
+
+func TestListOfJobsResumesBeforeAJob(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := coordinatortest.New(t, 1)
+		defer c.Stop()
+		p, s := c.NewPublisher(1, program(t)), spec(t, 1, 1)
+		s.Continues = p.Submit(s)
+		later := []task.JobID{p.Submit(s), p.Submit(s), p.Submit(s)}
+		var got []protocol.JobView
+		c.GetJSON(fmt.Sprintf("%s?continues=%s&before=%s", protocol.PathJobs, s.Continues, later[1]), &got)
+		if len(got) != 1 || got[0].Job != later[0] {
+			t.Errorf("got %+v, want only job %s", got, later[0])
+		}
+		shows(t, c, protocol.PathJobs+"?before=x", http.StatusBadRequest, "before")
+	})
+}
