@@ -6,15 +6,25 @@ import (
 	"strings"
 
 	"github.com/sheafgrid/sheaf/internal/fsutil"
+	"github.com/sheafgrid/sheaf/publisher/cpython"
 )
 
-// Reads reports whether path leads to a job file, program, table or input that the chain's plan was made from.
+// Reads reports whether path leads to a job file, program, module, table or input that the chain's plan was made from.
 func (c *ChainFile) Reads(plan *ChainPlan, path string) bool {
+	if !fsutil.Exists(path) {
+		return false
+	}
 	var files []string
 	for _, b := range plan.Blobs {
 		files = append(files, b.File)
 	}
+	for _, step := range plan.steps {
+		files = append(files, step.modules...)
+	}
 	for _, f := range c.Steps {
+		if cpython.InPackage(f.Dir, f.Packages, path) {
+			return true
+		}
 		files = append(files, f.Path)
 		for _, name := range f.namedFiles() {
 			files = append(files, f.local(name))
@@ -50,20 +60,8 @@ func IsResultFile(dir, path string) bool {
 	if !fsutil.Exists(filepath.Join(dir, manifestName)) && !IsChainFolder(dir) {
 		return false
 	}
-	inside, err := filepath.Rel(resolvedPath(dir), resolvedPath(path))
+	inside, ok := fsutil.Within(dir, path)
 	ext := strings.ToLower(filepath.Ext(inside))
 	derived := filepath.Dir(inside) == "." && (ext == ".csv" || ext == ".svg")
-	return err == nil && filepath.IsLocal(inside) && !derived
-}
-
-// resolvedPath returns an absolute path without links, or "" if there is no such file.
-func resolvedPath(path string) string {
-	absolute, err := filepath.Abs(path)
-	if err == nil {
-		absolute, err = filepath.EvalSymlinks(absolute)
-	}
-	if err != nil {
-		return ""
-	}
-	return absolute
+	return ok && !derived
 }

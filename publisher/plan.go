@@ -28,8 +28,9 @@ type Plan struct {
 	Header   uint32   // of the lines that each task of a list gets, those that all have
 	Warnings []string // what its author should know of the job file and the others, for people
 
-	unpacked      *Plan // of a packed plan
-	optionalSetup bool  // see NeedsSetup
+	unpacked      *Plan    // of a packed plan
+	optionalSetup bool     // see NeedsSetup
+	modules       []string // the paths of the modules that its scripts import
 }
 
 // Version is a build of an app that must be published before the job is submitted (protocol.Publish).

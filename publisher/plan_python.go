@@ -4,11 +4,13 @@ import (
 	"cmp"
 	"context"
 	"maps"
+	"path/filepath"
 	"slices"
 	"strings"
 
 	"go.yaml.in/yaml/v3"
 
+	"github.com/sheafgrid/sheaf/internal/fsutil"
 	"github.com/sheafgrid/sheaf/internal/quantity"
 	"github.com/sheafgrid/sheaf/publisher/cpython"
 	"github.com/sheafgrid/sheaf/task"
@@ -106,6 +108,9 @@ func (s *scripts) one(ctx context.Context, key, name string, args *[]string, inp
 	}
 	if err := s.check(ctx, key, f.local(name), script, named); err != nil {
 		return err
+	}
+	for _, module := range slices.Sorted(maps.Keys(script.Files)) {
+		s.plan.modules = append(s.plan.modules, filepath.Join(filepath.Dir(fsutil.Follow(f.local(name))), module))
 	}
 	if s.packages.Zip != nil {
 		script.Files[cpython.ArchiveName] = s.packages.Zip

@@ -40,10 +40,7 @@ func (t Tools) sources(ctx context.Context, dir string, packages []string) ([]so
 	var found []source
 	var named []string
 	for _, name := range packages {
-		local := filepath.FromSlash(name)
-		if !filepath.IsAbs(local) {
-			local = filepath.Join(dir, local)
-		}
+		local := packagePath(dir, name)
 		wheel := strings.HasSuffix(name, ".whl")
 		switch {
 		case fsutil.IsDir(local):
@@ -73,6 +70,28 @@ func (t Tools) sources(ctx context.Context, dir string, packages []string) ([]so
 	}
 	located, err := t.locate(ctx, named)
 	return append(found, located...), err
+}
+
+func packagePath(dir, name string) string {
+	local := filepath.FromSlash(name)
+	if filepath.IsAbs(local) {
+		return local
+	}
+	return filepath.Join(dir, local)
+}
+
+// InPackage reports whether a file belongs to one of the packages that are named by paths, relative to dir.
+func InPackage(dir string, packages []string, file string) bool {
+	for _, name := range packages {
+		local := packagePath(dir, name)
+		places, _ := folderPlaces(local) // Pack reports an unreadable package
+		for _, place := range append(slices.Collect(maps.Values(places)), local+".py") {
+			if _, inside := fsutil.Within(place, file); inside {
+				return true
+			}
+		}
+	}
+	return false
 }
 
 // folderPlaces takes a folder as a package, or as a project that holds some.

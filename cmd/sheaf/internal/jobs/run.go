@@ -60,7 +60,9 @@ func (c *runCommand) Run(a *app) error {
 	if err != nil {
 		return err
 	}
-	if err := p.protectInputs(func(path string) bool { return file.Reads(plan, path) }); err != nil {
+	if err := p.protectInputs(func(path string) bool {
+		return file.Reads(plan, path) || c.Out != "" && publisher.IsResultFile(c.Out, path)
+	}); err != nil {
 		return err
 	}
 	r := &localRun{runCommand: c, tablePrinter: p, steps: file.Steps}
