@@ -154,7 +154,8 @@ func (p *tablePrinter) finish(t table.Table, name, state string) error {
 		p.show(sheet)
 	}
 	p.say("%s", p.summary(t, name, state))
-	for _, note := range t.Notes() {
+	p.report.Notes = t.Notes()
+	for _, note := range p.report.Notes {
 		p.say("%s", terminal.Fold("", note))
 	}
 	if err := errors.Join(p.writeCSV(sheet), p.writePlot(sheet)); err != nil {
@@ -178,7 +179,7 @@ func (p *tablePrinter) finish(t table.Table, name, state string) error {
 }
 
 // tableReport is the last object that a command with a table prints with --json. Only sheaf job run sets the optional
-// fields, except for Rows, Forgotten and Warnings.
+// fields, except for Rows, Forgotten, Notes and Warnings.
 type tableReport struct {
 	Columns    []string           `json:"columns"`
 	Deleted    int                `json:"deleted,omitempty"` // outdated jobs of a chain
@@ -187,7 +188,8 @@ type tableReport struct {
 	Forgotten  []task.JobID       `json:"forgotten_jobs,omitempty"`
 	Helps      string             `json:"helps,omitempty"` // what to do about a chain that has stopped
 	Job        task.JobID         `json:"job,omitzero"`
-	Jobs       *int               `json:"jobs,omitempty"` // of a chain
+	Jobs       *int               `json:"jobs,omitempty"`  // of a chain
+	Notes      []string           `json:"notes,omitempty"` // about skipped lines, renamed columns and rewritten numbers
 	Parameters []string           `json:"parameters"`
 	ReduceRoot task.Digest        `json:"reduce_root,omitzero"`
 	Result     string             `json:"result,omitempty"` // the directory with a chain's last result
