@@ -38,6 +38,7 @@ const commandLine = "command line"
 
 // JobFile is the job file that says the same, in the absolute folder dir. Its messages name no lines.
 func (c CommandLine) JobFile(dir string) (*JobFile, error) {
+	c, notes := c.withSweptOptions(dir)
 	grid, args, err := params.ParseGrid(slices.Concat(c.Args, c.Flags))
 	if err != nil {
 		return nil, err
@@ -65,7 +66,7 @@ func (c CommandLine) JobFile(dir string) (*JobFile, error) {
 	if f.Image != "" && len(args) > 0 {
 		f.Command, f.Args = f.Args, nil
 	}
-	for _, doubt := range params.Doubts(slices.Concat(c.Args, c.Flags)) {
+	for _, doubt := range append(notes, params.Doubts(slices.Concat(c.Args, c.Flags))...) {
 		f.doubts = append(f.doubts, yamlfile.Mistake{Text: doubt})
 	}
 	clear(f.lines)

@@ -9,6 +9,7 @@ import (
 
 	"github.com/sheafgrid/sheaf/internal/yamlfile"
 	"github.com/sheafgrid/sheaf/publisher/argparse"
+	"github.com/sheafgrid/sheaf/publisher/params"
 )
 
 // flagLike matches an argument that starts with a dash and is not a negative number.
@@ -19,6 +20,15 @@ type argument struct {
 	text      string // with placeholders
 	parameter string // the parameter that this word defines, if it may be passed in another way
 	unused    bool   // a table's column that is passed only if it becomes an option
+}
+
+// withSweptOptions turns a range or a list into a parameter if it is the value of an option that takes a single number.
+func (c CommandLine) withSweptOptions(dir string) (_ CommandLine, notes []string) {
+	script := (&JobFile{Dir: dir, Program: c.Program}).declaredArguments()
+	var more []string
+	c.Args, notes = params.SweepOptions(c.Args, script.TakesNumber)
+	c.Flags, more = params.SweepOptions(c.Flags, script.TakesNumber)
+	return c, append(notes, more...)
 }
 
 // placeParameters decides how each parameter reaches the program. On entry, f.Args has one word for each of c.Args and

@@ -15,6 +15,7 @@ func TestParametersReachTheProgram(t *testing.T) {
 	dir := jobFolder(t, map[string]string{
 		"plain.py": "print(sys.argv)", "opt.py": options, "main.py": "import opt", "t.csv": "beta,seed\n1,2\n",
 		"pos.py": options + "p.add_argument('seed')", "known.py": options + "p.parse_known_args()",
+		"num.py":  options + "p.add_argument('--max-days', type=int)\np.add_argument('--sizes', type=int, nargs='+')",
 		"need.py": options + "p.add_argument('--seed', required=True)\np.parse_known_args()",
 	})
 	for line, want := range map[string]string{
@@ -38,6 +39,9 @@ func TestParametersReachTheProgram(t *testing.T) {
 		"pos.py seed=1 --env S={seed}":      "{seed}",
 		"table plain.py --env S={seed}":     "{beta}",
 		"plain.py a=1 --env I={i}":          "command line: env.I: {i} is not known",
+		"num.py --max-days=1..3":            "--max-days {max_days}",
+		"num.py n=1 -- --max-days 1,2":      "--n={n} --max-days {max_days}",
+		"num.py --n=1..3 --sizes 1,2":       "--n=1..3 --sizes 1,2",
 		// The scripts accept these as they are.
 		"plain.py a=1 x{a}":          "{a} x{a}",
 		"pos.py beta=1":              "{beta}",

@@ -22,7 +22,8 @@ type Option struct {
 	Flags    []string // such as -b and --beta
 	Required bool     // the script certainly fails without it
 
-	dest string
+	dest    string
+	numeric bool // it certainly takes a single int or float
 }
 
 var (
@@ -121,7 +122,8 @@ func (p *Parser) declare(args []string, onlyParser bool) {
 		}
 	}
 	if len(names) > 0 && names[0][0] == '-' {
-		p.options = append(p.options, Option{Flags: names, Required: onlyParser && keywords["required"] == "True", dest: text(keywords["dest"])})
+		numeric := onlyParser && !computed && slices.Contains([]string{"int", "float"}, keywords["type"]) && keywords["nargs"] == ""
+		p.options = append(p.options, Option{Flags: names, Required: onlyParser && keywords["required"] == "True", dest: text(keywords["dest"]), numeric: numeric})
 		return
 	}
 	nargs := keywords["nargs"]
@@ -154,6 +156,11 @@ func (p Parser) Option(name string) (_ Option, flag string) {
 		}
 	}
 	return Option{}, ""
+}
+
+// TakesNumber reports whether the script certainly rejects anything but a single number after the flag.
+func (p Parser) TakesNumber(flag string) bool {
+	return slices.ContainsFunc(p.options, func(o Option) bool { return o.numeric && slices.Contains(o.Flags, flag) })
 }
 
 // HasPositional reports whether the script declares a positional argument with this name.

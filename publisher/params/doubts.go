@@ -36,8 +36,10 @@ func Doubts(words []string) (doubts []string) {
 func argumentDoubt(word string) string {
 	m := isParameter.FindStringSubmatch(word)
 	switch {
+	case isSpan.MatchString(word):
+		return "this is not a parameter, so every task gets it unchanged; for one task per value, give it a name: n=" + quantity.Clip(word, 80)
 	case m == nil && sweptOption.MatchString(word):
-		return "this is not a parameter, so every task gets it unchanged; a parameter's name has only letters, digits and _, as in --seed seed=1..3"
+		return optionDoubt(word)
 	case m == nil:
 		return ""
 	}

@@ -205,6 +205,8 @@ var doubtful = map[string]string{
 	"n=12 000":                   "plain number",
 	"model.lr=0.1,0.2":           "not a parameter",
 	"--seed=1..3":                "not a parameter",
+	"--max-days=1,2":             "max_days=1,2 -- '--max-days={max_days}'",
+	"1..3":                       "give it a name",
 	"n=[1,2],[3,4]":              "",
 	"n=0,1,100":                  "",
 	"n=000,001,010":              "",

@@ -1,0 +1,48 @@
+package params
+
+import (
+	"fmt"
+	"regexp"
+	"slices"
+	"strings"
+
+	"github.com/sheafgrid/sheaf/internal/quantity"
+)
+
+var severalNumbers = regexp.MustCompile(`^` + number + `(?:(?:,|\.\.)` + number + `)+$`)
+
+// SweepOptions rewrites "--seed=1..3" and "--seed 1..3" as "--seed seed=1..3", if the program takes only a single number
+// after that flag. It returns a note for each such parameter.
+func SweepOptions(words []string, takesNumber func(flag string) bool) (rewritten, notes []string) {
+	for i, word := range words {
+		flag, values, joined := strings.Cut(word, "=")
+		if !joined && i > 0 {
+			flag, values = words[i-1], word
+		}
+		if severalNumbers.MatchString(values) && takesNumber(flag) && !slices.Contains(words[:i], "--") {
+			if joined {
+				rewritten = append(rewritten, flag)
+			}
+			word = parameterFor(flag) + "=" + values
+			notes = append(notes, fmt.Sprintf("%s takes a single number, so each value of %s gets its own task", flag, quantity.Clip(values, 80)))
+		}
+		rewritten = append(rewritten, word)
+	}
+	return rewritten, notes
+}
+
+// parameterFor returns a valid parameter name for an option such as --max-days or model.lr.
+func parameterFor(option string) string {
+	name := strings.Trim(notInName.ReplaceAllString(option, "_"), "_")
+	if name == "index" || !isParameter.MatchString(name+"=") {
+		return "i"
+	}
+	return name
+}
+
+// optionDoubt explains how to sweep an argument such as --seed=1..3.
+func optionDoubt(word string) string {
+	at := strings.LastIndexByte(word, '=')
+	option, values := quantity.Clip(word[:at], 80), quantity.Clip(word[at+1:], 80)
+	return fmt.Sprintf("this is not a parameter, so every task gets it unchanged; for one task per value, write: %s=%s -- '%s={%[1]s}'", parameterFor(option), values, option)
+}
