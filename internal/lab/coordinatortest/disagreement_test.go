@@ -1,6 +1,7 @@
 package coordinatortest_test
 
 import (
+	"fmt"
 	"net/http"
 	"reflect"
 	"strings"
@@ -9,7 +10,9 @@ import (
 	"time"
 
 	"github.com/sheafgrid/sheaf/internal/lab/coordinatortest"
+	"github.com/sheafgrid/sheaf/internal/wasm"
 	"github.com/sheafgrid/sheaf/protocol"
+	"github.com/sheafgrid/sheaf/publisher/numeric"
 	"github.com/sheafgrid/sheaf/task"
 )
 
@@ -75,5 +78,62 @@ func TestOnlyPublisherLearnsWhereResultsDiffer(t *testing.T) {
 				check(protocol.Disagreement{Failed: tc.failed, Settled: 1 - tc.failed, Example: &tc.where})
 			})
 		})
+	}
+}
+
+// Native programs report different amounts of work, and compared results have different bytes. Neither is a disagreement.
+func TestDisagreementWithEachKindOfCheck(t *testing.T) {
+	for _, kind := range []string{"native", "compare", "bound"} {
+		for _, lies := range []bool{false, true} {
+			t.Run(fmt.Sprintf("%s, lies %t", kind, lies), func(t *testing.T) {
+				synctest.Test(t, func(t *testing.T) { watchDisagreement(t, kind, lies) })
+			})
+		}
+	}
+}
+
+func watchDisagreement(t *testing.T, kind string, lies bool) {
+	c := coordinatortest.New(t, 1)
+	defer c.Stop()
+	p, s := c.NewPublisher(1, program(t), executable(), numeric.Program()), spec(t, 3, 2)
+	comparer, noise := task.Sum(numeric.Program()), 0
+	switch kind {
+	case "native":
+		s.Program, s.Meter = task.Sum(executable()), task.MeterLinuxAMD64
+	case "compare":
+		s.Compare, noise = &task.Compare{Program: comparer, Meter: wasm.BaseMeter, Limits: s.Limits}, 1
+	case "bound":
+		s.Check = task.Check{Replicate: 1, MaxAttempts: 16, Bound: task.MaxBound}
+	}
+	texts := map[task.Digest]string{}
+	var hosts []*coordinatortest.Host
+	for k := range 6 {
+		h := c.NewHost(k+1, measurer(fmt.Sprint(k*noise), comparer, texts, lies && k == 0))
+		h.Facts.CPU, h.Native = "amd64-v3", []string{p.Project}
+		h.Contact(0)
+		hosts = append(hosts, h)
+	}
+	var want protocol.Disagreement
+	if lies {
+		want.Settled, want.Example = 1, &protocol.Difference{Native: kind == "native", Outputs: true, File: "stdout", Line: 1}
+	}
+	id, undecided := p.Submit(s), false
+	read := func() (d protocol.Disagreement) {
+		p.Read(protocol.DisagreementPath(id), &d)
+		return d
+	}
+	for turn := 0; turn < 300 && c.Job(id).State == "running"; turn++ {
+		hosts[turn%len(hosts)].Contact(3)
+		hosts[turn%len(hosts)].Contact(0)
+		got := read()
+		if got.Example != nil && !reflect.DeepEqual(got.Example, want.Example) || got.Undecided+got.Failed+got.Settled > want.Settled {
+			t.Fatalf("turn %d: got %+v at %+v", turn, got, got.Example)
+		}
+		undecided = undecided || got.Undecided > 0
+		time.Sleep(time.Second)
+	}
+	sealed(t, c, id)
+	if got := read(); !reflect.DeepEqual(got, want) || undecided != lies {
+		t.Errorf("got %+v at %+v; reported while undecided: %t", got, got.Example, undecided)
 	}
 }
