@@ -73,3 +73,22 @@ func TestPlanOfScripts(t *testing.T) {
 		}
 	}
 }
+
+func TestModulesAndPackagesCountAsInputs(t *testing.T) {
+	dir := jobFolder(t, map[string]string{
+		"src/a.py": "import b", "src/b.py": "", "lib/__init__.py": "", "lib/rates.csv": "1", "one.py": "", "src/out.csv": "", "c.wasm": string(numeric.Program()),
+	})
+	f, err := publisher.CommandLine{Program: "src/a.py", Packages: []string{"./lib", "one"}, Runtime: "c.wasm"}.JobFile(dir)
+	if err != nil {
+		t.Fatal(err)
+	}
+	plan, err := f.Chain().PlanWith(t.Context(), publisher.PlanOptions{})
+	if err != nil {
+		t.Fatal(err)
+	}
+	for name, want := range map[string]bool{"src/b.py": true, "lib/rates.csv": true, "one.py": true, "src/out.csv": false, "lib/new.csv": false} {
+		if got := f.Chain().Reads(plan, filepath.Join(dir, name)); got != want {
+			t.Errorf("%s: got %t, want %t", name, got, want)
+		}
+	}
+}
