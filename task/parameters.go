@@ -8,6 +8,8 @@ import (
 	"sort"
 	"strconv"
 	"strings"
+	"unicode"
+	"unicode/utf8"
 )
 
 // Bounds of a table of parameters, and of a selection.
@@ -71,6 +73,15 @@ func validateParameter(field, name string, seen map[string]bool) error {
 	return nil
 }
 
+// Joiners are the only invisible characters that a table's values may contain, from cluster version 3 on. Persian and
+// Indic words need them, and so do many emoji.
+const Joiners = "\u200c\u200d"
+
+// printableValue reports whether a text may be a value in a table.
+func printableValue(s string) bool {
+	return utf8.ValidString(s) && !strings.ContainsFunc(s, func(c rune) bool { return !unicode.IsPrint(c) && !strings.ContainsRune(Joiners, c) })
+}
+
 // AppendRow adds a row of printable values to a page of a table.
 func AppendRow(page []byte, values []string) []byte {
 	return append(append(page, strings.Join(values, "\t")...), '\n')
@@ -107,7 +118,7 @@ func (t *Table) decodeRow(line []byte) ([]string, error) {
 		return nil, fmt.Errorf("%w: a row is cut short", ErrBadIndex)
 	}
 	for k, c := range t.Columns {
-		if len(values[k]) > int(c.Width) || !printable(values[k]) {
+		if len(values[k]) > int(c.Width) || !printableValue(values[k]) {
 			return nil, fmt.Errorf("%w: the value of %s is not printable text of at most %d bytes", ErrBadIndex, c.Name, c.Width)
 		}
 	}

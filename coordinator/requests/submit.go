@@ -262,12 +262,32 @@ func (j *submission) checkTable() error {
 		if err := j.spec.Split.Table.CheckPage(k, b); err != nil {
 			return protocol.Refuse(protocol.CodeInvalid, "split.table: %v", err)
 		}
+		if err := j.checkJoiners(b); err != nil {
+			return err
+		}
 		pages = append(pages, task.Sum(b))
 	}
 	if task.Sum(task.EncodeIndex(pages)) != j.spec.Split.Index() {
 		return protocol.Refuse(protocol.CodeInvalid, "split.table: its index lists more than the expected %d pages", len(pages))
 	}
 	return nil
+}
+
+// checkJoiners rejects a page of a table from which an older member could not create tasks.
+func (c *checker) checkJoiners(page []byte) (err error) {
+	const since = 3
+	if !bytes.ContainsAny(page, task.Joiners) {
+		return nil
+	}
+	if err := c.raiseVersion(); err != nil {
+		return err
+	}
+	c.Node.View(func(v *state.State) {
+		if v.Version() < since {
+			err = protocol.Refuse(protocol.CodeInvalid, "split.table: a value contains a zero-width joiner or non-joiner, which needs cluster version %d; remove it, or ask the operator to upgrade all coordinators", since)
+		}
+	})
+	return err
 }
 
 // openIndex returns a function that reads the pages of the split's index.

@@ -238,3 +238,13 @@ func FuzzParseGrid(f *testing.F) {
 		}
 	})
 }
+
+func TestJoinersStayInWordsAndEmoji(t *testing.T) {
+	for value, accepted := range map[string]bool{"👩\u200d🔬": true, "می\u200cرود": true, "Os\u200dlo": false, "\u200dé": false, "é\u202ex": false} {
+		read, err := params.ReadTable("t.csv", []byte("name\n"+value+"\n"))
+		page := []byte(value + "\n")
+		if accepted != (err == nil) || accepted && (read.Blobs[task.Sum(page)] == nil || read.CheckPage(0, page) != nil) {
+			t.Errorf("%+q: got %q, %v", value, read.Blobs, err)
+		}
+	}
+}

@@ -257,8 +257,9 @@ func (r *tableReader) value(v string) (string, error) {
 	if r.csv.Comma == ';' && withThousands.MatchString(v) {
 		r.noteOncef("points", "line %d: %s is passed to the program with its dot; remove the dot if it is a thousands separator", r.line(), v)
 	}
-	for _, c := range v {
-		if !unicode.IsPrint(c) {
+	for i, c := range v {
+		joins := i > 0 && v[i-1] > unicode.MaxASCII && strings.ContainsRune(task.Joiners, c) // after ASCII, a joiner is an accident
+		if !unicode.IsPrint(c) && !joins {
 			return "", fmt.Errorf("%+q contains a line break, a tab or another invisible character (%U); remove it", quantity.Clip(v, 40), c)
 		}
 	}
