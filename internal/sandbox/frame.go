@@ -326,10 +326,11 @@ func fillProgress(b []byte, p Progress) {
 }
 
 func decodeProgress(payload []byte) (Progress, error) {
-	var p Progress
-	if n, err := binary.Decode(payload, binary.BigEndian, &p); err != nil || n != len(payload) {
-		return p, fmt.Errorf("invalid progress frame of %d bytes", len(payload))
+	if len(payload) != progressSize {
+		return Progress{}, fmt.Errorf("invalid progress frame of %d bytes", len(payload))
 	}
+	word := binary.BigEndian.Uint64
+	p := Progress{CPU: time.Duration(word(payload)), Work: word(payload[8:]), Done: math.Float64frombits(word(payload[16:]))}
 	if p.CPU < 0 {
 		return Progress{}, fmt.Errorf("negative CPU time")
 	}
