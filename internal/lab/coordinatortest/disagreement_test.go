@@ -84,15 +84,16 @@ func TestOnlyPublisherLearnsWhereResultsDiffer(t *testing.T) {
 // Native programs report different amounts of work, and compared results have different bytes. Neither is a disagreement.
 func TestDisagreementWithEachKindOfCheck(t *testing.T) {
 	for _, kind := range []string{"native", "compare", "bound"} {
-		for _, lies := range []bool{false, true} {
-			t.Run(fmt.Sprintf("%s, lies %t", kind, lies), func(t *testing.T) {
-				synctest.Test(t, func(t *testing.T) { watchDisagreement(t, kind, lies) })
+		for wrong := range 3 {
+			t.Run(fmt.Sprintf("%s/%d", kind, wrong), func(t *testing.T) {
+				synctest.Test(t, func(t *testing.T) { watchDisagreement(t, kind, wrong) })
 			})
 		}
 	}
 }
 
-func watchDisagreement(t *testing.T, kind string, lies bool) {
+// watchDisagreement runs a job in which the first or second result of task 0 is wrong, or neither if wrong is 0.
+func watchDisagreement(t *testing.T, kind string, wrong int) {
 	c := coordinatortest.New(t, 1)
 	defer c.Stop()
 	p, s := c.NewPublisher(1, program(t), executable(), numeric.Program()), spec(t, 3, 2)
@@ -105,10 +106,17 @@ func watchDisagreement(t *testing.T, kind string, lies bool) {
 	case "bound":
 		s.Check = task.Check{Replicate: 1, MaxAttempts: 16, Bound: task.MaxBound}
 	}
-	texts := map[task.Digest]string{}
+	texts, results, lies := map[task.Digest]string{}, 0, wrong > 0
 	var hosts []*coordinatortest.Host
 	for k := range 6 {
-		h := c.NewHost(k+1, measurer(fmt.Sprint(k*noise), comparer, texts, lies && k == 0))
+		place := 0 // of this host among those that compute task 0
+		h := c.NewHost(k+1, func(given *task.Task) (task.Exit, map[string]string) {
+			if given.Program != comparer && given.Index == 0 && place == 0 {
+				results++
+				place = results
+			}
+			return measurer(fmt.Sprint(k*noise), comparer, texts, place == wrong)(given)
+		})
 		h.Facts.CPU, h.Native = "amd64-v3", []string{p.Project}
 		h.Contact(0)
 		hosts = append(hosts, h)
@@ -125,15 +133,15 @@ func watchDisagreement(t *testing.T, kind string, lies bool) {
 	for turn := 0; turn < 300 && c.Job(id).State == "running"; turn++ {
 		hosts[turn%len(hosts)].Contact(3)
 		hosts[turn%len(hosts)].Contact(0)
+		time.Sleep(2 * time.Second)
 		got := read()
 		if got.Example != nil && !reflect.DeepEqual(got.Example, want.Example) || got.Undecided+got.Failed+got.Settled > want.Settled {
 			t.Fatalf("turn %d: got %+v at %+v", turn, got, got.Example)
 		}
 		undecided = undecided || got.Undecided > 0
-		time.Sleep(time.Second)
 	}
 	sealed(t, c, id)
 	if got := read(); !reflect.DeepEqual(got, want) || undecided != lies {
-		t.Errorf("got %+v at %+v; reported while undecided: %t", got, got.Example, undecided)
+		t.Errorf("got %+v at %+v; %d results; reported while undecided: %t", got, got.Example, results, undecided)
 	}
 }
