@@ -27,14 +27,14 @@ func NewRunner(say func(format string, args ...any)) (r sandbox.Runner, err erro
 	}
 	images := userdir.Work("images")
 	r.Eager = true
-	// Without a writable cache every task compiles, so each note is given once. The Python package reads both.
+	// Without a writable cache every task compiles, so each note is given once.
 	var first sync.Once
 	r.Compiling = func(q *sandbox.Request) {
 		first.Do(func() {
 			say("compiling %s for this machine (first time only); this may take half a minute", programName(q.Module))
 		})
 	}
-	r.Compiled = sync.OnceFunc(func() { say("compiling has ended") })
+	r.Compiled = sync.OnceFunc(func() { say("finished compiling") })
 	r.Images = &sandbox.Images{Dir: images, Unpacking: func(size int64) {
 		say("unpacking %s into %s (first time only)", quantity.BytesText(size), images)
 	}}

@@ -1,7 +1,7 @@
 """Makes many calls in one task. This module runs in the sandbox.
 
-Unless the function is inert, the runtime copies its memory once the function is loaded, and restores that copy after
-each call. Only a short note survives, so no call can see what another left behind.
+The runtime copies its memory once the function is loaded, and restores that copy after each call that may have changed
+anything. Only a short note survives, so no call can see what another left behind.
 """
 
 from __future__ import annotations
@@ -17,7 +17,7 @@ from collections.abc import Callable, Generator, Iterator
 from importlib import import_module
 from typing import TYPE_CHECKING, Any
 
-from ._inert import inert
+from ._inert import Reach
 
 if TYPE_CHECKING:
     from ._task import Call
@@ -44,9 +44,7 @@ def run(call: Call) -> Iterator[Any]:
         return call.make()
 
     numbers = range(int(first), int(first) + len(rows))
-    failed = (
-        yield from _in_a_loop(make, numbers) if only_literals and inert(loaded) else _rewinding(make, numbers, call)
-    )
+    failed = yield from _isolated(make, numbers, call, Reach(loaded) if only_literals else None)
     if failed:
         sys.exit(f"{failed} of this task's {len(rows)} calls failed; the job's table has their errors")
 
@@ -63,18 +61,8 @@ def _shared(columns: list[str], rows: list[str]) -> tuple[dict[str, str], bool]:
     return shared, only_literals
 
 
-def _in_a_loop(make: Make, numbers: range) -> Generator[Any, None, int]:
-    failed = 0
-    for done, number in enumerate(numbers, 1):
-        code = yield from make(number)
-        failed += code != 0
-        sys.stderr.flush()
-        _end(number, code)
-        yield done / len(numbers)
-    return failed
-
-
-def _rewinding(make: Make, numbers: range, call: Call) -> Generator[Any, None, int]:
+def _isolated(make: Make, numbers: range, call: Call, reach: Reach | None) -> Generator[Any, None, int]:
+    """Makes the calls, and returns how many failed."""
     done = failed = 0
     while done < len(numbers):
         _flush()
@@ -99,6 +87,12 @@ def _rewinding(make: Make, numbers: range, call: Call) -> Generator[Any, None, i
                 yield None
 
         code = yield from make(numbers[done])
+        while done + 1 < len(numbers) and reach and reach.untouched():
+            sys.stderr.flush()
+            _end(numbers[done], code)
+            done, failed = done + 1, failed + (code != 0)
+            yield done / len(numbers)
+            code = yield from make(numbers[done])
         atexit._run_exitfuncs()
         _flush()
         _close_files()

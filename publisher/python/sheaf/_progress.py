@@ -13,9 +13,6 @@ from typing import Any
 DRAW_EVERY = 0.25  # seconds
 LOG_EVERY = 30
 
-# The command's notes about compiling. The group is set by those that announce its start.
-_COMPILING = re.compile(r"sheaf: (?:(compiling .*) (?:for|on) \S+ machine|compiling has ended|no longer .* to compile)")
-
 
 def _in_notebook() -> bool:
     return "IPython" in sys.modules and hasattr(sys.modules["IPython"].get_ipython(), "kernel")
@@ -28,20 +25,18 @@ class Progress:
         self._terminal = not self._notebook and sys.stderr.isatty()
         self._display: Any = None
         self._on_screen = False
-        self._compiling: str | None = None
+        self._note = ""
 
     def note(self, line: str) -> None:
-        """Makes room for a note of the command, and learns from it whether the job is waiting for a compiler."""
+        """Makes room for a note of the command. Until the first result, its start says what the job is waiting for."""
         self.clear()
-        match = _COMPILING.match(line)
-        if match:
-            self._compiling = match[1]
+        self._note = re.split(r"[;(\n]", line.removeprefix("sheaf: "))[0].strip()
 
     def show(self, text: str, done: int, total: int) -> None:
         now = time.monotonic()
         if now - self._drawn >= (DRAW_EVERY if self._notebook or self._terminal else LOG_EVERY):
             self._drawn = now
-            self._draw(f"{text}, {self._compiling}" if self._compiling else text, done, total)
+            self._draw(f"{text}, {self._note}" if self._note and not done else text, done, total)
 
     def clear(self) -> None:
         """Frees the terminal's line, for what the caller prints."""

@@ -21,9 +21,15 @@ def with_numpy(x):
     return int(numpy.square(x))
 
 
+def with_state(x):
+    with_state.last = x
+    return x * x
+
+
 WAYS = {
     "map": lambda pool, xs: list(pool.map(square, xs)),
     "submit": lambda pool, xs: [future.result() for future in [pool.submit(square, x) for x in xs]],
+    "state": lambda pool, xs: list(pool.map(with_state, xs)),
     "numpy": lambda pool, xs: list(pool.map(with_numpy, xs)),
 }
 

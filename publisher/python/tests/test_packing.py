@@ -11,7 +11,7 @@ import time
 import pytest
 
 import sheaf
-from sheaf._inert import inert
+from sheaf._inert import Reach
 from sheaf._program import call
 
 cluster = sheaf.local(progress=False, seed=5)
@@ -62,6 +62,15 @@ def test_no_call_sees_what_another_left_behind():
     assert tasks(table) == 2
     with open(f"{table.id}/tasks/0000000001/out/sheaf-calls/4/unflushed.txt") as file:
         assert file.read() == "4"
+
+
+def test_a_rare_change_is_undone():
+    def rarely(x):
+        if x % 3 == 1:
+            seen.append(x)
+        return list(seen)
+
+    assert list(cluster.map(rarely, range(6), chunksize=6)) == [[], [1], [], [], [4], []]
 
 
 def test_random_numbers_do_not_depend_on_the_packing():
@@ -204,7 +213,8 @@ HARMLESS = [
     "return [math.sqrt(i) + n for i in range(x)]",
     "rng = random.Random(x); return {'a': sum(rng.random() for _ in range(9)) + random.gauss(0, 1)}",
     "import numpy as np; return np.random.default_rng(x).normal(size=9).mean() + np.sqrt(np.random.rand())",
-    "raise ValueError(bound(x) + f(x - 1))",
+    "return x and ValueError(bound(x), f(x - 1))",
+    "return len(items) + array.sum() + len(pair[0])",
 ]
 SURROUNDINGS = """
 import functools, math, os, random, numpy
@@ -224,7 +234,8 @@ def test_only_harmless_functions_skip_the_rewind():
     def judge(body):
         scope = {}
         exec(f"{SURROUNDINGS}def f(x): {body}", scope)
-        return inert([scope["f"]])
+        reach = Reach([scope["f"]])
+        return reach.untouched() and (scope["f"](1), reach.untouched())[1]
 
     with pytest.warns(sheaf.TravelWarning, match="exec"):
         verdicts = cluster.map(judge, body=HARMFUL + HARMLESS, chunksize=100)
