@@ -9,9 +9,11 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
+	"strings"
 
 	"github.com/sheafgrid/sheaf/internal/fsutil"
 	"github.com/sheafgrid/sheaf/protocol"
+	"github.com/sheafgrid/sheaf/publisher/table"
 	"github.com/sheafgrid/sheaf/task"
 )
 
@@ -23,6 +25,7 @@ type JobFolder struct {
 	Failure  string // how the first task ended that did not end with 0; "" where there is none
 
 	released  map[uint64]task.OutputList // of the last level: the tasks that ended with 0
+	packed    map[uint64]task.OutputList // all tasks of a packed job, since a failed task may have successful calls
 	corrected map[uint64]ErratumLine     // of the last level
 	places    map[task.Digest]place      // of their outputs
 }
@@ -45,7 +48,7 @@ func ReadJobFolder(dir string) (*JobFolder, error) {
 		return nil, err
 	}
 	v := verifier{root: root, report: &Report{}}
-	j := &JobFolder{Dir: dir, Manifest: m, Spec: v.specification(m), released: map[uint64]task.OutputList{}, corrected: map[uint64]ErratumLine{}, places: map[task.Digest]place{}}
+	j := &JobFolder{Dir: dir, Manifest: m, Spec: v.specification(m), released: map[uint64]task.OutputList{}, packed: map[uint64]task.OutputList{}, corrected: map[uint64]ErratumLine{}, places: map[task.Digest]place{}}
 	if err = v.report.err(); err == nil {
 		err = cmp.Or(j.readResults(root), j.readErrata(root))
 	}
@@ -68,6 +71,9 @@ func (j *JobFolder) readResults(root *os.Root) (err error) {
 			if level < last.level {
 				return nil
 			}
+			if j.Spec.Packed() {
+				j.packed[l.Index] = l.Files
+			}
 			if l.Exit == 0 {
 				j.released[l.Index] = l.Files
 			}
@@ -85,7 +91,7 @@ func (j *JobFolder) readErrata(root *os.Root) error {
 		return nil
 	}
 	return readErrata(root, j.Spec, j.lastLevel(), func(e ErratumLine) error {
-		j.corrected[e.Index] = e
+		j.corrected[e.Index], j.packed[e.Index] = e, e.Files
 		for _, f := range e.Files {
 			j.places[f.Digest] = place{name: errataFolder(e.Level, e.Index) + "/" + f.Name}
 		}
@@ -108,6 +114,22 @@ func (j *JobFolder) resultWith(errata map[uint64]ErratumLine) *task.JobResult {
 		r.Outputs = append(r.Outputs, task.ReduceInput{Index: i, Outputs: outputs[i]})
 	}
 	return r
+}
+
+// callFiles returns the files of a call of a packed job, under the names that the call gave them.
+func (j *JobFolder) callFiles(row *table.Row) (files task.OutputList, found bool) {
+	all, found := j.packed[row.Task]
+	dir := fmt.Sprintf("%s%s%d/", task.OutputDir, task.CallsDir, row.Point())
+	at, _ := slices.BinarySearchFunc(all, dir, func(f task.OutputFile, name string) int { return cmp.Compare(f.Name, name) })
+	for _, f := range all[at:] {
+		name, ok := strings.CutPrefix(f.Name, dir)
+		if !ok {
+			break
+		}
+		f.Name = task.OutputDir + name
+		files = append(files, f)
+	}
+	return files, found
 }
 
 // Roots are those of the job's first and last level.

@@ -14,7 +14,6 @@ import (
 	"path/filepath"
 	"regexp"
 	"slices"
-	"strconv"
 	"strings"
 
 	"github.com/sheafgrid/sheaf/internal/fsutil"
@@ -50,6 +49,9 @@ func (g *Gathering) AddJob(dir string) error {
 	if err != nil {
 		return err
 	}
+	if job.Spec.Packed() {
+		return g.addCalls(job)
+	}
 	result := job.Result()
 	g.omitted += result.Tasks - uint64(len(result.Outputs))
 	g.reduced = g.reduced || job.Spec.Reduce != nil
@@ -76,13 +78,37 @@ func (g *Gathering) AddSweep(rows []table.Row, fetch func(task.JobID) (string, e
 		}
 		tasks := results[row.Job]
 		i, found := slices.BinarySearchFunc(tasks, row.Task, func(t task.ReduceInput, index uint64) int { return cmp.Compare(t.Index, index) })
-		if !found {
+		var files task.OutputList
+		if row.Spec.Packed() {
+			files, found = jobs[row.Job].callFiles(&row)
+			found = found && row.State == table.Final
+		} else if found {
+			files = tasks[i].Outputs
+		}
+		if found {
+			g.add(jobs[row.Job], row.Index, files)
+		} else {
 			g.omitted++
-		} else if row.Call == 0 {
-			g.add(jobs[row.Job], row.Index, tasks[i].Outputs)
 		}
 	}
 	return nil
+}
+
+// addCalls adds the successful calls of a packed job, including those that a local run has repeated.
+func (g *Gathering) addCalls(job *JobFolder) error {
+	t, _, err := ReadTable(job.Dir, table.Reader{})
+	if err != nil {
+		return err
+	}
+	dirs := map[task.JobID]string{job.Manifest.Job: job.Dir}
+	for _, dir := range retryDirs(job.Dir, job.Spec) {
+		retry, err := ReadJobFolder(dir)
+		if err != nil {
+			return err
+		}
+		dirs[retry.Manifest.Job] = dir
+	}
+	return g.AddSweep(t.Rows, func(id task.JobID) (string, error) { return dirs[id], nil })
 }
 
 // GatherPlace returns the Gathering.Place for the job, or nil. A task has a single directory, whereas a script in a
@@ -165,11 +191,6 @@ func (g *Gathering) add(job *JobFolder, index uint64, outputs task.OutputList) {
 	}
 	for _, f := range outputs {
 		name, isFile := strings.CutPrefix(f.Name, task.OutputDir)
-		if ofCall, ok := strings.CutPrefix(name, task.CallsDir); ok && job.Spec.Packed() {
-			row, rest, _ := strings.Cut(ofCall, "/")
-			index, _ = strconv.ParseUint(row, 10, 64) // only for messages
-			name = cmp.Or(rest, name)
-		}
 		switch known := g.files[name]; {
 		case !isFile:
 		case known == nil:

@@ -42,17 +42,22 @@ struct ambient swap_ambient(struct ambient next)
 	return before;
 }
 
+/* Returns how far a clock is ahead of the sandbox's. */
+static uint64_t offset(bool is_date) { return (is_date ? ambient.identity % YEAR : 0) - lag; }
+
 __wasi_errno_t __wrap___wasi_clock_time_get(__wasi_clockid_t clock, __wasi_timestamp_t precision, __wasi_timestamp_t *now)
 {
 	__wasi_errno_t error = __real___wasi_clock_time_get(clock, precision, now);
-	*now += (clock == __WASI_CLOCKID_REALTIME ? ambient.identity % YEAR : 0) - lag;
+	*now += offset(clock == __WASI_CLOCKID_REALTIME);
 	return error;
 }
 
-/* time.sleep passes a deadline on the monotonic clock. */
+/* Converts a deadline to the sandbox's time. */
 int __wrap_clock_nanosleep(clockid_t clock, int flags, const struct timespec *until, struct timespec *left)
 {
-	uint64_t end = until->tv_sec * SECOND + until->tv_nsec + (flags & TIMER_ABSTIME ? lag : 0);
+	uint64_t end = until->tv_sec * SECOND + until->tv_nsec;
+	if (flags & TIMER_ABSTIME)
+		end -= offset(clock == CLOCK_REALTIME);
 	return __real_clock_nanosleep(clock, flags, &(struct timespec){end / SECOND, end % SECOND}, left);
 }
 

@@ -162,7 +162,7 @@ class Cluster(Executor):
                 job.carry(name, value)
             elif not self._server or value._server[:1] != self._server[:1]:
                 job.carry(name, self._outcome(value))
-            elif isinstance(value, Table) and value._shared and (self._options.get("partial") or value._retried):
+            elif isinstance(value, Table) and value._shared and (self._options.get("partial") or value._in_parts):
                 job.carry(name, self._outcome(value))  # the cluster would leave out a failed call's whole task
             elif isinstance(value, Table) and (value._shared or len(value)) > MAX_LINKED:
                 raise ValueError(

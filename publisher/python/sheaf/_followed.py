@@ -51,9 +51,11 @@ class Followed(abc.ABC):
         self.id, self.name, self.state = id, printable(name), "running"
         self._server, self._job = server, job
         self._progress = None if quiet else Progress()
+        self._retrying = threading.Lock()  # guards the next two
+        self._retried: list[str] = []  # the latest jobs that repeat lost calls
+        self._cancelling = False
         self._changed = threading.Condition()  # guards what follows, and the rows or rounds
         self._ended = False
-        self._retried: list[str] = []  # the latest jobs that repeat lost calls
         self._error: Error | None = None
         self._command = Command(*command, *server, before_note=self._progress.note if self._progress else None)
         threading.Thread(target=self._follow, daemon=True).start()
@@ -127,6 +129,8 @@ class Followed(abc.ABC):
     def cancel(self) -> None:
         """Cancels the job. Results received so far are kept."""
         if self._server:
+            with self._retrying:
+                self._cancelling = True
             for id in self._retried or [self.id]:
                 call("job", "cancel", id, *self._server)
         elif self.state == "running":

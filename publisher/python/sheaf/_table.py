@@ -39,6 +39,7 @@ class Table(Followed):
     ) -> None:
         self._tasks = tasks
         self._shared = job.shared if job else 0
+        self._in_parts = False  # whether some rows come from other jobs, or will
         self._warned = False
         self._renamed: set[str] = set()  # the results whose new title has been reported
         self._rows: dict[int, Row] = {}
@@ -51,6 +52,7 @@ class Table(Followed):
         for left in reversed(range(MAX_RETRIES)):
             lost = {}
             for line in self._command:
+                self._in_parts |= "lost" in line or line.get("job", self.id) != self.id
                 if line.get("lost"):
                     lost[line["index"]] = line
                 elif "index" in line or "tasks" not in line:
@@ -64,13 +66,16 @@ class Table(Followed):
             self._command = Command("job", "table", self.id, "--follow", "--stdout", *self._server)
 
     def _retry(self) -> bool:
-        try:
-            answers = Command("job", "retry", self.id, "--lost", "--yes", *self._server) if self._server else ()
-            self._retried = [answer["job"] for answer in answers if "job" in answer]
-        except Error as error:
-            warn(f"some calls shared a task that ended early, and cannot be repeated: {error}")
-            return False
-        return bool(self._server)  # without a new job, another process has just repeated them
+        with self._retrying:
+            if self._cancelling or not self._server:
+                return False
+            try:
+                answers = Command("job", "retry", self.id, "--lost", "--yes", *self._server)
+                self._retried = [answer["job"] for answer in answers if "job" in answer]
+            except Error as error:
+                warn(f"some calls shared a task that ended early, and cannot be repeated: {error}")
+                return False
+        return True  # without a new job, another process has just repeated them
 
     def _read(self, line: dict[str, Any]) -> None:
         if "index" in line:

@@ -64,6 +64,30 @@ def test_no_call_sees_what_another_left_behind():
         assert file.read() == "4"
 
 
+def test_files_of_successful_calls_are_gathered(tmp_path):
+    def write(x):
+        with open(f"{x}.txt", "w") as file:
+            file.write(str(1 / x))
+        return os._exit(9) if x == 2 else x
+
+    table = cluster.map(write, x=range(4), chunksize=2).wait()
+    with pytest.raises(sheaf.Error):  # two calls have failed
+        call("job", "run", str(table._job.folder / "job.yaml"), "--out", table.id, "--gather", str(tmp_path))
+    assert sorted(os.listdir(tmp_path)) == ["1.txt", "3.txt"]
+
+
+def test_waits_advance_the_clock_by_their_length():
+    def wait(seconds):
+        import threading
+
+        began = time.time()
+        threading.Event().wait(seconds)
+        time.sleep(seconds)
+        return round(time.time() - began)
+
+    assert list(cluster.map(wait, [3, 2], chunksize=2)) == [6, 4]
+
+
 def test_a_rare_change_is_undone():
     def rarely(x):
         if x % 3 == 1:
