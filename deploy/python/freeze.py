@@ -46,6 +46,11 @@ GIVEN = {
     "multiprocessing.sharedctypes": "from . import Array, RawArray, RawValue, Value",
     "multiprocessing.util": "def debug(*args): pass",  # for the real joblib
 }
+# Scripts often log where they run, and WASI knows neither hosts nor users.
+APPENDED = {
+    "socket": "def gethostname(): return 'sheaf'\ndef getfqdn(name=''): return name or 'sheaf'",
+    "getpass": "def getuser(): return os.environ.get('USER', 'sheaf')",
+}
 
 
 def find(path: Path, package: str = "") -> Iterator[tuple[str, Path]]:
@@ -74,7 +79,8 @@ def main() -> None:
     library = bytearray()
     lines = ["#include <Python.h>", "extern const unsigned char library[];", "static const struct _frozen frozen[] = {"]
     for name in sorted(files.keys() | GIVEN.keys()):
-        source = GIVEN[name] if name in GIVEN else files[name].read_bytes()
+        source = GIVEN[name].encode() if name in GIVEN else files[name].read_bytes()
+        source += APPENDED.get(name, "").encode()
         code = marshal.dumps(compile(source, f"<frozen {name}>", "exec", dont_inherit=True))
         is_package = files[name].stem == "__init__" if name in files else name == "multiprocessing"
         lines.append(f'{{"{name}", library + {len(library)}, {len(code)}, {is_package:d}}},')

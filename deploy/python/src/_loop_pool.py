@@ -39,6 +39,8 @@ class Worker:
         if self.calls == self.lifetime:
             self._start()
         self.calls += 1
+        if self.memory and not self.initializer:
+            self.process._pid_offset += 1000  # as if another worker took each call, which may seed with the ID
         if self.memory:
             (function, args, kwargs), code = copy_with_code((function, args, kwargs))
             self.memory.include(code)

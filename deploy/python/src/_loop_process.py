@@ -126,11 +126,11 @@ class Process:
         self._exitcode: int | None = None
         self.name = name or f"{type(self).__name__}-{self._number}"
         self.daemon = bool(daemon)
-        self._begun = False
+        self._begun, self._pid_offset = False, self._number
 
     @property
     def pid(self) -> int | None:
-        return _task_pid() + self._number if self._begun else None  # each call of a packed task has its own
+        return _task_pid() + self._pid_offset if self._begun else None  # each call of a packed task has its own
 
     ident = pid
 

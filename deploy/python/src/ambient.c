@@ -26,9 +26,31 @@ static uint64_t sandbox_time(void)
 	return now;
 }
 
-void start_ambient(void)
+/* The finalizer of SplitMix64. */
+static uint64_t mix(uint64_t x)
 {
+	x = (x ^ x >> 30) * 0xbf58476d1ce4e5b9;
+	x = (x ^ x >> 27) * 0x94d049bb133111eb;
+	return x ^ x >> 31;
+}
+
+static uint64_t mix_strings(uint64_t sum, char **strings)
+{
+	for (; *strings != NULL; strings++)
+		for (size_t i = 0, n = strlen(*strings); i <= n; i++)
+			sum = mix(sum + (uint8_t)(*strings)[i]);
+	return sum;
+}
+
+/* Seeds depend on a task's position. The arguments and the environment count too, or the second batch of an array job
+ * would repeat the numbers of the first. */
+void start_ambient(char **arguments)
+{
+	extern char **environ;
 	__real_getentropy(&ambient, sizeof ambient);
+	ambient.identity = mix_strings(mix_strings(ambient.identity, arguments), environ);
+	for (int i = 0; i < 4; i++)
+		ambient.random[i] = mix(ambient.random[i] + ambient.identity);
 	origin = sandbox_time();
 }
 

@@ -84,7 +84,7 @@ int main(int argc, char **argv)
 		exit(2);
 	}
 	reserve = malloc(RESERVE);
-	start_ambient();
+	start_ambient(argv + 2);
 	start_interpreter(argc - 1, argv + 1);
 
 	/* The script is run from here, so that its tracebacks show no frame of ours. */

@@ -8,7 +8,7 @@ struct ambient {
 	uint64_t identity;  /* chooses the date and the process ID */
 	uint64_t elapsed;   /* nanoseconds on the clocks */
 };
-void start_ambient(void);
+void start_ambient(char **arguments);
 struct ambient swap_ambient(struct ambient next);
 
 /* files.c */

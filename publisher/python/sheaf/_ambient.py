@@ -1,7 +1,7 @@
 """Gives each call its own random numbers, date and process ID. This module runs in the sandbox.
 
-They derive from the job's seed and the call's row, so they do not depend on which calls share a task. An import can be
-shared by several calls only if it uses none of them, except to create generators, which each call then seeds anew.
+They derive from the job's seed and the call's row and parameters, so they do not depend on which calls share a task.
+Several calls can share an import only if it uses none of them, except to create generators that each call seeds anew.
 """
 
 from __future__ import annotations

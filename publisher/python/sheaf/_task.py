@@ -175,8 +175,9 @@ class Call:
         try:
             if self._failure:
                 raise self._failure
-            if self._ambient:  # a reusable result must not depend on its row
-                self._ambient.before_loading(self.options.get("row") or repr(sorted(self._texts.items())))
+            if self._ambient:  # with reuse there is no row, because a result must not depend on its position
+                texts = [text for name, text in sorted(self._texts.items()) if name != FUNCTION]
+                self._ambient.before_loading("\t".join([self.options.get("row", ""), *texts]))
             values = {**self._texts, **self._shared, **self._load(without=self._shared)}  # in their given order
             if self._ambient:
                 self._ambient.before_calling()

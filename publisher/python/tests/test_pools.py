@@ -24,3 +24,15 @@ def with_pools(n):
 
 def test_pools_run_as_loops():
     assert sheaf.local().submit(with_pools, 3).result() == ([[0, 1, 4]] * 4, [])
+
+
+def test_batches_of_a_script_draw_different_numbers(tmp_path):
+    script = tmp_path / "draw.py"
+    script.write_text(
+        "import getpass, multiprocessing, os, random, socket, time\n"
+        "def draw(_): return random.Random(os.getpid()).random()\n"
+        "print('#', getpass.getuser(), socket.gethostname())\n"
+        "print(random.random(), time.time(), *multiprocessing.Pool(2).map(draw, [1, 2], 1))\n"
+    )
+    batches = [sheaf.local(seed=0, progress=False).map(script, i=i).results() for i in ([1, 2], [3, 4])]
+    assert len({number for batch in batches for row in batch for number in row.values()}) == 16
