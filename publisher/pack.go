@@ -10,6 +10,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/sheafgrid/sheaf/internal/yamlfile"
+	"github.com/sheafgrid/sheaf/publisher/cpython"
 	"github.com/sheafgrid/sheaf/publisher/params"
 	"github.com/sheafgrid/sheaf/publisher/table"
 	"github.com/sheafgrid/sheaf/task"
@@ -124,14 +125,15 @@ func (p *packer) isPage(b Blob) bool {
 
 // How the size of a task is chosen.
 const (
-	minPacked    = 8           // rows; with fewer, measuring costs more than it saves
-	sampleCalls  = 3           // the first, middle and last row
-	trialPerRow  = 100_000_000 // work allowed for measuring: less than a task of its own would add to each row
-	minTrial     = 2_000_000_000
-	maxTrial     = 20_000_000_000
-	sandboxStart = 200_000_000 // starting a sandbox takes about as long as this much work
-	startsInTask = 16          // a task's calls cost at most this many times its start
-	limitMargin  = 8           // a task is expected to use at most this fraction of its limits
+	minPacked     = 8           // rows; with fewer, measuring costs more than it saves
+	sampleCalls   = 3           // the first, middle and last row
+	trialPerRow   = 100_000_000 // work allowed for measuring: less than a task of its own would add to each row
+	minTrial      = 2_000_000_000
+	maxTrial      = 20_000_000_000
+	importPerByte = 1000        // work allowed for importing packages
+	sandboxStart  = 200_000_000 // starting a sandbox takes about as long as this much work
+	startsInTask  = 16          // a task's calls cost at most this many times its start
+	limitMargin   = 8           // a task is expected to use at most this fraction of its limits
 )
 
 // choose measures a task that makes a sample of the calls, and another that makes them twice. The difference is the cost
@@ -149,7 +151,7 @@ func (p *packer) choose(ctx context.Context, try TryTask) (uint64, error) {
 			sample, err := p.build(n, n, func(k uint64) uint64 { return k % sampleCalls * (p.rows - 1) / (sampleCalls - 1) })
 			if err == nil && sample.Spec.Validate() == nil {
 				limits := &sample.Spec.Limits
-				limits.Work = min(limits.Work, max(minTrial, p.rows*trialPerRow), maxTrial)
+				limits.Work = min(limits.Work, p.trialWork())
 				trials[i], err = try(ctx, sample)
 			}
 			return err
@@ -157,6 +159,17 @@ func (p *packer) choose(ctx context.Context, try TryTask) (uint64, error) {
 	}
 	err := g.Wait()
 	return chunkSize(&p.plan.Spec, trials[0], trials[1]), err
+}
+
+// trialWork returns how long measuring may take, which is time lost if the calls turn out to be long.
+func (p *packer) trialWork() uint64 {
+	work := max(minTrial, p.rows*trialPerRow)
+	for _, in := range p.plan.Spec.Inputs {
+		if in.Path == cpython.ArchiveName {
+			work += importPerByte * uint64(in.Size)
+		}
+	}
+	return min(work, maxTrial)
 }
 
 // chunkSize balances the cost of starting tasks against having enough of them for many machines.

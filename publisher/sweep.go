@@ -84,9 +84,13 @@ func (p *Plan) Extend(rows []table.Row, more task.Split, blobs table.Blobs) ([]*
 		return nil, err
 	}
 	all, have := params.NewTable(names), map[string]int{}
-	size := p.Spec.PerTask()
-	if p.Spec.Packed() {
-		all.PerTask, all.PerPage = p.Spec.Split.Table.PerTask, p.Spec.Split.Table.PerPage
+	packing := slices.MaxFunc(rows, func(a, b table.Row) int { return cmp.Compare(a.Spec.PerTask(), b.Spec.PerTask()) }).Spec
+	if p.Spec.Continues.IsZero() || !slices.Equal(p.Spec.Args, packing.Args) { // only a retry has smaller tasks than it could
+		packing = &p.Spec
+	}
+	size := packing.PerTask()
+	if packing.Packed() {
+		all.PerTask, all.PerPage = packing.Split.Table.PerTask, packing.Split.Table.PerPage
 	}
 	unused := divideUp(max(firstUnusedPoint(rows), uint64(len(rows))), size) * size
 	for k, point := range slices.Concat(pointsOf(rows), points) {

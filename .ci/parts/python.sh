@@ -8,7 +8,8 @@ export SHEAF_PYTHON
 short() {
   step "the runtime"
   need clang-tidy-14
-  clang-tidy-14 --quiet deploy/python/src/main.c -- -std=gnu11 -isystem /usr/include/python3.11 -Wno-unknown-attributes
+  clang-tidy-14 --quiet deploy/python/src/{main,rewind}.c -- -std=gnu11 -isystem /usr/include/python3.11 -Wno-unknown-attributes \
+    "-D__builtin_wasm_memory_size(i)=1U" "-D__builtin_wasm_memory_grow(i,n)=(n)"
   tests ./deploy/python -run .
 
   step "the package: ruff, mypy and pytest"

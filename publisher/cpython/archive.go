@@ -146,22 +146,22 @@ func (c compiler) compile(ctx context.Context, name string, files Files) (*zip.R
 const keptFor = 90 * 24 * time.Hour
 
 // cached returns what keep was given, or nil where that is gone or damaged.
-func (c compiler) cached(key string) []byte {
+func (t Tools) cached(key string) []byte {
 	const sum = len(task.Digest{})
-	if c.Cache == "" {
+	if t.Cache == "" {
 		return nil
 	}
-	b, err := os.ReadFile(filepath.Join(c.Cache, "packages", key))
+	b, err := os.ReadFile(filepath.Join(t.Cache, "packages", key))
 	if err != nil || len(b) < sum || task.Sum(b[sum:]) != task.Digest(b) {
 		return nil
 	}
 	return b[sum:]
 }
 
-// keep caches a package behind its digest, and removes old ones. Where it cannot, the package is compiled again.
-func (c compiler) keep(key string, b []byte) {
-	dir := filepath.Join(c.Cache, "packages")
-	if c.Cache == "" || os.MkdirAll(dir, 0o700) != nil {
+// keep caches bytes behind their digest, and removes old entries. If it cannot, the work is repeated next time.
+func (t Tools) keep(key string, b []byte) {
+	dir := filepath.Join(t.Cache, "packages")
+	if t.Cache == "" || os.MkdirAll(dir, 0o700) != nil {
 		return
 	}
 	old, _ := os.ReadDir(dir)

@@ -129,11 +129,23 @@ func (t Tools) Check(ctx context.Context, runtime []byte, s *Script, provided []
 	for name, source := range s.Files {
 		in["to-check/"+name] = source // where no import finds it
 	}
+	sources, err := stored(in)
+	if err != nil {
+		return "", err
+	}
+	key := task.Sum(fmt.Append(nil, task.Sum(runtime), task.Sum(sources), s.Name, checkSource)).String()
+	if t.cached(key) != nil { // the Python package submits the same script with every job
+		return "", nil
+	}
 	out, err := t.Run(ctx, runtime, []string{"-c", checkSource, s.Name}, in)
 	if err != nil {
 		return "", fmt.Errorf("checking %s: %w", s.Name, err)
 	}
-	return strings.TrimSpace(string(out)), nil
+	problem := strings.TrimSpace(string(out))
+	if problem == "" {
+		t.keep(key, nil)
+	}
+	return problem, nil
 }
 
 // TopModule is the name by which a file, or the package that it is in, is imported.

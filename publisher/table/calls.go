@@ -5,6 +5,7 @@ import (
 	"cmp"
 	"fmt"
 	"io"
+	"slices"
 	"strconv"
 
 	"github.com/sheafgrid/sheaf/task"
@@ -47,7 +48,7 @@ func splitCalls(whole Result, stdout, stderr []byte, first uint64, n int) (calls
 		printed, exit, found := cutCall(&stdout, first+uint64(k))
 		if !found || whole.Exit > 1 || exit != 0 && whole.Exit == 0 {
 			for k := range calls {
-				calls[k] = Result{Exit: max(whole.Exit, 1), Why: "this call shared a task that ended early; retry the job to run those calls separately"}
+				calls[k] = Result{Exit: max(whole.Exit, 1), Why: "its shared task ended early; see sheaf job retry --lost"}
 			}
 			return calls, false
 		}
@@ -85,4 +86,9 @@ func (t Table) Lost() (rows []Row) {
 		}
 	}
 	return rows
+}
+
+// Packed reports whether some rows share a task.
+func (t Table) Packed() bool {
+	return slices.ContainsFunc(t.Rows, func(r Row) bool { return r.Call > 0 })
 }

@@ -38,12 +38,13 @@ enum { MAX_OPEN = 1024 };
 static struct {
 	int copies;  /* made by dup */
 	bool null;   /* it is /dev/null */
+	off_t kept;  /* its position at the mark */
 	DIR *inputs; /* of a listing of /out: the same folder in /in */
 } descriptors[MAX_OPEN];
 
 /* What a rewind must undo: whether anything was written, and which descriptors are open. */
 bool files_changed;
-static uint64_t opened[MAX_OPEN / 64];
+static uint64_t opened[MAX_OPEN / 64], kept[MAX_OPEN / 64];
 
 __wasi_errno_t __wrap___wasi_path_open(__wasi_fd_t folder, __wasi_lookupflags_t lookup, const char *path, __wasi_oflags_t how,
 	__wasi_rights_t rights, __wasi_rights_t inherited, __wasi_fdflags_t flags, __wasi_fd_t *fd)
@@ -63,12 +64,28 @@ bool files_open(void)
 	return false;
 }
 
-void close_files(void)
+/* What is open at a mark stays open until the task ends. importlib.metadata, for example, holds on to packages.zip. */
+void keep_files(void)
+{
+	opened[0] |= 1 << STDIN_FILENO;
+	for (int fd = 0; fd < MAX_OPEN; fd++)
+		if ((opened[fd / 64] | kept[fd / 64]) >> fd % 64 & 1) {
+			kept[fd / 64] |= 1ULL << fd % 64;
+			descriptors[fd].kept = lseek(fd, 0, SEEK_CUR);
+		}
+	memset(opened, 0, sizeof opened);
+}
+
+void rewind_files(void)
 {
 	for (int i = 0; i < MAX_OPEN / 64; i++)
 		for (; opened[i] != 0; opened[i] &= opened[i] - 1)
 			__real_close(64 * i + __builtin_ctzll(opened[i]));
-	lseek(STDIN_FILENO, 0, SEEK_SET);
+	for (int i = 0; i < MAX_OPEN / 64; i++)
+		for (uint64_t left = kept[i]; left != 0; left &= left - 1) {
+			int fd = 64 * i + __builtin_ctzll(left);
+			lseek(fd, descriptors[fd].kept, SEEK_SET);
+		}
 }
 
 /* The two names of a path. */
@@ -176,7 +193,9 @@ static int copy_input(const struct twins *t)
 static int open_null(void)
 {
 	const char *name = "/out/.dev-null";
+	bool before = files_changed;
 	int fd = __real_open(name, O_RDWR | O_CREAT | O_EXCL);
+	files_changed = before;
 	if (fd >= 0) {
 		__real_unlink(name);
 		descriptors[fd].null = true;
@@ -226,6 +245,8 @@ int __wrap_close(int fd)
 		descriptors[fd].copies--;
 		return 0;
 	}
+	if (kept[fd / 64] >> fd % 64 & 1)
+		return 0;
 	descriptors[fd].null = false;
 	opened[fd / 64] &= ~(1ULL << fd % 64);
 	return __real_close(fd);

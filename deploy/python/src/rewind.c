@@ -54,13 +54,14 @@ static void save(void)
 	marked = true;
 	skipped = reserve;
 	note.size = 0;
+	keep_files();
 	copy = __wrap_sbrk((top - variables + PAGE - 1) / PAGE * PAGE);
 	memcpy(copy, variables, copy - variables);
 }
 
 static void restore(bool keep)
 {
-	close_files();
+	rewind_files();
 	note.files_changed = files_changed;
 	struct note carried = note;
 	char *used = top, *rest = variables;
@@ -88,8 +89,8 @@ void between_steps(void)
 
 static PyObject *py_mark(PyObject *module, PyObject *unused)
 {
-	if (marked || files_open() || files_changed)
-		return PyErr_Format(PyExc_RuntimeError, "calls cannot share a task if loading them writes files or leaves files open");
+	if (marked || files_changed)
+		return PyErr_Format(PyExc_RuntimeError, "calls cannot share a task if loading them writes files");
 	request = MARK;
 	Py_RETURN_NONE;
 }

@@ -14,7 +14,8 @@ struct ambient swap_ambient(struct ambient next);
 /* files.c */
 extern bool files_changed;
 bool files_open(void);
-void close_files(void);
+void keep_files(void);
+void rewind_files(void);
 
 /* rewind.c */
 extern volatile bool marked;

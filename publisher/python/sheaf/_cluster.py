@@ -72,6 +72,7 @@ class Cluster(Executor):
         self._server, self._cores, self._options = server, cores, anchored(options)
         self._running: list[Followed] = []
         self._closed = False
+        self._last_step: tuple[object, Table] | None = None  # of a sampler or optimizer, which is measured only once
         at_once = JOBS_AT_ONCE if server else min(cores or 2, 2)  # each local job may use all cores
         self._batches = Batches(lambda job: self._start(job, batch=True), at_once)
         self._batch_numbers = itertools.count()
@@ -185,8 +186,14 @@ class Cluster(Executor):
             return iter(())
         job = calls_of(function)
         job.add_calls(function, args, kwargs)
+        looped = called_by("scipy", "emcee") and "chunksize" not in self._options
+        last = self._last_step
+        if looped and chunksize is None and last and last[0] is function and len(last[1]) == len(args):
+            chunksize = last[1]._calls_in_first_task or None
         job.set_chunksize(chunksize)
-        return self._start(job)._in_order(deadline)
+        table = self._start(job)
+        self._last_step = (function, table) if looped else None
+        return table._in_order(deadline)
 
     def map_rows(self, program: Program, rows: Any, /, *, chunksize: int | None = None) -> Table:
         """Like `map`, with a call for each row of a DataFrame, or for each dictionary in a list."""

@@ -19,8 +19,8 @@ from ._errors import CannotTravel
 
 MAX_TASKS = 2_000_000  # rows of a table
 
-# Code that mentions one of these can tell numpy's float64 and int64 from Python's numbers.
-TYPE_SENSITIVE = {"~", "type", "isinstance", "repr", "__class__", "dtype", "astype", "item", "shape", "ndim"}
+# These refuse numpy's integers, so code that mentions one gets Python's.
+NEEDS_INT = {"Random", "seed", "json", "timedelta", "Decimal"}
 
 
 def axis(name: str, values: Any) -> list[Any]:
@@ -110,16 +110,15 @@ def snapshot(value: Any) -> Any:
 def numpy_type(values: list[Any], names: set[str]) -> str | None:
     """Returns the type to which a task converts a column of numpy's numbers, so that the table can show plain ones.
 
-    It is "" where Python's own types will do, which saves importing numpy, and None for any other column.
+    It is "" where tasks get Python's own types, and None for any other column.
     """
     numpy = sys.modules.get("numpy")
     if not numpy:
         return None
     kinds = {type(value) for value in values}
-    ordinary = {numpy.float64, numpy.int64, numpy.bool_, numpy.str_}
-    if "numpy" in names:  # tasks import it anyway
-        ordinary = {numpy.str_}
-    if not names & TYPE_SENSITIVE and all(kind in ordinary or not issubclass(kind, numpy.generic) for kind in kinds):
+    converted = {numpy.int64} if names & NEEDS_INT and "numpy" not in names else set()
+    converted |= set() if names & {"type", "repr", "__class__"} else {numpy.str_}
+    if all(kind in converted or not issubclass(kind, numpy.generic) for kind in kinds):
         return ""
     if len(kinds) == 1 and isinstance(values[0], numpy.generic) and values[0].dtype.kind in "biuf":
         return str(values[0].dtype.name)

@@ -28,7 +28,7 @@ class Reads:
     globals: set[str] = field(default_factory=set)
     chains: dict[str, set[Chain]] = field(default_factory=dict)  # by variable, global or not
     imports: list[Import] = field(default_factory=list)
-    names: set[str] = field(default_factory=set)  # of globals and attributes, and "~" and "is nan" if used
+    names: set[str] = field(default_factory=set)  # of globals and attributes, and "is nan" if used
     strings: set[str] = field(default_factory=set)
     environment: set[str] = field(default_factory=set)  # environment variables; "" if a name is computed
 
@@ -61,8 +61,6 @@ def reads_of(code: CodeType) -> Reads:
                     reads.chains.setdefault(name, set()).add(())
             elif step.opname == "IMPORT_NAME":
                 reads.imports += _imports(steps, at)
-            elif step.opname == "UNARY_INVERT":
-                reads.names.add("~")
             elif step.opname == "IS_OP" and steps[at - 1].argval in ("nan", "NaN"):
                 reads.names.add("is nan")
             elif step.argval in ("parse_args", "parse_known_args") and steps[at + 1].argval == 0:  # with no arguments

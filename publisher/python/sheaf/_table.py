@@ -40,6 +40,7 @@ class Table(Followed):
         self._tasks = tasks
         self._shared = job.shared if job else 0
         self._in_parts = False  # whether some rows come from other jobs, or will
+        self._calls_in_first_task = 0
         self._warned = False
         self._renamed: set[str] = set()  # the results whose new title has been reported
         self._rows: dict[int, Row] = {}
@@ -79,6 +80,8 @@ class Table(Followed):
 
     def _read(self, line: dict[str, Any]) -> None:
         if "index" in line:
+            if line.get("task") == 0 and line["index"] == self._calls_in_first_task:
+                self._calls_in_first_task += 1
             self._take(self._row(line))
         else:
             self._tasks, self.state = line["tasks"] or self._tasks, line["state"]  # 0: it never began

@@ -144,6 +144,15 @@ def test_generators_that_a_library_creates(name, project):
     assert os.path.exists(f"{packed.id}/retries") == (name not in ("unseeded", "of_numpy"))
 
 
+def test_a_file_that_an_import_leaves_open(project):
+    project.write("reader", "import sys; file = open(sys.argv[0], 'rb', buffering=0); file.read(1)")
+    user = project.load("user", "import reader\ndef f(x): return reader.file.read(5), reader.file.close()")
+    with pytest.warns(sheaf.TravelWarning):
+        table = cluster.map(user.f, x=range(3), chunksize=3)
+    assert table.results() == [(b"mport", None)] * 3
+    assert not os.path.exists(f"{table.id}/retries")
+
+
 def fragile(x):
     print("working on", x)
     if x == 1:
@@ -202,6 +211,12 @@ def test_reuse_keeps_the_numbers_of_a_sweep_that_grows():
     reusing = cluster.options(reuse=True)
     before = reusing.map(draw, x=range(2, 6), chunksize=2).results()
     assert reusing.map(draw, x=range(7), chunksize=7).results()[2:6] == before
+
+
+def test_swept_numbers_keep_their_types():
+    import numpy
+
+    assert cluster.map(lambda x: round(x * 2.675, 2), x=numpy.ones(1)).results() == [2.68]
 
 
 def test_a_function_keeps_its_own_chunksize():

@@ -224,6 +224,8 @@ func (p *tablePrinter) summary(t table.Table, name, state string) string {
 	rows := "Tasks"
 	if p.rounds {
 		rows = "Rounds"
+	} else if t.Packed() {
+		rows = "Calls"
 	}
 	return fmt.Sprintf("%s is %s. %s: %s.", cmp.Or(terminal.Printable(name), "The job"), state, rows, cmp.Or(strings.Join(parts, ", "), "none"))
 }
