@@ -102,13 +102,13 @@ func checkDirs(dirs []string) error {
 		if err := CheckPath(dir); err != nil {
 			return fmt.Errorf("mkdir: %w", err)
 		}
-		switch parent, other := path.Dir(dir), seen[FoldName(dir)]; {
+		switch parent, other := path.Dir(dir), seen[strings.ToLower(dir)]; {
 		case other != "":
 			return fmt.Errorf("mkdir: some file systems treat %q and %q as the same name; rename one of them", other, dir)
-		case seen[FoldName(parent)] != parent:
+		case seen[strings.ToLower(parent)] != parent:
 			return fmt.Errorf("mkdir: %q must be listed after its parent", dir)
 		}
-		seen[FoldName(dir)] = dir
+		seen[strings.ToLower(dir)] = dir
 	}
 	return nil
 }
