@@ -12,7 +12,7 @@ from collections.abc import Mapping
 from types import BuiltinFunctionType
 from typing import Any
 
-from . import _values
+from . import _decoder
 
 
 class Error(Exception):
@@ -84,6 +84,9 @@ class TaskError(Error):
     traceback: str
     _text = ""
 
+    def __bool__(self) -> bool:
+        return True  # even if the task's class has a length of 0: Future takes a false exception for success
+
     def __str__(self) -> str:
         return self._text or Exception.__str__(self)
 
@@ -99,13 +102,13 @@ def task_error(
     last = re.findall(r"^  .*\n([\w.]+)(?::|$)", stderr, re.MULTILINE)[-1:]
     names, attributes = [name if "." in name else f"builtins.{name}" for name in last], {}
     with contextlib.suppress(Exception):  # a stranger's machine wrote it
-        kinds, given = _values.loads(json.loads(raised), classes)
+        kinds, given = _decoder.loads(json.loads(raised), classes)
         names, attributes = [str(kind) for kind in kinds[:32]], {str(name): value for name, value in given.items()}
 
     error, own = TaskError(), False
     for name in names:  # from the exception's class to its bases
         with contextlib.suppress(Exception):  # a class may refuse subclasses
-            error, own = _instance(classes.get(name) or _values.loaded_class(name), attributes), name in classes
+            error, own = _instance(classes.get(name) or _decoder.loaded_class(name), attributes), name in classes
             break
     vars(error).update(parameters=parameters, exit=exit, traceback=stderr)
     for name, value in {"args": (text,), **attributes}.items():

@@ -27,7 +27,16 @@ Program = Union[Callable[..., Any], str, "os.PathLike[str]"]
 
 MAIN = "import sheaf._task\n\n\ndef steps():\n    yield from sheaf._task.{}()\n"
 INIT = b"from ._task import enough, report\n"  # of this package in the sandbox
-IN_SANDBOX = ("_ambient.py", "_inert.py", "_packed.py", "_rebuild.py", "_steps.py", "_task.py", "_values.py")
+IN_SANDBOX = (
+    "_ambient.py",
+    "_decoder.py",
+    "_inert.py",
+    "_packed.py",
+    "_rebuild.py",
+    "_steps.py",
+    "_task.py",
+    "_values.py",
+)
 MAX_AXES, MAX_AXIS, MAX_GRID_BYTES = 16, 4096, 64 << 10  # of a grid in a job file
 
 

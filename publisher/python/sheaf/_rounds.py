@@ -8,7 +8,7 @@ from collections.abc import Iterator, Mapping, Sequence
 from pathlib import Path
 from typing import Any
 
-from . import _task, _values
+from . import _decoder, _task, _values
 from ._columns import data_frame
 from ._errors import Error, Stopped
 from ._followed import Followed, Plot
@@ -41,7 +41,7 @@ class Round(Mapping[str, Any]):
                 f"round {self.number} of {run.name} produced no Python state; download its files with sheaf job fetch"
             )
         losses: list[str] = []
-        state = _values.loads(text, run._classes, losses)
+        state = _decoder.loads(text, run._classes, losses)
         report_losses(losses)
         return state
 

@@ -7,7 +7,7 @@ from collections import Counter
 from collections.abc import Collection, Iterator, Mapping
 from typing import Any
 
-from . import _values
+from . import _decoder, _values
 from ._errors import TaskError, TravelWarning, task_error, warn
 from ._luggage import name_of
 
@@ -77,7 +77,7 @@ class Row(Mapping[str, Any]):
 
     def _read(self, printed: dict[str, Any], classes: Mapping[str, type]) -> None:
         if _values.HEADER in self.stdout:
-            self._result, self.stdout = _values.loads(self.stdout, classes, self._losses), ""
+            self._result, self.stdout = _decoder.loads(self.stdout, classes, self._losses), ""
             named = isinstance(self._result, dict) and not isinstance(self._result, Counter)
             named = named and all(isinstance(key, str) for key in self._result)
             columns = self._result if named else _values.fields(self._result) or {"value": self._result}

@@ -49,15 +49,17 @@ def load(text: str, classes: Mapping[str, type]) -> Any:
     A path is a file with one result, or the folder of a job's results.
     """
     if text.startswith(INPUTS):
-        return _results(text, classes) if text.endswith("/") else _values.loads(_read(text), classes)
+        return _results(text, classes) if text.endswith("/") else _loads(_read(text), classes)
     if not text.startswith("<"):
         return _values.parse(text)
     return _unpickle(int(text[:-1].rpartition(" ")[2]))
 
 
 class _Unpickler(pickle.Unpickler):
-    def persistent_load(self, place: tuple[int, int]) -> Any:
-        """Returns an object that a parameter shares with the function."""
+    def persistent_load(self, place: Any) -> Any:
+        """Returns an object that a parameter shares with the function, or a set that was rebuilt in its order."""
+        if type(place) is not tuple:
+            return place
         offset, index = place
         if offset not in _unpicklers:
             _unpickle(offset)
@@ -86,10 +88,14 @@ def _read(path: str) -> str:
     return printed
 
 
+def _loads(printed: str, classes: Mapping[str, type]) -> Any:
+    return import_module("._decoder", __package__).loads(printed, classes)  # few tasks need this module
+
+
 def _results(folder: str, classes: Mapping[str, type]) -> list[Any]:
     tasks = [f"{name}/" for name in sorted(os.listdir(folder)) if len(name) == 10 and name.isdigit()]
     calls = (text for task in tasks or [""] for text in re.split(END_OF_CALL, _read(f"{folder}{task}stdout")))
-    return [_values.loads(printed, classes) for printed in calls if printed]
+    return [_loads(printed, classes) for printed in calls if printed]
 
 
 def run() -> Iterator[Any]:

@@ -2,7 +2,7 @@
 
 Results come from strangers' machines, so they are never pickled. JSON's own types stand for themselves; any other is an
 object with one key that begins with "$". Subtypes, such as numpy's numbers, are written like their base types, so that
-`sheaf job table` can read them. A comment line before the result lists their exact types.
+`sheaf job table` can read them. A comment line before the result lists their exact types. `_decoder` reads results.
 """
 
 from __future__ import annotations
@@ -19,8 +19,8 @@ from collections import Counter, OrderedDict, defaultdict, deque
 from collections.abc import Iterator, Mapping
 from enum import Enum
 from importlib import import_module
-from types import MemberDescriptorType, ModuleType, SimpleNamespace
-from typing import Any, cast
+from types import MemberDescriptorType, SimpleNamespace
+from typing import Any
 
 HEADER = "# returned by a Python function\n"
 TYPES = "# types: "
@@ -41,10 +41,10 @@ BASES = (
     float,
     complex,
 )
-FACTORIES = {cls.__name__: cls for cls in (*BASES, bool)}
 CONTAINERS = {"$tuple": tuple, "$set": set, "$frozenset": frozenset}
 TIMES = ("$date", "$time", "$datetime")
 MAX_TEXT = 100  # characters of a parameter that is written out
+MAX_REPEATED = 128  # characters of attributes that one entry of the comment line may give to several values
 NUMBER = r"-?(?:0|[1-9][0-9]{0,99})(?:\.[0-9]+)?"
 NUMBERS = re.compile(rf"{NUMBER}|\({NUMBER}(?:,|(?:, {NUMBER})+)\)")  # one number, or a tuple
 
@@ -125,18 +125,6 @@ def object_array(items: list[Any], shape: tuple[int, ...], dtype: Any = object) 
     return array.reshape(shape)
 
 
-def loaded_class(name: str) -> type | None:
-    """Returns a class of a module that is already imported. It imports nothing, and runs no code."""
-    parts = name.split(".", 16)
-    for cut in range(len(parts) - 1, 0, -1):
-        found = sys.modules.get(".".join(parts[:cut]))
-        for part in parts[cut:]:
-            found = vars(found).get(part) if isinstance(found, (type, ModuleType)) else None
-        if isinstance(found, type):
-            return found
-    return None
-
-
 def dumps(result: Any, classes: Mapping[str, type]) -> str:
     """What a task prints. The keys of a dictionary are columns for `sheaf job table`; anything else is "value"."""
     if type(result) in (int, float) and -1e300 < result < 1e300:
@@ -146,27 +134,10 @@ def dumps(result: Any, classes: Mapping[str, type]) -> str:
     if encoder.typed:
         types: list[Any] = []
         data = _untyped(data, types)
-        runs = [[len(list(run)), kind] for kind, run in itertools.groupby(types)]
-        comment = TYPES + json.dumps(runs, separators=(",", ":")) + "\n"
+        comment = TYPES + json.dumps(list(_runs(types)), separators=(",", ":")) + "\n"
     if not isinstance(data, dict) or list(data) == ["value"]:
         data = {"value": data}
     return comment + HEADER + json.dumps(data) + "\n"
-
-
-def loads(printed: str, classes: Mapping[str, type], losses: list[str] | None = None) -> Any:
-    """Returns the result in what a task printed. What cannot be restored is described in `losses`.
-
-    Only the given classes, named tuples and enumerations get instances; other objects become namespaces.
-    """
-    before, _, text = printed.rpartition(HEADER)
-    decoder = _Decoder(classes, [] if losses is None else losses)
-    _, typed, runs = before.removesuffix("\n").rpartition("\n")[2].partition(TYPES)
-    data = json.loads(text, object_hook=None if typed or '"$' not in text else decoder.tagged)
-    if text.startswith('{"value"') and len(data) == 1:
-        data = data["value"]
-    if not typed:
-        return data
-    return decoder.typed(data, (kind for count, kind in json.loads(runs) for _ in range(count)))
 
 
 def dumps_error(error: BaseException, classes: Mapping[str, type]) -> str:
@@ -213,6 +184,15 @@ def _untyped(data: Any, types: list[Any]) -> Any:
     if type(data) is list:
         return [_untyped(item, types) for item in data]
     return {key: _untyped(item, types) for key, item in data.items()} if type(data) is dict else data
+
+
+def _runs(types: list[Any]) -> Iterator[tuple[int, Any]]:
+    """Counts equal neighbours. Long entries are repeated instead, because the decoder limits how far a text expands."""
+    for kind, run in itertools.groupby(types):
+        if kind and kind[0] == "subtype" and len(kind[4] or "") > MAX_REPEATED:
+            yield from ((1, entry) for entry in run)
+        else:
+            yield len(list(run)), kind
 
 
 class _Encoder:
@@ -349,134 +329,3 @@ class _Encoder:
                     raise TypeError(f"{kind.__name__}.{name}: {error}") from None
                 dropped.append(name)
         return self.exactly(data, "without", dropped) if dropped else data
-
-
-class _Decoder:
-    def __init__(self, classes: Mapping[str, type], losses: list[str]) -> None:
-        self.classes, self.losses = classes, losses
-
-    def typed(self, data: Any, types: Iterator[Any]) -> Any:
-        kind = next(types)
-        if type(data) is list:
-            data = [self.typed(item, types) for item in data]
-        elif type(data) is dict:
-            data = self.tagged({key: self.typed(item, types) for key, item in data.items()})
-        if kind is None:
-            return data
-        restore: dict[str, Any] = {
-            "numpy": self.number,
-            "subtype": self.subtype,
-            "time": self.time,
-            "without": self.without,
-        }
-        return restore[kind[0]](data, *kind[1:])
-
-    def number(self, value: Any, dtype: str) -> Any:
-        if not re.fullmatch(r"bool|(u?int|float|complex)\d+|[SU]", dtype) or (dtype == "S") != (type(value) is bytes):
-            raise ValueError("not a type of numpy's scalars")
-        try:
-            return import_module("numpy").dtype(dtype).type(value)
-        except ImportError:  # only the task has numpy
-            return value
-
-    def time(self, value: Any, fold: int, name: str | None, zone: str) -> Any:
-        if zone not in ("builtins.NoneType", "datetime.timezone"):
-            self.losses.append("a time zone came back as a fixed offset; convert the time with astimezone()")
-        if name is not None and name != value.tzname():
-            value = value.replace(tzinfo=import_module("datetime").timezone(value.utcoffset(), name))
-        return value.replace(fold=fold)
-
-    def without(self, value: Any, names: list[str]) -> Any:
-        for name in names:
-            self.losses.append(f"{type(value).__name__}.{name} cannot travel back, and is missing from the result")
-        return value
-
-    def subtype(
-        self, content: Any, name: str, base_name: str, factory: str | None, own: Any, dropped: list[str]
-    ) -> Any:
-        base: Any = FACTORIES[base_name]
-        if type(content) is not (dict if issubclass(base, dict) else bytes if base is bytearray else base):
-            raise ValueError("the content does not fit its type")
-        known = {**{class_name(cls): cls for cls in FACTORIES.values()}, **self.classes}
-        if name not in known:
-            return self.unknown(name, content)
-        value = base.__new__(known[name], content)
-        if issubclass(base, dict):
-            for key, item in cast(Any, content).items():
-                base.__setitem__(value, key, item)
-        elif base in (list, set, bytearray):
-            base.__init__(value, content)
-        if factory in known:
-            value.default_factory = known[factory]
-        elif factory:
-            dropped = [*dropped, "default_factory"]
-        if own is None:  # a dictionary whose items are its attributes
-            object.__setattr__(value, "__dict__", value)
-        return self.without(_fill(value, loads(own, self.classes, self.losses) if own else {}), dropped)
-
-    def unknown(self, name: str, substitute: Any) -> Any:
-        if name != class_name(type(substitute)):
-            self.losses.append(
-                f"a result of the class {name:.80} came back as {type(substitute).__name__}; only classes of your "
-                "own that this process sent with the function are restored"
-            )
-        return substitute
-
-    def tagged(self, item: dict[str, Any]) -> Any:
-        tag = next(iter(item), "")
-        if not tag.startswith("$"):
-            return item
-        data = item.pop(tag)
-        if tag in CONTAINERS:
-            return CONTAINERS[tag](data)
-        if tag in TIMES:
-            return getattr(import_module("datetime"), tag[1:]).fromisoformat(data)
-        if tag == "$class":
-            return self.instance(data, item)
-        if tag == "$enum":
-            cls = self.classes.get(data[0]) or loaded_class(data[0])
-            return cls(data[1]) if cls and issubclass(cls, Enum) else self.unknown(*data)
-        return DECODERS[tag](data)
-
-    def instance(self, name: str, attributes: dict[str, Any]) -> Any:
-        cls: Any = self.classes.get(name) or loaded_class(name)
-        names = getattr(cls, "_fields", None) if cls and issubclass(cls, tuple) else None
-        if names is not None and (name in self.classes or names == tuple(attributes)):
-            return _fill(tuple.__new__(cls, [attributes.pop(field) for field in names]), attributes)
-        if name not in self.classes:
-            return self.unknown(name, SimpleNamespace(**attributes))
-        base: Any = SimpleNamespace if issubclass(cls, SimpleNamespace) else object
-        return _fill(base.__new__(cls), attributes)
-
-
-def _fill(instance: Any, attributes: dict[str, Any]) -> Any:
-    """Sets attributes without running the class's setters a second time, also where it is frozen."""
-    for name, value in attributes.items():
-        member = next((vars(cls)[name] for cls in type(instance).__mro__ if name in vars(cls)), None)
-        if isinstance(member, MemberDescriptorType):
-            member.__set__(instance, value)
-        else:
-            vars(instance)[name] = value
-    return instance
-
-
-def _masked(parts: list[Any] | None) -> Any:
-    ma = import_module("numpy.ma")
-    return ma.MaskedArray(parts[0], parts[1], fill_value=parts[2], hard_mask=parts[3]) if parts else ma.masked
-
-
-DECODERS: dict[str, Any] = {
-    "$array": array_from,
-    "$bytes": binascii.a2b_base64,
-    "$complex": lambda parts: complex(*parts),
-    "$counter": Counter,
-    "$decimal": lambda text: import_module("decimal").Decimal(text),
-    "$deque": lambda parts: deque(*parts),
-    "$dict": dict,
-    "$fraction": lambda parts: import_module("fractions").Fraction(parts[0], int(parts[1])),
-    "$int": lambda digits: int(digits, 16),
-    "$masked": _masked,
-    "$objects": lambda parts: object_array(parts[0], parts[1]),
-    "$scalar": lambda array: array[()],
-    "$timedelta": lambda parts: import_module("datetime").timedelta(*parts),
-}

@@ -25,7 +25,7 @@ def command():
     pipes = {"stdin": subprocess.PIPE, "stdout": subprocess.PIPE, "text": True}
     with subprocess.Popen(argv, env={"OPENBLAS_NUM_THREADS": "1"}, **pipes) as worker:
 
-        def run(_job, _run, file, *_flags):
+        def run(_job, _run, file, *_flags, **_options):
             folder, keys = Path(file).parent, json.loads(Path(file).read_text())
             if "grid" in keys["split"]:
                 grid = keys["split"]["grid"]
@@ -50,6 +50,7 @@ def serve():
         folder, args = json.loads(line)
         sys.path.insert(0, folder + "/own-modules")
         task = import_module("sheaf._task")
+        import_module("sheaf._decoder")
         import_module("sheaf._steps")  # while the first job's directory exists
         if os.fork() == 0:
             signal.alarm(PATIENCE)

@@ -27,7 +27,7 @@ from numpy import sqrt
 from numpy.linalg import norm
 
 import sheaf
-from sheaf import _values
+from sheaf import _decoder, _values
 
 T = TypeVar("T")
 WEIGHTS = np.arange(6.0).reshape(2, 3)
@@ -210,7 +210,7 @@ def test_what_cannot_travel_is_named(function, x, told):
 
 
 def test_a_result_makes_no_object_of_its_choice():
-    assert type(_values.loads('{"$class": "pathlib.Path", "a": 1}', {})).__name__ == "SimpleNamespace"
+    assert type(_decoder.loads('{"$class": "pathlib.Path", "a": 1}', {})).__name__ == "SimpleNamespace"
 
 
 @pytest.mark.parametrize("printed", ["", "[" * 99_999, '{"$other": 1}', '{"$array": {"$bytes": "gAROLg=="}}'], ids=len)
