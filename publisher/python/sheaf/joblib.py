@@ -96,17 +96,21 @@ class SheafBackend(joblib.parallel.ParallelBackendBase):  # type: ignore[misc]
     def start_call(self) -> None:
         self._cluster = self._cluster or (connect() if os.environ.get("SHEAF_SERVER") else local())
         self._loop = _Loop(self._cluster)
+        self.parallel.dispatch_one_batch = self._dispatch
+
+    def _dispatch(self, calls: Iterator[Any]) -> bool:
+        """Starts the first job as soon as joblib has submitted its calls, for which backends have no hook."""
+        if type(self.parallel).dispatch_one_batch(self.parallel, calls):
+            return True
+        del self.parallel.dispatch_one_batch
+        self._loop.start_job()
+        return False
 
     def submit(self, batch: Any, callback: Callback) -> None:
         [call] = batch.items
         self._loop.waiting.append((Step(*call), callback))
 
     apply_async = submit  # its name before joblib 1.5
-
-    @contextlib.contextmanager
-    def retrieval_context(self) -> Iterator[None]:
-        self._loop.start_job()
-        yield
 
     def retrieve_result_callback(self, outcome: Any) -> Any:
         if isinstance(outcome, Exception):

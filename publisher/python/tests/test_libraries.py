@@ -177,3 +177,27 @@ def test_emcee_in_the_sandbox():
         return [part.tolist() for part in (sampler.get_chain(), sampler.get_log_prob(), sampler.get_blobs())]
 
     assert sample(sheaf.local()) == sample(None)
+
+
+def test_a_joblib_generator_takes_its_arguments_at_the_call(native_cluster):
+    items = [1]
+    results = Parallel(backend="sheaf", cluster=native_cluster, return_as="generator")([delayed(sum)(items)])
+    items.append(2)
+    assert list(results) == [1]
+
+
+def test_an_exception_of_length_zero_is_raised(native_cluster):
+    class Problems(Exception):
+        def __len__(self):
+            return 0
+
+    def f(n):
+        raise Problems
+
+    for result in (
+        native_cluster.map(f, n=0).results,
+        native_cluster.submit(f, 0).result,
+        lambda: Parallel(backend="sheaf", cluster=native_cluster)([delayed(f)(0)]),
+    ):
+        with pytest.raises(Problems):
+            result()
