@@ -2,14 +2,19 @@
 
 from __future__ import annotations
 
+import ast
+import contextlib
+import functools
 import linecache
 import random
 import re
 import sys
+import traceback
 from collections.abc import Iterable
 from types import BuiltinFunctionType, MethodType
 from typing import Any
 
+CONSTRUCTOR = r"\b(?:default_rng|SeedSequence|PCG64|PCG64DXSM|MT19937|Philox|SFC64)\("
 REMEDY = "create the generator inside the function, seeded from a parameter"
 
 
@@ -29,11 +34,13 @@ def unseeded(generator: Any, name: str, files: Iterable[str]) -> bool:
     """Reports whether a generator was evidently created without a seed. Only numpy's new generators remember that."""
     if type(generator).__module__.partition(".")[0] not in ("random", "numpy"):
         return False
-    text = _text(files)
+    text, variable = "\n".join(_texts(files)), re.escape(name.rpartition(".")[2])
     entropy = getattr(getattr(generator, "_seed_seq", None), "entropy", None)
-    if isinstance(entropy, int):  # numpy draws 128 bits
-        return 96 < entropy.bit_length() <= 128 and str(entropy) not in text and f"{entropy:x}" not in text.lower()
-    variable = re.escape(name.rpartition(".")[2])
+    if isinstance(entropy, int):  # numpy draws 128 bits, but a hash may have as many
+        drawn = 96 < entropy.bit_length() <= 128 and str(entropy) not in text and f"{entropy:x}" not in text.lower()
+        made = rf"\b{variable} *(?::.*)?=.*{CONSTRUCTOR}.*"
+        lines = re.findall("^" + made, text, re.MULTILINE) or re.findall(made, text) or [text]
+        return drawn and any(re.search(rf"{CONSTRUCTOR}\s*((\w+=)?None)?\)", line) for line in lines)
     changes = re.findall(rf"\b{variable}(?: = |\.seed|\.set_?state)(.*)", text)
     return bool(changes) and all(re.match(r"[\w.]*Random(State)?\(\)", change) for change in changes)
 
@@ -49,12 +56,42 @@ def global_generator(value: Any) -> str | None:
 
 def seeded_globally(module: str, files: Iterable[str]) -> bool:
     if module == "random":
-        return bool(re.search(r"(^|;)[ \t]*(random\.)?seed\((?!\)|None)", _text(files), re.MULTILINE))
+        return _reaches_seed(_texts(files))
     return getattr(sys.modules[module].mtrand._rand._bit_generator, "_seed_seq", True) is None
 
 
-def _text(files: Iterable[str]) -> str:
-    """Returns the source of the files, and of the main script or notebook."""
+def _reaches_seed(texts: list[str]) -> bool:
+    """Reports whether top-level code or a running function leads to a call of random.seed."""
+    calls = [call for text in texts for call in _calls(text)] if any("seed(" in text for text in texts) else []
+    reached: set[str] = set()
+    frames = [frame for frame, _ in traceback.walk_stack(sys._getframe())]
+    found = {"<module>", *(f.f_code.co_name for f in frames if f.f_globals.get("__package__") != __package__)}
+    while found:
+        reached |= found
+        found = {called for caller, called in calls if caller in found} - reached
+    return "random.seed" in reached
+
+
+@functools.lru_cache(maxsize=1024)
+def _calls(text: str) -> set[tuple[str, str]]:
+    """Returns the names of the caller and the callee for each call in a source text."""
+    found = set()
+    with contextlib.suppress(SyntaxError, ValueError):
+        queue: list[tuple[ast.AST, str]] = [(ast.parse(text), "<module>")]
+        for node, caller in queue:
+            if isinstance(node, ast.Call):
+                called = getattr(node.func, "attr", getattr(node.func, "id", ""))
+                seeds = called == "seed" and re.match(r"(random\.)?seed\((?!\)|None)", ast.unparse(node))
+                found.add((caller, "random.seed" if seeds else called))
+            elif isinstance(node, ast.ClassDef):
+                found |= {(node.name, "__init__"), (node.name, "__post_init__")}
+            inner = node.name if isinstance(node, (ast.FunctionDef, ast.AsyncFunctionDef)) else caller
+            queue += [(child, inner) for child in ast.iter_child_nodes(node)]
+    return found
+
+
+def _texts(files: Iterable[str]) -> list[str]:
+    """Returns the source of the files, and of the main script or the notebook's cells."""
     main = sys.modules["__main__"]
     cells = getattr(main, "_ih", [])  # IPython's history
-    return "\n".join([*cells, *("".join(linecache.getlines(f)) for f in {*files, getattr(main, "__file__", "")})])
+    return [*cells, *("".join(linecache.getlines(f)) for f in {*files, getattr(main, "__file__", "")})]

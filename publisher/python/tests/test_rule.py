@@ -202,3 +202,27 @@ def test_submit_in_a_loop_sees_each_change(native_cluster, project):
         futures.append(native_cluster.submit(model.f, 3))
         want.append(model.f(3))
     assert [future.result() for future in futures] == want
+
+
+def test_a_generator_seeded_from_a_hash_is_copied(native_cluster, project):
+    text = """
+        import hashlib, numpy as np
+        rng = np.random.default_rng(int(hashlib.md5(b'run1').hexdigest(), 16))
+        def unrelated(): rng = np.random.default_rng()
+        def f(n): return rng.random()"""
+    f = project.load("script", text).f
+    with pytest.warns(sheaf.TravelWarning, match="copies"):
+        assert native_cluster.map(f, n=0).results() == [f(0)]
+
+
+def test_only_a_seed_that_is_reached_is_reported(project):
+    text = """
+        import random, sheaf
+        def setup():
+            random.seed(1)
+        def f(): return random.random()
+        def seeded(): setup(), sheaf.what_travels(f)"""
+    script = project.load("script", text)
+    sheaf.what_travels(script.f)
+    with pytest.warns(sheaf.TravelWarning, match="outside the function"):
+        script.seeded()
