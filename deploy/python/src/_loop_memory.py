@@ -4,50 +4,15 @@ The contents of objects are exchanged in place whenever the worker starts or sto
 this preserves their identity and all references between them.
 """
 
-import random
+import operator
 import sys
 from collections.abc import Iterable, Iterator
 from contextlib import contextmanager
-from types import SimpleNamespace
 from typing import Any
 
-from _loop_copy import checksum, copy
-from _loop_places import Place, of_code, of_data
-
-
-def _numpy_state() -> Any:
-    """Returns numpy's global bit generator and its cached normal variate, or None if numpy.random is not loaded."""
-    if "numpy.random" not in sys.modules:
-        return None
-    with _without_bits() as generator:
-        cached = generator.get_state(legacy=False)
-    return generator._bit_generator, cached
-
-
-@contextmanager
-def _without_bits() -> Iterator[Any]:
-    """Yields numpy's global generator with its bits hidden, because copying them costs a million instructions."""
-    generator = sys.modules["numpy.random"].mtrand._rand
-    bits = generator._bit_generator
-    generator._bit_generator = SimpleNamespace(state={"bit_generator": "MT19937", "state": None})
-    yield generator
-    generator._bit_generator = bits
-
-
-def _exchange_random_states(of_python: Any, of_numpy: Any) -> tuple[Any, Any]:
-    """Sets the global generators, reseeding those without a state, and returns their previous states."""
-    previous = random.getstate(), _numpy_state()
-    if of_python:
-        random.setstate(of_python)
-    else:
-        random.seed()
-    generators = sys.modules.get("numpy.random")
-    if generators:
-        generators.set_bit_generator(of_numpy[0] if of_numpy else generators.MT19937())
-    if of_numpy:
-        with _without_bits() as generator:
-            generator.set_state(of_numpy[1])
-    return previous
+from _loop_copy import checksum
+from _loop_places import MAX_WEIGHT, Place, of_code, of_data
+from _loop_random import exchange_states, worker_states
 
 
 class Memory:
@@ -55,7 +20,7 @@ class Memory:
 
     def __init__(self, method: str) -> None:
         self.method = method
-        self.random = None, copy(_numpy_state()) if method == "fork" else None
+        self.random = worker_states(forked=method == "fork")
         script = vars(sys.modules["__main__"]) if method == "fork" else {}
         self.at_fork = {(id(script), name): value for name, value in script.items()}
         self.places: dict[tuple[int, str], Place] = {}
@@ -63,6 +28,7 @@ class Memory:
         self.sent_again: set[tuple[int, str]] = set()  # loky sends the script's variables again with each call
         self.code: dict[int, Any] = {}
         self.large: dict[tuple[int, str], Any] = {}  # by ID and name
+        self.containers: dict[tuple[int, str], tuple[str, list[Any]]] = {}  # their names and original items
         self.runs = 0
 
     def include(self, values: Iterable[Any]) -> None:
@@ -73,7 +39,9 @@ class Memory:
             if places is None:
                 self.large[id(value), name] = value
             for place in places or ():
-                self._add(module, place)
+                added = self._add(module, place) and place.key not in self.sent_again
+                if added and not place.key[1] and type(self.saved[place.key]) is list:
+                    self.containers[place.key] = name, self.saved[place.key]
             for code in found:
                 if id(code) not in self.code:
                     self.code[id(code)] = code
@@ -96,11 +64,23 @@ class Memory:
             del contents[key]
         for key, value in contents.items():
             self.places[key].write(value)
-        self.random = _exchange_random_states(*self.random)
+        self.random = exchange_states(*self.random)
+
+    def _share_grown(self) -> None:
+        """Stops exchanging the containers that the worker has made large, unless the parent has changed them too."""
+        for key, (name, original) in list(self.containers.items()):
+            if len(self.saved[key]) > len(original) + MAX_WEIGHT:
+                del self.containers[key]
+                present = self.places[key].read()
+                if len(present) == len(original) and all(map(operator.is_, present, original)):
+                    self.places.pop(key).write(self.saved.pop(key))
+                    _warn_of_sharing(name)
 
     @contextmanager
     def entered(self) -> Iterator[None]:
         self.runs += 1
+        if self.runs.bit_count() == 1:
+            self._share_grown()
         self._exchange(self.sent_again)
         # Checksums are slow, so large values are checked only in runs 1, 2, 4, 8 and so on.
         before = {key: checksum(value) for key, value in self.large.items() if self.runs.bit_count() == 1}
@@ -111,8 +91,12 @@ class Memory:
             self._exchange(())
             for number, name in changed:
                 del self.large[number, name]
-                print(
-                    f"Warning: a worker changed {name}, which is too large to keep separate, so the rest of the task "
-                    "sees the change. If that matters, have the worker change a copy.",
-                    file=sys.stderr,
-                )
+                _warn_of_sharing(name)
+
+
+def _warn_of_sharing(name: str) -> None:
+    print(
+        f"Warning: a worker changed {name}, which is too large to keep separate, so the rest of the task "
+        "sees the change. If that matters, have the worker change a copy.",
+        file=sys.stderr,
+    )

@@ -1,6 +1,9 @@
 """Functions that use pools run in the sandbox."""
 
+import contextlib
+import io
 import multiprocessing
+import os
 from concurrent.futures import ProcessPoolExecutor
 from multiprocessing import Pool, cpu_count
 
@@ -36,3 +39,35 @@ def test_batches_of_a_script_draw_different_numbers(tmp_path):
     )
     batches = [sheaf.local(seed=0, progress=False).map(script, i=i).results() for i in ([1, 2], [3, 4])]
     assert len({number for batch in batches for row in batch for number in row.values()}) == 16
+
+
+def draw():
+    import numpy
+
+    return numpy.random.rand()
+
+
+def test_numbers_do_not_depend_on_who_imports_numpy():
+    def f(method):
+        with multiprocessing.get_context(method).Pool() as pool, Pool() as other:
+            return pool.apply(draw), draw(), other.apply(draw), os.urandom(4)
+
+    alone, packed = (sheaf.local(seed=1).map(f, method=["fork", "spawn", "fork"], chunksize=n) for n in (1, 3))
+    assert alone.results() == packed.results()
+
+
+def test_a_growing_cache_is_shared_unless_the_parent_changed_it():
+    memo, own = {}, []
+
+    def fill(n):
+        memo.update(dict.fromkeys(range(4000 * n)))
+        own.extend(range(4000))
+
+    def f():
+        with Pool() as pool, contextlib.redirect_stderr(io.StringIO()) as told:
+            for n in range(5):
+                pool.apply(fill, [n])
+                own.append(n)
+        return len(memo), own, "a worker changed memo" in told.getvalue()
+
+    assert sheaf.local().submit(f).result() == (16_000, [0, 1, 2, 3, 4], True)

@@ -1,0 +1,91 @@
+"""Gives a worker its own global random generators.
+
+An earlier call of the same task may have left numpy.random loaded, which must not change anyone's numbers. Until it is
+loaded, a placeholder stands for its state: a seed, or None for the state that the import will produce.
+"""
+
+import os
+import random
+import sys
+from collections.abc import Iterator
+from contextlib import contextmanager
+from functools import cache
+from types import SimpleNamespace
+from typing import Any
+
+_numpy = SimpleNamespace(placeholder=None, initial=None)
+
+
+@contextmanager
+def _without_bits() -> Iterator[Any]:
+    """Yields numpy's global generator with its bits hidden, because copying them costs a million instructions."""
+    generator = sys.modules["numpy.random"].mtrand._rand
+    bits = generator._bit_generator
+    generator._bit_generator = SimpleNamespace(state={"bit_generator": "MT19937", "state": None})
+    yield generator
+    generator._bit_generator = bits
+
+
+def _numpy_state() -> Any:
+    """Returns numpy's global bit generator and its cached normal variate, or their placeholder."""
+    if "numpy.random" not in sys.modules:
+        return _numpy.placeholder
+    with _without_bits() as generator:
+        cached = generator.get_state(legacy=False)
+    return generator._bit_generator, cached
+
+
+def _set_numpy_state(state: Any) -> None:
+    generators = sys.modules.get("numpy.random")
+    if not generators:
+        _numpy.placeholder = state
+    elif isinstance(state, int):
+        generators.set_bit_generator(generators.MT19937(state))
+    else:
+        bits, cached = state or _copy(_numpy.initial)
+        generators.set_bit_generator(bits)
+        with _without_bits() as generator:
+            generator.set_state(cached)
+
+
+def _copy(state: Any) -> Any:
+    bits = type(state[0])(0)  # without a seed, it would use up some of the task's random bytes
+    bits.state = state[0].state
+    return bits, state[1]
+
+
+@cache
+def _watch_import() -> None:
+    bootstrap: Any = sys.modules["_frozen_importlib"]
+    find_and_load = bootstrap._find_and_load
+
+    def load(name: str, importer: Any) -> Any:
+        first = name == "numpy.random" and name not in sys.modules
+        module = find_and_load(name, importer)
+        if first:
+            _numpy.initial = _numpy_state()
+            _set_numpy_state(_numpy.placeholder)
+        return module
+
+    bootstrap._find_and_load = load
+
+
+def worker_states(forked: bool) -> tuple[Any, Any]:
+    """Returns the states with which a new worker starts."""
+    seed = int.from_bytes(os.urandom(16), "big")
+    if "numpy.random" in sys.modules:
+        return None, _copy(_numpy_state()) if forked else seed
+    _watch_import()
+    is_call = "sheaf._ambient" in sys.modules  # in a script, each process would seed numpy as it imports it
+    return None, _numpy.placeholder if forked and is_call else seed
+
+
+def exchange_states(of_python: Any, of_numpy: Any) -> tuple[Any, Any]:
+    """Sets the global generators, reseeding Python's if it has no state, and returns their previous states."""
+    previous = random.getstate(), _numpy_state()
+    if of_python:
+        random.setstate(of_python)
+    else:
+        random.seed()
+    _set_numpy_state(of_numpy)
+    return previous
