@@ -46,14 +46,25 @@ def reduce(obj: Any, own: Collection[type]) -> tuple[Any, ...] | None:
         return make, args, (state, _attributes(obj, own)), None, None, _rebuild.fill_subtype
     elif base is not object:
         return None
+    attributes, early = _attributes(obj, own), []
+    if kind.__hash__ not in (None, base.__hash__):  # in a cycle, a set may need the hash before the object is filled
+        dictionary, slots = ({k: v for k, v in (part or {}).items() if _is_atomic(v)} for part in attributes)
+        early = [dictionary or None, slots]
     return (
         _rebuild.instance,
-        (kind, base, args),
-        (base, content, _attributes(obj, own)),
+        (kind, base, args, *early),
+        (base, content, attributes),
         None,
         None,
         _rebuild.fill_instance,
     )
+
+
+def _is_atomic(value: Any) -> bool:
+    """Reports whether a value cannot lead back to the object that holds it."""
+    if type(value) in (tuple, frozenset):
+        return all(map(_is_atomic, value))
+    return type(_values.plain(value)) in (int, float, complex, bool, str, bytes, type(None))
 
 
 def _attributes(obj: Any, own: Collection[type]) -> tuple[Any, dict[str, Any]]:

@@ -14,6 +14,7 @@ from ._modules import Modules
 from ._review import Review, describe
 from ._travel import NeedsFiles, Pickler
 from ._unchanged import Witness
+from ._views import Views
 
 
 def what_travels(function: Callable[..., Any], /, *args: Any, **kwargs: Any) -> dict[str, str]:
@@ -54,7 +55,7 @@ class Luggage:
         self._function_memo, self._last = {}, None
         pickler = self._pack(name_of(function), function, is_function=True)
         self._report(pickler.review, uses=2)  # even a single call fails to advance the generator here
-        self._function_at, self._function_memo = self._store(pickler), pickler.memo.copy()
+        self._function_at, self._function_memo = self._store(pickler), pickler.objects()
         self._last = witness, f"<{name_of(function)} at {self._function_at}>"
         return self._last[1]
 
@@ -93,11 +94,13 @@ class Luggage:
 
     def _pack(self, name: str, value: Any, is_function: bool = False) -> Pickler:
         notes: list[str] = []
-        while True:  # each repetition has one package fewer to fail on
-            pickler = Pickler(self, Review(self._environment), is_function)
+        views = Views()
+        while True:  # each repetition has one package fewer to fail on, or is the one that links views
+            pickler = Pickler(self, Review(self._environment), views, is_function)
             try:
                 pickler.pack(name, value)
             except NeedsFiles as failure:
+                views = Views()
                 before = set(self.modules.reimported)
                 self.modules.need(failure.package)
                 packages = ", ".join(sorted(self.modules.reimported - before))
@@ -106,8 +109,9 @@ class Luggage:
                     "and do not see the values or code loaded here"
                 )
             else:
-                pickler.review.notes += notes
-                return pickler
+                if not views.link():
+                    pickler.review.notes += notes + (views.notes if is_function else [])
+                    return pickler
 
     def _store(self, pickler: Pickler) -> int:
         data = pickler.out.getvalue()

@@ -50,6 +50,8 @@ def reads_of(code: CodeType) -> Reads:
     for part in nested(code):
         reads.names.update(part.co_names)
         reads.strings.update(constant for constant in part.co_consts if isinstance(constant, str))
+        if any(type(keywords) is tuple and "allow_pickle" in keywords for keywords in part.co_consts):
+            reads.names.add("pickle")
         steps = instructions(part)
         for at, step in enumerate(steps):
             if step.opname in GLOBAL_READS:

@@ -169,8 +169,20 @@ def array(make: Any, args: tuple[Any, ...], axes: list[int], writeable: bool) ->
     return made
 
 
-def instance(cls: type, base: Any, args: tuple[Any, ...]) -> Any:
-    return base.__new__(cls, *args)
+def view(host: Any, shape: tuple[int, ...], dtype: Any, offset: int, strides: tuple[int, ...]) -> Any:
+    return type(host)(shape, dtype, host.ravel("K"), offset, strides)
+
+
+def ordered_set(kind: Any, items: tuple[Any, ...], singly: int, at_once: int) -> Any:
+    """Adds the first items in two ways, which decides the table's size: a set makes room for a dictionary in advance."""
+    return kind().union(items[:singly], dict.fromkeys(items[:at_once]), items)
+
+
+def instance(cls: type, base: Any, args: tuple[Any, ...], *early: Any) -> Any:
+    made = base.__new__(cls, *args)
+    if early:
+        _set_attributes(made, *early)
+    return made
 
 
 def fill_instance(obj: Any, state: tuple[Any, Any, Any]) -> None:

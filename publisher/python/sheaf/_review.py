@@ -38,9 +38,8 @@ class Review:
             self._secret(f"{variable} in the source of {name}")
 
     def uses(self, module: str) -> None:
-        """Counts numpy as mentioned, under whatever name the code reaches it."""
-        if str(module).partition(".")[0] == "numpy":
-            self.names.add("numpy")
+        """Counts numpy and pickle as mentioned, under whatever name the code reaches them."""
+        self.names |= {str(module).partition(".")[0]} & {"numpy", "pickle"}
 
     def code(self, name: str, reads: Reads) -> None:
         self.names |= reads.names

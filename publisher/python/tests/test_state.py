@@ -1,5 +1,6 @@
 """State that pickle and its relatives are known to lose reaches the task."""
 
+import random
 import warnings
 
 import mpmath
@@ -106,6 +107,17 @@ Coin.DIME + 0, Coin(4), getattr(Coin, 'unit', None), Bits(3)""",
     "built-in types": """
 from types import FunctionType
 isinstance(f, FunctionType)""",
+    "views": """
+X, Y = np.arange(6.0).reshape(2, 3), np.zeros((2, 3), order='F')
+A = X[0, :2], X.T, X[::-1, 1], Y[1], np.broadcast_to(X[0], (9, 3))
+A[0].fill(7), Y.fill(1), A, X, [a.flags.writeable for a in A]""",
+    "cycles through sets": """
+class Node:
+    def __init__(self, i): self.near, self.i = set(), i
+    def __hash__(self): return hash(self.i)
+A, B = Node(1), Node((2, 'b'))
+A.near.add(B), B.near.add(A)
+A in B.near, B in A.near""",
     "arrays": """
 X = np.ones(2, '>i4'), np.array([[1, 2], [3, None]]).T, np.arange(8).reshape(2, 2, 2).transpose(1, 0, 2)
 X[0].flags.writeable = False
@@ -161,6 +173,8 @@ def test_floating_point_errors_are_not_raised():
     [
         ("import numpy as np\nf = lambda: np.seterr(all='raise')", "floating-point"),
         ("import numpy as np\nf = lambda x: x is np.nan", "isnan"),
+        ("import numpy as np\nx = np.ones(3)\na, b = x[1:], x[:2]\nf = lambda: a + b", "a and b share memory"),
+        ("s = set(range(99))\nfor n in {*s} - {7, 8}: s.remove(n)\nf = lambda: [*s]", "s has a different order"),
         ("import sys\nf = lambda: sys.argv[1]", "sys.argv"),
         ("import argparse\nf = lambda: argparse.ArgumentParser().parse_known_args()", "sys.argv"),
         ("def f():\n    try: import pandas\n    except ImportError: pass", "import pandas works here"),
@@ -170,3 +184,40 @@ def test_floating_point_errors_are_not_raised():
 def test_warnings(project, text, told):
     with pytest.warns(sheaf.TravelWarning, match=told):
         sheaf.what_travels(project.load("script", text).f)
+
+
+@pytest.mark.parametrize("load", ["pk.loads(SAVED)", "read(SAVED)", "np.load(io.BytesIO(SAVED), allow_pickle=True)"])
+def test_pickles_find_their_classes(native_cluster, project, load):
+    project.write("model", "class P: x = 1")
+    text = f"""
+        import io, model, pickle as pk, numpy as np
+        class Q: x = 2
+        SAVED, read = pk.dumps([model.P(), Q()]), pk.loads
+        def f(n): return [item.x for item in {load}]"""
+    assert native_cluster.map(project.load("script", text).f, n=0).results() == [[1, 2]]
+
+
+def test_sets_and_views_in_the_sandbox():
+    rng, state = random.Random(0), np.zeros(4)
+    sets, position = [{i * 7919 % 1000 for i in range(19)} | {5000, 64, 128}], state[:2]
+    for size in (3, 5, 12, 19, 40, 77, 400):
+        sets += [
+            {rng.randrange(9999) / 7 for _ in range(size)},
+            frozenset((rng.randrange(99), -n) for n in range(size)),
+        ]
+
+    def f(x):
+        position[:] += 1
+        return [list(each) for each in sets], x is sets[0], state.tolist()
+
+    assert sheaf.local().map(f, x=[sets[0]] * 3, chunksize=3).results() == [f(sets[0])] * 3
+
+
+@pytest.mark.parametrize("size", [5, 19, 77, 400, 600])
+def test_a_set_of_colliding_hashes_keeps_its_order_or_warns(native_cluster, size):
+    rng = random.Random(size)
+    items = {rng.random() for _ in range(size)}  # the lowest eight bits of their hashes are 0
+    try:
+        assert native_cluster.map(lambda n: list(items), n=0).results() == [list(items)]
+    except sheaf.TravelWarning as warning:
+        assert "different order" in str(warning)
