@@ -52,6 +52,7 @@ func (s *Site) resultsOf(r *http.Request, id task.JobID, jobs []sweepJob) web.Re
 		err = s.tables.drawing.do(r.Context(), func() error {
 			out.Waiting, out.Failed, out.Notes = t.table.Count(table.Waiting), t.table.Count(table.Failed), t.table.Notes()
 			out.Notes = append(t.table.Warnings(), out.Notes...)
+			out.Calls = t.table.Packed()
 			addRows(&out, t.sheet)
 			addPlot(&out, t.sheet)
 			return nil

@@ -17,6 +17,7 @@ type Results struct {
 	Others  []task.JobID // of the same sweep
 	Running bool         // one of its jobs is
 	Rounds  bool         // its rows are the rounds of a chain, not tasks
+	Calls   bool         // its rows are the calls of packed tasks
 	Reduced *Reduced
 	Missing string // why there is no table
 

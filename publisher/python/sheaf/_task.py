@@ -179,7 +179,7 @@ class Call:
     def make(self) -> Generator[Any, None, int]:
         """Calls the function, prints the outcome and returns the exit code. At each yield, the task can be saved."""
         try:
-            if self._failure:
+            if self._failure is not None:
                 raise self._failure
             if self._ambient:  # with reuse there is no row, because a result must not depend on its position
                 texts = [text for name, text in sorted(self._texts.items()) if name != FUNCTION]

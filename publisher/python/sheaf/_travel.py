@@ -150,6 +150,11 @@ class Pickler(pickle.Pickler):
             return _rebuild.first, (obj.function(), None)
         if isinstance(obj, Call):
             return obj.function, obj.args
+        if type(obj).__name__ == "memmap" and getattr(obj, "mode", None) in ("r+", "w+"):
+            self.review.notes.append(
+                f"{self.path[-1].name} holds a writable memmap, but tasks get a copy, so their writes are lost; "
+                "return the values instead, or open it with mode='r'"
+            )
         self.review.uses(obj.__name__ if isinstance(obj, ModuleType) else type(obj).__module__)
         if isinstance(obj, ModuleType):
             return _borrowed.reduce(obj) or self.attributes.whole_module(obj)

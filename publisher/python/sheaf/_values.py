@@ -86,9 +86,14 @@ def is_literal(value: Any, depth: int) -> bool:
     return value is None or type(value) in (bool, float, str)
 
 
+def loaded_numpy() -> Any:
+    """Returns numpy if it is in use, or None. If another thread is still importing it, this waits."""
+    return __import__("numpy") if sys.modules.get("numpy") else None
+
+
 def plain(value: Any) -> Any:
     """A number or text of numpy's as Python's own; any other value as it is."""
-    numpy = sys.modules.get("numpy")
+    numpy = loaded_numpy()
     return value.item() if numpy and isinstance(value, numpy.generic) and value.dtype.kind in "biufcSU" else value
 
 
@@ -254,7 +259,7 @@ class _Encoder:
         return self.of_numpy(value) or self.of_library(value) or self.subtype(value) or self.instance(value)
 
     def of_numpy(self, value: Any) -> Any:
-        numpy = sys.modules.get("numpy")
+        numpy = loaded_numpy()
         if not numpy or not isinstance(value, (numpy.generic, numpy.ndarray)):
             return None
         if isinstance(value, numpy.generic):

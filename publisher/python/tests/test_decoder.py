@@ -6,6 +6,8 @@ import io
 import json
 import os
 import random
+import subprocess
+import sys
 import tracemalloc
 
 import numpy as np
@@ -129,3 +131,9 @@ def test_fuzz():
         finally:
             tracemalloc.stop()
         assert not {"__a__", INTERFACE} & set(getattr(result, "__dict__", ())), text
+
+
+def test_rows_wait_for_another_thread_to_import_numpy(tmp_path):
+    (tmp_path / "numpy.py").write_text("import __main__ as m; m.reader.start(); m.reader.join(0.2); generic = ()")
+    code = "import sheaf._values as v, threading; reader = threading.Thread(target=lambda: print(v.plain(7)))\nimport numpy"
+    assert subprocess.check_output([sys.executable, "-c", code], cwd=tmp_path, timeout=60) == b"7\n"

@@ -221,3 +221,8 @@ def test_a_set_of_colliding_hashes_keeps_its_order_or_warns(native_cluster, size
         assert native_cluster.map(lambda n: list(items), n=0).results() == [list(items)]
     except sheaf.TravelWarning as warning:
         assert "different order" in str(warning)
+
+
+def test_a_writable_memmap_is_reported(tmp_path):
+    with pytest.warns(sheaf.TravelWarning, match="writes are lost"):
+        sheaf.what_travels(len, np.memmap(tmp_path / "shared", mode="w+", shape=4))
