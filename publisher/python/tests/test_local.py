@@ -4,7 +4,6 @@ import codecs
 import concurrent.futures
 from pathlib import Path
 
-import numpy as np
 import pandas
 import pytest
 
@@ -25,7 +24,7 @@ def forever(n):
 
 
 def test_table(tmp_path):
-    table = sheaf.local().map(ratio, a=np.linspace(1, 2, 2), b=range(3))
+    table = sheaf.local().map(ratio, a=[1.0, 2.0], b=range(3))
     assert sorted(row.index for row in table) == list(range(6))
     with pytest.warns(RuntimeWarning, match="2 of 6 tasks failed"):
         frame = table.to_pandas()

@@ -217,6 +217,7 @@ def test_swept_numbers_keep_their_types():
     import numpy
 
     assert cluster.map(lambda x: round(x * 2.675, 2), x=numpy.ones(1)).results() == [2.68]
+    assert cluster.map(lambda x: x / 0, x=numpy.ones(1))["value"] == [math.inf]
 
 
 def test_a_function_keeps_its_own_chunksize():
