@@ -2,6 +2,7 @@ package publisher
 
 import (
 	"cmp"
+	"context"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -10,7 +11,8 @@ import (
 	"strings"
 
 	"github.com/sheafgrid/sheaf/internal/image"
-	"github.com/sheafgrid/sheaf/internal/yamlfile"
+	"github.com/sheafgrid/sheaf/internal/pysource"
+	"github.com/sheafgrid/sheaf/publisher/argparse"
 	"github.com/sheafgrid/sheaf/publisher/params"
 	"github.com/sheafgrid/sheaf/task"
 )
@@ -31,6 +33,7 @@ type CommandLine struct {
 
 	Env   []string // NAME=value; like Flags, they can use a parameter in place of its position
 	Mkdir []string // JobFile.Mkdir
+	Out   string   // the value of --out, for a warning if the script has that option too
 }
 
 // commandLine stands in messages where a job file's path would.
@@ -38,7 +41,9 @@ const commandLine = "command line"
 
 // JobFile is the job file that says the same, in the absolute folder dir. Its messages name no lines.
 func (c CommandLine) JobFile(dir string) (*JobFile, error) {
-	c, notes := c.withSweptOptions(dir)
+	source, modules := (&JobFile{Dir: dir, Program: c.Program}).scriptSources(context.Background())
+	script, code := argparse.Read(source, modules, len(c.Packages) > 0), pysource.Code(source, modules)
+	c, notes := c.withSweptOptions(script)
 	grid, args, err := params.ParseGrid(slices.Concat(c.Args, c.Flags))
 	if err != nil {
 		return nil, err
@@ -60,14 +65,16 @@ func (c CommandLine) JobFile(dir string) (*JobFile, error) {
 			f.Args = append(f.Args, fmt.Sprintf("{%s}", column.Name))
 		}
 	}
-	if err := c.placeParameters(f); err != nil {
+	if err := c.placeParameters(f, script); err != nil {
 		return nil, err
 	}
+	c.checkTakenFlags(f, script, code)
+	c.checkHeader(f, script, code)
 	if f.Image != "" && len(args) > 0 {
 		f.Command, f.Args = f.Args, nil
 	}
 	for _, doubt := range append(notes, params.Doubts(slices.Concat(c.Args, c.Flags))...) {
-		f.doubts = append(f.doubts, yamlfile.Mistake{Text: doubt})
+		f.doubtf("%s", doubt)
 	}
 	clear(f.lines)
 	for i := range mistakes {

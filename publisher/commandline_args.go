@@ -1,30 +1,26 @@
 package publisher
 
 import (
-	"context"
 	"fmt"
-	"regexp"
 	"slices"
 	"strings"
 
-	"github.com/sheafgrid/sheaf/internal/yamlfile"
 	"github.com/sheafgrid/sheaf/publisher/argparse"
 	"github.com/sheafgrid/sheaf/publisher/params"
 )
-
-// flagLike matches an argument that starts with a dash and is not a negative number.
-var flagLike = regexp.MustCompile(`^-[^0-9.]`)
 
 // argument is a word of a program's command line.
 type argument struct {
 	text      string // with placeholders
 	parameter string // the parameter that this word defines, if it may be passed in another way
 	unused    bool   // a table's column that is passed only if it becomes an option
+	isFlag    bool   // at least one of its values is a flag
 }
 
+const switchAdvice = "%s takes no value, so the parameter %s cannot set it; run one job with -- %[1]s and one without, or declare it with type=int in place of its action and write %[2]s=0,1"
+
 // withSweptOptions turns a range or a list into a parameter if it is the value of an option that takes a single number.
-func (c CommandLine) withSweptOptions(dir string) (_ CommandLine, notes []string) {
-	script := (&JobFile{Dir: dir, Program: c.Program}).declaredArguments()
+func (c CommandLine) withSweptOptions(script argparse.Parser) (_ CommandLine, notes []string) {
 	var more []string
 	c.Args, notes = params.SweepOptions(c.Args, script.TakesNumber)
 	c.Flags, more = params.SweepOptions(c.Flags, script.TakesNumber)
@@ -33,33 +29,44 @@ func (c CommandLine) withSweptOptions(dir string) (_ CommandLine, notes []string
 
 // placeParameters decides how each parameter reaches the program. On entry, f.Args has one word for each of c.Args and
 // c.Flags, or else one for each column of the table.
-func (c CommandLine) placeParameters(f *JobFile) error {
-	script, flags := f.declaredArguments(), f.Args[len(f.Args)-len(c.Flags):]
+func (c CommandLine) placeParameters(f *JobFile, script argparse.Parser) error {
+	flags := f.Args[len(f.Args)-len(c.Flags):]
 	leading, rest := c.leadingArguments(f)
 	// A script that accepts the values by position keeps getting them that way.
-	asOptions := len(flags)+len(c.Env) > 0 || script.Rejects(len(f.Args)-len(rest)) || slices.ContainsFunc(leading, func(a argument) bool {
+	asOptions := len(flags) > 0 || script.Rejects(len(f.Args)-len(rest)) || slices.ContainsFunc(leading, func(a argument) bool {
 		option, _ := script.Option(a.parameter)
-		return a.parameter != "" && option.Required && !script.Sets(rest, option)
+		return a.parameter != "" && (usesParameter(c.Env, a.parameter) || option.Required && !script.Sets(rest, option))
 	})
-	var args []string
+	var args, positions, kept []string
 	for _, a := range leading {
 		option, flag := script.Option(a.parameter)
 		set, used := script.Sets(rest, option), usesParameter(flags, a.parameter) || usesParameter(c.Env, a.parameter)
-		switch {
+		switch takesValue := flag != "" && !set && !option.Switch; {
 		case a.parameter == "":
-		case flag != "" && !set && asOptions:
+		case option.Switch && !a.isFlag && (asOptions && !set && !used || len(flags) > 0 && script.Rejects(1) && flagOf(flags, a.text) == flag):
+			return fmt.Errorf(switchAdvice, flag, a.parameter)
+		case option.Switch && !a.isFlag && !set && !used:
+			f.doubtf(switchAdvice, flag, a.parameter)
+		case takesValue && asOptions:
 			a = argument{text: flag + "=" + a.text}
-		case flag != "" && !set:
-			f.doubts = append(f.doubts, yamlfile.Mistake{Text: fmt.Sprintf("%s has the option %s, but this command does not set it; to pass the parameter %s as that option, end the command with: -- %[2]s '%[4]s'", f.Program, flag, a.parameter, a.text)})
+		case takesValue:
+			f.doubtf("%s has the option %s, but this command does not set it; to pass the parameter %s as that option, end the command with: -- %[2]s '%[4]s'", f.Program, flag, a.parameter, a.text)
 		case set && len(flags) > 0 && !used:
 			return fmt.Errorf("%s is a parameter, but %s is also set after --; remove one of them, or write %[2]s '%s'", a.parameter, flag, a.text)
 		case used && (!script.HasPositional(a.parameter) || slices.Contains(flags, a.text)):
+			if !a.unused && !slices.Contains(flags, a.text) && flagOf(flags, a.text) == "" {
+				positions = append(positions, a.parameter)
+			}
 			continue
+		}
+		if !a.unused && a.parameter != "" {
+			positions, kept = append(positions, a.parameter), append(kept, a.parameter)
 		}
 		if !a.unused {
 			args = append(args, a.text)
 		}
 	}
+	f.checkPositions(script, positions, kept)
 	if f.Image != "" && len(flags) > 0 && len(leading) > 0 && leading[0].parameter != "" {
 		args, rest = rest, args // the image's command comes first
 	}
@@ -80,7 +87,8 @@ func (c CommandLine) leadingArguments(f *JobFile) (leading []argument, rest []st
 			}
 			grid = grid[1:]
 		}
-		if len(c.Flags) == 0 && slices.ContainsFunc(values, flagLike.MatchString) {
+		a.isFlag = slices.ContainsFunc(values, params.IsFlag)
+		if len(c.Flags) == 0 && a.isFlag {
 			break
 		}
 		leading = append(leading, a)
@@ -101,11 +109,12 @@ func usesParameter(args []string, name string) bool {
 	return slices.ContainsFunc(args, func(arg string) bool { return strings.Contains(strings.ReplaceAll(arg, "{{", " "), "{"+name+"}") })
 }
 
-// declaredArguments reads the program's argparse declarations. If the script is unreadable, Plan reports that later.
-func (f *JobFile) declaredArguments() (none argparse.Parser) {
-	script, modules := f.scriptSources(context.Background())
-	if script == nil {
-		return none
+// flagOf returns the flag among the arguments that has the given value, or "".
+func flagOf(args []string, value string) string {
+	for i, arg := range args {
+		if flag, joined := strings.CutSuffix(arg, "="+value); params.IsFlag(flag) && (joined || i+1 < len(args) && args[i+1] == value) {
+			return flag
+		}
 	}
-	return argparse.Read(script, modules, len(f.Packages) > 0)
+	return ""
 }

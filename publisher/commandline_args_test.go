@@ -42,6 +42,7 @@ func TestParametersReachTheProgram(t *testing.T) {
 		"num.py --max-days=1..3":            "--max-days {max_days}",
 		"num.py n=1 -- --max-days 1,2":      "--n={n} --max-days {max_days}",
 		"num.py --n=1..3 --sizes 1,2":       "--n=1..3 --sizes 1,2",
+		"known.py beta=1 --env A=b":         "{beta}",
 		// The scripts accept these as they are.
 		"plain.py a=1 x{a}":          "{a} x{a}",
 		"pos.py beta=1":              "{beta}",

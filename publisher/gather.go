@@ -120,7 +120,7 @@ func (f *JobFile) GatherPlace(ctx context.Context) func(string) string {
 	}
 	script := f.scriptPaths(ctx)
 	return func(name string) string {
-		if script != nil && script.BesideScript(name) {
+		if script.BesideScript(name) {
 			return path.Join(filepath.ToSlash(dir), name)
 		}
 		return name

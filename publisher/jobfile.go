@@ -64,7 +64,7 @@ type JobFile struct {
 	Step    *StepFile     // what makes it a step of a chain; nil: it is an ordinary job
 
 	Env   []string // NAME=value, with the same placeholders as Args
-	Mkdir []string // empty directories that tasks start with, in addition to those that a script mentions
+	Mkdir []string // empty directories that tasks start with, in addition to those that a script writes to
 
 	InheritsInputs bool // the plan is for Plan.InPlaceOf, so tasks get more inputs than are listed here
 
@@ -82,7 +82,6 @@ type JobFile struct {
 	inputKeys map[string]string  // from an input, such as inputs[2], to the key that added it, such as stdin
 	doubts    []yamlfile.Mistake // what its author may have meant otherwise
 	foreign   bool               // it is YAML about something else
-	packable  map[InputFile]bool // the inputs that come from directories
 	noDirs    bool               // mkdir is an empty list, so directories beside the script are ignored
 	memo      memo
 	try       TryTask
@@ -195,7 +194,7 @@ func parseJobFile(b []byte, path, dir string) (*JobFile, []Mistake) {
 
 func (f *JobFile) parse(b []byte) []Mistake {
 	r := &yamlReader{yamlfile.Reader{What: "job", Most: MaxJobFile, Lines: map[string]int{}, Empty: "the file is empty; a job file needs at least:\n" + exampleJob}}
-	f.lines, f.inputKeys, f.packable = r.Lines, map[string]string{}, map[InputFile]bool{}
+	f.lines, f.inputKeys = r.Lines, map[string]string{}
 	if native.Is(b) || bytes.HasPrefix(b, []byte("\x00asm")) {
 		return []Mistake{{Text: "this is a program, not a job file. A job file refers to the program, like this:\n" + exampleJob}}
 	}

@@ -63,3 +63,43 @@ func secretWarnings(env []string) (warnings []string) {
 	}
 	return warnings
 }
+
+var (
+	// variableRead captures the name of a variable that a script looks up, and the = of an assignment to it.
+	variableRead = regexp.MustCompile(`(?:environ\[|environ\.get\(|getenv\()\s*"(\w+)"(\] *=[^=])?`)
+	arrayIndex   = regexp.MustCompile(`^(SLURM_ARRAY_TASK_ID|PBS_ARRAYID|PBS_ARRAY_INDEX|SGE_TASK_ID|LSB_JOBINDEX)$`)
+	// argumentDefault matches a line on which a variable only stands in for a missing argument.
+	argumentDefault = regexp.MustCompile(`add_argument\(|argv\[.* else |args\.\w+ (?:or|if) `)
+)
+
+// unsetWarnings name the variables that a script reads and the job does not set, if they are a scheduler's task number or
+// are named like a parameter.
+func (f *JobFile) unsetWarnings(code string, parameters []string) (warnings []string) {
+	known, hasIndex := map[string]bool{}, false
+	for _, variable := range f.Env {
+		known[variableName(variable)] = true
+		hasIndex = hasIndex || arrayIndex.MatchString(variableName(variable))
+	}
+	counter := "index"
+	for _, axis := range f.Split.Grid {
+		if len(axis.Values) == 0 || axis.Values[0] == "0" || axis.Values[0] == "1" {
+			counter = axis.Name
+		}
+	}
+	for line := range strings.Lines(code) {
+		for _, m := range variableRead.FindAllStringSubmatch(line, -1) {
+			name, parameter := m[1], counter
+			skip := known[name] || m[2] != "" || len(f.Args) > 0 && argumentDefault.MatchString(line)
+			known[name] = true
+			switch i := slices.IndexFunc(parameters, func(p string) bool { return strings.EqualFold(p, name) }); {
+			case skip || i < 0 && (hasIndex || !arrayIndex.MatchString(name)):
+				continue
+			case i >= 0:
+				parameter = parameters[i]
+			}
+			hasIndex = hasIndex || arrayIndex.MatchString(name)
+			warnings = append(warnings, fmt.Sprintf("%s reads the variable %s, which tasks do not have; set it with a flag such as --env '%[2]s={%s}'", f.Program, name, parameter))
+		}
+	}
+	return warnings
+}

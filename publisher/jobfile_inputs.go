@@ -39,13 +39,16 @@ func (r *yamlReader) inputFiles(key string, n *yaml.Node, f *JobFile, limit int)
 			}
 			files = found
 			for _, file := range files {
-				known[file], f.packable[file] = true, true
+				known[file] = true
 			}
 		}
 		for _, file := range files {
 			f.inputKeys[fmt.Sprintf("%s[%d]", key, len(all))] = at
 			all = append(all, file)
 		}
+	}
+	if len(all) > limit {
+		r.Fail(n, "%s: there are %d files, but the limit is %d; pack them into a zip file", key, len(all), limit)
 	}
 	return all
 }

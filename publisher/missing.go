@@ -18,21 +18,34 @@ var missingFile = regexp.MustCompile(`(?m)No such file or directory: ['"](.+?)['
 
 // MissingPath returns the relative path that a failed task could not find according to its standard error, or "".
 func MissingPath(stderr string) string {
-	all := missingFile.FindAllStringSubmatch(stderr, -1)
-	if all == nil {
-		return ""
-	}
-	name := path.Clean(strings.Join(all[len(all)-1][1:], ""))
-	name = strings.TrimPrefix(strings.TrimPrefix(name, "/in/"), "/out/")
+	name := strings.TrimPrefix(strings.TrimPrefix(lastMissing(stderr), "/in/"), "/out/")
 	if task.CheckPath(name) != nil {
 		return ""
 	}
 	return name
 }
 
+func lastMissing(stderr string) string {
+	all := missingFile.FindAllStringSubmatch(stderr, -1)
+	if all == nil {
+		return ""
+	}
+	return path.Clean(strings.Join(all[len(all)-1][1:], ""))
+}
+
+// outsideAdvice is for a path that starts with "../".
+func outsideAdvice(name string) string {
+	name = terminal.Printable(name)
+	return fmt.Sprintf("%s is outside the working directory, so tasks cannot reach it, even as an input; change the path to %s, and run sheaf from the directory that contains it",
+		name, strings.ReplaceAll(name, "../", ""))
+}
+
 // MissingAdvice says how to give the job's tasks a file or a directory that one of them missed, according to its standard
 // error. It returns "" if it has no advice. setup is that of the job's specification.
 func (f *JobFile) MissingAdvice(stderr string, setup *task.Setup) string {
+	if name := lastMissing(stderr); strings.HasPrefix(name, "../") {
+		return outsideAdvice(name)
+	}
 	name := MissingPath(stderr)
 	if name == "" || f.provides(name) {
 		return ""
@@ -63,6 +76,15 @@ func (f *JobFile) provides(name string) bool {
 
 // inputAdvice is for a file that exists in the job's directory or beside the program.
 func (f *JobFile) inputAdvice(name string) string {
+	remedy := f.inputRemedy(name)
+	if remedy == "" {
+		return ""
+	}
+	return fmt.Sprintf("%s exists on this machine, but tasks see only their inputs, which are public on a cluster.\nIf the program reads it, %s", name, remedy)
+}
+
+// inputRemedy says how to make a local file an input. It returns "" if there is no such file.
+func (f *JobFile) inputRemedy(name string) string {
 	flag, entry := name, yamlText(name)
 	switch beside := filepath.Join(filepath.Dir(f.Program), name); {
 	case fsutil.Exists(f.local(name)):
@@ -73,9 +95,11 @@ func (f *JobFile) inputAdvice(name string) string {
 	default:
 		return ""
 	}
-	remedy := fmt.Sprintf("add it to %s, as in inputs: [%s]", f.Path, entry)
-	if f.Path == commandLine {
-		remedy = "add --input " + terminal.ShellWord(flag)
+	switch f.Path {
+	case "":
+		return "add it as an input"
+	case commandLine:
+		return "add --input " + terminal.ShellWord(flag)
 	}
-	return fmt.Sprintf("%s exists on this machine, but tasks see only their inputs, which are public on a cluster.\nIf the program reads it, %s", name, remedy)
+	return fmt.Sprintf("add it to %s, as in inputs: [%s]", f.Path, entry)
 }

@@ -22,13 +22,13 @@ const archivePath = ".sheaf-archive"
 const maxArchiveInMemory = 64 << 20
 
 // splitInputs decides which inputs the specification lists, given that it has some others already. If they do not all
-// fit, the files from directories are packed into an archive.
+// fit, all but the standard input are packed into an archive.
 func (f *JobFile) splitInputs(others int) (listed, packed []InputFile) {
 	if others+len(f.Inputs) <= task.MaxInputs {
 		return f.Inputs, nil
 	}
 	for _, in := range f.Inputs {
-		if f.packable[in] && in.Path != f.Stdin {
+		if in.Path != f.Stdin {
 			packed = append(packed, in)
 		} else {
 			listed = append(listed, in)
@@ -76,6 +76,9 @@ func (f *JobFile) checkPackedPaths(packed []InputFile, listed []task.Input) erro
 		paths = append(paths, in.Path)
 	}
 	for _, in := range packed {
+		if err := task.CheckPath(in.Path); err != nil {
+			return f.fail("inputs", "%w", err)
+		}
 		paths = append(paths, in.Path)
 	}
 	uses := map[string]int{}

@@ -12,6 +12,7 @@ import (
 	"unicode"
 
 	"github.com/sheafgrid/sheaf/internal/fsutil"
+	"github.com/sheafgrid/sheaf/internal/pysource"
 	"github.com/sheafgrid/sheaf/protocol"
 	"github.com/sheafgrid/sheaf/publisher/cpython"
 	"github.com/sheafgrid/sheaf/publisher/scriptdirs"
@@ -36,7 +37,11 @@ func (f *JobFile) planSetup(ctx context.Context, p *Plan, archive string) error 
 	if f.readsResults() { // a local copy must not pass for the results of an earlier job
 		inputs = append(inputs, task.ResultsDir)
 	}
-	dirs, warnings := f.OutputDirs(ctx, inputs)
+	code := pysource.Code(f.scriptSources(ctx))
+	dirs, warnings := f.outputDirs(code, inputs)
+	if !f.InheritsInputs && f.ChunkSize == 0 { // the Python package reports on its own calls
+		warnings = append(warnings, f.unsetWarnings(code, p.Spec.Parameters())...)
+	}
 	p.Spec.Setup, p.optionalSetup = task.NewSetup(f.Env, dirs, archive), named == nil
 	p.Warnings = slices.Concat(p.Warnings, secretWarnings(f.Env), warnings)
 	return nil
@@ -48,19 +53,25 @@ func (f *JobFile) readsResults() bool {
 }
 
 // OutputDirs returns the directories that tasks start with: those of f.Mkdir, and for a script, the local directories
-// that it mentions. inputs are the paths of the tasks' input files.
+// that it writes to. inputs are the paths of the tasks' input files.
 func (f *JobFile) OutputDirs(ctx context.Context, inputs []string) (dirs, warnings []string) {
-	script := f.scriptPaths(ctx)
-	if script == nil || f.noDirs {
+	return f.outputDirs(pysource.Code(f.scriptSources(ctx)), inputs)
+}
+
+func (f *JobFile) outputDirs(code string, inputs []string) (dirs, warnings []string) {
+	if code == "" || f.noDirs {
 		return f.Mkdir, nil
 	}
-	found := script.Find(scriptdirs.Search{
+	found := f.pathsIn(code).Find(scriptdirs.Search{
 		Roots: []string{f.Dir, filepath.Dir(f.local(f.Program))}, Inputs: inputs, Named: task.NewSetup(nil, f.Mkdir, "").OrZero().Dirs,
 		Skip: func(dir string) bool { return isFetched(dir) || fsutil.Exists(filepath.Join(dir, "__init__.py")) },
 	})
 	if len(found.Unsent) > 0 && !f.InheritsInputs {
-		warnings = append(warnings, fmt.Sprintf("%s lists directories, but tasks do not get the files in %s; if it reads them, add the directory as an input",
-			f.Program, clip(strings.Join(found.Unsent, ", "))))
+		warnings = append(warnings, fmt.Sprintf("%s seems to read %s, which tasks do not get; if they need %s, %s",
+			f.Program, clip(strings.Join(found.Unsent, ", ")), found.Unsent[0], f.inputRemedy(found.Unsent[0])))
+	}
+	if len(found.Outside) > 0 {
+		warnings = append(warnings, outsideAdvice(found.Outside[0]))
 	}
 	if found.Incomplete {
 		warnings = append(warnings, fmt.Sprintf("tasks get only %d of the directories that %s may write to; create the others with os.makedirs", len(found.Dirs), f.Program))
@@ -71,24 +82,43 @@ func (f *JobFile) OutputDirs(ctx context.Context, inputs []string) (dirs, warnin
 // maxScannedValues limits how many of a table's values are compared with the names of directories.
 const maxScannedValues = 10_000
 
-// scriptPaths analyzes the job's script. It returns nil for other programs, and for an unreadable script.
-func (f *JobFile) scriptPaths(ctx context.Context) *scriptdirs.Script {
-	script, modules := f.scriptSources(ctx)
-	if script == nil {
-		return nil
+// firstValues returns the cells of a table's first pages.
+func (t *TableFile) firstValues() (values []string) {
+	for digest := range slices.Chunk(t.read.Blobs[t.read.Index], len(task.Digest{})) {
+		if len(values) < maxScannedValues {
+			values = append(values, strings.FieldsFunc(string(t.read.Blobs[task.Digest(digest)]), unicode.IsControl)...)
+		}
 	}
+	return values
+}
+
+// scriptPaths analyzes the job's script, if it has one.
+func (f *JobFile) scriptPaths(ctx context.Context) *scriptdirs.Script {
+	return f.pathsIn(pysource.Code(f.scriptSources(ctx)))
+}
+
+func (f *JobFile) pathsIn(code string) *scriptdirs.Script {
 	values := slices.Concat(f.Args, f.Env)
 	for _, axis := range f.Split.Grid {
 		values = append(values, axis.Values...)
 	}
 	if t := f.Split.Table; t != nil {
-		for digest := range slices.Chunk(t.read.Blobs[t.read.Index], len(task.Digest{})) {
-			if len(values) < maxScannedValues {
-				values = append(values, strings.FieldsFunc(string(t.read.Blobs[task.Digest(digest)]), unicode.IsControl)...)
-			}
-		}
+		values = append(values, t.firstValues()...)
 	}
-	return scriptdirs.Read(append(modules, script), values)
+	return scriptdirs.Read(code, values)
+}
+
+// WritesBeside returns the script's subdirectory if it writes files beside itself, and otherwise "". only reports whether
+// all of its files go there.
+func (f *JobFile) WritesBeside(ctx context.Context) (dir string, only bool) {
+	dir, err := filepath.Rel(f.Dir, filepath.Dir(f.local(f.Program)))
+	if err != nil || dir == "." || !filepath.IsLocal(dir) {
+		return "", false
+	}
+	if beside, current := f.scriptPaths(ctx).Destinations(); beside {
+		return dir, !current
+	}
+	return "", false
 }
 
 // scriptSources reads the job's script, if it has one, and the modules that it imports. Errors are left for Plan to report.

@@ -7,32 +7,35 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+
+	"github.com/sheafgrid/sheaf/internal/pysource"
 )
 
 // Parser describes the arguments that a script accepts. The zero value stands for a program without declarations.
 type Parser struct {
-	options     []Option
-	positionals []string
-	capacity    int  // the most positional arguments that are accepted, unless unbounded is set
-	unbounded   bool // any number of positional arguments may be accepted
+	options       []Option
+	positionals   []string
+	capacity      int  // the most positional arguments that are accepted, unless unbounded is set
+	unbounded     bool // any number of positional arguments may be accepted
+	authoritative bool
 }
 
 // Option is an argument that is introduced by a flag.
 type Option struct {
 	Flags    []string // such as -b and --beta
 	Required bool     // the script certainly fails without it
+	Switch   bool     // it takes no value
 
 	dest    string
 	numeric bool // it certainly takes a single int or float
 }
 
 var (
-	commentOrString = regexp.MustCompile(`(?s)#[^\n]*|"""(?:\\.|[^\\])*?"""|'''(?:\\.|[^\\])*?'''|"(?:\\.|[^\\"\n])*"|'(?:\\.|[^\\'\n])*'|\\\n`)
-	word            = regexp.MustCompile(`^[\w?*+-]+$`)
-	literal         = regexp.MustCompile(`^[ru]?"([^"]+)"$`)
-	mainBlock       = regexp.MustCompile(`(?m)^if __name__ *== *"__main__" *:.*(?:\n(?:[ \t].*)?)*`)
-	newParser       = regexp.MustCompile(`(?:(\w+)\s*=\s*)?[\w.]*ArgumentParser\s*\(`)
-	passedName      = regexp.MustCompile(`(\w+)\s*[,)]`)
+	word         = regexp.MustCompile(`^[\w?*+-]+$`)
+	literal      = regexp.MustCompile(`^[ru]?"([^"]+)"$`)
+	newParser    = regexp.MustCompile(`(?:(\w+)\s*=\s*)?[\w.]*ArgumentParser\s*\(`)
+	switchAction = regexp.MustCompile(`^"(store_(true|false)|\w+_const|count)"$|BooleanOptionalAction$`)
+	passedName   = regexp.MustCompile(`(\w+)\s*[,)]`)
 
 	// plainArgv matches the uses of argv that leave the arguments to argparse.
 	plainArgv = regexp.MustCompile(`argv\[0\]|(?:parse_args|main|len|print|join)\((?:args=)?(?:sys\.)?argv(?:\[1:\])?\)|def \w+\(argv\b`)
@@ -43,14 +46,10 @@ var (
 // Read finds the declarations in a script and in the modules that it imports. hasPackages says that the script can also
 // import code that is not among modules.
 func Read(script []byte, modules [][]byte, hasPackages bool) Parser {
-	sources := []string{simplify(script)}
-	for _, m := range modules {
-		sources = append(sources, mainBlock.ReplaceAllString(simplify(m), ""))
-	}
-	code := strings.Join(sources, "\n")
+	code := pysource.Literal.ReplaceAllStringFunc(pysource.Code(script, modules), keepWord)
 	parsers, subcommands := newParser.FindAllStringSubmatch(code, -1), strings.Count(code, ".add_subparsers")
 	bypassed := len(parsers) == 0 || otherReader.MatchString(plainArgv.ReplaceAllString(code, ""))
-	p := Parser{capacity: subcommands, unbounded: bypassed || strings.Contains(code, "parse_known_") || hasPackages && sharesParser(code, parsers)}
+	p := Parser{authoritative: !bypassed, capacity: subcommands, unbounded: bypassed || strings.Contains(code, "parse_known_") || hasPackages && sharesParser(code, parsers)}
 	for _, call := range strings.Split(code, ".add_argument")[1:] {
 		if !strings.HasPrefix(call, "_group") {
 			p.declare(callArguments(call), !bypassed && len(parsers) == 1 && subcommands == 0)
@@ -59,17 +58,12 @@ func Read(script []byte, modules [][]byte, hasPackages bool) Parser {
 	return p
 }
 
-// simplify removes comments, puts one-word strings in double quotes, and empties all other strings.
-func simplify(source []byte) string {
-	return commentOrString.ReplaceAllStringFunc(strings.ReplaceAll(string(source), "\r\n", "\n"), func(s string) string {
-		switch text := strings.Trim(s, `"'`); {
-		case s[0] == '#' || s[0] == '\\':
-			return " "
-		case word.MatchString(text):
-			return `"` + text + `"`
-		}
-		return `""`
-	})
+// keepWord empties a string literal, unless it is a single word.
+func keepWord(s string) string {
+	if word.MatchString(strings.Trim(s, `"`)) {
+		return s
+	}
+	return `""`
 }
 
 // sharesParser reports whether a parser inherits arguments, or is passed to a function that may add some.
@@ -123,7 +117,7 @@ func (p *Parser) declare(args []string, onlyParser bool) {
 	}
 	if len(names) > 0 && names[0][0] == '-' {
 		numeric := onlyParser && !computed && slices.Contains([]string{"int", "float"}, keywords["type"]) && keywords["nargs"] == ""
-		p.options = append(p.options, Option{Flags: names, Required: onlyParser && keywords["required"] == "True", dest: text(keywords["dest"]), numeric: numeric})
+		p.options = append(p.options, Option{Flags: names, Required: onlyParser && keywords["required"] == "True", dest: text(keywords["dest"]), numeric: numeric, Switch: switchAction.MatchString(keywords["action"])})
 		return
 	}
 	nargs := keywords["nargs"]
@@ -165,6 +159,14 @@ func (p Parser) TakesNumber(flag string) bool {
 
 // HasPositional reports whether the script declares a positional argument with this name.
 func (p Parser) HasPositional(name string) bool { return slices.Contains(p.positionals, name) }
+
+// InOrder sorts the names of positional arguments as the script declares them.
+func (p Parser) InOrder(names []string) []string {
+	return slices.SortedFunc(slices.Values(names), func(a, b string) int { return slices.Index(p.positionals, a) - slices.Index(p.positionals, b) })
+}
+
+// Authoritative reports whether the script reads its arguments only through argparse.
+func (p Parser) Authoritative() bool { return p.authoritative }
 
 // Rejects reports whether n positional arguments are certainly too many.
 func (p Parser) Rejects(n int) bool { return !p.unbounded && n > p.capacity }

@@ -11,6 +11,11 @@ import (
 
 var severalNumbers = regexp.MustCompile(`^` + number + `(?:(?:,|\.\.)` + number + `)+$`)
 
+var flagLike = regexp.MustCompile(`^-[^0-9.]`)
+
+// IsFlag reports whether an argument starts with a dash and is not a negative number.
+func IsFlag(word string) bool { return flagLike.MatchString(word) }
+
 // SweepOptions rewrites "--seed=1..3" and "--seed 1..3" as "--seed seed=1..3", if the program takes only a single number
 // after that flag. It returns a note for each such parameter.
 func SweepOptions(words []string, takesNumber func(flag string) bool) (rewritten, notes []string) {

@@ -1,10 +1,12 @@
 package scriptdirs
 
 import (
+	"cmp"
 	"io/fs"
-	"os"
+	"maps"
 	"path"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strings"
 
@@ -18,6 +20,9 @@ const maxEntries = 100_000
 // maxVisited limits how many directories are read.
 const maxVisited = 4096
 
+// maxSteps limits how many names are compared with templates.
+const maxSteps = 5_000_000
+
 // Search says where to look for a script's directories.
 type Search struct {
 	Roots  []string              // the current directory and the script's directory
@@ -29,104 +34,205 @@ type Search struct {
 // Found is the outcome of a Search.
 type Found struct {
 	Dirs       []string // including the named directories
-	Unsent     []string // directories that the script may list, but whose files tasks do not get
+	Unsent     []string // files and directories that the script seems to read, but that tasks do not get
+	Outside    []string // paths that the script uses, but that lead out of the working directory
 	Incomplete bool     // there are more directories than a task can have
 }
 
-// candidate is a local directory, and its path in the task.
-type candidate struct{ local, path string }
+// entry is a local file or directory, and its path in the task.
+type entry struct{ local, path string }
 
-// Find returns the directories that the script mentions, with their subdirectories, shallowest first. It leaves out those
-// that the inputs or the script create anyway, so that gathering their files does not change the job.
+type finder struct {
+	*Script
+	Search
+	inputs   map[string]bool // true for a directory, false for a file
+	starts   []string        // the loose strings, sorted; a path with an unknown start may begin with any of them
+	dirs     map[string]bool // what tasks need
+	outputs  map[string]bool // what an earlier run may have written
+	listings map[string][]fs.DirEntry
+	steps    int
+}
+
+// Find returns the directories that the script plausibly writes to, and those that it mentions and that hold no files. It
+// leaves out those that the inputs or the script create anyway, so that gathering their files does not change the job.
 func (s *Script) Find(search Search) Found {
-	f := finder{Script: s, Search: search, Found: Found{Dirs: slices.Clone(search.Named)}, inputs: map[string]bool{}}
+	f := finder{
+		Script: s, Search: search, starts: slices.Sorted(maps.Keys(s.loose)),
+		inputs: map[string]bool{}, dirs: map[string]bool{}, outputs: map[string]bool{}, listings: map[string][]fs.DirEntry{},
+	}
+	f.Roots = slices.Compact(slices.Clone(f.Roots))
 	for _, file := range search.Inputs {
 		f.inputs[file] = false
 		for dir := path.Dir(file); dir != path.Dir(dir); dir = path.Dir(dir) {
 			f.inputs[dir] = true
 		}
 	}
-	for _, root := range slices.Compact(slices.Clone(search.Roots)) {
-		f.enqueue(candidate{local: root}, readDir(root), false)
-	}
-	for i := 0; i < len(f.queue) && !f.Incomplete; i++ {
-		f.visit(f.queue[i])
-	}
-	return f.Found
-}
-
-type finder struct {
-	*Script
-	Search
-	Found
-	inputs map[string]bool // true for a directory, false for a file
-	queue  []candidate
-}
-
-// enqueue adds the subdirectories of a directory: all of them, or only those that are mentioned.
-func (f *finder) enqueue(parent candidate, entries []fs.DirEntry, all bool) {
-	for _, e := range entries {
-		name := e.Name()
-		if e.Type().IsRegular() || isHidden(name) || len(f.queue) == maxVisited {
-			continue
-		}
-		c := candidate{filepath.Join(parent.local, name), path.Join(parent.path, name)}
-		isDir, isInput := f.inputs[c.path]
-		wanted := all && e.IsDir() || f.mentioned.has(name) && fsutil.IsDir(c.local)
-		if wanted && (isDir || !isInput) && task.CheckPath(c.path) == nil && !f.Skip(c.local) {
-			f.queue = append(f.queue, c)
+	reads := f.reads()
+	f.findOutputs(reads)
+	found := Found{Dirs: slices.Clone(search.Named), Unsent: f.unsent(reads), Outside: f.outside()}
+	for _, template := range s.created {
+		for _, e := range f.match(template) {
+			delete(f.dirs, e.path)
 		}
 	}
-}
-
-func (f *finder) visit(c candidate) {
-	entries, name := readDir(c.local), path.Base(c.path)
-	if f.inputs[c.path] || f.created.has(name) {
-		f.enqueue(c, entries, f.inputs[c.path])
-		return
-	}
-	if f.lists && c.path == name && !slices.Contains(f.Dirs, name) && hasFiles(c.local) {
-		f.Unsent = append(f.Unsent, name)
-		if !f.written.has(name) {
-			return // probably a forgotten input: failing is better than computing with an empty list of files
+	shallowFirst := func(a, b string) int { return cmp.Or(strings.Count(a, "/")-strings.Count(b, "/"), cmp.Compare(a, b)) }
+	for _, dir := range slices.SortedFunc(maps.Keys(f.dirs), shallowFirst) {
+		switch more := task.NewSetup(nil, append(slices.Clone(found.Dirs), dir), ""); {
+		case len(more.Dirs) > task.MaxDirs:
+			found.Incomplete = true
+			return found
+		case more.Check() == nil:
+			found.Dirs = more.Dirs
 		}
 	}
-	switch more := task.NewSetup(nil, append(slices.Clone(f.Dirs), c.path), ""); {
-	case len(more.Dirs) > task.MaxDirs:
-		f.Incomplete = true
-	case more.Check() == nil:
-		f.Dirs = more.Dirs
-		f.enqueue(c, entries, true)
-	}
+	return found
 }
 
-func isHidden(name string) bool { return strings.HasPrefix(name, ".") || name == "__pycache__" }
+// listsUnknown reports whether a template lists a directory that is known only at run time.
+func listsUnknown(template string) bool {
+	return unknownStart.MatchString(template) && strings.Contains(template, "*")
+}
 
-// hasFiles reports whether there is a visible file anywhere under a directory.
-func hasFiles(dir string) bool {
-	queue := []string{dir}
-	for i := 0; i < min(len(queue), maxVisited); i++ {
-		for _, e := range readDir(queue[i]) {
-			switch {
-			case isHidden(e.Name()):
-			case e.IsDir():
-				queue = append(queue, filepath.Join(queue[i], e.Name()))
-			default:
-				return true
+// likelyStarts returns the starts that look like output, or those that do not. If none of them is a local directory, it
+// returns all starts.
+func (f *finder) likelyStarts(output bool) []string {
+	starts := slices.DeleteFunc(slices.Clone(f.starts), func(s string) bool { return f.loose[s] != output })
+	for _, s := range starts {
+		if slices.ContainsFunc(f.match(s), func(e entry) bool { return fsutil.IsDir(e.local) }) {
+			return starts
+		}
+	}
+	return f.starts
+}
+
+// reads returns the templates that the script reads. It guesses which directories are listed only if no input fits.
+func (f *finder) reads() []string {
+	reads := unique(f.read)
+	if slices.ContainsFunc(f.starts, func(s string) bool { return f.inputs[clean(s)] }) {
+		return reads
+	}
+	starts := f.likelyStarts(false)
+	for _, template := range reads {
+		if listsUnknown(template) {
+			reads = append(reads, f.complete(template, starts)...)
+		}
+	}
+	return reads
+}
+
+// complete returns the templates that result from replacing an unknown start with each of starts, or with a dot.
+func (f *finder) complete(template string, starts []string) (all []string) {
+	const cost = 50 // of matching a template, in steps
+	start := unknownStart.FindString(template)
+	if start == "" || f.steps > maxSteps/2 {
+		return nil
+	}
+	f.steps += cost * len(starts)
+	for _, s := range starts {
+		all = append(all, s+template[len(start):])
+	}
+	if rest, ok := strings.CutPrefix(template[len(start):], "/"); ok && !strings.Contains(rest, "*") {
+		all = append(all, rest)
+	}
+	return all
+}
+
+// findOutputs fills in f.dirs and f.outputs.
+func (f *finder) findOutputs(reads []string) {
+	isRead := map[string]bool{}
+	for _, template := range reads {
+		for at := clean(template); at != path.Dir(at); at = path.Dir(at) {
+			isRead[at] = true
+		}
+		f.needDirs(template, false)
+	}
+	starts := f.starts
+	if slices.ContainsFunc(reads, listsUnknown) {
+		starts = f.likelyStarts(true)
+	}
+	starts = slices.DeleteFunc(slices.Clone(starts), func(s string) bool { return isRead[clean(s)] && !f.loose[s] })
+	for _, written := range unique(slices.Concat(f.written, f.created)) {
+		needsDir := slices.Contains(f.written, written) && !slices.Contains(f.created, parent(written))
+		for _, template := range append(f.complete(written, starts), written) {
+			for _, e := range f.match(template) {
+				f.outputs[e.path] = true
+			}
+			if needsDir {
+				f.needDirs(path.Dir(template), true)
 			}
 		}
 	}
-	return false
+	if slices.ContainsFunc(f.created, unknownStart.MatchString) {
+		return // the script may create any of the remaining directories
+	}
+	for _, template := range starts {
+		output := f.loose[template] && !isRead[clean(template)]
+		if !hasName(path.Base(template)) {
+			template = path.Dir(template)
+		}
+		for _, template := range append(f.complete(template, nil), template) {
+			f.needDirs(template, output)
+		}
+	}
 }
 
-// readDir returns a directory's entries, sorted by name. An unreadable directory counts as empty.
-func readDir(dir string) []fs.DirEntry {
-	file, err := os.Open(dir)
-	if err != nil {
-		return nil
+// needDirs adds the directories along a template. Unless the script writes there, they must hold no files, since an empty
+// copy would hide a forgotten input.
+func (f *finder) needDirs(template string, written bool) {
+	for at := clean(template); at != path.Dir(at); at = path.Dir(at) {
+		for _, e := range f.match(at) {
+			if _, isInput := f.inputs[e.path]; !isInput && fsutil.IsDir(e.local) && (written || f.isEmpty(e)) {
+				f.dirs[e.path] = true
+			}
+		}
 	}
-	defer file.Close()
-	entries, _ := file.ReadDir(maxEntries)
-	slices.SortFunc(entries, func(a, b fs.DirEntry) int { return strings.Compare(a.Name(), b.Name()) })
-	return entries
 }
+
+// isEmpty reports whether a directory holds no files, and neither do the parents that would be created with it.
+func (f *finder) isEmpty(e entry) bool {
+	for dir := path.Dir(e.path); dir != "." && !f.inputs[dir]; dir = path.Dir(dir) {
+		e.local = filepath.Dir(e.local)
+	}
+	return !f.hasFiles(e.local)
+}
+
+// unsent returns what the script reads, apart from inputs and its own results. A directory stands for the files in it.
+func (f *finder) unsent(reads []string) (names []string) {
+	sent := func(e entry) bool { _, ok := f.inputs[e.path]; return ok }
+	for _, template := range reads {
+		matches := f.match(template)
+		if !strings.Contains(template, "*") && slices.ContainsFunc(matches, sent) {
+			continue // the parameters may select only the files that are sent
+		}
+		for _, e := range matches {
+			switch dir, exact := path.Dir(e.path), e.path == clean(template); {
+			case sent(e) || f.isOutput(e.path) || !exact && f.isOutput(dir) && outputWord.MatchString(dir):
+			case dir != "." && !exact:
+				names = append(names, dir)
+			default:
+				names = append(names, e.path)
+			}
+		}
+	}
+	return unique(names)
+}
+
+func (f *finder) isOutput(name string) bool {
+	return f.outputs[name] || f.dirs[name] || slices.Contains(f.Named, name)
+}
+
+var outsidePath = regexp.MustCompile(`^(\.\./)+[^/.][^/]*`)
+
+// outside returns the starts of the paths that lead through "..", if they exist.
+func (f *finder) outside() (names []string) {
+	for _, template := range slices.Concat(f.written, f.read, f.values) {
+		name := outsidePath.FindString(clean(template))
+		exists := func(root string) bool { return fsutil.Exists(filepath.Join(root, name)) }
+		if name != "" && slices.ContainsFunc(f.Roots, exists) {
+			names = append(names, name)
+		}
+	}
+	return unique(names)
+}
+
+func unique(list []string) []string { return slices.Compact(slices.Sorted(slices.Values(list))) }

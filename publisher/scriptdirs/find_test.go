@@ -9,6 +9,7 @@ import (
 	"testing"
 	"testing/fstest"
 
+	"github.com/sheafgrid/sheaf/internal/pysource"
 	"github.com/sheafgrid/sheaf/publisher/scriptdirs"
 	"github.com/sheafgrid/sheaf/task"
 )
@@ -25,31 +26,47 @@ func search(t testing.TB, files ...string) scriptdirs.Search {
 }
 
 func FuzzFind(f *testing.F) {
-	s := search(f, "results/a/old", "results/.git/x", "run_1/.keep", "data/x", "private/x", "sent/x", "sent/new/.keep")
+	s := search(f, "results/a/old", "results/1.txt", "results/.git/x", "run_1/.keep", "data/x", "private/Jane/x", "sent/x", "sent/new/.keep", "sent/raw/x", "sims/1.txt", "a.dat", "c.json")
 	for line, want := range map[string]string{
-		`open(f"./results/{d['i']}.txt", "w") # "private"`:             "[results results/a] []",
-		`os.path.join(HERE, 'results', private)`:                       "[results results/a] []",
+		`open(f"./results/{d['i']}.txt", "w") # "private"`:             "[results] []",
+		`open(f"results/{i}/x", mode="w")`:                             "[results results/a] []",
+		`os.path.join(HERE, 'results', private)`:                       "[results] []",
 		`f"run_{i}", f"{a}", f"p{x}", """private""", "a private word"`: "[run_1] []",
-		`"run_%d/x" % i`:                           "[run_1] []",
-		`"run_" + str(i)`:                          "[run_1] []",
-		`pass | --to=run_1/{i}`:                    "[run_1] []",
-		`open("sent/x")`:                           "[sent sent/new] []",
-		`os.makedirs("results", exist_ok=True)`:    "[] []",
-		"OUT = Path('results')\nOUT.mkdir()":       "[] []",
-		`os.mkdir(f"results/{i}")`:                 "[results results/a] []",
-		`out = os.listdir("data")`:                 "[] [data]",
-		"D = 'data'\nR = 'results'\nos.listdir(D)": "[results results/a] [data results]",
-		`glob(x) | --output data`:                  "[data] [data]",
+		`"run_%d/x" % i`:                                        "[run_1] []",
+		`"run_" + str(i)`:                                       "[run_1] []",
+		`pass | --to=run_1/{i}`:                                 "[run_1] []",
+		`open("sent/x"); open("sent/new/x", "w")`:               "[sent sent/new] []",
+		`os.makedirs("results", exist_ok=True)`:                 "[] []",
+		"OUT = Path('results')\nOUT.mkdir()":                    "[] []",
+		`os.mkdir(f"results/{i}"); open(f"results/{i}/x", "w")`: "[results] []",
+		`p = Path("results") / str(i) / "x"; p.parent.mkdir(parents=True); p.write_text(t)`: "[] []",
+		`os.makedirs(f"{a.out}/{i}"); open(f"{a.out}/{i}/x", "w") | --out results`:          "[] []",
+		`out = os.listdir("data")`:                                                          "[] [data]",
+		"D = 'data'\nR = 'results'\nos.listdir(D)":                                          "[results] [data]",
+		"def count(d): return len(os.listdir(d))\nresult = count('data')":                   "[] [data]",
+		`os.listdir(argv[1]) | results`:                                                     "[] [results]",
+		`os.listdir(a); open(b + "/x", "w") | sent data results`:                            "[results] []",
+		`glob(x) | --output data`:                                                           "[data] []",
+		`len(os.listdir("sent/raw"))`:                                                       "[] [sent/raw]",
+		`open("data/x").read() if os.path.isdir("data") else 5`:                             "[] [data data/x]",
+		`print({"private": 3}); result = row["private"]; kind = "private"; open(name, "w")`: "[] []",
+		`glob.glob("sent/x*"); np.savetxt(f"sims/{i}.txt", x)`:                              "[sims] []",
+		`p = f"sims/{i}.txt"; os.path.exists(p); open(p, "w")`:                              "[sims] []",
+		"def keep(d):\n with (Path(d) / 'x').open('w'): pass\nkeep('sims')":                 "[sims] []",
+		`os.listdir(argv[1]); open(join(argv[2], "x"), "w") | sent sims`:                    "[sims] []",
+		`os.listdir(argv[1]); open(join(argv[2], "x"), "w") | data results`:                 "[results] [data]",
+		`if os.path.exists("c.json"): glob.glob("*.dat")`:                                   "[] [a.dat c.json]",
+		`linecache.getline("a.dat", 1); Path("data").glob("*")`:                             "[] [a.dat data]",
 	} {
 		source, args, _ := strings.Cut(line, " | ")
-		found := scriptdirs.Read([][]byte{[]byte(source)}, strings.Fields(args)).Find(s)
+		found := scriptdirs.Read(pysource.Code([]byte(source), nil), strings.Fields(args)).Find(s)
 		if got := fmt.Sprint(found.Dirs, found.Unsent); got != want {
 			f.Errorf("%s: got %s, want %s", line, got, want)
 		}
 		f.Add([]byte(source))
 	}
 	f.Fuzz(func(t *testing.T, source []byte) {
-		if dirs := scriptdirs.Read([][]byte{source}, nil).Find(s).Dirs; slices.Contains(dirs, "private") && !bytes.Contains(source, []byte("pri")) {
+		if dirs := scriptdirs.Read(pysource.Code(source, nil), nil).Find(s).Dirs; slices.Contains(dirs, "private") && !bytes.Contains(source, []byte("pri")) {
 			t.Errorf("got %q", dirs)
 		}
 	})
@@ -60,7 +77,7 @@ func TestShallowDirectoriesComeFirst(t *testing.T) {
 	for i := range task.MaxDirs {
 		files = append(files, fmt.Sprintf("a/%d/.keep", i))
 	}
-	found := scriptdirs.Read(nil, []string{"a", "z"}).Find(search(t, files...))
+	found := scriptdirs.Read(`open(f"a/{i}/x", "w")`, []string{"z"}).Find(search(t, files...))
 	if !found.Incomplete || len(found.Dirs) != task.MaxDirs || !slices.Contains(found.Dirs, "z") {
 		t.Errorf("got %+v", found)
 	}
@@ -76,7 +93,7 @@ func TestBesideScript(t *testing.T) {
 		"H = dirname(__file__)\njoin(H, 'd')\nopen('r/x')":  false,
 		"N = Path(__file__).stem\nopen(f'r/{N}.txt', 'w')":  false,
 	} {
-		if got := scriptdirs.Read([][]byte{[]byte(source)}, nil).BesideScript("r/x"); got != want {
+		if got := scriptdirs.Read(pysource.Code([]byte(source), nil), nil).BesideScript("r/x"); got != want {
 			t.Errorf("%s: got %t", source, got)
 		}
 	}

@@ -6,7 +6,6 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
-	"regexp"
 	"strings"
 	"time"
 
@@ -15,6 +14,7 @@ import (
 	"github.com/sheafgrid/sheaf/internal/terminal"
 	"github.com/sheafgrid/sheaf/internal/yamlfile"
 	"github.com/sheafgrid/sheaf/publisher"
+	"github.com/sheafgrid/sheaf/publisher/params"
 	"github.com/sheafgrid/sheaf/publisher/trial"
 	"github.com/sheafgrid/sheaf/task"
 )
@@ -67,9 +67,6 @@ func (c *taskRunCommand) work() uint64 {
 // taskRunFlags are suggested if one of the program's arguments looks like a misplaced flag.
 var taskRunFlags = []string{"--in", "--stdin", "--env", "--mkdir", "--out", "--seed", "--work", "--memory", "--output", "--wall", "--engine", "--gpu", "--contract", "--package", "--runtime", "--checkpoint", "--checkpoint-every", "--state", "--json", "--help"}
 
-// flagLike matches an argument that begins with a dash, unless it is a negative number.
-var flagLike = regexp.MustCompile(`^-[^0-9.]`)
-
 // parseArgs removes the -- before the program's arguments. If there is no --, it rejects arguments that look like
 // flags, because they were probably meant for sheaf.
 func (c *taskRunCommand) parseArgs() error {
@@ -79,7 +76,7 @@ func (c *taskRunCommand) parseArgs() error {
 	}
 	for _, word := range c.Args {
 		name, _, _ := strings.Cut(word, "=")
-		if !flagLike.MatchString(name) {
+		if !params.IsFlag(name) {
 			continue
 		}
 		meant := ""

@@ -1,0 +1,115 @@
+// Package scriptdirs finds the local directories that a Python script probably writes to, and the files that it probably
+// reads, without running the script. The names of directories become public with the job, so it follows only the paths
+// that the script or its arguments mention.
+//
+// Paths are held as templates, in which {x} or %s stands for a part that is known only at run time.
+package scriptdirs
+
+import (
+	"maps"
+	"path"
+	"regexp"
+	"slices"
+	"strings"
+	"unicode"
+
+	"github.com/sheafgrid/sheaf/task"
+)
+
+var (
+	variablePart = regexp.MustCompile(`\{[^{}]*\}|%[0-9.]*[sdifg]|[*?]|\[[^\]]+\]`)
+	unknownStart = regexp.MustCompile(`^(?:\{[^{}]*\}|%s)`)
+	outputWord   = regexp.MustCompile(`(?i)(?:\b|_)(?:out|result|log|fig|plot|checkpoint|save|write|dump)|^-o\b`)
+)
+
+const (
+	scriptDir = "\x00" // starts a template that is built from __file__
+	minPrefix = 3      // a top-level name with a shorter fixed start and no extension matches only numbers in its variable parts
+)
+
+// Script describes how a script and its arguments refer to paths.
+type Script struct {
+	read     []string
+	written  []string
+	created  []string        // directories that the script makes itself
+	loose    map[string]bool // strings whose use is unknown; true if the words around one suggest output
+	values   []string
+	anchored []*regexp.Regexp // see findAnchored
+	moves    bool             // the script changes to its own directory
+}
+
+// Read analyzes the result of pysource.Code. values are the script's arguments, variables and parameter values.
+func Read(code string, values []string) *Script {
+	s := &Script{loose: map[string]bool{}}
+	p := parser{Script: s, tokens: token.FindAllString(code, -1), variables: map[string]string{"__file__": scriptDir + "/" + unknown}}
+	for len(p.tokens) > 0 {
+		p.statement()
+	}
+	for i, value := range values {
+		output := outputWord.MatchString(value) || i > 0 && strings.HasPrefix(values[i-1], "-") && outputWord.MatchString(values[i-1])
+		if name, after, ok := strings.Cut(value, "="); ok && !strings.Contains(name, "/") {
+			value = after
+		}
+		s.mention(value, output)
+		s.values = append(s.values, value)
+	}
+	s.findAnchored()
+	return s
+}
+
+func (s *Script) mention(template string, output bool) {
+	if len(template) <= task.MaxPathBytes && hasName(template) {
+		s.loose[template] = s.loose[template] || output
+	}
+}
+
+// BesideScript reports whether the script builds the path of an output from its own location, and not from the current
+// directory.
+func (s *Script) BesideScript(name string) bool {
+	top, _, _ := strings.Cut(name, "/")
+	return s.moves || slices.ContainsFunc(s.anchored, func(p *regexp.Regexp) bool { return p.MatchString(top) })
+}
+
+// Destinations reports whether the script writes files beside itself, and whether it writes to the current directory.
+func (s *Script) Destinations() (beside, current bool) {
+	for _, template := range s.written {
+		if s.moves || strings.HasPrefix(template, scriptDir) {
+			beside = true
+		} else {
+			current = true
+		}
+	}
+	return beside, current
+}
+
+// findAnchored records the first parts of the paths that are built from __file__.
+func (s *Script) findAnchored() {
+	for _, template := range slices.AppendSeq(slices.Concat(s.read, s.written, s.created), maps.Keys(s.loose)) {
+		if top, _, _ := strings.Cut(clean(template), "/"); strings.HasPrefix(template, scriptDir) && hasName(top) {
+			s.anchored = append(s.anchored, compile(top, true))
+		}
+	}
+}
+
+// hasName reports whether a template has a letter or a digit outside its variable parts.
+func hasName(template string) bool {
+	return strings.ContainsFunc(variablePart.ReplaceAllString(template, ""), func(c rune) bool { return unicode.IsLetter(c) || unicode.IsDigit(c) })
+}
+
+// clean makes a template relative to the task's working directory.
+func clean(template string) string {
+	template = strings.ReplaceAll(template, scriptDir, ".") + "/."
+	return path.Clean(strings.TrimPrefix(strings.TrimPrefix(template, "/in/"), "/out/"))
+}
+
+// compile returns the pattern for one part of a template. top says that it is the first part.
+func compile(part string, top bool) *regexp.Regexp {
+	fixed, wildcard := variablePart.Split(strings.ToValidUTF8(part, "?"), -1), ".*"
+	if top && len(fixed[0]) < minPrefix && !strings.Contains(fixed[len(fixed)-1], ".") {
+		wildcard = "[0-9._-]+"
+	}
+	for i := range fixed {
+		fixed[i] = regexp.QuoteMeta(fixed[i])
+	}
+	return regexp.MustCompile("^" + strings.Join(fixed, wildcard) + "$")
+}
