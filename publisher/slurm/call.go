@@ -89,6 +89,9 @@ func (s *shell) unwrap(words []string) (_ []string, err error) {
 			return words, nil
 		default:
 			err = fmt.Errorf("cannot translate %s, because a task runs one Python 3 program and nothing else; run it before or after the job, or see docs/use/porting.md", show(name))
+			if s.call == nil {
+				err = fmt.Errorf("%w; delete this line if it only sets up software", err)
+			}
 		}
 	}
 	return nil, cmp.Or(err, errors.New("the command names no Python file; use the form python FILE.py ARGUMENTS"))

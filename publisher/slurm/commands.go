@@ -20,6 +20,8 @@ var (
 	shellOption  = regexp.MustCompile(`^([-+][euxvE]*o?|pipefail|errexit|nounset|xtrace)$`)
 )
 
+var errWritesFile = errors.New("the script itself writes a file here; remove the line if the file is a log, or write the file in the Python program")
+
 const setupNote = "software setup is left out; tasks have Python 3.11 and numpy, and you can add pure Python packages under packages:"
 
 // commandName returns the name of a simple command, without a leading bin directory, or "" if it is not a literal.
@@ -79,11 +81,13 @@ func (s *shell) command(c *syntax.CallExpr, redirects []*syntax.Redirect) error 
 	logs := logCommand.MatchString(name) && (name != "printf" || firstArgument(c) != "-v") || asksVersion(c) || name == "env" && len(c.Args) == 1
 	switch {
 	case (logs || len(c.Args) == 0) && slices.ContainsFunc(redirects, writesFile):
-		return errors.New("the script itself writes a file here; remove the line if the file is a log, or write the file in the Python program")
+		return errWritesFile
 	case len(c.Args) == 0:
 		for _, a := range c.Assigns {
 			s.assign(a)
 		}
+	case s.tested > 0 && len(c.Args) > 1 && (name == "ls" || name == "cat" || name == "printenv"):
+		return fmt.Errorf("cannot tell whether %s succeeds; use a test such as [ -e FILE ], or move the condition into the Python program", name)
 	case s.tested > 0 && (logs || isSetup(c)):
 		s.notes.addf(s.line, "%s is left out, and is assumed to succeed", name)
 	case logs:

@@ -44,7 +44,7 @@ const outputNote = "printed output does not go to this file; each task has its o
 
 // readDirectives reads the #SBATCH lines. Like sbatch, it ignores those after the first command.
 func (t *translator) readDirectives(text string) {
-	line, header := uint(0), true
+	line, header, forSlurm := uint(0), true, strings.Contains(text, "#SBATCH") || strings.Contains(text, "SLURM_")
 	for s := range strings.Lines(text) {
 		line++
 		switch trimmed := strings.TrimSpace(s); {
@@ -54,6 +54,8 @@ func (t *translator) readDirectives(text string) {
 			t.directive(line, strings.TrimPrefix(trimmed, "#SBATCH"))
 		case strings.HasPrefix(trimmed, "#SBATCH"):
 			t.notes.addf(line, "ignored, because sbatch ignores directives that are indented or follow a command")
+		case strings.HasPrefix(s, "#PBS") && !forSlurm:
+			t.obstacles.addf(line, "this is a PBS script, and only Slurm scripts can be imported; replace the #PBS lines with #SBATCH --array=IDS, and use $SLURM_ARRAY_TASK_ID and $SLURM_SUBMIT_DIR")
 		case strings.HasPrefix(s, "#PBS"):
 			t.notes.addf(line, "PBS directives are ignored")
 		case trimmed != "" && trimmed[0] != '#':
@@ -84,6 +86,9 @@ func cutOption(words []string) (name, value string, rest []string) {
 }
 
 func (t *translator) option(name string, o option) {
+	if name == "--workdir" { // the option's name in older versions of Slurm
+		name = "--chdir"
+	}
 	t.options[name] = o
 	switch name {
 	case "--array", "--job-name", "--time", "--mem", "--mem-per-cpu", "--chdir", "--export":
@@ -97,7 +102,7 @@ func (t *translator) option(name string, o option) {
 		t.notes.addf(o.line, "tasks cannot use CUDA or other special resources")
 	case "--dependency":
 		t.notes.addf(o.line, "the job does not wait for other jobs; see after: in docs/use/chains.md")
-	case "--input", "--wrap", "--export-file", "--workdir":
+	case "--input", "--wrap", "--export-file":
 		t.obstacles.addf(o.line, "cannot translate %s; use a command in the script instead", name)
 	default:
 		switch {

@@ -15,15 +15,17 @@ import (
 	"strconv"
 	"strings"
 
+	"github.com/sheafgrid/sheaf/internal/pysource"
 	"github.com/sheafgrid/sheaf/publisher/cpython"
 	"github.com/sheafgrid/sheaf/publisher/params"
+	"github.com/sheafgrid/sheaf/publisher/scriptdirs"
 	"github.com/sheafgrid/sheaf/task"
 )
 
 const (
 	idParameter = "task"
 	maxInputs   = 4096
-	maxDirs     = 256 // as in a job file
+	maxValues   = 10_000 // how many arguments are compared with the names of local files
 )
 
 var (
@@ -51,7 +53,10 @@ func (t *translator) describe(ctx context.Context, m *Import, calls []call) {
 	}
 	m.dirs = t.directories(first.dir)
 	m.inputs = t.inputs(calls)
-	t.checkProgram(ctx, &first)
+	script := t.checkProgram(ctx, &first)
+	if script != nil {
+		t.followPaths(m, script, calls)
+	}
 	if own := slices.DeleteFunc(slices.Clone(first.names), func(name string) bool { return strings.HasPrefix(name, "SLURM_") }); len(own) > 0 {
 		t.notes.addf(0, "Jobs on a cluster are public, so check that these variables hold no secrets: %s.", strings.Join(own, ", "))
 	}
@@ -147,8 +152,8 @@ func (t *translator) directories(workDir string) (dirs []string) {
 		switch dir, err := filepath.Rel(t.local(workDir), t.local(made)); {
 		case err != nil || !filepath.IsLocal(dir):
 			t.notes.addf(t.made[made], "%s is not created, because it is outside the program's working directory", show(made))
-		case len(dirs) == maxDirs:
-			t.obstacles.addf(t.made[made], "a job can prepare at most %d directories; create them with os.makedirs in the Python program", maxDirs)
+		case len(dirs) == task.MaxDirs:
+			t.obstacles.addf(t.made[made], "a job can prepare at most %d directories; create them with os.makedirs in the Python program", task.MaxDirs)
 		case dir != ".":
 			dirs = append(dirs, filepath.ToSlash(dir))
 		}
@@ -181,16 +186,16 @@ func (t *translator) inputs(calls []call) (names []string) {
 	return names
 }
 
-// checkProgram checks that the program exists, and notes the Slurm variables that it would miss.
-func (t *translator) checkProgram(ctx context.Context, c *call) {
+// checkProgram returns the program if it exists, and notes the Slurm variables that it would miss.
+func (t *translator) checkProgram(ctx context.Context, c *call) *cpython.Script {
 	if info, err := os.Stat(t.local(c.program)); err != nil || !info.Mode().IsRegular() {
 		t.obstacles.addf(c.line, "%s was not found; import the script from the directory in which you run sbatch", show(c.program))
-		return
+		return nil
 	}
 	script, err := cpython.ReadScript(ctx, t.local(c.program), nil)
 	if err != nil {
 		t.obstacles.addf(c.line, "%v", err)
-		return
+		return nil
 	}
 	for _, source := range script.Files {
 		for _, m := range slurmVariable.FindAllSubmatch(source, -1) {
@@ -198,5 +203,32 @@ func (t *translator) checkProgram(ctx context.Context, c *call) {
 				t.notes[topic{c.line, name}] = "the program mentions " + show(name) + ", which is not set; add it under env: if the program needs it"
 			}
 		}
+	}
+	return script
+}
+
+// followPaths adds the existing directories that the program writes to, and notes the files that it would miss.
+func (t *translator) followPaths(m *Import, script *cpython.Script, calls []call) {
+	var modules [][]byte
+	names := slices.Sorted(maps.Keys(script.Files))
+	for _, name := range names {
+		if name != script.Name {
+			modules = append(modules, script.Files[name])
+		}
+	}
+	var values []string
+	for i := 0; i < len(calls) && len(values) < maxValues; i++ {
+		values = append(values, calls[i].values...)
+	}
+	c := &m.command
+	found := scriptdirs.Read(pysource.Code(script.Files[script.Name], modules), values).Find(scriptdirs.Search{
+		Roots: []string{t.local(c.dir), t.local(path.Dir(c.program))}, Inputs: slices.Concat(names, m.inputs), Named: m.dirs,
+	})
+	m.dirs = found.Dirs
+	if len(found.Unsent) > 0 {
+		t.notes.addf(c.line, "the program seems to read %s; add what it needs under inputs:", show(strings.Join(found.Unsent, ", ")))
+	}
+	if len(found.Outside) > 0 {
+		t.notes.addf(c.line, "the program uses %s, which tasks cannot reach; use a path below its working directory", show(found.Outside[0]))
 	}
 }

@@ -169,7 +169,11 @@ func (s *shell) binary(c *syntax.BinaryCmd) error {
 		vars := maps.Clone(s.vars) // a pipeline runs in a subshell
 		defer func() { s.vars = vars }()
 		s.notes.addf(s.line, outputNote)
-		return s.command(first, c.X.Redirs)
+		before := s.call
+		if err := s.command(first, c.X.Redirs); err != nil || s.call != before {
+			return err
+		}
+		return errWritesFile
 	default:
 		return unsupported(c)
 	}

@@ -126,7 +126,10 @@ func TestObstaclesNameTheirLines(t *testing.T) {
 		"x=$(touch made)\npython m.py":           "line 4: cannot translate touch made",
 		"echo $((I++))\npython m.py $I":          "line 4: cannot translate",
 		"echo $I > in\npython m.py":              "line 4: the script itself writes a file",
-		"cp a b\npython m.py\ncp b c":            "lines 4, 6: cannot translate cp",
+		"cp a b\npython m.py\ncp b c":            "line 4: cannot translate cp",
+		"python m.py\ncp a b\ncp b c":            "lines 5, 6: cannot translate cp",
+		"if ls c_$I >/dev/null; then exit; fi":   "line 4: cannot tell whether ls succeeds",
+		"echo $I | tee in\npython m.py":          "line 4: the script itself writes a file",
 		"source settings.sh\npython m.py":        "line 4: the sourced file",
 		"srun -n4 python m.py":                   "line 4: with --ntasks=4",
 		"python m.py | sort":                     "line 4: cannot translate python m.py | sort",
@@ -170,6 +173,7 @@ func TestJobFilesAndNotes(t *testing.T) {
 		{"", "", "mentions SLURM_JOB_ID"},
 		{"cd /home/ada", "/home/ada/out/", `args: ["out/"]`},
 		{"cd data", "$SLURM_SUBMIT_DIR/data/x", `args: ["x"]`},
+		{"#SBATCH --workdir=data", "", `gather: "../data"`},
 		{"#SBATCH -D data", "", `gather: "../data"`},
 	} {
 		m, err := importScript(t, dir, "#SBATCH -a 1-3\n"+c.lines+"\npython $SLURM_SUBMIT_DIR/m.py "+c.args)
