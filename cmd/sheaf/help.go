@@ -98,8 +98,12 @@ func (c *helpCommand) Run(a *app) error {
 
 // meant returns a suggestion for a mistyped command line, or "".
 func meant(err error) string {
-	if c := commandOf(err); strings.HasPrefix(err.Error(), "unknown flag") && (c == "sheaf job run" || c == "sheaf job submit") {
+	switch c := commandOf(err); {
+	case c != "sheaf job run" && c != "sheaf job submit":
+	case strings.HasPrefix(err.Error(), "unknown flag"):
 		return "; put your program's own flags last, after --"
+	case strings.HasPrefix(err.Error(), "unexpected argument"):
+		return "; keep the program's arguments together, and for several inputs, repeat --input or name their directory"
 	}
 	var wrong *kong.ParseError
 	word, found := strings.CutPrefix(err.Error(), "unexpected argument ")

@@ -90,6 +90,8 @@ func (c *fetchCommand) fetch(a *app, out string) error {
 		a.Print(report)
 		if j.Chain != nil {
 			showMarked(a, j.Chain)
+		} else {
+			showUnfinished(a, f)
 		}
 		if sweep.Rows == nil { // otherwise a retry may have replaced the failures
 			shortfall{f.Released, f.Errors, f.Failed, f.Empty, f.Unreduced}.tell(a, showText(j.Job, s.Servers()))
@@ -171,7 +173,8 @@ func (c *fetchCommand) report(j protocol.JobView, f *publisher.FetchedChain) fet
 	return r
 }
 
-func (c *fetchCommand) showJob(a *app, _ protocol.JobView, f *publisher.FetchedChain) {
+// showUnfinished says so if a fetched job is still running or was cancelled.
+func showUnfinished(a *app, f *publisher.FetchedChain) {
 	m := f.Manifest
 	switch l := m.Levels[0]; {
 	case m.Complete():
@@ -180,6 +183,11 @@ func (c *fetchCommand) showJob(a *app, _ protocol.JobView, f *publisher.FetchedC
 	default:
 		a.Say("The job is %s; %d of %s are final so far.", m.State, l.Released, terminal.Plural(l.Tasks, "task"))
 	}
+}
+
+func (c *fetchCommand) showJob(a *app, _ protocol.JobView, f *publisher.FetchedChain) {
+	showUnfinished(a, f)
+	m := f.Manifest
 	if p := m.Provisional; p != nil {
 		a.Say("Not final:    %s, in %s; provisional.ndjson lists them.", terminal.Plural(p.Count, "result"), filepath.Join(c.Out, "provisional"))
 		if publisher.Running.Is(m.State) {

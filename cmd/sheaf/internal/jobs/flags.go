@@ -29,6 +29,8 @@ type jobFlags struct {
 	cli.ScriptFlags
 	limitFlags
 	yesFlag
+
+	out string // the command's --out, if it has one
 }
 
 func isJobFile(path string) bool {
@@ -63,7 +65,7 @@ func (f *jobFlags) program() (*publisher.JobFile, error) {
 	args, flags := f.Args.split()
 	file, err := publisher.CommandLine{
 		Program: f.File, Args: args, Flags: flags, Table: f.Table, Inputs: f.Input, Stdin: f.Stdin, Packages: f.Package, Runtime: f.Runtime,
-		Env: f.Env, Mkdir: f.Mkdir,
+		Env: f.Env, Mkdir: f.Mkdir, Out: f.out,
 	}.JobFile(dir)
 	if err != nil {
 		return nil, terminal.WithExit(err, terminal.ExitUsage)

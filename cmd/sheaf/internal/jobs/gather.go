@@ -214,9 +214,18 @@ func (c *fetchCommand) gatherSweep(a *app, g *gatherer, s *cli.Session, sweep ta
 	})
 }
 
-// showHowToGather prints the command that does what a submitted job file's gather key asks for.
+// showHowToGather prints the command that does what a submitted job file's gather key asks for. A cluster does not
+// know where the script is, so the command must name the script's directory if the files belong there.
 func showHowToGather(a *app, file *publisher.ChainFile, id task.JobID, servers string) {
-	if dir := file.Steps[len(file.Steps)-1].Gather; dir != "" {
+	step := file.Steps[len(file.Steps)-1]
+	dir := step.Gather
+	switch beside, only := step.WritesBeside(a.Context); {
+	case only:
+		dir = filepath.Join(dir, beside)
+	case beside != "":
+		a.Warn("%s writes some files beside itself, but job fetch --gather puts all files under one directory; move those files into %s afterwards", step.Program, beside)
+	}
+	if dir != "" {
 		a.Say("When it is done, gather its files with: sheaf job fetch %s --gather %s --server %s", id, terminal.ShellWord(dir), servers)
 	}
 }

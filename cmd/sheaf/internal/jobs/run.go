@@ -44,6 +44,7 @@ type localRun struct {
 	failed bool        // a task of an ordinary job has failed
 
 	gathered gatherer
+	warnings local.Warnings
 }
 
 func (c *runCommand) Run(a *app) error {
@@ -52,6 +53,7 @@ func (c *runCommand) Run(a *app) error {
 	if err := cmp.Or(err, terminal.InRange("--cores", int64(c.Cores), 1, 4096, "")); err != nil {
 		return err
 	}
+	c.out = c.Out
 	file, err := c.load()
 	if err != nil {
 		return err
@@ -94,6 +96,9 @@ func (c *runCommand) Run(a *app) error {
 	case *local.Chain:
 		err = r.chain(work)
 	}
+	if w := &r.warnings; w.Tasks > 0 {
+		a.Warn("%s wrote warnings; the first is: %s", terminal.Plural(w.Tasks, "successful task"), terminal.Printable(w.First))
+	}
 	err = cmp.Or(err, a.WriteError()) // the table may have been the only copy of the results
 	err = cmp.Or(err, work.Close(err != nil || r.files))
 	if err == nil && r.failed {
@@ -127,8 +132,8 @@ func (r *localRun) compute(work local.Work, what string, cores int) error {
 				drawn = time.Now()
 				r.say("%s%d of %d tasks are done.", prefix, p.Done, p.Total)
 			}
-			if inChain || p.Level > 0 {
-				return nil
+			if err := r.warnings.Add(p); err != nil || inChain || p.Level > 0 {
+				return err
 			}
 			rows, err := p.ReadRows(r.tasks, r.Reader)
 			if err == nil && !rows[0].Lost { // lost calls are repeated

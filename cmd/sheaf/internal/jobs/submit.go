@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"fmt"
 	"reflect"
+	"slices"
 	"strings"
 	"time"
 
@@ -122,6 +123,7 @@ func (c *submitCommand) submit(a *app, p *tablePrinter) (s *cli.Session, id task
 	}
 	a.Print(result)
 	a.Say("Submitted %s of project %s as job %s: %s.", plan.Chain.Name, plan.Project, id, what)
+	showDirs(a, &plan.Chain)
 	showHowToGather(a, file, id, s.Servers())
 	if c.Within > 0 {
 		a.Say("The cluster has agreed to finish it within %s.", terminal.MillisText(uint64(c.Within.Milliseconds())))
@@ -130,6 +132,18 @@ func (c *submitCommand) submit(a *app, p *tablePrinter) (s *cli.Session, id task
 		showReused(a, s.AwaitReuse(a.Context, id))
 	}
 	return s, id, nil
+}
+
+// showDirs names the directories that were submitted, since most of them were inferred from the script.
+func showDirs(a *app, chain *task.Chain) {
+	var dirs []string
+	for i := range chain.Steps {
+		dirs = append(dirs, chain.Steps[i].Job.Setup.OrZero().Dirs...)
+	}
+	slices.Sort(dirs)
+	if len(dirs) > 0 {
+		a.Say("Tasks start with these directories, whose names are public: %s.", shortList(slices.Compact(dirs)))
+	}
 }
 
 // showTerms warns if a new job has to wait for others, or if its results will expire. These are only remarks, so
@@ -158,10 +172,14 @@ func showReused(a *app, steps []protocol.StepView) {
 			names = append(names, step.Name)
 		}
 	}
+	if len(names) > 0 {
+		a.Say("Reused so far: %s.", shortList(names))
+	}
+}
+
+func shortList(names []string) string {
 	if len(names) > maxListed {
 		names = append(names[:maxListed:maxListed], fmt.Sprintf("and %d more", len(names)-maxListed))
 	}
-	if len(names) > 0 {
-		a.Say("Reused so far: %s.", terminal.Printable(strings.Join(names, ", ")))
-	}
+	return terminal.Printable(strings.Join(names, ", "))
 }
