@@ -24,11 +24,13 @@ if TYPE_CHECKING:
 
 ROWS = "/in/sheaf-calls.tsv"
 FILES = "/out/sheaf-calls"
+CALLS_PER_STEP = 64  # between two chances to save the task, while no rewind is needed
 MAX_IMPORTS = 32  # in one note; the next call reports the rest
 
 Make = Callable[[int], Generator[Any, None, int]]  # makes the call of a row, and returns its exit code
 
 _rewind = import_module("_rewind")
+_streams: tuple[Any, Any] = sys.__stdout__, sys.__stderr__
 
 
 def run(call: Call) -> Iterator[Any]:
@@ -36,11 +38,12 @@ def run(call: Call) -> Iterator[Any]:
     first, *columns = call.options["calls"].split(",")
     with open(ROWS, encoding="utf-8", newline="") as file:
         rows = file.read().split("\n")[:-1]
+    _streams[1].reconfigure(line_buffering=False)
     shared, only_literals = _shared(columns, rows)
     loaded = call.preload(shared)
 
     def make(number: int) -> Generator[Any, None, int]:
-        call.fill(dict(zip(columns, rows[number - int(first)].split("\t"))), number)
+        call.fill(dict(zip(columns, rows[number - numbers.start].split("\t"))), number)
         return call.make()
 
     numbers = range(int(first), int(first) + len(rows))
@@ -51,14 +54,12 @@ def run(call: Call) -> Iterator[Any]:
 
 def _shared(columns: list[str], rows: list[str]) -> tuple[dict[str, str], bool]:
     """Returns the columns that have the same pickle in all rows, and whether all other values are literals."""
-    shared, only_literals = {}, True
-    for place, column in enumerate(columns):
-        pickles = {cell if cell[:1] == "<" else "" for row in rows for cell in [row.split("\t")[place]]}
-        if len(pickles) > 1:
-            only_literals = False
-        elif pickles != {""}:
-            shared[column] = pickles.pop()
-    return shared, only_literals
+    shared = {
+        columns[place]: cell
+        for place, cell in enumerate(rows[0].split("\t"))
+        if cell.startswith("<") and all(row.split("\t", place + 1)[place] == cell for row in rows)
+    }
+    return shared, "\t".join(["", *rows]).count("\t<") == len(shared) * len(rows)
 
 
 def _isolated(make: Make, numbers: range, call: Call, reach: Reach | None) -> Generator[Any, None, int]:
@@ -78,6 +79,7 @@ def _isolated(make: Make, numbers: range, call: Call, reach: Reach | None) -> Ge
             continue
         if code is not None:  # a call has just ended
             _end(numbers[done], code)
+            _flush()
             if wrote:
                 _put_away(f"{FILES}/{numbers[done]}")
             done, failed = done + 1, failed + (code != 0)
@@ -88,10 +90,11 @@ def _isolated(make: Make, numbers: range, call: Call, reach: Reach | None) -> Ge
 
         code = yield from make(numbers[done])
         while done + 1 < len(numbers) and reach and reach.untouched():
-            sys.stderr.flush()
             _end(numbers[done], code)
             done, failed = done + 1, failed + (code != 0)
-            yield done / len(numbers)
+            if done % CALLS_PER_STEP == 0:
+                yield done / len(numbers)
+            call.draws = "random" in sys.modules  # such a function has no other way to chance or the clock
             code = yield from make(numbers[done])
         atexit._run_exitfuncs()
         _flush()
@@ -102,8 +105,8 @@ def _isolated(make: Make, numbers: range, call: Call, reach: Reach | None) -> Ge
 
 
 def _flush() -> None:
-    for stream in (sys.__stdout__, sys.__stderr__):
-        if stream and not stream.closed:
+    for stream in _streams:
+        if not stream.closed:
             stream.flush()
 
 
@@ -118,9 +121,9 @@ def _close_files() -> None:
 
 
 def _end(number: int, code: int) -> None:
-    line = b"\n# call %d: exit %d\n" % (number, code)
-    os.write(1, line)
-    os.write(2, line)
+    line = f"\n# call {number}: exit {code}\n"
+    for stream in _streams:
+        stream.write(line)
 
 
 def _put_away(folder: str) -> None:

@@ -59,7 +59,8 @@ class Row(Mapping[str, Any]):
     def __init__(self, line: Mapping[str, Any], parameters: dict[str, Any], classes: Mapping[str, type]) -> None:
         self.index, self.parameters, self.state, self.exit = line["index"], parameters, line["state"], line.get("exit")
         self.stdout = line.get("stdout", "")
-        self._stderr = printable(line.get("stderr", "")).rstrip()
+        self._printed = hash(self.stdout)
+        self._stderr = printable(line["stderr"]).rstrip() if "stderr" in line else ""
         self._ended = printable(line.get("ended", "it has no result"))
         self._result: Any = None
         self._cells = dict(parameters)
@@ -88,6 +89,9 @@ class Row(Mapping[str, Any]):
         self._returned = {name: _values.plain(value) for name, value in columns.items()}
         for name, title in titles(self._returned, self.parameters).items():
             (self._repeated if self._repeats(name) else self._cells)[title] = self._returned[name]
+
+    def _is_confirmed_by(self, line: Mapping[str, Any]) -> bool:
+        return (self.state, line["state"], self._printed) == ("accepted", "final", hash(line.get("stdout", "")))
 
     def _repeats(self, name: str) -> bool:
         """Reports whether a column of the result only repeats the parameter of that name."""

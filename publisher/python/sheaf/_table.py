@@ -82,7 +82,11 @@ class Table(Followed):
         if "index" in line:
             if line.get("task") == 0 and line["index"] == self._calls_in_first_task:
                 self._calls_in_first_task += 1
-            self._take(self._row(line))
+            before = self._rows.get(line["index"])
+            if before is not None and before._is_confirmed_by(line):
+                before.state = "final"  # cheaper than reading the result again
+            else:
+                self._take(self._row(line))
         else:
             self._tasks, self.state = line["tasks"] or self._tasks, line["state"]  # 0: it never began
 

@@ -48,10 +48,10 @@ def load(text: str, classes: Mapping[str, type]) -> Any:
 
     A path is a file with one result, or the folder of a job's results.
     """
+    if not text.startswith(("<", INPUTS)):
+        return _values.parse(text)
     if text.startswith(INPUTS):
         return _results(text, classes) if text.endswith("/") else _loads(_read(text), classes)
-    if not text.startswith("<"):
-        return _values.parse(text)
     return _unpickle(int(text[:-1].rpartition(" ")[2]))
 
 
@@ -124,6 +124,7 @@ class Call:
         self._shared: dict[str, Any] = {}
         self._classes: Mapping[str, type] = {}
         self._failure: BaseException | None = None  # of preload
+        self.draws = True  # whether the function may use random numbers or the clock
         self._ambient: Any = None
         if "seed" in self.options and "_rewind" in sys.builtin_module_names:  # older runtimes lack it
             libraries = self.options["libraries"].split(",")
@@ -181,11 +182,13 @@ class Call:
         try:
             if self._failure is not None:
                 raise self._failure
-            if self._ambient:  # with reuse there is no row, because a result must not depend on its position
+            if (
+                self._ambient and self.draws
+            ):  # with reuse there is no row, because a result must not depend on its position
                 texts = [text for name, text in sorted(self._texts.items()) if name != FUNCTION]
                 self._ambient.before_loading("\t".join([self.options.get("row", ""), *texts]))
             values = {**self._texts, **self._shared, **self._load(without=self._shared)}  # in their given order
-            if self._ambient:
+            if self._ambient and self.draws:
                 self._ambient.before_calling()
             result = values.pop(FUNCTION)(*self._leading(), **values)
             if isinstance(result, GeneratorType):
@@ -203,8 +206,6 @@ class Call:
             with import_module("contextlib").suppress(Exception):  # the traceback names the class, too
                 self._stdout.write(self._raised(error))
             return 1
-        finally:
-            self._stdout.flush()
         return 0
 
 

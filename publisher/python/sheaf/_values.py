@@ -53,6 +53,9 @@ def parse(text: str) -> Any:
     """The parameter that a text stands for: a literal of Python, or else the text itself."""
     if text == "{}":  # these shortcuts are ten times as fast as the parser
         return {}
+    single = text[1:-2] if text[-2:] == ",)" and text[0] == "(" else text
+    if single.isdigit() and single.isascii() and single[0] != "0" and len(single) < MAX_TEXT:
+        return int(single) if single is text else (int(single),)
     if NUMBERS.fullmatch(text):
         numbers = [float(item) if "." in item else int(item) for item in text.strip("(,)").split(",")]
         return tuple(numbers) if text[0] == "(" else numbers[0]
