@@ -126,10 +126,11 @@ func (p *packer) isPage(b Blob) bool {
 // How the size of a task is chosen.
 const (
 	minPacked     = 8           // rows; with fewer, measuring costs more than it saves
+	manyCalls     = 500         // rows that are worth a second sample
 	sampleCalls   = 3           // the first, middle and last row
 	trialPerRow   = 100_000_000 // work allowed for measuring: less than a task of its own would add to each row
 	minTrial      = 2_000_000_000
-	maxTrial      = 20_000_000_000
+	maxTrial      = 8_000_000_000
 	importPerByte = 1000        // work allowed for importing packages
 	sandboxStart  = 200_000_000 // starting a sandbox takes about as long as this much work
 	startsInTask  = 16          // a task's calls cost at most this many times its start
@@ -143,12 +144,20 @@ func (p *packer) choose(ctx context.Context, try TryTask) (uint64, error) {
 	if try == nil || p.rows < minPacked {
 		return 1, nil
 	}
+	trials, err := p.measure(ctx, try, [sampleCalls]uint64{0, p.rows / 2, p.rows - 1})
+	if err == nil && trials[0].Lost && p.rows >= manyCalls { // one bad call must not give all others a task each
+		trials, err = p.measure(ctx, try, [sampleCalls]uint64{1, p.rows/2 + 1, p.rows - 2})
+	}
+	return chunkSize(&p.plan.Spec, trials[0], trials[1]), err
+}
+
+func (p *packer) measure(ctx context.Context, try TryTask, rows [sampleCalls]uint64) ([2]Trial, error) {
 	trials := [2]Trial{{Lost: true}, {Lost: true}}
 	g, ctx := errgroup.WithContext(ctx)
 	for i := range trials {
 		g.Go(func() error {
 			n := uint64(i+1) * sampleCalls
-			sample, err := p.build(n, n, func(k uint64) uint64 { return k % sampleCalls * (p.rows - 1) / (sampleCalls - 1) })
+			sample, err := p.build(n, n, func(k uint64) uint64 { return rows[k%sampleCalls] })
 			if err == nil && sample.Spec.Validate() == nil {
 				limits := &sample.Spec.Limits
 				limits.Work = min(limits.Work, p.trialWork())
@@ -158,18 +167,18 @@ func (p *packer) choose(ctx context.Context, try TryTask) (uint64, error) {
 		})
 	}
 	err := g.Wait()
-	return chunkSize(&p.plan.Spec, trials[0], trials[1]), err
+	return trials, err
 }
 
 // trialWork returns how long measuring may take, which is time lost if the calls turn out to be long.
 func (p *packer) trialWork() uint64 {
-	work := max(minTrial, p.rows*trialPerRow)
+	work := min(max(minTrial, p.rows*trialPerRow), maxTrial)
 	for _, in := range p.plan.Spec.Inputs {
 		if in.Path == cpython.ArchiveName {
-			work += importPerByte * uint64(in.Size)
+			work += min(importPerByte*uint64(in.Size), 2*maxTrial)
 		}
 	}
-	return min(work, maxTrial)
+	return work
 }
 
 // chunkSize balances the cost of starting tasks against having enough of them for many machines.

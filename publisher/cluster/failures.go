@@ -148,7 +148,7 @@ func (c *Client) addAgain(ctx context.Context, id task.JobID, kinds []Failure) {
 		}
 		if spec.Packed() {
 			e.Traceback, e.Stderr = "", "" // they belong to several calls
-			e.Advice = "Each task makes several calls. Use sheaf job table to see which calls failed, after any retries. If a task ended early, sheaf job retry --lost separates its calls."
+			e.Advice = "The task made several calls; sheaf job table shows which of them failed."
 		}
 		if e.Level > 0 || spec.Packed() || spec.HasIndex(0) && spec.Split.Kind != task.SplitTable || e.First >= spec.Count(0) {
 			continue

@@ -187,6 +187,12 @@ def test_short_calls_are_packed_reproducibly():
     assert (last["index"], last["parameters"], last["values"]) == (999, {"a": "49", "b": "19"}, {"product": 931})
 
 
+def test_a_fatal_call_in_the_sample_does_not_prevent_packing():
+    table = cluster.map(lambda x: x or os._exit(3), x=range(500)).wait(600)
+    assert tasks(table) <= 4
+    assert [row.index for row in table.rows() if not row.ok] == [0]
+
+
 def test_imports_are_paid_for_once():
     from numpy import array
 

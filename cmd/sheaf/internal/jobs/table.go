@@ -118,7 +118,9 @@ func (p *tablePrinter) fromCluster(s *cli.Session, id task.JobID) error {
 	if t.Count(table.Waiting) > 0 && !s.Owns(j) {
 		p.say("Only the job's publisher sees results before they are final.")
 	}
-	if i := slices.IndexFunc(t.Rows, func(r table.Row) bool { return r.State == table.Failed }); i >= 0 {
+	if i := slices.IndexFunc(t.Rows, func(r table.Row) bool { return r.State == table.Failed }); i >= 0 && t.Packed() {
+		p.say("Add --json to see the tracebacks of the failed calls.")
+	} else if i >= 0 {
 		p.say("See why tasks failed with: %s", showText(t.Rows[i].Job, s.Servers()))
 	}
 	return err
