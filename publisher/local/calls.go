@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"io"
+	"sync"
 
 	"github.com/sheafgrid/sheaf/internal/sandbox"
 	"github.com/sheafgrid/sheaf/publisher"
@@ -14,8 +15,9 @@ import (
 
 // TryTask lets the planner measure calls in the sandbox. say is told about slow steps.
 func TryTask(say func(format string, args ...any)) publisher.TryTask {
+	shared := sync.OnceValues(func() (sandbox.Runner, error) { return NewRunner(say) }) // so that only one trial compiles
 	return func(ctx context.Context, plan *publisher.Plan) (trial publisher.Trial, err error) {
-		runner, err := NewRunner(say)
+		runner, err := shared()
 		if err != nil {
 			return trial, err
 		}
