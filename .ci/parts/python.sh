@@ -21,7 +21,7 @@ short() {
 
 long() {
   step "scripts on a cluster"
-  tests ./cmd/sheaf -run "$(scripts python numpy array array_setup)" -args -long
+  tests ./cmd/sheaf -run "$(scripts python numpy array array_setup array_warnings slurm_import)" -args -long
 
   step "one area of numpy's own tests; whoever changes the runtime runs all"
   deploy/python/numpy-tests/run.py --sheaf "$BUILT/sheaf" fft

@@ -24,7 +24,9 @@ def calls(obj: Any, names: set[str]) -> Iterator[tuple[str, Any, tuple[Any, ...]
     if "type" in names and names & {"fields", "__dataclass_fields__"} and dataclasses.is_dataclass(obj):
         yield "fields", _rebuild.field_types, (obj, {field.name: field.type for field in dataclasses.fields(obj)})
     if "__subclasses__" in names:
-        yield "__subclasses__", _rebuild.order_subclasses, (type.__subclasses__(obj),)
+        subclasses: list[type] = type.__subclasses__(obj)
+        own = [cls for cls in subclasses if cls.__module__ != "sheaf"]  # a TaskError derives from its cause
+        yield "__subclasses__", _rebuild.order_subclasses, (own,)
     pairs: list[tuple[type, type]] = [(base, obj) for base in STANDARD if obj in _registered(base)]
     if isinstance(obj, abc.ABCMeta):
         pairs += [(obj, cls) for cls in sorted(_registered(obj), key=_values.class_name)]

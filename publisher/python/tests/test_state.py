@@ -226,3 +226,14 @@ def test_a_set_of_colliding_hashes_keeps_its_order_or_warns(native_cluster, size
 def test_a_writable_memmap_is_reported(tmp_path):
     with pytest.warns(sheaf.TravelWarning, match="writes are lost"):
         sheaf.what_travels(len, np.memmap(tmp_path / "shared", mode="w+", shape=4))
+
+
+def test_an_earlier_error_is_not_sent_as_a_subclass(native_cluster):
+    class Diverged(Exception):
+        pass
+
+    def f():
+        raise Diverged(Diverged.__subclasses__())
+
+    errors = [native_cluster.submit(f).exception() for _ in range(2)]
+    assert [error.args for error in errors] == [([],)] * 2
