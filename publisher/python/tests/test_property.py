@@ -96,7 +96,7 @@ def test_natively(native_cluster, project, seed):
 
 @pytest.mark.parametrize("seed", seeds("SHEAF_SANDBOX_CALLS", 20))
 def test_in_the_sandbox(project, seed):
-    check(sheaf.local(progress=False), project, seed)
+    check(sheaf.local(chunksize=PARAMETERS - 1, progress=False), project, seed)
 
 
 @pytest.mark.filterwarnings("ignore")
