@@ -276,6 +276,12 @@ func TestOldAndNewProgramsMeet(t *testing.T) {
 	as(old, "job", "fetch", before.String(), "--out", "fetched", "--server", servers, "--account", "publisher.key")
 	as(old, "operator", "backup", "old.backup", "--account", operator, "--server", servers)
 
+	show := exec.CommandContext(t.Context(), self, "job", "show", before.String(), "--server", servers, "--account", "publisher.key")
+	show.Dir = f.Dir
+	if out, err := show.CombinedOutput(); err != nil || strings.Contains(string(out), "sheaf: ") {
+		t.Errorf("job show asks an old cluster for something new: %v: %s", err, out)
+	}
+
 	done(t, f, submitFile(opensFilesJob(t), self, first))
 
 	var jobs []task.JobID

@@ -26,10 +26,15 @@ func (c *Client) Disagreements(ctx context.Context, j protocol.JobView) (found [
 	if !c.Owns(j) || j.Forgotten() {
 		return nil, nil
 	}
+	var cluster protocol.ClusterView
+	err = c.account.Remote.GetSmallJSON(ctx, protocol.PathCluster, &cluster)
+	if err != nil || !cluster.Setup { // the route came with setups, and a request for an unknown route is retried for long
+		return nil, err
+	}
 	for _, d := range jobsToExplain(j) {
 		d.Disagreement, err = account.Get[protocol.Disagreement](ctx, c.account, protocol.DisagreementPath(d.Job))
 		switch {
-		case protocol.HasCode(err, protocol.CodeNotFound): // an older coordinator has no such route
+		case protocol.HasCode(err, protocol.CodeNotFound): // the job was deleted meanwhile
 		case protocol.HasCode(err, protocol.CodeNotAllowed): // a chain may reuse another account's job
 		case err != nil:
 			return nil, err
