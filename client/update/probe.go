@@ -9,6 +9,8 @@ import (
 	"os/exec"
 	"path/filepath"
 	"time"
+
+	"github.com/sheafgrid/sheaf/internal/tether"
 )
 
 // Task is a WebAssembly program with a known result. A new version must compute it.
@@ -99,7 +101,7 @@ func startHelper(ctx context.Context, path string) error {
 }
 
 func runBound(cmd *exec.Cmd) error {
-	ended, err := startBound(cmd)
+	ended, err := tether.Start(cmd)
 	if err != nil {
 		return err
 	}

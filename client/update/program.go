@@ -17,6 +17,7 @@ import (
 	"time"
 
 	"github.com/sheafgrid/sheaf/internal/fsutil"
+	"github.com/sheafgrid/sheaf/internal/tether"
 )
 
 // Program is the file that a program runs from. Beside it may be a newer one, and the one before it.
@@ -183,7 +184,7 @@ func (t *Trial) once(ctx context.Context, path string) error {
 	cmd.Env = append(os.Environ(), TrialMark+"=1")
 	cmd.Stdout, cmd.Stderr = words, words
 	cmd.WaitDelay = time.Second
-	ended, err := startBound(cmd)
+	ended, err := tether.Start(cmd)
 	if err != nil {
 		return fmt.Errorf("it failed to start: %w", err)
 	}
@@ -220,22 +221,6 @@ func (t *Trial) once(ctx context.Context, path string) error {
 		return fmt.Errorf("it did not exit within %s of being asked to", endsWithin)
 	}
 	return nil
-}
-
-// startBound starts a process that does not outlive this one, and tells when it has ended.
-func startBound(cmd *exec.Cmd) (<-chan error, error) {
-	bind(cmd)
-	started, ended := make(chan error, 1), make(chan error, 1)
-	go func() {
-		runtime.LockOSThread() // Linux ends the process with the thread that started it
-		defer runtime.UnlockOSThread()
-		err := cmd.Start()
-		started <- err
-		if err == nil {
-			ended <- cmd.Wait()
-		}
-	}()
-	return ended, <-started
 }
 
 func wait(ended <-chan error, within time.Duration) bool {

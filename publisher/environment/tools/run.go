@@ -15,6 +15,7 @@ import (
 
 	"github.com/sheafgrid/sheaf/internal/lazyregexp"
 	"github.com/sheafgrid/sheaf/internal/quantity"
+	"github.com/sheafgrid/sheaf/internal/tether"
 	"github.com/sheafgrid/sheaf/publisher/environment/index"
 )
 
@@ -108,7 +109,7 @@ func (b *Box) run(ctx context.Context, program string, c Command) ([]byte, error
 	cmd.Env = slices.Concat(inherited, transport.variables, []string{"GIT_TERMINAL_PROMPT=0"}, c.Env)
 	cmd.Dir, cmd.Stdin, cmd.Stdout, cmd.Stderr = c.Dir, strings.NewReader(c.Stdin), &stdout, &stderr
 	cmd.WaitDelay = time.Second
-	err = cmd.Run()
+	err = tether.Run(cmd)
 	switch {
 	case err == nil:
 		return stdout, nil

@@ -1,4 +1,4 @@
-package update
+package tether
 
 import (
 	"os/exec"
