@@ -186,7 +186,7 @@ func (f *JobFile) checkInstalled(key, command string) error {
 // checkImports rejects a script that is certain to import a module which neither the environment nor the job provides.
 func (f *JobFile) checkImports(key string, script *cpython.Script, provided []string) error {
 	searches := script.Find(changesImportPath) != "" || task.NewSetup(f.Env, nil, "").Sets("PYTHONPATH")
-	if searches || f.InheritsInputs || slices.Contains(provided, cpython.ArchiveName) {
+	if searches || f.environment.ExtendsPath || f.InheritsInputs || slices.Contains(provided, cpython.ArchiveName) {
 		return nil
 	}
 	var missing []string

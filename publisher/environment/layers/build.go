@@ -197,7 +197,7 @@ func (b *builder) assemble(ctx context.Context, top *member) (*imageRecord, erro
 	}
 	r.Environment = variables.with(pins.Variables(b.lock)).list()
 	r.Notes = append(notes, postLinkNotes(b.members)...)
-	r.Modules, r.Commands = files.modules(), files.commands(variables["PATH"])
+	r.Modules, r.ExtendsPath, r.Commands = files.modules(), files.extendsPath(), files.commands(variables["PATH"])
 	_, err = image.Decode(r.Encode())
 	return r, err
 }

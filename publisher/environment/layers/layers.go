@@ -49,10 +49,11 @@ type Image struct {
 // imageRecord is what the cache keeps about an image.
 type imageRecord struct {
 	image.Manifest
-	Modules  []string // the top-level names that Python can import, sorted
-	Commands []string // the programs on PATH, sorted
-	Notes    []string // what may not work as it does in an installed environment
-	Contents []layer  // parallel to Manifest.Layers
+	Modules     []string // the top-level names that Python can import, sorted
+	ExtendsPath bool     // a package's .pth file may provide more modules
+	Commands    []string // the programs on PATH, sorted
+	Notes       []string // what may not work as it does in an installed environment
+	Contents    []layer  // parallel to Manifest.Layers
 }
 
 // Build returns the image for a lock. Several processes may build in the same cache at once.

@@ -299,6 +299,16 @@ func TestPublicPackagesMayNameTheHomeDirectory(t *testing.T) {
 	f.build()
 }
 
+func TestPathFilesAreNoticed(t *testing.T) {
+	for name, want := range map[string]bool{"rerun_sdk.pth": true, "distutils-precedence.pth": false, "a/weights.pth": false} {
+		f := newFixture(t)
+		f.wheel("a", tree{name: "a"})
+		if got := f.build().ExtendsPath; got != want {
+			t.Errorf("with %s, ExtendsPath is %t", name, got)
+		}
+	}
+}
+
 func TestActivation(t *testing.T) {
 	t.Setenv("FROM_HOST", "host")
 	for script, want := range map[string]string{

@@ -78,6 +78,23 @@ func (l listing) modules() (names []string) {
 	return slices.Compact(names)
 }
 
+var (
+	// pathFile matches the files through which packages extend Python's search path.
+	pathFile = lazyregexp.New(`^` + prefix + `/lib/python[\d.t]*/site-packages/[^/]+\.pth$`)
+	// familiarPathFile matches those that add no top-level modules, except for distutils.
+	familiarPathFile = lazyregexp.New(`(/_sheaf_pins|/distutils-precedence|-nspkg)\.pth$`)
+)
+
+// extendsPath reports whether Python may find modules that are not among l.modules.
+func (l listing) extendsPath() bool {
+	for name := range l {
+		if path.Ext(name) == ".pth" && pathFile.MatchString(name) && !familiarPathFile.MatchString(name) {
+			return true
+		}
+	}
+	return false
+}
+
 // commands returns the files in the directories of a PATH variable.
 func (l listing) commands(searchPath string) (names []string) {
 	dirs := map[string]bool{}
