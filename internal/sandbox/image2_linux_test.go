@@ -76,6 +76,7 @@ func TestNativeImage2Files(t *testing.T) {
 		{"", `echo 1 >data/new; echo 2 >data/plots/p; mkdir __pycache__; echo >__pycache__/x; rm b`, "out/data/new=1 out/data/plots/p=2"},
 		{"", `echo 1 >>b; cat /in/data/a >data/a; cat /in/b`, "out/b=B1 out/data/a=A stdout=B"},
 		{"", `cp -p b data/a; nice stat -c '%Y %a' b /in/b`, "out/data/a=B stdout=946684800 755\n946684800 555"},
+		{"", `echo 1 >a; cp a /out`, "out/a=1"},
 		{"", `echo 1 >~/.cache/lock; cat ~/.cache/*`, "stdout=1\nmodel"},
 		{"", `mkdir 0:1; echo 1 >'0:1/a<b'; echo 2 >'.\c'`, "out/0%3A1/a%3Cb=1 out/c=2"},
 		{"/app", `cat data/a /app/data/a latest b data/own; echo 1 >new`, "out/new=1 stdout=AAABown"},
@@ -104,11 +105,13 @@ func TestNativeImage2ShowsListedInputsInParent(t *testing.T) {
 	}
 }
 
-func TestNativeImage2LosesNoFileToEscaping(t *testing.T) {
+func TestNativeImage2LosesNoFile(t *testing.T) {
 	t.Parallel()
-	o, err := runNative(t, script2(t, "", "echo 1 >a:b; echo 2 >a%3Ab"))
-	if err != nil || o.Exit != task.ExitBadOutput {
-		t.Errorf("got %v and %v, want a rejected name", o.Exit, err)
+	for _, script := range []string{"echo 1 >a:b; echo 2 >a%3Ab", "echo 1 >a; echo 2 >../a"} {
+		o, err := runNative(t, script2(t, "", script))
+		if err != nil || o.Exit != task.ExitBadOutput {
+			t.Errorf("%s: got %v and %v, want a rejected name", script, o.Exit, err)
+		}
 	}
 }
 
@@ -185,7 +188,7 @@ func TestNativeImage2KeepsItsCoreAndPriority(t *testing.T) {
 }
 
 // This test changes a global variable, so it must not be parallel.
-func TestPinnedImagesNeedLevel3(t *testing.T) {
+func TestNativePinnedImagesNeedLevel3(t *testing.T) {
 	if runtime.GOARCH != "amd64" {
 		t.Skip("only images for amd64 can be pinned")
 	}

@@ -150,6 +150,7 @@ func TestNativeEnds(t *testing.T) {
 	testEnds(t, nativeRequest, commonEnds...)
 	testEnds(t, nativeRequest,
 		end{args: "exit 64", want: task.ExitBadCode},
+		end{args: "write a:b", want: task.ExitBadOutput},
 		end{args: "fill /tmp", says: "8 files\n"},
 		end{args: "fork", says: "fork/exec /app: permission denied\n"})
 }
@@ -170,7 +171,7 @@ var commonEnds = []end{
 	{args: "signal 8", want: task.ExitDivideByZero},
 	{args: "signal 9", err: sandbox.ErrChildDied},
 	{args: "write a.txt"},
-	{args: "write a:b", want: task.ExitBadOutput},
+	{args: "write nul", want: task.ExitBadOutput},
 	{args: "folder a", want: task.ExitBadOutput},
 	{args: "deep", want: task.ExitBadOutput},
 	{args: "files 1024"},

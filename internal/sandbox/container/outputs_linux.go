@@ -9,6 +9,7 @@ import (
 	"os"
 	"strings"
 
+	"github.com/sheafgrid/sheaf/internal/hashing"
 	"github.com/sheafgrid/sheaf/internal/image"
 	"github.com/sheafgrid/sheaf/internal/sandbox/child"
 	"github.com/sheafgrid/sheaf/task"
@@ -108,7 +109,7 @@ func (c *Container) listDir(dir string, list *task.OutputList) error {
 			}
 			return fmt.Errorf("%w: %.80q is a link, a pipe or a socket, but outputs must be regular files; create it in /tmp instead", task.ErrBadOutput, path)
 		}
-		if other := c.paths[name]; other != "" && other != imageRoot+"/out/"+path {
+		if other := c.paths[name]; other != "" && (other != imageRoot+"/out/"+path || !c.mayDrop(location, other, *list)) {
 			return fmt.Errorf("%w: two files would be returned as %.80q; rename one of them", task.ErrBadOutput, name)
 		}
 		info, err := d.Info()
@@ -117,6 +118,34 @@ func (c *Container) listDir(dir string, list *task.OutputList) error {
 		}
 		return err
 	})
+}
+
+// mayDrop reports whether a file in the working directory may give way to its namesake in /out, which is in the list.
+// Version 2 allows that only for a copy, because its scripts reach /out as "..", and expect both files to be kept.
+func (c *Container) mayDrop(file, namesake string, list task.OutputList) bool {
+	tooLarge := uint64(list.Size()) > c.Limits.Output // the task fails anyway, and sparse files would take long to read
+	return !c.image.IsVersion2() || tooLarge || sameContent(file, namesake)
+}
+
+func sameContent(a, b string) bool {
+	infoA, errA := os.Stat(a)
+	infoB, errB := os.Stat(b)
+	if errA != nil || errB != nil || infoA.Size() != infoB.Size() {
+		return false
+	}
+	digestA, errA := digestOf(a)
+	digestB, errB := digestOf(b)
+	return errA == nil && errB == nil && digestA == digestB
+}
+
+func digestOf(path string) (task.Digest, error) {
+	f, err := os.Open(path)
+	if err != nil {
+		return task.Digest{}, err
+	}
+	defer f.Close()
+	_, digest, err := hashing.Read(f)
+	return digest, err
 }
 
 // outputPath returns the path under which a file is returned. Version 2 escapes the characters that Windows forbids, as
