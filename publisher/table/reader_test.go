@@ -38,6 +38,8 @@ var printed = []struct {
 	{"1,,\"a, \"\"b\"\"\"\n", `{"value1":1,"value2":"","value3":"a, \"b\""}`, 0},
 	{"\t2\tNew York\n", `{"value1":"","value2":2,"value3":"New York"}`, 0},
 	{"0.5\nThe price of all the fuel is $273,494.\n", `{"value":0.5}`, 1},
+	{"Simulated 500 paths\nThe total cost is 1,250\n", `{"value":"The total cost is 1,250"}`, 1},
+	{"a forest with max depth 5,123.456\n", `{"value1":"a forest with max depth 5","value2":123.456}`, 0},
 	{"Route 66,250\n", `{"value1":"Route 66","value2":250}`, 0},
 	{"ACGT 12\n", `{"value1":"ACGT","value2":12}`, 0},
 	{"\ufeffpeak,final\r\n3,0.5\r\n", `{"peak":3,"final":0.5}`, 0},

@@ -129,7 +129,10 @@ func literalRecord(text string) (r record, rest string, ok bool) {
 }
 
 // groupedInSentence matches a line whose only commas separate thousands: "The price of the fuel is $273,494."
-var groupedInSentence = lazyregexp.New(`^([^, ]+ ){4,}\p{Sc}?\d{1,3}(,\d{3})+\b[^,]*$`)
+// A verb or currency before the number, or a word or full stop after it, distinguishes the sentence from a line of CSV.
+var groupedInSentence = lazyregexp.New(`^([^, ]+ ){3,}(((is|are|was|were|about) |[^, ]+ \p{Sc})` + grouped + `[^,]*|[^, ]+ ` + grouped + `(\.| [^,]+))$`)
+
+const grouped = `\d{1,3}(,\d{3})+(\.\d+)?\b`
 
 func lineRecord(line string) record {
 	r := record{lines: countLines(line), fields: Fields{cell(line)}}
@@ -141,6 +144,7 @@ func lineRecord(line string) record {
 	}
 	fields, separator := columns(line)
 	if separator == ',' && groupedInSentence.MatchString(line) {
+		r.rank = mixed // like the same sentence with a smaller number
 		return r
 	}
 	numbers := 0
