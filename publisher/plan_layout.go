@@ -72,6 +72,18 @@ func (f *JobFile) TaskEnv(ctx context.Context, inputs []string) []string {
 	return env
 }
 
+// WithLayout returns a copy of an old job, in which the script of f can reach the inputs through "..".
+func (f *JobFile) WithLayout(ctx context.Context, old task.JobSpec) *task.JobSpec {
+	var inputs []string
+	for _, in := range old.Inputs {
+		inputs = append(inputs, in.Path)
+	}
+	own, setup := *f, old.Setup.OrZero()
+	own.Env, own.Requirements.Native = setup.Env, true
+	old.Setup = task.NewSetup(own.TaskEnv(ctx, inputs), setup.Dirs, setup.Archive)
+	return &old
+}
+
 // readScript reads a script with its modules, except the provided ones. In an environment, those include the modules in
 // the directories that it adds to sys.path.
 func (f *JobFile) readScript(ctx context.Context, name string, provided []string) (*cpython.Script, error) {
@@ -116,16 +128,20 @@ func (f *JobFile) layoutWarnings(ctx context.Context, env []string) (warnings []
 			}
 		}
 	}
-	return append(warnings, f.shadowWarnings(ctx)...)
+	for _, name := range f.ownScripts() {
+		warnings = append(warnings, f.shadowWarnings(ctx, name)...)
+	}
+	return warnings
 }
 
-// shadowWarnings reports modules for which the order of sys.path matters, since tasks treat an insertion as an append.
-func (f *JobFile) shadowWarnings(ctx context.Context) (warnings []string) {
-	script, err := f.readScript(ctx, f.Program, nil)
-	if err != nil || script.Find(`\bpath\.insert\(`) == "" {
+// shadowWarnings reports modules that a script may find in several places, since tasks always get the same copy.
+func (f *JobFile) shadowWarnings(ctx context.Context, program string) (warnings []string) {
+	script, err := f.readScript(ctx, program, nil)
+	if err != nil || script.Find(changesImportPath) == "" {
 		return nil
 	}
-	dirs, modules := f.importDirs(f.Program, script), map[string]bool{}
+	inserts := script.Find(`\bpath\.insert\(`) != ""
+	dirs, modules := f.importDirs(program, script), map[string]bool{}
 	for _, imported := range script.Imports() {
 		modules[imported.Module] = true
 	}
@@ -139,11 +155,15 @@ func (f *JobFile) shadowWarnings(ctx context.Context) (warnings []string) {
 			paths = append(paths, filepath.Join(dir, module+".py"), filepath.Join(dir, module, "__init__.py"))
 		}
 		copies := distinctFiles(paths...)
-		if slices.Contains(f.environment.Modules, module) && len(distinctFiles(paths[:2]...)) == 0 {
+		installed, beside := slices.Contains(f.environment.Modules, module), len(distinctFiles(paths[:2]...)) > 0
+		if !inserts && (installed || beside) { // Python prefers these to an appended directory, too
+			continue
+		}
+		if installed && !beside {
 			copies = slices.Insert(copies, 0, "the environment")
 		}
 		if len(copies) > 1 {
-			warnings = append(warnings, fmt.Sprintf("tasks import %s from %s, although sys.path.insert may prefer %s; remove or rename the copy that you do not want", module, copies[0], copies[1]))
+			warnings = append(warnings, fmt.Sprintf("tasks import %s from %s, although sys.path may prefer %s; remove or rename the copy that you do not want", module, copies[0], copies[1]))
 		}
 	}
 	return warnings

@@ -112,6 +112,12 @@ func (f *continueFlags) submit(a *app, s *cli.Session, sw *cluster.Sweep, plans 
 	if err := f.confirm(a, tasks); err != nil {
 		return err
 	}
+	if spec := &plans[0].Spec; task.PlatformOf(spec.Meter).Native() && !a.JSON {
+		reach := s.Reach(a.Context, sw.First.Project, spec)
+		if reach != nil {
+			a.Say("%s", reach.Text())
+		}
+	}
 	var jobs []task.JobID
 	for _, p := range plans {
 		id, err := s.Continue(a.Context, sw, p, a.Say)
@@ -286,6 +292,9 @@ func (c *retryCommand) plan(a *app, s *cli.Session, old *task.JobSpec) (*publish
 	plan, err := c.planJob(a, file)
 	if err != nil {
 		return nil, err
+	}
+	if plan.Environment != nil {
+		old = file.WithLayout(a.Context, *old)
 	}
 	return plan.InPlaceOf(old), nil
 }
