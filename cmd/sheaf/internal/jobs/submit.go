@@ -118,22 +118,26 @@ func (c *submitCommand) submit(a *app, p *tablePrinter) (s *cli.Session, id task
 	if err != nil {
 		return nil, id, err
 	}
-	reach := c.showReach(a, s, plan)
+	// The released JSON line stays as it is for WebAssembly, because scripts may compare all of it.
+	detailed := !a.JSON || hasNativeStep(plan) || c.Reach != nil && *c.Reach
+	var reach *account.Reach
+	if detailed {
+		reach = c.showReach(a, s, plan)
+	}
 	if id, err = s.SubmitChain(a.Context, plan, task.Millis(c.Within.Milliseconds()), a.Say); err != nil {
 		return nil, id, err
 	}
 	result, what := submission{Job: id, Name: &plan.Chain.Name, Project: plan.Project, Tasks: plan.MaxTasks(), Reach: reach}, chainText(&plan.Chain)
 	if job := plan.Job(); job != nil {
-		result.Runtime = publisher.RuntimeOf(&job.Spec)
+		if detailed {
+			result.Runtime = publisher.RuntimeOf(&job.Spec)
+		}
 		if job.Spec.Packed() {
 			result.Calls = job.Spec.Rows()
 		}
 		what += ", each " + cli.CheckText(job.Spec.Check.Replicate, job.Spec.Check.Bound, job.Spec.Prove != nil)
 	} else {
 		result.Steps = len(plan.Chain.Steps)
-	}
-	if c.Reach == nil && !hasNativeStep(plan) { // scripts may compare the whole line
-		result.Runtime, result.Reach = "", nil
 	}
 	a.Print(result)
 	a.Say("Submitted %s of project %s as job %s: %s.", plan.Chain.Name, plan.Project, id, what)
