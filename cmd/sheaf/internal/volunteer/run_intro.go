@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
+	"slices"
 	"strings"
 	"time"
 
@@ -86,7 +87,9 @@ func sayAllowed(a *app, rules plan.Rules, projects []protocol.ProjectView) {
 		}
 		a.Say("    %s You can allow projects while the client is running: sheaf client allow NAME (or all).", text)
 	}
-	for _, name := range rules.Allow {
+	named := slices.Concat(rules.Allow, rules.Native)
+	slices.Sort(named)
+	for _, name := range slices.Compact(named) {
 		if projects == nil {
 			a.Say("    %s", name)
 		} else if text := missingProject(name, projects); text != "" {

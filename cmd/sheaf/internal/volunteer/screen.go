@@ -132,7 +132,7 @@ func (s *screen) state(st control.Status) {
 			running++
 		}
 	}
-	line := fmt.Sprintf("%s: %s running, %d held; %d computed, %d accepted. %s",
+	line := fmt.Sprintf("%s: %s running, %d held; %d computed, %d delivered. %s",
 		st.Host, terminal.Plural(running, "task"), len(st.Tasks), st.Computed, st.Accepted, st.Text)
 	lines := terminal.Wrapped(s.app.Rewritten(line), s.width-1)
 	for i, l := range lines {

@@ -25,7 +25,7 @@ func (c *statusCommand) Run(a *app) error {
 	a.Say("")
 	if running {
 		a.Item("machine", "%s, of account %s", s.Host, s.Account)
-		a.Item("results", "%d since startup, %d of them accepted by the cluster so far", s.Computed, s.Accepted)
+		a.Item("results", "%d since startup, %d of them received by the cluster", s.Computed, s.Accepted)
 	}
 	a.Item("projects", "%s", s.Rules.ProjectsText())
 	if len(s.Rules.Native) > 0 {

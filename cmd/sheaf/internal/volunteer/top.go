@@ -137,7 +137,7 @@ func topLines(s control.Status, log []control.Line, now time.Time, width, height
 	if len(s.Tasks) > 0 {
 		lines = append(lines, "")
 	}
-	lines = append(lines, terminal.ClipLine(fmt.Sprintf("  %s since startup, %d accepted by the cluster so far", terminal.Plural(s.Computed, "result"), s.Accepted), width), "")
+	lines = append(lines, terminal.ClipLine(fmt.Sprintf("  %s since startup, %d received by the cluster", terminal.Plural(s.Computed, "result"), s.Accepted), width), "")
 	for _, l := range firstN(log, height) {
 		lines = append(lines, terminal.ClipLine("  "+l.At.Local().Format("15:04:05")+"  "+l.Text, width))
 	}
