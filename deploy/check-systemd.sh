@@ -73,7 +73,7 @@ boot() { # MACHINE NUMBER
   cp "$work/hosts" "$work/$1/etc"
   echo "$1" >"$work/$1/etc/hostname"
   in_own_cgroup "$1" systemd-nspawn --quiet --boot --register=no --keep-unit --console=passive --directory "$work/$1" --bind-ro "$work/share:/share" \
-    --network-namespace-path "/run/netns/$net-$1" --system-call-filter 'landlock_create_ruleset landlock_add_rule landlock_restrict_self' \
+    --network-namespace-path "/run/netns/$net-$1" --system-call-filter 'landlock_create_ruleset landlock_add_rule landlock_restrict_self pidfd_getfd' \
     >"$work/$1.console" &
   init[$1]=$(await pgrep -x -P $! systemd)
   await on "$1" 'systemctl is-active multi-user.target' >/dev/null
@@ -141,6 +141,7 @@ on two "/share/old-sheaf client install --join '$server' --allow all --cores 1 -
 await on desk 'sheaf operator health' >/dev/null
 all_work 2
 on desk 'sheaf client doctor'
+on desk '! journalctl --unit sheaf-client | grep "are disabled: "' # doctor runs outside the unit's restrictions
 
 step "a public certificate, and BOINC"
 for node in "${nodes[@]}"; do
