@@ -98,6 +98,7 @@ int main(int count, char **arguments)
 	check_deadline(std::chrono::system_clock::now() + 20ms);
 	check_listing();
 	check_reseeding();
+	assert(sched_getaffinity(0, sizeof(cpu_set_t), nullptr) == -1 && errno == EFAULT);
 	alarm(60);
 	assert(dlopen("/in/plugin.so", RTLD_NOW));
 }
