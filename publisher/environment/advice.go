@@ -114,11 +114,18 @@ func Advice(stderr string) string {
 	if module := MissingModule(stderr); Distribution(module) != "" {
 		return fmt.Sprintf("The environment has no module %s. Add its package, probably %s, to the requirements. If it is your own code, make it an input.", module, Distribution(module))
 	}
+	if strings.Contains(stderr, "only 0-dimensional arrays can be converted") {
+		return "If the array has one element, the code was written for an older numpy. Try --with 'numpy<2.4'."
+	}
 	if module := outdatedUse(stderr); Distribution(module) != "" {
 		return fmt.Sprintf("The code may have been written for another version of %s. If so, require that version, as in --with '%[1]s==VERSION'.", Distribution(module))
 	}
 	if name := lastMatch(`there is no package called .([\w.]+)`, stderr); name != "" {
 		return fmt.Sprintf("The environment has no R package %s. Add r-%s to the requirements.", name, strings.ToLower(name))
+	}
+	const buildTool = `(?:make|cc|gcc|[cg]\+\+|gfortran)`
+	if lastMatch(`( `+buildTool+`: command not found|No such file or directory: '`+buildTool+`')`, stderr) != "" {
+		return "The task compiles code, but the environment lacks the tools. List make, gcc and gxx (or gfortran) in an environment.yml."
 	}
 	if name := lastMatch(`([\w.+-]+): command not found`, stderr); name != "" {
 		return fmt.Sprintf("The environment has no command %s. List its conda package in an environment.yml.", name)

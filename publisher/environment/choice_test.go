@@ -66,6 +66,9 @@ func TestAdviceNamesTheRemedy(t *testing.T) {
 		"there is no package called ‘data.table’":         "r-data.table",
 		"No module named 'sklearn.linear_model.logistic'": "another version of scikit-learn",
 		"No module named 'pkg_resources'":                 "setuptools<80",
+		"sh: line 1: make: command not found":             "gxx",
+		"No such file or directory: 'g++'":                "gxx",
+		"only 0-dimensional arrays can be converted":      "older numpy",
 		"run.sh: line 2: bc: command not found":           "no command bc",
 		"DefaultCPUAllocator: can't allocate memory":      "--memory",
 	} {
