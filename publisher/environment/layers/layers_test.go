@@ -39,7 +39,7 @@ func sample(t *testing.T) *fixture {
 	f.wheel("tool", tree{
 		"tool/__init__.py": "tool", "tool-1.data/scripts/run": "#!python\r\nrun", "tool-1.data/data/lib/libtool.so": "library",
 		"tool-1.dist-info/RECORD":           "tool-1.data/data/lib/libtool.so,,\ntool-1.dist-info/direct_url.json,,\n",
-		"tool-1.dist-info/METADATA":         "Requires-Dist: a @ git+https://me:secret@example.org/a@v1\n",
+		"tool-1.dist-info/METADATA":         "Requires-Dist: a @ git+https://me:secret@example.org/a@v1?private_token=secret\n",
 		"tool-1.dist-info/direct_url.json":  "{}",
 		"tool-1.dist-info/entry_points.txt": "[plugins]\nno = tool\n[console_scripts]\ntool = tool.cli:App.run [extra]\n",
 	})
@@ -252,6 +252,7 @@ func TestRefusesSecrets(t *testing.T) {
 		filepath.Join(home, "data"):     "the path of your home directory",
 		"token-from-a-variable":         "the value of UV_PUBLISH_TOKEN",
 		"password-from-settings":        "your credentials for a.example",
+		"token-from-a-query":            "your credentials for e.example",
 		"token-of-a-channel":            "your credentials for c.example",
 		"token-from-requirements":       "your credentials for d.example",
 		"https://me:short@b.example/x/": "your credentials for b.example",
@@ -259,7 +260,7 @@ func TestRefusesSecrets(t *testing.T) {
 		f := newFixture(t)
 		f.settings.Indexes = []index.Index{{URL: "https://me:password-from-settings@a.example"}, {URL: "https://me:short@b.example"}}
 		f.settings.Conda.Channels = []string{"https://c.example/t/token-of-a-channel/lab"}
-		f.indexes = index.Unnamed("git+https://token-from-requirements@d.example/lab")
+		f.indexes = index.Unnamed("git+https://token-from-requirements@d.example/lab", "https://e.example/a.whl?private_token=token-from-a-query")
 		f.wheel("mine", tree{"mine.py": strings.Repeat(" ", 32<<10-10) + text}) // across two reads
 		for range 2 {                                                           // the second time, the part is cached
 			err := f.wantError("the file mine.py of the package mine contains " + want)
@@ -300,7 +301,7 @@ func TestPublicPackagesMayNameTheHomeDirectory(t *testing.T) {
 }
 
 func TestPathFilesAreNoticed(t *testing.T) {
-	for name, want := range map[string]bool{"rerun_sdk.pth": true, "distutils-precedence.pth": false, "a/weights.pth": false} {
+	for name, want := range map[string]bool{"rerun_sdk.pth": true, "conda-site.pth": false, "a/weights.pth": false} {
 		f := newFixture(t)
 		f.wheel("a", tree{name: "a"})
 		if got := f.build().ExtendsPath; got != want {

@@ -82,7 +82,7 @@ var (
 	// pathFile matches the files through which packages extend Python's search path.
 	pathFile = lazyregexp.New(`^` + prefix + `/lib/python[\d.t]*/site-packages/[^/]+\.pth$`)
 	// familiarPathFile matches those that add no top-level modules, except for distutils.
-	familiarPathFile = lazyregexp.New(`(/_sheaf_pins|/distutils-precedence|-nspkg)\.pth$`)
+	familiarPathFile = lazyregexp.New(`(/_sheaf_pins|/conda-site|/distutils-precedence|-nspkg)\.pth$`)
 )
 
 // extendsPath reports whether Python may find modules that are not among l.modules.

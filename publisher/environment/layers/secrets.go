@@ -20,8 +20,9 @@ import (
 const minToken = 12
 
 var (
-	secretVariable = lazyregexp.New(`^(UV|PIP|CONDA|MAMBA|ANACONDA|TWINE|GITHUB|GH|CI_JOB)_\w*(PASSWORD|TOKEN)$`)
-	channelToken   = lazyregexp.New(`^/t/([^/]+)/`)
+	secretVariable  = lazyregexp.New(`^(UV|PIP|CONDA|MAMBA|ANACONDA|TWINE|GITHUB|GH|CI_JOB)_\w*(PASSWORD|TOKEN)$`)
+	secretParameter = lazyregexp.New(`(?i)token|key|sig`)
+	channelToken    = lazyregexp.New(`^/t/([^/]+)/`)
 	// commonHome matches home directories that name nobody, and that other people's packages mention by coincidence.
 	commonHome = lazyregexp.New(`(?i)[/\\](user(name)?|me|admin|runner|ubuntu|ec2-user|jovyan|conda|vagrant|vscode|test)$`)
 )
@@ -84,6 +85,11 @@ func urlSecrets(u *url.URL) (secrets []secret) {
 	}
 	if match := channelToken.FindStringSubmatch(u.Path); match != nil && len(match[1]) >= minToken {
 		secrets = append(secrets, secret{Text: match[1], what: what})
+	}
+	for name, values := range u.Query() {
+		if len(values[0]) >= minToken && secretParameter.MatchString(name) {
+			secrets = append(secrets, secret{Text: values[0], what: what})
+		}
 	}
 	if len(token) >= minToken {
 		secrets = append(secrets, secret{Text: token, what: what})

@@ -19,8 +19,9 @@ const shebang = "#!/" + bin + "/python"
 
 var (
 	genericShebang = lazyregexp.New(`^#!python\S*\r?`)
-	// A dependency on a URL may include a user name and password.
+	// A dependency on a URL may include a user name and password, or a token in its query.
 	dependencyCredentials = lazyregexp.New(`(?m)^(Requires-Dist:.*https?://)[^/\s]+@`)
+	dependencyQuery       = lazyregexp.New(`(?m)^(Requires-Dist:.*?https?://[^?\s]+)\?[^#\s]*`)
 )
 
 // wheel is a .whl file: https://packaging.python.org/en/latest/specifications/binary-distribution-format/.
@@ -88,6 +89,7 @@ func (a *wheel) install(ctx context.Context, w *partWriter) error {
 				data = a.installedRecord(string(data))
 			case metadata && rest == "METADATA":
 				data = dependencyCredentials.ReplaceAll(data, []byte("$1"))
+				data = dependencyQuery.ReplaceAll(data, []byte("$1"))
 			case script && genericShebang.Match(data):
 				data = genericShebang.ReplaceAll(data, []byte(shebang))
 			case a.strips():
