@@ -106,12 +106,12 @@ func (r *reader) include(ctx context.Context, path string, list *[]Requirement) 
 		return errors.New("expected a file name after the option")
 	case index.IsRemote(path):
 		return fmt.Errorf("cannot include a file from %s; download it, and include the copy", index.Redact(path))
-	case r.seen[inclusion{path, list}]:
+	case r.seen[inclusion{path: path, list: list}]:
 		return nil
 	case len(r.seen) >= maxFiles:
 		return fmt.Errorf("more than %d files are included; merge some of them", maxFiles)
 	}
-	r.seen[inclusion{path, list}] = true
+	r.seen[inclusion{path: path, list: list}] = true
 	text, err := readText(ctx, path)
 	if err != nil {
 		return err

@@ -86,7 +86,7 @@ func (r *reader) omits(name string, pinned bool) bool {
 func (r *reader) add(ctx context.Context, q Requirement, list *[]Requirement) error {
 	if index.IsRemote(q.Source) || fsutil.Exists(q.Source) {
 		*list = append(*list, q)
-		return r.localDependencies(ctx, q.Source)
+		return r.localDependencies(ctx, q.Source, q.Extras)
 	}
 	if r.omits(q.Name, q.Specifier != "" || q.Source != "") {
 		return nil

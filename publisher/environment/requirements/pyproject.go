@@ -24,6 +24,7 @@ type pyproject struct {
 		Name         string
 		Python       string `toml:"requires-python"`
 		Dependencies []string
+		Optional     map[string][]string `toml:"optional-dependencies"`
 		Dynamic      []string
 	}
 	BuildSystem *struct{} `toml:"build-system"`
@@ -129,6 +130,17 @@ func (r *reader) pyproject(ctx context.Context, text string) error {
 
 func (p pyproject) name() string { return cmp.Or(p.Project.Name, p.Tool.Poetry.Name) }
 
+// required returns the project's dependencies, including those of extras such as "[plot,fast]".
+func (p pyproject) required(extras string) []string {
+	lines, chosen := p.Project.Dependencies, strings.Split(Normalize(strings.Trim(extras, "[]")), ",")
+	for _, name := range slices.Sorted(maps.Keys(p.Project.Optional)) {
+		if slices.Contains(chosen, Normalize(name)) {
+			lines = slices.Concat(lines, p.Project.Optional[name])
+		}
+	}
+	return lines
+}
+
 // isPackage reports whether the project has code of its own to install. Many only use the file to list dependencies.
 func (p pyproject) isPackage(dir string) bool {
 	if explicit := cmp.Or(p.Tool.UV.Package, p.Tool.Poetry.PackageMode); explicit != nil {
@@ -188,8 +200,8 @@ func (uv uvTable) withSources(dir string, lines []string) ([]Requirement, error)
 
 // localDependencies adds the sources that a local project gives for its dependencies. Its wheel has only their names,
 // which may belong to unrelated packages on PyPI.
-func (r *reader) localDependencies(ctx context.Context, dir string) error {
-	file := inclusion{path: filepath.Join(dir, "pyproject.toml")}
+func (r *reader) localDependencies(ctx context.Context, dir, extras string) error {
+	file := inclusion{path: filepath.Join(dir, "pyproject.toml"), extras: extras}
 	if r.seen[file] || !fsutil.IsDir(dir) || !fsutil.Exists(file.path) {
 		return nil
 	}
@@ -206,7 +218,7 @@ func (r *reader) localDependencies(ctx context.Context, dir string) error {
 	maps.DeleteFunc(p.Tool.UV.Sources, func(_ string, value any) bool {
 		return slices.ContainsFunc(tables(value), func(t table) bool { return t["workspace"] == true })
 	})
-	list, err := p.Tool.UV.withSources(dir, p.Project.Dependencies)
+	list, err := p.Tool.UV.withSources(dir, p.required(extras))
 	for _, q := range append(list, p.Tool.Poetry.paths(dir)...) {
 		if q.Source != "" && (len(p.Tool.UV.Sources) > 0 || !index.IsRemote(q.Source)) { // the wheel keeps plain URLs
 			err = errors.Join(err, r.add(ctx, q, &r.Pip))

@@ -77,6 +77,10 @@ var formats = map[string]struct{ files, want []string }{
 		[]string{"r.txt", "-e .", "pyproject.toml", "[project]\ndependencies=['a @ {root:uri}/a']\n[tool.poetry.dependencies]\nb={path='b'}\nc='1'", "a/x", "", "b/x", ""},
 		[]string{"pip[. a @ ./a b @ ./b]"},
 	},
+	"local dependencies of extras": {
+		[]string{"r.txt", "-e .[Sim]", "pyproject.toml", "[project.optional-dependencies]\nsim=['a']\ndocs=['b']\n[tool.uv.sources]\na={path='a'}\nb={path='b'}", "a/x", ""},
+		[]string{"pip[[Sim] @ . a @ ./a]"},
+	},
 	"settings beside a lock": {
 		[]string{
 			"sheaf.lock", `{"sheaf_lock": 1, "conda": [{"name": "a", "version": "1", "file": "a.conda", "sha256": "` + strings.Repeat("a", 64) + `"}]}`,

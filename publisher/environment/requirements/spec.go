@@ -65,8 +65,9 @@ type reader struct {
 }
 
 type inclusion struct {
-	path string
-	list *[]Requirement
+	path   string
+	list   *[]Requirement
+	extras string // of a local project
 }
 
 func newReader(path string) *reader {
