@@ -16,8 +16,10 @@ EXPORT int uname(struct utsname *name)
 
 EXPORT int sched_getaffinity(pid_t pid, size_t size, cpu_set_t *set)
 {
+	int earlier = errno;
 	if (KERNEL(sched_getaffinity, 0, size, set) < 0 && errno == EFAULT) /* OpenBLAS 0.3.5 passes an invalid pointer */
 		return -1;
+	errno = earlier; /* other errors depend on the host's number of CPUs */
 	CPU_ZERO_S(size, set);
 	CPU_SET_S(0, size, set);
 	return 0;
