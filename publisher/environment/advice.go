@@ -124,7 +124,7 @@ func Advice(stderr string) string {
 		return fmt.Sprintf("The environment has no R package %s. Add r-%s to the requirements.", name, strings.ToLower(name))
 	}
 	const buildTool = `(?:make|cc|gcc|[cg]\+\+|gfortran)`
-	if lastMatch(`( `+buildTool+`: command not found|No such file or directory: '`+buildTool+`')`, stderr) != "" {
+	if lastMatch(`( `+buildTool+`: (?:command not found|No such file)|No such file or directory: '`+buildTool+`')`, stderr) != "" {
 		return "The task compiles code, but the environment lacks the tools. List make, gcc and gxx (or gfortran) in an environment.yml."
 	}
 	if name := lastMatch(`([\w.+-]+): command not found`, stderr); name != "" {
