@@ -74,7 +74,7 @@ func runTask(ctx context.Context, program, dir, module string, args []string, wa
 	cmd := exec.CommandContext(ctx, program, append([]string{"task", "run", module, "--"}, args...)...)
 	cmd.Dir, cmd.Env = dir, append(os.Environ(), "XDG_CACHE_HOME="+dir)
 	cmd.Stdout, cmd.Stderr, cmd.WaitDelay = &stdout, &stderr, time.Second
-	err := runBound(cmd)
+	err := tether.Run(cmd)
 	switch {
 	case err != nil && ctx.Err() != nil:
 		return context.Cause(ctx)
@@ -94,16 +94,8 @@ func startHelper(ctx context.Context, path string) error {
 	var stderr lastWords
 	cmd := exec.CommandContext(ctx, path)
 	cmd.Stderr, cmd.WaitDelay = &stderr, time.Second
-	if err := runBound(cmd); err != nil && !bytes.HasPrefix(stderr.end, []byte(GPUHelper+": ")) {
+	if err := tether.Run(cmd); err != nil && !bytes.HasPrefix(stderr.end, []byte(GPUHelper+": ")) {
 		return fmt.Errorf("%w; %s", err, &stderr)
 	}
 	return nil
-}
-
-func runBound(cmd *exec.Cmd) error {
-	ended, err := tether.Start(cmd)
-	if err != nil {
-		return err
-	}
-	return <-ended
 }
