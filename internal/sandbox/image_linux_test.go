@@ -126,7 +126,11 @@ func TestNativeImagesReturnTheirCurrentFolder(t *testing.T) {
 }
 
 func testImagesReturnTheirCurrentFolder(t *testing.T, v imageVersion) {
-	q := v.command(t, "sh", "-c", "echo 1 >new; echo 2 >both; echo 33 >/out/both; cat same >/out/same")
+	script := "echo 1 >new; echo 2 >both; echo 33 >/out/both; cat same >/out/same"
+	if v == 2 { // it drops only a copy; see TestNativeImage2LosesNoFile
+		script += "; cat /out/both >both"
+	}
+	q := v.command(t, "sh", "-c", script)
 	q.Inputs = []sandbox.InputFile{input("same", "4"), input("unused", "")}
 	o, err := runNative(t, q)
 	if got := fmt.Sprintf("%q", o.Contents); err != nil || got != `["33\n" "1\n" "4"]` || o.Outputs[1].Name != "out/new" {
