@@ -8,7 +8,7 @@
 set -euo pipefail
 
 [[ ${1-} = [!-]* ]] || { echo "usage: $0 DIRECTORY [PATHS]" >&2 && exit 2; }
-sheaf=$(realpath "$(command -v "${SHEAF:-sheaf}")") paths=${2:-500}
+sheaf=$(realpath "$(command -v "${SHEAF:-sheaf}")") paths=${2:-100}
 mkdir -p "$1"
 cp "$(dirname "$0")/lorenz.py" "$1"
 cd "$1"
@@ -32,9 +32,10 @@ native() { OMP_NUM_THREADS=1 MPLBACKEND=Agg venv/bin/python lorenz.py "$@"; }
 if [ ! -e lorenz.pdf ]; then
 	echo "Downloading the packages, and installing the same versions outside Sheaf."
 	job lorenz.py --out results >log 2>&1
-	cache/sheaf/environments/tools/python-*/bin/python -m venv venv
+	pythons=(cache/sheaf/environments/tools/python-*/bin/python)
+	"${pythons[0]}" -m venv venv
 	grep -o 'https://[^"]*\.whl' results/sheaf.lock | xargs venv/bin/pip install --no-deps >log 2>&1
-	native >log 2>&1
+	native --paths 1 >log 2>&1
 fi
 
 for _ in 1 2 3; do
