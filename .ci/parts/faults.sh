@@ -10,7 +10,7 @@ race() {
   local many='TestEveryFlipped|AtEveryStep|TestDamaged|TestIndexAgainstMap|TestBuildLineIndexRefuses|TestNodeThatLostAPartIsRefused|TestBackupIsWholeOrFoundOut'
   many="$many|TestStuckHostPinsNoChunk|TestSealedJobIsStillThere|TestJobsWithABoundEnd|TestKilledAtAnyMoment|TestBeginningsCount|TestNoMoreThanOneInterval"
   many="$many|TestOutcomes|TestNothingEscapes|TestNative|TestLimitOn|TestExtreme|StateOfATrail|StatesOfATrail|TestPieces|TestLarge|TestSeedDecides|TestEveryProgram"
-  many="$many|TestErrata|TestACorrectionMarks|TestBackEnds|TestProductsHave|$(scripts backup check checkpoint compare dispute help image kernels large load log mistakes native native_consent members proof sandbox segment sim story)"
+  many="$many|TestErrata|TestACorrectionMarks|TestBackEnds|TestProductsHave|$(scripts backup check checkpoint compare dispute help image kernels large load log mistakes native members proof sandbox segment sim story)"
   CGO_ENABLED=1 tests -race -short -run . -skip "$many" "$@" # -run includes the slow tests
 }
 

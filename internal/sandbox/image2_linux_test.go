@@ -188,7 +188,7 @@ func TestNativeImage2KeepsItsCoreAndPriority(t *testing.T) {
 }
 
 // This test changes a global variable, so it must not be parallel.
-func TestNativePinnedImagesNeedLevel3(t *testing.T) {
+func TestPinnedImagesNeedLevel3(t *testing.T) {
 	if runtime.GOARCH != "amd64" {
 		t.Skip("only images for amd64 can be pinned")
 	}
