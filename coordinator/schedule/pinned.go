@@ -9,20 +9,24 @@ import (
 
 // For a pinned image, all classes in the job's pool count as one. Classes leave the pool when their results differ.
 
-// staffWait is how long a job waits for some class to have a quorum, before all classes check each other again. It gives
-// hosts time to call a new leader.
-const staffWait task.Millis = 3 * 60_000
+// All classes check each other again if no class with a quorum asks for tasks in time.
+const (
+	staffWait  task.Millis = 3 * 60_000  // while no class has a quorum; hosts need time to call a new leader
+	returnWait task.Millis = 15 * 60_000 // otherwise; the hosts of such a class may be busy, or gone for good
+)
 
 // joinPinned is join for a pinned image.
 func (g *group) joinPinned(h *Host) bool {
 	g.staffed = g.staffedClasses(g.kind.pool)
-	if g.staffed != 0 || g.reunite == 0 {
-		g.reunite = h.Now + staffWait
+	hasQuorum := g.staffed&pinned.Of(h.Class) != 0
+	if hasQuorum || g.since == 0 {
+		g.since = h.Now
 	}
-	if h.Now >= g.reunite {
-		return g.staffedClasses(pinned.All) != 0
+	wait := returnWait
+	if g.staffed == 0 {
+		wait = staffWait
 	}
-	return g.staffed&pinned.Of(h.Class) != 0
+	return hasQuorum || h.Now >= g.since+wait && g.staffedClasses(pinned.All) != 0
 }
 
 // staffedClasses returns the classes that, alone or as part of the pool, have enough accounts for a quorum.

@@ -66,7 +66,7 @@ type group struct {
 	contact uint64      // the last one that named it, and may compute it
 	alone   uint64      // the last contact that may begin no tasks of it (findNative)
 	staffed pinned.Set  // with a pinned image: the classes that can reach a quorum
-	reunite task.Millis // if there are none: when staffWait ends
+	since   task.Millis // when a host of those classes last asked, or else when the first host did
 	queues  [queues]struct {
 		place item[*group]
 		jobs  order[*job]
