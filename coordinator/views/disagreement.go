@@ -22,7 +22,6 @@ type conflict struct {
 	state   state.TaskState
 	votes   [2]validation.Vote
 	byClass bool       // the task is accepted, and the other result is from another CPU class and was not penalized
-	pinned  bool       // the task runs in a pinned image
 	classes pinned.Set // of the results, while a task of a pinned image is undecided
 }
 
@@ -157,7 +156,6 @@ func recordedConflict(v *state.State, stage task.StageID, i uint64) (conflict, b
 		}
 	})
 	c, ok := conflictAmong(votes, excused, v.Work.SpreadOf(stage), i, t.State)
-	c.pinned = v.Work.Pinned(stage)
 	if t.State == state.TaskLive {
 		c.classes = classes
 	}
@@ -211,7 +209,7 @@ func waitsOnConflict(v *state.State, stage task.StageID, spec *task.JobSpec) boo
 // difference locates a conflict as closely as it can: rejected outputs are deleted some time after the release.
 func (s *Reader) difference(ctx context.Context, chunk searchedChunk, c *conflict) *protocol.Difference {
 	a, b := c.votes[0], c.votes[1]
-	d := &protocol.Difference{Level: chunk.level, Task: c.index, Native: chunk.native, Pinned: c.pinned, Exit: a.Exit != b.Exit, Outputs: a.Output != b.Output}
+	d := &protocol.Difference{Level: chunk.level, Task: c.index, Native: chunk.native, Pinned: chunk.pinned, Exit: a.Exit != b.Exit, Outputs: a.Output != b.Output}
 	if len(c.classes.Names()) > 1 {
 		d.Classes = classNames(c.classes)
 	}

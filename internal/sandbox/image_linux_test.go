@@ -119,12 +119,12 @@ func testImagesRunShellScripts(t *testing.T, v imageVersion) {
 	}
 }
 
-// What a command writes into its current folder comes back, but for its inputs.
 func TestNativeImage1RejectsColonsInNames(t *testing.T) {
 	t.Parallel()
 	testEnds(t, imageVersion(1).guest, end{args: "write a:b", want: task.ExitBadOutput})
 }
 
+// What a command writes into its current folder comes back, but for its inputs.
 func TestNativeImagesReturnTheirCurrentFolder(t *testing.T) {
 	t.Parallel()
 	bothVersions(t, testImagesReturnTheirCurrentFolder)

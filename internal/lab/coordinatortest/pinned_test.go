@@ -134,7 +134,7 @@ func TestPinnedJobFallsBackToLikeMachines(t *testing.T) {
 			t.Helper()
 			var d protocol.Disagreement
 			j.p.Read(protocol.DisagreementPath(j.id), &d)
-			if d.ByClass != 1 || d.Settled != 0 || d.Example.Line != 2 {
+			if d.ByClass != 1 || d.Settled != 0 || d.Example.Line != 2 || !d.Example.Pinned {
 				t.Errorf("got %+v at %+v", d, d.Example)
 			}
 		}
@@ -233,6 +233,30 @@ func TestClassesStayTogetherIfNoneHasAQuorum(t *testing.T) {
 		v := work(t, c, j.id, j.hosts, nil)
 		if v.Progress.Accepted != pinnedTasks || v.Progress.Wrong != 0 || v.CPUDifference == nil {
 			t.Errorf("the job has %+v and %+v", v.Progress, v.CPUDifference)
+		}
+	})
+}
+
+func TestClassesReuniteAfterVolunteersLeave(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := coordinatortest.New(t, 1)
+		defer c.Stop()
+		j := submitPinned(t, c)
+		j.join(hygon, "z").Contact(1)
+		for _, cpu := range []string{intel, amd, intel, amd} {
+			h := j.join(cpu, cpu)
+			h.Contact(1)
+			h.Contact(0)
+		}
+		remaining := []*coordinatortest.Host{j.hosts[0], j.join("amd64-v4 AuthenticAMD", "z")}
+		for range 2 { // the other four may only be busy
+			if r := remaining[1].Contact(1); len(r.Attempts) > 0 || r.Reason != task.ReasonClass {
+				t.Fatalf("a class without a quorum got %d tasks because %q", len(r.Attempts), r.Reason)
+			}
+			time.Sleep(10 * time.Minute)
+		}
+		if p := work(t, c, j.id, remaining, nil).Progress; p.Accepted != pinnedTasks || p.Wrong != 0 {
+			t.Errorf("the job has %+v", p)
 		}
 	})
 }
