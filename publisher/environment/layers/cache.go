@@ -18,7 +18,7 @@ import (
 )
 
 // format is part of every cache key. Increase it whenever the same lock would give a different image or record.
-const format = 1
+const format = 2
 
 const (
 	maxCache = 4 << 30       // bytes, beyond which the least recently used files are deleted

@@ -88,7 +88,7 @@ func TestDigestsChangeOnlyWithFormat(t *testing.T) {
 	f.wheel("numbers", tree{"numbers.txt": text.String()})
 	img := f.build()
 	got := fmt.Sprint(format, " ", task.Sum(fmt.Append(nil, img.Layers[:len(img.Layers)-1])).Short())
-	if want := "1 26974cb026db"; got != want {
+	if want := "2 26974cb026db"; got != want {
 		t.Errorf("got %s, want %s; if the change is intended, increase format", got, want)
 	}
 }
@@ -253,6 +253,7 @@ func TestRefusesSecrets(t *testing.T) {
 		"token-from-a-variable":         "the value of UV_PUBLISH_TOKEN",
 		"password-from-settings":        "your credentials for a.example",
 		"token-from-a-query":            "your credentials for e.example",
+		"encoded%2Bsignature%3D":        "your credentials for e.example",
 		"token-of-a-channel":            "your credentials for c.example",
 		"token-from-requirements":       "your credentials for d.example",
 		"https://me:short@b.example/x/": "your credentials for b.example",
@@ -260,7 +261,7 @@ func TestRefusesSecrets(t *testing.T) {
 		f := newFixture(t)
 		f.settings.Indexes = []index.Index{{URL: "https://me:password-from-settings@a.example"}, {URL: "https://me:short@b.example"}}
 		f.settings.Conda.Channels = []string{"https://c.example/t/token-of-a-channel/lab"}
-		f.indexes = index.Unnamed("git+https://token-from-requirements@d.example/lab", "https://e.example/a.whl?private_token=token-from-a-query")
+		f.indexes = index.Unnamed("git+https://token-from-requirements@d.example/lab", "https://e.example/a.whl?private_token=token-from-a-query&sig=encoded%2Bsignature%3D")
 		f.wheel("mine", tree{"mine.py": strings.Repeat(" ", 32<<10-10) + text}) // across two reads
 		for range 2 {                                                           // the second time, the part is cached
 			err := f.wantError("the file mine.py of the package mine contains " + want)

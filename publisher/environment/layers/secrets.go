@@ -86,13 +86,17 @@ func urlSecrets(u *url.URL) (secrets []secret) {
 	if match := channelToken.FindStringSubmatch(u.Path); match != nil && len(match[1]) >= minToken {
 		secrets = append(secrets, secret{Text: match[1], what: what})
 	}
-	for name, values := range u.Query() {
-		if len(values[0]) >= minToken && secretParameter.MatchString(name) {
-			secrets = append(secrets, secret{Text: values[0], what: what})
+	tokens := []string{token, url.QueryEscape(token)}
+	for parameter := range strings.SplitSeq(u.RawQuery, "&") {
+		name, written, _ := strings.Cut(parameter, "=")
+		if secretParameter.MatchString(name) {
+			tokens = append(tokens, written, u.Query().Get(name))
 		}
 	}
-	if len(token) >= minToken {
-		secrets = append(secrets, secret{Text: token, what: what})
+	for _, text := range tokens {
+		if len(text) >= minToken {
+			secrets = append(secrets, secret{Text: text, what: what})
+		}
 	}
 	return secrets
 }
