@@ -41,6 +41,7 @@ var printed = []struct {
 	{"Simulated 500 paths\nThe total cost is 1,250\n", `{"value":"The total cost is 1,250"}`, 1},
 	{"a forest with max depth 5,123.456\n", `{"value1":"a forest with max depth 5","value2":123.456}`, 0},
 	{"It ended with a mean of -1,250\n", `{"value":"It ended with a mean of -1,250"}`, 0},
+	{"Mean infected count at 30,125.4\n", `{"value1":"Mean infected count at 30","value2":125.4}`, 0},
 	{"Route 66,250\n", `{"value1":"Route 66","value2":250}`, 0},
 	{"ACGT 12\n", `{"value1":"ACGT","value2":12}`, 0},
 	{"\ufeffpeak,final\r\n3,0.5\r\n", `{"peak":3,"final":0.5}`, 0},

@@ -130,7 +130,7 @@ func literalRecord(text string) (r record, rest string, ok bool) {
 
 // groupedInSentence matches a line whose only commas separate thousands: "The price of the fuel is $273,494."
 // A linking word or currency before the number, or a word or full stop after it, distinguishes the sentence from a line of CSV.
-var groupedInSentence = lazyregexp.New(`^([^, ]+ ){3,}(((is|are|was|were|about|approximately|equals|reached|of|to|at|by) -?|[^, ]+ \p{Sc})` + grouped + `[^,]*|[^, ]+ ` + grouped + `(\.| [^,]+))$`)
+var groupedInSentence = lazyregexp.New(`^([^, ]+ ){3,}(((is|are|was|were|about|approximately|equals|reached|of) -?|[^, ]+ \p{Sc})` + grouped + `[^,]*|[^, ]+ ` + grouped + `(\.| [^,]+))$`)
 
 const grouped = `\d{1,3}(,\d{3})+(\.\d+)?\b`
 
