@@ -20,6 +20,9 @@ type Index struct {
 	Name    string // optional; uv finds credentials by it
 	URL     string // may contain credentials
 	Default bool   // it takes the place of PyPI
+
+	Explicit bool `json:",omitzero"` // it serves only the packages that are tied to it
+	Flat     bool `json:",omitzero"` // it lists archives rather than packages
 }
 
 // Python says where Python packages come from.

@@ -18,7 +18,7 @@ import (
 type UV struct {
 	Index []struct {
 		Name, URL, Format string
-		Default           bool
+		Default, Explicit bool
 	}
 	IndexURL      string   `toml:"index-url"`
 	ExtraIndexURL []string `toml:"extra-index-url"`
@@ -28,6 +28,14 @@ type UV struct {
 	Pip           *UV
 }
 
+// Declared returns the [[index]] tables. Relative paths start at dir.
+func (u UV) Declared(dir string) (indexes []Index) {
+	for _, i := range u.Index {
+		indexes = append(indexes, Index{Name: i.Name, URL: Locate(dir, i.URL), Default: i.Default, Explicit: i.Explicit, Flat: i.Format == "flat"})
+	}
+	return indexes
+}
+
 // Python converts the settings. Relative paths start at dir.
 func (u UV) Python(dir string) Python {
 	var p Python
@@ -35,11 +43,11 @@ func (u UV) Python(dir string) Python {
 		p = u.Pip.Python(dir)
 	}
 	p.Add(Python{NoIndex: u.NoIndex, TrustedHosts: u.InsecureHosts})
-	for _, index := range u.Index {
-		if index.Format == "flat" {
-			p.FindLinks = append(p.FindLinks, Locate(dir, index.URL))
+	for _, index := range u.Declared(dir) {
+		if index.Flat && !index.Explicit {
+			p.FindLinks = append(p.FindLinks, index.URL)
 		} else {
-			p.Indexes = append(p.Indexes, Index{index.Name, Locate(dir, index.URL), index.Default})
+			p.Indexes = append(p.Indexes, index)
 		}
 	}
 	for _, address := range u.ExtraIndexURL {
@@ -70,7 +78,7 @@ func (s *Settings) loadUV(ctx context.Context) error {
 	for _, variable := range []string{"UV_INDEX", "UV_DEFAULT_INDEX"} {
 		for value := range strings.FieldsSeq(os.Getenv(variable)) {
 			m := namedIndex.FindStringSubmatch(value)
-			s.Indexes = append(s.Indexes, Index{m[1], Locate(".", m[2]), variable == "UV_DEFAULT_INDEX"})
+			s.Indexes = append(s.Indexes, Index{Name: m[1], URL: Locate(".", m[2]), Default: variable == "UV_DEFAULT_INDEX"})
 		}
 	}
 	s.Add(UV{
@@ -94,7 +102,7 @@ func (p Python) UVVariables() []string {
 		value := strings.TrimPrefix(index.Name+"="+ToURL(index.URL), "=")
 		if index.Default {
 			primary = cmp.Or(primary, value)
-		} else {
+		} else if !index.Explicit {
 			extra = append(extra, value)
 		}
 	}

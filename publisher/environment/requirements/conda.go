@@ -21,9 +21,10 @@ type Match struct {
 	Name    string
 	Version string // such as "1.2.*" or ">=1.2,<2"
 	Build   string // may contain wildcards
+	Channel string `json:",omitzero"` // if set, the package must come from this channel
 }
 
-// String returns the match specification.
+// String returns the match specification, without the channel, whose URL may contain credentials.
 func (m Match) String() string {
 	if m.Build != "" {
 		return m.Name + " " + cmp.Or(m.Version, "*") + " " + m.Build
@@ -40,6 +41,9 @@ var (
 	looseOperator = lazyregexp.New(`\s*([=<>!~,|]+)\s*`)
 	plainVersion  = lazyregexp.New(`^=\d[\w.!+]*$`)
 	gpuBuild      = lazyregexp.New(`cuda|gpu|cu\d\d`)
+	otherPython   = lazyregexp.New(`pypy|graalpy|debug|cp3\d+t`)
+	// platformSuffix matches the end of a channel such as conda-forge/osx-arm64.
+	platformSuffix = lazyregexp.New(`/(noarch|(linux|osx|win)-(32|64|arm64|aarch64|ppc64le))$`)
 	// replacedChannel matches Anaconda's own channels, which may need a licence, and those that only add GPU builds.
 	replacedChannel = anyOf(`defaults? anaconda main free r msys2 pkgs/\w+ .*/pkgs/(main|free|r|pro|msys2) (.*/cloud/)?pytorch nvidia(/.*)?`)
 )
@@ -119,7 +123,8 @@ func IsReplacedChannel(channel string) bool {
 	return replacedChannel.MatchString(strings.TrimRight(channel, "/"))
 }
 
-func (r *reader) addChannel(channel string) {
+// addChannel returns the channel as it appears in r.Channels, or "" if the channel is ignored or replaced.
+func (r *reader) addChannel(channel string) string {
 	channel = strings.TrimRight(index.Expand(channel), "/")
 	if name := strings.TrimPrefix(channel, index.Anaconda+"/"); !strings.Contains(name, "/") {
 		channel = name
@@ -129,19 +134,24 @@ func (r *reader) addChannel(channel string) {
 	}
 	if IsReplacedChannel(channel) {
 		r.note("Using conda-forge in place of these channels: %s.", index.Redact(channel))
-		channel = "conda-forge"
+		r.addChannel("conda-forge")
+		return ""
 	}
-	if channel != "" && channel != "nodefaults" && channel != "pypi" && !slices.Contains(r.Channels, channel) {
+	if channel == "" || channel == "nodefaults" || channel == "pypi" {
+		return ""
+	}
+	if !slices.Contains(r.Channels, channel) {
 		r.Channels = append(r.Channels, channel)
 	}
+	return channel
 }
 
-func parseMatch(text string) (channel string, m Match, err error) {
+func parseMatch(text string) (m Match, err error) {
 	parts := matchSpec.FindStringSubmatch(looseOperator.ReplaceAllString(strings.Join(strings.Fields(text), " "), "$1"))
 	if parts == nil {
-		return "", m, fmt.Errorf("%s is not a valid conda package; write it like numpy or numpy=2.1", quote(text))
+		return m, fmt.Errorf("%s is not a valid conda package; write it like numpy or numpy=2.1", quote(text))
 	}
-	m = Match{strings.ToLower(parts[2]), parts[3], parts[4]}
+	m = Match{Channel: platformSuffix.ReplaceAllString(parts[1], ""), Name: strings.ToLower(parts[2]), Version: parts[3], Build: parts[4]}
 	for _, field := range matchField.FindAllStringSubmatch(parts[5], -1) {
 		if field[1] == "version" {
 			m.Version = field[2] + field[3]
@@ -153,14 +163,14 @@ func parseMatch(text string) (channel string, m Match, err error) {
 		m.Version += ".*"
 	}
 	m.Version = strings.TrimLeft(m.Version, "=")
-	return parts[1], m, nil
+	return m, nil
 }
 
 func (r *reader) addMatch(ctx context.Context, text string) error {
 	if text == "" {
 		return nil
 	}
-	channel, m, err := parseMatch(text)
+	m, err := parseMatch(text)
 	if err != nil {
 		return err
 	}
@@ -170,8 +180,11 @@ func (r *reader) addMatch(ctx context.Context, text string) error {
 	if r.omits(m.Name, m.Version != "") {
 		return nil
 	}
-	r.addChannel(channel)
+	m.Channel = r.addChannel(m.Channel)
 	if m.Name == "python" {
+		if otherPython.MatchString(m.Build) {
+			r.note("Using standard CPython instead of the build %s.", m.Build)
+		}
 		ranges := poetryRanges(m.Version) // conda's syntax is a subset of Poetry's
 		return r.requirePython(ranges[len(ranges)-1])
 	}

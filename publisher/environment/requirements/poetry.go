@@ -2,6 +2,7 @@ package requirements
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"maps"
 	"path/filepath"
@@ -17,41 +18,61 @@ type poetryTable struct {
 	Name         string
 	PackageMode  *bool `toml:"package-mode"`
 	Dependencies map[string]any
-	Source       []struct{ Name, URL string }
+	Extras       map[string][]string
+	Source       []struct{ Name, URL, Priority string }
 }
 
-var poetryClause = lazyregexp.New(`(\^|[~!<>=]=?)?\s*v?(\d[\w.*+!-]*)`)
+var (
+	poetryClause = lazyregexp.New(`(\^|[~!<>=]=?)?\s*v?(\d[\w.*+!-]*)`)
+	leadingName  = lazyregexp.New(`^` + namePattern)
+)
 
 func (r *reader) poetry(ctx context.Context, p poetryTable) error {
-	for _, source := range p.Source {
-		if source.URL != "" {
-			r.Indexes.Indexes = append(r.Indexes.Indexes, index.Index{Name: source.Name, URL: source.URL})
-		}
-	}
+	r.Indexes.Add(index.Python{Indexes: p.indexes()})
 	for _, name := range slices.Sorted(maps.Keys(p.Dependencies)) {
-		for _, t := range tables(p.Dependencies[name]) {
-			if t["optional"] == true {
-				continue
-			}
-			err := r.poetryDependency(ctx, name, t)
-			if err != nil {
-				return err
-			}
+		if slices.ContainsFunc(tables(p.Dependencies[name]), func(t table) bool { return strings.Contains(t.text("version"), "|") }) {
+			r.note("Using the last of the alternative version ranges for %s.", name)
 		}
 	}
-	return nil
+	list, err := p.dependencies(filepath.Dir(r.Path), nil)
+	for _, q := range list {
+		err = errors.Join(err, r.add(ctx, q, &r.Pip))
+	}
+	return err
 }
 
-// paths returns the required dependencies that come from local files.
-func (p poetryTable) paths(dir string) (list []Requirement) {
-	for _, name := range slices.Sorted(maps.Keys(p.Dependencies)) {
-		for _, t := range tables(p.Dependencies[name]) {
-			if t.text("path") != "" && t["optional"] != true {
-				list = append(list, Requirement{Name: Normalize(name), Source: t.source(dir), Marker: t.poetryMarker()})
-			}
+// indexName returns a name for one of Poetry's sources that uv accepts.
+func indexName(source string) string { return strings.ReplaceAll(source, " ", "-") }
+
+// indexes leaves out PyPI, which has no URL in Poetry's list.
+func (p poetryTable) indexes() (list []index.Index) {
+	for _, source := range p.Source {
+		if source.URL != "" {
+			list = append(list, index.Index{Name: indexName(source.Name), URL: source.URL, Explicit: source.Priority == "explicit"})
 		}
 	}
 	return list
+}
+
+// dependencies returns the required dependencies of the project in dir, and the optional ones that are wanted.
+func (p poetryTable) dependencies(dir string, wanted []string) (list []Requirement, err error) {
+	for _, name := range slices.Sorted(maps.Keys(p.Dependencies)) {
+		isWanted := slices.ContainsFunc(wanted, func(line string) bool { return Normalize(leadingName.FindString(line)) == Normalize(name) })
+		for _, t := range tables(p.Dependencies[name]) {
+			if t["optional"] == true && !isWanted {
+				continue
+			}
+			q, err := t.poetryDependency(dir, name)
+			if err != nil {
+				return nil, err
+			}
+			if !strings.EqualFold(t.text("source"), "PyPI") {
+				q.Index = findIndex(p.indexes(), indexName(t.text("source")))
+			}
+			list = append(list, q)
+		}
+	}
+	return list, nil
 }
 
 func (t table) poetryMarker() string {
@@ -62,21 +83,14 @@ func (t table) poetryMarker() string {
 	return marker
 }
 
-func (r *reader) poetryDependency(ctx context.Context, name string, t table) error {
+func (t table) poetryDependency(dir, name string) (Requirement, error) {
 	ranges := poetryRanges(t.text("version"))
-	if len(ranges) > 1 {
-		r.note("Using the last of the alternative version ranges for %s.", name)
-	}
 	if extras, ok := t["extras"].([]any); ok {
 		name += strings.ReplaceAll(fmt.Sprint(extras), " ", ",")
 	}
-	dir := filepath.Dir(r.Path)
 	q, err := parseRequirement(dir, name+ranges[len(ranges)-1])
-	if err != nil {
-		return err
-	}
 	q.Source, q.Marker = t.source(dir), t.poetryMarker()
-	return r.add(ctx, q, &r.Pip)
+	return q, err
 }
 
 // poetryRanges translates each alternative of a constraint, such as "^1.2 || ~2.0", to PEP 440.

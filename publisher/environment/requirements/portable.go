@@ -104,6 +104,9 @@ func (r *reader) add(ctx context.Context, q Requirement, list *[]Requirement) er
 		r.note(noteStandard, q.Name)
 		return nil
 	}
+	if q.Index.URL != "" && !slices.Contains(r.Indexes.All(), q.Index) { // for its credentials
+		r.Indexes.Indexes = append(r.Indexes.Indexes, index.Index{Name: q.Index.Name, URL: q.Index.URL, Explicit: true})
+	}
 	before := q.String()
 	if q.Name == "sklearn" && strings.Contains(q.Specifier, "=0.0") || q.Name == "pil" {
 		q.Specifier = "" // these versions mean nothing for the real package
@@ -138,6 +141,11 @@ func (r *reader) replaceMissingSource(q *Requirement) error {
 // separateTorchIndex removes PyTorch's indexes, which mostly serve GPU builds and would hide newer packages on PyPI.
 func (r *reader) separateTorchIndex() {
 	isTorch := func(address string) bool { return strings.HasPrefix(address, "https://download.pytorch.org/") }
+	for i, q := range r.Pip {
+		if isTorch(q.Index.URL) {
+			r.Pip[i].Index = index.Index{}
+		}
+	}
 	p := &r.Indexes
 	before := len(p.Indexes) + len(p.FindLinks)
 	p.Indexes = slices.DeleteFunc(p.Indexes, func(i index.Index) bool { return isTorch(i.URL) })

@@ -42,6 +42,7 @@ type uvTable struct {
 	Overrides    []string `toml:"override-dependencies"`
 	ExcludeNewer string   `toml:"exclude-newer"`
 	Prerelease   string
+	Workspace    *struct{ Members, Exclude []string }
 }
 
 // table is a TOML table that describes one dependency.
@@ -121,21 +122,25 @@ func (r *reader) pyproject(ctx context.Context, text string) error {
 	case !listed && p.name() == "":
 		return errors.New("no dependencies are listed; add them under [project], or name a requirements.txt instead")
 	}
-	err = errors.Join(r.requirePython(p.Project.Python), r.dependencies(ctx, p.Project.Dependencies, p.Tool.UV), r.poetry(ctx, p.Tool.Poetry))
+	w, err := r.findWorkspace(ctx, dir)
 	if err != nil {
 		return err
 	}
-	return r.lockedVersions(ctx, filepath.Join(dir, "uv.lock"), filepath.Join(dir, "poetry.lock"), filepath.Join(dir, "pdm.lock"))
+	err = errors.Join(r.requirePython(p.Project.Python), r.dependencies(ctx, p.Project.Dependencies, uvProject{p.Tool.UV, dir, w}), r.poetry(ctx, p.Tool.Poetry))
+	if err != nil {
+		return err
+	}
+	return r.lockedVersions(ctx, filepath.Join(cmp.Or(w.root, dir), "uv.lock"), filepath.Join(dir, "poetry.lock"), filepath.Join(dir, "pdm.lock"))
 }
 
 func (p pyproject) name() string { return cmp.Or(p.Project.Name, p.Tool.Poetry.Name) }
 
-// required returns the project's dependencies, including those of extras such as "[plot,fast]".
-func (p pyproject) required(extras string) []string {
-	lines, chosen := p.Project.Dependencies, strings.Split(Normalize(strings.Trim(extras, "[]")), ",")
-	for _, name := range slices.Sorted(maps.Keys(p.Project.Optional)) {
+// inExtras returns the optional dependencies that extras such as "[plot,fast]" select.
+func inExtras(optional map[string][]string, extras string) (lines []string) {
+	chosen := strings.Split(Normalize(strings.Trim(extras, "[]")), ",")
+	for _, name := range slices.Sorted(maps.Keys(optional)) {
 		if slices.Contains(chosen, Normalize(name)) {
-			lines = slices.Concat(lines, p.Project.Optional[name])
+			lines = append(lines, optional[name]...)
 		}
 	}
 	return lines
@@ -150,81 +155,6 @@ func (p pyproject) isPackage(dir string) bool {
 	inSrc, _ := fs.Glob(os.DirFS(dir), "src/*/__init__.py") // the pattern is valid
 	named := fsutil.IsDir(filepath.Join(dir, "src", module)) || fsutil.IsDir(filepath.Join(dir, module))
 	return p.BuildSystem != nil && module != "" && (named || len(inSrc) > 0 && p.Tool.Poetry.Name == "")
-}
-
-// dependencies adds the dependencies of a project or script, with uv's settings for them.
-func (r *reader) dependencies(ctx context.Context, lines []string, uv uvTable) error {
-	dir := filepath.Dir(r.Path)
-	r.Indexes.Add(uv.Python(dir))
-	r.Before, r.Prereleases = uv.ExcludeNewer, uv.Prerelease == "allow"
-	list, err := uv.withSources(dir, lines)
-	for _, q := range list {
-		err = errors.Join(err, r.add(ctx, q, &r.Pip))
-	}
-	for _, line := range uv.Constraints {
-		err = errors.Join(err, r.require(ctx, dir, line, nil, &r.Constraints))
-	}
-	for _, line := range uv.Overrides {
-		err = errors.Join(err, r.require(ctx, dir, line, nil, &r.Overrides))
-	}
-	return err
-}
-
-// projectRoot matches the placeholders that Hatch and PDM use for the project's directory.
-var projectRoot = lazyregexp.New(`\{root:uri\}|file:///\$\{PROJECT_ROOT\}`)
-
-// withSources parses dependencies, and applies [tool.uv.sources] to them.
-func (uv uvTable) withSources(dir string, lines []string) ([]Requirement, error) {
-	sources := map[string][]table{}
-	for name, value := range uv.Sources {
-		sources[Normalize(name)] = tables(value)
-	}
-	var list []Requirement
-	for _, line := range lines {
-		q, err := parseRequirement(dir, projectRoot.ReplaceAllString(line, "."))
-		if err != nil {
-			return nil, err
-		}
-		list = append(list, q)
-		for _, t := range sources[q.Name] {
-			if t["workspace"] == true {
-				return nil, fmt.Errorf("%s is a member of a uv workspace, which Sheaf cannot read; convert it with: uv export --no-dev -o requirements.txt", q.Name)
-			}
-			if source := t.source(dir); source != "" {
-				list = append(list, Requirement{Name: q.Name, Source: source, Marker: allOf(q.Marker, t.text("marker"))})
-			}
-		}
-	}
-	return list, nil
-}
-
-// localDependencies adds the sources that a local project gives for its dependencies. Its wheel has only their names,
-// which may belong to unrelated packages on PyPI.
-func (r *reader) localDependencies(ctx context.Context, dir, extras string) error {
-	file := inclusion{path: filepath.Join(dir, "pyproject.toml"), extras: extras}
-	if r.seen[file] || !fsutil.IsDir(dir) || !fsutil.Exists(file.path) {
-		return nil
-	}
-	r.seen[file] = true
-	var p pyproject
-	err := readTOML(ctx, file.path, &p)
-	if err != nil {
-		return err
-	}
-	if len(p.Tool.UV.Sources) > 0 {
-		r.Indexes.Add(p.Tool.UV.Python(dir))
-	}
-	// An export of a workspace lists the members itself.
-	maps.DeleteFunc(p.Tool.UV.Sources, func(_ string, value any) bool {
-		return slices.ContainsFunc(tables(value), func(t table) bool { return t["workspace"] == true })
-	})
-	list, err := p.Tool.UV.withSources(dir, p.required(extras))
-	for _, q := range append(list, p.Tool.Poetry.paths(dir)...) {
-		if q.Source != "" && (len(p.Tool.UV.Sources) > 0 || !index.IsRemote(q.Source)) { // the wheel keeps plain URLs
-			err = errors.Join(err, r.add(ctx, q, &r.Pip))
-		}
-	}
-	return err
 }
 
 // allOf joins the markers that are not empty.

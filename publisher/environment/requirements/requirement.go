@@ -16,6 +16,8 @@ type Requirement struct {
 	Marker    string   // the condition after the semicolon
 	Source    string   // an absolute path, or a URL that may contain credentials
 	Hashes    []string // if there are any, the archive must have one of these SHA-256 checksums
+
+	Index index.Index `json:",omitzero"` // if it has a name, the package must come from this index
 }
 
 // String returns the requirement in the syntax of PEP 508.
@@ -44,6 +46,8 @@ var (
 	sourceSign = lazyregexp.New(`^[.~]|^file:|^\S*[/\\]|\.(whl|zip|tar\.gz)(\[.*)?$`)
 	eggName    = lazyregexp.New(`[#&]egg=(` + namePattern + `)`)
 	wrongPin   = lazyregexp.New(`^(` + namePattern + `)[\s=:]+(\d[\w.*]*)$`)
+	// markerAfterURL matches a marker whose semicolon is beside a space or before a comparison.
+	markerAfterURL = lazyregexp.New(`(?s)([ \t];|;(\s|$)|;[(\w.]+(\s+\S|[=!<>~]+\s*['"])).*`)
 )
 
 // Normalize returns the canonical spelling of a Python package's name.
@@ -51,9 +55,19 @@ func Normalize(name string) string { return separators.ReplaceAllString(strings.
 
 func withoutSpaces(text string) string { return strings.Join(strings.Fields(text), "") }
 
+// cutMarker splits a requirement at its first semicolon, except that a URL may contain semicolons.
+func cutMarker(text string) (requirement, marker string) {
+	requirement, marker, _ = strings.Cut(text, ";")
+	if !index.IsRemote(requirement) {
+		return requirement, marker
+	}
+	marker = markerAfterURL.FindString(text)
+	return strings.TrimSuffix(text, marker), strings.TrimLeft(marker, " \t;")
+}
+
 // parseRequirement accepts PEP 508, and also a bare path or URL. Relative paths start at dir.
 func parseRequirement(dir, text string) (Requirement, error) {
-	text, marker, _ := strings.Cut(text, ";")
+	text, marker := cutMarker(text)
 	text = strings.TrimSpace(text)
 	q := Requirement{Marker: strings.Join(strings.Fields(marker), " ")}
 	switch {

@@ -81,6 +81,31 @@ var formats = map[string]struct{ files, want []string }{
 		[]string{"r.txt", "-e .[Sim]", "pyproject.toml", "[project.optional-dependencies]\nsim=['a']\ndocs=['b']\n[tool.uv.sources]\na={path='a'}\nb={path='b'}", "a/x", ""},
 		[]string{"pip[[Sim] @ . a @ ./a]"},
 	},
+	"extras of a Poetry project": {
+		[]string{"r.txt", "-e .[sim]", "pyproject.toml", "[tool.poetry.dependencies]\na={path='a',optional=true}\nb={path='b',optional=true}\n[tool.poetry.extras]\nsim=['A']", "a/x", ""},
+		[]string{"pip[[sim] @ . a @ ./a]"},
+	},
+	"extras that include other extras": {
+		[]string{"r.txt", "-e .[all]", "pyproject.toml", "project.name='lab'\nproject.optional-dependencies={all=['lab[sim]'],sim=['a']}\ntool.uv.sources.a.path='a'", "a/x", ""},
+		[]string{"a @ ./a]"},
+	},
+	"uv workspace": {
+		[]string{
+			"apps/app/pyproject.toml", "project={name='app',dependencies=['a[fast]']}",
+			"pyproject.toml", "[tool.uv]\nworkspace.members=['apps/*','./libs/**']\nsources={a.workspace=true,b.path='b'}\nconstraint-dependencies=['c<2']", "b/x", "",
+			"libs/deep/first/pyproject.toml", "project={name='A',optional-dependencies.fast=['b']}", "uv.lock", "[[package]]\nname='c'\nversion='1.2'",
+		},
+		[]string{"a[fast] @ ./libs/deep/first b @ ./b]", "constraints[c<2]", "c:[1.2]"},
+	},
+	"excluded from a workspace": {
+		[]string{"r.txt", "-e app", "app/pyproject.toml", "project={name='app',dependencies=['b']}", "pyproject.toml", "[tool.uv]\nworkspace={members=['*'],exclude=['app']}\nsources.b.path='b'"},
+		[]string{"pip[./app]"},
+	},
+	"semicolons in URLs": {
+		[]string{"r.txt", "a @ https://ada:x;y=z@lab.example/a.zip\nb @ https://ada:x;y@lab.example/b.zip;os_name=='nt'"},
+		[]string{"pip[a @ https://ada:x;y=z@lab.example/a.zip b @ https://ada:x;y@lab.example/b.zip ; os_name=='nt']"},
+	},
+	"another build of Python": {[]string{"e.yml", "dependencies: ['conda-forge/osx-64::python=3.13=*_cp313t']"}, []string{"channels[conda-forge]", "standard CPython"}},
 	"settings beside a lock": {
 		[]string{
 			"sheaf.lock", `{"sheaf_lock": 1, "conda": [{"name": "a", "version": "1", "file": "a.conda", "sha256": "` + strings.Repeat("a", 64) + `"}]}`,
@@ -125,6 +150,7 @@ func TestErrors(t *testing.T) {
 		{"s.py", "# /// script\nprint(1)", "not closed"},
 		{"s.py", "\n# /// script\n# dependencies = [a]\n# ///", "line 3"},
 		{"pyproject.toml", "[tool.ruff]", "no dependencies"},
+		{"pyproject.toml", "project.dependencies=['a']\ntool.uv.sources.a.workspace=true", "a is not a member"},
 		{"e.yml", "program: x", "expected a conda environment"},
 		{"e.yml", "dependencies:\n- --offline", "line 2"},
 		{"sheaf.lock", "-e .", "the lock is damaged"},

@@ -51,7 +51,8 @@ func (r *reader) script(ctx context.Context, text string) error {
 	if err != nil {
 		return err
 	}
-	return errors.Join(r.requirePython(h.Python), r.dependencies(ctx, h.Dependencies, h.Tool.UV), r.lockedVersions(ctx, r.Path+".lock"))
+	uv := uvProject{uvTable: h.Tool.UV, dir: filepath.Dir(r.Path)}
+	return errors.Join(r.requirePython(h.Python), r.dependencies(ctx, h.Dependencies, uv), r.lockedVersions(ctx, r.Path+".lock"))
 }
 
 // UseScript makes the environment suitable for a Python script. It applies the requires-python of the script's header,

@@ -62,6 +62,8 @@ type reader struct {
 	Spec
 	seen    map[inclusion]bool
 	changes map[string][]string // a note's format, and the packages that it applies to
+
+	workspaces map[string]workspace // by root
 }
 
 type inclusion struct {
@@ -71,7 +73,7 @@ type inclusion struct {
 }
 
 func newReader(path string) *reader {
-	return &reader{Spec: Spec{Path: path}, seen: map[inclusion]bool{}, changes: map[string][]string{}}
+	return &reader{Spec: Spec{Path: path}, seen: map[inclusion]bool{}, changes: map[string][]string{}, workspaces: map[string]workspace{}}
 }
 
 // Read reads a file in any of the supported formats. For a script without a header, the error wraps ErrNoHeader.

@@ -162,7 +162,7 @@ func (r *resolver) solveEnvironment(ctx context.Context, pythons, extra []string
 	pins := newPins(r.spec)
 	choices := pythons[:1]
 	for {
-		specs := slices.Concat(r.options.Base, r.pythonSpecs(choices, pins.anyPatch), r.setuptoolsSpecs(choices), pins.specs(), extra)
+		specs := slices.Concat(r.options.Base, r.pythonSpecs(choices, pins.anyPatch), r.setuptoolsSpecs(choices), pins.specs(r.settings.Conda), extra)
 		solution, err := r.solveConda(ctx, specs)
 		if err == nil {
 			solution, err = r.avoidMKL(ctx, specs, solution)

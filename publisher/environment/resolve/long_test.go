@@ -274,6 +274,46 @@ func TestNamedIndexInUVConfig(t *testing.T) {
 	f.expect("r.txt", "lab\nsix\ncolorama; os_name == 'nt'", "whl:"+server.URL, `six\S*whl$`, "!colorama")
 }
 
+func TestPackageTiedToIndex(t *testing.T) {
+	f := newFixture(t)
+	for _, name := range []string{"six", "idna"} {
+		f.check(os.Mkdir(filepath.Join(f.dir, name), 0o700))
+		_, err := distribution{name: name, version: "0.0.7"}.writePlaceholder(filepath.Join(f.dir, name))
+		f.check(err)
+	}
+	server, address := privateServer(t, f.dir)
+	t.Setenv("UV_INDEX_LAB_USERNAME", "ada")
+	t.Setenv("UV_INDEX_LAB_PASSWORD", "s3cret")
+	const project = "project.dependencies = ['six', 'idna']\n"
+	lab := "\n[[tool.uv.index]]\nname = 'lab'\nexplicit = true\nurl = '" + server.URL + "'"
+	for _, text := range []string{
+		project + "tool.uv.sources = {six.index = 'lab', idna = {index = 'lab', marker = 'os_name == \"nt\"'}}" + lab,
+		project + "tool.uv.sources.six.index = 'here'\ntool.uv.index = [{name = 'here', url = 'six', format = 'flat', explicit = true}]",
+		"[tool.poetry]\ndependencies = {idna = '*', six.source = 'our lab'}\nsource = [{name = 'Our Lab', priority = 'explicit', url = '" + address + "'}]",
+	} {
+		f.expect("pyproject.toml", text, `six-0.0.7\S*whl:`, `idna-[1-9]`)
+	}
+	f.expect("pyproject.toml", "project.dependencies = ['tqdm']\ntool.uv.sources.tqdm.index = 'lab'"+lab, "error: .*tqdm")
+	f.expect("pyproject.toml", project+"tool.uv.sources.six.index = 'misspelled'", "(?s)error: .*misspelled")
+	f.expectNoStoredPassword()
+}
+
+func TestPackageTiedToChannel(t *testing.T) {
+	f := newFixture(t)
+	f.options.Base = nil
+	write(t, f.dir, "t/s3cret/lab/noarch/repodata.json", "{}")
+	write(t, f.dir, "t/s3cret/lab/linux-64/tzdata-1-0.tar.bz2", "archive")
+	write(t, f.dir, "t/s3cret/lab/linux-64/repodata.json", `{"packages": {"tzdata-1-0.tar.bz2": {"name": "tzdata", "version": "1", "build": "0", "build_number": 0}}}`)
+	server, address := privateServer(t, f.dir)
+	lab := address + "/t/s3cret/lab"
+	f.expect("e.yml", "channels: [conda-forge]\ndependencies: ['"+lab+"::tzdata']", "tzdata-1-0.tar.bz2:"+server.URL)
+	f.check(os.Symlink("t/s3cret/lab", filepath.Join(f.dir, "local")))
+	f.expect("e.yml", "channels: [conda-forge]\ndependencies: ['./local::tzdata']", "tzdata-1-0")
+	f.expect("e.yml", "channels: ['"+lab+"']\ndependencies: ['conda-forge::tzdata>=2020']", "tzdata-20")
+	f.expect("e.yml", "dependencies: ['"+lab+"::zlib']", "no matching version of zlib", "!s3cret")
+	f.expect("list.txt", "@EXPLICIT\nhttps://conda.anaconda.org/conda-forge/win-64/jq-1.7.99-h1_0.conda", `jq 1.7\S* \(not 1.7.99\)`)
+}
+
 func TestPrivateChannelIgnoresHost(t *testing.T) {
 	f := newFixture(t)
 	f.options.Base = nil

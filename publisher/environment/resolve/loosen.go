@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"github.com/sheafgrid/sheaf/internal/lazyregexp"
+	"github.com/sheafgrid/sheaf/publisher/environment/index"
 	"github.com/sheafgrid/sheaf/publisher/environment/requirements"
 )
 
@@ -40,11 +41,14 @@ func newPins(spec requirements.Spec) *pins {
 	return p
 }
 
-func (p *pins) specs() []string {
+func (p *pins) specs(channels index.Conda) []string {
 	var specs []string
 	for _, m := range p.matches {
 		if m.Build == "" && (m.Name == "pytorch" || m.Name == "torchvision") {
 			m.Build = "*cpu*" // old GPU builds do not declare that they need a GPU
+		}
+		if m.Channel != "" {
+			m.Name = channelSecret.ReplaceAllString(channels.ChannelURL(m.Channel), "$1") + "::" + m.Name
 		}
 		specs = append(specs, m.String())
 	}

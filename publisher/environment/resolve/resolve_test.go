@@ -74,7 +74,7 @@ func TestOnlyExportsAreLoosened(t *testing.T) {
 		p := newPins(requirements.Spec{Exported: exported, Conda: []requirements.Match{{Name: "a", Version: "1.2.3", Build: "h1_0"}}})
 		var steps [][]string
 		for p.loosen("    └─ a =1.2.3 does not exist") {
-			steps = append(steps, p.specs())
+			steps = append(steps, p.specs(index.Conda{}))
 		}
 		if fmt.Sprint(steps) != want {
 			t.Errorf("got %v, want %s", steps, want)
