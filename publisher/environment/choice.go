@@ -50,7 +50,7 @@ func Unmet(spec *requirements.Spec, script *cpython.Script) (unmet []string) {
 func otherNumpy(spec *requirements.Spec) (unmet []string) {
 	var specifiers []string
 	for _, r := range slices.Concat(spec.Pip, spec.Constraints, spec.Overrides) {
-		if r.Name == "numpy" && (r.Source != "" || r.Index.Name != "") {
+		if r.Name == "numpy" && (r.Source != "" || r.Index.URL != "") {
 			unmet = append(unmet, "a particular build of numpy")
 		} else if r.Name == "numpy" {
 			specifiers = append(specifiers, r.Specifier)

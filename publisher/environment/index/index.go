@@ -10,6 +10,7 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
+	"strings"
 
 	"github.com/sheafgrid/sheaf/internal/fsutil"
 	"github.com/sheafgrid/sheaf/internal/textfile"
@@ -50,6 +51,16 @@ func Unnamed(addresses ...string) (indexes []Index) {
 		indexes = append(indexes, Index{URL: address})
 	}
 	return indexes
+}
+
+// Find returns the first index with a name. If there is none, the result has that name but no URL.
+func Find(indexes []Index, name string) Index {
+	for _, i := range indexes {
+		if name != "" && strings.EqualFold(i.Name, name) {
+			return i
+		}
+	}
+	return Index{Name: name}
 }
 
 // Settings is the user's configuration.

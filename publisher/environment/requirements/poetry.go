@@ -27,18 +27,16 @@ var (
 	leadingName  = lazyregexp.New(`^` + namePattern)
 )
 
-func (r *reader) poetry(ctx context.Context, p poetryTable) error {
+func (r *reader) poetry(ctx context.Context, project pyproject) error {
+	p := project.Tool.Poetry
 	r.Indexes.Add(index.Python{Indexes: p.indexes()})
 	for _, name := range slices.Sorted(maps.Keys(p.Dependencies)) {
 		if slices.ContainsFunc(tables(p.Dependencies[name]), func(t table) bool { return strings.Contains(t.text("version"), "|") }) {
 			r.note("Using the last of the alternative version ranges for %s.", name)
 		}
 	}
-	list, err := p.dependencies(filepath.Dir(r.Path), nil)
-	for _, q := range list {
-		err = errors.Join(err, r.add(ctx, q, &r.Pip))
-	}
-	return err
+	list, err := project.poetryDependencies(filepath.Dir(r.Path), "")
+	return errors.Join(err, r.addAll(ctx, list, &r.Pip))
 }
 
 // indexName returns a name for one of Poetry's sources that uv accepts.
@@ -54,22 +52,30 @@ func (p poetryTable) indexes() (list []index.Index) {
 	return list
 }
 
-// dependencies returns the required dependencies of the project in dir, and the optional ones that are wanted.
-func (p poetryTable) dependencies(dir string, wanted []string) (list []Requirement, err error) {
-	for _, name := range slices.Sorted(maps.Keys(p.Dependencies)) {
-		isWanted := slices.ContainsFunc(wanted, func(line string) bool { return Normalize(leadingName.FindString(line)) == Normalize(name) })
-		for _, t := range tables(p.Dependencies[name]) {
-			if t["optional"] == true && !isWanted {
-				continue
+// poetryDependencies returns the entries of Poetry's table that apply with the given extras. If [project] lists the
+// dependencies, the table only adds details to them.
+func (p pyproject) poetryDependencies(dir, extras string) (list []Requirement, err error) {
+	poetry := p.Tool.Poetry
+	markers := map[string][]string{}
+	for _, line := range slices.Concat(p.required(extras), inExtras(poetry.Extras, extras)) {
+		name := Normalize(leadingName.FindString(line))
+		_, marker := cutMarker(line)
+		markers[name] = append(markers[name], strings.TrimSpace(marker))
+	}
+	for _, name := range slices.Sorted(maps.Keys(poetry.Dependencies)) {
+		for _, t := range tables(poetry.Dependencies[name]) {
+			conditions := markers[Normalize(name)]
+			if name == "python" || t["optional"] != true && len(p.Project.Dependencies) == 0 {
+				conditions = []string{""}
 			}
-			q, err := t.poetryDependency(dir, name)
-			if err != nil {
-				return nil, err
+			for _, marker := range conditions {
+				q, err := t.poetryDependency(dir, name)
+				if err != nil {
+					return nil, err
+				}
+				q.Marker, q.Index = allOf(q.Marker, marker), index.Find(poetry.indexes(), indexName(t.text("source")))
+				list = append(list, q)
 			}
-			if !strings.EqualFold(t.text("source"), "PyPI") {
-				q.Index = findIndex(p.indexes(), indexName(t.text("source")))
-			}
-			list = append(list, q)
 		}
 	}
 	return list, nil

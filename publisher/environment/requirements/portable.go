@@ -141,9 +141,11 @@ func (r *reader) replaceMissingSource(q *Requirement) error {
 // separateTorchIndex removes PyTorch's indexes, which mostly serve GPU builds and would hide newer packages on PyPI.
 func (r *reader) separateTorchIndex() {
 	isTorch := func(address string) bool { return strings.HasPrefix(address, "https://download.pytorch.org/") }
-	for i, q := range r.Pip {
-		if isTorch(q.Index.URL) {
-			r.Pip[i].Index = index.Index{}
+	for _, list := range [][]Requirement{r.Pip, r.Overrides} {
+		for i, q := range list {
+			if isTorch(cmp.Or(q.Index.URL, index.Find(r.Indexes.Indexes, q.Index.Name).URL)) {
+				list[i].Index = index.Index{}
+			}
 		}
 	}
 	p := &r.Indexes

@@ -42,7 +42,6 @@ type uvTable struct {
 	Overrides    []string `toml:"override-dependencies"`
 	ExcludeNewer string   `toml:"exclude-newer"`
 	Prerelease   string
-	Workspace    *struct{ Members, Exclude []string }
 }
 
 // table is a TOML table that describes one dependency.
@@ -126,7 +125,7 @@ func (r *reader) pyproject(ctx context.Context, text string) error {
 	if err != nil {
 		return err
 	}
-	err = errors.Join(r.requirePython(p.Project.Python), r.dependencies(ctx, p.Project.Dependencies, uvProject{p.Tool.UV, dir, w}), r.poetry(ctx, p.Tool.Poetry))
+	err = errors.Join(r.requirePython(p.Project.Python), r.dependencies(ctx, p.Project.Dependencies, uvProject{p.Tool.UV, dir, w}), r.poetry(ctx, p))
 	if err != nil {
 		return err
 	}
@@ -135,11 +134,18 @@ func (r *reader) pyproject(ctx context.Context, text string) error {
 
 func (p pyproject) name() string { return cmp.Or(p.Project.Name, p.Tool.Poetry.Name) }
 
-// inExtras returns the optional dependencies that extras such as "[plot,fast]" select.
+// required returns the dependencies under [project], including those of extras such as "[plot,fast]".
+func (p pyproject) required(extras string) []string {
+	return slices.Concat(p.Project.Dependencies, inExtras(p.Project.Optional, extras))
+}
+
+func hasExtra(extras, name string) bool {
+	return slices.Contains(strings.Split(Normalize(strings.Trim(extras, "[]")), ","), Normalize(name))
+}
+
 func inExtras(optional map[string][]string, extras string) (lines []string) {
-	chosen := strings.Split(Normalize(strings.Trim(extras, "[]")), ",")
 	for _, name := range slices.Sorted(maps.Keys(optional)) {
-		if slices.Contains(chosen, Normalize(name)) {
+		if hasExtra(extras, name) {
 			lines = append(lines, optional[name]...)
 		}
 	}

@@ -74,7 +74,7 @@ var formats = map[string]struct{ files, want []string }{
 		[]string{"pip[a>=0.2.3,<0.3 b[x,y]>=1.2,<1.3 c e==1.0 ; python_version < '3.10']", "python[>=3.9,<4]"},
 	},
 	"local dependencies": {
-		[]string{"r.txt", "-e .", "pyproject.toml", "[project]\ndependencies=['a @ {root:uri}/a']\n[tool.poetry.dependencies]\nb={path='b'}\nc='1'", "a/x", "", "b/x", ""},
+		[]string{"r.txt", "-e .", "pyproject.toml", "[project]\ndependencies=['a @ {root:uri}/a']", "a/pyproject.toml", "[tool.poetry.dependencies]\nb={path='../b'}\nc='1'", "b/x", ""},
 		[]string{"pip[. a @ ./a b @ ./b]"},
 	},
 	"local dependencies of extras": {
@@ -100,6 +100,15 @@ var formats = map[string]struct{ files, want []string }{
 	"excluded from a workspace": {
 		[]string{"r.txt", "-e app", "app/pyproject.toml", "project={name='app',dependencies=['b']}", "pyproject.toml", "[tool.uv]\nworkspace={members=['*'],exclude=['app']}\nsources.b.path='b'"},
 		[]string{"pip[./app]"},
+	},
+	"below an unrelated project": {[]string{"job/pyproject.toml", "project.dependencies=['a']", "pyproject.toml", "{% template %}"}, []string{"pip[a]", "cannot be read"}},
+	"sources for extras": {
+		[]string{"r.txt", "-e .[cpu]", "pyproject.toml", "project.optional-dependencies={cpu=['a'],gpu=['a']}\ntool.uv.sources.a=[{path='c',extra='cpu'},{path='g',extra='gpu'},{path='d',group='dev'}]", "c/x", ""},
+		[]string{"pip[[cpu] @ . a @ ./c]"},
+	},
+	"Poetry 2": {
+		[]string{"r.txt", "-e .", "pyproject.toml", "project={dependencies=['a; os_name==\"nt\"'],optional-dependencies.gpu=['b']}\ntool.poetry.dependencies={a.path='a',b.source='lab'}", "a/x", ""},
+		[]string{`pip[. a @ ./a ; os_name=="nt"]`},
 	},
 	"semicolons in URLs": {
 		[]string{"r.txt", "a @ https://ada:x;y=z@lab.example/a.zip\nb @ https://ada:x;y@lab.example/b.zip;os_name=='nt'"},

@@ -4,9 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"path/filepath"
 	"slices"
-	"strings"
 
 	"github.com/sheafgrid/sheaf/internal/fsutil"
 	"github.com/sheafgrid/sheaf/internal/lazyregexp"
@@ -30,19 +28,22 @@ func (p uvProject) levels() []uvProject {
 
 // dependencies adds the dependencies of a project or script, with uv's settings for them.
 func (r *reader) dependencies(ctx context.Context, lines []string, p uvProject) error {
-	list, err := p.withSources(lines)
+	list, err := p.withSources(lines, "")
 	for _, uv := range p.levels() {
 		r.Indexes.Add(uv.Python(uv.dir))
 		r.Before, r.Prereleases = uv.ExcludeNewer, uv.Prerelease == "allow" // the workspace's root decides
 		for _, line := range uv.Constraints {
 			err = errors.Join(err, r.require(ctx, uv.dir, line, nil, &r.Constraints))
 		}
-		for _, line := range uv.Overrides {
-			err = errors.Join(err, r.require(ctx, uv.dir, line, nil, &r.Overrides))
-		}
+		overrides, parseErr := uv.withSources(uv.Overrides, "")
+		err = errors.Join(err, parseErr, r.addAll(ctx, overrides, &r.Overrides))
 	}
-	for _, q := range list {
-		err = errors.Join(err, r.add(ctx, q, &r.Pip))
+	return errors.Join(err, r.addAll(ctx, list, &r.Pip))
+}
+
+func (r *reader) addAll(ctx context.Context, all []Requirement, list *[]Requirement) (err error) {
+	for _, q := range all {
+		err = errors.Join(err, r.add(ctx, q, list))
 	}
 	return err
 }
@@ -51,7 +52,7 @@ func (r *reader) dependencies(ctx context.Context, lines []string, p uvProject) 
 var projectRoot = lazyregexp.New(`\{root:uri\}|file:///\$\{PROJECT_ROOT\}`)
 
 // withSources parses dependencies. After each, it adds a requirement for every source that the dependency has.
-func (p uvProject) withSources(lines []string) ([]Requirement, error) {
+func (p uvProject) withSources(lines []string, extras string) ([]Requirement, error) {
 	var indexes []index.Index
 	for _, uv := range p.levels() {
 		indexes = append(indexes, uv.Declared(uv.dir)...)
@@ -65,6 +66,9 @@ func (p uvProject) withSources(lines []string) ([]Requirement, error) {
 		list = append(list, q)
 		sources, dir := p.sources(q.Name)
 		for _, t := range sources {
+			if t.text("group") != "" || t.text("extra") != "" && !hasExtra(extras, t.text("extra")) {
+				continue
+			}
 			source := t.source(dir)
 			if t["workspace"] == true {
 				source = p.workspace.members[q.Name]
@@ -72,7 +76,7 @@ func (p uvProject) withSources(lines []string) ([]Requirement, error) {
 					return nil, fmt.Errorf("%s is not a member of the project's workspace; add its directory to [tool.uv.workspace]", q.Name)
 				}
 			}
-			list = append(list, Requirement{Name: q.Name, Extras: q.Extras, Marker: allOf(q.Marker, t.text("marker")), Source: source, Index: findIndex(indexes, t.text("index"))})
+			list = append(list, Requirement{Name: q.Name, Extras: q.Extras, Marker: allOf(q.Marker, t.text("marker")), Source: source, Index: index.Find(indexes, t.text("index"))})
 		}
 	}
 	return list, nil
@@ -90,20 +94,10 @@ func (p uvProject) sources(name string) (entries []table, dir string) {
 	return nil, ""
 }
 
-// findIndex returns an index without a URL if none has the name. uv then looks for that name in UV_INDEX.
-func findIndex(indexes []index.Index, name string) index.Index {
-	for _, i := range indexes {
-		if name != "" && strings.EqualFold(i.Name, name) {
-			return i
-		}
-	}
-	return index.Index{Name: name}
-}
-
 // localDependencies adds the sources that a local project gives for its dependencies. Its wheel has only their names,
 // which may belong to unrelated packages on PyPI.
 func (r *reader) localDependencies(ctx context.Context, dir, extras string) error {
-	file := inclusion{path: filepath.Join(dir, "pyproject.toml"), extras: extras}
+	file := inclusion{path: projectFile(dir), extras: extras}
 	if r.seen[file] || !fsutil.IsDir(dir) || !fsutil.Exists(file.path) {
 		return nil
 	}
@@ -123,9 +117,8 @@ func (r *reader) localDependencies(ctx context.Context, dir, extras string) erro
 			r.Indexes.Add(level.Python(level.dir))
 		}
 	}
-	optional := inExtras(p.Project.Optional, extras)
-	fromUV, uvErr := uv.withSources(slices.Concat(p.Project.Dependencies, optional))
-	fromPoetry, poetryErr := p.Tool.Poetry.dependencies(dir, slices.Concat(optional, inExtras(p.Tool.Poetry.Extras, extras)))
+	fromUV, uvErr := uv.withSources(p.required(extras), extras)
+	fromPoetry, poetryErr := p.poetryDependencies(dir, extras)
 	err = errors.Join(uvErr, poetryErr)
 	for _, q := range slices.Concat(fromUV, fromPoetry) {
 		switch {

@@ -3,7 +3,6 @@ package requirements
 import (
 	"context"
 	"fmt"
-	"maps"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -19,45 +18,64 @@ type workspace struct {
 }
 
 // findWorkspace returns the workspace to which the project in dir belongs, or else the zero value.
-func (r *reader) findWorkspace(ctx context.Context, dir string) (w workspace, err error) {
-	root := dir
-	for ; ; root = filepath.Dir(root) {
-		w, err = r.workspaceAt(ctx, root)
-		enclosingProject := root != dir && fsutil.Exists(filepath.Join(root, "pyproject.toml"))
-		if err != nil || w.root != "" || enclosingProject || root == filepath.Dir(root) {
-			break
+func (r *reader) findWorkspace(ctx context.Context, dir string) (workspace, error) {
+	for root := dir; ; root = filepath.Dir(root) {
+		files, err := workspaceFiles(ctx, root)
+		switch {
+		case err != nil:
+			r.note("Ignored these files while looking for a uv workspace, because they cannot be read: %s.", projectFile(root))
+			return workspace{}, ctx.Err()
+		case slices.Contains(files, projectFile(dir)):
+			return r.readWorkspace(ctx, root, files)
+		case root != dir && fsutil.Exists(projectFile(root)), root == filepath.Dir(root): // uv stops here too
+			return workspace{}, nil
 		}
 	}
-	if root != dir && !slices.Contains(slices.Collect(maps.Values(w.members)), dir) {
-		return workspace{}, err
-	}
-	return w, err
 }
 
-// workspaceAt returns the zero value if the directory is not the root of a workspace.
-func (r *reader) workspaceAt(ctx context.Context, root string) (workspace, error) {
+func projectFile(dir string) string { return filepath.Join(dir, "pyproject.toml") }
+
+// workspaceFiles returns the pyproject.toml of a workspace's root and of each member, or nil for any other directory.
+func workspaceFiles(ctx context.Context, root string) ([]string, error) {
+	if !fsutil.Exists(projectFile(root)) {
+		return nil, nil
+	}
+	var file struct {
+		Tool struct {
+			UV struct {
+				Workspace *struct{ Members, Exclude []string }
+			}
+		}
+	}
+	err := readTOML(ctx, projectFile(root), &file)
+	w := file.Tool.UV.Workspace
+	if err != nil || w == nil {
+		return nil, err
+	}
+	excluded := matchProjects(root, w.Exclude)
+	members := slices.DeleteFunc(matchProjects(root, w.Members), func(path string) bool { return slices.Contains(excluded, path) })
+	return append(members, projectFile(root)), nil
+}
+
+func (r *reader) readWorkspace(ctx context.Context, root string, files []string) (workspace, error) {
 	w, known := r.workspaces[root]
-	if known || !fsutil.Exists(filepath.Join(root, "pyproject.toml")) {
+	if known {
 		return w, nil
 	}
-	var p pyproject
-	err := readTOML(ctx, filepath.Join(root, "pyproject.toml"), &p)
-	if err != nil || p.Tool.UV.Workspace == nil {
-		return w, err
-	}
-	w = workspace{root, p.Tool.UV, map[string]string{Normalize(p.name()): root}}
-	excluded := matchProjects(root, p.Tool.UV.Workspace.Exclude)
-	files := slices.DeleteFunc(matchProjects(root, p.Tool.UV.Workspace.Members), func(file string) bool { return slices.Contains(excluded, file) })
 	if len(files) > maxFiles {
 		return w, fmt.Errorf("the workspace in %s has more than %d members; exclude those that you do not need", root, maxFiles)
 	}
+	w = workspace{root: root, members: map[string]string{}}
 	for _, file := range files {
-		var member pyproject
-		err = readTOML(ctx, file, &member)
+		var p pyproject
+		err := readTOML(ctx, file, &p)
 		if err != nil {
 			return w, err
 		}
-		w.members[Normalize(member.name())] = filepath.Dir(file)
+		w.members[Normalize(p.name())] = filepath.Dir(file)
+		if file == projectFile(root) {
+			w.settings = p.Tool.UV
+		}
 	}
 	r.workspaces[root] = w
 	return w, nil

@@ -60,10 +60,10 @@ func (r *resolver) resolutionFile() string {
 	for name, p := range r.projects {
 		inputs[name] = p.Metadata
 	}
-	for _, dir := range slices.Concat(r.spec.Indexes.FindLinks, r.settings.FindLinks) {
-		entries, _ := os.ReadDir(dir) // URLs and missing directories have no entries
+	for _, i := range slices.Concat(r.spec.Indexes.All(), r.settings.All()) {
+		entries, _ := os.ReadDir(i.URL) // URLs and missing directories have no entries
 		for _, entry := range entries {
-			if path := filepath.Join(dir, entry.Name()); archiveName.MatchString(path) {
+			if path := filepath.Join(i.URL, entry.Name()); archiveName.MatchString(path) {
 				inputs[path] = stamp(path)
 			}
 		}

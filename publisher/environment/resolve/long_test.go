@@ -284,17 +284,26 @@ func TestPackageTiedToIndex(t *testing.T) {
 	server, address := privateServer(t, f.dir)
 	t.Setenv("UV_INDEX_LAB_USERNAME", "ada")
 	t.Setenv("UV_INDEX_LAB_PASSWORD", "s3cret")
-	const project = "project.dependencies = ['six', 'idna']\n"
+	const project = "project = {name = 'app', version = '1', dependencies = ['six', 'idna']}\n"
+	const flat = project + "tool.uv.sources.six.index = 'here'\ntool.uv.index = [{name = 'here', url = 'six', format = 'flat', explicit = true}]"
 	lab := "\n[[tool.uv.index]]\nname = 'lab'\nexplicit = true\nurl = '" + server.URL + "'"
 	for _, text := range []string{
 		project + "tool.uv.sources = {six.index = 'lab', idna = {index = 'lab', marker = 'os_name == \"nt\"'}}" + lab,
-		project + "tool.uv.sources.six.index = 'here'\ntool.uv.index = [{name = 'here', url = 'six', format = 'flat', explicit = true}]",
+		flat,
+		"[tool.poetry]\ndependencies = {idna.source = 'PyPI', six = '*'}\nsource = [{name = 'lab', url = '" + address + "'}]",
 		"[tool.poetry]\ndependencies = {idna = '*', six.source = 'our lab'}\nsource = [{name = 'Our Lab', priority = 'explicit', url = '" + address + "'}]",
 	} {
 		f.expect("pyproject.toml", text, `six-0.0.7\S*whl:`, `idna-[1-9]`)
 	}
 	f.expect("pyproject.toml", "project.dependencies = ['tqdm']\ntool.uv.sources.tqdm.index = 'lab'"+lab, "error: .*tqdm")
 	f.expect("pyproject.toml", project+"tool.uv.sources.six.index = 'misspelled'", "(?s)error: .*misspelled")
+	f.expect("pyproject.toml", flat+"\ntool.uv.override-dependencies = ['six']", "cannot both override")
+
+	_, err := distribution{name: "six", version: "1.17.0"}.writePlaceholder(filepath.Join(f.dir, "six"))
+	f.check(err)
+	f.expect("pyproject.toml", flat, `six-1.17.0\S*whl:`)
+	write(t, f.dir, "app/pyproject.toml", project+"tool.uv.sources.six.index = 'lab'"+lab)
+	f.expect("e.yml", "dependencies: [six=1.17.0, pip: [./app]]", "whl:six"+server.URL)
 	f.expectNoStoredPassword()
 }
 
@@ -311,6 +320,7 @@ func TestPackageTiedToChannel(t *testing.T) {
 	f.expect("e.yml", "channels: [conda-forge]\ndependencies: ['./local::tzdata']", "tzdata-1-0")
 	f.expect("e.yml", "channels: ['"+lab+"']\ndependencies: ['conda-forge::tzdata>=2020']", "tzdata-20")
 	f.expect("e.yml", "dependencies: ['"+lab+"::zlib']", "no matching version of zlib", "!s3cret")
+	f.expect("list.txt", "@EXPLICIT\n"+lab+"/osx-64/jq-1.7.1-h1_0.conda", "jq-1.7.1", "Searched all channels")
 	f.expect("list.txt", "@EXPLICIT\nhttps://conda.anaconda.org/conda-forge/win-64/jq-1.7.99-h1_0.conda", `jq 1.7\S* \(not 1.7.99\)`)
 }
 

@@ -18,6 +18,7 @@ type pins struct {
 	pinsPatch bool // the spec names one patch version of Python
 	anyPatch  bool // that version has been given up
 	noBuilds  bool
+	untied    []string // packages that no longer have to come from the file's channel
 	rounds    int
 }
 
@@ -77,6 +78,10 @@ func (p *pins) loosen(explanation string) bool {
 		return false
 	}
 	// The first of these steps that changes anything is the smallest that might help.
+	p.untie(missing)
+	if !slices.Equal(before, p.matches) {
+		return true
+	}
 	p.matches = slices.DeleteFunc(p.matches, func(m requirements.Match) bool { return m.Version == "" && slices.Contains(missing, m.Name) })
 	p.widen(missing)
 	if slices.Equal(before, p.matches) {
@@ -96,6 +101,15 @@ func (p *pins) dropBuilds() {
 	for i, m := range p.matches {
 		if !strings.Contains(m.Build, "*") {
 			p.matches[i].Build = ""
+		}
+	}
+}
+
+// untie lets packages come from any channel, since the one in an export may have no builds for Linux.
+func (p *pins) untie(names []string) {
+	for i, m := range p.matches {
+		if slices.Contains(names, m.Name) && m.Channel != "" && m.Channel != "conda-forge" {
+			p.matches[i].Channel, p.untied = "", append(p.untied, m.Name)
 		}
 	}
 }
@@ -145,6 +159,7 @@ func (r *resolver) noteChanges(p *pins, solution condaPackages) {
 			changed = append(changed, fmt.Sprintf("%s %s (not %s)", m.Name, got, wanted))
 		}
 	}
+	r.noteList("Searched all channels for packages that the named channel does not have for Linux", p.untied)
 	r.noteList("Left out packages that the channels do not have for Linux", omitted)
 	if len(changed) > 0 { // in full, because any of them might affect the results
 		r.note("Some versions had to change to be installable on Linux: %s.", strings.Join(changed, ", "))

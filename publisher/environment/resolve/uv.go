@@ -76,34 +76,11 @@ func (r *resolver) compile(ctx context.Context, q query) ([]pipPackage, error) {
 			return nil, err
 		}
 	}
-	args := []string{"--constraints=constraints.txt", "--overrides=overrides.txt", "--excludes=excludes.txt"}
-	for i, tied := range r.spec.Pip {
-		if tied.Index.Name == "" {
-			continue
-		}
-		path := filepath.Join(fmt.Sprint("tied-", i), "pyproject.toml")
-		err := writeTie(filepath.Join(r.dir, path), tied)
-		if err != nil {
-			return nil, err
-		}
-		args = append(args, path)
+	ties, err := r.writeTies()
+	if err != nil {
+		return nil, err
 	}
-	return r.runCompile(ctx, q, r.lines(r.spec.Pip), args...)
-}
-
-// writeTie writes a project that requires a package from a particular index, which a requirements.txt cannot express.
-func writeTie(path string, q requirements.Requirement) error {
-	type table = map[string]any
-	uv := table{"sources": table{q.Name: table{"index": q.Index.Name}}, "workspace": table{}} // or uv would search for a workspace
-	if q.Index.URL != "" {
-		declared := table{"name": q.Index.Name, "url": index.ToURL(q.Index.URL), "explicit": true}
-		if q.Index.Flat {
-			declared["format"] = "flat"
-		}
-		uv["index"] = []table{declared}
-	}
-	text, err := toml.Marshal(table{"project": table{"name": "your-project", "version": "0", "dependencies": []string{q.String()}}, "tool": table{"uv": uv}})
-	return errors.Join(err, os.MkdirAll(filepath.Dir(path), 0o700), os.WriteFile(path, text, 0o600))
+	return r.runCompile(ctx, q, r.lines(r.spec.Pip), append(ties, "--constraints=constraints.txt", "--overrides=overrides.txt", "--excludes=excludes.txt")...)
 }
 
 // oldPandasMetadata returns uv.toml entries for the releases that require "pytz>=2011k", which uv cannot parse.

@@ -47,7 +47,8 @@ func (r *resolver) addWheels(ctx context.Context, conda condaPackages) (*lock.Lo
 			omitted = append(omitted, p.Name)
 			continue
 		}
-		if d, ok := installed[p.Name]; ok && d.version == p.Version && r.projects[p.Name].source == "" {
+		hasOwnSource := r.projects[p.Name].source != "" || r.isTied(p.Name) && p.Archive == nil
+		if d, ok := installed[p.Name]; ok && d.version == p.Version && !hasOwnSource {
 			continue
 		}
 		wheel, err := r.wheelFor(ctx, l.Python, p)
@@ -65,7 +66,7 @@ func (r *resolver) addWheels(ctx context.Context, conda condaPackages) (*lock.Lo
 func (r *resolver) solveOnTop(ctx context.Context, python string, installed map[string]distribution) ([]pipPackage, error) {
 	provided := maps.Clone(installed)
 	for _, q := range r.spec.Pip {
-		if torchFamily[q.Name] == "" && (q.Source != "" || !requirements.Allows(q.Specifier, installed[q.Name].version)) {
+		if torchFamily[q.Name] == "" && (q.Source != "" || q.Index.Name != "" || !requirements.Allows(q.Specifier, installed[q.Name].version)) {
 			delete(provided, q.Name)
 		}
 	}
