@@ -69,7 +69,7 @@ func Build(ctx context.Context, spec *requirements.Spec, o Options) (*Environmen
 		return nil, err
 	}
 	img.Environment = withArchive(img.Environment)
-	return &Environment{Image: img, Lock: resolved.Lock, Notes: slices.Concat(resolved.Notes, img.Notes), named: names(spec)}, nil
+	return &Environment{Image: img, Lock: resolved.Lock, Notes: slices.Concat(resolved.Notes, img.Notes), named: append(localProjects(resolved.Lock), names(spec)...)}, nil
 }
 
 // withArchive puts the job's own packages on Python's search path, as the WebAssembly runtime does.
@@ -81,6 +81,16 @@ func withArchive(variables []string) []string {
 	}
 	variables[i] += ":" + archive
 	return variables
+}
+
+// localProjects returns the names that lines such as "-e ." stand for.
+func localProjects(l *lock.Lock) (list []string) {
+	for _, p := range l.Private() {
+		if filepath.IsAbs(p.Private) {
+			list = append(list, p.Name)
+		}
+	}
+	return list
 }
 
 func names(spec *requirements.Spec) (list []string) {

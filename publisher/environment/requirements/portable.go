@@ -128,7 +128,7 @@ func (r *reader) replaceMissingSource(q *Requirement) error {
 	wheel := wheelName.FindStringSubmatch(filepath.Base(q.Source))
 	builtElsewhere := installerDir.MatchString(filepath.ToSlash(q.Source)) || filepath.Base(q.Source) == "work"
 	if q.Name == "" || !builtElsewhere {
-		return fmt.Errorf("%s does not exist; correct the path, or write only the package's name to get it from the index", q.Source)
+		return fmt.Errorf("%s does not exist; correct the path (relative paths start at this file's directory), or write only the name if the package is public", q.Source)
 	}
 	if wheel != nil {
 		q.Specifier = "==" + wheel[2]

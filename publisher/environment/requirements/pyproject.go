@@ -116,10 +116,12 @@ func (r *reader) pyproject(ctx context.Context, text string) error {
 	listed := p.Project.Dependencies != nil || p.Tool.Poetry.Dependencies != nil
 	computed := slices.Contains(p.Project.Dynamic, "dependencies") || fsutil.Exists(filepath.Join(dir, "setup.py")) || fsutil.Exists(filepath.Join(dir, "setup.cfg"))
 	switch {
-	case !listed && computed || p.isPackage(dir):
+	case !listed && computed || p.isPackage(dir, text):
 		r.Pip = append(r.Pip, Requirement{Name: Normalize(p.name()), Source: dir})
 	case !listed && p.name() == "":
 		return errors.New("no dependencies are listed; add them under [project], or name a requirements.txt instead")
+	case p.BuildSystem != nil && cmp.Or(p.Tool.UV.Package, p.Tool.Poetry.PackageMode) == nil:
+		r.note("Installing only the dependencies in %s. To install the project's own modules too, set package = true under [tool.uv].", r.Path)
 	}
 	w, err := r.findWorkspace(ctx, dir)
 	if err != nil {
@@ -153,15 +155,24 @@ func inExtras(optional map[string][]string, extras string) (lines []string) {
 }
 
 // isPackage reports whether the project has code of its own to install. Many only use the file to list dependencies.
-func (p pyproject) isPackage(dir string) bool {
+func (p pyproject) isPackage(dir, text string) bool {
 	if explicit := cmp.Or(p.Tool.UV.Package, p.Tool.Poetry.PackageMode); explicit != nil {
 		return *explicit
 	}
+	if p.BuildSystem == nil || p.name() == "" {
+		return false
+	}
 	module := strings.ReplaceAll(Normalize(p.name()), "-", "_")
-	inSrc, _ := fs.Glob(os.DirFS(dir), "src/*/__init__.py") // the pattern is valid
 	named := fsutil.IsDir(filepath.Join(dir, "src", module)) || fsutil.IsDir(filepath.Join(dir, module))
-	return p.BuildSystem != nil && module != "" && (named || len(inSrc) > 0 && p.Tool.Poetry.Name == "")
+	keys, _ := toml.Decode(text, &struct{}{}) // the text has been decoded before
+	configured := slices.ContainsFunc(packageSettings, func(key string) bool { return keys.IsDefined(strings.Split("tool."+key, ".")...) })
+	inSrc, _ := fs.Glob(os.DirFS(dir), "src/*/__init__.py") // the pattern is valid
+	return named || configured || len(inSrc) > 0 && p.Tool.Poetry.Name == ""
 }
+
+// packageSettings tell build backends where a project's code is.
+var packageSettings = strings.Fields(`setuptools.packages setuptools.package-dir hatch.build.packages hatch.build.targets.wheel.packages
+	hatch.build.targets.wheel.include hatch.build.targets.wheel.only-include poetry.packages flit.module pdm.build.includes uv.build-backend`)
 
 // allOf joins the markers that are not empty.
 func allOf(markers ...string) string {

@@ -110,6 +110,11 @@ var formats = map[string]struct{ files, want []string }{
 		[]string{"r.txt", "-e .", "pyproject.toml", "project={dependencies=['a; os_name==\"nt\"'],optional-dependencies.gpu=['b']}\ntool.poetry.dependencies={a.path='a',b.source='lab'}", "a/x", ""},
 		[]string{`pip[. a @ ./a ; os_name=="nt"]`},
 	},
+	"package with another name": {
+		[]string{"pyproject.toml", "build-system={}\nproject.name='lab-server'\ntool.hatch.build.targets.wheel.packages=['lab']"},
+		[]string{"pip[lab-server @ .]"},
+	},
+	"project that may be a package": {[]string{"pyproject.toml", "build-system={}\nproject.name='paper'", "model/__init__.py", ""}, []string{"pip[]", "package = true"}},
 	"semicolons in URLs": {
 		[]string{"r.txt", "a @ https://ada:x;y=z@lab.example/a.zip\nb @ https://ada:x;y@lab.example/b.zip;os_name=='nt'"},
 		[]string{"pip[a @ https://ada:x;y=z@lab.example/a.zip b @ https://ada:x;y@lab.example/b.zip ; os_name=='nt']"},

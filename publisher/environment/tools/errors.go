@@ -14,7 +14,7 @@ var (
 	ErrNetwork     = errors.New("check your network connection, and your proxy and index settings")
 	ErrCertificate = errors.New("the server's certificate is not trusted; set SSL_CERT_FILE to your organization's CA bundle")
 	ErrLogin       = errors.New("the server refused access; put valid credentials in the index's URL or in ~/.netrc")
-	ErrDiskFull    = errors.New("the disk is full; free some space and run the command again")
+	ErrDiskFull    = errors.New("the disk is full; free some space (a first environment needs about 1 GB), or point XDG_CACHE_HOME at a larger disk")
 )
 
 // Failure is a tool's refusal of its input.
