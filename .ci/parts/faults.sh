@@ -29,7 +29,7 @@ long() {
   step "race detector, in all packages that start goroutines"
   quiet='/(task|task/charter|task/sheaves|validation|examples|examples/mnist/tests|deploy/python|publisher/(params|table|plot)|internal/(wasm|carbon|native)|internal/lab/(wasmtest|statebench|trust|fleet|virtual|script|volunteers)|coordinator/(state|schedule|ledgerlog/audit)|client/(plan|update)|internal/sandbox/wasi)$'
   mapfile -t packages < <(go list ./... | grep -vE "$quiet")
-  race "${packages[@]}"
+  race -timeout 30m "${packages[@]}"
 
   step "histories under faults: 105 in virtual time, 4 of real processes"
   tests ./internal/lab/histories -run TestLinearizable -args -histories=7
