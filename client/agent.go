@@ -328,7 +328,7 @@ func StartAnew(dir string) error {
 	if _, _, err := identity.LoadOrCreate(unused, identity.Host, cryptorand.Reader); err != nil {
 		return err
 	}
-	if err := os.Rename(unused, filepath.Join(dir, "host.key")); err != nil {
+	if err := fsutil.Rename(unused, filepath.Join(dir, "host.key")); err != nil {
 		return err
 	}
 	return fsutil.SyncDir(dir)

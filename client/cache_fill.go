@@ -12,6 +12,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/sheafgrid/sheaf/internal/fsutil"
 	"github.com/sheafgrid/sheaf/task"
 )
 
@@ -54,7 +55,7 @@ func (c *cache) fill(d task.Digest, e *cacheEntry, limit int64, fetch fetchFunc)
 	// Not every system renames a file that is open.
 	err = cmp.Or(err, diskError(f.Close()))
 	if err == nil {
-		err = diskError(os.Rename(f.Name(), c.path(d)))
+		err = diskError(fsutil.Rename(f.Name(), c.path(d)))
 	}
 	e.partial = err != nil && w.size >= minPartial && !errors.Is(err, errMismatch) && !errors.Is(err, errDisk)
 	if err != nil {

@@ -189,7 +189,7 @@ func (f *spooled) settle(path string) error {
 	if err := errors.Join(f.file.Sync(), f.file.Close()); err != nil {
 		return err
 	}
-	return os.Rename(f.file.Name(), path)
+	return fsutil.Rename(f.file.Name(), path)
 }
 
 func (s *spool) uncount() {

@@ -99,7 +99,7 @@ const begun = "." + restoring + "-*.tmp"
 // holds names something in a folder that no backup is restored beside; "" if there is nothing. A coordinator that did
 // not come to be leaves its lock and a key that nobody knows.
 func holds(dir string) (string, error) {
-	found, err := os.ReadDir(dir)
+	found, err := fsutil.Contents(dir)
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return "", err
 	}

@@ -256,7 +256,7 @@ func (f *ChainFolder) strays(root *os.Root) (names []string) {
 		entries, _ := readFolder(root, dir) // what is missing is told where it is needed
 		for _, e := range entries {
 			switch name := dir + "/" + e.Name(); {
-			case litter(e.Name()) || jobs[name] && e.IsDir():
+			case fsutil.IsLitter(e.Name()) || jobs[name] && e.IsDir():
 			case parents[name] && e.IsDir():
 				walk(name)
 			default:
@@ -292,7 +292,7 @@ func roundsIn(dir string) (rounds []string, err error) {
 	}
 	for _, e := range entries {
 		switch name := e.Name(); {
-		case ownName.MatchString(name) || litter(name):
+		case ownName.MatchString(name) || fsutil.IsLitter(name):
 		case e.IsDir() && strings.Trim(name, "0123456789") == "":
 			rounds = append(rounds, filepath.Join(dir, name))
 		default:

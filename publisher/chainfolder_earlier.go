@@ -21,7 +21,7 @@ func (f *ChainFolder) EarlierJobs() int { return len(f.earlierJobs()) }
 func (f *ChainFolder) earlierJobs() (dirs []string) {
 	entries, _ := os.ReadDir(f.EarlierDir()) // it is usually missing
 	for _, e := range entries {
-		if !litter(e.Name()) {
+		if !fsutil.IsLitter(e.Name()) {
 			dirs = append(dirs, filepath.Join(f.EarlierDir(), e.Name()))
 		}
 	}
@@ -95,7 +95,7 @@ func (f *ChainFolder) move(from, to string) error {
 	if err := os.MkdirAll(filepath.Dir(to), 0o777); err != nil {
 		return err
 	}
-	return os.Rename(from, to)
+	return fsutil.Rename(from, to)
 }
 
 // specDigestIn returns the digest of the specification of the job in dir, if its manifest is finished and readable.

@@ -12,6 +12,7 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
+	"github.com/sheafgrid/sheaf/internal/fsutil"
 	"github.com/sheafgrid/sheaf/internal/hashing"
 	"github.com/sheafgrid/sheaf/protocol"
 	"github.com/sheafgrid/sheaf/task"
@@ -54,7 +55,7 @@ func (f *fetcher) outputs(ctx context.Context, o outputs, t *tally) error {
 	}
 	err = cmp.Or(all.file.Sync(), all.file.Close())
 	if err == nil {
-		err = f.dir.root.Rename(stdoutPartName, stdoutName)
+		err = fsutil.RenameIn(f.dir.root, stdoutPartName, stdoutName)
 	}
 	return f.dir.explain(err)
 }
@@ -149,7 +150,7 @@ type stdoutFile struct {
 func (f *fetcher) openStdout(size int64) (s stdoutFile, err error) {
 	root := f.dir.root
 	if _, err := root.Lstat(stdoutName); err == nil {
-		if err := root.Rename(stdoutName, stdoutPartName); err != nil {
+		if err := fsutil.RenameIn(root, stdoutName, stdoutPartName); err != nil {
 			return s, err
 		}
 	}

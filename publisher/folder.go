@@ -11,7 +11,6 @@ import (
 	"path"
 	"path/filepath"
 	"regexp"
-	"strings"
 	"sync/atomic"
 
 	"github.com/sheafgrid/sheaf/internal/fsutil"
@@ -96,7 +95,7 @@ func (d *folder) holdsOnly(own func(name string) bool) error {
 		return fmt.Errorf("%w: %s: %w", ErrFolder, d.path, err)
 	}
 	for _, e := range entries {
-		if !own(e.Name()) && !litter(e.Name()) {
+		if !own(e.Name()) && !fsutil.IsLitter(e.Name()) {
 			return fmt.Errorf("%w: %s contains other files, such as %q; choose a new directory", ErrFolder, d.path, clip(e.Name()))
 		}
 	}
@@ -135,7 +134,7 @@ func (d *folder) replace(name string, sync bool, fill func(io.Writer) error) err
 	}
 	err = cmp.Or(err, f.Close())
 	if err == nil {
-		err = d.root.Rename(part, name)
+		err = fsutil.RenameIn(d.root, part, name)
 	}
 	if err != nil {
 		_ = d.root.Remove(part)
@@ -290,11 +289,6 @@ func keyName(epoch uint32) string { return fmt.Sprintf("%s/%d.tlog-proof", keysN
 
 // ownName tells the names that only Fetch uses at the top of a folder.
 var ownName = regexp.MustCompile(`^(manifest\.json|spec\.bin|results-[0-9]{1,3}\.ndjson|tasks|reduced|sheaves|keys|index|sheaf\.lock|table\.csv|(errata|provisional)(\.ndjson)?|stdout|stdout\.part|\.lock|\.parts)$`)
-
-// litter tells what desktops leave in every folder that somebody opens.
-func litter(name string) bool {
-	return name == ".DS_Store" || strings.EqualFold(name, "thumbs.db") || strings.EqualFold(name, "desktop.ini")
-}
 
 // outputs says where the files of one level lie in a folder.
 type outputs struct {

@@ -200,7 +200,7 @@ func (v *verifier) index(spec *task.JobSpec) {
 		return
 	}
 	for _, e := range v.entries(indexName) {
-		if !named[e.Name()] && !litter(e.Name()) {
+		if !named[e.Name()] && !fsutil.IsLitter(e.Name()) {
 			v.extra(indexName+"/"+e.Name(), e)
 		}
 	}

@@ -277,7 +277,7 @@ func (j *JobFolder) copyNew(ctx context.Context, root *os.Root, name string, f *
 	}
 	err = root.Link(part, name) // unlike Rename, this fails if the file has appeared in the meantime
 	if err != nil && !errors.Is(err, fs.ErrExist) {
-		return root.Rename(part, name) // the file system has no hard links
+		return fsutil.RenameIn(root, part, name) // the file system has no hard links
 	}
 	return err
 }

@@ -67,7 +67,7 @@ func (f *JobFile) filesUnder(dir InputFile, known map[InputFile]bool, used, limi
 			return fmt.Errorf("it has more than %d entries; name only the files that tasks need", maxInputEntries)
 		case !e.IsDir() && known[in]:
 			empty = false
-		case litter(e.Name()) || e.Name() == pythonCache:
+		case fsutil.IsLitter(e.Name()) || e.Name() == pythonCache:
 		case strings.HasPrefix(e.Name(), "."):
 			hidden = append(hidden, in.File)
 		case e.IsDir():

@@ -233,7 +233,7 @@ func (v *verifier) extras(expected map[string]bool) error {
 	}
 	for _, e := range entries {
 		switch name := e.Name(); {
-		case litter(name):
+		case fsutil.IsLitter(name):
 		case !expected[name]:
 			v.extra(name, e)
 		case !e.IsDir() && slices.Contains([]string{tasksName, reducedName, sheavesName, keysName, errataName, provisionalName, indexName}, name):

@@ -12,6 +12,7 @@ import (
 	"strconv"
 	"strings"
 
+	"github.com/sheafgrid/sheaf/internal/fsutil"
 	"github.com/sheafgrid/sheaf/task"
 )
 
@@ -130,7 +131,7 @@ func (c *outputCheck) finish(ctx context.Context) error {
 	for {
 		entries, err := dir.ReadDir(1024)
 		for _, e := range entries {
-			if !c.isTask(e.Name()) && !litter(e.Name()) {
+			if !c.isTask(e.Name()) && !fsutil.IsLitter(e.Name()) {
 				c.extra(top+"/"+e.Name(), e)
 			}
 		}
@@ -190,7 +191,7 @@ func (c *outputCheck) files(ctx context.Context, dir string, want []task.OutputF
 		}
 	}
 	for _, name := range slices.Sorted(maps.Keys(there)) {
-		if !litter(path.Base(name)) {
+		if !fsutil.IsLitter(path.Base(name)) {
 			c.extra(name, there[name])
 		}
 	}

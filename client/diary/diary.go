@@ -177,7 +177,7 @@ func Open(path string) (*Diary, error) {
 	if err != nil {
 		aside := path + ".damaged"
 		d.book = book{}
-		return d, errors.Join(fmt.Errorf("starting a new history file; the old one was moved to %s: %w", aside, err), os.Rename(path, aside))
+		return d, errors.Join(fmt.Errorf("starting a new history file; the old one was moved to %s: %w", aside, err), fsutil.Rename(path, aside))
 	}
 	if d.book.Jobs == nil { // earlier programs kept none
 		for i := range d.book.Results {

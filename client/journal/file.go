@@ -64,7 +64,7 @@ func create(path string) error {
 	if err := errors.Join(db.Update(layOut), db.Close()); err != nil {
 		return err
 	}
-	if err := os.Rename(unfinished, path); err != nil {
+	if err := fsutil.Rename(unfinished, path); err != nil {
 		return err
 	}
 	return fsutil.SyncDir(filepath.Dir(path))

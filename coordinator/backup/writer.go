@@ -303,7 +303,7 @@ func (w *writer) name() error {
 	if err := w.file.Close(); err != nil {
 		return err
 	}
-	if err := os.Rename(w.path+partialSuffix, w.path); err != nil {
+	if err := fsutil.Rename(w.path+partialSuffix, w.path); err != nil {
 		return err
 	}
 	return fsutil.SyncDir(filepath.Dir(w.path))

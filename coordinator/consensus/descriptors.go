@@ -128,10 +128,10 @@ func (l retryingLog) Delete(dir, name string) error {
 	return l.finishSync(dir, l.logDisk.Delete(dir, name))
 }
 
-// finishSync syncs the directory if raft-wal could not open it. That is the last step of a Delete, and of a new file's
-// first Sync; calling Sync again would skip it.
+// finishSync syncs the directory if raft-wal could not. That is the last step of a Delete, and of a new file's first
+// Sync; calling Sync again would skip it.
 func (l retryingLog) finishSync(dir string, err error) error {
-	if !fsutil.IsOutOfDescriptors(err) {
+	if !fsutil.IsOutOfDescriptors(err) && !isRefusedSync(dir, err) {
 		return err
 	}
 	return l.fds.retry(func() error { return l.syncDir(dir) })

@@ -72,7 +72,7 @@ func OpenDir(dir string, transport *raft.NetworkTransport, log *slog.Logger) (_ 
 		return Stores{}, err
 	}
 	w, store, err := openFiles(files{
-		logs: logs, segmentBytes: segmentBytes, vfs: logDisk, meta: &metadb.BoltMetaDB{}, kept: kept,
+		logs: logs, segmentBytes: segmentBytes, vfs: logDisk, meta: &logMeta{}, kept: kept,
 		snapshots: retryingSnapshots{osDisk{kept}, fds},
 	}, log)
 	if err != nil {

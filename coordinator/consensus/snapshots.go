@@ -334,7 +334,7 @@ func openedFile(f *os.File, err error) (file, error) {
 	return f, nil
 }
 
-func (d osDisk) rename(from, to string) error { return os.Rename(d.at(from), d.at(to)) }
+func (d osDisk) rename(from, to string) error { return fsutil.Rename(d.at(from), d.at(to)) }
 func (d osDisk) remove(name string) error     { return os.Remove(d.at(name)) }
 func (d osDisk) mkdir(name string) error      { return os.Mkdir(d.at(name), 0o700) }
 func (d osDisk) syncDir(name string) error    { return fsutil.SyncDir(d.at(name)) }

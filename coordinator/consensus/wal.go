@@ -6,9 +6,11 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+	"runtime"
 	"time"
 
 	walfs "github.com/hashicorp/raft-wal/fs"
+	"github.com/hashicorp/raft-wal/metadb"
 	"github.com/hashicorp/raft-wal/segment"
 	"github.com/hashicorp/raft-wal/types"
 
@@ -34,6 +36,28 @@ func (osLogDisk) reread(dir, name string) error {
 		return err
 	}
 	return errors.Join(fsutil.Reread(f), f.Close())
+}
+
+// isRefusedSync reports whether err is Windows refusing to sync dir, which raft-wal opens for reading only
+// (hashicorp/raft-wal issue 42). fsutil.SyncDir works there.
+func isRefusedSync(dir string, err error) bool {
+	failed, ok := errors.AsType[*fs.PathError](err)
+	return runtime.GOOS == "windows" && ok && failed.Op == "sync" && failed.Path == dir && errors.Is(err, fs.ErrPermission)
+}
+
+// logMeta is raft-wal's database of files and votes.
+type logMeta struct{ metadb.BoltMetaDB }
+
+// Load opens or creates the database. Creating it ends with a sync of the directory, which Load repeats on Windows.
+func (m *logMeta) Load(dir string) (types.PersistentState, error) {
+	state, err := m.BoltMetaDB.Load(dir)
+	if !isRefusedSync(dir, err) {
+		return state, err
+	}
+	if err := fsutil.SyncDir(dir); err != nil {
+		return state, err
+	}
+	return m.BoltMetaDB.Load(dir)
 }
 
 // syncedFiles sees to it that what is found in the last file of the log, when a node starts, is on the disk: raft

@@ -50,7 +50,7 @@ func writeAtomic(path string, data []byte, perm fs.FileMode, old fs.FileInfo) er
 	}
 	err = fill(f, data, perm)
 	if err == nil {
-		err = os.Rename(f.Name(), path)
+		err = Rename(f.Name(), path)
 	}
 	if err != nil {
 		_ = os.Remove(f.Name())
@@ -201,7 +201,8 @@ func Shrink(f interface{ Truncate(size int64) error }, size int64, until time.Ti
 
 // RemoveIfExists removes a file or an empty directory. A path that does not exist is not an error.
 func RemoveIfExists(path string) error {
-	if err := os.Remove(path); !errors.Is(err, fs.ErrNotExist) {
+	err := RetryIfBusy(func() error { return os.Remove(path) })
+	if !errors.Is(err, fs.ErrNotExist) {
 		return err
 	}
 	return nil

@@ -117,7 +117,7 @@ func writeNew(path string, data []byte) error {
 		if _, err := os.Lstat(path); err == nil {
 			return fs.ErrExist
 		}
-		if err := os.Rename(f.Name(), path); err != nil {
+		if err := fsutil.Rename(f.Name(), path); err != nil {
 			return err
 		}
 	}

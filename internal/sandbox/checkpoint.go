@@ -245,7 +245,7 @@ func (k *keeper) complete() error {
 	err := errors.Join(k.next.Sync(), k.next.Close())
 	k.next = nil
 	if err == nil {
-		err = os.Rename(k.nextPath(), k.Path)
+		err = fsutil.Rename(k.nextPath(), k.Path)
 	}
 	if err != nil {
 		return errors.Join(err, os.Remove(k.nextPath()))

@@ -13,6 +13,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/sheafgrid/sheaf/internal/fsutil"
 	"github.com/sheafgrid/sheaf/task"
 )
 
@@ -262,7 +263,7 @@ func (p *Passed) end(state task.Digest, t *task.Trail) {
 	p.began = false
 	if p.next != nil && p.next.Close() == nil {
 		p.next = nil
-		_ = os.Rename(p.nextPath(), filepath.Join(p.Dir, state.String())) // else it is lost
+		_ = fsutil.Rename(p.nextPath(), filepath.Join(p.Dir, state.String())) // else it is lost
 	}
 	p.drop()
 	p.prune(t)

@@ -9,11 +9,11 @@ import (
 	"github.com/sheafgrid/sheaf/protocol"
 )
 
-func TestShellWord(t *testing.T) {
+func TestPOSIXWord(t *testing.T) {
 	for word, want := range map[string]string{
 		"0.05": "0.05", "-9": "-9", "": "''", "a b": "'a b'", "it's": `'it'\''s'`, "$(rm)": "'$(rm)'", "\x1b[2J": "'\uFFFD[2J'",
 	} {
-		if got := terminal.ShellWord(word); got != want {
+		if got := terminal.POSIXWord(word); got != want {
 			t.Errorf("%q: got %s, want %s", word, got, want)
 		}
 	}
@@ -55,5 +55,22 @@ func TestMeterRepeatsNothing(t *testing.T) {
 	}
 	if got := strings.Count(b.String(), "reduction 1:"); got != 2 {
 		t.Errorf("got %d lines about the reduction, want 2:\n%s", got, &b)
+	}
+}
+
+func TestWindowsWord(t *testing.T) {
+	for word, want := range map[string]string{
+		`C:\Users\ada\out`:    `C:\Users\ada\out`,
+		`C:\Users\Zoë O'Neil`: `"C:\Users\Zoë O'Neil"`,
+		"":                    `""`,
+		"a,b":                 `"a,b"`,
+		"@args":               `"@args"`,
+		"a&b":                 `"a&b"`,
+		"$(calc)'’":           "'$(calc)''’’'",
+		"a”; calc":            "'a”; calc'",
+	} {
+		if got := terminal.WindowsWord(word); got != want {
+			t.Errorf("WindowsWord(%q) = %s, want %s", word, got, want)
+		}
 	}
 }

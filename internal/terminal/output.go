@@ -1,11 +1,9 @@
 package terminal
 
 import (
-	"errors"
 	"io"
 	"os"
 	"sync/atomic"
-	"syscall"
 )
 
 // Output is a standard output that remembers its first failed write, so that commands need not check each one.
@@ -20,7 +18,7 @@ var outlivesReaders atomic.Bool
 
 func (o *Output) Write(b []byte) (int, error) {
 	n, err := o.To.Write(b)
-	expected := outlivesReaders.Load() && errors.Is(err, syscall.EPIPE)
+	expected := outlivesReaders.Load() && IsBrokenPipe(err)
 	if err != nil && len(b) > 0 && !expected {
 		o.failure.CompareAndSwap(nil, &err)
 	}

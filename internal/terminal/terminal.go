@@ -95,10 +95,15 @@ func (a *Terminal) Say(format string, args ...any) {
 	}
 }
 
-// Width reports whether people read standard output as it comes, and how wide it is.
+// Width reports whether people read standard output as it comes, and how wide it is. If so, the terminal is
+// ready for escape sequences.
 func (a *Terminal) Width() (width int, ok bool) {
 	f := a.StdoutFile()
 	if a.JSON || f == nil || !term.IsTerminal(int(f.Fd())) || os.Getenv("TERM") == "dumb" {
+		return 0, false
+	}
+	canDraw := enableEscapes(f)
+	if !canDraw {
 		return 0, false
 	}
 	width, _, err := term.GetSize(int(f.Fd()))

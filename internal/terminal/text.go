@@ -3,8 +3,6 @@ package terminal
 import (
 	"fmt"
 	"math"
-	"path/filepath"
-	"regexp"
 	"strings"
 	"time"
 	"unicode"
@@ -66,16 +64,6 @@ func Count[N int | int64 | uint64](n N, one, many string) string {
 		return "1 " + one
 	}
 	return fmt.Sprintf("%d %s", n, many)
-}
-
-var plainWord = regexp.MustCompile(`^[A-Za-z0-9_@%+=:,./-]+$`)
-
-// ShellWord is an argument as it is typed.
-func ShellWord(s string) string {
-	if plainWord.MatchString(filepath.ToSlash(s)) {
-		return s
-	}
-	return "'" + strings.ReplaceAll(Printable(s), "'", `'\''`) + "'"
 }
 
 // Printable is text of somebody else that is safe to show on a terminal.

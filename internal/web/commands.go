@@ -32,7 +32,7 @@ func (t Top) Server() string { return "--server " + t.address() + t.plain() }
 
 // Join is the command that starts a client for a project, or for "all".
 func (t Top) Join(project string) string {
-	return "sheaf client --join " + t.address() + " --allow " + terminal.ShellWord(project) + t.plain()
+	return "sheaf client --join " + t.address() + " --allow " + terminal.POSIXWord(project) + t.plain()
 }
 
 // StartNative is the command that starts a client, and allows a project's native programs.
@@ -43,10 +43,10 @@ func (t Top) StartNative(project string) string { return "sheaf client --join " 
 func (t Top) AddNative(project string) string { return "sheaf client join " + t.native(project) }
 
 func (t Top) native(project string) string {
-	return t.address() + " --allow-native " + terminal.ShellWord(project) + t.plain()
+	return t.address() + " --allow-native " + terminal.POSIXWord(project) + t.plain()
 }
 
-func (t Top) address() string { return terminal.ShellWord(cmp.Or(t.URL, someURL)) }
+func (t Top) address() string { return terminal.POSIXWord(cmp.Or(t.URL, someURL)) }
 
 func (t Top) plain() string {
 	if t.Unencrypted() {

@@ -20,7 +20,7 @@ const (
 // Write creates the job file in a directory, which must be new or empty, and returns its path. The program and the
 // inputs stay where they are.
 func (m *Import) Write(dir string) (string, error) {
-	if entries, _ := os.ReadDir(dir); len(entries) > 0 {
+	if entries, _ := fsutil.Contents(dir); len(entries) > 0 {
 		return "", fmt.Errorf("%s is not empty; choose a new directory with --out", dir)
 	}
 	if err := os.MkdirAll(dir, 0o755); err != nil {

@@ -10,6 +10,8 @@ import (
 	"path/filepath"
 	"runtime"
 	"slices"
+
+	"github.com/sheafgrid/sheaf/internal/fsutil"
 )
 
 //go:embed all:support
@@ -59,7 +61,7 @@ func (t *Toolchain) support(ctx context.Context, cache string) (support, error) 
 	if err := t.buildSupport(ctx, draft); err != nil {
 		return "", err
 	}
-	if err := os.Rename(draft, folder); err != nil && !has(folder, "posix.o") { // else another process was faster
+	if err := fsutil.Rename(draft, folder); err != nil && !has(folder, "posix.o") { // else another process was faster
 		return "", fmt.Errorf("%w; delete %s and try again", err, folder)
 	}
 	return support(folder), nil

@@ -154,7 +154,7 @@ func (d *osDisk) Open(name string, write bool) (File, error) {
 }
 
 func (d *osDisk) Rename(from, to string) error {
-	return d.change(func() error { return d.root.Rename(from, to) })
+	return d.change(func() error { return fsutil.RenameIn(d.root, from, to) })
 }
 
 func (d *osDisk) Remove(name string) error {

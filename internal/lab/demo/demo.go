@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/sheafgrid/sheaf/examples"
+	"github.com/sheafgrid/sheaf/internal/fsutil"
 	"github.com/sheafgrid/sheaf/internal/lab/processes"
 	"github.com/sheafgrid/sheaf/internal/quantity"
 	"github.com/sheafgrid/sheaf/internal/terminal"
@@ -86,7 +87,7 @@ func (c *Command) Run(a *terminal.Terminal) error {
 	f, err := processes.New(dir)
 	if err != nil {
 		if remove {
-			err = errors.Join(err, os.RemoveAll(dir))
+			err = errors.Join(err, fsutil.RemoveAll(dir))
 		}
 		return err
 	}
@@ -98,7 +99,7 @@ func (c *Command) Run(a *terminal.Terminal) error {
 		}
 		d.Stop()
 		if remove {
-			if err := os.RemoveAll(dir); err != nil {
+			if err := fsutil.RemoveAll(dir); err != nil {
 				fmt.Fprintf(a.Stderr, "sheaf: %v\n", err)
 			}
 		}

@@ -18,6 +18,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/sheafgrid/sheaf/internal/fsutil"
 	"github.com/sheafgrid/sheaf/internal/identity"
 	"github.com/sheafgrid/sheaf/internal/lab/freeport"
 	"github.com/sheafgrid/sheaf/internal/lab/system"
@@ -93,15 +94,15 @@ func Temporary(a *terminal.Terminal, parent, prefix string) (*Cluster, func(), e
 	system.Spread(dir) // away from what earlier fleets deleted
 	inner, err := os.MkdirTemp(dir, "")
 	if err != nil {
-		return nil, nil, errors.Join(err, os.RemoveAll(dir))
+		return nil, nil, errors.Join(err, fsutil.RemoveAll(dir))
 	}
 	f, err := New(inner)
 	if err != nil {
-		return nil, nil, errors.Join(err, os.RemoveAll(dir))
+		return nil, nil, errors.Join(err, fsutil.RemoveAll(dir))
 	}
 	return f, func() {
 		f.Stop()
-		if err := os.RemoveAll(dir); err != nil {
+		if err := fsutil.RemoveAll(dir); err != nil {
 			fmt.Fprintf(a.Stderr, "sheaf: %v\n", err)
 		}
 	}, nil

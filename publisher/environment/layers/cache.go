@@ -102,7 +102,7 @@ func (c cache) writeFrame(write func(io.Writer) error) (frame, error) {
 	if c.keep(f) {
 		return f, nil
 	}
-	return f, os.Rename(file.Name(), c.framePath(f))
+	return f, fsutil.Rename(file.Name(), c.framePath(f))
 }
 
 // prune deletes what killed builds left behind, and the least recently used files beyond a limit in bytes.

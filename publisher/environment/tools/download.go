@@ -161,7 +161,7 @@ func (b *Box) Store(p lock.Package, content io.Reader) (_ lock.Package, err erro
 	if err != nil || fsutil.Exists(p.Location) {
 		return p, err
 	}
-	return p, os.Rename(f.Name(), p.Location)
+	return p, fsutil.Rename(f.Name(), p.Location)
 }
 
 // ExplainFullDisk adds the directory and the remedy to an error that reports a full disk. It leaves others unchanged.

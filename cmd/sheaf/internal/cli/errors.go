@@ -107,6 +107,8 @@ func advice(err error) string {
 	switch {
 	case fsutil.IsNoSpace(err) && !strings.Contains(err.Error(), "free some space"):
 		return "the disk is full: free some space and run the same command again, or choose a directory on another disk"
+	case fsutil.IsBusy(err):
+		return "another program, such as a spreadsheet or a virus scanner, may have the file open: close it, and run the same command again"
 	case errors.Is(err, syscall.EROFS):
 		return "the file system is read-only: choose another directory"
 	case errors.Is(err, fs.ErrPermission) && errors.As(err, &port) && port.Op == "listen":

@@ -4,12 +4,12 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
-	"os"
 	"path/filepath"
 	"strings"
 	"time"
 
 	"github.com/sheafgrid/sheaf/cmd/sheaf/internal/cli"
+	"github.com/sheafgrid/sheaf/internal/fsutil"
 	"github.com/sheafgrid/sheaf/internal/sandbox"
 	"github.com/sheafgrid/sheaf/internal/terminal"
 	"github.com/sheafgrid/sheaf/internal/yamlfile"
@@ -114,7 +114,7 @@ func (c *taskRunCommand) checkOut() error {
 	if c.Checkpoint != "" && filepath.Dir(c.Checkpoint) == filepath.Clean(c.Out) {
 		return terminal.Usagef("--checkpoint %s: the file must be outside the output directory", c.Checkpoint)
 	}
-	entries, err := os.ReadDir(c.Out)
+	entries, err := fsutil.Contents(c.Out)
 	switch {
 	case errors.Is(err, fs.ErrNotExist):
 		return nil
