@@ -28,10 +28,11 @@ func wasmtimeConfig() *wasmtime.Config {
 	c.SetMemoryInitCOWSet(false) // it would write the data to a file in memory, and this process may write none
 	c.SetGCSupport(false)        // a heap for externref would take another 4 GiB of address space
 	c.SetWasmSIMD(true)
+	c.SetNativeUnwindInfo(runtime.GOOS == "windows") // wasmtime aborts there without it
 	for _, off := range []func(bool){
 		c.SetWasmRelaxedSIMD, c.SetWasmThreads, c.SetWasmTailCall, c.SetWasmMultiMemory, c.SetWasmMemory64,
 		c.SetWasmFunctionReferences, c.SetWasmGC, c.SetWasmExceptions, c.SetWasmWideArithmetic, c.SetDebugInfo,
-		c.SetConsumeFuel, c.SetEpochInterruption, c.SetNativeUnwindInfo,
+		c.SetConsumeFuel, c.SetEpochInterruption,
 	} {
 		off(false)
 	}
