@@ -158,7 +158,7 @@ give() {
   [ -n "$line" ] || fail "/give shows no line. The coordinator said: $(cat "$work/node.log")"
   echo "$line"
   "${outside[@]}" sh -c "$line && sheaf client preset quiet --json >/dev/null" 2>"$work/line.log" || fail "the line failed: $(cat "$work/line.log")"
-  cmp "$work/home/.local/bin/sheaf" "$1"
+  cmp "$("${outside[@]}" sh -lc 'command -v sheaf')" "$1" # a new login finds it
   sed 's/&#43;/+/g' "$work/give.html" | grep -F -- "-P $(cat "$work/release.pub")" >/dev/null || fail "/give does not name the release's key"
   update "https://127.0.0.1:${port% *}"
   kill $! && wait $!

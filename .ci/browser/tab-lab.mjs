@@ -25,7 +25,7 @@ export async function until(what, holds, seconds = 120) {
 }
 
 const listen = (server) => new Promise((done) => server.listen(0, "127.0.0.1", () => done(server.address().port)));
-async function freePort() {
+export async function freePort() {
   const server = createServer(), port = await listen(server);
   await new Promise((closed) => server.close(closed));
   return port;

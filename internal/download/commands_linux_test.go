@@ -68,3 +68,38 @@ func TestLinesInstallOnlyWhatIsRight(t *testing.T) {
 		}
 	}
 }
+
+func TestNewTerminalFindsTheRightProgram(t *testing.T) {
+	program := func(name string) string { return "#!/bin/sh\necho " + name + "\n" }
+	web := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		io.WriteString(w, program(strings.TrimPrefix(r.URL.Path, Path)))
+	}))
+	defer web.Close()
+	file := func(os, name string) File {
+		return File{Name: name, Kind: Program, OS: os, SHA256: task.Sum([]byte(program(name)))}
+	}
+	server := Server{Base: web.URL}
+	linux, mac := server.Install(file("linux", "linux")), server.InstallOnMac(file("darwin", "arm"), file("darwin", "intel"))
+	for _, k := range []struct{ line, shell, before, startup, want string }{
+		{linux, "bash", "printf '# no newline' >.bashrc", ".bashrc", "linux"},
+		{linux, "dash", "touch .bashrc", ".profile", "linux"},
+		{mac, "zsh", "sysctl() { echo 1; }", ".zshrc", "arm"},
+		{mac, "bash", "sysctl() { echo 0; }; touch .bash_profile", ".bash_profile", "intel"},
+		{mac, "bash", "sysctl() { false; }", ".profile", "intel"},
+	} {
+		home := t.TempDir()
+		terminal := func(script string) string {
+			shell := exec.Command("sh", "-c", script)
+			shell.Dir, shell.Env = home, []string{"HOME=" + home, "PATH=" + os.Getenv("PATH"), "SHELL=/bin/" + k.shell}
+			out, err := shell.CombinedOutput()
+			if err != nil {
+				t.Fatalf("%s: %v\n%s", script, err, out)
+			}
+			return string(out)
+		}
+		terminal(k.before + "; " + k.line + " && " + k.line)
+		if got := terminal(". ./" + k.startup + " && sheaf && grep -c PATH " + k.startup); got != k.want+"\n1\n" {
+			t.Errorf("%s after %q: got %q, want the program for %s and one line in %s", k.shell, k.before, got, k.want, k.startup)
+		}
+	}
+}

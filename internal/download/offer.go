@@ -41,9 +41,10 @@ type Kind string
 
 // The kinds.
 const (
-	Program Kind = "program"
-	Tarball Kind = "tarball"
-	Package Kind = "package" // for Debian
+	Program   Kind = "program"
+	Tarball   Kind = "tarball"
+	Package   Kind = "package"   // for Debian
+	Installer Kind = "installer" // for Windows
 
 	extra Kind = "extra" // not the program: what updates and licenses need
 )
@@ -194,11 +195,12 @@ func (o *Offer) signer(sums []byte) (string, error) {
 }
 
 var (
-	sumsLine    = regexp.MustCompile(`^([0-9a-f]{64}) [ *](.+)$`)
-	programName = regexp.MustCompile(`^sheaf-([a-z]+)-([a-z0-9]+)(?:\.exe)?$`)
-	tarballName = regexp.MustCompile(`^sheaf-[0-9.]+-([a-z]+)-([a-z0-9]+)\.tar\.gz$`)
-	packageName = regexp.MustCompile(`^sheaf_[0-9.]+_([a-z0-9]+)\.deb$`)
-	extraName   = regexp.MustCompile(`^(sheaf-gpu-linux-[a-z0-9]+|python\.wasm|[a-z]+-licenses\.txt|sources\.tar)$`)
+	sumsLine      = regexp.MustCompile(`^([0-9a-f]{64}) [ *](.+)$`)
+	programName   = regexp.MustCompile(`^sheaf-([a-z]+)-([a-z0-9]+)(?:\.exe)?$`)
+	tarballName   = regexp.MustCompile(`^sheaf-[0-9.]+-([a-z]+)-([a-z0-9]+)\.tar\.gz$`)
+	packageName   = regexp.MustCompile(`^sheaf_[0-9.]+_([a-z0-9]+)\.deb$`)
+	installerName = regexp.MustCompile(`^sheaf-[0-9.]+-windows-([a-z0-9]+)\.msi$`)
+	extraName     = regexp.MustCompile(`^(sheaf-gpu-linux-[a-z0-9]+|sheaf-tray-windows-[a-z0-9]+\.exe|python\.wasm|[a-z]+-licenses\.txt|sources\.tar)$`)
 )
 
 // parseSums reads what sha256sum printed, and keeps the files of known kinds. Their names are safe in a path, a
@@ -216,6 +218,8 @@ func parseSums(text string) (files []File, err error) {
 			f.Kind, f.OS, f.Arch = Tarball, m[1], m[2]
 		} else if m := packageName.FindStringSubmatch(f.Name); m != nil {
 			f.Kind, f.OS, f.Arch = Package, "linux", m[1]
+		} else if m := installerName.FindStringSubmatch(f.Name); m != nil {
+			f.Kind, f.OS, f.Arch = Installer, "windows", m[1]
 		} else if extraName.MatchString(f.Name) {
 			f.Kind = extra
 		} else {

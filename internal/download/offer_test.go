@@ -18,7 +18,8 @@ import (
 func release(t *testing.T) (files map[string]string, key string) {
 	t.Helper()
 	files = map[string]string{}
-	for _, name := range []string{"python.wasm", "sheaf-1.2.3-linux-amd64.tar.gz", "sheaf-linux-amd64", "sheaf-windows-amd64.exe", "sheaf_1.2.3_arm64.deb"} {
+	for _, name := range []string{"python.wasm", "sheaf-1.2.3-linux-amd64.tar.gz", "sheaf-linux-amd64", "sheaf-windows-amd64.exe", "sheaf_1.2.3_arm64.deb",
+		"sheaf-1.2.3-windows-amd64.msi", "sheaf-tray-windows-amd64.exe"} {
 		files[name] = name
 		files[SumsName] += fmt.Sprintf("%s  %s\n", task.Sum([]byte(name)), name)
 	}
@@ -43,7 +44,7 @@ func folder(t *testing.T, files map[string]string) string {
 }
 
 func TestReleaseIsCheckedBeforeItIsOffered(t *testing.T) {
-	const all = "tarball linux/amd64, program linux/amd64, program windows/amd64, package linux/arm64"
+	const all = "tarball linux/amd64, program linux/amd64, program windows/amd64, package linux/arm64, installer windows/amd64"
 	other, _ := release(t)
 	for name, k := range map[string]struct {
 		remove    []string
@@ -53,7 +54,7 @@ func TestReleaseIsCheckedBeforeItIsOffered(t *testing.T) {
 	}{
 		"whole":              {want: all, signed: true},
 		"unsigned":           {remove: []string{KeyName, SignatureName}, want: all},
-		"for fewer systems":  {remove: []string{"sheaf-windows-amd64.exe", "sheaf_1.2.3_arm64.deb"}, want: "tarball linux/amd64, program linux/amd64", signed: true},
+		"for fewer systems":  {remove: []string{"sheaf-windows-amd64.exe", "sheaf-1.2.3-windows-amd64.msi", "sheaf_1.2.3_arm64.deb"}, want: "tarball linux/amd64, program linux/amd64", signed: true},
 		"a damaged program":  {put: map[string]string{"sheaf-linux-amd64": "sheaf"}, err: "sheaf-linux-amd64 does not match its digest"},
 		"a changed list":     {put: map[string]string{SumsName: "\n"}, err: "is not signed with the key"},
 		"another key":        {put: map[string]string{KeyName: other[KeyName]}, err: "is not signed with the key"},

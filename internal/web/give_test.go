@@ -37,6 +37,33 @@ func TestVisitorsSystemComesFirst(t *testing.T) {
 	}
 }
 
+func TestEachVisitorEndsWithSheafStartingByItself(t *testing.T) {
+	const link = `href="sheaf://join?cluster=https%3A%2F%2Fone.test`
+	release := append([]download.File{
+		{Name: "sheaf-darwin-amd64", Kind: download.Program, OS: "darwin", Arch: "amd64"},
+		{Name: "sheaf-windows-amd64.exe", Kind: download.Program, OS: "windows", Arch: "amd64"},
+	}, programs...)
+	release = append(release, download.File{Name: "sheaf-1.2.3-windows-amd64.msi", Kind: download.Installer, OS: "windows", Arch: "amd64"})
+	for _, k := range []struct {
+		files                           []download.File
+		userAgent, project, want, never string
+	}{
+		{release, "Windows", "", "Install Sheaf on Windows", "PowerShell"},
+		{release, "Windows", "primes", link + `&project=primes"`, "--allow all"},
+		{release, "Windows", `x"; evil`, link + `"`, "evil"},
+		{release[:2], "Windows", "", "PowerShell", "sheaf://"},
+		{release, "Macintosh", "", "hw.optional.arm64", "macOS on"},
+		{programs, "Macintosh", "", "macOS on Apple silicon", "hw.optional.arm64"},
+		{release, "Linux", "primes", "sheaf client install --join https://one.test --allow primes<", "Install Sheaf on Windows"},
+	} {
+		tab := web.Tab{Chosen: k.project, Projects: []web.Project{{ProjectView: protocol.ProjectView{Name: "primes"}}}}
+		page := html.UnescapeString(write(t, web.Give{Top: web.Top{URL: "https://one.test"}, Tab: tab, Offer: download.Catalog{Files: k.files}, UserAgent: k.userAgent}))
+		if !strings.Contains(page, k.want) || strings.Contains(page, k.never) {
+			t.Errorf("%s, project %q: want %q and no %q in\n%s", k.userAgent, k.project, k.want, k.never, page)
+		}
+	}
+}
+
 // By default a coordinator has only its own program, which a Raspberry Pi cannot run.
 func TestVisitorOnARMIsToldWhatLacks(t *testing.T) {
 	page := web.Give{Offer: download.Catalog{Files: programs[:2]}, UserAgent: "Mozilla/5.0 (X11; Linux aarch64; rv:128.0) Gecko/20100101 Firefox/128.0"}
@@ -58,6 +85,7 @@ func TestGiveSaysWhomOneTrusts(t *testing.T) {
 		{"https://one.test", download.Catalog{Files: programs, Release: true, Key: "RWkey"}, "minisign -Vm SHA256SUMS -P RWkey", "not signed"},
 		{pinned, download.Catalog{Files: programs}, "--insecure --pinnedpubkey 'sha256//AQAA", "--plain-http"},
 		{"http://one.test", download.Catalog{Files: programs}, "--allow all --plain-http", "--insecure"},
+		{"http://one.test", download.Catalog{Files: []download.File{{Kind: download.Installer}}}, "client join http://one.test --allow all --plain-http", "sheaf://"},
 		{"http://127.0.0.1:7710", download.Catalog{Files: programs}, "'http://127.0.0.1:7710/download/sheaf-linux-amd64'", "--plain-http"},
 	} {
 		page := html.UnescapeString(write(t, web.Give{Top: web.Top{URL: k.url}, Offer: k.offer, Pin: task.Digest{1}}))
