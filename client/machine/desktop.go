@@ -2,21 +2,17 @@ package machine
 
 import (
 	"context"
-	"os"
 	"slices"
 	"strings"
 	"time"
 
 	"github.com/godbus/dbus/v5"
-
-	"github.com/sheafgrid/sheaf/internal/pace"
 )
 
 const (
-	policies    = "org.kde.Solid.PowerManagement.PolicyAgent" // KDE's list of what must not happen now
-	networks    = "org.freedesktop.NetworkManager"            // the one who knows what they cost
-	logind      = "org.freedesktop.login1"                    // the system's list of who is logged in
-	beforeSleep = 4 * time.Second                             // how long the machine waits for tasks to stand still; logind waits for 5 s
+	policies = "org.kde.Solid.PowerManagement.PolicyAgent" // KDE's list of what must not happen now
+	networks = "org.freedesktop.NetworkManager"            // the one who knows what they cost
+	logind   = "org.freedesktop.login1"                    // the system's list of who is logged in
 )
 
 // desktop asks D-Bus and the compositor when somebody last used the machine. A nil one knows nothing.
@@ -225,79 +221,4 @@ func (d *desktop) close() {
 		}
 	}
 	d.screen.close()
-}
-
-// Sleeper is what must stand still before the machine sleeps.
-type Sleeper interface {
-	// Sleep returns when everything stands still, or ctx ends.
-	Sleep(ctx context.Context)
-	// Wake lets it go on.
-	Wake()
-}
-
-// FollowSleep tells s when the machine goes to sleep and when it woke, until ctx ends. Only logind on Linux says so.
-func FollowSleep(ctx context.Context, s Sleeper) {
-	for {
-		followLogind(ctx, s)
-		if !pace.Sleep(ctx, reconnectEvery) {
-			return
-		}
-	}
-}
-
-func followLogind(ctx context.Context, s Sleeper) {
-	bus, err := dbus.ConnectSystemBus(dbus.WithContext(ctx)) // closed when ctx ends
-	if err != nil {
-		return
-	}
-	defer bus.Close()
-	const manager = logind + ".Manager"
-	if bus.AddMatchSignal(dbus.WithMatchInterface(manager), dbus.WithMatchMember("PrepareForSleep")) != nil {
-		return
-	}
-	signals := make(chan *dbus.Signal, 4)
-	bus.Signal(signals)
-	hold := func() *os.File { return delay(ctx, bus.Object(logind, "/org/freedesktop/login1")) }
-	held, asleep := hold(), false
-	defer func() {
-		_ = held.Close() // nil, or a pipe that nothing was written to
-		if asleep {
-			s.Wake() // nobody would say it
-		}
-	}()
-	for {
-		var signal *dbus.Signal
-		select {
-		case <-ctx.Done():
-			return
-		case signal = <-signals:
-		}
-		if signal == nil {
-			return // the bus is gone
-		}
-		if len(signal.Body) != 1 || signal.Name != manager+".PrepareForSleep" {
-			continue
-		}
-		if asleep = signal.Body[0] == true; !asleep {
-			s.Wake()
-			held = hold()
-			continue
-		}
-		still, cancel := context.WithTimeout(ctx, beforeSleep)
-		s.Sleep(still)
-		cancel()
-		_ = held.Close() // it may sleep now
-	}
-}
-
-// delay has logind wait, before the machine sleeps, until the file is closed; nil: it does not.
-func delay(ctx context.Context, manager dbus.BusObject) *os.File {
-	ctx, cancel := context.WithTimeout(ctx, beforeSleep)
-	defer cancel()
-	var fd dbus.UnixFD
-	err := manager.CallWithContext(ctx, logind+".Manager.Inhibit", dbus.FlagNoAutoStart, "sleep", "Sheaf", "Pausing tasks before sleep.", "delay").Store(&fd)
-	if err != nil {
-		return nil
-	}
-	return os.NewFile(uintptr(fd), "delay of sleep")
 }

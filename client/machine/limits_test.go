@@ -24,5 +24,11 @@ func TestLimits(t *testing.T) {
 			t.Errorf("%s: got %+v, want %+v", name, got, c.want)
 		}
 	}
-	t.Logf("this one: %+v", OwnLimits())
+}
+
+func TestTasksGetThreeQuartersOfThisMachinesMemory(t *testing.T) {
+	all, tasks := OwnLimits().Memory, ForTasks(0).Memory
+	if all < 64<<20 || all > 1<<46 || tasks != all/4*3 {
+		t.Errorf("tasks get %d of %d bytes", tasks, all)
+	}
 }

@@ -208,8 +208,8 @@ type Limits struct {
 	Memory uint64 // bytes; 0: not known
 }
 
-// OwnLimits are those of this process, as Linux tells them. Elsewhere all processors are its own.
-func OwnLimits() Limits { return limits(os.DirFS("/"), runtime.NumCPU()) }
+// OwnLimits returns the machine's CPUs and memory, or on Linux the limits of this process's cgroups if they are lower.
+func OwnLimits() Limits { return ownLimits() }
 
 func limits(sys fs.FS, processors int) Limits {
 	l := Limits{Cores: processors}
@@ -322,10 +322,11 @@ func (e *Energy) Of(cpu time.Duration) (joules float64, measured bool) {
 	return drawn * min(1, cpu.Seconds()/busy.Seconds()), true
 }
 
-// Busiest names up to three programs that use the processors most, within half a second; none outside of Linux.
-func Busiest() []string {
-	return busiest(os.DirFS("/"), func() { time.Sleep(time.Second / 2) })
-}
+// Processors returns counters that show how much CPU time other programs leave for tasks.
+func Processors() (usage.Machine, error) { return processorTimes() }
+
+// Busiest returns the names of up to three programs that use the most CPU time. It measures for up to a second.
+func Busiest() []string { return busiestHere() }
 
 func busiest(sys fs.FS, wait func()) []string {
 	before, took := spenders(sys), map[string]int{}
@@ -333,6 +334,11 @@ func busiest(sys fs.FS, wait func()) []string {
 	for born, now := range spenders(sys) {
 		took[now.name] += now.ticks - before[born].ticks // all, where it began meanwhile
 	}
+	return topThree(took)
+}
+
+// topThree returns the programs that took the most, without those that took little compared to the first.
+func topThree(took map[string]int) []string {
 	names := slices.SortedFunc(maps.Keys(took), func(a, b string) int {
 		return cmp.Or(cmp.Compare(took[b], took[a]), cmp.Compare(a, b))
 	})

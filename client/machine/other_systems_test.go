@@ -4,13 +4,10 @@ import (
 	"errors"
 	"os"
 	"path/filepath"
-	"runtime"
 	"slices"
 	"strings"
 	"testing"
 	"time"
-
-	"github.com/sheafgrid/sheaf/internal/usage"
 )
 
 // TestMac: what a Mac's programs say, and how often they are asked.
@@ -29,6 +26,7 @@ func TestMac(t *testing.T) {
 		b, err := os.ReadFile(filepath.Join("testdata", says[name]))
 		return string(b), err
 	}}
+	m.census = macCensus(m.run, 700, 4)
 	if at, known := m.usedAt(noon); !known || !at.Equal(noon) {
 		t.Errorf("with a video: %v, known %v", at, known)
 	}
@@ -42,7 +40,7 @@ func TestMac(t *testing.T) {
 	if ran["ioreg"] != 3 {
 		t.Errorf("in 30 s ioreg ran %d times", ran["ioreg"])
 	}
-	if percent, known := m.others(noon); !known || percent != min(134/runtime.NumCPU(), 100) {
+	if percent, known := m.others(noon); !known || percent != 134/4 {
 		t.Errorf("others take %d %%, known %v", percent, known)
 	}
 	names := []string{"WindowServer", "Google Chrome Helper (Renderer)", "a-program-with-a-long-name", "Finder"}
@@ -71,11 +69,13 @@ func TestMacPower(t *testing.T) {
 		known   bool
 	}{
 		mains: {false, 0, true}, // a desktop
-		mains + " -InternalBattery-0 (id=4653155)\t100%; charged; 0:00 remaining present: true\n":   {false, 100, true},
-		mains + " -InternalBattery-0 (id=27459683)\t80%; AC attached; not charging present: true\n": {false, 80, true},
-		on + " -InternalBattery-0 (id=21692515)\t47%; discharging; 2:57 remaining present: true\n":  {true, 47, true},
-		on + " -InternalBattery-0 (id=22544483)\t74%; discharging; (no estimate) present: true\n":   {true, 74, true},
-		mains + " -Back-UPS ES 700G FW:871.O4 .I USB FW:O4 -1\t93%; charging present: true\n":       {false, 0, true},
+		mains + " -InternalBattery-0 (id=4653155)\t100%; charged; 0:00 remaining present: true\n":                    {false, 100, true},
+		mains + " -InternalBattery-0 (id=27459683)\t80%; AC attached; not charging present: true\n":                  {false, 80, true},
+		on + " -InternalBattery-0 (id=21692515)\t47%; discharging; 2:57 remaining present: true\n":                   {true, 47, true},
+		on + " -InternalBattery-0 (id=22544483)\t74%; discharging; (no estimate) present: true\n":                    {true, 74, true},
+		mains + " -Back-UPS ES 700G FW:871.O4 .I USB FW:O4 -1\t93%; charging present: true\n":                        {false, 0, true},
+		"Now drawing from 'UPS Power'\n -CP1350PFCLCDa (id=1234)\t35%; discharging; 12:00 remaining present: true\n": {true, 35, true},
+		mains + " -InternalBattery-0 (id=4653155)\tAC attached; not charging present: true\n":                        {false, 0, true},
 		"":                                       {false, 0, false},
 		on + " -InternalBattery-0 (id=1)\tlow%;": {false, 0, false},
 	} {
@@ -85,14 +85,47 @@ func TestMacPower(t *testing.T) {
 	}
 }
 
+// The lines of route and ifconfig are from outputs that owners of Macs have published.
+func TestMacMetered(t *testing.T) {
+	const (
+		route = "   route to: default\ndestination: default\n       mask: default\n    gateway: 172.20.10.1\n  interface: en0\n      flags: <UP,GATEWAY,DONE,STATIC,PRCLONING,GLOBAL>\n"
+		en0   = "en0: flags=8863<UP,BROADCAST,SMART,RUNNING,SIMPLEX,MULTICAST> mtu 1500"
+	)
+	for name, c := range map[string]struct {
+		family, ifconfig string
+		costs, known     bool
+	}{
+		"Wi-Fi":               {"-inet", en0 + " index 5\n\teflags=412008c0<ACCEPT_RTADV,TXSTART,ARPLL,NOACKPRI,ECN_ENABLE,FASTLN_ON>\n", false, true},
+		"a phone":             {"-inet", en0 + " index 22\n\teflags=400048c0<ACCEPT_RTADV,TXSTART,ARPLL,EXPENSIVE,FASTLN_ON>\n", true, true},
+		"Low Data Mode, IPv6": {"-inet6", en0 + " constrained\n", true, true},
+		"no default route":    {"", "", false, true},
+		"ifconfig fails":      {"-inet", "", false, false},
+	} {
+		says := map[string]string{"-n get " + c.family + " default": route, "-v en0": c.ifconfig}
+		m := mac{run: func(_ string, args ...string) (string, error) { return says[strings.Join(args, " ")], nil }}
+		if costs, known := m.metered(noon); costs != c.costs || known != c.known {
+			t.Errorf("%s: metered %v, known %v", name, costs, known)
+		}
+	}
+}
+
+// The client's own caffeinate must not look like a video. These lines are from a published output of pmset.
+func TestMacKeptAwakeIsNotInUse(t *testing.T) {
+	if screenHeld("Assertion status system-wide:\n   PreventUserIdleDisplaySleep    0\n   InternalPreventDisplaySleep    1\n   PreventUserIdleSystemSleep     1\n") {
+		t.Error("a Mac that is only kept awake counts as in use")
+	}
+}
+
 // FuzzMac: whatever these programs say, nothing breaks.
 func FuzzMac(f *testing.F) {
 	f.Add("Now drawing from 'Battery Power'\n -InternalBattery-0 (id=1)\t47%; discharging")
 	f.Add("% -InternalBattery-0")
 	f.Add(`"HIDIdleTime" = 249339239291`)
-	f.Add(" 19 99.8 sheaf\n%")
+	f.Add(" 701 700 19 99.8 sheaf\n%")
 	f.Fuzz(func(t *testing.T, text string) {
 		drawing(text)
+		m := mac{run: func(string, ...string) (string, error) { return text, nil }}
+		m.metered(noon)
 		screenHeld(text)
 		if idle, _ := untouched(text); idle < 0 {
 			t.Errorf("untouched for %s", idle)
@@ -115,6 +148,7 @@ func TestWindows(t *testing.T) {
 	}{
 		"a desktop":                {powerStatus{Line: 1, Battery: 128, Percent: 255}, false, 0, true},
 		"a laptop, plugged in":     {powerStatus{Line: 1, Battery: 9, Percent: 81}, false, 81, true},
+		"a dead battery":           {powerStatus{Line: 1, Battery: 255, Percent: 255}, false, 0, true},
 		"a laptop on battery":      {powerStatus{Line: 0, Battery: 1, Percent: 78}, true, 78, true},
 		"a machine that can't say": {powerStatus{Line: 255, Battery: 255, Percent: 255}, false, 0, false},
 	} {
@@ -128,11 +162,9 @@ func TestWindows(t *testing.T) {
 	if filled(5) || !filled(3) || plainName("Blender.EXE") != "blender" {
 		t.Error("screens or names are read wrong")
 	}
-	// On two processors, for a second: half idle, the tasks take three quarters of the rest.
-	m, second := meter{}, uint64(1e7)
-	m.others(noon, func() (usage.Machine, error) { return spent(0, 0, 0, 0), nil })
-	percent, known := m.others(noon.Add(time.Second), func() (usage.Machine, error) { return spent(second, second+second/4, 3*second/4, 3*second/4), nil })
-	if percent != 12 || !known {
-		t.Errorf("others take %d %%, known %v", percent, known)
+	for hint, want := range map[connectivityHint]bool{{}: false, {Cost: 1}: false, {Cost: 2}: true, {Cost: 3}: true, {Cost: 1, Roaming: 1}: true, {OverLimit: 1}: true} {
+		if hint.metered() != want {
+			t.Errorf("%+v: metered should be %v", hint, want)
+		}
 	}
 }

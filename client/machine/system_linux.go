@@ -5,15 +5,24 @@ import (
 	"io/fs"
 	"os"
 	"os/exec"
+	"runtime"
 	"syscall"
 	"time"
 
 	"golang.org/x/sys/unix"
+
+	"github.com/sheafgrid/sheaf/internal/usage"
 )
 
 func thisSystem() system {
 	return &linux{sys: os.DirFS("/"), desktop: &desktop{}, nvidia: nvidia{ask: askNvidia}}
 }
+
+func ownLimits() Limits { return limits(os.DirFS("/"), runtime.NumCPU()) }
+
+func processorTimes() (usage.Machine, error) { return usage.Now() }
+
+func busiestHere() []string { return busiest(os.DirFS("/"), func() { time.Sleep(time.Second / 2) }) }
 
 func askNvidia() string {
 	ctx, cancel := context.WithTimeout(context.Background(), lookEvery)

@@ -2,4 +2,18 @@
 
 package machine
 
-func thisSystem() system { return nothing{} }
+import (
+	"context"
+	"errors"
+	"runtime"
+
+	"github.com/sheafgrid/sheaf/internal/usage"
+)
+
+func thisSystem() system                           { return nothing{} }
+func ownLimits() Limits                            { return Limits{Cores: runtime.NumCPU()} }
+func processorTimes() (usage.Machine, error)       { return usage.Now() }
+func busiestHere() []string                        { return nil }
+func followSleep(context.Context, Sleeper)         {}
+func preventSleep() (release func(), err error)    { return nil, errors.ErrUnsupported }
+func notify(context.Context, string, string) error { return errors.ErrUnsupported }

@@ -76,6 +76,7 @@ func groups(processors int) []group {
 			pick("cores_in_use", "Tasks while you use the machine", "", "", one("any", "No extra limit"), one("0", "None"), cores),
 			pick("in_use_for", "Treat the machine as idle after", "Time since the last keystroke, click or video playback.", "", []choice{{"1m", "1 minute"}, {"3m", "3 minutes"}, {"10m", "10 minutes"}, {"30m", "30 minutes"}, {"1h", "1 hour"}}),
 			pick("on_battery", "On battery", "", " % charge or more", one("no", "Never"), numbers(" % charge or more", 80, 50, 20), one("yes", "Always")),
+			toggle("keep_awake", "Keep the machine awake", "Only while computing and plugged in. The screen can still turn off."),
 			pick("others_percent", "Stop when other programs use", "As a share of all CPU cores.", " %", numbers(" %", 10, 25, 50, 75), one("100", "All of them"), one("any", "Never stop")),
 			pick("celsius", "Stop when the CPU reaches", "", " °C", numbers(" °C", 60, 70, 75, 80, 90), noLimit),
 			text("hours", "Only at these hours", "For example: mon-fri 19-7, sat-sun", "At any time", "22-6", "mon-fri 19-7, sat-sun", "mon-fri 9-17", "sat-sun"),

@@ -133,6 +133,7 @@ func TestButtons(t *testing.T) {
 		{"/preset", "preset=huge", func(r *plan.Rules) bool { return r.Cores == 2 }, "huge"},
 		{"/limits", "cores=3&hours=mon-fri+19-7", func(r *plan.Rules) bool { return r.Cores == 3 && len(r.When.Hours) == 1 }, ""},
 		{"/limits", "cores=many", func(r *plan.Rules) bool { return r.Cores == 2 }, `value="many"`},
+		{"/limits", "keep_awake=no&keep_awake=yes", func(r *plan.Rules) bool { return r.KeepAwake }, ""},
 		{"/limits", "metered=no", func(r *plan.Rules) bool { return r.When.Unmetered }, ""},
 		{"/limits", "gpu_in_use=no&gpu_in_use=yes", func(r *plan.Rules) bool { return r.When.Card.InUse }, ""},
 		{"/limits", "region=DE&power_region=", func(r *plan.Rules) bool { return r.When.Power.Region == "DE" }, ""},

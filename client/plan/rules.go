@@ -24,6 +24,7 @@ type Rules struct {
 	Disk        uint64      // bytes that the data folder may use; 0: DefaultDisk
 	Region      task.Region // where the machine is, as coordinators are told; "": not said
 	Cache       string      // URL of a cache nearby, which downloads try first; "": none
+	KeepAwake   bool        // prevent idle sleep while computing on mains power
 	When        Conditions
 	Projects    // of the first cluster
 

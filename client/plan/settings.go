@@ -143,6 +143,18 @@ var taskFields = []field{
 		},
 	},
 	{
+		"keep_awake", "yes or no: whether to prevent sleep while computing on mains power",
+		func(r *Rules) string { return yesOrNo(r.KeepAwake) },
+		func(r *Rules, v string) error {
+			yes, known := quantity.Yes(v)
+			if !known {
+				return errors.New("expected yes or no")
+			}
+			r.KeepAwake = yes
+			return nil
+		},
+	},
+	{
 		"metered", "yes or no: whether to use metered networks",
 		func(r *Rules) string { return yesOrNo(!r.When.Unmetered) },
 		func(r *Rules, v string) error {

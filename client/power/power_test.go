@@ -10,6 +10,7 @@ import (
 	"os"
 	"path/filepath"
 	"strings"
+	"syscall"
 	"testing"
 	"time"
 
@@ -115,12 +116,19 @@ func TestMeters(t *testing.T) {
 	}))
 	defer endless.Close()
 	for address, want := range map[string]string{
-		file: "the file has not been updated since", file + "s": "no such file", filepath.Dir(file): "not a regular file",
-		"http://192.0.2.1/": "not on your local network", "http://[2001:db8::1]:80/": "not on your local network",
+		file: "the file has not been updated since", file + "s": syscall.ENOENT.Error(), filepath.Dir(file): "not a regular file",
 		"http://": "", endless.URL: "response exceeds",
 	} {
 		if watts, err := newMeter(address).read(t.Context()); err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("%s: %d, %v; want %q", address, watts, err, want)
+		}
+	}
+}
+
+func TestMeterMustBeOnTheLocalNetwork(t *testing.T) {
+	for _, address := range []string{"http://192.0.2.1/", "http://[2001:db8::1]:80/"} {
+		if watts, err := newMeter(address).read(t.Context()); err == nil || !strings.Contains(err.Error(), "not on your local network") {
+			t.Errorf("%s: %d, %v", address, watts, err)
 		}
 	}
 }

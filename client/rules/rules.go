@@ -277,6 +277,12 @@ type entry struct {
 // item is an element of a list or a mapping. Its name stays when its text changes.
 type item struct{ name, text string }
 
+// newerSettings are written as comments while they are off, because older clients reject keys that they do not know.
+var newerSettings = map[string]struct{ off, example string }{
+	"cache":      {"", "cache: http://cache.lan:7740"},
+	"keep_awake": {"no", "keep_awake: yes"},
+}
+
 func entries(r *plan.Rules) (all []entry) {
 	add := func(name, value, about string, items ...item) {
 		all = append(all, entry{name: name, value: value, about: about, items: items})
@@ -294,10 +300,12 @@ func entries(r *plan.Rules) (all []entry) {
 		if s.List {
 			s.Value = "[" + s.Value + "]"
 		}
-		add(s.Name, s.Value, s.About, items...)
-		if s.Name == "cache" { // a comment unless it is set, because older clients reject keys that they do not know
-			all[len(all)-1].example = "cache: http://cache.lan:7740"
+		newer, isNewer := newerSettings[s.Name]
+		if isNewer && s.Value == newer.off {
+			s.Value = ""
 		}
+		add(s.Name, s.Value, s.About, items...)
+		all[len(all)-1].example = newer.example
 	}
 	pause := strconv.FormatBool(r.Paused)
 	if r.Paused && !r.PausedUntil.IsZero() {

@@ -2,6 +2,7 @@ package rules_test
 
 import (
 	"errors"
+	"os"
 	"path/filepath"
 	"reflect"
 	"strings"
@@ -75,6 +76,22 @@ func TestRulesComeBackAsTheyWere(t *testing.T) {
 	}
 }
 
+// Older clients reject a file that has the key, even with the value no.
+func TestKeepAwakeIsWrittenOnlyWhileOn(t *testing.T) {
+	path, r := filepath.Join(t.TempDir(), rules.FileName), plan.Usual(here)
+	for _, on := range []bool{false, true, false, true} {
+		r.KeepAwake = on
+		if err := rules.Save(path, r, here); err != nil {
+			t.Fatal(err)
+		}
+		b, _ := os.ReadFile(path)
+		got, err := rules.Load(path, here)
+		if err != nil || got.KeepAwake != on || strings.Contains(string(b), "\nkeep_awake") != on || string(b) != string(rules.Encode(r)) {
+			t.Errorf("saved %v, loaded %v, %v, from:\n%s", on, got.KeepAwake, err, b)
+		}
+	}
+}
+
 func TestMistakesAreNamed(t *testing.T) {
 	for text, want := range map[string]string{
 		"projcts: all":                            `line 1: "projcts" is not a known key; did you mean "projects"?`,
@@ -89,6 +106,7 @@ func TestMistakesAreNamed(t *testing.T) {
 		"memory_mib: -1":                          "memory_mib",
 		"cores_in_use: few":                       "expected a whole number, or any",
 		"on_battery: 101":                         "expected yes, no, or a percentage",
+		"keep_awake: any":                         "expected yes or no",
 		"metered: perhaps":                        "expected yes or no",
 		"hours: [mon-fri 19-7, noon]":             `cannot parse the hours "noon"`,
 		"unless_running: {a: 1}":                  "expected programs that pause all tasks",

@@ -19,7 +19,7 @@ func (c *Client) Serve(ctx context.Context, notify bool, extra ...func(context.C
 	if notify {
 		extra = append(extra, c.notify)
 	}
-	for _, f := range append(extra, c.Tally, c.watchRules, c.keepDiary) {
+	for _, f := range append(extra, c.Tally, c.watchRules, c.keepDiary, c.keepAwake) {
 		background.Go(func() { f(ctx) })
 	}
 	background.Go(func() { machine.FollowSleep(ctx, c) })

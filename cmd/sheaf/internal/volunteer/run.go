@@ -27,7 +27,6 @@ import (
 	"github.com/sheafgrid/sheaf/internal/remote"
 	"github.com/sheafgrid/sheaf/internal/sandbox"
 	"github.com/sheafgrid/sheaf/internal/terminal"
-	"github.com/sheafgrid/sheaf/internal/usage"
 	"github.com/sheafgrid/sheaf/internal/userdir"
 	"github.com/sheafgrid/sheaf/task"
 )
@@ -137,7 +136,7 @@ func (c *runCommand) Run(a *app) error {
 		},
 	}
 	if !urgent() {
-		owner.Config.Processors = usage.Now // tasks yield to other programs
+		owner.Config.Processors = machine.Processors // tasks yield to other programs
 	}
 	if c.Lie > 0 {
 		lies := liar.Lies{Seed: c.LieSeed, Percent: c.Lie, After: c.LieFrom}

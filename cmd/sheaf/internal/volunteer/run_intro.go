@@ -118,13 +118,21 @@ func limitWarnings(rules plan.Rules, m *plan.Machine) (texts []string) {
 	if text := coresWarning(m.Cores, rules.Cores); text != "" {
 		texts = append(texts, text)
 	}
-	if m.Offers(&rules) < rules.Memory {
-		texts = append(texts, fmt.Sprintf("This machine has only %s available for tasks, so no task can use more than that.", quantity.BytesText(m.Memory)))
+	if text := memoryWarning(m, rules.Memory); text != "" {
+		texts = append(texts, text)
 	}
 	if rules.Memory < publisher.DefaultMemory {
 		texts = append(texts, fmt.Sprintf("The client only gets tasks that fit this low memory limit. Most jobs ask for %s. Offer more with --memory.", quantity.BytesText(publisher.DefaultMemory)))
 	}
 	return texts
+}
+
+// memoryWarning returns a warning if the owner offers more memory than tasks can get, and "" otherwise.
+func memoryWarning(m *plan.Machine, offered uint64) string {
+	if m.Memory == 0 || offered <= m.Memory {
+		return ""
+	}
+	return fmt.Sprintf("This machine has only %s available for tasks, so no task can use more than that.", quantity.BytesText(m.Memory))
 }
 
 // coresWarning returns a warning if the owner offers more CPUs than the machine has, and "" otherwise.

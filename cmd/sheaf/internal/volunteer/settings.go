@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"fmt"
 	"slices"
-	"strconv"
 	"strings"
 	"time"
 
@@ -89,7 +88,7 @@ func (c *noticesCommand) Run(a *app) error {
 		Notices bool `json:"notices"`
 	}{on})
 	if on {
-		a.Say("Notifications are on: on a Linux desktop, you are notified once when the client needs attention. To turn them off: sheaf client notices off")
+		a.Say("Notifications are on: you are notified once when the client needs attention. To turn them off: sheaf client notices off")
 	} else {
 		a.Say("Notifications are off. To turn them on: sheaf client notices on")
 	}
@@ -130,16 +129,17 @@ func (c *setCommand) Run(a *app) error {
 // sayRules prints a table of settings, followed by any warnings.
 func sayRules(a *app, r control.Rules) {
 	var rows [][]string
-	cores := 0
+	var shown plan.Rules
 	for _, s := range r.Settings {
 		rows = append(rows, []string{s.Name, cmp.Or(s.Value, "-"), s.About})
-		if s.Name == "cores" {
-			cores, _ = strconv.Atoi(s.Value) // zero causes no warning
-		}
+		_ = shown.Set(s.Name, s.Value) // a setting that stays zero causes no warning
 	}
 	a.Table([]string{"SETTING", "VALUE", ""}, rows)
-	if warning := coresWarning(machine.OwnLimits().Cores, cores); warning != "" {
-		a.Say("\n%s", warning)
+	here := machine.ForTasks(0)
+	for _, warning := range []string{coresWarning(here.Cores, shown.Cores), memoryWarning(here, shown.Memory)} {
+		if warning != "" {
+			a.Say("\n%s", warning)
+		}
 	}
 	sayUnmeasurable(a, r)
 }
