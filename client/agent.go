@@ -3,6 +3,7 @@ package client
 import (
 	"cmp"
 	"context"
+	"crypto/ed25519"
 	cryptorand "crypto/rand"
 	"errors"
 	"fmt"
@@ -43,6 +44,9 @@ type Agent struct {
 	began   atomic.Bool
 
 	downloader *remote.Downloader // of public blobs, over remote
+
+	accountKey  ed25519.PrivateKey // nil if the machine was invited
+	staleTotals atomic.Bool        // see refreshTotals
 
 	mu       sync.Mutex
 	rules    plan.Rules
@@ -114,12 +118,12 @@ func (a *Agent) openKeys() error {
 		if err != nil {
 			return err
 		}
-		a.who = identity.Invite(account, host)
+		a.who, a.accountKey = identity.Invite(account, host), account
 	}
 	host := protocol.PublicKey(a.who.Host)
 	a.cfg.AccountName = cmp.Or(a.cfg.AccountName, identity.Name(a.who.Account))
 	a.cfg.HostName = cmp.Or(a.cfg.HostName, identity.Name(host))
-	a.status = Status{Account: a.cfg.AccountName, Host: a.cfg.HostName, HostKey: host, AccountKey: a.who.Account}
+	a.status = Status{Account: a.cfg.AccountName, Host: a.cfg.HostName, HostKey: host, AccountKey: a.who.Account, CanAppear: a.accountKey != nil}
 	return nil
 }
 

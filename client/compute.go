@@ -261,6 +261,7 @@ func (r *run) settle(h *held, kind plan.Kind, why string) error {
 // held is an attempt that was accepted and is not confirmed. Run's goroutine owns it.
 type held struct {
 	attempt   protocol.Attempt
+	brief     brief
 	deadline  time.Time // by the monotonic clock of this run
 	restored  bool      // out of the journal, which knows the deadline by the wall clock
 	stage     plan.Stage

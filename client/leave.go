@@ -83,7 +83,7 @@ func (r *run) prepareFarewell(rules plan.Rules) error {
 	if !known {
 		return nil // the last one stays
 	}
-	x, room := protocol.Exchange{Aside: true, Facts: r.facts(rules)}, farewellReports
+	x, room := protocol.Exchange{Aside: true, Closing: true, Facts: r.facts(rules)}, farewellReports
 	for _, h := range r.queue {
 		switch {
 		case h.result != nil && len(h.result.Uploads) == 0 && reportSize(&h.result.Report) <= room:

@@ -168,6 +168,7 @@ func (r *run) exchange(rules plan.Rules, want int) (protocol.Exchange, []*held) 
 			x.Meter, r.link.noImage2 = task.SetupSupport, true
 		}
 	}
+	x.Brief, x.KnownJobs = true, r.knownJobs(time.Now())
 	queue := r.planned(time.Now())
 	x.Prefer = r.learned.shares.Prefer(&rules, &queue, want)
 	var reports []*held
@@ -301,6 +302,7 @@ func (r *run) exchanged(ctx context.Context, q *journal.Request, x *protocol.Exc
 		r.link.most = 0
 	}
 	r.found(x.Found)
+	r.takeBriefing(now, x.Briefing, accepted)
 	for i, h := range reported {
 		r.counts.count(x.Acks[i], &h.result.Report)
 		r.send(Event{Kind: EventAcknowledged, Ack: x.Acks[i]}, h)

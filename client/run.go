@@ -34,6 +34,7 @@ type run struct {
 	traffic   traffic
 	wake      time.Time // when to decide again, where nothing happens before
 	counts    Counts
+	totals    *protocol.Totals
 	missed    []task.Reason     // why this machine gets no work, as far as it was told
 	lastFound protocol.Found    // a result that others did not confirm, as told last
 	showing   bool              // a state that coordinators want is on its way
@@ -84,6 +85,7 @@ func (r *run) step(ctx context.Context) (done bool, err error) {
 	if err := r.checkClocks(now); err != nil {
 		return false, err
 	}
+	r.refreshTotals(now)
 	rules, revision := r.current()
 	machine, queue := r.machine(now, &rules), r.planned(now)
 	if machine.Moved, err = r.moved(now, rules.When.Volume > 0); err != nil {

@@ -36,6 +36,11 @@ type Status struct {
 	Members    []protocol.Member
 	NextCall   time.Time // when it calls a coordinator, where nothing happens before; zero: it is calling, or plans no call
 
+	// Totals come from the latest reply, and must not be modified. They are nil before the first reply, and if the
+	// coordinator is too old to send them.
+	Totals    *protocol.Totals
+	CanAppear bool // the agent has the account's key, which Appear needs
+
 	Failure      error       // why nobody answers, or why the last request was refused; nil: neither
 	CacheFailure error       // why downloads last avoided the owner's cache; nil: it works, or there is none
 	PassedBy     task.Reason // why the last answer brought less work than was asked for
@@ -51,11 +56,15 @@ type Subject struct {
 	Index   uint64
 	Project string
 	App     string
+	JobName string // "" if the job has no name, or the coordinator has not sent it
 }
+
+// Title returns what to call the work: the name of its job, or else that of its program.
+func (s Subject) Title() string { return cmp.Or(s.JobName, s.App) }
 
 func (h *held) subject() Subject {
 	a := &h.attempt
-	return Subject{a.ID, a.Task.Job, a.Task.Level, a.Task.Index, a.Version.Project, a.Version.App}
+	return Subject{a.ID, a.Task.Job, a.Task.Level, a.Task.Index, a.Version.Project, a.Version.App, h.brief.Name}
 }
 
 // TaskStatus is one task that is held.
@@ -71,6 +80,9 @@ type TaskStatus struct {
 	Done     float64       // how much of its work is done, as it says, from 0 to 1; 0: it says nothing
 
 	Compiling bool // its program is being compiled for this machine, by this task or by one that it waits for
+
+	Description string      // of its project
+	Picture     task.Digest // of its project (see Agent.Picture); zero for the default picture
 
 	program      task.Digest
 	began, still time.Time // still: it is held since then
@@ -115,7 +127,7 @@ func (r *run) publish(rules plan.Rules, revision uint64, d *plan.Decision) {
 	for _, h := range r.queue {
 		t := &h.attempt.Task
 		s := TaskStatus{
-			Subject: h.subject(), Stage: h.stage, Reason: h.reason, Deadline: h.deadline,
+			Subject: h.subject(), Stage: h.stage, Reason: h.reason, Deadline: h.deadline, Description: h.brief.Description, Picture: h.brief.Picture,
 			program: t.Program, began: h.began, limits: t.Limits, gauge: h.gauge, hold: h.hold, pace: r.learned.paces.Of(t.Program), reached: h.reached,
 		}
 		if h.stage == plan.StageHeld {
@@ -129,6 +141,7 @@ func (r *run) publish(rules plan.Rules, revision uint64, d *plan.Decision) {
 	s.Enrolled, s.Rules, s.Revision, s.Reason, s.Barred = r.link.Enrolled, rules, revision, d.Reason, d.Barred
 	s.Tasks, s.Counts, s.Members, s.NextCall = tasks, r.counts, r.link.Members, d.NextCall
 	s.Failure, s.PassedBy, s.Doubted, s.Trouble = cmp.Or(r.remote.Failure(), r.link.failure), r.contact.Reason, r.lastFound != protocol.Found{}, ""
+	s.Totals = r.totals
 	if time.Now().Before(r.trouble.until) {
 		s.Trouble = r.trouble.text
 	}

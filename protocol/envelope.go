@@ -37,7 +37,8 @@ const (
 	PurposeGiveNotice       Purpose = 19 // payload: GiveNotice; signed by an operator's account
 	PurposeSetMinClient     Purpose = 20 // payload: SetMinClient; signed by an operator's account
 	PurposeServeBOINC       Purpose = 21 // payload: BOINCApplication; signed by an operator's account
-	purposeEnd              Purpose = 22
+	PurposeSetPicture       Purpose = 22 // payload: SetPicture; signed by the account
+	purposeEnd              Purpose = 23
 )
 
 // Envelope is one numbered, signed request. Within a session of a key, numbers only rise. The same number again must

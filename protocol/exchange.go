@@ -90,6 +90,11 @@ type Exchange struct {
 	RestMillis uint32 `msgpack:"z,omitempty"`
 	// Compiling is a held attempt whose program the machine is compiling, or 0. It only informs the job's publisher.
 	Compiling task.AttemptID `msgpack:"c,omitempty"`
+	// Brief asks for a Briefing, which need not describe KnownJobs.
+	Brief     bool         `msgpack:"b,omitempty"`
+	KnownJobs []task.JobID `msgpack:"j,omitempty"`
+	// Closing marks a tab's farewell. The tab counts as offline until it calls again.
+	Closing bool `msgpack:"x,omitempty"`
 }
 
 // MaxRest bounds a rest, and so the delay until a resting host hears of a cancellation or is asked for a state.
@@ -171,7 +176,8 @@ type ExchangeReply struct {
 	Time        task.Millis      // cluster time
 	Members     []Member
 	Leader      task.NodeID
-	Soon        bool // more tasks may come at any moment, as a chain runs: a host that had work lately may call before NextMillis
+	Soon        bool      // more tasks may come at any moment, as a chain runs: a host that had work lately may call before NextMillis
+	Briefing    *Briefing // nil unless the exchange asked for one, and the coordinator supports it
 }
 
 // Found tells a host of a result that others did not confirm. It may compute the task again and compare.
@@ -310,6 +316,7 @@ type exchangeBytes struct {
 	Found       *Found           `msgpack:"f,omitempty"`
 	Soon        bool             `msgpack:"n,omitempty"`
 	RestMillis  uint32           `msgpack:"z,omitempty"`
+	Briefing    *Briefing        `msgpack:"b,omitempty"`
 }
 
 // attemptBytes is an Attempt without what its level has.
@@ -367,7 +374,7 @@ func (b *exchangeBytes) set(x *ExchangeReply) {
 	*b = exchangeBytes{
 		Acks: x.Acks, Cancel: x.Cancel, Drop: x.Drop, States: x.States, Reason: x.Reason, AfterMillis: x.AfterMillis, NextMillis: x.NextMillis,
 		Time: x.Time, Members: x.Members, Leader: x.Leader, Found: x.Found, Soon: x.Soon, RestMillis: x.RestMillis,
-		Attempts: b.Attempts[:0], Levels: b.Levels[:0],
+		Attempts: b.Attempts[:0], Levels: b.Levels[:0], Briefing: x.Briefing,
 	}
 	for i := range x.Attempts {
 		a := &x.Attempts[i]
@@ -413,7 +420,7 @@ func DecodeReply(b []byte) (*Reply, error) {
 func (b *exchangeBytes) reply() (*ExchangeReply, error) {
 	x := &ExchangeReply{
 		Acks: b.Acks, Cancel: b.Cancel, Drop: b.Drop, States: b.States, Reason: b.Reason, AfterMillis: b.AfterMillis, NextMillis: b.NextMillis,
-		Time: b.Time, Members: b.Members, Leader: b.Leader, Found: b.Found, Soon: b.Soon, RestMillis: b.RestMillis,
+		Time: b.Time, Members: b.Members, Leader: b.Leader, Found: b.Found, Soon: b.Soon, RestMillis: b.RestMillis, Briefing: b.Briefing,
 	}
 	for i := range b.Attempts {
 		a := &b.Attempts[i]

@@ -261,6 +261,7 @@ type HostView struct {
 type ProjectView struct {
 	Name        string        `json:"name"`
 	Description string        `json:"description,omitempty"`
+	Picture     task.Digest   `json:"picture,omitzero"` // of the file at PicturePath; missing if that is the default picture
 	Owner       task.Key      `json:"owner"`
 	Credit      int64         `json:"credit"` // granted to its volunteers and final
 	Class       charter.Class `json:"class"`
@@ -334,7 +335,7 @@ const PathPeople = "/v1/people"
 // Appear puts an account on the list of volunteers that everybody can read, or takes it off.
 type Appear struct {
 	Name string `msgpack:"n,omitempty"` // under which it is listed; "": it is not, any more
-	Team string `msgpack:"t,omitempty"` // that it says it belongs to
+	Team string `msgpack:"t,omitempty"` // as typed; case, punctuation and Latin accents do not tell teams apart
 }
 
 // MaxJobsListed is how many jobs GET /v1/jobs returns at most, newest first.
@@ -353,7 +354,8 @@ type PeopleView struct {
 // ListedAccount is somebody who gives their computers' time.
 type ListedAccount struct {
 	Name     string `json:"name"`
-	Team     string `json:"team,omitempty"`
+	Team     string `json:"team,omitempty"` // ListedTeam.Team
+	TeamName string `json:"team_name,omitempty"`
 	Machines int    `json:"machines"`
 	Valid    uint64 `json:"valid"` // results that count
 	Credit   int64  `json:"credit"`
@@ -361,9 +363,10 @@ type ListedAccount struct {
 
 // ListedTeam is what the listed accounts that say they belong to it have together.
 type ListedTeam struct {
-	Team     string `json:"team"`
-	Accounts int    `json:"accounts"`
-	Machines int    `json:"machines"`
-	Valid    uint64 `json:"valid"`
-	Credit   int64  `json:"credit"`
+	Team     string `msgpack:"t" json:"team"` // its key, such as physics-club
+	Name     string `msgpack:"n" json:"name"` // as its members spell it, such as Physics Club
+	Accounts int    `msgpack:"a" json:"accounts"`
+	Machines int    `msgpack:"m" json:"machines"`
+	Valid    uint64 `msgpack:"v" json:"valid"`
+	Credit   int64  `msgpack:"c" json:"credit"`
 }

@@ -1,0 +1,95 @@
+// Package picture prepares and validates the pictures of projects, and draws one for projects that have none.
+package picture
+
+import (
+	"bytes"
+	"errors"
+	"fmt"
+	"image"
+	"image/color"
+	"image/jpeg"
+	"image/png"
+
+	"github.com/sheafgrid/sheaf/protocol"
+)
+
+// Limits of the files that Prepare accepts.
+const (
+	MaxSourceBytes = 32 << 20
+	maxSourceSide  = 8192
+)
+
+// Check returns an error unless a file is a complete PNG or JPEG image within the protocol's limits.
+func Check(file []byte) error {
+	_, err := decode(file, protocol.MaxPictureBytes, protocol.MaxPictureSide)
+	return err
+}
+
+// decode checks the dimensions before it allocates any pixels.
+func decode(file []byte, maxBytes, maxSide int) (image.Image, error) {
+	if len(file) > maxBytes {
+		return nil, fmt.Errorf("the picture is larger than %d KiB; scale it down", maxBytes>>10)
+	}
+	if protocol.PictureType(file) == "" {
+		return nil, errors.New("the picture is not a PNG or JPEG file; convert it to one of these formats")
+	}
+	size, _, err := image.DecodeConfig(bytes.NewReader(file))
+	if err != nil {
+		return nil, fmt.Errorf("the picture cannot be read: %w", err)
+	}
+	if min(size.Width, size.Height) < 1 || max(size.Width, size.Height) > maxSide {
+		return nil, fmt.Errorf("the picture has %d × %d pixels, but each side must have 1 to %d; resize it", size.Width, size.Height, maxSide)
+	}
+	img, _, err := image.Decode(bytes.NewReader(file))
+	if err != nil {
+		return nil, fmt.Errorf("the picture cannot be read: %w", err)
+	}
+	return img, nil
+}
+
+// Prepare converts a PNG or JPEG file into one that Check accepts. It keeps only the pixels, so that metadata such as a
+// photograph's location is not published.
+func Prepare(file []byte) ([]byte, error) {
+	img, err := decode(file, MaxSourceBytes, maxSourceSide)
+	if err != nil {
+		return nil, err
+	}
+	for side := protocol.MaxPictureSide; ; side = side * 3 / 4 { // ends, since even raw pixels fit at 120
+		small := shrink(img, side)
+		var out bytes.Buffer
+		err := png.Encode(&out, small)
+		if out.Len() > protocol.MaxPictureBytes && small.Opaque() {
+			out.Reset()
+			err = jpeg.Encode(&out, small, &jpeg.Options{Quality: 85})
+		}
+		if err != nil || out.Len() <= protocol.MaxPictureBytes {
+			return out.Bytes(), err
+		}
+	}
+}
+
+// shrink scales an image down to fit into a square. Each new pixel is the mean of the pixels that it covers.
+func shrink(img image.Image, side int) *image.RGBA {
+	from := img.Bounds().Size()
+	longest := max(from.X, from.Y, side)
+	width, height := max(1, from.X*side/longest), max(1, from.Y*side/longest)
+	small := image.NewRGBA(image.Rect(0, 0, width, height))
+	for y := range height {
+		for x := range width {
+			small.Set(x, y, mean(img, image.Rect(x*from.X/width, y*from.Y/height, (x+1)*from.X/width, (y+1)*from.Y/height)))
+		}
+	}
+	return small
+}
+
+func mean(img image.Image, area image.Rectangle) color.RGBA64 {
+	var red, green, blue, alpha uint64
+	for y := area.Min.Y; y < area.Max.Y; y++ {
+		for x := area.Min.X; x < area.Max.X; x++ {
+			r, g, b, a := img.At(x, y).RGBA()
+			red, green, blue, alpha = red+uint64(r), green+uint64(g), blue+uint64(b), alpha+uint64(a)
+		}
+	}
+	n := uint64(area.Dx() * area.Dy())
+	return color.RGBA64{R: uint16(red / n), G: uint16(green / n), B: uint16(blue / n), A: uint16(alpha / n)}
+}
