@@ -3,7 +3,6 @@
 package page
 
 import (
-	"bufio"
 	"bytes"
 	"context"
 	"crypto/rand"
@@ -18,11 +17,8 @@ import (
 	"maps"
 	"net"
 	"net/http"
-	"net/netip"
 	"net/url"
-	"os"
 	"slices"
-	"strconv"
 	"strings"
 	"sync"
 	"time"
@@ -30,6 +26,7 @@ import (
 	"golang.org/x/net/netutil"
 
 	"github.com/sheafgrid/sheaf/client/control"
+	"github.com/sheafgrid/sheaf/client/steer"
 	"github.com/sheafgrid/sheaf/internal/web"
 )
 
@@ -39,7 +36,13 @@ var templates embed.FS
 //go:embed assets
 var assets embed.FS
 
+// Clusters is what the page needs from clusters, beyond control.Machine. A *steer.Client provides it.
+type Clusters interface {
+	Preview(ctx context.Context, addresses []string) (*steer.Preview, error)
+}
+
 type Config struct {
+	Clusters    Clusters
 	Machine     control.Machine
 	Secret      string        // browsers stay logged in while it is the same
 	Diagnostics func() string // for support; no secrets, no names
@@ -51,6 +54,8 @@ type Page struct {
 	pages  *template.Template
 	mux    *http.ServeMux
 	logins logins
+
+	joining sync.Mutex // makes the second half of a double click find the cluster already joined
 }
 
 const maxConnections = 64 // how many there may be at once: browsers open six each, and tasks need files, too
@@ -58,8 +63,8 @@ const maxConnections = 64 // how many there may be at once: browsers open six ea
 // Serve serves the page until ctx ends, and closes the listener.
 func (s *Page) Serve(ctx context.Context, listener net.Listener) error {
 	server := &http.Server{
-		Handler: s, ReadHeaderTimeout: 5 * time.Second, ReadTimeout: 10 * time.Second, IdleTimeout: time.Minute, MaxHeaderBytes: 16 << 10,
-		ErrorLog: slog.NewLogLogger(s.Logger.Handler(), slog.LevelDebug),
+		Handler: s, ReadHeaderTimeout: 5 * time.Second, ReadTimeout: 30 * time.Second, IdleTimeout: time.Minute, MaxHeaderBytes: 16 << 10,
+		ConnContext: withPeer, ErrorLog: slog.NewLogLogger(s.Logger.Handler(), slog.LevelDebug),
 	}
 	stopped := context.AfterFunc(ctx, func() { _ = server.Close() })
 	defer stopped()
@@ -70,7 +75,7 @@ func (s *Page) Serve(ctx context.Context, listener net.Listener) error {
 }
 
 func New(c Config) (*Page, error) {
-	pages, err := web.Parse(templates, template.FuncMap{"clock": clock, "day": day, "span": control.SecondsText, "label": label, "command": func(here string) string { return commands[here] }})
+	pages, err := web.Parse(templates, template.FuncMap{"clock": clock, "day": day, "span": control.SecondsText, "label": label, "unpinned": unpinned, "command": func(here string) string { return commands[here] }})
 	if err != nil {
 		return nil, err
 	}
@@ -93,6 +98,9 @@ func New(c Config) (*Page, error) {
 	s.mux.HandleFunc("GET /log", func(w http.ResponseWriter, _ *http.Request) {
 		s.show(w, "log", "", logData{s.Machine.Log(), s.Diagnostics()})
 	})
+	s.mux.HandleFunc("GET /join", s.askCluster)
+	s.mux.HandleFunc("POST /join", s.askProjects)
+	s.mux.HandleFunc("POST /join/confirm", s.join)
 	s.mux.HandleFunc("POST /pause", s.pause)
 	for path, c := range map[string]control.Change{"/resume": {Paused: new(false), Finishing: new(false)}, "/finish": {Finishing: new(true)}} {
 		s.mux.HandleFunc("POST "+path, func(w http.ResponseWriter, r *http.Request) { s.change(w, r, c, "/", s.stay(w, r)) })
@@ -115,6 +123,9 @@ type frame struct {
 	Now    time.Time
 	Data   any
 }
+
+// Setup reports whether the client has no cluster yet.
+func (f frame) Setup() bool { return f.Status.Code == control.CodeSetup }
 
 // show renders a page. If wrong is not empty, it explains why a change was refused, and the status code is 422.
 func (s *Page) show(w http.ResponseWriter, name, wrong string, data any) {
@@ -221,65 +232,20 @@ func (s *Page) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		return
 	}
 	r.Body = http.MaxBytesReader(w, r.Body, 64<<10)
-	uid := userOf(r)
-	if code := r.URL.Query().Get("login"); code != "" && r.Method == http.MethodGet && s.logins.use(code, uid) {
+	if code := r.URL.Query().Get("login"); code != "" && r.Method == http.MethodGet && s.logins.use(code, userOf(r)) {
 		http.SetCookie(w, &http.Cookie{
-			Name: cookieName(r), Value: s.pass(uid), Path: "/", HttpOnly: true, SameSite: http.SameSiteStrictMode, MaxAge: int((365 * 24 * time.Hour).Seconds()),
+			Name: cookieName(r), Value: s.pass(userOf(r)), Path: "/", HttpOnly: true, SameSite: http.SameSiteStrictMode, MaxAge: int((365 * 24 * time.Hour).Seconds()),
 		})
-		http.Redirect(w, r, (&url.URL{Path: r.URL.Path}).String(), http.StatusSeeOther) // out of the address bar
+		query := r.URL.Query()
+		query.Del("login") // keep it out of the address bar
+		http.Redirect(w, r, (&url.URL{Path: "/" + strings.TrimLeft(r.URL.Path, "/"), RawQuery: query.Encode()}).String(), http.StatusSeeOther)
 		return
 	}
-	if c, err := r.Cookie(cookieName(r)); (err != nil || !same(c.Value, s.pass(uid))) && !strings.HasPrefix(r.URL.Path, "/assets/") {
+	if c, err := r.Cookie(cookieName(r)); (err != nil || !same(c.Value, s.pass(userOf(r)))) && !strings.HasPrefix(r.URL.Path, "/assets/") {
 		h.Set("Content-Type", "text/html; charset=utf-8")
 		w.WriteHeader(http.StatusForbidden)
 		_ = s.pages.ExecuteTemplate(w, "stranger.html", nil) // the template has no data, so only writing can fail
 		return
 	}
 	others.Handler(s.mux).ServeHTTP(w, r)
-}
-
-const anybody = -1 // stands for a user that the system does not tell
-
-// userOf is the user whose program sent a request, as Linux tells: a code or cookie is of no use to others.
-func userOf(r *http.Request) int {
-	ours, ok := r.Context().Value(http.LocalAddrContextKey).(fmt.Stringer)
-	if !ok {
-		return anybody
-	}
-	here, err1 := netip.ParseAddrPort(ours.String())
-	there, err2 := netip.ParseAddrPort(r.RemoteAddr)
-	if err1 != nil || err2 != nil {
-		return anybody
-	}
-	for _, table := range []string{"/proc/net/tcp", "/proc/net/tcp6"} {
-		if uid, found := userIn(table, tableText(there), tableText(here)); found {
-			return uid
-		}
-	}
-	return anybody
-}
-
-// userIn finds a connection in a table of the kernel's: number, local, remote, state, queues, timer, retransmits, user.
-func userIn(table, from, to string) (uid int, found bool) {
-	f, err := os.Open(table)
-	if err != nil {
-		return 0, false
-	}
-	defer f.Close()
-	for lines := bufio.NewScanner(f); lines.Scan(); {
-		if c := strings.Fields(lines.Text()); len(c) > 7 && c[1] == from && c[2] == to {
-			uid, err := strconv.Atoi(c[7])
-			return uid, err == nil
-		}
-	}
-	return 0, false
-}
-
-// tableText is an address as the kernel writes it there: words of four bytes, the lowest byte first.
-func tableText(a netip.AddrPort) string {
-	b := a.Addr().Unmap().AsSlice()
-	for word := range slices.Chunk(b, 4) {
-		slices.Reverse(word)
-	}
-	return fmt.Sprintf("%X:%04X", b, a.Port())
 }

@@ -7,7 +7,6 @@ import (
 	"log/slog"
 	"net/http"
 	"net/http/cookiejar"
-	"net/http/httptest"
 	"net/url"
 	"os"
 	"runtime"
@@ -61,21 +60,26 @@ func (*machine) Login(int) string    { return "" }
 // open serves a page, and returns a browser that is logged in.
 func open(t *testing.T, m control.Machine) (p *page.Page, base string, browser *http.Client) {
 	t.Helper()
-	p, err := page.New(page.Config{Machine: m, Secret: "secret", Logger: slog.New(slog.DiscardHandler), Diagnostics: func() string { return "sheaf 1" }})
+	clusters, _ := m.(page.Clusters) // only a real client has any
+	p, err := page.New(page.Config{Machine: m, Clusters: clusters, Secret: "secret", Logger: slog.New(slog.DiscardHandler), Diagnostics: func() string { return "sheaf 1" }})
 	if err != nil {
 		t.Fatal(err)
 	}
-	s := httptest.NewServer(p)
-	t.Cleanup(s.Close)
+	listener, err := page.Listen("127.0.0.1:0")
+	must(t, err)
+	served := make(chan error)
+	go func() { served <- p.Serve(t.Context(), listener) }()
+	t.Cleanup(func() { must(t, <-served) })
+	base = "http://" + listener.Addr().String()
 	jar, err := cookiejar.New(nil)
 	if err != nil {
 		t.Fatal(err)
 	}
 	browser = &http.Client{Jar: jar}
-	if code, _ := get(t, browser, s.URL+"/?login="+p.Login(os.Getuid())); code != http.StatusOK {
+	if code, _ := get(t, browser, base+"/?login="+p.Login(os.Getuid())); code != http.StatusOK {
 		t.Fatalf("logging in: %d", code)
 	}
-	return p, s.URL, browser
+	return p, base, browser
 }
 
 func get(t *testing.T, c *http.Client, url string) (int, string) {

@@ -48,6 +48,10 @@ var wouldChange = map[plan.Code]advice{
 
 func (s *Page) now(w http.ResponseWriter, r *http.Request, wrong string) {
 	st := s.Machine.Status()
+	if st.Code == control.CodeSetup {
+		http.Redirect(w, r, "/join", http.StatusSeeOther)
+		return
+	}
 	d := nowData{Projects: map[string]control.Project{}, Chart: chartDays(s.Machine.Energy(), time.Now(), latelyDays), Change: wouldChange[st.Code]}
 	for _, t := range st.Tasks {
 		if t.Runs {

@@ -72,6 +72,9 @@ func (c *Client) Open() (err error) {
 	for _, k := range c.all {
 		k.owed = owed[k.id.String()]
 	}
+	if c.Setup && len(c.Config.URLs) == 0 {
+		return c.openOrWait()
+	}
 	return c.open(c.all[0])
 }
 
@@ -132,7 +135,9 @@ func (c *Client) open(k *cluster) error {
 
 // Close gives the data folders back. Run must have returned.
 func (c *Client) Close() error {
-	var errs []error
+	c.at.Lock()
+	defer c.at.Unlock()
+	errs := []error{c.release()}
 	for _, k := range c.all {
 		if k.agent != nil {
 			errs = append(errs, k.agent.Close())
@@ -149,6 +154,9 @@ type end struct {
 // Run computes for every cluster in the rules until ctx ends, or until the owner wanted it to finish and it has. An
 // error of one cluster ends it only where no other goes on.
 func (c *Client) Run(ctx context.Context) error {
+	if !c.awaitCluster(ctx) {
+		return c.failed()
+	}
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	ended, running := make(chan end), 0
@@ -157,7 +165,9 @@ func (c *Client) Run(ctx context.Context) error {
 		agent := k.agent
 		go func() { ended <- end{k, agent.Run(ctx)} }()
 	}
+	c.at.Lock()
 	begin(c.all[0])
+	c.at.Unlock()
 	for {
 		if ctx.Err() == nil {
 			c.at.Lock()
@@ -273,11 +283,16 @@ func (c *Client) apply(r plan.Rules) (revisions map[*client.Agent]uint64, err er
 		revisions[k.agent], err = revision, errors.Join(err, e)
 		k.part.Weigh(r.WeightOf(k.id))
 	}
+	c.nudge()
+	return revisions, err
+}
+
+// nudge makes Run look at the rules again.
+func (c *Client) nudge() {
 	select {
 	case c.changed <- struct{}{}:
 	default: // a token is there already
 	}
-	return revisions, err
 }
 
 func (c *Client) Current() plan.Rules {

@@ -33,6 +33,7 @@ type Client struct {
 	Here   plan.Machine  // what it runs on, as it was at the start
 	Diary  *diary.Diary
 	Probes *Probes // may be nil
+	Setup  bool    // if no cluster is known, wait for a control.Join instead of failing
 
 	// Intensity is how many grams of CO2e a kilowatt-hour causes, and who says so; "": nobody. It may be nil.
 	Intensity func(now time.Time) (grams int, from string)
@@ -52,6 +53,7 @@ type Client struct {
 	changed chan struct{} // holds one token when Run must look at the rules
 	cores   client.Cores
 	random  *rand.Rand
+	unlock  func() error // releases the data directory; set only during setup
 }
 
 // Login is the address of the page that logs one browser of a user's in.
@@ -137,11 +139,14 @@ func (c *Client) change(change *control.Change, each map[task.ClusterID][]string
 			k.AllowAll, k.Allow = false, each[k.ID]
 		}
 	}
-	if j := change.Join; j != nil {
+	endsSetup := change.Join != nil && c.InSetup()
+	if endsSetup {
+		now.Left, change.Join.First = true, true // the first cluster's place is free
+	} else if j := change.Join; j != nil {
 		c.at.Lock()
-		first := c.all[0].agent
+		first, chosen := c.all[0].agent, c.Config.Cluster
 		c.at.Unlock()
-		j.First = j.First || first != nil && first.Status().Cluster == j.ID
+		j.First = j.First || first != nil && cmp.Or(first.Status().Cluster, chosen) == j.ID
 	}
 	if now, err = change.Apply(now, &c.Here); err != nil {
 		return nil, err
@@ -159,7 +164,11 @@ func (c *Client) change(change *control.Change, each map[task.ClusterID][]string
 		return revisions, errors.Join(fmt.Errorf("the change is in effect, but could not be saved: %w", err), wrong)
 	}
 	c.read, _ = os.Stat(c.Rules) // else it is read again
-	return c.apply(now)
+	revisions, err = c.apply(now)
+	if err == nil && endsSetup {
+		err = c.endSetup(change.Join)
+	}
+	return revisions, err
 }
 
 // settled returns when no task runs that must not under the rules of some revisions, or later ones.
@@ -183,7 +192,7 @@ func (c *Client) settled(ctx context.Context, revisions map[*client.Agent]uint64
 }
 
 func (c *Client) Status() control.Status {
-	rules, members := c.Current(), c.members()
+	setup, rules, members := c.InSetup(), c.Current(), c.members()
 	out := control.Status{Rules: View(rules, &c.Here), Tasks: []control.Task{}, Clusters: []control.Cluster{}, Page: c.Page, Notices: Notices(c.Config.Dir)}
 	c.mu.Lock()
 	out.Mistake = c.mistake
@@ -234,6 +243,9 @@ func (c *Client) Status() control.Status {
 		out.Accepted += s.Counts.Acknowledged
 	}
 	out.Code, out.Text = together(out.Clusters)
+	if setup {
+		out.Code, out.Text = control.CodeSetup, "Waiting for you to choose a cluster."
+	}
 	out.Busy = busy(out.Code, time.Since(time.UnixMilli(c.worked.Load())))
 	if out.Rules.Finishing && out.Code == plan.CodeComputing {
 		out.Text += " The client is accepting no new tasks, and will exit when the current tasks are done."

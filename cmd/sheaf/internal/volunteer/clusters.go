@@ -50,17 +50,24 @@ func (c *joinCommand) Run(a *app) error {
 	} else if len(s.Clusters) > 0 {
 		first = s.Clusters[0]
 	}
+	if s.Code == control.CodeSetup {
+		first.ID = view.Cluster
+	}
 	if first.First && first.ID.IsZero() {
 		return errors.New("the client has not reached its first cluster yet, so it cannot tell whether this is a different cluster. Try again later")
 	}
 	j := control.Join{URL: c.URL, ID: view.Cluster, Weight: c.Weight, Allow: c.Allow, First: first.First && first.ID == view.Cluster}
 	cluster := plan.Cluster{URL: c.URL}
 	done := fmt.Sprintf("The client now also computes for %s, with a weight of %d.", cluster.Name(), c.Weight)
+	example := control.Full("PROJECT", cluster.Name())
+	if s.Code == control.CodeSetup {
+		done, example = fmt.Sprintf("The client now computes for %s.", cluster.Name()), "PROJECT"
+	}
 	if len(c.AllowNative) > 0 {
 		return c.enlist(a, j.Enlist(c.AllowNative, s.Clusters), done)
 	}
 	if len(c.Allow) == 0 {
-		done += fmt.Sprintf(" None of its projects are allowed yet. To allow one: sheaf client allow %s", control.Full("PROJECT", cluster.Name()))
+		done += fmt.Sprintf(" None of its projects are allowed yet. To allow one: sheaf client allow %s", example)
 	}
 	return c.change(a, control.Change{Join: &j}, done)
 }

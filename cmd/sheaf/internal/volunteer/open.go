@@ -4,22 +4,34 @@ import (
 	"context"
 	"errors"
 	"os"
-	"os/exec"
-	"runtime"
 	"strconv"
 
 	"github.com/sheafgrid/sheaf/client/control"
+	"github.com/sheafgrid/sheaf/client/joinlink"
+	"github.com/sheafgrid/sheaf/internal/lazyregexp"
 )
 
-type openCommand struct{ dataFlag }
+type openCommand struct {
+	Link string `arg:"" optional:"" help:"A sheaf://join link from a cluster's /give page. It only fills in a form, which you then confirm." placeholder:"LINK"`
+	dataFlag
+}
 
-func (c *openCommand) Run(a *app) error {
-	url, err := control.AskLogin(a.Context, c.Data, desktopUser())
-	switch {
-	case err != nil:
-		return notRunning(err)
-	case url == "":
-		return errors.New("this client has no web page: it was started with --page off")
+func (c *openCommand) Run(a *app) (err error) {
+	var link joinlink.Link
+	if c.Link != "" {
+		if link, err = joinlink.Parse(c.Link); err != nil {
+			return badUsage(err)
+		}
+	}
+	login, err := read(a, c.Data, func(ctx context.Context, dir string) (string, error) {
+		return control.AskLogin(ctx, dir, desktopUser())
+	})
+	if err != nil {
+		return err
+	}
+	url, err := pageURL(login, link)
+	if err != nil {
+		return err
 	}
 	if a.JSON {
 		a.Print(struct {
@@ -44,18 +56,20 @@ func desktopUser() int {
 	return os.Getuid()
 }
 
-// browse opens a URL in the user's browser.
-func browse(ctx context.Context, url string) error {
-	command := []string{"xdg-open", url}
-	switch runtime.GOOS {
-	case "darwin":
-		command[0] = "open"
-	case "windows":
-		command = []string{"rundll32", "url.dll,FileProtocolHandler", url}
-	case "linux":
-		if os.Getenv("DISPLAY") == "" && os.Getenv("WAYLAND_DISPLAY") == "" {
-			return errors.New("no graphical desktop found")
-		}
+// loginURL matches what a client answers to control.AskLogin.
+var loginURL = lazyregexp.New(`^(http://(?:127(?:\.\d+){3}|\[::1\]):\d+/)\?(login=\w+)$`)
+
+// pageURL returns the address that logs the browser in, and shows the link's form if there is a link. The result is
+// always a loopback HTTP address without quotes, spaces or backslashes, so it is safe to hand to the system.
+func pageURL(login string, link joinlink.Link) (string, error) {
+	parts := loginURL.FindStringSubmatch(login)
+	switch {
+	case login == "":
+		return "", errors.New("this client has no web page: it was started with --page off")
+	case parts == nil:
+		return "", errors.New("the client gave an invalid address for its page; restart the client")
+	case link.Cluster == "":
+		return login, nil
 	}
-	return exec.CommandContext(ctx, command[0], command[1:]...).Run()
+	return parts[1] + "join?" + parts[2] + "&" + link.Query(), nil
 }

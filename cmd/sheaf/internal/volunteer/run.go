@@ -33,6 +33,7 @@ import (
 
 type runCommand struct {
 	Join        []string  `help:"URL of any coordinator of the cluster. Needed only the first time." placeholder:"URL"`
+	Setup       bool      `help:"If the client has no cluster yet, wait until you choose one on its web page."`
 	Allow       []string  `help:"Projects that may run here, separated by commas, or all." placeholder:"PROJECT"`
 	AllowNative []string  `help:"Projects that may also run native programs here, separated by commas. Native programs cannot see your files or use the network, but are isolated only by the kernel. Linux only." placeholder:"PROJECT"`
 	RefereeFor  string    `help:"Instead of volunteering, act as a referee for your own project: settle tasks on which volunteers disagree." placeholder:"PROJECT"`
@@ -108,7 +109,7 @@ func (c *runCommand) Run(a *app) error {
 	if err != nil {
 		log.Warn("cannot use the cgroup assigned to this client; it will monitor its tasks itself", "error", err)
 	}
-	owner := &steer.Client{Rules: manage.RulesFile(c.Data), Here: *here, Probes: probes, Intensity: sensors.Intensity}
+	owner := &steer.Client{Rules: manage.RulesFile(c.Data), Setup: c.Setup, Here: *here, Probes: probes, Intensity: sensors.Intensity}
 	if owner.Diary, err = diary.Open(filepath.Join(c.Data, diary.FileName)); err != nil {
 		log.Warn("cannot read the daily history", "error", err)
 	}
@@ -200,7 +201,9 @@ func (c *runCommand) finishSetup(a *app, owner *steer.Client, cluster task.Clust
 		return nil, fmt.Errorf("data directory %s belongs to cluster %s, but %s is a different cluster (%s). To compute for both, run: sheaf client join %[3]s. Or use a separate directory with --data DIR",
 			c.Data, st.Cluster, c.Join[0], cluster)
 	}
-	a.Say("This machine is %s, of account %s. Its keys and journal are in %s.", st.Host, st.Account, c.Data)
+	if !owner.InSetup() {
+		a.Say("This machine is %s, of account %s. Its keys and journal are in %s.", st.Host, st.Account, c.Data)
+	}
 	if c.Page == "off" {
 		return func(context.Context) {}, nil
 	}
@@ -208,7 +211,7 @@ func (c *runCommand) finishSetup(a *app, owner *steer.Client, cluster task.Clust
 	if err != nil {
 		return nil, terminal.Usagef("the page's secret: %w", err)
 	}
-	p, err := page.New(page.Config{Machine: owner, Secret: secret, Logger: owner.Config.Logger, Diagnostics: func() string { return page.Diagnostics(owner.Status(), cli.Version) }})
+	p, err := page.New(page.Config{Machine: owner, Clusters: owner, Secret: secret, Logger: owner.Config.Logger, Diagnostics: func() string { return page.Diagnostics(owner.Status(), cli.Version) }})
 	if err != nil {
 		return nil, err
 	}

@@ -22,6 +22,9 @@ func (c *runCommand) checkFlags() error {
 		}
 	}
 	if c.RefereeFor != "" {
+		if c.Setup {
+			return errors.New("--setup is for volunteers; give a referee its cluster with --join URL")
+		}
 		if len(c.Allow)+len(c.AllowNative) > 0 {
 			return errors.New("--referee-for: a referee computes only for its own project; omit --allow and --allow-native, or start a separate client for those projects")
 		}
@@ -35,8 +38,8 @@ func (c *runCommand) checkFlags() error {
 	r := unconditional
 	c.applyFlags(&r)
 	err := r.Validate()
-	if err == nil && len(c.Join) == 0 && !manage.HasRun(c.Data) {
-		return errors.New("which cluster? Specify a coordinator with --join URL")
+	if err == nil && len(c.Join) == 0 && !c.Setup && !manage.HasRun(c.Data) {
+		return errors.New("which cluster? Specify a coordinator with --join URL, or use --setup to choose in your browser")
 	}
 	return err
 }

@@ -23,7 +23,7 @@ func (c *statusCommand) Run(a *app) error {
 	}
 	sayWhy(a, s)
 	a.Say("")
-	if running {
+	if running && s.Code != control.CodeSetup {
 		a.Item("machine", "%s, of account %s", s.Host, s.Account)
 		a.Item("results", "%d since startup, %d of them received by the cluster", s.Computed, s.Accepted)
 	}

@@ -1,0 +1,36 @@
+package page
+
+import (
+	"context"
+	"net"
+	"net/http"
+	"net/netip"
+	"sync"
+)
+
+// A browser sends its cookies to every port of a host, so another user of this machine can collect the page's cookie
+// with a server of their own. Cookies are therefore tied to the user at the other end of the connection.
+
+const anybody = -1 // a user whom the system does not identify
+
+type peerKey struct{}
+
+// withPeer lets userOf identify a connection's user. The lookup happens once, and only if it is needed.
+func withPeer(ctx context.Context, c net.Conn) context.Context {
+	return context.WithValue(ctx, peerKey{}, sync.OnceValue(func() int {
+		here, err1 := netip.ParseAddrPort(c.LocalAddr().String())
+		there, err2 := netip.ParseAddrPort(c.RemoteAddr().String())
+		if err1 != nil || err2 != nil {
+			return anybody
+		}
+		return peerUser(ctx, here, there)
+	}))
+}
+
+// userOf returns the user whose program sent a request.
+func userOf(r *http.Request) int {
+	if lookup, ok := r.Context().Value(peerKey{}).(func() int); ok {
+		return lookup()
+	}
+	return anybody
+}
