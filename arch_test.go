@@ -73,7 +73,8 @@ var confined = map[string][]string{
 	"golang.org/x/mod":                  {"coordinator/ledgerlog", "internal/publiclog"},
 	"github.com/godbus/dbus/v5":         {"client/machine", "internal/lab/desk"},
 	"github.com/anishathalye/porcupine": {"internal/lab/histories"},
-	"github.com/kardianos/service":      {"client/service"},
+	"github.com/Microsoft/go-winio":     {"client/control"},
+	"fyne.io/systray":                   {"cmd/sheaf-tray"},
 	"github.com/google/jsonschema-go":   {}, // tests alone
 	"mvdan.cc/sh/v3":                    {"publisher/slurm", "publisher/environment/layers"},
 	"aead.dev/minisign":                 {"client/update", "deploy/release", "internal/download"},

@@ -1,5 +1,5 @@
 // Package control lets the owner steer a client from other programs on the same machine: JSON over a Unix socket in the
-// data folder, which only the owner and the administrator may open.
+// data folder, which only the owner and the administrator may open. On Windows, a named pipe takes the socket's place.
 package control
 
 import (

@@ -110,7 +110,7 @@ func TestSocket(t *testing.T) {
 	t.Setenv("TMPDIR", t.TempDir())
 	for name, dir := range map[string]string{
 		"as usual":    t.TempDir(),
-		"a long path": filepath.Join(t.TempDir(), strings.Repeat("long/", 30)),
+		"a long path": filepath.Join(t.TempDir(), strings.Repeat("Zoë Müller/", 30)),
 	} {
 		t.Run(name, func(t *testing.T) {
 			if err := os.MkdirAll(dir, 0o700); err != nil {
@@ -119,18 +119,12 @@ func TestSocket(t *testing.T) {
 			if _, err := Ask(t.Context(), dir, nil); !errors.Is(err, ErrNotRunning) {
 				t.Fatalf("asked where none runs: %v", err)
 			}
-			path, err := socketOf(dir)
-			if err != nil {
-				t.Fatal(err)
-			}
-			if err := errors.Join(os.MkdirAll(filepath.Dir(path), 0o700), os.WriteFile(path, nil, 0o600)); err != nil { // left over
-				t.Fatal(err)
-			}
+			leaveStaleEndpoint(t, dir)
 			listener, err := Listen(dir)
 			if err != nil {
 				t.Fatal(err)
 			}
-			ctx, stop := context.WithCancel(t.Context())
+			ctx := Stoppable(t.Context())
 			served := make(chan error, 1)
 			go func() { served <- Serve(ctx, listener, &machine{plan.Rules{Cores: 1, Memory: 1 << 30}}) }()
 			t.Setenv("TMPDIR", t.TempDir()) // another session of its owner
@@ -151,7 +145,9 @@ func TestSocket(t *testing.T) {
 			if _, err := AskProjects(ctx, dir); err == nil || err.Error() != "the cluster does not answer" {
 				t.Errorf("projects: %v", err)
 			}
-			stop()
+			if err := AskStop(t.Context(), dir); err != nil {
+t.Fatal(err)
+}
 			if err := <-served; err != nil {
 				t.Error(err)
 			}

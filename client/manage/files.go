@@ -37,11 +37,11 @@ const (
 var clientFiles = []string{
 	steer.Folder, steer.NoNotices, "cache", "code", "checkpoints", "states", "outputs", rules.FileName, rules.Aside(rules.FileName),
 	diary.FileName, diary.FileName + ".damaged", power.KeyFile, power.CacheFile, secretFile, "update.json", "updated.json",
-	accountPathFile, nameFile, "control.sock", "lock", journalFile, hostKeyFile,
+	accountPathFile, nameFile, "control.sock", "control.pipe", "lock", journalFile, hostKeyFile,
 }
 
 // DefaultDir returns the data directory of the current user's client.
-func DefaultDir() string { return filepath.Join(userdir.Data(), "client") }
+func DefaultDir() string { return userdir.Client() }
 
 // RulesFile returns the path of the owner's rules.
 func RulesFile(dir string) string { return filepath.Join(dir, rules.FileName) }

@@ -15,6 +15,7 @@ import (
 	"github.com/sheafgrid/sheaf/client/plan"
 	"github.com/sheafgrid/sheaf/client/rules"
 	"github.com/sheafgrid/sheaf/client/steer"
+	"github.com/sheafgrid/sheaf/client/supervise"
 	"github.com/sheafgrid/sheaf/internal/identity"
 	"github.com/sheafgrid/sheaf/internal/remote"
 	"github.com/sheafgrid/sheaf/internal/sandbox"
@@ -48,6 +49,9 @@ func (d Departure) Leave(ctx context.Context) (namesKept bool, err error) {
 	if err := d.stopClient(ctx, protocol.PublicKey(account)); err != nil && !d.Anyway {
 		return false, err
 	}
+	if _, err := supervise.Dismiss(ctx, d.Dir); err != nil && !d.Anyway { // it may be about to restart a client that crashed
+		return false, err
+	}
 	hostKeys, err := filepath.Glob(filepath.Join(d.Dir, steer.Folder, "*", hostKeyFile)) // each cluster has its own
 	if err != nil {
 		return false, err
@@ -70,7 +74,7 @@ func (d Departure) Leave(ctx context.Context) (namesKept bool, err error) {
 			namesKept = true
 		}
 	}
-	for _, name := range clientFiles {
+	for _, name := range slices.Concat(supervise.Files, clientFiles) {
 		if err := os.RemoveAll(filepath.Join(d.Dir, name)); err != nil {
 			return false, err
 		}

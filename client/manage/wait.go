@@ -11,18 +11,6 @@ import (
 	"github.com/sheafgrid/sheaf/internal/pace"
 )
 
-// WaitForStart waits up to a minute for a client that was just started to answer.
-func WaitForStart(ctx context.Context, dir string) error {
-	ctx, cancel := context.WithTimeout(ctx, time.Minute)
-	defer cancel()
-	for {
-		_, err := control.Ask(ctx, dir, nil)
-		if err == nil || !pause(ctx) {
-			return err
-		}
-	}
-}
-
 // IsRunning reports whether a client is using the data directory. It waits up to a minute for a client that is
 // starting or stopping.
 func IsRunning(ctx context.Context, dir string) (bool, error) {

@@ -102,16 +102,19 @@ const unitFoot = `
 WantedBy=%s
 `
 
+var escapeXML = strings.NewReplacer("&", "&amp;", "<", "&lt;", ">", "&gt;").Replace
+
 // launchd returns the text of the property list.
-func (u *Unit) launchd() string {
-	escape := strings.NewReplacer("&", "&amp;", "<", "&lt;", ">", "&gt;").Replace
+func (u *Unit) launchd(log string) string {
 	var words strings.Builder
 	for _, w := range append([]string{u.Program}, u.Args...) {
-		fmt.Fprintf(&words, "\t\t<string>%s</string>\n", escape(w))
+		fmt.Fprintf(&words, "\t\t<string>%s</string>\n", escapeXML(w))
 	}
-	return fmt.Sprintf(propertyList, Name, words.String(), escape(u.log))
+	return fmt.Sprintf(propertyList, Name, words.String(), escapeXML(log))
 }
 
+// propertyList asks for the process type Interactive, because launchd throttles the other types, and confines Background
+// to the efficiency cores. Tasks lower their own priority.
 const propertyList = `<?xml version="1.0" encoding="UTF-8"?>
 <!DOCTYPE plist PUBLIC "-//Apple//DTD PLIST 1.0//EN" "http://www.apple.com/DTDs/PropertyList-1.0.dtd">
 <plist version="1.0">
@@ -129,7 +132,7 @@ const propertyList = `<?xml version="1.0" encoding="UTF-8"?>
 		<false/>
 	</dict>
 	<key>ProcessType</key>
-	<string>Background</string>
+	<string>Interactive</string>
 	<key>StandardOutPath</key>
 	<string>%[3]s</string>
 	<key>StandardErrorPath</key>

@@ -15,10 +15,24 @@ import (
 	"github.com/sheafgrid/sheaf/client/manage"
 	"github.com/sheafgrid/sheaf/client/plan"
 	"github.com/sheafgrid/sheaf/client/rules"
+	"github.com/sheafgrid/sheaf/client/supervise"
 )
 
 // RulesFunc returns the rules that a new service starts with.
 type RulesFunc func(*plan.Machine) (plan.Rules, error)
+
+// save writes the rules into a data directory, which it creates if necessary.
+func (f RulesFunc) save(data string) error {
+	if err := os.MkdirAll(data, 0o700); err != nil {
+		return fmt.Errorf("data directory: %w", err)
+	}
+	here := machine.Here()
+	r, err := f(here)
+	if err != nil {
+		return err
+	}
+	return rules.Save(manage.RulesFile(data), r, here)
+}
 
 // Install saves the rules, starts the service, and waits for the client to answer. If the service cannot be started,
 // all changes are undone. A service that starts but does not answer stays installed, so that its log can be read.
@@ -30,7 +44,7 @@ func (u *Unit) Install(ctx context.Context, ownRules RulesFunc) error {
 		return fmt.Errorf("the service is already installed (%s); to change how it starts, uninstall it first: sheaf client uninstall", u.Path)
 	}
 	if _, err := control.Ask(ctx, u.Data, nil); !errors.Is(err, control.ErrNotRunning) {
-		return fmt.Errorf("a client is already running in %s; stop that client first, and the service will take over the unfinished tasks", u.Data)
+		return fmt.Errorf("a client is already running in %s; the service will take over its unfinished tasks if you stop it first: sheaf client stop", u.Data)
 	}
 	if err := u.checkManager(ctx); err != nil {
 		return err
@@ -39,7 +53,7 @@ func (u *Unit) Install(ctx context.Context, ownRules RulesFunc) error {
 	if err := u.setUp(ctx, ownRules, made); err != nil {
 		return errors.Join(err, made.undo())
 	}
-	if err := manage.WaitForStart(ctx, u.Data); err != nil {
+	if err := supervise.WaitForStart(ctx, u.Data); err != nil {
 		return fmt.Errorf("the service was started, but the client is not responding (%w); check the service's log: %s. To remove the service: %s", err, u.Logs(), u.Command("uninstall"))
 	}
 	return nil
@@ -50,14 +64,7 @@ func (u *Unit) setUp(ctx context.Context, ownRules RulesFunc, made *undoLog) err
 	if err := errors.Join(made.record(u.Data), made.record(manage.RulesFile(u.Data))); err != nil {
 		return err
 	}
-	if err := os.MkdirAll(u.Data, 0o700); err != nil {
-		return fmt.Errorf("data directory: %w", err)
-	}
-	here := machine.Here()
-	r, err := ownRules(here)
-	if err == nil {
-		err = rules.Save(manage.RulesFile(u.Data), r, here)
-	}
+	err := ownRules.save(u.Data)
 	if err == nil && u.System {
 		err = u.setUpHome(ctx, made)
 	}
@@ -69,7 +76,7 @@ func (u *Unit) setUp(ctx context.Context, ownRules RulesFunc, made *undoLog) err
 
 // Uninstall stops and removes the service. The client's keys and data are kept.
 func (u *Unit) Uninstall(ctx context.Context) error {
-	if u.Path != "" && !u.Installed() {
+	if !u.removable() {
 		return cmp.Or(u.pathErr, fmt.Errorf("the service is not installed: %s does not exist", u.Path))
 	}
 	return u.unregister(ctx)

@@ -1,7 +1,6 @@
 package service
 
 import (
-	"bytes"
 	"cmp"
 	"context"
 	"errors"
@@ -35,14 +34,6 @@ func (u *Unit) Logs() string {
 		return "sudo journalctl -u " + Name
 	}
 	return "journalctl --user -u " + Name
-}
-
-// run runs a program. Its error begins with doing, and includes the program's output.
-func run(ctx context.Context, doing, program string, args ...string) error {
-	if out, err := exec.CommandContext(ctx, program, args...).CombinedOutput(); err != nil {
-		return fmt.Errorf("%s: %w: %s", doing, err, bytes.TrimSpace(out))
-	}
-	return nil
 }
 
 func (u *Unit) systemctl(ctx context.Context, args ...string) error {
@@ -79,6 +70,18 @@ func (u *Unit) register(ctx context.Context) error {
 		return errors.Join(err, os.Remove(u.Path), u.systemctl(ctx, "daemon-reload"))
 	}
 	return nil
+}
+
+func (u *Unit) start(ctx context.Context) error { return u.systemctl(ctx, "start", Name) }
+
+func (u *Unit) stop(ctx context.Context) error { return u.systemctl(ctx, "stop", Name) }
+
+// manages reports whether the service is installed, and runs the client in u.Data.
+func (u *Unit) manages() bool {
+	if u.System {
+		return u.Installed() || fsutil.Exists("/lib/systemd/system/"+Name+".service") || fsutil.Exists("/usr/lib/systemd/system/"+Name+".service")
+	}
+	return u.mentions(" --data " + quoteForSystemd(u.Data) + " ")
 }
 
 // unregister stops the service and removes it from systemd.

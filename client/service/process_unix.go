@@ -3,24 +3,35 @@
 package service
 
 import (
+	"bytes"
 	"context"
+	"fmt"
 	"os"
 	"os/exec"
-	"path/filepath"
 	"syscall"
 	"time"
+
+	"github.com/sheafgrid/sheaf/internal/fsutil"
 )
 
-// Managed returns ctx. Service managers on Unix send signals, which already cancel it.
-func Managed(ctx context.Context) context.Context { return ctx }
-
-// logFile returns the file to which launchd writes the client's output.
-func logFile() string {
-	home, err := os.UserHomeDir()
-	if err != nil {
-		return "/tmp/" + Name + ".log"
+// run runs a program. Its error begins with doing, and includes the program's output.
+func run(ctx context.Context, doing, program string, args ...string) error {
+	if out, err := exec.CommandContext(ctx, program, args...).CombinedOutput(); err != nil {
+		return fmt.Errorf("%s: %w: %s", doing, err, bytes.TrimSpace(out))
 	}
-	return filepath.Join(home, "Library", "Logs", Name+".log")
+	return nil
+}
+
+// Installed reports whether the file that defines the service exists.
+func (u *Unit) Installed() bool { return u.pathErr == nil && fsutil.Exists(u.Path) }
+
+// removable reports whether there is anything to uninstall.
+func (u *Unit) removable() bool { return u.Installed() }
+
+// mentions reports whether the installed definition contains text.
+func (u *Unit) mentions(text string) bool {
+	definition, _ := os.ReadFile(u.Path) // missing if there is no service
+	return bytes.Contains(definition, []byte(text))
 }
 
 // IsForeign reports whether a directory belongs to another user, such as the system-wide service's.

@@ -1,5 +1,6 @@
-// Package service installs a client as a service of systemd, launchd or Windows. On Linux, root installs a system-wide
-// service that runs as a dedicated user. In all other cases, the service belongs to the user who installs it.
+// Package service makes a client start automatically, and starts and stops it. It uses systemd, launchd, or the user's
+// Run key on Windows. On Linux, root installs a system-wide service that runs as a dedicated user. In all other cases,
+// the client runs as the user who installs it.
 package service
 
 import (
@@ -7,11 +8,9 @@ import (
 	"os"
 	"path/filepath"
 	"runtime"
-	"strings"
 
 	"github.com/sheafgrid/sheaf/client/manage"
 	"github.com/sheafgrid/sheaf/client/update"
-	"github.com/sheafgrid/sheaf/internal/fsutil"
 	"github.com/sheafgrid/sheaf/internal/userdir"
 )
 
@@ -25,7 +24,7 @@ const (
 // Unit describes a client's service.
 type Unit struct {
 	System  bool   // the service is system-wide
-	Path    string // the file that defines the service; empty on Windows, which uses its registry
+	Path    string // the file that defines the service
 	Data    string // the client's data directory
 	Account string // the account key's path
 
@@ -37,7 +36,6 @@ type Unit struct {
 
 	pathErr error  // why Path is unknown
 	from    string // the file to copy to Program; empty if the program is already there
-	log     string // the log file, if the service manager keeps no log
 }
 
 // SystemWide reports whether the current user manages the system-wide service.
@@ -45,7 +43,7 @@ func SystemWide() bool { return runtime.GOOS == "linux" && os.Getuid() == 0 }
 
 // New returns the system-wide service or the current user's service, with the default paths.
 func New(system bool) *Unit {
-	u := &Unit{System: system, Data: manage.DefaultDir(), Account: userdir.AccountFile(), log: logFile()}
+	u := &Unit{System: system, Data: manage.DefaultDir(), Account: userdir.AccountFile()}
 	if system {
 		u.Data, u.Account = Home+"/client", Home+"/account.key"
 	}
@@ -64,8 +62,15 @@ func (u *Unit) UseThisProgram() error {
 	return err
 }
 
-// Installed reports whether the file that defines the service exists.
-func (u *Unit) Installed() bool { return u.pathErr == nil && fsutil.Exists(u.Path) }
+// Of returns the installed service that runs the client in a data directory, or nil if there is none.
+func Of(data string) *Unit {
+	u := New(data == Home+"/client")
+	u.Data = data
+	if !u.manages() {
+		return nil
+	}
+	return u
+}
 
 // Command returns the command line with which the owner runs a "sheaf client" subcommand on this service.
 func (u *Unit) Command(name string) string {
@@ -80,10 +85,8 @@ func (u *Unit) Command(name string) string {
 
 // StoppedText tells the owner of a stopped client what to do. A service that keeps failing explains why in its log.
 func StoppedText(data string) string {
-	u := New(data == Home+"/client")
-	unit, _ := os.ReadFile(u.Path) // missing if there is no service
-	if u.System || strings.Contains(string(unit), data) {
-		return "The client's service is not running: it was stopped or failed to start. See why with: " + u.Logs()
+	if u := Of(data); u != nil {
+		return "The client's service is not running: it was stopped or failed to start. Start it with: " + u.Command("start") + ". Its log: " + u.Logs()
 	}
 	return "The client is not running. Start it with: sheaf client"
 }

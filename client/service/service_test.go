@@ -63,9 +63,9 @@ func TestUnitsAreUnderstood(t *testing.T) {
 }
 
 func TestPropertyList(t *testing.T) {
-	u := &Unit{Program: "/Users/me & you/sheaf", Args: []string{"client", "run", "--name", "<me>"}, log: "/tmp/log"}
+	u := &Unit{Program: "/Users/me & you/sheaf", Args: []string{"client", "run", "--name", "<me>"}}
 	var words []string
-	for d := xml.NewDecoder(strings.NewReader(u.launchd())); ; {
+	for d := xml.NewDecoder(strings.NewReader(u.launchd("/tmp/log"))); ; {
 		token, err := d.Token()
 		if err == io.EOF {
 			break
@@ -77,7 +77,7 @@ func TestPropertyList(t *testing.T) {
 			words = append(words, string(text))
 		}
 	}
-	want := "Label|sheaf-client|ProgramArguments|/Users/me & you/sheaf|client|run|--name|<me>|RunAtLoad|KeepAlive|SuccessfulExit|ProcessType|Background|StandardOutPath|/tmp/log|StandardErrorPath|/tmp/log"
+	want := "Label|sheaf-client|ProgramArguments|/Users/me & you/sheaf|client|run|--name|<me>|RunAtLoad|KeepAlive|SuccessfulExit|ProcessType|Interactive|StandardOutPath|/tmp/log|StandardErrorPath|/tmp/log"
 	if got := strings.Join(words, "|"); got != want {
 		t.Errorf("got %s", got)
 	}

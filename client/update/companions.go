@@ -6,6 +6,7 @@ import (
 	"path/filepath"
 	"slices"
 
+	"github.com/sheafgrid/sheaf/client/supervise"
 	"github.com/sheafgrid/sheaf/internal/fsutil"
 )
 
@@ -15,6 +16,7 @@ const (
 	PythonLicenses = "python-licenses.txt"
 	Licenses       = "sheaf-licenses.txt"
 	GPUHelper      = "sheaf-gpu"
+	Tray = supervise.TrayProgram
 )
 
 // Companion is a file that is installed with the program, and updated with it. Its Platform is empty if it works everywhere.
@@ -33,7 +35,7 @@ type part struct {
 func (p Program) companions() (installed []Program) {
 	dir := filepath.Dir(p.path)
 	for _, dir := range []string{dir, filepath.Join(dir, "..", "share", "sheaf")} {
-		for _, name := range []string{PythonRuntime, PythonLicenses, Licenses, GPUHelper} {
+		for _, name := range []string{PythonRuntime, PythonLicenses, Licenses, GPUHelper, Tray} {
 			path := filepath.Join(dir, name)
 			if info, err := os.Lstat(path); err == nil && info.Mode().IsRegular() { // a link leads to another installation
 				installed = append(installed, Program{path})

@@ -54,6 +54,8 @@ func (u *Updater) probe(ctx context.Context, parts []part, version Version, path
 			if errors.Is(err, errSlow) { // a damaged runtime fails at once
 				err = nil
 			}
+		case Tray:
+			err = checkTray(ctx, path(p.Program))
 		case GPUHelper:
 			if startHelper(ctx, p.path) == nil { // otherwise this system cannot load any version of it
 				err = startHelper(ctx, path(p.Program))
@@ -98,4 +100,11 @@ func startHelper(ctx context.Context, path string) error {
 		return fmt.Errorf("%w; %s", err, &stderr)
 	}
 	return nil
+}
+
+// checkTray checks that the tray program starts.
+func checkTray(ctx context.Context, path string) error {
+	ctx, cancel := context.WithTimeout(ctx, patience)
+	defer cancel()
+	return exec.CommandContext(ctx, path, "--check").Run()
 }

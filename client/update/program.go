@@ -53,12 +53,14 @@ func (p Program) Before() string { return p.beside("old") }
 // ErrNotMine is wrapped where a program may not replace itself. The text says who can.
 var ErrNotMine = errors.New("this program cannot replace itself")
 
+func (p Program) lockFile() string { return filepath.Join(filepath.Dir(p.path), "."+p.name()+".lock") }
+
 func (p Program) lock() (release func() error, err error) {
 	if p.packaged() {
 		return nil, fmt.Errorf("%w, because %s was installed by a package manager", ErrNotMine, p.path)
 	}
 	dir := filepath.Dir(p.path)
-	release, err = fsutil.Lock(filepath.Join(dir, "."+filepath.Base(p.path)+".lock"))
+	release, err = fsutil.Lock(p.lockFile())
 	switch {
 	case errors.Is(err, fsutil.ErrLocked):
 		return nil, fmt.Errorf("another process is already updating this program: %w", err)
@@ -75,6 +77,8 @@ func (p Program) packaged() bool {
 
 func (p Program) byHand(r *Release) string {
 	switch {
+	case runtime.GOOS == "windows":
+		return "run the new installer, or repeat this command as an administrator"
 	case !p.packaged():
 		return "sudo " + p.path + " client update"
 	case runtime.GOOS != "linux":
@@ -184,6 +188,10 @@ func (t *Trial) once(ctx context.Context, path string) error {
 	cmd.Env = append(os.Environ(), TrialMark+"=1")
 	cmd.Stdout, cmd.Stderr = words, words
 	cmd.WaitDelay = time.Second
+	stop, err := stopper(cmd)
+	if err != nil {
+return err
+}
 	ended, err := tether.Start(cmd)
 	if err != nil {
 		return fmt.Errorf("it failed to start: %w", err)
@@ -195,7 +203,7 @@ func (t *Trial) once(ctx context.Context, path string) error {
 	for since.IsZero() || time.Since(since) < lives {
 		select {
 		case <-ctx.Done():
-			_ = stop(cmd)
+			_ = stop()
 			wait(ended, endsWithin)
 			return ctx.Err()
 		case err := <-ended:
@@ -214,7 +222,7 @@ func (t *Trial) once(ctx context.Context, path string) error {
 			since = time.Now()
 		}
 	}
-	if err := stop(cmd); err != nil {
+	if err := stop(); err != nil {
 		return fmt.Errorf("asking it to exit: %w", err)
 	}
 	if !wait(ended, endsWithin) {

@@ -3,6 +3,7 @@
 package update
 
 import (
+	"context"
 	"io/fs"
 	"os"
 	"os/exec"
@@ -44,8 +45,11 @@ func sameOwner(path string, info fs.FileInfo) error {
 }
 
 // Restart turns this process into what is at the path now. It keeps its number, so that nobody notices.
-func (p Program) Restart(args []string) error {
+func (p Program) Restart(_ context.Context, args []string) error {
 	return syscall.Exec(p.path, append([]string{p.path}, args...), os.Environ())
 }
 
-func stop(cmd *exec.Cmd) error { return cmd.Process.Signal(syscall.SIGTERM) }
+// stopper returns a function that asks a client to stop.
+func stopper(cmd *exec.Cmd) (stop func() error, err error) {
+	return func() error { return cmd.Process.Signal(syscall.SIGTERM) }, nil
+}

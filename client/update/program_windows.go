@@ -1,19 +1,29 @@
 package update
 
 import (
+	"context"
+	"crypto/rand"
 	"errors"
 	"io/fs"
 	"os"
 	"os/exec"
+	"path/filepath"
+	"runtime/debug"
+	"strings"
 
+	"github.com/sheafgrid/sheaf/client/supervise"
 	"github.com/sheafgrid/sheaf/internal/fsutil"
 )
 
-// swap needs two steps: a running program can be renamed, but not replaced. A crash in between leaves it renamed.
+// swap needs two steps: a running program can be renamed, but not replaced. A crash in between leaves it renamed, which
+// Recover repairs.
 func (p Program) swap() error {
 	old := p.Before()
-	if err := fsutil.RemoveIfExists(old); err != nil {
-		return err
+	p.removeOld()
+	if fsutil.Exists(old) { // a process from before the previous update still runs from it
+		if err := os.Rename(old, old+"."+rand.Text()); err != nil {
+			return err
+		}
 	}
 	if err := os.Rename(p.path, old); err != nil {
 		return err
@@ -24,12 +34,56 @@ func (p Program) swap() error {
 	return nil
 }
 
-func sameOwner(string, fs.FileInfo) error { return nil }
-
-// Restart ends this process with an error, so that the service manager starts the new program.
-func (p Program) Restart([]string) error {
-	return errors.New("the client must be restarted after an update attempt; run: sheaf client")
+// removeOld deletes the earlier versions that are no longer running. The next update tries the others again.
+func (p Program) removeOld() {
+	dir, old := filepath.Split(p.Before())
+	entries, _ := os.ReadDir(dir)
+	for _, e := range entries {
+		if strings.HasPrefix(e.Name(), old) {
+			_ = os.Remove(filepath.Join(dir, e.Name()))
+		}
+	}
 }
 
-// stop ends a process. What a client has accepted is kept.
-func stop(cmd *exec.Cmd) error { return cmd.Process.Kill() }
+// Recover puts the previous version back if an interrupted update left no program at path.
+func Recover(path string) error {
+	old := Program{path}.Before()
+	if fsutil.Exists(path) || !fsutil.Exists(old) {
+		return nil
+	}
+	return os.Rename(old, path)
+}
+
+// RemoveLeftovers deletes the files that updates have left beside the program at path.
+func RemoveLeftovers(path string) error {
+	p := Program{path}
+	p.drop()
+	for _, file := range append(p.companions(), p) {
+		file.removeOld()
+	}
+	return fsutil.RemoveIfExists(p.lockFile())
+}
+
+func sameOwner(string, fs.FileInfo) error { return nil }
+
+// Restart continues as the program that is at the path now, and returns only if that cannot be started. Windows cannot
+// replace a process, so a supervised client asks its supervisor. Any other client stays behind as the new version's
+// parent, so that its terminal keeps waiting, and Ctrl-C keeps working.
+func (p Program) Restart(ctx context.Context, args []string) error {
+	code := supervise.ExitRestart
+	for code == supervise.ExitRestart && !supervise.Supervised() {
+		debug.FreeOSMemory()
+		cmd := exec.Command(p.path, args...)
+		cmd.Stdout, cmd.Stderr = os.Stdout, os.Stderr
+		err := supervise.RunChild(ctx, cmd)
+		if cmd.ProcessState == nil {
+			return err
+		}
+		code = cmd.ProcessState.ExitCode()
+	}
+	os.Exit(code)
+	return nil
+}
+
+// stopper returns a function that asks a client to stop.
+func stopper(cmd *exec.Cmd) (stop func() error, err error) { return supervise.Attach(cmd) }

@@ -43,11 +43,9 @@ func (c *installCommand) Run(a *app) error {
 		Program string `json:"program"`
 		Service string `json:"service"`
 	}{u.Data, u.Logs(), u.Path, u.Program, service.Name})
-	a.Say("The client now runs as a service. It starts %s, and restarts if it fails.", map[bool]string{true: "at boot", false: "when you log in"}[u.System])
+	a.Say("The client now runs in the background. It starts %s, and restarts if it fails.", map[bool]string{true: "at boot", false: "when you log in"}[u.System])
 	a.Item("program", "%s", u.Program)
-	if u.Path != "" {
-		a.Item("service", "%s", u.Path)
-	}
+	a.Item("service", "%s", u.Path)
 	a.Item("data", "%s", c.Data)
 	a.Item("log", "%s", u.Logs())
 	a.Item("status", "%s", u.Command("status"))
@@ -58,8 +56,7 @@ func (c *installCommand) Run(a *app) error {
 	return nil
 }
 
-// unit checks the flags, fills in c.Data, and returns the service that they describe. Projects and limits are not among
-// the service's arguments: they are saved in the rules file, so that the owner's later changes survive a restart.
+// unit checks the flags, fills in c.Data, and returns the service that they describe.
 func (c *installCommand) unit() (*service.Unit, error) {
 	u := service.New(service.SystemWide())
 	switch {
@@ -76,7 +73,18 @@ func (c *installCommand) unit() (*service.Unit, error) {
 	if err := c.checkFlags(); err != nil {
 		return nil, err
 	}
-	args := []string{"client", "run", "--data", u.Data, "--account", u.Account}
+	args, err := c.backgroundArgs(u.Account)
+	if err != nil {
+		return nil, err
+	}
+	u.Args, u.Version = args, cli.Version
+	return u, u.UseThisProgram()
+}
+
+// backgroundArgs returns the arguments with which a service manager or a supervisor runs this client. Projects and limits
+// are not among them: they are saved in the rules file, so that the owner's later changes survive a restart.
+func (c *runCommand) backgroundArgs(account string) ([]string, error) {
+	args := []string{"client", "run", "--data", c.Data, "--account", account}
 	for _, url := range c.Join {
 		r, err := manage.Connect(remote.Config{URLs: []string{url}, PlainHTTP: c.PlainHTTP}) // checks the URL without sending anything
 		if err != nil {
@@ -98,8 +106,7 @@ func (c *installCommand) unit() (*service.Unit, error) {
 	if c.Verbose {
 		args = append(args, "--verbose")
 	}
-	u.Args, u.Version = args, cli.Version
-	return u, u.UseThisProgram()
+	return args, nil
 }
 
 type uninstallCommand struct{}
@@ -114,7 +121,7 @@ func (*uninstallCommand) Run(a *app) error {
 		Data    string `json:"data"`
 		Service string `json:"service"`
 	}{u.Account, u.Data, service.Name})
-	a.Say("The client has stopped, and the service has been removed.")
+	a.Say("The client has stopped, and will no longer start automatically.")
 	a.Say("Your account's key is still in %s, and other data in %s, unless you chose other locations.", u.Account, u.Data)
 	if !u.System {
 		a.Say("To start the client manually: sheaf client")

@@ -184,6 +184,6 @@ func awaitUpdate(ctx context.Context, owner *steer.Client) func(*app) error {
 			log.Warn("updating", "error", err)
 		}
 		a.Say("%s", text)
-		return u.Program.Restart(args)
+		return u.Program.Restart(a.Context, args)
 	}
 }

@@ -44,11 +44,14 @@ type Command struct {
 	Notices  noticesCommand  `cmd:"" help:"Turn desktop notifications on or off."`
 	Update   updateCommand   `cmd:"" help:"Update to the newest version."`
 
+	Start     startCommand     `cmd:"" help:"Start the client in the background."`
+	Stop      stopCommand      `cmd:"" help:"Stop the client. Long tasks continue at the next start."`
+	Supervise superviseCommand `cmd:"" hidden:"" help:"Run a client, keep its log, and restart it if it fails."`
 	Install   installCommand   `cmd:"" help:"Install the client as a service that starts automatically."`
 	Uninstall uninstallCommand `cmd:"" help:"Remove the service. Your keys and data are kept."`
 }
 
-// Managed returns a context that is cancelled when the service manager stops this process.
+// Managed returns a context that is cancelled when "sheaf client stop" or a supervisor stops this process.
 var Managed = service.Managed
 
 // DefaultData returns the data directory that commands use without --data.

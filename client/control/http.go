@@ -3,7 +3,6 @@ package control
 import (
 	"bytes"
 	"context"
-	"crypto/sha256"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -11,7 +10,6 @@ import (
 	"io/fs"
 	"net"
 	"net/http"
-	"os"
 	"path/filepath"
 	"strconv"
 	"syscall"
@@ -21,71 +19,13 @@ import (
 	"github.com/sheafgrid/sheaf/internal/fsutil"
 )
 
-const socketName = "control.sock" // the socket's name in the data folder
-
-const longestPath = 100 // how long the path of a socket may be on every system, in bytes
-
-// socketOf is where the socket of a data folder is: in it, or, where that path is too long, in a folder of its owner's
-// that does not depend on the environment.
-func socketOf(dir string) (string, error) {
-	dir, err := filepath.Abs(dir)
-	if err != nil {
-		return "", err
-	}
-	path := filepath.Join(dir, socketName)
-	if len(path) <= longestPath {
-		return path, nil
-	}
-	info, err := os.Stat(dir)
-	if err != nil {
-		return "", err
-	}
-	owner, _ := ownerOf(info)
-	own := filepath.Join(temporary, fmt.Sprintf("sheaf-%d", owner))
-	info, err = os.Lstat(own)
-	if err == nil && (!info.IsDir() || info.Mode().Perm() != 0o700 || !ownedBy(info, owner)) {
-		return "", fmt.Errorf("%s is not a private directory of the client's user", own)
-	}
-	return filepath.Join(own, fmt.Sprintf("%x.sock", sha256.Sum256([]byte(dir)))[:24]), nil
-}
-
-func ownedBy(info fs.FileInfo, user int) bool {
-	uid, known := ownerOf(info)
-	return !known || uid == user || uid == 0
-}
-
 const maxRequest = 1 << 20 // bounds what is asked for, in bytes
-
-// Listen opens the socket of a data folder whose lock the caller holds. Who asks from now on waits for Serve.
-func Listen(dir string) (net.Listener, error) {
-	path, err := socketOf(dir)
-	if err != nil {
-		return nil, err
-	}
-	if err := os.Mkdir(filepath.Dir(path), 0o700); err != nil && !errors.Is(err, fs.ErrExist) {
-		return nil, err
-	}
-	if path, err = socketOf(dir); err != nil { // somebody else may have made that folder just now
-		return nil, err
-	}
-	if err := fsutil.RemoveIfExists(path); err != nil {
-		return nil, err
-	}
-	listener, err := net.Listen("unix", path)
-	if err != nil {
-		return nil, err
-	}
-	if err := os.Chmod(path, 0o600); err != nil {
-		return nil, errors.Join(err, listener.Close())
-	}
-	return ownersOnly{listener}, nil
-}
 
 const lastWords = time.Second // how long answers that are on their way may take when the client ends
 
 // Serve lets the owner steer a machine until ctx ends, and closes the socket.
 func Serve(ctx context.Context, listener net.Listener, m Machine) error {
-	server := &http.Server{Handler: handler(m), ReadHeaderTimeout: 5 * time.Second, ReadTimeout: 10 * time.Second, MaxHeaderBytes: 16 << 10}
+	server := &http.Server{Handler: handler(ctx, m), ReadHeaderTimeout: 5 * time.Second, ReadTimeout: 10 * time.Second, MaxHeaderBytes: 16 << 10}
 	ended := make(chan struct{})
 	stop := context.AfterFunc(ctx, func() {
 		defer close(ended)
@@ -101,8 +41,9 @@ func Serve(ctx context.Context, listener net.Listener, m Machine) error {
 	return nil
 }
 
-func handler(m Machine) http.Handler {
+func handler(serving context.Context, m Machine) http.Handler {
 	mux := http.NewServeMux()
+	mux.HandleFunc("POST /stop", stopHandler(serving))
 	get := func(path string, read func(ctx context.Context) any) {
 		mux.HandleFunc("GET "+path, func(w http.ResponseWriter, r *http.Request) { send(w, read(r.Context())) })
 	}
@@ -148,22 +89,6 @@ func send(w http.ResponseWriter, v any) {
 	_ = json.NewEncoder(w).Encode(v) // an error means that who asked has gone
 }
 
-// ownersOnly closes connections of other users, in case somebody has changed the socket's mode.
-type ownersOnly struct{ net.Listener }
-
-func (l ownersOnly) Accept() (net.Conn, error) {
-	for {
-		c, err := l.Listener.Accept()
-		if err != nil {
-			return nil, err
-		}
-		if uid, known := userOf(c); !known || uid == os.Getuid() || uid == 0 {
-			return c, nil
-		}
-		_ = c.Close()
-	}
-}
-
 const maxAnswer = 64 << 20 // bounds what a client says, in bytes
 
 // Ask asks a running client for its status, after a change where one is given. Its error may wrap ErrNotRunning.
@@ -200,24 +125,8 @@ func AskLogin(ctx context.Context, dir string, uid int) (url string, err error) 
 }
 
 func call(ctx context.Context, dir, method, at string, body []byte, into any) error {
-	path, err := socketOf(dir)
-	if err != nil {
-		return explained(err, dir)
-	}
 	client := http.Client{Transport: &http.Transport{DisableKeepAlives: true, DialContext: func(ctx context.Context, _, _ string) (net.Conn, error) {
-		var d net.Dialer
-		c, err := d.DialContext(ctx, "unix", path)
-		if err != nil {
-			return nil, err
-		}
-		// The one who answers must be the owner of the data folder, as far as the system tells.
-		if info, err := os.Stat(dir); err == nil {
-			owner, owned := ownerOf(info)
-			if client, known := userOf(c); !known || !owned || client == owner || client == 0 {
-				return c, nil
-			}
-		}
-		return nil, errors.Join(fmt.Errorf("the process listening on %s does not belong to the owner of %s", path, dir), c.Close())
+		return dial(ctx, dir)
 	}}}
 	request, err := http.NewRequestWithContext(ctx, method, "http://client"+at, bytes.NewReader(body))
 	if err != nil {
@@ -232,6 +141,8 @@ func call(ctx context.Context, dir, method, at string, body []byte, into any) er
 	switch {
 	case err != nil:
 		return explained(err, dir)
+	case answer.StatusCode == http.StatusNotFound:
+		return errors.New("the running client is too old for this command; stop it with Ctrl-C or with: sheaf client finish")
 	case answer.StatusCode != http.StatusOK:
 		return errors.New(string(bytes.TrimSpace(b)))
 	}
@@ -243,7 +154,7 @@ func explained(err error, dir string) error {
 	case errors.Is(err, fs.ErrNotExist), errors.Is(err, syscall.ECONNREFUSED):
 		return fmt.Errorf("%w: %s", ErrNotRunning, dir)
 	case errors.Is(err, fs.ErrPermission):
-		return fmt.Errorf("%w, and only that user or an administrator can control it. Try: sudo sheaf client status --data %s", ErrForeign, dir)
+		return fmt.Errorf("%w, and %s %s", ErrForeign, foreignAdvice, dir)
 	case errors.Is(err, context.DeadlineExceeded):
 		who := fsutil.Holder(filepath.Join(dir, "lock"))
 		return fmt.Errorf("%w: %s. It may be frozen, or the machine may be too busy. Try again in a minute. If that does not help, stop the client (%s) and restart it; it will keep its tasks", ErrSilent, dir, who)

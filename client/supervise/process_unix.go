@@ -1,0 +1,10 @@
+//go:build unix
+
+package supervise
+
+import "syscall"
+
+// background keeps a process running when the terminal closes.
+func background() *syscall.SysProcAttr { return &syscall.SysProcAttr{Setsid: true} }
+
+func reserveStdin() {}

@@ -1,0 +1,160 @@
+package supervise
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"os"
+	"path/filepath"
+	"runtime"
+	"slices"
+	"time"
+
+	"github.com/sheafgrid/sheaf/client/control"
+	"github.com/sheafgrid/sheaf/internal/fsutil"
+	"github.com/sheafgrid/sheaf/internal/pace"
+)
+
+// TrayProgram is the name of the tray program, which is installed beside the client on Windows.
+const TrayProgram = "sheaf-tray.exe"
+
+const (
+	patience  = time.Minute // for a client to start or stop
+	pollEvery = 100 * time.Millisecond
+)
+
+// Tray returns the path of the client's tray program, or "" if it has none.
+func (c Client) Tray() string {
+	path := filepath.Join(filepath.Dir(c.Program), TrayProgram)
+	if runtime.GOOS != "windows" || !fsutil.Exists(path) {
+		return ""
+	}
+	return path
+}
+
+// Launch starts a supervisor that outlives this process.
+func (c Client) Launch() error {
+	command := []string{c.Program, "client", "supervise"}
+	if tray := c.Tray(); tray != "" {
+		command = []string{tray}
+	}
+	cmd := Command(context.Background(), command[0], slices.Concat(command[1:], []string{"--data", c.Dir, "--"}, c.Args)...)
+	cmd.Dir = filepath.VolumeName(c.Program) + string(filepath.Separator) // so that it keeps no directory in use
+	if err := cmd.Start(); err != nil {
+		return err
+	}
+	return cmd.Process.Release()
+}
+
+// Start launches a supervisor if necessary, and waits for the client to answer. If the client fails instead, Start
+// leaves nothing running and returns the client's error.
+func (c Client) Start(ctx context.Context) error {
+	if Failure(c.Dir) != nil { // don't wait for the next restart
+		if _, err := Dismiss(ctx, c.Dir); err != nil {
+			return err
+		}
+	}
+	if !held(c.Dir, lockName) {
+		discard(c.Dir, failureName)
+		if err := c.Launch(); err != nil {
+			return err
+		}
+	}
+	if err := WaitForStart(ctx, c.Dir); err != nil {
+		_, stopErr := Dismiss(context.WithoutCancel(ctx), c.Dir)
+		return errors.Join(fmt.Errorf("%w\nThe client's log is %s", err, LogFile(c.Dir)), stopErr)
+	}
+	return nil
+}
+
+// WaitForStart waits up to a minute for a client that was just started to answer.
+func WaitForStart(ctx context.Context, dir string) error {
+	ctx, cancel := context.WithTimeout(ctx, patience)
+	defer cancel()
+	for {
+		_, err := control.Ask(ctx, dir, nil)
+		if err == nil {
+			return nil
+		}
+		if failure := Failure(dir); failure != nil || !pause(ctx) {
+			return cmp.Or(failure, err)
+		}
+	}
+}
+
+// Dismiss stops a data directory's supervisor, along with the client that it started, and waits for both. It reports
+// whether there was a supervisor.
+func Dismiss(ctx context.Context, dir string) (found bool, err error) {
+	ctx, cancel := context.WithTimeout(ctx, patience)
+	defer cancel()
+	for held(dir, lockName) {
+		found = true
+		err = os.WriteFile(filepath.Join(dir, stopName), nil, 0o600) // repeated, because a supervisor discards it when starting
+		if !pause(ctx) {
+			return true, errors.Join(stuck(dir, lockName), err)
+		}
+	}
+	discard(dir, stopName)
+	return found, nil
+}
+
+// Stop stops a data directory's client and its supervisor, and waits for both. It reports whether either was running.
+func Stop(ctx context.Context, dir string) (found bool, err error) {
+	found, err = Dismiss(ctx, dir)
+	if err != nil {
+		return found, err
+	}
+	ctx, cancel := context.WithTimeout(ctx, patience)
+	defer cancel()
+	for asked := false; ; found = true {
+		if !asked {
+			err := control.AskStop(ctx, dir)
+			if err != nil && !errors.Is(err, control.ErrNotRunning) { // a client takes its lock before it answers
+				return true, err
+			}
+			asked = err == nil
+		}
+		if !held(dir, clientLock) {
+			return found || asked, nil
+		}
+		if !pause(ctx) {
+			return true, stuck(dir, clientLock)
+		}
+	}
+}
+
+func stuck(dir, lock string) error {
+	return fmt.Errorf("the client in %s has not stopped yet. If it is frozen, end %s; finished results are kept", dir, fsutil.Holder(filepath.Join(dir, lock)))
+}
+
+// answers reports whether a client is running in dir.
+func answers(ctx context.Context, dir string) bool {
+	ctx, cancel := context.WithTimeout(ctx, 5*time.Second)
+	defer cancel()
+	_, err := control.Ask(ctx, dir, nil)
+	return err == nil
+}
+
+// held reports whether some process holds a lock in the data directory.
+func held(dir, lock string) bool {
+	path := filepath.Join(dir, lock)
+	if !fsutil.Exists(path) {
+		return false
+	}
+	release, err := fsutil.Lock(path)
+	if err == nil {
+		_ = release()
+	}
+	return errors.Is(err, fsutil.ErrLocked)
+}
+
+// pause waits between two polls. It returns false if ctx is done first.
+func pause(ctx context.Context) bool { return pace.Sleep(ctx, pollEvery) }
+
+// waitWhile polls until the condition is false or ctx is done.
+func waitWhile(ctx context.Context, every time.Duration, condition func() bool) {
+	for ctx.Err() == nil && condition() {
+		pace.Sleep(ctx, every)
+	}
+}

@@ -1,0 +1,117 @@
+package volunteer
+
+import (
+	"cmp"
+	"fmt"
+	"os"
+	"slices"
+
+	"github.com/alecthomas/kong"
+
+	"github.com/sheafgrid/sheaf/client/manage"
+	"github.com/sheafgrid/sheaf/client/service"
+	"github.com/sheafgrid/sheaf/client/supervise"
+	"github.com/sheafgrid/sheaf/internal/terminal"
+)
+
+// runState is the outcome of the start and stop commands.
+type runState struct {
+	Changed bool   `json:"changed"`
+	Data    string `json:"data"`
+	Logs    string `json:"logs,omitempty"`
+	Running bool   `json:"running"`
+}
+
+type startCommand struct{ runCommand }
+
+func (c *startCommand) Run(a *app, parsed *kong.Context) error {
+	c.Data = cmp.Or(c.Data, DefaultData())
+	running, err := manage.IsRunning(a.Context, c.Data)
+	unit, flag, logs := service.Of(c.Data), settingFlag(parsed), supervise.LogFile(c.Data)
+	switch {
+	case err != nil:
+		return err
+	case running && flag != "":
+		return fmt.Errorf("the client is already running, so --%s would have no effect. Stop it first: sheaf client stop", flag)
+	case running:
+		a.Print(runState{Data: c.Data, Running: true})
+		a.Say("The client is already running.")
+		return nil
+	case unit == nil:
+		err = c.inBackground(a)
+	case flag != "":
+		return terminal.Usagef("--%s: the service starts with the flags it was installed with. Leave out the flag, or remove the service first: %s", flag, unit.Command("uninstall"))
+	default:
+		logs, err = unit.Logs(), unit.Start(a.Context)
+	}
+	if err != nil {
+		return err
+	}
+	a.Print(runState{Changed: true, Data: c.Data, Logs: logs, Running: true})
+	a.Say("The client is running in the background.")
+	a.Item("page", "sheaf client open")
+	a.Item("stop", "sheaf client stop")
+	a.Item("log", "%s", logs)
+	return nil
+}
+
+func (c *startCommand) inBackground(a *app) error {
+	if c.RefereeFor != "" {
+		return terminal.Usagef("--referee-for: this command cannot start a referee; use: sheaf client run")
+	}
+	if err := checkDataDir(c.Data); err != nil {
+		return err
+	}
+	if err := c.checkFlags(); err != nil {
+		return badUsage(err)
+	}
+	args, err := c.backgroundArgs(c.Account)
+	if err != nil {
+		return badUsage(err)
+	}
+	return service.StartInBackground(a.Context, c.Data, args, c.ownRules)
+}
+
+// settingFlag returns the name of the first given flag that changes how the client runs, or "".
+func settingFlag(parsed *kong.Context) string {
+	for _, p := range parsed.Path {
+		if p.Flag != nil && !slices.Contains([]string{"data", "json", "setup"}, p.Flag.Name) {
+			return p.Flag.Name
+		}
+	}
+	return ""
+}
+
+type stopCommand struct{ dataFlag }
+
+func (c *stopCommand) Run(a *app) error {
+	wasRunning, err := service.Stop(a.Context, c.Data)
+	if err != nil {
+		return err
+	}
+	a.Print(runState{Changed: wasRunning, Data: c.Data})
+	if wasRunning {
+		a.Say("The client has stopped. To start it again: sheaf client start")
+	} else {
+		a.Say("No client is running in %s.", c.Data)
+	}
+	return nil
+}
+
+// superviseCommand is the process that startCommand leaves in the background.
+type superviseCommand struct {
+	Args []string `arg:"" help:"The client's command line."`
+	dataFlag
+}
+
+func (c *superviseCommand) Run(a *app) error {
+	program, err := os.Executable()
+	if err != nil {
+		return err
+	}
+	s, err := supervise.Client{Program: program, Dir: c.Data, Args: c.Args}.Claim(a.Context)
+	if err != nil {
+		return err
+	}
+	return s.Run(a.Context)
+}
