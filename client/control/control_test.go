@@ -146,8 +146,8 @@ func TestSocket(t *testing.T) {
 				t.Errorf("projects: %v", err)
 			}
 			if err := AskStop(t.Context(), dir); err != nil {
-t.Fatal(err)
-}
+				t.Fatal(err)
+			}
 			if err := <-served; err != nil {
 				t.Error(err)
 			}

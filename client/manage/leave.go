@@ -16,6 +16,7 @@ import (
 	"github.com/sheafgrid/sheaf/client/rules"
 	"github.com/sheafgrid/sheaf/client/steer"
 	"github.com/sheafgrid/sheaf/client/supervise"
+	"github.com/sheafgrid/sheaf/internal/fsutil"
 	"github.com/sheafgrid/sheaf/internal/identity"
 	"github.com/sheafgrid/sheaf/internal/remote"
 	"github.com/sheafgrid/sheaf/internal/sandbox"
@@ -75,7 +76,7 @@ func (d Departure) Leave(ctx context.Context) (namesKept bool, err error) {
 		}
 	}
 	for _, name := range slices.Concat(supervise.Files, clientFiles) {
-		if err := os.RemoveAll(filepath.Join(d.Dir, name)); err != nil {
+		if err := fsutil.RemoveAll(filepath.Join(d.Dir, name)); err != nil {
 			return false, err
 		}
 	}

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"regexp"
 	"runtime"
 
 	"github.com/sheafgrid/sheaf/client/manage"
@@ -55,11 +56,16 @@ func New(system bool) *Unit {
 // update, unless the executable is in /usr/bin, where a package manager updates it.
 func (u *Unit) UseThisProgram() error {
 	program, err := update.Running()
-	u.Program = program.Path()
+	u.Program = withoutVersion(program.Path())
 	if u.System && filepath.Dir(u.Program) != "/usr/bin" {
 		u.Program, u.from = Home+"/bin/sheaf", u.Program
 	}
 	return err
+}
+
+// withoutVersion returns the path by which a program from Homebrew is still found after an upgrade.
+func withoutVersion(program string) string {
+	return regexp.MustCompile(`/Cellar/([^/]+)/[^/]+/`).ReplaceAllString(program, "/opt/$1/")
 }
 
 // Of returns the installed service that runs the client in a data directory, or nil if there is none.

@@ -9,6 +9,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"runtime"
 	"strings"
 	"testing"
 )
@@ -36,6 +37,9 @@ func TestPackagedUnit(t *testing.T) {
 
 // systemd finds no errors in the units, even if the arguments contain special characters.
 func TestUnitsAreUnderstood(t *testing.T) {
+	if runtime.GOOS == "windows" {
+		t.Skip("Windows lacks systemd")
+	}
 	verify, err := exec.LookPath("systemd-analyze")
 	if err != nil {
 		t.Skip("there is no systemd-analyze")
@@ -110,5 +114,11 @@ func TestTraces(t *testing.T) {
 	}
 	if _, err := os.Stat(filepath.Join(dir, "a")); !errors.Is(err, fs.ErrNotExist) {
 		t.Errorf("a new folder is left behind: %v", err)
+	}
+}
+
+func TestServiceSurvivesHomebrewUpgrade(t *testing.T) {
+	if got := withoutVersion("/opt/homebrew/Cellar/sheaf/1.2.0/bin/sheaf"); got != "/opt/homebrew/opt/sheaf/bin/sheaf" {
+		t.Errorf("got %s", got)
 	}
 }

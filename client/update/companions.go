@@ -16,7 +16,7 @@ const (
 	PythonLicenses = "python-licenses.txt"
 	Licenses       = "sheaf-licenses.txt"
 	GPUHelper      = "sheaf-gpu"
-	Tray = supervise.TrayProgram
+	Tray           = supervise.TrayProgram
 )
 
 // Companion is a file that is installed with the program, and updated with it. Its Platform is empty if it works everywhere.
@@ -67,7 +67,7 @@ func replaceAll(parts []part) error {
 	for i, p := range parts {
 		if err := p.replace(); err != nil {
 			for _, done := range parts[:i] {
-				err = errors.Join(err, os.Rename(done.Before(), done.path))
+				err = errors.Join(err, fsutil.Rename(done.Before(), done.path))
 			}
 			return err
 		}

@@ -23,6 +23,7 @@ import (
 	"aead.dev/minisign"
 
 	"github.com/sheafgrid/sheaf/client/control"
+	"github.com/sheafgrid/sheaf/client/supervise"
 	"github.com/sheafgrid/sheaf/client/update"
 	"github.com/sheafgrid/sheaf/internal/lab/system"
 	"github.com/sheafgrid/sheaf/protocol"
@@ -39,6 +40,9 @@ import (
 //	once    one that works the first time only
 //	crashes one in which every task fails
 const mark = "\nsheaf-fake "
+
+// exe ends the name of a program.
+var exe = map[string]string{"windows": ".exe"}[runtime.GOOS]
 
 func TestMain(m *testing.M) {
 	self, err := os.ReadFile(os.Args[0])
@@ -66,10 +70,11 @@ func program(t *testing.T, version, kind string) []byte {
 
 // fake is what a version does with its command line.
 func fake(version, kind string) int {
-	ctx, stop := signal.NotifyContext(context.Background(), syscall.SIGTERM)
+	ctx, stop := signal.NotifyContext(supervise.Obey(context.Background()), syscall.SIGTERM)
 	defer stop()
 	var err error
 	switch args := strings.Join(os.Args[1:], " "); {
+	case args == "--check": // as the tray program
 	case args == "version --json":
 		fmt.Printf("{\"version\":%q}\n", version)
 	case strings.HasPrefix(args, "client run --data "):
@@ -209,7 +214,7 @@ func (r *release) offer(t *testing.T, version string, b []byte) {
 		{Platform: "plan9/mips", Name: "sheaf-there", Size: 7, SHA256: task.Digest{1}},
 	}}
 	r.files["sheaf-here"] = b
-	for _, name := range []string{update.PythonRuntime, update.GPUHelper, update.Licenses} {
+	for _, name := range []string{update.PythonRuntime, update.GPUHelper, update.Licenses, update.Tray} {
 		if b, ok := r.files[name]; ok {
 			m.Companions = append(m.Companions, update.Companion{InstalledAs: name, File: update.File{Name: name, Size: int64(len(b)), SHA256: task.Sum(b)}})
 		}
@@ -229,7 +234,7 @@ func (r *release) put(t *testing.T, m update.Manifest) {
 // machine is one on which version 1.0.0 is installed, and whose owner knows a release.
 func machine(t *testing.T, r *release) (u *update.Updater) {
 	t.Helper()
-	dir, bin := t.TempDir(), filepath.Join(t.TempDir(), "sheaf")
+	dir, bin := t.TempDir(), filepath.Join(t.TempDir(), "sheaf"+exe)
 	if err := system.WriteProgram(bin, program(t, "1.0.0", "good")); err != nil {
 		t.Fatal(err)
 	}

@@ -53,14 +53,12 @@ func (p Program) Before() string { return p.beside("old") }
 // ErrNotMine is wrapped where a program may not replace itself. The text says who can.
 var ErrNotMine = errors.New("this program cannot replace itself")
 
-func (p Program) lockFile() string { return filepath.Join(filepath.Dir(p.path), "."+p.name()+".lock") }
-
 func (p Program) lock() (release func() error, err error) {
 	if p.packaged() {
 		return nil, fmt.Errorf("%w, because %s was installed by a package manager", ErrNotMine, p.path)
 	}
 	dir := filepath.Dir(p.path)
-	release, err = fsutil.Lock(p.lockFile())
+	release, err = fsutil.Lock(filepath.Join(dir, "."+filepath.Base(p.path)+".lock"))
 	switch {
 	case errors.Is(err, fsutil.ErrLocked):
 		return nil, fmt.Errorf("another process is already updating this program: %w", err)
@@ -190,8 +188,8 @@ func (t *Trial) once(ctx context.Context, path string) error {
 	cmd.WaitDelay = time.Second
 	stop, err := stopper(cmd)
 	if err != nil {
-return err
-}
+		return err
+	}
 	ended, err := tether.Start(cmd)
 	if err != nil {
 		return fmt.Errorf("it failed to start: %w", err)

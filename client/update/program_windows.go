@@ -21,15 +21,15 @@ func (p Program) swap() error {
 	old := p.Before()
 	p.removeOld()
 	if fsutil.Exists(old) { // a process from before the previous update still runs from it
-		if err := os.Rename(old, old+"."+rand.Text()); err != nil {
+		if err := fsutil.Rename(old, old+"."+rand.Text()); err != nil {
 			return err
 		}
 	}
-	if err := os.Rename(p.path, old); err != nil {
+	if err := fsutil.Rename(p.path, old); err != nil {
 		return err
 	}
-	if err := os.Rename(p.staged(), p.path); err != nil {
-		return errors.Join(err, os.Rename(old, p.path))
+	if err := fsutil.Rename(p.staged(), p.path); err != nil {
+		return errors.Join(err, fsutil.Rename(old, p.path))
 	}
 	return nil
 }
@@ -51,17 +51,7 @@ func Recover(path string) error {
 	if fsutil.Exists(path) || !fsutil.Exists(old) {
 		return nil
 	}
-	return os.Rename(old, path)
-}
-
-// RemoveLeftovers deletes the files that updates have left beside the program at path.
-func RemoveLeftovers(path string) error {
-	p := Program{path}
-	p.drop()
-	for _, file := range append(p.companions(), p) {
-		file.removeOld()
-	}
-	return fsutil.RemoveIfExists(p.lockFile())
+	return fsutil.Rename(old, path)
 }
 
 func sameOwner(string, fs.FileInfo) error { return nil }

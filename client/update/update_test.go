@@ -60,7 +60,7 @@ func TestUpdate(t *testing.T) {
 	if got := runs(t, u.Program.Before()); got != "1.0.0" {
 		t.Errorf("the one before it is %s", got)
 	}
-	onlyIn(t, u.Program.Path(), ".sheaf.lock", "sheaf", "sheaf.old")
+	onlyIn(t, u.Program.Path(), ".sheaf"+exe+".lock", "sheaf"+exe, "sheaf.old"+exe)
 	u.Version = update.Version{1, 1, 0}
 	if found, err := u.Find(t.Context()); found != nil || err != nil {
 		t.Errorf("after it there is %v, %v", found, err)
@@ -126,7 +126,7 @@ func TestRefused(t *testing.T) {
 			if got := runs(t, u.Program.Path()); got != "1.0.0" {
 				t.Errorf("the program is %s now", got)
 			}
-			if _, err := os.Stat(u.Program.Path() + ".new"); err == nil {
+			if _, err := os.Stat(strings.TrimSuffix(u.Program.Path(), exe) + ".new" + exe); err == nil {
 				t.Error("the new program still lies there")
 			}
 		})

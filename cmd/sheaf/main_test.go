@@ -24,6 +24,7 @@ import (
 	"github.com/rogpeppe/go-internal/testscript"
 
 	"github.com/sheafgrid/sheaf/client/control"
+	"github.com/sheafgrid/sheaf/cmd/sheaf/internal/volunteer"
 	"github.com/sheafgrid/sheaf/examples"
 	"github.com/sheafgrid/sheaf/internal/gpu/gputest"
 	"github.com/sheafgrid/sheaf/internal/lab/certtest"
@@ -61,7 +62,7 @@ func TestMain(m *testing.M) {
 		"sheaf": func() {
 			ctx, stop := rootContext()
 			defer stop()
-			os.Exit(run(ctx, os.Args[1:], os.Stdin, os.Stdout, os.Stderr))
+			os.Exit(run(volunteer.Managed(ctx), os.Args[1:], os.Stdin, os.Stdout, os.Stderr))
 		},
 		withClock: coordinatorWithClock,
 	})

@@ -99,6 +99,6 @@ var variables = map[string]string{
 	"SHEAF_TRUST_LOCK":     "If 1, Sheaf may build the source packages in a recorded lock, which runs their code on this machine.",
 	"SHEAF_WITHOUT_PYTHON": "If set, pip installs Sheaf from source without building python.wasm.",
 	"WASI_SDK_PATH":        "The WASI SDK that sheaf cc and sheaf c++ use, unless SHEAF_CLANG is set.",
-	"XDG_CACHE_HOME":       "On Linux, Sheaf keeps compiled code, images and local results in the sheaf subdirectory of this directory. The default is ~/.cache.",
-	"XDG_DATA_HOME":        "Sheaf keeps keys and data in the sheaf subdirectory of this directory. The default is ~/.local/share.",
+	"XDG_CACHE_HOME":       "On Linux and Windows, Sheaf keeps compiled code, images and local results in the sheaf subdirectory of this directory. The default is ~/.cache on Linux. On Windows, the cache is otherwise beside the data.",
+	"XDG_DATA_HOME":        "Sheaf keeps keys and data in the sheaf subdirectory of this directory. The default is ~/.local/share, or %LOCALAPPDATA% on Windows.",
 }

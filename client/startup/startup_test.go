@@ -1,0 +1,37 @@
+package startup
+
+import (
+	"os"
+	"reflect"
+	"testing"
+
+	"github.com/sheafgrid/sheaf/client/supervise"
+	"github.com/sheafgrid/sheaf/internal/userdir"
+)
+
+func TestSavedClient(t *testing.T) {
+	t.Setenv("XDG_DATA_HOME", t.TempDir())
+	want := supervise.Plain("sheaf.exe", `D:\Zoë Müller`)
+	if err := Save(want); err != nil {
+		t.Fatal(err)
+	}
+	if got, err := Load("sheaf.exe"); err != nil || !reflect.DeepEqual(got, want) {
+		t.Errorf("got %+v, %v", got, err)
+	}
+	if err := os.WriteFile(File(), []byte("{}"), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	if got, err := Load("sheaf.exe"); err == nil || got.Dir != userdir.Client() {
+		t.Errorf("from a damaged file: %+v, %v", got, err)
+	}
+}
+
+// The file never chooses the program.
+func FuzzDecode(f *testing.F) {
+	f.Add([]byte(`{"data":"d","args":["client"],"Program":"other.exe"}`))
+	f.Fuzz(func(t *testing.T, b []byte) {
+		if c, err := decode(b); err == nil && (c.Program != "" || c.Dir == "") {
+			t.Errorf("got %+v", c)
+		}
+	})
+}
