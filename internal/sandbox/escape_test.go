@@ -28,6 +28,7 @@ func TestNothingEscapes(t *testing.T) {
 	if err := os.WriteFile(s.path, []byte(s.content), 0o600); err != nil {
 		t.Fatal(err)
 	}
+	s.path = filepath.ToSlash(s.path[len(filepath.VolumeName(s.path)):]) // absolute for both WASI and Windows
 	r, good := runner(t), request(t, "read")
 	want := run(t, r, good) // and whatever the parent allocates once, it has now
 	before := observe(t)

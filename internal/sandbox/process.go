@@ -34,6 +34,7 @@ type process struct {
 	requests *os.File // its standard input
 	replies  *os.File // its standard output
 	stderr   tail
+	missing  []string // see child.Started
 
 	cmd    *exec.Cmd
 	mu     sync.Mutex
@@ -52,7 +53,8 @@ func (r *run) start(ctx context.Context, memory uint64, wall *wall) (p *process,
 		loan.Close()
 		leave()
 	}
-	if p, err = startProcess(r.Command, enter, r.urge, func(cmd *exec.Cmd) { r.configure(cmd, loan) }); err != nil {
+	p, err = launch(r.Command, child.Options{Mode: r.mode, Memory: memory}, enter, r.urge, func(cmd *exec.Cmd) { r.configure(cmd, loan) })
+	if err != nil {
 		giveBack()
 		if r.native() {
 			err = container.ExplainStart(err)
@@ -104,10 +106,15 @@ func (r *run) configure(cmd *exec.Cmd, loan *gpu.Loan) {
 	}
 }
 
-// startProcess runs a command as a child that is limited from its birth. enter may say more about how it is born.
-func startProcess(command []string, enter ...func(*exec.Cmd)) (*process, error) {
+var (
+	errNoCommand = errors.New("sandbox: no command is configured to start the sandbox process")
+	errLaunch    = errors.New("starting the sandbox process")
+)
+
+// launch starts a command as a sandbox process. The enter functions may adjust the command first.
+func launch(command []string, options child.Options, enter ...func(*exec.Cmd)) (*process, error) {
 	if len(command) == 0 {
-		return nil, errors.New("sandbox: no command is configured to start the sandbox process")
+		return nil, errNoCommand
 	}
 	stdin, requests, err := os.Pipe()
 	if err != nil {
@@ -128,25 +135,26 @@ func startProcess(command []string, enter ...func(*exec.Cmd)) (*process, error) 
 		f(p.cmd)
 	}
 	started := make(chan error, 1)
-	go p.run(started)
+	go p.run(options, started)
 	err = <-started
 	err = errors.Join(err, stdin.Close(), stdout.Close())
 	if err != nil {
 		p.end()
-		return nil, fmt.Errorf("starting the sandbox process: %w", err)
+		return nil, fmt.Errorf("%w: %w", errLaunch, err)
 	}
 	return p, nil
 }
 
 // run starts the child and waits, on one thread: Linux ends the child with the thread that started it.
-func (p *process) run(started chan<- error) {
+func (p *process) run(options child.Options, started chan<- error) {
 	runtime.LockOSThread()
 	defer runtime.UnlockOSThread()
 	defer close(p.done)
-	err := p.cmd.Start()
+	running, err := child.Start(p.cmd, options)
+	p.missing = running.Missing
 	started <- err
 	if err == nil {
-		_ = p.cmd.Wait() // ProcessState says how it ended
+		_ = running.Wait() // ProcessState says how it ended
 		p.mu.Lock()
 		p.waited = true
 		p.mu.Unlock()
@@ -198,7 +206,7 @@ func (p *process) state() string {
 	return text
 }
 
-// noMemory matches the last words of Go's runtime, of space.Allocate and of wasmtime in that case.
+// noMemory matches the last words of Go's runtime, of exitWithoutMemory and of wasmtime in that case.
 var noMemory = regexp.MustCompile(`out of memory|cannot allocate memory|memory allocation of \d+ bytes failed`)
 
 // death is the error about a child that is gone and gave no answer. Where memory ran out, a stack trace tells nothing.

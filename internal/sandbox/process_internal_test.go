@@ -5,10 +5,13 @@ import (
 	"errors"
 	"io"
 	"os"
+	"os/exec"
 	"strings"
 	"testing"
 	"time"
 
+	"github.com/sheafgrid/sheaf/internal/lab/wine"
+	"github.com/sheafgrid/sheaf/internal/sandbox/child"
 	"github.com/sheafgrid/sheaf/task"
 )
 
@@ -22,6 +25,10 @@ func testRequest(t *testing.T, args ...string) *Request {
 		Module: module, Meter: 1, Args: args,
 		Limits: task.Limits{Work: task.MaxWork, Memory: 1 << 20, Output: 1 << 20, Wall: 20_000},
 	}
+}
+
+func startProcess(command []string, enter ...func(*exec.Cmd)) (*process, error) {
+	return launch(command, child.Options{}, enter...)
 }
 
 // sendLoop asks a child to run a program that never exits.
@@ -52,6 +59,9 @@ func TestChildrenThatLie(t *testing.T) {
 	for name := range fakes {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
+			if name == "too much memory" {
+				wine.Lacks(t, "memory limits for job objects")
+			}
 			q := testRequest(t, "loop")
 			q.Limits.Wall = 60_000 // a busy machine may need seconds to start it
 			if want[name] == ErrWallLimit {

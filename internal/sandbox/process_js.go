@@ -25,6 +25,8 @@ func (r *run) start(context.Context, uint64, *wall) (p *process, ended func(), e
 	return p, p.end, nil
 }
 
+func (r run) runIsolated(ctx context.Context) (Outcome, error) { return r.runModule(ctx) }
+
 // Write sends b to the worker, and waits while much is on its way.
 func (p *process) Write(b []byte) (int, error) {
 	if _, err := browser.Await(context.Background(), p.child.Call("write", browser.Array(b))); err != nil {

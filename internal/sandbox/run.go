@@ -17,6 +17,7 @@ type run struct {
 	Runner
 	order
 	onProgress func(Progress)
+	mode       child.Mode
 
 	recompile bool // the cached translation was unusable
 	rehearsed bool // see errRehearsed

@@ -32,7 +32,7 @@ type Runner struct {
 	// Card, where it is not nil, lends programs a graphics card for their products. The outcome does not depend on it.
 	Card *gpu.Lender
 
-	// Eager is for programs that somebody waits for: on Linux, the rest of the machine does not go first.
+	// Eager is for programs that somebody waits for: the rest of the machine does not go first.
 	Eager bool
 
 	// KernelLocks gives images of version 2 the kernel's file locks if this system prevents the sandbox from providing its
@@ -66,7 +66,7 @@ func (r Runner) Run(ctx context.Context, q Request, onProgress func(Progress)) (
 	if q.native() {
 		return current.runNative(ctx)
 	}
-	return current.runModule(ctx)
+	return current.runIsolated(ctx)
 }
 
 // OwnGroup returns the cgroup that systemd delegated to this process, for Runner.Group, or nil if there is none.

@@ -128,6 +128,10 @@ func (s *session) serveModule(confine func() (child.Isolation, error), prepare p
 	if err != nil {
 		return fmt.Errorf("%w: this process cannot be confined: %w", ErrEngine, err)
 	}
+	probed := isolation.Probe(s.replies.w)
+	if probed {
+		return nil
+	}
 	if err := s.sendIsolation(isolation.Landlock); err != nil {
 		return err
 	}

@@ -6,6 +6,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"os"
 	"runtime"
 
 	"github.com/tetratelabs/wazero"
@@ -95,7 +96,7 @@ func (s *space) Allocate(_, most uint64) experimental.LinearMemory {
 	if uint64(len(s.all)) < most {
 		var err error
 		if s.all, err = child.Reserve(most); err != nil {
-			panic(fmt.Errorf("reserving %d bytes for the program's memory: %w", most, err)) // as Go does without memory: the process ends
+			exitWithoutMemory(most, err)
 		}
 	}
 	clear(s.all[:s.used])
@@ -105,8 +106,19 @@ func (s *space) Allocate(_, most uint64) experimental.LinearMemory {
 
 // Reallocate returns the first size bytes.
 func (s *space) Reallocate(size uint64) []byte {
-	s.used = max(s.used, size)
+	if size > s.used {
+		if err := child.Commit(s.all[s.used:size]); err != nil {
+			exitWithoutMemory(size, err)
+		}
+		s.used = size
+	}
 	return s.all[:size]
+}
+
+// exitWithoutMemory ends the process. If the program saw memory.grow fail, its result would depend on this machine.
+func exitWithoutMemory(size uint64, err error) {
+	fmt.Fprintf(os.Stderr, "sandbox: out of memory: the program needs %d bytes: %v\n", size, err)
+	os.Exit(2)
 }
 
 // Free leaves the memory to the end of the process.

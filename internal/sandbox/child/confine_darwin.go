@@ -1,6 +1,7 @@
 package child
 
 import (
+	"fmt"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -13,9 +14,9 @@ import (
 // ownFiles is the directory that lists the open files of this process.
 const ownFiles = "/dev/fd"
 
-// profile denies the child the network, writing, other processes, and users' files. Later rules take precedence. Other
-// files stay readable, because the system's libraries need more of them with each version.
-const profile = `(version 1)
+// standardProfile denies the child the network, writing, forking, and users' files. Later rules take precedence. It
+// applies while the system's libraries load, so other files and the system's services stay available.
+const standardProfile = `(version 1)
 (allow default)
 (deny network*)
 (deny file-write*)
@@ -28,19 +29,42 @@ const profile = `(version 1)
 // wrapper is the system program that executes another program under a profile.
 const wrapper = "/usr/bin/sandbox-exec"
 
-// Prepare gives a child its own session, and applies the profile if the system has the wrapper.
+// HasStrict says whether this system has a Strict mode.
+const HasStrict = true
+
+func (m Mode) String() string {
+	if m == Strict {
+		return "a sandbox profile that denies by default"
+	}
+	return "a sandbox profile that leaves system services accessible"
+}
+
+// Prepare gives a child its own session.
 func Prepare(cmd *exec.Cmd) {
 	cmd.Dir = "/"
 	cmd.SysProcAttr = &syscall.SysProcAttr{Setsid: true}
+}
+
+// Start starts a child. A Strict child applies its own profile in Confine. Any other child starts through the wrapper,
+// or not at all. The two cannot be combined, because a process can have only one profile.
+func Start(cmd *exec.Cmd, o Options) (Started, error) {
+	if o.Mode == Strict {
+		// If the parent dies, the kernel ends a paused child only if they share a session. That is safe here, because
+		// the profile keeps the child from opening the session's terminal.
+		cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true}
+		cmd.Env = append(cmd.Env, strictVariable+"=1")
+		return Started{Wait: cmd.Wait}, cmd.Start()
+	}
 	self, err := filepath.EvalSymlinks(cmd.Path)
 	if err != nil {
-		return // starting the child will report the error
+		return Started{}, err
 	}
 	if _, err := os.Stat(wrapper); err != nil {
-		return
+		return Started{}, fmt.Errorf("tasks cannot be isolated on this Mac (%w); update Sheaf", err)
 	}
-	cmd.Args = append([]string{wrapper, "-D", "SELF=" + self, "-p", profile, self}, cmd.Args[1:]...)
+	cmd.Args = append([]string{wrapper, "-D", "SELF=" + self, "-p", standardProfile, self}, cmd.Args[1:]...)
 	cmd.Path = wrapper
+	return Started{Wait: cmd.Wait}, cmd.Start()
 }
 
 // taskInfo is the system's struct proc_taskinfo.
@@ -63,15 +87,20 @@ func StatOf(p *os.Process) (Stat, bool) {
 
 // Confine permanently isolates this process from the rest of the machine.
 func Confine() (Isolation, error) {
-	if err := limitResources(); err != nil {
-		return Isolation{}, err
-	}
 	if err := CloseInherited(); err != nil {
 		return Isolation{}, err
 	}
-	_ = unix.Setpriority(unix.PRIO_PROCESS, 0, 19) // a courtesy, not a security measure
-	return Isolation{}, nil
+	if err := limitResources(); err != nil {
+		return Isolation{}, err
+	}
+	if os.Getenv(EagerVariable) == "" {
+		_ = unix.Setpriority(unix.PRIO_PROCESS, 0, 19) // a courtesy, not a security measure
+	}
+	if os.Getenv(strictVariable) == "" {
+		return Isolation{}, nil
+	}
+	return Isolation{}, applyProfile(strictProfile)
 }
 
-// LimitMemory does nothing, because macOS ignores RLIMIT_AS. The engine limits the program's memory.
+// LimitMemory does nothing, because RLIMIT_AS is unreliable on macOS. The engine and the parent limit the memory.
 func (Isolation) LimitMemory(uint64) error { return nil }

@@ -185,6 +185,9 @@ func addressSpace() (uint64, error) {
 
 // LimitMemory lets this process's address space grow by n bytes, or up to its existing limit if that is lower.
 func (w Isolation) LimitMemory(n uint64) error {
+	if w == (Isolation{}) {
+		return nil // a test has skipped Confine, so the current size is unknown
+	}
 	var had unix.Rlimit
 	if err := unix.Prlimit(0, unix.RLIMIT_AS, nil, &had); err != nil { // the filter allows prlimit, but not getrlimit
 		return err

@@ -53,12 +53,17 @@ func (limits Limits) Set() error {
 // CloseInherited closes all inherited files except the three standard streams. Go closes its own files on exec, but not
 // those that the parent itself inherited.
 func CloseInherited() error {
-	entries, err := os.ReadDir(ownFiles)
+	dir, err := os.Open(ownFiles)
 	if err != nil {
 		return fmt.Errorf("listing open files: %w", err)
 	}
-	for _, e := range entries {
-		fd, err := strconv.Atoi(e.Name())
+	defer dir.Close()
+	names, err := dir.Readdirnames(0) // ReadDir would stat the entries, which fails on macOS for Go's own kqueue
+	if err != nil {
+		return fmt.Errorf("listing open files: %w", err)
+	}
+	for _, name := range names {
+		fd, err := strconv.Atoi(name)
 		if err != nil || fd < 3 {
 			continue
 		}
@@ -90,6 +95,12 @@ func Reserve(n uint64) ([]byte, error) {
 	}
 	return unix.Mmap(-1, 0, int(n), unix.PROT_READ|unix.PROT_WRITE, unix.MAP_PRIVATE|unix.MAP_ANON)
 }
+
+// Commit does nothing, because reserved bytes are usable at once.
+func Commit([]byte) error { return nil }
+
+// SetUp does nothing, because only Windows needs preparation.
+func (Mode) SetUp(string) error { return nil }
 
 // PeakMemory returns the peak resident memory of a child that has exited, in bytes. On Linux this is at least the
 // parent's memory when it started the child.

@@ -21,6 +21,14 @@ func Prepare(cmd *exec.Cmd) {
 	cmd.SysProcAttr = &syscall.SysProcAttr{Setsid: true, Pdeathsig: syscall.SIGKILL}
 }
 
+// HasStrict says whether this system has a Strict mode.
+const HasStrict = false
+
+func (Mode) String() string { return "seccomp" }
+
+// Start starts a child, which isolates itself with Confine.
+func Start(cmd *exec.Cmd, _ Options) (Started, error) { return Started{Wait: cmd.Wait}, cmd.Start() }
+
 // WidenPipe enlarges a pipe to hold a whole piece of an input, if the system allows it. The child then wakes once or
 // twice for each piece instead of sixteen times.
 func WidenPipe(pipe *os.File) {

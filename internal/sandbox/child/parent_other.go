@@ -10,7 +10,7 @@ import (
 // WidenPipe leaves the pipe at its default size.
 func WidenPipe(*os.File) {}
 
-// LowerPriority does nothing: Prepare or Confine sets the priority.
+// LowerPriority does nothing: Start or Confine sets the priority.
 func LowerPriority(*os.Process) {}
 
 // HasSpace returns true, because address space is not limited here.

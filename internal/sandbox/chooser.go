@@ -1,0 +1,124 @@
+//go:build !js
+
+package sandbox
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/sheafgrid/sheaf/internal/sandbox/child"
+)
+
+// chooser decides in which mode children start. Only Sheaf's own test program affects the choice, so a task cannot get
+// weaker isolation by crashing.
+type chooser struct {
+	hasStrict bool
+	examine   func(context.Context, child.Mode) (Protection, error)
+	stale     atomic.Bool // a child could not be started, so the choice must be made again
+
+	turn     chan struct{} // a lock for the fields below, which a caller can stop waiting for
+	chosen   child.Mode
+	evidence *Protection // about the chosen mode, or nil
+	refusal  error       // why the mode is not Strict
+	retryAt  time.Time
+}
+
+// retryStrict is how long a fallback lasts. Its cause, such as an overloaded machine, may be temporary.
+const retryStrict = time.Hour
+
+func newChooser(hasStrict bool, examine func(context.Context, child.Mode) (Protection, error)) *chooser {
+	return &chooser{hasStrict: hasStrict, examine: examine, turn: make(chan struct{}, 1)}
+}
+
+// choosers holds a *chooser for each command and engine that this process uses.
+var choosers sync.Map
+
+func (r Runner) chooser() *chooser {
+	plain := Runner{Command: r.Command, Engine: r.Engine, Eager: true}
+	c, _ := choosers.LoadOrStore(fmt.Sprintf("%d %q", r.Engine, r.Command), newChooser(child.HasStrict, plain.examine))
+	return c.(*chooser)
+}
+
+// runIsolated runs a module in the strongest mode that works. This costs nothing on Linux, which has only one.
+func (r run) runIsolated(ctx context.Context) (o Outcome, err error) {
+	if !child.HasStrict {
+		return r.runModule(ctx)
+	}
+	c := r.chooser()
+	for range 2 {
+		r.mode, err = c.mode(ctx)
+		if err != nil {
+			return Outcome{}, fmt.Errorf("sandbox: %w", err)
+		}
+		o, err = r.runModule(ctx)
+		if r.mode != child.Strict || !errors.Is(err, errLaunch) {
+			break
+		}
+		c.stale.Store(true) // for example, uninstalling another copy of Sheaf has removed the AppContainer
+	}
+	return o, err
+}
+
+func (c *chooser) mode(ctx context.Context) (mode child.Mode, err error) {
+	err = c.withChoice(ctx, func() error {
+		mode = c.chosen
+		return nil
+	})
+	return mode, err
+}
+
+func (c *chooser) protection(ctx context.Context) (p Protection, err error) {
+	err = c.withChoice(ctx, func() error {
+		if c.evidence == nil {
+			found, err := c.examine(ctx, c.chosen)
+			if err != nil {
+				return errors.Join(err, c.refusal)
+			}
+			c.evidence = &found
+		}
+		p = *c.evidence
+		if c.refusal != nil {
+			reason, _, _ := strings.Cut(c.refusal.Error(), "\n") // without a stack trace
+			p.Missing = append(slices.Clip(p.Missing), fmt.Sprintf("Sheaf could not use %s (%s).", child.Strict, reason))
+		}
+		return nil
+	})
+	return p, err
+}
+
+// withChoice takes the lock, tries Strict if that is due, and calls use.
+func (c *chooser) withChoice(ctx context.Context, use func() error) error {
+	select {
+	case c.turn <- struct{}{}:
+		defer func() { <-c.turn }()
+	case <-ctx.Done():
+		return context.Cause(ctx)
+	}
+	stale := c.stale.Swap(false)
+	if stale {
+		c.chosen, c.evidence, c.retryAt = child.Standard, nil, time.Time{}
+	}
+	if !c.hasStrict || c.chosen == child.Strict || time.Now().Before(c.retryAt) {
+		return use()
+	}
+	p, err := c.examine(ctx, child.Strict)
+	// An open port is no reason to fall back. It means that Windows' firewall is off, and Standard would not close it.
+	if err == nil && (p.verdicts[child.TryRead] == child.Allowed || p.verdicts[child.TryWrite] == child.Allowed) {
+		err = errors.New("it did not protect a test file")
+	}
+	switch {
+	case ctx.Err() != nil:
+		return context.Cause(ctx)
+	case err != nil:
+		c.refusal, c.retryAt = err, time.Now().Add(retryStrict)
+	default:
+		c.chosen, c.evidence, c.refusal = child.Strict, &p, nil
+	}
+	return use()
+}
