@@ -5,7 +5,6 @@ import (
 	"context"
 	"encoding/json"
 	"errors"
-	"fmt"
 	"os"
 	"time"
 
@@ -20,30 +19,41 @@ import (
 	"github.com/sheafgrid/sheaf/internal/matrix"
 	"github.com/sheafgrid/sheaf/internal/quantity"
 	"github.com/sheafgrid/sheaf/internal/sandbox"
+	"github.com/sheafgrid/sheaf/internal/sandbox/child"
 )
 
-// checkSandbox runs the probe in the same way as a real task.
-func (d Doctor) checkSandbox(ctx context.Context) Finding {
-	const remedy = "Programs cannot run on this machine. Start the client from a terminal with --verbose for details; on old or hardened systems, the service may not be allowed to start processes."
-	command, err := sandbox.ChildCommand()
-	if err != nil {
-		return failed("sandbox", err, remedy)
+// checkSandbox runs a task, and reports which protections hold. Weak isolation does not keep a machine from computing,
+// so it is not a failure.
+func (d Doctor) checkSandbox(ctx context.Context) {
+	remedy := "Programs cannot run on this machine. Start the client from a terminal with --verbose for details; on old or hardened systems, the service may not be allowed to start processes."
+	runner := sandbox.Runner{Command: d.Command}
+	p, err := runner.Protection(ctx)
+	if err == nil {
+		err = runKnown(ctx, runner, request("short"))
 	}
-	o, err := sandbox.Runner{Command: command}.Run(ctx, d.Probe, nil)
 	if errors.Is(err, sandbox.ErrWallLimit) {
-		return failed("sandbox", errors.New("a small test program did not finish within a minute"), "Try again when the machine is less busy: Sheaf's tasks only use idle CPU time.")
-	}
-	if err == nil && o.Exit != 0 {
-		err = fmt.Errorf("a test program failed: %s", o.Exit)
+		err, remedy = errors.New("a small test program did not finish within a minute"), "Try again when the machine is less busy: Sheaf's tasks only use idle CPU time."
 	}
 	if err != nil {
-		return failed("sandbox", err, remedy)
+		f := failed("sandbox", err, remedy)
+		f.shared = shareableError(err)
+		d.Report(f)
+		return
 	}
-	walls := "two isolation layers in addition to WebAssembly"
-	if o.Landlock < sandbox.EnoughLandlock {
-		walls = "one isolation layer in addition to WebAssembly; Linux 6.7 and later provide two layers"
+	d.Report(shareable("sandbox", "programs can run; besides WebAssembly, Sheaf uses %s", p.Method))
+	var findings []Finding
+	for _, a := range p.Attempts() {
+		f := shareable("isolation", "%s: %s", a.Action, a.Verdict)
+		f.Weak = a.Verdict != child.Blocked
+		findings = append(findings, f)
 	}
-	return passed("sandbox", "programs can run, with %s", walls)
+	for _, text := range p.Missing {
+		findings = append(findings, Finding{Name: "isolation", OK: true, Weak: true, Text: text, shared: shareableError(errors.New(text))})
+	}
+	findings[len(findings)-1].Remedy = p.Advice()
+	for _, f := range findings {
+		d.Report(f)
+	}
 }
 
 // checkNativeAsOwner runs CheckNative as the user who owns the data directory. Root's tasks run as nobody, who cannot

@@ -14,7 +14,6 @@ import (
 	"github.com/sheafgrid/sheaf/client/rules"
 	"github.com/sheafgrid/sheaf/internal/fsutil"
 	"github.com/sheafgrid/sheaf/internal/identity"
-	"github.com/sheafgrid/sheaf/internal/sandbox"
 )
 
 // Finding is the result of one check.
@@ -23,6 +22,21 @@ type Finding struct {
 	OK     bool   `json:"ok"`
 	Text   string `json:"text"`
 	Remedy string `json:"mend,omitempty"` // a check that passed may have advice too
+	Weak   bool   `json:"weak,omitempty"` // tasks can run, but a protection is missing
+
+	shared string // replaces Text in ReportText
+}
+
+// Heading returns the check's name and state, in columns.
+func (f Finding) Heading() string {
+	state := "fine"
+	switch {
+	case !f.OK:
+		state = "WRONG"
+	case f.Weak:
+		state = "weak"
+	}
+	return fmt.Sprintf("%-11s %-6s", f.Name, state)
 }
 
 func passed(name, format string, args ...any) Finding {
@@ -37,15 +51,29 @@ func failed(name string, err error, remedy string) Finding {
 type Doctor struct {
 	Dir      string                                   // the client's data directory
 	Account  string                                   // the account key's path
-	Probe    sandbox.Request                          // a small task that must succeed
+	Command  []string                                 // starts a sandbox process
+	SelfTest bool                                     // also test the sensors and every engine; Dir need not exist
 	Warnings func(plan.Rules, *plan.Machine) []string // returns advice about limits that are valid but unusual
 	Report   func(Finding)                            // receives each finding at once, because some checks take seconds
 
 	fresh bool // the client has never been started, so no keys are expected
 }
 
-// Run runs all checks. It returns an error only if the client belongs to another user.
-func (d Doctor) Run(ctx context.Context) error {
+// Run runs all checks. It returns an error only if the client belongs to another user, or the self-test is interrupted.
+func (d Doctor) Run(ctx context.Context) (err error) {
+	if d.SelfTest && !fsutil.Exists(d.Dir) {
+		d.checkSandbox(ctx)
+	} else {
+		err = d.checkClient(ctx)
+	}
+	if err != nil || !d.SelfTest {
+		return err
+	}
+	d.selfTest(ctx)
+	return context.Cause(ctx)
+}
+
+func (d Doctor) checkClient(ctx context.Context) error {
 	status, err := control.Ask(ctx, d.Dir, nil)
 	if errors.Is(err, control.ErrForeign) {
 		return err
@@ -78,7 +106,7 @@ func (d Doctor) Run(ctx context.Context) error {
 	if rulesErr == nil && r.Cache != "" {
 		d.Report(checkCache(ctx, r.Cache))
 	}
-	d.Report(d.checkSandbox(ctx))
+	d.checkSandbox(ctx)
 	d.Report(checkNativeAsOwner(ctx, d.Dir))
 	d.Report(d.checkGPUs(ctx, r, status.Card))
 	return nil

@@ -1,17 +1,31 @@
 package page
 
 import (
+	"context"
 	"fmt"
-	"regexp"
 	"runtime"
 	"strings"
 
 	"github.com/sheafgrid/sheaf/client/control"
+	"github.com/sheafgrid/sheaf/internal/redact"
+	"github.com/sheafgrid/sheaf/internal/sandbox"
 	"github.com/sheafgrid/sheaf/internal/terminal"
 )
 
-// addresses matches URLs and IP addresses, which are removed from text that the owner may share.
-var addresses = regexp.MustCompile(`https?://[^ ,;"]+|\d+\.\d+\.\d+\.\d+(:\d+)?`)
+// isolationData is the result of testing the sandbox.
+type isolationData struct {
+	sandbox.Protection
+	Err error
+}
+
+// isolation returns nil if the page has no sandbox to ask.
+func (s *Page) isolation(ctx context.Context) *isolationData {
+	if s.Protection == nil {
+		return nil
+	}
+	p, err := s.Protection(ctx)
+	return &isolationData{p, err}
+}
 
 // Diagnostics describes a client for a support request. The text contains no names, keys or addresses.
 func Diagnostics(s control.Status, version string) string {
@@ -20,7 +34,7 @@ func Diagnostics(s control.Status, version string) string {
 		fmt.Fprintf(&b, "%-10s %s\n", name, fmt.Sprintf(format, args...))
 	}
 	line("sheaf", "%s, %s on %s/%s, %s", version, runtime.Version(), runtime.GOOS, runtime.GOARCH, terminal.Plural(runtime.NumCPU(), "processor"))
-	line("state", "%s: %s", s.Code, addresses.ReplaceAllString(s.Text, "ADDRESS"))
+	line("state", "%s: %s", s.Code, redact.Text(s.Text))
 	line("cluster", "enrolled %t, %s known", s.Enrolled, terminal.Plural(len(s.Members), "coordinator"))
 	line("results", "%d computed, %d failed, %d accepted", s.Computed, s.Failed, s.Accepted)
 	line("tasks", "%d held", len(s.Tasks))
@@ -29,7 +43,7 @@ func Diagnostics(s control.Status, version string) string {
 	}
 	line("projects", "%s", map[bool]string{true: "all", false: terminal.Plural(len(s.Rules.Projects), "name")}[s.Rules.All])
 	for _, limit := range s.Rules.Settings {
-		line("limit", "%s %s", limit.Name, limit.Value)
+		line("limit", "%s %s", limit.Name, redact.Text(limit.Value))
 	}
 	return b.String()
 }

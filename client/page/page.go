@@ -27,6 +27,7 @@ import (
 
 	"github.com/sheafgrid/sheaf/client/control"
 	"github.com/sheafgrid/sheaf/client/steer"
+	"github.com/sheafgrid/sheaf/internal/sandbox"
 	"github.com/sheafgrid/sheaf/internal/web"
 )
 
@@ -47,6 +48,7 @@ type Config struct {
 	Secret      string        // browsers stay logged in while it is the same
 	Diagnostics func() string // for support; no secrets, no names
 	Logger      *slog.Logger
+	Protection  func(context.Context) (sandbox.Protection, error)
 }
 
 type Page struct {
@@ -95,8 +97,8 @@ func New(c Config) (*Page, error) {
 	s.mux.HandleFunc("GET /energy", func(w http.ResponseWriter, _ *http.Request) {
 		s.show(w, "energy", "", energyOf(s.Machine.Energy()))
 	})
-	s.mux.HandleFunc("GET /log", func(w http.ResponseWriter, _ *http.Request) {
-		s.show(w, "log", "", logData{s.Machine.Log(), s.Diagnostics()})
+	s.mux.HandleFunc("GET /log", func(w http.ResponseWriter, r *http.Request) {
+		s.show(w, "log", "", logData{s.Machine.Log(), s.Diagnostics(), s.isolation(r.Context())})
 	})
 	s.mux.HandleFunc("GET /join", s.askCluster)
 	s.mux.HandleFunc("POST /join", s.askProjects)

@@ -16,6 +16,7 @@ import (
 type logData struct {
 	Lines       []control.Line
 	Diagnostics string
+	Isolation   *isolationData
 }
 
 type nowData struct {

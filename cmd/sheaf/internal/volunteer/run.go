@@ -109,6 +109,7 @@ func (c *runCommand) Run(a *app) error {
 	if err != nil {
 		log.Warn("cannot use the cgroup assigned to this client; it will monitor its tasks itself", "error", err)
 	}
+	go logProtection(a.Context, log) // after OwnGroup, which needs the cgroup to be free of other processes
 	owner := &steer.Client{Rules: manage.RulesFile(c.Data), Setup: c.Setup, Here: *here, Probes: probes, Intensity: sensors.Intensity}
 	if owner.Diary, err = diary.Open(filepath.Join(c.Data, diary.FileName)); err != nil {
 		log.Warn("cannot read the daily history", "error", err)
@@ -211,7 +212,7 @@ func (c *runCommand) finishSetup(a *app, owner *steer.Client, cluster task.Clust
 	if err != nil {
 		return nil, terminal.Usagef("the page's secret: %w", err)
 	}
-	p, err := page.New(page.Config{Machine: owner, Clusters: owner, Secret: secret, Logger: owner.Config.Logger, Diagnostics: func() string { return page.Diagnostics(owner.Status(), cli.Version) }})
+	p, err := page.New(page.Config{Machine: owner, Clusters: owner, Secret: secret, Protection: protection, Logger: owner.Config.Logger, Diagnostics: func() string { return page.Diagnostics(owner.Status(), cli.Version) }})
 	if err != nil {
 		return nil, err
 	}
