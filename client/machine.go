@@ -81,7 +81,10 @@ func (a *Agent) Sleep(ctx context.Context) {
 }
 
 // Wake says that the machine woke up.
-func (a *Agent) Wake() { a.setSleeping(sleeping{}) }
+func (a *Agent) Wake() {
+	a.remote.Woke() // checkClocks sees no sleep on Windows, whose monotonic clock keeps running
+	a.setSleeping(sleeping{})
+}
 
 func (a *Agent) setSleeping(d sleeping) {
 	a.mu.Lock()

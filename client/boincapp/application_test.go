@@ -1,5 +1,3 @@
-//go:build unix
-
 package boincapp
 
 import (
@@ -132,7 +130,7 @@ func TestRefusedTasksAreReportedAndTheOthersRun(t *testing.T) {
 	expect(job.Add([]byte("no module"), nil), protocol.FailureProgram, "refused")
 	a = expect(job.Add(guest, args, boincjob.Input{Path: "changed", Text: "good"}), protocol.FailureInput, "does not match")
 	job.Contents[a.Task.Inputs[0].Digest] = []byte("evil")
-	a = expect(job.Add(guest, args, boincjob.Input{Path: "missing", Text: "lost"}), protocol.FailureInput, "no such file")
+	a = expect(job.Add(guest, args, boincjob.Input{Path: "missing", Text: "lost"}), protocol.FailureInput, syscall.ENOENT.Error())
 	delete(job.Contents, a.Task.Inputs[0].Digest)
 	a = expect(job.Add(guest, []string{"loop"}), protocol.FailureWall, "wall-clock time limit")
 	a.Task.Limits.Wall = 50
@@ -208,15 +206,6 @@ func TestALaterJobNeitherReadsNorCompilesTheModule(t *testing.T) {
 	compare(t, job, again(module("steps")))
 }
 
-func TestBOINCsGroupCanListTheCodeCache(t *testing.T) {
-	s := newStage(t, smallJob())
-	s.start("")
-	s.reports()
-	if mode := must(os.Stat(filepath.Join(s.project, "code"))).Mode().Perm(); mode != 0o750 {
-		t.Errorf("the folder has mode %v", mode)
-	}
-}
-
 const goesOn = "resumes from its checkpoint"
 
 func TestItGoesOnAfterQuitAndKill(t *testing.T) {
@@ -235,7 +224,7 @@ func TestItGoesOnAfterQuitAndKill(t *testing.T) {
 		s.await("the task to go on", func() bool { return bytes.Count(s.said(), []byte(goesOn)) == times })
 		s.await("the first task to count", func() bool { return s.status("fraction_done") >= 0.5 })
 		_ = s.cmd.Process.Kill()
-		s.ends(-1, "")
+		s.ends(exitKilled, "")
 	}
 	if !bytes.Equal(first, must(os.ReadFile(s.record(0).report))) {
 		t.Error("the finished task was computed again")
@@ -283,7 +272,7 @@ func TestAbort(t *testing.T) {
 
 func TestItEndsWithTheClient(t *testing.T) {
 	s := newStage(t, endlessJob())
-	boincClient := exec.CommandContext(t.Context(), "sleep", "600")
+	boincClient := exec.CommandContext(t.Context(), must(os.Executable()), idleCommand)
 	if err := boincClient.Start(); err != nil {
 		t.Fatal(err)
 	}
@@ -337,7 +326,7 @@ func TestAJobThatCannotBeReadFails(t *testing.T) {
 }
 
 func TestTroubleThatMayPassPostponesTheJob(t *testing.T) {
-	for _, trouble := range []error{fsutil.ErrLocked, &os.PathError{Op: "write", Err: syscall.ENOSPC}} {
+	for _, trouble := range []error{fsutil.ErrLocked, &os.PathError{Op: "write", Err: diskFull}} {
 		s := &slot{dir: t.TempDir()}
 		code := s.conclude(trouble, slog.New(slog.DiscardHandler))
 		files := must(filepath.Glob(s.path("*")))

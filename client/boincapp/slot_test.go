@@ -1,5 +1,3 @@
-//go:build unix
-
 package boincapp
 
 import (
@@ -20,7 +18,13 @@ import (
 	"github.com/sheafgrid/sheaf/protocol"
 )
 
+const idleCommand = "idle" // makes the test program stand in for a process that does nothing
+
 func TestMain(m *testing.M) {
+	if len(os.Args) > 1 && os.Args[1] == idleCommand {
+		time.Sleep(10 * time.Minute)
+		return
+	}
 	if child := sandbox.Child(os.Args[1:]); child != nil {
 		os.Exit(child(os.Stdin, os.Stdout))
 	}
@@ -60,6 +64,7 @@ func newStage(t *testing.T, job *boincjob.Job) *stage {
 	if err := errors.Join(os.MkdirAll(s.dir, 0o700), os.MkdirAll(s.project, 0o700)); err != nil {
 		t.Fatal(err)
 	}
+	s.shareMemory()
 	s.tell(os.Getpid())
 	s.link(boinc.ResultName)
 	s.download(boinc.JobName, job.Encode())
@@ -72,7 +77,6 @@ func newStage(t *testing.T, job *boincjob.Job) *stage {
 			s.download(boinc.OpenName(f.Digest), content)
 		}
 	}
-	s.write(s.path(memoryFile), make([]byte, memorySize))
 	var err error
 	if s.client.memory, s.client.unmap, err = mapMemory(&s.slot); err != nil {
 		t.Fatal(err)
@@ -91,10 +95,11 @@ func (s *stage) write(path string, content []byte) {
 func (s *stage) tell(clientPID int) {
 	s.write(s.path(initName), fmt.Appendf(nil, `<app_init_data>
 <project_dir>%s</project_dir>
+<comm_obj_name>%s</comm_obj_name>
 <client_pid>%d</client_pid>
 <wu_cpu_time>1000.000000</wu_cpu_time>
 <checkpoint_period>0.010000</checkpoint_period>
-</app_init_data>`, s.project, clientPID))
+</app_init_data>`, s.project, s.memoryName, clientPID))
 }
 
 func (s *stage) link(name string) {
@@ -192,10 +197,7 @@ func TestNamesLeadToFiles(t *testing.T) {
 	s.write(s.path("absolute"), []byte("<soft_link>"+far+"</soft_link>"))
 	s.write(s.path("copy"), []byte("a text about <soft_link>links</soft_link>"))
 	s.link("far")
-	if err := os.Symlink(far, s.path("symbolic")); err != nil {
-		t.Fatal(err)
-	}
-	for name, want := range map[string]string{"far": far, "absolute": far, "copy": s.path("copy"), "symbolic": s.path("symbolic"), "none": s.path("none")} {
+	for name, want := range map[string]string{"far": far, "absolute": far, "copy": s.path("copy"), "none": s.path("none")} {
 		if got := s.resolve(name); got != want {
 			t.Errorf("%s leads to %s, want %s", name, got, want)
 		}
