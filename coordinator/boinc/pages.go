@@ -9,8 +9,10 @@ import (
 	"strings"
 	"unicode/utf8"
 
+	"github.com/sheafgrid/sheaf/coordinator/requests"
 	"github.com/sheafgrid/sheaf/coordinator/state"
 	"github.com/sheafgrid/sheaf/internal/web"
+	"github.com/sheafgrid/sheaf/protocol"
 	"github.com/sheafgrid/sheaf/task"
 )
 
@@ -187,10 +189,11 @@ func chosenProjects(key task.Key, form url.Values) (_ state.Command, err error) 
 func chosenListing(key task.Key, form url.Values) (state.Command, error) {
 	c := &state.ChangeBoincAccount{Key: key, Name: userName(form.Get("name")), Listing: &state.BoincListing{Listed: form.Has("listed")}}
 	if c.Listing.Listed {
-		c.Listing.Team = strings.ToLower(strings.Join(strings.Fields(form.Get("team")), "-"))
-	}
-	if team := c.Listing.Team; team != "" && task.CheckHandle(team) != nil {
-		return nil, deny(errorName, "A team name can have up to %d characters: letters from a to z, digits and dashes.", task.MaxHandleBytes)
+		var err error
+		c.Listing.Team, c.Listing.TeamName, err = requests.ParseTeam(strings.TrimSpace(form.Get("team")))
+		if err != nil {
+			return nil, deny(errorName, "A team name can have up to %d printable characters, and needs a letter or a digit.", protocol.MaxNameLength)
+		}
 	}
 	return c, checkUserName(c.Name)
 }
@@ -204,7 +207,7 @@ func (s *Server) accountPage(id task.AccountID, pass, done string) *web.BoincAcc
 		}
 		a, credit := st.Account(id), st.Boinc.Credit(id)
 		*page = web.BoincAccount{
-			Pass: pass, Done: done, Name: a.Name, Listed: a.Listed != "", Team: a.Team, PublicID: b.Public,
+			Pass: pass, Done: done, Name: a.Name, Listed: a.Listed != "", Team: st.Registry.TeamName(a.Team), PublicID: b.Public,
 			Credit: cobblestones(credit.Total), Recent: cobblestones(credit.Recent),
 			LastProject: min(st.Boinc.LastProject(), b.Asked+maxInTerms),
 		}

@@ -48,8 +48,8 @@ func TestAVolunteerUsesThePages(t *testing.T) {
 			s.t.Errorf("it allows %q", allowed)
 		}
 
-		s.submit("/home.php", refused, "A team name", "pass", pass, "change", "listing", "name", "Ada", "listed", "on", "team", "<b>&")
-		s.submit("/home.php", http.StatusOK, `value="the-engines"`, "pass", pass, "change", "listing", "name", "Ada", "listed", "on", "team", "The Engines")
+		s.submit("/home.php", refused, "A team name", "pass", pass, "change", "listing", "name", "Ada", "listed", "on", "team", "<>&")
+		s.submit("/home.php", http.StatusOK, `value="The Engines"`, "pass", pass, "change", "listing", "name", "Ada", "listed", "on", "team", "The Engines")
 
 		newPass := s.submit("/get_passwd.php", http.StatusOK, "From now on", "auth", key, "email", "lovelace@example.org", "password", "another one")
 		if old, now := s.lookUp("ada@example.org", "long enough"), s.lookUp("lovelace@example.org", "another one"); old.Error != -136 || now.Authenticator != key {

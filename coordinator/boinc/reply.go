@@ -85,7 +85,7 @@ func (s *Server) writeAccount(x *writer, st *state.State, c *contact) {
 	x.text("project_name", s.projectName())
 	x.integer("userid", int64(c.account))
 	x.text("user_name", a.Name)
-	x.text("team_name", a.Team)
+	x.text("team_name", st.Registry.TeamName(a.Team))
 	x.decimal("user_total_credit", cobblestones(credit.Total))
 	x.decimal("user_expavg_credit", cobblestones(credit.Recent))
 	x.integer("user_create_time", int64(a.Created/1000))

@@ -78,6 +78,7 @@ type statistics struct {
 type listedUser struct {
 	id         task.AccountID
 	name, team string
+	teamName   string
 	created    task.Millis
 	cpid       state.BoincHash
 	credit     state.BoincCredit
@@ -95,10 +96,10 @@ type listedHost struct {
 }
 
 type listedTeam struct {
-	name    string
-	first   *listedUser // its oldest member stands for a founder
-	members int64
-	credit  state.BoincCredit
+	key, name string
+	first     *listedUser // its oldest member stands for a founder
+	members   int64
+	credit    state.BoincCredit
 }
 
 func (t *statistics) read(st *state.State) {
@@ -107,7 +108,7 @@ func (t *statistics) read(st *state.State) {
 		if !ok {
 			continue
 		}
-		u := listedUser{id: b.Account, name: a.Listed, team: a.Team, created: a.Created, cpid: b.Public}
+		u := listedUser{id: b.Account, name: a.Listed, team: a.Team, teamName: st.Registry.TeamName(a.Team), created: a.Created, cpid: b.Public}
 		st.Boinc.Hosts(b.Account, func(id task.HostID, credit state.BoincCredit) {
 			u.credit.Add(credit)
 			if st.Registry.Retired(id) {
@@ -130,7 +131,7 @@ func (t *statistics) teams() (teams []listedTeam) {
 			continue
 		}
 		if _, ok := places[u.team]; !ok {
-			places[u.team], teams = len(teams), append(teams, listedTeam{name: u.team, first: &t.users[i]})
+			places[u.team], teams = len(teams), append(teams, listedTeam{key: u.team, name: u.teamName, first: &t.users[i]})
 		}
 		team := &teams[places[u.team]]
 		team.members++
@@ -197,7 +198,7 @@ func (u listedUser) write(x *writer, now int64) {
 }
 
 func (t listedTeam) write(x *writer, now int64) {
-	x.integer("id", teamID(t.name))
+	x.integer("id", teamID(t.key))
 	x.integer("type", 1) // "other"
 	x.text("name", t.name)
 	x.integer("userid", int64(t.first.id))

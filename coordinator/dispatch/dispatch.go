@@ -95,6 +95,7 @@ type contact struct {
 	host     schedule.Host
 	facts    protocol.HostFacts // as logged
 	seen     task.Millis        // as logged
+	closed   bool               // as logged
 	network  uint32             // as the state numbers them; 0: it says nothing
 	grams    uint16             // that a kWh costs there (carbon.Rough)
 	moved    bool               // that is not as logged
@@ -178,7 +179,11 @@ func (d *Dispatcher) Exchange(ctx context.Context, from netip.Prefix, e *protoco
 	if c.banned != nil {
 		return d.turnAway(ctx, c, r)
 	}
-	d.fleet.Note(&c.host, c.required != "")
+	if c.exchange.Closing {
+		d.fleet.Forget(c.host.ID)
+	} else {
+		d.fleet.Note(&c.host, c.required != "")
+	}
 	if c.required != "" && len(c.exchange.Held)+len(c.exchange.Reports)+len(c.dropped) == 0 { // it has delivered everything
 		return protocol.Refuse(protocol.CodeNotAllowed, "this cluster needs Sheaf %s or later, and this machine runs %s. To get work again, run: sheaf client update",
 			c.required, c.exchange.Facts.Client)
@@ -214,6 +219,8 @@ func checkLimits(x *protocol.Exchange) error {
 		return protocol.Refuse(protocol.CodeInvalid, "the host is giving up %d attempts, but holds only %d", len(x.Leave), len(x.Held))
 	case len(x.Kept) > protocol.MaxKept:
 		return protocol.Refuse(protocol.CodeTooLarge, "checkpoints kept for %d attempts; the limit is %d", len(x.Kept), protocol.MaxKept)
+	case len(x.KnownJobs) > protocol.MaxKnownJobs:
+		return protocol.Refuse(protocol.CodeTooLarge, "%d known jobs in one exchange; the limit is %d", len(x.KnownJobs), protocol.MaxKnownJobs)
 	case len(x.Allow) > 1024:
 		return protocol.Refuse(protocol.CodeTooLarge, "%d projects are allowed by name, but the limit is 1024; allow all projects instead", len(x.Allow))
 	case len(x.Native) > 1024:
@@ -244,7 +251,8 @@ func (d *Dispatcher) begin(c *contact, from netip.Prefix) (repeated bool, answer
 		}
 		repeated, answer = known, r.Answer
 		c.facts, c.seen, c.banned = h.Facts, h.Seen, s.Registry.HostBanned(h, now)
-		c.merits = meritsOf(s, h)
+		c.merits, c.closed = meritsOf(s, h), h.Closed
+		c.exchange.Closing = c.exchange.Closing && s.Version() >= 3
 		if minimum := s.Cluster().MinClient; c.exchange.Facts.Outdated(minimum) {
 			c.required, c.exchange.Want = minimum, 0
 		}
@@ -317,7 +325,7 @@ func (d *Dispatcher) propose(ctx context.Context, c *contact) (state.Answer, err
 	picks, overlay := d.pick(c)
 	applied := false
 	defer func() { d.settle(overlay, picks, applied, c.host) }()
-	cmd := &state.Exchange{Request: c.request, Reports: c.reports, Dropped: c.dropped, Word: c.word}
+	cmd := &state.Exchange{Request: c.request, Reports: c.reports, Dropped: c.dropped, Word: c.word, Closing: c.exchange.Closing}
 	if c.exchange.Facts != c.facts || c.moved {
 		cmd.Facts, cmd.Network, cmd.Grams = &c.exchange.Facts, c.network, c.grams
 	}
@@ -345,7 +353,7 @@ const seenEvery task.Millis = 5 * 60 * 1000
 // idle reports whether an exchange has nothing for the log. Such a one is not numbered there: repeating it is as
 // harmless as making it.
 func (c *contact) idle(cmd *state.Exchange, now task.Millis) bool {
-	return cmd.Facts == nil && len(cmd.Reports)+len(cmd.Dropped)+len(cmd.Assign) == 0 && now-c.seen < seenEvery
+	return cmd.Facts == nil && cmd.Closing == c.closed && len(cmd.Reports)+len(cmd.Dropped)+len(cmd.Assign) == 0 && now-c.seen < seenEvery
 }
 
 func (d *Dispatcher) pick(c *contact) ([]schedule.Pick, *schedule.Overlay) {

@@ -42,6 +42,9 @@ func (d *Dispatcher) reply(ctx context.Context, c *contact, answer state.Answer,
 		r.Cancel = cancelled(s, c.host.ID, c.exchange.Held, r.Cancel)
 		r.Drop = d.dropped(s, c.host.ID, r.Time, c.exchange.Kept, r.Drop)
 		r.Found = found(s, c.host.ID)
+		if c.exchange.Brief {
+			r.Briefing = c.briefing(s, answer.Attempts)
+		}
 		r.Soon = len(s.Chains.Running()) > 0 && slices.Contains(betweenRounds, c.reason)
 		if c.exchange.RestMillis > 0 && c.banned == nil {
 			rest = min(task.Millis(c.exchange.RestMillis), restAllowed(s, c.host.ID, r.Time))

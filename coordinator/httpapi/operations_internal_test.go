@@ -69,6 +69,7 @@ var operations = []operation{
 	{route: "GET /v1/overview", summary: "How the cluster stands, in numbers", answer: protocol.OverviewView{}},
 	{route: "GET /v1/live", summary: "The same as Server-Sent Events, each time that it changes; the data of an event is an OverviewView", answer: "text/event-stream"},
 	{route: "GET /v1/projects", summary: "All projects, and what each is for", answer: []protocol.ProjectView{}},
+	{route: "GET /v1/projects/{project}/picture", summary: "A project's picture, as PNG or JPEG; a generated one if its owner has set none", answer: "image/*"},
 	{route: "GET /v1/programs/{project}/{digest}", summary: "With which versions of the meter, and so under which contracts, a program is published", answer: protocol.ProgramView{}},
 	{route: "GET /v1/python", summary: "The runtime for Python that the operator has published", answer: protocol.PythonView{}},
 	{route: "GET /v1/people", summary: "Volunteers who want to be listed, and their teams", answer: protocol.PeopleView{}},

@@ -12,6 +12,7 @@ import (
 
 	"github.com/sheafgrid/sheaf/coordinator/schedule"
 	"github.com/sheafgrid/sheaf/coordinator/state"
+	"github.com/sheafgrid/sheaf/protocol"
 	"github.com/sheafgrid/sheaf/task"
 )
 
@@ -19,6 +20,8 @@ const (
 	// keptFor is how long an offer counts. It covers the time for which the state, which rounds to whole minutes,
 	// considers the machine online.
 	keptFor = state.OnlineFor + 60_000
+	// tabKeptFor is shorter, because a tab often closes without a farewell. It covers the longest rest.
+	tabKeptFor = protocol.MaxRest + 30_000
 
 	// Each machine may list ownGrants permissions. Longer lists share a budget of sharedGrants, which take 32 MiB.
 	// A machine whose list does not fit is left out of the count.
@@ -39,7 +42,7 @@ type Fleet struct {
 
 type entry struct {
 	offer *offer // nil if unknown
-	seen  task.Millis
+	until task.Millis
 }
 
 // offer is immutable, so it can be read without the lock.
@@ -97,7 +100,10 @@ func (f *Fleet) Note(h *schedule.Host, outdated bool) {
 		f.hosts = append(f.hosts, make([]entry, missing)...)
 	}
 	e := &f.hosts[h.ID]
-	e.seen = h.Now
+	e.until = h.Now + keptFor
+	if h.Class.OS == "js" {
+		e.until = h.Now + tabKeptFor
+	}
 	if e.offer != nil && e.offer.traits == t {
 		return
 	}
@@ -123,6 +129,15 @@ func (f *Fleet) drop(e *entry) {
 	}
 }
 
+// Forget drops the offer of a tab that has closed.
+func (f *Fleet) Forget(host task.HostID) {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	if int(host) < len(f.hosts) {
+		f.drop(&f.hosts[host])
+	}
+}
+
 // Reset forgets all offers. A new leader calls it, since machines may have told other leaders of changes.
 func (f *Fleet) Reset() {
 	f.mu.Lock()
@@ -136,7 +151,7 @@ func (f *Fleet) recent(now task.Millis) []*offer {
 	defer f.mu.Unlock()
 	offers := make([]*offer, 0, len(f.hosts))
 	for i := range f.hosts {
-		if e := &f.hosts[i]; now-e.seen > keptFor {
+		if e := &f.hosts[i]; now > e.until {
 			f.drop(e)
 		} else if e.offer != nil {
 			offers = append(offers, e.offer)

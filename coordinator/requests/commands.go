@@ -6,6 +6,7 @@ import (
 
 	"github.com/sheafgrid/sheaf/coordinator/state"
 	"github.com/sheafgrid/sheaf/coordinator/views"
+	"github.com/sheafgrid/sheaf/internal/picture"
 	"github.com/sheafgrid/sheaf/protocol"
 )
 
@@ -86,7 +87,7 @@ func (c *checker) prepare(e *protocol.Envelope) (state.Command, error) {
 		return prepared(e, c.enrol)
 	case protocol.PurposeCreateProject:
 		return prepared(e, func(p *protocol.CreateProject) (state.Command, error) {
-			err := errors.Join(checkHandles(p.Name), checkText("description", p.Description, 1000), checkText("account name", p.AccountName, 64))
+			err := errors.Join(checkHandles(p.Name), checkText("description", p.Description, protocol.MaxDescription), checkText("account name", p.AccountName, 64))
 			return &state.CreateProject{Request: c.q, Name: p.Name, Description: p.Description, AccountName: p.AccountName, Describe: p.Description != ""}, err
 		})
 	case protocol.PurposePublish:
@@ -98,7 +99,7 @@ func (c *checker) prepare(e *protocol.Envelope) (state.Command, error) {
 	case protocol.PurposeCancel:
 		return prepared(e, c.cancel)
 	case protocol.PurposeSetOperator, protocol.PurposeReplaceOperator, protocol.PurposeChangePublishers, protocol.PurposeBan,
-		protocol.PurposeSetMinClient, protocol.PurposeServeBOINC, protocol.PurposeForget, protocol.PurposeGiveNotice:
+		protocol.PurposeSetMinClient, protocol.PurposeServeBOINC, protocol.PurposeForget, protocol.PurposeGiveNotice, protocol.PurposeSetPicture:
 		return c.prepareVersioned(e)
 	case protocol.PurposeSetPublishers:
 		return prepared(e, func(p *protocol.SetPublishers) (state.Command, error) {
@@ -107,9 +108,7 @@ func (c *checker) prepare(e *protocol.Envelope) (state.Command, error) {
 	case protocol.PurposeOperate:
 		return prepared(e, c.operate)
 	case protocol.PurposeAppear:
-		return prepared(e, func(p *protocol.Appear) (state.Command, error) {
-			return &state.Appear{Request: c.q, Name: p.Name, Team: p.Team}, CheckName(p.Name)
-		})
+		return prepared(e, c.appear)
 	case protocol.PurposeSetPolicy:
 		return prepared(e, func(p *protocol.SetPolicy) (state.Command, error) {
 			return &state.SetPolicy{Request: c.q, Policy: p.Policy}, c.raiseVersion()
@@ -147,6 +146,8 @@ func (c *checker) prepareVersioned(e *protocol.Envelope) (state.Command, error) 
 		})
 	case protocol.PurposeServeBOINC:
 		return prepared(e, c.serveBOINC)
+	case protocol.PurposeSetPicture:
+		return prepared(e, c.setPicture)
 	case protocol.PurposeForget:
 		return prepared(e, func(p *protocol.Forget) (state.Command, error) { return &state.Forget{Request: c.q, Job: p.Job}, nil })
 	case protocol.PurposeGiveNotice:
@@ -183,4 +184,21 @@ func (c *checker) enrol(p *protocol.Enrol) (state.Command, error) {
 		err = errors.Join(err, checkHandles(p.Referee))
 	}
 	return &state.Enrol{Request: c.q, Account: p.Account, AccountName: p.AccountName, HostName: p.HostName, Facts: p.Facts, Referee: p.Referee}, err
+}
+
+// setPicture checks the sender first, so that only a project's owner can have a file decoded and logged.
+func (c *checker) setPicture(p *protocol.SetPicture) (state.Command, error) {
+	command := &state.SetPicture{Request: c.q, Project: p.Project, File: p.Picture}
+	err := checkHandles(p.Project)
+	if err != nil || len(p.Picture) == 0 {
+		return command, err
+	}
+	c.Node.View(func(v *state.State) { err = v.Registry.MaySubmit(c.q.Key, p.Project) })
+	if err != nil {
+		return nil, err
+	}
+	if err := picture.Check(p.Picture); err != nil {
+		return nil, protocol.Refuse(protocol.CodeInvalid, "%v", err)
+	}
+	return command, nil
 }

@@ -157,11 +157,12 @@ func (s *Site) peoplePage(_ *http.Request, top web.Top) (web.Page, error) {
 
 func (s *Site) teamPage(r *http.Request, top web.Top) (web.Page, error) {
 	name, c := r.PathValue("team"), s.Views.Volunteers()
-	at := slices.IndexFunc(c.Teams, func(t protocol.ListedTeam) bool { return t.Team == name })
-	if at < 0 {
+	var team *protocol.ListedTeam
+	s.Node.View(func(v *state.State) { team = v.Registry.Team(name) })
+	if team == nil || team.Accounts == 0 {
 		return nil, protocol.Refuse(protocol.CodeNotFound, "no publicly listed volunteer belongs to team %q", name)
 	}
-	page := web.Team{Top: top, Team: c.Teams[at]}
+	page := web.Team{Top: top, Team: *team}
 	for _, a := range c.Accounts {
 		if a.Team == name && len(page.Accounts) < maxPeople {
 			a.Team = "" // the page says it

@@ -53,7 +53,7 @@ func (s *Site) resultsOf(r *http.Request, id task.JobID, jobs []sweepJob) web.Re
 			out.Waiting, out.Failed, out.Notes = t.table.Count(table.Waiting), t.table.Count(table.Failed), t.table.Notes()
 			out.Notes = append(t.table.Warnings(), out.Notes...)
 			out.Calls = t.table.Packed()
-			addRows(&out, t.sheet)
+			addRows(&out, withPublicStates(t.sheet, jobs))
 			addPlot(&out, t.sheet)
 			return nil
 		})
@@ -62,6 +62,23 @@ func (s *Site) resultsOf(r *http.Request, id task.JobID, jobs []sweepJob) web.Re
 		out.Missing = protocol.AsError(err).Text
 	}
 	return out
+}
+
+// withPublicStates relabels the rows that a running job has not released. The table calls them "waiting", although their
+// tasks may be running or finished; the public must not learn which (T3).
+func withPublicStates(sheet table.Sheet, jobs []sweepJob) table.Sheet {
+	at := slices.IndexFunc(sheet.Columns, func(c table.Column) bool { return c.Kind == table.Status && c.Name == "state" })
+	if at < 0 || !running(jobs) {
+		return sheet
+	}
+	sheet.Columns = slices.Clone(sheet.Columns) // the original is cached
+	sheet.Columns[at].Cell = func(l table.Line) string {
+		if l.State == table.Waiting {
+			return "not public yet"
+		}
+		return l.State.String()
+	}
+	return sheet
 }
 
 // tableQuery returns the query parameters that control a table and its plot.

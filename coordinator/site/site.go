@@ -87,6 +87,8 @@ func (s *Site) Routes() answer.Routes {
 		job + "/table.csv": s.Forward.Local(s.serveCSV),
 		job + "/plot.svg":  s.Forward.Local(s.servePlot),
 
+		"GET " + protocol.PicturePath("{project}"): s.Forward.Local(s.servePicture),
+
 		"GET " + tab.Path + "{version}/{name}": s.serveTab,
 		"GET " + download.Path + "{name}":      s.serveDownload,
 		"GET /assets/":                         answer.Always(assets.ServeHTTP),

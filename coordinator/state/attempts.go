@@ -74,6 +74,7 @@ func (s *Attempts) all(yield func(uint32, *Attempt) bool) {
 // forgetAttempt lets go of an attempt, and of what there is beside it.
 func (s *Work) forgetAttempt(slot uint32) {
 	s.trails.Forget(slot)
+	s.claims.Forget(slot)
 	s.trust.forgetResult(slot)
 	s.attempts.putBack(slot)
 }
@@ -125,6 +126,8 @@ type Exchange struct {
 	Assign  []Assignment        `msgpack:"a,omitempty"`
 	// Word decides whether what it dropped, or brought back without a result, uses up attempts.
 	Word Word `msgpack:"o,omitempty" since:"2,omit"`
+	// Closing marks a tab's farewell; see Host.Closed.
+	Closing bool `msgpack:"c,omitempty" since:"3,omit"`
 }
 
 // Report is how one attempt ended.

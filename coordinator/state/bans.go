@@ -108,7 +108,7 @@ func (c *SetBan) refuse(s *State, account task.AccountID, host task.HostID) *pro
 
 // expel ends what a banned account has under way, and takes its name off the list of volunteers.
 func (s *State) expel(account task.AccountID, ban *Ban) {
-	s.Registry.setListing(account, "", "")
+	s.Registry.setListing(account, "", "", "")
 	for _, job := range s.runningOf(account) {
 		s.cancel(job, ban.By, ban.Reason)
 	}

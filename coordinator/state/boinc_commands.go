@@ -84,6 +84,8 @@ type ChangeBoincAccount struct {
 type BoincListing struct {
 	Listed bool   `msgpack:"l,omitempty"`
 	Team   string `msgpack:"t,omitempty"` // only if it is
+
+	TeamName string `msgpack:"T,omitempty" since:"3,omit"` // see Appear
 }
 
 func (c *ChangeBoincAccount) apply(s *State) Answer { return s.Boinc.change(c) }
@@ -115,7 +117,7 @@ func (c *ChangeBoincAccount) appear(r *Registry, id task.AccountID) *protocol.Er
 	if c.Listing != nil {
 		listing = *c.Listing
 	}
-	appear := Appear{Request: Request{Key: c.Key}, Team: listing.Team}
+	appear := Appear{Request: Request{Key: c.Key}, Team: listing.Team, TeamName: listing.TeamName}
 	if listing.Listed {
 		appear.Name = name
 	}

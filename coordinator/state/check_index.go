@@ -47,6 +47,7 @@ func (c *checker) index() {
 func (c *checker) workIndex(w, again *Work) {
 	c.expect(maps.Equal(w.numbers, again.numbers) && slices.Equal(w.active, again.active), "index: jobs %v are running, but the index has %v", again.active, w.active)
 	c.expect(w.attempts.free.Equal(&again.attempts.free), "index: mismatch in free attempt slots")
+	c.expect(maps.Equal(w.hostClaims, again.hostClaims) && maps.Equal(w.accountClaims, again.accountClaims), "index: hosts claim %v, but the index has %v", again.hostClaims, w.hostClaims)
 	for i := range again.held {
 		c.expect(slices.Equal(slices.Sorted(slices.Values(w.held[i])), slices.Sorted(slices.Values(again.held[i]))), "index: host %d holds attempts %v, but the index has %v", i, again.held[i], w.held[i])
 	}

@@ -124,6 +124,8 @@ var kinds = map[uint16]kind{
 	62:           {make: command[CloseBoincAccount], since: 2},
 	63:           {make: command[SetMinClient], since: 3},
 	64:           {make: command[SetBoincApplication], since: 3},
+	65:           {make: command[SetPicture], since: 3},
+	66:           {make: command[CloseTabs], since: 3},
 }
 
 var numbers = map[reflect.Type]uint16{} // of the kinds

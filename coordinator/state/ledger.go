@@ -41,7 +41,16 @@ func (s *Registry) earn(a *Attempt, project task.ProjectID) {
 	s.addPending(a.Host, project, -credit)
 	h.Earned += credit
 	s.projects.Edit(project).Spent -= credit
-	s.holdings.add(h, heldCredit, uint64(credit))
+	s.contribute(h, Contribution{Credit: credit})
+}
+
+// contribute counts a host's final results and credit for its account, country and team.
+func (s *Registry) contribute(h *Host, c Contribution) {
+	if h.Referee == 0 {
+		s.holdings.add(h, heldCredit, uint64(c.Credit))
+		s.holdings.add(h, heldDecisions, c.Valid)
+		s.roster.teams.add(h.Account, c)
+	}
 }
 
 // countReleased counts a released result for or against its host, and pays for it if it is valid.
@@ -52,6 +61,6 @@ func (s *Registry) countReleased(a *Attempt, project task.ProjectID) {
 		return
 	}
 	h.Valid++
-	s.holdings.add(h, heldDecisions, 1)
+	s.contribute(h, Contribution{Valid: 1})
 	s.earn(a, project)
 }

@@ -129,6 +129,10 @@ func packKind(b []byte, first *uint32) []byte { return binary.AppendUvarint(b, u
 
 func unpackKind(u *unpacker, first *uint32) { *first = u.uint32() }
 
+func packClaim(b []byte, credit *int64) []byte { return binary.AppendUvarint(b, uint64(*credit)) }
+
+func unpackClaim(u *unpacker, credit *int64) { *credit = int64(u.number(math.MaxInt64)) }
+
 func packClassVote(b []byte, v *ClassVote) []byte {
 	return binary.AppendUvarint(append(b, byte(v.Class), flags(v.Wins)), uint64(v.Reported))
 }

@@ -76,6 +76,8 @@ type Account struct {
 	Listed string `msgpack:"l,omitempty"`
 	Team   string `msgpack:"t,omitempty"`
 	Ban    *Ban   `msgpack:"x,omitempty" since:"2"` // the last one, which may have ended
+	// TeamName is how the team with the key Team is spelled, if that is more than a handle.
+	TeamName string `msgpack:"T,omitempty" since:"3"`
 }
 
 // Host is one volunteer machine. Its counts of results move at release only, so that nobody can watch a verdict being
@@ -101,6 +103,8 @@ type Host struct {
 	// Leapt is Cluster.Leapt as it was at Seen, so Seen - Leapt is service time. Older versions leave it 0, which can only
 	// delay the host's retirement.
 	Leapt task.Millis `msgpack:"L,omitempty" since:"3"`
+	// Closed is set from a tab's farewell or CloseTabs until its next contact. It does not count as online meanwhile.
+	Closed bool `msgpack:"C,omitempty" since:"3"`
 }
 
 // Paid reports whether a result of the host was accepted.
@@ -120,6 +124,8 @@ type Project struct {
 	Until       task.Millis    `msgpack:"u,omitempty"` // when it is an open one again; 0: never
 	Used        uint64         `msgpack:"e,omitempty"` // of the fleet, in credits: halved in usageHalves days, up to the present one
 	Today       uint64         `msgpack:"t,omitempty"` // on the present one
+
+	Picture *Picture `msgpack:"P,omitempty" since:"3"`
 }
 
 // App is a named program of a project.

@@ -52,6 +52,9 @@ func (s *Registry) rebuild() {
 	for i, h := range s.hosts.From(1) {
 		s.indexHost(i, h)
 	}
+	for i := range s.ListedAccounts(1) {
+		s.countInTeam(i, 1)
+	}
 	for i, p := range s.projects.From(1) {
 		s.projectOf[p.Name] = i
 	}
@@ -138,6 +141,7 @@ func (s *Registry) enrolAgain(id task.HostID, c *Enrol) {
 // recordContact records that a host called, and what it said about itself.
 func (s *Registry) recordContact(id task.HostID, c *Exchange) {
 	s.setSeen(id, s.cluster.Now)
+	s.setClosed(id, c.Closing)
 	if c.Facts != nil {
 		s.setFacts(id, c.Facts)
 		h := s.hosts.Edit(id)
@@ -163,7 +167,7 @@ func (s *Registry) rename(id task.AccountID, name string) { s.accounts.Edit(id).
 // eraseName makes an account anonymous, and takes it off the list of volunteers.
 func (s *Registry) eraseName(id task.AccountID) {
 	s.rename(id, nameless(s.accounts.At(id).Key))
-	s.setListing(id, "", "")
+	s.setListing(id, "", "", "")
 }
 
 // eraseHostName replaces a host's name with the start of its key.
@@ -176,7 +180,9 @@ func (s *Registry) eraseHostName(id task.HostID) {
 type Appear struct {
 	Request `msgpack:"q"`
 	Name    string `msgpack:"n,omitempty"` // "": it is not listed any more
-	Team    string `msgpack:"t,omitempty"`
+	Team    string `msgpack:"t,omitempty"` // its key; that of a new team must be a handle, unless TeamName is set
+
+	TeamName string `msgpack:"T,omitempty" since:"3,omit"`
 }
 
 func (c *Appear) apply(s *State) Answer { return s.Registry.appear(c) }
@@ -192,17 +198,17 @@ func (s *Registry) appear(c *Appear) Answer {
 		return refusal(why)
 	}
 	if c.Team != "" {
-		if err := checkHandle(c.Team); err != nil {
+		if err := checkHandle(c.Team); err != nil && c.TeamName == "" && s.Team(c.Team) == nil {
 			return refuse(protocol.CodeInvalid, "team: %v", err)
 		}
 		if c.Name == "" {
 			return refuse(protocol.CodeInvalid, "the team %s cannot list an account without a name", c.Team)
 		}
 	}
-	if a := s.accounts.At(id); a.Listed == c.Name && a.Team == c.Team {
+	if a := s.accounts.At(id); a.Listed == c.Name && a.Team == c.Team && (c.TeamName == "" || a.TeamName == c.TeamName) {
 		return Answer{Existed: true}
 	}
-	s.setListing(id, c.Name, c.Team)
+	s.setListing(id, c.Name, c.Team, c.TeamName)
 	return Answer{}
 }
 

@@ -110,6 +110,7 @@ func (s *Work) releaseTask(stage task.StageID, i uint64) {
 	}
 	project := s.jobOf(stage).Project
 	for slot, a := range s.attemptsAt(stage, i) {
+		s.countClaim(slot, -1)
 		switch a.State {
 		case AttemptValid:
 			s.registry.countReleased(a, project)

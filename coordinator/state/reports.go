@@ -115,6 +115,7 @@ func (s *Work) recordResult(slot uint32, late bool, r Report) {
 		s.trails.Set(slot, r.Trail)
 		t.Reported++
 		s.countResult(a)
+		s.countClaim(slot, 1)
 		s.trust.judgeResult(slot, t, r.Nonce)
 	})
 }

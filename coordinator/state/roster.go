@@ -32,8 +32,9 @@ type roster struct {
 
 	active   pages.Set[task.HostID]
 	online   pages.Set[task.HostID]
+	tabs     pages.Set[task.HostID]    // online, and not closed
 	listed   pages.Set[task.AccountID] // have a name on the list of volunteers
-	byMinute map[task.Millis]Capacity  // online hosts that compute, by the minute of their last contact
+	byMinute map[task.Millis]Capacity  // online hosts that compute and are not closed, by the minute of their last contact
 
 	kinds  []HostKind // of active hosts that compute, in no particular order
 	kindAt map[HostTraits]int
@@ -41,6 +42,7 @@ type roster struct {
 	accounts []accountHosts // by AccountID
 	earlier  []task.HostID  // by HostID: the host that its account enrolled before it; 0: none
 	counts   HostCounts
+	teams    teamIndex
 }
 
 type accountHosts struct {
@@ -91,7 +93,8 @@ func (k *HostKind) SomeAccounts(limit int) (some []task.AccountID) {
 func (h *Host) Computes() bool { return h.Referee == 0 && h.Facts.OS != "" }
 
 func newRoster() roster {
-	return roster{byMinute: map[task.Millis]Capacity{}, kindAt: map[HostTraits]int{}, earlier: []task.HostID{0}}
+	teams := teamIndex{byKey: map[string]*team{}, byAccount: map[task.AccountID]*team{}}
+	return roster{byMinute: map[task.Millis]Capacity{}, kindAt: map[HostTraits]int{}, earlier: []task.HostID{0}, teams: teams}
 }
 
 func onlineSince(now task.Millis) task.Millis { return now/minute*minute - OnlineFor }
@@ -102,6 +105,9 @@ func (r *roster) enrol(id task.HostID, h *Host) {
 	a := &r.accounts[h.Account]
 	r.earlier, a.latest = append(r.earlier, a.latest), id
 	if h.Referee == 0 {
+		if t := r.teams.byAccount[h.Account]; t != nil && !a.volunteer {
+			t.volunteers++
+		}
 		a.volunteer = true
 		r.counts.Enrolled++
 	}
@@ -128,15 +134,17 @@ func (r *roster) setActive(id task.HostID, h *Host, active bool) {
 	r.counts.Accounts -= int(min(a.computing, 1))
 	a.computing += int32(n)
 	r.counts.Accounts += int(min(a.computing, 1))
+	r.teams.add(h.Account, Contribution{Hosts: n})
 	r.countKind(h, n)
 }
 
-// setOnline counts a host in or out. Its facts and the minute of its last contact must not change while it is counted.
+// setOnline counts a host in or out. Its facts, Closed and the minute of its last contact must not change meanwhile.
 func (r *roster) setOnline(id task.HostID, h *Host, online bool) {
 	n := toggle(&r.online, id, online)
-	if n == 0 || !h.Computes() {
+	if n == 0 || !h.Computes() || h.Closed {
 		return
 	}
+	r.tabs.Put(id, online && h.Facts.Tab())
 	at := h.Seen / minute
 	r.byMinute[at] = r.byMinute[at].plus(h, n)
 	if r.byMinute[at].Hosts == 0 {
@@ -214,13 +222,6 @@ func (s *Registry) leapt() task.Millis {
 	return s.cluster.Leapt
 }
 
-// setListing puts an account on the list of volunteers, or takes it off if the name is empty.
-func (s *Registry) setListing(id task.AccountID, name, team string) {
-	a := s.accounts.Edit(id)
-	a.Listed, a.Team = name, team
-	s.roster.listed.Put(id, name != "")
-}
-
 // recordsIn returns the records whose numbers are in a set, from a number on.
 func recordsIn[K pages.Key, V any](t *pages.Table[K, V], set *pages.Set[K], from K) iter.Seq2[K, *V] {
 	return func(yield func(K, *V) bool) {
@@ -237,7 +238,7 @@ func (s *Registry) ActiveHosts(from task.HostID) iter.Seq2[task.HostID, *Host] {
 	return recordsIn(&s.hosts, &s.roster.active, from)
 }
 
-// OnlineHosts returns the hosts that were online at the last entry, in the order of enrolment.
+// OnlineHosts returns the hosts that were online at the last entry, closed tabs included, in the order of enrolment.
 func (s *Registry) OnlineHosts() iter.Seq2[task.HostID, *Host] {
 	return recordsIn(&s.hosts, &s.roster.online, 1)
 }
@@ -317,6 +318,6 @@ func (r *roster) equal(o *roster) bool {
 		}
 	}
 	return len(r.kinds) == len(o.kinds) && len(r.kindAt) == len(o.kindAt) && r.counts == o.counts && maps.Equal(r.byMinute, o.byMinute) &&
-		r.active.Equal(&o.active) && r.online.Equal(&o.online) && r.listed.Equal(&o.listed) &&
+		r.active.Equal(&o.active) && r.online.Equal(&o.online) && r.listed.Equal(&o.listed) && r.tabs.Equal(&o.tabs) && r.teams.equal(&o.teams) &&
 		slices.Equal(r.accounts, o.accounts) && slices.Equal(r.earlier, o.earlier)
 }

@@ -171,9 +171,18 @@ func TestRosterUnderChaos(t *testing.T) {
 			case 1:
 				c.pass(task.Millis(rnd.Int64N(int64(state.OnlineFor))))
 			case 2:
-				c.must(&state.Appear{Request: c.request(key(100 + host[0]/10)), Name: []string{"", "Ada"}[rnd.IntN(2)]})
+				listing := []state.Appear{
+					{}, {Name: "Ada"}, {Name: "Ada", Team: "a"}, {Name: "Ada", Team: "a", TeamName: "A"}, {Name: "Ada", Team: "a", TeamName: "À"}, {Name: "Ada", Team: "b"},
+				}[rnd.IntN(6)]
+				listing.Request = c.request(key(100 + host[0]/10))
+				c.must(&listing)
+			case 4:
+				id, h, _ := c.s.HostByKey(host)
+				c.must(&state.CloseTabs{Tabs: []state.SilentTab{{Host: id, Seen: h.Seen}, {Host: 1 << 20}}})
+			case 5:
+				c.must(&state.SetPicture{Request: c.request(publisher), Project: "science", File: make([]byte, rnd.IntN(3))})
 			case 3:
-				facts := protocol.HostFacts{OS: []string{"", "linux"}[rnd.IntN(2)], Cores: uint16(rnd.IntN(4)), Memory: rnd.Uint64N(3)}
+				facts := protocol.HostFacts{OS: []string{"", "linux", "js"}[rnd.IntN(3)], Cores: uint16(rnd.IntN(4)), Memory: rnd.Uint64N(3)}
 				c.must(&state.Enrol{Request: c.request(host), Account: key(100 + host[0]/10), Facts: facts})
 			default:
 				c.exchange()

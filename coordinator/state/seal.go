@@ -113,6 +113,9 @@ func (s *Work) freeAttempt(slot uint32, st *Stage, released bool) {
 		s.closed(slot)
 		s.touch(st.Job)
 	}
+	if !released {
+		s.countClaim(slot, -1)
+	}
 	if !released && a.State == AttemptValid {
 		s.registry.earn(&a, s.jobs.At(st.Job).Project)
 	}

@@ -44,7 +44,7 @@ func TestSlotsComeAndGo(t *testing.T) {
 	var held []uint32
 	named := map[uint64]bool{}
 	take := func() {
-		slot := s.Work.attempts.take(Attempt{State: AttemptReported, Stage: 1, Host: 1})
+		slot := s.Work.attempts.take(Attempt{State: AttemptExpired, Stage: 1, Host: 1})
 		id := uint64(attemptID(slot, s.Work.attempts.At(slot)))
 		if named[id] {
 			t.Fatalf("the name %x is given again", id)
@@ -73,7 +73,7 @@ func TestSlotsComeAndGo(t *testing.T) {
 			}
 			if rnd.IntN(400) == 0 {
 				other := restoredSlots(t, s)
-				if got, want := other.Work.attempts.take(Attempt{State: AttemptReported}), s.Work.attempts.take(Attempt{State: AttemptReported, Stage: 1, Host: 1}); got != want {
+				if got, want := other.Work.attempts.take(Attempt{State: AttemptExpired}), s.Work.attempts.take(Attempt{State: AttemptExpired, Stage: 1, Host: 1}); got != want {
 					t.Fatalf("with %d attempts out a restored replica takes slot %d, this one %d", len(held), got, want)
 				} else {
 					held = append(held, want)

@@ -49,6 +49,7 @@ const (
 	sectionBoincAccounts
 	sectionBoincHosts
 	sectionClasses
+	sectionClaims
 )
 
 // maxSection bounds one frame of a snapshot, which is a page of records. What is in a record came with one command, of
@@ -121,6 +122,7 @@ func (s *State) tables() []section {
 		{sectionBoincAccounts, "BOINC accounts", list(&s.Boinc.accounts)},
 		{sectionBoincHosts, "BOINC hosts", list(&s.Boinc.hosts)},
 		{sectionClasses, "classes", packed(&t.classes.Table, packClassVote, unpackClassVote, s.AttemptSlots)},
+		{sectionClaims, "claims", packed(&w.claims.Table, packClaim, unpackClaim, s.AttemptSlots)},
 	}
 }
 

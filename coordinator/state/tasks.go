@@ -16,6 +16,7 @@ type taskTable struct {
 	attempts Attempts
 	overflow pages.Table[uint32, Overflowed]   // of chunks that were released without some tasks
 	trails   pages.Sparse[uint32, task.Digest] // the checkpoint hashes of attempts (task.Trail)
+	claims   pages.Sparse[uint32, int64]       // the credit that results claimed, where a verdict has changed their work
 
 	index     []stageIndex // by StageID
 	held      [][]uint32   // by HostID: slots of its open attempts

@@ -87,7 +87,9 @@ func (s *Work) countDecided(stage task.StageID, i uint64, by int32) {
 // settle grants the credit for a reported result that agrees with the accepted result, and rejects any other.
 func (s *Work) settle(slot uint32, accepted validation.Vote) {
 	vote, a := s.trust.vote(slot), s.attempts.Edit(slot)
+	claim := s.claimOf(slot)
 	a.settle(vote, accepted, s.SpreadOf(a.Stage))
+	s.keepClaim(slot, claim)
 	if a.State == AttemptWrong {
 		s.reject(slot)
 	} else {

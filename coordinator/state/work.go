@@ -22,6 +22,9 @@ type Work struct {
 	changes changes // jobs, by when they changed
 	events  uint64  // changes that chains may be waiting for; see Chains.Events
 
+	hostClaims    claimIndex[task.HostID]
+	accountClaims claimIndex[task.AccountID]
+
 	// Stages by what is to be done with them.
 	ripe      pages.Set[task.StageID] // of running jobs, with tasks to be judged
 	disputed  pages.Set[task.StageID] // of running jobs, with tasks that wait for a referee
@@ -79,6 +82,7 @@ func (s *Work) mayOpenAbove(stage task.StageID) bool {
 }
 
 func (s *Work) rebuild() error {
+	s.hostClaims, s.accountClaims = claimIndex[task.HostID]{}, claimIndex[task.AccountID]{}
 	s.held = make([][]uint32, s.registry.hosts.Len())
 	for i, j := range s.jobs.From(1) {
 		spec, err := protocol.DecodeSpec(j.Spec)
@@ -108,6 +112,8 @@ func (s *Work) rebuild() error {
 			s.attempts.free.Put(slot, true)
 		case s.attempts.At(slot).State == AttemptOpen:
 			s.opened(slot)
+		case s.attempts.At(slot).hasResult() && !s.taskReleased(s.attempts.At(slot).task()):
+			s.countClaim(slot, 1)
 		}
 	}
 	return nil

@@ -171,5 +171,8 @@ func Projects(v *state.State) []protocol.ProjectView {
 // Project returns the public description of a project.
 func Project(v *state.State, id task.ProjectID) protocol.ProjectView {
 	p := v.Project(id)
-	return protocol.ProjectView{Name: p.Name, Description: p.Description, Owner: v.Account(p.Owner).Key, Credit: -p.Spent, Class: v.Shares.ClassOf(id), Until: p.Until}
+	return protocol.ProjectView{
+		Name: p.Name, Description: p.Description, Picture: p.PictureDigest(),
+		Owner: v.Account(p.Owner).Key, Credit: -p.Spent, Class: v.Shares.ClassOf(id), Until: p.Until,
+	}
 }

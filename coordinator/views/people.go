@@ -28,8 +28,11 @@ func (s *Reader) everybody() (p Volunteers) {
 	s.Node.View(func(v *state.State) { p.Unlisted, p.Spread = v.Registry.HostCounts().Accounts, v.Cluster().Spread })
 	scan(s, (*state.Registry).ListedAccounts, func(v *state.State, id task.AccountID, a *state.Account) {
 		if c, ok := v.Registry.ContributionOf(id); ok {
-			accounts[id] = &protocol.ListedAccount{Name: a.Listed, Team: a.Team, Machines: c.Hosts, Valid: c.Valid, Credit: c.Credit}
+			accounts[id] = &protocol.ListedAccount{Name: a.Listed, Team: a.Team, TeamName: v.Registry.TeamName(a.Team), Machines: c.Hosts, Valid: c.Valid, Credit: c.Credit}
 			p.Unlisted = max(p.Unlisted-min(c.Hosts, 1), 0)
+			if a.Team != "" && teams[a.Team] == nil {
+				teams[a.Team] = v.Registry.Team(a.Team)
+			}
 		}
 	})
 	s.eachKind(func(k *state.HostKind) {
@@ -40,20 +43,6 @@ func (s *Reader) everybody() (p Volunteers) {
 		kinds[name].Machines += k.Hosts
 		kinds[name].Cores += k.Cores
 	})
-	for _, a := range accounts {
-		if a.Team == "" {
-			continue
-		}
-		t := teams[a.Team]
-		if t == nil {
-			t = &protocol.ListedTeam{Team: a.Team}
-			teams[a.Team] = t
-		}
-		t.Accounts++
-		t.Machines += a.Machines
-		t.Valid += a.Valid
-		t.Credit += a.Credit
-	}
 	p.Accounts = first(protocol.MaxListed, accounts, func(a, b *protocol.ListedAccount) int {
 		return cmp.Or(cmp.Compare(b.Credit, a.Credit), cmp.Compare(a.Name, b.Name), cmp.Compare(a.Team, b.Team))
 	})
@@ -77,6 +66,9 @@ func first[K comparable, V any](most int, all map[K]*V, order func(a, b *V) int)
 
 // SystemName returns a platform's name for people, such as "macOS arm64".
 func SystemName(p task.Platform) string {
-	names := map[string]string{"linux": "Linux", "darwin": "macOS", "windows": "Windows", "freebsd": "FreeBSD", "js": "Browser tab"}
+	if p.OS == "js" {
+		return "Browser tab"
+	}
+	names := map[string]string{"linux": "Linux", "darwin": "macOS", "windows": "Windows", "freebsd": "FreeBSD"}
 	return cmp.Or(names[p.OS], p.OS) + " " + p.Arch
 }

@@ -9,13 +9,15 @@ import (
 	"image/color"
 	"image/jpeg"
 	"image/png"
+	"io"
+	"os"
 
 	"github.com/sheafgrid/sheaf/protocol"
 )
 
 // Limits of the files that Prepare accepts.
 const (
-	MaxSourceBytes = 32 << 20
+	maxSourceBytes = 32 << 20
 	maxSourceSide  = 8192
 )
 
@@ -47,10 +49,24 @@ func decode(file []byte, maxBytes, maxSide int) (image.Image, error) {
 	return img, nil
 }
 
+// Load reads a file and prepares it.
+func Load(path string) ([]byte, error) {
+	f, err := os.Open(path)
+	if err != nil {
+		return nil, err
+	}
+	defer f.Close()
+	file, err := io.ReadAll(io.LimitReader(f, maxSourceBytes+1))
+	if err != nil {
+		return nil, err
+	}
+	return Prepare(file)
+}
+
 // Prepare converts a PNG or JPEG file into one that Check accepts. It keeps only the pixels, so that metadata such as a
 // photograph's location is not published.
 func Prepare(file []byte) ([]byte, error) {
-	img, err := decode(file, MaxSourceBytes, maxSourceSide)
+	img, err := decode(file, maxSourceBytes, maxSourceSide)
 	if err != nil {
 		return nil, err
 	}

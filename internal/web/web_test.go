@@ -198,8 +198,8 @@ func every(top web.Top, name string) []web.Page {
 		web.Jobs{Top: top, Jobs: jobs},
 		web.ProjectPage{Top: top, Project: project, Jobs: jobs, Programs: []web.Program{{App: name, System: name}}},
 		web.Job{Top: top, Job: job},
-		web.People{Top: top, Accounts: []protocol.ListedAccount{{Name: name, Team: name}}, Teams: []protocol.ListedTeam{{Team: name}}, Systems: []web.System{{Name: name}}, Spread: protocol.AnnouncedConcentration{Day: 1, Countries: []protocol.CountryHosts{{Country: task.Region(name), Hosts: 10}}}},
-		web.Team{Top: top, Team: protocol.ListedTeam{Team: name}, Accounts: []protocol.ListedAccount{{Name: name, Team: name}}},
+		web.People{Top: top, Accounts: []protocol.ListedAccount{{Name: name, Team: name, TeamName: name}}, Teams: []protocol.ListedTeam{{Team: name, Name: name}}, Systems: []web.System{{Name: name}}, Spread: protocol.AnnouncedConcentration{Day: 1, Countries: []protocol.CountryHosts{{Country: task.Region(name), Hosts: 10}}}},
+		web.Team{Top: top, Team: protocol.ListedTeam{Team: name, Name: name}, Accounts: []protocol.ListedAccount{{Name: name, Team: name}}},
 		web.Give{Top: top, Projects: projects},
 		web.Bring{Top: top},
 		web.Log{Top: top, Entries: []protocol.LogEntry{{Kind: name}}},
@@ -217,7 +217,7 @@ func every(top web.Top, name string) []web.Page {
 func TestNamesAreText(t *testing.T) {
 	for _, name := range []string{`<script>alert(1)</script>`, `" onmouseover="alert(1)`, `javascript:alert(1)`, `'><img src=x onerror=alert(1)>`} {
 		for _, page := range every(web.Top{}, name) {
-			text := write(t, page)
+			text := strings.ReplaceAll(write(t, page), `<img class="project-picture" src="/v1/projects/`, "")
 			for _, never := range []string{"<script>alert", `" onmouseover="alert`, `="javascript:`, "<img"} {
 				if strings.Contains(text, never) {
 					t.Errorf("%T with the name %s has %s", page, name, never)

@@ -250,6 +250,7 @@ func (h *Host) Contact(want int) *protocol.ExchangeReply {
 func (h *Host) Prepare(want int) (*protocol.Envelope, []protocol.Attempt) {
 	h.c.TB.Helper()
 	x := protocol.Exchange{Aside: h.Aside, Want: uint16(want), AllowAll: true, Native: h.Native, Prefer: h.Prefer, Facts: h.Facts, Kept: h.Kept, Compiling: h.Compiling}
+	x.Brief = true
 	if len(h.Native) > 0 {
 		x.Meter, x.ImageRoom = task.ImageSupport, h.ImageRoom
 	}

@@ -1,0 +1,95 @@
+package requests
+
+import (
+	"cmp"
+	"strings"
+	"unicode"
+	"unicode/utf8"
+
+	"golang.org/x/text/cases"
+	"golang.org/x/text/unicode/norm"
+
+	"github.com/sheafgrid/sheaf/coordinator/state"
+	"github.com/sheafgrid/sheaf/protocol"
+	"github.com/sheafgrid/sheaf/task"
+)
+
+func (c *checker) appear(p *protocol.Appear) (state.Command, error) {
+	name, err := parseName("name", p.Name)
+	if err != nil {
+		return nil, err
+	}
+	command := &state.Appear{Request: c.q, Name: name}
+	command.Team, command.TeamName, err = ParseTeam(p.Team)
+	if err != nil || command.TeamName == "" {
+		return command, err
+	}
+	if err := c.raiseVersion(); err != nil {
+		return nil, err
+	}
+	var version uint16
+	c.Node.View(func(v *state.State) { version = v.Version() })
+	if version < state.Since(command) && task.CheckHandle(command.Team) != nil {
+		return nil, protocol.Refuse(protocol.CodeConflict, "this cluster cannot store the team name %q until all its coordinators are upgraded; for now, use up to %d Latin letters, digits and spaces",
+			command.TeamName, task.MaxHandleBytes)
+	}
+	return command, nil
+}
+
+// parseName checks a name as somebody typed it, and returns it with composed accents and single spaces.
+func parseName(what, typed string) (string, error) {
+	tooLong := protocol.Refuse(protocol.CodeInvalid, "%s: expected at most %d characters of UTF-8 text", what, protocol.MaxNameLength)
+	if len(typed) > 16*protocol.MaxNameLength || !utf8.ValidString(typed) { // before any work is spent on it
+		return "", tooLong
+	}
+	words := strings.FieldsFunc(norm.NFC.String(typed), func(r rune) bool { return unicode.Is(unicode.Zs, r) })
+	name := strings.Join(words, " ")
+	if utf8.RuneCountInString(name) > protocol.MaxNameLength {
+		return "", tooLong
+	}
+	for _, r := range name {
+		if !protocol.IsNameRune(r) {
+			return "", protocol.Refuse(protocol.CodeInvalid, "%s: the character %q is not printable", what, r)
+		}
+	}
+	return name, cmp.Or(checkLegible(what, typed), checkLegible(what, name))
+}
+
+// ParseTeam returns the key and the name of a team as somebody typed it, for state.Appear.
+func ParseTeam(typed string) (key, name string, err error) {
+	if typed == "" || task.CheckHandle(typed) == nil {
+		return typed, "", nil
+	}
+	name, err = parseName("team", typed)
+	if err != nil {
+		return "", "", err
+	}
+	key = teamKey(name)
+	if key == "" || utf8.RuneCountInString(key) > protocol.MaxNameLength { // a ligature can stand for many letters
+		return "", "", protocol.Refuse(protocol.CodeInvalid, "team %q: expected 1 to %d letters and digits", name, protocol.MaxNameLength)
+	}
+	return key, name, nil
+}
+
+// teamKey reduces a name to lower-case words joined by dashes. It drops apostrophes, invisible characters and the accents
+// of Latin letters, but keeps the marks of other scripts, where they distinguish words. Keys are stored, so a change to
+// this function would split teams.
+func teamKey(name string) string {
+	var base rune // the last character that is not a mark
+	folded := strings.Map(func(r rune) rune {
+		switch {
+		case r == '\'', r == '’', unicode.In(r, unicode.Join_Control, unicode.Variation_Selector, unicode.Other_Default_Ignorable_Code_Point):
+			return -1
+		case unicode.IsMark(r) && unicode.IsLetter(base) && !unicode.Is(unicode.Latin, base):
+			return r
+		case unicode.IsMark(r):
+			return -1
+		}
+		base = r
+		if unicode.IsLetter(r) || unicode.IsNumber(r) {
+			return unicode.ToLower(r)
+		}
+		return ' '
+	}, cases.Fold().String(norm.NFKD.String(name)))
+	return norm.NFC.String(strings.Join(strings.Fields(folded), "-"))
+}
