@@ -40,7 +40,7 @@ func (d Doctor) selfTest(ctx context.Context) {
 		if ctx.Err() != nil {
 			return
 		}
-		f := shareable(s.engine.String(), "test %d of %d: %s (%.1f s)", i+1, len(steps), s.subject, time.Since(began).Seconds())
+		f := shareable(s.engine.String(), "test %d of %d: %s (%s)", i+1, len(steps), s.subject, time.Since(began).Round(10*time.Millisecond))
 		if err != nil {
 			f.OK, f.Text, f.shared = false, f.Text+": "+err.Error(), f.shared+": "+shareableError(err)
 		}
