@@ -90,7 +90,14 @@ by_wheel() {
 release() {
   [ ! -e "$work/release.key" ] || return 0
   go run ./deploy/release -new-key "$work/release.key" >"$work/release.pub"
-  OUT=$dist PLATFORMS=${PLATFORMS:-linux/$arch} deploy/release.sh $version "$work/release.key"
+  OUT=$dist PLATFORMS=${PLATFORMS:-linux/$arch} deploy/release.sh $version "$work/release.key" https://releases.example/sheaf
+  if [ -e "$dist/sheaf-windows-amd64.exe" ]; then
+    go version -m "$dist/sheaf-windows-amd64.exe" | grep wasmtime-go || fail "the program for Windows lacks wasmtime"
+    msiextract --list "$dist"/*.msi | grep python.wasm || fail "the installer lacks Python"
+  fi
+  awk '/darwin.*tar.gz$|msi$/' "$dist/SHA256SUMS" | while read -r digest name; do
+    grep -rh -A 1 --include '*.rb' --include '*.yaml' "/sheaf/$name" "$dist" | grep -i "$digest" || fail "no package manager's manifest lists $name"
+  done
   if [ "$arch" = amd64 ]; then
     go version -m "$dist/sheaf-linux-amd64" | grep wasmtime-go || fail "the program for amd64 lacks wasmtime"
     tar -tf "$dist/sources.tar" | grep 'glibc_.*orig' || fail "the release lacks glibc's source"

@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
-# Builds a release into dist/: programs, python.wasm, tarballs, Debian packages, wheels, and with a
-# key the signed manifest by which clients update themselves. The same commit and Debian packages give
-# the same programs.
+# Builds a release into dist/: programs, python.wasm, tarballs, Debian packages, the Windows installer and wheels.
+# A key adds the signed manifest by which clients update themselves, and an address adds manifests for winget and
+# Homebrew. The same commit and Debian packages give the same programs.
 #
 #   go run ./deploy/release -new-key release.key           once; keep the file to yourself
 #   deploy/release.sh 0.2.0 release.key https://releases.example/sheaf
@@ -9,13 +9,15 @@
 # What is in dist/ then belongs at that address. Programs trust the key that they were released
 # with: to change it, release one more version with the old key and RELEASE_KEY=new public key.
 #
-# It needs Debian 12 with the packages that `deploy/release.sh --packages` lists. The program for linux/amd64
-# always has the faster engine, wasmtime; that for linux/arm64 has it if gcc-aarch64-linux-gnu is installed.
+# It needs Debian 12 with the packages that `deploy/release.sh --packages` lists. The programs for linux/amd64 and
+# Windows always have the faster engine, wasmtime; that for linux/arm64 has it if gcc-aarch64-linux-gnu is installed.
 # PLATFORMS=linux/amd64 builds for fewer systems, and OUT names another folder. deploy/check.sh tries a release.
+# SIGN_WINDOWS and SIGN_MACOS name programs that sign a file in place: see docs/build/releases.md.
 set -euo pipefail
 cd "$(dirname "$0")/.."
 if [ "${1-}" = --packages ]; then
-  echo "$(deploy/python/build.sh --packages) brotli clang-14 lld-14 libclang-rt-14-dev-wasm32 glslang-tools spirv-tools"
+  echo "$(deploy/python/build.sh --packages) brotli clang-14 lld-14 libclang-rt-14-dev-wasm32 glslang-tools spirv-tools" \
+    gcc-mingw-w64-x86-64-win32 wixl msitools
   exit
 fi
 version=${1:?usage: deploy/release.sh VERSION [KEY-FILE [ADDRESS]]}
@@ -23,11 +25,15 @@ version=${1:?usage: deploy/release.sh VERSION [KEY-FILE [ADDRESS]]}
 key=${2:-}
 from=${3:-}
 out=${OUT:-dist}
-platforms=${PLATFORMS:-linux/amd64 linux/arm64 darwin/arm64 windows/amd64}
+platforms=${PLATFORMS:-linux/amd64 linux/arm64 darwin/amd64 darwin/arm64 windows/amd64}
 nfpm=github.com/goreleaser/nfpm/v2/cmd/nfpm@v2.48.0 # newer ones need a newer Go
 
 if [[ $platforms == *linux/amd64* ]] && ! command -v x86_64-linux-gnu-gcc >/dev/null; then
   echo "x86_64-linux-gnu-gcc is missing, and wasmtime needs it: install gcc, or gcc-x86-64-linux-gnu on another processor" >&2
+  exit 1
+fi
+if [[ $platforms == *windows/* ]] && ! hash x86_64-w64-mingw32-gcc wixl msiinfo; then
+  echo "The tools for Windows are missing: install gcc-mingw-w64-x86-64-win32, wixl and msitools" >&2
   exit 1
 fi
 if [ -e "$out" ] && [ -n "$(ls -A "$out")" ]; then
@@ -55,7 +61,8 @@ pack() { tar --sort=name --mtime="@$SOURCE_DATE_EPOCH" --owner=0 --group=0 --num
 # build SYSTEM ARCH FILE: a program that needs no libraries, with or without wasmtime.
 build() {
   local cc='' cgo=0 tags='' engine=wazero
-  local flags="-s -w -buildid= -X main.version=$version -X main.releaseKey=$trusted -X main.releaseFrom=$from"
+  # Without a build ID, the linker leaves out the UUID that macOS requires.
+  local flags="-s -w -buildid=sheaf-$version-$1-$2 -X main.version=$version -X main.releaseKey=$trusted -X main.releaseFrom=$from"
   case $1/$2 in
   linux/amd64) cc=x86_64-linux-gnu-gcc ;;
   linux/arm64) cc=aarch64-linux-gnu-gcc ;;
@@ -93,10 +100,17 @@ for platform in $platforms; do
   system=${platform%/*} arch=${platform#*/} ending=
   [ "$system" != windows ] || ending=.exe
   program="$out/sheaf-$system-$arch$ending"
-  build "$system" "$arch" "$program"
-
   name="sheaf-$version-$system-$arch"
   mkdir -p "$work/$name"
+  if [ "$platform" = windows/amd64 ]; then
+    echo "$platform, with wasmtime"
+    deploy/windows/build.sh "$version" "$out" "$trusted" "$from"
+    install -m 755 "$out/sheaf-tray-windows-amd64.exe" "$work/$name/sheaf-tray.exe"
+  else
+    build "$system" "$arch" "$program"
+  fi
+  [ "$system" != darwin ] || "${SIGN_MACOS:-true}" "$program"
+
   install -m 755 "$program" "$work/$name/sheaf$ending"
   install -m 644 "$python" "$licenses" "$notices" README.md SECURITY.md LICENSE "$work/$name"
   cp -r --parents docs deploy/prometheus deploy/grafana "$work/$name" # where the docs' links and commands expect them
@@ -125,5 +139,9 @@ if [ -n "$key" ]; then
   go run ./deploy/release -key "$key" "$version" "$out"
 else
   echo "No key was given: there is no manifest, and these programs trust no update."
+fi
+if [ -n "$from" ]; then
+  [[ $platforms != *windows/amd64* ]] || deploy/windows/winget.sh "$version" "$out" "$from"
+  [[ $platforms != *darwin/* ]] || deploy/macos/homebrew.sh "$version" "$out" "$from"
 fi
 ls -l "$out"

@@ -6,7 +6,7 @@ short() {
   need_compilers
   need systemd curl qemu-user-static gcc-aarch64-linux-gnu libc6-dev-arm64-cross
   # git is first, so that with empty caches pip itself has to build the runtime.
-  DIST=$BUILT/dist PLATFORMS="linux/amd64 linux/arm64 darwin/arm64 windows/amd64" deploy/check.sh git go wheel tarball package demo
+  DIST=$BUILT/dist PLATFORMS="linux/amd64 linux/arm64 darwin/amd64 darwin/arm64 windows/amd64" deploy/check.sh git go wheel tarball package demo
 
   step "the release's program for arm64 starts"
   qemu-aarch64-static "$BUILT/dist/sheaf-linux-arm64" version

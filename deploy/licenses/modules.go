@@ -20,7 +20,9 @@ var builds = map[string][]string{
 	"GOOS=linux GOARCH=amd64 CGO_ENABLED=0":   {"./cmd/sheaf", "./cmd/sheaf-gpu"},
 	"GOOS=linux GOARCH=arm64 CGO_ENABLED=0":   {"./cmd/sheaf", "./cmd/sheaf-gpu"},
 	"GOOS=darwin GOARCH=arm64 CGO_ENABLED=0":  {"./cmd/sheaf"},
-	"GOOS=windows GOARCH=amd64 CGO_ENABLED=0": {"./cmd/sheaf"},
+	"GOOS=darwin GOARCH=amd64 CGO_ENABLED=0":  {"./cmd/sheaf"},
+	"GOOS=windows GOARCH=amd64 CGO_ENABLED=1": {"-tags=wasmtime", "./cmd/sheaf"},
+	"GOOS=windows GOARCH=amd64 CGO_ENABLED=0": {"./cmd/sheaf", "./cmd/sheaf-tray"},
 	"GOOS=js GOARCH=wasm CGO_ENABLED=0":       {"./cmd/sheaf-tab"},
 }
 

@@ -23,6 +23,8 @@ library, relink this program with it, and reverse engineer the program to debug
 your changes. The release's file sources.tar, offered beside this program, has
 the exact source code of the library and of Sheaf. Its page
 docs/build/releases.md says how to relink.
+
+Releases for Windows are linked statically with the MinGW-w64 runtime.
 `
 
 const commonLicenses = "/usr/share/common-licenses/"
@@ -45,13 +47,19 @@ func writeWasmtimeNotices(path string) error {
 		}
 		err = write(path, introduction, append([]component{
 			{"The GNU C Library, https://www.gnu.org/software/libc", []string{commonLicenses + "LGPL-2.1", "/usr/share/doc/libc6/copyright"}},
+			{"The MinGW-w64 runtime, https://www.mingw-w64.org", []string{"/usr/share/doc/mingw-w64-common/copyright"}},
 			{"Rust's standard library, Copyright (c) The Rust Project Contributors, https://github.com/rust-lang/rust", []string{commonLicenses + "Apache-2.0"}},
 		}, crates...))
 		if err != nil {
 			return err
 		}
 	}
-	return checkCrates(path, filepath.Join(module.Dir, "build", "linux-x86_64", "libwasmtime.a"))
+	for _, platform := range []string{"linux-x86_64", "windows-x86_64"} {
+		if err := checkCrates(path, filepath.Join(module.Dir, "build", platform, "libwasmtime.a")); err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 // checkCrates checks the notices against the library itself, whose panic messages name the crates' source files.
@@ -64,7 +72,7 @@ func checkCrates(path, library string) error {
 	if err != nil {
 		return err
 	}
-	for _, m := range regexp.MustCompile(`crates\.io-[0-9a-f]{16}/([\w-]+?)-(\d+\.\d+\.\d+)`).FindAllSubmatch(code, -1) {
+	for _, m := range regexp.MustCompile(`crates\.io-[0-9a-f]{16}[/\\]([\w-]+?)-(\d+\.\d+\.\d+)`).FindAllSubmatch(code, -1) {
 		if !bytes.Contains(notices, fmt.Appendf(nil, "\n%s %s", m[1], m[2])) {
 			return fmt.Errorf("%s contains the crate %s %s, which %s does not list", library, m[1], m[2], path)
 		}
@@ -78,7 +86,8 @@ type crate struct {
 }
 
 func cargoMetadata(args ...string) ([]crate, error) {
-	text, err := output(nil, append([]string{"cargo", "metadata", "--quiet", "--format-version=1", "--filter-platform=x86_64-unknown-linux-gnu"}, args...)...)
+	args = append(args, "--filter-platform=x86_64-unknown-linux-gnu", "--filter-platform=x86_64-pc-windows-gnu")
+	text, err := output(nil, append([]string{"cargo", "metadata", "--quiet", "--format-version=1"}, args...)...)
 	if err != nil {
 		return nil, err
 	}

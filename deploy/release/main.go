@@ -13,6 +13,7 @@ import (
 	"path/filepath"
 	"regexp"
 	"slices"
+	"strings"
 
 	"aead.dev/minisign"
 	"golang.org/x/term"
@@ -95,7 +96,7 @@ func readKey(path string) (key minisign.PrivateKey, err error) {
 	return minisign.DecryptKey(string(password), text)
 }
 
-var program = regexp.MustCompile(`^(sheaf|sheaf-gpu)-([a-z0-9]+)-([a-z0-9]+)(\.exe)?$`)
+var program = regexp.MustCompile(`^(sheaf|sheaf-gpu|sheaf-tray)-([a-z0-9]+)-([a-z0-9]+)(\.exe)?$`)
 
 // release lists the programs in a folder, and signs the list.
 func release(keyFile, version, dir string) error {
@@ -111,14 +112,14 @@ func release(keyFile, version, dir string) error {
 	for _, e := range entries {
 		f, installedAs := update.File{Name: e.Name()}, e.Name()
 		if parts := program.FindStringSubmatch(f.Name); parts != nil {
-			installedAs, f.Platform = parts[1], parts[2]+"/"+parts[3]
+			installedAs, f.Platform = parts[1]+parts[4], parts[2]+"/"+parts[3]
 		} else if !slices.Contains([]string{update.PythonRuntime, update.PythonLicenses, update.Licenses}, f.Name) {
 			continue
 		}
 		if f.Size, f.SHA256, err = digest(filepath.Join(dir, e.Name())); err != nil {
 			return err
 		}
-		if installedAs == m.Program {
+		if strings.TrimSuffix(installedAs, ".exe") == m.Program {
 			m.Files = append(m.Files, f)
 		} else {
 			m.Companions = append(m.Companions, update.Companion{File: f, InstalledAs: installedAs})

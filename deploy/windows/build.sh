@@ -1,0 +1,50 @@
+#!/usr/bin/env bash
+# Builds the Windows part of a release into DIR: the program with wasmtime, the tray program and the installer.
+#
+#   deploy/windows/build.sh VERSION DIR [PUBLIC-KEY [ADDRESS]]
+#
+# The program takes updates from ADDRESS that are signed with PUBLIC-KEY. The installer includes python.wasm if DIR has it.
+# SIGN_WINDOWS names a program that signs a file in place: see docs/build/releases.md.
+set -euo pipefail
+version=${1:?usage: deploy/windows/build.sh VERSION DIR [PUBLIC-KEY [ADDRESS]]} out=$(realpath -m "${2:?name a directory}")
+cd "$(dirname "$0")/../.."
+IFS=. read -r major minor patch <<<"$version"
+if ((major > 255 || minor > 255 || patch > 65535)); then
+  echo "Windows Installer cannot represent version $version. The limits are 255.255.65535." >&2
+  exit 2
+fi
+program=$out/sheaf-windows-amd64.exe tray=$out/sheaf-tray-windows-amd64.exe installer=$out/sheaf-$version-windows-amd64.msi
+sign=${SIGN_WINDOWS:-true}
+work=$(mktemp -d)
+trap 'rm -rf "$work"' EXIT
+mkdir -p "$out"
+
+build() { GOOS=windows GOARCH=amd64 go build -trimpath -buildvcs=false "$@"; }
+# The sandbox needs 8 MiB of stack for each thread (wasmtimeStack), and the default is 2.
+CGO_ENABLED=1 CC=x86_64-w64-mingw32-gcc build -tags wasmtime -o "$program" -ldflags "-s -w -buildid= \
+  -X main.version=$version -X main.releaseKey=${3-} -X main.releaseFrom=${4-} \
+  -linkmode external -extldflags '-static -Wl,--stack,8388608,--no-insert-timestamp'" ./cmd/sheaf
+# The tray has no version of its own; `go tool buildid` tells which release it is from.
+CGO_ENABLED=0 build -o "$tray" -ldflags "-s -w -buildid=$version -H=windowsgui" ./cmd/sheaf-tray
+"$sign" "$program"
+"$sign" "$tray"
+
+# One product code per version, so that Windows never installs two builds of a version side by side.
+code=$(python3 -c 'import sys, uuid; print(uuid.uuid5(uuid.NAMESPACE_URL, sys.argv[1]))' "https://github.com/sheafgrid/sheaf@$version")
+variables=(-D "Version=$version" -D "ProductCode=${code^^}")
+cp "$program" "$tray" deploy/windows/sheaf.{wxs,ico} "$work"
+cat internal/licenses/*.txt >"$work/sheaf-licenses.txt"
+if [ -e "$out/python.wasm" ]; then
+  cp "$out"/python{.wasm,-licenses.txt} "$work"
+  variables+=(-D Python=yes)
+fi
+env --chdir "$work" wixl --arch x64 "${variables[@]}" --output "$installer" sheaf.wxs
+
+# Uninstalling also removes what self-updates leave behind (client/update). Debian 12's wixl has no RemoveFile element.
+for suffix in old new lock; do
+  msibuild "$installer" -q "INSERT INTO RemoveFile (FileKey, Component_, FileName, DirProperty, InstallMode) \
+    VALUES ('$suffix', 'Programs', '*.${suffix:0:3}|*.$suffix*', 'INSTALLDIR', 2)"
+done
+# Opening the same installer again must not undo a self-update, which it otherwise does under Wine.
+msibuild "$installer" -q "UPDATE InstallExecuteSequence SET Condition = 'NOT Installed OR REINSTALL' WHERE Action = 'InstallFiles'"
+"$sign" "$installer"
