@@ -1,8 +1,8 @@
-// Tries the client's page in a real browser: each button does what it says, and the client
-// confirms it; by keyboard alone, without JavaScript, in both themes and 320 px wide.
+// Tests the client's page in a real browser, from joining a cluster to the first credit and every button: by keyboard
+// alone, without JavaScript, in both themes and 320 px wide.
 //
 //     node page.mjs SHEAF [FOLDER-FOR-PICTURES]
-import { execFileSync, spawn } from "node:child_process";
+import { execFileSync, spawn, spawnSync } from "node:child_process";
 import { mkdirSync, mkdtempSync, readFileSync, rmSync } from "node:fs";
 import { createRequire } from "node:module";
 import { createServer } from "node:net";
@@ -13,7 +13,7 @@ import { chromium } from "playwright-core";
 const sheaf = resolve(process.argv[2]), pictures = process.argv[3];
 const examples = resolve(import.meta.dirname, "../../examples");
 const dir = mkdtempSync(join(tmpdir(), "sheaf-page-"));
-const env = { ...process.env, XDG_DATA_HOME: dir, DBUS_SESSION_BUS_ADDRESS: `unix:path=${dir}/no-desktop` };
+const env = { ...process.env, XDG_DATA_HOME: dir, SHEAF_EAGER: "1", DBUS_SESSION_BUS_ADDRESS: `unix:path=${dir}/no-desktop` };
 const axe = readFileSync(createRequire(import.meta.url).resolve("axe-core/axe.min.js"), "utf8");
 const children = [];
 let failures = 0;
@@ -25,7 +25,7 @@ function check(holds, what) {
 const freePort = () => new Promise((done) => {
   const s = createServer().listen(0, "127.0.0.1", () => { const { port } = s.address(); s.close(() => done(port)); });
 });
-const run = (...args) => execFileSync(sheaf, args, { env, encoding: "utf8" });
+const run = (...args) => execFileSync(sheaf, args, { env, encoding: "utf8", stdio: "pipe" });
 const start = (...args) => { const p = spawn(sheaf, args, { env, stdio: "ignore" }); children.push(p); return p; };
 const client = () => JSON.parse(run("client", "status", "--json"));
 async function until(what, holds) {
@@ -37,8 +37,93 @@ async function until(what, holds) {
 }
 const runs = () => client().tasks.some((t) => t.runs);
 
+const login = (...link) => JSON.parse(run("client", "open", "--json", ...link)).page;
+const linkTo = (url, project) => `sheaf://join?${new URLSearchParams({ cluster: url, project })}`;
+const click = (page, name) => page.getByRole("button", { name, exact: true }).click();
+const shows = (page, text) => page.getByText(text).first().isVisible();
+const about = "Teaches small neural networks to read handwriting, to find out which settings learn best. <b>Results</b> are free for all.";
+
+/** Starts a cluster with the project "examples", and returns the address that it prints, including any fingerprint. */
+async function cluster(name, ...flags) {
+  const listen = `127.0.0.1:${await freePort()}`;
+  const p = spawn(sheaf, ["coordinator", "--data", join(dir, name), "--listen", listen, "--raft", `127.0.0.1:${await freePort()}`, "--bootstrap", ...flags], { env });
+  children.push(p);
+  let said = "";
+  for (const stream of [p.stdout, p.stderr]) stream.on("data", (text) => { said += text; });
+  const url = () => said.match(`http://${listen}|https://${listen}/#sha256=[0-9a-f]{64}`)[0];
+  await until("the coordinator", () => run("project", "create", "examples", "--description", about, "--server", url()));
+  return url();
+}
+
+async function setup(page, url, views) {
+  for (const [name, view] of views) {
+    await view.goto(login(linkTo(url, "examples")));
+    await inspect(view, name, "link");
+    await click(view, "Show its projects");
+    await inspect(view, name, "choose");
+  }
+  check(client().reason === "setup" && client().rules.projects.length === 0, "a link and a look at the projects join nothing");
+  check(spawnSync(sheaf, ["client", "open", "--json", linkTo("javascript:alert(1)", "a")], { env }).status === 2, "a bad link is refused");
+  await page.getByLabel("Cluster address").fill("my cluster");
+  await click(page, "Show its projects");
+  check(await shows(page, "contains spaces"), "a wrong address is explained");
+  await page.getByLabel("Cluster address").fill(`${new URL(url).host}/give`);
+  await click(page, "Show its projects");
+  check(await shows(page, about), "a pasted address lists the projects, and their descriptions stay text");
+  await page.getByLabel("Every project").check();
+  await page.getByRole("radio", { name: /^Max/ }).check();
+  await click(page, "Start computing");
+  check(await shows(page, "What you are helping with"), "without JavaScript: joined, and still logged in");
+  run("client", "set", "cores=1");
+}
+
+async function firstMinute(page, plain, base, picture) {
+  await page.goto(base);
+  await page.getByLabel("Your name").fill("Zoë <i>");
+  await page.locator("#pending", { hasText: /[1-9]/ }).waitFor({ timeout: 60e3 });
+  check(await page.locator("#credit").textContent() === "0", "credit is pending before any is final");
+  check(/0 confirmed, [1-9].* pending/.test(run("client", "status")) && /^[1-9].* credit is pending/m.test(run("client", "credit")), "status and credit say so too");
+  check(await page.getByRole("heading", { name: "digits" }).isVisible() && await shows(page, about), "the job's name and its project's description");
+  const shown = await page.request.get(await page.locator(".work img").evaluate((img) => img.decode().then(() => img.src)));
+  check((await shown.body()).equals(Buffer.from(await (await fetch(picture)).arrayBuffer())), "and the project's own picture");
+  if (pictures) await page.screenshot({ path: join(pictures, "first-credit.png"), fullPage: true });
+  run("client", "pause");
+  await page.getByRole("button", { name: "Resume" }).waitFor();
+  await page.keyboard.type("K");
+  check(await page.getByLabel("Your name").inputValue() === "Zoë <i>K", "live updates keep the text and the cursor");
+  await click(page, "Save name and team");
+  await page.getByText("You appear as Zoë <i>K").waitFor();
+  run("client", "resume");
+
+  await plain.goto(base);
+  await plain.getByText("Join a team").click();
+  await plain.getByLabel("Team").fill("???");
+  await click(plain, "Save name and team");
+  check(await plain.getByRole("alert").isVisible() && await plain.getByLabel("Team").inputValue() === "???", "a refused team is explained, and stays in the form");
+  await plain.getByLabel("Team").fill("Physics Club");
+  await click(plain, "Save name and team");
+  const team = await fetch(await page.getByRole("link", { name: "Physics Club" }).getAttribute("href"));
+  check((await team.text()).includes("Zoë") && await shows(page, "1 member, 1 machine"), "without JavaScript: joined a team, which shows its totals");
+}
+
+async function secondCluster(page, base) {
+  const url = await cluster("second", "--tls", "own");
+  await page.goto(`${base}join`);
+  await page.getByLabel("Cluster address").fill(`${new URL(url).origin}/give`);
+  await click(page, "Show its projects");
+  check(await shows(page, "needs its fingerprint"), "an unknown certificate is not trusted");
+  await page.goto(login(linkTo(url, "examples")));
+  await click(page, "Show its projects");
+  check(client().clusters.length === 1 && await shows(page, "will share this machine"), "a link to a second, pinned cluster asks first");
+  const limits = JSON.stringify(client().rules.settings);
+  await click(page, "Start computing");
+  await until("the second cluster", () => client().clusters[1].totals);
+  const { rules } = client();
+  check(rules.projects.some((p) => p.startsWith("examples@")) && JSON.stringify(rules.settings) === limits, "then joins it, and keeps the limits");
+}
+
 async function buttons(page, base) {
-  const press = (name) => page.getByRole("button", { name, exact: true }).click();
+  const press = (name) => click(page, name);
   await page.goto(base);
   await press("Pause");
   check(client().rules.paused && !runs(), "Pause: nothing runs when the page is back");
@@ -102,29 +187,34 @@ async function keyboard(page, base) {
   check(true, "the page follows what a command said");
 }
 
+/** Checks the accessibility and the width of the page that is shown. */
+async function inspect(page, name, what) {
+  await page.waitForLoadState();
+  if (pictures) await page.screenshot({ path: join(pictures, `${name}-${what}.png`), fullPage: true });
+  await page.locator("details").evaluateAll((folds) => folds.forEach((fold) => { fold.open = true; }));
+  await page.evaluate(axe);
+  const { violations } = await page.evaluate(() => globalThis.axe.run(document));
+  for (const v of violations) console.log(`        ${v.impact} ${v.id}: ${v.nodes[0].html.slice(0, 200)}`);
+  const wider = await page.evaluate(() => document.documentElement.scrollWidth - innerWidth);
+  const cut = await page.evaluate(() => [...document.querySelectorAll(".table")].some((t) => getComputedStyle(t).overflowX === "hidden" && t.scrollWidth > t.clientWidth));
+  check(violations.length === 0 && wider <= 0 && !cut, `${what}, ${name}${cut ? ": text of a table is cut off" : ""}`);
+}
+
 async function looks(page, base, name) {
   for (const path of ["", "projects", "limits", "results", "energy", "log"]) {
     await page.goto(base + path);
-    if (pictures) await page.screenshot({ path: join(pictures, `${name}-${path || "now"}.png`), fullPage: true });
-    await page.locator("details").evaluateAll((folds) => folds.forEach((fold) => { fold.open = true; }));
-    await page.evaluate(axe);
-    const { violations } = await page.evaluate(() => globalThis.axe.run(document));
-    for (const v of violations) console.log(`        ${v.impact} ${v.id}: ${v.nodes[0].html.slice(0, 200)}`);
-    const wider = await page.evaluate(() => document.documentElement.scrollWidth - innerWidth);
-    const cut = await page.evaluate(() => [...document.querySelectorAll(".table")].some((t) => getComputedStyle(t).overflowX === "hidden" && t.scrollWidth > t.clientWidth));
-    check(violations.length === 0 && wider <= 0 && !cut, `/${path}, ${name}${cut ? ": text of a table is cut off" : ""}`);
+    await inspect(page, name, path || "now");
   }
 }
 
 try {
   if (pictures) mkdirSync(pictures, { recursive: true });
-  const port = await freePort(), url = `http://127.0.0.1:${port}`;
-  start("coordinator", "--data", join(dir, "n"), "--listen", `127.0.0.1:${port}`, "--raft", `127.0.0.1:${await freePort()}`, "--bootstrap");
-  await until("the coordinator", () => run("job", "submit", join(examples, "digits/job.yaml"), "--server", url, "--json"));
-  const volunteer = start("client", "--join", url, "--allow", "all", "--cores", "1", "--page", `127.0.0.1:${await freePort()}`);
-  await until("a task to run", runs);
-  const login = () => JSON.parse(run("client", "open", "--json")).page;
+  const url = await cluster("first");
+  run("job", "submit", join(examples, "digits/job.yaml"), "--server", url, "--json");
+  const volunteer = start("client", "run", "--setup", "--page", new URL(url).host);
+  await until("the client", login);
   const base = new URL(login()).origin + "/";
+  check(base !== `${url}/`, "the page's port was taken, so it uses another");
 
   const browser = await chromium.launch({ executablePath: process.env.CHROMIUM ?? "/usr/bin/chromium", args: ["--disable-background-networking"] });
   const open = async (options) => {
@@ -135,18 +225,25 @@ try {
     await page.goto(login());
     return page;
   };
-  const page = await open({});
-  await buttons(await open({ javaScriptEnabled: false }), base);
-  await keyboard(page, base);
-  await results(page, base);
+  const page = await open({}), plain = await open({ javaScriptEnabled: false }), views = new Map();
   for (const [name, options] of Object.entries({
     light: { colorScheme: "light" }, dark: { colorScheme: "dark" }, "320 px": { viewport: { width: 320, height: 640 } },
-  })) await looks(await open({ ...options, bypassCSP: true }), base, name);
-  const plain = await open({ javaScriptEnabled: false });
-  await plain.getByRole("button", { name: "Finish, then end" }).click();
+  })) views.set(name, await open({ ...options, bypassCSP: true }));
+  await page.locator("h1").screenshot({ path: join(dir, "picture.png") }); // any picture will do
+  run("project", "picture", "examples", join(dir, "picture.png"), "--server", url);
+  await setup(plain, url, views);
+  await firstMinute(page, plain, base, `${url}/v1/projects/examples/picture`);
+  await buttons(plain, base);
+  await keyboard(page, base);
+  await results(page, base);
+  await secondCluster(plain, base);
+  for (const [name, view] of views) await looks(view, base, name);
+  await page.goto(base);
   const ended = new Promise((done) => volunteer.once("exit", done));
+  await plain.getByRole("button", { name: "Finish, then end" }).click();
   check(client().rules.finishing, "without JavaScript: Finish, then end");
   check(await Promise.race([ended, new Promise((r) => setTimeout(r, 60e3, "no"))]) === 0, "and it ends");
+  await page.getByText("Sheaf is not responding").waitFor();
   await browser.close();
 } catch (e) {
   check(false, e.stack);

@@ -14,6 +14,7 @@ import (
 
 	"github.com/sheafgrid/sheaf/client/diary"
 	"github.com/sheafgrid/sheaf/client/plan"
+	"github.com/sheafgrid/sheaf/protocol"
 	"github.com/sheafgrid/sheaf/task"
 )
 
@@ -47,6 +48,8 @@ type Status struct {
 	CacheFailure string         `json:"cache_failure,omitempty"` // why downloads last avoided the owner's cache
 	Page         string         `json:"page,omitempty"`          // the address of its page
 	Clusters     []Cluster      `json:"clusters"`                // that it computes for; what is above is of the first, or of all together
+
+	Latest *Task `json:"latest_task,omitempty"` // the last task that brought a result since the client started
 }
 
 // Card is what the graphics card does.
@@ -70,6 +73,8 @@ type Cluster struct {
 	Part    int            `json:"percent"`           // of what they computed for all
 	Code    plan.Code      `json:"reason"`            // why it computes for it, or why not
 	Text    string         `json:"text"`              // the same as a sentence
+
+	Totals *protocol.Totals `json:"totals,omitempty"` // missing before the cluster's first reply, and if it is too old to send them
 }
 
 // Rules are what the owner allows.
@@ -109,6 +114,9 @@ type Task struct {
 	Page     string     `json:"page,omitempty"` // the address of its job on the cluster's site
 
 	Compiling bool `json:"compiling,omitempty"` // it runs, but its program is still being compiled
+
+	JobName string `json:"job_name,omitempty"`
+	About   string `json:"about,omitempty"` // its project's description
 }
 
 type Project struct {
@@ -136,6 +144,9 @@ type Credit struct {
 	Jobs    []Job       `json:"jobs"` // that they were part of, and earlier ones
 	Days    []DayCredit `json:"days"`
 
+	Pending        int64  `json:"pending_credit"` // claimed for delivered results that are not final yet
+	PendingResults uint64 `json:"pending_results"`
+
 	Clusters []ClusterCredit `json:"clusters,omitempty"` // where there are several: what each says; above are the sums
 }
 
@@ -146,6 +157,9 @@ type ClusterCredit struct {
 	Valid   uint64 `json:"valid"`
 	Wrong   uint64 `json:"wrong"`
 	Trouble string `json:"trouble,omitempty"`
+
+	Pending        int64  `json:"pending_credit"`
+	PendingResults uint64 `json:"pending_results"`
 }
 
 type Result struct {

@@ -26,6 +26,7 @@ import (
 	"golang.org/x/net/netutil"
 
 	"github.com/sheafgrid/sheaf/client/control"
+	"github.com/sheafgrid/sheaf/client/plan"
 	"github.com/sheafgrid/sheaf/client/steer"
 	"github.com/sheafgrid/sheaf/internal/sandbox"
 	"github.com/sheafgrid/sheaf/internal/web"
@@ -40,6 +41,8 @@ var assets embed.FS
 // Clusters is what the page needs from clusters, beyond control.Machine. A *steer.Client provides it.
 type Clusters interface {
 	Preview(ctx context.Context, addresses []string) (*steer.Preview, error)
+	Appear(ctx context.Context, name, team string) error
+	Picture(ctx context.Context, project string) (data []byte, contentType string, err error)
 }
 
 type Config struct {
@@ -77,7 +80,10 @@ func (s *Page) Serve(ctx context.Context, listener net.Listener) error {
 }
 
 func New(c Config) (*Page, error) {
-	pages, err := web.Parse(templates, template.FuncMap{"clock": clock, "day": day, "span": control.SecondsText, "label": label, "unpinned": unpinned, "command": func(here string) string { return commands[here] }})
+	pages, err := web.Parse(templates, template.FuncMap{
+		"clock": clock, "day": day, "span": control.SecondsText, "label": label, "unpinned": unpinned, "teamPage": teamPage,
+		"command": func(here string) string { return commands[here] },
+	})
 	if err != nil {
 		return nil, err
 	}
@@ -103,6 +109,8 @@ func New(c Config) (*Page, error) {
 	s.mux.HandleFunc("GET /join", s.askCluster)
 	s.mux.HandleFunc("POST /join", s.askProjects)
 	s.mux.HandleFunc("POST /join/confirm", s.join)
+	s.mux.HandleFunc("GET /picture", s.picture)
+	s.mux.HandleFunc("POST /profile", s.profile)
 	s.mux.HandleFunc("POST /pause", s.pause)
 	for path, c := range map[string]control.Change{"/resume": {Paused: new(false), Finishing: new(false)}, "/finish": {Finishing: new(true)}} {
 		s.mux.HandleFunc("POST "+path, func(w http.ResponseWriter, r *http.Request) { s.change(w, r, c, "/", s.stay(w, r)) })
@@ -123,25 +131,39 @@ type frame struct {
 	Status control.Status
 	Wrong  string // what could not be done
 	Now    time.Time
+	Client string // lets an open page recognize this client, in case another user takes over the port
 	Data   any
 }
 
 // Setup reports whether the client has no cluster yet.
 func (f frame) Setup() bool { return f.Status.Code == control.CodeSetup }
 
+// Starting reports whether the client is connecting or downloading.
+func (f frame) Starting() bool {
+	return slices.Contains([]plan.Code{"", plan.CodePreparing}, f.Status.Code) || f.Status.Code == plan.CodeCalling && !f.Status.Enrolled
+}
+
 // show renders a page. If wrong is not empty, it explains why a change was refused, and the status code is 422.
 func (s *Page) show(w http.ResponseWriter, name, wrong string, data any) {
+	status := http.StatusOK
+	if wrong != "" {
+		status = http.StatusUnprocessableEntity
+	}
+	s.render(w, status, frame{Here: name, Wrong: wrong, Data: data})
+}
+
+func (s *Page) render(w http.ResponseWriter, status int, f frame) {
+	f.Status, f.Now = s.Machine.Status(), time.Now()
+	f.Client = fmt.Sprintf("%x", sha256.Sum256([]byte("sheaf page client "+s.Secret)))
 	var b bytes.Buffer
-	err := s.pages.ExecuteTemplate(&b, name+".html", frame{Here: name, Status: s.Machine.Status(), Wrong: wrong, Now: time.Now(), Data: data})
+	err := s.pages.ExecuteTemplate(&b, f.Here+".html", f)
 	if err != nil {
-		s.Logger.Error("cannot render a page", "page", name, "error", err)
+		s.Logger.Error("cannot render a page", "page", f.Here, "error", err)
 		http.Error(w, "the page could not be rendered; see the client's log for details", http.StatusInternalServerError)
 		return
 	}
 	w.Header().Set("Content-Type", "text/html; charset=utf-8")
-	if wrong != "" {
-		w.WriteHeader(http.StatusUnprocessableEntity)
-	}
+	w.WriteHeader(status)
 	_, _ = w.Write(b.Bytes()) // a reader that went away asks again
 }
 
@@ -224,6 +246,7 @@ func (s *Page) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	h.Set("X-Content-Type-Options", "nosniff")
 	h.Set("Referrer-Policy", "same-origin")
 	h.Set("Cross-Origin-Opener-Policy", "same-origin")
+	h.Set("Cross-Origin-Resource-Policy", "same-origin")
 	h.Set("Cache-Control", "no-store")
 	host := r.Host
 	if name, _, err := net.SplitHostPort(host); err == nil {

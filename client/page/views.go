@@ -9,7 +9,6 @@ import (
 
 	"github.com/sheafgrid/sheaf/client/control"
 	"github.com/sheafgrid/sheaf/client/diary"
-	"github.com/sheafgrid/sheaf/client/plan"
 	"github.com/sheafgrid/sheaf/internal/quantity"
 )
 
@@ -17,60 +16,6 @@ type logData struct {
 	Lines       []control.Line
 	Diagnostics string
 	Isolation   *isolationData
-}
-
-type nowData struct {
-	Chart    *dayChart
-	Running  []control.Task
-	Waiting  []control.Task
-	Projects map[string]control.Project
-	Asking   []string // allowed projects that are waiting for consent to their native programs
-	Change   advice   // what would change that nothing runs
-}
-
-type advice struct{ Text, Page string }
-
-var wouldChange = map[plan.Code]advice{
-	plan.CodeNoProject: {"Choose projects", "/projects"},
-	plan.CodeNoCores:   {"Offer cores", "/limits"},
-	plan.CodeNoMemory:  {"Offer memory", "/limits"},
-	plan.CodeInUse:     {"Compute while the machine is in use", "/limits#cores_in_use"},
-	plan.CodeBattery:   {"Compute on battery, too", "/limits#on_battery"},
-	plan.CodeLoad:      {"Compute alongside other programs", "/limits#others_percent"},
-	plan.CodeHeat:      {"Allow a higher temperature", "/limits#celsius"},
-	plan.CodePrograms:  {"Compute while that program runs", "/limits#unless_running"},
-	plan.CodeHours:     {"Change the hours", "/limits#hours"},
-	plan.CodeVolume:    {"Raise the daily limit", "/limits#network_mib_per_day"},
-	plan.CodeMetered:   {"Allow metered networks", "/limits#metered"},
-	plan.CodePower:     {"Ignore carbon intensity", "/limits#power_below"},
-	plan.CodeSun:       {"Compute without a solar surplus", "/limits#solar_watts"},
-	plan.CodeUnknown:   {"Remove that limit", "/limits"},
-}
-
-func (s *Page) now(w http.ResponseWriter, r *http.Request, wrong string) {
-	st := s.Machine.Status()
-	if st.Code == control.CodeSetup {
-		http.Redirect(w, r, "/join", http.StatusSeeOther)
-		return
-	}
-	d := nowData{Projects: map[string]control.Project{}, Chart: chartDays(s.Machine.Energy(), time.Now(), latelyDays), Change: wouldChange[st.Code]}
-	for _, t := range st.Tasks {
-		if t.Runs {
-			d.Running = append(d.Running, t)
-		} else {
-			d.Waiting = append(d.Waiting, t)
-		}
-	}
-	if len(st.Tasks) > 0 || !st.Offline {
-		projects, _ := s.Machine.Projects(r.Context()) // without the cluster their names must do
-		for _, p := range projects {
-			d.Projects[p.Name] = p
-			if p.Allowed && p.AwaitsConsent() && p.Obstacle() == "" { // other projects may ask only on the Projects page
-				d.Asking = append(d.Asking, p.Name)
-			}
-		}
-	}
-	s.show(w, "now", wrong, d)
 }
 
 type projectData struct {

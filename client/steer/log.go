@@ -158,6 +158,7 @@ func (c *Client) Event(e client.Event) {
 		change(func(r *diary.Result) { r.Ended = now })
 		c.Diary.Spent(now, diary.Day{Results: 1})
 		c.worked.Store(now.UnixMilli())
+		c.latest.Store(&e.Subject)
 	case client.EventFailed, client.EventForgotten:
 		change(func(r *diary.Result) { r.Ended, r.Failed = now, e.Text })
 	case client.EventAcknowledged:

@@ -63,6 +63,8 @@ func (c *Client) Credit(ctx context.Context) control.Credit {
 		out.Total += v.Total
 		out.Valid += v.Valid
 		out.Wrong += v.Wrong
+		out.Pending += v.Pending
+		out.PendingResults += v.PendingResults
 		if v.Trouble != "" && len(out.Clusters) > 1 {
 			v.Trouble = v.Name + ": " + v.Trouble
 		}
@@ -91,7 +93,11 @@ func (m member) credit(ctx context.Context, d *diary.Diary) control.ClusterCredi
 	if now.Sub(m.last.at) >= totalEvery || m.last.trouble != "" {
 		m.tally(ctx, now, d)
 	}
-	return control.ClusterCredit{Name: m.address, Total: m.last.host.Credit, Valid: m.last.host.Valid, Wrong: m.last.host.Wrong, Trouble: m.last.trouble}
+	t := reconcile(m.agent.Status().Totals, &m.last.host)
+	return control.ClusterCredit{
+		Name: m.address, Total: t.Credit, Valid: t.Valid, Pending: t.PendingCredit, PendingResults: t.PendingResults,
+		Wrong: m.last.host.Wrong, Trouble: m.last.trouble,
+	}
 }
 
 // results are those of a diary, with what became of them.

@@ -45,7 +45,8 @@ type Client struct {
 	read    fs.FileInfo // of the rules' file, when it was read last
 	mistake string      // in it, where it could not be read
 	log     recent
-	worked  atomic.Int64 // when a task last brought a result, in Unix milliseconds
+	worked  atomic.Int64                   // when a task last brought a result, in Unix milliseconds
+	latest  atomic.Pointer[client.Subject] // that task
 
 	at      sync.Mutex // guards what follows
 	rules   plan.Rules
@@ -217,7 +218,13 @@ func (c *Client) Status() control.Status {
 			out.Card = &control.Card{Name: s.Card.Card, InUse: s.Card.InUse(now), Failed: s.Card.Err != nil, Products: s.Card.Products, Text: s.Card.Text(now)}
 		}
 		k := control.Cluster{Name: m.address, ID: cmp.Or(m.id, s.Cluster), First: m.id.IsZero(), Weight: rules.WeightOf(m.id), Seconds: had[m.id].Seconds(), Code: s.Reason.Code, Text: s.Reason.Text, Site: pageOf(s.Members, "/")}
-		k.Members = client.URLs(s.Members)
+		k.Members, k.Totals = client.URLs(s.Members), s.Totals
+		if t := c.latest.Load(); t != nil && m.has(t.Project) {
+			out.Latest = &control.Task{
+				Project: t.Project, App: t.App, Job: t.Job, JobName: t.JobName, Level: t.Level, Index: t.Index,
+				Text: "This machine's latest result was for this job.", Page: pageOf(s.Members, "/jobs/"+t.Job.String()),
+			}
+		}
 		crowded, compiling := false, ""
 		for _, t := range s.Tasks {
 			v := taskOf(&t)
@@ -267,7 +274,7 @@ const crowdedText = "Other programs are using all CPU cores. Tasks resume as soo
 // taskOf is a task as its owner sees it. One that makes way for other programs does not run.
 func taskOf(t *client.TaskStatus) control.Task {
 	v := control.Task{
-		App: t.App, Job: t.Job, Level: t.Level, Index: t.Index, Runs: t.Stage == plan.StageRunning,
+		App: t.App, Job: t.Job, JobName: t.JobName, About: t.Description, Level: t.Level, Index: t.Index, Runs: t.Stage == plan.StageRunning,
 		Code: t.Reason.Code, Text: t.Reason.Text, Seconds: t.Running.Seconds(), Done: t.Done, Deadline: t.Deadline,
 	}
 	if d, known := t.Left(); known {

@@ -75,7 +75,7 @@ type listFlags struct {
 
 type appearCommand struct {
 	Name string `arg:"" help:"The name to show. It need not be your real name."`
-	Team string `help:"The name of your team: a-z, 0-9 and dashes." placeholder:"TEAM"`
+	Team string `help:"The name of your team, such as 'Physics Club'." placeholder:"TEAM"`
 	listFlags
 }
 

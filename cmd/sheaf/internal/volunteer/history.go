@@ -48,6 +48,9 @@ func (c *creditCommand) Run(a *app) error {
 	if credit.Trouble != "" {
 		a.Say("Cannot get the status of the latest results from the cluster: %s.", credit.Trouble)
 	}
+	if credit.PendingResults > 0 {
+		a.Say("%s credit is pending, for %s that the cluster has yet to confirm.", groupedText(credit.Pending), terminal.Plural(credit.PendingResults, "result"))
+	}
 	if credit.Total > 0 || credit.Trouble == "" {
 		a.Say("%s credit, for %s found to be valid.", groupedText(credit.Total), terminal.Plural(credit.Valid, "result"))
 	}

@@ -26,6 +26,7 @@ func (c *statusCommand) Run(a *app) error {
 	if running && s.Code != control.CodeSetup {
 		a.Item("machine", "%s, of account %s", s.Host, s.Account)
 		a.Item("results", "%d since startup, %d of them received by the cluster", s.Computed, s.Accepted)
+		sayTotals(a, s)
 	}
 	a.Item("projects", "%s", s.Rules.ProjectsText())
 	if len(s.Rules.Native) > 0 {
@@ -54,6 +55,19 @@ func (c *statusCommand) Run(a *app) error {
 		sayRequests(a, projects)
 	}
 	return nil
+}
+
+// sayTotals prints the machine's credit and the owner's name and team, if the clusters have sent them.
+func sayTotals(a *app, s control.Status) {
+	if own, _, complete := s.Tallies(); complete {
+		a.Item("credit", "%s confirmed, %s pending", groupedText(own.Credit), groupedText(own.PendingCredit))
+	}
+	switch name, team := s.Listing(); {
+	case team != "":
+		a.Item("listed as", "%s, on team %s", name, team)
+	case name != "":
+		a.Item("listed as", "%s", name)
+	}
 }
 
 type whyCommand struct{ dataFlag }

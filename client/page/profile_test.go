@@ -1,0 +1,44 @@
+package page_test
+
+import (
+	"net/http"
+	"strings"
+	"testing"
+
+	"github.com/sheafgrid/sheaf/internal/picture"
+)
+
+func TestNameAndTeam(t *testing.T) {
+	l := newLab(t)
+	c := l.run(t, t.TempDir())
+	_, base, browser := open(t, c)
+	listed := func(want string) {
+		l.WaitFor("the listing "+want, func() bool {
+			name, team := c.Status().Listing()
+			return name+"/"+team == want
+		})
+	}
+	contains(t, post(t, browser, base+"/profile", own, "name=Ada", http.StatusUnprocessableEntity), "no cluster yet")
+	post(t, browser, base+"/join/confirm", own, l.confirm+"&project=stars", http.StatusOK)
+	l.WaitFor("the client to enroll", func() bool { return c.Status().Enrolled })
+
+	post(t, browser, base+"/profile", "cross-site", "name=Eve", http.StatusForbidden)
+	for _, name := range []string{"", "a%1Bb", strings.Repeat("a", 65)} {
+		contains(t, post(t, browser, base+"/profile", own, "team=Club&name="+name, http.StatusUnprocessableEntity), `value="Club"`)
+	}
+	post(t, browser, base+"/profile", own, "name=<i>Ada&team=Physics+Club", http.StatusOK)
+	listed("<i>Ada/Physics Club")
+	_, body := get(t, browser, base)
+	contains(t, body, "<bdi>&lt;i&gt;Ada", "/teams/physics-club", "1 member", "Finds &lt;b&gt;pulsars", `src="/picture?project=stars"`)
+	post(t, browser, base+"/profile", own, "name=Ada&team=Physics+Club&hide=", http.StatusOK)
+	listed("/")
+}
+
+func TestPictureOfUnknownClusterIsNotFetched(t *testing.T) {
+	l := new(lab)
+	_, base, browser := open(t, l.run(t, t.TempDir()))
+	_, body := get(t, browser, base+"/picture?project=stars@other.example")
+	if body != string(picture.Default("stars")) || l.requests.Load() > 0 {
+		t.Errorf("got %d bytes after %d requests, want the default picture", len(body), l.requests.Load())
+	}
+}
