@@ -48,18 +48,19 @@ func (c Client) Launch() error {
 }
 
 // Start launches a supervisor if necessary, and waits for the client to answer. If the client fails instead, Start
-// leaves nothing running and returns the client's error.
+// stops the supervisor that it launched, and returns the client's error.
 func (c Client) Start(ctx context.Context) error {
 	if Failure(c.Dir) != nil { // don't wait for the next restart
 		if _, err := Dismiss(ctx, c.Dir); err != nil {
 			return err
 		}
 	}
-	if !held(c.Dir, lockName) {
-		discard(c.Dir, failureName)
-		if err := c.Launch(); err != nil {
-			return err
-		}
+	if held(c.Dir, lockName) {
+		return WaitForStart(ctx, c.Dir)
+	}
+	discard(c.Dir, failureName)
+	if err := c.Launch(); err != nil {
+		return err
 	}
 	if err := WaitForStart(ctx, c.Dir); err != nil {
 		_, stopErr := Dismiss(context.WithoutCancel(ctx), c.Dir)

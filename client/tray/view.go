@@ -54,6 +54,8 @@ func viewOf(s *control.Status) View {
 		if until := s.Rules.PausedUntil; until != nil {
 			v.Title += " until " + until.Local().Format("Mon 15:04")
 		}
+	case s.Code == control.CodeSetup:
+		v.Title, v.Detail = "Sheaf is not set up yet", "Click to choose a cluster and its projects."
 	case s.Busy:
 		v.State, v.Title = Computing, "Sheaf is computing"
 	}

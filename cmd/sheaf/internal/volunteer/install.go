@@ -103,6 +103,9 @@ func (c *runCommand) backgroundArgs(account string) ([]string, error) {
 	if c.PlainHTTP {
 		args = append(args, "--plain-http")
 	}
+	if c.Setup {
+		args = append(args, "--setup")
+	}
 	if c.Verbose {
 		args = append(args, "--verbose")
 	}

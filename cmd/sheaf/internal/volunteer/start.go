@@ -49,6 +49,9 @@ func (c *startCommand) Run(a *app, parsed *kong.Context) error {
 	}
 	a.Print(runState{Changed: true, Data: c.Data, Logs: logs, Running: true})
 	a.Say("The client is running in the background.")
+	if !manage.HasRun(c.Data) {
+		a.Say("It has no cluster yet. Choose one on its page.")
+	}
 	a.Item("page", "sheaf client open")
 	a.Item("stop", "sheaf client stop")
 	a.Item("log", "%s", logs)
@@ -62,6 +65,7 @@ func (c *startCommand) inBackground(a *app) error {
 	if err := checkDataDir(c.Data); err != nil {
 		return err
 	}
+	c.Setup = true
 	if err := c.checkFlags(); err != nil {
 		return badUsage(err)
 	}
