@@ -52,7 +52,7 @@ func TestViews(t *testing.T) {
 		tooltip string
 	}{
 		{control.Status{Busy: true, Text: "Running 2 tasks."}, Computing, "Sheaf is computing\nRunning 2 tasks."},
-		{control.Status{Text: "On\x00\nbattery."}, Waiting, "Sheaf is not computing\nOn battery."},
+		{control.Status{Text: "On\x00\nbattery."}, Waiting, "Sheaf is idle\nOn battery."},
 		{control.Status{Busy: true, Rules: control.Rules{Paused: true}}, Paused, "Sheaf is paused\nRight-click to resume."},
 	} {
 		if v := viewOf(&c.status); v.State != c.state || v.Tooltip() != c.tooltip {

@@ -41,13 +41,13 @@ func Look(ctx context.Context, dir string) View {
 	case ctx.Err() != nil:
 		return View{State: Failed, Title: "Sheaf is not responding", Detail: "This PC may be too busy."}
 	case supervise.Failure(dir) != nil:
-		return View{State: Failed, Title: "Sheaf stopped with an error", Detail: "It will try again. For details, choose Show log."}
+		return View{State: Failed, Title: "Sheaf stopped with an error", Detail: "Right-click to see the log."}
 	}
 	return View{State: Waiting, Title: "Sheaf is starting"}
 }
 
 func viewOf(s *control.Status) View {
-	v := View{State: Waiting, Title: "Sheaf is not computing", Detail: s.Text, Answers: true}
+	v := View{State: Waiting, Title: "Sheaf is idle", Detail: s.Text, Answers: true}
 	switch {
 	case s.Rules.Paused:
 		v.State, v.Title, v.Detail = Paused, "Sheaf is paused", "Right-click to resume."
@@ -55,14 +55,16 @@ func viewOf(s *control.Status) View {
 			v.Title += " until " + until.Local().Format("Mon 15:04")
 		}
 	case s.Code == control.CodeSetup:
-		v.Title, v.Detail = "Sheaf is not set up yet", "Click to choose a cluster and its projects."
+		v.Title, v.Detail = "Sheaf is not set up yet", "Click to choose a cluster."
 	case s.Busy:
 		v.State, v.Title = Computing, "Sheaf is computing"
 	}
 	return v
 }
 
-const maxTooltip = 127 // UTF-16 code units
+// maxTooltip is the limit of the oldest version of NOTIFYICONDATA, in UTF-16 code units. With systray's structure, Wine
+// falls back to that version and garbles longer text.
+const maxTooltip = 63
 
 // Tooltip returns the title and as much of the detail as Windows can show.
 func (v View) Tooltip() string {

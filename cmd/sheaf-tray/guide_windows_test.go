@@ -128,7 +128,7 @@ func holder(ts *testscript.TestScript, lock string) int {
 	return pid
 }
 
-// gone LOCK waits until no process holds a lock.
+// gone FILE waits until no process holds a lock file, or runs from a program file.
 func gone(ts *testscript.TestScript, _ bool, args []string) {
 	eventually(ts, func() bool {
 		f, err := os.OpenFile(args[0], os.O_WRONLY, 0)

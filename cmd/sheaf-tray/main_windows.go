@@ -17,6 +17,7 @@ import (
 	"github.com/sheafgrid/sheaf/client/supervise"
 	"github.com/sheafgrid/sheaf/client/tray"
 	"github.com/sheafgrid/sheaf/client/update"
+	"github.com/sheafgrid/sheaf/internal/sandbox/appcontainer"
 )
 
 func main() {
@@ -56,7 +57,7 @@ func perform(ctx context.Context, r tray.Request) error {
 		return err
 	case tray.Uninstall:
 		_, err := supervise.Stop(ctx, c.Dir)
-		return errors.Join(err, startup.Remove(c.Program))
+		return errors.Join(err, startup.Remove(c.Program), appcontainer.Remove())
 	}
 	if err := errors.Join(unusable, update.Recover(c.Program)); err != nil {
 		return err

@@ -2,6 +2,7 @@ package main
 
 import (
 	"context"
+	"os/exec"
 	"time"
 
 	"fyne.io/systray"
@@ -30,7 +31,11 @@ func showMenu(ctx context.Context, c supervise.Client, quit func()) {
 	resume := addItem("&Resume", func() error { return command(ctx, c, "resume") })
 	hour := addItem("Pause for an &hour", func() error { return command(ctx, c, "pause", "1h") })
 	addItem("Show &log", func() error {
-		return windows.ShellExecute(0, nil, windows.StringToUTF16Ptr(supervise.LogFile(c.Dir)), nil, nil, windows.SW_SHOWNORMAL)
+		system, err := windows.GetSystemDirectory()
+		if err != nil {
+			return err
+		}
+		return exec.Command(system+`\notepad.exe`, supervise.LogFile(c.Dir)).Start()
 	})
 	systray.AddSeparator()
 	addItem("&Quit", func() error { quit(); return nil })
