@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # Follows the volunteer's guide under Wine, with the real client, tray program and coordinators. It restarts the PC in
-# $WINEPREFIX with a desktop, and stops it afterwards. Arguments go to go test.
+# $WINEPREFIX with a desktop, and stops it afterwards. Arguments, such as -test.v, go to the test.
 set -euo pipefail
 cd "$(dirname "$0")/.."
 work=$(mktemp -d)
@@ -13,4 +13,9 @@ export DISPLAY=:$display WINE_DESKTOP=800x600 GOOS=windows CGO_ENABLED=0
 .ci/wine.sh --end
 go build -o "$work/bin/" -ldflags='-s -w -X main.version=1.0.7001' ./cmd/sheaf
 go build -o "$work/bin/" -ldflags='-s -w -H=windowsgui' ./cmd/sheaf-tray
-go test -count=1 -vet=off -exec "$PWD/.ci/wine.sh" ./cmd/sheaf-tray "$@" -args -programs "Z:$work/bin"
+go test -c -vet=off -o "$work/guide.exe" -ldflags='-s -w' ./cmd/sheaf-tray
+# Wine starts Explorer on demand, and Explorer would keep a pipe open, so the output goes through a file.
+status=0
+(cd cmd/sheaf-tray && ../../.ci/wine.sh "$work/guide.exe" -test.timeout 10m -programs "Z:$work/bin" "$@") >"$work/log" 2>&1 || status=$?
+cat "$work/log"
+exit "$status"
