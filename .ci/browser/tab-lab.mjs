@@ -1,4 +1,4 @@
-// What tab.mjs works with: a cluster of three on this machine, and tabs of a real Chromium.
+// What tab.mjs works with: a cluster of three on this machine, and tabs of a real Chromium or Firefox.
 import { execFile, spawn } from "node:child_process";
 import { mkdtempSync, readFileSync, readdirSync, rmSync, writeFileSync } from "node:fs";
 import { createServer, request } from "node:http";
@@ -6,7 +6,7 @@ import { tmpdir } from "node:os";
 import { join, resolve } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 import { promisify } from "node:util";
-import { chromium } from "playwright-core";
+import { chromium, firefox } from "playwright-core";
 
 export const root = resolve(import.meta.dirname, "../..");
 export const tally = { failures: 0 };
@@ -45,13 +45,24 @@ function family(pid) {
 /** Processor time of a process, of all below it and of those that have ended there, in seconds. */
 export const cpu = (pid) => family(pid).flatMap((p) => p.slice(12, 16)).reduce((sum, ticks) => sum + ticks / 100, 0);
 
+export const browsers = {
+  chromium: { driver: chromium, executablePath: process.env.CHROMIUM ?? "/usr/bin/chromium" },
+  firefox: {
+    driver: firefox, executablePath: process.env.FIREFOX ?? "/usr/bin/firefox-esr", channel: "moz-firefox", // a stock build, over WebDriver BiDi
+    firefoxUserPrefs: { "network.proxy.allow_hijacking_localhost": true, "network.proxy.testing_localhost_is_secure_when_hijacked": true },
+  },
+};
+
 export class Lab {
   dir = mkdtempSync(join(tmpdir(), "sheaf-tab-"));
+  downloads = mkdtempSync(join(this.dir, "downloads-"));
   nodes = [];
   #processes = [];
   #ends = [];
+  #browser;
 
-  constructor(sheaf) {
+  constructor(sheaf, browserName = "chromium") {
+    this.browserName = browserName;
     this.sheaf = sheaf;
   }
 
@@ -112,23 +123,36 @@ export class Lab {
 
   /** The browser's process, and a way to it. */
   async browser() {
-    if (!this.chromium) {
-      const server = await chromium.launchServer({ executablePath: process.env.CHROMIUM ?? "/usr/bin/chromium", host: "127.0.0.1", handleSIGINT: false, handleSIGTERM: false });
+    if (!this.#browser) {
+      const { driver, ...options } = browsers[this.browserName];
+      const server = await driver.launchServer({ ...options, downloadsPath: this.downloads, host: "127.0.0.1", handleSIGINT: false, handleSIGTERM: false });
       this.#ends.push(() => server.kill());
-      this.chromium = { pid: server.process().pid, way: await chromium.connect(server.wsEndpoint()) };
+      this.#browser = { pid: server.process().pid, way: await driver.connect(server.wsEndpoint()) };
     }
-    return this.chromium;
+    return this.#browser;
+  }
+
+  get #pages() {
+    return this.#browser?.way.contexts().flatMap((profile) => profile.pages()) ?? [];
+  }
+
+  /** The text of each open tab, to explain a failure. */
+  screens() {
+    return Promise.all(this.#pages.map((page) => page.locator("main").innerText({ timeout: 5000 }).then((text) => text.replace(/\s+/g, " "), () => "nothing")));
   }
 
   signalBrowser(signal) {
-    for (const [pid] of family(this.chromium.pid)) {
+    for (const [pid] of family(this.#browser.pid)) {
       try { process.kill(Number(pid), signal); } catch { /* it has just ended */ }
     }
   }
 
   /** How many workers the browser has: the agent's, and one for each task. */
   workers() {
-    const names = family(this.chromium.pid).flatMap(([id]) => {
+    if (this.browserName === "firefox") { // it keeps the threads of ended workers for reuse
+      return this.#pages.flatMap((page) => page.workers()).length;
+    }
+    const names = family(this.#browser.pid).flatMap(([id]) => {
       try {
         return readdirSync(`/proc/${id}/task`).map((thread) => readFileSync(`/proc/${id}/task/${thread}/comm`, "utf8"));
       } catch { return ["DedicatedWorker"]; } // something has just ended: look again
@@ -139,7 +163,7 @@ export class Lab {
   /** A visitor's browser profile. With `watch`, all of its traffic, that of workers too, passes a proxy that may change scripts. */
   async profile({ watch, ...options } = {}) {
     const traffic = [];
-    if (watch) options.proxy = { server: `http://127.0.0.1:${await this.#proxy(traffic, watch.change)}`, bypass: "<-loopback>" };
+    if (watch) options.proxy = { server: `http://127.0.0.1:${await this.#proxy(traffic, watch.change)}`, bypass: this.browserName === "chromium" ? "<-loopback>" : undefined };
     return Object.assign(await (await this.browser()).way.newContext(options), { traffic });
   }
 
@@ -163,13 +187,18 @@ export class Lab {
   async open(profile, path = "/give") {
     const page = await profile.newPage();
     page.setDefaultTimeout(120e3);
-    page.on("pageerror", (e) => check(false, `a script of the page fails: ${e.message}`));
+    // Firefox reports violations of the page's policy as errors, including those that a test provokes.
+    const provoked = ["sha256-YjaKGiklmzC6wjXA513HAMmzus8VE61XCOT+SmwNZWA="]; // the style "body {}", which the driver adds for a screenshot
+    page.on("pageerror", ({ message }) => provoked.some((text) => message.includes(text)) || check(false, `a script of the page fails: ${message}`));
+    const errors = [];
+    page.on("console", (message) => message.type() === "error" && errors.push(message.text()));
     await page.goto(new URL(path, this.nodes[0].url).href);
     const shows = (name) => page.locator(`[data-shows=${name}]`).textContent();
     const press = (name) => page.getByRole("button", { name, exact: true }).click();
     return Object.assign(page, {
-      shows, press, compute: () => press("Compute in this tab"), number: async (name) => Number((await shows(name)).replace(/\D/g, "")),
+      errors, provoked, shows, press, compute: () => press("Compute in this tab"), number: async (name) => Number((await shows(name)).replace(/\D/g, "")),
       note: () => page.locator("#tab-note").textContent(),
+      log: () => page.locator("#tab-results").textContent(),
       async stop() {
         await press("Stop");
         await until("the tab to stop", async () => (await shows("state")).startsWith("Stopped"));

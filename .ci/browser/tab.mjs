@@ -1,16 +1,19 @@
-// Lets tabs of a real Chromium volunteer, each story with a cluster of its own.
+// Lets tabs of a real Chromium or Firefox volunteer, each story with a cluster of its own.
 //
-//     node tab.mjs SHEAF [STORY...] [--kills N] [--seed N] [--turns N] [--pictures FOLDER]
-import { chmodSync, mkdirSync, readFileSync, writeFileSync } from "node:fs";
+//     node tab.mjs SHEAF [STORY...] [--browser chromium|firefox] [--within SECONDS] [--kills N] [--seed N] [--turns N] [--pictures FOLDER]
+import { mkdirSync, readFileSync, readdirSync, writeFileSync } from "node:fs";
 import { createRequire } from "node:module";
 import { join, resolve } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 import { parseArgs } from "node:util";
-import { Lab, check, cpu, root, tally, until } from "./tab-lab.mjs";
+import { Lab, browsers, check, cpu, root, tally, until } from "./tab-lab.mjs";
 
 const { positionals: [sheaf, ...chosen], values: flags } = parseArgs({
   allowPositionals: true,
-  options: { kills: { type: "string", default: "100" }, seed: { type: "string", default: "1" }, turns: { type: "string", default: "3" }, pictures: { type: "string" } },
+  options: {
+    browser: { type: "string", default: "chromium" }, within: { type: "string" },
+    kills: { type: "string", default: "100" }, seed: { type: "string", default: "1" }, turns: { type: "string", default: "3" }, pictures: { type: "string" },
+  },
 });
 const axe = readFileSync(createRequire(import.meta.url).resolve("axe-core/axe.min.js"), "utf8");
 const limits = { work: "500G", memory: "64MiB", output: "1MiB", wall: "10m", deadline: "30m" };
@@ -19,13 +22,36 @@ const primes = (name, tasks, step, more) =>
 const single = (name, program, args, more) => ({ name, program: join(root, program), args, split: { range: { from: 0, to: 1, step: 1 } }, limits, ...more });
 const median = (numbers) => numbers.toSorted((a, b) => a - b)[numbers.length >> 1];
 const seconds = (since) => ((Date.now() - since) / 1000).toFixed(2);
-const phone = { viewport: { width: 390, height: 844 }, isMobile: true, hasTouch: true, userAgent: "Mozilla/5.0 (Linux; Android 15) Chrome/150.0 Mobile" };
+const phone = { viewport: { width: 390, height: 664 }, isMobile: true, hasTouch: true, userAgent: "Mozilla/5.0 (Linux; Android 15) Chrome/150.0 Mobile" };
+
+const inChromium = flags.browser === "chromium";
+const online = async (lab) => (await lab.read("/v1/overview")).fleet.active;
+
+/** Is added to the agent's script, so that `inject` can make it fail. */
+const faults = `
+  const children = [];
+  globalThis.Worker = class extends Worker { constructor(...args) { children.push(super(...args)); } };
+  (globalThis.faults = new BroadcastChannel("faults")).onmessage = ({ data }) => {
+    globalThis.faults.postMessage("heard");
+    if (data === "hang") setTimeout(() => Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0));
+    if (data === "timers") globalThis.setTimeout = () => 0;
+    if (data === "crash") throw new Error("injected");
+    if (data === "storage") Object.defineProperty(IDBTransaction.prototype, "oncomplete", { set() {} });
+    if (data === "task") children.at(-1).terminate();
+  };`;
+const faulty = { watch: { change: (url, text) => url.endsWith("agent.js") ? text + faults : text } };
+const inject = (tab, fault) => tab.evaluate((name) => new Promise((heard, lost) => {
+  Object.assign(new BroadcastChannel("faults"), { onmessage: () => heard() }).postMessage(name);
+  setTimeout(lost, 60_000, new Error("no agent is listening"));
+}), fault);
 
 async function look(tab, state) {
   await tab.evaluate(axe);
-  for (const [name, colorScheme, width] of [["dark", "dark", 1280], ["phone", "light", 320], ["light", "light", 1280]]) {
-    await Promise.all([tab.emulateMedia({ colorScheme }), tab.setViewportSize({ width, height: 900 })]);
-    if (flags.pictures) await tab.screenshot({ path: join(flags.pictures, `${name}-${state}.png`) });
+  for (const [name, colorScheme, width, height] of [["dark", "dark", 1280, 900], ["narrow", "light", 320, 664], ["phone", "light", 390, 664], ["light", "light", 1280, 900]]) {
+    if (inChromium) await tab.emulateMedia({ colorScheme });
+    else if (colorScheme === "dark") continue; // Firefox's driver cannot switch to it
+    await tab.setViewportSize({ width, height });
+    if (flags.pictures) await tab.screenshot({ path: join(flags.pictures, `${flags.browser}-${name}-${state}.png`), fullPage: state !== "before" });
     const { violations } = await tab.evaluate(() => globalThis.axe.run(document));
     for (const v of violations) console.log(`        ${v.impact} ${v.id}: ${v.nodes[0].html.slice(0, 200)}`);
     check(violations.length === 0 && await tab.evaluate(() => document.documentElement.scrollWidth <= innerWidth), `${state}, ${name}: it fits, and everybody can use it`);
@@ -33,6 +59,156 @@ async function look(tab, state) {
 }
 
 const stories = {
+  // A student's first minute, on a phone's screen. The job needs a second volunteer, so its credit stays pending.
+  async first(lab) {
+    await lab.coordinators(2);
+    const description = "How far apart can two prime numbers be? We count primes in ever larger ranges, to test a conjecture that has been open since 1936.";
+    await lab.run("project", "create", "prime-gaps", "--description", description);
+    await lab.submit(primes("first-million", 10, 100_000, { project: "prime-gaps", check: { replicate: 2 } }));
+    const tab = await lab.open(await lab.profile({ viewport: phone.viewport })), picture = (state) => flags.pictures && look(tab, state);
+    const button = await tab.locator("#tab-start").boundingBox();
+    check(button.y + button.height <= phone.viewport.height, `the button is on a phone's first screen: it ends at ${Math.round(button.y + button.height)} px`);
+    await picture("before");
+    await tab.evaluate(() => { // by the page's clock, which the driver's delays do not affect
+      const total = document.querySelector("[data-shows=total]");
+      addEventListener("click", ({ timeStamp }) => {
+        new MutationObserver(() => globalThis.took ??= (performance.now() - timeStamp) / 1000).observe(total, { childList: true });
+      }, { once: true });
+    });
+    await tab.compute();
+    const took = await until("credit", () => tab.evaluate(() => globalThis.took));
+    console.log(`        from the click to the first visible credit: ${took.toFixed(2)} s`);
+    if (flags.within) check(took <= Number(flags.within), `that is within ${flags.within} s`);
+    check(await tab.number("pending") > 0 && await tab.number("credit") === 0, "the credit is pending");
+    const story = await tab.locator("#tab-tasks").textContent();
+    check(story.includes("first-million") && story.includes(description), "the job's name and the project's description are shown");
+    check(await until("a picture", () => tab.locator("#tab-tasks img").evaluate((img) => img.naturalWidth)), "and so is the project's picture");
+    await until("all results", async () => await tab.number("delivered") === 10);
+    await lab.submit(single("long-search", "internal/lab/kernels/sha256.wasm", ["1000000000"], { project: "prime-gaps", limits: { ...limits, work: "50T" } }));
+    await until("a long task", () => tab.locator("#tab-tasks progress").count());
+    await picture("pending");
+
+    const appear = async (name, team) => {
+      await tab.getByLabel("Your name").fill(name);
+      await tab.getByLabel("Team (optional)").fill(team);
+      await tab.press("Save");
+      return until("an answer", async () => (await tab.shows("saved")).match(/^(Saved|Not saved).*/)[0]);
+    };
+    const refusal = await appear("", "Physics Club");
+    check(refusal.startsWith("Not saved"), `a team needs a name. ${refusal}`);
+    check(await appear("Zoë <b>", "Physics Club") === "Saved.", "a name and a team are saved");
+    await until("the team", async () => await tab.shows("team") === "Physics Club");
+    check(await tab.shows("whose") === "Credit for Zoë <b>" && (await tab.shows("team-size")).startsWith("1 member,"), "and shown, as text");
+    await picture("team");
+
+    await until("the tab to count as online", async () => await online(lab) === 1);
+    await tab.stop();
+    check(await until("the farewell", async () => await online(lab) === 0, 15), "a stopped tab is not online");
+    check(tab.errors.length === 0, `the browser has logged no error ${tab.errors.join("; ")}`);
+    await picture("stopped");
+  },
+
+  // Pending credit becomes the team's when a second volunteer confirms the results.
+  async team(lab) {
+    await lab.coordinators(1);
+    await lab.submit(primes("primes", 3, 1e6, { check: { replicate: 2 } }));
+    const tab = await lab.open(await lab.profile());
+    await tab.compute();
+    await until("all results", async () => await tab.number("delivered") === 3);
+    await tab.getByLabel("Your name").fill("Zoë");
+    await tab.getByLabel("Team (optional)").fill("Physics Club");
+    await tab.press("Save");
+    await until("the team", () => tab.shows("team"));
+    const pending = await tab.number("pending");
+    await tab.reload();
+    await tab.compute();
+    check(await until("the team again", () => tab.shows("team")) === "Physics Club" && await tab.number("pending") === pending, "team and pending credit survive a reload");
+    lab.client("installed", "--allow", "all");
+    const credit = await until("the team's credit", () => tab.number("team-credit"));
+    check(credit === pending && await tab.number("credit") === pending && await tab.number("pending") === 0, `${pending} pending credits are confirmed, and the team has ${credit}`);
+  },
+
+  // The cluster hears of a tab's end well before it would notice the silence.
+  async closing(lab) {
+    await lab.coordinators(1);
+    await lab.submit(single("endless", "internal/lab/kernels/sha256.wasm", ["1000000000"]));
+    const ends = {
+      closed: (tab) => tab.close({ runBeforeUnload: true }),
+      "left for another page": (tab) => tab.goto(lab.nodes[0].url),
+      async "closed on a slow device"(tab) { // Firefox aborts the script that is running when the tab's process ends
+        await tab.evaluate(() => { Worker.prototype.terminate = () => { for (const end = Date.now() + 200; Date.now() < end;); }; });
+        await tab.close({ runBeforeUnload: true });
+      },
+    };
+    for (let turn = 0; turn < Number(flags.turns); turn++) {
+      for (const [how, end] of Object.entries(ends)) {
+        const profile = await lab.profile(), tab = await lab.open(profile);
+        await tab.compute();
+        await until("a task", async () => await tab.locator("#tab-tasks progress").count() && await online(lab) === 1);
+        await end(tab);
+        const ended = Date.now();
+        check(await until("the farewell", async () => await online(lab) === 0, 15), `${how}: offline after ${seconds(ended)} s`);
+        await profile.close();
+      }
+    }
+  },
+
+  // The agent's worker hangs, crashes, or waits for storage that never answers. A task's worker vanishes.
+  async silence(lab) {
+    await lab.coordinators(1);
+    const tab = await lab.open(await lab.profile(faulty));
+    await tab.compute();
+    for (const [seed, fault] of ["hang", "storage", "crash"].entries()) {
+      const before = await tab.number("delivered"), job = await lab.submit(primes(fault, 16, 5e6, { seed: seed + 1 }));
+      await until("a result", async () => await tab.number("delivered") > before + 1);
+      await inject(tab, fault);
+      await until("a restart", async () => (await tab.log()).includes("Restarted, because"));
+      const { progress, result_root } = await job.done(300);
+      check(progress.attempts === 16 && result_root === await job.nativeRoot(), `${fault}: the agent is replaced, and delivers 16 results in ${progress.attempts} attempts`);
+    }
+
+    await inject(tab, "timers");
+    check(await until("a restart", async () => (await tab.log()).includes("the client stopped responding")), "an agent whose timers have stopped is replaced");
+
+    writeFileSync(join(lab.dir, "steps"), "100 1024 100");
+    const job = await lab.submit(single("steps", "internal/sandbox/testdata/steps.wasm", [], { inputs: ["steps"] }));
+    await until("its task", async () => /steps Task 0, running for [1-9]/.test(await tab.locator("#tab-tasks").textContent()));
+    await inject(tab, "task");
+    const { progress, result_root } = await job.done(300);
+    check((await tab.log()).includes("Restarted a task") && progress.attempts === 1 && result_root === await job.nativeRoot(), "a task's silent worker is replaced, and the same attempt finishes");
+
+    await inject(tab, "hang");
+    const stopped = Date.now();
+    await tab.stop();
+    check(Date.now() - stopped < 12_000, `Stop ends an agent that hangs, after ${seconds(stopped)} s`);
+    check(await until("the farewell", async () => await online(lab) === 0, 15), "and tells the cluster");
+  },
+
+  // The page's timers are throttled, and then the whole browser sleeps, each for longer than the watchdogs wait.
+  async asleep(lab) {
+    await lab.coordinators(1);
+    await lab.submit(single("endless", "internal/lab/kernels/sha256.wasm", ["1000000000"], { limits: { ...limits, work: "50T" } }));
+    const tab = await lab.open(await lab.profile()), age = async () => (await tab.locator("#tab-tasks").textContent()).match(/running for .*/)[0];
+    const undisturbed = async () => {
+      await sleep(3000);
+      const before = await age();
+      await until("the task to go on", async () => await age() !== before);
+      return await tab.log() === "";
+    };
+    await tab.compute();
+    await until("a task", age);
+    await tab.evaluate(() => new Promise((done) => { // drivers switch the browsers' own throttling off
+      const real = setTimeout;
+      globalThis.setTimeout = (call, delay) => real(call, Math.max(delay, 20_000));
+      real(() => done(void (globalThis.setTimeout = real)), 20_000);
+    }));
+    check(await undisturbed(), "throttled timers restart nothing");
+    lab.signalBrowser("SIGSTOP");
+    await sleep(25_000);
+    lab.signalBrowser("SIGCONT");
+    check(await undisturbed(), "sleep restarts nothing");
+  },
+
   // The demo's cluster and its volunteers, joined by a tab.
   async demo(lab) {
     const demo = lab.start("demo", "--keep", "--dir", "demo");
@@ -126,15 +302,16 @@ const stories = {
 
   // A task's worker that tries what a program could, had it broken out of the engine.
   async walls(lab) {
-    await lab.coordinators(1);
+    await lab.coordinators(2);
     const tries = `fetch("/healthz?fetch").catch(() => {});
       try { new WebSocket("ws://" + location.host + "/healthz?socket"); } catch {}
-      import("http://127.0.0.1:1/healthz?script").catch(() => {});
+      import("${lab.nodes[1].url}/healthz?script").catch(() => {});
       try { eval("fetch = null"); postMessage({ ended: { said: "it evaluates" } }); } catch {}`;
     const profile = await lab.profile({ watch: { change: (url, text) => url.endsWith("task.js") ? text + tries : text } }), tab = await lab.open(profile);
     await tab.compute();
     const { levels } = await (await lab.submit(primes("primes", 1, 1000))).done();
     check(levels[0].failed === 0 && !profile.traffic.some(({ url }) => url.includes("healthz")), "a task's worker opens no connection, loads no foreign script and evaluates no text");
+    tab.provoked.push("blocked WebAssembly");
     check(await tab.evaluate(() => WebAssembly.compile(Uint8Array.of(0, 97, 115, 109, 1, 0, 0, 0)).then(() => false, () => true)), "the page itself may compile nothing");
     const deep = await lab.submit(single("deep", "internal/sandbox/testdata/traps/stack.wasm", []));
     await until("the tab to give it back", async () => (await tab.locator("#tab-results").textContent()).includes("nest more deeply"));
@@ -206,9 +383,9 @@ const stories = {
     const own = await lab.open(await lab.profile());
     await own.compute();
     await own.getByText("Use my account").click();
-    const [download] = await Promise.all([own.waitForEvent("download"), own.getByRole("link", { name: "Save this tab's key" }).click()]);
-    await download.saveAs(join(lab.dir, "saved.key"));
-    chmodSync(join(lab.dir, "saved.key"), 0o600);
+    await own.getByRole("link", { name: "Save this tab's key" }).click(); // Firefox's driver has no event for this download
+    const key = await until("the key file", () => readFileSync(join(lab.downloads, readdirSync(lab.downloads)[0]), "utf8"));
+    writeFileSync(join(lab.dir, "saved.key"), key, { mode: 0o600 });
     check(await accountOf(lab.client("saved", "--allow", "other")) === await account(own), "the saved key gives an installed client the tab's account");
 
     const other = await lab.open(await lab.profile(), link.slice(0, -3));
@@ -223,13 +400,13 @@ const stories = {
   // Safari 16 has navigator.storage without estimate().
   async storage(lab) {
     await lab.coordinators(1);
-    const profile = await lab.profile();
     let removed = false;
-    await profile.route("**/agent.js", async (route) => {
-      const response = await route.fetch();
-      await route.fulfill({ response, body: `delete StorageManager.prototype.estimate;\n${await response.text()}` });
+    const change = (url, text) => {
+      if (!url.endsWith("agent.js")) return text;
       removed = true;
-    });
+      return `delete StorageManager.prototype.estimate;\n${text}`;
+    };
+    const profile = await lab.profile({ watch: { change } });
     await profile.addInitScript(() => { if (globalThis.navigator.storage) globalThis.navigator.storage.persist = async () => globalThis.askedToPersist = true; });
     const tab = await lab.open(profile);
     await tab.compute();
@@ -310,7 +487,7 @@ const stories = {
       await tab.compute();
       await (await lab.submit(primes(`warm-${turn}`, 1, 1000 + turn, { project: "tab" }))).done();
       for (const [, name, rounds] of kernels) {
-        for (const [project, pid] of [["tab", lab.chromium.pid], ["installed", installed.pid]]) {
+        for (const [project, pid] of [["tab", (await lab.browser()).pid], ["installed", installed.pid]]) {
           const before = cpu(pid), seed = 2 * turn + Number(project === "tab");
           await (await lab.submit(single(`${name}-${seed}`, `internal/lab/kernels/${name}.wasm`, [rounds.replaceAll("_", "")], { project, seed }))).done();
           times.get(name)[project].push(cpu(pid) - before);
@@ -327,17 +504,18 @@ const stories = {
   },
 };
 
+if (!inChromium) for (const name of ["neglect", "kills"]) delete stories[name]; // they need Chromium's DevTools protocol
 const unknown = chosen.filter((name) => !(name in stories));
-if (!sheaf || unknown.length > 0) {
-  console.error(`usage: node tab.mjs SHEAF [${Object.keys(stories).join("|")}]...`);
+if (!sheaf || !(flags.browser in browsers) || unknown.length > 0) {
+  console.error(`usage: node tab.mjs SHEAF [--browser ${Object.keys(browsers).join("|")}] [${Object.keys(stories).join("|")}]...`);
   process.exit(2);
 }
 if (flags.pictures) mkdirSync(flags.pictures, { recursive: true });
 for (const name of chosen.length > 0 ? chosen : Object.keys(stories)) {
-  const lab = new Lab(resolve(sheaf));
-  console.log(name);
+  const lab = new Lab(resolve(sheaf), flags.browser);
+  console.log(`${name}, in ${flags.browser}`);
   for (const signal of ["SIGINT", "SIGTERM"]) process.removeAllListeners(signal).on(signal, () => lab.end().then(() => process.exit(1)));
-  await stories[name](lab).catch((error) => check(false, error.stack));
+  await stories[name](lab).catch(async (error) => check(false, [error.stack, ...await lab.screens()].join("\n    a tab shows: ")));
   await lab.end();
 }
 process.exit(tally.failures ? 1 : 0);

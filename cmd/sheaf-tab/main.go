@@ -59,12 +59,14 @@ func volunteer(order js.Value) error {
 		tell("key", string(key))
 	}
 	js.Global().Set("obey", js.FuncOf(func(_ js.Value, args []js.Value) any {
-		order := args[0]
-		if order.Get("stop").Truthy() {
+		switch order := args[0]; { // a callback must not wait for files or the network
+		case order.Get("stop").Truthy():
 			stop()
-			return nil
+		case order.Get("appear").Truthy():
+			go appear(ctx, agent, order.Get("appear"))
+		default:
+			go agent.SetRules(rules(order)) // the page sends only valid rules
 		}
-		go agent.SetRules(rules(order)) // it touches files, and so must not hold up the browser; the page orders no wrong ones
 		return nil
 	}))
 	tell("ready", true)
@@ -77,6 +79,15 @@ func volunteer(order js.Value) error {
 			os.RemoveAll(filepath.Join(cfg.Dir, "cache")), os.RemoveAll(filepath.Join(cfg.Dir, "code")))
 	}
 	return errors.Join(err, agent.Close())
+}
+
+// appear sets the account's public name and team, and tells the page how that went.
+func appear(ctx context.Context, agent *client.Agent, as js.Value) {
+	answer := map[string]any{}
+	if err := agent.Appear(ctx, as.Get("name").String(), as.Get("team").String()); err != nil {
+		answer["error"] = err.Error()
+	}
+	tell("appeared", answer)
 }
 
 func rules(order js.Value) plan.Rules {
@@ -104,7 +115,7 @@ func configure(order js.Value) (client.Config, error) {
 	code := sandbox.NewCodeCache(filepath.Join(dir, "code"), 0)
 	return client.Config{
 		Dir: dir, URLs: []string{js.Global().Get("origin").String()}, Version: "tab " + version, Invitation: invitation,
-		Rules: rules(order), Checkpoint: saveEvery, Sandbox: sandbox.Runner{Command: []string{self}, Code: code}, Code: code,
+		Rules: rules(order), Checkpoint: saveEvery, Sandbox: restarting{sandbox.Runner{Command: []string{self}, Code: code}}, Code: code,
 		Sense: func() plan.Machine {
 			return plan.Machine{Cores: js.Global().Get("navigator").Get("hardwareConcurrency").Int()}
 		},

@@ -13,52 +13,90 @@ import (
 	"github.com/sheafgrid/sheaf/protocol"
 )
 
-// How often the page hears what the agent does, and what the cluster says of it.
 const (
-	statusEvery = 500 * time.Millisecond
+	statusEvery = 400 * time.Millisecond // how long the page waits for a status if nothing happens
+	settleTime  = 100 * time.Millisecond // lets the agent publish the effects of an event, and limits the rate of updates
 	creditEvery = 3 * time.Second
 )
 
-func every(ctx context.Context, d time.Duration, do func()) {
+// happened holds a token if there was an event since the last status.
+var happened = make(chan struct{}, 1)
+
+func followStatus(ctx context.Context, agent *client.Agent) {
 	for ctx.Err() == nil {
-		do()
-		time.Sleep(d)
+		sendStatus(agent.Status())
+		select {
+		case <-happened:
+		case <-time.After(statusEvery):
+		}
+		time.Sleep(settleTime)
 	}
 }
 
-func followStatus(ctx context.Context, agent *client.Agent) {
-	every(ctx, statusEvery, func() { sendStatus(agent.Status()) })
-}
-
 func sendStatus(s client.Status) {
-	tasks, members := []any{}, []any{}
+	var tasks, projects, members []any
+	listed := map[string]bool{"": true} // a task with an invalid project name is about to be handed back
 	for _, t := range s.Tasks {
-		if t.Stage != plan.StageRunning && t.Stage != plan.StageHeld {
-			continue
+		if t.Stage == plan.StageRunning || t.Stage == plan.StageHeld {
+			tasks = append(tasks, runningTask(&t))
 		}
-		shown := map[string]any{"project": t.Project, "app": t.App, "job": t.Job.String(), "index": t.Index, "seconds": t.Running.Seconds()}
-		if left, known := t.Left(); t.Done > 0 {
-			shown["done"] = t.Done
-		} else if known && t.Running+left > 0 {
-			shown["done"] = float64(t.Running) / float64(t.Running+left)
+		if !listed[t.Project] {
+			listed[t.Project] = true
+			shown := subject(t.Subject)
+			shown["description"], shown["picture"] = t.Description, protocol.PicturePath(t.Project)
+			projects = append(projects, shown)
 		}
-		tasks = append(tasks, shown)
 	}
 	for _, m := range s.Members {
 		members = append(members, m.URL)
 	}
 	tell("status", map[string]any{
-		"account": s.Account, "paused": s.Rules.Paused, "working": len(s.Tasks) > 0, "reason": s.Reason.Text, "tasks": tasks, "members": members,
+		"account": s.Account, "canAppear": s.CanAppear, "paused": s.Rules.Paused, "reason": s.Reason.Text,
+		"tasks": tasks, "projects": projects, "members": members,
 	})
+	if s.Totals != nil {
+		sendTotals(s.Totals)
+	}
 }
 
-func followCredit(ctx context.Context, agent *client.Agent) {
-	every(ctx, creditEvery, func() {
-		var host protocol.HostView
-		if s := agent.Status(); s.Enrolled && agent.Read(ctx, fmt.Sprint(protocol.PathHosts, "/", s.HostKey), &host) == nil {
-			tell("credit", map[string]any{"credit": host.Credit, "valid": host.Valid, "wrong": host.Wrong})
+func subject(s client.Subject) map[string]any {
+	return map[string]any{"attempt": uint64(s.Attempt), "project": s.Project, "title": s.Title(), "job": s.Job.String(), "index": s.Index}
+}
+
+func runningTask(t *client.TaskStatus) map[string]any {
+	shown := subject(t.Subject)
+	shown["seconds"] = t.Running.Seconds()
+	if left, known := t.Left(); t.Done > 0 {
+		shown["done"] = t.Done
+	} else if known && t.Running+left > 0 {
+		shown["done"] = float64(t.Running) / float64(t.Running+left)
+	}
+	return shown
+}
+
+func sendTotals(t *protocol.Totals) {
+	shown := map[string]any{"name": t.Name, "credit": t.Account.Credit, "pending": t.Account.PendingCredit, "valid": t.Account.Valid}
+	if team := t.Team; team != nil {
+		shown["team"] = map[string]any{
+			"name": team.Name, "page": protocol.TeamPath(team.Team), "members": team.Accounts, "credit": team.Credit, "valid": team.Valid,
 		}
-	})
+	}
+	tell("totals", shown)
+}
+
+// followCredit polls for the tab's confirmed credit while the leader is too old to send totals with its replies.
+func followCredit(ctx context.Context, agent *client.Agent) {
+	for ctx.Err() == nil {
+		time.Sleep(creditEvery)
+		s := agent.Status()
+		if !s.Enrolled || s.Totals != nil {
+			continue
+		}
+		var host protocol.HostView
+		if err := agent.Read(ctx, fmt.Sprint(protocol.PathHosts, "/", s.HostKey), &host); err == nil && agent.Status().Totals == nil {
+			sendTotals(&protocol.Totals{Account: protocol.Tally{Credit: host.Credit, Valid: host.Valid}})
+		}
+	}
 }
 
 // shownEvents are those that a visitor hears of.
@@ -66,9 +104,12 @@ var shownEvents = []client.EventKind{client.EventAcknowledged, client.EventFaile
 
 func observe(e client.Event) {
 	if slices.Contains(shownEvents, e.Kind) {
-		tell("event", map[string]any{
-			"kind": string(e.Kind), "text": e.Text, "attempt": uint64(e.Attempt), "project": e.Project, "app": e.App, "job": e.Job.String(),
-			"index": e.Index, "accepted": e.Ack == protocol.AckAccepted,
-		})
+		shown := subject(e.Subject)
+		shown["kind"], shown["text"], shown["accepted"] = string(e.Kind), e.Text, e.Ack == protocol.AckAccepted
+		tell("event", shown)
+	}
+	select {
+	case happened <- struct{}{}:
+	default:
 	}
 }

@@ -12,6 +12,9 @@ import (
 	"github.com/sheafgrid/sheaf/internal/sandbox/child"
 )
 
+// ErrSilent means that a worker was ended because it gave no sign of life. It wraps ErrUnfit: the program is not to blame.
+var ErrSilent = fmt.Errorf("%w: its worker stopped responding", ErrUnfit)
+
 // process is a worker that runs a program: a Child of internal/tab/assets/children.js.
 type process struct {
 	requests io.Writer
@@ -51,6 +54,8 @@ func (p *process) cpu() time.Duration {
 func (p *process) death() error {
 	said := cleanText(p.child.Get("said").String())
 	switch {
+	case p.child.Get("silent").Bool():
+		return ErrSilent
 	case p.child.Get("overflowed").Bool():
 		return fmt.Errorf("%w: its calls nest more deeply than a browser allows", ErrUnfit)
 	case strings.Contains(said, "out of memory"):

@@ -1,23 +1,32 @@
 // The worker in which Sheaf's client decides and talks to coordinators (cmd/sheaf-tab). Browsers slow down the timers
 // of a hidden page, but not those of its workers.
 import { Child } from "./children.js";
-import { mount } from "./files.js";
+import { mount, responding, track } from "./files.js";
 import { layOut } from "./runtime.js";
 
 const get = (/** @type {string} */ name) => fetch(new URL(name, import.meta.url));
 
-/** @param {string} [failed] */
+/** How many pings are answered before the client is running. Its download may take minutes on a slow connection. */
+let loadingPings = 300;
+
+/** @param {string} failed */
 function end(failed) {
-  if (failed) postMessage({ failed });
+  postMessage({ failed });
   postMessage({ ended: true });
 }
 
-// The first order starts the client. Later ones change its rules, or stop it.
+// Answers the page's watchdog. A client whose storage hangs is as stuck as one whose thread does.
+async function pong() {
+  await responding();
+  if (globalThis.obey || loadingPings-- > 0) postMessage({ pong: true });
+}
+
+// The first order starts the client. Later ones change its rules or its public name, or stop it.
 globalThis.onmessage = async ({ data: order }) => {
-  globalThis.onmessage = ({ data }) => globalThis.obey(data);
+  globalThis.onmessage = ({ data }) => data.ping ? pong() : globalThis.obey(data);
   try {
     const [client, { quota }] = await Promise.all([
-      WebAssembly.compileStreaming(get("sheaf.wasm")), navigator.storage?.estimate?.() ?? { quota: undefined }, mount(),
+      WebAssembly.compileStreaming(get("sheaf.wasm")), track(navigator.storage?.estimate?.() ?? Promise.resolve({ quota: undefined })), mount(),
       ...["task.js", "engine.js"].map(async (name) => (await get(name)).text()), // into the cache, while the coordinator is there
     ]);
     const onlost = () => end("the coordinator that served this page is unreachable or was upgraded; reload the page");
@@ -25,7 +34,7 @@ globalThis.onmessage = async ({ data: order }) => {
     const startChild = (program, rehearsed) => Object.assign(new Child(client, program, rehearsed), { onlost });
     Object.assign(globalThis, { order, startChild, quota: quota ?? Infinity });
     const code = await (await layOut(client)).run();
-    end(code === 0 ? undefined : `the client exited with status ${code}`);
+    postMessage({ ended: true, fault: code === 0 ? undefined : `the client exited with status ${code}` });
   } catch (error) {
     end(error.message);
   }

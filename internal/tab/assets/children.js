@@ -1,5 +1,6 @@
 // The agent's side of the workers that run programs: process_js.go in internal/sandbox calls it.
-import { BUSY, FILLED, HELD, KILLED, RUN, STATE, mailbox } from "./mailbox.js";
+import { BUSY, FILLED, HELD, KILLED, PULSE, RUN, STATE, mailbox } from "./mailbox.js";
+import { watch } from "./watchdog.js";
 
 /**
  * The programs that ran last. While one is held here, the engine keeps the code that it has optimized for the next task.
@@ -11,12 +12,21 @@ const mostWarm = 4;
 /** Bytes that may wait for a child until its writer waits, too. */
 const mostQueued = 4 << 20;
 
+/**
+ * Seconds of silence after which a child is ended. A child gives no sign of life while it compiles, unpacks or multiplies
+ * matrices, so it gets more time for each MiB that it was sent. Each alarm doubles the base, in case the device is just slow.
+ */
+let patience = 15;
+const patiencePerMiB = 10, maxPatience = 600;
+
 /** A worker that runs one program, with a pipe each way. */
 export class Child {
   /** The end of what it wrote to standard error. */
   said = "";
   /** The browser's stack has ended. */
   overflowed = false;
+  /** It was ended because it gave no sign of life. */
+  silent = false;
   /** Is called if the worker's script cannot be had. */
   onlost = () => this.#end("its worker could not be loaded");
 
@@ -30,9 +40,18 @@ export class Child {
   /** @type {Uint8Array[]} */
   #replies = [];
   #queued = 0;
+  #sent = 0;
   #ended = false;
   /** @type {(() => void)[]} */
   #waiting = [];
+  #unwatch = watch(
+    () => Math.min(patience + patiencePerMiB * this.#sent / 2 ** 20, maxPatience),
+    () => Atomics.exchange(this.#box.words, PULSE, 0) !== 0,
+    () => {
+      patience *= 2;
+      this.silent = true;
+      this.#end("it stopped responding");
+    });
 
   /**
    * @param {WebAssembly.Module} client
@@ -48,7 +67,11 @@ export class Child {
       if (data.ended) this.#end(data.ended.said, data.ended.overflowed);
       this.#pump();
     };
-    this.#worker.onerror = (event) => event.message ? this.#end(event.message) : this.onlost();
+    this.#worker.onerror = (event) => {
+      event.preventDefault(); // or the page would take it for a crash of the agent
+      if (event.message) this.#end(event.message);
+      else if (!this.#ended) this.onlost();
+    };
     this.#worker.postMessage({ client, shared: this.#box.shared, rehearse: !rehearsed && !warm.has(program) });
   }
 
@@ -56,6 +79,7 @@ export class Child {
   async write(bytes) {
     this.#requests.push(bytes);
     this.#queued += bytes.length;
+    this.#sent += bytes.length;
     this.#pump();
     await this.#until(() => this.#queued < mostQueued);
     if (this.#ended) throw new Error("the worker has ended");
@@ -91,6 +115,7 @@ export class Child {
     if (this.#ended) return;
     Object.assign(this, { said, overflowed });
     this.#ended = true;
+    this.#unwatch();
     this.#order(KILLED); // it ends at its next turn; terminate alone would let it compute for two more seconds
     Atomics.store(this.#box.words, FILLED, -1);
     Atomics.notify(this.#box.words, FILLED);

@@ -11,11 +11,23 @@ const constants = { O_WRONLY: 1, O_RDWR: 2, O_CREAT: 64, O_EXCL: 128, O_TRUNC: 5
 /** @param {string} code */
 const failure = (code) => Object.assign(new Error(code), { code });
 
+/** @type {Set<Promise<unknown>>} Operations that the browser has not finished, oldest first. */
+const unfinished = new Set();
+
+/** @type {<T>(operation: Promise<T>) => Promise<T>} */
+export function track(operation) {
+  unfinished.add(operation);
+  return operation.finally(() => unfinished.delete(operation));
+}
+
+/** Resolves when the oldest operation has ended, which shows that the browser's storage is responding. */
+export const responding = () => Promise.allSettled([unfinished.values().next().value]);
+
 /** @type {<T>(request: IDBRequest<T>) => Promise<T>} */
-const answer = (request) => new Promise((resolve, reject) => {
+const answer = (request) => track(new Promise((resolve, reject) => {
   request.onsuccess = () => resolve(request.result);
   request.onerror = () => reject(request.error);
-});
+}));
 
 class Files {
   /** @type {Map<string, File>} by id */
@@ -39,10 +51,10 @@ class Files {
   #commit(change, durable = false) {
     const t = this.#db.transaction(["names", "contents"], "readwrite", { durability: durable ? "strict" : "relaxed" });
     change(t.objectStore("names"), t.objectStore("contents"));
-    return new Promise((resolve, reject) => {
+    return track(new Promise((resolve, reject) => {
       t.oncomplete = resolve;
       t.onabort = () => reject(t.error);
-    });
+    }));
   }
 
   /** @param {string} path */

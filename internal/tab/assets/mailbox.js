@@ -2,6 +2,7 @@
 
 /** Places among its first words. */
 export const FILLED = 0, STATE = 1, BUSY = 2; // bytes that wait for the child; see below; milliseconds that it has worked
+export const PULSE = 3; // the child sets it while it computes or waits, and the agent clears it
 
 /** What the child is to do. */
 export const RUN = 0, HELD = 1, KILLED = 2;

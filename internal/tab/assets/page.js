@@ -1,73 +1,56 @@
 // The button "Compute in this tab", on /give. Nothing is loaded or run before the visitor clicks it.
 import { costly, watchCosts } from "./costs.js";
+import * as credit from "./credit.js";
+import { find, section } from "./dom.js";
+import * as farewell from "./farewell.js";
+import { Supervisor } from "./supervisor.js";
 import * as view from "./view.js";
 
-const { find, section } = view;
 const start = find("tab-start", HTMLButtonElement), stop = find("tab-stop", HTMLButtonElement);
 const cores = find("tab-cores", HTMLInputElement), project = find("tab-project", HTMLSelectElement), file = find("tab-file", HTMLInputElement);
 const invitationKey = `sheaf invitation ${section.dataset.cluster}`;
 const phone = /Mobi|Android/.test(navigator.userAgent);
 const maxKeyFile = 4096;
 
-/** @type {Worker | undefined} The agent's, while it runs. */
+/** @type {Supervisor | undefined} Set while the tab computes. */
 let agent;
-let ready = false, stopping = false;
 /** What the visitor has agreed to pay, and why the work waits for a yes. */
 let agreed = "", waitsFor = "";
-/** What a closing tab sends, and to whom. */
-let farewell = { request: /** @type {Uint8Array<ArrayBuffer> | undefined} */ (undefined), to: [location.origin] };
 /** The code of a link that was followed. It counts once the visitor starts. */
 let invitation = "";
 
 const rules = () => ({ cores: cores.valueAsNumber, project: project.value, memory: (phone ? 256 : 1024) << 20, paused: waitsFor !== "" });
 
-function order() {
-  if (ready) agent?.postMessage(stopping ? { stop: true } : rules());
-  else if (stopping) agent?.dispatchEvent(new MessageEvent("message", { data: { ended: true } })); // it is still loading
-}
+const order = () => agent?.send(rules());
 
 /** @param {Record<string, any>} message */
 function hear(message) {
   if (message.ready) {
-    ready = true;
     if (invitation) localStorage.setItem(invitationKey, invitation);
     navigator.storage?.persist?.().catch(() => {}); // asks the browser not to evict the account's key
     showAccount();
     order(); // the visitor may have changed something meanwhile
   }
   if (message.invitation) invitation = message.invitation;
-  if (message.farewell) farewell.request = message.farewell;
-  if (message.status?.members.length) farewell.to = message.status.members.map((/** @type {string} */ url) => new URL(url).origin);
-  view.hear(message);
+  for (const part of [farewell, view, credit]) part.hear(message);
 }
 
 async function compute() {
   const key = file.files?.[0];
   if (key && key.size > maxKeyFile) return view.note("That file is too large to be an account key. Choose the file account.key.");
-  const first = {
-    ...rules(), cluster: section.dataset.cluster, version: section.dataset.version,
-    invitation: invitation || localStorage.getItem(invitationKey), keyFile: key && new Uint8Array(await key.arrayBuffer()),
-  };
+  let account = { invitation: invitation || localStorage.getItem(invitationKey), keyFile: key && new Uint8Array(await key.arrayBuffer()) };
   file.value = "";
-  const worker = agent = new Worker(new URL("agent.js", import.meta.url), { type: "module" });
-  view.began();
-  stop.focus();
-  await new Promise((ended) => {
-    worker.onmessage = ({ data }) => data.ended ? ended(undefined) : hear(data);
-    worker.onerror = () => ended(hear({ failed: "the coordinator that served this page is not responding; reload the page, or open it on another coordinator" }));
-    worker.postMessage(first);
+  agent = new Supervisor((message) => {
+    if (message.invitation) account = { invitation: message.invitation, keyFile: undefined }; // a restarted agent must be the same machine
+    hear(message);
   });
-  sayFarewell();
-  view.ended();
-}
-
-// Gives back what the tab holds. Each coordinator is told, since any may be gone; the cluster does it once.
-function sayFarewell() {
-  agent?.terminate();
-  if (farewell.request) for (const to of farewell.to) navigator.sendBeacon(`${to}/v1/requests`, farewell.request);
-  agent = farewell.request = undefined;
-  ready = stopping = false;
+  view.began();
+  await agent.run(() => ({ ...rules(), ...account, cluster: section.dataset.cluster, version: section.dataset.version }));
+  agent = undefined;
   waitsFor = "";
+  farewell.send();
+  credit.interrupted();
+  view.ended();
 }
 
 /** Asks where computing costs more than the visitor has agreed to, and reports whether it has to wait. */
@@ -91,9 +74,8 @@ start.addEventListener("click", async (event) => {
   }
 });
 stop.addEventListener("click", () => {
-  stopping = true;
   view.stopping();
-  order();
+  agent?.stop();
 });
 cores.addEventListener("input", () => {
   view.cores(cores.valueAsNumber);
@@ -107,7 +89,8 @@ find("tab-own", HTMLElement).addEventListener("click", ({ target }) => {
   showAccount();
   view.note(agent ? "The change takes effect after you stop and start again." : "");
 });
-addEventListener("pagehide", sayFarewell);
+credit.onAppear((appear) => agent?.send({ appear }) ?? false);
+addEventListener("pagehide", () => agent?.kill());
 addEventListener("pageshow", ({ persisted }) => persisted && location.reload());
 addEventListener("hashchange", followLink);
 watchCosts(() => agent && ask());

@@ -1,11 +1,14 @@
 // A worker that runs one program, for worker_js.go in internal/sandbox. It is served with a policy that allows no
 // connection, and the program is given nothing of it: only the calls that package wasi serves from memory.
 import { engine } from "./engine.js";
-import { BUSY, FILLED, HELD, KILLED, STATE, mailbox } from "./mailbox.js";
+import { BUSY, FILLED, HELD, KILLED, PULSE, STATE, mailbox } from "./mailbox.js";
 import { bytesOf, layOut } from "./runtime.js";
 
 /** How long a program runs the first time, in milliseconds, so that the engine optimizes it: longer for a larger one. */
 const rehearsal = (/** @type {number} */ size) => Math.min(60 + size / 4000, 2000);
+
+/** How often a waiting worker shows that it is alive, in milliseconds. */
+const pulseEvery = 2000;
 
 /** @param {MessageEvent<{client: WebAssembly.Module, shared: SharedArrayBuffer, rehearse: boolean}>} event */
 globalThis.onmessage = async ({ data }) => {
@@ -16,12 +19,16 @@ globalThis.onmessage = async ({ data }) => {
   const busy = () => {
     const milliseconds = performance.now() - began;
     Atomics.store(words, BUSY, milliseconds);
+    Atomics.store(words, PULSE, 1);
     return milliseconds;
   };
   /** @type {(place: number, value: number) => void} */
   const waitWhile = (place, value) => {
     const from = performance.now();
-    while (Atomics.load(words, place) === value) Atomics.wait(words, place, value);
+    while (Atomics.load(words, place) === value) {
+      Atomics.store(words, PULSE, 1);
+      Atomics.wait(words, place, value, pulseEvery);
+    }
     began += performance.now() - from;
     if (Atomics.load(words, STATE) === KILLED) throw new Error("it was killed");
   };

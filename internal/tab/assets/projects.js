@@ -1,0 +1,94 @@
+// Shows a card for each project that the tab works for, with its running tasks. Cards and rows outlast their tasks:
+// otherwise short tasks would make the page flicker, and nobody could read a description.
+import { count, find, link, make, setText, span } from "./dom.js";
+
+/**
+ * @typedef {{project: string, title: string, job: string, index: number, seconds?: number, done?: number}} Task
+ * @typedef {Task & {description: string, picture: string}} Project a project, with one of the tasks that the tab holds
+ */
+
+/** Above this number of cards, those of idle projects are removed. */
+const maxCards = 3;
+
+class Row {
+  #job = link("", "");
+  #state = make("span", { className: "soft" });
+  #bar = make("progress", { ariaLabel: "Task progress" });
+  element = make("li", {}, this.#job, " ", this.#state);
+
+  /** @param {Task} task */
+  constructor(task) {
+    this.#name(task);
+  }
+
+  /** @param {Task} task */
+  #name(task) {
+    this.#job.setAttribute("href", `/jobs/${task.job}`);
+    setText(this.#job, task.title);
+  }
+
+  /** @param {Task} task */
+  run(task) {
+    this.#name(task);
+    setText(this.#state, `Task ${count(task.index)}, running for ${span(task.seconds)}`);
+    if (task.done === undefined) this.#bar.removeAttribute("value");
+    else this.#bar.setAttribute("value", String(task.done));
+    if (!this.#bar.parentNode) this.element.append(this.#bar);
+  }
+
+  /** @param {string} text */
+  rest(text) {
+    setText(this.#state, text);
+    this.#bar.remove();
+  }
+}
+
+class Card {
+  #description = make("p", {});
+  #list = make("ul", { ariaLabel: "Running tasks" });
+  /** @type {Row[]} */
+  #rows = [];
+
+  /** @param {Project} project */
+  constructor(project) {
+    const picture = make("img", { src: project.picture, alt: "", onerror: () => picture.remove() });
+    const name = make("h2", {}, link(`/projects/${project.project}`, project.project));
+    this.element = make("article", { className: "panel story" }, picture, name, this.#description, this.#list);
+    this.#addRow(project);
+  }
+
+  /** @param {Task} task */
+  #addRow(task) {
+    const row = new Row(task);
+    this.#rows.push(row);
+    this.#list.append(row.element);
+  }
+
+  /** @type {(project: Project | undefined, tasks: Task[], cores: number) => void} */
+  update(project, tasks, cores) {
+    if (project) setText(this.#description, project.description);
+    for (const task of tasks.slice(this.#rows.length)) this.#addRow(task);
+    for (const row of this.#rows.splice(Math.max(tasks.length, project ? cores : 1))) row.element.remove();
+    this.#rows.forEach((row, i) => i < tasks.length ? row.run(tasks[i]) : row.rest(project ? "Waiting for the next task" : "No task is running"));
+  }
+}
+
+/** @type {Map<string, Card>} by project, oldest first */
+const cards = new Map();
+
+/** @type {(projects: Project[], tasks: Task[], cores: number) => void} */
+export function showProjects(projects, tasks, cores) {
+  for (const project of projects.filter((p) => !cards.has(p.project))) {
+    const card = new Card(project);
+    cards.set(project.project, card);
+    find("tab-tasks", HTMLElement).append(card.element);
+  }
+  for (const [name, card] of cards) {
+    const project = projects.find((p) => p.project === name);
+    card.update(project, tasks.filter((task) => task.project === name), cores);
+    if (!project && cards.size > maxCards) {
+      card.element.remove();
+      cards.delete(name);
+    }
+  }
+}
