@@ -3,7 +3,7 @@
 //
 //     node page.mjs SHEAF [FOLDER-FOR-PICTURES]
 import { execFileSync, spawn, spawnSync } from "node:child_process";
-import { mkdirSync, mkdtempSync, readFileSync, rmSync } from "node:fs";
+import { cpSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { createRequire } from "node:module";
 import { createServer } from "node:net";
 import { tmpdir } from "node:os";
@@ -40,7 +40,7 @@ const runs = () => client().tasks.some((t) => t.runs);
 const login = (...link) => JSON.parse(run("client", "open", "--json", ...link)).page;
 const linkTo = (url, project) => `sheaf://join?${new URLSearchParams({ cluster: url, project })}`;
 const click = (page, name) => page.getByRole("button", { name, exact: true }).click();
-const shows = (page, text) => page.getByText(text).first().isVisible();
+const shows = (page, text) => page.getByText(text).first().waitFor().then(() => true, () => false);
 const about = "Teaches small neural networks to read handwriting, to find out which settings learn best. <b>Results</b> are free for all.";
 
 /** Starts a cluster with the project "examples", and returns the address that it prints, including any fingerprint. */
@@ -99,7 +99,7 @@ async function firstMinute(page, plain, base, picture) {
   await plain.getByText("Join a team").click();
   await plain.getByLabel("Team").fill("???");
   await click(plain, "Save name and team");
-  check(await plain.getByRole("alert").isVisible() && await plain.getByLabel("Team").inputValue() === "???", "a refused team is explained, and stays in the form");
+  check(await shows(plain, "letters and digits") && await plain.getByLabel("Team").inputValue() === "???", "a refused team is explained, and stays in the form");
   await plain.getByLabel("Team").fill("Physics Club");
   await click(plain, "Save name and team");
   const team = await fetch(await page.getByRole("link", { name: "Physics Club" }).getAttribute("href"));
@@ -210,7 +210,10 @@ async function looks(page, base, name) {
 try {
   if (pictures) mkdirSync(pictures, { recursive: true });
   const url = await cluster("first");
-  run("job", "submit", join(examples, "digits/job.yaml"), "--server", url, "--json");
+  const job = join(dir, "digits/job.yaml"); // with enough tasks to outlast the test
+  cpSync(join(examples, "digits"), join(dir, "digits"), { recursive: true });
+  writeFileSync(job, readFileSync(job, "utf8").replace("[1, 2, 3]", JSON.stringify(Array.from({ length: 100 }, (_, i) => i + 1))));
+  run("job", "submit", job, "--server", url, "--json");
   const volunteer = start("client", "run", "--setup", "--page", new URL(url).host);
   await until("the client", login);
   const base = new URL(login()).origin + "/";
@@ -237,7 +240,10 @@ try {
   await keyboard(page, base);
   await results(page, base);
   await secondCluster(plain, base);
-  for (const [name, view] of views) await looks(view, base, name);
+  for (const [name, view] of views) {
+    await looks(view, base, name);
+    await view.close();
+  }
   await page.goto(base);
   const ended = new Promise((done) => volunteer.once("exit", done));
   await plain.getByRole("button", { name: "Finish, then end" }).click();

@@ -96,9 +96,3 @@ func sentence(err error) string {
 	}
 	return text
 }
-
-// unpinned removes the fingerprint from the end of a cluster's or a project's name.
-func unpinned(name string) string {
-	name, _, _ = strings.Cut(name, "#")
-	return strings.TrimSuffix(name, "/")
-}

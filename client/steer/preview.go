@@ -37,7 +37,7 @@ func (c *Client) Preview(ctx context.Context, addresses []string) (*Preview, err
 		case err == nil:
 			return p, nil
 		case errors.Is(err, protocol.ErrUntrusted):
-			return nil, fmt.Errorf("%s uses its own certificate, so Sheaf needs its fingerprint. Use the link on the cluster's /give page, or paste the full address from there, including the part after #sha256=", address)
+			return nil, fmt.Errorf("%s has a certificate that this machine does not trust, so Sheaf needs its fingerprint. Use the link on the cluster's /give page, or paste the full address from there, including the part after the # sign", address)
 		case failure == nil:
 			failure = err
 		}

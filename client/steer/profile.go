@@ -24,9 +24,9 @@ func (c *Client) Appear(ctx context.Context, name, team string) error {
 		defer mu.Unlock()
 		switch {
 		case err == nil:
-			saved = append(saved, m.address)
+			saved = append(saved, Unpinned(m.address))
 		case several:
-			failures = append(failures, fmt.Errorf("not saved at %s: %w", m.address, err))
+			failures = append(failures, fmt.Errorf("not saved at %s: %w", Unpinned(m.address), err))
 		default:
 			failures = append(failures, err)
 		}

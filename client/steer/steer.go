@@ -288,6 +288,12 @@ func taskOf(t *client.TaskStatus) control.Task {
 	return v
 }
 
+// Unpinned shortens the name of a cluster or a project for display, by removing the fingerprint at its end.
+func Unpinned(name string) string {
+	name, _, _ = strings.Cut(name, "#")
+	return strings.TrimSuffix(name, "/")
+}
+
 func together(all []control.Cluster) (plan.Code, string) {
 	if len(all) == 0 {
 		return plan.CodeNoProject, "Not computing for any cluster."
@@ -298,9 +304,9 @@ func together(all []control.Cluster) (plan.Code, string) {
 		same, crowded = same && k.Text == all[0].Text, crowded || k.Code == plan.CodeCrowded
 		if k.Runs > 0 {
 			tasks += k.Runs
-			computes = append(computes, fmt.Sprintf("%d for %s", k.Runs, k.Name))
+			computes = append(computes, fmt.Sprintf("%d for %s", k.Runs, Unpinned(k.Name)))
 		}
-		each = append(each, k.Name+": "+k.Text)
+		each = append(each, Unpinned(k.Name)+": "+k.Text)
 	}
 	switch {
 	case len(all) == 1, same && tasks == 0:
