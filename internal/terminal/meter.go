@@ -100,17 +100,23 @@ func MeterLines(j protocol.JobView, width int) []string {
 	for k, l := range j.Levels {
 		name := LevelName(l.Level)
 		// The publisher sees what was accepted; anyone else what was begun.
-		done, word, wrong := l.Begun, "begun", ""
+		done, word, note := l.Begun, "begun", ""
 		if p := j.Progress; p != nil && k == len(j.Levels)-1 {
 			done, word = p.Accepted+p.Failed, "accepted"
-			if p.Wrong > 0 {
-				wrong = fmt.Sprintf(", %d rejected as wrong", p.Wrong)
+			switch {
+			case p.Wrong > 0:
+				note = fmt.Sprintf(", %d rejected as wrong", p.Wrong)
+			case done > 0 || j.State != "running": // otherwise, an empty bar needs a sign of life
+			case l.Level == 0 && p.Returned > 0:
+				note = fmt.Sprintf(", %s to check", Plural(p.Returned, "result"))
+			case l.Begun > 0:
+				note = fmt.Sprintf(", %d started", l.Begun)
 			}
 		}
 		if l.Released == l.Tasks {
 			done, word = l.Tasks, "final"
 		}
-		text := fmt.Sprintf("%d of %d %s%s", done, l.Tasks, word, wrong)
+		text := fmt.Sprintf("%d of %d %s%s", done, l.Tasks, word, note)
 		if width > 0 {
 			lines = append(lines, fmt.Sprintf("%-12s %s %s", name, Bar(done, l.Tasks, max(10, width-60)), text))
 		} else {

@@ -90,6 +90,8 @@ func TestJobTexts(t *testing.T) {
 		{"where to see why", told(shortfall{Tasks: 4, Errors: 3}), " --server URL\n"},
 		{"reduction", outputsText(41, 1), "41 outputs, 1 of them from the reduction"},
 		{"wrong", strings.Join(terminal.MeterLines(protocol.JobView{Levels: level(0, 0, 0), Progress: progress}, 0), "|"), "tasks: 87 of 100 accepted, 1 rejected as wrong"},
+		{"none returned", terminal.MeterLines(protocol.JobView{State: "running", Levels: []protocol.LevelView{{Tasks: 50, Begun: 17}}, Progress: &protocol.Progress{}}, 0)[0], "tasks: 0 of 50 accepted, 17 started"},
+		{"none accepted", terminal.MeterLines(protocol.JobView{State: "running", Levels: level(0, 0, 0), Progress: &protocol.Progress{Returned: 30}}, 0)[0], "tasks: 0 of 100 accepted, 30 results to check"},
 		{"none wrong", strings.Join(terminal.MeterLines(protocol.JobView{Levels: level(100, 0, 0), Progress: &protocol.Progress{Accepted: 100}}, 0), "|"), "tasks: 100 of 100 final"},
 	} {
 		if c.got != c.want && (c.want == "" || !strings.Contains(c.got, c.want) || strings.HasPrefix(c.name, "none")) {

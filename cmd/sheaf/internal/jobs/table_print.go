@@ -210,7 +210,7 @@ type tableReport struct {
 func (p *tablePrinter) summary(t table.Table, name, state string) string {
 	waiting := "without a result"
 	if publisher.Running.Is(state) {
-		waiting = "waiting"
+		waiting = "queued or in progress"
 	}
 	var parts []string
 	add := func(s table.State, words string) {

@@ -110,7 +110,7 @@ func TestTableOfASweepThatIsCancelledAndContinued(t *testing.T) {
 		c.compute(3)
 		const early = "index,n,exit,y,state,error\n0,1,0,1.50,accepted,\n1,2,1,,failed,ValueError: no\ufffd\n2,3,0,3.50,accepted,\n3,4,,,waiting,\n"
 		wantOnce(t, c.table(key, id, csv), early, "is running")
-		wantOnce(t, c.table(nil, id, csv), "Tasks: 4 waiting.", "Only the job's publisher")
+		wantOnce(t, c.table(nil, id, csv), "Tasks: 4 queued or in progress.", "Only the job's publisher")
 		wantOnce(t, c.as(key, func(a *app, s *cli.Session) error { return show(a, s, id) }),
 			"Traceback (most", "line 3\n", "ValueError: no\ufffd\n", "sheaf task run model.py --seed", " -- 2\n")
 
