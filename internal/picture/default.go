@@ -16,8 +16,14 @@ const (
 )
 
 var backgrounds = []color.RGBA{
-	{R: 31, G: 94, B: 120}, {R: 40, G: 105, B: 78}, {R: 150, G: 78, B: 44}, {R: 92, G: 68, B: 140},
-	{R: 140, G: 52, B: 82}, {R: 48, G: 74, B: 142}, {R: 132, G: 100, B: 28}, {R: 24, G: 110, B: 110},
+	{R: 31, G: 94, B: 120},
+	{R: 40, G: 105, B: 78},
+	{R: 150, G: 78, B: 44},
+	{R: 92, G: 68, B: 140},
+	{R: 140, G: 52, B: 82},
+	{R: 48, G: 74, B: 142},
+	{R: 132, G: 100, B: 28},
+	{R: 24, G: 110, B: 110},
 }
 
 // Default returns a PNG file for a project without a picture: quarter circles that join into winding lines (Truchet

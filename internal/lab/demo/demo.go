@@ -198,6 +198,9 @@ func (d *demo) submitJob(ctx context.Context) error {
 	if err := shortenDeadline(filepath.Join(d.Dir, "examples", "digits", publisher.JobFileName)); err != nil {
 		return err
 	}
+	if err := d.createProject(ctx); err != nil {
+		return err
+	}
 	last, err := d.Command(ctx, "job", "submit", filepath.Join(d.Dir, "examples", "digits"), "--json",
 		"--server", d.Coordinators[1].URL, "--account", d.publisherKey())
 	if err != nil {
