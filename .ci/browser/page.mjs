@@ -99,7 +99,7 @@ async function firstMinute(page, plain, base, picture) {
   await plain.getByText("Join a team").click();
   await plain.getByLabel("Team").fill("???");
   await click(plain, "Save name and team");
-  check(await shows(plain, "letters and digits") && await plain.getByLabel("Team").inputValue() === "???", "a refused team is explained, and stays in the form");
+  check(await shows(plain, "must contain a letter or a digit") && await plain.getByLabel("Team").inputValue() === "???", "a refused team is explained, and stays in the form");
   await plain.getByLabel("Team").fill("Physics Club");
   await click(plain, "Save name and team");
   const team = await fetch(await page.getByRole("link", { name: "Physics Club" }).getAttribute("href"));
