@@ -137,7 +137,7 @@ const stories = {
       "left for another page": (tab) => tab.goto(lab.nodes[0].url),
       async "closed on a slow device"(tab) { // Firefox aborts the script that is running when the tab's process ends
         await tab.evaluate(() => { Worker.prototype.terminate = () => { for (const end = Date.now() + 200; Date.now() < end;); }; });
-        await tab.close({ runBeforeUnload: true });
+        await tab.close({ runBeforeUnload: inChromium }); // in Firefox, pagehide alone must do
       },
     };
     for (let turn = 0; turn < Number(flags.turns); turn++) {
@@ -386,6 +386,7 @@ const stories = {
     await own.getByRole("link", { name: "Save this tab's key" }).click(); // Firefox's driver has no event for this download
     const key = await until("the key file", () => readFileSync(join(lab.downloads, readdirSync(lab.downloads)[0]), "utf8"));
     writeFileSync(join(lab.dir, "saved.key"), key, { mode: 0o600 });
+    check(await own.locator("#tab-stop").isVisible(), "saving the key does not stop the tab");
     check(await accountOf(lab.client("saved", "--allow", "other")) === await account(own), "the saved key gives an installed client the tab's account");
 
     const other = await lab.open(await lab.profile(), link.slice(0, -3));

@@ -90,7 +90,8 @@ find("tab-own", HTMLElement).addEventListener("click", ({ target }) => {
   view.note(agent ? "The change takes effect after you stop and start again." : "");
 });
 credit.onAppear((appear) => agent?.send({ appear }) ?? false);
-addEventListener("pagehide", () => agent?.kill());
+// On a busy device, Chromium can drop a page before pagehide has sent the farewell. Phones may skip beforeunload.
+for (const leaving of ["beforeunload", "pagehide"]) addEventListener(leaving, () => agent?.kill());
 addEventListener("pageshow", ({ persisted }) => persisted && location.reload());
 addEventListener("hashchange", followLink);
 watchCosts(() => agent && ask());
