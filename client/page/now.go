@@ -121,6 +121,7 @@ func (s *Page) picture(w http.ResponseWriter, r *http.Request) {
 	if err == nil {
 		w.Header().Set("Cache-Control", "private, max-age=600")
 	} else {
+		w.Header().Set("Cache-Control", "private, max-age=60")
 		name, _, _ := strings.Cut(project, "@")
 		data, contentType = picture.Default(name), "image/png"
 	}
