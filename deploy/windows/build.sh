@@ -40,11 +40,14 @@ if [ -e "$out/python.wasm" ]; then
 fi
 env --chdir "$work" wixl --arch x64 "${variables[@]}" --output "$installer" sheaf.wxs
 
-# Uninstalling also removes what self-updates leave behind (client/update). Debian 12's wixl has no RemoveFile element.
-for suffix in old new lock; do
-  msibuild "$installer" -q "INSERT INTO RemoveFile (FileKey, Component_, FileName, DirProperty, InstallMode) \
-    VALUES ('$suffix', 'Programs', '*.${suffix:0:3}|*.$suffix*', 'INSTALLDIR', 2)"
-done
+# Debian 12's wixl cannot express the rest.
 # Opening the same installer again must not undo a self-update, which it otherwise does under Wine.
-msibuild "$installer" -q "UPDATE InstallExecuteSequence SET Condition = 'NOT Installed OR REINSTALL' WHERE Action = 'InstallFiles'"
+changes=(-q "UPDATE InstallExecuteSequence SET Condition = 'NOT Installed OR REINSTALL' WHERE Action = 'InstallFiles'")
+# Uninstalling removes what self-updates leave behind (client/update). Wine ignores wildcards, so most names are spelled out.
+leftovers=(sheaf{,-tray}.{old,new}.exe python.{old,new}.wasm {sheaf,python}-licenses.txt.{old,new} .sheaf.exe.lock '*.old.*')
+for i in "${!leftovers[@]}"; do
+  changes+=(-q "INSERT INTO RemoveFile (FileKey, Component_, FileName, DirProperty, InstallMode) \
+    VALUES ('left$i', 'Programs', 'left$i|${leftovers[i]}', 'INSTALLDIR', 2)")
+done
+msibuild "$installer" "${changes[@]}"
 "$sign" "$installer"

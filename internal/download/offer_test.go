@@ -18,8 +18,10 @@ import (
 func release(t *testing.T) (files map[string]string, key string) {
 	t.Helper()
 	files = map[string]string{}
-	for _, name := range []string{"python.wasm", "sheaf-1.2.3-linux-amd64.tar.gz", "sheaf-linux-amd64", "sheaf-windows-amd64.exe", "sheaf_1.2.3_arm64.deb",
-		"sheaf-1.2.3-windows-amd64.msi", "sheaf-tray-windows-amd64.exe"} {
+	for _, name := range []string{
+		"python.wasm", "sheaf-1.2.3-linux-amd64.tar.gz", "sheaf-linux-amd64", "sheaf-windows-amd64.exe", "sheaf_1.2.3_arm64.deb",
+		"sheaf-1.2.3-windows-amd64.msi", "sheaf-tray-windows-amd64.exe",
+	} {
 		files[name] = name
 		files[SumsName] += fmt.Sprintf("%s  %s\n", task.Sum([]byte(name)), name)
 	}
