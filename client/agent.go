@@ -11,6 +11,8 @@ import (
 	"math/rand/v2"
 	"os"
 	"path/filepath"
+	"slices"
+	"strings"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -151,6 +153,9 @@ func (a *Agent) openRemote() (err error) {
 		Random: rand.New(rand.NewPCG(a.cfg.Random.Uint64(), a.cfg.Random.Uint64())), Transport: a.cfg.Transport, Logger: a.cfg.Logger,
 		Cluster: a.cfg.Cluster, Fingerprint: a.stored.Fingerprint,
 	}
+	if err := a.applyChoice(&c); err != nil {
+		return err
+	}
 	if a.stored.Owner != nil {
 		c.Cluster = a.stored.Owner.Cluster
 	}
@@ -164,6 +169,25 @@ func (a *Agent) openRemote() (err error) {
 		return err
 	}
 	a.downloader = remote.NewDownloader(a.remote)
+	return nil
+}
+
+// applyChoice adds the cluster that the owner chose during setup. If other addresses were given, it forgets the choice,
+// whose fingerprint may no longer deserve trust.
+func (a *Agent) applyChoice(c *remote.Config) error {
+	choice := a.stored.Choice
+	switch {
+	case choice.URL == "":
+		return nil
+	case len(c.URLs) == 0:
+		c.URLs = []string{choice.URL}
+	case !slices.Contains(c.URLs, choice.URL):
+		return a.journal.SetChoice(journal.Choice{})
+	}
+	c.Cluster = cmp.Or(c.Cluster, choice.Cluster)
+	if strings.HasPrefix(choice.URL, "http://") && !remote.IsLoopback(choice.URL) {
+		c.PlainHTTP = true // choosing such an address required --plain-http
+	}
 	return nil
 }
 

@@ -66,9 +66,16 @@ type Link struct {
 	Fingerprint task.Digest // of the cluster's own authority; zero if it is not known
 }
 
+// Choice is the cluster that the owner chose during setup. At later starts, it takes the place of --join.
+type Choice struct {
+	URL     string         `msgpack:"u,omitempty"`
+	Cluster task.ClusterID `msgpack:"c"`
+}
+
 // State is everything in a journal but the publishers' keys.
 type State struct {
 	Link
+	Choice  Choice  // zero if there is none
 	Held    []Held  // by number
 	Traffic Traffic // of the last day on which it was recorded
 	Learned Learned
@@ -142,6 +149,7 @@ const (
 	frameShares  uint16 = 12
 	frameList    uint16 = 13 // all of a journal in a browser
 	frameDigest  uint16 = 14
+	frameChoice  uint16 = 15
 )
 
 const maxValue = protocol.MaxReply // bounds a value, in bytes: an attempt comes out of a reply, and a report goes into an envelope
@@ -173,6 +181,7 @@ var (
 	trafficEntry     = metaEntry("traffic", frameTraffic)
 	learnedEntry     = metaEntry("learned", frameLearned)
 	sharesEntry      = metaEntry("shares", frameShares)
+	choiceEntry      = metaEntry("choice", frameChoice)
 )
 
 func metaEntry(key string, kind uint16) entry { return entry{bucketMeta, []byte(key), kind, key} }
@@ -264,6 +273,7 @@ func readMeta(tx *transaction) (s State, err error) {
 	load(trafficEntry, &s.Traffic)
 	load(learnedEntry, &s.Learned)
 	load(sharesEntry, &shares)
+	load(choiceEntry, &s.Choice)
 	s.Enrolled, s.Members, s.Shares, s.Fingerprint = enrolled.Set, members.Members, shares.Shares, fingerprint.Digest
 	return s, err
 }
@@ -367,6 +377,9 @@ func (j *Journal) SetEnrolled(enrolled bool) error {
 func (j *Journal) SetMembers(m []protocol.Member) error {
 	return j.set(membersEntry, membersBytes{m})
 }
+
+// SetChoice records the owner's choice of a cluster.
+func (j *Journal) SetChoice(c Choice) error { return j.set(choiceEntry, c) }
 
 // SetFingerprint records the fingerprint of the cluster's own authority.
 func (j *Journal) SetFingerprint(d task.Digest) error {

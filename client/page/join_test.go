@@ -18,12 +18,14 @@ import (
 	"github.com/sheafgrid/sheaf/client"
 	"github.com/sheafgrid/sheaf/client/control"
 	"github.com/sheafgrid/sheaf/client/diary"
+	"github.com/sheafgrid/sheaf/client/journal"
 	"github.com/sheafgrid/sheaf/client/plan"
 	"github.com/sheafgrid/sheaf/client/steer"
 	"github.com/sheafgrid/sheaf/internal/lab/coordinatortest"
 	"github.com/sheafgrid/sheaf/internal/remote"
 	"github.com/sheafgrid/sheaf/internal/sandbox"
 	"github.com/sheafgrid/sheaf/protocol"
+	"github.com/sheafgrid/sheaf/task"
 )
 
 // lab is a real cluster in memory, with the projects stars and cells. It counts a client's requests.
@@ -32,6 +34,7 @@ type lab struct {
 	requests atomic.Int64
 	address  string // the form field that names the cluster
 	confirm  string // the hidden fields of the second form
+	strict   bool   // clients start without --plain-http
 }
 
 func newLab(t *testing.T) *lab {
@@ -56,7 +59,7 @@ func (l *lab) RoundTrip(r *http.Request) (*http.Response, error) {
 func (l *lab) client(dir string) (*steer.Client, error) {
 	history, err := diary.Open(filepath.Join(dir, diary.FileName))
 	c := &steer.Client{Setup: true, Rules: filepath.Join(dir, "rules.yaml"), Here: here, Diary: history, Config: client.Config{
-		Dir: dir, Rules: plan.Usual(&here), Transport: l, PlainHTTP: true, Sandbox: sandbox.Runner{},
+		Dir: dir, Rules: plan.Usual(&here), Transport: l, PlainHTTP: !l.strict, Sandbox: sandbox.Runner{},
 		Random: remote.NewRandom(), Logger: slog.New(slog.DiscardHandler), Observe: func(client.Event) {},
 		Feel: func(time.Time, *plan.Conditions) plan.Senses { return here.Senses },
 	}}
@@ -177,6 +180,42 @@ func TestSetupSurvivesFailureAndRestart(t *testing.T) {
 
 	c = l.run(t, dir)
 	l.WaitFor("the restarted client to enroll", func() bool { return c.Status().Enrolled })
+}
+
+// For a cluster without encryption, /give tells the owner to run "sheaf client join --plain-http".
+func TestSetupRemembersTheOwnersChoice(t *testing.T) {
+	l, dir := newLab(t), t.TempDir()
+	l.strict = true
+	c, err := l.client(dir)
+	must(t, err)
+	_, base, browser := open(t, c)
+	contains(t, post(t, browser, base+"/join/confirm", own, l.confirm+"&project=stars", http.StatusUnprocessableEntity), "--plain-http")
+	var view protocol.ClusterView
+	l.GetJSON(protocol.PathCluster, &view)
+	join := &control.Join{URL: l.URLs()[0], ID: view.Cluster, Weight: 1, Allow: []string{"stars"}}
+	must(t, errors.Join(c.Change(t.Context(), control.Change{Join: join}), c.Close()))
+
+	// A coordinator behind a proxy may announce an address that volunteers cannot reach.
+	j, err := journal.Open(filepath.Join(dir, "journal.db"))
+	must(t, err)
+	must(t, errors.Join(j.SetMembers([]protocol.Member{{URL: "https://unreachable.test"}}), j.Close()))
+	c = l.run(t, dir)
+	l.WaitFor("the restarted client to enroll", func() bool { return c.Status().Enrolled })
+}
+
+func TestJoinFlagReplacesTheOwnersChoice(t *testing.T) {
+	l, dir := &lab{strict: true}, t.TempDir()
+	c, err := l.client(dir)
+	must(t, err)
+	join := &control.Join{URL: "http://old.test", ID: task.ClusterID{1}, Weight: 1}
+	must(t, errors.Join(c.Change(t.Context(), control.Change{Join: join}), c.Close()))
+	c.Config.URLs = []string{"https://new.test"}
+	agent, err := client.Open(c.Config)
+	must(t, err)
+	must(t, agent.Close())
+	if _, err := l.client(dir); !errors.Is(err, protocol.ErrBadAddress) {
+		t.Errorf("got %v, want the old address to be refused", err)
+	}
 }
 
 func TestFinishEndsSetup(t *testing.T) {

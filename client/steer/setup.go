@@ -52,8 +52,7 @@ func (c *Client) endSetup(join *control.Join) error {
 	c.at.Lock()
 	defer c.at.Unlock()
 	defer c.nudge()
-	// The address must survive a restart that comes before the agent has reached the cluster.
-	err := c.withJournal(func(j *journal.Journal) error { return j.SetMembers([]protocol.Member{{URL: join.URL}}) })
+	err := c.remember(journal.Choice{URL: join.URL, Cluster: join.ID}, protocol.Member{URL: join.URL})
 	if err != nil {
 		return err
 	}
@@ -68,7 +67,17 @@ func (c *Client) endSetup(join *control.Join) error {
 		c.all[0].wrong = lost // Run returns this
 		return err
 	}
-	return errors.Join(err, c.withJournal(func(j *journal.Journal) error { return j.SetMembers(nil) }))
+	return errors.Join(err, c.remember(journal.Choice{}))
+}
+
+// remember records the outcome of setup. A journal with members marks setup as finished.
+func (c *Client) remember(choice journal.Choice, members ...protocol.Member) error {
+	return c.withJournal(func(j *journal.Journal) error {
+		if err := j.SetChoice(choice); err != nil {
+			return err
+		}
+		return j.SetMembers(members)
+	})
 }
 
 // awaitCluster waits until setup is over, and reports whether there is an agent to run.
