@@ -118,7 +118,7 @@ func cardsOf(st control.Status, projects []control.Project) (cards []card) {
 func (s *Page) picture(w http.ResponseWriter, r *http.Request) {
 	project := r.URL.Query().Get("project")
 	data, contentType, err := s.Clusters.Picture(r.Context(), project)
-	if err == nil {
+	if err == nil && picture.Check(data) == nil { // a small file can describe gigabytes of pixels
 		w.Header().Set("Cache-Control", "private, max-age=600")
 	} else {
 		w.Header().Set("Cache-Control", "private, max-age=60")

@@ -1,10 +1,15 @@
 package page_test
 
 import (
+	"bytes"
+	"context"
+	"image"
+	"image/png"
 	"net/http"
 	"strings"
 	"testing"
 
+	"github.com/sheafgrid/sheaf/client/page"
 	"github.com/sheafgrid/sheaf/internal/picture"
 )
 
@@ -40,5 +45,22 @@ func TestPictureOfUnknownClusterIsNotFetched(t *testing.T) {
 	_, body := get(t, browser, base+"/picture?project=stars@other.example")
 	if body != string(picture.Default("stars")) || l.requests.Load() > 0 {
 		t.Errorf("got %d bytes after %d requests, want the default picture", len(body), l.requests.Load())
+	}
+}
+
+// hugePictures stands for a cluster that skips the check of its pictures.
+type hugePictures struct{ page.Clusters }
+
+func (hugePictures) Picture(context.Context, string) ([]byte, string, error) {
+	var file bytes.Buffer
+	err := png.Encode(&file, image.NewGray(image.Rect(0, 0, 30000, 1)))
+	return file.Bytes(), "image/png", err
+}
+
+func TestHugePictureDoesNotReachTheBrowser(t *testing.T) {
+	p, base, browser := open(t, new(lab).run(t, t.TempDir()))
+	p.Clusters = hugePictures{}
+	if _, body := get(t, browser, base+"/picture?project=stars"); body != string(picture.Default("stars")) {
+		t.Errorf("got %d bytes, want the default picture", len(body))
 	}
 }

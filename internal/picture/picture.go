@@ -21,8 +21,14 @@ const (
 	maxSourceSide  = 8192
 )
 
+// maxScans bounds the time to decode a JPEG file, in which each pass over the whole image takes only a few bytes.
+const maxScans = 32
+
 // Check returns an error unless a file is a complete PNG or JPEG image within the protocol's limits.
 func Check(file []byte) error {
+	if protocol.PictureType(file) == "image/jpeg" && bytes.Count(file, []byte("\xff\xda")) > maxScans {
+		return fmt.Errorf("the picture has more than %d scans; save it as a baseline JPEG", maxScans)
+	}
 	_, err := decode(file, protocol.MaxPictureBytes, protocol.MaxPictureSide)
 	return err
 }

@@ -22,6 +22,7 @@ func TestCheckRefuses(t *testing.T) {
 	good := Default("primes")
 	for want, file := range map[string][]byte{
 		"not a PNG or JPEG":  []byte(`<svg xmlns="http://www.w3.org/2000/svg"/>`),
+		"more than 32 scans": []byte("\xff\xd8" + strings.Repeat("\xff\xda", 33)),
 		"cannot be read":     good[:len(good)/2],
 		"513 × 1 pixels":     encode(t, image.NewGray(image.Rect(0, 0, 513, 1))),
 		"larger than 64 KiB": append(bytes.Clone(good), make([]byte, 64<<10)...),
