@@ -8,6 +8,7 @@ import (
 	"github.com/sheafgrid/sheaf/coordinator/views"
 	"github.com/sheafgrid/sheaf/internal/picture"
 	"github.com/sheafgrid/sheaf/protocol"
+	"github.com/sheafgrid/sheaf/task"
 )
 
 // execute carries out a signed request other than an exchange, by proposing a command to the log.
@@ -193,7 +194,12 @@ func (c *checker) setPicture(p *protocol.SetPicture) (state.Command, error) {
 	if err != nil || len(p.Picture) == 0 {
 		return command, err
 	}
-	c.Node.View(func(v *state.State) { err = v.Registry.MaySubmit(c.q.Key, p.Project) })
+	c.Node.View(func(v *state.State) {
+		err = v.Registry.MaySubmit(c.q.Key, p.Project)
+		if err == nil && c.by.guest {
+			err = checkRoomForPicture(v, p.Project)
+		}
+	})
 	if err != nil {
 		return nil, err
 	}
@@ -201,4 +207,22 @@ func (c *checker) setPicture(p *protocol.SetPicture) (state.Command, error) {
 		return nil, protocol.Refuse(protocol.CodeInvalid, "%v", err)
 	}
 	return command, nil
+}
+
+// maxPicturesForGuests is the number of pictures in a cluster at which guests can add no more. Accounts and projects
+// are free, and every coordinator keeps all pictures in memory.
+const maxPicturesForGuests = 256
+
+func checkRoomForPicture(v *state.State, project string) error {
+	pictures, replaces := 0, false
+	v.Projects(func(_ task.ProjectID, p *state.Project) {
+		if p.Picture != nil {
+			pictures++
+			replaces = replaces || p.Name == project
+		}
+	})
+	if replaces || pictures < maxPicturesForGuests {
+		return nil
+	}
+	return protocol.Refuse(protocol.CodeNotAllowed, "this cluster has %d project pictures, and accepts no more from guests; ask its operator to vouch for your account", pictures)
 }

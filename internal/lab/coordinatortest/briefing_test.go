@@ -2,6 +2,7 @@ package coordinatortest_test
 
 import (
 	"bytes"
+	"fmt"
 	"slices"
 	"strings"
 	"testing"
@@ -99,6 +100,39 @@ func TestProjectPictures(t *testing.T) {
 			if got := host.Do(protocol.PurposeExchange, again).Exchange.Briefing.Jobs; len(got) != wantBriefs {
 				t.Errorf("a host that knows job %s is told %+v", known, got)
 			}
+		}
+	})
+}
+
+func TestGuestsCannotFillTheStateWithPictures(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := coordinatortest.New(t, 1)
+		defer c.Stop()
+		guest, admin, file := c.NewParty(2001), c.Operator(), picture.Default("any")
+		set := func(owner *coordinatortest.Party, n int) *protocol.Error {
+			project := fmt.Sprint("project-", n)
+			owner.Do(protocol.PurposeCreateProject, protocol.CreateProject{Name: project})
+			return owner.Send(owner.Envelope(protocol.PurposeSetPicture, protocol.SetPicture{Project: project, Picture: file})).Error
+		}
+		for n := range 257 {
+			if err := set(guest, n); (err != nil) != (n == 256) {
+				t.Fatalf("picture %d: got the error %v", n, err)
+			}
+		}
+		if added, replaced := set(admin, 257), set(guest, 0); added != nil || replaced != nil {
+			t.Errorf("an admin's picture: %v; a guest's replacement: %v", added, replaced)
+		}
+	})
+}
+
+func TestRoundsAreNamedAfterTheirChain(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c, p, hosts := chainFleet(t, 1)
+		defer c.Stop()
+		p.SubmitChain(step(t, "train", "round {round}", "sum", 2))
+		time.Sleep(2 * time.Second)
+		if jobs := hosts[0].Contact(1).Briefing.Jobs; len(jobs) != 1 || jobs[0].Name != "chain" {
+			t.Errorf("got %+v, want the chain's name", jobs)
 		}
 	})
 }
