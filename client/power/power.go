@@ -185,9 +185,11 @@ func newMeter(text string) *meter {
 	return m
 }
 
+var meterDialer = &net.Dialer{Timeout: 3 * time.Second, Control: near}
+
 var meterClient = &http.Client{
 	Timeout:       5 * time.Second,
-	Transport:     &http.Transport{DialContext: (&net.Dialer{Timeout: 3 * time.Second, Control: near}).DialContext, DisableKeepAlives: true},
+	Transport:     &http.Transport{DialContext: meterDialer.DialContext, DisableKeepAlives: true},
 	CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse },
 }
 

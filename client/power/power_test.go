@@ -125,10 +125,15 @@ func TestMeters(t *testing.T) {
 	}
 }
 
+// This calls the check directly, so that even a broken check cannot cause a connection.
 func TestMeterMustBeOnTheLocalNetwork(t *testing.T) {
-	for _, address := range []string{"http://192.0.2.1/", "http://[2001:db8::1]:80/"} {
-		if watts, err := newMeter(address).read(t.Context()); err == nil || !strings.Contains(err.Error(), "not on your local network") {
-			t.Errorf("%s: %d, %v", address, watts, err)
+	for address, local := range map[string]bool{
+		"127.0.0.1:80": true, "[::1]:80": true, "192.168.1.20:80": true, "[::ffff:10.0.0.7]:80": true, "[fd00::7]:80": true, "[fe80::7%eth0]:80": true,
+		"192.0.2.1:80": false, "[2001:db8::1]:80": false, "[::ffff:192.0.2.1]:80": false, "0.0.0.0:80": false, "meter.example:80": false, "": false,
+	} {
+		err := meterDialer.Control("tcp", address, nil)
+		if (err == nil) != local || err != nil && !strings.Contains(err.Error(), "not on your local network") {
+			t.Errorf("%q: got %v", address, err)
 		}
 	}
 }
