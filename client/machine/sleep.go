@@ -49,11 +49,16 @@ type awakeKeeper struct {
 	warn    func(error)
 
 	release    func() // nil while the machine may sleep
+	updatedAt  time.Time
 	computedAt time.Time
 	failedAt   time.Time // zero after a success
 }
 
 func (k *awakeKeeper) update(now time.Time, allowed, computing bool) {
+	if now.Sub(k.updatedAt) > 2*lookEvery {
+		k.allowSleep() // and ask again: Windows cancels the request when the owner puts the machine to sleep
+	}
+	k.updatedAt = now
 	if computing {
 		k.computedAt = now
 	}

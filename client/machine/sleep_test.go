@@ -67,9 +67,27 @@ func TestStaysAwakeOnlyWhileComputingOnMains(t *testing.T) {
 		{name: "unknown power source", unknown: true, warnings: 2},
 	} {
 		now = now.Add(s.after)
+		k.updatedAt = now // the machine has not slept
 		k.update(now, !s.off, !s.idle)
 		if held != s.held || warnings != s.warnings {
 			t.Fatalf("%s: %d requests and %d warnings, want %d and %d", s.name, held, warnings, s.held, s.warnings)
 		}
+	}
+}
+
+func TestRequestToStayAwakeIsRenewedAfterSleep(t *testing.T) {
+	requests, releases := 0, 0
+	k := awakeKeeper{
+		power: func(time.Time) (bool, int, bool) { return false, 0, true },
+		prevent: func() (func(), error) {
+			requests++
+			return func() { releases++ }, nil
+		},
+	}
+	for _, at := range []time.Duration{0, lookEvery, 2 * lookEvery, time.Hour, time.Hour + lookEvery} {
+		k.update(noon.Add(at), true, true)
+	}
+	if requests != 2 || releases != 1 {
+		t.Errorf("got %d requests and %d releases, want 2 and 1", requests, releases)
 	}
 }
