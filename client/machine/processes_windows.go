@@ -41,13 +41,16 @@ type processKey struct {
 }
 
 // list returns all processes, with their CPU use since the previous call.
-func (t *processTable) list() (all []process) {
-	entries, now := t.read(), time.Now()
+func (t *processTable) list() []process { return t.update(t.read(), time.Now()) }
+
+func (t *processTable) update(entries []*windows.SYSTEM_PROCESS_INFORMATION, now time.Time) (all []process) {
 	if entries == nil {
 		return nil
 	}
 	normal := int32(8) // the base priority of NORMAL_PRIORITY_CLASS; Wine has a scale of its own
+	created := make(map[uintptr]int64, len(entries))
 	for _, e := range entries {
+		created[e.UniqueProcessID] = e.CreateTime
 		if int(e.UniqueProcessID) == os.Getpid() {
 			normal = min(normal, e.BasePriority)
 		}
@@ -60,6 +63,9 @@ func (t *processTable) list() (all []process) {
 		key := processKey{e.UniqueProcessID, e.CreateTime}
 		used[key] = time.Duration(e.UserTime+e.KernelTime) * 100
 		p := process{id: int(key.id), parent: int(e.InheritedFromUniqueProcessID), name: e.ImageName.String(), low: e.BasePriority < normal}
+		if created[e.InheritedFromUniqueProcessID] > e.CreateTime {
+			p.parent = 0 // the parent has exited, and Windows has reused its ID
+		}
 		if t.used != nil && passed > 0 {
 			p.cpus = max(used[key]-t.used[key], 0).Seconds() / passed.Seconds()
 		}

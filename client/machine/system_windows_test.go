@@ -67,6 +67,19 @@ func TestProcessListTellsTasksFromOthers(t *testing.T) {
 	}
 }
 
+func TestOrphanIsNotMistakenForATask(t *testing.T) {
+	const self = 100
+	all := new(processTable).update([]*windows.SYSTEM_PROCESS_INFORMATION{
+		{UniqueProcessID: 104, InheritedFromUniqueProcessID: self, CreateTime: 1, BasePriority: 8},
+		{UniqueProcessID: self, CreateTime: 2, BasePriority: 8},
+		{UniqueProcessID: 108, InheritedFromUniqueProcessID: self, CreateTime: 3, BasePriority: 8},
+	}, time.Now())
+	c := census{self: self}
+	if !c.competes(all[0]) || c.competes(all[2]) {
+		t.Errorf("got %+v", all)
+	}
+}
+
 func TestNetworkCostIsKnown(t *testing.T) {
 	_, known := thisSystem().metered(time.Now()) // it must not crash where the function is missing
 	if !known {
