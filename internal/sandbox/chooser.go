@@ -9,18 +9,16 @@ import (
 	"slices"
 	"strings"
 	"sync"
-	"sync/atomic"
 	"time"
 
 	"github.com/sheafgrid/sheaf/internal/sandbox/child"
 )
 
-// chooser decides in which mode children start. Only Sheaf's own test program affects the choice, so a task cannot get
-// weaker isolation by crashing.
+// chooser decides in which mode children start. Once Strict has worked, the choice is final, so a task cannot weaken the
+// isolation of later ones by crashing or by exhausting the machine's memory.
 type chooser struct {
 	hasStrict bool
 	examine   func(context.Context, child.Mode) (Protection, error)
-	stale     atomic.Bool // a child could not be started, so the choice must be made again
 
 	turn     chan struct{} // a lock for the fields below, which a caller can stop waiting for
 	chosen   child.Mode
@@ -51,18 +49,39 @@ func (r run) runIsolated(ctx context.Context) (o Outcome, err error) {
 		return r.runModule(ctx)
 	}
 	c := r.chooser()
-	for range 2 {
-		r.mode, err = c.mode(ctx)
-		if err != nil {
-			return Outcome{}, fmt.Errorf("sandbox: %w", err)
-		}
-		o, err = r.runModule(ctx)
-		if r.mode != child.Strict || !errors.Is(err, errLaunch) {
-			break
-		}
-		c.stale.Store(true) // for example, uninstalling another copy of Sheaf has removed the AppContainer
+	r.mode, err = c.mode(ctx)
+	if err != nil {
+		return Outcome{}, fmt.Errorf("sandbox: %w", err)
 	}
-	return o, err
+	o, err = r.runModule(ctx)
+	if r.mode != child.Strict || !errors.Is(err, errLaunch) {
+		return o, err
+	}
+	if err := c.repair(ctx); err != nil {
+		return Outcome{}, fmt.Errorf("sandbox: %w; if this continues, restart Sheaf", err)
+	}
+	return r.runModule(ctx)
+}
+
+// repair sets up the chosen mode again. Uninstalling another copy of Sheaf, for example, removes the AppContainer.
+func (c *chooser) repair(ctx context.Context) error {
+	return c.withChoice(ctx, func() error {
+		c.evidence = nil
+		return c.gatherEvidence(ctx)
+	})
+}
+
+// gatherEvidence examines the chosen mode, unless that has been done. The caller holds the lock.
+func (c *chooser) gatherEvidence(ctx context.Context) error {
+	if c.evidence != nil {
+		return nil
+	}
+	found, err := c.examine(ctx, c.chosen)
+	if err != nil {
+		return errors.Join(err, c.refusal)
+	}
+	c.evidence = &found
+	return nil
 }
 
 func (c *chooser) mode(ctx context.Context) (mode child.Mode, err error) {
@@ -75,12 +94,8 @@ func (c *chooser) mode(ctx context.Context) (mode child.Mode, err error) {
 
 func (c *chooser) protection(ctx context.Context) (p Protection, err error) {
 	err = c.withChoice(ctx, func() error {
-		if c.evidence == nil {
-			found, err := c.examine(ctx, c.chosen)
-			if err != nil {
-				return errors.Join(err, c.refusal)
-			}
-			c.evidence = &found
+		if err := c.gatherEvidence(ctx); err != nil {
+			return err
 		}
 		p = *c.evidence
 		if c.refusal != nil {
@@ -99,10 +114,6 @@ func (c *chooser) withChoice(ctx context.Context, use func() error) error {
 		defer func() { <-c.turn }()
 	case <-ctx.Done():
 		return context.Cause(ctx)
-	}
-	stale := c.stale.Swap(false)
-	if stale {
-		c.chosen, c.evidence, c.retryAt = child.Standard, nil, time.Time{}
 	}
 	if !c.hasStrict || c.chosen == child.Strict || time.Now().Before(c.retryAt) {
 		return use()

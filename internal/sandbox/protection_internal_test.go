@@ -117,7 +117,17 @@ func TestWhenStrictModeIsTried(t *testing.T) {
 		failure = errors.New("the profile is gone")
 		time.Sleep(retryStrict)
 		expect("long after a success", child.Strict, 3)
-		c.stale.Store(true)
-		expect("after a child could not start", child.Standard, 4)
+		if err := c.repair(t.Context()); !errors.Is(err, failure) {
+			t.Errorf("a failed repair: got %v", err)
+		}
+		expect("after a failed repair", child.Strict, 4)
+		if p, err := c.protection(t.Context()); err == nil {
+			t.Errorf("outdated evidence is still reported: %v", p)
+		}
+		failure = nil
+		if err := c.repair(t.Context()); err != nil {
+			t.Error(err)
+		}
+		expect("after a repair", child.Strict, 6)
 	})
 }
