@@ -14,13 +14,23 @@ import (
 // ownFiles is the directory that lists the open files of this process.
 const ownFiles = "/dev/fd"
 
-// standardProfile denies the child the network, writing, forking, and users' files. Later rules take precedence. It
-// applies while the system's libraries load, so other files and the system's services stay available.
+// standardProfile denies the child the network, writing, users' files, and starting processes, whether by itself or
+// through a system service. Later rules take precedence. It applies while the system's libraries load, so other files
+// and the services that libSystem uses stay available.
 const standardProfile = `(version 1)
 (allow default)
 (deny network*)
 (deny file-write*)
 (deny process-fork)
+(deny job-creation)
+(deny lsopen)
+(deny appleevent-send)
+(deny mach-lookup)
+(allow mach-lookup
+  (global-name "com.apple.logd")
+  (global-name "com.apple.system.logger")
+  (global-name "com.apple.system.notification_center")
+  (global-name "com.apple.system.opendirectoryd.libinfo"))
 (deny signal)
 (allow signal (target self))
 (deny file-read* (subpath "/Users") (subpath "/Volumes") (subpath "/private/var/root"))
@@ -36,7 +46,7 @@ func (m Mode) String() string {
 	if m == Strict {
 		return "a sandbox profile that denies by default"
 	}
-	return "a sandbox profile that leaves system services accessible"
+	return "a sandbox profile that allows by default"
 }
 
 // Prepare gives a child its own session.
