@@ -96,13 +96,15 @@ func shareableError(err error) string {
 }
 
 // ReportText returns a report that the owner can send to Sheaf's developers. Unless a check has provided a text without
-// personal data, the report says only whether it passed.
+// personal data, the report names it only if it failed: a bare "fine" would also cover a missing GPU that nobody wants.
 func ReportText(version string, findings []Finding) string {
 	var b strings.Builder
 	fmt.Fprintf(&b, "Sheaf self-test\n\nversion     %s, built with %s\nsystem      %s on %s\nprocessor   %s\n\n",
 		version, runtime.Version(), systemVersion(), runtime.GOARCH, cpuid.CPU.BrandName)
 	for _, f := range findings {
-		fmt.Fprintln(&b, strings.TrimSpace(f.Heading()+" "+f.shared))
+		if !f.OK || f.shared != "" {
+			fmt.Fprintln(&b, strings.TrimSpace(f.Heading()+" "+f.shared))
+		}
 	}
 	return b.String()
 }

@@ -84,6 +84,13 @@ func TestReportOfFailuresHasNoPersonalData(t *testing.T) {
 	}
 }
 
+func TestReportDoesNotCallMissingFeaturesFine(t *testing.T) {
+	report := ReportText("1.2.3", []Finding{passed("vulkan", "not available"), failed("rules", os.ErrNotExist, "")})
+	if strings.Contains(report, "vulkan") || !strings.Contains(report, "rules       WRONG\n") {
+		t.Error(report)
+	}
+}
+
 func TestWrongResultIsNoticed(t *testing.T) {
 	q := request("long")
 	q.Limits.Memory /= 2 // changes the instruction count
