@@ -76,7 +76,11 @@ func listen(dir, descriptor string) (net.Listener, error) {
 // dial connects to the client of a data directory. It sends nothing to a pipe that another user has created, and the
 // pipe's server cannot impersonate the caller.
 func dial(ctx context.Context, dir string) (net.Conn, error) {
-	seed, err := readSeed(dir)
+	var seed []byte
+	err := fsutil.RetryIfBusy(func() (err error) { // a starting client may be renaming the file
+		seed, err = readSeed(dir)
+		return err
+	})
 	if err != nil {
 		return nil, err
 	}

@@ -7,6 +7,7 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+	"time"
 
 	"golang.org/x/sys/windows"
 )
@@ -79,5 +80,20 @@ func TestPipeOfAnotherOwnerIsRefused(t *testing.T) {
 	serve(t, listener, err)
 	if _, err := Ask(t.Context(), dir, nil); !errors.Is(err, ErrForeign) || strings.Contains(err.Error(), "sudo") {
 		t.Errorf("got %v", err)
+	}
+}
+
+func TestAskWaitsForABusySeedFile(t *testing.T) {
+	dir := t.TempDir()
+	listener, err := Listen(dir)
+	serve(t, listener, err)
+	const shareAll = windows.FILE_SHARE_READ | windows.FILE_SHARE_WRITE | windows.FILE_SHARE_DELETE
+	renaming, err := windows.CreateFile(windows.StringToUTF16Ptr(filepath.Join(dir, seedFile)), windows.DELETE, shareAll, nil, windows.OPEN_EXISTING, 0, 0)
+	if err != nil {
+		t.Fatal(err)
+	}
+	time.AfterFunc(100*time.Millisecond, func() { _ = windows.CloseHandle(renaming) })
+	if _, err := Ask(t.Context(), dir, nil); err != nil {
+		t.Error(err)
 	}
 }

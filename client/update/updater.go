@@ -367,7 +367,11 @@ func LoadRecord(dir string) (Record, error) { return load[Record](dir, recordNam
 
 func load[T any](dir, name string) (v T, err error) {
 	path := filepath.Join(dir, name)
-	b, err := os.ReadFile(path)
+	var b []byte
+	err = fsutil.RetryIfBusy(func() (err error) { // Windows refuses to open a file while another process renames it
+		b, err = os.ReadFile(path)
+		return err
+	})
 	if errors.Is(err, fs.ErrNotExist) {
 		return v, nil
 	}
