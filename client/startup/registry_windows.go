@@ -21,6 +21,9 @@ type value struct{ key, name string }
 var (
 	runValue  = value{`Software\Microsoft\Windows\CurrentVersion\Run`, "Sheaf"}
 	pathValue = value{"Environment", "Path"}
+
+	// switchValue is Sheaf's switch in Settings > Apps > Startup. It overrides runValue, and Windows never removes it.
+	switchValue = value{`Software\Microsoft\Windows\CurrentVersion\Explorer\StartupApproved\Run`, "Sheaf"}
 )
 
 const maxRunCommand = 260 // characters; Windows ignores longer commands in the Run key
@@ -62,7 +65,8 @@ func (v value) explain(err error) error {
 	return fmt.Errorf(`registry value HKCU\%s\%s: %w`, v.key, v.name, err)
 }
 
-// Enable makes the client start when the user logs in.
+// Enable makes the client start when the user logs in. Call it only at the user's request, because it also resets the
+// switch in Settings.
 func Enable(c supervise.Client) error {
 	command := `"` + c.Program + `" client start --data ` + windows.EscapeArg(c.Dir)
 	if tray := c.Tray(); tray != "" {
@@ -71,7 +75,7 @@ func Enable(c supervise.Client) error {
 	if len(utf16.Encode([]rune(command))) >= maxRunCommand {
 		return fmt.Errorf("a startup app's command must be shorter than %d characters; use the installer, or shorter paths than in: %s", maxRunCommand, command)
 	}
-	return runValue.write(command, false)
+	return errors.Join(runValue.write(command, false), switchValue.write("", false))
 }
 
 // Enabled reports whether any copy of Sheaf starts when the user logs in.

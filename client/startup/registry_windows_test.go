@@ -14,6 +14,7 @@ import (
 func TestRegistration(t *testing.T) {
 	key := `Software\SheafTest` + rand.Text()
 	runValue.key, pathValue.key = key, key
+	switchValue = value{key, "Switch"}
 	defer registry.DeleteKey(registry.CURRENT_USER, key)
 	const program, before = `C:\Zoë Müller\sheaf.exe`, `%USERPROFILE%\bin;;"C:\a;b";`
 	expect := func(err error, wantRun, wantPath string) {
@@ -26,8 +27,12 @@ func TestRegistration(t *testing.T) {
 	}
 	expect(Remove(program), "", "")
 	expect(pathValue.write(before, true), "", before)
+	expect(switchValue.write("off", false), "", before)
 	run, path := `"`+program+`" client start --data "D:\my data"`, before+`;C:\Zoë Müller`
 	expect(errors.Join(Enable(supervise.Plain(program, `D:\my data`)), AddToPath(program)), run, path)
+	if state, _, err := switchValue.read(); state != "" || err != nil {
+		t.Errorf("an earlier installation's switch in Settings still applies: %q, %v", state, err)
+	}
 	expect(AddToPath(strings.ToUpper(program)), run, path)
 	expect(Remove(`C:\another copy\sheaf.exe`), run, path)
 	expect(Remove(program), "", before)
