@@ -34,6 +34,9 @@ func (u *Unit) mentions(text string) bool {
 	return bytes.Contains(definition, []byte(text))
 }
 
+// Elevated returns false: only Windows gives a user two sets of rights.
+func Elevated() bool { return false }
+
 // IsForeign reports whether a directory belongs to another user, such as the system-wide service's.
 func IsForeign(dir string) bool {
 	var owner syscall.Stat_t

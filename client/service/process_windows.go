@@ -3,7 +3,12 @@ package service
 import (
 	"context"
 	"os/exec"
+
+	"golang.org/x/sys/windows"
 )
+
+// Elevated reports whether this process was started with "Run as administrator". A client inherits those rights.
+func Elevated() bool { return windows.GetCurrentProcessToken().IsElevated() }
 
 // IsForeign returns false: the owners of directories are not checked on Windows.
 func IsForeign(string) bool { return false }

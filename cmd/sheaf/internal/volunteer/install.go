@@ -50,6 +50,7 @@ func (c *installCommand) Run(a *app) error {
 	a.Item("log", "%s", u.Logs())
 	a.Item("status", "%s", u.Command("status"))
 	a.Item("undo", "%s", u.Command("uninstall"))
+	warnIfElevated(a)
 	if runtime.GOOS == "linux" && !u.System {
 		a.Say("To let it run even while you are logged out: loginctl enable-linger")
 	}

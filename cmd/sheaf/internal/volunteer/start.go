@@ -55,7 +55,14 @@ func (c *startCommand) Run(a *app, parsed *kong.Context) error {
 	a.Item("page", "sheaf client open")
 	a.Item("stop", "sheaf client stop")
 	a.Item("log", "%s", logs)
+	warnIfElevated(a)
 	return nil
+}
+
+func warnIfElevated(a *app) {
+	if service.Elevated() {
+		a.Say("The client has inherited this terminal's administrator rights, which it does not need. Stop it, and start it again from an ordinary terminal.")
+	}
 }
 
 func (c *startCommand) inBackground(a *app) error {
