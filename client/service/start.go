@@ -57,7 +57,8 @@ func Stop(ctx context.Context, data string) (wasRunning bool, err error) {
 		if errors.Is(silent, control.ErrForeign) {
 			return true, fmt.Errorf("%w. Try: %s", control.ErrForeign, u.Command("stop"))
 		}
-		wasRunning, err = !errors.Is(silent, control.ErrNotRunning), u.stop(ctx)
+		wasRunning = !errors.Is(silent, control.ErrNotRunning) || supervise.Active(data)
+		err = u.stop(ctx)
 	}
 	stopped, stopErr := supervise.Stop(ctx, data)
 	return wasRunning || stopped, errors.Join(err, stopErr)

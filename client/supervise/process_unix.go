@@ -7,4 +7,6 @@ import "syscall"
 // background keeps a process running when the terminal closes.
 func background() *syscall.SysProcAttr { return &syscall.SysProcAttr{Setsid: true} }
 
+func detached() []*syscall.SysProcAttr { return []*syscall.SysProcAttr{background()} }
+
 func reserveStdin() {}

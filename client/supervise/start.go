@@ -5,7 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"os"
+	"os/exec"
 	"path/filepath"
 	"runtime"
 	"slices"
@@ -39,12 +39,21 @@ func (c Client) Launch() error {
 	if tray := c.Tray(); tray != "" {
 		command = []string{tray}
 	}
-	cmd := Command(context.Background(), command[0], slices.Concat(command[1:], []string{"--data", c.Dir, "--"}, c.Args)...)
-	cmd.Dir = filepath.VolumeName(c.Program) + string(filepath.Separator) // so that it keeps no directory in use
-	if err := cmd.Start(); err != nil {
-		return err
+	return detach(command[0], slices.Concat(command[1:], []string{"--data", c.Dir, "--"}, c.Args)...)
+}
+
+// detach starts a program as independently of this process as the system allows.
+func detach(program string, args ...string) (err error) {
+	for _, attributes := range detached() {
+		cmd := exec.Command(program, args...)
+		cmd.SysProcAttr = attributes
+		cmd.Dir = filepath.VolumeName(program) + string(filepath.Separator) // so that it keeps no directory in use
+		err = cmd.Start()
+		if err == nil {
+			return cmd.Process.Release()
+		}
 	}
-	return cmd.Process.Release()
+	return err
 }
 
 // Start launches a supervisor if necessary, and waits for the client to answer. If the client fails instead, Start
@@ -55,7 +64,7 @@ func (c Client) Start(ctx context.Context) error {
 			return err
 		}
 	}
-	if held(c.Dir, lockName) {
+	if Active(c.Dir) {
 		return WaitForStart(ctx, c.Dir)
 	}
 	discard(c.Dir, failureName)
@@ -89,9 +98,9 @@ func WaitForStart(ctx context.Context, dir string) error {
 func Dismiss(ctx context.Context, dir string) (found bool, err error) {
 	ctx, cancel := context.WithTimeout(ctx, patience)
 	defer cancel()
-	for held(dir, lockName) {
+	for Active(dir) {
 		found = true
-		err = os.WriteFile(filepath.Join(dir, stopName), nil, 0o600) // repeated, because a supervisor discards it when starting
+		err = mark(dir, stopName) // repeated, because a supervisor discards it when starting
 		if !pause(ctx) {
 			return true, errors.Join(stuck(dir, lockName), err)
 		}

@@ -7,6 +7,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io/fs"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -20,14 +21,15 @@ import (
 const (
 	clientLock  = "lock"
 	lockName    = "supervisor.lock"
-	stopName    = "supervisor.stop"  // asks the supervisor to stop
-	failureName = "supervisor.error" // why the client is waiting to be restarted
+	stopName    = "supervisor.stop"   // asks the supervisor to stop
+	failureName = "supervisor.error"  // why the client is waiting to be restarted
+	resumeName  = "supervisor.resume" // an installer stopped the client
 	logName     = "client.log"
 	oldLogName  = "client.old.log"
 )
 
 // Files lists what a supervisor keeps in the data directory.
-var Files = []string{lockName, stopName, failureName, logName, oldLogName}
+var Files = []string{lockName, stopName, failureName, resumeName, logName, oldLogName}
 
 // The delay before a restart doubles with each failure, within these limits.
 const (
@@ -89,12 +91,8 @@ func (c Client) Claim(ctx context.Context) (*Supervisor, error) {
 func (s *Supervisor) Run(ctx context.Context) error {
 	defer s.release()
 	defer discard(s.Dir, failureName)
-	ctx, stop := context.WithCancel(ctx)
+	ctx, stop := s.untilDismissed(ctx)
 	defer stop()
-	go func() {
-		defer stop()
-		waitWhile(ctx, time.Second/2, func() bool { return !fsutil.Exists(filepath.Join(s.Dir, stopName)) })
-	}()
 	for delay := time.Duration(0); ctx.Err() == nil; {
 		discard(s.Dir, failureName)
 		if answers(ctx, s.Dir) {
@@ -121,6 +119,21 @@ func (s *Supervisor) Run(ctx context.Context) error {
 	return nil
 }
 
+// untilDismissed returns a context that Dismiss cancels.
+func (s *Supervisor) untilDismissed(ctx context.Context) (context.Context, context.CancelFunc) {
+	ctx, stop := context.WithCancel(ctx)
+	go func() {
+		defer stop()
+		waitWhile(ctx, time.Second/2, func() bool { return !s.dismissed() })
+	}()
+	return ctx, stop
+}
+
+func (s *Supervisor) dismissed() bool { return fsutil.Exists(filepath.Join(s.Dir, stopName)) }
+
+// Active reports whether a data directory has a supervisor.
+func Active(dir string) bool { return held(dir, lockName) }
+
 // nextDelay returns how long to wait before restarting a client that failed after running for the given time.
 func nextDelay(previous, ran time.Duration) time.Duration {
 	if ran > maxDelay {
@@ -132,10 +145,22 @@ func nextDelay(previous, ran time.Duration) time.Duration {
 // Failure returns the reason why a supervisor is waiting to restart its client, or nil if it is not.
 func Failure(dir string) error {
 	text, err := os.ReadFile(filepath.Join(dir, failureName))
-	if err != nil || !held(dir, lockName) {
+	if err != nil || !Active(dir) {
 		return nil
 	}
 	return errors.New(string(text))
+}
+
+// mark creates an empty file unless it exists. It follows no link, because root may be in another user's directory.
+func mark(dir, name string) error {
+	f, err := os.OpenFile(filepath.Join(dir, name), os.O_WRONLY|os.O_CREATE|os.O_EXCL, 0o600)
+	if errors.Is(err, fs.ErrExist) {
+		return nil
+	}
+	if err != nil {
+		return err
+	}
+	return f.Close()
 }
 
 // discard removes a file that is usually missing.

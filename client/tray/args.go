@@ -18,6 +18,9 @@ const (
 	Install   Action = "--install"
 	Uninstall Action = "--uninstall"
 	Check     Action = "--check" // only exit successfully; an update tests the new program this way
+
+	BeforeUpgrade Action = "--before-upgrade" // a newer installer runs this, so it must never change
+	AfterUpgrade  Action = "--after-upgrade"
 )
 
 // Request is a parsed command line.
@@ -48,7 +51,7 @@ func Parse(args []string) (Request, error) {
 		}
 		r.Link = strings.Join(args, "")
 		return r, nil
-	case Run, Quit, Install, Uninstall, Check:
+	case Run, Quit, Install, Uninstall, Check, BeforeUpgrade, AfterUpgrade:
 		if len(args) == 0 {
 			return r, nil
 		}

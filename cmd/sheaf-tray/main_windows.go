@@ -26,7 +26,7 @@ func main() {
 		err = perform(context.Background(), request)
 	}
 	switch request.Action {
-	case tray.Quit, tray.Install, tray.Uninstall, tray.Check: // a dialog would block an installer
+	case tray.Quit, tray.Install, tray.Uninstall, tray.Check, tray.BeforeUpgrade, tray.AfterUpgrade: // a dialog would block an installer
 	default:
 		alert(err)
 	}
@@ -55,6 +55,10 @@ func perform(ctx context.Context, r tray.Request) error {
 	case tray.Quit:
 		_, err := supervise.Stop(ctx, c.Dir)
 		return err
+	case tray.BeforeUpgrade:
+		return c.BeforeUpgrade(ctx)
+	case tray.AfterUpgrade:
+		return errors.Join(unusable, c.AfterUpgrade())
 	case tray.Uninstall:
 		_, err := supervise.Stop(ctx, c.Dir)
 		return errors.Join(err, startup.Remove(c.Program), appcontainer.Remove())

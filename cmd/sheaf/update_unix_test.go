@@ -20,6 +20,7 @@ import (
 
 	"github.com/sheafgrid/sheaf/client/control"
 	"github.com/sheafgrid/sheaf/client/update"
+	"github.com/sheafgrid/sheaf/internal/fsutil"
 	"github.com/sheafgrid/sheaf/internal/lab/freeport"
 	"github.com/sheafgrid/sheaf/task"
 )
@@ -78,8 +79,9 @@ func TestUpdateOfARunningClient(t *testing.T) {
 		}
 	}
 	defer func() {
-		answers()
-		_ = client.Process.Signal(os.Interrupt)
+		if t.Failed() {
+			_ = client.Process.Signal(os.Interrupt)
+		}
 		if err := client.Wait(); err != nil {
 			t.Errorf("the client ended with %v: %s", err, &log)
 		}
@@ -107,4 +109,24 @@ func TestUpdateOfARunningClient(t *testing.T) {
 	if said := ask(); !strings.Contains(said, "will not be retried") {
 		t.Errorf("the second time it said %s", said)
 	}
+
+	// This version never opens the data directory, so "client stop" comes while nothing answers there.
+	tried := filepath.Join(releases, "tried")
+	offer(update.Version{1, 3, 0}, fmt.Appendf(nil, `#!/bin/sh
+[ $1 = version ] && exec echo '{"version":"1.3.0"}'
+[ $1 = task ] && exec echo 0,100000,9592,1224
+touch %q; exec sleep 60`, tried))
+	if err := (&update.Wishes{Asked: 100}).Save(data); err != nil {
+		t.Fatal(err)
+	}
+	for end := time.Now().Add(time.Minute); !fsutil.Exists(tried); time.Sleep(100 * time.Millisecond) {
+		if time.Now().After(end) {
+			t.Fatal("the trial did not begin")
+		}
+	}
+	out, err := exec.CommandContext(t.Context(), program, "client", "stop", "--data", data).CombinedOutput()
+	if err != nil || !strings.Contains(string(out), "has stopped") {
+		t.Errorf("stopping during a trial: %s, %v", out, err)
+	}
+	time.AfterFunc(time.Minute, func() { _ = client.Process.Kill() }) // it must exit by itself
 }

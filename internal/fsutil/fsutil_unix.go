@@ -15,7 +15,7 @@ import (
 // openLocked opens and locks the file. If it was removed between the two, it begins again.
 func openLocked(path string) (*os.File, error) {
 	for {
-		f, err := os.OpenFile(path, os.O_RDWR|os.O_CREATE, 0o600)
+		f, err := os.OpenFile(path, os.O_RDWR|os.O_CREATE|syscall.O_NOFOLLOW, 0o600) // root tests other users' locks
 		if err != nil {
 			return nil, err
 		}

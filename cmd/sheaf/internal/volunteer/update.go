@@ -13,6 +13,7 @@ import (
 	"github.com/sheafgrid/sheaf/client/manage"
 	"github.com/sheafgrid/sheaf/client/service"
 	"github.com/sheafgrid/sheaf/client/steer"
+	"github.com/sheafgrid/sheaf/client/supervise"
 	"github.com/sheafgrid/sheaf/client/update"
 	"github.com/sheafgrid/sheaf/cmd/sheaf/internal/cli"
 	"github.com/sheafgrid/sheaf/examples"
@@ -174,11 +175,13 @@ func awaitUpdate(ctx context.Context, owner *steer.Client) func(*app) error {
 	if staged == nil {
 		return nil
 	}
+	standIn := supervise.NewStandIn(ctx, u.Dir)
 	return func(a *app) error {
 		a.Say("Testing version %s.", staged.Version)
-		text, err := staged.Take(a.Context)
-		if a.Context.Err() != nil {
-			return nil // Ctrl-C
+		var text string
+		stopped := standIn.Do(a.Context, func(ctx context.Context) { text, err = staged.Take(ctx) })
+		if stopped {
+			return nil
 		}
 		if err != nil {
 			log.Warn("updating", "error", err)
