@@ -16,6 +16,7 @@ import (
 	"os/exec"
 	"path"
 	"path/filepath"
+	"runtime"
 	"slices"
 	"strings"
 
@@ -138,7 +139,7 @@ func hostPython() string {
 	if named := os.Getenv("SHEAF_HOST_PYTHON"); named != "" {
 		return named
 	}
-	names := []string{"python3", "python"}
+	names := pythonCommands()
 	if dir := programDir(); isFile(filepath.Join(dir, "..", "pyvenv.cfg")) && os.Getenv("VIRTUAL_ENV") == "" {
 		names = slices.Insert(names, 0, filepath.Join(dir, "python"))
 	}
@@ -148,6 +149,18 @@ func hostPython() string {
 		}
 	}
 	return ""
+}
+
+// pythonCommands lists the commands that may start the user's Python, in order of preference.
+func pythonCommands() []string {
+	if runtime.GOOS != "windows" {
+		return []string{"python3", "python"}
+	}
+	// Virtual environments have no python3.exe, and python.exe in WindowsApps may only open the Microsoft Store.
+	if found, _ := exec.LookPath("python"); strings.EqualFold(filepath.Base(filepath.Dir(found)), "WindowsApps") {
+		return []string{"py", "python"}
+	}
+	return []string{"python", "py"}
 }
 
 //go:embed locate.py

@@ -75,7 +75,7 @@ class Command:
                 errors="replace",
                 env={"SHEAF_HOST_PYTHON": sys.executable, **os.environ},
                 start_new_session=True,  # Ctrl-C ends the waiting, not the work
-                creationflags=getattr(subprocess, "CREATE_NEW_PROCESS_GROUP", 0),
+                creationflags=getattr(subprocess, "CREATE_NO_WINDOW", 0),  # the same on Windows
             )
         except OSError as error:
             advice = "install this package with pip, which includes the executable, or set SHEAF_PROGRAM to its path"

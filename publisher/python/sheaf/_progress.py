@@ -18,6 +18,12 @@ def in_notebook() -> bool:
     return "IPython" in sys.modules and hasattr(sys.modules["IPython"].get_ipython(), "kernel")
 
 
+def _overwrite(line: str, end: str = "") -> None:
+    """Replaces the terminal's current line. It pads with spaces, since the Windows console would show an escape."""
+    width = shutil.get_terminal_size().columns - 1
+    print("\r" + line[:width].ljust(width), end=end, file=sys.stderr, flush=True)
+
+
 class Progress:
     def __init__(self) -> None:
         self._began = self._drawn = time.monotonic()
@@ -42,7 +48,7 @@ class Progress:
         """Frees the terminal's line, for what the caller prints."""
         if self._on_screen:
             self._on_screen = False
-            print("\r\x1b[K", end="", file=sys.stderr, flush=True)
+            _overwrite("", end="\r")
 
     def end(self, text: str, done: int, total: int) -> None:
         if self._drawn > self._began:
@@ -62,8 +68,7 @@ class Progress:
             else:
                 self._display.update(shown, raw=True)
         elif self._terminal:
-            line = f"[{'#' * (20 * done // max(total, 1)):.<20}] {text}"
-            print("\r\x1b[K" + line[: shutil.get_terminal_size().columns - 1], end="", file=sys.stderr, flush=True)
+            _overwrite(f"[{'#' * (20 * done // max(total, 1)):.<20}] {text}")
             self._on_screen = True
         else:
             print("sheaf:", text, file=sys.stderr, flush=True)
