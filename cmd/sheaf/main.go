@@ -139,7 +139,9 @@ func run(ctx context.Context, args []string, stdin io.Reader, stdout, stderr io.
 	if out.Err() == nil {
 		return exit
 	}
-	fmt.Fprintf(stderr, "sheaf: the output is incomplete: %v; free some space, or redirect the output elsewhere\n", out.Err())
+	if !terminal.IsBrokenPipe(out.Err()) { // Windows has no SIGPIPE, which ends a command silently
+		fmt.Fprintf(stderr, "sheaf: the output is incomplete: %v; free some space, or redirect the output elsewhere\n", out.Err())
+	}
 	if exit == terminal.ExitOK || exit == terminal.ExitTaskErrors { // both promise complete results
 		return terminal.ExitFailed
 	}

@@ -79,8 +79,12 @@ func (w *writer) close() error {
 	if w.counts.Public+w.counts.Outputs == 0 {
 		_ = os.Remove(w.path + partialSuffix) // it holds nothing
 	}
-	_ = os.Remove(w.path + lockSuffix) // a lock file that stays locks nobody out
-	return errors.Join(err, w.unlock())
+	removeErr := os.Remove(w.path + lockSuffix) // a lock file that stays locks nobody out
+	err = errors.Join(err, w.unlock())
+	if fsutil.IsBusy(removeErr) { // Windows removes the file only while nobody holds the lock
+		_ = os.Remove(w.path + lockSuffix)
+	}
+	return err
 }
 
 // resume reads what an earlier run has written, and cuts off what is not whole.

@@ -11,6 +11,7 @@ import (
 	"runtime/debug"
 
 	"github.com/sheafgrid/sheaf/internal/fsutil"
+	"github.com/sheafgrid/sheaf/internal/userdir"
 	"github.com/sheafgrid/sheaf/task"
 )
 
@@ -41,10 +42,10 @@ type memo struct {
 }
 
 func newMemo(file string, c *contents, size int64) memo {
-	cache, err := os.UserCacheDir()
-	file, err2 := filepath.Abs(file)
+	cache := userdir.Cache()
+	file, err := filepath.Abs(file)
 	build, ok := debug.ReadBuildInfo()
-	if err != nil || err2 != nil || !ok || size < memoFrom {
+	if cache == "" || err != nil || !ok || size < memoFrom {
 		return memo{}
 	}
 	files := []string{file}
@@ -63,7 +64,7 @@ func newMemo(file string, c *contents, size int64) memo {
 		stamp = append(stamp, state...)
 	}
 	return memo{
-		path:  filepath.Join(cache, "sheaf", "layers", task.Sum([]byte(file)).String()),
+		path:  filepath.Join(cache, "layers", task.Sum([]byte(file)).String()),
 		stamp: task.Sum(stamp).String(),
 	}
 }

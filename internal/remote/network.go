@@ -12,6 +12,7 @@ import (
 	"net/url"
 	"strings"
 	"sync/atomic"
+	"syscall"
 	"time"
 
 	"github.com/sheafgrid/sheaf/protocol"
@@ -19,6 +20,9 @@ import (
 
 // direct: blobs may go to and come from the servers that a coordinator names.
 const direct = true
+
+// errRefusedOnWindows is WSAECONNREFUSED, which Windows describes in a long sentence.
+const errRefusedOnWindows = syscall.Errno(10061)
 
 // connect gives a line its way to an address.
 func (l *lines) connect(c *line, a protocol.Address) {
@@ -142,6 +146,8 @@ func plain(err error) string {
 		return "timed out"
 	case errors.As(err, &dns) && dns.IsNotFound:
 		return "no such host"
+	case errors.Is(err, errRefusedOnWindows):
+		return "connection refused"
 	case errors.As(err, &addr) && addr.Err != nil:
 		err = addr.Err
 	default:
@@ -151,5 +157,5 @@ func plain(err error) string {
 	if i := strings.LastIndex(text, ": "); i >= 0 && errors.As(err, &addr) {
 		text = text[i+2:]
 	}
-	return clip(strings.TrimPrefix(text, "connect: "))
+	return clip(strings.TrimPrefix(strings.TrimPrefix(text, "connect: "), "connectex: "))
 }

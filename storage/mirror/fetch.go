@@ -164,7 +164,7 @@ func (m *Mirror) trimUnfinished() error {
 func (m *Mirror) finish(f *fetch, err error) {
 	wrong := errors.Is(err, storage.ErrMismatch)
 	if err == nil || wrong {
-		_ = os.RemoveAll(f.dir) // trimUnfinished removes what stays
+		_ = fsutil.RemoveAll(f.dir) // trimUnfinished removes what stays
 	}
 	m.mu.Lock()
 	defer m.mu.Unlock()

@@ -324,5 +324,5 @@ func (d *demo) sayHowToJoin() {
 	d.Say("  Status page:   %s", url)
 	d.Say("  Volunteer:     sheaf client --join %s --allow all", url)
 	d.Say("  Submit a job:  sheaf job submit %s --server %s --account %s --watch", terminal.ShellWord(filepath.Join(d.Dir, "examples", "primes")), url, terminal.ShellWord(d.publisherKey()))
-	d.Say("  Stop it with:  kill %s", d.Pids())
+	d.Say("  Stop it with:  %s", d.KillCommand())
 }

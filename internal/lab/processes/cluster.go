@@ -13,6 +13,8 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"runtime"
+	"slices"
 	"strconv"
 	"strings"
 	"sync"
@@ -338,15 +340,18 @@ func (f *Cluster) Stop() {
 	}
 }
 
-// Pids are the numbers of all processes that run.
-func (f *Cluster) Pids() string {
-	var b strings.Builder
-	for _, p := range append(append([]*Process(nil), f.Clients...), f.Coordinators...) {
+// KillCommand returns the shell command that stops all running processes.
+func (f *Cluster) KillCommand() string {
+	command, before := "kill", " "
+	if runtime.GOOS == "windows" {
+		command, before = "taskkill /f", " /pid "
+	}
+	for _, p := range slices.Concat(f.Clients, f.Coordinators) {
 		if p.Running() {
-			b.WriteString(strconv.Itoa(p.Cmd.Process.Pid) + " ")
+			command += before + strconv.Itoa(p.Cmd.Process.Pid)
 		}
 	}
-	return strings.TrimSpace(b.String())
+	return command
 }
 
 // WaitFor waits until something holds, looking often.

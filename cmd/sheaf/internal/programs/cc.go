@@ -2,13 +2,12 @@ package programs
 
 import (
 	"errors"
-	"fmt"
-	"os"
 	"path/filepath"
 	"slices"
 
 	"github.com/sheafgrid/sheaf/cmd/sheaf/internal/cli"
 	"github.com/sheafgrid/sheaf/internal/terminal"
+	"github.com/sheafgrid/sheaf/internal/userdir"
 	"github.com/sheafgrid/sheaf/publisher/toolchain"
 )
 
@@ -41,12 +40,12 @@ func compile(a *app, name string, language toolchain.Language, args []string) er
 	if err != nil {
 		return err
 	}
-	cache, err := os.UserCacheDir()
-	if err != nil {
-		return fmt.Errorf("%w; set XDG_CACHE_HOME to a directory where the compiler's headers can be stored", err)
+	cache := userdir.Cache()
+	if cache == "" {
+		return errors.New("there is no cache directory; set XDG_CACHE_HOME to a directory where the compiler's headers can be stored")
 	}
 	command := toolchain.Command{
-		Language: language, Args: args, Cache: filepath.Join(cache, "sheaf", "cc"), Stdin: a.Stdin, Stdout: a.Stdout, Stderr: a.Stderr,
+		Language: language, Args: args, Cache: filepath.Join(cache, "cc"), Stdin: a.Stdin, Stdout: a.Stdout, Stderr: a.Stderr,
 	}
 	if a.JSON {
 		command.Stdout = a.Stderr
