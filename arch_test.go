@@ -15,6 +15,8 @@ import (
 	"slices"
 	"strings"
 	"testing"
+
+	"github.com/sheafgrid/sheaf/internal/lab/wine"
 )
 
 const module = "github.com/sheafgrid/sheaf"
@@ -84,6 +86,7 @@ var confined = map[string][]string{
 // imports lists what each package imports, outside of its tests.
 func imports(t *testing.T) map[string][]string {
 	t.Helper()
+	wine.Lacks(t, "the go command")
 	cmd := exec.Command("go", "list", "-f", `{{.ImportPath}} {{join .Imports " "}}`, "./...")
 	cmd.Stderr = os.Stderr
 	out, err := cmd.Output()

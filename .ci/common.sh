@@ -24,7 +24,7 @@ prepare() {
 
 # tests ARGUMENTS...: go test, which also fails if a pattern after -run or -skip matches nothing, or if a test is
 # skipped for a reason that is not in .ci/skips.txt.
-tests() { "$BUILT/stricttest" .ci/skips.txt go test -count=1 "$@"; }
+tests() { "$BUILT/stricttest" "${SKIPS:-.ci/skips.txt}" go test -count=1 "$@"; }
 
 # scripts NAME...: a pattern for these scripts of cmd/sheaf.
 scripts() { printf '^TestScripts$/^%s$\n' "$@" | paste -sd '|'; }

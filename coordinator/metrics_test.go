@@ -11,6 +11,7 @@ import (
 	"os"
 	"path/filepath"
 	"regexp"
+	"runtime"
 	"strings"
 	"testing"
 	"time"
@@ -110,6 +111,9 @@ func metricNames(t *testing.T, text string) map[string]bool {
 
 // Everything that the dashboard and the alerts name is there.
 func TestDashboardsNameMetricsThatExist(t *testing.T) {
+	if runtime.GOOS == "windows" {
+		t.Skip("Windows lacks /proc, the source of the process metrics")
+	}
 	c := startNode(t, t.TempDir())
 	if err := c.Snapshot(); err != nil {
 		t.Fatal(err)

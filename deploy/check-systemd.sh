@@ -166,9 +166,11 @@ all_work 4
 on desk 'sheaf operator machines'
 
 step "back to the cluster's own certificate, which BOINC cannot use, while the volunteers are off"
-for machine in two three desk; do on $machine 'systemctl stop sheaf-client'; done
+for machine in two desk; do on $machine 'systemctl stop sheaf-client'; done
+on three 'sheaf client stop && ! systemctl is-active --quiet sheaf-client'
 for node in "${nodes[@]}"; do on "$node" 'sheaf operator certificate --remove'; done
-for machine in two three desk; do on $machine 'systemctl start sheaf-client'; done
+for machine in two desk; do on $machine 'systemctl start sheaf-client'; done
+on three 'sheaf client start && systemctl is-active --quiet sheaf-client'
 on desk 'sheaf operator boinc disable'
 all_work 3
 

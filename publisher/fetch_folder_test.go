@@ -8,6 +8,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/sheafgrid/sheaf/internal/lab/wine"
 	"github.com/sheafgrid/sheaf/publisher"
 	"github.com/sheafgrid/sheaf/task"
 )
@@ -48,6 +49,7 @@ func TestFetchRefusesFolders(t *testing.T) {
 			mustFetch(t, liar, dir, publisher.FetchOptions{})
 		}, "a different specification"},
 		{"a lock that leads elsewhere", func(t *testing.T, dir string) {
+			wine.Lacks(t, "symbolic links")
 			if err := os.Symlink(filepath.Join(dir, "..", "victim"), filepath.Join(dir, ".lock")); err != nil {
 				t.Skipf("needs symbolic links: %v", err)
 			}
@@ -107,6 +109,7 @@ func TestTwoFetchesOfOneFolder(t *testing.T) {
 // TestFetchFollowsNoLinks puts links into a half fetched folder, where the next
 // fetch writes.
 func TestFetchFollowsNoLinks(t *testing.T) {
+	wine.Lacks(t, "symbolic links")
 	for _, c := range []struct{ name, want string }{
 		{"tasks", "is not a directory"},
 		{"tasks/0000000001", "is not a directory"},

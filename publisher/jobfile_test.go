@@ -6,6 +6,7 @@ import (
 	"os"
 	"path/filepath"
 	"reflect"
+	"runtime"
 	"strings"
 	"testing"
 
@@ -211,6 +212,12 @@ func TestJobFileMistakes(t *testing.T) {
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			_, err := publisher.ParseJobFile([]byte(c.text), "job.yaml", "/x")
+			if runtime.GOOS == "windows" && c.name == "input with a path of Windows" {
+				if err != nil {
+					t.Errorf("Windows refuses its own kind of path: %v", err)
+				}
+				return
+			}
 			if !errors.Is(err, publisher.ErrJobFile) {
 				t.Fatalf("got %v, want a refusal", err)
 			}

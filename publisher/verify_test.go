@@ -14,6 +14,7 @@ import (
 	"testing"
 
 	"github.com/sheafgrid/sheaf/internal/lab/slow"
+	"github.com/sheafgrid/sheaf/internal/lab/wine"
 	"github.com/sheafgrid/sheaf/publisher"
 	"github.com/sheafgrid/sheaf/task"
 )
@@ -159,6 +160,9 @@ func TestVerifyNamesWhatIsWrong(t *testing.T) {
 		{"what a fetch left", "", write(".parts/1", "x"), []string{".parts: the directory is not part of the fetched results"}},
 	} {
 		t.Run(c.name, func(t *testing.T) {
+			if strings.Contains(c.name, "a link") {
+				wine.Lacks(t, "symbolic links")
+			}
 			j := newFakeJob(t, 3, 3, c.collect)
 			dir := t.TempDir()
 			mustFetch(t, j, dir, publisher.FetchOptions{})

@@ -11,6 +11,7 @@ import (
 	"github.com/alecthomas/kong"
 
 	"github.com/sheafgrid/sheaf/cmd/sheaf/internal/volunteer"
+	"github.com/sheafgrid/sheaf/internal/terminal"
 	"github.com/sheafgrid/sheaf/internal/userdir"
 )
 
@@ -47,7 +48,7 @@ func TestAdviceNamesTheClientThatIsMeant(t *testing.T) {
 		{"/b", "Start it with: sheaf client", "Start it with: sheaf client --data /b"},
 		{"/b", "sheaf client allow PROJECT, then sheaf client", "sheaf client allow --data /b PROJECT, then sheaf client --data /b"},
 		{"/b", "Start one with: sheaf client --join URL", "Start one with: sheaf client --data /b --join URL"},
-		{"/my files", "At any time: sheaf client set hours=", "At any time: sheaf client set --data '/my files' hours="},
+		{"/my files", "At any time: sheaf client set hours=", "At any time: sheaf client set --data " + terminal.ShellWord("/my files") + " hours="},
 		{"/b", "sudo sheaf client pause --data /c; sheaf client uninstall", "sudo sheaf client pause --data /c; sheaf client uninstall"},
 	} {
 		if got := (&app{Rewrite: volunteer.AimAt(c.data)}).Rewritten(c.text); got != c.want {

@@ -32,6 +32,7 @@ import (
 	"github.com/sheafgrid/sheaf/internal/lab/imagetest"
 	"github.com/sheafgrid/sheaf/internal/lab/slow"
 	"github.com/sheafgrid/sheaf/internal/lab/system"
+	"github.com/sheafgrid/sheaf/internal/lab/wine"
 	"github.com/sheafgrid/sheaf/internal/native"
 	"github.com/sheafgrid/sheaf/internal/sandbox"
 	"github.com/sheafgrid/sheaf/protocol"
@@ -62,6 +63,7 @@ func TestMain(m *testing.M) {
 		"sheaf": func() {
 			ctx, stop := rootContext()
 			defer stop()
+			go watchForInterrupt(stop)
 			os.Exit(run(volunteer.Managed(ctx), os.Args[1:], os.Stdin, os.Stdout, os.Stderr))
 		},
 		withClock: coordinatorWithClock,
@@ -92,12 +94,12 @@ func scriptsIn(dir string) testscript.Params {
 					i++
 				}
 			}
-			for _, name := range []string{"GOCACHE"} { // for programs that a script builds
-				value, err := exec.Command("go", "env", name).Output()
+			if !wine.Running() { // for programs that a script builds; Wine has no go command
+				cache, err := exec.Command("go", "env", "GOCACHE").Output()
 				if err != nil {
 					return err
 				}
-				e.Setenv(name, strings.TrimSpace(string(value)))
+				e.Setenv("GOCACHE", strings.TrimSpace(string(cache)))
 			}
 			e.Setenv(sandbox.Urgent, "1")
 			e.Setenv("PYTHON_WASM", os.Getenv("SHEAF_PYTHON"))
@@ -144,6 +146,7 @@ func scriptsIn(dir string) testscript.Params {
 			"fill": fill, "atmost": atMost, "grid": grid, "says": says, "further": further, "served": served, "fields": fields,
 			"certificates": certificates,
 			"online":       online,
+			"interrupt":    interrupt,
 			"exits":        exits,
 			"heavy":        heavy,
 			"lavapipe":     lavapipe,

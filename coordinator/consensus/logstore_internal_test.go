@@ -3,6 +3,7 @@ package consensus
 import (
 	"bytes"
 	"fmt"
+	"runtime"
 	"testing"
 
 	"github.com/hashicorp/raft"
@@ -12,6 +13,9 @@ import (
 // TestLogStoreIsRaftWAL has entries of many sizes written by raft-wal alone and through the
 // memory that is used again, in turns: each reads what the other wrote.
 func TestLogStoreIsRaftWAL(t *testing.T) {
+	if runtime.GOOS == "windows" {
+		t.Skip("Windows lacks the way to sync a directory that raft-wal alone uses")
+	}
 	dir := t.TempDir()
 	open := func(c wal.Codec) (*wal.WAL, error) {
 		if c == nil {

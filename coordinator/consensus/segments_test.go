@@ -8,7 +8,6 @@ import (
 	"github.com/hashicorp/raft"
 	wal "github.com/hashicorp/raft-wal"
 	walfs "github.com/hashicorp/raft-wal/fs"
-	"github.com/hashicorp/raft-wal/metadb"
 	"github.com/hashicorp/raft-wal/types"
 )
 
@@ -33,18 +32,20 @@ func (indexlessWriter) ForceSeal() (uint64, error) { return 0, nil }
 // A former leader cuts off what was never committed; its log must open again.
 func TestLogOpensAfterItsEndWasCutOff(t *testing.T) {
 	for name, written := range map[string]func(dir string) types.SegmentFiler{
-		"written by raft-wal 0.4.0": func(dir string) types.SegmentFiler { return indexless{newSegments(dir, osLogDisk{walfs.New()})} },
-		"written now":               func(dir string) types.SegmentFiler { return newSegments(dir, osLogDisk{walfs.New()}) },
+		"written by raft-wal 0.4.0": func(dir string) types.SegmentFiler { return indexless{newSegments(dir, realLogDisk())} },
+		"written now":               func(dir string) types.SegmentFiler { return newSegments(dir, realLogDisk()) },
 	} {
 		t.Run(name, func(t *testing.T) { cutOff(t, written) })
 	}
 }
 
+func realLogDisk() logDisk { return retryingLog{osLogDisk{walfs.New()}, &descriptors{}} }
+
 func cutOff(t *testing.T, written func(dir string) types.SegmentFiler) {
 	dir := t.TempDir()
 	open := func(files types.SegmentFiler) *wal.WAL {
 		t.Helper()
-		w, err := wal.Open(dir, wal.WithSegmentSize(1<<16), wal.WithMetaStore(&metadb.BoltMetaDB{}), wal.WithSegmentFiler(files))
+		w, err := wal.Open(dir, wal.WithSegmentSize(1<<16), wal.WithMetaStore(&logMeta{}), wal.WithSegmentFiler(files))
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -73,7 +74,7 @@ func cutOff(t *testing.T, written func(dir string) types.SegmentFiler) {
 		t.Fatal(err)
 	}
 	dir = other
-	w = open(newSegments(dir, osLogDisk{walfs.New()}))
+	w = open(newSegments(dir, realLogDisk()))
 	for i := uint64(1); i <= 10; i++ {
 		var l raft.Log
 		want := fmt.Sprintf("%d of term 1", i)

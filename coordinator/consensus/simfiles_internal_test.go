@@ -215,7 +215,7 @@ func torn(old, now []byte, rnd *rand.Rand) {
 // simMeta is the log's metadata in a real file, each commit of which takes four
 // steps of the simulated disk.
 type simMeta struct {
-	metadb.BoltMetaDB
+	logMeta
 	files  *simFiles
 	dir    string
 	loaded bool
@@ -228,7 +228,7 @@ func (m *simMeta) path() string { return filepath.Join(m.dir, metadb.FileName) }
 // Load opens the file, or makes it.
 func (m *simMeta) Load(string) (types.PersistentState, error) {
 	if m.loaded {
-		return m.BoltMetaDB.Load(m.dir)
+		return m.logMeta.Load(m.dir)
 	}
 	m.loaded = true
 	if m.files.meta.before == nil {
@@ -238,7 +238,7 @@ func (m *simMeta) Load(string) (types.PersistentState, error) {
 	} else if err := os.WriteFile(m.path(), m.files.meta.before, 0o600); err != nil {
 		return types.PersistentState{}, err
 	}
-	s, err := m.BoltMetaDB.Load(m.dir)
+	s, err := m.logMeta.Load(m.dir)
 	if err == nil {
 		m.files.meta.before, err = os.ReadFile(m.path())
 	}
@@ -246,14 +246,14 @@ func (m *simMeta) Load(string) (types.PersistentState, error) {
 }
 
 func (m *simMeta) CommitState(s types.PersistentState) error {
-	return m.commit(func() error { return m.BoltMetaDB.CommitState(s) })
+	return m.commit(func() error { return m.logMeta.CommitState(s) })
 }
 
 func (m *simMeta) SetStable(k, v []byte) error {
 	if m.files.quietVotes {
 		return m.quietly(k, v)
 	}
-	return m.commit(func() error { return m.BoltMetaDB.SetStable(k, v) })
+	return m.commit(func() error { return m.logMeta.SetStable(k, v) })
 }
 
 func (m *simMeta) quietly(k, v []byte) error {
@@ -262,7 +262,7 @@ func (m *simMeta) quietly(k, v []byte) error {
 	if m.files.broken != nil || m.files.disk.Dead() {
 		return nil
 	}
-	err := m.BoltMetaDB.SetStable(k, v)
+	err := m.logMeta.SetStable(k, v)
 	if err == nil {
 		m.files.meta.before, err = os.ReadFile(m.path())
 	}

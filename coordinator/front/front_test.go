@@ -260,6 +260,9 @@ func TestCertificateEnds(t *testing.T) {
 			told      int
 			due, over bool
 		}{{0, 0, false, false}, {50 * time.Minute, 1, true, false}, {2 * time.Hour, 2, true, true}, {25 * time.Hour, 2, true, true}, {26 * time.Hour, 3, true, true}} {
+			if testing.Short() && k.after > 2*time.Hour {
+				break // a day of checking the files takes minutes under Wine
+			}
 			time.Sleep(time.Until(at.Add(k.after)))
 			synctest.Wait()
 			end, due := f.End()

@@ -320,7 +320,8 @@ func TestLargeImagesAreReadOnce(t *testing.T) {
 	noise := make([]byte, 1<<20)
 	_, _ = rand.NewChaCha8([32]byte{}).Read(noise)
 	path := it.Save(t, "large.tar", it.Tar(hello, it.File("noise", string(noise)), it.File("zeros", string(make([]byte, 32<<20)))))
-	for i, wantRead := range []bool{true, false, true, true} {
+	hasChangeTime := runtime.GOOS != "windows" // otherwise a checksum shows that the bytes are the same
+	for i, wantRead := range []bool{true, false, true, hasChangeTime} {
 		if i >= 2 { // the second time, it looks like a rebuild with the same size and date
 			_ = os.Chtimes(path, it.Modified, it.Modified)
 		}

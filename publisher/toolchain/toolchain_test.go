@@ -7,6 +7,8 @@ import (
 	"slices"
 	"strings"
 	"testing"
+
+	"github.com/sheafgrid/sheaf/internal/lab/wine"
 )
 
 // debian lists what Debian's packages install for one version of clang.
@@ -33,6 +35,7 @@ func install(t *testing.T, files []string) (root string) {
 			t.Fatal(err)
 		}
 		if isLink {
+			wine.Lacks(t, "symbolic links")
 			if err := os.Symlink(target, path); err != nil {
 				t.Skip("no links here:", err)
 			}

@@ -109,7 +109,9 @@ func TestOpenCleansUp(t *testing.T) {
 	}
 	write(t, filepath.Join(path, "tmp", "17"), "half a blob")
 	write(t, filepath.Join(path, d.String()[:2], ".DS_Store"), "not ours")
-	write(t, filepath.Join(path, d.String()[:2], strings.ToUpper(d.String())+".blob"), "not ours")
+	if upper := filepath.Join(path, d.String()[:2], strings.ToUpper(d.String())+".blob"); !fsutil.Exists(upper) { // Windows and macOS ignore case
+		write(t, upper, "not ours")
+	}
 	write(t, filepath.Join(path, "ab", d.String()+".blob"), "in the wrong place")
 	write(t, filepath.Join(path, "format.part"), "half a format")
 	s = open(t, dir.Config{Path: path})

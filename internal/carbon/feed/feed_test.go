@@ -10,6 +10,7 @@ import (
 	"net/http/httptest"
 	"os"
 	"path/filepath"
+	"runtime"
 	"strings"
 	"sync/atomic"
 	"testing"
@@ -147,6 +148,9 @@ func TestSafety(t *testing.T) {
 	cfg := config(t, carbon.ElectricityMaps, "https://127.0.0.1:1", "DE")
 	if err := New(cfg).ask(t.Context()); err == nil || !strings.Contains(err.Error(), "save it in") {
 		t.Errorf("no key: %v", err)
+	}
+	if runtime.GOOS == "windows" {
+		t.Skip("Windows lacks permission bits")
 	}
 	if err := os.WriteFile(cfg.Key, []byte("k"), 0o644); err != nil {
 		t.Fatal(err)

@@ -6,11 +6,13 @@ import (
 	"testing"
 
 	"github.com/sheafgrid/sheaf/internal/lab/lockcheck"
+	"github.com/sheafgrid/sheaf/internal/lab/wine"
 )
 
 // Code that holds a view of the state holds its read lock. If it takes that lock again while Apply waits for the write
 // lock, the node deadlocks; if it blocks on anything else, Apply and all other readers wait with it.
 func TestViewsNeverBlock(t *testing.T) {
+	wine.Lacks(t, "the go command")
 	program, err := lockcheck.Load("../../../coordinator")
 	if err != nil {
 		t.Fatal(err)

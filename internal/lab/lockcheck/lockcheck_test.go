@@ -8,9 +8,11 @@ import (
 	"testing"
 
 	"github.com/sheafgrid/sheaf/internal/lab/lockcheck"
+	"github.com/sheafgrid/sheaf/internal/lab/wine"
 )
 
 func TestExamples(t *testing.T) {
+	wine.Lacks(t, "the go command")
 	source, err := os.ReadFile("testdata/views/views.go")
 	if err != nil {
 		t.Fatal(err)

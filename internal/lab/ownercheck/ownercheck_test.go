@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"github.com/sheafgrid/sheaf/internal/lab/ownercheck"
+	"github.com/sheafgrid/sheaf/internal/lab/wine"
 )
 
 const (
@@ -15,6 +16,7 @@ const (
 
 // Only a part's own methods write its tables, records and indexes, so no caller can forget to keep them in step.
 func TestPartsOwnTheirTables(t *testing.T) {
+	wine.Lacks(t, "the go command")
 	rules := ownercheck.Rules{
 		Root: "State", Shared: "Cluster",
 		// These create empty tables, or load or copy a whole state.
@@ -31,6 +33,7 @@ func TestPartsOwnTheirTables(t *testing.T) {
 
 // Exactly the lines of the example that end with "// writes Part" are reported.
 func TestForeignWritesAreFound(t *testing.T) {
+	wine.Lacks(t, "the go command")
 	rules := ownercheck.Rules{Root: "State", Shared: "Cluster", Exempt: []string{"load"}}
 	findings, err := ownercheck.Check(rules, module+"internal/lab/ownercheck/testdata/parts", pages)
 	if err != nil {

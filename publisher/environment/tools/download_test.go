@@ -12,12 +12,14 @@ import (
 	"os"
 	"path/filepath"
 	"runtime"
+	"slices"
 	"strings"
 	"syscall"
 	"testing"
 	"testing/iotest"
 	"time"
 
+	"github.com/sheafgrid/sheaf/internal/lab/system"
 	"github.com/sheafgrid/sheaf/publisher/environment/index"
 	"github.com/sheafgrid/sheaf/publisher/environment/lock"
 )
@@ -128,6 +130,13 @@ func TestMissingToolsNameOneCommand(t *testing.T) {
 	}
 }
 
+// TestMain lets a copy of the test binary pass for an installed tool, so that no test downloads one.
+func TestMain(m *testing.M) {
+	if !slices.Contains(os.Args, "--version") {
+		m.Run()
+	}
+}
+
 func TestPruneDeletesUnusedInterpreters(t *testing.T) {
 	box := newBox(t, index.Settings{})
 	for _, name := range []string{"tools/python-3.12.1", "tools/python-3.12.2", "tools/micromamba", "archives/small", "scratch/killed"} {
@@ -137,7 +146,12 @@ func TestPruneDeletesUnusedInterpreters(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	_, err := box.Python(t.Context(), "3.12.2")
+	python := filepath.Join(box.Dir, "tools", "python-3.12.2", forHost("bin/python", "python.exe"))
+	self, err := os.ReadFile(os.Args[0])
+	if err := errors.Join(err, os.MkdirAll(filepath.Dir(python), 0o700), system.WriteProgram(python, self)); err != nil {
+		t.Fatal(err)
+	}
+	_, err = box.Python(t.Context(), "3.12.2")
 	box.Prune()
 	left, _ := fs.Glob(os.DirFS(box.Dir), "*/*")
 	if err != nil || fmt.Sprint(left) != "[archives/small tools/micromamba tools/python-3.12.2 tools/python-3.12.2.lock]" {
