@@ -16,7 +16,7 @@ checkout=$(cd "$(dirname "$0")/.." && pwd)
 export WINEPREFIX=${WINEPREFIX:-$home/prefix} WINEDEBUG=${WINEDEBUG:--all} WINESERVER=/usr/lib/wine/wineserver64
 export WINEDLLOVERRIDES="mscoree,mshtml=;winemenubuilder.exe,winedbg.exe=d;${WINEDLLOVERRIDES-}"
 export LANG=C.UTF-8 XDG_RUNTIME_DIR=$home/run
-unset LC_ALL
+unset LC_ALL TMPDIR # Wine aborts if TMPDIR is set
 
 # A prefix for commands that run in Wine's directory tree. The mounts disappear with the process.
 # shellcheck disable=SC2016 # the inner shell expands the variables
