@@ -106,7 +106,9 @@ async function pauseAndLogOff() {
   check((await job.view()).state === "running" && clients().length === 0, "the user logs off in the middle of the task");
   await pc.logIn();
   await job.done(300);
-  check((await job.attempts()).length === 1, "after the next login, the same attempt is delivered");
+  // This program has no checkpoints, so the client hands its task back, unless the cluster is too slow to answer.
+  const [, farewell] = readFileSync(join(data, "client/client.log"), "utf8").match(/^Stopped\. (No tasks remain|Saved)/m) ?? [];
+  check(Boolean(farewell) && (farewell === "Saved" || (await job.attempts()).length === 2), "the client stopped gracefully, and the task is done after the next login");
 }
 
 async function update() {
@@ -143,9 +145,18 @@ async function uninstall() {
   pc.screenshot(picture("uninstalled"));
 }
 
+async function upgradeWhileOff() {
+  await pc.run("msiexec", "/i", pc.path(downloaded), "/qn");
+  await until("a silent installation to start Sheaf", async () => (await client("status")).enrolled);
+  await client("uninstall");
+  await pc.run("msiexec", "/i", newest, "/qn");
+  const [atLogin, ...others] = await registrations();
+  check(installed("0.0.3") && !atLogin && others.every(Boolean) && trays().length === 0, "an upgrade leaves Sheaf off if its owner turned it off");
+}
+
 try {
   await pc.setUp();
-  for (const step of [install, joinAndEarn, pauseAndLogOff, update, installAgain, uninstall]) await step();
+  for (const step of [install, joinAndEarn, pauseAndLogOff, update, installAgain, uninstall, upgradeWhileOff]) await step();
 } catch (error) {
   check(false, error.stack);
   pc.screenshot(picture("failure-desktop"));

@@ -57,8 +57,8 @@ func perform(ctx context.Context, r tray.Request) error {
 		return err
 	case tray.BeforeUpgrade:
 		return c.BeforeUpgrade(ctx)
-	case tray.AfterUpgrade:
-		return errors.Join(unusable, c.AfterUpgrade())
+	case tray.AfterUpgrade: // Wine runs --uninstall during an upgrade, so the PATH entry may be gone
+		return errors.Join(unusable, startup.AddToPath(c.Program), c.AfterUpgrade())
 	case tray.Uninstall:
 		_, err := supervise.Stop(ctx, c.Dir)
 		return errors.Join(err, startup.Remove(c.Program), appcontainer.Remove())

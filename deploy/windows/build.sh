@@ -43,6 +43,10 @@ env --chdir "$work" wixl --arch x64 "${variables[@]}" --output "$installer" shea
 # Debian 12's wixl cannot express the rest.
 # Opening the same installer again must not undo a self-update, which it otherwise does under Wine.
 changes=(-q "UPDATE InstallExecuteSequence SET Condition = 'NOT Installed OR REINSTALL' WHERE Action = 'InstallFiles'")
+# An upgrade must not restore a startup entry that the owner has removed. Only secure properties are sure to reach the
+# installer's service.
+changes+=(-q "UPDATE Component SET Condition = 'ATLOGIN OR NOT OLDER' WHERE Component = 'Login'"
+  -q "UPDATE Property SET Value = 'OLDER;NEWER;ATLOGIN' WHERE Property = 'SecureCustomProperties'")
 # Uninstalling removes what self-updates leave behind (client/update). Wine ignores wildcards, so most names are spelled out.
 leftovers=(sheaf{,-tray}.{old,new}.exe python.{old,new}.wasm {sheaf,python}-licenses.txt.{old,new} .sheaf.exe.lock '*.old.*')
 for i in "${!leftovers[@]}"; do
