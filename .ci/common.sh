@@ -32,6 +32,9 @@ scripts() { printf '^TestScripts$/^%s$\n' "$@" | paste -sd '|'; }
 # marked CALL PATH...: a pattern for the tests whose first line is that call.
 marked() { git grep -h -B1 "$1\$" -- "${@:2}" | sed -n 's/^func \(Test[A-Za-z0-9]*\).*/^\1$/p' | paste -sd '|'; }
 
+# packages_for SYSTEM: the packages that have code for that system alone.
+packages_for() { git ls-files "*_$1.go" | sed 's|^|./|; s|/[^/]*$||' | sort -u; }
+
 # need PACKAGE...: installs those of Debian's packages that are missing.
 need() {
   local package missing=()
@@ -49,6 +52,8 @@ fetch_lists() {
 }
 
 install_tool() { GOBIN="$TOOLS" GOFLAGS=-trimpath go install "$1"; }
+
+need_staticcheck() { install_tool honnef.co/go/tools/cmd/staticcheck@v0.8.2; } # calls itself 2026.2.2
 
 need_node() {
   command -v npm >/dev/null || need nodejs npm

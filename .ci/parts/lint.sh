@@ -4,7 +4,7 @@
 short() {
   step "install tools"
   install_tool mvdan.cc/gofumpt@v0.12.0
-  install_tool honnef.co/go/tools/cmd/staticcheck@v0.8.2 # calls itself 2026.2.2
+  need_staticcheck
 
   step "format"
   unformatted=$(git ls-files -z '*.go' ':!*/testdata/*' | xargs -0 "$TOOLS/gofumpt" -l)

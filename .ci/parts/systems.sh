@@ -2,8 +2,13 @@
 # Other CPUs, systems and networks. In every run, the part releases builds for them, and the part engines emulates arm64.
 
 long() {
-  step "vet for Windows"
-  GOOS=windows go vet ./... # tests, too: what is not for Linux is nearly all for every other system
+  step "vet and staticcheck for Windows and macOS"
+  need_staticcheck
+  for system in windows/amd64 darwin/arm64; do
+    GOOS=${system%/*} GOARCH=${system#*/} go vet ./...
+    mapfile -t packages < <(packages_for "${system%/*}")
+    GOOS=${system%/*} GOARCH=${system#*/} "$TOOLS/staticcheck" -checks=inherit,-U1000 "${packages[@]}" # what Linux uses is unused here
+  done
 
   step "matrix products give the same results in every way"
   need qemu-user-static

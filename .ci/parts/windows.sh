@@ -1,0 +1,43 @@
+# shellcheck shell=bash
+# The Windows programs, under Wine.
+
+need_compilers
+need mmdebstrap xvfb
+pc=$(mktemp -d)
+export WINEPREFIX=$pc/prefix SKIPS=$pc/skips.txt
+trap '.ci/wine.sh --end; rm -rf "$pc"' EXIT
+cat .ci/skips.txt .ci/skips-wine.txt >"$SKIPS"
+step "start Wine"
+.ci/wine.sh --setup
+
+wine_tests() { GOOS=windows tests -vet=off -ldflags '-s -w' -timeout 20m -exec "$PWD/.ci/wine.sh" "$@"; }
+
+short() {
+  step "the short tests of the packages with code for Windows"
+  mapfile -t packages < <(packages_for windows)
+  wine_tests -short "${packages[@]}"
+
+  step "both engines give the results on record"
+  CGO_ENABLED=1 CC=x86_64-w64-mingw32-gcc wine_tests -tags wasmtime -ldflags "-s -w -linkmode external -extldflags '-static -Wl,--stack,8388608'" \
+    -run 'TestOutcomesOnRecord|TestTraps|TestDeepRecursion' ./internal/sandbox
+
+  step "the commands of the volunteer's guide, and the tray"
+  .ci/windows-guide.sh
+}
+
+long() {
+  step "all short tests"
+  wine_tests -short ./...
+
+  step "the demo"
+  GOOS=windows go build -o "$pc" ./cmd/sheaf
+  SHEAF_EAGER=1 .ci/wine.sh "$pc/sheaf.exe" demo </dev/null
+
+  step "the Python package"
+  publisher/python/check-windows.sh "$pc/sheaf.exe"
+
+  step "from /give to credit, and on to uninstalling"
+  need_node
+  need osslsigncode openssl xdotool imagemagick chromium
+  deploy/check-windows.sh "$TOOLS/windows"
+}
