@@ -29,21 +29,27 @@ const online = async (lab) => (await lab.read("/v1/overview")).fleet.active;
 
 /** Is added to the agent's script, so that `inject` can make it fail. */
 const faults = `
-  const children = [];
-  globalThis.Worker = class extends Worker { constructor(...args) { children.push(super(...args)); } };
+  ${inChromium ? "" : "delete globalThis.Worker;"} // it can block forever there: see workers.js
   (globalThis.faults = new BroadcastChannel("faults")).onmessage = ({ data }) => {
     globalThis.faults.postMessage("heard");
     if (data === "hang") setTimeout(() => Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0));
     if (data === "timers") globalThis.setTimeout = () => 0;
     if (data === "crash") throw new Error("injected");
     if (data === "storage") Object.defineProperty(IDBTransaction.prototype, "oncomplete", { set() {} });
-    if (data === "task") children.at(-1).terminate();
+    if (data === "task") globalThis.lastWorker.terminate();
   };`;
-const faulty = { watch: { change: (url, text) => url.endsWith("agent.js") ? text + faults : text } };
+const faulty = { watch: { change: (url, text) => url.endsWith("agent.js") ? text + faults : text.replace("#worker =", "$& globalThis.lastWorker =") } };
 const inject = (tab, fault) => tab.evaluate((name) => new Promise((heard, lost) => {
   Object.assign(new BroadcastChannel("faults"), { onmessage: () => heard() }).postMessage(name);
   setTimeout(lost, 60_000, new Error("no agent is listening"));
 }), fault);
+
+/** The paths that a running tab has committed to the browser's storage. */
+const storedFiles = (tab) => tab.evaluate(async () => {
+  const answer = (request) => new Promise((done, onerror) => Object.assign(request, { onsuccess: () => done(request.result), onerror }));
+  const db = await answer(globalThis.indexedDB.open("sheaf"));
+  return answer(db.transaction("names").objectStore("names").getAllKeys()).finally(() => db.close());
+});
 
 async function look(tab, state) {
   await tab.evaluate(axe);
@@ -330,7 +336,8 @@ const stories = {
     const profile = await lab.profile(), done = (tab) => until("progress", () => tab.locator("#tab-tasks progress[value]").evaluate((bar) => bar.value));
     let tab = await lab.open(profile);
     await tab.compute();
-    await until("a state to be saved", async () => /for 1[2-9] s/.test(await tab.locator("#tab-tasks").textContent()));
+    await done(tab);
+    await until("a checkpoint", async () => (await storedFiles(tab)).some((path) => path.includes("/checkpoints/") && !path.endsWith(".next")));
     const before = await done(tab);
     await tab.close({ runBeforeUnload: true });
     await until("its end", () => lab.workers() === 0);

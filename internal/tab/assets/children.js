@@ -1,6 +1,7 @@
 // The agent's side of the workers that run programs: process_js.go in internal/sandbox calls it.
 import { BUSY, FILLED, HELD, KILLED, PULSE, RUN, STATE, mailbox } from "./mailbox.js";
 import { watch } from "./watchdog.js";
+import { startWorker } from "./workers.js";
 
 /**
  * The programs that ran last. While one is held here, the engine keeps the code that it has optimized for the next task.
@@ -30,7 +31,7 @@ export class Child {
   /** Is called if the worker's script cannot be had. */
   onlost = () => this.#end("its worker could not be loaded");
 
-  #worker = new Worker(new URL("task.js", import.meta.url), { type: "module" });
+  #worker = startWorker();
   #box = mailbox();
   #program;
   /** @type {WebAssembly.Module | undefined} */

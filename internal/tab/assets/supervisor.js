@@ -1,6 +1,7 @@
 // Runs the agent's worker, and replaces it if it hangs or crashes. The new worker finds the tasks, results and
 // checkpoints of the old one in the browser's storage.
 import { watch } from "./watchdog.js";
+import { WorkerHost } from "./workers.js";
 
 /** Unanswered pings before a worker is replaced. The number doubles with each restart, in case the device is just slow. */
 const patience = 15;
@@ -59,6 +60,7 @@ export class Supervisor {
   /** @type {(order: object) => Promise<string | undefined>} Resolves to the fault, if a new worker might do better. */
   #runWorker(order) {
     const worker = new Worker(new URL("agent.js", import.meta.url), { type: "module" });
+    const tasks = new WorkerHost();
     let answered = false, reported = false;
     const ping = () => {
       const alive = answered && (reported || !this.#ready); // the script answers pings, and the client reports its status
@@ -72,6 +74,7 @@ export class Supervisor {
       if (data.event?.accepted) this.#restarts = 0;
       if (data.status) reported = true;
       if (data.pong) answered = true;
+      else if (data.startWorker) tasks.start(data.startWorker);
       else if (data.ended) this.#end(data.fault);
       else this.#hear(data);
     };
@@ -87,6 +90,7 @@ export class Supervisor {
         unwatch();
         worker.onmessage = worker.onerror = null;
         worker.terminate();
+        tasks.terminateAll();
         this.#ready = undefined;
         resolve(fault);
       };

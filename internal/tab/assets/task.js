@@ -10,8 +10,18 @@ const rehearsal = (/** @type {number} */ size) => Math.min(60 + size / 4000, 200
 /** How often a waiting worker shows that it is alive, in milliseconds. */
 const pulseEvery = 2000;
 
-/** @param {MessageEvent<{client: WebAssembly.Module, shared: SharedArrayBuffer, rehearse: boolean}>} event */
-globalThis.onmessage = async ({ data }) => {
+// If the page started this worker, the first message brings a port that leads to the agent. See workers.js.
+globalThis.onmessage = ({ data, ports }) => {
+  const [port] = ports;
+  if (port) port.onmessage = (event) => run(port, event.data);
+  else run(globalThis, data);
+};
+
+/**
+ * @param {Pick<MessagePort, "postMessage">} agent
+ * @param {{client: WebAssembly.Module, shared: SharedArrayBuffer, rehearse: boolean}} data
+ */
+async function run(agent, data) {
   const { words, bytes } = mailbox(data.shared);
   const own = () => bytesOf(globalThis.goMemory);
   let began = performance.now(), taken = 0, rehearsedAt = Infinity, said = "";
@@ -45,7 +55,7 @@ globalThis.onmessage = async ({ data }) => {
       own().set(bytes.subarray(taken, taken += n), to >>> 0);
       if (taken === filled) {
         Atomics.compareExchange(words, FILLED, filled, taken = 0);
-        postMessage({});
+        agent.postMessage({});
       }
       return n;
     },
@@ -53,11 +63,11 @@ globalThis.onmessage = async ({ data }) => {
     write(from, n) {
       busy();
       const reply = own().slice(from >>> 0, (from >>> 0) + n);
-      postMessage({ reply }, { transfer: [reply.buffer] });
+      agent.postMessage({ reply }, { transfer: [reply.buffer] });
     },
   };
   const { imports, serveWith } = engine((compiled, size) => {
-    postMessage({ compiled });
+    agent.postMessage({ compiled });
     if (data.rehearse) rehearsedAt = busy() + rehearsal(size);
   });
 
@@ -70,8 +80,8 @@ globalThis.onmessage = async ({ data }) => {
     };
     serveWith(go.exports);
     await go.run("sandbox-child");
-    postMessage({ ended: { said } });
+    agent.postMessage({ ended: { said } });
   } catch (error) { // Firefox has a name of its own for the end of its stack
-    postMessage({ ended: { said: `${error}\n${said}`, overflowed: error instanceof RangeError || error?.name === "InternalError" } });
+    agent.postMessage({ ended: { said: `${error}\n${said}`, overflowed: error instanceof RangeError || error?.name === "InternalError" } });
   }
-};
+}
