@@ -79,12 +79,16 @@ func (c *checkpoints) sweep(running []task.AttemptID) error {
 	})
 }
 
-// sweep removes the entries of a directory for which keep returns false.
+// sweep removes the entries of a directory for which keep returns false. Files that another program has open stay
+// until the next start.
 func sweep(dir string, keep func(fs.DirEntry) bool) error {
 	files, err := os.ReadDir(dir)
 	for _, f := range files {
 		if err == nil && !keep(f) {
 			err = os.RemoveAll(filepath.Join(dir, f.Name()))
+			if fsutil.IsBusy(err) {
+				err = nil
+			}
 		}
 	}
 	return err

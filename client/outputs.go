@@ -13,6 +13,7 @@ import (
 
 	"github.com/sheafgrid/sheaf/client/plan"
 	"github.com/sheafgrid/sheaf/internal/fsutil"
+	"github.com/sheafgrid/sheaf/internal/hashing"
 	"github.com/sheafgrid/sheaf/protocol"
 	"github.com/sheafgrid/sheaf/task"
 )
@@ -25,10 +26,11 @@ type outputs struct {
 
 	mu   sync.Mutex
 	uses map[task.Digest]int // results that name a file
+	busy map[string]bool     // paths of unwanted files that another program had open
 }
 
 func openOutputs(dir string, room *cache) (*outputs, error) {
-	return &outputs{dir: dir, room: room, uses: map[task.Digest]int{}}, fsutil.MkdirAllSync(dir, 0o700)
+	return &outputs{dir: dir, room: room, uses: map[task.Digest]int{}, busy: map[string]bool{}}, fsutil.MkdirAllSync(dir, 0o700)
 }
 
 func (o *outputs) path(d task.Digest) string { return filepath.Join(o.dir, d.String()) }
@@ -38,6 +40,7 @@ func (o *outputs) keep(files []task.OutputFile) {
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	for _, f := range files {
+		delete(o.busy, o.path(f.Digest))
 		o.uses[f.Digest]++
 		if o.uses[f.Digest] == 1 {
 			o.room.reserve(f.Size)
@@ -48,13 +51,27 @@ func (o *outputs) keep(files []task.OutputFile) {
 func (o *outputs) drop(files []task.OutputFile) {
 	o.mu.Lock()
 	defer o.mu.Unlock()
+	for path := range o.busy {
+		o.remove(path)
+	}
 	for _, f := range files {
 		o.uses[f.Digest]--
 		if o.uses[f.Digest] <= 0 {
 			delete(o.uses, f.Digest)
 			o.room.reserve(-f.Size)
-			_ = os.Remove(o.path(f.Digest)) // sweep tries again at the next start
+			o.remove(o.path(f.Digest))
 		}
+	}
+}
+
+// remove deletes a file. If another program has it open, the next drop tries again; after any other error, the next
+// start does. The caller holds mu.
+func (o *outputs) remove(path string) {
+	err := os.Remove(path)
+	if fsutil.IsBusy(err) {
+		o.busy[path] = true
+	} else {
+		delete(o.busy, path)
 	}
 }
 
@@ -169,7 +186,7 @@ func (s *spool) settle(list task.OutputList) error {
 	var err error
 	for i, f := range s.files {
 		if err == nil {
-			err = f.settle(s.outputs.path(list[i].Digest))
+			err = f.settle(list[i].Digest)
 		}
 	}
 	if err == nil {
@@ -182,7 +199,51 @@ func (s *spool) settle(list task.OutputList) error {
 	return nil
 }
 
-func (f *spooled) settle(path string) error {
+// settle stores the output under its digest. Windows cannot rename or replace a file that a virus scanner or an upload
+// has open, so the output is then copied. That need not be atomic, because its result is not in the journal yet.
+func (f *spooled) settle(d task.Digest) error {
+	path := f.spool.outputs.path(d)
+	err := f.moveTo(path)
+	if !fsutil.IsBusy(err) {
+		return err
+	}
+	err = f.copyTo(path)
+	if fsutil.IsBusy(err) && hasDigest(path, d) { // some scanners also keep writers out
+		return nil
+	}
+	return err
+}
+
+func hasDigest(path string, want task.Digest) bool {
+	f, err := os.Open(path)
+	if err != nil {
+		return false
+	}
+	defer f.Close()
+	_, got, err := hashing.Read(f)
+	return err == nil && got == want
+}
+
+// copyTo does not truncate the file, because an identical output of another task may be uploading from it.
+func (f *spooled) copyTo(path string) error {
+	var content io.Reader = bytes.NewReader(f.memory.Bytes())
+	if f.file != nil {
+		draft, err := os.Open(f.file.Name())
+		if err != nil {
+			return err
+		}
+		defer draft.Close()
+		content = draft
+	}
+	to, err := os.OpenFile(path, os.O_WRONLY|os.O_CREATE, 0o600)
+	if err != nil {
+		return err
+	}
+	_, err = io.Copy(to, content)
+	return errors.Join(err, to.Sync(), to.Close())
+}
+
+func (f *spooled) moveTo(path string) error {
 	if f.file == nil {
 		return fsutil.WriteFileAtomic(path, f.memory.Bytes(), 0o600)
 	}
@@ -199,10 +260,12 @@ func (s *spool) uncount() {
 
 func (s *spool) discard() {
 	s.uncount()
+	s.outputs.mu.Lock()
+	defer s.outputs.mu.Unlock()
 	for _, f := range s.files {
 		if f.file != nil {
 			_ = f.file.Close()
-			_ = os.Remove(f.file.Name())
+			s.outputs.remove(f.file.Name())
 		}
 	}
 }
