@@ -115,7 +115,7 @@ func (c *Chain) Close(keep bool) error {
 		c.Folder.Close()
 	}
 	if (c.passing || c.private) && !keep {
-		err = errors.Join(err, os.RemoveAll(c.Folder.Dir))
+		err = errors.Join(err, removeWorkDir(c.Folder.Dir))
 	}
 	return err
 }

@@ -163,7 +163,16 @@ func (j *journal) close(keep bool) error {
 	if keep && !empty && filepath.Base(j.dir) == j.name {
 		return err
 	}
-	return errors.Join(err, os.RemoveAll(j.dir))
+	return errors.Join(err, removeWorkDir(j.dir))
+}
+
+// removeWorkDir removes a run's working directory. A file that a virus scanner keeps open does not fail the run.
+func removeWorkDir(dir string) error {
+	err := fsutil.RemoveAll(dir)
+	if fsutil.IsBusy(err) {
+		return nil
+	}
+	return err
 }
 
 // Result is how a task ended. Its outputs can be read until its job is closed.
