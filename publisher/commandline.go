@@ -10,6 +10,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/sheafgrid/sheaf/internal/fsutil"
 	"github.com/sheafgrid/sheaf/internal/image"
 	"github.com/sheafgrid/sheaf/internal/pysource"
 	"github.com/sheafgrid/sheaf/publisher/argparse"
@@ -59,6 +60,11 @@ func (c CommandLine) JobFile(dir string) (*JobFile, error) {
 		return nil, err
 	}
 	f, mistakes := parseJobFile(text, commandLine, dir)
+	for _, in := range c.Inputs {
+		if strings.ContainsAny(filepath.Base(in), "*?") && !fsutil.Exists(f.local(in)) { // Windows shells pass wildcards on
+			return f.unless([]Mistake{{Text: fmt.Sprintf("--input %s: wildcards are not expanded; name the directory, or repeat --input for each file", clip(in))}})
+		}
+	}
 	f.Requirements, f.invocation = c.Requirements, c.Invocation
 	f.Env, f.Mkdir = MergeEnv(c.Env), c.Mkdir
 	if f.Args = args; len(grid) > 0 {

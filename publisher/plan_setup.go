@@ -58,8 +58,9 @@ func (f *JobFile) OutputDirs(ctx context.Context, inputs []string) (dirs, warnin
 }
 
 func (f *JobFile) outputDirs(code string, inputs []string) (dirs, warnings []string) {
+	warnings = f.backslashWarnings(code, inputs)
 	if code == "" || f.noDirs {
-		return f.Mkdir, nil
+		return f.Mkdir, warnings
 	}
 	found := f.pathsIn(code).Find(scriptdirs.Search{
 		Roots: f.roots(), Parents: f.isNative(), Inputs: inputs, Named: task.NewSetup(nil, f.Mkdir, "").OrZero().Dirs,
