@@ -116,7 +116,7 @@ func TestOverview(t *testing.T) {
 	now := protocol.OverviewView{Jobs: protocol.JobCounts{Running: 1, Done: 2}, Tasks: protocol.TaskCounts{Untouched: 1, Begun: 1234}, Entries: 1}
 	page := write(t, web.Overview{Now: now})
 	for _, want := range []string{
-		`<a href="/give"><strong>Give your idle computer`, `<a href="/bring"><strong>Bring a computation`, "No job has been submitted yet",
+		`<a href="/give"><strong>Lend your idle computer`, `<a href="/bring"><strong>Bring a computation`, "No job has been submitted yet",
 		`data-live="jobs.running">1<`, `data-live="jobs.done">2<`, `data-live="tasks.begun">` + "1\u202f234<", "</span> entry.",
 	} {
 		if !strings.Contains(page, want) {

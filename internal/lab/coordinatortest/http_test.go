@@ -149,7 +149,7 @@ func TestPages(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := coordinatortest.New(t, 3)
 		defer c.Stop()
-		if status, page := send(t, c, "GET", "/", nil); status != 200 || !strings.Contains(page, "No job has been submitted yet") || !strings.Contains(page, "Give your idle computer") {
+		if status, page := send(t, c, "GET", "/", nil); status != 200 || !strings.Contains(page, "No job has been submitted yet") || !strings.Contains(page, "Lend your idle computer") {
 			t.Errorf("an empty cluster's page: %d %.300s", status, page)
 		}
 		p := c.NewPublisher(1, program(t))
