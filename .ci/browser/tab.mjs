@@ -458,6 +458,7 @@ const stories = {
       const tab = await lab.open(profile);
       await until("the last tab's lock", async () => (await tab.evaluate(() => navigator.locks.query())).held.length === 0);
       await tab.compute();
+      if (n === 0) await until("a result", () => tab.number("delivered")); // on a slow machine, no other tab may live that long
       if (random() < 0.8) await until("work", async () => (await tab.shows("state")).startsWith("Computing"), 10).catch(() => {}); // there may be none now
       await sleep(500 * random());
       const how = random() < 0.5 ? "closed" : "killed";
