@@ -86,7 +86,7 @@ func Report(a *terminal.Terminal, err error) int {
 	if exit == terminal.ExitInterrupted && !hasExit {
 		r.Error = "interrupted"
 	} else if remedy := advice(err); remedy != "" && !a.JSON {
-		r.Error += "; " + remedy
+		r.Error = strings.TrimSuffix(r.Error, ".") + "; " + remedy // Windows ends its messages with a period
 	}
 	if file, ok := errors.AsType[*publisher.JobFileError](err); ok {
 		for _, m := range file.Mistakes[:min(len(file.Mistakes), yamlfile.MaxMistakes)] {
