@@ -9,6 +9,7 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+	"runtime"
 	"slices"
 	"strings"
 	"testing"
@@ -162,6 +163,9 @@ func TestVerifyNamesWhatIsWrong(t *testing.T) {
 		t.Run(c.name, func(t *testing.T) {
 			if strings.Contains(c.name, "a link") {
 				wine.Lacks(t, "symbolic links")
+			}
+			if runtime.GOOS == "windows" && (c.name == "a name that cannot be shown" || c.name == "another case") {
+				t.Skip("Windows lacks file names with control characters, and names that differ only in case")
 			}
 			j := newFakeJob(t, 3, 3, c.collect)
 			dir := t.TempDir()
