@@ -32,13 +32,26 @@ type member struct {
 	leads     int
 	keeper    consensus.Keeper
 	trailing  uint64
+	timing    consensus.Timing
+	heartbeat func(raft.RPC) // what a network transport would call for each heartbeat
+	transfers chan struct{}  // if not nil, handing over the leadership hangs until this is closed
 }
 
 // slowAnswers keeps answers that have come from who asked, as a socket does while
 // the process is stopped.
 type slowAnswers struct {
 	*raft.InmemTransport
-	held *atomic.Pointer[chan struct{}]
+	*member
+}
+
+func (s *slowAnswers) SetHeartbeatHandler(handle func(raft.RPC)) { s.heartbeat = handle }
+
+func (s *slowAnswers) TimeoutNow(id raft.ServerID, target raft.ServerAddress, args *raft.TimeoutNowRequest, resp *raft.TimeoutNowResponse) error {
+	err := s.InmemTransport.TimeoutNow(id, target, args, resp)
+	if s.transfers != nil {
+		<-s.transfers
+	}
+	return err
 }
 
 func (s *slowAnswers) AppendEntries(id raft.ServerID, target raft.ServerAddress, args *raft.AppendEntriesRequest, resp *raft.AppendEntriesResponse) error {
@@ -63,17 +76,17 @@ func quiet() *slog.Logger {
 
 func newMember(name task.NodeID) *member {
 	log := raft.NewInmemStore()
-	return &member{name: name, stores: consensus.Stores{Log: log, Stable: log, Snapshots: raft.NewInmemSnapshotStore()}}
+	return &member{name: name, timing: consensus.TimingLAN(), stores: consensus.Stores{Log: log, Stable: log, Snapshots: raft.NewInmemSnapshotStore()}}
 }
 
 // start runs a member on its stores, with a new transport at its old address.
 func (c *cluster) start(m *member) {
 	c.t.Helper()
 	_, m.transport = raft.NewInmemTransport(raft.ServerAddress(m.name))
-	m.stores.Transport = &slowAnswers{InmemTransport: m.transport, held: &m.held}
+	m.stores.Transport = &slowAnswers{InmemTransport: m.transport, member: m}
 	var err error
 	m.node, err = consensus.Open(consensus.Config{
-		Node: m.name, Stores: m.stores, Timing: consensus.TimingLAN(), Logger: quiet(),
+		Node: m.name, Stores: m.stores, Timing: m.timing, Logger: quiet(),
 		Keeper: m.keeper, Trailing: m.trailing,
 		Lead: func(ctx context.Context) error { m.leads++; <-ctx.Done(); return nil },
 	})
@@ -97,15 +110,20 @@ func (c *cluster) connect(m *member) {
 	}
 }
 
-// kill ends a member without a word to the others.
-func (c *cluster) kill(m *member) {
-	c.t.Helper()
+// isolate cuts a member off from the others.
+func (c *cluster) isolate(m *member) {
 	for _, other := range c.members {
 		if other != m && other.node != nil {
 			other.transport.Disconnect(raft.ServerAddress(m.name))
 		}
 	}
 	m.transport.DisconnectAll()
+}
+
+// kill ends a member without a word to the others.
+func (c *cluster) kill(m *member) {
+	c.t.Helper()
+	c.isolate(m)
 	if err := m.stop(); err != nil {
 		c.t.Fatal(err)
 	}

@@ -22,14 +22,15 @@ var errHeld = errors.New("the node is rejecting requests until its startup check
 // the node neither votes, nor stands, nor acknowledges anything.
 type gate struct {
 	Transport
-	in     chan raft.RPC
-	asked  chan struct{} // closed when the others were asked once; so long messages wait, and are not refused
-	floor  atomic.Pointer[floor]
-	doubts atomic.Bool // the node may have forgotten something, and has not made up for it yet
+	in        chan raft.RPC
+	heartbeat chan raft.RPC // already answered, and waiting for raft (heartbeat.go)
+	asked     chan struct{} // closed when the others were asked once; so long messages wait, and are not refused
+	floor     atomic.Pointer[floor]
+	doubts    atomic.Bool // the node may have forgotten something, and has not made up for it yet
 }
 
 func newGate(inner Transport) *gate {
-	return &gate{Transport: inner, in: make(chan raft.RPC), asked: make(chan struct{})}
+	return &gate{Transport: inner, in: make(chan raft.RPC), heartbeat: make(chan raft.RPC, 1), asked: make(chan struct{})}
 }
 
 // allows reports whether a request, to this node or from it, is one that it could have agreed to with all that it ever
@@ -72,33 +73,26 @@ func (g *gate) admits(rpc raft.RPC) bool {
 // run passes requests on to raft until ctx ends.
 func (g *gate) run(ctx context.Context) error {
 	for from := g.Transport.Consumer(); ; {
+		var rpc raft.RPC
 		select {
 		case <-ctx.Done():
 			return ctx.Err()
-		case rpc := <-from:
-			if !g.admits(rpc) {
-				continue
-			}
-			select {
-			case <-ctx.Done():
-				refuse(rpc, raft.ErrRaftShutdown)
-			case g.in <- rpc:
-			}
+		case rpc = <-g.heartbeat:
+		case rpc = <-from:
+		}
+		if !g.admits(rpc) {
+			continue
+		}
+		select {
+		case <-ctx.Done():
+			refuse(rpc, raft.ErrRaftShutdown)
+		case g.in <- rpc:
 		}
 	}
 }
 
 // Consumer has the requests that are allowed.
 func (g *gate) Consumer() <-chan raft.RPC { return g.in }
-
-// SetHeartbeatHandler stands before raft's short cut for heartbeats, which count for a leader's majority.
-func (g *gate) SetHeartbeatHandler(handle func(raft.RPC)) {
-	g.Transport.SetHeartbeatHandler(func(rpc raft.RPC) {
-		if g.admits(rpc) {
-			handle(rpc)
-		}
-	})
-}
 
 // RequestPreVote asks only for what this node would grant.
 func (g *gate) RequestPreVote(id raft.ServerID, to raft.ServerAddress, args *raft.RequestPreVoteRequest, resp *raft.RequestPreVoteResponse) error {

@@ -97,6 +97,7 @@ func Open(cfg Config) (*Node, error) {
 		}
 		return nil, fmt.Errorf("node %s: %w", cfg.Node, err)
 	}
+	n.gate.answerHeartbeats(n.raft.CurrentTerm)
 	n.trailing.most, n.trailing.index = cfg.Trailing, n.raft.LastIndex()
 	return n, nil
 }
@@ -299,15 +300,23 @@ func (n *Node) startLeading(parent context.Context) (stop func()) {
 	}
 }
 
+// stuckTransfer is how long a new leader waits for a leadership transfer of an earlier term to finish. If the transfer
+// was interrupted, raft may reject entries until the process restarts (https://github.com/hashicorp/raft/issues/696).
+const stuckTransfer = 30 * time.Second
+
 // lead waits until everything that earlier leaders committed is applied here: before, this node does not know what was
 // promised.
 func (n *Node) lead(ctx context.Context) {
 	var term uint64
-	for ctx.Err() == nil {
+	for began := time.Now(); ctx.Err() == nil; {
 		term = n.raft.CurrentTerm()
 		err := n.raft.Barrier(0).Error()
 		if err == nil {
 			break
+		}
+		if errors.Is(err, raft.ErrLeadershipTransferInProgress) && time.Since(began) > stuckTransfer {
+			n.fatal.Fail(errors.New("an earlier leadership transfer never finished, so this leader cannot commit; restart the node"))
+			return
 		}
 		n.cfg.Logger.Warn("the new leader cannot commit yet", "error", err)
 		pace.Sleep(ctx, n.cfg.Timing.Heartbeat/4)
