@@ -64,6 +64,8 @@ func (s *Start) Identity(ctx context.Context, key *ecdsa.PrivateKey) (Identity, 
 		return Identity{}, fmt.Errorf("data directory %s belongs to node %q; omit --name %q, or use another directory", s.Dir, id.Node, s.Name)
 	case err == nil && id.Removed:
 		return Identity{}, gone(id.Node, s.Dir)
+	case err == nil && hasDiverged(s.Dir):
+		return Identity{}, divergedError(id.Node, s.Dir)
 	case err == nil:
 		if err := s.sameCluster(ctx, id.Cluster); err != nil {
 			return Identity{}, err
