@@ -88,11 +88,10 @@ type taskInfo struct {
 
 // StatOf returns the resource usage of a process, and whether it is known.
 func StatOf(p *os.Process) (Stat, bool) {
-	const pidInfo, taskInfoFlavour = 2, 4
+	const taskInfoFlavor = 4 // PROC_PIDTASKINFO
 	var info taskInfo
-	n, _, errno := unix.Syscall6(unix.SYS_PROC_INFO, pidInfo, uintptr(p.Pid), taskInfoFlavour, 0,
-		uintptr(unsafe.Pointer(&info)), unsafe.Sizeof(info))
-	return Stat{Memory: info.resident, Threads: int(info.threads)}, errno == 0 && n >= unsafe.Sizeof(info)
+	n := procPidinfo(p.Pid, taskInfoFlavor, uintptr(unsafe.Pointer(&info)), unsafe.Sizeof(info))
+	return Stat{Memory: info.resident, Threads: int(info.threads)}, n == int32(unsafe.Sizeof(info))
 }
 
 // Confine permanently isolates this process from the rest of the machine.

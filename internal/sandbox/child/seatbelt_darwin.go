@@ -2,7 +2,6 @@ package child
 
 import (
 	"fmt"
-	"syscall"
 	"unsafe"
 
 	"golang.org/x/sys/unix"
@@ -32,19 +31,3 @@ func applyProfile(profile string) error {
 	}
 	return nil
 }
-
-// sandboxInit calls libSystem without cgo, in the same way as package unix. Without flags, the profile is source text.
-//
-//go:uintptrescapes
-func sandboxInit(profile, message uintptr) int32 {
-	result, _, _ := callLibc(sandboxInitAddress, profile, 0, message)
-	return int32(result)
-}
-
-// sandboxInitAddress is set in seatbelt_darwin.s.
-var sandboxInitAddress uintptr
-
-//go:cgo_import_dynamic libc_sandbox_init sandbox_init "/usr/lib/libSystem.B.dylib"
-
-//go:linkname callLibc syscall.syscall
-func callLibc(function, a1, a2, a3 uintptr) (r1, r2 uintptr, err syscall.Errno)

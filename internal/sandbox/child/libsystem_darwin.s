@@ -6,3 +6,9 @@ TEXT jumpToSandboxInit<>(SB), NOSPLIT, $0-0
 
 GLOBL ·sandboxInitAddress(SB), RODATA, $8
 DATA ·sandboxInitAddress(SB)/8, $jumpToSandboxInit<>(SB)
+
+TEXT jumpToProcPidinfo<>(SB), NOSPLIT, $0-0
+	JMP libc_proc_pidinfo(SB)
+
+GLOBL ·procPidinfoAddress(SB), RODATA, $8
+DATA ·procPidinfoAddress(SB)/8, $jumpToProcPidinfo<>(SB)
