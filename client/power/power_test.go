@@ -10,6 +10,7 @@ import (
 	"os"
 	"path/filepath"
 	"strings"
+	"sync/atomic"
 	"syscall"
 	"testing"
 	"time"
@@ -135,6 +136,33 @@ func TestMeterMustBeOnTheLocalNetwork(t *testing.T) {
 		if (err == nil) != local || err != nil && !strings.Contains(err.Error(), "not on your local network") {
 			t.Errorf("%q: got %v", address, err)
 		}
+	}
+}
+
+// The real check is told that a loopback server is elsewhere. Whatever it decides, only that server is dialed.
+func TestMeterRequestsObeyTheAddressCheck(t *testing.T) {
+	var requests atomic.Int32
+	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
+		requests.Add(1)
+		_, _ = io.WriteString(w, "42")
+	}))
+	defer server.Close()
+	m := newMeter(server.URL)
+	if watts, err := m.read(t.Context()); watts != 42 || err != nil {
+		t.Fatalf("a local meter: got %d, %v", watts, err)
+	}
+
+	check := meterDialer.Control
+	defer func() { meterDialer.Control = check }()
+	meterDialer.Control = func(network, address string, c syscall.RawConn) error {
+		if address != server.Listener.Addr().String() {
+			t.Errorf("checked %s instead of the server's address", address)
+		}
+		return check(network, "192.0.2.1:80", c)
+	}
+	_, err := m.read(t.Context())
+	if err == nil || !strings.Contains(err.Error(), "not on your local network") || requests.Load() != 1 {
+		t.Errorf("a distant meter: got %v after %d requests in all", err, requests.Load())
 	}
 }
 
