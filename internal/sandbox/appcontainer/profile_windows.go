@@ -48,8 +48,26 @@ func call(function string, args ...uintptr) error {
 	return nil
 }
 
+// lock keeps Sheaf's other threads and processes from using a profile that is only half created or deleted. If the
+// lock is unavailable, the caller goes ahead anyway, which is better than giving up the container.
+func lock() (unlock func()) {
+	const waitMillis = 30_000
+	mutex, _ := windows.CreateMutex(nil, false, windows.StringToUTF16Ptr(name+".Profile")) // also opens an existing one
+	if mutex == 0 {
+		return func() {}
+	}
+	runtime.LockOSThread() // a mutex belongs to a thread
+	_, _ = windows.WaitForSingleObject(mutex, waitMillis)
+	return func() {
+		_ = windows.ReleaseMutex(mutex)
+		_ = windows.CloseHandle(mutex)
+		runtime.UnlockOSThread()
+	}
+}
+
 // Create creates the profile unless it exists, and returns the container's SID.
 func Create() (*windows.SID, error) {
+	defer lock()()
 	var sid *windows.SID
 	label := windows.StringToUTF16Ptr("Sheaf tasks")
 	err := call("CreateAppContainerProfile", uintptr(unsafe.Pointer(label)), uintptr(unsafe.Pointer(label)), 0, 0, uintptr(unsafe.Pointer(&sid)))
@@ -65,6 +83,7 @@ func Create() (*windows.SID, error) {
 
 // Remove deletes the profile with its directory and registry keys, if it exists. Stop all tasks first.
 func Remove() error {
+	defer lock()()
 	err := call("DeleteAppContainerProfile")
 	if err != nil && !errors.Is(err, notImplemented) {
 		return fmt.Errorf("removing the AppContainer profile %s: %w", name, err)

@@ -4,7 +4,10 @@ import (
 	"os"
 	"path/filepath"
 	"strings"
+	"sync"
+	"sync/atomic"
 	"testing"
+	"time"
 
 	"golang.org/x/sys/windows"
 
@@ -21,6 +24,20 @@ func TestCreateFindsExistingProfile(t *testing.T) {
 	if err != nil || !first.Equals(second) || !strings.HasPrefix(first.String(), "S-1-15-2-") {
 		t.Errorf("got %v, then %v, %v", first, second, err)
 	}
+}
+
+func TestChangesToTheProfileTakeTurns(t *testing.T) {
+	var changes sync.WaitGroup
+	var finished atomic.Int32
+	unlock := lock()
+	changes.Go(func() { _, _ = Create(); finished.Add(1) })
+	changes.Go(func() { _ = Remove(); finished.Add(1) })
+	time.Sleep(200 * time.Millisecond)
+	if n := finished.Load(); n > 0 {
+		t.Errorf("%d changes ignored the lock", n)
+	}
+	unlock()
+	changes.Wait()
 }
 
 func TestRemoveSucceedsWithoutProfile(t *testing.T) {
