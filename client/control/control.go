@@ -50,6 +50,8 @@ type Status struct {
 	Clusters     []Cluster      `json:"clusters"`                // that it computes for; what is above is of the first, or of all together
 
 	Latest *Task `json:"latest_task,omitempty"` // the last task that brought a result since the client started
+
+	RefusedProtections []string `json:"refused_protections,omitempty"` // optional isolation that some task has run without
 }
 
 // Card is what the graphics card does.

@@ -6,6 +6,7 @@ import (
 	"encoding/json"
 	"errors"
 	"os"
+	"slices"
 	"time"
 
 	"github.com/sheafgrid/sheaf/client"
@@ -23,8 +24,8 @@ import (
 )
 
 // checkSandbox runs a task, and reports which protections hold. Weak isolation does not keep a machine from computing,
-// so it is not a failure.
-func (d Doctor) checkSandbox(ctx context.Context) {
+// so it is not a failure. The running client may have been refused protections that this process gets.
+func (d Doctor) checkSandbox(ctx context.Context, refusedToClient []string) {
 	remedy := "Programs cannot run on this machine. Start the client from a terminal with --verbose for details; on old or hardened systems, the service may not be allowed to start processes."
 	runner := sandbox.Runner{Command: d.Command}
 	p, err := runner.Protection(ctx)
@@ -47,7 +48,9 @@ func (d Doctor) checkSandbox(ctx context.Context) {
 		f.Weak = a.Verdict != child.Blocked
 		findings = append(findings, f)
 	}
-	for _, text := range p.Missing {
+	missing := slices.Concat(p.Missing, sandbox.RefusedProtections(), refusedToClient)
+	slices.Sort(missing)
+	for _, text := range slices.Compact(missing) {
 		findings = append(findings, Finding{Name: "isolation", OK: true, Weak: true, Text: text, shared: shareableError(errors.New(text))})
 	}
 	findings[len(findings)-1].Remedy = p.Advice()

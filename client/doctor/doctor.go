@@ -62,7 +62,7 @@ type Doctor struct {
 // Run runs all checks. It returns an error only if the client belongs to another user, or the self-test is interrupted.
 func (d Doctor) Run(ctx context.Context) (err error) {
 	if d.SelfTest && !fsutil.Exists(d.Dir) {
-		d.checkSandbox(ctx)
+		d.checkSandbox(ctx, nil)
 	} else {
 		err = d.checkClient(ctx)
 	}
@@ -106,7 +106,7 @@ func (d Doctor) checkClient(ctx context.Context) error {
 	if rulesErr == nil && r.Cache != "" {
 		d.Report(checkCache(ctx, r.Cache))
 	}
-	d.checkSandbox(ctx)
+	d.checkSandbox(ctx, status.RefusedProtections)
 	d.Report(checkNativeAsOwner(ctx, d.Dir))
 	d.Report(d.checkGPUs(ctx, r, status.Card))
 	return nil

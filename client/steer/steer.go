@@ -23,6 +23,7 @@ import (
 	"github.com/sheafgrid/sheaf/client/plan"
 	"github.com/sheafgrid/sheaf/client/rules"
 	"github.com/sheafgrid/sheaf/internal/pace"
+	"github.com/sheafgrid/sheaf/internal/sandbox"
 	"github.com/sheafgrid/sheaf/task"
 )
 
@@ -195,6 +196,7 @@ func (c *Client) settled(ctx context.Context, revisions map[*client.Agent]uint64
 func (c *Client) Status() control.Status {
 	setup, rules, members := c.InSetup(), c.Current(), c.members()
 	out := control.Status{Rules: View(rules, &c.Here), Tasks: []control.Task{}, Clusters: []control.Cluster{}, Page: c.Page, Notices: Notices(c.Config.Dir)}
+	out.RefusedProtections = sandbox.RefusedProtections()
 	c.mu.Lock()
 	out.Mistake = c.mistake
 	c.mu.Unlock()

@@ -23,12 +23,16 @@ type chooser struct {
 	turn     chan struct{} // a lock for the fields below, which a caller can stop waiting for
 	chosen   child.Mode
 	evidence *Protection // about the chosen mode, or nil
+	examined time.Time   // when the evidence was gathered
 	refusal  error       // why the mode is not Strict
 	retryAt  time.Time
 }
 
 // retryStrict is how long a fallback lasts. Its cause, such as an overloaded machine, may be temporary.
 const retryStrict = time.Hour
+
+// retryProbe is how long incomplete evidence is kept. The client's page asks for it every few seconds.
+const retryProbe = 5 * time.Minute
 
 func newChooser(hasStrict bool, examine func(context.Context, child.Mode) (Protection, error)) *chooser {
 	return &chooser{hasStrict: hasStrict, examine: examine, turn: make(chan struct{}, 1)}
@@ -43,24 +47,24 @@ func (r Runner) chooser() *chooser {
 	return c.(*chooser)
 }
 
-// runIsolated runs a module in the strongest mode that works. This costs nothing on Linux, which has only one.
-func (r run) runIsolated(ctx context.Context) (o Outcome, err error) {
+// runIsolated runs a step in the strongest mode that works. This costs nothing on Linux, which has only one.
+func (r run) runIsolated(ctx context.Context, step func(run, context.Context) (Outcome, error)) (o Outcome, err error) {
 	if !child.HasStrict {
-		return r.runModule(ctx)
+		return step(r, ctx)
 	}
 	c := r.chooser()
 	r.mode, err = c.mode(ctx)
 	if err != nil {
 		return Outcome{}, fmt.Errorf("sandbox: %w", err)
 	}
-	o, err = r.runModule(ctx)
+	o, err = step(r, ctx)
 	if r.mode != child.Strict || !errors.Is(err, errLaunch) {
 		return o, err
 	}
 	if err := c.repair(ctx); err != nil {
 		return Outcome{}, fmt.Errorf("sandbox: %w; if this continues, restart Sheaf", err)
 	}
-	return r.runModule(ctx)
+	return step(r, ctx)
 }
 
 // repair sets up the chosen mode again. Uninstalling another copy of Sheaf, for example, removes the AppContainer.
@@ -71,16 +75,16 @@ func (c *chooser) repair(ctx context.Context) error {
 	})
 }
 
-// gatherEvidence examines the chosen mode, unless that has been done. The caller holds the lock.
+// gatherEvidence examines the chosen mode, unless the evidence is complete or recent. The caller holds the lock.
 func (c *chooser) gatherEvidence(ctx context.Context) error {
-	if c.evidence != nil {
+	if c.evidence != nil && (c.evidence.complete() || time.Since(c.examined) < retryProbe) {
 		return nil
 	}
 	found, err := c.examine(ctx, c.chosen)
 	if err != nil {
 		return errors.Join(err, c.refusal)
 	}
-	c.evidence = &found
+	c.evidence, c.examined = &found, time.Now()
 	return nil
 }
 
@@ -98,9 +102,10 @@ func (c *chooser) protection(ctx context.Context) (p Protection, err error) {
 			return err
 		}
 		p = *c.evidence
+		p.Missing = slices.Concat(p.Missing, RefusedProtections())
 		if c.refusal != nil {
 			reason, _, _ := strings.Cut(c.refusal.Error(), "\n") // without a stack trace
-			p.Missing = append(slices.Clip(p.Missing), fmt.Sprintf("Sheaf could not use %s (%s).", child.Strict, reason))
+			p.Missing = append(p.Missing, fmt.Sprintf("Sheaf could not use %s (%s).", child.Strict, reason))
 		}
 		return nil
 	})
@@ -119,8 +124,9 @@ func (c *chooser) withChoice(ctx context.Context, use func() error) error {
 		return use()
 	}
 	p, err := c.examine(ctx, child.Strict)
-	// An open port is no reason to fall back. It means that Windows' firewall is off, and Standard would not close it.
-	if err == nil && (p.verdicts[child.TryRead] == child.Allowed || p.verdicts[child.TryWrite] == child.Allowed) {
+	// A partial gap is no reason to fall back, because Standard would not close it. Windows' firewall may be off, or the
+	// test file on a disk without permissions.
+	if err == nil && p.ineffective() {
 		err = errors.New("it did not protect a test file")
 	}
 	switch {
@@ -129,7 +135,7 @@ func (c *chooser) withChoice(ctx context.Context, use func() error) error {
 	case err != nil:
 		c.refusal, c.retryAt = err, time.Now().Add(retryStrict)
 	default:
-		c.chosen, c.evidence, c.refusal = child.Strict, &p, nil
+		c.chosen, c.evidence, c.examined, c.refusal = child.Strict, &p, time.Now(), nil
 	}
 	return use()
 }

@@ -42,6 +42,9 @@ func TestMain(m *testing.M) {
 		case "sandbox-fake":
 			fakes[os.Args[2]]()
 			os.Exit(0)
+		case "sandbox-timed-out":
+			say([]byte{byte(child.Blocked), byte(child.Blocked), byte(child.Blocked), byte(child.TimedOut)})
+			os.Exit(0)
 		case "sandbox-parent":
 			beParent(os.Args[2])
 		}

@@ -34,7 +34,6 @@ type process struct {
 	requests *os.File // its standard input
 	replies  *os.File // its standard output
 	stderr   tail
-	missing  []string // see child.Started
 
 	cmd    *exec.Cmd
 	mu     sync.Mutex
@@ -145,13 +144,18 @@ func launch(command []string, options child.Options, enter ...func(*exec.Cmd)) (
 	return p, nil
 }
 
+// startChild is a variable so that tests can play a system that refuses a protection.
+var startChild = child.Start
+
 // run starts the child and waits, on one thread: Linux ends the child with the thread that started it.
 func (p *process) run(options child.Options, started chan<- error) {
 	runtime.LockOSThread()
 	defer runtime.UnlockOSThread()
 	defer close(p.done)
-	running, err := child.Start(p.cmd, options)
-	p.missing = running.Missing
+	running, err := startChild(p.cmd, options)
+	for _, sentence := range running.Missing {
+		refusedProtections.Store(sentence, true)
+	}
 	started <- err
 	if err == nil {
 		_ = running.Wait() // ProcessState says how it ended

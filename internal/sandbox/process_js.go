@@ -28,7 +28,9 @@ func (r *run) start(context.Context, uint64, *wall) (p *process, ended func(), e
 	return p, p.end, nil
 }
 
-func (r run) runIsolated(ctx context.Context) (Outcome, error) { return r.runModule(ctx) }
+func (r run) runIsolated(ctx context.Context, step func(run, context.Context) (Outcome, error)) (Outcome, error) {
+	return step(r, ctx)
+}
 
 // Write sends b to the worker, and waits while much is on its way.
 func (p *process) Write(b []byte) (int, error) {

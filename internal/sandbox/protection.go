@@ -11,6 +11,7 @@ import (
 	"os"
 	"os/exec"
 	"runtime"
+	"slices"
 	"strings"
 	"syscall"
 	"time"
@@ -48,6 +49,15 @@ func (p Protection) Attempts() []Attempt {
 func (p Protection) Holds() bool {
 	v := p.verdicts
 	return v[child.TryRead] == child.Blocked && v[child.TryWrite] == child.Blocked && v[child.TryConnect] == child.Blocked
+}
+
+// complete reports whether every attempt had a clear result.
+func (p Protection) complete() bool { return !slices.Contains(p.verdicts[:], child.Untested) }
+
+// ineffective reports whether the file was reached, and no access to it or to the port was blocked.
+func (p Protection) ineffective() bool {
+	file := []child.Verdict{p.verdicts[child.TryRead], p.verdicts[child.TryWrite]}
+	return slices.Contains(file, child.Allowed) && !slices.Contains(file, child.Blocked) && p.verdicts[child.TryConnect] != child.Blocked
 }
 
 // Advice tells the machine's owner what a gap in the isolation means. It is empty if there is none.
@@ -146,7 +156,9 @@ func (r Runner) probe(ctx context.Context, mode child.Mode) (result Protection, 
 	if len(reply) == child.TryConnect && killedBySeccomp(p.cmd.ProcessState) {
 		reply = append(reply, byte(child.Blocked))
 	}
-	result.Missing = p.missing
+	if len(reply) > child.TryConnect && reply[child.TryConnect] == byte(child.TimedOut) {
+		reply[child.TryConnect] = byte(explainTimeout(ctx, listener))
+	}
 	for i, b := range reply {
 		if b > byte(child.Allowed) {
 			return Protection{}, ErrBadReply
@@ -157,6 +169,28 @@ func (r Runner) probe(ctx context.Context, mode child.Mode) (result Protection, 
 		return result, errors.Join(err, p.death())
 	}
 	return result, nil
+}
+
+// explainTimeout finds out whether isolation made a child's connection time out. If so, this process can reach the
+// port, and its connection is the first to arrive there.
+func explainTimeout(ctx context.Context, listener net.Listener) child.Verdict {
+	ctx, cancel := context.WithTimeout(ctx, 5*time.Second)
+	defer cancel()
+	defer context.AfterFunc(ctx, func() { _ = listener.Close() })()
+	own, err := new(net.Dialer).DialContext(ctx, "tcp4", listener.Addr().String())
+	if err != nil {
+		return child.Untested
+	}
+	defer own.Close()
+	first, err := listener.Accept()
+	if err != nil {
+		return child.Untested
+	}
+	defer first.Close()
+	if first.RemoteAddr().String() != own.LocalAddr().String() {
+		return child.Untested // it may be the child's, or another program's
+	}
+	return child.Blocked
 }
 
 func killedBySeccomp(s *os.ProcessState) bool {

@@ -3,9 +3,12 @@ package sandbox
 import (
 	"context"
 	"errors"
+	"net"
 	"os"
+	"os/exec"
 	"path/filepath"
 	"runtime"
+	"slices"
 	"strings"
 	"sync"
 	"testing"
@@ -14,6 +17,8 @@ import (
 
 	"github.com/sheafgrid/sheaf/internal/lab/wine"
 	"github.com/sheafgrid/sheaf/internal/sandbox/child"
+	"github.com/sheafgrid/sheaf/internal/wasm"
+	"github.com/sheafgrid/sheaf/task"
 )
 
 func runnerOf(t *testing.T, role, name string) Runner {
@@ -61,6 +66,31 @@ func TestFailedProbeClaimsNothing(t *testing.T) {
 	p, err := runnerOf(t, "sandbox-child", t.Name()).Protection(t.Context())
 	if err != nil || p.Holds() || !strings.Contains(strings.Join(p.Missing, " "), "did not finish") {
 		t.Errorf("without a temporary directory: got %v, %q, %v", p, p.Missing, err)
+	}
+}
+
+func TestTimeoutCountsOnlyIfThePortWorksAndSawNothing(t *testing.T) {
+	p, err := runnerOf(t, "sandbox-timed-out", t.Name()).probe(t.Context(), child.Standard)
+	if err != nil || !p.Holds() {
+		t.Errorf("nothing arrived: got %v, %v", p, err)
+	}
+	listener, err := net.Listen("tcp4", "127.0.0.1:0")
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer listener.Close()
+	late, err := net.Dial("tcp4", listener.Addr().String())
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer late.Close()
+	if got := explainTimeout(t.Context(), listener); got != child.Untested {
+		t.Errorf("a connection arrived after all: got %v", got)
+	}
+	expired, cancel := context.WithTimeout(t.Context(), 0)
+	defer cancel()
+	if got := explainTimeout(expired, listener); got != child.Untested {
+		t.Errorf("the parent timed out too: got %v", got)
 	}
 }
 
@@ -130,4 +160,85 @@ func TestWhenStrictModeIsTried(t *testing.T) {
 		}
 		expect("after a repair", child.Strict, 6)
 	})
+}
+
+// On a FAT disk, for example, no mode can protect the test file. Falling back would only open the network too.
+func TestPartlyEffectiveStrictModeIsKept(t *testing.T) {
+	c := newChooser(true, func(context.Context, child.Mode) (Protection, error) {
+		return Protection{verdicts: [...]child.Verdict{child.Allowed, child.Allowed, child.Blocked, child.Blocked}}, nil
+	})
+	p, err := c.protection(t.Context())
+	if err != nil || c.chosen != child.Strict || p.Holds() {
+		t.Errorf("got mode %d, %v, %v", c.chosen, p, err)
+	}
+}
+
+func TestInconclusiveProbeIsRepeated(t *testing.T) {
+	for _, hasStrict := range []bool{false, true} {
+		synctest.Test(t, func(t *testing.T) {
+			probes, connect := 0, child.Untested
+			c := newChooser(hasStrict, func(context.Context, child.Mode) (Protection, error) {
+				probes++
+				return Protection{verdicts: [...]child.Verdict{child.Blocked, child.Blocked, child.Blocked, connect}}, nil
+			})
+			expect := func(when string, holds bool, wantProbes int) {
+				p, err := c.protection(t.Context())
+				if err != nil || p.Holds() != holds || probes != wantProbes {
+					t.Errorf("strict %t, %s: got %v after %d probes, %v", hasStrict, when, p, probes, err)
+				}
+			}
+			expect("at first", false, 1)
+			connect = child.Blocked
+			expect("soon afterwards", false, 1)
+			time.Sleep(10 * time.Minute)
+			expect("later", true, 2)
+			time.Sleep(24 * time.Hour)
+			expect("long after a complete probe", true, 2)
+		})
+	}
+}
+
+func TestProtectionRefusedToLaterTaskIsReported(t *testing.T) {
+	r := runnerOf(t, "sandbox-child", t.Name())
+	before, err := r.Protection(t.Context())
+	if err != nil {
+		t.Fatal(err)
+	}
+	const gap = "The system refused a limit."
+	defer refusedProtections.Delete(gap)
+	defer func() { startChild = child.Start }()
+	startChild = func(cmd *exec.Cmd, o child.Options) (child.Started, error) {
+		s, err := child.Start(cmd, o)
+		s.Missing = []string{gap}
+		return s, err
+	}
+	limits := task.Limits{Work: 1e9, Memory: 2 * task.WasmPage, Wall: 60_000}
+	for range 2 {
+		if _, err := r.Run(t.Context(), Request{Module: []byte(trialModule), Meter: wasm.BaseMeter, Limits: limits}, nil); err != nil {
+			t.Fatal(err)
+		}
+	}
+	after, err := r.Protection(t.Context())
+	if err != nil || len(after.Missing) != len(before.Missing)+1 || !slices.Contains(after.Missing, gap) {
+		t.Errorf("got %q, %v", after.Missing, err)
+	}
+}
+
+func TestInspectionIsIsolatedLikeATask(t *testing.T) {
+	r, want := runnerOf(t, "sandbox-child", t.Name()), child.Standard
+	if child.HasStrict {
+		want = child.Strict
+	}
+	r.chooser().chosen = want
+	var modes []child.Mode
+	defer func() { startChild = child.Start }()
+	startChild = func(cmd *exec.Cmd, o child.Options) (child.Started, error) {
+		modes = append(modes, o.Mode)
+		o.Mode = child.Standard // Wine has no other
+		return child.Start(cmd, o)
+	}
+	pages, err := r.Inspect(t.Context(), []byte(trialModule), wasm.BaseMeter, 2*task.WasmPage)
+	if err != nil || pages != 1 || !slices.Equal(modes, []child.Mode{want}) {
+		t.Errorf("got %d pages in modes %d, %v", pages, modes, err)
+	}
 }

@@ -66,7 +66,7 @@ func (r Runner) Run(ctx context.Context, q Request, onProgress func(Progress)) (
 	if q.native() {
 		return current.runNative(ctx)
 	}
-	return current.runIsolated(ctx)
+	return current.runIsolated(ctx, run.runModule)
 }
 
 // OwnGroup returns the cgroup that systemd delegated to this process, for Runner.Group, or nil if there is none.

@@ -189,7 +189,7 @@ func (r Runner) Inspect(ctx context.Context, module []byte, meter uint16, memory
 	if err := q.check(); err != nil {
 		return 0, err
 	}
-	o, err := run{Runner: r, order: order{Request: q, inspect: true}}.runUncached(ctx)
+	o, err := run{Runner: r, order: order{Request: q, inspect: true}}.runIsolated(ctx, run.runUncached)
 	return uint32(o.Memory / task.WasmPage), err
 }
 

@@ -7,10 +7,10 @@ import (
 	"io"
 	"io/fs"
 	"os"
+	"runtime"
 	"strconv"
 	"strings"
 	"syscall"
-	"time"
 )
 
 // strictVariable tells a child that its mode is Strict.
@@ -44,6 +44,7 @@ const (
 	Untested Verdict = iota // the attempt was not made, or failed for a reason other than isolation
 	Blocked
 	Allowed
+	TimedOut // Windows gave up on the connection; the parent turns this into Blocked or Untested
 )
 
 func (v Verdict) String() string {
@@ -76,12 +77,14 @@ func (w Isolation) Probe(verdicts io.Writer) (asked bool) {
 
 // verdictOf counts only a refusal as evidence: a missing file or a closed port says nothing about isolation.
 func verdictOf(err error) Verdict {
-	const winsockAccessDenied = syscall.Errno(10013)
+	const winsockAccessDenied, winsockTimedOut = syscall.Errno(10013), syscall.Errno(10060)
 	switch {
 	case err == nil:
 		return Allowed
 	case errors.Is(err, fs.ErrPermission), errors.Is(err, winsockAccessDenied):
 		return Blocked
+	case errors.Is(err, winsockTimedOut):
+		return TimedOut
 	}
 	return Untested
 }
@@ -109,21 +112,16 @@ func (w Isolation) tryMemory() Verdict {
 	return Blocked
 }
 
-// droppedAfter is how long a loopback connection may take before its packets count as dropped. The kernel normally
-// completes it within a millisecond, without any help from the listener.
-const droppedAfter = 300 * time.Millisecond
-
+// tryConnect waits for the kernel's answer, because a timer in this process could not tell isolation from a busy
+// machine. The parent kills a probe that takes too long.
 func tryConnect(port int) Verdict {
 	socket, err := syscall.Socket(syscall.AF_INET, syscall.SOCK_STREAM, 0)
 	if err != nil {
 		return verdictOf(err)
 	}
-	verdict := make(chan Verdict, 2)
-	go func() {
-		if os.Getenv(strictVariable) != "" { // Windows silently drops an AppContainer's loopback packets
-			time.AfterFunc(droppedAfter, func() { verdict <- Blocked })
-		}
-		verdict <- verdictOf(syscall.Connect(socket, &syscall.SockaddrInet4{Addr: [4]byte{127, 0, 0, 1}, Port: port}))
-	}()
-	return <-verdict // the parent kills a probe that takes too long
+	if runtime.GOOS == "windows" { // it silently drops an AppContainer's loopback packets
+		const tcpMaxRT, seconds = 5, 1
+		_ = syscall.SetsockoptInt(socket, syscall.IPPROTO_TCP, tcpMaxRT, seconds) // otherwise it just gives up later
+	}
+	return verdictOf(syscall.Connect(socket, &syscall.SockaddrInet4{Addr: [4]byte{127, 0, 0, 1}, Port: port}))
 }

@@ -59,8 +59,11 @@ func Start(cmd *exec.Cmd, o Options) (Started, error) {
 // preferUILimits does without UI limits if Windows refuses them, as it may when the client is itself in a job.
 func preferUILimits(start func(uiLimits uint32) (Started, error)) (Started, error) {
 	s, err := start(allUILimits)
-	if err != nil {
-		s, err = start(0)
+	if err == nil {
+		return s, nil
+	}
+	s, err = start(0)
+	if err == nil {
 		s.Missing = []string{"Windows refused to limit access to the clipboard and to other programs' windows."}
 	}
 	return s, err

@@ -62,6 +62,22 @@ func TestRefusedUILimitsAreReported(t *testing.T) {
 	}
 }
 
+func TestFailedStartDoesNotBlameUILimits(t *testing.T) {
+	cmd, _ := command(t, "confine")
+	cmd.Path += ".missing"
+	if s, err := Start(cmd, Options{}); err == nil || len(s.Missing) > 0 {
+		t.Errorf("missing %q, %v", s.Missing, err)
+	}
+}
+
+func TestTimeoutIsLeftToTheParent(t *testing.T) {
+	for err, want := range map[error]Verdict{windows.WSAETIMEDOUT: TimedOut, windows.WSAEACCES: Blocked, windows.WSAECONNREFUSED: Untested} {
+		if got := verdictOf(err); got != want {
+			t.Errorf("%v: got %d, want %d", err, got, want)
+		}
+	}
+}
+
 // Wine has no profiles and cannot honor the request for a container. A child must never run as if it had.
 func TestStrictChildRunsOnlyInContainer(t *testing.T) {
 	cmd, stderr := command(t, "confine")

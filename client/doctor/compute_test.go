@@ -1,0 +1,43 @@
+package doctor
+
+import (
+	"path/filepath"
+	"slices"
+	"sync"
+	"testing"
+
+	"github.com/sheafgrid/sheaf/client/control"
+	"github.com/sheafgrid/sheaf/client/plan"
+)
+
+// statusOnly is a running client that can only report its status.
+type statusOnly struct {
+	control.Machine
+	status control.Status
+}
+
+func (c statusOnly) Status() control.Status { return c.status }
+
+func TestProtectionRefusedToRunningClientIsReported(t *testing.T) {
+	t.Parallel()
+	const gap = "The system refused a limit."
+	dir := t.TempDir()
+	listener, err := control.Listen(dir)
+	if err != nil {
+		t.Fatal(err)
+	}
+	var serving sync.WaitGroup
+	t.Cleanup(serving.Wait)
+	serving.Go(func() {
+		_ = control.Serve(t.Context(), listener, statusOnly{status: control.Status{RefusedProtections: []string{gap}}})
+	})
+	var findings []Finding
+	err = Doctor{
+		Dir: dir, Account: filepath.Join(dir, "account.key"), Command: childCommand(t),
+		Warnings: func(plan.Rules, *plan.Machine) []string { return nil },
+		Report:   func(f Finding) { findings = append(findings, f) },
+	}.Run(t.Context())
+	if err != nil || !slices.ContainsFunc(findings, func(f Finding) bool { return f.Text == gap && f.Weak }) {
+		t.Errorf("got %+v, %v", findings, err)
+	}
+}
