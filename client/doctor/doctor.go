@@ -92,9 +92,12 @@ func (d Doctor) checkClient(ctx context.Context) error {
 	default: // waiting because of the owner's rules is not a problem
 		d.Report(passed("now", "%s", status.Text))
 	}
-	if d.fresh {
+	switch {
+	case status.Code == control.CodeSetup:
+		d.Report(passed("cluster", "none yet; choose one in your browser with: sheaf client open"))
+	case d.fresh:
 		d.Report(passed("cluster", "none yet; start the client with: sheaf client --join URL --allow PROJECT"))
-	} else {
+	default:
 		for _, k := range status.Clusters {
 			prefix := ""
 			if len(status.Clusters) > 1 {
