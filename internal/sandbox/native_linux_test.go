@@ -116,9 +116,22 @@ func TestNativeProgramsKeepTheirNumber(t *testing.T) {
 
 func TestNativeInputsAndOutputs(t *testing.T) { bothWays(t, testInputsAndOutputs) }
 
+// sentInput counts how often it is sent. That is once for each start, and a start is repeated if it gets the wrong PID.
+type sentInput struct {
+	text  string
+	sends int
+}
+
+func (in *sentInput) ReadAt(b []byte, at int64) (int, error) {
+	if at == 0 {
+		in.sends++
+	}
+	return strings.NewReader(in.text).ReadAt(b, at)
+}
+
 func testInputsAndOutputs(t *testing.T, nativeRequest requester) {
 	content := bytes.Repeat([]byte("0123456789abcde\n"), 100_000) // two pieces
-	read := 0
+	read, small := 0, &sentInput{text: "hello"}
 	q := nativeRequest(t, "copy")
 	q.Inputs = []sandbox.InputFile{
 		{Path: "a/b", Size: int64(len(content)), Piece: func(_ context.Context, n int64, b []byte) error {
@@ -126,7 +139,7 @@ func testInputsAndOutputs(t *testing.T, nativeRequest requester) {
 			copy(b, content[n*task.PieceSize:])
 			return nil
 		}},
-		{Path: "a.txt", Size: 5, Content: strings.NewReader("hello")},
+		{Path: "a.txt", Size: 5, Content: small},
 		{Path: "empty", Content: strings.NewReader("")},
 	}
 	o, err := runNative(t, q)
@@ -138,8 +151,8 @@ func testInputsAndOutputs(t *testing.T, nativeRequest requester) {
 		{Name: "out/a.txt", Size: 5, Digest: task.Sum([]byte("hello"))},
 		{Name: "out/empty", Digest: task.Sum(nil)},
 	}
-	if !slices.Equal(o.Outputs, want) || read != 2 {
-		t.Errorf("got %v after %d pieces, want %v", o.Outputs, read, want)
+	if !slices.Equal(o.Outputs, want) || read != 2*small.sends {
+		t.Errorf("got %v after %d pieces in %d starts, want %v", o.Outputs, read, small.sends, want)
 	}
 }
 
