@@ -95,14 +95,16 @@ func TestT3PendingCreditIgnoresSpotChecks(t *testing.T) {
 }
 
 func TestCancellationEndsPendingCredit(t *testing.T) {
-	w := newWorldAt(t, 3)
-	n, host, other := w.submit(spec(2, 2)), w.observer(), w.host(20)
-	attempts := w.give(host, 1, 0, 1)
-	w.report(host, result(attempts[0], 1), result(attempts[1], 1), result(attempts[1], 1))
-	w.report(other, result(w.give(other, 1, 0)[0], 1))
-	w.expectTally("after a duplicate report", protocol.Tally{PendingResults: 2, PendingCredit: 10})
-	job, _ := w.s.Job(n)
-	w.must(&state.CancelJob{Request: w.request(publisher), Job: job.ID})
-	w.apply(w.sealing(1, 0))
-	w.expectTally("after the cancellation", protocol.Tally{Credit: 5})
+	for version, valid := range map[uint16]uint64{2: 0, 3: 1} { // version 2 is frozen, and does not count the result
+		w := newWorldAt(t, version)
+		n, host, other := w.submit(spec(2, 2)), w.observer(), w.host(20)
+		attempts := w.give(host, 1, 0, 1)
+		w.report(host, result(attempts[0], 1), result(attempts[1], 1), result(attempts[1], 1))
+		w.report(other, result(w.give(other, 1, 0)[0], 1))
+		w.expectTally("after a duplicate report", protocol.Tally{PendingResults: 2, PendingCredit: 10})
+		job, _ := w.s.Job(n)
+		w.must(&state.CancelJob{Request: w.request(publisher), Job: job.ID})
+		w.apply(w.sealing(1, 0))
+		w.expectTally("after the cancellation", protocol.Tally{Valid: valid, Credit: 5})
+	}
 }

@@ -89,7 +89,7 @@ type Host struct {
 	Created task.Millis        `msgpack:"c"`
 	Seen    task.Millis        `msgpack:"s"` // its last logged exchange, or later by an outage that began soon after
 	Facts   protocol.HostFacts `msgpack:"f"`
-	Valid   uint64             `msgpack:"v"`           // released results of it that were right
+	Valid   uint64             `msgpack:"v"`           // its correct results in released chunks and cancelled jobs
 	Wrong   uint64             `msgpack:"w"`           // released results of it that were wrong
 	Pending int64              `msgpack:"p"`           // credit of verdicts not yet released
 	Earned  int64              `msgpack:"e"`           // credit

@@ -117,7 +117,11 @@ func (s *Work) freeAttempt(slot uint32, st *Stage, released bool) {
 		s.countClaim(slot, -1)
 	}
 	if !released && a.State == AttemptValid {
-		s.registry.earn(&a, s.jobs.At(st.Job).Project)
+		if j := s.jobs.At(st.Job); j.Rules >= claimsSince {
+			s.registry.countReleased(&a, j.Project)
+		} else { // earlier versions pay for the result without counting it
+			s.registry.earn(&a, j.Project)
+		}
 	}
 	st.SealedAttempts++
 	st.SealedCredit += a.Credit()
