@@ -91,6 +91,7 @@ func (c *Command) Run(a *terminal.Terminal) error {
 		}
 		return err
 	}
+	f.Tethered = true
 	d := &demo{Terminal: a, Cluster: f, screen: newDemoScreen(a), began: time.Now()}
 	keep := c.Keep
 	defer func() {
@@ -118,6 +119,7 @@ func (c *Command) Run(a *terminal.Terminal) error {
 		if err := d.bringBack(); err != nil {
 			return err
 		}
+		d.Untether()
 		d.sayHowToJoin()
 	}
 	if a.JSON {

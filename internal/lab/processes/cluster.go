@@ -42,6 +42,7 @@ type Cluster struct {
 
 	Descriptors int  // limit on open files for each coordinator that is added; 0: this program's limit
 	Profiled    bool // AddCoordinators gives each coordinator an address for Go's profiler
+	Tethered    bool // the processes end if this program is killed
 
 	// HeapSampling is the mean number of bytes between two samples in the heap profile of a process that is started
 	// with an address for the profiler; 0: Go's default.
@@ -69,6 +70,8 @@ type Process struct {
 
 	Cmd  *exec.Cmd
 	Done chan struct{} // closed when it has ended
+
+	untether func() // nil until it is started
 }
 
 // New prepares a folder with a copy of this program: the processes outlive
@@ -281,13 +284,33 @@ func (f *Cluster) Start(p *Process) error {
 	if err := p.Cmd.Start(); err != nil {
 		return fmt.Errorf("starting %s: %w", p.Name, err)
 	}
-	p.Done = make(chan struct{})
+	untether := func() {}
+	if f.Tethered {
+		// Without a tether the process still works, and Stop still ends it.
+		release, err := tether(p.Cmd.Process)
+		if err == nil {
+			untether = sync.OnceFunc(release)
+		}
+	}
+	p.Done, p.untether = make(chan struct{}), untether
 	cmd, done := p.Cmd, p.Done
 	go func() {
 		_ = cmd.Wait() // that it ended is all that matters; why is in its log
+		untether()
 		close(done)
 	}()
 	return nil
+}
+
+// Untether lets the running processes outlive this program.
+func (f *Cluster) Untether() {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	for _, p := range slices.Concat(f.Clients, f.Coordinators) {
+		if p.untether != nil {
+			p.untether()
+		}
+	}
 }
 
 // Running reports whether a process has not ended.
