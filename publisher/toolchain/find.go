@@ -38,7 +38,7 @@ type Places struct {
 	Clang  string   // the only compiler to consider; "": any
 	SDKs   []string // folders that may hold wasi-sdk
 	Path   []string // folders of programs
-	System string   // where Debian's wasi-libc has its lib and include: /usr
+	System string   // where Debian's wasi-libc has its lib and include: /usr; "" except on Linux
 }
 
 // Toolchain is one installation of clang, with the libraries for WASI.
@@ -73,8 +73,21 @@ func Find(p Places, language Language) (*Toolchain, error) {
 		}
 	}
 	nearest := slices.MinFunc(all, func(a, b *Toolchain) int { return cmp.Compare(len(a.lacks(language)), len(b.lacks(language))) })
+	if p.System == "" {
+		return nil, nearest.needsSDK()
+	}
 	return nil, fmt.Errorf("%w or incomplete. On Debian or Ubuntu, run:\n\n    sudo apt-get install %s\n\n"+
 		"On other systems, unpack wasi-sdk and set WASI_SDK_PATH to its directory", ErrMissing, strings.Join(nearest.lacks(language), " "))
+}
+
+// needsSDK says what to install on a system without Debian's packages.
+func (t *Toolchain) needsSDK() error {
+	const remedy = "Download wasi-sdk for your system from https://github.com/WebAssembly/wasi-sdk/releases, " +
+		"unpack it with tar -xf, and set WASI_SDK_PATH to its directory"
+	if t.Clang == "" {
+		return fmt.Errorf("%w. %s", ErrMissing, remedy)
+	}
+	return fmt.Errorf("%w: %s lacks the libraries or tools for WASI. %s", ErrMissing, t.Clang, remedy)
 }
 
 var clangName = regexp.MustCompile(`^clang(?:-(\d+))?(?:\.exe)?$`)

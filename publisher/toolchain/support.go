@@ -24,7 +24,7 @@ func (s support) headers() string { return filepath.Join(string(s), "support", "
 
 // withoutWasmOpt are flags by which clang finds a wasm-opt that does nothing, before one that is installed.
 func (s support) withoutWasmOpt() []string {
-	if runtime.GOOS == "windows" { // it is a shell script
+	if runtime.GOOS == "windows" { // it is a shell script, and clang 19's --no-wasm-opt skips the linker too
 		return nil
 	}
 	return []string{"-B" + filepath.Join(string(s), "support")}

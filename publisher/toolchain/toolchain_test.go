@@ -122,3 +122,18 @@ func TestLacksIndex(t *testing.T) {
 		}
 	}
 }
+
+func TestFindTheSDKForWindows(t *testing.T) {
+	files := []string{
+		"bin/clang.exe", "lib/clang/20/include/stddef.h", "bin/llvm-ar.exe", "bin/wasm-ld.exe",
+		"lib/clang/20/lib/wasm32-unknown-wasip1/libclang_rt.builtins.a", "share/wasi-sysroot/lib/wasm32-wasip1/libc.a",
+	}
+	_, err := Find(Places{Path: []string{filepath.Join(install(t, files), "bin")}}, CPlusPlus)
+	if err != nil {
+		t.Fatal(err)
+	}
+	_, err = Find(Places{Path: []string{filepath.Join(install(t, files[:4]), "bin")}}, C) // as LLVM's installer leaves it
+	if !errors.Is(err, ErrMissing) || !strings.Contains(err.Error(), "clang.exe lacks") || strings.Contains(err.Error(), "apt-get") {
+		t.Errorf("got %v", err)
+	}
+}
