@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"path/filepath"
+	"runtime"
 	"slices"
 	"strings"
 
@@ -83,7 +84,7 @@ func (f *JobFile) environmentRemedy(packages []string) string {
 	} else if len(packages) > 0 {
 		flags, value = withFlags(packages), "["+strings.Join(packages, ", ")+"]"
 	}
-	const offer = "A native environment works like ordinary Linux, and can have any package. To use one, "
+	offer := "A native environment works like ordinary Linux, and can have any package. To use one, " + f.submitInstead()
 	if f.Path == commandLine {
 		return offer + f.commandWith(flags...)
 	}
@@ -99,15 +100,25 @@ func withFlags(packages []string) (flags []string) {
 
 func (f *JobFile) nativeRemedy() string {
 	if f.Path == commandLine {
-		return "add --native"
+		return f.submitInstead() + "add --native"
 	}
-	return "add --native, or set native: true under requirements"
+	return f.submitInstead() + "add --native, or set native: true under requirements"
+}
+
+// submitInstead begins a remedy that needs a native environment, if the user's command cannot run one on this system.
+// Otherwise it returns "".
+func (f *JobFile) submitInstead() string {
+	local := len(f.invocation) == 0 || slices.Contains(f.invocation, "run") || slices.Contains(f.invocation, "check")
+	if !local || runtime.GOOS == "linux" && runtime.GOARCH == "amd64" {
+		return ""
+	}
+	return "send the job to a cluster with sheaf job submit (this machine cannot run native environments), and "
 }
 
 // commandWith tells the user to repeat the command with more flags.
 func (f *JobFile) commandWith(flags ...string) string {
 	lead, words := "add", flags
-	if len(f.invocation) > 0 {
+	if len(f.invocation) > 0 && f.submitInstead() == "" {
 		at := slices.Index(f.invocation, "--")
 		if at < 0 {
 			at = len(f.invocation)
