@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"io/fs"
 	"net"
+	"runtime"
 	"strings"
 	"syscall"
 
@@ -109,6 +110,10 @@ func advice(err error) string {
 		return "the disk is full: free some space and run the same command again, or choose a directory on another disk"
 	case fsutil.IsBusy(err):
 		return "another program, such as a spreadsheet or a virus scanner, may have the file open: close it, and run the same command again"
+	case invalidWindowsName(err, `"`):
+		return "a backslash before a closing quote makes the quote part of the path: remove the backslash at the end of the directory's name"
+	case invalidWindowsName(err, "*?"):
+		return "wildcards are not expanded: give the full name"
 	case errors.Is(err, syscall.EROFS):
 		return "the file system is read-only: choose another directory"
 	case errors.Is(err, fs.ErrPermission) && errors.As(err, &port) && port.Op == "listen":
@@ -121,6 +126,13 @@ func advice(err error) string {
 		return "you do not have write permission there: choose a directory that you own"
 	}
 	return ""
+}
+
+// invalidWindowsName reports whether Windows rejected a path that contains one of the characters.
+func invalidWindowsName(err error, characters string) bool {
+	const invalidName = syscall.Errno(123)
+	at, ok := errors.AsType[*fs.PathError](err)
+	return runtime.GOOS == "windows" && ok && errors.Is(err, invalidName) && strings.ContainsAny(at.Path, characters)
 }
 
 // IfNotFound adds advice to an error that says that something does not exist in the cluster.

@@ -1,6 +1,7 @@
 package cli
 
 import (
+	"path/filepath"
 	"slices"
 	"strings"
 
@@ -16,9 +17,17 @@ type SetupFlags struct {
 	EnvironmentFlags
 }
 
+// Dirs returns the values of --mkdir as a task sees them, with forward slashes.
+func (f SetupFlags) Dirs() (dirs []string) {
+	for _, dir := range f.Mkdir {
+		dirs = append(dirs, filepath.ToSlash(dir))
+	}
+	return dirs
+}
+
 // CheckSetup rejects invalid values.
 func (f SetupFlags) CheckSetup() error {
-	if err := task.NewSetup(publisher.MergeEnv(f.Env), f.Mkdir, "").Check(); err != nil {
+	if err := task.NewSetup(publisher.MergeEnv(f.Env), f.Dirs(), "").Check(); err != nil {
 		return terminal.Usagef("--%s", strings.Replace(err.Error(), "env.", "env ", 1))
 	}
 	return nil
@@ -34,7 +43,7 @@ func (f SetupFlags) LoadChain(path string) (*publisher.ChainFile, error) {
 		return nil, err
 	}
 	for _, step := range chain.Steps {
-		step.Env, step.Mkdir = publisher.MergeEnv(step.Env, f.Env), slices.Concat(step.Mkdir, f.Mkdir)
+		step.Env, step.Mkdir = publisher.MergeEnv(step.Env, f.Env), slices.Concat(step.Mkdir, f.Dirs())
 	}
 	return chain, f.Override(chain.Steps...)
 }

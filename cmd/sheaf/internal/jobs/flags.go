@@ -65,7 +65,7 @@ func (f *jobFlags) program(a *app) (*publisher.JobFile, error) {
 	args, flags := f.Args.split()
 	file, err := publisher.CommandLine{
 		Program: f.File, Args: args, Flags: flags, Table: f.Table, Inputs: f.Input, Stdin: f.Stdin, Packages: f.Package, Runtime: f.Runtime,
-		Env: f.Env, Mkdir: f.Mkdir, Out: f.out, Requirements: f.Wanted(), Invocation: a.Args,
+		Env: f.Env, Mkdir: f.Dirs(), Out: f.out, Requirements: f.Wanted(), Invocation: a.Args,
 	}.JobFile(dir)
 	if err != nil {
 		return nil, terminal.WithExit(err, terminal.ExitUsage)

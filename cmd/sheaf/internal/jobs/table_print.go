@@ -271,11 +271,20 @@ func (p *tablePrinter) writeCSV(s table.Sheet) error {
 	if err := s.WriteCSV(&b); err != nil {
 		return err
 	}
-	if err := os.WriteFile(p.flags.CSV, b.Bytes(), 0o666); err != nil { // in place: it may be a pipe
+	if err := writeInPlace(p.flags.CSV, b.Bytes()); err != nil {
 		return fmt.Errorf("--csv: %w", err)
 	}
 	p.say("Wrote %s to %s, with the columns %s.", terminal.Plural(len(s.Lines), "row"), p.flags.CSV, terminal.ClipLine(terminal.Printable(strings.Join(s.Names(), ", ")), 200))
 	return nil
+}
+
+// writeInPlace writes to a file, a pipe or a device. Only files are truncated, because that can fail for NUL.
+func writeInPlace(path string, data []byte) error {
+	info, err := os.Stat(path)
+	if err == nil && !info.Mode().IsRegular() {
+		return fsutil.Save(path, data, 0)
+	}
+	return os.WriteFile(path, data, 0o666)
 }
 
 func (p *tablePrinter) writePlot(s table.Sheet) error {

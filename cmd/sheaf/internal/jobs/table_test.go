@@ -225,3 +225,11 @@ func TestJobsByName(t *testing.T) {
 		}
 	})
 }
+
+func TestCSVToTheNullDevice(t *testing.T) {
+	tellSweep(t, 1, func(t *testing.T, c *sweepStory) {
+		id := c.publisher.Submit(c.spec("sweep", "1"))
+		c.compute(1)
+		wantOnce(t, c.table(c.publisher.Key, id, tableFlags{CSV: os.DevNull}), "Wrote 1 row", "exit 0")
+	})
+}

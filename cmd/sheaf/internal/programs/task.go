@@ -65,7 +65,7 @@ func (c *taskRunCommand) Run(a *app) error {
 
 // setup returns the variables and directories that the program would get in a job.
 func (c *taskRunCommand) setup(a *app, inputs []sandbox.InputFile, native bool) *task.Setup {
-	job := publisher.JobFile{Dir: ".", Program: c.Program, Args: c.Args, Env: publisher.MergeEnv(c.Env), Mkdir: c.Mkdir}
+	job := publisher.JobFile{Dir: ".", Program: c.Program, Args: c.Args, Env: publisher.MergeEnv(c.Env), Mkdir: c.Dirs()}
 	job.Requirements.Native = native
 	dirs, warnings := job.OutputDirs(a.Context, pathsOf(inputs))
 	for _, warning := range warnings {
