@@ -4,6 +4,7 @@ import (
 	"archive/tar"
 	"bufio"
 	"bytes"
+	"cmp"
 	"context"
 	_ "embed"
 	"encoding/binary"
@@ -91,11 +92,12 @@ func (b *builder) compileAll(ctx context.Context, interpreter func() (string, er
 // compile pipes a part's modules through Python. Each part gets a fresh process, so that its bytecode cannot depend
 // on which other parts were cached.
 func (b *builder) compile(ctx context.Context, python string, sources *part, w *partWriter) error {
-	ctx, cancel := context.WithTimeout(ctx, compileTimeout)
+	ctx, cancel := context.WithTimeoutCause(ctx, compileTimeout, fmt.Errorf("%s did not finish in %s; try again when this machine is less busy", python, quantity.DurationText(compileTimeout)))
 	defer cancel()
 	cmd := exec.CommandContext(ctx, python, "-S", "-B", "-Wignore", "-Xutf8", "-c", compileScript)
 	var stderr bytes.Buffer
 	cmd.Dir, cmd.Env, cmd.Stderr = b.Dir, []string{"PYTHONHASHSEED=0"}, &stderr
+	cmd.WaitDelay = time.Second
 	stdin, err := cmd.StdinPipe()
 	if err != nil {
 		return err
@@ -113,13 +115,14 @@ func (b *builder) compile(ctx context.Context, python string, sources *part, w *
 		return b.sendModules(ctx, stdin, sources)
 	})
 	if err := receiveBytecode(bufio.NewReader(stdout), w); err != nil {
+		err = cmp.Or(context.Cause(ctx), err)
 		cancel()
 		_, _ = sender.Wait(), cmd.Wait() // both fail as a consequence
 		return err
 	}
 	sendErr := sender.Wait()
 	if err := cmd.Wait(); err != nil {
-		return fmt.Errorf("%s failed (%w): %s", python, err, quantity.Clip(stderr.String(), 2000))
+		return cmp.Or(context.Cause(ctx), fmt.Errorf("%s failed (%w): %s", python, err, quantity.Clip(stderr.String(), 2000)))
 	}
 	return sendErr
 }

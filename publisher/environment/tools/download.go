@@ -80,6 +80,7 @@ func (b *Box) Fetch(ctx context.Context, project index.Python, p lock.Package) (
 		case attempt == downloadAttempts || !errors.Is(err, ErrNetwork):
 			return lock.Package{}, fmt.Errorf("cannot download %s from %s: %w", p.File, index.Redact(p.Location), err)
 		}
+		b.Report("Retrying the download of %s (attempt %d of %d)", p.File, attempt+1, downloadAttempts)
 		time.Sleep(time.Duration(attempt) * 100 * time.Millisecond)
 	}
 }

@@ -220,8 +220,11 @@ func (b *Box) waitForLock(ctx context.Context, path string) (release func() erro
 	report := sync.OnceFunc(func() { b.Report("Waiting for %s to finish installing a tool", fsutil.Holder(path)) })
 	for {
 		release, err = fsutil.Lock(path)
-		if !errors.Is(err, fsutil.ErrLocked) || time.Now().After(deadline) {
+		if !errors.Is(err, fsutil.ErrLocked) {
 			return release, err
+		}
+		if time.Now().After(deadline) {
+			return nil, fmt.Errorf("gave up waiting for another command to install a tool: %w; stop that command and try again", err)
 		}
 		report()
 		select {

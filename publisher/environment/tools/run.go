@@ -109,7 +109,10 @@ func (b *Box) run(ctx context.Context, program string, c Command) ([]byte, error
 	cmd.Env = slices.Concat(inherited, transport.variables, []string{"GIT_TERMINAL_PROMPT=0"}, c.Env)
 	cmd.Dir, cmd.Stdin, cmd.Stdout, cmd.Stderr = c.Dir, strings.NewReader(c.Stdin), &stdout, &stderr
 	cmd.WaitDelay = time.Second
-	err = tether.Run(cmd)
+	ended, err := tether.Start(cmd)
+	if err == nil {
+		err = b.await(name, ended)
+	}
 	switch {
 	case err == nil:
 		return stdout, nil
@@ -127,6 +130,19 @@ func (b *Box) run(ctx context.Context, program string, c Command) ([]byte, error
 		return nil, fmt.Errorf("%s could not get the packages: %w\n%s", name, cause, excerpt(output))
 	}
 	return nil, &Failure{cmp.Or(output, err.Error())}
+}
+
+// await waits for a tool to end. Its output is hidden, so a slow tool would otherwise look like a hang.
+func (b *Box) await(tool string, ended <-chan error) error {
+	const interval = 2 * time.Minute
+	for waited := interval; ; waited += interval {
+		select {
+		case err := <-ended:
+			return err
+		case <-time.After(interval):
+			b.Report("Still waiting for %s after %s; the limit is %s", tool, quantity.DurationText(waited), quantity.DurationText(toolTimeout))
+		}
+	}
 }
 
 // loggedMessages returns the log that micromamba includes in its JSON output.

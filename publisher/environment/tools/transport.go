@@ -37,6 +37,9 @@ func (b *Box) newTransport(ctx context.Context) (*transport, error) {
 		return nil, err
 	}
 	t := &transport{verified: &http.Transport{ForceAttemptHTTP2: true, IdleConnTimeout: time.Minute, DisableCompression: true, TLSClientConfig: &tls.Config{}}}
+	t.verified.TLSHandshakeTimeout = stallTimeout
+	// Without pings, every retry would reuse a connection that has gone silent.
+	t.verified.HTTP2 = &http.HTTP2Config{SendPingTimeout: stallTimeout / 3, PingTimeout: stallTimeout / 2}
 	t.useProxy(settings.Proxy)
 	err = errors.Join(t.useBundles(ctx, b, settings.CABundles), t.useClientCert(settings.ClientCert))
 	if err != nil {
