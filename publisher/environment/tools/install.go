@@ -33,16 +33,30 @@ var (
 	oldestMicromamba = []int{2, 5}
 )
 
+func suitableUV(version []int) bool { return slices.Compare(version, oldestUV) >= 0 }
+
+// suitableMicromamba excludes 2.6, which stalls on channels without a sharded index (mamba-org/mamba#4277).
+func suitableMicromamba(version []int) bool {
+	return slices.Compare(version, oldestMicromamba) >= 0 && !slices.Equal(version, []int{2, 6})
+}
+
 // micromambaBuilds pins a self-contained micromamba from conda-forge for each host.
 var micromambaBuilds = map[string]struct{ path, sha256 string }{
 	"linux/amd64":   {"linux-64/micromamba-2.9.0-0.tar.bz2", "8761c382127e6363bd9e0a2451aa3ef90d071a79133f736e2f759a3bf13040dd"},
 	"linux/arm64":   {"linux-aarch64/micromamba-2.9.0-0.tar.bz2", "e705ffeed90ce0659eb546e4b1e1028c9eaf0bc9cc854867b19ac5ce0ba5852f"},
 	"darwin/amd64":  {"osx-64/micromamba-2.5.0-1.tar.bz2", "a3b4390290481d5ea22fe8014cb99c857117013beea05ad95fd9268239e04a26"},
 	"darwin/arm64":  {"osx-arm64/micromamba-2.5.0-1.tar.bz2", "1fb6b0c237ac6fa07b3d33baa56c08f51316564cd5cfa536d5ff5ecf114efadb"},
-	"windows/amd64": {"win-64/micromamba-2.6.0-0.tar.bz2", "921fe6924284bde3a3daecff392ab0ae8eef61b350f7d6c22c3a53de660ed192"},
+	"windows/amd64": {"win-64/micromamba-2.9.0-0.tar.bz2", "97a336f4ab794bd96a6a4da5e6ed63e75a1d31830414a182419b23d3b36f3fe0"},
 }
 
 var versionNumber = lazyregexp.New(`(\d+)\.(\d+)(\.\w+)?`)
+
+// parseVersion returns the major and minor number of the first version in a text.
+func parseVersion(text string) []int {
+	var major, minor int
+	_, _ = fmt.Sscanf(versionNumber.FindString(text), "%d.%d", &major, &minor) // no version counts as 0.0
+	return []int{major, minor}
+}
 
 func forHost(unix, windows string) string {
 	if runtime.GOOS == "windows" {
@@ -51,17 +65,15 @@ func forHost(unix, windows string) string {
 	return unix
 }
 
-// find returns the first of the programs that runs and is recent enough, or "".
-func find(ctx context.Context, oldest []int, programs ...string) string {
+// find returns the first of the programs that runs and has a suitable version, or "". If suitable is nil, any will do.
+func find(ctx context.Context, suitable func(version []int) bool, programs ...string) string {
 	ctx, cancel := context.WithTimeout(ctx, time.Minute)
 	defer cancel()
 	for _, program := range programs {
 		cmd := exec.CommandContext(ctx, program, "--version")
 		cmd.WaitDelay = time.Second
 		output, err := cmd.Output()
-		var major, minor int
-		_, _ = fmt.Sscanf(versionNumber.FindString(string(output)), "%d.%d", &major, &minor) // no version counts as 0.0
-		if err == nil && slices.Compare([]int{major, minor}, oldest) >= 0 {
+		if err == nil && (suitable == nil || suitable(parseVersion(string(output)))) {
 			return cmd.Path
 		}
 	}
@@ -69,7 +81,7 @@ func find(ctx context.Context, oldest []int, programs ...string) string {
 }
 
 func (b *Box) findUV(ctx context.Context) (string, error) {
-	program := find(ctx, oldestUV, "uv")
+	program := find(ctx, suitableUV, "uv")
 	if program != "" {
 		return program, nil
 	}
@@ -82,7 +94,7 @@ func (b *Box) findUV(ctx context.Context) (string, error) {
 
 func (b *Box) findMicromamba(ctx context.Context) (string, error) {
 	own := filepath.Join(b.Dir, "tools", forHost("micromamba", "micromamba.exe"))
-	program := find(ctx, oldestMicromamba, "micromamba", os.Getenv("MAMBA_EXE"), own)
+	program := find(ctx, suitableMicromamba, "micromamba", os.Getenv("MAMBA_EXE"), own)
 	if program != "" {
 		return program, nil
 	}

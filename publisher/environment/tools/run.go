@@ -22,6 +22,7 @@ import (
 const (
 	toolTimeout = 20 * time.Minute
 	maxOutput   = 32 << 20
+	dllNotFound = 0xC0000135 // the exit code with which Windows refuses to start a program
 )
 
 // Command describes one run of a tool.
@@ -118,6 +119,8 @@ func (b *Box) run(ctx context.Context, program string, c Command) ([]byte, error
 		return stdout, nil
 	case ctx.Err() != nil:
 		return nil, context.Cause(ctx)
+	case uint32(cmd.ProcessState.ExitCode()) == dllNotFound:
+		return nil, fmt.Errorf("%s cannot start because a DLL is missing; install Microsoft's Visual C++ runtime with: winget install Microsoft.VCRedist.2015+.x64", name)
 	case cmd.ProcessState.ExitCode() <= 0:
 		return nil, fmt.Errorf("running %s: %w", name, err)
 	}

@@ -34,3 +34,16 @@ func TestSlowToolsAreReported(t *testing.T) {
 		}
 	})
 }
+
+func TestTheMicromambaThatStallsIsAvoided(t *testing.T) {
+	for version, want := range map[string]bool{"2.4.0": false, "2.5.0": true, "2.6.0": false, "2.6.2": false, "2.10.0": true, "": false} {
+		if suitableMicromamba(parseVersion(version)) != want {
+			t.Errorf("%q: want %v", version, want)
+		}
+	}
+	for host, build := range micromambaBuilds {
+		if !suitableMicromamba(parseVersion(build.path)) {
+			t.Errorf("%s installs %s", host, build.path)
+		}
+	}
+}
