@@ -7,6 +7,7 @@ import (
 	"image/color"
 	"image/png"
 	"math"
+	"sync"
 )
 
 const (
@@ -26,10 +27,30 @@ var backgrounds = []color.RGBA{
 	{R: 24, G: 110, B: 110},
 }
 
-// Default returns a PNG file for a project without a picture: quarter circles that join into winding lines (Truchet
-// tiles). The project's name determines the colour and the pattern.
+const maxCached = 1024 // pictures of a few KiB each
+
+var (
+	cacheMu sync.Mutex
+	cache   = map[[sha256.Size]byte][]byte{}
+)
+
+// Default returns a PNG file for a project without a picture. The caller must not modify it.
 func Default(project string) []byte {
 	seed := sha256.Sum256([]byte(project))
+	cacheMu.Lock()
+	defer cacheMu.Unlock()
+	if cache[seed] == nil {
+		if len(cache) == maxCached {
+			clear(cache)
+		}
+		cache[seed] = draw(seed)
+	}
+	return cache[seed]
+}
+
+// draw returns quarter circles that join into winding lines (Truchet tiles). The seed determines the colour and the
+// pattern.
+func draw(seed [sha256.Size]byte) []byte {
 	img := image.NewPaletted(image.Rect(0, 0, tiles*tileSide, tiles*tileSide), tints(backgrounds[int(seed[31])%len(backgrounds)]))
 	for y := range tiles * tileSide {
 		for x := range tiles * tileSide {

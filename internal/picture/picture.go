@@ -3,6 +3,7 @@ package picture
 
 import (
 	"bytes"
+	"cmp"
 	"errors"
 	"fmt"
 	"image"
@@ -11,6 +12,7 @@ import (
 	"image/png"
 	"io"
 	"os"
+	"strings"
 
 	"github.com/sheafgrid/sheaf/protocol"
 )
@@ -39,45 +41,67 @@ func decode(file []byte, maxBytes, maxSide int) (image.Image, error) {
 		return nil, fmt.Errorf("the picture is larger than %d KiB; scale it down", maxBytes>>10)
 	}
 	if protocol.PictureType(file) == "" {
-		return nil, errors.New("the picture is not a PNG or JPEG file; convert it to one of these formats")
+		return nil, wrongFormat(file)
 	}
 	size, _, err := image.DecodeConfig(bytes.NewReader(file))
 	if err != nil {
-		return nil, fmt.Errorf("the picture cannot be read: %w", err)
+		return nil, fmt.Errorf("the picture cannot be read (%w); open it in an image editor and save it again", err)
 	}
 	if min(size.Width, size.Height) < 1 || max(size.Width, size.Height) > maxSide {
 		return nil, fmt.Errorf("the picture has %d × %d pixels, but each side must have 1 to %d; resize it", size.Width, size.Height, maxSide)
 	}
 	img, _, err := image.Decode(bytes.NewReader(file))
 	if err != nil {
-		return nil, fmt.Errorf("the picture cannot be read: %w", err)
+		return nil, fmt.Errorf("the picture cannot be read (%w); open it in an image editor and save it again", err)
 	}
 	return img, nil
 }
 
+// wrongFormat returns the error for a file that is neither PNG nor JPEG. It names the format if it can, because the
+// name of a downloaded file often hides it.
+func wrongFormat(file []byte) error {
+	if len(file) == 0 {
+		return errors.New("the picture file is empty; save or download it again")
+	}
+	for _, format := range []struct{ mark, name string }{
+		{"WEBPVP8", "WebP"}, {"ftyphei", "HEIC"}, {"ftypavi", "AVIF"}, {"GIF8", "GIF"}, {"%PDF-", "PDF"}, {"<svg", "SVG"},
+	} {
+		if bytes.Contains(file[:min(len(file), 512)], []byte(format.mark)) {
+			return fmt.Errorf("the picture is in %s format, not a PNG or JPEG file; export it as PNG or JPEG", format.name)
+		}
+	}
+	return errors.New("the picture is not a PNG or JPEG file; convert it to one of these formats")
+}
+
 // Load reads a file and prepares it.
 func Load(path string) ([]byte, error) {
+	file, err := read(path)
+	if err != nil {
+		cause := strings.TrimSuffix(cmp.Or(errors.Unwrap(err), err).Error(), ".") // Windows ends its errors with a period
+		return nil, fmt.Errorf("cannot read %s: %s; give the path of a PNG or JPEG file on this machine", path, cause)
+	}
+	return Prepare(file)
+}
+
+func read(path string) ([]byte, error) {
 	f, err := os.Open(path)
 	if err != nil {
 		return nil, err
 	}
 	defer f.Close()
-	file, err := io.ReadAll(io.LimitReader(f, maxSourceBytes+1))
-	if err != nil {
-		return nil, err
-	}
-	return Prepare(file)
+	return io.ReadAll(io.LimitReader(f, maxSourceBytes+1))
 }
 
-// Prepare converts a PNG or JPEG file into one that Check accepts. It keeps only the pixels, so that metadata such as a
-// photograph's location is not published.
+// Prepare converts a PNG or JPEG file into one that Check accepts. It turns the picture upright and keeps only the
+// pixels, so that metadata such as a photograph's location is not published.
 func Prepare(file []byte) ([]byte, error) {
 	img, err := decode(file, maxSourceBytes, maxSourceSide)
 	if err != nil {
 		return nil, err
 	}
+	turn := orientationOf(file)
 	for side := protocol.MaxPictureSide; ; side = side * 3 / 4 { // ends, since even raw pixels fit at 120
-		small := shrink(img, side)
+		small := turn.apply(shrink(img, side))
 		var out bytes.Buffer
 		err := png.Encode(&out, small)
 		if out.Len() > protocol.MaxPictureBytes && small.Opaque() {
