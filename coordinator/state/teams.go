@@ -64,15 +64,15 @@ func (s *Registry) countInTeam(id task.AccountID, sign int) {
 	}
 }
 
-// setListing puts an account on the list of volunteers, or takes it off if the name is empty. If other members have
-// already spelled out the team's name, their spelling wins.
+// setListing puts an account on the list of volunteers, or takes it off if the name is empty. A team that has other
+// members keeps its spelling, even if that is just its key.
 func (s *Registry) setListing(id task.AccountID, name, teamKey, teamName string) {
 	if was := s.accounts.At(id); was.Team == teamKey {
 		teamName = cmp.Or(teamName, was.TeamName)
 	}
 	s.countInTeam(id, -1)
 	if t := s.roster.teams.byKey[teamKey]; t != nil {
-		teamName = cmp.Or(t.name, teamName)
+		teamName = t.name
 	}
 	a := s.accounts.Edit(id)
 	a.Listed, a.Team, a.TeamName = name, teamKey, teamName

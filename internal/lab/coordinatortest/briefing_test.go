@@ -22,8 +22,8 @@ func TestPendingCreditBecomesTheTeamsCredit(t *testing.T) {
 		job := c.NewPublisher(1, program(t)).Submit(spec(t, 4, 2))
 		adas, bobs := c.NewParty(2001), c.NewParty(2002)
 		ada, bob := c.NewHostOf(adas, 1, honest), c.NewHostOf(bobs, 2, honest)
-		adas.Do(protocol.PurposeAppear, protocol.Appear{Name: "Ada", Team: "physics-club"})
-		bobs.Do(protocol.PurposeAppear, protocol.Appear{Name: "Bob", Team: "Physics Club"})
+		adas.Do(protocol.PurposeAppear, protocol.Appear{Name: "Ada", Team: "Physics Club"})
+		bobs.Do(protocol.PurposeAppear, protocol.Appear{Name: "Bob", Team: "physics-club"})
 		adas.Do(protocol.PurposeAppear, protocol.Appear{Name: "Zoe\u0308  李", Team: "physics club"})
 		given := ada.Contact(4).Attempts
 		probe := protocol.Exchange{Brief: true, Held: []task.AttemptID{given[0].ID}, Facts: bob.Facts}
@@ -51,6 +51,32 @@ func TestPendingCreditBecomesTheTeamsCredit(t *testing.T) {
 		time.Sleep(2 * time.Second)
 		if page := string(c.Get(protocol.TeamPath("клуб"))); !strings.Contains(page, "<h1><bdi>&lt;Клуб&gt;") || !strings.Contains(page, "Bob") {
 			t.Errorf("the team's page lacks its name or its member:\n%s", page)
+		}
+	})
+}
+
+func TestNewcomerCannotRespellATeam(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := coordinatortest.New(t, 1)
+		defer c.Stop()
+		founder, newcomer := c.NewParty(2001), c.NewParty(2002)
+		host := c.NewHostOf(founder, 1, honest)
+		c.NewHostOf(newcomer, 2, honest)
+		for i, step := range []struct {
+			who          *coordinatortest.Party
+			typed, shown string
+		}{
+			{founder, "physics-club", "physics-club"},
+			{newcomer, "pHySiCs cLuB!!!", "physics-club"},
+			{newcomer, "PHYSICS CLUB", "physics-club"}, // now as a member
+			{newcomer, "", "physics-club"},
+			{founder, "Physics Club", "Physics Club"}, // as the only member
+			{newcomer, "PHYSICS CLUB", "Physics Club"},
+		} {
+			step.who.Do(protocol.PurposeAppear, protocol.Appear{Name: "Ada", Team: step.typed})
+			if got := host.Contact(0).Briefing.Totals.Team.Name; got != step.shown {
+				t.Errorf("step %d: the team is shown as %q, want %q", i, got, step.shown)
+			}
 		}
 	})
 }
