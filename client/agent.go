@@ -191,6 +191,9 @@ func (a *Agent) applyChoice(c *remote.Config) error {
 	return nil
 }
 
+// Addresses returns every address that the agent has for its cluster, starting with those that the owner gave.
+func (a *Agent) Addresses() []string { return a.remote.Addresses() }
+
 // URLs returns the addresses of a cluster's coordinators.
 func URLs(members []protocol.Member) (urls []string) {
 	for _, m := range members {

@@ -122,6 +122,22 @@ async function secondCluster(page, base) {
   check(rules.projects.some((p) => p.startsWith("examples@")) && JSON.stringify(rules.settings) === limits, "then joins it, and keeps the limits");
 }
 
+/** Leaves both clusters, and rejoins the first from a terminal. */
+async function leave(page, base, url) {
+  await page.goto(`${base}projects`);
+  for (const before of [2, 1]) {
+    await page.getByRole("link", { name: /^Leave / }).last().click();
+    check(await shows(page, "You keep your credit") && client().clusters.length === before, "leaving a cluster asks first");
+    await click(page, "Leave this cluster");
+    check(client().clusters.length === before - 1, "and then leaves it");
+  }
+  check(await shows(page, "You have left your last cluster") && client().reason === "no_cluster", "the client waits for another cluster");
+  if (pictures) await page.screenshot({ path: join(pictures, "left.png"), fullPage: true });
+  run("client", "join", url, "--allow", "examples");
+  await until("a task after rejoining", runs);
+  await page.goto(base);
+}
+
 async function buttons(page, base) {
   const press = (name) => click(page, name);
   await page.goto(base);
@@ -201,9 +217,9 @@ async function inspect(page, name, what) {
 }
 
 async function looks(page, base, name) {
-  for (const path of ["", "projects", "limits", "results", "energy", "log"]) {
+  for (const path of ["", "projects", "limits", "results", "energy", "log", "leave?cluster=first"]) {
     await page.goto(base + path);
-    await inspect(page, name, path || "now");
+    await inspect(page, name, path.split("?")[0] || "now");
   }
 }
 
@@ -244,12 +260,14 @@ try {
     await looks(view, base, name);
     await view.close();
   }
+  await leave(plain, base, url);
   await page.goto(base);
   const ended = new Promise((done) => volunteer.once("exit", done));
   await plain.getByRole("button", { name: "Finish, then end" }).click();
   check(client().rules.finishing, "without JavaScript: Finish, then end");
   check(await Promise.race([ended, new Promise((r) => setTimeout(r, 60e3, "no"))]) === 0, "and it ends");
   await page.getByText("Sheaf is not responding").waitFor();
+  check(await page.title() === "Sheaf", "the title does not keep an old state");
   await browser.close();
 } catch (e) {
   check(false, e.stack);

@@ -206,6 +206,8 @@ type Change struct {
 
 	AllowNative []string `json:"allow_native,omitempty"` // projects to allow, including their native programs
 	DenyNative  []string `json:"deny_native,omitempty"`  // projects that may no longer run native programs, or all
+
+	EvenIfLast bool `json:"-"` // Leave may name the only cluster; the client then waits for a Join
 }
 
 // Join is a cluster to compute for, too.
@@ -325,7 +327,9 @@ func at(r *plan.Rules, said string, change func(of *plan.Projects, project, said
 		return fmt.Errorf("%s: %w", said, notJoined(name))
 	case further:
 		return change(&r.Clusters[i].Projects, project, said)
-	case r.Left && len(r.Clusters) > 0:
+	case r.LeftAll():
+		return errors.New("this machine has left every cluster. " + Remedies[CodeLeft])
+	case r.Left:
 		return fmt.Errorf("specify the project's cluster too, as in %s", Full(project, r.Clusters[0].Name()))
 	}
 	return change(&r.Projects, project, said)
@@ -399,7 +403,7 @@ func (c *Change) clusters(r *plan.Rules) error {
 	switch i := find(r, c.Leave); {
 	case i < 0 && (c.Leave != First || r.Left):
 		return notJoined(c.Leave)
-	case len(r.Clusters) == 0 || len(r.Clusters) == 1 && r.Left:
+	case !c.EvenIfLast && (len(r.Clusters) == 0 || len(r.Clusters) == 1 && r.Left):
 		return errors.New("this is the client's only cluster; to stop the client permanently, run: sheaf client leave")
 	case i < 0:
 		r.Left, r.First, r.Projects = true, 0, plan.Projects{}

@@ -16,9 +16,13 @@ import (
 // CodeSetup is the reason given by a client that is waiting for its owner to choose a cluster.
 const CodeSetup plan.Code = "setup"
 
+// CodeLeft is the reason given by a client whose owner has left every cluster.
+const CodeLeft plan.Code = "no_cluster"
+
 // Remedies tells the owner what would make a waiting client compute, for each reason to wait.
 var Remedies = map[plan.Code]string{
 	CodeSetup:          "To choose one in your browser: sheaf client open",
+	CodeLeft:           "To join one: sheaf client join URL --allow PROJECT",
 	plan.CodePaused:    "To resume: sheaf client resume",
 	plan.CodeNoProject: "To allow a project: sheaf client allow PROJECT",
 	plan.CodeNoCores:   "To offer cores: sheaf client set cores=2",

@@ -20,6 +20,7 @@ import (
 	"github.com/sheafgrid/sheaf/client/diary"
 	"github.com/sheafgrid/sheaf/client/journal"
 	"github.com/sheafgrid/sheaf/client/plan"
+	"github.com/sheafgrid/sheaf/client/rules"
 	"github.com/sheafgrid/sheaf/client/steer"
 	"github.com/sheafgrid/sheaf/internal/lab/coordinatortest"
 	"github.com/sheafgrid/sheaf/internal/remote"
@@ -32,6 +33,7 @@ import (
 type lab struct {
 	*coordinatortest.Cluster
 	requests atomic.Int64
+	id       task.ClusterID
 	address  string // the form field that names the cluster
 	confirm  string // the hidden fields of the second form
 	strict   bool   // clients start without --plain-http
@@ -45,13 +47,16 @@ func newLab(t *testing.T) *lab {
 	publisher.Do(protocol.PurposeCreateProject, protocol.CreateProject{Name: "cells"})
 	var view protocol.ClusterView
 	l.GetJSON(protocol.PathCluster, &view)
-	l.address = "cluster=" + l.URLs()[0]
+	l.id, l.address = view.Cluster, "cluster="+l.URLs()[0]
 	l.confirm = l.address + "&id=" + view.Cluster.String()
 	return l
 }
 
 func (l *lab) RoundTrip(r *http.Request) (*http.Response, error) {
 	l.requests.Add(1)
+	if r.URL.Hostname() == "127.0.0.1" { // a server that the test has started
+		return http.DefaultTransport.RoundTrip(r)
+	}
 	return l.Client().Transport.RoundTrip(r)
 }
 
@@ -63,6 +68,9 @@ func (l *lab) client(dir string) (*steer.Client, error) {
 		Random: remote.NewRandom(), Logger: slog.New(slog.DiscardHandler), Observe: func(client.Event) {},
 		Feel: func(time.Time, *plan.Conditions) plan.Senses { return here.Senses },
 	}}
+	if saved, err := rules.Load(c.Rules, &here); err == nil {
+		c.Config.Rules = saved
+	}
 	return c, errors.Join(err, c.Open())
 }
 

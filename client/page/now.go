@@ -56,7 +56,7 @@ var wouldChange = map[plan.Code]advice{
 
 func (s *Page) now(w http.ResponseWriter, r *http.Request, wrong string) {
 	st := s.Machine.Status()
-	if st.Code == control.CodeSetup {
+	if st.NeedsCluster() {
 		http.Redirect(w, r, "/join", http.StatusSeeOther)
 		return
 	}

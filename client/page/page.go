@@ -26,7 +26,6 @@ import (
 	"golang.org/x/net/netutil"
 
 	"github.com/sheafgrid/sheaf/client/control"
-	"github.com/sheafgrid/sheaf/client/plan"
 	"github.com/sheafgrid/sheaf/client/steer"
 	"github.com/sheafgrid/sheaf/internal/sandbox"
 	"github.com/sheafgrid/sheaf/internal/web"
@@ -60,7 +59,7 @@ type Page struct {
 	mux    *http.ServeMux
 	logins logins
 
-	joining sync.Mutex // makes the second half of a double click find the cluster already joined
+	joining sync.Mutex // makes the second half of a double click find the cluster already joined or left
 }
 
 const maxConnections = 64 // how many there may be at once: browsers open six each, and tasks need files, too
@@ -82,7 +81,7 @@ func (s *Page) Serve(ctx context.Context, listener net.Listener) error {
 func New(c Config) (*Page, error) {
 	pages, err := web.Parse(templates, template.FuncMap{
 		"clock": clock, "day": day, "span": control.SecondsText, "label": label, "unpinned": steer.Unpinned, "teamPage": teamPage,
-		"command": func(here string) string { return commands[here] },
+		"command": func(here string) string { return commands[here] }, "clusterKey": clusterKey,
 	})
 	if err != nil {
 		return nil, err
@@ -109,6 +108,8 @@ func New(c Config) (*Page, error) {
 	s.mux.HandleFunc("GET /join", s.askCluster)
 	s.mux.HandleFunc("POST /join", s.askProjects)
 	s.mux.HandleFunc("POST /join/confirm", s.join)
+	s.mux.HandleFunc("GET /leave", s.askLeave)
+	s.mux.HandleFunc("POST /leave", s.leave)
 	s.mux.HandleFunc("GET /picture", s.picture)
 	s.mux.HandleFunc("POST /profile", s.profile)
 	s.mux.HandleFunc("POST /pause", s.pause)
@@ -135,13 +136,11 @@ type frame struct {
 	Data   any
 }
 
-// Setup reports whether the client has no cluster yet.
-func (f frame) Setup() bool { return f.Status.Code == control.CodeSetup }
+// Setup reports whether the client has no cluster.
+func (f frame) Setup() bool { return f.Status.NeedsCluster() }
 
-// Starting reports whether the client is connecting or downloading.
-func (f frame) Starting() bool {
-	return slices.Contains([]plan.Code{"", plan.CodePreparing}, f.Status.Code) || f.Status.Code == plan.CodeCalling && !f.Status.Enrolled
-}
+// Left reports whether the owner has left every cluster.
+func (f frame) Left() bool { return f.Status.Code == control.CodeLeft }
 
 // show renders a page. If wrong is not empty, it explains why a change was refused, and the status code is 422.
 func (s *Page) show(w http.ResponseWriter, name, wrong string, data any) {
@@ -214,7 +213,8 @@ type login struct {
 
 const codeFor = time.Minute // how long a code is good
 
-// Login is a code that logs a browser of a user's in, once.
+// Login returns a code that logs a browser in, once. The system must confirm that the browser belongs to the user,
+// unless uid is anybody.
 func (s *Page) Login(uid int) string {
 	s.logins.mu.Lock()
 	defer s.logins.mu.Unlock()
@@ -228,7 +228,7 @@ func (l *logins) use(code string, uid int) bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	known, ok := l.codes[code]
-	if !ok || uid != known.uid && uid != anybody && known.uid != anybody {
+	if !ok || uid != known.uid && known.uid != anybody {
 		return false
 	}
 	delete(l.codes, code)

@@ -18,6 +18,7 @@ import (
 	"github.com/sheafgrid/sheaf/client/diary"
 	"github.com/sheafgrid/sheaf/client/page"
 	"github.com/sheafgrid/sheaf/client/plan"
+	"github.com/sheafgrid/sheaf/client/tray"
 )
 
 var here = plan.Machine{Cores: 8, Senses: plan.Senses{Known: plan.AllSenses}}
@@ -201,5 +202,37 @@ func TestOnlyTheOwner(t *testing.T) {
 		if answer.StatusCode < 400 || m.rules.Paused {
 			t.Errorf("%s: %d, paused %t", name, answer.StatusCode, m.rules.Paused)
 		}
+	}
+}
+
+// fixed is a machine whose status never changes.
+type fixed struct {
+	machine
+	status control.Status
+}
+
+func (m *fixed) Status() control.Status { return m.status }
+
+func TestPageAndTrayAgree(t *testing.T) {
+	for want, status := range map[string]control.Status{
+		"computing":     {Code: plan.CodeComputing, Busy: true},
+		"between tasks": {Code: plan.CodeNoWork, Busy: true},
+		"idle":          {Code: plan.CodeCrowded, Busy: true},
+		"getting ready": {Code: plan.CodePreparing},
+		"finishing":     {Code: plan.CodeComputing, Busy: true, Rules: control.Rules{Finishing: true}},
+		"paused":        {Code: plan.CodeComputing, Busy: true, Rules: control.Rules{Paused: true}},
+	} {
+		m, dir := &fixed{status: status}, t.TempDir()
+		socket, err := control.Listen(dir)
+		must(t, err)
+		served := make(chan error)
+		go func() { served <- control.Serve(t.Context(), socket, m) }()
+		t.Cleanup(func() { must(t, <-served) })
+		if got := tray.Look(t.Context(), dir).Title; got != "Sheaf is "+want {
+			t.Errorf("the tray says %q, want %q", got, want)
+		}
+		_, base, browser := open(t, m)
+		_, body := get(t, browser, base)
+		contains(t, strings.ToLower(body), "sheaf: "+want+"</title>", ">"+want+"</h2>")
 	}
 }

@@ -1,10 +1,13 @@
 package page
 
 import (
+	"bufio"
 	"context"
 	"net"
 	"net/http"
 	"net/netip"
+	"os"
+	"runtime"
 	"sync"
 )
 
@@ -33,4 +36,25 @@ func userOf(r *http.Request) int {
 		return lookup()
 	}
 	return anybody
+}
+
+// LoginUser returns the user to request a login code for, and reports whether only that user can redeem the code. If
+// not, the code must stay off command lines that other users can read. Only Linux names the user of every connection.
+func LoginUser(uid int) (user int, exclusive bool) {
+	if runtime.GOOS == "linux" && (listsSockets("/proc/net/tcp") || listsSockets("/proc/net/tcp6")) {
+		return uid, true
+	}
+	return anybody, false
+}
+
+// listsSockets reports whether a kernel table has a row below its heading. A working table lists the page's own port.
+func listsSockets(table string) bool {
+	f, err := os.Open(table)
+	if err != nil {
+		return false
+	}
+	defer f.Close()
+	lines := bufio.NewScanner(f)
+	lines.Scan() // the heading
+	return lines.Scan()
 }

@@ -61,3 +61,21 @@ func TestCookieIsUselessToOtherUsers(t *testing.T) {
 		}
 	}
 }
+
+// Other users can read a code on the browser's command line. They must be unable to use it, or to use it up.
+func TestLoginCodeIsUselessToOtherUsers(t *testing.T) {
+	const owner = 1000
+	p, err := New(Config{})
+	if err != nil {
+		t.Fatal(err)
+	}
+	code := p.Login(owner)
+	for _, user := range []int{owner + 1, anybody, owner} {
+		if got := p.logins.use(code, user); got != (user == owner) {
+			t.Errorf("user %d logged in: %t", user, got)
+		}
+	}
+	if !p.logins.use(p.Login(anybody), anybody) {
+		t.Error("nobody can log in on a system that does not identify users")
+	}
+}

@@ -26,6 +26,10 @@ type projectData struct {
 }
 
 func (s *Page) projects(w http.ResponseWriter, r *http.Request, wrong string) {
+	if s.Machine.Status().NeedsCluster() {
+		http.Redirect(w, r, "/join", http.StatusSeeOther)
+		return
+	}
 	all, err := s.Machine.Projects(r.Context())
 	allowed := slices.DeleteFunc(slices.Clone(all), func(p control.Project) bool { return !p.Allowed })
 	d := projectData{Projects: all, Several: len(allowed) > 1}

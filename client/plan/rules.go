@@ -188,6 +188,9 @@ func (r *Rules) cluster(id task.ClusterID) *Cluster {
 // Has reports whether the machine computes for a cluster. The zero id is the first one.
 func (r *Rules) Has(id task.ClusterID) bool { return id.IsZero() && !r.Left || r.cluster(id) != nil }
 
+// LeftAll reports whether the machine has left every cluster.
+func (r *Rules) LeftAll() bool { return r.Left && len(r.Clusters) == 0 }
+
 // WeightOf is the weight of a cluster against the others.
 func (r *Rules) WeightOf(id task.ClusterID) int {
 	if c := r.cluster(id); c != nil {

@@ -114,6 +114,11 @@ func (c *Client) open(k *cluster) error {
 		k.copied, k.anew = false, true
 		cfg.Logger.Warn("another machine is using a copy of this data directory, so this machine gets new keys and a new name", "folder", cfg.Dir)
 	}
+	if k.url != "" {
+		if err := rememberAddress(cfg.Dir, k); err != nil {
+			return err
+		}
+	}
 	observe, name := cfg.Observe, k.name
 	cfg.Observe = func(e client.Event) {
 		e.Cluster = name
@@ -169,6 +174,7 @@ func (c *Client) Run(ctx context.Context) error {
 	begin(c.all[0])
 	c.at.Unlock()
 	for {
+		var waiting <-chan struct{} // set while the client has no cluster, and closed when it must stop waiting for one
 		if ctx.Err() == nil {
 			c.at.Lock()
 			for _, k := range slices.Clone(c.all) {
@@ -183,9 +189,12 @@ func (c *Client) Run(ctx context.Context) error {
 			if c.rules.Finishing && !slices.ContainsFunc(c.all, func(k *cluster) bool { return k.runs() && c.rules.Has(k.id) }) {
 				cancel() // what is left to give back waits for the next start
 			}
+			if c.rules.LeftAll() {
+				waiting = ctx.Done()
+			}
 			c.at.Unlock()
 		}
-		if running == 0 {
+		if running == 0 && waiting == nil {
 			return c.failed()
 		}
 		select {
@@ -201,6 +210,7 @@ func (c *Client) Run(ctx context.Context) error {
 			}
 			c.forget(e.of)
 			c.at.Unlock()
+		case <-waiting:
 		case <-c.changed:
 		case <-time.After(tryAgain / 10):
 		}

@@ -78,6 +78,11 @@ func (c *Client) preview(ctx context.Context, address string) (*Preview, error) 
 			p.Joined, p.qualifier, read, allowed = m.address, m.name, m.agent.Read, rules.Allows
 		}
 	}
+	if p.Joined == "" {
+		if err := c.checkRejoin(p.ID, address); err != nil {
+			return nil, err
+		}
+	}
 	var listed []protocol.ProjectView
 	if err := read(ctx, protocol.PathProjects, &listed); err != nil {
 		return nil, fmt.Errorf("cannot list the cluster's projects: %w", err)

@@ -29,8 +29,8 @@ func (c *Client) openOrWait() error {
 		return errors.Join(err, c.release())
 	}
 	var stored journal.State
-	if fsutil.Exists(c.journalFile()) {
-		err := c.withJournal(func(j *journal.Journal) (err error) {
+	if fsutil.Exists(journalFile(c.Config.Dir)) {
+		err := withJournal(c.Config.Dir, func(j *journal.Journal) (err error) {
 			stored, err = j.State()
 			return err
 		})
@@ -72,7 +72,7 @@ func (c *Client) endSetup(join *control.Join) error {
 
 // remember records the outcome of setup. A journal with members marks setup as finished.
 func (c *Client) remember(choice journal.Choice, members ...protocol.Member) error {
-	return c.withJournal(func(j *journal.Journal) error {
+	return withJournal(c.Config.Dir, func(j *journal.Journal) error {
 		if err := j.SetChoice(choice); err != nil {
 			return err
 		}
@@ -117,10 +117,10 @@ func (c *Client) release() error {
 	return unlock()
 }
 
-func (c *Client) journalFile() string { return filepath.Join(c.Config.Dir, "journal.db") }
+func journalFile(dir string) string { return filepath.Join(dir, "journal.db") }
 
-func (c *Client) withJournal(use func(*journal.Journal) error) error {
-	j, err := journal.Open(c.journalFile())
+func withJournal(dir string, use func(*journal.Journal) error) error {
+	j, err := journal.Open(journalFile(dir))
 	if err != nil {
 		return err
 	}

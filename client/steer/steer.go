@@ -254,6 +254,9 @@ func (c *Client) Status() control.Status {
 	out.Code, out.Text = together(out.Clusters)
 	if setup {
 		out.Code, out.Text = control.CodeSetup, "Waiting for you to choose a cluster."
+	} else if rules.LeftAll() {
+		out.Code, out.Text = control.CodeLeft, "You have left every cluster."
+		c.identify(&out)
 	}
 	out.Busy = busy(out.Code, time.Since(time.UnixMilli(c.worked.Load())))
 	if out.Rules.Finishing && out.Code == plan.CodeComputing {
@@ -263,6 +266,16 @@ func (c *Client) Status() control.Status {
 		out.Clusters[i].Part = int(100*out.Clusters[i].Seconds/max(total, 1e-9) + 0.5)
 	}
 	return out
+}
+
+// identify names the machine and its account in the status of a client that has left every cluster.
+func (c *Client) identify(out *control.Status) {
+	c.at.Lock()
+	defer c.at.Unlock()
+	if first := c.all[0].agent; first != nil {
+		s := first.Status()
+		out.Account, out.Host, out.Owner = s.Account, s.Host, s.AccountKey
+	}
 }
 
 // busy keeps short tasks from looking like a client that starts and stops every few seconds.

@@ -8,6 +8,7 @@ import (
 	"unicode/utf16"
 
 	"github.com/sheafgrid/sheaf/client/control"
+	"github.com/sheafgrid/sheaf/client/plan"
 )
 
 func TestParse(t *testing.T) {
@@ -51,8 +52,8 @@ func TestViews(t *testing.T) {
 		state   State
 		tooltip string
 	}{
-		{control.Status{Busy: true, Text: "Running 2 tasks."}, Computing, "Sheaf is computing\nRunning 2 tasks."},
-		{control.Status{Text: "On\x00\nbattery."}, Waiting, "Sheaf is idle\nOn battery."},
+		{control.Status{Code: plan.CodeComputing, Busy: true, Text: "Running 2 tasks."}, Computing, "Sheaf is computing\nRunning 2 tasks."},
+		{control.Status{Code: plan.CodeBattery, Text: "On\x00\nbattery."}, Waiting, "Sheaf is idle\nOn battery."},
 		{control.Status{Busy: true, Rules: control.Rules{Paused: true}}, Paused, "Sheaf is paused\nRight-click to resume."},
 	} {
 		if v := viewOf(&c.status); v.State != c.state || v.Tooltip() != c.tooltip {

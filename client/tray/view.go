@@ -47,17 +47,17 @@ func Look(ctx context.Context, dir string) View {
 }
 
 func viewOf(s *control.Status) View {
-	v := View{State: Waiting, Title: "Sheaf is idle", Detail: s.Text, Answers: true}
+	v := View{State: Waiting, Title: "Sheaf is " + s.Activity(), Detail: s.Text, Answers: true}
 	switch {
 	case s.Rules.Paused:
-		v.State, v.Title, v.Detail = Paused, "Sheaf is paused", "Right-click to resume."
+		v.State, v.Detail = Paused, "Right-click to resume."
 		if until := s.Rules.PausedUntil; until != nil {
 			v.Title += " until " + until.Local().Format("Mon 15:04")
 		}
 	case s.Code == control.CodeSetup:
 		v.Title, v.Detail = "Sheaf is not set up yet", "Click to choose a cluster."
-	case s.Busy:
-		v.State, v.Title = Computing, "Sheaf is computing"
+	case s.Active():
+		v.State = Computing
 	}
 	return v
 }

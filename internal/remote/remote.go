@@ -216,6 +216,15 @@ func (r *Remote) Members() []protocol.Member {
 	return slices.Clone(r.members)
 }
 
+// Addresses returns the addresses that the caller gave, followed by those of the members.
+func (r *Remote) Addresses() []string {
+	urls := slices.Clone(r.cfg.URLs)
+	for _, m := range r.Members() {
+		urls = append(urls, m.URL)
+	}
+	return urls
+}
+
 // order lists the addresses in the order in which to try them: the leader's, the one that answered last, other
 // members', those that the caller gave. Those that did not answer a moment ago come last.
 func (r *Remote) order() []protocol.Address {

@@ -34,7 +34,9 @@ async function update() {
 }
 
 async function follow() {
-  if (!document.hidden) document.getElementById("gone").hidden = await update().then(() => true, () => false);
+  const gone = document.getElementById("gone");
+  if (!document.hidden) gone.hidden = await update().then(() => true, () => false);
+  if (document.hidden || !gone.hidden) document.title = "Sheaf"; // the state in the title would go stale
   setTimeout(follow, 2000);
 }
 if (document.querySelector("[data-live]") && document.querySelector("nav")) setTimeout(follow, 1000);

@@ -11,8 +11,9 @@ import (
 	"strings"
 )
 
-// browse opens a URL from pageURL in the user's browser.
-func browse(ctx context.Context, url string) error {
+// browse opens a URL from pageURL in the user's browser. It puts the URL on a command line only if the login code is
+// exclusive to this user. A private redirect file would not do, because browsers in snaps could not read it.
+func browse(ctx context.Context, url string, exclusive bool) error {
 	if runtime.GOOS == "darwin" {
 		// As an argument of open(1), the login code would be visible to other users.
 		script := exec.CommandContext(ctx, "/usr/bin/osascript")
@@ -21,6 +22,9 @@ func browse(ctx context.Context, url string) error {
 	}
 	if os.Getenv("DISPLAY") == "" && os.Getenv("WAYLAND_DISPLAY") == "" {
 		return errors.New("no graphical desktop found")
+	}
+	if !exclusive {
+		return errors.New("on this system, other users could take the login code from the browser's command line")
 	}
 	return exec.CommandContext(ctx, "xdg-open", url).Run()
 }

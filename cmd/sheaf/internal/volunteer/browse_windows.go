@@ -7,8 +7,9 @@ import (
 	"golang.org/x/sys/windows"
 )
 
-// browse opens a URL from pageURL in the user's browser. No command interpreter sees the URL.
-func browse(_ context.Context, url string) error {
+// browse opens a URL from pageURL in the user's browser. No command interpreter sees the URL, and only
+// administrators can read another user's command lines.
+func browse(_ context.Context, url string, _ bool) error {
 	target, err := windows.UTF16PtrFromString(url)
 	if err != nil {
 		return err

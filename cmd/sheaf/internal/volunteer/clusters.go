@@ -44,7 +44,7 @@ func (c *joinCommand) Run(a *app) error {
 	if err != nil {
 		return fmt.Errorf("cannot identify the cluster: %w", err)
 	}
-	first := control.Cluster{First: true}
+	first := control.Cluster{First: s.Code != control.CodeLeft} // a running client recognizes a first cluster that it has left
 	if !running {
 		manage.ReadJournal(c.Data, &first)
 	} else if len(s.Clusters) > 0 {
@@ -62,6 +62,9 @@ func (c *joinCommand) Run(a *app) error {
 	example := control.Full("PROJECT", cluster.Name())
 	if s.Code == control.CodeSetup {
 		done, example = fmt.Sprintf("The client now computes for %s.", cluster.Name()), "PROJECT"
+	}
+	if s.Code == control.CodeLeft {
+		done = fmt.Sprintf("The client now computes for %s.", cluster.Name())
 	}
 	if len(c.AllowNative) > 0 {
 		return c.enlist(a, j.Enlist(c.AllowNative, s.Clusters), done)

@@ -8,6 +8,7 @@ import (
 
 	"github.com/sheafgrid/sheaf/client/control"
 	"github.com/sheafgrid/sheaf/client/joinlink"
+	"github.com/sheafgrid/sheaf/client/page"
 	"github.com/sheafgrid/sheaf/internal/lazyregexp"
 )
 
@@ -23,8 +24,9 @@ func (c *openCommand) Run(a *app) (err error) {
 			return badUsage(err)
 		}
 	}
+	user, exclusive := page.LoginUser(desktopUser())
 	login, err := read(a, c.Data, func(ctx context.Context, dir string) (string, error) {
-		return control.AskLogin(ctx, dir, desktopUser())
+		return control.AskLogin(ctx, dir, user)
 	})
 	if err != nil {
 		return err
@@ -39,7 +41,7 @@ func (c *openCommand) Run(a *app) (err error) {
 		}{url})
 		return nil
 	}
-	if err := browse(a.Context, url); err != nil {
+	if err := browse(a.Context, url, exclusive); err != nil {
 		a.Say("%s", url)
 		a.Say("Could not open a browser (%v). Open this one-time login link yourself within a minute.", err)
 		return nil

@@ -28,6 +28,10 @@ func (c *runCommand) introduce(a *app, log *slog.Logger, rules plan.Rules) (clus
 	if len(c.Join) == 0 && !manage.HasRun(c.Data) {
 		return cluster, nil // with --setup, the page does the introduction
 	}
+	if rules.LeftAll() {
+		a.Say("You have left every cluster, so nothing will run. %s", control.Remedies[control.CodeLeft])
+		return cluster, nil
+	}
 	if len(c.Join) == 0 {
 		a.Say("Reconnecting to the cluster joined earlier.")
 		sayAllowed(a, rules, nil)

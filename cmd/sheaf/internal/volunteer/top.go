@@ -104,8 +104,10 @@ func topLines(s control.Status, log []control.Line, now time.Time, width, height
 		state, verb = "Paused", "resume"
 	case s.Rules.Finishing:
 		state, verb = "Finishing", "resume"
-	case s.Busy, s.Code == plan.CodeComputing: // older clients do not report Busy
+	case s.Code == plan.CodeComputing:
 		state = "Computing"
+	case s.Active():
+		state = "Between tasks"
 	}
 	clock := now.Format("15:04:05")
 	name := terminal.ClipLine(s.Host+", account "+s.Account, width-len(clock)-2)

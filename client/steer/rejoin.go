@@ -1,0 +1,66 @@
+package steer
+
+import (
+	"cmp"
+	"fmt"
+	"path/filepath"
+	"slices"
+
+	"github.com/sheafgrid/sheaf/client"
+	"github.com/sheafgrid/sheaf/client/journal"
+	"github.com/sheafgrid/sheaf/internal/fsutil"
+	"github.com/sheafgrid/sheaf/protocol"
+	"github.com/sheafgrid/sheaf/task"
+)
+
+// checkRejoin refuses an unfamiliar address that claims the ID of a cluster that the owner has left. Any server can
+// claim an ID, and joining it would reopen the old cluster's journal, with its keys and its coordinators (V2).
+func (c *Client) checkRejoin(id task.ClusterID, url string) error {
+	known, err := c.knownAddresses(id)
+	if err != nil || len(known) == 0 {
+		return err
+	}
+	wanted, err := protocol.ParseAddress(url)
+	if err != nil {
+		return err
+	}
+	for _, text := range known {
+		if a, err := protocol.ParseAddress(text); err == nil && a.Base == wanted.Base {
+			return nil
+		}
+	}
+	return fmt.Errorf("%s claims to be a cluster that you left, but that cluster had a different address. If you want to rejoin it, enter %s", wanted.Base, known[0])
+}
+
+// knownAddresses returns the addresses that the client has for a present or former cluster.
+func (c *Client) knownAddresses(id task.ClusterID) (urls []string, err error) {
+	c.at.Lock() // keeps Run from opening or closing the journal
+	defer c.at.Unlock()
+	for _, k := range c.all {
+		if k.agent != nil && cmp.Or(k.id, k.agent.Status().Cluster, c.Config.Cluster) == id {
+			return k.agent.Addresses(), nil
+		}
+	}
+	dir := filepath.Join(c.Config.Dir, Folder, id.String())
+	if !fsutil.Exists(journalFile(dir)) {
+		return nil, nil
+	}
+	err = withJournal(dir, func(j *journal.Journal) error {
+		stored, err := j.State()
+		urls = client.URLs(stored.Members)
+		if stored.Choice.URL != "" {
+			urls = slices.Insert(urls, 0, stored.Choice.URL)
+		}
+		return err
+	})
+	return urls, err
+}
+
+// rememberAddress records the address at which an additional cluster was joined, which its coordinators may not
+// announce. The rules lose that address when the owner leaves.
+func rememberAddress(dir string, k *cluster) error {
+	if err := fsutil.MkdirAllSync(dir, 0o700); err != nil {
+		return err
+	}
+	return withJournal(dir, func(j *journal.Journal) error { return j.SetChoice(journal.Choice{URL: k.url, Cluster: k.id}) })
+}
