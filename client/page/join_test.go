@@ -234,3 +234,13 @@ func TestFinishEndsSetup(t *testing.T) {
 	must(t, c.Change(t.Context(), control.Change{Finishing: new(true)}))
 	must(t, errors.Join(<-ended, c.Close()))
 }
+
+func TestUnsavedChangeIsReportedTruthfully(t *testing.T) {
+	l := newLab(t)
+	c := l.run(t, t.TempDir())
+	_, base, browser := open(t, c)
+	post(t, browser, base+"/join/confirm", own, l.confirm+"&project=stars", http.StatusOK)
+	must(t, os.WriteFile(c.Rules, []byte("cores: many"), 0o600))
+	contains(t, post(t, browser, base+"/pause", own, "", http.StatusUnprocessableEntity), `"alert">The change is in effect`)
+	contains(t, post(t, browser, base+"/preset", own, "preset=max", http.StatusUnprocessableEntity), `"alert">Nothing was changed: the rules`)
+}

@@ -142,6 +142,11 @@ func (f frame) Setup() bool { return f.Status.NeedsCluster() }
 // Left reports whether the owner has left every cluster.
 func (f frame) Left() bool { return f.Status.Code == control.CodeLeft }
 
+// StatesOutcome reports whether Wrong itself says what became of the change.
+func (f frame) StatesOutcome() bool {
+	return strings.HasPrefix(f.Wrong, steer.Unchanged) || strings.HasPrefix(f.Wrong, steer.Unsaved)
+}
+
 // show renders a page. If wrong is not empty, it explains why a change was refused, and the status code is 422.
 func (s *Page) show(w http.ResponseWriter, name, wrong string, data any) {
 	status := http.StatusOK

@@ -38,10 +38,11 @@ func (s *Page) scoreOf(ctx context.Context, st control.Status) *score {
 // Delivered counts the results that are valid or pending.
 func (s *score) Delivered() uint64 { return s.Valid + s.PendingResults }
 
-// Instructions returns the work behind the credit in words, such as "3.2 billion", or "" if there is none.
+// Instructions returns the work behind the credit in words, such as "3.2 billion", or "" if that is unknown. Every
+// result earns at least one credit, so the credit for tiny tasks would overstate their work.
 func (s *score) Instructions() string {
 	n, unit := float64(s.Credit)+float64(s.PendingCredit), "million"
-	if n <= 0 {
+	if n <= 10*float64(s.Delivered()) {
 		return ""
 	}
 	for _, larger := range []string{"billion", "trillion", "quadrillion", "quintillion"} {

@@ -47,3 +47,13 @@ func TestDaysHaveNoGaps(t *testing.T) {
 		t.Error("there is a chart of nothing")
 	}
 }
+
+func TestTinyTasksClaimNoInstructions(t *testing.T) {
+	for credit, want := range map[int64]string{108: "", 108_000: "108 billion"} {
+		var s score
+		s.Valid, s.Credit = 108, credit
+		if got := s.Instructions(); got != want {
+			t.Errorf("%d credit: got %q, want %q", credit, got, want)
+		}
+	}
+}

@@ -22,6 +22,7 @@ import (
 	"github.com/sheafgrid/sheaf/client/diary"
 	"github.com/sheafgrid/sheaf/client/plan"
 	"github.com/sheafgrid/sheaf/client/rules"
+	"github.com/sheafgrid/sheaf/internal/fsutil"
 	"github.com/sheafgrid/sheaf/internal/pace"
 	"github.com/sheafgrid/sheaf/internal/sandbox"
 	"github.com/sheafgrid/sheaf/task"
@@ -125,6 +126,12 @@ func (c *Client) Change(ctx context.Context, change control.Change) error {
 	return errors.Join(c.settled(ctx, revisions), err)
 }
 
+// If the rules cannot be saved, the error from Change begins with one of these.
+const (
+	Unchanged = "nothing was changed"
+	Unsaved   = "the change is in effect, but could not be saved"
+)
+
 // change changes the rules, and returns their revision for each agent; nil: nothing was changed. Rules are on the disk
 // before they hold. Only a pause and the like hold anyway where they cannot be kept; the error then says so.
 func (c *Client) change(change *control.Change, each map[task.ClusterID][]string) (revisions map[*client.Agent]uint64, err error) {
@@ -158,12 +165,15 @@ func (c *Client) change(change *control.Change, each map[task.ClusterID][]string
 	} else {
 		err = rules.Save(c.Rules, now, &c.Here)
 	}
+	if fsutil.IsNoSpace(err) {
+		err = fmt.Errorf("the disk that holds %s is full; free some space and try again", c.Config.Dir)
+	}
 	if err != nil && change.Grants() {
-		return nil, fmt.Errorf("nothing was changed: %w", err)
+		return nil, fmt.Errorf("%s: %w", Unchanged, err)
 	}
 	if err != nil {
 		revisions, wrong := c.apply(now)
-		return revisions, errors.Join(fmt.Errorf("the change is in effect, but could not be saved: %w", err), wrong)
+		return revisions, errors.Join(fmt.Errorf("%s: %w", Unsaved, err), wrong)
 	}
 	c.read, _ = os.Stat(c.Rules) // else it is read again
 	revisions, err = c.apply(now)
@@ -258,6 +268,7 @@ func (c *Client) Status() control.Status {
 		out.Code, out.Text = control.CodeLeft, "You have left every cluster."
 		c.identify(&out)
 	}
+	out.Text = cmp.Or(out.Text, "Starting.")
 	out.Busy = busy(out.Code, time.Since(time.UnixMilli(c.worked.Load())))
 	if out.Rules.Finishing && out.Code == plan.CodeComputing {
 		out.Text += " The client is accepting no new tasks, and will exit when the current tasks are done."
