@@ -119,11 +119,16 @@ const stories = {
     await lab.coordinators(1);
     await lab.submit(primes("primes", 3, 1e6, { check: { replicate: 2 } }));
     const tab = await lab.open(await lab.profile());
+    await tab.evaluate(() => { // saves the form before the client has loaded, as happens on a slow machine
+      new MutationObserver((_, observer) => {
+        observer.disconnect();
+        document.querySelector("#tab-name").value = "Zoë";
+        document.querySelector("#tab-team").value = "Physics Club";
+        document.querySelector("#tab-appear-save").click();
+      }).observe(document.querySelector("#tab-stop"), { attributes: true });
+    });
     await tab.compute();
     await until("all results", async () => await tab.number("delivered") === 3);
-    await tab.getByLabel("Your name").fill("Zoë");
-    await tab.getByLabel("Team (optional)").fill("Physics Club");
-    await tab.press("Save");
     await until("the team", () => tab.shows("team"));
     const pending = await tab.number("pending");
     await tab.reload();

@@ -7,17 +7,26 @@ const name = find("tab-name", HTMLInputElement), team = find("tab-team", HTMLInp
 /** The name and team that the cluster reported last. The fields are overwritten only when these change. */
 let known = { name: "", team: "" };
 
-/** @param {(appearance: {name: string, team: string}) => boolean} send reports whether an agent took the order */
-export function onAppear(send) {
+/** Whether the current agent has sent totals, which shows that the cluster knows it. */
+let enrolled = false;
+/** @type {(() => void) | undefined} Sends a form that was submitted before then. */
+let postponed;
+
+/** @param {() => import("./supervisor.js").Supervisor | undefined} current returns the agent while the tab computes */
+export function onAppear(current) {
   details.addEventListener("submit", (event) => {
     event.preventDefault();
-    save.disabled = send({ name: name.value, team: team.value });
+    const agent = current(), appear = { name: name.value, team: team.value };
+    save.disabled = agent !== undefined;
+    if (enrolled) agent?.send({ appear });
+    else if (agent) postponed = () => agent.send({ appear });
     show("saved", save.disabled ? "Saving…" : "Start computing first, then save again.");
   });
 }
 
 /** Releases the form if it is waiting for an agent that has ended. */
 export function interrupted() {
+  [enrolled, postponed] = [false, undefined];
   if (save.disabled) answer("Saving was interrupted. Please try again.");
 }
 
@@ -54,7 +63,11 @@ export function hear({ status, totals, appeared, restarted }) {
     details.hidden = !status.canAppear;
     find("tab-invited", HTMLElement).hidden = status.canAppear;
   }
-  if (totals) showTotals(totals);
+  if (totals) {
+    showTotals(totals);
+    postponed?.();
+    [enrolled, postponed] = [true, undefined];
+  }
   if (appeared) answer(appeared.error ? `Not saved: ${appeared.error}` : "Saved.");
   if (restarted) interrupted();
 }

@@ -89,7 +89,7 @@ find("tab-own", HTMLElement).addEventListener("click", ({ target }) => {
   showAccount();
   view.note(agent ? "The change takes effect after you stop and start again." : "");
 });
-credit.onAppear((appear) => agent?.send({ appear }) ?? false);
+credit.onAppear(() => agent);
 // On a busy device, Chromium can drop a page before pagehide has sent the farewell. Phones may skip beforeunload.
 for (const leaving of ["beforeunload", "pagehide"]) addEventListener(leaving, () => agent?.kill());
 addEventListener("pageshow", ({ persisted }) => persisted && location.reload());
