@@ -55,7 +55,7 @@ func (c *cache) fill(d task.Digest, e *cacheEntry, limit int64, fetch fetchFunc)
 	// Not every system renames a file that is open.
 	err = cmp.Or(err, diskError(f.Close()))
 	if err == nil {
-		err = diskError(renameDownload(f.Name(), c.path(d)))
+		err = diskError(fsutil.RenameNew(f.Name(), c.path(d)))
 	}
 	e.partial = err != nil && w.size >= minPartial && !errors.Is(err, errMismatch) && !errors.Is(err, errDisk)
 	if err != nil {
@@ -65,21 +65,6 @@ func (c *cache) fill(d task.Digest, e *cacheEntry, limit int64, fetch fetchFunc)
 		return nil, err
 	}
 	return c.open(d, w.size)
-}
-
-// scanTimeout is how long a virus scanner may keep a finished download open.
-const scanTimeout = 30 * time.Second
-
-// renameDownload waits longer than fsutil.Rename. Scanning a large file is slow, and a second download would be
-// scanned again.
-func renameDownload(from, to string) error {
-	began := time.Now()
-	for {
-		err := fsutil.Rename(from, to)
-		if !fsutil.IsBusy(err) || time.Since(began) > scanTimeout {
-			return err
-		}
-	}
 }
 
 // setSize records the size of a file that is being written, and evicts others to make room for it.

@@ -14,6 +14,7 @@ import (
 
 	"github.com/sheafgrid/sheaf/client/journal"
 	"github.com/sheafgrid/sheaf/client/plan"
+	"github.com/sheafgrid/sheaf/internal/fsutil"
 	"github.com/sheafgrid/sheaf/internal/quantity"
 	"github.com/sheafgrid/sheaf/internal/sandbox"
 	"github.com/sheafgrid/sheaf/protocol"
@@ -169,7 +170,7 @@ func (r *run) computed(ctx context.Context, h *held, result *journal.Result, tex
 	case stopped:
 		h.stage = plan.StageReady
 		return nil
-	case errors.Is(err, errDisk):
+	case errors.Is(err, errDisk), fsutil.IsBusy(err):
 		h.stage = plan.StageReady
 		r.inTrouble(err)
 		return nil

@@ -67,7 +67,7 @@ func listen(dir, descriptor string) (net.Listener, error) {
 	if f, err := os.OpenFile(name, os.O_RDWR, 0); err == nil {
 		_ = f.Close()
 	}
-	if err := fsutil.WriteFileAtomic(filepath.Join(dir, seedFile), seed, 0o600); err != nil {
+	if err := fsutil.Save(filepath.Join(dir, seedFile), seed, 0o600); err != nil {
 		return nil, errors.Join(err, listener.Close())
 	}
 	return listener, nil

@@ -12,6 +12,7 @@ import (
 	"io/fs"
 	"maps"
 	"os"
+	"path/filepath"
 	"slices"
 	"sync"
 	"time"
@@ -158,21 +159,18 @@ type Diary struct {
 }
 
 // Open reads the diary at a path, or begins one. A damaged one is put aside and named in the error; a new one begins.
+// The diary is nil only if another program keeps the file from being read.
 func Open(path string) (*Diary, error) {
 	d := &Diary{path: path}
-	info, err := os.Stat(path)
+	err := d.book.read(d.nextPath())
+	if err != nil && !fsutil.IsBusy(err) { // that file is usually missing, and incomplete after a crash
+		err = d.book.read(path)
+	}
 	if errors.Is(err, fs.ErrNotExist) {
 		return d, nil
 	}
-	var b []byte
-	if err == nil && info.Size() > maxFile {
-		err = fmt.Errorf("the file is %d bytes long, but the limit is %d bytes", info.Size(), maxFile)
-	}
-	if err == nil {
-		b, err = os.ReadFile(path)
-	}
-	if err == nil {
-		err = json.Unmarshal(b, &d.book)
+	if fsutil.IsBusy(err) {
+		return nil, fmt.Errorf("reading the history: %w", err)
 	}
 	if err != nil {
 		aside := path + ".damaged"
@@ -187,6 +185,49 @@ func Open(path string) (*Diary, error) {
 	return d, nil
 }
 
+func (b *book) read(path string) error {
+	*b = book{}
+	info, err := os.Stat(path)
+	if err != nil {
+		return err
+	}
+	if info.Size() > maxFile {
+		return fmt.Errorf("the file is %d bytes long, but the limit is %d bytes", info.Size(), maxFile)
+	}
+	text, err := fsutil.ReadFile(path)
+	if err != nil {
+		return err
+	}
+	return json.Unmarshal(text, b)
+}
+
+// nextPath is where a new version is written. It stays there if a virus scanner prevents the renaming.
+func (d *Diary) nextPath() string { return d.path + ".next" }
+
+func (d *Diary) write(text []byte) error {
+	if (&book{}).read(d.nextPath()) == nil {
+		_ = os.Rename(d.nextPath(), d.path) // if possible, do not overwrite the newest version
+	}
+	var f *os.File
+	err := fsutil.RetryIfBusy(func() (err error) {
+		f, err = os.OpenFile(d.nextPath(), os.O_WRONLY|os.O_CREATE|os.O_TRUNC, 0o600)
+		return err
+	})
+	if err != nil {
+		return err
+	}
+	_, err = f.Write(text)
+	err = errors.Join(err, f.Sync(), f.Close())
+	if err != nil {
+		return err
+	}
+	err = os.Rename(d.nextPath(), d.path)
+	if err != nil && !fsutil.IsBusy(err) {
+		return err
+	}
+	return fsutil.SyncDir(filepath.Dir(d.path))
+}
+
 // Save writes what has changed.
 func (d *Diary) Save() error {
 	d.mu.Lock()
@@ -196,7 +237,7 @@ func (d *Diary) Save() error {
 	}
 	b, err := json.Marshal(d.book)
 	if err == nil {
-		err = fsutil.WriteFileAtomic(d.path, b, 0o600)
+		err = d.write(b)
 	}
 	d.changed = err != nil
 	return err

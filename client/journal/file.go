@@ -64,7 +64,7 @@ func create(path string) error {
 	if err := errors.Join(db.Update(layOut), db.Close()); err != nil {
 		return err
 	}
-	if err := fsutil.Rename(unfinished, path); err != nil {
+	if err := fsutil.RenameNew(unfinished, path); err != nil {
 		return err
 	}
 	return fsutil.SyncDir(filepath.Dir(path))
@@ -97,7 +97,10 @@ func (j *Journal) inspect() error {
 // open opens the database. bbolt panics where pages of it cannot be.
 func (j *Journal) open(readOnly bool) (err error) {
 	defer j.guard(&err)()
-	j.db, err = bolt.Open(j.path, 0o600, options(readOnly))
+	err = fsutil.AwaitScan(func() (err error) {
+		j.db, err = bolt.Open(j.path, 0o600, options(readOnly))
+		return err
+	})
 	var path *fs.PathError
 	var number syscall.Errno
 	switch {

@@ -10,7 +10,6 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
-	"os"
 	"path/filepath"
 	"strings"
 
@@ -36,7 +35,7 @@ const (
 // leaves a directory that is still recognized as a client's.
 var clientFiles = []string{
 	steer.Folder, steer.NoNotices, "cache", "code", "checkpoints", "states", "outputs", rules.FileName, rules.Aside(rules.FileName),
-	diary.FileName, diary.FileName + ".damaged", power.KeyFile, power.CacheFile, secretFile, "update.json", "updated.json",
+	diary.FileName, diary.FileName + ".damaged", diary.FileName + ".next", power.KeyFile, power.CacheFile, secretFile, "update.json", "updated.json",
 	accountPathFile, nameFile, "control.sock", "control.pipe", "lock", journalFile, hostKeyFile,
 }
 
@@ -100,7 +99,7 @@ func PageSecret(dir string) (string, error) {
 }
 
 func readLine(dir, name string) (string, error) {
-	b, err := os.ReadFile(filepath.Join(dir, name))
+	b, err := fsutil.ReadFile(filepath.Join(dir, name))
 	return strings.TrimSpace(string(b)), err
 }
 

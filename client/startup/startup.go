@@ -33,7 +33,7 @@ func Save(c supervise.Client) error {
 // Load returns the saved client. It returns the default client if none is saved, and also along with an error.
 func Load(program string) (supervise.Client, error) {
 	plain := supervise.Plain(program, userdir.Client())
-	b, err := os.ReadFile(File())
+	b, err := fsutil.ReadFile(File())
 	if errors.Is(err, fs.ErrNotExist) {
 		return plain, nil
 	}

@@ -14,6 +14,7 @@ import (
 	"github.com/sheafgrid/sheaf/client/diary"
 	"github.com/sheafgrid/sheaf/client/machine"
 	"github.com/sheafgrid/sheaf/client/rules"
+	"github.com/sheafgrid/sheaf/internal/fsutil"
 	"github.com/sheafgrid/sheaf/internal/pace"
 	"github.com/sheafgrid/sheaf/protocol"
 )
@@ -53,8 +54,11 @@ func (c *Client) reread() (err error) {
 	if c.read != nil && info.Size() == c.read.Size() && info.ModTime().Equal(c.read.ModTime()) && os.SameFile(info, c.read) {
 		return nil
 	}
-	c.read = info
 	r, err := rules.Load(c.Rules, &c.Here)
+	if fsutil.IsBusy(err) {
+		return nil // the next call tries again
+	}
+	c.read = info
 	if err != nil || string(rules.Encode(r)) == string(rules.Encode(c.Current())) {
 		return err
 	}

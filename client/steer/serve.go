@@ -3,9 +3,12 @@ package steer
 import (
 	"context"
 	"sync"
+	"time"
 
 	"github.com/sheafgrid/sheaf/client/control"
 	"github.com/sheafgrid/sheaf/client/machine"
+	"github.com/sheafgrid/sheaf/internal/fsutil"
+	"github.com/sheafgrid/sheaf/internal/pace"
 )
 
 // Serve calls Run, and meanwhile keeps the diary, watches the rules file, handles system sleep and answers the control
@@ -25,6 +28,9 @@ func (c *Client) Serve(ctx context.Context, notify bool, extra ...func(context.C
 	background.Go(func() { machine.FollowSleep(ctx, c) })
 	background.Go(func() {
 		listener, err := control.Listen(c.Config.Dir)
+		for fsutil.IsBusy(err) && pace.Sleep(ctx, time.Second) {
+			listener, err = control.Listen(c.Config.Dir)
+		}
 		if err == nil {
 			err = control.Serve(ctx, listener, c)
 		}

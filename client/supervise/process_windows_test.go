@@ -2,10 +2,15 @@ package supervise
 
 import (
 	"os"
+	"path/filepath"
 	"testing"
+	"testing/synctest"
+	"time"
 	"unsafe"
 
 	"golang.org/x/sys/windows"
+
+	"github.com/sheafgrid/sheaf/internal/lab/wine"
 )
 
 func TestLaunchLeavesTheJobIfItMay(t *testing.T) {
@@ -36,4 +41,22 @@ func TestLaunchLeavesTheJobIfItMay(t *testing.T) {
 			t.Errorf("with the limits %#x, the job has had %d processes", c.flags, used.total)
 		}
 	}
+}
+
+func TestAScannedStopRequestDoesNotStopTheNextClient(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		dir := t.TempDir()
+		if err := mark(dir, stopName); err != nil {
+			t.Fatal(err)
+		}
+		time.AfterFunc(20*time.Second, wine.Scan(t, filepath.Join(dir, stopName), wine.ShareReading))
+		s, err := Client{Dir: dir}.Claim(t.Context())
+		if err != nil {
+			t.Fatal(err)
+		}
+		defer s.release()
+		if s.dismissed() {
+			t.Error("the old request still counts")
+		}
+	})
 }

@@ -164,4 +164,6 @@ func mark(dir, name string) error {
 }
 
 // discard removes a file that is usually missing.
-func discard(dir, name string) { _ = fsutil.RemoveIfExists(filepath.Join(dir, name)) }
+func discard(dir, name string) {
+	_ = fsutil.AwaitScan(func() error { return os.Remove(filepath.Join(dir, name)) })
+}

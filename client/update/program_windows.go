@@ -28,8 +28,8 @@ func (p Program) swap() error {
 	if err := fsutil.Rename(p.path, old); err != nil {
 		return err
 	}
-	if err := fsutil.Rename(p.staged(), p.path); err != nil {
-		return errors.Join(err, fsutil.Rename(old, p.path))
+	if err := fsutil.RenameNew(p.staged(), p.path); err != nil {
+		return errors.Join(err, fsutil.RenameNew(old, p.path))
 	}
 	return nil
 }

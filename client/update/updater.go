@@ -30,7 +30,6 @@ import (
 	"io/fs"
 	"log/slog"
 	"math/rand/v2"
-	"os"
 	"path/filepath"
 	"runtime"
 	"slices"
@@ -367,11 +366,7 @@ func LoadRecord(dir string) (Record, error) { return load[Record](dir, recordNam
 
 func load[T any](dir, name string) (v T, err error) {
 	path := filepath.Join(dir, name)
-	var b []byte
-	err = fsutil.RetryIfBusy(func() (err error) { // Windows refuses to open a file while another process renames it
-		b, err = os.ReadFile(path)
-		return err
-	})
+	b, err := fsutil.ReadFile(path)
 	if errors.Is(err, fs.ErrNotExist) {
 		return v, nil
 	}

@@ -1,6 +1,8 @@
 package fsutil
 
 import (
+	"errors"
+	"io/fs"
 	"os"
 	"time"
 )
@@ -19,6 +21,37 @@ func RetryIfBusy(op func() error) error {
 		err = op()
 	}
 	return err
+}
+
+// scanTimeout is how long a slow virus scanner may keep a file open.
+const scanTimeout = 30 * time.Second
+
+// AwaitScan is RetryIfBusy for callers that would lose something by giving up. It waits for half a minute.
+func AwaitScan(op func() error) error { return awaitScan(op, IsBusy) }
+
+func awaitScan(op func() error, scanning func(error) bool) error {
+	began := time.Now()
+	for {
+		err := RetryIfBusy(op)
+		if !scanning(err) || time.Since(began) > scanTimeout {
+			return err
+		}
+	}
+}
+
+// ReadFile is os.ReadFile with the retries of AwaitScan.
+func ReadFile(path string) (b []byte, err error) {
+	err = AwaitScan(func() error {
+		b, err = os.ReadFile(path)
+		return err
+	})
+	return b, err
+}
+
+// RenameNew is Rename for a file that the caller has just written. It waits for a scan of that file, because a second
+// copy would be scanned too. It does not wait as long for the target, which may be read-only or open in an editor.
+func RenameNew(from, to string) error {
+	return awaitScan(func() error { return os.Rename(from, to) }, func(err error) bool { return IsBusy(err) && !errors.Is(err, fs.ErrPermission) })
 }
 
 // Rename is os.Rename with the retries of RetryIfBusy.

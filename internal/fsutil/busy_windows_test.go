@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/sheafgrid/sheaf/internal/fsutil"
+	"github.com/sheafgrid/sheaf/internal/lab/wine"
 )
 
 // scanned creates a file and keeps it open, as a virus scanner does.
@@ -71,4 +72,30 @@ func TestLongPaths(t *testing.T) {
 	if err := release(); err != nil {
 		t.Error(err)
 	}
+}
+
+func TestAScannerDoesNotHoldALock(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		path := scanned(t).Name()
+		done := wine.Scan(t, path, wine.ShareReading)
+		if _, err := fsutil.Lock(path); !fsutil.IsBusy(err) {
+			t.Fatalf("got %v, want an error that says the file is open", err)
+		}
+		time.AfterFunc(20*time.Second, done)
+		release, err := fsutil.Lock(path)
+		if err != nil {
+			t.Fatal(err)
+		}
+		_ = release()
+	})
+}
+
+func TestANewFileWaitsForItsScan(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		f := scanned(t)
+		time.AfterFunc(20*time.Second, func() { f.Close() })
+		if err := fsutil.RenameNew(f.Name(), f.Name()+".done"); err != nil {
+			t.Error(err)
+		}
+	})
 }

@@ -15,16 +15,29 @@ import (
 const errSharingViolation = syscall.Errno(32)
 
 // openLocked opens the lock file so that others may read and not write it: on Windows that is the lock.
-func openLocked(path string) (*os.File, error) {
+func openLocked(path string) (f *os.File, err error) {
+	err = AwaitScan(func() error {
+		f, err = openAgainstWriters(path, syscall.GENERIC_READ|syscall.GENERIC_WRITE)
+		if !errors.Is(err, errSharingViolation) {
+			return err
+		}
+		reader, refused := openAgainstWriters(path, syscall.GENERIC_READ)
+		if refused != nil {
+			return ErrLocked
+		}
+		_ = reader.Close()
+		return err // only a reader is in the way, such as a virus scanner
+	})
+	return f, err
+}
+
+func openAgainstWriters(path string, access uint32) (*os.File, error) {
 	name, err := syscall.UTF16PtrFromString(path)
 	if err != nil {
 		return nil, err
 	}
-	h, err := syscall.CreateFile(name, syscall.GENERIC_READ|syscall.GENERIC_WRITE, syscall.FILE_SHARE_READ,
+	h, err := syscall.CreateFile(name, access, syscall.FILE_SHARE_READ,
 		nil, syscall.OPEN_ALWAYS, syscall.FILE_ATTRIBUTE_NORMAL, 0)
-	if errors.Is(err, errSharingViolation) {
-		return nil, ErrLocked
-	}
 	if err != nil {
 		return nil, err
 	}

@@ -50,7 +50,7 @@ func writeAtomic(path string, data []byte, perm fs.FileMode, old fs.FileInfo) er
 	}
 	err = fill(f, data, perm)
 	if err == nil {
-		err = Rename(f.Name(), path)
+		err = RenameNew(f.Name(), path)
 	}
 	if err != nil {
 		_ = os.Remove(f.Name())

@@ -80,6 +80,7 @@ type keeper struct {
 	size    int64
 	started bool      // a state has begun and not ended
 	last    time.Time // the last one began
+	waiting bool      // the next file is complete, but a virus scanner has prevented its renaming
 }
 
 func newKeeper(q *Request) *keeper {
@@ -98,6 +99,9 @@ func (k *keeper) open() (*os.File, int64, error) {
 	f, err := os.Open(k.Path)
 	if errors.Is(err, fs.ErrNotExist) {
 		return k.openFrom()
+	}
+	if fsutil.IsBusy(err) {
+		return nil, 0, fmt.Errorf("the task's checkpoint is in use: %w", err)
 	}
 	size := int64(0)
 	if err == nil {
@@ -196,9 +200,7 @@ func (k *keeper) take(block []byte) {
 	case len(block) > 0:
 		err = k.add(binary.AppendUvarint(nil, uint64(len(block))), block)
 	default:
-		if err = k.complete(); err == nil && k.Kept != nil {
-			k.Kept()
-		}
+		err = k.complete()
 	}
 	if err != nil {
 		k.Tell(fmt.Sprintf("could not save a new checkpoint: %s", err))
@@ -213,6 +215,13 @@ func (k *keeper) begin() error {
 		return nil
 	}
 	k.last = now
+	if k.waiting {
+		err := k.replace()
+		if err != nil {
+			return err
+		}
+		k.waiting = false // if it is still waiting, the newer state takes its place
+	}
 	f, err := os.OpenFile(k.nextPath(), os.O_CREATE|os.O_TRUNC|os.O_WRONLY, 0o600)
 	if err != nil {
 		return err
@@ -244,17 +253,35 @@ func (k *keeper) complete() error {
 	}
 	err := errors.Join(k.next.Sync(), k.next.Close())
 	k.next = nil
-	if err == nil {
-		err = fsutil.Rename(k.nextPath(), k.Path)
+	if err != nil {
+		return errors.Join(err, os.Remove(k.nextPath()))
+	}
+	return k.replace()
+}
+
+// replace makes the next file the checkpoint. If either file is in use, begin and drop try again.
+func (k *keeper) replace() error {
+	err := fsutil.Rename(k.nextPath(), k.Path)
+	k.waiting = fsutil.IsBusy(err)
+	if k.waiting {
+		k.Tell(fmt.Sprintf("will save its new checkpoint later, because another program has the file open: %s", err))
+		return nil
 	}
 	if err != nil {
 		return errors.Join(err, os.Remove(k.nextPath()))
 	}
-	return fsutil.SyncDir(filepath.Dir(k.Path))
+	err = fsutil.SyncDir(filepath.Dir(k.Path))
+	if err == nil && k.Kept != nil {
+		k.Kept()
+	}
+	return err
 }
 
-// drop gives up the next file, if there is one.
+// drop gives up the next file, unless it is complete.
 func (k *keeper) drop() {
+	if k.waiting {
+		_ = k.replace() // otherwise the previous checkpoint stays
+	}
 	if k.next != nil {
 		_ = k.next.Close()
 		_ = os.Remove(k.nextPath()) // the next one takes its place

@@ -111,7 +111,11 @@ func (c *runCommand) Run(a *app) error {
 	}
 	go logProtection(a.Context, log) // after OwnGroup, which needs the cgroup to be free of other processes
 	owner := &steer.Client{Rules: manage.RulesFile(c.Data), Setup: c.Setup, Here: *here, Probes: probes, Intensity: sensors.Intensity}
-	if owner.Diary, err = diary.Open(filepath.Join(c.Data, diary.FileName)); err != nil {
+	owner.Diary, err = diary.Open(filepath.Join(c.Data, diary.FileName))
+	if owner.Diary == nil {
+		return err
+	}
+	if err != nil {
 		log.Warn("cannot read the daily history", "error", err)
 	}
 	var restarting atomic.Bool // the client keeps its tasks on exit, because an update restarts it at once
