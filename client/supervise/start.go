@@ -9,6 +9,7 @@ import (
 	"path/filepath"
 	"runtime"
 	"slices"
+	"sync"
 	"time"
 
 	"github.com/sheafgrid/sheaf/client/control"
@@ -20,8 +21,9 @@ import (
 const TrayProgram = "sheaf-tray.exe"
 
 const (
-	patience  = time.Minute // for a client to start or stop
-	pollEvery = 100 * time.Millisecond
+	patience   = time.Minute // for a client to start or stop
+	launchTime = time.Second // for a new process to take its first lock
+	pollEvery  = 100 * time.Millisecond
 )
 
 // Tray returns the path of the client's tray program, or "" if it has none.
@@ -111,6 +113,14 @@ func Dismiss(ctx context.Context, dir string) (found bool, err error) {
 
 // Stop stops a data directory's client and its supervisor, and waits for both. It reports whether either was running.
 func Stop(ctx context.Context, dir string) (found bool, err error) {
+	found, err = stopRunning(ctx, dir)
+	if found || err != nil || !pace.Sleep(ctx, launchTime) {
+		return found, err
+	}
+	return stopRunning(ctx, dir)
+}
+
+func stopRunning(ctx context.Context, dir string) (found bool, err error) {
 	found, err = Dismiss(ctx, dir)
 	if err != nil {
 		return found, err
@@ -136,6 +146,35 @@ func Stop(ctx context.Context, dir string) (found bool, err error) {
 
 func stuck(dir, lock string) error {
 	return fmt.Errorf("the client in %s has not stopped yet. If it is frozen, end %s; finished results are kept", dir, fsutil.Holder(filepath.Join(dir, lock)))
+}
+
+// Alive reports whether a client is running, starting or testing an update. It does not test the client's lock, because
+// that could make a starting client fail.
+func Alive(ctx context.Context, dir string) bool {
+	ctx, cancel := context.WithTimeout(ctx, 5*time.Second)
+	defer cancel()
+	_, err := control.Ask(ctx, dir, nil)
+	return !errors.Is(err, control.ErrNotRunning) || Active(dir) && Failure(dir) == nil
+}
+
+// Starting lets Stop find a client that has no lock yet, by standing in for its supervisor. Stop cancels the returned
+// context. The client calls started once it has its lock or has failed, and exits if it was stopped. Later calls of
+// started give the same answer.
+func Starting(ctx context.Context, dir string) (_ context.Context, started func() (stopped bool)) {
+	if Active(dir) {
+		return ctx, func() bool { return false }
+	}
+	discard(dir, failureName)
+	s, err := Client{Dir: dir}.Claim(ctx)
+	if err != nil { // the client's own lock decides whether it can run
+		return ctx, func() bool { return false }
+	}
+	ctx, stop := s.untilDismissed(ctx)
+	return ctx, sync.OnceValue(func() bool {
+		defer s.release()
+		stop()
+		return s.dismissed()
+	})
 }
 
 // answers reports whether a client is running in dir.

@@ -10,6 +10,7 @@ import (
 	"strconv"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/sheafgrid/sheaf/internal/fsutil"
@@ -121,4 +122,22 @@ func TestLogIsBounded(t *testing.T) {
 	if size, err := fsutil.Size(log.dir); err != nil || size < maxLog || size > 2*maxLog || logged(log.dir, " 199\n") != 1 {
 		t.Errorf("the logs have %d bytes (%v), or lack the last line", size, err)
 	}
+}
+
+func TestStopFindsAClientThatWasJustLaunched(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		dir, stopped := t.TempDir(), make(chan bool, 1)
+		time.AfterFunc(launchTime/2, func() {
+			ctx, started := Starting(t.Context(), dir)
+			<-ctx.Done()
+			stopped <- started()
+		})
+		if found, err := Stop(t.Context(), dir); !found || err != nil || !<-stopped {
+			t.Fatalf("found: %t, error: %v, or the client would keep running", found, err)
+		}
+		_, started := Starting(t.Context(), dir)
+		if started() || Active(dir) {
+			t.Error("the next client would stop too, or kept the lock")
+		}
+	})
 }

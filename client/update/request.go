@@ -8,6 +8,7 @@ import (
 	"path/filepath"
 	"time"
 
+	"github.com/sheafgrid/sheaf/client/supervise"
 	"github.com/sheafgrid/sheaf/internal/pace"
 )
 
@@ -31,6 +32,9 @@ func (u *Updater) Merge(w *Wishes, given Wishes) error {
 // requestTimeout limits how long a running client may take to download and test a version.
 const requestTimeout = 30 * time.Minute
 
+// absenceTimeout is how long a client may be missing, as during a restart, before it counts as stopped.
+const absenceTimeout = 10 * time.Second
+
 // Request asks the client that is running in dir to update itself, and waits for the outcome. w holds the owner's
 // current preferences.
 func Request(ctx context.Context, dir string, w Wishes) (r Record, err error) {
@@ -40,9 +44,16 @@ func Request(ctx context.Context, dir string, w Wishes) (r Record, err error) {
 	}
 	waiting, cancel := context.WithTimeout(ctx, requestTimeout)
 	defer cancel()
-	for pace.Sleep(waiting, 200*time.Millisecond) {
+	for seen := time.Now(); pace.Sleep(waiting, 200*time.Millisecond); {
 		if r, err = LoadRecord(dir); err != nil || r.Answered >= w.Asked {
 			return r, err
+		}
+		switch absent := time.Since(seen); {
+		case absent < time.Second:
+		case supervise.Alive(waiting, dir):
+			seen = time.Now()
+		case absent > absenceTimeout:
+			return r, errors.New("the client stopped before it finished updating. Run this command again, or start the client to let it continue")
 		}
 	}
 	return r, cmp.Or(ctx.Err(), fmt.Errorf("the client did not respond within %s; check its log", requestTimeout))

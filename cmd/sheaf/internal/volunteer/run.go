@@ -19,6 +19,7 @@ import (
 	"github.com/sheafgrid/sheaf/client/plan"
 	"github.com/sheafgrid/sheaf/client/rules"
 	"github.com/sheafgrid/sheaf/client/steer"
+	"github.com/sheafgrid/sheaf/client/supervise"
 	"github.com/sheafgrid/sheaf/client/update"
 	"github.com/sheafgrid/sheaf/cmd/sheaf/internal/cli"
 	"github.com/sheafgrid/sheaf/internal/gpu"
@@ -82,6 +83,11 @@ func (c *runCommand) Run(a *app) error {
 	if err := os.MkdirAll(c.Data, 0o700); err != nil {
 		return fmt.Errorf("data directory: %w", err)
 	}
+	starting, started := a.Context, func() bool { return false }
+	if !onTrial() {
+		starting, started = supervise.Starting(a.Context, c.Data)
+	}
+	defer started()
 	here := machine.ForTasks(sensors.Known(time.Now()))
 	own, err := c.ownRules(here)
 	if err != nil {
@@ -97,7 +103,11 @@ func (c *runCommand) Run(a *app) error {
 			screen.noNative = true
 		}
 	}
-	cluster, err := c.introduce(a, log, own)
+	cluster, err := c.introduce(starting, a, log, own)
+	if starting.Err() != nil && a.Context.Err() == nil {
+		a.Say("Stopped.")
+		return nil
+	}
 	if err != nil {
 		return err
 	}
@@ -156,6 +166,11 @@ func (c *runCommand) Run(a *app) error {
 			return badUsage(err)
 		}
 		return err
+	}
+	stopped := started()
+	if stopped {
+		a.Say("Stopped.")
+		return owner.Close()
 	}
 	servePage, err := c.finishSetup(a, owner, cluster)
 	if err != nil {

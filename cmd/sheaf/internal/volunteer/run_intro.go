@@ -2,6 +2,7 @@ package volunteer
 
 import (
 	"cmp"
+	"context"
 	"errors"
 	"fmt"
 	"log/slog"
@@ -24,7 +25,7 @@ import (
 
 // introduce tells the owner what this machine is about to run, and returns the cluster's ID if the cluster answers. An
 // unreachable cluster is not an error, because the client keeps trying.
-func (c *runCommand) introduce(a *app, log *slog.Logger, rules plan.Rules) (cluster task.ClusterID, err error) {
+func (c *runCommand) introduce(ctx context.Context, a *app, log *slog.Logger, rules plan.Rules) (cluster task.ClusterID, err error) {
 	if len(c.Join) == 0 && !manage.HasRun(c.Data) {
 		return cluster, nil // with --setup, the page does the introduction
 	}
@@ -42,13 +43,13 @@ func (c *runCommand) introduce(a *app, log *slog.Logger, rules plan.Rules) (clus
 		return cluster, badUsage(err)
 	}
 	defer r.Close()
-	view, err := r.Cluster(a.Context)
+	view, err := r.Cluster(ctx)
 	switch {
 	case errors.Is(err, remote.ErrUnreachable):
 		a.Say("%v. The client keeps trying.", err)
 		sayAllowed(a, rules, nil)
 		return cluster, nil
-	case err != nil && a.Context.Err() == nil && manage.HasRun(c.Data): // a service repeats its first --join
+	case err != nil && ctx.Err() == nil && manage.HasRun(c.Data): // a service repeats its first --join
 		a.Say("The address in --join does not work (%v). Trying the coordinators that this client already knows.", err)
 		sayAllowed(a, rules, nil)
 		return cluster, nil
@@ -56,7 +57,7 @@ func (c *runCommand) introduce(a *app, log *slog.Logger, rules plan.Rules) (clus
 		return cluster, err
 	}
 	projects := []protocol.ProjectView{}
-	if err := r.GetJSON(a.Context, protocol.PathProjects, &projects, nil); err != nil {
+	if err := r.GetJSON(ctx, protocol.PathProjects, &projects, nil); err != nil {
 		return view.Cluster, nil // the client learns about the projects later
 	}
 	if text := missingProject(c.RefereeFor, projects); c.RefereeFor != "" && text != "" {
