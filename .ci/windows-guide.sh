@@ -16,6 +16,6 @@ go build -o "$work/bin/" -ldflags='-s -w -H=windowsgui' ./cmd/sheaf-tray
 go test -c -vet=off -o "$work/guide.exe" -ldflags='-s -w' ./cmd/sheaf-tray
 # Wine starts Explorer on demand, and Explorer would keep a pipe open, so the output goes through a file.
 status=0
-(cd cmd/sheaf-tray && ../../.ci/wine.sh "$work/guide.exe" -test.timeout 10m -programs "Z:$work/bin" "$@") >"$work/log" 2>&1 || status=$?
+(cd cmd/sheaf-tray && ../../.ci/wine.sh "$work/guide.exe" -test.timeout 10m -test.parallel 3 -programs "Z:$work/bin" "$@") >"$work/log" 2>&1 || status=$?
 cat "$work/log"
 exit "$status"

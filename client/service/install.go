@@ -16,6 +16,7 @@ import (
 	"github.com/sheafgrid/sheaf/client/plan"
 	"github.com/sheafgrid/sheaf/client/rules"
 	"github.com/sheafgrid/sheaf/client/supervise"
+	"github.com/sheafgrid/sheaf/internal/fsutil"
 )
 
 // RulesFunc returns the rules that a new service starts with.
@@ -35,7 +36,8 @@ func (f RulesFunc) save(data string) error {
 }
 
 // Install saves the rules, starts the service, and waits for the client to answer. If the service cannot be started,
-// all changes are undone. A service that starts but does not answer stays installed, so that its log can be read.
+// all changes are undone, except that a data directory with a log is kept. A service that starts but does not answer
+// stays installed, so that its log can be read.
 func (u *Unit) Install(ctx context.Context, ownRules RulesFunc) error {
 	if u.pathErr != nil {
 		return u.pathErr
@@ -49,7 +51,7 @@ func (u *Unit) Install(ctx context.Context, ownRules RulesFunc) error {
 	if err := u.checkManager(ctx); err != nil {
 		return err
 	}
-	made := &undoLog{}
+	made := &undoLog{keep: supervise.LogFile(u.Data)}
 	if err := u.setUp(ctx, ownRules, made); err != nil {
 		return errors.Join(err, made.undo())
 	}
@@ -83,7 +85,10 @@ func (u *Unit) Uninstall(ctx context.Context) error {
 }
 
 // undoLog holds the steps that undo a failed installation.
-type undoLog []func() error
+type undoLog struct {
+	steps []func() error
+	keep  string // a file that must survive, if it exists
+}
 
 // record notes how to restore a file or directory that is about to be written.
 func (t *undoLog) record(path string) error {
@@ -97,19 +102,29 @@ func (t *undoLog) record(path string) error {
 			}
 			first = parent
 		}
-		*t = append(*t, func() error { return os.RemoveAll(first) })
+		t.steps = append(t.steps, func() error { return t.remove(first, path) })
 	case statErr == nil && info.IsDir():
 	case err != nil:
 		return err
 	default:
-		*t = append(*t, func() error { return os.WriteFile(path, b, info.Mode().Perm()) })
+		t.steps = append(t.steps, func() error { return os.WriteFile(path, b, info.Mode().Perm()) })
+	}
+	return nil
+}
+
+// remove deletes the first of the paths that does not contain the file to keep.
+func (t *undoLog) remove(paths ...string) error {
+	for _, path := range paths {
+		if _, contains := fsutil.Within(path, t.keep); !contains {
+			return fsutil.RemoveAll(path)
+		}
 	}
 	return nil
 }
 
 // undo reverts the recorded changes, newest first.
 func (t *undoLog) undo() (all error) {
-	for _, back := range slices.Backward(*t) {
+	for _, back := range slices.Backward(t.steps) {
 		all = errors.Join(all, back())
 	}
 	return all

@@ -114,7 +114,7 @@ func (u *Unit) setUpHome(ctx context.Context, made *undoLog) error {
 		if err != nil {
 			return err
 		}
-		*made = append(*made, exec.Command("userdel", systemUser).Run)
+		made.steps = append(made.steps, exec.Command("userdel", systemUser).Run)
 	}
 	if err := u.copyPrograms(ctx, made); err != nil {
 		return err

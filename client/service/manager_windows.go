@@ -60,13 +60,13 @@ func (u *Unit) stop(context.Context) error { return nil }
 // register starts the client, now and at each login.
 func (u *Unit) register(ctx context.Context) error {
 	c := supervise.Client{Program: u.Program, Dir: u.Data, Args: u.Args}
-	if err := errors.Join(startup.Save(c), startup.AddToPath(u.Program)); err != nil {
+	if err := startup.Save(c); err != nil {
 		return err
 	}
 	if err := c.Start(ctx); err != nil {
 		return err
 	}
-	if err := startup.Enable(c); err != nil {
+	if err := startup.Register(c); err != nil {
 		_, stopErr := supervise.Stop(ctx, c.Dir)
 		return errors.Join(err, stopErr)
 	}

@@ -78,6 +78,22 @@ func Enable(c supervise.Client) error {
 	return errors.Join(runValue.write(command, false), switchValue.write("", false))
 }
 
+// Register calls Enable and AddToPath. If either fails, the startup entry and the PATH stay as they were.
+func Register(c supervise.Client) error {
+	before, expands, err := runValue.read()
+	if err != nil {
+		return err
+	}
+	err = Enable(c)
+	if err == nil {
+		err = AddToPath(c.Program)
+	}
+	if err != nil {
+		return errors.Join(err, runValue.write(before, expands))
+	}
+	return nil
+}
+
 // Enabled reports whether any copy of Sheaf starts when the user logs in.
 func Enabled() bool {
 	command, _, _ := runValue.read()

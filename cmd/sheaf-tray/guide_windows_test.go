@@ -2,6 +2,7 @@ package main
 
 import (
 	"bytes"
+	"errors"
 	"flag"
 	"fmt"
 	"net/http"
@@ -24,6 +25,7 @@ import (
 	"github.com/sheafgrid/sheaf/client/supervise"
 	"github.com/sheafgrid/sheaf/client/update"
 	"github.com/sheafgrid/sheaf/internal/lab/freeport"
+	"github.com/sheafgrid/sheaf/internal/lab/wine"
 	"github.com/sheafgrid/sheaf/protocol"
 	"github.com/sheafgrid/sheaf/task"
 )
@@ -50,7 +52,8 @@ func TestGuide(t *testing.T) {
 		Dir:   "testdata",
 		Setup: func(e *testscript.Env) error { e.Setenv("KEY", key.String()); return setUpPC(t, e) },
 		Cmds: map[string]func(*testscript.TestScript, bool, []string){
-			"until": until, "gone": gone, "terminate": terminate, "click": click, "signout": signOut,
+			"until": until, "gone": gone, "terminate": terminate, "click": click, "signout": signOut, "sleep": sleep,
+			"scan":  scanner(t),
 			"offer": func(ts *testscript.TestScript, _ bool, args []string) { offer(ts, private, args[0]) },
 		},
 	})
@@ -65,6 +68,7 @@ func setUpPC(t *testing.T, e *testscript.Env) error {
 	e.Defer(func() { // in case the script failed
 		_, _ = supervise.Stop(t.Context(), data)
 		_, _ = supervise.Stop(t.Context(), long)
+		_, _ = supervise.Stop(t.Context(), e.WorkDir+`\second\Local\Sheaf\client`)
 		_ = startup.Remove(bin + `\sheaf.exe`)
 	})
 	for name, value := range map[string]string{
@@ -83,7 +87,8 @@ func setUpPC(t *testing.T, e *testscript.Env) error {
 	if err := os.CopyFS(filepath.Join(e.WorkDir, "primes"), os.DirFS("../../examples/primes")); err != nil {
 		return err
 	}
-	return os.CopyFS(bin, os.DirFS(*programs))
+	steps, err := os.ReadFile("../../internal/sandbox/testdata/steps.wasm")
+	return errors.Join(err, os.WriteFile(filepath.Join(e.WorkDir, "steps.wasm"), steps, 0o600), os.CopyFS(bin, os.DirFS(*programs)))
 }
 
 // offer publishes a signed release of both programs. The tray program gets the version appended.
@@ -119,6 +124,30 @@ func eventually(ts *testscript.TestScript, done func() bool) {
 func until(ts *testscript.TestScript, _ bool, args []string) {
 	pattern := regexp.MustCompile("(?m)" + args[0])
 	eventually(ts, func() bool { return ts.Exec(args[1], args[2:]...) == nil && pattern.MatchString(ts.ReadFile("stdout")) })
+}
+
+// sleep DURATION lets time pass.
+func sleep(ts *testscript.TestScript, _ bool, args []string) {
+	d, err := time.ParseDuration(args[0])
+	ts.Check(err)
+	time.Sleep(d)
+}
+
+// scanner returns the command scan PATTERN..., which keeps files of the data directory open until it is next used.
+func scanner(t *testing.T) func(*testscript.TestScript, bool, []string) {
+	var scans []func()
+	return func(ts *testscript.TestScript, _ bool, patterns []string) {
+		for _, done := range scans {
+			done()
+		}
+		for _, pattern := range patterns {
+			paths, err := filepath.Glob(filepath.Join(ts.Getenv("DATA"), pattern))
+			ts.Check(err)
+			for _, path := range paths {
+				scans = append(scans, wine.Scan(t, path, wine.ShareNothing))
+			}
+		}
+	}
 }
 
 // holder returns the ID of the process in a lock file.
