@@ -1,6 +1,6 @@
 // A Windows volunteer, from /give to uninstalling. deploy/check-windows.sh builds the releases and runs this.
 // Chromium runs on Linux, so the script carries downloads and links between it and the PC.
-import { existsSync, readFileSync, readdirSync } from "node:fs";
+import { cpSync, existsSync, readFileSync, readdirSync } from "node:fs";
 import { join } from "node:path";
 import { Lab, check, freePort, root, tally, until } from "./tab-lab.mjs";
 import { PC } from "./wine-pc.mjs";
@@ -154,9 +154,20 @@ async function upgradeWhileOff() {
   check(installed("0.0.3") && !atLogin && others.every(Boolean) && trays().length === 0, "an upgrade leaves Sheaf off if its owner turned it off");
 }
 
+async function replaceBareProgram() {
+  await pc.run("msiexec", "/x", newest, "/qn");
+  cpSync(join(dist, "0.0.1/sheaf-windows-amd64.exe"), join(programs, "sheaf.exe"));
+  const elsewhere = ["--data", pc.path(join(pc.home, "elsewhere"))];
+  await client("install", "--join", lab.nodes[0].url, ...elsewhere);
+  const [before] = clients();
+  await pc.run("msiexec", "/i", newest, "/qn");
+  check(installed("0.0.3") && !clients().includes(before), "the installer replaces a running sheaf.exe that has no tray program");
+  await until("that client to run under the tray", async () => trays().length === 1 && (await client("status", ...elsewhere)).enrolled);
+}
+
 try {
   await pc.setUp();
-  for (const step of [install, joinAndEarn, pauseAndLogOff, update, installAgain, uninstall, upgradeWhileOff]) await step();
+  for (const step of [install, joinAndEarn, pauseAndLogOff, update, installAgain, uninstall, upgradeWhileOff, replaceBareProgram]) await step();
 } catch (error) {
   check(false, error.stack);
   pc.screenshot(picture("failure-desktop"));

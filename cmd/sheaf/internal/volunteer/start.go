@@ -10,6 +10,7 @@ import (
 
 	"github.com/sheafgrid/sheaf/client/manage"
 	"github.com/sheafgrid/sheaf/client/service"
+	"github.com/sheafgrid/sheaf/client/startup"
 	"github.com/sheafgrid/sheaf/client/supervise"
 	"github.com/sheafgrid/sheaf/internal/terminal"
 )
@@ -93,9 +94,16 @@ func settingFlag(parsed *kong.Context) string {
 	return ""
 }
 
-type stopCommand struct{ dataFlag }
+type stopCommand struct {
+	dataFlag
+	Installed bool `hidden:"" help:"Stop the client that starts at sign-in, wherever its data is. Newer Windows installers rely on this flag."`
+}
 
 func (c *stopCommand) Run(a *app) error {
+	if c.Installed {
+		installed, _ := startup.Load("") // falls back to the default client
+		c.Data = installed.Dir
+	}
 	wasRunning, err := service.Stop(a.Context, c.Data)
 	if err != nil {
 		return err
