@@ -16,15 +16,23 @@ fi
 program=$out/sheaf-windows-amd64.exe tray=$out/sheaf-tray-windows-amd64.exe installer=$out/sheaf-$version-windows-amd64.msi
 sign=${SIGN_WINDOWS:-true}
 work=$(mktemp -d)
-trap 'rm -rf "$work"' EXIT
+trap 'rm -rf "$work" cmd/sheaf{,-tray}/resources_windows_amd64.syso' EXIT
 mkdir -p "$out"
+
+# resources PROGRAM DESCRIPTION: compiles the icon and the version. Go links a .syso file only from the package's directory.
+resources() {
+  sed "s/@NAME@/$1/; s/@DESCRIPTION@/$2/; s/@VERSION@/$version/; s/@NUMBERS@/$major,$minor,$patch,0/" deploy/windows/sheaf.rc >"$work/$1.rc"
+  x86_64-w64-mingw32-windres --include-dir deploy/windows --output-format coff "$work/$1.rc" "cmd/$1/resources_windows_amd64.syso"
+}
+resources sheaf 'Sheaf volunteer computing'
+resources sheaf-tray Sheaf
 
 build() { GOOS=windows GOARCH=amd64 go build -trimpath -buildvcs=false "$@"; }
 # The sandbox needs 8 MiB of stack for each thread (wasmtimeStack), and the default is 2.
 CGO_ENABLED=1 CC=x86_64-w64-mingw32-gcc build -tags wasmtime -o "$program" -ldflags "-s -w -buildid= \
   -X main.version=$version -X main.releaseKey=${3-} -X main.releaseFrom=${4-} \
   -linkmode external -extldflags '-static -Wl,--stack,8388608,--no-insert-timestamp'" ./cmd/sheaf
-# The tray has no version of its own; `go tool buildid` tells which release it is from.
+# `go tool buildid` tells which release the tray is from.
 CGO_ENABLED=0 build -o "$tray" -ldflags "-s -w -buildid=$version -H=windowsgui" ./cmd/sheaf-tray
 "$sign" "$program"
 "$sign" "$tray"
