@@ -113,8 +113,8 @@ func (d Departure) returnTasks(ctx context.Context, dir string) (urls []string, 
 	for errors.Is(err, client.ErrInUse) && pause(ctx) { // a client that is exiting holds the lock a moment longer
 		agent, err = client.Open(cfg)
 	}
-	if errors.Is(err, protocol.ErrBadAddress) {
-		return nil, nil // the client has never reached a cluster
+	if errors.Is(err, client.ErrBadConfig) && HasRun(dir) {
+		return nil, nil // cfg lacks only a coordinator, so the client has never reached a cluster
 	}
 	if err != nil {
 		return nil, err
