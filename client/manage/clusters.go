@@ -4,14 +4,17 @@ import (
 	"cmp"
 	"context"
 	"crypto/ed25519"
+	"fmt"
 	"log/slog"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/sheafgrid/sheaf/client/control"
 	"github.com/sheafgrid/sheaf/client/plan"
 	"github.com/sheafgrid/sheaf/internal/remote"
 	"github.com/sheafgrid/sheaf/protocol"
+	"github.com/sheafgrid/sheaf/task"
 )
 
 // Connect is like remote.Open, but supplies the source of randomness, and logs nothing unless cfg has a logger.
@@ -31,6 +34,37 @@ func Call(ctx context.Context, cfg remote.Config, key ed25519.PrivateKey, purpos
 	defer r.Close()
 	_, err = r.NewSession(key).Call(ctx, purpose, request)
 	return err
+}
+
+// CheckJoin makes sure that cfg.URLs lead to the cluster of a stopped client, if it has one. While they are unreachable,
+// only the addresses that the client already knows are accepted.
+func CheckJoin(ctx context.Context, dir string, cfg remote.Config) error {
+	var own control.Cluster
+	ReadJournal(dir, &own)
+	if own.ID.IsZero() {
+		return nil
+	}
+	cfg.Patience = 5 * time.Second
+	r, err := Connect(cfg)
+	if err != nil {
+		return err
+	}
+	defer r.Close()
+	view, err := r.Cluster(ctx)
+	known := slices.ContainsFunc(own.Members, func(url string) bool { return addressOf(url) == addressOf(cfg.URLs[0]) })
+	switch {
+	case err == nil && view.Cluster != own.ID:
+		return OtherCluster(dir, own.ID, cfg.URLs[0], view.Cluster)
+	case err != nil && !known:
+		return fmt.Errorf("cannot tell whether %s is this client's cluster: %w. Try again later, or leave out --join", cfg.URLs[0], err)
+	}
+	return nil
+}
+
+// OtherCluster returns the error for a URL that does not lead to the cluster of a data directory.
+func OtherCluster(dir string, own task.ClusterID, url string, other task.ClusterID) error {
+	return fmt.Errorf("data directory %s belongs to cluster %s, but %s is a different cluster (%s). To compute for both, run: sheaf client join %[3]s. Or use a separate directory with --data DIR",
+		dir, own, url, other)
 }
 
 // ClusterName returns the name by which a control.Change refers to a cluster. The owner may give the address of any of

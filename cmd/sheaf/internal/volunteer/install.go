@@ -33,6 +33,9 @@ func (c *installCommand) Run(a *app) error {
 		}
 		return nil
 	}
+	if err := c.checkJoin(a); err != nil {
+		return err
+	}
 	if err := u.Install(a.Context, c.ownRules); err != nil {
 		return err
 	}
@@ -80,6 +83,14 @@ func (c *installCommand) unit() (*service.Unit, error) {
 	}
 	u.Args, u.Version = args, cli.Version
 	return u, u.UseThisProgram()
+}
+
+// checkJoin keeps permissions that are meant for one cluster from being saved for another.
+func (c *runCommand) checkJoin(a *app) error {
+	if len(c.Join) == 0 || len(c.Allow)+len(c.AllowNative) == 0 {
+		return nil
+	}
+	return manage.CheckJoin(a.Context, c.Data, remote.Config{URLs: c.Join, PlainHTTP: c.PlainHTTP})
 }
 
 // backgroundArgs returns the arguments with which a service manager or a supervisor runs this client. Projects and limits

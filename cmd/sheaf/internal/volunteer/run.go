@@ -210,16 +210,15 @@ func (c *runCommand) Run(a *app) error {
 	return nil // Ctrl-C is the normal way to stop a client
 }
 
-// finishSetup does the steps that need the lock on the data directory: it saves the owner's choices, checks that the
-// directory belongs to the cluster in --join, and opens the client's page. It returns a function that serves the page.
+// finishSetup does the steps that need the lock on the data directory: it checks that the directory belongs to the
+// cluster in --join, saves the owner's choices, and opens the client's page. It returns a function that serves the page.
 func (c *runCommand) finishSetup(a *app, owner *steer.Client, cluster task.ClusterID) (func(context.Context), error) {
-	if err := errors.Join(rules.Save(owner.Rules, owner.Config.Rules, &owner.Here), manage.Remember(c.Data, c.Account, c.Name)); err != nil {
-		return nil, fmt.Errorf("saving the rules: %w", err)
-	}
 	st := owner.Status()
 	if !st.Cluster.IsZero() && !cluster.IsZero() && st.Cluster != cluster {
-		return nil, fmt.Errorf("data directory %s belongs to cluster %s, but %s is a different cluster (%s). To compute for both, run: sheaf client join %[3]s. Or use a separate directory with --data DIR",
-			c.Data, st.Cluster, c.Join[0], cluster)
+		return nil, manage.OtherCluster(c.Data, st.Cluster, c.Join[0], cluster)
+	}
+	if err := errors.Join(rules.Save(owner.Rules, owner.Config.Rules, &owner.Here), manage.Remember(c.Data, c.Account, c.Name)); err != nil {
+		return nil, fmt.Errorf("saving the rules: %w", err)
 	}
 	if !owner.InSetup() {
 		a.Say("This machine is %s, of account %s. Its keys and journal are in %s.", st.Host, st.Account, c.Data)

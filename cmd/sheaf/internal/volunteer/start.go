@@ -81,6 +81,9 @@ func (c *startCommand) inBackground(a *app) error {
 	if err != nil {
 		return badUsage(err)
 	}
+	if err := c.checkJoin(a); err != nil {
+		return err
+	}
 	return service.StartInBackground(a.Context, c.Data, args, c.ownRules)
 }
 
