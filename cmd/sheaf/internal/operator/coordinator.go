@@ -217,16 +217,29 @@ func inspector(log *slog.Logger) (requests.Inspect, error) {
 	if err != nil {
 		return nil, err
 	}
-	runner := sandbox.Runner{Command: command, Eager: true}
+	return withFallback(sandbox.Runner{Command: command, Eager: true}.Inspect, log), nil
+}
+
+// emptyModule is harmless, and a working child rejects it as a bad program.
+const emptyModule = "\x00asm\x01\x00\x00\x00"
+
+// withFallback validates a module in this process if inChild fails, unless the module itself brought the child down.
+func withFallback(inChild requests.Inspect, log *slog.Logger) requests.Inspect {
 	var once sync.Once
 	return func(ctx context.Context, module []byte, meter uint16, memory uint64) (uint32, error) {
-		pages, err := runner.Inspect(ctx, module, meter, memory)
+		pages, err := inChild(ctx, module, meter, memory)
 		if err == nil || errors.Is(err, sandbox.ErrBadProgram) || errors.Is(err, sandbox.ErrMeter) || ctx.Err() != nil {
 			return pages, err
+		}
+		if errors.Is(err, sandbox.ErrChildDied) || errors.Is(err, sandbox.ErrOutgrown) || errors.Is(err, sandbox.ErrWallLimit) {
+			_, probe := inChild(ctx, []byte(emptyModule), meter, memory)
+			if errors.Is(probe, sandbox.ErrBadProgram) || ctx.Err() != nil {
+				return 0, fmt.Errorf("it could not be validated: %w", err)
+			}
 		}
 		once.Do(func() {
 			log.Warn("cannot start a child process, so published programs will be validated in the coordinator's own process", "error", err)
 		})
 		return requests.InspectHere(ctx, module, meter, memory)
-	}, nil
+	}
 }
