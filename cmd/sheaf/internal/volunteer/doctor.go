@@ -11,6 +11,7 @@ import (
 	"github.com/sheafgrid/sheaf/client/doctor"
 	"github.com/sheafgrid/sheaf/client/manage"
 	"github.com/sheafgrid/sheaf/cmd/sheaf/internal/cli"
+	"github.com/sheafgrid/sheaf/internal/fsutil"
 	"github.com/sheafgrid/sheaf/internal/sandbox"
 	"github.com/sheafgrid/sheaf/internal/terminal"
 )
@@ -61,7 +62,10 @@ func (c *doctorCommand) Run(a *app) error {
 		return err
 	}
 	if c.Report {
-		err = os.WriteFile(reportFile, []byte(doctor.ReportText(cli.Version, result.Findings)), 0o644)
+		err = fsutil.WriteFileAtomic(reportFile, []byte(doctor.ReportText(cli.Version, result.Findings)), 0o644)
+		if fsutil.IsNoSpace(err) {
+			return err // it is printed with its own remedy
+		}
 		if err != nil {
 			return fmt.Errorf("cannot write the report: %w; run this command in a directory that you can write to", err)
 		}
