@@ -11,7 +11,9 @@ import (
 	"time"
 
 	"github.com/sheafgrid/sheaf/client/control"
+	"github.com/sheafgrid/sheaf/client/machine"
 	"github.com/sheafgrid/sheaf/client/plan"
+	"github.com/sheafgrid/sheaf/client/rules"
 	"github.com/sheafgrid/sheaf/internal/remote"
 	"github.com/sheafgrid/sheaf/protocol"
 	"github.com/sheafgrid/sheaf/task"
@@ -39,6 +41,10 @@ func Call(ctx context.Context, cfg remote.Config, key ed25519.PrivateKey, purpos
 // CheckJoin makes sure that cfg.URLs lead to the cluster of a stopped client, if it has one. While they are unreachable,
 // only the addresses that the client already knows are accepted.
 func CheckJoin(ctx context.Context, dir string, cfg remote.Config) error {
+	saved, err := rules.Load(RulesFile(dir), machine.Here())
+	if err == nil && saved.Left {
+		return fmt.Errorf("you have left this client's first cluster, so --join has no effect. Leave out --join and --allow, then run: sheaf client join %s --allow PROJECT", cfg.URLs[0])
+	}
 	var own control.Cluster
 	ReadJournal(dir, &own)
 	if own.ID.IsZero() {

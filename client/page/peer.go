@@ -41,7 +41,8 @@ func userOf(r *http.Request) int {
 // LoginUser returns the user to request a login code for, and reports whether only that user can redeem the code. If
 // not, the code must stay off command lines that other users can read. Only Linux names the user of every connection.
 func LoginUser(uid int) (user int, exclusive bool) {
-	if runtime.GOOS == "linux" && (listsSockets("/proc/net/tcp") || listsSockets("/proc/net/tcp6")) {
+	wsl := os.Getenv("WSL_DISTRO_NAME") != "" // the browser may run on Windows, where Linux cannot see its user
+	if runtime.GOOS == "linux" && !wsl && (listsSockets("/proc/net/tcp") || listsSockets("/proc/net/tcp6")) {
 		return uid, true
 	}
 	return anybody, false

@@ -115,6 +115,13 @@ func (p *Projects) AllowsNative(project string) bool {
 	return p.Allows(project) && slices.Contains(p.Native, project)
 }
 
+// Exceeds reports whether p permits anything that other does not.
+func (p *Projects) Exceeds(other *Projects) bool {
+	return p.AllowAll && !other.AllowAll ||
+		slices.ContainsFunc(p.Allow, func(name string) bool { return !other.Allows(name) }) ||
+		slices.ContainsFunc(p.Native, func(name string) bool { return !other.AllowsNative(name) })
+}
+
 func (p *Projects) validate() error {
 	if most := max(len(p.Allow), len(p.Native), len(p.Weights)); most > maxAllowed {
 		return fmt.Errorf("%d projects are listed, but the limit is %d; allow all projects instead", most, maxAllowed)

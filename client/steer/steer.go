@@ -279,13 +279,13 @@ func (c *Client) Status() control.Status {
 	return out
 }
 
-// identify names the machine and its account in the status of a client that has left every cluster.
+// identify names the machine, its account and its first cluster in the status of a client that has left every cluster.
 func (c *Client) identify(out *control.Status) {
 	c.at.Lock()
 	defer c.at.Unlock()
 	if first := c.all[0].agent; first != nil {
 		s := first.Status()
-		out.Account, out.Host, out.Owner = s.Account, s.Host, s.AccountKey
+		out.Account, out.Host, out.Owner, out.Cluster = s.Account, s.Host, s.AccountKey, s.Cluster
 	}
 }
 

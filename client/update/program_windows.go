@@ -25,6 +25,11 @@ func (p Program) swap() error {
 			return err
 		}
 	}
+	// Wait for a virus scanner now, and not while the program is missing.
+	err := fsutil.RenameNew(p.staged(), p.staged())
+	if fsutil.IsBusy(err) {
+		return err
+	}
 	if err := fsutil.Rename(p.path, old); err != nil {
 		return err
 	}

@@ -44,7 +44,7 @@ func (c *joinCommand) Run(a *app) error {
 	if err != nil {
 		return fmt.Errorf("cannot identify the cluster: %w", err)
 	}
-	first := control.Cluster{First: s.Code != control.CodeLeft} // a running client recognizes a first cluster that it has left
+	first := control.Cluster{ID: s.Cluster, First: s.Code != control.CodeLeft || !s.Cluster.IsZero()}
 	if !running {
 		manage.ReadJournal(c.Data, &first)
 	} else if len(s.Clusters) > 0 {
@@ -60,10 +60,10 @@ func (c *joinCommand) Run(a *app) error {
 	cluster := plan.Cluster{URL: c.URL}
 	done := fmt.Sprintf("The client now also computes for %s, with a weight of %d.", cluster.Name(), c.Weight)
 	example := control.Full("PROJECT", cluster.Name())
-	if s.Code == control.CodeSetup {
-		done, example = fmt.Sprintf("The client now computes for %s.", cluster.Name()), "PROJECT"
+	if j.First {
+		example = "PROJECT"
 	}
-	if s.Code == control.CodeLeft {
+	if s.NeedsCluster() {
 		done = fmt.Sprintf("The client now computes for %s.", cluster.Name())
 	}
 	if len(c.AllowNative) > 0 {

@@ -104,6 +104,9 @@ func (c *runCommand) Run(a *app) error {
 		}
 	}
 	cluster, err := c.introduce(starting, a, log, own)
+	if err == nil && cluster.IsZero() {
+		err = c.checkNewPermissions(starting, own, here)
+	}
 	if starting.Err() != nil && a.Context.Err() == nil {
 		a.Say("Stopped.")
 		return nil
@@ -208,6 +211,16 @@ func (c *runCommand) Run(a *app) error {
 		a.Say("Disputed tasks of %s will wait an hour for this referee. After that, additional volunteers decide them.", c.RefereeFor)
 	}
 	return nil // Ctrl-C is the normal way to stop a client
+}
+
+// checkNewPermissions is for a cluster in --join that did not answer. The flags may repeat the saved permissions, as a
+// service's do, but may add to them only if the address is known to be that of the client's cluster.
+func (c *runCommand) checkNewPermissions(ctx context.Context, own plan.Rules, here *plan.Machine) error {
+	saved, err := rules.Load(manage.RulesFile(c.Data), here)
+	if len(c.Join) == 0 || own.Left || err == nil && !own.Exceeds(&saved.Projects) {
+		return nil
+	}
+	return manage.CheckJoin(ctx, c.Data, remote.Config{URLs: c.Join, PlainHTTP: c.PlainHTTP})
 }
 
 // finishSetup does the steps that need the lock on the data directory: it checks that the directory belongs to the
