@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/sheafgrid/sheaf/client/control"
+	"github.com/sheafgrid/sheaf/client/startup"
 	"github.com/sheafgrid/sheaf/client/supervise"
 	"github.com/sheafgrid/sheaf/client/update"
 )
@@ -45,7 +46,16 @@ func StartInBackground(ctx context.Context, data string, args []string, ownRules
 	if err := ownRules.save(data); err != nil {
 		return err
 	}
-	return supervise.Client{Program: program, Dir: data, Args: args}.Start(ctx)
+	c := supervise.Client{Program: program, Dir: data, Args: args}
+	err = c.Start(ctx)
+	if err != nil {
+		return err
+	}
+	err = startup.Remember(c)
+	if err != nil {
+		return fmt.Errorf("the client is running, but its flags could not be saved for the next start: %w", err)
+	}
+	return nil
 }
 
 // Stop stops the client in a data directory, however it was started, and reports whether it was running.

@@ -1,5 +1,5 @@
-// Package startup registers the client with a Windows user's account: as a startup app, and in the PATH. Nothing here
-// needs an administrator or affects other users.
+// Package startup remembers how to start the client. On Windows, it also registers the client as a startup app and in
+// the PATH. Nothing here needs an administrator or affects other users.
 package startup
 
 import (
@@ -19,21 +19,41 @@ import (
 func File() string { return filepath.Join(userdir.Data(), "startup.json") }
 
 // Save makes c the client that the tray program runs.
-func Save(c supervise.Client) error {
+func Save(c supervise.Client) error { return save(File(), c) }
+
+// Remember records how a client was started in the background.
+func Remember(c supervise.Client) error {
+	return save(filepath.Join(c.Dir, supervise.LastStartName), c)
+}
+
+// LastArgs returns the arguments that Remember recorded for a data directory. It returns nil if there are none, or if
+// the directory has been moved since.
+func LastArgs(dir string) ([]string, error) {
+	c, err := load(filepath.Join(dir, supervise.LastStartName), supervise.Client{})
+	if c.Dir != dir {
+		return nil, err
+	}
+	return c.Args, nil
+}
+
+func save(path string, c supervise.Client) error {
 	b, err := json.MarshalIndent(c, "", "  ")
 	if err != nil {
 		return err
 	}
-	if err := os.MkdirAll(userdir.Data(), 0o700); err != nil {
+	if err := os.MkdirAll(filepath.Dir(path), 0o700); err != nil {
 		return err
 	}
-	return fsutil.WriteFileAtomic(File(), b, 0o600)
+	return fsutil.WriteFileAtomic(path, b, 0o600)
 }
 
 // Load returns the saved client. It returns the default client if none is saved, and also along with an error.
 func Load(program string) (supervise.Client, error) {
-	plain := supervise.Plain(program, userdir.Client())
-	b, err := fsutil.ReadFile(File())
+	return load(File(), supervise.Plain(program, userdir.Client()))
+}
+
+func load(path string, plain supervise.Client) (supervise.Client, error) {
+	b, err := fsutil.ReadFile(path)
 	if errors.Is(err, fs.ErrNotExist) {
 		return plain, nil
 	}
@@ -42,9 +62,9 @@ func Load(program string) (supervise.Client, error) {
 	}
 	c, err := decode(b)
 	if err != nil {
-		return plain, fmt.Errorf("%s is damaged (%w); delete it to use the default settings", File(), err)
+		return plain, fmt.Errorf("%s is damaged (%w); delete it to use the default settings", path, err)
 	}
-	c.Program = program
+	c.Program = plain.Program
 	return c, nil
 }
 

@@ -103,6 +103,9 @@ func Dismiss(ctx context.Context, dir string) (found bool, err error) {
 	for Active(dir) {
 		found = true
 		err = mark(dir, stopName) // repeated, because a supervisor discards it when starting
+		if err != nil {
+			_ = control.AskStop(ctx, dir) // the disk may be full; a client that exits normally ends its supervisor too
+		}
 		if !pause(ctx) {
 			return true, errors.Join(stuck(dir, lockName), err)
 		}

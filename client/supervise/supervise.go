@@ -29,7 +29,10 @@ const (
 )
 
 // Files lists what a supervisor keeps in the data directory.
-var Files = []string{lockName, stopName, failureName, resumeName, logName, oldLogName}
+var Files = []string{LastStartName, lockName, stopName, failureName, resumeName, logName, oldLogName}
+
+// LastStartName is the file with the arguments of the last "sheaf client start".
+const LastStartName = "last-start.json"
 
 // The delay before a restart doubles with each failure, within these limits.
 const (

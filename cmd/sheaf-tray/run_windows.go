@@ -11,6 +11,7 @@ import (
 
 	"github.com/sheafgrid/sheaf/client/supervise"
 	"github.com/sheafgrid/sheaf/internal/fsutil"
+	"github.com/sheafgrid/sheaf/internal/pace"
 )
 
 // errDismissed means that Windows has told this program to close, usually because the user is signing out.
@@ -49,8 +50,7 @@ func run(ctx context.Context, c supervise.Client, self string) error {
 		}
 		close(stopped)
 		if dismissed {
-			time.Sleep(time.Minute) // if this process is still alive then, the sign-out was cancelled
-			err = c.Launch()
+			err = resumeIfStillSignedIn(context.WithoutCancel(ctx), c)
 		}
 		systray.Quit()
 		exit(err) // without a window, systray.Run never returns
@@ -60,4 +60,14 @@ func run(ctx context.Context, c supervise.Client, self string) error {
 		<-stopped // Windows waits for this function
 	})
 	return nil
+}
+
+// resumeIfStillSignedIn restarts the client after a minute, unless its owner stops it first. If this process is still
+// alive by then, the sign-out was cancelled.
+func resumeIfStillSignedIn(ctx context.Context, c supervise.Client) error {
+	stopped := supervise.NewStandIn(ctx, c.Dir).Do(ctx, func(ctx context.Context) { pace.Sleep(ctx, time.Minute) })
+	if stopped {
+		return nil
+	}
+	return c.Launch()
 }

@@ -39,7 +39,7 @@ func (c *startCommand) Run(a *app, parsed *kong.Context) error {
 		a.Say("The client is already running.")
 		return nil
 	case unit == nil:
-		err = c.inBackground(a)
+		err = c.inBackground(a, flag == "")
 	case flag != "":
 		return terminal.Usagef("--%s: the service starts with the flags it was installed with. Leave out the flag, or remove the service first: %s", flag, unit.Command("uninstall"))
 	default:
@@ -66,7 +66,8 @@ func warnIfElevated(a *app) {
 	}
 }
 
-func (c *startCommand) inBackground(a *app) error {
+// inBackground starts a supervised client. If asBefore is set, it repeats the flags of the last start.
+func (c *startCommand) inBackground(a *app, asBefore bool) error {
 	if c.RefereeFor != "" {
 		return terminal.Usagef("--referee-for: this command cannot start a referee; use: sheaf client run")
 	}
@@ -80,6 +81,15 @@ func (c *startCommand) inBackground(a *app) error {
 	args, err := c.backgroundArgs(c.Account)
 	if err != nil {
 		return badUsage(err)
+	}
+	if asBefore {
+		last, err := startup.LastArgs(c.Data)
+		if err != nil {
+			return err
+		}
+		if last != nil {
+			args = last
+		}
 	}
 	if err := c.checkJoin(a); err != nil {
 		return err
