@@ -19,8 +19,8 @@ short() {
 
   step "the other packages' tests for Windows, such as the client's against virus scanners"
   mapfile -t packages < <(comm -13 <(packages_for windows) <(packages_for windows_test))
-  names=$(git grep -ho '^func Test[A-Za-z0-9_]*' -- '*_windows_test.go' | cut -c6- | paste -sd '|')
-  wine_tests -short -run "^($names)\$" "${packages[@]}"
+  names=$(git --glob-pathspecs grep -ho '^func Test[A-Za-z0-9_]*' -- "${packages[@]/%//*_windows_test.go}" | sed 's/^func /^/; s/$/$/' | paste -sd '|')
+  wine_tests -short -run "$names" "${packages[@]}"
 
   step "both engines give the results on record"
   CGO_ENABLED=1 CC=x86_64-w64-mingw32-gcc wine_tests -tags wasmtime -ldflags "-s -w -linkmode external -extldflags '-static -Wl,--stack,8388608'" \
