@@ -12,6 +12,7 @@ import (
 	"strings"
 	"syscall"
 	"testing"
+	"time"
 
 	"github.com/sheafgrid/sheaf/internal/fsutil"
 )
@@ -108,11 +109,13 @@ func TestLockHolder(t *testing.T) {
 	if path == "" {
 		t.Skip("runs only as a child")
 	}
-	if _, err := fsutil.Lock(path); err != nil {
+	release, err := fsutil.Lock(path)
+	if err != nil {
 		t.Fatal(err)
 	}
+	defer release()
 	fmt.Println("held")
-	select {}
+	time.Sleep(10 * time.Minute) // until it is killed; the runtime would end an empty select as a deadlock
 }
 
 func TestLockOutlivesNobody(t *testing.T) {

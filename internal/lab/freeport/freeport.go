@@ -12,6 +12,8 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"net"
+	"sync"
+	"sync/atomic"
 )
 
 // The ports tried. Linux takes 32768 and above for outgoing connections, other
@@ -24,6 +26,14 @@ const (
 // tries is how many ports are tried for each that is wanted.
 const tries = 200
 
+var (
+	order = sync.OnceValue(func() []int { return rand.Perm(highest - lowest) })
+	tried atomic.Uint64
+)
+
+// candidate goes through all ports before it repeats any, because an earlier caller may not be listening yet.
+func candidate() int { return lowest + order()[tried.Add(1)%(highest-lowest)] }
+
 // Loopback returns n different ports of 127.0.0.1 on which nobody listens.
 func Loopback(n int) ([]int, error) {
 	var ports []int
@@ -31,7 +41,7 @@ func Loopback(n int) ([]int, error) {
 		if left == 0 {
 			return nil, fmt.Errorf("cannot find %d free ports on 127.0.0.1 between %d and %d", n, lowest, highest)
 		}
-		l, err := net.Listen("tcp", fmt.Sprintf("127.0.0.1:%d", lowest+rand.IntN(highest-lowest)))
+		l, err := net.Listen("tcp", fmt.Sprintf("127.0.0.1:%d", candidate()))
 		if err != nil {
 			continue // it is in use
 		}
