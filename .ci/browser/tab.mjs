@@ -130,7 +130,8 @@ const stories = {
     await tab.compute();
     await until("all results", async () => await tab.number("delivered") === 3);
     await until("the team", () => tab.shows("team"));
-    const pending = await tab.number("pending");
+    const pending = 45; // the totals can lag a moment behind the count of results
+    await until("all pending credit", async () => await tab.number("pending") === pending, 10);
     await tab.reload();
     await tab.compute();
     check(await until("the team again", () => tab.shows("team")) === "Physics Club" && await tab.number("pending") === pending, "team and pending credit survive a reload");
