@@ -21,6 +21,8 @@ import (
 	"github.com/sheafgrid/sheaf/task"
 )
 
+const firstCheckpoint = 10_345 * time.Millisecond // between the agent's own decisions
+
 // fakeSandbox runs what args[0] names, in the time that args[1] says.
 type fakeSandbox struct {
 	mu      sync.Mutex
@@ -51,6 +53,10 @@ func (s *fakeSandbox) Run(ctx context.Context, q sandbox.Request, onProgress fun
 	if slices.Contains(q.Args, "compile") {
 		onProgress(sandbox.Progress{Compiling: true})
 		time.Sleep(time.Minute)
+	}
+	if slices.Contains(q.Args, "checkpoint") {
+		time.Sleep(firstCheckpoint)
+		q.Checkpoint.Room(100)
 	}
 	onProgress(sandbox.Progress{CPU: time.Second, Work: 5})
 	d := time.Second

@@ -9,6 +9,7 @@ import (
 	"fmt"
 	"runtime"
 	"slices"
+	"sync"
 	"sync/atomic"
 	"time"
 
@@ -120,6 +121,11 @@ func (c *computation) request() sandbox.Request {
 	q.Stored = c.bundle.program.content()
 	q.Checkpoint, q.Hold = c.saved.of(c.attempt, c.cfg.Logger), c.hold
 	q.Checkpoint.Passed = c.states.of(c.attempt.ID)
+	room, renewFarewell := q.Checkpoint.Room, sync.OnceFunc(c.nudge) // a tab that closes from now on keeps this task
+	q.Checkpoint.Room = func(size int64) bool {
+		defer renewFarewell()
+		return room(size)
+	}
 	if c.bundle.image != nil {
 		q.Image = c.bundle.image.Name()
 	}

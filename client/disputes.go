@@ -114,12 +114,15 @@ func (c *checkpoints) room(id task.AttemptID, size int64) bool {
 	return true
 }
 
-func (c *checkpoints) has(id task.AttemptID) bool {
+// begun reports whether an attempt has a checkpoint, or has started to write one.
+func (c *checkpoints) begun(id task.AttemptID) bool {
 	c.mu.Lock()
-	_, may := c.sizes[id]
-	c.mu.Unlock()
-	return may && fsutil.Exists(c.path(id))
+	defer c.mu.Unlock()
+	_, ok := c.sizes[id]
+	return ok
 }
+
+func (c *checkpoints) has(id task.AttemptID) bool { return c.begun(id) && fsutil.Exists(c.path(id)) }
 
 func (c *checkpoints) drop(id task.AttemptID) {
 	c.mu.Lock()

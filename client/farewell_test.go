@@ -39,3 +39,35 @@ func TestTheFarewellIsAlwaysReady(t *testing.T) {
 		}
 	})
 }
+
+// A tab that is closed right after its first checkpoint must not hand that task back.
+func TestTheFarewellHoldsATaskFromItsFirstCheckpoint(t *testing.T) {
+	story(t, func(w *world) {
+		var started, held time.Time
+		w.change = func(c *client.Config) {
+			c.Observe = func(e client.Event) {
+				if e.Kind == client.EventStarted {
+					started = time.Now()
+				}
+			}
+			c.Farewell = func(request []byte) {
+				var x protocol.Exchange
+				e, err := protocol.ReadEnvelope(request, cluster)
+				if err == nil {
+					err = e.Decode(&x)
+				}
+				if err == nil && len(x.Held) == 1 && held.IsZero() {
+					held = time.Now()
+				}
+			}
+		}
+		w.c.task(w.program, nil, "say", "50s", "checkpoint")
+		w.start()
+		w.until("it runs", func() bool { return w.running() == 1 })
+		time.Sleep(30 * time.Second)
+		w.stop()
+		if got := held.Sub(started); got != firstCheckpoint {
+			t.Errorf("the farewell held the task after %s, want %s", got, firstCheckpoint)
+		}
+	})
+}

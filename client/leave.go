@@ -89,7 +89,7 @@ func (r *run) prepareFarewell(rules plan.Rules) error {
 		case h.result != nil && len(h.result.Uploads) == 0 && reportSize(&h.result.Report) <= room:
 			room -= reportSize(&h.result.Report)
 			x.Reports = append(x.Reports, h.result.Report)
-		case h.stage == plan.StageSent, h.result == nil && r.saved.has(h.attempt.ID):
+		case h.stage == plan.StageSent, h.result == nil && r.saved.begun(h.attempt.ID):
 			x.Held = append(x.Held, h.attempt.ID)
 		}
 	}
