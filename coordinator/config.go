@@ -275,6 +275,7 @@ func foreignFile(dir string) string {
 	own := []string{
 		"lock", "node.json", "node.key", "operator.key", "metrics-token", "raft", "blobs.clock", "uploads", "scrub.json", "acme", "boinc", "lost+found",
 		members.BackupFile, members.SeenFile, disk.BucketFile, disk.Segments, string(blobs.Public), string(blobs.Outputs),
+		"supervisor.lock", // all that remains of a client that could not join
 	}
 	for _, f := range found {
 		kind := filepath.Ext(f.Name()) // certificates may lie here, and what systems hide
