@@ -11,7 +11,7 @@ import (
 
 // Through is a Remote's own transport to an address, by a proxy that no environment names.
 func Through(a protocol.Address, proxy *url.URL) *http.Transport {
-	t := newTransport(a, new(atomic.Uint64), new(atomic.Int64))
+	t := newTransport(a, new(referral), new(atomic.Uint64), new(atomic.Int64))
 	t.Proxy, t.TLSClientConfig = http.ProxyURL(proxy), a.TLS(time.Now)
 	return t
 }

@@ -20,6 +20,8 @@ type lines struct {
 	fixed http.RoundTripper // for all, where it is not nil
 	moved atomic.Uint64     // bytes, both ways, but not over fixed
 
+	referral referral
+
 	mu       sync.Mutex
 	to       map[protocol.Address]*line
 	sessions sessions // outlive the lines, which are dropped when this machine has slept

@@ -28,7 +28,7 @@ const errRefusedOnWindows = syscall.Errno(10061)
 func (l *lines) connect(c *line, a protocol.Address) {
 	c.Transport = l.fixed
 	if l.fixed == nil {
-		t := newTransport(a, &l.moved, &c.last)
+		t := newTransport(a, &l.referral, &l.moved, &c.last)
 		t.TLSClientConfig = a.ClusterTLS(l.fingerprint, time.Now)
 		t.TLSClientConfig.ClientSessionCache = l.sessions.of(a)
 		c.Transport = t
@@ -61,8 +61,8 @@ func (s sessions) Put(host string, ticket *tls.ClientSessionState) {
 	s.cache.Put(s.prefix+host, ticket)
 }
 
-func newTransport(a protocol.Address, moved *atomic.Uint64, last *atomic.Int64) *http.Transport {
-	dialer := &net.Dialer{Timeout: 10 * time.Second}
+func newTransport(a protocol.Address, guard *referral, moved *atomic.Uint64, last *atomic.Int64) *http.Transport {
+	dialer := guard.dialer(a, http.ProxyFromEnvironment)
 	return &http.Transport{
 		Proxy: http.ProxyFromEnvironment,
 		OnProxyConnectResponse: func(_ context.Context, proxy *url.URL, _ *http.Request, answer *http.Response) error {
@@ -112,8 +112,11 @@ func unreachable(base string, err error) error {
 		return fmt.Errorf("%s %w: %w", base, ErrNotTrusted, why)
 	}
 	var way *blocked
+	var refused *refusedReferral
 	var addr *net.OpError
 	switch {
+	case errors.As(err, &refused):
+		return refused
 	case errors.As(err, &way):
 		return way
 	case errors.As(err, &addr) && addr.Op == "proxyconnect":

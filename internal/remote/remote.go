@@ -38,6 +38,10 @@ type Config struct {
 	// LoopbackOnly refuses every address that is not this machine's own.
 	LoopbackOnly bool
 
+	// Referrer is set if URLs come from another server's list rather than from the user. It says where that server is
+	// (Remote.Network), which limits the addresses that may be called. It has no effect on a custom Transport.
+	Referrer Network
+
 	// Patience is how long a call goes on while nobody answers; zero: until its context ends.
 	Patience time.Duration
 
@@ -88,6 +92,7 @@ func Open(cfg Config) (*Remote, error) {
 		return nil, errors.New("remote: a source of randomness and a logger are both required")
 	}
 	r.lines.fixed, r.lines.fingerprint = cfg.Transport, cfg.Fingerprint
+	r.lines.referral.referrer, r.lines.referral.given = cfg.Referrer, r.given
 	r.learn(cfg.Members, "")
 	for _, a := range r.given {
 		known := slices.ContainsFunc(r.addresses, func(member protocol.Address) bool { return member.Pin == a.Pin })
@@ -252,6 +257,7 @@ func (r *Remote) order() []protocol.Address {
 func (r *Remote) justFailed(a protocol.Address) bool { return time.Since(r.failed[a]) < coolOff }
 
 func (r *Remote) answered(a protocol.Address) {
+	r.lines.referral.heard(a)
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	r.preferred = a
