@@ -19,6 +19,9 @@ type Enrol struct {
 	Certificate []byte    `msgpack:"c,omitempty"` // Certify(account, host)
 	Facts       HostFacts `msgpack:"f"`
 	Referee     string    `msgpack:"r,omitempty"` // it settles what others disagree about in this project of the account's, and does nothing else
+
+	// Referral is the signed partner list of the cluster that lends this machine, or empty if its owner joined directly.
+	Referral []byte `msgpack:"l,omitempty"`
 }
 
 // HostFacts is what a machine says of itself. It is believed as far as it harms only its own chances.
@@ -178,6 +181,9 @@ type ExchangeReply struct {
 	Leader      task.NodeID
 	Soon        bool      // more tasks may come at any moment, as a chain runs: a host that had work lately may call before NextMillis
 	Briefing    *Briefing // nil unless the exchange asked for one, and the coordinator supports it
+
+	// PartnersVersion is the version of the cluster's PartnerList, so that clients need not poll the list.
+	PartnersVersion uint32
 }
 
 // Found tells a host of a result that others did not confirm. It may compute the task again and compare.
@@ -317,6 +323,7 @@ type exchangeBytes struct {
 	Soon        bool             `msgpack:"n,omitempty"`
 	RestMillis  uint32           `msgpack:"z,omitempty"`
 	Briefing    *Briefing        `msgpack:"b,omitempty"`
+	Partners    uint32           `msgpack:"p,omitempty"`
 }
 
 // attemptBytes is an Attempt without what its level has.
@@ -374,7 +381,7 @@ func (b *exchangeBytes) set(x *ExchangeReply) {
 	*b = exchangeBytes{
 		Acks: x.Acks, Cancel: x.Cancel, Drop: x.Drop, States: x.States, Reason: x.Reason, AfterMillis: x.AfterMillis, NextMillis: x.NextMillis,
 		Time: x.Time, Members: x.Members, Leader: x.Leader, Found: x.Found, Soon: x.Soon, RestMillis: x.RestMillis,
-		Attempts: b.Attempts[:0], Levels: b.Levels[:0], Briefing: x.Briefing,
+		Attempts: b.Attempts[:0], Levels: b.Levels[:0], Briefing: x.Briefing, Partners: x.PartnersVersion,
 	}
 	for i := range x.Attempts {
 		a := &x.Attempts[i]
@@ -421,6 +428,7 @@ func (b *exchangeBytes) reply() (*ExchangeReply, error) {
 	x := &ExchangeReply{
 		Acks: b.Acks, Cancel: b.Cancel, Drop: b.Drop, States: b.States, Reason: b.Reason, AfterMillis: b.AfterMillis, NextMillis: b.NextMillis,
 		Time: b.Time, Members: b.Members, Leader: b.Leader, Found: b.Found, Soon: b.Soon, RestMillis: b.RestMillis, Briefing: b.Briefing,
+		PartnersVersion: b.Partners,
 	}
 	for i := range b.Attempts {
 		a := &b.Attempts[i]

@@ -143,6 +143,15 @@ func (l *Log) Checkpoint() ([]byte, error) {
 	return note.Sign(&note.Note{Text: c.Text()}, k)
 }
 
+// Sign returns a document that is signed with the log's key (publiclog.SignDocument).
+func (l *Log) Sign(heading string, content any) ([]byte, error) {
+	k, err := l.signer()
+	if err != nil {
+		return nil, err
+	}
+	return publiclog.SignDocument(k, heading, content)
+}
+
 // Key is the public key that checks the log's signatures, with its name.
 func (l *Log) Key() (string, error) {
 	k, err := l.signer()
