@@ -36,6 +36,11 @@ type HostFacts struct {
 	CPU string `msgpack:"p,omitempty"`
 	// Region is where it is, as its owner declares it. Nothing derives it.
 	Region task.Region `msgpack:"r,omitempty"`
+	// Batch marks a host that lasts for one allocation of a batch system. It is retired once it leaves or goes silent.
+	Batch bool `msgpack:"b,omitempty" since:"3,omit"`
+	// Machine is equal for an account's hosts that run on the same computer, or 0 if unknown. It is a hash of the
+	// computer's name, keyed with the account's secret key so that the name cannot be guessed.
+	Machine uint64 `msgpack:"n,omitempty" since:"3,omit"`
 }
 
 // Tab reports whether the machine is a browser's tab.
@@ -96,8 +101,18 @@ type Exchange struct {
 	// Brief asks for a Briefing, which need not describe KnownJobs.
 	Brief     bool         `msgpack:"b,omitempty"`
 	KnownJobs []task.JobID `msgpack:"j,omitempty"`
-	// Closing marks a tab's farewell. The tab counts as offline until it calls again.
+	// Closing marks a farewell. Until it calls again, a tab counts as offline and a batch host as retired.
 	Closing bool `msgpack:"x,omitempty"`
+	// TimeLeft is how much longer the host will compute, or 0 if it has no limit. It gets only tasks that should fit.
+	TimeLeft task.Millis `msgpack:"t,omitempty"`
+	// RunTimes covers the attempts that a batch host reports or gives up in this exchange; at most MaxHeld.
+	RunTimes []RunTime `msgpack:"u,omitempty"`
+}
+
+// RunTime is how long an attempt ran, until it finished or was stopped.
+type RunTime struct {
+	Attempt task.AttemptID `msgpack:"i"`
+	Ran     task.Millis    `msgpack:"t"`
 }
 
 // MaxRest bounds a rest, and so the delay until a resting host hears of a cancellation or is asked for a state.

@@ -254,7 +254,7 @@ type HostView struct {
 	Wrong   uint64      `json:"wrong"`
 	Credit  int64       `json:"credit"`
 	Referee string      `json:"referee,omitempty"` // no volunteer's: it settles what others disagree about in this project
-	Retired bool        `json:"retired,omitempty"` // it has not called for 30 days; its next call brings it back
+	Retired bool        `json:"retired,omitempty"` // it has not called for 30 days, or its batch allocation has ended; its next call brings it back
 }
 
 // ProjectView is one element of GET /v1/projects.
@@ -299,7 +299,7 @@ type FleetView struct {
 	Machines int `json:"machines"` // that have ever joined
 	Active   int `json:"active"`   // heard of in the last 15 minutes
 	Cores    int `json:"cores"`    // that the active ones offer
-	Retired  int `json:"retired"`  // of Machines: those that have not called for 30 days
+	Retired  int `json:"retired"`  // of Machines: those that have not called for 30 days, and batch hosts that have ended
 }
 
 // TaskCounts counts what is to be computed, over all jobs.

@@ -290,6 +290,7 @@ const (
 	ReasonHostFull   Reason = "host_full"   // the host holds as many attempts as it may
 	ReasonGaveBack   Reason = "gave_back"   // the tasks that wait were given up lately, and machines that have returned more get them first
 	ReasonMemory     Reason = "memory"      // the tasks that wait need more memory than it offers
+	ReasonTime       Reason = "time"        // the waiting tasks take longer than the host has left
 	ReasonNative     Reason = "native"      // native programs wait, of projects whose native programs this host does not allow
 	ReasonPlatform   Reason = "platform"    // native programs wait, for another system or processor
 	ReasonClass      Reason = "class"       // native programs wait, for several machines that are alike, and this one is not like them
@@ -334,6 +335,8 @@ func (r Reason) Sentence() string {
 		return "The waiting tasks were recently abandoned, so they go first to machines that have returned more results; any that remain will be offered to this machine within five minutes."
 	case ReasonMemory:
 		return "The waiting tasks need more memory than this machine offers; raise its memory limit to help."
+	case ReasonTime:
+		return "The waiting tasks take longer than this machine has left; a longer allocation could run them."
 	case ReasonNative:
 		return "The waiting tasks use native programs, which this machine does not allow for their projects; its owner can allow native programs for each project."
 	case ReasonPlatform:
