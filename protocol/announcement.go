@@ -194,6 +194,8 @@ type AnnouncedAgreement struct {
 	Prefer    []task.Region    `json:"prefer,omitempty"`            // where they run first
 	Due       task.Millis      `json:"due,omitempty"`               // when it is to be done; 0: no time was agreed on
 	Wait      charter.Forecast `json:"wait,omitzero"`               // how long until its first result; zero: nothing was known
+
+	TrustedSites bool `json:"trusted_sites,omitempty"` // a trusted site's machines may confirm each other
 }
 
 // AnnouncedBill says what a job cost, by the agreement's prices and what was counted (charter.Prices.Bill).
@@ -258,6 +260,7 @@ func DecodeLogEntry(text []byte) (e LogEntry, err error) {
 		&AnnouncedRelease{}, &AnnouncedEpoch{}, &AnnouncedVerdict{}, &AnnouncedErratum{}, &AnnouncedRestore{}, &AnnouncedPolicy{},
 		&AnnouncedClass{}, &AnnouncedVersion{}, &AnnouncedVouch{}, &AnnouncedDay{}, &AnnouncedConcentration{}, &AnnouncedAgreement{}, &AnnouncedBill{},
 		&AnnouncedOperator{}, &AnnouncedKnown{}, &AnnouncedBan{}, &AnnouncedCancel{}, &AnnouncedNotice{}, &AnnouncedForget{},
+		&AnnouncedSite{}, &AnnouncedSiteResults{},
 	} {
 		if a.announces() != e.Kind {
 			continue

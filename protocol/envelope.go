@@ -38,7 +38,8 @@ const (
 	PurposeSetMinClient     Purpose = 20 // payload: SetMinClient; signed by an operator's account
 	PurposeServeBOINC       Purpose = 21 // payload: BOINCApplication; signed by an operator's account
 	PurposeSetPicture       Purpose = 22 // payload: SetPicture; signed by the account
-	purposeEnd              Purpose = 23
+	PurposeSetSite          Purpose = 28 // payload: SetSite; signed by an operator's account
+	purposeEnd              Purpose = 29
 )
 
 // Envelope is one numbered, signed request. Within a session of a key, numbers only rise. The same number again must

@@ -96,6 +96,11 @@ type ReachView struct {
 	// AtMost is set if the able machines may include some outside the required regions. To protect volunteers' privacy,
 	// only whole countries with enough machines are counted.
 	AtMost bool `json:"at_most,omitempty"`
+
+	// WithSites is Accounts, with each machine of a trusted site counted like an account. It is missing unless it is larger.
+	WithSites int `json:"accounts_with_sites,omitempty"`
+	// AlikeWithSites is Alike, counted in the same way. It is present whenever WithSites is.
+	AlikeWithSites int `json:"alike_with_sites,omitempty"`
 }
 
 // Unable counts the machines that cannot run a job. Each machine counts under the first reason that applies.

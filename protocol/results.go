@@ -71,4 +71,6 @@ type ResultView struct {
 	ReusedFrom  *TaskName `json:"reused_from,omitempty"` // the task of an earlier job that it was computed for
 	Stdout      []byte    `json:"stdout,omitempty"`      // in base64, if it was asked for inline and is small
 	Stderr      []byte    `json:"stderr,omitempty"`      // the same
+
+	Site task.Key `json:"confirmed_within,omitzero"` // the trusted site whose machines confirmed each other, if the quorum needed that
 }

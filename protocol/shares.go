@@ -36,6 +36,8 @@ type PolicyView struct {
 	Coming *charter.Policy `json:"coming,omitempty"`
 	From   task.Millis     `json:"from_ms,omitempty"` // when that one holds
 	Time   task.Millis     `json:"time_ms"`
+
+	Sites *TrustedSites `json:"trusted_sites,omitempty"` // missing if there are none
 }
 
 // Latest is the policy that was announced last.
@@ -110,6 +112,9 @@ type QuoteView struct {
 	Cores    uint64           `json:"cores"`          // of machines that were here in the last hour
 	Able     int              `json:"able"`           // accounts of which one of them could run its tasks; with a native program those count that are of one kind
 	Time     task.Millis      `json:"time_ms"`
+
+	// AbleWithSites is Able, with each machine of a trusted site counted like an account. It is missing unless it is larger.
+	AbleWithSites int `json:"able_with_sites,omitempty"`
 }
 
 // Finish is when the job would be done, from now on. Both parts were seen apart, so their sum is a careful one.

@@ -32,6 +32,9 @@ type ClusterView struct {
 	// Image2 reports whether the cluster accepts images of version 2, including pinned images.
 	Image2 bool `json:"supports_image2,omitempty"`
 
+	// Sites reports whether the cluster accepts jobs that ask for trusted sites.
+	Sites bool `json:"supports_trusted_sites,omitempty"`
+
 	// Fingerprint is that of the cluster's own certificate authority. A client that remembers it can still connect when
 	// a public certificate expires or is removed.
 	Fingerprint task.Digest `json:"fingerprint,omitzero"`
@@ -100,6 +103,9 @@ type JobView struct {
 	// CPUDifference is set if results of a pinned image differed between CPU classes. Until the job has ended, only its
 	// publisher sees it. A chain reports one of its jobs.
 	CPUDifference *CPUDifference `json:"cpu_difference,omitempty"`
+
+	TrustedSites bool          `json:"trusted_sites,omitempty"`    // the job, or a step of the chain, lets a trusted site's machines confirm each other
+	Sites        []SiteResults `json:"confirmed_within,omitempty"` // the final results that were confirmed in that way
 
 	Retention *Retention `json:"retention,omitempty"`    // missing: its results are kept for good, or as long as those of the job that it is part of
 	Stored    uint64     `json:"stored_bytes,omitempty"` // of its results and their evidence, from its end until it is forgotten; missing in lists of chains, and before version 2 of the cluster

@@ -159,6 +159,8 @@ type CheckText struct {
 	Replicate   uint8  `json:"replicate"`
 	MaxAttempts uint8  `json:"max_attempts"`
 	Bound       uint32 `json:"bound_per_billion,omitempty"` // wrong results that are tolerated among 10⁹
+
+	TrustedSites bool `json:"trusted_sites,omitempty"`
 }
 
 // LimitsText is a task.Limits.

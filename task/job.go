@@ -93,6 +93,9 @@ type Check struct {
 	Replicate   uint8  `msgpack:"r"`
 	MaxAttempts uint8  `msgpack:"x"`           // attempts at a task after which it ends failed
 	Bound       uint32 `msgpack:"b,omitempty"` // wrong results that are tolerated, for each BoundScale; 0: no bound
+
+	// TrustedSites lets different machines of a site that the operator trusts count like different accounts (T2).
+	TrustedSites bool `msgpack:"t,omitempty" since:"3"`
 }
 
 // BoundScale is what a bound counts wrong results in: parts per 10⁹.
@@ -171,7 +174,7 @@ func (s *JobSpec) Mistakes() iter.Seq[error] {
 			func() error { return validateArgs("args", s.Args, s.Split.placeholders()) },
 			func() error { return s.Prove.validate(s) },
 			func() error { return s.Compare.validate(s) },
-			s.Reduce.validate, s.Regions.validate, s.validateResults, s.validateImage, s.validateSetup,
+			s.Reduce.validate, s.Regions.validate, s.validateResults, s.validateImage, s.validateSetup, s.validateSites,
 		} {
 			if err := part(); err != nil && !yield(err) {
 				return
