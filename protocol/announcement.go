@@ -257,6 +257,7 @@ func DecodeLogEntry(text []byte) (e LogEntry, err error) {
 		return e, fmt.Errorf("log entry: %w", err)
 	}
 	for _, a := range []Announcement{
+		&AnnouncedBorrowed{}, &AnnouncedLent{},
 		&AnnouncedRelease{}, &AnnouncedEpoch{}, &AnnouncedVerdict{}, &AnnouncedErratum{}, &AnnouncedRestore{}, &AnnouncedPolicy{},
 		&AnnouncedClass{}, &AnnouncedVersion{}, &AnnouncedVouch{}, &AnnouncedDay{}, &AnnouncedConcentration{}, &AnnouncedAgreement{}, &AnnouncedBill{},
 		&AnnouncedOperator{}, &AnnouncedKnown{}, &AnnouncedBan{}, &AnnouncedCancel{}, &AnnouncedNotice{}, &AnnouncedForget{},
