@@ -13,6 +13,9 @@ import (
 type Briefing struct {
 	Totals Totals     `msgpack:"t"`
 	Jobs   []JobBrief `msgpack:"j,omitempty"` // of the host's attempts, except Exchange.KnownJobs; at most MaxBriefs
+
+	// Profile is the cluster's profile with only its latest news item. It is nil if Exchange.KnownProfile is current.
+	Profile *Profile `msgpack:"p,omitempty"`
 }
 
 // Limits of briefings and of what they describe.
@@ -31,6 +34,8 @@ type JobBrief struct {
 	Name        string      `msgpack:"n,omitempty"`
 	Description string      `msgpack:"d,omitempty"` // of the project
 	Picture     task.Digest `msgpack:"p"`           // of the project; zero if it has the default picture
+	Title       string      `msgpack:"t,omitempty"` // of the project
+	People      string      `msgpack:"w,omitempty"` // behind the project
 }
 
 // Totals is what a volunteer has contributed.

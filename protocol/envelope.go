@@ -38,8 +38,13 @@ const (
 	PurposeSetMinClient     Purpose = 20 // payload: SetMinClient; signed by an operator's account
 	PurposeServeBOINC       Purpose = 21 // payload: BOINCApplication; signed by an operator's account
 	PurposeSetPicture       Purpose = 22 // payload: SetPicture; signed by the account
-	PurposeSetSite          Purpose = 28 // payload: SetSite; signed by an operator's account
-	purposeEnd              Purpose = 29
+
+	PurposeSetProfile        Purpose = 23 // payload: SetProfile; signed by an operator's account
+	PurposeChangeNews        Purpose = 24 // payload: ChangeNews; signed by an operator's account
+	PurposeSetProjectProfile Purpose = 25 // payload: SetProjectProfile; signed by the account
+
+	PurposeSetSite Purpose = 28 // payload: SetSite; signed by an operator's account
+	purposeEnd     Purpose = 29
 )
 
 // Envelope is one numbered, signed request. Within a session of a key, numbers only rise. The same number again must

@@ -41,6 +41,9 @@ type ClusterView struct {
 
 	// MinClient is the oldest version of the client that gets work. It is missing if all versions do.
 	MinClient string `json:"min_client,omitempty"`
+
+	// Name is what the cluster calls itself. It is missing if the operator has not chosen a name.
+	Name string `json:"name,omitempty"`
 }
 
 // JobCounts counts jobs by state.
@@ -277,6 +280,8 @@ type ProjectView struct {
 	// newest running job that uses one, or else of the newest such program.
 	NativeMeter uint16 `json:"native_meter,omitempty"`
 	NativeJobs  int    `json:"native_jobs,omitempty"` // running jobs that use native programs
+
+	Profile *ProjectProfile `json:"profile,omitempty"` // missing if the project has no title, people or links
 }
 
 // Where the site's numbers are.
