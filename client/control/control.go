@@ -49,6 +49,8 @@ type Status struct {
 	Page         string         `json:"page,omitempty"`          // the address of its page
 	Clusters     []Cluster      `json:"clusters"`                // that it computes for; what is above is of the first, or of all together
 
+	Partners []Partner `json:"partners,omitempty"` // of those clusters, whether they are served or not
+
 	Latest *Task `json:"latest_task,omitempty"` // the last task that brought a result since the client started
 
 	RefusedProtections []string `json:"refused_protections,omitempty"` // optional isolation that some task has run without
@@ -92,6 +94,8 @@ type Rules struct {
 	Paused      bool           `json:"paused"`
 	PausedUntil *time.Time     `json:"paused_until,omitempty"`
 	Finishing   bool           `json:"finishing"`
+	Partners    bool           `json:"partners"`         // the machine also computes for its clusters' partners
+	Denied      []string       `json:"denied,omitempty"` // projects of partners
 }
 
 type Preset struct {
@@ -132,6 +136,8 @@ type Project struct {
 	Part    int    `json:"part,omitempty"`   // what that makes while all have work, in percent; missing: the cluster divides it
 	Credit  int64  `json:"credit"`           // that all its volunteers have earned
 	Page    string `json:"page,omitempty"`   // its address on the cluster's site
+
+	Partner bool `json:"partner,omitempty"` // it belongs to a partner
 
 	Request *NativeRequest `json:"native_request,omitempty"` // missing if the project has no native programs
 }
@@ -207,6 +213,11 @@ type Change struct {
 	AllowNative []string `json:"allow_native,omitempty"` // projects to allow, including their native programs
 	DenyNative  []string `json:"deny_native,omitempty"`  // projects that may no longer run native programs, or all
 
+	Partners      *bool     `json:"partners,omitempty"`
+	AllowPartners []string  `json:"allow_partners,omitempty"` // by address, title or ID
+	DenyPartners  []string  `json:"deny_partners,omitempty"`
+	KnownPartners []Partner `json:"-"` // what those names can refer to; set by the caller of Apply
+
 	EvenIfLast bool `json:"-"` // Leave may name the only cluster; the client then waits for a Join
 }
 
@@ -221,7 +232,8 @@ type Join struct {
 
 // Grants reports that it allows the client something new, other than to go on after a pause.
 func (c *Change) Grants() bool {
-	return len(c.Allow)+len(c.AllowNative)+len(c.Weights)+len(c.Set)+len(c.Weigh) > 0 || c.Join != nil || c.Preset != ""
+	return len(c.Allow)+len(c.AllowNative)+len(c.Weights)+len(c.Set)+len(c.Weigh)+len(c.AllowPartners) > 0 || c.Join != nil || c.Preset != "" ||
+		c.Partners != nil && *c.Partners
 }
 
 // Setting is one limit or condition, by the name that it has in the rules' file.
@@ -280,6 +292,10 @@ func (c *Change) Apply(r plan.Rules, m *plan.Machine) (plan.Rules, error) {
 		}
 	}
 	if err := c.clusters(&r); err != nil {
+		return r, err
+	}
+	c, err := c.applyPartners(&r)
+	if err != nil {
 		return r, err
 	}
 	for _, p := range c.Allow {

@@ -48,6 +48,9 @@ func (r Rules) ProjectsText() string {
 	if r.All {
 		text = "all"
 	}
+	if len(r.Denied) > 0 {
+		text += "; denied: " + strings.Join(r.Denied, ", ")
+	}
 	if len(r.Native) > 0 {
 		text += "; native programs from " + strings.Join(r.Native, ", ")
 	}

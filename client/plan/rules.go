@@ -31,6 +31,9 @@ type Rules struct {
 	Clusters []Cluster // the others that it computes for
 	First    int       // weight of the first one against these; 0: 1
 	Left     bool      // the machine left the first cluster; in the rules for one cluster: that one
+
+	Partners Partners
+	Lent     bool // these are the rules for a partner (OfPartner)
 }
 
 // Projects are those of one cluster that may compute here. The zero value allows none.
@@ -39,6 +42,10 @@ type Projects struct {
 	Allow    []string       // by name
 	Native   []string       // those of them whose native programs may run, too; each is named
 	Weights  map[string]int // parts of the machine's work, by project; 1 where nothing is said
+
+	// Except lists a partner's projects that AllowAll does not cover. Coordinators know no exceptions, so they are asked
+	// only for the projects in Allow.
+	Except []string
 }
 
 // Cluster is one that a machine computes for beside its first one.
@@ -107,7 +114,7 @@ func (p *Projects) CheckWeight(project string, weight int) error {
 
 // Allows reports whether a project may compute here.
 func (p *Projects) Allows(project string) bool {
-	return project != "" && (p.AllowAll || slices.Contains(p.Allow, project))
+	return project != "" && (p.AllowAll || slices.Contains(p.Allow, project)) && !slices.Contains(p.Except, project)
 }
 
 // AllowsNative reports whether a project's native programs may run. AllowAll is not enough.
@@ -155,7 +162,7 @@ func (r *Rules) Validate() error {
 	if r.Share < 0 || r.Share > 100 {
 		return fmt.Errorf("CPU share of %d %% is out of range; expected 1 to 100", r.Share)
 	}
-	return cmp.Or(r.Projects.validate(), r.validateClusters(), r.Region.Check(), r.When.Validate())
+	return cmp.Or(r.Projects.validate(), r.validateClusters(), r.Partners.validate(), r.Region.Check(), r.When.Validate())
 }
 
 func (r *Rules) validateClusters() error {
@@ -213,8 +220,11 @@ func (r Rules) Of(id task.ClusterID) Rules {
 	if !r.Left {
 		clusters++
 	}
+	if r.Partners.On {
+		of.Disk = r.Room() - r.Room()/partnerDiskPart
+	}
 	if clusters > 1 {
-		of.Disk = r.Room() / uint64(clusters)
+		of.Disk = of.Room() / uint64(clusters)
 	}
 	if c := r.cluster(id); c != nil {
 		of.Projects = c.Projects
@@ -285,6 +295,10 @@ func (r *Rules) refuses(a *Attempt, m *Machine) Reason {
 		return because(CodeNotAllowed, "Its project has no name, so it is not allowed.")
 	case !r.Allows(a.Project):
 		return because(CodeNotAllowed, "The project %s is not allowed on this machine.", a.Project)
+	case r.Lent && a.Platform.Native():
+		return because(CodeNotAllowed, "The task's program is native, and a lent machine runs only WebAssembly.")
+	case r.Lent && r.Finishing && !a.begun():
+		return because(CodeFinishing, "This machine is no longer lent to the cluster.")
 	case a.Platform.Native() && !r.AllowsNative(a.Project):
 		return because(CodeNotAllowed, "The task's program is native, and native programs from %s are not allowed on this machine.", a.Project)
 	case a.Platform.Native() && a.Platform != m.Platform:

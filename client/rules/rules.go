@@ -95,6 +95,7 @@ func Parse(b []byte, m *plan.Machine) (plan.Rules, error) {
 		r.Paused, r.PausedUntil = paused(&in, k["paused"])
 		in.Flag("finishing", k["finishing"], &r.Finishing)
 		clusters(&in, k, &r)
+		partners(&in, k, &r.Partners)
 	}
 	err := in.Err(ErrRules)
 	if err == nil && r.Validate() != nil {
@@ -110,7 +111,7 @@ const olderRemark = "# of the processors that other programs may take; above, no
 func older(n *yaml.Node) bool { return n != nil && n.LineComment == olderRemark }
 
 func keys(in *yamlfile.Reader, n *yaml.Node) map[string]*yaml.Node {
-	return in.Keys("", n, slices.Concat([]string{"projects", "native", "weights", "paused", "finishing", "weight", "clusters"}, plan.SettingNames())...)
+	return in.Keys("", n, slices.Concat([]string{"projects", "native", "weights", "paused", "finishing", "weight", "clusters", "partners", "partner_choices"}, plan.SettingNames())...)
 }
 
 func set(in *yamlfile.Reader, r *plan.Rules, s plan.Setting, n *yaml.Node) {
@@ -322,7 +323,7 @@ func entries(r *plan.Rules) (all []entry) {
 	}
 	add("clusters", list, "additional clusters, each with its allowed projects", clusters...)
 	all[len(all)-1].none = "[]"
-	return all
+	return append(all, partnerEntries(&r.Partners)...)
 }
 
 const weightsExample = "weights: {rare-proteins: 3}"

@@ -90,6 +90,15 @@ func View(r plan.Rules, m *plan.Machine) control.Rules {
 		All: r.AllowAll, Projects: projects, Native: native, Weights: weights, Settings: r.Settings(), Unfelt: (plan.AllSenses &^ m.Senses.Known).String(),
 		Paused: r.Paused, Finishing: r.Finishing, Missing: r.When.Missing(m.Senses.Known).String(),
 	}
+	v.Partners = r.Partners.On
+	for _, choice := range r.Partners.Choices {
+		for _, p := range choice.Allow {
+			v.Projects = append(v.Projects, control.Full(p, choice.Address))
+		}
+		for _, p := range choice.Deny {
+			v.Denied = append(v.Denied, control.Full(p, choice.Address))
+		}
+	}
 	for _, name := range plan.Presets {
 		p := r
 		if _, err := p.Preset(name, m); err == nil {
