@@ -258,7 +258,7 @@ func DecodeLogEntry(text []byte) (e LogEntry, err error) {
 	}
 	for _, a := range []Announcement{
 		&AnnouncedBorrowed{}, &AnnouncedLent{},
-		&AnnouncedRelease{}, &AnnouncedEpoch{}, &AnnouncedVerdict{}, &AnnouncedErratum{}, &AnnouncedRestore{}, &AnnouncedPolicy{},
+		&AnnouncedPartners{}, &AnnouncedRelease{}, &AnnouncedEpoch{}, &AnnouncedVerdict{}, &AnnouncedErratum{}, &AnnouncedRestore{}, &AnnouncedPolicy{},
 		&AnnouncedClass{}, &AnnouncedVersion{}, &AnnouncedVouch{}, &AnnouncedDay{}, &AnnouncedConcentration{}, &AnnouncedAgreement{}, &AnnouncedBill{},
 		&AnnouncedOperator{}, &AnnouncedKnown{}, &AnnouncedBan{}, &AnnouncedCancel{}, &AnnouncedNotice{}, &AnnouncedForget{},
 		&AnnouncedSite{}, &AnnouncedSiteResults{},

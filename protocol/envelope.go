@@ -44,7 +44,11 @@ const (
 	PurposeSetProjectProfile Purpose = 25 // payload: SetProjectProfile; signed by the account
 
 	PurposeSetSite Purpose = 28 // payload: SetSite; signed by an operator's account
-	purposeEnd     Purpose = 29
+
+	PurposeChangePartners Purpose = 26 // payload: ChangePartners; signed by an operator's account
+	PurposeSetClosing     Purpose = 27 // payload: SetClosing; signed by an operator's account
+
+	purposeEnd Purpose = 29
 )
 
 // Envelope is one numbered, signed request. Within a session of a key, numbers only rise. The same number again must

@@ -69,6 +69,14 @@ func (c *ClusterRef) Label() string {
 	return strings.TrimRight(address, "/")
 }
 
+// Terms describes what the partner gets.
+func (p *Partner) Terms() string {
+	if p.Share == 0 {
+		return "idle time"
+	}
+	return fmt.Sprintf("%d%% plus idle time", p.Share)
+}
+
 // Check rejects a reference that is incomplete, too large or unfit for display.
 func (c *ClusterRef) Check() error {
 	const keyLength = 32 + 1 + 8 + 1 + 44
@@ -86,14 +94,21 @@ func (c *ClusterRef) Check() error {
 			return err
 		}
 		if !isPlainASCII(text) {
-			return fmt.Errorf("%q is %w: it contains spaces or characters that are not ASCII", text, ErrBadAddress)
+			return fmt.Errorf("%q is %w: it may contain only ASCII letters, digits and %s", text, ErrBadAddress, plainPunctuation)
 		}
 	}
 	return CheckLine("cluster name", c.Name, MaxNameLength)
 }
 
+// plainPunctuation is allowed in addresses and keys. JSON escapes none of it, so every valid list fits MaxPartnerList
+// and a log entry. Nor can it split a list of addresses, or start a shell command.
+const plainPunctuation = "-._~:/#[]%=+"
+
 func isPlainASCII(text string) bool {
-	return !strings.ContainsFunc(text, func(r rune) bool { return r <= ' ' || r > '~' })
+	return !strings.ContainsFunc(text, func(r rune) bool {
+		alphanumeric := 'a' <= r && r <= 'z' || 'A' <= r && r <= 'Z' || '0' <= r && r <= '9'
+		return !alphanumeric && !strings.ContainsRune(plainPunctuation, r)
+	})
 }
 
 // CheckLine rejects text that is not a single printable line of at most limit characters.

@@ -38,6 +38,8 @@ type PolicyView struct {
 	Time   task.Millis     `json:"time_ms"`
 
 	Sites *TrustedSites `json:"trusted_sites,omitempty"` // missing if there are none
+
+	Partners *Partnerships `json:"partners,omitempty"` // missing if the cluster never had a partner or a successor
 }
 
 // Latest is the policy that was announced last.
@@ -115,6 +117,8 @@ type QuoteView struct {
 
 	// AbleWithSites is Able, with each machine of a trusted site counted like an account. It is missing unless it is larger.
 	AbleWithSites int `json:"able_with_sites,omitempty"`
+
+	Refusal string `json:"refusal,omitempty"` // why the reader could not submit the job
 }
 
 // Finish is when the job would be done, from now on. Both parts were seen apart, so their sum is a careful one.

@@ -39,6 +39,11 @@ type ClusterView struct {
 	// a public certificate expires or is removed.
 	Fingerprint task.Digest `json:"fingerprint,omitzero"`
 
+	// These fields summarize the cluster's PartnerList, without its signature.
+	Partners        int      `json:"partners,omitempty"`
+	PartnersVersion uint32   `json:"partners_version,omitempty"`
+	Closing         *Closing `json:"closing,omitempty"`
+
 	// MinClient is the oldest version of the client that gets work. It is missing if all versions do.
 	MinClient string `json:"min_client,omitempty"`
 
