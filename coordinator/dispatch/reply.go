@@ -41,6 +41,7 @@ func (d *Dispatcher) reply(ctx context.Context, c *contact, answer state.Answer,
 		c.attempts(s, answer.Attempts, r)
 		r.Cancel = cancelled(s, c.host.ID, c.exchange.Held, r.Cancel)
 		r.Drop = d.dropped(s, c.host.ID, r.Time, c.exchange.Kept, r.Drop)
+		r.PartnersVersion = s.Cluster().Partners.Version
 		r.Found = found(s, c.host.ID)
 		if c.exchange.Brief {
 			r.Briefing = c.briefing(s, answer.Attempts)

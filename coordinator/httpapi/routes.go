@@ -35,6 +35,7 @@ func (s *Server) routes() answer.Routes {
 
 		protocol.PathLog + "checkpoint":     fresh(asText(func(*http.Request) ([]byte, error) { return s.Log.Checkpoint() })),
 		protocol.PathLog + "keys/{epoch}":   fresh(asText(s.keyEntry)),
+		protocol.PathSignedPartners:         fresh(asText(s.signedPartners)),
 		protocol.PathLog + "key":            local(asText(s.logKey)),
 		protocol.PathLog + "tile/{path...}": s.serveTile,
 
@@ -78,6 +79,7 @@ func (s *Server) readings() map[string]reading {
 		protocol.PathHosts:            func(r *http.Request) (any, error) { return s.Views.Hosts(s.reader(r), isSet(r, "retired")), nil },
 		protocol.PathHosts + "/{key}": s.host,
 		protocol.PathProjects:         ofState(s, views.Projects),
+		protocol.PathPartners:         s.partners,
 		protocol.PathPolicy:           ofState(s, views.Policy),
 		protocol.PathShares:           ofState(s, views.Shares),
 		protocol.PathPython:           ofState(s, func(v *state.State) any { return protocol.PythonView{Program: v.Python()} }),

@@ -108,6 +108,10 @@ func (c *checker) prepare(e *protocol.Envelope) (state.Command, error) {
 		})
 	case protocol.PurposeOperate:
 		return prepared(e, c.operate)
+	case protocol.PurposeChangePartners:
+		return prepared(e, c.changePartners)
+	case protocol.PurposeSetClosing:
+		return prepared(e, c.setClosing)
 	case protocol.PurposeAppear:
 		return prepared(e, c.appear)
 	case protocol.PurposeSetPolicy:

@@ -78,6 +78,7 @@ func (s *Site) Routes() answer.Routes {
 		"GET /people":             s.statePage("people", s.peoplePage),
 		"GET /teams/{team}":       s.statePage("people", s.teamPage),
 		"GET /shares":             s.statePage("shares", s.sharesPage),
+		"GET /partners":           s.statePage("partners", s.partnersPage),
 		"GET /log":                s.statePage("log", s.logPage),
 		"GET /give":               s.page("give", s.givePage),
 		"GET /bring":              s.page("bring", func(_ *http.Request, top web.Top) (web.Page, error) { return web.Bring{Top: top}, nil }),

@@ -26,6 +26,7 @@ func (s *State) CheckFrom(entry uint64) error {
 	c.bounds()
 	c.chains()
 	c.operators()
+	c.partners()
 	c.bans()
 	c.boinc()
 	c.forgetting()

@@ -126,6 +126,8 @@ var kinds = map[uint16]kind{
 	64:           {make: command[SetBoincApplication], since: 3},
 	65:           {make: command[SetPicture], since: 3},
 	66:           {make: command[CloseTabs], since: 3},
+	70:           {make: command[ChangePartners], since: 3},
+	71:           {make: command[SetClosing], since: 3},
 }
 
 var numbers = map[reflect.Type]uint16{} // of the kinds

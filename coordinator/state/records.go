@@ -39,6 +39,8 @@ type Cluster struct {
 	// Operators are the keys with a role. Until they are first changed there are none, and Operator is the only admin.
 	Operators []protocol.Operator `msgpack:"O,omitempty" since:"2"`
 
+	Partners protocol.Partnerships `msgpack:"pa,omitempty" since:"3"` // see setPartners
+
 	MinClient        string            `msgpack:"C,omitempty" since:"3"` // see SetMinClient; "": all clients get work
 	BoincApplication *BoincApplication `msgpack:"B,omitempty" since:"3"` // nil: only nodes with --boinc serve BOINC
 }

@@ -324,6 +324,7 @@ func (s *State) Renew(r Renewal) error {
 	if s.cluster.ID.IsZero() {
 		return errors.New("the state belongs to no cluster: it was never initialised")
 	}
+	formerID := s.cluster.ID
 	if !r.Cluster.IsZero() {
 		s.cluster.ID = r.Cluster
 	}
@@ -337,5 +338,6 @@ func (s *State) Renew(r Renewal) error {
 		s.Log.add(&protocol.AnnouncedRestore{Cluster: s.cluster.ID})
 		s.Epochs.renew(r.Secret)
 	})
+	s.renewPartners(formerID)
 	return nil
 }

@@ -12,6 +12,9 @@ import (
 func Policy(v *state.State) protocol.PolicyView {
 	c := v.Cluster()
 	out := protocol.PolicyView{Policy: c.Policy, Time: c.Now}
+	if c.Partners.Version != 0 {
+		out.Partners = new(c.Partners)
+	}
 	if c.From != 0 {
 		out.Coming, out.From = new(c.Coming), c.From
 	}
@@ -82,6 +85,7 @@ func (s *Reader) Quote(reader task.Key, project string, credit, memory uint64, m
 		out = protocol.QuoteView{
 			ClassWait: classWait(v, class, now), Policy: v.Cluster().Policy, Share: v.Shares.ShareOf(class, account), Time: now,
 			Run: runs.Forecast(nil), Runs: runs.Given, RunsHeld: runs.Held, Able: able, Cores: cores,
+			Refusal: submitRefusal(v, reader, project, now),
 		}
 	})
 	return out

@@ -226,6 +226,8 @@ func entry(e protocol.LogEntry) template.HTML {
 		text = fmt.Sprintf(`How the fleet was shared on %s: <a href="/shares">by class</a>.`, date(a.Day))
 	case *protocol.AnnouncedConcentration:
 		text = fmt.Sprintf(`How evenly the fleet was spread on %s: <a href="/people#spread">by country and account</a>.`, date(a.Day))
+	case *protocol.AnnouncedPartners:
+		text = partnersEntry(a)
 	case *protocol.AnnouncedKnown:
 		text = "An operator vouched for an account."
 	case *protocol.AnnouncedOperator:

@@ -53,6 +53,7 @@ type Audit struct {
 	versions map[version]bool
 	roles    map[task.Key]protocol.Role // of operators, once the log has told of a change
 	notices  map[task.JobID]task.Millis // when each ends
+	partners protocol.AnnouncedPartners // the latest list
 	evidence *Evidence                  // nil: nobody asked for it
 	tally    Tally
 	wrong    bool // the entry that is being read was reported
@@ -117,6 +118,8 @@ func (a *Audit) Read(text []byte) {
 		a.bill(w)
 	case *protocol.AnnouncedOperator:
 		a.operator(w)
+	case *protocol.AnnouncedPartners:
+		a.partnerList(w)
 	case *protocol.AnnouncedKnown:
 		a.moderated(w.By, "vouched as an operator")
 	case *protocol.AnnouncedBan:

@@ -44,6 +44,8 @@ type Cluster struct {
 
 	bucket *coordinator.Bucket      // holds the blobs of a cluster that keeps them in one; nil: its nodes do
 	change func(*coordinator.Parts) // what else its nodes are made of; nil: nothing
+	domain string                   // ".NAME" for NewNamed
+	admin  *Party                   // see operate
 
 	mu         sync.Mutex
 	onTheirWay sync.WaitGroup // messages, on a network
@@ -81,9 +83,6 @@ type Node struct {
 	stop      func() error
 	ahead     atomic.Int64 // milliseconds that its clock is ahead of the others'
 }
-
-// clusterID is the id of every cluster here.
-var clusterID = task.ClusterID{0xc1}
 
 // New starts a cluster of n nodes and waits until each is a voter. Stop must
 // be called before the test ends.
@@ -136,11 +135,11 @@ func (c *Cluster) Add(replaces task.NodeID) *Node {
 	name := task.NodeID(fmt.Sprintf("n%d", len(c.Nodes)+1))
 	log := raft.NewInmemStore()
 	node := &Node{
-		Name: name, URL: "http://" + string(name) + ".test", public: blobs(c.TB), outputs: blobs(c.TB),
+		Name: name, URL: "http://" + string(name) + c.domain + ".test", public: blobs(c.TB), outputs: blobs(c.TB),
 		raft: consensus.Stores{Log: c.Net.disk(log), Stable: log, Snapshots: raft.NewInmemSnapshotStore()},
 		identity: members.Identity{
-			Format: 2, Node: name, Cluster: clusterID, Secret: bytes.Repeat([]byte{7}, 32), Authority: c.authority(),
-			URL: "http://" + string(name) + ".test", Raft: string(name), Replaces: replaces,
+			Format: 2, Node: name, Cluster: c.ID(), Secret: append(bytes.Repeat([]byte{7}, 32-len(c.domain)), c.domain...), Authority: c.authority(),
+			URL: "http://" + string(name) + c.domain + ".test", Raft: string(name), Replaces: replaces,
 		},
 	}
 	node.kept = collected(c.TB, node)

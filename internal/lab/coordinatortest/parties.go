@@ -67,7 +67,7 @@ func (p *Party) TryRead(path string, node int) ([]byte, error) {
 	h.Set(protocol.HeaderKey, p.Public().String())
 	h.Set(protocol.HeaderTime, fmt.Sprint(int64(v.Time)))
 	signed, _, _ := strings.Cut(path, "?")
-	h.Set(protocol.HeaderSignature, protocol.EncodeSignature(protocol.SignRead(p.Key, clusterID, signed, v.Time)))
+	h.Set(protocol.HeaderSignature, protocol.EncodeSignature(protocol.SignRead(p.Key, p.c.ID(), signed, v.Time)))
 	return p.c.do(http.MethodGet, p.c.Nodes[node%len(p.c.Nodes)].URL+path, nil, h)
 }
 
@@ -83,7 +83,7 @@ func (p *Party) Envelope(purpose protocol.Purpose, payload any) *protocol.Envelo
 	}
 	p.number++
 	e := &protocol.Envelope{
-		Version: protocol.Version, Cluster: clusterID, Session: p.session, Opened: p.opened,
+		Version: protocol.Version, Cluster: p.c.ID(), Session: p.session, Opened: p.opened,
 		Number: p.number, Purpose: purpose, Payload: wire.Marshal(payload),
 	}
 	e.Sign(p.Key)
@@ -177,7 +177,7 @@ func (p *Party) Upload(path string, b []byte) error {
 	digest := task.Sum(b)
 	h := http.Header{}
 	h.Set(protocol.HeaderKey, p.Public().String())
-	h.Set(protocol.HeaderSignature, protocol.EncodeSignature(protocol.SignUpload(p.Key, clusterID, digest)))
+	h.Set(protocol.HeaderSignature, protocol.EncodeSignature(protocol.SignUpload(p.Key, p.c.ID(), digest)))
 	var last error
 	for i := range 100 {
 		if _, last = p.c.do(http.MethodPut, p.c.Nodes[(p.via+i)%len(p.c.Nodes)].URL+path+digest.String(), b, h); last == nil {
