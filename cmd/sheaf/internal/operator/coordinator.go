@@ -9,6 +9,7 @@ import (
 	"net/netip"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/sheafgrid/sheaf/cmd/sheaf/internal/cli"
@@ -226,16 +227,19 @@ const emptyModule = "\x00asm\x01\x00\x00\x00"
 // withFallback validates a module in this process if inChild fails, unless the module itself brought the child down.
 func withFallback(inChild requests.Inspect, log *slog.Logger) requests.Inspect {
 	var once sync.Once
+	var childrenWork atomic.Bool
 	return func(ctx context.Context, module []byte, meter uint16, memory uint64) (uint32, error) {
+		if !childrenWork.Load() { // probe first: a module that exhausts memory could kill a later probe too
+			_, probe := inChild(ctx, []byte(emptyModule), meter, memory)
+			childrenWork.CompareAndSwap(false, errors.Is(probe, sandbox.ErrBadProgram))
+		}
 		pages, err := inChild(ctx, module, meter, memory)
 		if err == nil || errors.Is(err, sandbox.ErrBadProgram) || errors.Is(err, sandbox.ErrMeter) || ctx.Err() != nil {
 			return pages, err
 		}
-		if errors.Is(err, sandbox.ErrChildDied) || errors.Is(err, sandbox.ErrOutgrown) || errors.Is(err, sandbox.ErrWallLimit) {
-			_, probe := inChild(ctx, []byte(emptyModule), meter, memory)
-			if errors.Is(probe, sandbox.ErrBadProgram) || ctx.Err() != nil {
-				return 0, fmt.Errorf("it could not be validated: %w", err)
-			}
+		killed := errors.Is(err, sandbox.ErrChildDied) || errors.Is(err, sandbox.ErrWallLimit)
+		if errors.Is(err, sandbox.ErrOutgrown) || killed && childrenWork.Load() {
+			return 0, fmt.Errorf("it could not be validated: %w", err)
 		}
 		once.Do(func() {
 			log.Warn("cannot start a child process, so published programs will be validated in the coordinator's own process", "error", err)
