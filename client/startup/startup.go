@@ -9,6 +9,7 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+	"slices"
 
 	"github.com/sheafgrid/sheaf/client/supervise"
 	"github.com/sheafgrid/sheaf/internal/fsutil"
@@ -21,8 +22,14 @@ func File() string { return filepath.Join(userdir.Data(), "startup.json") }
 // Save makes c the client that the tray program runs.
 func Save(c supervise.Client) error { return save(File(), c) }
 
-// Remember records how a client was started in the background.
+// Remember records how a client was started in the background. It leaves out the name and the account, which the
+// client remembers itself, and which a later run may change.
 func Remember(c supervise.Client) error {
+	for _, flag := range []string{"--name", "--account"} {
+		if i := slices.Index(c.Args, flag); i >= 0 && i+1 < len(c.Args) {
+			c.Args = slices.Concat(c.Args[:i], c.Args[i+2:])
+		}
+	}
 	return save(filepath.Join(c.Dir, supervise.LastStartName), c)
 }
 
@@ -49,7 +56,17 @@ func save(path string, c supervise.Client) error {
 
 // Load returns the saved client. It returns the default client if none is saved, and also along with an error.
 func Load(program string) (supervise.Client, error) {
-	return load(File(), supervise.Plain(program, userdir.Client()))
+	return load(File(), Last(program, userdir.Client()))
+}
+
+// Last returns the client of a data directory, with the arguments of its last start if they can be read.
+func Last(program, dir string) supervise.Client {
+	c := supervise.Plain(program, dir)
+	args, _ := LastArgs(dir)
+	if args != nil {
+		c.Args = args
+	}
+	return c
 }
 
 func load(path string, plain supervise.Client) (supervise.Client, error) {

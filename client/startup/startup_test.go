@@ -26,6 +26,18 @@ func TestSavedClient(t *testing.T) {
 	}
 }
 
+func TestDefaultClientRepeatsItsLastStart(t *testing.T) {
+	t.Setenv("XDG_DATA_HOME", t.TempDir())
+	err := Remember(supervise.Client{Dir: userdir.Client(), Args: []string{"client", "--account", "a.key", "--name", "old", "--plain-http"}})
+	if err != nil {
+		t.Fatal(err)
+	}
+	got, err := Load("sheaf.exe")
+	if err != nil || !reflect.DeepEqual(got.Args, []string{"client", "--plain-http"}) {
+		t.Errorf("got %+v, %v", got, err)
+	}
+}
+
 // The file never chooses the program.
 func FuzzDecode(f *testing.F) {
 	f.Add([]byte(`{"data":"d","args":["client"],"Program":"other.exe"}`))

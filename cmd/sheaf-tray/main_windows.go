@@ -78,7 +78,7 @@ func clientFor(r tray.Request, program string) (supervise.Client, error) {
 		return startup.Load(program)
 	}
 	dir, err := filepath.Abs(r.Dir)
-	c := supervise.Plain(program, dir)
+	c := startup.Last(program, dir)
 	if r.Args != nil {
 		c.Args = r.Args
 	}

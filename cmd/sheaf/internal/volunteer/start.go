@@ -39,7 +39,7 @@ func (c *startCommand) Run(a *app, parsed *kong.Context) error {
 		a.Say("The client is already running.")
 		return nil
 	case unit == nil:
-		err = c.inBackground(a, flag == "")
+		err = c.inBackground(a, settingFlag(parsed, ruleFlags...) == "")
 	case flag != "":
 		return terminal.Usagef("--%s: the service starts with the flags it was installed with. Leave out the flag, or remove the service first: %s", flag, unit.Command("uninstall"))
 	default:
@@ -97,10 +97,14 @@ func (c *startCommand) inBackground(a *app, asBefore bool) error {
 	return service.StartInBackground(a.Context, c.Data, args, c.ownRules)
 }
 
-// settingFlag returns the name of the first given flag that changes how the client runs, or "".
-func settingFlag(parsed *kong.Context) string {
+// ruleFlags are saved in the owner's rules instead of being passed to the client.
+var ruleFlags = []string{"allow", "allow-native", "cores", "memory", "gpu"}
+
+// settingFlag returns the name of the first given flag that changes how the client runs and is not ignored, or "".
+func settingFlag(parsed *kong.Context, ignored ...string) string {
+	ignored = append([]string{"data", "json", "setup"}, ignored...)
 	for _, p := range parsed.Path {
-		if p.Flag != nil && !slices.Contains([]string{"data", "json", "setup"}, p.Flag.Name) {
+		if p.Flag != nil && !slices.Contains(ignored, p.Flag.Name) {
 			return p.Flag.Name
 		}
 	}
