@@ -47,6 +47,8 @@ type Agent struct {
 
 	downloader *remote.Downloader // of public blobs, over remote
 
+	downloadedBytes, sharedBytes atomic.Int64 // of files that came from the downloader, and from Config.Shared
+
 	accountKey  ed25519.PrivateKey // nil if the machine was invited
 	staleTotals atomic.Bool        // see refreshTotals
 

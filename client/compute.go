@@ -151,6 +151,10 @@ func (r *run) computed(ctx context.Context, h *held, result *journal.Result, tex
 	went := h.progress(now)
 	r.learned.shares.Note(&rules, h.attempt.Version.Project, h.ran(now))
 	h.reached = plan.Mark{}
+	r.batch.noteCompiled(h)
+	if began := h.gauge.began.Load(); began != nil {
+		h.runTime += min(now.Sub(*began), h.ran(now))
+	}
 	saved := r.saved.has(h.attempt.ID)
 	if err != nil && saved {
 		h.reached = went.Mark
@@ -289,11 +293,13 @@ type held struct {
 	hold    *sandbox.Hold   // of the stages Running and Held
 	gauge   *gauge          // of the stages Running and Held
 	reached plan.Mark       // how far it was when it last ran
+	runTime time.Duration   // of its program in runs that have ended, without compiling
 }
 
 // gauge is how far a running task has come. The task's goroutine writes it.
 type gauge struct {
-	latest atomic.Value // a sandbox.Progress
+	latest atomic.Value              // a sandbox.Progress
+	began  atomic.Pointer[time.Time] // when the program had been compiled and started; nil until then
 
 	saved bool                      // it goes on from a state
 	from  atomic.Pointer[plan.Mark] // how far the state was; nil: not known yet
@@ -302,6 +308,9 @@ type gauge struct {
 func (g *gauge) set(p sandbox.Progress) {
 	if g.saved && g.from.Load() == nil && p.Work > 0 {
 		g.from.Store(new(markOf(p)))
+	}
+	if !p.Compiling && g.began.Load() == nil {
+		g.began.Store(new(time.Now()))
 	}
 	g.latest.Store(p)
 }

@@ -95,6 +95,10 @@ type Config struct {
 	// that this changes, from Run's goroutine; nil: nobody wants one.
 	Farewell func(request []byte)
 
+	Node   string      // the computer's name, of which only a keyed hash is sent; "" if unknown
+	Batch  *Batch      // nil unless the host lasts for one allocation
+	Shared SharedCache // downloads shared with other machines; may be nil
+
 	Checkpoint time.Duration // how often the state of a running task is kept, where it can be; 0: once a minute
 
 	Sandbox   Sandbox

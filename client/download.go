@@ -2,6 +2,7 @@ package client
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"io"
 
@@ -19,6 +20,16 @@ type span struct {
 
 func wholeBlob(d task.Digest, size int64) span { return span{digest: d, blob: d, length: size} }
 
+// SharedCache holds downloads for several machines. Its content is not trusted. See package sharedcache.
+type SharedCache interface {
+	// Await returns a file, or nil if this machine should download it. Other machines then wait for Put until ctx ends.
+	Await(ctx context.Context, d task.Digest, size int64) io.ReadCloser
+	Put(ctx context.Context, d task.Digest, size int64, content io.Reader)
+}
+
+// worthSharing excludes small inputs, which cost a network file system more than they save.
+func (s span) worthSharing() bool { return s.length == remote.ToTheEnd || s.length >= 64<<10 }
+
 // take returns a span from the cache, downloading it if necessary. If the bytes from the nearest sources do not match
 // the digest, the coordinators' copy replaces them and shows which mirror was wrong.
 func (a *Agent) take(ctx context.Context, s span) (*cached, error) {
@@ -26,10 +37,21 @@ func (a *Agent) take(ctx context.Context, s span) (*cached, error) {
 	if limit == remote.ToTheEnd {
 		limit = sandbox.MaxModule
 	}
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	shares, triedShared := a.cfg.Shared != nil && s.worthSharing(), false
 	var transfers []*remote.Transfer
 	f, err := a.cache.take(ctx, s.digest, limit, func(have int64, w io.Writer) error {
+		first := len(transfers) == 0 && !triedShared
+		if first && shares {
+			content := a.cfg.Shared.Await(ctx, s.digest, s.length)
+			if content != nil {
+				triedShared = true
+				return copyShared(w, content, have)
+			}
+		}
 		t := a.downloader.FromCoordinators(s.blob)
-		if len(transfers) == 0 {
+		if first {
 			rules := a.Rules()
 			t = a.downloader.FromNearest(ctx, s.blob, remote.Site{Cache: rules.Cache, Region: rules.Region})
 		}
@@ -44,8 +66,33 @@ func (a *Agent) take(ctx context.Context, s span) (*cached, error) {
 		}
 		return err
 	})
-	if err == nil && len(transfers) > 1 {
+	if err != nil {
+		return nil, err
+	}
+	if len(transfers) > 1 {
 		transfers[0].Blame(f, s.offset, f.size)
 	}
-	return f, err
+	switch {
+	case len(transfers) > 0:
+		a.downloadedBytes.Add(f.size)
+		if shares {
+			a.cfg.Shared.Put(ctx, s.digest, f.size, f.content())
+		}
+	case triedShared:
+		a.sharedBytes.Add(f.size)
+	}
+	return f, nil
+}
+
+// copyShared copies a file from the shared cache, apart from its first have bytes. An unreadable file counts as damaged.
+func copyShared(w io.Writer, content io.ReadCloser, have int64) error {
+	defer content.Close()
+	_, err := io.CopyN(io.Discard, content, have)
+	if err == nil {
+		_, err = io.Copy(w, content)
+	}
+	if err != nil && !errors.Is(err, errDisk) {
+		return fmt.Errorf("the shared cache's copy %w: %w", errMismatch, err)
+	}
+	return err
 }

@@ -123,6 +123,10 @@ func (r *run) fetched(ctx context.Context, h *held, b *bundle, err error) error 
 	case h.stopping:
 		return r.settle(h, h.then, h.why)
 	case err == nil:
+		if err := r.checkOverhead(h); err != nil {
+			r.learned.declined.Note(time.Now())
+			return r.fail(h, protocol.FailureAbandoned, err.Error())
+		}
 		h.stage = plan.StageReady
 		return nil
 	case stopped:

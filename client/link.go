@@ -129,7 +129,7 @@ func (r *run) facts(rules plan.Rules) protocol.HostFacts {
 	return protocol.HostFacts{
 		Client: r.cfg.Version, OS: runtime.GOOS, Arch: runtime.GOARCH,
 		Cores: uint16(max(min(rules.Cores, here.Cores), 0)), Memory: here.Offers(&rules), CPU: ProcessorClass(),
-		Region: rules.Region,
+		Region: rules.Region, Batch: r.cfg.Batch != nil, Machine: r.machineID(),
 	}
 }
 
@@ -193,6 +193,9 @@ func (r *run) exchange(rules plan.Rules, want int) (protocol.Exchange, []*held) 
 				x.Leave = append(x.Leave, h.attempt.ID)
 			}
 		}
+	}
+	if r.cfg.Batch != nil {
+		r.describeBatch(&x, reports)
 	}
 	return x, reports
 }

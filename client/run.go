@@ -42,6 +42,7 @@ type run struct {
 	leaving   bool              // it stops computing, and others may have its tasks
 	farewell  protocol.Envelope // what Config.Farewell was given last
 	walls     sync.Once         // the owner was told how well the system holds programs
+	batch     batchRun
 }
 
 func newRun(a *Agent) *run {
@@ -72,6 +73,9 @@ func (r *run) loop(ctx context.Context) error {
 	cancel()
 	if err = errors.Join(err, r.end()); err == nil {
 		err = r.leave()
+	}
+	if r.cfg.Batch != nil {
+		r.cfg.Batch.Ended(r.outcome())
 	}
 	r.keepLearned()
 	if fsutil.IsNoSpace(err) {
@@ -136,6 +140,8 @@ func (r *run) planned(now time.Time) plan.Queue {
 	for _, h := range r.queue {
 		a := h.planned(now)
 		a.Saved = a.Stage <= plan.StageHeld && r.saved.has(a.ID)
+		r.batch.noteCompiled(h)
+		_, a.Overhead = r.overhead(h)
 		q.Attempts = append(q.Attempts, a)
 	}
 	q.Contact.Trouble = cmp.Or(r.remote.Trouble(), r.contact.Trouble)

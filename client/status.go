@@ -200,7 +200,7 @@ const (
 	EventRefused      EventKind = "refused"      // a coordinator refused a request
 	EventSession      EventKind = "session"      // a new run of numbered requests began
 	EventFound        EventKind = "found"        // others got another result than this machine; once for each
-	EventMachine      EventKind = "machine"      // something changed on a simulated machine; the agent itself never says so
+	EventMachine      EventKind = "machine"      // news about a simulated machine or a batch allocation; the agent itself never says so
 	EventCard         EventKind = "card"         // there is no graphics card to use, or it was dropped; once
 	EventPassedBy     EventKind = "passed_by"    // there is work that this machine may not or cannot do; once for each reason
 )
@@ -269,7 +269,7 @@ func (r *run) found(f *protocol.Found) {
 // passedBy tells, once for each reason, why this machine gets no work, if its owner could change that.
 func (r *run) passedBy(why task.Reason) {
 	switch why {
-	case task.ReasonNative, task.ReasonPlatform, task.ReasonClass, task.ReasonImage, task.ReasonMemory, task.ReasonNotAllowed:
+	case task.ReasonNative, task.ReasonPlatform, task.ReasonClass, task.ReasonImage, task.ReasonMemory, task.ReasonTime, task.ReasonNotAllowed:
 	default:
 		return // that changes by itself
 	}

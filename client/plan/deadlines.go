@@ -147,7 +147,7 @@ func (p *planner) yield(going []int, free int) map[int]bool {
 			continue
 		}
 		if a.Stage == StageReady {
-			p.taken += a.Memory
+			p.taken += a.footprint()
 		}
 		if free > 0 {
 			free--
@@ -245,6 +245,8 @@ func (d *Declined) Began() { d.Times = 0 }
 
 // Held tasks keep their memory. Together, tasks get no more than there is, whatever the owner lets a single one use.
 
+func (a *Attempt) footprint() uint64 { return a.Memory + a.Overhead }
+
 func (p *planner) fits(i int) bool {
 	if p.queue.Attempts[i].Stage == StageHeld {
 		return true
@@ -253,11 +255,11 @@ func (p *planner) fits(i int) bool {
 	if s := p.machine.Shared; s.Due > 0 {
 		most = most / all * uint64(max(p.cores, 1))
 	}
-	return most == 0 || p.taken == 0 || p.taken+p.queue.Attempts[i].Memory <= most
+	return most == 0 || p.taken == 0 || p.taken+p.queue.Attempts[i].footprint() <= most
 }
 
 func (p *planner) begin(i int, why Reason) {
 	p.act(Start, i, why)
 	p.starting[i] = true
-	p.taken += p.queue.Attempts[i].Memory
+	p.taken += p.queue.Attempts[i].footprint()
 }

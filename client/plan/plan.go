@@ -102,7 +102,7 @@ func (p *planner) inOrder() {
 	for i := range p.order {
 		p.order[i] = i
 		if a := &p.queue.Attempts[i]; a.started() {
-			p.taken += a.Memory
+			p.taken += a.footprint()
 		}
 	}
 	slices.SortFunc(p.order, func(i, k int) int {

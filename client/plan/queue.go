@@ -47,6 +47,7 @@ type Attempt struct {
 	Program   task.Digest   // by which its time is estimated
 	Platform  task.Platform // that its program is made for, where that is native
 	Memory    uint64        // bytes that it may use
+	Overhead  uint64        // further bytes to budget for its process, files and compilation
 	Deadline  time.Time     // by the local clock
 	Term      time.Duration // from its start to its deadline, as its job says; 0: not known
 	Stage     Stage

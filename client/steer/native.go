@@ -59,3 +59,14 @@ func (p *Probes) obstacle(here task.Class, meter uint16) string {
 	}
 	return strings.TrimPrefix(err.Error(), sandbox.ErrNoNative.Error()+": ") + ". Fix this, then restart the client"
 }
+
+// Announced returns a function that reports whether a probe passes, and tells the owner once if it does not.
+func Announced(say func(string), what string, probe func() error) func() bool {
+	return sync.OnceValue(func() bool {
+		err := probe()
+		if err != nil {
+			say(fmt.Sprintf("%s are disabled: %v. Fix this, then restart the client.", what, err))
+		}
+		return err == nil
+	})
+}

@@ -24,6 +24,9 @@ import (
 // its files. Losing them costs time alone. Several processes may share a folder; runs that share a CodeCache also wait
 // for each other, and compile a program once.
 type CodeCache struct {
+	Archive  CodeArchive // may be nil; set it before the first run
+	restored sync.Map    // the keys that were looked up there
+
 	dir   string
 	limit atomic.Int64 // bytes of all files together
 
@@ -72,6 +75,7 @@ func (c *CodeCache) await(ctx context.Context, key string, hold *Hold) (f *os.Fi
 	}
 	if c.claim(key, hold) {
 		done = sync.OnceFunc(func() { c.release(key) })
+		c.restore(ctx, key)
 		return c.open(key), done // another may have been done just before
 	}
 	for ctx.Err() == nil && c.worthWaiting(key, hold) {
@@ -145,12 +149,16 @@ func intact(f *os.File) bool {
 
 // put keeps b under a key and makes room for it. No task fails where it cannot. Files are replaced and never changed,
 // since children may have them mapped.
-func (c *CodeCache) put(key string, b []byte) {
+func (c *CodeCache) put(ctx context.Context, key string, b []byte) {
 	if int64(len(b)+crc32.Size) > c.limit.Load() || os.MkdirAll(c.dir, 0o700) != nil {
 		return
 	}
-	_ = fsutil.WriteFileAtomic(filepath.Join(c.dir, key), binary.LittleEndian.AppendUint32(b, crc32.ChecksumIEEE(b)), 0o600)
+	b = binary.LittleEndian.AppendUint32(b, crc32.ChecksumIEEE(b))
+	_ = fsutil.WriteFileAtomic(filepath.Join(c.dir, key), b, 0o600)
 	c.evict()
+	if c.Archive != nil {
+		c.Archive.Store(ctx, key, b)
+	}
 }
 
 // drop forgets what is under a key.

@@ -167,14 +167,14 @@ func TestCodeThatDoesNotServe(t *testing.T) {
 				t.Fatal(err)
 			}
 			other := translation{module: good.module, code: bytes.Repeat([]byte("another processor's "), 100)}
-			r.Code.put(key, other.encode())
+			r.Code.put(t.Context(), key, other.encode())
 			if exit, err := run(); exit != 3 || err != nil {
 				t.Errorf("with foreign code: %v, %v", exit, err)
 			}
 			if again, err := decodeTranslation(r.Code.get(key)); err != nil || !bytes.Equal(again.code, good.code) {
 				t.Errorf("%d bytes of code were made in its place, %v; want %d", len(again.code), err, len(good.code))
 			}
-			r.Code.put(key, []byte("nothing that a child sends"))
+			r.Code.put(t.Context(), key, []byte("nothing that a child sends"))
 			if exit, err := run(); exit != 3 || err != nil {
 				t.Errorf("with a malformed translation: %v, %v", exit, err)
 			}
@@ -208,7 +208,7 @@ func TestCodeKey(t *testing.T) {
 func TestCodeCacheHasRoom(t *testing.T) {
 	c := testCodeCache(t, 900)
 	for i, key := range []string{"a", "b", "c"} {
-		c.put(key, bytes.Repeat([]byte(key), 200))
+		c.put(t.Context(), key, bytes.Repeat([]byte(key), 200))
 		at := time.Now().Add(time.Duration(i-10) * time.Hour)
 		if err := os.Chtimes(filepath.Join(c.dir, key), at, at); err != nil {
 			t.Fatal(err)
@@ -217,8 +217,8 @@ func TestCodeCacheHasRoom(t *testing.T) {
 	if c.get("a") == nil { // and is the newest now
 		t.Fatal("a is gone too early")
 	}
-	c.put("huge", make([]byte, 901))
-	c.put("d", make([]byte, 300))
+	c.put(t.Context(), "huge", make([]byte, 901))
+	c.put(t.Context(), "d", make([]byte, 300))
 	got := ""
 	for _, key := range []string{"a", "b", "c", "d", "huge"} {
 		if c.get(key) != nil {

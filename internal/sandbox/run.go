@@ -98,7 +98,7 @@ func (r run) runCached(ctx context.Context) (Outcome, error) {
 		r.wanted, r.keep = true, func(made []byte) {
 			defer done()
 			if len(made) > 0 {
-				r.Code.put(key, made)
+				r.Code.put(ctx, key, made)
 			}
 		}
 		return r.runUncached(ctx)

@@ -35,6 +35,9 @@ type Runner struct {
 	// Eager is for programs that somebody waits for: the rest of the machine does not go first.
 	Eager bool
 
+	// NormalPriority is like Eager, but a program is still compiled on only one core.
+	NormalPriority bool
+
 	// KernelLocks gives images of version 2 the kernel's file locks if this system prevents the sandbox from providing its
 	// own. They are less isolated (see package locks), so this is only for programs that the user runs themselves.
 	KernelLocks bool
@@ -72,7 +75,7 @@ func (r Runner) Run(ctx context.Context, q Request, onProgress func(Progress)) (
 // OwnGroup returns the cgroup that systemd delegated to this process, for Runner.Group, or nil if there is none.
 func OwnGroup() (*child.Group, error) { return child.OwnGroup() }
 
-func (r Runner) eager() bool { return r.Eager || os.Getenv(Urgent) != "" }
+func (r Runner) eager() bool { return r.Eager || r.NormalPriority || os.Getenv(Urgent) != "" }
 
 // urge has a child not step back.
 func (r Runner) urge(cmd *exec.Cmd) {

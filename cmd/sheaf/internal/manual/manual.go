@@ -90,6 +90,7 @@ var variables = map[string]string{
 	"SHEAF_GPU_TRY_FLOATS": "If set, a software GPU may multiply floating-point matrices even if it does not promise to keep subnormal numbers.",
 	"SHEAF_HOST_PYTHON":    "The Python interpreter that locates or downloads a job's packages.",
 	"SHEAF_KERNELS":        "The CPU code for matrix products, such as avx2. The default is the fastest code that the CPU supports.",
+	"SHEAF_NODE_NAME":      "The name of the physical machine, for a client in a container. Clusters see only a hash of it.",
 	"SHEAF_PARENT":         "In the env of a job with an image: the inputs that a command may also reach as ../NAME, separated by colons.",
 	"SHEAF_POOLS":          "In the env of a job with requirements: concurrent lets all workers of a process pool take items at once.",
 	"SHEAF_PROGRAM":        "The sheaf executable that the Python package runs.",

@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
-	"sync"
 	"sync/atomic"
 	"time"
 
@@ -141,11 +140,11 @@ func (c *runCommand) Run(a *app) error {
 	owner.Config = client.Config{
 		Dir: c.Data, URLs: c.Join, PlainHTTP: c.PlainHTTP, AccountKey: c.Account, AccountName: c.Name, HostName: c.Name, Version: cli.Version,
 		Referee: c.RefereeFor, Rules: own, Sandbox: sandbox.Runner{Command: command, Code: code, Group: group, Card: card}, Code: code, Random: remote.NewRandom(), Logger: log, Trail: c.Trail,
-		Observe: screen.event, Feel: sensors.Feel, Slept: machine.Slept, Card: card,
+		Observe: screen.event, Feel: sensors.Feel, Slept: machine.Slept, Card: card, Node: machine.NodeName(),
 		Returns:    restarting.Load,
 		RunsNative: func() bool { return probes.Native() == nil },
-		RunsImages: announced(screen.say, "Container images", probes.Image),
-		RunsImage2: announced(screen.say, "Container images of version 2", probes.Image2),
+		RunsImages: steer.Announced(screen.say, "Container images", probes.Image),
+		RunsImage2: steer.Announced(screen.say, "Container images of version 2", probes.Image2),
 		Sense: func() plan.Machine {
 			m := plan.Machine{Cores: here.Cores, Memory: here.Memory, Asleep: simulated && !player.Awake(time.Now())}
 			if !screen.noNative {
@@ -265,14 +264,3 @@ func urgent() bool { return os.Getenv(sandbox.Urgent) != "" }
 
 // onTrial reports whether an older version has started this process to test an update.
 func onTrial() bool { return os.Getenv(update.TrialMark) != "" }
-
-// announced returns a function that reports whether a probe passes, and tells the owner once if it does not.
-func announced(say func(string), what string, probe func() error) func() bool {
-	return sync.OnceValue(func() bool {
-		err := probe()
-		if err != nil {
-			say(fmt.Sprintf("%s are disabled: %v. Fix this, then restart the client.", what, err))
-		}
-		return err == nil
-	})
-}

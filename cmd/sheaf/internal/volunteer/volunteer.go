@@ -18,7 +18,8 @@ type app = terminal.Terminal
 
 // Command is the grammar of "sheaf client".
 type Command struct {
-	Run      runCommand      `cmd:"" default:"withargs" help:"Let this machine compute for science. You can leave out the word run."`
+	Run foregroundCommand `cmd:"" default:"withargs" help:"Let this machine compute for science. You can leave out the word run."`
+
 	Status   statusCommand   `cmd:"" help:"Show what the client is doing, and why."`
 	Top      topCommand      `cmd:"" help:"Watch the client live in this terminal."`
 	Why      whyCommand      `cmd:"" help:"Explain why the client is working or waiting, and what would change that."`

@@ -1,0 +1,74 @@
+package batch
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/sheafgrid/sheaf/client/control"
+	"github.com/sheafgrid/sheaf/client/plan"
+	"github.com/sheafgrid/sheaf/internal/remote"
+)
+
+const (
+	watchEvery = 500 * time.Millisecond
+	// enrolWithin is how long a new client waits for a first answer.
+	enrolWithin = time.Minute
+)
+
+// watcher decides when a run ends.
+type watcher struct {
+	stop     time.Time     // zero for no limit
+	idleExit time.Duration // 0 for no limit
+	status   func() control.Status
+	enrolled func() bool // at any cluster
+	say      func(text string)
+}
+
+// wait returns when the run should end, with an error if something kept the client from working.
+func (w *watcher) wait(ctx context.Context) (Reason, error) {
+	var timeUp <-chan time.Time
+	if !w.stop.IsZero() {
+		timeUp = time.After(time.Until(w.stop))
+	}
+	var idle time.Duration // counted in ticks, so that a suspension does not add to it
+	var computed uint64
+	for tick := time.Tick(watchEvery); ; {
+		select {
+		case <-ctx.Done():
+			return Signalled, nil
+		case <-timeUp:
+			return w.explain(TimeUp)
+		case <-tick:
+		}
+		st := w.status()
+		idle += watchEvery
+		if st.Computed != computed || isWorking(&st) {
+			idle, computed = 0, st.Computed
+		}
+		if w.idleExit > 0 && idle >= w.idleExit || idle >= enrolWithin && !w.enrolled() {
+			return w.explain(Idle)
+		}
+	}
+}
+
+// explain tells an ordinary end from one that needs attention.
+func (w *watcher) explain(reason Reason) (Reason, error) {
+	switch st := w.status(); {
+	case !w.enrolled():
+		return Unreachable, fmt.Errorf("%w; check --join, and that this node may connect to that address. Last status: %s", remote.ErrUnreachable, st.Text)
+	case st.Code == plan.CodeTrouble:
+		return Failed, fmt.Errorf("tasks cannot run on this node; try sheaf client doctor there. Last status: %s", st.Text)
+	case reason == Idle:
+		w.say("Last status: " + st.Text)
+	}
+	return reason, nil
+}
+
+// isWorking reports whether a task is running, or its files are on their way to or from a cluster that answers.
+func isWorking(st *control.Status) bool {
+	return slices.ContainsFunc(st.Tasks, func(t control.Task) bool {
+		return t.Runs || !st.Offline && (t.Code == plan.CodePreparing || t.Code == plan.CodeUploading)
+	})
+}
