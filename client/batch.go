@@ -149,7 +149,7 @@ func (r *run) outcome() Outcome {
 // takes more, so it budgets for what a task needs beyond the program's own memory.
 const (
 	// ProcessMemory is the resident size of a sandbox process without its program, in bytes.
-	ProcessMemory = 32 << 20
+	ProcessMemory = 48 << 20
 	// compileFactor is the memory needed to compile a module, as a multiple of its size.
 	compileFactor = 32
 )

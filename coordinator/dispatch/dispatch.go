@@ -184,7 +184,7 @@ func (d *Dispatcher) Exchange(ctx context.Context, from netip.Prefix, e *protoco
 	} else {
 		d.fleet.Note(&c.host, c.required != "")
 	}
-	if c.required != "" && len(c.exchange.Held)+len(c.exchange.Reports)+len(c.dropped) == 0 { // it has delivered everything
+	if c.required != "" && !c.exchange.Closing && len(c.exchange.Held)+len(c.exchange.Reports)+len(c.dropped) == 0 { // it has delivered everything
 		return protocol.Refuse(protocol.CodeNotAllowed, "this cluster needs Sheaf %s or later, and this machine runs %s. To get work again, run: sheaf client update",
 			c.required, c.exchange.Facts.Client)
 	}
@@ -217,6 +217,8 @@ func checkLimits(x *protocol.Exchange) error {
 		return protocol.Refuse(protocol.CodeTooLarge, "%d attempts held, at most %d are allowed", len(x.Held), protocol.MaxHeld)
 	case len(x.Leave) > len(x.Held):
 		return protocol.Refuse(protocol.CodeInvalid, "the host is giving up %d attempts, but holds only %d", len(x.Leave), len(x.Held))
+	case len(x.RunTimes) > protocol.MaxHeld:
+		return protocol.Refuse(protocol.CodeTooLarge, "%d run times in one exchange; the limit is %d", len(x.RunTimes), protocol.MaxHeld)
 	case len(x.Kept) > protocol.MaxKept:
 		return protocol.Refuse(protocol.CodeTooLarge, "checkpoints kept for %d attempts; the limit is %d", len(x.Kept), protocol.MaxKept)
 	case len(x.KnownJobs) > protocol.MaxKnownJobs:
@@ -252,7 +254,9 @@ func (d *Dispatcher) begin(c *contact, from netip.Prefix) (repeated bool, answer
 		repeated, answer = known, r.Answer
 		c.facts, c.seen, c.banned = h.Facts, h.Seen, s.Registry.HostBanned(h, now)
 		c.merits, c.closed = meritsOf(s, h), h.Closed
-		c.exchange.Closing = c.exchange.Closing && s.Version() >= 3
+		if s.Version() < 3 { // the log cannot hold these yet, so they would look new in every exchange
+			c.exchange.Closing, c.exchange.Facts.Batch, c.exchange.Facts.Machine = false, false, 0
+		}
 		if minimum := s.Cluster().MinClient; c.exchange.Facts.Outdated(minimum) {
 			c.required, c.exchange.Want = minimum, 0
 		}
@@ -372,10 +376,13 @@ func (d *Dispatcher) pick(c *contact) ([]schedule.Pick, *schedule.Overlay) {
 	}
 	d.node.View(func(s *state.State) {
 		d.callers.noteCompiling(s, host.ID, c.exchange.Compiling)
+		d.callers.runTimes.note(s, c, now)
+		host.Limit = d.callers.runTimes.limit(c, now)
 		power := d.power.At(s, now)
 		host.Place = d.power.Place(c.exchange.Facts.Region)
 		picks, c.reason = schedule.For(View{s, now, power}, d.overlay, host, want, d.rnd.Uint64N)
 	})
+	d.callers.runTimes.assigned(picks)
 	if waits {
 		c.reason = task.ReasonGaveBack
 	}

@@ -28,6 +28,8 @@ type callers struct {
 
 	tabs      map[task.HostID]*tab
 	tabsSince task.Millis // when silent ones were last forgotten
+
+	runTimes runTimes
 }
 
 // lately is how long after its call a machine counts as there: one that has nothing to do calls every few seconds.

@@ -40,7 +40,7 @@ func (v View) JobFacts(n task.JobNumber) schedule.JobFacts {
 		Replicate: int(spec.CheckOf(st.Level).Replicate), AnyClass: spec.Compare != nil, Pinned: v.Work.Pinned(id), Pool: v.Work.Pool(id),
 		Meter: spec.MeterOf(st.Level), Stdin: st.Level == 0 && spec.Stdin != "", Memory: limits.Memory, Regions: spec.Regions,
 		Disk: spec.ImageDisk(st.Level), Setup: st.Level == 0 && spec.Setup != nil,
-		Long: limits.Wall > task.Millis(v.Cluster().Policy.Lent)*60_000,
+		Long: limits.Wall > task.Millis(v.Cluster().Policy.Lent)*60_000, Wall: limits.Wall, Reduces: st.Level > 0,
 		Used: used, Results: results, Further: further, Asked: j.Submitted, Due: due,
 	}
 }

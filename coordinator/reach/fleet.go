@@ -129,7 +129,7 @@ func (f *Fleet) drop(e *entry) {
 	}
 }
 
-// Forget drops the offer of a tab that has closed.
+// Forget drops the offer of a tab or a batch host that has closed.
 func (f *Fleet) Forget(host task.HostID) {
 	f.mu.Lock()
 	defer f.mu.Unlock()

@@ -237,7 +237,7 @@ func (c *contact) take(picks []Pick, n int) []Pick {
 		case c.passes(j):
 			why = task.ReasonPower
 		case !c.keptFree || !j.Long:
-			pick, why = c.pickFrom(j)
+			pick, why = c.pickInTime(j, len(picks))
 		}
 		if why != task.ReasonNone {
 			c.because(why)
@@ -363,9 +363,9 @@ func (c *contact) waits(q int) bool {
 
 // reasonRanks lists the reasons, from the least informative to the most.
 var reasonRanks = []task.Reason{
-	task.ReasonNone, task.ReasonNoJobs, task.ReasonInFlight, task.ReasonOverloaded, task.ReasonFaster, task.ReasonPower,
+	task.ReasonNone, task.ReasonNoJobs, task.ReasonInFlight, task.ReasonHostFull, task.ReasonOverloaded, task.ReasonFaster, task.ReasonPower,
 	task.ReasonLent, task.ReasonGaveBack, task.ReasonTrial, task.ReasonFailing, task.ReasonEngine, task.ReasonBrowser, task.ReasonRegion, task.ReasonPlatform, task.ReasonClass,
-	task.ReasonNative, task.ReasonImage, task.ReasonOutdated, task.ReasonMemory, task.ReasonNotAllowed, task.ReasonAllGiven, task.ReasonBarred,
+	task.ReasonNative, task.ReasonImage, task.ReasonOutdated, task.ReasonTime, task.ReasonMemory, task.ReasonNotAllowed, task.ReasonAllGiven, task.ReasonBarred,
 }
 
 // because notes a reason, unless a known one says more: what a person could change outranks what only waiting can.

@@ -90,6 +90,8 @@ type JobFacts struct {
 	Pool      pinned.Set // if so: the classes that check each other
 	Regions   *task.Regions
 	Long      bool // a task may run for longer than a floor may be lent
+	Reduces   bool // the stage is a level of the reduction
+	Wall      task.Millis
 	// What the project's share goes by.
 	Owner   task.AccountID
 	Class   charter.Class
@@ -115,6 +117,7 @@ type Host struct {
 	Rank        Rank
 	Reach       uint64         // credits of a task that it will probably stay for; such come first. 0: it stays for any
 	Unfit       []task.StageID // whose tasks it gives back
+	Limit       *TimeLimit     // nil if it has none
 	Class       task.Class
 	Prefer      []protocol.Preference // of these projects first; they must be allowed, too
 	Region      task.Region           // where its owner says that it is

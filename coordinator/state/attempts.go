@@ -126,7 +126,7 @@ type Exchange struct {
 	Assign  []Assignment        `msgpack:"a,omitempty"`
 	// Word decides whether what it dropped, or brought back without a result, uses up attempts.
 	Word Word `msgpack:"o,omitempty" since:"2,omit"`
-	// Closing marks a tab's farewell; see Host.Closed.
+	// Closing marks a farewell; see Host.Closed.
 	Closing bool `msgpack:"c,omitempty" since:"3,omit"`
 }
 
@@ -186,6 +186,7 @@ func (s *Work) exchange(c *Exchange) Answer {
 			answer.Attempts = append(answer.Attempts, attemptID(slot, s.attempts.At(slot)))
 		}
 	}
+	s.freeIfEnded(id)
 	return answer
 }
 

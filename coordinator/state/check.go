@@ -185,7 +185,7 @@ func (c *checker) task(stage task.StageID, i uint64, t *Task) {
 		if !a.Excused() {
 			tries++
 		}
-		c.expect(!a.Excused() || a.State == AttemptReturned || a.State == AttemptDropped, "attempt %d is marked as an uncounted retry, which is invalid in state %d", slot, a.State)
+		c.expect(!a.Excused() || a.State == AttemptReturned || a.State == AttemptDropped || a.State == AttemptExpired && a.Failure == overtaken|excusedMark, "attempt %d is marked as an uncounted retry, which is invalid in state %d", slot, a.State)
 		c.expect(a.Stage == stage && uint64(a.Index) == i, "attempt %d is linked to task %d of stage %d, but refers to task %d of stage %d", slot, i, stage, a.Index, a.Stage)
 		if a.State == AttemptOpen {
 			open++

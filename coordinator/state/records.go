@@ -105,7 +105,7 @@ type Host struct {
 	// Leapt is Cluster.Leapt as it was at Seen, so Seen - Leapt is service time. Older versions leave it 0, which can only
 	// delay the host's retirement.
 	Leapt task.Millis `msgpack:"L,omitempty" since:"3"`
-	// Closed is set from a tab's farewell or CloseTabs until its next contact. It does not count as online meanwhile.
+	// Closed is set from a farewell or CloseTabs until the next exchange. The host does not count as online meanwhile.
 	Closed bool `msgpack:"C,omitempty" since:"3"`
 }
 

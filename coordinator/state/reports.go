@@ -90,7 +90,7 @@ func (s *jobTable) possible(a *Attempt, work uint64) uint64 {
 		most *= 10 // no processor does ten instructions in a nanosecond
 	}
 	given := a.Deadline - s.limitsOf(a.Stage).Deadline
-	if a.Failure == overtaken { // its deadline was another one
+	if a.Failure&^excusedMark == overtaken { // its deadline was another one
 		given = max(given, s.jobOf(a.Stage).Submitted)
 	}
 	if given <= s.cluster.Resumed { // its host went on computing during outages, which its deadline was moved over
@@ -108,6 +108,10 @@ func (s *Work) recordResult(slot uint32, late bool, r Report) {
 		} else {
 			s.closed(slot)
 			t.Open--
+		}
+		if a.Excused() { // its batch host has come back; see freeIfEnded
+			t.Tries++
+			s.editJobOf(a.Stage).Excused--
 		}
 		a.State = AttemptReported
 		a.Exit, a.Work, a.Output = r.Exit, s.possible(a, r.Work), r.Output

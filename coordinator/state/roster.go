@@ -13,7 +13,7 @@ import (
 // Most hosts that ever enrolled never call again. The roster indexes and counts the others, so that no reader has to
 // scan the table of hosts. By the time of its last contact a host is online, merely active, or retired.
 //
-// Retirement is derived, like every index: no command retires a host, and its record does not change. So its credit, its
+// Retirement is derived, like every index: from the last contact, or from Host.Ended. So a retired host's credit, its
 // ban and its record of wrong results stay, and its next contact makes it active again.
 
 const (
@@ -30,11 +30,12 @@ type roster struct {
 	onlineSince task.Millis // cluster time
 	activeSince task.Millis // service time
 
-	active   pages.Set[task.HostID]
-	online   pages.Set[task.HostID]
-	tabs     pages.Set[task.HostID]    // online, and not closed
-	listed   pages.Set[task.AccountID] // have a name on the list of volunteers
-	byMinute map[task.Millis]Capacity  // online hosts that compute and are not closed, by the minute of their last contact
+	active    pages.Set[task.HostID]
+	online    pages.Set[task.HostID]
+	transient pages.Set[task.HostID]    // tabs and batch hosts that are online, and not closed
+	ended     pages.Set[task.HostID]    // see Host.Ended
+	listed    pages.Set[task.AccountID] // have a name on the list of volunteers
+	byMinute  map[task.Millis]Capacity  // online hosts that compute and are not closed, by the minute of their last contact
 
 	kinds  []HostKind // of active hosts that compute, in no particular order
 	kindAt map[HostTraits]int
@@ -61,6 +62,7 @@ func (c Capacity) plus(h *Host, n int) Capacity {
 // HostCounts counts volunteers' hosts. Referees are left out.
 type HostCounts struct {
 	Enrolled int // ever
+	Ended    int // of those, batch hosts whose allocation is over
 	Active   int // not retired
 	Accounts int // that have an active host that computes
 }
@@ -116,7 +118,8 @@ func (r *roster) enrol(id task.HostID, h *Host) {
 
 // file puts a host where its last contact says that it belongs.
 func (r *roster) file(id task.HostID, h *Host) {
-	r.setActive(id, h, h.Seen-h.Leapt >= r.activeSince)
+	r.counts.Ended += toggle(&r.ended, id, h.Ended() && h.Referee == 0)
+	r.setActive(id, h, h.Seen-h.Leapt >= r.activeSince && !h.Ended())
 	r.setOnline(id, h, h.Seen >= r.onlineSince)
 }
 
@@ -144,7 +147,7 @@ func (r *roster) setOnline(id task.HostID, h *Host, online bool) {
 	if n == 0 || !h.Computes() || h.Closed {
 		return
 	}
-	r.tabs.Put(id, online && h.Facts.Tab())
+	r.transient.Put(id, online && (h.Facts.Tab() || h.Facts.Batch))
 	at := h.Seen / minute
 	r.byMinute[at] = r.byMinute[at].plus(h, n)
 	if r.byMinute[at].Hosts == 0 {
@@ -264,7 +267,7 @@ func (r *roster) of(account task.AccountID) accountHosts {
 	return r.accounts[account]
 }
 
-// Retired reports whether a host has been out of contact for RetiredAfter.
+// Retired reports whether a host has been out of contact for RetiredAfter, or has Ended.
 func (s *Registry) Retired(id task.HostID) bool { return !s.roster.active.Has(id) }
 
 // HostCounts returns how many hosts volunteers have.
@@ -318,6 +321,7 @@ func (r *roster) equal(o *roster) bool {
 		}
 	}
 	return len(r.kinds) == len(o.kinds) && len(r.kindAt) == len(o.kindAt) && r.counts == o.counts && maps.Equal(r.byMinute, o.byMinute) &&
-		r.active.Equal(&o.active) && r.online.Equal(&o.online) && r.listed.Equal(&o.listed) && r.tabs.Equal(&o.tabs) && r.teams.equal(&o.teams) &&
+		r.active.Equal(&o.active) && r.online.Equal(&o.online) && r.listed.Equal(&o.listed) && r.teams.equal(&o.teams) &&
+		r.transient.Equal(&o.transient) && r.ended.Equal(&o.ended) &&
 		slices.Equal(r.accounts, o.accounts) && slices.Equal(r.earlier, o.earlier)
 }

@@ -178,11 +178,12 @@ func TestRosterUnderChaos(t *testing.T) {
 				c.must(&listing)
 			case 4:
 				id, h, _ := c.s.HostByKey(host)
-				c.must(&state.CloseTabs{Tabs: []state.SilentTab{{Host: id, Seen: h.Seen}, {Host: 1 << 20}}})
+				c.must(&state.CloseTabs{Hosts: []state.SilentHost{{Host: id, Seen: h.Seen}, {Host: 1 << 20}}})
 			case 5:
 				c.must(&state.SetPicture{Request: c.request(publisher), Project: "science", File: make([]byte, rnd.IntN(3))})
 			case 3:
 				facts := protocol.HostFacts{OS: []string{"", "linux", "js"}[rnd.IntN(3)], Cores: uint16(rnd.IntN(4)), Memory: rnd.Uint64N(3)}
+				facts.Batch = c.s.Version() >= 3 && n%4 != 0
 				c.must(&state.Enrol{Request: c.request(host), Account: key(100 + host[0]/10), Facts: facts})
 			default:
 				c.exchange()

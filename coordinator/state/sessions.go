@@ -119,7 +119,7 @@ func (s *Sessions) place() uint32 {
 	return s.table.Append(Session{})
 }
 
-// ForgetSessions drops sessions not used since Before.
+// ForgetSessions drops sessions not used since Before, and those of batch hosts that have ended.
 type ForgetSessions struct {
 	Before task.Millis `msgpack:"b"`
 }
@@ -133,13 +133,23 @@ func (c *ForgetSessions) apply(s *State) (_ Answer) {
 func (s *Sessions) forget(c *ForgetSessions) {
 	before := min(c.Before, s.cluster.Now-SessionKept) - s.cluster.Leapt // in service time
 	for i, r := range s.table.From(1) {
-		if r.Closed || r.Touched >= before {
+		if r.Closed || r.Touched >= before && !s.outlivedHost(r) {
 			continue
 		}
 		delete(s.places, sessionKey{r.Key, r.ID})
 		*s.table.Edit(i) = Session{Closed: true}
 		s.free.Put(i, true)
 	}
+}
+
+// outlivedHost reports whether a session belongs to a batch host that has ended, and is too old for a replayed request to
+// open it again (R2).
+func (s *Sessions) outlivedHost(r *Session) bool {
+	if s.cluster.serviceTime()-r.Touched <= 2*SessionOpenWindow {
+		return false
+	}
+	id, ok := s.registry.hostOf[r.Key]
+	return ok && s.registry.hosts.At(id).Ended()
 }
 
 // checkHandle is task.CheckHandle with the released wording, which sessions store.

@@ -26,6 +26,9 @@ func (c *StopWaiting) apply(s *State) (_ Answer) {
 	if s.Trust.fewerLeft(c.Stage) {
 		s.Work.allowSelfChecks(c.Stage)
 	}
+	if remaining, left := s.Trust.checkersLeft(c.Stage); left {
+		s.Registry.limitCheckers(s.Work.versionOf(c.Stage), remaining)
+	}
 	i, ok := s.Trust.refereeLeft(c.Stage, 0)
 	for n := uint32(0); ok && n < c.Most; n++ {
 		s.Trust.judgeVotes(c.Stage, i)
@@ -46,6 +49,34 @@ func (c *StopWaiting) apply(s *State) (_ Answer) {
 func (s *Trust) fewerLeft(stage task.StageID) bool {
 	j := s.work.jobOf(stage)
 	return j.Of != 0 && !j.Few && s.few()
+}
+
+// awaitsChecks reports whether a stage with a bound only lacks further results, which nobody is computing.
+func (s *Trust) awaitsChecks(stage task.StageID) bool {
+	st, x := s.work.stages.At(stage), &s.work.index[stage]
+	return st.Bound != 0 && st.Cursor == st.Count && x.open == 0 && x.wanting > 0
+}
+
+// checkersLeft reports whether a stage's last checks are reserved for hosts that have left, and how many such hosts
+// remain. A Fleet forgets hosts only as new tasks are computed, so it would wait forever for batch hosts.
+func (s *Trust) checkersLeft(stage task.StageID) (remaining uint32, left bool) {
+	if s.cluster.Version < 3 || !s.awaitsChecks(stage) || s.work.programOf(stage).Fleet.checkers() < validation.FewCheckers {
+		return 0, false
+	}
+	for id, h := range s.registry.OnlineHosts() {
+		if !h.Ended() && s.StandingAt(stage, id) == validation.Checks {
+			remaining++
+		}
+		if remaining == validation.FewCheckers {
+			return 0, false
+		}
+	}
+	return remaining, true
+}
+
+func (s *Registry) limitCheckers(version task.VersionID, most uint32) {
+	fleet := &s.versions.Edit(version).Fleet
+	fleet.Checkers, fleet.CheckersBefore = min(fleet.Checkers, most), min(fleet.CheckersBefore, most)
 }
 
 // refereeLeft finds the first task of a stage, from a number on, that waits for a referee that is not there.
@@ -73,10 +104,10 @@ const (
 // there may bring. Several have returned theirs; where as many say one thing as another, somebody may still come until
 // a day after their deadlines.
 func (s *Trust) nobodyLeft(stage task.StageID, from uint64) (uint64, bool) {
-	st, x := s.work.stages.At(stage), &s.work.index[stage]
-	if st.Bound == 0 || st.Cursor < st.Count || x.open > 0 || x.wanting == 0 {
-		return 0, false // there is something to do
+	if !s.awaitsChecks(stage) {
+		return 0, false
 	}
+	st := s.work.stages.At(stage)
 	eligible := s.work.mayTake
 	if !task.IsImage2(s.work.specs[st.Job].Meter) { // older logs also waited for hosts of the wrong class or region (R3)
 		eligible = s.work.MayHave
@@ -116,14 +147,22 @@ func (s *Trust) Tied(stage task.StageID) bool {
 	return votes > 1 && lead == 0
 }
 
-// there are the hosts that may confirm results of a stage and called lately, where they are few.
+// there are the hosts that may confirm results of a stage and called lately, where they are few. An account's batch
+// hosts count as one, however many allocations it starts.
 func (s *Trust) there(stage task.StageID) (hosts []task.HostID, few bool) {
-	for id := range s.sampleOnline {
-		if s.StandingAt(stage, id) == validation.Checks {
-			hosts = append(hosts, id)
+	sites, others := map[task.AccountID]bool{}, 0
+	for id, h := range s.sampleOnline {
+		if s.StandingAt(stage, id) != validation.Checks {
+			continue
+		}
+		hosts = append(hosts, id)
+		if h.Facts.Batch {
+			sites[h.Account] = true
+		} else {
+			others++
 		}
 	}
-	return hosts, len(hosts) <= smallFleet
+	return hosts, len(sites)+others <= smallFleet && len(hosts) < lookedAt
 }
 
 // settleForLess takes the results that there are of a task for enough.
@@ -149,7 +188,8 @@ func (s *Trust) Stuck() (task.StageID, bool) {
 	}
 	for _, n := range s.work.active {
 		stage := s.work.current(n)
-		if _, found := s.nobodyLeft(stage, 0); found || len(s.overdueHolds(stage, 1)) > 0 {
+		_, left := s.checkersLeft(stage)
+		if _, found := s.nobodyLeft(stage, 0); found || left || len(s.overdueHolds(stage, 1)) > 0 {
 			return stage, true
 		}
 	}

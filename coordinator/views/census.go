@@ -37,6 +37,9 @@ type Census struct {
 	pinnable      int                   // accounts with a machine that can run pinned images
 	pinnableAlike int                   // the most of those in one class
 	compiling     map[task.StageID]bool // some machine is compiling the program of these stages
+
+	tooLong map[task.StageID]task.Millis // see Dispatcher.TooLong
+	retired bool                         // some machines have retired
 }
 
 const unsaid = math.MaxUint64 // the offer of a machine that does not say how much memory it has
@@ -91,8 +94,10 @@ func (s *Reader) count(hosts int) *Census {
 			most[account], members[k.Class][account] = max(most[account], offer), true
 		}
 	})
-	c.aside, c.compiling = s.Dispatch.Aside(), s.Dispatch.Compiling()
+	c.aside, c.compiling, c.tooLong = s.Dispatch.Aside(), s.Dispatch.Compiling(), s.Dispatch.TooLong()
 	s.Node.View(func(v *state.State) {
+		counts := v.Registry.HostCounts()
+		c.retired = counts.Active < counts.Enrolled
 		c.online = v.Registry.Online(v.Cluster().Now).Hosts > 0
 		for _, n := range v.ActiveJobs() {
 			j, _ := v.Job(n)

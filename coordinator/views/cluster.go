@@ -148,7 +148,8 @@ func runningView(v *state.State, j *state.Job) protocol.RunningView {
 
 func fleet(v *state.State, now task.Millis) protocol.FleetView {
 	hosts, online := v.Registry.HostCounts(), v.Registry.Online(now)
-	return protocol.FleetView{Machines: hosts.Enrolled, Retired: hosts.Enrolled - hosts.Active, Active: online.Hosts, Cores: online.Cores}
+	machines := hosts.Enrolled - hosts.Ended // or a site's nodes would count again in every allocation
+	return protocol.FleetView{Machines: machines, Retired: machines - hosts.Active, Active: online.Hosts, Cores: online.Cores}
 }
 
 // taskCounts leaves out the attempts: their number tells whether results differ (T3).

@@ -19,6 +19,8 @@ func (idle) Aside() bool { return false }
 
 func (idle) Compiling() map[task.StageID]bool { return nil }
 
+func (idle) TooLong() map[task.StageID]task.Millis { return nil }
+
 func leading(t testing.TB, hosts, jobs int) (*Reader, *fakenode.Leader) {
 	l := fakenode.New(t, hosts, jobs)
 	return &Reader{Node: l, Dispatch: idle{}}, l

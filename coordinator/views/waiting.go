@@ -53,6 +53,11 @@ func waitsFor(v *state.State, n task.JobNumber, owner bool, there *Census) (why,
 	if st.Unsearched == st.Count {
 		return "Earlier jobs are being searched for reusable results.", ""
 	}
+	// Once all tasks have been handed out, only the publisher may learn that some want another result (T3).
+	if takes := there.tooLong[id]; takes > 0 && v.StageOpen(id) == 0 && (st.Begun() < st.Count || owner && v.WaitingCount(id) > 0) {
+		return fmt.Sprintf("Each task takes about %s or more, and the batch allocations that asked for work had less time left.", DurationText((takes+999)/1000*1000)),
+			"A new or longer allocation, a volunteer without a time limit, or resubmitting with shorter tasks."
+	}
 	why, helps = lacks(spec, st.Level, there, join)
 	if why != "" {
 		return why, helps
@@ -102,6 +107,8 @@ func lacks(spec *task.JobSpec, level uint8, there *Census, join string) (why, he
 		quorum, needs = 2, "another account to check its proof"
 	}
 	switch {
+	case accounts == 0 && there.retired:
+		return "All volunteers' machines have left, or their batch allocations have ended.", join
 	case accounts == 0:
 		return "No volunteer has joined this cluster yet.", join
 	case accounts < quorum && check.Bound > 0:
