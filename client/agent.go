@@ -49,8 +49,9 @@ type Agent struct {
 
 	downloadedBytes, sharedBytes atomic.Int64 // of files that came from the downloader, and from Config.Shared
 
-	accountKey  ed25519.PrivateKey // nil if the machine was invited
-	staleTotals atomic.Bool        // see refreshTotals
+	accountKey  ed25519.PrivateKey     // nil if the machine was invited
+	staleTotals atomic.Bool            // see refreshTotals
+	referral    atomic.Pointer[[]byte] // see Refer
 
 	mu       sync.Mutex
 	rules    plan.Rules
@@ -153,7 +154,7 @@ func (a *Agent) openRemote() (err error) {
 	c := remote.Config{
 		URLs: a.cfg.URLs, Members: a.stored.Members, PlainHTTP: a.cfg.PlainHTTP, LoopbackOnly: a.cfg.LoopbackOnly,
 		Random: rand.New(rand.NewPCG(a.cfg.Random.Uint64(), a.cfg.Random.Uint64())), Transport: a.cfg.Transport, Logger: a.cfg.Logger,
-		Cluster: a.cfg.Cluster, Fingerprint: a.stored.Fingerprint,
+		Cluster: a.cfg.Cluster, Fingerprint: a.stored.Fingerprint, Referrer: a.cfg.Referrer,
 	}
 	if err := a.applyChoice(&c); err != nil {
 		return err

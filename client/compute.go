@@ -280,7 +280,7 @@ type held struct {
 	cancelled bool
 	retryAt   time.Time
 	retries   int
-	since     time.Time // it can be reported, or is held
+	since     time.Time // it was accepted, can be reported, or is held
 
 	stop     context.CancelFunc // of a fetch, a task or an upload; nil: none goes on
 	stopping bool

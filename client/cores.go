@@ -24,6 +24,7 @@ type Cores struct {
 	at    time.Time // until then it was counted what each had
 	most  int       // tasks that the rules allow at once, as an agent found last
 	parts []*Part
+	idle  bool // partners without a share can get cores
 }
 
 // Part is what one agent has of them.
@@ -31,16 +32,26 @@ type Part struct {
 	cores   *Cores
 	changed chan struct{} // holds one token when it may have more, or must have less
 	claim   plan.Claim
-	may     int    // tasks that it may run, as it was told last
-	holds   int    // cores that the others cannot have now
-	moved   uint64 // bytes that went over the network for it today
+	may     int           // tasks that it may run, as it was told last
+	holds   int           // cores that the others cannot have now
+	moved   uint64        // bytes that went over the network for it today
+	shares  map[*Part]int // of a partner: its percentage of each home's part
 }
 
 // Join adds an agent. owed is what Owed said when it last ended.
 func (c *Cores) Join(weight int, owed time.Duration) *Part {
+	return c.join(plan.Claim{Weight: weight, Owed: owed})
+}
+
+// JoinAsPartner adds an agent that gets only idle time, until Borrow gives it shares.
+func (c *Cores) JoinAsPartner(owed time.Duration) *Part {
+	return c.join(plan.Claim{Partner: true, Owed: owed})
+}
+
+func (c *Cores) join(claim plan.Claim) *Part {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	p := &Part{cores: c, changed: make(chan struct{}, 1), claim: plan.Claim{Weight: weight, Owed: owed}}
+	p := &Part{cores: c, changed: make(chan struct{}, 1), claim: claim}
 	c.parts = append(c.parts, p)
 	return p
 }
@@ -52,6 +63,17 @@ func (p *Part) Weigh(weight int) {
 	defer c.mu.Unlock()
 	c.pass(time.Now())
 	p.claim.Weight = weight
+	c.call(nil)
+}
+
+// Borrow sets a partner's shares, as percentages of other parts. It keeps the map.
+func (p *Part) Borrow(shares map[*Part]int) {
+	c := p.cores
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.pass(time.Now())
+	p.shares = shares
+	p.wake()
 	c.call(nil)
 }
 
@@ -87,12 +109,12 @@ func (p *Part) ask(now time.Time, most, full, runs int) plan.Shared {
 	claims := c.claims()
 	p.may = min(plan.Divide(most, claims)[i], c.left(p))
 	p.holds = max(p.may, runs)
-	c.call(p)
-	if len(c.parts) == 1 || full <= 0 {
-		return plan.Shared{}
+	shared := plan.ShareOf(claims, i, p.may, most, full)
+	if shared.Due == 0 {
+		p.holds = max(most, runs) // it has the machine to itself
 	}
-	claims[i].Wants = full // if it had work for all
-	return plan.Shared{Others: most - p.may, Due: max(plan.Due(full, claims)[i], 1)}
+	c.call(p)
+	return shared
 }
 
 func (p *Part) tell(now time.Time, runs int, claim plan.Claim) {
@@ -102,6 +124,12 @@ func (p *Part) tell(now time.Time, runs int, claim plan.Claim) {
 	c.pass(now)
 	p.claim.Runs, p.claim.Wants, p.claim.Urgent = runs, claim.Wants, claim.Urgent
 	p.holds = runs // it begins nothing before it asks again
+	for _, other := range c.parts {
+		if other != p && other.claim.Partner && (claim.Memory < p.claim.Memory || claim.Memory > p.claim.Memory && other.claim.Memory > 0) {
+			other.wake() // it can use more memory, or may have to free some
+		}
+	}
+	p.claim.Memory = claim.Memory
 	c.call(nil)
 }
 
@@ -111,7 +139,7 @@ func (c *Cores) pass(now time.Time) {
 		claims := c.claims()
 		plan.Pass(d, c.most, claims)
 		for i, p := range c.parts {
-			p.claim.Owed = claims[i].Owed
+			p.claim = claims[i]
 		}
 	}
 	c.at = now
@@ -119,7 +147,14 @@ func (c *Cores) pass(now time.Time) {
 
 func (c *Cores) claims() (claims []plan.Claim) {
 	for _, p := range c.parts {
-		claims = append(claims, p.claim)
+		claim := p.claim
+		claim.Loans = nil
+		for i, home := range c.parts {
+			if percent := p.shares[home]; percent > 0 {
+				claim.Loans = append(claim.Loans, plan.Loan{Home: i, Percent: percent})
+			}
+		}
+		claims = append(claims, claim)
 	}
 	return claims
 }
@@ -134,13 +169,19 @@ func (c *Cores) left(p *Part) int {
 
 // call has agents decide again that may run more or fewer tasks than they were told, but for the one that is deciding.
 func (c *Cores) call(deciding *Part) {
-	for i, may := range plan.Divide(c.most, c.claims()) {
-		if p := c.parts[i]; p != deciding && min(may, c.left(p)) != p.may {
-			select {
-			case p.changed <- struct{}{}:
-			default: // a token is there already
-			}
+	claims, wasIdle := c.claims(), c.idle
+	c.idle = plan.HasIdleTime(c.most, claims)
+	for i, may := range plan.Divide(c.most, claims) {
+		if p := c.parts[i]; p != deciding && (min(may, c.left(p)) != p.may || p.claim.Partner && c.idle != wasIdle) {
+			p.wake()
 		}
+	}
+}
+
+func (p *Part) wake() {
+	select {
+	case p.changed <- struct{}{}:
+	default: // a token is there already
 	}
 }
 

@@ -58,6 +58,10 @@ func (r *run) fetch(ctx context.Context, h *held) error {
 	if err != nil {
 		return err
 	}
+	err = r.checkDiskRoom(&h.attempt.Task)
+	if err != nil {
+		return r.fail(h, protocol.FailureAbandoned, err.Error())
+	}
 	ctx, h.stop = context.WithCancel(ctx)
 	h.stage = plan.StageFetching
 	r.work(func() func() error {

@@ -32,6 +32,9 @@ type link struct {
 	most     int   // reports that an exchange may hold, fewer after a refusal; 0: no refusal
 	single   int   // exchanges with one report that were refused, in a row
 
+	offered, referred *[]byte // the referrals in the latest enrolment that was sent, and that was confirmed
+	partners          *uint32 // the version of the partner list in the latest reply
+
 	overtook bool // see overtake
 
 	noImage2 bool // it reports an older meter, because its sandbox cannot run images of version 2
@@ -47,10 +50,10 @@ func (r *run) call(ctx context.Context, rules plan.Rules, want int, rest time.Du
 			view, err := r.remote.Cluster(ctx)
 			return func() error { return r.clusterKnown(ctx, view, err) }
 		})
-	case !l.Enrolled:
+	case !l.Enrolled || l.referred != r.referral.Load():
 		return r.request(ctx, protocol.PurposeEnrol, protocol.Enrol{
 			Account: r.who.Account, AccountName: r.cfg.AccountName, HostName: r.cfg.HostName,
-			Certificate: r.who.Certificate, Facts: r.facts(rules), Referee: r.cfg.Referee,
+			Certificate: r.who.Certificate, Facts: r.facts(rules), Referee: r.cfg.Referee, Referral: r.offerReferral(),
 		}, nil, 0)
 	default:
 		x, reports := r.exchange(rules, want)
@@ -160,7 +163,7 @@ func (r *run) exchange(rules plan.Rules, want int) (protocol.Exchange, []*held) 
 	if r.cfg.Sense().Platform == (task.Platform{}) || len(native) > 0 && r.cfg.RunsNative != nil && !r.cfg.RunsNative() {
 		native = nil // whoever allows them
 	}
-	x := protocol.Exchange{Kept: r.states.left(), Want: uint16(want), Aside: r.aside(), Allow: rules.Allow, AllowAll: rules.AllowAll, Native: native, Facts: r.facts(rules)}
+	x := protocol.Exchange{Kept: r.states.left(), Want: uint16(want), Aside: r.aside(), Allow: rules.Allow, AllowAll: rules.AllowAll && len(rules.Except) == 0, Native: native, Facts: r.facts(rules)}
 	x.Meter, x.MatrixSpeed = task.ImageSupport, max(matrixSpeed(), r.cardSpeed())
 	if len(native) > 0 && r.cfg.RunsImages != nil && r.cfg.RunsImages() {
 		x.ImageRoom = ImageRoom(&rules)
@@ -271,7 +274,7 @@ func (r *run) enrolled() error {
 	if err := r.journal.SetEnrolled(true); err != nil {
 		return err
 	}
-	r.link.Enrolled = true
+	r.link.Enrolled, r.link.referred = true, r.link.offered
 	r.link.refusals = 0
 	r.contact = plan.Contact{} // the first exchange comes at once
 	r.tell(EventEnrolled, nil, "")
@@ -305,6 +308,7 @@ func (r *run) exchanged(ctx context.Context, q *journal.Request, x *protocol.Exc
 		r.link.most = 0
 	}
 	r.found(x.Found)
+	r.notePartners(x.PartnersVersion)
 	r.takeBriefing(now, x.Briefing, accepted)
 	for i, h := range reported {
 		r.counts.count(x.Acks[i], &h.result.Report)
@@ -354,7 +358,7 @@ func (r *run) accept(now time.Time, attempts []protocol.Attempt, want int) []*he
 				*name = "" // it is given back, and the text reaches no log and no screen
 			}
 		}
-		accepted = append(accepted, &held{attempt: a, deadline: deadline(now, a.DeadlineMillis)})
+		accepted = append(accepted, &held{attempt: a, since: now, deadline: deadline(now, a.DeadlineMillis)})
 	}
 	return accepted
 }
@@ -372,7 +376,7 @@ func (r *run) refused(q *journal.Request, no *protocol.Error) error {
 		return nil
 	}
 	if q.Purpose == protocol.PurposeEnrol {
-		return no // it would be refused for ever
+		return errors.Join(no, r.settled(journal.Answer{})) // it would be refused for ever; the next start may have another referral
 	}
 	if err := r.settled(journal.Answer{}); err != nil {
 		return err

@@ -102,7 +102,7 @@ func (r *run) step(ctx context.Context) (done bool, err error) {
 	}
 	r.lendCard(now, rules, machine)
 	d := plan.Decide(now, rules, machine, queue)
-	r.learn(now, d.Free)
+	r.learn(now, d.Free || d.Displaced)
 	r.free = d.Free
 	for i, h := range r.queue {
 		h.reason = d.Attempts[i]
@@ -110,6 +110,7 @@ func (r *run) step(ctx context.Context) (done bool, err error) {
 	for _, action := range d.Actions {
 		if action.Kind == plan.GiveBack && action.Reason.Code == plan.CodeTooLong {
 			r.learned.declined.Note(now)
+			r.learned.declined.Due = machine.Shared.Due
 		}
 		if err := r.act(ctx, rules, action); err != nil {
 			return false, err

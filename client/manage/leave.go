@@ -60,15 +60,16 @@ func (d Departure) Leave(ctx context.Context) (namesKept bool, err error) {
 	hostKeys = slices.Insert(hostKeys, 0, HostKeyFile(d.Dir))
 	coordinators := map[string][]string{}
 	for _, path := range hostKeys {
-		if coordinators[path], err = d.returnTasks(ctx, filepath.Dir(path)); err != nil && !d.Anyway {
+		if coordinators[path], err = d.returnTasks(ctx, client.Config{Dir: filepath.Dir(path)}); err != nil && !d.Anyway {
 			return false, err
 		}
 	}
+	d.leavePartners(ctx, account)
 	if err := d.denyAll(); err != nil || !d.Delete {
 		return false, err
 	}
 	for _, path := range hostKeys {
-		if err := d.eraseNames(ctx, account, path, coordinators[path]); err != nil {
+		if err := d.eraseNames(ctx, account, path, remote.Config{URLs: coordinators[path]}); err != nil {
 			if !d.Anyway {
 				return false, fmt.Errorf("the cluster has not erased the names, so nothing was deleted locally: %w. Try again later, or use --anyway to skip this step", err)
 			}
@@ -102,18 +103,16 @@ func (d Departure) stopClient(ctx context.Context, account task.Key) error {
 	return err
 }
 
-// returnTasks delivers the results and tasks that are left in a directory's journal. It returns the URLs of the
+// returnTasks delivers the results and tasks that are left in the journal in cfg.Dir. It returns the URLs of the
 // cluster's coordinators.
-func (d Departure) returnTasks(ctx context.Context, dir string) (urls []string, err error) {
-	cfg := client.Config{
-		Dir: dir, PlainHTTP: d.PlainHTTP, AccountKey: d.Account, Rules: plan.Rules{Finishing: true, Memory: 1, Cores: 1},
-		Sandbox: sandbox.Runner{}, Random: remote.NewRandom(), Logger: discard,
-	}
+func (d Departure) returnTasks(ctx context.Context, cfg client.Config) (urls []string, err error) {
+	cfg.PlainHTTP, cfg.AccountKey, cfg.Rules = d.PlainHTTP, d.Account, plan.Rules{Finishing: true, Memory: 1, Cores: 1}
+	cfg.Sandbox, cfg.Random, cfg.Logger = sandbox.Runner{}, remote.NewRandom(), discard
 	agent, err := client.Open(cfg)
 	for errors.Is(err, client.ErrInUse) && pause(ctx) { // a client that is exiting holds the lock a moment longer
 		agent, err = client.Open(cfg)
 	}
-	if errors.Is(err, client.ErrBadConfig) && HasRun(dir) {
+	if errors.Is(err, client.ErrBadConfig) && HasRun(cfg.Dir) {
 		return nil, nil // cfg lacks only a coordinator, so the client has never reached a cluster
 	}
 	if err != nil {
@@ -142,12 +141,13 @@ func (d Departure) denyAll() error {
 }
 
 // eraseNames makes a cluster forget the names of the machine and the account, by enrolling again without names.
-func (d Departure) eraseNames(ctx context.Context, account ed25519.PrivateKey, hostKey string, urls []string) error {
+func (d Departure) eraseNames(ctx context.Context, account ed25519.PrivateKey, hostKey string, to remote.Config) error {
 	host, err := identity.Load(hostKey, identity.Host)
-	if err != nil || len(urls) == 0 {
+	if err != nil || len(to.URLs) == 0 {
 		return err // without URLs, the client has never reached a cluster
 	}
-	return Call(ctx, remote.Config{URLs: urls, PlainHTTP: d.PlainHTTP, Patience: leaveTimeout}, host, protocol.PurposeEnrol, protocol.Enrol{
+	to.PlainHTTP, to.Patience = d.PlainHTTP, leaveTimeout
+	return Call(ctx, to, host, protocol.PurposeEnrol, protocol.Enrol{
 		Account: protocol.PublicKey(account), Certificate: protocol.Certify(account, protocol.PublicKey(host)), Facts: protocol.HostFacts{Client: d.Version},
 	})
 }

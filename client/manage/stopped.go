@@ -28,12 +28,13 @@ func AskStopped(dir string, change *control.Change, checkNew func(dir string) er
 	path, here := RulesFile(dir), machine.Here()
 	r, err := rules.Load(path, here)
 	if rules.Missing(err) {
-		if change == nil || len(change.Set)+len(change.Allow)+len(change.AllowNative)+len(change.Preset) == 0 {
+		if change == nil || len(change.Set)+len(change.Allow)+len(change.AllowNative)+len(change.Preset) == 0 && change.Partners == nil {
 			return s, NoClient(dir)
 		}
 		r, err = plan.Usual(here), checkNew(dir)
 	}
 	if err == nil && change != nil {
+		change.KnownPartners = Saved(dir, r).Partners
 		if r, err = change.Apply(r, here); err == nil {
 			err = errors.Join(os.MkdirAll(dir, 0o700), rules.Save(path, r, here))
 		}
@@ -62,6 +63,7 @@ func Saved(dir string, r plan.Rules) control.Status {
 	for _, c := range r.Clusters {
 		add(filepath.Join(dir, steer.Folder, c.ID.String()), control.Cluster{Name: c.Name(), ID: c.ID, Weight: c.Weight, Members: []string{c.URL}})
 	}
+	addPartners(&s, dir, &r)
 	return s
 }
 

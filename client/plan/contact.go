@@ -101,6 +101,8 @@ func (p *planner) overall() Reason {
 		return p.barred
 	case c.Trouble != "":
 		return because(CodeNoContact, "%s", c.Trouble)
+	case p.out.Displaced:
+		return because(CodeElsewhere, "Waiting for idle time; other clusters need the machine.")
 	case p.cores == 0 && p.count(StageReady, StageHeld) > 0:
 		return p.whyIdle()
 	case p.count(StageAccepted, StageFetching, StageReady) > 0:
@@ -109,7 +111,7 @@ func (p *planner) overall() Reason {
 		return because(CodeFinishing, "Finishing: delivering results and accepting no new tasks.")
 	case c.Busy || c.NotAfter.IsZero():
 		return because(CodeCalling, "Asking a coordinator for work.")
-	case p.now.Before(p.queue.Declined.Until):
+	case p.declines():
 		return because(CodeTooLong, "The available tasks would take too long on this machine. Asking again in %s.", span(p.queue.Declined.Until.Sub(p.now)))
 	case c.Reason != "":
 		return because(CodeNoWork, "%s", c.Reason.Sentence())
@@ -247,7 +249,7 @@ func (b *buffer) add(a *Attempt, took time.Duration, starting bool) {
 // want is how many more attempts to ask for: two a core at first, then at most as many as are held of known programs.
 func (p *planner) want() int {
 	b := &p.buffer
-	if p.now.Before(p.queue.Declined.Until) {
+	if p.declines() {
 		p.wake(p.queue.Declined.Until)
 		return 0
 	}

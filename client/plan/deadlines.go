@@ -224,6 +224,14 @@ func (p *planner) room(n int) int {
 type Declined struct {
 	Times int
 	Until time.Time
+	Due   int // Shared.Due when a task was last declined
+}
+
+// declines reports whether to ask for no tasks. What took too long on part of a core may fit now that more is due.
+func (p *planner) declines() bool {
+	d := &p.queue.Declined
+	grown := d.Due > 0 && d.Due < core && (p.machine.Shared.Due == 0 || p.machine.Shared.Due > d.Due)
+	return p.now.Before(d.Until) && !grown
 }
 
 // How long to ask for none, the first time and at most.
@@ -234,6 +242,7 @@ const (
 
 // Note says that a task was given back because it takes too long.
 func (d *Declined) Note(now time.Time) {
+	d.Due = 0
 	if !now.Before(d.Until) { // otherwise it came with the one before
 		d.Until = now.Add(min(firstDeclined<<min(d.Times, 10), longestDeclined))
 		d.Times++
@@ -251,8 +260,11 @@ func (p *planner) fits(i int) bool {
 	if p.queue.Attempts[i].Stage == StageHeld {
 		return true
 	}
+	if p.rules.Lent {
+		return p.partnerFits(p.taken, p.queue.Attempts[i].Memory)
+	}
 	most, all := p.machine.Memory, uint64(max(min(p.rules.Cores, p.machine.Cores), 1))
-	if s := p.machine.Shared; s.Due > 0 {
+	if s := p.machine.Shared; s.Due > 0 && !s.AllMemory {
 		most = most / all * uint64(max(p.cores, 1))
 	}
 	return most == 0 || p.taken == 0 || p.taken+p.queue.Attempts[i].footprint() <= most

@@ -46,7 +46,13 @@ func Decide(now time.Time, rules Rules, machine Machine, queue Queue) Decision {
 	p.wake(until)
 	p.barred, p.cut = rules.When.barred(&machine)
 	p.inOrder()
+	p.out.Displaced = p.displaced()
+	if p.out.Displaced {
+		p.soon = 0
+	}
 	p.drop()
+	p.returnSurplus()
+	p.freeMemory()
 	p.foresee()
 	p.stop()
 	p.rush()
@@ -215,7 +221,7 @@ func (p *planner) stop() {
 		switch {
 		case a.Stopping:
 			p.why[i] = because(CodeStopping, "Stopping the download.")
-		case p.soon == 0 && p.idle.Code != CodeAsleep: // after a sleep a download goes on where it was
+		case p.soon == 0 && p.idle.Code != CodeAsleep && !p.out.Displaced: // after a sleep a download goes on where it was
 			p.act(Stop, i, p.idle)
 		case p.cut:
 			p.act(Stop, i, p.barred)

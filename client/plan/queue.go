@@ -54,7 +54,7 @@ type Attempt struct {
 	Cancelled bool      // a coordinator said that its result is not needed
 	Stopping  bool      // it was told to stop, and has not yet
 	RetryAt   time.Time // after a failed fetch or upload: not before
-	Since     time.Time // it is held, or can be reported; zero: since long ago
+	Since     time.Time // it was accepted, is held, or can be reported; zero: since long ago
 	Streams   bool      // it reads inputs over the network while it runs
 	Saved     bool      // a state is on the disk, from which it goes on if it is stopped
 	Progress  Progress
@@ -128,6 +128,8 @@ type Decision struct {
 	Free     bool      // tasks might run now, whether there are any or not
 	Barred   bool      // nothing may be transferred now, unless it is urgent
 	Claim    Claim     // on the machine's cores, where several clusters share them
+
+	Displaced bool // this is a partner whose tasks could run, if other clusters did not need the machine
 
 	Reason   Reason   // what the machine does, or why it does nothing
 	Attempts []Reason // of each attempt of the queue, in the queue's order

@@ -27,10 +27,16 @@ type Claim struct {
 	Runs   int           // cores that its tasks use
 	Urgent bool          // one of its tasks has waited for half of the time in which it must be done
 	Owed   time.Duration // computing time that it got less than its due; below 0: more
+	Memory uint64        // bytes that its started tasks may use
+
+	Partner  bool // it has no weight, and gets only its loans and idle time
+	Loans    []Loan
+	IdleOwed time.Duration // like Owed, but only for taking turns with other partners at idle time
+	Workless time.Duration // how long it has been without work since it last ran a task
 }
 
 func (c *Claim) wants() int {
-	if c.Weight <= 0 {
+	if c.Weight <= 0 && !c.Partner {
 		return 0
 	}
 	return c.Wants
@@ -40,53 +46,39 @@ func (c *Claim) wants() int {
 type Shared struct {
 	Others int // cores that other clusters use, of those that the owner's rules allow
 	Due    int // millionths of a core that this cluster gets as soon as it can use them; 0: it is alone
+
+	AllMemory bool // the other clusters are all partners, which free their memory when this cluster needs it
+
+	// The following are set only for a partner.
+	Reserved  uint64 // bytes of memory that other clusters' tasks may use
+	Agreed    bool   // it has a share
+	Displaced bool   // nothing is due to it, whatever Due says
 }
 
 // aTurn is how much more another cluster must be owed before a task is paused for it. Where a task ends anyway, the
 // next one is of the cluster that is owed most.
 const aTurn = time.Hour
 
-// Due is what each cluster gets by its weight, in millionths of a core, but none more than it wants.
-func Due(cores int, claims []Claim) []int {
-	due, left := make([]int, len(claims)), cores*core
-	for full := true; full; {
-		full = false
-		weights, shared := 0, left
-		for i, c := range claims {
-			if due[i] == 0 && c.wants() > 0 {
-				weights += c.Weight
-			}
-		}
-		for i, c := range claims {
-			if due[i] == 0 && c.wants() > 0 && shared*c.Weight >= c.wants()*core*weights {
-				due[i] = c.Wants * core
-				left -= due[i]
-				full = true
-			}
-		}
-		if full {
-			continue
-		}
-		for i, c := range claims {
-			if due[i] == 0 && c.wants() > 0 {
-				due[i] = shared * c.Weight / weights
-			}
-		}
-	}
-	return due
-}
+// Due is what each cluster gets in the long run, in millionths of a core, but none more than it wants.
+func Due(cores int, claims []Claim) []int { return allot(cores, claims).due }
 
 // Divide says how many cores each cluster may have now: together as many as there are, if they can use them.
 func Divide(cores int, claims []Claim) []int {
-	due, may := Due(cores, claims), make([]int, len(claims))
+	a, may := allot(cores, claims), make([]int, len(claims))
 	for i := range claims {
-		may[i] = due[i] / core
+		may[i] = a.due[i] / core
 		cores -= may[i]
+	}
+	for i := range claims {
+		if cores > 0 && may[i] == 0 && claims[i].returns() && a.lent {
+			may[i]++
+			cores--
+		}
 	}
 	for ; cores > 0; cores-- {
 		next := -1
 		for i := range claims {
-			if may[i] < claims[i].wants() && (next < 0 || before(claims, due, may, i, next)) {
+			if may[i] < claims[i].wants() && (next < 0 || a.before(claims, may, i, next)) {
 				next = i
 			}
 		}
@@ -98,33 +90,57 @@ func Divide(cores int, claims []Claim) []int {
 	return may
 }
 
-func before(claims []Claim, due, may []int, i, k int) bool {
-	if a, b := may[i]*core < due[i], may[k]*core < due[k]; a != b {
-		return a // a part of that core is its due
+func (a *allotment) before(claims []Claim, may []int, i, k int) bool {
+	if x, y := may[i]*core < a.due[i], may[k]*core < a.due[k]; x != y {
+		return x // a part of that core is its due
 	}
-	if a, b := claims[i].priority(may[i]), claims[k].priority(may[k]); a != b {
-		return a > b
+	if x, y := a.priority(&claims[i], may[i]), a.priority(&claims[k], may[k]); x != y {
+		return x > y
 	}
-	return due[i]-may[i]*core > due[k]-may[k]*core
+	return a.due[i]-may[i]*core > a.due[k]-may[k]*core
 }
 
-func (c *Claim) priority(has int) time.Duration {
-	owed := c.Owed
+func (a *allotment) priority(c *Claim, has int) time.Duration {
+	owed, turn := c.Owed, aTurn
+	if a.idle {
+		owed = c.IdleOwed
+	} else if a.lent {
+		turn = lentTurn
+	}
 	if c.Runs > has {
-		owed += aTurn // a task would have to be paused
+		owed += turn // a task would have to be paused
 	}
 	if c.Urgent {
-		owed += 2 * aTurn // it may interrupt another cluster's task, but not again and again
+		owed += 2 * turn // it may interrupt another cluster's task, but not again and again
 	}
 	return owed
 }
 
 // Pass updates what the clusters are owed after they had the cores that they run on for some time.
+// Debts arise only while clusters compete. Idle time that partners use wears old debts down, and never creates new ones.
 func Pass(d time.Duration, cores int, claims []Claim) {
-	for i, due := range Due(cores, claims) {
+	a, competitors := allot(cores, claims), 0
+	for _, due := range a.due {
+		competitors += min(due, 1)
+	}
+	within := func(owed, limit time.Duration) time.Duration { return min(max(owed, -limit), limit) }
+	for i, due := range a.due {
 		c := &claims[i]
-		owed := c.Owed + part(d, time.Duration(due), core) - d*time.Duration(c.Runs)
-		c.Owed = min(max(owed, -mostMadeUp), mostMadeUp)
+		if c.Runs > 0 {
+			c.Workless = 0
+		} else if c.Wants == 0 {
+			c.Workless = min(c.Workless+d, returnsAfter)
+		}
+		if a.idle && a.lent {
+			c.Owed -= within(c.Owed, d)
+		}
+		switch missed := part(d, time.Duration(due), core) - d*time.Duration(c.Runs); {
+		case competitors < 2 || due == 0:
+		case !a.idle:
+			c.Owed = within(c.Owed+missed, mostMadeUp)
+		case c.Partner:
+			c.IdleOwed = within(c.IdleOwed+missed, mostMadeUp)
+		}
 	}
 }
 
@@ -151,7 +167,7 @@ func (p *planner) whyIdle() Reason {
 }
 
 func (p *planner) claim() Claim {
-	c := Claim{}
+	c, memory := Claim{Memory: p.taken}, p.taken
 	for i := range p.queue.Attempts {
 		a := &p.queue.Attempts[i]
 		if a.Stage == StageRunning {
@@ -159,6 +175,12 @@ func (p *planner) claim() Claim {
 		}
 		if !p.awaitsCore(a) || p.leaves(i) || p.gone[i] == Stop && a.Stage == StageHeld {
 			continue
+		}
+		if p.rules.Lent && a.Stage == StageReady && !p.starting[i] {
+			if !p.partnerFits(memory, a.Memory) {
+				continue // a core would be of no use
+			}
+			memory += a.Memory
 		}
 		c.Wants++
 		if p.starting[i] || p.gone[i] == Resume || a.Term <= 0 || p.machine.Shared.Due == 0 {

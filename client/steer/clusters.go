@@ -26,7 +26,9 @@ type cluster struct {
 	id   task.ClusterID // zero: the first one, whose data are in the client's own folder
 	name string         // as control.Full wants it: "" for the first one
 	url  string         // by which it was joined
+	lent bool           // it is a partner, which the owner did not join
 
+	watch *listWatch    // of the latest agent; nil for a partner
 	agent *client.Agent // the latest; nil: none could be opened yet
 	part  *client.Part  // of the cores, while the agent runs
 	owed  time.Duration // when it ended
@@ -72,6 +74,7 @@ func (c *Client) Open() (err error) {
 	for _, k := range c.all {
 		k.owed = owed[k.id.String()]
 	}
+	defer c.loadLists()
 	if c.Setup && len(c.Config.URLs) == 0 {
 		return c.openOrWait()
 	}
@@ -119,15 +122,8 @@ func (c *Client) open(k *cluster) error {
 			return err
 		}
 	}
-	observe, name := cfg.Observe, k.name
-	cfg.Observe = func(e client.Event) {
-		e.Cluster = name
-		if e.Project != "" {
-			e.Project = control.Full(e.Project, name)
-		}
-		c.Event(e)
-		observe(e)
-	}
+	k.watch = &listWatch{changed: make(chan struct{}, 1)}
+	cfg.Observe, cfg.PartnersChanged = c.observer(k.name), k.watch.announce
 	cfg.Part = c.cores.Join(c.rules.WeightOf(k.id), k.owed)
 	agent, err := client.Open(cfg)
 	if err != nil {
@@ -136,6 +132,19 @@ func (c *Client) open(k *cluster) error {
 	}
 	k.agent, k.part, k.over, k.wrong = agent, cfg.Part, false, nil
 	return nil
+}
+
+// observer returns the Config.Observe for the agent of the named cluster.
+func (c *Client) observer(name string) func(client.Event) {
+	observe := c.Config.Observe
+	return func(e client.Event) {
+		e.Cluster = name
+		if e.Project != "" {
+			e.Project = control.Full(e.Project, name)
+		}
+		c.Event(e)
+		observe(e)
+	}
 }
 
 // Close gives the data folders back. Run must have returned.
@@ -163,18 +172,22 @@ func (c *Client) Run(ctx context.Context) error {
 		return c.failed()
 	}
 	ctx, cancel := context.WithCancel(ctx)
+	awaitPartners := c.startLending(ctx)
+	defer awaitPartners()
 	defer cancel()
 	ended, running := make(chan end), 0
 	begin := func(k *cluster) {
 		running++
-		agent := k.agent
-		go func() { ended <- end{k, agent.Run(ctx)} }()
+		agent, watch := k.agent, k.watch
+		c.reviewPartners() // their shares are of this agent's part
+		go func() { ended <- end{k, c.runHome(ctx, agent, watch)} }()
 	}
 	c.at.Lock()
 	begin(c.all[0])
 	c.at.Unlock()
 	for {
-		var waiting <-chan struct{} // set while the client has no cluster, and closed when it must stop waiting for one
+		var waiting <-chan struct{} // set while the client has no cluster or serves partners, and closed when it must stop waiting for one
+		pause := tryAgain / 10
 		if ctx.Err() == nil {
 			c.at.Lock()
 			for _, k := range slices.Clone(c.all) {
@@ -186,10 +199,14 @@ func (c *Client) Run(ctx context.Context) error {
 					}
 				}
 			}
-			if c.rules.Finishing && !slices.ContainsFunc(c.all, func(k *cluster) bool { return k.runs() && c.rules.Has(k.id) }) {
+			lends := c.lends()
+			if lends && c.rules.Finishing {
+				pause = time.Second
+			}
+			if c.rules.Finishing && !lends && !slices.ContainsFunc(c.all, func(k *cluster) bool { return k.runs() && c.rules.Has(k.id) }) {
 				cancel() // what is left to give back waits for the next start
 			}
-			if c.rules.LeftAll() {
+			if c.rules.LeftAll() || lends {
 				waiting = ctx.Done()
 			}
 			c.at.Unlock()
@@ -212,7 +229,7 @@ func (c *Client) Run(ctx context.Context) error {
 			c.at.Unlock()
 		case <-waiting:
 		case <-c.changed:
-		case <-time.After(tryAgain / 10):
+		case <-time.After(pause):
 		}
 	}
 }
@@ -230,7 +247,7 @@ func (c *Client) due(k *cluster, now time.Time) bool {
 
 func (c *Client) fail(k *cluster, err error) {
 	k.wrong, k.again = err, time.Now().Add(tryAgain)
-	if len(c.all) > 1 {
+	if len(c.all)+len(c.lending.all) > 1 {
 		c.Config.Logger.Warn("computing for a cluster stopped with an error; will retry later", "cluster", c.address(k), "error", err)
 	}
 }
@@ -283,7 +300,7 @@ func (c *Client) apply(r plan.Rules) (revisions map[*client.Agent]uint64, err er
 	defer c.at.Unlock()
 	c.rules = r
 	c.join()
-	revisions = map[*client.Agent]uint64{}
+	revisions = c.reviewPartners()
 	for _, k := range c.all {
 		k.again = time.Time{} // the owner may have mended what was wrong
 		if !k.runs() {
@@ -298,12 +315,7 @@ func (c *Client) apply(r plan.Rules) (revisions map[*client.Agent]uint64, err er
 }
 
 // nudge makes Run look at the rules again.
-func (c *Client) nudge() {
-	select {
-	case c.changed <- struct{}{}:
-	default: // a token is there already
-	}
-}
+func (c *Client) nudge() { signal(c.changed) }
 
 func (c *Client) Current() plan.Rules {
 	c.at.Lock()
@@ -331,9 +343,11 @@ func (c *Client) members() (all []member) {
 	return all
 }
 
-func (c *Client) each(do func(m member)) {
+func (c *Client) each(do func(m member)) { inParallel(c.members(), do) }
+
+func inParallel(members []member, do func(m member)) {
 	var all sync.WaitGroup
-	for _, m := range c.members() {
+	for _, m := range members {
 		if m.agent != nil {
 			all.Go(func() { do(m) })
 		}
@@ -342,14 +356,14 @@ func (c *Client) each(do func(m member)) {
 }
 
 func (c *Client) Sleep(ctx context.Context) {
-	c.each(func(m member) {
+	inParallel(c.everyone(), func(m member) {
 		if m.runs {
 			m.agent.Sleep(ctx)
 		}
 	})
 }
 
-func (c *Client) Wake() { c.each(func(m member) { m.agent.Wake() }) }
+func (c *Client) Wake() { inParallel(c.everyone(), func(m member) { m.agent.Wake() }) }
 
 // Interruptible reports whether no task loses more than so much work if the client ends now.
 func (c *Client) Interruptible(most time.Duration) bool {

@@ -78,7 +78,7 @@ func (c *Client) keepDiary(ctx context.Context) {
 	last, saved := map[*client.Agent]time.Duration{}, time.Now()
 	meter := func(now time.Time) {
 		took, others := time.Duration(0), map[string]time.Duration{}
-		for _, m := range c.members() {
+		for _, m := range c.everyone() {
 			if m.agent == nil {
 				continue
 			}

@@ -141,7 +141,28 @@ func (c *Client) needs(ctx context.Context) (all []need) {
 			}
 		}
 	}
+	if s.Code != plan.CodeComputing {
+		projects = append(projects, c.partnerQuestions(ctx, &rules)...)
+	}
 	return append(all, projects...)
+}
+
+// partnerQuestions names the partners' projects that have work, and that the owner has neither allowed nor denied. They
+// are the only notices that a partner can cause.
+func (c *Client) partnerQuestions(ctx context.Context, rules *plan.Rules) (all []need) {
+	for _, m := range c.borrowers() {
+		s := m.agent.Status()
+		if s.Barred || s.Rules.AllowAll || s.Rules.Finishing || s.PassedBy != task.ReasonNotAllowed && s.Reason.Code != plan.CodeNoProject {
+			continue
+		}
+		denied := rules.Partners.About(m.name, s.Cluster).Deny
+		for _, name := range m.waiting(ctx) {
+			if !s.Rules.Allows(name) && !slices.Contains(denied, name) && !slices.Contains(denied, control.All) {
+				all = append(all, waitsForYes(control.Full(name, m.name)))
+			}
+		}
+	}
+	return all
 }
 
 const seeWhy = " More: sheaf client why"
@@ -201,7 +222,7 @@ func (m member) waiting(ctx context.Context) []string {
 	defer m.asks.Unlock()
 	if age := time.Since(m.last.waited); age < waitingHolds {
 		return m.last.waiting
-	} else if age < waitingEvery {
+	} else if age < waitingEvery && (!m.lent || len(m.last.waiting) > 0) { // a partner is asked before it has work
 		return nil
 	}
 	ctx, cancel := context.WithTimeout(ctx, askFor)

@@ -73,7 +73,7 @@ func (c *Client) Picture(ctx context.Context, project string) (data []byte, cont
 	ctx, cancel := context.WithTimeout(ctx, askFor)
 	defer cancel()
 	name, _, _ := strings.Cut(project, "@")
-	for _, m := range c.members() {
+	for _, m := range c.everyone() {
 		if m.runs && m.has(project) && !m.agent.Status().Barred {
 			return m.agent.Picture(ctx, name)
 		}

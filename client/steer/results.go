@@ -51,7 +51,14 @@ func (c *Client) Credit(ctx context.Context) control.Credit {
 	defer cancel()
 	var mu sync.Mutex
 	var clusters []control.ClusterCredit
-	c.each(func(m member) {
+	inParallel(c.everyone(), func(m member) {
+		if m.lent { // the credit that a partner claims to have granted is not added to anything
+			m.asks.Lock()
+			defer m.asks.Unlock()
+			m.askFates(ctx, time.Now(), c.Diary)
+			m.askJobs(ctx, c.Diary)
+			return
+		}
 		v := m.credit(ctx, c.Diary)
 		mu.Lock()
 		defer mu.Unlock()
@@ -73,7 +80,7 @@ func (c *Client) Credit(ctx context.Context) control.Credit {
 	if len(out.Clusters) == 1 {
 		out.Clusters = nil
 	}
-	for _, m := range c.members() {
+	for _, m := range c.everyone() {
 		for i, j := range out.Jobs {
 			if m.agent != nil && m.has(j.Project) && j.State != diary.Unlisted {
 				out.Jobs[i].Page = pageOf(m.agent.Status().Members, "/jobs/"+j.Job.Job.String())
@@ -232,8 +239,11 @@ func (c *Client) Projects(ctx context.Context) ([]control.Project, error) {
 	rules := c.Current()
 	var mu sync.Mutex
 	found, wrong := map[string][]control.Project{}, []error{}
-	c.each(func(m member) {
-		projects, err := m.projects(ctx, rules.Of(m.id), c.Probes)
+	inParallel(c.everyone(), func(m member) {
+		if m.lent && m.agent.Rules().Finishing {
+			return
+		}
+		projects, err := m.projects(ctx, m.rules(rules), c.Probes)
 		mu.Lock()
 		defer mu.Unlock()
 		found[m.name] = projects
@@ -270,12 +280,15 @@ func (m member) projects(ctx context.Context, r plan.Rules, probes *Probes) ([]c
 	}
 	out, seen, members := []control.Project{}, map[string]bool{}, m.agent.Status().Members
 	view := func(name string) control.Project {
-		return control.Project{Name: control.Full(name, m.name), Allowed: r.Allows(name), Native: r.AllowsNative(name), Weight: r.Weights[name], Part: r.Part(name)}
+		return control.Project{Name: control.Full(name, m.name), Allowed: r.Allows(name), Native: r.AllowsNative(name), Weight: r.Weights[name], Part: r.Part(name), Partner: m.lent}
 	}
 	for _, p := range m.last.projects {
 		seen[p.Name] = true
 		v := view(p.Name)
-		v.Known, v.Class, v.Credit, v.Request = true, p.Class.String(), p.Credit, probes.request(&p)
+		v.Known, v.Class, v.Credit = true, p.Class.String(), p.Credit
+		if !m.lent {
+			v.Request = probes.request(&p)
+		}
 		v.About, v.Page = quantity.Clip(quantity.Printable(p.Description), maxAbout), pageOf(members, "/projects/"+p.Name)
 		out = append(out, v)
 	}

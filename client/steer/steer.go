@@ -55,6 +55,7 @@ type Client struct {
 	all     []*cluster    // the first one first
 	changed chan struct{} // holds one token when Run must look at the rules
 	cores   client.Cores
+	lending lending
 	random  *rand.Rand
 	unlock  func() error // releases the data directory; set only during setup
 }
@@ -166,6 +167,7 @@ func (c *Client) change(change *control.Change, each map[task.ClusterID][]string
 		c.at.Unlock()
 		j.First = j.First || first != nil && cmp.Or(first.Status().Cluster, chosen) == j.ID
 	}
+	change.KnownPartners, _ = c.partnerViews(nil)
 	if now, err = change.Apply(now, &c.Here); err != nil {
 		return nil, err
 	}
@@ -204,7 +206,7 @@ func (c *Client) settled(ctx context.Context, revisions map[*client.Agent]uint64
 		s := m.agent.Status()
 		return s.Revision < revisions[m.agent] || slices.ContainsFunc(s.Tasks, mustNot)
 	}
-	for slices.ContainsFunc(c.members(), unsettled) {
+	for slices.ContainsFunc(c.everyone(), unsettled) {
 		if !pace.Sleep(ctx, 10*time.Millisecond) {
 			return ctx.Err()
 		}
@@ -270,7 +272,7 @@ func (c *Client) Status() control.Status {
 		out.Failed += s.Counts.Failed
 		out.Accepted += s.Counts.Acknowledged
 	}
-	out.Code, out.Text = together(out.Clusters)
+	c.addPartners(&out, had)
 	if setup {
 		out.Code, out.Text = control.CodeSetup, "Waiting for you to choose a cluster."
 	} else if rules.LeftAll() {
@@ -380,11 +382,15 @@ func (c *Client) had() map[task.ClusterID]time.Duration {
 func (c *Client) keepOwed() {
 	c.at.Lock()
 	defer c.at.Unlock()
-	if len(c.all) == 1 {
+	all := slices.Clone(c.all)
+	for _, p := range c.lending.all {
+		all = append(all, &p.cluster)
+	}
+	if len(all) == 1 {
 		return
 	}
 	owed := map[string]time.Duration{}
-	for _, k := range c.all {
+	for _, k := range all {
 		owed[k.id.String()] = k.owed
 		if k.runs() {
 			owed[k.id.String()] = k.part.Owed()

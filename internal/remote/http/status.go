@@ -13,6 +13,7 @@ const (
 	StatusNoContent                    = 204
 	StatusPartialContent               = 206
 	StatusTemporaryRedirect            = 307
+	StatusNotFound                     = 404
 	StatusProxyAuthRequired            = 407
 	StatusRequestEntityTooLarge        = 413
 	StatusRequestedRangeNotSatisfiable = 416

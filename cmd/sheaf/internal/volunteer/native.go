@@ -50,11 +50,14 @@ func sayRequests(a *app, projects []control.Project) {
 	}
 }
 
-// withoutPermissions removes --allow and --allow-native from a command line. A client that restarts itself must use the
-// saved rules, because its owner may have withdrawn these permissions or granted others (V2).
+// withoutPermissions removes --allow, --allow-native and --partners from a command line. A client that restarts itself
+// must use the saved rules, because its owner may have withdrawn these permissions or granted others (V2).
 func withoutPermissions(args []string) (kept []string) {
 	for i := 0; i < len(args); i++ {
 		flag, _, hasValue := strings.Cut(args[i], "=")
+		if flag == "--partners" {
+			continue
+		}
 		if flag != "--allow" && flag != "--allow-native" {
 			kept = append(kept, args[i])
 		} else if !hasValue {

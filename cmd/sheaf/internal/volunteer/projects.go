@@ -66,7 +66,7 @@ func (c *allowCommand) Run(a *app) error {
 			return
 		}
 		names := strings.Join(c.Project, ", ")
-		if r.All && !slices.Contains(c.Project, control.All) {
+		if r.All && !slices.Contains(c.Project, control.All) && !strings.Contains(names, "@") {
 			a.Say("All projects are already allowed, including %s.%s To allow only some, run 'sheaf client deny all', then allow them by name.", names, weighed)
 			return
 		}
@@ -106,7 +106,7 @@ func sayUnknown(a *app, allowed []string, projects []control.Project) {
 		case slices.Contains(names, p):
 		case len(classes[p]) > 0:
 			a.Say("%s is a class, not a project. To allow its current projects: sheaf client allow %s", p, strings.Join(classes[p], " "))
-		case p == control.All:
+		case p == control.All, strings.HasPrefix(p, control.All+"@"):
 		case meant != "":
 			a.Say("The cluster has no project %s; did you mean %s?", p, meant)
 		default:

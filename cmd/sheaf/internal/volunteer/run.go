@@ -36,6 +36,7 @@ type runCommand struct {
 	Setup       bool      `help:"If the client has no cluster yet, wait until you choose one on its web page."`
 	Allow       []string  `help:"Projects that may run here, separated by commas, or all." placeholder:"PROJECT"`
 	AllowNative []string  `help:"Projects that may also run native programs here, separated by commas. Native programs cannot see your files or use the network, but are isolated only by the kernel. Linux only." placeholder:"PROJECT"`
+	Partners    bool      `help:"Also compute for the cluster's partners, as with: sheaf client partners on."`
 	RefereeFor  string    `help:"Instead of volunteering, act as a referee for your own project: settle tasks on which volunteers disagree." placeholder:"PROJECT"`
 	Account     string    `help:"File with your account's key, created if necessary. Use the same one on all your machines. Default: ${default}." default:"${accountFile}" type:"path" placeholder:"FILE"`
 	Data        string    `help:"Directory for the client's data. Default: ${dataHome}/client, or a separate directory with --referee-for." type:"path" placeholder:"DIR"`

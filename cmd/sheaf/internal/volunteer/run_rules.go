@@ -22,6 +22,9 @@ func (c *runCommand) checkFlags() error {
 		}
 	}
 	if c.RefereeFor != "" {
+		if c.Partners {
+			return errors.New("--partners is for volunteers; a referee computes only for its own project")
+		}
 		if c.Setup {
 			return errors.New("--setup is for volunteers; give a referee its cluster with --join URL")
 		}
@@ -72,6 +75,7 @@ func (c *runCommand) applyFlags(r *plan.Rules) {
 		}
 	}
 	r.DropWeights()
+	r.Partners.On = r.Partners.On || c.Partners
 	r.Cores = cmp.Or(c.Cores, r.Cores)
 	if c.Memory != nil {
 		r.Memory = uint64(*c.Memory)

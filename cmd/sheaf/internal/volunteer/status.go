@@ -32,6 +32,7 @@ func (c *statusCommand) Run(a *app) error {
 	if len(s.Rules.Native) > 0 {
 		a.Say("  %-11s to withdraw: sheaf client deny %s --native", "", strings.Join(s.Rules.Native, " ")) // unwrapped, so that it can be copied
 	}
+	sayPartnerSummary(a, s)
 	if s.Card != nil {
 		a.Item("graphics", "%s", s.Card.Summary())
 	}

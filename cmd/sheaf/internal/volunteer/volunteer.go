@@ -37,6 +37,7 @@ type Command struct {
 	Invite   inviteCommand   `cmd:"" help:"Print a link that lets a browser tab compute for your account."`
 	Join     joinCommand     `cmd:"" help:"Compute for another cluster as well."`
 	Clusters clustersCommand `cmd:"" help:"List the client's clusters, or change their shares."`
+	Partners partnersCommand `cmd:"" help:"List your clusters' partners, or choose whether to compute for them."`
 	Appear   appearCommand   `cmd:"" help:"Show your name, and team, on the public list of volunteers."`
 	Hide     hideCommand     `cmd:"" help:"Remove your name from the public list."`
 	Leave    leaveCommand    `cmd:"" help:"Stop volunteering permanently, or leave one cluster."`

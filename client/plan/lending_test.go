@@ -1,0 +1,112 @@
+package plan_test
+
+import (
+	"slices"
+	"testing"
+	"time"
+
+	"github.com/sheafgrid/sheaf/client/plan"
+)
+
+func home(weight, wants int) plan.Claim { return plan.Claim{Weight: weight, Wants: wants} }
+
+// partner has a share of each of the first claims, in percent.
+func partner(wants int, shares ...int) plan.Claim {
+	c := plan.Claim{Partner: true, Wants: wants}
+	for i, share := range shares {
+		c.Loans = append(c.Loans, plan.Loan{Home: i, Percent: share})
+	}
+	return c
+}
+
+func TestPartnersDivideAHundredCores(t *testing.T) {
+	const many = 200
+	for name, c := range map[string]struct {
+		claims []plan.Claim
+		want   []int
+	}{
+		"home first":                    {[]plan.Claim{home(1, many), partner(many)}, []int{100, 0}},
+		"idle time is split equally":    {[]plan.Claim{home(1, 40), partner(many), partner(many)}, []int{40, 30, 30}},
+		"a share":                       {[]plan.Claim{home(1, many), partner(many, 20), partner(many)}, []int{80, 20, 0}},
+		"a share and idle time":         {[]plan.Claim{home(1, 0), partner(many, 20), partner(many)}, []int{0, 60, 40}},
+		"an unused share stays at home": {[]plan.Claim{home(1, many), home(1, many), partner(many, 20), partner(5, 60)}, []int{35, 50, 10, 5}},
+		"shares from two homes":         {[]plan.Claim{home(3, many), home(1, many), partner(many, 20, 40)}, []int{60, 15, 25}},
+		"the other home is idle":        {[]plan.Claim{home(1, many), home(3, 0), partner(many, 20)}, []int{80, 0, 20}},
+		"other homes come before idle":  {[]plan.Claim{home(1, 0), home(1, many), partner(many, 20), partner(many)}, []int{0, 90, 10, 0}},
+		"home is gone":                  {[]plan.Claim{partner(many)}, []int{100}},
+	} {
+		if got := plan.Divide(100, c.claims); !slices.Equal(got, c.want) {
+			t.Errorf("%s: got %v, want %v", name, got, c.want)
+		}
+	}
+}
+
+func TestIdleTimeBuildsNoDebt(t *testing.T) {
+	claims := []plan.Claim{home(1, 0), partner(2, 80), partner(2)}
+	claims[1].Runs = 1
+	plan.Pass(10*time.Hour, 1, claims)
+	if slices.ContainsFunc(claims, func(c plan.Claim) bool { return c.Owed != 0 }) {
+		t.Errorf("after idle time: %+v", claims)
+	}
+	if got := plan.Divide(1, claims); got[2] != 1 {
+		t.Errorf("got %v, want the other partner to have its turn", got)
+	}
+	claims[0].Wants = 1
+	if got := plan.Divide(1, claims); got[0] != 1 {
+		t.Errorf("got %v, want new work at home to start at once", got)
+	}
+}
+
+func TestPartnersTasks(t *testing.T) {
+	const core = 1_000_000
+	displaced := plan.Shared{Others: 2, Due: core, Displaced: true}
+	of := func(waited, ran time.Duration, list ...plan.Stage) []plan.Attempt {
+		all := stages(list...)
+		for i := range all {
+			all[i].Since, all[i].Deadline, all[i].Memory = in(-waited), in(100*time.Hour), 1<<30
+		}
+		all[0].Progress.Ran = ran
+		return all
+	}
+	for name, c := range map[string]struct {
+		attempts []plan.Attempt
+		shared   plan.Shared
+		change   func(*situation)
+		want     string
+	}{
+		"displaced just now":      {of(time.Hour, time.Minute, plan.StageRunning, plan.StageReady), displaced, nil, "hold 1"},
+		"displaced briefly":       {of(time.Second, 0, plan.StageHeld, plan.StageReady), displaced, nil, ""},
+		"displaced for long":      {of(time.Minute, time.Second, plan.StageHeld, plan.StageReady), displaced, nil, "give back 1, give back 2"},
+		"much work waits longer":  {of(time.Minute, 9*time.Hour, plan.StageHeld, plan.StageReady), displaced, nil, "give back 2"},
+		"but not for ever":        {of(time.Hour, 9*time.Hour, plan.StageHeld), displaced, nil, "give back 1"},
+		"waiting for its turn":    {of(time.Hour, 0, plan.StageHeld, plan.StageHeld, plan.StageReady), plan.Shared{Others: 2, Due: core / 2, Agreed: true}, nil, "give back 2"},
+		"home needs the memory":   {of(0, 0, plan.StageHeld, plan.StageRunning), plan.Shared{Others: 1, Due: core, Reserved: 3 << 30}, nil, "stop 1"},
+		"home has all the memory": {of(0, 0, plan.StageReady), plan.Shared{Others: 1, Due: core, Reserved: 4 << 30}, nil, ""},
+		"displaced, asks nothing": {nil, displaced, func(s *situation) { s.queue.Contact = plan.Contact{} }, "exchange for 0"},
+		"the agreement ends":      {of(0, 0, plan.StageRunning, plan.StageReady), plan.Shared{}, func(s *situation) { s.rules.Finishing = true }, "give back 2"},
+		"a denied project":        {of(0, 0, plan.StageRunning), plan.Shared{}, func(s *situation) { s.rules.Except = []string{"p"} }, "give back 1"},
+		"a native program": {of(0, 0, plan.StageAccepted), plan.Shared{}, func(s *situation) {
+			s.rules.Native, s.queue.Attempts[0].Platform = []string{"p"}, linux
+		}, "give back 1"},
+	} {
+		s := given(c.attempts, c.change)
+		s.rules.Lent, s.machine.Shared, s.machine.Memory = true, c.shared, 4<<30
+		if got := did(plan.Decide(noon, s.rules, s.machine, s.queue)); got != c.want {
+			t.Errorf("%s: got %q, want %q", name, got, c.want)
+		}
+	}
+}
+
+func TestPartnersLeaveHomeItsMemoryAndDisk(t *testing.T) {
+	s := given(stages(plan.StageReady, plan.StageReady), nil)
+	s.rules.Cores, s.rules.Partners.On, s.rules.Disk, s.rules.Cache = 8, true, 64<<30, "http://cache.test"
+	s.queue.Attempts[0].Memory, s.queue.Attempts[1].Memory = 1<<30, 1<<30
+	s.machine.Memory, s.machine.Shared = 2<<30, plan.ShareOf([]plan.Claim{home(1, 2), partner(16)}, 0, 2, 8, 8)
+	if got := did(plan.Decide(noon, s.rules, s.machine, s.queue)); got != "start 1, start 2" {
+		t.Errorf("got %q, want both tasks to start", got)
+	}
+	own, lent := s.rules.Of([16]byte{}), s.rules.OfPartner(plan.Projects{}, 16)
+	if own.Disk != 48<<30 || lent.Disk != 1<<30 || lent.Cache != "" {
+		t.Errorf("home has %d bytes; a partner has %d, and the cache %q", own.Disk, lent.Disk, lent.Cache)
+	}
+}
