@@ -8,9 +8,13 @@ import (
 	"github.com/sheafgrid/sheaf/task"
 )
 
-// briefing returns the host's totals, and describes the jobs of its held and newly assigned attempts.
+// briefing returns the host's totals, and describes the cluster and the jobs of the host's held and new attempts.
 func (c *contact) briefing(s *state.State, assigned []task.AttemptID) *protocol.Briefing {
 	b := &protocol.Briefing{Totals: s.Totals(c.host.ID)}
+	if profile := &s.Cluster().Profile; profile.Changed != c.exchange.KnownProfile {
+		b.Profile = new(profile.Public())
+		b.Profile.News = profile.News[:min(len(profile.News), 1)]
+	}
 	known := map[task.JobID]bool{}
 	for _, job := range c.exchange.KnownJobs {
 		known[job] = true
@@ -28,7 +32,11 @@ func (c *contact) briefing(s *state.State, assigned []task.AttemptID) *protocol.
 			}
 			known[j.ID] = true
 			p := s.Project(j.Project)
-			b.Jobs = append(b.Jobs, protocol.JobBrief{Job: j.ID, Name: jobName(s, n), Description: p.Description, Picture: p.PictureDigest()})
+			brief := protocol.JobBrief{Job: j.ID, Name: jobName(s, n), Description: p.Description, Picture: p.Picture.Sum()}
+			if p.Profile != nil {
+				brief.Title, brief.People = p.Profile.Title, p.Profile.People
+			}
+			b.Jobs = append(b.Jobs, brief)
 		}
 	}
 	return b

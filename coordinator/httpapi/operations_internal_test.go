@@ -68,6 +68,8 @@ var operations = []operation{
 	{route: "GET /v1/node/digest", summary: "The digest of its state, the same on each coordinator at the same index", answer: protocol.DigestView{}},
 	{route: "GET /v1/overview", summary: "How the cluster stands, in numbers", answer: protocol.OverviewView{}},
 	{route: "GET /v1/live", summary: "The same as Server-Sent Events, each time that it changes; the data of an event is an OverviewView", answer: "text/event-stream"},
+	{route: "GET /v1/profile", summary: "The cluster's name, institution, contact and news", answer: protocol.Profile{}},
+	{route: "GET /v1/profile/logo", summary: "The cluster's logo, as PNG or JPEG, if it has one", answer: "image/*"},
 	{route: "GET /v1/projects", summary: "All projects, and what each is for", answer: []protocol.ProjectView{}},
 	{route: "GET /v1/projects/{project}/picture", summary: "A project's picture, as PNG or JPEG; a generated one if its owner has set none", answer: "image/*"},
 	{route: "GET /v1/programs/{project}/{digest}", summary: "With which versions of the meter, and so under which contracts, a program is published", answer: protocol.ProgramView{}},

@@ -78,6 +78,7 @@ func (s *Server) readings() map[string]reading {
 
 		protocol.PathHosts:            func(r *http.Request) (any, error) { return s.Views.Hosts(s.reader(r), isSet(r, "retired")), nil },
 		protocol.PathHosts + "/{key}": s.host,
+		protocol.PathProfile:          ofState(s, func(v *state.State) any { return v.Cluster().Profile.Public() }),
 		protocol.PathProjects:         ofState(s, views.Projects),
 		protocol.PathPartners:         s.partners,
 		protocol.PathPolicy:           ofState(s, views.Policy),

@@ -6,9 +6,7 @@ import (
 
 	"github.com/sheafgrid/sheaf/coordinator/state"
 	"github.com/sheafgrid/sheaf/coordinator/views"
-	"github.com/sheafgrid/sheaf/internal/picture"
 	"github.com/sheafgrid/sheaf/protocol"
-	"github.com/sheafgrid/sheaf/task"
 )
 
 // execute carries out a signed request other than an exchange, by proposing a command to the log.
@@ -99,7 +97,8 @@ func (c *checker) prepare(e *protocol.Envelope) (state.Command, error) {
 		return prepared(e, c.submitChain)
 	case protocol.PurposeCancel:
 		return prepared(e, c.cancel)
-	case protocol.PurposeSetOperator, protocol.PurposeReplaceOperator, protocol.PurposeChangePublishers, protocol.PurposeBan,
+	case protocol.PurposeSetProfile, protocol.PurposeChangeNews, protocol.PurposeSetProjectProfile,
+		protocol.PurposeSetOperator, protocol.PurposeReplaceOperator, protocol.PurposeChangePublishers, protocol.PurposeBan,
 		protocol.PurposeSetMinClient, protocol.PurposeServeBOINC, protocol.PurposeForget, protocol.PurposeGiveNotice, protocol.PurposeSetPicture:
 		return c.prepareVersioned(e)
 	case protocol.PurposeSetPublishers:
@@ -153,6 +152,12 @@ func (c *checker) prepareVersioned(e *protocol.Envelope) (state.Command, error) 
 		return prepared(e, c.serveBOINC)
 	case protocol.PurposeSetPicture:
 		return prepared(e, c.setPicture)
+	case protocol.PurposeSetProfile:
+		return prepared(e, c.setProfile)
+	case protocol.PurposeChangeNews:
+		return prepared(e, c.changeNews)
+	case protocol.PurposeSetProjectProfile:
+		return prepared(e, c.setProjectProfile)
 	case protocol.PurposeForget:
 		return prepared(e, func(p *protocol.Forget) (state.Command, error) { return &state.Forget{Request: c.q, Job: p.Job}, nil })
 	case protocol.PurposeGiveNotice:
@@ -189,44 +194,4 @@ func (c *checker) enrol(p *protocol.Enrol) (state.Command, error) {
 		err = errors.Join(err, checkHandles(p.Referee))
 	}
 	return &state.Enrol{Request: c.q, Account: p.Account, AccountName: p.AccountName, HostName: p.HostName, Facts: p.Facts, Referee: p.Referee}, err
-}
-
-// setPicture checks the sender first, so that only a project's owner can have a file decoded and logged.
-func (c *checker) setPicture(p *protocol.SetPicture) (state.Command, error) {
-	command := &state.SetPicture{Request: c.q, Project: p.Project, File: p.Picture}
-	err := checkHandles(p.Project)
-	if err != nil || len(p.Picture) == 0 {
-		return command, err
-	}
-	c.Node.View(func(v *state.State) {
-		err = v.Registry.MaySubmit(c.q.Key, p.Project)
-		if err == nil && c.by.guest {
-			err = checkRoomForPicture(v, p.Project)
-		}
-	})
-	if err != nil {
-		return nil, err
-	}
-	if err := picture.Check(p.Picture); err != nil {
-		return nil, protocol.Refuse(protocol.CodeInvalid, "%v", err)
-	}
-	return command, nil
-}
-
-// maxPicturesForGuests is the number of pictures in a cluster at which guests can add no more. Accounts and projects
-// are free, and every coordinator keeps all pictures in memory.
-const maxPicturesForGuests = 256
-
-func checkRoomForPicture(v *state.State, project string) error {
-	pictures, replaces := 0, false
-	v.Projects(func(_ task.ProjectID, p *state.Project) {
-		if p.Picture != nil {
-			pictures++
-			replaces = replaces || p.Name == project
-		}
-	})
-	if replaces || pictures < maxPicturesForGuests {
-		return nil
-	}
-	return protocol.Refuse(protocol.CodeNotAllowed, "this cluster has %d project pictures, and accepts no more from guests; ask its operator to vouch for your account", pictures)
 }

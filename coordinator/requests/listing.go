@@ -15,7 +15,7 @@ import (
 )
 
 func (c *checker) appear(p *protocol.Appear) (state.Command, error) {
-	name, err := parseName("name", p.Name)
+	name, err := parseLine("name", p.Name, protocol.MaxNameLength)
 	if err != nil {
 		return nil, err
 	}
@@ -36,15 +36,15 @@ func (c *checker) appear(p *protocol.Appear) (state.Command, error) {
 	return command, nil
 }
 
-// parseName checks a name as somebody typed it, and returns it with composed accents and single spaces.
-func parseName(what, typed string) (string, error) {
-	tooLong := protocol.Refuse(protocol.CodeInvalid, "%s: expected at most %d characters of UTF-8 text", what, protocol.MaxNameLength)
-	if len(typed) > 16*protocol.MaxNameLength || !utf8.ValidString(typed) { // before any work is spent on it
+// parseLine checks a name or title as somebody typed it, and returns it with composed accents and single spaces.
+func parseLine(what, typed string, limit int) (string, error) {
+	tooLong := protocol.Refuse(protocol.CodeInvalid, "%s: expected at most %d characters of UTF-8 text", what, limit)
+	if len(typed) > 16*limit || !utf8.ValidString(typed) { // before any work is spent on it
 		return "", tooLong
 	}
 	words := strings.FieldsFunc(norm.NFC.String(typed), func(r rune) bool { return unicode.Is(unicode.Zs, r) })
 	name := strings.Join(words, " ")
-	if utf8.RuneCountInString(name) > protocol.MaxNameLength {
+	if utf8.RuneCountInString(name) > limit {
 		return "", tooLong
 	}
 	for _, r := range name {
@@ -60,7 +60,7 @@ func ParseTeam(typed string) (key, name string, err error) {
 	if typed == "" || task.CheckHandle(typed) == nil {
 		return typed, "", nil
 	}
-	name, err = parseName("team", typed)
+	name, err = parseLine("team", typed, protocol.MaxNameLength)
 	if err != nil {
 		return "", "", err
 	}

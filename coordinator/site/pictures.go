@@ -10,7 +10,7 @@ import (
 	"github.com/sheafgrid/sheaf/protocol"
 )
 
-// servePicture sends a project's picture. Browsers must revalidate it, so that a removed picture disappears at once.
+// servePicture sends a project's picture.
 func (s *Site) servePicture(w http.ResponseWriter, r *http.Request) error {
 	name := r.PathValue("project")
 	var project state.Project
@@ -22,16 +22,32 @@ func (s *Site) servePicture(w http.ResponseWriter, r *http.Request) error {
 	if project.Name == "" {
 		return protocol.Refuse(protocol.CodeNotFound, "there is no project named %.80q", name)
 	}
-	tag := `"` + project.PictureDigest().String() + `"`
+	sendPicture(w, r, project.Picture, name)
+	return nil
+}
+
+func (s *Site) serveLogo(w http.ResponseWriter, r *http.Request) error {
+	var logo *state.Picture
+	s.Node.View(func(v *state.State) { logo = v.Cluster().Profile.Logo })
+	if logo == nil {
+		return protocol.Refuse(protocol.CodeNotFound, "this cluster has no logo")
+	}
+	sendPicture(w, r, logo, "")
+	return nil
+}
+
+// sendPicture sends p, or the default picture for a name if p is nil. Browsers must revalidate it, so that a removed
+// picture disappears at once.
+func sendPicture(w http.ResponseWriter, r *http.Request, p *state.Picture, name string) {
+	tag := `"` + p.Sum().String() + `"`
 	w.Header().Set("ETag", tag)
 	w.Header().Set("Content-Security-Policy", "default-src 'none'; sandbox")
 	switch {
 	case strings.Contains(r.Header.Get("If-None-Match"), tag):
 		w.WriteHeader(http.StatusNotModified)
-	case project.Picture == nil:
+	case p == nil:
 		answer.Send(w, http.StatusOK, "image/png", "no-cache", picture.Default(name))
 	default:
-		answer.Send(w, http.StatusOK, protocol.PictureType(project.Picture.File), "no-cache", project.Picture.File)
+		answer.Send(w, http.StatusOK, protocol.PictureType(p.File), "no-cache", p.File)
 	}
-	return nil
 }

@@ -89,6 +89,7 @@ func (s *Site) Routes() answer.Routes {
 		job + "/plot.svg":  s.Forward.Local(s.servePlot),
 
 		"GET " + protocol.PicturePath("{project}"): s.Forward.Local(s.servePicture),
+		"GET " + protocol.PathLogo:                 s.Forward.Local(s.serveLogo),
 
 		"GET " + tab.Path + "{version}/{name}": s.serveTab,
 		"GET " + download.Path + "{name}":      s.serveDownload,

@@ -126,6 +126,9 @@ var kinds = map[uint16]kind{
 	64:           {make: command[SetBoincApplication], since: 3},
 	65:           {make: command[SetPicture], since: 3},
 	66:           {make: command[CloseTabs], since: 3},
+	67:           {make: command[SetProfile], since: 3},
+	68:           {make: command[ChangeNews], since: 3},
+	69:           {make: command[SetProjectProfile], since: 3},
 	70:           {make: command[ChangePartners], since: 3},
 	71:           {make: command[SetClosing], since: 3},
 }

@@ -71,6 +71,15 @@ func TestEachRoleMayWhatItMay(t *testing.T) {
 			return &state.SetMinClient{Request: q, Version: "1.2.3"}
 		}},
 		{protocol.RoleAdmin, func(q state.Request, _ task.JobID) state.Command {
+			return &state.SetProfile{Request: q, Change: protocol.SetProfile{Name: new("Northern Grid")}}
+		}},
+		{protocol.RoleAdmin, func(q state.Request, _ task.JobID) state.Command {
+			return &state.ChangeNews{Request: q, Change: protocol.ChangeNews{Post: &protocol.NewsItem{Title: "Hello"}}}
+		}},
+		{protocol.RoleModerator, func(q state.Request, _ task.JobID) state.Command {
+			return &state.SetProjectProfile{Request: q, Change: protocol.SetProjectProfile{Project: "science", Clear: true}}
+		}},
+		{protocol.RoleAdmin, func(q state.Request, _ task.JobID) state.Command {
 			return &state.SetBoincApplication{Request: q, List: "{}"}
 		}},
 		{protocol.RoleModerator, func(q state.Request, _ task.JobID) state.Command { return &state.Vouch{Request: q, Account: key(101)} }},

@@ -5,11 +5,21 @@ import (
 	"github.com/sheafgrid/sheaf/task"
 )
 
-// Picture is a project's picture. It is small enough to be part of the state rather than a blob, so snapshots and
-// backups include it, and removing it leaves no copy for mirrors to serve. It is replaced, but never modified.
+// Picture is a project's picture or the cluster's logo. It is small enough to be part of the state rather than a blob,
+// so snapshots and backups include it, and removing it leaves no copy for mirrors to serve. It is never modified.
 type Picture struct {
 	File   []byte      `msgpack:"f,omitempty" since:"3"`
 	Digest task.Digest `msgpack:"d" since:"3"`
+}
+
+func newPicture(file []byte) *Picture { return &Picture{File: file, Digest: task.Sum(file)} }
+
+// Sum returns the picture's digest, or zero if the receiver is nil.
+func (p *Picture) Sum() task.Digest {
+	if p == nil {
+		return task.Digest{}
+	}
+	return p.Digest
 }
 
 // SetPicture sets a project's picture, which the leader has validated. An empty file removes the picture.
@@ -29,30 +39,30 @@ func (s *Registry) setPicture(c *SetPicture) Answer {
 	if why != nil {
 		return refusal(why)
 	}
-	s.projects.Edit(id).Picture = &Picture{File: c.File, Digest: task.Sum(c.File)}
+	s.projects.Edit(id).Picture = newPicture(c.File)
 	return Answer{}
 }
 
 func (s *Registry) removePicture(sender task.Key, project string) Answer {
-	id, ok := s.projectOf[project]
-	if !ok {
-		return refuse(protocol.CodeNotFound, "there is no project named %q", project)
+	id, why := s.moderatedProject(sender, project, "picture")
+	if why != nil {
+		return refusal(why)
 	}
-	p := s.projects.At(id)
-	if s.accounts.At(p.Owner).Key != sender && s.cluster.Role(sender) < protocol.RoleModerator {
-		return refuse(protocol.CodeNotAllowed, "only the owner of project %q or a moderator can remove its picture", project)
-	}
-	if p.Picture == nil {
+	if s.projects.At(id).Picture == nil {
 		return Answer{Existed: true}
 	}
 	s.projects.Edit(id).Picture = nil
 	return Answer{}
 }
 
-// PictureDigest returns the digest of a project's picture, or zero if it has none.
-func (p *Project) PictureDigest() task.Digest {
-	if p.Picture == nil {
-		return task.Digest{}
+// moderatedProject finds a project from which the sender may remove something, as its owner or as a moderator.
+func (s *Registry) moderatedProject(sender task.Key, project, what string) (task.ProjectID, *protocol.Error) {
+	id, ok := s.projectOf[project]
+	if !ok {
+		return 0, protocol.Refuse(protocol.CodeNotFound, "there is no project named %q", project)
 	}
-	return p.Picture.Digest
+	if s.accounts.At(s.projects.At(id).Owner).Key != sender && s.cluster.Role(sender) < protocol.RoleModerator {
+		return 0, protocol.Refuse(protocol.CodeNotAllowed, "only the owner of project %q or a moderator can remove its %s", project, what)
+	}
+	return id, nil
 }

@@ -39,6 +39,7 @@ type Cluster struct {
 	// Operators are the keys with a role. Until they are first changed there are none, and Operator is the only admin.
 	Operators []protocol.Operator `msgpack:"O,omitempty" since:"2"`
 
+	Profile  Profile               `msgpack:"F,omitempty" since:"3"`
 	Partners protocol.Partnerships `msgpack:"pa,omitempty" since:"3"` // see setPartners
 
 	MinClient        string            `msgpack:"C,omitempty" since:"3"` // see SetMinClient; "": all clients get work
@@ -127,7 +128,8 @@ type Project struct {
 	Used        uint64         `msgpack:"e,omitempty"` // of the fleet, in credits: halved in usageHalves days, up to the present one
 	Today       uint64         `msgpack:"t,omitempty"` // on the present one
 
-	Picture *Picture `msgpack:"P,omitempty" since:"3"`
+	Picture *Picture                 `msgpack:"P,omitempty" since:"3"`
+	Profile *protocol.ProjectProfile `msgpack:"F,omitempty" since:"3"` // replaced, but never modified
 }
 
 // App is a named program of a project.

@@ -181,6 +181,10 @@ func TestRosterUnderChaos(t *testing.T) {
 				c.must(&state.CloseTabs{Hosts: []state.SilentHost{{Host: id, Seen: h.Seen}, {Host: 1 << 20}}})
 			case 5:
 				c.must(&state.SetPicture{Request: c.request(publisher), Project: "science", File: make([]byte, rnd.IntN(3))})
+				text := []*string{nil, new(""), new("text")}[rnd.IntN(3)]
+				c.must(&state.SetProfile{Request: c.request(operator), Change: protocol.SetProfile{Name: text, Logo: make([]byte, rnd.IntN(3))}})
+				c.must(&state.ChangeNews{Request: c.request(operator), Change: protocol.ChangeNews{Post: &protocol.NewsItem{Title: "News"}}})
+				c.must(&state.SetProjectProfile{Request: c.request(publisher), Change: protocol.SetProjectProfile{Project: "science", Title: text}})
 			case 3:
 				facts := protocol.HostFacts{OS: []string{"", "linux", "js"}[rnd.IntN(3)], Cores: uint16(rnd.IntN(4)), Memory: rnd.Uint64N(3)}
 				facts.Batch = c.s.Version() >= 3 && n%4 != 0

@@ -21,7 +21,7 @@ func (s *Reader) ClusterView() protocol.ClusterView {
 			v.Cluster = task.ClusterID{}
 		}
 		v.Version, v.Anyone, v.Hosts = st.Version(), st.Cluster().Anyone, st.HostCount()
-		v.MinClient = st.Cluster().MinClient
+		v.Name, v.MinClient = st.Cluster().Name(), st.Cluster().MinClient
 		v.Members, v.Jobs, v.NewestMeter = Members(st), jobCounts(st), newestMeter(st)
 		v.Setup = allKnow(st, 3)
 		v.Image2 = v.Setup
@@ -175,7 +175,7 @@ func Projects(v *state.State) []protocol.ProjectView {
 func Project(v *state.State, id task.ProjectID) protocol.ProjectView {
 	p := v.Project(id)
 	return protocol.ProjectView{
-		Name: p.Name, Description: p.Description, Picture: p.PictureDigest(),
+		Name: p.Name, Description: p.Description, Picture: p.Picture.Sum(), Profile: p.Profile,
 		Owner: v.Account(p.Owner).Key, Credit: -p.Spent, Class: v.Shares.ClassOf(id), Until: p.Until,
 	}
 }

@@ -25,6 +25,8 @@ type Command struct {
 	Add         addCommand            `cmd:"" help:"Wait until a new coordinator can vote, or cancel a coordinator's removal."`
 	Remove      removeCommand         `cmd:"" help:"Remove a coordinator permanently, after copying its data."`
 	Transfer    transferCommand       `cmd:"" help:"Transfer leadership to another coordinator."`
+	Profile     profileCommand        `cmd:"" help:"Show or set the cluster's name, institution, contact and logo."`
+	News        newsCommand           `cmd:"" help:"List, post and remove the cluster's news."`
 	Keys        keysCommand           `cmd:"" help:"List, add, remove and replace the keys of operators."`
 	Publishers  publishersCommand     `cmd:"" help:"Show or choose who may publish programs and submit jobs."`
 	Accounts    accountsCommand       `cmd:"" help:"List accounts."`

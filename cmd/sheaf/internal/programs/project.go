@@ -14,12 +14,15 @@ import (
 // ProjectCommand is sheaf project.
 type ProjectCommand struct {
 	Create  projectCreateCommand  `cmd:"" help:"Create a project that belongs to your account."`
+	Profile projectProfileCommand `cmd:"" help:"Show or set a project's title, people and description."`
+	Link    projectLinkCommand    `cmd:"" help:"Add or remove a link to what came of a project, such as a paper."`
 	Picture projectPictureCommand `cmd:"" help:"Set or remove the picture that volunteers see for a project."`
 }
 
 type projectCreateCommand struct {
 	Name        string `arg:"" help:"The project's name: a-z, 0-9 and dashes. Volunteers use it to allow the project."`
 	Description string `help:"What the project computes, and why. Volunteers read this."`
+	titleFlags
 	cli.ServerFlags
 }
 
@@ -34,6 +37,12 @@ func (c *projectCreateCommand) Run(a *app) error {
 	done, err := s.Call(a.Context, protocol.PurposeCreateProject, protocol.CreateProject{Name: c.Name, Description: c.Description, AccountName: s.Name()})
 	if err != nil {
 		return err
+	}
+	if c.Title != nil || c.People != nil {
+		err = setProfile(a, s, protocol.SetProjectProfile{Project: c.Name, Title: c.Title, People: c.People})
+		if err != nil {
+			return fmt.Errorf("you own project %s, but its title and people were not saved: %w", c.Name, err)
+		}
 	}
 	a.Print(struct {
 		Existed bool     `json:"existed"`
