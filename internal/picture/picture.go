@@ -1,4 +1,4 @@
-// Package picture prepares and validates the pictures of projects, and draws one for projects that have none.
+// Package picture prepares and validates logos and project pictures, and draws one for projects that have none.
 package picture
 
 import (
@@ -26,12 +26,15 @@ const (
 // maxScans bounds the time to decode a JPEG file, in which each pass over the whole image takes only a few bytes.
 const maxScans = 32
 
-// Check returns an error unless a file is a complete PNG or JPEG image within the protocol's limits.
+// Check returns an error unless a file is a complete PNG or JPEG image within the protocol's limits, and nothing else.
 func Check(file []byte) error {
 	if protocol.PictureType(file) == "image/jpeg" && bytes.Count(file, []byte("\xff\xda")) > maxScans {
 		return fmt.Errorf("the picture has more than %d scans; save it as a baseline JPEG", maxScans)
 	}
 	_, err := decode(file, protocol.MaxPictureBytes, protocol.MaxPictureSide)
+	if err == nil && !hasOnlyPixels(file) {
+		return errors.New("the picture contains metadata or other data besides its pixels; upload it with the sheaf command, which removes them")
+	}
 	return err
 }
 
@@ -42,6 +45,9 @@ func decode(file []byte, maxBytes, maxSide int) (image.Image, error) {
 	}
 	if protocol.PictureType(file) == "" {
 		return nil, wrongFormat(file)
+	}
+	if err := checkNotPolyglot(file); err != nil {
+		return nil, err
 	}
 	size, _, err := image.DecodeConfig(bytes.NewReader(file))
 	if err != nil {
