@@ -71,6 +71,7 @@ func (s *Site) Routes() answer.Routes {
 	assets := http.StripPrefix("/assets/", http.FileServerFS(web.Assets()))
 	return answer.Routes{
 		"GET /{$}":                s.statePage("overview", s.overviewPage),
+		"GET /news":               s.statePage("news", func(_ *http.Request, top web.Top) (web.Page, error) { return web.News{Top: top}, nil }),
 		"GET /projects":           s.statePage("projects", s.projectsPage),
 		"GET /projects/{project}": s.statePage("projects", s.projectPage),
 		"GET /jobs":               s.statePage("jobs", s.jobsPage),
@@ -128,6 +129,7 @@ func (s *Site) page(here string, fn builder) answer.Handler {
 func (s *Site) top(w http.ResponseWriter, here string) web.Top {
 	top := web.Top{Here: here, Cluster: s.Views.ClusterView(), Stale: s.Forward.MarkStale(w) && s.Members.NotYet() == nil && s.Members.Behind()}
 	top.Cluster.Cluster = s.Views.Cluster // which a node knows before its state does
+	s.Node.View(func(v *state.State) { top.Profile = v.Cluster().Profile.Public() })
 	for _, m := range top.Cluster.Members {
 		if m.Node == top.Cluster.Node {
 			top.URL = m.URL

@@ -63,10 +63,10 @@ type BoincHost struct {
 
 // BoincProject is one that a BoincAccount may allow.
 type BoincProject struct {
-	ID                task.ProjectID
-	Name, Description string
-	Allowed           bool
-	New               bool // its owner has not been asked yet
+	ID                       task.ProjectID
+	Name, Title, Description string
+	Allowed                  bool
+	New                      bool // its owner has not been asked yet
 }
 
 // Cobblestones writes credit with two decimals, as BOINC Manager does.

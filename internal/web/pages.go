@@ -24,6 +24,7 @@ func (Top) page() {}
 type Top struct {
 	Here    string // its place in the navigation
 	Cluster protocol.ClusterView
+	Profile protocol.Profile
 	URL     string // where clients reach the node that answers
 	Stale   bool   // that node lacks more than the last moments
 }

@@ -49,6 +49,8 @@ func parse(more template.FuncMap) *template.Template {
 		"latestFirst": latestFirst,
 
 		"chartHours": chartHours, "fieldOf": fieldOf, "timeLeft": timeLeft, "finished": finished, "barOfShares": barOfShares,
+
+		"contactURL": protocol.ContactURL, "postedOn": postedOn, "hostOf": hostOf,
 	}
 	return template.Must(template.New("").Funcs(funcs).Funcs(more).ParseFS(templates, "templates/*.html"))
 }

@@ -1,0 +1,37 @@
+package web
+
+import (
+	"cmp"
+	"time"
+
+	"github.com/sheafgrid/sheaf/protocol"
+	"github.com/sheafgrid/sheaf/task"
+)
+
+const newsOnOverview = 2 // items
+
+// News is the page with all of the cluster's news.
+type News struct{ Top }
+
+// Brand returns the name for the site's header and titles.
+func (t Top) Brand() string { return cmp.Or(t.Profile.Name, "Sheaf") }
+
+// Logo returns the address of the cluster's logo, or "". It changes with the logo, since browsers cache icons for days.
+func (t Top) Logo() string {
+	if t.Profile.Logo.IsZero() {
+		return ""
+	}
+	return protocol.PathLogo + "?v=" + t.Profile.Logo.Short()
+}
+
+// LatestNews returns the items that the overview has room for.
+func (o Overview) LatestNews() []protocol.NewsItem {
+	return o.Profile.News[:min(len(o.Profile.News), newsOnOverview)]
+}
+
+// About returns the project's title, people and links.
+func (p Project) About() protocol.ProjectProfile { return p.Profile.Sanitized() }
+
+func postedOn(t task.Millis) string { return time.UnixMilli(int64(t)).UTC().Format("2 January 2006") }
+
+func hostOf(url string) string { return protocol.Link{URL: url}.Host() }
