@@ -21,7 +21,7 @@ long() {
 
   # These mostly wait, since BOINC's client takes seconds for each move. So they run beside the next steps.
   step "BOINC's own client begins its stories"
-  boinc_stories=(volunteer faults kills programs) boinc_runs=()
+  boinc_stories=(volunteer faults kills programs profile) boinc_runs=()
   for n in "${!boinc_stories[@]}"; do
     "$BUILT/sheaf" bench boinc-client "${boinc_stories[n]}" --kills 12 >"$TOOLS/boinc-$n.log" 2>&1 &
     boinc_runs[n]=$!

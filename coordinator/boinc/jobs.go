@@ -23,6 +23,7 @@ const bundleSeconds = 60
 type job struct {
 	boinc.Job
 	name   string
+	app    app
 	work   float64      // counted instructions, about
 	shared []task.Input // that the other tasks of its level read, too
 }
@@ -38,7 +39,7 @@ func bundle(st *state.State, attempts []protocol.Attempt, cores int) (jobs []job
 			n++
 		}
 		name := jobName(attempts[:n])
-		jobs = append(jobs, job{Job: boinc.Job{Attempts: attempts[:n]}, name: name, work: float64(n) * work, shared: shared})
+		jobs = append(jobs, job{Job: boinc.Job{Attempts: attempts[:n]}, name: name, app: appOf(st, attempts[0].Version.Project), work: float64(n) * work, shared: shared})
 		attempts = attempts[n:]
 	}
 	return jobs
@@ -64,10 +65,13 @@ func aboutLevel(st *state.State, t *task.Task) (work float64, shared []task.Inpu
 
 // writeJobs writes jobs with all that they need: the application, and where each file is.
 func (s *Server) writeJobs(ctx context.Context, x *writer, c *contact, jobs []job, bases []string, now task.Millis) error {
-	writeApplication(x, c.application, rotated(bases, uint64(c.host.id)))
+	writeProgram(x, c.application, rotated(bases, uint64(c.host.id)))
 	written := map[task.Digest]bool{}
 	for i := range jobs {
 		j := &jobs[i]
+		if !slices.ContainsFunc(jobs[:i], func(earlier job) bool { return earlier.app == j.app }) {
+			j.app.write(x, c.application)
+		}
 		files := j.Files()
 		command, fits := j.Argument()
 		if !fits {
@@ -106,12 +110,7 @@ func rotated(bases []string, turn uint64) []string {
 	return slices.Concat(bases[first:], bases[:first])
 }
 
-func writeApplication(x *writer, v *boinc.Version, bases []string) {
-	x.open("app")
-	x.text("name", boinc.AppName)
-	x.text("user_friendly_name", "Sheaf sandbox")
-	x.close("app")
-
+func writeProgram(x *writer, v *boinc.Version, bases []string) {
 	x.open("file_info")
 	x.text("name", v.File)
 	x.urls("download_url", bases, pathApplication+v.File)
@@ -119,9 +118,16 @@ func writeApplication(x *writer, v *boinc.Version, bases []string) {
 	x.verbatim("file_signature", string(v.Signature))
 	x.integer("nbytes", v.Size)
 	x.close("file_info")
+}
+
+func (a app) write(x *writer, v *boinc.Version) {
+	x.open("app")
+	x.text("name", a.name)
+	x.text("user_friendly_name", a.friendlyName)
+	x.close("app")
 
 	x.open("app_version")
-	x.text("app_name", boinc.AppName)
+	x.text("app_name", a.name)
 	x.integer("version_num", int64(v.Number))
 	x.text("api_version", boinc.APIVersion)
 	x.text("platform", string(v.Platform))
@@ -172,7 +178,7 @@ func (j *job) writeWorkunit(x *writer, command string, files []boinc.File) {
 	}
 	x.open("workunit")
 	x.text("name", j.name)
-	x.text("app_name", boinc.AppName)
+	x.text("app_name", j.app.name)
 	x.decimal("rsc_fpops_est", max(j.work, speed))
 	x.decimal("rsc_fpops_bound", (10*seconds+3600)*speed) // the application keeps the tasks' own limits; this ends one that hangs
 	x.integer("rsc_memory_bound", j.MemoryBound())

@@ -4,7 +4,6 @@ import (
 	"crypto/sha256"
 	"crypto/subtle"
 	"fmt"
-	"html"
 	"net/http"
 	"strconv"
 	"time"
@@ -31,6 +30,7 @@ func noticesToken(b *state.BoincAccount) string {
 type feedItem struct {
 	guid, title, text string
 	since             task.Millis
+	page              string // below a coordinator's address
 }
 
 // noticesOf has one notice for all projects that wait: strangers may make projects, and could fill every screen.
@@ -41,11 +41,11 @@ func noticesOf(st *state.State, b *state.BoincAccount, now task.Millis) (items [
 		if first < st.Boinc.LastProject() {
 			text += " Other new projects are also waiting for your approval."
 		}
-		items = append(items, feedItem{fmt.Sprint("project-", first), "A new project is waiting for your approval", text, p.Created})
+		items = append(items, feedItem{fmt.Sprint("project-", first), "A new project is waiting for your approval", text, p.Created, pathAccount})
 	}
 	if ban := st.Account(b.Account).Ban; ban.Holds(now) {
 		text := fmt.Sprintf("Your computers will get no work until %s. Reason: %s", feedTime(ban.Until), ban.Reason)
-		items = append(items, feedItem{fmt.Sprint("ban-", unixTime(ban.Since)), "An operator has banned your account", text, ban.Since})
+		items = append(items, feedItem{fmt.Sprint("ban-", unixTime(ban.Since)), "An operator has banned your account", text, ban.Since, pathAccount})
 	}
 	return items
 }
@@ -72,18 +72,22 @@ func (s *Server) serveNotices(w http.ResponseWriter, r *http.Request) {
 		http.Error(w, "This feed does not belong to any account. BOINC will get the current feed address the next time it contacts the project.", http.StatusNotFound)
 		return
 	}
+	s.sendFeed(w, "Notices for your account", items)
+}
+
+func (s *Server) sendFeed(w http.ResponseWriter, description string, items []feedItem) {
 	x := newDocument()
 	x.raw(`<rss version="2.0">` + "\n")
 	x.open("channel")
-	x.text("title", "Sheaf notices")
+	s.cfg.Node.View(func(st *state.State) { x.text("title", projectName(st)) })
 	x.text("link", s.cfg.URL)
-	x.text("description", "Notices for your account")
+	x.text("description", description)
 	for _, item := range items {
 		x.open("item")
-		x.text("title", item.title)
-		x.text("link", s.cfg.URL+pathAccount)
+		x.text("title", label(item.title, maxLabelBytes))
+		x.text("link", s.cfg.URL+item.page)
 		x.text("guid", fmt.Sprintf("%s-%s", s.cfg.Cluster, item.guid))
-		x.text("description", html.EscapeString(item.text)) // it is shown as HTML
+		x.text("description", asHTML(item.text))
 		x.text("pubDate", feedTime(item.since))
 		x.close("item")
 	}

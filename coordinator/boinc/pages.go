@@ -217,7 +217,7 @@ func (s *Server) accountPage(id task.AccountID, pass, done string) *web.BoincAcc
 		for id := page.LastProject; id > 0; id-- {
 			_, allowed := slices.BinarySearch(b.Allow, id)
 			p := st.Project(id)
-			page.Projects = append(page.Projects, web.BoincProject{ID: id, Name: p.Name, Description: p.Description, Allowed: allowed, New: id > b.Asked})
+			page.Projects = append(page.Projects, web.BoincProject{ID: id, Name: p.Name, Title: p.Profile.Sanitized().Title, Description: p.Description, Allowed: allowed, New: id > b.Asked})
 		}
 		st.Boinc.Hosts(id, func(id task.HostID, c state.BoincCredit) {
 			h := st.Host(id)

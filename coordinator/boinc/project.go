@@ -2,7 +2,6 @@ package boinc
 
 import (
 	"fmt"
-	"html"
 	"net/http"
 	"slices"
 	"strings"
@@ -19,9 +18,6 @@ const (
 	pathApplication = "boinc/application/"
 	pathBlob        = "boinc/blob/"
 )
-
-// projectName differs between clusters, because a client with two projects of the same name advises detaching one.
-func (s *Server) projectName() string { return fmt.Sprintf("Sheaf %.6s", s.cfg.Cluster) }
 
 // serveMaster is the first page, followed by the schedulers. The client looks for them in lines of 255 bytes.
 func (s *Server) serveMaster(w http.ResponseWriter, r *http.Request) {
@@ -91,7 +87,7 @@ func (s *Server) termsOfUse(st *state.State) []string {
 func termsForManager(paragraphs []string) string {
 	text := strings.Join(paragraphs, "\n\n")
 	if strings.ContainsAny(text, `<>&"`) {
-		return strings.ReplaceAll(html.EscapeString(text), "\n", "<br>")
+		return asHTML(text)
 	}
 	return text
 }
@@ -118,12 +114,12 @@ func (s *Server) serveProjectConfig(w http.ResponseWriter, r *http.Request) {
 		return
 	}
 	x.open("project_config")
-	x.text("name", s.projectName())
 	if master := s.masterURL(r); master != "" {
 		x.text("master_url", master)
 	}
 	x.integer("min_passwd_length", minPassword)
 	s.cfg.Node.View(func(st *state.State) {
+		x.text("name", projectName(st))
 		x.text("web_rpc_url_base", fmt.Sprintf("%sboinc/terms/%d/", s.cfg.URL, lastInTerms(st)))
 		if !st.Cluster().Policy.Invites("") {
 			x.flag("invite_code_required")

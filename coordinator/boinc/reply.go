@@ -44,10 +44,15 @@ func (s *Server) reply(ctx context.Context, c *contact, answer *protocol.Exchang
 	x.decimal("next_rpc_delay", max(next, time.Duration(answer.NextMillis)*time.Millisecond).Seconds())
 	var bases []string
 	var jobs []job
+	var images []image
 	s.cfg.Node.View(func(st *state.State) {
 		bases, jobs = s.bases(st), bundle(st, answer.Attempts, int(c.facts.Cores))
+		images = imagesOf(st, c.held, jobs)
 		s.writeAccount(x, st, c)
 	})
+	if err := s.writeImages(x, images, bases); err != nil {
+		return nil, err
+	}
 	s.writeMessages(x, c, answer)
 	for _, name := range c.acked {
 		x.named("result_ack", name)
@@ -82,7 +87,7 @@ func (s *Server) writeAccount(x *writer, st *state.State, c *contact) {
 	if !c.weak { // a shared account has too many hosts to add up for each request
 		credit = st.Boinc.Credit(c.account)
 	}
-	x.text("project_name", s.projectName())
+	x.text("project_name", projectName(st))
 	x.integer("userid", int64(c.account))
 	x.text("user_name", a.Name)
 	x.text("team_name", st.Registry.TeamName(a.Team))
@@ -102,26 +107,11 @@ func (s *Server) writeAccount(x *writer, st *state.State, c *contact) {
 	x.decimal("host_total_credit", cobblestones(own.Total))
 	x.decimal("host_expavg_credit", cobblestones(own.Recent))
 	x.integer("host_create_time", int64(st.Host(c.host.id).Created/1000))
-	if !c.weak {
-		s.writeOwnerLinks(x, b)
+	owner := b
+	if c.weak {
+		owner = nil
 	}
-}
-
-// writeOwnerLinks names the account's page and its notices, which only the owner can act on.
-func (s *Server) writeOwnerLinks(x *writer, b *state.BoincAccount) {
-	x.open("gui_urls")
-	x.open("gui_url")
-	x.text("name", "Your account")
-	x.text("description", "Choose research projects, and see your credit")
-	x.text("url", s.cfg.URL+pathAccount)
-	x.close("gui_url")
-	x.close("gui_urls")
-	x.open("rss_feeds")
-	x.open("rss_feed")
-	x.text("url", s.cfg.URL+noticesPath(b))
-	x.integer("poll_interval", 6*60*60)
-	x.close("rss_feed")
-	x.close("rss_feeds")
+	s.writeLinks(x, &st.Cluster().Profile, owner)
 }
 
 func (s *Server) writeMessages(x *writer, c *contact, answer *protocol.ExchangeReply) {

@@ -104,6 +104,7 @@ func (s *Server) routes() map[string]http.HandlerFunc {
 		// Accounts and statistics.
 		"GET /get_project_config.php": s.serveProjectConfig,
 		"GET /notices.php":            s.serveNotices,
+		"GET /" + pathNews:            s.serveNews,
 		"GET /stats/{file}":           s.serveStatistics,
 
 		"GET /" + pathAccount:  s.serveForm(web.BoincLogIn),

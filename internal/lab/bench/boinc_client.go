@@ -22,7 +22,7 @@ import (
 )
 
 type benchBOINCClientCommand struct {
-	Story string `arg:"" enum:"attach,volunteer,programs,primes,faults,kills" help:"Scenario to run: ${enum}."`
+	Story string `arg:"" enum:"attach,volunteer,profile,programs,primes,faults,kills" help:"Scenario to run: ${enum}."`
 	Kills int    `help:"Number of kills in the kills scenario." default:"20"`
 	Seed  uint64 `help:"Random seed for timing and victims in the kills scenario; 0: use the clock." default:"0"`
 }
@@ -40,6 +40,7 @@ Starts three coordinators on this machine, and attaches BOINC's own client with 
     volunteer  the same; then suspend, resume, network off and on, quit and start
                in the middle of a task, an upload, a failing task, aborts, detach, attach,
                and a weak account key
+    profile    the cluster's name, logo, contact and news, and a project's title
     programs   lines of a file, a large input, Python, a task that resumes after a restart,
                and a new version under a new key; Sheaf's client checks each result
     primes     the example primes, each task once by BOINC and once by Sheaf's client
@@ -87,7 +88,7 @@ func (c *benchBOINCClientCommand) Run(a *terminal.Terminal) error {
 	defer done()
 	s, began := &boincStory{boincProject: p, shown: -1, result: boincClientResult{Story: c.Story}}, time.Now()
 	err = map[string]func(context.Context) error{
-		"attach": s.firstCredit, "volunteer": s.volunteer, "programs": s.programs,
+		"attach": s.firstCredit, "volunteer": s.volunteer, "profile": s.profile, "programs": s.programs,
 		"primes": func(ctx context.Context) error { return s.primes(ctx, false) },
 		"faults": func(ctx context.Context) error { return s.primes(ctx, true) },
 		"kills": func(ctx context.Context) error {

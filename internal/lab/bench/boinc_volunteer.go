@@ -316,10 +316,5 @@ func (v *volunteer) useWeakKey(ctx context.Context) error {
 
 // lastCrossProject returns the cross_project_id in the client's last scheduler "request" or "reply", or "".
 func (v *volunteer) lastCrossProject(message string) string {
-	files, _ := filepath.Glob(filepath.Join(v.client.Dir, "sched_"+message+"_*.xml"))
-	if len(files) != 1 {
-		return ""
-	}
-	text, _ := os.ReadFile(files[0])
-	return boinctest.Text(text, "cross_project_id")
+	return boinctest.Text(v.file("sched_"+message+"_*.xml"), "cross_project_id")
 }
