@@ -48,6 +48,10 @@ func (r *run) takeBriefing(now time.Time, b *protocol.Briefing, accepted []*held
 		r.totals = nil
 		return
 	}
+	if b.Profile != nil {
+		r.profile = b.Profile.Sanitized()
+		r.profile.News = r.profile.News[:min(len(r.profile.News), 1)]
+	}
 	r.totals = &b.Totals
 	r.totals.Name = displayable(r.totals.Name, protocol.MaxNameLength)
 	if team := r.totals.Team; team != nil {
@@ -56,6 +60,7 @@ func (r *run) takeBriefing(now time.Time, b *protocol.Briefing, accepted []*held
 	known := r.briefs(now)
 	for _, job := range b.Jobs[:min(len(b.Jobs), protocol.MaxBriefs)] {
 		job.Name, job.Description = displayable(job.Name, task.MaxNameBytes), displayable(job.Description, protocol.MaxDescription)
+		job.Title, job.People = displayable(job.Title, protocol.MaxTitleLength), displayable(job.People, protocol.MaxPeopleLength)
 		known[job.Job] = brief{job, now.Add(briefLasts)}
 	}
 	for _, h := range slices.Concat(r.queue, accepted) {
@@ -116,15 +121,24 @@ func (a *Agent) Picture(ctx context.Context, project string) (data []byte, conte
 	if err := task.CheckHandle(project); err != nil {
 		return nil, "", err
 	}
+	return a.readPicture(ctx, protocol.PicturePath(project))
+}
+
+// Logo is like Picture, for the cluster's logo.
+func (a *Agent) Logo(ctx context.Context) (data []byte, contentType string, err error) {
+	return a.readPicture(ctx, protocol.PathLogo)
+}
+
+func (a *Agent) readPicture(ctx context.Context, path string) (data []byte, contentType string, err error) {
 	ctx, cancel := context.WithTimeout(ctx, ownerPatience)
 	defer cancel()
-	data, err = a.remote.Read(ctx, protocol.PicturePath(project), protocol.MaxPictureBytes)
+	data, err = a.remote.Read(ctx, path, protocol.MaxPictureBytes)
 	if err != nil {
 		return nil, "", err
 	}
 	contentType = protocol.PictureType(data)
 	if contentType == "" || len(data) > protocol.MaxPictureBytes {
-		return nil, "", fmt.Errorf("the picture of project %s is not a PNG or JPEG file of at most %d KiB", project, protocol.MaxPictureBytes>>10)
+		return nil, "", fmt.Errorf("%s is not a PNG or JPEG file of at most %d KiB", path, protocol.MaxPictureBytes>>10)
 	}
 	return data, contentType, nil
 }

@@ -28,3 +28,14 @@ func TestBriefingIsCleanedAndExpires(t *testing.T) {
 		t.Errorf("the agent knows %v at first, and %v after the description has expired", fresh, later)
 	}
 }
+
+func TestProfileIsCleanedAndKept(t *testing.T) {
+	r := new(run)
+	r.takeBriefing(time.Now(), &protocol.Briefing{Profile: &protocol.Profile{
+		Name: "Grid", Institution: "\x1b[2J", Contact: "javascript:alert(1)", News: make([]protocol.NewsItem, 1000), Changed: 7,
+	}}, nil)
+	r.takeBriefing(time.Now(), &protocol.Briefing{}, nil)
+	if p := r.profile; p.Name+p.Institution+p.Contact != "Grid" || len(p.News) != 1 || p.Changed != 7 {
+		t.Errorf("got %+v", p)
+	}
+}

@@ -171,7 +171,7 @@ func (r *run) exchange(rules plan.Rules, want int) (protocol.Exchange, []*held) 
 			x.Meter, r.link.noImage2 = task.SetupSupport, true
 		}
 	}
-	x.Brief, x.KnownJobs = true, r.knownJobs(time.Now())
+	x.Brief, x.KnownJobs, x.KnownProfile = true, r.knownJobs(time.Now()), r.profile.Changed
 	queue := r.planned(time.Now())
 	x.Prefer = r.learned.shares.Prefer(&rules, &queue, want)
 	var reports []*held

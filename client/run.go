@@ -35,6 +35,7 @@ type run struct {
 	wake      time.Time // when to decide again, where nothing happens before
 	counts    Counts
 	totals    *protocol.Totals
+	profile   protocol.Profile  // the cluster's, sanitized
 	missed    []task.Reason     // why this machine gets no work, as far as it was told
 	lastFound protocol.Found    // a result that others did not confirm, as told last
 	showing   bool              // a state that coordinators want is on its way

@@ -41,6 +41,8 @@ type Status struct {
 	Totals    *protocol.Totals
 	CanAppear bool // the agent has the account's key, which Appear needs
 
+	Profile protocol.Profile // the cluster's, with its latest news item, which must not be modified
+
 	Failure      error       // why nobody answers, or why the last request was refused; nil: neither
 	CacheFailure error       // why downloads last avoided the owner's cache; nil: it works, or there is none
 	PassedBy     task.Reason // why the last answer brought less work than was asked for
@@ -81,8 +83,10 @@ type TaskStatus struct {
 
 	Compiling bool // its program is being compiled for this machine, by this task or by one that it waits for
 
-	Description string      // of its project
-	Picture     task.Digest // of its project (see Agent.Picture); zero for the default picture
+	ProjectTitle string
+	People       string      // behind its project
+	Description  string      // of its project
+	Picture      task.Digest // of its project (see Agent.Picture); zero for the default picture
 
 	program      task.Digest
 	began, still time.Time // still: it is held since then
@@ -127,7 +131,8 @@ func (r *run) publish(rules plan.Rules, revision uint64, d *plan.Decision) {
 	for _, h := range r.queue {
 		t := &h.attempt.Task
 		s := TaskStatus{
-			Subject: h.subject(), Stage: h.stage, Reason: h.reason, Deadline: h.deadline, Description: h.brief.Description, Picture: h.brief.Picture,
+			Subject: h.subject(), Stage: h.stage, Reason: h.reason, Deadline: h.deadline,
+			ProjectTitle: h.brief.Title, People: h.brief.People, Description: h.brief.Description, Picture: h.brief.Picture,
 			program: t.Program, began: h.began, limits: t.Limits, gauge: h.gauge, hold: h.hold, pace: r.learned.paces.Of(t.Program), reached: h.reached,
 		}
 		if h.stage == plan.StageHeld {
@@ -141,7 +146,7 @@ func (r *run) publish(rules plan.Rules, revision uint64, d *plan.Decision) {
 	s.Enrolled, s.Rules, s.Revision, s.Reason, s.Barred = r.link.Enrolled, rules, revision, d.Reason, d.Barred
 	s.Tasks, s.Counts, s.Members, s.NextCall = tasks, r.counts, r.link.Members, d.NextCall
 	s.Failure, s.PassedBy, s.Doubted, s.Trouble = cmp.Or(r.remote.Failure(), r.link.failure), r.contact.Reason, r.lastFound != protocol.Found{}, ""
-	s.Totals = r.totals
+	s.Totals, s.Profile = r.totals, r.profile
 	if time.Now().Before(r.trouble.until) {
 		s.Trouble = r.trouble.text
 	}

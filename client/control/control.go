@@ -78,6 +78,8 @@ type Cluster struct {
 	Code    plan.Code      `json:"reason"`            // why it computes for it, or why not
 	Text    string         `json:"text"`              // the same as a sentence
 
+	Profile *protocol.Profile `json:"profile,omitempty"` // what the cluster says about itself, with its latest news item
+
 	Totals *protocol.Totals `json:"totals,omitempty"` // missing before the cluster's first reply, and if it is too old to send them
 }
 
@@ -138,6 +140,8 @@ type Project struct {
 	Page    string `json:"page,omitempty"`   // its address on the cluster's site
 
 	Partner bool `json:"partner,omitempty"` // it belongs to a partner
+
+	protocol.ProjectProfile
 
 	Request *NativeRequest `json:"native_request,omitempty"` // missing if the project has no native programs
 }

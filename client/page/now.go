@@ -116,13 +116,20 @@ func cardsOf(st control.Status, projects []control.Project) (cards []card) {
 
 // picture serves a project's picture, so that the browser never has to contact the cluster.
 func (s *Page) picture(w http.ResponseWriter, r *http.Request) {
-	project := r.URL.Query().Get("project")
-	data, contentType, err := s.Clusters.Picture(r.Context(), project)
+	servePicture(w, r, r.URL.Query().Get("project"), s.Clusters.Picture)
+}
+
+func (s *Page) logo(w http.ResponseWriter, r *http.Request) {
+	servePicture(w, r, r.URL.Query().Get("cluster"), s.Clusters.Logo)
+}
+
+func servePicture(w http.ResponseWriter, r *http.Request, of string, download func(context.Context, string) ([]byte, string, error)) {
+	data, contentType, err := download(r.Context(), of)
 	if err == nil && picture.Check(data) == nil { // a small file can describe gigabytes of pixels
 		w.Header().Set("Cache-Control", "private, max-age=600")
 	} else {
 		w.Header().Set("Cache-Control", "private, max-age=60")
-		name, _, _ := strings.Cut(project, "@")
+		name, _, _ := strings.Cut(of, "@")
 		data, contentType = picture.Default(name), "image/png"
 	}
 	w.Header().Set("Content-Type", contentType)

@@ -42,6 +42,7 @@ type Clusters interface {
 	Preview(ctx context.Context, addresses []string) (*steer.Preview, error)
 	Appear(ctx context.Context, name, team string) error
 	Picture(ctx context.Context, project string) (data []byte, contentType string, err error)
+	Logo(ctx context.Context, cluster string) (data []byte, contentType string, err error)
 }
 
 type Config struct {
@@ -111,6 +112,7 @@ func New(c Config) (*Page, error) {
 	s.mux.HandleFunc("GET /leave", s.askLeave)
 	s.mux.HandleFunc("POST /leave", s.leave)
 	s.mux.HandleFunc("GET /picture", s.picture)
+	s.mux.HandleFunc("GET /logo", s.logo)
 	s.mux.HandleFunc("POST /profile", s.profile)
 	s.mux.HandleFunc("POST /pause", s.pause)
 	for path, c := range map[string]control.Change{"/resume": {Paused: new(false), Finishing: new(false)}, "/finish": {Finishing: new(true)}} {

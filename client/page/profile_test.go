@@ -11,6 +11,7 @@ import (
 
 	"github.com/sheafgrid/sheaf/client/page"
 	"github.com/sheafgrid/sheaf/internal/picture"
+	"github.com/sheafgrid/sheaf/protocol"
 )
 
 func TestNameAndTeam(t *testing.T) {
@@ -62,5 +63,26 @@ func TestHugePictureDoesNotReachTheBrowser(t *testing.T) {
 	p.Clusters = hugePictures{}
 	if _, body := get(t, browser, base+"/picture?project=stars"); body != string(picture.Default("stars")) {
 		t.Errorf("got %d bytes, want the default picture", len(body))
+	}
+}
+
+func TestClusterNameAppearsBesideItsAddress(t *testing.T) {
+	l, logo := newLab(t), picture.Default("logo")
+	admin := l.Operator()
+	admin.Do(protocol.PurposeSetProfile, protocol.SetProfile{Name: new("<i>Grid"), Contact: new("grid@example.org"), Logo: logo})
+	admin.Do(protocol.PurposeChangeNews, protocol.ChangeNews{Post: &protocol.NewsItem{Title: "<i>News"}})
+	admin.Do(protocol.PurposeCreateProject, protocol.CreateProject{Name: "tides"})
+	admin.Do(protocol.PurposeSetProjectProfile, protocol.SetProjectProfile{Project: "tides", Title: new("<i>Tides"), AddLink: &protocol.Link{URL: "https://example.org/paper"}})
+	c := l.run(t, t.TempDir())
+	_, base, browser := open(t, c)
+	contains(t, post(t, browser, base+"/join", own, l.address, http.StatusOK), "join <b>"+l.URLs()[0], "&lt;i&gt;Grid", "<b>tides</b>", "&lt;i&gt;Tides")
+	post(t, browser, base+"/join/confirm", own, l.confirm+"&project=tides", http.StatusOK)
+	l.WaitFor("the profile", func() bool { return c.Status().Clusters[0].Profile != nil })
+	_, body := get(t, browser, base+"/")
+	contains(t, body, "&lt;i&gt;Grid", "&lt;i&gt;News", `href="mailto:grid@example.org"`, `src="/logo?`)
+	_, body = get(t, browser, base+"/projects")
+	contains(t, body, "&lt;i&gt;Tides", `href="https://example.org/paper"`)
+	if _, body = get(t, browser, base+"/logo?cluster="+c.Status().Clusters[0].Name); body != string(logo) {
+		t.Errorf("got %d bytes, want the logo", len(body))
 	}
 }

@@ -22,6 +22,7 @@ const previewTimeout = 8 * time.Second // for each address
 type Preview struct {
 	URL      string
 	ID       task.ClusterID
+	Profile  protocol.Profile  // unverified
 	Projects []control.Project // named without their cluster
 	Joined   string            // the cluster's name, if the client already computes for it
 
@@ -87,12 +88,15 @@ func (c *Client) preview(ctx context.Context, address string) (*Preview, error) 
 	if err := read(ctx, protocol.PathProjects, &listed); err != nil {
 		return nil, fmt.Errorf("cannot list the cluster's projects: %w", err)
 	}
+	var profile protocol.Profile
+	_ = read(ctx, protocol.PathProfile, &profile) // older clusters have none
+	p.Profile = profile.Sanitized()
 	for _, v := range listed {
 		if task.CheckHandle(v.Name) != nil || v.Name == control.All {
 			continue
 		}
 		p.Projects = append(p.Projects, control.Project{
-			Name: v.Name, About: quantity.Clip(quantity.Printable(v.Description), maxAbout), Known: true,
+			Name: v.Name, About: quantity.Clip(quantity.Printable(v.Description), maxAbout), Known: true, ProjectProfile: v.Profile.Sanitized(),
 			Allowed: allowed(v.Name), Credit: v.Credit, Request: (*Probes)(nil).request(&v),
 		})
 	}

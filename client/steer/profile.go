@@ -81,6 +81,18 @@ func (c *Client) Picture(ctx context.Context, project string) (data []byte, cont
 	return nil, "", errors.New("the project's cluster cannot be contacted now")
 }
 
+// Logo is like Picture, for the logo of the cluster at an address.
+func (c *Client) Logo(ctx context.Context, cluster string) (data []byte, contentType string, err error) {
+	ctx, cancel := context.WithTimeout(ctx, askFor)
+	defer cancel()
+	for _, m := range c.members() {
+		if m.runs && m.address == cluster && !m.agent.Status().Barred {
+			return m.agent.Logo(ctx)
+		}
+	}
+	return nil, "", errors.New("the cluster cannot be contacted now")
+}
+
 // reconcile combines the totals of the agent's last exchange with the host's public figures. Either may be the newer,
 // and a result that became final in between must count exactly once.
 func reconcile(totals *protocol.Totals, public *protocol.HostView) protocol.Tally {

@@ -290,6 +290,7 @@ func (m member) projects(ctx context.Context, r plan.Rules, probes *Probes) ([]c
 			v.Request = probes.request(&p)
 		}
 		v.About, v.Page = quantity.Clip(quantity.Printable(p.Description), maxAbout), pageOf(members, "/projects/"+p.Name)
+		v.ProjectProfile = p.Profile.Sanitized()
 		out = append(out, v)
 	}
 	for _, name := range slices.Concat(r.Allow, r.Native) {

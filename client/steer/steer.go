@@ -242,6 +242,9 @@ func (c *Client) Status() control.Status {
 		}
 		k := control.Cluster{Name: m.address, ID: cmp.Or(m.id, s.Cluster), First: m.id.IsZero(), Weight: rules.WeightOf(m.id), Seconds: had[m.id].Seconds(), Code: s.Reason.Code, Text: s.Reason.Text, Site: pageOf(s.Members, "/")}
 		k.Members, k.Totals = client.URLs(s.Members), s.Totals
+		if s.Profile.Changed != 0 {
+			k.Profile = &s.Profile
+		}
 		if t := c.latest.Load(); t != nil && m.has(t.Project) {
 			out.Latest = &control.Task{
 				Project: t.Project, App: t.App, Job: t.Job, JobName: t.JobName, Level: t.Level, Index: t.Index,

@@ -44,6 +44,7 @@ func sendStatus(s client.Status) {
 			listed[t.Project] = true
 			shown := subject(t.Subject)
 			shown["description"], shown["picture"] = t.Description, protocol.PicturePath(t.Project)
+			shown["projectTitle"], shown["people"] = t.ProjectTitle, t.People
 			projects = append(projects, shown)
 		}
 	}

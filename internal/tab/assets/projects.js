@@ -4,7 +4,8 @@ import { count, find, link, make, setText, span } from "./dom.js";
 
 /**
  * @typedef {{project: string, title: string, job: string, index: number, seconds?: number, done?: number}} Task
- * @typedef {Task & {description: string, picture: string}} Project a project, with one of the tasks that the tab holds
+ * @typedef {Task & {projectTitle: string, people: string, description: string, picture: string}} Project a project,
+ *   with one of the tasks that the tab holds
  */
 
 /** Above this number of cards, those of idle projects are removed. */
@@ -44,7 +45,9 @@ class Row {
 }
 
 class Card {
-  #description = make("p", {});
+  #name = link("", "");
+  #people = make("p", { className: "soft", dir: "auto" });
+  #description = make("p", { dir: "auto" });
   #list = make("ul", { ariaLabel: "Running tasks" });
   /** @type {Row[]} */
   #rows = [];
@@ -52,8 +55,9 @@ class Card {
   /** @param {Project} project */
   constructor(project) {
     const picture = make("img", { src: project.picture, alt: "", onerror: () => picture.remove() });
-    const name = make("h2", {}, link(`/projects/${project.project}`, project.project));
-    this.element = make("article", { className: "panel story" }, picture, name, this.#description, this.#list);
+    this.#name.setAttribute("href", `/projects/${project.project}`);
+    const name = make("h2", { dir: "auto" }, this.#name);
+    this.element = make("article", { className: "panel story" }, picture, name, this.#description, this.#people, this.#list);
     this.#addRow(project);
   }
 
@@ -66,7 +70,12 @@ class Card {
 
   /** @type {(project: Project | undefined, tasks: Task[], cores: number) => void} */
   update(project, tasks, cores) {
-    if (project) setText(this.#description, project.description);
+    if (project) {
+      setText(this.#name, project.projectTitle || project.project);
+      setText(this.#description, project.description);
+      setText(this.#people, project.people);
+      this.#people.hidden = !project.people;
+    }
     for (const task of tasks.slice(this.#rows.length)) this.#addRow(task);
     for (const row of this.#rows.splice(Math.max(tasks.length, project ? cores : 1))) row.element.remove();
     this.#rows.forEach((row, i) => i < tasks.length ? row.run(tasks[i]) : row.rest(project ? "Waiting for the next task" : "No task is running"));

@@ -103,7 +103,7 @@ export function hear({ status, event, key, failed, restarted, taskRestarted }) {
     show("time", span((Date.now() - beganAt) / 1000));
     show("account", `The current account is ${status.account}.`);
     showProjects(status.projects, status.tasks, slots);
-    document.title = `${count(delivered)} delivered: Sheaf`;
+    document.title = `${count(delivered)} delivered: ${document.querySelector(".brand")?.textContent}`;
   }
   if (restarted) {
     show("state", "Restarting");

@@ -66,6 +66,7 @@ func (c *joinCommand) Run(a *app) error {
 	if s.NeedsCluster() {
 		done = fmt.Sprintf("The client now computes for %s.", cluster.Name())
 	}
+	done += callsItself(view)
 	if len(c.AllowNative) > 0 {
 		return c.enlist(a, j.Enlist(c.AllowNative, s.Clusters), done)
 	}

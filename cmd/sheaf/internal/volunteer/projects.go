@@ -31,9 +31,10 @@ func (c *projectsCommand) Run(a *app) error {
 		case p.Allowed:
 			state = "yes"
 		}
-		rows = append(rows, []string{p.Name, state, percentCell(p.Part), cmp.Or(p.Class, "-"), groupedText(p.Credit), p.About})
+		rows = append(rows, []string{p.Name, state, percentCell(p.Part), cmp.Or(p.Class, "-"), groupedText(p.Credit), joinKnown(": ", p.Title, p.About)})
 	}
 	a.Table([]string{"PROJECT", "ALLOWED", "PART", "CLASS", "TOTAL CREDIT", "DESCRIPTION"}, rows)
+	sayOutcomes(a, projects)
 	sayRequests(a, projects)
 	return nil
 }

@@ -60,10 +60,11 @@ func (c *runCommand) introduce(ctx context.Context, a *app, log *slog.Logger, ru
 	if err := r.GetJSON(ctx, protocol.PathProjects, &projects, nil); err != nil {
 		return view.Cluster, nil // the client learns about the projects later
 	}
+	projects = slices.DeleteFunc(projects, func(p protocol.ProjectView) bool { return task.CheckHandle(p.Name) != nil })
 	if text := missingProject(c.RefereeFor, projects); c.RefereeFor != "" && text != "" {
 		return view.Cluster, fmt.Errorf("--referee-for %s: %s A project is created with its first job, so submit a job with the same account first", c.RefereeFor, text)
 	}
-	a.Say("Cluster %s.", view.Cluster)
+	a.Say("Cluster %s.%s", view.Cluster, callsItself(view))
 	sayAllowed(a, rules, projects)
 	return view.Cluster, nil
 }
@@ -78,7 +79,7 @@ func sayAllowed(a *app, rules plan.Rules, projects []protocol.ProjectView) {
 	a.Say("Using up to %s at the lowest priority, and up to %s of memory per task, the client will run:", terminal.Plural(rules.Cores, "core"), quantity.BytesText(here.Offers(&rules)))
 	for _, p := range projects {
 		if rules.Allows(p.Name) {
-			a.Say("    %-20s %s (by %s...)", p.Name, cmp.Or(p.Description, "no description"), p.Owner.String()[:12])
+			a.Say("    %-20s %s (by %s...)", p.Name, summaryOf(p), p.Owner.String()[:12])
 		}
 	}
 	switch {

@@ -27,6 +27,7 @@ func (c *statusCommand) Run(a *app) error {
 		a.Item("machine", "%s, of account %s", s.Host, s.Account)
 		a.Item("results", "%d since startup, %d of them received by the cluster", s.Computed, s.Accepted)
 		sayTotals(a, s)
+		sayProfiles(a, s.Clusters)
 	}
 	a.Item("projects", "%s", s.Rules.ProjectsText())
 	if len(s.Rules.Native) > 0 {
