@@ -137,6 +137,7 @@ var operations = []operation{
 	{route: "GET /people", summary: "The volunteers, for people", answer: html},
 	{route: "GET /teams/{team}", summary: "One team of volunteers, for people", answer: html},
 	{route: "GET /shares", summary: "Who gets how much, and what it costs, for people", answer: html},
+	{route: "GET /news", summary: "The cluster's news, for people", answer: html},
 	{route: "GET /log", summary: "The public log, and how to check it, for people", answer: html},
 	{route: "GET /partners", summary: "The clusters that this one lends to", answer: html},
 	{route: "GET /health", summary: "The coordinators, for people; with the metrics token, also their versions, disks, clocks and the last backup", answer: html, query: []string{"details"}},

@@ -11,7 +11,7 @@ import (
 // Partners returns the cluster's partner list. logKey is the key of its public log.
 func Partners(v *state.State, logKey string) protocol.PartnerList {
 	c := v.Cluster()
-	own := protocol.ClusterRef{ID: c.ID, Key: logKey, URLs: []string{}}
+	own := protocol.ClusterRef{ID: c.ID, Name: c.Name(), Key: logKey, URLs: []string{}}
 	for _, m := range Members(v) {
 		if len(own.URLs) < protocol.MaxClusterURLs && !slices.Contains(own.URLs, m.URL) { // members may share a load balancer
 			own.URLs = append(own.URLs, m.URL)
