@@ -207,6 +207,7 @@ const (
 	EventFound        EventKind = "found"        // others got another result than this machine; once for each
 	EventMachine      EventKind = "machine"      // news about a simulated machine or a batch allocation; the agent itself never says so
 	EventCard         EventKind = "card"         // there is no graphics card to use, or it was dropped; once
+	EventClosing      EventKind = "closing"      // a cluster has named a successor, or the owner has followed it
 	EventPassedBy     EventKind = "passed_by"    // there is work that this machine may not or cannot do; once for each reason
 )
 

@@ -14,6 +14,7 @@ import (
 
 	"github.com/sheafgrid/sheaf/client/diary"
 	"github.com/sheafgrid/sheaf/client/plan"
+	"github.com/sheafgrid/sheaf/internal/remote"
 	"github.com/sheafgrid/sheaf/protocol"
 	"github.com/sheafgrid/sheaf/task"
 )
@@ -81,6 +82,9 @@ type Cluster struct {
 	Profile *protocol.Profile `json:"profile,omitempty"` // what the cluster says about itself, with its latest news item
 
 	Totals *protocol.Totals `json:"totals,omitempty"` // missing before the cluster's first reply, and if it is too old to send them
+
+	Closing  *Closing       `json:"closing,omitempty"`  // set if it has named a successor
+	Referrer remote.Network `json:"referrer,omitempty"` // set if its address came from a list; see remote.Config
 }
 
 // Rules are what the owner allows.
@@ -223,6 +227,8 @@ type Change struct {
 	KnownPartners []Partner `json:"-"` // what those names can refer to; set by the caller of Apply
 
 	EvenIfLast bool `json:"-"` // Leave may name the only cluster; the client then waits for a Join
+
+	Replace *Replacement `json:"-"` // set only by the client itself, once it has verified a closing notice
 }
 
 // Join is a cluster to compute for, too.
@@ -237,7 +243,7 @@ type Join struct {
 // Grants reports that it allows the client something new, other than to go on after a pause.
 func (c *Change) Grants() bool {
 	return len(c.Allow)+len(c.AllowNative)+len(c.Weights)+len(c.Set)+len(c.Weigh)+len(c.AllowPartners) > 0 || c.Join != nil || c.Preset != "" ||
-		c.Partners != nil && *c.Partners
+		c.Replace != nil || c.Partners != nil && *c.Partners
 }
 
 // Setting is one limit or condition, by the name that it has in the rules' file.
@@ -398,6 +404,9 @@ func find(r *plan.Rules, name string) int {
 }
 
 func (c *Change) clusters(r *plan.Rules) error {
+	if c.Replace != nil {
+		return c.Replace.apply(r)
+	}
 	if c.Join != nil {
 		if err := c.Join.apply(r); err != nil {
 			return err

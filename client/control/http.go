@@ -67,20 +67,14 @@ func handler(serving context.Context, m Machine) http.Handler {
 		}
 		send(w, m.Login(uid))
 	})
-	mux.HandleFunc("POST /rules", func(w http.ResponseWriter, r *http.Request) {
-		var c Change
-		in := json.NewDecoder(http.MaxBytesReader(w, r.Body, maxRequest))
-		in.DisallowUnknownFields()
-		err := in.Decode(&c)
-		if err == nil {
-			err = m.Change(r.Context(), c)
-		}
-		if err != nil {
-			http.Error(w, err.Error(), http.StatusUnprocessableEntity)
-			return
-		}
-		send(w, m.Status())
-	})
+	mux.HandleFunc("POST /rules", handlePost(func(ctx context.Context, c Change) (Status, error) {
+		err := m.Change(ctx, c)
+		return m.Status(), err
+	}))
+	if f, ok := m.(Finder); ok {
+		mux.HandleFunc("POST /listed", handlePost(f.JoinListed))
+		mux.HandleFunc("POST /follow", handlePost(f.Follow))
+	}
 	return mux
 }
 
@@ -96,11 +90,7 @@ func Ask(ctx context.Context, dir string, change *Change) (s Status, err error) 
 	if change == nil {
 		return asker[Status]("/status")(ctx, dir)
 	}
-	b, err := json.Marshal(change)
-	if err == nil {
-		err = call(ctx, dir, http.MethodPost, "/rules", b, &s)
-	}
-	return s, err
+	return post[Status](ctx, dir, "/rules", change)
 }
 
 // What else a running client can be asked for.
@@ -160,4 +150,31 @@ func explained(err error, dir string) error {
 		return fmt.Errorf("%w: %s. It may be frozen, or the machine may be too busy. Try again in a minute. If that does not help, stop the client (%s) and restart it; it will keep its tasks", ErrSilent, dir, who)
 	}
 	return fmt.Errorf("contacting the client in %s: %w", dir, err)
+}
+
+func post[Reply any](ctx context.Context, dir, path string, request any) (reply Reply, err error) {
+	b, err := json.Marshal(request)
+	if err == nil {
+		err = call(ctx, dir, http.MethodPost, path, b, &reply)
+	}
+	return reply, err
+}
+
+// handlePost returns the handler for the other end of post.
+func handlePost[Request, Reply any](do func(context.Context, Request) (Reply, error)) http.HandlerFunc {
+	return func(w http.ResponseWriter, r *http.Request) {
+		var request Request
+		var reply Reply
+		in := json.NewDecoder(http.MaxBytesReader(w, r.Body, maxRequest))
+		in.DisallowUnknownFields()
+		err := in.Decode(&request)
+		if err == nil {
+			reply, err = do(r.Context(), request)
+		}
+		if err != nil {
+			http.Error(w, err.Error(), http.StatusUnprocessableEntity)
+			return
+		}
+		send(w, reply)
+	}
 }

@@ -103,7 +103,7 @@ func (d Doctor) checkClient(ctx context.Context) error {
 			if len(status.Clusters) > 1 {
 				prefix = k.Name + ": "
 			}
-			d.checkCluster(ctx, prefix, k.Members)
+			d.checkCluster(ctx, prefix, k.Members, k.Referrer)
 		}
 	}
 	if rulesErr == nil && r.Cache != "" {

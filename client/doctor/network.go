@@ -14,14 +14,14 @@ import (
 
 // checkCluster checks that at least one of a cluster's coordinators answers, and compares the clocks. The prefix names
 // the cluster if the client has several.
-func (d Doctor) checkCluster(ctx context.Context, prefix string, urls []string) {
+func (d Doctor) checkCluster(ctx context.Context, prefix string, urls []string, referrer remote.Network) {
 	var problems []string
 	remedy := ""
 	if len(urls) == 0 {
 		problems, remedy = []string{"no coordinator is configured"}, "Specify one: sheaf client --join URL"
 	}
 	for _, url := range urls {
-		r, err := manage.Connect(remote.Config{URLs: []string{url}, PlainHTTP: true, Patience: 5 * time.Second})
+		r, err := manage.Connect(remote.Config{URLs: []string{url}, PlainHTTP: true, Referrer: referrer, Patience: 5 * time.Second})
 		if err != nil {
 			problems = append(problems, err.Error())
 			continue

@@ -35,7 +35,7 @@ const (
 // clientFiles lists what a client keeps in its data directory. The host key is last, so that an interrupted deletion
 // leaves a directory that is still recognized as a client's.
 var clientFiles = []string{
-	steer.Folder, partners.Folder, steer.NoNotices, "cache", "code", "checkpoints", "states", "outputs", rules.FileName, rules.Aside(rules.FileName),
+	steer.Folder, partners.Folder, steer.NoNotices, steer.MembershipFile, "cache", "code", "checkpoints", "states", "outputs", rules.FileName, rules.Aside(rules.FileName),
 	diary.FileName, diary.FileName + ".damaged", diary.FileName + ".next", power.KeyFile, power.CacheFile, secretFile, "update.json", "updated.json",
 	accountPathFile, nameFile, "control.sock", "control.pipe", "lock", journalFile, hostKeyFile,
 }

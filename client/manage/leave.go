@@ -58,9 +58,10 @@ func (d Departure) Leave(ctx context.Context) (namesKept bool, err error) {
 		return false, err
 	}
 	hostKeys = slices.Insert(hostKeys, 0, HostKeyFile(d.Dir))
+	referrer := func(hostKey string) remote.Network { return membershipIn(d.Dir, filepath.Dir(hostKey)).Referrer }
 	coordinators := map[string][]string{}
 	for _, path := range hostKeys {
-		if coordinators[path], err = d.returnTasks(ctx, client.Config{Dir: filepath.Dir(path)}); err != nil && !d.Anyway {
+		if coordinators[path], err = d.returnTasks(ctx, client.Config{Dir: filepath.Dir(path), Referrer: referrer(path)}); err != nil && !d.Anyway {
 			return false, err
 		}
 	}
@@ -69,7 +70,7 @@ func (d Departure) Leave(ctx context.Context) (namesKept bool, err error) {
 		return false, err
 	}
 	for _, path := range hostKeys {
-		if err := d.eraseNames(ctx, account, path, remote.Config{URLs: coordinators[path]}); err != nil {
+		if err := d.eraseNames(ctx, account, path, remote.Config{URLs: coordinators[path], Referrer: referrer(path)}); err != nil {
 			if !d.Anyway {
 				return false, fmt.Errorf("the cluster has not erased the names, so nothing was deleted locally: %w. Try again later, or use --anyway to skip this step", err)
 			}

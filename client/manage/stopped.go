@@ -47,8 +47,9 @@ func AskStopped(dir string, change *control.Change, checkNew func(dir string) er
 // Saved returns a status with only the clusters and the tasks that a stopped client has in its rules and journals.
 func Saved(dir string, r plan.Rules) control.Status {
 	s := control.Status{Clusters: []control.Cluster{}, Tasks: []control.Task{}}
-	add := func(dir string, k control.Cluster) {
-		s.Tasks = append(s.Tasks, ReadJournal(dir, &k)...)
+	add := func(clusterDir string, k control.Cluster) {
+		s.Tasks = append(s.Tasks, ReadJournal(clusterDir, &k)...)
+		addMembership(&k, dir, clusterDir)
 		if k.First {
 			k.Name = control.First
 			if len(k.Members) > 0 {

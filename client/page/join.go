@@ -3,11 +3,14 @@ package page
 import (
 	"net/http"
 	"slices"
+	"strconv"
 	"strings"
 
 	"github.com/sheafgrid/sheaf/client/control"
+	"github.com/sheafgrid/sheaf/client/directory"
 	"github.com/sheafgrid/sheaf/client/joinlink"
 	"github.com/sheafgrid/sheaf/client/steer"
+	"github.com/sheafgrid/sheaf/internal/remote"
 )
 
 // Joining takes two clicks by the owner (V2). A link only fills in the address. The first click contacts the cluster to
@@ -20,9 +23,6 @@ type joinData struct {
 	Preset   string   // empty keeps the current limits
 	Preview  *steer.Preview
 }
-
-// Chose reports whether a project's box is ticked.
-func (d joinData) Chose(project string) bool { return slices.Contains(d.Chosen, project) }
 
 // Unknown returns the suggested projects that the cluster does not have.
 func (d joinData) Unknown() string {
@@ -46,7 +46,7 @@ func (s *Page) askProjects(w http.ResponseWriter, r *http.Request) {
 	addresses, suggested, err := joinlink.Guess(d.Cluster)
 	d.Chosen = slices.DeleteFunc(append(suggested, r.PostForm["project"]...), func(name string) bool { return name == control.All })
 	if err == nil {
-		d.Preview, err = s.Clusters.Preview(r.Context(), addresses)
+		err = s.preview(r, &d, addresses)
 	}
 	if err == nil && len(d.Chosen) == 0 && len(d.Preview.Projects) == 1 {
 		d.Chosen = []string{d.Preview.Projects[0].Name}
@@ -66,8 +66,8 @@ func (s *Page) join(w http.ResponseWriter, r *http.Request) {
 	refused := func(wrong string) { s.show(w, "join", wrong, d) }
 	s.joining.Lock()
 	defer s.joining.Unlock()
-	var err error
-	if d.Preview, err = s.Clusters.Preview(r.Context(), []string{d.Cluster}); err != nil {
+	err := s.preview(r, &d, []string{d.Cluster})
+	if err != nil {
 		refused(sentence(err))
 		return
 	}
@@ -76,13 +76,27 @@ func (s *Page) join(w http.ResponseWriter, r *http.Request) {
 		refused("A different cluster now answers at this address. Check its projects, and choose again.")
 		return
 	}
-	change, err := d.Preview.Accept(d.Chosen)
+	err = s.Clusters.Join(r.Context(), d.Preview, d.Chosen, d.Preset)
 	if err != nil {
 		refused(sentence(err))
 		return
 	}
-	change.Preset = d.Preset
-	s.change(w, r, change, "/", refused)
+	http.Redirect(w, r, "/", http.StatusSeeOther)
+}
+
+// preview sets d.Preview. If the address came from a list, the form carries the list's restrictions along.
+func (s *Page) preview(r *http.Request, d *joinData, addresses []string) (err error) {
+	e := directory.Entry{URLs: addresses, Key: r.PostFormValue("key")}
+	listed := r.PostForm.Has("referrer")
+	if listed {
+		network, _ := strconv.ParseUint(r.PostFormValue("referrer"), 10, 8)
+		e.Referrer = max(remote.Network(network), remote.Internet)
+	}
+	d.Preview, err = s.Clusters.Preview(r.Context(), e)
+	if err != nil && listed {
+		d.Cluster = "" // or one more click would treat the refused address as the owner's own
+	}
+	return err
 }
 
 // sentence formats an error for the page. It returns "" for nil.

@@ -34,9 +34,10 @@ type lab struct {
 	*coordinatortest.Cluster
 	requests atomic.Int64
 	id       task.ClusterID
-	address  string // the form field that names the cluster
-	confirm  string // the hidden fields of the second form
-	strict   bool   // clients start without --plain-http
+	address  string                     // the form field that names the cluster
+	confirm  string                     // the hidden fields of the second form
+	strict   bool                       // clients start without --plain-http
+	others   []*coordinatortest.Cluster // that clients can reach too
 }
 
 func newLab(t *testing.T) *lab {
@@ -57,7 +58,7 @@ func (l *lab) RoundTrip(r *http.Request) (*http.Response, error) {
 	if r.URL.Hostname() == "127.0.0.1" { // a server that the test has started
 		return http.DefaultTransport.RoundTrip(r)
 	}
-	return l.Client().Transport.RoundTrip(r)
+	return coordinatortest.Internet(append([]*coordinatortest.Cluster{l.Cluster}, l.others...)...).RoundTrip(r)
 }
 
 // client returns a client like that of "sheaf client run --setup", and the error from opening it.

@@ -17,6 +17,7 @@ import (
 type nowData struct {
 	Change  advice   // what would make an idle client compute
 	Asking  []string // allowed projects that are waiting for consent to their native programs
+	Guests  []string // partners' projects that the owner has neither allowed nor denied
 	Score   *score
 	Cards   []card
 	Waiting []control.Task
@@ -77,6 +78,9 @@ func (s *Page) nowOf(ctx context.Context, st control.Status) nowData {
 	for _, p := range projects {
 		if p.Allowed && p.AwaitsConsent() && p.Obstacle() == "" { // other projects may ask only on the Projects page
 			d.Asking = append(d.Asking, p.Name)
+		}
+		if undecided(p, st.Rules) {
+			d.Guests = append(d.Guests, p.Name)
 		}
 	}
 	d.Cards = cardsOf(st, projects)

@@ -26,6 +26,7 @@ import (
 	"golang.org/x/net/netutil"
 
 	"github.com/sheafgrid/sheaf/client/control"
+	"github.com/sheafgrid/sheaf/client/directory"
 	"github.com/sheafgrid/sheaf/client/steer"
 	"github.com/sheafgrid/sheaf/internal/sandbox"
 	"github.com/sheafgrid/sheaf/internal/web"
@@ -39,7 +40,10 @@ var assets embed.FS
 
 // Clusters is what the page needs from clusters, beyond control.Machine. A *steer.Client provides it.
 type Clusters interface {
-	Preview(ctx context.Context, addresses []string) (*steer.Preview, error)
+	Browse(ctx context.Context, address string) (*directory.Survey, error)
+	Preview(ctx context.Context, e directory.Entry) (*steer.Preview, error)
+	Join(ctx context.Context, p *steer.Preview, projects []string, preset string) error
+	Follow(ctx context.Context, q control.Follow) (*control.Succession, error)
 	Appear(ctx context.Context, name, team string) error
 	Picture(ctx context.Context, project string) (data []byte, contentType string, err error)
 	Logo(ctx context.Context, cluster string) (data []byte, contentType string, err error)
@@ -82,7 +86,7 @@ func (s *Page) Serve(ctx context.Context, listener net.Listener) error {
 func New(c Config) (*Page, error) {
 	pages, err := web.Parse(templates, template.FuncMap{
 		"clock": clock, "day": day, "span": control.SecondsText, "label": label, "unpinned": steer.Unpinned, "teamPage": teamPage,
-		"command": func(here string) string { return commands[here] }, "clusterKey": clusterKey,
+		"command": func(here string) string { return commands[here] }, "clusterKey": clusterKey, "chooseFrom": chooseFrom,
 	})
 	if err != nil {
 		return nil, err
@@ -106,6 +110,11 @@ func New(c Config) (*Page, error) {
 	s.mux.HandleFunc("GET /log", func(w http.ResponseWriter, r *http.Request) {
 		s.show(w, "log", "", logData{s.Machine.Log(), s.Diagnostics(), s.isolation(r.Context())})
 	})
+	s.mux.HandleFunc("GET /partners", func(w http.ResponseWriter, r *http.Request) { s.partners(w, r, "") })
+	s.mux.HandleFunc("POST /partners", s.choosePartners)
+	s.mux.HandleFunc("GET /browse", s.askList)
+	s.mux.HandleFunc("POST /browse", s.browse)
+	s.mux.HandleFunc("POST /follow", s.follow)
 	s.mux.HandleFunc("GET /join", s.askCluster)
 	s.mux.HandleFunc("POST /join", s.askProjects)
 	s.mux.HandleFunc("POST /join/confirm", s.join)
@@ -146,7 +155,8 @@ func (f frame) Left() bool { return f.Status.Code == control.CodeLeft }
 
 // StatesOutcome reports whether Wrong itself says what became of the change.
 func (f frame) StatesOutcome() bool {
-	return strings.HasPrefix(f.Wrong, steer.Unchanged) || strings.HasPrefix(f.Wrong, steer.Unsaved)
+	wrong := strings.ToLower(f.Wrong)
+	return strings.HasPrefix(wrong, steer.Unchanged) || strings.HasPrefix(wrong, steer.Unsaved)
 }
 
 // show renders a page. If wrong is not empty, it explains why a change was refused, and the status code is 422.

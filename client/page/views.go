@@ -31,6 +31,7 @@ func (s *Page) projects(w http.ResponseWriter, r *http.Request, wrong string) {
 		return
 	}
 	all, err := s.Machine.Projects(r.Context())
+	all = slices.DeleteFunc(all, func(p control.Project) bool { return p.Partner }) // they have their own page
 	allowed := slices.DeleteFunc(slices.Clone(all), func(p control.Project) bool { return !p.Allowed })
 	d := projectData{Projects: all, Several: len(allowed) > 1}
 	d.Native = slices.DeleteFunc(slices.Clone(all), func(p control.Project) bool { return p.Request == nil && !p.Native })
@@ -40,7 +41,7 @@ func (s *Page) projects(w http.ResponseWriter, r *http.Request, wrong string) {
 	s.show(w, "projects", wrong, d)
 }
 
-var commands = map[string]string{"now": "status", "projects": "projects", "limits": "set", "results": "credit", "energy": "energy"}
+var commands = map[string]string{"now": "status", "projects": "projects", "partners": "partners", "browse": "browse URL", "follow": "follow", "limits": "set", "results": "credit", "energy": "energy"}
 
 type energyData struct {
 	Total diary.Day

@@ -35,6 +35,8 @@ type cluster struct {
 	over  bool          // it ended, and nothing is left to do
 	wrong error         // why it ended otherwise
 
+	interrupt func() // ends the running agent
+
 	copied bool      // another machine uses the keys in its folder, so it needs new ones
 	anew   bool      // it got them
 	again  time.Time // not to be tried before
@@ -59,6 +61,10 @@ func (c *Client) Open() (err error) {
 			defer one.Unlock()
 			return feel(now, when)
 		}
+	}
+	c.memberships, err = LoadMemberships(c.Config.Dir)
+	if err != nil {
+		return err
 	}
 	folders, err := os.ReadDir(filepath.Join(c.Config.Dir, Folder))
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
@@ -122,6 +128,11 @@ func (c *Client) open(k *cluster) error {
 			return err
 		}
 	}
+	var err error
+	cfg.URLs, cfg.Referrer, err = c.route(k, cfg.Dir, cfg.URLs)
+	if err != nil {
+		return err
+	}
 	k.watch = &listWatch{changed: make(chan struct{}, 1)}
 	cfg.Observe, cfg.PartnersChanged = c.observer(k.name), k.watch.announce
 	cfg.Part = c.cores.Join(c.rules.WeightOf(k.id), k.owed)
@@ -178,9 +189,14 @@ func (c *Client) Run(ctx context.Context) error {
 	ended, running := make(chan end), 0
 	begin := func(k *cluster) {
 		running++
-		agent, watch := k.agent, k.watch
+		m, watch := member{cluster: k, agent: k.agent}, k.watch
+		ctx, interrupt := context.WithCancel(ctx)
+		k.interrupt = interrupt
 		c.reviewPartners() // their shares are of this agent's part
-		go func() { ended <- end{k, c.runHome(ctx, agent, watch)} }()
+		go func() {
+			defer interrupt()
+			ended <- end{k, c.runHome(ctx, m, watch)}
+		}()
 	}
 	c.at.Lock()
 	begin(c.all[0])

@@ -113,6 +113,8 @@ func (h *hub) roundTrip(r *http.Request) (*http.Response, error) {
 		r.Body = io.NopCloser(strings.NewReader(string(frame)))
 		h.locked(func() { h.record(frame) })
 	}
+	r = r.Clone(r.Context())
+	r.URL.Host = control.PartnerAddress(h.Nodes[0].URL) // a hub may be a second address of its cluster
 	return h.Client().Transport.RoundTrip(r)
 }
 

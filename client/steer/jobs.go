@@ -82,6 +82,14 @@ func (m member) tally(ctx context.Context, now time.Time, d *diary.Diary) {
 	}
 }
 
+// noteCredit records the credit in the cluster's latest reply, so that the daily figures keep up with the total.
+func (m member) noteCredit(d *diary.Diary) {
+	s := m.agent.Status()
+	if s.Totals != nil {
+		d.Earned(time.Now(), s.HostKey, s.Totals.Host.Credit, s.Totals.Host.Valid <= s.Counts.Acknowledged)
+	}
+}
+
 func describe(j *diary.Job, v *protocol.JobView) {
 	j.Name, j.State, j.Tasks = quantity.Clip(quantity.Printable(v.Name), maxJobName), v.State, 0
 	if task.CheckHandle(j.State) != nil {

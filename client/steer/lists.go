@@ -90,13 +90,14 @@ func (c *Client) listsRead() bool {
 }
 
 // runHome runs the agent of a cluster that the owner joined, and meanwhile keeps the cluster's list up to date.
-func (c *Client) runHome(ctx context.Context, agent *client.Agent, w *listWatch) error {
+func (c *Client) runHome(ctx context.Context, m member, w *listWatch) error {
 	var watching sync.WaitGroup
 	defer watching.Wait()
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
-	watching.Go(func() { c.watchList(ctx, agent, w) })
-	return agent.Run(ctx)
+	watching.Go(func() { c.watchList(ctx, m.agent, w) })
+	watching.Go(func() { c.tend(ctx, m) })
+	return m.agent.Run(ctx)
 }
 
 func (c *Client) watchList(ctx context.Context, agent *client.Agent, w *listWatch) {

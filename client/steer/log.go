@@ -193,7 +193,7 @@ func words(e client.Event) string {
 		if e.Ack != protocol.AckAccepted {
 			return fmt.Sprintf("The result of %s does not count: %s.", what, ackText(e.Ack))
 		}
-	case client.EventTrouble, client.EventRefused, client.EventSession, client.EventFound, client.EventPassedBy, client.EventMachine, client.EventCard:
+	case client.EventTrouble, client.EventRefused, client.EventSession, client.EventFound, client.EventPassedBy, client.EventMachine, client.EventCard, client.EventClosing:
 		return e.Text
 	default:
 	}

@@ -122,7 +122,7 @@ func (c *Client) needs(ctx context.Context) (all []need) {
 	if s.Rules.Paused {
 		return nil
 	}
-	all = needsOfRules(&s)
+	all = append(closingQuestions(&s), needsOfRules(&s)...)
 	var projects []need
 	for _, m := range c.members() {
 		if !m.runs {

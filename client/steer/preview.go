@@ -10,8 +10,8 @@ import (
 	"time"
 
 	"github.com/sheafgrid/sheaf/client/control"
+	"github.com/sheafgrid/sheaf/client/directory"
 	"github.com/sheafgrid/sheaf/internal/quantity"
-	"github.com/sheafgrid/sheaf/internal/remote"
 	"github.com/sheafgrid/sheaf/protocol"
 	"github.com/sheafgrid/sheaf/task"
 )
@@ -26,42 +26,25 @@ type Preview struct {
 	Projects []control.Project // named without their cluster
 	Joined   string            // the cluster's name, if the client already computes for it
 
+	Entry directory.Entry // that led to the cluster
+
 	qualifier string // of a joined cluster's projects, for control.Full
 }
 
-// Preview describes the cluster at the first of the addresses that answers. It sends no keys and changes nothing.
-func (c *Client) Preview(ctx context.Context, addresses []string) (*Preview, error) {
-	var failure error
-	for _, address := range addresses {
-		p, err := c.preview(ctx, address)
-		switch {
-		case err == nil:
-			return p, nil
-		case errors.Is(err, protocol.ErrUntrusted):
-			return nil, fmt.Errorf("%s has a certificate that this machine does not trust, so Sheaf needs its fingerprint. Use the link on the cluster's /give page, or paste the full address from there, including the part after the # sign", address)
-		case failure == nil:
-			failure = err
-		}
-	}
-	return nil, failure
+// Preview describes the cluster at the first of the entry's addresses that answers. It sends no keys and changes nothing.
+func (c *Client) Preview(ctx context.Context, e directory.Entry) (*Preview, error) {
+	return c.preview(ctx, e, false)
 }
 
-func (c *Client) preview(ctx context.Context, address string) (*Preview, error) {
-	ctx, cancel := context.WithTimeoutCause(ctx, previewTimeout, fmt.Errorf("%s did not answer in time", address))
-	defer cancel()
-	r, err := remote.Open(remote.Config{
-		URLs: []string{address}, PlainHTTP: c.Config.PlainHTTP, LoopbackOnly: c.Config.LoopbackOnly,
-		Transport: c.Config.Transport, Random: remote.NewRandom(), Logger: c.Config.Logger,
-	})
+func (c *Client) preview(ctx context.Context, e directory.Entry, plainHTTP bool) (*Preview, error) {
+	r, err := e.Connect(ctx, c.network(plainHTTP))
 	if err != nil {
 		return nil, err
 	}
 	defer r.Close()
-	view, err := r.Cluster(ctx)
-	if err != nil {
-		return nil, err
-	}
-	p := &Preview{URL: address, ID: view.Cluster}
+	ctx, cancel := context.WithTimeoutCause(ctx, previewTimeout, fmt.Errorf("%s did not answer in time", r.URL))
+	defer cancel()
+	p := &Preview{URL: r.URL, ID: r.View.Cluster, Entry: e}
 	read, allowed := r.GetSmallJSON, func(string) bool { return false }
 	for _, m := range c.members() {
 		if m.agent == nil {
@@ -80,7 +63,7 @@ func (c *Client) preview(ctx context.Context, address string) (*Preview, error) 
 		}
 	}
 	if p.Joined == "" {
-		if err := c.checkRejoin(p.ID, address); err != nil {
+		if err := c.checkRejoin(p.ID, p.URL); err != nil {
 			return nil, err
 		}
 	}

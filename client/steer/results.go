@@ -100,6 +100,7 @@ func (m member) credit(ctx context.Context, d *diary.Diary) control.ClusterCredi
 	if now.Sub(m.last.at) >= totalEvery || m.last.trouble != "" {
 		m.tally(ctx, now, d)
 	}
+	m.noteCredit(d)
 	t := reconcile(m.agent.Status().Totals, &m.last.host)
 	return control.ClusterCredit{
 		Name: m.address, Total: t.Credit, Valid: t.Valid, Pending: t.PendingCredit, PendingResults: t.PendingResults,
@@ -335,4 +336,7 @@ func (c *Client) listed(ctx context.Context, deny []string) (map[task.ClusterID]
 
 const maxAbout = 1000 // how much of what a project says of itself is shown, in bytes
 
-func (c *Client) Energy() []diary.Day { return append([]diary.Day{}, c.Diary.Days()...) }
+func (c *Client) Energy() []diary.Day {
+	c.each(func(m member) { m.noteCredit(c.Diary) })
+	return append([]diary.Day{}, c.Diary.Days()...)
+}

@@ -50,6 +50,10 @@ type Client struct {
 	worked  atomic.Int64                   // when a task last brought a result, in Unix milliseconds
 	latest  atomic.Pointer[client.Subject] // that task
 
+	choosing    sync.Mutex // held while joining from a preview, or following a notice
+	joined      sync.Mutex // guards memberships; may be taken while holding at
+	memberships Memberships
+
 	at      sync.Mutex // guards what follows
 	rules   plan.Rules
 	all     []*cluster    // the first one first
@@ -245,6 +249,7 @@ func (c *Client) Status() control.Status {
 		if s.Profile.Changed != 0 {
 			k.Profile = &s.Profile
 		}
+		k.Closing, k.Referrer = c.closerOf(m).notice, c.membership(m.id).Referrer
 		if t := c.latest.Load(); t != nil && m.has(t.Project) {
 			out.Latest = &control.Task{
 				Project: t.Project, App: t.App, Job: t.Job, JobName: t.JobName, Level: t.Level, Index: t.Index,

@@ -98,7 +98,7 @@ func (f *listFlags) list(a *app, want protocol.Appear) error {
 	}
 	var told []string
 	for _, k := range clusters {
-		to := remote.Config{URLs: k.Members, Cluster: k.ID, PlainHTTP: f.PlainHTTP, Patience: 20 * time.Second}
+		to := remote.Config{URLs: k.Members, Cluster: k.ID, Referrer: k.Referrer, PlainHTTP: f.PlainHTTP, Patience: 20 * time.Second}
 		if failed := manage.Call(a.Context, to, account, protocol.PurposeAppear, want); failed != nil {
 			err = errors.Join(err, fmt.Errorf("%s: %w", k.Name, failed))
 		}

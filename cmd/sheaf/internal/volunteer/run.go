@@ -89,7 +89,7 @@ func (c *runCommand) Run(a *app) error {
 	}
 	defer started()
 	here := machine.ForTasks(sensors.Known(time.Now()))
-	own, err := c.ownRules(here)
+	own, err := c.startRules(starting, a, here)
 	if err != nil {
 		return err
 	}

@@ -14,6 +14,7 @@ import (
 	"github.com/sheafgrid/sheaf/client/machine"
 	"github.com/sheafgrid/sheaf/client/manage"
 	"github.com/sheafgrid/sheaf/client/plan"
+	"github.com/sheafgrid/sheaf/client/steer"
 	"github.com/sheafgrid/sheaf/internal/quantity"
 	"github.com/sheafgrid/sheaf/internal/remote"
 	"github.com/sheafgrid/sheaf/internal/terminal"
@@ -31,6 +32,13 @@ func (c *runCommand) introduce(ctx context.Context, a *app, log *slog.Logger, ru
 	}
 	if rules.LeftAll() {
 		a.Say("You have left every cluster, so nothing will run. %s", control.Remedies[control.CodeLeft])
+		return cluster, nil
+	}
+	if rules.Left {
+		for _, k := range rules.Clusters {
+			a.Say("Connecting to %s.", steer.Unpinned(k.Name()))
+			sayAllowed(a, rules.Of(k.ID), nil)
+		}
 		return cluster, nil
 	}
 	if len(c.Join) == 0 {

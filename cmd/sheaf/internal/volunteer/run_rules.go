@@ -2,6 +2,7 @@ package volunteer
 
 import (
 	"cmp"
+	"context"
 	"errors"
 	"fmt"
 	"slices"
@@ -10,6 +11,7 @@ import (
 	"github.com/sheafgrid/sheaf/client/manage"
 	"github.com/sheafgrid/sheaf/client/plan"
 	"github.com/sheafgrid/sheaf/client/rules"
+	"github.com/sheafgrid/sheaf/internal/remote"
 	"github.com/sheafgrid/sheaf/internal/terminal"
 	"github.com/sheafgrid/sheaf/task"
 )
@@ -101,5 +103,33 @@ func (c *runCommand) ownRules(m *plan.Machine) (plan.Rules, error) {
 	if c.GPU {
 		r.When.Card.Allowed = true
 	}
+	return r, nil
+}
+
+// startRules is like ownRules, but gives the permissions in the flags to the cluster in --join even if that is not the
+// first cluster, and drops them if the owner has left it. Afterwards, c.Join refers to the first cluster.
+func (c *runCommand) startRules(ctx context.Context, a *app, m *plan.Machine) (plan.Rules, error) {
+	limits := *c
+	limits.Allow, limits.AllowNative = nil, nil
+	r, err := limits.ownRules(m)
+	if err != nil {
+		return r, err
+	}
+	target, err := manage.ResolveJoin(ctx, c.Data, &r, remote.Config{URLs: c.Join, PlainHTTP: c.PlainHTTP})
+	switch {
+	case err != nil:
+		return r, err
+	case target.Ignored != "":
+		a.Warn("ignoring --join and any projects in the flags, because %s", target.Ignored)
+	case target.Other != nil:
+		other := plan.Rules{Projects: target.Other.Projects}
+		c.applyFlags(&other)
+		target.Other.Projects = other.Projects
+	case !r.Left:
+		c.applyFlags(&r)
+	case len(c.Allow)+len(c.AllowNative) > 0:
+		a.Warn("ignoring the projects in the flags, because you have left this client's first cluster; name their cluster with --join URL")
+	}
+	c.Join = target.First
 	return r, nil
 }

@@ -104,6 +104,7 @@ func sayWhy(a *app, s control.Status) {
 	if what := control.Remedies[s.Code]; what != "" {
 		a.Say("%s", what)
 	}
+	sayClosings(a, s)
 }
 
 // busyPrograms returns the programs that tasks are yielding to, or nil if tasks wait for another reason.

@@ -36,6 +36,8 @@ type Command struct {
 	Open     openCommand     `cmd:"" help:"Open the client's page in your browser."`
 	Invite   inviteCommand   `cmd:"" help:"Print a link that lets a browser tab compute for your account."`
 	Join     joinCommand     `cmd:"" help:"Compute for another cluster as well."`
+	Browse   browseCommand   `cmd:"" help:"Look through a list of clusters, and join one."`
+	Follow   followCommand   `cmd:"" help:"Follow a cluster that is closing or moving to its successor."`
 	Clusters clustersCommand `cmd:"" help:"List the client's clusters, or change their shares."`
 	Partners partnersCommand `cmd:"" help:"List your clusters' partners, or choose whether to compute for them."`
 	Appear   appearCommand   `cmd:"" help:"Show your name, and team, on the public list of volunteers."`

@@ -1,0 +1,234 @@
+package steer
+
+import (
+	"bytes"
+	"crypto/rand"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"golang.org/x/mod/sumdb/note"
+
+	"github.com/sheafgrid/sheaf/client"
+	"github.com/sheafgrid/sheaf/client/control"
+	"github.com/sheafgrid/sheaf/internal/publiclog"
+	"github.com/sheafgrid/sheaf/internal/remote"
+	"github.com/sheafgrid/sheaf/internal/textfile"
+	"github.com/sheafgrid/sheaf/protocol"
+	"github.com/sheafgrid/sheaf/task"
+)
+
+// review asks what following would do.
+func (v *lentMachine) review(notice []byte) *control.Succession {
+	v.w.Helper()
+	s, err := v.Follow(v.w.Context(), control.Follow{Notice: notice})
+	v.w.must(err)
+	return s
+}
+
+func (v *lentMachine) follow(projects ...string) {
+	v.w.Helper()
+	_, err := v.Follow(v.w.Context(), control.Follow{Accept: v.review(nil).Token, Allow: projects})
+	v.w.must(err)
+}
+
+func (v *lentMachine) refuses(q control.Follow, want string) {
+	v.w.Helper()
+	_, err := v.Follow(v.w.Context(), q)
+	if err == nil || !strings.Contains(err.Error(), want) {
+		v.w.Errorf("got %v, want an error with %q", err, want)
+	}
+}
+
+func (v *lentMachine) awaitList(h *hub) {
+	v.w.Helper()
+	v.within(time.Minute, "the list arrives", func() bool { return v.ListOf(h.ID()) != nil })
+}
+
+func (v *lentMachine) isAsked() bool {
+	return slices.ContainsFunc(v.needs(v.w.Context()), func(n need) bool { return strings.Contains(n.text, "sheaf client follow") })
+}
+
+// forge signs a list with a new key for its cluster's ID.
+func (w *commons) forge(list protocol.PartnerList) []byte {
+	secret, key, err := note.GenerateKey(rand.Reader, list.Cluster.ID.String())
+	w.must(err)
+	signer, err := note.NewSigner(secret)
+	w.must(err)
+	list.Cluster.Key = key
+	signed, err := publiclog.SignDocument(signer, publiclog.PartnersHeading, list)
+	w.must(err)
+	return signed
+}
+
+func TestFollowAfterHomeIsGone(t *testing.T) {
+	inCommons(t, func(w *commons, home, away *hub) {
+		homeDone := w.submit(home, 1, 40*time.Second)
+		w.submit(away, 1, time.Second)
+		chosenDone := w.submit(away, 1, time.Second)
+		v := w.volunteer(home, 1, "project-1")
+		v.do(control.Change{AllowNative: []string{"project-1"}})
+		v.awaitList(home)
+		home.NameSuccessor(away.Cluster, "Thank you!")
+		w.must(v.Appear(w.Context(), "Ada", "Physics Club"))
+		v.within(20*time.Second, "the log asks", func() bool { return v.count(client.EventClosing, "") == 1 })
+		home.locked(func() { home.cut = true })
+		v.within(time.Minute, "a result is ready", func() bool { return v.count(client.EventComputed, "project-1") == 1 })
+		v.restart()
+		if !v.isAsked() {
+			w.Error("the owner is not asked after a restart")
+		}
+		_, err := v.Follow(w.Context(), control.Follow{Decline: true})
+		w.must(err)
+		v.restart()
+		s, account := v.review(nil), v.Status().Owner
+		if n, _ := away.seen(); n > 0 || v.isAsked() || len(s.Suggested) > 0 || s.ListedAs != "Ada" {
+			w.Errorf("after declining: %d signed requests, %+v", n, s)
+		}
+		v.refuses(control.Follow{Accept: s.Token}, "at least one project")
+
+		v.follow("project-2")
+		v.restart()
+		v.within(time.Minute, "the chosen project's job ends", chosenDone)
+		v.within(time.Minute, "the name and team arrive", func() bool {
+			name, team := v.Status().Listing()
+			return name == "Ada" && team == "Physics Club"
+		})
+		got := v.Status()
+		if got.Owner != account || len(got.Clusters) != 1 || got.Clusters[0].Referrer != remote.Internet || got.Rules.ProjectsText() != "project-2@"+away.address {
+			w.Errorf("after following: %+v", got)
+		}
+		home.locked(func() { home.cut = false })
+		v.within(time.Minute, "home gets its result", homeDone)
+	})
+}
+
+func TestFollowChecksTheNotice(t *testing.T) {
+	inCommons(t, func(w *commons, home, away *hub) {
+		third, admin := w.hub("third"), home.Operator()
+		v := w.volunteer(home, 1)
+		v.awaitList(home)
+		v.refuses(control.Follow{}, "none of your clusters")
+		v.refuses(control.Follow{Notice: home.Get(protocol.PathSignedPartners)}, "names no successor")
+		home.NameSuccessor(third.Cluster, "")
+		stale, staleToken := home.Get(protocol.PathSignedPartners), v.review(nil).Token
+		admin.Do(protocol.PurposeSetClosing, protocol.SetClosing{})
+		v.refuses(control.Follow{Notice: stale}, "withdrawn")
+
+		home.locked(func() { home.cut = true })
+		home.NameSuccessor(away.Cluster, "Bye")
+		genuine := home.Get(protocol.PathSignedPartners)
+		forged := w.forge(protocol.PartnerList{Cluster: home.Ref(), Version: 1 << 31, Closing: &protocol.Closing{Successor: third.Ref()}})
+		v.refuses(control.Follow{Notice: forged}, "may be forged")
+		v.refuses(control.Follow{Notice: bytes.Replace(genuine, []byte("Bye"), []byte("Hi!"), 1)}, "modified")
+		v.refuses(control.Follow{Notice: genuine[:len(genuine)/2]}, "truncated")
+		v.refuses(control.Follow{Notice: third.Get(protocol.PathSignedPartners)}, "does not compute for")
+		v.refuses(control.Follow{}, "none of your clusters")
+		crlf := bytes.ReplaceAll(append(genuine, '\n'), []byte("\n"), []byte("\r\n"))
+		for _, mark := range []string{"\xff\xfe", "\ufeff", ""} {
+			if s := v.review(textfile.Like([]byte(mark), crlf)); s.Message != "Bye" || !slices.Equal(s.Suggested, []string{control.All}) {
+				w.Errorf("with the mark %q: %+v", mark, s)
+			}
+		}
+		v.refuses(control.Follow{Notice: stale}, "replaced by a newer")
+		v.refuses(control.Follow{Accept: staleToken, Allow: []string{control.All}}, "different successor")
+
+		token := v.review(nil).Token
+		impostor := w.forge(protocol.PartnerList{Cluster: away.Ref()})
+		away.locked(func() { away.list = impostor })
+		v.refuses(control.Follow{Accept: token, Allow: []string{control.All}}, "does not have the key")
+		if r := v.Current(); r.Left || len(r.Clusters) > 0 {
+			w.Errorf("the rules changed: %+v", r)
+		}
+	})
+}
+
+func TestFollowToAPartnerKeepsDenials(t *testing.T) {
+	inCommons(t, func(w *commons, home, away *hub) {
+		home.Lend(away.Cluster, 0)
+		done := w.submit(away, 4, 5*time.Second)
+		away.NewParty(3000).Do(protocol.PurposeCreateProject, protocol.CreateProject{Name: "unwanted"})
+		v := w.volunteer(home, 1)
+		v.within(time.Minute, "the partner's task runs", func() bool { return v.partner(away).Runs == 1 })
+		v.do(control.Change{Deny: []string{"unwanted@" + away.address}})
+		home.NameSuccessor(away.Cluster, "")
+		v.follow(v.review(nil).Suggested...)
+		v.within(time.Minute, "the job ends", done)
+		v.within(time.Minute, "it is no longer a partner", func() bool { return len(v.Status().Partners) == 0 })
+		if got := v.Status().Rules.ProjectsText(); got != "project-1@"+away.address {
+			w.Errorf("the projects are %s", got)
+		}
+	})
+}
+
+func TestFollowToAJoinedClusterAndBack(t *testing.T) {
+	inCommons(t, func(w *commons, home, away *hub) {
+		v := w.volunteer(home, 1)
+		v.awaitList(home)
+		v.do(control.Change{Join: &control.Join{URL: away.URLs()[0], ID: away.ID(), Weight: 3, Allow: []string{"stars"}}})
+		v.awaitList(away)
+		home.NameSuccessor(away.Cluster, "")
+		v.follow(v.review(nil).Suggested...)
+		if s := v.Status(); len(s.Clusters) != 1 || s.Rules.ProjectsText() != "stars@"+away.address {
+			w.Errorf("after following: %+v", s)
+		}
+		away.NameSuccessor(home.Cluster, "")
+		v.follow(control.All)
+		v.within(time.Minute, "home's job ends", w.submit(home, 1, time.Second))
+		if r := v.Current(); r.Left || r.First != 3 || len(r.Clusters) > 0 {
+			w.Errorf("after coming back: %+v", r)
+		}
+	})
+}
+
+func TestFollowAMove(t *testing.T) {
+	for _, first := range []bool{true, false} {
+		inCommons(t, func(w *commons, home, away *hub) {
+			mover, project := away, "project-1@"+away.address
+			if first {
+				mover, project = home, "project-1"
+			}
+			w.hubs = append(w.hubs, &hub{Cluster: mover.Cluster, address: "new.test"})
+			done := w.submit(mover, 1, 10*time.Second)
+			v := w.volunteer(home, 1)
+			v.awaitList(home)
+			v.do(control.Change{Join: &control.Join{URL: away.URLs()[0], ID: away.ID(), Weight: 1, Allow: []string{control.All}}})
+			v.awaitList(away)
+			hosts := func() (keys []task.Key) {
+				for _, m := range v.members() {
+					keys = append(keys, m.agent.Status().HostKey)
+				}
+				return keys
+			}
+			before, to := hosts(), mover.Ref()
+			to.URLs = []string{"http://new.test"}
+			mover.Operator().Do(protocol.PurposeSetClosing, protocol.SetClosing{Closing: &protocol.Closing{Successor: to}})
+			v.review(nil)
+			mover.locked(func() { mover.cut = true })
+			v.within(time.Minute, "a result is ready", func() bool { return v.count(client.EventComputed, project) == 1 })
+			v.follow()
+			v.within(9*time.Second, "the result arrives without being recomputed", done)
+			v.restart()
+			v.within(time.Minute, "another job ends", w.submit(mover, 1, time.Second))
+			if v.isAsked() || !slices.Equal(hosts(), before) {
+				w.Errorf("after the move: %+v", v.Status())
+			}
+		})
+	}
+}
+
+func TestTodaysCreditKeepsUpWithTheTotal(t *testing.T) {
+	inCommons(t, func(w *commons, home, _ *hub) {
+		w.submit(home, 3, time.Second)
+		v := w.volunteer(home, 1)
+		var total protocol.Tally
+		v.within(20*time.Second, "credit is confirmed", func() bool {
+			total, _, _ = v.Status().Tallies()
+			return total.Valid == 3
+		})
+		if days := v.Energy(); len(days) != 1 || days[0].Credit != total.Credit {
+			w.Errorf("the days are %+v, but the total is %d", days, total.Credit)
+		}
+	})
+}
