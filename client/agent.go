@@ -49,9 +49,9 @@ type Agent struct {
 
 	downloadedBytes, sharedBytes atomic.Int64 // of files that came from the downloader, and from Config.Shared
 
-	accountKey  ed25519.PrivateKey     // nil if the machine was invited
-	staleTotals atomic.Bool            // see refreshTotals
-	referral    atomic.Pointer[[]byte] // see Refer
+	accountKey ed25519.PrivateKey     // nil if the machine was invited
+	callWanted atomic.Bool            // see callSoon
+	referral   atomic.Pointer[[]byte] // see Refer
 
 	mu       sync.Mutex
 	rules    plan.Rules

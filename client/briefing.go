@@ -100,19 +100,24 @@ func (a *Agent) Appear(ctx context.Context, name, team string) error {
 		return errors.New("the cluster did not answer in time; try again later")
 	}
 	if err == nil {
-		a.staleTotals.Store(true)
-		a.nudge()
+		a.callSoon()
 	}
 	return err
 }
 
-// refreshTotals brings the next exchange forward after Appear. The reply to a request that is already on its way may
+// callSoon brings the next exchange forward. It may be called from any goroutine.
+func (a *Agent) callSoon() {
+	a.callWanted.Store(true)
+	a.nudge()
+}
+
+// hastenCall makes an exchange due after a change that led to callSoon. The reply to a request that is already on its way may
 // predate the change, so it waits for that reply first.
-func (r *run) refreshTotals(now time.Time) {
-	if r.contact.Busy || !r.staleTotals.Load() {
+func (r *run) hastenCall(now time.Time) {
+	if r.contact.Busy || !r.callWanted.Load() {
 		return
 	}
-	r.staleTotals.Store(false)
+	r.callWanted.Store(false)
 	r.contact.NotAfter, r.contact.RestUntil = now, time.Time{}
 }
 

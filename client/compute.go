@@ -250,6 +250,9 @@ func (r *run) settle(h *held, kind plan.Kind, why string) error {
 		if err := r.journal.Forget(h.attempt.ID); err != nil {
 			return err
 		}
+		if r.Rules().Lent && !h.cancelled {
+			r.callSoon() // the partner sees that the task is no longer held
+		}
 		r.tell(EventForgotten, h, why)
 		r.remove(h)
 		return nil

@@ -90,7 +90,7 @@ func (r *run) step(ctx context.Context) (done bool, err error) {
 	if err := r.checkClocks(now); err != nil {
 		return false, err
 	}
-	r.refreshTotals(now)
+	r.hastenCall(now)
 	rules, revision := r.current()
 	machine, queue := r.machine(now, &rules), r.planned(now)
 	if machine.Moved, err = r.moved(now, rules.When.Volume > 0); err != nil {

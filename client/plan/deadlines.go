@@ -261,7 +261,7 @@ func (p *planner) fits(i int) bool {
 		return true
 	}
 	if p.rules.Lent {
-		return p.partnerFits(p.taken, p.queue.Attempts[i].Memory)
+		return p.partnerFits(p.taken, &p.queue.Attempts[i])
 	}
 	most, all := p.machine.Memory, uint64(max(min(p.rules.Cores, p.machine.Cores), 1))
 	if s := p.machine.Shared; s.Due > 0 && !s.AllMemory {

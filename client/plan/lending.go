@@ -151,14 +151,18 @@ func (p *planner) displaced() bool {
 		return false
 	}
 	usual := min(m.Offers(p.rules), m.Memory/uint64(max(m.Cores, 1)))
-	return m.Shared.Displaced || p.taken == 0 && !p.partnerFits(0, usual)
+	return m.Shared.Displaced || p.taken == 0 && !p.partnerFits(0, &Attempt{Memory: usual})
 }
 
-// partnerFits reports whether a partner whose tasks have taken some memory may take more. It gets what other clusters
-// leave, but an agreed share includes one task unless memory is already overcommitted.
-func (p *planner) partnerFits(taken, more uint64) bool {
-	m := p.machine
-	return m.Memory == 0 || m.Shared.Reserved+taken+more <= m.Memory || taken == 0 && m.Shared.Agreed && m.Shared.Reserved <= m.Memory
+// partnerFits reports whether a partner whose tasks have taken some memory may start another. It gets what other clusters
+// leave. An agreed share includes one task beyond that, unless memory is already overcommitted, or is budgeted exactly
+// as on a batch host.
+func (p *planner) partnerFits(taken uint64, a *Attempt) bool {
+	most, s := p.machine.Memory, &p.machine.Shared
+	if most == 0 || s.Reserved+taken == 0 || s.Reserved+taken+a.footprint() <= most {
+		return true
+	}
+	return taken == 0 && s.Agreed && s.Reserved <= most && a.Overhead == 0
 }
 
 // A partner's surplus task waits as long as it has run, within these limits, before it is returned.
@@ -168,7 +172,8 @@ const (
 )
 
 // returnSurplus gives back the tasks for which a partner has lost its cores, so that they do not hold up their job. It
-// keeps more than want asks for, so a task is never fetched only to be returned.
+// keeps more than want asks for, so a task is never fetched only to be returned. The tasks are dropped rather than
+// reported as abandoned, which would use up their attempts and keep them from coming back here.
 func (p *planner) returnSurplus() {
 	if !p.rules.Lent || p.idle.Code != "" {
 		return
@@ -203,7 +208,7 @@ func (p *planner) returnSurplus() {
 		case p.now.Before(end):
 			p.wake(end)
 		default:
-			p.act(GiveBack, i, because(CodeElsewhere, "This machine was only lent, and is now needed for other work."))
+			p.act(Forget, i, because(CodeElsewhere, "It went back to the partner, because other clusters need this machine."))
 		}
 	}
 }
@@ -221,8 +226,8 @@ func (p *planner) freeMemory() {
 		p.each(stage, func(i int, a *Attempt) {
 			switch {
 			case a.Stopping:
-			case p.partnerFits(kept, a.Memory):
-				kept += a.Memory
+			case p.partnerFits(kept, a):
+				kept += a.footprint()
 			default:
 				p.act(Stop, i, because(CodeMemory, "Stopped, because another cluster needs the memory."))
 			}

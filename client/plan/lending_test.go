@@ -60,6 +60,7 @@ func TestIdleTimeBuildsNoDebt(t *testing.T) {
 func TestPartnersTasks(t *testing.T) {
 	const core = 1_000_000
 	displaced := plan.Shared{Others: 2, Due: core, Displaced: true}
+	crowded := plan.Shared{Due: 2 * core, Agreed: true, Reserved: 4 << 30}
 	of := func(waited, ran time.Duration, list ...plan.Stage) []plan.Attempt {
 		all := stages(list...)
 		for i := range all {
@@ -74,17 +75,19 @@ func TestPartnersTasks(t *testing.T) {
 		change   func(*situation)
 		want     string
 	}{
-		"displaced just now":      {of(time.Hour, time.Minute, plan.StageRunning, plan.StageReady), displaced, nil, "hold 1"},
-		"displaced briefly":       {of(time.Second, 0, plan.StageHeld, plan.StageReady), displaced, nil, ""},
-		"displaced for long":      {of(time.Minute, time.Second, plan.StageHeld, plan.StageReady), displaced, nil, "give back 1, give back 2"},
-		"much work waits longer":  {of(time.Minute, 9*time.Hour, plan.StageHeld, plan.StageReady), displaced, nil, "give back 2"},
-		"but not for ever":        {of(time.Hour, 9*time.Hour, plan.StageHeld), displaced, nil, "give back 1"},
-		"waiting for its turn":    {of(time.Hour, 0, plan.StageHeld, plan.StageHeld, plan.StageReady), plan.Shared{Others: 2, Due: core / 2, Agreed: true}, nil, "give back 2"},
-		"home needs the memory":   {of(0, 0, plan.StageHeld, plan.StageRunning), plan.Shared{Others: 1, Due: core, Reserved: 3 << 30}, nil, "stop 1"},
-		"home has all the memory": {of(0, 0, plan.StageReady), plan.Shared{Others: 1, Due: core, Reserved: 4 << 30}, nil, ""},
-		"displaced, asks nothing": {nil, displaced, func(s *situation) { s.queue.Contact = plan.Contact{} }, "exchange for 0"},
-		"the agreement ends":      {of(0, 0, plan.StageRunning, plan.StageReady), plan.Shared{}, func(s *situation) { s.rules.Finishing = true }, "give back 2"},
-		"a denied project":        {of(0, 0, plan.StageRunning), plan.Shared{}, func(s *situation) { s.rules.Except = []string{"p"} }, "give back 1"},
+		"displaced just now":        {of(time.Hour, time.Minute, plan.StageRunning, plan.StageReady), displaced, nil, "hold 1"},
+		"displaced briefly":         {of(time.Second, 0, plan.StageHeld, plan.StageReady), displaced, nil, ""},
+		"displaced for long":        {of(time.Minute, time.Second, plan.StageHeld, plan.StageReady), displaced, nil, "forget 1, forget 2"},
+		"much work waits longer":    {of(time.Minute, 9*time.Hour, plan.StageHeld, plan.StageReady), displaced, nil, "forget 2"},
+		"but not for ever":          {of(time.Hour, 9*time.Hour, plan.StageHeld), displaced, nil, "forget 1"},
+		"waiting for its turn":      {of(time.Hour, 0, plan.StageHeld, plan.StageHeld, plan.StageReady), plan.Shared{Others: 2, Due: core / 2, Agreed: true}, nil, "forget 2"},
+		"home needs the memory":     {of(0, 0, plan.StageHeld, plan.StageRunning), plan.Shared{Others: 1, Due: core, Reserved: 3 << 30}, nil, "stop 1"},
+		"home has all the memory":   {of(0, 0, plan.StageReady), plan.Shared{Others: 1, Due: core, Reserved: 4 << 30}, nil, ""},
+		"a share includes one task": {of(0, 0, plan.StageReady, plan.StageReady), crowded, nil, "start 1"},
+		"but not on a batch host":   {of(0, 0, plan.StageReady), crowded, func(s *situation) { s.queue.Attempts[0].Overhead = 1 }, ""},
+		"displaced, asks nothing":   {nil, displaced, func(s *situation) { s.queue.Contact = plan.Contact{} }, "exchange for 0"},
+		"the agreement ends":        {of(0, 0, plan.StageRunning, plan.StageReady), plan.Shared{}, func(s *situation) { s.rules.Finishing = true }, "give back 2"},
+		"a denied project":          {of(0, 0, plan.StageRunning), plan.Shared{}, func(s *situation) { s.rules.Except = []string{"p"} }, "give back 1"},
 		"a native program": {of(0, 0, plan.StageAccepted), plan.Shared{}, func(s *situation) {
 			s.rules.Native, s.queue.Attempts[0].Platform = []string{"p"}, linux
 		}, "give back 1"},

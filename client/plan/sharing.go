@@ -177,10 +177,10 @@ func (p *planner) claim() Claim {
 			continue
 		}
 		if p.rules.Lent && a.Stage == StageReady && !p.starting[i] {
-			if !p.partnerFits(memory, a.Memory) {
+			if !p.partnerFits(memory, a) {
 				continue // a core would be of no use
 			}
-			memory += a.Memory
+			memory += a.footprint()
 		}
 		c.Wants++
 		if p.starting[i] || p.gone[i] == Resume || a.Term <= 0 || p.machine.Shared.Due == 0 {

@@ -63,17 +63,34 @@ func TestPartnerGetsIdleTimeOnlyAfterOptingIn(t *testing.T) {
 func TestHomeDisplacesAPartner(t *testing.T) {
 	inCommons(t, func(w *commons, home, away *hub) {
 		home.Lend(away.Cluster, 0)
-		w.submit(away, 20, 10*time.Minute)
+		w.submit(away, 4, 10*time.Minute)
 		v, theirs := w.volunteer(home, 2), "project-1@"+away.address
 		v.within(5*time.Second, "the partner has both cores", func() bool { return v.partner(away).Runs == 2 })
 		done := w.submit(home, 8, 10*time.Second)
 		v.within(6*time.Second, "home has both cores", func() bool { return v.Status().Clusters[0].Runs == 2 })
 		time.Sleep(30 * time.Second)
-		if taken, returned := v.count(client.EventAccepted, theirs), v.count(client.EventAcknowledged, theirs); taken != 4 || returned != 4 {
+		if taken, returned := v.count(client.EventAccepted, theirs), v.count(client.EventForgotten, theirs); taken != 4 || returned != 4 {
 			w.Errorf("took %d of the partner's tasks and returned %d, want 4 and 4", taken, returned)
 		}
+		other := away.NewHost(1, nil)
+		if got := len(other.Contact(2).Attempts); got != 2 {
+			w.Errorf("another machine got %d of the returned tasks, want 2", got)
+		}
 		v.within(15*time.Second, "home's job ends", done)
-		v.within(2*time.Second, "the partner is back", func() bool { return v.partner(away).Runs == 2 })
+		v.within(time.Minute, "the partner is back", func() bool { return v.partner(away).Runs == 2 })
+	})
+}
+
+// A coordinator keeps a task from an account that has abandoned it several times.
+func TestDisplacedTaskCanComeBack(t *testing.T) {
+	inCommons(t, func(w *commons, home, away *hub) {
+		home.Lend(away.Cluster, 0)
+		done, v := w.submit(away, 1, 12*time.Second), w.volunteer(home, 1)
+		for range 4 {
+			v.within(10*time.Second, "the partner computes", func() bool { return v.partner(away).Runs == 1 })
+			v.within(30*time.Second, "home's job ends", w.submit(home, 1, 20*time.Second))
+		}
+		v.within(30*time.Second, "the partner's job ends", done)
 	})
 }
 

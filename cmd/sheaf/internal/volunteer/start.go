@@ -98,7 +98,7 @@ func (c *startCommand) inBackground(a *app, asBefore bool) error {
 }
 
 // ruleFlags are saved in the owner's rules instead of being passed to the client.
-var ruleFlags = []string{"allow", "allow-native", "cores", "memory", "gpu"}
+var ruleFlags = []string{"allow", "allow-native", "cores", "memory", "gpu", "partners"}
 
 // settingFlag returns the name of the first given flag that changes how the client runs and is not ignored, or "".
 func settingFlag(parsed *kong.Context, ignored ...string) string {
