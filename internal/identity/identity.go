@@ -15,7 +15,6 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
-	"runtime"
 	"strings"
 
 	"github.com/sheafgrid/sheaf/internal/fsutil"
@@ -49,7 +48,7 @@ func Load(path string, kind Kind) (ed25519.PrivateKey, error) {
 		return nil, fmt.Errorf("%s key: %w", kind, err)
 	case !info.Mode().IsRegular(): // to open a pipe may take for ever
 		return nil, fmt.Errorf("%w: %s is not a regular file; specify the file that holds the %s key", ErrMalformed, path, kind)
-	case runtime.GOOS != "windows" && info.Mode().Perm()&0o077 != 0: // Windows has lists of permissions, which Go does not show
+	case exposed(info):
 		return nil, fmt.Errorf("%w: %s has permissions %04o; run: chmod 600 '%s'", ErrExposed, path, info.Mode().Perm(), path)
 	case info.Size() > maxFile:
 		return nil, fmt.Errorf("%w: %s is too large; restore it from a backup. Do not delete the file: no other key can act as this %s", ErrMalformed, path, kind)
