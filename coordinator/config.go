@@ -38,6 +38,7 @@ type Config struct {
 	Join      string             // URL of a member of the cluster to join, unless the folder holds a node already
 	Replace   task.NodeID        // with Join: a member that is lost for good, whose place the node takes
 	Token     string             // with Join: a join token of the cluster; needed unless everything is on loopback
+	Group     *members.Group     // instead of Bootstrap and Join: the peers that a new node waits for
 	HTTPS     HTTPS              // what clients see at Listen
 	Quota     int64              // bytes for blobs and for outputs each; 0: no limit
 	CopyRate  int64              // bytes a second that this node may copy when the members change; 0: no limit
@@ -117,6 +118,9 @@ func (c *Config) complete() error {
 	}
 	if c.Bootstrap != nil && c.Join != "" {
 		return errors.New("--bootstrap creates a new cluster and --join joins an existing one; specify only one of them")
+	}
+	if c.Group != nil && (c.Bootstrap != nil || c.Join != "") {
+		return errors.New("--peers cannot be combined with --bootstrap or --join; to create the cluster, run: sheaf operator init")
 	}
 	if c.Replace != "" && c.Join == "" {
 		return errors.New("the --replace flag replaces a member of an existing cluster, so it requires --join URL")

@@ -74,23 +74,23 @@ func (c *Coordinator) open(ctx context.Context) (err error) {
 	if err := checkRestored(c.cfg.Dir); err != nil {
 		return err
 	}
-	if c.listener, err = net.Listen("tcp", c.cfg.Listen); err != nil {
-		return fmt.Errorf("listening for clients on %s: %w; choose another address with --listen", c.cfg.Listen, err)
+	if err := c.listen(); err != nil {
+		return err
 	}
-	c.openGate()
 	key, err := members.NodeKey(c.cfg.Dir)
 	if err != nil {
 		return err
 	}
 	start := &members.Start{
 		Dir: c.cfg.Dir, Foreign: foreignFile(c.cfg.Dir), Name: c.cfg.Name, Bootstrap: c.cfg.Bootstrap, Join: c.cfg.Join, Replace: c.cfg.Replace,
-		Token: c.cfg.Token, URL: c.cfg.Advertise, Raft: c.cfg.advertiseRaft, Wall: c.cfg.Wall, Logger: c.cfg.Logger,
+		Token: c.cfg.Token, Group: c.cfg.Group, URL: c.cfg.Advertise, Raft: c.cfg.advertiseRaft, Wall: c.cfg.Wall, Logger: c.cfg.Logger,
 	}
 	previous := c.previousAddress()
-	id, err := start.Identity(ctx, key)
+	id, err := c.identify(ctx, start, key)
 	if err != nil {
 		return err
 	}
+	c.openGate()
 	if err := checkFolders(c.cfg.Dir, id); err != nil {
 		return err
 	}
@@ -98,6 +98,30 @@ func (c *Coordinator) open(ctx context.Context) (err error) {
 		return err
 	}
 	return c.openParts(ctx, id, key, start)
+}
+
+func (c *Coordinator) listen() (err error) {
+	c.listener, err = net.Listen("tcp", c.cfg.Listen)
+	if err != nil {
+		return fmt.Errorf("listening for clients on %s: %w; choose another address with --listen", c.cfg.Listen, err)
+	}
+	return nil
+}
+
+// identify returns the node's identity. A node of a group may wait a long time for it, and closes its port meanwhile,
+// so that peers and clients move on at once.
+func (c *Coordinator) identify(ctx context.Context, start *members.Start, key *ecdsa.PrivateKey) (members.Identity, error) {
+	if start.Group == nil {
+		return start.Identity(ctx, key)
+	}
+	if err := c.listener.Close(); err != nil {
+		return members.Identity{}, err
+	}
+	id, err := start.Identity(ctx, key)
+	if err != nil {
+		return id, err
+	}
+	return id, c.listen()
 }
 
 // openGate bounds the connections of clients.
@@ -138,7 +162,7 @@ func (c *Coordinator) openParts(ctx context.Context, id members.Identity, key *e
 		Config: members.Config{
 			Identity: id, Key: peers.FingerprintOf(key), Peers: c.port, Places: c.port.Places, CopyRate: c.cfg.CopyRate, Dir: c.cfg.Dir, Disk: c.disk.Use,
 			Local: members.Loopback(c.listener.Addr().String()) && members.Loopback(c.cfg.Raft), Wall: c.cfg.Wall, Logger: c.cfg.Logger,
-			Program: c.cfg.Program, Front: c.front, Spare: c.disk.Spare,
+			Program: c.cfg.Program, Front: c.front, Group: c.cfg.Group, Spare: c.disk.Spare,
 		},
 		Raft: raft, Public: c.disk.Public, Outputs: c.disk.Outputs, Timing: c.cfg.Timing, Now: c.cfg.Now, Connections: c.gate.Counts, Link: c.link, BOINC: c.cfg.BOINC,
 		Collect: &Collected{Clock: c.disk.Clock, Config: collect.Config{Public: c.disk.Public, Outputs: c.disk.Outputs.Large, Small: c.disk.Outputs.Alone, Pace: collectPace}},
@@ -147,6 +171,8 @@ func (c *Coordinator) openParts(ctx context.Context, id members.Identity, key *e
 	}
 	if c.cfg.Join != "" {
 		parts.Find = start.Find
+	} else if c.cfg.Group != nil {
+		parts.Find = start.FindPeer
 	}
 	c.feeds = newFeeds(c.cfg.Power, c.cfg.Dir, c.cfg.Logger)
 	if len(c.feeds.all) > 0 {

@@ -75,10 +75,13 @@ func (m *Members) serveJoin(r *http.Request, q joinRequest) (int, joinAnswer) {
 	}
 	ctx, cancel := context.WithTimeout(r.Context(), admitTimeout)
 	defer cancel()
+	if m.fromGroup(q.Token) {
+		q.Replaces = m.predecessor(q)
+	}
 	if err := m.letIn(ctx, q, number); err != nil {
 		return answerError(err)
 	}
-	return http.StatusOK, joinAnswer{Cluster: m.id.Cluster, Secret: m.id.Secret, Authority: m.id.Authority, Endorsement: m.id.Endorsement}
+	return http.StatusOK, joinAnswer{Cluster: m.id.Cluster, Secret: m.id.Secret, Authority: m.id.Authority, Endorsement: m.id.Endorsement, Replaces: q.Replaces}
 }
 
 // checkToken returns the number of the token of a request. On this machine's loopback alone none is needed, and the
@@ -94,7 +97,7 @@ func (m *Members) checkToken(r *http.Request, q joinRequest) (number uint64, err
 	switch {
 	case err != nil:
 		return 0, err
-	case !t.genuine(m.id.Secret):
+	case !t.genuine(m.id.Secret) && !m.fromGroup(q.Token):
 		return 0, errors.New("the join token was not issued by this cluster; run 'sheaf operator token' on a member to create a valid token")
 	case m.cfg.Wall().Unix() > t.Expires:
 		return 0, fmt.Errorf("the join token expired at %s; run 'sheaf operator token' on a member to create a new one", time.Unix(t.Expires, 0).UTC().Format(time.RFC3339))

@@ -10,6 +10,7 @@ package members
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"crypto/ecdsa"
 	"encoding/json"
@@ -51,6 +52,7 @@ type Start struct {
 	Join      string      // URL of a member of the cluster to join, unless the folder has a node
 	Replace   task.NodeID // with Join: the lost member whose place it takes
 	Token     string      // with Join
+	Group     *Group      // instead of Bootstrap and Join
 	URL, Raft string      // where clients and peers reach the node
 	Wall      func() time.Time
 	Logger    *slog.Logger
@@ -75,16 +77,21 @@ func (s *Start) Identity(ctx context.Context, key *ecdsa.PrivateKey) (Identity, 
 		}
 	case !errors.Is(err, fs.ErrNotExist):
 		return Identity{}, err
-	case s.Bootstrap == nil && s.Join == "":
+	case s.Bootstrap == nil && s.Join == "" && s.Group == nil:
 		return Identity{}, fmt.Errorf("data directory %s is not initialized; start a new cluster with --bootstrap, or join one with --join URL", s.Dir)
 	case s.Foreign != "":
 		return Identity{}, fmt.Errorf("data directory %s contains other files, such as %q; a new coordinator needs its own directory (--data)", s.Dir, s.Foreign)
+	case s.Group != nil:
+		id, err = s.Group.enter(ctx, s, key)
+		if err != nil {
+			return Identity{}, err
+		}
 	case s.Bootstrap != nil:
 		if id, err = NewCluster(s.Name, s.Bootstrap, key); err != nil {
 			return Identity{}, err
 		}
 	default:
-		if id, err = s.join(ctx, key); err != nil {
+		if id, err = s.join(ctx, key, joinPatience); err != nil {
 			return Identity{}, fmt.Errorf("joining the cluster at %s: %w", s.Join, err)
 		}
 	}
@@ -126,6 +133,8 @@ type joinAnswer struct {
 	Done      bool           `json:"done,omitempty"`
 	// Endorsement is that of the authority, in a restored cluster.
 	Endorsement peers.Endorsement `json:"endorsement,omitempty"`
+	// Replaces is the lost member whose place a node of a Group takes.
+	Replaces task.NodeID `json:"replaces,omitempty"`
 	// Waits is what the node's admission waits for.
 	Waits string `json:"waits,omitempty"`
 	Error string `json:"error,omitempty"`
@@ -152,12 +161,12 @@ var (
 const joinPatience = 30 * time.Second
 
 // join takes the first two steps.
-func (s *Start) join(ctx context.Context, key *ecdsa.PrivateKey) (id Identity, err error) {
+func (s *Start) join(ctx context.Context, key *ecdsa.PrivateKey, patience time.Duration) (id Identity, err error) {
 	q := joinRequest{
 		Node: nameOf(s.Name, key), Key: peers.FingerprintOf(key),
 		URL: s.URL, Raft: s.Raft, Token: s.Token, Replaces: s.Replace, Version: state.Newest,
 	}
-	end := time.Now().Add(joinPatience)
+	end := time.Now().Add(patience)
 	for wait := 100 * time.Millisecond; ; wait = min(2*wait, time.Second) {
 		answer, err := s.ask(ctx, q)
 		switch {
@@ -166,9 +175,9 @@ func (s *Start) join(ctx context.Context, key *ecdsa.PrivateKey) (id Identity, e
 		case err == nil:
 			return Identity{
 				Format: identityFormat, Node: q.Node, Cluster: answer.Cluster, Secret: answer.Secret,
-				Authority: answer.Authority, Endorsement: answer.Endorsement, Replaces: s.Replace,
+				Authority: answer.Authority, Endorsement: answer.Endorsement, Replaces: cmp.Or(s.Replace, answer.Replaces),
 			}, nil
-		case !errors.Is(err, errUnreachable) && !errors.Is(err, errNotYet), time.Now().After(end):
+		case !errors.Is(err, errUnreachable) && !errors.Is(err, errNotYet), !time.Now().Before(end):
 			return id, err
 		}
 		s.Logger.Info("waiting for the cluster to let this node in", "url", s.Join, "why", err)
@@ -246,6 +255,7 @@ type Instance struct {
 	Node     task.NodeID    `json:"node"`
 	Raft     string         `json:"raft"`
 	Instance string         `json:"instance"`
+	Group    GroupProof     `json:"group,omitzero"`
 }
 
 // InstanceAt asks the coordinator at a base URL which node it is.

@@ -70,6 +70,7 @@ type Config struct {
 
 	Program string       // the version of this node's program
 	Front   *front.Front // what this node shows to clients; nil: they see none
+	Group   *Group       // its nodes may join without an operator's token; may be nil
 }
 
 // Members is what one running node knows of the cluster's members, and does about them.
@@ -81,6 +82,7 @@ type Members struct {
 	instance string                  // tells this process from others of the same node
 	probe    pace.Cached[error]      // why the data directory cannot be written to
 	own      pace.Cached[lastAnswer] // anybody may open the page, and must not keep the disk busy by that
+	proof    GroupProof
 	answers  answers
 	seen     seen
 	backup   lastBackup
@@ -106,6 +108,7 @@ func New(cfg Config) *Members {
 		changes: changes{of: map[task.NodeID]*change{}, wake: make(chan struct{}, 1)},
 	}
 	m.id, m.backup.dir = &m.cfg.Identity, cfg.Dir
+	m.proof = m.groupProof()
 	m.backup.load()
 	m.seen.load(cfg.Dir)
 	return m
@@ -143,7 +146,7 @@ func (m *Members) Handle(clients, coordinators *http.ServeMux, rest http.Handler
 }
 
 func (m *Members) serveInstance(w http.ResponseWriter, _ *http.Request) {
-	answer.SendJSON(w, http.StatusOK, Instance{m.id.Cluster, m.id.Node, m.id.Raft, m.instance})
+	answer.SendJSON(w, http.StatusOK, Instance{m.id.Cluster, m.id.Node, m.id.Raft, m.instance, m.proof})
 }
 
 // find is what the state says of a node; nil: it does not name it.

@@ -40,6 +40,7 @@ type CoordinatorCommand struct {
 	Join      string `help:"URL of a node in the cluster to join. After the first start, only needed if all nodes have moved." placeholder:"URL"`
 	Replace   string `help:"With --join: the permanently lost node to replace. Only needed the first time." placeholder:"NAME"`
 	Token     string `help:"With --join: a token from sheaf operator token. Not needed if the whole cluster runs on this machine." env:"SHEAF_JOIN_TOKEN" placeholder:"TOKEN"`
+	groupFlags
 	httpsFlags
 	Publisher  []task.Key     `help:"With --bootstrap: only these accounts may publish. Default: anybody." placeholder:"KEY"`
 	Quota      int64          `help:"Disk quota, applied separately to inputs and outputs, such as 10GiB. 0 means no limit." default:"0" placeholder:"SIZE" type:"bytes"`
@@ -95,6 +96,10 @@ func (c *CoordinatorCommand) run(a *app) error {
 		cfg.Power = append(cfg.Power, s)
 	}
 	var err error
+	cfg.Group, err = c.group()
+	if err != nil {
+		return err
+	}
 	if cfg.Inspect, err = inspector(log); err != nil {
 		return err
 	}

@@ -6,9 +6,31 @@ import (
 	"os"
 
 	"github.com/sheafgrid/sheaf/coordinator"
+	"github.com/sheafgrid/sheaf/coordinator/members"
 	"github.com/sheafgrid/sheaf/internal/terminal"
 	"github.com/sheafgrid/sheaf/storage/s3"
 )
+
+// groupFlags let coordinators that are all configured alike find and admit each other.
+type groupFlags struct {
+	Peers      []string `help:"Instead of --bootstrap and --join: the URLs of all coordinators, separated by commas. A node with an empty data directory joins them, and replaces the member that had its Raft address. Create the cluster once with: sheaf operator init." placeholder:"URL"`
+	ClusterKey string   `help:"With --peers: the cluster's key, from sheaf operator keygen. Any node that has this key may join." type:"path" placeholder:"FILE"`
+}
+
+// group returns the node's group, or nil if the flags name none.
+func (f *groupFlags) group() (*members.Group, error) {
+	switch {
+	case len(f.Peers) == 0 && f.ClusterKey == "":
+		return nil, nil
+	case len(f.Peers) == 0 || f.ClusterKey == "":
+		return nil, terminal.Usagef("--peers and --cluster-key need each other; specify both")
+	}
+	g, err := members.NewGroup(f.Peers, f.ClusterKey)
+	if err != nil {
+		return nil, terminal.WithExit(err, terminal.ExitUsage)
+	}
+	return g, nil
+}
 
 // httpsFlags configure the encryption between clients and a coordinator. They convert to coordinator.HTTPS.
 type httpsFlags struct {

@@ -48,6 +48,8 @@ type Command struct {
 	Fsck        fsckCommand           `cmd:"" help:"Check a backup, or the data directory of a stopped node."`
 	Restore     restoreCommand        `cmd:"" help:"Create the first node of a new cluster from a backup."`
 	Token       tokenCommand          `cmd:"" help:"Create a join token for one new coordinator."`
+	Keygen      keygenCommand         `cmd:"" help:"Create keys in advance, for Kubernetes and similar systems."`
+	Init        initCommand           `cmd:"" help:"Create the cluster that coordinators started with --peers are waiting for."`
 	Storage     storageCommand        `cmd:"" help:"Show the coordinators' disk usage."`
 	Task        taskCommand           `cmd:"" help:"Show what each machine returned for a task, and where results differ."`
 }
