@@ -98,6 +98,7 @@ release() {
   awk '/darwin.*tar.gz$|msi$/' "$dist/SHA256SUMS" | while read -r digest name; do
     grep -rh -A 1 --include '*.rb' --include '*.yaml' "/sheaf/$name" "$dist" | grep -i "$digest" || fail "no package manager's manifest lists $name"
   done
+  [ "$(grep -cE -- "-(image-$arch.tar|chart.tgz)$" "$dist/SHA256SUMS")" = 2 ] || fail "SHA256SUMS lacks the image or the chart"
   if [ "$arch" = amd64 ]; then
     go version -m "$dist/sheaf-linux-amd64" | grep wasmtime-go || fail "the program for amd64 lacks wasmtime"
     tar -tf "$dist/sources.tar" | grep 'glibc_.*orig' || fail "the release lacks glibc's source"

@@ -1,5 +1,6 @@
 #!/usr/bin/env bash
-# Builds a release into dist/: programs, python.wasm, tarballs, Debian packages, the Windows installer and wheels.
+# Builds a release into dist/: programs, python.wasm, tarballs, Debian packages, the Windows installer, wheels,
+# container images and the Helm chart.
 # A key adds the signed manifest by which clients update themselves, and an address adds manifests for winget and
 # Homebrew. The same commit and Debian packages give the same programs.
 #
@@ -17,7 +18,7 @@ set -euo pipefail
 cd "$(dirname "$0")/.."
 if [ "${1-}" = --packages ]; then
   echo "$(deploy/python/build.sh --packages) brotli clang-14 lld-14 libclang-rt-14-dev-wasm32 glslang-tools spirv-tools" \
-    gcc-mingw-w64-x86-64-win32 wixl msitools
+    gcc-mingw-w64-x86-64-win32 wixl msitools umoci jq ca-certificates binutils
   exit
 fi
 version=${1:?usage: deploy/release.sh VERSION [KEY-FILE [ADDRESS]]}
@@ -34,6 +35,10 @@ if [[ $platforms == *linux/amd64* ]] && ! command -v x86_64-linux-gnu-gcc >/dev/
 fi
 if [[ $platforms == *windows/* ]] && ! hash x86_64-w64-mingw32-gcc wixl msiinfo; then
   echo "The tools for Windows are missing: install gcc-mingw-w64-x86-64-win32, wixl and msitools" >&2
+  exit 1
+fi
+if [[ $platforms == *linux/* ]] && ! hash umoci jq readelf; then
+  echo "The tools for container images are missing: install umoci, jq and binutils" >&2
   exit 1
 fi
 if [ -e "$out" ] && [ -n "$(ls -A "$out")" ]; then
@@ -127,9 +132,12 @@ for platform in $platforms; do
   if [ "$system" = linux ]; then
     VERSION=$version ARCH=$arch PROGRAM=$program HELPER=$helper PYTHON=$python PYTHON_LICENSES=$licenses NOTICES=$notices UNITS=$work/units SHARE=$work/share \
       "$work/nfpm" package --config deploy/debian/nfpm.yaml --packager deb --target "$out/sheaf_${version}_$arch.deb"
+    deploy/image.sh "$version" "$program" "$out/sheaf-$version-image-$arch.tar" "$python" "$licenses"
   fi
   python3 publisher/python/backend.py --program "$program" --runtime "$python" --platform "$platform" --version "$version" --out "$out"
 done
+
+deploy/helm/package.sh "$version" "$out/sheaf-$version-chart.tgz"
 
 mkdir -p "$work/source"
 git ls-files -z | pack --transform 's|^|sheaf/|' --null --files-from - | gzip -n >"$work/source/sheaf.tar.gz"

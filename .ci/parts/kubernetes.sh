@@ -1,0 +1,53 @@
+# shellcheck shell=bash
+# The container image and the Helm chart. Helm and Kubernetes come from conda-forge, through micromamba.
+
+kubernetes=1.34.3
+
+# need_conda PACKAGE=VERSION...: installs them once, and adds them to PATH.
+need_conda() {
+  local dir
+  dir=${XDG_CACHE_HOME:-$HOME/.cache}/sheaf-test/conda-$(cksum <<<"$*" | cut -d ' ' -f 1)
+  if [ ! -e "$dir/complete" ]; then
+    command -v micromamba >/dev/null || fail "This part needs micromamba on PATH."
+    rm -rf "$dir"
+    micromamba create --yes --quiet --prefix "$dir" --override-channels --channel conda-forge "$@"
+    touch "$dir/complete"
+  fi
+  PATH=$dir/bin:$PATH
+}
+
+# set_up installs tools, and sets image and chart to the release's files, or to new ones if this run has no release.
+set_up() {
+  need umoci jq ca-certificates binutils runc iproute2 openssl
+  need_conda kubernetes-{server,node,client}=$kubernetes kubernetes-helm=4.2.0 etcd=3.4.16 coredns=1.8.4
+  PATH=$BUILT:$PATH
+  image=$BUILT/dist/sheaf-0.0.1-image-$(go env GOARCH).tar chart=$BUILT/dist/sheaf-0.0.1-chart.tgz
+  [ ! -e "$BUILT/dist/SHA256SUMS" ] || return 0
+  image=$BUILT/image.tar chart=$BUILT/chart.tgz
+  deploy/image.sh 0.0.1 "$BUILT/sheaf" "$image"
+  deploy/helm/package.sh 0.0.1 "$chart"
+}
+
+short() {
+  step "the image computes a job under runc"
+  set_up
+  .ci/kubernetes/image.sh "$image"
+
+  step "the chart passes Helm's linter and Kubernetes $kubernetes's API server"
+  .ci/kubernetes/validate.sh "$chart"
+}
+
+long() {
+  step "the image is reproducible"
+  set_up
+  deploy/image.sh 0.0.1 "$BUILT/sheaf" "$BUILT/first.tar"
+  (umask 077 && TZ=Asia/Tokyo GOMAXPROCS=1 deploy/image.sh 0.0.1 "$BUILT/sheaf" "$BUILT/second.tar")
+  cmp "$BUILT"/{first,second}.tar
+
+  step "coordinators with --peers find each other after a restore"
+  tests ./cmd/sheaf -run "$(scripts peers)" -args -long
+
+  step "the chart runs on Kubernetes $kubernetes"
+  need containerd containernetworking-plugins catatonit iptables
+  .ci/kubernetes/run.sh "$chart" "$image"
+}
