@@ -20,6 +20,7 @@ import (
 	"github.com/sheafgrid/sheaf/coordinator/forward"
 	"github.com/sheafgrid/sheaf/coordinator/httpapi"
 	"github.com/sheafgrid/sheaf/coordinator/ledgerlog"
+	"github.com/sheafgrid/sheaf/coordinator/loans"
 	"github.com/sheafgrid/sheaf/coordinator/members"
 	"github.com/sheafgrid/sheaf/coordinator/requests"
 	"github.com/sheafgrid/sheaf/coordinator/site"
@@ -60,6 +61,7 @@ type Parts struct {
 	Inspect     requests.Inspect   // checks published modules; nil: in this process
 	Networks    []netip.Prefix     // that unrelated hosts share
 	Downloads   *download.Offer    // the files that /give offers
+	DialPartner loans.Dialer       // nil: partners' logs are not read
 }
 
 // Collected are stores from which unused blobs are deleted, and their clock.
@@ -156,7 +158,7 @@ func (a *Assembly) openAPI() {
 		Name: id.Node, Node: a.Node, NotYet: a.members.NotYet, Client: p.Peers.Client(), Shared: p.Networks, Patience: p.Timing.Heartbeat,
 	})
 	signed := requests.New(requests.Config{
-		Cluster: id.Cluster, Node: a.Node, Dispatch: a.dispatch, Members: a.members, Public: public, Forward: forwarder,
+		Cluster: id.Cluster, Node: a.Node, Dispatch: a.dispatch, Members: a.members, Public: public, Forward: forwarder, LogKey: log.Key,
 		Patience: p.Timing.Heartbeat, Inspect: p.Inspect, Refusal: a.refusal, Answered: a.counts.answered, Logger: logger,
 	})
 	up, uploaded := p.Uploads, a.blobs.Uploads()
@@ -270,6 +272,10 @@ func (a *Assembly) lead(ctx context.Context) error {
 	loops := []pace.Loop{a.sweep.Run, a.members.Lead}
 	if a.shared != nil {
 		loops = append(loops, a.shared.Run)
+	}
+	if a.parts.DialPartner != nil {
+		partners := loans.Watcher{Node: a.Node, LogKey: a.api.Log.Key, Dial: a.parts.DialPartner, Logger: a.parts.Logger}
+		loops = append(loops, partners.Run)
 	}
 	return pace.Together(ctx, loops...)
 }

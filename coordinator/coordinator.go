@@ -24,6 +24,7 @@ import (
 	"github.com/sheafgrid/sheaf/coordinator/consensus"
 	"github.com/sheafgrid/sheaf/coordinator/disk"
 	"github.com/sheafgrid/sheaf/coordinator/front"
+	"github.com/sheafgrid/sheaf/coordinator/loans"
 	"github.com/sheafgrid/sheaf/coordinator/members"
 	"github.com/sheafgrid/sheaf/coordinator/peers"
 	"github.com/sheafgrid/sheaf/coordinator/uplink"
@@ -164,7 +165,7 @@ func (c *Coordinator) openParts(ctx context.Context, id members.Identity, key *e
 			Local: members.Loopback(c.listener.Addr().String()) && members.Loopback(c.cfg.Raft), Wall: c.cfg.Wall, Logger: c.cfg.Logger,
 			Program: c.cfg.Program, Front: c.front, Group: c.cfg.Group, Spare: c.disk.Spare,
 		},
-		Raft: raft, Public: c.disk.Public, Outputs: c.disk.Outputs, Timing: c.cfg.Timing, Now: c.cfg.Now, Connections: c.gate.Counts, Link: c.link, BOINC: c.cfg.BOINC,
+		Raft: raft, Public: c.disk.Public, Outputs: c.disk.Outputs, Timing: c.cfg.Timing, Now: c.cfg.Now, Connections: c.gate.Counts, Link: c.link, BOINC: c.cfg.BOINC, DialPartner: loans.Dial,
 		Collect: &Collected{Clock: c.disk.Clock, Config: collect.Config{Public: c.disk.Public, Outputs: c.disk.Outputs.Large, Small: c.disk.Outputs.Alone, Pace: collectPace}},
 		Uploads: uploads.Config{Partial: c.disk.Uploads, Room: func(bytes int64) (func(), error) { return c.disk.Take(1, bytes) }, Spare: c.disk.Spare},
 		Inspect: c.cfg.Inspect, Networks: c.cfg.SharedNetworks, Downloads: c.cfg.Downloads,

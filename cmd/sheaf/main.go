@@ -54,6 +54,7 @@ type commands struct {
 	Vouch       operator.VouchCommand       `cmd:"" help:"Confirm that you know who owns an account."`
 	Verify      jobs.VerifyCommand          `cmd:"" help:"Check fetched results, offline."`
 	Log         logs.Command                `cmd:"" help:"Read and check the cluster's public log."`
+	Statement   logs.StatementCommand       `cmd:"" help:"Get or check a signed statement of what your machines gave."`
 	Task        programs.TaskCommand        `cmd:"" help:"Try a program in the sandbox that volunteers use."`
 	Mirror      operator.MirrorCommand      `cmd:"" help:"Run a mirror, which caches programs and inputs near volunteers."`
 	Operator    operator.Command            `cmd:"" help:"Administer a cluster."`

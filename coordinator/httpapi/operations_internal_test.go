@@ -33,6 +33,8 @@ type operation struct {
 
 // queries say what the optional parameters of operations mean.
 var queries = map[string]string{
+	"lender":    "the key of the lender's log",
+	"to":        "the last month of a statement, as YYYY-MM",
 	"name":      "only those of this name",
 	"continues": "only jobs that extend or retry the job with this id",
 	"before":    "only jobs that were submitted before the job with this id, and no chains",
@@ -50,7 +52,7 @@ var queries = map[string]string{
 	"publisher":    "only those of the account with this key",
 	"ended_before": "only those that ended before this cluster time, in milliseconds",
 	"goes_before":  "only those that are to be forgotten before this cluster time",
-	"from":         "next of the page before",
+	"from":         "next of the page before; for a statement, its first month, as YYYY-MM",
 
 	"meter":  "the meter of the job's program",
 	"memory": "bytes of memory that a task needs",
@@ -108,6 +110,10 @@ var operations = []operation{
 	{route: "PUT /v1/outputs/{attempt}/{digest}", summary: "Uploads an output of an attempt", body: octets, signed: byUploader},
 	{route: "POST /v1/requests", summary: "A signed request of a host or an account, in a frame of its own (docs/build/protocol.md)", body: frames, answer: frames, signed: inFrame},
 	{route: "GET /v1/disputes/{attempt}", summary: "The differing results at a task, for the referee that is to settle it", answer: protocol.TaskView{}, signed: byReferee},
+	{route: "GET /v1/lending", summary: "What this cluster has lent to others, and borrowed from them", answer: protocol.LendingView{}, anyone: true},
+	{route: "GET /v1/lending/latest", summary: "The latest entry of the public log about a lender", answer: protocol.LatestBorrowed{}, query: []string{"lender"}},
+	{route: "GET /v1/statements/lender", summary: "A signed statement of what a lender's machines gave", answer: text, query: []string{"lender", "from", "to"}},
+	{route: "GET /v1/statements/accounts/{account}", summary: "A signed statement of what an account's machines gave; unless the account is listed, its owner or an operator must sign the request", answer: text, query: []string{"from", "to"}, anyone: true},
 	{route: "GET /v1/partners", summary: "The clusters that this one lends its volunteers to, and its successor if it is closing", answer: protocol.PartnerList{}},
 	{route: "GET /v1/partners/signed", summary: "The partner list, signed with the key of the public log", answer: text},
 	{route: "GET /v1/operators", summary: "The keys that run the cluster, and their roles", answer: []protocol.Operator{}},
@@ -154,6 +160,7 @@ var operations = []operation{
 
 // parameters are the parts of paths, and what is asked of them.
 var parameters = map[string]schema{
+	"account": {"type": "string", "pattern": "^[A-Za-z0-9_-]{43}$", "description": "public key of the account"},
 	"job":     {"type": "string", "pattern": "^[a-z2-7]{16}$", "description": "id of the job"},
 	"level":   {"type": "integer", "minimum": 0, "maximum": 255, "description": "0: the split itself; above it, the levels of the reduction"},
 	"index":   {"type": "integer", "minimum": 0, "description": "number of the task within its level"},

@@ -33,6 +33,9 @@ func (s *Server) routes() answer.Routes {
 		protocol.PathSnapshot:                      fresh(s.serveSnapshot),
 		protocol.PathStates + "{attempt}/{digest}": fresh(s.serveState),
 
+		protocol.PathAccountStatement + "{account}": fresh(s.serveAccountStatement),
+		protocol.PathLenderStatement:                fresh(s.serveLenderStatement),
+
 		protocol.PathLog + "checkpoint":     fresh(asText(func(*http.Request) ([]byte, error) { return s.Log.Checkpoint() })),
 		protocol.PathLog + "keys/{epoch}":   fresh(asText(s.keyEntry)),
 		protocol.PathSignedPartners:         fresh(asText(s.signedPartners)),
@@ -91,6 +94,9 @@ func (s *Server) readings() map[string]reading {
 		protocol.PathWaits:            plain(s.Views.Waits),
 		protocol.PathPeople:           plain(func() any { return s.Views.Volunteers().PeopleView }),
 		protocol.PathBOINC:            plain(func() any { return protocol.BOINCApplication{List: s.BOINC.ApplicationList()} }),
+
+		protocol.PathLending:        s.lending,
+		protocol.PathLatestBorrowed: s.latestBorrowed,
 
 		protocol.PathQuote + "{project}/{credit}/{memory}/{meter}": s.quote,
 		protocol.PathReach + "{project}":                           s.reach,

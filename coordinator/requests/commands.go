@@ -193,5 +193,9 @@ func (c *checker) enrol(p *protocol.Enrol) (state.Command, error) {
 	if p.Referee != "" {
 		err = errors.Join(err, checkHandles(p.Referee))
 	}
-	return &state.Enrol{Request: c.q, Account: p.Account, AccountName: p.AccountName, HostName: p.HostName, Facts: p.Facts, Referee: p.Referee}, err
+	if err != nil {
+		return nil, err
+	}
+	lender, err := c.lender(p.Referral)
+	return &state.Enrol{Request: c.q, Account: p.Account, AccountName: p.AccountName, HostName: p.HostName, Facts: p.Facts, Referee: p.Referee, Lender: lender}, err
 }

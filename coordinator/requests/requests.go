@@ -61,6 +61,7 @@ type Config struct {
 	Dispatch *dispatch.Dispatcher
 	Members  Members
 	Public   Store
+	LogKey   func() (string, error)
 	BOINC    BOINC // may be set after New, but before the first request
 	Forward  *forward.Forwarder
 	Patience time.Duration // how long exchanges may wait before new ones are rejected

@@ -5,10 +5,11 @@ import (
 
 	"github.com/sheafgrid/sheaf/coordinator/state"
 	"github.com/sheafgrid/sheaf/internal/web"
+	"github.com/sheafgrid/sheaf/task"
 )
 
 func (s *Site) partnersPage(_ *http.Request, top web.Top) (web.Page, error) {
-	page := web.Partners{Top: top}
+	page := web.Partners{Top: top, Lending: s.Views.Lending(task.Key{})}
 	s.Node.View(func(v *state.State) { page.Agreed = v.Cluster().Partners })
 	return page, nil
 }

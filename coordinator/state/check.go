@@ -18,6 +18,7 @@ func (s *State) CheckFrom(entry uint64) error {
 	c := checker{s: s, entry: entry}
 	c.apps()
 	c.ledger()
+	c.giving()
 	for id := range s.Work.stages.From(1) {
 		c.stage(id)
 		c.reuse(id)

@@ -26,6 +26,7 @@ func (c *checker) index() {
 	got, want := &r.holdings, &q.holdings
 	c.expect(got.countries == want.countries && slices.Equal(got.accounts, want.accounts), "index: mismatch in the fleet shares of accounts: got %v, expected %v", got.accounts, want.accounts)
 	c.expect(s.Boinc.sameIndex(&again.Boinc), "index: mismatch in BOINC accounts or their hosts")
+	c.expect(s.Giving.sameIndex(&again.Giving), "index: mismatch in lenders")
 	t, u := &s.Trust, &again.Trust
 	c.expect(maps.Equal(t.present, u.present) && t.examined.Equal(&u.examined), "index: jobs %v are being examined, but the index has %v", slices.Collect(u.examined.From(0)), slices.Collect(t.examined.From(0)))
 	c.expect(maps.Equal(t.caseAt, u.caseAt) && maps.EqualFunc(t.errataOf, u.errataOf, slices.Equal), "index: mismatch in cases or corrections")

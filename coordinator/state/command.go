@@ -131,6 +131,8 @@ var kinds = map[uint16]kind{
 	69:           {make: command[SetProjectProfile], since: 3},
 	70:           {make: command[ChangePartners], since: 3},
 	71:           {make: command[SetClosing], since: 3},
+	72:           {make: command[AnnounceBorrowed], since: 3},
+	73:           {make: command[RecordLent], since: 3},
 }
 
 var numbers = map[reflect.Type]uint16{} // of the kinds

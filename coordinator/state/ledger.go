@@ -1,6 +1,9 @@
 package state
 
-import "github.com/sheafgrid/sheaf/task"
+import (
+	"github.com/sheafgrid/sheaf/protocol"
+	"github.com/sheafgrid/sheaf/task"
+)
 
 // The ledger is double-entry: whatever a host gains, the project that asked for the work owes. Every change to a
 // balance is one of the functions here, so that all balances together are zero at every index (C1).
@@ -35,21 +38,22 @@ func (s *Registry) addPending(host task.HostID, project task.ProjectID, credit i
 	s.projects.Edit(project).Pending -= credit
 }
 
-// earn makes the credit of an attempt final.
-func (s *Registry) earn(a *Attempt, project task.ProjectID) {
+// earn makes the credit of an attempt final, and counts the given number of results with it.
+func (s *Registry) earn(a *Attempt, project task.ProjectID, results uint64) {
 	h, credit := s.hosts.Edit(a.Host), a.Credit()
 	s.addPending(a.Host, project, -credit)
 	h.Earned += credit
 	s.projects.Edit(project).Spent -= credit
-	s.contribute(h, Contribution{Credit: credit})
+	s.contribute(h, project, Contribution{Valid: results, Credit: credit})
 }
 
-// contribute counts a host's final results and credit for its account, country and team.
-func (s *Registry) contribute(h *Host, c Contribution) {
+// contribute counts a host's final results and credit for its account, country, team and lender.
+func (s *Registry) contribute(h *Host, project task.ProjectID, c Contribution) {
 	if h.Referee == 0 {
 		s.holdings.add(h, heldCredit, uint64(c.Credit))
 		s.holdings.add(h, heldDecisions, c.Valid)
 		s.roster.teams.add(h.Account, c)
+		s.giving.count(h, project, protocol.Given{Results: c.Valid, Credit: uint64(c.Credit)})
 	}
 }
 
@@ -61,6 +65,5 @@ func (s *Registry) countReleased(a *Attempt, project task.ProjectID) {
 		return
 	}
 	h.Valid++
-	s.contribute(h, Contribution{Valid: 1})
-	s.earn(a, project)
+	s.earn(a, project, 1)
 }

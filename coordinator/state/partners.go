@@ -85,6 +85,7 @@ func (s *State) setPartners(all []protocol.Partner, closing *protocol.Closing, b
 	version := max(s.cluster.Partners.Version+1, uint32(s.cluster.Now/1000))
 	s.cluster.Partners = protocol.Partnerships{Version: version, Changed: s.cluster.Now, Partners: all, Closing: closing}
 	s.Log.add(&protocol.AnnouncedPartners{Version: version, Partners: all, Closing: closing, By: by})
+	s.Giving.followAgreements(all)
 }
 
 // renewPartners gives a restored cluster's list a new version, because it is now signed with a new key. A notice that

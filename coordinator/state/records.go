@@ -41,6 +41,9 @@ type Cluster struct {
 
 	Profile  Profile               `msgpack:"F,omitempty" since:"3"`
 	Partners protocol.Partnerships `msgpack:"pa,omitempty" since:"3"` // see setPartners
+	// When lenders' totals were last announced, and how many jobs had ended by then.
+	BorrowedAt   task.Millis `msgpack:"G,omitempty" since:"3"`
+	BorrowedJobs uint64      `msgpack:"J,omitempty" since:"3"`
 
 	MinClient        string            `msgpack:"C,omitempty" since:"3"` // see SetMinClient; "": all clients get work
 	BoincApplication *BoincApplication `msgpack:"B,omitempty" since:"3"` // nil: only nodes with --boinc serve BOINC
@@ -103,6 +106,8 @@ type Host struct {
 	Grams   uint16             `msgpack:"m,omitempty"` // of CO2e that a kWh costs there, about; 0: not known
 	// Ban is the last one of its own, which may have ended. See Registry.HostBanned.
 	Ban *Ban `msgpack:"x,omitempty" since:"2"`
+	// Lender is the cluster that referred it at its last enrolment, or nil.
+	Lender *Referral `msgpack:"R,omitempty" since:"3"`
 	// Leapt is Cluster.Leapt as it was at Seen, so Seen - Leapt is service time. Older versions leave it 0, which can only
 	// delay the host's retirement.
 	Leapt task.Millis `msgpack:"L,omitempty" since:"3"`

@@ -15,6 +15,7 @@ type Registry struct {
 	cluster  *Cluster
 	log      *Log
 	shares   *Shares
+	giving   *Giving
 	accounts pages.Table[task.AccountID, Account]
 	hosts    pages.Table[task.HostID, Host]
 	projects pages.Table[task.ProjectID, Project]
@@ -74,6 +75,8 @@ type Enrol struct {
 	HostName    string             `msgpack:"h"`
 	Facts       protocol.HostFacts `msgpack:"f"`
 	Referee     string             `msgpack:"r,omitempty"` // the project of the account's whose disputes the host settles
+
+	Lender *Referral `msgpack:"l,omitempty" since:"3,omit"` // nil: its owner joined directly
 }
 
 // apply makes a host known. Enrolling again under the same account renews its name and facts; a key that belongs to one
@@ -117,6 +120,7 @@ func (s *Registry) addHost(c *Enrol, account task.AccountID, referee task.Projec
 		p.Referees = append(slices.Clone(p.Referees[max(0, len(p.Referees)+1-mostReferees):]), id)
 	}
 	s.indexHost(id, s.hosts.At(id))
+	s.setLender(id, c.Lender)
 	return id
 }
 
@@ -130,6 +134,7 @@ func (s *Registry) indexHost(id task.HostID, h *Host) {
 func (s *Registry) enrolAgain(id task.HostID, c *Enrol) {
 	h := s.hosts.Edit(id)
 	h.Name = c.HostName
+	s.setLender(id, c.Lender)
 	s.setSeen(id, s.cluster.Now)
 	if c.HostName == "" && c.AccountName == "" {
 		s.eraseHostName(id)

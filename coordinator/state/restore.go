@@ -211,7 +211,7 @@ func (s *State) fits() error {
 			return dangling("app version", i)
 		}
 	}
-	if err := errors.Join(s.Log.fits(), s.Boinc.fits()); err != nil {
+	if err := errors.Join(s.Log.fits(), s.Boinc.fits(), s.Giving.fits()); err != nil {
 		return err
 	}
 	return s.Work.jobsFit()
@@ -337,6 +337,7 @@ func (s *State) Renew(r Renewal) error {
 	s.leap(r.Now, func() {
 		s.Log.add(&protocol.AnnouncedRestore{Cluster: s.cluster.ID})
 		s.Epochs.renew(r.Secret)
+		s.Giving.renew()
 	})
 	s.renewPartners(formerID)
 	return nil

@@ -120,7 +120,7 @@ func (s *Work) freeAttempt(slot uint32, st *Stage, released bool) {
 		if j := s.jobs.At(st.Job); j.Rules >= claimsSince {
 			s.registry.countReleased(&a, j.Project)
 		} else { // earlier versions pay for the result without counting it
-			s.registry.earn(&a, j.Project)
+			s.registry.earn(&a, j.Project, 0)
 		}
 	}
 	st.SealedAttempts++

@@ -123,6 +123,9 @@ func (s *State) tables() []section {
 		{sectionBoincHosts, "BOINC hosts", list(&s.Boinc.hosts)},
 		{sectionClasses, "classes", packed(&t.classes.Table, packClassVote, unpackClassVote, s.AttemptSlots)},
 		{sectionClaims, "claims", packed(&w.claims.Table, packClaim, unpackClaim, s.AttemptSlots)},
+		{sectionGifts, "gifts", list(&s.Giving.accounts)},
+		{sectionLenders, "lenders", list(&s.Giving.lenders)},
+		{sectionLoans, "loans", list(&s.Giving.loans)},
 	}
 }
 

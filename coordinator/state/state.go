@@ -47,6 +47,7 @@ type State struct {
 	Chains   Chains   // jobs that go on from results
 	Epochs   Epochs   // keys of the lots by which results are checked
 	Boinc    Boinc    // accounts whose machines run BOINC's client
+	Giving   Giving   // what accounts and other clusters gave, and what was lent
 }
 
 // New returns the state before the first entry.
@@ -66,7 +67,8 @@ func connected() *State {
 	s.Members = Members{cluster: &s.cluster}
 	s.Sessions = Sessions{cluster: &s.cluster, registry: &s.Registry}
 	s.Log = Log{cluster: &s.cluster}
-	s.Registry = Registry{cluster: &s.cluster, log: &s.Log, shares: &s.Shares}
+	s.Registry = Registry{cluster: &s.cluster, log: &s.Log, shares: &s.Shares, giving: &s.Giving}
+	s.Giving = Giving{cluster: &s.cluster, log: &s.Log, registry: &s.Registry, work: &s.Work}
 	s.Shares = Shares{cluster: &s.cluster, log: &s.Log, registry: &s.Registry, work: &s.Work}
 	s.Work = newWork(s)
 	s.Trust = newTrust(s)
@@ -125,6 +127,7 @@ func (s *State) rebuild() error {
 	s.Members.rebuild()
 	s.Registry.rebuild()
 	s.Boinc.rebuild()
+	s.Giving.rebuild()
 	s.Sessions.rebuild()
 	s.Log.rebuild()
 	s.Shares.rebuild()

@@ -119,6 +119,7 @@ func (s *Sweeper) followClock(ctx context.Context) error {
 		{step, s.finding(expired)},
 		{time.Second, s.overtake},
 		{5 * time.Second, s.closeSilent},
+		{time.Second, s.finding(lendersTotals)},
 		{10 * time.Second, s.finding(lagging, nextEpoch, deserted, jobsToForget)},
 		{time.Hour, s.finding(oldSessions, outdated)},
 	}

@@ -54,6 +54,7 @@ type Reader struct {
 
 	latest  pace.Cached[protocol.OverviewView]
 	people  pace.Cached[Volunteers]
+	lending pace.Cached[protocol.LendingView]
 	counted pace.Cached[*Census]
 	days    days
 	hours   hours

@@ -76,6 +76,12 @@ func parseCheckpoint(text string) (c Checkpoint, err error) {
 	return Checkpoint{Origin: lines[0], Size: uint64(size), Root: task.Digest(root)}, nil
 }
 
+// IsKey reports whether text is a well-formed key of a log.
+func IsKey(text string) bool {
+	_, err := note.NewVerifier(text)
+	return err == nil
+}
+
 // OpenCheckpoint parses a signed checkpoint, and verifies it with the log's public key.
 func OpenCheckpoint(signed []byte, key string) (c Checkpoint, err error) {
 	verifier, err := note.NewVerifier(strings.TrimSpace(key))

@@ -291,6 +291,9 @@ func wrong(fault, format string, args ...any) error {
 
 func (w *Wrong) Error() string { return fmt.Sprintf("%v: %s: %s", ErrWrong, w.Fault, w.cause) }
 
+// Cause returns the error without the words about the log, for use with documents.
+func (w *Wrong) Cause() error { return w.cause }
+
 // Unwrap returns ErrWrong and the cause.
 func (w *Wrong) Unwrap() []error { return []error{ErrWrong, w.cause} }
 

@@ -248,6 +248,13 @@ func entry(e protocol.LogEntry) template.HTML {
 		if a.From != 0 {
 			text = fmt.Sprintf("An operator gave notice that the results of job %s will be deleted on %s.", job(a.Job), dateOf(a.From))
 		}
+	case *protocol.AnnouncedBorrowed:
+		text = fmt.Sprintf(`The work <a href="/partners#borrowed">borrowed</a> from %d %s was added up.`, len(a.Lenders), noun(len(a.Lenders), "cluster", "clusters"))
+	case *protocol.AnnouncedLent:
+		text = fmt.Sprintf(`A partner's log shows %s credits for the machines <a href="/partners#lent">lent</a> to it.`, count(a.Total.Credit))
+		if a.Problem != "" {
+			text = fmt.Sprintf(`A <a href="/partners#lent">partner</a> was flagged: %s.`, template.HTMLEscapeString(a.Problem.Text()))
+		}
 	case *protocol.AnnouncedForget:
 		text = fmt.Sprintf("Job %s was forgotten: its results have been deleted.", job(a.Job))
 	case *protocol.AnnouncedRestore:

@@ -9,7 +9,8 @@ import (
 // Partners is the page about the clusters that this one lends its volunteers to, and about its successor.
 type Partners struct {
 	Top
-	Agreed protocol.Partnerships
+	Agreed  protocol.Partnerships
+	Lending protocol.LendingView
 }
 
 // Moving reports whether the closing notice names this same cluster at new addresses.

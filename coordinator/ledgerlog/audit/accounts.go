@@ -140,6 +140,7 @@ func (a *Audit) day(d *protocol.AnnouncedDay) {
 	if last.entry != 0 && d.Credit.Earned < last.credit.Earned || d.Credit.Earned < 0 {
 		a.report(FaultCredit, "the total credit earned by volunteers was %d, and is now %d", last.credit.Earned, d.Credit.Earned)
 	}
+	a.earnedSince(a.lending.earned, uint64(max(0, d.Credit.Earned)))
 	// A result takes at least as much of the fleet as it earns. Clusters older than such accounts have credit from
 	// before.
 	if all := a.days.used; a.whole && a.rules.first && all.high == 0 && (d.Credit.Pending < 0 || uint64(max(0, d.Credit.Earned)) > all.low || uint64(d.Credit.Pending) > all.low-uint64(max(0, d.Credit.Earned))) {

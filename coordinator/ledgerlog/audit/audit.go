@@ -50,6 +50,7 @@ type Audit struct {
 	rules    rules
 	days     days
 	jobs     jobs
+	lending  lending
 	versions map[version]bool
 	roles    map[task.Key]protocol.Role // of operators, once the log has told of a change
 	notices  map[task.JobID]task.Millis // when each ends
@@ -67,7 +68,7 @@ type Audit struct {
 func New(first uint64, found func(Contradiction)) *Audit {
 	return &Audit{
 		found: found, whole: first == 0, entry: first - 1, releases: newReleases(), epochs: newEpochs(), rules: newRules(), jobs: newJobs(),
-		versions: map[version]bool{}, notices: map[task.JobID]task.Millis{},
+		lending: newLending(), versions: map[version]bool{}, notices: map[task.JobID]task.Millis{},
 	}
 }
 
@@ -110,6 +111,10 @@ func (a *Audit) Read(text []byte) {
 		a.version(w)
 	case *protocol.AnnouncedVouch:
 		a.vouch(w)
+	case *protocol.AnnouncedBorrowed:
+		a.borrowed(w)
+	case *protocol.AnnouncedLent:
+		a.lent(w)
 	case *protocol.AnnouncedDay:
 		a.day(w)
 	case *protocol.AnnouncedAgreement:
@@ -172,6 +177,8 @@ type Tally struct {
 	Unsure uint64 `json:"unsure,omitempty"`
 	// Jobs, chains and rounds whose results are deleted.
 	Forgotten uint64 `json:"forgotten,omitempty"`
+	// Entries about lent and borrowed machines that contradict nothing before them.
+	Loans uint64 `json:"loans,omitempty"`
 }
 
 // Tally is complete after End.

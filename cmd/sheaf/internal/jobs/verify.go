@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"io/fs"
 
+	"github.com/sheafgrid/sheaf/cmd/sheaf/internal/logs"
 	"github.com/sheafgrid/sheaf/internal/publiclog"
 	"github.com/sheafgrid/sheaf/internal/quantity"
 	"github.com/sheafgrid/sheaf/internal/terminal"
@@ -14,10 +15,10 @@ import (
 
 // VerifyCommand is sheaf verify.
 type VerifyCommand struct {
-	Dir        string      `arg:"" help:"Directory written by sheaf job fetch." placeholder:"DIR"`
+	Dir        string      `arg:"" help:"Directory written by sheaf job fetch, or a file written by sheaf statement." placeholder:"DIR"`
 	Root       task.Digest `help:"The result root, as shown on the job's page." placeholder:"DIGEST"`
 	ReduceRoot task.Digest `help:"The root of the reduction, as shown on the job's page." placeholder:"DIGEST"`
-	LogKey     string      `help:"The key of the cluster's public log, if you know it." placeholder:"KEY"`
+	LogKey     string      `help:"The key of the cluster's public log, if you know it." aliases:"key" placeholder:"KEY"`
 }
 
 // verifyResult is what --json prints.
@@ -80,7 +81,18 @@ func (c *VerifyCommand) verify(a *app) (*publisher.ChainReport, error) {
 	return &publisher.ChainReport{Report: *report}, err
 }
 
+func (c *VerifyCommand) verifyStatement(a *app) error {
+	if !c.Root.IsZero() || !c.ReduceRoot.IsZero() {
+		return terminal.Usagef("%s is a statement, which has no result root; leave out --root and --reduce-root", c.Dir)
+	}
+	command := logs.VerifyStatementCommand{File: c.Dir, Key: c.LogKey}
+	return command.Run(a)
+}
+
 func (c *VerifyCommand) Run(a *app) error {
+	if logs.IsStatement(a.Context, c.Dir) {
+		return c.verifyStatement(a)
+	}
 	report, err := c.verify(a)
 	if errors.Is(err, fs.ErrNotExist) {
 		return fmt.Errorf("%s: %w; specify a directory downloaded with: sheaf job fetch ID --out DIR --server URL", c.Dir, err)

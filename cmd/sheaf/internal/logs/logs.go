@@ -1,4 +1,5 @@
-// Package logs implements the commands that read and check a cluster's public log: sheaf log and sheaf job bill.
+// Package logs implements the commands that read and check a cluster's public log, and what its key signs: sheaf log,
+// sheaf statement and sheaf job bill.
 package logs
 
 import (
@@ -22,6 +23,8 @@ type Command struct {
 	Prove  proveCommand  `cmd:"" help:"Write a proof that an entry is in the log."`
 	Check  checkCommand  `cmd:"" help:"Check a proof from sheaf log prove, offline."`
 	Mirror mirrorCommand `cmd:"" help:"Copy the log into a directory, and keep the copy up to date."`
+
+	Compare compareCommand `cmd:"" help:"Check that two clusters' logs agree on what was lent and borrowed."`
 }
 
 // withExitCode gives an invalid log its own exit code, so that scripts can tell it from a log that could not be read.

@@ -106,6 +106,10 @@ func entryText(e protocol.LogEntry, text []byte) string {
 		}
 		why := protocol.Retention{Cause: w.Cause, Operator: identity.Name(w.By)}
 		return fmt.Sprintf("job %s is forgotten, %s", w.Job, why.Why())
+	case *protocol.AnnouncedBorrowed:
+		return borrowedText(w)
+	case *protocol.AnnouncedLent:
+		return lentText(w)
 	case *protocol.AnnouncedDay:
 		return dayText(w)
 	case *protocol.AnnouncedConcentration:

@@ -91,6 +91,9 @@ func showReport(a *app, v *verify.Report) {
 	a.Say("Correct bills: %d. Promised times: %d kept, %d broken.", c.Bills, c.Kept, c.Broken)
 	a.Say("Days on which each class got its guaranteed share: %d of %d.", c.Floors, c.Days)
 	a.Say("Consistent releases: %d. Lottery keys chosen before the draw: %d.", c.Releases, c.Keys)
+	if c.Loans > 0 {
+		a.Say("Consistent entries about lent and borrowed machines: %d.", c.Loans)
+	}
 	if c.Unsure > 0 {
 		a.Say("Bills, days and keys that could not be checked without earlier entries: %d.", c.Unsure)
 	}
