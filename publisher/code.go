@@ -56,6 +56,8 @@ func CodeOf(err error) Code {
 		return ""
 	case errors.As(err, &explicit):
 		return explicit.Code
+	case errors.Is(err, remote.ErrMixedClusters):
+		return CodeUsage
 	case errors.Is(err, remote.ErrUnreachable), protocol.HasCode(err, protocol.CodeNoLeader):
 		return CodeUnavailable
 	case errors.Is(err, context.Canceled), errors.Is(err, context.DeadlineExceeded):

@@ -15,7 +15,7 @@ const paths = {
   [`/jobs/${done}`]: "job-done", [`/jobs/${runs}`]: "job-runs", [`/jobs/${strange}`]: "odd-job",
   [`/jobs/${sweep}`]: "sweep-done", [`/jobs/${sweep}?x=final&by=gamma&sort=final&order=descending`]: "sweep-histogram", [`/jobs/${sweepRuns}`]: "sweep-runs",
   [`/jobs/${chain}`]: "chain",
-  "/people": "people", "/teams/engines": "team", "/shares": "shares", "/log": "log", "/health": "health", "/give": "give", "/bring": "bring", "/api": "api",
+  "/people": "people", "/teams/engines": "team", "/shares": "shares", "/partners": "partners", "/log": "log", "/health": "health", "/give": "give", "/bring": "bring", "/api": "api",
 };
 let failures = 0;
 

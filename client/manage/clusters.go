@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"crypto/ed25519"
+	"errors"
 	"fmt"
 	"log/slog"
 	"slices"
@@ -61,6 +62,8 @@ func CheckJoin(ctx context.Context, dir string, cfg remote.Config) error {
 	switch {
 	case err == nil && view.Cluster != own.ID:
 		return OtherCluster(dir, own.ID, cfg.URLs[0], view.Cluster)
+	case errors.Is(err, remote.ErrMixedClusters):
+		return err
 	case err != nil && !known:
 		return fmt.Errorf("cannot tell whether %s is this client's cluster: %w. Try again later, or leave out --join", cfg.URLs[0], err)
 	}

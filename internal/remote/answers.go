@@ -24,9 +24,14 @@ func (r *Remote) GetJSON(ctx context.Context, path string, into any, key ed25519
 	return r.readJSON(ctx, path, into, key, maxJSON)
 }
 
+// GetSignedJSON is GetSmallJSON for a request that is signed, unless key is nil.
+func (r *Remote) GetSignedJSON(ctx context.Context, path string, into any, key ed25519.PrivateKey) error {
+	return r.readJSON(ctx, path, into, key, 1<<20)
+}
+
 // GetSmallJSON is GetJSON of at most 1 MiB, since decoded JSON may need thirty times as much memory.
 func (r *Remote) GetSmallJSON(ctx context.Context, path string, into any) error {
-	return r.readJSON(ctx, path, into, nil, 1<<20)
+	return r.GetSignedJSON(ctx, path, into, nil)
 }
 
 func (r *Remote) readJSON(ctx context.Context, path string, into any, key ed25519.PrivateKey, limit int64) error {

@@ -1,6 +1,7 @@
 package remote
 
 import (
+	"cmp"
 	"context"
 	"crypto/ed25519"
 	"errors"
@@ -31,8 +32,12 @@ const (
 )
 
 // Cluster asks the coordinators, one after the other, to which cluster they belong. The first answer decides for later.
+// Unless Config.Cluster is set, all the given addresses that answer must agree.
 func (r *Remote) Cluster(ctx context.Context) (protocol.ClusterView, error) {
-	view, err := r.firstCluster(ctx)
+	first, err := r.firstCluster(ctx)
+	if err == nil && r.cfg.Cluster.IsZero() && r.contact.Load() == nil {
+		err = r.compareGiven(ctx, first.At, first.View)
+	}
 	if err != nil {
 		r.noteTrouble(err)
 		if ctx.Err() != nil {
@@ -40,10 +45,20 @@ func (r *Remote) Cluster(ctx context.Context) (protocol.ClusterView, error) {
 		}
 		return protocol.ClusterView{}, err
 	}
-	return view, nil
+	r.contact.Store(&first)
+	return first.View, nil
 }
 
-func (r *Remote) firstCluster(ctx context.Context) (protocol.ClusterView, error) {
+// Contact is a coordinator's description of its cluster.
+type Contact struct {
+	At   protocol.Address
+	View protocol.ClusterView
+}
+
+// Contact returns the answer to the last successful call of Cluster, or zero.
+func (r *Remote) Contact() Contact { return *cmp.Or(r.contact.Load(), &Contact{}) }
+
+func (r *Remote) firstCluster(ctx context.Context) (Contact, error) {
 	asking, cancel := context.WithCancel(ctx)
 	defer cancel()
 	type answer struct {
@@ -66,15 +81,15 @@ func (r *Remote) firstCluster(ctx context.Context) (protocol.ClusterView, error)
 		select {
 		case a := <-answers:
 			if r.heed(ctx, &o, a.at, a.err) {
-				return a.view, a.err
+				return Contact{a.at, a.view}, a.err
 			}
 		case <-time.After(nextAfter):
 		}
 	}
 	if errors.Is(o.worst, ErrOtherCluster) && o.hope != nil {
-		return protocol.ClusterView{}, fmt.Errorf("%w; in addition, %v", o.hope, o.worst) // the others may come back
+		return Contact{}, fmt.Errorf("%w; in addition, %v", o.hope, o.worst) // the others may come back
 	}
-	return protocol.ClusterView{}, o.worst
+	return Contact{}, o.worst
 }
 
 func (r *Remote) clusterAt(ctx context.Context, at protocol.Address) (protocol.ClusterView, error) {

@@ -57,6 +57,7 @@ type Remote struct {
 	lines lines
 
 	sawCluster atomic.Bool // a ClusterView has arrived since Open
+	contact    atomic.Pointer[Contact]
 
 	mu        sync.Mutex
 	cluster   task.ClusterID

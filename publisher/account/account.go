@@ -139,6 +139,9 @@ func (a *Account) SubmitChain(ctx context.Context, plan *publisher.ChainPlan, wi
 // provide makes a project, uploads what its jobs need, and publishes their programs. The jobs get the meters that
 // MeterFor chooses.
 func (a *Account) provide(ctx context.Context, project string, blobs []publisher.Blob, versions []publisher.Version, jobs []*task.JobSpec, say sayFunc) error {
+	if notice := a.ClosingNotice(ctx); notice != "" {
+		a.Config.Logger.Warn(notice)
+	}
 	if _, err := a.Call(ctx, protocol.PurposeCreateProject, protocol.CreateProject{Name: project, AccountName: a.Name()}); err != nil {
 		if protocol.HasCode(err, protocol.CodeConflict) {
 			err = fmt.Errorf("%w: change `project:` in the job file, or give the key of the project's owner with --account", err)

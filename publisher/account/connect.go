@@ -61,10 +61,16 @@ func Connect(ctx context.Context, c Config) (*Account, error) {
 	if err != nil {
 		return nil, cmp.Or(ctx.Err(), err)
 	}
+	err = clusters.checkClaim(r.ClusterID(), given)
+	if err != nil {
+		r.Close()
+		return nil, err
+	}
 	remember(knownFile(), r, given)
 	key, _ := identity.Load(c.KeyFile, identity.Account)
 	a := New(r, key)
 	a.Config = c
+	a.refreshListed(ctx, clusters.byID(r.ClusterID()))
 	return a, nil
 }
 
@@ -137,7 +143,8 @@ func (c *Config) either(ctx context.Context, named, others *remote.Remote) (*rem
 	case <-time.After(othersAfter):
 		waiting = true
 	}
-	if others != nil && (waiting || errors.Is(err, remote.ErrUnreachable)) {
+	silent := waiting && named.ClusterID().IsZero() // otherwise one has answered, and the rest are being compared with it
+	if others != nil && (silent || errors.Is(err, remote.ErrUnreachable)) {
 		if view, err := others.Cluster(ctx); err == nil {
 			c.Logger.Info(fmt.Sprintf("%s is not responding; using %s, another coordinator of the same cluster", strings.Join(c.Servers, ", "), view.Node))
 			return others, nil

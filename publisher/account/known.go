@@ -30,13 +30,16 @@ type knownCluster struct {
 
 	Fingerprint task.Digest `json:"fingerprint,omitzero"` // see remote.Remote.Fingerprint
 	Confirmed   []string    `json:"confirmed,omitempty"`  // the given addresses that named it; any server can claim a cluster's ID
+
+	Listed      []listedCluster `json:"listed,omitempty"` // from its partner list, now or earlier
+	ListVersion uint32          `json:"list_version,omitempty"`
 }
 
 // Limits on the number of clusters, the addresses of each cluster, and the size of the file.
 const (
 	maxKnownClusters = 32
 	maxKnownGiven    = 16
-	maxKnownFile     = 1 << 20
+	maxKnownFile     = 8 << 20
 )
 
 // knownFile returns the path of the list.
@@ -55,18 +58,30 @@ func readKnown(path string) (k knownClusters) {
 	return k
 }
 
-// find returns the cluster that last had any of the addresses.
-func (k *knownClusters) find(urls []string) (knownCluster, bool) {
+// has reports whether the user or the cluster itself has named an address as the cluster's.
+func (c *knownCluster) has(url string) bool {
+	base := BaseURL(url)
+	return slices.Contains(c.Given, base) || slices.ContainsFunc(c.Members, func(m protocol.Member) bool { return BaseURL(m.URL) == base })
+}
+
+// wasGiven reports whether the user has reached the cluster through any of the addresses.
+func (c *knownCluster) wasGiven(urls []string) bool {
+	return slices.ContainsFunc(urls, func(url string) bool { return slices.Contains(c.Given, BaseURL(url)) })
+}
+
+// find returns the cluster that last had any of the addresses. A partner cannot take over another cluster's address by
+// naming it as a member.
+func (k *knownClusters) find(urls []string) (found knownCluster, ok bool) {
 	for _, c := range k.Clusters {
-		addresses := slices.Clone(c.Given)
-		for _, m := range c.Members {
-			addresses = append(addresses, BaseURL(m.URL))
-		}
-		if slices.ContainsFunc(urls, func(u string) bool { return slices.Contains(addresses, BaseURL(u)) }) {
+		switch {
+		case !slices.ContainsFunc(urls, c.has):
+		case c.wasGiven(urls) || !k.isListed(func(l listedCluster) bool { return c.wasGiven(l.URLs) }):
 			return c, true
+		case !ok:
+			found, ok = c, true
 		}
 	}
-	return knownCluster{}, false
+	return found, ok
 }
 
 // fingerprintFor returns the fingerprint that a cluster named when it last answered at these addresses.
@@ -99,6 +114,7 @@ func (k *knownClusters) learn(c knownCluster, urls []string) bool {
 	i := slices.IndexFunc(k.Clusters, func(old knownCluster) bool { return old.Cluster == c.Cluster })
 	if i >= 0 {
 		old := k.Clusters[i]
+		c.Listed, c.ListVersion = old.Listed, old.ListVersion
 		c.Given, c.Fingerprint = union(c.Given, old.Given), cmp.Or(c.Fingerprint, old.Fingerprint)
 		if c.Fingerprint == old.Fingerprint {
 			c.Confirmed = union(c.Confirmed, old.Confirmed)
@@ -108,6 +124,9 @@ func (k *knownClusters) learn(c knownCluster, urls []string) bool {
 			return false
 		}
 		k.Clusters = slices.Delete(k.Clusters, i, i+1)
+	}
+	if len(k.Clusters) >= maxKnownClusters { // a server that keeps changing its ID must not push the others out
+		k.Clusters = slices.DeleteFunc(k.Clusters, func(old knownCluster) bool { return old.wasGiven(urls) })
 	}
 	c.Given, c.Confirmed = c.Given[:min(len(c.Given), maxKnownGiven)], c.Confirmed[:min(len(c.Confirmed), maxKnownGiven)]
 	k.Clusters = append([]knownCluster{c}, k.Clusters[:min(len(k.Clusters), maxKnownClusters-1)]...)
@@ -124,17 +143,21 @@ func union(list, old []string) []string {
 	return list
 }
 
-// remember saves the members that a cluster reported. The list is only a convenience, so write errors are
-// ignored.
+// remember saves the members that a cluster reported.
 func remember(path string, r *remote.Remote, urls []string) {
 	members := r.Members()
-	if len(members) == 0 {
+	if len(members) == 0 && r.Contact().View.PartnersVersion == 0 {
 		return
 	}
 	k := readKnown(path)
-	if !k.learn(knownCluster{Cluster: r.ClusterID(), Members: members, Fingerprint: r.Fingerprint()}, urls) {
-		return
+	changed := k.learn(knownCluster{Cluster: r.ClusterID(), Members: members, Fingerprint: r.Fingerprint()}, urls)
+	if changed {
+		k.save(path)
 	}
+}
+
+// save ignores errors, because commands must also work with a read-only home directory.
+func (k *knownClusters) save(path string) {
 	b, err := json.MarshalIndent(k, "", "  ")
 	if err != nil || fsutil.MkdirAllSync(filepath.Dir(path), 0o700) != nil {
 		return

@@ -43,7 +43,8 @@ func (a *Account) Reach(ctx context.Context, project string, jobs ...*task.JobSp
 			needs := protocol.NeedsOf(job, level)
 			path := needs.Path(project)
 			if _, asked := answers[path]; !asked {
-				view, err := Get[protocol.ReachView](ctx, a, path)
+				var view protocol.ReachView
+				err := a.Remote.GetSignedJSON(ctx, path, &view, a.Key)
 				if err != nil {
 					return nil
 				}
@@ -91,6 +92,9 @@ func (r *Reach) native() bool { return task.PlatformOf(r.needs.Meter).Native() }
 
 // shortfall returns how many more accounts the checks need.
 func (r *Reach) shortfall() int { return max(r.Needed-r.checkers, 0) }
+
+// TooFew reports whether the job will have to wait for more volunteers, even if all uncounted machines may run it.
+func (r *Reach) TooFew() bool { return r.shortfall() > r.Unknown }
 
 // Text describes the reach in a few lines, or in one if all is well.
 func (r *Reach) Text() string {
@@ -155,7 +159,7 @@ func (r *Reach) verdict() string {
 	switch {
 	case r.Enough:
 		return needs + ", so there are enough machines."
-	case r.shortfall() <= r.Unknown:
+	case !r.TooFew():
 		return needs + ", so the job may have to wait for more volunteers."
 	case r.Accounts >= r.Needed:
 		return fmt.Sprintf("%s with the same CPU class, but no class has more than %d. The job will wait for more volunteers; to let different classes check each other, set compare in the job file.", needs, r.Alike)

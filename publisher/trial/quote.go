@@ -41,7 +41,7 @@ func (f *Report) Quote(ctx context.Context, a *account.Account, joulesPerCredit 
 		q.Regions = spec.Regions.Require
 	}
 	q.Counted.Credit, q.Counted.Tasks = uint64(math.Ceil(f.Whole.Credits)), q.Attempts
-	q.Cluster, err = account.Get[protocol.QuoteView](ctx, a, protocol.QuotePath(f.Project, q.Counted.Credit, spec.Limits.Memory, spec.Meter))
+	err = a.Remote.GetSignedJSON(ctx, protocol.QuotePath(f.Project, q.Counted.Credit, spec.Limits.Memory, spec.Meter), &q.Cluster, a.Key)
 	if err != nil {
 		return q, err
 	}

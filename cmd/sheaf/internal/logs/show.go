@@ -1,8 +1,10 @@
 package logs
 
 import (
+	"cmp"
 	"encoding/json"
 	"fmt"
+	"strings"
 	"time"
 
 	"github.com/sheafgrid/sheaf/internal/identity"
@@ -86,6 +88,8 @@ func entryText(e protocol.LogEntry, text []byte) string {
 		return fmt.Sprintf("account %s is vouched for by %s", identity.Name(w.Account), identity.Name(w.By))
 	case *protocol.AnnouncedKnown:
 		return fmt.Sprintf("account %s is vouched for by the operator %s", identity.Name(w.Account), identity.Name(w.By))
+	case *protocol.AnnouncedPartners:
+		return partnersText(w)
 	case *protocol.AnnouncedOperator:
 		return roleText(w)
 	case *protocol.AnnouncedBan:
@@ -148,6 +152,22 @@ func releaseText(r *protocol.AnnouncedRelease) string {
 		out += fmt.Sprintf("; level root %s", r.LevelRoot)
 	}
 	return out
+}
+
+// partnersText describes the partner list after a change.
+func partnersText(list *protocol.AnnouncedPartners) string {
+	var terms []string
+	for _, p := range list.Partners {
+		terms = append(terms, p.Cluster.Label()+" gets "+p.Terms())
+	}
+	text := cmp.Or(strings.Join(terms, ", "), "no partners")
+	if list.Closing != nil {
+		text += "; the successor is " + list.Closing.Successor.Label()
+	}
+	if !list.By.IsZero() {
+		text += ", as decided by " + identity.Name(list.By)
+	}
+	return terminal.Printable(text)
 }
 
 // roleText describes a change to an operator's role, and says who made the change.

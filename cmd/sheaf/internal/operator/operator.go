@@ -39,6 +39,8 @@ type Command struct {
 	Forget      forgetCommand         `cmd:"" help:"Delete any publisher's job results, after a grace period."`
 	Usage       usageCommand          `cmd:"" help:"Show disk, compute and transfer usage by account and project."`
 	Policy      policyCommand         `cmd:"" help:"Show or change how computing power is shared, and what it costs."`
+	Partners    partnersCommand       `cmd:"" help:"List, add and remove the clusters that this one lends its volunteers to."`
+	Successor   successorCommand      `cmd:"" help:"Announce that this cluster is closing or moving, and where volunteers can go."`
 	Admit       admitCommand          `cmd:"" help:"Put a project into a class: newcomer, education, civic or open."`
 	Mirror      announceMirrorCommand `cmd:"" help:"Announce a mirror, or remove one."`
 	Python      pythonCommand         `cmd:"" help:"Publish the Python runtime, for publishers who do not have it."`

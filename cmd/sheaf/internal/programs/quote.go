@@ -16,9 +16,12 @@ import (
 
 // QuoteCommand is sheaf job quote.
 type QuoteCommand struct {
-	File  string `arg:"" help:"A job file, a directory containing job.yaml, or a directory of job files." placeholder:"FILE"`
-	Tasks int    `help:"How many tasks to try." default:"3"`
+	File     string `arg:"" help:"A job file, a directory containing job.yaml, or a directory of job files." placeholder:"FILE"`
+	Tasks    int    `help:"How many tasks to try." default:"3"`
+	Partners bool   `help:"Compare this cluster with its partners, and print the command that submits to the best one."`
 	cli.ServerFlags
+
+	compared comparison
 }
 
 // joulesPerCredit matches the cluster's estimate for finished jobs, so that the two can be compared. It assumes that a
@@ -26,7 +29,11 @@ type QuoteCommand struct {
 const joulesPerCredit = machine.WattsEach / 1000.0
 
 func (c *QuoteCommand) Run(a *app) error {
-	return tryEach(a, c.ServerFlags, cli.SetupFlags{}, c.File, c.Tasks, c.quote)
+	err := tryEach(a, c.ServerFlags, cli.SetupFlags{}, c.File, c.Tasks, c.quote)
+	if err == nil && len(c.compared.jobs) > 0 {
+		c.recommend(a)
+	}
+	return err
 }
 
 // quote tries one job, and prints its cost.
@@ -53,16 +60,29 @@ func (c *QuoteCommand) quote(a *app, job candidate) error {
 		return err
 	}
 	q.Step, q.Rounds = job.step.Name, job.step.Rounds
-	a.Print(q)
 	job.announce(a)
+	if c.Partners {
+		return c.compared.add(a, s, f, q)
+	}
+	a.Print(q)
 	showQuote(a, q, plan.Spec.Slack)
+	if n := s.Remote.Contact().View.Partners; n > 0 {
+		a.Say("This cluster has %s. To compare prices and waits, add --partners.", terminal.Plural(n, "partner"))
+	}
+	if notice := s.ClosingNotice(a.Context); notice != "" {
+		a.Warn("%s", notice)
+	}
 	return nil
+}
+
+func showHeading(a *app, q trial.Quote) {
+	a.Say("%s of project %s, estimated from %d of its %s:", q.Job, q.Project, q.Tried, terminal.Plural(q.Tasks, "task"))
 }
 
 // showQuote prints a quote. slack is how long the job may wait for cleaner power.
 func showQuote(a *app, q trial.Quote, slack task.Millis) {
 	v := &q.Cluster
-	a.Say("%s of project %s, estimated from %d of its %s:", q.Job, q.Project, q.Tried, terminal.Plural(q.Tasks, "task"))
+	showHeading(a, q)
 	a.Item("cost", "about %s credits, including checks%s.", quantity.WorkText(q.Bill.Total), partsText(q.Bill))
 	if q.Rounds > 1 {
 		a.Item("rounds", "up to %d: about %s credits in all, if each round is like this one.", q.Rounds, quantity.WorkText(q.Bill.Total*uint64(q.Rounds)))
@@ -95,6 +115,9 @@ func showQuote(a *app, q trial.Quote, slack task.Millis) {
 	a.Item("energy", "%s, estimated from the work.", energyText(q.WattHour))
 	if q.Reach != nil {
 		a.Say("%s", q.Reach.Text())
+	}
+	if v.Refusal != "" {
+		a.Say("The cluster would reject this job: %s.", terminal.Printable(v.Refusal))
 	}
 	a.Say("Nothing was submitted.")
 }

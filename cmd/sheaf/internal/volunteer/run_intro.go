@@ -53,6 +53,8 @@ func (c *runCommand) introduce(ctx context.Context, a *app, log *slog.Logger, ru
 	defer r.Close()
 	view, err := r.Cluster(ctx)
 	switch {
+	case errors.Is(err, remote.ErrMixedClusters):
+		return cluster, terminal.Usagef("--join: %w, and add the other later with: sheaf client join URL", err)
 	case errors.Is(err, remote.ErrUnreachable):
 		a.Say("%v. The client keeps trying.", err)
 		sayAllowed(a, rules, nil)

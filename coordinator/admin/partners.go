@@ -1,0 +1,185 @@
+package admin
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/sheafgrid/sheaf/internal/remote"
+	"github.com/sheafgrid/sheaf/protocol"
+	"github.com/sheafgrid/sheaf/publisher"
+	"github.com/sheafgrid/sheaf/publisher/account"
+)
+
+// PartnerState says how a partner responded.
+type PartnerState string
+
+// The states of a partner.
+const (
+	PartnerOK          PartnerState = "ok"
+	PartnerClosing     PartnerState = "closing"
+	PartnerMoved       PartnerState = "new-addresses"
+	PartnerKeyChanged  PartnerState = "key-changed"
+	PartnerUnreachable PartnerState = "unreachable"
+	PartnerInvalid     PartnerState = "unusable" // its address or its answer was rejected
+)
+
+// PartnerStatus is an agreement, and how the partner looks from this machine.
+type PartnerStatus struct {
+	protocol.Partner
+	State   PartnerState      `json:"state"`
+	Problem string            `json:"problem,omitempty"`
+	Closing *protocol.Closing `json:"closing,omitempty"`
+}
+
+// CheckPartners asks all partners for their signed lists.
+func (c *Client) CheckPartners(ctx context.Context, partners []protocol.Partner) []PartnerStatus {
+	all, refs := make([]PartnerStatus, len(partners)), make([]protocol.ClusterRef, len(partners))
+	for i, p := range partners {
+		all[i], refs[i] = PartnerStatus{Partner: p, State: PartnerOK}, p.Cluster
+	}
+	errs := c.VisitAll(ctx, refs, func(_ context.Context, i int, v *account.Visit) error {
+		switch {
+		case v.List.Closing != nil:
+			all[i].State, all[i].Closing = PartnerClosing, v.List.Closing
+		case !slices.Equal(slices.Sorted(slices.Values(v.List.Cluster.URLs)), slices.Sorted(slices.Values(refs[i].URLs))):
+			all[i].State = PartnerMoved
+		}
+		return nil
+	})
+	for i, err := range errs {
+		switch {
+		case err == nil:
+			continue
+		case errors.Is(err, account.ErrKeyChanged):
+			all[i].State = PartnerKeyChanged
+		case errors.Is(err, remote.ErrUnreachable):
+			all[i].State = PartnerUnreachable
+		default:
+			all[i].State = PartnerInvalid
+		}
+		all[i].Problem = err.Error()
+	}
+	return all
+}
+
+// Candidate is a cluster that the operator is about to name as a partner or a successor.
+type Candidate struct {
+	*protocol.PartnerList
+	Warnings []string // reasons why volunteers may not get there
+}
+
+// Candidate reads the signed list at an address, or at several that are separated by commas. Only the addresses in that
+// list are passed on to volunteers, because any server could relay another cluster's list.
+func (c *Client) Candidate(ctx context.Context, address string) (*Candidate, error) {
+	given := strings.Split(address, ",")
+	list, network, err := c.Inspect(ctx, given)
+	if err != nil {
+		return nil, fmt.Errorf("cannot identify the cluster at %s: %w", account.BaseURL(given[0]), err)
+	}
+	found, ref := &Candidate{PartnerList: list}, list.Cluster
+	warn := func(format string, args ...any) {
+		found.Warnings = append(found.Warnings, fmt.Sprintf(format, args...))
+	}
+	if i := addressIndex(ref, given[0]); i >= 0 { // this one is known to work, so it goes first
+		ref.URLs[0], ref.URLs[i] = ref.URLs[i], ref.URLs[0]
+	} else {
+		warn("volunteers will use the addresses that the cluster advertises, %s, instead of %s", strings.Join(ref.URLs, ", "), given[0])
+		network = 0
+		errs := c.VisitAll(ctx, []protocol.ClusterRef{ref}, func(_ context.Context, _ int, v *account.Visit) error {
+			network = v.Remote.Network()
+			return nil
+		})
+		if errs[0] != nil {
+			warn("those addresses do not work from here, so its operator should check --advertise: %v", errs[0])
+		}
+	}
+	found.Warnings = append(found.Warnings, addressWarnings(ref.URLs, network)...)
+	if list.Closing != nil && list.Closing.Successor.Key != ref.Key {
+		warn("%s is closing, and names %s as its successor", ref.Label(), list.Closing.Successor.URLs[0])
+	}
+	return found, nil
+}
+
+// Successor is like Candidate, for the successor of the cluster own. A cluster that moves by replacing its coordinators
+// keeps its key, so its successor is itself, at only the given addresses.
+func (c *Client) Successor(ctx context.Context, own protocol.ClusterRef, address string) (*Candidate, error) {
+	next, err := c.Candidate(ctx, address)
+	if err != nil || next.Cluster.Key != own.Key {
+		return next, err
+	}
+	given := protocol.ClusterRef{URLs: strings.Split(address, ",")}
+	members := c.Remote.Members()
+	var urls []string
+	for _, m := range members {
+		if hasAddress(given, m.URL) {
+			urls = append(urls, m.URL)
+		}
+	}
+	if len(urls) == 0 || len(urls) == len(members) {
+		return nil, errors.New("a cluster cannot be its own successor; give another cluster's address or, for a move, the advertised addresses of the new coordinators")
+	}
+	next.Cluster.URLs = urls
+	return next, nil
+}
+
+// addressWarnings says which volunteers will refuse a cluster's addresses, which lead to the given network.
+func addressWarnings(urls []string, network remote.Network) (warnings []string) {
+	switch network {
+	case remote.ThisMachine:
+		warnings = append(warnings, account.BaseURL(urls[0])+" is a loopback address, so volunteers on other machines will refuse it")
+	case remote.LocalNetwork:
+		warnings = append(warnings, account.BaseURL(urls[0])+" is on a private network, so volunteers will refuse it unless they also reach this cluster at a private address")
+	}
+	for _, url := range urls {
+		address, _ := protocol.ParseAddress(url) // the list has been checked
+		if !address.Encrypted() && !remote.IsLoopback(url) {
+			return append(warnings, url+" uses plain HTTP, so volunteers will refuse it unless their client runs with --plain-http")
+		}
+	}
+	return warnings
+}
+
+func hasAddress(ref protocol.ClusterRef, address string) bool { return addressIndex(ref, address) >= 0 }
+
+// addressIndex returns the position of an address among a cluster's, or -1. Its scheme and fingerprint may be left out.
+func addressIndex(ref protocol.ClusterRef, address string) int {
+	return slices.IndexFunc(ref.URLs, func(url string) bool {
+		base := account.BaseURL(url)
+		return base == account.BaseURL(address) || strings.HasSuffix(base, "://"+address)
+	})
+}
+
+// FindPartner returns the partner with the given ID, address or name. Partners choose their own names, so a name never
+// hides another partner's ID or address.
+func FindPartner(partners []protocol.Partner, text string) (protocol.Partner, error) {
+	for _, match := range []func(protocol.ClusterRef) bool{
+		func(ref protocol.ClusterRef) bool { return ref.ID.String() == text },
+		func(ref protocol.ClusterRef) bool { return hasAddress(ref, text) },
+		func(ref protocol.ClusterRef) bool { return strings.EqualFold(ref.Label(), text) },
+	} {
+		found := slices.DeleteFunc(slices.Clone(partners), func(p protocol.Partner) bool { return !match(p.Cluster) })
+		switch {
+		case len(found) == 1:
+			return found[0], nil
+		case len(found) > 1:
+			return protocol.Partner{}, publisher.CodeAmbiguousName.Errorf("%q matches %d partners; give an address, or an ID from: sheaf operator partners --json", text, len(found))
+		}
+	}
+	return protocol.Partner{}, publisher.CodeUnknownName.Errorf("%q is not a partner of this cluster; list them with: sheaf operator partners", text)
+}
+
+// FormerAgreement returns the agreement that adding a cluster would replace, or nil. That is the one with the same ID,
+// or else the one at the address that the operator gave.
+func FormerAgreement(partners []protocol.Partner, ref protocol.ClusterRef, address string) *protocol.Partner {
+	i := slices.IndexFunc(partners, func(p protocol.Partner) bool { return p.Cluster.ID == ref.ID })
+	if i < 0 {
+		i = slices.IndexFunc(partners, func(p protocol.Partner) bool { return hasAddress(p.Cluster, address) })
+	}
+	if i < 0 {
+		return nil
+	}
+	return &partners[i]
+}

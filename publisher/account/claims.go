@@ -1,0 +1,110 @@
+package account
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+
+	"github.com/sheafgrid/sheaf/protocol"
+	"github.com/sheafgrid/sheaf/task"
+)
+
+// A signature names its cluster only by ID, and any server can claim any ID. A partner that claimed the ID of the user's
+// own cluster could replay the user's requests there. Asking for proof of the log key would not help, because the
+// partner could relay that too. So the list of known clusters records which addresses came from partner lists.
+
+// ErrFalseClaim is wrapped if an address from a partner list claims the ID of a cluster that is known to be elsewhere.
+var ErrFalseClaim = errors.New("claims the ID of another cluster that you know")
+
+// listedCluster is a partner or a successor that a known cluster has named.
+type listedCluster struct {
+	Cluster task.ClusterID `json:"cluster"`
+	URLs    []string       `json:"urls"` // without fingerprints
+}
+
+// maxListed leaves room for former partners, since commands with their addresses may still be in use.
+const maxListed = 2 * protocol.MaxPartners
+
+// refreshListed reads the cluster's partner list if it has changed since the cluster was last seen. known is nil on the
+// first contact. After a failure, the next command tries again.
+func (a *Account) refreshListed(ctx context.Context, known *knownCluster) {
+	version := a.Remote.Contact().View.PartnersVersion
+	if version == 0 || known != nil && known.ListVersion == version {
+		return
+	}
+	ctx, cancel := context.WithTimeout(ctx, SlowAnswer)
+	defer cancel()
+	_, _ = a.Partners(ctx)
+}
+
+// rememberListed records the addresses in the partner list of a known cluster.
+func rememberListed(path string, list *protocol.PartnerList) {
+	k := readKnown(path)
+	c := k.byID(list.Cluster.ID)
+	if c == nil {
+		return
+	}
+	var listed []listedCluster
+	for _, ref := range Named(list) {
+		l := listedCluster{Cluster: ref.ID}
+		for _, url := range ref.URLs {
+			l.URLs = append(l.URLs, BaseURL(url))
+		}
+		listed = append(listed, l)
+	}
+	for _, old := range c.Listed {
+		current := slices.ContainsFunc(listed, func(l listedCluster) bool { return l.Cluster == old.Cluster && slices.Equal(l.URLs, old.URLs) })
+		if !current && len(listed) < maxListed {
+			listed = append(listed, old)
+		}
+	}
+	c.Listed, c.ListVersion = listed, list.Version
+	k.save(path)
+}
+
+// Named returns a list's partners, followed by its successor if it has one.
+func Named(list *protocol.PartnerList) (refs []protocol.ClusterRef) {
+	for _, p := range list.Partners {
+		refs = append(refs, p.Cluster)
+	}
+	if list.Closing != nil {
+		refs = append(refs, list.Closing.Successor)
+	}
+	return refs
+}
+
+func (k *knownClusters) byID(id task.ClusterID) *knownCluster {
+	i := slices.IndexFunc(k.Clusters, func(c knownCluster) bool { return c.Cluster == id })
+	if i < 0 {
+		return nil
+	}
+	return &k.Clusters[i]
+}
+
+// isListed reports whether any known cluster has named a cluster that matches.
+func (k *knownClusters) isListed(match func(listedCluster) bool) bool {
+	return slices.ContainsFunc(k.Clusters, func(c knownCluster) bool { return slices.ContainsFunc(c.Listed, match) })
+}
+
+// checkClaim returns an error if one of the addresses must not receive signatures for the cluster id. Addresses that no
+// partner list has named are the user's own choice, such as tunnels, and are always accepted.
+func (k *knownClusters) checkClaim(id task.ClusterID, urls []string) error {
+	for _, url := range urls {
+		if base := BaseURL(url); k.isFalseClaim(id, base) {
+			return fmt.Errorf("%s %w (%s), so nothing was signed for it. If it really is a new address of that cluster, run any command with an old address first, or delete %s", base, ErrFalseClaim, id, knownFile())
+		}
+	}
+	return nil
+}
+
+func (k *knownClusters) isFalseClaim(id task.ClusterID, base string) bool {
+	here := func(l listedCluster) bool { return slices.Contains(l.URLs, base) }
+	owner := k.byID(id)
+	if owner == nil { // the user has not been there yet, but one partner may be posing as another
+		return k.isListed(func(l listedCluster) bool { return l.Cluster != id && here(l) }) &&
+			k.isListed(func(l listedCluster) bool { return l.Cluster == id && !here(l) })
+	}
+	moved := slices.ContainsFunc(owner.Listed, func(l listedCluster) bool { return l.Cluster == id && here(l) })
+	return k.isListed(here) && !owner.has(base) && !moved
+}

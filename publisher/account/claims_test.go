@@ -1,0 +1,52 @@
+package account
+
+import (
+	"errors"
+	"testing"
+
+	"github.com/sheafgrid/sheaf/protocol"
+	"github.com/sheafgrid/sheaf/task"
+)
+
+var homeID, southID, northID, otherID = task.ClusterID{1}, task.ClusterID{2}, task.ClusterID{3}, task.ClusterID{4}
+
+func knownWithPartners() knownClusters {
+	return knownClusters{Clusters: []knownCluster{
+		{Cluster: otherID, Given: []string{"https://other.test"}, Listed: []listedCluster{{task.ClusterID{9}, []string{"https://home.test"}}}},
+		{Cluster: homeID, Given: []string{"https://home.test"}, Listed: []listedCluster{
+			{southID, []string{"https://south.test"}}, {northID, []string{"https://north.test"}}, {homeID, []string{"https://moved.test"}},
+		}},
+	}}
+}
+
+func TestListedAddressCannotClaimAKnownID(t *testing.T) {
+	k := knownWithPartners()
+	for name, c := range map[string]struct {
+		url     string
+		claims  task.ClusterID
+		refused bool
+	}{
+		"an honest partner":            {"https://south.test", southID, false},
+		"a partner that started anew":  {"https://south.test", task.ClusterID{8}, false},
+		"a tunnel to home":             {"http://localhost:1", homeID, false},
+		"home after an announced move": {"https://moved.test", homeID, false},
+		"home, mislisted by another":   {"https://home.test", homeID, false},
+		"a partner as home":            {"https://SOUTH.test/", homeID, true},
+		"a partner as a known cluster": {"https://south.test", otherID, true},
+		"a partner as another partner": {"https://south.test", northID, true},
+	} {
+		if err := k.checkClaim(c.claims, []string{c.url}); errors.Is(err, ErrFalseClaim) != c.refused {
+			t.Errorf("%s: got %v", name, err)
+		}
+	}
+}
+
+func TestPartnerCannotDisplaceHome(t *testing.T) {
+	k := knownWithPartners()
+	for n := range byte(2 * maxKnownClusters) {
+		k.learn(knownCluster{Cluster: task.ClusterID{2, n}, Members: []protocol.Member{{URL: "https://home.test"}}}, []string{"https://south.test"})
+	}
+	if found, _ := k.find([]string{"https://home.test"}); found.Cluster != homeID {
+		t.Errorf("home's address leads to cluster %s", found.Cluster)
+	}
+}

@@ -1,0 +1,176 @@
+package account
+
+import (
+	"slices"
+	"context"
+	"errors"
+	"fmt"
+	"log/slog"
+	"sync"
+	"time"
+
+	"github.com/sheafgrid/sheaf/internal/publiclog"
+	"github.com/sheafgrid/sheaf/internal/remote"
+	"github.com/sheafgrid/sheaf/internal/terminal"
+	"github.com/sheafgrid/sheaf/protocol"
+	"github.com/sheafgrid/sheaf/publisher"
+)
+
+// visitTimeout limits the whole conversation with another cluster.
+const visitTimeout = 10 * time.Second
+
+var (
+	// ErrNoPartnerList means that a cluster runs a release without partner lists.
+	ErrNoPartnerList = errors.New("the cluster is too old to support partners; its operator must upgrade all coordinators")
+
+	// ErrKeyChanged means that a partner's address leads to a cluster with another key than the agreed one.
+	ErrKeyChanged = errors.New("its key differs from the one in the agreement")
+)
+
+// Partners returns the cluster's verified partner list, and remembers whose addresses it names.
+func (a *Account) Partners(ctx context.Context) (*protocol.PartnerList, error) {
+	list, err := a.readPartners(ctx)
+	if err == nil {
+		rememberListed(knownFile(), list)
+	}
+	return list, err
+}
+
+func (a *Account) readPartners(ctx context.Context) (*protocol.PartnerList, error) {
+	if !a.Remote.Contact().View.Image2 { // the route came with the same release; a missing route would be retried slowly
+		return nil, ErrNoPartnerList
+	}
+	signed, err := a.Read(ctx, protocol.PathSignedPartners, protocol.MaxPartnerList)
+	if err != nil {
+		return nil, err
+	}
+	list, err := publiclog.OpenPartners(signed)
+	if err == nil && list.Cluster.ID != a.Remote.ClusterID() {
+		return nil, fmt.Errorf("cluster %s sent the partner list of another cluster, %s", a.Remote.ClusterID(), list.Cluster.ID)
+	}
+	return list, err
+}
+
+// Visit is a connection to a cluster other than the user's own.
+type Visit struct {
+	*Account                       // Config.Servers holds the address that answered
+	List     *protocol.PartnerList // that cluster's own list
+}
+
+// visit connects without a key. The caller must close the visit's Remote.
+func (a *Account) visit(ctx context.Context, to remote.Config) (*Visit, error) {
+	config := a.Config
+	config.Logger = slog.New(slog.DiscardHandler)
+	r, err := config.open(to)
+	if err != nil {
+		return nil, publisher.CodeUsage.Errorf("%w", err)
+	}
+	v := &Visit{Account: New(r, nil)}
+	_, err = r.Cluster(ctx)
+	if err == nil {
+		config.Servers = []string{r.Contact().At.String()}
+		v.Config = config
+		v.List, err = v.readPartners(ctx)
+	}
+	if err != nil {
+		r.Close()
+		return nil, err
+	}
+	return v, nil
+}
+
+// Inspect reads the partner list at addresses that the user gave, and reports where they lead. It signs nothing.
+func (a *Account) Inspect(ctx context.Context, urls []string) (*protocol.PartnerList, remote.Network, error) {
+	ctx, cancel := context.WithTimeout(ctx, min(visitTimeout, a.Config.Timeout))
+	defer cancel()
+	v, err := a.visit(ctx, remote.Config{URLs: urls})
+	if err != nil {
+		return nil, 0, timedOut(ctx, err)
+	}
+	defer v.Remote.Close()
+	return v.List, v.Remote.Network(), nil
+}
+
+// VisitAll connects to clusters from this cluster's partner list, all at once and without a key. It calls use for each
+// one that still has the listed key, and returns each one's error.
+func (a *Account) VisitAll(ctx context.Context, refs []protocol.ClusterRef, use func(context.Context, int, *Visit) error) []error {
+	ctx, cancel := context.WithTimeout(ctx, min(visitTimeout, a.Config.Timeout))
+	defer cancel()
+	errs := make([]error, len(refs))
+	var wg sync.WaitGroup
+	for i, ref := range refs {
+		wg.Go(func() {
+			v, err := a.visitListed(ctx, ref)
+			if err == nil {
+				err = use(ctx, i, v)
+				v.Remote.Close()
+			}
+			errs[i] = timedOut(ctx, err)
+		})
+	}
+	wg.Wait()
+	return errs
+}
+
+func (a *Account) visitListed(ctx context.Context, ref protocol.ClusterRef) (*Visit, error) {
+	v, err := a.visit(ctx, remote.Config{URLs: ref.URLs, Cluster: ref.ID, Referrer: a.Remote.Network()})
+	switch {
+	case errors.Is(err, remote.ErrOtherCluster), errors.Is(err, protocol.ErrFingerprint):
+		return nil, ErrKeyChanged
+	case err == nil && v.List.Cluster.Key != ref.Key:
+		v.Remote.Close()
+		return nil, ErrKeyChanged
+	}
+	return v, err
+}
+
+// SignAs makes the visit sign its requests with the account's key, unless the signatures would also be valid at
+// another cluster that the user knows.
+func (v *Visit) SignAs(a *Account) error {
+	id, members := v.Remote.ClusterID(), knownCluster{Members: v.Remote.Contact().View.Members}
+	urls := []string{v.Remote.Contact().At.Base} // if this coordinator is genuine, so are the members that it names
+	for _, url := range slices.DeleteFunc(v.Remote.Addresses(), members.has) {
+		urls = append(urls, BaseURL(url))
+	}
+	known := readKnown(knownFile())
+	known.Clusters = append(known.Clusters, knownCluster{Listed: []listedCluster{{id, urls}}}) // the file may be read-only
+	err := known.checkClaim(id, urls)
+	if err == nil {
+		v.Key, v.session = a.Key, v.Remote.NewSession(a.Key)
+	}
+	return err
+}
+
+// timedOut replaces an error that the visit's time limit has caused.
+func timedOut(ctx context.Context, err error) error {
+	if err != nil && errors.Is(ctx.Err(), context.DeadlineExceeded) {
+		return fmt.Errorf("%w in time", remote.ErrUnreachable)
+	}
+	return err
+}
+
+// ClosingNotice returns a warning for those who submit to a cluster that is closing or moving, or "".
+func (a *Account) ClosingNotice(ctx context.Context) string {
+	if a.Remote.Contact().View.Closing == nil {
+		return ""
+	}
+	ctx, cancel := context.WithTimeout(ctx, SlowAnswer)
+	defer cancel()
+	list, err := a.Partners(ctx)
+	if err != nil || list.Closing == nil {
+		return "this cluster is closing; see its website"
+	}
+	next := list.Closing.Successor
+	text := "this cluster is closing, so fetch your results promptly. Its successor is " + next.Label()
+	switch {
+	case next.Key == list.Cluster.Key:
+		text = "this cluster is moving, with all its jobs, to a new address"
+	case next.ID == list.Cluster.ID:
+		text = "this cluster has moved, and new jobs at this address will be left behind"
+	}
+	text += ": use --server " + terminal.ShellWord(next.URLs[0])
+	if list.Closing.Message != "" {
+		text += fmt.Sprintf(" (the operator says: %q)", list.Closing.Message)
+	}
+	return text
+}
