@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"github.com/sheafgrid/sheaf/internal/remote"
+	"github.com/sheafgrid/sheaf/internal/terminal"
 	"github.com/sheafgrid/sheaf/protocol"
 	"github.com/sheafgrid/sheaf/publisher"
 	"github.com/sheafgrid/sheaf/publisher/account"
@@ -67,38 +68,28 @@ func (c *Client) CheckPartners(ctx context.Context, partners []protocol.Partner)
 
 // Candidate is a cluster that the operator is about to name as a partner or a successor.
 type Candidate struct {
-	*protocol.PartnerList
-	Warnings []string // reasons why volunteers may not get there
+	Cluster  protocol.ClusterRef // its first address is the one that the operator gave
+	Warnings []string            // reasons why volunteers may not get there
 }
 
-// Candidate reads the signed list at an address, or at several that are separated by commas. Only the addresses in that
-// list are passed on to volunteers, because any server could relay another cluster's list.
+// Candidate reads the signed list at an address, or at several that are separated by commas. The list must name the first
+// address, because any server could relay another cluster's list.
 func (c *Client) Candidate(ctx context.Context, address string) (*Candidate, error) {
 	given := strings.Split(address, ",")
 	list, network, err := c.Inspect(ctx, given)
 	if err != nil {
 		return nil, fmt.Errorf("cannot identify the cluster at %s: %w", account.BaseURL(given[0]), err)
 	}
-	found, ref := &Candidate{PartnerList: list}, list.Cluster
-	warn := func(format string, args ...any) {
-		found.Warnings = append(found.Warnings, fmt.Sprintf(format, args...))
+	ref := list.Cluster
+	i := addressIndex(ref, given[0])
+	if i < 0 {
+		return nil, fmt.Errorf("the cluster at %s advertises other addresses, which are the ones that volunteers would use. If %s is right, run the command with that address; otherwise ask its operator to correct --advertise",
+			account.BaseURL(given[0]), terminal.ShellWord(ref.URLs[0]))
 	}
-	if i := addressIndex(ref, given[0]); i >= 0 { // this one is known to work, so it goes first
-		ref.URLs[0], ref.URLs[i] = ref.URLs[i], ref.URLs[0]
-	} else {
-		warn("volunteers will use the addresses that the cluster advertises, %s, instead of %s", strings.Join(ref.URLs, ", "), given[0])
-		network = 0
-		errs := c.VisitAll(ctx, []protocol.ClusterRef{ref}, func(_ context.Context, _ int, v *account.Visit) error {
-			network = v.Remote.Network()
-			return nil
-		})
-		if errs[0] != nil {
-			warn("those addresses do not work from here, so its operator should check --advertise: %v", errs[0])
-		}
-	}
-	found.Warnings = append(found.Warnings, addressWarnings(ref.URLs, network)...)
+	ref.URLs[0], ref.URLs[i] = ref.URLs[i], ref.URLs[0]
+	found := &Candidate{Cluster: ref, Warnings: addressWarnings(ref.URLs, network)}
 	if list.Closing != nil && list.Closing.Successor.Key != ref.Key {
-		warn("%s is closing, and names %s as its successor", ref.Label(), list.Closing.Successor.URLs[0])
+		found.Warnings = append(found.Warnings, fmt.Sprintf("%s is closing, and names %s as its successor", ref.Label(), list.Closing.Successor.URLs[0]))
 	}
 	return found, nil
 }
@@ -146,9 +137,11 @@ func hasAddress(ref protocol.ClusterRef, address string) bool { return addressIn
 
 // addressIndex returns the position of an address among a cluster's, or -1. Its scheme and fingerprint may be left out.
 func addressIndex(ref protocol.ClusterRef, address string) int {
+	base := func(url string) string {
+		return strings.Replace(account.BaseURL(url), "://localhost:", "://127.0.0.1:", 1)
+	}
 	return slices.IndexFunc(ref.URLs, func(url string) bool {
-		base := account.BaseURL(url)
-		return base == account.BaseURL(address) || strings.HasSuffix(base, "://"+address)
+		return base(url) == base(address) || base(url) == base("https://"+address) || base(url) == base("http://"+address)
 	})
 }
 

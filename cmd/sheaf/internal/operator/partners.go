@@ -67,7 +67,7 @@ func partnerAdvice(p admin.PartnerStatus) string {
 }
 
 type partnersAddCommand struct {
-	URL    string `arg:"" help:"The address of any coordinator of the other cluster."`
+	URL    string `arg:"" help:"The advertised address of any coordinator of the other cluster."`
 	Share  string `help:"The percentage of volunteers' time that it gets even while there is work here. Default: none, so it gets only idle time." default:"0" placeholder:"N%"`
 	NewKey bool   `help:"Accept that an existing partner's key has changed."`
 	operatorFlags
