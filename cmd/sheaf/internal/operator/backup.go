@@ -121,7 +121,7 @@ func (c *restoreCommand) Run(a *app) error {
 		if c.Fork {
 			a.Say("Taken from:     %s (node %s, which is unaffected)", old.URL, old.Node)
 		} else {
-			a.Say("Old address:    %s (node %s, which must never run again)", old.URL, old.Node)
+			a.Say("Old address:    %s (node %s, which must never run again, except to name a successor)", old.URL, old.Node)
 		}
 	}
 	switch {
