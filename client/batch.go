@@ -150,8 +150,8 @@ func (r *run) outcome() Outcome {
 const (
 	// ProcessMemory is the resident size of a sandbox process without its program, in bytes.
 	ProcessMemory = 48 << 20
-	// compileFactor is the memory needed to compile a module, as a multiple of its size.
-	compileFactor = 32
+	// Compiling takes a multiple of the module's size. For Python, the child and the client together use 23 times its size.
+	compileFactor, compileMargin = 24, 8
 )
 
 // overhead returns the least and the most memory that a task needs in addition to its program's limit.
@@ -169,8 +169,8 @@ func (r *run) overhead(h *held) (least, most uint64) {
 		}
 	}
 	if r.batch.mayCompile(h) {
-		half := compileFactor / 2 * uint64(h.bundle.program.size)
-		least, optional = least+half, optional+half
+		size := uint64(h.bundle.program.size)
+		least, optional = least+compileFactor*size, optional+compileMargin*size
 	}
 	return least, least + optional
 }

@@ -11,6 +11,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"runtime/debug"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -129,6 +130,7 @@ func (c *Config) newClient(ctx context.Context, dir string) (*steer.Client, erro
 	cfg.Dir, cfg.Node, cfg.Sense = dir, machine.NodeName(), func() plan.Machine { return here }
 	cfg.Code = sandbox.NewCodeCache(filepath.Join(dir, "code"), userdir.CodeCacheSize)
 	runner := sandbox.Runner{Command: command, Code: cfg.Code, NormalPriority: true}
+	runner.Compiled = func() { time.AfterFunc(time.Second, debug.FreeOSMemory) } // the machine code passed through this process
 	cfg.Sandbox = preemptible{runner}
 	probes := steer.NewProbes(ctx, runner, dir)
 	cfg.RunsNative = steer.Announced(c.Say, "Native programs", probes.Native)

@@ -98,6 +98,13 @@ func (f *callers) note(host task.HostID, now task.Millis, aside, idle bool) {
 	}
 }
 
+// forget stops counting on a machine that has signed off, so that no task is left to it.
+func (f *callers) forget(host task.HostID) {
+	for _, r := range [...]*recent{&f.there, &f.works, &f.idle, &f.sound, &f.proven, &f.greedy} {
+		r.move(host, 0, 0)
+	}
+}
+
 // takeOver has others compute what a machine leaves, as far as any are there: else it keeps that for when it comes
 // back.
 func (d *Dispatcher) takeOver(c *contact, now task.Millis) {

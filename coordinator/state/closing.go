@@ -13,8 +13,8 @@ import (
 // The rules for small fleets still count a closed host: neither a reload nor a gap between two allocations may make a
 // fleet look deserted.
 
-// CloseTabs closes transient hosts that have gone silent.
-type CloseTabs struct {
+// CloseHosts closes transient hosts that have gone silent.
+type CloseHosts struct {
 	Hosts []SilentHost `msgpack:"t,omitempty"`
 }
 
@@ -24,7 +24,7 @@ type SilentHost struct {
 	Seen task.Millis `msgpack:"s"`
 }
 
-func (c *CloseTabs) apply(s *State) (_ Answer) {
+func (c *CloseHosts) apply(s *State) (_ Answer) {
 	for _, silent := range c.Hosts {
 		if s.Registry.hosts.Names(silent.Host) && s.Host(silent.Host).Seen == silent.Seen {
 			s.Registry.setClosed(silent.Host, true)
@@ -63,7 +63,7 @@ func (s *Work) freeIfEnded(host task.HostID) {
 	}
 }
 
-// TransientHosts returns the browser tabs and batch hosts that count as online.
+// TransientHosts returns the batch hosts and the online tabs that are not closed.
 func (s *Registry) TransientHosts() iter.Seq2[task.HostID, *Host] {
 	return recordsIn(&s.hosts, &s.roster.transient, 1)
 }

@@ -125,7 +125,7 @@ var kinds = map[uint16]kind{
 	63:           {make: command[SetMinClient], since: 3},
 	64:           {make: command[SetBoincApplication], since: 3},
 	65:           {make: command[SetPicture], since: 3},
-	66:           {make: command[CloseTabs], since: 3},
+	66:           {make: command[CloseHosts], since: 3},
 	67:           {make: command[SetProfile], since: 3},
 	68:           {make: command[ChangeNews], since: 3},
 	69:           {make: command[SetProjectProfile], since: 3},

@@ -111,7 +111,7 @@ type Host struct {
 	// Leapt is Cluster.Leapt as it was at Seen, so Seen - Leapt is service time. Older versions leave it 0, which can only
 	// delay the host's retirement.
 	Leapt task.Millis `msgpack:"L,omitempty" since:"3"`
-	// Closed is set from a farewell or CloseTabs until the next exchange. The host does not count as online meanwhile.
+	// Closed is set from a farewell or CloseHosts until the next exchange. The host does not count as online meanwhile.
 	Closed bool `msgpack:"C,omitempty" since:"3"`
 }
 

@@ -32,7 +32,7 @@ type roster struct {
 
 	active    pages.Set[task.HostID]
 	online    pages.Set[task.HostID]
-	transient pages.Set[task.HostID]    // tabs and batch hosts that are online, and not closed
+	transient pages.Set[task.HostID]    // batch hosts and online tabs that are not closed
 	ended     pages.Set[task.HostID]    // see Host.Ended
 	listed    pages.Set[task.AccountID] // have a name on the list of volunteers
 	byMinute  map[task.Millis]Capacity  // online hosts that compute and are not closed, by the minute of their last contact
@@ -121,6 +121,7 @@ func (r *roster) file(id task.HostID, h *Host) {
 	r.counts.Ended += toggle(&r.ended, id, h.Ended() && h.Referee == 0)
 	r.setActive(id, h, h.Seen-h.Leapt >= r.activeSince && !h.Ended())
 	r.setOnline(id, h, h.Seen >= r.onlineSince)
+	r.transient.Put(id, h.Computes() && !h.Closed && (h.Facts.Batch || h.Facts.Tab() && r.online.Has(id)))
 }
 
 // setActive counts a host in or out. Its facts must not change while it is counted.
@@ -147,7 +148,6 @@ func (r *roster) setOnline(id task.HostID, h *Host, online bool) {
 	if n == 0 || !h.Computes() || h.Closed {
 		return
 	}
-	r.transient.Put(id, online && (h.Facts.Tab() || h.Facts.Batch))
 	at := h.Seen / minute
 	r.byMinute[at] = r.byMinute[at].plus(h, n)
 	if r.byMinute[at].Hosts == 0 {

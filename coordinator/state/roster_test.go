@@ -178,7 +178,7 @@ func TestRosterUnderChaos(t *testing.T) {
 				c.must(&listing)
 			case 4:
 				id, h, _ := c.s.HostByKey(host)
-				c.must(&state.CloseTabs{Hosts: []state.SilentHost{{Host: id, Seen: h.Seen}, {Host: 1 << 20}}})
+				c.must(&state.CloseHosts{Hosts: []state.SilentHost{{Host: id, Seen: h.Seen}, {Host: 1 << 20}}})
 			case 5:
 				c.must(&state.SetPicture{Request: c.request(publisher), Project: "science", File: make([]byte, rnd.IntN(3))})
 				text := []*string{nil, new(""), new("text")}[rnd.IntN(3)]

@@ -11,7 +11,7 @@ import (
 func (s *Sweeper) closeSilent(ctx context.Context) (bool, error) {
 	var hosts []state.SilentHost
 	s.node.View(func(st *state.State) {
-		if s.callers == nil || state.Fit(&state.CloseTabs{}, st.Version()) != nil {
+		if s.callers == nil || state.Fit(&state.CloseHosts{}, st.Version()) != nil {
 			return
 		}
 		for id, h := range st.Registry.TransientHosts() {
@@ -24,7 +24,7 @@ func (s *Sweeper) closeSilent(ctx context.Context) (bool, error) {
 		return !silent || now-h.Seen < aWhile // it may have enrolled, and not yet made its first exchange
 	})
 	for some := range slices.Chunk(hosts, maxPerCommand) {
-		if err := s.commit(ctx, &state.CloseTabs{Hosts: some}); err != nil {
+		if err := s.commit(ctx, &state.CloseHosts{Hosts: some}); err != nil {
 			return true, err
 		}
 		for _, h := range some {

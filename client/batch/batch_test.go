@@ -1,0 +1,158 @@
+package batch
+
+import (
+	"context"
+	"errors"
+	"os"
+	"path/filepath"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/sheafgrid/sheaf/client/control"
+	"github.com/sheafgrid/sheaf/client/machine"
+	"github.com/sheafgrid/sheaf/client/plan"
+	"github.com/sheafgrid/sheaf/internal/fsutil"
+	"github.com/sheafgrid/sheaf/internal/sandbox"
+	"github.com/sheafgrid/sheaf/task"
+)
+
+var noon = time.Date(2030, 1, 31, 12, 0, 0, 0, time.FixedZone("CET", 3600))
+
+func TestParseUntil(t *testing.T) {
+	for text, minutes := range map[string]time.Duration{
+		"90m": 90, "1d": 1440, "13:30": 90, "6:00": 1080, "12:01:00": 1, "2030-01-31 14:00": 120, "2030-01-31T14:00:00Z": 180,
+		"2030-01-31T14:00:00+0200": 60, "@1896091200": 60, "1896091200": 60,
+		"": 0, "0": 0, "90": 0, "-5m": 0, "25:00": 0, "2030-01-31T11:00": 0, "tomorrow": 0, // rejected
+	} {
+		got, err := ParseUntil(text, noon)
+		if (err != nil) != (minutes == 0) || err == nil && got.Sub(noon) != minutes*time.Minute {
+			t.Errorf("%q: got %v, %v; want %d minutes", text, got, err, minutes)
+		}
+	}
+}
+
+func FuzzParseUntil(f *testing.F) {
+	f.Add("1h30m")
+	f.Add("2030-01-31T14:00:00Z")
+	f.Fuzz(func(t *testing.T, text string) {
+		end, err := ParseUntil(text, noon)
+		if stop := stopTime(end, noon); err == nil && (!stop.After(noon) || stop.After(end)) {
+			t.Errorf("the client would stop at %v to end at %v", stop, end)
+		}
+	})
+}
+
+func TestBudget(t *testing.T) {
+	for _, c := range []struct {
+		mib      uint64
+		files    medium
+		rules    plan.Rules
+		all, one uint64 // MiB for tasks
+		cores    int
+	}{
+		{1024, onDisk, plan.Rules{}, 960, 912, 4},
+		{1024, inMemory, plan.Rules{Cores: 9}, 704, 656, 4},
+		{16384, onDisk, plan.Rules{}, 16320, 4096, 4},
+		{16384, onDisk, plan.Rules{Cores: 2, Memory: 1 << 30}, 16320, 1024, 2},
+	} {
+		m, err := budget(machine.Limits{Cores: 4, Memory: c.mib << 20}, c.files, &c.rules)
+		if err != nil || m.Memory>>20 != c.all || c.rules.Memory>>20 != c.one || c.rules.Cores != c.cores {
+			t.Errorf("%+v: got %d MiB for all tasks, %v", c, m.Memory>>20, err)
+		}
+	}
+	if _, err := budget(machine.Limits{Cores: 1, Memory: 100 << 20}, onDisk, &plan.Rules{}); err == nil {
+		t.Error("100 MiB were accepted")
+	}
+}
+
+func TestOnlyDeadRunsAreCleanedUp(t *testing.T) {
+	parent := t.TempDir()
+	must := func(err error) {
+		t.Helper()
+		if err != nil {
+			t.Fatal(err)
+		}
+	}
+	file, otherNode, starting := filepath.Join(parent, "file"), filepath.Join(parent, "sheaf-batch-000000000000-1", "data"), filepath.Join(parent, ownPrefix()+"1")
+	must(errors.Join(os.WriteFile(file, nil, 0o600), os.MkdirAll(otherNode, 0o700), os.Mkdir(starting, 0o700)))
+	start := func() workDir {
+		w, err := newWorkDir([]string{file, parent})
+		must(err)
+		must(os.Mkdir(w.data(), 0o700))
+		return w
+	}
+	live, killed := start(), start()
+	must(killed.unlock())
+	ended := start()
+	must(ended.remove())
+	for path, want := range map[string]bool{live.data(): true, otherNode: true, starting: true, killed.root: false, ended.root: false} {
+		if fsutil.Exists(path) != want {
+			t.Errorf("%s: exists is %t", path, !want)
+		}
+	}
+	must(live.remove())
+}
+
+// ending is a sandbox whose programs end at once.
+type ending struct {
+	exit task.Exit
+	err  error
+}
+
+func (e ending) Run(context.Context, sandbox.Request, func(sandbox.Progress)) (sandbox.Outcome, error) {
+	return sandbox.Outcome{Exit: e.exit}, e.err
+}
+
+func TestTaskThatGetsTheSignalFirstIsInterrupted(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		interrupted := context.DeadlineExceeded
+		for name, c := range map[string]struct {
+			meter uint16
+			ends  ending
+			lag   time.Duration // until the client gets the signal
+			want  error
+		}{
+			"killed child":    {1, ending{err: sandbox.ErrChildDied}, time.Second / 2, interrupted},
+			"real failure":    {1, ending{err: sandbox.ErrChildDied}, time.Hour, sandbox.ErrChildDied},
+			"last result":     {1, ending{}, 0, nil},
+			"killed program":  {task.MeterLinuxAMD64, ending{exit: task.ExitUnreachable}, time.Second / 2, interrupted},
+			"signal handler":  {task.MeterLinuxAMD64, ending{}, time.Second / 20, interrupted},
+			"crashed program": {task.MeterLinuxAMD64, ending{exit: task.ExitUnreachable}, time.Hour, nil},
+		} {
+			ctx, cancel := context.WithTimeout(t.Context(), c.lag)
+			_, err := preemptible{c.ends}.Run(ctx, sandbox.Request{Meter: c.meter}, nil)
+			cancel()
+			if !errors.Is(err, c.want) {
+				t.Errorf("%s: got %v, want %v", name, err, c.want)
+			}
+		}
+	})
+}
+
+func TestWhenARunEnds(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		const idle, limit = 2 * time.Minute, 5 * time.Minute
+		download := []control.Task{{Code: plan.CodePreparing}}
+		for name, c := range map[string]struct {
+			status          control.Status
+			idleExit, after time.Duration
+			want            Reason
+		}{
+			"no work":        {control.Status{Enrolled: true}, idle, idle, Idle},
+			"no idle limit":  {control.Status{Enrolled: true}, 0, limit, TimeUp},
+			"long task":      {control.Status{Enrolled: true, Tasks: []control.Task{{Runs: true}}}, idle, limit, TimeUp},
+			"long download":  {control.Status{Enrolled: true, Tasks: download}, idle, limit, TimeUp},
+			"stuck download": {control.Status{Enrolled: true, Tasks: download, Offline: true}, idle, idle, Idle},
+			"broken node":    {control.Status{Enrolled: true, Code: plan.CodeTrouble}, idle, idle, Failed},
+			"no answer":      {control.Status{}, 0, time.Minute, Unreachable},
+		} {
+			began := time.Now()
+			w := watcher{began.Add(limit), c.idleExit, func() control.Status { return c.status }, func() bool { return c.status.Enrolled }, func(string) {}}
+			got, err := w.wait(t.Context())
+			if got != c.want || time.Since(began) != c.after || (err == nil) != (got == Idle || got == TimeUp) {
+				t.Errorf("%s: got %s after %v (%v), want %s after %v", name, got, time.Since(began), err, c.want, c.after)
+			}
+		}
+	})
+}
