@@ -88,7 +88,7 @@ func (c *Client) Candidate(ctx context.Context, address string) (*Candidate, err
 	}
 	ref.URLs[0], ref.URLs[i] = ref.URLs[i], ref.URLs[0]
 	found := &Candidate{Cluster: ref, Warnings: addressWarnings(ref.URLs, network)}
-	if list.Closing != nil && list.Closing.Successor.Key != ref.Key {
+	if list.Closing != nil && list.Closing.Successor.Key != ref.Key && ref.ID != c.Remote.ClusterID() {
 		found.Warnings = append(found.Warnings, fmt.Sprintf("%s is closing, and names %s as its successor", ref.Label(), list.Closing.Successor.URLs[0]))
 	}
 	return found, nil

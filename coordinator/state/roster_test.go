@@ -180,6 +180,7 @@ func TestRosterUnderChaos(t *testing.T) {
 				id, h, _ := c.s.HostByKey(host)
 				c.must(&state.CloseHosts{Hosts: []state.SilentHost{{Host: id, Seen: h.Seen}, {Host: 1 << 20}}})
 			case 5:
+				c.apply(c.lend(host[0], host[0]), &state.SetClosing{Request: c.request(operator), Closing: &protocol.Closing{Successor: clusterRef(task.ClusterID{1, host[0]})}})
 				c.must(&state.SetPicture{Request: c.request(publisher), Project: "science", File: make([]byte, rnd.IntN(3))})
 				text := []*string{nil, new(""), new("text")}[rnd.IntN(3)]
 				c.must(&state.SetProfile{Request: c.request(operator), Change: protocol.SetProfile{Name: text, Logo: make([]byte, rnd.IntN(3))}})

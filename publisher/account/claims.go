@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"slices"
 
+	"github.com/sheafgrid/sheaf/internal/remote"
 	"github.com/sheafgrid/sheaf/protocol"
 	"github.com/sheafgrid/sheaf/task"
 )
@@ -47,11 +48,7 @@ func rememberListed(path string, list *protocol.PartnerList) {
 	}
 	var listed []listedCluster
 	for _, ref := range Named(list) {
-		l := listedCluster{Cluster: ref.ID}
-		for _, url := range ref.URLs {
-			l.URLs = append(l.URLs, BaseURL(url))
-		}
-		listed = append(listed, l)
+		listed = append(listed, listedAt(ref.ID, ref.URLs))
 	}
 	for _, old := range c.Listed {
 		current := slices.ContainsFunc(listed, func(l listedCluster) bool { return l.Cluster == old.Cluster && slices.Equal(l.URLs, old.URLs) })
@@ -87,15 +84,29 @@ func (k *knownClusters) isListed(match func(listedCluster) bool) bool {
 	return slices.ContainsFunc(k.Clusters, func(c knownCluster) bool { return slices.ContainsFunc(c.Listed, match) })
 }
 
-// checkClaim returns an error if one of the addresses must not receive signatures for the cluster id. Addresses that no
-// partner list has named are the user's own choice, such as tunnels, and are always accepted.
-func (k *knownClusters) checkClaim(id task.ClusterID, urls []string) error {
+// checkClaim returns an error if the address that answered, or another of urls, must not receive signatures for the
+// cluster in the answer. Addresses that no partner list has named are the user's own choice, such as tunnels, and are
+// always accepted.
+func (k *knownClusters) checkClaim(answer remote.Contact, urls []string) error {
+	id := answer.View.Cluster
+	if k.isFalseClaim(id, answer.At.Base) {
+		return fmt.Errorf("%s %w (%s), so nothing was signed for it. If it really is a new address of that cluster, run any command with an old address first, or delete %s", answer.At.Base, ErrFalseClaim, id, knownFile())
+	}
+	genuine := knownCluster{Members: answer.View.Members}
 	for _, url := range urls {
-		if base := BaseURL(url); k.isFalseClaim(id, base) {
-			return fmt.Errorf("%s %w (%s), so nothing was signed for it. If it really is a new address of that cluster, run any command with an old address first, or delete %s", base, ErrFalseClaim, id, knownFile())
+		if !genuine.has(url) && k.isFalseClaim(id, BaseURL(url)) {
+			return fmt.Errorf("%w: %s belongs to cluster %s, but %s comes from a partner list and is not one of its coordinators; give the addresses of only one cluster", remote.ErrMixedClusters, answer.At.Base, id, BaseURL(url))
 		}
 	}
 	return nil
+}
+
+func listedAt(id task.ClusterID, urls []string) listedCluster {
+	l := listedCluster{Cluster: id}
+	for _, url := range urls {
+		l.URLs = append(l.URLs, BaseURL(url))
+	}
+	return l
 }
 
 func (k *knownClusters) isFalseClaim(id task.ClusterID, base string) bool {

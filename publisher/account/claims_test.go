@@ -4,6 +4,7 @@ import (
 	"errors"
 	"testing"
 
+	"github.com/sheafgrid/sheaf/internal/remote"
 	"github.com/sheafgrid/sheaf/protocol"
 	"github.com/sheafgrid/sheaf/task"
 )
@@ -17,6 +18,18 @@ func knownWithPartners() knownClusters {
 			{southID, []string{"https://south.test"}}, {northID, []string{"https://north.test"}}, {homeID, []string{"https://moved.test"}},
 		}},
 	}}
+}
+
+func answerFrom(url string, id task.ClusterID) remote.Contact {
+	return remote.Contact{At: protocol.Address{Base: BaseURL(url)}, View: protocol.ClusterView{Cluster: id}}
+}
+
+func TestSilentPartnerIsNotAFallbackForHome(t *testing.T) {
+	k := knownWithPartners()
+	err := k.checkClaim(answerFrom("https://home.test", homeID), []string{"https://home.test", "https://south.test"})
+	if !errors.Is(err, remote.ErrMixedClusters) {
+		t.Errorf("got %v", err)
+	}
 }
 
 func TestListedAddressCannotClaimAKnownID(t *testing.T) {
@@ -35,7 +48,7 @@ func TestListedAddressCannotClaimAKnownID(t *testing.T) {
 		"a partner as a known cluster": {"https://south.test", otherID, true},
 		"a partner as another partner": {"https://south.test", northID, true},
 	} {
-		if err := k.checkClaim(c.claims, []string{c.url}); errors.Is(err, ErrFalseClaim) != c.refused {
+		if err := k.checkClaim(answerFrom(c.url, c.claims), nil); errors.Is(err, ErrFalseClaim) != c.refused {
 			t.Errorf("%s: got %v", name, err)
 		}
 	}

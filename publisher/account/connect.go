@@ -61,7 +61,7 @@ func Connect(ctx context.Context, c Config) (*Account, error) {
 	if err != nil {
 		return nil, cmp.Or(ctx.Err(), err)
 	}
-	err = clusters.checkClaim(r.ClusterID(), given)
+	err = clusters.checkClaim(r.Contact(), given)
 	if err != nil {
 		r.Close()
 		return nil, err

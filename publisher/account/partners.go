@@ -1,7 +1,6 @@
 package account
 
 import (
-	"slices"
 	"context"
 	"errors"
 	"fmt"
@@ -127,14 +126,9 @@ func (a *Account) visitListed(ctx context.Context, ref protocol.ClusterRef) (*Vi
 // SignAs makes the visit sign its requests with the account's key, unless the signatures would also be valid at
 // another cluster that the user knows.
 func (v *Visit) SignAs(a *Account) error {
-	id, members := v.Remote.ClusterID(), knownCluster{Members: v.Remote.Contact().View.Members}
-	urls := []string{v.Remote.Contact().At.Base} // if this coordinator is genuine, so are the members that it names
-	for _, url := range slices.DeleteFunc(v.Remote.Addresses(), members.has) {
-		urls = append(urls, BaseURL(url))
-	}
-	known := readKnown(knownFile())
-	known.Clusters = append(known.Clusters, knownCluster{Listed: []listedCluster{{id, urls}}}) // the file may be read-only
-	err := known.checkClaim(id, urls)
+	known, listed := readKnown(knownFile()), listedAt(v.Remote.ClusterID(), v.Remote.Addresses())
+	known.Clusters = append(known.Clusters, knownCluster{Listed: []listedCluster{listed}}) // in case the file is read-only
+	err := known.checkClaim(v.Remote.Contact(), listed.URLs)
 	if err == nil {
 		v.Key, v.session = a.Key, v.Remote.NewSession(a.Key)
 	}
