@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"fmt"
 	"strings"
+	"unicode"
 
 	"github.com/sheafgrid/sheaf/coordinator/state"
 	"github.com/sheafgrid/sheaf/internal/picture"
@@ -48,7 +49,7 @@ func (c *checker) setProjectProfile(p *protocol.SetProjectProfile) (state.Comman
 	err = cmp.Or(tidyLine("title", p.Title, protocol.MaxTitleLength), tidyLine("people", p.People, protocol.MaxPeopleLength))
 	if p.Description != nil {
 		*p.Description = singleSpaced(*p.Description)
-		err = cmp.Or(err, checkText("description", *p.Description, protocol.MaxDescription))
+		err = cmp.Or(err, checkText("description", *p.Description, protocol.MaxDescription), checkEncoding("description", *p.Description))
 	}
 	if p.AddLink != nil {
 		err = cmp.Or(err, tidyURL(&p.AddLink.URL), tidyLine("title", &p.AddLink.Title, protocol.MaxTitleLength))
@@ -100,10 +101,25 @@ func (c *checker) mayAdd(project, what string, has func(*state.Project) bool) (e
 // The tidy functions check what somebody typed or pasted, and normalize it in place.
 
 func tidyLine(what string, text *string, limit int) (err error) {
-	if text != nil {
-		*text, err = parseLine(what, strings.TrimSpace(*text), limit)
+	if text == nil {
+		return nil
 	}
-	return err
+	visible := strings.Map(func(r rune) rune {
+		if r == '\ufeff' || unicode.Is(unicode.Other_Default_Ignorable_Code_Point, r) { // some of these count as letters
+			return -1
+		}
+		return r
+	}, *text)
+	*text, err = parseLine(what, strings.TrimSpace(visible), limit)
+	return cmp.Or(err, checkEncoding(what, *text))
+}
+
+// checkEncoding rejects text in which bytes of another encoding were replaced on the way, as happens to flags.
+func checkEncoding(what, text string) error {
+	if strings.ContainsRune(text, unicode.ReplacementChar) {
+		return protocol.Refuse(protocol.CodeInvalid, "%s: the text is not valid UTF-8; switch your terminal or file to that encoding", what)
+	}
+	return nil
 }
 
 func tidyContact(contact *string) error {
@@ -134,6 +150,9 @@ func tidyURL(address *string) error {
 		}
 	}
 	*address = string(encoded)
+	if host := (protocol.Link{URL: *address}).Host(); strings.ContainsFunc(host, func(r rune) bool { return r > unicode.MaxASCII }) {
+		return protocol.Refuse(protocol.CodeInvalid, "the domain %q has letters that could imitate others; write it in its ASCII form, which starts with xn--", host)
+	}
 	return invalid(protocol.CheckURL(*address))
 }
 
@@ -152,7 +171,7 @@ func tidyNews(item *protocol.NewsItem) error {
 	if item.URL != "" {
 		err = cmp.Or(err, tidyURL(&item.URL))
 	}
-	return cmp.Or(err, invalid(item.Check()))
+	return cmp.Or(err, invalid(item.Check()), checkEncoding("text", item.Text))
 }
 
 // singleSpaced also drops the byte order mark of text that came from a file.

@@ -33,6 +33,8 @@ func TestClusterProfile(t *testing.T) {
 		for want, change := range map[string]protocol.SetProfile{
 			"not printable":        {Name: new("a\r\nSet-Cookie: b")},
 			"at most 64":           {Name: new(strings.Repeat("é", 65))},
+			"not valid UTF-8":      {Name: new("Caf\ufffd")},
+			"xn--":                 {Contact: new("https://münchen.example")},
 			"not an email address": {Name: new("Half"), Contact: new("javascript:alert(1)")},
 			"SVG":                  {Logo: []byte("<svg/>")},
 			"contains a script":    {Logo: []byte(string(logo) + "<script>")},
@@ -45,7 +47,7 @@ func TestClusterProfile(t *testing.T) {
 		admin.Do(protocol.PurposeChangeNews, protocol.ChangeNews{Remove: 22})
 		for want, change := range map[string]protocol.ChangeNews{
 			"no news item 2":    {Remove: 2},
-			"needs a title":     {Post: &protocol.NewsItem{Title: " "}},
+			"needs a title":     {Post: &protocol.NewsItem{Title: " \u3164"}},
 			"not a web address": {Post: &protocol.NewsItem{Title: "News", URL: "mailto:grid@example.org"}},
 			"the limit is 1000": {Post: &protocol.NewsItem{Title: "News", Text: strings.Repeat("a", 1001)}},
 		} {
