@@ -31,7 +31,7 @@ func (s *boincStory) profile(ctx context.Context) error {
 		return err
 	}
 	v := &volunteer{boincStory: s, client: s.clients[0], key: key}
-	for _, step := range []func(context.Context) error{v.seeProfile, v.restart, v.seeProfile} {
+	for _, step := range []func(context.Context) error{v.quit, v.startWithFeeds, v.seeProfile, v.restart, v.seeProfile} {
 		if err := step(ctx); err != nil {
 			return err
 		}
@@ -39,10 +39,20 @@ func (s *boincStory) profile(ctx context.Context) error {
 	return s.audit(ctx, nil, job)
 }
 
+func (v *volunteer) startWithFeeds(ctx context.Context) error {
+	if err := v.client.EnableFeeds(); err != nil {
+		return err
+	}
+	if err := v.StartBOINC(ctx, v.client); err != nil {
+		return err
+	}
+	return v.do(ctx, "Scheduler request completed", "--project", v.address(), "update")
+}
+
 func (v *volunteer) seeProfile(ctx context.Context) error {
 	ask := func(option string) string {
 		out, _ := v.client.Command(ctx, option) // a failure shows as missing text
-		return string(out)
+		return out
 	}
 	err := v.until(ctx, "the news and the logo", func() bool {
 		return strings.Contains(ask("--get_notices"), "Thanks") && picture.Check(v.icon()) == nil

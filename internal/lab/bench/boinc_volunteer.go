@@ -124,13 +124,17 @@ func (v *volunteer) fetch(ctx context.Context, awaited string, submit func() (ta
 
 // restart ends the client as its owner would, and starts it again.
 func (v *volunteer) restart(ctx context.Context) error {
-	if err := v.do(ctx, "Exiting", "--quit"); err != nil {
-		return err
-	}
-	if err := v.until(ctx, "the client to exit", func() bool { return !v.client.Running() }); err != nil {
+	if err := v.quit(ctx); err != nil {
 		return err
 	}
 	return v.StartBOINC(ctx, v.client)
+}
+
+func (v *volunteer) quit(ctx context.Context) error {
+	if err := v.do(ctx, "Exiting", "--quit"); err != nil {
+		return err
+	}
+	return v.until(ctx, "the client to exit", func() bool { return !v.client.Running() })
 }
 
 func (v *volunteer) finish(ctx context.Context, id task.JobID) (protocol.JobView, error) {

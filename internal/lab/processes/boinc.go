@@ -78,6 +78,26 @@ func (f *Cluster) AddBOINC(ctx context.Context, name string, flags ...string) (*
 	return b, f.StartBOINC(ctx, b)
 }
 
+// EnableFeeds lets a stopped client fetch notices. The same option makes it ask BOINC's website for updates, so that
+// check is first marked as done. dont_contact_ref_site prevents its other calls.
+func (b *BOINC) EnableFeeds() error {
+	const neverChecked = "<new_version_check_time>0.000000<"
+	path := filepath.Join(b.Dir, "client_state.xml")
+	state, err := os.ReadFile(path)
+	if err != nil {
+		return err
+	}
+	before, after, found := strings.Cut(string(state), neverChecked)
+	if !found {
+		return fmt.Errorf("cannot postpone the client's check for updates: %s does not contain %s", path, neverChecked)
+	}
+	err = os.WriteFile(path, fmt.Appendf(nil, "%s<new_version_check_time>%d<%s", before, time.Now().Unix(), after), 0o600)
+	if err != nil {
+		return err
+	}
+	return os.WriteFile(filepath.Join(b.Dir, "cc_config.xml"), []byte(strings.Replace(boincConfig, "<no_info_fetch>1", "<no_info_fetch>0", 1)), 0o600)
+}
+
 // StartBOINC starts a client, or starts it again, and waits until boinccmd reaches it.
 func (f *Cluster) StartBOINC(ctx context.Context, b *BOINC) error {
 	if err := f.Start(b.Process); err != nil {
