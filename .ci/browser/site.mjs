@@ -11,7 +11,7 @@ import { chromium } from "playwright-core";
 const [url, project, odd, done, runs, strange, sweep, sweepRuns, chain, pictures] = process.argv.slice(2);
 const axe = readFileSync(createRequire(import.meta.url).resolve("axe-core/axe.min.js"), "utf8");
 const paths = {
-  "/": "overview", "/projects": "projects", [`/projects/${project}`]: "project", [`/projects/${odd}`]: "odd-project", "/jobs": "jobs",
+  "/": "overview", "/news": "news", "/projects": "projects", [`/projects/${project}`]: "project", [`/projects/${odd}`]: "odd-project", "/jobs": "jobs",
   [`/jobs/${done}`]: "job-done", [`/jobs/${runs}`]: "job-runs", [`/jobs/${strange}`]: "odd-job",
   [`/jobs/${sweep}`]: "sweep-done", [`/jobs/${sweep}?x=final&by=gamma&sort=final&order=descending`]: "sweep-histogram", [`/jobs/${sweepRuns}`]: "sweep-runs",
   [`/jobs/${chain}`]: "chain",
