@@ -49,7 +49,7 @@ func folder(pkg string) string {
 }
 
 // pure packages do no I/O, read no clock and draw no random number.
-var pure = []string{"task", "task/charter", "validation", "internal/wasm", "internal/native", "task/sheaves", "coordinator/state", "coordinator/state/pages", "coordinator/schedule", "coordinator/pinned", "client/plan", "publisher/params", "publisher/table", "publisher/plot", "internal/lab/script", "internal/lab/volunteers", "internal/carbon", "coordinator/ledgerlog/audit"}
+var pure = []string{"task", "task/charter", "validation", "internal/wasm", "internal/native", "task/sheaves", "coordinator/state", "coordinator/state/pages", "coordinator/schedule", "coordinator/pinned", "coordinator/voters", "client/plan", "publisher/params", "publisher/table", "publisher/plot", "internal/lab/script", "internal/lab/volunteers", "internal/carbon", "coordinator/ledgerlog/audit"}
 
 // banned imports of pure packages, with the reason.
 var bannedInPure = map[string]string{
@@ -164,7 +164,7 @@ var forbiddenInPure = []string{"time.Now(", "time.Since(", "time.Until(", "time.
 
 // replicated packages decide what goes into the state, where a float may
 // differ from one CPU to the next. (wasm knows floats, as a validator must.)
-var replicated = []string{"task", "validation", "coordinator/state", "coordinator/state/pages", "coordinator/schedule", "coordinator/pinned"}
+var replicated = []string{"task", "validation", "coordinator/state", "coordinator/state/pages", "coordinator/schedule", "coordinator/pinned", "coordinator/voters"}
 
 func TestFilesAreReadable(t *testing.T) {
 	documented := map[string]bool{}

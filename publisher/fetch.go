@@ -173,6 +173,10 @@ func (f *fetcher) run(ctx context.Context) error {
 	if err := f.checkRoots(m); err != nil {
 		return err
 	}
+	m.Sites, err = f.sites(ctx, tallies)
+	if err != nil {
+		return err
+	}
 	f.tasks = tallies[0]
 	for _, t := range tallies[1:] {
 		f.unreduced += t.errors + t.failed

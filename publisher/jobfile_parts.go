@@ -40,7 +40,7 @@ func (f *JobFile) defaultLimits() task.Limits {
 // check is how results are checked: by a number of hosts for every task, by a bound on wrong results, or by a program
 // that looks at each. The limits of that one are the job's where it has none.
 func (r *yamlReader) check(n *yaml.Node, f *JobFile) {
-	k := r.keys("check", n, "{replicate: 2} or {bound: 1e-3}", "replicate", "bound", "proof", "limits", "max_attempts")
+	k := r.keys("check", n, "{replicate: 2} or {bound: 1e-3}", "replicate", "bound", "proof", "limits", "max_attempts", "trusted_sites")
 	f.Check = task.Check{
 		Replicate:   defaultReplicate,
 		MaxAttempts: uint8(r.unsigned("check.max_attempts", k["max_attempts"], defaultMaxAttempts, 1, task.MaxAttempts, "16")),
@@ -51,7 +51,8 @@ func (r *yamlReader) check(n *yaml.Node, f *JobFile) {
 			ways = append(ways, k[way])
 		}
 	}
-	f.Checked = len(ways) > 0
+	r.Flag("check.trusted_sites", k["trusted_sites"], &f.Check.TrustedSites)
+	f.Checked = len(ways) > 0 || f.Check.TrustedSites
 	switch {
 	case len(ways) > 1:
 		r.Fail(ways[1], "check: replicate, bound and proof are mutually exclusive. Use `replicate` to have every task "+

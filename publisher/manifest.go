@@ -49,6 +49,9 @@ type Manifest struct {
 	SpecDigest  task.Digest          `json:"spec_digest"`
 	Spec        SpecText             `json:"spec"`
 
+	// Sites counts the results in the directory that were confirmed within a trusted site.
+	Sites []protocol.SiteResults `json:"confirmed_within,omitempty"`
+
 	// Checksum is the SHA-256 of the manifest with 64 zeros in its place.
 	Checksum string `json:"checksum"`
 }
@@ -196,13 +199,14 @@ type ResultLine struct {
 	Files    task.OutputList `json:"files,omitempty"`
 
 	ReusedFrom *protocol.TaskName `json:"reused_from,omitempty"`
+	Site       task.Key           `json:"confirmed_within,omitzero"`
 }
 
 // newResultLine takes a coordinator's result. What follows from other fields is written anew.
 func newResultLine(v protocol.ResultView) ResultLine {
 	l := ResultLine{
 		Index: v.Index, Verdict: v.Verdict, Why: cleanText(v.Why), Exit: v.Exit, Output: v.Output, Work: v.Work,
-		Attempts: v.Attempts, Agreed: v.Agreed, Wrong: v.Wrong, Files: v.Files, ReusedFrom: v.ReusedFrom,
+		Attempts: v.Attempts, Agreed: v.Agreed, Wrong: v.Wrong, Files: v.Files, ReusedFrom: v.ReusedFrom, Site: v.Site,
 	}
 	if l.Verdict == protocol.VerdictFailed {
 		l.Exit = task.ExitFailed

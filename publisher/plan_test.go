@@ -151,6 +151,7 @@ func TestPlanChoosesHowResultsAreChecked(t *testing.T) {
 		{"a.wasm", "10_001", "", bound},
 		{"a.wasm", "1e9", "{}", bound},
 		{"a.wasm", "1e9", "{max_attempts: 30}", task.Check{Replicate: 1, MaxAttempts: 30, Bound: 1_000_000}},
+		{"a.wasm", "1e9", "{trusted_sites: true}", task.Check{Replicate: 2, MaxAttempts: 16, TrustedSites: true}},
 		{"a.wasm", "1e9", "{replicate: 2}", twice},
 		{"a.wasm", "50", "{bound: 1e-3}", bound},
 		{"native", "1e9", "", twice},

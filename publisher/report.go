@@ -40,6 +40,9 @@ type Report struct {
 	TakenOver   uint64 // of Released: reused from earlier jobs, which have the evidence
 	Errata      uint64 // results that turned out to be wrong since: the right ones are here, too
 
+	TrustedSites bool                   // the job let a trusted site's machines confirm each other
+	Sites        []protocol.SiteResults // the results that were confirmed in that way
+
 	// Of a job with a bound on wrong results:
 	Checked uint64 // accepted results of level 0 that others confirmed, or that were settled
 	Lots    uint64 // lots that were drawn again: all that had to be checked was
@@ -97,6 +100,7 @@ type tally struct {
 	stdout   int64 // of bytes, in standard outputs
 	next     uint64
 	tree     task.Tree
+	sites    map[task.Key]uint64 // results that were confirmed within each site
 }
 
 // add takes the next result of the level, in task order.
@@ -119,6 +123,12 @@ func (t *tally) add(l *ResultLine) error {
 	}
 	if l.ReusedFrom != nil {
 		t.reused++
+	}
+	if !l.Site.IsZero() {
+		if t.sites == nil {
+			t.sites = map[task.Key]uint64{}
+		}
+		t.sites[l.Site]++
 	}
 	t.files += uint64(len(l.Files))
 	t.bytes += l.Files.Size()

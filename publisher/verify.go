@@ -79,6 +79,7 @@ func (v *verifier) run(ctx context.Context, m *Manifest, options VerifyOptions) 
 	if err := v.errata(ctx, m, spec, all); err != nil {
 		return err
 	}
+	var tallies []*tally
 	for i := range m.Levels {
 		l := &m.Levels[i]
 		expected[l.Results] = true
@@ -98,6 +99,7 @@ func (v *verifier) run(ctx context.Context, m *Manifest, options VerifyOptions) 
 		}
 		if whole {
 			v.compare(l, t)
+			tallies = append(tallies, t)
 		}
 		v.report.TakenOver += t.reused
 		if l.Level == 0 {
@@ -105,6 +107,9 @@ func (v *verifier) run(ctx context.Context, m *Manifest, options VerifyOptions) 
 		} else {
 			v.report.Unreduced += t.errors + t.failed
 		}
+	}
+	if len(tallies) == len(m.Levels) {
+		v.sites(m, tallies)
 	}
 	if err := v.provisional(ctx, m, expected); err != nil {
 		return err

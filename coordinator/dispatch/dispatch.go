@@ -272,6 +272,7 @@ func (d *Dispatcher) begin(c *contact, from netip.Prefix) (repeated bool, answer
 			Region: c.exchange.Facts.Region, Now: now, Meter: c.exchange.Meter, MatrixSpeed: c.exchange.MatrixSpeed,
 			ImageRoom: c.exchange.ImageRoom,
 		}
+		c.host.Machine = s.Cluster().Voter(h.Account, c.exchange.Facts.Machine).Machine
 		c.lost(s, id)
 		for i := range c.returned {
 			c.returned[i].find(s, id, c.exchange.Reports[i].Attempt)

@@ -39,8 +39,8 @@ func (v View) JobFacts(n task.JobNumber) schedule.JobFacts {
 		Stage: id, Count: st.Searched(), Cursor: st.Cursor, Open: v.StageOpen(id),
 		Replicate: int(spec.CheckOf(st.Level).Replicate), AnyClass: spec.Compare != nil, Pinned: v.Work.Pinned(id), Pool: v.Work.Pool(id),
 		Meter: spec.MeterOf(st.Level), Stdin: st.Level == 0 && spec.Stdin != "", Memory: limits.Memory, Regions: spec.Regions,
-		Disk: spec.ImageDisk(st.Level), Setup: st.Level == 0 && spec.Setup != nil,
 		Long: limits.Wall > task.Millis(v.Cluster().Policy.Lent)*60_000, Wall: limits.Wall, Reduces: st.Level > 0,
+		Disk: spec.ImageDisk(st.Level), Setup: st.Level == 0 && spec.Setup != nil, Sites: spec.Check.TrustedSites,
 		Used: used, Results: results, Further: further, Asked: j.Submitted, Due: due,
 	}
 }
@@ -64,7 +64,7 @@ func (v View) Wanted(stage task.StageID, i uint64, h *schedule.Host) (int, sched
 	switch {
 	case !ok || t.State != state.TaskLive || t.Want == 0:
 		return 0, schedule.Fits
-	case v.Work.Taken(stage, i, h.Account) || v.Trust.HasBound(stage) && v.Work.Near(stage, i, h.ID):
+	case v.Work.Taken(stage, i, h.ID, h.Voter(true)) || v.Trust.HasBound(stage) && v.Work.Near(stage, i, h.ID):
 		return int(t.Want), schedule.Taken
 	case v.isNative(stage) && !v.Work.Alike(stage, i, h.Class):
 		return int(t.Want), schedule.Unlike

@@ -4,7 +4,7 @@ import (
 	"slices"
 
 	"github.com/sheafgrid/sheaf/coordinator/schedule"
-	"github.com/sheafgrid/sheaf/coordinator/state/pages"
+	"github.com/sheafgrid/sheaf/coordinator/voters"
 	"github.com/sheafgrid/sheaf/protocol"
 	"github.com/sheafgrid/sheaf/task"
 )
@@ -64,7 +64,7 @@ func (f *Fleet) count(project string, needs *protocol.Needs, now task.Millis) pr
 	anywhere := len(able)
 	able, v.AtMost = within(able, needs.Regions)
 	v.Able, v.Unable.Region = len(able), anywhere-len(able)
-	v.Accounts, v.Alike = countAccounts(able, native)
+	countVoters(&v, able, native)
 	return v
 }
 
@@ -98,24 +98,28 @@ func within(offers []*offer, regions []task.Region) (_ []*offer, atMost bool) {
 	}), atMost
 }
 
-// countAccounts returns how many accounts own the machines, in all and within the largest CPU class.
-func countAccounts(offers []*offer, byCPU bool) (all, alike int) {
-	var everybody pages.Set[task.AccountID]
+// countVoters counts the accounts that own the machines, and their votes, in all and within the largest CPU class.
+func countVoters(v *protocol.ReachView, offers []*offer, byCPU bool) {
+	var everybody voters.Set
+	classes := map[string]*voters.Set{} // HostFacts.Check admits only a few
 	for _, o := range offers {
-		everybody.Put(o.account, true)
+		everybody.Add(o.voter)
+		if !byCPU {
+			continue
+		}
+		if classes[o.class.CPU] == nil {
+			classes[o.class.CPU] = &voters.Set{}
+		}
+		classes[o.class.CPU].Add(o.voter)
 	}
 	if !byCPU {
-		return everybody.Len(), everybody.Len()
+		classes[""] = &everybody
 	}
-	classes := map[string]*pages.Set[task.AccountID]{} // HostFacts.Check admits only a few
-	for _, o := range offers {
-		class := classes[o.class.CPU]
-		if class == nil {
-			class = &pages.Set[task.AccountID]{}
-			classes[o.class.CPU] = class
+	v.Accounts = everybody.Accounts()
+	for _, class := range classes {
+		v.Alike = max(v.Alike, class.Accounts())
+		if everybody.Votes() > v.Accounts {
+			v.WithSites, v.AlikeWithSites = everybody.Votes(), max(v.AlikeWithSites, class.Votes())
 		}
-		class.Put(o.account, true)
-		alike = max(alike, class.Len())
 	}
-	return everybody.Len(), alike
 }

@@ -12,6 +12,7 @@ import (
 
 	"github.com/sheafgrid/sheaf/coordinator/schedule"
 	"github.com/sheafgrid/sheaf/coordinator/state"
+	"github.com/sheafgrid/sheaf/coordinator/voters"
 	"github.com/sheafgrid/sheaf/protocol"
 	"github.com/sheafgrid/sheaf/task"
 )
@@ -57,7 +58,7 @@ type traits struct {
 	memory    uint64 // 0 if the machine does not say
 	imageRoom uint64
 	grantSum  uint64 // detects changed permissions without an allocation
-	account   task.AccountID
+	voter     voters.Voter
 	meter     uint16
 	allowAll  bool
 	outdated  bool
@@ -90,7 +91,7 @@ func (f *Fleet) Note(h *schedule.Host, outdated bool) {
 	}
 	t := traits{
 		class: h.Class, country: h.Region.Country(), memory: h.Memory, imageRoom: h.ImageRoom,
-		account: h.Account, meter: h.Meter, allowAll: h.AllowAll, outdated: outdated,
+		voter: h.Voter(true), meter: h.Meter, allowAll: h.AllowAll, outdated: outdated,
 	}
 	f.eachGrant(h, func(hash uint64) { t.grantSum += hash })
 

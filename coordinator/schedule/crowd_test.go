@@ -253,7 +253,7 @@ func peersOf(j *crowdJob, h Host) peers {
 	if j.Regions == nil {
 		return peers{class: h.Class}
 	}
-	return peers{h.Class, fmt.Sprint(*j.Regions)}
+	return peers{class: h.Class, area: fmt.Sprint(*j.Regions)}
 }
 
 // noteAsking notes who would compute native programs, if there are any.

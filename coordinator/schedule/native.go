@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"github.com/sheafgrid/sheaf/coordinator/pinned"
+	"github.com/sheafgrid/sheaf/coordinator/voters"
 	"github.com/sheafgrid/sheaf/task"
 )
 
@@ -23,6 +24,7 @@ type kind struct {
 	quorum uint8      // with a native program: how many accounts must agree
 	any    bool       // with one: machines of any class may
 	pinned bool       // see JobFacts
+	sites  bool       // with a native program: see JobFacts
 	pool   pinned.Set // see JobFacts
 	disk   uint64     // with an image: the bytes that it needs
 	area   *area      // where they may run; nil: anywhere
@@ -34,13 +36,14 @@ func (k kind) native() bool { return k.meter != 0 }
 type peers struct {
 	class task.Class
 	area  string // its key; "": for jobs for everywhere
+	sites bool   // see JobFacts
 }
 
-func peersIn(in *area, class task.Class) peers {
-	if in == nil {
-		return peers{class: class}
+func (k kind) peers(class task.Class) peers {
+	if k.area == nil {
+		return peers{class: class, sites: k.sites}
 	}
-	return peers{class, in.key}
+	return peers{class, k.area.key, k.sites}
 }
 
 // maxClasses bounds the classes that a project remembers. Hosts make them up: when there are more, all are forgotten,
@@ -50,24 +53,28 @@ const maxClasses = 256
 // maxQuorum is that of the job which asks for the most results.
 const maxQuorum = task.MaxReplicate/2 + 1
 
-// alike notes that a host would compute native programs of the project, and returns how many accounts with machines of
+// alike notes that a host would compute native programs of the project, and returns how many voters with machines of
 // its class would, as far as it matters.
-func (p *project) alike(h *Host, in *area) int {
-	c := peersIn(in, h.Class)
-	accounts, known := p.asking[c]
-	if len(accounts) == maxQuorum || slices.Contains(accounts, h.Account) {
-		return len(accounts)
+func (p *project) alike(h *Host, k kind) int {
+	c, voter := k.peers(h.Class), h.Voter(k.sites)
+	asking, known := p.asking[c]
+	if slices.Contains(asking, voter) {
+		return len(asking)
+	}
+	asking = slices.DeleteFunc(asking, voter.Overlaps) // its site was trusted or removed meanwhile
+	if len(asking) == maxQuorum {
+		return maxQuorum
 	}
 	if p.asking == nil || !known && len(p.asking) >= maxClasses {
-		p.asking = map[peers][]task.AccountID{}
+		p.asking = map[peers][]voters.Voter{}
 	}
-	p.asking[c] = append(accounts, h.Account)
-	return len(accounts) + 1
+	p.asking[c] = append(asking, voter)
+	return len(asking) + 1
 }
 
 // join notes that a host would compute the group's jobs, and reports whether enough accounts could check its results.
 func (g *group) join(h *Host) bool {
-	alike := g.project.alike(h, g.kind.area)
+	alike := g.project.alike(h, g.kind)
 	if g.kind.pinned {
 		return g.joinPinned(h)
 	}
@@ -87,7 +94,7 @@ func (o *Overlay) groupOf(p *project, f *JobFacts) *group {
 	k := kind{area: o.areaFor(p, f)}
 	if task.PlatformOf(f.Meter).Native() {
 		k.meter, k.quorum, k.any = f.Meter, uint8(task.Check{Replicate: uint8(f.Replicate)}.Quorum()), f.AnyClass
-		k.disk, k.pinned, k.pool = roundUp(f.Disk), f.Pinned, f.Pool
+		k.disk, k.pinned, k.pool, k.sites = roundUp(f.Disk), f.Pinned, f.Pool, f.Sites
 		if f.Bound { // any result may need a spot check
 			k.quorum = max(k.quorum, 2)
 		}

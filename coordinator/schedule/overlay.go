@@ -5,6 +5,7 @@ import (
 	"math"
 	"slices"
 
+	"github.com/sheafgrid/sheaf/coordinator/voters"
 	"github.com/sheafgrid/sheaf/task"
 )
 
@@ -54,11 +55,11 @@ type stagePicks struct {
 
 // picked is a task: who was given it since the view, and where it stands among those begun.
 type picked struct {
-	accounts []task.AccountID
-	country  task.Region // of those who were given it; manyLands: of several
-	class    *task.Class // with a native program: of their machines
-	place    uint32      // in begun.order, from 1 on; 0: it is not there
-	room     [2]task.AccountID
+	voters  []voters.Voter
+	country task.Region // of those who were given it; manyLands: of several
+	class   *task.Class // with a native program: of their machines
+	place   uint32      // in begun.order, from 1 on; 0: it is not there
+	room    [2]voters.Voter
 }
 
 // nothing is known of most tasks. Nobody changes it.
@@ -71,7 +72,7 @@ func (x *stagePicks) of(i uint64) *picked {
 
 // tidy forgets a task of which nothing is known any more.
 func (x *stagePicks) tidy(i uint64, t *picked) {
-	if len(t.accounts) == 0 && t.place == 0 {
+	if len(t.voters) == 0 && t.place == 0 {
 		delete(x.tasks, i)
 		*t = picked{}
 		x.spare = append(x.spare, t)
@@ -123,9 +124,9 @@ func (o *Overlay) add(p Pick, j *job, h *Host) {
 		} else {
 			t = &picked{}
 		}
-		t.accounts, x.tasks[p.Index] = t.room[:0], t
+		t.voters, x.tasks[p.Index] = t.room[:0], t
 	}
-	if country := h.Region.Country(); len(t.accounts) == 0 {
+	if country := h.Region.Country(); len(t.voters) == 0 {
 		t.country = country
 		if j.group.kind.native() {
 			class := h.Class
@@ -135,7 +136,7 @@ func (o *Overlay) add(p Pick, j *job, h *Host) {
 		t.country = manyLands
 	}
 	delete(j.left, p.Index)
-	t.accounts = append(t.accounts, h.Account)
+	t.voters = append(t.voters, h.Voter(j.Sites))
 	if p.Index >= j.Cursor {
 		x.cursor = max(x.cursor, p.Index+1)
 		x.begun.add(p.Index, t)
@@ -151,7 +152,7 @@ func (o *Overlay) Settle(picks []Pick, applied bool, h Host) {
 		stage, n := picks[0].Stage, 0
 		x := o.stages[stage]
 		for ; len(picks) > 0 && picks[0].Stage == stage; picks = picks[1:] {
-			if x != nil && x.settle(picks[0].Index, h.Account, applied) {
+			if x != nil && x.settle(picks[0].Index, h.Voter(x.job.Sites), applied) {
 				n++
 			}
 		}
@@ -177,21 +178,21 @@ func (o *Overlay) Settle(picks []Pick, applied bool, h Host) {
 }
 
 // settle forgets a pick, and reports whether there was one. One that was not applied may have to be made again.
-func (x *stagePicks) settle(i uint64, account task.AccountID, applied bool) bool {
+func (x *stagePicks) settle(i uint64, voter voters.Voter, applied bool) bool {
 	t := x.tasks[i]
-	if t == nil || len(t.accounts) == 0 {
+	if t == nil || len(t.voters) == 0 {
 		return false
 	}
-	if k := slices.Index(t.accounts, account); k >= 0 {
-		t.accounts = slices.Delete(t.accounts, k, k+1)
+	if k := slices.Index(t.voters, voter); k >= 0 {
+		t.voters = slices.Delete(t.voters, k, k+1)
 	}
-	if len(t.accounts) == 0 {
+	if len(t.voters) == 0 {
 		t.class = nil
 	}
 	switch {
 	case !applied:
 		x.begun.add(i, t)
-	case len(t.accounts) == 0:
+	case len(t.voters) == 0:
 		x.begun.drop(t)
 	}
 	x.tidy(i, t)

@@ -72,7 +72,7 @@ func (c *contact) pickFrom(j *job) (Pick, task.Reason) {
 func (c *contact) pickKnown(j *job) (Pick, task.Reason) {
 	t := &j.visit
 	for range 2 {
-		if i, ok := c.view.Waiting(j.Stage, t.look, t.standing, c.host.ID); ok && len(j.picked.of(i).accounts) == 0 {
+		if i, ok := c.view.Waiting(j.Stage, t.look, t.standing, c.host.ID); ok && len(j.picked.of(i).voters) == 0 {
 			t.look = i + 1
 			return Pick{j.Stage, i}, task.ReasonNone
 		}
@@ -149,10 +149,10 @@ func (c *contact) at(j *job, i uint64) (wants int, taken bool) {
 	if i < j.Cursor {
 		wants, fit = c.view.Wanted(j.Stage, i, &c.host)
 	}
-	switch wants -= len(given.accounts); {
+	switch wants -= len(given.voters); {
 	case wants <= 0:
 		return wants, false
-	case fit == Taken, slices.Contains(given.accounts, c.host.Account), slices.Contains(c.host.Late, Pick{j.Stage, i}):
+	case fit == Taken, slices.ContainsFunc(given.voters, c.host.Voter(j.Sites).Overlaps), slices.Contains(c.host.Late, Pick{j.Stage, i}):
 		return wants, true
 	case fit == Left:
 		j.visit.left = true
@@ -176,7 +176,7 @@ func (c *contact) disputed(n int) (picks []Pick) {
 		switch {
 		case len(picks) == n:
 			return picks
-		case j == nil || len(j.picked.of(pick.Index).accounts) > 0: // it is on its way to a referee
+		case j == nil || len(j.picked.of(pick.Index).voters) > 0: // it is on its way to a referee
 		case j.Memory > c.memory:
 			c.reason = task.ReasonMemory
 		case j.clientNeeded() > c.host.Meter:
@@ -263,7 +263,7 @@ func (l *lands) meet(country task.Region, now task.Millis) bool {
 // are in the host's own.
 func (c *contact) leavesAbroad(j *job, i uint64, given *picked) bool {
 	country := c.host.Region.Country()
-	here := len(given.accounts) > 0
+	here := len(given.voters) > 0
 	if here && given.country != country {
 		return false
 	}

@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"github.com/sheafgrid/sheaf/coordinator/pinned"
+	"github.com/sheafgrid/sheaf/coordinator/voters"
 	"github.com/sheafgrid/sheaf/task"
 )
 
@@ -29,19 +30,20 @@ func (g *group) joinPinned(h *Host) bool {
 	return hasQuorum || h.Now >= g.since+wait && g.staffedClasses(pinned.All) != 0
 }
 
-// staffedClasses returns the classes that, alone or as part of the pool, have enough accounts for a quorum.
+// staffedClasses returns the classes that, alone or as part of the pool, have enough voters for a quorum.
 func (g *group) staffedClasses(pool pinned.Set) (staffed pinned.Set) {
-	var pooled []task.AccountID
+	var pooled []voters.Voter
 	for class := range pinned.All.Classes {
-		accounts := g.project.asking[peersIn(g.kind.area, class)]
+		asking := g.project.asking[g.kind.peers(class)]
 		if pool&pinned.Of(class) != 0 {
-			pooled = append(pooled, accounts...)
-		} else if len(accounts) >= int(g.kind.quorum) {
+			for _, v := range asking {
+				pooled = append(slices.DeleteFunc(pooled, v.Overlaps), v)
+			}
+		} else if len(asking) >= int(g.kind.quorum) {
 			staffed |= pinned.Of(class)
 		}
 	}
-	slices.Sort(pooled)
-	if len(slices.Compact(pooled)) >= int(g.kind.quorum) {
+	if len(pooled) >= int(g.kind.quorum) {
 		staffed |= pool
 	}
 	return staffed

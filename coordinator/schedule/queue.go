@@ -2,6 +2,7 @@ package schedule
 
 import (
 	"github.com/sheafgrid/sheaf/coordinator/pinned"
+	"github.com/sheafgrid/sheaf/coordinator/voters"
 	"github.com/sheafgrid/sheaf/task"
 	"github.com/sheafgrid/sheaf/task/charter"
 )
@@ -45,17 +46,17 @@ type project struct {
 	number  task.ProjectID
 	class   charter.Class
 	payer   *payer
-	burden  uint64                     // ‰ (JobFacts.Burden)
-	served  uint64                     // what it had of the fleet, in thousandths of a credit; the least comes first
-	waiting int                        // jobs that have something to give
-	out     int                        // tasks that are with hosts, or on their way there
-	jobs    int                        // running ones with WebAssembly
-	groups  []*group                   // of its running jobs
-	named   uint64                     // the last contact that allows its WebAssembly by name
-	native  uint64                     // the last one that does so with its native programs
-	asking  map[peers][]task.AccountID // who would compute these; at most maxQuorum each
-	helpers *helpers                   // who computes it; nil: nobody yet
-	yielded bool                       // the host that is asking leaves it to others
+	burden  uint64                   // ‰ (JobFacts.Burden)
+	served  uint64                   // what it had of the fleet, in thousandths of a credit; the least comes first
+	waiting int                      // jobs that have something to give
+	out     int                      // tasks that are with hosts, or on their way there
+	jobs    int                      // running ones with WebAssembly
+	groups  []*group                 // of its running jobs
+	named   uint64                   // the last contact that allows its WebAssembly by name
+	native  uint64                   // the last one that does so with its native programs
+	asking  map[peers][]voters.Voter // who would compute these; at most maxQuorum each
+	helpers *helpers                 // who computes it; nil: nobody yet
+	yielded bool                     // the host that is asking leaves it to others
 }
 
 // group is the running jobs of a project whose programs run on the same machines.

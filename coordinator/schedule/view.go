@@ -4,6 +4,7 @@ import (
 	"iter"
 
 	"github.com/sheafgrid/sheaf/coordinator/pinned"
+	"github.com/sheafgrid/sheaf/coordinator/voters"
 	"github.com/sheafgrid/sheaf/protocol"
 	"github.com/sheafgrid/sheaf/task"
 	"github.com/sheafgrid/sheaf/task/charter"
@@ -78,6 +79,7 @@ type JobFacts struct {
 	Meter     uint16 // of the stage's program: what it runs on
 	Stdin     bool   // its tasks have a standard input
 	Setup     bool   // its tasks have a task.Setup
+	Sites     bool   // each machine of a trusted site has a vote
 	Stage     task.StageID
 	Count     uint64     // tasks of the stage, as far as they may be handed out by now
 	Cursor    uint64     // tasks below it have been touched
@@ -107,6 +109,7 @@ type JobFacts struct {
 type Host struct {
 	ID          task.HostID
 	Account     task.AccountID
+	Machine     uint64   // which machine of a trusted site it runs on; 0 for other accounts
 	Open        int      // attempts it holds
 	MayHold     int      // attempts it may hold
 	Memory      uint64   // bytes it offers to one task; 0: not said
@@ -127,4 +130,12 @@ type Host struct {
 	Meter       uint16                // the newest version that its client knows; 0: the first
 	MatrixSpeed uint32                // as it says itself, in GOP/s
 	ImageRoom   uint64                // bytes of its disk that an image may take
+}
+
+// Voter returns who the host votes as, in jobs that do or do not ask for trusted sites.
+func (h *Host) Voter(sites bool) voters.Voter {
+	if !sites {
+		return voters.Voter{Account: h.Account}
+	}
+	return voters.Voter{Account: h.Account, Machine: h.Machine}
 }

@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"github.com/sheafgrid/sheaf/coordinator/state/pages"
+	"github.com/sheafgrid/sheaf/coordinator/voters"
 	"github.com/sheafgrid/sheaf/internal/planted"
 	"github.com/sheafgrid/sheaf/protocol"
 	"github.com/sheafgrid/sheaf/task"
@@ -202,7 +203,7 @@ func inOrder(picks []Assignment) []Assignment {
 	return slices.Collect(maps.Keys(set))
 }
 
-// assign gives a task to a host, if it still waits, none of the account's other attempts at it counts (T2), and a
+// assign gives a task to a host, if it still waits, none of the same voter's other attempts at it counts (T2), and a
 // native program's task is for such a machine. A pick that no longer holds is skipped.
 func (s *Work) assign(host task.HostID, stage task.StageID, i uint64) (slot uint32, ok bool) {
 	if !s.stages.Names(stage) {
@@ -245,6 +246,7 @@ func (s *Work) assign(host task.HostID, stage task.StageID, i uint64) (slot uint
 	s.opened(slot)
 	s.trust.pace(stage, host)
 	s.trust.recordClass(slot)
+	s.trust.recordMachine(slot)
 	return slot, true
 }
 
@@ -276,20 +278,20 @@ func (s *Work) extend(stage task.StageID, i uint64) {
 // anew: one, for a machine that had a mishap.
 const hastyTries = 1
 
-// Taken reports whether the task is not for the account: an attempt of the account's counts there, it could read the
+// Taken reports whether the task is not for a host's account: an attempt of the account's counts there, it could read the
 // result (T3), or it gave the task up too often already, before the deadlines. It must wait for those: else one account
 // could use up all attempts at a task in a moment, and so end it failed. What it merely left to others, it may have
-// again.
-func (s *Work) Taken(stage task.StageID, i uint64, account task.AccountID) bool {
+// again. If the job asks for trusted sites, only attempts from the same machine count against such a site.
+func (s *Work) Taken(stage task.StageID, i uint64, host task.HostID, voter voters.Voter) bool {
 	if !s.hasRecord(stage, i) {
 		return false
 	}
-	if s.trust.examinee(stage, i, account) || s.couldCopy(stage, i, account) {
+	if s.trust.examinee(stage, i, voter.Account) || s.couldCopy(stage, i, voter.Account) {
 		return true
 	}
 	hasty := 0
-	for _, a := range s.attemptsAt(stage, i) {
-		if s.registry.hosts.At(a.Host).Account == account {
+	for slot, a := range s.attemptsAt(stage, i) {
+		if a.Host == host || voter.Overlaps(s.trust.voterAt(slot)) {
 			if a.State.Counts() {
 				return true
 			}

@@ -117,10 +117,11 @@ func (s *ballots) unlink(slot uint32) {
 	s.over.Put(v.Life, s.voidable(v.Life))
 }
 
-// forgetResult drops the kind, the class and the vote of an attempt whose record goes.
+// forgetResult drops the kind, the class, the machine and the vote of an attempt whose record goes.
 func (s *ballots) forgetResult(slot uint32) {
 	s.kinds.Forget(slot)
 	s.classes.Forget(slot)
+	s.machines.Forget(slot)
 	v := s.votes.Of(slot)
 	if v.Life == 0 {
 		return

@@ -175,11 +175,11 @@ func (c *checker) chunk(id task.StageID, k uint64, chunk *Chunk) (n verdicts) {
 	return n
 }
 
-// task: its counters are those of its attempts, and no two that count belong to one account (T2).
+// task: its counters are those of its attempts, and no two that count belong to one voter (T2).
 func (c *checker) task(stage task.StageID, i uint64, t *Task) {
 	s := c.s
 	var open, reported, tries, records uint8
-	accounts := map[task.AccountID]bool{}
+	var voted []uint32
 	credited := map[task.HostID]bool{}
 	for slot, a := range s.Work.attempts.of(t) {
 		records++
@@ -195,9 +195,8 @@ func (c *checker) task(stage task.StageID, i uint64, t *Task) {
 			reported++
 		}
 		if a.State.Counts() && !s.Registry.isReferee(a.Host) {
-			account := s.Host(a.Host).Account
-			c.expect(!accounts[account], "T2: task %d of stage %d has two attempts of account %d", i, stage, account)
-			accounts[account] = true
+			c.oneVote(slot, voted)
+			voted = append(voted, slot)
 		}
 		if a.State == AttemptValid {
 			c.expect(!credited[a.Host], "C1: task %d of stage %d is credited twice to host %d", i, stage, a.Host)
@@ -293,6 +292,6 @@ func (c *checker) attempts() {
 		c.expect(j.Attempts == made[i], "job %d counts %d attempts, but there are %d", i, j.Attempts, made[i])
 	}
 	err := errors.Join(fitsResults(&s.Work.trails, &s.Work.attempts), fitsResults(&s.Work.claims, &s.Work.attempts),
-		fitsResults(&s.Trust.kinds, &s.Work.attempts), fitsResults(&s.Trust.votes, &s.Work.attempts), s.Trust.classesFit())
+		fitsResults(&s.Trust.kinds, &s.Work.attempts), fitsResults(&s.Trust.votes, &s.Work.attempts), s.Trust.classesFit(), s.sitesFit())
 	c.expect(err == nil, "invalid checkpoint hashes, result groups or votes: %v", err)
 }

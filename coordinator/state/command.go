@@ -133,6 +133,7 @@ var kinds = map[uint16]kind{
 	71:           {make: command[SetClosing], since: 3},
 	72:           {make: command[AnnounceBorrowed], since: 3},
 	73:           {make: command[RecordLent], since: 3},
+	76:           {make: command[SetSite], since: 3},
 }
 
 var numbers = map[reflect.Type]uint16{} // of the kinds

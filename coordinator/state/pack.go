@@ -133,6 +133,10 @@ func packClaim(b []byte, credit *int64) []byte { return binary.AppendUvarint(b, 
 
 func unpackClaim(u *unpacker, credit *int64) { *credit = int64(u.number(math.MaxInt64)) }
 
+func packMachine(b []byte, machine *uint64) []byte { return binary.AppendUvarint(b, *machine) }
+
+func unpackMachine(u *unpacker, machine *uint64) { *machine = u.number(math.MaxUint64) }
+
 func packClassVote(b []byte, v *ClassVote) []byte {
 	return binary.AppendUvarint(append(b, byte(v.Class), flags(v.Wins)), uint64(v.Reported))
 }

@@ -80,9 +80,10 @@ func (s *Work) MayHave(stage task.StageID, i uint64, host task.HostID) bool {
 	if s.registry.isReferee(host) {
 		return t.State == TaskLive && t.Want > 0 && t.Disputed && s.trust.awaitsReferee(stage, i, host)
 	}
+	h := s.registry.hosts.At(host)
 	switch standing := s.trust.StandingAt(stage, host); {
 	case standing == validation.Barred, standing == validation.Unfit,
-		s.Taken(stage, i, s.registry.hosts.At(host).Account), s.trust.HasBound(stage) && s.Near(stage, i, host):
+		s.Taken(stage, i, host, s.cluster.Voter(h.Account, h.Facts.Machine)), s.trust.HasBound(stage) && s.Near(stage, i, host):
 		return false
 	case standing == validation.Repeats:
 		return t.State == TaskAccepted && t.Reported > 1 && t.Tries < mostRepeated

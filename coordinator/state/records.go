@@ -38,6 +38,8 @@ type Cluster struct {
 	Resumed task.Millis `msgpack:"R,omitempty" since:"2"`
 	// Operators are the keys with a role. Until they are first changed there are none, and Operator is the only admin.
 	Operators []protocol.Operator `msgpack:"O,omitempty" since:"2"`
+	// Sites are the trusted sites, in the order in which they were added.
+	Sites []task.AccountID `msgpack:"TS,omitempty" since:"3"`
 
 	Profile  Profile               `msgpack:"F,omitempty" since:"3"`
 	Partners protocol.Partnerships `msgpack:"pa,omitempty" since:"3"` // see setPartners
@@ -84,6 +86,8 @@ type Account struct {
 	Ban    *Ban   `msgpack:"x,omitempty" since:"2"` // the last one, which may have ended
 	// TeamName is how the team with the key Team is spelled, if that is more than a handle.
 	TeamName string `msgpack:"T,omitempty" since:"3"`
+	// Site is its name as a trusted site. It outlasts the trust (Cluster.Sites), because jobs still name the site.
+	Site string `msgpack:"TS,omitempty" since:"3"`
 }
 
 // Host is one volunteer machine. Its counts of results move at release only, so that nobody can watch a verdict being
@@ -213,6 +217,8 @@ type Job struct {
 	Stored uint64 `msgpack:"S,omitempty" since:"2"`
 	// Classes is set once results of its pinned image have differed between CPU classes.
 	Classes ClassDifference `msgpack:"P,omitempty" since:"3"`
+	// Sites counts its final results that were confirmed within a trusted site.
+	Sites []SiteCount `msgpack:"TS,omitempty" since:"3"`
 }
 
 // Measured reports whether Stored has all of a job's results: Seal did not always say their size.

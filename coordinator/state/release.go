@@ -47,12 +47,14 @@ func (s *Work) releaseChunk(stage task.StageID, c uint64) {
 	}
 	leaf := s.leaves(stage, c)
 	var root task.Digest
+	released := func(uint64) bool { return true }
 	if o := s.overflowed(stage, c); o == nil {
 		root = task.Prune(size, nil, leaf)[0]
-		s.releaseTasks(stage, c, func(uint64) bool { return true })
+		s.releaseTasks(stage, c, released)
 	} else {
 		root = task.Graft(size, o.Late, o.Hashes, leaf)
-		s.releaseTasks(stage, c, o.isLate)
+		released = o.isLate
+		s.releaseTasks(stage, c, released)
 		s.index[stage].early -= size - uint64(len(o.Late))
 		s.overflow.Edit(tables.chunks.At(c).Overflow).Hashes = nil
 	}
@@ -62,6 +64,7 @@ func (s *Work) releaseChunk(stage task.StageID, c uint64) {
 	s.indexChunk(stage, c)
 	s.finishStage(stage)
 	s.announceRelease(stage, c)
+	s.announceSites(stage, c, released)
 	if job := s.stages.At(stage).Job; s.jobs.At(job).State == JobDone {
 		s.shares.bill(job)
 	}
@@ -179,6 +182,7 @@ func (s *Work) releaseEarly(stage task.StageID, chunk uint64) {
 	s.index[stage].early += size - uint64(len(o.Late))
 	s.indexChunk(stage, chunk)
 	s.announceRelease(stage, chunk)
+	s.announceSites(stage, chunk, o.isEarly)
 }
 
 // mayOverflow reports whether a chunk can be released without some tasks: all of it has been begun, and few tasks are

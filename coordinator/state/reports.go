@@ -40,9 +40,9 @@ func (s *Work) report(host task.HostID, r Report) protocol.Ack {
 		return s.giveBack(slot, r.Failure, protocol.AckAccepted)
 	case len(r.Refuted) > 0:
 		return s.trust.refute(slot, r.Refuted)
-	case s.trust.changedClass(slot):
+	case s.trust.changedClass(slot), s.trust.movedWithinSite(slot):
 		if !late {
-			s.excuse(slot) // changing class costs the host nothing, so it must not use up the task's attempts
+			s.excuse(slot) // such a change costs the host nothing, so it must not use up the task's attempts
 		}
 		return s.giveBack(slot, protocol.FailureNone, protocol.AckUnneeded)
 	case late && !s.mayTake(a.Stage, uint64(a.Index), host) && !s.isFirst(slot):

@@ -42,7 +42,7 @@ func Restore(r io.Reader) (*State, error) {
 		err = s.rebuild()
 	}
 	if err == nil {
-		err = s.Trust.classesFit() // it reads the specifications, which rebuild decodes
+		err = errors.Join(s.Trust.classesFit(), s.sitesFit()) // they read the specifications, which rebuild decodes
 	}
 	if err != nil {
 		return nil, fmt.Errorf("%w: %w", ErrSnapshot, err)

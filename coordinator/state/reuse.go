@@ -90,7 +90,7 @@ func (t *Task) reused() bool { return t.State == TaskAccepted && t.Accepted == 0
 
 // mayReuse checks what the state knows of a result: it is final, of a job that may give it, and not corrected.
 func (s *Work) mayReuse(stage task.StageID, r *Reused) bool {
-	return s.isFinal(r) && s.isSource(r.Origin, stage) && s.trust.correction(r.Origin, r.Task) == nil
+	return s.isFinal(r) && s.isSource(r.Origin, stage) && s.stillTrusted(s.jobOf(r.Origin)) && s.trust.correction(r.Origin, r.Task) == nil
 }
 
 func (s *taskTable) isFinal(r *Reused) bool {
@@ -112,6 +112,9 @@ func checkedAsStrictly(had, asks *task.JobSpec) bool {
 	replicate := had.Check.Replicate
 	if had.Check.Bound != 0 {
 		replicate = confirmed
+	}
+	if had.Check.TrustedSites && !asks.Check.TrustedSites {
+		replicate = 1 // its results may rest on one account
 	}
 	return replicate >= asks.Check.Replicate && (asks.Check.Bound == 0 || had.Check.Bound != 0 && had.Check.Bound <= asks.Check.Bound) &&
 		reflect.DeepEqual(had.Prove, asks.Prove) && reflect.DeepEqual(had.Compare, asks.Compare)
@@ -140,7 +143,7 @@ func (s *Work) NextSearch(from task.StageID) (task.StageID, bool) {
 // Sources are the stages whose results a stage may still take over, the latest first.
 func (s *State) Sources(stage task.StageID) (all []task.StageID) {
 	for source := stage - 1; source > 0 && s.Stage(stage).Reused < MaxReused; source-- {
-		if s.Work.isSource(source, stage) && s.Released(source) > 0 {
+		if s.Work.isSource(source, stage) && s.Work.stillTrusted(s.Work.jobOf(source)) && s.Released(source) > 0 {
 			all = append(all, source)
 		}
 	}

@@ -50,6 +50,8 @@ const (
 	sectionBoincHosts
 	sectionClasses
 	sectionClaims
+
+	sectionMachines uint16 = 70
 )
 
 // maxSection bounds one frame of a snapshot, which is a page of records. What is in a record came with one command, of
@@ -126,6 +128,7 @@ func (s *State) tables() []section {
 		{sectionGifts, "gifts", list(&s.Giving.accounts)},
 		{sectionLenders, "lenders", list(&s.Giving.lenders)},
 		{sectionLoans, "loans", list(&s.Giving.loans)},
+		{sectionMachines, "machines", packed(&t.machines.Table, packMachine, unpackMachine, s.AttemptSlots)},
 	}
 }
 

@@ -46,6 +46,7 @@ func (s *Shares) agree(j *Job, spec *task.JobSpec, c *SubmitJob) Terms {
 		Job: j.ID, Project: s.registry.projects.At(j.Project).Name, Class: terms.Class, Programs: s.work.programsOf(j), Policy: terms.Policy, Prices: terms.Prices,
 		Tasks: spec.Count(0), Memory: counted.Memory, Inputs: counted.Inputs, Reads: counted.Reads,
 		Replicate: spec.Check.Replicate, Bound: spec.Check.Bound, Require: where.Require, Prefer: where.Prefer, Due: terms.Due, Wait: terms.Wait,
+		TrustedSites: spec.Check.TrustedSites,
 	})
 	return terms
 }

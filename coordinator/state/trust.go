@@ -34,9 +34,10 @@ type reputation struct {
 // ballots record what each result counts as, and tally the votes at a task.
 type ballots struct {
 	reputation
-	kinds   pages.Sparse[uint32, uint32]    // of results that a program compares: the slot of the first result of the same kind
-	votes   pages.Sparse[uint32, Vote]      // of attempts at jobs with a bound
-	classes pages.Sparse[uint32, ClassVote] // of attempts at pinned stages
+	kinds    pages.Sparse[uint32, uint32]    // of results that a program compares: the slot of the first result of the same kind
+	votes    pages.Sparse[uint32, Vote]      // of attempts at jobs with a bound
+	classes  pages.Sparse[uint32, ClassVote] // of attempts at pinned stages
+	machines pages.Sparse[uint32, uint64]    // of attempts at jobs that ask for trusted sites: HostFacts.Machine
 }
 
 // auditor keeps the spot-check rates of each stage with a bound, and estimates how many of its results are wrong.

@@ -22,6 +22,9 @@ func (s *Trust) judgeResult(slot uint32, t *Task, nonce uint64) {
 	a := s.work.attempts.At(slot)
 	stage, i := a.task()
 	s.sort(slot)
+	if s.moved(slot) {
+		s.machines.Forget(slot) // it may come from any machine of the account, should that be trusted later
+	}
 	if s.work.Pinned(stage) {
 		s.classes.Edit(slot).Reported = s.cluster.serviceTime()
 	}

@@ -7,6 +7,7 @@ import (
 	"slices"
 
 	"github.com/sheafgrid/sheaf/coordinator/state"
+	"github.com/sheafgrid/sheaf/coordinator/voters"
 	"github.com/sheafgrid/sheaf/task"
 )
 
@@ -40,6 +41,8 @@ type Census struct {
 
 	tooLong map[task.StageID]task.Millis // see Dispatcher.TooLong
 	retired bool                         // some machines have retired
+
+	withSites *Census // the same, with each machine of a trusted site counted like an account; nil if there are none
 }
 
 const unsaid = math.MaxUint64 // the offer of a machine that does not say how much memory it has
@@ -82,16 +85,12 @@ func (s *Reader) Census() *Census {
 }
 
 func (s *Reader) count(hosts int) *Census {
-	c := &Census{hosts: hosts, alike: map[task.Platform]int{}}
-	most, members := map[task.AccountID]uint64{}, map[task.Class]map[task.AccountID]bool{}
+	c := &Census{hosts: hosts}
+	var offers []offer
 	s.eachKind(func(k *state.HostKind) {
-		offer := cmp.Or(k.Memory, unsaid)
-		c.offers = append(c.offers, offer)
-		if members[k.Class] == nil {
-			members[k.Class] = map[task.AccountID]bool{}
-		}
+		c.offers = append(c.offers, cmp.Or(k.Memory, unsaid))
 		for _, account := range k.SomeAccounts(task.MaxReplicate) {
-			most[account], members[k.Class][account] = max(most[account], offer), true
+			offers = append(offers, offer{voters.Voter{Account: account}, k.Class, k.Memory})
 		}
 	})
 	c.aside, c.compiling, c.tooLong = s.Dispatch.Aside(), s.Dispatch.Compiling(), s.Dispatch.TooLong()
@@ -112,9 +111,39 @@ func (s *Reader) count(hosts int) *Census {
 			}
 		}
 	})
-	c.accounts = slices.Sorted(maps.Values(most))
 	slices.Sort(c.offers)
-	pinnable := map[task.AccountID]bool{}
+	c.countVoters(offers)
+	if machines := s.siteOffers(); len(machines) > 0 {
+		sites := map[task.AccountID]bool{}
+		for _, m := range machines {
+			sites[m.voter.Account] = true
+		}
+		others := slices.DeleteFunc(offers, func(o offer) bool { return sites[o.voter.Account] })
+		c.withSites = new(*c)
+		c.withSites.countVoters(append(others, machines...))
+	}
+	return c
+}
+
+// offer is a kind of machine that a voter has.
+type offer struct {
+	voter  voters.Voter
+	class  task.Class
+	memory uint64
+}
+
+// countVoters sets the fields that count accounts.
+func (c *Census) countVoters(offers []offer) {
+	most, members := map[voters.Voter]uint64{}, map[task.Class]map[voters.Voter]bool{}
+	for _, o := range offers {
+		if members[o.class] == nil {
+			members[o.class] = map[voters.Voter]bool{}
+		}
+		most[o.voter], members[o.class][o.voter] = max(most[o.voter], cmp.Or(o.memory, unsaid)), true
+	}
+	c.alike, c.pinnableAlike = map[task.Platform]int{}, 0
+	c.accounts = slices.Sorted(maps.Values(most))
+	pinnable := map[voters.Voter]bool{}
 	for class, accounts := range members {
 		c.alike[class.Platform] = max(c.alike[class.Platform], len(accounts))
 		if class.CanRun(task.MeterPinnedAMD64) {
@@ -123,5 +152,4 @@ func (s *Reader) count(hosts int) *Census {
 		}
 	}
 	c.pinnable = len(pinnable)
-	return c
 }

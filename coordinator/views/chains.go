@@ -76,6 +76,7 @@ func chainView(v *state.State, n state.ChainNumber, reader task.Key, there *Cens
 	for step, spec := range v.Chains.Steps(n) {
 		one := protocol.StepView{Name: spec.Name, MaxRounds: spec.Rounds, Rounds: []protocol.RoundView{}}
 		var ofStep []task.RoundRoots
+		out.TrustedSites = out.TrustedSites || spec.Job.Check.TrustedSites
 		for _, l := range spec.After {
 			one.After = append(one.After, l.Name)
 		}
@@ -90,6 +91,7 @@ func chainView(v *state.State, n state.ChainNumber, reader task.Key, there *Cens
 				out.Errata += v.Trust.Errata(stage)
 			}
 			out.CPUDifference = preferConfirmed(out.CPUDifference, cpuDifference(v, j, reader))
+			out.Sites = protocol.AddSiteResults(out.Sites, siteResults(v, j)...)
 			if j.State == state.JobRunning && out.WaitsFor == "" {
 				explainWait(v, r.Job, &out, reader, there)
 			}

@@ -47,11 +47,11 @@ func classTie(v *state.State, n task.JobNumber, there *Census) *protocol.CPUDiff
 	if !v.Work.Pinned(stage) {
 		return nil
 	}
-	j, _ := v.Job(n)
+	j, spec := v.Job(n)
 	i, ok := v.Work.Waiting(stage, 0, validation.Checks)
 	for examined := 0; ok && examined < tieScan; examined++ {
 		t, _ := v.Task(stage, i)
-		if t.Reported > 1 && !t.Ripe && (there.pinnable <= int(t.Reported) || v.Trust.SinceLastResult(stage, i) >= tiePatience) {
+		if t.Reported > 1 && !t.Ripe && (there.forJob(spec).pinnable <= int(t.Reported) || v.Trust.SinceLastResult(stage, i) >= tiePatience) {
 			if c, differ := recordedConflict(v, stage, i); differ && len(c.classes.Names()) > 1 {
 				return describeTie(j.ID, v.Stage(stage).Level, c)
 			}

@@ -24,7 +24,7 @@ func (s *Reader) ClusterView() protocol.ClusterView {
 		v.Name, v.MinClient = st.Cluster().Name(), st.Cluster().MinClient
 		v.Members, v.Jobs, v.NewestMeter = Members(st), jobCounts(st), newestMeter(st)
 		v.Setup = allKnow(st, 3)
-		v.Image2 = v.Setup
+		v.Image2, v.Sites = v.Setup, v.Setup
 		agreed := st.Cluster().Partners
 		v.Partners, v.PartnersVersion, v.Closing = len(agreed.Partners), agreed.Version, agreed.Closing
 	})

@@ -170,7 +170,7 @@ func jobRow(v *state.State, n task.JobNumber, reader task.Key) protocol.JobView 
 		Job: j.ID, Name: spec.Name, Project: v.Project(j.Project).Name, Publisher: owner, Class: v.Shares.ClassOf(j.Project), State: jobStates[j.State],
 		Submitted: j.Submitted, Finished: j.Finished, Due: j.Terms.Due, Late: j.Terms.Due != 0 && j.Finished > j.Terms.Due, Continues: spec.Continues,
 		Replicate: spec.Check.Replicate, Bound: spec.Check.Bound, Collect: cmp.Or(spec.Collect, task.CollectFiles), AllLevels: spec.Levels(),
-		PartOf: v.Chains.PlaceOf(n), CPUDifference: cpuDifference(v, j, reader),
+		PartOf: v.Chains.PlaceOf(n), CPUDifference: cpuDifference(v, j, reader), TrustedSites: spec.Check.TrustedSites, Sites: siteResults(v, j),
 	}
 	if spec.Packed() {
 		out.Calls = spec.Rows()

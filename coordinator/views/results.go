@@ -38,18 +38,20 @@ type Level struct {
 	Provisional bool        // include results that are not final; only for the job's publisher
 	Inline      bool        // include small standard outputs and errors
 	Known       task.Digest // tag of the page that the reader already has
+
+	sites bool // the job asks for trusted sites
 }
 
 // Level finds a level of a job. It sets Provisional if the reader is the job's publisher.
 func (s *Reader) Level(id string, number uint64, reader task.Key) (l Level, err error) {
 	var missing error
 	err = s.WithResults(id, func(v *state.State, n task.JobNumber) {
-		j, _ := v.Job(n)
+		j, spec := v.Job(n)
 		if number >= uint64(len(j.Stages)) {
 			missing = protocol.Refuse(protocol.CodeNotFound, "level %d of job %s has not begun", number, j.ID)
 			return
 		}
-		l.Stage = j.Stages[number]
+		l.Stage, l.sites = j.Stages[number], spec.Check.TrustedSites
 		l.Count = v.Stage(l.Stage).Count
 		l.Provisional = !reader.IsZero() && reader == v.Account(j.Account).Key
 	})
@@ -96,7 +98,7 @@ func (s *Reader) Results(ctx context.Context, l Level) (page protocol.ResultPage
 	tag := hashing.New()
 	page.Next, page.Done, err = s.Decided(ctx, l, func(i uint64, chunk *sheaves.Sheaf, final bool) {
 		r := Result(i, chunk.Task(i))
-		r.Provisional = !final
+		r.Provisional, r.Site = !final, s.siteOf(l, chunk, i)
 		page.Results = append(page.Results, r)
 		tag.Write(strconv.AppendBool(task.Leaf(i, r.Exit, r.Output), final))
 	})

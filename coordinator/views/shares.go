@@ -2,7 +2,7 @@ package views
 
 import (
 	"github.com/sheafgrid/sheaf/coordinator/state"
-	"github.com/sheafgrid/sheaf/coordinator/state/pages"
+	"github.com/sheafgrid/sheaf/coordinator/voters"
 	"github.com/sheafgrid/sheaf/protocol"
 	"github.com/sheafgrid/sheaf/task"
 	"github.com/sheafgrid/sheaf/task/charter"
@@ -18,6 +18,7 @@ func Policy(v *state.State) protocol.PolicyView {
 	if c.From != 0 {
 		out.Coming, out.From = new(c.Coming), c.From
 	}
+	out.Sites = trustedSites(v)
 	return out
 }
 
@@ -77,7 +78,7 @@ const seenWithin = hour // how recently a machine must have called to count in a
 // Quote returns the class, share and forecasts that a job would get if the reader submitted it now.
 func (s *Reader) Quote(reader task.Key, project string, credit, memory uint64, meter uint16) (out protocol.QuoteView) {
 	now := s.Node.Now()
-	able, cores := s.able(memory, meter, now-seenWithin)
+	able, votes, cores := s.able(memory, meter, now-seenWithin)
 	s.Node.View(func(v *state.State) {
 		account, _ := v.AccountByKey(reader) // 0 for a new account
 		class := v.Shares.ClassFor(project, account)
@@ -88,14 +89,18 @@ func (s *Reader) Quote(reader task.Key, project string, credit, memory uint64, m
 			Refusal: submitRefusal(v, reader, project, now),
 		}
 	})
+	if votes > able {
+		out.AbleWithSites = votes
+	}
 	return out
 }
 
-// able returns how many accounts have a recently seen machine with enough memory, and the cores of all recently seen
-// machines. For a native program that is not pinned, only the largest class of CPUs counts.
-func (s *Reader) able(memory uint64, meter uint16, since task.Millis) (most int, cores uint64) {
-	accounts := map[task.Class]*pages.Set[task.AccountID]{}
-	scan(s, (*state.Registry).ActiveHosts, func(_ *state.State, _ task.HostID, h *state.Host) {
+// able returns how many accounts have a recently seen machine with enough memory, their votes if trusted sites count,
+// and the cores of all recently seen machines.
+// For a native program that is not pinned, only the largest class of CPUs counts.
+func (s *Reader) able(memory uint64, meter uint16, since task.Millis) (most, votes int, cores uint64) {
+	accounts := map[task.Class]*voters.Set{}
+	scan(s, (*state.Registry).ActiveHosts, func(v *state.State, _ task.HostID, h *state.Host) {
 		if !h.Computes() || h.Seen <= since {
 			return
 		}
@@ -108,10 +113,10 @@ func (s *Reader) able(memory uint64, meter uint16, since task.Millis) (most int,
 			return
 		}
 		if accounts[class] == nil {
-			accounts[class] = &pages.Set[task.AccountID]{}
+			accounts[class] = &voters.Set{}
 		}
-		accounts[class].Put(h.Account, true)
-		most = max(most, accounts[class].Len())
+		accounts[class].Add(v.Cluster().Voter(h.Account, h.Facts.Machine))
+		most, votes = max(most, accounts[class].Accounts()), max(votes, accounts[class].Votes())
 	})
-	return most, cores
+	return most, votes, cores
 }

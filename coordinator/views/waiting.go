@@ -19,6 +19,12 @@ import (
 func explainWait(v *state.State, n task.JobNumber, out *protocol.JobView, reader task.Key, there *Census) {
 	id, owner := v.CurrentStage(n), reader == out.Publisher
 	out.WaitsFor, out.Helps = waitsFor(v, n, owner, there)
+	if advice := siteAdvice(v, n, owner, there); advice != "" {
+		if out.Helps != "" {
+			advice = strings.TrimSuffix(out.Helps, ".") + ". " + advice
+		}
+		out.Helps = advice
+	}
 	if owner && out.CPUDifference == nil {
 		out.CPUDifference = classTie(v, n, there)
 	}
@@ -58,7 +64,7 @@ func waitsFor(v *state.State, n task.JobNumber, owner bool, there *Census) (why,
 		return fmt.Sprintf("Each task takes about %s or more, and the batch allocations that asked for work had less time left.", DurationText((takes+999)/1000*1000)),
 			"A new or longer allocation, a volunteer without a time limit, or resubmitting with shorter tasks."
 	}
-	why, helps = lacks(spec, st.Level, there, join)
+	why, helps = lacks(spec, st.Level, there.forJob(spec), join)
 	if why != "" {
 		return why, helps
 	}
@@ -99,7 +105,11 @@ func lacks(spec *task.JobSpec, level uint8, there *Census, join string) (why, he
 	checkers := there.checkers(spec.MeterOf(level), pinned.Pool(spec, level) != 0)
 	proved := spec.Prove != nil && level == 0
 	quorum := check.Quorum() // the fewest accounts that can get a result accepted
-	needs := fmt.Sprintf("results from %d different accounts", quorum)
+	voters := "accounts"
+	if check.TrustedSites {
+		voters = "accounts or trusted machines"
+	}
+	needs := fmt.Sprintf("results from %d different %s", quorum, voters)
 	if check.Bound > 0 {
 		quorum, needs = 2, "a second account to check some results"
 	}
@@ -116,7 +126,7 @@ func lacks(spec *task.JobSpec, level uint8, there *Census, join string) (why, he
 	case accounts < quorum && proved:
 		return "The proof of each result must be checked by other accounts, but only 1 volunteer account has joined.", "A volunteer with another account."
 	case accounts < quorum:
-		return fmt.Sprintf("Each task needs matching results from %d different accounts, but the cluster has only %d.", quorum, accounts),
+		return fmt.Sprintf("Each task needs matching results from %d different %s, but the cluster has only %d.", quorum, voters, accounts),
 			"More volunteer accounts, or resubmitting with a lower check.replicate."
 	case roomy < quorum:
 		return fmt.Sprintf("Each task needs %s of memory and %s; %d of the accounts can offer that much memory (the others offer up to %s).", mebibytes(memory), needs, roomy, mebibytes(there.below(memory))),
@@ -124,8 +134,8 @@ func lacks(spec *task.JobSpec, level uint8, there *Census, join string) (why, he
 	case spec.MeterOf(level) == task.MeterPinnedAMD64 && there.pinnable < quorum:
 		return fmt.Sprintf("Each task needs %s with Linux and a CPU of x86-64 level 3 (AVX2), but the cluster has only %d.", needs, there.pinnable), join
 	case native.Native() && spec.Compare == nil && checkers < quorum:
-		return fmt.Sprintf("Each task runs a native program for %s on %s, and needs results from %d different accounts with the same CPU class, but no class has more than %d.",
-				native.OS, native.Arch, quorum, checkers),
+		return fmt.Sprintf("Each task runs a native program for %s on %s, and needs results from %d different %s with the same CPU class, but no class has more than %d.",
+				native.OS, native.Arch, quorum, voters, checkers),
 			"More volunteers with such machines, or a comparison program (compare in the job file), so that different CPU classes can be used."
 	}
 	return "", ""

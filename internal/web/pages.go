@@ -236,6 +236,13 @@ func entry(e protocol.LogEntry) template.HTML {
 		if a.Role == protocol.RoleNone {
 			text = "An operator key's role was revoked."
 		}
+	case *protocol.AnnouncedSite:
+		text = fmt.Sprintf("%s is no longer a trusted site.", template.HTMLEscapeString(a.Name))
+		if a.Trusted {
+			text = fmt.Sprintf(`%s is now a <a href="/shares#sites">trusted site</a>.`, template.HTMLEscapeString(a.Name))
+		}
+	case *protocol.AnnouncedSiteResults:
+		text = fmt.Sprintf("A trusted site's machines confirmed each other on %s %s of job %s.", count(a.Results), noun(a.Results, "result", "results"), job(a.Job))
 	case *protocol.AnnouncedBan:
 		text = "An operator lifted a ban."
 		if a.Until != 0 {

@@ -116,6 +116,8 @@ func check(j protocol.JobView) string {
 		return "computed once, by one volunteer. Others spot-check the results: at most " + task.BoundText(j.Bound) + " results may be wrong"
 	case j.Replicate < 2:
 		return "computed once, by one volunteer"
+	case j.TrustedSites:
+		return fmt.Sprintf("computed by different accounts, or by different machines of a trusted site; %d results must match", j.Replicate/2+1)
 	case j.Replicate == 2:
 		return "computed by 2 volunteers with different accounts; both results must match"
 	}

@@ -92,6 +92,9 @@ func (a *Account) Submit(ctx context.Context, plan *publisher.Plan, within task.
 	if err := a.checkKnown(ctx, plan); err != nil {
 		return task.JobID{}, err
 	}
+	if err := a.checkSites(ctx, &plan.Spec); err != nil {
+		return task.JobID{}, err
+	}
 	if err := a.fitImages(ctx, &plan.Blobs, plan.Versions, say, &plan.Spec); err != nil {
 		return task.JobID{}, err
 	}
@@ -119,6 +122,9 @@ func (a *Account) SubmitChain(ctx context.Context, plan *publisher.ChainPlan, wi
 	var jobs []*task.JobSpec
 	for i := range plan.Chain.Steps {
 		jobs = append(jobs, &plan.Chain.Steps[i].Job)
+	}
+	if err := a.checkSites(ctx, jobs...); err != nil {
+		return task.JobID{}, err
 	}
 	if err := a.fitImages(ctx, &plan.Blobs, plan.Versions, say, jobs...); err != nil {
 		return task.JobID{}, err

@@ -57,6 +57,19 @@ func (a *Account) checkKnown(ctx context.Context, plan *publisher.Plan) error {
 	return errors.New("the cluster does not support the stdin, image and keep settings yet; ask its operator to upgrade it, or use sheaf job run")
 }
 
+// checkSites refuses jobs that ask for trusted sites if the cluster is too old for them.
+func (a *Account) checkSites(ctx context.Context, jobs ...*task.JobSpec) error {
+	if !slices.ContainsFunc(jobs, func(job *task.JobSpec) bool { return job.Check.TrustedSites }) {
+		return nil
+	}
+	var cluster protocol.ClusterView
+	err := a.Remote.GetSmallJSON(ctx, protocol.PathCluster, &cluster)
+	if err != nil || cluster.Sites {
+		return err
+	}
+	return errors.New("the cluster does not support trusted sites yet; ask its operator to upgrade it, or submit without --trusted-sites and check.trusted_sites")
+}
+
 // fitSetup handles a cluster that is too old for the jobs' task.Setup. Unless the jobs need it, they are submitted without
 // it, as an older Sheaf would have submitted them.
 func (a *Account) fitSetup(ctx context.Context, needed bool, say sayFunc, jobs ...*task.JobSpec) error {

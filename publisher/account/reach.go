@@ -23,6 +23,8 @@ type Reach struct {
 	project  string
 	needs    protocol.Needs
 	checkers int // accounts that can check each other's results
+
+	needsSites bool // only a trusted site's machines make up the quorum
 }
 
 // Reach asks how many machines may run a project's jobs, which are usually the steps of a chain. If the jobs or their
@@ -67,8 +69,13 @@ func reachOf(project string, job *task.JobSpec, level uint8, view protocol.Reach
 		r.Needed = 2
 	}
 	pooled := r.needs.Meter == task.MeterPinnedAMD64 && replicated // all CPU classes check each other
+	withSites := view.AlikeWithSites
 	if pooled || job.Compare != nil {
-		r.checkers = view.Accounts
+		r.checkers, withSites = view.Accounts, view.WithSites
+	}
+	r.needsSites = r.checkers < r.Needed && withSites >= r.Needed && job.Prove == nil && job.Compare == nil
+	if check.TrustedSites {
+		r.checkers = max(r.checkers, withSites)
 	}
 	r.Enough = r.shortfall() == 0 && !r.AtMost
 	return r
@@ -99,7 +106,7 @@ func (r *Reach) TooFew() bool { return r.shortfall() > r.Unknown }
 // Text describes the reach in a few lines, or in one if all is well.
 func (r *Reach) Text() string {
 	lines := []string{r.summary()}
-	if r.Enough && r.Able == r.Machines {
+	if r.Enough && r.Able == r.Machines && !r.needsSites {
 		return lines[0] + " That is enough for its checks."
 	}
 	lines = append(lines, r.obstacles()...)
@@ -157,6 +164,10 @@ func (r *Reach) obstacles() (lines []string) {
 func (r *Reach) verdict() string {
 	needs := "Each task needs " + terminal.Plural(r.Needed, "account")
 	switch {
+	case r.needsSites && r.shortfall() == 0:
+		return "A trusted site's machines can confirm each other, as this job allows."
+	case r.needsSites:
+		return needs + ", so the job will wait for more volunteers. To let a trusted site's machines confirm each other instead, submit it with --trusted-sites or check.trusted_sites."
 	case r.Enough:
 		return needs + ", so there are enough machines."
 	case !r.TooFew():

@@ -28,6 +28,8 @@ type Quote struct {
 	Reach    *account.Reach     `json:"reach,omitempty"`  // missing if the cluster did not count its machines
 	Step     string             `json:"step,omitempty"`   // set by the caller for a step of a chain
 	Rounds   uint32             `json:"rounds,omitempty"` // the step's maximum; the other fields describe its first round
+
+	TrustedSites bool `json:"trusted_sites,omitempty"` // the job asks for them
 }
 
 // Quote asks a cluster for its prices and forecasts, and applies them to the estimate for a job that is fit.
@@ -35,7 +37,7 @@ func (f *Report) Quote(ctx context.Context, a *account.Account, joulesPerCredit 
 	spec := &f.Plan.Spec
 	q = Quote{
 		Job: f.Job, Project: f.Project, Tasks: f.Tasks, Tried: len(f.Samples), Attempts: f.Whole.Attempts, Counted: protocol.Counted(spec),
-		Accounts: accountsFor(spec), Core: f.Whole.CoreSeconds, WattHour: f.Whole.Credits * joulesPerCredit / 3600,
+		Accounts: accountsFor(spec), TrustedSites: spec.Check.TrustedSites, Core: f.Whole.CoreSeconds, WattHour: f.Whole.Credits * joulesPerCredit / 3600,
 	}
 	if spec.Regions != nil {
 		q.Regions = spec.Regions.Require
@@ -50,6 +52,14 @@ func (f *Report) Quote(ctx context.Context, a *account.Account, joulesPerCredit 
 	q.Counted.Millis = q.Finish.Half
 	q.Bill = q.Cluster.Policy.Prices.Bill(q.Counted)
 	return q, nil
+}
+
+// Able returns how many accounts could run the job. A trusted site's machines count like accounts if the job allows it.
+func (q *Quote) Able() int {
+	if q.TrustedSites {
+		return max(q.Cluster.Able, q.Cluster.AbleWithSites)
+	}
+	return q.Cluster.Able
 }
 
 // accountsFor returns how many accounts a task needs before its result can be accepted.

@@ -25,7 +25,8 @@ type jobs struct {
 
 type agreement struct {
 	*protocol.AnnouncedAgreement
-	at task.Millis
+	at    task.Millis
+	entry uint64
 }
 
 func newJobs() jobs {
@@ -38,12 +39,15 @@ func (a *Audit) agreement(g *protocol.AnnouncedAgreement) {
 	if _, ended := x.billed[g.Job]; ended || x.agreed[g.Job].AnnouncedAgreement != nil {
 		a.report(FaultAgreement, "job %s already had an agreement", g.Job)
 	}
-	x.agreed[g.Job] = agreement{g, a.now}
+	x.agreed[g.Job] = agreement{g, a.now, a.entry}
 	if p := a.rules.now(); p != nil && (p.Version != g.Policy || p.Prices != g.Prices) {
 		a.report(FaultAgreement, "job %s quotes policy version %d with prices %+v, but version %d is in effect, with prices %+v", g.Job, g.Policy, g.Prices, p.Version, p.Prices)
 	}
 	if g.Due != 0 && g.Due <= a.now {
 		a.report(FaultAgreement, "job %s was already due when it was submitted", g.Job)
+	}
+	if g.TrustedSites && (g.Bound != 0 || g.Replicate < 2) {
+		a.report(FaultAgreement, "job %s asks for trusted sites, but is not checked by replication", g.Job)
 	}
 	a.admitted(g.Project, g.Class)
 	a.announced(g)

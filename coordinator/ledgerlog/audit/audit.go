@@ -51,6 +51,7 @@ type Audit struct {
 	days     days
 	jobs     jobs
 	lending  lending
+	sites    sites
 	versions map[version]bool
 	roles    map[task.Key]protocol.Role // of operators, once the log has told of a change
 	notices  map[task.JobID]task.Millis // when each ends
@@ -68,7 +69,7 @@ type Audit struct {
 func New(first uint64, found func(Contradiction)) *Audit {
 	return &Audit{
 		found: found, whole: first == 0, entry: first - 1, releases: newReleases(), epochs: newEpochs(), rules: newRules(), jobs: newJobs(),
-		lending: newLending(), versions: map[version]bool{}, notices: map[task.JobID]task.Millis{},
+		lending: newLending(), sites: newSites(), versions: map[version]bool{}, notices: map[task.JobID]task.Millis{},
 	}
 }
 
@@ -125,6 +126,10 @@ func (a *Audit) Read(text []byte) {
 		a.operator(w)
 	case *protocol.AnnouncedPartners:
 		a.partnerList(w)
+	case *protocol.AnnouncedSite:
+		a.site(w)
+	case *protocol.AnnouncedSiteResults:
+		a.siteResults(w)
 	case *protocol.AnnouncedKnown:
 		a.moderated(w.By, "vouched as an operator")
 	case *protocol.AnnouncedBan:
@@ -173,6 +178,8 @@ type Tally struct {
 	Floors   uint64 `json:"floors_kept"`       // of them, those on which each class got its floor
 	Releases uint64 `json:"releases"`          // that contradict nothing before them
 	Keys     uint64 `json:"lottery_keys"`      // that are the ones chosen before lots were drawn
+	// Results that a trusted site confirmed itself, in jobs that allowed it.
+	WithinSites uint64 `json:"confirmed_within_sites,omitempty"`
 	// Bills, days and keys that rest on entries that were not read. They are in none of the above.
 	Unsure uint64 `json:"unsure,omitempty"`
 	// Jobs, chains and rounds whose results are deleted.

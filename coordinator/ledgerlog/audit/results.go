@@ -24,6 +24,7 @@ const chunkTasks = 4096
 type releases struct {
 	levels   map[levelName]*level
 	verdicts []pendingVerdict
+	last     *protocol.AnnouncedRelease
 }
 
 func newReleases() releases { return releases{levels: map[levelName]*level{}} }
@@ -73,6 +74,7 @@ func (r *releases) isFinal(name levelName, i uint64) bool {
 // release: nothing is final twice, and roots follow from their parts.
 func (a *Audit) release(r *protocol.AnnouncedRelease) {
 	name, number := levelName{r.Job, r.Level}, r.First/chunkTasks
+	a.releases.last = r
 	a.showsVerdicts(name, number)
 	a.agreedOn(r.Job, r.Of)
 	if r.First%chunkTasks != 0 || r.Tasks == 0 || r.Tasks > chunkTasks || r.Late > chunkTasks-r.Tasks {
@@ -245,6 +247,8 @@ func (e *Evidence) note(entry uint64, what protocol.Announcement) {
 		if !w.Of.IsZero() {
 			e.checks[w.Job] = w.Of
 		}
+	case *protocol.AnnouncedSiteResults:
+		name = chunkName{levelName{w.Job, w.Level}, w.First / chunkTasks}
 	case *protocol.AnnouncedForget:
 		e.forgotten[w.Job] = true
 		return
@@ -273,6 +277,7 @@ func (e *Evidence) Chunks(fn func(job task.JobID, level uint8, first uint64) err
 
 // Hold compares the sheaf of a whole chunk with the log, and returns the entry that released it.
 func (e *Evidence) Hold(s *sheaves.Sheaf) (released uint64) {
+	withinSites := uint64(0)
 	for _, n := range e.said[chunkName{levelName{s.Job, s.Level}, s.First / chunkTasks}] {
 		switch w := n.what.(type) {
 		case *protocol.AnnouncedRelease:
@@ -280,6 +285,9 @@ func (e *Evidence) Hold(s *sheaves.Sheaf) (released uint64) {
 			if w.Late == 0 && (w.Root != s.Root() || w.Tasks != uint64(len(s.Tasks))) {
 				e.report(n.entry, "the sheaf for these tasks has %d results with root %s, but the entry says %d results with root %s", len(s.Tasks), s.Root(), w.Tasks, w.Root)
 			}
+		case *protocol.AnnouncedSiteResults:
+			withinSites += w.Results
+			e.holdSiteResults(n.entry, s, withinSites)
 		case *protocol.AnnouncedVerdict:
 			if !shows(s, w) {
 				e.report(n.entry, "the host returned no result for task %d that matches the evidence", w.Task)

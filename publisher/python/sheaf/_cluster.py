@@ -98,6 +98,8 @@ class Cluster(Executor):
         `reuse` and `args`. `progress=False` hides the progress bar. `out` is a directory in which to keep a local
         job's results, including the files that its tasks wrote.
 
+        `check={"trusted_sites": True}` lets different machines of a site that the operator trusts confirm each other.
+
         `requirements` is a file such as requirements.txt, or a list such as ["scipy", "numba>=0.60"]. Calls that need
         these packages run in an environment that has them, and with `native=True`, all calls do. `publish` names the
         private packages that may be uploaded.

@@ -13,7 +13,11 @@ import (
 )
 
 // CheckText describes how each task's result is checked.
-func CheckText(replicate uint8, bound uint32, proof bool) string {
+func CheckText(replicate uint8, bound uint32, proof, sites bool) string {
+	by := "different accounts"
+	if sites {
+		by += " or different machines of a trusted site"
+	}
 	switch {
 	case proof:
 		return "computed once, with its proof verified by two accounts"
@@ -22,9 +26,9 @@ func CheckText(replicate uint8, bound uint32, proof bool) string {
 	case replicate < 2:
 		return "computed once, by one account"
 	case replicate == 2:
-		return "computed 2 times, by different accounts; both results must match"
+		return "computed 2 times, by " + by + "; both results must match"
 	}
-	return fmt.Sprintf("computed up to %d times, by different accounts; %d results must match", replicate, replicate/2+1)
+	return fmt.Sprintf("computed up to %d times, by %s; %d results must match", replicate, by, replicate/2+1)
 }
 
 // WhereText describes the regions that a job requires or prefers.

@@ -30,6 +30,8 @@ type jobFlags struct {
 	limitFlags
 	yesFlag
 
+	TrustedSites bool `help:"Let different machines of a site that the operator trusts confirm each other's results."`
+
 	out string // the command's --out, if it has one
 }
 
@@ -53,6 +55,9 @@ func (f *jobFlags) load(a *app) (chain *publisher.ChainFile, err error) {
 	}
 	for _, file := range chain.Steps {
 		err = cmp.Or(err, f.change(&file.Limits), f.change(&file.ChosenLimits))
+		if f.TrustedSites {
+			file.TrustSites()
+		}
 	}
 	return chain, err
 }

@@ -83,7 +83,7 @@ func showJob(a *app, j protocol.JobView, spec *task.JobSpec) {
 	if j.PartOf != nil {
 		a.Say("  part of      %s", placeText(j.PartOf))
 	}
-	a.Say("  check        each task %s", cli.CheckText(j.Replicate, j.Bound, !j.Proof.IsZero()))
+	a.Say("  check        each task %s", cli.CheckText(j.Replicate, j.Bound, !j.Proof.IsZero(), j.TrustedSites))
 	if !j.Compare.IsZero() {
 		a.Say("  compare      if outputs are not bit-identical, program %s decides whether they match", j.Compare.Short())
 	}
@@ -134,6 +134,9 @@ func showJob(a *app, j protocol.JobView, spec *task.JobSpec) {
 
 // showEnd prints the outcome of a job or a chain, or what it is waiting for.
 func showEnd(a *app, j protocol.JobView) {
+	for _, site := range j.Sites {
+		a.Say("%s", terminal.Fold("  site         ", site.String()))
+	}
 	if d := j.CPUDifference; d != nil {
 		summary := d.Summary
 		if d.Job != j.Job {

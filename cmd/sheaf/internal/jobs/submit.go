@@ -135,7 +135,7 @@ func (c *submitCommand) submit(a *app, p *tablePrinter) (s *cli.Session, id task
 		if job.Spec.Packed() {
 			result.Calls = job.Spec.Rows()
 		}
-		what += ", each " + cli.CheckText(job.Spec.Check.Replicate, job.Spec.Check.Bound, job.Spec.Prove != nil)
+		what += ", each " + cli.CheckText(job.Spec.Check.Replicate, job.Spec.Check.Bound, job.Spec.Prove != nil, job.Spec.Check.TrustedSites)
 	} else {
 		result.Steps = len(plan.Chain.Steps)
 	}

@@ -9,6 +9,7 @@ import (
 	"github.com/sheafgrid/sheaf/internal/publiclog"
 	"github.com/sheafgrid/sheaf/internal/quantity"
 	"github.com/sheafgrid/sheaf/internal/terminal"
+	"github.com/sheafgrid/sheaf/protocol"
 	"github.com/sheafgrid/sheaf/publisher"
 	"github.com/sheafgrid/sheaf/task"
 )
@@ -43,6 +44,9 @@ type verifyResult struct {
 	Problems    []publisher.Problem `json:"problems,omitempty"`
 	More        int                 `json:"more_problems,omitempty"`
 	Chain       *verifiedChain      `json:"chain,omitempty"`
+
+	TrustedSites bool                   `json:"trusted_sites,omitempty"`
+	Sites        []protocol.SiteResults `json:"confirmed_within,omitempty"`
 
 	local bool // the results were computed without a cluster
 }
@@ -104,7 +108,7 @@ func (c *VerifyCommand) Run(a *app) error {
 		OK: err == nil, Released: report.Released, Failed: report.Failed, Errors: report.Errors,
 		Empty: report.Empty, Files: report.Files, Reduced: report.Reduced, Unreduced: report.Unreduced, Bytes: report.Bytes,
 		Checked: report.Checked, Lots: report.Lots, Waiting: report.Waiting, Problems: report.Problems, More: report.More,
-		Provisional: report.Provisional, TakenOver: report.TakenOver,
+		Provisional: report.Provisional, TakenOver: report.TakenOver, TrustedSites: report.TrustedSites, Sites: report.Sites,
 	}
 	if m := report.Manifest; m != nil {
 		r.Job, r.ResultRoot, r.ReduceRoot = m.Job, m.ResultRoot, m.ReduceRoot
@@ -120,6 +124,18 @@ func (c *VerifyCommand) Run(a *app) error {
 		return terminal.Told(terminal.ExitInvalid)
 	}
 	return nil
+}
+
+func showSites(a *app, r verifyResult) {
+	a.Say("The job allowed a trusted site's machines to confirm each other, in place of a second account.")
+	for _, site := range r.Sites {
+		a.Say("%s", site)
+	}
+	if r.TakenOver > 0 {
+		a.Say("Reused results may also have been confirmed within a site; see the jobs that computed them.")
+	} else if len(r.Sites) == 0 {
+		a.Say("No final result here relies on that.")
+	}
 }
 
 // openProof reads a proof of an entry of a public log.
@@ -165,6 +181,9 @@ func (c *VerifyCommand) show(a *app, r verifyResult) {
 	}
 	if r.TakenOver > 0 {
 		a.Say("Reused: %s, computed and checked in the earlier jobs listed in results-0.ndjson.", terminal.Plural(r.TakenOver, "result"))
+	}
+	if r.TrustedSites && !r.local {
+		showSites(a, r)
 	}
 	if r.Lots > 0 {
 		a.Say("A random draw selected results for spot checks. Replayed the draw for %s: every selected result was confirmed (%d confirmed in total).", terminal.Plural(r.Lots, "result"), r.Checked)

@@ -60,7 +60,7 @@ func (c *BillCommand) Run(a *app) error {
 func showTerms(a *app, t *publiclog.Terms, explain bool) {
 	g, b := t.Agreement, t.Bill
 	a.Say("Job %s of project %s, class %s", g.Job, g.Project, g.Class)
-	a.Item("agreed", "the prices of policy %d; each task %s.", g.Policy, cli.CheckText(g.Replicate, g.Bound, false))
+	a.Item("agreed", "the prices of policy %d; each task %s.", g.Policy, cli.CheckText(g.Replicate, g.Bound, false, g.TrustedSites))
 	for _, text := range cli.WhereText(&task.Regions{Require: g.Require, Prefer: g.Prefer}) {
 		a.Item("where", "%s", text)
 	}

@@ -92,6 +92,13 @@ func entryText(e protocol.LogEntry, text []byte) string {
 		return partnersText(w)
 	case *protocol.AnnouncedOperator:
 		return roleText(w)
+	case *protocol.AnnouncedSite:
+		if !w.Trusted {
+			return fmt.Sprintf("the trusted site %q (account %s) was removed by operator %s", w.Name, identity.Name(w.Account), identity.Name(w.By))
+		}
+		return fmt.Sprintf("account %s is trusted as the site %q by operator %s", identity.Name(w.Account), w.Name, identity.Name(w.By))
+	case *protocol.AnnouncedSiteResults:
+		return fmt.Sprintf("machines of account %s confirmed each other on %s at level %d of job %s", identity.Name(w.Account), terminal.Plural(w.Results, "result"), w.Level, w.Job)
 	case *protocol.AnnouncedBan:
 		if w.Until == 0 {
 			return fmt.Sprintf("the ban on %s was lifted by operator %s", identity.Name(w.Key), identity.Name(w.By))

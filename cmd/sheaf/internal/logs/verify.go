@@ -94,6 +94,9 @@ func showReport(a *app, v *verify.Report) {
 	if c.Loans > 0 {
 		a.Say("Consistent entries about lent and borrowed machines: %d.", c.Loans)
 	}
+	if c.WithinSites > 0 {
+		a.Say("Results confirmed within a trusted site, in jobs that asked for it: %d.", c.WithinSites)
+	}
 	if c.Unsure > 0 {
 		a.Say("Bills, days and keys that could not be checked without earlier entries: %d.", c.Unsure)
 	}

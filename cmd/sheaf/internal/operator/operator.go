@@ -32,6 +32,7 @@ type Command struct {
 	Accounts    accountsCommand       `cmd:"" help:"List accounts."`
 	Machines    machinesCommand       `cmd:"" help:"List volunteers' machines."`
 	MinVersion  minVersionCommand     `cmd:"" help:"Show or set the oldest client version that gets work."`
+	Sites       sitesCommand          `cmd:"" help:"List, trust and remove sites whose machines may confirm each other."`
 	Ban         banCommand            `cmd:"" help:"Ban an account or a machine for a set time."`
 	Unban       unbanCommand          `cmd:"" help:"Lift a ban."`
 	Bans        bansCommand           `cmd:"" help:"List active bans."`

@@ -90,6 +90,9 @@ func (c *policyCommand) show(a *app) error {
 	a.Say("# Policy %d, currently in effect.", v.Policy.Version)
 	a.Say("%s", policyfile.Text(&v.Policy))
 	showPartnerships(a, v.Partners)
+	for _, site := range v.Sites.All() {
+		a.Say("# Trusted site (see sheaf operator sites): %q, account %s", site.Name, site.Account)
+	}
 	if v.Coming != nil {
 		from := time.Now().Add(time.Duration(v.From-v.Time) * time.Millisecond) // by this machine's clock
 		a.Say("# From %s on, as policy %d:", from.Format("2006-01-02 15:04"), v.Coming.Version)

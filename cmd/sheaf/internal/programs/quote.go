@@ -88,10 +88,10 @@ func showQuote(a *app, q trial.Quote, slack task.Millis) {
 		a.Item("rounds", "up to %d: about %s credits in all, if each round is like this one.", q.Rounds, quantity.WorkText(q.Bill.Total*uint64(q.Rounds)))
 	}
 	a.Item("share", "%s %s", shareText(v), classText(v))
-	unable := v.Cores > 0 && v.Able < q.Accounts
+	unable := v.Cores > 0 && q.Able() < q.Accounts
 	switch {
 	case unable:
-		a.Item("wait", "forever, with the current fleet: each task needs machines from %s, but in the last hour only %d had a machine able to run such a task. A task may use %s of memory.", terminal.Plural(q.Accounts, "account"), v.Able, quantity.BytesText(q.Counted.Memory))
+		a.Item("wait", "forever, with the current fleet: each task needs machines from %s, but in the last hour only %d had a machine able to run such a task. A task may use %s of memory.", terminal.Plural(q.Accounts, "account"), q.Able(), quantity.BytesText(q.Counted.Memory))
 	case len(q.Regions) > 0:
 		a.Item("wait", "unknown: it runs only in %s, and forecasts cover only jobs that can run anywhere. If there are no volunteers there, it will wait forever.", cli.RegionsText(q.Regions))
 	case v.Cores > 0 && q.Reach != nil && !q.Reach.Enough:
