@@ -47,7 +47,8 @@ func (r *run) notePartners(version uint32) {
 	}
 }
 
-// checkDiskRoom keeps a partner from downloading more for a task than its part of the disk can hold.
+// checkDiskRoom keeps a partner from downloading for a task whose inputs exceed its part of the disk, or while its
+// other tasks already fill that part.
 func (r *run) checkDiskRoom(t *task.Task) error {
 	rules, size := r.Rules(), uint64(0)
 	for _, in := range t.Inputs {
@@ -55,11 +56,14 @@ func (r *run) checkDiskRoom(t *task.Task) error {
 			size += uint64(in.Length)
 		}
 	}
+	r.cache.mu.Lock()
+	size = max(size, uint64(r.cache.size)) // only files in use can exceed the limit
+	r.cache.mu.Unlock()
 	if !rules.Lent || size <= rules.Room() {
 		return nil
 	}
 	r.learned.declined.Note(time.Now())
-	return fmt.Errorf("the task's inputs need %s of disk space, but this machine lends %s", quantity.BytesText(size), quantity.BytesText(rules.Room()))
+	return fmt.Errorf("inputs need %s of disk space, but this machine lends %s", quantity.BytesText(size), quantity.BytesText(rules.Room()))
 }
 
 // Trim deletes the downloads and other bulky files of a closed agent that has no tasks. Its key and journal remain.

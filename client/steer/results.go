@@ -241,7 +241,7 @@ func (c *Client) Projects(ctx context.Context) ([]control.Project, error) {
 	var mu sync.Mutex
 	found, wrong := map[string][]control.Project{}, []error{}
 	inParallel(c.everyone(), func(m member) {
-		if m.lent && m.agent.Rules().Finishing {
+		if m.lent && (m.agent.Rules().Finishing || m.agent.Status().Failure != nil) {
 			return
 		}
 		projects, err := m.projects(ctx, m.rules(rules), c.Probes)
