@@ -27,8 +27,8 @@ type Listed struct {
 
 // Closing is a cluster's verified notice that it is closing or moving.
 type Closing struct {
-	Cluster   string `json:"cluster"`           // its name, or else its address
-	Successor string `json:"successor"`         // the address, preceded by the name if there is one
+	Cluster   string `json:"cluster"`           // its address, preceded by its name if it has one
+	Successor string `json:"successor"`         // likewise
 	Message   string `json:"message,omitempty"` // from the operator
 	Move      bool   `json:"move"`              // the successor is the same cluster at a new address
 	Declined  bool   `json:"declined"`
@@ -67,6 +67,7 @@ type Succession struct {
 	Projects  []Project      `json:"projects,omitempty"`
 	Suggested []string       `json:"suggested,omitempty"` // projects that match the owner's earlier choices
 	ListedAs  string         `json:"listed_as,omitempty"` // the public name that the owner takes along
+	Partners  bool           `json:"partners"`            // the owner computes for partners, and so will for the successor's
 	Followed  bool           `json:"followed"`
 }
 
@@ -82,9 +83,11 @@ func (s *Succession) Effects() []string {
 	if s.ListedAs != "" {
 		account = fmt.Sprintf("You keep your account, your limits and your public name, %s.", s.ListedAs)
 	}
-	permissions := "Permissions for individual projects and for native programs do not carry over."
+	permissions := "Permissions for the old cluster's named projects and native programs do not carry over."
 	if s.Joined {
 		permissions = "You already compute for the successor, and your permissions there still apply."
+	} else if s.Partners {
+		permissions += " Partners stay on, so this machine will also serve the successor's partners."
 	}
 	return []string{
 		fmt.Sprintf("This machine leaves %s. It still delivers finished results, and returns unfinished tasks.", s.Cluster),

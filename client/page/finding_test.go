@@ -116,4 +116,7 @@ func TestPartnerBecomesSuccessor(t *testing.T) {
 	if r := c.Current(); !r.Left || len(r.Clusters) != 1 || !r.Clusters[0].Allows("stars") {
 		t.Errorf("the rules are %+v", r)
 	}
+	l.WaitFor("the successor's agent", func() bool { return len(c.Status().Clusters) == 1 })
+	contains(t, press("/project", ""), `name="allow" value="all@`+south)
+	contains(t, press("/project", "allow=all@"+south), "Every project may compute")
 }

@@ -23,17 +23,25 @@ type projectData struct {
 	Native   []control.Project // those that ask to run native programs, or may already
 	Trouble  string            // why the cluster's are not there
 	Several  bool              // are allowed, so that weights mean something
+
+	All        string // the name for all projects of the main cluster, which is the successor once the first has closed
+	AllAllowed bool
 }
 
 func (s *Page) projects(w http.ResponseWriter, r *http.Request, wrong string) {
-	if s.Machine.Status().NeedsCluster() {
+	st := s.Machine.Status()
+	if st.NeedsCluster() {
 		http.Redirect(w, r, "/join", http.StatusSeeOther)
 		return
 	}
 	all, err := s.Machine.Projects(r.Context())
 	all = slices.DeleteFunc(all, func(p control.Project) bool { return p.Partner }) // they have their own page
 	allowed := slices.DeleteFunc(slices.Clone(all), func(p control.Project) bool { return !p.Allowed })
-	d := projectData{Projects: all, Several: len(allowed) > 1}
+	d := projectData{Projects: all, Several: len(allowed) > 1, All: control.All, AllAllowed: st.Rules.All}
+	if len(st.Clusters) > 0 && !st.Clusters[0].First {
+		d.All = control.Full(control.All, st.Clusters[0].Name)
+		d.AllAllowed = slices.Contains(st.Rules.Projects, d.All)
+	}
 	d.Native = slices.DeleteFunc(slices.Clone(all), func(p control.Project) bool { return p.Request == nil && !p.Native })
 	if err != nil {
 		d.Trouble = err.Error()

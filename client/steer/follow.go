@@ -63,7 +63,7 @@ func (c *Client) Follow(ctx context.Context, q control.Follow) (*control.Success
 	if err != nil {
 		return nil, err
 	}
-	s := &control.Succession{Closing: *old.notice, From: old.list.Cluster.ID}
+	s := &control.Succession{Closing: *old.notice, From: old.list.Cluster.ID, Partners: c.Current().Partners.On}
 	to := old.list.Closing.Successor
 	successor := directory.Entry{URLs: to.URLs, Key: to.Key, Referrer: old.list.Network}
 	switch {

@@ -65,17 +65,25 @@ func (m Membership) Closing(list *partners.List, address string) *control.Closin
 	}
 	to := &list.Closing.Successor
 	notice := &control.Closing{
-		Cluster: list.Cluster.Label(), Successor: control.PartnerAddress(to.URLs[0]), Message: list.Closing.Message,
+		Cluster: labelled(list.Cluster.Name, address), Successor: labelled(to.Name, to.URLs[0]), Message: list.Closing.Message,
 		Move: to.ID == list.Cluster.ID, Token: task.Sum(fmt.Appendln(nil, list.Cluster.ID, to.Key, to.URLs)).String(),
 	}
 	notice.Declined = notice.Token == m.Declined
 	switch {
 	case notice.Move && (slices.Contains(to.URLs, address) || slices.Contains(to.URLs, m.URL)):
 		return nil
-	case !notice.Move && to.Name != "":
-		notice.Successor = fmt.Sprintf("%s (%s)", to.Name, notice.Successor)
+	case notice.Move:
+		notice.Successor = control.PartnerAddress(to.URLs[0])
 	}
 	return notice
+}
+
+// labelled shows a cluster's address beside its name, which any cluster could claim.
+func labelled(name, url string) string {
+	if name == "" {
+		return control.PartnerAddress(url)
+	}
+	return fmt.Sprintf("%s (%s)", name, control.PartnerAddress(url))
 }
 
 func (c *Client) membership(id task.ClusterID) Membership {
