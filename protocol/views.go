@@ -315,7 +315,7 @@ type FleetView struct {
 	Machines int `json:"machines"` // that have ever joined
 	Active   int `json:"active"`   // heard of in the last 15 minutes
 	Cores    int `json:"cores"`    // that the active ones offer
-	Retired  int `json:"retired"`  // of Machines: those that have not called for 30 days, and batch hosts that have ended
+	Retired  int `json:"retired"`  // of Machines: those that have not called for 30 days
 }
 
 // TaskCounts counts what is to be computed, over all jobs.
