@@ -176,7 +176,7 @@ by_package() {
   local root=$work/package
   release
   dpkg-deb --extract "$dist/sheaf_${version}_$arch.deb" "$root"
-  same "$root/usr/share/doc/sheaf" README.md SECURITY.md docs deploy/prometheus deploy/grafana
+  same "$root/usr/share/doc/sheaf" README.md SECURITY.md docs deploy/prometheus deploy/grafana deploy/slurm/{backfill.sbatch,scavenger.conf}
   [ -f "$root$(sed -n 's#^Documentation=file://##p' "$root/usr/lib/systemd/system/sheaf-coordinator.service")" ] || fail "the coordinator's unit names a page that is not there"
   units "$root" /usr/bin
   cmp "$dist/sheaf-licenses.txt" "$root/usr/share/doc/sheaf/copyright"
@@ -188,7 +188,7 @@ by_tarball() {
   local folder=$work/sheaf-$version-linux-$arch root=$work/tarball
   release
   tar -C "$work" -xf "$dist/${folder##*/}.tar.gz"
-  same "$folder" README.md SECURITY.md docs deploy/prometheus deploy/grafana
+  same "$folder" README.md SECURITY.md docs deploy/prometheus deploy/grafana deploy/slurm/{backfill.sbatch,scavenger.conf}
   install -D -t "$root/usr/local/bin" "$folder/sheaf"
   install -D -m 644 -t "$root/etc/systemd/system" "$folder"/deploy/*.{service,timer}
   units "$root" /usr/local/bin

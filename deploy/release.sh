@@ -118,7 +118,7 @@ for platform in $platforms; do
 
   install -m 755 "$program" "$work/$name/sheaf$ending"
   install -m 644 "$python" "$licenses" "$notices" README.md SECURITY.md LICENSE "$work/$name"
-  cp -r --parents docs deploy/prometheus deploy/grafana "$work/$name" # where the docs' links and commands expect them
+  cp -r --parents docs deploy/prometheus deploy/grafana deploy/slurm/{backfill.sbatch,scavenger.conf} "$work/$name" # where the docs' links and commands expect them
   if [ "$system" = linux ]; then
     helper=$work/$name/sheaf-gpu
     GOOS=$system GOARCH=$arch go build -trimpath -buildvcs=false -ldflags "-s -w -buildid=" -o "$helper" ./cmd/sheaf-gpu

@@ -24,7 +24,7 @@ short() {
   step "linters of the other languages"
   need_node
   need shellcheck g++ clang-tidy-14 clang-14 lld-14 wasi-libc libclang-rt-14-dev-wasm32 gfortran r-cran-lintr
-  mapfile -t shell < <(git ls-files '*.sh')
+  mapfile -t shell < <(git ls-files '*.sh' 'deploy/*.sbatch')
   mapfile -t pages < <(git ls-files '*/assets/*.js' ':!internal/tab' ':!internal/lab/tabtest')
   mapfile -t c < <(git ls-files '*.c' ':!deploy/python/src/main.c' ':!deploy/python/src/rewind.c' ':!publisher/environment/pins')
   shellcheck .ci/run deploy/debian/p* publisher/toolchain/support/wasm-opt "${shell[@]}"

@@ -49,6 +49,12 @@ contents:
   - src: deploy/grafana/*
     dst: /usr/share/sheaf/grafana/
     file_info: {mode: 0644}
+  - src: deploy/slurm/backfill.sbatch
+    dst: /usr/share/sheaf/slurm/backfill.sbatch
+    file_info: {mode: 0644}
+  - src: deploy/slurm/scavenger.conf
+    dst: /usr/share/sheaf/slurm/scavenger.conf
+    file_info: {mode: 0644}
   - src: deploy/sheaf-client-gpu.conf
     dst: /usr/share/sheaf/sheaf-client-gpu.conf
     file_info: {mode: 0644}
