@@ -90,8 +90,8 @@ func (q *Quote) obstacle() string {
 		return displayed(v.Refusal)
 	case v.Cores == 0:
 		return "the job cannot run: no machine has connected in the last hour"
-	case v.Able < q.Accounts:
-		return fmt.Sprintf("the job cannot run: each task needs suitable machines from %s, but the cluster has %d", terminal.Plural(q.Accounts, "account"), v.Able)
+	case q.Able() < q.Accounts:
+		return fmt.Sprintf("the job cannot run: each task needs suitable machines from %s, but the cluster has %d", terminal.Plural(q.Accounts, "account"), q.Able())
 	case q.Reach != nil && q.Reach.TooFew():
 		return fmt.Sprintf("the job cannot run: only %d of %s may run it; a quote from that cluster alone says why", q.Reach.Able, terminal.Plural(q.Reach.Machines, "machine"))
 	}
