@@ -30,7 +30,10 @@ long() {
   step "long stories of clusters: backups under load, https"
   tests ./cmd/sheaf ./cmd/sheaf/internal/jobs -run 'TestTablesHaveErrataApplied|TestBackupUnderLoadIsWhole|TestHostsWorkOnAfterARestore|TestFlippedBitsAreNamedAndRepaired' -args -long
   tests ./cmd/sheaf -run "$(scripts backup bound clusters load https kernels members segment)" -args -long
-  tests ./cmd/sheaf -run "$(scripts check compare dispute older_copy partners_operator proof restore_identity rounds)" -args -long
+  tests ./cmd/sheaf -run "$(scripts check compare dispute older_copy proof restore_identity rounds)" -args -long
+
+  step "several clusters: partners, directories and successors"
+  tests ./cmd/sheaf -run "$(scripts client_partners commons finding partners_operator)" -args -long
 
   step "disks after forgetting"
   tests ./cmd/sheaf -run TestDisksAfterForgetting -args -forget-mb 200
