@@ -157,6 +157,9 @@ func (s *Registry) recordContact(id task.HostID, c *Exchange) {
 // account is the account of a key, made when it is new.
 func (s *Registry) account(key task.Key, name string) task.AccountID {
 	if id, ok := s.accountOf[key]; ok {
+		if a := s.accounts.At(id); a.Site != "" && name != "" && a.Name == nameless(key) { // it was trusted before it joined
+			s.rename(id, name)
+		}
 		return id
 	}
 	id := s.accounts.Append(Account{Key: key, Name: cmp.Or(name, nameless(key)), Created: s.cluster.Now})

@@ -83,6 +83,14 @@ func TestWhoMayConfirmWithinAnAccount(t *testing.T) {
 	}
 }
 
+func TestSiteTrustedInAdvanceNamesItsAccount(t *testing.T) {
+	w := newSiteWorld(t)
+	w.host(10)
+	if id, _ := w.s.AccountByKey(siteKey); w.s.Account(id).Name != "account 1" {
+		t.Errorf("the account is called %q", w.s.Account(id).Name)
+	}
+}
+
 func TestResultOfAHostThatMovedIsDiscarded(t *testing.T) {
 	w := newSiteWorld(t)
 	w.submit(siteSpec(1, 2))

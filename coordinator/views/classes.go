@@ -28,7 +28,11 @@ func cpuDifference(v *state.State, j *state.Job, reader task.Key) *protocol.CPUD
 		out.Advice = "Every accepted result passed the job's check. To find out whether the CPU matters, run the job again with two volunteer accounts on each of these kinds of CPU."
 		return out
 	}
-	out.Summary = "Results depend on the CPU: " + example + ". A second account confirmed each result, and both sides were paid. " +
+	second := "account"
+	if _, spec := v.Job(v.JobOf(j.Stages[0])); spec.Check.TrustedSites {
+		second = "account or trusted machine"
+	}
+	out.Summary = "Results depend on the CPU: " + example + ". A second " + second + " confirmed each result, and both sides were paid. " +
 		"From then on, machines were checked by the same kind of CPU where possible, so the job's results come from several kinds, and a rerun may give different bytes."
 	out.Advice = "The usual causes are fast-math options, long double, and libraries that choose their own CPU code. Avoid them, or round the outputs. " +
 		"If only the last digits differ, set compare: {numeric: {rel: 1e-9}}. Two colluding accounts could also fake such a difference, so recompute a few tasks if you don't know your volunteers."
