@@ -135,12 +135,20 @@ func TestRestoredLenderBeginsNewLoans(t *testing.T) {
 	}
 }
 
-// lendSome moves a host of a random test to another lender. It draws no number, so older versions' histories are unchanged.
-func (c *chaos) lendSome() {
-	if c.s.Version() < 3 {
-		return
+// The world checks the invariants after every entry, and audits the public log at the end.
+func TestLendersUnderChaos(t *testing.T) {
+	c := newChaos(t, 1)
+	c.raise()
+	for range 60 {
+		_, h, _ := c.s.HostByKey(c.pickHost())
+		lender := &state.Referral{Key: fmt.Sprint("lender ", c.rnd.IntN(3))}
+		c.must(&state.Enrol{Request: c.request(h.Key), Account: c.s.Account(h.Account).Key, HostName: h.Name, Facts: h.Facts, Lender: lender})
+		for range 20 {
+			c.step()
+		}
+		c.apply(&state.AnnounceBorrowed{})
 	}
-	_, h, _ := c.s.HostByKey(key(10 + 5*byte(c.now%6)))
-	lender := &state.Referral{Key: fmt.Sprint("lender ", c.now%7)}
-	c.apply(&state.Enrol{Request: c.request(h.Key), Account: c.s.Account(h.Account).Key, HostName: h.Name, Facts: h.Facts, Lender: lender}, &state.AnnounceBorrowed{})
+	if l, _ := c.copied().Giving.Lender("lender 0"); l.Announced.Credit == 0 {
+		t.Error("the lender never appeared in the log")
+	}
 }

@@ -60,7 +60,6 @@ func (c *chaos) step() {
 		c.now += task.Millis(c.rnd.IntN(8000))
 		c.apply(&state.Expire{Attempts: c.s.Expired(c.now, 3)})
 		c.overtakeSome()
-		c.lendSome()
 		if c.now%5 == 0 && state.Fit(&state.Leap{}, c.version) == nil {
 			c.apply(&state.Leap{To: c.now + c.now%7*8*3_600_000})
 			c.now = c.s.Cluster().Now
