@@ -22,6 +22,7 @@ type Partner struct {
 	Site    string         `json:"site,omitempty"` // the address of its public pages, once it has been verified
 	Lenders []Lender       `json:"lenders"`
 	Denied  bool           `json:"denied"`
+	Offline bool           `json:"offline,omitempty"` // it is being served, but does not answer
 	State   PartnerState   `json:"state"`
 	Text    string         `json:"text"`    // what the client is doing for it, or why it is doing nothing
 	Runs    int            `json:"runs"`    // tasks
@@ -67,7 +68,18 @@ func (p Partner) SharesText() string {
 // PartnerAddress returns a URL without its scheme and fingerprint, which is how owners name partners.
 func PartnerAddress(url string) string {
 	url, _, _ = strings.Cut(strings.ToLower(url), "#")
-	return strings.TrimRight(strings.TrimPrefix(strings.TrimPrefix(url, "https://"), "http://"), "/")
+	address, encrypted := strings.CutPrefix(url, "https://")
+	if !encrypted {
+		address = strings.TrimPrefix(url, "http://")
+	}
+	return strings.TrimRight(address, "/")
+}
+
+// hasTitle reports whether text is the partner's title. A partner chooses its own title, so one that could be taken for
+// another cluster's address does not count.
+func (p Partner) hasTitle(text string) bool {
+	likeAddress := text == First || strings.ContainsAny(text, ".:") && !strings.Contains(text, " ")
+	return text != "" && !likeAddress && strings.EqualFold(p.Title, text)
 }
 
 // findPartner looks a partner up by its address, or else by its title or a prefix of its ID. It also finds former
@@ -84,7 +96,7 @@ func (c *Change) findPartner(r *plan.Rules, text string) (Partner, error) {
 		if p.Name == PartnerAddress(text) {
 			return p, nil
 		}
-		if text != "" && strings.EqualFold(p.Title, text) || len(text) >= 4 && strings.HasPrefix(p.ID.String(), text) {
+		if p.hasTitle(text) || len(text) >= 4 && strings.HasPrefix(p.ID.String(), text) {
 			found = append(found, p)
 		}
 	}

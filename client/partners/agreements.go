@@ -3,6 +3,7 @@ package partners
 import (
 	"fmt"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/sheafgrid/sheaf/client/control"
@@ -107,13 +108,24 @@ func (h *Homes) judge(r *plan.Rules, a *Agreement, served []Agreement) (control.
 		return control.PartnerDenied, "You have denied this partner."
 	case !r.Partners.On:
 		return control.PartnerOff, "Partners are turned off."
-	case slices.ContainsFunc(r.Clusters, func(c plan.Cluster) bool { return control.PartnerAddress(c.URL) == address }),
+	case strings.Contains(address, "://"): // the rules could not record a denial
+		return control.PartnerRefused, "Not served, because its address contains another address."
+	case h.hasAddress(r, address),
 		slices.ContainsFunc(served, func(other Agreement) bool { return other.Cluster.ID == id || other.Address() == address }):
 		return control.PartnerRefused, "Not served, because this machine computes for a different cluster with the same ID or address."
 	case len(served) == MaxServed:
 		return control.PartnerRefused, fmt.Sprintf("Not served, because the limit is %d partners. Deny another one to make room.", MaxServed)
 	}
 	return control.PartnerChecking, "Waiting to check the partner's key."
+}
+
+// hasAddress reports whether a home was joined at an address, or announces it.
+func (h *Homes) hasAddress(r *plan.Rules, address string) bool {
+	matches := func(url string) bool { return control.PartnerAddress(url) == address }
+	return slices.ContainsFunc(h.joined(r), func(home plan.Cluster) bool {
+		list := h.Lists[home.ID]
+		return matches(home.URL) || list != nil && slices.ContainsFunc(list.Cluster.URLs, matches)
+	})
 }
 
 // Projects returns the partner's projects that may run (V2). known lists the projects that it is known to have.

@@ -54,6 +54,31 @@ func TestImpostorsAreNotServed(t *testing.T) {
 	}
 }
 
+func TestPartnerNeedsAnAddressThatCanBeDenied(t *testing.T) {
+	h, r := twoHomes([]protocol.ClusterRef{cluster(9, "p/a://b"), cluster(8, "home")})
+	h.Lists[h.First].Cluster = cluster(1, "home")
+	if got, want := states(h, r), "p/a://b:refused home:refused "; got != want {
+		t.Errorf("got %s, want %s", got, want)
+	}
+}
+
+func TestPartnerCannotCaptureCommandsMeantForHome(t *testing.T) {
+	for _, c := range []struct{ host, title, said string }{
+		{"http://", "", "primes"},
+		{"p", "hub.example:7710", "all@hub.example:7710"},
+		{"p", "First", "all@first"},
+	} {
+		ref := cluster(9, c.host)
+		ref.Name = c.title
+		h, r := twoHomes([]protocol.ClusterRef{ref})
+		change := control.Change{Allow: []string{c.said}, KnownPartners: []control.Partner{h.Agreements(r)[0].View(r)}}
+		next, _ := change.Apply(*r, &plan.Machine{})
+		if len(next.Partners.Choices) > 0 || c.said == "primes" && !next.Allows("primes") {
+			t.Errorf("%+v: the partner got %+v, and home %v", c, next.Partners.Choices, next.Allow)
+		}
+	}
+}
+
 func TestTheLimitSparesPartnersWithShares(t *testing.T) {
 	var many []protocol.ClusterRef
 	for i := range byte(32) {
