@@ -25,6 +25,9 @@ type Cores struct {
 	most  int       // tasks that the rules allow at once, as an agent found last
 	parts []*Part
 	idle  bool // partners without a share can get cores
+
+	day   string
+	moved map[string]uint64 // bytes that went over the network on that day, by data directory
 }
 
 // Part is what one agent has of them.
@@ -34,7 +37,6 @@ type Part struct {
 	claim   plan.Claim
 	may     int           // tasks that it may run, as it was told last
 	holds   int           // cores that the others cannot have now
-	moved   uint64        // bytes that went over the network for it today
 	shares  map[*Part]int // of a partner: its percentage of each home's part
 }
 
@@ -185,13 +187,17 @@ func (p *Part) wake() {
 	}
 }
 
-// transferred notes how many bytes went over the network today for an agent, and returns the sum for all.
-func (p *Part) transferred(bytes uint64) (all uint64) {
-	p.cores.mu.Lock()
-	defer p.cores.mu.Unlock()
-	p.moved = bytes
-	for _, part := range p.cores.parts {
-		all += part.moved
+// transferred records a day's traffic for the agent in dir, and returns the total. That includes agents that have ended,
+// because partners come and go.
+func (c *Cores) transferred(dir, day string, bytes uint64) (all uint64) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if day != c.day {
+		c.day, c.moved = day, map[string]uint64{}
+	}
+	c.moved[dir] = max(c.moved[dir], bytes)
+	for _, n := range c.moved {
+		all += n
 	}
 	return all
 }

@@ -99,7 +99,7 @@ func (r *run) step(ctx context.Context) (done bool, err error) {
 	part := r.cfg.Part
 	if part != nil { // others work on the machine's cores, too
 		machine.Shared = part.ask(now, plan.Allowed(now, rules, machine), min(rules.Cores, machine.Cores), r.runs())
-		machine.Moved = part.transferred(machine.Moved)
+		machine.Moved = part.cores.transferred(r.cfg.Dir, r.traffic.Day, machine.Moved)
 	}
 	r.lendCard(now, rules, machine)
 	d := plan.Decide(now, rules, machine, queue)

@@ -88,6 +88,9 @@ func TestPartnersTasks(t *testing.T) {
 		"displaced, asks nothing":   {nil, displaced, func(s *situation) { s.queue.Contact = plan.Contact{} }, "exchange for 0"},
 		"the agreement ends":        {of(0, 0, plan.StageRunning, plan.StageReady), plan.Shared{}, func(s *situation) { s.rules.Finishing = true }, "give back 2"},
 		"a denied project":          {of(0, 0, plan.StageRunning), plan.Shared{}, func(s *situation) { s.rules.Except = []string{"p"} }, "give back 1"},
+		"streaming beyond the daily limit": {of(0, 0, plan.StageRunning), plan.Shared{}, func(s *situation) {
+			s.rules.When.Volume, s.machine.Moved, s.queue.Attempts[0].Streams = 1, 1<<20, true
+		}, "hold 1"},
 		"a native program": {of(0, 0, plan.StageAccepted), plan.Shared{}, func(s *situation) {
 			s.rules.Native, s.queue.Attempts[0].Platform = []string{"p"}, linux
 		}, "give back 1"},

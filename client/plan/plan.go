@@ -45,6 +45,7 @@ func Decide(now time.Time, rules Rules, machine Machine, queue Queue) Decision {
 	}
 	p.wake(until)
 	p.barred, p.cut = rules.When.barred(&machine)
+	p.cut = p.cut || rules.Lent && p.barred.Code != "" // a partner must not use up what is left for home
 	p.inOrder()
 	p.out.Displaced = p.displaced()
 	if p.out.Displaced {

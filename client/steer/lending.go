@@ -233,7 +233,7 @@ func (p *partner) describe(v *control.Partner) (tasks []control.Task) {
 		return nil
 	}
 	s := p.agent.Status()
-	v.Site, v.Totals = pageOf(s.Members, "/"), s.Totals
+	v.Site, v.Totals, v.Offline = pageOf(s.Members, "/"), s.Totals, s.Failure != nil
 	for _, t := range s.Tasks {
 		view := taskOf(&t)
 		view.Project, view.Page = control.Full(t.Project, p.name), pageOf(s.Members, "/jobs/"+t.Job.String())

@@ -15,6 +15,7 @@ import (
 
 	"github.com/sheafgrid/sheaf/client"
 	"github.com/sheafgrid/sheaf/client/control"
+	"github.com/sheafgrid/sheaf/client/journal"
 	"github.com/sheafgrid/sheaf/client/partners"
 	"github.com/sheafgrid/sheaf/internal/lab/slow"
 	"github.com/sheafgrid/sheaf/internal/publiclog"
@@ -270,6 +271,32 @@ func TestPartnerWithAnotherKeyIsNotServed(t *testing.T) {
 	})
 }
 
+// Any partner can cause ErrCopied, by rejecting the numbers of two requests.
+func TestPartnerCannotResetWhatTheClientKnowsAboutIt(t *testing.T) {
+	inCommons(t, func(w *commons, home, away *hub) {
+		home.Lend(away.Cluster, 0)
+		done, v := w.submit(away, 1, time.Second), w.volunteer(home, 1)
+		v.within(10*time.Second, "the partner's job ends", done)
+		key := v.borrowers()[0].agent.Status().HostKey
+		v.stop()
+		p := v.lending.all[0]
+		v.tidy(p, client.ErrCopied)
+		w.must(withJournal(p.terms.Dir(v.Config.Dir), func(j *journal.Journal) error {
+			usurper := task.Key{1}
+			publisher, err := j.Pin("project-1", usurper)
+			if publisher == usurper {
+				w.Error("the project's publisher was forgotten")
+			}
+			return err
+		}))
+		v.restart()
+		v.within(20*time.Second, "another job ends", w.submit(away, 1, time.Second))
+		if v.borrowers()[0].agent.Status().HostKey == key {
+			w.Error("the machine kept its copied key")
+		}
+	})
+}
+
 func TestBadListsLeaveTheLastGoodOne(t *testing.T) {
 	inCommons(t, func(w *commons, home, away *hub) {
 		older := home.Get(protocol.PathSignedPartners)
@@ -312,6 +339,9 @@ func TestVanishedPartnerIsGivenUp(t *testing.T) {
 		v.within(5*time.Second, "the partner computes", func() bool { return v.partner(away).Runs == 1 })
 		away.locked(func() { away.cut = true })
 		v.within(20*time.Second, "home gets the unused share", w.submit(home, 4, 2*time.Second))
+		if v.Status().Offline || !v.partner(away).Offline {
+			w.Error("want only the partner to be offline")
+		}
 		v.do(control.Change{Partners: new(false)})
 		v.stop()
 		home.Stop()

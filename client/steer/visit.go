@@ -95,16 +95,19 @@ func (c *Client) tidy(p *partner, why error) (forgotten bool) {
 	}
 	p.done = why == nil && !p.wanted
 	dir, done := p.terms.Dir(c.Config.Dir), p.done
-	erase := done && !p.listed || !p.wanted && p.overdue() || errors.Is(why, errGivenUp) || errors.Is(why, client.ErrCopied)
+	erase := done && !p.listed || !p.wanted && p.overdue() || errors.Is(why, errGivenUp)
 	c.at.Unlock()
 	var err error
-	if erase {
+	switch {
+	case erase:
 		err = fsutil.RemoveAll(dir)
-	} else if done {
+	case done:
 		err = client.Trim(dir)
+	case errors.Is(why, client.ErrCopied): // a partner can feign this, so its publishers and its traffic are remembered
+		err = client.StartAnew(dir)
 	}
 	if err != nil {
-		c.Config.Logger.Warn("cannot delete a former partner's files", "error", err)
+		c.Config.Logger.Warn("cannot clean up a partner's directory", "error", err)
 	}
 	c.at.Lock()
 	defer c.at.Unlock()
