@@ -133,6 +133,7 @@ func TestTaskThatGetsTheSignalFirstIsInterrupted(t *testing.T) {
 func TestWhenARunEnds(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		const idle, limit = 2 * time.Minute, 5 * time.Minute
+		lent, gone := []control.Task{{Code: plan.CodeUploading, Project: "primes@away"}}, []control.Partner{{Name: "away", Offline: true}}
 		download := []control.Task{{Code: plan.CodePreparing}}
 		for name, c := range map[string]struct {
 			status          control.Status
@@ -144,6 +145,7 @@ func TestWhenARunEnds(t *testing.T) {
 			"long task":      {control.Status{Enrolled: true, Tasks: []control.Task{{Runs: true}}}, idle, limit, TimeUp},
 			"long download":  {control.Status{Enrolled: true, Tasks: download}, idle, limit, TimeUp},
 			"stuck download": {control.Status{Enrolled: true, Tasks: download, Offline: true}, idle, idle, Idle},
+			"partner gone":   {control.Status{Enrolled: true, Tasks: lent, Partners: gone}, idle, idle, Idle},
 			"broken node":    {control.Status{Enrolled: true, Code: plan.CodeTrouble}, idle, idle, Failed},
 			"no answer":      {control.Status{}, 0, time.Minute, Unreachable},
 		} {

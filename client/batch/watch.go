@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/sheafgrid/sheaf/client/control"
@@ -69,6 +70,16 @@ func (w *watcher) explain(reason Reason) (Reason, error) {
 // isWorking reports whether a task is running, or its files are on their way to or from a cluster that answers.
 func isWorking(st *control.Status) bool {
 	return slices.ContainsFunc(st.Tasks, func(t control.Task) bool {
-		return t.Runs || !st.Offline && (t.Code == plan.CodePreparing || t.Code == plan.CodeUploading)
+		return t.Runs || !isOffline(st, t.Project) && (t.Code == plan.CodePreparing || t.Code == plan.CodeUploading)
 	})
+}
+
+// isOffline reports whether a project's cluster may be out of reach.
+func isOffline(st *control.Status, project string) bool {
+	for _, p := range st.Partners {
+		if p.Offline && strings.HasSuffix(project, "@"+p.Name) {
+			return true
+		}
+	}
+	return st.Offline
 }
