@@ -17,6 +17,7 @@ import (
 	"github.com/sheafgrid/sheaf/internal/fsutil"
 	"github.com/sheafgrid/sheaf/internal/pace"
 	"github.com/sheafgrid/sheaf/protocol"
+	"github.com/sheafgrid/sheaf/task"
 )
 
 const rereadEvery = 5 * time.Second // how often a running client looks whether its rules' file was changed
@@ -76,11 +77,16 @@ const (
 func (c *Client) keepDiary(ctx context.Context) {
 	power := machine.OpenEnergy()
 	last, saved := map[*client.Agent]time.Duration{}, time.Now()
+	agents := map[task.ClusterID]*client.Agent{} // each cluster's latest; a partner may go through many
 	meter := func(now time.Time) {
 		took, others := time.Duration(0), map[string]time.Duration{}
 		for _, m := range c.everyone() {
 			if m.agent == nil {
 				continue
+			}
+			if agents[m.id] != m.agent {
+				delete(last, agents[m.id])
+				agents[m.id] = m.agent
 			}
 			s := m.agent.Status()
 			total := s.Counts.CPU
