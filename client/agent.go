@@ -154,7 +154,7 @@ func (a *Agent) openRemote() (err error) {
 	c := remote.Config{
 		URLs: a.cfg.URLs, Members: a.stored.Members, PlainHTTP: a.cfg.PlainHTTP, LoopbackOnly: a.cfg.LoopbackOnly,
 		Random: rand.New(rand.NewPCG(a.cfg.Random.Uint64(), a.cfg.Random.Uint64())), Transport: a.cfg.Transport, Logger: a.cfg.Logger,
-		Cluster: a.cfg.Cluster, Fingerprint: a.stored.Fingerprint, Referrer: a.cfg.Referrer,
+		Cluster: a.cfg.Cluster, Fingerprint: a.stored.Fingerprint, Referrer: a.cfg.Referrer, FoundIn: a.cfg.FoundIn,
 	}
 	if err := a.applyChoice(&c); err != nil {
 		return err

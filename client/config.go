@@ -88,8 +88,8 @@ type Config struct {
 	// RunsImage2 reports whether that includes version 2 of images. If it is nil, RunsImages decides.
 	RunsImage2 func() bool
 
-	// Referrer is set if URLs come from another cluster's list (remote.Config).
-	Referrer remote.Network
+	// Referrer and FoundIn apply if URLs come from another cluster's list (remote.Config).
+	Referrer, FoundIn remote.Network
 	// PartnersChanged is given the version of the cluster's partner list after the first reply, and whenever it changes.
 	// It may be nil, and must not block.
 	PartnersChanged func(version uint32)

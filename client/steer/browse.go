@@ -51,7 +51,7 @@ func (p *Preview) noteOrigin(m *Membership) {
 	case p.Entry.Referrer == 0:
 		*m = Membership{}
 	default:
-		*m = Membership{URL: p.URL, Referrer: p.Entry.Referrer}
+		*m = Membership{URL: p.URL, Referrer: p.Entry.Referrer, FoundIn: p.foundIn}
 	}
 }
 

@@ -133,6 +133,7 @@ func (c *Client) open(k *cluster) error {
 	if err != nil {
 		return err
 	}
+	cfg.FoundIn = c.membership(k.id).FoundIn
 	k.watch = &listWatch{changed: make(chan struct{}, 1)}
 	cfg.Observe, cfg.PartnersChanged = c.observer(k.name), k.watch.announce
 	cfg.Part = c.cores.Join(c.rules.WeightOf(k.id), k.owed)

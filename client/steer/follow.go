@@ -156,7 +156,7 @@ func (c *Client) move(ctx context.Context, q control.Follow, old closer, to dire
 		return nil
 	}
 	edit := func(m *Membership) {
-		m.URL, m.Referrer, m.Moving = s.URL, to.Referrer, true
+		m.URL, m.Referrer, m.FoundIn, m.Moving = s.URL, to.Referrer, conn.Network(), true
 		old.noteFormer(m)
 	}
 	if old.id.IsZero() { // the rules have no address for the first cluster

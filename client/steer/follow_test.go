@@ -2,17 +2,13 @@ package steer
 
 import (
 	"bytes"
-	"crypto/rand"
 	"slices"
 	"strings"
 	"testing"
 	"time"
 
-	"golang.org/x/mod/sumdb/note"
-
 	"github.com/sheafgrid/sheaf/client"
 	"github.com/sheafgrid/sheaf/client/control"
-	"github.com/sheafgrid/sheaf/internal/publiclog"
 	"github.com/sheafgrid/sheaf/internal/remote"
 	"github.com/sheafgrid/sheaf/internal/textfile"
 	"github.com/sheafgrid/sheaf/protocol"
@@ -48,18 +44,6 @@ func (v *lentMachine) awaitList(h *hub) {
 
 func (v *lentMachine) isAsked() bool {
 	return slices.ContainsFunc(v.needs(v.w.Context()), func(n need) bool { return strings.Contains(n.text, "sheaf client follow") })
-}
-
-// forge signs a list with a new key for its cluster's ID.
-func (w *commons) forge(list protocol.PartnerList) []byte {
-	secret, key, err := note.GenerateKey(rand.Reader, list.Cluster.ID.String())
-	w.must(err)
-	signer, err := note.NewSigner(secret)
-	w.must(err)
-	list.Cluster.Key = key
-	signed, err := publiclog.SignDocument(signer, publiclog.PartnersHeading, list)
-	w.must(err)
-	return signed
 }
 
 func TestFollowAfterHomeIsGone(t *testing.T) {
@@ -99,6 +83,9 @@ func TestFollowAfterHomeIsGone(t *testing.T) {
 		if got.Owner != account || len(got.Clusters) != 1 || got.Clusters[0].Referrer != remote.Internet || got.Rules.ProjectsText() != "project-2@"+away.address {
 			w.Errorf("after following: %+v", got)
 		}
+		if m := v.membership(away.ID()); m.FoundIn != remote.Internet {
+			w.Errorf("the successor's network was not recorded: %+v", m)
+		}
 		home.locked(func() { home.cut = false })
 		v.within(time.Minute, "home gets its result", homeDone)
 	})
@@ -119,7 +106,7 @@ func TestFollowChecksTheNotice(t *testing.T) {
 		home.locked(func() { home.cut = true })
 		home.NameSuccessor(away.Cluster, "Bye")
 		genuine := home.Get(protocol.PathSignedPartners)
-		forged := w.forge(protocol.PartnerList{Cluster: home.Ref(), Version: 1 << 31, Closing: &protocol.Closing{Successor: third.Ref()}})
+		forged := w.withNewKey(protocol.PartnerList{Cluster: home.Ref(), Version: 1 << 31, Closing: &protocol.Closing{Successor: third.Ref()}})
 		v.refuses(control.Follow{Notice: forged}, "may be forged")
 		v.refuses(control.Follow{Notice: bytes.Replace(genuine, []byte("Bye"), []byte("Hi!"), 1)}, "modified")
 		v.refuses(control.Follow{Notice: genuine[:len(genuine)/2]}, "truncated")
@@ -135,7 +122,7 @@ func TestFollowChecksTheNotice(t *testing.T) {
 		v.refuses(control.Follow{Accept: staleToken, Allow: []string{control.All}}, "different successor")
 
 		token := v.review(nil).Token
-		impostor := w.forge(protocol.PartnerList{Cluster: away.Ref()})
+		impostor := w.withNewKey(protocol.PartnerList{Cluster: away.Ref()})
 		away.locked(func() { away.list = impostor })
 		v.refuses(control.Follow{Accept: token, Allow: []string{control.All}}, "does not have the key")
 		if r := v.Current(); r.Left || len(r.Clusters) > 0 {

@@ -27,6 +27,7 @@ const MembershipFile = "memberships.json"
 type Membership struct {
 	URL      string         `json:"url,omitempty"`      // the address, if it came from a list or a notice
 	Referrer remote.Network `json:"referrer,omitempty"` // of that list or notice; it applies for as long as URL is used
+	FoundIn  remote.Network `json:"found_in,omitempty"` // where URL led when the owner agreed to it
 	Former   []string       `json:"former,omitempty"`   // addresses from which the owner followed a notice
 	Moving   bool           `json:"moving,omitempty"`   // the journal still has the former addresses
 	Declined string         `json:"declined,omitempty"` // the token of a notice
@@ -138,7 +139,7 @@ func (c *Client) route(k *cluster, dir string, urls []string) ([]string, remote.
 		c.Config.URLs = urls
 	}
 	if len(urls) > 0 && !slices.Contains(urls, m.URL) { // the owner has typed an address
-		return urls, 0, c.editMembership(k.id, func(m *Membership) { m.URL, m.Referrer, m.Moving = "", 0, false })
+		return urls, 0, c.editMembership(k.id, func(m *Membership) { m.URL, m.Referrer, m.FoundIn, m.Moving = "", 0, 0, false })
 	}
 	if !m.Moving {
 		return urls, m.Referrer, nil

@@ -12,6 +12,7 @@ import (
 	"github.com/sheafgrid/sheaf/client/control"
 	"github.com/sheafgrid/sheaf/client/directory"
 	"github.com/sheafgrid/sheaf/internal/quantity"
+	"github.com/sheafgrid/sheaf/internal/remote"
 	"github.com/sheafgrid/sheaf/protocol"
 	"github.com/sheafgrid/sheaf/task"
 )
@@ -28,6 +29,7 @@ type Preview struct {
 
 	Entry directory.Entry // that led to the cluster
 
+	foundIn   remote.Network
 	qualifier string // of a joined cluster's projects, for control.Full
 }
 
@@ -44,7 +46,7 @@ func (c *Client) preview(ctx context.Context, e directory.Entry, plainHTTP bool)
 	defer r.Close()
 	ctx, cancel := context.WithTimeoutCause(ctx, previewTimeout, fmt.Errorf("%s did not answer in time", r.URL))
 	defer cancel()
-	p := &Preview{URL: r.URL, ID: r.View.Cluster, Entry: e}
+	p := &Preview{URL: r.URL, ID: r.View.Cluster, Entry: e, foundIn: r.Network()}
 	read, allowed := r.GetSmallJSON, func(string) bool { return false }
 	for _, m := range c.members() {
 		if m.agent == nil {

@@ -1,6 +1,7 @@
 package remote
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"slices"
@@ -27,6 +28,7 @@ var ErrLocalAddress = errors.New("points inside this machine's own network")
 // the IP address of each connection, so DNS cannot be used to get around it. The zero value allows everything.
 type referral struct {
 	referrer Network            // Config.Referrer
+	foundIn  Network            // Config.FoundIn
 	given    []protocol.Address // the addresses that the referrer named
 
 	mu       sync.Mutex
@@ -39,7 +41,7 @@ type referral struct {
 func (g *referral) admit(a protocol.Address, network Network) error {
 	g.mu.Lock()
 	defer g.mu.Unlock()
-	namedFrom := g.answered
+	namedFrom := cmp.Or(g.answered, g.foundIn)
 	if slices.ContainsFunc(g.given, func(given protocol.Address) bool { return given.Base == a.Base }) {
 		namedFrom = g.referrer
 	}

@@ -90,6 +90,26 @@ func TestReferredClusterMayPointOnlyIntoItsOwnNetwork(t *testing.T) {
 	}
 }
 
+func TestLocalMembersAreReachableWhileTheReferredAddressIsDown(t *testing.T) {
+	down := httptest.NewServer(http.HandlerFunc(func(http.ResponseWriter, *http.Request) { panic(http.ErrAbortHandler) }))
+	defer down.Close()
+	member, _ := countingServer(t)
+	for foundIn, allowed := range map[Network]bool{ThisMachine: true, Internet: false, 0: false} {
+		r, err := Open(Config{
+			URLs: []string{down.URL}, Members: []protocol.Member{{Node: "n2", URL: member}}, Referrer: ThisMachine, FoundIn: foundIn,
+			Random: NewRandom(), Logger: slog.New(slog.DiscardHandler),
+		})
+		if err != nil {
+			t.Fatal(err)
+		}
+		_, err = r.Cluster(t.Context())
+		r.Close()
+		if (err == nil) != allowed {
+			t.Errorf("found in network %d: error %v", foundIn, err)
+		}
+	}
+}
+
 func TestReferralJudgesTheTargetNotTheProxy(t *testing.T) {
 	address, _ := countingServer(t)
 	proxy, _ := url.Parse(address)

@@ -42,6 +42,10 @@ type Config struct {
 	// (Remote.Network), which limits the addresses that may be called. It has no effect on a custom Transport.
 	Referrer Network
 
+	// FoundIn is Remote.Network from an earlier run, or zero. With a Referrer, it keeps Members in a local network
+	// reachable while URLs are down.
+	FoundIn Network
+
 	// Patience is how long a call goes on while nobody answers; zero: until its context ends.
 	Patience time.Duration
 
@@ -93,7 +97,7 @@ func Open(cfg Config) (*Remote, error) {
 		return nil, errors.New("remote: a source of randomness and a logger are both required")
 	}
 	r.lines.fixed, r.lines.fingerprint = cfg.Transport, cfg.Fingerprint
-	r.lines.referral.referrer, r.lines.referral.given = cfg.Referrer, r.given
+	r.lines.referral = referral{referrer: cfg.Referrer, foundIn: cfg.FoundIn, given: r.given}
 	r.learn(cfg.Members, "")
 	for _, a := range r.given {
 		known := slices.ContainsFunc(r.addresses, func(member protocol.Address) bool { return member.Pin == a.Pin })
