@@ -57,6 +57,9 @@ func (s *Trust) awaitsChecks(stage task.StageID) bool {
 	return st.Bound != 0 && st.Cursor == st.Count && x.open == 0 && x.wanting > 0
 }
 
+// checkerWait is how long the remaining experienced hosts have to take one of a job's last checks.
+const checkerWait = 5 * minute
+
 // checkersLeft reports whether a stage's last checks are reserved for hosts that have left, and how many such hosts
 // remain. A Fleet forgets hosts only as new tasks are computed, so it would wait forever for batch hosts.
 func (s *Trust) checkersLeft(stage task.StageID) (remaining uint32, left bool) {
@@ -71,7 +74,7 @@ func (s *Trust) checkersLeft(stage task.StageID) (remaining uint32, left bool) {
 			return 0, false
 		}
 	}
-	return remaining, true
+	return remaining, remaining == 0 || s.cluster.Now-s.work.jobOf(stage).Moved >= checkerWait
 }
 
 func (s *Registry) limitCheckers(version task.VersionID, most uint32) {
