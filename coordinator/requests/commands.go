@@ -118,12 +118,7 @@ func (c *checker) prepare(e *protocol.Envelope) (state.Command, error) {
 			return &state.SetPolicy{Request: c.q, Policy: p.Policy}, c.raiseVersion()
 		})
 	case protocol.PurposeSetSite:
-		return prepared(e, func(p *protocol.SetSite) (state.Command, error) {
-			if err := protocol.CheckSiteName(p.Name); err != nil && p.Name != "" {
-				return nil, protocol.Refuse(protocol.CodeInvalid, "%v", err)
-			}
-			return &state.SetSite{Request: c.q, Account: p.Account, Name: p.Name}, c.raiseVersion()
-		})
+		return prepared(e, c.setSite)
 	case protocol.PurposeAdmit:
 		return prepared(e, func(p *protocol.Admit) (state.Command, error) {
 			return &state.Admit{Request: c.q, Project: p.Project, Class: p.Class}, checkHandles(p.Project)

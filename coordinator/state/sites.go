@@ -2,7 +2,6 @@ package state
 
 import (
 	"slices"
-	"strings"
 
 	"github.com/sheafgrid/sheaf/coordinator/state/pages"
 	"github.com/sheafgrid/sheaf/coordinator/voters"
@@ -14,7 +13,7 @@ import (
 // Trusted sites are the one exception to T2: in a job that asks for it, each machine of such an account has a vote. The
 // exception decides only who may take a task, so verdicts are reached as in any other job. See docs/trust/results.md.
 
-// SetSite trusts, renames or removes a site.
+// SetSite trusts, renames or removes a site. The leader has checked the name.
 type SetSite struct {
 	Request `msgpack:"q"`
 	Account task.Key `msgpack:"a"`
@@ -43,18 +42,12 @@ func (c *SetSite) refuse(s *State) *protocol.Error {
 	if why := s.cluster.permit(c.Request.Key, protocol.RoleAdmin, "change the trusted sites"); why != nil || c.Name == "" {
 		return why
 	}
-	if err := protocol.CheckSiteName(c.Name); err != nil {
-		return protocol.Refuse(protocol.CodeInvalid, "%v", err)
-	}
 	id := s.Registry.accountOf[c.Account]
-	namesake := func(site task.AccountID) bool { return site != id && strings.EqualFold(s.Account(site).Site, c.Name) }
 	switch {
 	case c.Account.IsZero() || s.Registry.hostOf[c.Account] != 0:
 		return protocol.Refuse(protocol.CodeInvalid, "%s is not an account's key; list the accounts with: sheaf operator accounts", c.Account)
 	case s.Account(id).Ban.Holds(s.cluster.Now):
 		return protocol.Refuse(protocol.CodeConflict, "account %s is banned; lift the ban first", c.Account)
-	case slices.ContainsFunc(s.cluster.Sites, namesake):
-		return protocol.Refuse(protocol.CodeConflict, "another trusted site is called %q; choose a different name", c.Name)
 	case len(s.cluster.Sites) >= protocol.MaxSites && !s.cluster.Trusts(id):
 		return protocol.Refuse(protocol.CodeConflict, "a cluster can trust at most %d sites; remove one first", protocol.MaxSites)
 	}

@@ -161,8 +161,6 @@ func TestSetSiteRefusals(t *testing.T) {
 	refused(publisher, publisher, "Myself", protocol.CodeNotAllowed)
 	refused(publisher, siteKey, "", protocol.CodeNotAllowed)
 	refused(operator, w.host(20), "A host", protocol.CodeInvalid)
-	refused(operator, publisher, "two\nlines", protocol.CodeInvalid)
-	refused(operator, publisher, "CAMPUS", protocol.CodeConflict)
 	for i := range byte(protocol.MaxSites - 1) {
 		w.setSite(task.Key{i, 's'}, fmt.Sprint(i))
 	}
@@ -170,6 +168,15 @@ func TestSetSiteRefusals(t *testing.T) {
 	w.setSite(siteKey, "Renamed")
 	if state.Fit(&state.SubmitJob{Spec: protocol.EncodeSpec(siteSpec(1, 2))}, 2) == nil {
 		t.Error("a cluster of version 2 accepts a job with trusted sites")
+	}
+}
+
+// A leader with newer Unicode tables may accept a character that this replica does not know (R3).
+func TestApplyDoesNotJudgeASiteName(t *testing.T) {
+	w := newSiteWorld(t)
+	rename := &state.SetSite{Request: w.request(operator), Account: siteKey, Name: "\U0003FFFD"}
+	if err := w.copied().Apply(w.now, []state.Command{rename})[0].Answer.Error; err != nil {
+		t.Error(err)
 	}
 }
 

@@ -105,3 +105,16 @@ func TestChainDoesNotReuseRoundsOfARemovedSite(t *testing.T) {
 		c.Check()
 	})
 }
+
+func TestLeaderChecksSiteNames(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := coordinatortest.New(t, 1)
+		defer c.Stop()
+		admin := c.Operator()
+		admin.Do(protocol.PurposeSetSite, protocol.SetSite{Account: task.Key{1}, Name: "école"})
+		admin.Do(protocol.PurposeSetSite, protocol.SetSite{Account: task.Key{1}, Name: "École"})
+		for name, want := range map[string]string{"ÉCOLE": "another trusted site", "two\nlines": "not printable"} {
+			wantProfileRefusal(t, admin, protocol.PurposeSetSite, protocol.SetSite{Account: task.Key{2}, Name: name}, want)
+		}
+	})
+}
