@@ -182,3 +182,20 @@ func TestRetiredHostsLeaveTheLists(t *testing.T) {
 		t.Errorf("jobs count on %d accounts, want 1", got)
 	}
 }
+
+// shortOfTime has met an allocation that was about to end.
+type shortOfTime struct{ idle }
+
+func (shortOfTime) TooLong() map[task.StageID]task.Millis {
+	return map[task.StageID]task.Millis{1: 5000}
+}
+
+func TestEndingAllocationDoesNotHideAMissingAccount(t *testing.T) {
+	for accounts, want := range []string{"less time left", "the cluster has only 1", "less time left"} {
+		s, _ := leading(t, accounts, 1)
+		s.Dispatch = shortOfTime{}
+		if got := s.Jobs(task.Key{}, "", task.JobID{}, task.JobID{})[0].WaitsFor; !strings.Contains(got, want) {
+			t.Errorf("with %d accounts, the job waits for %q, want %q", accounts, got, want)
+		}
+	}
+}

@@ -59,12 +59,15 @@ func waitsFor(v *state.State, n task.JobNumber, owner bool, there *Census) (why,
 	if st.Unsearched == st.Count {
 		return "Earlier jobs are being searched for reusable results.", ""
 	}
+	why, helps = lacks(spec, st.Level, there.forJob(spec), join)
+	if why != "" && len(there.accounts) > 0 { // a longer allocation would not help
+		return why, helps
+	}
 	// Once all tasks have been handed out, only the publisher may learn that some want another result (T3).
 	if takes := there.tooLong[id]; takes > 0 && v.StageOpen(id) == 0 && (st.Begun() < st.Count || owner && v.WaitingCount(id) > 0) {
 		return fmt.Sprintf("Each task takes about %s or more, and the batch allocations that asked for work had less time left.", DurationText((takes+999)/1000*1000)),
 			"A new or longer allocation, a volunteer without a time limit, or resubmitting with shorter tasks."
 	}
-	why, helps = lacks(spec, st.Level, there.forJob(spec), join)
 	if why != "" {
 		return why, helps
 	}
