@@ -72,7 +72,7 @@ var operations = []operation{
 	{route: "GET /v1/live", summary: "The same as Server-Sent Events, each time that it changes; the data of an event is an OverviewView", answer: "text/event-stream"},
 	{route: "GET /v1/profile", summary: "The cluster's name, institution, contact and news", answer: protocol.Profile{}},
 	{route: "GET /v1/profile/logo", summary: "The cluster's logo, as PNG or JPEG, if it has one", answer: "image/*"},
-	{route: "GET /v1/projects", summary: "All projects, and what each is for", answer: []protocol.ProjectView{}},
+	{route: "GET /v1/projects", summary: "All projects, and what each is for; profiles that would take the list past 1 MiB are left out", answer: []protocol.ProjectView{}, query: []string{"project"}},
 	{route: "GET /v1/projects/{project}/picture", summary: "A project's picture, as PNG or JPEG; a generated one if its owner has set none", answer: "image/*"},
 	{route: "GET /v1/programs/{project}/{digest}", summary: "With which versions of the meter, and so under which contracts, a program is published", answer: protocol.ProgramView{}},
 	{route: "GET /v1/python", summary: "The runtime for Python that the operator has published", answer: protocol.PythonView{}},

@@ -82,7 +82,7 @@ func (s *Server) readings() map[string]reading {
 		protocol.PathHosts:            func(r *http.Request) (any, error) { return s.Views.Hosts(s.reader(r), isSet(r, "retired")), nil },
 		protocol.PathHosts + "/{key}": s.host,
 		protocol.PathProfile:          ofState(s, func(v *state.State) any { return v.Cluster().Profile.Public() }),
-		protocol.PathProjects:         ofState(s, views.Projects),
+		protocol.PathProjects:         func(r *http.Request) (any, error) { return s.Views.Projects(answer.Query(r, "project")) },
 		protocol.PathPartners:         s.partners,
 		protocol.PathPolicy:           ofState(s, views.Policy),
 		protocol.PathShares:           ofState(s, views.Shares),

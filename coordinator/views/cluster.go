@@ -162,20 +162,3 @@ func taskCounts(v *state.State) (c protocol.TaskCounts) {
 	}
 	return c
 }
-
-// Projects returns all projects, oldest first.
-func Projects(v *state.State) []protocol.ProjectView {
-	projects := []protocol.ProjectView{}
-	v.Projects(func(id task.ProjectID, _ *state.Project) { projects = append(projects, Project(v, id)) })
-	markNative(v, projects)
-	return projects
-}
-
-// Project returns the public description of a project.
-func Project(v *state.State, id task.ProjectID) protocol.ProjectView {
-	p := v.Project(id)
-	return protocol.ProjectView{
-		Name: p.Name, Description: p.Description, Picture: p.Picture.Sum(), Profile: p.Profile,
-		Owner: v.Account(p.Owner).Key, Credit: -p.Spent, Class: v.Shares.ClassOf(id), Until: p.Until,
-	}
-}

@@ -93,7 +93,10 @@ func TestProjectProfile(t *testing.T) {
 		c.Operator().Do(protocol.PurposeSetOperator, protocol.Operator{Key: moderator.Public(), Name: "moderator", Role: protocol.RoleModerator})
 		shown := func() protocol.ProjectView {
 			var all []protocol.ProjectView
-			c.GetJSON(protocol.PathProjects, &all)
+			c.GetJSON(protocol.PathProjects+"?project="+name, &all)
+			if len(all) != 1 {
+				t.Fatalf("got %d projects, want only %s", len(all), name)
+			}
 			return all[0]
 		}
 		owner.Do(purpose, change{Project: name, Title: new("Primes"), People: new("The lab"), Description: new("Counts\r\nprimes.")})

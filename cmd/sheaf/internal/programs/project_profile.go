@@ -78,7 +78,7 @@ func setProfile(a *app, s *cli.Session, change protocol.SetProjectProfile) error
 }
 
 func showProject(a *app, s *cli.Session, name string) error {
-	projects, err := account.Get[[]protocol.ProjectView](a.Context, s.Account, protocol.PathProjects)
+	projects, err := account.Get[[]protocol.ProjectView](a.Context, s.Account, protocol.PathProjects+"?project="+name)
 	if err != nil {
 		return err
 	}
