@@ -81,3 +81,29 @@ func TestClustersOfAClient(t *testing.T) {
 		}
 	}
 }
+
+func TestShortProjectNames(t *testing.T) {
+	pinned := "b:77/#sha256=" + strings.Repeat("1", 64)
+	for _, c := range []struct {
+		left       bool
+		said, want string
+	}{
+		{false, "primes", "primes"},
+		{false, "primes@b:77", "primes@" + pinned},
+		{false, "primes@" + pinned, "primes@" + pinned},
+		{true, "primes", "primes@" + pinned},
+		{true, "primes@c", "primes@c"},
+		{true, "primes@b:77/#sha256=2", "primes@b:77/#sha256=2"},
+	} {
+		r := plan.Rules{Left: c.left, Clusters: []plan.Cluster{{ID: task.ClusterID{2}, URL: "https://" + pinned, Weight: 1}}}
+		s := control.Status{Clusters: []control.Cluster{{Name: pinned}}}
+		if !c.left {
+			s.Clusters = append(s.Clusters, control.Cluster{Name: "a", First: true})
+		}
+		change := control.Change{Allow: []string{c.said}}
+		next, err := change.Apply(r, &plan.Machine{})
+		if got := s.Qualify(c.said); got != c.want || next.Clusters[0].Allows("primes") != strings.HasSuffix(c.want, pinned) {
+			t.Errorf("%+v: the name is %s, and the rules have %+v (%v)", c, got, next.Clusters, err)
+		}
+	}
+}

@@ -346,7 +346,7 @@ func (c *Change) Apply(r plan.Rules, m *plan.Machine) (plan.Rules, error) {
 
 // at changes the projects of one's cluster. said is PROJECT, or PROJECT@ADDRESS for all clusters but the first.
 func at(r *plan.Rules, said string, change func(of *plan.Projects, project, said string) error) error {
-	project, name, further := strings.Cut(said, "@")
+	project, name, further := strings.Cut(Qualify(r, said), "@")
 	i := find(r, name)
 	switch {
 	case further && i < 0:

@@ -111,7 +111,7 @@ func (c *Change) findPartner(r *plan.Rules, text string) (Partner, error) {
 
 // partnerOf splits PROJECT@PARTNER. A cluster that the owner joined takes precedence over a partner of the same name.
 func (c *Change) partnerOf(r *plan.Rules, said string) (project string, p Partner, found bool) {
-	project, name, _ := strings.Cut(said, "@")
+	project, name, _ := strings.Cut(Qualify(r, said), "@")
 	p, err := c.findPartner(r, name)
 	return project, p, err == nil && find(r, name) < 0 && p.State != PartnerJoined
 }

@@ -169,6 +169,22 @@ func TestFollowToAJoinedClusterAndBack(t *testing.T) {
 	})
 }
 
+func TestSuccessorsProjectsNeedNoAddress(t *testing.T) {
+	inCommons(t, func(w *commons, home, away *hub) {
+		w.submit(away, 1, time.Second)
+		w.submit(away, 1, time.Second)
+		v := w.volunteer(home, 1)
+		v.awaitList(home)
+		home.NameSuccessor(away.Cluster, "")
+		v.follow(control.All)
+		v.awaitList(away)
+		v.do(control.Change{Deny: []string{"project-1"}})
+		if got := v.Status().Rules.ProjectsText(); got != "project-2@"+away.address {
+			w.Errorf("the projects are %s", got)
+		}
+	})
+}
+
 func TestFollowAMove(t *testing.T) {
 	for _, first := range []bool{true, false} {
 		inCommons(t, func(w *commons, home, away *hub) {

@@ -311,7 +311,7 @@ func (m member) projects(ctx context.Context, r plan.Rules, probes *Probes) ([]c
 func (c *Client) listed(ctx context.Context, deny []string) (map[task.ClusterID][]string, error) {
 	rules, each := c.Current(), map[task.ClusterID][]string{}
 	for _, said := range deny {
-		project, of, _ := strings.Cut(said, "@")
+		project, of, _ := strings.Cut(control.Qualify(&rules, said), "@")
 		for _, m := range c.members() {
 			r := rules.Of(m.id)
 			if m.name != of || project == control.All || !r.AllowAll || m.agent == nil || each[m.id] != nil {

@@ -131,7 +131,7 @@ func (c *Client) Change(ctx context.Context, change control.Change) error {
 		return err
 	}
 	for _, project := range change.Deny { // its owner needs no notice that it has work
-		said := waitsForYes(project)
+		said := waitsForYes(control.Qualify(new(c.Current()), project))
 		c.Diary.Tell(said.key, time.Now().Add(said.quiet))
 	}
 	if change.Notices != nil {

@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"github.com/sheafgrid/sheaf/client/control"
+	"github.com/sheafgrid/sheaf/client/steer"
 	"github.com/sheafgrid/sheaf/internal/terminal"
 	"github.com/sheafgrid/sheaf/internal/yamlfile"
 )
@@ -31,7 +32,7 @@ func (c *projectsCommand) Run(a *app) error {
 		case p.Allowed:
 			state = "yes"
 		}
-		rows = append(rows, []string{p.Name, state, percentCell(p.Part), cmp.Or(p.Class, "-"), groupedText(p.Credit), joinKnown(": ", p.Title, p.About)})
+		rows = append(rows, []string{steer.Unpinned(p.Name), state, percentCell(p.Part), cmp.Or(p.Class, "-"), groupedText(p.Credit), joinKnown(": ", p.Title, p.About)})
 	}
 	a.Table([]string{"PROJECT", "ALLOWED", "PART", "CLASS", "TOTAL CREDIT", "DESCRIPTION"}, rows)
 	sayOutcomes(a, projects)
@@ -87,6 +88,11 @@ func (f *dataFlag) checkAllowed(a *app, names []string) {
 	projects, err := read(a, f.Data, control.AskProjects)
 	if err != nil {
 		return
+	}
+	s, _, _ := f.ask(a, nil) // without a status, the names stay as they were typed
+	names = slices.Clone(names)
+	for i := range names {
+		names[i] = s.Qualify(names[i])
 	}
 	sayUnknown(a, names, projects)
 	sayRequests(a, slices.DeleteFunc(projects, func(p control.Project) bool { return !slices.Contains(names, p.Name) }))
