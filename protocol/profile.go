@@ -102,7 +102,7 @@ func CheckURL(text string) error {
 		return fmt.Errorf("%q is not a web address; expected one like https://example.org/page", text)
 	case u.User != nil:
 		return fmt.Errorf("the address of %q contains a user name or password; remove the part before the @", u.Host)
-	case !isPlainASCII(text+u.Host) || strings.ContainsAny(text, `<>"\`):
+	case strings.ContainsFunc(text+u.Host, func(r rune) bool { return r <= ' ' || r > '~' }) || strings.ContainsAny(text, `<>"\`):
 		return fmt.Errorf("%q contains characters that must be encoded; copy the address from a browser's address bar", text)
 	}
 	return nil

@@ -14,6 +14,7 @@ func TestContactURL(t *testing.T) {
 	for contact, want := range map[string]string{
 		"help+grid@example.org":            "mailto:help+grid@example.org",
 		"https://example.org/@grid?a=1&b#": "https://example.org/@grid?a=1&b#",
+		"https://example.org/S01(20)3,4;5": "https://example.org/S01(20)3,4;5",
 	} {
 		if got := protocol.ContactURL(contact); got != want {
 			t.Errorf("%q: got %q, want %q", contact, got, want)
