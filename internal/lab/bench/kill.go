@@ -32,6 +32,7 @@ type Command struct {
 	Image    benchImageCommand    `cmd:"" help:"Measure how fast a task starts in a container image, and how much CPU time the container adds."`
 	Matrix   benchMatrixCommand   `cmd:"" help:"Measure how fast tasks multiply matrices, on the CPU and on GPUs."`
 	Hosts    benchHostsCommand    `cmd:"" help:"Measure how much dead hosts slow down a small job and the web pages."`
+	Partners benchPartnersCommand `cmd:"" help:"Compare borrowed volunteers with a cluster's own."`
 	Short    benchShortCommand    `cmd:"" help:"Measure how many short tasks one volunteer finishes per second."`
 	Chain    benchChainCommand    `cmd:"" help:"Measure how long a cluster pauses between rounds, and between the jobs of a chain."`
 	Trust    benchTrustCommand    `cmd:"" help:"Run a job with twelve volunteers, of whom five return wrong results, and count what gets through."`

@@ -109,7 +109,7 @@ func acceptedOf(client *processes.Process) (n float64) {
 // submitShort starts a coordinator, and gives it more short tasks than anybody finishes.
 func submitShort(ctx context.Context, f *processes.Cluster) error {
 	kernel := kernels.All()[0]
-	rounds, err := shortRounds(ctx, kernel)
+	rounds, err := roundsFor(ctx, kernel, shortTask)
 	if err != nil {
 		return err
 	}
@@ -124,8 +124,8 @@ func submitShort(ctx context.Context, f *processes.Cluster) error {
 	return err
 }
 
-// shortRounds is how many rounds of a kernel take shortTask in the sandbox on this machine, without its start.
-func shortRounds(ctx context.Context, k kernels.Kernel) (uint64, error) {
+// roundsFor returns how many rounds of a kernel take the time d in the sandbox on this machine, without its start.
+func roundsFor(ctx context.Context, k kernels.Kernel, d time.Duration) (uint64, error) {
 	command, err := sandbox.ChildCommand()
 	if err != nil {
 		return 0, err
@@ -136,5 +136,5 @@ func shortRounds(ctx context.Context, k kernels.Kernel) (uint64, error) {
 		return 0, err
 	}
 	_, whole, err := run(ctx, k.PerSecond)
-	return k.PerSecond*uint64(shortTask)/uint64(max(whole-start, shortTask)) + 1, err
+	return k.PerSecond*uint64(d)/uint64(max(whole-start, shortTask)) + 1, err
 }
