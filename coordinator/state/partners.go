@@ -80,9 +80,11 @@ func (c *SetClosing) apply(s *State) Answer {
 	return Answer{}
 }
 
+func (c *Cluster) nextListVersion() uint32 { return max(c.Partners.Version+1, uint32(c.Now/1000)) }
+
 // setPartners replaces the section, and announces it. Snapshots and readers may share the old values, which never change.
 func (s *State) setPartners(all []protocol.Partner, closing *protocol.Closing, by task.Key) {
-	version := max(s.cluster.Partners.Version+1, uint32(s.cluster.Now/1000))
+	version := s.cluster.nextListVersion()
 	s.cluster.Partners = protocol.Partnerships{Version: version, Changed: s.cluster.Now, Partners: all, Closing: closing}
 	s.Log.add(&protocol.AnnouncedPartners{Version: version, Partners: all, Closing: closing, By: by})
 	s.Giving.followAgreements(all)
@@ -92,7 +94,11 @@ func (s *State) setPartners(all []protocol.Partner, closing *protocol.Closing, b
 // the cluster is moving is dropped: it names coordinators and a key that the restore has replaced.
 func (s *State) renewPartners(formerID task.ClusterID) {
 	p := s.cluster.Partners
-	if p.Version == 0 {
+	if p.Version == 0 && Fit(&ChangePartners{}, s.Version()) != nil { // older programs may yet join
+		return
+	}
+	if p.Changed == 0 { // there is nothing to log, but borrowed machines must notice the new key
+		s.cluster.Partners.Version = s.cluster.nextListVersion()
 		return
 	}
 	if p.Closing != nil && p.Closing.Successor.ID == formerID {

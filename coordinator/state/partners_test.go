@@ -55,6 +55,19 @@ func TestPartnerKeyChangesOnlyOnRequest(t *testing.T) {
 	}
 }
 
+// A cluster that only borrows has never changed its list.
+func TestRestoredEmptyListHasANewVersion(t *testing.T) {
+	w := newWorld(t)
+	w.raise()
+	for range 2 {
+		before := w.s.Cluster().Partners.Version
+		err := w.s.Renew(state.Renewal{Secret: make([]byte, 32), Now: w.now})
+		if got := w.copied().Cluster().Partners.Version; err != nil || got <= before {
+			t.Errorf("got version %d after %d (%v)", got, before, err)
+		}
+	}
+}
+
 func TestRestoredPartnerListHasANewVersion(t *testing.T) {
 	for _, moving := range []bool{false, true} {
 		w := newWorld(t)

@@ -12,7 +12,7 @@ import (
 func Policy(v *state.State) protocol.PolicyView {
 	c := v.Cluster()
 	out := protocol.PolicyView{Policy: c.Policy, Time: c.Now}
-	if c.Partners.Version != 0 {
+	if c.Partners.Changed != 0 {
 		out.Partners = new(c.Partners)
 	}
 	if c.From != 0 {
