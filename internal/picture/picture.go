@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"image"
 	"image/color"
+	imagedraw "image/draw"
 	"image/jpeg"
 	"image/png"
 	"io"
@@ -107,7 +108,7 @@ func Prepare(file []byte) ([]byte, error) {
 	}
 	turn := orientationOf(file)
 	for side := protocol.MaxPictureSide; ; side = side * 3 / 4 { // ends, since even raw pixels fit at 120
-		small := turn.apply(shrink(img, side))
+		small := keepVisible(turn.apply(shrink(img, side)))
 		var out bytes.Buffer
 		err := png.Encode(&out, small)
 		if out.Len() > protocol.MaxPictureBytes && small.Opaque() {
@@ -118,6 +119,21 @@ func Prepare(file []byte) ([]byte, error) {
 			return out.Bytes(), err
 		}
 	}
+}
+
+// keepVisible gives a dark background to a transparent picture that would vanish on a white page. Many institutions have
+// such a version of their logo.
+func keepVisible(img *image.RGBA) *image.RGBA {
+	const faint = 40 // the greatest difference from white, out of 255, that is still hard to see
+	for p := img.Pix; len(p) > 0; p = p[4:] {
+		if p[3]-min(p[0], p[1], p[2]) > faint { // the colours are premultiplied by the opacity
+			return img
+		}
+	}
+	backed := image.NewRGBA(img.Rect)
+	imagedraw.Draw(backed, img.Rect, image.NewUniform(color.Gray{Y: 0x30}), image.Point{}, imagedraw.Src)
+	imagedraw.Draw(backed, img.Rect, img, img.Rect.Min, imagedraw.Over)
+	return backed
 }
 
 // shrink scales an image down to fit into a square. Each new pixel is the mean of the pixels that it covers.

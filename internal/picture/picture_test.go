@@ -59,6 +59,21 @@ func TestPrepareFitsNoiseAndDropsMetadata(t *testing.T) {
 	}
 }
 
+func TestOnlyWhiteLogosGetABackground(t *testing.T) {
+	for ink, want := range map[color.RGBA]color.RGBA{{255, 255, 255, 255}: {0x30, 0x30, 0x30, 255}, {255, 0, 0, 255}: {}} {
+		logo := image.NewRGBA(image.Rect(0, 0, 2, 1))
+		logo.Set(0, 0, ink)
+		file, err := Prepare(encode(t, logo))
+		if err != nil {
+			t.Fatal(err)
+		}
+		got, err := png.Decode(bytes.NewReader(file))
+		if err != nil || color.RGBAModel.Convert(got.At(0, 0)) != ink || color.RGBAModel.Convert(got.At(1, 0)) != want {
+			t.Errorf("got %v (%v), want %v on %v", got, err, ink, want)
+		}
+	}
+}
+
 func TestShrinkAveragesPixels(t *testing.T) {
 	small := shrink(&image.Gray{Pix: []byte{0, 100, 200, 200}, Stride: 4, Rect: image.Rect(0, 0, 4, 1)}, 2)
 	if small.At(0, 0) != (color.RGBA{50, 50, 50, 255}) || small.At(1, 0) != (color.RGBA{200, 200, 200, 255}) {
