@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"net/url"
 	"slices"
 	"strings"
 
@@ -145,12 +146,21 @@ func addressIndex(ref protocol.ClusterRef, address string) int {
 	})
 }
 
-// FindPartner returns the partner with the given ID, address or name. Partners choose their own names, so a name never
-// hides another partner's ID or address.
+// hasHost reports whether one of a cluster's addresses is on a host, at any port.
+func hasHost(ref protocol.ClusterRef, host string) bool {
+	return slices.ContainsFunc(ref.URLs, func(address string) bool {
+		u, err := url.Parse(address)
+		return err == nil && strings.EqualFold(u.Hostname(), host)
+	})
+}
+
+// FindPartner returns the partner with the given ID, address, host or name. Partners choose their own names, so a name
+// never hides another partner's ID or address.
 func FindPartner(partners []protocol.Partner, text string) (protocol.Partner, error) {
 	for _, match := range []func(protocol.ClusterRef) bool{
 		func(ref protocol.ClusterRef) bool { return ref.ID.String() == text },
 		func(ref protocol.ClusterRef) bool { return hasAddress(ref, text) },
+		func(ref protocol.ClusterRef) bool { return hasHost(ref, text) },
 		func(ref protocol.ClusterRef) bool { return strings.EqualFold(ref.Label(), text) },
 	} {
 		found := slices.DeleteFunc(slices.Clone(partners), func(p protocol.Partner) bool { return !match(p.Cluster) })

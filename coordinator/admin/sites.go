@@ -12,7 +12,7 @@ import (
 func (c *Client) FindSite(ctx context.Context, name string) (task.Key, error) {
 	name = strings.TrimSpace(name)
 	var key task.Key
-	if key.UnmarshalText([]byte(name)) == nil {
+	if key.UnmarshalText([]byte(strings.TrimPrefix(name, "public "))) == nil { // sites send that line of their key file
 		return key, nil
 	}
 	policy, err := c.Policy(ctx)
