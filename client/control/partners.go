@@ -28,6 +28,8 @@ type Partner struct {
 	Runs    int            `json:"runs"`    // tasks
 	Seconds float64        `json:"seconds"` // of CPU time in the last seven days, as measured by this machine
 
+	Unapproved bool `json:"unapproved,omitempty"` // none of its projects are allowed, or none of those that have work
+
 	Totals *protocol.Totals `json:"totals,omitempty"` // as claimed by the partner; never added to other totals
 }
 

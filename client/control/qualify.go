@@ -20,8 +20,13 @@ func Qualify(r *plan.Rules, said string) string {
 	return qualify(clusters, said)
 }
 
-// Qualify is like the function Qualify, for the clusters in a status.
+// Qualify is like the function Qualify, for the clusters in a status. It also replaces a partner's title or ID with its
+// address.
 func (s Status) Qualify(said string) string {
+	known := Change{KnownPartners: s.Partners}
+	if project, p, found := known.partnerOf(&plan.Rules{}, said); found {
+		said = Full(project, p.Name)
+	}
 	clusters := make([]string, len(s.Clusters))
 	for i, c := range s.Clusters {
 		if !c.First {

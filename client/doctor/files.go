@@ -40,20 +40,21 @@ func checkDirectory(dir string) Finding {
 func (d Doctor) checkRules() Finding {
 	here := machine.Here()
 	r, err := rules.Load(manage.RulesFile(d.Dir), here)
+	view := steer.View(r, here)
 	unmeasurable := r.When.Missing(here.Senses.Known) | r.When.Needs()&^here.Senses.Known&plan.SenseNetwork
 	switch {
 	case rules.Missing(err) && d.fresh:
 		return passed("rules", "will be created at the first start")
 	case err != nil:
 		return failed("rules", err, "Fix the file, or delete it and start with: sheaf client --allow PROJECT")
-	case !r.AllowAll && len(r.Allow) == 0 && !d.fresh:
+	case !view.All && len(view.Projects) == 0 && !d.fresh:
 		return failed("rules", errors.New("no projects are allowed"), "Allow one: sheaf client allow PROJECT")
 	case unmeasurable&plan.SenseClock != 0:
 		return failed("rules", errors.New("hours is set, but TZ is not a valid time zone"), "Set TZ in the client's environment, for example TZ=Europe/Berlin, or unset it.")
 	case unmeasurable != 0:
 		return failed("rules", fmt.Errorf("a setting depends on something that this machine cannot detect: %s", unmeasurable), "Remove that setting: sheaf client set lists the settings, and sheaf client preset standard resets them.")
 	}
-	f := passed("rules", "%s at once; projects: %s", terminal.Plural(r.Cores, "task"), steer.View(r, here).ProjectsText())
+	f := passed("rules", "%s at once; projects: %s", terminal.Plural(r.Cores, "task"), view.ProjectsText())
 	f.Remedy = strings.Join(d.Warnings(r, here), " ")
 	return f
 }

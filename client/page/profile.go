@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"net/http"
+	"slices"
 	"strings"
 
 	"github.com/sheafgrid/sheaf/client/control"
@@ -15,16 +16,18 @@ type score struct {
 	protocol.Tally                 // of this machine
 	Account        *protocol.Tally // nil unless the owner's other machines add to it
 	Partial        bool            // some cluster does not report pending credit
+	Lent           bool            // the machine has also computed for partners
 }
 
 // scoreOf returns nil if the figures are not known at the moment.
 func (s *Page) scoreOf(ctx context.Context, st control.Status) *score {
 	machine, account, complete := st.Tallies()
+	lent := slices.ContainsFunc(st.Partners, func(p control.Partner) bool { return p.Seconds > 0 })
 	switch {
 	case complete && account == machine:
-		return &score{Tally: machine}
+		return &score{Tally: machine, Lent: lent}
 	case complete:
-		return &score{Tally: machine, Account: &account}
+		return &score{Tally: machine, Account: &account, Lent: lent}
 	case st.Offline:
 		return nil
 	}
@@ -32,7 +35,7 @@ func (s *Page) scoreOf(ctx context.Context, st control.Status) *score {
 	if c.Trouble != "" {
 		return nil
 	}
-	return &score{Tally: protocol.Tally{Valid: c.Valid, Credit: c.Total}, Partial: true}
+	return &score{Tally: protocol.Tally{Valid: c.Valid, Credit: c.Total}, Partial: true, Lent: lent}
 }
 
 // Delivered counts the results that are valid or pending.

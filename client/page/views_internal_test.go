@@ -2,11 +2,14 @@ package page
 
 import (
 	"slices"
+	"strings"
 	"testing"
 	"time"
 
+	"github.com/sheafgrid/sheaf/client/control"
 	"github.com/sheafgrid/sheaf/client/diary"
 	"github.com/sheafgrid/sheaf/client/plan"
+	"github.com/sheafgrid/sheaf/protocol"
 )
 
 // TestEverySettingIsOffered: the form has each once, and the client takes every choice and calls it the same.
@@ -55,5 +58,18 @@ func TestTinyTasksClaimNoInstructions(t *testing.T) {
 		if got := s.Instructions(); got != want {
 			t.Errorf("%d credit: got %q, want %q", credit, got, want)
 		}
+	}
+}
+
+func TestScoreMentionsWorkForPartners(t *testing.T) {
+	p, err := New(Config{})
+	if err != nil {
+		t.Fatal(err)
+	}
+	status := control.Status{Clusters: []control.Cluster{{Totals: &protocol.Totals{}}}, Partners: []control.Partner{{Seconds: 60}}}
+	var page strings.Builder
+	err = p.pages.ExecuteTemplate(&page, "score", p.scoreOf(t.Context(), status))
+	if got := page.String(); err != nil || !strings.Contains(got, "work for partners") || strings.Contains(got, "first credit") {
+		t.Errorf("got %s (%v)", got, err)
 	}
 }

@@ -234,6 +234,7 @@ func (p *partner) describe(v *control.Partner) (tasks []control.Task) {
 	}
 	s := p.agent.Status()
 	v.Site, v.Totals, v.Offline = pageOf(s.Members, "/"), s.Totals, s.Failure != nil
+	v.Unapproved = p.wanted && !s.Rules.AllowAll && (s.Reason.Code == plan.CodeNoProject || s.PassedBy == task.ReasonNotAllowed)
 	for _, t := range s.Tasks {
 		view := taskOf(&t)
 		view.Project, view.Page = control.Full(t.Project, p.name), pageOf(s.Members, "/jobs/"+t.Job.String())

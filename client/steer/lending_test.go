@@ -297,6 +297,32 @@ func TestPartnerCannotResetWhatTheClientKnowsAboutIt(t *testing.T) {
 	})
 }
 
+func TestRestoredPartnerIsRefusedAtOnce(t *testing.T) {
+	inCommons(t, func(w *commons, home, away *hub) {
+		home.Lend(away.Cluster, 0)
+		w.submit(away, 100, time.Second)
+		v := w.volunteer(home, 1)
+		v.within(10*time.Second, "a result is delivered", func() bool { return v.Status().Accepted > 0 })
+		restored := w.withNewKey(protocol.PartnerList{Cluster: away.Ref()})
+		away.locked(func() { away.list = restored })
+		away.Lend(home.Cluster, 0) // changes the list's version, as a restore does
+		v.within(10*time.Second, "the partner is refused", func() bool { return v.partner(away).State == control.PartnerRefused })
+	})
+}
+
+func TestStatusShowsThatAPartnerNeedsApproval(t *testing.T) {
+	inCommons(t, func(w *commons, home, away *hub) {
+		home.Lend(away.Cluster, 0)
+		v := w.volunteer(home, 1, "project-1")
+		v.within(10*time.Second, "nothing is allowed there", func() bool { return v.partner(away).Unapproved })
+		v.do(control.Change{Allow: []string{"project-1@" + away.address}})
+		v.within(10*time.Second, "the hint goes away", func() bool { return !v.partner(away).Unapproved })
+		w.submit(away, 1, time.Second)
+		w.submit(away, 1, time.Second)
+		v.within(time.Minute, "another project has work", func() bool { return v.partner(away).Unapproved })
+	})
+}
+
 func TestBadListsLeaveTheLastGoodOne(t *testing.T) {
 	inCommons(t, func(w *commons, home, away *hub) {
 		older := home.Get(protocol.PathSignedPartners)

@@ -227,8 +227,23 @@ func (v *visit) config() client.Config {
 	}
 	returns := cfg.Returns
 	cfg.Returns = func() bool { return v.reopens.Load() || returns != nil && returns() }
-	cfg.PartnersChanged = func(uint32) { v.recheck.Store(true) } // no signal, so that it cannot flood this machine with checks
+	cfg.PartnersChanged = v.watchList()
 	return cfg
+}
+
+// watchList returns the agent's callback for new versions of the partner's list. One change per tick has the key checked
+// at once. Further changes wait for the next tick, so that a partner cannot flood this machine with checks.
+func (v *visit) watchList() func(version uint32) {
+	var woken time.Time
+	first := true // that version is not a change
+	return func(uint32) {
+		v.recheck.Store(true)
+		if !first && time.Since(woken) >= visitTick {
+			woken = time.Now()
+			signal(v.p.changed)
+		}
+		first = false
+	}
 }
 
 func (v *visit) close() error {

@@ -233,7 +233,11 @@ func (c *runCommand) finishSetup(a *app, owner *steer.Client, cluster task.Clust
 	if err := errors.Join(rules.Save(owner.Rules, owner.Config.Rules, &owner.Here), manage.Remember(c.Data, c.Account, c.Name)); err != nil {
 		return nil, fmt.Errorf("saving the rules: %w", err)
 	}
-	if !owner.InSetup() {
+	switch {
+	case owner.InSetup():
+	case st.Host == "": // the owner has left the first cluster, and the others are not open yet
+		a.Say("This machine's keys and journal are in %s.", c.Data)
+	default:
 		a.Say("This machine is %s, of account %s. Its keys and journal are in %s.", st.Host, st.Account, c.Data)
 	}
 	if c.Page == "off" {

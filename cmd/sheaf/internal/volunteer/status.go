@@ -104,6 +104,9 @@ func sayWhy(a *app, s control.Status) {
 	if what := control.Remedies[s.Code]; what != "" {
 		a.Say("%s", what)
 	}
+	if s.Code == plan.CodeNoWork && slices.ContainsFunc(s.Partners, func(p control.Partner) bool { return p.Unapproved }) {
+		a.Say("Partners' projects run only if you allow them. To see them: sheaf client partners")
+	}
 	sayClosings(a, s)
 }
 
