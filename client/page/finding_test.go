@@ -102,6 +102,8 @@ func TestPartnerBecomesSuccessor(t *testing.T) {
 	contains(t, press("/partners", "deny_partner="+south), "Allow partner")
 	contains(t, press("/partners", "allow_partner="+south), "Deny partner")
 
+	_, body = get(t, browser, base+"/projects")
+	contains(t, body, `name="shown" value="`+l.id.String())
 	home := "cluster=" + l.id.String()
 	body = press("/follow", home+"&decline=")
 	if strings.Contains(body, "is closing") || strings.Contains(body, "your permission") {
@@ -116,7 +118,19 @@ func TestPartnerBecomesSuccessor(t *testing.T) {
 	if r := c.Current(); !r.Left || len(r.Clusters) != 1 || !r.Clusters[0].Allows("stars") {
 		t.Errorf("the rules are %+v", r)
 	}
-	l.WaitFor("the successor's agent", func() bool { return len(c.Status().Clusters) == 1 })
-	contains(t, press("/project", ""), `name="allow" value="all@`+south)
-	contains(t, press("/project", "allow=all@"+south), "Every project may compute")
+	l.WaitFor("the successor's agent", func() bool {
+		all := c.Status().Clusters
+		return len(all) == 1 && !all[0].ID.IsZero()
+	})
+	for _, stale := range []string{"shown=" + l.id.String(), ""} {
+		for path, form := range map[string]string{"/native": "&allow=stars", "/project": "&allow=all"} {
+			contains(t, post(t, browser, base+path, own, stale+form, http.StatusUnprocessableEntity), "clusters have changed")
+		}
+	}
+	if k := c.Current().Clusters[0]; k.AllowAll || k.AllowsNative("stars") {
+		t.Errorf("a page from before the change gave the successor %+v", k)
+	}
+	shown := "shown=" + c.Status().Clusters[0].ID.String()
+	contains(t, press("/project", shown), `name="allow" value="all@`+south)
+	contains(t, press("/project", shown+"&allow=all@"+south), "Every project may compute")
 }

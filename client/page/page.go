@@ -127,8 +127,8 @@ func New(c Config) (*Page, error) {
 	for path, c := range map[string]control.Change{"/resume": {Paused: new(false), Finishing: new(false)}, "/finish": {Finishing: new(true)}} {
 		s.mux.HandleFunc("POST "+path, func(w http.ResponseWriter, r *http.Request) { s.change(w, r, c, "/", s.stay(w, r)) })
 	}
-	s.mux.HandleFunc("POST /project", s.project)
-	s.mux.HandleFunc("POST /native", s.native)
+	s.mux.HandleFunc("POST /project", s.sameClusters(s.project))
+	s.mux.HandleFunc("POST /native", s.sameClusters(s.native))
 	s.mux.HandleFunc("POST /preset", func(w http.ResponseWriter, r *http.Request) {
 		s.change(w, r, control.Change{Preset: r.PostFormValue("preset")}, "/limits", func(wrong string) {
 			s.settings(w, wrong, nil, false)

@@ -19,6 +19,7 @@ type logData struct {
 }
 
 type projectData struct {
+	Shown    string // see sameClusters
 	Projects []control.Project
 	Native   []control.Project // those that ask to run native programs, or may already
 	Trouble  string            // why the cluster's are not there
@@ -37,7 +38,7 @@ func (s *Page) projects(w http.ResponseWriter, r *http.Request, wrong string) {
 	all, err := s.Machine.Projects(r.Context())
 	all = slices.DeleteFunc(all, func(p control.Project) bool { return p.Partner }) // they have their own page
 	allowed := slices.DeleteFunc(slices.Clone(all), func(p control.Project) bool { return !p.Allowed })
-	d := projectData{Projects: all, Several: len(allowed) > 1, All: control.All, AllAllowed: st.Rules.All}
+	d := projectData{Projects: all, Several: len(allowed) > 1, All: control.All, AllAllowed: st.Rules.All, Shown: clusterIDs(st)}
 	if len(st.Clusters) > 0 && !st.Clusters[0].First {
 		d.All = control.Full(control.All, st.Clusters[0].Name)
 		d.AllAllowed = slices.Contains(st.Rules.Projects, d.All)
