@@ -36,6 +36,7 @@ type Config struct {
 	// In the rules, zero cores or memory mean all that the allocation has.
 	Client client.Config
 
+	RulesDir  string        // the directory of the ordinary client whose rules are used; "" for none
 	Parent    string        // where to create the temporary directory; "" chooses a place on this node
 	Until     time.Time     // when the client must have exited; zero asks Slurm
 	IdleExit  time.Duration // 0 for no limit
@@ -113,6 +114,12 @@ func (c *Config) newClient(ctx context.Context, dir string) (*steer.Client, erro
 	}
 	if err := os.Mkdir(dir, 0o700); err != nil {
 		return nil, err
+	}
+	if c.RulesDir != "" {
+		err = steer.CopyOrigins(c.RulesDir, dir)
+		if err != nil {
+			return nil, err
+		}
 	}
 	cfg, given := c.Client, slurmShare(os.Getenv, machine.OwnLimits())
 	here, err := budget(given, mediumOf(dir), &cfg.Rules)

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"os"
 	"path/filepath"
+	"reflect"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -12,7 +13,9 @@ import (
 	"github.com/sheafgrid/sheaf/client/control"
 	"github.com/sheafgrid/sheaf/client/machine"
 	"github.com/sheafgrid/sheaf/client/plan"
+	"github.com/sheafgrid/sheaf/client/steer"
 	"github.com/sheafgrid/sheaf/internal/fsutil"
+	"github.com/sheafgrid/sheaf/internal/remote"
 	"github.com/sheafgrid/sheaf/internal/sandbox"
 	"github.com/sheafgrid/sheaf/task"
 )
@@ -53,6 +56,7 @@ func TestBudget(t *testing.T) {
 	}{
 		{1024, onDisk, plan.Rules{}, 960, 912, 4},
 		{1024, inMemory, plan.Rules{Cores: 9}, 704, 656, 4},
+		{1024, onDisk, plan.Rules{Clusters: make([]plan.Cluster, 2)}, 320, 272, 4},
 		{16384, onDisk, plan.Rules{}, 16320, 4096, 4},
 		{16384, onDisk, plan.Rules{Cores: 2, Memory: 1 << 30}, 16320, 1024, 2},
 	} {
@@ -94,13 +98,15 @@ func TestOnlyDeadRunsAreCleanedUp(t *testing.T) {
 	must(live.remove())
 }
 
-// ending is a sandbox whose programs end at once.
+// ending is a sandbox whose programs all end in the same way.
 type ending struct {
-	exit task.Exit
-	err  error
+	after time.Duration
+	exit  task.Exit
+	err   error
 }
 
 func (e ending) Run(context.Context, sandbox.Request, func(sandbox.Progress)) (sandbox.Outcome, error) {
+	time.Sleep(e.after)
 	return sandbox.Outcome{Exit: e.exit}, e.err
 }
 
@@ -118,6 +124,8 @@ func TestTaskThatGetsTheSignalFirstIsInterrupted(t *testing.T) {
 			"last result":     {1, ending{}, 0, nil},
 			"killed program":  {task.MeterLinuxAMD64, ending{exit: task.ExitUnreachable}, time.Second / 2, interrupted},
 			"signal handler":  {task.MeterLinuxAMD64, ending{}, time.Second / 20, interrupted},
+			"late signal":     {task.MeterLinuxAMD64, ending{after: time.Hour}, time.Hour + 4*time.Second, interrupted},
+			"long result":     {task.MeterLinuxAMD64, ending{after: time.Hour}, time.Hour + 6*time.Second, nil},
 			"crashed program": {task.MeterLinuxAMD64, ending{exit: task.ExitUnreachable}, time.Hour, nil},
 		} {
 			ctx, cancel := context.WithTimeout(t.Context(), c.lag)
@@ -157,4 +165,21 @@ func TestWhenARunEnds(t *testing.T) {
 			}
 		}
 	})
+}
+
+func TestListedClustersKeepTheirReferrer(t *testing.T) {
+	id, cfg := task.ClusterID{1}, Config{RulesDir: t.TempDir(), Say: func(string) {}}
+	stored := `{"` + id.String() + `": {"url": "https://listed.test", "referrer": 1, "found_in": 1, "moving": true, "name": "Ada"}}`
+	if err := os.WriteFile(filepath.Join(cfg.RulesDir, steer.MembershipFile), []byte(stored), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	owner, err := cfg.newClient(t.Context(), filepath.Join(t.TempDir(), "data"))
+	if err != nil {
+		t.Fatal(err)
+	}
+	got, err := steer.LoadMemberships(owner.Config.Dir)
+	want := steer.Memberships{id: {URL: "https://listed.test", Referrer: remote.Internet, FoundIn: remote.Internet}}
+	if err != nil || !reflect.DeepEqual(got, want) {
+		t.Errorf("got %+v, %v; want %+v", got, err, want)
+	}
 }

@@ -16,12 +16,14 @@ import (
 const (
 	afterFailure = time.Second
 	afterNative  = 100 * time.Millisecond // every native task pays this, so it is short
+	afterLong    = 5 * time.Second        // long tasks can afford more: 2% of their run time, up to this
 )
 
 // preemptible is a sandbox that treats a task as interrupted if the job's signal may have ended it.
 type preemptible struct{ client.Sandbox }
 
 func (s preemptible) Run(ctx context.Context, q sandbox.Request, onProgress func(sandbox.Progress)) (sandbox.Outcome, error) {
+	began := time.Now()
 	o, err := s.Sandbox.Run(ctx, q, onProgress)
 	if err == nil && !task.PlatformOf(q.Meter).Native() {
 		return o, nil // WebAssembly cannot see signals
@@ -30,6 +32,7 @@ func (s preemptible) Run(ctx context.Context, q sandbox.Request, onProgress func
 	if err == nil && o.Exit == 0 {
 		wait = afterNative
 	}
+	wait = max(wait, min(time.Since(began)/50, afterLong))
 	if !pace.Sleep(ctx, wait) {
 		return sandbox.Outcome{}, context.Cause(ctx)
 	}

@@ -264,7 +264,7 @@ func (p *planner) fits(i int) bool {
 		return p.partnerFits(p.taken, &p.queue.Attempts[i])
 	}
 	most, all := p.machine.Memory, uint64(max(min(p.rules.Cores, p.machine.Cores), 1))
-	if s := p.machine.Shared; s.Due > 0 && !s.AllMemory {
+	if s := p.machine.Shared; s.Due > 0 && !s.AllMemory && !p.machine.Divided {
 		most = most / all * uint64(max(p.cores, 1))
 	}
 	return most == 0 || p.taken == 0 || p.taken+p.queue.Attempts[i].footprint() <= most

@@ -37,3 +37,14 @@ func TestMemoryIsNotPromisedTwice(t *testing.T) {
 		}
 	}
 }
+
+func TestDividedMemoryIsNotDividedAgain(t *testing.T) {
+	s := given(stages(plan.StageReady, plan.StageReady), func(s *situation) {
+		s.rules.Cores, s.rules.Memory = 4, 1<<30
+		s.machine.Memory, s.machine.Divided, s.machine.Shared = 1<<30, true, plan.Shared{Others: 2, Due: 2_000_000}
+		s.queue.Attempts[0].Memory, s.queue.Attempts[1].Memory = 500<<20, 500<<20
+	})
+	if got := did(plan.Decide(noon, s.rules, s.machine, s.queue)); got != "start 1, start 2" {
+		t.Errorf("got %q, want both tasks to start", got)
+	}
+}

@@ -238,6 +238,7 @@ func (r Rules) Of(id task.ClusterID) Rules {
 type Machine struct {
 	Cores    int           // processors that this process may use; 0: not known
 	Memory   uint64        // bytes that all tasks together may use; 0: not known
+	Divided  bool          // Memory is already this cluster's part
 	Platform task.Platform // of its native programs; empty: it runs none
 
 	// Trouble says, in a sentence, why tasks would fail here now, such as a full disk. Nothing is started or asked for

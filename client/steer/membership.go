@@ -58,6 +58,27 @@ func LoadMemberships(dir string) (all Memberships, err error) {
 	return all, nil
 }
 
+func (all Memberships) save(dir string) error {
+	b, err := json.Marshal(all)
+	if err != nil {
+		return err
+	}
+	return fsutil.WriteForDirOwner(filepath.Join(dir, MembershipFile), b, 0o600)
+}
+
+// CopyOrigins tells a new data directory which of another's addresses came from a list or a notice, so that they stay
+// subject to remote.Config.Referrer.
+func CopyOrigins(from, to string) error {
+	all, err := LoadMemberships(from)
+	if err != nil || len(all) == 0 {
+		return err
+	}
+	for id, m := range all {
+		all[id] = Membership{URL: m.URL, Referrer: m.Referrer, FoundIn: m.FoundIn}
+	}
+	return all.save(to)
+}
+
 // Closing returns the notice in a cluster's list, or nil if there is nothing to follow. The list may be nil. address is
 // the one that the client uses for the cluster.
 func (m Membership) Closing(list *partners.List, address string) *control.Closing {
@@ -105,10 +126,7 @@ func (c *Client) editMembership(id task.ClusterID, edit func(*Membership)) error
 	all := Memberships{}
 	maps.Copy(all, c.memberships)
 	all[id] = m
-	b, err := json.Marshal(all)
-	if err == nil {
-		err = fsutil.WriteForDirOwner(filepath.Join(c.Config.Dir, MembershipFile), b, 0o600)
-	}
+	err := all.save(c.Config.Dir)
 	if err == nil {
 		c.memberships = all
 	}

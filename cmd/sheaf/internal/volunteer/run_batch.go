@@ -116,6 +116,9 @@ func (c *foregroundCommand) batchConfig() (cfg batch.Config, err error) {
 	link.Close()
 
 	cfg = batch.Config{Parent: c.Data, IdleExit: 20 * time.Minute, CacheDir: c.SharedCache, CacheSize: 10 << 30}
+	if c.Rules != "" {
+		cfg.RulesDir = filepath.Dir(c.Rules)
+	}
 	if c.Until != nil {
 		cfg.Until, err = batch.ParseUntil(*c.Until, time.Now())
 		if err != nil {
