@@ -5,6 +5,7 @@ import (
 	"log/slog"
 	"path/filepath"
 	"strings"
+	"sync"
 	"testing"
 
 	"github.com/sheafgrid/sheaf/coordinator"
@@ -114,4 +115,52 @@ func TestGroupCreatesNoClusterBesideOneThatItCannotJoin(t *testing.T) {
 		}
 		stop()
 	}
+}
+
+// onRemoval is a log that calls a function when a member is removed.
+type onRemoval func()
+
+func (f onRemoval) Write(b []byte) (int, error) {
+	if strings.Contains(string(b), "a member was removed") {
+		f()
+	}
+	return len(b), nil
+}
+
+func TestGroupReplacesANodeThatWasLostWhileJoining(t *testing.T) {
+	t.Parallel()
+	nodes := []coordinator.Config{config(t, "n1"), config(t, "n2"), config(t, "n3")}
+	g := group(t, clusterKey(t), "https://"+nodes[0].Listen)
+	for i := range nodes {
+		nodes[i].Group, nodes[i].HTTPS.Encryption = g, coordinator.EncryptOwn
+	}
+	stopFounder := waiting(t, nodes[0], "sheaf operator init")
+	if _, err := members.Init(t.Context(), nodes[0].Dir, task.Key{1}); err != nil {
+		t.Fatal(err)
+	}
+	stopFounder()
+	paused, resume := make(chan struct{}), make(chan struct{}) // the leader, just before it gives n4 the vote of n3
+	nodes[0].Logger = slog.New(slog.NewTextHandler(onRemoval(sync.OnceFunc(func() { close(paused); <-resume })), nil))
+	leader, err := coordinator.Open(t.Context(), nodes[0])
+	if err != nil {
+		t.Fatal(err)
+	}
+	n1 := &running{Coordinator: leader, done: make(chan error, 1)}
+	n1.run(t)
+	defer n1.stop(t)
+	n2, n3 := start(t, nodes[1]), start(t, nodes[2])
+	defer n2.stop(t)
+	n1.members(t, "n1", "n2", "n3")
+	n3.stop(t)
+
+	nodes[2].Dir, nodes[2].Name = t.TempDir(), "n4"
+	n4 := start(t, nodes[2])
+	<-paused
+	n4.stop(t)
+	close(resume)
+
+	nodes[2].Dir, nodes[2].Name = t.TempDir(), "n5"
+	n5 := start(t, nodes[2])
+	defer n5.stop(t)
+	n5.members(t, "n1", "n2", "n5")
 }

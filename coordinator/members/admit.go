@@ -76,6 +76,9 @@ func (m *Members) serveJoin(r *http.Request, q joinRequest) (int, joinAnswer) {
 	ctx, cancel := context.WithTimeout(r.Context(), admitTimeout)
 	defer cancel()
 	if m.fromGroup(q.Token) {
+		if err := m.dropLostJoiners(ctx, q); err != nil {
+			return answerError(err)
+		}
 		q.Replaces = m.predecessor(q)
 	}
 	if err := m.letIn(ctx, q, number); err != nil {

@@ -306,12 +306,19 @@ func (m *Members) takeVote(ctx context.Context, member state.Member, joins task.
 
 // dropMember notes first that a member is removed, so that it learns of it, and then takes its vote.
 func (m *Members) dropMember(ctx context.Context, member state.Member) error {
+	if err := m.markRemoved(ctx, member); err != nil {
+		return err
+	}
+	return m.removeServer(ctx, member.Node)
+}
+
+func (m *Members) markRemoved(ctx context.Context, member state.Member) error {
 	member.Removed, member.Leaving, member.Joining, member.Replaces = true, false, false, ""
 	if err := m.set(ctx, member); err != nil {
 		return err
 	}
 	m.log.Info("a member was removed", "node", member.Node)
-	return m.removeServer(ctx, member.Node)
+	return nil
 }
 
 func (m *Members) removeServer(ctx context.Context, node task.NodeID) error {

@@ -105,6 +105,20 @@ func (m *Members) predecessor(q joinRequest) task.NodeID {
 	return ""
 }
 
+// dropLostJoiners frees a new node's address from nodes that were lost there while they were joining. No data depends on
+// them. finishRemovals takes them out of Raft.
+func (m *Members) dropLostJoiners(ctx context.Context, q joinRequest) error {
+	for _, p := range m.all() {
+		if !p.Joining || p.Raft != q.Raft || p.Node == q.Node || m.runsAt(ctx, p.Node, p.Raft, "") {
+			continue
+		}
+		if err := m.markRemoved(ctx, p); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
 // awaitsVote keeps a new node of a group from being ready, so that its orchestrator does not stop a voter meanwhile.
 func (m *Members) awaitsVote() error {
 	if m.cfg.Group == nil {
