@@ -16,7 +16,8 @@ const FaultPartners = "invalid partner list"
 func (a *Audit) partnerList(p *protocol.AnnouncedPartners) {
 	last := a.partners
 	a.partners = *p
-	if err := cmp.Or(protocol.CheckPartners(task.ClusterID{}, p.Partners), p.Closing.Check()); err != nil {
+	partners, closing := maskPartners(p)
+	if err := cmp.Or(protocol.CheckPartners(task.ClusterID{}, partners), closing.Check()); err != nil {
 		a.report(FaultPartners, "%v", err)
 	}
 	if p.Version <= last.Version {

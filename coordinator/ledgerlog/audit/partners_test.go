@@ -34,3 +34,18 @@ func TestPartnerListsAreAudited(t *testing.T) {
 		}
 	}
 }
+
+func TestNewerCharactersAreNoFault(t *testing.T) {
+	admin, id := task.Key{1}, task.ClusterID{2}
+	for name, want := range map[string]int{"Lab \U0003FFFD": 0, "two\nlines": 3, "a\u202eb": 3} {
+		ref := protocol.ClusterRef{ID: id, Name: name, URLs: []string{"https://partner.test"}, Key: id.String() + "+00000000+" + strings.Repeat("A", 44)}
+		faults := 0
+		a := audit.New(0, func(audit.Contradiction) { faults++ })
+		a.Read(protocol.EncodeAnnouncement(1, &protocol.AnnouncedSite{Account: task.Key{3}, Name: name, Trusted: true, By: admin}))
+		a.Read(protocol.EncodeAnnouncement(1, &protocol.AnnouncedPartners{Version: 1, Partners: []protocol.Partner{{Cluster: ref}}, By: admin}))
+		a.Read(protocol.EncodeAnnouncement(1, &protocol.AnnouncedPartners{Version: 2, Closing: &protocol.Closing{Successor: ref, Message: name}, By: admin}))
+		if faults != want {
+			t.Errorf("%q: %d faults, want %d", name, faults, want)
+		}
+	}
+}

@@ -25,7 +25,7 @@ func (a *Audit) site(s *protocol.AnnouncedSite) {
 	if len(a.roles) > 0 && a.roles[s.By] != protocol.RoleAdmin {
 		a.report(FaultRole, "key %s changed the trusted sites, but has the role %s", s.By, a.roles[s.By])
 	}
-	if err := protocol.CheckSiteName(s.Name); err != nil {
+	if err := protocol.CheckSiteName(maskUnknown(s.Name)); err != nil {
 		a.report(FaultSite, "account %s: %v", s.Account, err)
 	}
 	if !s.Trusted && a.whole && !a.sites.trusted[s.Account] {
