@@ -80,6 +80,10 @@ func OtherCluster(dir string, own task.ClusterID, url string, other task.Cluster
 // the cluster's coordinators, or a prefix of its ID. Unknown text is returned as it is, so that the change's error
 // can quote it.
 func ClusterName(text string, all []control.Cluster) string {
+	namesakes := slices.DeleteFunc(slices.Clone(all), func(k control.Cluster) bool { return control.PartnerAddress(k.Name) != text })
+	if len(namesakes) == 1 { // the owner may leave out the fingerprint
+		text = namesakes[0].Name
+	}
 	wanted := addressOf(text)
 	if !strings.Contains(text, "://") {
 		wanted = addressOf("://" + text)

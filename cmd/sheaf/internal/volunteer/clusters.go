@@ -120,7 +120,7 @@ func (c *clustersCommand) Run(a *app) error {
 		if k.Seconds > 0 {
 			had = fmt.Sprintf("%s, %d %%", control.SecondsText(k.Seconds), k.Part)
 		}
-		rows = append(rows, []string{k.Name, fmt.Sprint(k.Weight), had, fmt.Sprint(k.Runs), k.Text})
+		rows = append(rows, []string{withoutPins(k.Name), fmt.Sprint(k.Weight), had, fmt.Sprint(k.Runs), k.Text})
 	}
 	a.Table([]string{"CLUSTER", "WEIGHT", "RECENT USE", "RUNNING", ""}, rows)
 	return nil

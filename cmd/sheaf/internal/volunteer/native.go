@@ -20,7 +20,7 @@ func sayGranted(a *app, names []string) {
 func sayObstacles(a *app, projects []control.Project) {
 	for _, p := range projects {
 		if p.Native && p.Obstacle() != "" {
-			a.Say("You allow native programs from %s, but this machine cannot run them: %s.", p.Name, p.Obstacle())
+			a.Say("You allow native programs from %s, but this machine cannot run them: %s.", withoutPins(p.Name), p.Obstacle())
 		}
 	}
 }
@@ -36,10 +36,10 @@ func sayRequests(a *app, projects []control.Project) {
 	possible := false
 	for _, p := range waiting[:min(len(waiting), maxRequests)] {
 		if p.Obstacle() != "" {
-			a.Say("Project %s asks to run native programs, but this machine cannot run them: %s.", p.Name, p.Obstacle())
+			a.Say("Project %s asks to run native programs, but this machine cannot run them: %s.", withoutPins(p.Name), p.Obstacle())
 			continue
 		}
-		a.Say("Project %s asks to run native programs. To agree: sheaf client allow %[1]s --native", p.Name)
+		a.Say("Project %s asks to run native programs. To agree: sheaf client allow %[1]s --native", withoutPins(p.Name))
 		possible = true
 	}
 	if len(waiting) > maxRequests {

@@ -2,6 +2,7 @@ package volunteer
 
 import (
 	"fmt"
+	"regexp"
 	"slices"
 	"strings"
 
@@ -29,9 +30,9 @@ func (c *statusCommand) Run(a *app) error {
 		sayTotals(a, s)
 		sayProfiles(a, s.Clusters)
 	}
-	a.Item("projects", "%s", s.Rules.ProjectsText())
+	a.Item("projects", "%s", withoutPins(s.Rules.ProjectsText()))
 	if len(s.Rules.Native) > 0 {
-		a.Say("  %-11s to withdraw: sheaf client deny %s --native", "", strings.Join(s.Rules.Native, " ")) // unwrapped, so that it can be copied
+		a.Say("  %-11s to withdraw: sheaf client deny %s --native", "", withoutPins(strings.Join(s.Rules.Native, " "))) // unwrapped, so that it can be copied
 	}
 	sayPartnerSummary(a, s)
 	if s.Card != nil {
@@ -58,6 +59,11 @@ func (c *statusCommand) Run(a *app) error {
 	}
 	return nil
 }
+
+var pins = regexp.MustCompile(`/?#sha256=[[:xdigit:]]{64}`)
+
+// withoutPins removes the fingerprints from the addresses in a text. Commands accept the shortened names.
+func withoutPins(text string) string { return pins.ReplaceAllString(text, "") }
 
 // sayTotals prints the machine's credit and the owner's name and team, if the clusters have sent them.
 func sayTotals(a *app, s control.Status) {
@@ -149,7 +155,7 @@ func sayTasks(a *app, tasks []control.Task) {
 		if t.Left != nil {
 			left = control.SecondsText(*t.Left)
 		}
-		rows = append(rows, []string{t.Project + "/" + t.App, fmt.Sprint(t.Index), ran, percentCell(t.Percent()), left, t.Text})
+		rows = append(rows, []string{withoutPins(t.Project) + "/" + t.App, fmt.Sprint(t.Index), ran, percentCell(t.Percent()), left, t.Text})
 	}
 	a.Table([]string{"FOR", "TASK", "ELAPSED", "DONE", "LEFT", ""}, rows)
 }

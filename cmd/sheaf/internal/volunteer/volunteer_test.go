@@ -126,3 +126,27 @@ func TestInvalidSettingHasUsageCode(t *testing.T) {
 		}
 	}
 }
+
+func TestFingerprintsAppearOnlyInJSON(t *testing.T) {
+	f, pin := dataFlag{Data: filepath.Join(t.TempDir(), "new")}, task.Digest{7}
+	var out bytes.Buffer
+	a := &app{Stdout: &out, Context: t.Context()}
+	join := control.Join{URL: protocol.Address{Base: "https://south.test", Pin: pin}.String(), ID: task.ClusterID{1}, Weight: 1}
+	err := errors.Join(
+		(&setCommand{Settings: []string{"region=DE"}, dataFlag: f}).Run(a),
+		f.change(a, control.Change{Join: &join}, "Joined."),
+		f.change(a, control.Change{AllowNative: []string{"stars@south.test"}}, "Allowed."),
+	)
+	if err != nil {
+		t.Fatal(err)
+	}
+	for _, a.JSON = range []bool{false, true} {
+		for _, run := range []func(*app) error{(&statusCommand{f}).Run, (&clustersCommand{[]string{"south.test=3"}, f}).Run} {
+			out.Reset()
+			err := run(a)
+			if err != nil || !strings.Contains(out.String(), "south.test") || strings.Contains(out.String(), pin.String()) != a.JSON {
+				t.Errorf("JSON %t: got %v:\n%s", a.JSON, err, &out)
+			}
+		}
+	}
+}
