@@ -25,6 +25,8 @@ type Offer struct {
 	Closing bool           `json:"closing,omitempty"`
 	Problem string         `json:"problem,omitempty"`           // why the job cannot be submitted or run there
 	Takes   Seconds        `json:"estimated_seconds,omitempty"` // until the job is done; missing if there is a problem
+
+	WaitUnknown bool `json:"wait_unknown,omitempty"` // Takes covers only the computing time
 }
 
 // maxProblem limits how much of another cluster's text is shown, in bytes.
@@ -79,7 +81,7 @@ func (o *Offer) accept(q Quote, from *account.Account, list *protocol.PartnerLis
 	o.Quote, o.Servers, o.Problem = &q, from.Config.Servers, q.obstacle()
 	o.Closing = list.Closing != nil && list.Closing.Successor.Key != list.Cluster.Key
 	if o.Problem == "" {
-		o.Takes = q.duration()
+		o.Takes, o.WaitUnknown = q.duration(), q.Cluster.Wait.Most == 0
 	}
 }
 
@@ -109,6 +111,21 @@ func (q *Quote) duration() Seconds {
 	return Seconds(v.Wait.Half)/1000 + q.Core/Seconds(min(cores, float64(max(q.Attempts, 1))))
 }
 
+// rankedTime is the time by which an offer is ranked. An unknown wait counts as the longest one among the usable
+// offers, so that a cluster gains nothing from having no history.
+func (o *Offer) rankedTime(offers []Offer) Seconds {
+	if !o.WaitUnknown {
+		return o.Takes
+	}
+	var longest Seconds
+	for _, other := range offers {
+		if other.Problem == "" {
+			longest = max(longest, Seconds(other.Quote.Cluster.Wait.Half)/1000)
+		}
+	}
+	return o.Takes + longest
+}
+
 // Best returns the cluster that is expected to finish all the jobs first, or nil if none can run them all. Each list
 // holds the offers for one job, from the same clusters in the same order. A closing cluster is the last resort. Ties go
 // to the cheaper cluster, and then to home.
@@ -132,7 +149,7 @@ func Best(jobs [][]Offer) *Offer {
 				sum.closing = 1
 			}
 			rounds := float64(max(offers[0].Quote.Rounds, 1))
-			sum.takes, sum.credits = sum.takes+o.Takes*Seconds(rounds), sum.credits+float64(o.Quote.Bill.Total)*rounds
+			sum.takes, sum.credits = sum.takes+o.rankedTime(offers)*Seconds(rounds), sum.credits+float64(o.Quote.Bill.Total)*rounds
 		}
 		if usable {
 			able = append(able, sum)

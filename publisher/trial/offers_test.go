@@ -189,3 +189,16 @@ func TestBestOffer(t *testing.T) {
 		}
 	}
 }
+
+func TestUnknownWaitDoesNotDecide(t *testing.T) {
+	for cores, wantHome := range map[uint64]bool{2: true, 4: true, 8: false} {
+		t.Setenv("XDG_DATA_HOME", t.TempDir())
+		home, unused := newPuppet(t, 1, 4), newPuppet(t, 2, cores)
+		home.quote.Wait = charter.Forecast{Half: 600_000, Most: 900_000}
+		home.lend(unused)
+		offers := offersAt(t, home.connect(t))
+		if trial.Best([][]trial.Offer{offers}).Home != wantHome || offers[0].WaitUnknown || !offers[1].WaitUnknown {
+			t.Errorf("with %d cores at the partner: %+v", cores, offers)
+		}
+	}
+}

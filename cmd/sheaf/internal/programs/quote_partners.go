@@ -66,9 +66,9 @@ func offerRow(o trial.Offer) []string {
 	}
 	v, wait, done := &o.Quote.Cluster, "-", "-"
 	if o.Problem == "" {
-		wait, done = "unknown", o.Takes.String()
-		if v.Wait.Most > 0 {
-			wait = terminal.MillisText(v.Wait.Half)
+		wait, done = terminal.MillisText(v.Wait.Half), o.Takes.String()
+		if o.WaitUnknown {
+			wait, done = "unknown", done+" + wait"
 		}
 	}
 	return []string{offerName(o), quantity.WorkText(o.Quote.Bill.Total), wait, done, fmt.Sprint(v.Cores), percentText(v.Share), v.Class.String()}
