@@ -1,6 +1,7 @@
 package operator
 
 import (
+	"cmp"
 	"fmt"
 	"strconv"
 	"strings"
@@ -67,9 +68,9 @@ func partnerAdvice(p admin.PartnerStatus) string {
 }
 
 type partnersAddCommand struct {
-	URL    string `arg:"" help:"The advertised address of any coordinator of the other cluster."`
-	Share  string `help:"The percentage of volunteers' time that it gets even while there is work here. Default: none, so it gets only idle time." default:"0" placeholder:"N%"`
-	NewKey bool   `help:"Accept that an existing partner's key has changed."`
+	URL    string  `arg:"" help:"The advertised address of any coordinator of the other cluster."`
+	Share  *string `help:"The percentage of volunteers' time that it gets even while there is work here. With 0%, it gets only idle time. Default: its current share, or 0% for a new partner." placeholder:"N%"`
+	NewKey bool    `help:"Accept that an existing partner's key has changed."`
 	operatorFlags
 }
 
@@ -81,9 +82,10 @@ type agreement struct {
 }
 
 func (c *partnersAddCommand) Run(a *app) error {
-	share, err := strconv.ParseUint(strings.TrimSpace(strings.TrimSuffix(c.Share, "%")), 10, 8)
+	given := *cmp.Or(c.Share, new("0"))
+	share, err := strconv.ParseUint(strings.TrimSpace(strings.TrimSuffix(given, "%")), 10, 8)
 	if err != nil || share > protocol.MaxLentPercent {
-		return terminal.Usagef("--share %q: expected a whole percentage from 0%% to %d%%", c.Share, protocol.MaxLentPercent)
+		return terminal.Usagef("--share %q: expected a whole percentage from 0%% to %d%%", given, protocol.MaxLentPercent)
 	}
 	s, own, err := c.partnerList(a)
 	if err != nil {
@@ -95,6 +97,9 @@ func (c *partnersAddCommand) Run(a *app) error {
 	}
 	p := protocol.Partner{Cluster: other.Cluster, Share: uint8(share)}
 	request, former := protocol.ChangePartners{Add: &p}, admin.FormerAgreement(own.Partners, p.Cluster, c.URL)
+	if former != nil && c.Share == nil {
+		p.Share = former.Share
+	}
 	if former != nil && former.Cluster.Key != p.Cluster.Key {
 		if !c.NewKey {
 			return fmt.Errorf("partner %s had the key %s, but %s has the key %s. Either it was restored from a backup, or this is a different cluster. If its operator confirms the new key, add --new-key",

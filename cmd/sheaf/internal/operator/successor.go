@@ -13,7 +13,7 @@ import (
 type successorCommand struct {
 	URL      string `arg:"" optional:"" help:"The address of the successor, or this cluster's new address. If omitted, shows the current notice."`
 	Message  string `help:"One line for volunteers and publishers, such as the closing date." placeholder:"TEXT"`
-	To       string `help:"Also save the signed notice to this file, so that you can publish it once the cluster is gone." type:"path" placeholder:"FILE"`
+	Out      string `help:"Also save the signed notice to this file, so that you can publish it once the cluster is gone." type:"path" placeholder:"FILE"`
 	Withdraw bool   `help:"Withdraw the notice."`
 	operatorFlags
 }
@@ -22,8 +22,8 @@ func (c *successorCommand) Run(a *app) error {
 	switch err := protocol.CheckLine("--message", c.Message, protocol.MaxClosingMessage); {
 	case err != nil:
 		return terminal.Usagef("%w", err)
-	case c.Withdraw && c.URL+c.Message+c.To != "":
-		return terminal.Usagef("--withdraw cannot be combined with an address, --message or --to")
+	case c.Withdraw && c.URL+c.Message+c.Out != "":
+		return terminal.Usagef("--withdraw cannot be combined with an address, --message or --out")
 	case c.URL == "" && c.Message != "":
 		return terminal.Usagef("--message needs the successor's address: sheaf operator successor URL --message TEXT")
 	}
@@ -47,7 +47,7 @@ func (c *successorCommand) Run(a *app) error {
 	case c.URL != "":
 		closing, err = c.announce(a, s, own.Cluster)
 	}
-	if err == nil && c.To != "" {
+	if err == nil && c.Out != "" {
 		err = c.save(a, s)
 	}
 	if err != nil {
@@ -83,7 +83,7 @@ func (c *successorCommand) save(a *app, s *session) error {
 	if list.Closing == nil {
 		return errors.New("there is no notice to save; name a successor with: sheaf operator successor URL")
 	}
-	err = fsutil.Save(c.To, signed, 0o644)
+	err = fsutil.Save(c.Out, signed, 0o644)
 	if err != nil {
 		return fmt.Errorf("the notice is published, but could not be saved: %w", err)
 	}
@@ -94,7 +94,7 @@ func (c *successorCommand) show(a *app, closing *protocol.Closing, own protocol.
 	a.Print(struct {
 		Closing *protocol.Closing `json:"closing"`
 		File    string            `json:"file,omitempty"`
-	}{closing, c.To})
+	}{closing, c.Out})
 	switch {
 	case closing == nil:
 		a.Say("This cluster has no closing notice.")
@@ -108,8 +108,8 @@ func (c *successorCommand) show(a *app, closing *protocol.Closing, own protocol.
 	if closing.Message != "" {
 		a.Say("  message  %s", closing.Message)
 	}
-	if c.To != "" {
-		a.Say("The signed notice is in %s.", c.To)
+	if c.Out != "" {
+		a.Say("The signed notice is in %s.", c.Out)
 	}
 	a.Say("Volunteers are asked whether to follow, so keep this cluster running until they have connected.")
 	a.Say("To withdraw the notice, run: sheaf operator successor --withdraw")
