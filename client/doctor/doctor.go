@@ -82,8 +82,8 @@ func (d Doctor) checkClient(ctx context.Context) error {
 	d.Report(checkDirectory(d.Dir))
 	d.Report(d.checkRules())
 	d.Report(d.checkKey("account key", d.Account, identity.Account))
-	d.Report(d.checkKey("machine key", manage.HostKeyFile(d.Dir), identity.Host))
 	r, rulesErr := rules.Load(manage.RulesFile(d.Dir), &plan.Machine{}) // checkRules has reported any error
+	d.Report(d.checkMachineKey(&r))
 	switch {
 	case err != nil:
 		status = manage.Saved(d.Dir, r)

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"io/fs"
 	"os"
+	"path/filepath"
 	"strings"
 
 	"github.com/sheafgrid/sheaf/client/machine"
@@ -57,6 +58,16 @@ func (d Doctor) checkRules() Finding {
 	f := passed("rules", "%s at once; projects: %s", terminal.Plural(r.Cores, "task"), view.ProjectsText())
 	f.Remedy = strings.Join(d.Warnings(r, here), " ")
 	return f
+}
+
+// checkMachineKey checks this machine's key at the first cluster that the owner has not left. Each cluster has its own.
+func (d Doctor) checkMachineKey(r *plan.Rules) Finding {
+	dir := d.Dir
+	if r.Left && len(r.Clusters) > 0 {
+		dir = filepath.Join(dir, steer.Folder, r.Clusters[0].ID.String())
+		d.fresh = !fsutil.Exists(filepath.Join(dir, "journal.db"))
+	}
+	return d.checkKey("machine key", manage.HostKeyFile(dir), identity.Host)
 }
 
 // checkKey checks that a key file can be read.

@@ -1,12 +1,18 @@
 package doctor
 
 import (
+	"crypto/rand"
 	"os"
+	"path/filepath"
 	"strings"
 	"testing"
 
 	"github.com/sheafgrid/sheaf/client/manage"
 	"github.com/sheafgrid/sheaf/client/plan"
+	"github.com/sheafgrid/sheaf/client/steer"
+	"github.com/sheafgrid/sheaf/internal/identity"
+	"github.com/sheafgrid/sheaf/protocol"
+	"github.com/sheafgrid/sheaf/task"
 )
 
 func TestProjectsOfASuccessorCountAsAllowed(t *testing.T) {
@@ -20,6 +26,20 @@ func TestProjectsOfASuccessorCountAsAllowed(t *testing.T) {
 		f := d.checkRules()
 		if strings.Contains(ReportText("1", []Finding{f}), "WRONG") != wantWrong {
 			t.Errorf("with the projects %s: %+v", projects, f)
+		}
+	}
+}
+
+func TestMachineKeyIsTheSuccessors(t *testing.T) {
+	d, next := Doctor{Dir: t.TempDir()}, task.ClusterID{1}
+	for left, dir := range map[bool]string{false: d.Dir, true: filepath.Join(d.Dir, steer.Folder, next.String())} {
+		key, _, err := identity.LoadOrCreate(manage.HostKeyFile(dir), identity.Host, rand.Reader)
+		if err != nil {
+			t.Fatal(err)
+		}
+		f := d.checkMachineKey(&plan.Rules{Left: left, Clusters: []plan.Cluster{{ID: next}}})
+		if want := identity.Name(protocol.PublicKey(key)); f.Text != want {
+			t.Errorf("left=%t: got %+v, want %s", left, f, want)
 		}
 	}
 }
