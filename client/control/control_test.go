@@ -133,6 +133,10 @@ func TestSocket(t *testing.T) {
 			if err != nil || !status.Rules.Paused {
 				t.Errorf("paused: %+v, %v", status.Rules, err)
 			}
+			_, err = post[Status](ctx, dir, "/rules", map[string]bool{"from_a_later_version": true})
+			if err == nil || !strings.Contains(err.Error(), "restart it") {
+				t.Errorf("a change that the client does not know: %v", err)
+			}
 			if _, err := Ask(ctx, dir, &Change{Set: wrong}); err == nil || !strings.Contains(err.Error(), "core") {
 				t.Errorf("fewer than no cores: %v", err)
 			}

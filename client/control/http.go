@@ -131,8 +131,8 @@ func call(ctx context.Context, dir, method, at string, body []byte, into any) er
 	switch {
 	case err != nil:
 		return explained(err, dir)
-	case answer.StatusCode == http.StatusNotFound:
-		return errors.New("the running client is too old for this command; stop it with Ctrl-C or with: sheaf client finish")
+	case answer.StatusCode == http.StatusNotFound, bytes.HasPrefix(b, []byte("json: unknown field ")):
+		return errors.New("the running client is too old for this command; restart it, and try again. You can stop it with Ctrl-C or with: sheaf client finish")
 	case answer.StatusCode != http.StatusOK:
 		return errors.New(string(bytes.TrimSpace(b)))
 	}
