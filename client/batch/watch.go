@@ -56,7 +56,8 @@ func (w *watcher) wait(ctx context.Context) (Reason, error) {
 
 // explain tells an ordinary end from one that needs attention.
 func (w *watcher) explain(reason Reason) (Reason, error) {
-	switch st := w.status(); {
+	st := w.status()
+	switch {
 	case !w.enrolled():
 		return Unreachable, fmt.Errorf("%w; check --join, and that this node may connect to that address. Last status: %s", remote.ErrUnreachable, st.Text)
 	case st.Code == plan.CodeTrouble:
@@ -64,7 +65,19 @@ func (w *watcher) explain(reason Reason) (Reason, error) {
 	case reason == Idle:
 		w.say("Last status: " + st.Text)
 	}
+	for _, project := range st.Rules.Projects {
+		if !hasCluster(&st, project) {
+			w.say(project + " was allowed, but no partner is listed at that address; check the cluster's Partners page.")
+		}
+	}
 	return reason, nil
+}
+
+// hasCluster reports whether a project belongs to one of the client's clusters or their partners.
+func hasCluster(st *control.Status, project string) bool {
+	_, address, found := strings.Cut(project, "@")
+	return !found || slices.ContainsFunc(st.Clusters, func(k control.Cluster) bool { return !k.First && k.Name == address }) ||
+		slices.ContainsFunc(st.Partners, func(p control.Partner) bool { return p.Name == address })
 }
 
 // isWorking reports whether a task is running, or its files are on their way to or from a cluster that answers.

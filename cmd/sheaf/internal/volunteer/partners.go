@@ -130,3 +130,15 @@ func sayPartnerSummary(a *app, s control.Status) {
 		a.Item("partners", "off; %d listed. More: sheaf client partners", len(s.Partners))
 	}
 }
+
+// partnerClaims returns the credit that partners say this machine has earned. It is never added to a total.
+func partnerClaims(partners []control.Partner) (claims []control.ClusterCredit) {
+	for _, p := range partners {
+		if p.Totals == nil || p.Totals.Host.Valid == 0 && p.Totals.Host.PendingResults == 0 {
+			continue
+		}
+		t := p.Totals.Host
+		claims = append(claims, control.ClusterCredit{Name: p.Name, Total: t.Credit, Valid: t.Valid, Pending: t.PendingCredit, PendingResults: t.PendingResults})
+	}
+	return claims
+}

@@ -138,15 +138,17 @@ func (c *denyCommand) Run(a *app) error {
 	before, _, _ := c.ask(a, nil) // the next call reports any error
 	return c.changeAndShow(a, control.Change{Deny: c.Project}, func(now control.Rules) {
 		a.Say("No longer allowed: %s. The client will return the affected tasks.", strings.Join(c.Project, ", "))
-		if !slices.Contains(c.Project, control.All) && allowsFewer(before.Rules, now) {
+		if !slices.Contains(c.Project, control.All) && allowsFewer(before, now, c.Project) {
 			a.Say("Until now, you allowed every project, even future ones. Now only these are allowed: %s. Allow new ones by name.", now.ProjectsText())
 		}
 	})
 }
 
-// allowsFewer reports whether a change ended the blanket permission for all projects of some cluster.
-func allowsFewer(before, now control.Rules) bool {
-	return before.All && !now.All || slices.ContainsFunc(before.Projects, func(p string) bool {
-		return strings.HasPrefix(p, control.All+"@") && !slices.Contains(now.Projects, p)
+// allowsFewer reports whether a change ended the blanket permission for all projects of some cluster, other than
+// one that the owner denied explicitly.
+func allowsFewer(before control.Status, now control.Rules, denied []string) bool {
+	return before.Rules.All && !now.All || slices.ContainsFunc(before.Rules.Projects, func(p string) bool {
+		explicit := slices.ContainsFunc(denied, func(name string) bool { return before.Qualify(name) == p })
+		return strings.HasPrefix(p, control.All+"@") && !slices.Contains(now.Projects, p) && !explicit
 	})
 }

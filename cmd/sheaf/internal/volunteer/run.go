@@ -34,7 +34,7 @@ import (
 type runCommand struct {
 	Join        []string  `help:"URL of any coordinator of the cluster. Needed only the first time." placeholder:"URL"`
 	Setup       bool      `help:"If the client has no cluster yet, wait until you choose one on its web page."`
-	Allow       []string  `help:"Projects that may run here, separated by commas, or all." placeholder:"PROJECT"`
+	Allow       []string  `help:"Projects that may run here, separated by commas, or all. In batch mode, PROJECT@ADDRESS names a partner's project." placeholder:"PROJECT"`
 	AllowNative []string  `help:"Projects that may also run native programs here, separated by commas. Native programs cannot see your files or use the network, but are isolated only by the kernel. Linux only." placeholder:"PROJECT"`
 	Partners    bool      `help:"Also compute for the cluster's partners, as with: sheaf client partners on."`
 	RefereeFor  string    `help:"Instead of volunteering, act as a referee for your own project: settle tasks on which volunteers disagree." placeholder:"PROJECT"`

@@ -14,6 +14,7 @@ import (
 
 	"github.com/sheafgrid/sheaf/client"
 	"github.com/sheafgrid/sheaf/client/batch"
+	"github.com/sheafgrid/sheaf/client/control"
 	"github.com/sheafgrid/sheaf/client/machine"
 	"github.com/sheafgrid/sheaf/client/manage"
 	"github.com/sheafgrid/sheaf/client/plan"
@@ -106,6 +107,10 @@ func (c *foregroundCommand) batchConfig() (cfg batch.Config, err error) {
 	case c.IdleExit != nil && *c.IdleExit < 0:
 		return cfg, fmt.Errorf("--idle-exit %s: expected a duration such as 20m, or 0 for never", c.IdleExit)
 	}
+	atPartners, err := c.takePartnerProjects()
+	if err != nil {
+		return cfg, err
+	}
 	if err := c.checkFlags(); err != nil {
 		return cfg, err
 	}
@@ -141,12 +146,31 @@ func (c *foregroundCommand) batchConfig() (cfg batch.Config, err error) {
 		URLs: c.Join, PlainHTTP: c.PlainHTTP, AccountKey: c.Account, AccountName: c.Name, HostName: c.Name,
 		Version: cli.Version, Random: remote.NewRandom(), Trail: c.Trail,
 	}
-	cfg.Client.Rules, err = c.batchRules()
+	cfg.Client.Rules, err = c.batchRules(atPartners)
 	return cfg, err
 }
 
+// takePartnerProjects removes each PROJECT@ADDRESS from --allow, and returns them as choices about partners.
+func (c *foregroundCommand) takePartnerProjects() ([]plan.PartnerChoice, error) {
+	var home []string
+	r := unconditional
+	for _, name := range c.Allow {
+		project, address, found := strings.Cut(name, "@")
+		switch {
+		case !found:
+			home = append(home, name)
+		case !strings.ContainsAny(address, ".:"):
+			return nil, fmt.Errorf("--allow %.80q: a batch client needs the partner's address, as in primes@other.example:7710", name)
+		default:
+			r.Partners.Choices = append(r.Partners.Choices, plan.PartnerChoice{Address: control.PartnerAddress(address), Allow: []string{project}})
+		}
+	}
+	c.Allow = home
+	return r.Partners.Choices, r.Validate()
+}
+
 // batchRules combines --rules with the other flags. The file's limits and conditions describe another machine.
-func (c *foregroundCommand) batchRules() (r plan.Rules, err error) {
+func (c *foregroundCommand) batchRules(atPartners []plan.PartnerChoice) (r plan.Rules, err error) {
 	if c.Rules != "" {
 		r, err = rules.Load(c.Rules, machine.ForTasks(0))
 		if err != nil {
@@ -165,7 +189,11 @@ func (c *foregroundCommand) batchRules() (r plan.Rules, err error) {
 			return r, fmt.Errorf("--set %w", err)
 		}
 	}
-	if !r.AllowAll && len(r.Allow) == 0 {
+	if len(atPartners) > 0 && !r.Partners.On {
+		return r, errors.New("--allow names a partner's project, but partners are off; add --partners")
+	}
+	r.Partners.Choices = append(r.Partners.Choices, atPartners...)
+	if !r.AllowAll && len(r.Allow)+len(atPartners) == 0 {
 		return r, errors.New("no project is allowed, so the allocation would sit idle; add --allow PROJECT or --allow all")
 	}
 	return r, nil

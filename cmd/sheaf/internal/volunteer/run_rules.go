@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"strings"
 
 	"github.com/sheafgrid/sheaf/client/control"
 	"github.com/sheafgrid/sheaf/client/manage"
@@ -39,6 +40,9 @@ func (c *runCommand) checkFlags() error {
 	}
 	if slices.Contains(c.AllowNative, control.All) {
 		return errors.New("--allow-native all: native programs must be allowed per project; list the projects that you trust")
+	}
+	if slices.ContainsFunc(c.Allow, func(name string) bool { return strings.Contains(name, "@") }) {
+		return errors.New("--allow takes PROJECT@ADDRESS only with --batch; start the client without that project, then run: sheaf client allow PROJECT@ADDRESS")
 	}
 	r := unconditional
 	c.applyFlags(&r)

@@ -71,7 +71,7 @@ func TestDenyOneOfAll(t *testing.T) {
 		"of another cluster":     {control.Rules{All: true, Projects: []string{"all@x:1"}}, control.Rules{All: true, Projects: []string{"a@x:1"}}, true},
 		"one of some of another": {control.Rules{All: true, Projects: []string{"a@x:1"}}, control.Rules{All: true}, false},
 	} {
-		if got := allowsFewer(c.before, c.now); got != c.fewer {
+		if got := allowsFewer(control.Status{Rules: c.before}, c.now, nil); got != c.fewer {
 			t.Errorf("%s: %v", name, got)
 		}
 	}
