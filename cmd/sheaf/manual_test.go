@@ -67,7 +67,7 @@ func TestCompletion(t *testing.T) {
 		"client --jo":             "--join",
 		"client --data ":          "",
 		"client --li":             "", // hidden
-		"log ":                    "show verify prove check mirror",
+		"log ":                    "show verify prove check mirror compare",
 	} {
 		var out bytes.Buffer
 		exit := run(t.Context(), strings.Split("completion bash -- "+typed, " "), nil, &out, &out)
