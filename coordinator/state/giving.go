@@ -41,9 +41,9 @@ const maxIntroductions = 4
 
 // Limits of the log's entries about lenders. Those with the most new credit go first, so any others move up as they wait.
 const (
-	announcementGap task.Millis = 10_000
-	lendersAfterJob             = 32
-	lendersAfterDay             = 256 // fits protocol.MaxLogEntry
+	announcementGap = task.Millis(10_000)
+	lendersAfterJob = 32
+	lendersAfterDay = 256 // fits protocol.MaxLogEntry
 )
 
 // Referral names the cluster that lends a host. The leader has verified its signature. It is replaced but never modified.
