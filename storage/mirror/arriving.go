@@ -2,10 +2,8 @@ package mirror
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"io"
-	"io/fs"
 	"sync"
 
 	"github.com/sheafgrid/sheaf/protocol"
@@ -36,9 +34,11 @@ func (a *arriving) read(p []byte, offset int64) (int, error) {
 	for arrived := f.arrived[part]; ; arrived = nil {
 		select {
 		case <-arrived:
-			if n, err := f.readPart(p, offset); !errors.Is(err, fs.ErrNotExist) {
-				return n, err
-			} // else the fetch is ending, and has removed its parts
+			n, err := f.readPart(p, offset)
+			if err == nil {
+				return n, nil
+			}
+			// The fetch is probably ending and removing its parts, which causes several kinds of error on Windows.
 		case <-f.done:
 			return a.readStored(p, offset)
 		case <-a.ctx.Done():
