@@ -29,7 +29,7 @@ func (*benchPartnersCommand) Help() string {
 
     sheaf bench partners --json
 
-Runs a job on a cluster with ten volunteers, and on a cluster that has two and borrows eight. Then measures how long the lender's own work waits for its volunteers to return. Each volunteer gets a tenth of a core, so a task takes about 5 s.`
+Runs a job on a cluster with ten volunteers, and on a cluster that has two and borrows eight. Then measures how long the lender's own work waits for its volunteers to return. Each volunteer gets a tenth of a core, so a task takes at least 5 s.`
 }
 
 // partnersResult is the last line of --json. Its figures are medians over the turns.
