@@ -14,8 +14,9 @@ import (
 // A signature names its cluster only by ID, and any server can claim any ID. A partner that claimed the ID of the user's
 // own cluster could replay the user's requests there. Asking for proof of the log key would not help, because the
 // partner could relay that too. So the list of known clusters records which addresses came from partner lists.
+// A partner or a directory can hand out other addresses too, so their users must also confirm unknown ones.
 
-// ErrFalseClaim is wrapped if an address from a partner list claims the ID of a cluster that is known to be elsewhere.
+// ErrFalseClaim is wrapped if an address claims the ID of a cluster that is known to be elsewhere.
 var ErrFalseClaim = errors.New("claims the ID of another cluster that you know")
 
 // listedCluster is a partner or a successor that a known cluster has named.
@@ -52,12 +53,23 @@ func rememberListed(path string, list *protocol.PartnerList) {
 	}
 	for _, old := range c.Listed {
 		current := slices.ContainsFunc(listed, func(l listedCluster) bool { return l.Cluster == old.Cluster && slices.Equal(l.URLs, old.URLs) })
-		if !current && len(listed) < maxListed {
+		if !current && old.Cluster != c.Cluster && len(listed) < maxListed { // a withdrawn move must not stay trusted
 			listed = append(listed, old)
 		}
 	}
 	c.Listed, c.ListVersion = listed, list.Version
+	k.Strangers = k.Strangers || len(listed) > 0
 	k.save(path)
+}
+
+// ExpectStrangers records that the user has been shown addresses that anybody could have published. From then on,
+// Connect refuses an unknown address that claims the ID of a known cluster.
+func ExpectStrangers() {
+	k := readKnown(knownFile())
+	if !k.Strangers {
+		k.Strangers = true
+		k.save(knownFile())
+	}
 }
 
 // Named returns a list's partners, followed by its successor if it has one.
@@ -85,12 +97,14 @@ func (k *knownClusters) isListed(match func(listedCluster) bool) bool {
 }
 
 // checkClaim returns an error if the address that answered, or another of urls, must not receive signatures for the
-// cluster in the answer. Addresses that no partner list has named are the user's own choice, such as tunnels, and are
-// always accepted.
+// cluster in the answer.
 func (k *knownClusters) checkClaim(answer remote.Contact, urls []string) error {
 	id := answer.View.Cluster
 	if k.isFalseClaim(id, answer.At.Base) {
 		return fmt.Errorf("%s %w (%s), so nothing was signed for it. If it really is a new address of that cluster, run any command with an old address first, or delete %s", answer.At.Base, ErrFalseClaim, id, knownFile())
+	}
+	if k.isUnconfirmed(id, answer.At.Base, urls) {
+		return fmt.Errorf("%s %w (%s), so nothing was signed for it. If it really is a new address of that cluster, give it once together with an old address, even one that is gone: --server NEW,OLD", answer.At.Base, ErrFalseClaim, id)
 	}
 	genuine := knownCluster{Members: answer.View.Members}
 	for _, url := range urls {
@@ -116,6 +130,17 @@ func (k *knownClusters) isFalseClaim(id task.ClusterID, base string) bool {
 		return k.isListed(func(l listedCluster) bool { return l.Cluster != id && here(l) }) &&
 			k.isListed(func(l listedCluster) bool { return l.Cluster == id && !here(l) })
 	}
-	moved := slices.ContainsFunc(owner.Listed, func(l listedCluster) bool { return l.Cluster == id && here(l) })
-	return k.isListed(here) && !owner.has(base) && !moved
+	return k.isListed(here) && !owner.isAt(base)
+}
+
+// isUnconfirmed reports whether an address is new for a known cluster, and was given without any of its known addresses.
+// A loopback address is the user's own, such as a tunnel.
+func (k *knownClusters) isUnconfirmed(id task.ClusterID, base string, given []string) bool {
+	owner := k.byID(id)
+	return k.Strangers && owner != nil && !owner.isAt(base) && !slices.ContainsFunc(given, owner.has) && !remote.IsLoopback(base)
+}
+
+// isAt reports whether the cluster has an address, or is moving there.
+func (c *knownCluster) isAt(base string) bool {
+	return c.has(base) || slices.ContainsFunc(c.Listed, func(l listedCluster) bool { return l.Cluster == c.Cluster && slices.Contains(l.URLs, base) })
 }

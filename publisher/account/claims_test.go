@@ -63,3 +63,30 @@ func TestPartnerCannotDisplaceHome(t *testing.T) {
 		t.Errorf("home's address leads to cluster %s", found.Cluster)
 	}
 }
+
+func TestUnlistedAddressCannotClaimAKnownID(t *testing.T) {
+	const home, unknown = "https://home.test", "https://unknown.test"
+	list := protocol.PartnerList{Cluster: protocol.ClusterRef{ID: homeID}, Version: 1}
+	for name, use := range map[string]func(){
+		"browsing": ExpectStrangers,
+		"a withdrawn move": func() {
+			moving := list
+			moving.Closing = &protocol.Closing{Successor: protocol.ClusterRef{ID: homeID, URLs: []string{unknown}}}
+			rememberListed(knownFile(), &moving)
+			rememberListed(knownFile(), &list)
+		},
+	} {
+		t.Setenv("XDG_DATA_HOME", t.TempDir())
+		k := knownClusters{Clusters: []knownCluster{{Cluster: homeID, Given: []string{home}}}}
+		k.save(knownFile())
+		refuses := func(urls ...string) bool { return k.checkClaim(answerFrom(urls[0], homeID), urls) != nil }
+		if refuses(unknown) {
+			t.Errorf("a new address was refused before %s", name)
+		}
+		use()
+		k = readKnown(knownFile())
+		if !refuses(unknown) || refuses(home) || refuses(unknown, home) || refuses("http://localhost:1") {
+			t.Errorf("after %s, only the unknown address by itself should be refused", name)
+		}
+	}
+}

@@ -19,7 +19,8 @@ import (
 // of a coordinator that is gone is enough to find the other members. Volunteers' clients keep their own list in their
 // journals.
 type knownClusters struct {
-	Clusters []knownCluster `json:"clusters"`
+	Clusters  []knownCluster `json:"clusters"`
+	Strangers bool           `json:"strangers,omitempty"` // see ExpectStrangers
 }
 
 // knownCluster is an entry of that list.

@@ -17,6 +17,7 @@ import (
 	"github.com/sheafgrid/sheaf/internal/remote"
 	"github.com/sheafgrid/sheaf/internal/terminal"
 	"github.com/sheafgrid/sheaf/protocol"
+	"github.com/sheafgrid/sheaf/publisher/account"
 )
 
 // finderFlags are shared by the commands that lead to a cluster that somebody else has named.
@@ -58,6 +59,7 @@ func (c *browseCommand) Run(a *app) error {
 	if err != nil {
 		return err
 	}
+	account.ExpectStrangers()
 	if c.Local {
 		list.AllowLocal()
 	}
