@@ -58,10 +58,11 @@ func (d Departure) Leave(ctx context.Context) (namesKept bool, err error) {
 		return false, err
 	}
 	hostKeys = slices.Insert(hostKeys, 0, HostKeyFile(d.Dir))
-	referrer := func(hostKey string) remote.Network { return membershipIn(d.Dir, filepath.Dir(hostKey)).Referrer }
-	coordinators := map[string][]string{}
+	clusters := map[string]remote.Config{}
 	for _, path := range hostKeys {
-		if coordinators[path], err = d.returnTasks(ctx, client.Config{Dir: filepath.Dir(path), Referrer: referrer(path)}); err != nil && !d.Anyway {
+		dir := filepath.Dir(path)
+		clusters[path], err = d.returnTasks(ctx, client.Config{Dir: dir, Referrer: membershipIn(d.Dir, dir).Referrer})
+		if err != nil && !d.Anyway {
 			return false, err
 		}
 	}
@@ -70,7 +71,7 @@ func (d Departure) Leave(ctx context.Context) (namesKept bool, err error) {
 		return false, err
 	}
 	for _, path := range hostKeys {
-		if err := d.eraseNames(ctx, account, path, remote.Config{URLs: coordinators[path], Referrer: referrer(path)}); err != nil {
+		if err := d.eraseNames(ctx, account, path, clusters[path]); err != nil {
 			if !d.Anyway {
 				return false, fmt.Errorf("the cluster has not erased the names, so nothing was deleted locally: %w. Try again later, or use --anyway to skip this step", err)
 			}
@@ -104,9 +105,9 @@ func (d Departure) stopClient(ctx context.Context, account task.Key) error {
 	return err
 }
 
-// returnTasks delivers the results and tasks that are left in the journal in cfg.Dir. It returns the URLs of the
-// cluster's coordinators.
-func (d Departure) returnTasks(ctx context.Context, cfg client.Config) (urls []string, err error) {
+// returnTasks delivers the results and tasks that are left in the journal in cfg.Dir. It returns how to reach the
+// cluster. That includes its ID, so that it cannot obtain a signature for another cluster.
+func (d Departure) returnTasks(ctx context.Context, cfg client.Config) (to remote.Config, err error) {
 	cfg.PlainHTTP, cfg.AccountKey, cfg.Rules = d.PlainHTTP, d.Account, plan.Rules{Finishing: true, Memory: 1, Cores: 1}
 	cfg.Sandbox, cfg.Random, cfg.Logger = sandbox.Runner{}, remote.NewRandom(), discard
 	agent, err := client.Open(cfg)
@@ -114,18 +115,19 @@ func (d Departure) returnTasks(ctx context.Context, cfg client.Config) (urls []s
 		agent, err = client.Open(cfg)
 	}
 	if errors.Is(err, client.ErrBadConfig) && HasRun(cfg.Dir) {
-		return nil, nil // cfg lacks only a coordinator, so the client has never reached a cluster
+		return to, nil // cfg lacks only a coordinator, so the client has never reached a cluster
 	}
 	if err != nil {
-		return nil, err
+		return to, err
 	}
 	err = agent.Run(ctx)
-	left := len(agent.Status().Tasks)
-	urls = client.URLs(agent.Status().Members)
+	s := agent.Status()
+	left := len(s.Tasks)
+	to = remote.Config{URLs: client.URLs(s.Members), Cluster: s.Cluster, Referrer: cfg.Referrer}
 	if err = errors.Join(err, agent.Close()); err == nil && left > 0 {
 		err = fmt.Errorf("%s could not be returned within %s: no coordinator is reachable. Run this command again when the cluster is reachable", terminal.Plural(left, "task"), leaveTimeout)
 	}
-	return urls, err
+	return to, err
 }
 
 // denyAll changes the saved rules so that no project of any cluster runs at the next start.

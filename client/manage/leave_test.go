@@ -2,7 +2,9 @@ package manage
 
 import (
 	"crypto/rand"
+	"encoding/json"
 	"errors"
+	"net/http"
 	"net/http/httptest"
 	"path/filepath"
 	"strings"
@@ -10,7 +12,9 @@ import (
 
 	"github.com/sheafgrid/sheaf/client/journal"
 	"github.com/sheafgrid/sheaf/internal/identity"
+	"github.com/sheafgrid/sheaf/internal/remote"
 	"github.com/sheafgrid/sheaf/protocol"
+	"github.com/sheafgrid/sheaf/task"
 )
 
 func departure(t *testing.T, members ...protocol.Member) Departure {
@@ -42,5 +46,29 @@ func TestLeaveDeletesNothingIfTheAddressIsRefused(t *testing.T) {
 	d := departure(t, protocol.Member{URL: strings.Replace(server.URL, "http:", "ftp:", 1)})
 	if _, err := d.Leave(t.Context()); !errors.Is(err, protocol.ErrBadAddress) || !HasRun(d.Dir) {
 		t.Errorf("got %v, or the client was deleted", err)
+	}
+}
+
+func TestLeaveSignsNothingForAnotherID(t *testing.T) {
+	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if r.URL.Path == protocol.PathRequests {
+			t.Error("the server got a signed request")
+		}
+		_ = json.NewEncoder(w).Encode(protocol.ClusterView{Cluster: task.ClusterID{2}, Protocol: protocol.Version, Leader: "n1"})
+	}))
+	defer server.Close()
+	d := departure(t, protocol.Member{URL: server.URL})
+	account, _ := identity.Load(d.Account, identity.Account)
+	host, _ := identity.Load(HostKeyFile(d.Dir), identity.Host)
+	j, err := journal.Open(filepath.Join(d.Dir, journalFile))
+	if err == nil {
+		owner := journal.Owner{Cluster: task.ClusterID{1}, Host: protocol.PublicKey(host), Account: protocol.PublicKey(account)}
+		err = errors.Join(j.SetOwner(owner), j.Close())
+	}
+	if err == nil {
+		_, err = d.Leave(t.Context())
+	}
+	if !errors.Is(err, remote.ErrOtherCluster) || !strings.Contains(err.Error(), "--anyway") {
+		t.Errorf("got %v", err)
 	}
 }

@@ -41,7 +41,7 @@ func (d Departure) leavePartners(ctx context.Context, account ed25519.PrivateKey
 		all.Go(func() {
 			dir, to := a.Dir(d.Dir), remote.Config{URLs: a.Cluster.URLs, Cluster: a.Cluster.ID, Referrer: a.Referrer}
 			reached, _ := d.returnTasks(ctx, client.Config{Dir: dir, URLs: to.URLs, Cluster: to.Cluster, Referrer: to.Referrer})
-			if d.Delete && len(reached) > 0 {
+			if d.Delete && len(reached.URLs) > 0 {
 				_ = d.eraseNames(ctx, account, HostKeyFile(dir), to)
 			}
 		})
