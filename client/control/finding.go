@@ -62,7 +62,8 @@ type Follow struct {
 type Succession struct {
 	Closing
 	From      task.ClusterID `json:"from"`
-	URL       string         `json:"url,omitempty"` // where the successor showed its key
+	URL       string         `json:"url,omitempty"`     // where the successor showed its key
+	NewKey    bool           `json:"new_key,omitempty"` // the cluster moves without its log key
 	Joined    bool           `json:"already_joined"`
 	Projects  []Project      `json:"projects,omitempty"`
 	Suggested []string       `json:"suggested,omitempty"` // projects that match the owner's earlier choices
@@ -74,10 +75,11 @@ type Succession struct {
 // Effects explains to the owner what following does.
 func (s *Succession) Effects() []string {
 	if s.Move {
-		return []string{
-			"It is the same cluster, so you keep your account, credit and tasks.",
-			"Your permissions stay as they are, including any for native programs.",
+		identity := "It is the same cluster, so you keep your account, credit and tasks."
+		if s.NewKey {
+			identity = "It has your cluster's ID but a new key, as after a restore from a backup. It can act for this machine at the old address, so follow only if you trust it as much."
 		}
+		return []string{identity, "Your permissions stay as they are, including any for native programs."}
 	}
 	account := "You keep your account and your limits."
 	if s.ListedAs != "" {

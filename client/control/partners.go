@@ -17,7 +17,7 @@ const PartnerTerms = "Partners get this machine's idle time, and any share that 
 // Partner is a cluster to which one of the owner's clusters lends its volunteers.
 type Partner struct {
 	Name    string         `json:"partner"`         // its address; its projects are named PROJECT@ADDRESS
-	Title   string         `json:"title,omitempty"` // its name in the lender's list
+	Title   string         `json:"title,omitempty"` // its name in the lender's list, or else in its profile
 	ID      task.ClusterID `json:"id"`
 	Site    string         `json:"site,omitempty"` // the address of its public pages, once it has been verified
 	Lenders []Lender       `json:"lenders"`
@@ -76,6 +76,17 @@ func PartnerAddress(url string) string {
 	}
 	return strings.TrimRight(address, "/")
 }
+
+// Label shows a cluster's address beside its name, which any cluster could claim.
+func Label(name, url string) string {
+	if name == "" {
+		return PartnerAddress(url)
+	}
+	return fmt.Sprintf("%s (%s)", name, PartnerAddress(url))
+}
+
+// Label returns the partner's title and address.
+func (p Partner) Label() string { return Label(p.Title, p.Name) }
 
 // hasTitle reports whether text is the partner's title. A partner chooses its own title, so one that could be taken for
 // another cluster's address does not count.

@@ -6,7 +6,7 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/sheafgrid/sheaf/internal/publiclog"
+	"github.com/sheafgrid/sheaf/client/partners"
 	"github.com/sheafgrid/sheaf/internal/remote"
 	"github.com/sheafgrid/sheaf/protocol"
 )
@@ -55,20 +55,12 @@ func (c *Conn) identify(ctx context.Context, key string) (err error) {
 	if err != nil || key == "" {
 		return err
 	}
-	list, err := c.partners(ctx)
+	signed, err := c.Read(ctx, protocol.PathSignedPartners, protocol.MaxPartnerList)
 	if err != nil {
 		return fmt.Errorf("cannot check the key of %s: %w", c.URL, err)
 	}
-	if list.Cluster.Key != key || list.Cluster.ID != c.View.Cluster {
+	if !partners.ShowsKey(signed, c.View.Cluster, key) {
 		return fmt.Errorf("%s %w, so it may be an impostor; ask the cluster's operator for its address", c.URL, ErrWrongKey)
 	}
 	return nil
-}
-
-func (c *Conn) partners(ctx context.Context) (*protocol.PartnerList, error) {
-	signed, err := c.Read(ctx, protocol.PathSignedPartners, protocol.MaxPartnerList)
-	if err != nil {
-		return nil, err
-	}
-	return publiclog.OpenPartners(signed)
 }

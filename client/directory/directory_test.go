@@ -50,7 +50,7 @@ func TestParse(t *testing.T) {
 		}
 	}
 	for file, want := range map[string]string{
-		"# nothing":                      "no clusters",
+		"# nothing":                      "no clusters; ",
 		strings.Repeat("a.test\n", 1000): "1000 entries",
 		`{"partners":[{}` + strings.Repeat(",{}", 999) + "]}": "1000 entries",
 		`{"partners":[{}]}`:      "entry 1: it has 0 addresses",

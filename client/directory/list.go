@@ -73,7 +73,7 @@ func Parse(file []byte, from remote.Network) (*List, error) {
 	case err != nil:
 		return nil, err
 	case len(raw) == 0:
-		return nil, errors.New("the list names no clusters")
+		return nil, errors.New("the list names no clusters; it needs one address per line, such as https://hub.example:7710")
 	case len(raw) > maxEntries:
 		return nil, fmt.Errorf("the list has %d entries, but the limit is %d; ask its publisher to split it", len(raw), maxEntries)
 	}
@@ -91,7 +91,7 @@ func Parse(file []byte, from remote.Network) (*List, error) {
 		}
 	}
 	if len(list.Entries) == 0 {
-		return nil, fmt.Errorf("the list has no valid entries (%s)", list.Skipped[0])
+		return nil, fmt.Errorf("the list has no valid entries (%s); correct it, or tell its publisher", list.Skipped[0])
 	}
 	return list, nil
 }

@@ -151,7 +151,6 @@ func (c *Cluster) ask(ctx context.Context, cfg remote.Config) error {
 	_ = conn.GetSmallJSON(ctx, protocol.PathProfile, &claimed)
 	profile := protocol.Profile{Name: claimed.Name, Institution: claimed.Institution}.Sanitized()
 	c.Name, c.Institution = profile.Name, profile.Institution
-	list, err := conn.partners(ctx)
-	c.Closing = err == nil && list.Closing != nil && list.Closing.Successor.ID != c.ID
+	c.Closing = conn.View.Closing != nil && conn.View.Closing.Successor.ID != c.ID
 	return nil
 }

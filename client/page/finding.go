@@ -14,11 +14,6 @@ type browseData struct {
 	Survey *directory.Survey
 }
 
-// askList shows the form for a list's address.
-func (s *Page) askList(w http.ResponseWriter, _ *http.Request) {
-	s.show(w, "browse", "", browseData{})
-}
-
 // browse shows the clusters in a list. Each leads to the usual confirmation, askProjects.
 func (s *Page) browse(w http.ResponseWriter, r *http.Request) {
 	address := r.PostFormValue("list")

@@ -112,7 +112,7 @@ func New(c Config) (*Page, error) {
 	})
 	s.mux.HandleFunc("GET /partners", func(w http.ResponseWriter, r *http.Request) { s.partners(w, r, "") })
 	s.mux.HandleFunc("POST /partners", s.choosePartners)
-	s.mux.HandleFunc("GET /browse", s.askList)
+	s.mux.HandleFunc("GET /browse", func(w http.ResponseWriter, _ *http.Request) { s.show(w, "browse", "", browseData{}) })
 	s.mux.HandleFunc("POST /browse", s.browse)
 	s.mux.HandleFunc("POST /follow", s.follow)
 	s.mux.HandleFunc("GET /join", s.askCluster)

@@ -108,6 +108,8 @@ func (h *Homes) judge(r *plan.Rules, a *Agreement, served []Agreement) (control.
 		return control.PartnerDenied, "You have denied this partner."
 	case !r.Partners.On:
 		return control.PartnerOff, "Partners are turned off."
+	case h.First.IsZero() && !r.Left:
+		return control.PartnerRefused, "Not served until your first cluster has answered, so that their IDs can be compared."
 	case strings.Contains(address, "://"): // the rules could not record a denial
 		return control.PartnerRefused, "Not served, because its address contains another address."
 	case h.hasAddress(r, address),

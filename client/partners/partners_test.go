@@ -54,6 +54,14 @@ func TestImpostorsAreNotServed(t *testing.T) {
 	}
 }
 
+func TestPartnersWaitForTheFirstClustersID(t *testing.T) {
+	h, r := twoHomes(nil, []protocol.ClusterRef{cluster(1, "as-first")})
+	h.First = task.ClusterID{}
+	if got := states(h, r); got != "as-first:refused " {
+		t.Error(got)
+	}
+}
+
 func TestPartnerNeedsAnAddressThatCanBeDenied(t *testing.T) {
 	h, r := twoHomes([]protocol.ClusterRef{cluster(9, "p/a://b"), cluster(8, "home")})
 	h.Lists[h.First].Cluster = cluster(1, "home")

@@ -47,6 +47,12 @@ func OpenList(signed []byte, id task.ClusterID, network remote.Network) (*List, 
 	return &List{*list, signed, max(network, remote.Internet)}, nil
 }
 
+// ShowsKey reports whether signed is a valid list of the cluster with an ID and a log key.
+func ShowsKey(signed []byte, id task.ClusterID, key string) bool {
+	list, err := OpenList(signed, id, 0)
+	return err == nil && list.Cluster.Key == key
+}
+
 // Precedes reports whether l is an earlier version of other, which may be nil. Restoring a cluster from a backup changes
 // its key and may lower its version, so lists with different keys have no order.
 func (l *List) Precedes(other *List) bool {

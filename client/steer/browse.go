@@ -26,6 +26,9 @@ func (c *Client) Browse(ctx context.Context, address string) (*directory.Survey,
 // JoinListed checks a cluster from a list, and joins it.
 func (c *Client) JoinListed(ctx context.Context, q control.Listed) (control.Status, error) {
 	p, err := c.preview(ctx, directory.Entry{URLs: q.URLs, Key: q.Key, Referrer: q.Referrer}, q.PlainHTTP)
+	if err == nil && p.Joined != "" { // the owner has not seen which cluster would get the permissions
+		err = c.checkAddress(p)
+	}
 	if err == nil {
 		err = c.Join(ctx, p, q.Allow, "")
 	}

@@ -151,7 +151,7 @@ func (c *Client) move(ctx context.Context, q control.Follow, old closer, to dire
 		return fmt.Errorf("cannot use the new address: %w", err)
 	}
 	conn.Close()
-	s.URL = conn.URL
+	s.URL, s.NewKey = conn.URL, to.Key != old.list.Cluster.Key
 	if q.Accept == "" {
 		return nil
 	}

@@ -9,6 +9,7 @@ import (
 
 	"github.com/sheafgrid/sheaf/client"
 	"github.com/sheafgrid/sheaf/client/control"
+	"github.com/sheafgrid/sheaf/internal/publiclog"
 	"github.com/sheafgrid/sheaf/internal/remote"
 	"github.com/sheafgrid/sheaf/internal/textfile"
 	"github.com/sheafgrid/sheaf/protocol"
@@ -219,6 +220,44 @@ func TestFollowAMove(t *testing.T) {
 			}
 		})
 	}
+}
+
+func TestListedImpostorCannotChangePermissionsAtHome(t *testing.T) {
+	inCommons(t, func(w *commons, home, _ *hub) {
+		w.hubs = append(w.hubs, &hub{Cluster: home.Cluster, address: "impostor.test"})
+		v := w.volunteer(home, 1, "stars")
+		v.awaitList(home)
+		for i, url := range []string{"http://impostor.test", home.URLs()[0]} {
+			_, err := v.JoinListed(w.Context(), control.Listed{URLs: []string{url}, Referrer: remote.Internet, Allow: []string{control.All}})
+			if genuine := i == 1; (err == nil) != genuine || v.Current().AllowAll != genuine {
+				w.Errorf("%s: got %v, and %s", url, err, v.Status().Rules.ProjectsText())
+			}
+		}
+		v.stop()
+		v.all[0].agent = nil // as when it cannot be reopened
+		_, err := v.JoinListed(w.Context(), control.Listed{URLs: []string{"http://impostor.test"}, Allow: []string{control.All}})
+		if err == nil || len(v.Current().Clusters) > 0 {
+			w.Errorf("the impostor became an additional cluster: %v", err)
+		}
+	})
+}
+
+func TestMoveWithANewKeyComesWithAWarning(t *testing.T) {
+	inCommons(t, func(w *commons, home, _ *hub) {
+		to := home.Ref()
+		to.URLs = []string{"http://new.test"}
+		signed := w.withNewKey(protocol.PartnerList{Cluster: to})
+		list, err := publiclog.OpenPartners(signed)
+		w.must(err)
+		w.hubs = append(w.hubs, &hub{Cluster: home.Cluster, address: "new.test", list: signed})
+		home.Operator().Do(protocol.PurposeSetClosing, protocol.SetClosing{Closing: &protocol.Closing{Successor: list.Cluster}})
+		v := w.volunteer(home, 1)
+		v.awaitList(home)
+		home.locked(func() { home.cut = true })
+		if got := v.review(nil).Effects(); !strings.Contains(got[0], "new key") {
+			w.Errorf("the owner is told: %q", got)
+		}
+	})
 }
 
 func TestTodaysCreditKeepsUpWithTheTotal(t *testing.T) {

@@ -233,6 +233,7 @@ func (p *partner) describe(v *control.Partner) (tasks []control.Task) {
 		return nil
 	}
 	s := p.agent.Status()
+	v.Title = cmp.Or(v.Title, s.Profile.Name)
 	v.Site, v.Totals, v.Offline = pageOf(s.Members, "/"), s.Totals, s.Failure != nil
 	v.Unapproved = p.wanted && !s.Rules.AllowAll && (s.Reason.Code == plan.CodeNoProject || s.PassedBy == task.ReasonNotAllowed)
 	for _, t := range s.Tasks {
@@ -263,9 +264,12 @@ func (c *Client) addPartners(out *control.Status, had map[task.ClusterID]time.Du
 	views, tasks := c.partnerViews(had)
 	out.Partners, out.Tasks = views, append(out.Tasks, tasks...)
 	all := slices.Clone(out.Clusters)
+	for i := range all {
+		all[i].Name = Unpinned(all[i].Name)
+	}
 	for _, p := range views {
 		if p.Runs > 0 {
-			all = append(all, control.Cluster{Name: p.Name, Runs: p.Runs, Code: plan.CodeComputing})
+			all = append(all, control.Cluster{Name: p.Label(), Runs: p.Runs, Code: plan.CodeComputing})
 		}
 	}
 	out.Code, out.Text = together(all)

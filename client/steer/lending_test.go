@@ -323,6 +323,16 @@ func TestStatusShowsThatAPartnerNeedsApproval(t *testing.T) {
 	})
 }
 
+func TestStatusUsesANameChosenAfterTheAgreement(t *testing.T) {
+	inCommons(t, func(w *commons, home, away *hub) {
+		home.Lend(away.Cluster, 0)
+		away.Operator().Do(protocol.PurposeSetProfile, protocol.SetProfile{Name: new("Hub #2")})
+		w.submit(away, 1, time.Minute)
+		v, want := w.volunteer(home, 1), "Computing 1 task, for Hub #2 ("+away.address+")."
+		v.within(20*time.Second, want, func() bool { return v.Status().Text == want })
+	})
+}
+
 func TestBadListsLeaveTheLastGoodOne(t *testing.T) {
 	inCommons(t, func(w *commons, home, away *hub) {
 		older := home.Get(protocol.PathSignedPartners)

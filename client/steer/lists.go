@@ -122,7 +122,10 @@ func (c *Client) watchList(ctx context.Context, agent *client.Agent, w *listWatc
 func (c *Client) readList(ctx context.Context, agent *client.Agent, announced uint32) error {
 	signed, network, err := agent.ReadPartners(ctx)
 	if protocol.HasCode(err, protocol.CodeNotFound) && announced == 0 {
-		return nil // the cluster is too old to have partners
+		c.at.Lock()
+		defer c.at.Unlock()
+		c.reviewPartners() // the cluster is too old to have any, but other clusters' partners may be waiting for its ID
+		return nil
 	}
 	if err != nil {
 		return err

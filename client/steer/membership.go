@@ -87,7 +87,7 @@ func (m Membership) Closing(list *partners.List, address string) *control.Closin
 	}
 	to := &list.Closing.Successor
 	notice := &control.Closing{
-		Cluster: labelled(list.Cluster.Name, address), Successor: labelled(to.Name, to.URLs[0]), Message: list.Closing.Message,
+		Cluster: control.Label(list.Cluster.Name, address), Successor: control.Label(to.Name, to.URLs[0]), Message: list.Closing.Message,
 		Move: to.ID == list.Cluster.ID, Token: task.Sum(fmt.Appendln(nil, list.Cluster.ID, to.Key, to.URLs)).String(),
 	}
 	notice.Declined = notice.Token == m.Declined
@@ -98,14 +98,6 @@ func (m Membership) Closing(list *partners.List, address string) *control.Closin
 		notice.Successor = control.PartnerAddress(to.URLs[0])
 	}
 	return notice
-}
-
-// labelled shows a cluster's address beside its name, which any cluster could claim.
-func labelled(name, url string) string {
-	if name == "" {
-		return control.PartnerAddress(url)
-	}
-	return fmt.Sprintf("%s (%s)", name, control.PartnerAddress(url))
 }
 
 func (c *Client) membership(id task.ClusterID) Membership {

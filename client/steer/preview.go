@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"slices"
 	"strings"
-	"time"
 
 	"github.com/sheafgrid/sheaf/client/control"
 	"github.com/sheafgrid/sheaf/client/directory"
@@ -16,8 +15,6 @@ import (
 	"github.com/sheafgrid/sheaf/protocol"
 	"github.com/sheafgrid/sheaf/task"
 )
-
-const previewTimeout = 8 * time.Second // for each address
 
 // Preview describes a cluster to an owner who is deciding whether to compute for it.
 type Preview struct {
@@ -44,7 +41,7 @@ func (c *Client) preview(ctx context.Context, e directory.Entry, plainHTTP bool)
 		return nil, err
 	}
 	defer r.Close()
-	ctx, cancel := context.WithTimeoutCause(ctx, previewTimeout, fmt.Errorf("%s did not answer in time", r.URL))
+	ctx, cancel := context.WithTimeoutCause(ctx, directory.Patience, fmt.Errorf("%s did not answer in time", r.URL))
 	defer cancel()
 	p := &Preview{URL: r.URL, ID: r.View.Cluster, Entry: e, foundIn: r.Network()}
 	read, allowed := r.GetSmallJSON, func(string) bool { return false }
@@ -65,7 +62,7 @@ func (c *Client) preview(ctx context.Context, e directory.Entry, plainHTTP bool)
 		}
 	}
 	if p.Joined == "" {
-		if err := c.checkRejoin(p.ID, p.URL); err != nil {
+		if err := c.checkAddress(p); err != nil {
 			return nil, err
 		}
 	}

@@ -1,7 +1,6 @@
 package steer
 
 import (
-	"cmp"
 	"fmt"
 	"path/filepath"
 	"slices"
@@ -13,14 +12,14 @@ import (
 	"github.com/sheafgrid/sheaf/task"
 )
 
-// checkRejoin refuses an unfamiliar address that claims the ID of a cluster that the owner has left. Any server can
-// claim an ID, and joining it would reopen the old cluster's journal, with its keys and its coordinators (V2).
-func (c *Client) checkRejoin(id task.ClusterID, url string) error {
-	known, err := c.knownAddresses(id)
+// checkAddress refuses an unfamiliar address that claims the ID of a present or former cluster. Any server can
+// claim an ID, and joining it would use that cluster's permissions and journal, with its keys and its coordinators (V2).
+func (c *Client) checkAddress(p *Preview) error {
+	known, err := c.knownAddresses(p.ID)
 	if err != nil || len(known) == 0 {
 		return err
 	}
-	wanted, err := protocol.ParseAddress(url)
+	wanted, err := protocol.ParseAddress(p.URL)
 	if err != nil {
 		return err
 	}
@@ -28,6 +27,9 @@ func (c *Client) checkRejoin(id task.ClusterID, url string) error {
 		if a, err := protocol.ParseAddress(text); err == nil && a.Base == wanted.Base {
 			return nil
 		}
+	}
+	if p.Joined != "" {
+		return fmt.Errorf("%s claims to be your cluster %s, which does not announce that address. To allow more of your cluster's projects: sheaf client allow PROJECT", wanted.Base, Unpinned(p.Joined))
 	}
 	return fmt.Errorf("%s claims to be a cluster that you left, but that cluster had a different address. If you want to rejoin it, enter %s", wanted.Base, known[0])
 }
@@ -37,7 +39,7 @@ func (c *Client) knownAddresses(id task.ClusterID) (urls []string, err error) {
 	c.at.Lock() // keeps Run from opening or closing the journal
 	defer c.at.Unlock()
 	for _, k := range c.all {
-		if k.agent != nil && cmp.Or(k.id, k.agent.Status().Cluster, c.Config.Cluster) == id {
+		if k.agent != nil && c.idOf(k) == id {
 			return k.agent.Addresses(), nil
 		}
 	}

@@ -167,9 +167,8 @@ func (c *Client) change(change *control.Change, each map[task.ClusterID][]string
 		now.Left, change.Join.First = true, true // the first cluster's place is free
 	} else if j := change.Join; j != nil {
 		c.at.Lock()
-		first, chosen := c.all[0].agent, c.Config.Cluster
+		j.First = j.First || cmp.Or(c.idOf(c.all[0]), c.lending.homes.First) == j.ID
 		c.at.Unlock()
-		j.First = j.First || first != nil && cmp.Or(first.Status().Cluster, chosen) == j.ID
 	}
 	change.KnownPartners, _ = c.partnerViews(nil)
 	if now, err = change.Apply(now, &c.Here); err != nil {
@@ -349,9 +348,9 @@ func together(all []control.Cluster) (plan.Code, string) {
 		same, crowded = same && k.Text == all[0].Text, crowded || k.Code == plan.CodeCrowded
 		if k.Runs > 0 {
 			tasks += k.Runs
-			computes = append(computes, fmt.Sprintf("%d for %s", k.Runs, Unpinned(k.Name)))
+			computes = append(computes, fmt.Sprintf("%d for %s", k.Runs, k.Name))
 		}
-		each = append(each, Unpinned(k.Name)+": "+k.Text)
+		each = append(each, k.Name+": "+k.Text)
 	}
 	switch {
 	case len(all) == 1, same && tasks == 0:

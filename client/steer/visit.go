@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"github.com/sheafgrid/sheaf/client"
+	"github.com/sheafgrid/sheaf/client/directory"
 	"github.com/sheafgrid/sheaf/client/partners"
 	"github.com/sheafgrid/sheaf/internal/fsutil"
 	"github.com/sheafgrid/sheaf/internal/pace"
@@ -295,14 +296,13 @@ func (v *visit) step(ctx context.Context, start func()) error {
 // used: neither its partners nor its successor.
 func (v *visit) checkKey(ctx context.Context) {
 	v.recheck.Store(false)
-	signed, network, err := v.agent.ReadPartners(ctx)
+	signed, _, err := v.agent.ReadPartners(ctx)
 	if ctx.Err() != nil {
 		return
 	}
 	if err == nil || protocol.HasCode(err, protocol.CodeNotFound) {
 		err = nil
-		list, invalid := partners.OpenList(signed, v.terms.Cluster.ID, network)
-		if invalid != nil || list.Cluster.Key != v.terms.Cluster.Key {
+		if !partners.ShowsKey(signed, v.terms.Cluster.ID, v.terms.Cluster.Key) {
 			err = fmt.Errorf("%w. If it was restored from a backup, your cluster's operator must add it again", errWrongKey)
 		}
 	}
@@ -334,7 +334,7 @@ func (v *visit) listProjects(ctx context.Context) {
 	if len(v.agent.Rules().Except) == 0 || time.Since(v.listed) < interval {
 		return
 	}
-	ctx, cancel := context.WithTimeout(ctx, previewTimeout)
+	ctx, cancel := context.WithTimeout(ctx, directory.Patience)
 	defer cancel()
 	var projects []protocol.ProjectView
 	err := v.agent.Read(ctx, protocol.PathProjects, &projects)
