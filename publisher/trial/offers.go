@@ -56,6 +56,9 @@ func (f *Report) Offers(ctx context.Context, a *account.Account, list *protocol.
 		if !plausible(&q.Cluster) {
 			return errors.New("its quote contains impossible numbers")
 		}
+		if name := v.List.Cluster.Name; refs[i].Name == "" && name != "" { // it had none at the time of the agreement
+			others[i].Name = fmt.Sprintf("%s (%s)", name, others[i].Name)
+		}
 		others[i].accept(q, v.Account, v.List)
 		return nil
 	})

@@ -167,6 +167,16 @@ func TestPartnerCannotPoseAsHomeAtSubmission(t *testing.T) {
 	}
 }
 
+func TestOfferUsesANameChosenAfterTheAgreement(t *testing.T) {
+	t.Setenv("XDG_DATA_HOME", t.TempDir())
+	home, partner := newPuppet(t, 1, 2), newPuppet(t, 2, 8)
+	home.lend(partner)
+	partner.list.Cluster.Name = "South"
+	if got := offersAt(t, home.connect(t))[1].Name; got != "South ("+partner.Listener.Addr().String()+")" {
+		t.Errorf("the name is %q", got)
+	}
+}
+
 func TestBestOffer(t *testing.T) {
 	offer := func(takes trial.Seconds, credits uint64) trial.Offer {
 		return trial.Offer{Takes: takes, Quote: &trial.Quote{Bill: charter.Bill{Total: credits}}}

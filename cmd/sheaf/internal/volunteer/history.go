@@ -45,7 +45,12 @@ func (c *creditCommand) Run(a *app) error {
 		return err
 	}
 	s, _, _ := c.ask(a, nil) // the credit is useful without the partners
-	claims := partnerClaims(s.Partners)
+	partners := crediting(s)
+	var claims []control.ClusterCredit
+	for _, p := range partners {
+		t := p.Totals.Host
+		claims = append(claims, control.ClusterCredit{Name: p.Name, Total: t.Credit, Valid: t.Valid, Pending: t.PendingCredit, PendingResults: t.PendingResults})
+	}
 	a.Print(struct {
 		control.Credit
 		Partners []control.ClusterCredit `json:"partners,omitempty"`
@@ -57,17 +62,13 @@ func (c *creditCommand) Run(a *app) error {
 		a.Say("%s credit is pending, for %s that the cluster has yet to confirm.", groupedText(credit.Pending), terminal.Plural(credit.PendingResults, "result"))
 	}
 	if credit.Total > 0 || credit.Trouble == "" {
-		where := ""
-		if len(claims) > 0 {
-			where = " at home"
-		}
-		a.Say("%s credit%s, for %s found to be valid.", groupedText(credit.Total), where, terminal.Plural(credit.Valid, "result"))
+		a.Say("%s credit%s, for %s found to be valid.", groupedText(credit.Total), atHome(s), terminal.Plural(credit.Valid, "result"))
 	}
 	for _, k := range credit.Clusters {
 		a.Say("  %s: %s credit, for %s.", k.Name, groupedText(k.Total), terminal.Plural(k.Valid, "result"))
 	}
-	for _, k := range claims {
-		a.Say("Separately, partner %s reports %s credit, for %s, and %s pending.", k.Name, groupedText(k.Total), terminal.Plural(k.Valid, "result"), groupedText(k.Pending))
+	for i, k := range claims {
+		a.Say("Separately, partner %s reports %s credit, for %s, and %s pending.", partners[i].Label(), groupedText(k.Total), terminal.Plural(k.Valid, "result"), groupedText(k.Pending))
 	}
 	if credit.Wrong > 0 {
 		a.Say("%s different from what other volunteers computed. The usual causes are faulty memory and overclocking.", terminal.Count(credit.Wrong, "result was", "results were"))

@@ -93,7 +93,7 @@ func (c *partnersCommand) list(a *app, s control.Status, running bool) {
 	}
 	for _, p := range s.Partners {
 		a.Say("")
-		a.Say("%s", strings.TrimSpace(p.Name+"  "+p.Title))
+		a.Say("%s", p.Label())
 		a.Item("gets", "%s", p.SharesText())
 		a.Item("status", "%s", p.Text)
 		if p.Seconds > 0 {
@@ -131,14 +131,17 @@ func sayPartnerSummary(a *app, s control.Status) {
 	}
 }
 
-// partnerClaims returns the credit that partners say this machine has earned. It is never added to a total.
-func partnerClaims(partners []control.Partner) (claims []control.ClusterCredit) {
-	for _, p := range partners {
-		if p.Totals == nil || p.Totals.Host.Valid == 0 && p.Totals.Host.PendingResults == 0 {
-			continue
-		}
-		t := p.Totals.Host
-		claims = append(claims, control.ClusterCredit{Name: p.Name, Total: t.Credit, Valid: t.Valid, Pending: t.PendingCredit, PendingResults: t.PendingResults})
+// crediting returns the partners that say this machine has earned credit, which is never added to a total.
+func crediting(s control.Status) []control.Partner {
+	return slices.DeleteFunc(slices.Clone(s.Partners), func(p control.Partner) bool {
+		return p.Totals == nil || p.Totals.Host.Valid == 0 && p.Totals.Host.PendingResults == 0
+	})
+}
+
+// atHome qualifies a total of credit if the machine may also have worked for partners.
+func atHome(s control.Status) string {
+	if s.Rules.Partners || len(s.Partners) > 0 {
+		return " at home"
 	}
-	return claims
+	return ""
 }

@@ -68,7 +68,10 @@ func withoutPins(text string) string { return pins.ReplaceAllString(text, "") }
 // sayTotals prints the machine's credit and the owner's name and team, if the clusters have sent them.
 func sayTotals(a *app, s control.Status) {
 	if own, _, complete := s.Tallies(); complete {
-		a.Item("credit", "%s confirmed, %s pending", groupedText(own.Credit), groupedText(own.PendingCredit))
+		a.Item("credit", "%s confirmed, %s pending%s", groupedText(own.Credit), groupedText(own.PendingCredit), atHome(s))
+	}
+	for _, p := range crediting(s) {
+		a.Item("credit", "%s confirmed, %s pending at %s, according to that partner", groupedText(p.Totals.Host.Credit), groupedText(p.Totals.Host.PendingCredit), p.Label())
 	}
 	switch name, team := s.Listing(); {
 	case team != "":
