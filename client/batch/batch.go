@@ -23,6 +23,7 @@ import (
 	"github.com/sheafgrid/sheaf/client/rules"
 	"github.com/sheafgrid/sheaf/client/sharedcache"
 	"github.com/sheafgrid/sheaf/client/steer"
+	"github.com/sheafgrid/sheaf/internal/fsutil"
 	"github.com/sheafgrid/sheaf/internal/identity"
 	"github.com/sheafgrid/sheaf/internal/quantity"
 	"github.com/sheafgrid/sheaf/internal/sandbox"
@@ -46,7 +47,7 @@ type Config struct {
 }
 
 // Run computes until the allocation ends. The summary is nil if the client could not start.
-func Run(ctx context.Context, cfg Config) (*Summary, error) {
+func Run(ctx context.Context, cfg Config) (_ *Summary, err error) {
 	began, log := time.Now(), cfg.Client.Logger
 	account, _, err := identity.LoadOrCreate(cfg.Client.AccountKey, identity.Account, rand.Reader)
 	if err != nil {
@@ -65,6 +66,9 @@ func Run(ctx context.Context, cfg Config) (*Summary, error) {
 		return nil, err
 	}
 	defer func() {
+		if fsutil.IsNoSpace(err) {
+			err = fmt.Errorf("the disk that holds %s is full; choose another directory with --data, or use less of it with --set disk_mib=N", filepath.Dir(dir.root))
+		}
 		if err := dir.remove(); err != nil {
 			log.Warn("cannot remove the temporary directory", "error", err)
 		}
@@ -136,9 +140,9 @@ func (c *Config) newClient(ctx context.Context, dir string) (*steer.Client, erro
 
 	cfg.Dir, cfg.Node, cfg.Sense = dir, machine.NodeName(), func() plan.Machine { return here }
 	cfg.Code = sandbox.NewCodeCache(filepath.Join(dir, "code"), userdir.CodeCacheSize)
-	runner := sandbox.Runner{Command: command, Code: cfg.Code, NormalPriority: true}
+	runner := sandbox.Runner{Command: command, Code: cfg.Code, Batch: true}
 	runner.Compiled = func() { time.AfterFunc(time.Second, debug.FreeOSMemory) } // the machine code passed through this process
-	cfg.Sandbox = preemptible{runner}
+	cfg.Sandbox = runner
 	probes := steer.NewProbes(ctx, runner, dir)
 	cfg.RunsNative = steer.Announced(c.Say, "Native programs", probes.Native)
 	cfg.RunsImages = steer.Announced(c.Say, "Container images", probes.Image)

@@ -1,7 +1,6 @@
 package batch
 
 import (
-	"context"
 	"errors"
 	"os"
 	"path/filepath"
@@ -16,7 +15,6 @@ import (
 	"github.com/sheafgrid/sheaf/client/steer"
 	"github.com/sheafgrid/sheaf/internal/fsutil"
 	"github.com/sheafgrid/sheaf/internal/remote"
-	"github.com/sheafgrid/sheaf/internal/sandbox"
 	"github.com/sheafgrid/sheaf/task"
 )
 
@@ -96,46 +94,6 @@ func TestOnlyDeadRunsAreCleanedUp(t *testing.T) {
 		}
 	}
 	must(live.remove())
-}
-
-// ending is a sandbox whose programs all end in the same way.
-type ending struct {
-	after time.Duration
-	exit  task.Exit
-	err   error
-}
-
-func (e ending) Run(context.Context, sandbox.Request, func(sandbox.Progress)) (sandbox.Outcome, error) {
-	time.Sleep(e.after)
-	return sandbox.Outcome{Exit: e.exit}, e.err
-}
-
-func TestTaskThatGetsTheSignalFirstIsInterrupted(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		interrupted := context.DeadlineExceeded
-		for name, c := range map[string]struct {
-			meter uint16
-			ends  ending
-			lag   time.Duration // until the client gets the signal
-			want  error
-		}{
-			"killed child":    {1, ending{err: sandbox.ErrChildDied}, time.Second / 2, interrupted},
-			"real failure":    {1, ending{err: sandbox.ErrChildDied}, time.Hour, sandbox.ErrChildDied},
-			"last result":     {1, ending{}, 0, nil},
-			"killed program":  {task.MeterLinuxAMD64, ending{exit: task.ExitUnreachable}, time.Second / 2, interrupted},
-			"signal handler":  {task.MeterLinuxAMD64, ending{}, time.Second / 20, interrupted},
-			"late signal":     {task.MeterLinuxAMD64, ending{after: time.Hour}, time.Hour + 4*time.Second, interrupted},
-			"long result":     {task.MeterLinuxAMD64, ending{after: time.Hour}, time.Hour + 6*time.Second, nil},
-			"crashed program": {task.MeterLinuxAMD64, ending{exit: task.ExitUnreachable}, time.Hour, nil},
-		} {
-			ctx, cancel := context.WithTimeout(t.Context(), c.lag)
-			_, err := preemptible{c.ends}.Run(ctx, sandbox.Request{Meter: c.meter}, nil)
-			cancel()
-			if !errors.Is(err, c.want) {
-				t.Errorf("%s: got %v, want %v", name, err, c.want)
-			}
-		}
-	})
 }
 
 func TestWhenARunEnds(t *testing.T) {

@@ -42,6 +42,8 @@ ExecStart=%s
 Restart=on-failure
 RestartSec=10s
 TimeoutStopSec=20s
+# Only the client gets SIGTERM. A task that caught it could pass off partial output as a result.
+KillMode=mixed
 
 # It divides its control group among its tasks, and all else comes before it. Older systems
 # know no idle.

@@ -35,8 +35,9 @@ type Runner struct {
 	// Eager is for programs that somebody waits for: the rest of the machine does not go first.
 	Eager bool
 
-	// NormalPriority is like Eager, but a program is still compiled on only one core.
-	NormalPriority bool
+	// Batch is for an allocation of a batch system. It is like Eager, but a program is still compiled on only one core,
+	// and Run waits longer for a stop signal that may have reached the program first.
+	Batch bool
 
 	// KernelLocks gives images of version 2 the kernel's file locks if this system prevents the sandbox from providing its
 	// own. They are less isolated (see package locks), so this is only for programs that the user runs themselves.
@@ -66,16 +67,19 @@ func (r Runner) Run(ctx context.Context, q Request, onProgress func(Progress)) (
 	}
 	q.Inputs = slices.Clone(q.Inputs) // one of them may hang in a read for longer than this call lasts
 	current := run{Runner: r, order: order{Request: q}, onProgress: onProgress}
-	if q.native() {
-		return current.runNative(ctx)
-	}
-	return current.runIsolated(ctx, run.runModule)
+	guard := stopGuard{native: q.native(), batch: r.Batch, warned: slurmWarning()}
+	return guard.run(ctx, func() (Outcome, error) {
+		if q.native() {
+			return current.runNative(ctx)
+		}
+		return current.runIsolated(ctx, run.runModule)
+	})
 }
 
 // OwnGroup returns the cgroup that systemd delegated to this process, for Runner.Group, or nil if there is none.
 func OwnGroup() (*child.Group, error) { return child.OwnGroup() }
 
-func (r Runner) eager() bool { return r.Eager || r.NormalPriority || os.Getenv(Urgent) != "" }
+func (r Runner) eager() bool { return r.Eager || r.Batch || os.Getenv(Urgent) != "" }
 
 // urge has a child not step back.
 func (r Runner) urge(cmd *exec.Cmd) {
