@@ -44,6 +44,7 @@ type Cache struct {
 	log   *slog.Logger
 
 	stalled atomic.Bool
+	failing atomic.Bool // the latest Put failed, so those of other nodes are not worth waiting for
 	pruned  atomic.Bool
 	warning sync.Once
 	claims  sync.WaitGroup
@@ -109,7 +110,9 @@ func (c *Cache) Put(ctx context.Context, d task.Digest, size int64, content io.R
 		return
 	}
 	err := c.do(ctx, size, func() error { return c.write(c.path(d), content) })
-	if err != nil && ctx.Err() == nil {
+	failed := err != nil && ctx.Err() == nil
+	c.failing.Store(failed)
+	if failed {
 		c.warn(err)
 	}
 	// Listing the directory is expensive. Each process does so once, and after that by chance: on average once for

@@ -12,6 +12,7 @@ import (
 	"sync"
 	"sync/atomic"
 	"testing"
+	"testing/iotest"
 	"testing/synctest"
 	"time"
 
@@ -86,6 +87,9 @@ func TestWaitingIsBounded(t *testing.T) {
 		expect("behind an endless download", node(dir), -1, longestWait)
 		expect("a file over the limit", node(dir), 1001, 0)
 		expect("an unusable directory", node(holder.claimPath(d, 0)), -1, 0)
+		full := node(dir)
+		full.Put(ctx, task.Digest{2}, 1, iotest.ErrReader(io.ErrShortWrite))
+		expect("after a file could not be added", full, -1, 0)
 		hung := node(dir)
 		if err := hung.do(ctx, 0, func() error { <-ctx.Done(); return nil }); !errors.Is(err, errStalled) {
 			t.Errorf("an operation that hangs: got %v", err)

@@ -29,7 +29,7 @@ const (
 func (c *Cache) Await(ctx context.Context, d task.Digest, size int64) io.ReadCloser {
 	number, length, renewed := 0, int64(-1), time.Now()
 	for end := time.Now().Add(longestWait); number < maxClaims && time.Now().Before(end); {
-		if content := c.open(ctx, d); content != nil || size > c.limit {
+		if content := c.open(ctx, d); content != nil || size > c.limit || c.failing.Load() {
 			return content
 		}
 		path := c.claimPath(d, number)
@@ -62,7 +62,12 @@ func (c *Cache) claim(path string) error {
 	if err != nil {
 		return err
 	}
-	return f.Close()
+	_, err = f.WriteString(".") // a full disk still has room for empty files
+	err = errors.Join(err, f.Close())
+	if err != nil {
+		_ = os.Remove(path)
+	}
+	return err
 }
 
 // hold renews a claim until ctx ends, and then removes it together with the dead claims before it.
