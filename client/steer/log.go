@@ -211,7 +211,7 @@ func ackText(ack protocol.Ack) string {
 	case protocol.AckUnneeded:
 		return "the task was decided without it, or reassigned to another machine"
 	case protocol.AckGone:
-		return "it arrived too late, and the task was reassigned"
+		return "it arrived too late: its job had ended or been cancelled, or another machine had taken over"
 	case protocol.AckCancelled:
 		return "its job was cancelled"
 	case protocol.AckDuplicate:

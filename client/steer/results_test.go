@@ -26,7 +26,7 @@ func TestResultsInWords(t *testing.T) {
 		{diary.Result{Began: at, Ended: at, Failed: "its job was cancelled"}, "none", "its job was cancelled"},
 		{diary.Result{Began: at, Ended: at}, "computed", "waiting to be returned"},
 		{done, "returned", "when its group of tasks is complete"},
-		{with(func(r *diary.Result) { r.Ack = protocol.AckGone }), "late", "too late"},
+		{with(func(r *diary.Result) { r.Ack = protocol.AckGone }), "late", "too late: its job had ended or been cancelled"},
 		{with(func(r *diary.Result) { r.Ack = protocol.AckUnneeded }), "not_needed", "decided without it"},
 		{with(func(r *diary.Result) { r.Ack = protocol.AckRefused }), "refused", "not a valid result for that task"},
 		{fate("valid", 0), "valid", "Nobody else computed"},
