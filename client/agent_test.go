@@ -10,6 +10,7 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"syscall"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -118,6 +119,8 @@ func (s *fakeSandbox) outcome(ctx context.Context, q sandbox.Request) (sandbox.O
 		text = strings.Repeat("large output ", 20_000)
 	case "trap":
 		return sandbox.Outcome{Exit: task.ExitUnreachable, Work: 3, Diagnostic: "oh\x1bno"}, nil
+	case "full":
+		return sandbox.Outcome{}, syscall.ENOSPC
 	case "die":
 		return sandbox.Outcome{}, sandbox.ErrChildDied
 	case "slow":

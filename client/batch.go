@@ -40,6 +40,7 @@ type batchRun struct {
 	returned  int
 	closing   bool // the latest request is the farewell
 	signedOff bool
+	diskFull  error // ends the run, because nobody is there to free up space
 }
 
 // machineID returns protocol.HostFacts.Machine.

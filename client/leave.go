@@ -18,9 +18,6 @@ const leaveWithin = 3 * time.Second // how long the end may take: somebody waits
 // leave delivers results and lets others have the other tasks, because this machine stops computing. It keeps those
 // with a saved state, in case it starts again soon: they cost the most to compute again.
 func (r *run) leave() error {
-	if r.cfg.Batch != nil {
-		return r.signOff()
-	}
 	if r.cfg.Returns() || r.cfg.Referee != "" || !r.link.Enrolled || r.contact.Trouble != "" || len(r.queue) == 0 && r.link.Request == nil {
 		return nil
 	}

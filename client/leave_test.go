@@ -61,3 +61,25 @@ func TestLeaving(t *testing.T) {
 		})
 	}
 }
+
+func TestBatchHostSignsOffWhenItsDiskFails(t *testing.T) {
+	for program, results := range map[string]uint64{"full": 0, "say": 1} {
+		story(t, func(w *world) {
+			var got client.Outcome
+			w.change = func(c *client.Config) { c.Batch = &client.Batch{Ended: func(o client.Outcome) { got = o }} }
+			w.c.task(w.program, nil, program, "20s", "x")
+			w.c.task(w.program, nil, "say", "1m", "x")
+			w.c.after, w.c.next = 30_000, 30_000
+			w.start()
+			w.until("both run", func() bool { return w.running() == 2 })
+			if program == "say" {
+				_ = w.agent.BreakJournal()
+			}
+			time.AfterFunc(time.Hour, w.cancel)
+			err := w.ended()
+			if err == nil || !got.SignedOff || got.Failed != 0 || got.Acknowledged != results || got.Returned != 2-int(results) {
+				t.Errorf("%s: got %+v, %v", program, got, err)
+			}
+		})
+	}
+}

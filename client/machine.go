@@ -6,6 +6,7 @@ import (
 
 	"github.com/sheafgrid/sheaf/client/journal"
 	"github.com/sheafgrid/sheaf/client/plan"
+	"github.com/sheafgrid/sheaf/internal/fsutil"
 	"github.com/sheafgrid/sheaf/task"
 )
 
@@ -237,6 +238,10 @@ func (t *trouble) computed() { t.failures = 0 }
 func (t *trouble) accepted() { t.refused, t.times = 0, 0 }
 
 func (r *run) inTrouble(err error) {
+	if r.cfg.Batch != nil && fsutil.IsNoSpace(err) {
+		r.batch.diskFull = err
+		return
+	}
 	t := &r.trouble
 	now := time.Now()
 	if now.Before(t.until) {

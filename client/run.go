@@ -49,6 +49,7 @@ type run struct {
 func newRun(a *Agent) *run {
 	now := time.Now()
 	r := &run{Agent: a, began: now, events: make(chan func() error), index: map[task.AttemptID]*held{}}
+	r.journal.Temporary = a.cfg.Batch != nil
 	r.link.Link = a.stored.Link
 	r.traffic = traffic{Traffic: a.stored.Traffic, recorded: a.stored.Traffic}
 	r.learned.restore(a.stored.Learned, a.stored.Shares)
@@ -72,11 +73,15 @@ func (r *run) loop(ctx context.Context) error {
 		}
 	}
 	cancel()
-	if err = errors.Join(err, r.end()); err == nil {
-		err = r.leave()
-	}
+	err = errors.Join(err, r.end())
 	if r.cfg.Batch != nil {
+		err = errors.Join(err, r.signOff()) // even after an error, since this host will not be back
 		r.cfg.Batch.Ended(r.outcome())
+		r.keepLearned() // a partner's agent may be reopened
+		return err
+	}
+	if err == nil {
+		err = r.leave()
 	}
 	r.keepLearned()
 	if fsutil.IsNoSpace(err) {
@@ -86,6 +91,9 @@ func (r *run) loop(ctx context.Context) error {
 }
 
 func (r *run) step(ctx context.Context) (done bool, err error) {
+	if err := cmp.Or(r.batch.diskFull, r.journal.Failure()); err != nil {
+		return false, err
+	}
 	now := time.Now()
 	if err := r.checkClocks(now); err != nil {
 		return false, err

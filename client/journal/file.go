@@ -117,7 +117,7 @@ func (j *Journal) view(fn func(*transaction) error) (err error) {
 	return j.db.View(fn)
 }
 
-func (j *Journal) update(fn func(*transaction) error) (err error) {
+func (j *Journal) write(fn func(*transaction) error) (err error) {
 	defer j.guard(&err)()
 	return j.db.Update(fn)
 }

@@ -60,7 +60,7 @@ func (j *Journal) view(fn func(*transaction) error) error {
 	return j.named(fn(j.db.now))
 }
 
-func (j *Journal) update(fn func(*transaction) error) error {
+func (j *Journal) write(fn func(*transaction) error) error {
 	j.db.mu.Lock()
 	defer j.db.mu.Unlock()
 	next := &transaction{map[string]*bucket{}}

@@ -20,6 +20,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"sync/atomic"
 	"time"
 
 	"github.com/sheafgrid/sheaf/task"
@@ -46,6 +47,31 @@ const schema uint16 = 1 // the version of what is in the file; a program reads i
 type Journal struct {
 	path string
 	db   *database
+
+	// Temporary gives up durability, so that a host that will never restart can sign off with a full disk. Once a change
+	// fails, it and all later changes are skipped, and only Failure returns the error.
+	Temporary bool
+	failure   atomic.Pointer[error]
+}
+
+// Failure returns why a temporary journal has stopped recording, or nil.
+func (j *Journal) Failure() error {
+	if err := j.failure.Load(); err != nil {
+		return *err
+	}
+	return nil
+}
+
+func (j *Journal) update(fn func(*transaction) error) error {
+	if j.Failure() != nil {
+		return nil
+	}
+	err := j.write(fn)
+	if err != nil && j.Temporary {
+		j.failure.Store(&err)
+		return nil
+	}
+	return err
 }
 
 // layOut makes the buckets of an empty journal.

@@ -414,7 +414,7 @@ func (j *Journal) Pin(project string, key task.Key) (task.Key, error) {
 	if err := j.view(read); err != nil || found {
 		return known.Key, err
 	}
-	err := j.update(func(tx *transaction) error {
+	err := j.write(func(tx *transaction) error { // never skipped, since the answer depends on it
 		if err := read(tx); err != nil || found { // another goroutine was faster
 			return err
 		}
