@@ -3,9 +3,9 @@ image: {tag: 1.2.0, pullSecrets: [registry]}
 podSecurityContext: {runAsUser: null, runAsGroup: null, fsGroup: null}
 volunteers:
   name: 'Physics: "night shift" #2'
-  allow: [one, two]
+  allow: [one, "two@other.example:7710"]
   priorityClassName: spare
-  extraArgs: [--set, region=DE]
+  extraArgs: [--partners, --set, region=DE]
   extraEnv: [{name: SHEAF_EAGER, value: "1"}]
   nodeSelector: {pool: batch}
   tolerations: [{key: spot, operator: Exists}]
