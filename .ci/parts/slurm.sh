@@ -7,4 +7,7 @@ short() {
   fetch_lists
   flock "$BUILT/apt.lock" deploy/slurm/unpack.sh "$BUILT/slurm"
   deploy/slurm/check.sh "$BUILT/slurm" "$BUILT/sheaf"
+
+  step "the same with no attempt to spare"
+  deploy/slurm/check.sh "$BUILT/slurm" "$BUILT/sheaf" 2
 }

@@ -2,12 +2,13 @@
 # Runs backfill.sbatch under real Slurm. Twenty allocations of one trusted site compute a job with replicate: 2, and a
 # job in the normal partition preempts half of them. No result may be lost, and no host left behind.
 #
-#   sudo deploy/slurm/unpack.sh DIR && sudo deploy/slurm/check.sh DIR SHEAF
+#   sudo deploy/slurm/unpack.sh DIR && sudo deploy/slurm/check.sh DIR SHEAF [MAX-ATTEMPTS]
 #
-# It needs jq and iproute2.
+# With 2 attempts there is none to spare, so a task fails if preemption uses one up. By default, a slow task may be
+# computed a third time. The script needs jq and iproute2, and copies the logs to the directory KEEP_LOGS if that is set.
 # shellcheck disable=SC2016 # jq has variables too
 set -euo pipefail
-sheaf=$(realpath "${2:?usage: deploy/slurm/check.sh SLURM-DIR SHEAF}") here=$(dirname "$(realpath "$0")")
+sheaf=$(realpath "${2:?usage: deploy/slurm/check.sh SLURM-DIR SHEAF [MAX-ATTEMPTS]}") here=$(dirname "$(realpath "$0")")
 [ "${IN_PRIVATE_SLURM-}" = yes ] || exec "$here/cluster.sh" "$1" "$0" "$@"
 
 step() { printf '\n--- %3d s  %s\n' "$SECONDS" "$*"; }
@@ -28,6 +29,8 @@ await() {
 logs() {
   jq -nR 'def events($kind): map(select(.event == $kind));
     def summary: events("summary")[0];
+    def answered(acks): add | events("acknowledged") | map(select(.ack | IN(acks)));
+    def tasks($kind): events($kind) | map([.level, .index]);
     def says($pattern): any(.text // "" | test($pattern));
     def count(condition): map(select(condition)) | length;
     [inputs | (fromjson? // {event: "slurm", text: .}) + {file: input_filename}] | group_by(.file) | '"$1" site/sheaf-*.log
@@ -43,20 +46,20 @@ expect() {
   echo
 }
 
+keep=${KEEP_LOGS:+$(realpath "$KEEP_LOGS")}
 mkdir /run/check && cd /run/check
 install -D "$sheaf" bin/sheaf
 install -d -o nobody site scratch
 install -m 644 "$here/backfill.sbatch" "$here"/../../examples/primes/{count,sum}.wasm .
 unset "${!XDG_@}" "${!SHEAF@}"
 export PATH=$PWD/bin:$PATH HOME=$PWD TMPDIR=$PWD SHEAF_SERVER=http://127.0.0.1:7711 SHEAF_ACCOUNT=$PWD/node/operator.key
-trap '[ $? = 0 ] || tail -n 4 coordinator.log site/*.log >&2' EXIT
+trap '[ $? = 0 ] || tail -n 4 coordinator.log site/*.log >&2; [ -z "$keep" ] || cp coordinator.log site/*.log "$keep"' EXIT
 cat >job.yaml <<EOF
 project: primes
 program: count.wasm
 args: ["{from}", "{to}"]
 split: {range: {to: 400000000, step: 4000000}}
-# With no attempt to spare, a task fails if preemption uses one up, and no slow task is computed a third time.
-check: {replicate: 2, trusted_sites: yes, max_attempts: 2}
+check: {replicate: 2, trusted_sites: yes${3:+, max_attempts: $3}}
 reduce: {program: sum.wasm, fan_in: 100}
 EOF
 
@@ -91,6 +94,8 @@ sheaf log verify --sheaves
 step "result"
 sheaf job show "$job" --json >job.json
 computed=$(logs 'map(summary.computed) | add') returned=$(jq .progress.returned job.json)
+# The coordinator answers "gone" or "unneeded" to the slower of two copies, and does not count it as returned.
+spare=$(logs 'answered("gone", "unneeded") | length')
 programs=$(cat count.wasm sum.wasm | wc -c)
 expect "allocations" "$(logs 'count(summary.signed_off == 1)')" -eq 20
 expect "  that read their time left from Slurm" "$(logs 'count(says("\\((4[5-9]|50) ?m.* left, from Slurm"))')" -eq 20
@@ -100,9 +105,14 @@ expect "  that used the shared cache" "$(logs 'count(summary.shared_cache_bytes 
 expect "bytes downloaded (the programs have $programs)" "$(logs 'map(summary.downloaded_bytes) | add')" -lt $((programs * 5 / 4)) # plus small inputs
 expect "primes below 400 million" "$(cut -d, -f3 results/reduced/stdout)" -eq 21336326
 expect "tasks confirmed within the site" "$(sheaf verify results --json | jq '.confirmed_within[0].results')" -eq 101
-expect "results computed" "$computed" -eq 202
+expect "results computed" "$computed" -ge 202
+expect "  that the coordinator counted" "$returned" -eq "$(logs 'answered("accepted") | length')"
+expect "  that it received, but no longer needed" "$spare" -le 20 # one for each allocation
+expect "    from preempted allocations" "$(logs 'map(select(says("DUE TO PREEMPTION"))) | answered("gone", "unneeded") | length')" -eq 0
+expect "  that it never answered" "$(logs 'map(tasks("computed") - tasks("acknowledged")) | add | length')" -eq 0
+[ "${3-}" != 2 ] || expect "  beyond two for each task" $((computed - 202)) -eq 0
 expect "attempts failed or wrong" $(($(logs 'map(summary.failed) | add') + $(jq .progress.wrong job.json))) -eq 0
-expect "results lost" $((computed - returned)) -eq 0
+expect "results lost" $((computed - returned - spare)) -eq 0
 expect "hosts left behind" "$(machines)" -eq 0
 expect "temporary files left behind" "$(find scratch -mindepth 1 | wc -l)" -eq 0
 exit $failed
