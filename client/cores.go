@@ -1,13 +1,11 @@
 package client
 
 import (
-	"context"
 	"slices"
 	"sync"
 	"time"
 
 	"github.com/sheafgrid/sheaf/client/plan"
-	"github.com/sheafgrid/sheaf/internal/pace"
 	"github.com/sheafgrid/sheaf/internal/sandbox"
 	"github.com/sheafgrid/sheaf/internal/usage"
 )
@@ -310,28 +308,4 @@ func (r *room) look(now time.Time, age time.Duration) {
 		r.fit = int((left + age/2) / age)
 	}
 	r.at, r.last = now, next
-}
-
-// dutyCycle is how often a task pauses whose owner gives it a part of the time. Fans follow the mean of seconds.
-const dutyCycle = 400 * time.Millisecond
-
-// makeRoom pauses a task while other programs need all processors, and for the owner's part of the time.
-func (a *Agent) makeRoom(ctx context.Context, hold *sandbox.Hold) {
-	a.room.enter(hold)
-	defer a.room.leave(hold)
-	defer hold.Throttle(false)
-	for ctx.Err() == nil {
-		rules := a.Rules()
-		room := a.room.has(hold, rules.When.Load > 0, time.Now()) // 0: the machine is there to compute
-		hold.Throttle(!room)
-		if share := rules.Share; !room || share == 0 || share == 100 {
-			pace.Sleep(ctx, roomEvery) // the owner may change it, too
-			continue
-		}
-		works := dutyCycle * time.Duration(rules.Share) / 100
-		if pace.Sleep(ctx, works) {
-			hold.Throttle(true)
-			pace.Sleep(ctx, dutyCycle-works)
-		}
-	}
 }

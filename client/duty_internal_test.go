@@ -19,7 +19,7 @@ func TestTasksTakeTheirPartOfTheTime(t *testing.T) {
 			ctx, stop := context.WithCancel(t.Context())
 			done := make(chan struct{})
 			go func() { a.makeRoom(ctx, hold); close(done) }()
-			const moments = 4000 // of a millisecond: ten cycles
+			moments := int(10 * dutyCycle("").Milliseconds())
 			went, still := 0, 0
 			for range moments {
 				time.Sleep(time.Millisecond)
@@ -41,5 +41,43 @@ func TestTasksTakeTheirPartOfTheTime(t *testing.T) {
 				t.Error("it is still throttled")
 			}
 		})
+	}
+}
+
+func TestShortTasksAreThrottledToo(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		a := &Agent{room: roomOf(&Config{}), rules: plan.Rules{Share: 25}}
+		began := time.Now()
+		for range 100 {
+			ctx, stop := context.WithCancel(t.Context())
+			hold := &sandbox.Hold{}
+			go a.makeRoom(ctx, hold)
+			for left := 20; left > 0; time.Sleep(time.Millisecond) {
+				synctest.Wait()
+				if !hold.Held() {
+					left--
+				}
+			}
+			stop()
+		}
+		if took := time.Since(began); (took - 8*time.Second).Abs() > dutyCycle("") {
+			t.Errorf("100 tasks of 20 ms took %v at 25 %%, want 8 s", took)
+		}
+	})
+}
+
+func TestClientsOnOneMachineDoNotRunInStep(t *testing.T) {
+	var wanted, served int
+	for ms := range int64(60_000) {
+		running := 0
+		for _, dir := range []string{"v1", "v2", "v3", "v4", "v5", "v6", "v7", "v8", "v9", "v10"} {
+			if runs, _ := onDuty(time.UnixMilli(ms), dutyCycle(dir), 10); runs {
+				running++
+			}
+		}
+		wanted, served = wanted+running, served+min(running, 2)
+	}
+	if got := 100 * served / wanted; got < 85 {
+		t.Errorf("ten clients at 10 %% get %d %% of their time from two CPUs, want at least 85 %%", got)
 	}
 }
