@@ -189,7 +189,7 @@ func (s *reputation) giveUp(a *Attempt) {
 
 // StandingAt returns what a host may do at a stage. Once there is nothing new to compute, nobody can earn the right to check
 // any more: then it is enough to have earned it once, and in a small fleet all may.
-func (s *reputation) StandingAt(stage task.StageID, host task.HostID) validation.Standing {
+func (s *Trust) StandingAt(stage task.StageID, host task.HostID) validation.Standing {
 	st := s.work.stages.At(stage)
 	if st.Bound == 0 {
 		return validation.Checks
@@ -204,7 +204,7 @@ func (s *reputation) StandingAt(stage task.StageID, host task.HostID) validation
 		return validation.Barred
 	case l.State == LifeTrial:
 		return validation.Repeats
-	case l.mayCheck():
+	case l.mayCheck(), s.standsIn(stage, host):
 		return validation.Checks
 	}
 	fleet := &s.registry.versions.At(version).Fleet

@@ -26,8 +26,8 @@ func (c *StopWaiting) apply(s *State) (_ Answer) {
 	if s.Trust.fewerLeft(c.Stage) {
 		s.Work.allowSelfChecks(c.Stage)
 	}
-	if remaining, left := s.Trust.checkersLeft(c.Stage); left {
-		s.Registry.limitCheckers(s.Work.versionOf(c.Stage), remaining)
+	if s.Trust.standInsDue(c.Stage) {
+		s.Trust.appointStandIns(c.Stage)
 	}
 	i, ok := s.Trust.refereeLeft(c.Stage, 0)
 	for n := uint32(0); ok && n < c.Most; n++ {
@@ -55,31 +55,6 @@ func (s *Trust) fewerLeft(stage task.StageID) bool {
 func (s *Trust) awaitsChecks(stage task.StageID) bool {
 	st, x := s.work.stages.At(stage), &s.work.index[stage]
 	return st.Bound != 0 && st.Cursor == st.Count && x.open == 0 && x.wanting > 0
-}
-
-// checkerWait is how long the remaining experienced hosts have to take one of a job's last checks.
-const checkerWait = 5 * minute
-
-// checkersLeft reports whether a stage's last checks are reserved for hosts that have left, and how many such hosts
-// remain. A Fleet forgets hosts only as new tasks are computed, so it would wait forever for batch hosts.
-func (s *Trust) checkersLeft(stage task.StageID) (remaining uint32, left bool) {
-	if s.cluster.Version < 3 || !s.awaitsChecks(stage) || s.work.programOf(stage).Fleet.checkers() < validation.FewCheckers {
-		return 0, false
-	}
-	for id, h := range s.registry.OnlineHosts() {
-		if !h.Ended() && s.StandingAt(stage, id) == validation.Checks {
-			remaining++
-		}
-		if remaining == validation.FewCheckers {
-			return 0, false
-		}
-	}
-	return remaining, remaining == 0 || s.cluster.Now-s.work.jobOf(stage).Moved >= checkerWait
-}
-
-func (s *Registry) limitCheckers(version task.VersionID, most uint32) {
-	fleet := &s.versions.Edit(version).Fleet
-	fleet.Checkers, fleet.CheckersBefore = min(fleet.Checkers, most), min(fleet.CheckersBefore, most)
 }
 
 // refereeLeft finds the first task of a stage, from a number on, that waits for a referee that is not there.
@@ -191,8 +166,7 @@ func (s *Trust) Stuck() (task.StageID, bool) {
 	}
 	for _, n := range s.work.active {
 		stage := s.work.current(n)
-		_, left := s.checkersLeft(stage)
-		if _, found := s.nobodyLeft(stage, 0); found || left || len(s.overdueHolds(stage, 1)) > 0 {
+		if _, found := s.nobodyLeft(stage, 0); found || s.standInsDue(stage) || len(s.overdueHolds(stage, 1)) > 0 {
 			return stage, true
 		}
 	}

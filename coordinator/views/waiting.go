@@ -173,6 +173,9 @@ func waitsForLast(v *state.State, id task.StageID, j *state.Job, spec *task.JobS
 		return fmt.Sprintf("Results differ between kinds of CPU. Some tasks are being repeated on %s, to find out whether the CPU is the cause.", classNames(awaitedClasses(v, id)))
 	case waitsOnConflict(v, id, spec):
 		return "Volunteers returned different results for some tasks, which are waiting for a volunteer with another account" + sameClass + "."
+	case v.Trust.AwaitsQualified(id):
+		return "The last spot checks are waiting for a volunteer with another account" + sameClass + ". Its machine must have a good record with this program. " +
+			"If all such volunteers have left for good, resubmit with check.replicate."
 	case waiting && sameClass != "":
 		return "Some tasks are waiting for a volunteer with another account" + sameClass + "."
 	case waiting && v.StageOpen(id) > 0:

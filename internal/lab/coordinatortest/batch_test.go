@@ -227,12 +227,8 @@ func TestSilentBatchHostIsRetiredAndMayReturn(t *testing.T) {
 	})
 }
 
-// New hosts may not check others' results while enough experienced hosts seem to be present.
-func TestSpotChecksOutliveBatchHosts(t *testing.T) { testVeteransLeave(t, 0) }
-
-func TestRemainingVeteransGetTimeForSpotChecks(t *testing.T) { testVeteransLeave(t, 4) }
-
-func testVeteransLeave(t *testing.T, staying int) {
+// Later allocations stand in for the qualified hosts of their accounts.
+func TestSpotChecksOutliveBatchHosts(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := coordinatortest.New(t, 1)
 		defer c.Stop()
@@ -266,24 +262,10 @@ func testVeteransLeave(t *testing.T, staying int) {
 		finish(submit(600), veterans)
 		job := submit(4)
 		veterans[0].Contact(4)
-		for i, h := range veterans {
+		for _, h := range veterans {
 			h.Contact(0)
-			h.Do(protocol.PurposeExchange, protocol.Exchange{Facts: h.Facts, Closing: i >= staying})
+			h.Do(protocol.PurposeExchange, protocol.Exchange{Facts: h.Facts, Closing: true})
 		}
-		wait := func(d time.Duration) { // the remaining veterans are too busy to ask for work
-			for end := time.Now().Add(d); staying > 0 && time.Now().Before(end); time.Sleep(15 * time.Second) {
-				for _, h := range veterans[:staying] {
-					h.Contact(0)
-				}
-			}
-		}
-		wait(time.Minute)
-		c.Leader().Node.View(func(s *state.State) {
-			if v, _ := s.ProgramVersion(1); max(v.Fleet.Checkers, v.Fleet.CheckersBefore) < 20 {
-				t.Errorf("newcomers may already check results: %+v", v.Fleet)
-			}
-		})
-		wait(4 * time.Minute)
 		finish(job, allocations(100, 70))
 		c.Check()
 	})
