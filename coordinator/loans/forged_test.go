@@ -12,6 +12,7 @@ import (
 	"golang.org/x/mod/sumdb/note"
 
 	"github.com/sheafgrid/sheaf/internal/publiclog"
+	"github.com/sheafgrid/sheaf/internal/remote"
 	"github.com/sheafgrid/sheaf/protocol"
 	"github.com/sheafgrid/sheaf/task"
 )
@@ -54,6 +55,8 @@ func (f *forgedLog) report(lender string, results, credit, earned uint64) {
 }
 
 func (f *forgedLog) Close() {}
+
+func (f *forgedLog) Network() remote.Network { return remote.Internet }
 
 func (f *forgedLog) Read(ctx context.Context, path string, _ int64) ([]byte, error) {
 	f.Lock()

@@ -112,6 +112,12 @@ func flag(problem protocol.LoanProblem, format string, args ...any) error {
 	return flagged{fmt.Errorf(format, args...), problem}
 }
 
+// downOrBehind reports whether an honest coordinator could have caused an error.
+func downOrBehind(err error) bool {
+	wrong, ok := errors.AsType[*publiclog.Wrong](err)
+	return ok && wrong.Fault == publiclog.FaultRewind || problemOf(err) == protocol.LoanUnreachable
+}
+
 // problemOf classifies an error. Only the class is published, because the text may quote the partner.
 func problemOf(err error) protocol.LoanProblem {
 	if f, ok := errors.AsType[flagged](err); ok {

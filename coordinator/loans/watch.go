@@ -48,16 +48,18 @@ type Node interface {
 // Partner is a connection to another cluster.
 type Partner interface {
 	Read(ctx context.Context, path string, limit int64) ([]byte, error)
+	Network() remote.Network
 	Close()
 }
 
-// Dialer prepares a connection to a partner.
-type Dialer func(address string) (Partner, error)
+// Dialer prepares a connection to a partner. The referrer is as in remote.Config.
+type Dialer func(address string, referrer remote.Network) (Partner, error)
 
 // Dial returns a connection that calls only the given address. Plain HTTP is enough, since the log is public and signed.
-func Dial(address string) (Partner, error) {
+func Dial(address string, referrer remote.Network) (Partner, error) {
 	return remote.Open(remote.Config{
-		URLs: []string{address}, PlainHTTP: true, Patience: time.Nanosecond, Random: remote.NewRandom(), Logger: slog.New(slog.DiscardHandler),
+		URLs: []string{address}, Referrer: referrer, PlainHTTP: true, Patience: time.Nanosecond,
+		Random: remote.NewRandom(), Logger: slog.New(slog.DiscardHandler),
 	})
 }
 
@@ -113,13 +115,13 @@ func (w *Watcher) follow(ctx context.Context, id state.LoanID, first state.Loan)
 		return err
 	}
 	address := first.Borrower.URLs[0] // the operator chose this one, and the partner named the others
-	partner, err := w.Dial(address)
+	partner, err := w.Dial(address, 0)
 	if err != nil {
 		return err
 	}
 	defer partner.Close()
-	f := follower{Watcher: w, id: id, changed: time.Now()}
-	f.log = partnerLog{partner: partner, key: first.Borrower.Key, lender: cmp.Or(first.Receipt.Lender, own)}
+	f := follower{Watcher: w, id: id, first: partner, changed: time.Now()}
+	f.log = partnerLog{key: first.Borrower.Key, lender: cmp.Or(first.Receipt.Lender, own)}
 	if first.Receipt.Checkpoint != "" {
 		f.log.seen, err = publiclog.OpenCheckpoint([]byte(first.Receipt.Checkpoint), f.log.key)
 	}
@@ -137,14 +139,16 @@ func (w *Watcher) follow(ctx context.Context, id state.LoanID, first state.Loan)
 // follower is what the leader remembers about one loan between polls.
 type follower struct {
 	*Watcher
-	id  state.LoanID
-	log partnerLog
+	id    state.LoanID
+	first Partner // at the address that the operator chose
+	log   partnerLog
 
-	hint      protocol.LatestBorrowed // for which the log was last read
-	changed   time.Time               // when the hint last changed
-	nextRead  time.Time               // when to read the log even if the hint is unchanged
-	busyUntil time.Time               // each read advances it by readInterval
-	failing   time.Time               // since when the partner has been unreachable; zero: it answers
+	hint       protocol.LatestBorrowed // for which the log was last read
+	unverified bool                    // that read failed
+	changed    time.Time               // when the hint last changed
+	nextRead   time.Time               // when to read the log even if the hint is unchanged
+	busyUntil  time.Time               // each read advances it by readInterval
+	failing    time.Time               // since when the partner has been unreachable; zero: it answers
 }
 
 // poll records any news from the partner. It returns only errors of this cluster.
@@ -175,12 +179,34 @@ func (f *follower) poll(ctx context.Context, loan *state.Loan) error {
 	return err
 }
 
-// read asks for the hint, and reads the log if that is worthwhile and the rate limit allows it. An error is news too.
-func (f *follower) read(ctx context.Context, loan *state.Loan) (r protocol.Receipt, news bool, err error) {
-	now := time.Now()
-	if f.busyUntil.Sub(now) >= readBurst*readInterval {
-		return r, false, nil
+// read asks the partner's first coordinator, if the rate limit allows it, and the others if that one is down or behind. An
+// error is news too. Only the first coordinator's error counts, since the others may have left the cluster long ago.
+func (f *follower) read(ctx context.Context, loan *state.Loan) (protocol.Receipt, bool, error) {
+	if time.Until(f.busyUntil) >= readBurst*readInterval {
+		return protocol.Receipt{}, false, nil
 	}
+	r, news, cause := f.readFrom(ctx, f.first, loan, false)
+	if cause == nil || !downOrBehind(cause) {
+		return r, news, cause
+	}
+	for _, address := range loan.Borrower.URLs[1:] {
+		other, err := f.Dial(address, f.first.Network()) // the partner must not steer requests into this node's network
+		if err != nil {
+			continue
+		}
+		r, news, err = f.readFrom(ctx, other, loan, f.unverified)
+		other.Close()
+		if err == nil {
+			return r, news, nil
+		}
+	}
+	return r, true, cause
+}
+
+// readFrom asks one coordinator for the hint, and reads its log if that is worthwhile or forced.
+func (f *follower) readFrom(ctx context.Context, from Partner, loan *state.Loan, force bool) (r protocol.Receipt, news bool, err error) {
+	now := time.Now()
+	f.log.partner = from
 	ctx, cancel := context.WithTimeout(ctx, pollTimeout)
 	defer cancel()
 	hint, err := f.log.hint(ctx)
@@ -189,12 +215,13 @@ func (f *follower) read(ctx context.Context, loan *state.Loan) (r protocol.Recei
 		return r, true, err
 	case hint != f.hint:
 		f.hint, f.changed = hint, now
-	case now.Before(f.nextRead):
+	case !force && now.Before(f.nextRead):
 		return r, false, nil
 	}
 	f.nextRead = now.Add(rereadAfter)
 	f.busyUntil = now.Add(max(f.busyUntil.Sub(now), 0) + readInterval)
 	r, err = f.log.receipt(ctx, hint.Entry, loan.Receipt.Total, f.maxCredit(loan))
+	f.unverified = err != nil
 	return r, true, err
 }
 

@@ -5,6 +5,7 @@ import (
 	"log/slog"
 	"net/http"
 	"net/http/httptest"
+	"slices"
 	"strings"
 	"testing"
 	"testing/synctest"
@@ -14,6 +15,7 @@ import (
 	"github.com/sheafgrid/sheaf/coordinator/loans"
 	"github.com/sheafgrid/sheaf/coordinator/state"
 	"github.com/sheafgrid/sheaf/internal/lab/fakenode"
+	"github.com/sheafgrid/sheaf/internal/remote"
 	"github.com/sheafgrid/sheaf/protocol"
 	"github.com/sheafgrid/sheaf/task"
 )
@@ -25,11 +27,13 @@ type lender struct {
 	*fakenode.Leader
 	t       *testing.T
 	partner *forgedLog
+	second  *forgedLog // the partner's other coordinator, which starts out down
 	resign  context.CancelFunc
 }
 
 func newLender(t *testing.T) *lender {
 	l := &lender{Leader: fakenode.New(t, 2, 0), t: t, partner: newForgedLog(2), resign: func() {}}
+	l.second = &forgedLog{id: l.partner.id, key: l.partner.key, signer: l.partner.signer, down: true}
 	ref := protocol.ClusterRef{ID: l.partner.id, Key: l.partner.key, URLs: []string{"https://typed.test", "https://named.test"}}
 	l.changePartners(state.ChangePartners{Add: &protocol.Partner{Cluster: ref}})
 	l.elect()
@@ -59,11 +63,14 @@ func (l *lender) elect() {
 	var ctx context.Context
 	ctx, l.resign = context.WithCancel(l.t.Context())
 	w := loans.Watcher{Node: l, LogKey: func() (string, error) { return home, nil }, Logger: slog.New(slog.DiscardHandler)}
-	w.Dial = func(address string) (loans.Partner, error) {
-		if address != "https://typed.test" {
-			l.t.Errorf("the leader called %s", address)
+	w.Dial = func(address string, referrer remote.Network) (loans.Partner, error) {
+		if address == "https://typed.test" {
+			return l.partner, nil
 		}
-		return l.partner, nil
+		if referrer != remote.Internet {
+			l.t.Errorf("the leader called %s without the address guard", address)
+		}
+		return l.second, nil
 	}
 	go w.Run(ctx)
 }
@@ -141,6 +148,30 @@ func TestOutageIsForgiven(t *testing.T) {
 	})
 }
 
+func TestOtherCoordinatorsAreAsked(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		l := newLender(t)
+		second := func(change func(*forgedLog)) {
+			l.second.Lock()
+			defer l.second.Unlock()
+			change(l.second)
+		}
+		second(func(p *forgedLog) {
+			p.entries, p.down = slices.Clone(l.partner.entries), false
+			p.report(home, 6, 60, 100)
+		})
+		l.after(3*time.Minute, func(p *forgedLog) { p.hangs = true })
+		l.want(60, "")
+		l.after(2*time.Minute, func(p *forgedLog) { p.hangs = false }) // it has not caught up yet
+		l.want(60, "")
+		second(func(p *forgedLog) { p.entries, p.latest = p.entries[:2], 1 })
+		l.after(20*time.Minute, func(p *forgedLog) { p.down = true })
+		l.want(60, protocol.LoanUnreachable)
+		l.after(30*time.Minute, func(p *forgedLog) { p.down = false })
+		l.want(60, protocol.LoanForked)
+	})
+}
+
 func TestPartnerCannotFloodTheLog(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		l := newLender(t)
@@ -181,7 +212,7 @@ func TestRedirectsAreNotFollowed(t *testing.T) {
 	defer elsewhere.Close()
 	server := httptest.NewServer(http.RedirectHandler(elsewhere.URL, http.StatusTemporaryRedirect))
 	defer server.Close()
-	partner, err := loans.Dial(server.URL)
+	partner, err := loans.Dial(server.URL, 0)
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -42,7 +42,7 @@ func TestBothClustersAccountForALoan(t *testing.T) {
 		south := coordinatortest.NewNamed(t, "south", 1)
 		defer south.Stop()
 		home := coordinatortest.NewOf(t, 1, func(p *coordinator.Parts) {
-			p.DialPartner = func(address string) (loans.Partner, error) {
+			p.DialPartner = func(address string, _ remote.Network) (loans.Partner, error) {
 				return remote.Open(remote.Config{
 					URLs: []string{address}, PlainHTTP: true, Transport: coordinatortest.Internet(south), Random: remote.NewRandom(), Logger: slog.New(slog.DiscardHandler),
 				})
