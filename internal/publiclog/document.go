@@ -18,11 +18,15 @@ const PartnersHeading = "sheaf partners 1"
 
 // SignDocument returns a document with the given heading and content.
 func SignDocument(signer note.Signer, heading string, content any) ([]byte, error) {
-	body, err := json.MarshalIndent(content, "", " ")
+	var body strings.Builder
+	encoder := json.NewEncoder(&body)
+	encoder.SetIndent("", " ")
+	encoder.SetEscapeHTML(false) // people read and quote these documents
+	err := encoder.Encode(content)
 	if err != nil {
 		return nil, err
 	}
-	return note.Sign(&note.Note{Text: heading + "\n" + string(body) + "\n"}, signer)
+	return note.Sign(&note.Note{Text: heading + "\n" + body.String()}, signer)
 }
 
 // OpenDocument decodes a document into content, and verifies its signature. The key is called after decoding, so that

@@ -4,12 +4,11 @@ import (
 	"bytes"
 	"cmp"
 	"encoding/base64"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"strings"
-	"unicode/utf16"
-	"unicode/utf8"
+
+	"golang.org/x/text/encoding/charmap"
 
 	"github.com/sheafgrid/sheaf/internal/publiclog"
 	"github.com/sheafgrid/sheaf/internal/textfile"
@@ -28,22 +27,8 @@ type Signer interface {
 	Sign(heading string, content any) ([]byte, error)
 }
 
-// Sign returns the statement's file. The signed text is ASCII, so that a change of code page cannot damage names.
-func (s *Statement) Sign(signer Signer) ([]byte, error) {
-	text, err := json.Marshal(s)
-	if err != nil {
-		return nil, err
-	}
-	var ascii json.RawMessage
-	for _, unit := range utf16.Encode(bytes.Runes(text)) {
-		if unit < utf8.RuneSelf {
-			ascii = append(ascii, byte(unit))
-		} else {
-			ascii = fmt.Appendf(ascii, `\u%04x`, unit)
-		}
-	}
-	return signer.Sign(heading, ascii)
-}
+// Sign returns the statement's file.
+func (s *Statement) Sign(signer Signer) ([]byte, error) { return signer.Sign(heading, s) }
 
 // Verified is a statement whose signature is valid.
 type Verified struct {
@@ -84,9 +69,12 @@ func Resembles(file []byte) bool {
 }
 
 // asIssued undoes what mail programs, editors and shells do to text: they change its encoding, its line ends and the
-// blank space around it. The dash that starts a note's signature also suffers from Windows code pages 1252, 437 and 850.
+// blank space around it.
 func asIssued(file []byte) (string, error) {
-	decoded, err := textfile.Decode(bytes.Replace(file, []byte("\n\x97 "), []byte("\n— "), 1))
+	if bytes.Contains(file, []byte("\n\x97 ")) { // the dash that starts the signature, saved as "ANSI"
+		file, _ = charmap.Windows1252.NewDecoder().Bytes(file) // it accepts every byte
+	}
+	decoded, err := textfile.Decode(file)
 	if err != nil {
 		return "", err
 	}
@@ -94,7 +82,27 @@ func asIssued(file []byte) (string, error) {
 	for line := range strings.Lines(strings.TrimSpace(string(decoded))) {
 		text.WriteString(strings.TrimRight(line, " \t\r\n") + "\n")
 	}
-	return strings.NewReplacer("\nâ€” ", "\n— ", "\nΓÇö ", "\n— ", "\nÔÇö ", "\n— ").Replace(text.String()), nil
+	return undoCodePage(text.String()), nil
+}
+
+// undoCodePage repairs UTF-8 that was read in a Windows code page, which the signature's dash reveals.
+func undoCodePage(text string) string {
+	for _, page := range []*charmap.Charmap{charmap.Windows1252, charmap.CodePage437, charmap.CodePage850} {
+		dash, _ := page.NewDecoder().String("\n— ")
+		if !strings.Contains(text, dash) {
+			continue
+		}
+		var original []byte
+		for _, r := range text {
+			b, ok := page.EncodeRune(r)
+			if !ok && r < 0xa0 { // Windows maps unassigned bytes to control characters
+				b = byte(r)
+			}
+			original = append(original, b)
+		}
+		return string(original)
+	}
+	return text
 }
 
 // checkSignatureLine rejects the edits that signed notes tolerate: further signatures, and other padding bits.

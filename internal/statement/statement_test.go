@@ -10,6 +10,7 @@ import (
 	"unicode/utf16"
 
 	"golang.org/x/mod/sumdb/note"
+	"golang.org/x/text/encoding/charmap"
 
 	"github.com/sheafgrid/sheaf/internal/publiclog"
 	"github.com/sheafgrid/sheaf/internal/statement"
@@ -29,7 +30,7 @@ func issue(t testing.TB, seed string) (statement.Statement, string) {
 	checkpoint, _ := note.Sign(&note.Note{Text: log.Text()}, key)
 	amount := statement.Estimate(protocol.Given{Results: 600, Credit: 2_222_222_222})
 	s := statement.Statement{
-		Cluster: statement.Party{Kind: statement.Cluster, Name: "South", Key: public}, Giver: statement.Party{Kind: statement.Account, Name: "Universität 🌾"},
+		Cluster: statement.Party{Kind: statement.Cluster, Name: "South", Key: public}, Giver: statement.Party{Kind: statement.Account, Name: "Universität Á&M"},
 		Issued: time.Date(2026, 4, 2, 0, 0, 0, 0, time.UTC), Checkpoint: string(checkpoint),
 		Rows:        []statement.Row{{Month: "2026-03", Project: "folding", Amount: amount}, {Month: "2025-12", Project: "primes", Amount: amount}},
 		NotItemised: statement.Estimate(protocol.Given{Results: 2, Credit: 36}),
@@ -43,22 +44,25 @@ func issue(t testing.TB, seed string) (statement.Statement, string) {
 }
 
 func TestCitation(t *testing.T) {
-	s, _ := issue(t, "a")
-	want := "From December 2025 to March 2026, the machines of Universität 🌾 contributed 1,200 valid results (4,444,444,444 credits, " +
+	s, file := issue(t, "a")
+	want := "From December 2025 to March 2026, the machines of Universität Á&M contributed 1,200 valid results (4,444,444,444 credits, " +
 		"an estimated 1,230 core-hours) to 2 projects at South, according to that Sheaf cluster's signed statement of 2 April 2026. " +
 		"Another 2 valid results (36 credits, an estimated 0.00001 core-hours) predate the cluster's monthly records, and are not itemised."
-	if s.Citation != want {
-		t.Errorf("got  %s\nwant %s", s.Citation, want)
+	if s.Citation != want || !strings.Contains(file, want) {
+		t.Errorf("got  %s\nwant %s", file, want)
 	}
 }
 
 func TestStatementSurvivesMailAndWindows(t *testing.T) {
 	want, file := issue(t, "a")
 	crlf := strings.ReplaceAll(file, "\n", "\r\n")
-	redirected, _ := binary.Append(nil, binary.LittleEndian, utf16.Encode([]rune("\ufeff"+strings.ReplaceAll(crlf, "—", "ΓÇö"))))
+	console, _ := charmap.CodePage437.NewDecoder().String(crlf)
+	ansi, _ := charmap.Windows1252.NewEncoder().String(crlf)
+	redirected, _ := binary.Append(nil, binary.LittleEndian, utf16.Encode([]rune("\ufeff"+console)))
 	for name, text := range map[string]string{
 		"as issued": file, "CRLF": crlf, "BOM": "\ufeff" + file, "blank lines": "\n" + crlf + "\r\n\r\n", "no last newline": file[:len(file)-1],
-		"padded lines": strings.ReplaceAll(file, "\n", " \n"), "ANSI": strings.ReplaceAll(crlf, "—", "\x97"), "PowerShell": string(redirected),
+		"padded lines": strings.ReplaceAll(file, "\n", " \n"), "ANSI": ansi, "PowerShell": string(redirected),
+		"read as ANSI": strings.NewReplacer("—", "â€”", "ä", "Ã¤", "Á", "Ã\u0081").Replace(file),
 	} {
 		got, err := statement.Open([]byte(text), want.Cluster.Key)
 		if err != nil || !reflect.DeepEqual(got.Statement, want) || got.Log.Size != 7 || !statement.Resembles([]byte(text)) {

@@ -135,7 +135,7 @@ func (c *VerifyStatementCommand) Run(a *app) error {
 	}
 	file, err := fsutil.ReadSmall(a.Context, c.File, statement.MaxFile)
 	if err != nil {
-		return err
+		return fmt.Errorf("%w; give the path of a file that was saved with: sheaf statement --out FILE", err)
 	}
 	v, err := statement.Open(file, key)
 	if err != nil {
