@@ -23,6 +23,7 @@ const (
 	PartnerOK          PartnerState = "ok"
 	PartnerClosing     PartnerState = "closing"
 	PartnerMoved       PartnerState = "new-addresses"
+	PartnerRenamed     PartnerState = "new-name"
 	PartnerKeyChanged  PartnerState = "key-changed"
 	PartnerUnreachable PartnerState = "unreachable"
 	PartnerInvalid     PartnerState = "unusable" // its address or its answer was rejected
@@ -32,6 +33,7 @@ const (
 type PartnerStatus struct {
 	protocol.Partner
 	State   PartnerState      `json:"state"`
+	NewName string            `json:"new_name,omitempty"`
 	Problem string            `json:"problem,omitempty"`
 	Closing *protocol.Closing `json:"closing,omitempty"`
 }
@@ -48,6 +50,8 @@ func (c *Client) CheckPartners(ctx context.Context, partners []protocol.Partner)
 			all[i].State, all[i].Closing = PartnerClosing, v.List.Closing
 		case !slices.Equal(slices.Sorted(slices.Values(v.List.Cluster.URLs)), slices.Sorted(slices.Values(refs[i].URLs))):
 			all[i].State = PartnerMoved
+		case v.List.Cluster.Name != refs[i].Name:
+			all[i].State, all[i].NewName = PartnerRenamed, v.List.Cluster.Label()
 		}
 		return nil
 	})
@@ -90,7 +94,8 @@ func (c *Client) Candidate(ctx context.Context, address string) (*Candidate, err
 	ref.URLs[0], ref.URLs[i] = ref.URLs[i], ref.URLs[0]
 	found := &Candidate{Cluster: ref, Warnings: addressWarnings(ref.URLs, network)}
 	if list.Closing != nil && list.Closing.Successor.Key != ref.Key && ref.ID != c.Remote.ClusterID() {
-		found.Warnings = append(found.Warnings, fmt.Sprintf("%s is closing, and names %s as its successor", ref.Label(), list.Closing.Successor.URLs[0]))
+		next := list.Closing.Successor
+		found.Warnings = append(found.Warnings, fmt.Sprintf("%s is closing, and names %s as its successor, at %s", ref.Label(), next.Label(), next.URLs[0]))
 	}
 	return found, nil
 }

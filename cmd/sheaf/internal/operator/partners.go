@@ -61,6 +61,8 @@ func partnerAdvice(p admin.PartnerStatus) string {
 		return "its key has changed, so volunteers refuse it. A restore from a backup has that effect. If its operator confirms the change and the address, run:" + add(p.Cluster) + " --new-key"
 	case admin.PartnerClosing:
 		return "it has named a successor. To lend to the successor instead, remove this partner and run:" + add(p.Closing.Successor)
+	case admin.PartnerRenamed:
+		return fmt.Sprintf("it is now called %q. To show that name to volunteers and on the website, run:", p.NewName) + add(p.Cluster)
 	case admin.PartnerMoved:
 		return "its coordinators have changed. To update the list, run this with any of its current addresses:" + add(p.Cluster)
 	}
