@@ -154,3 +154,11 @@ func outdated(st *state.State, _ task.Millis) (due []state.Command) {
 	}
 	return due
 }
+
+// lendersTotals publishes what lent machines have earned.
+func lendersTotals(st *state.State, now task.Millis) []state.Command {
+	if !st.Giving.AnnouncementDue(now) {
+		return nil
+	}
+	return []state.Command{&state.AnnounceBorrowed{}}
+}
