@@ -122,13 +122,13 @@ func (a *Terminal) Table(head []string, rows [][]string) {
 	widths := make([]int, len(head))
 	for _, row := range rows {
 		for i, cell := range row {
-			widths[i] = max(widths[i], len([]rune(cell)))
+			widths[i] = max(widths[i], columns(cell))
 		}
 	}
 	for _, row := range rows {
 		line := ""
 		for i, cell := range row {
-			line += cell + strings.Repeat(" ", widths[i]-len([]rune(cell))+2)
+			line += cell + strings.Repeat(" ", widths[i]-columns(cell)+2)
 		}
 		fmt.Fprintln(a.Stdout, strings.TrimRight(line, " "))
 	}
