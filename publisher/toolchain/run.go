@@ -66,9 +66,8 @@ func (t *Toolchain) Run(ctx context.Context, c Command) error {
 		return explain(said)
 	case err != nil:
 		return fmt.Errorf("%s: %w", t.Clang, err)
-	case bytes.Contains(said, []byte("function signature mismatch")):
-		_, err = fmt.Fprintln(c.Stderr, mismatch)
 	}
+	_, err = io.WriteString(c.Stderr, warnings(said))
 	return err
 }
 
@@ -90,8 +89,22 @@ func (b *beginning) Write(p []byte) (int, error) {
 	return len(p), nil
 }
 
-const mismatch = "sheaf: warning: the program will stop with exit code 128 if it calls a function with a mismatched signature. " +
-	"Make the declaration of each function listed above match its definition. main must return int and take zero or two arguments."
+// hazards are the compiler's warnings that are harmless in a native build, but not in the sandbox.
+var hazards = []struct{ sign, advice string }{
+	{`function signature mismatch`, "the program will stop with exit code 128 if it calls a function with a mismatched signature. " +
+		"Make the declaration of each function listed above match its definition. main must return int and take zero or two arguments."},
+	{`format specifies type '(unsigned )?long( \*)?' but .*long long|-Wshift-count-overflow`, "this code seems to expect a 64-bit long, " +
+		"but long has 32 bits in the sandbox, so the program may print wrong numbers. Fix the -Wformat and -Wshift-count-overflow warnings above."},
+}
+
+func warnings(said []byte) (text string) {
+	for _, h := range hazards {
+		if regexp.MustCompile(h.sign).Match(said) {
+			text += "sheaf: warning: " + h.advice + "\n"
+		}
+	}
+	return text
+}
 
 const otherwise = " Build the program without that part, or run it in a container (docs/use/porting.md)."
 
