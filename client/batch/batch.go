@@ -172,8 +172,7 @@ func (c *Config) compute(ctx context.Context, owner *steer.Client, stop time.Tim
 	if err := owner.Open(); err != nil {
 		return nil, err
 	}
-	st := owner.Status()
-	c.Say(fmt.Sprintf("This host is %s, of account %s.", st.Host, st.Account))
+	c.Say(fmt.Sprintf("This host is %s.", owner.Status().Host))
 
 	running, cancel := context.WithCancel(ctx)
 	ended := make(chan error, 1)

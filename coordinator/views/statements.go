@@ -28,7 +28,7 @@ func AccountGiver(v *state.State, key, reader task.Key) (g Giver, _ error) {
 		return g, protocol.Refuse(protocol.CodeNotFound, "account %s is not known in this cluster; specify the key file that the machines use with --account", key)
 	}
 	a := v.Account(id)
-	g.party = statement.Party{Kind: statement.Account, Name: cmp.Or(a.Listed, a.Name), Key: key.String()}
+	g.party = statement.Party{Kind: statement.Account, Name: cmp.Or(a.Listed, a.Site, a.Name), Key: key.String()}
 	g.gifts, g.total = v.Giving.OfAccount(id)
 	return g, nil
 }
@@ -37,7 +37,7 @@ func AccountGiver(v *state.State, key, reader task.Key) (g Giver, _ error) {
 func LenderGiver(v *state.State, key string) (Giver, error) {
 	l, exists := v.Giving.Lender(key)
 	if !exists {
-		return Giver{}, protocol.Refuse(protocol.CodeNotFound, "no machine lent by %.100q has earned credit in this cluster; its /partners page lists the lenders and their keys", key)
+		return Giver{}, protocol.Refuse(protocol.CodeNotFound, "no machine lent by %.100q has earned credit in this cluster. Results count once they are final; the /partners page lists the lenders and their keys", key)
 	}
 	name, _ := lenderName(v, &l)
 	return Giver{statement.Party{Kind: statement.Cluster, Name: name, Key: key}, l.Gifts, l.Total}, nil

@@ -69,8 +69,25 @@ func (c *inviteCommand) Run(a *app) error {
 
 // listFlags are shared by the commands that change the public list of volunteers.
 type listFlags struct {
+	Server []string `help:"The address of a cluster, for an account without a client here, such as a batch site's." placeholder:"URL"`
 	accountFlags
 	cli.PlainFlag
+}
+
+// clusters returns the account's key, and the cluster at --server or else those of the client.
+func (f *listFlags) clusters(a *app) (ed25519.PrivateKey, []control.Cluster, error) {
+	if len(f.Server) == 0 {
+		return f.load(a)
+	}
+	server := cli.ServerFlags{Server: f.Server, Account: f.Account, Timeout: time.Minute, PlainFlag: f.PlainFlag}
+	s, err := server.Reader(a)
+	if err != nil {
+		return nil, nil, err
+	}
+	if s.Key == nil {
+		return nil, nil, terminal.Usagef("there is no key in %s; specify your account's key file with --account", server.Account)
+	}
+	return s.Key, []control.Cluster{{ID: s.Remote.ClusterID(), Name: s.Remote.Contact().At.Base, Members: f.Server}}, nil
 }
 
 type appearCommand struct {
@@ -92,7 +109,7 @@ func (c *hideCommand) Run(a *app) error { return c.list(a, protocol.Appear{}) }
 
 // list sets the account's entry in each cluster's public list. An empty name removes the entry.
 func (f *listFlags) list(a *app, want protocol.Appear) error {
-	account, clusters, err := f.load(a)
+	account, clusters, err := f.clusters(a)
 	if err != nil {
 		return err
 	}

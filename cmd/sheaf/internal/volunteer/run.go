@@ -43,7 +43,7 @@ type runCommand struct {
 	Cores       int       `help:"How many tasks run at once. Initially half the number of CPUs." default:"0" placeholder:"N"`
 	Memory      *cli.Size `help:"How much memory a task may use, in MiB or with a unit, such as 2GiB. Initially 1 GiB." placeholder:"SIZE"`
 	GPU         bool      `name:"gpu" help:"Let tasks multiply matrices on the GPU, as with: sheaf client set gpu=yes. Linux only."`
-	Name        string    `help:"Public name of this machine and account. Default: a generated name." placeholder:"NAME"`
+	Name        string    `help:"Public name of this machine, and of the account if it is new. Default: a generated name." placeholder:"NAME"`
 	Trail       string    `help:"Write each accepted report to this file, as a line of JSON." type:"path" placeholder:"FILE"`
 	Page        string    `help:"Loopback address for the client's web page, or off. If the port is in use, another one is chosen." default:"127.0.0.1:7780" placeholder:"HOST:PORT"`
 	Verbose     bool      `help:"Log everything that the client does." short:"v"`
