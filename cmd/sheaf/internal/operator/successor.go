@@ -14,6 +14,7 @@ type successorCommand struct {
 	URL      string `arg:"" optional:"" help:"The address of the successor, or this cluster's new address. If omitted, shows the current notice."`
 	Message  string `help:"One line for volunteers and publishers, such as the closing date." placeholder:"TEXT"`
 	Out      string `help:"Also save the signed notice to this file, so that you can publish it once the cluster is gone." type:"path" placeholder:"FILE"`
+	NewKey   bool   `help:"Confirm that the successor is this cluster, restored from a backup and so with a new key."`
 	Withdraw bool   `help:"Withdraw the notice."`
 	operatorFlags
 }
@@ -61,6 +62,9 @@ func (c *successorCommand) announce(a *app, s *session, own protocol.ClusterRef)
 	next, err := s.Successor(a.Context, own, c.URL)
 	if err != nil {
 		return nil, err
+	}
+	if ref := next.Cluster; ref.ID == own.ID && ref.Key != own.Key && !c.NewKey {
+		return nil, fmt.Errorf("%s claims to be this cluster, but has another key, %s. Your volunteers and publishers would trust it as they trust you. If you restored it from your own backup, add --new-key", c.URL, ref.Key)
 	}
 	closing := &protocol.Closing{Successor: next.Cluster, Message: c.Message}
 	_, err = s.Call(a.Context, protocol.PurposeSetClosing, protocol.SetClosing{Closing: closing})
