@@ -75,8 +75,8 @@ func waitsFor(v *state.State, n task.JobNumber, owner bool, there *Census) (why,
 	case v.StageReleased(id):
 		return "The next level of the reduction is being prepared.", ""
 	case there.aside:
-		return "The volunteers' machines have paused because their owners or other programs are using them. The job will resume when they are free.",
-			"On a dedicated machine, run sheaf client why to see why it has paused and how to keep it computing."
+		return "The volunteers' machines are computing for other clusters, or have paused because their owners or other programs are using them. The job will resume when they are free.",
+			"On a dedicated machine, run sheaf client why to see why it has paused and how to keep it computing. Machines that a partner lends work for their own cluster first."
 	case st.Begun() < st.Count && v.StageOpen(id) > 0:
 		return "Volunteers have taken some of the tasks; not all have been handed out.", ""
 	case st.Begun() == st.Count:
@@ -95,8 +95,8 @@ func waitsFor(v *state.State, n task.JobNumber, owner bool, there *Census) (why,
 	case there.online && there.othersWait(j.Account):
 		return waitsForTurn(v, j)
 	}
-	if meter := spec.MeterOf(st.Level); meter > wasm.BaseMeter || st.Level == 0 && (spec.Stdin != "" || spec.Setup != nil) {
-		join += "; older versions of Sheaf cannot run this job's tasks, so volunteers may have to update"
+	if meter := spec.MeterOf(st.Level); there.online && (meter > wasm.BaseMeter || st.Level == 0 && (spec.Stdin != "" || spec.Setup != nil)) {
+		join += "; if such a volunteer is online but gets no tasks, their version of Sheaf may be too old for this job"
 	}
 	return fmt.Sprintf("The job is waiting for an online volunteer who allows project %s.", project), join
 }
