@@ -25,6 +25,8 @@ type Batch struct {
 // Outcome is what a batch host did for one cluster.
 type Outcome struct {
 	Counts
+	Cluster     task.ClusterID // zero if it never answered
+	Address     string
 	Returned    int   // tasks that were unfinished at the end
 	Undelivered int   // results that the cluster never confirmed
 	Downloaded  int64 // bytes of programs and inputs that came over the network
@@ -141,6 +143,7 @@ func (r *run) undelivered() (results int) {
 
 func (r *run) outcome() Outcome {
 	return Outcome{
+		Cluster: r.remote.ClusterID(), Address: r.Addresses()[0],
 		Counts: r.counts, Returned: r.batch.returned, Undelivered: r.undelivered(), Enrolled: r.link.Enrolled, SignedOff: r.batch.signedOff,
 		Downloaded: r.downloadedBytes.Load(), Shared: r.sharedBytes.Load(),
 	}

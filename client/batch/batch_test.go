@@ -9,6 +9,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/sheafgrid/sheaf/client"
 	"github.com/sheafgrid/sheaf/client/control"
 	"github.com/sheafgrid/sheaf/client/machine"
 	"github.com/sheafgrid/sheaf/client/plan"
@@ -139,5 +140,17 @@ func TestListedClustersKeepTheirReferrer(t *testing.T) {
 	want := steer.Memberships{id: {URL: "https://listed.test", Referrer: remote.Internet, FoundIn: remote.Internet}}
 	if err != nil || !reflect.DeepEqual(got, want) {
 		t.Errorf("got %+v, %v; want %+v", got, err, want)
+	}
+}
+
+func TestSummaryCountsEachClusterOnce(t *testing.T) {
+	var s Summary
+	s.add(client.Outcome{Cluster: task.ClusterID{1}, Address: "https://home.test:7710", Enrolled: true})
+	for _, confirmed := range []bool{false, true, true} {
+		s.add(client.Outcome{Cluster: task.ClusterID{2}, Address: "https://away.test:7710", Enrolled: true, SignedOff: confirmed})
+	}
+	want := "Signed off from 1 of 2 clusters. No confirmation came from home.test:7710, which will retire this host automatically."
+	if got := s.Lines()[3]; got != want {
+		t.Errorf("got %q, want %q", got, want)
 	}
 }

@@ -2,12 +2,16 @@ package batch
 
 import (
 	"fmt"
+	"slices"
+	"strings"
 	"time"
 
 	"github.com/sheafgrid/sheaf/client"
+	"github.com/sheafgrid/sheaf/client/control"
 	"github.com/sheafgrid/sheaf/internal/quantity"
 	"github.com/sheafgrid/sheaf/internal/remote"
 	"github.com/sheafgrid/sheaf/internal/terminal"
+	"github.com/sheafgrid/sheaf/task"
 )
 
 // Reason says why a run ended.
@@ -43,6 +47,10 @@ type Summary struct {
 	Shared      int64   `json:"shared_cache_bytes"`
 	Clusters    int     `json:"clusters"`   // at which the host enrolled
 	SignedOff   int     `json:"signed_off"` // of those, how many confirmed its farewell
+
+	Unconfirmed []string `json:"unconfirmed,omitempty"` // the addresses of the others
+
+	latest map[task.ClusterID]client.Outcome // a partner gets a new agent whenever its agreement resumes
 }
 
 func (s *Summary) add(o client.Outcome) {
@@ -53,12 +61,20 @@ func (s *Summary) add(o client.Outcome) {
 	s.Returned += o.Returned
 	s.Downloaded += o.Downloaded
 	s.Shared += o.Shared
-	if o.Enrolled {
-		s.Clusters++
+	if !o.Enrolled {
+		return
 	}
-	if o.SignedOff {
-		s.SignedOff++
+	if s.latest == nil {
+		s.latest = map[task.ClusterID]client.Outcome{}
 	}
+	s.latest[o.Cluster], s.Unconfirmed = o, nil
+	for _, last := range s.latest {
+		if !last.SignedOff {
+			s.Unconfirmed = append(s.Unconfirmed, control.PartnerAddress(last.Address))
+		}
+	}
+	slices.Sort(s.Unconfirmed)
+	s.Clusters, s.SignedOff = len(s.latest), len(s.latest)-len(s.Unconfirmed)
 }
 
 // err returns an error if the run lost results, or ended without contact to any of its clusters.
@@ -81,6 +97,9 @@ func (s *Summary) Lines() []string {
 	farewell := fmt.Sprintf("Signed off from %d of %s.", s.SignedOff, terminal.Plural(s.Clusters, "cluster"))
 	if s.Clusters == 1 && s.SignedOff == 1 {
 		farewell = "Signed off from the cluster."
+	}
+	if len(s.Unconfirmed) > 0 {
+		farewell += fmt.Sprintf(" No confirmation came from %s, which will retire this host automatically.", strings.Join(s.Unconfirmed, " or "))
 	}
 	return append(lines,
 		fmt.Sprintf("Tasks: %d computed, %d delivered, %d failed, %d returned unfinished.", s.Computed, s.Delivered, s.Failed, s.Returned),
