@@ -48,7 +48,7 @@ func (c *creditCommand) Run(a *app) error {
 	partners := crediting(s)
 	var claims []control.ClusterCredit
 	for _, p := range partners {
-		t := p.Totals.Host
+		t := p.Totals.Account
 		claims = append(claims, control.ClusterCredit{Name: p.Name, Total: t.Credit, Valid: t.Valid, Pending: t.PendingCredit, PendingResults: t.PendingResults})
 	}
 	a.Print(struct {
@@ -67,8 +67,11 @@ func (c *creditCommand) Run(a *app) error {
 	for _, k := range credit.Clusters {
 		a.Say("  %s: %s credit, for %s.", k.Name, groupedText(k.Total), terminal.Plural(k.Valid, "result"))
 	}
+	if own, account, _ := s.Tallies(); account.Valid > max(own.Valid, credit.Valid) {
+		a.Say("Your account has %s credit, for %s, including other machines and any earlier work as a lent machine.", groupedText(account.Credit), terminal.Plural(account.Valid, "result"))
+	}
 	for i, k := range claims {
-		a.Say("Separately, partner %s reports %s credit, for %s, and %s pending.", partners[i].Label(), groupedText(k.Total), terminal.Plural(k.Valid, "result"), groupedText(k.Pending))
+		a.Say("Separately, partner %s reports that your account has %s credit, for %s, and %s pending.", partners[i].Label(), groupedText(k.Total), terminal.Plural(k.Valid, "result"), groupedText(k.Pending))
 	}
 	if credit.Wrong > 0 {
 		a.Say("%s different from what other volunteers computed. The usual causes are faulty memory and overclocking.", terminal.Count(credit.Wrong, "result was", "results were"))

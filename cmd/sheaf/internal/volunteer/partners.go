@@ -100,7 +100,7 @@ func (c *partnersCommand) list(a *app, s control.Status, running bool) {
 			a.Item("computed", "%s in the last seven days", control.SecondsText(p.Seconds))
 		}
 		if t := p.Totals; t != nil {
-			a.Item("credit", "%s confirmed and %s pending, according to the partner", groupedText(t.Host.Credit), groupedText(t.Host.PendingCredit))
+			a.Item("credit", "%s confirmed and %s pending for your account, according to the partner", groupedText(t.Account.Credit), groupedText(t.Account.PendingCredit))
 		}
 		if names := notAllowed(projects, p.Name); len(names) > 0 {
 			a.Item("not allowed", "%s", strings.Join(names, ", "))
@@ -131,10 +131,11 @@ func sayPartnerSummary(a *app, s control.Status) {
 	}
 }
 
-// crediting returns the partners that say this machine has earned credit, which is never added to a total.
+// crediting returns the partners that say the account has earned credit, which is never added to a total. The host's own
+// figure would mislead, because it starts from zero with each new agreement.
 func crediting(s control.Status) []control.Partner {
 	return slices.DeleteFunc(slices.Clone(s.Partners), func(p control.Partner) bool {
-		return p.Totals == nil || p.Totals.Host.Valid == 0 && p.Totals.Host.PendingResults == 0
+		return p.Totals == nil || p.Totals.Account.Valid == 0 && p.Totals.Account.PendingResults == 0
 	})
 }
 

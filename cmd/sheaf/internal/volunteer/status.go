@@ -71,7 +71,7 @@ func sayTotals(a *app, s control.Status) {
 		a.Item("credit", "%s confirmed, %s pending%s", groupedText(own.Credit), groupedText(own.PendingCredit), atHome(s))
 	}
 	for _, p := range crediting(s) {
-		a.Item("credit", "%s confirmed, %s pending at %s, according to that partner", groupedText(p.Totals.Host.Credit), groupedText(p.Totals.Host.PendingCredit), p.Label())
+		a.Item("credit", "%s confirmed, %s pending at %s for your account, according to that partner", groupedText(p.Totals.Account.Credit), groupedText(p.Totals.Account.PendingCredit), p.Label())
 	}
 	switch name, team := s.Listing(); {
 	case team != "":

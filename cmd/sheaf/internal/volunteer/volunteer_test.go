@@ -153,7 +153,7 @@ func TestFingerprintsAppearOnlyInJSON(t *testing.T) {
 
 func TestStatusShowsCreditAtPartners(t *testing.T) {
 	var out bytes.Buffer
-	south := control.Partner{Name: "south.test", Title: "South", Totals: &protocol.Totals{Host: protocol.Tally{Credit: 72, Valid: 36}}}
+	south := control.Partner{Name: "south.test", Title: "South", Totals: &protocol.Totals{Account: protocol.Tally{Credit: 72, Valid: 36}}}
 	sayTotals(&app{Stdout: &out}, control.Status{Clusters: []control.Cluster{{Totals: &protocol.Totals{}}}, Partners: []control.Partner{south}})
 	if got := out.String(); !strings.Contains(got, "0 pending at home") || !strings.Contains(got, "72 confirmed, 0 pending at South (south.test)") {
 		t.Error(got)
