@@ -97,11 +97,31 @@ func (r *run) prepareFarewell(rules plan.Rules) error {
 	if bytes.Equal(payload, r.farewell.Payload) && now-r.farewell.Opened < farewellLasts {
 		return nil
 	}
-	r.farewell = protocol.Envelope{
+	r.farewell = r.signFarewell(payload, now)
+	r.cfg.Farewell(r.farewell.Encode())
+	return nil
+}
+
+func (r *run) signFarewell(payload []byte, now task.Millis) protocol.Envelope {
+	e := protocol.Envelope{
 		Version: protocol.Version, Cluster: r.link.Owner.Cluster, Session: remote.DrawSession(), Opened: now,
 		Number: 1, Purpose: protocol.PurposeExchange, Payload: payload,
 	}
-	r.farewell.Sign(r.who.Host)
-	r.cfg.Farewell(r.farewell.Encode())
-	return nil
+	e.Sign(r.who.Host)
+	return e
+}
+
+// retire asks a partner, or a cluster that the owner has left, to stop counting this host once it has everything back.
+// Only a run that has made an exchange does so, so that a former cluster does not hear of every later start.
+func (r *run) retire() {
+	s := r.Status()
+	now, known := r.remote.Now()
+	stays := s.Rules.AllowAll || len(s.Rules.Allow)+len(s.Rules.Native) > 0 || r.cfg.Referee != "" // leaving denies every project
+	if stays && !s.Rules.Lent || s.Barred || r.carried.IsZero() || !known {
+		return
+	}
+	ctx, cancel := context.WithTimeout(context.Background(), leaveWithin)
+	defer cancel()
+	farewell := r.signFarewell(wire.Marshal(protocol.Exchange{Closing: true, Facts: r.facts(s.Rules)}), now)
+	_, _ = r.remote.Send(ctx, farewell.Encode()) // a silent host is retired too, only later
 }

@@ -67,7 +67,8 @@ func (r *run) loop(ctx context.Context) error {
 		r.transmit(ctx) // it was on its way when the program ended
 	}
 	var err error
-	for done := false; err == nil && !done && ctx.Err() == nil; {
+	done := false
+	for err == nil && !done && ctx.Err() == nil {
 		if done, err = r.step(ctx); !done && err == nil {
 			err = r.wait(ctx)
 		}
@@ -82,6 +83,9 @@ func (r *run) loop(ctx context.Context) error {
 	}
 	if err == nil {
 		err = r.leave()
+	}
+	if err == nil && done {
+		r.retire()
 	}
 	r.keepLearned()
 	if fsutil.IsNoSpace(err) {

@@ -116,6 +116,10 @@ func split(file []byte) (raw []rawEntry, err error) {
 	switch {
 	case signed:
 		_, err := publiclog.OpenPartners(start)
+		var wrong *publiclog.Wrong
+		if errors.As(err, &wrong) {
+			err = wrong.Cause()
+		}
 		if err != nil {
 			return nil, err
 		}

@@ -95,6 +95,10 @@ func (c *Client) importNotice(file []byte) (id task.ClusterID, err error) {
 	}
 	signed = bytes.TrimLeft(signed, "\n")
 	list, err := publiclog.OpenPartners(signed)
+	var wrong *publiclog.Wrong
+	if errors.As(err, &wrong) {
+		err = wrong.Cause()
+	}
 	if err != nil {
 		return id, fmt.Errorf("this is not a valid notice: %w. Ask your cluster's operator for the original file", err)
 	}
@@ -252,14 +256,22 @@ func (c *Client) tend(ctx context.Context, m member) {
 		}
 		m.noteCredit(c.Diary)
 		c.keepListing(ctx, m)
-		notice := c.closerOf(m).notice
-		if notice == nil {
+		k := c.closerOf(m)
+		if k.notice == nil {
 			told = ""
-		} else if !notice.Declined && notice.Token != told {
-			told = notice.Token
-			c.tellClosing(notice.Question())
+		} else if !k.notice.Declined && k.notice.Token != told {
+			told = k.notice.Token
+			c.tellClosing(k.advice(c.Config.Batch != nil))
 		}
 	}
+}
+
+// advice summarizes the notice, and says how to follow it. A batch client takes no commands.
+func (k closer) advice(batch bool) string {
+	if batch {
+		return k.notice.Text() + " To follow it in future allocations, change --join to " + k.list.Closing.Successor.URLs[0]
+	}
+	return k.notice.Question()
 }
 
 func (c *Client) tellClosing(text string) {

@@ -33,7 +33,7 @@ func (v *lentMachine) follow(projects ...string) {
 func (v *lentMachine) refuses(q control.Follow, want string) {
 	v.w.Helper()
 	_, err := v.Follow(v.w.Context(), q)
-	if err == nil || !strings.Contains(err.Error(), want) {
+	if err == nil || !strings.Contains(err.Error(), want) || strings.Contains(err.Error(), "the log failed") {
 		v.w.Errorf("got %v, want an error with %q", err, want)
 	}
 }
@@ -271,6 +271,60 @@ func TestTodaysCreditKeepsUpWithTheTotal(t *testing.T) {
 		})
 		if days := v.Energy(); len(days) != 1 || days[0].Credit != total.Credit {
 			w.Errorf("the days are %+v, but the total is %d", days, total.Credit)
+		}
+	})
+}
+
+func TestBatchClientIsToldTheAddressToJoin(t *testing.T) {
+	inCommons(t, func(w *commons, home, away *hub) {
+		home.NameSuccessor(away.Cluster, "")
+		v := w.volunteer(home, 1)
+		v.awaitList(home)
+		if got := v.closerOf(v.members()[0]).advice(true); !strings.HasSuffix(got, "--join to "+away.Ref().URLs[0]) {
+			w.Error(got)
+		}
+	})
+}
+
+func TestMachineThatLeavesIsRetired(t *testing.T) {
+	inCommons(t, func(w *commons, home, away *hub) {
+		v := w.volunteer(home, 2)
+		counts := func(h *hub, want int) {
+			w.Helper()
+			time.Sleep(time.Minute)
+			var page protocol.MachinesPage
+			var quote protocol.QuoteView
+			var reach protocol.ReachView
+			h.Operator().Read(protocol.PathMachines, &page)
+			h.Operator().Read(protocol.QuotePath("new", 1, 1, 1), &quote)
+			h.Operator().Read(protocol.PathReach+"new?meter=1", &reach)
+			listed, cores := len(page.Machines), quote.Cores
+			if listed != want || reach.Machines != want || int(cores) != 2*want {
+				w.Fatalf("%d machines are listed and %d in reach, with %d cores; want %d machines", listed, reach.Machines, cores, want)
+			}
+		}
+		home.Lend(away.Cluster, 0)
+		v.within(time.Minute, "the partner's job ends", w.submit(away, 2, time.Second))
+		former := v.borrowers()[0].agent
+		home.StopLending(away.Cluster)
+		counts(away, 0)
+		home.Lend(away.Cluster, 0)
+		counts(away, 1)
+		if got := v.partner(away).Totals; got.Account.Valid != 2 || v.holds(former) {
+			w.Errorf("want the account's two results, and a new agent: %+v", got)
+		}
+		v.do(control.Change{Partners: new(false)})
+		counts(away, 0)
+		v.do(control.Change{Partners: new(true)})
+		counts(away, 1)
+		home.NameSuccessor(away.Cluster, "")
+		v.follow(control.All)
+		counts(home, 0)
+		before, _ := home.seen()
+		v.restart()
+		counts(away, 1)
+		if after, _ := home.seen(); after != before {
+			w.Error("the former home was contacted after a restart")
 		}
 	})
 }

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"maps"
 	"os"
 	"slices"
 	"sync"
@@ -17,7 +18,6 @@ import (
 	"github.com/sheafgrid/sheaf/internal/fsutil"
 	"github.com/sheafgrid/sheaf/internal/pace"
 	"github.com/sheafgrid/sheaf/protocol"
-	"github.com/sheafgrid/sheaf/task"
 )
 
 const rereadEvery = 5 * time.Second // how often a running client looks whether its rules' file was changed
@@ -77,16 +77,12 @@ const (
 func (c *Client) keepDiary(ctx context.Context) {
 	power := machine.OpenEnergy()
 	last, saved := map[*client.Agent]time.Duration{}, time.Now()
-	agents := map[task.ClusterID]*client.Agent{} // each cluster's latest; a partner may go through many
 	meter := func(now time.Time) {
 		took, others := time.Duration(0), map[string]time.Duration{}
+		maps.DeleteFunc(last, func(a *client.Agent, _ time.Duration) bool { return !c.holds(a) })
 		for _, m := range c.everyone() {
 			if m.agent == nil {
 				continue
-			}
-			if agents[m.id] != m.agent {
-				delete(last, agents[m.id])
-				agents[m.id] = m.agent
 			}
 			s := m.agent.Status()
 			total := s.Counts.CPU
@@ -132,6 +128,14 @@ func (c *Client) keepDiary(ctx context.Context) {
 	})
 	meter(time.Now())
 	save()
+}
+
+// holds reports whether an agent is still the latest of some cluster or partner.
+func (c *Client) holds(a *client.Agent) bool {
+	c.at.Lock()
+	defer c.at.Unlock()
+	return slices.ContainsFunc(c.all, func(k *cluster) bool { return k.agent == a }) ||
+		slices.ContainsFunc(c.lending.all, func(p *partner) bool { return p.agent == a })
 }
 
 type recent struct {

@@ -393,7 +393,7 @@ func (d *Dispatcher) pick(c *contact) ([]schedule.Pick, *schedule.Overlay) {
 	idle := len(picks) < want && c.reason != task.ReasonHostFull
 	d.callers.note(host.ID, now, c.exchange.Aside, idle)
 	d.callers.served(c, now, len(picks), idle)
-	if c.exchange.Closing && c.exchange.Facts.Batch {
+	if c.exchange.Closing && !c.exchange.Facts.Tab() {
 		d.callers.forget(host.ID)
 	}
 	return picks, d.overlay

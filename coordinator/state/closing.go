@@ -9,6 +9,7 @@ import (
 
 // Browser tabs and batch hosts are transient. Each is closed by its farewell, or by the leader once it is silent, and
 // its next exchange reopens it. A closed tab is merely offline. A closed batch host is retired, and loses its tasks.
+// So is any other host that sends a farewell, which it does when it leaves the cluster or is no longer lent to it.
 //
 // The rules for small fleets still count a closed host: neither a reload nor a gap between two allocations may make a
 // fleet look deserted.
@@ -34,8 +35,8 @@ func (c *CloseHosts) apply(s *State) (_ Answer) {
 	return
 }
 
-// Ended reports whether a host is a batch host whose allocation is over.
-func (h *Host) Ended() bool { return h.Closed && h.Facts.Batch }
+// Ended reports whether a host has left the cluster, or is a batch host whose allocation is over.
+func (h *Host) Ended() bool { return h.Closed && (h.Facts.Batch || !h.Facts.Tab()) }
 
 func (s *Registry) setClosed(id task.HostID, closed bool) {
 	if s.hosts.At(id).Closed == closed {
@@ -47,7 +48,7 @@ func (s *Registry) setClosed(id task.HostID, closed bool) {
 	s.roster.file(id, h)
 }
 
-// freeIfEnded offers the tasks of a batch host that has ended to others, at no cost to their attempts. The host may only
+// freeIfEnded offers the tasks of a host that has ended to others, at no cost to their attempts. The host may only
 // be suspended or cut off, so its results still count if they arrive before the tasks are reassigned.
 func (s *Work) freeIfEnded(host task.HostID) {
 	if !s.registry.hosts.At(host).Ended() {

@@ -119,7 +119,7 @@ func (s *Sessions) place() uint32 {
 	return s.table.Append(Session{})
 }
 
-// ForgetSessions drops sessions not used since Before, and those of batch hosts that have ended.
+// ForgetSessions drops sessions not used since Before, and those of hosts that have ended.
 type ForgetSessions struct {
 	Before task.Millis `msgpack:"b"`
 }
@@ -142,7 +142,7 @@ func (s *Sessions) forget(c *ForgetSessions) {
 	}
 }
 
-// outlivedHost reports whether a session belongs to a batch host that has ended, and is too old for a replayed request to
+// outlivedHost reports whether a session belongs to a host that has ended, and is too old for a replayed request to
 // open it again (R2).
 func (s *Sessions) outlivedHost(r *Session) bool {
 	if s.cluster.serviceTime()-r.Touched <= 2*SessionOpenWindow {

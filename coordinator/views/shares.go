@@ -101,7 +101,7 @@ func (s *Reader) Quote(reader task.Key, project string, credit, memory uint64, m
 func (s *Reader) able(memory uint64, meter uint16, since task.Millis) (most, votes int, cores uint64) {
 	accounts := map[task.Class]*voters.Set{}
 	scan(s, (*state.Registry).ActiveHosts, func(v *state.State, _ task.HostID, h *state.Host) {
-		if !h.Computes() || h.Seen <= since {
+		if !h.Computes() || h.Closed || h.Seen <= since {
 			return
 		}
 		cores += uint64(h.Facts.Cores)
