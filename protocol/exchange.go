@@ -103,7 +103,7 @@ type Exchange struct {
 	KnownJobs []task.JobID `msgpack:"j,omitempty"`
 	// KnownProfile is Profile.Changed from the last briefing that had a profile.
 	KnownProfile task.Millis `msgpack:"P,omitempty"`
-	// Closing marks a farewell. Until it calls again, a tab counts as offline and a batch host as retired.
+	// Closing marks a farewell. Until it calls again, a tab counts as offline and any other host as retired.
 	Closing bool `msgpack:"x,omitempty"`
 	// TimeLeft is how much longer the host will compute, or 0 if it has no limit. It gets only tasks that should fit.
 	TimeLeft task.Millis `msgpack:"t,omitempty"`

@@ -268,7 +268,7 @@ type HostView struct {
 	Wrong   uint64      `json:"wrong"`
 	Credit  int64       `json:"credit"`
 	Referee string      `json:"referee,omitempty"` // no volunteer's: it settles what others disagree about in this project
-	Retired bool        `json:"retired,omitempty"` // it has not called for 30 days, or its batch allocation has ended; its next call brings it back
+	Retired bool        `json:"retired,omitempty"` // it has not called for 30 days, has left, or its batch allocation has ended; its next call brings it back
 }
 
 // ProjectView is one element of GET /v1/projects.

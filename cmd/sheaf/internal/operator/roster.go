@@ -41,7 +41,7 @@ func (c *accountsCommand) Run(a *app) error {
 
 type machinesCommand struct {
 	Text    string `arg:"" optional:"" help:"List only machines with this text in their name, key, account, system, client version or notes."`
-	Retired bool   `help:"Include machines that have not contacted the cluster for 30 days."`
+	Retired bool   `help:"Include machines that have left, or have not contacted the cluster for 30 days."`
 	operatorFlags
 }
 
