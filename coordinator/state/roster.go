@@ -62,7 +62,7 @@ func (c Capacity) plus(h *Host, n int) Capacity {
 // HostCounts counts volunteers' hosts. Referees are left out.
 type HostCounts struct {
 	Enrolled int // ever
-	Ended    int // of those, batch hosts whose allocation is over
+	Ended    int // of those, the hosts that have signed off
 	Active   int // not retired
 	Accounts int // that have an active host that computes
 }

@@ -7,9 +7,9 @@ import (
 	"github.com/sheafgrid/sheaf/validation"
 )
 
-// A batch host that has qualified to check results never returns, so a job's last checks could wait forever. Opening them
+// A batch host or lent host that has ended never returns, so a job's last checks could wait for it forever. Opening them
 // to all hosts would let a few new accounts outvote the honest ones, and replace every unreleased result. Instead, another
-// batch host of the same account stands in for it. The account could have got that checker by keeping the old host's key.
+// host of the same account stands in for it. The account could have got that checker by keeping the old host's key.
 
 // Limits of a stage's stand-ins.
 const (
@@ -33,10 +33,11 @@ func (s *Trust) standInsDue(stage task.StageID) bool {
 func (s *Trust) appointStandIns(stage task.StageID) {
 	b, vacant := s.editBound(stage), s.vacancies(s.work.versionOf(stage))
 	b.StandIns, b.Appointed = nil, s.cluster.Now
+	first, waits := s.work.Waiting(stage, 0, validation.Checks)
 	var chosen []task.HostID
 	for _, ended := range []bool{false, true} {
 		for id, h := range s.registry.OnlineHosts() {
-			candidate := h.Facts.Batch && h.Ended() == ended && vacant[h.Account] > 0
+			candidate := h.Computes() && h.Closed == ended && vacant[h.Account] > 0 && (!waits || s.work.mayCompute(stage, first, id))
 			if candidate && len(chosen) < maxStandIns && s.StandingAt(stage, id) == validation.Computes {
 				vacant[h.Account] = min(vacant[h.Account], maxStandInsPerAccount) - 1
 				chosen = append(chosen, id)
@@ -47,7 +48,7 @@ func (s *Trust) appointStandIns(stage task.StageID) {
 	b.StandIns = chosen
 }
 
-// vacancies counts each account's qualified batch hosts that have ended. Every record that was reset costs the account a
+// vacancies counts each account's qualified hosts that have ended. Every record that was reset costs the account a
 // place, or it could replace a stand-in that was caught.
 func (s *reputation) vacancies(version task.VersionID) map[task.AccountID]int {
 	vacant := map[task.AccountID]int{}

@@ -15,12 +15,13 @@ type deserted struct {
 	*world
 	stage task.StageID
 	hosts byte
+	facts protocol.HostFacts // of the next hosts to enrol
 }
 
 const honestValue, forgedValue = 1, 2
 
 func newDeserted(t *testing.T) *deserted {
-	d := &deserted{world: newWorld(t)}
+	d := &deserted{world: newWorld(t), facts: protocol.HostFacts{OS: "linux", Batch: true, Region: "DE"}}
 	d.raise()
 	veterans := append(d.allocations(0, 12), d.allocations(0, 12)...)
 	d.start(600)
@@ -42,16 +43,16 @@ func newDeserted(t *testing.T) *deserted {
 
 func (d *deserted) start(tasks int64) {
 	s := spec(tasks, 1)
-	s.Check.Bound = task.MaxBound
+	s.Check.Bound, s.Regions = task.MaxBound, &task.Regions{Require: []task.Region{"DE"}}
 	d.stage = d.s.CurrentStage(d.submit(s))
 }
 
-// allocations enrols a batch host for each of several accounts.
+// allocations enrols a host for each of several accounts.
 func (d *deserted) allocations(firstAccount, accounts byte) (hosts []task.Key) {
 	for n := range accounts {
 		d.hosts++
 		h := task.Key{d.hosts, 'h'}
-		d.must(&state.Enrol{Request: d.request(h), Account: task.Key{firstAccount + n, 'a'}, HostName: "h", Facts: protocol.HostFacts{OS: "linux", Batch: true}})
+		d.must(&state.Enrol{Request: d.request(h), Account: task.Key{firstAccount + n, 'a'}, HostName: "h", Facts: d.facts})
 		hosts = append(hosts, h)
 	}
 	return hosts
@@ -156,4 +157,15 @@ func TestAccountGetsOnlyTheStandInsThatItEarned(t *testing.T) {
 	if got := d.checkers(append(flood, later...)); len(got) != 1 || got[0] != later[1] {
 		t.Errorf("%d hosts may check the next job, want only the honest account's", len(got))
 	}
+}
+
+func TestAnySuitableHostOfTheAccountStandsIn(t *testing.T) {
+	slow.Test(t)
+	d := newDeserted(t)
+	d.facts.Region = "US" // these must not use up the places
+	d.allocations(0, 12)
+	d.allocations(0, 12)
+	d.facts.Region, d.facts.Batch = "DE", false
+	d.run(d.allocations(0, 12), honestValue)
+	d.wantCorrect()
 }
