@@ -1,6 +1,7 @@
 package client
 
 import (
+	"cmp"
 	"context"
 	"crypto/hmac"
 	"crypto/sha256"
@@ -32,7 +33,8 @@ type Outcome struct {
 	Downloaded  int64 // bytes of programs and inputs that came over the network
 	Shared      int64 // bytes that came from Config.Shared instead
 	Enrolled    bool
-	SignedOff   bool // the cluster confirmed the farewell
+	SignedOff   bool  // the cluster confirmed the farewell
+	Disk        error // why the agent could no longer write, if that ended it
 }
 
 // batchRun is the part of a run's state that only batch hosts use.
@@ -145,7 +147,7 @@ func (r *run) outcome() Outcome {
 	return Outcome{
 		Cluster: r.remote.ClusterID(), Address: r.Addresses()[0],
 		Counts: r.counts, Returned: r.batch.returned, Undelivered: r.undelivered(), Enrolled: r.link.Enrolled, SignedOff: r.batch.signedOff,
-		Downloaded: r.downloadedBytes.Load(), Shared: r.sharedBytes.Load(),
+		Downloaded: r.downloadedBytes.Load(), Shared: r.sharedBytes.Load(), Disk: cmp.Or(r.batch.diskFull, r.journal.Failure()),
 	}
 }
 

@@ -180,7 +180,7 @@ func (r *run) computed(ctx context.Context, h *held, result *journal.Result, tex
 	case stopped:
 		h.stage = plan.StageReady
 		return nil
-	case errors.Is(err, errDisk), fsutil.IsBusy(err), fsutil.IsNoSpace(err):
+	case errors.Is(err, errDisk), fsutil.IsBusy(err), fsutil.IsNoSpace(err) && !errors.Is(err, sandbox.ErrNoNative): // running out of namespaces is ENOSPC too
 		h.stage = plan.StageReady
 		r.inTrouble(err)
 		return nil

@@ -312,7 +312,7 @@ type OverviewView struct {
 
 // FleetView counts volunteers' machines.
 type FleetView struct {
-	Machines int `json:"machines"` // that have ever joined
+	Machines int `json:"machines"` // that have ever joined, except those that have signed off
 	Active   int `json:"active"`   // heard of in the last 15 minutes
 	Cores    int `json:"cores"`    // that the active ones offer
 	Retired  int `json:"retired"`  // of Machines: those that have not called for 30 days

@@ -156,12 +156,19 @@ func (c *Config) compute(ctx context.Context, owner *steer.Client, stop time.Tim
 	var (
 		mu       sync.Mutex // each cluster's agent adds to the summary
 		summary  Summary
+		disk     error
 		enrolled atomic.Bool
 	)
+	running, cancel := context.WithCancel(ctx)
+	defer cancel()
 	owner.Config.Batch = &client.Batch{Until: stop, Ended: func(o client.Outcome) {
 		mu.Lock()
 		defer mu.Unlock()
 		summary.add(o)
+		if o.Disk != nil { // all agents use that disk
+			disk = o.Disk
+			cancel()
+		}
 	}}
 	owner.Config.Observe = func(e client.Event) {
 		if e.Kind == client.EventEnrolled {
@@ -174,7 +181,6 @@ func (c *Config) compute(ctx context.Context, owner *steer.Client, stop time.Tim
 	}
 	c.Say(fmt.Sprintf("This host is %s.", owner.Status().Host))
 
-	running, cancel := context.WithCancel(ctx)
 	ended := make(chan error, 1)
 	go func() {
 		defer cancel()
@@ -188,5 +194,5 @@ func (c *Config) compute(ctx context.Context, owner *steer.Client, stop time.Tim
 	cancel()
 	err := errors.Join(<-ended, owner.Close())
 	summary.Reason = reason
-	return &summary, cmp.Or(err, obstacle, summary.err())
+	return &summary, cmp.Or(disk, err, obstacle, summary.err())
 }
