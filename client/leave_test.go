@@ -77,7 +77,7 @@ func TestBatchHostSignsOffWhenItsDiskFails(t *testing.T) {
 			}
 			time.AfterFunc(time.Hour, w.cancel)
 			err := w.ended()
-			if err == nil || !got.SignedOff || got.Failed != 0 || got.Acknowledged != results || got.Returned != 2-int(results) {
+			if err == nil || got.Disk == nil || !got.SignedOff || got.Failed != 0 || got.Acknowledged != results || got.Returned != 2-int(results) {
 				t.Errorf("%s: got %+v, %v", program, got, err)
 			}
 		})

@@ -10,6 +10,7 @@ import (
 
 	"github.com/sheafgrid/sheaf/coordinator"
 	"github.com/sheafgrid/sheaf/coordinator/members"
+	"github.com/sheafgrid/sheaf/internal/lab/slow"
 	"github.com/sheafgrid/sheaf/task"
 )
 
@@ -67,6 +68,7 @@ func waiting(t *testing.T, cfg coordinator.Config, why string) (stop func()) {
 }
 
 func TestGroupReplacesAFounderThatLostItsData(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	nodes := []coordinator.Config{config(t, "n1"), config(t, "n2"), config(t, "n3")}
 	g := group(t, clusterKey(t), "https://"+nodes[0].Listen, "https://"+nodes[1].Listen, "https://"+nodes[2].Listen)

@@ -14,6 +14,7 @@ import (
 
 	"pgregory.net/rapid"
 
+	"github.com/sheafgrid/sheaf/internal/lab/slow"
 	"github.com/sheafgrid/sheaf/publisher"
 	"github.com/sheafgrid/sheaf/task"
 )
@@ -161,6 +162,7 @@ func (z *zeros) Read(b []byte) (int, error) {
 }
 
 func TestBuildLineIndexRefuses(t *testing.T) {
+	slow.Test(t)
 	const most = publisher.MaxLineRange
 	for _, c := range []struct {
 		name    string

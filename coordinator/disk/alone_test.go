@@ -15,6 +15,7 @@ import (
 	"github.com/sheafgrid/sheaf/coordinator/state"
 	"github.com/sheafgrid/sheaf/examples"
 	"github.com/sheafgrid/sheaf/internal/lab/coordinatortest"
+	"github.com/sheafgrid/sheaf/internal/lab/slow"
 	"github.com/sheafgrid/sheaf/internal/wasm"
 	"github.com/sheafgrid/sheaf/protocol"
 	"github.com/sheafgrid/sheaf/storage"
@@ -101,6 +102,7 @@ func (d *onDisk) later(c *coordinatortest.Cluster, by time.Duration) (most int64
 // Small outputs that were uploaded by themselves stay until their chunk is sealed,
 // however long that takes, and then go from every disk: the pack holds them.
 func TestSmallUploadsGoOnceTheyArePacked(t *testing.T) {
+	slow.Test(t)
 	for _, inBucket := range []bool{false, true} {
 		t.Run(fmt.Sprintf("bucket=%t", inBucket), func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {

@@ -27,6 +27,7 @@ import (
 
 	"github.com/sheafgrid/sheaf/coordinator/front"
 	"github.com/sheafgrid/sheaf/coordinator/peers"
+	"github.com/sheafgrid/sheaf/internal/lab/slow"
 	"github.com/sheafgrid/sheaf/protocol"
 	"github.com/sheafgrid/sheaf/task"
 )
@@ -243,6 +244,7 @@ func TestFilesThatAreNone(t *testing.T) {
 // TestCertificateEnds: whoever runs a coordinator hears before the certificate ends, when it has
 // ended, and every day, until it is renewed.
 func TestCertificateEnds(t *testing.T) {
+	slow.Test(t)
 	dir := t.TempDir()
 	synctest.Test(t, func(t *testing.T) {
 		cert, key, log := filepath.Join(dir, "cert.pem"), filepath.Join(dir, "key.pem"), &lines{}

@@ -7,6 +7,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/sheafgrid/sheaf/internal/lab/slow"
 	"github.com/sheafgrid/sheaf/protocol"
 )
 
@@ -14,6 +15,7 @@ import (
 // times as many: as many are carried out as before, each after about as long as
 // patience says, and few come in vain.
 func TestShedding(t *testing.T) {
+	slow.Test(t)
 	synctest.Test(t, func(t *testing.T) {
 		const patience, hosts = 500 * time.Millisecond, 4000
 		rnd := rand.New(rand.NewPCG(1, 2))

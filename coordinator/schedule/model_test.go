@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"github.com/sheafgrid/sheaf/coordinator/pinned"
+	"github.com/sheafgrid/sheaf/internal/lab/slow"
 	"github.com/sheafgrid/sheaf/task"
 	"github.com/sheafgrid/sheaf/task/charter"
 )
@@ -196,6 +197,7 @@ func (c *crowd) ask(t *testing.T, o *Overlay) {
 
 // The queues give what going over everything for each pick would.
 func TestPicksFollowThePlainRule(t *testing.T) {
+	slow.Test(t)
 	native := 0
 	for seed := range uint64(150) {
 		o := NewOverlay()

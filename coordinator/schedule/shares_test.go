@@ -5,6 +5,7 @@ import (
 	"testing"
 
 	"github.com/sheafgrid/sheaf/coordinator/schedule"
+	"github.com/sheafgrid/sheaf/internal/lab/slow"
 	"github.com/sheafgrid/sheaf/task"
 	"github.com/sheafgrid/sheaf/task/charter"
 )
@@ -182,6 +183,7 @@ func TestFewTasksAreOfTheNextProjects(t *testing.T) {
 
 // Shares and floors are the same whether hosts ask for few tasks or for many.
 func TestSharesOfHostsThatAskForMany(t *testing.T) {
+	slow.Test(t)
 	for _, every := range []task.Millis{1, 100} {
 		s := share(t, floors, facts(1, charter.Newcomer, 30), facts(2, charter.Open, 10), facts(3, charter.Open, 1000), facts(4, charter.Open, 10))
 		s.jobs[1].Owner, s.jobs[3].Owner = 9, 9

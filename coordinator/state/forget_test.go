@@ -5,6 +5,7 @@ import (
 	"testing"
 
 	"github.com/sheafgrid/sheaf/coordinator/state"
+	"github.com/sheafgrid/sheaf/internal/lab/slow"
 	"github.com/sheafgrid/sheaf/protocol"
 	"github.com/sheafgrid/sheaf/task"
 	"github.com/sheafgrid/sheaf/task/charter"
@@ -143,6 +144,7 @@ func (c *chaos) forgetSome() {
 
 // The world checks after every entry that nothing is forgotten that is needed.
 func TestForgettingUnderChaos(t *testing.T) {
+	slow.Test(t)
 	c := newChaos(t, 1)
 	c.raise()
 	for n := range 300 {

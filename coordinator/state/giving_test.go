@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"github.com/sheafgrid/sheaf/coordinator/state"
+	"github.com/sheafgrid/sheaf/internal/lab/slow"
 	"github.com/sheafgrid/sheaf/protocol"
 	"github.com/sheafgrid/sheaf/task"
 	"github.com/sheafgrid/sheaf/task/charter"
@@ -137,6 +138,7 @@ func TestRestoredLenderBeginsNewLoans(t *testing.T) {
 
 // The world checks the invariants after every entry, and audits the public log at the end.
 func TestLendersUnderChaos(t *testing.T) {
+	slow.Test(t)
 	c := newChaos(t, 1)
 	c.raise()
 	for range 60 {

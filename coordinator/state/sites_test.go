@@ -5,6 +5,7 @@ import (
 	"testing"
 
 	"github.com/sheafgrid/sheaf/coordinator/state"
+	"github.com/sheafgrid/sheaf/internal/lab/slow"
 	"github.com/sheafgrid/sheaf/protocol"
 	"github.com/sheafgrid/sheaf/task"
 )
@@ -207,6 +208,7 @@ func (c *chaos) siteStep() (submitted []task.JobNumber) {
 
 // The world checks every invariant after every entry, and audits the public log at the end.
 func TestSitesHoldUnderChaos(t *testing.T) {
+	slow.Test(t)
 	seeds, within := uint64(2), uint64(0)
 	if *long {
 		seeds = 24

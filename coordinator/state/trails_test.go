@@ -5,6 +5,7 @@ import (
 	"testing"
 
 	"github.com/sheafgrid/sheaf/coordinator/state"
+	"github.com/sheafgrid/sheaf/internal/lab/slow"
 	"github.com/sheafgrid/sheaf/protocol"
 	"github.com/sheafgrid/sheaf/task"
 	"github.com/sheafgrid/sheaf/task/sheaves"
@@ -13,6 +14,7 @@ import (
 // A trail binds its sender as the result does that it came with, is there as long
 // as the attempt's record, and passes to the sheaf.
 func TestTrailStaysWithItsResult(t *testing.T) {
+	slow.Test(t)
 	w := newWorld(t)
 	w.submit(spec(1000, 2))
 	a, b := w.host(1), w.host(11)

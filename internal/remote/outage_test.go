@@ -12,6 +12,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/sheafgrid/sheaf/internal/lab/slow"
 	"github.com/sheafgrid/sheaf/internal/remote"
 )
 
@@ -22,6 +23,7 @@ func (f transport) RoundTrip(r *http.Request) (*http.Response, error) { return f
 
 // After an outage, those who waited for its end do not call in the same moment.
 func TestManyComeBackOneByOne(t *testing.T) {
+	slow.Test(t)
 	const machines = 200
 	for name, c := range map[string]struct {
 		outage time.Duration

@@ -96,6 +96,7 @@ func compareFrozen(t *testing.T, module []byte, output string, want frozen) {
 // A Go program brings its own scheduler and collector: 1.3 MB of code that no
 // C compiler would make.
 func TestGoProgram(t *testing.T) {
+	slow.Test(t)
 	if racing || testing.Short() {
 		t.Skip("needs a run without -race and -short: it builds a Go program")
 	}

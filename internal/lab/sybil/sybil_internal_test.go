@@ -8,11 +8,13 @@ import (
 	"time"
 
 	"github.com/sheafgrid/sheaf/coordinator/state"
+	"github.com/sheafgrid/sheaf/internal/lab/slow"
 	"github.com/sheafgrid/sheaf/protocol"
 	"github.com/sheafgrid/sheaf/task"
 )
 
 func TestHonestWaitsAtMostDouble(t *testing.T) {
+	slow.Test(t)
 	once, bound := task.Check{Replicate: 1, MaxAttempts: 16}, task.Check{Replicate: 1, MaxAttempts: 16, Bound: task.MaxBound}
 	for _, c := range append(Cases(),
 		Case{Name: "10 drop, one result a task", play: siege{attackers: 10, attack: drops, check: once}.play},

@@ -6,11 +6,13 @@ import (
 	"time"
 
 	"github.com/sheafgrid/sheaf/client/plan"
+	"github.com/sheafgrid/sheaf/internal/lab/slow"
 )
 
 // Six weeks of some machines of all kinds: the rules hold, no deadline is missed that could have
 // been met, nothing spins, everything has a reason, and little is wasted.
 func TestVolunteers(t *testing.T) {
+	slow.Test(t)
 	var all Tally
 	kinds := map[string]bool{}
 	for n := range 24 {
