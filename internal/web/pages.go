@@ -175,8 +175,14 @@ type API struct {
 // Route is a path that can be read with GET, and its description.
 type Route struct{ Path, About string }
 
-// Opens reports whether a browser can show it as it stands: nothing has to be filled in, and it ends.
-func (r Route) Opens() bool { return !strings.Contains(r.Path, "{") && r.Path != protocol.PathLive }
+// Opens reports whether a plain link to the route works: it needs no parameter, always exists, and its response ends.
+func (r Route) Opens() bool {
+	switch r.Path {
+	case protocol.PathLenderStatement, protocol.PathLogo, protocol.PathLive:
+		return false
+	}
+	return !strings.Contains(r.Path, "{")
+}
 
 type Wrong struct {
 	Top
