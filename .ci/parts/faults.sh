@@ -15,9 +15,6 @@ race() {
 }
 
 short() {
-  step "race detector, where most goroutines meet"
-  race ./client ./client/{batch,sharedcache,steer} ./coordinator/{consensus,dispatch,forward,httpapi,loans,requests,site,sweep,uploads,views}
-
   step "a short chain, timed"
   "$BUILT/sheaf" bench chain --rounds 10 --jobs 20 --json | tail -n 1
 

@@ -1,6 +1,8 @@
 # shellcheck shell=bash
 # Formatters, linters and type checkers. Python's are in the part python.
 
+export GOGC=400 GOMEMLIMIT=4GiB # otherwise Go's analyzers spend much of their time collecting garbage
+
 short() {
   step "install tools"
   install_tool mvdan.cc/gofumpt@v0.12.0
