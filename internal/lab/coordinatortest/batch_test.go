@@ -157,10 +157,15 @@ func TestTasksAreNotLeftToAnEndedBatchHost(t *testing.T) {
 func TestBatchHostGivesUpOnADeadCluster(t *testing.T) {
 	withBackfill(t, 1, func(t *testing.T, b *backfill) {
 		began := time.Now()
-		time.AfterFunc(5*time.Second, func() { b.Kill(b.Nodes[0]) })
+		killed := make(chan struct{})
+		time.AfterFunc(5*time.Second, func() {
+			defer close(killed)
+			b.Kill(b.Nodes[0])
+		})
 		if o := b.allocate(15 * time.Second); o.Undelivered != 1 || o.SignedOff || time.Since(began) > 35*time.Second {
 			t.Errorf("got %+v after %v", o, time.Since(began))
 		}
+		<-killed
 		b.Start(b.Nodes[0])
 		time.Sleep(time.Minute)
 		b.expectFleet(0, 0)
