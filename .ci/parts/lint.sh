@@ -34,11 +34,11 @@ short() {
   "$browser/eslint" --config .ci/browser/eslint.config.mjs .ci/browser internal/tab/assets internal/lab/tabtest/assets internal/matrix/browser "${pages[@]}"
   "$browser/tsc" --noEmit --checkJs --target es2022 --lib es2023,dom,dom.iterable --moduleDetection force "${pages[@]}"
   for config in internal/tab/tsconfig.*.json; do "$browser/tsc" --project "$config"; done
-  clang-tidy-14 --quiet "${c[@]}" -- --target=wasm32-wasi -std=gnu11 -Iexamples/guest -Iinternal/lab/kernels/src 2>"$TOOLS/clang-tidy.log" || {
+  clang-tidy-14 --quiet "${c[@]}" -- --target=wasm32-wasi -mexception-handling -std=gnu11 -Iexamples/guest -Iinternal/lab/kernels/src 2>"$TOOLS/clang-tidy.log" || {
     cat "$TOOLS/clang-tidy.log"
     exit 1
   }
-  clang-tidy-14 --quiet publisher/toolchain/support/throw.cc -- -std=c++17
+  clang-tidy-14 --quiet publisher/toolchain/support/*.cc -- -std=c++17 "-D__builtin_wasm_throw(tag,payload)="
   gfortran -std=f2018 -Wall -Wextra -Werror -fsyntax-only examples/containers/*.f90
   Rscript -e 'found <- lintr::lint_dir("examples/environments"); print(found); quit(status = length(found) > 0)'
 

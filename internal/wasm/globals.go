@@ -1,6 +1,7 @@
 package wasm
 
 import (
+	"slices"
 	"strconv"
 	"strings"
 )
@@ -114,17 +115,14 @@ func (m *module) declareEntries(section []byte, roles []role) []byte {
 
 // exportEntries is the export section with entries in place of functions that have one.
 func (m *module) exportEntries(roles []role) []byte {
-	b := appendU32(nil, uint32(len(m.exports)))
-	next := uint32(len(m.functions))
-	for _, e := range m.exports {
-		index := e.Index
-		if e.Kind == KindFunction && roles[index].nests {
-			index = next
+	exports, next := slices.Clone(m.exports), uint32(len(m.functions))
+	for i, e := range exports {
+		if e.Kind == KindFunction && roles[e.Index].nests {
+			exports[i].Index = next
 			next++
 		}
-		b = appendU32(append(appendName(b, e.Name), byte(e.Kind)), index)
 	}
-	return b
+	return encodeExports(exports)
 }
 
 // writeEntries appends the code of entries to that of functions.

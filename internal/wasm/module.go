@@ -8,6 +8,7 @@
 //   - Inspect says what a module is made of.
 //   - Check decides whether volunteers can run it, and says what to change.
 //   - Strip drops what only tools read.
+//   - LowerExceptions replaces exceptions with ordinary code.
 //   - Rewrite builds a meter into it.
 //   - SplitData and StripCode take out what an engine need not read at each start.
 //
@@ -253,7 +254,7 @@ func read(b []byte) (*module, error) {
 
 func refuseSection(id byte, at int) error {
 	if id == sectionTag {
-		return unsupported("uses exceptions (a tag section): build without -fwasm-exceptions and with -fno-exceptions")
+		return unsupported("uses exceptions (a tag section): build it with sheaf c++, or with -fno-exceptions")
 	}
 	return invalid(at, "unknown section %d", id)
 }

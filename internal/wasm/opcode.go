@@ -383,7 +383,7 @@ func refuseInstruction(prefix byte, op uint32, at int) error {
 	case op == 0xfe:
 		return unsupported("uses atomic instructions (threads): build without -pthread and -matomics %s", where)
 	case op >= 0x06 && op <= 0x0a, op == 0x18, op == 0x19, op == 0x1f:
-		return unsupported("uses exceptions: build without -fwasm-exceptions and with -fno-exceptions %s", where)
+		return unsupported("uses exceptions: build it with sheaf c++, or with -fno-exceptions %s", where)
 	case op == 0x12, op == 0x13, op == 0x15:
 		return unsupported("uses tail calls: build without -mtail-call %s", where)
 	case op == 0xfb, op >= 0xd3 && op <= 0xd6, op == 0x14:

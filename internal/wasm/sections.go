@@ -49,7 +49,7 @@ func (m *module) readImports(r *reader) {
 			m.importedGlobals++
 		default:
 			if kind == 4 {
-				r.fail(unsupported("uses exceptions (an imported tag): build without -fwasm-exceptions and with -fno-exceptions"))
+				r.fail(unsupported("uses exceptions (an imported tag): build it with sheaf c++, or with -fno-exceptions"))
 			}
 			r.invalid("unknown import kind %d", kind)
 		}

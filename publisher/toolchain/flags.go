@@ -43,15 +43,14 @@ func (t *Toolchain) compileFlags(language Language, headers string) []string {
 	}
 	// wasi-libc calls tmpfile deprecated, which posix.c has, and clang 22 the name of Debian's target.
 	flags = append(flags, "-Wno-deprecated")
-	// Unlike -fno-exceptions, this lets try, catch and throw compile.
-	flags = append(flags, "-fignore-exceptions")
+	flags = append(flags, t.exceptionFlags()...)
 	// Clang would warn of those that a step has no use for, and -Werror would make that an error.
 	return slices.Concat([]string{"--start-no-unused-arguments"}, flags, []string{"--end-no-unused-arguments"})
 }
 
 // linkFlags go before the user's. The stack has Linux's 8 MiB, and lies first, so that an overflow ends the program.
 func (t *Toolchain) linkFlags() []string {
-	flags := []string{"-Wl,--stack-first", "-Wl,-z,stack-size=8388608"}
+	flags := append(t.exceptionLinkFlags(), "-Wl,--stack-first", "-Wl,-z,stack-size=8388608")
 	for _, folder := range glob(t.root, "lib/wasm32-wasi*") {
 		flags = append(flags, "-L"+folder)
 	}

@@ -49,8 +49,7 @@ func (t *Toolchain) Run(ctx context.Context, c Command) error {
 		if args, err = t.indexArchives(ctx, args, scratch); err != nil {
 			return err
 		}
-		// An earlier -x of the user's would make source code of the objects.
-		args = slices.Concat(t.linkFlags(), support.withoutWasmOpt(), args, []string{"-x", "none"}, support.objects(c.Language, args), libraries())
+		args = slices.Concat(t.linkFlags(), support.withoutWasmOpt(), support.around(c.Language, args), libraries())
 	}
 	var said beginning
 	clang := exec.CommandContext(ctx, t.Clang, append(t.compileFlags(c.Language, support.headers()), args...)...)
@@ -67,7 +66,14 @@ func (t *Toolchain) Run(ctx context.Context, c Command) error {
 	case err != nil:
 		return fmt.Errorf("%s: %w", t.Clang, err)
 	}
-	_, err = io.WriteString(c.Stderr, warnings(said))
+	refusal := ""
+	if links(args) {
+		refusal, err = lower(outputOf(args))
+		if err != nil {
+			return err
+		}
+	}
+	_, err = io.WriteString(c.Stderr, warnings(said)+refusal)
 	return err
 }
 

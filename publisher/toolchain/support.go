@@ -30,13 +30,16 @@ func (s support) withoutWasmOpt() []string {
 	return []string{"-B" + filepath.Join(string(s), "support")}
 }
 
-// objects are linked into each program of a language. A C program that links with the C++ library counts as C++.
-func (s support) objects(language Language, args []string) []string {
-	objects := []string{filepath.Join(string(s), "posix.o")}
+// around adds Sheaf's objects to the arguments of a link. Those for C come last, so that a program's own libraries win.
+// Those for C++ come first, since they replace parts of the C++ library, which the arguments may name.
+func (s support) around(language Language, args []string) []string {
+	object := func(name string) string { return filepath.Join(string(s), name+".o") }
+	var first []string
 	if language == CPlusPlus || slices.Contains(args, "-lstdc++") || slices.Contains(args, "-lc++") {
-		objects = append(objects, filepath.Join(string(s), "throw.o"))
+		first = []string{object("throw"), object("library")}
 	}
-	return objects
+	// An earlier -x of the user's would make source code of the objects.
+	return slices.Concat(first, args, []string{"-x", "none", object("posix"), object("jump")})
 }
 
 // support returns the folder in the cache, and makes it if it is not there. Its path stays the same, since the lists of
@@ -94,11 +97,11 @@ func (t *Toolchain) buildSupport(ctx context.Context, folder string) error {
 	if err := os.Chmod(filepath.Join(folder, "support", "wasm-opt"), 0o755); err != nil {
 		return err
 	}
-	for language, source := range []string{C: "support/posix.c", CPlusPlus: "support/throw.cc"} {
+	for language, sources := range [][]string{C: {"support/posix.c", "support/jump.c"}, CPlusPlus: {"-std=c++17", "support/throw.cc", "support/library.cc"}} {
 		if len(t.lacks(Language(language))) > 0 {
 			continue
 		}
-		args := append(t.compileFlags(Language(language), support(".").headers()), "-Os", "-w", "-c", source)
+		args := slices.Concat(t.compileFlags(Language(language), support(".").headers()), []string{"-Os", "-w", "-c"}, sources)
 		if err := quietly(ctx, folder, t.Clang, args...); err != nil {
 			return fmt.Errorf("%s cannot compile Sheaf's additions to the C library: %w", t.Clang, err)
 		}

@@ -9,25 +9,26 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include "include/setjmp.h"
-
 #define WEAK __attribute__((weak))
 
 enum { exit_longjmp = 61, nobody = 65534 };
 
-WEAK int setjmp(jmp_buf place) { return 0; }
-WEAK int _setjmp(jmp_buf place) { return 0; }
-WEAK int sigsetjmp(sigjmp_buf place, int save_mask) { return 0; }
+/* clang replaces the calls that it compiles: see jump.c. These symbols remain for configure scripts, and for object files
+ * from older releases. */
+static int ignore_setjmp(void *place) { return 0; }
+WEAK int setjmp(void *place) __attribute__((alias("ignore_setjmp")));
+WEAK int _setjmp(void *place) __attribute__((alias("ignore_setjmp")));
+WEAK int sigsetjmp(void *place, int save_mask) { return 0; }
 
-WEAK void longjmp(jmp_buf place, int value)
+static void refuse_longjmp(void *place, int value)
 {
-	const char *cause = errno == ENOMEM ? "It had run out of memory; raise limits.memory." : "Most programs do that after an error.";
-	fprintf(stderr, "The program called longjmp, which ends it in Sheaf's sandbox. %s\n", cause);
+	fputs("The program called longjmp in code compiled without support for it. Run make clean, and build it again.\n", stderr);
 	exit(exit_longjmp);
 }
 
-WEAK void _longjmp(jmp_buf place, int value) { longjmp(place, value); }
-WEAK void siglongjmp(sigjmp_buf place, int value) { longjmp(place, value); }
+WEAK void longjmp(void *place, int value) __attribute__((alias("refuse_longjmp")));
+WEAK void _longjmp(void *place, int value) __attribute__((alias("refuse_longjmp")));
+WEAK void siglongjmp(void *place, int value) __attribute__((alias("refuse_longjmp")));
 
 /* refuse also tells the publisher, since many programs never look at the result. */
 static void refuse(const char *command)

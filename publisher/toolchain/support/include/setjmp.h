@@ -1,5 +1,4 @@
-/* WebAssembly cannot unwind its stack. Most programs jump only to give up, so
- * setjmp returns 0, and longjmp ends the program with a message and exit 61. */
+/* clang turns setjmp and longjmp into exceptions, with the help of jump.c. It knows them only by these two names. */
 #ifndef SHEAF_SETJMP_H
 #define SHEAF_SETJMP_H
 
@@ -7,14 +6,19 @@
 extern "C" {
 #endif
 
-typedef struct { int unused; } jmp_buf[1], sigjmp_buf[1];
+typedef struct __jmp_buf_tag {
+	void *__invocation; /* of the function that called setjmp */
+	int __label;        /* which of its calls of setjmp */
+} jmp_buf[1], sigjmp_buf[1];
 
-int setjmp(jmp_buf);
-int _setjmp(jmp_buf);
-int sigsetjmp(sigjmp_buf, int);
+__attribute__((__returns_twice__)) int setjmp(jmp_buf);
 __attribute__((__noreturn__)) void longjmp(jmp_buf, int);
-__attribute__((__noreturn__)) void _longjmp(jmp_buf, int);
-__attribute__((__noreturn__)) void siglongjmp(sigjmp_buf, int);
+
+#define setjmp setjmp
+#define _setjmp setjmp
+#define _longjmp longjmp
+#define sigsetjmp(place, save_mask) ((void)(save_mask), setjmp(place))
+#define siglongjmp longjmp
 
 #ifdef __cplusplus
 }
