@@ -13,6 +13,7 @@ import (
 
 	"github.com/sheafgrid/sheaf/client/plan"
 	"github.com/sheafgrid/sheaf/internal/quantity"
+	"github.com/sheafgrid/sheaf/internal/wasm"
 	"github.com/sheafgrid/sheaf/protocol"
 	"github.com/sheafgrid/sheaf/task"
 )
@@ -176,7 +177,11 @@ func (r *run) overhead(h *held) (least, most uint64) {
 	}
 	if r.batch.mayCompile(h) {
 		size := uint64(h.bundle.program.size)
-		least, optional = least+compileFactor*size, optional+compileMargin*size
+		if wasm.Large(t.Meter) {
+			least += wasm.LargeCompileFactor * size
+		} else {
+			least, optional = least+compileFactor*size, optional+compileMargin*size
+		}
 	}
 	return least, least + optional
 }

@@ -16,6 +16,7 @@ import (
 
 	"github.com/sheafgrid/sheaf/internal/fsutil"
 	"github.com/sheafgrid/sheaf/internal/hashing"
+	"github.com/sheafgrid/sheaf/internal/wasm"
 	"github.com/sheafgrid/sheaf/task"
 )
 
@@ -283,6 +284,7 @@ func (c *cache) remove(d task.Digest, e *cacheEntry) error {
 }
 
 // A file of largeFile bytes or more is verified once in verifyEvery: hashing Python takes as long as starting it.
+// Larger files wait proportionally longer.
 const (
 	largeFile   = 4 << 20
 	verifyEvery = 5 * time.Second
@@ -294,7 +296,7 @@ func (c *cache) verified(d task.Digest, e *cacheEntry) (*cached, error) {
 	if errors.Is(err, os.ErrNotExist) {
 		return nil, nil
 	}
-	if err != nil || e.size >= largeFile && time.Since(e.whole) < verifyEvery {
+	if err != nil || e.size >= largeFile && time.Since(e.whole) < verifyEvery*time.Duration(1+e.size/wasm.MaxBytes) {
 		return f, err
 	}
 	n, got, err := hashing.Read(f)

@@ -7,7 +7,7 @@ import (
 	"io"
 
 	"github.com/sheafgrid/sheaf/internal/remote"
-	"github.com/sheafgrid/sheaf/internal/sandbox"
+	"github.com/sheafgrid/sheaf/internal/wasm"
 	"github.com/sheafgrid/sheaf/protocol"
 	"github.com/sheafgrid/sheaf/task"
 )
@@ -15,7 +15,8 @@ import (
 // span is a range of a public blob, and the digest that its bytes must have.
 type span struct {
 	digest, blob   task.Digest
-	offset, length int64 // the length of a program is remote.ToTheEnd
+	offset, length int64  // the length of a program is remote.ToTheEnd
+	meter          uint16 // of a program
 }
 
 func wholeBlob(d task.Digest, size int64) span { return span{digest: d, blob: d, length: size} }
@@ -35,7 +36,7 @@ func (s span) worthSharing() bool { return s.length == remote.ToTheEnd || s.leng
 func (a *Agent) take(ctx context.Context, s span) (*cached, error) {
 	limit := s.length
 	if limit == remote.ToTheEnd {
-		limit = sandbox.MaxModule
+		limit = int64(wasm.SizeLimit(s.meter))
 	}
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()

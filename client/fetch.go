@@ -78,7 +78,7 @@ func (r *run) gather(ctx context.Context, t *task.Task) (_ *bundle, err error) {
 			b.Close()
 		}
 	}()
-	b.program, err = r.take(ctx, wholeBlob(t.Program, remote.ToTheEnd))
+	b.program, err = r.take(ctx, span{digest: t.Program, blob: t.Program, length: remote.ToTheEnd, meter: t.Meter})
 	if err != nil {
 		return nil, fmt.Errorf("program %s: %w", t.Program.Short(), err)
 	}
@@ -107,7 +107,7 @@ func (r *run) gatherInput(ctx context.Context, in *task.InputRange) (input, erro
 	case in.Length == 0:
 		return input{}, nil
 	}
-	f, err := r.take(ctx, span{in.Digest, in.Blob, in.Offset, in.Length})
+	f, err := r.take(ctx, span{digest: in.Digest, blob: in.Blob, offset: in.Offset, length: in.Length})
 	if err == nil && f.size != in.Length {
 		_ = f.Close()
 		err = fmt.Errorf("the file has %d bytes instead of %d, so it %w", f.size, in.Length, errMismatch)
@@ -245,7 +245,7 @@ func (p *pieces) get(ctx context.Context, n int64) (*cached, error) {
 func (p *pieces) take(ctx context.Context, n int64) (*cached, error) {
 	from := n * task.PieceSize
 	size := min(task.PieceSize, p.in.Length-from)
-	f, err := p.run.take(ctx, span{p.list.At(n), p.in.Blob, from, size})
+	f, err := p.run.take(ctx, span{digest: p.list.At(n), blob: p.in.Blob, offset: from, length: size})
 	if err != nil {
 		return nil, fmt.Errorf("piece %d: %w", n, err)
 	}

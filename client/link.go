@@ -17,6 +17,7 @@ import (
 	"github.com/sheafgrid/sheaf/internal/matrix"
 	"github.com/sheafgrid/sheaf/internal/remote"
 	"github.com/sheafgrid/sheaf/internal/sandbox"
+	"github.com/sheafgrid/sheaf/internal/wasm"
 	"github.com/sheafgrid/sheaf/internal/wire"
 	"github.com/sheafgrid/sheaf/protocol"
 	"github.com/sheafgrid/sheaf/task"
@@ -38,6 +39,7 @@ type link struct {
 	overtook bool // see overtake
 
 	noImage2 bool // it reports an older meter, because its sandbox cannot run images of version 2
+	noLarge  bool // likewise, because it cannot compile large modules and keep their machine code
 }
 
 func (r *run) call(ctx context.Context, rules plan.Rules, want int, rest time.Duration) error {
@@ -165,6 +167,10 @@ func (r *run) exchange(rules plan.Rules, want int) (protocol.Exchange, []*held) 
 	}
 	x := protocol.Exchange{Kept: r.states.left(), Want: uint16(want), Aside: r.aside(), Allow: rules.Allow, AllowAll: rules.AllowAll && len(rules.Except) == 0, Native: native, Facts: r.facts(rules)}
 	x.Meter, x.MatrixSpeed = task.ImageSupport, max(matrixSpeed(), r.cardSpeed())
+	r.link.noLarge = shareOut(&rules).code < mostCode || x.Facts.Memory > 0 && x.Facts.Memory < wasm.LargeMemory
+	if !r.link.noLarge {
+		x.Meter = wasm.NewestMeter
+	}
 	if len(native) > 0 && r.cfg.RunsImages != nil && r.cfg.RunsImages() {
 		x.ImageRoom = ImageRoom(&rules)
 		if r.cfg.RunsImage2 != nil && !r.cfg.RunsImage2() {
@@ -337,6 +343,9 @@ func (r *run) exchanged(ctx context.Context, q *journal.Request, x *protocol.Exc
 	}
 	if x.Reason == task.ReasonOutdated && r.link.noImage2 {
 		x.Reason = task.ReasonImage // an update would not help
+	}
+	if x.Reason == task.ReasonOutdated && r.link.noLarge {
+		x.Reason = task.ReasonLarge
 	}
 	r.contact = plan.AfterReply(now, int(q.Want), x, now.Sub(r.carried))
 	r.contact.Paused = r.link.paused

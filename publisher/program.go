@@ -74,7 +74,7 @@ func BuildProgram(path string, memory uint64) (*Program, error) {
 	if native.Is(b) {
 		return nativeProgram(b)
 	}
-	p, err := buildProgram(b, wasm.ProgramRules(uint32(memory/task.WasmPage)))
+	p, err := buildProgram(b, wasm.Rules{MaxBytes: wasm.MaxLargeBytes, MaxPages: uint32(memory / task.WasmPage)})
 	if err != nil {
 		return nil, fmt.Errorf("%w: %w", ErrProgram, err)
 	}
@@ -98,7 +98,7 @@ func buildProgram(b []byte, rules wasm.Rules) (*Program, error) {
 		return nil, err
 	}
 	contract, why := wasm.ChooseContract(p.Module, &p.Info)
-	p.Meter, p.Why = wasm.MeterUnder(contract, info.Meter()), why
+	p.Meter, p.Why = wasm.MeterUnder(contract, wasm.MeterForSize(info.Meter(), len(p.Module))), why
 	metered, err := wasm.Rewrite(p.Module, p.Meter)
 	if err != nil {
 		return nil, err
@@ -107,7 +107,7 @@ func buildProgram(b []byte, rules wasm.Rules) (*Program, error) {
 	return p, nil
 }
 
-// maxNative bounds a native program, in bytes, as WebAssembly's are.
+// maxNative bounds a native program, in bytes.
 const maxNative = 32 << 20
 
 func nativeProgram(b []byte) (*Program, error) {

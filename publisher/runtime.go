@@ -21,13 +21,13 @@ func DefaultWork(program string) uint64 {
 // ReadRuntime is BuildProgram for Python's runtime. It leaves the check of the instructions, which takes a second, to
 // the sandbox and to coordinators, and so does not know Program.Metered.
 func ReadRuntime(path string) (*Program, error) {
-	if info, err := os.Stat(path); err == nil && info.Mode().IsRegular() && info.Size() <= maxNative {
+	if info, err := os.Stat(path); err == nil && info.Mode().IsRegular() && info.Size() <= wasm.MaxLargeBytes {
 		b, err := readLarge(path, info.Size())
 		if err != nil {
 			return nil, err
 		}
 		if info, err := wasm.Inspect(b); err == nil && len(info.Custom) == 0 {
-			return &Program{Module: b, Meter: info.Meter(), Info: info, File: len(b)}, nil
+			return &Program{Module: b, Meter: wasm.MeterForSize(info.Meter(), len(b)), Info: info, File: len(b)}, nil
 		}
 	}
 	return BuildProgram(path, task.MaxMemory) // which strips it, or says what is wrong

@@ -306,6 +306,7 @@ const (
 	ReasonPower      Reason = "power"       // what waits does so for cleaner power, in its own slack (PowerAt)
 	ReasonFailing    Reason = "failing"     // too many tasks brought no result there, one after the other
 	ReasonOutdated   Reason = "outdated"    // what waits needs a newer client
+	ReasonLarge      Reason = "large"       // what waits is a large module; only clients use this reason
 	ReasonFaster     Reason = "faster"      // what waits is left for a moment to idle machines that multiply matrices faster
 	ReasonStarting   Reason = "starting"    // the coordinator has just come up
 	ReasonOverloaded Reason = "overloaded"  // the coordinator has more to do than it can
@@ -365,6 +366,8 @@ func (r Reason) Sentence() string {
 		return "The waiting program failed repeatedly on this machine, so its next task is delayed by up to ten minutes; each accepted result halves the delay."
 	case ReasonOutdated:
 		return "The waiting programs need a newer version of Sheaf than this machine has; update it to help with them."
+	case ReasonLarge:
+		return "The waiting programs need an installed, current version of Sheaf that may use 2 GiB of memory and 7 GiB of disk."
 	case ReasonFaster:
 		return "The waiting tasks multiply matrices, so they go first to idle machines that are much faster at that; any that remain will be offered to this machine in a few seconds."
 	case ReasonStarting:

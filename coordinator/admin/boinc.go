@@ -11,6 +11,7 @@ import (
 	"github.com/sheafgrid/sheaf/internal/boinc"
 	"github.com/sheafgrid/sheaf/internal/download"
 	"github.com/sheafgrid/sheaf/internal/fsutil"
+	"github.com/sheafgrid/sheaf/internal/wasm"
 	"github.com/sheafgrid/sheaf/protocol"
 	"github.com/sheafgrid/sheaf/publisher/account"
 	"github.com/sheafgrid/sheaf/task"
@@ -43,7 +44,7 @@ func BOINCPrograms(ctx context.Context, release, version string) (programs []boi
 		if !ok || f.Kind != download.Program || platform == "" {
 			continue
 		}
-		p := boinc.Program{Platform: platform, Sheaf: version, Meter: task.SetupSupport, Bytes: make([]byte, content.Size())}
+		p := boinc.Program{Platform: platform, Sheaf: version, Meter: wasm.NewestMeter, Bytes: make([]byte, content.Size())}
 		if _, err := io.ReadFull(content, p.Bytes); err != nil {
 			return nil, err
 		}

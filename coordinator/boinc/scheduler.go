@@ -8,6 +8,7 @@ import (
 
 	"github.com/sheafgrid/sheaf/coordinator/state"
 	"github.com/sheafgrid/sheaf/internal/boinc"
+	"github.com/sheafgrid/sheaf/internal/wasm"
 	"github.com/sheafgrid/sheaf/protocol"
 	"github.com/sheafgrid/sheaf/task"
 )
@@ -131,7 +132,15 @@ func (s *Server) unknownKey(ctx context.Context, refusal error) error {
 	return cmp.Or(s.cfg.Node.Verify(ctx), refusal)
 }
 
-const leastDisk = 512 << 20 // bytes: the application, and a job
+// Bytes of disk for the application and a job.
+const (
+	leastDisk = 512 << 20
+	largeDisk = 4 << 30 // with a large module
+)
+
+func (c *contact) lacksDisk(bytes float64) bool {
+	return c.diskFree > 0 && c.diskFree < bytes || c.diskForAProject > 0 && c.diskForAProject < bytes
+}
 
 // fit chooses the application for a machine, or says why it can have no work. It may still report.
 func (s *Server) fit(c *contact, minClient string) {
@@ -149,7 +158,7 @@ func (s *Server) fit(c *contact, minClient string) {
 		c.unfit = otherCodeKey
 	} else if protocol.Outdated(c.application.Sheaf, minClient) {
 		c.unfit = oldApplication
-	} else if c.diskFree > 0 && c.diskFree < leastDisk || c.diskForAProject > 0 && c.diskForAProject < leastDisk {
+	} else if c.lacksDisk(leastDisk) {
 		c.unfit = littleDisk
 	}
 }
@@ -176,6 +185,9 @@ func (s *Server) translate(c *contact) *protocol.Exchange {
 	x := &protocol.Exchange{Allow: c.allow, Facts: c.facts}
 	if c.application != nil {
 		x.Meter = c.application.Meter
+	}
+	if c.facts.Memory < wasm.LargeMemory || c.lacksDisk(largeDisk) {
+		x.Meter = min(x.Meter, task.SetupSupport)
 	}
 	for i := range c.finished {
 		f := &c.finished[i]

@@ -13,17 +13,14 @@ import (
 	"github.com/sheafgrid/sheaf/task"
 )
 
-const (
-	maxProgram = 32 << 20 // bytes
-	maxChecked = 4096     // programs in the cache
-)
+const maxChecked = 4096 // programs in the cache
 
 func (c *checker) publish(p *protocol.Publish) (state.Command, error) {
 	if !protocol.VerifyVersion(c.q.Key, p.Project, p.App, p.Program, p.Meter, p.Signature) {
 		return nil, protocol.Refuse(protocol.CodeBadSignature, "the build is not signed by account %s", c.q.Key)
 	}
-	if (p.Meter < wasm.BaseMeter || p.Meter > wasm.NewestMeter) && !task.PlatformOf(p.Meter).Native() {
-		return nil, protocol.Refuse(protocol.CodeInvalid, "this cluster supports meter versions 1 to %d, but the build uses version %d; publish it with the same sheaf release as the coordinator", wasm.NewestMeter, p.Meter)
+	if wasm.ContractOf(p.Meter) == "" && !task.PlatformOf(p.Meter).Native() {
+		return nil, protocol.Refuse(protocol.CodeInvalid, "this cluster supports meter versions %s, but the build uses version %d; publish it with the same sheaf release as the coordinator", wasm.KnownMeters, p.Meter)
 	}
 	if err := checkHandles(p.Project, p.App); err != nil {
 		return nil, err
@@ -39,7 +36,7 @@ func (c *checker) publish(p *protocol.Publish) (state.Command, error) {
 		return nil, err
 	}
 	command := &state.Publish{Request: c.q, Project: p.Project, App: p.App, Program: p.Program, Meter: p.Meter, Size: uint64(size), Signature: p.Signature, Image: task.IsImage(p.Meter)}
-	if command.Image {
+	if command.Image || wasm.Large(p.Meter) {
 		err = c.raiseVersion()
 	}
 	return command, err
@@ -88,14 +85,17 @@ func (c *checker) checkProgram(what string, digest task.Digest, meter uint16, me
 	if c.programs.fits(key, most) { // another request checked it meanwhile
 		return nil
 	}
-	program, err := c.readPublic(what, digest, maxProgram)
+	program, err := c.readPublic(what, digest, int64(wasm.SizeLimit(meter)))
 	if err != nil {
 		return err
 	}
 	var pages uint32
-	if task.PlatformOf(meter).Native() {
+	switch {
+	case task.PlatformOf(meter).Native():
 		err = checkNative(program, meter)
-	} else {
+	case wasm.Large(meter): // the caller may time out first; its retry then finds the result in the cache
+		pages, err = c.Inspect(context.WithoutCancel(c.ctx), program, meter, memory)
+	default:
 		pages, err = c.Inspect(c.ctx, program, meter, memory)
 	}
 	if err != nil && c.ctx.Err() != nil {
@@ -113,7 +113,7 @@ type Inspect func(ctx context.Context, module []byte, meter uint16, memory uint6
 
 // InspectHere is an Inspect that runs in the calling process.
 func InspectHere(_ context.Context, module []byte, meter uint16, memory uint64) (pages uint32, err error) {
-	info, err := wasm.Check(module, wasm.ProgramRules(uint32(memory/task.WasmPage)))
+	info, err := wasm.Check(module, wasm.Rules{MaxBytes: wasm.SizeLimit(meter), MaxPages: uint32(memory / task.WasmPage)})
 	if err == nil {
 		_, err = wasm.Rewrite(module, meter) // which may make it too large
 	}

@@ -11,6 +11,7 @@ import (
 	"github.com/sheafgrid/sheaf/coordinator/state"
 	"github.com/sheafgrid/sheaf/coordinator/views"
 	"github.com/sheafgrid/sheaf/internal/image"
+	"github.com/sheafgrid/sheaf/internal/wasm"
 	"github.com/sheafgrid/sheaf/protocol"
 	"github.com/sheafgrid/sheaf/publisher"
 	"github.com/sheafgrid/sheaf/storage"
@@ -168,7 +169,7 @@ func (j *submission) checkImage() error {
 	if j.spec.Image == nil {
 		return nil
 	}
-	text, err := j.read("image", j.spec.Program, maxProgram)
+	text, err := j.read("image", j.spec.Program, wasm.MaxBytes)
 	if err != nil {
 		return err
 	}

@@ -124,8 +124,8 @@ func TestSetupNeedsANewClient(t *testing.T) {
 			t.Errorf("a client that knows %d: %d tasks because %q, want %q", knows, len(picks), why, want)
 		}
 	}
-	if wasm.NewestMeter >= task.SetupSupport {
-		t.Error("clients report task.SetupSupport as their newest meter; skip that number, and make them report the new meter")
+	if wasm.ContractOf(task.SetupSupport) != "" || wasm.ContractOf(task.ImageSupport) != "" {
+		t.Error("clients report these numbers for other features, so meters must skip them")
 	}
 }
 

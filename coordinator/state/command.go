@@ -8,6 +8,7 @@ import (
 	"strings"
 	"sync"
 
+	"github.com/sheafgrid/sheaf/internal/wasm"
 	"github.com/sheafgrid/sheaf/internal/wire"
 	"github.com/sheafgrid/sheaf/protocol"
 	"github.com/sheafgrid/sheaf/task"
@@ -301,8 +302,14 @@ func since(c Command, version uint16) uint16 {
 	if publish, ok := c.(*Publish); ok && task.IsImage2(publish.Meter) {
 		need = max(need, image2Since)
 	}
+	if publish, ok := c.(*Publish); ok && wasm.Large(publish.Meter) { // jobs can use only what was published
+		need = max(need, largeSince)
+	}
 	return need
 }
+
+// largeSince is the cluster version that introduced large modules.
+const largeSince = 3
 
 // image2Since is the cluster version that introduced images of version 2. Older nodes mistake their meters for
 // WebAssembly's, so even a refusal would differ between nodes (R3).

@@ -62,10 +62,13 @@ func origin(a protocol.Address) string {
 	return strings.TrimSuffix(strings.ToLower(a.Base), usual)
 }
 
-// newestMeter returns protocol.ClusterView.NewestMeter. Contract w2 came with cluster version 2.
+// newestMeter returns protocol.ClusterView.NewestMeter. Contract w2 came with cluster version 2, and large modules with 3.
 func newestMeter(v *state.State) uint16 {
-	if allKnow(v, 2) {
-		return wasm.NewestMeter
+	switch {
+	case allKnow(v, 3):
+		return wasm.FolderLargeMeter
+	case allKnow(v, 2):
+		return wasm.FolderMatrixMeter
 	}
 	return 0
 }

@@ -12,6 +12,7 @@ import (
 	"fmt"
 	"slices"
 
+	"github.com/sheafgrid/sheaf/internal/wasm"
 	"github.com/sheafgrid/sheaf/protocol"
 	"github.com/sheafgrid/sheaf/task"
 )
@@ -179,6 +180,9 @@ func (j *Job) MemoryBound() (bytes int64) {
 	for i := range j.Attempts {
 		t := &j.Attempts[i].Task
 		bytes = max(bytes, int64(min(t.Limits.Memory, task.MaxMemory)+min(t.Limits.Output, task.MaxOutput))+inputBytes(t))
+		if wasm.Large(t.Meter) {
+			bytes = max(bytes, wasm.LargeMemory)
+		}
 	}
 	return bytes + ownMemory
 }
@@ -193,6 +197,9 @@ func StateRoom(t *task.Task) int64 {
 func (j *Job) DiskBound() int64 {
 	var state, inputs int64
 	for i := range j.Attempts {
+		if wasm.Large(j.Attempts[i].Task.Meter) {
+			inputs = 3 * wasm.MaxLargeBytes // the module, and its machine code
+		}
 		state = max(state, StateRoom(&j.Attempts[i].Task))
 	}
 	for _, f := range j.Files() {

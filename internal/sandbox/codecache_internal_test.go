@@ -9,6 +9,7 @@ import (
 	"os"
 	"path/filepath"
 	"reflect"
+	"slices"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -167,7 +168,7 @@ func TestCodeThatDoesNotServe(t *testing.T) {
 				t.Fatal(err)
 			}
 			other := translation{module: good.module, code: bytes.Repeat([]byte("another processor's "), 100)}
-			r.Code.put(t.Context(), key, other.encode())
+			r.Code.put(t.Context(), key, slices.Concat(other.encode()...))
 			if exit, err := run(); exit != 3 || err != nil {
 				t.Errorf("with foreign code: %v, %v", exit, err)
 			}
@@ -244,7 +245,7 @@ func TestCodeCacheHasRoom(t *testing.T) {
 }
 
 func FuzzTranslation(f *testing.F) {
-	f.Add((&translation{module: []byte("module"), code: []byte("code")}).encode())
+	f.Add(slices.Concat((&translation{module: []byte("module"), code: []byte("code")}).encode()...))
 	f.Add([]byte{9, 0, 0, 0, 0, 0, 0, 0, 1})
 	f.Add(bytes.Repeat([]byte{0xff}, 20))
 	f.Fuzz(func(t *testing.T, b []byte) {
@@ -252,7 +253,7 @@ func FuzzTranslation(f *testing.F) {
 		if err != nil {
 			return
 		}
-		if again, err := decodeTranslation(got.encode()); err != nil || !reflect.DeepEqual(again, got) {
+		if again, err := decodeTranslation(slices.Concat(got.encode()...)); err != nil || !reflect.DeepEqual(again, got) {
 			t.Errorf("%+v became %+v, %v", got, again, err)
 		}
 	})

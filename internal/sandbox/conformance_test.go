@@ -72,7 +72,7 @@ func conformanceRequest(t *testing.T, path string) sandbox.Request {
 	}
 	c := conformance[path]
 	q := sandbox.Request{
-		Module: []byte(read(path)), Meter: wasm.NewestMeter, Args: c.args, Seed: 1,
+		Module: []byte(read(path)), Meter: wasm.FolderMatrixMeter, Args: c.args, Seed: 1,
 		Limits: task.Limits{Work: 20e9, Memory: 64 << 20, Output: 1 << 20, Wall: 600_000},
 	}
 	for name, content := range c.inputs {

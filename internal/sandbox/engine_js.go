@@ -256,3 +256,6 @@ func grow(pages uint32) int32 {
 	}
 	return int32(had)
 }
+
+// compile is never called: a browser compiles functions when they first run, so modules stay whole.
+func (*program) compile(context.Context, Engine) error { return ErrEngine }

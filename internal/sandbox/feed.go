@@ -122,6 +122,7 @@ type supply struct {
 	arrived chan struct{} // it lies there
 	stdin   io.Reader
 	buffer  []byte
+	code    []byte // the answer to the last frameUnit
 }
 
 func newSupply(r *replies) *supply {
@@ -185,11 +186,15 @@ func (s *supply) take(stdin io.Reader, buffer *[]byte) error {
 	if err != nil {
 		return err
 	}
-	if kind != framePiece && kind != frameCard {
+	if kind != framePiece && kind != frameCard && kind != frameCode {
 		return fmt.Errorf("unexpected frame %q", byte(kind))
 	}
 	select {
 	case place := <-s.wanted:
+		if kind == frameCode && place == nil {
+			s.code, *buffer = payload, nil
+			return nil
+		}
 		if len(payload) != len(place) {
 			return fmt.Errorf("received a piece of %d bytes, expected %d", len(payload), len(place))
 		}

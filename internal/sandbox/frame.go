@@ -13,6 +13,7 @@ import (
 
 	"github.com/sheafgrid/sheaf/internal/gpu"
 	"github.com/sheafgrid/sheaf/internal/sandbox/child"
+	"github.com/sheafgrid/sheaf/internal/wasm"
 	"github.com/sheafgrid/sheaf/task"
 )
 
@@ -44,6 +45,9 @@ const (
 
 	// Child to parent, once, before the program begins, if asked for: the length of the translation behind it.
 	frameTranslation frameKind = 'T'
+
+	frameUnit frameKind = 'U' // child to parent: a unit of a large module that the program has reached
+	frameCode frameKind = 'D' // parent to child: that unit's translation, or nothing
 )
 
 const frameHead = 5
@@ -65,6 +69,8 @@ var maxFrame = [256]uint32{
 	framePiece:       task.PieceSize,
 	frameWalls:       1,
 	frameTranslation: 8,
+	frameUnit:        maxUnit,
+	frameCode:        maxUnitCode,
 	frameBlock:       gpu.BlockSize,
 	frameCard:        uint32(gpu.OfferSize),
 }
@@ -171,6 +177,7 @@ type order struct {
 	state    int64         // the size of the checkpoint to resume from
 	passed   bool          // send the states of the trail too
 	inspect  bool          // check the module without running it
+	unit     bool          // the module is a unit, to be compiled without running it
 	prepared bool          // the module is a cached translation, not the publisher's
 	wanted   bool          // send the translation, so that the parent can cache it
 }
@@ -180,7 +187,7 @@ func encodeRequest(r *order, e Engine) []byte {
 	b := newFrame(256)
 	b = appendNumbers(b, uint64(e), uint64(r.Meter), r.Seed, r.Limits.Work, r.Limits.Memory, r.Limits.Output, uint64(r.Limits.Wall),
 		uint64(r.every), uint64(r.state), uint64(r.moduleSize()))
-	b = append(b, bit(r.prepared), bit(r.wanted), bit(r.passed), bit(r.inspect))
+	b = append(b, bit(r.prepared), bit(r.wanted), bit(r.passed), bit(r.inspect)+2*bit(r.unit))
 	b = binary.AppendUvarint(b, uint64(len(r.Args)))
 	for _, a := range r.Args {
 		b = appendText(b, a)
@@ -211,8 +218,10 @@ func decodeRequest(payload []byte) (r order, e Engine, moduleSize int, err error
 	}
 	r.every, r.state = time.Duration(f.below(math.MaxInt64/share)), int64(f.below(uint64(maxCheckpoint)))
 	moduleSize = int(f.below(maxTranslation))
-	r.prepared, r.wanted, r.passed, r.inspect = f.below(1) == 1, f.below(1) == 1, f.below(1) == 1, f.below(1) == 1
-	f.bad = f.bad || !r.prepared && moduleSize > MaxModule
+	r.prepared, r.wanted, r.passed = f.below(1) == 1, f.below(1) == 1, f.below(1) == 1
+	purpose := f.below(2)
+	r.inspect, r.unit = purpose == 1, purpose == 2
+	f.bad = f.bad || !r.prepared && moduleSize > wasm.SizeLimit(r.Meter)
 	r.Args = f.texts(task.MaxArgs)
 	for range f.below(MaxInputs) {
 		in := InputFile{Path: f.text(), Size: int64(f.below(uint64(MaxInputBytes))), inPieces: f.below(1) == 1}

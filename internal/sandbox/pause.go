@@ -244,14 +244,15 @@ func (h *Hold) set(which *bool, to bool) {
 	}
 }
 
-// over puts a child and its limit on time under the hold until release is called. A nil Hold never holds.
+// over puts a child and its limit on time under the hold until release is called. A nil Hold never holds. Calls may
+// nest, for a child that works on behalf of another.
 func (h *Hold) over(p *process, w *wall) (release func()) {
 	if h == nil {
 		return func() {}
 	}
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	h.apply = func(still bool) {
+	outer, apply := h.apply, func(still bool) {
 		if still {
 			p.halt(true)
 			w.pause()
@@ -260,13 +261,19 @@ func (h *Hold) over(p *process, w *wall) (release func()) {
 			p.halt(false)
 		}
 	}
+	h.apply = func(still bool) {
+		apply(still)
+		if outer != nil {
+			outer(still)
+		}
+	}
 	if h.held || h.throttled {
-		h.apply(true)
+		apply(true)
 	}
 	return func() {
 		h.mu.Lock()
 		defer h.mu.Unlock()
-		h.apply = nil
+		h.apply = outer
 	}
 }
 

@@ -36,6 +36,8 @@ type program struct {
 	passed *sender // takes the states of the trail; nil where nobody keeps them
 	resume []byte  // the state to go on from, in blocks; empty: from the beginning
 
+	unitCode func(unit []byte) []byte // asks the parent for a unit's translation; nil if it has no cache
+
 	machine machine
 	trail   trail
 	states  *dump.Writer // that hashes and saves them; nil until one is needed

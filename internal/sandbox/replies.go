@@ -61,6 +61,8 @@ func (r *run) receiveOutcome(replies io.Reader, feed *feed) (Outcome, error) {
 			}
 		case frameAskOffer, frameBlock, frameRefute:
 			err = r.card.serve(kind, payload)
+		case frameUnit:
+			err = r.units.serve(payload)
 		case frameState:
 			if r.keeper == nil {
 				err = errUnasked
@@ -144,7 +146,7 @@ func (k *kept) Write(b []byte) (int, error) {
 func readReply(replies io.Reader, buffer *[]byte) (frameKind, []byte, error) {
 	kind, payload, err := readFrame(replies, buffer)
 	switch {
-	case err == nil && (kind == frameRequest || kind == framePiece || kind == frameCard):
+	case err == nil && (kind == frameRequest || kind == framePiece || kind == frameCard || kind == frameCode):
 		return 0, nil, fmt.Errorf("%w: unexpected frame %q", ErrBadReply, byte(kind))
 	case err == nil:
 		return kind, payload, nil

@@ -56,8 +56,8 @@ import (
 
 // Bounds of a request.
 const (
-	// MaxModule is the most bytes a module may have.
-	MaxModule = 32 << 20
+	// MaxModule is the most bytes a program may have, unless its meter is wasm.Large.
+	MaxModule = wasm.MaxBytes
 	// MaxInputs is the most files that a program may find under /in.
 	MaxInputs = child.MaxInputs
 	// MaxInputBytes is the most bytes that they may have together: they lie in the child's memory.
@@ -154,8 +154,8 @@ func (r *Request) load() error {
 
 // check refuses what breaks a bound. The paths are checked where the files are laid out.
 func (r *Request) check() error {
-	if r.moduleSize() > MaxModule {
-		return badRequest("the program has %d bytes, at most %d are allowed", r.moduleSize(), MaxModule)
+	if limit := wasm.SizeLimit(r.Meter); r.moduleSize() > limit {
+		return badRequest("the program has %d bytes, at most %d are allowed", r.moduleSize(), limit)
 	}
 	if r.Stored != nil && r.Digest.IsZero() {
 		return badRequest("a stored program needs a digest")

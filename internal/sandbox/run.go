@@ -29,6 +29,7 @@ type run struct {
 	shared *os.File     // a cached translation for the child to map, or nil
 	keep   func([]byte) // receives the child's translation, if it is wanted
 	card   *cardDesk    // serves the child's GPU requests; nil without a GPU
+	units  *unitDesk    // serves its requests for machine code; nil unless the module is large
 }
 
 // runModule runs a WebAssembly module. It starts over if the cached translation is unusable, and after a JIT warm-up.
@@ -105,10 +106,15 @@ func (r run) runCached(ctx context.Context) (Outcome, error) {
 	}
 	done()
 	o, err := r.runTranslation(ctx, f)
-	if errors.Is(err, ErrChildDied) || errors.Is(err, ErrEngine) || errors.Is(err, ErrBadReply) {
-		r.Code.drop(key) // the translation may be the cause
+	if suspectsCode(err) {
+		r.Code.drop(key)
 	}
 	return o, err
+}
+
+// suspectsCode reports whether cached machine code may have caused an error.
+func suspectsCode(err error) bool {
+	return errors.Is(err, ErrChildDied) || errors.Is(err, ErrEngine) || errors.Is(err, ErrBadReply)
 }
 
 // runUncached gives a child the publisher's module.
@@ -156,6 +162,7 @@ func (r run) runChild(ctx context.Context, memory uint64) (Outcome, error) {
 		go r.Hold.insist(ctx, p)
 	}
 
+	r.openUnitDesk(ctx, p.requests, wall)
 	sent := make(chan error, 1)
 	go func() { sent <- r.send(p) }()
 	feeding, endFeed := context.WithCancel(ctx)
@@ -175,6 +182,9 @@ func (r run) runChild(ctx context.Context, memory uint64) (Outcome, error) {
 	switch {
 	case err == nil:
 		o.CPU, o.Resident = p.cpu(), p.resident()
+		if r.units != nil {
+			o.CPU += r.units.cpu
+		}
 		return o, nil
 	case ctx.Err() != nil:
 		return Outcome{}, fmt.Errorf("sandbox: %w", context.Cause(ctx))
@@ -183,6 +193,7 @@ func (r run) runChild(ctx context.Context, memory uint64) (Outcome, error) {
 	case errors.Is(err, errEnded):
 		err = p.death()
 	}
+	r.dropUnits(err)
 	return Outcome{}, err
 }
 

@@ -105,7 +105,7 @@ func (r *replies) send(k frameKind, frame []byte) error {
 		if r.done {
 			return nil
 		}
-	case frameNeed, frameAskOffer, frameBlock, frameRefute, frameState, framePassed, frameTrail, frameWalls:
+	case frameNeed, frameUnit, frameAskOffer, frameBlock, frameRefute, frameState, framePassed, frameTrail, frameWalls:
 	default:
 		r.done = true
 	}
@@ -147,6 +147,9 @@ func (s *session) serveModule(confine func() (child.Isolation, error), prepare p
 	}
 	s.pieces.listen(s.stdin)
 	go s.life.run()
+	if s.unit && !inBrowser {
+		return s.compileUnit()
+	}
 	return s.execute(contents, state, prepare)
 }
 
@@ -178,6 +181,7 @@ func (s *session) execute(contents [][]byte, state []byte, prepare preparer) err
 	if err != nil {
 		return err
 	}
+	s.Module = nil
 	ready.mapped = s.prepared && s.shared != nil
 	if s.inspect {
 		o, err := inspected(ready.module)
@@ -191,7 +195,8 @@ func (s *session) execute(contents [][]byte, state []byte, prepare preparer) err
 		return err
 	}
 	if !s.prepared && !shape.again && !inBrowser { // an image is placed only once, and a browser would copy it
-		if ready.module, ready.image, err = wasm.SplitData(ready.module); err != nil {
+		err = ready.split(s.Meter)
+		if err != nil {
 			return fmt.Errorf("%w: %w", ErrEngine, err)
 		}
 	}
@@ -209,7 +214,6 @@ func (s *session) execute(contents [][]byte, state []byte, prepare preparer) err
 	if err != nil {
 		return fmt.Errorf("%w: %w", ErrBadRequest, err)
 	}
-	s.Module = nil
 	p := &program{
 		translation: ready, wanted: s.wanted, shape: shape, limits: s.Limits, system: system, work: &s.life.work,
 		saver: newSaver(s.replies, s.every), resume: state,
@@ -217,9 +221,12 @@ func (s *session) execute(contents [][]byte, state []byte, prepare preparer) err
 	if s.passed {
 		p.passed = &sender{replies: s.replies, kind: framePassed}
 	}
+	if s.cached() && s.engine != EngineInterpreter {
+		p.unitCode = s.pieces.unitCode
+	}
 	p.begins = func() {
 		s.tell(p.translation)
-		p.translation = translation{} // the program's time may be long
+		p.translation = translation{units: p.units} // the program's time may be long
 		s.life.beat()
 	}
 	end, err := p.run(context.Background(), s.engine)

@@ -9,6 +9,9 @@ import (
 	"io"
 	"math"
 	"os"
+	"runtime"
+	"runtime/debug"
+	"slices"
 
 	"github.com/sheafgrid/sheaf/internal/sandbox/child"
 	"github.com/sheafgrid/sheaf/internal/wasm"
@@ -16,7 +19,7 @@ import (
 )
 
 // maxTranslation is the most bytes of a translation that is kept: enough for the largest module.
-const maxTranslation = 256 << 20
+const maxTranslation = 2 * wasm.MaxLargeBytes
 
 // errTranslation: what was kept does not serve this run. Nothing of the program ran; Run begins again with the module.
 var errTranslation = errors.New("the cached machine code is unusable")
@@ -29,29 +32,44 @@ var errTranslation = errors.New("the cached machine code is unusable")
 type translation struct {
 	module []byte     // where there is code, its functions are empty
 	image  wasm.Image // the data that was taken out of it
+	units  []byte     // the code that was taken out of it, as wasm.Units
 	header []byte     // what the engine writes before its code
 	code   []byte     // empty where the engine makes none, or none is kept
 	mapped bool       // all of it lies in what mapShared returned
 }
 
-func (t *translation) parts() [4]*[]byte {
-	return [...]*[]byte{&t.module, &t.image.Bytes, &t.header, &t.code}
+func (t *translation) parts() [5]*[]byte {
+	return [...]*[]byte{&t.module, &t.image.Bytes, &t.units, &t.header, &t.code}
+}
+
+// split takes the data out of the module, and from a large one also the code that can wait.
+func (t *translation) split(meter uint16) (err error) {
+	large := wasm.Large(meter)
+	if large {
+		runtime.GC()               // each step leaves hundreds of MB, which the next one can use
+		defer debug.FreeOSMemory() // for the engine
+	}
+	t.module, t.image, err = wasm.SplitData(t.module)
+	if err == nil && large {
+		runtime.GC()
+		t.module, t.units, err = wasm.Partition(t.module, coreBytes, unitBytes)
+	}
+	return err
 }
 
 // encode writes a translation: the image's address and the lengths of the parts, then each part at the beginning of a
-// page, so that it can be moved to its place.
-func (t *translation) encode() []byte {
-	head, size := appendNumbers(nil, uint64(t.image.At)), os.Getpagesize()
+// page, so that it can be moved to its place. The chunks share the translation's memory.
+func (t *translation) encode() (chunks [][]byte) {
+	head, zeros := appendNumbers(nil, uint64(t.image.At)), make([]byte, os.Getpagesize())
+	add := func(b []byte) { chunks = append(chunks, b, zeros[:wholePages(len(b))-len(b)]) }
 	for _, part := range t.parts() {
 		head = appendNumbers(head, uint64(len(*part)))
-		size += wholePages(len(*part))
 	}
-	b := make([]byte, size)
-	at := wholePages(copy(b, head))
+	add(head)
 	for _, part := range t.parts() {
-		at += wholePages(copy(b[at:], *part))
+		add(*part)
 	}
-	return b
+	return slices.DeleteFunc(chunks, func(b []byte) bool { return len(b) == 0 })
 }
 
 // decodeTranslation reads what encode wrote, and leaves alone what follows.
@@ -84,16 +102,20 @@ func (t *translation) place(to, from []byte, executable bool) {
 
 // translated tells the parent what was made, with its length first. The parent takes it once, before the program
 // begins: whatever that does, it cannot change what later runs begin with.
-func (r *replies) translated(made []byte) error {
-	if len(made) > maxTranslation {
-		made = nil // it is made anew each time
+func (r *replies) translated(made ...[]byte) error {
+	size := 0
+	for _, chunk := range made {
+		size += len(chunk)
+	}
+	if size > maxTranslation {
+		made, size = nil, 0 // it is made anew each time
 	}
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	if err := writeFrame(r.w, frameTranslation, binary.LittleEndian.AppendUint64(newFrame(8), uint64(len(made)))); err != nil {
-		return err
+	err := writeFrame(r.w, frameTranslation, binary.LittleEndian.AppendUint64(newFrame(8), uint64(size)))
+	for i := 0; i < len(made) && err == nil; i++ {
+		_, err = r.w.Write(made[i])
 	}
-	_, err := r.w.Write(made)
 	return err
 }
 
@@ -135,7 +157,7 @@ func (s *session) tell(t translation) {
 	if len(t.code) > 0 {
 		t.module, _ = wasm.StripCode(t.module) // it was read before
 	}
-	if s.replies.translated(t.encode()) != nil {
+	if s.replies.translated(t.encode()...) != nil {
 		os.Exit(1) // nobody listens any more
 	}
 }
@@ -146,11 +168,11 @@ func instrument(module []byte, meter uint16, l task.Limits) ([]byte, error) {
 	if inBrowser {
 		by = wasm.RewriteInterruptible
 	}
-	return rewrite(module, l, func(b []byte) ([]byte, error) { return by(b, meter) })
+	return rewrite(module, meter, l, func(b []byte) ([]byte, error) { return by(b, meter) })
 }
 
-func rewrite(module []byte, l task.Limits, by func([]byte) ([]byte, error)) ([]byte, error) {
-	_, err := wasm.Check(module, wasm.ProgramRules(uint32(l.Memory/task.WasmPage)))
+func rewrite(module []byte, meter uint16, l task.Limits, by func([]byte) ([]byte, error)) ([]byte, error) {
+	_, err := wasm.Check(module, wasm.Rules{MaxBytes: wasm.SizeLimit(meter), MaxPages: uint32(l.Memory / task.WasmPage)})
 	if err == nil {
 		module, err = by(module)
 	}
@@ -171,21 +193,22 @@ func UnmeteredChildMain(stdin io.Reader, stdout io.Writer) int {
 
 // unmetered is order.prepare without a meter. It must not be kept: a later run would take it for metered.
 func unmetered(r *order) (translation, error) {
-	if r.wanted || r.prepared {
+	if r.cached() {
 		return translation{}, badRequest("an unmetered program cannot be cached")
 	}
-	module, err := rewrite(r.Module, r.Limits, wasm.Unmetered)
+	module, err := rewrite(r.Module, r.Meter, r.Limits, wasm.Unmetered)
 	return translation{module: module}, err
 }
 
-// inspectTime is how long an inspection may take: the largest module takes seconds.
+// inspectTime is how long an inspection may take for each MaxModule of bytes, which usually takes seconds.
 const inspectTime task.Millis = 60_000
 
 // Inspect checks and rewrites a module in a child process, and runs nothing of it. It returns with how many pages of
 // memory the program begins, or ErrBadProgram or ErrMeter where no volunteer could run it. Other errors say that it
 // could not be found out.
 func (r Runner) Inspect(ctx context.Context, module []byte, meter uint16, memory uint64) (pages uint32, err error) {
-	q := Request{Module: module, Meter: meter, Limits: task.Limits{Work: 1, Memory: memory, Wall: inspectTime}}
+	wall := inspectTime * task.Millis(1+len(module)/MaxModule)
+	q := Request{Module: module, Meter: meter, Limits: task.Limits{Work: 1, Memory: memory, Wall: wall}}
 	if err := q.check(); err != nil {
 		return 0, err
 	}

@@ -58,7 +58,7 @@ func loadWasmtime(ctx context.Context, p *program) (machine, error) {
 	engine := wasmtime.NewEngineWithConfig(wasmtimeConfig())
 	code, err := p.wasmtimeModule(engine)
 	if errors.Is(err, errNeedsWazero) {
-		p.wanted = false // the cache keeps only wasmtime's machine code under this key
+		p.wanted, p.unitCode = false, nil // the cache keeps only wasmtime's machine code under this key
 		return loadCompiled(ctx, p)
 	}
 	if err != nil {
@@ -70,13 +70,53 @@ func loadWasmtime(ctx context.Context, p *program) (machine, error) {
 			return nil, fmt.Errorf("%w: %w", ErrEngine, err)
 		}
 	}
+	if len(p.units) > 0 {
+		return g, g.layOutCore()
+	}
 	return g, g.layOut()
+}
+
+func compileWasmtime(p *program) error {
+	_, err := p.wasmtimeModule(wasmtime.NewEngineWithConfig(wasmtimeConfig()))
+	return err
+}
+
+// layOutCore is layOut for a partitioned module, which is never renewed.
+func (g *wasmtimeGuest) layOutCore() error {
+	err := g.linker.FuncNew(wasm.LoaderModule, wasm.LoadImport, wasmtimeType(wasm.FuncType{Params: []wasm.ValueType{wasm.I32}}), g.loadUnit)
+	if err != nil {
+		return fmt.Errorf("%w: %w", ErrEngine, err)
+	}
+	err = g.layOut()
+	if err != nil {
+		return err
+	}
+	err = g.linker.DefineInstance(g.store, wasm.CoreModule, g.instance)
+	if err != nil {
+		return fmt.Errorf("%w: %w", ErrEngine, err)
+	}
+	return nil
+}
+
+// loadUnit is wasm.LoadImport.
+func (g *wasmtimeGuest) loadUnit(c *wasmtime.Caller, params []wasmtime.Val) ([]wasmtime.Val, *wasmtime.Trap) {
+	err := g.program.loadUnit(uint32(params[0].I32()), func(unit *program) error {
+		code, err := unit.wasmtimeModule(g.linker.Engine)
+		if err == nil {
+			_, err = g.linker.Instantiate(c, code)
+		}
+		return err
+	})
+	if err != nil {
+		return nil, wasmtime.NewTrap(err.Error()) // it has no code, so call reports ErrEngine
+	}
+	return nil, nil
 }
 
 // layOut makes a new instance of the module. Errors wrap ErrBadProgram or ErrEngine.
 func (g *wasmtimeGuest) layOut() (err error) {
 	g.store = wasmtime.NewStore(g.linker.Engine)
-	g.store.Limiter(int64(g.program.limits.Memory), -1, 1, -1, 1)
+	g.store.Limiter(int64(g.program.limits.Memory), -1, 1+maxUnits, -1, 1)
 	g.memory, g.window, g.stop = nil, nil, nil
 	g.globals, g.called = map[string]*wasmtime.Global{}, map[string]*wasmtime.Func{}
 	g.instance, err = g.linker.Instantiate(g.store, g.code)

@@ -20,11 +20,16 @@ import (
 )
 
 func loadCompiled(ctx context.Context, p *program) (machine, error) {
-	module, err := compilerWorkaround(p)
-	if err != nil {
-		return nil, fmt.Errorf("%w: %w", ErrEngine, err)
+	return newGuest(ctx, p, wazero.NewRuntimeConfig(), compilerWorkaround).load(ctx)
+}
+
+// compile adds an engine's machine code to the translation.
+func (p *program) compile(ctx context.Context, e Engine) error {
+	if e == EngineWasmtime {
+		return compileWasmtime(p)
 	}
-	return loadWazero(ctx, p, module, wazero.NewRuntimeConfig())
+	_, err := newGuest(ctx, p, wazero.NewRuntimeConfig(), compilerWorkaround).compile(ctx, p)
+	return err
 }
 
 // compilerWorkaround returns the module without the instructions that wazero miscompiles for this CPU. The meter is
@@ -40,38 +45,72 @@ func compilerWorkaround(p *program) ([]byte, error) {
 }
 
 func loadInterpreted(ctx context.Context, p *program) (machine, error) {
-	return loadWazero(ctx, p, p.module, wazero.NewRuntimeConfigInterpreter())
+	unchanged := func(p *program) ([]byte, error) { return p.module, nil }
+	return newGuest(ctx, p, wazero.NewRuntimeConfigInterpreter(), unchanged).load(ctx)
 }
 
-// loadWazero lays a program out in wazero. Errors wrap ErrBadProgram or ErrEngine.
-func loadWazero(ctx context.Context, p *program, module []byte, config wazero.RuntimeConfig) (machine, error) {
-	code, kept := &wazeroCode{program: p}, len(p.code) > 0
-	rt := wazero.NewRuntimeWithConfig(ctx, code.serve(config).
+func newGuest(ctx context.Context, p *program, config wazero.RuntimeConfig, source func(*program) ([]byte, error)) *guest {
+	g := &guest{program: p, source: source, cache: wazeroCode{program: p}}
+	g.runtime = wazero.NewRuntimeWithConfig(ctx, g.cache.serve(config).
 		WithCoreFeatures(api.CoreFeaturesV2).
 		WithMemoryLimitPages(uint32(p.limits.Memory/task.WasmPage)).
 		WithDebugInfoEnabled(false)) // it would parse DWARF, a stranger's
-	guest := &guest{program: p, runtime: rt}
-	if kept {
-		guest.calls.begin() // loading leaves too little garbage for a collection to pay
+	return g
+}
+
+// load lays the program out. Errors wrap ErrBadProgram or ErrEngine.
+func (g *guest) load(ctx context.Context) (machine, error) {
+	if len(g.program.code) > 0 {
+		g.calls.begin() // loading leaves too little garbage for a collection to pay
 	}
-	if err := guest.offer(ctx, rt); err != nil {
+	err := g.offer(ctx, g.runtime)
+	if err != nil {
 		return nil, err
 	}
-	var err error
-	guest.code, err = rt.CompileModule(ctx, module)
-	if kept && (err != nil || !code.taken) { // it must never run the empty functions
+	g.code, err = g.compile(ctx, g.program)
+	if err != nil {
+		return nil, err
+	}
+	return g, g.layOut(ctx)
+}
+
+// compile takes the machine code that a program or a unit has, or makes it.
+func (g *guest) compile(ctx context.Context, p *program) (wazero.CompiledModule, error) {
+	module, err := g.source(p)
+	if err != nil {
+		return nil, fmt.Errorf("%w: %w", ErrEngine, err)
+	}
+	kept := len(p.code) > 0
+	g.cache = wazeroCode{program: p}
+	code, err := g.runtime.CompileModule(ctx, module)
+	if kept && (err != nil || !g.cache.taken) { // it must never run the empty functions
 		return nil, errors.Join(errTranslation, err)
 	}
 	if err != nil {
 		return nil, fmt.Errorf("%w: it rejected a module that passed Sheaf's own validation: %w", ErrEngine, err)
 	}
-	return guest, guest.layOut(ctx)
+	return code, nil
+}
+
+// loadUnit is wasm.LoadImport.
+func (g *guest) loadUnit(ctx context.Context, stack []uint64) {
+	defer g.calls.look()
+	err := g.program.loadUnit(uint32(stack[0]), func(unit *program) error {
+		code, err := g.compile(ctx, unit)
+		if err == nil {
+			_, err = g.runtime.InstantiateModule(ctx, code, wazero.NewModuleConfig().WithName("").WithStartFunctions())
+		}
+		return err
+	})
+	if err != nil {
+		panic(err)
+	}
 }
 
 // layOut makes a new instance of the module. Errors wrap ErrBadProgram or ErrEngine.
 func (g *guest) layOut(ctx context.Context) (err error) {
 	ctx = experimental.WithMemoryAllocator(ctx, &g.space)
-	g.module, err = g.runtime.InstantiateModule(ctx, g.code, wazero.NewModuleConfig().WithName("").WithStartFunctions())
+	g.module, err = g.runtime.InstantiateModule(ctx, g.code, wazero.NewModuleConfig().WithName(wasm.CoreModule).WithStartFunctions())
 	if err != nil { // its data or its table's elements begin outside of what they belong in
 		return fmt.Errorf("%w: cannot instantiate the module: %w", ErrBadProgram, err)
 	}
@@ -128,6 +167,8 @@ func (*space) Free() {}
 type guest struct {
 	program *program
 	runtime wazero.Runtime
+	source  func(*program) ([]byte, error) // returns the module to compile
+	cache   wazeroCode
 	code    wazero.CompiledModule
 	calls   callGate
 	space   space
@@ -150,6 +191,10 @@ func (g *guest) offer(ctx context.Context, rt wazero.Runtime) error {
 			hosts[f.Module] = rt.NewHostModuleBuilder(f.Module)
 		}
 		hosts[f.Module].NewFunctionBuilder().WithGoFunction(g.function(f), valueTypes(f.Func.Params), valueTypes(f.Func.Results)).Export(f.Name)
+	}
+	if len(g.program.units) > 0 {
+		hosts[wasm.LoaderModule] = rt.NewHostModuleBuilder(wasm.LoaderModule).NewFunctionBuilder().
+			WithGoFunction(api.GoFunc(g.loadUnit), []api.ValueType{api.ValueTypeI32}, nil).Export(wasm.LoadImport)
 	}
 	for _, host := range hosts {
 		if _, err := host.Instantiate(ctx); err != nil {

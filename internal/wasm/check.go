@@ -21,7 +21,27 @@ type Rules struct {
 }
 
 // ProgramRules are for programs that volunteers run, with up to so many pages of memory at the start.
-func ProgramRules(pages uint32) Rules { return Rules{MaxBytes: 32 << 20, MaxPages: pages} }
+func ProgramRules(pages uint32) Rules { return Rules{MaxBytes: MaxBytes, MaxPages: pages} }
+
+// The limits on the size of a program.
+const (
+	MaxBytes      = 32 << 20
+	MaxLargeBytes = 256 << 20 // if its meter is Large
+)
+
+// LargeCompileFactor is how many times its size a large module takes in memory when a volunteer first prepares it.
+const LargeCompileFactor = 8
+
+// LargeMemory is the least memory that a machine must offer to be given large modules.
+const LargeMemory = LargeCompileFactor * MaxLargeBytes
+
+// SizeLimit returns the limit on the size of a program with a given meter.
+func SizeLimit(meter uint16) int {
+	if Large(meter) {
+		return MaxLargeBytes
+	}
+	return MaxBytes
+}
 
 // Check decides whether a module is a program that volunteers can run: it is valid, keeps to what every engine supports
 // and does alike, can be metered, exports StartExport without parameters and results, or is a program in steps that can
@@ -44,7 +64,7 @@ func Check(module []byte, rules Rules) (Info, error) {
 		func() error { return m.checkSizes(rules.MaxPages) },
 		m.checkSegments, m.validateCode,
 		func() error { return m.checkTables(maxPlaces) },
-		m.checkSaved,
+		m.checkSaved, m.checkLargeCode,
 	} {
 		if err := check(); err != nil {
 			return Info{}, err

@@ -33,11 +33,28 @@ func ContractOf(version uint16) Contract {
 }
 
 // Multiplies reports whether a version of the meter is that of programs with matrix products.
-func Multiplies(version uint16) bool { return version == MatrixMeter || version == FolderMatrixMeter }
+func Multiplies(version uint16) bool {
+	return version == MatrixMeter || version == FolderMatrixMeter || Large(version)
+}
+
+// Large reports whether a version of the meter allows modules of more than MaxBytes.
+func Large(version uint16) bool { return version == LargeMeter || version == FolderLargeMeter }
+
+// MeterForSize returns the version that a module of a given size needs in place of another version.
+func MeterForSize(version uint16, size int) uint16 {
+	if size > MaxBytes {
+		return MeterUnder(ContractOf(version), LargeMeter)
+	}
+	return version
+}
 
 // MeterUnder is the version of the meter that counts as another one does, under a contract.
 func MeterUnder(c Contract, version uint16) uint16 {
 	switch {
+	case c == W2 && Large(version):
+		return FolderLargeMeter
+	case Large(version):
+		return LargeMeter
 	case c == W2 && Multiplies(version):
 		return FolderMatrixMeter
 	case c == W2:

@@ -28,7 +28,12 @@ const kindTag = 4 // of an export
 //
 // Function indices and names are preserved. DWARF is dropped, because its code offsets would be wrong. Errors are those
 // of Inspect.
-func LowerExceptions(program []byte) ([]byte, error) {
+func LowerExceptions(program []byte) ([]byte, error) { return LowerExceptionsFrom(program, "") }
+
+// LowerExceptionsFrom is LowerExceptions for a program in which the functions before the named one are like noexcept:
+// an exception that would leave one of them ends the program. Calls to them need no test, which spares an interpreter
+// the cost of its extensions' exceptions.
+func LowerExceptionsFrom(program []byte, first string) ([]byte, error) {
 	err := checkHeader(program)
 	if err != nil {
 		return nil, err
@@ -41,7 +46,7 @@ func LowerExceptions(program []byte) ([]byte, error) {
 	if err != nil {
 		return nil, err
 	}
-	flow, err := m.traceExceptions(parts.tags)
+	flow, err := m.traceExceptions(parts.tags, first)
 	if err != nil {
 		return nil, err
 	}
@@ -133,8 +138,12 @@ type exceptionFlow struct {
 	tags      []uint32 // the type of each tag
 	caught    []bool   // by tag; throwing any other tag ends the program at once
 	throws    []bool   // by node
+	first     uint32   // exceptions do not leave the functions before this one
 	typeNodes []int32
 }
+
+// escapes reports whether a call to a node may end with an exception.
+func (e *exceptionFlow) escapes(node uint32) bool { return e.throws[node] && node >= e.first }
 
 // callee returns the node that a call goes to.
 func (e *exceptionFlow) callee(call *instruction) int32 {
@@ -145,7 +154,7 @@ func (e *exceptionFlow) callee(call *instruction) int32 {
 }
 
 // traceExceptions finds the functions that may throw, and checks the indices of calls and tags.
-func (m *module) traceExceptions(tags []uint32) (*exceptionFlow, error) {
+func (m *module) traceExceptions(tags []uint32, first string) (*exceptionFlow, error) {
 	for _, t := range tags {
 		if int64(t) >= int64(len(m.types)) || !m.types[t].Equal(FuncType{Params: []ValueType{I32}}) {
 			return nil, unsupported("uses exceptions that come from neither C++ nor longjmp: build without them")
@@ -153,6 +162,14 @@ func (m *module) traceExceptions(tags []uint32) (*exceptionFlow, error) {
 	}
 	g := &callGraph{functions: len(m.functions)}
 	e := &exceptionFlow{used: len(tags) > 0, tags: tags, caught: make([]bool, len(tags)), typeNodes: g.addTypes(m)}
+	for index, name := range functionNames(m.names) {
+		if name == first && first != "" {
+			e.first = min(index, uint32(len(m.functions)))
+		}
+	}
+	if e.first == 0 && first != "" {
+		return nil, unsupported("has no function called %s", first)
+	}
 	callers, throwers := make([][]int32, len(g.nodes)), make([][]int32, len(tags))
 	indices := [...]int{opCatch: len(tags), opThrow: len(tags), opCall: len(m.functions), opCallIndirect: len(m.types)}
 	var in instruction
@@ -198,7 +215,9 @@ func (e *exceptionFlow) spread(throwers, callers [][]int32) {
 	for i := 0; i < len(pending); i++ {
 		if node := pending[i]; !e.throws[node] {
 			e.throws[node] = true
-			pending = append(pending, callers[node]...)
+			if e.escapes(uint32(node)) {
+				pending = append(pending, callers[node]...)
+			}
 		}
 	}
 }

@@ -188,6 +188,24 @@ func TestUncaughtExceptionsEndTheProgram(t *testing.T) {
 	}
 }
 
+func TestExceptionsDoNotLeaveTheFirstFunctions(t *testing.T) {
+	a := thrower()
+	interpreter := a.Function("", ":", "", call(3))
+	extension := a.Function("", ":", "", i32(62), throw, 0)
+	a.Function("run", ":", "", try, empty, call(interpreter), catch, 0, drop, end)
+	a.Custom = append(a.Custom, code(text("name"), wasmtest.Section(1, code(1, u(extension), text("extension")))))
+	for first, want := range map[string]string{"": "", "extension": "module closed with exit_code(62)"} {
+		lowered, err := wasm.LowerExceptionsFrom(withTags(a), first)
+		if err != nil {
+			t.Fatal(err)
+		}
+		got := runMetered(t, lowered, noLimit, "run")
+		if got.trap != want {
+			t.Errorf("from %q: got %+v", first, got)
+		}
+	}
+}
+
 func TestLoweringLeavesOtherModulesAlone(t *testing.T) {
 	object := thrower()
 	object.Custom = append(object.Custom, text("linking"))

@@ -1,5 +1,7 @@
 package wasm
 
+import "iter"
+
 // Function describes one function by what makes it hard to compile.
 type Function struct {
 	Index uint32 // among the functions, imported ones first
@@ -63,19 +65,27 @@ func measure(module []byte, b body) (Function, error) {
 	return f, nil
 }
 
-// functionName looks a function up in the name section. A damaged one names nothing, and is no error.
-func functionName(names reader, function uint32) string {
+// functionNames lists the name section's entries for functions. A damaged section ends early, and is no error.
+func functionNames(names reader) iter.Seq2[uint32, string] {
 	const ofFunctions = 1
-	for names.more() {
-		kind := names.byte()
-		part := names.part(names.size("names"))
-		if kind != ofFunctions {
-			continue
-		}
-		for part.u32(); part.more(); { // their number, which the section's end tells as well
-			if index, name := part.u32(), part.name(); index == function && part.err == nil {
-				return clip(name)
+	return func(yield func(uint32, string) bool) {
+		for names.more() {
+			kind := names.byte()
+			part := names.part(names.size("names"))
+			for part.u32(); kind == ofFunctions && part.more(); { // their number, which the section's end tells as well
+				index, name := part.u32(), part.name()
+				if part.err == nil && !yield(index, name) {
+					return
+				}
 			}
+		}
+	}
+}
+
+func functionName(names reader, function uint32) string {
+	for index, name := range functionNames(names) {
+		if index == function {
+			return clip(name)
 		}
 	}
 	return ""

@@ -52,7 +52,7 @@ func (l *lowerer) module() ([]byte, error) {
 	}
 	exports, functions := slices.Clone(m.exports), slices.Clone(m.functions)
 	for i, e := range exports {
-		if e.Kind == KindFunction && l.throws[e.Index] {
+		if e.Kind == KindFunction && l.escapes(e.Index) {
 			exports[i].Index, functions = uint32(len(functions)), append(functions, functions[e.Index])
 			l.entry(e)
 			code = append(appendU32(code, uint32(len(l.out))), l.out...)
@@ -98,13 +98,13 @@ func (l *lowerer) entry(e Export) {
 	l.emitIndex(opCall, e.Index)
 	l.emitIndex(opGlobalGet, l.tagGlobal())
 	l.begin(opIf)
-	l.setTag(0)
 	l.reportUncaught()
 	l.end()
 	l.emit(opEnd)
 }
 
 func (l *lowerer) reportUncaught() {
+	l.setTag(0)
 	l.emitIndex(opGlobalGet, l.payloadGlobal())
 	l.emitIndex(opGlobalGet, l.payloadGlobal())
 	l.write(instruction{op: opI32Load, second: uncaughtOffset})
@@ -136,6 +136,9 @@ func (l *lowerer) function(i int) ([]byte, error) {
 	if l.throws[function] {
 		l.emit(opReturn)
 		l.end()
+		if !l.escapes(uint32(function)) {
+			l.reportUncaught()
+		}
 		for _, t := range typ.Results {
 			l.write(zeroOf(t))
 		}
@@ -193,7 +196,7 @@ func (l *lowerer) step(in *instruction, r *reader) {
 		l.write(*in)
 	case opCall, opCallIndirect:
 		l.write(*in)
-		if l.throws[l.callee(in)] {
+		if l.escapes(uint32(l.callee(in))) {
 			l.emitIndex(opGlobalGet, l.tagGlobal())
 			l.emitIndex(opBrIf, l.distance(top.landing))
 		}
@@ -239,7 +242,7 @@ func (l *lowerer) catch(in *instruction, r *reader) {
 		return
 	}
 	l.emitIndex(opLocalGet, s.free-2)
-	l.write(instruction{op: opI32Const, number: int64(in.index + 1)})
+	l.emitI32(in.index + 1)
 	l.emit(opI32Eq)
 	l.begin(opIf)
 	l.emitIndex(opLocalGet, s.free-1)
@@ -303,10 +306,8 @@ func (l *lowerer) scope(label uint32, r *reader) scope {
 // distance returns the label by which the output can now branch to its block at a depth.
 func (l *lowerer) distance(depth uint32) uint32 { return l.depth - 1 - depth }
 
-func (l *lowerer) write(in instruction) { l.out = in.encode(l.out) }
-
 func (l *lowerer) setTag(value uint32) {
-	l.write(instruction{op: opI32Const, number: int64(value)})
+	l.emitI32(value)
 	l.emitIndex(opGlobalSet, l.tagGlobal())
 }
 

@@ -10,6 +10,7 @@
 //   - Strip drops what only tools read.
 //   - LowerExceptions replaces exceptions with ordinary code.
 //   - Rewrite builds a meter into it.
+//   - Partition lets an engine compile only the code that runs.
 //   - SplitData and StripCode take out what an engine need not read at each start.
 //
 // Check and Rewrite validate a module completely, by the rules of WebAssembly
@@ -36,8 +37,7 @@
 // on elsewhere.
 //
 // The meter has numbered versions, and a version that was released never changes: not what it counts, nor when it stops
-// a program, nor the bytes that Rewrite returns. Whatever makes counts differ becomes a new version. There is one so
-// far.
+// a program, nor the bytes that Rewrite returns. Whatever makes counts differ becomes a new version.
 //
 // # What is counted
 //

@@ -13,8 +13,15 @@ const (
 	FolderMeter       uint16 = 3 // BaseMeter under contract w2
 	FolderMatrixMeter uint16 = 4 // MatrixMeter under contract w2; schedulers tell by the meter which jobs multiply
 
-	NewestMeter = FolderMatrixMeter
+	// These two are MatrixMeter and FolderMatrixMeter for large modules. Package task uses the numbers 5 and 6.
+	LargeMeter       uint16 = 7
+	FolderLargeMeter uint16 = 8
+
+	NewestMeter = FolderLargeMeter
 )
+
+// KnownMeters lists the versions, for messages.
+const KnownMeters = "1 to 4, 7 and 8"
 
 // Exports of a rewritten module, for its count and its limit: mutable globals, unsigned i64, zero at first.
 const (
@@ -61,8 +68,8 @@ func rewrite(module []byte, version uint16, interruptible bool) ([]byte, error) 
 }
 
 func findMeter(version uint16) (*meter, error) {
-	if version == 0 || int(version) >= len(meters) {
-		return nil, fmt.Errorf("%w: version %d was requested, but this release of Sheaf supports 1 to %d", ErrMeter, version, NewestMeter)
+	if int(version) >= len(meters) || meters[version].weight == nil {
+		return nil, fmt.Errorf("%w: version %d was requested, but this release of Sheaf supports %s", ErrMeter, version, KnownMeters)
 	}
 	return &meters[version], nil
 }
@@ -95,7 +102,7 @@ func (m *module) rewrite(meter *meter, interruptible bool) ([]byte, error) {
 	if err != nil {
 		return nil, err
 	}
-	out := make([]byte, 0, len(m.bytes)-m.codeBytes+len(code)+64)
+	out := make([]byte, 0, len(m.bytes)-m.codeBytes+len(code)+4096)
 	out = append(out, m.bytes[:8]...)
 	for _, id := range [...]byte{
 		sectionType, sectionImport, sectionFunction, sectionTable, sectionMemory, sectionGlobal,
@@ -143,6 +150,12 @@ func (w *emitter) emitIndex(op opcode, index uint32) {
 	w.out = appendU32(append(w.out, byte(op)), index)
 }
 
+func (w *emitter) write(in instruction) { w.out = in.encode(w.out) }
+
+func (w *emitter) emitI32(number uint32) {
+	w.out = appendSigned(append(w.out, byte(opI32Const)), int64(int32(number)))
+}
+
 func (w *emitter) emitI64(number int64) {
 	w.out = appendSigned(append(w.out, byte(opI64Const)), number)
 }
@@ -162,6 +175,8 @@ var meters = [...]meter{
 	MatrixMeter:       firstMeter(W1, [...]uint8{4, 3, 2}),
 	FolderMeter:       firstMeter(W2, [3]uint8{}),
 	FolderMatrixMeter: firstMeter(W2, [...]uint8{4, 3, 2}),
+	LargeMeter:        firstMeter(W1, [...]uint8{4, 3, 2}),
+	FolderLargeMeter:  firstMeter(W2, [...]uint8{4, 3, 2}),
 }
 
 // firstMeter has the weights that all versions so far share.

@@ -60,7 +60,7 @@ func instantiate(ctx context.Context, r wazero.Runtime, module []byte, limit uin
 	}
 	defer compiled.Close(ctx)
 	var out strings.Builder
-	m, err := r.InstantiateModule(ctx, compiled, wazero.NewModuleConfig().WithName("").
+	m, err := r.InstantiateModule(ctx, compiled, wazero.NewModuleConfig().WithName(wasm.CoreModule).
 		WithStartFunctions().WithStdout(&out).WithStderr(io.Discard).WithArgs("app"))
 	if err != nil {
 		return outcome{}, fmt.Errorf("instantiate: %w", err)

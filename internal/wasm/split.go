@@ -43,6 +43,25 @@ func SplitData(module []byte) (rest []byte, image Image, err error) {
 	return m.withSection(sectionData, []byte{0}), image, nil
 }
 
+// WithMemory returns a module that starts with the given contents in its memory, which must be whole pages. Errors are
+// those of Inspect.
+func WithMemory(module, memory []byte) ([]byte, error) {
+	m, err := read(module)
+	if err != nil {
+		return nil, err
+	}
+	if m.dataCount >= 0 || len(m.memories) != 1 || m.memories[0].HasMax || len(memory)%(64<<10) != 0 {
+		return nil, unsupported("cannot be given a new initial memory of %d bytes", len(memory))
+	}
+	data := bytes.TrimLeft(memory, "\x00")
+	head := appendSigned([]byte{1, 0, byte(opI32Const)}, int64(int32(len(memory)-len(data))))
+	data = bytes.TrimRight(data, "\x00")
+	return m.withSections(map[byte][]byte{
+		sectionMemory: appendU32([]byte{1, 0}, uint32(len(memory)>>16)),
+		sectionData:   append(appendU32(append(head, byte(opEnd)), uint32(len(data))), data...),
+	}), nil
+}
+
 // ReadsActiveData reports whether a valid module has a memory.init of a segment that is in memory from the start. No
 // compiler writes that. By the specification such a segment is empty then, but not in wazero.
 func ReadsActiveData(module []byte) bool {

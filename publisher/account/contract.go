@@ -16,6 +16,9 @@ import (
 // program is published under that alone, or the cluster knows nothing else: so jobs that ran before run as they did, on
 // the same volunteers. It tells say when it does.
 func (a *Account) MeterFor(ctx context.Context, project string, v publisher.Version, say sayFunc) (uint16, error) {
+	if wasm.Large(v.Meter) {
+		return v.Meter, a.checkLarge(ctx)
+	}
 	if v.Asked || wasm.ContractOf(v.Meter) != wasm.W2 {
 		return v.Meter, nil
 	}
@@ -38,6 +41,14 @@ func (a *Account) MeterFor(ctx context.Context, project string, v publisher.Vers
 		return older, nil
 	}
 	return v.Meter, nil
+}
+
+func (a *Account) checkLarge(ctx context.Context) error {
+	newest, err := a.newestMeter(ctx)
+	if err != nil || newest >= wasm.FolderLargeMeter {
+		return err
+	}
+	return errors.New("the cluster does not support programs over 32 MiB yet, such as Python with pandas; ask its operator to upgrade it, or use sheaf job run")
 }
 
 func (a *Account) newestMeter(ctx context.Context) (uint16, error) {

@@ -10,6 +10,7 @@ import (
 
 	"github.com/sheafgrid/sheaf/internal/image"
 	"github.com/sheafgrid/sheaf/internal/sandbox"
+	"github.com/sheafgrid/sheaf/internal/wasm"
 	"github.com/sheafgrid/sheaf/publisher"
 	"github.com/sheafgrid/sheaf/publisher/table"
 	"github.com/sheafgrid/sheaf/task"
@@ -117,7 +118,7 @@ func (f *Files) Blobs(ctx context.Context) table.Blobs {
 		if m, ok := blob.(inMemory); ok || err != nil {
 			return m.all, err
 		}
-		return io.ReadAll(io.NewSectionReader(blob, 0, sandbox.MaxModule))
+		return io.ReadAll(io.NewSectionReader(blob, 0, wasm.MaxLargeBytes))
 	}
 }
 

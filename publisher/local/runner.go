@@ -62,7 +62,7 @@ func PythonTools(say func(format string, args ...any)) cpython.Tools {
 		}
 		const hour = task.Millis(3_600_000)
 		o, err := runner.Run(ctx, sandbox.Request{
-			Module: module, Meter: wasm.MatrixMeter, Args: args, Inputs: WithFiles(nil, in),
+			Module: module, Meter: wasm.MeterForSize(wasm.MatrixMeter, len(module)), Args: args, Inputs: WithFiles(nil, in),
 			Limits: task.Limits{Work: task.MaxWork, Memory: 1 << 30, Output: 512 << 20, Wall: hour, Deadline: hour},
 		}, nil)
 		if err != nil {

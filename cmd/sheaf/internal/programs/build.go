@@ -98,7 +98,7 @@ func (c *appBuildCommand) showModule(a *app, r *trial.Build) {
 	} else {
 		a.Item("vectors", "not used")
 	}
-	if wasm.Multiplies(r.Meter) {
+	if wasm.Multiplies(r.Meter) && !wasm.Large(r.Meter) { // every large program has a meter that allows products
 		a.Item("matrices", "multiplied on the volunteer's CPU or GPU, at native speed")
 	}
 	a.Item("saved", "%s", savedTexts[r.Saved])
