@@ -26,6 +26,8 @@ const kindTag = 4 // of an export
 // Each payload must be one address, and the word 8 bytes past that address must point to a function. If nothing catches
 // the exception, that function is called with the payload and must end the program.
 //
+// A tag that is thrown with a constant payload is taken for longjmp, which must not run destructors. See skipCleanup.
+//
 // Function indices and names are preserved. DWARF is dropped, because its code offsets would be wrong. Errors are those
 // of Inspect.
 func LowerExceptions(program []byte) ([]byte, error) { return LowerExceptionsFrom(program, "") }
@@ -140,6 +142,9 @@ type exceptionFlow struct {
 	throws    []bool   // by node
 	first     uint32   // exceptions do not leave the functions before this one
 	typeNodes []int32
+
+	jumpTag uint32             // longjmp's, or noIndex
+	catches map[[2]uint32]bool // by function and tag
 }
 
 // escapes reports whether a call to a node may end with an exception.
@@ -162,6 +167,7 @@ func (m *module) traceExceptions(tags []uint32, first string) (*exceptionFlow, e
 	}
 	g := &callGraph{functions: len(m.functions)}
 	e := &exceptionFlow{used: len(tags) > 0, tags: tags, caught: make([]bool, len(tags)), typeNodes: g.addTypes(m)}
+	e.jumpTag, e.catches = noIndex, map[[2]uint32]bool{}
 	for index, name := range functionNames(m.names) {
 		if name == first && first != "" {
 			e.first = min(index, uint32(len(m.functions)))
@@ -176,6 +182,7 @@ func (m *module) traceExceptions(tags []uint32, first string) (*exceptionFlow, e
 	for i := range m.bodies {
 		function, r := int32(m.importedFunctions+i), m.bodies[i].reader(m.bytes)
 		for r.more() {
+			previous := in.op
 			in.decodeWithExceptions(&r)
 			switch {
 			case in.op == opTry:
@@ -184,9 +191,12 @@ func (m *module) traceExceptions(tags []uint32, first string) (*exceptionFlow, e
 			case int64(in.index) >= int64(indices[in.op]):
 				r.invalid("index %d is out of range", in.index)
 			case in.op == opCatch:
-				e.caught[in.index] = true
+				e.caught[in.index], e.catches[[2]uint32{uint32(function), in.index}] = true, true
 			case in.op == opThrow:
 				throwers[in.index] = append(throwers[in.index], function)
+				if previous == opI32Const {
+					e.jumpTag = in.index
+				}
 			default:
 				callers[e.callee(&in)] = append(callers[e.callee(&in)], function)
 			}

@@ -85,7 +85,7 @@ func (g *tryGenerator) statement(open []*transfer) statement {
 	switch kind, caught := g.IntN(12), open[len(open)-1-label]; {
 	case kind < 2:
 		t := &transfer{thrown: true, tag: kind, payload: 1 + g.IntN(100)}
-		return statement{code(i32(int32(t.payload)), throw, t.tag), func() *transfer { return t }}
+		return statement{code(i32(int32(t.payload)), nop, throw, t.tag), func() *transfer { return t }}
 	case kind == 2:
 		branch := [][]byte{br(label), code(i32(1), brIf(label)), code(i32(0), brTable(label, 0))}[g.IntN(3)]
 		return statement{branch, func() *transfer { return &transfer{skip: label} }}

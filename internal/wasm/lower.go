@@ -22,9 +22,10 @@ type lowerer struct {
 	*exceptionFlow
 	m *module
 
-	open   []scope
-	depth  uint32 // the number of open blocks in the output
-	locals uint32 // the function's locals, including parameters and those added
+	setsJump bool // the function calls setjmp
+	open     []scope
+	depth    uint32 // the number of open blocks in the output
+	locals   uint32 // the function's locals, including parameters and those added
 }
 
 // scope is an open block of the input.
@@ -117,6 +118,7 @@ func (l *lowerer) function(i int) ([]byte, error) {
 	typ := l.m.typeOf(function)
 	declared := uint32(len(typ.Params)) + b.count
 	l.out, l.depth, l.locals = l.out[:0], 1, declared
+	l.setsJump = l.catches[[2]uint32{uint32(function), l.jumpTag}]
 	if l.throws[function] {
 		l.begin(opBlock)
 	}
@@ -238,14 +240,35 @@ func (l *lowerer) catch(in *instruction, r *reader) {
 	}
 	s.op = in.op
 	if in.op == opCatchAll {
+		l.skipCleanup(*s)
 		l.begin(opBlock)
 		return
 	}
-	l.emitIndex(opLocalGet, s.free-2)
-	l.emitI32(in.index + 1)
+	l.beginIfTag(*s, in.index)
+	l.emitIndex(opLocalGet, s.free-1)
+}
+
+func (l *lowerer) beginIfTag(handler scope, tag uint32) {
+	l.emitIndex(opLocalGet, handler.free-2)
+	l.emitI32(tag + 1)
 	l.emit(opI32Eq)
 	l.begin(opIf)
-	l.emitIndex(opLocalGet, s.free-1)
+}
+
+// skipCleanup keeps a longjmp out of a catch_all, which would destroy objects that are still in use after the jump. In a
+// function that calls setjmp, the way back leads through that very code, so the program has to end.
+func (l *lowerer) skipCleanup(handler scope) {
+	if l.jumpTag == noIndex || !l.caught[l.jumpTag] {
+		return
+	}
+	l.beginIfTag(handler, l.jumpTag)
+	if l.setsJump {
+		l.reportUncaught()
+	} else {
+		l.restore(handler)
+		l.propagate(l.open[0])
+	}
+	l.end()
 }
 
 func (l *lowerer) leave(in *instruction, r *reader) {

@@ -68,7 +68,7 @@ func libraries() []string {
 
 // foreign matches flags for other processors, threads and ELF files. None of them changes what a correct program
 // computes in one thread, and clang or its linker would refuse them, or build what the sandbox refuses.
-var foreign = regexp.MustCompile(`^(-m(arch|tune|fpmath|cmodel)=.*|-m(32|64|mmx|popcnt|fma|s?sse.*|avx.*)|-ffloat-store|` +
+var foreign = regexp.MustCompile(`^(-m(arch|tune|fpmath|cmodel)=.*|-m(32|64|mmx|popcnt|fma|s?sse.*|avx.*)|-ffloat-store|--?save-temps.*|` +
 	`-pthread|-fopenmp|-f(pic|PIC|pie|PIE)|-(no-)?pie|-rdynamic|-fstack-(protector.*|clash-protection)|-fcf-protection.*|` +
 	`-Wl,(-z,(relro|now|noexecstack)|--(no-)?as-needed|--(start|end)-group|-E|--?export-dynamic|-rpath[,=].*))$`)
 

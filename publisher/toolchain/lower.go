@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"os"
+	"regexp"
 	"slices"
 	"strings"
 
@@ -11,9 +12,21 @@ import (
 	"github.com/sheafgrid/sheaf/internal/wasm"
 )
 
+const jumpOption = "-wasm-enable-sjlj"
+
+// failedOnJumps recognizes LLVM's crashes over setjmp in a catch block, or over the false declarations in configure's tests.
+func failedOnJumps(said []byte) bool {
+	return regexp.MustCompile(`error in backend: .*(?i:setjmp|longjmp)|Running pass 'WebAssembly Lower Emscripten`).Match(said)
+}
+
+func withoutJumps(flags []string) []string {
+	i := slices.Index(flags, jumpOption)
+	return slices.Concat(flags[:i-1], flags[i+1:])
+}
+
 // exceptionOptions make LLVM compile C++ exceptions and longjmp to the instructions that wasm.LowerExceptions removes.
 func (t *Toolchain) exceptionOptions() []string {
-	options := []string{"-wasm-enable-eh", "-wasm-enable-sjlj"}
+	options := []string{"-wasm-enable-eh", jumpOption}
 	if t.version >= 20 {
 		options = append(options, "-wasm-use-legacy-eh")
 	}
@@ -22,7 +35,7 @@ func (t *Toolchain) exceptionOptions() []string {
 
 // exceptionFlags avoid -fwasm-exceptions, which would also enable other features and select other libraries.
 func (t *Toolchain) exceptionFlags() []string {
-	flags := []string{"-mexception-handling", "-Xclang", "-exception-model=wasm", "-Wno-wasm-exception-spec"}
+	flags := []string{"-mexception-handling", "-Xclang", "-exception-model=wasm", "-Wno-wasm-exception-spec", "-fno-crash-diagnostics"}
 	for _, option := range t.exceptionOptions() {
 		flags = append(flags, "-mllvm", option)
 	}
@@ -35,6 +48,22 @@ func (t *Toolchain) exceptionLinkFlags() (flags []string) {
 		flags = append(flags, "-Wl,-mllvm,"+option)
 	}
 	return flags
+}
+
+// withResponseFiles replaces each @FILE by the words in that file.
+func withResponseFiles(args []string) (all []string) {
+	for _, arg := range args {
+		name, isFile := strings.CutPrefix(arg, "@")
+		if !isFile {
+			all = append(all, arg)
+			continue
+		}
+		text, _ := fsutil.ReadFile(name) // clang has reported any error
+		for _, word := range regexp.MustCompile(`"[^"]*"|'[^']*'|\S+`).FindAllString(string(text), -1) {
+			all = append(all, strings.Trim(word, `"'`))
+		}
+	}
+	return all
 }
 
 // outputOf returns the file that a link command writes.

@@ -49,14 +49,14 @@ func (t *Toolchain) Run(ctx context.Context, c Command) error {
 		if args, err = t.indexArchives(ctx, args, scratch); err != nil {
 			return err
 		}
-		args = slices.Concat(t.linkFlags(), support.withoutWasmOpt(), support.around(c.Language, args), libraries())
+		args = slices.Concat(t.linkFlags(), support.withoutWasmOpt(), support.addTo(args, c.Language), libraries())
 	}
-	var said beginning
-	clang := exec.CommandContext(ctx, t.Clang, append(t.compileFlags(c.Language, support.headers()), args...)...)
-	clang.Stdin, clang.Stdout, clang.Stderr = c.Stdin, c.Stdout, io.MultiWriter(c.Stderr, &said)
-	clang.Cancel = func() error { return clang.Process.Signal(os.Interrupt) } // so that it removes what is half written
-	clang.WaitDelay = time.Second
-	err = clang.Run()
+	flags := t.compileFlags(c.Language, support.headers())
+	said, err := t.clang(ctx, c, slices.Concat(flags, args))
+	if err != nil && failedOnJumps(said) && !slices.Contains(args, "-") {
+		fmt.Fprintln(c.Stderr, "sheaf: warning: clang cannot translate this use of setjmp or longjmp. Compiling again, so that a jump ends the program.")
+		said, err = t.clang(ctx, c, slices.Concat(withoutJumps(flags), args))
+	}
 	var exit *exec.ExitError
 	switch {
 	case err != nil && ctx.Err() != nil:
@@ -68,13 +68,22 @@ func (t *Toolchain) Run(ctx context.Context, c Command) error {
 	}
 	refusal := ""
 	if links(args) {
-		refusal, err = lower(outputOf(args))
+		refusal, err = lower(outputOf(withResponseFiles(args)))
 		if err != nil {
 			return err
 		}
 	}
 	_, err = io.WriteString(c.Stderr, warnings(said)+refusal)
 	return err
+}
+
+func (t *Toolchain) clang(ctx context.Context, c Command, args []string) (said beginning, err error) {
+	clang := exec.CommandContext(ctx, t.Clang, args...)
+	clang.Stdin, clang.Stdout, clang.Stderr = c.Stdin, c.Stdout, io.MultiWriter(c.Stderr, &said)
+	clang.Cancel = func() error { return clang.Process.Signal(os.Interrupt) } // so that it removes what is half written
+	clang.WaitDelay = time.Second
+	err = clang.Run()
+	return said, err
 }
 
 // quietly runs a tool in a folder, and shows what it said only if it fails.

@@ -30,16 +30,16 @@ func (s support) withoutWasmOpt() []string {
 	return []string{"-B" + filepath.Join(string(s), "support")}
 }
 
-// around adds Sheaf's objects to the arguments of a link. Those for C come last, so that a program's own libraries win.
-// Those for C++ come first, since they replace parts of the C++ library, which the arguments may name.
-func (s support) around(language Language, args []string) []string {
+// addTo appends Sheaf's objects to the arguments of a link. They go after the program's own libraries, which may replace
+// their functions, and before the C++ library. A C program that links with that library counts as C++.
+func (s support) addTo(args []string, language Language) []string {
 	object := func(name string) string { return filepath.Join(string(s), name+".o") }
-	var first []string
-	if language == CPlusPlus || slices.Contains(args, "-lstdc++") || slices.Contains(args, "-lc++") {
-		first = []string{object("throw"), object("library")}
+	isLibrary := func(arg string) bool { return arg == "-lstdc++" || arg == "-lc++" || arg == "-lc++abi" }
+	added := []string{"-x", "none", object("posix"), object("jump")} // an earlier -x would make source code of them
+	if language == CPlusPlus || slices.ContainsFunc(args, isLibrary) {
+		added = append(added, object("throw"), object("library"), "-lc++", "-lc++abi")
 	}
-	// An earlier -x of the user's would make source code of the objects.
-	return slices.Concat(first, args, []string{"-x", "none", object("posix"), object("jump")})
+	return append(slices.DeleteFunc(slices.Clone(args), isLibrary), added...)
 }
 
 // support returns the folder in the cache, and makes it if it is not there. Its path stays the same, since the lists of

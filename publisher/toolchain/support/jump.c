@@ -16,7 +16,8 @@ __asm__(".tagtype __c_longjmp i32\n.weak __c_longjmp\n__c_longjmp:\n"
 
 static void report_uncaught(void *payload)
 {
-	fputs("The program called longjmp, but the function that called setjmp has already returned.\n", stderr);
+	fputs("The program called longjmp, but the function that called setjmp has already returned, or has C++ objects with\n"
+	      "destructors. In that case, move the objects to its caller, or compile its file with -fno-exceptions.\n", stderr);
 	exit(exit_longjmp);
 }
 
@@ -32,7 +33,7 @@ WEAK void __wasm_longjmp(jmp_buf place, int value)
 {
 	jump.copy = *place;
 	jump.value = value != 0 ? value : 1;
-	__builtin_wasm_throw(longjmp_tag, &jump);
+	__builtin_wasm_throw(longjmp_tag, &jump); /* wasm.LowerExceptions recognizes the constant */
 }
 
 WEAK void __wasm_setjmp(jmp_buf place, int label, void *invocation)
@@ -43,8 +44,7 @@ WEAK void __wasm_setjmp(jmp_buf place, int label, void *invocation)
 
 WEAK int __wasm_setjmp_test(jmp_buf place, void *invocation) { return place->__invocation == invocation ? place->__label : 0; }
 
-#if __clang_major__ < 19
-/* These versions allocate a table for each invocation. Its address is all that we need. */
+/* Versions before clang 19 allocate a table for each invocation. Its address is all that we need. */
 WEAK void *saveSetjmp(jmp_buf place, int label, void *table, int size)
 {
 	__wasm_setjmp(place, label, table);
@@ -54,4 +54,3 @@ WEAK void *saveSetjmp(jmp_buf place, int label, void *table, int size)
 WEAK int testSetjmp(void *id, void *table, int size) { return __wasm_setjmp_test(jump.target, table); }
 
 WEAK int getTempRet0(void) { return 0; }
-#endif

@@ -15,6 +15,13 @@ extern "C" WEAK void __cxa_bad_cast() { throw std::bad_cast(); }
 extern "C" WEAK void __cxa_bad_typeid() { throw std::bad_typeid(); }
 extern "C" WEAK void __cxa_throw_bad_array_new_length() { throw std::bad_array_new_length(); }
 
+// They also lack threads. With only one thread, thread_local objects are destroyed like static ones.
+extern "C" int __cxa_atexit(void (*destroy)(void *), void *object, void *library);
+extern "C" WEAK int __cxa_thread_atexit(void (*destroy)(void *), void *object, void *library)
+{
+	return __cxa_atexit(destroy, object, library);
+}
+
 static void retry_or_throw()
 {
 	std::new_handler make_room = std::get_new_handler();

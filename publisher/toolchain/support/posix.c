@@ -15,10 +15,10 @@ enum { exit_longjmp = 61, nobody = 65534 };
 
 /* clang replaces the calls that it compiles: see jump.c. These symbols remain for configure scripts, and for object files
  * from older releases. */
-static int ignore_setjmp(void *place) { return 0; }
+static int ignore_setjmp(void *place) { return *(int *)place = 0; }
 WEAK int setjmp(void *place) __attribute__((alias("ignore_setjmp")));
 WEAK int _setjmp(void *place) __attribute__((alias("ignore_setjmp")));
-WEAK int sigsetjmp(void *place, int save_mask) { return 0; }
+WEAK int sigsetjmp(void *place, int save_mask) { return ignore_setjmp(place); }
 
 static void refuse_longjmp(void *place, int value)
 {

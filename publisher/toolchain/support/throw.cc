@@ -208,7 +208,7 @@ WEAK void __cxa_increment_exception_refcount(void *object) noexcept
 		header_of(object)->references++;
 }
 
-WEAK void __cxa_decrement_exception_refcount(void *object) noexcept
+WEAK void __cxa_decrement_exception_refcount(void *object)
 {
 	if (object == nullptr || --header_of(object)->references > 0)
 		return;
