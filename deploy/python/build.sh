@@ -3,6 +3,7 @@
 #
 #   deploy/python/build.sh [OUT]      OUT: a folder, or a name that ends with .wasm; without it the result stays in the cache
 #   deploy/python/build.sh --packages prints the packages of Debian 12 that it needs
+#   deploy/python/build.sh --science [DIRECTORY | --packages]    likewise, with the two large runtimes beside python.wasm
 #
 # python-licenses.txt is put beside it. Both are kept in ~/.cache/sheaf/python under the checksum of the recipe.
 set -eu
@@ -15,10 +16,15 @@ fail() {
 	exit 1
 }
 
+science=false
+if [ "${1-}" = --science ]; then
+	science=true packages="$packages cmake f2c pkgconf xz-utils"
+	shift
+fi
 case $#:${1-} in
 1:--packages) echo "$packages" && exit ;;
 0: | 1:[!-]*) out=${1-} ;;
-*) fail "call it as deploy/python/build.sh [OUT | --packages]" ;;
+*) fail "call it as deploy/python/build.sh [--science] [OUT | --packages]" ;;
 esac
 
 command -v sha256sum >/dev/null || fail "python.wasm can be built only on Debian 12. The file from any release or cluster works on every system"
@@ -33,7 +39,7 @@ checksum() {
 }
 
 # Each stage depends on its own files and on those of the stages before it.
-sources=sources.sh
+sources="fetch.sh sources.sh"
 cpython="$sources cpython.sh patches/cpython-*"
 numpy="$cpython numpy.sh patches/numpy-*"
 link="$numpy link.sh freeze.py src/*.* ../../task/matmul/matmul.h"
@@ -58,7 +64,7 @@ progress() {
 
 # stage NAME PATTERNS RUNNER WHAT [FILES]: runs NAME.sh in an empty folder, unless that was done with the same files.
 stage() {
-	folder=$cache/work/$1
+	folder=$cache/work/${1##*/}
 	stamp=$folder/done-$(checksum "$2")
 	[ ! -e "$stamp" ] || return 0
 	echo "python.wasm: $4" >&2
@@ -106,10 +112,13 @@ build() {
 	stage link "$link" isolated "step 4 of 4, linking"
 	mkdir -p "$result.new"
 	(cd "$cache/work/link" && cp python.wasm python-licenses.txt numpy-tests.tar.gz "$result.new")
+	if $science; then build_science "$result.new"; fi
 	chmod 644 "$result.new"/*
 	mv "$result.new" "$result"
 }
 
+# shellcheck source=deploy/python/science/stages.sh
+if $science; then . "$RECIPE/science/stages.sh"; fi
 [ -d "$result" ] || build
 
 case $out in
@@ -118,6 +127,6 @@ case $out in
 *) out=$out/python.wasm ;;
 esac
 mkdir -p "$(dirname "$out")"
-cp "$result/python-licenses.txt" "$(dirname "$out")"
+cp "$result"/python-* "$(dirname "$out")"
 cp "$result/python.wasm" "$out.$$" && mv "$out.$$" "$out"
 echo "$out"

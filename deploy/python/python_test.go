@@ -126,7 +126,7 @@ func TestScriptsRunAsTheyAre(t *testing.T) {
 		{name: "steps with arguments", script: "def steps(n): yield print(n)"},
 		{name: "a number of steps", script: "steps = 3"},
 		{name: "a function steps", script: "def steps(): print(1)"},
-		{name: "left out", script: "import matplotlib.pyplot", exit: 1, stderr: "ModuleNotFoundError: No module named 'matplotlib'.*--plot"},
+		{name: "left out", script: "import matplotlib.pyplot", exit: 1, stderr: "ModuleNotFoundError: No module named 'matplotlib'.*larger runtime"},
 		{name: "not given", script: "import networkx", exit: 1, stderr: "ModuleNotFoundError.*`packages:`"},
 		{name: "own module first", script: "import statistics", inputs: files{"statistics.py": "print('own')"}, stdout: "own\n"},
 		{

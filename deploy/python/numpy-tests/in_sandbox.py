@@ -5,6 +5,7 @@ import json
 import os
 import sys
 import types
+from importlib.machinery import ModuleSpec, PathFinder
 from pathlib import Path
 from typing import Any
 
@@ -24,11 +25,28 @@ class Outcomes:
             self.tests[report.nodeid] = (report.outcome, report.longreprtext[-1500:] if report.failed else "")
 
 
-def main() -> None:
+class SuiteFinder:
+    """Finds the tests as parts of their library, although the runtime has the rest."""
+
+    @staticmethod
+    def find_spec(name: str, path: object = None, target: object = None) -> ModuleSpec | None:
+        *package, last = name.split(".")
+        return PathFinder.find_spec(name, ["/".join(["/in/suite", *package])]) if last in ("tests", "conftest") else None
+
+
+def prepare_numpy() -> None:
     sys.maxsize = 2**31 - 1  # the tests take it for the largest size of an array
     # The tests import their helpers as parts of numpy.
     for part in "_core", "random":
         importlib.import_module(f"numpy.{part}").__path__.append(f"/in/suite/{part}")
+
+
+def main() -> None:
+    of_numpy = os.path.isdir("/in/suite/_core")
+    if of_numpy:
+        prepare_numpy()
+    else:
+        sys.meta_path.append(SuiteFinder)
     # Some files import these at their top. Only the tests that use them shall fail.
     importlib.import_module("numpy.testing")
     importlib.import_module("numpy.ctypeslib")
@@ -36,8 +54,9 @@ def main() -> None:
         sys.modules[name] = types.ModuleType(name)
 
     outcomes = Outcomes()
-    options = "--assert=plain --capture=no --tb=native --import-mode=importlib --rootdir=/in/suite --basetemp=/out/tmp"
-    plugins = [f"-pno:{name}" for name in ("cacheprovider", "faulthandler", "logging", "threadexception")]
+    options = "--assert=plain --capture=no --tb=native --rootdir=/in/suite --basetemp=/out/tmp"
+    plugins = [f"-pno:{name}" for name in ("cacheprovider", "faulthandler", "threadexception")]
+    options += " --import-mode=importlib" if of_numpy else " --import-mode=append --continue-on-collection-errors"
     os.environ["PYTEST_DISABLE_PLUGIN_AUTOLOAD"] = "1"
     hypothesis = importlib.import_module("hypothesis")
     settings, phases = hypothesis.settings, [hypothesis.Phase.generate]  # shrinking ends by a clock, which stands still

@@ -18,9 +18,9 @@ if TYPE_CHECKING:
     from typing import Any
 
 LEFT_OUT = {
-    "pandas polars pyarrow h5py xarray": "read and write data with csv or numpy, and analyse the results on your own machine",
-    "scipy sklearn statsmodels": "use numpy (linalg, fft, random, polynomial), math, statistics or the package mpmath",
-    "matplotlib pylab seaborn PIL": "print the numbers, and plot them with `sheaf job table --plot` or on your own machine",
+    "pandas matplotlib pylab PIL scipy sklearn": "it needs a larger runtime, which naming its package under `packages:` selects",
+    "polars pyarrow h5py xarray": "read and write data with csv, numpy or pandas, and analyse the results on your own machine",
+    "statsmodels scipy.odr": "use the rest of scipy, or run the job with --requirements",
     "mpi4py": "a task has one core, so use a plain loop and split the job into more tasks",
     "ssl requests": "a task has no network, so give it the data as an input",
     "ctypes cffi numba torch jax tensorflow": "a task cannot load machine code, so use numpy, or a program in C",
@@ -114,7 +114,7 @@ def prepare() -> bytes:
     gc.set_threshold(10_000)  # at 700, scripts that make many objects spend a sixth of their time in the collector
     script = sys.argv[0]
     folder = script.rpartition("/")[0] or "/in"
-    sys.path[:] = dict.fromkeys([folder, "/in", "/in/packages.zip"])
+    sys.path[:] = dict.fromkeys([folder, "/in", "/in/packages.zip", *sys.path])
     sys.meta_path.insert(0, Finder(folder))
     sys.excepthook = print_exception
     vars(sys)["_stdlib_dir"] = "/lib"  # gives frozen modules a __file__

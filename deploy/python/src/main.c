@@ -12,6 +12,7 @@
 __attribute__((import_module("sheaf"), import_name("progress"))) void progress(double done);
 
 void add_modules(void); /* written by freeze.py */
+PyObject *use_snapshot(char **argv); /* in science/src, for the large runtimes */
 
 static PyObject *steps; /* the script's generator, or None */
 
@@ -83,9 +84,14 @@ int main(int argc, char **argv)
 		fputs("Python needs a script: give it /in/SCRIPT.py or -c CODE, then the script's arguments.\n", stderr);
 		exit(2);
 	}
-	reserve = malloc(RESERVE);
 	start_ambient(argv + 2);
-	start_interpreter(argc - 1, argv + 1);
+	if (!Py_IsInitialized()) {
+		reserve = malloc(RESERVE);
+		start_interpreter(argc - 1, argv + 1);
+	}
+#ifdef SNAPSHOT
+	checked(use_snapshot(argv + 1));
+#endif
 
 	/* The script is run from here, so that its tracebacks show no frame of ours. */
 	PyObject *task = checked(PyImport_ImportModule("_task"));
@@ -122,10 +128,15 @@ EXPORT("result") void sheaf_result(void)
 
 /* The linker's own _start would prepare the C library anew at each step. */
 void __wasm_call_ctors(void);
+void __wasilibc_initialize_environ(void);
 int __main_void(void);
 
 EXPORT("_start") void _start(void)
 {
+#ifdef SNAPSHOT
+	__wasilibc_initialize_environ();
+#else
 	__wasm_call_ctors();
+#endif
 	__main_void();
 }

@@ -35,7 +35,10 @@ int fetestexcept(int which) { return flags & which; }
 
 int fegetround(void) { return 0; /* to nearest, the only way */ }
 
-/* Nor has it exceptions. Those of numpy's FFT say that memory is lacking. */
+int fesetround(int mode) { return mode != 0; }
+
+/* Only the large runtimes have exceptions. Those of numpy's FFT say that memory is lacking. */
+#ifndef SNAPSHOT
 void *__cxa_allocate_exception(size_t size)
 {
 	fputs("MemoryError in numpy.fft: raise limits.memory in the job file.\n", stderr);
@@ -43,6 +46,7 @@ void *__cxa_allocate_exception(size_t size)
 }
 
 void __cxa_throw(void *exception, void *type, void *destructor) { abort(); }
+#endif
 
 void bz_internal_error(int code) { abort(); }
 

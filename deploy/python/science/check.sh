@@ -1,0 +1,24 @@
+#!/bin/sh
+# check.sh SHEAF runs scripts in the large runtimes beside $SHEAF_PYTHON. The program must have both engines.
+set -eu
+
+sheaf=$1 here=$(cd "$(dirname "$0")" && pwd) work=$(mktemp -d)
+trap 'rm -rf "$work"' EXIT
+cd "$work"
+
+python3.11 -m venv native
+grep -hE '^(numpy|pandas|matplotlib|scipy|scikit-learn)=' "$here"/*.txt | cut -d ' ' -f 1 | xargs native/bin/pip install --quiet --no-compile
+native/bin/python "$here/testdata/workloads.py" fit group forest plot >expected
+for engine in wasmtime wazero; do
+	"$sheaf" task run "$here/testdata/workloads.py" --engine $engine --out $engine -- fit group forest plot | diff expected -
+done
+diff -r wasmtime wazero
+
+for seed in 1 2; do
+	"$sheaf" task run "$here/testdata/on_top.py" --package seaborn==0.13.2 --package networkx==3.5 --package emcee==3.1.6 \
+		--seed $seed --stdin "$here/testdata/on_top.py"
+done >drawn
+[ "$(sort -u drawn | wc -l)" = 4 ] || { echo "two tasks drew the same random numbers" >&2 && exit 1; }
+
+echo 'import pandas, sys; assert "scipy" not in sys.modules' >smaller.py
+"$sheaf" task run smaller.py

@@ -1,0 +1,27 @@
+"""Pure-Python packages on top of the libraries, and what a task must not inherit from the snapshot."""
+
+import os
+import random
+import sys
+
+import emcee
+import matplotlib.pyplot as plt
+import networkx
+import numpy as np
+import pandas as pd
+import seaborn
+from scipy import integrate
+
+print(random.random(), np.random.random(), sep="\n")
+assert sys.stdin.read().startswith('"""Pure')
+assert max((ranks := networkx.pagerank(networkx.karate_club_graph())), key=ranks.get) == 33
+
+sampler = emcee.EnsembleSampler(8, 1, lambda x: -(x[0] ** 2) / 2)
+sampler.run_mcmc(np.random.normal(size=(8, 1)), 200)
+seaborn.histplot(pd.DataFrame(sampler.get_chain(flat=True)), kde=True)
+plt.show()
+assert os.path.exists("figure-1.png") and not plt.get_fignums()
+
+np.testing.assert_raises(ZeroDivisionError, integrate.quad, lambda x: 1 // 0, 0, 1)  # through longjmp
+np.testing.assert_raises(ValueError, plt.matplotlib._path.affine_transform, np.ones(3), None)  # from C++
+np.testing.assert_raises_regex(RuntimeError, "no window", plt.ginput, timeout=0)
