@@ -9,7 +9,17 @@ const PathPython = "/v1/python"
 // every published program, it is signed, in the public log and in backups, and never collected.
 const PythonApp = "cluster-python"
 
+// PythonApps are PythonApp, and the apps for the runtimes that add pandas and matplotlib, and then scipy and scikit-learn.
+var PythonApps = [...]string{PythonApp, PythonApp + "-data", PythonApp + "-science"}
+
 // PythonView is GET /v1/python.
 type PythonView struct {
 	Program task.Digest `json:"program,omitzero"` // a public blob; missing where the operator has published none
+
+	// The large runtimes, in the same way.
+	Data    task.Digest `json:"data,omitzero"`
+	Science task.Digest `json:"science,omitzero"`
 }
+
+// Runtimes lists the digests in the order of PythonApps.
+func (v PythonView) Runtimes() [3]task.Digest { return [...]task.Digest{v.Program, v.Data, v.Science} }

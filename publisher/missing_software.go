@@ -73,7 +73,16 @@ func (f *JobFile) ImportAdvice(ctx context.Context, stderr string) string {
 	paths, _ := cpython.SplitPackages(f.Dir, f.Packages)
 	own, _ := cpython.Tools{}.Pack(ctx, nil, f.Dir, paths) // planning reports the error
 	modules = slices.DeleteFunc(append(modules, missing), func(m string) bool { return slices.Contains(own.Modules, m) })
-	return f.environmentRemedy(environment.Distributions(modules))
+	return f.environmentRemedy(environment.Distributions(modules)) + stackAdvice(missing)
+}
+
+// stackAdvice says how a missing module could run in WebAssembly, if a large runtime has it.
+func stackAdvice(module string) string {
+	stack := cpython.StackOf(module)
+	if stack == cpython.Numpy {
+		return ""
+	}
+	return "\nIf you have " + stack.File() + ", --package " + environment.Distribution(module) + " runs it in WebAssembly (docs/use/python-libraries.md)."
 }
 
 // environmentRemedy offers a requirements file that lies near the script, or else the given packages.

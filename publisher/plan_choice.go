@@ -52,6 +52,37 @@ func (f *JobFile) chooseEnvironment(ctx context.Context) (*requirements.Spec, er
 	return nil, nil
 }
 
+// chooseStack selects the WebAssembly runtime that all of the job's scripts share.
+func (f *JobFile) chooseStack(ctx context.Context) (err error) {
+	if !f.hasScripts() || f.Runtime != "" {
+		return nil
+	}
+	scripts := f.ownScripts()
+	if f.Proof != nil {
+		scripts = append(scripts, f.Proof.Program)
+	}
+	if f.Compare != nil {
+		scripts = append(scripts, f.Compare.Program)
+	}
+	scripts = slices.DeleteFunc(scripts, func(name string) bool { return !cpython.IsScript(name) })
+	for i, name := range scripts {
+		scripts[i] = f.local(name)
+	}
+	choose := func() (cpython.Tools, error) { return f.Python.For(ctx, scripts, f.Dir, f.Packages) }
+	f.Python, err = once(f.memo, choose, "stack", scripts, f.Packages)
+	if err != nil || f.Python.Stack == cpython.Numpy {
+		return err
+	}
+	if cpython.IsScript(f.Program) {
+		f.allowForLibraries(&f.Limits, "limits", f.ChosenLimits)
+	}
+	if f.Reduce != nil && cpython.IsScript(f.Reduce.Program) {
+		f.Reduce = new(*f.Reduce)
+		f.allowForLibraries(&f.Reduce.Limits, "reduce.limits", task.Limits{})
+	}
+	return nil
+}
+
 // ownScripts returns the scripts that an environment would run. Programs that check results stay in WebAssembly.
 func (f *JobFile) ownScripts() []string {
 	names := []string{f.Program}

@@ -59,8 +59,11 @@ func (f *JobFile) prepared(ctx context.Context) (*JobFile, error) {
 		own.memo = memo{}
 	}
 	spec, err := own.chooseEnvironment(ctx)
-	if err != nil || spec == nil {
+	if err != nil {
 		return &own, err
+	}
+	if spec == nil {
+		return &own, own.chooseStack(ctx)
 	}
 	r, tools := f.Requirements, f.Environments
 	key, _ := json.Marshal(spec) // it has only strings and integers
@@ -91,11 +94,8 @@ func (t EnvironmentTools) build(ctx context.Context, spec *requirements.Spec, r 
 // useNativeLimits replaces the defaults for WebAssembly.
 func (f *JobFile) useNativeLimits() {
 	adjust := func(l *task.Limits, key, program string, fixed task.Limits) {
-		isDefault := func(name string) bool { return f.lines["limits."+name]+f.lines[key+"."+name] == 0 }
-		if isDefault("memory") && fixed.Memory == 0 && l.Memory == DefaultMemory {
-			l.Memory = imageMemory
-		}
-		if isDefault("work") && fixed.Work == 0 && (l.Work == DefaultWork(program) || l.Work == DefaultWork(f.Program)) {
+		f.allowForLibraries(l, key, fixed)
+		if f.limitIsDefault(key, "work") && fixed.Work == 0 && (l.Work == DefaultWork(program) || l.Work == DefaultWork(f.Program)) {
 			l.Work = nativeWork(l.Wall)
 		}
 	}
@@ -103,6 +103,17 @@ func (f *JobFile) useNativeLimits() {
 	if f.reducesInImage() {
 		f.Reduce = new(*f.Reduce)
 		adjust(&f.Reduce.Limits, "reduce.limits", f.Reduce.Program, task.Limits{})
+	}
+}
+
+func (f *JobFile) limitIsDefault(key, name string) bool {
+	return f.lines["limits."+name]+f.lines[key+"."+name] == 0
+}
+
+// allowForLibraries raises the memory limit, unless the user chose it.
+func (f *JobFile) allowForLibraries(l *task.Limits, key string, fixed task.Limits) {
+	if f.limitIsDefault(key, "memory") && fixed.Memory == 0 && l.Memory == DefaultMemory {
+		l.Memory = imageMemory
 	}
 }
 

@@ -55,7 +55,7 @@ func (f *JobFile) scripts(ctx context.Context, p *Plan) (s *scripts, err error) 
 	}
 	path := f.local(f.Runtime)
 	if f.Runtime == "" {
-		if path, err = once(f.memo, func() (string, error) { return f.Python.Runtime(ctx) }, "path of the runtime"); err != nil {
+		if path, err = once(f.memo, func() (string, error) { return f.Python.Runtime(ctx) }, "path of the runtime", f.Python.Stack); err != nil {
 			return nil, err
 		}
 	}
@@ -83,7 +83,7 @@ func (s *scripts) program(key string, limits task.Limits) (Blob, uint16, error) 
 func (s *scripts) attach(ctx context.Context) (err error) {
 	f, spec := s.file, &s.plan.Spec
 	pack := func() (cpython.Archive, error) { return f.Python.Pack(ctx, s.runtime.Module, f.Dir, f.Packages) }
-	if s.packages, err = once(f.memo, pack, "packages", f.Runtime, f.Packages); err != nil {
+	if s.packages, err = once(f.memo, pack, "packages", f.Runtime, f.Python.Stack, f.Packages); err != nil {
 		return cmp.Or(ctx.Err(), f.packagesError(err))
 	}
 	if f.environment == nil {
@@ -178,7 +178,7 @@ func (s *scripts) check(ctx context.Context, key, path string, script *cpython.S
 		return s.file.checkImports(key, script, provided)
 	}
 	check := func() (string, error) { return s.file.Python.Check(ctx, s.runtime.Module, script, provided) }
-	mistakes, err := once(s.file.memo, check, "script", s.file.Runtime, path, provided)
+	mistakes, err := once(s.file.memo, check, "script", s.file.Runtime, s.file.Python.Stack, path, provided)
 	if mistakes == "" {
 		return err
 	}

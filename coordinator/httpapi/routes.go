@@ -86,7 +86,7 @@ func (s *Server) readings() map[string]reading {
 		protocol.PathPartners:         s.partners,
 		protocol.PathPolicy:           ofState(s, views.Policy),
 		protocol.PathShares:           ofState(s, views.Shares),
-		protocol.PathPython:           ofState(s, func(v *state.State) any { return protocol.PythonView{Program: v.Python()} }),
+		protocol.PathPython:           ofState(s, func(v *state.State) any { return v.Python() }),
 		protocol.PathMirrors:          ofState(s, func(v *state.State) any { return append([]protocol.Mirror{}, v.Cluster().Mirrors...) }),
 		protocol.PathConcentration:    ofState(s, func(v *state.State) any { return v.Cluster().Spread }),
 		protocol.PathOperators:        ofState(s, func(v *state.State) any { return v.Cluster().AllOperators() }),

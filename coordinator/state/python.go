@@ -5,11 +5,16 @@ import (
 	"github.com/sheafgrid/sheaf/task"
 )
 
-// Python is the runtime that was published last by somebody who is an admin now, or zero.
-func (s *State) Python() task.Digest {
+// Python returns the runtimes that were published last by somebody who is an admin now.
+func (s *State) Python() protocol.PythonView {
+	apps := protocol.PythonApps
+	return protocol.PythonView{Program: s.adminsProgram(apps[0]), Data: s.adminsProgram(apps[1]), Science: s.adminsProgram(apps[2])}
+}
+
+func (s *State) adminsProgram(name string) task.Digest {
 	for id := s.Registry.versions.Len() - 1; id > 0; id-- {
 		v, app := s.ProgramVersion(id)
-		if app.Name == protocol.PythonApp && s.cluster.Role(s.Account(s.Project(app.Project).Owner).Key) == protocol.RoleAdmin {
+		if app.Name == name && s.cluster.Role(s.Account(s.Project(app.Project).Owner).Key) == protocol.RoleAdmin {
 			return v.Program
 		}
 	}

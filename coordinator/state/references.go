@@ -28,7 +28,10 @@ func (s *State) ProgramDigests(fn func(task.Digest)) {
 			spent[version] = s.Forgotten(n) && (others || !met)
 		}
 	}
-	needed := map[task.Digest]bool{s.Python(): true}
+	needed := map[task.Digest]bool{}
+	for _, runtime := range s.Python().Runtimes() {
+		needed[runtime] = true
+	}
 	for spec := range s.Chains.Unfinished() {
 		examiner, _ := spec.Examiner()
 		needed[spec.Program], needed[examiner] = true, true

@@ -1,6 +1,7 @@
 """Runs in the user's Python, and prints as JSON where packages and their dependencies are.
 
-Its arguments are requirements or paths of wheels. What is installed is taken as it is.
+Its arguments are the versions of the runtime's own packages, as JSON, and then requirements or paths of wheels.
+What is installed is taken as it is.
 pip downloads the rest into the current folder, as wheels only, so no code of a package runs.
 """
 
@@ -16,7 +17,6 @@ from importlib.util import find_spec
 from pathlib import Path
 from typing import Any
 
-BUILT_IN = {"numpy"}
 SANDBOX = {
     "implementation_name": "cpython",
     "os_name": "posix",
@@ -105,14 +105,17 @@ def download(wanted: Any, folder: Path) -> str:
     return str(min(folder.glob("*.whl")))
 
 
-def locate(folder: Path, names: list[str]) -> Iterator[dict[str, object]]:
+def locate(folder: Path, built_in: dict[str, str], names: list[str]) -> Iterator[dict[str, object]]:
     queue = [(name, "") for name in names]
     chosen: dict[str, metadata.Distribution] = {}
     for text, parent in queue:
         wheel = text if text.endswith(".whl") and not parent else ""
         wanted = requirement(in_wheel(wheel).metadata["Name"] if wheel else text)
         key = canonical(wanted.name)
-        if key in BUILT_IN:
+        if key in built_in:
+            unmet = f"{parent or 'the job'} needs {text}, but Sheaf's Python has version {built_in[key]}"
+            met = not built_in[key] or wanted.specifier.contains(built_in[key])
+            yield {"built_in": key, "unmet": "" if met else unmet}
             continue
         if key not in chosen:
             dist = None if wheel else installed(wanted)
@@ -134,4 +137,4 @@ def locate(folder: Path, names: list[str]) -> Iterator[dict[str, object]]:
                 queue.append((need, key))
 
 
-json.dump(list(locate(Path.cwd(), sys.argv[1:])), sys.stdout)
+json.dump(list(locate(Path.cwd(), json.loads(sys.argv[1]), sys.argv[2:])), sys.stdout)

@@ -30,7 +30,7 @@ const (
 )
 
 // ErrCompiled is wrapped by the error about a package that is not pure Python.
-var ErrCompiled = errors.New("only pure Python and numpy run in WebAssembly")
+var ErrCompiled = errors.New("only pure Python and the runtime's own libraries run in WebAssembly")
 
 // exitNoWheel is the exit code of locate.py when pip finds no pure-Python wheel.
 const exitNoWheel = 3
@@ -40,6 +40,9 @@ type source struct {
 	Name   string            `json:"name"`   // for people
 	Wheel  string            `json:"wheel"`  // its path; or else:
 	Places map[string]string `json:"places"` // files and folders, by their names in the archive
+
+	BuiltIn string `json:"built_in"` // its name, if the runtime has the package already
+	Unmet   string `json:"unmet"`    // why the runtime's version of it will not do
 }
 
 // sources finds packages: folders, files and wheels by paths that begin at dir, and others by their names.
@@ -179,8 +182,9 @@ func (t Tools) locate(ctx context.Context, names []string) (found []source, err 
 	if err := os.MkdirAll(wheels, 0o700); err != nil {
 		return nil, err
 	}
+	builtIn, _ := json.Marshal(t.Stack.builtIn()) // it has only strings
 	var stderr bytes.Buffer
-	cmd := exec.CommandContext(ctx, python, append([]string{"-"}, names...)...)
+	cmd := exec.CommandContext(ctx, python, append([]string{"-", string(builtIn)}, names...)...)
 	cmd.Dir = wheels // Python imports from its current folder, and the user's may hold a random.py
 	cmd.Stdin, cmd.Stderr = strings.NewReader(locateSource), &stderr
 	out, err := cmd.Output()

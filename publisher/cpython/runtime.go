@@ -35,10 +35,14 @@ type Files map[string][]byte
 // Tools are what a caller lends to the package. With none of them, the installed runtime is used, scripts are not
 // checked, and packages travel as source, which tasks take longer to import.
 type Tools struct {
+	// Stack selects the runtime. For sets it.
+	Stack Stack
+
 	// Cache is a folder for what is slow to fetch or to compile.
 	Cache string
 
 	// Fetch brings a cluster's runtime to path, unless that file holds it already. It is called where none is installed.
+	// The file's name tells the stack.
 	Fetch func(ctx context.Context, path string) error
 
 	// Run runs a module in the sandbox and returns its standard output. An exit other than 0 is an error.
@@ -49,29 +53,32 @@ type Tools struct {
 }
 
 // Runtime returns the path of the runtime: $SHEAF_PYTHON, the runtime installed with this program or with the sheaf on
-// PATH, or the copy in the cache.
+// PATH, or the copy in the cache. The large runtimes are found beside that file.
 func (t Tools) Runtime(ctx context.Context) (string, error) {
+	name, dirs := t.Stack.File(), []string{programDir()}
 	if path := os.Getenv("SHEAF_PYTHON"); path != "" {
 		if !isFile(path) {
 			return "", fmt.Errorf("SHEAF_PYTHON is set to %s, which is not a file; point the variable to %s, or unset it", path, RuntimeName)
 		}
-		return filepath.Abs(path)
+		if t.Stack == Numpy {
+			return filepath.Abs(path)
+		}
+		dirs = slices.Insert(dirs, 0, filepath.Dir(path))
 	}
-	dirs := []string{programDir()}
 	if sheaf, err := exec.LookPath("sheaf"); err == nil { // for other programs that use Sheaf as a library
 		dirs = append(dirs, filepath.Dir(fsutil.Follow(sheaf)))
 	}
 	for _, dir := range slices.DeleteFunc(dirs, func(dir string) bool { return dir == "" }) {
-		for _, path := range []string{filepath.Join(dir, RuntimeName), filepath.Join(dir, "..", "share", "sheaf", RuntimeName)} {
+		for _, path := range []string{filepath.Join(dir, name), filepath.Join(dir, "..", "share", "sheaf", name)} {
 			if isFile(path) {
-				return path, nil
+				return filepath.Abs(path)
 			}
 		}
 	}
 	if t.Cache == "" {
 		return "", fmt.Errorf("%w; set SHEAF_PYTHON to the runtime's path", ErrNoRuntime)
 	}
-	path := filepath.Join(t.Cache, RuntimeName)
+	path := filepath.Join(t.Cache, name)
 	if t.Fetch != nil {
 		if err := t.Fetch(ctx, path); err != nil {
 			return "", err

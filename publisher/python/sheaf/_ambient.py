@@ -64,6 +64,10 @@ class Ambient:
         bootstrap: Any = sys.modules["_frozen_importlib"]
         self._find_and_load: Callable[[str, Any], Any] = bootstrap._find_and_load
         bootstrap._find_and_load = self._import
+        if "_preload" in sys.modules:  # a large runtime, which starts with these modules imported
+            for name in ("random", "numpy.random.mtrand"):
+                self._generators[f"{name} 0"] = getattr(sys.modules[name], HIDDEN[name])
+            self._watch(sys.modules["random"])
 
     def before_loading(self, call: str) -> None:
         self._call, self.imported = call, []

@@ -17,7 +17,7 @@ import (
 )
 
 type pythonCommand struct {
-	File    string `arg:"" optional:"" help:"The runtime. Default: the python.wasm that came with this program." placeholder:"FILE"`
+	File    string `arg:"" optional:"" help:"The runtime. Default: the python.wasm that came with this program. Publish python-data.wasm and python-science.wasm by naming them." placeholder:"FILE"`
 	Project string `help:"The operator's project that holds the runtime, created if necessary." default:"sheaf-python" placeholder:"NAME"`
 	operatorFlags
 }
@@ -40,11 +40,11 @@ func (c *pythonCommand) Run(a *app) error {
 	if err != nil {
 		return err
 	}
-	name, err := programs.PythonVersion(a, path, p.Module)
+	name, stack, err := programs.PythonVersion(a, path, p.Module)
 	if err != nil {
 		return err
 	}
-	done, err := c.publish(a.Context, s, p)
+	done, err := c.publish(a.Context, s, p, stack)
 	if protocol.HasCode(err, protocol.CodeConflict) {
 		return fmt.Errorf("%w (with --project)", err)
 	}
@@ -62,7 +62,7 @@ func (c *pythonCommand) Run(a *app) error {
 	return nil
 }
 
-func (c *pythonCommand) publish(ctx context.Context, s *session, p *publisher.Program) (*protocol.Done, error) {
+func (c *pythonCommand) publish(ctx context.Context, s *session, p *publisher.Program, stack cpython.Stack) (*protocol.Done, error) {
 	before, err := account.Get[protocol.PythonView](ctx, s.Account, protocol.PathPython)
 	if err != nil {
 		return nil, cli.IfNotFound(err, "update the coordinators first")
@@ -70,9 +70,9 @@ func (c *pythonCommand) publish(ctx context.Context, s *session, p *publisher.Pr
 	if _, err := s.Call(ctx, protocol.PurposeCreateProject, protocol.CreateProject{Name: c.Project, AccountName: s.Name()}); err != nil {
 		return nil, err
 	}
-	done, err := s.UploadProgram(ctx, c.Project, protocol.PythonApp, cpython.RuntimeName, p)
-	if err == nil && done.Existed && before.Program != task.Sum(p.Module) {
-		err = fmt.Errorf("project %s already has this runtime, but the runtime was superseded by %s; to roll back, specify a new project with --project", c.Project, before.Program.Short())
+	done, err := s.UploadProgram(ctx, c.Project, protocol.PythonApps[stack], stack.File(), p)
+	if err == nil && done.Existed && before.Runtimes()[stack] != task.Sum(p.Module) {
+		err = fmt.Errorf("project %s already has this runtime, but the runtime was superseded by %s; to roll back, specify a new project with --project", c.Project, before.Runtimes()[stack].Short())
 	}
 	return done, err
 }

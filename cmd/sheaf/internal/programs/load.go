@@ -70,6 +70,12 @@ func (p *program) readScript(a *app, path string, f cli.ScriptFlags) error {
 		return err
 	}
 	tools := cli.ServerFlags{}.Python(a)
+	if f.Runtime == "" {
+		tools, err = tools.For(a.Context, []string{fsutil.Find(path)}, dir, f.Package)
+		if err != nil {
+			return err
+		}
+	}
 	if p.Program, _, err = LoadRuntime(a.Context, tools, f.Runtime); err != nil {
 		return err
 	}

@@ -3,6 +3,7 @@ package programs
 import (
 	"bytes"
 	"fmt"
+	"strings"
 
 	"github.com/sheafgrid/sheaf"
 	"github.com/sheafgrid/sheaf/cmd/sheaf/internal/cli"
@@ -30,7 +31,7 @@ func (c *appPythonCommand) Run(a *app) error {
 	if err != nil {
 		return err
 	}
-	name, err := PythonVersion(a, path, p.Module)
+	name, _, err := PythonVersion(a, path, p.Module)
 	if err != nil {
 		return err
 	}
@@ -48,14 +49,19 @@ func (c *appPythonCommand) Run(a *app) error {
 	return nil
 }
 
-// PythonVersion runs a runtime and returns its version. This also proves that the module really is Python.
-func PythonVersion(a *app, path string, module []byte) (string, error) {
-	out, err := local.PythonTools(a.Warn).Run(a.Context, module, []string{"-c", "import sys; print('Python', sys.version.split()[0], end='')"}, nil)
+// PythonVersion runs a runtime and returns its version and stack. This also proves that the module really is Python.
+func PythonVersion(a *app, path string, module []byte) (version string, stack cpython.Stack, err error) {
+	const probe = "import sys; print('Python', sys.version.split()[0]); print(*sys.modules)"
+	out, err := local.PythonTools(a.Warn).Run(a.Context, module, []string{"-c", probe}, nil)
 	if err == nil && !bytes.HasPrefix(out, []byte("Python 3")) {
 		err = fmt.Errorf("it does not run Python; expected a build of %s", cpython.RuntimeName)
 	}
 	if err != nil {
-		return "", fmt.Errorf("%s: %w", path, err)
+		return "", 0, fmt.Errorf("%s: %w", path, err)
 	}
-	return terminal.Printable(string(out)), nil
+	version, preloaded, _ := strings.Cut(string(out), "\n")
+	for name := range strings.FieldsSeq(preloaded) {
+		stack = max(stack, cpython.StackOf(name))
+	}
+	return terminal.Printable(version), stack, nil
 }

@@ -1,0 +1,129 @@
+package cpython
+
+import (
+	"context"
+	"errors"
+	"path"
+	"slices"
+)
+
+// Stack is a set of compiled libraries, which has a runtime of its own. Each stack includes those before it.
+type Stack int
+
+// The stacks.
+const (
+	Numpy   Stack = iota
+	Data          // pandas and matplotlib
+	Science       // scipy and scikit-learn
+)
+
+// String returns the stack's name in the API.
+func (s Stack) String() string { return [...]string{"numpy", "data", "science"}[s] }
+
+// File returns the name of the stack's runtime.
+func (s Stack) File() string {
+	if s == Numpy {
+		return RuntimeName
+	}
+	return "python-" + s.String() + ".wasm"
+}
+
+// Library is a package that is built into the large runtimes.
+type Library struct {
+	Name    string // on PyPI, in lower case and with underscores
+	Version string
+	Stack   Stack    // the smallest that has it
+	Modules []string // that only a large runtime can provide; none for pure Python
+}
+
+// Libraries must match the pins in deploy/python/science.
+var Libraries = []Library{
+	{"pandas", "3.0.6", Data, []string{"pandas"}},
+	{"matplotlib", "3.10.9", Data, []string{"matplotlib", "mpl_toolkits", "pylab"}},
+	{"pillow", "12.3.0", Data, []string{"PIL"}},
+	{"contourpy", "1.3.3", Data, []string{"contourpy"}},
+	{"kiwisolver", "1.4.9", Data, []string{"kiwisolver"}},
+	{"scipy", "1.17.1", Science, []string{"scipy"}},
+	{"scikit_learn", "1.8.0", Science, []string{"sklearn"}},
+	{"cycler", "0.12.1", Data, nil},
+	{"fonttools", "4.69.1", Data, nil},
+	{"joblib", "1.5.3", Data, nil},
+	{"packaging", "26.4", Data, nil},
+	{"pyparsing", "3.3.4", Data, nil},
+	{"python_dateutil", "2.9.0.post0", Data, nil},
+	{"six", "1.17.0", Data, nil},
+	{"threadpoolctl", "3.6.0", Data, nil},
+	{"tzdata", "2026.6", Data, nil},
+}
+
+// StackOf returns the smallest stack that can provide a top-level module or a package.
+func StackOf(name string) Stack {
+	for _, l := range Libraries {
+		if slices.Contains(l.Modules, name) || l.Name == name && l.Modules != nil {
+			return l.Stack
+		}
+	}
+	return Numpy
+}
+
+// builtIn returns the versions of the stack's packages, by their names and by those of their modules.
+func (s Stack) builtIn() map[string]string {
+	versions := map[string]string{"numpy": ""} // any version is accepted
+	for _, l := range Libraries {
+		if l.Stack <= s {
+			for _, name := range append(slices.Clip(l.Modules), l.Name) {
+				versions[name] = l.Version
+			}
+		}
+	}
+	return versions
+}
+
+// For returns the tools with the smallest available stack that the scripts and packages need. Without such a stack it
+// chooses Numpy, and Pack or Check reports what is missing. It also does if all imports of the libraries are optional,
+// so that such jobs keep their results and their volunteers. The arguments are as for Pack.
+func (t Tools) For(ctx context.Context, scripts []string, dir string, packages []string) (Tools, error) {
+	need := t.stackOfPackages(ctx, dir, packages)
+	certain := need != Numpy
+	for _, file := range scripts {
+		script, err := ReadScript(ctx, file, nil)
+		if err != nil {
+			continue // the caller reads it again, and reports the error
+		}
+		for _, i := range script.Imports() {
+			need = max(need, StackOf(i.Module))
+			certain = certain || i.Certain && StackOf(i.Module) != Numpy
+		}
+	}
+	for t.Stack = need; certain && t.Stack <= Science; t.Stack++ {
+		_, err := t.Runtime(ctx)
+		if !errors.Is(err, ErrNoRuntime) {
+			return t, err
+		}
+	}
+	t.Stack = Numpy
+	return t, nil
+}
+
+// stackOfPackages goes by the dependencies that published packages declare, and by the imports of the user's own.
+func (t Tools) stackOfPackages(ctx context.Context, dir string, packages []string) (need Stack) {
+	t.Stack = Science
+	paths, named := SplitPackages(dir, packages)
+	located, _ := t.sources(ctx, dir, named) // Pack reports errors
+	for _, s := range located {
+		need = max(need, StackOf(s.BuiltIn))
+	}
+	own, _ := t.sources(ctx, dir, paths)
+	for _, s := range own {
+		files, _ := s.read()
+		for name, source := range files {
+			if !IsScript(name) {
+				continue
+			}
+			for _, module := range imports(unindented(source), path.Dir(name)) {
+				need = max(need, StackOf(TopModule(module)))
+			}
+		}
+	}
+	return need
+}
