@@ -50,7 +50,7 @@ def main() -> None:
     # Some files import these at their top. Only the tests that use them shall fail.
     importlib.import_module("numpy.testing")
     importlib.import_module("numpy.ctypeslib")
-    for name in "ctypes", "mmap":
+    for name in "ctypes", "ctypes.util", "mmap":
         sys.modules[name] = types.ModuleType(name)
 
     outcomes = Outcomes()

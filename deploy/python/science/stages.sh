@@ -15,7 +15,7 @@ build_science() {
 	stage science/downloads "$downloads" env "fetching the libraries (200 MiB)"
 	stage science/tools "$tools" isolated "installing their build tools"
 	stage science/pandas "$tools science/pandas.sh science/patches/pandas-*" isolated "compiling pandas" 60
-	stage science/imaging "$tools science/imaging.sh science/patches/pillow-*" isolated "compiling what matplotlib needs" 110
+	stage science/imaging "$tools science/imaging.sh science/patches/pillow-* science/patches/kiwi*" isolated "compiling what matplotlib needs" 110
 	stage science/matplotlib "$tools science/matplotlib.sh science/patches/matplotlib-*" isolated "compiling matplotlib" 40
 	stage science/lapack "$lapack" isolated "compiling BLAS and LAPACK" 1950
 	stage science/scipy "$scipy" isolated "compiling scipy" 900

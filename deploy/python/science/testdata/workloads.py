@@ -37,7 +37,7 @@ def forest():
 
 
 def plot():
-    figure, (left, right) = plt.subplots(1, 2)
+    figure, (left, right) = plt.subplots(1, 2, layout="constrained")
     left.scatter(*rng.normal(size=(2, 3000)), label=r"$\alpha^2$")
     left.legend()
     levels = right.contourf(rng.normal(size=(30, 30))).levels
