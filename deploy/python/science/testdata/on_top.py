@@ -23,5 +23,5 @@ plt.show()
 assert os.path.exists("figure-1.png") and not plt.get_fignums()
 
 np.testing.assert_raises(ZeroDivisionError, integrate.quad, lambda x: 1 // 0, 0, 1)  # through longjmp
-np.testing.assert_raises(ValueError, plt.matplotlib._path.affine_transform, np.ones(3), None)  # from C++
+np.testing.assert_raises(RuntimeError, plt.matplotlib._path.affine_transform, np.ones(3), None)  # from C++
 np.testing.assert_raises_regex(RuntimeError, "no window", plt.ginput, timeout=0)
