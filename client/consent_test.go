@@ -7,7 +7,6 @@ import (
 
 	"github.com/sheafgrid/sheaf/client"
 	"github.com/sheafgrid/sheaf/client/plan"
-	"github.com/sheafgrid/sheaf/internal/wasm"
 	"github.com/sheafgrid/sheaf/protocol"
 	"github.com/sheafgrid/sheaf/task"
 )
@@ -97,15 +96,13 @@ func TestNativeRunsWhereItIsAllowed(t *testing.T) {
 	})
 }
 
-func TestSmallMachinesAreToldAboutLargeModules(t *testing.T) {
-	for _, small := range []plan.Rules{{Memory: 1 << 30}, {Memory: wasm.LargeMemory, Disk: 2 << 30}} {
-		story(t, func(w *world) {
-			w.change = func(cfg *client.Config) { cfg.Rules.Memory, cfg.Rules.Disk = small.Memory, small.Disk }
-			w.c.reason = task.ReasonOutdated
-			w.start()
-			w.until("it knows why it is passed by", func() bool { return w.agent.Status().PassedBy == task.ReasonLarge })
-		})
-	}
+func TestSmallDisksAreToldAboutLargeModules(t *testing.T) {
+	story(t, func(w *world) {
+		w.change = func(cfg *client.Config) { cfg.Rules.Disk = 2 << 30 }
+		w.c.reason = task.ReasonOutdated
+		w.start()
+		w.until("it knows why it is passed by", func() bool { return w.agent.Status().PassedBy == task.ReasonLarge })
+	})
 }
 
 func TestOffersOnlyWhatTheSandboxCanRun(t *testing.T) {
@@ -113,7 +110,6 @@ func TestOffersOnlyWhatTheSandboxCanRun(t *testing.T) {
 		story(t, func(w *world) {
 			w.change = func(cfg *client.Config) {
 				allowNative(&cfg.Rules)
-				cfg.Rules.Memory = wasm.LargeMemory
 				cfg.RunsNative = func() bool { return want.native }
 				cfg.RunsImages = func() bool { return want.images }
 				cfg.RunsImage2 = func() bool { return want.image2 }

@@ -167,7 +167,7 @@ func (r *run) exchange(rules plan.Rules, want int) (protocol.Exchange, []*held) 
 	}
 	x := protocol.Exchange{Kept: r.states.left(), Want: uint16(want), Aside: r.aside(), Allow: rules.Allow, AllowAll: rules.AllowAll && len(rules.Except) == 0, Native: native, Facts: r.facts(rules)}
 	x.Meter, x.MatrixSpeed = task.ImageSupport, max(matrixSpeed(), r.cardSpeed())
-	r.link.noLarge = shareOut(&rules).code < mostCode || x.Facts.Memory > 0 && x.Facts.Memory < wasm.LargeMemory
+	r.link.noLarge = shareOut(&rules).code < mostCode || r.cfg.Batch != nil && x.Facts.Memory < wasm.LargeMemory
 	if !r.link.noLarge {
 		x.Meter = wasm.NewestMeter
 	}
