@@ -284,7 +284,7 @@ func (c *cache) remove(d task.Digest, e *cacheEntry) error {
 }
 
 // A file of largeFile bytes or more is verified once in verifyEvery: hashing Python takes as long as starting it.
-// Larger files wait proportionally longer.
+// For large modules, the interval grows with their size.
 const (
 	largeFile   = 4 << 20
 	verifyEvery = 5 * time.Second

@@ -32,7 +32,7 @@ const (
 // LargeCompileFactor is how many times its size a large module takes in memory when a volunteer first prepares it.
 const LargeCompileFactor = 8
 
-// LargeMemory is the least memory that a machine must offer to be given large modules.
+// LargeMemory is the least memory that a batch allocation or a BOINC client must offer to be given large modules.
 const LargeMemory = LargeCompileFactor * MaxLargeBytes
 
 // SizeLimit returns the limit on the size of a program with a given meter.

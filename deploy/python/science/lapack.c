@@ -1,4 +1,4 @@
-/* Sends the real matrix products of scipy and scikit-learn to Sheaf's own, and reports invalid arguments. */
+/* Sends the real matrix products of scipy and scikit-learn to Sheaf's own, and defines what the translated Fortran lacks. */
 #include <stdio.h>
 #include <stdlib.h>
 
