@@ -52,6 +52,8 @@ def main() -> None:
     importlib.import_module("numpy.ctypeslib")
     for name in "ctypes", "ctypes.util", "mmap":
         sys.modules[name] = types.ModuleType(name)
+    if os.path.isdir("/in/suite/scipy"):
+        vars(importlib.import_module("scipy._lib._ccallback_c"))["sine_ctypes"] = None
 
     outcomes = Outcomes()
     options = "--assert=plain --capture=no --tb=native --rootdir=/in/suite --basetemp=/out/tmp"

@@ -7,12 +7,15 @@ trap 'rm -rf "$work"' EXIT
 cd "$work"
 
 python3.11 -m venv native
-grep -hE '^(numpy|pandas|matplotlib|scipy|scikit-learn)=' "$here"/*.txt | cut -d ' ' -f 1 | xargs native/bin/pip install --quiet --no-compile
+grep -hE '^(numpy|pandas|matplotlib|pillow|scipy|scikit-learn)=' "$here"/*.txt | cut -d ' ' -f 1 | xargs native/bin/pip install --quiet --no-compile
 native/bin/python "$here/testdata/workloads.py" fit group forest plot >expected
 for engine in wasmtime wazero; do
 	"$sheaf" task run "$here/testdata/workloads.py" --engine $engine --out $engine -- fit group forest plot | diff expected -
 done
 diff -r wasmtime wazero
+
+native/bin/python "$here/testdata/widths.py" >expected
+"$sheaf" task run "$here/testdata/widths.py" | diff expected -
 
 for seed in 1 2; do
 	"$sheaf" task run "$here/testdata/on_top.py" --package seaborn==0.13.2 --package networkx==3.5 --package emcee==3.1.6 \

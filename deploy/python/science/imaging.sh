@@ -12,11 +12,13 @@ ninja -C jpeg -j"$(nproc)" libjpeg.a
 
 unpack pillow
 cp -r pillow/src/PIL site
-(cd pillow/src && realpath _imaging.c _imagingmath.c decode.c encode.c map.c outline.c path.c libImaging/*.c) |
+(cd pillow/src && realpath _imaging.c _imagingmath.c _imagingmorph.c decode.c encode.c map.c outline.c path.c libImaging/*.c) |
 	compile pillow/objects wasi-cc -DHAVE_LIBZ -I"$WORK/cpython/zlib" -DHAVE_LIBJPEG -I"$PWD/jpeg" -I"$PWD/libjpeg-turbo" \
 		-DPILLOW_VERSION="\"$(sed -n 's/^Version: //p' pillow/PKG-INFO)\""
-wasi-cc -shared -o site/PIL/_imagingmath.so pillow/objects/_imagingmath.o
-rm pillow/objects/_imagingmath.o
+for module in _imagingmath _imagingmorph; do
+	wasi-cc -shared -o site/PIL/$module.so pillow/objects/$module.o
+	rm pillow/objects/$module.o
+done
 wasi-cc -shared -o site/PIL/_imaging.so pillow/objects/*.o jpeg/libjpeg.a
 add_metadata pillow
 

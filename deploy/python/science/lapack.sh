@@ -9,7 +9,7 @@ netlib=cmeel_openblas/OpenBLAS/lapack-netlib
 unpack libf2c2
 cp libf2c2/f2c.h0 libf2c2/f2c.h
 mkdir blas lapack
-rm $netlib/BLAS/SRC/xerbla* $netlib/SRC/xerbla*
+rm $netlib/BLAS/SRC/xerbla* $netlib/SRC/xerbla* $netlib/BLAS/SRC/*nrm2.f $netlib/SRC/[sd]lartg.c # see lapack.c
 translate_fortran blas $netlib/BLAS/SRC/*.f
 sed -i 's/void \(.gemm\)_(/void plain_\1(/' blas/[sd]gemm.c
 
@@ -18,6 +18,8 @@ printf '%s\n' $netlib/SRC/*.c $netlib/SRC/DEPRECATED/*.c $netlib/INSTALL/?lamch.
 	grep -Ev '/.h?la_|svxx|rfsx|2stage|2s[bt]|2hb|gedmd|_aa|tsqr_row|qp.rk' | xargs cp -t lapack
 # A function must be called with the signature that it has, and these files disagree on what subroutines return.
 sed -i -E 's/(Subroutine \*\/|extern) +int /\1 void /; s/^int (\w+_\()/void \1/' lapack/*.c
+# Fortran's SIGN treats -0 as negative. In a reflection, that determines the signs of a QR decomposition.
+sed -i 's/^\(#define u_sign.*\)(__b) >= 0/\1!signbit(__b)/' lapack/?larfg.c
 
 echo blas/*.c "$RECIPE/science/lapack.c" libf2c2/cabs.c libf2c2/[cz]_abs.c libf2c2/[cz]_div.c libf2c2/[rd]_cnjg.c libf2c2/[rd]_imag.c \
 	libf2c2/[rd]_sign.c libf2c2/pow_d[di].c libf2c2/pow_ii.c |
