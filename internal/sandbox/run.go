@@ -29,7 +29,7 @@ type run struct {
 	shared *os.File     // a cached translation for the child to map, or nil
 	keep   func([]byte) // receives the child's translation, if it is wanted
 	card   *cardDesk    // serves the child's GPU requests; nil without a GPU
-	units  *unitDesk    // serves its requests for machine code; nil unless the module is large
+	units  *unitDesk    // serves its requests for machine code; nil without a cache
 }
 
 // runModule runs a WebAssembly module. It starts over if the cached translation is unusable, and after a JIT warm-up.

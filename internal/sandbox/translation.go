@@ -36,13 +36,15 @@ type translation struct {
 	header []byte     // what the engine writes before its code
 	code   []byte     // empty where the engine makes none, or none is kept
 	mapped bool       // all of it lies in what mapShared returned
+
+	profile wasm.Profile // of the publisher's module, for split; it is not cached
 }
 
 func (t *translation) parts() [5]*[]byte {
 	return [...]*[]byte{&t.module, &t.image.Bytes, &t.units, &t.header, &t.code}
 }
 
-// split takes the data out of the module, and from a large one also the code that can wait.
+// split takes the data out of the module, and from a large or profiled one also the code that can wait.
 func (t *translation) split(meter uint16) (err error) {
 	large := wasm.Large(meter)
 	if large {
@@ -50,9 +52,9 @@ func (t *translation) split(meter uint16) (err error) {
 		defer debug.FreeOSMemory() // for the engine
 	}
 	t.module, t.image, err = wasm.SplitData(t.module)
-	if err == nil && large {
+	if err == nil && (large || len(t.profile) > 0) {
 		runtime.GC()
-		t.module, t.units, err = wasm.Partition(t.module, coreBytes, unitBytes)
+		t.module, t.units, err = wasm.Partition(t.module, t.profile, partSizes)
 	}
 	return err
 }
@@ -136,7 +138,7 @@ func receiveTranslation(replies io.Reader, payload []byte) ([]byte, error) {
 func (r *order) prepare() (translation, error) {
 	if !r.prepared {
 		module, err := instrument(r.Module, r.Meter, r.Limits)
-		return translation{module: module}, err
+		return translation{module: module, profile: wasm.ProfileOf(r.Module)}, err
 	}
 	t, err := decodeTranslation(r.Module)
 	if err != nil {

@@ -13,14 +13,14 @@ import (
 	"github.com/sheafgrid/sheaf/task"
 )
 
-// A large module is compiled as it runs, one unit at a time (wasm.Partition). The child that runs it may be under the
-// program's control by then, so nothing that it compiles can be cached. Instead, it sends each unit to its parent, which
-// has a fresh child compile the unit, and caches the result under the unit's own digest.
+// A large or profiled module is compiled as it runs, one unit at a time (wasm.Partition). The child that runs it may be
+// under the program's control by then, so nothing that it compiles can be cached. Instead, it sends each unit to its
+// parent, which has a fresh child compile the unit, and caches the result under the unit's own digest.
+
+// Smaller parts take less time to compile in all, but more to load, and calls between parts are slower.
+var partSizes = wasm.PartSizes{Core: 5 << 20, Unit: 96 << 10, ColdUnit: 16 << 10}
 
 const (
-	coreBytes = 5 << 20  // enough for Python's interpreter; calls between parts are slower than calls within one
-	unitBytes = 96 << 10 // smaller units take less time to compile in all, but more to load
-
 	maxUnit     = 16 << 20 // bytes; a unit may be one very large function
 	maxUnitCode = 64 << 20
 	maxUnits    = 1 << 14 // that one child may ask for
@@ -60,9 +60,9 @@ func (d *unitDesk) serve(unit []byte) error {
 	return nil
 }
 
-// openUnitDesk prepares to serve a child that runs a large module with the cache.
+// openUnitDesk prepares to serve a child that runs a module with the cache.
 func (r *run) openUnitDesk(ctx context.Context, answers io.Writer, wall *wall) {
-	if !inBrowser && r.cached() && wasm.Large(r.Meter) && !r.unit {
+	if !inBrowser && r.cached() && !r.unit {
 		r.units = &unitDesk{code: func(unit []byte) ([]byte, error) { return r.unitCode(ctx, unit) }, answers: answers, wall: wall}
 	}
 }

@@ -75,3 +75,27 @@ func TestOnlyLargeMetersAllowLargeModules(t *testing.T) {
 		t.Error(err)
 	}
 }
+
+func TestProfilesChangeOnlyWhatIsCompiled(t *testing.T) {
+	var m w.Module
+	exit := m.Import("wasi_snapshot_preview1", "proc_exit", "i:")
+	m.Memory(1)
+	m.Table(1)
+	seven := m.Function("", ":i", "", w.I32(7))
+	m.Function("", ":", "") // never called
+	m.Function(wasm.StartExport, ":", "", w.Call(m.Function("", ":", "", w.Call(seven), w.Call(exit))))
+	onEach(t, "profile", func(t *testing.T, r sandbox.Runner) {
+		q := request(t)
+		q.Module = m.Bytes()
+		want := run(t, r, q)
+		for units, profile := range []wasm.Profile{{0, wasm.Cold}, {1, 2, 1, 1, 9, 9, 9}, {1, 1, wasm.Cold}} {
+			dir := t.TempDir()
+			q.Module, r.Code = profile.AppendTo(m.Bytes()), sandbox.NewCodeCache(dir, 1<<30)
+			got := run(t, r, q)
+			kept, _ := os.ReadDir(dir)
+			if got.Exit != 7 || !reflect.DeepEqual(got, want) || r.Engine != sandbox.EngineInterpreter && len(kept) != 1+units {
+				t.Errorf("profile %v: got %+v and %d cached files, want %+v and %d", profile, got, len(kept), want, 1+units)
+			}
+		}
+	})
+}

@@ -10,7 +10,7 @@
 //   - Strip drops what only tools read.
 //   - LowerExceptions replaces exceptions with ordinary code.
 //   - Rewrite builds a meter into it.
-//   - Partition lets an engine compile only the code that runs.
+//   - Partition lets an engine compile only the code that runs, guided by a Profile.
 //   - SplitData and StripCode take out what an engine need not read at each start.
 //
 // Check and Rewrite validate a module completely, by the rules of WebAssembly
@@ -163,6 +163,7 @@ type module struct {
 	sections []section
 	custom   []Custom
 	names    reader // of the name section, which nothing has checked
+	profile  Profile
 
 	types     []FuncType
 	imports   []Import
@@ -296,6 +297,10 @@ func (m *module) readSection(id byte, r *reader) {
 func (m *module) readCustom(r *reader) {
 	size := r.left()
 	name := r.name()
+	if name == profileSection && r.err == nil {
+		m.profile = r.module[r.at:r.end]
+		return
+	}
 	if len(m.custom) == maxCustom {
 		r.fail(tooLarge("it has more than %d custom sections: strip the module", maxCustom))
 	}

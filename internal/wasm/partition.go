@@ -41,9 +41,16 @@ func (u Units) Lookup(slot uint32) []byte {
 	return u[from:to:to]
 }
 
+// PartSizes gives the approximate bytes of code in each part of a module.
+type PartSizes struct {
+	Core, Unit int
+	ColdUnit   int // a unit of Cold functions, few of which will run
+}
+
 // Partition splits a module that Rewrite made, so that an engine needs to compile only the code that runs. The core has
-// the memory, the globals, the exports and about the first coreBytes of code. Each unit is a module with about unitBytes
-// of the remaining code. The meter is already built in, so the counted work does not change.
+// the memory, the globals, the exports and the first functions. Each unit is a module with some of the others. With a
+// profile, the core has only functions of the first training run, and each unit has those of one run. The meter is
+// already built in, so the counted work does not change.
 //
 // Calls into a unit go through a table: indirect calls through the program's, and direct calls through a second one.
 // At first the unit's slots hold stubs, one for each signature. Callers leave the slot's number in a global. A stub
@@ -51,12 +58,12 @@ func (u Units) Lookup(slot uint32) []byte {
 //
 // A module that could observe the stubs, or that names its data segments, is returned whole and without units.
 // Errors are those of Inspect.
-func Partition(module []byte, coreBytes, unitBytes int) (core []byte, units Units, err error) {
+func Partition(module []byte, profile Profile, sizes PartSizes) (core []byte, units Units, err error) {
 	m, err := read(module)
 	if err != nil {
 		return nil, nil, err
 	}
-	p := m.plan(coreBytes, unitBytes)
+	p := m.plan(profile, sizes)
 	if p == nil {
 		return module, nil, nil
 	}
@@ -69,7 +76,7 @@ func (m *module) checkLargeCode() error {
 		return nil
 	}
 	info := m.info()
-	if m.plan(0, MaxBytes) == nil || len(m.globals) > maxSharedGlobals/2 || info.Checkpoints() && !info.Steps {
+	if m.plan(nil, PartSizes{Unit: MaxBytes}) == nil || len(m.globals) > maxSharedGlobals/2 || info.Checkpoints() && !info.Steps {
 		return tooLarge("it has over %d MiB of code, which volunteers cannot compile in parts: that needs one fixed table, at most %d globals, "+
 			"and no references, passive data or calls to %s", MaxBytes>>20, maxSharedGlobals/2, CheckpointedImport)
 	}
@@ -77,12 +84,12 @@ func (m *module) checkLargeCode() error {
 }
 
 // plan returns nil for a module that must stay whole.
-func (m *module) plan(coreBytes, unitBytes int) *partition {
-	if m.codeBytes <= coreBytes || !m.divisible() {
+func (m *module) plan(profile Profile, sizes PartSizes) *partition {
+	if len(profile) == 0 && m.codeBytes <= sizes.Core || !m.divisible() {
 		return nil
 	}
 	p := &partition{m: m}
-	p.assign(coreBytes, unitBytes)
+	p.assign(profile, sizes)
 	divisible := p.readTable() && p.findUses()
 	if !divisible {
 		return nil
@@ -130,7 +137,7 @@ func (p *partition) locate(slot uint32) (table, index uint32) {
 }
 
 // assign keeps the linker's order, in which related functions are close together.
-func (p *partition) assign(coreBytes, unitBytes int) {
+func (p *partition) assign(profile Profile, sizes PartSizes) {
 	m := p.m
 	exported := make([]bool, len(m.functions))
 	for _, e := range m.exports {
@@ -139,14 +146,21 @@ func (p *partition) assign(coreBytes, unitBytes int) {
 		}
 	}
 	p.parts, p.owner = make([][]uint32, 1), make([]int, len(m.functions))
-	room := coreBytes
+	runs := make(Profile, len(m.bodies))
+	copy(runs, profile)
+	filling := [Cold + 1]struct{ part, room int }{0: {room: sizes.Core}} // by training run
 	for i, b := range m.bodies {
 		function, size := m.importedFunctions+i, b.to-b.from+functionOverhead
 		if !exported[function] {
-			if size > room {
-				p.parts, room = append(p.parts, nil), unitBytes
+			f := &filling[runs[i]]
+			if size > f.room {
+				f.part, f.room = len(p.parts), sizes.Unit
+				if runs[i] == Cold {
+					f.room = sizes.ColdUnit
+				}
+				p.parts = append(p.parts, nil)
 			}
-			p.owner[function], room = len(p.parts)-1, room-size
+			p.owner[function], f.room = f.part, f.room-size
 		}
 		p.parts[p.owner[function]] = append(p.parts[p.owner[function]], uint32(function))
 	}

@@ -21,7 +21,7 @@ func comparePartitioned(t *testing.T, module []byte, function string, args ...ui
 	t.Helper()
 	const limit = 2e6
 	ctx, metered := t.Context(), rewrite(t, module)
-	core, units, err := wasm.Partition(metered, 0, 0)
+	core, units, err := wasm.Partition(metered, nil, wasm.PartSizes{})
 	if err != nil || len(units) == 0 {
 		t.Fatalf("no units: %v", err)
 	}
@@ -96,7 +96,7 @@ func TestPartitionLeavesModulesThatCouldSeeStubs(t *testing.T) {
 		a := dispatcher()
 		a.Function("", ":", "", body)
 		metered := rewrite(t, a.Bytes())
-		core, units, err := wasm.Partition(metered, 0, 0)
+		core, units, err := wasm.Partition(metered, nil, wasm.PartSizes{})
 		if err != nil || units != nil || !bytes.Equal(core, metered) {
 			t.Errorf("%s: %d bytes of units, %v", name, len(units), err)
 		}
@@ -107,6 +107,7 @@ func FuzzPartition(f *testing.F) {
 	a := dispatcher()
 	a.Function(wasm.StartExport, ":", "")
 	f.Add(a.Bytes())
+	f.Add(wasm.Profile{1, wasm.Cold, 1}.AppendTo(a.Bytes()))
 	seeds(func(module []byte) { f.Add(module) })
 	f.Fuzz(func(t *testing.T, module []byte) {
 		wasm.Units(module).Lookup(1)
@@ -115,7 +116,7 @@ func FuzzPartition(f *testing.F) {
 		if refusal != nil || err != nil {
 			return
 		}
-		core, units, err := wasm.Partition(metered, 0, 200)
+		core, units, err := wasm.Partition(metered, wasm.ProfileOf(module), wasm.PartSizes{Unit: 200})
 		if err != nil {
 			t.Fatal(err)
 		}

@@ -248,7 +248,7 @@ var weights = [...]weightRow{
 }
 
 // Strip returns the module without its custom sections, which no program can see. Two builds that differ only there
-// become the same bytes. Errors are those of Inspect.
+// become the same bytes. A Profile is kept. Errors are those of Inspect.
 func Strip(module []byte) ([]byte, error) {
 	m, err := read(module)
 	if err != nil {
@@ -258,7 +258,7 @@ func Strip(module []byte) ([]byte, error) {
 	for _, s := range m.sections {
 		out = appendSection(out, s.id, module[s.from:s.to])
 	}
-	return out, nil
+	return m.profile.AppendTo(out), nil
 }
 
 // Unmetered returns a module with the exports of a meter, but nothing counts and nothing stops it. It shows what the
