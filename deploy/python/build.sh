@@ -42,7 +42,7 @@ checksum() {
 sources="fetch.sh sources.sh"
 cpython="$sources cpython.sh patches/cpython-*"
 numpy="$cpython numpy.sh patches/numpy-*"
-link="$numpy link.sh freeze.py src/*.* ../../task/matmul/matmul.h"
+link="$numpy link.sh freeze.py order.* src/*.* ../../task/matmul/matmul.h"
 result=$cache/$(checksum "$link")
 
 # Neither the caller's environment nor the headers of this machine may reach the compilers.

@@ -46,9 +46,13 @@ GIVEN = {
     "multiprocessing.sharedctypes": "from . import Array, RawArray, RawValue, Value",
     "multiprocessing.util": "def debug(*args): pass",  # for the real joblib
 }
-# Scripts often log where they run, and WASI knows neither hosts nor users.
+# Scripts often log where they run, and WASI knows neither hosts nor users. Attempts to connect get a clear error.
 APPENDED = {
-    "socket": "def gethostname(): return 'sheaf'\ndef getfqdn(name=''): return name or 'sheaf'",
+    "socket": (
+        "def gethostname(): return 'sheaf'\ndef getfqdn(name=''): return name or 'sheaf'\n"
+        "from _task import no_network as getaddrinfo\nsocket.__init__ = gethostbyname = getaddrinfo"
+    ),
+    "urllib.request": "HTTPHandler.https_open = FTPHandler.ftp_open = socket.getaddrinfo",
     "getpass": "def getuser(): return os.environ.get('USER', 'sheaf')",
 }
 

@@ -8,11 +8,12 @@ $CC -w -c "$RECIPE/src/library.s" -o library.obj
 $CC -O2 -Wall -Werror -DNDEBUG -mbulk-memory -fno-builtin -I../cpython -I../cpython/Include -c modules.c "$RECIPE"/src/*.c
 
 # Without -O, or clang would run a wasm-opt that happens to be installed.
-$CC -nostartfiles -o python.wasm library.obj ./*.o $(sed 's|^|../numpy/build/|' ../numpy/build/objects) \
+$CC -nostartfiles -o named.wasm library.obj ./*.o $(sed 's|^|../numpy/build/|' ../numpy/build/objects) \
 	../cpython/lib*.a ../cpython/Modules/_decimal/libmpdec/libmpdec.a ../cpython/Modules/expat/libexpat.a \
 	-lc++ -lc++abi -lc-printscan-long-double -lwasi-emulated-signal -lwasi-emulated-getpid -lwasi-emulated-process-clocks \
 	$(llvm-nm-19 --defined-only ./*.o | sed -n 's/.* __wrap_/-Wl,--wrap=/p') \
-	-Wl,--fatal-warnings,--strip-all,--compress-relocations,--stack-first,-z,stack-size=4194304
+	-Wl,--fatal-warnings,--strip-debug,--compress-relocations,--stack-first,-z,stack-size=4194304
+"$PYTHON" -S "$RECIPE/order.py" apply named.wasm python.wasm
 
 license() {
 	printf '======== %s ========\n\n' "$1"

@@ -3,6 +3,7 @@ package python_test
 
 import (
 	"archive/zip"
+	"bytes"
 	"fmt"
 	"os"
 	"path/filepath"
@@ -127,6 +128,9 @@ func TestScriptsRunAsTheyAre(t *testing.T) {
 		{name: "a number of steps", script: "steps = 3"},
 		{name: "a function steps", script: "def steps(): print(1)"},
 		{name: "left out", script: "import matplotlib.pyplot", exit: 1, stderr: "ModuleNotFoundError: No module named 'matplotlib'.*larger runtime"},
+		{name: "network", script: "from urllib.request import urlopen\nurlopen('http://localhost')", exit: 1, stderr: "no network"},
+		{name: "secure network", script: "from urllib.request import urlopen\nurlopen('https://localhost')", exit: 1, stderr: "no network"},
+		{name: "huge array", script: "import numpy\nnumpy.zeros((30000, 30000))", exit: 1, stderr: "too big.*--requirements.*4 GiB"},
 		{name: "not given", script: "import networkx", exit: 1, stderr: "ModuleNotFoundError.*`packages:`"},
 		{name: "own module first", script: "import statistics", inputs: files{"statistics.py": "print('own')"}, stdout: "own\n"},
 		{
@@ -182,6 +186,18 @@ func TestLoopForFloatsAgreesWithThePlainOne(t *testing.T) { check(t, "floats.py"
 func TestOverwrittenIntsAgreeWithNewOnes(t *testing.T) { check(t, "integers.py", nil) }
 
 func TestMatrixProductsAgreeWithPlainLoops(t *testing.T) { check(t, "products.py", nil) }
+
+func TestNumbaRunsAsPlainPython(t *testing.T) { check(t, "jit.py", nil) }
+
+func TestProfileFitsTheRuntime(t *testing.T) {
+	run(t, "", nil, 0)
+	p, _ := load()
+	profile := wasm.ProfileOf(p.module)
+	core := bytes.Count(profile, []byte{0})
+	if core < 3000 || core > len(profile)/4 {
+		t.Errorf("the core has %d of %d functions; renew the profile as docs/build/python.md describes", core, len(profile))
+	}
+}
 
 func TestLibraries(t *testing.T) { check(t, "libraries.py", nil) }
 

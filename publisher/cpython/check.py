@@ -22,6 +22,8 @@ def imported(tree: ast.Module) -> Iterator[tuple[int, str]]:
 
 def lack(module: str) -> str:
     """Why a module cannot be imported, without the runtime's advice to do without it."""
+    if module == "numba" and find_spec("_numba"):  # its stand-in hides from imports in a try block
+        return ""
     try:
         if module not in sys.modules and not find_spec(module):
             __import__(module)

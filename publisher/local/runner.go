@@ -31,7 +31,7 @@ func NewRunner(say func(format string, args ...any)) (r sandbox.Runner, err erro
 	var first sync.Once
 	r.Compiling = func(q *sandbox.Request) {
 		first.Do(func() {
-			say("compiling %s for this machine (first time only); this may take half a minute", programName(q.Module))
+			say("compiling %s for this machine (first time only); this may take up to half a minute", programName(q.Module))
 		})
 	}
 	r.Compiled = sync.OnceFunc(func() { say("finished compiling") })

@@ -31,7 +31,7 @@ link_with() {
 	sed 's/library/site_data/g; s/site_data.bin/site.bin/; /^$/q' "$RECIPE/src/library.s" | $CC -w -c -x assembler - -o data.o
 	$CC $flags -I../cpython/zlib -I"$RECIPE/science/src" -c table.c "$RECIPE"/science/src/*.c
 
-	# Volunteers compile the first few MB of code in one piece, where calls are fastest. So CPython comes first.
+	# CPython comes first, so that `finish snapshot` can spare it the checks for exceptions.
 	$CC -nostartfiles -o "$output" ../link/library.obj ./*.o ../cpython/lib*.a support/*.o -lc-printscan-long-double -lc ../link/modules.o \
 		$(echo "$numpy" | grep -v /linalg/) linalg.obj $(cat objects) ../lapack/liblapack.a \
 		../cpython/Modules/_decimal/libmpdec/libmpdec.a ../cpython/Modules/expat/libexpat.a \

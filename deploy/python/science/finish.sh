@@ -2,10 +2,11 @@
 # Makes the large runtimes from the linked modules, and collects the libraries' licenses and tests.
 set -eu
 
-go build -C "$RECIPE/science/snapshot" -o "$PWD/snapshot"
-for name in data science; do
-	./snapshot "../combine/$name.wasm" "python-$name.wasm"
-done
+go build -C "$RECIPE/finish" -o "$PWD/finish"
+./finish snapshot ../combine/data.wasm data
+./finish profile data python-data.wasm "$RECIPE"/training/[0-5]*.py
+./finish snapshot ../combine/science.wasm science
+./finish profile science python-science.wasm "$RECIPE"/training/*.py
 
 (
 	cd ..

@@ -6,8 +6,8 @@ downloads="fetch.sh science/downloads.sh science/*.txt"
 tools="$numpy $downloads science/common.sh science/tools.sh science/localize.py science/bin/* science/include/* $support/include/*.h"
 lapack="$tools science/lapack.*"
 scipy="$lapack science/scipy.sh science/patches/scipy-*"
-everything="$link $tools science/*.* science/patches/* science/src/*.* science/snapshot/* $support/*.c*"
-everything="$everything ../../internal/wasm/exceptions.go ../../internal/wasm/lower.go"
+everything="$link $tools science/*.* science/patches/* science/src/*.* finish/* training/*.py $support/*.c*"
+everything="$everything ../../internal/wasm/exceptions.go ../../internal/wasm/lower.go ../../internal/wasm/profile.go"
 result=$cache/$(checksum "$everything")
 
 # build_science DIRECTORY
@@ -21,6 +21,6 @@ build_science() {
 	stage science/scipy "$scipy" isolated "compiling scipy" 900
 	stage science/sklearn "$scipy science/sklearn.sh science/patches/scikit_learn-*" isolated "compiling scikit-learn" 80
 	stage science/combine "$everything" isolated "linking the large runtimes"
-	stage science/finish "$everything" env "importing the libraries, and saving the result"
+	stage science/finish "$everything" env "importing the libraries, and profiling them"
 	cp "$cache"/work/finish/*.* "$1"
 }

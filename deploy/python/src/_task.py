@@ -14,7 +14,7 @@ import zipimport
 
 TYPE_CHECKING = False
 if TYPE_CHECKING:
-    from types import CodeType, ModuleType, TracebackType
+    from types import CodeType, FrameType, ModuleType, TracebackType
     from typing import Any
 
 LEFT_OUT = {
@@ -28,6 +28,13 @@ LEFT_OUT = {
     "sqlite3 dbm mmap": "use plain files, with csv, json, pickle or numpy",
     "lzma": "use gzip, bz2 or zipfile",
 }
+
+# How errors begin when a size does not fit in 32 bits.
+TOO_LARGE = ("array is too big", "Maximum allowed", "iterator is too large", "cannot fit 'int' into an index-sized")
+
+
+def no_network(*_: object, **__: object) -> None:
+    raise OSError("A task has no network. Download the data first, and give it to the job as an input.")
 
 
 class NotFound(str):
@@ -80,8 +87,35 @@ class Finder:
         return None
 
 
+class NumbaFinder:
+    """Offers the stand-in only to code that insists on numba. Other code has a fallback of its own, often a faster one."""
+
+    @staticmethod
+    def find_spec(name: str, path: object = None, target: object = None) -> bootstrap.ModuleSpec | None:
+        if name != "numba":
+            return None
+        frame = sys._getframe(1)
+        while frame.f_back and frame.f_code.co_filename in ("<frozen importlib._bootstrap>", "<frozen importlib>"):
+            frame = frame.f_back
+        importer = frame.f_globals.get("__name__", "")
+        if importer == "importlib.util" or (is_in_try(frame) and not importer.startswith("sheaf.")):
+            return None
+        return bootstrap.ModuleSpec(name, __import__("_numba"))  # type: ignore[arg-type]
+
+
+def is_in_try(frame: "FrameType") -> bool:
+    import dis
+
+    return any(entry.start <= frame.f_lasti < entry.end for entry in vars(dis.Bytecode(frame.f_code))["exception_entries"])
+
+
 def print_exception(kind: type[BaseException], error: BaseException, trace: "TracebackType | None") -> None:
     """Prints as CPython does, which suggests names, unless source lines must be read from packages.zip."""
+    if kind in (ValueError, OverflowError) and str(error).startswith(TOO_LARGE):
+        error.add_note(
+            "In WebAssembly, an array must be smaller than 2 GiB. With --requirements it can be larger, "
+            "but no task has more than 4 GiB of memory: work in chunks, or split the data among tasks."
+        )
     at = trace
     while at and not isinstance(at.tb_frame.f_globals.get("__loader__"), zipimport.zipimporter):
         at = at.tb_next
@@ -116,6 +150,7 @@ def prepare() -> bytes:
     folder = script.rpartition("/")[0] or "/in"
     sys.path[:] = dict.fromkeys([folder, "/in", "/in/packages.zip", *sys.path])
     sys.meta_path.insert(0, Finder(folder))
+    sys.meta_path.append(NumbaFinder)
     sys.excepthook = print_exception
     vars(sys)["_stdlib_dir"] = "/lib"  # gives frozen modules a __file__
     vars(bootstrap)["_ERR_MSG"] = NotFound("No module named {!r}")

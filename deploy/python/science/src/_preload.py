@@ -27,7 +27,7 @@ def load() -> None:
     for name in PRELOADED.split():
         if not name.startswith(("scipy", "sklearn")) or os.path.isdir("/site/sklearn"):
             import_module(name)
-    import_module("matplotlib").use("module://_screen")
+    import_module("_screen").install()
     del sys.meta_path[0]
     _modules.update((name, module) for name, module in sys.modules.items() if name != "__main__")
     gc.collect()

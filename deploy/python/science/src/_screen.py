@@ -1,12 +1,17 @@
 """matplotlib's default backend in a task. A figure that would appear in a window is saved as figure-N.png."""
 
 import os
+import sys
 from itertools import count
+from types import ModuleType
+from typing import NoReturn
 
 import matplotlib
 from matplotlib._pylab_helpers import Gcf
 from matplotlib.backend_bases import FigureManagerBase
+from matplotlib.backends import BackendFilter, backend_registry
 from matplotlib.backends.backend_agg import FigureCanvasAgg
+from matplotlib.texmanager import TexManager
 
 _unused_paths = (path for path in map("/out/figure-{}.png".format, count(1)) if not os.path.exists(path))
 
@@ -32,3 +37,23 @@ class FigureCanvas(FigureCanvasAgg):
     def start_event_loop(self, timeout: float = 0) -> None:
         if timeout <= 0:
             raise RuntimeError("A task has no window, so it cannot wait for a click or a key. Remove this call.")
+
+
+def _no_latex(*_: object) -> NoReturn:
+    raise RuntimeError("A task has no LaTeX. Turn off text.usetex, and matplotlib will typeset the formulas itself.")
+
+
+def install() -> None:
+    """Makes this backend the default, and the replacement for those that open windows."""
+    load = backend_registry.load_backend_module
+
+    def load_without_window(name: str) -> ModuleType:
+        if name.lower() in backend_registry.list_builtin(BackendFilter.INTERACTIVE):
+            print(f"A task has no window for {name}, so show() saves each figure as figure-N.png.", file=sys.stderr)
+            return sys.modules[__name__]
+        module: ModuleType = load(name)
+        return module
+
+    backend_registry.load_backend_module = load_without_window
+    TexManager.__new__ = _no_latex
+    matplotlib.use("module://_screen")

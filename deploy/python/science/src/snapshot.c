@@ -1,5 +1,5 @@
 /* The large runtimes import their libraries when they are built. The module as linked does only that, and writes its
- * memory to standard output. The program in ../snapshot makes this the initial memory of the runtime that tasks run. */
+ * memory to standard output. The program in ../../finish makes this the initial memory of the runtime that tasks run. */
 #include <Python.h>
 
 #include "../../src/runtime.h"

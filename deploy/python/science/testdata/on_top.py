@@ -25,3 +25,11 @@ assert os.path.exists("figure-1.png") and not plt.get_fignums()
 np.testing.assert_raises(ZeroDivisionError, integrate.quad, lambda x: 1 // 0, 0, 1)  # through longjmp
 np.testing.assert_raises(RuntimeError, plt.matplotlib._path.affine_transform, np.ones(3), None)  # from C++
 np.testing.assert_raises_regex(RuntimeError, "no window", plt.ginput, timeout=0)
+np.testing.assert_raises_regex(OSError, "no network", pd.read_csv, "https://localhost/data.csv")
+
+plt.switch_backend("TkAgg")
+plt.plot([1, 2])
+plt.show()
+assert os.path.exists("figure-2.png")
+plt.title("$x$", usetex=True)
+np.testing.assert_raises_regex(RuntimeError, "no LaTeX", plt.savefig, "latex.png")

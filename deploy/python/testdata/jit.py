@@ -1,0 +1,49 @@
+"""numba's decorators. Except for the refusals, these are the results of the real numba."""
+
+import sys
+from importlib.util import find_spec
+from multiprocessing import Pool
+
+import numpy as np
+
+if sys.platform == "wasi":
+    assert not find_spec("numba")
+    try:
+        import numba
+    except ImportError:
+        numba = None
+    assert not numba, "code that can do without numba must take its own fallback"
+
+from numba import float64, int8, jit, njit, prange, vectorize
+from numba.experimental import jitclass
+from numba.typed import List
+
+
+@njit(parallel=False, fastmath=True)
+def total(values):
+    result = 0
+    for i in prange(len(values)):
+        result += values[i]
+    return result
+
+
+@jitclass([("values", float64[:])])
+class Bag:
+    def __init__(self, n):
+        self.values = np.ones(n, float64)
+
+    def sum(self):
+        return total(self.values)
+
+
+assert repr([total(np.arange(4)), total(List([1, 2])), Bag(2).sum()]) == "[6, 3, 2.0]"
+assert Pool(1).map(total, [np.ones(2)]) == [2]
+assert jit("int64(float64)")(lambda x: x / 2)(5) == 2
+assert njit(float64(int8))(lambda x: x * x)(100) == 10_000
+assert vectorize(lambda x: 0 if x < 1 else x / 2)(np.arange(2)).tolist() == [0, 0.5]
+assert vectorize(["f4(f4, f4)"])(lambda a, b: a + b)(np.ones(2, "f4"), np.float32(1)).dtype == "f4"
+
+if sys.platform == "wasi":
+    np.testing.assert_raises_regex(OverflowError, "--requirements", total, np.ones(200, np.int8))
+    np.testing.assert_raises_regex(OverflowError, "--requirements", njit(lambda n: n**70), 3)
+    np.testing.assert_raises_regex(ImportError, "--requirements", exec, "from numba import cuda")
