@@ -36,7 +36,7 @@ func (f *JobFile) FailureAdvice(ctx context.Context, spec *task.JobSpec, level u
 		all = append(all, own.MissingAdvice(stderr, spec.Setup))
 	}
 	if spec.Image == nil {
-		all = append(all, f.ImportAdvice(ctx, stderr))
+		all = append(all, environment.VersionAdvice(stderr), f.ImportAdvice(ctx, stderr))
 	}
 	return slices.DeleteFunc(all, func(advice string) bool { return advice == "" })
 }

@@ -124,7 +124,7 @@ func (f *JobFile) chooseByHeader(ctx context.Context) (*requirements.Spec, error
 		return nil, nil
 	}
 	spec, err := f.readRequirements(ctx)
-	if err == nil && f.needsListedPackage(spec, script) {
+	if err == nil && (f.needsListedPackage(spec, script) || script.NeedsNumba() && !f.provides("numba.py")) {
 		return spec, nil
 	}
 	rejected := f.tryWebAssembly(ctx)

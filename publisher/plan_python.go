@@ -180,6 +180,10 @@ func (s *scripts) check(ctx context.Context, key, path string, script *cpython.S
 	check := func() (string, error) { return s.file.Python.Check(ctx, s.runtime.Module, script, provided) }
 	mistakes, err := once(s.file.memo, check, "script", s.file.Runtime, s.file.Python.Stack, path, provided)
 	if mistakes == "" {
+		if script.NeedsNumba() && !slices.Contains(provided, "numba") {
+			s.plan.Warnings = append(s.plan.Warnings, script.Name+": numba's functions run as plain Python in WebAssembly, "+
+				"and their random numbers and rounding may differ. Compiling them is much faster: use --requirements, or --with numba.")
+		}
 		return err
 	}
 	wrong := &JobFileError{Path: s.file.Path}

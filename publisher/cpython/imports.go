@@ -63,6 +63,11 @@ func (s *Script) Imports() (found []Import) {
 	return found
 }
 
+// NeedsNumba reports whether every run imports numba, for which the runtime has only a stand-in.
+func (s *Script) NeedsNumba() bool {
+	return slices.Contains(s.Imports(), Import{Module: "numba", Certain: true})
+}
+
 // unindented returns the import statements that are outside any block.
 func unindented(source []byte) []byte {
 	statements := regexp.MustCompile(`(?m)^(?:import|from)\b[^(\n]*(?:\([^)]*\))?`).FindAllString(code(source), -1)

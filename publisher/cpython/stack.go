@@ -90,9 +90,10 @@ func (t Tools) For(ctx context.Context, scripts []string, dir string, packages [
 		if err != nil {
 			continue // the caller reads it again, and reports the error
 		}
+		plain := script.plainImports()
 		for _, i := range script.Imports() {
 			need = max(need, StackOf(i.Module))
-			certain = certain || i.Certain && StackOf(i.Module) != Numpy
+			certain = certain || (i.Certain || plain[i.Module]) && StackOf(i.Module) != Numpy
 		}
 	}
 	for t.Stack = need; certain && t.Stack <= Science; t.Stack++ {

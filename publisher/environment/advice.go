@@ -86,6 +86,7 @@ func MissingModule(stderr string) string { return lastMatch(`No module named '(\
 // WouldHelp reports whether a script's standard error shows a limitation of WebAssembly that environments do not have.
 func WouldHelp(stderr string) bool {
 	const limitations = `(No module named '|runs its workers one after another|does not support processes|module 'os' has no attribute|` +
+		`can't start new thread|Could not determine home|Import pyarrow|numba does not compile|must be smaller than 2 GiB|` +
 		`invalid file name in .*: found|(?:directory: '|Error: )\.\./[^.])`
 	return lastMatch(limitations, stderr) != ""
 }
@@ -103,10 +104,21 @@ func lastMatch(pattern, text string) string {
 func outdatedUse(stderr string) string {
 	const wellKnown = `(numpy|scipy|pandas|sklearn|skimage|matplotlib|networkx|numba|torch|jax|tensorflow|keras)` // others may be the user's own
 	return cmp.Or(
-		lastMatch(`cannot import name .*/site-packages/(\w+)`, stderr),
+		lastMatch(`cannot import name .*/site(?:-packages)?/(\w+)`, stderr),
 		lastMatch(`(?:No module named|AttributeError: module) '`+wellKnown+`[.']`, stderr),
 		strings.ToLower(lastMatch(`was removed in the (NumPy)`, stderr)),
 	)
+}
+
+// VersionAdvice explains a name that one of the large runtimes' libraries does not have, or returns "".
+func VersionAdvice(stderr string) string {
+	module := outdatedUse(stderr)
+	i := slices.IndexFunc(cpython.Libraries, func(l cpython.Library) bool { return slices.Contains(l.Modules, module) })
+	if i < 0 || MissingModule(stderr) != "" {
+		return ""
+	}
+	return fmt.Sprintf("WebAssembly has %s %s. If the code was written for another version, name it with --requirements, or as in --with '%[1]s==VERSION'.",
+		Distribution(module), cpython.Libraries[i].Version)
 }
 
 // Advice says what to do about a task that failed in an environment, going by its standard error, or returns "".

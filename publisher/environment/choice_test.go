@@ -77,3 +77,17 @@ func TestAdviceNamesTheRemedy(t *testing.T) {
 		}
 	}
 }
+
+func TestVersionAdvice(t *testing.T) {
+	for stderr, want := range map[string]string{
+		"ImportError: cannot import name 'simps' from 'scipy.integrate' (/site/scipy/integrate/__init__.pyc)": "has scipy 1.",
+		"ModuleNotFoundError: No module named 'sklearn.cross_validation'":                                     "'scikit-learn==VERSION'",
+		"ModuleNotFoundError: No module named 'scipy'":                                                        "",
+		"AttributeError: module 'model' has no attribute 'run'":                                               "",
+	} {
+		got := environment.VersionAdvice(stderr)
+		if !strings.Contains(got, want) || want == "" && got != "" {
+			t.Errorf("%s: got %q, want %q", stderr, got, want)
+		}
+	}
+}

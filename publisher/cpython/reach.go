@@ -1,0 +1,105 @@
+package cpython
+
+import (
+	"path"
+	"regexp"
+	"strings"
+)
+
+// plainPath returns the statements of a source that run without any condition, by the name whose call runs them. Those
+// at the top level are under "". It goes by indentation, and leaves out whatever is in doubt.
+func plainPath(source []byte, isMain bool) map[string][]string {
+	type block struct {
+		indent      int
+		owner       string
+		class       string
+		conditional bool
+	}
+	definition := regexp.MustCompile(`^(def|class)\s+(\w+)`)
+	condition := regexp.MustCompile(`\b(if|elif|else|try|except|while|case|lambda|and|or|suppress)\b`)
+	mainGuard := regexp.MustCompile(`^if[\s(]+__name__\s*==[\s)]*:`)
+	leaves := regexp.MustCompile(`\b(return|continue|break)\b|\b(exit|quit)\(0?\)`)
+
+	statements, left := map[string][]string{}, map[string]bool{}
+	open := []block{{indent: -1}}
+	for _, line := range logicalLines(code(source)) {
+		text := strings.TrimLeft(line, " \t")
+		indent := len(line) - len(text)
+		for open[len(open)-1].indent >= indent {
+			open = open[:len(open)-1]
+		}
+		b := open[len(open)-1]
+		b.indent = indent
+		if isMain {
+			text = mainGuard.ReplaceAllString(text, "")
+		}
+		defined := definition.FindStringSubmatch(text)
+		switch {
+		case defined == nil:
+			b.conditional = b.conditional || condition.MatchString(text)
+			if !b.conditional && !left[b.owner] {
+				statements[b.owner] = append(statements[b.owner], text)
+			}
+			left[b.owner] = left[b.owner] || leaves.MatchString(text)
+		case defined[1] == "class":
+			b.class = defined[2]
+		case defined[2] == "__init__":
+			b.owner = b.class
+		default:
+			b.owner = defined[2]
+		}
+		open = append(open, b)
+	}
+	return statements
+}
+
+// logicalLines joins the lines between brackets, and drops empty ones.
+func logicalLines(code string) (lines []string) {
+	depth, start := 0, 0
+	for i, c := range code + "\n" {
+		switch {
+		case strings.ContainsRune("([{", c):
+			depth++
+		case strings.ContainsRune(")]}", c):
+			depth--
+		case c == '\n' && depth <= 0:
+			if strings.TrimSpace(code[start:i]) != "" {
+				lines = append(lines, code[start:i])
+			}
+			start = i + 1
+		}
+	}
+	return lines
+}
+
+// plainImports returns the top-level modules that the script imports without any condition, also in the functions that
+// it calls.
+func (s *Script) plainImports() map[string]bool {
+	call := regexp.MustCompile(`(?:map\w*|submit|delayed|partial)\(\s*([\w.]+)|(\w+)\(`)
+	next := map[string][]string{} // from a file or a function to the files and functions that it runs
+	for file, source := range s.Files {
+		for owner, statements := range plainPath(source, file == s.Name) {
+			if owner == "" {
+				owner = file
+			}
+			text := strings.Join(statements, "\n")
+			for _, m := range call.FindAllStringSubmatch(text, -1) {
+				next[owner] = append(next[owner], m[1][strings.LastIndex(m[1], ".")+1:]+m[2])
+			}
+			for _, module := range imports([]byte(text), path.Dir(file)) {
+				for ; module != "."; module = path.Dir(module) {
+					next[owner] = append(next[owner], module+".py", module+"/__init__.py")
+				}
+			}
+		}
+	}
+	modules := map[string]bool{}
+	for queue := []string{s.Name, "steps"}; len(queue) > 0; queue = queue[1:] {
+		queue = append(queue, next[queue[0]]...)
+		delete(next, queue[0])
+		if IsScript(queue[0]) {
+			modules[TopModule(queue[0])] = true
+		}
+	}
+	return modules
+}
