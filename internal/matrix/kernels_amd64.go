@@ -3,13 +3,19 @@ package matrix
 import "golang.org/x/sys/cpu"
 
 var (
-	i8AVX512VNNI = kernel{8, 32, 4, tileI8AVX512, unsignedRow, packQuads}
-	i8AVXVNNI    = kernel{3, 32, 4, tileI8AVXVNNI, unsignedRow, packQuads}
-	i8AVX2       = kernel{4, 16, 2, tileI8AVX2, widenRow, packPairs}
-	f32AVX512    = kernel{8, 32, 1, tileF32AVX512, copyRow, copyPanel[[128]byte]}
-	f64AVX512    = kernel{8, 16, 1, tileF64AVX512, copyRow, copyPanel[[128]byte]}
-	f32AVX2      = kernel{4, 16, 1, tileF32AVX2, copyRow, copyPanel[[64]byte]}
-	f64AVX2      = kernel{4, 8, 1, tileF64AVX2, copyRow, copyPanel[[64]byte]}
+	i8AVX512VNNI = kernel{8, 32, 4, tileI8AVX512, unsignedRow, packQuads, nil}
+	i8AVXVNNI    = kernel{3, 32, 4, tileI8AVXVNNI, unsignedRow, packQuads, nil}
+	i8AVX2       = kernel{4, 16, 2, tileI8AVX2, widenRow, packPairs, nil}
+	f32AVX512    = kernel{8, 32, 1, tileF32AVX512, copyRow, copyPanel[[128]byte], nil}
+	f64AVX512    = kernel{8, 16, 1, tileF64AVX512, copyRow, copyPanel[[128]byte], nil}
+
+	f32AVX2    = kernel{4, 24, 1, tileF32AVX2x24, copyRow, copyPanel[[96]byte], &f32AVX2x16}
+	f32AVX2x16 = kernel{4, 16, 1, tileF32AVX2x16, copyRow, copyPanel[[64]byte], &f32AVX2x8}
+	f32AVX2x8  = kernel{4, 8, 1, tileF32AVX2x8, copyRow, copyPanel[[32]byte], nil}
+
+	f64AVX2   = kernel{4, 12, 1, tileF64AVX2x12, copyRow, copyPanel[[96]byte], &f64AVX2x8}
+	f64AVX2x8 = kernel{4, 8, 1, tileF64AVX2x8, copyRow, copyPanel[[64]byte], &f64AVX2x4}
+	f64AVX2x4 = kernel{4, 4, 1, tileF64AVX2x4, copyRow, copyPanel[[32]byte], nil}
 )
 
 func vectorKernels() (list []Kernels) {
@@ -65,27 +71,39 @@ func packQuads(steps int, panel, b *byte, stride int)
 func packPairs(steps int, panel, b *byte, stride int)
 
 //go:noescape
-func tileI8AVX512(steps int, strip, panel, c *byte, stride int)
+func tileI8AVX512(steps int, strip, panel, c *byte, stride int, ahead *byte)
 
 //go:noescape
-func tileI8AVXVNNI(steps int, strip, panel, c *byte, stride int)
+func tileI8AVXVNNI(steps int, strip, panel, c *byte, stride int, ahead *byte)
 
 // tileI8AVXVNNITwin is tileI8AVXVNNI in the encoding of AVX-512, for tests on processors that have only that.
 //
 //go:noescape
-func tileI8AVXVNNITwin(steps int, strip, panel, c *byte, stride int)
+func tileI8AVXVNNITwin(steps int, strip, panel, c *byte, stride int, ahead *byte)
 
 //go:noescape
-func tileI8AVX2(steps int, strip, panel, c *byte, stride int)
+func tileI8AVX2(steps int, strip, panel, c *byte, stride int, ahead *byte)
 
 //go:noescape
-func tileF32AVX512(steps int, strip, panel, c *byte, stride int)
+func tileF32AVX512(steps int, strip, panel, c *byte, stride int, ahead *byte)
 
 //go:noescape
-func tileF64AVX512(steps int, strip, panel, c *byte, stride int)
+func tileF64AVX512(steps int, strip, panel, c *byte, stride int, ahead *byte)
 
 //go:noescape
-func tileF32AVX2(steps int, strip, panel, c *byte, stride int)
+func tileF32AVX2x24(steps int, strip, panel, c *byte, stride int, ahead *byte)
 
 //go:noescape
-func tileF64AVX2(steps int, strip, panel, c *byte, stride int)
+func tileF32AVX2x16(steps int, strip, panel, c *byte, stride int, ahead *byte)
+
+//go:noescape
+func tileF32AVX2x8(steps int, strip, panel, c *byte, stride int, ahead *byte)
+
+//go:noescape
+func tileF64AVX2x12(steps int, strip, panel, c *byte, stride int, ahead *byte)
+
+//go:noescape
+func tileF64AVX2x8(steps int, strip, panel, c *byte, stride int, ahead *byte)
+
+//go:noescape
+func tileF64AVX2x4(steps int, strip, panel, c *byte, stride int, ahead *byte)

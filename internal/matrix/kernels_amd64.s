@@ -62,7 +62,7 @@
 	VPDPBUSD     Z16, Z18, left;  \
 	VPDPBUSD     Z17, Z18, right
 
-// A tile of AVX2 has four rows of two vectors. Y8 and Y9 hold a step of B.
+// An integer tile of AVX2 has four rows of two vectors. Y8 and Y9 hold a step of B.
 #define ROWS256(do) do(0, Y0, Y1); do(1, Y2, Y3); do(2, Y4, Y5); do(3, Y6, Y7)
 #define LOAD256(row, left, right) VMOVUPS (AX), left; VMOVUPS 32(AX), right; PREFETCHT0 127(AX); ADDQ BX, AX
 #define STORE256(row, left, right) VMOVUPS left, (DI); VMOVUPS right, 32(DI); ADDQ BX, DI
@@ -71,24 +71,12 @@
 #define PANEL256 VMOVUPS (DX), Y8; VMOVUPS 32(DX), Y9
 #define END256 ROWS256(STORE256); VZEROUPPER; RET
 
-#define ADD256(broadcast, multiply, add, row, left, right) \
-	broadcast STRIP(row), Y10; \
-	multiply  Y8, Y10, Y11;    \
-	multiply  Y9, Y10, Y10;    \
-	add       Y11, left, left; \
-	add       Y10, right, right
-
-#define ADD_F32_256(row, left, right) ADD256(VBROADCASTSS, VMULPS, VADDPS, row, left, right)
-#define ADD_F64_256(row, left, right) ADD256(VBROADCASTSD, VMULPD, VADDPD, row, left, right)
-#define ADD_I16_256(row, left, right) ADD256(VPBROADCASTD, VPMADDWD, VPADDD, row, left, right)
-
-#define NAN_F32_256(row, left, right) \
-	VCMPPS $3, left, left, Y9;   VBLENDVPS Y9, Y8, left, left; \
-	VCMPPS $3, right, right, Y9; VBLENDVPS Y9, Y8, right, right
-
-#define NAN_F64_256(row, left, right) \
-	VCMPPD $3, left, left, Y9;   VBLENDVPD Y9, Y8, left, left; \
-	VCMPPD $3, right, right, Y9; VBLENDVPD Y9, Y8, right, right
+#define ADD_I16_256(row, left, right) \
+	VPBROADCASTD STRIP(row), Y10; \
+	VPMADDWD     Y8, Y10, Y11;    \
+	VPMADDWD     Y9, Y10, Y10;    \
+	VPADDD       Y11, left, left; \
+	VPADDD       Y10, right, right
 
 // A tile of AVX-VNNI has three rows of four vectors. Y12 to Y14 hold a step of A, and Y15 a quarter of one of B.
 #define ROWS_VNNI(do) do(Y0, Y1, Y2, Y3); do(Y4, Y5, Y6, Y7); do(Y8, Y9, Y10, Y11)
@@ -127,7 +115,7 @@ GLOBL nan32<>(SB), RODATA|NOPTR, $4
 DATA nan64<>(SB)/8, $0x7ff8000000000000
 GLOBL nan64<>(SB), RODATA|NOPTR, $8
 
-TEXT ·tileF32AVX512(SB), NOSPLIT, $0-40
+TEXT ·tileF32AVX512(SB), NOSPLIT, $0-48
 	TILE_ARGUMENTS
 	BEGIN512
 	PCALIGN $64
@@ -140,7 +128,7 @@ step:
 	ROWS512(NAN_F32_512)
 	END512
 
-TEXT ·tileF64AVX512(SB), NOSPLIT, $0-40
+TEXT ·tileF64AVX512(SB), NOSPLIT, $0-48
 	TILE_ARGUMENTS
 	BEGIN512
 	PCALIGN $64
@@ -153,7 +141,7 @@ step:
 	ROWS512(NAN_F64_512)
 	END512
 
-TEXT ·tileI8AVX512(SB), NOSPLIT, $0-40
+TEXT ·tileI8AVX512(SB), NOSPLIT, $0-48
 	TILE_ARGUMENTS
 	BEGIN512
 	PANEL512
@@ -167,31 +155,7 @@ step:
 	NEXT_STEP(4, 128)
 	END512
 
-TEXT ·tileF32AVX2(SB), NOSPLIT, $0-40
-	TILE_ARGUMENTS
-	BEGIN256
-
-step:
-	PANEL256
-	ROWS256(ADD_F32_256)
-	NEXT_STEP(4, 64)
-	VBROADCASTSS nan32<>(SB), Y8
-	ROWS256(NAN_F32_256)
-	END256
-
-TEXT ·tileF64AVX2(SB), NOSPLIT, $0-40
-	TILE_ARGUMENTS
-	BEGIN256
-
-step:
-	PANEL256
-	ROWS256(ADD_F64_256)
-	NEXT_STEP(8, 64)
-	VBROADCASTSD nan64<>(SB), Y8
-	ROWS256(NAN_F64_256)
-	END256
-
-TEXT ·tileI8AVX2(SB), NOSPLIT, $0-40
+TEXT ·tileI8AVX2(SB), NOSPLIT, $0-48
 	TILE_ARGUMENTS
 	BEGIN256
 
@@ -201,11 +165,11 @@ step:
 	NEXT_STEP(4, 64)
 	END256
 
-TEXT ·tileI8AVXVNNI(SB), NOSPLIT, $0-40
+TEXT ·tileI8AVXVNNI(SB), NOSPLIT, $0-48
 	TILE_ARGUMENTS
 	TILE_VNNI(DOT_VEX)
 
-TEXT ·tileI8AVXVNNITwin(SB), NOSPLIT, $0-40
+TEXT ·tileI8AVXVNNITwin(SB), NOSPLIT, $0-48
 	TILE_ARGUMENTS
 	TILE_VNNI(DOT_EVEX)
 

@@ -64,7 +64,7 @@
 	SMLAL_HALF(0, 20, 16, 4*row); SMLAL_HALF(1, 20, 16, 4*row+1); \
 	SMLAL_HALF(0, 20, 17, 4*row+2); SMLAL_HALF(1, 20, 17, 4*row+3)
 
-TEXT ·tileF32NEON(SB), NOSPLIT, $0-40
+TEXT ·tileF32NEON(SB), NOSPLIT, $0-48
 	BEGIN
 
 step:
@@ -76,7 +76,7 @@ step:
 	ROWS(NAN_F32)
 	END
 
-TEXT ·tileF64NEON(SB), NOSPLIT, $0-40
+TEXT ·tileF64NEON(SB), NOSPLIT, $0-48
 	BEGIN
 
 step:
@@ -88,7 +88,7 @@ step:
 	ROWS(NAN_F64)
 	END
 
-TEXT ·tileI8DotProduct(SB), NOSPLIT, $0-40
+TEXT ·tileI8DotProduct(SB), NOSPLIT, $0-48
 	BEGIN
 
 step:
@@ -97,7 +97,7 @@ step:
 	NEXT_STEP(4)
 	END
 
-TEXT ·tileI8NEON(SB), NOSPLIT, $0-40
+TEXT ·tileI8NEON(SB), NOSPLIT, $0-48
 	BEGIN
 
 step:

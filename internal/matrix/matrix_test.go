@@ -52,6 +52,8 @@ func TestEdges(t *testing.T) {
 		{9, 127, 9},
 		{9, 129, 9},
 		{9, 257, 9},
+		{9, 264, 9},
+		{9, 265, 9},
 		{8, 512, 8},
 		{9, 513, 9},
 		{10, 1030, 300},
@@ -60,6 +62,19 @@ func TestEdges(t *testing.T) {
 			for range 3 {
 				seed++
 				wantReference(t, all, seed, Sample(seed, typ, shape[0], shape[1], shape[2]))
+			}
+		}
+	}
+}
+
+// Every width of the last tile, with every remainder of an unrolled loop.
+func TestNarrowTiles(t *testing.T) {
+	all, seed := processors(), uint64(0)
+	for n := 1; n <= 49; n++ {
+		for k := 1; k <= 9; k++ {
+			for _, typ := range Types {
+				seed++
+				wantReference(t, all, seed, Sample(seed, typ, 9, n, k))
 			}
 		}
 	}

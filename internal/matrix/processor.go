@@ -2,6 +2,7 @@ package matrix
 
 import (
 	"fmt"
+	"math/bits"
 	"strings"
 	"unsafe"
 )
@@ -46,14 +47,33 @@ type kernel struct {
 	rows, columns int // of a tile
 	group         int // terms in a step
 
-	// tile adds so many steps to a whole tile of C, whose rows are stride bytes apart.
-	tile func(steps int, strip, panel, c *byte, stride int)
+	// tile adds so many steps to a whole tile of C, whose rows are stride bytes apart. Meanwhile, it may prefetch
+	// the row of A that begins at ahead.
+	tile func(steps int, strip, panel, c *byte, stride int, ahead *byte)
 
 	// packRow makes a strip's row of a row of A.
 	packRow func(to, from []byte)
 
 	// packPanel makes a panel of steps·group whole rows of B, which are stride bytes apart.
 	packPanel func(steps int, panel, b *byte, stride int)
+
+	// narrower, if not nil, has fewer columns and reads the same strips.
+	narrower *kernel
+}
+
+// blockColumns is the width of a block: a power of two, rounded up to whole panels. With AVX2, a block then fills about
+// half of the second cache of Zen 2 and Zen 3.
+func (k *kernel) blockColumns() int {
+	power := 1 << (bits.Len(uint(maxPanels*k.columns)) - 1)
+	return (power + k.columns - 1) / k.columns * k.columns
+}
+
+// fit returns the narrowest variant of k that covers the given number of columns.
+func (k *kernel) fit(columns int) *kernel {
+	for k.narrower != nil && columns <= k.narrower.columns {
+		k = k.narrower
+	}
+	return k
 }
 
 // Processor multiplies with one kind of kernels, one product at a time.
@@ -64,7 +84,7 @@ type Processor struct {
 
 // room is what a product works in. Go aligns so large an object to a page, and so each field to a line of the cache.
 type room struct {
-	panels [maxPanels][panelSize]byte
+	panels [maxPanels * panelSize]byte
 	strip  [maxRows * stripStride]byte
 	edgeB  [maxSteps * maxWidth]byte // a panel's rows, filled up with zeros
 	edgeC  [maxRows * maxWidth]byte  // a tile that reaches beyond C
@@ -83,7 +103,7 @@ func (r *Processor) Multiply(p Product) {
 		r.room = new(room)
 	}
 	k := r.kernels.of[p.Type]
-	depth, width := maxSteps*k.group, maxPanels*k.columns
+	depth, width := maxSteps*k.group, k.blockColumns()
 	for j := 0; j < p.N && p.M > 0; j += width {
 		for l := 0; l < p.K; l += depth {
 			block := p.Part(0, j, l, p.M, min(width, p.N-j), min(depth, p.K-l))
@@ -92,7 +112,7 @@ func (r *Processor) Multiply(p Product) {
 	}
 }
 
-// multiply computes a product whose B fits into the panels.
+// multiply computes a product whose B fits into the panels. A strip's first tiles each prefetch a row of the next.
 func (r *room) multiply(k *kernel, p *Product) {
 	factor, sum := p.Type.FactorSize(), p.Type.SumSize()
 	steps, stride := (p.K+k.group-1)/k.group, p.C.Stride*sum
@@ -102,34 +122,45 @@ func (r *room) multiply(k *kernel, p *Product) {
 		for row := range rows {
 			k.packRow(r.strip[row*stripStride:], p.A.from(i+row, 0, factor).Bytes[:p.K*factor])
 		}
-		for j, panel := 0, 0; j < p.N; j, panel = j+k.columns, panel+1 {
+		for j, next := 0, i+rows; j < p.N; j, next = j+k.columns, next+1 {
 			columns := min(k.columns, p.N-j)
+			fitted, panel := k.fit(columns), r.panel(j*sum, steps)
+			ahead := &r.strip[0] // already cached
+			if next < min(i+2*k.rows, p.M) {
+				ahead = &p.A.Bytes[next*p.A.Stride*factor]
+			}
 			c := p.C.from(i, j, sum).Bytes[:(rows-1)*stride+columns*sum]
-			if rows == k.rows && columns == k.columns {
-				k.tile(steps, &r.strip[0], &r.panels[panel][0], &c[0], stride)
+			if rows == k.rows && columns == fitted.columns {
+				fitted.tile(steps, &r.strip[0], panel, &c[0], stride, ahead)
 				continue
 			}
 			copyRows(r.edgeC[:], maxWidth, c, stride, rows, columns*sum)
-			k.tile(steps, &r.strip[0], &r.panels[panel][0], &r.edgeC[0], maxWidth)
+			fitted.tile(steps, &r.strip[0], panel, &r.edgeC[0], maxWidth, ahead)
 			copyRows(c, stride, r.edgeC[:], maxWidth, rows, columns*sum)
 		}
 	}
 }
 
+// panel returns the panel for the tiles that begin offset bytes into a row of C. Panels follow each other closely, so
+// that they fill the cache evenly. Each has room for one extra step, which VNNI's kernels need.
+func (r *room) panel(offset, steps int) *byte { return &r.panels[offset*(steps+1)] }
+
 // packPanels packs all of B. Only integers have groups of several terms, so zeros that fill one up change no sum.
 func (r *room) packPanels(k *kernel, p *Product, steps int) {
 	factor := p.Type.FactorSize()
-	stride, whole := p.B.Stride*factor, k.columns*factor
-	for j, panel := 0, 0; j < p.N; j, panel = j+k.columns, panel+1 {
-		width := min(k.columns, p.N-j) * factor
+	stride := p.B.Stride * factor
+	for j := 0; j < p.N; j += k.columns {
+		columns := min(k.columns, p.N-j)
+		fitted, panel := k.fit(columns), r.panel(j*p.Type.SumSize(), steps)
+		width, whole := columns*factor, fitted.columns*factor
 		b := p.B.from(0, j, factor).Bytes[:(p.K-1)*stride+width]
 		if width == whole && p.K == steps*k.group {
-			k.packPanel(steps, &r.panels[panel][0], &b[0], stride)
+			fitted.packPanel(steps, panel, &b[0], stride)
 			continue
 		}
 		clear(r.edgeB[:steps*k.group*whole])
 		copyRows(r.edgeB[:], whole, b, stride, p.K, width)
-		k.packPanel(steps, &r.panels[panel][0], &r.edgeB[0], whole)
+		fitted.packPanel(steps, panel, &r.edgeB[0], whole)
 	}
 }
 
@@ -153,13 +184,13 @@ func copyPanel[Row any](steps int, panel, b *byte, stride int) {
 
 // plain runs everywhere.
 var plain = Kernels{Name: "plain", of: [...]*kernel{
-	Int8:    {2, 4, 1, plainTile[int8, int32], copyRow, copyPanel[[4]int8]},
-	Float32: {2, 4, 1, plainTile[float32, float32], copyRow, copyPanel[[4]float32]},
-	Float64: {2, 4, 1, plainTile[float64, float64], copyRow, copyPanel[[4]float64]},
+	Int8:    {2, 4, 1, plainTile[int8, int32], copyRow, copyPanel[[4]int8], nil},
+	Float32: {2, 4, 1, plainTile[float32, float32], copyRow, copyPanel[[4]float32], nil},
+	Float64: {2, 4, 1, plainTile[float64, float64], copyRow, copyPanel[[4]float64], nil},
 }}
 
 // plainTile has two rows of four sums: as many as Go keeps in registers. The conversions forbid it to fuse.
-func plainTile[F factor, S sum](steps int, strip, panel, c *byte, stride int) {
+func plainTile[F factor, S sum](steps int, strip, panel, c *byte, stride int, _ *byte) {
 	upper := unsafe.Slice((*F)(unsafe.Pointer(strip)), steps)
 	lower := unsafe.Slice((*F)(unsafe.Add(unsafe.Pointer(strip), stripStride)), steps)
 	b := unsafe.Slice((*[4]F)(unsafe.Pointer(panel)), steps)
