@@ -1,16 +1,13 @@
 package bench
 
 import (
-	"bytes"
 	"cmp"
 	"context"
 	"fmt"
 	"os"
-	"os/exec"
 	"path/filepath"
 	"slices"
 	"strconv"
-	"strings"
 	"time"
 
 	"github.com/sheafgrid/sheaf/internal/gpu"
@@ -34,7 +31,7 @@ func (*benchMatrixCommand) Help() string {
 
     sheaf bench matrix --sizes 1024 --json
 
-A task multiplies int8, float32 and float64 matrices with every kernel that this CPU supports, and on each GPU. The baselines are a fast loop in plain WebAssembly and OpenBLAS on one core, if OpenBLAS and a C compiler are installed. Takes one to two minutes. Exit code 1 if two implementations give different results.`
+A task multiplies int8, float32 and float64 matrices with every kernel that this CPU supports, and on each GPU. The baselines are a fast loop in plain WebAssembly and OpenBLAS on one core, if OpenBLAS and a C compiler are installed. The avx2 kernels are also compared with OpenBLAS restricted to AVX2. Takes one to two minutes. Exit code 1 if two implementations give different results.`
 }
 
 // matrixResult is the last line of --json.
@@ -55,12 +52,15 @@ type matrixFigures struct {
 	Speeds     map[string]float64 `json:"gop_s"`                 // by way
 	VsLoop     float64            `json:"vs_loop,omitempty"`     // the speed of Kernels; the loop's is 1
 	VsOpenBLAS float64            `json:"vs_openblas,omitempty"` // likewise
+
+	AVX2VsOpenBLAS float64 `json:"avx2_vs_openblas,omitempty"` // with both restricted to AVX2
 }
 
 // The ways that are no kernels and no cards.
 const (
-	loopWay = "WebAssembly loop"
-	blasWay = "OpenBLAS"
+	loopWay     = "WebAssembly loop"
+	blasWay     = "OpenBLAS"
+	blasAVX2Way = "OpenBLAS with AVX2"
 )
 
 // productWay is one way to run kernels.Products.
@@ -104,8 +104,8 @@ func (c *benchMatrixCommand) Run(a *terminal.Terminal) error {
 		return terminal.Usagef("%s: %w", sandbox.KernelsVariable, err)
 	}
 	b := &matrixBench{Terminal: a, flags: c, result: matrixResult{OK: true, Engine: engine.String(), Kernels: used.Name, Missing: map[string]string{}}}
-	b.addOpenBLAS(a.Context, dir)
 	b.addProcessor(runner)
+	b.addOpenBLAS(a.Context, dir)
 	b.addCards(a.Context, runner)
 	for _, t := range matrix.Types {
 		for _, n := range c.Sizes {
@@ -129,6 +129,11 @@ func (c *benchMatrixCommand) check() error {
 		return terminal.Usagef("--seconds: want 0.01 to 2, got %v", c.Seconds)
 	}
 	return terminal.InRange("--runs", int64(c.Runs), 1, 100, "runs")
+}
+
+// wayIndex is the position of a way in each turn, or -1.
+func (b *matrixBench) wayIndex(name string) int {
+	return slices.IndexFunc(b.ways, func(w productWay) bool { return w.name == name })
 }
 
 func (b *matrixBench) addProcessor(r sandbox.Runner) {
@@ -178,35 +183,6 @@ func inTask(r sandbox.Runner, how string) func(context.Context, ...string) (stri
 		}
 		return string(o.Contents[0]), o.CPU, nil
 	}
-}
-
-// addOpenBLAS compiles the same program natively, and tries it.
-func (b *matrixBench) addOpenBLAS(ctx context.Context, dir string) {
-	program := filepath.Join(dir, "products")
-	run := func(ctx context.Context, args ...string) (string, time.Duration, error) {
-		cmd := exec.CommandContext(ctx, program, append([]string{b.flags.OpenBLAS}, args...)...)
-		cmd.Env = []string{"OMP_NUM_THREADS=1"} // and no OPENBLAS_CORETYPE, which may hold it back
-		out, err := cmd.CombinedOutput()
-		if err != nil {
-			return "", 0, fmt.Errorf("%w: %s", err, bytes.TrimSpace(out))
-		}
-		return string(out), cpuOf(cmd), nil
-	}
-	compiler := findCompiler(append([]string{"cc"}, compilers...)...)
-	err := os.CopyFS(dir, kernels.Sources())
-	if err == nil {
-		err = exec.CommandContext(ctx, cmp.Or(compiler, "cc"), "-O2", "-o", program, program+".c", "-ldl").Run()
-	}
-	printed := ""
-	if err == nil {
-		printed, _, err = run(ctx, "f32", "16", "0")
-	}
-	if err != nil {
-		b.result.Missing[blasWay] = fmt.Sprintf("%v. On Debian: apt-get install gcc libopenblas0", err)
-		return
-	}
-	_, b.result.OpenBLAS, _ = strings.Cut(strings.TrimSpace(printed), "\n")
-	b.ways = append(b.ways, productWay{name: blasWay, types: []matrix.Type{matrix.Float32, matrix.Float64}, run: run})
 }
 
 // trial is a way at one type and size.
@@ -280,6 +256,7 @@ func (b *matrixBench) measure(ctx context.Context, typ matrix.Type, n int) error
 		figures.Speeds[t.name], speeds[t.name] = terminal.Round(median(t.speeds), 1), t.speeds
 	}
 	figures.VsLoop, figures.VsOpenBLAS = medianRatio(speeds[b.result.Kernels], speeds[loopWay]), medianRatio(speeds[b.result.Kernels], speeds[blasWay])
+	figures.AVX2VsOpenBLAS = medianRatio(speeds[avx2Kernels], speeds[blasAVX2Way])
 	b.result.Products = append(b.result.Products, figures)
 	return nil
 }

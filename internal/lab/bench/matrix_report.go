@@ -38,6 +38,9 @@ func (b *matrixBench) report() {
 	if r.OpenBLAS != "" {
 		add(r.Kernels+" vs. OpenBLAS", "%.2f times", func(p matrixFigures) float64 { return p.VsOpenBLAS })
 	}
+	if b.wayIndex(blasAVX2Way) >= 0 {
+		add(avx2Kernels+" vs. "+blasAVX2Way, "%.2f times", func(p matrixFigures) float64 { return p.AVX2VsOpenBLAS })
+	}
 	b.Say("")
 	b.Table(head, rows)
 	b.Say("")
