@@ -3,7 +3,7 @@
 #
 #   deploy/check.sh wheel git go tarball package
 #
-#   wheel, git   pip install of a release's wheel, and of the repository
+#   wheel, git   pip install of a release's wheel, also with the extra, and of the repository
 #   go           go install, then sheaf app python --build
 #   tarball      also checks units and docs, installs from a coordinator's /give, and updates
 #   package      the Debian package, unpacked; also checks units and docs
@@ -12,6 +12,7 @@
 #
 # It tries the tracked files as they are now, with a browser client built from them. It builds for this machine unless
 # PLATFORMS names others, and installs nothing outside a temporary directory. DIST names a directory to keep the release in.
+# The large Python runtimes are placeholders here; `.ci/run science` installs the real ones.
 set -euo pipefail
 cd "$(dirname "$0")/.."
 [[ $* =~ ^((wheel|git|go|tarball|package|demo|stale) ?)+$ ]] || { echo "usage: $0 wheel|git|go|tarball|package|demo|stale ..." >&2 && exit 2; }
@@ -85,10 +86,44 @@ by_git() { by_pip "git+file://$work/source"; }
 by_wheel() {
   release
   by_pip "$dist"/sheafgrid-*linux*"$(uname -m)".whl
+  local venv=$work/home/venv file
+  [ ! -e "$venv/share/sheaf/python-data.wasm" ] || fail "a large runtime was installed without the extra"
+  "$venv/bin/pip" install --no-index --no-cache-dir --find-links "$dist" 'sheafgrid[science]'
+  for file in "${large[@]}"; do cmp "$work/$file" "$venv/share/sheaf/$file"; done
+  "${outside[@]}" "$venv/bin/sheaf" licenses | grep 'placeholder for python' || fail "sheaf does not find the large runtimes"
+}
+
+large=(python-data.wasm python-science.wasm python-science-licenses.txt)
+
+# stage_placeholders stands in for the start of `.ci/run science`, in the copy of the source.
+stage_placeholders() {
+  local file
+  for file in "${large[@]}"; do echo "placeholder for $file" >"$work/$file"; done
+  deploy/tested-runtimes.sh stage "$work"
+}
+
+# refused WHAT MESSAGE: no release can be made now.
+refused() {
+  if OUT=$work/refused PLATFORMS=linux/$arch deploy/release.sh $version >"$work/refused.log" 2>&1; then fail "a release was made with $1"; fi
+  grep -F "$2" "$work/refused.log" || fail "$(cat "$work/refused.log")"
+}
+
+# approve_placeholders also checks that a release accepts only what was approved.
+approve_placeholders() {
+  local file
+  stage_placeholders
+  refused "untested runtimes" '.ci/run science'
+  deploy/tested-runtimes.sh approve
+  for file in README.md "$(deploy/tested-runtimes.sh path)/python-data.wasm"; do
+    echo >>"$file"
+    refused "a changed $file" '.ci/run science'
+    truncate --size -1 "$file"
+  done
 }
 
 release() {
   [ ! -e "$work/release.key" ] || return 0
+  approve_placeholders
   go run ./deploy/release -new-key "$work/release.key" >"$work/release.pub"
   OUT=$dist PLATFORMS=${PLATFORMS:-linux/$arch} deploy/release.sh $version "$work/release.key" https://releases.example/sheaf
   if [ -e "$dist/sheaf-windows-amd64.exe" ]; then
@@ -99,6 +134,10 @@ release() {
     grep -rh -A 1 --include '*.rb' --include '*.yaml' "/sheaf/$name" "$dist" | grep -i "$digest" || fail "no package manager's manifest lists $name"
   done
   [ "$(grep -cE -- "-(image-$arch.tar|chart.tgz)$" "$dist/SHA256SUMS")" = 2 ] || fail "SHA256SUMS lacks the image or the chart"
+  [ "$(grep -cE ' (python-(data|science)|sheafgrid_runtime)' "$dist/SHA256SUMS")" = 5 ] || fail "SHA256SUMS lacks a large runtime's file"
+  if grep -E 'python-(data|science)' "$dist/sheaf.json" <(tar -tf "$dist/sheaf-$version-linux-$arch.tar.gz"); then
+    fail "volunteers would download the large runtimes"
+  fi
   if [ "$arch" = amd64 ]; then
     go version -m "$dist/sheaf-linux-amd64" | grep wasmtime-go || fail "the program for amd64 lacks wasmtime"
     tar -tf "$dist/sources.tar" | grep 'glibc_.*orig' || fail "the release lacks glibc's source"
@@ -114,8 +153,9 @@ by_stale() {
   local file
   for file in internal/tab/built/wasm_exec.js internal/licenses/go.txt; do
     echo >>"$file"
-    if OUT=$work/stale deploy/release.sh $version >"$work/stale.log" 2>&1; then fail "a release was made with a changed $file"; fi
-    grep 'is stale' "$work/stale.log" || fail "$(cat "$work/stale.log")"
+    stage_placeholders
+    deploy/tested-runtimes.sh approve
+    refused "a changed $file" 'is stale'
     git checkout --quiet "$file"
   done
 }
@@ -153,7 +193,7 @@ units() {
 
 # give PROGRAM: its coordinator offers the release under the cluster's own certificate, and the page's line installs it.
 give() {
-  local port line
+  local port line file
   port=$(python3 -c 'import socket; s = socket.create_server(("127.0.0.1", 0)); t = socket.create_server(("127.0.0.1", 0)); print(s.getsockname()[1], t.getsockname()[1])')
   "${outside[@]}" "$1" coordinator --data "$work/node" --listen "127.0.0.1:${port% *}" --raft "127.0.0.1:${port#* }" --tls own --bootstrap \
     --release "$dist" >"$work/node.log" 2>&1 &
@@ -168,6 +208,9 @@ give() {
   "${outside[@]}" sh -c "$line && sheaf client preset quiet --json >/dev/null" 2>"$work/line.log" || fail "the line failed: $(cat "$work/line.log")"
   cmp "$("${outside[@]}" sh -lc 'command -v sheaf')" "$1" # a new login finds it
   sed 's/&#43;/+/g' "$work/give.html" | grep -F -- "-P $(cat "$work/release.pub")" >/dev/null || fail "/give does not name the release's key"
+  for file in "${large[@]}"; do
+    curl -fsS --noproxy '*' --cacert "$work/node/authority.pem" "https://127.0.0.1:${port% *}/download/$file" | cmp - "$work/$file"
+  done
   update "https://127.0.0.1:${port% *}"
   kill $! && wait $!
 }

@@ -1,10 +1,11 @@
 #!/usr/bin/env bash
-# Builds a release into dist/: programs, python.wasm, tarballs, Debian packages, the Windows installer, wheels,
+# Builds a release into dist/: programs, Python runtimes, tarballs, Debian packages, the Windows installer, wheels,
 # container images and the Helm chart.
 # A key adds the signed manifest by which clients update themselves, and an address adds manifests for winget and
 # Homebrew. The same commit and Debian packages give the same programs.
 #
 #   go run ./deploy/release -new-key release.key           once; keep the file to yourself
+#   .ci/run science                                        builds and tests the large Python runtimes
 #   deploy/release.sh 0.2.0 release.key https://releases.example/sheaf
 #
 # What is in dist/ then belongs at that address. Programs trust the key that they were released
@@ -45,6 +46,7 @@ if [ -e "$out" ] && [ -n "$(ls -A "$out")" ]; then
   echo "$out is not empty: a release is made anew, as a whole" >&2
   exit 1
 fi
+science=$(deploy/tested-runtimes.sh path)
 deploy/check-embedded.sh
 mkdir -p "$out"
 out=$(cd "$out" && pwd)
@@ -136,6 +138,10 @@ for platform in $platforms; do
   fi
   python3 publisher/python/backend.py --program "$program" --runtime "$python" --platform "$platform" --version "$version" --out "$out"
 done
+
+# The large runtimes are in no package or update: volunteers get them with the jobs that need them.
+install -m 644 "$science"/python-* "$out"
+python3 publisher/python/backend.py --science "$out" --version "$version" --out "$out"
 
 deploy/helm/package.sh "$version" "$out/sheaf-$version-chart.tgz"
 

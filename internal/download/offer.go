@@ -200,7 +200,7 @@ var (
 	tarballName   = regexp.MustCompile(`^sheaf-[0-9.]+-([a-z]+)-([a-z0-9]+)\.tar\.gz$`)
 	packageName   = regexp.MustCompile(`^sheaf_[0-9.]+_([a-z0-9]+)\.deb$`)
 	installerName = regexp.MustCompile(`^sheaf-[0-9.]+-windows-([a-z0-9]+)\.msi$`)
-	extraName     = regexp.MustCompile(`^(sheaf-gpu-linux-[a-z0-9]+|sheaf-tray-windows-[a-z0-9]+\.exe|python\.wasm|[a-z]+-licenses\.txt|sources\.tar)$`)
+	extraName     = regexp.MustCompile(`^(sheaf-gpu-linux-[a-z0-9]+|sheaf-tray-windows-[a-z0-9]+\.exe|python(-data|-science)?\.wasm|[a-z]+(-science)?-licenses\.txt|sources\.tar)$`)
 )
 
 // parseSums reads what sha256sum printed, and keeps the files of known kinds. Their names are safe in a path, a
