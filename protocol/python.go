@@ -12,6 +12,10 @@ const PythonApp = "cluster-python"
 // PythonApps are PythonApp, and the apps for the runtimes that add pandas and matplotlib, and then scipy and scikit-learn.
 var PythonApps = [...]string{PythonApp, PythonApp + "-data", PythonApp + "-science"}
 
+// PythonLicenseApps hold the license notices that all runtimes share, and those that the large runtimes add. Each is a
+// program that does nothing, and has the text in a custom section named "licenses".
+var PythonLicenseApps = [...]string{PythonApp + "-licenses", PythonApp + "-science-licenses"}
+
 // PythonView is GET /v1/python.
 type PythonView struct {
 	Program task.Digest `json:"program,omitzero"` // a public blob; missing where the operator has published none
@@ -19,6 +23,15 @@ type PythonView struct {
 	// The large runtimes, in the same way.
 	Data    task.Digest `json:"data,omitzero"`
 	Science task.Digest `json:"science,omitzero"`
+
+	// The runtimes' license notices, each in the custom section "licenses" of a WebAssembly module.
+	Licenses        task.Digest `json:"licenses,omitzero"`
+	ScienceLicenses task.Digest `json:"science_licenses,omitzero"`
+}
+
+// LicenseBlobs lists the digests in the order of PythonLicenseApps.
+func (v PythonView) LicenseBlobs() [2]task.Digest {
+	return [...]task.Digest{v.Licenses, v.ScienceLicenses}
 }
 
 // Runtimes lists the digests in the order of PythonApps.

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"path/filepath"
+	"regexp"
 	"runtime"
 	"slices"
 	"strings"
@@ -73,16 +74,22 @@ func (f *JobFile) ImportAdvice(ctx context.Context, stderr string) string {
 	paths, _ := cpython.SplitPackages(f.Dir, f.Packages)
 	own, _ := cpython.Tools{}.Pack(ctx, nil, f.Dir, paths) // planning reports the error
 	modules = slices.DeleteFunc(append(modules, missing), func(m string) bool { return slices.Contains(own.Modules, m) })
-	return f.environmentRemedy(environment.Distributions(modules)) + stackAdvice(missing)
+	return f.environmentRemedy(environment.Distributions(modules)) + f.stackAdvice(missing)
 }
 
 // stackAdvice says how a missing module could run in WebAssembly, if a large runtime has it.
-func stackAdvice(module string) string {
+func (f *JobFile) stackAdvice(module string) string {
 	stack := cpython.StackOf(module)
 	if stack == cpython.Numpy {
 		return ""
 	}
-	return "\nIf you have " + stack.File() + ", --package " + environment.Distribution(module) + " runs it in WebAssembly (docs/use/python-libraries.md)."
+	name := environment.Distribution(module)
+	option := "packages: [" + name + "]"
+	if f.Path == commandLine {
+		option = "--package " + name
+	}
+	advice := "\nWith Sheaf's large runtimes, " + name + " also runs in WebAssembly. A top-level import selects them, and so does " + option + ".\n"
+	return strings.TrimSuffix(advice+f.Python.InstallAdvice(stack), "\n")
 }
 
 // environmentRemedy offers a requirements file that lies near the script, or else the given packages.
@@ -148,8 +155,23 @@ func (f *JobFile) PackagesAdvice(err error) string {
 	if _, named := cpython.SplitPackages(f.Dir, f.Packages); len(named) == 0 || f.environment != nil {
 		return "To install it in a native environment, name its project directory or wheel with --with, or under requirements, instead."
 	}
-	return f.environmentRemedy(nil)
+	return f.environmentRemedy(nil) + f.missingStackAdvice(err)
 }
+
+// missingStackAdvice says how to get a large runtime, if the error names one of its libraries.
+func (f *JobFile) missingStackAdvice(err error) string {
+	stack := cpython.Numpy
+	for _, word := range packageWord.FindAllString(strings.ToLower(err.Error()), -1) {
+		stack = max(stack, cpython.StackOf(strings.ReplaceAll(word, "-", "_")))
+	}
+	install := f.Python.InstallAdvice(stack)
+	if stack == cpython.Numpy || install == "" || f.Python.Find(stack) != "" {
+		return ""
+	}
+	return "\nSheaf's large runtimes have pandas, matplotlib, scipy and scikit-learn, but " + install
+}
+
+var packageWord = regexp.MustCompile(`[\w-]+`)
 
 func (f *JobFile) packagesError(err error) error {
 	if advice := f.PackagesAdvice(err); advice != "" {

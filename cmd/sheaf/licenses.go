@@ -2,8 +2,6 @@ package main
 
 import (
 	"io"
-	"os"
-	"path/filepath"
 
 	"github.com/sheafgrid/sheaf/internal/licenses"
 	"github.com/sheafgrid/sheaf/internal/userdir"
@@ -13,11 +11,7 @@ import (
 type licensesCommand struct{}
 
 func (*licensesCommand) Run(a *app) error {
-	text := licenses.Text()
-	if runtime, err := (cpython.Tools{Cache: userdir.Cache()}).Runtime(a.Context); err == nil {
-		notices, _ := os.ReadFile(filepath.Join(filepath.Dir(runtime), "python-licenses.txt")) // a cluster's runtime has none
-		text += string(notices)
-	}
+	text := licenses.Text() + cpython.Tools{Cache: userdir.Cache()}.Licenses()
 	if a.JSON {
 		a.Print(map[string]string{"text": text})
 		return nil

@@ -7,8 +7,11 @@ import (
 
 // Python returns the runtimes that were published last by somebody who is an admin now.
 func (s *State) Python() protocol.PythonView {
-	apps := protocol.PythonApps
-	return protocol.PythonView{Program: s.adminsProgram(apps[0]), Data: s.adminsProgram(apps[1]), Science: s.adminsProgram(apps[2])}
+	apps, licenses := protocol.PythonApps, protocol.PythonLicenseApps
+	return protocol.PythonView{
+		Program: s.adminsProgram(apps[0]), Data: s.adminsProgram(apps[1]), Science: s.adminsProgram(apps[2]),
+		Licenses: s.adminsProgram(licenses[0]), ScienceLicenses: s.adminsProgram(licenses[1]),
+	}
 }
 
 func (s *State) adminsProgram(name string) task.Digest {

@@ -9,7 +9,7 @@ here=$(CDPATH='' cd -- "$(dirname -- "$0")" && pwd)
 
 begin "${1:?name a new directory for the results and logs}"
 coordinator coordinator "$port" --bootstrap
-"$sheaf" operator python "${SHEAF_PYTHON%/*}/python-science.wasm" --account "$folder/coordinator/operator.key"
+"$sheaf" operator python --account "$folder/coordinator/operator.key"
 unset SHEAF_PYTHON
 submit "$here/job.yaml"
 "$sheaf" job run "$here/job.yaml" --out "$folder/local"

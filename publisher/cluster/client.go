@@ -8,15 +8,10 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"os"
-	"path/filepath"
 
-	"github.com/sheafgrid/sheaf/internal/fsutil"
-	"github.com/sheafgrid/sheaf/internal/wasm"
 	"github.com/sheafgrid/sheaf/protocol"
 	"github.com/sheafgrid/sheaf/publisher"
 	"github.com/sheafgrid/sheaf/publisher/account"
-	"github.com/sheafgrid/sheaf/publisher/cpython"
 	"github.com/sheafgrid/sheaf/publisher/local"
 	"github.com/sheafgrid/sheaf/task"
 )
@@ -145,37 +140,4 @@ func (c *Client) CancelRunning(ctx context.Context, id task.JobID) (j protocol.J
 		j = after // otherwise the slightly older view has to do
 	}
 	return j, true, nil
-}
-
-// FetchPython downloads the cluster's Python runtime to path, unless the file is already that runtime. If the cluster
-// has no runtime, any existing file is accepted. The file's name may select a large runtime.
-func (c *Client) FetchPython(ctx context.Context, path string) error {
-	v, err := account.Get[protocol.PythonView](ctx, c.account, protocol.PathPython)
-	if err != nil && !protocol.HasCode(err, protocol.CodeNotFound) { // an older coordinator has no such route
-		return err
-	}
-	program := v.Program
-	for stack, digest := range v.Runtimes() {
-		if filepath.Base(path) == cpython.Stack(stack).File() {
-			program = digest
-		}
-	}
-	if kept, err := os.ReadFile(path); err == nil && (program.IsZero() || task.Sum(kept) == program) {
-		return nil
-	}
-	if program.IsZero() {
-		return fmt.Errorf("%w or in the cluster. The operator can publish it with: sheaf operator python --account operator.key --server %s", cpython.ErrNoRuntime, c.account.Servers())
-	}
-	c.logf("downloading the Python runtime %s from the cluster (first time only)", program.Short())
-	b, err := c.Source().Blob(ctx, program, wasm.MaxLargeBytes)
-	if err == nil && task.Sum(b) != program {
-		err = errors.New("the download has the wrong digest; try again, or tell the cluster's operator")
-	}
-	if err != nil {
-		return fmt.Errorf("downloading the Python runtime: %w", err)
-	}
-	if err := os.MkdirAll(filepath.Dir(path), 0o700); err != nil {
-		return err
-	}
-	return fsutil.WriteFileAtomic(path, b, 0o644)
 }

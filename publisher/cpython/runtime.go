@@ -90,6 +90,32 @@ func (t Tools) Runtime(ctx context.Context) (string, error) {
 	return path, nil
 }
 
+// Find returns the path of a stack's runtime, or "" if it is not on this machine. It downloads nothing.
+func (t Tools) Find(stack Stack) string {
+	path, _ := Tools{Stack: stack, Cache: t.Cache}.Runtime(context.Background())
+	return path
+}
+
+// InstallAdvice says how to get the large runtimes, from the given stack up. It returns "" if the largest, which can
+// stand in for the other, is on this machine.
+func (t Tools) InstallAdvice(from Stack) string {
+	if t.Find(Science) != "" {
+		return ""
+	}
+	files, verb := Science.File(), "is"
+	if from <= Data && t.Find(Data) == "" {
+		files, verb = Data.File()+" and "+files, "are"
+	}
+	dir := programDir()
+	if runtime := t.Find(Numpy); runtime != "" {
+		dir = filepath.Dir(runtime)
+	}
+	return fmt.Sprintf(`%s %s not on this machine. Do one of these:
+  * with a release's wheels in this directory, run: pip install --no-index --find-links . "sheafgrid[science]"
+  * copy %s from a release into %s
+  * ask a cluster's operator to install them and run sheaf operator python, then set SHEAF_SERVER to that cluster`, files, verb, files, dir)
+}
+
 // programDir is the folder of the running program, or "" where the system does not tell.
 func programDir() string {
 	self, err := os.Executable()

@@ -253,6 +253,8 @@ func (r *localRun) tell(job *local.Job) {
 
 // advise prints what can be done about a failed task.
 func (r *localRun) advise(file *publisher.JobFile, spec *task.JobSpec, level uint8, stderr string) {
+	file = new(*file)
+	file.Python = local.PythonTools(r.a.Warn) // so that the advice knows of downloaded runtimes
 	for _, advice := range file.FailureAdvice(r.a.Context, spec, level, stderr) {
 		r.say("%s", advice)
 	}

@@ -1,14 +1,16 @@
 package operator
 
 import (
-	"context"
 	"errors"
 	"fmt"
+	"os"
+	"path/filepath"
 
 	"github.com/sheafgrid/sheaf/cmd/sheaf/internal/cli"
 	"github.com/sheafgrid/sheaf/cmd/sheaf/internal/programs"
 	"github.com/sheafgrid/sheaf/internal/quantity"
 	"github.com/sheafgrid/sheaf/internal/terminal"
+	"github.com/sheafgrid/sheaf/internal/wasm"
 	"github.com/sheafgrid/sheaf/protocol"
 	"github.com/sheafgrid/sheaf/publisher"
 	"github.com/sheafgrid/sheaf/publisher/account"
@@ -17,9 +19,19 @@ import (
 )
 
 type pythonCommand struct {
-	File    string `arg:"" optional:"" help:"The runtime. Default: the python.wasm that came with this program. Publish python-data.wasm and python-science.wasm by naming them." placeholder:"FILE"`
+	File    string `arg:"" optional:"" help:"The runtime. Default: the python.wasm that came with this program, and the large runtimes if they are installed." placeholder:"FILE"`
 	Project string `help:"The operator's project that holds the runtime, created if necessary." default:"sheaf-python" placeholder:"NAME"`
 	operatorFlags
+}
+
+// publishedRuntime is the command's JSON output.
+type publishedRuntime struct {
+	Existed bool        `json:"existed"`
+	Program task.Digest `json:"program"`
+	Project string      `json:"project"`
+	Python  string      `json:"python"`
+
+	Large map[string]*publishedRuntime `json:"large,omitempty"` // published along with it, by stack
 }
 
 func (c *pythonCommand) Run(a *app) error {
@@ -33,41 +45,91 @@ func (c *pythonCommand) Run(a *app) error {
 	if _, err := s.Members(a.Context); err != nil { // otherwise any publisher could take the project's name by mistake
 		return err
 	}
-	p, path, err := programs.LoadRuntime(a.Context, cpython.Tools{Cache: cli.ServerFlags{}.Python(a).Cache}, c.File)
-	if errors.Is(err, cpython.ErrNoRuntime) {
-		return fmt.Errorf("%w. Specify the runtime file from a release, or build it first with: sheaf app python --build", cpython.ErrNoRuntime)
+	published, err := c.publishFile(a, s, c.File)
+	if err == nil && c.File == "" {
+		published.Large, err = c.publishLarge(a, s)
 	}
 	if err != nil {
 		return err
 	}
-	name, stack, err := programs.PythonVersion(a, path, p.Module)
-	if err != nil {
-		return err
-	}
-	done, err := c.publish(a.Context, s, p, stack)
-	if protocol.HasCode(err, protocol.CodeConflict) {
-		return fmt.Errorf("%w (with --project)", err)
-	}
-	if err != nil {
-		return err
-	}
-	digest := task.Sum(p.Module)
-	a.Print(struct {
-		Existed bool        `json:"existed"`
-		Program task.Digest `json:"program"`
-		Project string      `json:"project"`
-		Python  string      `json:"python"`
-	}{done.Existed, digest, c.Project, name})
-	a.Say("Published %s (%s, %s). Publishers without a runtime will now download it from the cluster.", name, digest.Short(), quantity.BytesText(len(p.Module)))
+	a.Print(published)
 	return nil
 }
 
-func (c *pythonCommand) publish(ctx context.Context, s *session, p *publisher.Program, stack cpython.Stack) (*protocol.Done, error) {
+// publishLarge publishes the large runtimes that are installed. Those in the cache may be another cluster's.
+func (c *pythonCommand) publishLarge(a *app, s *session) (map[string]*publishedRuntime, error) {
+	all := map[string]*publishedRuntime{}
+	for _, stack := range []cpython.Stack{cpython.Data, cpython.Science} {
+		file := cpython.Tools{}.Find(stack)
+		if file == "" {
+			a.Say("Skipped %s, which is not installed (docs/use/python-libraries.md).", stack.File())
+			continue
+		}
+		published, err := c.publishFile(a, s, file)
+		if err != nil {
+			return nil, fmt.Errorf("publishing %s: %w", stack.File(), err)
+		}
+		all[stack.String()] = published
+	}
+	return all, nil
+}
+
+// publishFile publishes a runtime, or the default one if file is empty.
+func (c *pythonCommand) publishFile(a *app, s *session, file string) (*publishedRuntime, error) {
+	p, path, err := programs.LoadRuntime(a.Context, cpython.Tools{Cache: cli.ServerFlags{}.Python(a).Cache}, file)
+	if errors.Is(err, cpython.ErrNoRuntime) {
+		return nil, fmt.Errorf("%w. Specify the runtime file from a release, or build it first with: sheaf app python --build", cpython.ErrNoRuntime)
+	}
+	if err != nil {
+		return nil, err
+	}
+	name, stack, err := programs.PythonVersion(a, path, p.Module)
+	if err != nil {
+		return nil, err
+	}
+	done, err := c.publish(a, s, p, stack, filepath.Dir(path))
+	if protocol.HasCode(err, protocol.CodeConflict) {
+		return nil, fmt.Errorf("%w (with --project)", err)
+	}
+	if err != nil {
+		return nil, err
+	}
+	digest := task.Sum(p.Module)
+	a.Say("Published %s (%s, %s). Publishers without %s will now download it from the cluster.", name, digest.Short(), quantity.BytesText(len(p.Module)), stack.File())
+	return &publishedRuntime{Existed: done.Existed, Program: digest, Project: c.Project, Python: name}, nil
+}
+
+// publishLicenses publishes the notices that lie in a runtime's directory.
+func (c *pythonCommand) publishLicenses(a *app, s *session, stack cpython.Stack, dir string) error {
+	for i, name := range stack.LicenseFiles() {
+		text, err := os.ReadFile(filepath.Join(dir, name))
+		if errors.Is(err, os.ErrNotExist) {
+			a.Warn("%s is not in %s; to publish these licenses with the runtime, copy the file there from a release and repeat this command", name, dir)
+			continue
+		}
+		if err != nil {
+			return err
+		}
+		wrapped := &publisher.Program{Module: cpython.WrapLicenses(text), Meter: wasm.BaseMeter}
+		_, err = s.UploadProgram(a.Context, c.Project, protocol.PythonLicenseApps[i], name, wrapped)
+		if err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func (c *pythonCommand) publish(a *app, s *session, p *publisher.Program, stack cpython.Stack, dir string) (*protocol.Done, error) {
+	ctx := a.Context
 	before, err := account.Get[protocol.PythonView](ctx, s.Account, protocol.PathPython)
 	if err != nil {
 		return nil, cli.IfNotFound(err, "update the coordinators first")
 	}
 	if _, err := s.Call(ctx, protocol.PurposeCreateProject, protocol.CreateProject{Name: c.Project, AccountName: s.Name()}); err != nil {
+		return nil, err
+	}
+	err = c.publishLicenses(a, s, stack, dir)
+	if err != nil {
 		return nil, err
 	}
 	done, err := s.UploadProgram(ctx, c.Project, protocol.PythonApps[stack], stack.File(), p)

@@ -1,0 +1,108 @@
+package cluster
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"os"
+	"path/filepath"
+	"time"
+
+	"github.com/sheafgrid/sheaf/internal/fsutil"
+	"github.com/sheafgrid/sheaf/internal/quantity"
+	"github.com/sheafgrid/sheaf/internal/remote"
+	"github.com/sheafgrid/sheaf/internal/wasm"
+	"github.com/sheafgrid/sheaf/protocol"
+	"github.com/sheafgrid/sheaf/publisher/account"
+	"github.com/sheafgrid/sheaf/publisher/cpython"
+	"github.com/sheafgrid/sheaf/task"
+)
+
+// FetchPython downloads the cluster's Python runtime to path, with its licenses beside it, unless the file is already
+// that runtime. If the cluster has no runtime, any existing file is accepted. The file's name may select a large runtime.
+func (c *Client) FetchPython(ctx context.Context, path string) error {
+	v, err := account.Get[protocol.PythonView](ctx, c.account, protocol.PathPython)
+	if err != nil && !protocol.HasCode(err, protocol.CodeNotFound) { // an older coordinator has no such route
+		return err
+	}
+	stack := cpython.Science
+	for stack > cpython.Numpy && stack.File() != filepath.Base(path) {
+		stack--
+	}
+	program := v.Runtimes()[stack]
+	kept, err := os.ReadFile(path)
+	if err == nil && (program.IsZero() || task.Sum(kept) == program) {
+		return nil
+	}
+	if program.IsZero() {
+		return fmt.Errorf("%w or in the cluster. The operator can publish it with: sheaf operator python --account operator.key --server %s", cpython.ErrNoRuntime, c.account.Servers())
+	}
+	dir := filepath.Dir(path)
+	if err := os.MkdirAll(dir, 0o700); err != nil {
+		return err
+	}
+	c.logf("downloading the Python runtime %s (%s) from the cluster (first time only)", program.Short(), stack.File())
+	for i, name := range stack.LicenseFiles() { // first, so that an interruption leaves no runtime without them
+		err := c.fetchLicenses(ctx, v.LicenseBlobs()[i], filepath.Join(dir, name))
+		if err != nil {
+			return fmt.Errorf("downloading %s: %w", name, err)
+		}
+	}
+	module, err := c.fetchModule(ctx, program, stack.File())
+	if err != nil {
+		return fmt.Errorf("downloading the Python runtime: %w", err)
+	}
+	return fsutil.WriteFileAtomic(path, module, 0o644)
+}
+
+func (c *Client) fetchLicenses(ctx context.Context, blob task.Digest, path string) error {
+	if blob.IsZero() {
+		return nil
+	}
+	module, err := c.fetchModule(ctx, blob, filepath.Base(path))
+	if err != nil {
+		return err
+	}
+	text, err := cpython.UnwrapLicenses(module)
+	if err != nil {
+		return err
+	}
+	return fsutil.WriteFileAtomic(path, text, 0o644)
+}
+
+// fetchModule downloads in compressed parts, and continues where a connection broke off.
+func (c *Client) fetchModule(ctx context.Context, blob task.Digest, name string) ([]byte, error) {
+	transfer := remote.NewDownloader(c.account.Remote).FromCoordinators(blob)
+	size, err := transfer.Size(ctx)
+	if err != nil {
+		return nil, err
+	}
+	if size < 0 || size > wasm.MaxLargeBytes {
+		return nil, fmt.Errorf("it has %d bytes, but the limit is %d; tell the cluster's operator", size, wasm.MaxLargeBytes)
+	}
+	got := &progressBuffer{data: make([]byte, 0, size), name: name, logf: c.logf, toldAt: time.Now()}
+	err = transfer.Fetch(ctx, 0, size, got)
+	if err == nil && task.Sum(got.data) != blob {
+		err = errors.New("the download has the wrong digest; try again, or tell the cluster's operator")
+	}
+	return got.data, err
+}
+
+// progressBuffer collects a download, and reports each further tenth unless it arrives quickly. Unlike a bar, these
+// lines also reach notebooks and logs.
+type progressBuffer struct {
+	data   []byte // its capacity is the size of the download
+	name   string
+	logf   func(format string, args ...any)
+	told   int // bytes at the last report
+	toldAt time.Time
+}
+
+func (b *progressBuffer) Write(p []byte) (int, error) {
+	b.data = append(b.data, p...)
+	if len(b.data)-b.told >= cap(b.data)/10 && time.Since(b.toldAt) >= account.SlowAnswer {
+		b.told, b.toldAt = len(b.data), time.Now()
+		b.logf("%s: %s of %s", b.name, quantity.BytesText(len(b.data)), quantity.BytesText(cap(b.data)))
+	}
+	return len(p), nil
+}
