@@ -53,3 +53,6 @@ show("svd", linalg.svd(points)[0][0])
 show("qr", linalg.qr(-np.array([[0.0, 1], [1, 2]]))[1])
 for vector in [np.inf, np.inf], [np.nan, 1], [1e200, 1e200j], [1e-200, 1e-200], np.tile(np.float32([0.1, 0.3]), 10**6):
     show("norm", linalg.norm(vector, check_finite=False))
+for size in range(2, 12):
+    show("correlated samples", rng.multivariate_normal(np.zeros(size), np.cov(rng.random((size, 30)))))
+    show("numpy's svd", np.linalg.svd(rng.normal(size=(size, size)))[0][0])
