@@ -178,6 +178,7 @@ type order struct {
 	passed   bool          // send the states of the trail too
 	inspect  bool          // check the module without running it
 	unit     bool          // the module is a unit, to be compiled without running it
+	desk     bool          // the parent serves units; an older one, whose program file was replaced, does not
 	prepared bool          // the module is a cached translation, not the publisher's
 	wanted   bool          // send the translation, so that the parent can cache it
 }
@@ -187,7 +188,7 @@ func encodeRequest(r *order, e Engine) []byte {
 	b := newFrame(256)
 	b = appendNumbers(b, uint64(e), uint64(r.Meter), r.Seed, r.Limits.Work, r.Limits.Memory, r.Limits.Output, uint64(r.Limits.Wall),
 		uint64(r.every), uint64(r.state), uint64(r.moduleSize()))
-	b = append(b, bit(r.prepared), bit(r.wanted), bit(r.passed), bit(r.inspect)+2*bit(r.unit))
+	b = append(b, bit(r.prepared), bit(r.wanted), bit(r.passed), bit(r.inspect)+2*bit(r.unit)+3*bit(r.desk))
 	b = binary.AppendUvarint(b, uint64(len(r.Args)))
 	for _, a := range r.Args {
 		b = appendText(b, a)
@@ -219,8 +220,8 @@ func decodeRequest(payload []byte) (r order, e Engine, moduleSize int, err error
 	r.every, r.state = time.Duration(f.below(math.MaxInt64/share)), int64(f.below(uint64(maxCheckpoint)))
 	moduleSize = int(f.below(maxTranslation))
 	r.prepared, r.wanted, r.passed = f.below(1) == 1, f.below(1) == 1, f.below(1) == 1
-	purpose := f.below(2)
-	r.inspect, r.unit = purpose == 1, purpose == 2
+	purpose := f.below(3)
+	r.inspect, r.unit, r.desk = purpose == 1, purpose == 2, purpose == 3
 	f.bad = f.bad || !r.prepared && moduleSize > wasm.SizeLimit(r.Meter)
 	r.Args = f.texts(task.MaxArgs)
 	for range f.below(MaxInputs) {
@@ -353,7 +354,7 @@ func decodeProgress(payload []byte) (Progress, error) {
 const maxFailureText = 4 << 10
 
 // failures are the errors that the child reports, by their numbers in frames. Numbers are never reused.
-var failures = [...]error{1: ErrBadRequest, 2: ErrBadProgram, 3: ErrMeter, 4: ErrEngine, 5: ErrCheckpoint, 6: ErrNoNative, 7: ErrOutgrown, 8: ErrChildDied, 9: child.ErrNotStarted, 10: ErrSpent, 11: errTranslation, 12: ErrUnfit, 13: errRehearsed}
+var failures = [...]error{1: ErrBadRequest, 2: ErrBadProgram, 3: ErrMeter, 4: ErrEngine, 5: ErrCheckpoint, 6: ErrNoNative, 7: ErrOutgrown, 8: ErrChildDied, 9: child.ErrNotStarted, 10: ErrSpent, 11: errTranslation, 12: ErrUnfit, 13: errRehearsed, 14: errNeedsWazero}
 
 const engineFailure = 4
 

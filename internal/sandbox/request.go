@@ -383,6 +383,9 @@ var (
 	// exactly. Nothing is wrong with the task or the machine.
 	ErrUnfit = errors.New("a browser cannot run this task")
 
+	// errNeedsWazero: if that shows only in a unit, while the program runs, Run begins again with wazero.
+	errNeedsWazero = errors.New("wasmtime cannot run this module")
+
 	// errRehearsed: the program ran only so that the engine optimizes it. Run begins again.
 	errRehearsed = errors.New("the warm-up run has finished")
 

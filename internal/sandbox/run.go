@@ -43,6 +43,10 @@ func (r run) runModule(ctx context.Context) (Outcome, error) {
 		r.recompile = true
 		o, err = r.resume(ctx)
 	}
+	if errors.Is(err, errNeedsWazero) {
+		r.Engine = EngineCompiler
+		return r.resume(ctx)
+	}
 	if errors.Is(err, errRehearsed) {
 		r.rehearsed = true
 		return r.resume(ctx)
@@ -132,10 +136,11 @@ func (r run) runTranslation(ctx context.Context, f *os.File) (o Outcome, err err
 	if sharesFiles {
 		r.shared = f
 	} else {
-		r.Stored = nil
-		if r.Module, err = os.ReadFile(f.Name()); err != nil {
+		info, err := f.Stat()
+		if err != nil {
 			return o, fmt.Errorf("%w: %w", errTranslation, err)
 		}
+		r.Module, r.Stored = nil, io.NewSectionReader(f, 0, info.Size())
 	}
 	return r.runChild(ctx, r.memoryNeed(r.moduleSize()))
 }
@@ -182,9 +187,6 @@ func (r run) runChild(ctx context.Context, memory uint64) (Outcome, error) {
 	switch {
 	case err == nil:
 		o.CPU, o.Resident = p.cpu(), p.resident()
-		if r.units != nil {
-			o.CPU += r.units.cpu
-		}
 		return o, nil
 	case ctx.Err() != nil:
 		return Outcome{}, fmt.Errorf("sandbox: %w", context.Cause(ctx))
@@ -236,10 +238,9 @@ func (r *run) send(p *process) error {
 	if err := writeFrame(p.requests, frameRequest, encodeRequest(&r.order, r.Engine)); err != nil {
 		return err
 	}
-	if r.shared == nil {
-		if _, err := p.requests.Write(r.Module); err != nil {
-			return err
-		}
+	err := r.sendModule(p)
+	if err != nil {
+		return err
 	}
 	for _, in := range r.Inputs {
 		if in.pieced() {
@@ -263,6 +264,23 @@ func (r *run) send(p *process) error {
 		return errors.Join(err, r.saved.Close()) // before the next checkpoint replaces the file
 	}
 	return nil
+}
+
+// sendModule streams a cached translation, which may have hundreds of MB, so that only the child holds it in memory.
+func (r *run) sendModule(p *process) error {
+	if r.shared != nil {
+		return nil
+	}
+	if !r.prepared || r.Stored == nil {
+		_, err := p.requests.Write(r.Module)
+		return err
+	}
+	content := &inputReader{r: r.Stored}
+	_, err := io.CopyBuffer(p.requests, content, make([]byte, 1<<20))
+	if content.err != nil {
+		p.kill()
+	}
+	return err
 }
 
 func inputError(in *InputFile, at int64, err error) error {

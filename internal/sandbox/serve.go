@@ -9,6 +9,7 @@ import (
 	"runtime"
 	"runtime/debug"
 	"runtime/metrics"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -221,11 +222,14 @@ func (s *session) execute(contents [][]byte, state []byte, prepare preparer) err
 	if s.passed {
 		p.passed = &sender{replies: s.replies, kind: framePassed}
 	}
-	if s.cached() && s.engine != EngineInterpreter {
+	if s.desk && s.engine != EngineInterpreter {
 		p.unitCode = s.pieces.unitCode
 	}
 	p.begins = func() {
 		s.tell(p.translation)
+		if s.prepared && !p.mapped {
+			p.units = slices.Clone(p.units) // so that the rest of the translation can be freed
+		}
 		p.translation = translation{units: p.units} // the program's time may be long
 		s.life.beat()
 	}

@@ -25,9 +25,7 @@ const (
 	maxUnitCode = 64 << 20
 	maxUnits    = 1 << 14 // that one child may ask for
 
-	// A task's time limit stands still while it waits for a unit. These bound that wait.
-	unitWall   task.Millis = 600_000          // for compiling one unit
-	unitCredit             = 30 * time.Minute // of CPU time, for compiling all of them
+	unitOverhead = 50 * time.Millisecond // for starting a child and storing its code
 )
 
 // unitDesk is the parent's side.
@@ -37,9 +35,11 @@ type unitDesk struct {
 	wall    *wall
 
 	asked  int
-	failed bool          // to compile a unit
-	keys   []string      // of the cached units that the child got
-	cpu    time.Duration // that the compiling children took
+	failed bool     // to compile a unit
+	keys   []string // of the cached units that the child got
+
+	// The task's time limit stands still while it waits for a unit, so compiling has an allowance of its own.
+	allowance time.Duration
 }
 
 // serve answers a request for a unit's machine code. After a failure, the child must compile for itself.
@@ -49,7 +49,7 @@ func (d *unitDesk) serve(unit []byte) error {
 	}
 	d.asked++
 	var code []byte
-	if !d.failed && d.cpu < unitCredit {
+	if !d.failed && d.allowance >= time.Second {
 		var err error
 		d.wall.pause()
 		code, err = d.code(unit)
@@ -64,6 +64,7 @@ func (d *unitDesk) serve(unit []byte) error {
 func (r *run) openUnitDesk(ctx context.Context, answers io.Writer, wall *wall) {
 	if !inBrowser && r.cached() && !r.unit {
 		r.units = &unitDesk{code: func(unit []byte) ([]byte, error) { return r.unitCode(ctx, unit) }, answers: answers, wall: wall}
+		r.desk, r.units.allowance = true, time.Duration(3+r.moduleSize()>>20)*compileTime
 	}
 }
 
@@ -97,14 +98,15 @@ func (r *run) unitCode(ctx context.Context, unit []byte) (code []byte, err error
 		n, err := io.ReadFull(f, code)
 		return code[:n], err
 	}
-	q := Request{Module: unit, Meter: r.Meter, Limits: task.Limits{Work: 1, Memory: 512 << 20, Wall: unitWall}, Hold: r.Hold}
+	wall := task.Millis(r.units.allowance.Milliseconds())
+	q := Request{Module: unit, Meter: r.Meter, Limits: task.Limits{Work: 1, Memory: 512 << 20, Wall: wall}, Hold: r.Hold}
 	compiler := run{Runner: r.Runner, mode: r.mode, order: order{Request: q, unit: true, wanted: true}, keep: func(made []byte) { code = made }}
 	compiler.Card = nil
 	o, err := compiler.runUncached(ctx)
 	if err != nil {
 		return nil, err
 	}
-	r.units.cpu += o.CPU
+	r.units.allowance -= o.CPU + unitOverhead
 	if len(code) > maxUnitCode {
 		return nil, nil
 	}

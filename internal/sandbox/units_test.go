@@ -99,3 +99,19 @@ func TestProfilesChangeOnlyWhatIsCompiled(t *testing.T) {
 		}
 	})
 }
+
+func TestUnitsThatWasmtimeRejectsRunInWazero(t *testing.T) {
+	var m w.Module
+	m.Memory(1)
+	m.Table(1)
+	const externRef = 0x6f
+	m.Function(wasm.StartExport, ":", "", w.Call(m.Function("", ":", "", w.Code(0x02, externRef, 0x0f, w.End, w.Drop))))
+	onEach(t, "externref", func(t *testing.T, r sandbox.Runner) {
+		q := request(t)
+		q.Module = wasm.Profile{wasm.Cold}.AppendTo(m.Bytes())
+		got := run(t, r, q)
+		if got.Exit != 0 {
+			t.Errorf("got %+v", got)
+		}
+	})
+}

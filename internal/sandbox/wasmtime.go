@@ -34,6 +34,7 @@ type wasmtimeGuest struct {
 	called   map[string]*wasmtime.Func   // that were called
 	window   []byte                      // the memory, as long as the program stands still
 	stop     *wasi.Stop
+	unitErr  error
 }
 
 // maxWasmtimeDefinitions keeps modules within the limits of wasmtime's compiler, which panics if a function touches 65,536
@@ -43,8 +44,6 @@ const maxWasmtimeDefinitions = 10_000
 
 // maxWasmtimeFunctions keeps the compiler within the process's memory limit: it needs almost 6 KiB even for an empty function.
 const maxWasmtimeFunctions = 70_000
-
-var errNeedsWazero = errors.New("wasmtime cannot run this module")
 
 // needsWazero reports whether wasmtime must leave a module to wazero. The engines differ on reading an active data
 // segment, and contract w1 is what wazero does.
@@ -108,6 +107,7 @@ func (g *wasmtimeGuest) loadUnit(c *wasmtime.Caller, params []wasmtime.Val) ([]w
 		return err
 	})
 	if err != nil {
+		g.unitErr = err
 		return nil, wasmtime.NewTrap(err.Error()) // it has no code, so call reports ErrEngine
 	}
 	return nil, nil
@@ -309,6 +309,8 @@ func (g *wasmtimeGuest) call(_ context.Context, export string) (uint32, task.Exi
 	case err == nil:
 		result, _ := returned.(int32) // it is nil where there is none
 		return uint32(result), 0, nil
+	case errors.Is(g.unitErr, errNeedsWazero):
+		return 0, 0, errNeedsWazero
 	case g.stop != nil:
 		return 0, g.stop.Exit, nil
 	case errors.As(err, &trap):
