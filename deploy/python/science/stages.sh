@@ -7,7 +7,7 @@ tools="$numpy $downloads science/common.sh science/tools.sh science/localize.py 
 lapack="$tools science/lapack.*"
 scipy="$lapack science/scipy.sh science/patches/scipy-*"
 everything="$link $tools science/*.* science/patches/* science/src/*.* finish/* training/*.py $support/*.c*"
-everything="$everything ../../internal/wasm/exceptions.go ../../internal/wasm/lower.go ../../internal/wasm/profile.go"
+everything="$everything ../../internal/wasm/exceptions.go ../../internal/wasm/lower.go ../../internal/wasm/profile.go ../../internal/wasm/split.go"
 result=$cache/$(checksum "$everything")
 
 # build_science DIRECTORY

@@ -76,7 +76,8 @@ def worker_states(forked: bool) -> tuple[Any, Any]:
     call = sys.modules.get("sheaf._ambient")  # None in a script, where each process seeds numpy as it imports it
     state = _numpy_state()
     if "numpy.random" in sys.modules:
-        return None, _copy(state) if forked and not (call and call.is_unused(state[0])) else seed
+        seeder = call or sys.modules.get("_preload")  # a large runtime loads numpy.random without being asked
+        return None, _copy(state) if forked and not (seeder and seeder.is_unused(state[0])) else seed
     _watch_import()
     return None, state if forked and call and state is not None else seed
 

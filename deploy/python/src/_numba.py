@@ -1,5 +1,6 @@
-"""Stands in for numba. Decorated functions run as plain Python, as they do with NUMBA_DISABLE_JIT=1."""
+"""Stands in for numba. Decorated functions run as plain Python, but widen small numbers as numba does."""
 
+import operator
 import sys
 from collections.abc import Callable
 from contextlib import nullcontext
@@ -15,6 +16,7 @@ REMEDY = "numba does not compile in WebAssembly. Run the job with --requirements
 NUMBERS = """int8 int16 int32 int64 uint8 uint16 uint32 uint64 intc intp uintp int_ uint float32 float64 double complex64
     complex128 bool_ b1 i1 i2 i4 i8 u1 u2 u4 u8 f4 f8 c8 c16"""
 OTHER_TYPES = "void none optional unicode_type string Array Tuple UniTuple ListType DictType"
+OPERATORS = "add sub mul truediv floordiv mod pow lshift rshift"
 
 _state = SimpleNamespace(inside=False)  # a decorated function is running
 
@@ -34,9 +36,7 @@ class Type:
         return Type() if self.dtype is None else np.asarray(args[0]).astype(self.dtype)[()]
 
     def cast(self, value: Any) -> Any:
-        if self.dtype is None:
-            return value
-        return self(value).item() if self.dtype.kind == "i" else self(value)  # numba computes with 64 bits
+        return value if self.dtype is None else self(value)
 
 
 class Signature(Type):
@@ -59,15 +59,33 @@ def _only_signature(given: Any) -> Signature | None:
     return given if isinstance(given, Signature) else None
 
 
-def _overflowed(*_: object) -> NoReturn:
+def _widen(kind: type, name: str, reflected: bool) -> None:
+    """Makes an operator of a narrow scalar type compute with 64 bits while a decorated function runs."""
+    method = f"__r{name}__" if reflected else f"__{name}__"
+    original, apply = getattr(kind, method), getattr(operator, name)
+    single = kind is np.float32
+
+    def widened(self: Any, other: Any) -> Any:
+        if not _state.inside or not isinstance(other, (int, float) if single else (int, np.integer, np.bool_)):
+            return original(self, other)
+        unsigned = isinstance(self, np.unsignedinteger) and isinstance(other, np.unsignedinteger)
+        wide = (np.float64 if single else np.uint64 if unsigned else np.int64)(self)
+        return apply(other, wide) if reflected else apply(wide, other)
+
+    setattr(kind, method, widened)
+
+
+def _failed(error: str, flags: int = 0) -> NoReturn:
+    if error != "overflow":
+        raise ZeroDivisionError("integer division by zero")
     raise OverflowError(f"An integer overflowed, so the result might differ from numba's. {REMEDY}")
 
 
 def _returned(value: Any) -> Any:
     if type(value) is tuple:
         return tuple(map(_returned, value))
-    if isinstance(value, int) and value.bit_length() > 64:
-        _overflowed()
+    if isinstance(value, int) and not -(2**63) <= value < 2**63:
+        _failed("overflow")
     return value.item() if isinstance(value, (np.number, np.bool_)) else value
 
 
@@ -84,7 +102,7 @@ def _plain(function: Function, signature: Signature | None) -> Function:
             return body(*args, **kwargs)
         _state.inside = True
         try:
-            with np.errstate(all="ignore", over="call", call=_overflowed):  # numba widens small integers, but numpy does not
+            with np.errstate(all="ignore", over="call", divide="call", call=_failed):  # only integers report these here
                 return _returned(body(*args, **kwargs))
         finally:
             _state.inside = False
@@ -167,4 +185,9 @@ def create_module(spec: object) -> ModuleType:
 
 
 def exec_module(module: ModuleType) -> None:
-    pass
+    narrow = np.bool_, np.int8, np.uint8, np.int16, np.uint16, np.int32, np.uint32, np.intc, np.uintc, np.float32
+    for kind in dict.fromkeys(narrow):
+        __import__("_unfreeze").unfreeze(kind)
+        for name in OPERATORS.split():
+            _widen(kind, name, reflected=False)
+            _widen(kind, name, reflected=True)

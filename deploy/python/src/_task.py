@@ -92,21 +92,25 @@ class NumbaFinder:
 
     @staticmethod
     def find_spec(name: str, path: object = None, target: object = None) -> bootstrap.ModuleSpec | None:
-        if name != "numba":
-            return None
-        frame = sys._getframe(1)
-        while frame.f_back and frame.f_code.co_filename in ("<frozen importlib._bootstrap>", "<frozen importlib>"):
-            frame = frame.f_back
-        importer = frame.f_globals.get("__name__", "")
-        if importer == "importlib.util" or (is_in_try(frame) and not importer.startswith("sheaf.")):
+        if name != "numba" or is_optional(sys._getframe(1)):
             return None
         return bootstrap.ModuleSpec(name, __import__("_numba"))  # type: ignore[arg-type]
 
 
-def is_in_try(frame: "FrameType") -> bool:
+def is_optional(frame: "FrameType | None") -> bool:
+    """Reports whether a running import, or one of the imports that led to it, is a mere probe or in a try block."""
     import dis
 
-    return any(entry.start <= frame.f_lasti < entry.end for entry in vars(dis.Bytecode(frame.f_code))["exception_entries"])
+    while frame and not frame.f_globals.get("__name__", "").startswith("sheaf."):
+        code = frame.f_code
+        if code.co_filename == "<frozen importlib.util>":
+            return True
+        if not code.co_filename.startswith(("<frozen importlib", "<frozen zipimport")):
+            guarded = any(e.start <= frame.f_lasti < e.end for e in vars(dis.Bytecode(code))["exception_entries"])
+            if guarded or code.co_name != "<module>":
+                return guarded
+        frame = frame.f_back
+    return False
 
 
 def print_exception(kind: type[BaseException], error: BaseException, trace: "TracebackType | None") -> None:

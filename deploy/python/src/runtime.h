@@ -22,6 +22,9 @@ extern volatile bool marked;
 void add_rewind(void);
 void between_steps(void);
 
+/* unfreeze.c */
+void add_unfreeze(void);
+
 /* main.c */
 enum { RESERVE = 512 << 10 };
 extern char *reserve;

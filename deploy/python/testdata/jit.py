@@ -9,7 +9,7 @@ import numpy as np
 if sys.platform == "wasi":
     assert not find_spec("numba")
     try:
-        import numba
+        exec("import numba")  # like a module of the script's own
     except ImportError:
         numba = None
     assert not numba, "code that can do without numba must take its own fallback"
@@ -42,8 +42,14 @@ assert jit("int64(float64)")(lambda x: x / 2)(5) == 2
 assert njit(float64(int8))(lambda x: x * x)(100) == 10_000
 assert vectorize(lambda x: 0 if x < 1 else x / 2)(np.arange(2)).tolist() == [0, 0.5]
 assert vectorize(["f4(f4, f4)"])(lambda a, b: a + b)(np.ones(2, "f4"), np.float32(1)).dtype == "f4"
+assert [total(np.ones(300, kind)) for kind in "?bB"] == [300] * 3
+assert njit(lambda x: (x[0] > 0) + (x[1] > 0))(np.ones(2)) == 2
+assert njit(lambda x: (x[0] << 8, x[0] ** 2, -2 * x[0], x[0] + x[0]))(np.uint8([200])) == (51200, 40000, -400, 400)
+assert total(np.float32([2**24, 1])) == 2**24 + 1
+assert repr([np.True_ + np.True_, 2 * np.int8(1), np.int8(2) * [0]]) == "[np.True_, np.int8(2), [0, 0]]"
+np.testing.assert_raises(ZeroDivisionError, njit(lambda x: x[0] // x[0]), np.arange(1))
 
 if sys.platform == "wasi":
-    np.testing.assert_raises_regex(OverflowError, "--requirements", total, np.ones(200, np.int8))
-    np.testing.assert_raises_regex(OverflowError, "--requirements", njit(lambda n: n**70), 3)
+    np.testing.assert_raises_regex(OverflowError, "--requirements", total, np.full(2, 2**62))
+    np.testing.assert_raises_regex(OverflowError, "--requirements", njit(lambda n: n**40), 3)
     np.testing.assert_raises_regex(ImportError, "--requirements", exec, "from numba import cuda")

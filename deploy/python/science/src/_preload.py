@@ -8,6 +8,7 @@ import sys
 import time
 from importlib import import_module
 from types import ModuleType
+from typing import Any
 
 import _task
 
@@ -18,6 +19,7 @@ PRELOADED = """argparse csv json numpy.fft numpy.random pandas pandas.io.formats
     sklearn.cluster sklearn.datasets sklearn.ensemble sklearn.linear_model sklearn.model_selection sklearn.pipeline"""
 
 _modules: dict[str, ModuleType] = {}
+_first_state: dict[str, Any] = {}  # of numpy's global generator
 
 
 def load() -> None:
@@ -50,12 +52,19 @@ def resume(arguments: list[bytes], environment: list[bytes]) -> None:
     vars(sys)["__stdin__"] = sys.stdin = open(0, errors=sys.stdin.errors, newline="\n", closefd=False)  # noqa: SIM115
     random.seed()
     sys.modules["numpy.random"].seed()
+    _first_state.update(sys.modules["numpy.random"].get_bit_generator().state["state"])
     vars(sys.modules["logging"])["_startTime"] = time.time()
     _prefer_own_modules()
     if os.path.isfile("/in/matplotlibrc"):
         sys.modules["matplotlib"].rc_file("/in/matplotlibrc", use_default_template=False)
     if os.environ.get("MPLBACKEND"):
         sys.modules["matplotlib"].rcParams["backend"] = os.environ["MPLBACKEND"]
+
+
+def is_unused(bits: Any) -> bool:
+    """Tells process pools whether numpy's global generator is still as the task found it."""
+    state = bits.state["state"]
+    return bool(state.get("pos") == _first_state["pos"] and (state["key"] == _first_state["key"]).all())
 
 
 def _prefer_own_modules() -> None:

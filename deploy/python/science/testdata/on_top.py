@@ -3,6 +3,7 @@
 import os
 import random
 import sys
+from multiprocessing import Pool
 
 import emcee
 import matplotlib.pyplot as plt
@@ -12,6 +13,7 @@ import pandas as pd
 import seaborn
 from scipy import integrate
 
+assert Pool(1).apply(lambda: np.random.random()) != Pool(1).apply(lambda: np.random.random())
 print(random.random(), np.random.random(), sep="\n")
 assert sys.stdin.read().startswith('"""Pure')
 assert max((ranks := networkx.pagerank(networkx.karate_club_graph())), key=ranks.get) == 33
