@@ -182,7 +182,7 @@ func (s *scripts) check(ctx context.Context, key, path string, script *cpython.S
 	if mistakes == "" {
 		if script.NeedsNumba() && !slices.Contains(provided, "numba") {
 			s.plan.Warnings = append(s.plan.Warnings, script.Name+": numba's functions run as plain Python in WebAssembly, "+
-				"and their random numbers and rounding may differ. Compiling them is much faster: use --requirements, or --with numba.")
+				"and their random numbers, rounding and overflows may differ. Compiling them is much faster: use --requirements, or --with numba.")
 		}
 		return err
 	}

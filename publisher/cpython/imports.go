@@ -65,7 +65,7 @@ func (s *Script) Imports() (found []Import) {
 
 // NeedsNumba reports whether every run imports numba, for which the runtime has only a stand-in.
 func (s *Script) NeedsNumba() bool {
-	return slices.Contains(s.Imports(), Import{Module: "numba", Certain: true})
+	return slices.ContainsFunc(s.Imports(), func(i Import) bool { return i.Module == "numba" && (i.Certain || s.plainImports()[i.Module]) })
 }
 
 // unindented returns the import statements that are outside any block.

@@ -6,6 +6,9 @@ import (
 	"strings"
 )
 
+// wantedFile is where Sheaf's Python package lists the libraries that its pickled functions import.
+const wantedFile = "_sheaf_wanted.py"
+
 // plainPath returns the statements of a source that run without any condition, by the name whose call runs them. Those
 // at the top level are under "". It goes by indentation, and leaves out whatever is in doubt.
 func plainPath(source []byte, isMain bool) map[string][]string {
@@ -94,7 +97,7 @@ func (s *Script) plainImports() map[string]bool {
 		}
 	}
 	modules := map[string]bool{}
-	for queue := []string{s.Name, "steps"}; len(queue) > 0; queue = queue[1:] {
+	for queue := []string{s.Name, "steps", wantedFile}; len(queue) > 0; queue = queue[1:] {
 		queue = append(queue, next[queue[0]]...)
 		delete(next, queue[0])
 		if IsScript(queue[0]) {

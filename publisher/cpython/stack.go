@@ -3,7 +3,7 @@ package cpython
 import (
 	"context"
 	"errors"
-	"path"
+	"maps"
 	"slices"
 )
 
@@ -83,48 +83,67 @@ func (s Stack) builtIn() map[string]string {
 // chooses Numpy, and Pack or Check reports what is missing. It also does if all imports of the libraries are optional,
 // so that such jobs keep their results and their volunteers. The arguments are as for Pack.
 func (t Tools) For(ctx context.Context, scripts []string, dir string, packages []string) (Tools, error) {
-	need := t.stackOfPackages(ctx, dir, packages)
-	certain := need != Numpy
+	paths, named := SplitPackages(dir, packages)
+	needed, own := t.stackOfPackages(ctx, dir, named), t.ownModules(ctx, dir, paths)
+	wanted := needed
 	for _, file := range scripts {
 		script, err := ReadScript(ctx, file, nil)
 		if err != nil {
 			continue // the caller reads it again, and reports the error
 		}
-		plain := script.plainImports()
 		for _, i := range script.Imports() {
-			need = max(need, StackOf(i.Module))
-			certain = certain || (i.Certain || plain[i.Module]) && StackOf(i.Module) != Numpy
+			wanted = max(wanted, StackOf(i.Module))
 		}
+		needed = max(needed, script.with(own).neededStack())
 	}
-	for t.Stack = need; certain && t.Stack <= Science; t.Stack++ {
-		_, err := t.Runtime(ctx)
-		if !errors.Is(err, ErrNoRuntime) {
-			return t, err
+	if needed != Numpy {
+		for _, t.Stack = range slices.Compact([]Stack{max(wanted, needed), Science, needed}) {
+			_, err := t.Runtime(ctx)
+			if !errors.Is(err, ErrNoRuntime) {
+				return t, err
+			}
 		}
 	}
 	t.Stack = Numpy
 	return t, nil
 }
 
-// stackOfPackages goes by the dependencies that published packages declare, and by the imports of the user's own.
-func (t Tools) stackOfPackages(ctx context.Context, dir string, packages []string) (need Stack) {
+// with returns a copy of the script that has more modules.
+func (s *Script) with(modules Files) *Script {
+	files := maps.Clone(modules)
+	maps.Copy(files, s.Files)
+	return &Script{Name: s.Name, Files: files}
+}
+
+// neededStack returns the smallest stack that has what the script imports without any condition.
+func (s *Script) neededStack() (need Stack) {
+	plain := s.plainImports()
+	for _, i := range s.Imports() {
+		if i.Certain || plain[i.Module] {
+			need = max(need, StackOf(i.Module))
+		}
+	}
+	return need
+}
+
+// stackOfPackages goes by the dependencies that published packages declare.
+func (t Tools) stackOfPackages(ctx context.Context, dir string, named []string) (need Stack) {
 	t.Stack = Science
-	paths, named := SplitPackages(dir, packages)
 	located, _ := t.sources(ctx, dir, named) // Pack reports errors
 	for _, s := range located {
 		need = max(need, StackOf(s.BuiltIn))
 	}
-	own, _ := t.sources(ctx, dir, paths)
+	return need
+}
+
+// ownModules returns the Python sources of the packages that are given by their paths, except for Sheaf's own.
+func (t Tools) ownModules(ctx context.Context, dir string, paths []string) Files {
+	modules := Files{}
+	own, _ := t.sources(ctx, dir, paths) // Pack reports errors
 	for _, s := range own {
 		files, _ := s.read()
-		for name, source := range files {
-			if !IsScript(name) {
-				continue
-			}
-			for _, module := range imports(unindented(source), path.Dir(name)) {
-				need = max(need, StackOf(TopModule(module)))
-			}
-		}
+		maps.Copy(modules, files)
 	}
-	return need
+	maps.DeleteFunc(modules, func(name string, _ []byte) bool { return !IsScript(name) || TopModule(name) == "sheaf" })
+	return modules
 }

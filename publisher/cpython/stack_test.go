@@ -32,12 +32,15 @@ func TestTheSmallestSufficientStackIsChosen(t *testing.T) {
 		{"import pandas\ndef fit():\n import scipy", nil, both, Science},
 		{"import pandas, helper", nil, both, Science},
 		{"import PIL", nil, both, Numpy}, // the script has its own
-		{"", []string{"./lib"}, both, Data},
+		{"", []string{"./src/lib"}, both, Numpy},
+		{"import lib", []string{"./src/lib"}, both, Data},
+		{"def draw():\n import pylab\ndraw()", nil, both, Data},
+		{"import pandas\ndef fit():\n import scipy", nil, []Stack{Data}, Data},
 		{"import pandas", nil, []Stack{Science}, Science},
 		{"import scipy", nil, []Stack{Data}, Numpy},
 	} {
 		dir := folder(t, map[string]string{
-			"main.py": c.script, "helper.py": "from sklearn import svm", "PIL.py": "\n", "lib/__init__.py": "import pandas\nif 0: import scipy",
+			"main.py": c.script, "helper.py": "from sklearn import svm", "PIL.py": "\n", "src/lib/__init__.py": "import pandas\nif 0: import scipy",
 		})
 		got, err := install(t, c.installed...).For(t.Context(), []string{filepath.Join(dir, "main.py")}, dir, c.packages)
 		if err != nil || got.Stack != c.want {
