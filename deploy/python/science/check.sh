@@ -25,3 +25,13 @@ done >drawn
 
 echo 'import pandas, sys; assert "scipy" not in sys.modules' >smaller.py
 "$sheaf" task run smaller.py
+
+cat >unclosed.py <<-end
+	import gzip, pandas, sys
+	print("before")
+	sys.stdout, pandas.log, packed = open("a", "w"), open("b", "w"), gzip.open("c.gz", "wt")
+	pandas.callback = lambda: packed
+	for file in sys.stdout, pandas.log, packed: file.write("kept\n")
+end
+"$sheaf" task run unclosed.py --out unclosed | grep -x before
+[ "$(find unclosed -type f -exec zcat -f {} + | grep -cx kept)" = 3 ] || { echo "an unclosed file lost data" >&2 && exit 1; }

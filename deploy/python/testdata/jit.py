@@ -9,7 +9,7 @@ import numpy as np
 if sys.platform == "wasi":
     assert not find_spec("numba")
     try:
-        exec("import numba")  # like a module of the script's own
+        exec("import numba")  # noqa: S102 - like a module of the script's own
     except ImportError:
         numba = None
     assert not numba, "code that can do without numba must take its own fallback"

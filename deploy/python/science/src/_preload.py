@@ -2,10 +2,12 @@
 
 import atexit
 import gc
+import io
 import os
 import random
 import sys
 import time
+from contextlib import suppress
 from importlib import import_module
 from types import ModuleType
 from typing import Any
@@ -24,6 +26,7 @@ _first_state: dict[str, Any] = {}  # of numpy's global generator
 
 def load() -> None:
     atexit.register(_skip_teardown)
+    atexit.register(_flush_files, sys.stdout, sys.stderr)
     sys.meta_path.insert(0, _task.Finder("/site"))
     vars(sys)["_stdlib_dir"] = "/lib"
     for name in PRELOADED.split():
@@ -41,6 +44,15 @@ def _skip_teardown() -> None:
     for name in _modules:
         if name.partition(".")[0] not in sys.stdlib_module_names:
             sys.modules.pop(name, None)
+
+
+def _flush_files(*frozen: Any) -> None:
+    """Saves what was written to files that a library still refers to, and which therefore will never be closed."""
+    kinds = io.TextIOWrapper, io.BufferedWriter, io.BufferedRandom
+    for file in *frozen, *gc.get_objects():
+        if issubclass(type(file), kinds):
+            with suppress(ValueError):  # it is closed already
+                file.flush()
 
 
 def resume(arguments: list[bytes], environment: list[bytes]) -> None:
