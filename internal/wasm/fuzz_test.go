@@ -84,6 +84,9 @@ func FuzzInspect(f *testing.F) {
 // same NaNs as where each is made canonical at once.
 func FuzzRewrite(f *testing.F) {
 	seeds(func(module []byte) { f.Add(module) })
+	for _, c := range tuneCases() {
+		f.Add(c.module())
+	}
 	ctx := context.Background()
 	r := wazero.NewRuntimeWithConfig(ctx, wazero.NewRuntimeConfigInterpreter().WithMemoryLimitPages(64))
 	c := wazero.NewRuntimeWithConfig(ctx, wazero.NewRuntimeConfigCompiler().WithMemoryLimitPages(64))
@@ -131,8 +134,14 @@ func FuzzRewrite(f *testing.F) {
 			t.Fatalf("the rewritten module is not valid: %v", err)
 		}
 		defer compiled.Close(ctx)
+		tuned, err := r.CompileModule(ctx, tune(t, metered))
+		if err != nil {
+			t.Fatalf("the tuned module is not valid: %v", err)
+		}
+		defer tuned.Close(ctx)
 		if wasm.TablesWithin(module, 10_000) && len(plain.ImportedFunctions()) == 0 {
 			compareRuns(ctx, t, r, plain, compiled)
+			compareRuns(ctx, t, r, plain, tuned)
 		}
 	})
 }

@@ -10,6 +10,7 @@
 //   - Strip drops what only tools read.
 //   - LowerExceptions replaces exceptions with ordinary code.
 //   - Rewrite builds a meter into it.
+//   - Tune replaces instructions for which wasmtime makes slow code.
 //   - Partition lets an engine compile only the code that runs, guided by a Profile.
 //   - SplitData and StripCode take out what an engine need not read at each start.
 //
