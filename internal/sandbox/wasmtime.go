@@ -7,6 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"math"
+	"runtime"
 	"strings"
 
 	"github.com/bytecodealliance/wasmtime-go/v48"
@@ -165,7 +166,7 @@ func (p *program) wasmtimeModule(engine *wasmtime.Engine) (*wasmtime.Module, err
 	if needsWazero(p.module) {
 		return nil, errNeedsWazero
 	}
-	m, err := wasmtime.NewModule(engine, p.module)
+	m, err := newTunedModule(engine, p.module)
 	if err != nil && strings.Contains(err.Error(), "gc types are disallowed") { // the module uses externref
 		return nil, errNeedsWazero
 	}
@@ -179,6 +180,18 @@ func (p *program) wasmtimeModule(engine *wasmtime.Engine) (*wasmtime.Module, err
 		p.code = withoutAddressMap(p.code)
 	}
 	return m, nil
+}
+
+// newTunedModule compiles a module. The rules of wasm.Tune have been measured only on x86-64.
+func newTunedModule(engine *wasmtime.Engine, module []byte) (*wasmtime.Module, error) {
+	if runtime.GOARCH != "amd64" {
+		return wasmtime.NewModule(engine, module)
+	}
+	tuned, err := wasm.Tune(module)
+	if err != nil {
+		return nil, err
+	}
+	return wasmtime.NewModule(engine, tuned)
 }
 
 func wasmtimeType(s wasm.FuncType) *wasmtime.FuncType {
