@@ -64,7 +64,9 @@ class Ambient:
         bootstrap: Any = sys.modules["_frozen_importlib"]
         self._find_and_load: Callable[[str, Any], Any] = bootstrap._find_and_load
         bootstrap._find_and_load = self._import
+        self._built_in = {"numpy"}
         if "_preload" in sys.modules:  # a large runtime, which starts with these modules imported
+            self._built_in.update(name.partition(".")[0] for name in os.listdir("/site"))
             for name in ("random", "numpy.random.mtrand"):
                 self._generators[f"{name} 0"] = getattr(sys.modules[name], HIDDEN[name])
             self._watch(sys.modules["random"])
@@ -95,7 +97,7 @@ class Ambient:
     def _vetted(self, module: str) -> bool:
         """Reports whether calls can share a module's import even if it uses chance or the clock."""
         top = module.partition(".")[0]
-        return top == "numpy" or top in sys.stdlib_module_names
+        return top in self._built_in or top in sys.stdlib_module_names
 
     def _reseed(self, label: str, generator: Any) -> None:
         key = self._key(label)[:16]

@@ -99,7 +99,7 @@ class Attributes:
             if name.startswith(".") and len(name) - len(name.lstrip(".")) > bool(package) + package.count("."):
                 continue  # it fails here, too
             name = resolve_name(name, package)
-            if not self.follows(name, package):
+            if not self.follows(name, package, guarded=bool(reads.names & {"ImportError", "ModuleNotFoundError"})):
                 continue
             top, module = name.partition(".")[0], sys.modules.get(name)
             chains = reads.chains.get(variable, {()} if member else set())
@@ -110,10 +110,11 @@ class Attributes:
                     yield from self.unloaded(top)
                 yield module and self.bare(module)
             wanted = self.read(module if member else sys.modules.get(top), chains)
-            if self.modules.by_value(name) or top in self.modules.installed | self.modules.reimported:
+            needed = top in self.modules.installed | self.modules.reimported
+            if self.modules.by_value(name) or needed or (top in self.modules.stack and _has_settings(wanted)):
                 yield wanted
 
-    def follows(self, module: str, package: str) -> bool:
+    def follows(self, module: str, package: str, guarded: bool) -> bool:
         """Prepares for an import statement in a package, and reports whether it can succeed in tasks."""
         library, home = self.modules.borrowed(package), self.modules.home(module)
         if library and library == _borrowed.library(module):
@@ -124,12 +125,13 @@ class Attributes:
             return False  # an optional dependency
         self.review.uses(module)
         try:
-            if home not in (Home.OWN, Home.NOWHERE):
-                self.modules.need(module)
+            if home not in (Home.OWN, Home.NOWHERE) or self.modules.built_in(module):
+                self.modules.expect(module, guarded)
             elif home is Home.NOWHERE:
                 self.modules.imported.add(module.partition(".")[0])
         except Error as error:
-            self.review.failing_imports.append(f"import {module} works here, but raises ImportError in tasks: {error}")
+            notes = self.review.notes if self.modules.built_in(module) else self.review.failing_imports
+            notes.append(f"import {module} works here, but raises ImportError in tasks: {error}")
             return False
         return True
 
@@ -153,3 +155,11 @@ class Attributes:
                 elif isinstance(home, ModuleType) and home not in modules:
                     own = self.modules.by_value(home.__name__) and self.modules.home(home.__name__) is Home.OWN
                     modules += [home] if own else []
+
+
+def _has_settings(read: Any) -> bool:
+    """Reports whether what `Attributes.read` returned sets any attribute of a module."""
+    if not isinstance(read, Call):
+        return False
+    fill, submodules = read.args
+    return bool(fill.args[1]) or any(map(_has_settings, submodules))

@@ -11,7 +11,7 @@ from concurrent.futures import Executor, Future
 from pathlib import Path
 from typing import Any, TypeVar, overload
 
-from . import _dask, _task
+from . import _dask, _stack, _task
 from ._environment import Environment
 from ._errors import Error, called_by
 from ._followed import Followed
@@ -76,6 +76,7 @@ class Cluster(Executor):
         self._server, self._cores, self._options = server, cores, anchored(options)
         self._running: list[Followed] = []
         self._published = set(map(canonical, self._options.get("publish", ())))  # grows as the user agrees
+        self._libraries = _stack.of_packages(() if self._environment() else self._options.get("packages", ()))
         self._closed = False
         self._last_step: tuple[object, Table] | None = None  # of a sampler or optimizer, which is measured only once
         at_once = JOBS_AT_ONCE if server else min(cores or 2, 2)  # each local job may use all cores
@@ -132,12 +133,16 @@ class Cluster(Executor):
             return self._map_in_order(program, listed(zip(*iterables)) if lazy else list(zip(*iterables)), parameters)
         chunksize = None if accepts(program, "chunksize") else parameters.pop("chunksize", None)
         environment = self._environment()
-        axes, earlier = _sorted_out(parameters, environment)
-        job = Job(program, axes, environment, grid=True, earlier=earlier)
-        job.set_chunksize(chunksize)
-        job.add(axes)
-        self._give(job, earlier)
-        return self._start(job)
+        axes, earlier = _sorted_out(parameters, callable(program))
+
+        def pack(stack: _stack.Stack) -> Job:
+            job = Job(program, axes, environment, grid=True, earlier=earlier, stack=stack)
+            job.set_chunksize(chunksize)
+            job.add(axes)
+            self._give(job, earlier)
+            return job
+
+        return self._start(_stack.smallest(pack, self._libraries))
 
     def rounds(
         self,
@@ -161,10 +166,15 @@ class Cluster(Executor):
         """
         self._check_open()
         environment = self._environment()
-        axes, earlier = _sorted_out(parameters, environment)
-        job = RoundsJob(work, combine, rounds, axes, earlier, environment)
-        job.add(axes)
-        self._give(job, {START: start, **earlier})
+        axes, earlier = _sorted_out(parameters, for_function=True)
+
+        def pack(stack: _stack.Stack) -> RoundsJob:
+            job = RoundsJob(work, combine, rounds, axes, earlier, environment, stack)
+            job.add(axes)
+            self._give(job, {START: start, **earlier})
+            return job
+
+        job = _stack.smallest(pack, self._libraries)
         id, name, command, quiet = self._submit(job)
         command = [*command, "--follow"] if not self._server else ["job", "watch", id]
         return self._note(Run(id, name, job.most, command, self._server, job, quiet))
@@ -187,7 +197,9 @@ class Cluster(Executor):
                 )
             else:
                 job.link(name, value.id, _task.STATE if isinstance(value, Run) else "", value._classes)
-                job.luggage.needs_native |= not value._job or value._job.native
+                libraries = value._job.luggage.modules.stack if value._job else ()  # its results may need them
+                job.luggage.modules.include(libraries)
+                job.luggage.needs_native |= not value._job or value._job.native or bool(libraries)
 
     def _outcome(self, earlier: Table | Run) -> Any:
         if isinstance(earlier, Run):
@@ -200,8 +212,13 @@ class Cluster(Executor):
         deadline = None if timeout is None else time.monotonic() + timeout
         if not args:
             return iter(())
-        job = calls_of(function, self._environment())
-        job.add_calls(function, args, kwargs)
+
+        def pack(stack: _stack.Stack) -> Job:
+            job = calls_of(function, self._environment(), stack)
+            job.add_calls(function, args, kwargs)
+            return job
+
+        job = _stack.smallest(pack, self._libraries)
         looped = called_by("scipy", "emcee") and "chunksize" not in self._options
         last = self._last_step
         if looped and chunksize is None and last and last[0] is function and len(last[1]) == len(args):
@@ -215,19 +232,26 @@ class Cluster(Executor):
         """Like `map`, with a call for each row of a DataFrame, or for each dictionary in a list."""
         self._check_open()
         rows = records(rows)
-        job = Job(program, rows[0], self._environment(), grid=False)
-        job.set_chunksize(chunksize)
-        job.add({name: [row[name] for row in rows] for name in rows[0]})
-        return self._start(job)
+
+        def pack(stack: _stack.Stack) -> Job:
+            job = Job(program, rows[0], self._environment(), grid=False, stack=stack)
+            job.set_chunksize(chunksize)
+            job.add({name: [row[name] for row in rows] for name in rows[0]})
+            return job
+
+        return self._start(_stack.smallest(pack, self._libraries))
 
     def submit(self, fn: Callable[..., T], /, *args: Any, **kwargs: Any) -> Future[T]:
         """Schedules one call. Calls made in quick succession are batched into one job."""
         self._check_open()
-        return self._batches.submit(fn, args, kwargs, self._environment())
+        return self._batches.submit(fn, args, kwargs, self._environment(), self._libraries)
 
     def what_travels(self, function: Callable[..., Any], /, *args: Any, **kwargs: Any) -> dict[str, str]:
         """Like `sheaf.what_travels`, with this cluster's requirements. It may build their environment."""
-        return Luggage(self._environment() and Environment(self._options, None)).list_call(function, args, kwargs)
+        environment = self._environment() and Environment(self._options, None)
+        return _stack.smallest(
+            lambda stack: Luggage(environment, stack=stack).list_call(function, args, kwargs), self._libraries
+        )
 
     def job(self, id: str | os.PathLike[str]) -> Any:
         """Returns an existing job's Table or Run, given its ID or name (on a cluster) or its directory (locally)."""
@@ -304,12 +328,10 @@ class Cluster(Executor):
         return started
 
 
-def _sorted_out(
-    parameters: Mapping[str, Any], environment: Environment | None
-) -> tuple[dict[str, list[Any]], dict[str, Any]]:
+def _sorted_out(parameters: Mapping[str, Any], for_function: bool) -> tuple[dict[str, list[Any]], dict[str, Any]]:
     """The values of the parameters that make tasks, and the parameters that are other jobs."""
     earlier = {name: value for name, value in parameters.items() if isinstance(value, Followed)}
-    axes = {name: axis(name, values, bool(environment)) for name, values in parameters.items() if name not in earlier}
+    axes = {name: axis(name, values, for_function) for name, values in parameters.items() if name not in earlier}
     return axes, earlier
 
 

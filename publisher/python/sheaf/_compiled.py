@@ -1,4 +1,4 @@
-"""Pickles the values and settings of packages that only an environment has, where their own pickles would mislead."""
+"""Pickles the values and settings of compiled packages, where their own pickles would mislead."""
 
 from __future__ import annotations
 
@@ -10,10 +10,11 @@ from collections.abc import Collection, Iterator
 from types import FunctionType
 from typing import TYPE_CHECKING, Any
 
-from . import _jit, _rebuild, _torch, _values
+from . import _jit, _portable, _rebuild, _stack, _torch, _values
 from ._errors import CannotTravel
 from ._modules import Home
 from ._review import Review
+from ._stand_ins import Call
 
 if TYPE_CHECKING:
     from ._luggage import Luggage
@@ -21,6 +22,7 @@ if TYPE_CHECKING:
 Reduced = tuple[Any, ...]
 
 HEADER = ("__name__", "__qualname__", "__module__", "__defaults__")  # what numba reads when it wraps a function
+COMPILED_FUNCTIONS = ("ufunc", "cython_function_or_method", "fused_cython_function")
 TORCH_DRAWS = re.compile(
     r"rand\w*|normal_?|uniform_|bernoulli_?|multinomial|r?sample|dropout|Linear|Conv\dd|DataLoader"
 )
@@ -31,15 +33,57 @@ class Compiled:
         self.luggage, self.modules, self.review = luggage, luggage.modules, review
 
     def reduce(self, obj: Any) -> Reduced | None:
-        if not self.modules.environment or isinstance(obj, FunctionType):
-            return None
         top = str(type(obj).__module__).partition(".")[0]
+        if not self.modules.environment:
+            return self.without_numba(obj) or self.for_runtime(obj, top)
+        if isinstance(obj, FunctionType):
+            return None
         exported = self.exported(obj) if callable(obj) and not isinstance(obj, type) else None
         if exported or top not in ("numba", "pandas", "sklearn", "torch") or not self.modules.provided(top):
             return exported
         self.modules.need(top)
         reduced: Reduced | None = getattr(self, top)(obj)
         return reduced
+
+    def for_runtime(self, obj: Any, top: str) -> Reduced | None:
+        """Is like `reduce`, for WebAssembly."""
+        if isinstance(obj, (type, FunctionType)):
+            return None
+        exported = self.exported(obj) if callable(obj) else None
+        if exported or not self.modules.stack:
+            return exported
+        if not self.modules.provided(top):
+            return _portable.tree(obj)  # the user's subclass
+        self.modules.need(top)
+        portable = _portable.reduce(obj, top)
+        if top == "sklearn":
+            return self.sklearn(obj) or portable
+        return portable or (self.pandas(obj) if top == "pandas" else None)
+
+    def moved(self, obj: Any) -> Reduced | None:
+        """Finds a function or class that the runtime's version of its library may keep in another private module."""
+        top = str(obj.__module__).partition(".")[0]
+        if self.modules.built_in(top) and obj.__qualname__.isidentifier() and _stack.other_version(top):
+            return _rebuild.nearest, (obj.__module__, obj.__qualname__)
+        return None
+
+    def without_numba(self, obj: Any) -> Reduced | None:
+        """Rebuilds numba's objects with the runtime's stand-in, which runs the plain functions."""
+        home = (obj if isinstance(obj, (type, FunctionType)) else type(obj)).__module__
+        if not self.modules.stands_in(str(home)) and not self.modules.stands_in(str(type(obj).__module__)):
+            return None
+        self.modules.need("numba")
+        numba, kind = sys.modules["numba"], type(obj).__name__
+        if kind in ("CPUDispatcher", "DUFunc"):
+            dispatcher, is_fixed = (obj._dispatcher, obj._frozen) if kind == "DUFunc" else (obj, not obj._can_compile)
+            self.note_stale_globals(dispatcher)
+            signatures = [_spelled(result.signature) for result in dispatcher.overloads.values() if is_fixed]
+            decorator = "vectorize" if kind == "DUFunc" else "njit"
+            return _rebuild.decorated, (self.luggage.number(obj), decorator, signatures, dispatcher.py_func)
+        name = str(getattr(obj, "__name__", obj))
+        if vars(numba).get(name) is obj:
+            return getattr, (numba, name)
+        raise CannotTravel(f"numba's {obj.__name__ if kind in ('type', 'function') else kind} needs native code")
 
     def exported(self, obj: Any) -> Reduced | None:
         """Finds a compiled function in its package. Some ufuncs do not know their module."""
@@ -50,6 +94,8 @@ class Compiled:
             if isinstance(home, str) and getattr(sys.modules.get(home), "__dict__", {}).get(name) is obj:
                 if self.modules.home(home) is Home.SANDBOX:
                     return None
+                if type(obj).__name__ in COMPILED_FUNCTIONS:
+                    self.modules.include([home.partition(".")[0]])
                 if self.modules.provided(home):
                     return getattr, (sys.modules[home], name)
         return None
@@ -58,11 +104,7 @@ class Compiled:
         """numba's pickles contain random IDs and paths, and would hide the function's code from the review."""
         kind = type(obj).__name__
         if kind in ("CPUDispatcher", "UFuncDispatcher"):
-            for name in sorted(set(_stale_globals(obj))):
-                self.review.notes.append(
-                    f"numba compiled {obj.py_func.__name__} here with an earlier value of {name}, but tasks use the "
-                    "present one; define the function again, or pass the value as an argument"
-                )
+            self.note_stale_globals(obj)
         if kind == "CPUDispatcher":
             header = {name: getattr(obj.py_func, name) for name in HEADER}
             options = {"locals": dict(obj.locals), "targetoptions": dict(obj.targetoptions)}
@@ -76,6 +118,13 @@ class Compiled:
         if kind == "CFunc" or type(obj).__module__.startswith(("numba.typed.", "numba.experimental.jitclass.boxing")):
             raise CannotTravel(f"numba keeps a {kind} in native memory; create it inside the function")
         return None
+
+    def note_stale_globals(self, dispatcher: Any) -> None:
+        for name in sorted(set(_stale_globals(dispatcher))):
+            self.review.notes.append(
+                f"numba compiled {dispatcher.py_func.__name__} here with an earlier value of {name}, but tasks use the "
+                "present one; define the function again, or pass the value as an argument"
+            )
 
     def pandas(self, obj: Any) -> Reduced | None:
         pandas = sys.modules["pandas"]
@@ -93,7 +142,8 @@ class Compiled:
             return None
         # It copies all warning filters, including those of packages that have nothing to do with the call.
         filters = [entry for entry in state.get("warning_filters", ()) if self.may_issue(entry[2])]
-        return type(obj), (obj.function,), {"config": state.get("config", {}), "warning_filters": filters}
+        config = Call(_rebuild.sklearn_config, (state.get("config", {}),))
+        return type(obj), (obj.function,), {"config": config, "warning_filters": filters}
 
     def may_issue(self, category: Any) -> bool:
         if isinstance(category, tuple):
@@ -117,16 +167,18 @@ class Compiled:
 
     def settings(self) -> dict[str, Any]:
         """Returns the libraries' process-wide settings, and notes whose global generators the code may use."""
-        used, names = self.modules.installed & sys.modules.keys(), self.review.names
+        used, names = (self.modules.installed | self.modules.mentioned) & sys.modules.keys(), self.review.names
         if "torch" in used and "manual_seed" not in names and any(map(TORCH_DRAWS.fullmatch, names)):
             self.review.draws.add("torch")
         for library, methods in {"pandas": {"sample"}, "scipy": {"rvs"}, "sklearn": {"fit"}}.items():
             if library in used and methods & names and "random_state" not in self.review.keywords:
                 self.review.draws.update({"numpy.random"} & sys.modules.keys())
         calls = list(_setters(used))
-        if "numpy" in names and "numpy" in sys.modules and "raise" in sys.modules["numpy"].geterr().values():
+        if not self.modules.environment:
+            calls = [call for call in calls if call[2][:1] != ("mode.string_storage",)]  # tasks have no pyarrow
+        elif "numpy" in names and "numpy" in sys.modules and "raise" in sys.modules["numpy"].geterr().values():
             calls.append(("numpy", "seterr", (), sys.modules["numpy"].geterr()))
-        return {"library settings": calls} if calls and self.modules.environment else {}
+        return {"library settings": calls} if calls else {}
 
 
 def _setters(used: Collection[str]) -> Iterator[tuple[str, str, tuple[Any, ...], dict[str, Any]]]:
@@ -144,6 +196,13 @@ def _setters(used: Collection[str]) -> Iterator[tuple[str, str, tuple[Any, ...],
         for key, option in config._registered_options.items():
             if key not in config._deprecated_options and config.get_option(key) != option.defval:
                 yield "pandas", "set_option", (key, config.get_option(key)), {}
+
+
+def _spelled(signature: Any) -> str:
+    """Writes a signature for numba's stand-in, which converts only numbers."""
+    names = (re.sub(r"^bool$", "boolean", str(kind)) for kind in (signature.return_type, *signature.args))
+    result, *args = (name if re.fullmatch(r"boolean|[a-z]+\d+", name) else "none" for name in names)
+    return f"{result}({', '.join(args)})"
 
 
 def _stale_globals(dispatcher: Any) -> Iterator[str]:

@@ -18,7 +18,7 @@ from collections.abc import Callable, Iterable, Mapping, Sequence
 from pathlib import Path
 from typing import Any, Union
 
-from . import _task, _values
+from . import _stack, _task, _values
 from ._environment import Environment, long_form
 from ._luggage import Luggage, name_of
 from ._parameters import MAX_TASKS, numpy_type, repeated, snapshot
@@ -35,13 +35,15 @@ IN_SANDBOX = (
     "_checks.py",
     "_decoder.py",
     "_inert.py",
+    "_pandas.py",
     "_rebuild.py",
+    "_scipy.py",
     "_steps.py",
     "_task.py",
     "_values.py",
 )
 IN_WEBASSEMBLY = ("_packed.py",)
-IN_ENVIRONMENT = ("_forked.py", "_jit.py", "_leftovers.py", "_native.py", "_pandas.py", "_scipy.py", "_torch.py")
+IN_ENVIRONMENT = ("_forked.py", "_jit.py", "_leftovers.py", "_native.py", "_torch.py")
 MAX_AXES, MAX_AXIS, MAX_GRID_BYTES = 16, 4096, 64 << 10  # of a grid in a job file
 
 
@@ -56,10 +58,11 @@ class Job:
         *,
         grid: bool,
         earlier: Iterable[str] = (),
+        stack: _stack.Stack = frozenset(),
     ) -> None:
         """`earlier` are the parameters that get other jobs' results, by `link` or `carry`."""
         self.grid = grid
-        self.luggage = Luggage(environment)
+        self.luggage = Luggage(environment, stack=stack)
         self.native = False
         self.values: dict[str, list[Any]] = {name: [] for name in names}
         self._texts: dict[str, list[str]] = {name: [] for name in self.values}
@@ -107,9 +110,9 @@ class Job:
     def carry(self, name: str, value: Any) -> None:
         """Gives a parameter a value that is at hand, in the form of a result."""
         self.luggage.admit(name, value)
-        file = self._save(
-            f"sheaf-given-{len(self._carried) + 1}.json", _values.dumps(value, self.luggage.classes).encode()
-        )
+        text = _values.dumps(value, self.luggage.classes)
+        self.luggage.modules.include(top for top in ("pandas", "scipy") if f'{{"${top}": ' in text)
+        file = self._save(f"sheaf-given-{len(self._carried) + 1}.json", text.encode())
         self._carried.append(file)
         self._paths[name] = "/in/" + file
 
@@ -133,6 +136,7 @@ class Job:
             "args": (args, self._spell("args", args, 1)),
             "kwargs": ([kwargs] * count, [self.luggage.add("kwargs", kwargs, count) if kwargs else "{}"] * count),
         }
+        self.luggage.check_versions()  # now, because submit() writes its job in another thread
         for name, (values, texts) in columns.items():
             self.values[name] += values
             self._texts[name] += texts
@@ -185,6 +189,7 @@ class Job:
         """Writes the job file with these other keys, and returns its path."""
         self.inputs = [self._file, *(item["file"] for item in options.get("inputs", ()))]
         environment = self.luggage.environment
+        self.luggage.check_versions()
         self.native = bool(self._function) and self.luggage.runs_natively()
         own = ("requirements", "native", *(["publish"] if environment else []))
         keys = self._keys({key: value for key, value in options.items() if key not in own})
@@ -195,7 +200,9 @@ class Job:
         return self._write(keys)
 
     def _main(self, file: str, entry: str) -> str:
-        return self._save(file, (NATIVE_MAIN if self.native else MAIN).format(entry).encode())
+        """The script imports the libraries that the pickles need, so that the job is refused without their runtime."""
+        needed = _imports(self.luggage.modules.stack & self.luggage.modules.installed)
+        return self._save(file, needed + (NATIVE_MAIN if self.native else MAIN).format(entry).encode())
 
     def _write(self, keys: Mapping[str, Any]) -> str:
         text = json.dumps(keys, indent=1, ensure_ascii=False, default=os.fspath)  # JSON is YAML
@@ -216,6 +223,7 @@ class Job:
             keys["args"] = [self._function, *(f"{name}={arg}" for name, arg in zip(self.values, args))]
             keys["args"] += [f"--dtype-{name}={dtype}" for name, dtype in self._dtypes.items()]
             keys["args"] += self._given(self._paths)
+            keys["args"] += [f"--on-error={self.luggage.difference}"] if self.luggage.difference else []
             self._pack(keys)
             pickles = self._save(_task.PICKLES, self.luggage.pickles())
             keys["inputs"] = [*keys.get("inputs", ()), pickles, *self._carried]
@@ -267,6 +275,8 @@ class Job:
         names = (*IN_SANDBOX, *(IN_ENVIRONMENT if self.native else IN_WEBASSEMBLY))
         files = {f"sheaf/{name}": Path(__file__).with_name(name).read_bytes() for name in names}
         files.update({"sheaf/__init__.py": INIT, **self.luggage.modules.files})
+        if self.luggage.modules.stack:  # nothing runs this file, but `sheaf` prefers a runtime that has its imports
+            files["_sheaf_wanted.py"] = _imports(self.luggage.modules.stack)
         for name, source in files.items():
             self._save("own-modules/" + name, source)
         own = sorted({"own-modules/" + name.partition("/")[0] for name in files})
@@ -277,6 +287,10 @@ class Job:
         (self.folder / name).parent.mkdir(parents=True, exist_ok=True)
         (self.folder / name).write_bytes(content)
         return name
+
+
+def _imports(modules: Iterable[str]) -> bytes:
+    return "".join(f"import {module}\n" for module in sorted(modules)).encode()
 
 
 def reuses(options: Mapping[str, Any]) -> bool:

@@ -9,7 +9,7 @@ from collections.abc import Callable, Iterable
 from importlib.util import MAGIC_NUMBER
 from typing import Any
 
-from . import _randomness, _secrets, _source, _values
+from . import _randomness, _secrets, _source, _stack, _values
 from ._environment import PYTHON, Environment, Everything, remedy
 from ._errors import Error, TravelWarning, refusal, warn
 from ._modules import Home, Modules, Provider
@@ -24,13 +24,18 @@ NATIVE_NAMES = {"float128", "longdouble", "__import__", "import_module", "pickle
 
 def what_travels(function: Callable[..., Any], /, *args: Any, **kwargs: Any) -> dict[str, str]:
     """Returns the name and a short description of everything that a call would publish. Nothing is sent."""
-    return Luggage().list_call(function, args, kwargs)
+    return _stack.smallest(lambda stack: Luggage(stack=stack).list_call(function, args, kwargs))
 
 
 class Luggage:
-    def __init__(self, environment: Environment | None = None, provider: Provider | None = None) -> None:
+    def __init__(
+        self,
+        environment: Environment | None = None,
+        provider: Provider | None = None,
+        stack: _stack.Stack = frozenset(),
+    ) -> None:
         self.environment = environment
-        self.modules = Modules(environment or provider)
+        self.modules = Modules(environment or provider, stack)
         self.bytecode: list[str] = []  # the functions whose source is gone
         self.needs_native = False  # to raise floating-point errors, or to read the results of a native job
         self._prepared: set[str] | None = None  # the packages with which the environment was last checked
@@ -39,6 +44,8 @@ class Luggage:
         self.names: set[str] = set()  # that the packed code mentions
         self.copies: collections.Counter[int] = collections.Counter()  # of random generators, by their state
         self.repeated: set[int] = set()  # the identities of objects that are values of several parameters
+        self.difference = ""  # between the versions of libraries here and in the runtime
+        self._compared: _stack.Stack = frozenset()
         self._variables = _secrets.Environment()
         self._offsets: dict[bytes, int] = {}
         self._size = 0
@@ -74,9 +81,11 @@ class Luggage:
         self.add_function(function)
         for name, value in {**{f"argument {n}": arg for n, arg in enumerate(args, 1)}, **kwargs}.items():
             self.add(name, value)
+        self.check_versions()
         return {
             **{name: describe(value) for name, value in self.contents.items()},
             **dict.fromkeys(sorted(self.modules.installed), "installed package"),
+            **dict.fromkeys(sorted(self.modules.mentioned), "library of the runtime"),
             **dict.fromkeys(sorted(self.modules.files), "whole file"),
         }
 
@@ -90,6 +99,14 @@ class Luggage:
         while self.classes.setdefault(name, cls) is not cls:
             name += "'"
         return name
+
+    def check_versions(self) -> None:
+        """Warns if the runtime's libraries are not those installed here. Call it once the job lacks none of them."""
+        used = frozenset(self.modules.mentioned)
+        if used != self._compared:
+            self.difference = _stack.difference(used)
+            self._warn(filter(None, [self.difference]))
+            self._compared = used
 
     def pickles(self) -> bytes:
         return b"".join(self._offsets)

@@ -7,17 +7,19 @@ import contextlib
 import functools
 import sys
 import sysconfig
-from collections.abc import Iterator
+from collections.abc import Iterable, Iterator
 from enum import Enum, auto
 from importlib.util import find_spec
 from pathlib import Path
 from types import CodeType
 from typing import Protocol
 
-from . import _borrowed
+from . import _borrowed, _stack
 from ._errors import Error, refusal
+from ._program import say_once
 
 IN_SANDBOX = ("numpy", "sheaf")
+PLAIN_NUMBA = 'functions for numba run as plain Python in WebAssembly; they are much faster with requirements=["numba"]'
 
 
 class Home(Enum):
@@ -66,8 +68,10 @@ class Provider(Protocol):
 class Modules:
     """The modules of one job."""
 
-    def __init__(self, environment: Provider | None = None) -> None:
+    def __init__(self, environment: Provider | None = None, stack: _stack.Stack = frozenset()) -> None:
         self.environment = environment
+        self.stack = stack  # the libraries that tasks take from a large runtime, if there is no environment
+        self.mentioned: set[str] = set()  # those of them that the code imports or the values refer to
         self.imported: set[str] = set()  # the other top-level modules that tasks may import
         self.installed: set[str] = set()
         self.reimported: set[str] = set()  # the user's packages that cannot travel as they are loaded
@@ -80,11 +84,28 @@ class Modules:
         home, place = locate(module)
         if self.environment and (home is Home.BORROWED or (home is Home.OWN and _is_compiled(place))):
             return Home.INSTALLED if self.environment.has(module) else home, place
-        return home, place
+        return Home.INSTALLED if home is Home.BORROWED and module in self.stack else home, place
+
+    def built_in(self, module: str) -> bool:
+        """Reports whether a module would come from a large runtime."""
+        top = module.partition(".")[0]
+        return not self.environment and top in _stack.LIBRARIES and self.home(top) is not Home.OWN
+
+    def stands_in(self, module: str) -> bool:
+        """Reports whether tasks get the runtime's replacement for a module."""
+        return not self.environment and module.partition(".")[0] == "numba" and self.home(module) is Home.INSTALLED
+
+    def include(self, libraries: Iterable[str]) -> None:
+        """Asks for a runtime with these libraries."""
+        for top in sorted(libraries):
+            if self.built_in(top) and top not in self.stack:
+                raise _stack.Lacks(top)
 
     def provided(self, module: str) -> bool:
-        """Reports whether tasks import a package that is installed here from their environment."""
+        """Reports whether tasks import a package that is installed here from their environment or runtime."""
         top = module.partition(".")[0]
+        if self.built_in(top):
+            return top in self.stack
         return bool(self.environment and self.home(top) is Home.INSTALLED and self.environment.has(top))
 
     def carried(self) -> dict[str, Path]:
@@ -125,9 +146,18 @@ class Modules:
     def need(self, module: str) -> None:
         """Makes a module importable in tasks."""
         top = module.partition(".")[0]
+        owner = getattr(getattr(sys.modules.get(top), "__spec__", None), "name", top).partition(".")[0]
+        top = owner if owner in _stack.LIBRARIES else top  # sklearn._loss._loss calls itself _loss
         if top in self.installed or top in self.reimported:
             return
         home, place = self._locate(top)
+        if self.stands_in(top):
+            say_once(PLAIN_NUMBA)
+            return
+        if self.built_in(top):
+            self.expect(top, guarded=False)
+            self.installed.add(top)
+            return
         if home is Home.NOWHERE:
             self.imported.add(top)
             raise refusal(f"tasks cannot import the module {top}")
@@ -139,6 +169,7 @@ class Modules:
         if not self.provided(top) and _is_compiled(place):
             raise refusal(f"{top} has compiled extensions")
         if home is Home.INSTALLED:
+            self.include(() if self.environment else _stack.of_packages([top]))
             self.installed.add(top)
             return
         self.reimported.add(top)
@@ -147,19 +178,33 @@ class Modules:
                 self.files[file.relative_to(place.parent).as_posix()] = file.read_bytes()
                 self._follow(file)
 
-    def want(self, module: str) -> None:
+    def expect(self, module: str, guarded: bool) -> None:
+        """Prepares for an import statement. A guarded one may fail, so it alone does not select a large runtime."""
+        top = module.partition(".")[0]
+        if not self.built_in(top):
+            self.need(top)
+        elif not guarded or top in self.stack or (self.stack and self.home(top) is not Home.NOWHERE):
+            self.include([top])
+            self.mentioned.add(top)
+        elif self.home(top) is not Home.NOWHERE:
+            package = _stack.LIBRARIES[top].package
+            raise refusal(f'the import looks optional, so tasks get {top} only with packages=["{package}"]')
+
+    def want(self, module: str, guarded: bool) -> None:
         """Takes a module along if it can travel: an import statement may never be reached, or may be allowed to fail."""
         with contextlib.suppress(Error):
-            self.need(module)
+            self.expect(module, guarded)
 
     def _follow(self, file: Path) -> None:
         with contextlib.suppress(SyntaxError):
-            for node in ast.walk(ast.parse(file.read_bytes())):
+            tree = ast.parse(file.read_bytes())
+            guarded = {inner for node in ast.walk(tree) if isinstance(node, ast.Try) for inner in node.body}
+            for node in ast.walk(tree):
                 if isinstance(node, ast.Import):
                     for alias in node.names:
-                        self.want(alias.name)
+                        self.want(alias.name, node in guarded)
                 elif isinstance(node, ast.ImportFrom) and node.module and node.level == 0:
-                    self.want(node.module)
+                    self.want(node.module, node in guarded)
 
 
 def _is_compiled(place: Path) -> bool:

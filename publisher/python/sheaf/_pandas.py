@@ -7,7 +7,9 @@ from __future__ import annotations
 
 import contextlib
 import datetime
+import math
 import re
+import sys
 from typing import Any
 
 from ._checks import NONE, Spend, check_comparable, checked, checked_array, library
@@ -151,8 +153,8 @@ class _Builder:
     def strings(self, items: list[Any], storage: str, uses_na: bool) -> Any:
         items = [_label(checked(item, (str, NONE))) for item in items]
         if not uses_na:  # pandas 3's default, whose storage depends on what is installed
-            return self._pandas.Series(items, dtype="str").values
-        return self._pandas.array(items, self._pandas.StringDtype(storage))
+            return self._pandas.Series([math.nan if item is None else item for item in items], dtype="str").values
+        return self._pandas.array(items, self._pandas.StringDtype("python" if sys.platform == "wasi" else storage))
 
     def categorical(self, codes: Any, categories: Any, ordered: bool) -> Any:
         if self._distinct(categories).hasnans:

@@ -23,15 +23,14 @@ MAX_TASKS = 2_000_000  # rows of a table
 NEEDS_INT = {"Random", "seed", "json", "timedelta", "Decimal"}
 
 
-def axis(name: str, values: Any, native: bool) -> list[Any]:
+def axis(name: str, values: Any, for_function: bool) -> list[Any]:
     """The values that a parameter takes. A text, a dictionary, or what cannot be iterated is one value."""
     if hasattr(values, "columns") and hasattr(values, "to_numpy"):
-        if native:
+        if for_function:
             return [values]
         raise CannotTravel(
-            f"{name} is a DataFrame, which tasks cannot read; use map_rows(function, frame) for a task per row, "
-            f"or give every task the whole table with {name}=frame.to_dict('list'); "
-            'to send the frame itself, pass requirements=["pandas"] to sheaf.local() or sheaf.connect()'
+            f"{name} is a DataFrame, which only a function can take; use map_rows(program, frame) for a task per row, "
+            "or save it to a file and list that under inputs"
         )
     single = isinstance(values, (str, bytes, bytearray, Mapping, Enum)) or getattr(values, "ndim", 1) == 0
     if _values.model_library(type(values), ()):  # a forest, or a sequence of layers

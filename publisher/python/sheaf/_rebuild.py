@@ -239,7 +239,8 @@ def own_module(name: str, number: int | None) -> types.ModuleType:
     if key not in own_modules:
         made = own_modules[key] = types.ModuleType(name)
         vars(made)["__builtins__"] = builtins
-        if number is None:
+        # Parts that were borrowed from scipy must not replace those of a runtime that has all of it.
+        if number is None and not (name.partition(".")[0] == "scipy" and {"_preload", "sklearn"} <= sys.modules.keys()):
             _register(made)
     return own_modules[key]
 
@@ -271,7 +272,8 @@ def configure(settings: dict[str, Any]) -> None:
     for context, name, value in settings.get("mpmath settings", ()):
         setattr(getattr(import_module("mpmath"), context), name, value)
     for library, name, args, kwargs in settings.get("library settings", ()):
-        getattr(import_module(library), name)(*args, **kwargs)
+        if library in sys.modules or sys.platform != "wasi":  # a runtime that has the library starts with it
+            getattr(import_module(library), name)(*args, **(sklearn_config(kwargs) if library == "sklearn" else kwargs))
     if "recursion limit" in settings:
         sys.setrecursionlimit(settings["recursion limit"])
     if "numpy print options" in settings:
@@ -280,12 +282,37 @@ def configure(settings: dict[str, Any]) -> None:
         import_module("warnings").filterwarnings(*entry)
 
 
+def sklearn_config(config: dict[str, Any]) -> dict[str, Any]:
+    """Drops the settings that only the sender's version has."""
+    return {name: config[name] for name in import_module("sklearn").get_config() if name in config}
+
+
+def from_parts(build: Callable[..., Any], parts: list[Any]) -> Any:
+    """Builds a parameter as a result is built, but without a limit on its size."""
+    return build(parts, lambda _: None)
+
+
+def nearest(home: str, name: str) -> Any:
+    """Returns a member of a module, or else of the nearest package around it."""
+    place = home
+    while place:
+        try:
+            return getattr(import_module(place), name)
+        except (ImportError, AttributeError):
+            place = place.rpartition(".")[0]
+    raise ImportError(f"tasks have no {home}.{name}")
+
+
 def read_only(mapping: dict[Any, Any]) -> Any:
     return types.MappingProxyType(mapping)
 
 
 def cached(f: Any, options: dict[str, Any], number: int) -> Any:
     return _made.setdefault(number, import_module("functools").lru_cache(**options)(f))
+
+
+def decorated(number: int, decorator: str, signatures: list[str], f: Any) -> Any:
+    return once(number, getattr(import_module("numba"), decorator)(signatures or None)(f))
 
 
 def array_namespace(*_: Any, **__: Any) -> types.ModuleType:

@@ -10,6 +10,7 @@ from . import _values
 from ._environment import Environment
 from ._job import Job, check_call
 from ._luggage import name_of
+from ._stack import Stack
 
 START = "--start"  # the option of `_task` that names the first state
 MAX_TASKS = 4096  # that one reduction reads
@@ -25,6 +26,7 @@ class RoundsJob(Job):
         names: Iterable[str],
         earlier: Iterable[str],
         environment: Environment | None,
+        stack: Stack,
     ) -> None:
         if not callable(work) or not callable(combine):
             raise TypeError("work and combine must be functions; for scripts, use 'rounds:' in a job file")
@@ -38,7 +40,7 @@ class RoundsJob(Job):
         self._combine_round, self._combine_earlier = _takes(combine, ["round"]), _takes(combine, earlier)
         check_call(combine, ("state", "results"), [*self._combine_round, *self._combine_earlier])
         check_call(work, ("state",), [*names, *self._work_round, *earlier])
-        super().__init__(work, names, environment, grid=True, earlier=[START, *earlier])
+        super().__init__(work, names, environment, grid=True, earlier=[START, *earlier], stack=stack)
         self._combine = self.luggage.add(name_of(combine), combine, uses=self.most)
 
     def _check(self, function: Callable[..., Any]) -> None:

@@ -106,13 +106,19 @@ def run() -> Iterator[Any]:
     call = Call(import_module("._ambient", __package__).Ambient if rewinds else None)
     if "calls" in call.options:
         yield from import_module("._packed", __package__).run(call)
-    elif code := (yield from call.make()):
-        sys.exit(code)
+    else:
+        yield from _single(call)
 
 
 def combine() -> Iterator[Any]:
     """The reduction of a round."""
-    if code := (yield from Combination().make()):
+    yield from _single(Combination())
+
+
+def _single(call: Call) -> Iterator[Any]:
+    code = yield from call.make()
+    call.stdout.flush()  # it is no longer sys.stdout, and the large runtimes end without closing it
+    if code:
         sys.exit(code)
 
 
@@ -203,6 +209,8 @@ class Call:
             print(error.code or "the function called sys.exit(), and returned no result", file=sys.stderr)
             return 1
         except Exception as error:  # noqa: BLE001 - it is the result
+            if "on-error" in self.options:
+                print("Note:", self.options["on-error"], file=sys.stderr)
             _print_traceback(error)
             with import_module("contextlib").suppress(Exception):  # the traceback names the class, too
                 self.stdout.write(self._raised(error))

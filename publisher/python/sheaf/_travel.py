@@ -20,7 +20,7 @@ from importlib.util import MAGIC_NUMBER
 from types import BuiltinFunctionType, FunctionType, MethodType, ModuleType
 from typing import TYPE_CHECKING, Any
 
-from . import _borrowed, _instances, _libraries, _randomness, _rebuild, _relations, _sets, _source
+from . import _borrowed, _instances, _libraries, _randomness, _rebuild, _relations, _sets, _source, _stack
 from ._attributes import Attributes
 from ._classes import ATOMS, CACHED, METHODS, Classes, written
 from ._compiled import Compiled
@@ -63,6 +63,8 @@ class Pickler(pickle.Pickler):
             whole = Named(name, value)
             self.shares = id(value) in self.luggage.repeated
             self.dump(Call(_rebuild.once, (self.luggage.number(value), whole)) if self.shares else whole)
+        except _stack.Lacks:
+            raise
         except Exception as error:  # noqa: BLE001 - a class may refuse with any
             why = re.sub(r"^cannot pickle '(.+)' \w+", r"a \1 cannot be pickled; create it in the task", str(error))
             path = self.path
@@ -71,6 +73,8 @@ class Pickler(pickle.Pickler):
                 if library:  # name the way into the library, and not its internals
                     path, why = self.path[: depth + ("." in step.name)], _borrowed.LIBRARIES[library]
                     break
+            if why == _borrowed.LIBRARIES["scipy"]:
+                self.modules.include(["scipy"])
             *users, last = [step.name for step in path] or [name]
             used = f" (used by {' > '.join(users[:8])})" if users else ""
             text = f"{last}{used} cannot be sent to tasks: {why}"
@@ -178,7 +182,7 @@ class Pickler(pickle.Pickler):
             if obj in (pickle.load, pickle.loads, pickle.Unpickler):
                 self.review.names |= {"pickle", "load"}
             self.attributes.allow([obj])
-            return NotImplemented
+            return self.compiled.moved(obj) or NotImplemented
         if isinstance(obj, CACHED):
             args = obj.__wrapped__, obj.cache_parameters(), self.luggage.number(obj)
             added = {k: v for k, v in vars(obj).items() if k != "cache_parameters" and not k.startswith("__")}
@@ -288,7 +292,7 @@ class Pickler(pickle.Pickler):
             "__name__",
             "__package__",
             *reads.globals,
-            *(reads.in_expressions() if self.modules.environment else ()),
+            *(reads.in_expressions() if self.modules.environment or self.modules.stack else ()),
         }
         modules = list(self.attributes.imports(reads, f.__globals__.get("__package__") or ""))
         by_string = {"globals", "eval", "exec"} & reads.globals - f.__globals__.keys()

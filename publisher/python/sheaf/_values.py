@@ -384,9 +384,8 @@ class _Encoder:
         ordinary = not any("__new__" in vars(cls) and cls not in self.names for cls in kind.__mro__[:-1])
         library = model_library(kind, self.names)
         file = getattr(sys.modules.get(kind.__module__), "__file__", None) or ""
-        foreign = library or (
-            "site-packages" in file and kind not in self.names and not record_module(class_name(kind))
-        )
+        installed = "site-packages" in file or file.startswith("/site/")  # the second in a large runtime
+        foreign = library or (installed and kind not in self.names and not record_module(class_name(kind)))
         if required is None and ordinary and not foreign and (kind in self.names or hasattr(value, "__dict__")):
             required = _attributes(value)
         if required is None:

@@ -40,14 +40,13 @@ def test_dates_and_gaps_in_a_data_frame(capsys):
     assert ".csv" not in capsys.readouterr().err
 
 
-@pytest.mark.parametrize("value", [pandas.Timestamp(1), pandas.Period("2024"), pandas.Interval(0, 1)])
-def test_other_values_of_pandas_are_refused_at_once(value):
+def test_nanoseconds_are_refused_at_once():
     with pytest.raises(sheaf.CannotTravel, match="^day cannot be sent"):
-        sheaf.local().map_rows(lambda day: day, pandas.DataFrame({"day": [value]}))
+        sheaf.local().map_rows(lambda day: day, pandas.DataFrame({"day": [pandas.Timestamp(1)]}))
 
 
 def test_ambiguous_frames_are_refused():
     with pytest.raises(sheaf.CannotTravel, match="data is a DataFrame.*map_rows"):
-        sheaf.local().map(lambda data: data, data=pandas.DataFrame({"a": [1]}))
+        sheaf.local().map("model.py", data=pandas.DataFrame({"a": [1]}))
     with pytest.raises(ValueError, match="several columns are named a"):
         sheaf.local().map_rows(lambda a: a, pandas.DataFrame([[1, 2]], columns=["a", "a"]))

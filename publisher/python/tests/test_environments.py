@@ -339,9 +339,6 @@ def test_grid_search():
     with joblib.parallel_config(backend="sheaf", cluster=packing):
         assert search() == want
     assert level(packing._running[0])["tasks"] == 1 and not os.path.exists(f"{packing._running[0].id}/retries")
-    refused = pytest.raises(sheaf.CannotTravel, match=r'requirements=\[.*"scikit-learn"')
-    with joblib.parallel_config(backend="sheaf", cluster=sheaf.local()), refused:
-        search()
 
 
 def test_torch_that_only_the_environment_has():

@@ -13,6 +13,7 @@ import emcee
 import joblib
 import numpy as np
 import pytest
+import yaml
 from joblib import Parallel, delayed
 from scipy import integrate, optimize, special
 
@@ -155,9 +156,8 @@ def test_scipy(native_cluster, jobs, name):
 @pytest.mark.parametrize(
     ("f", "told"),
     [
-        (lambda x: special.erf(x[0]), "^scipy.special.erf .* compiled"),
-        (lambda x, erf=special.erf: erf(x[0]), "^erf .* compiled"),
-        (lambda x: integrate.quad(abs, *x)[0], "^scipy.integrate.quad .* compiled"),
+        (lambda x: yaml.dump(x), "^yaml .* compiled"),
+        (lambda x, lock=threading.Lock(): special.erf(x[0]), "^lock .* cannot be pickled"),
         (lambda x, lock=threading.Lock(): 0, "^lock .* cannot be pickled"),
     ],
 )

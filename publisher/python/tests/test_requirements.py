@@ -92,7 +92,7 @@ def test_only_a_librarys_model_is_a_single_value():
     class Sampler(list):
         state_dict = None
 
-    assert _parameters.axis("x", Sampler([1, 2]), native=False) == [1, 2]
+    assert _parameters.axis("x", Sampler([1, 2]), for_function=True) == [1, 2]
 
 
 def test_passing_the_global_generator_is_reported():

@@ -180,7 +180,7 @@ def test_floating_point_errors_are_not_raised():
         ("import sys\nf = lambda: sys.argv[1]", "sys.argv"),
         ("import argparse\nf = lambda: argparse.ArgumentParser().parse_known_args()", "sys.argv"),
         ("def f():\n    try: import pandas\n    except ImportError: pass", "import pandas works here"),
-        ("def f():\n    from scipy.special import erf", "import scipy.special works here"),
+        ("def f():\n    from yaml.loader import Loader", "import yaml.loader works here"),
     ],
 )
 def test_warnings(project, text, told):

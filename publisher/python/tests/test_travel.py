@@ -22,6 +22,7 @@ import mpmath
 import numpy as np
 import pandas
 import pytest
+import yaml
 from geometry import Square
 from numpy import sqrt
 from numpy.linalg import norm
@@ -199,8 +200,8 @@ def locked():
     ("function", "x", "told"),
     [
         (lambda x: locked(), 1, r"LOCK \(used by lambda > locked\) cannot be sent to tasks: a _thread.lock"),
-        (lambda x: pandas.Series(x), 1, "pandas .* cannot be sent to tasks: pandas has compiled extensions"),
-        (same, [pandas.DataFrame()], "x cannot be sent to tasks: pandas"),
+        (lambda x: yaml.dump(x), 1, "yaml .* cannot be sent to tasks: yaml has compiled extensions"),
+        (same, [yaml.YAMLObject()], "x cannot be sent to tasks: yaml"),
         (same, [(n for n in ())], "x cannot be sent to tasks: a generator"),
     ],
 )
