@@ -1,6 +1,14 @@
 # shellcheck shell=bash
 # The large Python runtimes. Building them takes too long for every run. A release takes them from this part.
 
+# send_functions PACKAGE... tests the Python package for a user who has these packages.
+send_functions() {
+  python3 -m venv --clear "$BUILT/sender"
+  "$BUILT/sender/bin/pip" install --quiet --no-compile "$(grep ^pytest= publisher/python/tests/requirements.txt)" "$@"
+  SHEAF_SCIENCE=1 SHEAF_PROGRAM=$BUILT/both-engines PYTHONPATH=$PWD/publisher/python \
+    "$BUILT/sender/bin/python" -m pytest -q -p no:cacheprovider publisher/python/tests/test_large_runtimes.py
+}
+
 long() {
   step "pandas, matplotlib, scipy and scikit-learn, from their sources"
   local packages
@@ -16,6 +24,12 @@ long() {
 
   step "pip install with the extra"
   publisher/python/check-science.sh "$BUILT/both-engines"
+
+  step "functions, from the runtimes' own versions of the libraries and from older ones"
+  local same
+  mapfile -t same < <(grep -hE '^(numpy|pandas|scipy|scikit-learn)=' deploy/python/science/*.txt | cut -d ' ' -f 1)
+  send_functions "${same[@]}" pyarrow==17.0.0
+  send_functions numpy==1.26.4 pandas==2.2.3 scipy==1.13.1 scikit-learn==1.5.2 pyarrow==17.0.0
 
   step "an analysis on a cluster, beside a liar"
   cluster analysis DIR

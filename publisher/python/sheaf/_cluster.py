@@ -310,7 +310,8 @@ class Cluster(Executor):
         shown, id = keys.pop("progress", True), keys.pop("out", str(job.folder / "results"))
         file = job.write(keys)
         if self._server:
-            reach = reach_flag(self._server, {**self._options, **({"native": True} if job.native else {})})
+            runtime: dict[str, Any] = {"native": True} if job.native else {"stack": sorted(job.luggage.modules.stack)}
+            reach = reach_flag(self._server, {**self._options, **runtime})
             submitted = call("job", "submit", file, "--yes", reach, *self._server)
             id, job.shared = submitted["job"], submitted["tasks"] if "calls" in submitted else 0
             command = ["job", "table", id]

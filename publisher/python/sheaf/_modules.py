@@ -71,7 +71,7 @@ class Modules:
     def __init__(self, environment: Provider | None = None, stack: _stack.Stack = frozenset()) -> None:
         self.environment = environment
         self.stack = stack  # the libraries that tasks take from a large runtime, if there is no environment
-        self.mentioned: set[str] = set()  # those of them that the code imports or the values refer to
+        self.mentioned: set[str] = set()  # those of them that the code, its packages or the values use
         self.imported: set[str] = set()  # the other top-level modules that tasks may import
         self.installed: set[str] = set()
         self.reimported: set[str] = set()  # the user's packages that cannot travel as they are loaded
@@ -169,7 +169,9 @@ class Modules:
         if not self.provided(top) and _is_compiled(place):
             raise refusal(f"{top} has compiled extensions")
         if home is Home.INSTALLED:
-            self.include(() if self.environment else _stack.of_packages([top]))
+            libraries = () if self.environment else _stack.of_packages([top])
+            self.include(libraries)
+            self.mentioned.update(libraries)
             self.installed.add(top)
             return
         self.reimported.add(top)

@@ -47,7 +47,7 @@ def _of_pandas(obj: Any) -> Reduced | None:
     if isinstance(obj, (pandas.api.extensions.ExtensionDtype, pandas.Interval)):
         return None
     if isinstance(obj, (pandas.DatetimeIndex, pandas.TimedeltaIndex)):  # the names of frequencies have changed
-        return functools.partial(type(obj), freq=obj.freq, name=obj.name), (obj.array,)
+        return _constructor(obj, freq=obj.freq, name=obj.name), (obj.array,)
     try:
         parts = _pandas.parts(obj)
     except TypeError:
@@ -80,7 +80,7 @@ def tree(obj: Any) -> Reduced | None:
         return None
     if type(obj) not in (spatial.cKDTree, spatial.KDTree):
         raise CannotTravel("a subclass of scipy's k-d tree cannot be rebuilt in WebAssembly; create it in the task")
-    make = functools.partial(type(obj), leafsize=obj.leafsize, boxsize=obj.boxsize)
+    make = _constructor(obj, leafsize=obj.leafsize, boxsize=obj.boxsize)
     return make, (obj.data,), getattr(obj, "__dict__", None) or None, None, None, _rebuild.fill
 
 
@@ -111,7 +111,12 @@ def _estimator(obj: Any) -> Reduced | None:
     defaults = {name: parameter.default for name, parameter in inspect.signature(kind).parameters.items()}
     changed = {name: value for name, value in params.items() if not _is_default(value, defaults.get(name, ...))}
     state = {name: vars(obj)[name] for name in sorted(added) if name in ESTIMATOR_SETTINGS or name[0] != "_"}
-    return functools.partial(kind, **changed), (), state or None, None, None, _rebuild.fill
+    return _constructor(obj, **changed), (), state or None, None, None, _rebuild.fill
+
+
+def _constructor(obj: object, /, **keywords: Any) -> Any:
+    kind: Any = type(obj)
+    return functools.partial(kind, **keywords)
 
 
 def _is_default(value: Any, default: Any) -> bool:

@@ -7,7 +7,7 @@ from collections.abc import Mapping, Sequence
 from typing import Any
 
 # The options that determine which machines may run a job, and how many it needs.
-_DECISIVE = ("project", "requirements", "native", "image", "limits", "regions", "check", "compare")
+_DECISIVE = ("project", "requirements", "stack", "native", "image", "limits", "regions", "check", "compare")
 
 _reported: set[str] = set()
 _lock = threading.Lock()

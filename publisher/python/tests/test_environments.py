@@ -326,7 +326,7 @@ def test_grid_search():
     import joblib
     from sklearn import datasets, ensemble, model_selection, pipeline, preprocessing
 
-    import sheaf.joblib
+    import sheaf.joblib  # noqa: F401
 
     def search():
         forest = ensemble.RandomForestClassifier(3, random_state=0)

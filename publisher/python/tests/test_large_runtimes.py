@@ -7,7 +7,6 @@ import datetime
 import io
 import os
 import random
-import sys
 from pathlib import Path
 
 import pytest
@@ -211,8 +210,10 @@ def test_packing_changes_no_result_and_calls_draw_their_own_numbers():
 
 def test_a_library_stays_loaded_for_later_calls():
     def f(n):
-        before = "sklearn.mixture" in sys.modules
-        import sklearn.mixture  # noqa: F401
+        import sklearn
+
+        before = "mixture" in vars(sklearn)
+        import sklearn.mixture
 
         return before
 
