@@ -24,6 +24,9 @@ def compute(cluster: Cluster, graph: Any, keys: Any, options: dict[str, Any]) ->
     version = import_module("dask").__version__
     if int(version.partition(".")[0]) < 2025:
         raise Error(f"Dask {version} is too old for Sheaf; upgrade it to 2025.1 or later")
+    expressions = graph.walk() if hasattr(graph, "walk") and not cluster._environment() else ()
+    if any(type(part).__module__.startswith("dask.dataframe") for part in expressions):
+        raise CannotTravel("Dask's data frames cannot run in the sandbox; pass pandas' frames to dask.delayed instead")
 
     def submit(_: object, ready: list[Any]) -> Future[Any]:
         results = _run(cluster, {key: _translate(node, data.__getitem__) for key, (node, data), *_ in ready})

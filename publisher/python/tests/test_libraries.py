@@ -130,6 +130,14 @@ def test_dask_errors(native_cluster, tmp_path):
             dask.compute(work, scheduler=native_cluster)
 
 
+def test_dask_frames_are_refused(native_cluster):
+    pytest.importorskip("pyarrow")
+    import dask.dataframe
+
+    with pytest.raises(sheaf.CannotTravel, match="data frames"):
+        dask.dataframe.from_dict({"a": [1, 2]}, 2).sum().compute(scheduler=native_cluster)
+
+
 def test_scipy_in_the_sandbox():
     got, want = (
         optimize.differential_evolution(optimize.rosen, BOUNDS, workers=workers, **ONE_GENERATION)
