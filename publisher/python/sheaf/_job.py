@@ -275,8 +275,9 @@ class Job:
         names = (*IN_SANDBOX, *(IN_ENVIRONMENT if self.native else IN_WEBASSEMBLY))
         files = {f"sheaf/{name}": Path(__file__).with_name(name).read_bytes() for name in names}
         files.update({"sheaf/__init__.py": INIT, **self.luggage.modules.files})
-        if self.luggage.modules.stack:  # nothing runs this file, but `sheaf` prefers a runtime that has its imports
-            files["_sheaf_wanted.py"] = _imports(self.luggage.modules.stack)
+        wanted = self.luggage.modules.stack | self.luggage.modules.elsewhere()
+        if wanted and not self.native:  # nothing runs this file, but `sheaf` prefers a runtime that has its imports
+            files["_sheaf_wanted.py"] = _imports(wanted)
         for name, source in files.items():
             self._save("own-modules/" + name, source)
         own = sorted({"own-modules/" + name.partition("/")[0] for name in files})
@@ -290,7 +291,7 @@ class Job:
 
 
 def _imports(modules: Iterable[str]) -> bytes:
-    return "".join(f"import {module}\n" for module in sorted(modules)).encode()
+    return "".join(f"import {module}\n" for module in sorted(modules) if module.isidentifier()).encode()
 
 
 def reuses(options: Mapping[str, Any]) -> bool:

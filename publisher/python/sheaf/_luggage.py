@@ -133,9 +133,8 @@ class Luggage:
     def _needs(self, environment: Environment) -> bool:
         """Reports whether it is already certain that WebAssembly cannot run the calls."""
         modules = self.modules
-        elsewhere = {name for name in modules.imported if modules.home(name) is Home.NOWHERE}
         unfit = self.needs_native or self.names & NATIVE_NAMES or (self.bytecode and MAGIC_NUMBER != SANDBOX_BYTECODE)
-        return bool(unfit or modules.installed) or any(map(environment.has, elsewhere))
+        return bool(unfit or modules.installed) or any(map(environment.has, modules.elsewhere()))
 
     def _prepare(self, environment: Environment) -> None:
         """Checks the environment against what has been packed."""

@@ -112,6 +112,10 @@ class Modules:
         """Returns the installed packages that the environment lacks, with their files or directories."""
         return {top: self._locate(top)[1] for top in sorted(self.installed) if not self.provided(top)}
 
+    def elsewhere(self) -> set[str]:
+        """Returns the imported modules that are missing here. The environment or the job's packages may have them."""
+        return {name for name in self.imported if self.home(name) is Home.NOWHERE}
+
     def borrowed(self, module: object) -> str | None:
         """Returns the library that a module's name belongs to, if its code travels by value in this job."""
         library = _borrowed.library(module)

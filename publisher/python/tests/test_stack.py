@@ -54,6 +54,7 @@ def test_the_libraries_are_those_of_the_runtimes():
         ("def f(x):\n    if x: import matplotlib.pyplot as plt", "matplotlib", ""),
         ("def f(x):\n    from sklearn.svm import SVC", "scipy sklearn", ""),
         ("def f(x):\n    import later", "scipy", ""),
+        ("def f(x):\n    import only_in_packages", "only_in_packages", ""),
         ("import later\ndef f(x): return later.g(x)", "scipy", "scipy"),
     ],
 )
