@@ -33,6 +33,7 @@ func TestTheSmallestSufficientStackIsChosen(t *testing.T) {
 		{"import pandas, helper", nil, both, Science},
 		{"import PIL", nil, both, Numpy}, // the script has its own
 		{"", []string{"./src/lib"}, both, Numpy},
+		{"", []string{"./src/" + wantedFile}, both, Science},
 		{"import lib", []string{"./src/lib"}, both, Data},
 		{"def draw():\n import pylab\ndraw()", nil, both, Data},
 		{"import pandas\ndef fit():\n import scipy", nil, []Stack{Data}, Data},
@@ -41,6 +42,7 @@ func TestTheSmallestSufficientStackIsChosen(t *testing.T) {
 	} {
 		dir := folder(t, map[string]string{
 			"main.py": c.script, "helper.py": "from sklearn import svm", "PIL.py": "\n", "src/lib/__init__.py": "import pandas\nif 0: import scipy",
+			"src/" + wantedFile: "import scipy",
 		})
 		got, err := install(t, c.installed...).For(t.Context(), []string{filepath.Join(dir, "main.py")}, dir, c.packages)
 		if err != nil || got.Stack != c.want {
