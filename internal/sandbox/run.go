@@ -32,26 +32,25 @@ type run struct {
 	units  *unitDesk    // serves its requests for machine code; nil without a cache
 }
 
-// runModule runs a WebAssembly module. It starts over if the cached translation is unusable, and after a JIT warm-up.
+// runModule runs a WebAssembly module. It starts over at most once for each of three reasons.
 func (r run) runModule(ctx context.Context) (Outcome, error) {
 	if r.Engine == EngineWasmtime && !child.HasSpace(r.spaceNeed(r.Engine, r.moduleSize())) {
 		r.Engine = EngineCompiler
 	}
 	r.Digest = r.digest()
-	o, err := r.resume(ctx)
-	if errors.Is(err, errTranslation) {
-		r.recompile = true
-		o, err = r.resume(ctx)
+	for {
+		o, err := r.resume(ctx)
+		switch {
+		case errors.Is(err, errTranslation) && !r.recompile:
+			r.recompile = true
+		case errors.Is(err, errNeedsWazero) && r.Engine == EngineWasmtime:
+			r.Engine = EngineCompiler
+		case errors.Is(err, errRehearsed) && !r.rehearsed:
+			r.rehearsed = true
+		default:
+			return o, err
+		}
 	}
-	if errors.Is(err, errNeedsWazero) {
-		r.Engine = EngineCompiler
-		return r.resume(ctx)
-	}
-	if errors.Is(err, errRehearsed) {
-		r.rehearsed = true
-		return r.resume(ctx)
-	}
-	return o, err
 }
 
 // resume runs the module from its checkpoint, or from the start if it has no usable checkpoint.
