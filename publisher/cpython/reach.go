@@ -3,6 +3,7 @@ package cpython
 import (
 	"path"
 	"regexp"
+	"slices"
 	"strings"
 )
 
@@ -76,33 +77,38 @@ func logicalLines(code string) (lines []string) {
 }
 
 // plainImports returns the top-level modules that the script imports without any condition, also in the functions that
-// it calls.
+// it calls. Functions are matched by name, except for those of a few well-known libraries.
 func (s *Script) plainImports() map[string]bool {
-	call := regexp.MustCompile(`(?:map\w*|submit|delayed|partial)\(\s*([\w.]+)|(\w+)\(`)
-	next := map[string][]string{} // from a file or a function to the files and functions that it runs
-	for file, source := range s.Files {
-		for owner, statements := range plainPath(source, file == s.Name) {
-			if owner == "" {
-				owner = file
-			}
-			text := strings.Join(statements, "\n")
-			for _, m := range call.FindAllStringSubmatch(text, -1) {
-				next[owner] = append(next[owner], m[1][strings.LastIndex(m[1], ".")+1:]+m[2])
-			}
-			for _, module := range imports([]byte(text), path.Dir(file)) {
-				for ; module != "."; module = path.Dir(module) {
-					next[owner] = append(next[owner], module+".py", module+"/__init__.py")
-				}
+	call := regexp.MustCompile(`(?:map\w*|submit|delayed|partial)\(\s*(?:\w+\.)*(\w+)|\b(?:np|numpy|os|json|pickle)\.[\w.]+|(\w+)\(`)
+	modules, reached := map[string]bool{}, map[string]bool{"": true, "steps": true} // reached has files and functions
+	type body struct{ file, owner, text string }
+	var waiting []body
+	load := func(file string) {
+		if !reached[file] && s.Files[file] != nil {
+			reached[file] = true
+			for owner, statements := range plainPath(s.Files[file], file == s.Name) {
+				waiting = append(waiting, body{file, owner, strings.Join(statements, "\n")})
 			}
 		}
 	}
-	modules := map[string]bool{}
-	for queue := []string{s.Name, "steps", wantedFile}; len(queue) > 0; queue = queue[1:] {
-		queue = append(queue, next[queue[0]]...)
-		delete(next, queue[0])
-		if IsScript(queue[0]) {
-			modules[TopModule(queue[0])] = true
+	load(s.Name)
+	load(wantedFile)
+	for {
+		i := slices.IndexFunc(waiting, func(b body) bool { return reached[b.owner] })
+		if i < 0 {
+			return modules
+		}
+		b := waiting[i]
+		waiting = slices.Delete(waiting, i, i+1)
+		for _, m := range call.FindAllStringSubmatch(b.text, -1) {
+			reached[m[1]+m[2]] = true
+		}
+		for _, module := range imports([]byte(b.text), path.Dir(b.file)) {
+			modules[TopModule(module)] = true
+			for ; module != "."; module = path.Dir(module) {
+				load(module + ".py")
+				load(module + "/__init__.py")
+			}
 		}
 	}
-	return modules
 }

@@ -18,6 +18,8 @@ var importsPylab = map[string]bool{
 	drawing + "def main():\n  if quiet: return\n  draw(1)\nmain()":               false,
 	"if __name__ == '__main__':\r\n  from pylab import *":                        true,
 	"class A:\n  def __init__(self):\n    import pylab\nA()":                     true,
+	drawing + "np.draw(1)":    false,
+	"draw(1)":                 false,
 	"from lib import draw":    false,
 	"import lib\nlib.draw(1)": true,
 }

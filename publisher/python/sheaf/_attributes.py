@@ -95,11 +95,12 @@ class Attributes:
                 if top.isidentifier() and self.modules.by_value(top) and self.modules.home(top) is Home.OWN:
                     yield [sys.modules[name] for name in sorted(sys.modules) if name.partition(".")[0] == top]
                     yield from self.unloaded(top)
-        for name, member, variable in reads.imports:
+        for name, member, variable, conditional in reads.imports:
             if name.startswith(".") and len(name) - len(name.lstrip(".")) > bool(package) + package.count("."):
                 continue  # it fails here, too
             name = resolve_name(name, package)
-            if not self.follows(name, package, guarded=bool(reads.names & {"ImportError", "ModuleNotFoundError"})):
+            guarded = conditional or bool(reads.names & {"ImportError", "ModuleNotFoundError"})
+            if not self.follows(name, package, guarded):
                 continue
             top, module = name.partition(".")[0], sys.modules.get(name)
             chains = reads.chains.get(variable, {()} if member else set())

@@ -204,7 +204,9 @@ class Modules:
     def _follow(self, file: Path) -> None:
         with contextlib.suppress(SyntaxError):
             tree = ast.parse(file.read_bytes())
-            guarded = {inner for node in ast.walk(tree) if isinstance(node, ast.Try) for inner in node.body}
+            guarded = {
+                inner for node in ast.walk(tree) if isinstance(node, (ast.Try, ast.If)) for inner in ast.walk(node)
+            }
             for node in ast.walk(tree):
                 if isinstance(node, ast.Import):
                     for alias in node.names:

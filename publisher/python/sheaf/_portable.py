@@ -85,13 +85,18 @@ def tree(obj: Any) -> Reduced | None:
 
 
 def _distribution(obj: Any) -> Reduced | None:
-    """Finds a distribution by its name, unless it has a generator of its own."""
+    """Finds a distribution by its name, unless it has a generator or settings of its own."""
     stats = sys.modules.get("scipy.stats")
     family = obj.dist if stats and isinstance(obj, stats.distributions.rv_frozen) else obj
     if not stats or not isinstance(family, (stats.rv_continuous, stats.rv_discrete)):
         return None
     public: Any = vars(stats).get(family.name)
     if type(public) is not type(family) or family.random_state is not sys.modules["numpy.random.mtrand"]._rand:
+        return None
+    overrides = any(
+        isinstance(getattr(type(family), name, None), (str, int, float)) for name in vars(family).keys() - {"__doc__"}
+    )
+    if overrides or (family.a, family.b) != (public.a, public.b):
         return None
     if obj is public:
         return getattr, (stats, family.name)

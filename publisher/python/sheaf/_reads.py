@@ -22,6 +22,7 @@ class Import(NamedTuple):
     module: str  # with leading dots if it is relative
     member: str  # what `from module import` names, or ""
     variable: str  # that receives it
+    conditional: bool = False  # it is in a branch of an `if`
 
 
 @dataclass
@@ -113,4 +114,6 @@ def _imports(steps: list[dis.Instruction], at: int) -> list[Import]:
     stored = (_variables(step)[0] for step in itertools.islice(steps, at, None) if step.opname.startswith("STORE"))
     if not members and steps[at + 1].opname == "IMPORT_FROM":  # import a.b as c
         module, *members = module.rsplit(".", 1)
-    return [Import(module, member, variable) for member, variable in zip(members or [""], stored)]
+    jumps = (step for step in steps[:at] if "JUMP" in step.opname and step.opcode in dis.hasjrel + dis.hasjabs)
+    conditional = any(jump.argval > steps[at].offset for jump in jumps)
+    return [Import(module, member, variable, conditional) for member, variable in zip(members or [""], stored)]

@@ -121,6 +121,9 @@ def test_scipy():
     if not _stack.other_version("scipy"):
         spline, mesh = interpolate.CubicSpline(range(60), X), interpolate.LinearNDInterpolator(X, Y)
         cases += [(lambda: spline(2.5), list), (lambda: mesh(X / 2), list)]
+        stable = stats.levy_stable(1.5, 0.5)
+        stable.parameterization = "S0"
+        cases.append((lambda: stable.pdf(1), float))
         cases += [(lambda: stats.linregress(X[:, 0], X[:, 1]), lambda found: [*found, found.intercept_stderr])]
     for (f, read), got in zip(cases, cluster.map(lambda f: f(), [f for f, _ in cases])):
         assert type(got) is type(f())

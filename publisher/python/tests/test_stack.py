@@ -51,7 +51,7 @@ def test_the_libraries_are_those_of_the_runtimes():
         ("import scipy\ndef f(x): return scipy.integrate.quad(abs, 0, x)", "scipy", "scipy"),
         ("from scipy import special\ndef f(x): return special.erf(x)", "scipy", "scipy"),
         ("def f(x):\n    import pandas", "pandas", ""),
-        ("def f(x):\n    if x: import matplotlib.pyplot as plt", "matplotlib", ""),
+        ("def f(x):\n    if x: x = 2\n    import matplotlib.pyplot as plt", "matplotlib", ""),
         ("def f(x):\n    from sklearn.svm import SVC", "scipy sklearn", ""),
         ("def f(x):\n    import later", "scipy", ""),
         ("def f(x):\n    import only_in_packages", "only_in_packages", ""),
@@ -80,8 +80,9 @@ def test_parameters(cluster, value, wanted):
     assert imports(cluster.map_rows(lambda x: x, [{"x": value}])) == wanted
 
 
-def test_an_optional_import_needs_packages(cluster, project):
-    f = project.load("script", "def f(x):\n    try: import pandas\n    except ImportError: pass").f
+@pytest.mark.parametrize("body", ["try: import pandas\n    except ImportError: pass", "if x: import pandas"])
+def test_an_optional_import_needs_packages(cluster, project, body):
+    f = project.load("script", "def f(x):\n    " + body).f
     with pytest.warns(sheaf.TravelWarning, match=re.escape('packages=["pandas"]')):
         assert imports(cluster.map(f, x=1)) == ""
     assert imports(cluster.options(packages=["pandas>=2"]).map(f, x=1)) == "pandas"
