@@ -7,10 +7,13 @@ import os
 import random
 import sys
 import time
+from bz2 import BZ2File
 from contextlib import suppress
+from gzip import GzipFile
 from importlib import import_module
 from types import ModuleType
 from typing import Any
+from zipfile import ZipFile
 
 import _task
 
@@ -48,11 +51,14 @@ def _skip_teardown() -> None:
 
 def _flush_files(*frozen: Any) -> None:
     """Saves what was written to files that a library still refers to, and which therefore will never be closed."""
-    kinds = io.TextIOWrapper, io.BufferedWriter, io.BufferedRandom
-    for file in *frozen, *gc.get_objects():
-        if issubclass(type(file), kinds):
-            with suppress(ValueError):  # it is closed already
-                file.flush()
+    buffered, compressed = (io.TextIOWrapper, io.BufferedWriter, io.BufferedRandom), (GzipFile, BZ2File, ZipFile)
+    kinds = buffered + compressed
+    files = [file for file in (*frozen, *gc.get_objects()) if type(file) in kinds]
+    for layer, finish in (buffered, "flush"), (compressed, "close"), (buffered, "flush"):
+        for file in files:
+            if type(file) in layer:
+                with suppress(ValueError):  # it is closed already
+                    getattr(file, finish)()
 
 
 def resume(arguments: list[bytes], environment: list[bytes]) -> None:
