@@ -97,6 +97,8 @@ func noWork(r task.Reason, accountPage string) (text, priority string) {
 		return "The available tasks are only for computers in certain countries, and BOINC does not say where this one is.", inLog
 	case task.ReasonOutdated:
 		return "The available tasks need a newer application than the one this project currently provides for BOINC.", inLog
+	case task.ReasonLarge:
+		return "The available tasks need 2 GB of memory and 4 GB of disk space. You can raise BOINC's limits in the computing preferences.", inLog
 	case task.ReasonBarred, task.ReasonBanned:
 		return r.Sentence(), asANotice
 	}

@@ -123,7 +123,7 @@ func (s *Server) writeMessages(x *writer, c *contact, answer *protocol.ExchangeR
 	case c.wanted == 0:
 		x.message(inLog, "This computer has enough tasks for the next few minutes. It will get more when it needs them.")
 	default:
-		text, priority := noWork(answer.Reason, s.cfg.URL+pathAccount)
+		text, priority := noWork(c.whyPassedBy(answer.Reason), s.cfg.URL+pathAccount)
 		x.message(priority, text)
 	}
 	if answer.Found != nil {

@@ -142,6 +142,18 @@ func (c *contact) lacksDisk(bytes float64) bool {
 	return c.diskFree > 0 && c.diskFree < bytes || c.diskForAProject > 0 && c.diskForAProject < bytes
 }
 
+func (c *contact) tooSmallForLarge() bool {
+	return c.facts.Memory < wasm.LargeMemory || c.lacksDisk(largeDisk)
+}
+
+// whyPassedBy corrects the scheduler's reason, which takes a small machine for an outdated one.
+func (c *contact) whyPassedBy(r task.Reason) task.Reason {
+	if r == task.ReasonOutdated && c.application != nil && c.application.Meter >= wasm.LargeMeter && c.tooSmallForLarge() {
+		return task.ReasonLarge
+	}
+	return r
+}
+
 // fit chooses the application for a machine, or says why it can have no work. It may still report.
 func (s *Server) fit(c *contact, minClient string) {
 	c.signed = s.application()
@@ -186,7 +198,7 @@ func (s *Server) translate(c *contact) *protocol.Exchange {
 	if c.application != nil {
 		x.Meter = c.application.Meter
 	}
-	if c.facts.Memory < wasm.LargeMemory || c.lacksDisk(largeDisk) {
+	if c.tooSmallForLarge() {
 		x.Meter = min(x.Meter, task.SetupSupport)
 	}
 	for i := range c.finished {

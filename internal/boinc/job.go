@@ -179,12 +179,13 @@ const (
 func (j *Job) MemoryBound() (bytes int64) {
 	for i := range j.Attempts {
 		t := &j.Attempts[i].Task
-		bytes = max(bytes, int64(min(t.Limits.Memory, task.MaxMemory)+min(t.Limits.Output, task.MaxOutput))+inputBytes(t))
+		need := ownMemory + int64(min(t.Limits.Memory, task.MaxMemory)+min(t.Limits.Output, task.MaxOutput)) + inputBytes(t)
 		if wasm.Large(t.Meter) {
-			bytes = max(bytes, wasm.LargeMemory)
+			need = max(need+2*wasm.MaxLargeBytes, wasm.LargeMemory) // while it runs, and while it is compiled
 		}
+		bytes = max(bytes, need)
 	}
-	return bytes + ownMemory
+	return bytes
 }
 
 // StateRoom is the most bytes that a saved state of a task may take of the disk. A larger one is not saved.

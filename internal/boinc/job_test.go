@@ -10,6 +10,7 @@ import (
 	"testing"
 	"testing/iotest"
 
+	"github.com/sheafgrid/sheaf/internal/wasm"
 	"github.com/sheafgrid/sheaf/protocol"
 	"github.com/sheafgrid/sheaf/task"
 )
@@ -41,6 +42,15 @@ func TestAJobTravelsAsAFileOrAnArgument(t *testing.T) {
 	in, program := j.Attempts[0].Task.Inputs[0], j.Attempts[0].Task.Program
 	if got, want := j.Files(), []File{{program, program, 0, WholeBlob}, {in.Digest, in.Blob, 1, 2}}; !slices.Equal(got, want) {
 		t.Errorf("its files are %+v, want %+v", got, want)
+	}
+}
+
+func TestMemoryBoundOfALargeModule(t *testing.T) {
+	for limit, want := range map[uint64]int64{1 << 30: wasm.LargeMemory, 4 << 30: 4<<30 + 768<<20} {
+		j := Job{Attempts: []protocol.Attempt{{Task: task.Task{Meter: wasm.LargeMeter, Limits: task.Limits{Memory: limit}}}}}
+		if got := j.MemoryBound(); got != want {
+			t.Errorf("with a limit of %d bytes, the bound is %d, want %d", limit, got, want)
+		}
 	}
 }
 
