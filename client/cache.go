@@ -9,6 +9,7 @@ import (
 	"io"
 	"os"
 	"path/filepath"
+	"runtime"
 	"slices"
 	"strings"
 	"sync"
@@ -284,11 +285,19 @@ func (c *cache) remove(d task.Digest, e *cacheEntry) error {
 }
 
 // A file of largeFile bytes or more is verified once in verifyEvery: hashing Python takes as long as starting it.
-// For large modules, the interval grows with their size.
 const (
 	largeFile   = 4 << 20
 	verifyEvery = 5 * time.Second
 )
+
+// verifyInterval grows with the size of a large module, and more so in a browser, which hashes far more slowly.
+func verifyInterval(size int64) time.Duration {
+	extra := time.Duration(size/wasm.MaxBytes) * verifyEvery
+	if runtime.GOOS == "js" {
+		extra *= 20
+	}
+	return verifyEvery + extra
+}
 
 // verified opens a file that matches its digest; nil: there is none. It removes a damaged one.
 func (c *cache) verified(d task.Digest, e *cacheEntry) (*cached, error) {
@@ -296,7 +305,7 @@ func (c *cache) verified(d task.Digest, e *cacheEntry) (*cached, error) {
 	if errors.Is(err, os.ErrNotExist) {
 		return nil, nil
 	}
-	if err != nil || e.size >= largeFile && time.Since(e.whole) < verifyEvery*time.Duration(1+e.size/wasm.MaxBytes) {
+	if err != nil || e.size >= largeFile && time.Since(e.whole) < verifyInterval(e.size) {
 		return f, err
 	}
 	n, got, err := hashing.Read(f)

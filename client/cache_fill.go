@@ -64,6 +64,7 @@ func (c *cache) fill(d task.Digest, e *cacheEntry, limit int64, fetch fetchFunc)
 		}
 		return nil, err
 	}
+	e.whole = time.Now()
 	return c.open(d, w.size)
 }
 

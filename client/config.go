@@ -87,6 +87,8 @@ type Config struct {
 	RunsImages func() bool
 	// RunsImage2 reports whether that includes version 2 of images. If it is nil, RunsImages decides.
 	RunsImage2 func() bool
+	// RunsLarge reports whether the machine can run large modules. If it is nil, the limits on disk and memory decide.
+	RunsLarge func() bool
 
 	// Referrer and FoundIn apply if URLs come from another cluster's list (remote.Config).
 	Referrer, FoundIn remote.Network

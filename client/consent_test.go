@@ -105,6 +105,26 @@ func TestSmallDisksAreToldAboutLargeModules(t *testing.T) {
 	})
 }
 
+func TestOldImagesAndLargeModulesAreOfferedInTurns(t *testing.T) {
+	story(t, func(w *world) {
+		w.change = func(cfg *client.Config) {
+			allowNative(&cfg.Rules)
+			cfg.RunsImages = func() bool { return true }
+			cfg.RunsImage2 = func() bool { return false }
+		}
+		w.c.reason = task.ReasonOutdated
+		w.start()
+		images, newestMeter := offer{true, true, false}, offer{true, false, true}
+		for _, want := range []offer{images, newestMeter, images} {
+			w.until("its offer changes", func() bool {
+				w.c.mu.Lock()
+				defer w.c.mu.Unlock()
+				return w.c.offer == want
+			})
+		}
+	})
+}
+
 func TestOffersOnlyWhatTheSandboxCanRun(t *testing.T) {
 	for _, want := range []offer{{true, true, true}, {true, true, false}, {true, false, true}, {false, false, true}} {
 		story(t, func(w *world) {

@@ -40,6 +40,8 @@ type link struct {
 
 	noImage2 bool // it reports an older meter, because its sandbox cannot run images of version 2
 	noLarge  bool // likewise, because it cannot compile large modules and keep their machine code
+
+	largeTurn largeTurn
 }
 
 func (r *run) call(ctx context.Context, rules plan.Rules, want int, rest time.Duration) error {
@@ -167,11 +169,11 @@ func (r *run) exchange(rules plan.Rules, want int) (protocol.Exchange, []*held) 
 	}
 	x := protocol.Exchange{Kept: r.states.left(), Want: uint16(want), Aside: r.aside(), Allow: rules.Allow, AllowAll: rules.AllowAll && len(rules.Except) == 0, Native: native, Facts: r.facts(rules)}
 	x.Meter, x.MatrixSpeed = task.ImageSupport, max(matrixSpeed(), r.cardSpeed())
-	r.link.noLarge = shareOut(&rules).code < mostCode || r.cfg.Batch != nil && x.Facts.Memory < wasm.LargeMemory
+	r.link.noLarge = !r.runsLarge(&rules, x.Facts.Memory)
 	if !r.link.noLarge {
 		x.Meter = wasm.NewestMeter
 	}
-	if len(native) > 0 && r.cfg.RunsImages != nil && r.cfg.RunsImages() {
+	if len(native) > 0 && !r.link.largeTurn.on && r.cfg.RunsImages != nil && r.cfg.RunsImages() {
 		x.ImageRoom = ImageRoom(&rules)
 		if r.cfg.RunsImage2 != nil && !r.cfg.RunsImage2() {
 			x.Meter, r.link.noImage2 = task.SetupSupport, true
@@ -340,6 +342,9 @@ func (r *run) exchanged(ctx context.Context, q *journal.Request, x *protocol.Exc
 	r.settleStates(ctx, x)
 	if len(x.Attempts)+len(x.Acks) > 0 || r.carried.IsZero() {
 		r.carried = now
+	}
+	if q.Want > 0 {
+		r.link.largeTurn.note(now, x, r.link.noImage2 && !r.link.noLarge)
 	}
 	if x.Reason == task.ReasonOutdated && r.link.noImage2 {
 		x.Reason = task.ReasonImage // an update would not help

@@ -1,0 +1,38 @@
+package client
+
+import (
+	"slices"
+	"time"
+
+	"github.com/sheafgrid/sheaf/client/plan"
+	"github.com/sheafgrid/sheaf/internal/wasm"
+	"github.com/sheafgrid/sheaf/protocol"
+	"github.com/sheafgrid/sheaf/task"
+)
+
+// runsLarge reports whether the machine can compile large modules and keep their machine code.
+func (r *run) runsLarge(rules *plan.Rules, memory uint64) bool {
+	if r.cfg.RunsLarge != nil {
+		return r.cfg.RunsLarge()
+	}
+	return shareOut(rules).code >= mostCode && (r.cfg.Batch == nil || memory >= wasm.LargeMemory)
+}
+
+// largeTurn is for a machine that runs large modules, but images only of version 1. It cannot offer both at once, because
+// the meter for large modules implies version 2. So when it is passed by, it offers large modules in place of images.
+type largeTurn struct {
+	on   bool
+	next time.Time // no turn begins earlier
+}
+
+const betweenLargeTurns = 5 * time.Minute
+
+// note takes the reply to a request for work. A turn lasts for as long as it brings large modules.
+func (t *largeTurn) note(now time.Time, x *protocol.ExchangeReply, takesTurns bool) {
+	if !t.on {
+		t.on = takesTurns && x.Reason == task.ReasonOutdated && !now.Before(t.next)
+		return
+	}
+	t.on = slices.ContainsFunc(x.Attempts, func(a protocol.Attempt) bool { return wasm.Large(a.Task.Meter) })
+	t.next = now.Add(betweenLargeTurns)
+}
