@@ -45,6 +45,9 @@ function family(pid) {
 /** Processor time of a process, of all below it and of those that have ended there, in seconds. */
 export const cpu = (pid) => family(pid).flatMap((p) => p.slice(12, 16)).reduce((sum, ticks) => sum + ticks / 100, 0);
 
+/** Resident memory of a process and of each below it, in bytes. */
+export const resident = (pid) => family(pid).map((p) => 4096 * p[22]);
+
 export const browsers = {
   chromium: { driver: chromium, executablePath: process.env.CHROMIUM ?? "/usr/bin/chromium" },
   firefox: {
@@ -76,7 +79,12 @@ export class Lab {
   }
 
   start(...args) {
-    const started = spawn(this.sheaf, args, { env: this.#env, cwd: this.dir, stdio: ["ignore", "pipe", "pipe"] });
+    return this.spawn(this.sheaf, ...args);
+  }
+
+  /** Starts any program, which ends with the lab. */
+  spawn(program, ...args) {
+    const started = spawn(program, args, { env: this.#env, cwd: this.dir, stdio: ["ignore", "pipe", "pipe"] });
     started.said = "";
     for (const stream of [started.stdout, started.stderr]) stream.on("data", (text) => started.said += text);
     this.#processes.push(started);
@@ -109,11 +117,15 @@ export class Lab {
   async submit(fields) {
     const file = join(this.dir, `${fields.name}.yaml`);
     writeFileSync(file, JSON.stringify({ project: "examples", check: { replicate: 1 }, seed: 1, ...fields }));
+    return this.submitFile(file, fields.name);
+  }
+
+  async submitFile(file, name) {
     const { job } = await this.run("job", "submit", file), view = () => this.read(`/v1/jobs/${job}`);
     return {
       id: job, view: () => this.run("job", "show", job), // its publisher sees more
       async done(seconds) {
-        await until(`the job ${fields.name}`, async () => (await view()).state === "done", seconds);
+        await until(`the job ${name}`, async () => (await view()).state === "done", seconds);
         return this.view();
       },
       attempts: async () => (await until("its evidence", () => this.read(`/v1/jobs/${job}/levels/0/attempts?limit=4096`))).attempts,
@@ -130,6 +142,14 @@ export class Lab {
       this.#browser = { pid: server.process().pid, way: await driver.connect(server.wsEndpoint()) };
     }
     return this.#browser;
+  }
+
+  /** A profile on the disk, in a browser of its own. Those of `profile` are private windows, which store files in memory. */
+  async savedProfile() {
+    const { driver, ...options } = browsers[this.browserName], children = () => family(process.pid).filter((p) => Number(p[2]) === process.pid).map(([id]) => id);
+    const before = children(), profile = await driver.launchPersistentContext(join(this.dir, "profile"), { ...options, handleSIGINT: false, handleSIGTERM: false });
+    this.#ends.push(() => profile.close());
+    return Object.assign(profile, { pid: children().find((id) => !before.includes(id)) });
   }
 
   get #pages() {

@@ -31,8 +31,12 @@ long() {
   send_functions "${same[@]}" pyarrow==17.0.0
   send_functions numpy==1.26.4 pandas==2.2.3 scipy==1.13.1 scikit-learn==1.5.2 pyarrow==17.0.0
 
-  step "an analysis on a cluster, beside a liar"
-  cluster analysis DIR
+  step "an analysis by a Linux client, a Windows client, a tab and a BOINC client, beside a liar"
+  need chromium boinc-client mmdebstrap gcc-mingw-w64-x86-64-win32
+  need_node
+  GOOS=windows CGO_ENABLED=1 CC=x86_64-w64-mingw32-gcc go build -tags wasmtime \
+    -ldflags "-s -w -linkmode external -extldflags '-static -Wl,--stack,8388608'" -o "$BUILT/both-engines.exe" ./cmd/sheaf
+  node .ci/browser/fleet.mjs "$BUILT/both-engines" "$BUILT/both-engines.exe"
 
   step "the libraries' own tests"
   deploy/python/numpy-tests/run.py --sheaf "$BUILT/both-engines" pandas matplotlib scipy sklearn

@@ -5,6 +5,7 @@ import (
 	"context"
 	"crypto/md5"
 	"crypto/rand"
+	_ "embed"
 	"errors"
 	"fmt"
 	"net/url"
@@ -28,28 +29,13 @@ type BOINC struct {
 	control []string // how boinccmd reaches it
 }
 
-const boincConfig = `<cc_config>
-<log_flags><sched_op_debug>1</sched_op_debug><cpu_sched>1</cpu_sched></log_flags>
-<options>
-<dont_contact_ref_site>1</dont_contact_ref_site>
-<no_info_fetch>1</no_info_fetch>
-<no_gpus>1</no_gpus>
-<no_alt_platform>1</no_alt_platform>
-<no_priority_change>1</no_priority_change>
-<allow_multiple_clients>1</allow_multiple_clients>
-<ncpus>1</ncpus>
-</options>
-</cc_config>
-`
+//go:embed boinc/cc_config.xml
+var boincConfig string
 
 // boincPreferences let it compute while the machine is busy, and have tasks saved every second.
-const boincPreferences = `<global_preferences>
-<run_on_batteries>1</run_on_batteries>
-<run_if_user_active>1</run_if_user_active>
-<suspend_cpu_usage>0</suspend_cpu_usage>
-<disk_interval>1</disk_interval>
-</global_preferences>
-`
+//
+//go:embed boinc/global_prefs_override.xml
+var boincPreferences string
 
 // AddBOINC starts BOINC's client, with further flags. It is attached to nothing.
 func (f *Cluster) AddBOINC(ctx context.Context, name string, flags ...string) (*BOINC, error) {

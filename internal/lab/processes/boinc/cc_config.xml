@@ -1,0 +1,12 @@
+<cc_config>
+<log_flags><sched_op_debug>1</sched_op_debug><cpu_sched>1</cpu_sched></log_flags>
+<options>
+<dont_contact_ref_site>1</dont_contact_ref_site>
+<no_info_fetch>1</no_info_fetch>
+<no_gpus>1</no_gpus>
+<no_alt_platform>1</no_alt_platform>
+<no_priority_change>1</no_priority_change>
+<allow_multiple_clients>1</allow_multiple_clients>
+<ncpus>1</ncpus>
+</options>
+</cc_config>
