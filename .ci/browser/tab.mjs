@@ -51,6 +51,29 @@ const storedFiles = (tab) => tab.evaluate(async () => {
   return answer(db.transaction("names").objectStore("names").getAllKeys()).finally(() => db.close());
 });
 
+/** A program with 40 MiB of data, which prints the end of it. */
+function largeModule() {
+  const number = (n) => [0, 7, 14, 21].map((shift) => n >> shift & 127 | (shift < 21 ? 128 : 0));
+  const sized = (...parts) => {
+    const content = Buffer.concat(parts.map((part) => Buffer.from(part)));
+    return Buffer.concat([Buffer.from(number(content.length)), content]);
+  };
+  const section = (id, ...parts) => Buffer.concat([Buffer.of(id), sized(...parts)]);
+  const [i32, func, constant, call, drop, end] = [0x7f, 0x60, 0x41, 0x10, 0x1a, 0x0b], data = Buffer.alloc(40 << 20, "a large program\n");
+  data.writeUInt32LE(data.length - 16, 0);
+  data.writeUInt32LE(16, 4);
+  return Buffer.concat([
+    Buffer.from("\0asm\x01\0\0\0"),
+    section(1, [2, func, 4, i32, i32, i32, i32, 1, i32, func, 0, 0]),
+    section(2, [1], sized("wasi_snapshot_preview1"), sized("fd_write"), [0, 0]),
+    section(3, [1, 1]),
+    section(5, [1, 0], number(data.length >> 16)),
+    section(7, [2], sized("memory"), [2, 0], sized("_start"), [0, 1]),
+    section(10, [1], sized([0, constant, 1, constant, 0, constant, 1, constant, 8, call, 0, drop, end])),
+    section(11, [1, 0, constant, 0, end], sized(data)),
+  ]);
+}
+
 async function look(tab, state) {
   await tab.evaluate(axe);
   for (const [name, colorScheme, width, height] of [["dark", "dark", 1280, 900], ["narrow", "light", 320, 664], ["phone", "light", 390, 664], ["light", "light", 1280, 900]]) {
@@ -427,6 +450,34 @@ const stories = {
     await (await lab.submit(primes("storage", 1, 1000))).done();
     check(removed, "a browser that cannot estimate its storage computes");
     check(await tab.evaluate(() => globalThis.askedToPersist), "the tab asks the browser to keep its key");
+  },
+
+  async large(lab) {
+    await lab.coordinators(1);
+    const program = join(lab.dir, "large.wasm"), submit = (seed) => lab.submit(primes(`large-${seed}`, 3, 1, { program, seed }));
+    writeFileSync(program, largeModule());
+    const job = await submit(1);
+    for (const [reason, script, code] of [
+      ["phone", "page.js", `Object.defineProperty(navigator, "userAgent", { value: "${phone.userAgent}" });`],
+      ["8 GB of memory", "page.js", `Object.defineProperty(navigator, "deviceMemory", { value: 4 });`],
+      ["storage", "agent.js", "StorageManager.prototype.estimate = async () => ({ quota: 2 ** 30 });"],
+    ]) {
+      const profile = await lab.profile({ watch: { change: (url, text) => url.endsWith(script) ? code + text : text } }), tab = await lab.open(profile);
+      await tab.compute();
+      await until("a reason", async () => (await tab.shows("reason")).includes(reason));
+      check(!profile.traffic.some(({ url }) => url.includes("/blobs/")), `a small device downloads nothing, and says: ${await tab.shows("reason")}`);
+      await profile.close();
+    }
+    const profile = await lab.profile({ watch: {} }), tab = await lab.open(profile), downloads = () => profile.traffic.filter(({ url }) => url.includes("/blobs/")).length;
+    await tab.locator("#tab-cores").press("ArrowRight");
+    await tab.compute();
+    check((await job.done(300)).result_root === await job.nativeRoot(), "a computer's tab gives the root of the native engine");
+    const before = downloads();
+    await tab.stop();
+    await tab.reload();
+    await tab.compute();
+    await (await submit(2)).done(300);
+    check(before > 0 && downloads() === before, "its next visit finds the program in the browser's storage");
   },
 
   // A phone on its battery, which is plugged in and out.

@@ -30,7 +30,7 @@ long() {
   for browser in chromium firefox; do
     step "tabs in $browser"
     tabs --browser "$browser" first --within 10 --pictures "$TOOLS/tabs"
-    tabs --browser "$browser" click team closing silence asleep walls accounts storage battery failover saved
+    tabs --browser "$browser" click team closing silence asleep walls accounts storage large battery failover saved
   done
 
   step "tabs under faults"

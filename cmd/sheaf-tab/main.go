@@ -119,10 +119,11 @@ func configure(order js.Value) (client.Config, error) {
 		Sense: func() plan.Machine {
 			return plan.Machine{Cores: js.Global().Get("navigator").Get("hardwareConcurrency").Int()}
 		},
-		Random:   mathrand.New(mathrand.NewPCG(mathrand.Uint64(), mathrand.Uint64())),
-		Logger:   slog.New(slog.DiscardHandler), // the page shows what matters
-		Observe:  observe,
-		Farewell: func(request []byte) { tell("farewell", browser.Array(request)) },
+		RunsLarge: func() bool { return whyNoLarge() == "" },
+		Random:    mathrand.New(mathrand.NewPCG(mathrand.Uint64(), mathrand.Uint64())),
+		Logger:    slog.New(slog.DiscardHandler), // the page shows what matters
+		Observe:   observe,
+		Farewell:  func(request []byte) { tell("farewell", browser.Array(request)) },
 	}, err
 }
 

@@ -52,7 +52,7 @@ func sendStatus(s client.Status) {
 		members = append(members, m.URL)
 	}
 	tell("status", map[string]any{
-		"account": s.Account, "canAppear": s.CanAppear, "paused": s.Rules.Paused, "reason": s.Reason.Text,
+		"account": s.Account, "canAppear": s.CanAppear, "paused": s.Rules.Paused, "reason": forTab(s.Reason.Text),
 		"tasks": tasks, "projects": projects, "members": members,
 	})
 	if s.Totals != nil {
@@ -66,7 +66,7 @@ func subject(s client.Subject) map[string]any {
 
 func runningTask(t *client.TaskStatus) map[string]any {
 	shown := subject(t.Subject)
-	shown["seconds"] = t.Running.Seconds()
+	shown["seconds"], shown["compiling"] = t.Running.Seconds(), t.Compiling
 	if left, known := t.Left(); t.Done > 0 {
 		shown["done"] = t.Done
 	} else if known && t.Running+left > 0 {

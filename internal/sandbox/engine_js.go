@@ -22,6 +22,9 @@ func engineOffer(index uint32, module, name, params string, words unsafe.Pointer
 //go:wasmimport engine compile
 func engineCompile(module unsafe.Pointer, n uint32) bool
 
+//go:wasmimport engine adopt
+func engineAdopt() bool
+
 //go:wasmimport engine layOut
 func engineLayOut(count, hooks string) bool
 
@@ -91,8 +94,9 @@ func loadCompiled(ctx context.Context, p *program) (machine, error) {
 	for i, f := range g.functions {
 		engineOffer(uint32(i), f.Module, f.Name, fmt.Sprint(f.Func.Params), unsafe.Pointer(&g.words))
 	}
-	if !engineCompile(address(p.module), uint32(len(p.module))) {
-		return nil, fmt.Errorf("%w: %s", ErrUnfit, engineError())
+	err = p.giveToEngine()
+	if err != nil {
+		return nil, err
 	}
 	return g, g.renew(ctx)
 }

@@ -266,3 +266,6 @@ func (t *tail) text() string {
 	}
 	return strings.TrimSpace(cleanText(string(t.first) + between + string(t.last)))
 }
+
+// runResident is never called: outside a browser, large modules go through the CodeCache.
+func (run) runResident(context.Context) (Outcome, error) { return Outcome{}, ErrEngine }

@@ -23,9 +23,20 @@ type process struct {
 }
 
 func (r *run) start(context.Context, uint64, *wall) (p *process, ended func(), err error) {
-	p = &process{child: js.Global().Call("startChild", r.Digest.String(), r.rehearsed)}
-	p.requests, p.replies = p, &browser.Reader{Context: context.Background(), From: p.child} // kill ends a read
+	m := r.findResident()
+	if m != nil {
+		p = startWorker("", r.rehearsed, m.compiled)
+	} else {
+		p = startWorker(r.Digest.String(), r.rehearsed, js.Undefined())
+	}
 	return p, p.end, nil
+}
+
+// startWorker takes the arguments of Child's constructor.
+func startWorker(program string, rehearsed bool, compiled js.Value) *process {
+	p := &process{child: js.Global().Call("startChild", program, rehearsed, compiled)}
+	p.requests, p.replies = p, &browser.Reader{Context: context.Background(), From: p.child} // kill ends a read
+	return p
 }
 
 func (r run) runIsolated(ctx context.Context, step func(run, context.Context) (Outcome, error)) (Outcome, error) {

@@ -85,6 +85,9 @@ func (r run) runCached(ctx context.Context) (Outcome, error) {
 	if r.saved != nil {
 		defer r.saved.Close()
 	}
+	if inBrowser && r.moduleSize() > MaxModule {
+		return r.runResident(ctx)
+	}
 	if r.Code == nil || len(r.Command) == 0 {
 		return r.runUncached(ctx)
 	}

@@ -3,6 +3,8 @@ package sandbox
 import (
 	"io"
 	"unsafe"
+
+	"github.com/sheafgrid/sheaf/internal/sandbox/child"
 )
 
 // What internal/tab/assets/task.js offers. These calls block the worker: nothing else has to go on meanwhile.
@@ -19,7 +21,9 @@ func writeParent(from unsafe.Pointer, n uint32)
 func turn() bool
 
 // ChildMain is what a worker does for one program. Its way to the parent is neither of these.
-func ChildMain(io.Reader, io.Writer) int { return serve(parent{}, parent{}, meteredModule) }
+func ChildMain(io.Reader, io.Writer) int {
+	return serve(parent{}, parent{}, func(s *session) error { return s.serveModule(child.Confine, s.prepareInWorker) })
+}
 
 type parent struct{}
 

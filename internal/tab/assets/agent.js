@@ -30,8 +30,8 @@ globalThis.onmessage = async ({ data: order }) => {
       ...["task.js", "engine.js"].map(async (name) => (await get(name)).text()), // into the cache, while the coordinator is there
     ]);
     const onlost = () => end("the coordinator that served this page is unreachable or was upgraded; reload the page");
-    /** @type {(program: string, rehearsed: boolean) => Child} */
-    const startChild = (program, rehearsed) => Object.assign(new Child(client, program, rehearsed), { onlost });
+    /** @type {(program: string, rehearsed: boolean, resident?: import("./engine.js").Compiled) => Child} */
+    const startChild = (program, rehearsed, resident) => Object.assign(new Child(client, program, rehearsed, resident), { onlost });
     Object.assign(globalThis, { order, startChild, quota: quota ?? Infinity });
     const code = await (await layOut(client)).run();
     postMessage({ ended: true, fault: code === 0 ? undefined : `the client exited with status ${code}` });

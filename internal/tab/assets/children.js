@@ -3,15 +3,22 @@ import { BUSY, FILLED, HELD, KILLED, PULSE, RUN, STATE, mailbox } from "./mailbo
 import { watch } from "./watchdog.js";
 import { startWorker } from "./workers.js";
 
+/** @typedef {import("./engine.js").Compiled} Compiled */
+
 /**
  * The programs that ran last. While one is held here, the engine keeps the code that it has optimized for the next task.
- * @type {Map<string, WebAssembly.Module>}
+ * @type {Map<string, Compiled>}
  */
 const warm = new Map();
 const mostWarm = 4;
+/** @type {WeakSet<Compiled>} The large programs that have run. resident_js.go decides how long they are held. */
+const warmResidents = new WeakSet();
 
 /** Bytes that may wait for a child until its writer waits, too. */
 const mostQueued = 4 << 20;
+
+/** Bytes of replies after which the agent lets other events in. A large checkpoint would keep it from answering pings. */
+const mostInARow = 2 << 20;
 
 /**
  * Seconds of silence after which a child is ended. A child gives no sign of life while it compiles, unpacks or multiplies
@@ -28,20 +35,22 @@ export class Child {
   overflowed = false;
   /** It was ended because it gave no sign of life. */
   silent = false;
+  /** @type {Compiled | undefined} What it has compiled. */
+  compiled;
   /** Is called if the worker's script cannot be had. */
   onlost = () => this.#end("its worker could not be loaded");
 
   #worker = startWorker();
   #box = mailbox();
   #program;
-  /** @type {WebAssembly.Module | undefined} */
-  #compiled;
+  #resident;
   /** @type {Uint8Array[]} */
   #requests = [];
   /** @type {Uint8Array[]} */
   #replies = [];
   #queued = 0;
-  #sent = 0;
+  #readInARow = 0;
+  #sent;
   #ended = false;
   /** @type {(() => void)[]} */
   #waiting = [];
@@ -56,15 +65,18 @@ export class Child {
 
   /**
    * @param {WebAssembly.Module} client
-   * @param {string} program its digest
+   * @param {string} program its digest, or "" if it is not to be kept warm here
    * @param {boolean} rehearsed it is to run to its end, even if the engine has not seen it
+   * @param {Compiled} [resident] the program, if another child has compiled it
    */
-  constructor(client, program, rehearsed) {
+  constructor(client, program, rehearsed, resident) {
     this.#program = program;
+    this.#resident = resident;
+    this.#sent = resident?.size ?? 0;
     this.#worker.onmessage = ({ data }) => {
       if (this.#ended) return;
       if (data.reply) this.#replies.push(data.reply);
-      this.#compiled ??= data.compiled;
+      this.compiled ??= data.compiled;
       if (data.ended) this.#end(data.ended.said, data.ended.overflowed);
       this.#pump();
     };
@@ -73,7 +85,8 @@ export class Child {
       if (event.message) this.#end(event.message);
       else if (!this.#ended) this.onlost();
     };
-    this.#worker.postMessage({ client, shared: this.#box.shared, rehearse: !rehearsed && !warm.has(program) });
+    const isWarm = resident ? warmResidents.has(resident) : warm.has(program);
+    this.#worker.postMessage({ client, shared: this.#box.shared, rehearse: !rehearsed && !isWarm, resident });
   }
 
   /** @param {Uint8Array} bytes */
@@ -87,7 +100,12 @@ export class Child {
   }
 
   async read() {
+    if (this.#readInARow > mostInARow) {
+      this.#readInARow = 0;
+      await new Promise((later) => setTimeout(later));
+    }
     await this.#until(() => this.#replies.length > 0);
+    this.#readInARow += this.#replies[0]?.length ?? 0;
     return { done: this.#replies.length === 0, value: this.#replies.shift() };
   }
 
@@ -121,9 +139,10 @@ export class Child {
     Atomics.store(this.#box.words, FILLED, -1);
     Atomics.notify(this.#box.words, FILLED);
     this.#worker.terminate();
-    if (this.#compiled) {
+    if (this.#resident) warmResidents.add(this.#resident);
+    if (this.compiled && this.#program) {
       warm.delete(this.#program);
-      warm.set(this.#program, this.#compiled);
+      warm.set(this.#program, this.compiled);
       if (warm.size > mostWarm) warm.delete(warm.keys().next().value ?? "");
     }
     this.#pump();

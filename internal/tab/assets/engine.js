@@ -4,8 +4,13 @@ import { bytesOf } from "./runtime.js";
 /** Is thrown through a program that a call of the system has ended. */
 const stopped = new Error("the program has ended");
 
-/** @param {(module: WebAssembly.Module, size: number) => void} onCompiled */
-export function engine(onCompiled) {
+/** @typedef {{module: WebAssembly.Module, size: number}} Compiled a program, and how many bytes it was made from */
+
+/**
+ * @param {Compiled | undefined} resident the program, if another worker has compiled it
+ * @param {(compiled: Compiled) => void} onCompiled
+ */
+export function engine(resident, onCompiled) {
   /** @type {Record<string, any>} */
   let go;
   /** @type {Record<string, any>} */
@@ -66,7 +71,13 @@ export function engine(onCompiled) {
         return number;
       };
     },
-    compile: (at, n) => succeeds(() => onCompiled(module = new WebAssembly.Module(own(at, n).slice()), n)),
+    compile: (at, n) => succeeds(() => onCompiled({ module: module = new WebAssembly.Module(/** @type {BufferSource} */ (own(at, n))), size: n })),
+    adopt() {
+      if (!resident) return false;
+      module = resident.module;
+      onCompiled(resident);
+      return true;
+    },
     layOut: (counter, counterSize, hooks, hooksSize) => succeeds(() => {
       program = new WebAssembly.Instance(module, system).exports;
       count = program[text(counter, counterSize)];

@@ -1,9 +1,10 @@
 // The agent's data folder, in the browser's IndexedDB. Go's package os calls it as it would call Node's "fs".
 // A file is in memory while it is open, and is stored when it is synced or closed. A name changes in one transaction.
+// Large downloads are stored as Blobs instead, so that they can be read a part at a time.
 
 /**
  * @typedef {{id: string, size: number, changed: number, folder: boolean}} Entry what a name stands for
- * @typedef {{entry: Entry, bytes: Uint8Array, dirty: boolean, users: number}} File
+ * @typedef {{entry: Entry, bytes: Uint8Array<ArrayBuffer>, blob?: BlobReader, dirty: boolean, users: number}} File
  */
 
 const constants = { O_WRONLY: 1, O_RDWR: 2, O_CREAT: 64, O_EXCL: 128, O_TRUNC: 512, O_APPEND: 1024, O_DIRECTORY: 65536 };
@@ -28,6 +29,30 @@ const answer = (request) => track(new Promise((resolve, reject) => {
   request.onsuccess = () => resolve(request.result);
   request.onerror = () => reject(request.error);
 }));
+
+/** @type {(path: string, size: number) => boolean} */
+const isLargeDownload = (path, size) => size > 32 << 20 && path.includes("/cache/");
+const readAhead = 4 << 20;
+
+class BlobReader {
+  #blob;
+  #from = 0;
+  #bytes = new Uint8Array();
+
+  /** @param {Blob} blob */
+  constructor(blob) {
+    this.#blob = blob;
+  }
+
+  /** @type {(from: number, to: number) => Promise<Uint8Array<ArrayBuffer>>} */
+  async read(from, to) {
+    if (from < this.#from || to > this.#from + this.#bytes.length) {
+      this.#bytes = new Uint8Array(await track(this.#blob.slice(from, Math.max(to, from + readAhead)).arrayBuffer()));
+      this.#from = from;
+    }
+    return this.#bytes.subarray(from - this.#from, Math.max(from, to) - this.#from);
+  }
+}
 
 class Files {
   /** @type {Map<string, File>} by id */
@@ -87,7 +112,8 @@ class Files {
     file.dirty = false;
     await this.#commit((names, contents) => {
       names.put(entry, path);
-      contents.put(file.bytes.slice(0, entry.size), entry.id);
+      const bytes = file.bytes.subarray(0, entry.size);
+      contents.put(isLargeDownload(path, entry.size) ? new Blob([bytes]) : bytes.slice(), entry.id);
     }, durable);
   }
 
@@ -117,7 +143,11 @@ class Files {
       if (flags & constants.O_DIRECTORY && !entry.folder) throw failure("ENOTDIR");
       const stored = entry.size > 0 && !this.#opened.has(entry.id) &&
         await answer(this.#db.transaction("contents").objectStore("contents").get(entry.id));
-      const file = this.#opened.get(entry.id) ?? { entry, bytes: stored || new Uint8Array(), dirty: made, users: 0 };
+      const content = stored instanceof Blob ? { bytes: new Uint8Array(), blob: new BlobReader(stored) } : { bytes: stored || new Uint8Array() };
+      const file = this.#opened.get(entry.id) ?? { entry, ...content, dirty: made, users: 0 };
+      if (file.blob && flags & (constants.O_WRONLY | constants.O_RDWR)) { // an interrupted download continues
+        Object.assign(file, { bytes: await file.blob.read(0, entry.size), blob: undefined });
+      }
       this.#opened.set(entry.id, file);
       file.users++;
       if (flags & constants.O_TRUNC) this.#resize(file, 0);
@@ -130,9 +160,9 @@ class Files {
       if (--file.users === 0) this.#opened.delete(file.entry.id);
       await this.#store(file, false);
     },
-    read: (fd, into, offset, length, position) => {
-      const handle = this.#handle(fd), from = position ?? handle.at, { bytes, entry } = handle.file;
-      const part = bytes.subarray(from, Math.min(from + length, entry.size));
+    read: async (fd, into, offset, length, position) => {
+      const handle = this.#handle(fd), from = position ?? handle.at, { bytes, blob, entry } = handle.file;
+      const to = Math.min(from + length, entry.size), part = blob ? await blob.read(from, to) : bytes.subarray(from, to);
       into.set(part, offset);
       if (position === null) handle.at += part.length;
       return part.length;

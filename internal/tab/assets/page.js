@@ -10,6 +10,9 @@ const start = find("tab-start", HTMLButtonElement), stop = find("tab-stop", HTML
 const cores = find("tab-cores", HTMLInputElement), project = find("tab-project", HTMLSelectElement), file = find("tab-file", HTMLInputElement);
 const invitationKey = `sheaf invitation ${section.dataset.cluster}`;
 const phone = /Mobi|Android/.test(navigator.userAgent);
+const iPad = navigator.userAgent.includes("Macintosh") && navigator.maxTouchPoints > 1;
+/** What decides whether the tab takes large programs. Only Chromium reports its memory, in GiB. */
+const device = { handheld: phone || iPad, deviceMemory: "deviceMemory" in navigator ? navigator.deviceMemory : Infinity };
 const maxKeyFile = 4096;
 
 /** @type {Supervisor | undefined} Set while the tab computes. */
@@ -45,7 +48,7 @@ async function compute() {
     hear(message);
   });
   view.began();
-  await agent.run(() => ({ ...rules(), ...account, cluster: section.dataset.cluster, version: section.dataset.version }));
+  await agent.run(() => ({ ...rules(), ...account, ...device, cluster: section.dataset.cluster, version: section.dataset.version }));
   agent = undefined;
   waitsFor = "";
   farewell.send();

@@ -3,7 +3,7 @@
 import { count, find, link, make, setText, span } from "./dom.js";
 
 /**
- * @typedef {{project: string, title: string, job: string, index: number, seconds?: number, done?: number}} Task
+ * @typedef {{project: string, title: string, job: string, index: number, seconds?: number, done?: number, compiling?: boolean}} Task
  * @typedef {Task & {projectTitle: string, people: string, description: string, picture: string}} Project a project,
  *   with one of the tasks that the tab holds
  */
@@ -31,7 +31,7 @@ class Row {
   /** @param {Task} task */
   run(task) {
     this.#name(task);
-    setText(this.#state, `Task ${count(task.index)}, running for ${span(task.seconds)}`);
+    setText(this.#state, `Task ${count(task.index)}, ${task.compiling ? "preparing its program" : "running"} for ${span(task.seconds)}`);
     if (task.done === undefined) this.#bar.removeAttribute("value");
     else this.#bar.setAttribute("value", String(task.done));
     if (!this.#bar.parentNode) this.element.append(this.#bar);

@@ -19,7 +19,7 @@ globalThis.onmessage = ({ data, ports }) => {
 
 /**
  * @param {Pick<MessagePort, "postMessage">} agent
- * @param {{client: WebAssembly.Module, shared: SharedArrayBuffer, rehearse: boolean}} data
+ * @param {{client: WebAssembly.Module, shared: SharedArrayBuffer, rehearse: boolean, resident?: import("./engine.js").Compiled}} data
  */
 async function run(agent, data) {
   const { words, bytes } = mailbox(data.shared);
@@ -66,9 +66,9 @@ async function run(agent, data) {
       agent.postMessage({ reply }, { transfer: [reply.buffer] });
     },
   };
-  const { imports, serveWith } = engine((compiled, size) => {
-    agent.postMessage({ compiled });
-    if (data.rehearse) rehearsedAt = busy() + rehearsal(size);
+  const { imports, serveWith } = engine(data.resident, (compiled) => {
+    if (!data.resident) agent.postMessage({ compiled });
+    if (data.rehearse) rehearsedAt = busy() + rehearsal(compiled.size);
   });
 
   try {
