@@ -30,7 +30,9 @@ const betweenLargeTurns = 5 * time.Minute
 // note takes the reply to a request for work. A turn lasts for as long as it brings large modules.
 func (t *largeTurn) note(now time.Time, x *protocol.ExchangeReply, takesTurns bool) {
 	if !t.on {
-		t.on = takesTurns && x.Reason == task.ReasonOutdated && !now.Before(t.next)
+		// The scheduler gives only one reason, and prefers the others here to ReasonOutdated.
+		reasons := []task.Reason{task.ReasonOutdated, task.ReasonNotAllowed, task.ReasonAllGiven, task.ReasonMemory, task.ReasonTime}
+		t.on = takesTurns && slices.Contains(reasons, x.Reason) && !now.Before(t.next)
 		return
 	}
 	t.on = slices.ContainsFunc(x.Attempts, func(a protocol.Attempt) bool { return wasm.Large(a.Task.Meter) })

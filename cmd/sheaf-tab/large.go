@@ -6,6 +6,7 @@ import (
 	"strings"
 	"syscall/js"
 
+	"github.com/sheafgrid/sheaf/internal/sandbox"
 	"github.com/sheafgrid/sheaf/task"
 )
 
@@ -19,6 +20,8 @@ func whyNoLarge() string {
 		return "The waiting programs are too large for a phone or tablet. To help with them, open this page on a computer."
 	case order.Get("deviceMemory").Float() < largeDeviceMemory:
 		return "The waiting programs are too large for this device. To help with them, open this page on a computer with at least 8 GB of memory."
+	case sandbox.LargeFailed():
+		return "This browser could not prepare a large program, probably for lack of memory. To try again, close other tabs and reload this page."
 	case rules(order).Disk < mostDisk:
 		return "The waiting programs are too large for the storage that this browser allows. To help with them, free some disk space or leave private browsing, and start again."
 	}

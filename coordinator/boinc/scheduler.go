@@ -143,7 +143,7 @@ func (c *contact) lacksDisk(bytes float64) bool {
 }
 
 func (c *contact) tooSmallForLarge() bool {
-	return c.facts.Memory < wasm.LargeMemory || c.lacksDisk(largeDisk)
+	return c.facts.Memory+applicationMemory < wasm.LargeMemory || c.lacksDisk(largeDisk)
 }
 
 // whyPassedBy corrects the scheduler's reason, which takes a small machine for an outdated one.

@@ -18,7 +18,7 @@ func TestASmallMachineIsNotCalledOutdated(t *testing.T) {
 	}{
 		{wasm.NewestMeter, 1 << 30, largeDisk, task.ReasonLarge},
 		{wasm.NewestMeter, wasm.LargeMemory, 1 << 30, task.ReasonLarge},
-		{wasm.NewestMeter, wasm.LargeMemory, largeDisk, task.ReasonOutdated},
+		{wasm.NewestMeter, wasm.LargeMemory - applicationMemory, largeDisk, task.ReasonOutdated},
 		{wasm.FolderMeter, 1 << 30, largeDisk, task.ReasonOutdated},
 	} {
 		c := contact{request: &request{}, facts: protocol.HostFacts{Memory: k.memory}, application: &boinc.Version{Meter: k.meter}}

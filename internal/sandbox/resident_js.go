@@ -9,7 +9,9 @@ import (
 	"runtime"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"syscall/js"
+	"time"
 
 	"github.com/sheafgrid/sheaf/internal/hashing"
 	"github.com/sheafgrid/sheaf/internal/wasm"
@@ -37,7 +39,12 @@ var (
 	residents   []*resident // the most recently used is last
 
 	preparing = make(chan struct{}, 1) // holds a token while a module is prepared, which takes over 1 GiB
+
+	largeFailed atomic.Bool
 )
+
+// LargeFailed reports whether the browser failed to prepare a large module. It tries no others, since each try is costly.
+func LargeFailed() bool { return largeFailed.Load() }
 
 // runResident runs a large module, and prepares it first if necessary.
 func (r run) runResident(ctx context.Context) (Outcome, error) {
@@ -69,6 +76,9 @@ func (r *run) awaitResident(ctx context.Context) (*resident, error) {
 	if m != nil && !r.recompile {
 		return m, nil
 	}
+	for r.Hold.Held() && ctx.Err() == nil { // preparing cannot be paused once it has begun
+		time.Sleep(interval)
+	}
 	if r.onProgress != nil {
 		r.onProgress(Progress{Compiling: true})
 	}
@@ -82,7 +92,11 @@ func (r *run) awaitResident(ctx context.Context) (*resident, error) {
 	if m != nil && !r.recompile {
 		return m, nil
 	}
+	if LargeFailed() {
+		return nil, fmt.Errorf("%w: it could not prepare a large program", ErrUnfit)
+	}
 	m, err := r.prepareResident(ctx)
+	largeFailed.Store(errors.Is(err, ErrUnfit))
 	if err != nil {
 		return nil, err
 	}
