@@ -77,16 +77,20 @@ func (f *JobFile) ImportAdvice(ctx context.Context, stderr string) string {
 	return f.environmentRemedy(environment.Distributions(modules)) + f.stackAdvice(missing)
 }
 
-// stackAdvice says how a missing module could run in WebAssembly, if a large runtime has it.
+// stackAdvice says how a missing module could run in WebAssembly, if a large runtime has it or it is known to be pure.
 func (f *JobFile) stackAdvice(module string) string {
 	stack := cpython.StackOf(module)
-	if stack == cpython.Numpy {
+	pure := slices.Contains([]string{"emcee", "networkx", "openpyxl", "seaborn", "tabulate", "xlrd"}, module)
+	if stack == cpython.Numpy && !pure {
 		return ""
 	}
 	name := environment.Distribution(module)
 	option := "packages: [" + name + "]"
 	if f.Path == commandLine {
 		option = "--package " + name
+	}
+	if pure {
+		return "\n" + name + " also runs in WebAssembly, on every volunteer's machine: add " + option + "."
 	}
 	advice := "\nWith Sheaf's large runtimes, " + name + " also runs in WebAssembly. A top-level import selects them, and so does " + option + ".\n"
 	return strings.TrimSuffix(advice+f.Python.InstallAdvice(stack), "\n")

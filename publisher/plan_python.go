@@ -180,6 +180,9 @@ func (s *scripts) check(ctx context.Context, key, path string, script *cpython.S
 	check := func() (string, error) { return s.file.Python.Check(ctx, s.runtime.Module, script, provided) }
 	mistakes, err := once(s.file.memo, check, "script", s.file.Runtime, s.file.Python.Stack, path, provided)
 	if mistakes == "" {
+		if script.Find(`\b(Func|Artist)Animation\(`) != "" && script.Find(`\.(save|to_jshtml)\(`) == "" {
+			s.plan.Warnings = append(s.plan.Warnings, script.Name+`: tasks cannot play an animation. To compute its frames, call its save("movie.gif").`)
+		}
 		if script.NeedsNumba() && !slices.Contains(provided, "numba") {
 			s.plan.Warnings = append(s.plan.Warnings, script.Name+": numba's functions run as plain Python in WebAssembly, "+
 				"and their random numbers, rounding and overflows may differ. Compiling them is much faster: use --requirements, or --with numba.")

@@ -81,12 +81,15 @@ func listsPackages(file string) bool {
 }
 
 // MissingModule returns the top-level module that Python could not import according to its standard error, or "".
-func MissingModule(stderr string) string { return lastMatch(`No module named '(\w+)'`, stderr) }
+func MissingModule(stderr string) string {
+	return cmp.Or(lastMatch(`No module named '(\w+)'`, stderr), lastMatch(`Import (pyarrow). failed`, stderr), lastMatch(`requires (scipy)`, stderr))
+}
 
 // WouldHelp reports whether a script's standard error shows a limitation of WebAssembly that environments do not have.
 func WouldHelp(stderr string) bool {
 	const limitations = `(No module named '|runs its workers one after another|does not support processes|module 'os' has no attribute|` +
-		`can't start new thread|Could not determine home|Import pyarrow|numba does not compile|must be smaller than 2 GiB|` +
+		`can't start new thread|Could not determine home|Import pyarrow|numba does not compile|requires scipy|` +
+		`unknown encoding: |coder libtiff not available|KeyError: 'WEBP'|name '_imagingft'|` +
 		`invalid file name in .*: found|(?:directory: '|Error: )\.\./[^.])`
 	return lastMatch(limitations, stderr) != ""
 }
@@ -103,6 +106,11 @@ func lastMatch(pattern, text string) string {
 // outdatedUse returns the installed top-level module in which Python did not find a name, or "".
 func outdatedUse(stderr string) string {
 	const wellKnown = `(numpy|scipy|pandas|sklearn|skimage|matplotlib|networkx|numba|torch|jax|tensorflow|keras)` // others may be the user's own
+	const oldPandas = `((?:Frame|Series)' object has no attribute '(?:append|applymap|ix|iteritems|as_matrix|mad)'|` +
+		`(?:(?:NDFrame|DataFrame|Series)\.\w+|read_csv)\(\) got an unexpected keyword)`
+	if lastMatch(oldPandas, stderr) != "" {
+		return "pandas"
+	}
 	return cmp.Or(
 		lastMatch(`cannot import name .*/site(?:-packages)?/(\w+)`, stderr),
 		lastMatch(`(?:No module named|AttributeError: module) '`+wellKnown+`[.']`, stderr),

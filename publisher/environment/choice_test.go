@@ -83,6 +83,7 @@ func TestVersionAdvice(t *testing.T) {
 		"ImportError: cannot import name 'simps' from 'scipy.integrate' (/site/scipy/integrate/__init__.pyc)": "has scipy 1.",
 		"ModuleNotFoundError: No module named 'sklearn.cross_validation'":                                     "'scikit-learn==VERSION'",
 		"ModuleNotFoundError: No module named 'scipy'":                                                        "",
+		"AttributeError: 'DataFrame' object has no attribute 'append'":                                        "has pandas 3.",
 		"AttributeError: module 'model' has no attribute 'run'":                                               "",
 	} {
 		got := environment.VersionAdvice(stderr)

@@ -11,6 +11,14 @@ done
 add_metadata numpy ../numpy
 cp "$RECIPE"/science/src/*.py site
 
+# Spreadsheets in Chinese, Japanese and Korean need these encodings.
+for source in ../cpython/Modules/cjkcodecs/*.c; do
+	name=$(basename "$source" .c)
+	wasi-cc -c "$source" -o codec.o
+	wasi-cc -shared -o "site/_${name#_}.so" codec.o
+done
+rm codec.o
+
 support=$RECIPE/../../publisher/toolchain/support
 echo "$support"/*.c ../cpython/zlib/compress.c | compile support wasi-cc
 echo "$support"/*.cc | compile support wasi-c++ -std=c++17

@@ -59,7 +59,7 @@ def list_files() -> Iterator[str]:
 def list_extensions(objects: list[Path]) -> Iterator[str]:
     added = []
     for path in objects:
-        name = ".".join(path.parts[1:-1]) + "." + path.name.partition(".")[0]
+        name = ".".join([*path.parts[1:-1], path.name.partition(".")[0]])
         [init] = {match.decode() for match in re.findall(rb"PyInit_\w+?_[0-9a-f]{16}", path.read_bytes())}
         yield f"PyObject *{init}(void);"
         yield f'static PyObject *named_{init}(void) {{ _Py_PackageContext = "{name}"; return {init}(); }}'

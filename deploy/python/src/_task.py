@@ -117,7 +117,7 @@ def print_exception(kind: type[BaseException], error: BaseException, trace: "Tra
     """Prints as CPython does, which suggests names, unless source lines must be read from packages.zip."""
     if kind in (ValueError, OverflowError) and str(error).startswith(TOO_LARGE):
         error.add_note(
-            "In WebAssembly, an array must be smaller than 2 GiB. With --requirements it can be larger, "
+            "In WebAssembly, an array must be smaller than 2 GiB. With --requirements and --native it can be larger, "
             "but no task has more than 4 GiB of memory: work in chunks, or split the data among tasks."
         )
     at = trace

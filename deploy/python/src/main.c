@@ -43,7 +43,7 @@ static PyObject *checked(PyObject *result)
 	if (result != NULL)
 		return result;
 	if (PyErr_ExceptionMatches(PyExc_MemoryError))
-		fputs("The task is out of memory: raise limits.memory in the job file. The most is 4GiB; split larger data among tasks.\n", stderr);
+		fputs("The task is out of memory: raise limits.memory in the job file, or --memory. The most is 4GiB; split larger data among tasks.\n", stderr);
 	PyErr_Print();
 	Py_Exit(1);
 }

@@ -11,7 +11,9 @@ from matplotlib._pylab_helpers import Gcf
 from matplotlib.backend_bases import FigureManagerBase
 from matplotlib.backends import BackendFilter, backend_registry
 from matplotlib.backends.backend_agg import FigureCanvasAgg
+from matplotlib.figure import Figure
 from matplotlib.texmanager import TexManager
+from PIL import Image
 
 _unused_paths = (path for path in map("/out/figure-{}.png".format, count(1)) if not os.path.exists(path))
 
@@ -21,6 +23,9 @@ class FigureManager(FigureManagerBase):
 
     def show(self) -> None:
         self._path = self._path or next(_unused_paths)
+        listeners = self.canvas.callbacks.callbacks.get("draw_event", {}).values()
+        if any(getattr(listener(), "__qualname__", "") == "Animation._start" for listener in listeners):
+            print('A task cannot play an animation. To compute its frames, call its save("movie.gif").', file=sys.stderr)
         self.canvas.figure.savefig(self._path)
 
     @classmethod
@@ -36,7 +41,15 @@ class FigureCanvas(FigureCanvasAgg):
 
     def start_event_loop(self, timeout: float = 0) -> None:
         if timeout <= 0:
-            raise RuntimeError("A task has no window, so it cannot wait for a click or a key. Remove this call.")
+            _no_input()
+
+
+def _no_input(*_: object, **__: object) -> NoReturn:
+    raise RuntimeError("A task has no window, so it cannot wait for a click or a key. Remove this call.")
+
+
+def _show_image(image: Image.Image, title: object = None) -> None:
+    image.convert("RGBA").save(next(_unused_paths))
 
 
 def _no_latex(*_: object) -> NoReturn:
@@ -55,5 +68,7 @@ def install() -> None:
         return module
 
     backend_registry.load_backend_module = load_without_window
+    Figure.ginput = _no_input
+    Image.Image.show = _show_image
     TexManager.__new__ = _no_latex
     matplotlib.use("module://_screen")

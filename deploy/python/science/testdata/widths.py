@@ -56,3 +56,5 @@ for vector in [np.inf, np.inf], [np.nan, 1], [1e200, 1e200j], [1e-200, 1e-200], 
 for size in range(2, 12):
     show("correlated samples", rng.multivariate_normal(np.zeros(size), np.cov(rng.random((size, 30)))))
     show("numpy's svd", np.linalg.svd(rng.normal(size=(size, size)))[0][0])
+for encoding in "gbk", "cp932", "big5", "cp949":
+    show(encoding, pd.read_csv(BytesIO("水\n1".encode(encoding)), encoding=encoding)["水"])
