@@ -10,19 +10,26 @@ from typing import Any
 from . import _decoder, _values
 from ._errors import TaskError, TravelWarning, task_error, warn
 from ._luggage import name_of
+from ._stack import LIBRARIES
 
 ADVICE = {
     135: 'Raise the limit with cluster.options(limits={"work": "100T"}), or make tasks smaller.',
     136: 'Raise the limit with cluster.options(limits={"output": "256MiB"}), or return less data.',
 }
 MAX_LOSSES = 10  # warnings about one result
-MORE_MEMORY = 'Raise the limit with cluster.options(limits={"memory": "1GiB"}), or up to "4GiB".'
+MORE_MEMORY = 'Raise the limit with cluster.options(limits={"memory": "4GiB"}), which is the most, or use less data.'
+TOO_LARGE = "In WebAssembly, an array must be smaller than 2 GiB. Work in chunks, or use a native environment."
 MISSING_MODULE = "If a package provides the missing module, add it to cluster.options(requirements=[...])."
 
 
 def printable(text: str) -> str:
     """What a stranger's machine wrote, without what would steer a terminal."""
     return re.sub(r"[\x00-\x08\x0b-\x1f\x7f-\x9f]", "\ufffd", text)
+
+
+def _in_one_line(value: Any) -> str:
+    text = name_of(value) if callable(value) else repr(value)
+    return f"<{type(value).__name__}>" if "\n" in text else text
 
 
 def report_losses(losses: list[str]) -> None:
@@ -123,9 +130,13 @@ class Row(Mapping[str, Any]):
         """Returns the task's error with its traceback, or None."""
         if self.ok:
             return None
-        given = ", ".join(f"{k}={name_of(v) if callable(v) else repr(v):.60}" for k, v in self.parameters.items())
+        given = ", ".join(f"{k}={_in_one_line(v):.60}" for k, v in self.parameters.items())
         advice = MORE_MEMORY if "MemoryError" in str(self.error) else ADVICE.get(self.exit or 0, "")
         advice = MISSING_MODULE if str(self.error).startswith("ModuleNotFoundError") else advice
+        advice = TOO_LARGE if "array is too big" in str(self.error) else advice
+        missing = re.search(r"No module named '(\w+)'\. Sheaf's Python", str(self.error))
+        if missing and missing[1] in LIBRARIES:
+            advice = f'Name the library with cluster.options(packages=["{LIBRARIES[missing[1]].package}"]).'
         what = f"task {self.index} ({given}) failed: {self._ended}. {advice}".rstrip()
         return task_error(what, self.parameters, self.exit, self._stderr, self._raised, self._classes)
 
