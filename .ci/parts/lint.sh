@@ -28,7 +28,7 @@ short() {
   need shellcheck g++ clang-tidy-14 clang-14 lld-14 wasi-libc libclang-rt-14-dev-wasm32 gfortran r-cran-lintr
   mapfile -t shell < <(git ls-files '*.sh' 'deploy/*.sbatch')
   mapfile -t pages < <(git ls-files '*/assets/*.js' ':!internal/tab' ':!internal/lab/tabtest')
-  mapfile -t c < <(git ls-files '*.c' ':!deploy/python/src/main.c' ':!deploy/python/src/rewind.c' ':!deploy/python/science/src' ':!publisher/environment/pins')
+  mapfile -t c < <(git ls-files '*.c' ':!deploy/python/src/'{main,rewind,unfreeze}.c ':!deploy/python/science/src' ':!publisher/environment/pins')
   shellcheck .ci/run deploy/debian/p* deploy/python/science/bin/* publisher/toolchain/support/wasm-opt "${shell[@]}"
   browser=.ci/browser/node_modules/.bin
   "$browser/eslint" --config .ci/browser/eslint.config.mjs .ci/browser internal/tab/assets internal/lab/tabtest/assets internal/matrix/browser "${pages[@]}"
