@@ -116,6 +116,7 @@ func TestMeters(t *testing.T) {
 		}
 	}))
 	defer endless.Close()
+	defer endless.CloseClientConnections() // under Wine, a blocked write may not notice that the client has gone
 	for address, want := range map[string]string{
 		file: "the file has not been updated since", file + "s": syscall.ENOENT.Error(), filepath.Dir(file): "not a regular file",
 		"http://": "", endless.URL: "response exceeds",
