@@ -57,7 +57,10 @@ func (f *JobFile) chooseStack(ctx context.Context) (err error) {
 	if !f.hasScripts() || f.Runtime != "" {
 		return nil
 	}
-	scripts := f.ownScripts()
+	var scripts []string
+	if f.environment == nil {
+		scripts = f.ownScripts()
+	}
 	if f.Proof != nil {
 		scripts = append(scripts, f.Proof.Program)
 	}
@@ -79,6 +82,14 @@ func (f *JobFile) chooseStack(ctx context.Context) (err error) {
 	if f.Reduce != nil && cpython.IsScript(f.Reduce.Program) {
 		f.Reduce = new(*f.Reduce)
 		f.allowForLibraries(&f.Reduce.Limits, "reduce.limits", task.Limits{})
+	}
+	if f.Proof != nil && cpython.IsScript(f.Proof.Program) {
+		f.Proof = new(*f.Proof)
+		f.allowForLibraries(&f.Proof.Limits, "check.limits", task.Limits{})
+	}
+	if f.Compare != nil && cpython.IsScript(f.Compare.Program) {
+		f.Compare = new(*f.Compare)
+		f.allowForLibraries(&f.Compare.Limits, "compare.limits", task.Limits{})
 	}
 	return nil
 }

@@ -75,7 +75,10 @@ func (f *JobFile) prepared(ctx context.Context) (*JobFile, error) {
 		own.App = f.App
 	}
 	own.useNativeLimits()
-	return &own, f.requirementsError(ctx, err)
+	if err != nil {
+		return &own, f.requirementsError(ctx, err)
+	}
+	return &own, own.chooseStack(ctx) // for the scripts that check results
 }
 
 func (t EnvironmentTools) build(ctx context.Context, spec *requirements.Spec, r Requirements) (*environment.Environment, error) {

@@ -1,0 +1,52 @@
+package publisher
+
+import (
+	"os"
+	"path/filepath"
+	"testing"
+
+	"github.com/sheafgrid/sheaf/publisher/cpython"
+	"github.com/sheafgrid/sheaf/publisher/environment"
+)
+
+func TestScriptsThatCheckResultsGetTheirLibraries(t *testing.T) {
+	dir := t.TempDir()
+	for name, text := range map[string]string{
+		"main.py": "import scipy", "tables.py": "import pandas", "plain.py": "import math",
+		cpython.Numpy.File(): "", cpython.Data.File(): "", cpython.Science.File(): "",
+	} {
+		if err := os.WriteFile(filepath.Join(dir, name), []byte(text), 0o600); err != nil {
+			t.Fatal(err)
+		}
+	}
+	t.Setenv("SHEAF_PYTHON", filepath.Join(dir, cpython.RuntimeName))
+	for _, c := range []struct {
+		checker     string
+		environment *environment.Environment
+		stack       cpython.Stack
+		memory      uint64
+	}{
+		{"check: {proof: tables.py}", nil, cpython.Science, 1 << 30},
+		{"check: {proof: tables.py, limits: {memory: 256MiB}}", nil, cpython.Science, 256 << 20},
+		{"check: {proof: verify.wasm}", nil, cpython.Science, DefaultMemory},
+		{"compare: {program: tables.py}", nil, cpython.Science, 1 << 30},
+		{"compare: {program: tables.py}", &environment.Environment{}, cpython.Data, 1 << 30},
+		{"compare: {program: plain.py}", &environment.Environment{}, cpython.Numpy, DefaultMemory},
+	} {
+		f, mistakes := parseJobFile([]byte("name: j\nprogram: main.py\nsplit: {grid: {x: [1]}}\n"+c.checker), "job.yaml", dir)
+		if len(mistakes) > 0 {
+			t.Fatalf("%s: %v", c.checker, mistakes)
+		}
+		f.memo, f.environment = memo{}, c.environment
+		err := f.chooseStack(t.Context())
+		var memory uint64
+		if f.Proof != nil {
+			memory = f.Proof.Limits.Memory
+		} else {
+			memory = f.Compare.Limits.Memory
+		}
+		if err != nil || f.Python.Stack != c.stack || memory != c.memory {
+			t.Errorf("%+v: got %v with %d bytes, %v", c, f.Python.Stack, memory, err)
+		}
+	}
+}
