@@ -26,17 +26,21 @@ func (d *demo) await(ctx context.Context, holds func(jobStanding) bool) error {
 	if err != nil {
 		return err
 	}
-	limit := time.Now().Add(3 * time.Minute)
+	returned, lastResult := uint64(0), time.Now()
 	for {
 		var v protocol.JobView
 		err := d.AnyAs(key, protocol.JobPath(d.result.Job), &v)
 		if err == nil {
 			d.screen.job(v)
-			if holds(standing(v)) {
+			now := standing(v)
+			if holds(now) {
 				return nil
 			}
+			if now.Returned > returned {
+				returned, lastResult = now.Returned, time.Now()
+			}
 		}
-		if time.Now().After(limit) {
+		if time.Since(lastResult) > 3*time.Minute {
 			return errors.Join(err, fmt.Errorf("the job has stalled: %s", v.WaitsFor))
 		}
 		select {
