@@ -147,7 +147,7 @@ setInterval(sampleMemory, 1000);
 try {
   for (const part of ["analysis", "digits/digits.csv"]) cpSync(join(root, "examples", part), join(lab.dir, part), { recursive: true });
   await lab.coordinators(1);
-  await operate("python", runtime).catch(() => operate("python", runtime)); // on a busy machine, the coordinator's check can outlast the command
+  await operate("python", runtime);
   console.log("the analysis");
   await firstJob();
   console.log("the analysis again, with another seed");

@@ -381,22 +381,28 @@ func DrawSession() task.SessionID {
 // Call sends a request with a payload of package protocol and returns its answer. It is carried out at most once. Where
 // ctx ends first, nobody knows whether it was, and the error says so.
 func (s *Session) Call(ctx context.Context, purpose protocol.Purpose, payload any) (*protocol.Done, error) {
+	return s.CallSlow(ctx, purpose, payload, 0)
+}
+
+// CallSlow is Call for a request that may take the coordinator longer than Config.Patience. It keeps trying until the
+// limit has passed, as long as the cluster answers other questions.
+func (s *Session) CallSlow(ctx context.Context, purpose protocol.Purpose, payload any, limit time.Duration) (*protocol.Done, error) {
 	select {
 	case s.turn <- struct{}{}:
 		defer func() { <-s.turn }()
 	case <-ctx.Done():
 		return nil, ctx.Err()
 	}
-	done, err := s.call(ctx, purpose, payload)
+	done, err := s.call(ctx, purpose, payload, limit)
 	if protocol.HasCode(err, protocol.CodeSession) {
 		// The program has slept since the last call. Nothing was carried out.
 		s.number = 0
-		done, err = s.call(ctx, purpose, payload)
+		done, err = s.call(ctx, purpose, payload, limit)
 	}
 	return done, err
 }
 
-func (s *Session) call(ctx context.Context, purpose protocol.Purpose, payload any) (*protocol.Done, error) {
+func (s *Session) call(ctx context.Context, purpose protocol.Purpose, payload any, limit time.Duration) (*protocol.Done, error) {
 	if s.number == 0 {
 		view, err := s.remote.waitForCluster(ctx)
 		if err != nil {
@@ -410,7 +416,7 @@ func (s *Session) call(ctx context.Context, purpose protocol.Purpose, payload an
 		Number: s.number, Purpose: purpose, Payload: wire.Marshal(payload),
 	}
 	e.Sign(s.key)
-	reply, err := s.remote.Request(ctx, e)
+	reply, err := s.remote.requestWhileAlive(ctx, e, limit)
 	switch {
 	case isRefusal(err):
 		return nil, err
@@ -420,6 +426,19 @@ func (s *Session) call(ctx context.Context, purpose protocol.Purpose, payload an
 		return nil, fmt.Errorf("%w: expected a confirmation, got an exchange", ErrMalformed)
 	}
 	return reply.Done, nil
+}
+
+func (r *Remote) requestWhileAlive(ctx context.Context, e *protocol.Envelope, limit time.Duration) (*protocol.Reply, error) {
+	for began := time.Now(); ; {
+		reply, err := r.Request(ctx, e)
+		if !errors.Is(err, ErrUnreachable) || time.Since(began) >= limit {
+			return reply, err
+		}
+		_, outage := r.Cluster(ctx)
+		if outage != nil {
+			return nil, err
+		}
+	}
 }
 
 // NewRandom returns a generator that spreads requests over time. Nothing secret depends on it.

@@ -170,3 +170,45 @@ func FuzzAnswer(f *testing.F) {
 		})
 	})
 }
+
+func TestSlowRequestOutlastsPatience(t *testing.T) {
+	for name, c := range map[string]struct {
+		takes, limit time.Duration
+		frozen       bool
+		within       time.Duration
+		want         error
+	}{
+		"slow":     {3 * time.Minute, 10 * time.Minute, false, 4 * time.Minute, nil},
+		"ordinary": {3 * time.Minute, 0, false, 2 * time.Minute, remote.ErrUnreachable},
+		"endless":  {time.Hour, 10 * time.Minute, false, 12 * time.Minute, remote.ErrUnreachable},
+		"frozen":   {time.Hour, 10 * time.Minute, true, 2 * time.Minute, remote.ErrUnreachable},
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			n := newNetwork(t)
+			defer n.close()
+			o, began := &office{t: t}, time.Now()
+			n.serve("a:80", func(w http.ResponseWriter, r *http.Request) {
+				passed := time.Since(began)
+				if passed < c.takes && (r.URL.Path == protocol.PathRequests || c.frozen && passed > time.Second) {
+					_, _ = io.Copy(io.Discard, r.Body)
+					<-r.Context().Done()
+					return
+				}
+				o.ServeHTTP(w, r)
+			})
+			config := n.config("http://a")
+			config.Patience = time.Minute
+			r, err := remote.Open(config)
+			if err != nil {
+				t.Fatal(err)
+			}
+			_, err = r.NewSession(key).CallSlow(t.Context(), protocol.PurposeCancel, protocol.Cancel{}, c.limit)
+			if !errors.Is(err, c.want) || time.Since(began) > c.within {
+				t.Errorf("%s: got %v after %v", name, err, time.Since(began))
+			}
+			if err == nil && !reflect.DeepEqual(o.numbers, []uint64{1}) {
+				t.Errorf("%s: the request was renumbered: %v", name, o.numbers)
+			}
+		})
+	}
+}

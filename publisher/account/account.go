@@ -11,10 +11,12 @@ import (
 	"fmt"
 	"io"
 	"log/slog"
+	"time"
 
 	"github.com/sheafgrid/sheaf/internal/identity"
 	"github.com/sheafgrid/sheaf/internal/quantity"
 	"github.com/sheafgrid/sheaf/internal/remote"
+	"github.com/sheafgrid/sheaf/internal/wasm"
 	"github.com/sheafgrid/sheaf/protocol"
 	"github.com/sheafgrid/sheaf/publisher"
 	"github.com/sheafgrid/sheaf/task"
@@ -73,12 +75,19 @@ func (a *Account) UploadProgram(ctx context.Context, project, app, file string, 
 	return a.Publish(ctx, project, app, digest, p.Meter)
 }
 
+// largeCheckTime is how long a slow coordinator may take to validate a large module.
+const largeCheckTime = 10 * time.Minute
+
 // Publish signs and publishes an uploaded program.
 func (a *Account) Publish(ctx context.Context, project, app string, program task.Digest, meter uint16) (*protocol.Done, error) {
-	return a.Call(ctx, protocol.PurposePublish, protocol.Publish{
+	var limit time.Duration
+	if wasm.Large(meter) {
+		limit = largeCheckTime
+	}
+	return a.session.CallSlow(ctx, protocol.PurposePublish, protocol.Publish{
 		Project: project, App: app, Program: program, Meter: meter,
 		Signature: protocol.SignVersion(a.Key, project, app, program, meter),
-	})
+	}, limit)
 }
 
 // Submit uploads what a plan names, publishes its programs and submits it, to be done within some time unless that is
