@@ -73,39 +73,37 @@ func (c *CodeCache) await(ctx context.Context, key string, hold *Hold) (f *os.Fi
 	if f := c.open(key); f != nil {
 		return f, func() {}
 	}
-	if c.claim(key, hold) {
-		done = sync.OnceFunc(func() { c.release(key) })
-		c.restore(ctx, key)
-		return c.open(key), done // another may have been done just before
-	}
-	for ctx.Err() == nil && c.worthWaiting(key, hold) {
+	for ctx.Err() == nil {
+		claimed, worthWaiting := c.claim(key, hold)
+		if claimed { // also after a run that stored nothing, so that its waiters do not all compile at once
+			c.restore(ctx, key)
+			return c.open(key), sync.OnceFunc(func() { c.release(key) })
+		}
+		if !worthWaiting {
+			break
+		}
 		time.Sleep(compiledEvery)
 	}
 	return c.open(key), func() {}
 }
 
-func (c *CodeCache) claim(key string, hold *Hold) bool {
+// claim makes the caller the run that compiles, unless there is one. That run is worth waiting for, except if it is held
+// while the caller may go on.
+func (c *CodeCache) claim(key string, hold *Hold) (claimed, worthWaiting bool) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	_, taken := c.compiling[key]
-	if !taken {
-		c.compiling[key] = hold
+	other, taken := c.compiling[key]
+	if taken {
+		return false, !other.Held() || hold.Held()
 	}
-	return !taken
+	c.compiling[key] = hold
+	return true, false
 }
 
 func (c *CodeCache) release(key string) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	delete(c.compiling, key)
-}
-
-// worthWaiting reports whether another run compiles, and is not held while this one may go on.
-func (c *CodeCache) worthWaiting(key string, own *Hold) bool {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	other, compiles := c.compiling[key]
-	return compiles && (!other.Held() || own.Held())
 }
 
 // open returns the file under a key, for reading only: a translation, and its CRC-32. A damaged file counts as none.

@@ -14,6 +14,7 @@ import (
 	"sync"
 	"sync/atomic"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/sheafgrid/sheaf/internal/lab/wasmtest"
@@ -98,12 +99,44 @@ func TestNobodyWaitsForARunThatIsHeld(t *testing.T) {
 	c, first := testCodeCache(t, 1000), &Hold{}
 	_, done := c.await(t.Context(), "a", first)
 	defer done()
-	if !c.worthWaiting("a", nil) || c.worthWaiting("b", nil) {
+	_, waitsForA := c.claim("a", nil)
+	_, waitsForB := c.claim("b", nil)
+	if !waitsForA || waitsForB {
 		t.Error("runs do not wait for their own program alone")
 	}
-	if first.Pause(); c.worthWaiting("a", nil) {
+	first.Pause()
+	_, waitsForA = c.claim("a", nil)
+	if waitsForA {
 		t.Error("a run waits for one that is held")
 	}
+}
+
+func TestOneRunTakesOverAFailedCompilation(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := testCodeCache(t, 1000)
+		_, giveUp := c.await(t.Context(), "a", nil)
+		var compilations atomic.Int32
+		var runs sync.WaitGroup
+		for range 8 {
+			runs.Go(func() {
+				f, done := c.await(t.Context(), "a", nil)
+				defer done()
+				if f != nil {
+					f.Close()
+					return
+				}
+				compilations.Add(1)
+				time.Sleep(time.Second)
+				c.put(t.Context(), "a", []byte("code"))
+			})
+		}
+		synctest.Wait()
+		giveUp()
+		runs.Wait()
+		if n := compilations.Load(); n != 1 {
+			t.Errorf("%d runs compiled the program", n)
+		}
+	})
 }
 
 // The second run takes what the first one made, and nothing can be seen of it.
