@@ -13,6 +13,7 @@ import (
 
 	"github.com/sheafgrid/sheaf/client/plan"
 	"github.com/sheafgrid/sheaf/internal/quantity"
+	"github.com/sheafgrid/sheaf/internal/sandbox"
 	"github.com/sheafgrid/sheaf/internal/wasm"
 	"github.com/sheafgrid/sheaf/protocol"
 	"github.com/sheafgrid/sheaf/task"
@@ -41,6 +42,7 @@ type Outcome struct {
 // batchRun is the part of a run's state that only batch hosts use.
 type batchRun struct {
 	compiled  map[task.Digest]bool // programs that have started here, and so have machine code
+	codeLost  time.Time            // when the cache last dropped machine code after a failure
 	stopped   []protocol.RunTime   // of the attempts that were returned unfinished
 	returned  int
 	closing   bool // the latest request is the farewell
@@ -204,7 +206,7 @@ func (b *batchRun) mayCompile(h *held) bool {
 
 // noteCompiled records that a task's program has machine code, if the task has got that far.
 func (b *batchRun) noteCompiled(h *held) {
-	if h.gauge == nil || h.gauge.began.Load() == nil {
+	if h.gauge == nil || h.gauge.began.Load() == nil || h.gauge.began.Load().Before(b.codeLost) {
 		return
 	}
 	const most = 1024 // forgetting a program only makes the budget more cautious
@@ -212,4 +214,12 @@ func (b *batchRun) noteCompiled(h *held) {
 		b.compiled = map[task.Digest]bool{}
 	}
 	b.compiled[h.attempt.Task.Program] = true
+}
+
+// noteFailure budgets for compiling again if a task's error has cost its program the machine code.
+func (b *batchRun) noteFailure(h *held, err error, now time.Time) {
+	if sandbox.SuspectsCode(err) {
+		delete(b.compiled, h.attempt.Task.Program)
+		b.codeLost = now
+	}
 }

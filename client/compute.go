@@ -152,6 +152,7 @@ func (r *run) computed(ctx context.Context, h *held, result *journal.Result, tex
 	r.learned.shares.Note(&rules, h.attempt.Version.Project, h.ran(now))
 	h.reached = plan.Mark{}
 	r.batch.noteCompiled(h)
+	r.batch.noteFailure(h, err, now)
 	if began := h.gauge.began.Load(); began != nil {
 		h.runTime += min(now.Sub(*began), h.ran(now))
 	}

@@ -112,14 +112,14 @@ func (r run) runCached(ctx context.Context) (Outcome, error) {
 	}
 	done()
 	o, err := r.runTranslation(ctx, f)
-	if suspectsCode(err) {
+	if SuspectsCode(err) {
 		r.Code.drop(key)
 	}
 	return o, err
 }
 
-// suspectsCode reports whether cached machine code may have caused an error.
-func suspectsCode(err error) bool {
+// SuspectsCode reports whether cached machine code may have caused an error. The cache drops such code.
+func SuspectsCode(err error) bool {
 	return errors.Is(err, ErrChildDied) || errors.Is(err, ErrEngine) || errors.Is(err, ErrBadReply)
 }
 

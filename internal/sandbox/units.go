@@ -70,7 +70,7 @@ func (r *run) openUnitDesk(ctx context.Context, answers io.Writer, wall *wall) {
 
 // dropUnits forgets the machine code that may have made a child fail.
 func (r *run) dropUnits(failure error) {
-	if r.units != nil && suspectsCode(failure) {
+	if r.units != nil && SuspectsCode(failure) {
 		for _, key := range r.units.keys {
 			r.Code.drop(key)
 		}
