@@ -44,19 +44,22 @@ class Signature(Type):
         super().__init__()
         self.result, self.parameters = result, parameters
 
+    def accepts(self, args: tuple[Any, ...]) -> bool:
+        """Reports whether a ufunc could convert the arguments without loss."""
+        return all(np.can_cast(np.asarray(arg).dtype, np.dtype(kind.dtype)) for arg, kind in zip(args, self.parameters, strict=True))
+
 
 TYPES = {name: Type(name) for name in NUMBERS.split()} | dict.fromkeys(OTHER_TYPES.split(), Type()) | {"boolean": Type("?")}
 
 
-def _only_signature(given: Any) -> Signature | None:
-    """Returns None if numba would choose the types by the arguments."""
-    if isinstance(given, list) and len(given) == 1:
-        given = given[0]
+def _signatures(given: Any) -> list[Signature]:
+    if isinstance(given, list):
+        return [signature for each in given for signature in _signatures(each)]
     if isinstance(given, str):
         given = eval(given, TYPES | {"List": Type()})  # as numba does
     if isinstance(given, tuple):
         given = Type()(*given)
-    return given if isinstance(given, Signature) else None
+    return [given] if isinstance(given, Signature) else []
 
 
 def _widen(kind: type, name: str, reflected: bool) -> None:
@@ -89,12 +92,20 @@ def _returned(value: Any) -> Any:
     return value.item() if isinstance(value, (np.number, np.bool_)) else value
 
 
-def _plain(function: Function, signature: Signature | None) -> Function:
-    def typed(*args: Any, **kwargs: Any) -> Any:
-        assert signature
-        return signature.result.cast(function(*map(Type.cast, signature.parameters, args), **kwargs))
+def _typed(function: Function, signature: Signature | None) -> Function:
+    if signature is None:
+        return function
+    by_name = dict(zip(function.__code__.co_varnames, signature.parameters, strict=False))
 
-    body = typed if signature else function
+    def typed(*args: Any, **kwargs: Any) -> Any:
+        named = {name: by_name.get(name, Type()).cast(value) for name, value in kwargs.items()}
+        return signature.result.cast(function(*map(Type.cast, signature.parameters, args), **named))
+
+    return typed
+
+
+def _plain(function: Function, signature: Signature | None) -> Function:
+    body = _typed(function, signature)
 
     @wraps(function)
     def call(*args: Any, **kwargs: Any) -> Any:
@@ -111,34 +122,47 @@ def _plain(function: Function, signature: Signature | None) -> Function:
     return call
 
 
-def jit(given: Any = None, **_: object) -> Function:
+def jit(given: Any = None, **options: object) -> Function:
+    if options.get("locals"):
+        raise NotImplementedError(f"The types of local variables cannot be set: {REMEDY}")
     if isinstance(given, FunctionType):
         return _plain(given, None)
-    return partial(_plain, signature=_only_signature(given))
+    signatures = _signatures(given)
+    return partial(_plain, signature=signatures[0] if len(signatures) == 1 else None)
 
 
 def vectorize(given: Any = None, **_: object) -> Function:
-    signature = _only_signature(given)
+    signatures = _signatures(given)
 
     def decorate(function: Function) -> Function:
-        each = _plain(function, signature)
-
         @wraps(function)
         def call(*args: Any) -> Any:
-            results = np.asarray(np.frompyfunc(each, len(args), 1)(*args)).tolist()
-            return np.array(results, signature.result.dtype if signature else None)[()]
+            signature = next((each for each in signatures if each.accepts(args)), signatures[-1] if signatures else None)
+            spread, body = np.broadcast(*args), _typed(function, signature)
+            results = _plain(lambda: [body(*numbers) for numbers in spread], None)()
+            array = np.array(results, signature.result.dtype if signature else None)
+            if array.dtype == object:
+                _failed("overflow")
+            return array.reshape(spread.shape)[()]
 
         return call
 
     return decorate(given) if isinstance(given, FunctionType) else decorate
 
 
-def jitclass(given: Any = None, spec: object = None) -> Any:
+def jitclass(given: Any = None, spec: Any = None) -> Any:
     if not isinstance(given, type):
-        return jitclass
-    for name, method in [*vars(given).items()]:
-        if isinstance(method, FunctionType):
-            setattr(given, name, jit(method))
+        return partial(jitclass, spec=given or spec)
+    declared = given.__annotations__ | dict(spec or {})
+    fields = {name: Type(kind.__name__) if kind in (int, float, bool) else kind for name, kind in declared.items()}
+
+    def store(self: object, name: str, value: object) -> None:
+        kind = fields.get(name)
+        object.__setattr__(self, name, _returned(kind.cast(value)) if isinstance(kind, Type) else value)
+
+    methods = {name: jit(method) for name, method in vars(given).items() if isinstance(method, FunctionType)}
+    for name, method in (methods | {"__setattr__": store}).items():
+        setattr(given, name, method)
     return given
 
 

@@ -36,6 +36,20 @@ class Bag:
         return total(self.values)
 
 
+@jitclass([("small", int8)])
+class Counter:
+    whole: int
+
+    def __init__(self):
+        self.small, self.whole = 120, 7 / 2
+        self.small += 10
+
+
+assert (Counter().small, Counter().whole) == (-126, 3)
+assert njit("f8(i8)")(lambda x: x)(x=2.5) == 2
+square = vectorize(["f4(f4)", "f8(f8)"])(lambda x: x * x)
+assert [square(np.ones((2, 3), kind)).dtype for kind in ("f4", "i8", "i1")] == ["f4", "f8", "f4"]
+assert vectorize(lambda x: x * x)(np.float32([0.1])).dtype == "f4"
 assert repr([total(np.arange(4)), total(List([1, 2])), Bag(2).sum()]) == "[6, 3, 2.0]"
 assert Pool(1).map(total, [np.ones(2)]) == [2]
 assert jit("int64(float64)")(lambda x: x / 2)(5) == 2
@@ -53,3 +67,4 @@ if sys.platform == "wasi":
     np.testing.assert_raises_regex(OverflowError, "--requirements", total, np.full(2, 2**62))
     np.testing.assert_raises_regex(OverflowError, "--requirements", njit(lambda n: n**40), 3)
     np.testing.assert_raises_regex(ImportError, "--requirements", exec, "from numba import cuda")
+    np.testing.assert_raises_regex(NotImplementedError, "--requirements", njit, locals={"x": int8})
