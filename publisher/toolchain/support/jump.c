@@ -16,8 +16,8 @@ __asm__(".tagtype __c_longjmp i32\n.weak __c_longjmp\n__c_longjmp:\n"
 
 static void report_uncaught(void *payload)
 {
-	fputs("The program called longjmp, but the function that called setjmp has already returned, or has C++ objects with\n"
-	      "destructors. In that case, move the objects to its caller, or compile its file with -fno-exceptions.\n", stderr);
+	fputs("The program called longjmp, but the function that called setjmp has already returned, or is C++ code with live\n"
+	      "objects, an active catch block or noexcept. In that case, move the setjmp to a function without them.\n", stderr);
 	exit(exit_longjmp);
 }
 

@@ -5,6 +5,7 @@
 #include <cstdlib>
 #include <cstring>
 #include <ios>
+#include <mutex>
 #include <new>
 #include <stdexcept>
 #include <typeinfo>
@@ -21,6 +22,17 @@ extern "C" WEAK int __cxa_thread_atexit(void (*destroy)(void *), void *object, v
 {
 	return __cxa_atexit(destroy, object, library);
 }
+
+#ifdef _LIBCPP_VERSION
+// The library's own version sets the flag first, so a function that throws would never be called again.
+WEAK void std::__call_once(volatile std::once_flag::_State_type &flag, void *argument, void (*function)(void *))
+{
+	if (flag != 0)
+		return;
+	function(argument);
+	flag = ~std::once_flag::_State_type(0);
+}
+#endif
 
 static void retry_or_throw()
 {
