@@ -10,6 +10,10 @@ unpack libf2c2
 cp libf2c2/f2c.h0 libf2c2/f2c.h
 mkdir blas lapack
 rm $netlib/BLAS/SRC/xerbla* $netlib/SRC/xerbla* $netlib/BLAS/SRC/*nrm2.f $netlib/SRC/[sd]lartg.c # see lapack.c
+# A running sum in single precision is off by a percent after a million terms. Native libraries keep many shorter sums.
+for name in sdot sasum scasum sgemv ssyrk cdotc cdotu cgemv; do
+	sed -i -E 's/REAL (S?TEMP)$/DOUBLE PRECISION \1/; s/COMPLEX (C?TEMP)$/DOUBLE COMPLEX \1/' $netlib/BLAS/SRC/$name.f
+done
 translate_fortran blas $netlib/BLAS/SRC/*.f
 sed -i 's/void \(.gemm\)_(/void plain_\1(/' blas/[sd]gemm.c
 
@@ -20,6 +24,8 @@ printf '%s\n' $netlib/SRC/*.c $netlib/SRC/DEPRECATED/*.c $netlib/INSTALL/?lamch.
 sed -i -E 's/(Subroutine \*\/|extern) +int /\1 void /; s/^int (\w+_\()/void \1/' lapack/*.c
 # Fortran's SIGN treats -0 as negative. In a reflection, that determines the signs of a QR decomposition.
 sed -i 's/^\(#define u_sign.*\)(__b) >= 0/\1!signbit(__b)/' lapack/?larfg.c
+# This release has debugging output left in it.
+sed -i '/^\s*fprintf(stdout/d' lapack/sgelsd.c
 
 echo blas/*.c "$RECIPE/science/lapack.c" libf2c2/cabs.c libf2c2/[cz]_abs.c libf2c2/[cz]_div.c libf2c2/[rd]_cnjg.c libf2c2/[rd]_imag.c \
 	libf2c2/[rd]_sign.c libf2c2/pow_d[di].c libf2c2/pow_ii.c |

@@ -10,6 +10,7 @@ enum {
 	WHOLE_BLOCK = 4096, /* rows, columns and terms of one call */
 	COPIED_BLOCK = 512, /* the same where a matrix has to be copied: the copies count against the task's memory */
 	EXACT_TERMS = 1 << 16, /* of int8 never wrap in 32 bits */
+	PLAIN_TERMS = 1 << 14, /* of float32 are summed in float32; a million would be off by a percent */
 };
 
 static size_t least(size_t x, size_t y) { return x < y ? x : y; }
@@ -124,10 +125,10 @@ static bool pays(char kind, size_t size, size_t m, size_t n, size_t k, strided a
 	return kind == 'f' && (size == 4 || size == 8);
 }
 
-int sheaf_product(char kind, size_t size, size_t m, size_t n, size_t k, strided left, strided right, strided result)
+static bool plain_product(char kind, size_t size, size_t m, size_t n, size_t k, strided left, strided right, strided result)
 {
 	if (!pays(kind, size, m, n, k, left, right))
-		return 0;
+		return false;
 	size_t factor = kind == 'i' ? 1 : size, sum = kind == 'i' ? 4 : size;
 	operand a = examine(left, m, k, size, factor), b = examine(right, k, n, size, factor), c = examine(result, m, n, size, sum);
 	c.copied = c.copied || interleave(&a, m, &c, m) || interleave(&b, k, &c, m);
@@ -144,4 +145,42 @@ int sheaf_product(char kind, size_t size, size_t m, size_t n, size_t k, strided 
 	free(b.room);
 	free(c.room);
 	return has_room;
+}
+
+static double wide_dot(size_t k, strided row, strided column)
+{
+	double sum = 0;
+	for (size_t l = 0; l < k; l++, row.first += row.column, column.first += column.row)
+		sum += (double)*(float *)row.first * *(float *)column.first;
+	return sum;
+}
+
+/* long_block multiplies float32 a few terms at a time, and adds up the parts in double precision. */
+static void long_block(size_t m, size_t n, size_t k, strided a, strided b, strided c)
+{
+	double *sums = calloc(m * n, sizeof(double));
+	float *room = malloc(m * n * sizeof(float));
+	strided part = {(char *)room, (ptrdiff_t)(n * sizeof(float)), sizeof(float)};
+	size_t done = 0;
+	while (sums != NULL && room != NULL && done < k) {
+		size_t terms = least(COPIED_BLOCK, k - done);
+		bool multiplied = plain_product('f', sizeof(float), m, n, terms, from(a, 0, done), from(b, done, 0), part);
+		if (!multiplied)
+			break;
+		EACH(part, m, n, sums[i * n + j] += *(float *)element)
+		done += terms;
+	}
+	EACH(c, m, n, *(float *)element = (float)((done > 0 ? sums[i * n + j] : 0) + wide_dot(k - done, from(a, i, done), from(b, done, j))))
+	free(sums);
+	free(room);
+}
+
+int sheaf_product(char kind, size_t size, size_t m, size_t n, size_t k, strided left, strided right, strided result)
+{
+	if (kind != 'f' || size != sizeof(float) || k <= PLAIN_TERMS)
+		return plain_product(kind, size, m, n, k, left, right, result);
+	for (size_t i = 0; i < m; i += COPIED_BLOCK)
+		for (size_t j = 0; j < n; j += COPIED_BLOCK)
+			long_block(least(COPIED_BLOCK, m - i), least(COPIED_BLOCK, n - j), k, from(left, i, 0), from(right, 0, j), from(result, i, j));
+	return 1;
 }

@@ -58,6 +58,14 @@ both = draw("f8", (16, 32))
 want = plain(both[:, :16], both[:, :16])
 same(np.matmul(both[:, :16], both[:, :16], out=both[:, 16:]), want)
 
+# Long sums of float32 are the exception, because a plain loop would lose up to a percent.
+for m, n, k in [(1, 1, 10**6), (3, 3, 2**18 + 1), (514, 1, 16_500), (2, 514, 16_500)]:
+    a, b = (np.float32(0.1) * random.integers(1, 3, shape, "i1") for shape in [(m, k), (n, k)])
+    want = np.array([b @ row.astype("f8") for row in a])
+    for got in a @ b.T, np.dot(a, b.T), a[:, ::-1] @ b.T[::-1]:
+        assert got.dtype == "f4" and abs(got / want - 1).max() < 1e-5, (m, n, k)
+    assert abs(np.dot(a[0], b[0]) / want[0, 0] - 1) < 1e-5
+
 # Plain loops would pass the limit on work.
 for dtype in ["f4", "f8", "i1", "i4"]:
     ones = np.ones((1000, 1000), dtype)

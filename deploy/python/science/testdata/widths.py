@@ -6,7 +6,9 @@ import numpy as np
 import pandas as pd
 from PIL import Image, ImageMorph
 from scipy import fft, io, linalg, optimize, sparse, spatial, special, stats
+from sklearn.decomposition import PCA
 from sklearn.feature_extraction.text import TfidfTransformer
+from sklearn.linear_model import LinearRegression
 
 N = 2**16  # its square is 0 in 32 bits
 BIG = 2**33 + 1
@@ -42,6 +44,15 @@ with fft.set_backend("scipy"):
 file = BytesIO()
 io.mmwrite(file, sparse.coo_array(points))
 show("digits lost", np.sum(io.mmread(BytesIO(file.getvalue())).toarray() != points))
+file = BytesIO()
+io.mmwrite(file, points, precision=3)
+show("digits kept", io.mmread(BytesIO(file.getvalue()))[0])
+
+tall = (rng.random((10**6, 3)) < 0.3).astype("f4")
+show("long regression", LinearRegression().fit(tall, tall @ np.float32([1, 2, 3]) + 1).coef_.round(3))
+show("long PCA", PCA().fit(tall + np.float32(0.1)).explained_variance_.round(2))
+tenths = np.full(10**6, 0.1, "f4")
+show("long sums", np.round([linalg.blas.sasum(tenths) / 1e3, linalg.blas.sdot(tenths, tenths) / 1e2]))
 
 image = Image.fromarray(rng.integers(0, 256, (40, 40, 3), dtype=np.uint8))
 show("palette", image.quantize(4, Image.Quantize.FASTOCTREE).getpalette())
