@@ -89,6 +89,8 @@ type Config struct {
 	RunsImage2 func() bool
 	// RunsLarge reports whether the machine can run large modules. If it is nil, the limits on disk and memory decide.
 	RunsLarge func() bool
+	// DiskSpace reports the bytes on a directory's disk. If it is nil, the operating system is asked.
+	DiskSpace func(dir string) (free, total int64, err error)
 
 	// Referrer and FoundIn apply if URLs come from another cluster's list (remote.Config).
 	Referrer, FoundIn remote.Network

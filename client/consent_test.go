@@ -3,6 +3,7 @@ package client_test
 import (
 	"errors"
 	"strings"
+	"sync/atomic"
 	"testing"
 
 	"github.com/sheafgrid/sheaf/client"
@@ -102,6 +103,21 @@ func TestSmallDisksAreToldAboutLargeModules(t *testing.T) {
 		w.c.reason = task.ReasonOutdated
 		w.start()
 		w.until("it knows why it is passed by", func() bool { return w.agent.Status().PassedBy == task.ReasonLarge })
+	})
+}
+
+func TestFullDisksGetNoLargeModules(t *testing.T) {
+	story(t, func(w *world) {
+		var free atomic.Int64
+		free.Store(120 << 20)
+		w.change = func(cfg *client.Config) {
+			cfg.DiskSpace = func(string) (int64, int64, error) { return free.Load(), 1 << 40, nil }
+		}
+		w.c.reason = task.ReasonOutdated
+		w.start()
+		w.until("it declines large modules", func() bool { return w.agent.Status().PassedBy == task.ReasonLarge })
+		free.Store(2 << 30)
+		w.until("it no longer blames the disk", func() bool { return w.agent.Status().PassedBy == task.ReasonOutdated })
 	})
 }
 

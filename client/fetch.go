@@ -11,6 +11,7 @@ import (
 	"github.com/sheafgrid/sheaf/client/plan"
 	"github.com/sheafgrid/sheaf/internal/remote"
 	"github.com/sheafgrid/sheaf/internal/sandbox"
+	"github.com/sheafgrid/sheaf/internal/wasm"
 	"github.com/sheafgrid/sheaf/protocol"
 	"github.com/sheafgrid/sheaf/task"
 )
@@ -134,6 +135,8 @@ func (r *run) fetched(ctx context.Context, h *held, b *bundle, err error) error 
 		h.stage = plan.StageReady
 		return nil
 	case stopped:
+	case errors.Is(err, errDisk) && wasm.Large(h.attempt.Task.Meter) && r.tooFullForLarge(): // smaller tasks may still fit
+		return r.fail(h, protocol.FailureAbandoned, "the task's program needs 1 GiB of free disk space")
 	case errors.Is(err, errDisk):
 		r.inTrouble(err)
 	case errors.Is(err, errImage):

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/sheafgrid/sheaf/client/plan"
+	"github.com/sheafgrid/sheaf/internal/fsutil"
 	"github.com/sheafgrid/sheaf/internal/wasm"
 	"github.com/sheafgrid/sheaf/protocol"
 	"github.com/sheafgrid/sheaf/task"
@@ -15,7 +16,20 @@ func (r *run) runsLarge(rules *plan.Rules, memory uint64) bool {
 	if r.cfg.RunsLarge != nil {
 		return r.cfg.RunsLarge()
 	}
-	return shareOut(rules).code >= mostCode && (r.cfg.Batch == nil || memory >= wasm.LargeMemory)
+	return shareOut(rules).code >= mostCode && (r.cfg.Batch == nil || memory >= wasm.LargeMemory) && !r.tooFullForLarge()
+}
+
+// largeDisk is enough free space for a large module, its machine code and a task's files.
+const largeDisk = 1 << 30
+
+// tooFullForLarge looks at the disk itself, which may have far less room than the owner's limit allows.
+func (r *run) tooFullForLarge() bool {
+	space := r.cfg.DiskSpace
+	if space == nil {
+		space = fsutil.Space
+	}
+	free, _, err := space(r.cfg.Dir)
+	return err == nil && free < largeDisk
 }
 
 // largeTurn is for a machine that runs large modules, but images only of version 1. It cannot offer both at once, because

@@ -367,7 +367,7 @@ func (r Reason) Sentence() string {
 	case ReasonOutdated:
 		return "The waiting programs need a newer version of Sheaf than this machine has; update it to help with them."
 	case ReasonLarge:
-		return "The waiting programs need a current version of Sheaf with a disk limit of at least 7 GiB. In a batch allocation, they also need 2 GiB of memory."
+		return "The waiting programs need a current version of Sheaf, a disk limit of at least 7 GiB, and 1 GiB of free disk space. In a batch allocation, they also need 2 GiB of memory."
 	case ReasonFaster:
 		return "The waiting tasks multiply matrices, so they go first to idle machines that are much faster at that; any that remain will be offered to this machine in a few seconds."
 	case ReasonStarting:

@@ -17,3 +17,6 @@ func IsNoSpace(err error) bool { return errors.Is(err, syscall.ENOSPC) }
 
 // keepOwner does nothing: all files are the site's.
 func keepOwner(*os.File, fs.FileInfo) {}
+
+// Space is unknown in a browser.
+func Space(string) (free, total int64, err error) { return 0, 0, errors.ErrUnsupported }
