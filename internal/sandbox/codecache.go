@@ -25,6 +25,7 @@ import (
 // for each other, and compile a program once.
 type CodeCache struct {
 	Archive  CodeArchive // may be nil; set it before the first run
+	Unsaved  func(error) // is told when a file cannot be written; likewise
 	restored sync.Map    // the keys that were looked up there
 
 	dir   string
@@ -148,11 +149,17 @@ func intact(f *os.File) bool {
 // put keeps b under a key and makes room for it. No task fails where it cannot. Files are replaced and never changed,
 // since children may have them mapped.
 func (c *CodeCache) put(ctx context.Context, key string, b []byte) {
-	if int64(len(b)+crc32.Size) > c.limit.Load() || os.MkdirAll(c.dir, 0o700) != nil {
+	if int64(len(b)+crc32.Size) > c.limit.Load() {
 		return
 	}
 	b = binary.LittleEndian.AppendUint32(b, crc32.ChecksumIEEE(b))
-	_ = fsutil.WriteFileAtomic(filepath.Join(c.dir, key), b, 0o600)
+	err := os.MkdirAll(c.dir, 0o700)
+	if err == nil {
+		err = fsutil.WriteFileAtomic(filepath.Join(c.dir, key), b, 0o600)
+	}
+	if err != nil && c.Unsaved != nil {
+		c.Unsaved(err)
+	}
 	c.evict()
 	if c.Archive != nil {
 		c.Archive.Store(ctx, key, b)

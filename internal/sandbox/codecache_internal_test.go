@@ -111,6 +111,19 @@ func TestNobodyWaitsForARunThatIsHeld(t *testing.T) {
 	}
 }
 
+func TestUnsavedCodeIsReported(t *testing.T) {
+	c := testCodeCache(t, 1000)
+	c.Unsaved = func(err error) { t.Error(err) }
+	c.put(t.Context(), "a", []byte("code"))
+	var reported error
+	blocked := NewCodeCache(filepath.Join(c.dir, "a"), 1000)
+	blocked.Unsaved = func(err error) { reported = err }
+	blocked.put(t.Context(), "b", []byte("code"))
+	if reported == nil {
+		t.Error("the failure was not reported")
+	}
+}
+
 func TestOneRunTakesOverAFailedCompilation(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := testCodeCache(t, 1000)

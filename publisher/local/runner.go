@@ -28,7 +28,7 @@ func NewRunner(say func(format string, args ...any)) (r sandbox.Runner, err erro
 	images := userdir.Work("images")
 	r.Eager, r.KernelLocks = true, true
 	// Without a writable cache every task compiles, so each note is given once.
-	var first sync.Once
+	var first, unsaved sync.Once
 	r.Compiling = func(q *sandbox.Request) {
 		first.Do(func() {
 			say("compiling %s for this machine (first time only); this may take up to half a minute", programName(q.Module))
@@ -40,6 +40,11 @@ func NewRunner(say func(format string, args ...any)) (r sandbox.Runner, err erro
 	}}
 	if cache := userdir.Cache(); cache != "" {
 		r.Code = sandbox.NewCodeCache(filepath.Join(cache, "code"), userdir.CodeCacheSize)
+		r.Code.Unsaved = func(err error) {
+			unsaved.Do(func() {
+				say("compiled code could not be saved, so every task will compile it again (%v); check that %s is writable and has free space", err, cache)
+			})
+		}
 	}
 	r.Command, err = sandbox.ChildCommand()
 	return r, err
