@@ -28,6 +28,8 @@ def lack(module: str) -> str:
         if module not in sys.modules and not find_spec(module):
             __import__(module)
     except ImportError as error:
+        if module in ("tkinter", "turtle"):  # an environment would not give them a screen either
+            return str(error)
         return str(error).partition(". Sheaf's Python does not have")[0]
     return ""
 
