@@ -96,7 +96,7 @@ func waitsFor(v *state.State, n task.JobNumber, owner bool, there *Census) (why,
 		return waitsForTurn(v, j)
 	}
 	if meter := spec.MeterOf(st.Level); there.online && (meter > wasm.BaseMeter || st.Level == 0 && (spec.Stdin != "" || spec.Setup != nil)) {
-		join += "; if such a volunteer is online but gets no tasks, their version of Sheaf may be too old for this job"
+		join += "; if such a volunteer is online but gets no tasks, their machine may be busy or too small, or their version of Sheaf may be too old for this job"
 	}
 	return fmt.Sprintf("The job is waiting for an online volunteer who allows project %s.", project), join
 }
