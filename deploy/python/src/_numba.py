@@ -140,10 +140,8 @@ def vectorize(given: Any = None, **_: object) -> Function:
             signature = next((each for each in signatures if each.accepts(args)), signatures[-1] if signatures else None)
             spread, body = np.broadcast(*args), _typed(function, signature)
             results = _plain(lambda: [body(*numbers) for numbers in spread], None)()
-            array = np.array(results, signature.result.dtype if signature else None)
-            if array.dtype == object:
-                _failed("overflow")
-            return array.reshape(spread.shape)[()]
+            _returned(tuple(results))  # only to check for overflows
+            return np.array(results, signature.result.dtype if signature else None).reshape(spread.shape)[()]
 
         return call
 
@@ -158,7 +156,7 @@ def jitclass(given: Any = None, spec: Any = None) -> Any:
 
     def store(self: object, name: str, value: object) -> None:
         kind = fields.get(name)
-        object.__setattr__(self, name, _returned(kind.cast(value)) if isinstance(kind, Type) else value)
+        object.__setattr__(self, name, kind.cast(value) if isinstance(kind, Type) else value)
 
     methods = {name: jit(method) for name, method in vars(given).items() if isinstance(method, FunctionType)}
     for name, method in (methods | {"__setattr__": store}).items():

@@ -14,7 +14,7 @@ if sys.platform == "wasi":
         numba = None
     assert not numba, "code that can do without numba must take its own fallback"
 
-from numba import float64, int8, jit, njit, prange, vectorize
+from numba import float64, int8, jit, njit, prange, uint64, vectorize
 from numba.experimental import jitclass
 from numba.typed import List
 
@@ -36,16 +36,18 @@ class Bag:
         return total(self.values)
 
 
-@jitclass([("small", int8)])
+@jitclass([("small", int8), ("state", uint64)])
 class Counter:
     whole: int
 
     def __init__(self):
         self.small, self.whole = 120, 7 / 2
         self.small += 10
+        self.state = uint64(2**63 + 1)
+        self.state <<= uint64(1)
 
 
-assert (Counter().small, Counter().whole) == (-126, 3)
+assert (Counter().small, Counter().whole, Counter().state) == (-126, 3, 2)
 assert njit("f8(i8)")(lambda x: x)(x=2.5) == 2
 square = vectorize(["f4(f4)", "f8(f8)"])(lambda x: x * x)
 assert [square(np.ones((2, 3), kind)).dtype for kind in ("f4", "i8", "i1")] == ["f4", "f8", "f4"]
@@ -68,3 +70,4 @@ if sys.platform == "wasi":
     np.testing.assert_raises_regex(OverflowError, "--requirements", njit(lambda n: n**40), 3)
     np.testing.assert_raises_regex(ImportError, "--requirements", exec, "from numba import cuda")
     np.testing.assert_raises_regex(NotImplementedError, "--requirements", njit, locals={"x": int8})
+    np.testing.assert_raises_regex(OverflowError, "--requirements", vectorize(lambda n: 3 ** int(n)), [1, 40])

@@ -3,6 +3,7 @@
 import itertools
 
 import numpy as np
+from numpy.lib.stride_tricks import sliding_window_view
 
 random = np.random.default_rng(1)
 
@@ -60,8 +61,8 @@ same(np.matmul(both[:, :16], both[:, :16], out=both[:, 16:]), want)
 
 # Long sums of float32 are the exception, because a plain loop would lose up to a percent.
 for m, n, k in [(1, 1, 10**6), (3, 3, 2**18 + 1), (514, 1, 16_500), (2, 514, 16_500)]:
-    a, b = (np.float32(0.1) * random.integers(1, 3, shape, "i1") for shape in [(m, k), (n, k)])
-    want = np.array([b @ row.astype("f8") for row in a])
+    a, b = (sliding_window_view(np.float32(0.1) * random.integers(1, 3, k + rows - 1, "i1"), k) for rows in (m, n))
+    want = np.einsum("ik,jk", a, b, dtype="f8")
     for got in a @ b.T, np.dot(a, b.T), a[:, ::-1] @ b.T[::-1]:
         assert got.dtype == "f4" and abs(got / want - 1).max() < 1e-5, (m, n, k)
     assert abs(np.dot(a[0], b[0]) / want[0, 0] - 1) < 1e-5
