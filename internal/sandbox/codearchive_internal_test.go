@@ -26,7 +26,7 @@ func TestCodeIsRestoredFromTheArchive(t *testing.T) {
 		return c
 	}
 	has := func(c *CodeCache) bool {
-		f, done := c.await(t.Context(), "key", nil)
+		f, done := c.await(t.Context(), "key", nil, false)
 		done()
 		return f != nil && f.Close() == nil
 	}

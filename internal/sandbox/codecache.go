@@ -70,13 +70,19 @@ const compiledEvery = 10 * time.Millisecond
 
 // await opens what is under a key, and waits if another run is making it: not while that one is held, though, which
 // may last for hours. Without a file the caller compiles. It calls done when others need not wait for it any more.
-func (c *CodeCache) await(ctx context.Context, key string, hold *Hold) (f *os.File, done func()) {
+//
+// If the other run stores nothing, its waiters all compile at once, unless that takes so much memory that they go inTurns.
+func (c *CodeCache) await(ctx context.Context, key string, hold *Hold, inTurns bool) (f *os.File, done func()) {
 	if f := c.open(key); f != nil {
 		return f, func() {}
 	}
-	for ctx.Err() == nil {
+	for waited := false; ctx.Err() == nil; waited = true {
 		claimed, worthWaiting := c.claim(key, hold)
-		if claimed { // also after a run that stored nothing, so that its waiters do not all compile at once
+		if claimed && waited && !inTurns {
+			c.release(key)
+			break
+		}
+		if claimed {
 			c.restore(ctx, key)
 			return c.open(key), sync.OnceFunc(func() { c.release(key) })
 		}

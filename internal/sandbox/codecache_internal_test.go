@@ -97,7 +97,7 @@ func TestRunsShareOneTranslation(t *testing.T) {
 
 func TestNobodyWaitsForARunThatIsHeld(t *testing.T) {
 	c, first := testCodeCache(t, 1000), &Hold{}
-	_, done := c.await(t.Context(), "a", first)
+	_, done := c.await(t.Context(), "a", first, false)
 	defer done()
 	_, waitsForA := c.claim("a", nil)
 	_, waitsForB := c.claim("b", nil)
@@ -124,15 +124,19 @@ func TestUnsavedCodeIsReported(t *testing.T) {
 	}
 }
 
-func TestOneRunTakesOverAFailedCompilation(t *testing.T) {
+func TestOneRunTakesOverALargeCompilation(t *testing.T) { afterFailedCompilation(t, true, 1) }
+
+func TestSmallCompilationsDoNotQueue(t *testing.T) { afterFailedCompilation(t, false, 8) }
+
+func afterFailedCompilation(t *testing.T, inTurns bool, want int32) {
 	synctest.Test(t, func(t *testing.T) {
 		c := testCodeCache(t, 1000)
-		_, giveUp := c.await(t.Context(), "a", nil)
+		_, giveUp := c.await(t.Context(), "a", nil, inTurns)
 		var compilations atomic.Int32
 		var runs sync.WaitGroup
 		for range 8 {
 			runs.Go(func() {
-				f, done := c.await(t.Context(), "a", nil)
+				f, done := c.await(t.Context(), "a", nil, inTurns)
 				defer done()
 				if f != nil {
 					f.Close()
@@ -146,8 +150,8 @@ func TestOneRunTakesOverAFailedCompilation(t *testing.T) {
 		synctest.Wait()
 		giveUp()
 		runs.Wait()
-		if n := compilations.Load(); n != 1 {
-			t.Errorf("%d runs compiled the program", n)
+		if n := compilations.Load(); n != want {
+			t.Errorf("%d runs compiled the program, want %d", n, want)
 		}
 	})
 }

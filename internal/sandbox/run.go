@@ -98,7 +98,7 @@ func (r run) runCached(ctx context.Context) (Outcome, error) {
 	var f *os.File
 	done := func() {}
 	if !r.recompile {
-		f, done = r.Code.await(ctx, key, r.Hold)
+		f, done = r.Code.await(ctx, key, r.Hold, r.moduleSize() > MaxModule)
 	}
 	if f == nil {
 		defer done()

@@ -86,7 +86,7 @@ func (r *run) unitCode(ctx context.Context, unit []byte) (code []byte, err error
 		return nil, err
 	}
 	r.units.keys = append(r.units.keys, key)
-	f, done := r.Code.await(ctx, key, r.Hold)
+	f, done := r.Code.await(ctx, key, r.Hold, false)
 	defer done()
 	if f != nil {
 		defer f.Close()
