@@ -468,6 +468,22 @@ const stories = {
       check(!profile.traffic.some(({ url }) => url.includes("/blobs/")), `a small device downloads nothing, and says: ${await tab.shows("reason")}`);
       await profile.close();
     }
+    const crashOnLargeModule = `{
+      for (const port of [globalThis, MessagePort.prototype]) {
+        const post = port.postMessage;
+        port.postMessage = function (message, ...rest) {
+          post.call(this, message.compiled?.size > 2 ** 25 ? { ended: { said: "crashed" } } : message, ...rest);
+        };
+      }
+    }`;
+    const crashing = await lab.profile({ watch: { change: (url, text) => url.endsWith("task.js") ? crashOnLargeModule + text : text } });
+    const unfit = await lab.open(crashing);
+    await unfit.compute();
+    const gaveUp = await until("the tab to give up", async () => (await unfit.shows("reason")).includes("could not prepare"), 180);
+    check(gaveUp, "a tab whose workers crash while they prepare the program gives up, and says why");
+    await unfit.stop();
+    await crashing.close();
+
     const profile = await lab.profile({ watch: {} }), tab = await lab.open(profile), downloads = () => profile.traffic.filter(({ url }) => url.includes("/blobs/")).length;
     await tab.locator("#tab-cores").press("ArrowRight");
     await tab.compute();

@@ -96,6 +96,12 @@ func (r *run) awaitResident(ctx context.Context) (*resident, error) {
 		return nil, fmt.Errorf("%w: it could not prepare a large program", ErrUnfit)
 	}
 	m, err := r.prepareResident(ctx)
+	if errors.Is(err, ErrSilent) || errors.Is(err, ErrChildDied) { // once may be an accident
+		m, err = r.prepareResident(ctx)
+	}
+	if errors.Is(err, ErrChildDied) {
+		err = fmt.Errorf("%w: %w", ErrUnfit, err)
+	}
 	largeFailed.Store(errors.Is(err, ErrUnfit))
 	if err != nil {
 		return nil, err
