@@ -185,6 +185,16 @@ func TestLoopForFloatsAgreesWithThePlainOne(t *testing.T) { check(t, "floats.py"
 
 func TestOverwrittenIntsAgreeWithNewOnes(t *testing.T) { check(t, "integers.py", nil) }
 
+// CPython reports a failed allocation in different ways, depending on the kind of object.
+func TestAFullHeapLeavesRoomForTheTraceback(t *testing.T) {
+	for _, value := range []string{"(a,)", "[a]", "{1: a}", "(a, bytes(400))", "lambda a=a: a"} {
+		exit, outputs := run(t, "a = 0\nwhile True: a = "+value, nil, 0)
+		if !strings.Contains(outputs["stderr"], "while True") {
+			t.Errorf("%s: %v: %s", value, exit, outputs["stderr"])
+		}
+	}
+}
+
 func TestMatrixProductsAgreeWithPlainLoops(t *testing.T) { check(t, "products.py", nil) }
 
 func TestNumbaRunsAsPlainPython(t *testing.T) { check(t, "jit.py", nil) }

@@ -19,14 +19,23 @@ static PyObject *steps; /* the script's generator, or None */
 /* A traceback needs memory when there is none, so some is kept back until then. */
 char *reserve;
 
-PyObject *__real_PyErr_NoMemory(void);
-PyObject *__wrap_PyErr_NoMemory(void)
+/* The probe is larger than the reserve, so that a second report of the same failure does not take the reserve back. */
+static void release_reserve_if_full(void)
 {
-	void *volatile spare = malloc(RESERVE);
+	void *volatile probe = malloc((size_t)2 * RESERVE);
 	free(reserve);
-	reserve = spare;
-	return __real_PyErr_NoMemory();
+	reserve = probe != NULL ? realloc(probe, RESERVE) : NULL;
 }
+
+/* Lists, tuples and other containers report a failure through this function. */
+PyObject *__real__PyErr_NoMemory(PyThreadState *thread);
+PyObject *__wrap__PyErr_NoMemory(PyThreadState *thread)
+{
+	release_reserve_if_full();
+	return __real__PyErr_NoMemory(thread);
+}
+
+PyObject *__wrap_PyErr_NoMemory(void) { return __wrap__PyErr_NoMemory(PyThreadState_Get()); }
 
 /* CPython 3.11.2 clears a thread under a lock that freeing a threading.local takes again, and would never end. */
 void __real__PyInterpreterState_Clear(PyThreadState *thread);
