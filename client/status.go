@@ -262,9 +262,9 @@ func (r *run) found(f *protocol.Found) {
 	if known {
 		return // only fewer results to confirm
 	}
-	text := fmt.Sprintf("Other machines got a different result for task %d of %s/%s (job %s). This machine's results for that program will be recomputed, unless others have confirmed them. ", f.Index, f.Project, f.App, f.Job)
+	text := fmt.Sprintf("Another machine got a different result for task %d of %s/%s (job %s). This machine's results that are not final will be checked again. ", f.Index, f.Project, f.App, f.Job)
 	if f.Barred {
-		text += "This is its second wrong result for the program, so it will receive no more tasks for that program. "
+		text += "For now, it will receive no more tasks of that kind. "
 	} else {
 		text += fmt.Sprintf("This machine must first repeat %d tasks with known results. If it gets them right, it will receive work as before. ", f.Trials)
 	}

@@ -158,7 +158,7 @@ func (a *Assembly) openAPI() {
 		Name: id.Node, Node: a.Node, NotYet: a.members.NotYet, Client: p.Peers.Client(), Shared: p.Networks, Patience: p.Timing.Heartbeat,
 	})
 	signed := requests.New(requests.Config{
-		Cluster: id.Cluster, Node: a.Node, Dispatch: a.dispatch, Members: a.members, Public: public, Forward: forwarder, LogKey: log.Key,
+		Cluster: id.Cluster, Node: a.Node, Dispatch: a.dispatch, Members: a.members, Public: public, Archive: released, Forward: forwarder, LogKey: log.Key,
 		Patience: p.Timing.Heartbeat, Inspect: p.Inspect, Refusal: a.refusal, Answered: a.counts.answered, Logger: logger,
 	})
 	up, uploaded := p.Uploads, a.blobs.Uploads()

@@ -18,6 +18,8 @@ type SubmitChain struct {
 	Project string      `msgpack:"p"`
 	Chain   []byte      `msgpack:"c,omitempty"` // EncodeChain
 	Keep    task.Millis `msgpack:"k,omitempty"` // as in Submit
+
+	Refereeing Refereeing `msgpack:"r,omitempty"` // as in Submit
 }
 
 // EncodeChain is a chain as it is submitted and logged, and as SpecPath gives it.

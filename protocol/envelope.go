@@ -48,7 +48,11 @@ const (
 	PurposeChangePartners Purpose = 26 // payload: ChangePartners; signed by an operator's account
 	PurposeSetClosing     Purpose = 27 // payload: SetClosing; signed by an operator's account
 
-	purposeEnd Purpose = 29
+	PurposeAttend    Purpose = 29 // payload: Attend; signed by a referee's account
+	PurposeRule      Purpose = 30 // payload: Rule; signed by a referee's account
+	PurposeEndSample Purpose = 31 // payload: EndSample; signed by a referee's account
+
+	purposeEnd Purpose = 32
 )
 
 // Envelope is one numbered, signed request. Within a session of a key, numbers only rise. The same number again must

@@ -214,7 +214,7 @@ type Found struct {
 	Accepted task.Digest `msgpack:"a"`
 	At       task.Millis `msgpack:"t"`
 	Trials   uint8       `msgpack:"k"` // known results that it has to confirm before all is as it was
-	Barred   bool        `msgpack:"b"` // there were several, and it gets nothing more of the program
+	Barred   bool        `msgpack:"b"` // it gets nothing more of the program, or for a week of its publisher
 }
 
 // Ack says what became of one report. Whatever it says, the host need not keep the report any longer.

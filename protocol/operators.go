@@ -102,6 +102,8 @@ type Operator struct {
 	Key  task.Key `json:"key" msgpack:"k"`
 	Name string   `json:"name" msgpack:"n,omitempty"` // unique among operators (task.CheckHandle); "" in a request: it stays
 	Role Role     `json:"role" msgpack:"r,omitempty"`
+
+	Referee bool `json:"referee,omitempty" msgpack:"f,omitempty" since:"4"` // the key may rule on the results of every job
 }
 
 // ReplaceOperator gives the name and the role of a lost key to the sender's. A coordinator's own key allows it: that

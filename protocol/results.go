@@ -8,6 +8,7 @@ type ResultsQuery struct {
 	Limit    int         // tasks: 1 to MaxPage
 	Accepted bool        // provisional results too, if the job's publisher signs the reading
 	Inline   bool        // with standard outputs and errors that are small
+	Brief    bool        // without the lists of files; older coordinators send them anyway
 	Known    task.Digest // the tag of this page when it was read last
 }
 
@@ -25,6 +26,9 @@ func (q ResultsQuery) Path(job task.JobID, level uint8) string {
 	}
 	if q.Inline {
 		path += "&inline=1"
+	}
+	if q.Brief {
+		path += "&brief=1"
 	}
 	if !q.Known.IsZero() {
 		path += "&known=" + q.Known.String()
@@ -67,7 +71,7 @@ type ResultView struct {
 	Wrong    int             `json:"wrong"`    // results that were not
 	Files    task.OutputList `json:"files,omitempty"`
 
-	Provisional bool      `json:"provisional,omitempty"` // decided and not final; with a bound, it may be taken back
+	Provisional bool      `json:"provisional,omitempty"` // decided and not final, so it may be withdrawn
 	ReusedFrom  *TaskName `json:"reused_from,omitempty"` // the task of an earlier job that it was computed for
 	Stdout      []byte    `json:"stdout,omitempty"`      // in base64, if it was asked for inline and is small
 	Stderr      []byte    `json:"stderr,omitempty"`      // the same

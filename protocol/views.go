@@ -35,6 +35,9 @@ type ClusterView struct {
 	// Sites reports whether the cluster accepts jobs that ask for trusted sites.
 	Sites bool `json:"supports_trusted_sites,omitempty"`
 
+	// Samples reports whether the cluster keeps new jobs' results provisional for a referee's sample, and takes rulings.
+	Samples bool `json:"supports_samples,omitempty"`
+
 	// Fingerprint is that of the cluster's own certificate authority. A client that remembers it can still connect when
 	// a public certificate expires or is removed.
 	Fingerprint task.Digest `json:"fingerprint,omitzero"`
@@ -108,6 +111,12 @@ type JobView struct {
 	Progress   *Progress     `json:"progress,omitempty"`       // for the publisher alone, until the job has ended
 	Out        *Outstanding  `json:"outstanding,omitempty"`    // the same; of one job alone, not in lists
 
+	// Sample is missing for chains, and for jobs from before cluster version 4, which only a reader's own sample certifies.
+	Sample *SampleView `json:"sample,omitempty"`
+	Strict bool        `json:"strict_bound,omitempty"` // see Refereeing
+	Salt   task.JobID  `json:"id_salt,omitzero"`       // for task.JobIDOf; missing if the ID does not cover the specification
+	Single uint64      `json:"unconfirmed,omitempty"`  // results accepted from one account, because convictions left no other
+
 	// CPUDifference is set if results of a pinned image differed between CPU classes. Until the job has ended, only its
 	// publisher sees it. A chain reports one of its jobs.
 	CPUDifference *CPUDifference `json:"cpu_difference,omitempty"`
@@ -180,9 +189,10 @@ type Progress struct {
 	Credit   int64  `json:"credit"`             // granted, all levels
 	Disputed uint64 `json:"disputed,omitempty"` // tasks of the current level that wait for a referee of the project's
 	Readable bool   `json:"readable,omitempty"` // the publisher can read accepted results that are not final
-	// Of a level with a bound: so many of 10⁹ results that there are may be wrong at most, at 95 % confidence. They are
-	// final once that is within the job's bound.
-	WrongAtMost uint32 `json:"wrong_at_most_per_billion,omitempty"`
+	// WrongAtMost is how many of 10⁹ results may be wrong, at 95 % confidence. It is set for a job with a bound, once a
+	// sample has certified it. Before cluster version 4 it is an estimate from spot checks, and AssumesHonest is set.
+	WrongAtMost   uint32 `json:"wrong_at_most_per_billion,omitempty"`
+	AssumesHonest bool   `json:"assumes_honest_checkers,omitempty"` // colluding accounts can make WrongAtMost false
 	// What all results took; none while nothing is accepted.
 	Energy *Energy `json:"energy,omitempty"`
 }
@@ -230,6 +240,8 @@ type AttemptView struct {
 	Attempt  task.AttemptID `json:"attempt"`
 	Host     task.Key       `json:"host"`
 	HostName string         `json:"host_name"`
+	Account  string         `json:"account,omitempty"` // the name of the host's account
+	CPU      string         `json:"cpu,omitempty"`     // the host's CPU class, in a job with a native program
 	State    string         `json:"state"` // valid, wrong, reported, expired, returned, dropped, void, told (a referee's, of others)
 	Exit     task.Exit      `json:"exit"`
 	Output   task.Digest    `json:"output,omitzero"`

@@ -2,6 +2,7 @@ package publisher
 
 import (
 	"context"
+	"fmt"
 	"slices"
 
 	"github.com/sheafgrid/sheaf/internal/terminal"
@@ -18,7 +19,7 @@ type Backend interface {
 	Submit(ctx context.Context, job *ChainFile) (task.JobID, error)
 	// Watch waits until the job has ended, and returns its final status. If progress is not nil, it is called about twice
 	// a second, and once with the final status. An unsuccessful job gives an error with CodeTasksFailed, CodeCancelled
-	// or CodeChainStopped; the results that it has can still be read.
+	// or CodeChainStopped; the results that it has can still be read. Wrong results give CodeCheckFailed.
 	Watch(ctx context.Context, job task.JobID, progress func(Status)) (Status, error)
 	// Table returns the results so far, with a row for each task. A chain with rounds has a row for each round instead;
 	// any other chain gives the table of its latest step.
@@ -77,6 +78,8 @@ func (s Status) Err() error {
 		failed, all = failed+l.Errors+l.Failed, all+l.Tasks
 	}
 	switch {
+	case s.State == Cancelled && j.Sample != nil && j.Sample.State == protocol.SampleRefuted:
+		return fmt.Errorf("job %s is %w: a referee found wrong results that could not be replaced, and stopped the job", j.Job, ErrWrongResults)
 	case j.Reason != "":
 		return CodeCancelled.Errorf("job %s was cancelled by an operator. Reason: %s", j.Job, terminal.Printable(j.Reason))
 	case s.State == Cancelled:

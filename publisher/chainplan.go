@@ -23,6 +23,7 @@ type ChainPlan struct {
 	Versions []Version   // of all steps, none twice
 	Blobs    []Blob      // the same
 	Warnings []string
+	Strict   bool // of some step
 
 	steps  []*Plan
 	single bool // the only step is an ordinary job
@@ -163,6 +164,7 @@ func (p *ChainPlan) add(job *Plan, stored map[task.Digest]bool) {
 			p.Versions[i].image = v.image
 		}
 	}
+	p.Strict = p.Strict || job.Strict
 	p.steps, p.Warnings = append(p.steps, job), append(p.Warnings, job.Warnings...)
 }
 

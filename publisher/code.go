@@ -36,6 +36,9 @@ const (
 	CodeInterrupted   Code = "interrupted"    // the context ended, or the user pressed Ctrl-C
 )
 
+// ErrWrongResults is wrapped if a sample has found wrong results that were not replaced. Its code is CodeCheckFailed.
+var ErrWrongResults = errors.New("NOT certified")
+
 // Error is an error with an explicit code.
 type Error struct {
 	Code Code
@@ -68,7 +71,7 @@ func CodeOf(err error) Code {
 		return CodeJobFile
 	case errors.Is(err, ErrFolder):
 		return CodeDirectory
-	case errors.Is(err, ErrNotVerified), errors.Is(err, ErrAnswer):
+	case errors.Is(err, ErrNotVerified), errors.Is(err, ErrAnswer), errors.Is(err, ErrWrongResults):
 		return CodeCheckFailed
 	case protocol.HasCode(err, protocol.CodeNotFound), errors.Is(err, fs.ErrNotExist):
 		return CodeNotFound

@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
-	"math"
 	"path/filepath"
 	"slices"
 
@@ -26,6 +25,7 @@ type Plan struct {
 	Versions []Version
 	Blobs    []Blob   // none twice; what volunteers and everybody else may read
 	Header   uint32   // of the lines that each task of a list gets, those that all have
+	Strict   bool     // the job file chose a bound; see protocol.Refereeing
 	Warnings []string // what its author should know of the job file and the others, for people
 
 	Environment *Environment // nil unless one was built
@@ -74,7 +74,7 @@ func (f *JobFile) plan(ctx context.Context, tell func(read, all int64)) (*Plan, 
 }
 
 func (f *JobFile) planPrepared(ctx context.Context, tell func(read, all int64)) (*Plan, error) {
-	p := &Plan{Project: f.Project, Spec: f.spec(), Keep: f.Keep}
+	p := &Plan{Project: f.Project, Spec: f.spec(), Keep: f.Keep, Strict: f.Check.Bound > 0}
 	for _, d := range f.doubts {
 		if f.Path != commandLine && d.Line > 0 {
 			d.Text = fmt.Sprintf("%s:%d: %s", f.Path, d.Line, d.Text)
@@ -342,9 +342,6 @@ func (f *JobFile) fileError(key, name string, err error) error {
 	return f.fail(key, "%q (%s) cannot be used: %w", clip(name), path, err)
 }
 
-// measured is how often honest volunteers computed each task, by how many results the bound let be wrong.
-var measured = []struct{ wrong, executions float64 }{{5, 2}, {20, 1.6}, {100, 1.2}, {1000, 1.08}}
-
 // defaultBound is the bound of a job whose file does not say how results are checked, where it lets more than
 // worthABound results be wrong. Below that it saves little, and results are final later.
 const (
@@ -362,27 +359,26 @@ func cheapest(s *task.JobSpec) task.Check {
 	return task.Check{Replicate: 1, MaxAttempts: s.Check.MaxAttempts, Bound: defaultBound}
 }
 
-// Executions is the forecast of how often each task of a level is computed, all checks included. With a bound it
-// depends on how many results may be wrong, bound × tasks: the fewer, the more have to be looked at to know that there
-// are no more. It goes between what was measured, and is for honest volunteers: where results are wrong, more is
-// computed.
+// HasDefaultBound reports whether a job has the bound that it would get if its file named no check.
+func HasDefaultBound(s *task.JobSpec) bool {
+	unchecked := *s
+	unchecked.Check.Bound = 0
+	return s.Check.Bound != 0 && cheapest(&unchecked).Bound == s.Check.Bound
+}
+
+// Executions is the forecast of how often honest volunteers compute each task of a level, all checks included. With a
+// bound it depends on the share of newcomers, whose results are checked more often; the forecast assumes a hundred hosts.
 func Executions(check task.Check, tasks uint64) float64 {
 	if check.Bound == 0 {
 		return float64(check.Replicate)
 	}
-	wrong := float64(tasks) * float64(check.Bound) / task.BoundScale
-	last := measured[0]
-	for _, m := range measured {
-		if wrong < m.wrong {
-			if m == last {
-				return m.executions
-			}
-			part := math.Log(wrong/last.wrong) / math.Log(m.wrong/last.wrong)
-			return last.executions + part*(m.executions-last.executions)
-		}
-		last = m
+	const hosts = 100
+	rate := func(streak uint8) float64 { return float64(validation.Round(0).CheckRate(streak)) / float64(validation.Always) }
+	executions, each := 1+rate(validation.Experienced), max(1, float64(tasks)/hosts)
+	for streak := range uint8(min(validation.Experienced, each)) {
+		executions += (rate(streak) - rate(validation.Experienced)) / each
 	}
-	return last.executions
+	return executions
 }
 
 // Lots draws the lots of jobs with a bound again: by them it was decided which results others had to confirm.
@@ -420,7 +416,7 @@ func (l *Lots) Check(s *sheaves.Sheaf, i uint64) error {
 		}
 	}
 	x := &t.Audit
-	if x.Settled || agreed > 1 {
+	if x.Settled && results > 1 || agreed > 1 {
 		l.Checked++
 	}
 	if x.Settled {

@@ -168,10 +168,10 @@ func (f *fetcher) provisionalOutputs(ctx context.Context) (gone taskSet, err err
 	return gone, err
 }
 
-// takenBack reports whether a download failed as it does when the task has no result any more, or another one. Only a
-// job with a bound takes results back.
+// takenBack reports whether a download failed as it does when the task has no result any more, or another one. An old
+// job takes results back only if it has a bound.
 func (f *fetcher) takenBack(err error) bool {
-	return f.spec.Check.Bound > 0 && (errors.Is(err, ErrAnswer) || protocol.HasCode(err, protocol.CodeNotFound))
+	return (f.spec.Check.Bound > 0 || f.view.Sample != nil) && (errors.Is(err, ErrAnswer) || protocol.HasCode(err, protocol.CodeNotFound))
 }
 
 // open opens an output: at the source, unless an earlier fetch brought it before it was final.

@@ -117,6 +117,14 @@ func NewJobID(account Key, session SessionID, number uint64) JobID {
 	return JobID(sum[:10])
 }
 
+// JobIDOf derives the ID of a job or a chain from its encoded specification, so that the ID vouches for the
+// specification. The salt is the NewJobID of its request, which clusters before version 4 use as the ID itself.
+func JobIDOf(salt JobID, spec []byte) JobID {
+	digest := Sum(spec)
+	sum := sha256.Sum256(append(append([]byte("sheaf job 2\n"), salt[:]...), digest[:]...))
+	return JobID(sum[:10])
+}
+
 // String returns 16 lower-case letters and digits (base32).
 func (j JobID) String() string { return strings.ToLower(jobEncoding.EncodeToString(j[:])) }
 

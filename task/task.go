@@ -351,7 +351,7 @@ func (r Reason) Sentence() string {
 	case ReasonTrial:
 		return "A result from this machine differed from other machines' results, so it must first repeat a few tasks with known answers; none are available right now."
 	case ReasonBarred:
-		return "This machine's results differed from other machines' results more than once, so it no longer gets these jobs. The usual causes are faulty memory and overclocking. It gets a fresh start with a new version of the program or with another project."
+		return "This account returned a wrong result, so it no longer gets these jobs. The usual causes are faulty memory and overclocking. Other publishers' jobs are not affected, and jobs submitted a week later give it a fresh start."
 	case ReasonNoDispute:
 		return "This machine is a referee, which settles disputed results; there are no disputes right now."
 	case ReasonEngine:

@@ -215,7 +215,11 @@ func (c *walk) gatherJobs(ctx context.Context, l *live, since task.Millis) error
 				if lock := spec.Lock(); lock != nil && !s.Forgotten(n) {
 					l.public.add(lock.Blob)
 				}
-				if state.KeepsIndex(spec) && !s.Forgotten(n) {
+				kept := state.KeepsInputs(j, spec) && !s.Forgotten(n)
+				if kept {
+					state.InputDigests(spec, l.public.add)
+				}
+				if kept && spec.HasIndex(0) || state.KeepsIndex(spec) && !s.Forgotten(n) {
 					indexes = append(indexes, index{0, spec.Split.Index()})
 				}
 				return

@@ -69,6 +69,10 @@ func (d *Dispatcher) reply(ctx context.Context, c *contact, answer state.Answer,
 // found is what a host is told of a result of its that was wrong.
 func found(s *state.State, host task.HostID) *protocol.Found {
 	f, life := s.Trust.Struck(host)
+	c := s.Trust.Convicted(host)
+	if c != nil && !c.Blameless {
+		f, life = &c.Finding, state.Life{Version: c.Version, State: state.LifeBarred}
+	}
 	if f == nil {
 		return nil
 	}

@@ -93,3 +93,13 @@ func maxState(v *state.State, a *state.Attempt) int64 {
 	n := int64(limits.Memory) + 2*int64(limits.Output)
 	return n + n/1024 + 4<<20
 }
+
+func (s *Server) docket(r *http.Request) (_ any, err error) {
+	scope := protocol.Scope{Project: answer.Query(r, "project")}
+	if job := answer.Query(r, "job"); job != "" {
+		if scope.Job, err = task.ParseJobID(job); err != nil {
+			return nil, protocol.Refuse(protocol.CodeMalformed, "%v", err)
+		}
+	}
+	return s.Views.Docket(scope, s.reader(r))
+}

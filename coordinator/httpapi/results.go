@@ -54,7 +54,7 @@ func pageOf[T any](s *Server, read func(context.Context, views.Level) (T, error)
 		if err != nil {
 			return nil, err
 		}
-		l.From, l.Limit, l.Inline = from, limit, isSet(r, "inline")
+		l.From, l.Limit, l.Inline, l.Brief = from, limit, isSet(r, "inline"), isSet(r, "brief")
 		if known := answer.Query(r, "known"); known != "" {
 			if l.Known, err = task.ParseDigest(known); err != nil {
 				return nil, protocol.Refuse(protocol.CodeMalformed, "known: expected a page tag: %v", err)

@@ -78,6 +78,7 @@ func (s *Server) readings() map[string]reading {
 		pathLevel + "/sheaves":  pageOf(s, s.Views.Sheaves),
 
 		pathJob + "/disagreement": s.disagreement,
+		protocol.PathDocket:       s.docket,
 
 		protocol.PathHosts:            func(r *http.Request) (any, error) { return s.Views.Hosts(s.reader(r), isSet(r, "retired")), nil },
 		protocol.PathHosts + "/{key}": s.host,

@@ -95,6 +95,14 @@ func (c *checker) prepare(e *protocol.Envelope) (state.Command, error) {
 		return prepared(e, c.submit)
 	case protocol.PurposeSubmitChain:
 		return prepared(e, c.submitChain)
+	case protocol.PurposeAttend:
+		return prepared(e, func(p *protocol.Attend) (state.Command, error) {
+			return &state.Attend{Request: c.q, Attend: *p}, errors.Join(checkText("project", p.Scope.Project, 64), c.raiseVersion())
+		})
+	case protocol.PurposeRule:
+		return prepared(e, c.rule)
+	case protocol.PurposeEndSample:
+		return prepared(e, func(p *protocol.EndSample) (state.Command, error) { return &state.EndSample{Request: c.q, Sample: *p}, nil })
 	case protocol.PurposeCancel:
 		return prepared(e, c.cancel)
 	case protocol.PurposeSetProfile, protocol.PurposeChangeNews, protocol.PurposeSetProjectProfile,

@@ -61,6 +61,7 @@ type Config struct {
 	Dispatch *dispatch.Dispatcher
 	Members  Members
 	Public   Store
+	Archive  *archive.Archive
 	LogKey   func() (string, error)
 	BOINC    BOINC // may be set after New, but before the first request
 	Forward  *forward.Forwarder

@@ -38,7 +38,7 @@ func (c *checker) submit(p *protocol.Submit) (state.Command, error) {
 		return nil, err
 	}
 	forecast, err := c.forecast(p)
-	return &state.SubmitJob{Request: c.q, Project: p.Project, Spec: p.Spec, Within: p.Within, Half: forecast.Half, Most: forecast.Most, Keep: p.Keep}, err
+	return &state.SubmitJob{Request: c.q, Project: p.Project, Spec: p.Spec, Within: p.Within, Half: forecast.Half, Most: forecast.Most, Keep: p.Keep, Refereeing: p.Refereeing}, err
 }
 
 func (c *checker) submitChain(p *protocol.SubmitChain) (state.Command, error) {
@@ -50,7 +50,7 @@ func (c *checker) submitChain(p *protocol.SubmitChain) (state.Command, error) {
 	for i := range specs {
 		specs[i] = &chain.Steps[i].Job
 	}
-	return &state.SubmitChain{Request: c.q, Project: p.Project, Chain: p.Chain, Keep: p.Keep}, c.admit(p.Project, specs...)
+	return &state.SubmitChain{Request: c.q, Project: p.Project, Chain: p.Chain, Keep: p.Keep, Refereeing: p.Refereeing}, c.admit(p.Project, specs...)
 }
 
 // forecast estimates how long a job will wait for its first result, and rejects a deadline that is shorter than that.
@@ -74,6 +74,9 @@ func (c *checker) admit(project string, specs ...*task.JobSpec) error {
 	c.Node.View(func(v *state.State) { refused = v.Registry.MaySubmit(c.q.Key, project) })
 	if refused != nil { // before anything large is read for an unauthorized sender
 		return refused
+	}
+	if err := c.raiseVersion(); err != nil { // a job keeps the rules of the version that it was submitted under
+		return err
 	}
 	job := &submission{checker: c, checked: map[any]bool{}, done: func() {}}
 	for _, job.spec = range specs { // programs have their own queues

@@ -30,8 +30,12 @@ func (s *ballots) agree(slot, other uint32) bool {
 
 // inForce reports whether a result counts as a vote: those of lives that are over do not, from that moment on.
 func (s *ballots) inForce(slot uint32, a *Attempt) bool {
+	counts := a.State == AttemptReported || a.State == AttemptValid
+	if s.work.sampled(a.Stage) {
+		return counts
+	}
 	life := s.votes.Of(slot).Life // 0: it is the referee's
-	return (a.State == AttemptReported || a.State == AttemptValid) && life != 0 && s.lives.At(life).State != LifeOver
+	return counts && life != 0 && s.lives.At(life).State != LifeOver
 }
 
 // votesOf goes through the votes in force at a task, the latest first.

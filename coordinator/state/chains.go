@@ -64,6 +64,8 @@ type Chain struct {
 	Reason string `msgpack:"R,omitempty" since:"2"`
 	// Retention is how long the results of its rounds are kept.
 	Retention Retention `msgpack:"K,omitempty" since:"2"`
+
+	Refereeing Refereeing `msgpack:"F,omitempty" since:"4"`
 }
 
 // Step is one of a chain.
@@ -110,6 +112,8 @@ type SubmitChain struct {
 	Project string      `msgpack:"p"`
 	Chain   []byte      `msgpack:"c,omitempty"`
 	Keep    task.Millis `msgpack:"k,omitempty"` // Retention.Keep
+
+	Refereeing protocol.Refereeing `msgpack:"r,omitempty" since:"4,omit"`
 }
 
 func (c *SubmitChain) apply(s *State) Answer {
@@ -122,10 +126,11 @@ func (c *SubmitChain) apply(s *State) Answer {
 	if err != nil {
 		return refusal(protocol.AsError(err))
 	}
+	id, salt := s.cluster.identify(c.Request, c.Chain)
 	chain := Chain{
-		ID: task.NewJobID(c.Request.Key, c.Request.Session, c.Request.Number), Account: s.Registry.accountOf[c.Request.Key], Project: project,
+		ID: id, Account: s.Registry.accountOf[c.Request.Key], Project: project,
 		Name: spec.Name, First: s.Chains.steps.Len(), Steps: StepNumber(len(spec.Steps)), State: JobRunning, Submitted: s.cluster.Now,
-		Retention: Retention{Keep: c.Keep},
+		Retention: Retention{Keep: c.Keep}, Refereeing: s.cluster.newRefereeing(salt, c.Refereeing),
 	}
 	if s.Chains.exists(chain.ID) {
 		return refuse(protocol.CodeConflict, "job %s exists", chain.ID)
@@ -217,6 +222,7 @@ func (s *Chains) beginRound(c *BeginRound) {
 	} else {
 		job, _ := s.work.newJob(id, chain.Account, chain.Project, spec) // its programs were there when the chain came
 		job.Spec, job.Whole = encoded, step.Rounds > 0
+		job.Refereeing = Refereeing{Strict: chain.Refereeing.Strict, Until: chain.Refereeing.Until}
 		job.Terms = s.shares.agree(&job, spec, &SubmitJob{})
 		round.Job = s.work.addJob(job, spec, spec.Split.Index())
 	}

@@ -211,7 +211,11 @@ func (c *checker) task(stage task.StageID, i uint64, t *Task) {
 		c.audited(stage, i, t)
 		return
 	}
-	check := s.Work.checkOf(stage)
+	check := s.Work.checkAt(stage, t)
+	if s.Work.sampled(stage) {
+		c.filtered(stage, i, t)
+		check.MaxAttempts = mostTries // see Work.tries
+	}
 	c.expect(t.Tries+t.Want <= max(check.MaxAttempts, check.Replicate), "task %d of stage %d has had %d attempts and wants %d more, but the limit is %d", i, stage, t.Tries, t.Want, check.MaxAttempts)
 	switch t.State {
 	case TaskLive:
@@ -228,23 +232,37 @@ func (c *checker) task(stage task.StageID, i uint64, t *Task) {
 	}
 }
 
+// filtered: no convicted account has a say in a verdict that can still change (I6), and rulings are obeyed (I5).
+func (c *checker) filtered(stage task.StageID, i uint64, t *Task) {
+	s, r := c.s, c.s.Work.ruling(stage, i)
+	if !s.Work.mayReopen(stage, i) {
+		return
+	}
+	for slot, a := range s.Trust.votesOf(t) {
+		c.expect(s.Trust.ConvictedAt(stage, a.Host) == nil || s.Trust.confirms(slot, r), "I6: task %d of stage %d counts the vote of a convicted account", i, stage)
+		c.expect(r == nil || !s.Trust.contradicts(slot, r), "I5: task %d of stage %d counts a result that a referee has contradicted", i, stage)
+	}
+}
+
 // accepted: the result has its quorum, and everybody was judged by it.
 func (c *checker) accepted(stage task.StageID, i uint64, t *Task) {
 	s := c.s
 	same := 0
 	for slot, a := range s.Work.attempts.of(t) {
 		if s.Work.Pinned(stage) && a.hasResult() && !s.Trust.agree(slot, t.Accepted) {
-			c.dissent(t, slot, a)
+			if s.Work.ruling(stage, i) == nil && s.Trust.ConvictedAt(stage, a.Host) == nil {
+				c.dissent(t, slot, a)
+			}
 		} else if a.State == AttemptValid {
 			same++
 			c.expect(s.Trust.vote(slot) == s.Trust.vote(t.Accepted), "task %d of stage %d: a valid attempt differs from the accepted one", i, stage)
 		}
-		if a.State == AttemptWrong && !s.Work.proved(stage) {
+		if a.State == AttemptWrong && !s.Work.proved(stage) && s.Trust.ConvictedAt(stage, a.Host) == nil {
 			c.expect(!s.Trust.agree(slot, t.Accepted), "T5: task %d of stage %d: a correct attempt is marked wrong", i, stage)
 		}
 	}
-	quorum := s.Work.checkOf(stage).Quorum()
-	c.expect(same >= quorum || t.reused(), "task %d of stage %d was accepted with %d votes, but the quorum is %d", i, stage, same, quorum)
+	quorum := s.Work.checkAt(stage, t).Quorum()
+	c.expect(same >= quorum || t.reused() || s.Trust.confirms(t.Accepted, s.Work.ruling(stage, i)), "task %d of stage %d was accepted with %d votes, but the quorum is %d", i, stage, same, quorum)
 }
 
 // dissent: a differing result of a pinned image is wrong only if its own class contradicts it, and is paid only if
@@ -278,7 +296,7 @@ func (c *checker) attempts() {
 		if a.State == AttemptValid {
 			valid[a.Host]++
 		}
-		if a.State == AttemptWrong {
+		if a.State == AttemptWrong && !s.Work.sampled(a.Stage) {
 			wrong[a.Host]++
 		}
 	}

@@ -56,6 +56,7 @@ func (s *Work) countClaim(slot uint32, sign int64) {
 	s.hostClaims.add(a.Host, sign, credit)
 	if h := s.registry.hosts.At(a.Host); h.Referee == 0 {
 		s.accountClaims.add(h.Account, sign, credit)
+		s.indexResult(h.Account, slot, sign > 0)
 	}
 }
 

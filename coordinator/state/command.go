@@ -135,6 +135,10 @@ var kinds = map[uint16]kind{
 	72:           {make: command[AnnounceBorrowed], since: 3},
 	73:           {make: command[RecordLent], since: 3},
 	76:           {make: command[SetSite], since: 3},
+	77:           {make: command[Attend], since: 4},
+	78:           {make: command[Rule], since: 4},
+	79:           {make: command[EndSample], since: 4},
+	80:           {make: command[Review], since: 4},
 }
 
 var numbers = map[reflect.Type]uint16{} // of the kinds
@@ -267,7 +271,7 @@ func (r *CommandRoom) exchange() *Exchange {
 // Until every member knows that version, a command with such a field is refused where it is proposed: who makes it
 // looks at State.Version first. since:"2,omit" has the field left out until then, which is right for what others say of
 // themselves, such as HostFacts. TestGoldenFields has all fields that were ever released.
-const current uint16 = 3
+const current uint16 = 4
 
 // Since is the version that a cluster must have for a command, as it is, to be in its log.
 func Since(c Command) uint16 { return since(c, Newest) }

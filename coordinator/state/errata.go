@@ -89,6 +89,9 @@ func (s *reviser) toRevise(stage task.StageID) bool {
 	if st.Revised == st.Count || j.State != JobDone || j.Exam != 0 || s.work.compared(stage) || s.work.isForgotten(st.Job) {
 		return false
 	}
+	if j.Sampled() {
+		return s.work.Exact(stage) && (st.Sampling.Doubted || st.Level > 0 && s.Errata(j.Stages[st.Level-1]) > 0)
+	}
 	if st.Level == 0 {
 		return st.Bound != 0
 	}
@@ -123,6 +126,11 @@ func (s *reviser) jobAdvanced(job task.JobNumber) {
 	for _, stage := range s.work.jobs.At(job).Stages {
 		s.unrevised.Put(stage, s.toRevise(stage))
 	}
+}
+
+// Revising reports whether a finished job's results are being searched for errata.
+func (s *reviser) Revising(job task.JobNumber) bool {
+	return s.work.jobs.At(job).State == JobDone && !s.settled(job)
 }
 
 // NextUnrevised finds a stage whose job has ended and whose released results were not all looked through, and the first

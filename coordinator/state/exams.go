@@ -21,6 +21,8 @@ type Exam struct {
 	Host    task.HostID    `msgpack:"h"`           // that returned it
 	First   task.AttemptID `msgpack:"f,omitempty"` // that returned what it is compared with; 0: it is checked by itself
 	Other   task.HostID    `msgpack:"o,omitempty"` // whose attempt that is
+
+	Was *protocol.Outcome `msgpack:"w,omitempty" since:"4"` // the released result, which only a referee can overturn
 }
 
 // Examine begins an examination of results of a stage. One of a job goes on at a time.
@@ -87,6 +89,9 @@ func (s *Work) beginExam(stage task.StageID, program task.VersionID, exams []Exa
 	number := s.stages.At(stage).Job
 	j := s.jobs.At(number)
 	spec := s.specs[number].Examine(s.stages.At(stage).Level, task.Exams{Count: uint32(len(exams)), Index: index})
+	if exams[0].Was != nil {
+		spec.Check.Replicate = 1 // the released result or a referee confirms it
+	}
 	id := task.Sum(binary.BigEndian.AppendUint64(append([]byte("sheaf examination\n"), j.ID[:]...), uint64(s.jobs.Len())))
 	exam := Job{
 		ID: task.JobID(id[:len(task.JobID{})]), Account: j.Account, Project: j.Project, Map: program,
@@ -173,7 +178,7 @@ func (s *Trust) takeProofs(stage task.StageID, exams []Exam, right []byte) {
 			}
 		case ExamWrong:
 			s.work.reject(slot)
-			if t.Want == 0 && t.Open == 0 && t.Tries < s.work.checkOf(stage).MaxAttempts {
+			if t.Want == 0 && t.Open == 0 && s.work.tries(stage, e.Index) < s.work.checkOf(stage).MaxAttempts {
 				s.work.retry(stage, e.Index, 1)
 			} else if t.Ripe {
 				s.weighResults(stage, e.Index)

@@ -191,6 +191,9 @@ func (s *reputation) giveUp(a *Attempt) {
 // any more: then it is enough to have earned it once, and in a small fleet all may.
 func (s *Trust) StandingAt(stage task.StageID, host task.HostID) validation.Standing {
 	st := s.work.stages.At(stage)
+	if s.work.sampled(stage) {
+		return s.standing(stage, host)
+	}
 	if st.Bound == 0 {
 		return validation.Checks
 	}

@@ -32,10 +32,13 @@ func (c *Overtake) apply(s *State) (_ Answer) {
 // MayOvertake reports whether somebody else may be given the task of an open attempt, too. Half of the attempts at a
 // task are kept for results that differ, or do not come.
 func (s *Work) MayOvertake(a *Attempt) bool {
-	if a.State != AttemptOpen || s.registry.isReferee(a.Host) {
+	if a.State != AttemptOpen {
 		return false
 	}
 	t := s.taskAt(a.task())
+	if s.registry.isReferee(a.Host) {
+		return t.Disputed && s.PublisherWaits(s.stages.At(a.Stage).Job, s.cluster.Now)
+	}
 	return t.State == TaskLive && t.Want == 0 && !t.Disputed && 2*int(t.Tries) < int(s.checkOf(a.Stage).MaxAttempts)
 }
 

@@ -152,7 +152,7 @@ func (s *Trust) weighClasses(stage task.StageID, i uint64, slot uint32) {
 	switch tally := s.tallyClasses(stage, i); {
 	case tally.open&^tally.Settled != 0: // accepting now could outvote a class that has not been heard
 		s.work.hold(stage, i, 0)
-	case tally.Needed != 0 && t.Tries < s.work.checkOf(stage).MaxAttempts && s.cluster.serviceTime() < tally.until:
+	case tally.Needed != 0 && s.work.tries(stage, i) < s.work.checkOf(stage).MaxAttempts && s.cluster.serviceTime() < tally.until:
 		s.work.hold(stage, i, 1)
 	default:
 		s.settleClasses(stage, i, tally)

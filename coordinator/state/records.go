@@ -49,6 +49,8 @@ type Cluster struct {
 
 	MinClient        string            `msgpack:"C,omitempty" since:"3"` // see SetMinClient; "": all clients get work
 	BoincApplication *BoincApplication `msgpack:"B,omitempty" since:"3"` // nil: only nodes with --boinc serve BOINC
+
+	Attended task.Millis `msgpack:"A,omitempty" since:"4"` // the service time until which a referee for all jobs is present
 }
 
 // Member is a coordinator that the cluster has had, or is about to have. What Raft makes of it, a voter or not, is
@@ -117,6 +119,8 @@ type Host struct {
 	Leapt task.Millis `msgpack:"L,omitempty" since:"3"`
 	// Closed is set from a farewell or CloseHosts until the next exchange. The host does not count as online meanwhile.
 	Closed bool `msgpack:"C,omitempty" since:"3"`
+	// Streak counts its results since it last disagreed with another host, up to validation.Experienced.
+	Streak uint8 `msgpack:"S,omitempty" since:"4"`
 }
 
 // Paid reports whether a result of the host was accepted.
@@ -139,6 +143,8 @@ type Project struct {
 
 	Picture *Picture                 `msgpack:"P,omitempty" since:"3"`
 	Profile *protocol.ProjectProfile `msgpack:"F,omitempty" since:"3"` // replaced, but never modified
+
+	Attended task.Millis `msgpack:"A,omitempty" since:"4"` // the service time until which a referee for its jobs is present
 }
 
 // App is a named program of a project.
@@ -219,6 +225,8 @@ type Job struct {
 	Classes ClassDifference `msgpack:"P,omitempty" since:"3"`
 	// Sites counts its final results that were confirmed within a trusted site.
 	Sites []SiteCount `msgpack:"TS,omitempty" since:"3"`
+
+	Refereeing Refereeing `msgpack:"F,omitempty" since:"4"`
 }
 
 // Measured reports whether Stored has all of a job's results: Seal did not always say their size.
@@ -251,6 +259,8 @@ type Stage struct {
 	Unsearched uint64 `msgpack:"w,omitempty" since:"2"`
 	Reused     uint64 `msgpack:"y,omitempty" since:"2"`
 	Given      uint64 `msgpack:"g,omitempty" since:"2"`
+
+	Sampling Sampling `msgpack:"S,omitempty" since:"4"`
 }
 
 // ChunkTasks is how many consecutive tasks are released together.
@@ -270,6 +280,8 @@ type Chunk struct {
 	Begun    uint64      `msgpack:"b,omitempty"` // with a bound: the app version's first results (Fleet.Firsts) when the last task was begun
 	// Results that its tasks have from earlier jobs, in order, until they are sealed.
 	Reused []Reused `msgpack:"u,omitempty" since:"2"`
+	// Rulings on its tasks, in order, until they are sealed. The list is replaced, but never modified.
+	Rulings []Ruling `msgpack:"R,omitempty" since:"4"`
 }
 
 // MaxOverflow is how many tasks of a chunk may drag on when it is released without them.
@@ -336,6 +348,9 @@ type Task struct {
 	Tries    uint8      `msgpack:"t"` // attempts ever handed out, but for excused ones
 	Ripe     bool       `msgpack:"p"` // to be judged
 	Disputed bool       `msgpack:"q"` // only a referee can say what is right
+
+	Checked bool `msgpack:"c,omitempty" since:"4"` // it was drawn for a spot check, so it needs two results
+	Single  bool `msgpack:"1,omitempty" since:"4"` // one result will do, since nobody came to confirm it
 }
 
 // AttemptState is how far an attempt is.

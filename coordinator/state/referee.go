@@ -67,9 +67,13 @@ func (s *Trust) refereed(stage task.StageID, processor string) bool {
 	if s.work.platformOf(stage).Native() {
 		return false
 	}
+	wait := refereeWait
+	if s.work.sampled(stage) {
+		wait = away
+	}
 	for _, id := range s.registry.projects.At(s.work.jobOf(stage).Project).Referees {
 		h := s.registry.hosts.At(id)
-		if s.cluster.Now-h.Seen < refereeWait && (h.Facts.Memory == 0 || h.Facts.Memory >= s.work.limitsOf(stage).Memory) &&
+		if s.cluster.Now-h.Seen < wait && (h.Facts.Memory == 0 || h.Facts.Memory >= s.work.limitsOf(stage).Memory) &&
 			(processor == "" || processor == h.Facts.Arch) {
 			return true
 		}
@@ -141,7 +145,7 @@ func (s *Trust) refer(stage task.StageID, i uint64) {
 // returned them, and they differ; otherwise none.
 func (s *Trust) Disputed(attempt task.AttemptID) (results []task.AttemptID) {
 	_, a := s.work.attempts.find(attempt)
-	if a == nil || a.State != AttemptOpen || !s.HasBound(a.Stage) || !s.registry.isReferee(a.Host) || s.work.compared(a.Stage) {
+	if a == nil || a.State != AttemptOpen || !s.registry.isReferee(a.Host) || s.work.compared(a.Stage) {
 		return nil
 	}
 	i, differ := uint64(a.Index), false
@@ -170,20 +174,36 @@ func (s *ballots) refuted(slot uint32, a *Attempt) bool {
 // it does not say: the others' votes go on.
 func (s *Trust) refute(slot uint32, wrong []task.AttemptID) protocol.Ack {
 	a := s.work.attempts.At(slot)
-	if a.State != AttemptOpen || !s.HasBound(a.Stage) || !s.settles(a.Host, s.work.stages.At(a.Stage).Job) {
+	if a.State != AttemptOpen || !s.settles(a.Host, s.work.stages.At(a.Stage).Job) {
 		return s.work.giveBack(slot, protocol.FailureProgram, protocol.AckRefused)
 	}
-	first := s.auditAt(a.task()).First
-	checked, agreed := s.checkedFirst(a.task())
+	var refuted []uint32
 	for _, id := range wrong {
-		if k, other := s.work.attempts.find(id); other != nil && other.Stage == a.Stage && other.Index == a.Index && s.inForce(k, other) {
+		if k, other := s.work.attempts.find(id); other != nil && other.Stage == a.Stage && other.Index == a.Index && !slices.Contains(refuted, k) {
+			refuted = append(refuted, k)
+		}
+	}
+	if s.HasBound(a.Stage) {
+		s.refuteVotes(a, refuted)
+	} else if s.work.taskAt(a.task()).State == TaskLive {
+		refuted = slices.DeleteFunc(refuted, func(k uint32) bool { return s.work.attempts.At(k).State != AttemptReported })
+		s.condemn(refuted, &Ruling{Arch: s.registry.processor(a.Host)})
+	}
+	s.work.closeAttempt(slot, AttemptTold)
+	return protocol.AckAccepted
+}
+
+// refuteVotes is refute for an old job.
+func (s *Trust) refuteVotes(at *Attempt, slots []uint32) {
+	first := s.auditAt(at.task()).First
+	checked, agreed := s.checkedFirst(at.task())
+	for _, k := range slots {
+		if s.inForce(k, s.work.attempts.At(k)) {
 			v := s.votes.Edit(k)
 			v.Refuted, v.Differed = true, k == first && checked && !agreed
 			s.convict(s.votes.Of(k).Life, s.finding(k, &validation.Vote{}))
 		}
 	}
-	s.work.closeAttempt(slot, AttemptTold)
-	return protocol.AckAccepted
 }
 
 // Disputes is how many tasks of a stage wait for a referee.

@@ -3,6 +3,7 @@ package state
 import (
 	"slices"
 
+	"github.com/sheafgrid/sheaf/protocol"
 	"github.com/sheafgrid/sheaf/task"
 	"github.com/sheafgrid/sheaf/task/charter"
 	"github.com/sheafgrid/sheaf/task/sheaves"
@@ -57,6 +58,14 @@ func (s *State) NeedsInputs(n task.JobNumber, since task.Millis) bool {
 // parameters, and cannot be reused without their tasks' keys.
 func KeepsIndex(spec *task.JobSpec) bool {
 	return spec.Split.Kind == task.SplitTable || spec.Split.Kind == task.SplitLines && spec.Reuse
+}
+
+// maxKeptInputs bounds the inputs that stay with a job's results, in bytes.
+const maxKeptInputs = 64 << 20
+
+// KeepsInputs reports whether a job's inputs are kept as long as its results, so that readers can recompute a sample.
+func KeepsInputs(j *Job, spec *task.JobSpec) bool {
+	return j.Sampled() && j.Of == 0 && protocol.Counted(spec).Inputs <= maxKeptInputs
 }
 
 // InputDigests calls fn for each blob that a job's specification names beside its programs. The pages of a lines index

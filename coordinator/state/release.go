@@ -13,15 +13,15 @@ type Release struct {
 	More  []uint64     `msgpack:"m,omitempty"` // further chunks, in ascending order
 }
 
-// apply makes the results of chunks final, once every task of them has its verdict, and, with a bound on wrong results,
-// no more than it allows can be wrong (T6).
+// apply makes the results of chunks final, once every task of them has its verdict and no referee is going to sample
+// them (T6). An old job with a bound must also pass its gate.
 func (c *Release) apply(s *State) (_ Answer) {
 	chunks := append([]uint64{c.Chunk}, c.More...)
 	if !s.Work.stages.Names(c.Stage) || s.Trust.HasBound(c.Stage) && !s.Trust.passes(c.Stage, chunks) {
 		return
 	}
 	for _, chunk := range chunks {
-		if s.Work.decidedAll(c.Stage, chunk) {
+		if s.Work.decidedAll(c.Stage, chunk) && !s.Work.Held(c.Stage, chunk, s.cluster.Now) {
 			s.Work.releaseChunk(c.Stage, chunk)
 		}
 	}
@@ -118,8 +118,10 @@ func (s *Work) releaseTask(stage task.StageID, i uint64) {
 		case AttemptValid:
 			s.registry.countReleased(a, project)
 		case AttemptWrong:
-			s.registry.countReleased(a, project)
-			s.trust.announceVerdict(a)
+			if !s.sampled(stage) { // otherwise only a conviction counts against the host
+				s.registry.countReleased(a, project)
+				s.trust.announceVerdict(a)
+			}
 		case AttemptVoid:
 			if s.trust.refuted(slot, a) {
 				s.editJobOf(stage).Wrong++
@@ -166,7 +168,7 @@ func (c *Overflow) apply(s *State) (_ Answer) {
 // out, reports, expires or judges knows a difference. What the chunk's root needs of the others is kept as a pruned
 // tree. Which chunk is worth it, and when, is the leader's to say.
 func (s *Work) releaseEarly(stage task.StageID, chunk uint64) {
-	if !s.hasChunk(stage, chunk) || !s.mayOverflow(stage, chunk) {
+	if !s.hasChunk(stage, chunk) || !s.mayOverflow(stage, chunk) || s.Held(stage, chunk, s.cluster.Now) {
 		return
 	}
 	tables, size := s.tasks[stage], s.sizeOf(stage, chunk)

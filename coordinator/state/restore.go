@@ -214,6 +214,11 @@ func (s *State) fits() error {
 	if err := errors.Join(s.Log.fits(), s.Boinc.fits(), s.Giving.fits()); err != nil {
 		return err
 	}
+	for i, c := range s.Trust.convictions.table.From(0) {
+		if !r.accounts.Names(c.Publisher) || !r.accounts.Names(c.Account) || !r.versions.Names(c.Version) {
+			return dangling("conviction", i)
+		}
+	}
 	return s.Work.jobsFit()
 }
 

@@ -73,6 +73,7 @@ func (s *Work) seal(c *Seal) {
 		x.earlySealed -= to - from - uint64(len(o.Late))
 	}
 	sealed := tables.chunks.Edit(c.Chunk)
+	sealed.Rulings = nil
 	sealed.Sealed, sealed.Sheaf, sealed.Pack, sealed.Failed = true, c.Sheaf, c.Pack, sealed.Failed+failed
 	st.Sealed++
 	x.sealed(c.Chunk)
@@ -235,6 +236,7 @@ func (s *Work) gatherRange(stage task.StageID, from, to uint64, room *SheafRoom,
 			t = g.reused(s.Reused(stage, i))
 		default:
 			t = g.task(s.taskAt(stage, i))
+			t.Audit.Settled = g.sheaf.Bound != 0 // tells older programs that there is no draw to repeat
 			if st.Bound != 0 {
 				g.audit(&t, s.trust.auditAt(stage, i))
 			}

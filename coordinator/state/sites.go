@@ -175,10 +175,10 @@ func (s *Work) announceSites(stage task.StageID, c uint64, released func(i uint6
 	}
 }
 
-// stillTrusted reports whether all the sites that confirmed their own results in a job are still trusted. If not, later
-// jobs do not reuse it.
+// stillTrusted reports whether all the sites that confirmed their own results in a job are still trusted, and no referee
+// has refuted the job. If not, later jobs do not reuse it.
 func (s *jobTable) stillTrusted(j *Job) bool {
-	return !slices.ContainsFunc(j.Sites, func(c SiteCount) bool { return !s.cluster.Trusts(c.Account) })
+	return !s.refutedJob(j) && !slices.ContainsFunc(j.Sites, func(c SiteCount) bool { return !s.cluster.Trusts(c.Account) })
 }
 
 // sitesFit checks that every site is an account with a site's name, and that only jobs which asked have machines or counts.

@@ -51,7 +51,8 @@ const (
 	sectionClasses
 	sectionClaims
 
-	sectionMachines uint16 = 70
+	sectionMachines    uint16 = 70
+	sectionConvictions uint16 = 71
 )
 
 // maxSection bounds one frame of a snapshot, which is a page of records. What is in a record came with one command, of
@@ -129,6 +130,7 @@ func (s *State) tables() []section {
 		{sectionLenders, "lenders", list(&s.Giving.lenders)},
 		{sectionLoans, "loans", list(&s.Giving.loans)},
 		{sectionMachines, "machines", packed(&t.machines.Table, packMachine, unpackMachine, s.AttemptSlots)},
+		{sectionConvictions, "convictions", list(&t.convictions.table)},
 	}
 }
 

@@ -61,7 +61,7 @@ func (s *Trust) awaitsChecks(stage task.StageID) bool {
 func (s *Trust) refereeLeft(stage task.StageID, from uint64) (uint64, bool) {
 	for {
 		i, ok := s.work.Waiting(stage, from, validation.Settles)
-		if !ok {
+		if !ok || !s.HasBound(stage) {
 			return 0, false
 		}
 		if _, more := s.nextReferee(stage, i); !more {

@@ -97,12 +97,14 @@ func (s *Work) settle(slot uint32, accepted validation.Vote) {
 	}
 }
 
-// reject marks a result as wrong, and counts it against its host.
+// reject marks a result as wrong. Only an old job counts that against the host, since votes prove nothing (T5).
 func (s *Work) reject(slot uint32) {
 	a := s.attempts.Edit(slot)
 	a.State = AttemptWrong
 	s.editJobOf(a.Stage).Wrong++
-	s.trust.fail(a.Stage, a.Host)
+	if !s.sampled(a.Stage) {
+		s.trust.fail(a.Stage, a.Host)
+	}
 }
 
 // void stops counting a reported result, without blaming its host.

@@ -6,12 +6,13 @@ import (
 )
 
 // Trust is the part that decides which results are right, and whom to believe. It judges the tasks of Work, and asks
-// Work to carry out each verdict (transitions.go). Its records lie in four components, which never judge a task.
+// Work to carry out each verdict (transitions.go). Its records lie in components, which never judge a task.
 type Trust struct {
 	neighbours
 	ballots
 	auditor
 	reviser
+	convictions
 }
 
 // neighbours are the parts that Trust and its components read and call.
@@ -69,6 +70,7 @@ func newTrust(s *State) Trust {
 		ballots{reputation: reputation{neighbours: n, present: map[lifeKey]uint32{}}},
 		auditor{neighbours: n, caseAt: map[caseKey]uint32{}},
 		reviser{neighbours: n, errataOf: map[task.StageID][]uint32{}},
+		convictions{neighbours: n, latest: map[convictionKey]uint32{}},
 	}
 }
 
@@ -87,6 +89,9 @@ func (s *Trust) rebuild() {
 	}
 	for i := range s.errata.From(1) {
 		s.indexErratum(i)
+	}
+	for i := range s.convictions.table.From(0) {
+		s.convictions.index(i)
 	}
 	for i := range s.work.jobs.From(1) {
 		s.jobAdvanced(i)

@@ -31,6 +31,7 @@ func (s *Trust) judgeResult(slot uint32, t *Task, nonce uint64) {
 	switch {
 	case s.HasBound(stage):
 		s.weigh(slot, nonce)
+	case s.work.sampled(stage) && s.filter(slot):
 	case t.State == TaskLive:
 		s.weighResults(stage, i)
 	case t.State == TaskAccepted && s.unsorted(stage, i):
@@ -44,7 +45,10 @@ func (s *Trust) judgeResult(slot uint32, t *Task, nonce uint64) {
 // weighResults judges a task when enough results are in that they might agree, or nothing more is coming.
 func (s *Trust) weighResults(stage task.StageID, i uint64) {
 	t := s.work.taskAt(stage, i)
-	if int(t.Reported) < s.work.checkOf(stage).Quorum() && (t.Want > 0 || t.Open > 0) {
+	if s.work.sampled(stage) && s.work.running(stage) && s.defers(stage, i) {
+		return
+	}
+	if int(t.Reported) < s.work.checkAt(stage, t).Quorum() && (t.Want > 0 || t.Open > 0) {
 		return
 	}
 	if j := s.work.jobOf(stage); j.Rules >= judgedAtOnce && j.State == JobRunning {
@@ -73,7 +77,8 @@ func (s *Trust) Verdicts(most int) (all []Verdict) {
 
 // verdict is what the results at a task come to. There is none as long as a program has to say more of them.
 func (s *Trust) verdict(stage task.StageID, i uint64) (v Verdict, ok bool) {
-	t, check, proved := s.work.taskAt(stage, i), s.work.checkOf(stage), s.work.proved(stage)
+	t, proved := s.work.taskAt(stage, i), s.work.proved(stage)
+	check := s.work.checkAt(stage, t)
 	if proved {
 		check.Replicate = 2 // of programs that ended with an error
 	}
@@ -89,7 +94,7 @@ func (s *Trust) verdict(stage task.StageID, i uint64) (v Verdict, ok bool) {
 		}
 	}
 	v = Verdict{Stage: stage, Index: i}
-	switch d := validation.Decide(check, s.work.SpreadOf(stage), votes, int(t.Open)+int(t.Want), int(t.Tries)); d.Kind {
+	switch d := validation.Decide(check, s.work.SpreadOf(stage), votes, int(t.Open)+int(t.Want), int(s.work.tries(stage, i))); d.Kind {
 	case validation.Accept:
 		v.Winner = of[d.Winner]
 	case validation.More:

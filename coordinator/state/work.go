@@ -24,6 +24,7 @@ type Work struct {
 
 	hostClaims    claimIndex[task.HostID]
 	accountClaims claimIndex[task.AccountID]
+	results       map[task.AccountID][]uint32 // see resultsOf
 
 	// Stages by what is to be done with them.
 	ripe      pages.Set[task.StageID] // of running jobs, with tasks to be judged
@@ -83,6 +84,7 @@ func (s *Work) mayOpenAbove(stage task.StageID) bool {
 
 func (s *Work) rebuild() error {
 	s.hostClaims, s.accountClaims = claimIndex[task.HostID]{}, claimIndex[task.AccountID]{}
+	s.results = map[task.AccountID][]uint32{}
 	s.held = make([][]uint32, s.registry.hosts.Len())
 	for i, j := range s.jobs.From(1) {
 		spec, err := protocol.DecodeSpec(j.Spec)
@@ -154,6 +156,8 @@ type SubmitJob struct {
 	Half    uint64      `msgpack:"h,omitempty"` // the leader's forecast of the wait for its first result
 	Most    uint64      `msgpack:"m,omitempty"`
 	Keep    task.Millis `msgpack:"k,omitempty" since:"2"` // Retention.Keep
+
+	Refereeing protocol.Refereeing `msgpack:"r,omitempty" since:"4,omit"`
 }
 
 func (c *SubmitJob) apply(s *State) Answer {
@@ -166,7 +170,7 @@ func (c *SubmitJob) apply(s *State) Answer {
 	if err != nil {
 		return refusal(protocol.AsError(err))
 	}
-	id := task.NewJobID(c.Request.Key, c.Request.Session, c.Request.Number)
+	id, salt := s.cluster.identify(c.Request, c.Spec)
 	if s.Chains.exists(id) {
 		return refuse(protocol.CodeConflict, "job %s exists", id)
 	}
@@ -177,7 +181,7 @@ func (c *SubmitJob) apply(s *State) Answer {
 	if why != nil {
 		return refusal(why)
 	}
-	job.Spec, job.Retention.Keep = c.Spec, c.Keep
+	job.Spec, job.Retention.Keep, job.Refereeing = c.Spec, c.Keep, s.cluster.newRefereeing(salt, c.Refereeing)
 	switch {
 	case c.Within < 0 || c.Within > MaxWithin:
 		return refuse(protocol.CodeInvalid, "the job asks for %d days in which it is to be done; at most 366 can be agreed on", c.Within/charter.Day)
@@ -211,6 +215,9 @@ func (s *Work) newJob(id task.JobID, account task.AccountID, project task.Projec
 // addJob begins a job.
 func (s *Work) addJob(job Job, spec *task.JobSpec, index task.Digest) task.JobNumber {
 	job.State, job.Submitted, job.LeaptAtStart, job.Rules = JobRunning, s.cluster.Now, s.cluster.Leapt, s.cluster.Version
+	if job.Of != 0 && !s.sampled(job.Of) { // an old job's examinations keep the old rules too
+		job.Rules = min(job.Rules, sampledSince-1)
+	}
 	number := s.jobs.Append(job)
 	s.numbers[job.ID] = number
 	s.specs = append(s.specs, spec)
@@ -222,7 +229,7 @@ func (s *Work) addJob(job Job, spec *task.JobSpec, index task.Digest) task.JobNu
 func (s *Work) addStage(number task.JobNumber, level uint8, index task.Digest) {
 	spec := s.specs[number]
 	id := s.stages.Append(Stage{Job: number, Level: level, Count: spec.Count(level), Index: index})
-	if spec.CheckOf(level).Bound > 0 {
+	if spec.CheckOf(level).Bound > 0 && !s.sampled(id) {
 		s.stages.Edit(id).Bound = s.trust.addBound(id, spec.Count(level))
 	}
 	if level == 0 && spec.Reuse {

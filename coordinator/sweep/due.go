@@ -33,12 +33,15 @@ func expired(st *state.State, now task.Millis) []state.Command {
 	return []state.Command{&state.Expire{Attempts: overdue}}
 }
 
-// releases makes chunks final whose tasks are all decided. With a bound on wrong results they are released together;
-// where too many may be wrong, it is a raise instead, or nothing as long as that may change by itself.
-func releases(st *state.State, _ task.Millis) (due []state.Command) {
+// releases makes chunks final whose tasks are all decided, unless a referee is going to sample them. An old job with a
+// bound releases its chunks together; if too many results may be wrong, it raises its rates or waits instead.
+func releases(st *state.State, now task.Millis) (due []state.Command) {
 	for stage, ok := st.NextReady(0); ok; stage, ok = st.NextReady(stage + 1) {
 		var chunks []uint64
 		for c, ok := st.NextReleasable(stage, 0); ok; c, ok = st.NextReleasable(stage, c+1) {
+			if st.Work.Held(stage, c, now) {
+				break // so are all later chunks
+			}
 			if st.Trust.MayRelease(stage, c) {
 				chunks = append(chunks, c)
 			}
@@ -64,11 +67,11 @@ func releases(st *state.State, _ task.Millis) (due []state.Command) {
 
 // lagging releases chunks without the few tasks that drag on: their level has gone on well beyond them, or a task is
 // past the deadline of its first attempt.
-func lagging(st *state.State, _ task.Millis) (due []state.Command) {
+func lagging(st *state.State, now task.Millis) (due []state.Command) {
 	for _, n := range st.ActiveJobs() {
 		stage := st.CurrentStage(n)
 		for c, ok := st.NextLagging(stage, 0); ok; c, ok = st.NextLagging(stage, c+1) {
-			if worthwhile(st, stage, c) {
+			if !st.Work.Held(stage, c, now) && worthwhile(st, stage, c) {
 				due = append(due, &state.Overflow{Stage: stage, Chunk: c})
 			}
 		}

@@ -248,6 +248,7 @@ func (s *Sweeper) revise(ctx context.Context) (bool, error) {
 		j, spec := st.Job(n)
 		r.job, r.spec, r.index, r.level = j.ID, spec, st.Stage(r.stage).Index, st.Stage(r.stage).Level
 		r.next = st.Stage(r.stage).Count
+		r.sampled = j.Sampled()
 		if r.level == 0 {
 			r.needed = st.Trust.AnyOver(j.Map)
 			return
@@ -257,14 +258,20 @@ func (s *Sweeper) revise(ctx context.Context) (bool, error) {
 	if !found {
 		return false, nil
 	}
-	if r.level > 0 {
+	var err error
+	switch {
+	case r.sampled:
+		err = s.suspects(ctx, &r)
+	case r.level > 0:
 		r.reduced()
-	} else if err := s.unconfirmed(ctx, &r); err != nil {
+	default:
+		err = s.unconfirmed(ctx, &r)
+	}
+	if err != nil {
 		return false, err
 	}
 	c := &state.Revise{Stage: r.stage, Next: r.next, Exams: r.exams}
 	if len(r.exams) > 0 {
-		var err error
 		if c.Index, err = s.describe(ctx, &r.examination); err != nil {
 			return false, err
 		}
@@ -278,6 +285,7 @@ type revision struct {
 	examination
 	from, next uint64 // tasks
 	needed     bool   // hosts were found out with the program
+	sampled    bool   // see state.Job.Sampled
 }
 
 // unconfirmed finds the results that nobody confirmed, and whose hosts were found out since.
@@ -312,13 +320,8 @@ const reducedTogether = 16
 // reduced finds the tasks of a reduction that read a result which was wrong.
 func (r *revision) reduced() {
 	for i := r.from; i < r.next; i++ {
-		from, to := r.spec.ReduceGroup(r.level, i)
-		read := false
-		for k := from; k < to && !read; k++ {
-			_, read = r.below.corrected[k]
-		}
 		switch {
-		case !read:
+		case !r.readsCorrection(i):
 		case len(r.exams) == reducedTogether:
 			r.next = i
 			return
@@ -326,6 +329,19 @@ func (r *revision) reduced() {
 			r.exams = append(r.exams, state.Exam{Index: i})
 		}
 	}
+}
+
+// readsCorrection reports whether a task of a reduction read a result that has since been corrected.
+func (r *revision) readsCorrection(i uint64) bool {
+	if r.level == 0 {
+		return false
+	}
+	for k, to := r.spec.ReduceGroup(r.level, i); k < to; k++ {
+		if _, ok := r.below.corrected[k]; ok {
+			return true
+		}
+	}
+	return false
 }
 
 // doubtful reports whether nobody confirmed a released result, and its host was found out.

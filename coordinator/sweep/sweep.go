@@ -118,6 +118,8 @@ func (s *Sweeper) followClock(ctx context.Context) error {
 	}{
 		{step, s.finding(expired)},
 		{time.Second, s.overtake},
+		{time.Second, s.review},
+		{time.Second, s.finding(releases)}, // a referee may have stopped calling
 		{5 * time.Second, s.closeSilent},
 		{time.Second, s.finding(lendersTotals)},
 		{10 * time.Second, s.finding(lagging, nextEpoch, deserted, jobsToForget)},
@@ -154,6 +156,9 @@ func (s *Sweeper) Tick(ctx context.Context) error {
 	_, err := s.finding(expired, lagging, deserted)(ctx)
 	if err == nil {
 		_, err = s.overtake(ctx)
+	}
+	if err == nil {
+		_, err = s.review(ctx)
 	}
 	return err
 }

@@ -25,6 +25,7 @@ func (s *Reader) ClusterView() protocol.ClusterView {
 		v.Members, v.Jobs, v.NewestMeter = Members(st), jobCounts(st), newestMeter(st)
 		v.Setup = allKnow(st, 3)
 		v.Image2, v.Sites = v.Setup, v.Setup
+		v.Samples = allKnow(st, 4)
 		agreed := st.Cluster().Partners
 		v.Partners, v.PartnersVersion, v.Closing = len(agreed.Partners), agreed.Version, agreed.Closing
 	})

@@ -175,8 +175,10 @@ func jobRow(v *state.State, n task.JobNumber, reader task.Key) protocol.JobView 
 	if spec.Packed() {
 		out.Calls = spec.Rows()
 	}
+	out.Sample, out.Strict, out.Salt = sampleView(v, j, spec), j.Refereeing.Strict, j.Refereeing.Salt
 	for _, id := range j.Stages {
 		st := v.Stage(id)
+		out.Single += st.Sampling.Single
 		l := protocol.LevelView{
 			Level: st.Level, Tasks: st.Count, Begun: st.Begun(), Released: v.Released(id), Errors: st.Errors, Root: st.Root,
 			Sealed: v.Sealed(id), Evidence: st.Evidence,
@@ -201,7 +203,9 @@ func jobRow(v *state.State, n task.JobNumber, reader task.Key) protocol.JobView 
 			Disputed: v.Trust.Disputes(id), Readable: j.ShowsProvisional(), Energy: v.Shares.Electricity(n).Energy(),
 		}
 		if j.State != state.JobCancelled && v.Trust.HasBound(id) {
-			out.Progress.WrongAtMost = v.Trust.Outlook(id).Share()
+			out.Progress.WrongAtMost, out.Progress.AssumesHonest = v.Trust.Outlook(id).Share(), true
+		} else if x := out.Sample; out.Bound > 0 && x != nil && x.State == protocol.SampleCertified {
+			out.Progress.WrongAtMost = uint32((x.WrongAtMost*task.BoundScale + x.Tasks - 1) / x.Tasks)
 		}
 	}
 	addRetention(v, &out, reader)

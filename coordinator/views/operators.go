@@ -118,7 +118,7 @@ func (s *Reader) Usage() []protocol.Usage {
 }
 
 func usageOf(v *state.State, n task.JobNumber, now task.Millis) protocol.Usage {
-	j, _ := v.Job(n)
+	j, spec := v.Job(n)
 	account, counted := v.Account(j.Account), v.Shares.Counted(n)
 	u := protocol.Usage{
 		Account: account.Key, Name: account.Name, Project: v.Project(j.Project).Name, Jobs: 1, Work: counted.Credit, Transfer: counted.Transfer(),
@@ -127,7 +127,7 @@ func usageOf(v *state.State, n task.JobNumber, now task.Millis) protocol.Usage {
 		return u
 	}
 	u.Disk = j.Stored
-	if v.NeedsInputs(n, v.ServiceTime(now)-state.UnusedKept) {
+	if v.NeedsInputs(n, v.ServiceTime(now)-state.UnusedKept) || state.KeepsInputs(j, spec) {
 		u.Disk += counted.Inputs
 	}
 	if !j.Measured() {

@@ -35,14 +35,17 @@ type Level struct {
 	From  uint64 // first task of the page
 	Limit int
 
-	Provisional bool        // include results that are not final; only for the job's publisher
+	Provisional bool        // include results that are not final; only for the job's publisher and the cluster's referees
 	Inline      bool        // include small standard outputs and errors
+	Brief       bool        // leave out the lists of files
 	Known       task.Digest // tag of the page that the reader already has
 
-	sites bool // the job asks for trusted sites
+	sites  bool // the job asks for trusted sites
+	native bool
+	named  bool // the reader may learn who returned provisional results
 }
 
-// Level finds a level of a job. It sets Provisional if the reader is the job's publisher.
+// Level finds a level of a job. It sets Provisional if the reader may be the job's referee.
 func (s *Reader) Level(id string, number uint64, reader task.Key) (l Level, err error) {
 	var missing error
 	err = s.WithResults(id, func(v *state.State, n task.JobNumber) {
@@ -53,7 +56,8 @@ func (s *Reader) Level(id string, number uint64, reader task.Key) (l Level, err 
 		}
 		l.Stage, l.sites = j.Stages[number], spec.Check.TrustedSites
 		l.Count = v.Stage(l.Stage).Count
-		l.Provisional = !reader.IsZero() && reader == v.Account(j.Account).Key
+		l.Provisional = !reader.IsZero() && v.MayReferee(reader, j.Account)
+		l.named, l.native = j.Sampled(), task.PlatformOf(spec.MeterOf(uint8(number))).Native()
 	})
 	return l, cmp.Or(err, missing)
 }
@@ -108,7 +112,7 @@ func (s *Reader) Results(ctx context.Context, l Level) (page protocol.ResultPage
 	}
 	room := int64(protocol.MaxInlinePage)
 	for k := range page.Results {
-		if r := &page.Results[k]; err == nil && r.Verdict == protocol.VerdictAccepted {
+		if r := &page.Results[k]; err == nil && r.Verdict == protocol.VerdictAccepted && !l.Brief {
 			if err = s.addOutputs(ctx, l, r, &room); err != nil {
 				err = fmt.Errorf("task %d: %w", r.Index, err)
 			}
@@ -163,10 +167,10 @@ func (s *Reader) OutputList(ctx context.Context, stage task.StageID, i uint64, d
 	return task.DecodeOutputList(b)
 }
 
-// Attempts returns a page of the attempts at released tasks.
+// Attempts returns a page of the attempts at tasks whose results the reader may see.
 func (s *Reader) Attempts(ctx context.Context, l Level) (page protocol.AttemptPage, err error) {
 	page.Attempts = []protocol.AttemptView{}
-	l.Provisional = false // hosts are named only after the release
+	l.Provisional = l.Provisional && l.named
 	page.Next, page.Done, err = s.Decided(ctx, l, func(i uint64, chunk *sheaves.Sheaf, _ bool) {
 		for _, a := range chunk.Task(i).Attempts {
 			page.Attempts = append(page.Attempts, attemptView(i, chunk, a))
@@ -174,7 +178,11 @@ func (s *Reader) Attempts(ctx context.Context, l Level) (page protocol.AttemptPa
 	})
 	s.Node.View(func(v *state.State) {
 		for k := range page.Attempts {
-			nameHost(v, &page.Attempts[k])
+			a := &page.Attempts[k]
+			nameHost(v, a)
+			if _, h, ok := v.HostByKey(a.Host); ok && l.native {
+				a.CPU = h.Facts.CPU
+			}
 		}
 	})
 	return page, err
@@ -192,7 +200,7 @@ func attemptView(i uint64, chunk *sheaves.Sheaf, a sheaves.Attempt) protocol.Att
 
 func nameHost(v *state.State, a *protocol.AttemptView) {
 	if _, h, ok := v.HostByKey(a.Host); ok {
-		a.HostName = h.Name
+		a.HostName, a.Account = h.Name, v.Account(h.Account).Name
 	}
 }
 

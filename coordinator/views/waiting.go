@@ -59,7 +59,7 @@ func waitsFor(v *state.State, n task.JobNumber, owner bool, there *Census) (why,
 	if st.Unsearched == st.Count {
 		return "Earlier jobs are being searched for reusable results.", ""
 	}
-	why, helps = lacks(spec, st.Level, there.forJob(spec), join)
+	why, helps = lacks(spec, st.Level, j.Sampled(), there.forJob(spec), join)
 	if why != "" && len(there.accounts) > 0 { // a longer allocation would not help
 		return why, helps
 	}
@@ -71,7 +71,11 @@ func waitsFor(v *state.State, n task.JobNumber, owner bool, there *Census) (why,
 	if why != "" {
 		return why, helps
 	}
-	switch {
+	switch stall := v.Trust.Stalled(id); {
+	case owner && v.Work.Complete(id) && v.Work.Held(id, (st.Count-1)/state.ChunkTasks, v.Cluster().Now):
+		return "Every task has a result. The results become final once a referee has recomputed a sample of them.", ""
+	case stall != nil && stall.Convicted && len(stall.Takers) == 0:
+		return "The online volunteers who could take the remaining tasks have been caught returning wrong results, and are excluded.", join
 	case v.StageReleased(id):
 		return "The next level of the reduction is being prepared.", ""
 	case there.aside:
@@ -102,7 +106,7 @@ func waitsFor(v *state.State, n task.JobNumber, owner bool, there *Census) (why,
 }
 
 // lacks explains why the fleet cannot complete a level of a job. It returns empty strings if the fleet can.
-func lacks(spec *task.JobSpec, level uint8, there *Census, join string) (why, helps string) {
+func lacks(spec *task.JobSpec, level uint8, sampled bool, there *Census, join string) (why, helps string) {
 	memory, native, check := spec.LimitsOf(level).Memory, task.PlatformOf(spec.MeterOf(level)), spec.CheckOf(level)
 	accounts, roomy := len(there.accounts), there.roomy(memory)
 	checkers := there.checkers(spec.MeterOf(level), pinned.Pool(spec, level) != 0)
@@ -113,7 +117,7 @@ func lacks(spec *task.JobSpec, level uint8, there *Census, join string) (why, he
 		voters = "accounts or trusted machines"
 	}
 	needs := fmt.Sprintf("results from %d different %s", quorum, voters)
-	if check.Bound > 0 {
+	if check.Bound > 0 && !sampled {
 		quorum, needs = 2, "a second account to check some results"
 	}
 	if proved {
@@ -161,6 +165,8 @@ func waitsForLast(v *state.State, id task.StageID, j *state.Job, spec *task.JobS
 		return "Some results are not bit-identical, and volunteers are checking whether they are equivalent."
 	case v.Trust.HasBound(id) && st.Accepted+st.Failed == st.Count:
 		return fmt.Sprintf("Every task has a result. Volunteers are spot-checking more results to confirm that no more than %s are wrong; then the results become final.", task.BoundText(spec.CheckOf(st.Level).Bound))
+	case v.Trust.Disputes(id) > 0 && j.Sampled():
+		return fmt.Sprintf("Volunteers returned different results for some tasks (%d), which a referee is recomputing.", v.Trust.Disputes(id))
 	case v.Trust.Disputes(id) > 0:
 		return fmt.Sprintf("Volunteers returned different results for some tasks (%d), which your referee will settle. The referee was last seen %s ago; if it is offline for an hour, other volunteers will decide.",
 			v.Trust.Disputes(id), refereeAway(v, j.Project))

@@ -28,6 +28,10 @@ type Account struct {
 	Key    ed25519.PrivateKey // nil: it can only read what is public
 	Config Config             // set by Connect
 
+	Attends bool // see protocol.Refereeing
+	// Submitted, if it is set, is told of each job or chain that the cluster has accepted.
+	Submitted func(id task.JobID, spec []byte, strict bool, blobs []publisher.Blob)
+
 	session *remote.Session
 }
 
@@ -113,7 +117,8 @@ func (a *Account) Submit(ctx context.Context, plan *publisher.Plan, within task.
 	if err := a.provide(ctx, plan.Project, plan.Blobs, plan.Versions, []*task.JobSpec{&plan.Spec}, say); err != nil {
 		return task.JobID{}, err
 	}
-	return a.submit(ctx, protocol.PurposeSubmit, protocol.Submit{Project: plan.Project, Spec: protocol.EncodeSpec(&plan.Spec), Within: within, Keep: plan.Keep})
+	request := protocol.Submit{Project: plan.Project, Spec: protocol.EncodeSpec(&plan.Spec), Within: within, Keep: plan.Keep, Refereeing: a.refereeing(plan.Strict)}
+	return a.submit(ctx, protocol.PurposeSubmit, request, request.Spec, plan.Strict, plan.Blobs)
 }
 
 // SubmitChain is Submit for a chain. If the chain is an ordinary job, it is submitted as a job; only then does within apply.
@@ -144,7 +149,8 @@ func (a *Account) SubmitChain(ctx context.Context, plan *publisher.ChainPlan, wi
 	if err := a.provide(ctx, plan.Project, plan.Blobs, plan.Versions, jobs, say); err != nil {
 		return task.JobID{}, err
 	}
-	id, err := a.submit(ctx, protocol.PurposeSubmitChain, protocol.SubmitChain{Project: plan.Project, Chain: protocol.EncodeChain(&plan.Chain), Keep: plan.Keep})
+	request := protocol.SubmitChain{Project: plan.Project, Chain: protocol.EncodeChain(&plan.Chain), Keep: plan.Keep, Refereeing: a.refereeing(plan.Strict)}
+	id, err := a.submit(ctx, protocol.PurposeSubmitChain, request, request.Chain, plan.Strict, plan.Blobs)
 	if protocol.HasCode(err, protocol.CodeMalformed) {
 		err = fmt.Errorf("the cluster does not support rounds and chains yet (%w); ask its operator to upgrade it, or use sheaf job run", err)
 	}
@@ -186,10 +192,19 @@ func (a *Account) provide(ctx context.Context, project string, blobs []publisher
 	return nil
 }
 
-func (a *Account) submit(ctx context.Context, purpose protocol.Purpose, payload any) (task.JobID, error) {
+// refereeing returns what a submission says about the sample. Older clusters would reject the field.
+func (a *Account) refereeing(strict bool) protocol.Refereeing {
+	known := a.Remote.Contact().View.Samples
+	return protocol.Refereeing{Attends: a.Attends && known, Strict: strict && known}
+}
+
+func (a *Account) submit(ctx context.Context, purpose protocol.Purpose, payload any, spec []byte, strict bool, blobs []publisher.Blob) (task.JobID, error) {
 	done, err := a.Call(ctx, purpose, payload)
 	if err != nil {
 		return task.JobID{}, err
+	}
+	if a.Submitted != nil {
+		a.Submitted(done.Job, spec, strict, blobs)
 	}
 	return done.Job, nil
 }

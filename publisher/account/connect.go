@@ -26,6 +26,10 @@ type Config struct {
 	Timeout   time.Duration // how long to keep trying an unreachable cluster; the default is a minute
 	PlainHTTP bool          // allows unencrypted HTTP to other machines
 	Logger    *slog.Logger  // is told about slow steps and warnings; nil discards them
+
+	// Sample is how many tasks this machine recomputes to certify a job's results. The default is 3 % of the tasks, from 20
+	// to 3,300, within a time budget. A negative number turns the sample off.
+	Sample int
 }
 
 const (

@@ -46,6 +46,15 @@ const (
 // knownFile returns the path of the list.
 func knownFile() string { return filepath.Join(userdir.Data(), "clusters.json") }
 
+// KnownServers returns the addresses at which the user has reached a cluster.
+func KnownServers(id task.ClusterID) []string {
+	k := readKnown(knownFile())
+	if c := k.byID(id); c != nil {
+		return c.Given
+	}
+	return nil
+}
+
 // readKnown reads the list. A missing or damaged file counts as empty.
 func readKnown(path string) (k knownClusters) {
 	f, err := os.Open(path)

@@ -2,17 +2,22 @@
 // has: job names, sweeps that grow, and retention.
 //
 // A Client retries at other coordinators when a coordinator fails, and checks every output against its digest.
+// Watch, Table and Fetch also certify the account's own jobs, by recomputing a sample of their tasks on this machine. That
+// requires local.Init. They log what the sample shows, and return publisher.CodeCheckFailed if wrong results remain.
 package cluster
 
 import (
 	"context"
 	"errors"
 	"fmt"
+	"sync"
+	"sync/atomic"
 
 	"github.com/sheafgrid/sheaf/protocol"
 	"github.com/sheafgrid/sheaf/publisher"
 	"github.com/sheafgrid/sheaf/publisher/account"
 	"github.com/sheafgrid/sheaf/publisher/local"
+	"github.com/sheafgrid/sheaf/publisher/referee"
 	"github.com/sheafgrid/sheaf/task"
 )
 
@@ -21,7 +26,12 @@ type Config = account.Config
 
 // Client is a publisher's connection to a cluster.
 type Client struct {
+	// SampleProgress, if it is set before the client is used, is told how far a sample is. It gets 0 and 0 at the end.
+	SampleProgress func(done, all uint64)
+
 	account *account.Account
+	referee func() *referee.Referee // returns nil if the sample is turned off
+	checked atomic.Pointer[checked]
 }
 
 var _ publisher.Backend = (*Client)(nil)
@@ -36,11 +46,17 @@ func Connect(ctx context.Context, config Config) (*Client, error) {
 		a.Remote.Close()
 		return nil, err
 	}
-	return New(a), nil
+	c := New(a)
+	c.WillWait()
+	return c, nil
 }
 
 // New returns a Client for an account that is already connected.
-func New(a *account.Account) *Client { return &Client{a} }
+func New(a *account.Account) *Client {
+	c := &Client{account: a}
+	c.referee, a.Submitted = sync.OnceValue(c.newReferee), c.submitted
+	return c
+}
 
 // Close closes the connections. Jobs keep running.
 func (c *Client) Close() error {

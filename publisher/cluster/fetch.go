@@ -44,7 +44,20 @@ func (c *Client) WarnOfOtherJobs(ctx context.Context, j protocol.JobView, warn f
 
 // Download is like Fetch, but takes options and reports what it wrote. The report has a Manifest for an ordinary job,
 // and a Folder for a chain. jobDone is called after each job of a chain.
+// If the sample finds wrong results, it still downloads them, and returns the report together with the error.
 func (c *Client) Download(ctx context.Context, j protocol.JobView, dir string, options publisher.FetchOptions, jobDone func(done, all uint64)) (*publisher.FetchedChain, error) {
+	report, refuted := c.certify(ctx, j)
+	if report == nil && refuted != nil {
+		return nil, refuted
+	}
+	f, err := c.download(ctx, j, dir, options, jobDone)
+	if err != nil {
+		return nil, err
+	}
+	return f, cmp.Or(refuted, certifyFetched(report, f))
+}
+
+func (c *Client) download(ctx context.Context, j protocol.JobView, dir string, options publisher.FetchOptions, jobDone func(done, all uint64)) (*publisher.FetchedChain, error) {
 	var from publisher.Source = source{c}
 	if c.Owns(j) {
 		from = ownSource{source{c}}

@@ -47,9 +47,33 @@ func (c *Client) ReadTable(ctx context.Context, id task.JobID, o TableOptions) (
 	if o.Note == nil {
 		o.Note = c.logf
 	}
-	if o.Status == nil {
-		o.Status = func(protocol.JobView) {}
+	attendance, status := c.attendance(), o.Status
+	defer attendance.end()
+	o.Status = func(j protocol.JobView) {
+		if o.Follow {
+			attendance.see(ctx, j)
+		}
+		if status != nil {
+			status(j)
+		}
 	}
+	if !o.Follow { // so that no wrong row is reported
+		if _, err := c.certifySweep(ctx, id); err != nil {
+			return t, err
+		}
+	}
+	t, err = c.readTable(ctx, id, o)
+	attendance.end()
+	if err != nil || !o.Follow {
+		return t, err
+	}
+	if corrected, err := c.certifySweep(ctx, id); err != nil || !corrected {
+		return t, err
+	}
+	return c.readTable(ctx, id, o)
+}
+
+func (c *Client) readTable(ctx context.Context, id task.JobID, o TableOptions) (t JobTable, err error) {
 	reported := map[task.JobID]bool{}
 	err = poll(ctx, func() (_ bool, err error) {
 		if t.Job, err = c.KeptJob(ctx, id); err != nil || t.Job.Chain == nil {

@@ -19,17 +19,24 @@ const pollEvery = 500 * time.Millisecond
 // Watch waits until a job has ended; see publisher.Backend.
 func (c *Client) Watch(ctx context.Context, id task.JobID, progress func(publisher.Status)) (status publisher.Status, err error) {
 	defer markInterrupted(ctx, &err)
+	attendance := c.attendance()
+	defer attendance.end()
 	err = poll(ctx, func() (bool, error) {
 		j, err := c.Job(ctx, id)
 		if err != nil {
 			return false, err
 		}
+		attendance.see(ctx, j)
 		status = publisher.StatusOf(j)
 		if progress != nil {
 			progress(status)
 		}
 		return status.State == publisher.Running, nil
 	})
+	attendance.end()
+	if err == nil {
+		_, err = c.certify(ctx, status.View)
+	}
 	if err != nil {
 		return status, err
 	}

@@ -13,10 +13,35 @@ import (
 	"github.com/sheafgrid/sheaf/task"
 )
 
+// Class returns this machine's CPU class.
+func Class() task.Class {
+	return task.Class{Platform: task.Platform{OS: runtime.GOOS, Arch: runtime.GOARCH}, CPU: task.ProcessorClass(runtime.GOARCH, cpuid.CPU.X64Level(), cpuid.CPU.VendorString)}
+}
+
+// CheckMeter returns an error if this machine cannot run the programs that have a meter.
+func CheckMeter(ctx context.Context, runner sandbox.Runner, meter uint16) error {
+	switch here := Class(); {
+	case !here.CanRun(meter):
+		return fmt.Errorf("its program is built for %s, and cannot run on this machine (%s, %s)", task.PlatformOf(meter), here.OS, here.CPU)
+	case !task.PlatformOf(meter).Native():
+		return nil
+	case !task.IsImage(meter):
+		return runner.TryNative(ctx)
+	}
+	version := 1
+	if task.IsImage2(meter) {
+		version = 2
+	}
+	if err := os.MkdirAll(runner.Images.Dir, 0o700); err != nil {
+		return err
+	}
+	return runner.TryImage(ctx, runner.Images.Dir, version)
+}
+
 // CheckEnvironments returns an error if this machine cannot run the environments that Sheaf builds.
 func CheckEnvironments(ctx context.Context) error {
 	const instead = "You can still send the job to a cluster with sheaf job submit"
-	here := task.Class{Platform: sandbox.NativePlatform(), CPU: task.ProcessorClass(runtime.GOARCH, cpuid.CPU.X64Level(), cpuid.CPU.VendorString)}
+	here := Class()
 	if !here.CanRun(task.MeterPinnedAMD64) {
 		return fmt.Errorf("a native environment needs Linux and an x86-64 CPU with AVX2, but this machine is %s on %s. %s", runtime.GOOS, cmp.Or(here.CPU, runtime.GOARCH), instead)
 	}
@@ -24,10 +49,7 @@ func CheckEnvironments(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	if err := os.MkdirAll(runner.Images.Dir, 0o700); err != nil {
-		return err
-	}
-	if err := runner.TryImage(ctx, runner.Images.Dir, 2); err != nil {
+	if err := CheckMeter(ctx, runner, task.MeterPinnedAMD64); err != nil {
 		return fmt.Errorf("the job needs a native environment: %w. %s", err, instead)
 	}
 	return nil

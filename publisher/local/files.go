@@ -19,7 +19,11 @@ import (
 // Files makes tasks as a coordinator does, with what a client would fetch, from the publisher's own files. Several
 // goroutines may use it.
 type Files struct {
-	plan *publisher.Plan
+	// Elsewhere, if it is set, opens the files that are not among the plan's blobs.
+	Elsewhere func(context.Context, task.Digest) (io.ReadCloser, error)
+
+	plan     *publisher.Plan
+	programs *sync.Map // see Share
 
 	mu    sync.Mutex
 	blobs map[task.Digest]io.ReaderAt // those that were needed so far
@@ -34,8 +38,11 @@ type inMemory struct {
 
 // NewFiles reads the files of a plan when they are needed.
 func NewFiles(p *publisher.Plan) *Files {
-	return &Files{plan: p, blobs: map[task.Digest]io.ReaderAt{}}
+	return &Files{plan: p, programs: &sync.Map{}, blobs: map[task.Digest]io.ReaderAt{}}
 }
+
+// Share makes f keep programs in a map that other Files use too, so that each program is read only once.
+func (f *Files) Share(programs *sync.Map) { f.programs = programs }
 
 // Close closes the input files. Pages of an index are held in memory, and can still be read.
 func (f *Files) Close() {
@@ -67,11 +74,14 @@ func (f *Files) Task(ctx context.Context, level uint8, i uint64, page []byte) (t
 
 // Request lays a task out for the sandbox.
 func (f *Files) Request(ctx context.Context, t *task.Task) (q sandbox.Request, err error) {
-	module, err := f.Blobs(ctx)(t.Program)
-	if err != nil {
-		return q, err
+	module, ok := f.programs.Load(t.Program)
+	if !ok {
+		if module, err = f.Blobs(ctx)(t.Program); err != nil {
+			return q, err
+		}
+		f.programs.Store(t.Program, module)
 	}
-	q = sandbox.ForTask(t, module)
+	q = sandbox.ForTask(t, module.([]byte))
 	q.Layers = func(l image.Layer) (io.ReadCloser, error) { return f.openBlob(ctx, l.Blob) }
 	for k, in := range t.Inputs {
 		blob, err := f.blob(ctx, in.Blob)
@@ -147,6 +157,9 @@ func (f *Files) blob(ctx context.Context, d task.Digest) (io.ReaderAt, error) {
 
 func (f *Files) openBlob(ctx context.Context, d task.Digest) (io.ReadCloser, error) {
 	i := slices.IndexFunc(f.plan.Blobs, func(b publisher.Blob) bool { return b.Digest == d })
+	if i < 0 && f.Elsewhere != nil {
+		return f.Elsewhere(ctx, d)
+	}
 	if i < 0 {
 		return nil, fmt.Errorf("the job refers to %s, which is not one of its files", d)
 	}

@@ -31,6 +31,9 @@ func ExitCode(ctx context.Context, err error) int {
 	if ctx.Err() != nil && errors.Is(err, context.Canceled) {
 		return terminal.ExitInterrupted
 	}
+	if errors.Is(err, publisher.ErrWrongResults) {
+		return terminal.ExitInvalid
+	}
 	switch publisher.CodeOf(err) {
 	case "":
 		return terminal.ExitOK

@@ -22,7 +22,7 @@ func CheckText(replicate uint8, bound uint32, proof, sites bool) string {
 	case proof:
 		return "computed once, with its proof verified by two accounts"
 	case bound > 0:
-		return "computed once, with spot checks to ensure at most " + task.BoundText(bound) + " are wrong"
+		return "computed once and spot-checked, aiming for at most " + task.BoundText(bound) + " wrong"
 	case replicate < 2:
 		return "computed once, by one account"
 	case replicate == 2:

@@ -27,6 +27,7 @@ type continueFlags struct {
 	cli.EnvironmentFlags
 	limitFlags
 	yesFlag
+	sampleFlag
 	cli.ServerFlags
 }
 
@@ -38,6 +39,10 @@ func (f *continueFlags) sweep(a *app, name string) (*cli.Session, *cluster.Sweep
 	s, id, err := f.ReaderOf(a, name)
 	if err != nil {
 		return nil, nil, err
+	}
+	f.use(s)
+	if f.Watch {
+		s.WillWait()
 	}
 	sw, err := s.Sweep(a.Context, id)
 	return s, sw, err

@@ -24,6 +24,7 @@ type fetchCommand struct {
 	OnlyReduced bool   `help:"If the job has a reduction, fetch only its output."`
 	OnlyLast    bool   `help:"If it is a chain, fetch only its last job."`
 	gatherFlag
+	sampleFlag
 	cli.ServerFlags
 }
 
@@ -46,6 +47,8 @@ func (c *fetchCommand) fetch(a *app, out string) error {
 	if err != nil {
 		return err
 	}
+	c.use(s)
+	s.SampleProgress = sampleProgress(a)
 	j, err := s.KeptJob(a.Context, id)
 	if err == nil && j.Chain != nil && c.OnlyLast {
 		j, err = lastJob(a, s, j)
@@ -74,6 +77,8 @@ func (c *fetchCommand) fetch(a *app, out string) error {
 	erase()
 	if publisher.CodeOf(err) == publisher.CodeUnavailable || errors.Is(err, io.ErrUnexpectedEOF) {
 		return fmt.Errorf("%w; run the same command again to continue", err)
+	} else if f != nil && err != nil && c.Out != "" {
+		return fmt.Errorf("%w. The results are in %s", err, c.Out)
 	} else if err != nil {
 		return err
 	}

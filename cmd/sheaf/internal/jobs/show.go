@@ -109,10 +109,16 @@ func showJob(a *app, j protocol.JobView, spec *task.JobSpec) {
 		a.Say("  reused       %s from earlier jobs", terminal.Plural(j.Reused, "result"))
 	}
 	showDecided(a, j)
+	if j.Single > 0 {
+		a.Say("  unconfirmed  %s came from one account only, because no other was left after liars were excluded", terminal.Plural(j.Single, "result"))
+	}
+	if j.Sample != nil {
+		a.Say("%s", terminal.Fold("  sample       ", j.Sample.String()))
+	}
 	if p := j.Progress; p != nil {
-		a.Say("  attempts     %d handed out, %d returned, %d of them wrong%s", p.Attempts, p.Returned, p.Wrong, perResultText(j))
+		a.Say("  attempts     %d handed out, %d returned, %d of them rejected%s", p.Attempts, p.Returned, p.Wrong, perResultText(j))
 		if text := wrongText(j); text != "" {
-			a.Say("  wrong        %s", text)
+			a.Say("%s", terminal.Fold("  wrong        ", text))
 		}
 		if p.Disputed > 0 {
 			a.Say("  disputed     %s, for your referee to decide", terminal.Plural(p.Disputed, "task"))
@@ -125,8 +131,10 @@ func showJob(a *app, j protocol.JobView, spec *task.JobSpec) {
 	showEnd(a, j)
 	if publisher.Running.Is(j.State) {
 		accepted, when := "enough matching results came back", ""
-		if j.Bound > 0 {
-			accepted, when = "a result came back and passed any spot check (acceptance is revoked if the machine is caught returning a wrong result)", ", once the possible error rate is within the bound"
+		if j.Sample != nil {
+			accepted, when = "enough matching results came back (this is withdrawn if one of the accounts is caught lying)", ", after a waiting publisher or a referee has sampled them"
+		} else if j.Bound > 0 {
+			accepted, when = "a result came back and passed any spot check (acceptance is revoked if the machine is caught returning a wrong result)", ", once the estimated error rate is within the bound"
 		}
 		a.Say("Started: handed out at least once. Accepted: %s; only the publisher can fetch the result. Final: released for anyone to fetch, in groups of up to 4,096 tasks%s.", accepted, when)
 	}
@@ -172,22 +180,23 @@ func showEnd(a *app, j protocol.JobView) {
 	}
 }
 
-// wrongText says how many results of a job with an error-rate bound may be wrong.
+// wrongText gives the estimate of wrong results for a job with a bound from before cluster version 4.
 func wrongText(j protocol.JobView) string {
+	const certify = "; to certify the results, fetch them and run sheaf verify DIR --bound RATE"
 	p := j.Progress
 	switch {
-	case j.Bound == 0 || p.WrongAtMost == 0:
+	case j.Bound == 0 || p.WrongAtMost == 0 || j.Sample != nil:
 		return ""
 	case p.WrongAtMost > j.Bound && publisher.Done.Is(j.State):
-		return "too few results to estimate an error rate, but each was confirmed by other volunteers"
+		return "unknown: the spot checks could not establish the bound" + certify
 	case p.WrongAtMost > task.BoundScale/4:
 		return "too few results so far to estimate an error rate"
 	}
-	text := fmt.Sprintf("at most %.2g %% of the results, at 95 %% confidence", float64(p.WrongAtMost)*100/task.BoundScale)
+	text := fmt.Sprintf("at most %.2g %% of the results, at 95 %% confidence, but only if most checkers were honest", float64(p.WrongAtMost)*100/task.BoundScale)
 	if publisher.Running.Is(j.State) {
-		text += "; results become final once this rate is within the bound"
+		return text + "; results become final once this rate is within the bound"
 	}
-	return text
+	return text + certify
 }
 
 // perResultText gives the cost of checking a job with an error-rate bound: returned results per accepted result.

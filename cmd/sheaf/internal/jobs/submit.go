@@ -23,7 +23,9 @@ type submitCommand struct {
 	Watch   bool          `help:"Watch the job until it ends."`
 	Within  time.Duration `help:"Ask the cluster to promise to finish the job within this time, such as 36h or 2d. The public log records whether the promise was kept." placeholder:"TIME"`
 	Reach   *bool         `help:"Say how many machines may run the job, before uploading it. This is the default; with --json, --reach also prints the text to standard error." negatable:""`
+	Attend  bool          `hidden:"" help:"Another command is about to wait for the job."`
 	tableFlags
+	sampleFlag
 	cli.ServerFlags
 }
 
@@ -117,6 +119,10 @@ func (c *submitCommand) submit(a *app, p *tablePrinter) (s *cli.Session, id task
 	}
 	if err != nil {
 		return nil, id, err
+	}
+	c.use(s)
+	if c.Watch || c.Attend || c.wantsTable() {
+		s.WillWait()
 	}
 	// The released JSON line stays as it is for WebAssembly, because scripts may compare all of it.
 	detailed := !a.JSON || hasNativeStep(plan) || c.Reach != nil && *c.Reach

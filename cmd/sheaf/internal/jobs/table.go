@@ -1,6 +1,7 @@
 package jobs
 
 import (
+	"errors"
 	"fmt"
 	"path/filepath"
 	"slices"
@@ -17,6 +18,7 @@ import (
 type tableCommand struct {
 	Job string `arg:"" help:"The job's ID or name, or a directory with its results."`
 	tableFlags
+	sampleFlag
 	cli.ServerFlags
 }
 
@@ -45,6 +47,8 @@ func (c *tableCommand) Run(a *app) error {
 	if err != nil {
 		return err
 	}
+	c.use(s)
+	s.SampleProgress = sampleProgress(a)
 	return p.fromCluster(s, id)
 }
 
@@ -80,7 +84,7 @@ func (p *tablePrinter) finishFolder(f *publisher.ChainFolder, told bool) error {
 // await prints a job's table once the job has ended, and returns the job's outcome. Progress goes to a.
 func (p *tablePrinter) await(a *app, s *cli.Session, id task.JobID) error {
 	if !p.flags.Follow {
-		if ended, err := follow(a, s, id); ended == nil {
+		if ended, err := follow(a, s, id); ended == nil || errors.Is(err, publisher.ErrWrongResults) {
 			return err
 		}
 	}

@@ -11,6 +11,7 @@ import (
 	"github.com/sheafgrid/sheaf/internal/terminal"
 	"github.com/sheafgrid/sheaf/protocol"
 	"github.com/sheafgrid/sheaf/publisher"
+	"github.com/sheafgrid/sheaf/publisher/referee"
 	"github.com/sheafgrid/sheaf/task"
 )
 
@@ -20,6 +21,7 @@ type VerifyCommand struct {
 	Root       task.Digest `help:"The result root, as shown on the job's page." placeholder:"DIGEST"`
 	ReduceRoot task.Digest `help:"The root of the reduction, as shown on the job's page." placeholder:"DIGEST"`
 	LogKey     string      `help:"The key of the cluster's public log, if you know it." aliases:"key" placeholder:"KEY"`
+	recomputeFlags
 }
 
 // verifyResult is what --json prints.
@@ -47,6 +49,8 @@ type verifyResult struct {
 
 	TrustedSites bool                   `json:"trusted_sites,omitempty"`
 	Sites        []protocol.SiteResults `json:"confirmed_within,omitempty"`
+
+	Samples referee.Report `json:"samples,omitempty"` // with --sample or --bound, one for each job
 
 	local bool // the results were computed without a cluster
 }
@@ -86,14 +90,17 @@ func (c *VerifyCommand) verify(a *app) (*publisher.ChainReport, error) {
 }
 
 func (c *VerifyCommand) verifyStatement(a *app) error {
-	if !c.Root.IsZero() || !c.ReduceRoot.IsZero() {
-		return terminal.Usagef("%s is a statement, which has no result root; leave out --root and --reduce-root", c.Dir)
+	if !c.Root.IsZero() || !c.ReduceRoot.IsZero() || c.wanted() {
+		return terminal.Usagef("%s is a statement, which has no result root; leave out --root, --reduce-root, --sample and --bound", c.Dir)
 	}
 	command := logs.VerifyStatementCommand{File: c.Dir, Key: c.LogKey}
 	return command.Run(a)
 }
 
 func (c *VerifyCommand) Run(a *app) error {
+	if err := c.check(); err != nil {
+		return err
+	}
 	if logs.IsStatement(a.Context, c.Dir) {
 		return c.verifyStatement(a)
 	}
@@ -110,18 +117,44 @@ func (c *VerifyCommand) Run(a *app) error {
 		Checked: report.Checked, Lots: report.Lots, Waiting: report.Waiting, Problems: report.Problems, More: report.More,
 		Provisional: report.Provisional, TakenOver: report.TakenOver, TrustedSites: report.TrustedSites, Sites: report.Sites,
 	}
+	var cluster task.ClusterID
 	if m := report.Manifest; m != nil {
-		r.Job, r.ResultRoot, r.ReduceRoot = m.Job, m.ResultRoot, m.ReduceRoot
-		r.local = m.Cluster == task.ClusterID{}
+		r.Job, r.ResultRoot, r.ReduceRoot, cluster = m.Job, m.ResultRoot, m.ReduceRoot, m.Cluster
 	}
 	if m := report.Chain; m != nil {
-		r.Job, r.ResultRoot, r.local = m.Chain, m.ResultRoot, m.Cluster == task.ClusterID{}
+		r.Job, r.ResultRoot, cluster = m.Chain, m.ResultRoot, m.Cluster
 		r.Chain = &verifiedChain{State: m.State, Jobs: report.Jobs, Marked: report.Marked, Outside: report.Outside}
 	}
-	a.Print(r)
+	r.local = cluster.IsZero()
 	c.show(a, r)
-	if !r.OK {
+	if r.OK && c.wanted() {
+		if r.Samples, err = c.recompute(a, cluster, c.Dir); err != nil {
+			return err
+		}
+		r.OK = r.Samples.Certified()
+	}
+	a.Print(r)
+	return c.conclude(a, r)
+}
+
+// conclude says what is known about the correctness of the results, and returns the exit code.
+func (c *VerifyCommand) conclude(a *app, r verifyResult) error {
+	switch wrong := r.Samples.Err(); {
+	case wrong != nil:
+		a.Say("WRONG  %s.", wrong)
 		return terminal.Told(terminal.ExitInvalid)
+	case len(r.Samples) > 0:
+		a.Say("%s", r.Samples)
+		if !r.OK {
+			return terminal.Told(terminal.ExitFailed)
+		}
+		if !r.local && r.Chain == nil && !r.Samples[0].SpecChecked {
+			a.Say("The job's ID could not vouch for its specification, so make sure that manifest.json describes the computation that you expect.")
+		}
+	case !r.OK:
+		return terminal.Told(terminal.ExitInvalid)
+	case !r.local && r.Released > 0:
+		a.Say("This shows that the files are intact, not that the results are right. To recompute some of them, add --sample N or --bound RATE.")
 	}
 	return nil
 }
@@ -186,7 +219,7 @@ func (c *VerifyCommand) show(a *app, r verifyResult) {
 		showSites(a, r)
 	}
 	if r.Lots > 0 {
-		a.Say("A random draw selected results for spot checks. Replayed the draw for %s: every selected result was confirmed (%d confirmed in total).", terminal.Plural(r.Lots, "result"), r.Checked)
+		a.Say("A random draw selected results for spot checks. Replayed the draw for %s: every selected result was confirmed by other volunteers (%d confirmed in total), which means little if they colluded.", terminal.Plural(r.Lots, "result"), r.Checked)
 		if settled := r.Released - min(r.Released, r.Failed+r.Lots+r.Waiting+r.TakenOver); settled > 0 {
 			a.Say("Volunteers disagreed on approximately %s. A referee or additional volunteers decided the outcome.", terminal.Plural(settled, "result"))
 		}

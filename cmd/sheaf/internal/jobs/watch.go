@@ -15,6 +15,7 @@ import (
 
 type watchCommand struct {
 	Job string `arg:"" help:"The job's ID or name."`
+	sampleFlag
 	cli.ServerFlags
 }
 
@@ -23,6 +24,7 @@ func (c *watchCommand) Run(a *app) error {
 	if err != nil {
 		return err
 	}
+	c.use(s)
 	return watch(a, s, id)
 }
 

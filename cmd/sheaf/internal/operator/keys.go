@@ -36,6 +36,9 @@ func (c *keysListCommand) Run(a *app) error {
 	for _, o := range all {
 		a.Print(o)
 		row := []string{terminal.Printable(o.Name), o.Role.String(), o.Key.String(), ""}
+		if o.Referee {
+			row[1] += ", referee"
+		}
 		if s.Key != nil && o.Key == protocol.PublicKey(s.Key) {
 			row[3] = "(you)"
 		}
@@ -75,6 +78,8 @@ type keysAddCommand struct {
 	Key  task.Key      `arg:"" help:"The public key, as printed by sheaf operator keys new."`
 	Role protocol.Role `help:"The role: admin, moderator or read-only." required:"" placeholder:"ROLE"`
 	Name string        `help:"Name of the key's owner. The name is public." placeholder:"NAME"`
+
+	Referee bool `help:"Also make the key a referee for every job, for: sheaf client --referee-for all."`
 	operatorFlags
 }
 
@@ -86,7 +91,7 @@ func (c *keysAddCommand) Run(a *app) error {
 	if err != nil {
 		return err
 	}
-	done, err := s.CallUpgraded(a.Context, protocol.PurposeSetOperator, protocol.Operator{Key: c.Key, Name: c.Name, Role: c.Role})
+	done, err := s.CallUpgraded(a.Context, protocol.PurposeSetOperator, protocol.Operator{Key: c.Key, Name: c.Name, Role: c.Role, Referee: c.Referee})
 	if err != nil {
 		return err
 	}
@@ -99,6 +104,9 @@ func (c *keysAddCommand) Run(a *app) error {
 		protocol.Operator
 	}{done.Existed, o})
 	a.Say("%s's key has the role %s %s.", o.Name, o.Role, alreadyOrNow(done))
+	if o.Referee {
+		a.Say("It is a referee for every job. Start it with: sheaf client --join URL --referee-for all --account FILE")
+	}
 	return nil
 }
 

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/sheafgrid/sheaf/client"
+	"github.com/sheafgrid/sheaf/client/control"
 	"github.com/sheafgrid/sheaf/client/diary"
 	"github.com/sheafgrid/sheaf/client/machine"
 	"github.com/sheafgrid/sheaf/client/manage"
@@ -37,7 +38,7 @@ type runCommand struct {
 	Allow       []string  `help:"Projects that may run here, separated by commas, or all. In batch mode, PROJECT@ADDRESS names a partner's project." placeholder:"PROJECT"`
 	AllowNative []string  `help:"Projects that may also run native programs here, separated by commas. Native programs cannot see your files or use the network, but are isolated only by the kernel. Linux only." placeholder:"PROJECT"`
 	Partners    bool      `help:"Also compute for the cluster's partners, as with: sheaf client partners on."`
-	RefereeFor  string    `help:"Instead of volunteering, act as a referee for your own project: settle tasks on which volunteers disagree." placeholder:"PROJECT"`
+	RefereeFor  string    `help:"Instead of volunteering, act as a referee for your own project: settle disputes, and certify each job with a sample. With all, do that for the whole cluster, which takes a key that an admin has named a referee." placeholder:"PROJECT"`
 	Account     string    `help:"File with your account's key, created if necessary. Use the same one on all your machines. Default: ${default}." default:"${accountFile}" type:"path" placeholder:"FILE"`
 	Data        string    `help:"Directory for the client's data. Default: ${dataHome}/client, or a separate directory with --referee-for." type:"path" placeholder:"DIR"`
 	Cores       int       `help:"How many tasks run at once. Initially half the number of CPUs." default:"0" placeholder:"N"`
@@ -62,6 +63,9 @@ func (c *runCommand) Run(a *app) error {
 	command, err := sandbox.ChildCommand()
 	if err != nil {
 		return err
+	}
+	if c.RefereeFor == control.All {
+		return c.refereeCluster(a)
 	}
 	if c.Data == "" && c.RefereeFor != "" {
 		c.Data = filepath.Join(userdir.Data(), "referee-"+c.RefereeFor)
@@ -115,7 +119,7 @@ func (c *runCommand) Run(a *app) error {
 		return err
 	}
 	if c.RefereeFor != "" {
-		a.Say("This client is a referee: it computes only tasks for which volunteers returned different results.")
+		a.Say("This client is a referee: it computes only disputed tasks, and a sample of each job.")
 	}
 
 	group, err := sandbox.OwnGroup()
@@ -187,6 +191,7 @@ func (c *runCommand) Run(a *app) error {
 	err = owner.Serve(ctx, notify, sensors.Run, servePage,
 		func(ctx context.Context) { screen.follow(ctx, owner) },
 		func(ctx context.Context) { followScript(ctx, player, tell) },
+		func(ctx context.Context) { c.sampleProject(ctx, owner, log) },
 		func(ctx context.Context) {
 			if restart = awaitUpdate(ctx, owner); restart != nil {
 				restarting.Store(true)
@@ -208,7 +213,7 @@ func (c *runCommand) Run(a *app) error {
 		a.Say("Stopped. Saved for the next start: %s, in %s.", terminal.Plural(kept, "task"), c.Data)
 	}
 	if c.RefereeFor != "" {
-		a.Say("Disputed tasks of %s will wait an hour for this referee. After that, additional volunteers decide them.", c.RefereeFor)
+		a.Say("Without a referee, volunteers decide the disputes of %s by vote, and results become final without a sample.", c.RefereeFor)
 	}
 	return nil // Ctrl-C is the normal way to stop a client
 }

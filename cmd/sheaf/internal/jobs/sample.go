@@ -1,0 +1,108 @@
+package jobs
+
+import (
+	"errors"
+	"strconv"
+	"time"
+
+	"github.com/sheafgrid/sheaf/cmd/sheaf/internal/cli"
+	"github.com/sheafgrid/sheaf/internal/terminal"
+	"github.com/sheafgrid/sheaf/publisher"
+	"github.com/sheafgrid/sheaf/publisher/account"
+	"github.com/sheafgrid/sheaf/publisher/referee"
+	"github.com/sheafgrid/sheaf/task"
+)
+
+// sampleFlag controls the sample that certifies the user's own results.
+type sampleFlag struct {
+	Sample sampleSize `help:"How many tasks to recompute on this machine to certify your job's results, or off. Default: 3 %, from 20 to 3,300, within a time budget." env:"SHEAF_SAMPLE" placeholder:"N"`
+}
+
+// sampleSize is like account.Config.Sample.
+type sampleSize int
+
+func (n *sampleSize) UnmarshalText(text []byte) error {
+	size, err := strconv.Atoi(string(text))
+	switch {
+	case len(text) == 0: // the variable is set but empty
+	case string(text) == "off" || err == nil && size == 0:
+		*n = -1
+	case err != nil || size < 0:
+		return errors.New("expected a number of tasks, such as 300, or off")
+	default:
+		*n = sampleSize(size)
+	}
+	return nil
+}
+
+// use applies the flag to a new session.
+func (f sampleFlag) use(s *cli.Session) { s.Config.Sample = int(f.Sample) }
+
+// sampleProgress returns a function that draws the progress of a sample, and erases it at the end.
+func sampleProgress(a *app) func(done, all uint64) {
+	show, erase := a.StatusLine()
+	return func(done, all uint64) {
+		if all == 0 {
+			erase()
+		} else {
+			show("Recomputing a sample on this machine: %d of %d tasks", done, all)
+		}
+	}
+}
+
+// recomputeFlags make sheaf verify recompute a sample.
+type recomputeFlags struct {
+	Sample uint64  `help:"Also recompute this many random tasks on this machine, and any reduction, to check that the results are right." placeholder:"N"`
+	Bound  float64 `help:"Like --sample, with as many tasks as it takes to show that at most this fraction of the results is wrong, such as 0.01." placeholder:"RATE"`
+	From   string  `help:"The job file or script, if the cluster no longer has the programs and inputs." placeholder:"FILE"`
+	cli.ServerFlags
+}
+
+func (f *recomputeFlags) check() error {
+	if bound := f.Bound * task.BoundScale; f.Bound != 0 && !(bound >= 1 && bound < task.BoundScale) {
+		return terminal.Usagef("--bound %v: expected a fraction between 0 and 1, such as 0.01", f.Bound)
+	}
+	if f.From != "" && !f.wanted() {
+		return terminal.Usagef("--from supplies the files for a sample; add --sample N or --bound RATE")
+	}
+	return nil
+}
+
+func (f *recomputeFlags) wanted() bool { return f.Sample > 0 || f.Bound > 0 }
+
+// recompute samples the results in a directory, which came from a cluster unless its ID is zero.
+func (f *recomputeFlags) recompute(a *app, cluster task.ClusterID, dir string) (referee.Report, error) {
+	r := referee.New(f.cluster(a, cluster), referee.Config{Sample: f.Sample, Bound: uint32(f.Bound*task.BoundScale + 0.5), Progress: sampleProgress(a)})
+	if f.From != "" {
+		file, err := (&jobFlags{File: f.From}).load(a)
+		if err != nil {
+			return nil, err
+		}
+		plan, err := f.PlanHere(a, file, func(string) (task.JobID, error) { return task.JobID{1}, nil }) // only its files matter
+		if err != nil {
+			return nil, err
+		}
+		r.Offer(plan.Blobs)
+	}
+	report, err := r.CheckFolder(a.Context, dir)
+	if publisher.CodeOf(err) == publisher.CodeCheckFailed {
+		err = terminal.WithExit(err, terminal.ExitInvalid)
+	}
+	return report, err
+}
+
+// cluster connects to the cluster that a directory came from. It returns nil if that fails, since the files may be here.
+func (f *recomputeFlags) cluster(a *app, id task.ClusterID) *account.Account {
+	if len(f.Server) == 0 {
+		f.Server, f.Timeout = account.KnownServers(id), min(f.Timeout, 10*time.Second)
+	}
+	if len(f.Server) == 0 || id.IsZero() {
+		return nil
+	}
+	s, err := f.Reader(a)
+	if err != nil {
+		a.Warn("going on without the cluster: %v", err)
+		return nil
+	}
+	return s.Account
+}

@@ -1,0 +1,48 @@
+package requests
+
+import (
+	"cmp"
+
+	"github.com/sheafgrid/sheaf/coordinator/answer"
+	"github.com/sheafgrid/sheaf/coordinator/state"
+	"github.com/sheafgrid/sheaf/protocol"
+	"github.com/sheafgrid/sheaf/task"
+)
+
+// rule checks a referee's rulings. Released tasks have left the state, so it looks up who returned their results.
+func (c *checker) rule(p *protocol.Rule) (state.Command, error) {
+	if len(p.Rulings) > protocol.MaxRulings {
+		return nil, protocol.Refuse(protocol.CodeTooLarge, "the request has %d rulings, but the limit is %d", len(p.Rulings), protocol.MaxRulings)
+	}
+	if err := cmp.Or(checkText("architecture", p.Arch, 32), checkText("CPU class", p.CPU, 64)); err != nil {
+		return nil, err
+	}
+	var stage task.StageID
+	var refused *protocol.Error
+	var final []protocol.Ruling
+	c.Node.View(func(v *state.State) {
+		stage, refused = v.RefereedStage(c.q.Key, p.Job, p.Level)
+		for _, r := range p.Rulings {
+			if refused == nil && !r.Outcome.Output.IsZero() && v.TaskReleased(stage, r.Index) && !v.Forgotten(v.JobOf(stage)) {
+				final = append(final, r)
+			}
+		}
+	})
+	if refused != nil {
+		return nil, refused
+	}
+	command := &state.Rule{Request: c.q, Rule: *p}
+	for _, r := range final {
+		chunk, err := c.Archive.Chunk(c.ctx, stage, r.Index/state.ChunkTasks)
+		if err != nil {
+			return nil, answer.Later(1000, "could not read the final results: %v", err)
+		}
+		for _, a := range chunk.Task(r.Index).Attempts {
+			returned := protocol.Outcome{Exit: a.Result.Exit, Output: a.Result.Output}
+			if a.End.Right() && (returned == r.Outcome) == r.Rejects {
+				command.Final = append(command.Final, state.FinalResult{Index: r.Index, Host: chunk.Hosts[a.Host], Output: returned.Output})
+			}
+		}
+	}
+	return command, nil
+}

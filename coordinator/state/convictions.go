@@ -1,0 +1,127 @@
+package state
+
+import (
+	"slices"
+
+	"github.com/sheafgrid/sheaf/coordinator/state/pages"
+	"github.com/sheafgrid/sheaf/task"
+	"github.com/sheafgrid/sheaf/task/charter"
+)
+
+// A publisher can lie too, so a conviction affects only the jobs of the publisher whose referee ruled. It withdraws the
+// account's provisional results there, and never touches credit that has been paid.
+
+// convictionLasts is how long after a conviction the publisher's new jobs still exclude the account.
+const convictionLasts = 7 * charter.Day
+
+// Conviction excludes an account from a publisher's jobs.
+type Conviction struct {
+	Publisher task.AccountID `msgpack:"p"`
+	Account   task.AccountID `msgpack:"a"`
+	Version   task.VersionID `msgpack:"v"`
+	Finding   Finding        `msgpack:"f"`
+	// Blameless is set if the host and the referee have different architectures, so that an engine may be at fault.
+	Blameless bool `msgpack:"b,omitempty"`
+}
+
+// convictions is the component of Trust that records them.
+type convictions struct {
+	neighbours
+	table pages.Table[uint32, Conviction]
+	// latest finds an account's newest conviction by a publisher, or by any publisher under publisher 0.
+	latest map[convictionKey]uint32
+}
+
+type convictionKey struct{ publisher, account task.AccountID }
+
+func (s *convictions) index(place uint32) {
+	c := s.table.At(place)
+	s.latest[convictionKey{c.Publisher, c.Account}], s.latest[convictionKey{0, c.Account}] = place, place
+}
+
+// since returns an account's conviction if it was in force at some time from the given one on, and otherwise nil.
+func (s *convictions) since(publisher, account task.AccountID, from task.Millis) *Conviction {
+	if place, ok := s.latest[convictionKey{publisher, account}]; ok && from < s.table.At(place).Finding.At+convictionLasts {
+		return s.table.At(place)
+	}
+	return nil
+}
+
+// ConvictedAt returns the conviction that excludes a host from a stage, or nil.
+func (s *convictions) ConvictedAt(stage task.StageID, host task.HostID) *Conviction {
+	j, h := s.work.jobOf(stage), s.registry.hosts.At(host)
+	if !j.Sampled() || h.Referee != 0 {
+		return nil
+	}
+	return s.since(j.Account, h.Account, j.Submitted)
+}
+
+// Convicted returns the latest conviction that excludes a host from some publisher's new jobs, or nil.
+func (s *convictions) Convicted(host task.HostID) *Conviction {
+	return s.since(0, s.registry.hosts.At(host).Account, s.cluster.Now)
+}
+
+func (s *convictions) record(c Conviction) { s.index(s.table.Append(c)) }
+
+// countWrong counts a result that a referee has proved wrong against its host.
+func (s *Registry) countWrong(host task.HostID) { s.hosts.Edit(host).Wrong++ }
+
+// convictAccount excludes the account of a host that returned a wrong result, and withdraws the account's other work.
+func (s *Trust) convictAccount(stage task.StageID, i uint64, host task.HostID, returned task.Digest, r *Ruling) {
+	j, h := s.work.jobOf(stage), s.registry.hosts.At(host)
+	c := Conviction{
+		Publisher: j.Account, Account: h.Account, Version: s.work.versionOf(stage), Blameless: h.Facts.Arch != r.Arch && !r.Rejects,
+		Finding: Finding{Job: j.ID, Level: s.work.stages.At(stage).Level, Index: i, Returned: returned, Accepted: r.vote().Output, At: s.cluster.Now},
+	}
+	if !c.Blameless {
+		s.registry.countWrong(host)
+	}
+	if h.Referee != 0 || s.since(c.Publisher, c.Account, s.cluster.Now) != nil {
+		return
+	}
+	s.record(c)
+	affected := func(a *Attempt) bool { return s.work.jobOf(a.Stage).Account == c.Publisher && s.ConvictedAt(a.Stage, a.Host) != nil }
+	for other := range s.registry.HostsOf(c.Account) {
+		for _, slot := range slices.Sorted(slices.Values(s.work.held[other])) {
+			if a := s.work.attempts.At(slot); affected(a) && s.work.running(a.Stage) {
+				s.work.excuse(slot)
+				s.work.closeAttempt(slot, AttemptDropped)
+			}
+		}
+	}
+	for _, slot := range s.work.resultsOf(c.Account) {
+		a := s.work.attempts.At(slot)
+		if affected(a) && s.inForce(slot, a) && s.work.mayReopen(a.task()) && !s.confirms(slot, s.work.ruling(a.task())) {
+			s.work.revive(a.task())
+			s.work.void(slot)
+			s.rejudge(a.task())
+		}
+	}
+}
+
+// resultsOf returns the slots of an account's results that are not final, in ascending order. The index behind it keeps
+// slots that have since been released or reused, until this method drops them.
+func (s *Work) resultsOf(account task.AccountID) []uint32 {
+	slots := slices.DeleteFunc(s.results[account], func(slot uint32) bool {
+		if !s.attempts.Has(slot) {
+			return true
+		}
+		a := s.attempts.At(slot)
+		return !a.hasResult() || s.registry.hosts.At(a.Host).Account != account || s.taskReleased(a.task())
+	})
+	slices.Sort(slots)
+	s.results[account] = slices.Compact(slots)
+	return s.results[account]
+}
+
+// indexResult updates that index after the claim of an account's result was opened or ended.
+func (s *Work) indexResult(account task.AccountID, slot uint32, opened bool) {
+	switch claims := int(s.accountClaims[account].results); {
+	case claims == 0:
+		delete(s.results, account)
+	case opened && len(s.results[account]) > 2*claims+64:
+		s.results[account] = append(s.resultsOf(account), slot)
+	case opened:
+		s.results[account] = append(s.results[account], slot)
+	}
+}

@@ -1,0 +1,243 @@
+package state
+
+import (
+	"cmp"
+	"slices"
+
+	"github.com/sheafgrid/sheaf/protocol"
+	"github.com/sheafgrid/sheaf/task"
+	"github.com/sheafgrid/sheaf/validation"
+)
+
+// A ruling is a referee's result for one task, and the only thing that can convict an account. It stays with the task,
+// so it also judges every result that arrives later.
+
+// Ruling is a referee's word on a task that is not sealed.
+type Ruling struct {
+	protocol.Ruling `msgpack:"r"`
+	Arch            string `msgpack:"a,omitempty"` // of the referee
+	CPU             string `msgpack:"c,omitempty"`
+	Forgiven        uint8  `msgpack:"f,omitempty"` // attempts that had been used up when the task failed
+}
+
+func (r *Ruling) vote() validation.Vote {
+	return validation.Vote{Exit: r.Outcome.Exit, Output: r.Outcome.Output, Work: r.Work}
+}
+
+// isResult reports whether a ruling holds the referee's own result.
+func (r *Ruling) isResult() bool { return r != nil && !r.Rejects && !r.Outcome.Output.IsZero() }
+
+func byIndex(r Ruling, i uint64) int { return cmp.Compare(r.Index, i) }
+
+// ruling returns the ruling on a task, or nil.
+func (s *taskTable) ruling(stage task.StageID, i uint64) *Ruling {
+	all := s.chunkAt(stage, i/ChunkTasks).Rulings
+	if k, ok := slices.BinarySearchFunc(all, i, byIndex); ok {
+		return &all[k]
+	}
+	return nil
+}
+
+func (s *taskTable) setRuling(stage task.StageID, r Ruling) {
+	chunk := s.tasks[stage].chunks.Edit(r.Index / ChunkTasks)
+	chunk.Rulings = slices.DeleteFunc(slices.Clone(chunk.Rulings), func(old Ruling) bool { return old.Index == r.Index })
+	k, _ := slices.BinarySearchFunc(chunk.Rulings, r.Index, byIndex)
+	chunk.Rulings = slices.Insert(chunk.Rulings, k, r)
+}
+
+// Exact reports whether each task of a stage has exactly one right result, whichever machine computes it.
+func (s *jobTable) Exact(stage task.StageID) bool {
+	return s.SpreadOf(stage) == 0 && !s.proved(stage)
+}
+
+// Rule carries out a referee's rulings.
+type Rule struct {
+	Request `msgpack:"q"`
+	Rule    protocol.Rule `msgpack:"r"`
+	// Final lists the released results that the rulings contradict, which the leader has looked up in their sheaves.
+	Final []FinalResult `msgpack:"f,omitempty"`
+}
+
+// FinalResult is a released result, and one of the hosts that returned it.
+type FinalResult struct {
+	Index  uint64      `msgpack:"i"`
+	Host   task.Key    `msgpack:"h"`
+	Output task.Digest `msgpack:"o"`
+}
+
+func (c *Rule) apply(s *State) Answer {
+	stage, why := s.RefereedStage(c.Request.Key, c.Rule.Job, c.Rule.Level)
+	if why != nil {
+		return refusal(why)
+	}
+	for _, r := range c.Rule.Rulings {
+		if s.Work.mayReopen(stage, r.Index) {
+			s.Trust.rule(stage, Ruling{Ruling: r, Arch: c.Rule.Arch, CPU: c.Rule.CPU})
+		}
+	}
+	for _, f := range c.Final {
+		if host, ok := s.Registry.hostOf[f.Host]; ok {
+			s.Trust.convictAccount(stage, f.Index, host, f.Output, &Ruling{Arch: c.Rule.Arch})
+			s.Work.doubt(stage)
+		}
+	}
+	s.Work.tighten(stage, validation.Round(c.Rule.Round))
+	return Answer{}
+}
+
+// mayReopen reports whether the verdict on a task can still change.
+func (s *Work) mayReopen(stage task.StageID, i uint64) bool {
+	return s.running(stage) && !s.certified(stage) && s.hasRecord(stage, i) && !s.taskReleased(stage, i)
+}
+
+// doubt withdraws the certificate of a stage that has a wrong final result, and has the stage searched for errata.
+func (s *Work) doubt(stage task.StageID) {
+	x := s.editSampling(stage)
+	x.Doubted = true
+	if s.stageReleased(stage) {
+		x.Certificate = &protocol.Certificate{Refuted: true}
+	}
+	s.setRevised(stage, 0)
+}
+
+// rule records a ruling and enforces it. A referee that has no answer does not overrule one that had.
+func (s *Trust) rule(stage task.StageID, r Ruling) {
+	t, was := s.work.taskAt(stage, r.Index), s.work.ruling(stage, r.Index)
+	if r.Outcome.Output.IsZero() && (was != nil || t.State != TaskLive) {
+		return
+	}
+	if t.State == TaskFailed {
+		r.Forgiven = t.Tries
+	} else if was != nil {
+		r.Forgiven = was.Forgiven
+	}
+	if t.reused() {
+		s.distrustReused(stage)
+	}
+	s.work.setRuling(stage, r)
+	s.enforce(stage, r.Index)
+}
+
+// distrustReused has all of a stage's reused results computed, since nothing records who had returned them.
+func (s *Trust) distrustReused(stage task.StageID) {
+	for _, chunk := range s.work.tasks[stage].chunks.From(0) {
+		if chunk.Released || chunk.Overflow != 0 {
+			continue
+		}
+		for _, r := range slices.Backward(chunk.Reused) {
+			s.rejudge(stage, r.Index)
+		}
+	}
+}
+
+// enforce convicts the accounts whose results contradict the ruling on a task, and judges the task again.
+func (s *Trust) enforce(stage task.StageID, i uint64) {
+	r := s.work.ruling(stage, i)
+	s.work.revive(stage, i)
+	var wrong []uint32
+	for slot, a := range s.work.attemptsAt(stage, i) {
+		if a.State == AttemptReported && s.contradicts(slot, r) {
+			wrong = append(wrong, slot)
+		}
+	}
+	s.condemn(wrong, r)
+	s.rejudge(stage, i)
+}
+
+// condemn rejects some results at one task, and convicts their accounts.
+func (s *Trust) condemn(slots []uint32, r *Ruling) {
+	for _, slot := range slots {
+		s.work.reject(slot)
+	}
+	for _, slot := range slots {
+		a := s.work.attempts.At(slot)
+		s.convictAccount(a.Stage, uint64(a.Index), a.Host, a.Output, r)
+	}
+}
+
+// contradicts reports whether a ruling proves a result wrong. A native program may give other bytes on another CPU.
+func (s *Trust) contradicts(slot uint32, r *Ruling) bool {
+	a := s.work.attempts.At(slot)
+	h := s.registry.hosts.At(a.Host)
+	switch {
+	case h.Referee != 0:
+		return false
+	case r.Rejects:
+		return r.Outcome == protocol.Outcome{Exit: a.Exit, Output: a.Output}
+	case !r.isResult() || s.confirms(slot, r) || s.work.compared(a.Stage) || s.work.proved(a.Stage):
+		return false
+	}
+	return s.work.Exact(a.Stage) || h.Facts.CPU == r.CPU && h.Changed <= a.Deadline-s.work.limitsOf(a.Stage).Deadline
+}
+
+// confirms reports whether a referee got the same result as an attempt.
+func (s *Trust) confirms(slot uint32, r *Ruling) bool {
+	a := s.work.attempts.At(slot)
+	return r.isResult() && validation.Vote{Exit: a.Exit, Output: a.Output, Work: a.Work}.Agrees(r.vote(), s.work.SpreadOf(a.Stage))
+}
+
+// defers reports whether a live task is not for votes to decide: a referee has confirmed a result, or is to be asked.
+func (s *Trust) defers(stage task.StageID, i uint64) bool {
+	t, r := s.work.taskAt(stage, i), s.work.ruling(stage, i)
+	for slot, a := range s.work.attempts.of(t) {
+		if a.State == AttemptReported && s.confirms(slot, r) {
+			s.work.accept(stage, i, slot, s.settleAll)
+			return true
+		}
+	}
+	switch {
+	case s.needsReferee(stage, i):
+		s.work.setRipe(stage, i, false)
+		s.refer(stage, i)
+	case s.overturnsFinal(stage, i) && t.Open == 0:
+		s.work.failTask(stage, i, FailDisagree) // votes cannot issue an erratum
+	case s.overturnsFinal(stage, i):
+		s.work.want(stage, i, 0, false)
+	default:
+		if t.Disputed {
+			s.work.want(stage, i, 0, false)
+		}
+		return false
+	}
+	return true
+}
+
+// needsReferee reports whether a task is disputed, and a referee is present that has not been asked yet.
+func (s *Trust) needsReferee(stage task.StageID, i uint64) bool {
+	return (s.contested(stage, i) || s.overturnsFinal(stage, i)) && s.work.ruling(stage, i) == nil &&
+		s.work.taskAt(stage, i).Tries < mostTries && (s.work.Attended(stage, s.cluster.Now) || s.HostMayRule(stage, i))
+}
+
+// HostMayRule reports whether the project has a client enrolled as a referee that can compute a task.
+func (s *Trust) HostMayRule(stage task.StageID, i uint64) bool { return s.mayRefer(stage, i, "") }
+
+// contested reports whether a task has two results that differ, although they should be identical.
+func (s *Trust) contested(stage task.StageID, i uint64) bool {
+	t := s.work.taskAt(stage, i)
+	if t.Reported < 2 {
+		return false
+	}
+	for slot, a := range s.votesOf(t) {
+		for other, b := range s.votesOf(t) {
+			if other < slot && !s.agree(slot, other) && !s.work.compared(stage) && !s.work.proved(stage) &&
+				(s.work.Exact(stage) || s.registry.hosts.At(a.Host).Facts.CPU == s.registry.hosts.At(b.Host).Facts.CPU) {
+				return true
+			}
+		}
+	}
+	return false
+}
+
+// overturnsFinal reports whether a task repeats a released task, and a volunteer has returned another result for it.
+func (s *Trust) overturnsFinal(stage task.StageID, i uint64) bool {
+	exams := s.work.jobOf(stage).Exams
+	if i >= uint64(len(exams)) || exams[i].Was == nil {
+		return false
+	}
+	for _, a := range s.votesOf(s.work.taskAt(stage, i)) {
+		if *exams[i].Was != (protocol.Outcome{Exit: a.Exit, Output: a.Output}) {
+			return true
+		}
+	}
+	return false
+}

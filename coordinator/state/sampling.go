@@ -1,0 +1,225 @@
+package state
+
+import (
+	"slices"
+
+	"github.com/sheafgrid/sheaf/protocol"
+	"github.com/sheafgrid/sheaf/task"
+	"github.com/sheafgrid/sheaf/validation"
+)
+
+// From cluster version 4 on, volunteers only filter results (filter.go). A referee decides who is right (rulings.go), and
+// certifies each level with a secret sample. This file keeps results provisional while a referee is present (T6).
+
+const (
+	// sampledSince is the cluster version from which jobs go by these rules.
+	sampledSince = 4
+	// firstStay gives a publisher time to attend the job that it has just submitted.
+	firstStay task.Millis = 5_000
+	// maxHeldChunks bounds the memory of a level that waits for its sample. Earlier chunks are released without it.
+	maxHeldChunks = 512
+)
+
+// Sampling is the state of a stage's checks under these rules.
+type Sampling struct {
+	Certificate *protocol.Certificate `msgpack:"c,omitempty"` // replaced, but never modified
+	WrongAtMost uint64                `msgpack:"w,omitempty"` // what the certificate shows
+	Round       validation.Round      `msgpack:"n,omitempty"` // how many samples have contained a wrong result
+	Reopened    uint64                `msgpack:"o,omitempty"` // verdicts that were withdrawn
+	Undrawn     uint64                `msgpack:"u,omitempty"` // the tasks below this one are yet to be drawn at Round's rate
+	Veteran     task.Millis           `msgpack:"v,omitempty"` // when an experienced host last returned a result
+	Single      uint64                `msgpack:"s,omitempty"` // results that were accepted without their quorum
+	Doubted     bool                  `msgpack:"d,omitempty"` // a referee has contradicted a final result
+}
+
+// Sampled reports whether a job is certified by samples. Older jobs keep the rules in the files named legacy.
+func (j *Job) Sampled() bool { return j.Rules >= sampledSince }
+
+func (s *jobTable) sampled(stage task.StageID) bool { return s.jobOf(stage).Sampled() }
+
+// editSampling returns the state of a stage's checks, to be changed.
+func (s *jobTable) editSampling(stage task.StageID) *Sampling { return &s.stages.Edit(stage).Sampling }
+
+// certified reports whether a referee has ended the sampling of a stage, after which its verdicts stand.
+func (s *jobTable) certified(stage task.StageID) bool {
+	return s.stages.At(stage).Sampling.Certificate != nil
+}
+
+// identify returns the ID of what a request submits. From version 4 on, the ID covers the specification, and the salt
+// lets anyone check that.
+func (c *Cluster) identify(q Request, spec []byte) (id, salt task.JobID) {
+	id = task.NewJobID(q.Key, q.Session, q.Number)
+	if c.Version < sampledSince {
+		return id, salt
+	}
+	return task.JobIDOf(id, spec), id
+}
+
+// Refereeing is what a job or a chain keeps of its publisher's wishes.
+type Refereeing struct {
+	Salt   task.JobID  `msgpack:"i,omitempty"` // see task.JobIDOf
+	Strict bool        `msgpack:"s,omitempty"` // see protocol.Refereeing
+	Until  task.Millis `msgpack:"u,omitempty"` // the service time until which the publisher is waiting
+}
+
+func (c *Cluster) newRefereeing(salt task.JobID, wish protocol.Refereeing) Refereeing {
+	r := Refereeing{Salt: salt, Strict: wish.Strict}
+	if wish.Attends {
+		r.Until = c.serviceTime() + firstStay
+	}
+	return r
+}
+
+// MayReferee reports whether a key may be the referee of an account's jobs. Account 0 stands for all accounts.
+func (s *State) MayReferee(key task.Key, publisher task.AccountID) bool {
+	i := placeOf(s.cluster.Operators, key)
+	return i >= 0 && s.cluster.Operators[i].Referee || publisher != 0 && s.Account(publisher).Key == key
+}
+
+// RefuseScope returns why a key may not be the referee of a scope, or nil.
+func (s *State) RefuseScope(key task.Key, scope protocol.Scope) *protocol.Error {
+	var publisher task.AccountID
+	found := true
+	if !scope.Job.IsZero() {
+		var h Holding
+		h, _ = s.Holding(scope.Job)
+		publisher, found = h.Account, s.Chains.exists(scope.Job)
+	} else if scope.Project != "" {
+		var project task.ProjectID
+		project, found = s.ProjectByName(scope.Project)
+		publisher = s.Project(project).Owner
+	}
+	switch {
+	case !found:
+		return protocol.Refuse(protocol.CodeNotFound, "there is no such job or project to referee")
+	case !s.MayReferee(key, publisher):
+		return protocol.Refuse(protocol.CodeNotAllowed, "account %s is neither the publisher nor one of the cluster's referees", key)
+	}
+	return nil
+}
+
+// Attend records how long a referee can be counted on.
+type Attend struct {
+	Request `msgpack:"q"`
+	Attend  protocol.Attend `msgpack:"a"`
+}
+
+func (c *Attend) apply(s *State) Answer {
+	scope, until := c.Attend.Scope, s.cluster.serviceTime()+max(0, min(c.Attend.Stay, protocol.MaxStay))
+	if why := s.RefuseScope(c.Request.Key, scope); why != nil {
+		return refusal(why)
+	}
+	switch chain, isChain := s.Chains.ByID(scope.Job); {
+	case isChain:
+		s.Chains.attend(chain, until)
+	case !scope.Job.IsZero():
+		s.Work.attend(s.Work.numbers[scope.Job], until)
+	case scope.Project != "":
+		s.Registry.attend(s.Registry.projectOf[scope.Project], until)
+	default:
+		s.cluster.Attended = until
+	}
+	return Answer{}
+}
+
+func (s *Work) attend(job task.JobNumber, until task.Millis) { s.jobs.Edit(job).Refereeing.Until = until }
+
+func (s *Registry) attend(project task.ProjectID, until task.Millis) {
+	s.projects.Edit(project).Attended = until
+}
+
+// attend covers a chain's current jobs. Later rounds inherit the time.
+func (s *Chains) attend(chain ChainNumber, until task.Millis) {
+	s.chains.Edit(chain).Refereeing.Until = until
+	for _, job := range s.CurrentJobs(chain) {
+		s.work.attend(job, until)
+	}
+}
+
+// CurrentJobs returns the latest job of each step of a chain that has started.
+func (s *Chains) CurrentJobs(chain ChainNumber) (jobs []task.JobNumber) {
+	for step := range s.Steps(chain) {
+		if r := s.lastRound(&s.index[step]); r != nil {
+			jobs = append(jobs, r.Job)
+		}
+	}
+	return jobs
+}
+
+// PublisherWaits reports whether a job's publisher is attending it.
+func (s *jobTable) PublisherWaits(job task.JobNumber, now task.Millis) bool {
+	return now-s.cluster.Leapt < s.owner(job).Refereeing.Until
+}
+
+// Attended reports whether a referee is present that samples a stage. The cluster's referees run no native programs.
+func (s *Work) Attended(stage task.StageID, now task.Millis) bool {
+	until := s.registry.projects.At(s.jobOf(stage).Project).Attended
+	if !s.platformOf(stage).Native() {
+		until = max(until, s.cluster.Attended)
+	}
+	return s.sampled(stage) && (now-s.cluster.Leapt < until || s.PublisherWaits(s.stages.At(stage).Job, now))
+}
+
+// Held reports whether a chunk must stay provisional, because a referee is going to sample it.
+func (s *Work) Held(stage task.StageID, chunk uint64, now task.Millis) bool {
+	recent := chunk+maxHeldChunks >= chunksOf(s.stages.At(stage).Cursor)
+	return recent && s.jobOf(stage).Of == 0 && !s.certified(stage) && s.Attended(stage, now)
+}
+
+// Complete reports whether every task of a stage has a verdict that no pending check may withdraw.
+func (s *jobTable) Complete(stage task.StageID) bool {
+	st := s.stages.At(stage)
+	return st.Accepted+st.Failed == st.Count && st.Sampling.Undrawn == 0
+}
+
+// RefereedStage finds the stage that a referee's request is about.
+func (s *State) RefereedStage(key task.Key, job task.JobID, level uint8) (task.StageID, *protocol.Error) {
+	j := s.Work.jobs.At(s.Work.numbers[job])
+	if int(level) >= len(j.Stages) || !j.Sampled() {
+		return 0, protocol.Refuse(protocol.CodeNotFound, "job %s has no level %d that takes rulings", job, level)
+	}
+	return j.Stages[level], s.RefuseScope(key, protocol.Scope{Job: job})
+}
+
+// EndSample records the outcome of a referee's sample.
+type EndSample struct {
+	Request `msgpack:"q"`
+	Sample  protocol.EndSample `msgpack:"s"`
+}
+
+func (c *EndSample) apply(s *State) Answer {
+	stage, why := s.RefereedStage(c.Request.Key, c.Sample.Job, c.Sample.Level)
+	if why != nil {
+		return refusal(why)
+	}
+	return Answer{Error: s.Work.certify(stage, c.Sample.Reopened, c.Sample.Certificate)}
+}
+
+// certify lets a stage be released, or stops its job if the referee has given up. A final stage keeps its best sample.
+func (s *Work) certify(stage task.StageID, reopened uint64, c protocol.Certificate) *protocol.Error {
+	st := s.stages.At(stage)
+	was := st.Sampling.Certificate
+	open := was == nil && !s.stageReleased(stage)
+	switch {
+	case c.Sample > st.Count || s.jobOf(stage).Of != 0:
+		return protocol.Refuse(protocol.CodeInvalid, "the sample does not fit the job")
+	case open && !c.Refuted && (!s.Complete(stage) || reopened != st.Sampling.Reopened):
+		return protocol.Refuse(protocol.CodeConflict, "the results have changed since the sample was compared with them")
+	case was != nil && !was.Refuted && !c.Refuted && c.Sample <= was.Sample:
+		return nil
+	}
+	x := s.editSampling(stage)
+	x.Certificate, x.WrongAtMost = &c, validation.Round(c.Round).WrongAtMost(st.Count, c.Sample)
+	if open && c.Refuted && s.running(stage) {
+		s.cancelJob(st.Job, "")
+	}
+	return nil
+}
+
+// refutedJob reports whether a job has results that a referee found wrong, so that no later job should reuse them.
+func (s *jobTable) refutedJob(j *Job) bool {
+	return slices.ContainsFunc(j.Stages, func(id task.StageID) bool {
+		x := &s.stages.At(id).Sampling
+		return x.Doubted || x.Certificate != nil && x.Certificate.Refuted
+	})
+}

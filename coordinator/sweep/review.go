@@ -1,0 +1,99 @@
+package sweep
+
+import (
+	"context"
+	"slices"
+
+	"github.com/sheafgrid/sheaf/coordinator/state"
+	"github.com/sheafgrid/sheaf/protocol"
+	"github.com/sheafgrid/sheaf/task"
+	"github.com/sheafgrid/sheaf/task/sheaves"
+)
+
+// How long nothing may move at a level before it makes do with unconfirmed results.
+const (
+	desertedWait task.Millis = 2_000                     // if no volunteer that calls could confirm them
+	ignoredWait  task.Millis = protocol.MaxRest + 30_000 // otherwise
+)
+
+// review keeps jobs from waiting for a particular volunteer or referee, and draws further spot checks after a sample has
+// failed. A job that asked for replicas gives them up only if convictions are the cause, and a referee is there to sample it.
+func (s *Sweeper) review(ctx context.Context) (bool, error) {
+	type level struct {
+		state.Review
+		stall *state.Stall
+	}
+	var levels []level
+	now := s.node.Now()
+	s.node.View(func(st *state.State) {
+		for _, n := range st.ActiveJobs() {
+			j, spec := st.Job(n)
+			l := level{Review: state.Review{Stage: st.CurrentStage(n)}}
+			spotChecked := spec.CheckOf(st.Stage(l.Stage).Level).Bound > 0
+			if j.Attempts > 0 && now-j.Moved >= desertedWait && (spotChecked || st.Work.Attended(l.Stage, now)) {
+				l.stall = st.Trust.Stalled(l.Stage)
+			}
+			if l.stall != nil && !spotChecked && !l.stall.Convicted {
+				l.stall = nil
+			}
+			l.Single = l.stall != nil && spotChecked && now-j.Moved >= ignoredWait
+			if j.Sampled() {
+				levels = append(levels, l)
+			}
+		}
+	})
+	for k := range levels {
+		l := &levels[k]
+		l.Single = l.Single || l.stall != nil && l.stall.Deserted(s.silent)
+	}
+	return s.finding(func(st *state.State, now task.Millis) (due []state.Command) {
+		for _, l := range levels {
+			for range st.Trust.ReviewsDue(&l.Review, now) {
+				due = append(due, &l.Review)
+			}
+		}
+		return due
+	})(ctx)
+}
+
+func (s *Sweeper) silent(host task.HostID) (since task.Millis, silent bool) {
+	if s.callers == nil {
+		return 0, false
+	}
+	return s.callers.Silent(host)
+}
+
+// suspects finds the released results that a convicted account returned, or that were reduced from a corrected result.
+func (s *Sweeper) suspects(ctx context.Context, r *revision) error {
+	most := task.MaxExams
+	if r.level > 0 {
+		most = reducedTogether
+	}
+	for c := r.from / state.ChunkTasks; c*state.ChunkTasks < r.next; c++ {
+		sheaf, err := s.archive.Chunk(ctx, r.stage, c)
+		if err != nil {
+			return err
+		}
+		s.node.View(func(st *state.State) {
+			corrected := withCorrections(st, r.stage).corrected
+			convicted := func(a sheaves.Attempt) bool {
+				host, _, _ := st.HostByKey(sheaf.Hosts[a.Host])
+				return a.End.Right() && st.Trust.ConvictedAt(r.stage, host) != nil
+			}
+			for i := max(r.from, sheaf.First); i < min(r.next, sheaf.First+uint64(len(sheaf.Tasks))); i++ {
+				t := sheaf.Task(i)
+				correction, known := corrected[i]
+				switch {
+				case t.Fail != 0 || !r.readsCorrection(i) && (known || !slices.ContainsFunc(t.Attempts, convicted)):
+				case len(r.exams) == most:
+					r.next = i
+				case known:
+					r.exams = append(r.exams, state.Exam{Index: i, Was: &correction.Now})
+				default:
+					r.exams = append(r.exams, state.Exam{Index: i, Was: new(outcomeOf(t))})
+				}
+			}
+		})
+	}
+	return nil
+}

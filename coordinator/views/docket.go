@@ -1,0 +1,115 @@
+package views
+
+import (
+	"github.com/sheafgrid/sheaf/coordinator/state"
+	"github.com/sheafgrid/sheaf/protocol"
+	"github.com/sheafgrid/sheaf/task"
+	"github.com/sheafgrid/sheaf/validation"
+)
+
+// maxCases bounds a docket. Levels that wait for a referee come first.
+const maxCases = 256
+
+// Docket returns the levels that a referee should look after.
+func (s *Reader) Docket(scope protocol.Scope, reader task.Key) ([]protocol.Case, error) {
+	cases, now := []protocol.Case{}, s.Node.Now()
+	stalls := map[int]*state.Stall{}
+	var refused *protocol.Error
+	s.Node.View(func(v *state.State) {
+		if refused = v.RefuseScope(reader, scope); refused != nil {
+			return
+		}
+		jobs := jobsIn(v, scope, now)
+		for _, urgent := range []bool{true, false} {
+			for _, n := range jobs {
+				stage := v.CurrentStage(n)
+				if len(cases) == maxCases || urgent != (v.Work.Complete(stage) || v.Trust.Disputes(stage) > 0) {
+					continue
+				}
+				c := caseOf(v, n, scope)
+				j, _ := v.Job(n)
+				if stall := v.Trust.Stalled(stage); stall != nil && stall.Convicted && (j.Attempts > 0 || j.Of != 0) {
+					stalls[len(cases)], c.Deserted = stall, now-max(j.Submitted, j.Moved)
+				}
+				cases = append(cases, c)
+			}
+		}
+	})
+	if refused != nil {
+		return nil, refused
+	}
+	for k, stall := range stalls {
+		if !stall.Deserted(s.Dispatch.Silent) {
+			cases[k].Deserted = 0
+		}
+	}
+	return cases, nil
+}
+
+// jobsIn returns the jobs in a scope that run or await errata, with their examinations. A standing referee leaves a job
+// to its publisher while the publisher waits.
+func jobsIn(v *state.State, scope protocol.Scope, now task.Millis) (jobs []task.JobNumber) {
+	candidates := v.ActiveJobs()
+	if chain, ok := v.Chains.ByID(scope.Job); ok {
+		candidates = v.Chains.CurrentJobs(chain)
+	} else if n, ok := v.JobByID(scope.Job); ok {
+		candidates = []task.JobNumber{n}
+	}
+	project, _ := v.ProjectByName(scope.Project)
+	for _, n := range candidates {
+		j, spec := v.Job(n)
+		switch {
+		case !j.Sampled() || j.State != state.JobRunning && !v.Trust.Revising(n):
+		case !scope.Job.IsZero() && j.Exam != 0:
+			jobs = append(jobs, n, j.Exam)
+		case !scope.Job.IsZero():
+			jobs = append(jobs, n)
+		case v.Work.PublisherWaits(n, now):
+		case j.Project == project, project == 0 && !task.PlatformOf(spec.MeterOf(v.Stage(v.CurrentStage(n)).Level)).Native():
+			jobs = append(jobs, n)
+		}
+	}
+	return jobs
+}
+
+func caseOf(v *state.State, n task.JobNumber, scope protocol.Scope) protocol.Case {
+	j, _ := v.Job(n)
+	stage := v.CurrentStage(n)
+	st := v.Stage(stage)
+	c := protocol.Case{
+		Job: j.ID, Level: st.Level, Reopened: st.Sampling.Reopened, Complete: v.Work.Complete(stage),
+		Sampled: j.Of == 0 && st.Sampling.Certificate == nil && !v.StageReleased(stage),
+	}
+	for i, ok := v.Work.Waiting(stage, 0, validation.Settles); ok && len(c.Disputes) < protocol.MaxRulings; i, ok = v.Work.Waiting(stage, i+1, validation.Settles) {
+		if scope.Project == "" || !v.Trust.HostMayRule(stage, i) { // a project's referee also runs a client for these
+			c.Disputes = append(c.Disputes, i)
+		}
+	}
+	return c
+}
+
+// sampleView summarizes the certificates of a job's levels.
+func sampleView(v *state.State, j *state.Job, spec *task.JobSpec) *protocol.SampleView {
+	if !j.Sampled() || j.Of != 0 {
+		return nil
+	}
+	out := &protocol.SampleView{State: protocol.SampleUncertified, Tasks: spec.Count(0), WrongAtMost: spec.Count(0)}
+	for level := uint8(1); level < spec.Levels(); level++ {
+		out.Unchecked += spec.Count(level)
+	}
+	for _, id := range j.Stages {
+		st := v.Stage(id)
+		switch c := st.Sampling.Certificate; {
+		case c != nil && c.Refuted, st.Sampling.Doubted && (c == nil || c.Sample == 0):
+			return &protocol.SampleView{State: protocol.SampleRefuted, Tasks: out.Tasks, WrongAtMost: out.Tasks}
+		case c == nil && st.Level == 0 && j.State == state.JobRunning && !v.StageReleased(id):
+			out.State = protocol.SamplePending
+		case c == nil || c.Sample == 0:
+		case st.Level > 0:
+			out.Unchecked -= c.Sample
+		default:
+			out.State, out.Sample, out.WrongAtMost = protocol.SampleCertified, c.Sample, st.Sampling.WrongAtMost
+		}
+	}
+	return out
+}

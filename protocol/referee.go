@@ -1,0 +1,144 @@
+package protocol
+
+import (
+	"fmt"
+	"strconv"
+
+	"github.com/sheafgrid/sheaf/internal/quantity"
+	"github.com/sheafgrid/sheaf/task"
+)
+
+// These are the messages of referees, which cluster version 4 introduced. A job's referees are its publisher and the
+// keys that the operator has named. docs/trust/results.md explains the rules.
+
+// Limits on what referees send.
+const (
+	MaxStay    task.Millis = 60_000 // of one Attend
+	MaxRulings             = 256    // in one Rule, and disputes in one Case
+)
+
+// Scope selects the jobs that a referee looks after. The zero value means all the cluster's WebAssembly jobs.
+type Scope struct {
+	Job     task.JobID `msgpack:"j,omitempty"` // a job or a chain
+	Project string     `msgpack:"p,omitempty"`
+}
+
+// PathDocket is where a referee reads its cases.
+const PathDocket = "/v1/docket" // GET, signed, with ?job= or ?project=: []Case
+
+// DocketPath returns the path of the cases in a scope.
+func (s Scope) DocketPath() string {
+	switch {
+	case !s.Job.IsZero():
+		return PathDocket + "?job=" + s.Job.String()
+	case s.Project != "":
+		return PathDocket + "?project=" + s.Project
+	}
+	return PathDocket
+}
+
+// Attend says that a referee is present. While it is, results in its scope stay provisional until they are sampled.
+type Attend struct {
+	Scope Scope       `msgpack:"s"`
+	Stay  task.Millis `msgpack:"t,omitempty"` // how long it can be counted on; 0 means that it has left
+}
+
+// Refereeing is what a publisher says about the sample when it submits a job or a chain.
+type Refereeing struct {
+	Attends bool `msgpack:"a,omitempty"` // an Attend will follow within seconds
+	Strict  bool `msgpack:"s,omitempty"` // the publisher chose the bound, so the sample must show it however long that takes
+}
+
+// Case is the level that a job is computing, as a referee sees it.
+type Case struct {
+	Job      task.JobID  `json:"job"`
+	Level    uint8       `json:"level"`
+	Disputes []uint64    `json:"disputes,omitempty"`    // tasks that wait for a ruling
+	Sampled  bool        `json:"sampled,omitempty"`     // the level needs a sample; otherwise only its disputes matter
+	Complete bool        `json:"complete,omitempty"`    // every task has a provisional result
+	Reopened uint64      `json:"reopened,omitempty"`    // how often a provisional result has been withdrawn
+	Deserted task.Millis `json:"deserted_ms,omitempty"` // how long only convicted volunteers have been there for its tasks
+}
+
+// Rule tells the cluster what a referee has found at one level of a job.
+type Rule struct {
+	Job     task.JobID `msgpack:"j"`
+	Level   uint8      `msgpack:"l,omitempty"`
+	Round   uint8      `msgpack:"n,omitempty"` // how many samples have contained a wrong result
+	Arch    string     `msgpack:"a,omitempty"` // the referee's HostFacts.Arch
+	CPU     string     `msgpack:"c,omitempty"` // the referee's HostFacts.CPU
+	Rulings []Ruling   `msgpack:"r,omitempty"`
+}
+
+// Ruling is a referee's word on one task. Without an outcome, it leaves the task to the volunteers' votes.
+type Ruling struct {
+	Index   uint64  `msgpack:"i" json:"index"`
+	Outcome Outcome `msgpack:"o" json:"outcome"` // the referee's own result
+	Work    uint64  `msgpack:"w,omitempty" json:"work,omitempty"`
+	// Rejects means that Outcome is instead a volunteer's result, which the job's proof or compare program has rejected.
+	Rejects bool `msgpack:"x,omitempty" json:"rejects,omitempty"`
+}
+
+// EndSample ends the sampling of one level of a job. The level is then released, unless the referee has given up.
+type EndSample struct {
+	Job         task.JobID  `msgpack:"j"`
+	Level       uint8       `msgpack:"l,omitempty"`
+	Reopened    uint64      `msgpack:"o,omitempty"` // Case.Reopened before the results were read
+	Certificate Certificate `msgpack:"c"`
+}
+
+// Certificate is the outcome of a referee's sample.
+type Certificate struct {
+	Sample  uint64 `msgpack:"n,omitempty"` // tasks that were recomputed and matched; 0 certifies nothing
+	Round   uint8  `msgpack:"r,omitempty"` // see validation.Round
+	Refuted bool   `msgpack:"x,omitempty"` // wrong results were found and not replaced; this stops a level that is not final
+}
+
+// The values of SampleView.State.
+const (
+	SamplePending     = "pending"       // level 0 is not final
+	SampleCertified   = "certified"     // a referee's sample matched
+	SampleUncertified = "not_certified" // the results became final without a sample
+	SampleRefuted     = "refuted"       // a sample contained wrong results, which were not replaced
+)
+
+// SampleView is what a job's referees have reported. Readers who do not trust them can draw a sample of their own.
+type SampleView struct {
+	State       string `json:"state"`
+	Tasks       uint64 `json:"tasks"`                         // of level 0
+	Sample      uint64 `json:"sample,omitempty"`              // of those tasks, how many were recomputed
+	WrongAtMost uint64 `json:"wrong_at_most"`                 // results of level 0, at 95 % confidence
+	Unchecked   uint64 `json:"reduction_unchecked,omitempty"` // tasks of the reduction that were not recomputed
+}
+
+// String says what the sample shows, as a clause.
+func (v SampleView) String() string {
+	text := fmt.Sprintf("certified: %s of %s tasks were recomputed and match, so at most %s results (%s %%) are wrong, at 95 %% confidence",
+		quantity.Grouped(v.Sample), quantity.Grouped(v.Tasks), quantity.Grouped(v.WrongAtMost), percentUp(v.WrongAtMost, v.Tasks))
+	switch {
+	case v.State == SamplePending:
+		return "not sampled yet"
+	case v.State == SampleRefuted:
+		return "not certified: a referee found wrong results, and they were not replaced"
+	case v.State != SampleCertified:
+		return "not certified: no referee's sample confirms the results, so they rest on the volunteers' word"
+	case v.Sample == v.Tasks:
+		text = "certified: every task was recomputed, and all results match"
+	case v.WrongAtMost == 0:
+		text = fmt.Sprintf("certified: %s of %s tasks were recomputed and match, so no result is wrong, at 95 %% confidence", quantity.Grouped(v.Sample), quantity.Grouped(v.Tasks))
+	}
+	if v.Unchecked > 0 {
+		text += fmt.Sprintf("; the reduction is not certified, because %s of its tasks were not recomputed", quantity.Grouped(v.Unchecked))
+	}
+	return text
+}
+
+// percentUp formats a share as a percentage, rounded up to two significant digits so that a bound stays true.
+func percentUp(part, whole uint64) string {
+	scale := uint64(1)
+	for part > 0 && part*100*scale < 10*whole {
+		scale *= 10
+	}
+	digits := (part*100*scale + whole - 1) / max(1, whole)
+	return strconv.FormatFloat(float64(digits)/float64(scale), 'f', -1, 64)
+}

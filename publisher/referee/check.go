@@ -1,0 +1,245 @@
+package referee
+
+import (
+	"bytes"
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/sheafgrid/sheaf/protocol"
+	"github.com/sheafgrid/sheaf/publisher"
+	"github.com/sheafgrid/sheaf/task"
+	"github.com/sheafgrid/sheaf/validation"
+)
+
+// Check samples jobs or chains of the referee's account that have ended, or reuses the stored samples of the same
+// results. It reports wrong final results to the cluster, and waits for their errata within the budget.
+func (r *Referee) Check(ctx context.Context, views ...protocol.JobView) (report Report, _ error) {
+	defer prune()
+	b := &budget{}
+	for _, v := range views {
+		jobs, err := r.jobsOf(ctx, v)
+		if err != nil {
+			return nil, err
+		}
+		for _, j := range jobs {
+			f, err := r.heal(ctx, j, b, r.age(v))
+			if err != nil {
+				return nil, err
+			}
+			report = append(report, f)
+		}
+	}
+	return report, nil
+}
+
+// jobsOf returns a job itself, or the jobs of a chain after checking that each follows from the chain's specification.
+func (r *Referee) jobsOf(ctx context.Context, v protocol.JobView) (jobs []protocol.JobView, _ error) {
+	if v.Chain == nil {
+		return []protocol.JobView{v}, nil
+	}
+	encoded, err := r.specOf(ctx, v)
+	if err != nil {
+		return nil, err
+	}
+	chain, err := protocol.DecodeChain(encoded)
+	if err != nil || len(chain.Steps) != len(v.Chain.Steps) {
+		return nil, fmt.Errorf("%w: the steps of chain %s do not match its specification", publisher.ErrAnswer, v.Job)
+	}
+	for k, step := range v.Chain.Steps {
+		for n, round := range step.Rounds {
+			j, err := r.jobView(ctx, round.Job)
+			if err != nil {
+				return nil, err
+			}
+			encoded, err := r.specOf(ctx, j)
+			if err != nil {
+				return nil, err
+			}
+			spec, err := protocol.DecodeSpec(encoded)
+			if err != nil || !bytes.Equal(encoded, protocol.EncodeSpec(chain.Steps[k].Round(uint32(n+1), spec.Results))) {
+				return nil, fmt.Errorf("%w: job %s does not follow from chain %s", publisher.ErrAnswer, j.Job, v.Job)
+			}
+			jobs = append(jobs, j)
+		}
+	}
+	return jobs, nil
+}
+
+// heal samples a job, and samples it again for as long as that brings new errata.
+func (r *Referee) heal(ctx context.Context, v protocol.JobView, b *budget, age time.Duration) (f Finding, err error) {
+	for round := range validation.LastRound + 1 {
+		f, err = r.checkJob(ctx, v, b, age)
+		f.Errata = round > 0
+		if err != nil || v.Sample == nil || !publisher.Done.Is(v.State) || !slices.ContainsFunc(f.Mismatches, func(m Mismatch) bool { return !m.Failed }) {
+			break
+		}
+		r.Say("In the sample of job %s, %s. The results are final, so the cluster is computing errata.", v.Job, describe(f.Mismatches))
+		b.renew()
+		timed, stop := b.spend(ctx, age)
+		_ = r.serve(timed, protocol.Scope{Job: v.Job}, func(cases []protocol.Case) bool { // the errata tell how far it came
+			return len(cases) > 0 && !slices.ContainsFunc(cases, func(c protocol.Case) bool { return c.Deserted > 5_000 })
+		})
+		stop()
+		b.renew()
+		before := v.Errata
+		if v, err = r.jobView(ctx, v.Job); err != nil || v.Errata == before {
+			f.Why = "No volunteer has computed the errata yet. Run this command again later, or submit the job again"
+			break
+		}
+	}
+	return f, err
+}
+
+// checkJob samples each level of a job, and tells the cluster what it does not know yet.
+func (r *Referee) checkJob(ctx context.Context, v protocol.JobView, b *budget, age time.Duration) (Finding, error) {
+	if publisher.Running.Is(v.State) {
+		return Finding{Job: v.Job, SampleView: protocol.SampleView{State: protocol.SamplePending}, Why: "it is still running"}, nil
+	}
+	j, err := r.openJob(ctx, v)
+	if err != nil {
+		return Finding{}, err
+	}
+	defer j.close()
+	f := newFinding(v.Job, j.spec)
+	if !publisher.Done.Is(v.State) {
+		f.Why = "it did not finish"
+		if v.Sample != nil && v.Sample.State == protocol.SampleRefuted {
+			x := j.state(uint8(len(v.Levels) - 1))
+			f.State, f.Mismatches, f.Why = protocol.SampleRefuted, x.Wrong, cmp.Or(x.Why, "The job was stopped, because replacing them did not help")
+		}
+		return f, nil
+	}
+	if len(v.Levels) != int(j.spec.Levels()) {
+		return f, fmt.Errorf("%w: job %s lacks some levels", publisher.ErrAnswer, v.Job)
+	}
+	below, announced := task.Digest{}, true
+	for level, l := range v.Levels {
+		s := &sampler{job: j, level: uint8(level)}
+		x := j.state(s.level)
+		if v.Errata > 0 || x.Root != l.Root || x.Below != below || !s.ended(x) {
+			if x, err = s.sampleIfAble(ctx, b, age); err != nil {
+				return f, err
+			}
+			announced = false
+		}
+		if !x.Root.IsZero() && (v.Errata == 0 && x.Root != l.Root || x.Below != below) {
+			return f, fmt.Errorf("%w: the results of job %s do not match its roots", publisher.ErrAnswer, v.Job)
+		}
+		f.add(s.level, x)
+		switch below = x.Root; {
+		case v.Sample == nil:
+		case len(x.Wrong) > 0:
+			err = j.report(ctx, s.level, x)
+		case x.Sample > 0 && (!announced || v.Sample.State != protocol.SampleCertified):
+			certificate := protocol.Certificate{Sample: x.Sample, Round: uint8(x.Round)}
+			_, _ = j.account.Call(ctx, protocol.PurposeEndSample, protocol.EndSample{Job: j.id, Level: s.level, Certificate: certificate}) // only for other readers
+		}
+		if err != nil || x.Sample == 0 { // the levels above rest on this one
+			break
+		}
+	}
+	if f.State == protocol.SampleUncertified {
+		f.Why += ". To certify it, run sheaf job fetch with --sample N on a machine that can compute its tasks"
+	}
+	return f, err
+}
+
+// sampleIfAble is timedSample for a finished level. If this machine cannot repeat the tasks, the outcome says why.
+func (s *sampler) sampleIfAble(ctx context.Context, b *budget, age time.Duration) (levelRecord, error) {
+	timed, stop := ctx, func() {}
+	if !s.patient() {
+		timed, stop = b.spend(ctx, age)
+	}
+	err := s.prepare(timed, s.level)
+	if timed.Err() != nil {
+		err = errOutOfTime
+	}
+	stop()
+	switch {
+	case ctx.Err() != nil || errors.Is(err, publisher.ErrAnswer):
+		return levelRecord{}, cmp.Or(ctx.Err(), err)
+	case err != nil:
+		return levelRecord{Why: err.Error()}, nil
+	}
+	return s.timedSample(ctx, b, age, nil)
+}
+
+// CheckFolder draws a new sample of each job in a fetched directory, which must have been verified.
+func (r *Referee) CheckFolder(ctx context.Context, dir string) (report Report, _ error) {
+	defer prune()
+	dirs := []string{dir}
+	if publisher.IsChainFolder(dir) {
+		chain, err := publisher.ReadChainFolder(dir)
+		if err != nil {
+			return nil, err
+		}
+		if _, err := r.checkFetchedSpec(ctx, chain.Manifest.Chain, protocol.EncodeChain(chain.Chain)); err != nil {
+			return nil, err
+		}
+		dirs = nil
+		for step, s := range chain.Manifest.Steps {
+			for round := range uint32(len(s.Rounds)) {
+				dirs = append(dirs, chain.JobDir(step, round+1))
+			}
+		}
+	}
+	for k, dir := range dirs {
+		folder, err := publisher.ReadJobFolder(dir)
+		if err != nil {
+			return nil, err
+		}
+		f, err := r.checkFetched(ctx, folder)
+		if err != nil {
+			return nil, err
+		}
+		report = append(report, f)
+		if k+1 < len(dirs) { // a later job of the chain may read its results
+			for _, in := range folder.Result().ResultFiles("") {
+				r.Offer([]publisher.Blob{folder.Blob(in)})
+			}
+		}
+	}
+	return report, nil
+}
+
+// checkFetchedSpec is checkSpec with the salt from the cluster, if that still knows the job.
+func (r *Referee) checkFetchedSpec(ctx context.Context, id task.JobID, spec []byte) (checked bool, err error) {
+	var v protocol.JobView
+	if r.account != nil {
+		v, _ = r.jobView(ctx, id)
+	}
+	return checkSpec(id, v.Salt, spec)
+}
+
+// checkFetched samples one job's directory.
+func (r *Referee) checkFetched(ctx context.Context, folder *publisher.JobFolder) (_ Finding, err error) {
+	m := folder.Manifest
+	f := newFinding(m.Job, folder.Spec)
+	if !m.Complete() {
+		f.Why = "some of its results are not final, so no root covers them. Fetch it again when it has finished"
+		return f, nil
+	}
+	if f.SpecChecked, err = r.checkFetchedSpec(ctx, m.Job, protocol.EncodeSpec(folder.Spec)); err != nil {
+		return f, err
+	}
+	r.Offer(folder.Index())
+	j := r.newJob(m.Job, folder.Spec, r.folderResults(folder))
+	for level := range j.spec.Levels() {
+		x, err := (&sampler{job: j, level: level}).sampleIfAble(ctx, &budget{}, 0)
+		if err != nil {
+			return f, err
+		}
+		f.add(level, x)
+		if x.Sample == 0 {
+			break
+		}
+	}
+	if f.State == protocol.SampleUncertified {
+		f.Why += ". Run this command on a machine that can compute the tasks, with --server URL or --from JOBFILE for their files"
+	}
+	return f, nil
+}

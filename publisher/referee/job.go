@@ -1,0 +1,267 @@
+package referee
+
+import (
+	"cmp"
+	"context"
+	crand "crypto/rand"
+	"errors"
+	"fmt"
+	"io"
+	"os"
+	"sync"
+	"time"
+
+	"github.com/sheafgrid/sheaf/internal/fsutil"
+	"github.com/sheafgrid/sheaf/internal/pace"
+	"github.com/sheafgrid/sheaf/internal/quantity"
+	"github.com/sheafgrid/sheaf/internal/sandbox"
+	"github.com/sheafgrid/sheaf/internal/wasm"
+	"github.com/sheafgrid/sheaf/protocol"
+	"github.com/sheafgrid/sheaf/publisher"
+	"github.com/sheafgrid/sheaf/publisher/local"
+	"github.com/sheafgrid/sheaf/task"
+)
+
+// job is a job whose tasks this machine can repeat.
+type job struct {
+	*Referee
+	id      task.JobID
+	spec    *task.JobSpec
+	strict  bool // the sample must show the job's bound
+	results results
+	unlock  func() error // nil if the record is not saved
+
+	programs sync.Map // of task.Digest to io.ReaderAt
+
+	mu     sync.Mutex // guards the record
+	record *record
+	saved  time.Time
+}
+
+// newJob returns a job with a new secret, and nothing stored.
+func (r *Referee) newJob(id task.JobID, spec *task.JobSpec, from results) *job {
+	j := &job{Referee: r, id: id, spec: spec, results: from, record: &record{}}
+	crand.Read(j.record.Seed[:])
+	return j
+}
+
+// openJob prepares a cluster's job, and takes over its record. It waits while another command on this machine is
+// sampling the job. The caller must close the job.
+func (r *Referee) openJob(ctx context.Context, v protocol.JobView) (*job, error) {
+	encoded, err := r.specOf(ctx, v)
+	if err != nil {
+		return nil, err
+	}
+	spec, err := protocol.DecodeSpec(encoded)
+	if err != nil {
+		return nil, err
+	}
+	j := r.newJob(v.Job, spec, r.clusterResults(v.Job, spec))
+	err = os.MkdirAll(recordDir(), 0o700)
+	for err == nil || errors.Is(err, fsutil.ErrLocked) && pace.Sleep(ctx, pollEvery/10) {
+		if j.unlock, err = fsutil.Lock(recordPath(v.Job) + ".lock"); err == nil {
+			break
+		}
+	}
+	if ctx.Err() != nil {
+		j.close()
+		return nil, ctx.Err()
+	} else if err != nil {
+		r.Say("The sample of job %s cannot be stored, so each command will draw a new one: %v", v.Job, err)
+	}
+	rec := loadRecord(v.Job)
+	rec.Spec, rec.Seed = task.Sum(encoded), cmp.Or(rec.Seed, j.record.Seed)
+	j.record, j.strict = rec, spec.Check.Bound > 0 && (v.Strict || rec.Strict || !publisher.HasDefaultBound(spec))
+	return j, nil
+}
+
+// edit changes a level's record, and saves it at once if that is important, and otherwise now and then.
+func (j *job) edit(level uint8, important bool, change func(*levelRecord)) error {
+	j.mu.Lock()
+	defer j.mu.Unlock()
+	change(j.record.level(level))
+	if j.unlock == nil || !important && time.Since(j.saved) < 5*time.Second {
+		return nil
+	}
+	j.saved = time.Now()
+	return j.record.save(j.id)
+}
+
+// state returns a copy of a level's record. Its map must not be used.
+func (j *job) state(level uint8) levelRecord {
+	j.mu.Lock()
+	defer j.mu.Unlock()
+	return *j.record.level(level)
+}
+
+func (j *job) close() {
+	if j.unlock != nil {
+		_ = j.unlock() // the lock ends with the process at the latest
+	}
+}
+
+// patient reports whether the user has asked for a sample of a certain size, which no budget may cut short.
+func (j *job) patient() bool { return j.strict || j.Sample > 0 || j.Bound > 0 }
+
+// maxDefaultInputs is how much a sample that nobody asked for may copy or download, in bytes.
+const maxDefaultInputs = 8 << 30
+
+// prepare checks that this machine can repeat a level's tasks. It then gets all pages of the index, since asking for only
+// some would give the draw away. All tasks read the same other files.
+func (j *job) prepare(ctx context.Context, level uint8) error {
+	runner, err := j.runner()
+	if err != nil {
+		return err
+	}
+	if err := local.CheckMeter(ctx, runner, j.spec.MeterOf(level)); err != nil {
+		return err
+	}
+	if size := protocol.Counted(j.spec).Inputs; size > maxDefaultInputs && !j.patient() {
+		return fmt.Errorf("its inputs have %s, too much for the default sample", quantity.BytesText(int64(size)))
+	}
+	if level > 0 || !j.spec.HasIndex(0) {
+		return nil
+	}
+	index, err := j.read(ctx, j.spec.Split.Index())
+	for page := uint64(0); err == nil && page <= j.spec.PageOf(0, j.spec.Count(0)-1); page++ {
+		var digest task.Digest
+		if digest, err = task.PageDigest(index, page); err == nil {
+			_, err = j.read(ctx, digest)
+		}
+	}
+	return err
+}
+
+// read returns a program or a page of an index.
+func (j *job) read(ctx context.Context, d task.Digest) ([]byte, error) {
+	file, err := j.files.open(ctx, d, wasm.MaxLargeBytes)
+	if err != nil {
+		return nil, err
+	}
+	defer file.Close()
+	return io.ReadAll(file)
+}
+
+// filesFor returns the files for one task, which may read some results. The caller must close them.
+func (j *job) filesFor(reads ...result) *local.Files {
+	sources := map[task.Digest]opener{}
+	for _, r := range reads {
+		for k, f := range r.Files {
+			sources[f.Digest] = func(ctx context.Context) (io.ReadCloser, error) { return openOutput(ctx, f, r.output(k)) }
+		}
+	}
+	limit := int64(max(protocol.Counted(j.spec).Inputs, wasm.MaxLargeBytes))
+	if j.spec.Split.Kind == task.SplitExams { // its tasks name their own inputs
+		limit = maxDefaultInputs
+	}
+	files := local.NewFiles(&publisher.Plan{Spec: *j.spec})
+	files.Elsewhere = func(ctx context.Context, d task.Digest) (io.ReadCloser, error) {
+		if open := sources[d]; open != nil {
+			return open(ctx)
+		}
+		return j.files.open(ctx, d, limit)
+	}
+	files.Share(&j.programs)
+	return files
+}
+
+// run runs one program when a core is free.
+func (j *job) run(ctx context.Context, request func() (sandbox.Request, error)) (sandbox.Outcome, error) {
+	select {
+	case j.cores <- struct{}{}:
+		defer func() { <-j.cores }()
+	case <-ctx.Done():
+	}
+	runner, err := j.runner()
+	if err := cmp.Or(ctx.Err(), err); err != nil {
+		return sandbox.Outcome{}, err
+	}
+	q, err := request()
+	if err != nil {
+		return sandbox.Outcome{}, err
+	}
+	return runner.Run(ctx, q, nil)
+}
+
+// compute returns this machine's result for a task. A task of a reduction reads the results in below.
+func (j *job) compute(ctx context.Context, level uint8, i uint64, below map[uint64]result) (own, error) {
+	var reads []result
+	var page task.ReducePage
+	if level > 0 {
+		for k, to := j.spec.ReduceGroup(level, i); k < to; k++ {
+			if r := below[k]; r.Exit == 0 {
+				reads, page.Inputs = append(reads, r), append(page.Inputs, task.ReduceInput{Index: k, Outputs: r.Files})
+			}
+		}
+	}
+	files := j.filesFor(reads...)
+	defer files.Close()
+	o, err := j.run(ctx, func() (sandbox.Request, error) {
+		t, err := files.Task(ctx, level, i, page.Encode())
+		if err != nil {
+			return sandbox.Request{}, err
+		}
+		return files.Request(ctx, &t)
+	})
+	if errors.Is(err, sandbox.ErrWallLimit) || errors.Is(err, sandbox.ErrOutgrown) || len(o.Outputs) > j.spec.MaxOutputs(level) {
+		return own{Outcome: protocol.Outcome{Exit: task.ExitFailed}}, nil
+	}
+	got := own{Outcome: protocol.Outcome{Exit: o.Exit, Output: o.Outputs.Digest()}, Work: o.Work}
+	if examiner, _ := j.spec.Examiner(); !examiner.IsZero() || level > 0 { // another program will read the outputs
+		got.Files = o.Outputs
+		for k := 0; k < len(o.Outputs) && err == nil; k++ {
+			err = keep(ctx, o.Outputs[k].Digest, o.Outputs[k].Size, fromMemory(o.Contents[k]))
+		}
+	}
+	return got, err
+}
+
+// examine reports whether the job's proof program accepts a result, or its compare program finds two results equal.
+func (j *job) examine(ctx context.Context, i uint64, results ...result) (bool, error) {
+	files := j.filesFor(results...)
+	defer files.Close()
+	o, err := j.run(ctx, func() (sandbox.Request, error) {
+		if j.spec.Compare != nil {
+			return files.Exam(ctx, j.spec.Compare.Comparison(results[0].Files, results[1].Files))
+		}
+		t, err := files.Task(ctx, 0, i, nil)
+		if err != nil {
+			return sandbox.Request{}, err
+		}
+		return files.Exam(ctx, j.spec.Prove.Proof(&t, results[0].Files))
+	})
+	return o.Exit == 0, err
+}
+
+// equal reports whether two results of a task count as the same.
+func (j *job) equal(ctx context.Context, i uint64, a, b result) (bool, error) {
+	if a.Outcome == b.Outcome || a.Exit != b.Exit || j.spec.Compare == nil {
+		return a.Outcome == b.Outcome, nil
+	}
+	return j.examine(ctx, i, a, b)
+}
+
+// errUnstable means that nobody can be blamed for a different result.
+var errUnstable = errors.New("its program is not deterministic: repeated runs on this machine gave different results")
+
+// repeat computes a task again, and returns errUnstable unless the result is the same. A native program may depend on the
+// clock or on chance, so it gets several runs over more than a second.
+func (j *job) repeat(ctx context.Context, level uint8, i uint64, below map[uint64]result, first own) error {
+	runs, pause := 1, time.Duration(0)
+	if j.native(level) {
+		runs, pause = 5, 250*time.Millisecond
+	}
+	for range runs {
+		pace.Sleep(ctx, pause)
+		again, err := j.compute(ctx, level, i, below)
+		if err != nil {
+			return err
+		}
+		if same, err := j.equal(ctx, i, again.result(), first.result()); !same {
+			return cmp.Or(err, errUnstable)
+		}
+	}
+	return nil
+}
+
+func (j *job) native(level uint8) bool { return task.PlatformOf(j.spec.MeterOf(level)).Native() }

@@ -1,0 +1,170 @@
+package referee
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"slices"
+
+	"github.com/sheafgrid/sheaf/internal/terminal"
+	"github.com/sheafgrid/sheaf/protocol"
+	"github.com/sheafgrid/sheaf/publisher"
+	"github.com/sheafgrid/sheaf/publisher/account"
+	"github.com/sheafgrid/sheaf/task"
+)
+
+// result is somebody's result for a task.
+type result struct {
+	protocol.Outcome
+	Files task.OutputList
+	open  func(ctx context.Context, file int) (io.ReadCloser, error) // nil if the outputs are in the store
+}
+
+func (o own) result() result { return result{Outcome: o.Outcome, Files: o.Files} }
+
+func (r result) output(file int) opener {
+	return func(ctx context.Context) (io.ReadCloser, error) {
+		if r.open == nil {
+			return nil, fmt.Errorf("the output %s is not available", r.Files[file].Name)
+		}
+		return r.open(ctx, file)
+	}
+}
+
+// results calls fn for a level's results in task order, with errata applied. Files may be missing unless it is set.
+type results func(ctx context.Context, level uint8, files bool, fn func(i uint64, r result)) error
+
+// errIncomplete means that some tasks have no result, perhaps because one was withdrawn while they were being read.
+var errIncomplete = errors.New("some tasks have no result")
+
+// readLevel reads all of a level's results, so that the requests reveal nothing. It returns their root, and those of them
+// that are wanted.
+func (j *job) readLevel(ctx context.Context, level uint8, files bool, wanted func(i uint64) bool) (task.Digest, map[uint64]result, error) {
+	var tree task.Tree
+	var invalid error
+	kept := map[uint64]result{}
+	err := j.results(ctx, level, files, func(i uint64, r result) {
+		if i != tree.Size() {
+			invalid = errIncomplete
+		}
+		if r.Exit == task.ExitFailed {
+			r = result{Outcome: protocol.Outcome{Exit: r.Exit}}
+			tree.Add(task.FailedLeaf(i))
+		} else {
+			tree.Add(task.Leaf(i, r.Exit, r.Output))
+		}
+		if !wanted(i) {
+			return
+		}
+		kept[i] = r
+		if files && r.Exit != task.ExitFailed && r.Files.Digest() != r.Output {
+			invalid = fmt.Errorf("%w: the files of task %d do not match its result", publisher.ErrAnswer, i)
+		}
+	})
+	if err == nil && tree.Size() != j.spec.Count(level) {
+		err = errIncomplete
+	}
+	return tree.Root(), kept, errors.Join(err, invalid)
+}
+
+// clusterResults reads a job's results from its cluster, including the provisional ones.
+func (r *Referee) clusterResults(id task.JobID, spec *task.JobSpec) results {
+	return func(ctx context.Context, level uint8, files bool, fn func(uint64, result)) error {
+		errata, err := r.errata(ctx, id, level, spec.Count(level))
+		for from := uint64(0); err == nil && from < spec.Count(level); {
+			var page protocol.ResultPage
+			page, err = r.page(ctx, id, level, protocol.ResultsQuery{From: from, Limit: protocol.MaxPage, Brief: !files, Inline: files})
+			for k := 0; k < len(page.Results) && err == nil; k++ {
+				v := page.Results[k]
+				got := r.resultOf(id, level, v)
+				if e, ok := errata[v.Index]; ok {
+					got, err = r.correction(ctx, e, files)
+				}
+				fn(v.Index, got)
+			}
+			if page.Next <= from {
+				break
+			}
+			from = page.Next
+		}
+		return err
+	}
+}
+
+func (r *Referee) page(ctx context.Context, id task.JobID, level uint8, q protocol.ResultsQuery) (protocol.ResultPage, error) {
+	q.Accepted = true
+	return account.Get[protocol.ResultPage](ctx, r.account, q.Path(id, level))
+}
+
+func (r *Referee) resultOf(id task.JobID, level uint8, v protocol.ResultView) result {
+	return result{protocol.Outcome{Exit: v.Exit, Output: v.Output}, v.Files, func(ctx context.Context, file int) (io.ReadCloser, error) {
+		inline := map[string][]byte{task.OutputStdout: v.Stdout, task.OutputStderr: v.Stderr}[v.Files[file].Name]
+		if inline != nil {
+			return fromMemory(inline)(ctx)
+		}
+		return r.account.Open(ctx, protocol.AcceptedOutputPath(id, level, v.Index, file), 0, r.account.Key)
+	}}
+}
+
+// errata returns the corrections of a level, by task.
+func (r *Referee) errata(ctx context.Context, id task.JobID, level uint8, tasks uint64) (map[uint64]protocol.ErratumView, error) {
+	all := map[uint64]protocol.ErratumView{}
+	for from := uint64(0); ; {
+		page, err := account.Get[protocol.ErratumPage](ctx, r.account, protocol.ErrataPath(id, from, protocol.MaxPage))
+		for _, e := range page.Errata {
+			if e.Level == level && e.Index < tasks {
+				all[e.Index] = e
+			}
+		}
+		if err != nil || page.Done || page.Next <= from {
+			return all, err
+		}
+		from = page.Next
+	}
+}
+
+func (r *Referee) correction(ctx context.Context, e protocol.ErratumView, files bool) (result, error) {
+	if !files {
+		return result{Outcome: e.Now}, nil
+	}
+	page, err := r.page(ctx, e.By.Job, 0, protocol.ResultsQuery{From: e.By.Task, Limit: 1, Inline: true})
+	if len(page.Results) != 1 {
+		return result{}, errors.Join(err, errIncomplete)
+	}
+	return r.resultOf(e.By.Job, 0, page.Results[0]), nil
+}
+
+// folderResults reads the results in a fetched directory. Outputs that the directory lacks come from the cluster.
+func (r *Referee) folderResults(f *publisher.JobFolder) results {
+	return func(_ context.Context, level uint8, _ bool, fn func(uint64, result)) error {
+		return f.EachResult(level, func(l *publisher.ResultLine, outputs []publisher.Blob) {
+			got := result{Outcome: protocol.Outcome{Exit: l.Exit, Output: l.Output}, Files: l.Files}
+			if outputs != nil {
+				got.open = func(ctx context.Context, file int) (io.ReadCloser, error) { return outputs[file].Open(ctx) }
+			} else if r.account != nil {
+				got = r.resultOf(f.Manifest.Job, level, protocol.ResultView{Index: l.Index, Exit: l.Exit, Output: l.Output, Files: l.Files})
+			}
+			fn(l.Index, got)
+		})
+	}
+}
+
+// returnedBy returns the accounts behind a task's result and their CPU classes, as far as the cluster says.
+func (j *job) returnedBy(ctx context.Context, level uint8, i uint64) (accounts, cpus []string) {
+	if j.account == nil {
+		return nil, nil
+	}
+	page, _ := account.Get[protocol.AttemptPage](ctx, j.account, protocol.AttemptsPath(j.id, level, i, 1)+"&accepted=1")
+	for _, a := range page.Attempts {
+		name := a.Account
+		if name == "" { // older clusters name only the host
+			name = fmt.Sprintf("the owner of %s (%.12s)", a.HostName, a.Host)
+		}
+		if a.Index == i && a.State == "valid" {
+			accounts, cpus = append(accounts, terminal.Printable(name)), append(cpus, a.CPU)
+		}
+	}
+	slices.Sort(accounts)
+	return accounts, cpus
+}

@@ -1,0 +1,352 @@
+package referee
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/sheafgrid/sheaf/internal/pace"
+	"github.com/sheafgrid/sheaf/protocol"
+	"github.com/sheafgrid/sheaf/publisher"
+	"github.com/sheafgrid/sheaf/publisher/account"
+	"github.com/sheafgrid/sheaf/publisher/local"
+	"github.com/sheafgrid/sheaf/task"
+	"github.com/sheafgrid/sheaf/validation"
+)
+
+const (
+	pollEvery = 250 * time.Millisecond // for one job; a standing referee asks a quarter as often
+	// stay is how long a referee that was killed holds results back. It renews its attendance three times as often.
+	stay = 45 * time.Second
+	// desertedFor is the least time for which a job waits for new volunteers once all of them have been convicted. An
+	// older job waits for as long as it had been running.
+	desertedFor = 20 * time.Second
+)
+
+// Serve is the referee of a scope until ctx ends. It returns earlier if the cluster refuses it, or if the scope is one job
+// that this machine cannot repeat, since another referee might.
+func (r *Referee) Serve(ctx context.Context, scope protocol.Scope) error {
+	return r.serve(ctx, scope, func([]protocol.Case) bool { return true })
+}
+
+// serve is Serve for as long as goOn accepts the docket.
+func (r *Referee) serve(ctx context.Context, scope protocol.Scope, goOn func([]protocol.Case) bool) error {
+	defer r.leave(ctx, scope)
+	ctx, stop := context.WithCancelCause(ctx)
+	var wg sync.WaitGroup
+	defer wg.Wait()
+	defer stop(nil)
+	wg.Go(func() { stop(r.attend(ctx, scope)) })
+
+	hearings, shared, pause := map[protocol.TaskName]*hearing{}, &budget{}, pollEvery
+	if scope.Job.IsZero() {
+		pause *= 4
+	}
+	for {
+		cases, err := account.Get[[]protocol.Case](ctx, r.account, scope.DocketPath())
+		if refused(err) || err == nil && !goOn(cases) {
+			return err
+		}
+		for name, h := range hearings {
+			if err == nil && !slices.ContainsFunc(cases, func(c protocol.Case) bool { return nameOf(c) == name }) {
+				h.stop()
+				prune()
+				delete(hearings, name)
+			}
+		}
+		for _, c := range cases {
+			if hearings[nameOf(c)] == nil && (c.Sampled || len(c.Disputes) > 0) {
+				h := &hearing{cases: make(chan protocol.Case, 1), budget: shared, scope: scope, asked: map[uint64]bool{}}
+				hearings[nameOf(c)] = h
+				heard, cancel := context.WithCancel(ctx)
+				h.stop = cancel
+				wg.Go(func() {
+					if err := h.run(heard, r, c); err != nil && heard.Err() == nil {
+						stop(err)
+					}
+				})
+			}
+			if h := hearings[nameOf(c)]; h != nil {
+				h.tell(c)
+			}
+		}
+		if !pace.Sleep(ctx, pause) {
+			return context.Cause(ctx)
+		}
+	}
+}
+
+// nameOf identifies a case by its job and level.
+func nameOf(c protocol.Case) protocol.TaskName {
+	return protocol.TaskName{Job: c.Job, Task: uint64(c.Level)}
+}
+
+// refused reports whether an error is the cluster's answer, so that repeating the request would not help.
+func refused(err error) bool {
+	return slices.Contains([]publisher.Code{publisher.CodeNotAllowed, publisher.CodeNotFound}, publisher.CodeOf(err))
+}
+
+// attend keeps telling the cluster that the referee is present.
+func (r *Referee) attend(ctx context.Context, scope protocol.Scope) error {
+	for {
+		_, err := r.account.Call(ctx, protocol.PurposeAttend, protocol.Attend{Scope: scope, Stay: task.Millis(stay.Milliseconds())})
+		if refused(err) || !pace.Sleep(ctx, stay/3) {
+			return err
+		}
+	}
+}
+
+// leave tells the cluster not to wait for the referee. If that fails, the cluster stops waiting a little later.
+func (r *Referee) leave(ctx context.Context, scope protocol.Scope) {
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), 2*time.Second)
+	defer cancel()
+	_, _ = r.account.Call(ctx, protocol.PurposeAttend, protocol.Attend{Scope: scope})
+}
+
+// hearing looks after one level of a running job.
+type hearing struct {
+	sampler
+	scope  protocol.Scope
+	cases  chan protocol.Case // holds the latest news
+	stop   context.CancelFunc
+	budget *budget
+	view   protocol.JobView // of the job, or of its chain
+	unable error            // why this machine cannot repeat the tasks
+	asked  map[uint64]bool  // the disputes so far
+	ruled  task.Digest      // the root of the results that the latest mismatches were reported for
+}
+
+func (h *hearing) tell(c protocol.Case) {
+	select {
+	case <-h.cases:
+	default:
+	}
+	h.cases <- c
+}
+
+// run follows the level until ctx ends. It returns an error only if the referee of a single job should leave.
+func (h *hearing) run(ctx context.Context, r *Referee, first protocol.Case) error {
+	h.level, h.job = first.Level, r.newJob(first.Job, nil, nil)
+	if h.scope.Job.IsZero() {
+		h.budget = &budget{}
+	}
+	h.unable = h.open(ctx)
+	defer h.close()
+	var ahead *background
+	defer func() { ahead.end() }()
+	for failures := 0; h.unable == nil || h.scope.Job.IsZero(); {
+		var c protocol.Case
+		select {
+		case <-ctx.Done():
+			return nil
+		case c = <-h.cases:
+		}
+		if ahead == nil && c.Sampled && !c.Complete && h.unable == nil {
+			ahead = inBackground(ctx, h.precompute)
+		}
+		var err error
+		switch {
+		case len(c.Disputes) > 0:
+			err = h.settle(ctx, c)
+		case c.Sampled && c.Complete:
+			err = h.certify(ctx, c, ahead)
+			ahead.end()
+			ahead = nil
+		case c.Sampled && c.Deserted > 0:
+			err = h.abandon(ctx, c)
+		}
+		failures++
+		if err == nil || errors.Is(err, errIncomplete) || protocol.HasCode(err, protocol.CodeConflict) { // the results have changed
+			failures = 0
+		} else if failures > 2 {
+			h.unable = err
+		}
+	}
+	return h.unable
+}
+
+func (h *hearing) open(ctx context.Context) (err error) {
+	if h.view, err = h.jobView(ctx, h.id); err != nil {
+		return err
+	}
+	j, err := h.openJob(ctx, h.view)
+	if err != nil {
+		return err
+	}
+	h.job = j
+	if !h.scope.Job.IsZero() && h.scope.Job != h.id {
+		h.view, err = h.jobView(ctx, h.scope.Job)
+	}
+	return cmp.Or(err, h.prepare(ctx, h.level))
+}
+
+// settle rules on disputed tasks. It computes them afresh, because a quick answer would reveal that a task was drawn.
+func (h *hearing) settle(ctx context.Context, c protocol.Case) error {
+	disputes := slices.DeleteFunc(c.Disputes, func(i uint64) bool { return h.asked[i] })
+	able := h.unable == nil && uint64(len(h.asked)) < h.disputeBudget()
+	if able {
+		disputes = disputes[:min(len(disputes), 4*h.Cores)] // a conviction may make the others unnecessary
+	}
+	rulings, errs := make([]protocol.Ruling, len(disputes)), make([]error, len(disputes))
+	var below map[uint64]result
+	if able && h.level > 0 && len(disputes) > 0 {
+		var err error
+		_, below, err = h.readLevel(ctx, h.level-1, true, func(i uint64) bool { return slices.Contains(disputes, i/uint64(h.spec.Reduce.FanIn)) })
+		if err != nil {
+			return err
+		}
+	}
+	h.each(len(disputes), func(k int) {
+		i := disputes[k]
+		rulings[k].Index = i
+		if !able || i >= h.spec.Count(h.level) {
+			return
+		}
+		got, err := h.compute(ctx, h.level, i, below)
+		if err == nil && got.Exit != task.ExitFailed {
+			if errs[k] = h.repeat(ctx, h.level, i, below, got); errs[k] == nil {
+				rulings[k] = protocol.Ruling{Index: i, Outcome: got.Outcome, Work: got.Work}
+			}
+		}
+	})
+	if slices.Contains(errs, errUnstable) {
+		h.unable = errUnstable
+		return nil
+	}
+	if len(rulings) == 0 {
+		return nil
+	}
+	if err := h.rule(ctx, h.level, 0, rulings); err != nil {
+		return err
+	}
+	for _, i := range disputes {
+		h.asked[i] = true
+	}
+	return nil
+}
+
+// disputeBudget returns how many disputes the referee settles. An examination needs a ruling for every erratum.
+func (h *hearing) disputeBudget() uint64 {
+	if h.spec.Split.Kind == task.SplitExams {
+		return h.spec.Count(0)
+	}
+	return validation.DisputeBudget(h.spec.Count(h.level))
+}
+
+// certify samples a complete level. If the sample has wrong results, it has them replaced, unless that has been tried
+// often enough, or cannot succeed.
+func (h *hearing) certify(ctx context.Context, c protocol.Case, ahead *background) error {
+	end := protocol.EndSample{Job: h.id, Level: h.level, Reopened: c.Reopened}
+	if h.unable == nil {
+		before := h.state(h.level).Suspects
+		x, err := h.timedSample(ctx, h.budget, h.age(h.view), ahead)
+		if err != nil {
+			return err
+		}
+		replaceable := slices.ContainsFunc(x.Wrong, func(m Mismatch) bool { return !m.Failed || !slices.Contains(before, m.Index) })
+		if replaceable && x.Root != h.ruled && x.Round < validation.LastRound {
+			h.Say("In the sample of job %s, %s. Their work is being computed again.", h.id, describe(x.Wrong))
+			h.budget.renew()
+			h.ruled = x.Root
+			return h.report(ctx, h.level, x)
+		}
+		lies := slices.ContainsFunc(x.Wrong, func(m Mismatch) bool { return !m.Failed })
+		end.Certificate = protocol.Certificate{Sample: x.Sample, Round: uint8(x.Round), Refuted: lies && x.Round >= validation.LastRound}
+	}
+	_, err := h.account.Call(ctx, protocol.PurposeEndSample, end)
+	return err
+}
+
+// timedSample is sample within a budget, unless the user is patient. It stops ahead when the time is up.
+func (s *sampler) timedSample(ctx context.Context, b *budget, age time.Duration, ahead *background) (levelRecord, error) {
+	if s.patient() {
+		return s.sample(ctx, ctx)
+	}
+	timed, stop := b.spend(ctx, age)
+	defer stop()
+	context.AfterFunc(timed, ahead.cancel)
+	return s.sample(ctx, timed)
+}
+
+// abandon stops a job for which only convicted volunteers are left, once it has waited long enough.
+func (h *hearing) abandon(ctx context.Context, c protocol.Case) error {
+	waited := time.Duration(c.Deserted) * time.Millisecond
+	if waited < max(desertedFor, h.age(h.view)-waited) {
+		return nil
+	}
+	err := h.edit(h.level, true, func(x *levelRecord) {
+		x.Why = "Every volunteer who could finish it has been caught returning wrong results, so it was stopped. Submit it again when other volunteers have joined"
+	})
+	if err == nil {
+		_, err = h.account.Call(ctx, protocol.PurposeEndSample, protocol.EndSample{Job: h.id, Level: h.level, Certificate: protocol.Certificate{Refuted: true}})
+	}
+	return err
+}
+
+// report sends the rulings on a sample's mismatches.
+func (j *job) report(ctx context.Context, level uint8, x levelRecord) error {
+	var rulings []protocol.Ruling
+	for _, m := range x.Wrong {
+		rulings = append(rulings, m.Ruling)
+	}
+	return j.rule(ctx, level, x.Round+1, rulings)
+}
+
+func (j *job) rule(ctx context.Context, level uint8, round validation.Round, rulings []protocol.Ruling) error {
+	here := local.Class()
+	_, err := j.account.Call(ctx, protocol.PurposeRule, protocol.Rule{Job: j.id, Level: level, Round: uint8(round), Arch: here.Arch, CPU: here.CPU, Rulings: rulings})
+	if err != nil {
+		return fmt.Errorf("reporting wrong results of job %s: %w", j.id, err)
+	}
+	return nil
+}
+
+// background is a function that runs in its own goroutine. The methods of nil do nothing.
+type background struct {
+	stop context.CancelFunc
+	done sync.WaitGroup
+}
+
+func inBackground(ctx context.Context, fn func(context.Context)) *background {
+	b := &background{}
+	ctx, b.stop = context.WithCancel(ctx)
+	b.done.Go(func() { fn(ctx) })
+	return b
+}
+
+func (b *background) cancel() {
+	if b != nil {
+		b.stop()
+	}
+}
+
+// end cancels the function, and waits until it has returned.
+func (b *background) end() {
+	if b != nil {
+		b.stop()
+		b.done.Wait()
+	}
+}
+
+// Follow is the referee of a running job until the returned function is called. For a job under older rules, it only
+// computes the sample in advance.
+func (r *Referee) Follow(ctx context.Context, v protocol.JobView) (stop func()) {
+	return inBackground(ctx, func(ctx context.Context) {
+		if v.Sample != nil || v.Chain != nil && r.account.Remote.Contact().View.Samples {
+			_ = r.Serve(ctx, protocol.Scope{Job: v.Job}) // Check meets the same obstacle, and reports it
+			return
+		}
+		j, err := r.openJob(ctx, v)
+		if err != nil {
+			return
+		}
+		defer j.close()
+		if j.prepare(ctx, 0) == nil {
+			(&sampler{job: j}).precompute(ctx)
+		}
+	}).end
+}

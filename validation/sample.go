@@ -1,0 +1,115 @@
+package validation
+
+import (
+	"iter"
+	"math/bits"
+	"sort"
+
+	"github.com/sheafgrid/sheaf/task"
+)
+
+// Volunteers filter, and a secret sample certifies. Accounts are free, so no vote among volunteers proves anything.
+// A referee, which is a machine that the publisher trusts, therefore recomputes tasks that it has drawn in secret. If
+// they all match, few results can be wrong, whatever the volunteers and the coordinators did.
+
+// Round counts the samples that a referee has already compared with other results of the same tasks. Each sample is
+// another chance for the liars, so each gets a smaller share of the risk: 4 %, 0.8 %, 0.16 % and so on, or 5 % in all.
+type Round uint8
+
+// LastRound is the round in which a referee gives up, if its sample still contains a wrong result.
+const LastRound Round = 4
+
+// certain is a probability of 1. Floating-point numbers could give different answers on different CPUs.
+const certain uint64 = 1 << 62
+
+func (r Round) risk() uint64 {
+	risk := certain / 25
+	for range r {
+		risk /= 5
+	}
+	return risk
+}
+
+// finds reports whether a sample is so likely to contain one of the wrong results that the round's risk is kept.
+func (r Round) finds(tasks, sample, wrong uint64) bool {
+	if sample+wrong > tasks {
+		return true
+	}
+	// The hypergeometric distribution is symmetric in the two numbers, so the shorter product will do.
+	missed, risk := certain, r.risk()
+	for i := range min(sample, wrong) {
+		high, low := bits.Mul64(missed, tasks-max(sample, wrong)-i)
+		missed, _ = bits.Div64(high, low, tasks-i)
+		missed++ // rounded up
+		if missed <= risk {
+			return true
+		}
+	}
+	return false
+}
+
+// WrongAtMost returns how many results may be wrong, at 95 % confidence, if all results in a sample were right.
+func (r Round) WrongAtMost(tasks, sample uint64) uint64 {
+	return uint64(sort.Search(int(tasks), func(wrong int) bool { return r.finds(tasks, sample, uint64(wrong)+1) }))
+}
+
+// SampleFor returns the size of the smallest sample that can show a bound, which is in parts of task.BoundScale.
+func (r Round) SampleFor(tasks uint64, bound uint32) uint64 {
+	tooMany := tasks*uint64(bound)/task.BoundScale + 1
+	return uint64(sort.Search(int(tasks), func(sample int) bool { return r.finds(tasks, uint64(sample), tooMany) }))
+}
+
+// Grown returns the size of a sample that shows about as much in this round as the given size does in the first.
+func (r Round) Grown(tasks, first uint64) uint64 {
+	return min(tasks, min(tasks, first)*(uint64(r)+2)/2)
+}
+
+// DefaultSample returns the size of the first sample if the publisher has asked for nothing else.
+func DefaultSample(tasks uint64) uint64 { return min(tasks, max(20, min(3300, tasks*3/100))) }
+
+// Draw yields each number below tasks once, in random order. below(n) must return a uniform random number below n.
+//
+// A referee that runs out of time may count only the tasks before the first unfinished one in this order. If it counted
+// all finished tasks, liars could hide in the long ones.
+func Draw(tasks uint64, below func(n uint64) uint64) iter.Seq[uint64] {
+	return func(yield func(uint64) bool) {
+		moved := map[uint64]uint64{} // a Fisher-Yates shuffle that stores only the swaps
+		at := func(place uint64) uint64 {
+			if i, ok := moved[place]; ok {
+				return i
+			}
+			return place
+		}
+		for place := range tasks {
+			other := place + below(tasks-place)
+			drawn := at(other)
+			moved[other] = at(place)
+			delete(moved, place)
+			if !yield(drawn) {
+				return
+			}
+		}
+	}
+}
+
+// DisputeBudget returns how many of a level's disputed tasks a referee computes. Further disputes are decided by vote,
+// or a flood of new accounts could make the referee compute the whole job.
+func DisputeBudget(tasks uint64) uint64 { return max(64, tasks/50) }
+
+// Experienced is the streak from which a host's results are checked at the lowest rate. A streak is the number of
+// results that a host has returned since it last disagreed with another host.
+const Experienced = 8
+
+// CheckRate returns how likely a second volunteer is to check a result of a job with a bound. A liar who takes a new
+// account for each result is always checked, and every sample that finds a wrong result tightens the filter.
+func (r Round) CheckRate(streak uint8) Rate {
+	switch {
+	case streak == 0 || r > 1:
+		return Always
+	case streak < Experienced:
+		return Always / 2
+	case r == 1:
+		return Always / 4
+	}
+	return Always / 20
+}
