@@ -7,6 +7,7 @@ const (
 	byPublisher = "The headers Sheaf-Key, Sheaf-Time and Sheaf-Signature are those of the publisher."
 	byOperator  = "The headers Sheaf-Key, Sheaf-Time and Sheaf-Signature are those of the cluster's operator."
 	byReferee   = "The headers Sheaf-Key, Sheaf-Time and Sheaf-Signature are those of a referee that was given the task."
+	bySampler   = "The headers Sheaf-Key, Sheaf-Time and Sheaf-Signature are those of one of the cluster's referees, or of the owner of the job or project."
 	byUploader  = "The headers Sheaf-Key and Sheaf-Signature are those of the uploader."
 	inFrame     = "The frame has the key and the signature of the host or the account that sends it."
 )
@@ -42,7 +43,9 @@ var queries = map[string]string{
 	"y":         "column on the y axis; without it, a histogram of x",
 	"by":        "column whose values get a colour each",
 	"log":       "logarithmic axes: x, y or xy",
-	"accepted":  "1: results that are not final, too, if the job's publisher signs the reading",
+	"accepted":  "1: results that are not final, too, if the job's publisher or one of the cluster's referees signs the reading",
+	"brief":     "1: without the lists of files",
+	"job":       "only those of the job or chain with this id",
 	"retired":   "1: include machines that have not called for 30 days",
 	"inline":    "1: with standard outputs and errors of up to 4 KiB each, and 8 MiB together",
 	"details":   "refuse a reader without the metrics token, so that a browser asks for it",
@@ -86,8 +89,8 @@ var operations = []operation{
 	{route: "GET /v1/jobs/{job}/plot.svg", summary: "A plot of a sweep's final results", answer: "image/svg+xml", query: []string{"x", "y", "by", "log"}},
 	{route: "GET /v1/jobs/{job}/disagreement", summary: "Where volunteers' results differ, for the job's publisher", answer: protocol.Disagreement{}, signed: byPublisher},
 	{route: "GET /v1/jobs/{job}/errata", summary: "Released results that turned out to be wrong, and those that are right", answer: protocol.ErratumPage{}, page: true},
-	{route: "GET /v1/jobs/{job}/levels/{level}/results", summary: "Results that are final, in the order of the tasks", answer: protocol.ResultPage{}, page: true, query: []string{"accepted", "inline", "known"}, anyone: true},
-	{route: "GET /v1/jobs/{job}/levels/{level}/attempts", summary: "Who computed the tasks that are final, and what became of it", answer: protocol.AttemptPage{}, page: true},
+	{route: "GET /v1/jobs/{job}/levels/{level}/results", summary: "Results that are final, in the order of the tasks", answer: protocol.ResultPage{}, page: true, query: []string{"accepted", "inline", "brief", "known"}, anyone: true},
+	{route: "GET /v1/jobs/{job}/levels/{level}/attempts", summary: "Who computed the tasks that are final, and what became of it", answer: protocol.AttemptPage{}, page: true, query: []string{"accepted"}, anyone: true},
 	{route: "GET /v1/jobs/{job}/levels/{level}/sheaves", summary: "The sheaves of a level: bundles of results with their evidence", answer: protocol.SheafPage{}, page: true},
 	{route: "GET /v1/jobs/{job}/levels/{level}/tasks/{index}/files/{file}", summary: "The bytes of one released output", answer: octets, query: []string{"accepted"}, anyone: true},
 	{route: "GET /v1/kept", summary: "Jobs and chains that have ended and are not forgotten, 1,000 at a time", answer: protocol.KeptPage{}, query: []string{"project", "publisher", "ended_before", "goes_before", "from"}, anyone: true},
@@ -110,6 +113,7 @@ var operations = []operation{
 	{route: "PUT /v1/outputs/{attempt}/{digest}", summary: "Uploads an output of an attempt", body: octets, signed: byUploader},
 	{route: "POST /v1/requests", summary: "A signed request of a host or an account, in a frame of its own (docs/build/protocol.md)", body: frames, answer: frames, signed: inFrame},
 	{route: "GET /v1/disputes/{attempt}", summary: "The differing results at a task, for the referee that is to settle it", answer: protocol.TaskView{}, signed: byReferee},
+	{route: "GET /v1/docket", summary: "The levels that a referee should sample or rule on. It answers with the purposes Attend (29), Rule (30) and EndSample (31) of POST /v1/requests", answer: []protocol.Case{}, query: []string{"job", "project"}, signed: bySampler},
 	{route: "GET /v1/lending", summary: "What this cluster has lent to others, and borrowed from them", answer: protocol.LendingView{}, anyone: true},
 	{route: "GET /v1/lending/latest", summary: "The latest entry of the public log about a lender", answer: protocol.LatestBorrowed{}, query: []string{"lender"}},
 	{route: "GET /v1/statements/lender", summary: "A signed statement of what a lender's machines gave", answer: text, query: []string{"lender", "from", "to"}},

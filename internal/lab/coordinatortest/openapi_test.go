@@ -87,7 +87,10 @@ func TestAnswersAreAsTheAPISays(t *testing.T) {
 			}
 			asked := fill(path, done, hosts[0].Public())
 			reader := c.Operator()
-			if asked == protocol.DisagreementPath(done) || path == "/v1/reach/{project}" {
+			if path == protocol.PathDocket {
+				asked = protocol.Scope{Project: "project-1"}.DocketPath()
+			}
+			if asked == protocol.DisagreementPath(done) || path == protocol.PathDocket || path == "/v1/reach/{project}" {
 				reader = p.Party
 			}
 			status, body := readSigned(t, c, reader, asked)
@@ -116,7 +119,8 @@ func readSigned(t *testing.T, c *coordinatortest.Cluster, p *coordinatortest.Par
 	t.Helper()
 	var v protocol.ClusterView
 	c.GetJSON(protocol.PathCluster, &v)
-	sig := protocol.EncodeSignature(protocol.SignRead(p.Key, v.Cluster, path, v.Time))
+	signed, _, _ := strings.Cut(path, "?")
+	sig := protocol.EncodeSignature(protocol.SignRead(p.Key, v.Cluster, signed, v.Time))
 	return send(t, c, "GET", path, nil, protocol.HeaderKey, p.Public().String(), protocol.HeaderTime, fmt.Sprint(v.Time), protocol.HeaderSignature, sig)
 }
 
