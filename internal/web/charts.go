@@ -61,7 +61,7 @@ func chartHours(hours []Hour) *hoursChart {
 	for _, h := range hours {
 		final, wrong = append(final, Count{h.Label() + " UTC", h.Final}), append(wrong, Count{h.Label() + " UTC", h.Wrong})
 	}
-	c := &hoursChart{hours, NewStrip("final", "Final results per hour", final), NewStrip("refused", "Wrong results per hour", wrong)}
+	c := &hoursChart{hours, NewStrip("final", "Final results per hour", final), NewStrip("refused", "Rejected results per hour", wrong)}
 	if c.Final.Sum+c.Wrong.Sum == 0 {
 		return nil
 	}

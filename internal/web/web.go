@@ -113,7 +113,7 @@ func noun(n any, one, many string) string {
 func check(j protocol.JobView) string {
 	switch {
 	case j.Bound > 0:
-		return "computed once, by one volunteer. Others spot-check the results: at most " + task.BoundText(j.Bound) + " results may be wrong"
+		return "computed once and spot-checked, aiming for at most " + task.BoundText(j.Bound) + " wrong results"
 	case j.Replicate < 2:
 		return "computed once, by one volunteer"
 	case j.TrustedSites:

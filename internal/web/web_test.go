@@ -136,9 +136,30 @@ func TestJobPageSaysHowResultsAreChecked(t *testing.T) {
 			t.Errorf("%d results: the page lacks %q:\n%s", replicate, want, job)
 		}
 	}
-	const want = "Each task is computed once, by one volunteer. Others spot-check the results: at most 1 in 1,000 results may be wrong."
+	const want = "Each task is computed once and spot-checked, aiming for at most 1 in 1,000 wrong results."
 	if _, job := render(t, protocol.JobView{Replicate: 1, Bound: 1_000_000}); !strings.Contains(job, want) {
 		t.Errorf("a bound: the page lacks %q:\n%s", want, job)
+	}
+}
+
+func TestJobPageClaimsOnlyWhatASampleShows(t *testing.T) {
+	const assumption, blameless = "only if most checkers were honest", "Losing a vote carries no blame"
+	for want, sample := range map[string]*protocol.SampleView{
+		assumption:                         nil,
+		"The results are not sampled yet.": {State: protocol.SamplePending},
+		"rest on the volunteers' word":     {State: protocol.SampleUncertified},
+		"a referee found wrong results":    {State: protocol.SampleRefuted},
+		"The results are certified: 30 of 1,000 tasks were recomputed and match, so at most 94 results (9.4 %) are wrong": {
+			State: protocol.SampleCertified, Tasks: 1000, Sample: 30, WrongAtMost: 94,
+		},
+	} {
+		_, job := render(t, protocol.JobView{State: "done", Bound: 1_000_000, Sample: sample, Progress: &protocol.Progress{Wrong: 2}})
+		if !strings.Contains(job, want) || !strings.Contains(job, "sheaf verify DIR --sample N") {
+			t.Errorf("the page lacks %q, or how to draw a sample:\n%s", want, job)
+		}
+		if old := sample == nil; strings.Contains(job, assumption) != old || strings.Contains(job, blameless) == old {
+			t.Errorf("%q: the page describes the wrong rules:\n%s", want, job)
+		}
 	}
 }
 

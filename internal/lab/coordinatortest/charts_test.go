@@ -25,7 +25,7 @@ func TestFirstPageShowsTheLastDay(t *testing.T) {
 		c.Start(restarted)
 		time.Sleep(10 * time.Second)
 		for _, n := range []*coordinatortest.Node{restarted, c.LeaderNode()} {
-			reads(t, c, n, "/", "<b>8</b> results became final", fmt.Sprintf("<b>%d</b> wrong", job.Progress.Wrong), "8 tasks in ")
+			reads(t, c, n, "/", "<b>8</b> results became final", fmt.Sprintf("<b>%d</b> result", job.Progress.Wrong), " rejected in finished jobs", "8 tasks in ")
 		}
 		c.Skip(25 * time.Hour)
 		time.Sleep(10 * time.Second)
